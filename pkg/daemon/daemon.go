@@ -204,10 +204,8 @@ type Daemon struct {
 	deputy    atomic.Uint32 // which of the other agents is asked first to notify people
 	stopping  atomic.Bool   // it was told to, and does not end by itself
 	web       *web          // nil without one
-	unfitMu   sync.Mutex
-	unfit     map[string]time.Time // since when an agent says that it can't keep a log, by uid
-	listed    chan struct{}        // closed once this agent holds the list and stands on it
-	waiting   chan struct{}        // closed once it must wait for others to get the list
+	listed    chan struct{} // closed once this agent holds the list and stands on it
+	waiting   chan struct{} // closed once it must wait for others to get the list
 	close     func() error
 }
 
@@ -231,7 +229,7 @@ func Open(cfg Config) (*Daemon, error) {
 		cfg.Clock = time.Now
 	}
 	d := &Daemon{cfg: cfg, log: cfg.Log, instance: awa.NewUID()[:16], store: st,
-		listed: make(chan struct{}), waiting: make(chan struct{}), unfit: map[string]time.Time{}}
+		listed: make(chan struct{}), waiting: make(chan struct{})}
 	if err = d.shareDescriptors(); err == nil {
 		err = d.openKeys()
 	}
@@ -368,28 +366,7 @@ func (d *Daemon) seen(uid string) (seen replica.Seen, ok bool) {
 		return replica.Seen{}, false
 	}
 	s, ok := d.watch.Seen(n)
-	if !ok {
-		return replica.Seen{}, false
-	}
-	seen = replica.Seen{Online: s.Online, Elsewhere: s.Elsewhere, For: s.For, RTT: s.RTT}
-	d.unfitMu.Lock()
-	defer d.unfitMu.Unlock()
-	if !unfit(s.Self) {
-		delete(d.unfit, uid)
-		return seen, true
-	}
-	if d.unfit[uid].IsZero() {
-		d.unfit[uid] = time.Now()
-	}
-	seen.Unfit = max(time.Since(d.unfit[uid]), 1)
-	return seen, true
-}
-
-// unfit reports whether an agent says that it can't keep a log.
-func unfit(self awa.Self) bool {
-	return slices.ContainsFunc(self.Health, func(code awa.HealthCode) bool {
-		return code == awa.DiskFull || code == awa.DiskReadOnly || code == awa.DataDamaged
-	})
+	return replica.Seen{Online: s.Online, Elsewhere: s.Elsewhere, For: s.For, RTT: s.RTT}, ok
 }
 
 // Addr is the address that the agent listens on.

@@ -77,9 +77,9 @@ func TestVerify(t *testing.T) {
 		"one with a name that harms": {"x", map[string]awa.Self{"b:1": self("x", "i", "a; rm")}, old, 0, awa.Unlisted,
 			"an agent at b:1 uses the key of this cluster but is not on the list: stop it, or add it with " +
 				"awa-agent node add NAME b 1"},
-		"one that does not answer and calls": {"x", nil, old, callerLasts / 2, awa.Unlisted, "an agent at b:1 uses the key"},
-		"one that is gone":                   {"x", nil, old, callerLasts/2 + 1, "", ""},
-		"one that answers and calls no more": {"x", map[string]awa.Self{"b:1": self("x", "i", "new")}, old, callerLasts,
+		"one that does not answer and calls": {"x", nil, old, stillCalls, awa.Unlisted, "an agent at b:1 uses the key"},
+		"one that is gone":                   {"x", nil, old, stillCalls + 1, "", ""},
+		"one that answers and calls no more": {"x", map[string]awa.Self{"b:1": self("x", "i", "new")}, old, remembered,
 			awa.Unlisted, "new at b:1"},
 		"the name of this agent": {"x", map[string]awa.Self{"b:1": self("x", "i", "N0")}, 0, 0, awa.Duplicate,
 			"two agents claim node n0: 10.0.0.1:1 (on the list) and b:1: stop one of them"},
@@ -162,7 +162,7 @@ func TestIsCopy(t *testing.T) {
 }
 
 // Which callers are looked at, and which count as the agent of their node.
-func TestNoteCaller(t *testing.T) {
+func TestHeard_Callers(t *testing.T) {
 	n1 := awa.Caller{UID: testlist.UID(2), Instance: "i", Addr: "10.0.0.1:2", Cluster: testlist.Cluster,
 		History: testlist.History}
 	for name, test := range map[string]struct {
@@ -171,10 +171,10 @@ func TestNoteCaller(t *testing.T) {
 	}{
 		"the agent of its node": {func(*awa.Caller, *Replica) {}, false, true},
 		"the same that answered": {func(_ *awa.Caller, r *Replica) {
-			r.callers.answered(awa.Self{UID: testlist.UID(2), Instance: "i"})
+			r.learn(awa.Self{UID: testlist.UID(2), Instance: "i"})
 		}, false, true},
 		"another one answered": {func(_ *awa.Caller, r *Replica) {
-			r.callers.answered(awa.Self{UID: testlist.UID(2), Instance: "j"})
+			r.learn(awa.Self{UID: testlist.UID(2), Instance: "j"})
 		}, true, false},
 		"from another address":       {func(c *awa.Caller, _ *Replica) { c.Addr = "b:1" }, true, false},
 		"not on the list":            {func(c *awa.Caller, _ *Replica) { c.UID = "x" }, true, false},
@@ -191,8 +191,8 @@ func TestNoteCaller(t *testing.T) {
 				r, from, began := listed(t, pinged{}), n1, time.Now()
 				test.change(&from, r)
 				time.Sleep(time.Second) // of the bubble's clock
-				r.noteCaller(from, r.list.Meta())
-				if got := len(r.callers.current()) > 0; got != test.looked {
+				r.Heard(from)
+				if got := len(r.callers()) > 0; got != test.looked {
 					t.Errorf("it is looked at: %t", got)
 				}
 				if got := r.CallsSince(from.UID, began); got != test.calls || r.CallsSince(from.UID, time.Now()) {
@@ -201,17 +201,9 @@ func TestNoteCaller(t *testing.T) {
 				if got := r.suspect(); got != (from.UID == r.uid && test.looked) {
 					t.Errorf("it is taken for a copy of this agent: %t", got)
 				}
-				time.Sleep(callerLasts / 2)
+				time.Sleep(stillCalls)
 				if r.CallsSince(from.UID, began) {
 					t.Error("it calls still")
-				}
-				time.Sleep(callerLasts / 2)
-				if got := len(r.callers.current()) > 0; got != test.looked {
-					t.Errorf("it is looked at after %v: %t", callerLasts, got)
-				}
-				time.Sleep(time.Nanosecond)
-				if len(r.callers.current()) > 0 {
-					t.Error("it is never forgotten")
 				}
 			})
 		})
@@ -228,8 +220,6 @@ func TestAgents(t *testing.T) {
 	}{
 		"all": {0, map[string]Seen{testlist.UID(1): long, testlist.UID(2): {For: time.Minute}},
 			"+1h listed, -1m listed, -0s listed"},
-		"a disk is full": {0, map[string]Seen{testlist.UID(1): {Online: true, For: time.Hour, Unfit: time.Minute}},
-			"-1m listed, -0s listed, -0s listed"},
 		"one is ephemeral":    {1, map[string]Seen{testlist.UID(1): long, testlist.UID(2): long}, "+1h, +1h listed, -0s listed"},
 		"the others are away": {1, map[string]Seen{testlist.UID(1): long}, "+1h listed, -0s listed, -0s listed"},
 	} {
@@ -294,4 +284,24 @@ func TestOriginals(t *testing.T) {
 			})
 		})
 	}
+}
+
+// An agent that can't write its log counts as away from its first answer that says so.
+func TestAgents_FullDisk(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		uid := testlist.UID(1)
+		r := New(Config{List: testlist.New(t, testlist.Changes(t, 1)), Log: slog.New(slog.DiscardHandler),
+			Seen: seenAs(map[string]Seen{uid: {Online: true, For: time.Hour}})})
+		for range 2 {
+			r.learn(awa.Self{UID: uid, Health: []awa.HealthCode{awa.DiskFull}})
+			time.Sleep(time.Minute) // of the bubble's clock
+		}
+		if a := r.agents()[0]; a.Online || a.For != 2*time.Minute {
+			t.Errorf("with a full disk it is %+v", a)
+		}
+		r.learn(awa.Self{UID: uid})
+		if a := r.agents()[0]; !a.Online {
+			t.Errorf("with room again it is %+v", a)
+		}
+	})
 }

@@ -2,7 +2,6 @@ package replica
 
 import (
 	"fmt"
-	"maps"
 	"time"
 
 	"are-we-alive/pkg/awa"
@@ -10,7 +9,7 @@ import (
 
 // Machines are cloned, rolled back and restored, and then equal numbers are not
 // equal lists. So each agent holds what the others say of their lists, in every
-// ping and every request, against its own. What it finds is kept here, until
+// ping and every request, against its own. What it finds is kept in the peer, until
 // that agent says something better or falls silent; reconcile acts on it.
 
 // difference is what an agent said last of its list when it was not the same
@@ -21,13 +20,6 @@ type difference struct {
 	history awa.History
 	at      time.Time
 }
-
-const (
-	// differsFor is how long a difference holds that is not said again.
-	differsFor = 30 * time.Second
-	// maxDifferences bounds how many are remembered.
-	maxDifferences = 1000
-)
 
 // Compare returns how another agent's list relates to this agent's, as far as that can be
 // known from what it says: "" when one is the beginning of the other, or may be.
@@ -63,51 +55,32 @@ func (r *Replica) compareLists(cluster string, h awa.History, at awa.Position) (
 // observe keeps what an agent, which can be asked at addr, says of its list.
 func (r *Replica) observe(uid, addr, cluster string, h awa.History, at awa.Position) {
 	code, known := r.compareLists(cluster, h, at)
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	switch {
-	case code == "" && known:
-		delete(r.differences, uid)
-	case code != "":
-		before, had := r.differences[uid]
-		if !had && len(r.differences) >= maxDifferences {
-			clear(r.differences)
-		}
-		if code == awa.OtherHistory && before.history != h {
+	if !known {
+		return
+	}
+	r.note(uid, func(p *peer) {
+		if code == awa.OtherHistory && p.differs.history != h {
 			r.metHistory.Store(true)
 		}
-		r.differences[uid] = difference{code, addr, h, time.Now()}
-	}
+		p.differs = difference{code, addr, h, time.Now()}
+	})
 }
 
-// forgetOthersAt drops what was found of the agents that were asked at an address
-// before: the agent uid answers there now.
-func (r *Replica) forgetOthersAt(addr, uid string) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	maps.DeleteFunc(r.differences, func(other string, d difference) bool { return d.addr == addr && other != uid })
-}
-
-// currentDifferences are the agents whose lists differ from ours as far as was heard
-// lately, by uid.
 func (r *Replica) currentDifferences() map[string]difference {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	all := map[string]difference{}
-	for uid, d := range r.differences {
-		if time.Since(d.at) > differsFor {
-			delete(r.differences, uid)
-			continue
-		}
-		all[uid] = d
-	}
-	return all
+	return r.peers.differences(time.Now())
 }
 
 // Conditions are what this agent finds of its own list, and of agents that are
 // not on it: those that are, Compare is for.
 func (r *Replica) Conditions() []awa.Condition {
-	all := append(r.ownConditions(), r.callers.conditions()...)
+	all := r.ownConditions()
+	for _, k := range r.callers() {
+		if k.found.Code != "" {
+			all = append(all, k.found)
+		}
+	}
 	for uid, d := range r.currentDifferences() {
 		if _, listed := r.list.Agent(uid); listed {
 			continue

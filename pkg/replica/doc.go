@@ -38,8 +38,8 @@
 //
 // # What a crash leaves behind
 //
-// Nothing that this package keeps is on disk except through List and consensus: hints,
-// differences and callers are learned again from the next pings. An adoption that was
+// Nothing that this package keeps is on disk except through List and consensus: the table
+// of peers is filled again by the next pings. An adoption that was
 // under way is completed by consensus at the next start. A join that was interrupted left
 // a part of the list, and the rest is fetched as after any absence.
 package replica

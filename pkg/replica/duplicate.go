@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"net"
 	"sync"
 	"time"
@@ -19,11 +18,6 @@ import (
 // nothing, so the caller and the node are pinged.
 
 const (
-	// maxCallers bounds how many callers are looked at.
-	maxCallers = 64
-	// callerLasts is how long a caller and what was found of it are remembered after its
-	// last request, to about verifyEvery.
-	callerLasts = 30 * time.Second
 	// unlistedAfter is how long an agent may call before it is reported as unlisted: a new
 	// one is about to register.
 	unlistedAfter = 15 * time.Second
@@ -41,92 +35,10 @@ type caller struct {
 	found       awa.Condition // zero while nothing is known
 }
 
-// callers are the agents whose requests do not match the list, and the last instances of
-// all others.
-type callers struct {
-	mu        sync.Mutex
-	byKey     map[string]caller    // by uid and instance
-	instances map[string]string    // by uid, of agents that answered a ping
-	called    map[string]time.Time // by uid, when an agent called last that matches the list
-}
-
-func newCallers() callers {
-	return callers{byKey: map[string]caller{}, instances: map[string]string{}, called: map[string]time.Time{}}
-}
-
-// answered notes the instance of an agent that answered at the address of its node.
-func (c *callers) answered(self awa.Self) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if _, known := c.instances[self.UID]; known || len(c.instances) < awa.MaxNodes {
-		c.instances[self.UID] = self.Instance
-	}
-}
-
-// conditions are what was found of callers.
-func (c *callers) conditions() []awa.Condition {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	var all []awa.Condition
-	for _, k := range c.byKey {
-		if k.found.Code != "" {
-			all = append(all, k.found)
-		}
-	}
-	return all
-}
-
-// noteCaller remembers an agent of this cluster whose request does not match the list.
-func (r *Replica) noteCaller(from awa.Caller, m awa.Meta) {
-	if from.Cluster != m.Cluster || from.History != m.History || from.Addr == "" || from.Instance == "" {
-		return
-	}
-	listed, ok := r.listed(from.UID)
-	c := &r.callers
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	instance, answered := c.instances[from.UID]
-	switch {
-	case from.UID == r.uid && from.Instance == r.cfg.Instance:
-		return
-	case from.UID != r.uid && ok && listed == from.Addr && (!answered || instance == from.Instance):
-		if _, known := c.called[from.UID]; known || len(c.called) < awa.MaxNodes {
-			c.called[from.UID] = time.Now()
-		}
-		return
-	}
-	key := from.UID + " " + from.Instance
-	k, known := c.byKey[key]
-	if !known && len(c.byKey) >= maxCallers {
-		return
-	}
-	if !known {
-		k.first = time.Now()
-	}
-	k.from, k.last = from, time.Now()
-	c.byKey[key] = k
-}
-
-// CallsSince reports whether the agent of a node has called this one since a time, and still
-// does: then it runs, whatever a ping came to.
-func (r *Replica) CallsSince(uid string, since time.Time) bool {
-	r.callers.mu.Lock()
-	defer r.callers.mu.Unlock()
-	last, ok := r.callers.called[uid]
-	return ok && last.After(since) && time.Since(last) < callerLasts/2
-}
-
-// addr returns where an agent says it is that is not on the list, and calls this one. A voter that was removed from the
-// list has its vote until the others have agreed to take it, which may need that vote.
-func (c *callers) addr(uid string) (addr string, calls bool) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	for _, k := range c.byKey {
-		if k.from.UID == uid && time.Since(k.last) < callerLasts/2 {
-			return k.from.Addr, true
-		}
-	}
-	return "", false
+func (r *Replica) callers() []caller {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.peers.callers()
 }
 
 // watchCallers verifies the remembered callers every few seconds until ctx ends.
@@ -146,32 +58,31 @@ func (r *Replica) watchCallers(ctx context.Context) error {
 	}
 }
 
+// verifyCallers forgets what has fallen silent, and pings some of the callers that are left, in random order.
 func (r *Replica) verifyCallers(ctx context.Context) {
+	r.mu.Lock()
+	r.peers.prune(time.Now(), func(uid string) bool {
+		_, ok := r.list.Agent(uid)
+		return ok
+	})
+	callers := r.peers.callers()
+	r.mu.Unlock()
 	var all sync.WaitGroup
-	for key, k := range r.callers.current() {
+	for _, k := range callers[:min(len(callers), asksInFlight)] {
 		all.Go(func() {
 			found := r.verify(ctx, k)
-			r.callers.mu.Lock()
-			defer r.callers.mu.Unlock()
-			if now, ok := r.callers.byKey[key]; ok {
-				if found.Code != "" && found.Code != now.found.Code {
-					r.log.Warn("a request came from an agent that does not match the node list",
-						"code", string(found.Code), "why", found.Text)
-				}
-				now.found = found
-				r.callers.byKey[key] = now
+			if found.Code != "" && found.Code != k.found.Code {
+				r.log.Warn("a request came from an agent that does not match the node list",
+					"code", string(found.Code), "why", found.Text)
 			}
+			r.note(k.from.UID, func(p *peer) {
+				now := p.callers[k.from.Instance]
+				now.found = found
+				p.callers[k.from.Instance] = now
+			})
 		})
 	}
 	all.Wait()
-}
-
-// current forgets the callers that call no more, and returns the others.
-func (c *callers) current() map[string]caller {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	maps.DeleteFunc(c.byKey, func(_ string, k caller) bool { return time.Since(k.last) > callerLasts })
-	return maps.Clone(c.byKey)
 }
 
 // verify pings a caller, and the node that it claims to be.
@@ -213,7 +124,7 @@ func (r *Replica) verify(ctx context.Context, k caller) awa.Condition {
 		}
 	}
 	// One that can't be pinged counts as long as it calls.
-	fresh, silent := time.Since(k.first) < min(unlistedAfter, 15*r.cfg.Timing.Tick), time.Since(k.last) > callerLasts/2
+	fresh, silent := time.Since(k.first) < min(unlistedAfter, 15*r.cfg.Timing.Tick), time.Since(k.last) > stillCalls
 	if fresh || err != nil && silent {
 		return awa.Condition{}
 	}
@@ -314,17 +225,7 @@ func (r *Replica) suspect() bool {
 	r.mu.Lock()
 	claimed := r.unregistered.Code == awa.Duplicate
 	r.mu.Unlock()
-	if claimed {
-		return true
-	}
-	r.callers.mu.Lock()
-	defer r.callers.mu.Unlock()
-	for _, k := range r.callers.byKey {
-		if k.from.UID == r.uid {
-			return true
-		}
-	}
-	return false
+	return claimed || len(r.peer(r.uid).callers) > 0
 }
 
 // isCopy reports whether another agent with this one's uid answers at the address of

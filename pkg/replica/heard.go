@@ -1,7 +1,10 @@
 package replica
 
 import (
+	"cmp"
 	"math/rand/v2"
+	"slices"
+	"time"
 
 	"are-we-alive/pkg/awa"
 )
@@ -17,61 +20,104 @@ func Caller(l List, addr, instance string) awa.Caller {
 	return c
 }
 
-// Answered is called for each answer to a ping: who leads, who votes, and
-// whether that agent is ahead.
+// Answered notes an answer to a ping: who leads, who votes, and whether that agent is ahead.
 func (r *Replica) Answered(addr string, self awa.Self) {
-	m := r.list.Meta()
 	if self.IsOriginal() {
 		r.replicator.original(addr, self.State)
 	}
 	if self.Cluster == "" || self.UID == r.uid {
 		return
 	}
-	r.callers.answered(self)
-	r.forgetOthersAt(addr, self.UID)
-	r.observe(self.UID, addr, self.Cluster, self.History, self.Position())
-	if self.Cluster != m.Cluster || self.History != m.History {
-		return
+	m := r.list.Meta()
+	ours := self.Cluster == m.Cluster && self.History == m.History
+	listed, ok := r.listed(self.UID)
+	a := answer{at: time.Now(), addr: addr, instance: self.Instance}
+	voters := *cmp.Or(self.Voters, &awa.VoterSet{})
+	// A voter that was away, and whose list is old, also listens to agents that have got a vote since.
+	if ours && (ok || m.Index > 0 && voters.Index > m.Voters.Index && slices.Contains(voters.UIDs, self.UID)) {
+		a.leader, a.voters = self.Leader, voters
 	}
-	r.noteAddr(self.UID, addr)
-	r.learn(self)
-	r.replicator.behind(addr, self.State)
+	r.note(self.UID, func(p *peer) {
+		p.answer = a
+		if !unfit(self) {
+			p.unfit = time.Time{}
+		} else if p.unfit.IsZero() {
+			p.unfit = a.at
+		}
+		if !ok || addr == listed {
+			p.elsewhere = ""
+		} else if ours {
+			p.elsewhere = addr
+		}
+	})
+	r.observe(self.UID, addr, self.Cluster, self.History, self.Position())
+	if ours {
+		r.replicator.behind(addr, self.State)
+	}
 }
 
-// Heard is called for each request that another agent sent: it may have moved,
-// or be ahead.
+// unfit reports whether an agent says that it can't keep a log.
+func unfit(self awa.Self) bool {
+	return slices.ContainsFunc(self.Health, func(code awa.HealthCode) bool {
+		return code == awa.DiskFull || code == awa.DiskReadOnly || code == awa.DataDamaged
+	})
+}
+
+// Heard notes a request of another agent: it may have moved, be ahead, or be a copy.
 func (r *Replica) Heard(from awa.Caller) {
-	m := r.list.Meta()
-	if from.Cluster == "" {
+	if from.Cluster == "" || from.UID == r.uid && from.Instance == r.cfg.Instance {
 		return
 	}
-	r.noteCaller(from, m)
+	m := r.list.Meta()
+	ours := from.Cluster == m.Cluster && from.History == m.History
+	listed, ok := r.listed(from.UID)
+	// While an agent answers at the address on the list, a caller from elsewhere is a copy of it.
+	moved := ok && from.UID != r.uid && from.Addr != listed && r.offline(from.UID)
+	r.note(from.UID, func(p *peer) {
+		p.ip = from.IP
+		if !ours || from.Addr == "" {
+			return
+		}
+		if moved {
+			p.elsewhere = from.Addr
+		}
+		p.call(from, from.UID != r.uid && from.Addr == listed, time.Now())
+	})
 	if from.UID == r.uid {
 		return
 	}
-	addr := from.Addr
-	if listed, ok := r.listed(from.UID); ok && addr == "" {
-		addr = listed
+	r.observe(from.UID, cmp.Or(from.Addr, listed), from.Cluster, from.History,
+		awa.Position{State: from.State, Digest: from.Digest})
+	if ours {
+		r.behind(from, from.State)
 	}
-	r.observe(from.UID, addr, from.Cluster, from.History, awa.Position{State: from.State, Digest: from.Digest})
-	if from.Cluster != m.Cluster || from.History != m.History {
-		return
-	}
-	r.called(from)
-	r.behind(from, from.State)
 }
 
-// called notes the address that an agent states as its own when it does not
-// answer at the one on the list: the majority that could change the list may
-// be waiting for it. When it does answer there, the caller is a copy of it.
-func (r *Replica) called(from awa.Caller) {
-	if listed, ok := r.listed(from.UID); !ok || from.Addr == "" || from.Addr == listed {
-		return
-	}
-	if r.offline(from.UID) {
-		r.noteAddr(from.UID, from.Addr)
+// call notes a request. asListed is set if the caller states the address of its node.
+func (p *peer) call(from awa.Caller, asListed bool, now time.Time) {
+	switch {
+	case from.Instance == "": // the first release has none
+	case asListed && (p.answer.at.IsZero() || p.answer.instance == from.Instance):
+		p.called = now
+	default:
+		if p.callers == nil {
+			p.callers = map[string]caller{}
+		}
+		k := p.callers[from.Instance]
+		k.from, k.first, k.last = from, cmp.Or(k.first, now), now
+		p.callers[from.Instance] = k
 	}
 }
+
+// CallsSince reports whether the agent of a node has called this one since a time, and still
+// does: then it runs, whatever a ping came to.
+func (r *Replica) CallsSince(uid string, since time.Time) bool {
+	last := r.peer(uid).called
+	return last.After(since) && time.Since(last) < stillCalls
+}
+
+// CallerIP returns the IP address from which an agent has called last, "" if it has not called.
+func (r *Replica) CallerIP(uid string) string { return r.peer(uid).ip }
 
 // behind notes the state of an agent that may be ahead. When the list is too old to know
 // it, it is asked where it says it is; failing that, a contact may know as much.

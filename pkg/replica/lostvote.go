@@ -77,7 +77,7 @@ func (r *Replica) predecessor() (n awa.Node, ok bool) {
 
 // voteLost reports whether this agent has taken the place of the only voter, as far as can be seen now.
 func (r *Replica) voteLost(ctx context.Context, before awa.Node) bool {
-	if _, calls := r.callers.addr(before.UID); calls || r.CallsSince(before.UID, time.Time{}) {
+	if _, calls := r.peer(before.UID).callsFrom(time.Now()); calls || r.CallsSince(before.UID, time.Time{}) {
 		return false
 	}
 	var others []string

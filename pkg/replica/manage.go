@@ -51,8 +51,8 @@ func (r *Replica) changeVoters(ctx context.Context) bool {
 
 // tend looks after this agent's own part in Raft.
 func (r *Replica) tend(ctx context.Context) error {
-	_, voters, _ := r.claim()
-	if err := r.raft.Maintain(ctx, voters); err != nil {
+	claimed, _ := r.claim()
+	if err := r.raft.Maintain(ctx, claimed.voters.UIDs); err != nil {
 		return err
 	}
 	if err := r.reconcile(ctx); err != nil {
@@ -92,8 +92,8 @@ func (r *Replica) agents() []consensus.Agent {
 		a := consensus.Agent{UID: n.UID, Listed: n.UID != leaver && (n.Ephemeral == "" || !others)}
 		if s, ok := r.cfg.Seen(n.UID); ok {
 			a.Online, a.For = s.Online, s.For
-			if s.Unfit > 0 { // it keeps no entry of the log
-				a.Online, a.For = false, s.Unfit
+			if since := r.peer(n.UID).unfit; s.Online && !since.IsZero() { // it keeps no entry of the log
+				a.Online, a.For = false, time.Since(since)
 			}
 		}
 		all[n.UID] = a
@@ -101,7 +101,7 @@ func (r *Replica) agents() []consensus.Agent {
 	voters := r.list.Meta().Voters.UIDs
 	for _, uid := range voters {
 		if _, listed := all[uid]; !listed {
-			_, calls := r.callers.addr(uid)
+			_, calls := r.peer(uid).callsFrom(time.Now())
 			all[uid] = consensus.Agent{UID: uid, Online: calls}
 		}
 	}

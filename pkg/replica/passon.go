@@ -141,7 +141,11 @@ func (r *Replica) whoMayLead(hops int) []string {
 	if hops > 1 || hops == 1 && len(online) > 0 {
 		return online
 	}
-	for _, uid := range r.nearestFirst(slices.Concat(r.Voters(), r.claimants())) {
+	uids := slices.Clone(r.Voters())
+	for _, c := range r.claims() {
+		uids = append(uids, c.leader)
+	}
+	for _, uid := range r.nearestFirst(uids) {
 		add(uid)
 	}
 	if hops > 0 {

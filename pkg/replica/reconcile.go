@@ -206,9 +206,9 @@ func (r *Replica) rebase(ctx context.Context, addr string, to awa.Self, why stri
 		return false, err
 	}
 	r.mu.Lock()
-	clear(r.differences)
-	clear(r.views)
-	clear(r.moved)
+	for _, p := range r.peers { // all this was about the other list
+		p.differs, p.answer.leader, p.answer.voters, p.elsewhere = difference{}, "", awa.VoterSet{}, ""
+	}
 	r.mu.Unlock()
 	r.ledSince.Store(new(time.Now()))
 	r.setOwn("", "")

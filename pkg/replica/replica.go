@@ -6,7 +6,6 @@ import (
 	"errors"
 	"log/slog"
 	"net"
-	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -65,9 +64,6 @@ type Seen struct {
 	Elsewhere bool
 	For       time.Duration // since it is so
 	RTT       time.Duration // of its last answer; 0 without one
-	// Unfit is how long it has been saying that it can't write to its disk, 0
-	// when it can.
-	Unfit time.Duration
 }
 
 // Config is what a Replica needs. All fields but Contacts and ClusterName must be set.
@@ -130,21 +126,16 @@ type Replica struct {
 	raft       *consensus.Consensus
 	replicator *replicator
 
-	mu    sync.Mutex
-	views map[string]view   // by uid, of agents on the list: who leads, as they say
-	moved map[string]string // uid → address, of agents met elsewhere than the list says
-	// differences are what agents said of lists that are not of our line, by uid.
-	differences  map[string]difference
-	successors   map[string]successor // by uid
-	leaver       leaver               // the last one
-	own          awa.Condition        // of this agent's own list; zero when it is well
-	setAsideIn   string               // what HasSetAside of the list says
-	unregistered awa.Condition        // why this agent is not registered as configured; zero when it is
-	ownName      string               // of this agent, as configured
-	ownAddr      string               // where this agent is, as it is to stand on the list
-	silentAddr   string               // an address of this agent's entry at which nobody answered it
-	silentSince  time.Time            // since when
-	callers      callers
+	mu           sync.Mutex
+	peers        peerTable
+	leaver       leaver        // the last one
+	own          awa.Condition // of this agent's own list; zero when it is well
+	setAsideIn   string        // what HasSetAside of the list says
+	unregistered awa.Condition // why this agent is not registered as configured; zero when it is
+	ownName      string        // of this agent, as configured
+	ownAddr      string        // where this agent is, as it is to stand on the list
+	silentAddr   string        // an address of this agent's entry at which nobody answered it
+	silentSince  time.Time     // since when
 
 	rejoin   atomic.Bool // see Config; cleared once this agent is registered
 	takeOver atomic.Bool // likewise
@@ -168,9 +159,8 @@ type Replica struct {
 // New makes a Replica; it starts nothing.
 func New(cfg Config) *Replica {
 	cfg.Timing = cfg.Timing.WithDefaults()
-	r := &Replica{cfg: cfg, list: cfg.List, log: cfg.Log, uid: cfg.List.Meta().UID, views: map[string]view{},
-		moved: map[string]string{}, differences: map[string]difference{}, successors: map[string]successor{},
-		rebased: make(chan struct{}, 1), wakeManager: make(chan struct{}, 1), callers: newCallers()}
+	r := &Replica{cfg: cfg, list: cfg.List, log: cfg.Log, uid: cfg.List.Meta().UID, peers: peerTable{},
+		rebased: make(chan struct{}, 1), wakeManager: make(chan struct{}, 1)}
 	r.led.Store(new(time.Now()))
 	r.ledSince.Store(new(time.Now()))
 	r.rejoin.Store(cfg.Rejoin)
@@ -242,65 +232,6 @@ func (r *Replica) HandOver() { r.raft.HandOver("") }
 // IsLeader reports whether this agent is the leader.
 func (r *Replica) IsLeader() bool { return r.raft.IsLeader() }
 
-// Leader returns the uid of the leader as far as known, "" for none. A voter knows
-// it from Raft, others from what the agents say. One that is offline leads only as long
-// as a voter that is online says so.
-func (r *Replica) Leader() string {
-	if uid, voting := r.raft.Leader(); voting {
-		return uid
-	}
-	uid, _, agree := r.claim()
-	if agree == 0 && r.offline(uid) {
-		return ""
-	}
-	return uid
-}
-
-// Leaderless returns how long no leader has been known, to about a Timing.Tick; 0 while
-// one is.
-func (r *Replica) Leaderless() time.Duration {
-	if r.Leader() != "" {
-		return 0
-	}
-	return time.Since(*r.led.Load())
-}
-
-// ElectionMost is how long the voters may have no leader for an election alone.
-const ElectionMost = 10 * time.Second
-
-// noteLeader notes that a leader is known.
-func (r *Replica) noteLeader() {
-	if time.Since(*r.led.Load()) > ElectionMost {
-		r.ledSince.Store(new(time.Now()))
-	}
-	r.led.Store(new(time.Now()))
-}
-
-// ledFor returns for how long this agent has known a leader of its history.
-func (r *Replica) ledFor() time.Duration {
-	if r.Leaderless() > ElectionMost {
-		return 0
-	}
-	return time.Since(*r.ledSince.Load())
-}
-
-// Voters returns the uids of the voters as far as known: on a voter those of Raft, and on
-// other agents those that the leader names. Without a leader they are the last ones that any agent
-// knows of: others may have been chosen while this one was away.
-func (r *Replica) Voters() []string {
-	own := r.list.Meta().Voters
-	if r.Leader() == "" {
-		return r.lastVoters(own)
-	}
-	if slices.Contains(own.UIDs, r.uid) {
-		return own.UIDs
-	}
-	if _, voters, _ := r.claim(); len(voters) > 0 {
-		return voters
-	}
-	return own.UIDs
-}
-
 // Describe fills in what the answer to a ping says of the replication.
 func (r *Replica) Describe(self *awa.Self) {
 	m := r.list.Meta()
@@ -338,21 +269,8 @@ func (r *Replica) DropStreams() int { return r.raft.DropStreams() }
 
 // addr returns the address of an agent by its uid.
 func (r *Replica) addr(uid string) (string, bool) {
-	r.mu.Lock()
-	addr, ok := r.moved[uid]
-	r.mu.Unlock()
-	// Whoever answers elsewhere under its uid counts only while it does not
-	// answer where the list says.
-	if ok && !r.online(uid) {
-		return addr, true
-	}
-	if addr, ok := r.listed(uid); ok {
-		return addr, true
-	}
-	if h, ok := r.currentSuccessors()[uid]; ok {
-		return h.addr, true
-	}
-	return r.callers.addr(uid)
+	listed, _ := r.listed(uid)
+	return r.peer(uid).addr(listed, r.online(uid), time.Now())
 }
 
 // online reports whether another agent was online when this one looked.
@@ -367,22 +285,12 @@ func (r *Replica) offline(uid string) bool {
 	return ok && !seen.Online
 }
 
+// listed returns the address that the list has for an agent, "" for none.
 func (r *Replica) listed(uid string) (string, bool) {
-	n, ok := r.list.Agent(uid)
-	return n.Addr(), ok
-}
-
-// noteAddr notes where an agent answers. When all voters have moved, the list
-// can't say so before they have found each other.
-func (r *Replica) noteAddr(uid, addr string) {
-	listed, ok := r.listed(uid)
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if !ok || listed == addr {
-		delete(r.moved, uid)
-		return
+	if n, ok := r.list.Agent(uid); ok {
+		return n.Addr(), true
 	}
-	r.moved[uid] = addr
+	return "", false
 }
 
 // name returns a node's name by its agent's uid, or the uid itself.

@@ -29,17 +29,21 @@ const (
 	// successorFor is how long a successor counts as on the list, where it is about
 	// to be.
 	successorFor = 15 * time.Second
-	// maxSuccessors bounds how many there are at a time.
-	maxSuccessors = 5
 )
 
 // awaitSuccessor waits until the agent that takes over an entry by an edit has its
 // vote, if one is needed, or for succeedWithin.
 func (r *Replica) awaitSuccessor(ctx context.Context, e awa.ParsedEdit) {
 	uid, s, ok := r.successorOf(e)
-	if !ok || uid == r.uid || !r.admit(uid, s) { // this agent leads, so it has its vote
+	if !ok || uid == r.uid { // this agent leads, so it has its vote
 		return
 	}
+	for other, old := range r.currentSuccessors() {
+		if other == s.of || old.of == s.of { // reinstalled once more
+			r.note(other, func(p *peer) { p.succeeds = successor{} })
+		}
+	}
+	r.note(uid, func(p *peer) { p.succeeds = s })
 	r.awaitVoters(ctx, func() bool { return !r.needs(uid, s) })
 }
 
@@ -57,22 +61,6 @@ func (r *Replica) awaitVoters(ctx context.Context, settled func() bool) {
 		}
 		return false
 	})
-}
-
-// admit makes an agent a successor, unless there are many.
-func (r *Replica) admit(uid string, s successor) bool {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	for other, old := range r.successors {
-		if other == s.of || old.of == s.of || time.Now().After(old.until) { // reinstalled once more
-			delete(r.successors, other)
-		}
-	}
-	if _, known := r.successors[uid]; !known && len(r.successors) >= maxSuccessors {
-		return false
-	}
-	r.successors[uid] = s
-	return true
 }
 
 // needs reports whether a successor still has to get a vote: it takes the place of
@@ -110,11 +98,5 @@ func (r *Replica) successorOf(e awa.ParsedEdit) (uid string, s successor, ok boo
 func (r *Replica) currentSuccessors() map[string]successor {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	all := map[string]successor{}
-	for uid, s := range r.successors {
-		if time.Now().Before(s.until) {
-			all[uid] = s
-		}
-	}
-	return all
+	return r.peers.successors(time.Now())
 }

@@ -2,59 +2,14 @@ package replica
 
 import (
 	"fmt"
+	"maps"
+	"slices"
 	"testing"
 	"time"
 
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/awatest/testlist"
 )
-
-// Strangers can't make an agent remember more and more: what they say is kept up to a bound, and what is
-// known already is kept up to date beyond it.
-func TestBounds(t *testing.T) {
-	r := knowsTwoVoters(t, &others{})
-	m := r.list.Meta()
-	uid := func(i int) string { return fmt.Sprint("u", i) }
-	addr := func(i int) string { return fmt.Sprintf("h%d:1", i) }
-	for name, test := range map[string]struct {
-		most int
-		add  func(i int)
-		len  func() int
-	}{
-		"differences": {maxDifferences, func(i int) { r.observe(uid(i), "", "d", m.History, awa.Position{}) },
-			func() int { return len(r.differences) }},
-		"callers": {maxCallers, func(i int) {
-			r.noteCaller(awa.Caller{UID: uid(i), Cluster: m.Cluster, History: m.History, Addr: "a:1", Instance: "i"}, m)
-		}, func() int { return len(r.callers.byKey) }},
-		"instances": {awa.MaxNodes, func(i int) { r.callers.answered(awa.Self{UID: uid(i)}) },
-			func() int { return len(r.callers.instances) }},
-		"servers of the original program": {maxOriginals, func(i int) { r.replicator.originals.note(addr(i), 1) },
-			func() int { return len(r.replicator.originals.states) }},
-		"agents that are ahead": {maxHints, func(i int) { r.replicator.behind("ahead"+addr(i), 9) },
-			func() int { return len(r.replicator.hints) }},
-		"successors": {maxSuccessors, func(i int) { r.admit(uid(i), successor{of: addr(i), until: time.Now().Add(time.Hour)}) },
-			func() int { return len(r.successors) }},
-		"addresses that had nothing": {64 * maxHints, func(i int) { r.replicator.gaveNothing(addr(i)) },
-			func() int { return len(r.replicator.idle) }},
-	} {
-		t.Run(name, func(t *testing.T) {
-			for i := range test.most {
-				test.add(i)
-			}
-			if n := test.len(); n != test.most {
-				t.Errorf("of %d there are %d", test.most, n)
-			}
-			test.add(0) // is known
-			if n := test.len(); n != test.most {
-				t.Errorf("after one that was known there are %d", n)
-			}
-			test.add(test.most)
-			if n := test.len(); n > test.most {
-				t.Errorf("there are %d", n)
-			}
-		})
-	}
-}
 
 // What an agent says of one that is not on its list, and whose list is another one.
 func TestConditions_OtherLists(t *testing.T) {
@@ -235,5 +190,49 @@ func TestNoMajority(t *testing.T) {
 				t.Errorf("it says %q", got)
 			}
 		})
+	}
+}
+
+func TestPeers_prune(t *testing.T) {
+	now := time.Now()
+	long := now.Add(-remembered - 1)
+	table := peerTable{
+		"listed":    {touched: long, callers: map[string]caller{"gone": {last: long}, "calls": {last: now}}},
+		"removed":   {touched: long},
+		"new":       {touched: now},
+		"new voter": {touched: long, answer: answer{voters: awa.VoterSet{Index: 2, UIDs: []string{"new voter"}}}},
+		"old voter": {touched: long, answer: answer{voters: awa.VoterSet{Index: 1, UIDs: []string{"old voter"}}}},
+	}
+	table.prune(now, func(uid string) bool { return uid == "listed" })
+	if got := slices.Sorted(maps.Keys(table)); !slices.Equal(got, []string{"listed", "new", "new voter"}) {
+		t.Errorf("it keeps %q", got)
+	}
+	if got := table.callers(); len(got) != 1 || !got[0].last.Equal(now) {
+		t.Errorf("the callers are %+v", got)
+	}
+}
+
+func TestPeer_addr(t *testing.T) {
+	now := time.Now()
+	called := func(ago time.Duration) peer {
+		return peer{callers: map[string]caller{"i": {from: awa.Caller{Addr: "b:1"}, last: now.Add(-ago)}}}
+	}
+	for name, test := range map[string]struct {
+		peer   peer
+		listed string
+		online bool
+		want   string
+	}{
+		"unknown":            {peer{}, "", false, ""},
+		"moved":              {peer{elsewhere: "b:1"}, "a:1", false, "b:1"},
+		"copied":             {peer{elsewhere: "b:1"}, "a:1", true, "a:1"},
+		"about to take over": {peer{succeeds: successor{addr: "b:1", until: now.Add(1)}}, "", false, "b:1"},
+		"did not take over":  {peer{succeeds: successor{addr: "b:1", until: now}}, "", false, ""},
+		"removed and calls":  {called(0), "", false, "b:1"},
+		"removed and silent": {called(stillCalls), "", false, ""},
+	} {
+		if got, ok := test.peer.addr(test.listed, test.online, now); got != test.want || ok != (got != "") {
+			t.Errorf("%s: it is at %q, %t", name, got, ok)
+		}
 	}
 }

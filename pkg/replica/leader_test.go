@@ -25,27 +25,21 @@ func says(i, leader int, voters ...int) awa.Self {
 }
 
 func TestLeader_AsOthersSay(t *testing.T) {
-	lies := func(i int, voters ...int) awa.Self {
+	leads := func(i int, index, term uint64, voters ...int) awa.Self {
 		s := says(i, i, voters...)
-		s.Voters.Index, s.Voters.Term = 1<<62, 1<<64-1
+		s.Voters.Index, s.Voters.Term = index, term
 		return s
 	}
 	for name, test := range map[string]struct {
 		answers []awa.Self
 		want    int
 	}{
-		"the leader alone":     {[]awa.Self{says(1, 1, 1, 2, 3)}, 1},
-		"with its voters":      {[]awa.Self{says(1, 1, 1, 2, 3), says(2, 1, 1, 2, 3), says(3, 1)}, 1},
-		"a follower names one": {[]awa.Self{says(4, 1)}, 0},
-		"a liar alone":         {[]awa.Self{lies(4, 4)}, 4},
-		"a liar first":         {[]awa.Self{lies(4, 4), says(1, 1, 1, 2, 3), says(2, 1)}, 1},
-		"a liar last":          {[]awa.Self{says(1, 1, 1, 2, 3), says(2, 1), lies(4, 4)}, 1},
-		"a liar with the voters of others": {[]awa.Self{says(1, 1, 1, 2, 3), says(2, 1), says(3, 1), lies(4, 1, 2, 3, 4)},
-			1},
-		"a liar that is honest again": {[]awa.Self{lies(4, 4), says(4, 1), says(1, 1, 1, 2)}, 1},
-		"the next leader": {[]awa.Self{says(1, 1, 1, 2, 3), says(2, 1), says(3, 1),
-			says(2, 2, 1, 2, 3), says(3, 2)}, 2},
-		"of two the one that said so last": {[]awa.Self{lies(4, 4), says(1, 1, 1)}, 1},
+		"the leader alone":                 {[]awa.Self{says(1, 1, 1, 2, 3)}, 1},
+		"with its voters":                  {[]awa.Self{says(1, 1, 1, 2, 3), says(2, 1, 1, 2, 3), says(3, 1)}, 1},
+		"a follower names one":             {[]awa.Self{says(4, 1)}, 0},
+		"a later term":                     {[]awa.Self{leads(2, 1, 2, 1, 2, 3), says(1, 1, 1, 2, 3), says(3, 1)}, 2},
+		"a founder that was put back":      {[]awa.Self{leads(2, 7, 2, 1, 2, 3), leads(1, 1, 3, 1)}, 2},
+		"one that has stepped down":        {[]awa.Self{leads(4, 1, 9, 4), says(4, 1), says(1, 1, 1, 2)}, 1},
 		"an agent that is not on the list": {[]awa.Self{says(99, 99, 99)}, 0},
 		"a leader without voters": {[]awa.Self{{UID: fmt.Sprintf("%032x", 1), Leader: fmt.Sprintf("%032x", 1),
 			Voters: &awa.VoterSet{Index: 9}}}, 0},
@@ -114,43 +108,6 @@ func TestLeader_OthersAway(t *testing.T) {
 	}
 }
 
-// What agents said that are not on the list any more is forgotten.
-func TestLearn_Removed(t *testing.T) {
-	st := testlist.New(t, testlist.Changes(t, 3))
-	r := New(Config{List: st, Peers: &others{}, Seen: seenAs(nil), Log: slog.New(slog.DiscardHandler)})
-	for i := range 3 {
-		r.learn(says(i+1, i+1, 1, 2, 3))
-	}
-	if err := st.Apply([]awa.Change{{ID: 4, Action: awa.Delete, Data: `{"id":3}`}}); err != nil {
-		t.Fatal(err)
-	}
-	r.learn(says(1, 1, 1, 2))
-	if all := r.claimants(); len(all) != 2 || slices.Contains(all, testlist.UID(3)) {
-		t.Errorf("it asks %v", all)
-	}
-}
-
-// An edit is tried at all that say they lead, the likeliest first, and at no more than there can be voters.
-func TestClaimants(t *testing.T) {
-	r := New(Config{List: testlist.New(t, testlist.Changes(t, awa.MaxVoters+2)), Peers: &others{}, Seen: seenAs(nil),
-		Log: slog.New(slog.DiscardHandler)})
-	if all := r.claimants(); len(all) != 0 {
-		t.Errorf("they are %v", all)
-	}
-	r.learn(says(1, 1, 1, 2))
-	r.learn(says(2, 1))
-	for i := range awa.MaxVoters {
-		r.learn(says(i+3, i+3, i+3))
-		if want := min(i+2, awa.MaxVoters); len(r.claimants()) != want {
-			t.Errorf("there are %d, not %d", len(r.claimants()), want)
-		}
-	}
-	all := r.claimants()
-	if all[0] != testlist.UID(1) || slices.Contains(all, testlist.UID(2)) || slices.Contains(all[1:], all[0]) {
-		t.Errorf("they are %v", all)
-	}
-}
-
 // pinged answers pings from a list, by address.
 type pinged struct {
 	Peers
@@ -164,4 +121,12 @@ func (p pinged) Ping(_ context.Context, addr string, _ bool) (awa.Self, error) {
 		return awa.Self{}, refused
 	}
 	return self, nil
+}
+
+// learn has an agent of this history answer at its address.
+func (r *Replica) learn(self awa.Self) {
+	m := r.list.Meta()
+	self.Cluster, self.History = m.Cluster, m.History
+	addr, _ := r.listed(self.UID)
+	r.Answered(addr, self)
 }
