@@ -262,7 +262,7 @@ func TestHandlers_alertmanager_released(t *testing.T) {
 	ownFolder(t, "/etc")
 	a := startAlertmanager(t)
 	must(t, "mkdir", handlerFolder)
-	if err := os.WriteFile(handlerFolder+"/released", text, 0o755); err != nil {
+	if err := testaid.WriteProgram(handlerFolder+"/released", text, 0o755); err != nil {
 		t.Fatal(err)
 	}
 	s := handlerSite(t, "released", "url=http://127.0.0.1:9093\n", "--on-event-repeat", "10s")
@@ -280,7 +280,7 @@ func TestHandlers_alertmanager_many(t *testing.T) {
 		testaid.Skip(t, err, "; test/install-debian.sh installs it")
 	}
 	dir := t.TempDir()
-	if err := os.WriteFile(filepath.Join(dir, "curl"), []byte("#!/bin/sh\nexec cat\n"), 0o755); err != nil {
+	if err := testaid.WriteProgram(filepath.Join(dir, "curl"), []byte("#!/bin/sh\nexec cat\n"), 0o755); err != nil {
 		t.Fatal(err)
 	}
 	var events []object

@@ -74,7 +74,7 @@ func newNotices(t *testing.T) *notices {
 // write replaces the handler, as a package does: by a new file.
 func (n *notices) write(text string) {
 	n.t.Helper()
-	if err := errors.Join(os.WriteFile(n.program+".new", []byte("#!/bin/sh\n"+text+"\n"), 0o755),
+	if err := errors.Join(testaid.WriteProgram(n.program+".new", []byte("#!/bin/sh\n"+text+"\n"), 0o755),
 		os.Rename(n.program+".new", n.program)); err != nil {
 		n.t.Fatal(err)
 	}

@@ -4,7 +4,6 @@ package daemon_test
 
 import (
 	"fmt"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -96,7 +95,7 @@ func TestEvents(t *testing.T) {
 func TestOnEvent_fails(t *testing.T) {
 	t.Parallel()
 	program := filepath.Join(t.TempDir(), "program")
-	if err := os.WriteFile(program, []byte("#!/bin/sh\necho no mail server >&2\nexit 1\n"), 0o755); err != nil {
+	if err := testaid.WriteProgram(program, []byte("#!/bin/sh\necho no mail server >&2\nexit 1\n"), 0o755); err != nil {
 		t.Fatal(err)
 	}
 	c := awatest.New(t, 3, awatest.Configure(func(_ int, cfg *daemon.Config) { cfg.OnEvent = program }))

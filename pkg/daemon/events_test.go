@@ -16,6 +16,7 @@ import (
 
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/awatest"
+	"are-we-alive/pkg/awatest/testaid"
 	"are-we-alive/pkg/daemon"
 )
 
@@ -106,7 +107,7 @@ func TestOnEvent(t *testing.T) {
 	folder := t.TempDir()
 	program := func(name string) string {
 		path := filepath.Join(folder, name)
-		if err := os.WriteFile(path, []byte("#!/bin/sh\ncat >>"+path+".got\n"), 0o755); err != nil {
+		if err := testaid.WriteProgram(path, []byte("#!/bin/sh\ncat >>"+path+".got\n"), 0o755); err != nil {
 			t.Fatal(err)
 		}
 		return path

@@ -19,6 +19,7 @@ import (
 
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/awatest"
+	"are-we-alive/pkg/awatest/testaid"
 	"are-we-alive/pkg/daemon"
 )
 
@@ -66,7 +67,7 @@ func TestOldList(t *testing.T) {
 	}))
 	defer node.Close()
 	program := filepath.Join(t.TempDir(), "program")
-	if err := os.WriteFile(program, []byte("#!/bin/sh\ncat >>"+program+".got\n"), 0o755); err != nil {
+	if err := testaid.WriteProgram(program, []byte("#!/bin/sh\ncat >>"+program+".got\n"), 0o755); err != nil {
 		t.Fatal(err)
 	}
 	c := awatest.New(t, 2, withWeb(func(cfg *daemon.Config) {

@@ -359,7 +359,7 @@ func TestLook_notify(t *testing.T) {
 	w := newWorld(1)
 	s := w.server(t)
 	s.Notify, s.OnEvent = true, filepath.Join(t.TempDir(), "notify")
-	if err := os.WriteFile(s.OnEvent, []byte("#!/bin/sh\necho no mail server; exit 1\n"), 0o700); err != nil {
+	if err := testaid.WriteProgram(s.OnEvent, []byte("#!/bin/sh\necho no mail server; exit 1\n"), 0o700); err != nil {
 		t.Fatal(err)
 	}
 	found := Look(t.Context(), s)
@@ -374,7 +374,7 @@ func TestLook_notify(t *testing.T) {
 func TestLook_oldName(t *testing.T) {
 	folder := t.TempDir()
 	const getent = "#!/bin/sh\n[ \"$*\" = '-s dns ahosts -- localhost' ] && echo '10.9.9.9        STREAM localhost'\n"
-	if err := os.WriteFile(filepath.Join(folder, "getent"), []byte(getent), 0o700); err != nil {
+	if err := testaid.WriteProgram(filepath.Join(folder, "getent"), []byte(getent), 0o700); err != nil {
 		t.Fatal(err)
 	}
 	t.Setenv("PATH", folder+":"+os.Getenv("PATH"))

@@ -21,7 +21,7 @@ import (
 func script(t *testing.T, text string) string {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), "program")
-	if err := os.WriteFile(path, []byte("#!/bin/sh\n"+text+"\n"), 0o755); err != nil {
+	if err := testaid.WriteProgram(path, []byte("#!/bin/sh\n"+text+"\n"), 0o755); err != nil {
 		t.Fatal(err)
 	}
 	return path
@@ -136,7 +136,7 @@ func TestCheck(t *testing.T) {
 	folder := t.TempDir()
 	at := func(name string, mode os.FileMode) string {
 		path := filepath.Join(folder, name)
-		if err := os.WriteFile(path, []byte("#!/bin/sh\n"), 0o755); err != nil {
+		if err := testaid.WriteProgram(path, []byte("#!/bin/sh\n"), 0o755); err != nil {
 			t.Fatal(err)
 		}
 		if err := os.Chmod(path, mode); err != nil {
@@ -146,7 +146,7 @@ func TestCheck(t *testing.T) {
 	}
 	holding := func(name, text string) string {
 		path := at(name, 0o755)
-		if err := os.WriteFile(path, []byte(text), 0o755); err != nil {
+		if err := testaid.WriteProgram(path, []byte(text), 0o755); err != nil {
 			t.Fatal(err)
 		}
 		return path
@@ -217,7 +217,7 @@ func TestProgram_user(t *testing.T) {
 	}
 	defer os.RemoveAll(folder)
 	program := filepath.Join(folder, "program")
-	if err := errors.Join(os.Chmod(folder, 0o755), os.WriteFile(program, []byte("#!/bin/sh\nid -u\n"), 0o755)); err != nil {
+	if err := errors.Join(os.Chmod(folder, 0o755), testaid.WriteProgram(program, []byte("#!/bin/sh\nid -u\n"), 0o755)); err != nil {
 		t.Fatal(err)
 	}
 	log := &testaid.Log{}

@@ -57,7 +57,7 @@ func (h *host) knows(agents ...*agent) {
 func (c *cluster) notifies(more string) {
 	c.t.Helper()
 	script := filepath.Join(c.dir, "script")
-	if err := os.WriteFile(script, []byte("#!/bin/sh\ncat >>"+c.dir+"/told\n"), 0o755); err != nil {
+	if err := testaid.WriteProgram(script, []byte("#!/bin/sh\ncat >>"+c.dir+"/told\n"), 0o755); err != nil {
 		c.t.Fatal(err)
 	}
 	for _, a := range c.agents {

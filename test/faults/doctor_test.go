@@ -32,7 +32,7 @@ func newServers(t *testing.T) (*cluster, []server) {
 	c.names = newNameServer(c.net.bridge)
 	c.newKey(filepath.Base(c.clusterKey()))
 	scp := "#!/bin/sh\ncp " + c.clusterKey() + " \"$2\"\n" // what every server has as its key
-	if err := os.WriteFile(filepath.Join(c.dir, "scp"), []byte(scp), 0o755); err != nil {
+	if err := testaid.WriteProgram(filepath.Join(c.dir, "scp"), []byte(scp), 0o755); err != nil {
 		t.Fatal(err)
 	}
 	var all []server

@@ -32,7 +32,7 @@ while [ $# -gt 2 ]; do shift; done
 exec nsenter --target "$(cat "` + f.dir + `/$1")" --all --wdns=/root env -i HOME=/root LC_ALL=C.UTF-8 \
 	PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin sh -c "$2"
 `
-	if err := os.WriteFile(filepath.Join(f.dir, "ssh"), []byte(ssh), 0o755); err != nil {
+	if err := testaid.WriteProgram(filepath.Join(f.dir, "ssh"), []byte(ssh), 0o755); err != nil {
 		t.Fatal(err)
 	}
 	text := "[are_we_alive]\n"

@@ -225,7 +225,7 @@ func TestBuild_rpmlint(t *testing.T) {
 	// that takes these for the machine's own.
 	bin := t.TempDir()
 	cpio := "#!/bin/sh\nexec " + testaid.Tool(t, "cpio") + " --no-absolute-filenames \"$@\"\n"
-	if err := os.WriteFile(filepath.Join(bin, "cpio"), []byte(cpio), 0o755); err != nil {
+	if err := testaid.WriteProgram(filepath.Join(bin, "cpio"), []byte(cpio), 0o755); err != nil {
 		t.Fatal(err)
 	}
 	t.Setenv("PATH", bin+":"+os.Getenv("PATH"))

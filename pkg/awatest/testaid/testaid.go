@@ -15,6 +15,7 @@ import (
 	"os/exec"
 	"sync"
 	"sync/atomic"
+	"syscall"
 	"testing"
 	"time"
 )
@@ -189,4 +190,12 @@ func Serve(t testing.TB, s Server) (addr string) {
 		}
 	})
 	return ln.Addr().String()
+}
+
+// WriteProgram is os.WriteFile for a file that is to be run. No process is started meanwhile: it would inherit the open
+// file for a moment, and the system refuses to run a file that is open for writing (go.dev/issue/22315).
+func WriteProgram(path string, text []byte, mode os.FileMode) error {
+	syscall.ForkLock.RLock()
+	defer syscall.ForkLock.RUnlock()
+	return os.WriteFile(path, text, mode)
 }
