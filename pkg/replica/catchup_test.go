@@ -61,16 +61,15 @@ func TestCatchUp(t *testing.T) {
 		from   []string
 		leader string
 		asked  []string
-		idle   []string // not to be asked again soon
+		failed bool
 		takes  time.Duration
 	}{
-		"the first has it":       {[]string{"has:1", "empty:1"}, "", []string{"has:1"}, nil, 0},
-		"the first has nothing":  {[]string{"empty:1", "has:1"}, "", []string{"empty:1", "has:1"}, []string{"empty:1"}, 0},
-		"the leader has nothing": {[]string{"empty:1", "has:1"}, "empty:1", []string{"empty:1"}, []string{"empty:1"}, 0},
-		"the leader refuses": {[]string{"refuses:1", "has:1"}, "refuses:1", []string{"refuses:1", "has:1"},
-			[]string{"refuses:1"}, 0},
-		"the first hangs": {[]string{"hangs:1", "has:1"}, "", []string{"hangs:1", "has:1"}, nil, hedge},
-		"all hang":        {[]string{"hangs:1"}, "", []string{"hangs:1"}, []string{"hangs:1"}, syncTimeout},
+		"the first has it":       {[]string{"has:1", "empty:1"}, "", []string{"has:1"}, false, 0},
+		"the first has nothing":  {[]string{"empty:1", "has:1"}, "", []string{"empty:1", "has:1"}, false, 0},
+		"the leader has nothing": {[]string{"empty:1", "has:1"}, "empty:1", []string{"empty:1"}, false, 0},
+		"the leader refuses":     {[]string{"refuses:1", "has:1"}, "refuses:1", []string{"refuses:1", "has:1"}, true, 0},
+		"the first hangs":        {[]string{"hangs:1", "has:1"}, "", []string{"hangs:1", "has:1"}, false, hedge},
+		"all hang":               {[]string{"hangs:1"}, "", []string{"hangs:1"}, true, syncTimeout},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -84,13 +83,7 @@ func TestCatchUp(t *testing.T) {
 				if !slices.Equal(net.asked, test.asked) {
 					t.Errorf("it asked %v", net.asked)
 				}
-				for _, addr := range test.from {
-					if _, idle := s.idle[addr]; idle != slices.Contains(test.idle, addr) {
-						t.Errorf("%s is not asked again soon: %t", addr, idle)
-					}
-				}
-				failed := slices.Contains(test.idle, "refuses:1") || slices.Contains(test.idle, "hangs:1")
-				if got := strings.Contains(log.String(), "sync failed"); got != failed {
+				if got := strings.Contains(log.String(), "sync failed"); got != test.failed {
 					t.Errorf("it logs\n%s", log)
 				}
 			})
@@ -175,29 +168,4 @@ func TestSources(t *testing.T) {
 			}
 		})
 	}
-}
-
-// Whoever had nothing is left alone for a while, except the leader.
-func TestBehind_HadNothing(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		s, _ := newTestReplicator(t, "l:1", &testaid.Log{})
-		asks := func(addr string, want bool) {
-			t.Helper()
-			s.behind(addr, 3)
-			if got := slices.Contains(s.sources(), addr); got != want {
-				t.Errorf("%s is asked: %t", addr, got)
-			}
-		}
-		s.gaveNothing("a:1")
-		s.gaveNothing("l:1")
-		asks("a:1", false)
-		asks("b:1", true)
-		asks("l:1", true)
-		time.Sleep(idleFor)
-		asks("a:1", true)
-		s.gaveNothing("b:1")
-		if len(s.idle) != 1 {
-			t.Errorf("it remembers %v", s.idle)
-		}
-	})
 }

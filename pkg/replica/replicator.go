@@ -33,9 +33,8 @@ type replicator struct {
 	wake chan struct{} // capacity 1: there are hints
 
 	mu    sync.Mutex
-	busy  map[string]bool      // addresses with a push under way
-	hints map[string]uint64    // address → the state that it is said to hold
-	idle  map[string]time.Time // addresses that were asked and had nothing, or did not answer
+	busy  map[string]bool   // addresses with a push under way
+	hints map[string]uint64 // address → the state that it is said to hold
 
 	originals originals
 }
@@ -43,9 +42,6 @@ type replicator struct {
 const (
 	// maxHints bounds how many agents are known to be ahead at a time.
 	maxHints = 16
-	// idleFor is how long an agent is not asked again that was said to be ahead
-	// and had nothing, or did not answer. The leader is always asked.
-	idleFor = 10 * time.Second
 	// hedge is how long one agent is waited for before the next is asked too.
 	hedge = 2 * time.Second
 )
@@ -61,7 +57,7 @@ func newReplicator(cfg Config, uid string, isLeader func() bool) *replicator {
 		list: cfg.List, peers: cfg.Peers, log: cfg.Log, uid: uid, isLeader: isLeader, seen: cfg.Seen,
 		timeout:  cfg.Timing.Push,
 		inFlight: semaphore.NewWeighted(pushesInFlight),
-		wake:     make(chan struct{}, 1), busy: map[string]bool{}, hints: map[string]uint64{}, idle: map[string]time.Time{},
+		wake:     make(chan struct{}, 1), busy: map[string]bool{}, hints: map[string]uint64{},
 		leader:    func() string { return "" },
 		offline:   func() bool { return false },
 		accept:    func(changes []awa.Change) (int, error) { return len(changes), cfg.List.Apply(changes) },
@@ -79,9 +75,6 @@ func (s *replicator) behind(addr string, state uint64) {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if at, ok := s.idle[addr]; ok && time.Since(at) < idleFor && addr != s.leader() {
-		return
-	}
 	if _, known := s.hints[addr]; !known && len(s.hints) >= maxHints {
 		return
 	}
@@ -90,15 +83,6 @@ func (s *replicator) behind(addr string, state uint64) {
 	case s.wake <- struct{}{}:
 	default:
 	}
-}
-
-// decidedBy notes that another agent answered an edit of this one with a change, whatever
-// it was asked in vain before.
-func (s *replicator) decidedBy(addr string, id uint64) {
-	s.mu.Lock()
-	delete(s.idle, addr)
-	s.mu.Unlock()
-	s.behind(addr, id)
 }
 
 // sources are the agents to ask, the leader first: nobody can be ahead of it. It
@@ -128,20 +112,6 @@ func (s *replicator) sources() []string {
 		return nil
 	}
 	return all
-}
-
-// gaveNothing notes that an agent was asked in vain.
-func (s *replicator) gaveNothing(addr string) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	for other, at := range s.idle {
-		if time.Since(at) >= idleFor {
-			delete(s.idle, other)
-		}
-	}
-	if len(s.idle) < 64*maxHints {
-		s.idle[addr] = time.Now()
-	}
 }
 
 // run pushes and syncs until ctx ends.
@@ -175,9 +145,6 @@ func (s *replicator) catchUp(ctx context.Context, sources []string) {
 			n, err := s.sync(ctx, addr)
 			if err != nil && ctx.Err() == nil && !s.full() {
 				s.log.Warn("sync failed, the next ping tries again", "from", addr, "error", err)
-			}
-			if n == 0 && ctx.Err() == nil {
-				s.gaveNothing(addr)
 			}
 			done <- n > 0 || err == nil && addr == s.leader()
 		})

@@ -9,7 +9,6 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"are-we-alive/pkg/awa"
@@ -214,42 +213,6 @@ func TestPush_Gap(t *testing.T) {
 			t.Errorf("a push of change %d gave %v, %v, state %d", i+1, applied, err, st.State())
 		}
 	}
-}
-
-// Whoever says that it is ahead and returns nothing, or never answers, does not
-// keep this agent from asking others.
-func TestSync_LiarsAreAhead(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		all := testlist.Changes(t, 9)
-		st := testlist.New(t, all[:2])
-		net := &liars{holder: &holder{addr: "10.0.0.1:1", set: awa.ChangeSet{Cluster: "c", History: testlist.History,
-			State: 9, Changes: all}}}
-		r := newTestReplica(t, st, net)
-		for i := range maxHints - 1 {
-			r.replicator.behind(fmt.Sprintf("liar%d:1", i), 1<<64-1)
-		}
-		r.replicator.behind("hangs:1", 1<<64-1)
-		r.replicator.behind("10.0.0.1:1", 9) // it does not fit now
-		testaid.Eventually(t, "the honest one was asked", func() bool {
-			r.replicator.behind("10.0.0.1:1", 9)
-			return st.State() == 9
-		})
-	})
-}
-
-// liars have nothing, and one of them never answers.
-type liars struct{ *holder }
-
-// Sync implements Peers.
-func (l *liars) Sync(ctx context.Context, addr string, since awa.Position, limit int) (awa.ChangeSet, error) {
-	switch {
-	case addr == l.addr:
-		return l.holder.Sync(ctx, addr, since, limit)
-	case addr == "hangs:1":
-		<-ctx.Done()
-		return awa.ChangeSet{}, ctx.Err()
-	}
-	return awa.ChangeSet{Cluster: "c", History: testlist.History, State: 1<<64 - 1}, nil
 }
 
 // The leader pushes each change to everybody, and a push that is under way
