@@ -292,3 +292,12 @@ func (n Node) InMaintenance(at time.Time) bool {
 	end, err := time.Parse(time.RFC3339, n.Maintenance)
 	return err == nil && at.Before(end)
 }
+
+// IsAgent reports whether an answer to a ping is from the node's own agent. An agent is known by its uid, because a name
+// may have been changed a moment ago; by its name only until it has registered.
+func (n Node) IsAgent(self *Self) bool {
+	if n.UID != "" {
+		return self.UID == n.UID
+	}
+	return self.IsOriginal() || NameKey(self.Name) == n.Key()
+}

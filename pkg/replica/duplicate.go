@@ -104,8 +104,7 @@ func (r *Replica) verify(ctx context.Context, k caller) awa.Condition {
 	case listed && k.from.UID == r.uid:
 		return awa.Condition{Code: awa.Duplicate, Agent: node.Name, Text: copies(node.Name, node.Addr(), at)}
 	case listed:
-		there, err := r.ping(ctx, node.Addr())
-		if err != nil || there.UID != self.UID || there.Instance == self.Instance {
+		if !r.heldAgainst(ctx, node, self) {
 			return awa.Condition{}
 		}
 		if _, _, err := r.reach(ctx, k.from); err != nil { // it may have been restarted in between
@@ -117,7 +116,7 @@ func (r *Replica) verify(ctx context.Context, k caller) awa.Condition {
 			if n.Key() != awa.NameKey(self.Name) || n.UID == self.UID {
 				continue
 			}
-			if namesake = n; r.answers(ctx, n, self) {
+			if namesake = n; r.heldAgainst(ctx, n, self) {
 				return awa.Condition{Code: awa.Duplicate, Agent: n.Name, Text: fmt.Sprintf("two agents claim node %s: %s (on "+
 					"the list) and %s: stop one of them, or start one with another my_name and my_host", n.Name, n.Addr(), at)}
 			}
@@ -152,12 +151,10 @@ func (r *Replica) unlisted(name, at string, namesake awa.Node) string {
 		"awa-agent node add %s %s %s", who, at, name, host, port)
 }
 
-// answers reports whether a node's own agent answers at its address. Where none has registered yet,
-// that is any one with its name, except the caller: somebody may just have put its node back.
-func (r *Replica) answers(ctx context.Context, n awa.Node, caller awa.Self) bool {
-	self, err := r.ping(ctx, n.Addr())
-	return n.UID == r.uid || err == nil && (self.UID == n.UID || n.UID == "" && awa.NameKey(self.Name) == n.Key() &&
-		(self.UID != caller.UID || self.Instance != caller.Instance))
+// heldAgainst reports whether a node's agent answers at its address, and is another process than a caller.
+func (r *Replica) heldAgainst(ctx context.Context, n awa.Node, caller awa.Self) bool {
+	who, instance := r.whoAnswers(ctx, n)
+	return n.UID == r.uid || who == itsAgent && instance != caller.Instance
 }
 
 // copies says that two agents have one uid.

@@ -163,22 +163,39 @@ func (r *Replica) probeResultOf(st awa.ClusterStatus, entry awa.Node) (probeResu
 	return probeResult{}, false
 }
 
+// occupant is who answers at the address of a node.
+type occupant int
+
+const (
+	nobody occupant = iota
+	thisProcess
+	itsAgent // another process, which is the node's agent
+	otherAgent
+)
+
+// whoAnswers pings the address of a node. It also returns the instance of the process that answers.
+func (r *Replica) whoAnswers(ctx context.Context, n awa.Node) (who occupant, instance string) {
+	self, err := r.ping(ctx, n.Addr())
+	switch {
+	case err != nil:
+		return nobody, ""
+	case self.Instance == r.cfg.Instance:
+		return thisProcess, self.Instance
+	case n.IsAgent(&self):
+		return itsAgent, self.Instance
+	}
+	return otherAgent, self.Instance
+}
+
 // probeFromHere pings the holder of an entry, twice when the first ping fails: a lost packet
 // must not make a living agent look dead.
 func (r *Replica) probeFromHere(ctx context.Context, entry awa.Node) probeResult {
-	for range 2 {
-		self, err := r.ping(ctx, entry.Addr())
-		if err != nil {
-			continue
-		}
-		holder := self.UID == entry.UID || entry.UID == "" && awa.NameKey(self.Name) == entry.Key()
-		switch {
-		case self.Instance == r.cfg.Instance:
-			return probeResult{own: true, mine: true}
-		case holder:
-			return probeResult{own: true, alive: true}
-		}
-		break
+	who, _ := r.whoAnswers(ctx, entry)
+	if who == nobody {
+		who, _ = r.whoAnswers(ctx, entry)
+	}
+	if who == thisProcess || who == itsAgent {
+		return probeResult{own: true, mine: who == thisProcess, alive: who == itsAgent}
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -122,7 +122,7 @@ func TestEntryElsewhere(t *testing.T) {
 	}{
 		"this agent does":  {"own", "this", ""},
 		"a copy does":      {"own", "that", awa.Duplicate},
-		"another one does": {"x", "this", awa.NotReached},
+		"another one does": {"x", "other", awa.NotReached},
 		"nobody does":      {"", "", awa.NotReached},
 	} {
 		t.Run(name, func(t *testing.T) {

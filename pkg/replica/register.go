@@ -186,11 +186,10 @@ func (r *Replica) serverRenamed(want awa.Node) (awa.Condition, error) {
 // entryElsewhere says what is wrong when this agent's entry has another address than its
 // own, if anything.
 func (r *Replica) entryElsewhere(ctx context.Context, entry, want awa.Node) awa.Condition {
-	self, err := r.ping(ctx, entry.Addr())
-	switch {
-	case err == nil && self.UID == r.uid && self.Instance == r.cfg.Instance:
+	switch who, _ := r.whoAnswers(ctx, entry); who {
+	case thisProcess:
 		return awa.Condition{}
-	case err == nil && self.UID == r.uid:
+	case itsAgent:
 		return r.copyOf(entry, want.Addr())
 	}
 	return awa.Condition{Code: awa.NotReached, Text: fmt.Sprintf("the list has this agent at %s, where it does "+

@@ -101,23 +101,19 @@ func depth(s awa.Stage) int {
 }
 
 // stranger says who answered instead of the node, "" when it was the node
-// itself. An agent is known by its uid; by its name only as long as the list
-// has no uid, since a name may have been changed a moment ago. cluster is
-// ours, "" when we are of none yet.
+// itself. cluster is ours, "" when we are of none yet.
 func stranger(node *awa.Node, self *awa.Self, cluster string) string {
 	who := self.Name
 	if awa.CheckName(who) != nil { // whatever answers there chose it, so it is not shown
 		who = "one without a proper name"
 	}
 	switch {
-	case self.IsOriginal() && node.UID == "":
+	case self.Cluster != cluster && self.Cluster != "" && cluster != "":
+		return fmt.Sprintf("%s (%s)", awa.FromOtherCluster, who)
+	case node.IsAgent(self):
 		return ""
 	case self.IsOriginal():
 		return "the original program answers there, which knows no uid"
-	case self.Cluster != cluster && self.Cluster != "" && cluster != "":
-		return fmt.Sprintf("%s (%s)", awa.FromOtherCluster, who)
-	case node.UID == "" && awa.NameKey(self.Name) == node.Key(), node.UID != "" && self.UID == node.UID:
-		return ""
 	case awa.NameKey(self.Name) == node.Key():
 		who += " with another uid"
 	}
