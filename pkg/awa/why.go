@@ -1,6 +1,7 @@
 package awa
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 )
@@ -54,17 +55,17 @@ func (n NodeStatus) ReasonOf(agent, failure string) string {
 	why := failure
 	switch {
 	case n.Verdict == Unreachable && n.Asked+n.Told+len(n.SeenBy) == 0:
-		return "its agent calls " + agent + ", which can't reach it: " + orWord(why, noReason)
+		return "its agent calls " + agent + ", which can't reach it: " + cmp.Or(why, noReason)
 	case n.Verdict == Unreachable:
-		return n.seenText() + agent + " does not: " + orWord(why, noReason)
+		return n.seenText() + agent + " does not: " + cmp.Or(why, noReason)
 	case n.Told == 1:
 		return "1 other does not see it, and " + agent + " did not ask it"
 	case n.Told > 1:
 		return fmt.Sprintf("%d others do not see it, and %s did not ask it", n.Told, agent)
 	case n.Verdict == Offline, n.Verdict == Mismatch, n.Verdict == Unjudged:
-		why = orWord(why, noReason)
+		why = cmp.Or(why, noReason)
 	case why == "":
-		why = orWord(string(n.Verdict), "no verdict given")
+		why = cmp.Or(string(n.Verdict), "no verdict given")
 	default:
 		why = string(n.Verdict) + ", " + why
 	}
@@ -83,7 +84,7 @@ func (n NodeStatus) seenText() string {
 	if len(n.SeenBy) > 1 {
 		verb = " see it, "
 	}
-	return orWord(Series(n.SeenBy, "and"), "another agent") + verb
+	return cmp.Or(Series(n.SeenBy, "and"), "another agent") + verb
 }
 
 // Series joins names as a sentence does, with a word before the last: "n1, n2 and n3".
@@ -96,10 +97,3 @@ func Series(names []string, word string) string {
 }
 
 const noReason = "no reason given"
-
-func orWord(s, word string) string {
-	if s == "" {
-		return word
-	}
-	return s
-}

@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"cmp"
 	"fmt"
 	"time"
 
@@ -85,7 +86,7 @@ func (r *Replica) Conditions() []awa.Condition {
 		if _, listed := r.list.Agent(uid); listed {
 			continue
 		}
-		name := orWord(d.addr, "the agent "+uid)
+		name := cmp.Or(d.addr, "the agent "+uid)
 		switch d.code {
 		case awa.OtherHistory:
 			all = append(all, awa.Condition{Code: d.code, Text: fmt.Sprintf("%s follows history %s of this cluster, and this "+
@@ -140,13 +141,6 @@ func (r *Replica) historyAdvice(theirs awa.History) string {
 	}
 	return "neither is the later one, so a person must choose: stop the agents of one, empty their data folders, and " +
 		"let them join the other"
-}
-
-func orWord(s, word string) string {
-	if s == "" {
-		return word
-	}
-	return s
 }
 
 // setOwn sets, or with an empty code clears, what is wrong with this agent's

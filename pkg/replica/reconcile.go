@@ -115,7 +115,7 @@ func (r *Replica) followHistory(ctx context.Context, d difference) (done bool, e
 		return false, nil // it says so no more, or is of a version that can't be followed
 	}
 	r.setOwn(awa.OtherHistory, "%s follows history %s, and this agent still history %s: it is about to follow",
-		orWord(self.Name, d.addr), self.History, m.History)
+		cmp.Or(self.Name, d.addr), self.History, m.History)
 	return r.rebase(ctx, d.addr, self, fmt.Sprintf("agent %s at %s began the later history %s", self.Name, d.addr,
 		self.History))
 }

@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -327,7 +328,7 @@ func (r *Replica) removed(want awa.Node) (awa.Condition, error) {
 	}
 	return awa.Condition{Code: awa.Unlisted, Text: fmt.Sprintf("this agent was removed from the list by %s at "+
 		"%s: stop it, or put it back with awa-agent node add %s %s %s",
-		orWord(by, "somebody"), orWord(at, "a time that is not known"), want.Name, want.Host, want.Port)}, nil
+		cmp.Or(by, "somebody"), cmp.Or(at, "a time that is not known"), want.Name, want.Host, want.Port)}, nil
 }
 
 // registrationEdit returns the edit that makes want, with this agent's uid, the entry old;

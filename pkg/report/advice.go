@@ -1,6 +1,7 @@
 package report
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -44,7 +45,7 @@ func (r Result) runs(n awa.NodeStatus) bool {
 
 // adviceOn says what to do about a node, by what its ping came to.
 func (r Result) adviceOn(n awa.NodeStatus) string {
-	asked := orWord(r.Status.Agent, "the agent asked")
+	asked := cmp.Or(r.Status.Agent, "the agent asked")
 	silent := strings.HasPrefix(n.Error, noAnswerWithin)
 	switch {
 	case n.Verdict == awa.Unjudged:

@@ -77,7 +77,7 @@ func (r Result) cause(n awa.NodeStatus) string {
 	if n.Stage == awa.StageTLS { // what to do follows, and Advice has it
 		why, _, _ = strings.Cut(brief(n.Error), ": ")
 	}
-	return orWord(clip(why, maxWhy), "no reason given")
+	return cmp.Or(clip(why, maxWhy), "no reason given")
 }
 
 // whyStopped is why an agent was stopped.
@@ -116,7 +116,7 @@ func (r Result) nodesText(word string, nodes []awa.NodeStatus) (text string, cou
 		} else if len(nodes) > 1 {
 			others = "others reach them"
 		}
-		return orWord(r.labelOf(nodes), names) + " unreachable from " + r.asked() + ", " + others, false
+		return cmp.Or(r.labelOf(nodes), names) + " unreachable from " + r.asked() + ", " + others, false
 	case len(groups) > 1:
 		return fmt.Sprintf("%d of %d %s: %s", len(nodes), r.Counts.Nodes, word, causesText(groups)), true
 	case first.label != "":
@@ -139,7 +139,7 @@ func causesText(groups []group) (text string) {
 			}
 			return fmt.Sprintf("%s and %d more", text, rest)
 		}
-		who := orWord(g.label, namesText(g.nodes, maxRowName))
+		who := cmp.Or(g.label, namesText(g.nodes, maxRowName))
 		last := strings.LastIndex(who, ", ")
 		switch {
 		case strings.HasSuffix(who, " more"):

@@ -1,6 +1,7 @@
 package report
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"slices"
@@ -170,7 +171,7 @@ func (r Result) cutOff() string {
 	m := r.mesh()
 	for _, few := range m.rows {
 		nodes := nodesThat(r.all, func(n awa.NodeStatus) bool { return slices.Contains(few.agents, n.Node.Name) })
-		who := orWord(r.labelOf(nodes), namesText(nodes, maxNames))
+		who := cmp.Or(r.labelOf(nodes), namesText(nodes, maxNames))
 		switch many := m.told - 1 - len(few.agents); {
 		case many <= len(few.agents) || !slices.ContainsFunc(m.rows, func(row meshRow) bool {
 			return len(row.agents) == many && slices.Equal(row.blind, few.agents) && slices.Equal(row.agents, few.blind)

@@ -9,6 +9,7 @@
 package report
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -354,7 +355,7 @@ func (r Result) problem(n awa.NodeStatus) bool {
 
 // reason says why a node is not online, and what others say of it.
 func (r Result) reason(n awa.NodeStatus) string {
-	why := n.ReasonOf(orWord(r.Status.Agent, "the agent asked"), r.words(n))
+	why := n.ReasonOf(cmp.Or(r.Status.Agent, "the agent asked"), r.words(n))
 	if n.Flapping > 0 {
 		why += ", " + flappingText(n)
 	}
@@ -364,11 +365,4 @@ func (r Result) reason(n awa.NodeStatus) string {
 // flappingText says how often a node changed lately.
 func flappingText(n awa.NodeStatus) string {
 	return fmt.Sprintf("flapping (%d changes in 10 minutes)", n.Flapping)
-}
-
-func orWord(s, word string) string {
-	if s == "" {
-		return word
-	}
-	return s
 }

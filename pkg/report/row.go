@@ -194,7 +194,7 @@ func (r Result) measuredOf(n awa.NodeStatus) (state State, notable []string) {
 		alarm := r.rules.Skew.state(inSeconds(skew), 0)
 		state = worse(state, alarm)
 		if alarm != OK || skew >= notableSkew {
-			notable = append(notable, "clock "+skewText(n)+" "+orWord(clip(plain(r.Status.Agent), maxShort), "the agent asked"))
+			notable = append(notable, "clock "+skewText(n)+" "+cmp.Or(clip(plain(r.Status.Agent), maxShort), "the agent asked"))
 		}
 	}
 	if r.rules.RTT.state(inSeconds(n.RTT), 0) != OK {

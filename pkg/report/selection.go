@@ -1,6 +1,7 @@
 package report
 
 import (
+	"cmp"
 	"fmt"
 	"path"
 	"slices"
@@ -72,7 +73,7 @@ func (g Glob) matches(name string) bool {
 // of returns the selected nodes of a status, or a sentence that says why there
 // is nothing to judge.
 func (s Selection) of(st awa.ClusterStatus) ([]awa.NodeStatus, string) {
-	agent := orWord(clip(plain(st.Agent), maxShort), "the agent asked")
+	agent := cmp.Or(clip(plain(st.Agent), maxShort), "the agent asked")
 	if len(st.Nodes) == 0 && len(s.Names) == 0 {
 		return nil, "the node list of " + agent + " is empty, so there is nothing to judge: add nodes with awa-agent node add"
 	}

@@ -1,6 +1,7 @@
 package report
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"regexp"
@@ -171,7 +172,7 @@ func (r Result) viewsLeftOut() []string {
 
 // asked is the name of the agent whose view it is.
 func (r Result) asked() string {
-	return orWord(clip(plain(r.Status.Agent), maxShort), "the agent asked")
+	return cmp.Or(clip(plain(r.Status.Agent), maxShort), "the agent asked")
 }
 
 // ownFault is what the agent asked says of itself when it reaches no other one and the others run, or it can't resolve
@@ -259,4 +260,4 @@ func countText[N int | uint64](n N, thing string) string {
 }
 
 // nodeName is a node's name as it stands in a text.
-func nodeName(name string) string { return orWord(clip(plain(name), maxShort), "?") }
+func nodeName(name string) string { return cmp.Or(clip(plain(name), maxShort), "?") }

@@ -1,6 +1,7 @@
 package report
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -244,7 +245,7 @@ func (t *table) cells(c cells, all widths, head bool, color string) string {
 		if w == 0 || column > last {
 			continue
 		}
-		text := Cut(orWord(c[column], "-"), w)
+		text := Cut(cmp.Or(c[column], "-"), w)
 		fill := ""
 		if column < last {
 			fill = strings.Repeat(" ", w-displayWidth(text)) + gap
