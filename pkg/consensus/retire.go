@@ -11,6 +11,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/health"
 )
 
 // askPause is how many ticks pass between two questions to the other voters.
@@ -45,9 +46,9 @@ func (c *Consensus) retireIfRemoved(ctx context.Context, claimed []string) error
 		return err
 	}
 	voters := c.otherVoters(config)
-	need := min((len(voters)+1)/2+1, len(voters)) // a majority of the configuration; of two voters the other one alone
+	need := min(health.Majority(len(voters)+1), len(voters)) // of two voters the other one alone
 	if len(claimed) > 0 && !slices.Contains(claimed, c.uid) && c.silence(r) >= t.Replace {
-		voters, need = claimed, len(claimed)/2+1
+		voters, need = claimed, health.Majority(len(claimed))
 	}
 	if v, ok := c.confirmed(ctx, voters, need, index); ok {
 		return c.retire(v)

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"slices"
 	"time"
+
+	"are-we-alive/pkg/health"
 )
 
 // server is an agent as the choice of voters sees it.
@@ -74,7 +76,7 @@ func nextStep(self string, all []server, settle, replace time.Duration) step {
 			present++
 		}
 	}
-	if live <= voters/2 {
+	if live < health.Majority(voters) {
 		return step{} // nothing can be agreed on
 	}
 	if next := addSuccessor(all, voters, live); next.kind != stay {
@@ -161,7 +163,7 @@ func majorityAfter(voters, live int, leaverOnline bool) bool {
 	if leaverOnline {
 		live--
 	}
-	return live > voters/2
+	return live >= health.Majority(voters)
 }
 
 // shrink takes one vote, of an agent that is away if there is one.

@@ -7,7 +7,6 @@ import (
 	"net"
 	"os"
 	"slices"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -45,7 +44,6 @@ type agent struct {
 	staleAfter time.Duration // from when on a look in the background is too old
 
 	strangers ratelog.Limiter // agents of other clusters, by uid
-	callsFrom sync.Map        // the IP address of the last call of each agent on the list, by uid
 
 	joining atomic.Pointer[string] // why it has no list yet, as far as it has tried
 }
@@ -115,9 +113,6 @@ func (a *agent) Heard(from awa.Caller) {
 	if own := a.store.Meta().Cluster; from.Cluster != "" && own != "" && from.Cluster != own {
 		a.stranger(from, own)
 	}
-	if _, listed := a.store.Agent(from.UID); listed {
-		a.callsFrom.Store(from.UID, from.IP)
-	}
 	a.Replica.Heard(from)
 }
 
@@ -185,7 +180,7 @@ func (a *agent) status(result watch.Result) awa.ClusterStatus {
 	s := awa.ClusterStatus{
 		Cluster: m.Cluster, ClusterName: a.store.ClusterName(), History: m.History, Agent: a.listedName(),
 		State: a.store.State(), Insecure: a.insecure, Isolated: result.Isolated, SweptAt: result.At,
-		Took: result.Took, Health: a.conditions(result), Nodes: result.Nodes,
+		Took: result.Took, Health: a.health(result).Conditions(), Nodes: result.Nodes,
 	}
 	names := map[string]string{}
 	for _, n := range list {

@@ -22,6 +22,7 @@ import (
 	"are-we-alive/pkg/api/server"
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/events"
+	"are-we-alive/pkg/health"
 	"are-we-alive/pkg/metrics"
 	"are-we-alive/pkg/notify"
 	"are-we-alive/pkg/ratelog"
@@ -142,7 +143,7 @@ func (c Config) Validate() error {
 			return bad("join: %v", err)
 		}
 	}
-	if saysLoopback(c.Host) && c.JoinsOthers() {
+	if health.SaysLoopback(c.Host) && c.JoinsOthers() {
 		return bad("my_host: %s is this machine for each that asks, so the agents at %s could not reach it: set "+
 			"the DNS name "+
 			"or the address under which they do", c.Host, strings.Join(c.Join, ", "))

@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/health"
+	"are-we-alive/pkg/watch"
 )
 
 // Ready is closed once Run holds the cluster's list and this agent stands on
@@ -112,21 +114,27 @@ func (d *Daemon) summary() string {
 	} else if n, ok := d.store.Agent(uid); ok {
 		text += ", leader " + n.Name
 	}
-	own := d.agent.ownConditions()
-	if c := d.agent.oldList(result.Lag); c.Code != "" {
-		own = append(own, c)
-	}
-	for _, c := range own {
+	for _, c := range d.agent.health(result).Own() {
 		text += "; " + string(c.Code) + ": " + c.Text
 	}
 	return text
 }
 
-func nodes(n int) string { return countOf(n, "node") }
+func nodes(n int) string { return health.Count(n, "node") }
 
-func countOf(n int, thing string) string {
-	if n == 1 {
-		return "1 " + thing
+// health returns what this agent knows after a sweep.
+func (a *agent) health(sweep watch.Result) health.Agent {
+	return health.Agent{
+		UID: a.store.Meta().UID, Name: a.listedName(), HasKey: a.hasKey, Found: append(a.Conditions(), a.notNotified()),
+		Swept: !sweep.At.IsZero(), Nodes: sweep.Nodes, Isolated: sweep.Isolated, Lag: sweep.Lag, NotReached: a.watch.NotReached(),
+		Voters: a.Voters(), Leaderless: a.Leaderless(), NameOf: a.nameOf, Peers: a.Replica,
 	}
-	return fmt.Sprintf("%d %ss", n, thing)
+}
+
+// nameOf is the name of an agent by its uid, or the uid where its node is gone.
+func (a *agent) nameOf(uid string) string {
+	if n, ok := a.store.Agent(uid); ok {
+		return n.Name
+	}
+	return uid + " (not on the list any more)"
 }

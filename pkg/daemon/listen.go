@@ -12,14 +12,6 @@ import (
 	"are-we-alive/pkg/awa"
 )
 
-// saysLoopback reports whether a host is a loopback address, or the name of it. Other
-// names are not looked up: this machine's own name often is such an address for itself
-// alone.
-func saysLoopback(host string) bool {
-	ip := net.ParseIP(host)
-	return ip != nil && ip.IsLoopback() || strings.EqualFold(strings.TrimSuffix(host, "."), "localhost")
-}
-
 // onLoopback reports whether an address of an agent is one of this machine alone.
 func onLoopback(addr string) bool {
 	host, _, err := awa.ParseAddr(addr, awa.DefaultPort)

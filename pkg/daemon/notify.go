@@ -6,8 +6,8 @@ import (
 
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/handler"
+	"are-we-alive/pkg/health"
 	"are-we-alive/pkg/notify"
-	"are-we-alive/pkg/replica"
 	"are-we-alive/pkg/watch"
 )
 
@@ -55,7 +55,7 @@ func (d *Daemon) swept(result watch.Result) {
 		return
 	}
 	result.Nodes = d.agent.current(result.Nodes, result)
-	conditions := d.agent.facts(result) // a message is read when all may have changed: it holds no last resort
+	conditions := d.agent.health(result).Facts() // a message is read when all may have changed: it holds no last resort
 	d.history.swept(result, conditions)
 	s := handler.Sweep{
 		Cluster: d.store.Meta().Cluster, ClusterName: d.store.ClusterName(),
@@ -77,10 +77,10 @@ func (d *Daemon) swept(result watch.Result) {
 // one for a while the online agent with the lowest id. One that is cut off leaves that to the others.
 func (d *Daemon) onDuty(result watch.Result) bool {
 	own := d.store.Meta().UID
-	if leader := d.replica.Leader(); leader != "" || d.replica.Leaderless() <= replica.ElectionMost {
+	if leader := d.replica.Leader(); leader != "" || d.replica.Leaderless() <= health.ElectionMost {
 		return leader == own
 	}
-	if result.Isolated && !lastAlive(own, result.Nodes) {
+	if result.Isolated && !health.LastAlive(own, result.Nodes) {
 		return false
 	}
 	for _, n := range result.Nodes {
@@ -89,19 +89,6 @@ func (d *Daemon) onDuty(result watch.Result) bool {
 		}
 	}
 	return false
-}
-
-// lastAlive reports whether an agent that reaches no other one may be the last one alive, and not cut off: a host
-// says that its agent is gone, an agent said so itself, or there was only one other, which nobody else could miss.
-func lastAlive(own string, nodes []awa.NodeStatus) bool {
-	others, gone := 0, heardOf(nodes)
-	for _, n := range nodes {
-		if n.Node.UID != "" && n.Node.UID != own {
-			others++
-			gone = gone || n.Goodbye != nil
-		}
-	}
-	return ownFault("", nodes) == "" && (gone || others <= 1)
 }
 
 // notNotified says that this agent can't notify people, if so.

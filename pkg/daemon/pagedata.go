@@ -11,6 +11,7 @@ import (
 
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/events"
+	"are-we-alive/pkg/health"
 	"are-we-alive/pkg/page"
 	"are-we-alive/pkg/report"
 )
@@ -90,7 +91,7 @@ func facts(st awa.ClusterStatus, r report.Result) ([]page.Fact, error) {
 	}
 	if len(versions) > 1 {
 		for _, version := range slices.Sorted(maps.Keys(versions)) {
-			all = append(all, page.Fact{Name: "Version " + version, Value: someOf(versions[version])})
+			all = append(all, page.Fact{Name: "Version " + version, Value: health.SomeOf(versions[version])})
 		}
 	}
 	mesh, err := meshLines(r)

@@ -16,6 +16,7 @@ import (
 
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/consensus"
+	"are-we-alive/pkg/health"
 	"are-we-alive/pkg/store"
 	"are-we-alive/pkg/trust"
 )
@@ -126,12 +127,12 @@ func (s surveyed) beyondReach(own string) error {
 	switch {
 	case len(s.unresolved) > 0:
 		return fmt.Errorf("%s can't resolve %s, so their agents may run: fix its network, DNS or /etc/hosts, and try again", own,
-			someOf(s.unresolved))
+			health.SomeOf(s.unresolved))
 	case len(s.unrouted) > 0:
-		return fmt.Errorf("%s has no network to %s, so their agents may run: fix that, and try again", own, someOf(s.unrouted))
+		return fmt.Errorf("%s has no network to %s, so their agents may run: fix that, and try again", own, health.SomeOf(s.unrouted))
 	case len(s.hanging) > 0:
 		return fmt.Errorf("%s accept connections and do not answer, so their agents may run: look at their logs",
-			someOf(s.hanging))
+			health.SomeOf(s.hanging))
 	}
 	return nil
 }
@@ -160,7 +161,7 @@ func (s surveyed) unseen(st *store.Store) error {
 		return nil
 	}
 	return fmt.Errorf("%s ran when %s was stopped, which could not reach them: look at the firewall and the routes of %[2]s, "+
-		"and start its agent. If the others have died since, let it run for a minute, stop it, and try again", someOf(ran), name)
+		"and start its agent. If the others have died since, let it run for a minute, stop it, and try again", health.SomeOf(ran), name)
 }
 
 // survey pings the agents of a list at once, except the one whose list it is.
@@ -240,7 +241,7 @@ func mayRecover(st *store.Store, answers []awa.Self) error {
 			names = append(names, self.Name)
 		}
 	}
-	need := len(voters.UIDs)/2 + 1
+	need := health.Majority(len(voters.UIDs))
 	const unchanged = "nothing was changed (if there is no leader for minutes, --force begins a new history anyway)"
 	switch {
 	case len(voters.UIDs) == 1 && alive == 1:

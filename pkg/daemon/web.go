@@ -8,6 +8,7 @@ import (
 
 	"are-we-alive/pkg/api/server"
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/health"
 	"are-we-alive/pkg/metrics"
 )
 
@@ -77,7 +78,7 @@ func (d *Daemon) pagePort() awa.Port {
 		return 0
 	}
 	at := d.web.ln.Addr().(*net.TCPAddr)
-	if at.IP.IsLoopback() && !saysLoopback(d.cfg.Host) {
+	if at.IP.IsLoopback() && !health.SaysLoopback(d.cfg.Host) {
 		return 0
 	}
 	return awa.Port(at.Port)

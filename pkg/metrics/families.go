@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/health"
 )
 
 // view is a status and the time at which it is shown.
@@ -89,7 +90,7 @@ func clusterFamilies() []family {
 		{"awa_majority", "1 when a majority of the voters is alive, so that the node list can be edited, else 0; absent " +
 			"while awa_voters_alive is.", nil, func(v view, add add) {
 			if alive, known := v.votersAlive(); known {
-				add(number(alive > len(v.Voters)/2))
+				add(number(alive >= health.Majority(len(v.Voters))))
 			}
 		}},
 		{"awa_nodes", "Nodes by verdict, those under maintenance too: online, unreachable (it answers other agents " +

@@ -12,6 +12,7 @@ import (
 
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/backoff"
+	"are-we-alive/pkg/health"
 )
 
 // Edit submits an edit, at this agent or at the leader, and returns when
@@ -125,7 +126,7 @@ func (r *Replica) noMajority() error {
 	own, _ := r.list.Agent(r.uid)
 	here := cmp.Or(own.Name, "this server")
 	if len(voters) == 0 {
-		return awa.Faultf(awa.ErrNoMajority, refusedPrefix+"%s", NoVoter(r.silent()))
+		return awa.Faultf(awa.ErrNoMajority, refusedPrefix+"%s", health.NoVoter(r.silent()))
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 	defer cancel()
@@ -149,8 +150,8 @@ func (r *Replica) noMajority() error {
 	asked.Wait()
 	missing = slices.DeleteFunc(missing, func(s string) bool { return s == "" })
 	switch {
-	case len(voters)-len(missing) <= len(voters)/2:
-		return awa.Faultf(awa.ErrNoMajority, refusedPrefix+"%s", LostMajority(len(voters), missing, here))
+	case len(voters)-len(missing) < health.Majority(len(voters)):
+		return awa.Faultf(awa.ErrNoMajority, refusedPrefix+"%s", health.LostMajority(len(voters), missing, here))
 	case len(missing) > 0:
 		return awa.Faultf(awa.ErrNoMajority, refusedPrefix+"the voters have no leader yet, and these do not answer: %s; "+
 			"try again in a few seconds", strings.Join(missing, ", "))
@@ -166,46 +167,4 @@ func (r *Replica) silent() (names []string) {
 		}
 	}
 	return names
-}
-
-// NoVoter says that no voter is known: those that are alive say so. missing are the agents that don't answer.
-func NoVoter(missing []string) string {
-	if len(missing) == 0 {
-		return "no agent has a vote"
-	}
-	if more := len(missing) - maxNamed; more > 0 {
-		missing = append(missing[:maxNamed:maxNamed], fmt.Sprintf("%d more", more))
-	}
-	them := "them"
-	if len(missing) == 1 {
-		them = "it"
-	}
-	return fmt.Sprintf("no agent that answers has a vote. First check whether the network to %s is cut. If not, bring %s back",
-		awa.Series(missing, "and"), them)
-}
-
-// maxNamed is how many agents NoVoter names.
-const maxNamed = 3
-
-// LostMajority says what to do when so many of all voters are missing that the others are not a
-// majority. here is the name of the agent that misses them, "" when they are known to be down.
-func LostMajority(all int, missing []string, here string) string {
-	need := all/2 + 1
-	lack := need - (all - len(missing))
-	them, back := "them", fmt.Sprintf("%d of them", lack)
-	switch {
-	case len(missing) == 1:
-		them, back = "it", "it"
-	case lack == 1:
-		back = "one of them"
-	case lack == len(missing):
-		back = "them"
-	}
-	text := fmt.Sprintf("%s needed, but no answer from %s. ", awa.VotersText(need, all), strings.Join(missing, ", "))
-	if here != "" {
-		text += fmt.Sprintf("First check whether the network between %s and %s is cut. If not, bring %s back", here, them, back)
-	} else {
-		text += "Bring " + back + " back"
-	}
-	return text
 }

@@ -3,6 +3,8 @@ package replica
 import (
 	"slices"
 	"time"
+
+	"are-we-alive/pkg/health"
 )
 
 // A voter knows from Raft who leads and who votes. Other agents go by the answers to their pings, and try elsewhere
@@ -90,12 +92,9 @@ func (r *Replica) Leaderless() time.Duration {
 	return time.Since(*r.led.Load())
 }
 
-// ElectionMost is how long the voters may have no leader for an election alone.
-const ElectionMost = 10 * time.Second
-
 // noteLeader notes that a leader is known.
 func (r *Replica) noteLeader() {
-	if time.Since(*r.led.Load()) > ElectionMost {
+	if time.Since(*r.led.Load()) > health.ElectionMost {
 		r.ledSince.Store(new(time.Now()))
 	}
 	r.led.Store(new(time.Now()))
@@ -103,7 +102,7 @@ func (r *Replica) noteLeader() {
 
 // ledFor returns for how long this agent has known a leader of its history.
 func (r *Replica) ledFor() time.Duration {
-	if r.Leaderless() > ElectionMost {
+	if r.Leaderless() > health.ElectionMost {
 		return 0
 	}
 	return time.Since(*r.ledSince.Load())

@@ -77,16 +77,3 @@ func TestLab_VoterReinstalled(t *testing.T) {
 		})
 	})
 }
-
-func TestNoVoter(t *testing.T) {
-	const vote = "no agent that answers has a vote. First check whether the network to "
-	for want, missing := range map[string][]string{
-		"no agent has a vote":                                          nil,
-		vote + "n1 is cut. If not, bring it back":                      {"n1"},
-		vote + "n1, n2, n3 and 2 more is cut. If not, bring them back": {"n1", "n2", "n3", "n4", "n5"},
-	} {
-		if got := NoVoter(missing); got != want {
-			t.Errorf("it says %q, not %q", got, want)
-		}
-	}
-}

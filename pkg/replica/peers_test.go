@@ -137,28 +137,6 @@ func TestProbeResultOf(t *testing.T) {
 	}
 }
 
-func TestLostMajority(t *testing.T) {
-	for name, test := range map[string]struct {
-		all     int
-		missing []string
-		here    string
-		want    string
-	}{
-		"the only one": {1, []string{"n1"}, "n0",
-			"the only voter is needed, but no answer from n1. First check whether the network between n0 and it is cut. " +
-				"If not, bring it back"},
-		"both": {2, []string{"n1", "n2"}, "", "2 of 2 voters are needed, but no answer from n1, n2. Bring them back"},
-		"two of three": {3, []string{"n1", "n2"}, "n0", "2 of 3 voters are needed, but no answer from n1, n2. First check " +
-			"whether the network between n0 and them is cut. If not, bring one of them back"},
-		"four of five": {5, []string{"n1", "n2", "n3", "n4"}, "", "3 of 5 voters are needed, but no answer from n1, n2, n3, n4. " +
-			"Bring 2 of them back"},
-	} {
-		if got := LostMajority(test.all, test.missing, test.here); got != test.want {
-			t.Errorf("%s: it says %q", name, got)
-		}
-	}
-}
-
 // Why an edit is refused, as far as the voters say.
 func TestNoMajority(t *testing.T) {
 	answers := func(of ...int) map[string]awa.Self {

@@ -11,6 +11,7 @@ import (
 
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/consensus"
+	"are-we-alive/pkg/health"
 )
 
 // reconcile acts on what observe has found. This agent follows a later history, an earlier one where its own was begun
@@ -99,7 +100,7 @@ func (r *Replica) returnTo(ctx context.Context, d difference) (done bool, err er
 	self, err := r.ping(ctx, d.addr)
 	m := r.list.Meta()
 	if err != nil || self.Cluster != m.Cluster || self.History.Epoch >= m.History.Epoch || self.Digest == (awa.Digest{}) ||
-		self.Leader == "" || !gaveWay(m.History, self) && r.Leaderless() <= ElectionMost {
+		self.Leader == "" || !gaveWay(m.History, self) && r.Leaderless() <= health.ElectionMost {
 		return false, nil
 	}
 	return r.rebase(ctx, d.addr, self, fmt.Sprintf("history %s was begun by awa-agent recover without need: the voters of "+

@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/health"
 )
 
 // State is a plugin's verdict on a whole check. Its number is the plugin's
@@ -260,7 +261,7 @@ func (r *Result) countVoters(st awa.ClusterStatus) {
 			dead = append(dead, name)
 		}
 	}
-	if 2*len(dead) >= r.voters {
+	if r.voters-len(dead) < health.Majority(r.voters) {
 		r.DeadVoters = dead
 	}
 }

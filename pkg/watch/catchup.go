@@ -6,30 +6,23 @@ import (
 	"time"
 
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/health"
 )
 
 // minAwait is the least time that a sweep waits for changes that its list lacks, unless its caller
 // has less. Right after an edit they arrive within milliseconds.
 const minAwait = 300 * time.Millisecond
 
-// Lag is how far the list of this agent was behind that of another one when the nodes were judged.
-// The zero Lag means that no agent was ahead.
-type Lag struct {
-	Changes uint64 // that it lacked
-	Agent   string // name of the node whose agent has them
-	State   uint64 // of that agent's list
-}
-
 // lagOf returns how far our list is behind the newest one of our history that a node told of. Unlike
 // newestState it believes a single agent: the others may lack the same change.
-func lagOf(nodes []awa.NodeStatus, ours awa.Self) (lag Lag) {
+func lagOf(nodes []awa.NodeStatus, ours awa.Self) (lag health.Lag) {
 	for i := range nodes {
 		st := &nodes[i]
 		if !sameHistory(st, &ours) || st.Self.UID == ours.UID {
 			continue
 		}
 		if state := st.Self.State; state > ours.State+lag.Changes {
-			lag = Lag{Changes: state - ours.State, Agent: st.Node.Name, State: state}
+			lag = health.Lag{Changes: state - ours.State, Agent: st.Node.Name, State: state}
 		}
 	}
 	return lag
@@ -38,10 +31,10 @@ func lagOf(nodes []awa.NodeStatus, ours awa.Self) (lag Lag) {
 // catchUp makes sure that a sweep judges no old list. When another agent has a newer one, it waits for that.
 // It returns the names of the nodes that are to be looked at again, since they are new or changed there, and makes
 // the sweep forget what it saw of them. When the newer list does not come, it returns how far ours is behind.
-func (w *Watcher) catchUp(s *sweep) (again map[string]bool, lag Lag) {
+func (w *Watcher) catchUp(s *sweep) (again map[string]bool, lag health.Lag) {
 	lag = lagOf(s.everyone(), s.ours)
 	if lag.Changes == 0 || s.shortage() != nil {
-		return nil, Lag{}
+		return nil, health.Lag{}
 	}
 	ctx, cancel := context.WithTimeout(s.ctx, w.awaitTime(s.of.due))
 	defer cancel()
@@ -62,7 +55,7 @@ func (w *Watcher) catchUp(s *sweep) (again map[string]bool, lag Lag) {
 		}
 	}
 	s.ours.State = lag.State
-	return again, Lag{}
+	return again, health.Lag{}
 }
 
 // awaitTime is how long a sweep that must be over when due waits for a newer list: a third of the time left.

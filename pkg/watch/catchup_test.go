@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/health"
 	"are-we-alive/pkg/watch"
 )
 
@@ -90,7 +91,7 @@ func TestWatcher_oldList(t *testing.T) {
 					t.Errorf("it waits %s at most, want %s", l.waited, c.waits)
 				}
 				if c.want == "" {
-					if r.Lag != (watch.Lag{Changes: 2, Agent: "n2", State: 12}) || len(r.Nodes) != 3 {
+					if r.Lag != (health.Lag{Changes: 2, Agent: "n2", State: 12}) || len(r.Nodes) != 3 {
 						t.Errorf("%+v", r)
 					}
 					return

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/health"
 )
 
 // missing are the ids of the nodes that did not answer this agent: in this sweep, or, where they
@@ -61,21 +62,8 @@ func (w *Watcher) publish(missing []uint64, hears awa.IDSet) {
 	}
 }
 
-// NotReached says that other agents can't reach this one, though it reaches them. The
-// zero NotReached says that they can.
-type NotReached struct {
-	Addr string // of this agent's entry
-	// By are the names of the agents that can't, Of is how many reported what they see.
-	By []string
-	Of int
-	// Verdict, Stage and Error are those of one of them, which was asked for a ping.
-	Verdict awa.Verdict
-	Stage   awa.Stage
-	Error   string
-}
-
 // NotReached returns what Run has found out last.
-func (w *Watcher) NotReached() NotReached {
+func (w *Watcher) NotReached() health.NotReached {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return w.unreached
@@ -103,14 +91,14 @@ func (w *Watcher) checkReached(ctx context.Context, l Result) {
 	}
 }
 
-func (w *Watcher) notReached(ctx context.Context, l Result) NotReached {
+func (w *Watcher) notReached(ctx context.Context, l Result) health.NotReached {
 	ours := w.cfg.Self()
 	own := slices.IndexFunc(l.Nodes, func(n awa.NodeStatus) bool { return n.Node.UID == ours.UID })
 	if own < 0 || ours.UID == "" || w.cfg.Prober == nil {
-		return NotReached{}
+		return health.NotReached{}
 	}
 	entry := l.Nodes[own].Node
-	found := NotReached{Addr: entry.Addr()}
+	found := health.NotReached{Addr: entry.Addr()}
 	var blind []awa.Node
 	for _, n := range l.Nodes {
 		if n.Verdict != awa.Online || n.Node.ID == entry.ID || n.Self == nil || n.Self.Sees == nil {
@@ -126,12 +114,12 @@ func (w *Watcher) notReached(ctx context.Context, l Result) NotReached {
 		}
 	}
 	if 2*len(blind) <= found.Of {
-		return NotReached{}
+		return health.NotReached{}
 	}
 	opinions := w.opinionsOf(ctx, blind[:min(len(blind), asked)], entry.ID)
 	away := slices.DeleteFunc(slices.Clone(opinions), func(o awa.Opinion) bool { return o.Verdict == awa.Online })
 	if 2*len(away) <= len(opinions) {
-		return NotReached{}
+		return health.NotReached{}
 	}
 	found.Verdict, found.Stage, found.Error = away[0].Verdict, away[0].Stage, away[0].Error
 	return found

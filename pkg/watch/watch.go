@@ -12,6 +12,7 @@ import (
 	"golang.org/x/sync/singleflight"
 
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/health"
 )
 
 // What stands in for the zero values of a Config.
@@ -165,7 +166,7 @@ type Watcher struct {
 	pending   pendingWrites
 	last      Result
 	rumors    Rumors
-	unreached NotReached
+	unreached health.NotReached
 	short     error // of the last background sweep, see Result.Short
 	// sharedFrom is the state of the list when Run last pinged every node of it; without such a sweep,
 	// when it first left nodes to other agents. Those may not have pinged yet what was added later.
@@ -244,7 +245,7 @@ type Result struct {
 	Short error
 	// Lag is not zero when another agent had a newer list, which this agent did not get in time. Then nodes
 	// may be missing from Nodes, or have had another address.
-	Lag Lag
+	Lag health.Lag
 
 	missing []uint64 // see sweep.missing
 	share   bool     // see sweep.isShare

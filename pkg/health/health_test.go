@@ -1,11 +1,10 @@
-package daemon
+package health
 
 import (
 	"strings"
 	"testing"
 
 	"are-we-alive/pkg/awa"
-	"are-we-alive/pkg/watch"
 )
 
 func TestLastMajority(t *testing.T) {
@@ -71,21 +70,8 @@ func TestOwnFault(t *testing.T) {
 		if got := ownFault("db1", all); got != test.want {
 			t.Errorf("%s: it says %q", name, got)
 		}
-		if got := lastAlive("db1", all); got != test.last {
+		if got := LastAlive("db1", all); got != test.last {
 			t.Errorf("%s: that it may be the last one is %t", name, got)
-		}
-	}
-}
-
-func TestNoVoter(t *testing.T) {
-	t.Parallel()
-	n1 := missed("n1", awa.Offline, awa.StageConnect, awa.Refused)
-	for want, nodes := range map[string][]awa.NodeStatus{
-		"no agent has a vote": nil,
-		"no agent that answers has a vote. First check whether the network to n1 is cut. If not, bring it back": {n1},
-	} {
-		if got := noVoter(nodes); got != want || strings.Contains(got, "recover") {
-			t.Errorf("it says %q, want %q", got, want)
 		}
 	}
 }
@@ -94,21 +80,21 @@ func TestNoVoter(t *testing.T) {
 func TestReachAdvice(t *testing.T) {
 	t.Parallel()
 	for name, test := range map[string]struct {
-		found watch.NotReached
+		found NotReached
 		lost  bool
 		want  string
 	}{
-		"another program": {watch.NotReached{Addr: "192.0.2.1:1", Verdict: awa.Mismatch, Stage: awa.StageTLS}, false,
+		"another program": {NotReached{Addr: "192.0.2.1:1", Verdict: awa.Mismatch, Stage: awa.StageTLS}, false,
 			"something else answers there"},
-		"silence after connecting": {watch.NotReached{Addr: "192.0.2.1:1", Verdict: awa.Offline, Stage: awa.StageReply}, false,
+		"silence after connecting": {NotReached{Addr: "192.0.2.1:1", Verdict: awa.Offline, Stage: awa.StageReply}, false,
 			"look at the firewalls and the network between them and n1"},
-		"a name": {watch.NotReached{Addr: "n1.test:1", Verdict: awa.Offline, Stage: awa.StageResolve}, false,
+		"a name": {NotReached{Addr: "n1.test:1", Verdict: awa.Offline, Stage: awa.StageResolve}, false,
 			"set my_host to a name that their name servers know"},
-		"an address of before": {watch.NotReached{Addr: "192.0.2.1:1", Verdict: awa.Offline, Stage: awa.StageConnect}, false,
+		"an address of before": {NotReached{Addr: "192.0.2.1:1", Verdict: awa.Offline, Stage: awa.StageConnect}, false,
 			"n1 has no such address: set my_host"},
-		"a port": {watch.NotReached{Addr: "n1.test:1", Verdict: awa.Offline, Stage: awa.StageConnect}, false,
+		"a port": {NotReached{Addr: "n1.test:1", Verdict: awa.Offline, Stage: awa.StageConnect}, false,
 			"open that port in the firewall"},
-		"a name of before": {watch.NotReached{Addr: "n1.test:1", Verdict: awa.Offline, Stage: awa.StageConnect}, true,
+		"a name of before": {NotReached{Addr: "n1.test:1", Verdict: awa.Offline, Stage: awa.StageConnect}, true,
 			"n1 can't either, so it probably has another address now: correct n1.test in DNS, or set my_host"},
 	} {
 		if got := reachAdvice("n1", test.found, test.lost); !strings.HasPrefix(got, test.want) {
@@ -126,8 +112,7 @@ func TestBlocked(t *testing.T) {
 			"name. If not, open that port in its firewall, or set its my_host ",
 		"10.34.0.3": calls + "10.34.0.3:7: open that port in its firewall, or set its my_host ",
 	} {
-		var a agent
-		a.callsFrom.Store("u", "::ffff:10.34.0.3")
+		a := Agent{Peers: callsFrom{ip: "::ffff:10.34.0.3"}}
 		if got := a.blockedText(awa.Node{Name: "db1", UID: "u", Host: host, Port: 7}); !strings.HasPrefix(got, want) {
 			t.Errorf("at %s it says %q", host, got)
 		}
@@ -148,10 +133,52 @@ func TestMoved(t *testing.T) {
 		{"db1.test", "10.34.0.33", ""},
 		{"fe80::3%eth0", "fe80::3%eth1", ""},
 	} {
-		var a agent
-		a.callsFrom.Store("u", test.from)
+		a := Agent{Peers: callsFrom{ip: test.from}}
 		if got := a.moved(awa.Node{Name: "db1", UID: "u", Host: test.listed}); got != test.want {
 			t.Errorf("%+v: it says %q", test, got)
+		}
+	}
+}
+
+// callsFrom are peers that all call from one address.
+type callsFrom struct {
+	Peers
+	ip string
+}
+
+func (c callsFrom) CallerIP(string) string { return c.ip }
+
+func TestNoVoter(t *testing.T) {
+	const vote = "no agent that answers has a vote. First check whether the network to "
+	for want, missing := range map[string][]string{
+		"no agent has a vote":                                          nil,
+		vote + "n1 is cut. If not, bring it back":                      {"n1"},
+		vote + "n1, n2, n3 and 2 more is cut. If not, bring them back": {"n1", "n2", "n3", "n4", "n5"},
+	} {
+		if got := NoVoter(missing); got != want {
+			t.Errorf("it says %q, not %q", got, want)
+		}
+	}
+}
+
+func TestLostMajority(t *testing.T) {
+	for name, test := range map[string]struct {
+		all     int
+		missing []string
+		here    string
+		want    string
+	}{
+		"the only one": {1, []string{"n1"}, "n0",
+			"the only voter is needed, but no answer from n1. First check whether the network between n0 and it is cut. " +
+				"If not, bring it back"},
+		"both": {2, []string{"n1", "n2"}, "", "2 of 2 voters are needed, but no answer from n1, n2. Bring them back"},
+		"two of three": {3, []string{"n1", "n2"}, "n0", "2 of 3 voters are needed, but no answer from n1, n2. First check " +
+			"whether the network between n0 and them is cut. If not, bring one of them back"},
+		"four of five": {5, []string{"n1", "n2", "n3", "n4"}, "", "3 of 5 voters are needed, but no answer from n1, n2, n3, n4. " +
+			"Bring 2 of them back"},
+	} {
+		if got := LostMajority(test.all, test.missing, test.here); got != test.want {
+			t.Errorf("%s: it says %q", name, got)
 		}
 	}
 }

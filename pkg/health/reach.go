@@ -1,0 +1,166 @@
+package health
+
+import (
+	"cmp"
+	"fmt"
+	"net"
+	"net/netip"
+	"slices"
+	"strings"
+
+	"are-we-alive/pkg/awa"
+)
+
+// blocked says that the agent of a node that seems to be dead runs: it calls this one. It
+// can't say so itself, since nobody reaches it.
+func (a Agent) blocked(n awa.NodeStatus) awa.Condition {
+	if n.Verdict != awa.Offline || n.Goodbye != nil || n.Since.IsZero() || !a.Peers.CallsSince(n.Node.UID, n.Since) {
+		return awa.Condition{}
+	}
+	return awa.Condition{Code: awa.NotReached, Agent: n.Node.Name, Text: cmp.Or(a.moved(n.Node), a.blockedText(n.Node))}
+}
+
+// blockedText says what to do about an agent that calls, and can't be reached.
+func (a Agent) blockedText(n awa.Node) string {
+	name := ""
+	if _, err := netip.ParseAddr(n.Host); err != nil && a.callerOf(n).IsValid() {
+		name = fmt.Sprintf("if %s has another address than %s, from which it calls, correct that name. If not, ", n.Host,
+			a.callerOf(n))
+	}
+	return fmt.Sprintf("the agent of %s runs and calls others, which can't reach it at %s: %sopen that port in its firewall, "+
+		"or set its my_host and my_port to an address that they can reach", n.Name, n.Addr(), name)
+}
+
+// callerOf returns the address from which the agent of a node has called last, the zero Addr when it has not.
+func (a Agent) callerOf(n awa.Node) netip.Addr {
+	ip, _ := netip.ParseAddr(a.Peers.CallerIP(n.UID)) // "" has none
+	return ip.Unmap().WithZone("")
+}
+
+// moved says that the agent of a node calls from another address than the list has for it, "" when it doesn't.
+func (a Agent) moved(n awa.Node) string {
+	now := a.callerOf(n)
+	listed, unnamed := netip.ParseAddr(n.Host)
+	listed = listed.Unmap().WithZone("")
+	if !now.IsValid() || unnamed != nil || now == listed || now.IsLoopback() || now.BitLen() != listed.BitLen() {
+		return ""
+	}
+	return fmt.Sprintf("%s calls from %s, the list has %s: set my_host on %[1]s, or run awa-agent node set %[1]s --host %[2]s",
+		n.Name, now, n.Host)
+}
+
+// onlyMoved is moved of the only other agent, which calls this one. Several don't move at once.
+func (a Agent) onlyMoved(nodes []awa.NodeStatus) string {
+	others := slices.DeleteFunc(slices.Clone(nodes), func(n awa.NodeStatus) bool {
+		return n.Node.UID == "" || n.Node.UID == a.UID
+	})
+	if len(others) != 1 || others[0].Verdict != awa.Unreachable {
+		return ""
+	}
+	return a.moved(others[0].Node)
+}
+
+// unreached says that others can't reach this agent at the address of its entry, and
+// what to set.
+func (a Agent) unreached() awa.Condition {
+	n := a.NotReached
+	if n.Of == 0 {
+		return awa.Condition{}
+	}
+	own := a.Name
+	lost := slices.ContainsFunc(a.Nodes, func(s awa.NodeStatus) bool {
+		return s.Node.UID == a.UID && s.Stage == awa.StageConnect
+	})
+	text := fmt.Sprintf("%d of %s cannot reach this agent at %s (%s: %s): %s; %s",
+		len(n.By), Count(n.Of, "agent"), n.Addr, n.Stage, n.Error, SomeOf(n.By), reachAdvice(own, n, lost))
+	return awa.Condition{Code: awa.NotReached, Agent: own, Text: text}
+}
+
+// reachAdvice says what to do about an agent that others can't reach. lost is set when it can't connect to that address
+// either.
+func reachAdvice(own string, n NotReached, lost bool) string {
+	host, _, _ := net.SplitHostPort(n.Addr)
+	switch {
+	case SaysLoopback(host):
+		return "each machine takes that for itself, so set my_host to the name or address of this one"
+	case n.Verdict == awa.Mismatch:
+		return "something else answers there, so set my_host and my_port to the address of this agent"
+	case n.Stage == awa.StageResolve:
+		return "set my_host to a name that their name servers know, or to an address"
+	case n.Stage == awa.StageConnect && !hasAddress(host):
+		return own + " has no such address: set my_host and my_port to an address that they can reach"
+	case n.Stage == awa.StageConnect && lost:
+		return fmt.Sprintf("%s can't either, so it probably has another address now: correct %s in DNS, or set my_host", own, host)
+	case n.Stage == awa.StageConnect:
+		return "open that port in the firewall (awa-agent doctor prints the command), or set my_host and my_port to an " +
+			"address that they can reach"
+	}
+	return "look at the firewalls and the network between them and " + own
+}
+
+// hasAddress reports whether a host is an address of this machine, or a name.
+func hasAddress(host string) bool {
+	addr, err := netip.ParseAddr(host)
+	all, failed := net.InterfaceAddrs()
+	return err != nil || failed != nil || slices.ContainsFunc(all, func(a net.Addr) bool {
+		own, err := netip.ParsePrefix(a.String())
+		return err == nil && own.Addr() == addr.Unmap().WithZone("")
+	})
+}
+
+// ownFault says what an agent that reaches no other one can't do itself: the others call it, or it can't resolve
+// their names. It is "" when nothing proves that the fault is its own: a cut network keeps the name servers away too.
+func ownFault(own string, nodes []awa.NodeStatus) string {
+	var unresolved, callers []string
+	connected := heardOf(nodes)
+	for _, n := range nodes {
+		nameServer := n.Error == awa.NoSuchHost || strings.HasSuffix(n.Error, awa.Refused) // answers, or its host does
+		connected = connected || nameServer || n.Verdict == awa.Unreachable
+		switch {
+		case n.Node.UID == "" || n.Verdict == awa.Online:
+		case n.Stage == awa.StageResolve:
+			unresolved = append(unresolved, n.Node.Name)
+		case n.Verdict == awa.Unreachable:
+			callers = append(callers, n.Node.Name)
+		}
+	}
+	switch {
+	case len(unresolved) > 0 && connected:
+		return fmt.Sprintf("%s can't resolve %s: fix its DNS or /etc/hosts", own, SomeOf(unresolved))
+	case len(callers) == 1:
+		return fmt.Sprintf("%s can't reach %s, whose agent calls it: "+checkWay, own, callers[0])
+	case len(callers) > 1:
+		return fmt.Sprintf("%s can't reach %s, whose agents call it: "+checkWay, own, SomeOf(callers))
+	}
+	return ""
+}
+
+// checkWay is what to do about an agent that can't reach others, whose name is the first argument.
+const checkWay = "look at the firewall and the routes of %[1]s"
+
+// heardOf reports whether anything answers at the address of a node that is not online: then the network of this
+// agent works.
+func heardOf(nodes []awa.NodeStatus) bool {
+	return slices.ContainsFunc(nodes, func(n awa.NodeStatus) bool { return n.AgentDown() || n.Verdict == awa.Mismatch })
+}
+
+// LastAlive reports whether an agent that reaches no other one may be the last one alive, and not cut off: a host
+// says that its agent is gone, an agent said so itself, or there was only one other, which nobody else could miss.
+func LastAlive(own string, nodes []awa.NodeStatus) bool {
+	others, gone := 0, heardOf(nodes)
+	for _, n := range nodes {
+		if n.Node.UID != "" && n.Node.UID != own {
+			others++
+			gone = gone || n.Goodbye != nil
+		}
+	}
+	return ownFault("", nodes) == "" && (gone || others <= 1)
+}
+
+// SaysLoopback reports whether a host is a loopback address, or the name of it. Other
+// names are not looked up: this machine's own name often is such an address for itself
+// alone.
+func SaysLoopback(host string) bool {
+	ip := net.ParseIP(host)
+	return ip != nil && ip.IsLoopback() || strings.EqualFold(strings.TrimSuffix(host, "."), "localhost")
+}
