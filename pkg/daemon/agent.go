@@ -40,8 +40,7 @@ type agent struct {
 	hasKey   bool
 	insecure bool // everybody may do everything, at any address
 
-	webPort    awa.Port      // see awa.Self
-	staleAfter time.Duration // from when on a look in the background is too old
+	webPort awa.Port // see awa.Self
 
 	strangers ratelog.Limiter // agents of other clusters, by uid
 
@@ -170,6 +169,18 @@ func (a *agent) hasList() error {
 	}
 	return awa.NotJoined(a.name)
 }
+
+// hasSwept returns why no background sweep has ended yet, or nil.
+func (a *agent) hasSwept() error {
+	if err := a.hasList(); err != nil || !a.watch.Last().At.IsZero() {
+		return err
+	}
+	return awa.Faultf(awa.ErrStarting, "agent %s was just started and has not seen the nodes yet: ask again in a few seconds",
+		a.name)
+}
+
+// lastStatus returns what the last background sweep saw.
+func (a *agent) lastStatus() awa.ClusterStatus { return a.status(a.watch.Last()) }
 
 // status is what a sweep saw, with what this agent knows besides. What has left the
 // list since is left out.

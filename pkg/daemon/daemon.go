@@ -23,7 +23,6 @@ import (
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/events"
 	"are-we-alive/pkg/health"
-	"are-we-alive/pkg/metrics"
 	"are-we-alive/pkg/notify"
 	"are-we-alive/pkg/ratelog"
 	"are-we-alive/pkg/replica"
@@ -204,7 +203,7 @@ type Daemon struct {
 	beats     chan notify.URL
 	deputy    atomic.Uint32 // which of the other agents is asked first to notify people
 	stopping  atomic.Bool   // it was told to, and does not end by itself
-	web       *web          // nil without one
+	web       *secondPort   // nil without one
 	listed    chan struct{} // closed once this agent holds the list and stands on it
 	waiting   chan struct{} // closed once it must wait for others to get the list
 	close     func() error
@@ -316,7 +315,7 @@ func (d *Daemon) wire() {
 	d.agent = &agent{
 		store: d.store, log: d.log, name: d.cfg.Name, host: d.cfg.Host, instance: d.instance, macAddr: macAddr(),
 		started: now, machine: thisMachine(now, d.cfg.BootID), clock: d.cfg.Clock, hasKey: d.keys != nil,
-		insecure: d.cfg.insecure(), webPort: d.pagePort(), staleAfter: staleAfter(d.cfg.Watch),
+		insecure: d.cfg.insecure(), webPort: d.pagePort(),
 	}
 	d.watch = watch.New(watch.Config{
 		Pinger: d.pings, Nodes: d.store.Nodes, Self: d.agent.Self, Await: d.store.Wait, Heard: d.agent.answered,
@@ -337,7 +336,7 @@ func (d *Daemon) wire() {
 	d.SetNotify(d.cfg.Notify, d.cfg.Heartbeat)
 	d.server = server.NewServer(d.serverConfig())
 	if d.web != nil {
-		d.web.server = server.NewWebServer(newPages(d.agent, d.Check, metrics.Of(d.cfg.WebNodes)), d.log, d.files.web)
+		d.web.server = server.NewWebServer(d.pages(), d.log, d.files.web)
 	}
 }
 

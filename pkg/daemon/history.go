@@ -281,11 +281,10 @@ func (a *agent) Events(q awa.EventQuery) (awa.EventSet, error) {
 
 // Availability implements server.Agent.
 func (a *agent) Availability() ([]awa.NodeShare, error) {
-	status, err := a.lastStatus()
-	if err != nil {
+	if err := a.hasSwept(); err != nil {
 		return nil, err
 	}
-	shares, err := a.events.Shares(status.Nodes)
+	shares, err := a.events.Shares(a.lastStatus().Nodes)
 	if err != nil {
 		return nil, fmt.Errorf("sum up the events: %w", err)
 	}

@@ -1,6 +1,7 @@
 package daemon
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net"
@@ -9,7 +10,7 @@ import (
 	"are-we-alive/pkg/api/server"
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/health"
-	"are-we-alive/pkg/metrics"
+	"are-we-alive/pkg/web"
 )
 
 // webAddr is the address that Prometheus asks; "" for none.
@@ -35,8 +36,8 @@ func (c Config) webAddr() (string, error) {
 	return net.JoinHostPort(host, port), nil
 }
 
-// web is the agent's second port, which Prometheus asks.
-type web struct {
+// secondPort is the agent's second port, which Prometheus asks.
+type secondPort struct {
 	ln     net.Listener
 	server *server.Server
 }
@@ -59,7 +60,7 @@ func (d *Daemon) openWeb() error {
 		d.log.Warn("everybody who reaches the port for Prometheus can read what this agent knows of the cluster: --web "+
 			"127.0.0.1 keeps it to this machine", "addr", at.String())
 	}
-	d.web = &web{ln: ln}
+	d.web = &secondPort{ln: ln}
 	return nil
 }
 
@@ -99,54 +100,12 @@ func (d *Daemon) WebAddr() string {
 	return d.web.ln.Addr().String()
 }
 
-var _ server.Web = (*pages)(nil)
-
-// pages are what Prometheus, load balancers and browsers read. Only a health check causes
-// a sweep.
-type pages struct {
-	agent    *agent
-	exporter *metrics.Exporter
-	checks   checks
-	wellness wellness
-	views    views
-}
-
-func newPages(a *agent, look func(context.Context) error, of metrics.Of) *pages {
-	last := func() awa.ClusterStatus { return a.status(a.watch.Last()) }
-	works := func(ctx context.Context) error {
-		if err := look(ctx); err != nil {
-			return err
-		}
-		return a.watch.Shortage()
-	}
-	return &pages{agent: a, exporter: metrics.New(last, a.clock, of),
-		checks: checks{agent: a}, wellness: wellness{look: works}, views: newViews(a)}
-}
-
-// Page implements server.Web.
-func (p *pages) Page(query []server.Param) (server.PageResult, error) { return p.views.page(query) }
-
-// Check implements server.Web.
-func (p *pages) Check(query []server.Param) (server.CheckResult, error) { return p.checks.check(query) }
-
-// Healthy implements server.Web.
-func (p *pages) Healthy() error { return p.wellness.check() }
-
-// Metrics implements server.Web.
-func (p *pages) Metrics() (body []byte, mediaType string, err error) {
-	body, err = p.exporter.Text()
-	return body, metrics.ContentType, err
-}
-
-// Targets implements server.Web. Before the first sweep the list may lack what
-// was changed while this agent was down: the sweep finds out who has more.
-func (p *pages) Targets() ([]byte, error) {
-	if err := p.agent.hasList(); err != nil {
-		return nil, err
-	}
-	if p.agent.watch.Last().At.IsZero() {
-		return nil, awa.Faultf(awa.ErrStarting, "agent %s was just started and compares its list with the other agents "+
-			"first: ask again in a few seconds", p.agent.name)
-	}
-	return metrics.Targets(p.agent.store.Meta().Cluster, p.agent.store.ClusterName(), p.agent.store.Nodes(), p.agent.clock())
+// pages returns what the second port serves.
+func (d *Daemon) pages() *web.Pages {
+	a := d.agent
+	return web.New(web.Config{
+		Name: a.listedName, Ready: a.hasSwept, Live: a.Status, Last: a.lastStatus,
+		Works: func(ctx context.Context) error { return cmp.Or(d.Check(ctx), a.watch.Shortage()) },
+		List:  d.store, Events: a.events, Clock: a.clock, Watch: d.cfg.Watch, Nodes: d.cfg.WebNodes,
+	})
 }

@@ -1,4 +1,4 @@
-package daemon
+package web
 
 import (
 	"fmt"
@@ -10,7 +10,7 @@ import (
 
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/events"
-	"are-we-alive/pkg/page"
+	"are-we-alive/pkg/web/page"
 )
 
 // scene is a cluster as an agent may see it.

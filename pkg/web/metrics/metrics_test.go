@@ -15,7 +15,7 @@ import (
 
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/awatest/testaid"
-	"are-we-alive/pkg/metrics"
+	"are-we-alive/pkg/web/metrics"
 )
 
 var update = flag.Bool("update", false, "write the golden files again")

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"are-we-alive/pkg/awa"
-	"are-we-alive/pkg/metrics"
+	"are-we-alive/pkg/web/metrics"
 )
 
 // Two agents that are not on the list are one code of the cluster twice, with other words.

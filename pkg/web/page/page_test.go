@@ -10,7 +10,7 @@ import (
 
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/awatest/testaid"
-	"are-we-alive/pkg/page"
+	"are-we-alive/pkg/web/page"
 )
 
 var update = flag.Bool("update", false, "write the golden files again")

@@ -1,4 +1,4 @@
-package daemon
+package web
 
 import (
 	"bytes"
@@ -12,8 +12,8 @@ import (
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/events"
 	"are-we-alive/pkg/health"
-	"are-we-alive/pkg/page"
 	"are-we-alive/pkg/report"
+	"are-we-alive/pkg/web/page"
 )
 
 // pageData is what the page shows of a look at the nodes, and of what happened to them. stale is set when the look is older

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"are-we-alive/pkg/awa"
-	"are-we-alive/pkg/metrics"
+	"are-we-alive/pkg/web/metrics"
 )
 
 func TestTargets(t *testing.T) {

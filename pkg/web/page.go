@@ -1,4 +1,4 @@
-package daemon
+package web
 
 import (
 	"cmp"
@@ -10,7 +10,7 @@ import (
 	"are-we-alive/pkg/api/server"
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/events"
-	"are-we-alive/pkg/page"
+	"are-we-alive/pkg/web/page"
 )
 
 const (
@@ -33,7 +33,7 @@ func staleAfter(every time.Duration) time.Duration { return max(30*time.Second, 
 // views makes the page that browsers show out of the last look in the background. However many
 // visitors there are, it is made once a second at most for each setting, and makes no sweep.
 type views struct {
-	agent *agent
+	agent Config
 	maker *page.Page
 
 	mu          sync.Mutex
@@ -51,7 +51,7 @@ type view struct {
 	until time.Time
 }
 
-func newViews(a *agent) views {
+func newViews(a Config) views {
 	return views{agent: a, maker: page.New(), made: map[viewSettings]view{}}
 }
 
@@ -86,16 +86,16 @@ func (v *views) page(query []server.Param) (server.PageResult, error) {
 // data is what the page shows. The caller holds v.mu.
 func (v *views) data(s viewSettings) (page.Data, error) {
 	a := v.agent
-	now := a.clock()
-	d := page.Data{Now: now, Agent: a.listedName(), All: s.others, Refresh: pageRefresh}
+	now := a.Clock()
+	d := page.Data{Now: now, Agent: a.Name(), All: s.others, Refresh: pageRefresh}
 	if s.noRefresh {
 		d.Refresh = 0
 	}
-	status, err := a.lastStatus()
-	if err != nil {
+	if err := a.Ready(); err != nil {
 		d.Severity, d.Title = page.Unknown, err.Error()
 		return d, nil
 	}
+	status := a.Last()
 	if err := v.readRecent(status.Nodes); err != nil {
 		return d, err
 	}
@@ -103,22 +103,9 @@ func (v *views) data(s viewSettings) (page.Data, error) {
 	if err != nil {
 		return d, err
 	}
-	full, err := pageData(status, v.recent, now, now.Sub(status.SweptAt) > a.staleAfter)
+	full, err := pageData(status, v.recent, now, now.Sub(status.SweptAt) > staleAfter(a.Watch))
 	full.Agent, full.All, full.Refresh, full.Edits = d.Agent, d.All, d.Refresh, edits
 	return full, err
-}
-
-// lastStatus returns what the last look in the background saw. It fails when there was none yet.
-func (a *agent) lastStatus() (awa.ClusterStatus, error) {
-	if err := a.hasList(); err != nil {
-		return awa.ClusterStatus{}, err
-	}
-	last := a.watch.Last()
-	if last.At.IsZero() {
-		return awa.ClusterStatus{}, awa.Faultf(awa.ErrStarting, "agent %s was just started and has not seen the nodes yet: "+
-			"ask again in a few seconds", a.name)
-	}
-	return a.status(last), nil
 }
 
 // readRecent reads what happened in the last day, unless that was done a moment ago. The caller
@@ -128,7 +115,7 @@ func (v *views) readRecent(nodes []awa.NodeStatus) error {
 	if began.Before(v.recentUntil) {
 		return nil
 	}
-	recent, err := v.agent.events.Recent(nodes, v.agent.clock().Add(-page.Day), 10*pageEvents)
+	recent, err := v.agent.Events.Recent(nodes, v.agent.Clock().Add(-page.Day), 10*pageEvents)
 	if err != nil {
 		return fmt.Errorf("read the events: %w", err)
 	}
@@ -138,7 +125,7 @@ func (v *views) readRecent(nodes []awa.NodeStatus) error {
 
 // edits are the last edits of the list, the newest first.
 func (v *views) edits() ([]page.Event, error) {
-	state := v.agent.store.State()
+	state := v.agent.List.State()
 	changes, err := v.changes(state - min(state, pageOfEdits))
 	if err != nil {
 		return nil, fmt.Errorf("read the last changes: %w", err)
@@ -175,7 +162,7 @@ func (v *views) edits() ([]page.Event, error) {
 // changes returns all changes after a state.
 func (v *views) changes(since uint64) (all []awa.Change, err error) {
 	for {
-		some, err := v.agent.store.Page(since, pageOfEdits)
+		some, err := v.agent.List.Page(since, pageOfEdits)
 		if err != nil || len(some) == 0 {
 			return all, err
 		}

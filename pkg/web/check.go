@@ -1,4 +1,4 @@
-package daemon
+package web
 
 import (
 	"bytes"
@@ -30,7 +30,7 @@ const (
 // checks answer health checks by live sweeps that all callers share. However many ask, and
 // whatever they ask for, a sweep is made once in a second at most.
 type checks struct {
-	agent *agent
+	agent Config
 
 	mu       sync.Mutex // held during the sweep, so that those who come meanwhile get its result
 	status   awa.ClusterStatus
@@ -53,7 +53,7 @@ func (c *checks) check(query []server.Param) (server.CheckResult, error) {
 	defer c.mu.Unlock()
 	began := time.Now()
 	if !began.Before(c.until) {
-		c.status, c.err = c.agent.Status(awa.StatusQuery{})
+		c.status, c.err = c.agent.Live(awa.StatusQuery{})
 		c.rendered = map[string]server.CheckResult{}
 		c.until = time.Now().Add(min(max(checkFresh, time.Since(began)), checkFreshMost))
 	}
@@ -69,7 +69,7 @@ func (c *checks) check(query []server.Param) (server.CheckResult, error) {
 
 // render judges what the last sweep saw. The caller holds c.mu.
 func (c *checks) render(rules report.Rules, selection report.Selection) (server.CheckResult, error) {
-	now := c.agent.clock()
+	now := c.agent.Clock()
 	var result report.Result
 	switch _, known := errors.AsType[awa.Code](c.err); {
 	case c.err == nil:
