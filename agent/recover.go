@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"are-we-alive/pkg/awa"
-	"are-we-alive/pkg/daemon"
+	"are-we-alive/pkg/recovery"
 )
 
 // recoverCmd is awa-agent recover.
@@ -33,11 +33,11 @@ func (c *recoverCmd) Run(ctx context.Context, std streams) error {
 		return err
 	}
 	defer client.Close()
-	if err := daemon.BecomeOwner(c.DataDir); err != nil {
+	if err := recovery.BecomeOwner(c.DataDir); err != nil {
 		return err
 	}
 	ask := func(ctx context.Context, addr string) (awa.Self, error) { return client.Ping(ctx, addr, true) }
-	done, err := daemon.Recover(ctx, c.DataDir, ask, c.Force)
+	done, err := recovery.Recover(ctx, c.DataDir, ask, c.Force)
 	if errors.Is(err, os.ErrPermission) {
 		return fmt.Errorf("%w: run it as root, or as the user of the agent", err)
 	}

@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"are-we-alive/pkg/awa"
-	"are-we-alive/pkg/daemon"
+	"are-we-alive/pkg/recovery"
 )
 
 // restoreCmd is awa-agent restore.
@@ -32,7 +32,7 @@ func (c *restoreCmd) Run(ctx context.Context, std streams) error {
 	}
 	defer client.Close()
 	ask := func(ctx context.Context, addr string) (awa.Self, error) { return client.Ping(ctx, addr, true) }
-	running, epoch, err := daemon.Running(ctx, set, ask, c.Force)
+	running, epoch, err := recovery.Running(ctx, set, ask, c.Force)
 	if err != nil {
 		return err
 	}
@@ -41,10 +41,10 @@ func (c *restoreCmd) Run(ctx context.Context, std streams) error {
 			"nothing was changed (--force has all agents go back to the backup)", printable(strings.Join(running, ", ")))
 	}
 	set.History.Epoch = epoch
-	if err := daemon.BecomeOwner(c.DataDir); err != nil {
+	if err := recovery.BecomeOwner(c.DataDir); err != nil {
 		return err
 	}
-	h, err := daemon.Restore(c.DataDir, set)
+	h, err := recovery.Restore(c.DataDir, set)
 	if errors.Is(err, os.ErrPermission) {
 		return fmt.Errorf("%w: run it as the user of the agent", err)
 	}

@@ -39,10 +39,11 @@ var allowed = map[string][]string{
 	"pkg/conf":              {"pkg/awa"},
 	"pkg/daemon": {"pkg/awa", "pkg/health", "pkg/store", "pkg/api", "pkg/api/server", "pkg/consensus", "pkg/replica", "pkg/watch",
 		"pkg/trust", "pkg/web", "pkg/ratelog", "pkg/events", "pkg/handler", "pkg/notify"},
-	"pkg/web":    {"pkg/awa", "pkg/api/server", "pkg/events", "pkg/health", "pkg/report", "pkg/web/metrics", "pkg/web/page"},
-	"pkg/doctor": {"pkg/awa", "pkg/handler", "pkg/trust"},
+	"pkg/web":      {"pkg/awa", "pkg/api/server", "pkg/events", "pkg/health", "pkg/report", "pkg/web/metrics", "pkg/web/page"},
+	"pkg/recovery": {"pkg/awa", "pkg/consensus", "pkg/health", "pkg/store", "pkg/trust"},
+	"pkg/doctor":   {"pkg/awa", "pkg/handler", "pkg/trust"},
 	"agent": {"pkg/awa", "pkg/store", "pkg/api", "pkg/backoff", "pkg/conf", "pkg/daemon", "pkg/doctor",
-		"pkg/handler", "pkg/notify", "pkg/trust"},
+		"pkg/handler", "pkg/notify", "pkg/recovery", "pkg/trust"},
 	"check":            {"pkg/awa", "pkg/api", "pkg/conf", "pkg/report", "pkg/trust"},
 	"packaging/manual": {}, // imported by tests alone
 }

@@ -12,6 +12,7 @@ import (
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/awatest/testaid"
 	"are-we-alive/pkg/daemon"
+	"are-we-alive/pkg/recovery"
 )
 
 // An older program let a list become too long. It can be read, no node more is added, and nodes that are removed
@@ -24,7 +25,7 @@ func TestEdit_longList(t *testing.T) {
 	}
 	set.Digest = awa.DigestOf(set.Cluster, set.Changes)
 	dir := t.TempDir()
-	if _, err := daemon.Restore(dir, set); err != nil {
+	if _, err := recovery.Restore(dir, set); err != nil {
 		t.Fatal(err)
 	}
 	d, err := daemon.Open(daemon.Config{Name: "own", Host: "127.0.0.1", Listen: "127.0.0.1:0", DataDir: dir,

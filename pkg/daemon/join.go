@@ -12,6 +12,7 @@ import (
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/consensus"
 	"are-we-alive/pkg/replica"
+	"are-we-alive/pkg/trust"
 )
 
 // obtainList gets the list that the folder lacks, or begins one.
@@ -48,7 +49,7 @@ func (d *Daemon) join(ctx context.Context) (joined bool, err error) {
 		for _, t := range tried {
 			all = append(all, t.String())
 			switch {
-			case isKeyRefused(t.Err):
+			case trust.IsKeyRefused(t.Err):
 				otherKey[t.Addr] = d.keys == nil || !errors.Is(t.Err, awa.ErrPlainHTTP)
 			case errors.Is(t.Err, awa.ErrNotJoined):
 				delete(otherKey, t.Addr)

@@ -15,16 +15,16 @@ import (
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/awatest"
 	"are-we-alive/pkg/awatest/testaid"
-	"are-we-alive/pkg/daemon"
+	"are-we-alive/pkg/recovery"
 	"are-we-alive/pkg/trust"
 )
 
 // recoverAt runs awa-agent recover on an agent that is down.
-func recoverAt(t *testing.T, c *awatest.Cluster, i int, force bool) (daemon.Recovered, error) {
+func recoverAt(t *testing.T, c *awatest.Cluster, i int, force bool) (recovery.Recovered, error) {
 	t.Helper()
 	c.Wait("the agent is down", func() error { return isDown(c, i) })
 	ask := func(ctx context.Context, addr string) (awa.Self, error) { return c.Client().Ping(ctx, addr, true) }
-	return daemon.Recover(t.Context(), c.Dir(i), ask, force)
+	return recovery.Recover(t.Context(), c.Dir(i), ask, force)
 }
 
 func isDown(c *awatest.Cluster, i int) error {
@@ -196,11 +196,11 @@ func TestRecover_Refused(t *testing.T) {
 	t.Parallel()
 	c := awatest.New(t, 1)
 	nobody := func(context.Context, string) (awa.Self, error) { return awa.Self{}, errors.New("nobody") }
-	if _, err := daemon.Recover(t.Context(), c.Dir(0), nobody, true); err == nil ||
+	if _, err := recovery.Recover(t.Context(), c.Dir(0), nobody, true); err == nil ||
 		!strings.Contains(err.Error(), "runs: stop it first") {
 		t.Errorf("beside a running agent it ends with %v", err)
 	}
-	if _, err := daemon.Recover(t.Context(), t.TempDir(), nobody, true); err == nil ||
+	if _, err := recovery.Recover(t.Context(), t.TempDir(), nobody, true); err == nil ||
 		!strings.Contains(err.Error(), "holds no node list") {
 		t.Errorf("without a list it ends with %v", err)
 	}
@@ -222,7 +222,7 @@ func TestRecover_otherKey(t *testing.T) {
 			client := api.NewClient(cfg)
 			defer client.Close()
 			ask := func(ctx context.Context, addr string) (awa.Self, error) { return client.Ping(ctx, addr, true) }
-			_, err := daemon.Recover(t.Context(), c.Dir(2), ask, false)
+			_, err := recovery.Recover(t.Context(), c.Dir(2), ask, false)
 			if err == nil || !strings.Contains(err.Error(), "n0 and n1 run, but do not answer without the right key: ") ||
 				!strings.Contains(err.Error(), "nothing was changed") {
 				t.Errorf("it ends with %v", err)
@@ -255,15 +255,15 @@ func TestRecover_beyondReach(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			ask := func(context.Context, string) (awa.Self, error) { return awa.Self{}, &test.err }
-			_, err := daemon.Recover(t.Context(), c.Dir(2), ask, false)
+			_, err := recovery.Recover(t.Context(), c.Dir(2), ask, false)
 			if err == nil || !strings.Contains(err.Error(), test.want+"; nothing was changed (--force ") {
 				t.Errorf("recover ends with %v", err)
 			}
-			if _, _, err := daemon.Running(t.Context(), set, ask, false); err == nil ||
+			if _, _, err := recovery.Running(t.Context(), set, ask, false); err == nil ||
 				!strings.Contains(err.Error(), "; nothing was changed (--force ") {
 				t.Errorf("restore ends with %v", err)
 			}
-			if names, _, err := daemon.Running(t.Context(), set, ask, true); err != nil || len(names) > 0 {
+			if names, _, err := recovery.Running(t.Context(), set, ask, true); err != nil || len(names) > 0 {
 				t.Errorf("forced, restore finds %v, %v", names, err)
 			}
 		})

@@ -11,7 +11,7 @@ import (
 
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/awatest"
-	"are-we-alive/pkg/daemon"
+	"are-we-alive/pkg/recovery"
 	"are-we-alive/pkg/store"
 )
 
@@ -46,12 +46,12 @@ func TestRestore(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := daemon.Restore(c.Dir(0), read); err == nil {
+	if _, err := recovery.Restore(c.Dir(0), read); err == nil {
 		t.Error("a backup was restored over a list")
 	}
 	c.Forget() // what was acknowledged after the backup is gone, as it must be
 	c.Wipe(0)
-	h, err := daemon.Restore(c.Dir(0), read)
+	h, err := recovery.Restore(c.Dir(0), read)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -113,7 +113,7 @@ func TestRestore_fails(t *testing.T) {
 			{ID: 1, Action: awa.Create, Data: `{"id":1,"name":"n1","host":"h","port":"1"}`},
 			{ID: 3, Action: awa.Delete, Data: `{"id":1}`}, // found only after the first snapshot was written
 		}}
-	if _, err := daemon.Restore(dir, set); !errors.Is(err, awa.ErrGap) || !strings.Contains(err.Error(), dir) {
+	if _, err := recovery.Restore(dir, set); !errors.Is(err, awa.ErrGap) || !strings.Contains(err.Error(), dir) {
 		t.Errorf("it ends with %v", err)
 	}
 	left, err := os.ReadDir(dir)

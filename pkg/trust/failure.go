@@ -324,3 +324,9 @@ func isHTTP(b []byte) bool {
 	}
 	return len(b) > 0
 }
+
+// IsKeyRefused reports whether an agent and this side do not accept each other's key, or
+// this side has none.
+func IsKeyRefused(err error) bool {
+	return errors.Is(err, ErrOtherKey) || errors.Is(err, ErrRefused) || errors.Is(err, awa.ErrPlainHTTP)
+}

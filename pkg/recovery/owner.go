@@ -1,4 +1,4 @@
-package daemon
+package recovery
 
 import (
 	"errors"
@@ -11,39 +11,7 @@ import (
 	"strconv"
 	"strings"
 	"syscall"
-
-	"are-we-alive/pkg/awa"
-	"are-we-alive/pkg/consensus"
-	"are-we-alive/pkg/store"
 )
-
-// Restore puts the list of a backup into an empty data folder, as a new
-// history of the same cluster with this agent as its only voter. A folder
-// that holds a list already stays as it is.
-func Restore(dataDir string, set awa.ChangeSet) (h awa.History, err error) {
-	if err := os.MkdirAll(dataDir, 0o700); err != nil {
-		return h, fmt.Errorf("make the data folder: %w", err)
-	}
-	st, err := store.Open(filepath.Join(dataDir, "awa.db"))
-	if err != nil {
-		return h, err
-	}
-	if m := st.Meta(); m.Cluster != "" {
-		err := fmt.Errorf("%s holds a list already (cluster %s, state %d): move the folder away first, nothing was "+
-			"changed", dataDir, m.Cluster, st.State())
-		return h, errors.Join(err, st.Close())
-	}
-	set.History, set.Fork = awa.NewHistory(set.History), awa.Position{State: set.State, Digest: set.Digest}
-	raft := filepath.Join(dataDir, "raft")
-	err = errors.Join(consensus.BootstrapFrom(st, raft, set), st.Close())
-	if err != nil {
-		// The folder held no list, so nothing is lost with what the attempt has
-		// left; half of it could mislead an agent that joins from here.
-		err = errors.Join(fmt.Errorf("restore into %s: %w", dataDir, err), os.RemoveAll(raft),
-			os.Remove(filepath.Join(dataDir, "awa.db")))
-	}
-	return set.History, err
-}
 
 // BecomeOwner makes the process of root that of the user who decides where
 // dataDir leads, for good: usually the folder's owner, the user of the service.

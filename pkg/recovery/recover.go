@@ -1,4 +1,6 @@
-package daemon
+// Package recovery begins a new history in the data folder of a stopped agent, from its own list or from a backup. It
+// owns the reasons to refuse that while other agents may run. This package is for the agent only.
+package recovery
 
 import (
 	"cmp"
@@ -200,7 +202,7 @@ func (s *surveyed) missed(name string, err error) {
 	var failed *awa.PingError
 	errors.As(err, &failed)
 	switch {
-	case isKeyRefused(err):
+	case trust.IsKeyRefused(err):
 		s.refused = append(s.refused, name)
 	case failed == nil:
 	case failed.Stage == awa.StageResolve:
@@ -210,12 +212,6 @@ func (s *surveyed) missed(name string, err error) {
 	case failed.Stage != awa.StageConnect && awa.IsTimeout(err):
 		s.hanging = append(s.hanging, name)
 	}
-}
-
-// isKeyRefused reports whether an agent and this side do not accept each other's key, or
-// this side has none.
-func isKeyRefused(err error) bool {
-	return errors.Is(err, trust.ErrOtherKey) || errors.Is(err, trust.ErrRefused) || errors.Is(err, awa.ErrPlainHTTP)
 }
 
 // mayRecover says why the agent of a list should not begin a history, given what
