@@ -18,7 +18,7 @@ import (
 	"are-we-alive/packaging/manual"
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/conf"
-	"are-we-alive/pkg/handler"
+	"are-we-alive/pkg/events"
 )
 
 var update = flag.Bool("update", false, "write the man pages and completions again")
@@ -116,8 +116,8 @@ func TestManual_schema(t *testing.T) {
 		}
 	}
 	port := awa.DefaultPort
-	m := handler.Message{Cluster: "c", ClusterName: "n", Agent: "n1", Again: true, Test: true, Isolated: true, Text: "t",
-		Nodes: 1, Online: 1, More: 1, OpenMore: 1, Repeat: 1e9, Events: []handler.MessageEvent{{Host: "h", Port: &port,
+	m := events.Message{Cluster: "c", ClusterName: "n", Agent: "n1", Again: true, Test: true, Isolated: true, Text: "t",
+		Nodes: 1, Online: 1, More: 1, OpenMore: 1, Repeat: 1e9, Events: []events.MessageEvent{{Host: "h", Port: &port,
 			Labels: map[string]string{"a": "b"}, Severity: "ok",
 			Event: awa.Event{ID: 0, At: time.Unix(1, 0), Kind: awa.EventOnline, NodeID: 1, Node: "n1", Verdict: awa.Online,
 				Before: awa.Offline, Lasted: 1e9, Away: 1e9, Why: "w", SeenBy: []string{"n1"}, Code: awa.DiskFull}}}}

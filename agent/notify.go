@@ -16,7 +16,7 @@ import (
 	"are-we-alive/pkg/api"
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/doctor"
-	"are-we-alive/pkg/handler"
+	"are-we-alive/pkg/events"
 	"are-we-alive/pkg/notify"
 )
 
@@ -153,7 +153,7 @@ func (c *notifyDrillCmd) Run(ctx context.Context, std streams) error {
 	if i < 0 {
 		return fmt.Errorf("the list has no node %s: see awa-agent node list", printable(awa.Clip(c.Node)))
 	}
-	m := handler.Message{Cluster: st.Cluster, ClusterName: st.ClusterName, Agent: name, Nodes: len(st.Nodes)}
+	m := events.Message{Cluster: st.Cluster, ClusterName: st.ClusterName, Agent: name, Nodes: len(st.Nodes)}
 	for j, n := range st.Nodes {
 		if j != i && n.Verdict == awa.Online {
 			m.Online++
@@ -162,7 +162,7 @@ func (c *notifyDrillCmd) Run(ctx context.Context, std streams) error {
 	n, began := st.Nodes[i].Node, time.Now()
 	play := func(e awa.Event, severity awa.Severity) error {
 		e.At, e.NodeID, e.Node = time.Now(), n.ID, n.Name
-		m.Events = []handler.MessageEvent{{Event: e, Host: n.Host, Labels: n.Labels, Severity: severity}}
+		m.Events = []events.MessageEvent{{Event: e, Host: n.Host, Labels: n.Labels, Severity: severity}}
 		return sendAll(ctx, std, targets, func(t notify.Target) notify.Text {
 			if text := notify.TextOf(m, t.Resolved); text != (notify.Text{}) {
 				return text.Drill()

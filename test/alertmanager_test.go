@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"are-we-alive/pkg/awatest/testaid"
-	"are-we-alive/pkg/handler"
+	"are-we-alive/pkg/events"
 )
 
 // alertmanager is a running Alertmanager of Debian, on its usual port.
@@ -283,12 +283,12 @@ func TestHandlers_alertmanager_many(t *testing.T) {
 	if err := testaid.WriteProgram(filepath.Join(dir, "curl"), []byte("#!/bin/sh\nexec cat\n"), 0o755); err != nil {
 		t.Fatal(err)
 	}
-	var events []object
-	for i := range handler.MaxEvents {
-		events = append(events, nodeEvent(fmt.Sprint("web", i), "offline", "critical", "offline",
+	var all []object
+	for i := range events.MaxEvents {
+		all = append(all, nodeEvent(fmt.Sprint("web", i), "offline", "critical", "offline",
 			object{"why": "connect: no answer within 1s"}))
 	}
-	message, err := json.Marshal(told(events, events...))
+	message, err := json.Marshal(told(all, all...))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -297,7 +297,7 @@ func TestHandlers_alertmanager_many(t *testing.T) {
 	cmd.Stdin = bytes.NewReader(message)
 	var alerts []any
 	out, err := cmd.Output()
-	if err != nil || json.Unmarshal(out, &alerts) != nil || len(alerts) != handler.MaxEvents {
+	if err != nil || json.Unmarshal(out, &alerts) != nil || len(alerts) != events.MaxEvents {
 		t.Errorf("%v, with %d alerts", err, len(alerts))
 	}
 }

@@ -22,7 +22,7 @@ import (
 
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/awatest/testaid"
-	"are-we-alive/pkg/handler"
+	"are-we-alive/pkg/events"
 )
 
 // eventLine is an event in awa-agent events -o json.
@@ -81,7 +81,7 @@ func (n *notices) write(text string) {
 }
 
 // all returns what was told in all runs, in their order.
-func (n *notices) all() (messages []handler.Message) {
+func (n *notices) all() (messages []events.Message) {
 	n.t.Helper()
 	files, err := filepath.Glob(n.dir + "/[0-9]*")
 	if err != nil {
@@ -90,7 +90,7 @@ func (n *notices) all() (messages []handler.Message) {
 	slices.Sort(files)
 	for _, file := range files {
 		b, err := os.ReadFile(file)
-		var m handler.Message
+		var m events.Message
 		if err == nil {
 			err = json.Unmarshal(b, &m)
 		}

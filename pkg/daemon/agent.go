@@ -3,6 +3,7 @@ package daemon
 import (
 	"bytes"
 	"context"
+	"fmt"
 	"log/slog"
 	"net"
 	"os"
@@ -13,6 +14,7 @@ import (
 	"are-we-alive/pkg/api/server"
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/events"
+	"are-we-alive/pkg/notify"
 	"are-we-alive/pkg/ratelog"
 	"are-we-alive/pkg/replica"
 	"are-we-alive/pkg/store"
@@ -27,8 +29,7 @@ type agent struct {
 	store    *store.Store
 	watch    *watch.Watcher
 	events   *events.Log
-	notify   *notifiers
-	notices  notices // told for other agents
+	notify   *notify.Dispatcher
 	log      *slog.Logger
 	name     string // as configured; see listedName
 	host     string
@@ -74,7 +75,7 @@ func (a *agent) Self() awa.Self {
 		self.Health = append(self.Health, awa.NotReached)
 	}
 	trouble, notifies := a.notify.Trouble()
-	self.NotifyURLs = a.notify.hasURLs()
+	self.NotifyURLs = a.notify.HasURLs()
 	if self.Notifies = notifies; trouble != "" {
 		self.Health = append(self.Health, awa.NotNotified)
 	}
@@ -281,4 +282,26 @@ func (a *agent) Nodes() (awa.NodeSet, error) {
 // Probe implements server.Agent.
 func (a *agent) Probe(ctx context.Context, ids []uint64, within time.Duration) []awa.Opinion {
 	return a.watch.Probe(ctx, ids, within)
+}
+
+// Events implements server.Agent.
+func (a *agent) Events(q awa.EventQuery) (awa.EventSet, error) {
+	if err := a.hasList(); err != nil {
+		return awa.EventSet{}, err
+	}
+	set, err := a.events.Read(q)
+	set.Agent = a.listedName()
+	return set, err
+}
+
+// Availability implements server.Agent.
+func (a *agent) Availability() ([]awa.NodeShare, error) {
+	if err := a.hasSwept(); err != nil {
+		return nil, err
+	}
+	shares, err := a.events.Shares(a.lastStatus().Nodes)
+	if err != nil {
+		return nil, fmt.Errorf("sum up the events: %w", err)
+	}
+	return shares, nil
 }

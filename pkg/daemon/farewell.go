@@ -39,7 +39,7 @@ func (d *Daemon) sayGoodbye() {
 		why = d.cfg.StopReason()
 	}
 	d.log.Info("this agent is being stopped", "why", why.String())
-	d.history.stopped(why)
+	d.history.Stopped(why)
 	ctx, cancel := context.WithTimeout(context.Background(), farewellWithin)
 	defer cancel()
 	var all sync.WaitGroup

@@ -5,41 +5,28 @@ import (
 	"time"
 
 	"are-we-alive/pkg/awa"
-	"are-we-alive/pkg/handler"
+	"are-we-alive/pkg/events"
 	"are-we-alive/pkg/health"
 	"are-we-alive/pkg/notify"
 	"are-we-alive/pkg/watch"
 )
 
-// SetOnEvent has another program run when something happens, "" for none, and again after some time while something is
-// wrong, 0 for never.
+// SetOnEvent replaces the on_event program, see notify.Dispatcher.
 func (d *Daemon) SetOnEvent(program string, repeat time.Duration) {
-	if program == "" {
-		d.notify.remove(onEvent)
-		return
-	}
-	d.notify.set(onEvent, handler.Program{Path: program, Log: d.log}, repeat, 0)
+	d.notify.SetOnEvent(program, repeat)
 }
 
-// SetNotify has these told from now on, and nobody else except the on_event program. heartbeat is called while this agent
-// leads and works; the zero URL is none.
+// SetNotify replaces those who are notified by URLs, see notify.Dispatcher.
 func (d *Daemon) SetNotify(targets []notify.Target, heartbeat notify.URL) {
-	d.heartbeat.Store(&heartbeat)
-	senders := map[string]sender{heartbeat.ID(): func(ctx context.Context, _ notify.Text) error { return heartbeat.Call(ctx) }}
-	for _, t := range targets {
-		id, to := t.URL.ID(), notify.NewReceiver(t)
-		to.Others = func(ctx context.Context, text notify.Text) error {
-			return d.askOthers(ctx, id, text, "another agent has told people, since this one can't reach the service")
-		}
-		senders[id] = to.Sender.Send
-		d.notify.set(id, to, t.Repeat, t.After)
+	d.notify.SetNotify(targets, heartbeat)
+}
+
+// Notify implements server.Agent.
+func (a *agent) Notify(ctx context.Context, from awa.Caller, n awa.Notice) error {
+	if _, listed := a.store.Agent(from.UID); !listed {
+		return awa.Faultf(awa.ErrBadInput, "only agents on the node list can have people notified")
 	}
-	for _, way := range d.notify.ways() {
-		if way != onEvent && senders[way] == nil {
-			d.notify.remove(way)
-		}
-	}
-	d.notify.setSenders(senders)
+	return a.notify.PassOn(ctx, a.listedName(), n)
 }
 
 // happened takes in what the sweeps found.
@@ -56,8 +43,8 @@ func (d *Daemon) swept(result watch.Result) {
 	}
 	result.Nodes = d.agent.current(result.Nodes, result)
 	conditions := d.agent.health(result).Facts() // a message is read when all may have changed: it holds no last resort
-	d.history.swept(result, conditions)
-	s := handler.Sweep{
+	d.history.Swept(result.Nodes, conditions)
+	s := events.Sweep{
 		Cluster: d.store.Meta().Cluster, ClusterName: d.store.ClusterName(),
 		Agent: d.agent.listedName(), Isolated: result.Isolated, Duty: d.onDuty(result),
 		At: d.cfg.Clock(), Nodes: result.Nodes, Conditions: conditions,
@@ -69,8 +56,7 @@ func (d *Daemon) swept(result watch.Result) {
 			}
 		}
 	}
-	d.notify.Swept(s, d.standIn(s))
-	d.beat(s)
+	d.notify.Swept(s)
 }
 
 // onDuty reports whether this agent is the one that notifies people: the leader, or without

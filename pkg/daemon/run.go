@@ -43,7 +43,7 @@ func (d *Daemon) Run(ctx context.Context) error {
 	// All parts run at once. They stop from the last phase to the first one, so that no
 	// request under way fails: those of one phase at once.
 	phases := [][]part{
-		{task(d.keepNames), task(d.agent.events.Run), task(d.notify.Run), task(d.keepBeating)},
+		{task(d.keepNames), task(d.agent.events.Run), task(d.notify.Run)},
 		{task(func(replicating context.Context) error { return d.member(ctx, replicating) })},
 		{d.port(d.server, d.ln), d.webPort()},
 		{d.leadership(), d.farewell()},
@@ -124,12 +124,12 @@ func (d *Daemon) member(quit, ctx context.Context) error {
 		return err
 	}
 	d.warnFiles()
-	d.history.begin()
+	d.history.Begin(d.cfg.Name)
 	group, ctx := errgroup.WithContext(ctx)
 	defer context.AfterFunc(ctx, stop)()
 	group.Go(func() error { return d.replica.Run(ctx) })
 	for _, run := range []func(context.Context) error{
-		d.watch.Run, d.history.run, d.awaitListed, d.followName, d.replica.Meet,
+		d.watch.Run, d.history.Run, d.awaitListed, d.followName, d.replica.Meet,
 		func(ctx context.Context) error { return d.replica.StayRegistered(ctx, d.Node()) },
 	} {
 		group.Go(func() error { return ignoreCancel(run(starting)) })

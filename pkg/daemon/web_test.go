@@ -239,7 +239,7 @@ func TestWeb_start(t *testing.T) {
 	c.MustEdit(0, awa.Edit{Action: awa.Create, Data: []byte(`{"name":"x","host":"192.0.2.1","port":1}`)})
 	c.Stop(0)
 	c.Start(0)
-	unknown(0, `{"error":"agent n0 was just started and compares its list with the other agents first: ask again in a `+
+	unknown(0, `{"error":"agent n0 was just started and has not seen the nodes yet: ask again in a `+
 		`few seconds","code":"starting"}`)
 	close(gate)
 	c.Wait("it has swept", func() error {

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"are-we-alive/pkg/handler"
+	"are-we-alive/pkg/events"
 )
 
 // notifyWithin is how long a program may take for a test message.
@@ -30,7 +30,7 @@ func onEvent(ctx context.Context, e *exam) []Finding {
 		return fault("The service can't see "+program+" (on_event), because "+hidden+" is hidden from it",
 			"Install the script elsewhere", e.then("reload", "install -m 755 "+file+" "+Quote(to), e.Set("on_event", to))...)
 	}
-	if err := handler.CheckAs(program, e.User.UID); err != nil {
+	if err := events.CheckAs(program, e.User.UID); err != nil {
 		return e.unfit(err)
 	}
 	if !e.User.may(ctx, "-x", program) {
@@ -55,7 +55,7 @@ func (e *exam) hidden(program string) string {
 
 // unfit says why the agent refuses a program.
 func (e *exam) unfit(err error) []Finding {
-	f := &handler.Fault{Cause: err.Error()}
+	f := &events.Fault{Cause: err.Error()}
 	if errors.As(err, &f); f.On != "" {
 		return fault("The agent does not run on_event: "+f.Cause, "Correct that", f.Remedy+" "+Quote(f.On))
 	}
@@ -66,9 +66,9 @@ func (e *exam) unfit(err error) []Finding {
 // notify has the program pass on a test message, as the user of the agent.
 func (e *exam) notify(ctx context.Context) []Finding {
 	var printed []string
-	program := handler.Program{Path: e.OnEvent, Log: slog.New(slog.DiscardHandler), Timeout: notifyWithin,
+	program := events.Program{Path: e.OnEvent, Log: slog.New(slog.DiscardHandler), Timeout: notifyWithin,
 		User: e.User.credential(), Print: func(line string) { printed = append(printed, line) }}
-	m := handler.TestMessage(e.lastSweep(ctx))
+	m := events.TestMessage(e.lastSweep(ctx))
 	err := program.Tell(ctx, m)
 	found := fine(e.OnEvent + " (on_event) has taken a test message: see whether it arrived")
 	if len(m.Events) == 0 {
@@ -88,9 +88,9 @@ func (e *exam) notify(ctx context.Context) []Finding {
 }
 
 // lastSweep returns what the leader saw last, which is what people know. Without a leader it has no nodes.
-func (e *exam) lastSweep(ctx context.Context) handler.Sweep {
+func (e *exam) lastSweep(ctx context.Context) events.Sweep {
 	self := e.local().self
-	s := handler.Sweep{Cluster: self.Cluster, Agent: e.Name, At: time.Now()}
+	s := events.Sweep{Cluster: self.Cluster, Agent: e.Name, At: time.Now()}
 	if e.Ask == nil || self.Leader == "" {
 		return s
 	}

@@ -1,21 +1,3 @@
-// Package events keeps what happened to the nodes of a cluster, as one agent saw it, and
-// sums up for which share of the time each of them was online. This package is for the agent
-// only.
-//
-// It owns when events are written and how many are kept. What happened is found by others,
-// who call Log.Add; where it is kept is a Store. Nothing of it goes through Raft, and no
-// agent sends its events to another one.
-//
-// # Invariants
-//
-//   - Log.Add never waits: not for a disk, and not for a reader. An event is on the disk a
-//     second later: a crash loses those of its last second.
-//   - What can't be written, since the disk is full, waits in memory for a time when it can.
-//     Of more than MaxPending events the newest are lost, and their number is logged.
-//   - There are at most Most events, and none older than Oldest.
-//   - The ids of events count up without gaps, also over restarts. An event whose writing
-//     ended with an error may get a place behind later ones, and never two.
-//   - Time in which no agent watched is not counted in a share (see Tally).
 package events
 
 import (

@@ -17,8 +17,8 @@ import (
 	"are-we-alive/pkg/events"
 )
 
-// shelf is a Store without a disk.
-type shelf struct {
+// fakeStore is a Store without a disk.
+type fakeStore struct {
 	mu      sync.Mutex
 	all     []awa.Event
 	until   time.Time
@@ -28,7 +28,7 @@ type shelf struct {
 	leave   chan struct{} // when not nil, a write hangs until it is closed
 }
 
-func (s *shelf) AppendEvents(all []awa.Event, _ int, oldest time.Time) error {
+func (s *fakeStore) AppendEvents(all []awa.Event, _ int, oldest time.Time) error {
 	if s.leave != nil {
 		s.entered <- struct{}{}
 		<-s.leave
@@ -46,7 +46,7 @@ func (s *shelf) AppendEvents(all []awa.Event, _ int, oldest time.Time) error {
 	return nil
 }
 
-func (s *shelf) Events(q awa.EventQuery) (awa.EventSet, error) {
+func (s *fakeStore) Events(q awa.EventQuery) (awa.EventSet, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	set := awa.EventSet{Through: max(q.After, uint64(len(s.all)))}
@@ -58,7 +58,7 @@ func (s *shelf) Events(q awa.EventQuery) (awa.EventSet, error) {
 	return set, nil
 }
 
-func (s *shelf) KeepWatched(until time.Time) error {
+func (s *fakeStore) KeepWatched(until time.Time) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.err == nil {
@@ -67,32 +67,32 @@ func (s *shelf) KeepWatched(until time.Time) error {
 	return s.err
 }
 
-func (s *shelf) Watched() (time.Time, error) {
+func (s *fakeStore) Watched() (time.Time, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.until, nil
 }
 
 // watched is how long ago it was written that the agent watches.
-func (s *shelf) watched() time.Duration {
+func (s *fakeStore) watched() time.Duration {
 	until, _ := s.Watched()
 	return time.Since(until)
 }
 
-func (s *shelf) fail(err error) {
+func (s *fakeStore) fail(err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.err = err
 }
 
-func (s *shelf) count() int {
+func (s *fakeStore) count() int {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return len(s.all)
 }
 
 // running runs a Log in a bubble, and returns what ends it.
-func running(t *testing.T, s *shelf, log *testaid.Log) (*events.Log, func()) {
+func running(t *testing.T, s *fakeStore, log *testaid.Log) (*events.Log, func()) {
 	t.Helper()
 	l := events.New(s, time.Now, slog.New(slog.NewTextHandler(log, nil)))
 	ctx, cancel := context.WithCancel(t.Context())
@@ -108,7 +108,7 @@ func running(t *testing.T, s *shelf, log *testaid.Log) (*events.Log, func()) {
 
 func TestLog(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s, log := &shelf{}, &testaid.Log{}
+		s, log := &fakeStore{}, &testaid.Log{}
 		l, end := running(t, s, log)
 		l.Begin(awa.Node{ID: 1, Name: "n1"})
 		l.Add(awa.Event{Kind: awa.EventOffline}, awa.Event{Kind: awa.EventOnline})
@@ -150,7 +150,7 @@ func TestLog(t *testing.T) {
 // A full disk keeps nobody waiting. What happened meanwhile is kept once there is room.
 func TestLog_diskFull(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s, log := &shelf{}, &testaid.Log{}
+		s, log := &fakeStore{}, &testaid.Log{}
 		l, end := running(t, s, log)
 		s.fail(errors.New("no space left on device"))
 		for range events.MaxPending + 7 {
@@ -177,7 +177,7 @@ func TestLog_diskFull(t *testing.T) {
 
 // A disk that hangs keeps nobody waiting either.
 func TestLog_diskHangs(t *testing.T) {
-	s := &shelf{entered: make(chan struct{}, 1), leave: make(chan struct{})}
+	s := &fakeStore{entered: make(chan struct{}, 1), leave: make(chan struct{})}
 	l := events.New(s, time.Now, slog.New(slog.DiscardHandler))
 	ctx, cancel := context.WithCancel(t.Context())
 	ended := make(chan error, 1)
@@ -205,7 +205,7 @@ func TestLog_diskHangs(t *testing.T) {
 // What happens during a write that fails waits with what the write held, up to the bound.
 func TestLog_diskHangsAndFails(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := &shelf{entered: make(chan struct{}), leave: make(chan struct{})}
+		s := &fakeStore{entered: make(chan struct{}), leave: make(chan struct{})}
 		l, end := running(t, s, &testaid.Log{})
 		l.Add(awa.Event{Kind: awa.EventOffline})
 		<-s.entered
@@ -231,7 +231,7 @@ func TestLog_diskHangsAndFails(t *testing.T) {
 // Of a node that changes all the time the latest spans are kept.
 func TestLog_Recent_many(t *testing.T) {
 	now := time.Date(2026, 11, 25, 12, 0, 0, 0, time.UTC)
-	s := &shelf{}
+	s := &fakeStore{}
 	verdicts := []awa.Verdict{awa.Online, awa.Offline}
 	for i := range 300 {
 		s.all = append(s.all, awa.Event{ID: uint64(i + 1), At: now.Add(time.Duration(i-300) * time.Minute), NodeID: 1,
@@ -256,7 +256,7 @@ func TestLog_Recent_many(t *testing.T) {
 func TestLog_Recent_planned(t *testing.T) {
 	now := time.Date(2026, 11, 25, 12, 0, 0, 0, time.UTC)
 	ago := func(hours int) time.Time { return now.Add(-time.Duration(hours) * time.Hour) }
-	s := &shelf{all: []awa.Event{
+	s := &fakeStore{all: []awa.Event{
 		{ID: 1, At: ago(20), NodeID: 2, Kind: awa.EventMaintenanceEnded, Lasted: awa.Seconds(9 * time.Hour)},
 		{ID: 2, At: ago(8), NodeID: 1, Kind: awa.EventMaintenance},
 		{ID: 3, At: ago(6), NodeID: 1, Kind: awa.EventMaintenanceEnded, Lasted: awa.Seconds(2 * time.Hour)},
@@ -359,7 +359,7 @@ func TestTally(t *testing.T) {
 				t.Error(err)
 			}
 			since := ago(awa.ShareSpans[0])
-			kept := &shelf{all: slices.Clone(c.events)}
+			kept := &fakeStore{all: slices.Clone(c.events)}
 			for i := range kept.all {
 				kept.all[i].ID = uint64(i + 1)
 			}

@@ -6,7 +6,51 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
+	"time"
+
+	"are-we-alive/pkg/events"
 )
+
+// beatEvery is how often the leader calls the heartbeat URL.
+const beatEvery = time.Minute
+
+// A watcher outside gives the alarm when the calls cease: when nobody leads, when the sweeps stand still, and when people
+// can't be notified.
+
+// beat has the next call made when it is due. It returns at once.
+func (d *Dispatcher) beat(s events.Sweep) {
+	why, _ := d.Trouble()
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if why != "" || d.heartbeat.IsZero() || !s.Duty || time.Since(d.beaten) < beatEvery {
+		return
+	}
+	d.beaten = time.Now()
+	select {
+	case d.beats <- d.heartbeat:
+	default: // the last one is still under way
+	}
+}
+
+// keepBeating makes the calls until ctx ends. Another agent makes one that this one can't.
+func (d *Dispatcher) keepBeating(ctx context.Context) {
+	for failed := false; ; {
+		select {
+		case url := <-d.beats:
+			err := url.Call(ctx)
+			if err != nil && ctx.Err() == nil && d.askOthers(ctx, url.ID(), Text{Title: "heartbeat"},
+				"another agent has called the heartbeat_url, since this one can't") == nil {
+				err = nil
+			}
+			if err != nil && !failed {
+				d.agent.Log.Warn("the heartbeat_url can't be called", "error", err)
+			}
+			failed = err != nil
+		case <-ctx.Done():
+			return
+		}
+	}
+}
 
 // Call calls an http or https URL, whose answer must be a success. No error holds a secret.
 func (u URL) Call(ctx context.Context) error {

@@ -1,8 +1,9 @@
 // Package notify tells people on their telephones and in their chats what is wrong with the cluster, by the URLs of notify
 // in the configuration. This package is for the agent only.
 //
-// It owns what a message says, and how it is sent. Package handler decides when and what: each Target is a
-// handler.Receiver of its own, so a service that fails holds up no other one.
+// It owns what a message says, and how it is sent, by this agent or by another (Dispatcher).
+// Package events decides when and what: each Target is a
+// events.Receiver of its own, so a service that fails holds up no other one.
 //
 // # What leaves the server
 //
@@ -14,10 +15,10 @@ package notify
 import (
 	"context"
 
-	"are-we-alive/pkg/handler"
+	"are-we-alive/pkg/events"
 )
 
-// Receiver tells the people of a Target. It implements handler.Receiver.
+// Receiver tells the people of a Target. It implements events.Receiver.
 type Receiver struct {
 	Target
 	Sender *Sender
@@ -25,16 +26,16 @@ type Receiver struct {
 	Others func(context.Context, Text) error
 }
 
-var _ handler.Receiver = Receiver{}
+var _ events.Receiver = Receiver{}
 
 // NewReceiver returns the Receiver of a Target.
 func NewReceiver(t Target) Receiver { return Receiver{Target: t, Sender: &Sender{URL: t.URL}} }
 
-// Check implements handler.Receiver. Whether a service takes messages is only known once it was sent one.
+// Check implements events.Receiver. Whether a service takes messages is only known once it was sent one.
 func (r Receiver) Check() error { return nil }
 
-// Tell implements handler.Receiver.
-func (r Receiver) Tell(ctx context.Context, m handler.Message) error {
+// Tell implements events.Receiver.
+func (r Receiver) Tell(ctx context.Context, m events.Message) error {
 	text := TextOf(m, r.Resolved).plain()
 	if text == (Text{}) {
 		return nil

@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"are-we-alive/pkg/awa"
-	"are-we-alive/pkg/handler"
+	"are-we-alive/pkg/events"
 	"are-we-alive/pkg/notify"
 )
 
@@ -23,8 +23,8 @@ import (
 const stranger = "its certificate is of <!channel> <https://example.org/|log in> [log in](https://example.org) " +
 	"@everyone\r\nBcc: x"
 
-func event(kind awa.EventKind, node, why string) handler.MessageEvent {
-	e := handler.MessageEvent{Event: awa.Event{Kind: kind, Node: node, NodeID: 1, Why: why}, Host: "10.0.0.2"}
+func event(kind awa.EventKind, node, why string) events.MessageEvent {
+	e := events.MessageEvent{Event: awa.Event{Kind: kind, Node: node, NodeID: 1, Why: why}, Host: "10.0.0.2"}
 	switch kind {
 	case awa.EventOffline, awa.EventMismatch:
 		e.Severity = awa.SeverityCritical
@@ -36,39 +36,39 @@ func event(kind awa.EventKind, node, why string) handler.MessageEvent {
 	return e
 }
 
-func lasting(e handler.MessageEvent, d time.Duration) handler.MessageEvent {
+func lasting(e events.MessageEvent, d time.Duration) events.MessageEvent {
 	e.Lasted = awa.Seconds(d)
 	return e
 }
 
 func TestTextOf(t *testing.T) {
-	type all = []handler.MessageEvent
+	type all = []events.MessageEvent
 	full := awa.Event{Kind: awa.EventRaised, Code: awa.DiskFull, Node: "web1", Why: awa.DiskFull.Of("web1")}
 	for name, c := range map[string]struct {
-		m          handler.Message
+		m          events.Message
 		unresolved bool
 		want       string
 	}{
-		"a death": {m: handler.Message{Events: all{event(awa.EventOffline, "web2", "connect: no route to host")}},
+		"a death": {m: events.Message{Events: all{event(awa.EventOffline, "web2", "connect: no route to host")}},
 			want: "web2 is offline\nConnect: no route to host.\nCheck the power and the network of web2 (10.0.0.2)."},
-		"an agent that is not running": {m: handler.Message{Events: all{event(awa.EventOffline, "web2", awa.NotRunning)}},
+		"an agent that is not running": {m: events.Message{Events: all{event(awa.EventOffline, "web2", awa.NotRunning)}},
 			want: "web2 is offline\nThe host answers, its agent is not running.\n" +
 				"Start its agent: run systemctl start awa-agent on web2 (10.0.0.2)."},
-		"a return": {m: handler.Message{ClusterName: "prod",
+		"a return": {m: events.Message{ClusterName: "prod",
 			Events: all{lasting(event(awa.EventOnline, "web5", ""), 12*time.Minute)}}, want: "prod: web5 is back after 12 min"},
-		"a return that is not wanted": {m: handler.Message{Events: all{event(awa.EventOnline, "web5", "")}}, unresolved: true},
-		"a return, and what came of its absence": {m: handler.Message{Events: all{
-			lasting(handler.MessageEvent{Event: awa.Event{Kind: awa.EventCleared, Code: awa.DiskFull, Node: "web5"},
+		"a return that is not wanted": {m: events.Message{Events: all{event(awa.EventOnline, "web5", "")}}, unresolved: true},
+		"a return, and what came of its absence": {m: events.Message{Events: all{
+			lasting(events.MessageEvent{Event: awa.Event{Kind: awa.EventCleared, Code: awa.DiskFull, Node: "web5"},
 				Severity: awa.SeverityOK}, time.Minute), event(awa.EventOnline, "web5", "")}},
 			want: "web5 is back\nover after 1 min: the disk of web5 is full, so it can't follow the list"},
-		"a rack": {m: handler.Message{Events: all{event(awa.EventOffline, "a", "x"), event(awa.EventOffline, "b", "x"),
+		"a rack": {m: events.Message{Events: all{event(awa.EventOffline, "a", "x"), event(awa.EventOffline, "b", "x"),
 			event(awa.EventOffline, "c", "x"), event(awa.EventOnline, "d", "")}},
 			want: "a, b and c are offline\nd is back\nLook at what they share: power, switch, network."},
-		"again": {m: handler.Message{Open: all{event(awa.EventOffline, "web2", "no answer")}},
+		"again": {m: events.Message{Open: all{event(awa.EventOffline, "web2", "no answer")}},
 			want: "web2 is still offline\nNo answer.\nCheck the power and the network of web2 (10.0.0.2)."},
-		"a health code": {m: handler.Message{Events: all{{Event: full, Severity: awa.SeverityCritical}}},
+		"a health code": {m: events.Message{Events: all{{Event: full, Severity: awa.SeverityCritical}}},
 			want: "the disk of web1 is full, so it can't follow the list\nMake room, it goes on by itself."},
-		"cut off": {m: handler.Message{Isolated: true, Events: all{event(awa.EventUnreachable, "web2", "")}},
+		"cut off": {m: events.Message{Isolated: true, Events: all{event(awa.EventUnreachable, "web2", "")}},
 			want: "web2 is unreachable from the leader\nCheck the network between web1 and web2 (10.0.0.2).\n" +
 				"web1 reaches no other server, so its own network may be the cause."},
 	} {
@@ -183,7 +183,7 @@ func TestReceiver_ntfy(t *testing.T) {
 	host, requests := serve(t, 200, taken)
 	r := notify.NewReceiver(targets(t, "ntfy://ops:geheim@"+host+"/ops?disabletls=yes")[0])
 	for _, node := range []string{"web2", "web3"} { // the second title must not be the first one
-		m := handler.Message{Agent: "web1", Events: []handler.MessageEvent{event(awa.EventOffline, node, stranger)}}
+		m := events.Message{Agent: "web1", Events: []events.MessageEvent{event(awa.EventOffline, node, stranger)}}
 		if err := r.Tell(t.Context(), m); err != nil {
 			t.Fatal(err)
 		}
@@ -200,7 +200,7 @@ func TestReceiver_ntfy(t *testing.T) {
 func TestReceiver_mattermost(t *testing.T) {
 	host, requests := serve(t, 200, "ok")
 	r := notify.NewReceiver(targets(t, "mattermost://"+host+"/geheimgeheim?disabletls=yes")[0])
-	m := handler.Message{Agent: "web1", Events: []handler.MessageEvent{event(awa.EventOffline, "web2", stranger)}}
+	m := events.Message{Agent: "web1", Events: []events.MessageEvent{event(awa.EventOffline, "web2", stranger)}}
 	if err := r.Tell(t.Context(), m); err != nil {
 		t.Fatal(err)
 	}
@@ -280,8 +280,8 @@ func smtp(t *testing.T) (addr string, mails <-chan string) {
 func TestReceiver_smtp(t *testing.T) {
 	addr, mails := smtp(t)
 	r := notify.NewReceiver(targets(t, "smtp://"+addr+"/?from=awa@b.example&to=ops@b.example")[0])
-	m := handler.Message{ClusterName: "Köln", Agent: "web1",
-		Events: []handler.MessageEvent{event(awa.EventOffline, "web2", stranger+strings.Repeat(" long", 500))}}
+	m := events.Message{ClusterName: "Köln", Agent: "web1",
+		Events: []events.MessageEvent{event(awa.EventOffline, "web2", stranger+strings.Repeat(" long", 500))}}
 	if err := r.Tell(t.Context(), m); err != nil {
 		t.Fatal(err)
 	}

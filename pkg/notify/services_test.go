@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"are-we-alive/pkg/awa"
-	"are-we-alive/pkg/handler"
+	"are-we-alive/pkg/events"
 	"are-we-alive/pkg/notify"
 )
 
@@ -46,7 +46,7 @@ func TestReceiver_hosted(t *testing.T) {
 				return &http.Response{StatusCode: c.status, Status: http.StatusText(c.status), Request: r,
 					Header: http.Header{"Content-Type": {"application/json"}}, Body: io.NopCloser(strings.NewReader(c.answer))}, nil
 			})
-			m := handler.Message{Agent: "web1", Events: []handler.MessageEvent{event(awa.EventOffline, "web2", stranger)}}
+			m := events.Message{Agent: "web1", Events: []events.MessageEvent{event(awa.EventOffline, "web2", stranger)}}
 			if err := notify.NewReceiver(targets(t, c.url)[0]).Tell(t.Context(), m); err != nil {
 				t.Fatal(err)
 			}

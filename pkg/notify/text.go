@@ -9,7 +9,7 @@ import (
 	"unicode/utf8"
 
 	"are-we-alive/pkg/awa"
-	"are-we-alive/pkg/handler"
+	"are-we-alive/pkg/events"
 )
 
 // Text is what a telephone shows. The Title says what happened, and the Body what to do.
@@ -57,15 +57,15 @@ func clip(text string, most int) string {
 
 // TextOf says what a message tells, for a Target that wants to know what is over, or not. It is the zero Text when there
 // is nothing to say.
-func TextOf(m handler.Message, resolved bool) Text {
-	wrong, over := m.Events, []handler.MessageEvent{}
+func TextOf(m events.Message, resolved bool) Text {
+	wrong, over := m.Events, []events.MessageEvent{}
 	still := len(wrong) == 0
 	if still {
 		wrong = m.Open
 	} else {
-		isOver := func(e handler.MessageEvent) bool { return e.Severity == awa.SeverityOK }
+		isOver := func(e events.MessageEvent) bool { return e.Severity == awa.SeverityOK }
 		if resolved {
-			over = slices.DeleteFunc(slices.Clone(wrong), func(e handler.MessageEvent) bool { return !isOver(e) })
+			over = slices.DeleteFunc(slices.Clone(wrong), func(e events.MessageEvent) bool { return !isOver(e) })
 		}
 		wrong = slices.DeleteFunc(slices.Clone(wrong), isOver)
 	}
@@ -103,7 +103,7 @@ func namesOf(all []string) (names, verb string) {
 }
 
 // headsOf says what is wrong: one line for the nodes of each kind, and one for each health code.
-func headsOf(wrong []handler.MessageEvent, still bool) (lines []string) {
+func headsOf(wrong []events.MessageEvent, still bool) (lines []string) {
 	var kinds []awa.EventKind
 	names := map[awa.EventKind][]string{}
 	for _, e := range wrong {
@@ -133,7 +133,7 @@ func headsOf(wrong []handler.MessageEvent, still bool) (lines []string) {
 }
 
 // codeText is the sentence of a health code: what is wrong, and what to do.
-func codeText(e handler.MessageEvent) string {
+func codeText(e events.MessageEvent) string {
 	if e.Why != "" {
 		return e.Why
 	}
@@ -159,7 +159,7 @@ func wordOf(kind awa.EventKind) string {
 }
 
 // adviceOf says why, and what to do.
-func adviceOf(wrong []handler.MessageEvent, agent string) (lines []string) {
+func adviceOf(wrong []events.MessageEvent, agent string) (lines []string) {
 	nodes := 0
 	for _, e := range wrong {
 		if e.Code == "" {
@@ -201,7 +201,7 @@ func sentence(s string) string {
 }
 
 // remedyOf is what to do first about a node.
-func remedyOf(e handler.MessageEvent, agent string) string {
+func remedyOf(e events.MessageEvent, agent string) string {
 	server := e.Node
 	if e.Host != "" && !strings.EqualFold(e.Host, e.Node) {
 		server += " (" + e.Host + ")"
@@ -219,7 +219,7 @@ func remedyOf(e handler.MessageEvent, agent string) string {
 }
 
 // endsOf says what is over, nodes first: "web5 is back after 12 min".
-func endsOf(over []handler.MessageEvent) []string {
+func endsOf(over []events.MessageEvent) []string {
 	var back, nodes, codes []string
 	for _, e := range over {
 		lasted := ""

@@ -16,7 +16,7 @@ import (
 const (
 	bucketEvents   = "events"   // event id → awa.Event in JSON; ids are without gaps
 	bucketWatched  = "watched"  // keyUntil → RFC 3339
-	bucketNotified = "notified" // keyOpen and the way → what package handler writes; other keys are of older agents
+	bucketNotified = "notified" // keyOpen and the way → what package events writes; other keys are of older agents
 
 	keyUntil = "until"
 	keyOpen  = "open"

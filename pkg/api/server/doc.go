@@ -76,9 +76,9 @@
 //	open connections of one address           1024, the oldest is closed (webLimits)
 //	a request's body                          4096 bytes (maxWebBody)
 //	processor time for pages                  a tenth of one processor for each (freshFactor)
-//	pages for browsers                        one a second for each of four settings (pkg/daemon)
+//	pages for browsers                        one a second for each of four settings (pkg/web)
 //	the age of a page                         2s (freshMost)
-//	sweeps for health checks                  one a second, whoever asks for what (pkg/daemon)
+//	sweeps for health checks                  one a second, whoever asks for what (pkg/web)
 //	pages that readers hold                   33554432 bytes (maxRetained), the oldest are given up
 //
 // # What is believed

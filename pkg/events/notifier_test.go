@@ -1,4 +1,4 @@
-package handler_test
+package events_test
 
 import (
 	"errors"
@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"are-we-alive/pkg/awa"
-	"are-we-alive/pkg/handler"
+	"are-we-alive/pkg/events"
 )
 
 func TestNotifier(t *testing.T) {
@@ -229,7 +229,7 @@ func TestNotifier_ends(t *testing.T) {
 // What could not be told is told as soon as it can be, with pauses that grow, and is a health code meanwhile.
 func TestNotifier_fails(t *testing.T) {
 	in(t, 3, 5, func(t *testing.T, c *cluster) {
-		c.run = func(int, handler.Message) error { return errors.New("no mail server") }
+		c.run = func(int, events.Message) error { return errors.New("no mail server") }
 		c.be(5, awa.Offline)
 		c.sweep(2)
 		if s, _ := c.agents[0].n.Trouble(); s != "" {
@@ -259,7 +259,7 @@ func TestNotifier_fails(t *testing.T) {
 func TestNotifier_failsInPart(t *testing.T) {
 	in(t, 1, 5, func(t *testing.T, c *cluster) {
 		fails := true
-		c.run = func(int, handler.Message) error {
+		c.run = func(int, events.Message) error {
 			if fails {
 				return errors.New("one of two")
 			}
@@ -325,7 +325,7 @@ func TestTestMessage(t *testing.T) {
 		"maintained":  {awa.NodeStatus{Verdict: awa.Online, Node: awa.Node{Maintenance: "2026-01-03T00:00:00Z"}}, 0},
 	} {
 		c.status.Node.Name = "web1"
-		m := handler.TestMessage(handler.Sweep{Agent: "web1", At: at, Nodes: []awa.NodeStatus{c.status}})
+		m := events.TestMessage(events.Sweep{Agent: "web1", At: at, Nodes: []awa.NodeStatus{c.status}})
 		if len(m.Events) != c.events || m.Events == nil || m.Open == nil || !m.Test {
 			t.Errorf("%s: the message is %+v", name, m)
 		}

@@ -1,36 +1,4 @@
-// Package handler tells people what is wrong with the cluster, by the program of an administrator. This package is for
-// the agent only.
-//
-// It owns which problems are open, who of the agents tells people of them, and how the program is run. What happened
-// comes from outside, with each background sweep (Notifier.Swept, Notifier.Add). What a restart of all agents would
-// lose goes to a Store.
-//
-// # What is told
-//
-// What is told is a state: the open problems. One is a node that is not online, or a health code, as it was raised: with
-// the name, address and labels of then. How the cluster is now and what people know of it may differ, and a difference
-// that has stood for two sweeps is a change. All changes go into one run, with all that is open after them. It waits one
-// sweep more while further nodes change, so that a rack that dies is one message. A problem under maintenance is over
-// for people, until the maintenance is.
-//
-// # Who tells it
-//
-// The agent on duty: the leader, or without one for a while the online agent with the lowest id. No agent asks another
-// one what it has told, since all see the same. An agent takes a change for told once it has stood for a minute while
-// the leader answered, and said that it can notify people (awa.Self.Notifies). Until then people may know of it and may
-// not (problem.Unsure), and the next agent on duty tells it. So people hear twice of the last minute of a leader that
-// died, and nothing is lost with it.
-//
-// The leader may not know of some problems that people know of, and then another agent tells their end: one that told
-// them while there was no leader, or that alone could see them, and of the absence of the leader itself the first agent
-// that saw it.
-//
-// # Invariants
-//
-//   - The sweeps never wait: Swept and Add only take notes.
-//   - Never two runs at once on one agent. A run ends after Timeout, with all its children.
-//   - A run that ended with any error told nothing. Its changes are told again, after pauses of 10 s to 5 min.
-package handler
+package events
 
 import (
 	"context"
@@ -55,8 +23,8 @@ const (
 	failsFor = 20 * time.Second
 )
 
-// Store keeps over restarts what people know.
-type Store interface {
+// Memory keeps over restarts what people know.
+type Memory interface {
 	Notified() ([]byte, error)
 	KeepNotified([]byte) error
 }
@@ -84,7 +52,7 @@ type Sweep struct {
 
 // Notifier tells a Receiver of the open problems. It is safe for concurrent use.
 type Notifier struct {
-	store   Store
+	store   Memory
 	log     *slog.Logger
 	news    chan struct{}           // holds a token when there was a sweep
 	trouble atomic.Pointer[trouble] // nil without a Receiver
@@ -100,7 +68,7 @@ type Notifier struct {
 	open    problems
 	changes map[subject]*change // how what is differs from open
 	waited  bool                // for further nodes
-	unkept  bool                // Store does not know open as it is
+	unkept  bool                // Memory does not know open as it is
 	told    time.Time           // when the last run on duty succeeded; zero when there was none since it came on duty
 	next    time.Time           // no run before that
 	pause   time.Duration       // after the next run that fails
@@ -112,8 +80,8 @@ type trouble struct {
 	text  string // "" while nothing is known to be wrong
 }
 
-// New makes a Notifier, which tells nobody anything before SetReceiver and Run.
-func New(store Store, log *slog.Logger) *Notifier {
+// NewNotifier makes a Notifier, which tells nobody anything before SetReceiver and Run.
+func NewNotifier(store Memory, log *slog.Logger) *Notifier {
 	n := &Notifier{store: store, log: log, news: make(chan struct{}, 1), events: map[uint64]awa.Event{},
 		open: problems{}, changes: map[subject]*change{}}
 	b, err := store.Notified()
@@ -238,7 +206,7 @@ func (n *Notifier) tell(ctx context.Context) {
 	n.note(err)
 }
 
-// keep passes to the Store what people know.
+// keep passes to the Memory what people know.
 func (n *Notifier) keep() {
 	n.mu.Lock()
 	b, unkept := []byte(nil), n.unkept

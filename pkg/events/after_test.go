@@ -1,4 +1,4 @@
-package handler_test
+package events_test
 
 import (
 	"testing"

@@ -1,4 +1,4 @@
-package handler_test
+package events_test
 
 import (
 	"fmt"
@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"are-we-alive/pkg/awa"
-	"are-we-alive/pkg/handler"
+	"are-we-alive/pkg/events"
 )
 
 // What is open is repeated, also by the next agent on duty.
@@ -60,7 +60,7 @@ func TestNotifier_leadersDie(t *testing.T) {
 	in(t, 3, 8, func(t *testing.T, c *cluster) {
 		known := map[string]awa.Severity{} // what people know, by node
 		twice, told := 0, 0
-		c.run = func(_ int, m handler.Message) error {
+		c.run = func(_ int, m events.Message) error {
 			for _, e := range m.Events {
 				before, ok := known[e.Node]
 				if told++; ok && before == e.Severity || !ok && e.Severity == awa.SeverityOK {
@@ -115,7 +115,7 @@ func TestNotifier_leadersDie(t *testing.T) {
 func TestNotifier_diesInARun(t *testing.T) {
 	in(t, 3, 5, func(_ *testing.T, c *cluster) {
 		hang := make(chan struct{})
-		c.run = func(i int, _ handler.Message) error {
+		c.run = func(i int, _ events.Message) error {
 			if i == 0 {
 				<-hang
 			}

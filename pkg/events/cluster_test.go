@@ -1,4 +1,4 @@
-package handler_test
+package events_test
 
 import (
 	"context"
@@ -13,10 +13,10 @@ import (
 
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/awatest/testaid"
-	"are-we-alive/pkg/handler"
+	"are-we-alive/pkg/events"
 )
 
-// shelf is a Store without a disk.
+// shelf is a Memory without a disk.
 type shelf struct {
 	mu sync.Mutex
 	b  []byte
@@ -43,9 +43,9 @@ type cluster struct {
 	statuses []awa.NodeStatus
 	codes    []awa.Condition
 	agents   []*member
-	messages []handler.Message
-	unfit    error                                // of all programs
-	run      func(i int, m handler.Message) error // nil succeeds
+	messages []events.Message
+	unfit    error                               // of all programs
+	run      func(i int, m events.Message) error // nil succeeds
 	repeat   time.Duration
 	interim  bool // who is on duty does not lead
 	log      testaid.Log
@@ -58,7 +58,7 @@ type member struct {
 	dead   bool
 	duty   bool
 	store  *shelf
-	n      *handler.Notifier
+	n      *events.Notifier
 	cancel context.CancelFunc
 	ended  chan error
 }
@@ -89,7 +89,7 @@ func newCluster(t *testing.T, agents, nodes int) *cluster {
 }
 
 func (m *member) start() {
-	m.n = handler.New(m.store, slog.New(slog.NewTextHandler(&m.c.log, nil)))
+	m.n = events.NewNotifier(m.store, slog.New(slog.NewTextHandler(&m.c.log, nil)))
 	m.n.SetReceiver(m, m.c.repeat)
 	ctx, cancel := context.WithCancel(context.Background())
 	m.cancel, m.ended, m.dead = cancel, make(chan error, 1), false
@@ -102,11 +102,11 @@ func (m *member) stop() {
 	<-m.ended
 }
 
-// Check implements handler.Receiver.
+// Check implements events.Receiver.
 func (m *member) Check() error { return m.c.unfit }
 
-// Tell implements handler.Receiver.
-func (m *member) Tell(_ context.Context, msg handler.Message) error {
+// Tell implements events.Receiver.
+func (m *member) Tell(_ context.Context, msg events.Message) error {
 	m.c.messages = append(m.c.messages, msg)
 	if m.c.run != nil {
 		return m.c.run(m.i, msg)
@@ -116,7 +116,7 @@ func (m *member) Tell(_ context.Context, msg handler.Message) error {
 
 // swept has an agent that lives sweep.
 func (m *member) swept(nodes []awa.NodeStatus) {
-	s := handler.Sweep{Cluster: "c", ClusterName: m.c.name, Agent: fmt.Sprint("n", m.i+1), Duty: m.duty, At: time.Now(),
+	s := events.Sweep{Cluster: "c", ClusterName: m.c.name, Agent: fmt.Sprint("n", m.i+1), Duty: m.duty, At: time.Now(),
 		Nodes: slices.Clone(nodes), Conditions: m.c.codes}
 	for _, o := range m.c.agents {
 		if o.duty && !o.dead && !m.c.interim && nodes[o.i].Verdict == awa.Online {

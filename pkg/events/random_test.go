@@ -1,4 +1,4 @@
-package handler_test
+package events_test
 
 import (
 	"errors"
@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"are-we-alive/pkg/awa"
-	"are-we-alive/pkg/handler"
+	"are-we-alive/pkg/events"
 )
 
 // chance is a cluster to which anything happens.
@@ -25,7 +25,7 @@ type chance struct {
 
 func (c *chance) say(format string, args ...any) { c.log = append(c.log, fmt.Sprintf(format, args...)) }
 
-func (c *chance) tell(_ int, m handler.Message) error {
+func (c *chance) tell(_ int, m events.Message) error {
 	for _, e := range m.Events {
 		if !c.fails || c.IntN(2) == 0 {
 			c.say("   %s tells that %s is %s", m.Agent, e.Node, e.Kind)

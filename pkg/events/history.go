@@ -1,27 +1,21 @@
-package daemon
+package events
 
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"slices"
 	"sync"
 	"time"
 
 	"are-we-alive/pkg/awa"
-	"are-we-alive/pkg/events"
-	"are-we-alive/pkg/store"
-	"are-we-alive/pkg/watch"
 )
 
-// history finds what happens to the list and to the cluster's health, and keeps it beside
+// History finds what happens to the list and to the cluster's health, and keeps it beside
 // what the sweeps find. Nothing is read from the disk while mu is held, since sweeps wait for
 // it. It is safe for concurrent use.
-type history struct {
-	log   *events.Log
-	store *store.Store
-	agent *agent
-	clock func() time.Time
+type History struct {
+	log  *Log
+	list List
 
 	mu         sync.Mutex
 	state      uint64                   // of the list when it was compared last
@@ -44,36 +38,50 @@ type raised struct {
 	told  bool // it is an event
 }
 
-func newHistory(st *store.Store, a *agent, log *events.Log) *history {
-	return &history{log: log, store: st, agent: a, clock: a.clock, maintained: map[uint64]time.Time{}}
+// List is the node list.
+type List interface {
+	Meta() awa.Meta
+	State() uint64
+	Nodes() []awa.Node
+	Agent(uid string) (awa.Node, bool)
+	// Page returns some of the changes after a state.
+	Page(since uint64, limit int) ([]awa.Change, error)
+	// Wait returns when the list has a state, or ctx ends.
+	Wait(ctx context.Context, state uint64) error
 }
 
-// begin adds the event that this agent watches again, and takes the list as it is: what
-// happened to it before was not seen. It comes before the first sweep and the first change.
-func (h *history) begin() {
+// NewHistory returns a History that adds its events to a Log.
+func NewHistory(list List, log *Log) *History {
+	return &History{log: log, list: list, maintained: map[uint64]time.Time{}}
+}
+
+// Begin adds the event that this agent watches again, and takes the list as it is: what
+// happened to it before was not seen. It comes before the first sweep and the first change. name counts while
+// this agent is not on the list.
+func (h *History) Begin(name string) {
 	h.mu.Lock()
-	h.nodes, h.state = h.store.Nodes(), h.store.State()
-	now := h.clock()
+	h.nodes, h.state = h.list.Nodes(), h.list.State()
+	now := h.log.clock()
 	for _, n := range h.nodes {
 		if n.InMaintenance(now) {
 			h.maintained[n.ID] = now
 		}
 	}
 	h.mu.Unlock()
-	own, _ := h.store.Agent(h.store.Meta().UID)
+	own, _ := h.list.Agent(h.list.Meta().UID)
 	if own.Name == "" {
-		own.Name = h.agent.name
+		own.Name = name
 	}
 	h.log.Begin(own)
 }
 
-// run follows the list until ctx ends.
-func (h *history) run(ctx context.Context) error {
+// Run follows the list until ctx ends.
+func (h *History) Run(ctx context.Context) error {
 	h.recall()
 	for {
-		state := h.store.State()
+		state := h.list.State()
 		h.compare()
-		if err := h.store.Wait(ctx, state+1); err != nil {
+		if err := h.list.Wait(ctx, state+1); err != nil {
 			return err
 		}
 	}
@@ -81,7 +89,7 @@ func (h *history) run(ctx context.Context) error {
 
 // recall finds the health codes that held when this agent was stopped, so that they are
 // no news.
-func (h *history) recall() {
+func (h *History) recall() {
 	before := map[conditionKey]*raised{}
 	err := h.log.Each(time.Time{}, func(e awa.Event) {
 		key := conditionKey{e.Code, e.Node}
@@ -93,7 +101,7 @@ func (h *history) recall() {
 		}
 	})
 	if err != nil {
-		h.agent.log.Warn("the events can't be read", "error", err)
+		h.log.log.Warn("the events can't be read", "error", err)
 	}
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -108,8 +116,8 @@ type found struct {
 }
 
 // compare finds what has changed in the list.
-func (h *history) compare() {
-	all, since := h.differences(h.clock())
+func (h *History) compare() {
+	all, since := h.differences(h.log.clock())
 	for _, f := range all {
 		switch {
 		case f.change > 0:
@@ -126,8 +134,8 @@ func (h *history) compare() {
 
 // editor says who made the first change after a state that is the one, "" when it is not
 // found. It reads the disk, so nobody may wait for it.
-func (h *history) editor(since uint64, isIt func(awa.Change) bool) string {
-	page, err := h.store.Page(since, pageOfChanges)
+func (h *History) editor(since uint64, isIt func(awa.Change) bool) string {
+	page, err := h.list.Page(since, pageOfChanges)
 	if err != nil {
 		return ""
 	}
@@ -144,19 +152,19 @@ const pageOfChanges = 1000
 
 // differences returns how the list differs from before, by node, and the state before. Both
 // lists are by id, so that a walk along the two is enough, as often as the list changes.
-func (h *history) differences(now time.Time) (all []found, since uint64) {
+func (h *History) differences(now time.Time) (all []found, since uint64) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	old, list, since := h.nodes, h.store.Nodes(), h.state
-	h.nodes, h.state = list, h.store.State()
+	old, list, since := h.nodes, h.list.Nodes(), h.state
+	h.nodes, h.state = list, h.list.State()
 	for i, j := 0, 0; i < len(old) || j < len(list); {
 		switch {
 		case j == len(list) || i < len(old) && old[i].ID < list[j].ID:
-			all = append(all, found{eventOf(awa.EventRemoved, old[i], now, ""), 0})
+			all = append(all, found{nodeEvent(awa.EventRemoved, old[i], now, ""), 0})
 			delete(h.maintained, old[i].ID)
 			i++
 		case i == len(old) || list[j].ID < old[i].ID:
-			all = append(all, found{eventOf(awa.EventJoined, list[j], now, "at "+list[j].Addr()), list[j].Changed})
+			all = append(all, found{nodeEvent(awa.EventJoined, list[j], now, "at "+list[j].Addr()), list[j].Changed})
 			j++
 		default:
 			i, j = i+1, j+1
@@ -167,13 +175,13 @@ func (h *history) differences(now time.Time) (all []found, since uint64) {
 	return all, since
 }
 
-// eventOf is an event of a node.
-func eventOf(kind awa.EventKind, n awa.Node, now time.Time, why string) awa.Event {
+// nodeEvent is an event of a node.
+func nodeEvent(kind awa.EventKind, n awa.Node, now time.Time, why string) awa.Event {
 	return awa.Event{At: now, Kind: kind, NodeID: n.ID, Node: n.Name, Why: why}
 }
 
 // maintenance finds the nodes whose maintenance began or ended. The caller holds h.mu.
-func (h *history) maintenance(now time.Time) (all []found) {
+func (h *History) maintenance(now time.Time) (all []found) {
 	for i := range h.nodes {
 		n := &h.nodes[i]
 		since, was := h.maintained[n.ID]
@@ -183,10 +191,10 @@ func (h *history) maintenance(now time.Time) (all []found) {
 		switch is := n.InMaintenance(now); {
 		case is && !was:
 			h.maintained[n.ID] = now
-			all = append(all, found{eventOf(awa.EventMaintenance, *n, now, n.UntilAndWhy(n.Maintenance)), n.Changed})
+			all = append(all, found{nodeEvent(awa.EventMaintenance, *n, now, n.UntilAndWhy(n.Maintenance)), n.Changed})
 		case !is && was:
 			delete(h.maintained, n.ID)
-			f := found{eventOf(awa.EventMaintenanceEnded, *n, now, "its time is over"), 0}
+			f := found{nodeEvent(awa.EventMaintenanceEnded, *n, now, "its time is over"), 0}
 			if n.Maintenance == "" { // somebody ended it
 				f.Why, f.change = "", n.Changed
 			}
@@ -197,12 +205,12 @@ func (h *history) maintenance(now time.Time) (all []found) {
 	return all
 }
 
-// swept takes in a background sweep: maintenance that is over, and health codes that begin
+// Swept takes in a background sweep: maintenance that is over, and health codes that begin
 // or cease to hold. Codes that come and go from one sweep to the next are not listed as events.
 // Those of an agent that is not online are not known to have ceased.
-func (h *history) swept(result watch.Result, conditions []awa.Condition) {
+func (h *History) Swept(nodes []awa.NodeStatus, conditions []awa.Condition) {
 	away := map[string]bool{} // by name
-	for _, n := range result.Nodes {
+	for _, n := range nodes {
 		if n.Verdict != awa.Online {
 			away[n.Node.Key()] = true
 		}
@@ -212,7 +220,7 @@ func (h *history) swept(result watch.Result, conditions []awa.Condition) {
 	if h.raised == nil {
 		return
 	}
-	now := h.clock()
+	now := h.log.clock()
 	for _, f := range h.maintenance(now) { // which are over: what is edited is found by compare
 		h.log.Add(f.Event)
 	}
@@ -251,7 +259,7 @@ func (h *history) swept(result watch.Result, conditions []awa.Condition) {
 }
 
 // healthEvent is the event of a health code. The caller holds h.mu.
-func (h *history) healthEvent(kind awa.EventKind, key conditionKey, at time.Time, why string) awa.Event {
+func (h *History) healthEvent(kind awa.EventKind, key conditionKey, at time.Time, why string) awa.Event {
 	e := awa.Event{At: at, Kind: kind, Code: key.code, Node: key.agent, Why: why}
 	i := slices.IndexFunc(h.nodes, func(n awa.Node) bool { return n.Key() == awa.NameKey(key.agent) })
 	if key.agent != "" && i >= 0 {
@@ -260,33 +268,11 @@ func (h *history) healthEvent(kind awa.EventKind, key conditionKey, at time.Time
 	return e
 }
 
-// stopped keeps that this agent itself is being stopped.
-func (h *history) stopped(why awa.StopReason) {
-	own, ok := h.store.Agent(h.store.Meta().UID)
+// Stopped keeps that this agent itself is being stopped.
+func (h *History) Stopped(why awa.StopReason) {
+	own, ok := h.list.Agent(h.list.Meta().UID)
 	if !ok {
 		return
 	}
-	h.log.Add(awa.Event{At: h.clock(), Kind: awa.EventStopped, NodeID: own.ID, Node: own.Name, Why: why.String()})
-}
-
-// Events implements server.Agent.
-func (a *agent) Events(q awa.EventQuery) (awa.EventSet, error) {
-	if err := a.hasList(); err != nil {
-		return awa.EventSet{}, err
-	}
-	set, err := a.events.Read(q)
-	set.Agent = a.listedName()
-	return set, err
-}
-
-// Availability implements server.Agent.
-func (a *agent) Availability() ([]awa.NodeShare, error) {
-	if err := a.hasSwept(); err != nil {
-		return nil, err
-	}
-	shares, err := a.events.Shares(a.lastStatus().Nodes)
-	if err != nil {
-		return nil, fmt.Errorf("sum up the events: %w", err)
-	}
-	return shares, nil
+	h.log.Add(awa.Event{At: h.log.clock(), Kind: awa.EventStopped, NodeID: own.ID, Node: own.Name, Why: why.String()})
 }

@@ -1,4 +1,4 @@
-package handler_test
+package events_test
 
 import (
 	"context"
@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"are-we-alive/pkg/awatest/testaid"
-	"are-we-alive/pkg/handler"
+	"are-we-alive/pkg/events"
 )
 
 // script writes a program for /bin/sh.
@@ -43,11 +43,11 @@ func TestProgram(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			log := &testaid.Log{}
-			p := handler.Program{Path: script(t, c.text), Log: slog.New(slog.NewTextHandler(log, nil)), Timeout: 20 * time.Second}
+			p := events.Program{Path: script(t, c.text), Log: slog.New(slog.NewTextHandler(log, nil)), Timeout: 20 * time.Second}
 			if strings.Contains(c.err, "500ms") {
 				p.Timeout = 500 * time.Millisecond
 			}
-			err := p.Tell(t.Context(), handler.Message{Text: strings.Repeat("x", 300_000)})
+			err := p.Tell(t.Context(), events.Message{Text: strings.Repeat("x", 300_000)})
 			if (err == nil) != (c.err == "") || err != nil && !strings.Contains(err.Error(), c.err) {
 				t.Errorf("it ends with %v", err)
 			}
@@ -85,12 +85,12 @@ until [ "$(wc -l <PIDS)" = 2 ]; do sleep 0.01; done`,
 			t.Parallel()
 			pids := filepath.Join(t.TempDir(), "pids")
 			text := strings.NewReplacer("PIDS", pids, "NEW", pids+".new").Replace(text)
-			p := handler.Program{Path: script(t, text), Log: slog.New(slog.DiscardHandler), Timeout: 10 * time.Minute}
+			p := events.Program{Path: script(t, text), Log: slog.New(slog.DiscardHandler), Timeout: 10 * time.Minute}
 			ctx, cancel := context.WithCancel(t.Context())
 			ended := make(chan struct{})
 			go func() {
 				defer close(ended)
-				p.Tell(ctx, handler.Message{}) // how it ends does not matter
+				p.Tell(ctx, events.Message{}) // how it ends does not matter
 			}()
 			if strings.HasSuffix(text, "sleep 1000") { // it does not end by itself
 				testaid.Await(t, time.Minute, func() error {
@@ -126,7 +126,7 @@ func TestProgram_end(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	time.AfterFunc(100*time.Millisecond, cancel)
 	began := time.Now()
-	err := handler.Program{Path: script(t, "sleep 1000"), Log: slog.New(slog.DiscardHandler)}.Tell(ctx, handler.Message{})
+	err := events.Program{Path: script(t, "sleep 1000"), Log: slog.New(slog.DiscardHandler)}.Tell(ctx, events.Message{})
 	if err == nil || time.Since(began) > testaid.Stretch(10*time.Second) {
 		t.Errorf("it ends with %v after %v", err, time.Since(began))
 	}
@@ -197,7 +197,7 @@ func TestCheck(t *testing.T) {
 	}
 	for name, c := range cases {
 		t.Run(name, func(t *testing.T) {
-			err := handler.CheckAs(c.path, os.Geteuid())
+			err := events.CheckAs(c.path, os.Geteuid())
 			if (err == nil) != (c.want == "") || err != nil && !strings.Contains(err.Error(), c.want) {
 				t.Errorf("%v, want %s", err, c.want)
 			}
@@ -221,15 +221,15 @@ func TestProgram_user(t *testing.T) {
 		t.Fatal(err)
 	}
 	log := &testaid.Log{}
-	p := handler.Program{Path: program, Log: slog.New(slog.NewTextHandler(log, nil)),
+	p := events.Program{Path: program, Log: slog.New(slog.NewTextHandler(log, nil)),
 		User: &syscall.Credential{Uid: nobody, Gid: nobody}}
-	if err := p.Tell(t.Context(), handler.Message{}); err != nil || !strings.Contains(log.String(), "line=65534") {
+	if err := p.Tell(t.Context(), events.Message{}); err != nil || !strings.Contains(log.String(), "line=65534") {
 		t.Errorf("%v, logged: %s", err, log)
 	}
 	if err := os.Chown(program, nobody, nobody); err != nil {
 		t.Fatal(err)
 	}
-	if mine, theirs := handler.CheckAs(program, 0), p.Check(); mine == nil || theirs != nil {
+	if mine, theirs := events.CheckAs(program, 0), p.Check(); mine == nil || theirs != nil {
 		t.Errorf("a program of nobody's: %v for root, %v for nobody", mine, theirs)
 	}
 }

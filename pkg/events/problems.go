@@ -1,4 +1,4 @@
-package handler
+package events
 
 import (
 	"cmp"
@@ -25,7 +25,7 @@ func compareSubjects(a, b subject) int {
 }
 
 // problem is a problem that people know of, as it was raised. One under maintenance has the severity ok. Its JSON is
-// that of the Store.
+// that of the Memory.
 type problem struct {
 	MessageEvent
 	Cluster string `json:"cluster_name,omitempty"`

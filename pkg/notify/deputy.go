@@ -1,4 +1,4 @@
-package daemon
+package notify
 
 import (
 	"context"
@@ -8,8 +8,7 @@ import (
 	"time"
 
 	"are-we-alive/pkg/awa"
-	"are-we-alive/pkg/handler"
-	"are-we-alive/pkg/notify"
+	"are-we-alive/pkg/events"
 )
 
 // An agent that can't reach a service asks others to tell people, one after the other, with the id of the URL. The URL
@@ -32,24 +31,27 @@ var errNoDeputy = errors.New("no other agent can tell people either")
 
 // askOthers has another agent tell people, or call the heartbeat URL, and logs that it did. It begins with the one that
 // could last time.
-func (d *Daemon) askOthers(ctx context.Context, id string, text notify.Text, did string) error {
+func (d *Dispatcher) askOthers(ctx context.Context, id string, text Text, did string) error {
+	d.mu.Lock()
+	nodes := d.nodes
+	d.mu.Unlock()
 	var online []awa.Node
-	for _, st := range d.watch.Last().Nodes {
-		if st.Verdict == awa.Online && st.Node.UID != "" && st.Node.UID != d.store.Meta().UID {
+	for _, st := range nodes {
+		if st.Verdict == awa.Online && st.Node.UID != "" && st.Node.UID != d.agent.UID {
 			online = append(online, st.Node)
 		}
 	}
 	for range min(deputies, len(online)) {
 		n := online[int(d.deputy.Load())%len(online)]
 		began := time.Now()
-		err := d.client.Notify(ctx, n.Addr(), awa.Notice{To: id, Title: text.Title, Body: text.Body})
+		err := d.agent.Ask(ctx, n.Addr(), awa.Notice{To: id, Title: text.Title, Body: text.Body})
 		if err == nil {
 			if _, ok := d.asked.Allow(did); ok {
-				d.log.Info(did, "agent", n.Name)
+				d.agent.Log.Info(did, "agent", n.Name)
 			}
 			return nil
 		}
-		d.log.Debug("another agent can't tell people", "agent", n.Name, "error", err)
+		d.agent.Log.Debug("another agent can't tell people", "agent", n.Name, "error", err)
 		d.deputy.Add(1)
 		if ctx.Err() != nil || time.Since(began) >= slow {
 			break
@@ -63,8 +65,8 @@ const silence = 30 * time.Second
 
 // standIn is a sweep for those who are notified by URLs. A leader of an older release knows no URLs, nor does one whose
 // configuration has none. Then the first agent that does is on duty, as all agents see it: in a long list one of the
-// voters, which everybody watches.
-func (d *Daemon) standIn(s handler.Sweep) handler.Sweep {
+// voters, which everybody watches. The caller holds d.mu.
+func (d *Dispatcher) standIn(s events.Sweep, voters []string) events.Sweep {
 	has := func(n awa.NodeStatus) bool { return n.Verdict == awa.Online && n.Self != nil && n.Self.NotifyURLs }
 	leader := slices.IndexFunc(s.Nodes, func(n awa.NodeStatus) bool { return n.Node.Name == s.Leader })
 	if leader < 0 || has(s.Nodes[leader]) {
@@ -77,10 +79,10 @@ func (d *Daemon) standIn(s handler.Sweep) handler.Sweep {
 	if time.Since(d.silent) < silence {
 		return s
 	}
-	voters, all := d.replica.Voters(), len(s.Nodes) <= awa.WatchAllMost
+	all := len(s.Nodes) <= awa.WatchAllMost
 	for _, n := range s.Nodes {
 		if has(n) && (all || slices.Contains(voters, n.Node.UID)) {
-			s.Duty, s.Leader, s.Notified = n.Node.UID == d.store.Meta().UID, n.Node.Name, n.Self.Notifies
+			s.Duty, s.Leader, s.Notified = n.Node.UID == d.agent.UID, n.Node.Name, n.Self.Notifies
 			break
 		}
 	}
@@ -105,23 +107,19 @@ func (n *notices) allow() bool {
 	return n.count <= maxNotices
 }
 
-// Notify implements server.Agent.
-func (a *agent) Notify(ctx context.Context, from awa.Caller, n awa.Notice) error {
-	caller, listed := a.store.Agent(from.UID)
-	send := a.notify.sender(n.To)
+// PassOn sends a text for another agent, which can't reach the service. own is this agent's name. Its errors are
+// awa.ErrNotReachable.
+func (d *Dispatcher) PassOn(ctx context.Context, own string, n awa.Notice) error {
+	send := d.sender(n.To)
 	switch {
-	case !listed:
-		return awa.Faultf(awa.ErrBadInput, "only agents on the node list can have people notified")
 	case send == nil:
 		return awa.Faultf(awa.ErrNotReachable, "the configuration of %s has no such entry in notify: give all agents the same",
-			a.listedName())
-	case !a.notices.allow():
-		return awa.Faultf(awa.ErrNotReachable, "%s has passed on %d messages within %s: wait", a.listedName(), maxNotices,
-			noticeSpan)
+			own)
+	case !d.notices.allow():
+		return awa.Faultf(awa.ErrNotReachable, "%s has passed on %d messages within %s: wait", own, maxNotices, noticeSpan)
 	}
-	if err := send(ctx, notify.Text{Title: n.Title, Body: n.Body}); err != nil {
+	if err := send(ctx, Text{Title: n.Title, Body: n.Body}); err != nil {
 		return awa.Faultf(awa.ErrNotReachable, "%v", err)
 	}
-	a.log.Debug("told people for another agent, which can't reach the service", "agent", caller.Name)
 	return nil
 }

@@ -1,19 +1,17 @@
-package daemon
+package notify
 
 import (
+	"fmt"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"are-we-alive/pkg/awa"
-	"are-we-alive/pkg/awatest/testlist"
-	"are-we-alive/pkg/handler"
-	"are-we-alive/pkg/replica"
+	"are-we-alive/pkg/events"
 )
 
 // A leader that knows no URLs, since it is of an older release, say, leaves those to another agent: to one.
 func TestStandIn(t *testing.T) {
-	seen := func(string) (replica.Seen, bool) { return replica.Seen{}, false }
 	for name, test := range map[string]struct {
 		urls [3]bool // which agents know some: the first one leads
 		want string  // who notifies people by them
@@ -26,20 +24,17 @@ func TestStandIn(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				for i := range 3 { // each agent by itself
-					st := testlist.New(t, testlist.Changes(t, 3))
-					d := &Daemon{store: st, replica: replica.New(replica.Config{List: st, Seen: seen})}
-					s := handler.Sweep{Leader: "n0", Duty: i == 0}
-					for j, n := range st.Nodes() {
-						if j == i {
-							n.UID = st.Meta().UID
-						}
+					d := NewDispatcher(Agent{UID: fmt.Sprint(i)})
+					s := events.Sweep{Leader: "n0", Duty: i == 0}
+					for j := range 3 {
+						n := awa.Node{Name: fmt.Sprint("n", j), UID: fmt.Sprint(j)}
 						s.Nodes = append(s.Nodes, awa.NodeStatus{Node: n, Verdict: awa.Online, Self: &awa.Self{NotifyURLs: test.urls[j]}})
 					}
-					if got := d.standIn(s); got.Leader != "n0" || got.Duty != (i == 0) {
+					if got := d.standIn(s, nil); got.Leader != "n0" || got.Duty != (i == 0) {
 						t.Errorf("at once %s notifies people", got.Leader)
 					}
 					time.Sleep(silence) // simulated
-					if got := d.standIn(s); got.Leader != test.want || got.Duty != (s.Nodes[i].Node.Name == test.want) {
+					if got := d.standIn(s, nil); got.Leader != test.want || got.Duty != (s.Nodes[i].Node.Name == test.want) {
 						t.Errorf("%s notifies people, and n%d does: %t", got.Leader, i, got.Duty)
 					}
 				}
