@@ -7,8 +7,7 @@ import (
 	"are-we-alive/pkg/trust"
 )
 
-// The promise holds over TLS: its connections break, hang and come back, and
-// agents return with sessions that were made in an earlier life.
+// The promise holds over TLS: its connections break, hang and come back.
 func TestPromise_WithKey(t *testing.T) {
 	t.Parallel()
 	const n = 3

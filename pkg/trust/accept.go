@@ -39,13 +39,11 @@ func (o odd) Error() string { return "not one of ours: " + string(o) }
 
 // acceptClient is the server's tls.Config.VerifyConnection.
 func (h *holding) acceptClient(s tls.ConnectionState) error {
-	_, err := h.accept(s, x509.VerifyOptions{KeyUsages: []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth}})
-	return err
+	return h.accept(s, x509.VerifyOptions{KeyUsages: []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth}})
 }
 
-// acceptServer is the client's: the server must be the named one. It returns
-// the CA that issued the server's certificate.
-func (h *holding) acceptServer(s tls.ConnectionState, name string) (*authority, error) {
+// acceptServer is the client's: the server must be the named one.
+func (h *holding) acceptServer(s tls.ConnectionState, name string) error {
 	return h.accept(s, x509.VerifyOptions{DNSName: name, KeyUsages: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth}})
 }
 
@@ -53,13 +51,11 @@ func (h *holding) acceptServer(s tls.ConnectionState, name string) (*authority, 
 // parsed them so far, and checks behind this that the peer has the key. What
 // is not exactly one certificate like ours, of a CA that we hold, is refused
 // before any signature is checked, and then it is one signature, of Ed25519.
-// For a resumed session it is none: the certificate comes out of a ticket of
-// ours, or out of our own memory, and was verified before it went in there.
 //
 // Every error is a *tls.CertificateVerificationError.
-func (h *holding) accept(s tls.ConnectionState, opts x509.VerifyOptions) (*authority, error) {
-	refused := func(err error) (*authority, error) {
-		return nil, &tls.CertificateVerificationError{UnverifiedCertificates: s.PeerCertificates, Err: err}
+func (h *holding) accept(s tls.ConnectionState, opts x509.VerifyOptions) error {
+	refused := func(err error) error {
+		return &tls.CertificateVerificationError{UnverifiedCertificates: s.PeerCertificates, Err: err}
 	}
 	if len(s.PeerCertificates) == 0 {
 		return refused(odd("no certificate"))
@@ -76,19 +72,11 @@ func (h *holding) accept(s tls.ConnectionState, opts x509.VerifyOptions) (*autho
 	if err := likeOurs(s, issuer); err != nil {
 		return refused(err)
 	}
-	if s.DidResume {
-		if opts.DNSName != "" {
-			if err := leaf.VerifyHostname(opts.DNSName); err != nil {
-				return refused(err)
-			}
-		}
-		return issuer, nil
-	}
 	opts.Roots = issuer.root
 	if _, err := leaf.Verify(opts); err != nil {
 		return refused(err)
 	}
-	return issuer, nil
+	return nil
 }
 
 // issuerOf finds the CA that a certificate says it is issued by, nil when it

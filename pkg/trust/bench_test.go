@@ -17,34 +17,32 @@ func BenchmarkHandshake(b *testing.B) {
 	k := NewKey()
 	agent, client := newAgent(b, uidA, "n1", k), newClient(b, awa.RoleCheck, k.Check())
 	addr, _ := serve(b, "127.0.0.1:0", agent.Server())
-	for name, target := range map[string]Target{"full": {UID: uidA}, "resumed": {UID: uidA, Addr: addr}} {
-		visit := func(b *testing.B) {
-			if m := call(b, addr, client.Client(target)); m.clientErr != nil {
-				b.Fatal(m.clientErr)
-			}
+	visit := func(b *testing.B) {
+		if m := call(b, addr, client.Client(Target{UID: uidA})); m.clientErr != nil {
+			b.Fatal(m.clientErr)
 		}
-		b.Run(name+"/one after the other", func(b *testing.B) {
+	}
+	b.Run("one after the other", func(b *testing.B) {
+		visit(b)
+		b.ReportAllocs()
+		before := cpu(b)
+		for b.Loop() {
 			visit(b)
-			b.ReportAllocs()
-			before := cpu(b)
-			for b.Loop() {
+		}
+		b.ReportMetric(float64((cpu(b)-before).Microseconds())/float64(b.N), "cpu-µs/op")
+		b.ReportMetric(float64(b.N)/b.Elapsed().Seconds(), "handshakes/s")
+	})
+	b.Run("at once", func(b *testing.B) {
+		visit(b)
+		b.SetParallelism(16)
+		b.ResetTimer()
+		b.RunParallel(func(p *testing.PB) {
+			for p.Next() {
 				visit(b)
 			}
-			b.ReportMetric(float64((cpu(b)-before).Microseconds())/float64(b.N), "cpu-µs/op")
-			b.ReportMetric(float64(b.N)/b.Elapsed().Seconds(), "handshakes/s")
 		})
-		b.Run(name+"/at once", func(b *testing.B) {
-			visit(b)
-			b.SetParallelism(16)
-			b.ResetTimer()
-			b.RunParallel(func(p *testing.PB) {
-				for p.Next() {
-					visit(b)
-				}
-			})
-			b.ReportMetric(float64(b.N)/b.Elapsed().Seconds(), "handshakes/s")
-		})
-	}
+		b.ReportMetric(float64(b.N)/b.Elapsed().Seconds(), "handshakes/s")
+	})
 }
 
 // cpu is the processor time of this process, which says more than the clock
@@ -131,30 +129,5 @@ func BenchmarkIdle(b *testing.B) {
 		ln.Close()
 		b.ReportMetric((both-client)/conns/1024, "server-KiB/conn")
 		b.ReportMetric((client-before)/conns/1024, "client-KiB/conn")
-	}
-}
-
-// Memory of a session that a client keeps for the next handshake.
-func BenchmarkSession(b *testing.B) {
-	const sessions = 500
-	k := NewKey()
-	agent := newAgent(b, uidA, "n1", k)
-	addr, _ := serve(b, "127.0.0.1:0", agent.Server())
-	for b.Loop() {
-		client := newClient(b, awa.RoleCheck, k.Check())
-		var before, after runtime.MemStats
-		runtime.GC()
-		runtime.ReadMemStats(&before)
-		for i := range sessions {
-			agent.SetIdentity(uidA, "n1") // a certificate of its own, as in a cluster
-			if m := call(b, addr, client.Client(Target{UID: uidA, Addr: addr + string(rune('A'+i))})); m.clientErr != nil {
-				b.Fatal(m.clientErr)
-			}
-		}
-		runtime.GC()
-		runtime.GC()
-		runtime.ReadMemStats(&after)
-		runtime.KeepAlive(client)
-		b.ReportMetric(float64(after.HeapAlloc-before.HeapAlloc)/sessions/1024, "KiB/session")
 	}
 }

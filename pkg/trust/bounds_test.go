@@ -221,113 +221,29 @@ func TestKeyring_bytes_behind(t *testing.T) {
 	said.none(t)
 }
 
-// The largest certificates that there are fit, also where a session is offered
-// first that the agent doesn't take.
+// The largest certificates that there are fit into a handshake.
 func TestKeyring_largest(t *testing.T) {
 	var keys []Key
 	for range maxKeys {
 		keys = append(keys, NewKey())
 	}
 	name := strings.Repeat("x", awa.MaxName)
-	asking := newAgent(t, uidB, name, keys...)
-	const addr = "n1:1" // under which the session is kept
-	for range 2 {
-		agent := newAgent(t, uidA, name, keys...)
-		size := len(agent.now.Load().own.Certificate[0])
-		if size > maxCertificate {
-			t.Errorf("an agent's certificate has %d bytes, allowed are %d", size, maxCertificate)
-		}
-		said := newTold()
-		ln := must[net.Listener](t)(net.Listen("tcp", "127.0.0.1:0"))
-		for i := range 2 {
-			go func() {
-				c, err := agent.Listener(ln, said.tell).Accept()
-				if err == nil {
-					io.Copy(c, c)
-					c.Close()
-				}
-			}()
-			b := &counted{Conn: must[net.Conn](t)(net.Dial("tcp", ln.Addr().String()))}
-			b.SetDeadline(time.Now().Add(patience))
-			c, err := asking.Connect(t.Context(), b, Target{UID: uidA, Addr: addr})
-			if err != nil {
-				t.Fatal(err)
-			}
-			t.Logf("a certificate of %d bytes, a handshake of %d", size, b.written)
-			c.Write([]byte("x"))
-			if _, err := c.Read(make([]byte, 1)); err != nil {
-				t.Error(err)
-			}
-			if resumed := c.(*clientConn).ConnectionState().DidResume; resumed != (i == 1) {
-				t.Errorf("resumed: %t", resumed)
-			}
+	agent, said := newAgent(t, uidA, name, keys...), newTold()
+	ln := must[net.Listener](t)(net.Listen("tcp", "127.0.0.1:0"))
+	defer ln.Close()
+	go func() {
+		if c, err := agent.Listener(ln, said.tell).Accept(); err == nil {
+			io.Copy(c, c)
 			c.Close()
 		}
-		said.none(t)
-		ln.Close()
+	}()
+	conn := must[net.Conn](t)(net.Dial("tcp", ln.Addr().String()))
+	conn.SetDeadline(time.Now().Add(patience))
+	c := must[net.Conn](t)(newAgent(t, uidB, name, keys...).Connect(t.Context(), conn, Target{UID: uidA}))
+	defer c.Close()
+	c.Write([]byte("x"))
+	if _, err := c.Read(make([]byte, 1)); err != nil {
+		t.Error(err)
 	}
-}
-
-// A client keeps no session whose ticket is too large.
-func TestKeyring_ticket(t *testing.T) {
-	k := NewKey()
-	agent := newAgent(t, uidA, "n1", k)
-	for _, size := range []int{maxTicket, maxTicket + 1} {
-		client := newClient(t, awa.RoleCheck, k)
-		config := agent.now.Load().server.Clone()
-		var kept *tls.SessionState
-		config.WrapSession = func(_ tls.ConnectionState, s *tls.SessionState) ([]byte, error) {
-			kept = s
-			return make([]byte, size), nil
-		}
-		config.UnwrapSession = func([]byte, tls.ConnectionState) (*tls.SessionState, error) { return kept, nil }
-		for i := range 2 {
-			a, b := pair(t)
-			m := ok(t, meetAt(a, b, config, client.Client(Target{UID: uidA, Addr: "n1:1"})))
-			if want := i == 1 && size <= maxTicket; m.client.DidResume != want {
-				t.Errorf("a ticket of %d bytes, visit %d: resumed %t", size, i, m.client.DidResume)
-			}
-		}
-	}
-}
-
-// What holds for a full handshake holds for a resumed one: whose certificate
-// it is, its time, and that its key is ours.
-func TestKeyring_accept_resumed(t *testing.T) {
-	s := newStage(t)
-	agent := newAgent(t, uidB, "n2", s.key)
-	leaf := s.leafOf(t, s.ours.member, agentLeaf(uidA, "n1", []authorities{s.ours})).Leaf
-	checks := s.leafOf(t, s.ours.check, clientLeaf(awa.RoleCheck)).Leaf
-	foreign := s.leafOf(t, s.theirs.member, agentLeaf(uidA, "n1", []authorities{s.theirs})).Leaf
-	short := forge{subject: "x", names: s.names, uses: bothUses, parent: s.ours.member.cert, signer: s.ours.member.key,
-		from: time.Now().Add(-time.Hour), to: time.Now().Add(time.Hour)}.make(t).Leaf
-	now := func(after time.Duration) clock { return func() time.Time { return time.Now().Add(after) } }
-	for name, c := range map[string]struct {
-		certs          []*x509.Certificate
-		at             time.Duration
-		client, server awa.Code // what is said of it
-	}{
-		"ours":                  {[]*x509.Certificate{leaf}, 0, "", ""},
-		"ours and its CA":       {[]*x509.Certificate{leaf, s.ours.member.cert}, 0, "", ""},
-		"ours for a time":       {[]*x509.Certificate{short}, 0, "", ""},
-		"check role":            {[]*x509.Certificate{checks}, 0, awa.ErrNoAgent, ""},
-		"whose key was removed": {[]*x509.Certificate{foreign}, 0, ErrOtherKey, ErrOtherKey},
-		"over":                  {[]*x509.Certificate{short}, 2 * time.Hour, ErrExpired, ErrExpired},
-		"not yet":               {[]*x509.Certificate{short}, -2 * time.Hour, ErrExpired, ErrExpired},
-		"another agent's":       {[]*x509.Certificate{agent.now.Load().own.Leaf}, 0, awa.ErrOtherAgent, ""},
-		"none":                  {nil, 0, "?", "?"},
-	} {
-		t.Run(name, func(t *testing.T) {
-			h := *agent.now.Load()
-			h.clock = now(c.at)
-			state := tls.ConnectionState{DidResume: true, PeerCertificates: c.certs}
-			if err := agent.ServerError(h.acceptClient(state)); code(err) != c.server {
-				t.Errorf("the server: %v, want %q", err, c.server)
-			}
-			_, err := h.acceptServer(state, uidA+uidSuffix)
-			if err := agent.ClientError(err); code(err) != c.client {
-				t.Errorf("the client: %v, want %q", err, c.client)
-			}
-		})
-	}
+	said.none(t)
 }

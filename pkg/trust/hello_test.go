@@ -73,7 +73,6 @@ func extension(id uint16, list bool, content []byte) []byte {
 func TestKeyring_hello(t *testing.T) {
 	const room, times = maxHandshake - 600, 6
 	agent, hello := newAgent(t, uidA, "n1", NewKey()), firstWords(t)
-	agent.tickets.SetSessionTicketKeys(make([][32]byte, 8)) // as many as eight days leave
 	var unknown [][]byte
 	for i := range room / 4 {
 		unknown = append(unknown, extension(uint16(0x1000+i), false, nil))

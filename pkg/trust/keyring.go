@@ -17,9 +17,7 @@ import (
 // the first of them. Its configurations follow a change of either at the next
 // handshake. It is safe for concurrent use.
 type Keyring struct {
-	now      atomic.Pointer[holding]
-	sessions tls.ClientSessionCache
-	tickets  *tls.Config // an agent's, see tickets
+	now atomic.Pointer[holding]
 
 	mu    sync.Mutex // one change at a time
 	owner owner
@@ -59,7 +57,7 @@ func NewClient(keys []Key, role awa.Role) (*Keyring, error) {
 }
 
 func newKeyring(keys []Key, o owner) (*Keyring, error) {
-	k := &Keyring{sessions: tls.NewLRUClientSessionCache(sessionsKept), tickets: &tls.Config{}}
+	k := &Keyring{}
 	if err := k.change(keys, o); err != nil {
 		return nil, err
 	}
@@ -94,7 +92,7 @@ func (k *Keyring) change(keys []Key, o owner) error {
 		return err
 	}
 	if o.agent {
-		h.server = h.serverConfig(k.tickets)
+		h.server = h.serverConfig()
 	}
 	k.owner = o
 	k.now.Store(h)
@@ -151,26 +149,25 @@ func base() *tls.Config {
 		// handshake, and a second packet for its longer hello.
 		CurvePreferences: []tls.CurveID{tls.X25519},
 		NextProtos:       []string{"http/1.1"}, // else a client may speak HTTP/2
+		// Connections are kept open, so sessions would save little. Go keys them by the server's name, which agents share.
+		SessionTicketsDisabled: true,
 	}
 }
 
 // serverConfig is the configuration for one handshake of an agent. crypto/tls
 // must not verify the client's certificate itself: it would check the signatures of
 // whatever chain a stranger shows, a hundred of the costliest kind.
-func (h *holding) serverConfig(secret *tls.Config) *tls.Config {
+func (h *holding) serverConfig() *tls.Config {
 	c := base()
 	c.Certificates = []tls.Certificate{h.own}
 	c.ClientAuth = tls.RequireAnyClientCert
 	c.ClientCAs = h.callers // whose names the client gets
 	c.VerifyConnection = h.acceptClient
-	t := tickets{secret, h}
-	c.WrapSession, c.UnwrapSession = t.wrap, t.unwrap
 	return c
 }
 
 // Server returns an agent's configuration for its listeners. It stays good over
-// every change of the keyring, and so do the sessions of clients whose key is
-// still accepted. It panics for a client's keyring. Listener, which uses it,
+// every change of the keyring. It panics for a client's keyring. Listener, which uses it,
 // can also say why a handshake failed.
 func (k *Keyring) Server() *tls.Config {
 	if k.now.Load().server == nil {
@@ -189,8 +186,7 @@ type Target struct {
 	// counts, the node's name; when that is "" too, any agent of the cluster
 	// will do.
 	UID, Name string
-	// Addr is host:port, under which sessions are kept for the next
-	// handshake. Without it every handshake is a full one.
+	// Addr is ignored.
 	Addr string
 }
 
@@ -201,10 +197,7 @@ type Target struct {
 //
 // A target without uid and name is for a client that knows an address only,
 // such as check_awa or a joining agent: whoever answers is a member of the
-// cluster, and its answer says which one. Go keeps sessions under the server
-// name, which all agents share then, and a resumed session returns the
-// certificate of the first connection. So sessions are kept for the name and
-// the address together, and no address sees another's.
+// cluster, and its answer says which one.
 func (k *Keyring) Client(t Target) *tls.Config {
 	h := k.now.Load()
 	c := base()
@@ -212,15 +205,7 @@ func (k *Keyring) Client(t Target) *tls.Config {
 	c.ServerName = h.serverName(t)
 	// As for a server: the certificate is verified by VerifyConnection.
 	c.InsecureSkipVerify = true
-	var issuer atomic.Pointer[authority]
-	c.VerifyConnection = func(s tls.ConnectionState) error {
-		a, err := h.acceptServer(s, c.ServerName)
-		issuer.Store(a)
-		return err
-	}
-	if t.Addr != "" {
-		c.ClientSessionCache = sessionsOf{k.sessions, t.Addr, h, &issuer}
-	}
+	c.VerifyConnection = func(s tls.ConnectionState) error { return h.acceptServer(s, c.ServerName) }
 	// Not Certificates: an agent that names no CA of ours must learn who
 	// asks, so that it can say what is wrong.
 	c.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) {
@@ -242,7 +227,7 @@ func (h *holding) serverName(t Target) string {
 // Secure is Connect with the agent at an address, which has a uid if that is known: it makes
 // the connections of an api.Client speak TLS.
 func (k *Keyring) Secure(ctx context.Context, conn net.Conn, addr, uid string) (net.Conn, error) {
-	return k.Connect(ctx, conn, Target{UID: uid, Addr: addr})
+	return k.Connect(ctx, conn, Target{UID: uid})
 }
 
 // Connect makes a client's handshake with a target over an open connection,

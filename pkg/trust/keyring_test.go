@@ -16,7 +16,6 @@ import (
 	"time"
 
 	"are-we-alive/pkg/awa"
-	"are-we-alive/pkg/awatest/testaid"
 )
 
 // serve answers meetings at an address until the test ends or stop is called.
@@ -169,116 +168,17 @@ func TestKeyring_badInput(t *testing.T) {
 
 func second[T any](_ T, err error) error { return err }
 
-// Whoever has been there before greets shorter, with the role and the
-// certificate that belong to it.
-func TestKeyring_resumption(t *testing.T) {
+// Every handshake is verified in full, also for a client that would resume a session.
+func TestKeyring_noSessions(t *testing.T) {
 	k := NewKey()
-	a, b := newAgent(t, uidA, "n1", k), newAgent(t, uidB, "n2", k)
-	roles := make(chan awa.Role, 100)
-	watched := func(k *Keyring) *tls.Config {
-		c := k.now.Load().server.Clone()
-		accept := c.VerifyConnection
-		c.VerifyConnection = func(s tls.ConnectionState) error {
-			if err := accept(s); err != nil {
-				return err
-			}
-			s.HandshakeComplete = true
-			role, _ := k.RoleOf(s)
-			roles <- role
-			return nil
-		}
-		return c
-	}
-	addrA, stopA := serve(t, testaid.FreeAddr(t), watched(a)) // it is served again below
-	addrB, _ := serve(t, "127.0.0.1:0", watched(b))
-	for role, client := range map[awa.Role]*Keyring{awa.RoleMember: newClient(t, awa.RoleMember, k),
-		awa.RoleCheck: newClient(t, awa.RoleCheck, k.Check())} {
-		for round := range 4 {
-			for _, c := range []struct {
-				addr, uid string
-				by        Target
-			}{
-				{addrA, uidA, Target{Addr: addrA}}, {addrB, uidB, Target{Addr: addrB}},
-				{addrA, uidA, Target{UID: uidA, Addr: addrA}}, {addrB, uidB, Target{UID: uidB, Addr: addrB}},
-				{addrA, uidA, Target{Name: "n1", Addr: addrA}}, {addrB, uidB, Target{Name: "n2", Addr: addrB}},
-				{addrA, uidA, Target{}}, {addrB, uidB, Target{}},
-			} {
-				m := call(t, c.addr, client.Client(c.by))
-				if m.clientErr != nil {
-					t.Fatal(m.clientErr)
-				}
-				if got := uidIn(m.client.PeerCertificates[0]); got != c.uid {
-					t.Errorf("%+v: the certificate is of %s", c.by, got)
-				}
-				if want := round > 0 && c.by.Addr != ""; m.client.DidResume != want {
-					t.Errorf("%+v, round %d: resumed %t", c.by, round, m.client.DidResume)
-				}
-				if got := <-roles; got != role {
-					t.Errorf("%+v, round %d: the role is %q, want %q", c.by, round, got, role)
-				}
-				if got, _ := client.RoleOf(m.client); got != awa.RoleMember {
-					t.Errorf("the server's role is %q", got)
-				}
-			}
+	addr, _ := serve(t, "127.0.0.1:0", newAgent(t, uidA, "n1", k).Server())
+	config := newClient(t, awa.RoleMember, k).Client(Target{})
+	config.SessionTicketsDisabled, config.ClientSessionCache = false, tls.NewLRUClientSessionCache(1)
+	for range 2 {
+		if m := call(t, addr, config); m.clientErr != nil || m.client.DidResume {
+			t.Errorf("resumed: %t, %v", m.client.DidResume, m.clientErr)
 		}
 	}
-	t.Run("an address that another agent took over", func(t *testing.T) {
-		client := newClient(t, awa.RoleMember, k)
-		for range 2 {
-			call(t, addrA, client.Client(Target{UID: uidA, Addr: addrA}))
-			call(t, addrA, client.Client(Target{Addr: addrA}))
-		}
-		stopA()
-		serve(t, addrA, b.Server())
-		m := call(t, addrA, client.Client(Target{UID: uidA, Addr: addrA}))
-		if code(client.ClientError(m.clientErr)) != awa.ErrOtherAgent {
-			t.Errorf("A is said to answer: %v", m.clientErr)
-		}
-		m = call(t, addrA, client.Client(Target{Addr: addrA}))
-		if m.clientErr != nil || uidIn(m.client.PeerCertificates[0]) != uidB {
-			t.Errorf("%v; the certificate is of %s", m.clientErr, uidIn(m.client.PeerCertificates[0]))
-		}
-	})
-}
-
-// A change of the keys keeps the sessions of those who are still welcome, and
-// ends those of the others.
-func TestKeyring_SetKeys_sessions(t *testing.T) {
-	old, new := NewKey(), NewKey()
-	agent := newAgent(t, uidA, "n1", old)
-	addr, _ := serve(t, "127.0.0.1:0", agent.Server())
-	client := newClient(t, awa.RoleCheck, old.Check())
-	visit := func(resumed bool, want awa.Code) {
-		t.Helper()
-		m := call(t, addr, client.Client(Target{UID: uidA, Addr: addr}))
-		if got := code(client.ClientError(m.clientErr)); got != want || m.client.DidResume != resumed {
-			t.Errorf("resumed %t, %q: %v", m.client.DidResume, got, m.clientErr)
-		}
-	}
-	set := func(k *Keyring, keys ...Key) {
-		t.Helper()
-		if err := k.SetKeys(keys); err != nil {
-			t.Fatal(err)
-		}
-	}
-	visit(false, "")
-	visit(true, "")
-	set(agent, old, new)
-	visit(true, "")
-	set(agent, new, old)
-	visit(true, "") // the server did not have to show its new certificate
-	set(client, new.Check(), old.Check())
-	visit(true, "")
-	set(agent, new)
-	visit(false, "") // the session was the old key's: all again
-	visit(true, "")
-	set(client, old.Check())
-	visit(false, ErrOtherKey) // now it is the client that does not take the session
-	set(client, new.Check())
-	visit(false, "") // a refused handshake forgets the session
-	visit(true, "")
-	set(agent, old)
-	visit(false, ErrOtherKey)
 }
 
 // Four steps, each taken by everybody before anybody takes the next one, in
@@ -307,7 +207,7 @@ func TestKeyring_SetKeys_rotation(t *testing.T) {
 					continue
 				}
 				for _, target := range []Target{
-					{UID: uid(to), Addr: addr}, {Name: names[to], Addr: addr}, {Addr: addr}, // with what sessions there are
+					{UID: uid(to), Addr: addr}, {Name: names[to], Addr: addr}, {Addr: addr},
 					{UID: uid(to)},
 				} {
 					if m := call(t, addr, k.Client(target)); m.clientErr != nil {
@@ -445,7 +345,7 @@ func TestKeyring_anyClock(t *testing.T) {
 			other := *k.now.Load()
 			other.clock = func() time.Time { return at }
 			held := k.now.Swap(&other)
-			server, config := agent.now.Load().serverConfig(agent.tickets), client.Client(Target{UID: uidA})
+			server, config := agent.now.Load().serverConfig(), client.Client(Target{UID: uidA})
 			server.Time, config.Time = agent.now.Load().clock, client.now.Load().clock
 			ok(t, meet(t, server, config))
 			k.now.Store(held)

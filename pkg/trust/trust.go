@@ -37,12 +37,6 @@
 // below a millisecond. An ordinary stranger costs an agent a key exchange
 // and a signature of its own, about a quarter of a millisecond.
 //
-// A client keeps the sessions of so many agents (sessionsKept), each with a
-// ticket of at most 4 KiB (maxTicket). An agent keeps none, tickets hold all.
-// A session is resumed only while the key that the peer's certificate is of
-// is still ours, the certificate's time is not over, and for a client only
-// with the agent that it means; else the handshake is a full one.
-//
 // What nothing here bounds: the time of a handshake, which is for the user of
 // a Listener or of Connect, and how many there are at a time. After the
 // handshake crypto/tls ends a connection after 16 records without data in a

@@ -64,20 +64,12 @@ func (b *bench) handshakes(ctx context.Context, k *keys) (err error) {
 		return err
 	}
 	addr := ln.Addr().String()
-	for _, kind := range []struct {
-		name   string
-		target trust.Target
-	}{{"full", trust.Target{}}, {"resumed", trust.Target{Addr: addr}}} {
-		if err := greet(ctx, ring, addr, kind.target); err != nil { // so that there is a session
-			return err
-		}
-		n, cpu, err := b.greetings(ctx, func(ctx context.Context) error { return greet(ctx, ring, addr, kind.target) })
-		if err != nil {
-			return err
-		}
-		b.figure(kind.name+" handshakes, both sides on this machine", fmt.Sprintf("%.0f /s", float64(n)/b.each.Seconds()))
-		b.figure(kind.name+" handshake, CPU time of both sides", fmt.Sprintf("%.2f ms", ms(cpu)/float64(n)))
+	n, cpu, err := b.greetings(ctx, func(ctx context.Context) error { return greet(ctx, ring, addr, trust.Target{}) })
+	if err != nil {
+		return err
 	}
+	b.figure("handshakes, both sides on this machine", fmt.Sprintf("%.0f /s", float64(n)/b.each.Seconds()))
+	b.figure("handshake, CPU time of both sides", fmt.Sprintf("%.2f ms", ms(cpu)/float64(n)))
 	b.note("(connect, TLS 1.3 with both certificates, a byte there and back, close; %d at a time, %v)", atOnce, b.each)
 	return nil
 }
@@ -138,7 +130,7 @@ func greet(ctx context.Context, ring *trust.Keyring, addr string, to trust.Targe
 	if _, err := conn.Write([]byte{'!'}); err != nil {
 		return err
 	}
-	_, err = conn.Read(make([]byte, 1)) // brings the session for the next one, too
+	_, err = conn.Read(make([]byte, 1))
 	return err
 }
 
@@ -161,8 +153,7 @@ func echo(ln net.Listener) {
 	}
 }
 
-// tlsSweeps measures sweeps of the largest cluster: with nothing known of the
-// agents, with their sessions, and with connections to them.
+// tlsSweeps measures sweeps of the largest cluster: over new connections, and over kept ones.
 func (b *bench) tlsSweeps(ctx context.Context, k *keys) (err error) {
 	n := b.agents[len(b.agents)-1]
 	c, err := listed{agents: n, keys: k}.start(ctx, filepath.Join(b.dir, "sweep"))
@@ -173,25 +164,12 @@ func (b *bench) tlsSweeps(ctx context.Context, k *keys) (err error) {
 		err = errors.Join(err, c.stop())
 		debug.FreeOSMemory()
 	}()
-	var strange []time.Duration
-	for range b.sweeps {
-		s, err := newSweeper(c) // knows no sessions
-		if err != nil {
-			return err
-		}
-		took, err := s.sweep(ctx, n)
-		s.client.Close()
-		if err != nil {
-			return err
-		}
-		strange = append(strange, took)
-	}
 	s, err := newSweeper(c)
 	if err != nil {
 		return err
 	}
 	defer s.client.Close()
-	resumed, err := s.times(ctx, b.sweeps, n, true)
+	cold, err := s.times(ctx, b.sweeps, n, true)
 	if err != nil {
 		return err
 	}
@@ -199,8 +177,7 @@ func (b *bench) tlsSweeps(ctx context.Context, k *keys) (err error) {
 	if err != nil {
 		return err
 	}
-	b.atMost(fmt.Sprintf("%d agents, cold: full handshakes, median", n), ms(median(strange)), 800, "%.0f ms")
-	b.figure(fmt.Sprintf("%d agents, cold: resumed sessions, median", n), fmt.Sprintf("%.0f ms", ms(median(resumed))))
+	b.atMost(fmt.Sprintf("%d agents, cold: full handshakes, median", n), ms(median(cold)), 800, "%.0f ms")
 	b.atMost(fmt.Sprintf("%d agents, warm: over kept connections, median", n), ms(median(warm)), 80, "%.1f ms")
 	b.note("(medians of %d; client and agents share this machine's cores)", b.sweeps)
 	return nil
