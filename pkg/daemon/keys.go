@@ -118,7 +118,7 @@ func (d *Daemon) Reload() error {
 	d.pings.CloseIdle()
 	closed := 0
 	if slices.ContainsFunc(before, func(id string) bool { return !slices.Contains(after, id) }) {
-		closed = d.replica.DropStreams() // nobody asks for the role of an open one again
+		closed = d.replica.DropStreams() // also the ones that this agent has opened
 	}
 	d.log.Info("read the key file again", "file", d.cfg.KeyFile, "keys_before", strings.Join(before, " "), "keys",
 		strings.Join(after, " "), "raft_streams_closed", closed)

@@ -1,6 +1,7 @@
 package server
 
 import (
+	"crypto/tls"
 	"net"
 
 	"github.com/valyala/fasthttp"
@@ -51,4 +52,20 @@ func (h *handler) roleOf(ctx *fasthttp.RequestCtx) (awa.Role, error) {
 func markAuthorized(conn net.Conn, role awa.Role) bool {
 	c := guardedBelow(conn)
 	return c == nil || c.authorize(role)
+}
+
+// keyedConn is a stream that ends with the key of its peer. No request follows on it at which roleOf could notice that.
+type keyedConn struct {
+	net.Conn
+	state tls.ConnectionState
+	role  func(tls.ConnectionState) (awa.Role, bool)
+}
+
+// Read drops what arrives after the key was removed.
+func (c keyedConn) Read(p []byte) (int, error) {
+	n, err := c.Conn.Read(p)
+	if _, ok := c.role(c.state); !ok {
+		return 0, net.ErrClosed
+	}
+	return n, err
 }

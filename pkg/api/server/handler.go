@@ -381,6 +381,12 @@ func (h *handler) raft(ctx *fasthttp.RequestCtx, from awa.Caller) error {
 	ctx.SetStatusCode(fasthttp.StatusSwitchingProtocols)
 	ctx.Response.Header.Set(fasthttp.HeaderConnection, "Upgrade")
 	ctx.Response.Header.Set(fasthttp.HeaderUpgrade, wire.RaftProtocol)
-	ctx.Hijack(h.agent.RaftStream)
+	state := ctx.TLSConnectionState()
+	ctx.Hijack(func(conn net.Conn) {
+		if h.role != nil {
+			conn = keyedConn{conn, *state, h.role}
+		}
+		h.agent.RaftStream(conn)
+	})
 	return nil
 }
