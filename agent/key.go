@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"strconv"
 	"strings"
+	"time"
 
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/conf"
@@ -169,12 +170,16 @@ type keyCertCmd struct {
 	keyFlag
 	Role string `required:"" enum:"check,member" placeholder:"ROLE" help:"${help_role}"`
 	Out  string `required:"" placeholder:"DIR" help:"Folder for cert.pem, key.pem and ca.pem, none of which may exist."`
+	Days *int   `placeholder:"N" help:"Let the certificate expire after so many days."`
 }
 
 // Help is shown below the flags' head.
 func (c *keyCertCmd) Help() string {
-	return `The certificate ends with the key that it comes from, and not by itself. Programs name the agent agent.awa.internal, whatever its host is. Chrome and Firefox can't use it: they take no Ed25519 certificates, and the agents' own are of that kind. What works: curl, Prometheus (tls_config with server_name), and other programs with TLS 1.3 by OpenSSL, GnuTLS or Go.`
+	return `The certificate ends with the key that it comes from, or after --days. Programs name the agent agent.awa.internal, whatever its host is. Chrome and Firefox can't use it: they take no Ed25519 certificates, and the agents' own are of that kind. What works: curl, Prometheus (tls_config with server_name), and other programs with TLS 1.3 by OpenSSL, GnuTLS or Go.`
 }
+
+// maxCertDays is a hundred years.
+const maxCertDays = 36_500
 
 // Run makes the certificate.
 func (c *keyCertCmd) Run(std streams) error {
@@ -186,7 +191,14 @@ func (c *keyCertCmd) Run(std streams) error {
 	if _, err := trust.NewClient(keys, role); err != nil {
 		return usageError{fmt.Errorf("key file %s: %w", c.path(), err)}
 	}
-	if err := writing(trust.Export(c.Out, keys, role)); err != nil {
+	var until time.Time
+	if c.Days != nil {
+		if *c.Days < 1 || *c.Days > maxCertDays {
+			return usageError{fmt.Errorf("--days: use 1 to %d, not %d", maxCertDays, *c.Days)}
+		}
+		until = time.Now().AddDate(0, 0, *c.Days)
+	}
+	if err := writing(trust.ExportUntil(c.Out, keys, role, until)); err != nil {
 		return err
 	}
 	in := func(name string) string { return shellWord(filepath.Join(c.Out, name)) }

@@ -18,7 +18,7 @@ _awa_agent() {
         --key-file|--config|--file)
             compopt -o default
             return ;;
-        --my-name|--my-port|--ephemeral|--listen|--cluster-name|--watch|--ping-timeout|--web|--on-event|--on-event-repeat|--notify-url|--heartbeat-url|--label|--for|--name|--port|--reason|--since)
+        --my-name|--my-port|--ephemeral|--listen|--cluster-name|--watch|--ping-timeout|--web|--on-event|--on-event-repeat|--notify-url|--heartbeat-url|--label|--for|--days|--name|--port|--reason|--since)
             return ;;
         --data-dir|--out)
             compopt -o dirnames
@@ -53,7 +53,7 @@ _awa_agent() {
             skip=
         else
             case $word in
-                --my-host|--join|--agent|--host|--key-file|--config|--file|--my-name|--my-port|--ephemeral|--listen|--cluster-name|--watch|--ping-timeout|--web|--on-event|--on-event-repeat|--notify-url|--heartbeat-url|--label|--for|--name|--port|--reason|--since|--data-dir|--out|--web-nodes|--log-format|--log-level|--role|-o|--output|--node) skip=1 ;;
+                --my-host|--join|--agent|--host|--key-file|--config|--file|--my-name|--my-port|--ephemeral|--listen|--cluster-name|--watch|--ping-timeout|--web|--on-event|--on-event-repeat|--notify-url|--heartbeat-url|--label|--for|--days|--name|--port|--reason|--since|--data-dir|--out|--web-nodes|--log-format|--log-level|--role|-o|--output|--node) skip=1 ;;
                 -*) ;;
                 *)
                     case "${path:+$path }$word" in
@@ -97,7 +97,7 @@ _awa_agent() {
             'key') words='-h --help -V --version' ;;
             'key new') words='-h --help -V --version' ;;
             'key check') words='-h --help -V --version --key-file --for' ;;
-            'key cert') words='-h --help -V --version --key-file --role --out' ;;
+            'key cert') words='-h --help -V --version --key-file --role --out --days' ;;
             'node') words='-h --help -V --version' ;;
             'node list') words='-h --help -V --version --key-file --agent -o --output' ;;
             'node add') words='-h --help -V --version --key-file --agent -o --output --label' ;;

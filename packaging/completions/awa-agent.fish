@@ -14,7 +14,7 @@ function __awa_agent_at
             continue
         end
         switch $word
-            case --my-host --join --agent --host --key-file --config --file --my-name --my-port --ephemeral --listen --cluster-name --watch --ping-timeout --web --on-event --on-event-repeat --notify-url --heartbeat-url --label --for --name --port --reason --since --data-dir --out --web-nodes --log-format --log-level --role -o --output --node
+            case --my-host --join --agent --host --key-file --config --file --my-name --my-port --ephemeral --listen --cluster-name --watch --ping-timeout --web --on-event --on-event-repeat --notify-url --heartbeat-url --label --for --days --name --port --reason --since --data-dir --out --web-nodes --log-format --log-level --role -o --output --node
                 set skip 1
             case '-*'
             case '*'
@@ -98,6 +98,7 @@ complete -c awa-agent -n "__awa_agent_at 'key cert'" -l version -s V -d 'Show th
 complete -c awa-agent -n "__awa_agent_at 'key cert'" -l key-file -r -F -d 'The cluster\'s key file'
 complete -c awa-agent -n "__awa_agent_at 'key cert'" -l role -x -a 'check member' -d 'What its holder may do'
 complete -c awa-agent -n "__awa_agent_at 'key cert'" -l out -x -a '(__fish_complete_directories)' -d 'Folder for cert.pem, key.pem and ca.pem, none of which may exist'
+complete -c awa-agent -n "__awa_agent_at 'key cert'" -l days -x -d 'Let the certificate expire after so many days'
 complete -c awa-agent -n "__awa_agent_at 'node' 0" -a list -d 'Show the node list'
 complete -c awa-agent -n "__awa_agent_at 'node' 0" -a add -d 'Add a node'
 complete -c awa-agent -n "__awa_agent_at 'node' 0" -a set -d 'Change a node'

@@ -140,7 +140,8 @@ _awa-agent_key_cert() {
         '(-V --version)'{-V,--version}'[Show the version]' \
         '--key-file=[The cluster'\''s key file]:FILE:_files' \
         '--role=[What its holder may do]:ROLE:(check member)' \
-        '--out=[Folder for cert.pem, key.pem and ca.pem, none of which may exist]:DIR:_files -/'
+        '--out=[Folder for cert.pem, key.pem and ca.pem, none of which may exist]:DIR:_files -/' \
+        '--days=[Let the certificate expire after so many days]:N: '
 }
 
 _awa-agent_node() {

@@ -1,6 +1,7 @@
 package trust
 
 import (
+	"cmp"
 	"crypto/ed25519"
 	"crypto/hmac"
 	"crypto/rand"
@@ -138,6 +139,7 @@ type leaf struct {
 	subject string   // its common name, which nothing looks at
 	names   []string // DNS names; only a server has some
 	uses    []x509.ExtKeyUsage
+	until   time.Time // zero: as long as the key
 }
 
 // clientLeaf is a certificate that can only ask.
@@ -197,7 +199,7 @@ func (a authority) mint(l leaf) (tls.Certificate, error) {
 	t := &x509.Certificate{
 		Subject:               pkix.Name{Organization: []string{organisation}, CommonName: l.subject},
 		NotBefore:             from,
-		NotAfter:              to,
+		NotAfter:              cmp.Or(l.until, to),
 		KeyUsage:              x509.KeyUsageDigitalSignature,
 		ExtKeyUsage:           l.uses,
 		BasicConstraintsValid: true,

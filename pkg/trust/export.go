@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"time"
 
 	"are-we-alive/pkg/awa"
 )
@@ -34,11 +35,15 @@ const (
 // Nothing is overwritten: when one of the files exists, none is written and
 // the error is an *awa.Fault of awa.ErrBadInput.
 func Export(dir string, keys []Key, role awa.Role) error {
-	k, err := NewClient(keys, role)
+	return ExportUntil(dir, keys, role, time.Time{})
+}
+
+// ExportUntil is Export of a certificate that expires at a time; the zero time is never.
+func ExportUntil(dir string, keys []Key, role awa.Role, until time.Time) error {
+	h, err := newHolding(keys, owner{role: role, until: until})
 	if err != nil {
 		return err
 	}
-	h := k.now.Load()
 	key, err := x509.MarshalPKCS8PrivateKey(h.own.PrivateKey)
 	if err != nil {
 		return fmt.Errorf("write the private key: %w", err)

@@ -28,6 +28,7 @@ type owner struct {
 	role      awa.Role
 	agent     bool // else a client, which can only ask
 	uid, name string
+	until     time.Time // when the certificate expires; zero for never
 }
 
 // holding is what a Keyring holds at a moment; nothing in it changes.
@@ -46,7 +47,7 @@ type holding struct {
 // clients look for them. An error is an *awa.Fault when the keys are no
 // cluster keys.
 func NewAgent(keys []Key, uid, name string) (*Keyring, error) {
-	return newKeyring(keys, owner{awa.RoleMember, true, uid, name})
+	return newKeyring(keys, owner{role: awa.RoleMember, agent: true, uid: uid, name: name})
 }
 
 // NewClient makes the keyring of a program that asks agents, in a role. A
@@ -136,6 +137,7 @@ func newHolding(keys []Key, o owner) (*holding, error) {
 	if o.agent {
 		l = agentLeaf(o.uid, o.name, h.all)
 	}
+	l.until = o.until
 	var err error
 	h.own, err = issuer.mint(l)
 	return h, err
@@ -265,13 +267,14 @@ func (c *clientConn) Write(p []byte) (int, error) {
 // RoleOf returns the role of the peer on a connection that was made with a
 // configuration of this keyring: which CA its certificate is of. It is asked
 // for each request, not once for a connection: when the peer's key was removed
-// since, there is no role any more. It compares bytes: the handshake is
+// since, or its certificate has expired, there is no role any more. It compares bytes: the handshake is
 // complete only after the certificate was verified, see accept.
 func (k *Keyring) RoleOf(s tls.ConnectionState) (awa.Role, bool) {
 	if !s.HandshakeComplete || len(s.PeerCertificates) == 0 {
 		return "", false
 	}
-	if a := k.now.Load().issuerOf(s.PeerCertificates[0]); a != nil {
+	h, leaf := k.now.Load(), s.PeerCertificates[0]
+	if a := h.issuerOf(leaf); a != nil && !h.clock().After(leaf.NotAfter) {
 		return a.role, true
 	}
 	return "", false

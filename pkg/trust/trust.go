@@ -57,7 +57,7 @@
 //
 // # Time
 //
-// Nothing here expires: certificates are valid from 1970 to 9999, the
+// Nothing expires but what ExportUntil writes: certificates are valid from 1970 to 9999, the
 // agents' own ones too, and so none has to be renewed while an agent runs. A
 // liveness checker that goes blind because a clock is wrong would be wrong
 // itself; 1970 is where a board without a battery starts to count. A shorter
