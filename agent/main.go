@@ -40,6 +40,9 @@ const (
 
 func main() {
 	conf.UnsetEmpty()
+	// Keep memory, and so the key, out of core dumps. Linux ignores the limit of their size when it pipes them to a program:
+	// see core(5). Other systems have no such file.
+	os.WriteFile("/proc/self/coredump_filter", []byte("0"), 0)
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	// A second signal then ends the process at once, whatever it is doing.
 	context.AfterFunc(ctx, func() { time.AfterFunc(oneSignal, stop) })
