@@ -44,7 +44,7 @@ func (p *permits) acquire(ctx context.Context, n int) (waited time.Duration, err
 		return 0, nil
 	}
 	w := &permitWait{min(n, p.most), make(chan struct{})}
-	for !p.begin(w) && p.makeRoom() { // which returns its permit back
+	for !p.begin(w) && p.makeRoom() { // which frees a permit
 	}
 	began := time.Now()
 	select {

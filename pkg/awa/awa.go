@@ -4,8 +4,8 @@
 //
 // It owns the rules that must be the same on every agent: what a name, a host,
 // a port and a change's data may look like, and what a change does to the
-// node list. It knows no file, no network and no clock; the packages around it
-// bring those. It uses the standard library only.
+// node list. It also reads small files within limits. It knows no network and no clock; the
+// packages around it bring those. It uses the standard library only.
 package awa
 
 import (

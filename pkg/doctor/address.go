@@ -18,7 +18,7 @@ func fromOutside(ctx context.Context, e *exam) []Finding {
 		return nil
 	}
 	var reach, fail []awa.Node
-	var failed view
+	var failed outsideView
 	for _, v := range e.views() {
 		switch {
 		case !v.found:
@@ -40,7 +40,7 @@ func fromOutside(ctx context.Context, e *exam) []Finding {
 }
 
 // notReached says why others don't reach this server's agent.
-func (e *exam) notReached(ctx context.Context, by []awa.Node, v view) []Finding {
+func (e *exam) notReached(ctx context.Context, by []awa.Node, v outsideView) []Finding {
 	who := names(by)
 	node, own := v.Node, ownAddresses()
 	now := cmp.Or(addressFor(ctx, by[0]), e.Host)

@@ -171,7 +171,7 @@ func (e *exam) named(code awa.HealthCode) bool {
 	case awa.DiskFull, awa.DiskReadOnly:
 		return isFault(e.diskIs())
 	case awa.OldList, awa.Behind:
-		unseen := func(v view) bool { return v.found && v.Verdict != awa.Online }
+		unseen := func(v outsideView) bool { return v.found && v.Verdict != awa.Online }
 		return isFault(e.diskIs()) || slices.ContainsFunc(e.views(), unseen)
 	case awa.NoLeader, awa.NoMajority: // which follow from agents that don't answer
 		return slices.ContainsFunc(e.answers(), func(a answer) bool { return a.err != nil })

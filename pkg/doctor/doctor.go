@@ -162,7 +162,7 @@ type exam struct {
 	unit     func() unit              // the service
 	keyFault func() []Finding         // see keyFile
 	diskIs   func() []Finding         // see disk
-	views    func() []view            // of this server, by others
+	views    func() []outsideView     // of this server, by others
 }
 
 func newExam(ctx context.Context, s Server) *exam {
@@ -174,7 +174,7 @@ func newExam(ctx context.Context, s Server) *exam {
 	e.unit = sync.OnceValue(func() unit { return e.askSystemd(ctx) })
 	e.keyFault = sync.OnceValue(func() []Finding { return e.lookAtKey(ctx) })
 	e.diskIs = sync.OnceValue(func() []Finding { return e.lookAtDisk() })
-	e.views = sync.OnceValue(func() []view { return e.askOthers(ctx) })
+	e.views = sync.OnceValue(func() []outsideView { return e.askOthers(ctx) })
 	return e
 }
 

@@ -360,8 +360,8 @@ func (e *exam) sendKey(nodes []awa.Node) (commands []string) {
 	return append(commands, on(nodes, "systemctl reload-or-restart awa-agent"))
 }
 
-// view is what another agent sees of this server's.
-type view struct {
+// outsideView is what another agent sees of this server's.
+type outsideView struct {
 	by awa.Node
 	awa.NodeStatus
 	found bool // it is on that agent's list
@@ -385,7 +385,7 @@ func (e *exam) witnesses() (all []awa.Node) {
 }
 
 // askOthers has other agents ping this one.
-func (e *exam) askOthers(ctx context.Context) []view {
+func (e *exam) askOthers(ctx context.Context) []outsideView {
 	ctx, cancel := context.WithTimeout(ctx, lookOfOthers)
 	defer cancel()
 	own := e.Name
@@ -394,9 +394,9 @@ func (e *exam) askOthers(ctx context.Context) []view {
 			own = a.node.Name
 		}
 	}
-	all := make([]view, 0, askedOthers)
+	all := make([]outsideView, 0, askedOthers)
 	for _, by := range e.witnesses() {
-		all = append(all, view{by: by})
+		all = append(all, outsideView{by: by})
 	}
 	var asked sync.WaitGroup
 	for i := range all {

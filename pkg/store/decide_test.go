@@ -212,7 +212,7 @@ func TestStore_Apply(t *testing.T) {
 			ok(t, s.Apply([]awa.Change{c}))
 			equal(t, "state", s.State(), c.ID)
 			equal(t, "applied", s.Meta().Index, 0)
-			equal(t, "highest place", s.high, place{uint64(i + 1), 3})
+			equal(t, "highest place", s.high, place{3, uint64(i + 1)})
 		}
 		equal(t, "nodes", s.Nodes(), from.Nodes())
 		ok(t, s.SetPlace(4, 3))

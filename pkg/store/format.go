@@ -60,11 +60,11 @@ type provenValue struct {
 }
 
 // place is a place in the Raft log.
-type place struct{ index, term uint64 }
+type place struct{ term, index uint64 }
 
 func (p place) max(index, term uint64) place {
 	if index > p.index {
-		return place{index, term}
+		return place{term, index}
 	}
 	return p
 }

@@ -37,7 +37,7 @@ type views struct {
 	maker *page.Page
 
 	mu          sync.Mutex
-	made        map[viewSettings]view
+	made        map[viewSettings]cachedPage
 	recent      events.Recent
 	recentUntil time.Time
 }
@@ -45,14 +45,14 @@ type views struct {
 // viewSettings are what the page leaves to its reader.
 type viewSettings struct{ others, noRefresh bool }
 
-// view is a page that was made.
-type view struct {
+// cachedPage is a page that was made.
+type cachedPage struct {
 	page  server.PageResult
 	until time.Time
 }
 
 func newViews(a Config) views {
-	return views{agent: a, maker: page.New(), made: map[viewSettings]view{}}
+	return views{agent: a, maker: page.New(), made: map[viewSettings]cachedPage{}}
 }
 
 // page returns the page.
@@ -76,7 +76,7 @@ func (v *views) page(query []server.Param) (server.PageResult, error) {
 	if err != nil {
 		return server.PageResult{}, fmt.Errorf("make the page: %w", err)
 	}
-	made := view{page: server.PageResult{Body: body, MediaType: page.ContentType, Policy: v.maker.Policy(),
+	made := cachedPage{page: server.PageResult{Body: body, MediaType: page.ContentType, Policy: v.maker.Policy(),
 		Refresh: data.Refresh}}
 	made.until = time.Now().Add(max(pageFresh, pageFactor*time.Since(began)))
 	v.made[s] = made

@@ -111,12 +111,12 @@ type guard struct {
 
 	mu     sync.Mutex
 	open   [kinds]int
-	places map[netip.Prefix]*place
+	places map[netip.Prefix]*addrConns
 	freed  chan struct{} // closed when a place may be free; nil while nobody waits
 }
 
-// place is an address with its connections, of each kind the oldest first.
-type place [kinds]list.List // of *guarded
+// addrConns is an address with its connections, of each kind the oldest first.
+type addrConns [kinds]list.List // of *guarded
 
 // guarded is a connection that a guard counts.
 type guarded struct {
@@ -134,7 +134,7 @@ type guarded struct {
 }
 
 func newGuard(inner net.Listener, l limits, log *rateLimitedLog) *guard {
-	return &guard{Listener: inner, limits: l, log: log, born: time.Now(), places: map[netip.Prefix]*place{}}
+	return &guard{Listener: inner, limits: l, log: log, born: time.Now(), places: map[netip.Prefix]*addrConns{}}
 }
 
 // now is the time since the guard was made.
@@ -200,7 +200,7 @@ func (g *guard) ofTheMost(k kind) (found *guarded) {
 
 // idlest finds the connection that has been idle for the longest time, or when
 // none is, the one whose request takes the longest; nil when there is none.
-func (p *place) idlest(k kind) (found *guarded) {
+func (p *addrConns) idlest(k kind) (found *guarded) {
 	if e := p[k].Front(); e != nil && k == pending { // these never turn, so the oldest is first
 		return e.Value.(*guarded)
 	}
@@ -242,7 +242,7 @@ func (g *guard) pushOut(c *guarded, k kind) {
 func (g *guard) add(c *guarded, k kind) {
 	p := g.places[c.at]
 	if p == nil {
-		p = &place{}
+		p = &addrConns{}
 		g.places[c.at] = p
 	}
 	g.open[k]++
@@ -264,7 +264,7 @@ func (g *guard) remove(c *guarded) {
 	g.wake()
 }
 
-func (p *place) empty() bool {
+func (p *addrConns) empty() bool {
 	for k := range p {
 		if p[k].Len() > 0 {
 			return false

@@ -63,9 +63,9 @@ func (o Of) in(st awa.ClusterStatus) []awa.NodeStatus {
 func New(status func() awa.ClusterStatus, now func() time.Time, nodes Of) *Exporter {
 	e := &Exporter{registry: prometheus.NewRegistry()}
 	e.registry.MustRegister(
-		newCollector(func() view {
+		newCollector(func() scrape {
 			st := status()
-			return view{st, now(), nodes.in(st)}
+			return scrape{st, now(), nodes.in(st)}
 		}),
 		collectors.NewGoCollector(),
 		collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}),
@@ -96,13 +96,13 @@ func (e *Exporter) Text() ([]byte, error) {
 // collector makes all metrics of a scrape from one view, so that they agree
 // with each other, and a node that left the list leaves the metrics too.
 type collector struct {
-	view     func() view
+	scrape   func() scrape
 	families []family
 	descs    []*prometheus.Desc // one for each family
 }
 
-func newCollector(see func() view) *collector {
-	c := &collector{view: see, families: families()}
+func newCollector(see func() scrape) *collector {
+	c := &collector{scrape: see, families: families()}
 	for _, f := range c.families {
 		c.descs = append(c.descs, prometheus.NewDesc(f.name, f.help, f.labels, nil))
 	}
@@ -118,7 +118,7 @@ func (c *collector) Describe(descs chan<- *prometheus.Desc) {
 
 // Collect implements prometheus.Collector.
 func (c *collector) Collect(metrics chan<- prometheus.Metric) {
-	v := c.view()
+	v := c.scrape()
 	for i, f := range c.families {
 		f.collect(v, func(value float64, labels ...string) {
 			m, err := prometheus.NewConstMetric(c.descs[i], prometheus.GaugeValue, value, labels...)
