@@ -12,8 +12,8 @@ func vars() kong.Vars {
 	const dataDir = " (" + awa.DataDir + ")."
 	const logFormat, logLevel, webNodes = "text", "info", "all"
 	return kong.Vars{
-		"version": "awa-agent " + awa.Version, "port": awa.DefaultPort.String(),
-		"watch": awa.DefaultWatch.String(), "ping_timeout": awa.DefaultPingTimeout.String(), "data_dir": awa.DataDir,
+		"version": "awa-agent " + awa.Version,
+		"watch":   awa.DefaultWatch.String(), "ping_timeout": awa.DefaultPingTimeout.String(), "data_dir": awa.DataDir,
 		"key_file": awa.ClusterKeyFile, "web_nodes": webNodes, "log_format": logFormat, "log_level": logLevel,
 
 		"help_agent": "Agent to ask; any of the cluster will do. Of several the first that answers. By default those of " +
@@ -67,6 +67,10 @@ func vars() kong.Vars {
 		"help_log_format": "Format of the log on stderr: text or json (" + logFormat + ").",
 		"help_log_level":  "What is logged: debug, info, warn or error (" + logLevel + ").",
 
+		"help_node_port": "Port of its agent (" + awa.DefaultPort.String() + "). With --tcp one or more ports, such as 22,443 (" +
+			defaultTCPPort + ").",
+		"help_tcp":        "The node has no agent: it is online while one of its ports accepts connections.",
+		"help_set_tcp":    "Watch the node by its port, without an agent.",
 		"help_event_node": "Only what happened to the node of this name; may be repeated.",
 		"help_maintain": "Put nodes under maintenance for a time: they are pinged and shown, and never a " +
 			"problem.",

@@ -43,7 +43,7 @@ func (c *nodeListCmd) Run(ctx context.Context, std streams) error {
 		now := time.Now()
 		err = table(std.out, "Id\tName\tHost\tPort\tLabels", func(row func(...any)) {
 			for _, n := range all {
-				row(n.ID, n.Name, n.Host, n.Port, noteOf(n, now))
+				row(n.ID, n.Name, n.Host, portsOf(n), noteOf(n, now))
 			}
 		})
 		if err == nil && slices.ContainsFunc(all, func(n awa.Node) bool { return len(n.Configured) > 0 }) {
@@ -59,6 +59,11 @@ func noteOf(n awa.Node, now time.Time) string {
 	var parts []string
 	for _, key := range slices.Sorted(maps.Keys(n.Labels)) {
 		parts = append(parts, key+"="+n.Labels[key]+asterisk(n.LabelConfigured(key)))
+	}
+	if source := n.Imported(); source != "" {
+		parts = append(parts, "(no agent, from "+source+")")
+	} else if n.TCP() != nil {
+		parts = append(parts, "(no agent)")
 	}
 	if n.Ephemeral != "" {
 		parts = append(parts, "(ephemeral: "+n.Ephemeral+asterisk(n.EphemeralConfigured())+")")
@@ -89,7 +94,8 @@ type nodeAddCmd struct {
 	target
 	Name  string            `arg:"" help:"Name of the node."`
 	Host  string            `arg:"" optional:"" help:"DNS name or IP address of the node; its name by default."`
-	Port  string            `arg:"" optional:"" default:"${port}" help:"Port of its agent (${default})."`
+	Port  string            `arg:"" optional:"" help:"${help_node_port}"`
+	TCP   tcpFlag           `help:"${help_tcp}"`
 	Label map[string]string `placeholder:"K=V" mapsep:"none" help:"Label of the node; may be repeated."`
 }
 
@@ -99,7 +105,20 @@ func (c *nodeAddCmd) Run(ctx context.Context, std streams) error {
 	if err := awa.CheckReachable(c.Host); err != nil {
 		return usageError{err}
 	}
-	fields := map[string]any{"name": c.Name, "host": c.Host, "port": c.Port}
+	fields := map[string]any{"name": c.Name, "host": c.Host, "port": cmp.Or(c.Port, awa.DefaultPort.String())}
+	if c.TCP.set {
+		if err := setPorts(fields, cmp.Or(strings.Trim(c.Port+","+c.TCP.ports, ","), defaultTCPPort)); err != nil {
+			return err
+		}
+		if err := c.read(ctx, requireTCP); err != nil {
+			return err
+		}
+	}
+	isThere := func(n awa.Node) bool {
+		ports, _ := fields[awa.KeyTCP].([]awa.Port)
+		return selection{Name: []string{c.Name}, Label: c.Label}.has(n) && n.Host == c.Host &&
+			n.Port.String() == fmt.Sprint(fields["port"]) && slices.Equal(n.TCP(), ports)
+	}
 	if len(c.Label) > 0 {
 		fields["labels"] = c.Label
 	}
@@ -107,7 +126,7 @@ func (c *nodeAddCmd) Run(ctx context.Context, std streams) error {
 		m, err := nodeEdit{action: awa.Create, fields: fields}.edit(ctx, client, addr)
 		if errors.Is(err, awa.ErrNameTaken) {
 			if set, e := client.Nodes(ctx, addr); e == nil {
-				if i := slices.IndexFunc(set.Nodes, c.isThere); i >= 0 {
+				if i := slices.IndexFunc(set.Nodes, isThere); i >= 0 {
 					m, err = made{node: set.Nodes[i]}, nil
 				}
 			}
@@ -119,18 +138,14 @@ func (c *nodeAddCmd) Run(ctx context.Context, std streams) error {
 	})
 }
 
-// isThere reports whether a node is what the command adds.
-func (c *nodeAddCmd) isThere(n awa.Node) bool {
-	return selection{Name: []string{c.Name}, Label: c.Label}.has(n) && n.Host == c.Host && n.Port.String() == c.Port
-}
-
 // nodeSetCmd is awa-agent node set.
 type nodeSetCmd struct {
 	target
 	Node  string            `arg:"" name:"name" complete:"node" help:"Name of the node as it is now."`
 	Name  string            `placeholder:"NAME" help:"New name."`
 	Host  string            `placeholder:"HOST" help:"New DNS name or IP address."`
-	Port  string            `placeholder:"PORT" help:"New port."`
+	Port  string            `placeholder:"PORT" help:"New port; several with commas for a node without an agent."`
+	TCP   tcpFlag           `help:"${help_set_tcp}"`
 	Label map[string]string `placeholder:"K=V" mapsep:"none" help:"Label to set; K= removes it; may be repeated."`
 
 	Ephemeral string `placeholder:"TIME" help:"${help_set_ephemeral}"`
@@ -138,11 +153,16 @@ type nodeSetCmd struct {
 
 // Run changes the node.
 func (c *nodeSetCmd) Run(ctx context.Context, std streams) error {
-	if len(c.texts()) == 0 && len(c.Label) == 0 {
+	if len(c.texts()) == 0 && len(c.Label) == 0 && !c.TCP.set {
 		return usageError{errors.New("nothing to change: give --name, --host, --port, --label or --ephemeral")}
 	}
 	if err := awa.CheckReachable(c.Host); err != nil {
 		return usageError{err}
+	}
+	if c.TCP.set {
+		if err := c.read(ctx, requireTCP); err != nil {
+			return err
+		}
 	}
 	if days, ok := wholeDays(c.Ephemeral); ok {
 		c.Ephemeral = fmt.Sprintf("%dh", 24*days)
@@ -173,6 +193,14 @@ func (c *nodeSetCmd) fields(n awa.Node) (map[string]any, error) {
 	const configured = "%s of %s is set in the configuration of its agent (%s): change it there, and restart the agent"
 	fields := map[string]any{"name": n.Name, "host": n.Host, "port": n.Port}
 	maps.Copy(fields, c.texts())
+	if c.TCP.set && n.UID != "" {
+		return nil, fmt.Errorf("%s has an agent: remove the node and stop its agent, then add it with --tcp", n.Name)
+	}
+	if c.TCP.set || n.TCP() != nil {
+		if err := setPorts(fields, cmp.Or(c.TCP.ports, c.Port, portsOf(n))); err != nil {
+			return nil, err
+		}
+	}
 	switch {
 	case c.Ephemeral != "" && n.EphemeralConfigured():
 		return nil, fmt.Errorf(configured, "ephemeral", n.Name, "ephemeral")

@@ -98,8 +98,8 @@ func (d doneChange) commands(now time.Time) string {
 		line("node", "remove", shellWord(d.Before.Name))
 	case d.Before == nil:
 		n := *d.After
-		line(append([]string{"node", "add", shellWord(n.Name), shellWord(n.Host), n.Port.String()},
-			labelFlags(awa.Node{}, n)...)...)
+		line(append([]string{"node", "add", shellWord(n.Name), shellWord(n.Host), portsOf(n)},
+			sharedFlags(awa.Node{}, n)...)...)
 		if n.Ephemeral != "" && !n.EphemeralConfigured() {
 			line("node", "set", shellWord(n.Name), "--ephemeral", shellWord(n.Ephemeral))
 		}
@@ -120,7 +120,7 @@ func (d doneChange) commands(now time.Time) string {
 func setFlags(before, after awa.Node) (flags []string) {
 	for _, f := range []struct{ flag, from, to string }{
 		{"--name", before.Name, after.Name}, {"--host", before.Host, after.Host},
-		{"--port", before.Port.String(), after.Port.String()}, {"--ephemeral", before.Ephemeral, after.Ephemeral},
+		{"--port", portsOf(before), portsOf(after)}, {"--ephemeral", before.Ephemeral, after.Ephemeral},
 	} {
 		switch {
 		case f.from == f.to || f.flag == "--ephemeral" && after.EphemeralConfigured():
@@ -130,11 +130,14 @@ func setFlags(before, after awa.Node) (flags []string) {
 			flags = append(flags, f.flag, shellWord(f.to))
 		}
 	}
-	return append(flags, labelFlags(before, after)...)
+	return append(flags, sharedFlags(before, after)...)
 }
 
-// labelFlags returns the --label flags that turn before into after. It omits labels from an agent's configuration.
-func labelFlags(before, after awa.Node) (flags []string) {
+// sharedFlags returns --tcp and the --label flags that turn before into after. It omits configured labels.
+func sharedFlags(before, after awa.Node) (flags []string) {
+	if before.TCP() == nil && after.TCP() != nil {
+		flags = append(flags, "--tcp")
+	}
 	for _, key := range slices.Sorted(maps.Keys(after.Labels)) {
 		if value, had := before.Labels[key]; !after.LabelConfigured(key) && (!had || value != after.Labels[key]) {
 			flags = append(flags, "--label", key+"="+shellWord(after.Labels[key]))

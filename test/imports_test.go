@@ -42,7 +42,7 @@ var allowed = map[string][]string{
 	"pkg/recovery": {"pkg/awa", "pkg/consensus", "pkg/health", "pkg/store", "pkg/trust"},
 	"pkg/doctor":   {"pkg/awa", "pkg/events", "pkg/trust"},
 	"agent": {"pkg/awa", "pkg/store", "pkg/api", "pkg/backoff", "pkg/conf", "pkg/daemon", "pkg/doctor",
-		"pkg/events", "pkg/notify", "pkg/recovery", "pkg/trust"},
+		"pkg/events", "pkg/health", "pkg/notify", "pkg/recovery", "pkg/trust"},
 	"check":            {"pkg/awa", "pkg/api", "pkg/conf", "pkg/report", "pkg/trust"},
 	"packaging/manual": {}, // imported by tests alone
 }

@@ -100,8 +100,8 @@ _awa_agent() {
             'key cert') words='-h --help -V --version --key-file --role --out --days' ;;
             'node') words='-h --help -V --version' ;;
             'node list') words='-h --help -V --version --key-file --agent -o --output' ;;
-            'node add') words='-h --help -V --version --key-file --agent -o --output --label' ;;
-            'node set') words='-h --help -V --version --key-file --agent -o --output --name --host --port --label --ephemeral' ;;
+            'node add') words='-h --help -V --version --key-file --agent -o --output --tcp --label' ;;
+            'node set') words='-h --help -V --version --key-file --agent -o --output --name --host --port --tcp --label --ephemeral' ;;
             'node remove') words='-h --help -V --version --key-file --agent -o --output --label' ;;
             'node maintain') words='-h --help -V --version --key-file --agent -o --output --label --for --reason --off --until-online' ;;
             'cluster') words='-h --help -V --version' ;;

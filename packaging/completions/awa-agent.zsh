@@ -189,6 +189,7 @@ _awa-agent_node_add() {
         '--key-file=[The cluster'\''s key file]:FILE:_files' \
         '*--agent=[Agent to ask]:HOST[\:PORT]:_hosts' \
         '(-o --output)'{-o+,--output=}'[Form of the answer]:table|json:(table json)' \
+        '--tcp[The node has no agent]' \
         '*--label=[Label of the node]:K=V: ' \
         '1::NAME:( )' \
         '2::HOST:_hosts' \
@@ -205,6 +206,7 @@ _awa-agent_node_set() {
         '--name=[New name]:NAME: ' \
         '--host=[New DNS name or IP address]:HOST:_hosts' \
         '--port=[New port]:PORT: ' \
+        '--tcp[Watch the node by its port, without an agent]' \
         '*--label=[Label to set]:K=V: ' \
         '--ephemeral=[Have the node removed once it has been offline for so long, such as 72h]:TIME: ' \
         '1::NAME:{compadd -- $(timeout 2 awa-agent node list 2>/dev/null | awk '\''$1 ~ /^[0-9]+$/ { print $2 }'\'')}'

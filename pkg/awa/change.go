@@ -82,7 +82,11 @@ func (e Edit) Parse() (ParsedEdit, error) {
 		return ParsedEdit{}, Faultf(ErrBadInput, "the idempotency key is not usable: send 1 to %d visible ASCII characters",
 			MaxKey)
 	}
-	return e.parse(false)
+	p, err := e.parse(false)
+	if value, ok := p.data.node.Extra[KeyTCP]; ok && err == nil {
+		_, err = readPorts(value)
+	}
+	return p, err
 }
 
 func (e Edit) parse(decided bool) (ParsedEdit, error) {

@@ -96,6 +96,8 @@ type Self struct {
 	// Hears are, while many nodes of a long list are away, those that at least two agents have told
 	// it that they do not see. Being hearsay, it is never passed on further.
 	Hears IDSet `json:"hears,omitempty"`
+	// TCP is set when it can watch nodes without an agent.
+	TCP bool `json:"tcp,omitempty"`
 }
 
 // IsOriginal reports whether the original program answered.

@@ -64,7 +64,7 @@ func (a *agent) Self() awa.Self {
 	now := a.clock()
 	self := awa.Self{
 		MacAddr: a.macAddr, Time: now.Unix(), TimeMS: now.UnixMilli(),
-		Instance: a.instance, Version: awa.Version, WebPort: a.webPort,
+		Instance: a.instance, Version: awa.Version, WebPort: a.webPort, TCP: true,
 		Started: unixAt(a.started, now), Booted: unixAt(a.machine.booted, now), Boot: a.machine.boot,
 	}
 	a.Describe(&self)

@@ -170,7 +170,8 @@ func (d *Daemon) wire() {
 	}
 	d.watch = watch.New(watch.Config{
 		Pinger: d.pings, Nodes: d.store.Nodes, Self: d.agent.Self, Await: d.store.Wait, Heard: d.agent.answered,
-		Prober: d.pings, Always: d.deciders, Memory: d.store, Clock: d.cfg.Clock, Kept: d.files.kept,
+		Connect: d.pings.StartConnect,
+		Prober:  d.pings, Always: d.deciders, Memory: d.store, Clock: d.cfg.Clock, Kept: d.files.kept,
 		Calls:   func(uid string, since time.Time) bool { return d.replica.CallsSince(uid, since) }, // which is made below
 		MaxOpen: d.files.pings, MaxSecond: d.files.second,
 		PingTimeout: d.cfg.PingTimeout, Watch: d.cfg.Watch, Log: d.log,
@@ -200,7 +201,7 @@ func (d *Daemon) replicaConfig() replica.Config {
 	}
 	return replica.Config{
 		List: d.store, Peers: d.client, Dir: filepath.Join(d.cfg.DataDir, "raft"), Instance: d.instance,
-		Seen: d.seen, Contacts: contacts, ClusterName: d.cfg.ClusterName,
+		Seen: d.seen, SeenNode: d.seenNode, Contacts: contacts, ClusterName: d.cfg.ClusterName,
 		Rejoin: d.cfg.Rejoin, TakeOver: d.cfg.TakeOver, Timing: d.cfg.Timing, Log: d.log,
 	}
 }
@@ -217,6 +218,10 @@ func (d *Daemon) seen(uid string) (seen replica.Seen, ok bool) {
 	if !listed {
 		return replica.Seen{}, false
 	}
+	return d.seenNode(n)
+}
+
+func (d *Daemon) seenNode(n awa.Node) (replica.Seen, bool) {
 	s, ok := d.watch.Seen(n)
 	return replica.Seen{Online: s.Online, Elsewhere: s.Elsewhere, For: s.For, RTT: s.RTT}, ok
 }

@@ -76,6 +76,9 @@ func (e *exam) pingAll(ctx context.Context) []answer {
 	known := map[string]bool{e.Addr: true, awa.Addr(e.Host, e.Port): true}
 	own := e.local().self.UID
 	for _, n := range e.list().nodes {
+		if n.TCP() != nil {
+			continue
+		}
 		known[n.Addr()] = true
 		isOwn := own != "" && n.UID == own ||
 			own == "" && (awa.NameKey(n.Name) == awa.NameKey(e.Name) || n.Addr() == awa.Addr(e.Host, e.Port))

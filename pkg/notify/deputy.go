@@ -79,7 +79,7 @@ func (d *Dispatcher) standIn(s events.Sweep, voters []string) events.Sweep {
 	if time.Since(d.silent) < silence {
 		return s
 	}
-	all := len(s.Nodes) <= awa.WatchAllMost
+	all := awa.CountAgents(s.Nodes) <= awa.WatchAllMost
 	for _, n := range s.Nodes {
 		if has(n) && (all || slices.Contains(voters, n.Node.UID)) {
 			s.Duty, s.Leader, s.Notified = n.Node.UID == d.agent.UID, n.Node.Name, n.Self.Notifies

@@ -210,6 +210,8 @@ func remedyOf(e events.MessageEvent, agent string) string {
 	case strings.HasPrefix(e.Why, awa.NotRunning),
 		strings.HasPrefix(e.Why, "its agent was stopped") && !strings.Contains(e.Why, "the machine is"):
 		return "Start its agent: run systemctl start awa-agent on " + server + "."
+	case e.Kind == awa.EventOffline && strings.Contains(e.Why, awa.PortClosed):
+		return "Start the service on " + server + "."
 	case e.Kind == awa.EventMismatch:
 		return "Run awa-agent doctor on " + server + "."
 	case e.Kind == awa.EventUnreachable:

@@ -46,6 +46,14 @@ func (r *Replica) expire(ctx context.Context) error {
 	}
 }
 
+// seen returns how a node looked, with or without an agent.
+func (r *Replica) seen(n awa.Node) (Seen, bool) {
+	if n.TCP() != nil {
+		return r.cfg.SeenNode(n)
+	}
+	return r.cfg.Seen(n.UID)
+}
+
 // expireRound is the time between two rounds.
 func expireRound(nodes []awa.Node) time.Duration {
 	round := maxExpireRound
@@ -63,7 +71,7 @@ func (r *Replica) expired(ctx context.Context) []awa.Node {
 	most := max(1, len(nodes)/10)
 	var all []awa.Node
 	for _, n := range nodes {
-		s, known := r.cfg.Seen(n.UID)
+		s, known := r.seen(n)
 		switch {
 		case n.Expiry() == 0, n.InMaintenance(time.Now()), slices.Contains(voters, n.UID):
 			continue
@@ -111,7 +119,7 @@ func (r *Replica) returned(began time.Time) (all []awa.Node) {
 		if !ok {
 			continue
 		}
-		s, known := r.cfg.Seen(n.UID)
+		s, known := r.seen(n)
 		since := time.Now().Add(-s.For)
 		if known && s.Online && s.For >= steady && (time.Since(from) >= leavesWithin ||
 			since.After(from) && since.After(began.Add(steady))) {

@@ -270,7 +270,7 @@ func (r *Replica) registration(ctx context.Context, want awa.Node) (e *awa.Parse
 		return e, awa.Condition{}, err
 	}
 	old := nodes[byName]
-	if !r.takeOver.Load() {
+	if !r.takeOver.Load() && old.TCP() == nil {
 		if why := r.claimBlocked(ctx, old, want); why.Code != "" {
 			return nil, why, nil
 		}
@@ -338,6 +338,9 @@ func (r *Replica) registrationEdit(a awa.Action, old, want awa.Node) (*awa.Parse
 		want.Name}
 	if a == awa.Update {
 		fields["id"] = old.ID
+	}
+	if old.TCP() != nil {
+		fields[awa.KeyTCP], fields[awa.KeyImported] = nil, nil
 	}
 	if n := old.Configure(want.Labels, want.Ephemeral); !n.ConfiguredAs(old) {
 		fields["labels"], fields["ephemeral"], fields["configured"] = n.Labels, n.Ephemeral, n.Configured

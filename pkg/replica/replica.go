@@ -77,6 +77,8 @@ type Config struct {
 	// Seen returns how another agent looked, by its uid; ok is false of one that is not on the
 	// list, or was not looked at yet.
 	Seen func(uid string) (seen Seen, ok bool)
+	// SeenNode is Seen for a node without an agent.
+	SeenNode func(awa.Node) (seen Seen, ok bool)
 	// Contacts are addresses of agents that may know the cluster.
 	Contacts []string
 	// ClusterName is how to call the cluster if it has no name yet; "" to leave it so.

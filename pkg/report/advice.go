@@ -67,6 +67,8 @@ func (r Result) adviceOn(n awa.NodeStatus) string {
 		return stoppedAdvice(n)
 	case n.AgentDown():
 		return "systemctl start awa-agent starts the agent, and journalctl -u awa-agent says why it ended"
+	case n.Error == awa.PortClosed:
+		return "start the service on its port, or name another port with awa-agent node set --port"
 	case n.Stage == awa.StageConnect:
 		return fmt.Sprintf("look whether the machine is on and in the network, and whether a firewall lets port %s through",
 			n.Node.Port)
@@ -110,7 +112,7 @@ func (r Result) keys() (same, other int) {
 	for _, n := range r.all {
 		if hasOtherKey(n) {
 			other++
-		} else if n.Verdict == awa.Online {
+		} else if n.Verdict == awa.Online && n.Node.TCP() == nil {
 			same++
 		}
 	}

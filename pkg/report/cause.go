@@ -66,6 +66,8 @@ func (r Result) cause(n awa.NodeStatus) string {
 		return "agent stopped " + whyStopped(n.Goodbye.Reason)
 	case n.AgentDown():
 		return shortNotRunning
+	case n.Error == awa.PortClosed:
+		return awa.PortClosed
 	case n.Stage == awa.StageConnect && (late || n.Error == noRoute), n.Told > 0:
 		return "no answer"
 	case late:
@@ -123,7 +125,7 @@ func (r Result) nodesText(word string, nodes []awa.NodeStatus) (text string, cou
 		return fmt.Sprintf("%s %s: %s all %d, %s", first.label, word, onto(first.cause), len(nodes), names), false
 	case strings.HasSuffix(names, " more"):
 		return fmt.Sprintf("%d of %d %s: %s %s", len(nodes), r.Counts.Nodes, word, onto(first.cause), names), true
-	case len(nodes) == 1 && first.cause == shortNotRunning:
+	case len(nodes) == 1 && (first.cause == shortNotRunning || first.cause == awa.PortClosed):
 		return names + " " + word + ": server up, " + first.cause, false
 	}
 	return names + " " + word + ": " + first.cause, false

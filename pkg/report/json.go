@@ -70,6 +70,7 @@ type objectNode struct {
 	// lately.
 	Goodbye  *objectGoodbye `json:"goodbye,omitempty"`
 	Flapping int            `json:"flapping,omitempty"`
+	TCP      []awa.Port     `json:"tcp,omitempty"` // of a node without an agent
 }
 
 type objectGoodbye struct {
@@ -146,7 +147,7 @@ func (r Result) objectNodes() []objectNode {
 		o := objectNode{
 			NodeFields: fields, Verdict: n.Verdict, Problem: r.problem(n), Stage: n.Stage, Error: n.Error,
 			Since: timeText(n.Since),
-			Asked: n.Asked, SeenBy: n.SeenBy, Flapping: n.Flapping,
+			Asked: n.Asked, SeenBy: n.SeenBy, Flapping: n.Flapping, TCP: n.Node.TCP(),
 		}
 		if n.Goodbye != nil {
 			o.Goodbye = &objectGoodbye{timeText(n.Goodbye.At), n.Goodbye.Reason}

@@ -42,12 +42,13 @@ func (v *meshView) sees(id uint64) bool {
 // meshViews are what the agents of a status reported, and what the agent asked saw itself.
 func (r Result) meshViews() []meshView {
 	var all []meshView
+	agents := awa.CountAgents(r.all)
 	for _, n := range r.all {
 		if n.Verdict != awa.Online || n.Self == nil {
 			continue
 		}
 		v := meshView{agent: n.Node.Name, id: n.Node.ID, not: map[uint64]bool{}, until: awa.MaxNumber,
-			looks: awa.WatchShareOf(n.Node.UID, len(r.all))}
+			looks: awa.WatchShareOf(n.Node.UID, agents)}
 		sees := n.Self.Sees
 		switch {
 		case awa.NameKey(n.Node.Name) == awa.NameKey(r.Status.Agent):

@@ -238,7 +238,9 @@ func Evaluate(st awa.ClusterStatus, sel Selection, rules Rules, now time.Time) R
 
 // answers reports whether something answers at the address of a node that is not online: then the
 // network of the agent that looked works.
-func answers(n awa.NodeStatus) bool { return n.Verdict == awa.Mismatch || n.AgentDown() }
+func answers(n awa.NodeStatus) bool {
+	return n.Verdict == awa.Mismatch || n.AgentDown() || n.Error == awa.PortClosed
+}
 
 // countVoters finds out whether a majority of the voters is alive. A voter
 // that is not on the list, since it was just removed, counts no more.

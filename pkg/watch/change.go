@@ -74,8 +74,10 @@ func (g *sighting) update(st *awa.NodeStatus, ping time.Time, o opinion) []chang
 		g.goodbye = nil // it is back, though this agent has not asked it
 	}
 	began, again := at, awa.EventKind("")
-	if st.Verdict == awa.Online && st.Self != nil {
+	if st.Verdict == awa.Online && st.Told == 0 {
 		g.rtt = st.RTT
+	}
+	if st.Verdict == awa.Online && st.Self != nil {
 		began, again = g.answered(st.Self, at)
 	}
 	switch {

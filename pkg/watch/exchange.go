@@ -63,13 +63,13 @@ func newestState(ours uint64, others []uint64) uint64 {
 	return max(ours, others[max(0, len(others)-2)])
 }
 
-// isolated reports whether an agent reached none of the other nodes that it had the time
+// isolated reports whether an agent reached none of the other agents that it had the time
 // to ping, though there are some. A node without uid is ours when it answered with our uid.
 func isolated(nodes []awa.NodeStatus, ours awa.Self) bool {
 	others := false
 	for _, st := range nodes {
 		own := st.Node.UID == ours.UID || st.Verdict == awa.Online && st.Self != nil && st.Self.UID == ours.UID
-		if own || st.Verdict == awa.Unjudged {
+		if own || st.Verdict == awa.Unjudged || st.Node.TCP() != nil {
 			continue
 		}
 		if others = true; st.Verdict == awa.Online {

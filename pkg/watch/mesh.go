@@ -99,13 +99,14 @@ func (w *Watcher) notReached(ctx context.Context, l Result) health.NotReached {
 	}
 	entry := l.Nodes[own].Node
 	found := health.NotReached{Addr: entry.Addr()}
+	agents := awa.CountAgents(l.Nodes)
 	var blind []awa.Node
 	for _, n := range l.Nodes {
 		if n.Verdict != awa.Online || n.Node.ID == entry.ID || n.Self == nil || n.Self.Sees == nil {
 			continue
 		}
 		blindTo := slices.Contains(n.Self.Sees, entry.ID)
-		if !blindTo && !awa.WatchShareOf(n.Node.UID, len(l.Nodes)).Has(entry.ID) {
+		if !blindTo && !awa.WatchShareOf(n.Node.UID, agents).Has(entry.ID) {
 			continue // it does not look
 		}
 		if found.Of++; blindTo {

@@ -22,6 +22,7 @@ type sweep struct {
 	ours  awa.Self
 	of    scope
 	nodes []awa.Node
+	ports map[int][]awa.Port // by index, of the nodes without an agent
 
 	short atomic.Pointer[error] // why some nodes could not be looked at
 
@@ -40,7 +41,12 @@ func newSweep(ctx context.Context, w *Watcher) *sweep {
 // setNodes makes these nodes the ones to ping.
 func (s *sweep) setNodes(nodes []awa.Node) {
 	n := len(nodes)
-	s.nodes = nodes
+	s.nodes, s.ports = nodes, map[int][]awa.Port{}
+	for i := range nodes {
+		if ports := nodes[i].TCP(); ports != nil {
+			s.ports[i] = ports
+		}
+	}
 	s.out, s.pings, s.opinions = make([]awa.NodeStatus, n), make([]time.Time, n), make([]opinion, n)
 }
 
@@ -55,9 +61,9 @@ func (s *sweep) indices(f func(i int) bool) []int {
 	return all
 }
 
-// run pings all nodes. It returns when that is done or ctx ends, and leaves no goroutine behind.
+// run pings all nodes that have no status yet. It returns when that is done or ctx ends, and leaves no goroutine behind.
 func (s *sweep) run() {
-	s.ping(s.indices(func(int) bool { return true }))
+	s.ping(s.indices(func(i int) bool { return s.out[i].Verdict == "" }))
 }
 
 // ping is run for some of the nodes, by their indices.
@@ -183,7 +189,7 @@ type ping struct {
 // has held the permit for long enough, or has ended. While this process is busy it does neither
 // that nor a second attempt, since the answer may only be waiting for a processor.
 func (s *sweep) begin(i int, hold time.Duration, release func(next time.Duration), over func()) {
-	p := &ping{s: s, i: i, began: time.Now(), time: s.w.cfg.PingTimeout, hold: hold, held: true,
+	p := &ping{s: s, i: i, began: time.Now(), time: s.timeOf(i), hold: hold, held: true,
 		release: release, over: over}
 	s.pings[i] = p.began
 	if !s.ends.IsZero() {
@@ -200,6 +206,10 @@ func (s *sweep) begin(i int, hold time.Duration, release func(next time.Duration
 func (p *ping) try() {
 	n, start := p.begun, time.Now()
 	p.begun++
+	if ports := p.s.ports[p.i]; ports != nil {
+		p.s.w.cfg.Connect(p.ctx, p.s.nodes[p.i].Host, ports, func(err error) { p.end(n, p.attempt(start, awa.Self{}, err)) })
+		return
+	}
 	p.s.w.pinger.StartPing(p.ctx, p.s.nodes[p.i].Addr(), n > 0, func(self awa.Self, err error) {
 		p.end(n, p.attempt(start, self, err))
 	})
@@ -289,7 +299,11 @@ func (p *ping) attempt(start time.Time, self awa.Self, err error) attempt {
 // conclude turns an attempt into the node's status.
 func (p *ping) conclude(a attempt) {
 	st := awa.NodeStatus{Node: p.s.nodes[p.i], Since: a.at, Stage: a.stage, Error: a.text}
-	switch {
+	switch agentless := p.s.ports[p.i] != nil; {
+	case agentless && a.err == nil:
+		st.Verdict, st.RTT = awa.Online, a.rtt
+	case agentless && a.stage == awa.StageConnect && a.text == awa.Refused:
+		st.Verdict, st.Error = awa.Offline, awa.PortClosed
 	case a.err == nil:
 		p.answered(&st, a)
 	case errors.Is(a.err, awa.ErrShortage):

@@ -32,7 +32,7 @@ const (
 )
 
 // isShare reports whether the sweep leaves nodes to other agents.
-func (s *sweep) isShare() bool { return s.of.share && len(s.nodes) > awa.WatchAllMost }
+func (s *sweep) isShare() bool { return s.of.share && s.agents() > awa.WatchAllMost }
 
 // index returns which node has an id.
 func (s *sweep) index(id uint64) (i int, ok bool) {
@@ -50,9 +50,12 @@ func (s *sweep) runShare(p *pulse) {
 		}
 	}
 	s.of.views = s.w.lastViews(s.nodes, s.ours.State)
-	share := awa.WatchShareOf(s.ours.UID, len(s.nodes))
+	share := awa.WatchShareOf(s.ours.UID, s.agents())
 	for i, n := range s.nodes {
 		s.of.views[i].mine = share.Has(n.ID) || n.UID != "" && always[n.UID]
+		if s.ports[i] != nil {
+			s.of.views[i].mine = s.out[i].Verdict == ""
+		}
 	}
 	// Those that were away come later, so that they keep no news of others waiting.
 	first := s.indices(func(i int) bool { return s.of.views[i].mine && !s.of.views[i].away })
@@ -245,14 +248,14 @@ func (s *sweep) tell() {
 	s.w.mu.Lock()
 	defer s.w.mu.Unlock()
 	for i := range s.out {
-		if !s.pings[i].IsZero() {
+		if !s.pings[i].IsZero() || s.out[i].Verdict == awa.Online { // or it rests
 			continue
 		}
 		// Not the view from before this sweep: one for a caller may have pinged the node meanwhile.
 		v := s.w.viewOf(s.nodes[i])
 		st, r := &s.out[i], heard.of[i]
 		switch verdict := s.told(v, r, heard.agents, borneOut); {
-		case verdict != "":
+		case verdict != "" && s.ports[i] == nil:
 			*st, s.pings[i] = awa.NodeStatus{Verdict: verdict, Since: now, Told: cmp.Or(r.witnesses(), heard.agents)}, s.began
 		case v.known:
 			if g := s.w.sightings[v.id]; g != nil { // else it has left the list meanwhile
@@ -308,7 +311,7 @@ func (s *sweep) known() []awa.NodeStatus {
 	return slices.DeleteFunc(slices.Clone(s.out), unknown)
 }
 
-// pinged is how many nodes this agent pinged itself.
+// pinged is how many agents this one pinged itself.
 func (s *sweep) pinged() int {
-	return len(s.indices(func(i int) bool { return s.out[i].Told == 0 && !s.pings[i].IsZero() }))
+	return len(s.indices(func(i int) bool { return s.out[i].Told == 0 && !s.pings[i].IsZero() && s.ports[i] == nil }))
 }

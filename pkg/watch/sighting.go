@@ -66,13 +66,13 @@ type Seen struct {
 	RTT time.Duration
 }
 
-// Seen returns what sweeps saw of a node that has a uid. ok is false when no sweep has pinged
+// Seen returns what sweeps saw of a node that has a uid, or needs no agent. ok is false when no sweep has pinged
 // it yet.
 func (w *Watcher) Seen(n awa.Node) (seen Seen, ok bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	g := w.sightings[n.ID]
-	if g == nil || g.uid != n.UID || g.uid == "" || g.held.IsZero() {
+	if g == nil || g.uid != n.UID || g.uid == "" && n.TCP() == nil || g.held.IsZero() {
 		return Seen{}, false
 	}
 	seen = Seen{Online: g.verdict == awa.Online, Elsewhere: g.verdict == awa.Unreachable, For: g.until.Sub(g.held), RTT: g.rtt}

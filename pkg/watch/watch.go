@@ -78,6 +78,8 @@ func (p waiting) StartPing(ctx context.Context, addr string, fresh bool, done fu
 // Config is what a Watcher needs. Pinger, Nodes and Self must be set.
 type Config struct {
 	Pinger Pinger
+	// Connect must be set if the list can have nodes without an agent.
+	Connect Connector
 	// Nodes returns the node list by id. It is not modified.
 	Nodes func() []awa.Node
 	// Self returns who this agent is: its cluster is the one that others must
@@ -232,7 +234,7 @@ type Result struct {
 	At    time.Time // when it began
 	Took  time.Duration
 	Nodes []awa.NodeStatus // by node id; must not be modified
-	// Pinged is how many of the nodes this agent has pinged itself.
+	// Pinged is how many agents this one has pinged itself.
 	Pinged int
 	// Isolated reports whether this agent reached no other one, though there are some.
 	Isolated bool
@@ -254,7 +256,7 @@ type Result struct {
 
 // Sweep pings every node of the list at once, asks other agents about those
 // that failed, and returns one status for each, by id. It takes at most 2.2 times
-// the time of one ping, however many nodes are dead; twice that when the
+// the time of one ping, however many nodes are dead (3.5 times if they have no agent); twice that when the
 // process came to a standstill meanwhile and had to begin again. When ctx ends
 // early, so does the sweep: the nodes that it has learned nothing of are then
 // awa.Unjudged, and nothing of what it saw is remembered or reported.
@@ -298,6 +300,7 @@ func (w *Watcher) look(ctx context.Context, of scope) *sweep {
 func (w *Watcher) round(ctx context.Context, of scope, last bool) (s *sweep, late time.Duration) {
 	s = newSweep(ctx, w)
 	s.limit(of)
+	s.letRest()
 	p := w.startPulse()
 	defer p.stop()
 	if s.isShare() {
@@ -387,7 +390,7 @@ func (w *Watcher) sweepUntil(ctx context.Context) {
 			w.cfg.Swept(l)
 		}
 
-		next := began.Add(interval(every, l.Pinged, w.cfg.Kept, rand.Float64()))
+		next := began.Add(interval(every, max(l.Pinged, min(len(l.Nodes), 1)), w.cfg.Kept, rand.Float64()))
 		w.expect(next)
 		select {
 		case <-ctx.Done():

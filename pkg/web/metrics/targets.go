@@ -24,7 +24,7 @@ type group struct {
 }
 
 // Targets returns a cluster's node list as Prometheus' http_sd reads it, a group
-// for each node:
+// for each node. Nodes without an agent have nothing to scrape, and are left out:
 //
 //	[{"targets":["10.0.0.1:25483"],"labels":{
 //	  "__meta_awa_node":"web1",             its name
@@ -40,6 +40,7 @@ type group struct {
 // the same, the first in alphabetical order counts. A list without nodes is
 // awa.ErrNoNodes, since Prometheus would drop all targets for an empty array.
 func Targets(cluster, clusterName string, nodes []awa.Node, now time.Time) ([]byte, error) {
+	nodes = slices.DeleteFunc(slices.Clone(nodes), func(n awa.Node) bool { return n.TCP() != nil })
 	if len(nodes) == 0 {
 		return nil, awa.Faultf(awa.ErrNoNodes, "the node list is empty, so there is nothing to discover: add nodes with "+
 			"awa-agent node add")

@@ -71,6 +71,7 @@ type NodeStatus struct {
 	Goodbye  *awa.Goodbye `json:"goodbye,omitempty"`
 	Flapping int          `json:"flapping,omitempty"` // changes of the verdict, of a node that is flapping
 	Status   *awa.Self    `json:"status"`
+	TCP      []awa.Port   `json:"tcp,omitempty"` // of a node without an agent
 }
 
 // NewStatusBody returns a status as GET /v1/status does.
@@ -99,6 +100,7 @@ func NewNodeStatus(n awa.NodeStatus) NodeStatus {
 		NodeFields: awa.NodeFields(n.Node), Verdict: n.Verdict, Stage: n.Stage, Error: n.Error, RTTMS: toMS(n.RTT),
 		Since: timeText(n.Since), Told: n.Told, Asked: n.Asked, SeenBy: n.SeenBy, Behind: n.Behind, SkewMS: toMS(n.Skew),
 		SkewErrorMS: toMS(n.SkewError), Goodbye: inUTC(n.Goodbye), Flapping: n.Flapping, Status: n.Self,
+		TCP: n.Node.TCP(),
 	}
 }
 
@@ -118,7 +120,7 @@ func (b StatusBody) Status() awa.ClusterStatus {
 	for i, n := range b.Nodes {
 		since, _ := time.Parse(time.RFC3339Nano, n.Since) // the zero time when there is none
 		s.Nodes[i] = awa.NodeStatus{
-			Node:    awa.Node(n.NodeFields),
+			Node:    awa.Node(n.NodeFields).WithTCP(n.TCP),
 			Verdict: n.Verdict, Stage: n.Stage, Error: awa.CleanText(n.Error), RTT: fromMS(n.RTTMS), Since: since,
 			Self:  n.Status,
 			Told:  n.Told,

@@ -1,0 +1,78 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+
+	"github.com/alecthomas/kong"
+
+	"are-we-alive/pkg/api"
+	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/health"
+)
+
+// defaultTCPPort is the port of a node without an agent, unless another is given: most servers and switches run SSH.
+const defaultTCPPort = "22"
+
+// tcpFlag is --tcp, or --tcp=PORTS.
+type tcpFlag struct {
+	set   bool
+	ports string
+}
+
+// IsBool implements kong.BoolMapperValue: the flag needs no value.
+func (*tcpFlag) IsBool() bool { return true }
+
+// Decode implements kong.MapperValue.
+func (f *tcpFlag) Decode(ctx *kong.DecodeContext) error {
+	f.set = true
+	if ctx.Scan.Peek().Type == kong.FlagValueToken {
+		f.ports = ctx.Scan.Pop().String()
+	}
+	return nil
+}
+
+// setPorts makes the fields of an edit those of a node without an agent.
+func setPorts(fields map[string]any, text string) error {
+	ports, err := awa.ParsePorts(text)
+	if err != nil {
+		return usageError{err}
+	}
+	fields["port"], fields[awa.KeyTCP] = ports[0], ports
+	return nil
+}
+
+// portsOf returns the port of a node, or all ports of one without an agent.
+func portsOf(n awa.Node) string { return cmp.Or(awa.PortsText(n.TCP()), n.Port.String()) }
+
+// namesPerCall is how many names of nodes fit into the head of a request.
+const namesPerCall = 100
+
+// requireTCP fails while an agent runs that would take a node without an agent for a dead one.
+func requireTCP(ctx context.Context, client *api.Client, addr string) error {
+	set, err := client.Nodes(ctx, addr)
+	if err != nil {
+		return err
+	}
+	var agents, old []string
+	for _, n := range set.Nodes {
+		if n.UID != "" {
+			agents = append(agents, n.Name)
+		}
+	}
+	if len(agents) > namesPerCall {
+		agents = nil // all nodes
+	}
+	status, err := client.ClusterStatus(ctx, addr, false, agents...)
+	for _, n := range status.Nodes {
+		if n.Verdict == awa.Online && n.Self != nil && !n.Self.TCP {
+			old = append(old, n.Node.Name)
+		}
+	}
+	if len(old) > 0 {
+		return fmt.Errorf("%s would report a node without an agent as dead, so nothing was changed: upgrade awa-agent there first",
+			health.SomeOf(old))
+	}
+	return err
+}

@@ -1,0 +1,61 @@
+package api
+
+import (
+	"context"
+	"errors"
+	"net"
+	"slices"
+	"sync"
+	"time"
+
+	"are-we-alive/pkg/awa"
+)
+
+// StartConnect connects to all ports of a host at once, and sends nothing. It returns at once, and calls done from another
+// goroutine: with nil if a port has accepted, else with an *awa.PingError. There must be a port.
+func (c *Client) StartConnect(ctx context.Context, host string, ports []awa.Port, done func(error)) {
+	ctx, cancel := context.WithCancel(ctx)
+	var mu sync.Mutex
+	var results []error
+	opened := func(conn net.Conn, err error) {
+		if err == nil {
+			conn.Close()
+			cancel()
+		}
+		mu.Lock()
+		defer mu.Unlock()
+		if results = append(results, err); len(results) == len(ports) {
+			cancel()
+			done(bestResult(results))
+		}
+	}
+	for _, port := range ports {
+		c.startOpen(ctx, awa.Addr(host, port), opened)
+	}
+}
+
+// startOpen is open that calls done from another goroutine.
+func (c *Client) startOpen(ctx context.Context, addr string, done func(net.Conn, error)) {
+	started := c.connector.start(ctx, addr, func(conn net.Conn, err error) {
+		if err != nil {
+			err = connectError(err, addr)
+		}
+		done(conn, err)
+	})
+	if !started {
+		go func() {
+			began := time.Now()
+			conn, waited, err := c.open(ctx, addr)
+			done(conn, c.ownDelay(err, waited, began))
+		}()
+	}
+}
+
+// bestResult returns success if there is one. A port that could not be tried leaves the answer open; else the
+// earliest failure says the most.
+func bestResult(all []error) error {
+	if slices.Contains(all, nil) {
+		return nil
+	}
+	return all[max(0, slices.IndexFunc(all, func(err error) bool { return errors.Is(err, awa.ErrShortage) }))]
+}

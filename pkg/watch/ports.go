@@ -1,0 +1,60 @@
+package watch
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"are-we-alive/pkg/awa"
+)
+
+// A node without an agent (awa.Node.TCP) is pinged by connecting to its ports. It has no part in shares: few agents
+// can't vouch for many nodes. Instead, background sweeps leave it alone for a while as long as it is online.
+
+const (
+	// connectTime lets the system send a lost first packet again.
+	connectTime = 3 * time.Second
+	// connectsPerSecond is how many online nodes an agent connects to in the background, on average.
+	connectsPerSecond = 200
+	// restPerAgent lets a node get two connections a second from all agents without a vote together, unless it would
+	// be left alone for longer than maxRest. A printer must not be flooded by a large cluster.
+	restPerAgent, maxRest = 500 * time.Millisecond, time.Minute
+)
+
+// Connector connects to the ports of a host, as api.Client.StartConnect does.
+type Connector func(ctx context.Context, host string, ports []awa.Port, done func(error))
+
+// timeOf returns how long the ping of node i may take.
+func (s *sweep) timeOf(i int) time.Duration {
+	timeout := s.w.cfg.PingTimeout
+	if s.ports[i] == nil {
+		return timeout
+	}
+	return max(timeout, min(3*timeout, connectTime))
+}
+
+// letRest fills in the last status of the nodes without an agent that a background sweep leaves alone.
+func (s *sweep) letRest() {
+	if !s.of.share || len(s.ports) == 0 {
+		return
+	}
+	w := s.w
+	every := time.Duration(len(s.ports)) * time.Second / connectsPerSecond
+	if w.cfg.Always == nil || !slices.Contains(w.cfg.Always(), s.ours.UID) { // the leader notifies, so voters look more often
+		every = max(every, min(time.Duration(s.agents())*restPerAgent, maxRest))
+	}
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	for i := range s.ports {
+		n := s.nodes[i]
+		g := w.sightings[n.ID]
+		if g != nil && g.verdict == awa.Online && n.Changed <= w.last.state && time.Since(g.own) < every-w.cfg.Watch {
+			st := g.last()
+			st.Node, st.RTT = n, g.rtt
+			s.out[i] = st
+		}
+	}
+}
+
+// agents returns how many nodes are meant to have an agent.
+func (s *sweep) agents() int { return len(s.nodes) - len(s.ports) }
