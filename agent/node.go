@@ -20,6 +20,7 @@ import (
 type nodeCmd struct {
 	List   nodeListCmd   `cmd:"" help:"Show the node list."`
 	Add    nodeAddCmd    `cmd:"" help:"Add a node; an agent adds itself when it starts."`
+	Import nodeImportCmd `cmd:"" help:"Add the servers of a file as nodes without an agent."`
 	Set    nodeSetCmd    `cmd:"" help:"Change a node."`
 	Remove nodeRemoveCmd `cmd:"" help:"Remove nodes from the list."`
 

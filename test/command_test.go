@@ -389,7 +389,7 @@ func TestCommand_wrong(t *testing.T) {
 	}{
 		"":                 {2, `expected one of "init", "join", "run", "key", "node", ...` + help},
 		"nonsense":         {2, "unexpected argument nonsense" + help},
-		"node":             {2, `expected one of "list", "add", "set", "remove", "maintain"` + help},
+		"node":             {2, `expected one of "list", "add", "import", "set", "remove", ...` + help},
 		"node frobnicate":  {2, "unexpected argument frobnicate" + help},
 		"node list x":      {2, "unexpected argument x" + help},
 		"node list -o xml": {2, `--output must be one of "table","json" but got "xml"` + help},

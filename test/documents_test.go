@@ -120,6 +120,8 @@ func TestDocuments_libraries(t *testing.T) {
 // elsewhere are the blocks of commands that change a whole machine, or take long, by document and
 // heading, and what runs them.
 var elsewhere = map[string]string{
+	"README.md: Try it on your own servers":               "TestDebian_checks",
+	"docs/node-list.md: Nodes without an agent":           "TestAgentless",
 	"README.md: Try it":                                   ".ci/run",
 	"README.md: Install":                                  "TestDebian_setUp",
 	"CONTRIBUTING.md: Build, test, measure":               ".ci/run",
@@ -165,7 +167,8 @@ func TestDocuments_commands(t *testing.T) {
 				for i := range args {
 					args[i] = strings.Trim(args[i], `"`)
 				}
-				if len(args) == 0 || args[0] != "awa-agent" && args[0] != "check_awa" {
+				setsUp := slices.Contains(args, "init") || slices.Contains(args, "join") // which would change this machine
+				if len(args) == 0 || setsUp || args[0] != "awa-agent" && args[0] != "check_awa" {
 					t.Errorf("%s: nothing runs %q: add the block to the table elsewhere", place, line)
 					continue
 				}

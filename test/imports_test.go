@@ -35,6 +35,7 @@ var allowed = map[string][]string{
 	"pkg/notify":            {"pkg/awa", "pkg/events", "pkg/ratelog"},
 	"pkg/web/page":          {"pkg/awa"},
 	"pkg/trust":             {"pkg/awa"},
+	"pkg/inventory":         {"pkg/awa"},
 	"pkg/conf":              {"pkg/awa"},
 	"pkg/daemon": {"pkg/awa", "pkg/health", "pkg/store", "pkg/api", "pkg/api/server", "pkg/consensus", "pkg/replica", "pkg/watch",
 		"pkg/trust", "pkg/web", "pkg/ratelog", "pkg/events", "pkg/notify"},
@@ -42,7 +43,7 @@ var allowed = map[string][]string{
 	"pkg/recovery": {"pkg/awa", "pkg/consensus", "pkg/health", "pkg/store", "pkg/trust"},
 	"pkg/doctor":   {"pkg/awa", "pkg/events", "pkg/trust"},
 	"agent": {"pkg/awa", "pkg/store", "pkg/api", "pkg/backoff", "pkg/conf", "pkg/daemon", "pkg/doctor",
-		"pkg/events", "pkg/health", "pkg/notify", "pkg/recovery", "pkg/trust"},
+		"pkg/events", "pkg/health", "pkg/inventory", "pkg/notify", "pkg/recovery", "pkg/trust"},
 	"check":            {"pkg/awa", "pkg/api", "pkg/conf", "pkg/report", "pkg/trust"},
 	"packaging/manual": {}, // imported by tests alone
 }
@@ -65,7 +66,8 @@ var owner = map[string][]string{
 	"go.etcd.io/bbolt":                       {"pkg/store"},
 	"golang.org/x/sync":                      {"pkg/replica", "pkg/daemon", "pkg/watch"},
 	"golang.org/x/term":                      {"agent", "check"},
-	"golang.org/x/text":                      {"pkg/report", "pkg/store"},
+	"golang.org/x/text":                      {"pkg/inventory", "pkg/report", "pkg/store"},
+	"go.yaml.in/yaml/v3":                     {"pkg/inventory"},
 }
 
 // pkgInfo is what go list tells of a package.

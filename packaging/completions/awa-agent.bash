@@ -18,7 +18,7 @@ _awa_agent() {
         --key-file|--config|--file)
             compopt -o default
             return ;;
-        --my-name|--my-port|--ephemeral|--listen|--cluster-name|--watch|--ping-timeout|--web|--on-event|--on-event-repeat|--notify-url|--heartbeat-url|--label|--for|--days|--name|--port|--reason|--since)
+        --my-name|--my-port|--ephemeral|--listen|--cluster-name|--watch|--ping-timeout|--web|--on-event|--on-event-repeat|--notify-url|--heartbeat-url|--label|--for|--days|--port|--source|--name|--reason|--since)
             return ;;
         --data-dir|--out)
             compopt -o dirnames
@@ -53,7 +53,7 @@ _awa_agent() {
             skip=
         else
             case $word in
-                --my-host|--join|--agent|--host|--key-file|--config|--file|--my-name|--my-port|--ephemeral|--listen|--cluster-name|--watch|--ping-timeout|--web|--on-event|--on-event-repeat|--notify-url|--heartbeat-url|--label|--for|--days|--name|--port|--reason|--since|--data-dir|--out|--web-nodes|--log-format|--log-level|--role|-o|--output|--node) skip=1 ;;
+                --my-host|--join|--agent|--host|--key-file|--config|--file|--my-name|--my-port|--ephemeral|--listen|--cluster-name|--watch|--ping-timeout|--web|--on-event|--on-event-repeat|--notify-url|--heartbeat-url|--label|--for|--days|--port|--source|--name|--reason|--since|--data-dir|--out|--web-nodes|--log-format|--log-level|--role|-o|--output|--node) skip=1 ;;
                 -*) ;;
                 *)
                     case "${path:+$path }$word" in
@@ -67,6 +67,7 @@ _awa_agent() {
                         'node') path='node' ;;
                         'node list') path='node list' ;;
                         'node add') path='node add' ;;
+                        'node import') path='node import' ;;
                         'node set') path='node set' ;;
                         'node remove') path='node remove' ;;
                         'node maintain') path='node maintain' ;;
@@ -101,6 +102,7 @@ _awa_agent() {
             'node') words='-h --help -V --version' ;;
             'node list') words='-h --help -V --version --key-file --agent -o --output' ;;
             'node add') words='-h --help -V --version --key-file --agent -o --output --tcp --label' ;;
+            'node import') words='-h --help -V --version --key-file --agent --port --prune --source -y --yes' ;;
             'node set') words='-h --help -V --version --key-file --agent -o --output --name --host --port --tcp --label --ephemeral' ;;
             'node remove') words='-h --help -V --version --key-file --agent -o --output --label' ;;
             'node maintain') words='-h --help -V --version --key-file --agent -o --output --label --for --reason --off --until-online' ;;
@@ -123,8 +125,9 @@ _awa_agent() {
             'key':0) words='new check cert' ;;
             'key new':0) compopt -o default; return ;;
             'key check':0) compopt -o default; return ;;
-            'node':0) words='list add set remove maintain' ;;
+            'node':0) words='list add import set remove maintain' ;;
             'node add':1) mapfile -t COMPREPLY < <(compgen -A hostname -- "$cur"); return ;;
+            'node import':0) compopt -o default; return ;;
             'node set':0) words=$(timeout 2 awa-agent node list 2>/dev/null | awk '$1 ~ /^[0-9]+$/ { print $2 }') ;;
             'node remove':*) words=$(timeout 2 awa-agent node list 2>/dev/null | awk '$1 ~ /^[0-9]+$/ { print $2 }') ;;
             'node maintain':*) words=$(timeout 2 awa-agent node list 2>/dev/null | awk '$1 ~ /^[0-9]+$/ { print $2 }') ;;

@@ -14,12 +14,12 @@ function __awa_agent_at
             continue
         end
         switch $word
-            case --my-host --join --agent --host --key-file --config --file --my-name --my-port --ephemeral --listen --cluster-name --watch --ping-timeout --web --on-event --on-event-repeat --notify-url --heartbeat-url --label --for --days --name --port --reason --since --data-dir --out --web-nodes --log-format --log-level --role -o --output --node
+            case --my-host --join --agent --host --key-file --config --file --my-name --my-port --ephemeral --listen --cluster-name --watch --ping-timeout --web --on-event --on-event-repeat --notify-url --heartbeat-url --label --for --days --port --source --name --reason --since --data-dir --out --web-nodes --log-format --log-level --role -o --output --node
                 set skip 1
             case '-*'
             case '*'
                 set -l longer (string trim "$path $word")
-                if contains -- $longer 'init' 'join' 'run' 'key' 'key new' 'key check' 'key cert' 'node' 'node list' 'node add' 'node set' 'node remove' 'node maintain' 'cluster' 'cluster name' 'changes' 'events' 'notify' 'notify test' 'notify drill' 'backup' 'restore' 'doctor' 'recover'
+                if contains -- $longer 'init' 'join' 'run' 'key' 'key new' 'key check' 'key cert' 'node' 'node list' 'node add' 'node import' 'node set' 'node remove' 'node maintain' 'cluster' 'cluster name' 'changes' 'events' 'notify' 'notify test' 'notify drill' 'backup' 'restore' 'doctor' 'recover'
                     set path $longer
                 else
                     set count (math $count + 1)
@@ -101,6 +101,7 @@ complete -c awa-agent -n "__awa_agent_at 'key cert'" -l out -x -a '(__fish_compl
 complete -c awa-agent -n "__awa_agent_at 'key cert'" -l days -x -d 'Let the certificate expire after so many days'
 complete -c awa-agent -n "__awa_agent_at 'node' 0" -a list -d 'Show the node list'
 complete -c awa-agent -n "__awa_agent_at 'node' 0" -a add -d 'Add a node'
+complete -c awa-agent -n "__awa_agent_at 'node' 0" -a import -d 'Add the servers of a file as nodes without an agent'
 complete -c awa-agent -n "__awa_agent_at 'node' 0" -a set -d 'Change a node'
 complete -c awa-agent -n "__awa_agent_at 'node' 0" -a remove -d 'Remove nodes from the list'
 complete -c awa-agent -n "__awa_agent_at 'node' 0" -a maintain -d 'Put nodes under maintenance for a time'
@@ -119,6 +120,15 @@ complete -c awa-agent -n "__awa_agent_at 'node add'" -l agent -x -a '(__fish_pri
 complete -c awa-agent -n "__awa_agent_at 'node add'" -l output -s o -x -a 'table json' -d 'Form of the answer'
 complete -c awa-agent -n "__awa_agent_at 'node add'" -l tcp -d 'The node has no agent'
 complete -c awa-agent -n "__awa_agent_at 'node add'" -l label -x -d 'Label of the node'
+complete -c awa-agent -n "__awa_agent_at 'node import' 0" -F
+complete -c awa-agent -n "__awa_agent_at 'node import'" -l help -s h -d 'Show context-sensitive help'
+complete -c awa-agent -n "__awa_agent_at 'node import'" -l version -s V -d 'Show the version'
+complete -c awa-agent -n "__awa_agent_at 'node import'" -l key-file -r -F -d 'The cluster\'s key file'
+complete -c awa-agent -n "__awa_agent_at 'node import'" -l agent -x -a '(__fish_print_hostnames)' -d 'Agent to ask'
+complete -c awa-agent -n "__awa_agent_at 'node import'" -l port -x -d 'Ports of servers for which the file names none, such as 22,443 (22)'
+complete -c awa-agent -n "__awa_agent_at 'node import'" -l prune -d 'Remove the nodes that were imported from this source and that it lacks now'
+complete -c awa-agent -n "__awa_agent_at 'node import'" -l source -x -d 'Name by which --prune knows this list'
+complete -c awa-agent -n "__awa_agent_at 'node import'" -l yes -s y -d 'Don\'t ask'
 complete -c awa-agent -n "__awa_agent_at 'node set' 0" -a '(timeout 2 awa-agent node list 2>/dev/null | awk \'$1 ~ /^[0-9]+$/ { print $2 }\')'
 complete -c awa-agent -n "__awa_agent_at 'node set'" -l help -s h -d 'Show context-sensitive help'
 complete -c awa-agent -n "__awa_agent_at 'node set'" -l version -s V -d 'Show the version'

@@ -150,6 +150,7 @@ _awa-agent_node() {
     local -a commands=(
         'list:Show the node list'
         'add:Add a node'
+        'import:Add the servers of a file as nodes without an agent'
         'set:Change a node'
         'remove:Remove nodes from the list'
         'maintain:Put nodes under maintenance for a time'
@@ -166,6 +167,7 @@ _awa-agent_node() {
             case $line[1] in
                 list) _awa-agent_node_list ;;
                 add) _awa-agent_node_add ;;
+                import) _awa-agent_node_import ;;
                 set) _awa-agent_node_set ;;
                 remove) _awa-agent_node_remove ;;
                 maintain) _awa-agent_node_maintain ;;
@@ -194,6 +196,19 @@ _awa-agent_node_add() {
         '1::NAME:( )' \
         '2::HOST:_hosts' \
         '3::PORT:( )'
+}
+
+_awa-agent_node_import() {
+    _arguments -s -S \
+        '(-h --help)'{-h,--help}'[Show context-sensitive help]' \
+        '(-V --version)'{-V,--version}'[Show the version]' \
+        '--key-file=[The cluster'\''s key file]:FILE:_files' \
+        '*--agent=[Agent to ask]:HOST[\:PORT]:_hosts' \
+        '--port=[Ports of servers for which the file names none, such as 22,443 (22)]:PORT: ' \
+        '--prune[Remove the nodes that were imported from this source and that it lacks now]' \
+        '--source=[Name by which --prune knows this list]:NAME: ' \
+        '(-y --yes)'{-y,--yes}'[Don'\''t ask]' \
+        '1::FILE:_files'
 }
 
 _awa-agent_node_set() {

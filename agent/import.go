@@ -1,0 +1,195 @@
+package main
+
+import (
+	"bufio"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"golang.org/x/term"
+
+	"are-we-alive/pkg/api"
+	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/health"
+	"are-we-alive/pkg/inventory"
+)
+
+// nodeImportCmd is awa-agent node import.
+type nodeImportCmd struct {
+	askFlags
+	File   string `arg:"" help:"/etc/hosts, an Ansible inventory, CSV, or one name a line; - is standard input."`
+	Port   string `placeholder:"PORT" help:"${help_import_port}"`
+	Prune  bool   `help:"Remove the nodes that were imported from this source and that it lacks now."`
+	Source string `placeholder:"NAME" help:"Name by which --prune knows this list; the file's name by default."`
+	Yes    bool   `short:"y" help:"Don't ask."`
+}
+
+// importStep is what an import does to one node.
+type importStep struct {
+	what string   // in words
+	node awa.Node // as it will be, or as it was before a removal
+	edit nodeEdit // without an action: nothing
+}
+
+// Run shows what it has understood, asks, and edits the list.
+func (c *nodeImportCmd) Run(ctx context.Context, std streams) error {
+	list, err := c.readFile(std)
+	if err != nil {
+		return usageError{err}
+	}
+	var set awa.NodeSet
+	err = c.read(ctx, func(ctx context.Context, client *api.Client, addr string) (err error) {
+		if err = requireTCP(ctx, client, addr); err == nil { // its check also brings the list up to date
+			set, err = client.Nodes(ctx, addr)
+		}
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	steps, err := c.plan(list.Servers, set.Nodes)
+	if err != nil {
+		return usageError{err}
+	}
+	if err := c.show(std.out, list, steps); err != nil {
+		return err
+	}
+	if steps = slices.DeleteFunc(steps, func(s importStep) bool { return s.edit.action == "" }); len(steps) == 0 {
+		_, err := fmt.Fprintln(std.out, "The node list is like that already: nothing was changed.")
+		return err
+	}
+	changes := health.Count(len(steps), "change")
+	if err := c.confirm(std, changes); err != nil {
+		return err
+	}
+	for i, s := range steps {
+		err := c.call(ctx, awa.RoleMember, func(ctx context.Context, client *api.Client, addr string) error {
+			_, err := s.edit.edit(ctx, client, addr)
+			return err
+		})
+		if err != nil {
+			return fmt.Errorf("%s: %w (%d of %s made: the same command makes the rest)", s.node.Name, err, i, changes)
+		}
+	}
+	_, err = fmt.Fprintf(std.out, "Made %s. Next: check_awa\n", changes)
+	return err
+}
+
+// readFile reads the list, and prints the lines that can't be read.
+func (c *nodeImportCmd) readFile(std streams) (*inventory.List, error) {
+	from, name := std.in, "standard input"
+	if c.File != "-" {
+		file, err := os.Open(c.File)
+		if err != nil {
+			return nil, err
+		}
+		defer file.Close()
+		from, name = file, c.File
+	}
+	c.Source = awa.Clip(cmp.Or(c.Source, filepath.Base(name)))
+	list, err := inventory.Read(from)
+	if err != nil {
+		fmt.Fprintf(std.err, "%s: %s\n", printable(name), escape(err.Error(), "\n"))
+		return nil, errors.New("nothing was changed: correct the list and try again")
+	}
+	return list, nil
+}
+
+// plan returns the steps that bring servers onto a list, removals first. It fails if any edit would be refused.
+func (c *nodeImportCmd) plan(servers []inventory.Server, nodes []awa.Node) ([]importStep, error) {
+	usual, err := awa.ParsePorts(cmp.Or(c.Port, defaultTCPPort))
+	if err != nil {
+		return nil, fmt.Errorf("--port: %w", err)
+	}
+	left, total := map[string]awa.Node{}, len(nodes)
+	for _, n := range nodes {
+		left[n.Key()] = n
+	}
+	var steps, removals []importStep
+	for _, s := range servers {
+		old := left[awa.NameKey(s.Name)]
+		delete(left, old.Key())
+		if s.Ports == nil && c.Port == "" {
+			s.Ports = old.TCP() // somebody may have corrected them
+		}
+		if s.Ports == nil {
+			s.Ports = usual
+		}
+		step, err := c.stepFor(s, old)
+		if err != nil {
+			return nil, fmt.Errorf("line %d: %w; nothing was changed", s.Line, err)
+		}
+		if steps = append(steps, step); old.ID == 0 {
+			total++
+		}
+	}
+	for _, n := range nodes {
+		if _, lacks := left[n.Key()]; lacks && c.Prune && n.Imported() == c.Source {
+			removals = append(removals, importStep{"remove", n, nodeEdit{awa.Delete, map[string]any{"id": n.ID}, n.Changed}})
+		}
+	}
+	if total -= len(removals); total > awa.MaxNodes {
+		return nil, fmt.Errorf("the list would have %d nodes, and at most %d are allowed: nothing was changed", total,
+			awa.MaxNodes)
+	}
+	return append(removals, steps...), nil
+}
+
+// stepFor returns the step for a server; old is the node with its name, or zero. Nodes from elsewhere stay as they are.
+func (c *nodeImportCmd) stepFor(s inventory.Server, old awa.Node) (importStep, error) {
+	switch {
+	case old.UID != "":
+		return importStep{what: "keep: has an agent", node: old}, nil
+	case old.ID != 0 && old.Imported() != c.Source:
+		return importStep{what: "keep: added elsewhere", node: old}, nil
+	}
+	labels := map[string]string{}
+	maps.Copy(labels, old.Labels)
+	maps.Copy(labels, s.Labels)
+	step := importStep{what: "add", edit: nodeEdit{awa.Create, map[string]any{"name": s.Name, "host": s.Host,
+		"port": s.Ports[0], "labels": labels, awa.KeyTCP: s.Ports, awa.KeyImported: c.Source}, old.Changed}}
+	if old.ID != 0 {
+		step.what, step.edit.action, step.edit.fields["id"] = "change", awa.Update, old.ID
+	}
+	parsed, err := step.edit.parse()
+	if err == nil && !parsed.Changes(old) {
+		step = importStep{what: "keep"}
+	}
+	step.node = parsed.Node()
+	return step, err
+}
+
+func (c *nodeImportCmd) show(out io.Writer, list *inventory.List, steps []importStep) error {
+	fmt.Fprintf(out, "Read %s as %s: %s.\n", printable(c.Source), list.Format, health.Count(len(list.Servers), "server"))
+	for _, what := range list.Ignored {
+		fmt.Fprintf(out, "Ignored %s.\n", printable(what))
+	}
+	return table(out, "Action\tName\tHost\tPort\tLabels", func(row func(...any)) {
+		for _, s := range steps {
+			row(s.what, s.node.Name, s.node.Host, portsOf(s.node), labelText(s.node.Labels))
+		}
+	})
+}
+
+// confirm asks at a terminal, unless --yes was given.
+func (c *nodeImportCmd) confirm(std streams, changes string) error {
+	if c.Yes {
+		return nil
+	}
+	if in, ok := std.in.(*os.File); !ok || !term.IsTerminal(int(in.Fd())) {
+		return usageError{fmt.Errorf("nothing was changed: add --yes to make %s", changes)}
+	}
+	fmt.Fprintf(std.err, "Make %s? [y/N] ", changes)
+	answer, _ := bufio.NewReader(std.in).ReadString('\n') // no answer is no
+	if answer = strings.ToLower(strings.TrimSpace(answer)); answer != "y" && answer != "yes" {
+		return errors.New("nothing was changed")
+	}
+	return nil
+}

@@ -1,0 +1,91 @@
+package inventory
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"golang.org/x/text/encoding/unicode"
+
+	"are-we-alive/pkg/awa"
+)
+
+const two = "web1 10.0.0.1; db1 10.0.0.2"
+
+// samples are lists, and their servers or a part of the error.
+var samples = map[string]struct{ text, want, err string }{
+	"hosts": {text: "# ours, all\n127.0.0.1\tlocalhost\n127.0.1.1 me\n::1 ip6-localhost\nfe00::0 ip6-localnet\n\n" +
+		"10.0.0.1 web1.example.org web1 # front\n10.0.0.2\tdb1\nfd00::2 db1\n0.0.0.0 ads.example\n", want: two},
+	"names": {text: "web1\n\n  server # it's \"old\"\nWEB1\ndb1:5432\n10.0.0.3\nfd00::1",
+		want: "web1 web1; server server; db1 db1 5432; 10.0.0.3 10.0.0.3; fd00--1 fd00::1"},
+	"names below a title": {text: "Our servers\nHostname\nweb1\n", want: "web1 web1"},
+	"blanks":              {text: "web1 10.0.0.1\ndb1  10.0.0.2", want: two},
+	"no header":           {text: "web1, 10.0.0.1\n10.0.0.2,db1,\nweb1,10.0.0.1", want: two},
+	"no header, ports":    {text: "web1\t10.0.0.1\t22,443\ndb1\t\t5432", want: "web1 10.0.0.1 22,443; db1 db1 5432"},
+	"spreadsheet": {text: "sep=;\nServers;;\n;;\nIP Address;Host name;Password\n10.0.0.1;web1;a,b\n;;\n10.0.0.2;db1;\"x;\ny\"",
+		want: two},
+	"labels": {text: "name,host,ports,Rack\nweb1,w.example,\"80, 443\",Rack #3",
+		want: "web1 w.example 80,443 map[rack:Rack #3]"},
+	"INI": {text: "; ours\nlocalhost\nmail:2525\n[web]\nweb[08:10:2] x='a b'\n[db]\ndb-[a:a] ansible_ssh_host=\"10.0.0.2\"\n" +
+		"web08\n[prod:children]\nweb\n[prod:vars]\nansible_port = 2222\n[all:vars]\nansible_port=23",
+		want: "mail mail 2525; web08 web08 2222 map[group:web]; web10 web10 2222 map[group:web]; db-a 10.0.0.2 23 map[group:db]"},
+	"YAML": {text: "all:\n  vars: {ansible_port: &p 23, secret: !vault x}\n  hosts:\n    mail:\n  children:\n    web:\n" +
+		"      hosts:\n        web1: &w\n          ansible_host: 10.0.0.1\n        web[2:2]: {<<: *w, ansible_port: *p}\n",
+		want: "mail mail 23; web1 10.0.0.1 23 map[group:web]; web2 10.0.0.1 23 map[group:web]"},
+
+	"empty":              {text: "# nothing\n", err: "names no server"},
+	"binary":             {text: "PK\x03\x04\x00\x00", err: "not a text file"},
+	"two wrong lines":    {text: "web1\n$(x)\nweb2\n10.0.0.256", err: "IP address\nline 4: \"10.0.0.256\" is not an IPv4"},
+	"two addresses":      {text: "web1,10.0.0.1\nweb1,10.0.0.2", err: "line 2: web1 has another address or port in line 1"},
+	"unknown header":     {text: "Rechner;Adresse\nweb1;10.0.0.1", err: "line 1: \"Rechner,Adresse\" is not a name"},
+	"title alone":        {text: "Servers\nweb1;10.0.0.1", err: "line 1: "},
+	"too many cells":     {text: "name,port\nweb1,80,443", err: "line 2: it has 3 cells"},
+	"open quote":         {text: "name,ip\n\"web1,10.0.0.1\ndb1,10.0.0.2", err: "line 2: "},
+	"hosts without name": {text: "10.0.0.1 web1\n10.0.0.2", err: "line 2: "},
+	"huge range":         {text: "[web]\nw[1:999]-[1:999]", err: "line 2: a cluster can have at most"},
+	"template":           {text: "web1 ansible_host='{{ ip }}'", err: "line 1: "},
+	"YAML list":          {text: "all:\n  hosts:\n    - web1", err: "line 3: groups, hosts"},
+	"YAML indentation":   {text: "all:\n  hosts:\n    web1:\n  web2:", err: "line 4: \"web2\" is not hosts"},
+}
+
+func TestRead(t *testing.T) {
+	for name, test := range samples {
+		windows := strings.ReplaceAll(test.text, "\n", "\r\n")
+		wide, _ := unicode.UTF16(unicode.LittleEndian, unicode.UseBOM).NewEncoder().String(windows)
+		for form, text := range map[string]string{"plain": test.text, "Windows": "\ufeff" + windows, "UTF-16": wide,
+			"UTF-16 without a mark": wide[2:], "Latin-1": test.text + "\n# B\xfcro"} {
+			l, err := Read(strings.NewReader(text))
+			if err != nil {
+				if test.err == "" || !strings.Contains(err.Error(), test.err) {
+					t.Errorf("%s, %s: %v", name, form, err)
+				}
+				continue
+			}
+			var all []string
+			for _, s := range l.Servers {
+				text := fmt.Sprintf("%s %s %s %v", s.Name, s.Host, awa.PortsText(s.Ports), s.Labels)
+				all = append(all, strings.TrimSpace(strings.TrimSuffix(text, "map[]")))
+			}
+			if got := strings.Join(all, "; "); got != test.want {
+				t.Errorf("%s, %s: as %s it has %q", name, form, l.Format, got)
+			}
+		}
+	}
+}
+
+func FuzzRead(f *testing.F) {
+	for _, test := range samples {
+		f.Add(test.text)
+	}
+	f.Fuzz(func(t *testing.T, text string) {
+		l, err := Read(strings.NewReader(text))
+		if err != nil {
+			return
+		}
+		for _, s := range l.Servers {
+			if err := (awa.Node{ID: 1, Name: s.Name, Host: s.Host, Port: 1, Labels: s.Labels}).Check(); err != nil {
+				t.Error(err)
+			}
+		}
+	})
+}
