@@ -26,7 +26,7 @@ import (
 	"unicode/utf8"
 
 	"are-we-alive/pkg/awatest/testaid"
-	"are-we-alive/pkg/events"
+	"are-we-alive/pkg/command"
 	"are-we-alive/test/program"
 )
 
@@ -67,7 +67,7 @@ func handle(t *testing.T, user, name string, message any) (string, int) {
 	}
 	cmd := exec.Command(filepath.Join(handlerFolder, name))
 	asUser(t, cmd, user)
-	cmd.Env = []string{"PATH=" + events.Path, "LANG=C.UTF-8", "HOME=/"}
+	cmd.Env = []string{"PATH=" + command.Path, "LANG=C.UTF-8", "HOME=/"}
 	cmd.Stdin = bytes.NewReader(text)
 	out, err := cmd.CombinedOutput()
 	if exit := new(exec.ExitError); err != nil && !errors.As(err, &exit) {

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"are-we-alive/pkg/awa"
-	"are-we-alive/pkg/events"
+	"are-we-alive/pkg/command"
 )
 
 // list is the node list, as far as it can be found.
@@ -214,7 +214,7 @@ func clocks(ctx context.Context, e *exam) []Finding {
 	const sync = "timedatectl set-ntp true"
 	here := sync
 	if e.Run != nil && strings.TrimSpace(e.Run(ctx, "timedatectl", "show", "--value", "--property", "CanNTP")) == "no" {
-		here = events.Installer() + " chrony"
+		here = command.Installer() + " chrony"
 	}
 	switch {
 	case looked == 0:

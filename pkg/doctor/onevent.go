@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"are-we-alive/pkg/command"
 	"are-we-alive/pkg/events"
 )
 
@@ -30,7 +31,7 @@ func onEvent(ctx context.Context, e *exam) []Finding {
 		return fault("The service can't see "+program+" (on_event), because "+hidden+" is hidden from it",
 			"Install the script elsewhere", e.then("reload", "install -m 755 "+file+" "+Quote(to), e.Set("on_event", to))...)
 	}
-	if err := events.CheckAs(program, e.User.UID); err != nil {
+	if err := command.CheckAs(program, e.User.UID); err != nil {
 		return e.unfit(err)
 	}
 	if !e.User.may(ctx, "-x", program) {
@@ -55,7 +56,7 @@ func (e *exam) hidden(program string) string {
 
 // unfit says why the agent refuses a program.
 func (e *exam) unfit(err error) []Finding {
-	f := &events.Fault{Cause: err.Error()}
+	f := &command.Fault{Cause: err.Error()}
 	if errors.As(err, &f); f.On != "" {
 		return fault("The agent does not run on_event: "+f.Cause, "Correct that", f.Remedy+" "+Quote(f.On))
 	}

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"are-we-alive/pkg/awatest/testaid"
+	"are-we-alive/pkg/command"
 	"are-we-alive/pkg/events"
 )
 
@@ -197,7 +198,7 @@ func TestCheck(t *testing.T) {
 	}
 	for name, c := range cases {
 		t.Run(name, func(t *testing.T) {
-			err := events.CheckAs(c.path, os.Geteuid())
+			err := command.CheckAs(c.path, os.Geteuid())
 			if (err == nil) != (c.want == "") || err != nil && !strings.Contains(err.Error(), c.want) {
 				t.Errorf("%v, want %s", err, c.want)
 			}
@@ -229,7 +230,7 @@ func TestProgram_user(t *testing.T) {
 	if err := os.Chown(program, nobody, nobody); err != nil {
 		t.Fatal(err)
 	}
-	if mine, theirs := events.CheckAs(program, 0), p.Check(); mine == nil || theirs != nil {
+	if mine, theirs := command.CheckAs(program, 0), p.Check(); mine == nil || theirs != nil {
 		t.Errorf("a program of nobody's: %v for root, %v for nobody", mine, theirs)
 	}
 }

@@ -1,4 +1,4 @@
-package events
+package command
 
 import (
 	"bufio"
@@ -7,7 +7,6 @@ import (
 	"io"
 	"io/fs"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"syscall"
@@ -32,26 +31,26 @@ func CheckAs(program string, uid int) error {
 	info, err := os.Stat(program)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
-		return &Fault{"there is no " + program, "correct on_event, or install the program", ""}
+		return &Fault{"there is no " + program, "correct its name, or install the program", ""}
 	case errors.Is(err, fs.ErrPermission):
 		return &Fault{"the agent's user may not enter the folder of " + program, "install the program in /usr/local/bin", ""}
 	case err != nil:
 		return err
 	case !info.Mode().IsRegular():
-		return &Fault{program + " is not a program but a folder or a device", "correct on_event", ""}
+		return &Fault{program + " is not a program but a folder or a device", "correct its name", ""}
 	case info.Mode().Perm()&0o111 == 0, uid == os.Geteuid() && syscall.Access(program, 1) != nil: // X_OK
 		return &Fault{program + " is not executable", "chmod 755", program}
 	}
-	if err := checkOwners(program, uid); err != nil {
+	if err := CheckOwners(program, uid); err != nil {
 		return err
 	}
 	return checkScript(program)
 }
 
-// checkOwners returns whether others than root and a user may change a program, or a folder or a link on the way to
+// CheckOwners fails if others than root and a user may change a file, or a folder or a link on the way to
 // it. In a folder such as /tmp, others can't replace what is not theirs.
-func checkOwners(program string, uid int) error {
-	at, rest := "/", strings.Split(program, "/")
+func CheckOwners(file string, uid int) error {
+	at, rest := "/", strings.Split(file, "/")
 	for links := 0; len(rest) > 0; {
 		path := filepath.Join(at, rest[0])
 		rest = rest[1:]
@@ -112,10 +111,8 @@ func checkScript(program string) error {
 			return nil
 		}
 		missing = words[1]
-		for folder := range strings.SplitSeq(Path, ":") {
-			if _, err := exec.LookPath(filepath.Join(folder, missing)); err == nil {
-				return nil
-			}
+		if _, found := Find(missing); found {
+			return nil
 		}
 	}
 	return &Fault{program + " needs " + missing + ", which is not installed", Installer(), filepath.Base(missing)}
