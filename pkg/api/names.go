@@ -9,6 +9,8 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"are-we-alive/pkg/awa"
 )
 
 // Names looks host names up for clients, and remembers the addresses that answered,
@@ -125,6 +127,9 @@ func (n *Names) run(host string, h *hostName, done chan struct{}) {
 		addrs, err = n.lookup(ctx, host)
 		<-n.slots
 	case <-ctx.Done():
+	}
+	if err == nil && len(addrs) == 0 { // of a name that the resolver keeps from name servers
+		err = &net.DNSError{Err: awa.NoSuchHost, Name: host, IsNotFound: true}
 	}
 	n.mu.Lock()
 	defer n.mu.Unlock()
