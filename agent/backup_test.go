@@ -97,7 +97,7 @@ func TestBackup_standard(t *testing.T) {
 	agent.grow(3)
 	addr := testaid.Serve(t, server.NewServer(server.Config{Agent: agent, Log: slog.New(slog.DiscardHandler)}))
 	t.Chdir(t.TempDir())
-	code, list, says := command(t, "DIR", "backup", "-", "--agent", addr)
+	code, list, says := runCommand(t, "DIR", "backup", "-", "--agent", addr)
 	if code != 0 || !strings.HasPrefix(says, "Saved the list of cluster c at state ") || !strings.HasSuffix(says,
 		" to standard output.\n") {
 		t.Fatalf("exit code %d, %q", code, says)
@@ -143,7 +143,7 @@ func TestBackup_standard(t *testing.T) {
 // TestKey_standard has a key written to a pipe, and not to a file of that name.
 func TestKey_standard(t *testing.T) {
 	t.Chdir(t.TempDir())
-	code, out, errs := command(t, "DIR", "key", "new", "-")
+	code, out, errs := runCommand(t, "DIR", "key", "new", "-")
 	if _, err := trust.ParseKeys("it", []byte(out)); err != nil || code != 0 || errs != "" {
 		t.Errorf("exit code %d, %v, %s", code, err, errs)
 	}

@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"maps"
 	"os"
+	"path/filepath"
 	"reflect"
 	"slices"
 	"strings"
@@ -15,6 +16,7 @@ import (
 	"github.com/alecthomas/kong"
 	"github.com/goccy/go-json"
 
+	"are-we-alive/pkg/command"
 	"are-we-alive/pkg/conf"
 )
 
@@ -31,8 +33,17 @@ func (c *runCmd) BeforeResolve(ctx *kong.Context) error {
 	if err != nil {
 		return err
 	}
-	c.unknown, err = resolve(ctx, path, fields)
-	return err
+	if c.unknown, err = resolve(ctx, path, fields); err != nil || fields["checks"] == nil {
+		return err
+	}
+	// Everybody who can write the file can have commands run with the cluster's key at hand.
+	if path, err = filepath.Abs(path); err == nil {
+		err = command.CheckOwners(path, os.Geteuid())
+	}
+	if err != nil {
+		return fmt.Errorf("the configuration has checks, and %w", err)
+	}
+	return nil
 }
 
 // agentFiles has the flags --data-dir and --key-file of a command come from the agent's
@@ -153,7 +164,7 @@ func configValue(f *kong.Flag, value json.RawMessage) (any, error) {
 	if err := json.Unmarshal(value, &v); err != nil {
 		return "", errors.New("can't be read")
 	}
-	if secret, ok := reflect.New(f.Target.Type()).Interface().(encoding.TextUnmarshaler); ok { // notify, heartbeat_url
+	if secret, ok := reflect.New(f.Target.Type()).Interface().(encoding.TextUnmarshaler); ok { // notify, checks
 		text, isText := v.(string)
 		if !isText {
 			text = string(value)
@@ -207,6 +218,8 @@ func keyType(f *kong.Flag) string {
 		return "an object of strings"
 	case f.Name == "my-port":
 		return "a number or a string"
+	case f.Name == "checks":
+		return "an object"
 	case f.Name == "notify-url":
 		return "a URL, or an array of URLs and objects"
 	}

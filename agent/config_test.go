@@ -58,20 +58,21 @@ func TestAgentFiles(t *testing.T) {
 	write(t, dir, "own.key", key.FileText(), 0o600)
 	write(t, dir, awa.ConfigName, strings.ReplaceAll(
 		`{"my_name": "n1", "role": "x", "force": true, "data_dir": "DIR/data", "key_file": "DIR/own.key"}`, "DIR", dir), 0o600)
-	if code, out, errs := command(t, dir, "key", "check"); code != 0 || out != key.Check().FileText() || errs != "" {
+	if code, out, errs := runCommand(t, dir, "key", "check"); code != 0 || out != key.Check().FileText() || errs != "" {
 		t.Errorf("key check: exit code %d with %q and %q", code, out, errs)
 	}
 	for args, want := range map[string]string{
 		"recover":                    "awa-agent: DIR/data ",
 		"recover --data-dir DIR/own": "awa-agent: DIR/own ",
 	} {
-		if code, out, errs := command(t, dir, strings.Fields(args)...); code != 1 || out != "" || !strings.HasPrefix(errs, want) {
+		if code, out, errs := runCommand(t, dir, strings.Fields(args)...); code != 1 || out != "" || !strings.HasPrefix(errs,
+			want) {
 			t.Errorf("%s: exit code %d with %q and %q, want %q", args, code, out, errs, want)
 		}
 	}
 	write(t, dir, awa.ConfigName, `{"data_dir": 1}`, 0o600)
 	want := "awa-agent: " + awa.ConfigName + ": data_dir must be a string, not 1 (see awa-agent --help)\n"
-	if code, out, errs := command(t, dir, "recover"); code != 2 || !strings.HasSuffix(errs, want) {
+	if code, out, errs := runCommand(t, dir, "recover"); code != 2 || !strings.HasSuffix(errs, want) {
 		t.Errorf("exit code %d with %q and %q, want %q", code, out, errs, want)
 	}
 }

@@ -331,6 +331,7 @@ func usable(fields map[string]json.RawMessage) daemon.Config {
 func describe(s *doctor.Server, c daemon.Config) {
 	s.Name, s.Host, s.Port = c.Name, c.Host, cmp.Or(c.Port, awa.DefaultPort)
 	s.KeyFile, s.Insecure, s.DataDir, s.First, s.OnEvent = c.KeyFile, c.Insecure, c.DataDir, c.First, c.OnEvent
+	s.Checks = c.Checks
 	s.Stored = func() ([]awa.Node, error) { return store.ReadNodes(filepath.Join(c.DataDir, "awa.db")) }
 	s.Join, _ = conf.ParseAgents(c.Join, awa.DefaultPort) // what can't be read was found before
 	host, port := strings.Trim(c.Listen, "[]"), s.Port.String()

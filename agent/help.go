@@ -60,6 +60,7 @@ func vars() kong.Vars {
 			"Other users of this machine can see a command line: write it into the configuration. Set it on all agents.",
 		"help_heartbeat_url": "URL that the leader calls every minute while it works, for a watcher outside of the cluster. " +
 			"Set it on all agents.",
+		"help_checks": `Commands that check this server, by name: {"sshd": "systemctl is-active ssh"}.`,
 		"help_since": "Only what happened since then: how long ago, such as 24h or 7d, or a time such as " +
 			"2026-11-25T18:00:00Z.",
 		"help_availability": "Show for which share of the time each node was online over 24 hours, 7 days and 30 days.",

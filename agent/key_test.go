@@ -17,9 +17,9 @@ import (
 	"are-we-alive/pkg/trust"
 )
 
-// command runs awa-agent and returns its exit code and what it printed, with DIR
+// runCommand runs awa-agent and returns its exit code and what it printed, with DIR
 // for the folder; without a cluster's key on this machine.
-func command(t *testing.T, dir string, args ...string) (code int, out, errs string) {
+func runCommand(t *testing.T, dir string, args ...string) (code int, out, errs string) {
 	t.Helper()
 	for i := range args {
 		args[i] = strings.ReplaceAll(args[i], "DIR", dir)
@@ -51,7 +51,7 @@ func readKeys(t *testing.T, path string) []trust.Key {
 
 func TestKey_new(t *testing.T) {
 	dir := t.TempDir()
-	code, out, errs := command(t, dir, "key", "new", "DIR/cluster.key")
+	code, out, errs := runCommand(t, dir, "key", "new", "DIR/cluster.key")
 	keys := readKeys(t, filepath.Join(dir, "cluster.key"))
 	want := "Made cluster key " + keys[0].ID() + ` in DIR/cluster.key, which only its owner can read.
 Next: copy the file to every other server of the cluster, under the same name.
@@ -67,11 +67,11 @@ func TestKey_check(t *testing.T) {
 	old, next := trust.NewKey(), trust.NewKey()
 	write(t, dir, "cluster.key", old.FileText(next), 0o600)
 	want := old.Check().FileText(next.Check())
-	if code, out, errs := command(t, dir, "key", "check", "--key-file", "DIR/cluster.key"); code != 0 || out != want ||
+	if code, out, errs := runCommand(t, dir, "key", "check", "--key-file", "DIR/cluster.key"); code != 0 || out != want ||
 		errs != "" {
 		t.Errorf("exit code %d with\n%s%swant\n%s", code, out, errs, want)
 	}
-	code, out, errs := command(t, dir, "key", "check", "--key-file", "DIR/cluster.key", "DIR/check.key")
+	code, out, errs := runCommand(t, dir, "key", "check", "--key-file", "DIR/cluster.key", "DIR/check.key")
 	keys := readKeys(t, filepath.Join(dir, "check.key"))
 	if len(keys) != 2 || !keys[0].Equal(old.Check()) || !keys[1].Equal(next.Check()) {
 		t.Errorf("the file holds %v", keys)
@@ -139,7 +139,7 @@ func TestKey_wrong(t *testing.T) {
 			"reached (connect: connection refused): is it running, and is --agent right?"},
 	} {
 		t.Run(args, func(t *testing.T) {
-			code, out, errs := command(t, dir, strings.Fields(args)...)
+			code, out, errs := runCommand(t, dir, strings.Fields(args)...)
 			if text := "awa-agent: " + strings.ReplaceAll(want.text, "KEY", key.ID()) + "\n"; code != want.code || out != "" ||
 				errs != text {
 				t.Errorf("exit code %d, want %d; on stdout %q; on stderr\n%swant\n%s", code, want.code, out, errs, text)
@@ -229,7 +229,7 @@ func TestKeyFile(t *testing.T) {
 					addr = without
 				}
 				full := strings.NewReplacer("WITHOUT", without, "WITH", with).Replace(name + " " + args)
-				code, out, errs := command(t, dir, strings.Fields(full)...)
+				code, out, errs := runCommand(t, dir, strings.Fields(full)...)
 				if want == "" {
 					if code != 0 || out == "" || errs != "" {
 						t.Errorf("exit code %d with %q and %q", code, out, errs)
@@ -245,11 +245,11 @@ func TestKeyFile(t *testing.T) {
 	}
 	t.Run("by the environment", func(t *testing.T) {
 		t.Setenv("AWA_KEY_FILE", filepath.Join(dir, "cluster"))
-		if code, _, errs := command(t, dir, "changes", "--agent", with); code != 0 {
+		if code, _, errs := runCommand(t, dir, "changes", "--agent", with); code != 0 {
 			t.Error(errs)
 		}
 		t.Setenv("AWA_KEY_FILE", "")
-		if code, _, errs := command(t, dir, "changes", "--agent", without); code != 0 {
+		if code, _, errs := runCommand(t, dir, "changes", "--agent", without); code != 0 {
 			t.Error(errs)
 		}
 	})
@@ -272,7 +272,7 @@ func TestKey_cert(t *testing.T) {
 		t.Run(args, func(t *testing.T) {
 			made++
 			to := fmt.Sprintf("DIR/it's here, %d", made)
-			code, out, errs := command(t, dir, append(strings.Fields("key cert "+args), "--out", to)...)
+			code, out, errs := runCommand(t, dir, append(strings.Fields("key cert "+args), "--out", to)...)
 			if code != 0 || errs != "" || !strings.HasPrefix(out,
 				"Wrote a "+role+" certificate of key "+key.ID()+" to "+to+": cert.pem, key.pem, and ca.pem") {
 				t.Fatalf("exit code %d with %q and %q", code, out, errs)

@@ -83,7 +83,7 @@ func TestManual_examples(t *testing.T) {
 			}
 		}
 	}
-	if commands < 5 || files != 2 {
+	if commands < 5 || files != 3 {
 		t.Errorf("%d commands and %d configurations were tried", commands, files)
 	}
 }

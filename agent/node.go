@@ -102,6 +102,9 @@ type nodeAddCmd struct {
 
 // Run adds the node.
 func (c *nodeAddCmd) Run(ctx context.Context, std streams) error {
+	if _, err := awa.ParsePorts(c.Host); err == nil && c.TCP.set && c.Port == "" { // NAME --tcp 22
+		c.Host, c.Port = "", c.Host
+	}
 	c.Host = cmp.Or(c.Host, c.Name)
 	if err := awa.CheckReachable(c.Host); err != nil {
 		return usageError{err}

@@ -27,7 +27,7 @@ func TestNotify_configuration(t *testing.T) {
 	} {
 		write(t, dir, awa.ConfigName, `{"first": true, "my_name": "n1", "my_host": "127.0.0.1", `+config+`}`, 0o600)
 		for _, args := range [][]string{{"run", "--data-dir", dir + "/data"}, {"doctor", "--config", awa.ConfigName}} {
-			code, out, errs := command(t, dir, args...)
+			code, out, errs := runCommand(t, dir, args...)
 			text := strings.Join(strings.Fields(out+errs), " ")
 			if key, rest, _ := strings.Cut(want, " "); args[0] == "doctor" && !strings.Contains(text, want) {
 				want = key + " in " + awa.ConfigName + " " + rest
@@ -84,7 +84,7 @@ func TestNotify_test_and_drill(t *testing.T) {
 	write(t, dir, awa.ConfigName, `{"my_name": "web1", "notify": "`+url+`/geheim?disabletls=yes"}`, 0o600)
 	want := func(code int, args, out, errs string, messages ...string) {
 		t.Helper()
-		gotCode, gotOut, gotErrs := command(t, dir, strings.Fields(args)...)
+		gotCode, gotOut, gotErrs := runCommand(t, dir, strings.Fields(args)...)
 		if gotCode != code || gotOut != out || gotErrs != errs {
 			t.Errorf("%s: exit code %d with %q and %q", args, gotCode, gotOut, gotErrs)
 		}
@@ -108,7 +108,7 @@ func TestNotify_test_and_drill(t *testing.T) {
 	write(t, dir, awa.ConfigName, `{"first": true, "my_host": "127.0.0.1", "notify": "`+url+`/refused?disabletls=yes"}`, 0o644)
 	for _, text := range []string{"A test message through notify failed: " + shown, "All users can read the URLs of notify in ",
 		"chmod 640 " + awa.ConfigName} {
-		_, out, _ := command(t, dir, "doctor", "--notify", "--config", awa.ConfigName)
+		_, out, _ := runCommand(t, dir, "doctor", "--notify", "--config", awa.ConfigName)
 		if out = strings.Join(strings.Fields(out), " "); !strings.Contains(out, text) || strings.Contains(out, "on_event") {
 			t.Errorf("doctor does not say %q in %s", text, out)
 		}

@@ -56,7 +56,7 @@ func TestChanges_file(t *testing.T) {
 		t.Errorf("got  %s\nwant %s", got, want)
 	}
 	addr := testaid.Serve(t, server.NewServer(server.Config{Agent: agent, Log: slog.New(slog.DiscardHandler)}))
-	code, out, errs := command(t, dir, "changes", "--file", file, "--agent", addr, "--key-file", "")
+	code, out, errs := runCommand(t, dir, "changes", "--file", file, "--agent", addr, "--key-file", "")
 	if code != 0 || errs != "" {
 		t.Fatalf("exit code %d, %s", code, errs)
 	}

@@ -16,7 +16,7 @@ import (
 	"are-we-alive/pkg/trust"
 )
 
-// reloading is an agent that reads its key file, and whom it notifies, again at SIGHUP. It says what
+// reloading is an agent that reads its key file, its checks and whom it notifies again at SIGHUP. It says what
 // else has changed in the configuration, which needs a restart.
 type reloading struct {
 	*daemon.Daemon
@@ -46,6 +46,7 @@ func (r reloading) Reload() error {
 		r.log.Error("the configuration can't be read again, and stays as it was", "error", wrong)
 		return errors.Join(err, wrong)
 	}
+	r.SetChecks(now.Checks.Checks)
 	r.SetOnEvent(now.OnEvent, now.OnEventRepeat)
 	r.SetNotify(now.Notify.Targets, now.HeartbeatURL)
 	if changed := r.cmd.changedIn(now); changed != nil {
@@ -76,7 +77,7 @@ func (c *runCmd) again() (*runCmd, error) {
 
 // changedIn returns the keys whose values differ, except those that Reload reads again.
 func (c *runCmd) changedIn(now *runCmd) (keys []string) {
-	reloaded := []string{"on_event", "on_event_repeat", "notify", "heartbeat_url"}
+	reloaded := []string{"on_event", "on_event_repeat", "notify", "heartbeat_url", "checks"}
 	for _, key := range slices.Sorted(maps.Keys(c.settings)) {
 		if !slices.Contains(reloaded, key) && now.settings[key] != c.settings[key] {
 			keys = append(keys, key)

@@ -20,6 +20,7 @@ import (
 
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/backoff"
+	"are-we-alive/pkg/checks"
 	"are-we-alive/pkg/daemon"
 	"are-we-alive/pkg/notify"
 )
@@ -52,6 +53,8 @@ type runCmd struct {
 
 	Notify       notify.Config `name:"notify-url" placeholder:"URL" env:"AWA_NOTIFY" help:"${help_notify}"`
 	HeartbeatURL notify.URL    `placeholder:"URL" env:"AWA_HEARTBEAT_URL" help:"${help_heartbeat_url}"`
+
+	Checks checks.Config `placeholder:"JSON" help:"${help_checks}"`
 
 	Label map[string]string `placeholder:"K=V" mapsep:"none" help:"${help_label}"`
 
@@ -181,7 +184,7 @@ func (c *runCmd) config(log *slog.Logger) (daemon.Config, error) {
 		KeyFile: c.path(), Insecure: c.Insecure,
 		Watch: c.Watch, PingTimeout: c.PingTimeout, Web: c.Web, WebNodes: c.WebNodes, OnEvent: c.OnEvent,
 		OnEventRepeat: c.OnEventRepeat, Notify: c.Notify.Targets, Heartbeat: c.HeartbeatURL, BootID: os.Getenv(envBootID),
-		StopReason: func() awa.StopReason { return stopReason(began) }, Log: log,
+		StopReason: func() awa.StopReason { return stopReason(began) }, Checks: c.Checks.Checks, Log: log,
 	}
 	if cfg.KeyFile == "" && c.KeyFile == nil {
 		cfg.KeySought = awa.ClusterKeyFile

@@ -19,7 +19,7 @@ import (
 	"are-we-alive/pkg/report"
 )
 
-// defaultTimeout is that of -t. An agent takes at most 2.2 s.
+// defaultTimeout is that of -t. An agent takes at most 2.2 s, or 3.5 s with nodes that have no agent.
 const defaultTimeout = 4 * time.Second
 
 // seconds writes a time as -t and the ranges take it.
@@ -52,6 +52,7 @@ type flags struct {
 	RTTCritical         string `name:"rtt-critical"`
 	NoMajorityState     string
 	StoppedState        string
+	Checks              string
 	Health              []string `sep:"none"`
 	NoAnswerState       *string
 	TimeoutState        string `default:"unknown"`
@@ -334,7 +335,7 @@ func (f flags) settings() report.Settings {
 		"behind-warning": f.BehindWarning, "behind-critical": f.BehindCritical,
 		"skew-warning": f.SkewWarning, "skew-critical": f.SkewCritical,
 		"rtt-warning": f.RTTWarning, "rtt-critical": f.RTTCritical,
-		"no-majority-state": f.NoMajorityState, "stopped-state": f.StoppedState,
+		"no-majority-state": f.NoMajorityState, "stopped-state": f.StoppedState, "checks": f.Checks,
 	} {
 		s.Set(name, value)
 	}

@@ -12,9 +12,11 @@ import (
 const description = `Asks an agent which servers of its cluster are alive.
 
 Exit code: 0 OK, 1 WARNING, 2 CRITICAL, 3 UNKNOWN; with -o influx 0 whenever lines were printed. ` +
-	`A node under maintenance never counts. When no agent answers, that is CRITICAL, and UNKNOWN when the time was over. When no agent accepts the key of check_awa, or it has none, that is UNKNOWN.
+	`A node under maintenance never counts. When no agent answers, that is CRITICAL,
+and UNKNOWN when the time was over. When no agent accepts the key of check_awa, or it has none, that is UNKNOWN.
 
-A RANGE is that of the plugin guidelines: 10 (alert below 0 or above 10), 10:, ~:10, 10:20, @10:20. Numbers of nodes may be percentages of the selected nodes: 10%.
+A RANGE is that of the plugin guidelines: 10 (alert below 0 or above 10), 10:, ~:10, 10:20,
+@10:20. Numbers of nodes may be percentages of the selected nodes: 10%.
 
     check_awa                           the agent on this host, for a person
     check_awa --watch                   the same, in place
@@ -55,6 +57,8 @@ func explain(program *kong.Application) {
 		"stopped-state": {"STATE", "State when nodes are offline whose agents said that they were being stopped, and " +
 			"nothing worse holds: ok, warning, critical or unknown. Default: " +
 			report.DefaultSetting("stopped-state") + ", as for any node that is offline"},
+		"checks": {"STATE", "Worst state that the agents' local checks can cause: ok, warning, unknown or critical. " +
+			"Default: critical, and warning for a single --node, whose host is not down"},
 		"health": {"CODE=STATE", "State when a health code holds, such as LAST_MAJORITY=warning; " +
 			"may be given several times. The manual lists the codes and their defaults."},
 		"no-answer-state": {"STATE", "State when no agent answers: ok, warning, critical or unknown. Default: critical, and " +

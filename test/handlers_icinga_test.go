@@ -200,7 +200,8 @@ func TestHandlers_icinga_silent(t *testing.T) {
 	}
 	dir := t.TempDir()
 	calls := filepath.Join(dir, "calls")
-	if err := testaid.WriteProgram(filepath.Join(dir, "curl"), []byte("#!/bin/sh\necho >>"+calls+"\nexit 28\n"), 0o755); err != nil {
+	if err := testaid.WriteProgram(filepath.Join(dir, "curl"), []byte("#!/bin/sh\necho >>"+calls+"\nexit 28\n"),
+		0o755); err != nil {
 		t.Fatal(err)
 	}
 	cmd := exec.Command("../packaging/handlers/icinga2")

@@ -254,3 +254,19 @@ tests:
         eval_time: 4m
         exp_samples:
           - {labels: 'ALERTS{alertname="AwaNoAgent", alertstate="firing", severity="critical", job="are-we-alive"}', value: 1}
+
+  - name: local checks fail, one of them under maintenance
+    interval: 5s
+    input_series:
+      - {series: 'up{job="are-we-alive", instance="web1", awa_cluster="c"}', values: '1x60'}
+      - {series: 'awa_check_state{instance="web1", awa_cluster="c", node="web1", check="disk"}', values: '2x60'}
+      - {series: 'awa_check_state{instance="web1", awa_cluster="c", node="web1", check="load"}', values: '3x60'}
+      - {series: 'awa_check_state{instance="web1", awa_cluster="c", node="web1", check="sshd"}', values: '0x60'}
+      - {series: 'awa_check_state{instance="web1", awa_cluster="c", node="db1", check="disk"}', values: '2x60'}
+      - {series: 'awa_node_maintenance{instance="web1", awa_cluster="c", node="db1"}', values: '1x60'}
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 1m
+        exp_samples:
+          - {labels: 'ALERTS{alertname="AwaCheckCritical", alertstate="firing", severity="critical", awa_cluster="c", node="web1", check="disk"}', value: 1}
+          - {labels: 'ALERTS{alertname="AwaCheckWarning", alertstate="firing", severity="warning", awa_cluster="c", node="web1", check="load"}', value: 1}

@@ -14,7 +14,7 @@ function __awa_agent_at
             continue
         end
         switch $word
-            case --my-host --join --agent --host --key-file --config --file --my-name --my-port --ephemeral --listen --cluster-name --watch --ping-timeout --web --on-event --on-event-repeat --notify-url --heartbeat-url --label --for --days --port --source --name --reason --since --data-dir --out --web-nodes --log-format --log-level --role -o --output --node
+            case --my-host --join --agent --host --key-file --config --file --my-name --my-port --ephemeral --listen --cluster-name --watch --ping-timeout --web --on-event --on-event-repeat --notify-url --heartbeat-url --checks --label --for --days --port --source --name --reason --since --data-dir --out --web-nodes --log-format --log-level --role -o --output --node
                 set skip 1
             case '-*'
             case '*'
@@ -79,6 +79,7 @@ complete -c awa-agent -n "__awa_agent_at 'run'" -l log-level -x -a 'debug info w
 complete -c awa-agent -n "__awa_agent_at 'run'" -l on-event-repeat -x -d 'Have the on_event program run again after this time, such as 5m, as long as something is wrong'
 complete -c awa-agent -n "__awa_agent_at 'run'" -l notify-url -x -d 'Whom to tell of problems'
 complete -c awa-agent -n "__awa_agent_at 'run'" -l heartbeat-url -x -d 'URL that the leader calls every minute while it works, for a watcher outside of the cluster'
+complete -c awa-agent -n "__awa_agent_at 'run'" -l checks -x -d 'Commands that check this server, by name'
 complete -c awa-agent -n "__awa_agent_at 'run'" -l label -x -d 'Label of this node'
 complete -c awa-agent -n "__awa_agent_at 'key' 0" -a new -d 'Make the key of a cluster'
 complete -c awa-agent -n "__awa_agent_at 'key' 0" -a check -d 'Derive the check key, which can only read, for monitoring hosts'

@@ -90,6 +90,7 @@ _awa-agent_run() {
         '--on-event-repeat=[Have the on_event program run again after this time, such as 5m, as long as something is wrong]:TIME: ' \
         '--notify-url=[Whom to tell of problems]:URL: ' \
         '--heartbeat-url=[URL that the leader calls every minute while it works, for a watcher outside of the cluster]:URL: ' \
+        '--checks=[Commands that check this server, by name]:JSON: ' \
         '*--label=[Label of this node]:K=V: '
 }
 

@@ -17,6 +17,7 @@ complete -c check_awa -l rtt-warning -x -d 'WARNING for the longest round trip t
 complete -c check_awa -l rtt-critical -x -d 'CRITICAL for the same time'
 complete -c check_awa -l no-majority-state -x -a 'ok warning critical unknown' -d 'State when fewer than a majority of the voters are alive, so that nobody can edit the list'
 complete -c check_awa -l stopped-state -x -d 'State when nodes are offline whose agents said that they were being stopped, and nothing worse holds'
+complete -c check_awa -l checks -x -d 'Worst state that the agents\' local checks can cause'
 complete -c check_awa -l health -x -d 'State when a health code holds, such as LAST_MAJORITY=warning'
 complete -c check_awa -l no-answer-state -x -a 'ok warning critical unknown' -d 'State when no agent answers'
 complete -c check_awa -l timeout-state -x -a 'ok warning critical unknown' -d 'State when no agent answers and the time was over for one of them'

@@ -19,6 +19,7 @@ _check_awa() {
         '--rtt-critical=[CRITICAL for the same time]:RANGE: ' \
         '--no-majority-state=[State when fewer than a majority of the voters are alive, so that nobody can edit the list]:STATE:(ok warning critical unknown)' \
         '--stopped-state=[State when nodes are offline whose agents said that they were being stopped, and nothing worse holds]:STATE: ' \
+        '--checks=[Worst state that the agents'\'' local checks can cause]:STATE: ' \
         '*--health=[State when a health code holds, such as LAST_MAJORITY=warning]:CODE=STATE: ' \
         '--no-answer-state=[State when no agent answers]:STATE:(ok warning critical unknown)' \
         '--timeout-state=[State when no agent answers and the time was over for one of them]:STATE:(ok warning critical unknown)' \

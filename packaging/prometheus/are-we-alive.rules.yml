@@ -81,6 +81,32 @@ groups:
           summary: 'The clock of {{ $labels.node }} is {{ $value | humanizeDuration }} off.'
           description: 'That is what half of the agents see, compared with their own clocks: look at its NTP service.'
 
+      - alert: AwaCheckCritical
+        expr: |
+          max by (awa_cluster, node, check) (
+            awa_check_state
+            unless on (awa_cluster, instance, node) awa_node_maintenance == 1
+          ) == 2
+        for: 15s
+        labels:
+          severity: critical
+        annotations:
+          summary: 'The check {{ $labels.check }} on {{ $labels.node }} is critical.'
+          description: 'check_awa --node {{ $labels.node }} shows its output.'
+
+      - alert: AwaCheckWarning
+        expr: |
+          max by (awa_cluster, node, check) (
+            awa_check_state
+            unless on (awa_cluster, instance, node) awa_node_maintenance == 1
+          ) % 2 == 1
+        for: 15s
+        labels:
+          severity: warning
+        annotations:
+          summary: 'The check {{ $labels.check }} on {{ $labels.node }} warns or has no result.'
+          description: 'check_awa --node {{ $labels.node }} shows its output.'
+
       - alert: AwaNoMajority
         expr: max by (awa_cluster) (awa_majority) == 0
         for: 1m

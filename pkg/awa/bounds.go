@@ -130,7 +130,7 @@ func (s Self) Check() error {
 		checkWord("leader", s.Leader, true),
 		checkWord("version", s.Version, true),
 		checkNumber("db_state", s.State),
-		checkNumber("log_index", s.LogIndex), checkNumber("log_term", s.LogTerm),
+		checkNumber("log_index", s.LogIndex), checkNumber("log_term", s.LogTerm), checkResults(s.Checks),
 	)
 	switch {
 	case err != nil:
@@ -255,7 +255,7 @@ func (n NodeStatus) check() error {
 		checkWord("stage", string(n.Stage), true),
 		checkSpan("rtt_ms", n.RTT), checkSpan("skew_error_ms", n.SkewError),
 		checkTime("since", n.Since),
-		checkNumber("behind", n.Behind),
+		checkNumber("behind", n.Behind), checkResults(n.Checks),
 	)
 	switch {
 	case err != nil:

@@ -90,7 +90,7 @@ type Self struct {
 	// Sees are the ids of the nodes that were not online when it looked last, at
 	// most MaxSees; nil when it has not looked yet.
 	Sees []uint64 `json:"sees"`
-	// Ailing are the ids of the nodes whose agents found conditions of themselves then, at
+	// Ailing are the ids of the nodes whose agents had conditions or checks that were not OK then, at
 	// most MaxSees.
 	Ailing []uint64 `json:"ailing,omitempty"`
 	// Hears are, while many nodes of a long list are away, those that at least two agents have told
@@ -98,6 +98,8 @@ type Self struct {
 	Hears IDSet `json:"hears,omitempty"`
 	// TCP is set when it can watch nodes without an agent.
 	TCP bool `json:"tcp,omitempty"`
+	// Checks are the results of its local checks, by name.
+	Checks []CheckResult `json:"checks,omitempty"`
 }
 
 // IsOriginal reports whether the original program answered.
@@ -166,6 +168,9 @@ type NodeStatus struct {
 	// give or take SkewError. A SkewError of 0 is a skew that is not known.
 	Behind          uint64
 	Skew, SkewError time.Duration
+
+	// Checks are those of an online node, by name. One that was not pinged now has them only while others say that it ails.
+	Checks []CheckResult
 }
 
 // Opinion is what an agent that was asked for a second opinion found out about

@@ -51,7 +51,7 @@ func (n Node) Imported() (source string) {
 	return source
 }
 
-// readPorts reads the value of KeyTCP; null is no ports.
+// readPorts reads the value of KeyTCP; null has none.
 func readPorts(value json.RawMessage) (ports []Port, err error) {
 	if json.Unmarshal(value, &ports) != nil || ports != nil && len(ports) == 0 || len(ports) > MaxPorts {
 		return nil, Faultf(ErrBadInput, "tcp must be an array of 1 to %d ports, such as [22, 443]", MaxPorts)

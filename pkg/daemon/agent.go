@@ -13,6 +13,7 @@ import (
 
 	"are-we-alive/pkg/api/server"
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/checks"
 	"are-we-alive/pkg/events"
 	"are-we-alive/pkg/notify"
 	"are-we-alive/pkg/ratelog"
@@ -30,6 +31,7 @@ type agent struct {
 	watch    *watch.Watcher
 	events   *events.Log
 	notify   *notify.Dispatcher
+	checks   *checks.Runner
 	log      *slog.Logger
 	name     string // as configured; see listedName
 	host     string
@@ -64,7 +66,7 @@ func (a *agent) Self() awa.Self {
 	now := a.clock()
 	self := awa.Self{
 		MacAddr: a.macAddr, Time: now.Unix(), TimeMS: now.UnixMilli(),
-		Instance: a.instance, Version: awa.Version, WebPort: a.webPort, TCP: true,
+		Instance: a.instance, Version: awa.Version, WebPort: a.webPort, TCP: true, Checks: a.checks.Results(),
 		Started: unixAt(a.started, now), Booted: unixAt(a.machine.booted, now), Boot: a.machine.boot,
 	}
 	a.Describe(&self)

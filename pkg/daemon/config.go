@@ -8,6 +8,7 @@ import (
 
 	"are-we-alive/pkg/api"
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/checks"
 	"are-we-alive/pkg/health"
 	"are-we-alive/pkg/notify"
 	"are-we-alive/pkg/replica"
@@ -80,6 +81,8 @@ type Config struct {
 	// it calls Heartbeat, an http or https URL, every minute; the zero URL is none.
 	Notify    []notify.Target
 	Heartbeat notify.URL
+	// Checks are the local checks of this server, by name.
+	Checks []checks.Check
 	// BootID is made again at each start of the machine; "" reads the kernel's.
 	BootID string
 	// StopReason is asked why this agent is being stopped, once it is; nil is a signal.

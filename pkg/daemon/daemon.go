@@ -20,6 +20,7 @@ import (
 	"are-we-alive/pkg/api"
 	"are-we-alive/pkg/api/server"
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/checks"
 	"are-we-alive/pkg/events"
 	"are-we-alive/pkg/notify"
 	"are-we-alive/pkg/replica"
@@ -166,7 +167,7 @@ func (d *Daemon) wire() {
 	d.agent = &agent{
 		store: d.store, log: d.log, name: d.cfg.Name, host: d.cfg.Host, instance: d.instance, macAddr: macAddr(),
 		started: now, machine: thisMachine(now, d.cfg.BootID), clock: d.cfg.Clock, hasKey: d.keys != nil,
-		insecure: d.cfg.insecure(), webPort: d.pagePort(),
+		insecure: d.cfg.insecure(), webPort: d.pagePort(), checks: checks.New(d.log),
 	}
 	d.watch = watch.New(watch.Config{
 		Pinger: d.pings, Nodes: d.store.Nodes, Self: d.agent.Self, Await: d.store.Wait, Heard: d.agent.answered,
@@ -185,6 +186,7 @@ func (d *Daemon) wire() {
 		UID: d.store.Meta().UID, Store: d.store, Voters: d.replica.Voters, Ask: d.client.Notify, Log: d.log,
 	})
 	d.agent.notify = d.notify
+	d.SetChecks(d.cfg.Checks)
 	d.SetOnEvent(d.cfg.OnEvent, d.cfg.OnEventRepeat)
 	d.SetNotify(d.cfg.Notify, d.cfg.Heartbeat)
 	d.server = server.NewServer(d.serverConfig())
@@ -225,6 +227,9 @@ func (d *Daemon) seenNode(n awa.Node) (replica.Seen, bool) {
 	s, ok := d.watch.Seen(n)
 	return replica.Seen{Online: s.Online, Elsewhere: s.Elsewhere, For: s.For, RTT: s.RTT}, ok
 }
+
+// SetChecks replaces the local checks.
+func (d *Daemon) SetChecks(all []checks.Check) { d.agent.checks.Set(all) }
 
 // Addr is the address that the agent listens on.
 func (d *Daemon) Addr() string { return d.ln.Addr().String() }

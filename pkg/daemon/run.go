@@ -43,7 +43,7 @@ func (d *Daemon) Run(ctx context.Context) error {
 	// All parts run at once. They stop from the last phase to the first one, so that no
 	// request under way fails: those of one phase at once.
 	phases := [][]part{
-		{task(d.keepNames), task(d.agent.events.Run), task(d.notify.Run)},
+		{task(d.keepNames), task(d.agent.events.Run), task(d.notify.Run), task(d.agent.checks.Run)},
 		{task(func(replicating context.Context) error { return d.member(ctx, replicating) })},
 		{d.port(d.server, d.ln), d.webPort()},
 		{d.leadership(), d.farewell()},

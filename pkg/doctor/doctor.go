@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/checks"
 )
 
 const (
@@ -71,7 +72,8 @@ type Server struct {
 	Join     []string // host:port each
 	OnEvent  string   // "" for none
 	Notify   bool     // send a test message through it
-	User     User     // that the agent runs as
+	Checks   []checks.Check
+	User     User // that the agent runs as
 
 	// Ask has the cluster's key or a check key; nil when this user can read neither. Keyless has none.
 	Ask, Keyless Asker
@@ -93,7 +95,7 @@ type look struct {
 
 // filesOnly are the looks that ask nobody, in the order in which faults follow from each other.
 func filesOnly() []look {
-	return []look{{"configuration", configFile}, {"key file", keyFile}, {"on_event", onEvent}}
+	return []look{{"configuration", configFile}, {"key file", keyFile}, {"on_event", onEvent}, {"checks", checkPrograms}}
 }
 
 // looks are all of them, in that order too.
@@ -101,7 +103,7 @@ func looks() []look {
 	return []look{
 		{"configuration", configFile}, {"key file", keyFile}, {"disk", disk}, {"agent", agentHere}, {"service", service},
 		{"node list", nodeList}, {"other agents", others}, {"address", fromOutside}, {"clocks", clocks},
-		{"versions", versions}, {"on_event", onEvent},
+		{"versions", versions}, {"on_event", onEvent}, {"checks", localChecks},
 	}
 }
 

@@ -209,10 +209,12 @@ func (h *History) maintenance(now time.Time) (all []found) {
 // or cease to hold. Codes that come and go from one sweep to the next are not listed as events.
 // Those of an agent that is not online are not known to have ceased.
 func (h *History) Swept(nodes []awa.NodeStatus, conditions []awa.Condition) {
-	away := map[string]bool{} // by name
-	for _, n := range nodes {
-		if n.Verdict != awa.Online {
-			away[n.Node.Key()] = true
+	byName := map[string]*awa.NodeStatus{}
+	conditions = slices.Clip(conditions)
+	for i := range nodes {
+		byName[nodes[i].Node.Key()] = &nodes[i]
+		for _, e := range failing(&nodes[i], time.Time{}) {
+			conditions = append(conditions, awa.Condition{Code: e.Code, Agent: e.Node, Text: e.Why})
 		}
 	}
 	h.mu.Lock()
@@ -240,11 +242,14 @@ func (h *History) Swept(nodes []awa.NodeStatus, conditions []awa.Condition) {
 		if !r.told {
 			r.told = true
 			h.log.Add(h.healthEvent(awa.EventRaised, key, r.since, c.Text))
+		} else if checkState(c.Code, c.Text) != checkState(c.Code, r.text) {
+			h.log.Add(h.healthEvent(awa.EventRaised, key, now, c.Text))
 		}
+		r.text = c.Text
 	}
 	for key, r := range h.raised {
 		switch {
-		case holds[key], away[awa.NameKey(key.agent)]:
+		case holds[key], undecided(byName[awa.NameKey(key.agent)], key.code):
 		case !r.told:
 			delete(h.raised, key)
 		case r.ended.IsZero():

@@ -102,7 +102,7 @@ func (c *change) over() bool { return c.event.Severity == awa.SeverityOK }
 // stateOf is what matters of an event: two with the same state need not both be told.
 func stateOf(e MessageEvent) string {
 	if e.Kind == awa.EventFlapping || e.Verdict == "" {
-		return string(e.Kind)
+		return string(e.Kind) + checkState(e.Code, e.Why)
 	}
 	return string(e.Verdict)
 }
@@ -112,6 +112,11 @@ func (n *Notifier) follow(s Sweep) {
 	seen := map[subject]bool{}
 	for i := range s.Nodes {
 		st := &s.Nodes[i]
+		for _, e := range failing(st, s.At) {
+			key := subject{s.ClusterName, 0, e.Code, e.Node}
+			seen[key] = true
+			n.compare(key, e, st.Node.InMaintenance(s.At))
+		}
 		key := subject{s.ClusterName, st.Node.ID, "", st.Node.Name}
 		well := st.Verdict == awa.Online && st.Flapping == 0
 		e, news := n.events[key.node]
@@ -149,7 +154,7 @@ func (n *Notifier) follow(s Sweep) {
 		}
 		e := awa.Event{At: s.At, Kind: awa.EventRemoved, NodeID: key.node, Code: key.code, Node: key.name}
 		if key.code != "" {
-			if st := s.agent(key.name); st != nil && st.Verdict != awa.Online { // nobody knows whether it holds
+			if undecided(s.agent(key.name), key.code) {
 				continue
 			}
 			e.Kind = awa.EventCleared

@@ -218,7 +218,8 @@ func TestProgram_user(t *testing.T) {
 	}
 	defer os.RemoveAll(folder)
 	program := filepath.Join(folder, "program")
-	if err := errors.Join(os.Chmod(folder, 0o755), testaid.WriteProgram(program, []byte("#!/bin/sh\nid -u\n"), 0o755)); err != nil {
+	if err := errors.Join(os.Chmod(folder, 0o755), testaid.WriteProgram(program, []byte("#!/bin/sh\nid -u\n"),
+		0o755)); err != nil {
 		t.Fatal(err)
 	}
 	log := &testaid.Log{}

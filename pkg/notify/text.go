@@ -134,6 +134,9 @@ func headsOf(wrong []events.MessageEvent, still bool) (lines []string) {
 
 // codeText is the sentence of a health code: what is wrong, and what to do.
 func codeText(e events.MessageEvent) string {
+	if name, ok := e.Code.CheckName(); ok {
+		return "check " + name + " on " + e.Node + " is " + e.Why
+	}
 	if e.Why != "" {
 		return e.Why
 	}
@@ -228,7 +231,9 @@ func endsOf(over []events.MessageEvent) []string {
 		if d := time.Duration(max(e.Lasted, e.Away)); d > 0 {
 			lasted = " after " + awa.Ago(d)
 		}
-		switch {
+		switch check, isCheck := e.Code.CheckName(); {
+		case isCheck && e.Kind != awa.EventMaintenance:
+			codes = append(codes, "over"+lasted+": check "+check+" on "+e.Node+" failed")
 		case e.Code != "" && e.Kind != awa.EventMaintenance:
 			was, _, _ := strings.Cut(e.Code.Of(e.Node), ": ")
 			codes = append(codes, "over"+lasted+": "+was)

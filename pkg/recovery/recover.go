@@ -131,7 +131,8 @@ func (s surveyed) beyondReach(own string) error {
 		return fmt.Errorf("%s can't resolve %s, so their agents may run: fix its network, DNS or /etc/hosts, and try again", own,
 			health.SomeOf(s.unresolved))
 	case len(s.unrouted) > 0:
-		return fmt.Errorf("%s has no network to %s, so their agents may run: fix that, and try again", own, health.SomeOf(s.unrouted))
+		return fmt.Errorf("%s has no network to %s, so their agents may run: fix that, and try again", own,
+			health.SomeOf(s.unrouted))
 	case len(s.hanging) > 0:
 		return fmt.Errorf("%s accept connections and do not answer, so their agents may run: look at their logs",
 			health.SomeOf(s.hanging))
@@ -163,7 +164,8 @@ func (s surveyed) unseen(st *store.Store) error {
 		return nil
 	}
 	return fmt.Errorf("%s ran when %s was stopped, which could not reach them: look at the firewall and the routes of %[2]s, "+
-		"and start its agent. If the others have died since, let it run for a minute, stop it, and try again", health.SomeOf(ran), name)
+		"and start its agent. If the others have died since, let it run for a minute, stop it, and try again",
+		health.SomeOf(ran), name)
 }
 
 // survey pings the agents of a list at once, except the one whose list it is.

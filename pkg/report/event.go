@@ -27,6 +27,10 @@ func EventText(e awa.Event) string {
 	case awa.EventSettled:
 		what = "is not flapping any more"
 	}
+	if name, ok := e.Code.CheckName(); ok {
+		what = map[awa.EventKind]string{awa.EventRaised: "failed check ", awa.EventCleared: "stopped failing check "}[e.Kind] +
+			clip(plain(name), awa.MaxWord)
+	}
 	if e.Kind == awa.EventWatching {
 		return watchingText(e)
 	}
@@ -93,7 +97,10 @@ func Happenings(all []awa.Event) (some []Happening) {
 			if one.Kind == awa.EventJoined {
 				one.Why = ""
 			}
-			text := strings.Replace(EventText(one), "is ", "are ", 1)
+			text := EventText(one)
+			if rest, ok := strings.CutPrefix(text, "is "); ok {
+				text = "are " + rest
+			}
 			some[i].Text = spansText(spansOf(nodes), maxWhy) + " " + text
 		}
 	}

@@ -52,6 +52,9 @@ func (r *Result) judge() {
 	if r.rules.Stopped != nil {
 		nodes("Stopped", "offline", *r.rules.Stopped)
 	}
+	for _, f := range r.judgeChecks() {
+		add(f.state, f.text, false)
+	}
 	for _, m := range r.measures() {
 		if state, text := r.measured(m); state != OK {
 			add(state, text, false)

@@ -55,6 +55,10 @@ import (
 //	  behind       int     changes that its list lacks; of an online node only
 //	  skew, skew_error   float   seconds its clock is ahead, give or take; where it is known
 //	  error        string  stage and cause; of the others only
+//	awa_check    tags check, cluster, cluster_name, node; last, one for each local check that is not pending
+//	  agent        string  as above
+//	  state        int     as above
+//	  text         string  the first line of its output
 //
 // A label whose key is that of a tag or field of awa_node, or time, or that
 // begins with label_, becomes a tag with label_ before its key.
@@ -76,6 +80,9 @@ func Influx(w io.Writer, r Result) error {
 		}
 		for _, n := range r.Status.Nodes {
 			r.encodeNode(&e, n)
+		}
+		for _, n := range r.Status.Nodes {
+			r.encodeChecks(&e, n)
 		}
 	}
 	if err := e.Err(); err != nil {
@@ -175,6 +182,23 @@ func (r Result) encodeNode(e *lineprotocol.Encoder, n awa.NodeStatus) {
 		e.AddField("error", stringValue(r.reason(n)))
 	}
 	e.EndLine(r.at)
+}
+
+func (r Result) encodeChecks(e *lineprotocol.Encoder, n awa.NodeStatus) {
+	for _, c := range n.Checks {
+		if c.State == awa.CheckPending {
+			continue
+		}
+		e.StartLine("awa_check")
+		addTag(e, "check", c.Name)
+		addTag(e, "cluster", r.Status.Cluster)
+		addTag(e, "cluster_name", r.Status.ClusterName)
+		addTag(e, "node", n.Node.Name)
+		e.AddField("agent", stringValue(r.Status.Agent))
+		addInt(e, "state", c.State.Number())
+		e.AddField("text", stringValue(c.Text))
+		e.EndLine(r.at)
+	}
 }
 
 // labelPrefix keeps a label from being taken for something else.

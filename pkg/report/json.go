@@ -68,9 +68,10 @@ type objectNode struct {
 	Booted         string      `json:"booted,omitempty"`  // its machine
 	// Goodbye is what its agent said when it was stopped, Flapping how often its verdict changed
 	// lately.
-	Goodbye  *objectGoodbye `json:"goodbye,omitempty"`
-	Flapping int            `json:"flapping,omitempty"`
-	TCP      []awa.Port     `json:"tcp,omitempty"` // of a node without an agent
+	Goodbye  *objectGoodbye    `json:"goodbye,omitempty"`
+	Flapping int               `json:"flapping,omitempty"`
+	TCP      []awa.Port        `json:"tcp,omitempty"` // of a node without an agent
+	Checks   []awa.CheckResult `json:"checks,omitempty"`
 }
 
 type objectGoodbye struct {
@@ -147,7 +148,7 @@ func (r Result) objectNodes() []objectNode {
 		o := objectNode{
 			NodeFields: fields, Verdict: n.Verdict, Problem: r.problem(n), Stage: n.Stage, Error: n.Error,
 			Since: timeText(n.Since),
-			Asked: n.Asked, SeenBy: n.SeenBy, Flapping: n.Flapping, TCP: n.Node.TCP(),
+			Asked: n.Asked, SeenBy: n.SeenBy, Flapping: n.Flapping, TCP: n.Node.TCP(), Checks: n.Checks,
 		}
 		if n.Goodbye != nil {
 			o.Goodbye = &objectGoodbye{timeText(n.Goodbye.At), n.Goodbye.Reason}

@@ -126,6 +126,8 @@ type Rules struct {
 	Stopped *State
 	// Health are the states of the health codes; nil has none of them count.
 	Health map[awa.HealthCode]State
+	// Checks is the worst state that local checks can cause.
+	Checks State
 }
 
 // Counts says how many of the selected nodes are how. The other numbers add up
@@ -179,14 +181,15 @@ type Result struct {
 	// ShowMesh has JSON show who does not see whom.
 	ShowMesh bool
 
-	Asked  []string  // the agents of the command line, as host:port
-	at     time.Time // when it was judged
-	rules  Rules
-	named  bool             // nodes were selected by name
-	voters int              // that are on the list
-	listed map[string]bool  // names of the whole list, by awa.NameKey
-	all    []awa.NodeStatus // that the agent answered with, whichever are selected
-	health []condition
+	Asked   []string  // the agents of the command line, as host:port
+	at      time.Time // when it was judged
+	rules   Rules
+	named   bool             // nodes were selected by name
+	voters  int              // that are on the list
+	listed  map[string]bool  // names of the whole list, by awa.NameKey
+	all     []awa.NodeStatus // that the agent answered with, whichever are selected
+	health  []condition
+	failing map[failedCheck][]awa.NodeStatus
 	// unanswered: nothing answers the agent asked at the address of any other node, so that its
 	// own network may be at fault.
 	unanswered bool

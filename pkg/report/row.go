@@ -96,7 +96,8 @@ func (r Result) whatIs(n awa.NodeStatus, codes []condition, usual string) (state
 	switch {
 	case n.Verdict == awa.Online:
 		state, all = r.measuredOf(n)
-		all = append(all, onlineNotes(n, usual)...)
+		checked, failed := r.checksOf(n)
+		state, all = worse(state, checked), slices.Concat(failed, all, onlineNotes(n, usual))
 	case n.Verdict == awa.Unjudged:
 		state, all = Unknown, []string{n.Error}
 	case n.Verdict == awa.Unreachable:

@@ -46,6 +46,7 @@ var settings = [...]setting{
 		r.Stopped = new(State)
 		return r.Stopped
 	}},
+	{name: "checks", optional: true, state: func(r *Rules) *State { return &r.Checks }},
 }
 
 // The lists of Settings.
@@ -108,7 +109,10 @@ func (e *SettingError) Unwrap() error { return e.Err }
 
 // Parse reads the settings. What is not set has its default. Its error is a *SettingError.
 func (s Settings) Parse() (Rules, Selection, error) {
-	var r Rules
+	r, ofHost := Rules{Checks: Critical}, len(s.lists[settingNode]) == 1
+	if ofHost { // see parseHealth
+		r.Checks = Warning
+	}
 	for _, e := range settings {
 		value, set := s.texts[e.name]
 		if !set {
@@ -124,7 +128,7 @@ func (s Settings) Parse() (Rules, Selection, error) {
 	if *r.Stopped == Critical {
 		r.Stopped = nil
 	}
-	if err := r.parseHealth(s.lists[settingHealth], len(s.lists[settingNode]) == 1); err != nil {
+	if err := r.parseHealth(s.lists[settingHealth], ofHost); err != nil {
 		return Rules{}, Selection{}, &SettingError{settingHealth, err}
 	}
 	sel, err := s.selection()

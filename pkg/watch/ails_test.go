@@ -23,6 +23,7 @@ func TestWatcher_Run_share_ailing_many(t *testing.T) {
 				}
 				if o.ID == n.ID {
 					self.Health = []awa.HealthCode{awa.DiskFull}
+					self.Checks = []awa.CheckResult{{Name: "disk", State: awa.CheckCritical}}
 				}
 			}
 			s.answerAs(n, self)
@@ -32,7 +33,7 @@ func TestWatcher_Run_share_ailing_many(t *testing.T) {
 			c.Swept = func(l watch.Result) {
 				known = 0
 				for _, st := range l.Nodes {
-					if len(st.Ails) > 0 || st.Self != nil && len(st.Self.Health) > 0 {
+					if len(st.Checks) > 0 && (len(st.Ails) > 0 || st.Self != nil && len(st.Self.Health) > 0) {
 						known++
 					}
 				}

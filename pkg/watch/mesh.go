@@ -22,12 +22,13 @@ func (s *sweep) missing() []uint64 {
 	return ids[:min(len(ids), awa.MaxSees)]
 }
 
-// ailing are the ids of the nodes that answered this agent with a health code, awa.MaxSees
+// ailing are the ids of the nodes that answered this agent with a health code or a check that is not OK, awa.MaxSees
 // at most.
 func ailing(nodes []awa.NodeStatus) []uint64 {
 	var ids []uint64
+	notOK := func(c awa.CheckResult) bool { return c.State != awa.CheckOK }
 	for _, n := range nodes {
-		if n.Verdict == awa.Online && n.Self != nil && len(n.Self.Health) > 0 {
+		if n.Verdict == awa.Online && n.Self != nil && (len(n.Self.Health) > 0 || slices.ContainsFunc(n.Checks, notOK)) {
 			ids = append(ids, n.Node.ID)
 		}
 	}

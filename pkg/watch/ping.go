@@ -330,7 +330,7 @@ func (p *ping) answered(st *awa.NodeStatus, a attempt) {
 		st.Verdict, st.Stage, st.Self = awa.Mismatch, awa.StageReply, a.self
 		return
 	}
-	st.Verdict, st.Self, st.RTT = awa.Online, a.self, a.rtt
+	st.Verdict, st.Self, st.RTT, st.Checks = awa.Online, a.self, a.rtt, a.self.Checks
 	st.Skew, st.SkewError = skewOf(*a.self, a.at, a.rtt)
 	if heard := p.s.w.cfg.Heard; heard != nil {
 		heard(st.Node, *a.self)

@@ -267,7 +267,7 @@ func (s *sweep) tell() {
 		}
 		st.Node = s.nodes[i]
 		if g := s.w.sightings[v.id]; r.ails > 0 && st.Verdict == awa.Online && g != nil && g.self != nil {
-			st.Ails = g.self.Health
+			st.Ails, st.Checks = g.self.Health, g.self.Checks
 		}
 	}
 }

@@ -130,7 +130,7 @@ func (s *sweep) excuseSelf() {
 	for i := range s.out {
 		st := &s.out[i]
 		if st.Node.UID == s.ours.UID && st.Node.UID != "" && st.Verdict == awa.Offline && !st.Since.IsZero() {
-			st.Verdict, st.Self = awa.Online, &s.ours
+			st.Verdict, st.Self, st.Checks = awa.Online, &s.ours, s.ours.Checks
 		}
 	}
 }

@@ -34,6 +34,9 @@ func pageData(status awa.ClusterStatus, recent events.Recent, now time.Time, sta
 		if c.For != "" {
 			since += " for " + c.For
 		}
+		if c.Status == "Online" { // red is for the dead
+			c.State = report.Warning
+		}
 		d.Causes = append(d.Causes, page.Cause{Severity: severityOf(c.State), Nodes: c.Nodes, Why: c.Why, Status: since,
 			Since: c.Since, Common: c.Common, Do: c.Do})
 	}
@@ -111,12 +114,12 @@ func pageNode(row report.Row, recent events.Recent, now time.Time) page.Node {
 		Spans: recent.Spans[node.ID], Planned: recent.Planned[node.ID],
 	}
 	switch {
-	case row.State == report.Critical:
+	case row.State == report.Critical && !online:
 		n.State = page.Off
 	case row.State != report.OK:
 		n.State = page.Cut
 	}
-	if online || row.State == report.OK { // else a cause says it
+	if row.State == report.OK { // else a cause says it
 		n.Note = row.Why
 	}
 	if node.InMaintenance(now) {

@@ -74,19 +74,32 @@ func (h *handler) answerStatus(ctx *fasthttp.RequestCtx, s awa.ClusterStatus, ke
 		return err
 	}
 	return h.answerPages(ctx, resultOf(s.Nodes), func() pages {
-		return slicePages(head, tail, s.Nodes, keep, func(n *awa.NodeStatus) any { return wire.NewNodeStatus(shown(*n)) })
+		return slicePages(head, tail, s.Nodes, keep, func(n *awa.NodeStatus) any {
+			return wire.NewNodeStatus(shown(*n, len(s.Nodes) > longStatus))
+		})
 	})
 }
 
-// shown is a node without the hearsay that its agent passes on. Agents alone can use it, and get it by their own
-// pings. While thousands of nodes are away it would make a status larger than its readers take.
-func shown(n awa.NodeStatus) awa.NodeStatus {
-	if n.Self != nil && n.Self.Hears != nil {
+// shown is a node without what would make a status larger than its readers take: the hearsay that its agent passes
+// on, which only agents can use, a second copy of its checks, and in a long list the texts of checks that are OK.
+func shown(n awa.NodeStatus, long bool) awa.NodeStatus {
+	if n.Self != nil && (n.Self.Hears != nil || n.Self.Checks != nil) {
 		self := *n.Self
-		self.Hears, n.Self = nil, &self
+		self.Hears, self.Checks, n.Self = nil, nil, &self
+	}
+	if long {
+		n.Checks = slices.Clone(n.Checks)
+		for i, c := range n.Checks {
+			if !c.State.Fails() {
+				n.Checks[i].Text = ""
+			}
+		}
 	}
 	return n
 }
+
+// longStatus is above how many nodes a status is long.
+const longStatus = 1000
 
 // view answers with what was last seen of the nodes that are not online.
 func (h *handler) view(ctx *fasthttp.RequestCtx, _ awa.Caller) error {

@@ -172,6 +172,18 @@ func nodeFamilies() []family {
 			_ scrape) (float64, bool) {
 			return n.Skew.Seconds(), n.Verdict == awa.Online && n.SkewError > 0
 		})},
+		{"awa_check_state", "State of a local check of an online node: 0 OK, 1 WARNING, 2 CRITICAL, 3 UNKNOWN.",
+			[]string{"node", "check"}, checkStates},
+	}
+}
+
+func checkStates(v scrape, add add) {
+	for _, n := range v.perNode {
+		for _, c := range n.Checks {
+			if c.State != awa.CheckPending {
+				add(float64(c.State.Number()), label(n.Node.Name), c.Name)
+			}
+		}
 	}
 }
 

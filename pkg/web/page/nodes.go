@@ -16,8 +16,8 @@ type State string
 
 // The states, the worst first.
 const (
-	Off  State = "off" // it counts as critical
-	Cut  State = "cut" // it counts as a warning
+	Off  State = "off" // it is dead
+	Cut  State = "cut" // it lives, and has a problem
 	Rest State = "mnt" // it is under maintenance
 	Up   State = ""
 )

@@ -68,10 +68,11 @@ type NodeStatus struct {
 	SkewMS      float64     `json:"skew_ms,omitempty"`       // its clock's, against that of the agent that looked
 	SkewErrorMS float64     `json:"skew_error_ms,omitempty"` // of skew_ms, either way; none: it is not known
 	// Goodbye is what the agent of a node that is not online said last, if it did.
-	Goodbye  *awa.Goodbye `json:"goodbye,omitempty"`
-	Flapping int          `json:"flapping,omitempty"` // changes of the verdict, of a node that is flapping
-	Status   *awa.Self    `json:"status"`
-	TCP      []awa.Port   `json:"tcp,omitempty"` // of a node without an agent
+	Goodbye  *awa.Goodbye      `json:"goodbye,omitempty"`
+	Flapping int               `json:"flapping,omitempty"` // changes of the verdict, of a node that is flapping
+	Status   *awa.Self         `json:"status"`
+	TCP      []awa.Port        `json:"tcp,omitempty"` // of a node without an agent
+	Checks   []awa.CheckResult `json:"checks,omitempty"`
 }
 
 // NewStatusBody returns a status as GET /v1/status does.
@@ -100,7 +101,7 @@ func NewNodeStatus(n awa.NodeStatus) NodeStatus {
 		NodeFields: awa.NodeFields(n.Node), Verdict: n.Verdict, Stage: n.Stage, Error: n.Error, RTTMS: toMS(n.RTT),
 		Since: timeText(n.Since), Told: n.Told, Asked: n.Asked, SeenBy: n.SeenBy, Behind: n.Behind, SkewMS: toMS(n.Skew),
 		SkewErrorMS: toMS(n.SkewError), Goodbye: inUTC(n.Goodbye), Flapping: n.Flapping, Status: n.Self,
-		TCP: n.Node.TCP(),
+		TCP: n.Node.TCP(), Checks: n.Checks,
 	}
 }
 
@@ -125,7 +126,7 @@ func (b StatusBody) Status() awa.ClusterStatus {
 			Self:  n.Status,
 			Told:  n.Told,
 			Asked: n.Asked, SeenBy: n.SeenBy, Behind: n.Behind, Skew: fromMS(n.SkewMS), SkewError: fromMS(n.SkewErrorMS),
-			Goodbye: n.Goodbye, Flapping: n.Flapping,
+			Goodbye: n.Goodbye, Flapping: n.Flapping, Checks: n.Checks,
 		}
 	}
 	return s

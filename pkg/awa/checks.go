@@ -1,0 +1,72 @@
+package awa
+
+import (
+	"fmt"
+	"strings"
+)
+
+// Limits of the local checks of one agent.
+const (
+	MaxChecks    = 20
+	MaxCheckName = 32
+	MaxCheckText = 200 // bytes
+)
+
+// CheckState is the state of a local check.
+type CheckState string
+
+// The states. A check is pending after its agent's start, until it has succeeded once or failed in all attempts.
+const (
+	CheckOK       CheckState = "ok"
+	CheckWarning  CheckState = "warning"
+	CheckCritical CheckState = "critical"
+	CheckUnknown  CheckState = "unknown"
+	CheckPending  CheckState = "pending"
+)
+
+// Fails reports whether the state is a problem.
+func (s CheckState) Fails() bool { return s != CheckOK && s != CheckPending }
+
+// Number returns the state as a plugin's exit code.
+func (s CheckState) Number() int {
+	switch s {
+	case CheckOK, CheckPending:
+		return 0
+	case CheckWarning:
+		return 1
+	case CheckCritical:
+		return 2
+	}
+	return 3
+}
+
+// CheckResult is what a local check of an agent came to.
+type CheckResult struct {
+	Name  string     `json:"name"`
+	State CheckState `json:"state"`
+	Text  string     `json:"text,omitempty"` // the first line of its output, without perfdata; left to CleanText
+}
+
+// checkPrefix begins the code of a local check in events.
+const checkPrefix = "CHECK:"
+
+// Code returns the code by which events name the check: "CHECK:disk".
+func (c CheckResult) Code() HealthCode { return HealthCode(checkPrefix + c.Name) }
+
+// CheckName returns the name of the local check that a code is of, if it is of one.
+func (c HealthCode) CheckName() (name string, ok bool) {
+	return strings.CutPrefix(string(c), checkPrefix)
+}
+
+func checkResults(all []CheckResult) error {
+	if len(all) > MaxChecks {
+		return fmt.Errorf("checks has %d elements: at most %d are allowed", len(all), MaxChecks)
+	}
+	for i, c := range all {
+		if CheckName(c.Name) != nil || len(c.Name) > MaxCheckName || i > 0 && c.Name <= all[i-1].Name ||
+			len(c.Text) > MaxCheckText || checkWord("state", string(c.State), false) != nil {
+			return fmt.Errorf("element %d of checks is out of its limits, or not sorted by name", i)
+		}
+	}
+	return nil
+}

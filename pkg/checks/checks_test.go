@@ -1,0 +1,131 @@
+package checks
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"reflect"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/awatest/testaid"
+)
+
+func mustParse(t *testing.T, text string) []Check {
+	t.Helper()
+	var c Config
+	if err := c.UnmarshalText([]byte(text)); err != nil {
+		t.Fatal(err)
+	}
+	return c.Checks
+}
+
+func TestConfig(t *testing.T) {
+	got := mustParse(t, `{"b": "p -w 10% 'a; b' $HOME *", "#c": 1, "a": {"args": ["p"], "interval": "5s", "attempts": 1}}`)
+	want := []Check{{"a", []string{"p"}, 5 * time.Second, 5 * time.Second, 1},
+		{"b", []string{"p", "-w", "10%", "a; b", "$HOME", "*"}, time.Minute, 30 * time.Second, 3}}
+	if !reflect.DeepEqual(got, want) {
+		t.Errorf("it reads %+v", got)
+	}
+	for text, want := range map[string]string{
+		`["secret"]`:                               "must be an object",
+		`{"a b": "p"}`:                             "name it with",
+		`{"a": " "}`:                               "name a program",
+		`{"a": "p secret | q"}`:                    "no shell",
+		`{"a": "p 'secret"}`:                       "no shell",
+		`{"a": {"args": ["p"], "every": "1m"}}`:    "write a command",
+		`{"a": {"args": ["p"], "interval": "60"}}`: "set interval",
+		`{"a": {"args": ["p"], "timeout": "2m"}}`:  "set timeout to a time from 1s to 1m",
+		`{"a": {"args": ["p"], "attempts": 0}}`:    "set attempts",
+	} {
+		if got := fmt.Sprint(new(Config).UnmarshalText([]byte(text))); !strings.Contains(got, want) || strings.Contains(got,
+			"secret") {
+			t.Errorf("%s: %s", text, got)
+		}
+	}
+}
+
+func TestCheck_run(t *testing.T) {
+	sh := func(script string) []string { return []string{"sh", "-c", script} }
+	for name, test := range map[string]struct {
+		args []string
+		want string
+	}{
+		"a plugin":          {sh("echo noise >&2; echo 'DISK OK; | a=1'; echo more"), "ok: DISK OK"},
+		"a warning":         {sh("echo low >&2; exit 1"), "warning: low"},
+		"says nothing":      {sh("exit 7"), "critical: exit status 7"},
+		"a stopped service": {sh("echo inactive; exit 3"), "critical: inactive"},
+		"wrong arguments":   {sh("echo what; echo Usage:; exit 3"), "unknown: what"},
+		"crashes":           {sh("kill -9 $$"), "unknown: signal: killed"},
+		"a long line":       {sh(`printf '\033%0198däh' 0`), "ok: ?" + strings.Repeat("0", 198)},
+		"hangs":             {sh("sleep 1000"), "unknown: it did not end within 100ms, and was killed"},
+		"forks":             {sh("sleep 1000 & echo full; exit 2"), "critical: full"},
+		"floods":            {[]string{"yes"}, "unknown: it wrote more than 64 KiB"},
+		"is missing":        {[]string{"check_x"}, "unknown: there is no program check_x: install it, or name it with its folder"},
+		"is not executable": {[]string{"/etc/passwd"}, "unknown: /etc/passwd is not executable: chmod 755 /etc/passwd"},
+	} {
+		c := Check{Args: test.args, Timeout: time.Minute}
+		if name == "hangs" {
+			c.Timeout = 100 * time.Millisecond
+		}
+		if got := c.run(t.Context()); string(got.State)+": "+got.Text != test.want {
+			t.Errorf("%s: %+v", name, got)
+		}
+	}
+}
+
+// A letter is the state of an attempt, and below it the state that counts then.
+func TestRunner_attempts(t *testing.T) {
+	states := map[rune]awa.CheckState{'o': awa.CheckOK, 'w': awa.CheckWarning, 'c': awa.CheckCritical}
+	for attempts, want := range map[string]string{
+		"occocccoocooo": "oooooocccccco",
+		"cccwww":        "ppcccw",
+		"co":            "po",
+		"owcwcw":        "ooowww",
+	} {
+		r, got := New(slog.New(slog.DiscardHandler)), ""
+		for _, letter := range attempts {
+			r.Set(mustParse(t, `{"a": "p"}`)) // a reload changes nothing
+			r.note(r.all[0], awa.CheckResult{State: states[letter]})
+			got += string(r.Results()[0].State[0])
+		}
+		if got != want {
+			t.Errorf("%s counts as %s", attempts, got)
+		}
+	}
+}
+
+func TestRunner_times(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r, began := New(slog.New(slog.DiscardHandler)), time.Now()
+		var runs testaid.Log
+		r.run = func(c Check, ctx context.Context) awa.CheckResult {
+			second := int(time.Since(began).Seconds())
+			fmt.Fprintf(&runs, "%s%d ", c.Name, second)
+			switch {
+			case second > 300:
+				<-ctx.Done()
+			case c.Name == "a" && second > 60 && second <= 150:
+				return awa.CheckResult{State: awa.CheckCritical}
+			}
+			return awa.CheckResult{State: awa.CheckOK}
+		}
+		r.Set(mustParse(t, `{"a": "p", "b": "p", "c": "p"}`))
+		go r.Run(t.Context())
+		for _, step := range []struct {
+			second time.Duration
+			want   awa.CheckState
+		}{{149, awa.CheckOK}, {151, awa.CheckCritical}, {196, awa.CheckOK}, {479, awa.CheckOK}, {481, awa.CheckUnknown}} {
+			time.Sleep(time.Until(began.Add(step.second * time.Second))) // of the bubble's clock
+			if got := r.Results()[0]; got.State != step.want {
+				t.Errorf("after %d s it is %+v", step.second, got)
+			}
+		}
+		if !strings.HasPrefix(runs.String(), "a0 b0 c0 c20 b40 a60 c80 b100 a120 a135 ") {
+			t.Errorf("the runs are %s", &runs)
+		}
+	})
+}

@@ -1,0 +1,60 @@
+package doctor
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/checks"
+	"are-we-alive/pkg/command"
+)
+
+// localChecks says how the agent's checks are. It runs none.
+func localChecks(_ context.Context, e *exam) (found []Finding) {
+	for _, c := range e.Checks {
+		f := e.checkProgram(c)
+		if self := e.local().self; !isFault(f) && self.UID != "" {
+			f = e.checkResult(c, self.Checks)
+		}
+		found = append(found, f...)
+	}
+	return found
+}
+
+func (e *exam) checkResult(c checks.Check, all []awa.CheckResult) []Finding {
+	i := slices.IndexFunc(all, func(r awa.CheckResult) bool { return r.Name == c.Name })
+	if i < 0 {
+		return fault("The agent does not know the check "+c.Name, "Have it read its configuration"+e.byHand("restart"),
+			e.then("reload")...)
+	}
+	text, remedy := "The check "+c.Name+" is "+string(all[i].State), "Fix what it reports, or correct its command"
+	if !all[i].State.Fails() {
+		return fine(text)
+	}
+	if hidden := e.hidden(c.Args[0]); hidden != "" {
+		remedy = "The service doesn't see " + hidden + ": install the program in /usr/local/bin"
+	}
+	return fault(text+": "+awa.CleanText(all[i].Text), remedy)
+}
+
+// checkPrograms says whether the agent can run the programs of its checks.
+func checkPrograms(_ context.Context, e *exam) (found []Finding) {
+	for _, c := range e.Checks {
+		found = append(found, e.checkProgram(c)...)
+	}
+	return found
+}
+
+func (e *exam) checkProgram(c checks.Check) []Finding {
+	text := "The agent can't run the check " + c.Name + ": "
+	path, err := c.Program(e.User.UID)
+	if err == nil {
+		return fine("The program of the check " + c.Name + " is " + path)
+	}
+	f := &command.Fault{Cause: err.Error()}
+	if errors.As(err, &f); f.On != "" {
+		return fault(text+f.Cause, "Correct that", f.Remedy+" "+Quote(f.On))
+	}
+	return fault(text+f.Cause, "Install the program, or correct its path", e.Edit("checks"))
+}
