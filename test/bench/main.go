@@ -10,7 +10,6 @@
 package main
 
 import (
-	"are-we-alive/pkg/awa"
 	"context"
 	"errors"
 	"flag"
@@ -24,6 +23,8 @@ import (
 	"strings"
 	"syscall"
 	"time"
+
+	"are-we-alive/pkg/awa"
 )
 
 // config is what is measured, and for how long.
@@ -62,6 +63,8 @@ func parts() []part {
 		{"plugin", "whole processes of check_awa and check_http, one after the other", plugin},
 		{"plugin-tls", "the same with TLS and a certificate on both sides", pluginTLS},
 		{"idle", "three idle awa-agent processes, all voters, default timing", idle},
+		{"agentless", "an awa-agent process and 1,000 nodes without an agent", agentless},
+		{"checks", "idle awa-agent processes with and without local checks", localChecks},
 	}
 }
 
