@@ -349,8 +349,8 @@ func (c *cluster) killLeader(leader *agent, told *notices) {
 	c.t.Error("no log says that the handler was run")
 }
 
-// crowd answers pings as nodes of a list that no agent registered.
-type crowd struct {
+// fakeNodes answers pings as nodes of a list that no agent registered.
+type fakeNodes struct {
 	t       *testing.T
 	of      *agent // whose list it is
 	servers []*http.Server
@@ -358,11 +358,11 @@ type crowd struct {
 	delay   atomic.Int64 // of an answer, in nanoseconds
 }
 
-// newCrowd opens so many ports, adds their nodes c1, c2, … to the list of an agent, and
+// newFakeNodes opens so many ports, adds their nodes c1, c2, … to the list of an agent, and
 // waits until it sees them.
-func newCrowd(t *testing.T, a *agent, n int) *crowd {
+func newFakeNodes(t *testing.T, a *agent, n int) *fakeNodes {
 	t.Helper()
-	c := &crowd{t: t, of: a}
+	c := &fakeNodes{t: t, of: a}
 	for range n {
 		c.add()
 	}
@@ -383,7 +383,7 @@ func newCrowd(t *testing.T, a *agent, n int) *crowd {
 }
 
 // add opens a port, and adds its node to the list.
-func (c *crowd) add() {
+func (c *fakeNodes) add() {
 	c.t.Helper()
 	name, uid := fmt.Sprintf("c%d", len(c.servers)+1), fmt.Sprintf("u%d", len(c.servers)+1)
 	ln, err := net.Listen("tcp", testaid.FreeAddr(c.t)) // where nobody else's agent answers once it is closed
@@ -409,7 +409,7 @@ func (c *crowd) add() {
 }
 
 // die closes the ports of some nodes at once, and every connection to them.
-func (c *crowd) die(from, to int) {
+func (c *fakeNodes) die(from, to int) {
 	for _, s := range c.servers[from:to] {
 		s.Close()
 	}
@@ -423,7 +423,7 @@ func TestEvents_massDeath(t *testing.T) {
 	a := newAgent(t, "a1", "--first", "--on-event", told.program)
 	a.start()
 	(&cluster{t: t, agents: []*agent{a}}).awaitNodes(1)
-	c := newCrowd(t, a, 45)
+	c := newFakeNodes(t, a, 45)
 	told.await(0)
 	c.die(0, 40)
 	told.await(20*time.Second, "40 offline")
@@ -475,7 +475,7 @@ func sweeps(t *testing.T, a *agent, n int) time.Duration {
 }
 
 // A thousand callers at once share a sweep, and get one answer.
-func TestCheck_crowd(t *testing.T) {
+func TestCheck_manyCallers(t *testing.T) {
 	t.Parallel()
 	a := newAgent(t, "a1", "--first", "--watch", "1h", "--web", "127.0.0.1:0")
 	a.start()
@@ -484,7 +484,7 @@ func TestCheck_crowd(t *testing.T) {
 		_, err := a.status(false)
 		return err
 	})
-	c := &crowd{t: t, of: a} // which nobody sweeps before
+	c := &fakeNodes{t: t, of: a} // which nobody sweeps before
 	c.add()
 	c.delay.Store(int64(200 * time.Millisecond))
 	const callers = 1000

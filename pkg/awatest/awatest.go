@@ -82,13 +82,13 @@ func WithKey(keys ...trust.Key) Option { return func(o *options) { o.keys = keys
 // one agent isn't started and stopped at once; those that fail end the test,
 // so only Edit may be called outside the test's own goroutine.
 type Cluster struct {
-	t      testing.TB
-	opts   options
-	net    *network
-	client *api.Client
-	keys   *trust.Keyring // the client's; nil without a key
-	file   string         // of the keys, "" without
-	ledger ledger
+	t        testing.TB
+	opts     options
+	net      *network
+	client   *api.Client
+	keys     *trust.Keyring // the client's; nil without a key
+	file     string         // of the keys, "" without
+	outcomes outcomes
 
 	mu     sync.Mutex
 	agents []*agent
@@ -119,7 +119,7 @@ func New(t testing.TB, n int, opts ...Option) *Cluster {
 	for _, o := range opts {
 		o(&c.opts)
 	}
-	c.ledger.keys = map[string]*account{}
+	c.outcomes.keys = map[string]*account{}
 	folder := t.TempDir() // is removed after the clean-up below
 	c.takeKey(folder)
 	c.client = api.NewClient(c.asks())

@@ -126,7 +126,7 @@ func (c *Cluster) settle() error {
 	if err != nil {
 		return err
 	}
-	return c.ledger.check(changes)
+	return c.outcomes.check(changes)
 }
 
 // registered fails while an agent does not stand on its own list as it is.
@@ -280,7 +280,7 @@ func (c *Cluster) checkFolders() error {
 			return fmt.Errorf("the data folders of agents 0 and %d: %w", i, err)
 		}
 	}
-	return c.ledger.check(first)
+	return c.outcomes.check(first)
 }
 
 // checkFolder returns the changes in a data folder, and fails when its nodes are

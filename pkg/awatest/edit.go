@@ -10,8 +10,8 @@ import (
 	"are-we-alive/pkg/awa"
 )
 
-// ledger keeps what became of each edit, as its client was answered.
-type ledger struct {
+// outcomes keeps what became of each edit, as its client was answered.
+type outcomes struct {
 	mu   sync.Mutex
 	keys map[string]*account // by idempotency key
 }
@@ -33,7 +33,7 @@ func (c *Cluster) Edit(ctx context.Context, i int, e awa.Edit) (uint64, awa.Node
 		e.Key = awa.NewUID()
 	}
 	id, node, err := c.client.Edit(ctx, c.Addr(i), e, 0)
-	if problem := c.ledger.note(e.Key, id, node, err); problem != nil {
+	if problem := c.outcomes.note(e.Key, id, node, err); problem != nil {
 		c.t.Errorf("edit %s at agent %d: %v", e.Data, i, problem)
 	}
 	return id, node, err
@@ -41,10 +41,10 @@ func (c *Cluster) Edit(ctx context.Context, i int, e awa.Edit) (uint64, awa.Node
 
 // Acknowledged is how many edits have been so far.
 func (c *Cluster) Acknowledged() int {
-	c.ledger.mu.Lock()
-	defer c.ledger.mu.Unlock()
+	c.outcomes.mu.Lock()
+	defer c.outcomes.mu.Unlock()
 	n := 0
-	for _, a := range c.ledger.keys {
+	for _, a := range c.outcomes.keys {
 		if a.acked != 0 {
 			n++
 		}
@@ -53,7 +53,7 @@ func (c *Cluster) Acknowledged() int {
 }
 
 // note takes an answer in. It reports when it contradicts an earlier one.
-func (l *ledger) note(key string, id uint64, node awa.Node, err error) error {
+func (l *outcomes) note(key string, id uint64, node awa.Node, err error) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	a := l.keys[key]
@@ -83,7 +83,7 @@ func Unknown(err error) bool {
 }
 
 // check compares a list with what the clients were answered.
-func (l *ledger) check(changes []awa.Change) error {
+func (l *outcomes) check(changes []awa.Change) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	made := map[string]awa.Change{}
@@ -170,7 +170,7 @@ func (c *Cluster) MustEdit(i int, e awa.Edit) (uint64, awa.Node) {
 // Forget drops what clients were answered so far, for a test that founds the list
 // again from a backup.
 func (c *Cluster) Forget() {
-	c.ledger.mu.Lock()
-	defer c.ledger.mu.Unlock()
-	clear(c.ledger.keys)
+	c.outcomes.mu.Lock()
+	defer c.outcomes.mu.Unlock()
+	clear(c.outcomes.keys)
 }

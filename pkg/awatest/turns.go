@@ -8,9 +8,9 @@ import (
 	"are-we-alive/pkg/awatest/testaid"
 )
 
-// crowded is how many processes share a core where clusters run one after the other: agents that get too little of it
+// overloaded is how many processes share a core where clusters run one after the other: agents that get too little of it
 // lose their leaders, and find each other dead.
-const crowded = 6
+const overloaded = 6
 
 // turns are the tests of this process that have a cluster, and how many.
 var turns = struct {
@@ -37,7 +37,7 @@ func takeTurn(t testing.TB) {
 func tryTurn(t testing.TB) bool {
 	turns.mu.Lock()
 	defer turns.mu.Unlock()
-	if len(turns.tests) > 0 && turns.tests[t] == 0 && testaid.Crowd() > crowded {
+	if len(turns.tests) > 0 && turns.tests[t] == 0 && testaid.LoadPerCore() > overloaded {
 		return false
 	}
 	turns.tests[t]++

@@ -373,19 +373,20 @@ func TestRetire_MajorityConfirms(t *testing.T) {
 		answers []awa.Self
 		retires bool
 	}{
-		"all say so":                      {voters: 2, answers: []awa.Self{without(1), without(2)}, retires: true},
-		"one of two is away":              {voters: 2, answers: []awa.Self{without(1)}},
-		"one of two says otherwise":       {voters: 2, answers: []awa.Self{without(1), with(2)}},
-		"three of four":                   {voters: 4, answers: []awa.Self{without(1), without(2), without(4)}, retires: true},
-		"two of four":                     {voters: 4, answers: []awa.Self{without(1), without(2), with(3)}},
-		"the other of two voters":         {voters: 1, answers: []awa.Self{without(1)}, retires: true},
-		"an older configuration":          {voters: 1, answers: []awa.Self{says(1, 1, held, 1)}},
-		"the next configuration":          {voters: 1, answers: []awa.Self{says(1, 1, held+1, 1)}, retires: true},
-		"a liar among three":              {voters: 2, answers: []awa.Self{says(1, 1, 1<<62, 1), with(2)}},
-		"voters of before, by the leader": {voters: 2, answers: []awa.Self{without(1), says(2, 1, 0)}, retires: true},
-		"a voter of before, a liar":       {voters: 2, answers: []awa.Self{says(1, 1, 1<<62, 1), says(2, 2, 0)}},
-		"two newer configurations":        {voters: 2, answers: []awa.Self{without(1), says(2, 1, 30, 1)}, retires: true},
-		"nobody else votes":               {},
+		"all say so":                {voters: 2, answers: []awa.Self{without(1), without(2)}, retires: true},
+		"one of two is away":        {voters: 2, answers: []awa.Self{without(1)}},
+		"one of two says otherwise": {voters: 2, answers: []awa.Self{without(1), with(2)}},
+		"three of four": {voters: 4, answers: []awa.Self{without(1), without(2), without(4)},
+			retires: true},
+		"two of four":                          {voters: 4, answers: []awa.Self{without(1), without(2), with(3)}},
+		"the other of two voters":              {voters: 1, answers: []awa.Self{without(1)}, retires: true},
+		"an older configuration":               {voters: 1, answers: []awa.Self{says(1, 1, held, 1)}},
+		"the next configuration":               {voters: 1, answers: []awa.Self{says(1, 1, held+1, 1)}, retires: true},
+		"one that is wrong among three":        {voters: 2, answers: []awa.Self{says(1, 1, 1<<62, 1), with(2)}},
+		"voters of before, by the leader":      {voters: 2, answers: []awa.Self{without(1), says(2, 1, 0)}, retires: true},
+		"a voter of before, one that is wrong": {voters: 2, answers: []awa.Self{says(1, 1, 1<<62, 1), says(2, 2, 0)}},
+		"two newer configurations":             {voters: 2, answers: []awa.Self{without(1), says(2, 1, 30, 1)}, retires: true},
+		"nobody else votes":                    {},
 	} {
 		t.Run(name, func(t *testing.T) {
 			c := newTestConsensus(t, testlist.New(t, nil), t.TempDir())

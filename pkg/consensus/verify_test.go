@@ -26,10 +26,10 @@ func TestExamine(t *testing.T) {
 		warn bool
 	}{
 		"those of the log":                 {held: awa.VoterSet{Index: 7, UIDs: []string{"new"}}, kept: true},
-		"others at that place":             {held: awa.VoterSet{Index: 7, UIDs: []string{"liar"}}, warn: true},
-		"others at that of an edit":        {held: awa.VoterSet{Index: 6, UIDs: []string{"liar"}}, warn: true},
-		"others at a place beyond the log": {held: awa.VoterSet{Index: 99, UIDs: []string{"liar"}}, warn: true},
-		"others at that of the snapshot":   {held: awa.VoterSet{Index: 5, UIDs: []string{"liar"}}},
+		"others at that place":             {held: awa.VoterSet{Index: 7, UIDs: []string{"other"}}, warn: true},
+		"others at that of an edit":        {held: awa.VoterSet{Index: 6, UIDs: []string{"other"}}, warn: true},
+		"others at a place beyond the log": {held: awa.VoterSet{Index: 99, UIDs: []string{"other"}}, warn: true},
+		"others at that of the snapshot":   {held: awa.VoterSet{Index: 5, UIDs: []string{"other"}}},
 		"those of before the snapshot":     {held: awa.VoterSet{Index: 4, UIDs: []string{"old"}}},
 		"none":                             {},
 	} {

@@ -17,9 +17,9 @@ import (
 	"are-we-alive/pkg/trust"
 )
 
-// crowd is strangers who hold connections to an agent, and connect again a
+// connectionHolders is strangers who hold connections to an agent, and connect again a
 // second after they were thrown out.
-type crowd struct {
+type connectionHolders struct {
 	addr string
 	all  sync.WaitGroup
 	ctx  context.Context
@@ -28,7 +28,7 @@ type crowd struct {
 
 // join adds strangers from some addresses. Once a second each sends its next
 // bytes.
-func (c *crowd) join(n int, from []string, next func(i int) []byte) {
+func (c *connectionHolders) join(n int, from []string, next func(i int) []byte) {
 	for i := range n {
 		c.all.Go(func() {
 			dialer := net.Dialer{LocalAddr: &net.TCPAddr{IP: net.ParseIP(from[i%len(from)])}}
@@ -48,7 +48,7 @@ func (c *crowd) join(n int, from []string, next func(i int) []byte) {
 }
 
 // bother holds a connection until it is closed or the test ends.
-func (c *crowd) bother(conn net.Conn, tick <-chan time.Time, next func(i int) []byte) {
+func (c *connectionHolders) bother(conn net.Conn, tick <-chan time.Time, next func(i int) []byte) {
 	defer conn.Close()
 	closed := make(chan struct{})
 	c.all.Go(func() {
@@ -75,7 +75,7 @@ func (c *crowd) bother(conn net.Conn, tick <-chan time.Time, next func(i int) []
 	}
 }
 
-func (c *crowd) end() {
+func (c *connectionHolders) end() {
 	c.stop()
 	c.all.Wait()
 }
@@ -102,7 +102,7 @@ func TestDaemon_slowAndHostileClients(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			c := awatest.New(t, 1, awatest.WithKey(keys...))
 			before := measure()
-			strangers := &crowd{addr: c.Addr(0)}
+			strangers := &connectionHolders{addr: c.Addr(0)}
 			strangers.ctx, strangers.stop = context.WithCancel(t.Context())
 			defer strangers.end()
 			begin := []byte("GET /v1/status HTTP/1.1\r\nHost: aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa\r\n\r\n")

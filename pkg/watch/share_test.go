@@ -246,12 +246,12 @@ func TestWatcher_Run_share_many(t *testing.T) {
 		for _, n := range lied {
 			lies = append(lies, n.ID)
 		}
-		liar := false
+		oneIsWrong := false
 		for _, n := range s.list {
 			self := s.selfs[n.Addr()]
 			switch {
-			case !liar && s.share.Has(n.ID):
-				liar = true
+			case !oneIsWrong && s.share.Has(n.ID):
+				oneIsWrong = true
 				self.Sees, self.Hears = append(slices.Repeat(lies, 2), lies...), awa.NewIDSet(slices.Values(lies))
 			case n.ID%2 == 0:
 				self.Hears = awa.NewIDSet(slices.Values(heard))

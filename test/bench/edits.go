@@ -67,9 +67,9 @@ func edits(ctx context.Context, b *bench) (err error) {
 
 // editFigures are those of all runs.
 type editFigures struct {
-	took, passedOn []time.Duration // each edit of one writer, at the leader and at another voter
-	alone, crowd   []float64       // edits per second
-	cpu            []float64       // ms of an edit
+	took, passedOn  []time.Duration // each edit of one writer, at the leader and at another voter
+	alone, together []float64       // edits per second
+	cpu             []float64       // ms of an edit
 }
 
 // round measures everything once, for d each.
@@ -79,11 +79,11 @@ func (f *editFigures) round(ctx context.Context, d time.Duration, e *editors, di
 		return err
 	}
 	f.took, f.alone = append(f.took, some...), append(f.alone, rate(some))
-	perSecond, each, err := inCrowd(d, func(writer, i int) error { return e.update(ctx, e.leader, writer, i) })
+	perSecond, each, err := allAtOnce(d, func(writer, i int) error { return e.update(ctx, e.leader, writer, i) })
 	if err = errors.Join(err, e.quiet(ctx)); err != nil {
 		return err
 	}
-	f.crowd, f.cpu = append(f.crowd, perSecond), append(f.cpu, ms(each))
+	f.together, f.cpu = append(f.together, perSecond), append(f.cpu, ms(each))
 	some, err = e.alone(ctx, d/3, e.other, disk)
 	f.passedOn = append(f.passedOn, some...)
 	return err
@@ -99,7 +99,7 @@ func (f *editFigures) report(b *bench, disk *yardstick) {
 	b.figure("… and in fdatasyncs (in place)", fmt.Sprintf("%.1f", float64(edit)/float64(inPlace)))
 	b.figure("edit at another voter, 1 writer, p50", fmt.Sprintf("%.2f ms", ms(median(f.passedOn))))
 	b.figure("1 writer", fmt.Sprintf("%.0f edits/s", median(f.alone)))
-	b.atLeast("64 writers", median(f.crowd), 500, "%.0f edits/s")
+	b.atLeast("64 writers", median(f.together), 500, "%.0f edits/s")
 	b.figure("64 writers, CPU time of an edit, agents and writers", fmt.Sprintf("%.3f ms", median(f.cpu)))
 }
 
@@ -177,10 +177,10 @@ func rate(took []time.Duration) float64 {
 	return float64(len(took)) / all.Seconds()
 }
 
-// inCrowd lets all writers work at once. It returns how often they did so per second, and the CPU
+// allAtOnce lets all writers work at once. It returns how often they did so per second, and the CPU
 // time that each took in all of this process, which says more than the former while others use the
 // machine.
-func inCrowd(d time.Duration, work func(writer, i int) error) (perSecond float64, each time.Duration, err error) {
+func allAtOnce(d time.Duration, work func(writer, i int) error) (perSecond float64, each time.Duration, err error) {
 	var writers errgroup.Group
 	var done atomic.Int64
 	begin, used := time.Now(), cpuUsed()

@@ -29,10 +29,10 @@ import (
 	"are-we-alive/test/program"
 )
 
-// liar is what sits at an agent's address: with a key a member of the cluster,
+// fakeAgent is what sits at an agent's address: with a key a member of the cluster,
 // since nobody else is believed there. It answers as is set for each path, and
 // any other ping as an agent does.
-type liar struct {
+type fakeAgent struct {
 	name string
 	addr string
 	self map[string]any // its answer to a ping
@@ -42,9 +42,9 @@ type liar struct {
 	edits atomic.Int64
 }
 
-// newLiar starts a liar that is called name and belongs to a's cluster, if a is
+// newFakeAgent starts a fake agent that is called name and belongs to a's cluster, if a is
 // not nil. at is its address, "" for a free one.
-func newLiar(t *testing.T, keys, name, uid, at string, a *program.Agent) *liar {
+func newFakeAgent(t *testing.T, keys, name, uid, at string, a *program.Agent) *fakeAgent {
 	t.Helper()
 	if at == "" {
 		at = "127.0.0.1:0"
@@ -53,7 +53,7 @@ func newLiar(t *testing.T, keys, name, uid, at string, a *program.Agent) *liar {
 	if err != nil {
 		t.Fatal(err)
 	}
-	l := &liar{name: name, addr: ln.Addr().String(), answers: map[string]http.HandlerFunc{},
+	l := &fakeAgent{name: name, addr: ln.Addr().String(), answers: map[string]http.HandlerFunc{},
 		self: map[string]any{"name": name, "uid": uid, "version": "0.1.0"}}
 	if a != nil {
 		self := pingOf(t, keys, a)
@@ -77,7 +77,7 @@ func newLiar(t *testing.T, keys, name, uid, at string, a *program.Agent) *liar {
 	return l
 }
 
-func (l *liar) serve(w http.ResponseWriter, r *http.Request) {
+func (l *fakeAgent) serve(w http.ResponseWriter, r *http.Request) {
 	call := r.Method + " " + r.URL.Path
 	switch call {
 	case "GET /ping":
@@ -96,7 +96,7 @@ func (l *liar) serve(w http.ResponseWriter, r *http.Request) {
 }
 
 // ping answers as an agent does, with self.
-func (l *liar) ping(w http.ResponseWriter, _ *http.Request) {
+func (l *fakeAgent) ping(w http.ResponseWriter, _ *http.Request) {
 	now := time.Now()
 	self := map[string]any{"macaddr": "1a:d6:6e:ce:b5:5f", "time": now.Unix(), "time_ms": now.UnixMilli()}
 	for k, v := range l.self {
@@ -106,14 +106,14 @@ func (l *liar) ping(w http.ResponseWriter, _ *http.Request) {
 }
 
 // says has a call answered with 200 and this body.
-func (l *liar) says(call, body string) *liar {
+func (l *fakeAgent) says(call, body string) *fakeAgent {
 	l.answers[call] = func(w http.ResponseWriter, _ *http.Request) { io.WriteString(w, body) }
 	return l
 }
 
 // pours has a call answered with 255 MiB: begin, and more over and over, as the
 // connection takes it.
-func (l *liar) pours(call, begin, more string) *liar {
+func (l *fakeAgent) pours(call, begin, more string) *fakeAgent {
 	block := []byte(strings.Repeat(more, 1+(256<<10)/len(more)))
 	l.answers[call] = func(w http.ResponseWriter, _ *http.Request) {
 		conn, _, err := http.NewResponseController(w).Hijack()
@@ -162,8 +162,8 @@ func pingOf(t *testing.T, keys string, a *program.Agent) awa.Self {
 	return self
 }
 
-// list puts liars on a's list.
-func list(t *testing.T, keys string, a *program.Agent, all ...*liar) {
+// list puts fake agents on a's list.
+func list(t *testing.T, keys string, a *program.Agent, all ...*fakeAgent) {
 	t.Helper()
 	c := member(t, keys)
 	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
@@ -178,8 +178,8 @@ func list(t *testing.T, keys string, a *program.Agent, all ...*liar) {
 	}
 }
 
-// maintain has nobody be alerted by a liar.
-func maintain(t *testing.T, keys string, a *program.Agent, l *liar) {
+// maintain has nobody be alerted by a fake agent.
+func maintain(t *testing.T, keys string, a *program.Agent, l *fakeAgent) {
 	t.Helper()
 	if r := program.Run(t, "awa-agent", "node", "maintain", "--agent", a.Addr(), "--key-file", keys, l.name, "--for",
 		"1h"); r.Code != 0 {
@@ -234,10 +234,10 @@ func TestAnswers_endless(t *testing.T) {
 		a := program.Cluster(t, keys, 2)[0]
 		const body, chunks = "HTTP/1.1 200 OK\r\nContent-Length: 267386880\r\n\r\n", "HTTP/1.1 200 " +
 			"OK\r\nTransfer-Encoding: chunked\r\n\r\n"
-		all := []*liar{
-			newLiar(t, keys, "body", awa.NewUID(), "", a).pours("GET /ping", body, `{"status":[{},{},{},`),
-			newLiar(t, keys, "hundreds", awa.NewUID(), "", a).pours("GET /ping", "", "HTTP/1.1 100 Continue\r\nX: y\r\n\r\n"),
-			newLiar(t, keys, "chunks", awa.NewUID(), "", a).pours("GET /ping", chunks,
+		all := []*fakeAgent{
+			newFakeAgent(t, keys, "body", awa.NewUID(), "", a).pours("GET /ping", body, `{"status":[{},{},{},`),
+			newFakeAgent(t, keys, "hundreds", awa.NewUID(), "", a).pours("GET /ping", "", "HTTP/1.1 100 Continue\r\nX: y\r\n\r\n"),
+			newFakeAgent(t, keys, "chunks", awa.NewUID(), "", a).pours("GET /ping", chunks,
 				"1;"+strings.Repeat("x", 4000)+"\r\n[\r\n"),
 		}
 		list(t, keys, a, all...)
@@ -304,17 +304,17 @@ func lies() map[string]struct {
 	}
 }
 
-// TestAnswers_values lists a liar for each field that can be wrong, and an honest one.
+// TestAnswers_values lists a fake agent for each field that can be wrong, and an honest one.
 func TestAnswers_values(t *testing.T) {
 	eachKey(t, func(t *testing.T, keys string) {
 		t.Parallel()
 		agents := program.Cluster(t, keys, 2)
 		a := agents[0]
 		want := map[string]string{"a1": "", "a2": "", "honest": ""}
-		all := []*liar{newLiar(t, keys, "honest", awa.NewUID(), "", a)}
+		all := []*fakeAgent{newFakeAgent(t, keys, "honest", awa.NewUID(), "", a)}
 		for field, lie := range lies() {
 			name := strings.ReplaceAll(field, " ", "-")
-			l := newLiar(t, keys, name, awa.NewUID(), "", a)
+			l := newFakeAgent(t, keys, name, awa.NewUID(), "", a)
 			l.self[lie.field] = lie.value
 			switch field {
 			case "more than 256 elements": // at the second level
@@ -325,8 +325,8 @@ func TestAnswers_values(t *testing.T) {
 			}
 			all, want[name] = append(all, l), field
 		}
-		bomb := newLiar(t, keys, "bomb", awa.NewUID(), "", a).says("GET /ping", strings.Repeat("[", 60<<10))
-		refuser := newLiar(t, keys, "refuser", awa.NewUID(), "", a)
+		bomb := newFakeAgent(t, keys, "bomb", awa.NewUID(), "", a).says("GET /ping", strings.Repeat("[", 60<<10))
+		refuser := newFakeAgent(t, keys, "refuser", awa.NewUID(), "", a)
 		delete(refuser.answers, "GET /ping")
 		refuser.answers[""] = func(w http.ResponseWriter, _ *http.Request) {
 			w.WriteHeader(http.StatusForbidden)
@@ -425,12 +425,12 @@ func statusOf(more, node string) string {
 		`}]}`
 }
 
-// TestAnswers_status has check_awa ask a liar.
+// TestAnswers_status has check_awa ask a fake agent.
 func TestAnswers_status(t *testing.T) {
 	eachKey(t, func(t *testing.T, keys string) {
 		t.Parallel()
 		ask := func(t *testing.T, status string, args ...string) program.Result {
-			l := newLiar(t, keys, "n1", awa.NewUID(), "", nil).says("GET /v1/status", status)
+			l := newFakeAgent(t, keys, "n1", awa.NewUID(), "", nil).says("GET /v1/status", status)
 			return program.Run(t, "check_awa", append([]string{"-H", l.addr, "-k", keys}, args...)...)
 		}
 		t.Run("a sweep in 2999", func(t *testing.T) {
@@ -463,12 +463,12 @@ func TestAnswers_status(t *testing.T) {
 			})
 		}
 		t.Run("memory", func(t *testing.T) {
-			l := newLiar(t, keys, "n1", awa.NewUID(), "", nil)
+			l := newFakeAgent(t, keys, "n1", awa.NewUID(), "", nil)
 			l.pours("GET /v1/status", "HTTP/1.1 200 OK\r\n\r\n"+`{"agent":"n1","nodes":[`, "{},")
 			checkMemory(t, keys, l)
 		})
 		t.Run("memory for elements", func(t *testing.T) {
-			l := newLiar(t, keys, "n1", awa.NewUID(), "", nil)
+			l := newFakeAgent(t, keys, "n1", awa.NewUID(), "", nil)
 			l.says("GET /v1/status", `{"agent":"n1","swept_at":"2026-11-23T18:00:00Z","nodes":[`+strings.Repeat("{},",
 				10<<20)+`{}]}`)
 			checkMemory(t, keys, l)
@@ -476,8 +476,8 @@ func TestAnswers_status(t *testing.T) {
 	})
 }
 
-// checkMemory asks a liar, and looks at what that takes meanwhile.
-func checkMemory(t *testing.T, keys string, l *liar) {
+// checkMemory asks a fake agent, and looks at what that takes meanwhile.
+func checkMemory(t *testing.T, keys string, l *fakeAgent) {
 	t.Helper()
 	var out bytes.Buffer
 	cmd := exec.CommandContext(t.Context(), program.Path("check_awa"), "-H", l.addr, "-k", keys, "-t", "20")
@@ -528,7 +528,7 @@ func TestAnswers_edit(t *testing.T) {
 			"a node that is none":  `{"id":9,"node":{}}`,
 		} {
 			t.Run(name, func(t *testing.T) {
-				l := newLiar(t, keys, "n1", awa.NewUID(), "", nil).says("POST /v1/changes", answer)
+				l := newFakeAgent(t, keys, "n1", awa.NewUID(), "", nil).says("POST /v1/changes", answer)
 				node := `{"id":1,"name":"x9","host":"10.0.0.9","port":"25483"}`
 				l.says("GET /v1/nodes", `{"cluster":"c","history":"1-ab","state":1,"nodes":[`+node+`]}`)
 				l.answers["GET /sync"] = func(w http.ResponseWriter, _ *http.Request) {
@@ -554,7 +554,7 @@ func TestAnswers_edit(t *testing.T) {
 	})
 }
 
-// TestAnswers_leader has a liar sit down at the address of a leader that died:
+// TestAnswers_leader has a fake agent sit down at the address of a leader that died:
 // the others pass their edits on to it, and an agent that starts its
 // registration.
 func TestAnswers_leader(t *testing.T) {
@@ -564,7 +564,7 @@ func TestAnswers_leader(t *testing.T) {
 		leader, follower := all[0], all[1]
 		self := pingOf(t, keys, leader)
 		leader.Kill()
-		l := newLiar(t, keys, leader.Name, self.UID, leader.Addr(), follower)
+		l := newFakeAgent(t, keys, leader.Name, self.UID, leader.Addr(), follower)
 		l.self["leader"] = self.UID
 		l.says("POST /v1/changes", `{"id":9,"node":{"id":2,"name":"other","host":"10.0.0.9","port":"25483"}}`)
 
@@ -588,7 +588,7 @@ func TestAnswers_leader(t *testing.T) {
 		})
 		t.Cleanup(func() {
 			if l.edits.Load() == 0 {
-				t.Error("nobody asked the liar to make an edit")
+				t.Error("nobody asked the fake agent to make an edit")
 			}
 		})
 	})

@@ -120,8 +120,8 @@ func (h *holders) hold(ctx context.Context, d *dialer, addr string) {
 	})
 }
 
-// crowd holds n connections, from each of some addresses in turn.
-func (h *holders) crowd(t *testing.T, n int, addr string, from ...*dialer) {
+// holdMany holds n connections, from each of some addresses in turn.
+func (h *holders) holdMany(t *testing.T, n int, addr string, from ...*dialer) {
 	t.Helper()
 	var next atomic.Int32
 	var workers sync.WaitGroup
@@ -187,7 +187,7 @@ func TestConnections(t *testing.T) {
 			h := &holders{}
 			defer h.end()
 			began := time.Now()
-			h.crowd(t, manyConns, a.Addr(), newDialer(t, "127.0.0.2", check), newDialer(t, "127.0.0.3", check))
+			h.holdMany(t, manyConns, a.Addr(), newDialer(t, "127.0.0.2", check), newDialer(t, "127.0.0.3", check))
 			t.Logf("%d connections had an answer within %v, %d are open; resident were %d KiB, are %d, at most %d",
 				h.answered.Load(), time.Since(began).Round(time.Millisecond), h.open.Load(), before>>10, a.RSS()>>10,
 				a.PeakRSS()>>10)

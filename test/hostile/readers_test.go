@@ -195,11 +195,11 @@ func idle(t *testing.T, a *program.Agent, keys string) {
 	defer end()
 	before, open := a.RSS(), a.Descriptors()
 	a.ResetPeak()
-	var crowd []net.Conn
+	var many []net.Conn
 	for i := range idleReaders {
 		conn := connect(t, a, keys)
 		ask(t, conn, a.Addr(), []string{"/sync?state=-1", "/v1/changes"}[i%2])
-		crowd = append(crowd, conn)
+		many = append(many, conn)
 		grown(t, a, before, readersGrow, fmt.Sprintf("%d readers who don't read", i+1))
 	}
 	// None of them holds up an edit, or one who reads.
@@ -208,8 +208,8 @@ func idle(t *testing.T, a *program.Agent, keys string) {
 		t.Errorf("node set: %d %s%s", r.Code, r.Out, r.Errors)
 	}
 	<-time.After(time.Second)
-	grown(t, a, before, readersGrow, fmt.Sprintf("%d readers who don't read", len(crowd)))
-	t.Logf("%d readers who don't read: the agent grew from %d to %d MiB", len(crowd), before>>20, a.PeakRSS()>>20)
+	grown(t, a, before, readersGrow, fmt.Sprintf("%d readers who don't read", len(many)))
+	t.Logf("%d readers who don't read: the agent grew from %d to %d MiB", len(many), before>>20, a.PeakRSS()>>20)
 	if end() == 0 {
 		t.Error("nobody asked")
 	}
@@ -218,7 +218,7 @@ func idle(t *testing.T, a *program.Agent, keys string) {
 		len(all) <= longList {
 		t.Errorf("one who reads gets %d changes in %d bytes", len(all), len(body))
 	}
-	for _, conn := range crowd {
+	for _, conn := range many {
 		conn.Close()
 	}
 	testaid.Await(t, 20*time.Second, func() error {

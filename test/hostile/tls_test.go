@@ -255,10 +255,10 @@ func TestTLS_strangerCosts(t *testing.T) {
 	}
 }
 
-// A crowd of strangers with that chain, 300 at once, three times in three
+// Strangers with that chain, 300 at once, three times in three
 // seconds: the agent goes on answering, and to the others it is alive.
-func TestTLS_crowd(t *testing.T) {
-	const crowd, rounds, mostMemory = 300, 3, 64 << 20
+func TestTLS_manyStrangers(t *testing.T) {
+	const many, rounds, mostMemory = 300, 3, 64 << 20
 	keys := program.NewKey(t)
 	all := program.Cluster(t, keys, 2)
 	chain := dearChain(t)
@@ -271,7 +271,7 @@ func TestTLS_crowd(t *testing.T) {
 	var letIn atomic.Int64
 	for range rounds {
 		var strangers sync.WaitGroup
-		for i := range crowd {
+		for i := range many {
 			strangers.Go(func() {
 				raw, err := net.DialTimeout("tcp", all[0].Addr(), 10*time.Second)
 				if err != nil {
@@ -286,7 +286,7 @@ func TestTLS_crowd(t *testing.T) {
 				}
 			})
 		}
-		strangers.Wait() // a crowd that is larger is turned away for its size
+		strangers.Wait() // more at once are turned away
 		<-tick.C
 	}
 	<-tick.C // what comes after the last byte
@@ -300,7 +300,7 @@ func TestTLS_crowd(t *testing.T) {
 		}
 	}
 	grown := all[0].PeakRSS() - before
-	t.Logf("%d handshakes cost %v of processor time, and %d KiB of memory at most", crowd*rounds, cpu, grown>>10)
+	t.Logf("%d handshakes cost %v of processor time, and %d KiB of memory at most", many*rounds, cpu, grown>>10)
 	if letIn.Load() > 0 || grown > mostMemory {
 		t.Errorf("%d were let in; the memory grew by %d KiB, allowed are %d", letIn.Load(), grown>>10, mostMemory>>10)
 	}

@@ -180,7 +180,7 @@ func (g *guard) room(k kind, at netip.Prefix) (out *guarded, ok bool) {
 }
 
 // ofTheMost finds the idlest connection of the caller that has the most of a
-// kind, so that a crowd from a few addresses pushes out its own only. When that
+// kind, so that many from a few addresses push out their own only. When that
 // caller has a request under way on each, the one that takes the longest goes:
 // otherwise it could keep everybody out by not reading its answers. The caller
 // holds mu.

@@ -92,23 +92,23 @@ func TestGuard_pending(t *testing.T) {
 	}
 }
 
-// A crowd does not push out somebody else, who may be slow since the machine is.
-func TestGuard_pending_crowd(t *testing.T) {
+// Many connections do not push out somebody else, who may be slow since the machine is.
+func TestGuard_manyPending(t *testing.T) {
 	d := newDoor(limits{pending: {6, 4}})
 	lone, _ := d.come("192.0.2.1")
-	var crowd []*comer
+	var many []*comer
 	for range 20 {
 		for _, from := range []string{"192.0.2.2", "192.0.2.3"} {
 			c, _ := d.come(from)
-			crowd = append(crowd, c)
+			many = append(many, c)
 		}
 	}
 	if lone.closed {
 		t.Error("the one of another address was pushed out")
 	}
-	for i, c := range crowd {
-		if c.closed != (i < len(crowd)-5) {
-			t.Errorf("of the crowd's %d, number %d is closed: %t", len(crowd), i, c.closed)
+	for i, c := range many {
+		if c.closed != (i < len(many)-5) {
+			t.Errorf("of %d, number %d is closed: %t", len(many), i, c.closed)
 		}
 	}
 }

@@ -311,14 +311,14 @@ func TestRetained(t *testing.T) {
 	}
 }
 
-// TestLongAnswers_crowd has readers who don't read hold one result each: the
+// TestLongAnswers_manyReaders has readers who don't read hold one result each: the
 // oldest are given up, and what is held stays below the bound.
-func TestLongAnswers_crowd(t *testing.T) {
+func TestLongAnswers_manyReaders(t *testing.T) {
 	agent := long(t, 3000)
 	nodes := len(agent.status.Nodes)
 	var server *Server
 	addr, _ := serve(t, agent, func(s *Server) { server = s; s.sender.held.most = 5 * nodes * nodeBytes })
-	var crowd []*bufio.Reader
+	var many []*bufio.Reader
 	for range 12 {
 		agent.mu.Lock()
 		agent.status.Nodes = append([]awa.NodeStatus{}, agent.status.Nodes...) // of another sweep
@@ -334,21 +334,21 @@ func TestLongAnswers_crowd(t *testing.T) {
 		if _, err := r.Peek(1); err != nil {
 			t.Fatal(err)
 		}
-		crowd = append(crowd, r)
+		many = append(many, r)
 		server.sender.held.mu.Lock()
 		if held := server.sender.held.total; held > server.sender.held.most {
 			t.Errorf("%d bytes are held, at most %d are allowed", held, server.sender.held.most)
 		}
 		server.sender.held.mu.Unlock()
 	}
-	for i, r := range crowd {
+	for i, r := range many {
 		resp, err := http.ReadResponse(r, nil)
 		if err != nil {
 			t.Fatal(err)
 		}
 		_, err = io.Copy(io.Discard, resp.Body)
-		if newest := i >= len(crowd)-5; newest != (err == nil) {
-			t.Errorf("reader %d of %d: %v", i+1, len(crowd), err)
+		if newest := i >= len(many)-5; newest != (err == nil) {
+			t.Errorf("reader %d of %d: %v", i+1, len(many), err)
 		}
 	}
 	if st, err := api.NewClient(api.ClientConfig{}).ClusterStatus(t.Context(), addr, false); err != nil ||

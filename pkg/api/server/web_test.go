@@ -198,11 +198,11 @@ func TestWeb_page(t *testing.T) {
 	}
 }
 
-// TestWeb_crowd has strangers hold as many connections as they like, with and
+// TestWeb_manyStrangers has strangers hold as many connections as they like, with and
 // without a request on them: Prometheus gets through.
-func TestWeb_crowd(t *testing.T) {
+func TestWeb_manyStrangers(t *testing.T) {
 	addr, log := openWeb(t, &fakeWeb{metrics: text("awa_x 1\n")})
-	var crowd []net.Conn
+	var many []net.Conn
 	for i := range 3 * maxWebConnsPerAddr {
 		c, err := net.Dial("tcp", addr)
 		if err != nil {
@@ -212,16 +212,16 @@ func TestWeb_crowd(t *testing.T) {
 		if i%2 == 0 {
 			io.WriteString(c, message("GET", "/metrics", "")) // fails when it was closed meanwhile
 		}
-		crowd = append(crowd, c)
+		many = append(many, c)
 	}
 	if r := talk(t, addr, message("GET", "/metrics", ""), false, "GET")[0]; r.StatusCode != 200 ||
 		bodyOf(r) != "awa_x 1\n" {
 		t.Errorf("%s", r.Status)
 	}
-	for i, c := range crowd[:2*maxWebConnsPerAddr] {
+	for i, c := range many[:2*maxWebConnsPerAddr] {
 		c.SetReadDeadline(time.Now().Add(20 * time.Second))
 		if _, err := io.Copy(io.Discard, c); awa.IsTimeout(err) {
-			t.Fatalf("connection %d of the crowd is still open", i)
+			t.Fatalf("connection %d is still open", i)
 		}
 	}
 	if !strings.Contains(log.String(), "too many connections of strangers") {
