@@ -32,7 +32,8 @@ const nameEvery = time.Second
 // awaitName waits until this machine has a name, and reports false when ctx ends before. Meanwhile systemd takes the
 // agent for started, and does not end it.
 func awaitName(ctx context.Context, log *slog.Logger) bool {
-	log.Warn("this server has no host name yet, and joins when it has one: hostnamectl set-hostname NAME")
+	log.Warn("this server has no host name yet, and joins when it has one",
+		"remedy", "hostnamectl set-hostname NAME")
 	tick := time.NewTicker(nameEvery)
 	defer tick.Stop()
 	for {

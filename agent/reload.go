@@ -50,8 +50,9 @@ func (r reloading) Reload() error {
 	r.SetOnEvent(now.OnEvent, now.OnEventRepeat)
 	r.SetNotify(now.Notify.Targets, now.HeartbeatURL)
 	if changed := r.cmd.changedIn(now); changed != nil {
-		r.log.Warn("the configuration has changed and needs a restart: systemctl restart awa-agent", "changed",
-			strings.Join(changed, ", "))
+		r.log.Warn("the configuration has changed and needs a restart", "changed",
+			strings.Join(changed, ", "),
+			"remedy", "systemctl restart awa-agent")
 		err = errors.Join(err, needsRestart(changed))
 	}
 	return err

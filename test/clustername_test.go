@@ -35,7 +35,7 @@ func TestClusterName(t *testing.T) {
 
 	other := newAgent(t, "a2", "--join", a.addr(), "--cluster-name", "test")
 	other.start()
-	warned := `"msg":"the cluster has another name, which holds: awa-agent cluster name changes it","name":"prod-eu",` +
+	warned := `"msg":"the cluster has another name","name":"prod-eu",` +
 		`"cluster_name":"test"`
 	testaid.Await(t, 10*time.Second, func() error {
 		if !strings.Contains(other.log.String(), warned) {

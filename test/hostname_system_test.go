@@ -43,7 +43,7 @@ func TestHostname(t *testing.T) {
 			t.Fatalf("it ended with\n%s", b.log)
 		}
 	}
-	says("this server has no host name yet, and joins when it has one: hostnamectl set-hostname NAME")
+	says("this server has no host name yet, and joins when it has one")
 	if err := os.WriteFile("named", []byte("\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}

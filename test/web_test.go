@@ -17,7 +17,7 @@ import (
 // after SIGHUP.
 func TestWeb(t *testing.T) {
 	t.Parallel()
-	const warning = "everybody who reaches the port for Prometheus can read what this agent knows of the cluster"
+	const warning = "everybody who reaches the --web port can read"
 	for name, c := range map[string]struct {
 		listen string
 		open   bool // to everybody

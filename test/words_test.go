@@ -137,3 +137,23 @@ func TestWords_finds(t *testing.T) {
 		t.Error("it does not see the line before")
 	}
 }
+
+// TestWords_log keeps log texts short. Values and advice belong in fields.
+func TestWords_log(t *testing.T) {
+	const most = 69
+	call := regexp.MustCompile(`\.(?:Debug|Info|Warn|Error)\("([^"]*)"(\s*\+\s*")?`)
+	for _, file := range tracked(t) {
+		if !strings.HasSuffix(file, ".go") || strings.Contains(file, "test") {
+			continue
+		}
+		b, err := os.ReadFile(filepath.Join("..", file))
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, m := range call.FindAllSubmatch(b, -1) {
+			if len(m[1]) > most || m[2] != nil {
+				t.Errorf("%s: write %q in one piece of at most %d characters", file, m[1], most)
+			}
+		}
+	}
+}

@@ -114,7 +114,7 @@ groups:
           severity: warning
           code: NO_MAJORITY
         annotations:
-          summary: 'The node list can not be edited: too few voters are alive.'
+          summary: "The node list can't be edited: too few voters are alive."
           description: 'Nodes are still watched. check_awa -v on any server says which voters to bring back.'
 
       - alert: AwaNoLeader
@@ -124,7 +124,7 @@ groups:
           severity: warning
           code: NO_LEADER
         annotations:
-          summary: 'The node list can not be edited: no agent knows of a leader.'
+          summary: "The node list can't be edited: no agent knows of a leader."
           description: 'Who is alive is still told. The logs of the agents tell why they elect none.'
 
       - alert: AwaAgentIsolated
@@ -214,7 +214,7 @@ groups:
           severity: warning
           code: NOT_REACHED
         annotations:
-          summary: 'Others can not reach the agent of {{ $labels.node }}.'
+          summary: "Others can't reach the agent of {{ $labels.node }}."
           description: 'It runs and reaches them: check_awa -H {{ $labels.node }} says at which stage they fail, and what to set.'
 
       - alert: AwaUnlisted
@@ -234,7 +234,7 @@ groups:
           severity: warning
           code: NOT_NOTIFIED
         annotations:
-          summary: '{{ $labels.node }} cannot notify people.'
+          summary: "{{ $labels.node }} can't notify people."
           description: 'Its on_event script fails: run awa-agent doctor --notify there.'
 
       - alert: AwaOldList

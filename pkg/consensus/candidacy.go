@@ -56,7 +56,7 @@ func (c *Consensus) dropUnfinished() error {
 	if may, err := c.mayLead(c.guard.snapshot()); err != nil || may {
 		return err
 	}
-	c.log.Info("the leader fell silent before it had sent all of its log: this agent drops what it has got")
+	c.log.Info("the leader fell silent before it had sent all of its log")
 	err := c.restart(func() error {
 		voters, err := retired(c.list)
 		if err == nil { // first: an only voter that has no log creates one

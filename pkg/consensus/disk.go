@@ -77,7 +77,7 @@ func (d *Disk) Failed(err error) bool {
 	defer d.mu.Unlock()
 	if d.code == "" {
 		close(d.stuck)
-		d.log.Error("the disk takes no writes: this agent follows no change of the list until it does", "health",
+		d.log.Error("the disk takes no writes: the node list can't be updated", "health",
 			string(code), "error", err)
 	}
 	d.code, d.err = code, err

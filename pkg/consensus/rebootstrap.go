@@ -182,13 +182,11 @@ func (c *Consensus) repair() error {
 	list := c.list
 	m := list.Meta()
 	if len(m.Voters.UIDs) == 1 && m.Voters.UIDs[0] == c.uid {
-		c.log.Error("Raft's log or snapshot is damaged or missing: this agent is the only voter, and creates it again "+
-			"from the list, which is whole",
+		c.log.Error("Raft's log or snapshot is damaged or missing: rebuilding it",
 			"folder", c.cfg.Dir, "why", why, "state", list.State())
 		return Rebootstrap(list, c.cfg.Dir, m.History)
 	}
-	c.log.Error("Raft's log or snapshot is damaged or missing: this agent drops it, and gets it again from the leader; "+
-		"if most voters have lost theirs, there is no leader, and awa-agent recover on one agent is needed",
+	c.log.Error("Raft's log or snapshot is damaged or missing: the leader resends it",
 		"folder", c.cfg.Dir, "why", why)
 	if err := c.setFloor(); err != nil {
 		return err

@@ -67,7 +67,7 @@ func (c *Consensus) confirmed(ctx context.Context, voters []string, need int, in
 	}
 	count := 0
 	for _, self := range answers {
-		// A voter of the version before names only the leader: it stands behind what
+		// A voter of d12ac39 names only the leader: it stands behind what
 		// that one says.
 		if self.Voters == nil {
 			at := slices.IndexFunc(answers, func(other awa.Self) bool { return other.UID == self.Leader })

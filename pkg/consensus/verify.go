@@ -9,7 +9,7 @@ import (
 )
 
 // examine brings what the list says of Raft in line with what Raft's log and snapshots
-// can prove. Earlier versions believed pushes and pings in it. It must run before Raft
+// can prove. A file of d12ac39 may have voters from a ping. It must run before Raft
 // does.
 func (c *Consensus) examine(snaps *snapshotStore) error {
 	list := c.list
@@ -37,8 +37,8 @@ func (c *Consensus) examine(snaps *snapshotStore) error {
 		return err
 	}
 	if held.Index > voters.Index {
-		c.log.Warn("the voters on disk are not in the voters' log, as others could make it for an earlier version: they "+
-			"were replaced by those that are", "index", held.Index, "was", held.UIDs, "is", voters.UIDs)
+		c.log.Warn("the voters on disk are not in the voters' log, and were replaced", "index", held.Index, "was", held.UIDs,
+			"is", voters.UIDs)
 	}
 	return list.ResetVoters(voters)
 }

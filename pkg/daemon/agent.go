@@ -121,8 +121,9 @@ func (a *agent) Heard(from awa.Caller) {
 // stranger logs that an agent of another cluster calls, once a minute each.
 func (a *agent) stranger(from awa.Caller, own string) {
 	if _, ok := a.strangers.Allow(from.UID); ok {
-		a.log.Warn("an agent of another cluster calls: two clusters never mix; remove its address here, or start it with an "+
-			"empty data folder to join", "uid", from.UID, "its_cluster", from.Cluster, "our_cluster", own)
+		a.log.Warn("an agent of another cluster calls", "uid", from.UID, "its_cluster",
+			from.Cluster, "our_cluster", own,
+			"remedy", "remove its node here, or start it with an empty data directory and join")
 	}
 }
 

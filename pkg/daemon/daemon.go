@@ -102,12 +102,12 @@ func Open(cfg Config) (*Daemon, error) {
 	}
 	switch {
 	case d.cfg.insecure():
-		d.log.Warn("INSECURE: this agent has no key, and everybody who reaches this port may read and edit the node "+
-			"list; awa-agent key new makes a key, --key-file names it", "addr", d.ln.Addr().String())
+		d.log.Warn("INSECURE: this agent has no key, and anybody can change the node list", "addr", d.ln.Addr().String(),
+			"remedy", "make a key with awa-agent key new, and name it with --key-file")
 	case d.keys == nil && d.cfg.Listen == "":
-		d.log.Warn("this agent has no key, so it listens on loopback only, where no other server reaches it: make the "+
-			"cluster's key with awa-agent key new, or copy it from another server, and reload this agent",
-			"addr", d.ln.Addr().String())
+		d.log.Warn("this agent has no key, so it listens on loopback only",
+			"addr", d.ln.Addr().String(),
+			"remedy", "copy the cluster key from another server or run awa-agent key new, then reload the agent")
 	}
 	d.noteKeys()
 	d.wire()

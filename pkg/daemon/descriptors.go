@@ -116,8 +116,8 @@ func fileLimit() (int, error) {
 func (d *Daemon) warnFiles() {
 	n := len(d.store.Nodes())
 	if need := needs(n); d.files.limit < need {
-		d.log.Warn("the limit of open files is low for this list: sweeps are slower, and open most connections again; "+
-			"raise it, with LimitNOFILE= in the systemd unit or ulimit -n in the shell",
-			"limit", d.files.limit, "needed", need, "nodes", n)
+		d.log.Warn("the limit of open files is low for this list, so checks are slower",
+			"limit", d.files.limit, "needed", need, "nodes", n,
+			"remedy", "raise LimitNOFILE= in the systemd unit, or ulimit -n in the shell")
 	}
 }

@@ -219,6 +219,6 @@ func (n *Notifier) keep() {
 		return
 	}
 	if err := n.store.KeepNotified(b); err != nil {
-		n.log.Warn("can't store which notifications were sent, and may repeat some after a restart", "error", err)
+		n.log.Warn("can't store which notifications were sent, and may repeat some", "error", err)
 	}
 }

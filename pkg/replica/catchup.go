@@ -30,8 +30,7 @@ func (r *Replica) catchUpFirst(ctx context.Context) error {
 		return err
 	}
 	if voters.Index > 0 {
-		r.log.Error("the data folder of this agent is from a time when it was the only voter, as after a rollback: it follows "+
-			"those that vote since", "voters", voters.UIDs)
+		r.log.Error("the data directory was rolled back: following the newer voters", "voters", voters.UIDs)
 		return r.raft.FollowVoters(voters)
 	}
 	if addr == "" {
@@ -52,7 +51,7 @@ func (r *Replica) catchUpFirst(ctx context.Context) error {
 			return nil // this agent is the majority, and the other one follows
 		}
 		if err != nil || len(set.Changes) == 0 {
-			r.log.Warn("an agent holds more of the list than this only voter, and could not send all of it", "from", addr,
+			r.log.Warn("can't get all of another agent's newer node list", "from", addr,
 				"its_state", ahead.State, "state", r.list.State(), "error", err)
 			break
 		}
@@ -61,8 +60,7 @@ func (r *Replica) catchUpFirst(ctx context.Context) error {
 	if state == before {
 		return nil
 	}
-	r.log.Error("the data folder of this only voter was older than the list that another agent holds, as after a "+
-		"rollback: it took over what it lacked", "from", addr, "state", before, "now", state)
+	r.log.Error("the data directory was rolled back: fetched the missing changes", "from", addr, "state", before, "now", state)
 	if err := consensus.Rebootstrap(r.list, r.cfg.Dir, r.list.Meta().History); err != nil {
 		return fmt.Errorf("begin Raft's log: %w", err)
 	}

@@ -202,7 +202,7 @@ func (r *Replica) holdOrRelease() error {
 		r.log.Error("another agent uses the uid of this one: this agent does not vote")
 		return r.raft.Hold()
 	case !copied && held && r.holdsEntry():
-		r.log.Info("no other agent uses the uid of this one any more: this agent may vote again")
+		r.log.Info("no other agent uses the uid of this one any more: it may vote again")
 		return r.raft.Release()
 	}
 	return nil

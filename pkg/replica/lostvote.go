@@ -52,7 +52,7 @@ func (r *Replica) takeLostVote(ctx context.Context) error {
 		return fmt.Errorf("become the only voter: %w", err)
 	}
 	if done {
-		r.log.Warn("this server had the only vote before it was reinstalled, and took it again: all agents follow its list",
+		r.log.Warn("this server had the only vote, and took it again after a reinstall",
 			"node", before.Name, "old_uid", before.UID, "history", r.list.Meta().History, "state", r.list.State())
 	}
 	return nil

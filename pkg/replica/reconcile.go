@@ -59,7 +59,7 @@ func (r *Replica) reconcile(ctx context.Context) error {
 	case contradicted && !r.IsLeader():
 		return r.followLeader(ctx, all)
 	case contradicted && r.raft.Overwritten():
-		r.log.Warn("this leader's list holds what the other voters decided otherwise: it hands over, to follow them")
+		r.log.Warn("this leader's node list contradicts the other voters': handing over")
 		r.HandOver()
 	}
 	r.setOwn("", "")
@@ -189,7 +189,7 @@ func (r *Replica) leaveCluster(ctx context.Context, d difference) (done bool, er
 func (r *Replica) rebase(ctx context.Context, addr string, to awa.Self, why string) (done bool, err error) {
 	at, err := r.common(ctx, addr, to)
 	if err != nil {
-		r.log.Warn("this agent could not find out where its list begins to differ, trying again", "from", addr, "error", err)
+		r.log.Warn("can't find where the node lists begin to differ, trying again", "from", addr, "error", err)
 		return false, nil
 	}
 	if state := r.list.State(); state == at {
@@ -249,8 +249,9 @@ func (r *Replica) setAside(at uint64, to awa.Self, why string) (done bool, err e
 		return false, nil
 	}
 	if path != "" {
-		r.log.Error("changes were set aside: make those again that are still wanted, then remove the file",
-			"file", path, "changes", state-at)
+		r.log.Error("changes were set aside in a file",
+			"file", path, "changes", state-at,
+			"remedy", "repeat those that you still want (awa-agent changes --file), then remove the file")
 	}
 	r.log.Info("this agent follows another list now", "cluster", to.Cluster, "history", to.History, "state", at)
 	return true, nil

@@ -116,12 +116,14 @@ func (r *Replica) watchEntry(ctx context.Context, want awa.Node) error {
 	}
 	r.setUnregistered(renamed)
 	if n, ok := r.list.Agent(r.uid); ok && n.Key() != want.Key() {
-		r.log.Warn("the list has another name for this node, which holds: awa-agent node set changes it",
-			"name", n.Name, "my_name", want.Name)
+		r.log.Warn("the list has another name for this node",
+			"name", n.Name, "my_name", want.Name,
+			"remedy", "to change it, run awa-agent node set")
 	}
 	if name := r.list.ClusterName(); r.cfg.ClusterName != "" && name != r.cfg.ClusterName {
-		r.log.Warn("the cluster has another name, which holds: awa-agent cluster name changes it", "name", name,
-			"cluster_name", r.cfg.ClusterName)
+		r.log.Warn("the cluster has another name", "name", name,
+			"cluster_name", r.cfg.ClusterName,
+			"remedy", "to change it, run awa-agent cluster name")
 	}
 	for looked := (time.Time{}); ; {
 		select {

@@ -39,7 +39,7 @@ func TestRepair(t *testing.T) {
 		spoil(t, raftOf(c, 0))
 		c.Start(0)
 		create(c, 1, "after")
-		if !c.Logged(0, "level=ERROR", "creates it again from the list", raftOf(c, 0)) {
+		if !c.Logged(0, "level=ERROR", "rebuilding it", raftOf(c, 0)) {
 			t.Error("it is not logged")
 		}
 	})
@@ -55,7 +55,7 @@ func TestRepair(t *testing.T) {
 		c.Start(0, 1, 2)
 		create(c, spoiled, "after")
 		c.WaitVoters(3)
-		if !c.Logged(spoiled, "level=ERROR", "gets it again from the leader", raftOf(c, spoiled)) {
+		if !c.Logged(spoiled, "level=ERROR", "the leader resends it", raftOf(c, spoiled)) {
 			t.Error("it is not logged")
 		}
 		// It votes: with another one it is the majority.

@@ -160,7 +160,7 @@ func TestLab_RolledBack(t *testing.T) {
 					all := follower.Conditions()
 					return !away && len(all) == 0 || away && len(all) == 1 && all[0].Code == awa.SetAside
 				})
-				if log := voter.log.String(); strings.Contains(log, "could not send all") {
+				if log := voter.log.String(); strings.Contains(log, "can't get all") {
 					t.Errorf("the voter logs\n%s", log)
 				}
 				files, err := filepath.Glob(filepath.Join(follower.dir, "set-aside-*.json"))
@@ -496,7 +496,8 @@ func TestLab_UntilOnline(t *testing.T) {
 		maintain := func() {
 			n := node()
 			time.Sleep(time.Minute) // of the bubble's clock, after which both have looked for long
-			voter.edit(awa.Update, fmt.Sprintf(`{"id":%d,"name":%q,"host":%q,"port":%d,"maintenance":%q,"reason":"disk"}`, n.ID, n.Name,
+			voter.edit(awa.Update, fmt.Sprintf(`{"id":%d,"name":%q,"host":%q,"port":%d,"maintenance":%q,"reason":"disk"}`, n.ID,
+				n.Name,
 				n.Host, n.Port, awa.MaintenanceUntilOnline(time.Now())))
 		}
 		maintain()

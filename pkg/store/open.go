@@ -63,7 +63,7 @@ func Open(path string) (*Store, error) {
 	if err == nil && held.plain {
 		err = s.upgrade()
 	}
-	if m := s.meta; err == nil && m.Index > 0 && m.State < s.list.State() { // an earlier version let voters learn more
+	if m := s.meta; err == nil && m.Index > 0 && m.State < s.list.State() { // in ce9a265 voters also learn changes from others
 		err = s.cut(m.State, m)
 	}
 	if err != nil {

@@ -106,7 +106,7 @@ func (w *Watcher) flush() {
 		return
 	}
 	if err := w.cfg.Memory.Remember(seen, gone); err != nil {
-		w.cfg.Log.Warn("the times of the last verdicts can't be kept, and are lost at the next restart", "nodes",
+		w.cfg.Log.Warn("can't store since when nodes have their status", "nodes",
 			len(seen), "error", err)
 	}
 }

@@ -288,7 +288,7 @@ func (w *Watcher) sweepAndNote(ctx context.Context, of scope) Result {
 func (w *Watcher) look(ctx context.Context, of scope) *sweep {
 	s, late := w.round(ctx, of, false)
 	if late > 0 {
-		w.cfg.Log.Info("this agent stood still in the middle of a sweep, and sweeps again before it blames anybody", "late",
+		w.cfg.Log.Info("this agent stood still during a check, and repeats it", "late",
 			late.Round(time.Millisecond))
 		s, _ = w.round(ctx, of, true)
 	}
@@ -414,7 +414,7 @@ func (w *Watcher) keepResult(l Result) {
 	w.mu.Unlock()
 	switch {
 	case l.Short != nil && before == nil:
-		w.cfg.Log.Warn("this agent could not look at all nodes, and keeps to what it knew of them", "error", l.Short)
+		w.cfg.Log.Warn("this agent could not look at all nodes, and keeps their last status", "error", l.Short)
 	case l.Short == nil && before != nil:
 		w.cfg.Log.Info("this agent could look at all nodes again")
 	}

@@ -85,7 +85,7 @@ func TestAdmin(t *testing.T) {
 		web2.settings["labels"] = map[string]string{"role": "web"}
 		web2.configure()
 		web2.signal(syscall.SIGHUP)
-		web2.awaitLog(0, `"msg":"the configuration has changed and needs a restart: systemctl restart awa-agent",`+
+		web2.awaitLog(0, `"msg":"the configuration has changed and needs a restart",`+
 			`"changed":"labels"`)
 	}}, {"another host name", func(t *testing.T) {
 		web3.settings["my_name"] = "db9"
