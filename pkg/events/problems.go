@@ -299,10 +299,11 @@ func (n *Notifier) lasts(c *change) bool { return c.over() || time.Since(c.began
 // what people know of the leader. The caller holds n.mu.
 func (n *Notifier) tells(c *change) bool {
 	s := &n.sweep
+	_, isCheck := c.code.CheckName() // the leader knows its own
 	switch {
 	case s.Duty || s.Leader == "" || !c.over():
 		return s.Duty
-	case n.open[c.subject].Own || c.name != s.Leader:
+	case n.open[c.subject].Own || c.name != s.Leader || isCheck:
 		return n.open[c.subject].Own
 	}
 	i := slices.IndexFunc(s.Nodes, func(st awa.NodeStatus) bool {
