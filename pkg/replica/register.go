@@ -161,26 +161,14 @@ func (r *Replica) serverRenamed(want awa.Node) (awa.Condition, error) {
 	if !ok || entry.Key() == want.Key() {
 		return awa.Condition{}, nil
 	}
-	name := ""
-	for since := uint64(0); ; {
-		changes, err := r.list.Changes(since, page)
-		if err != nil {
-			return awa.Condition{}, fmt.Errorf("read the changes: %w", err)
+	names := map[string]bool{}
+	err := r.eachChange(func(c awa.Change) {
+		if n, _, _, err := c.Node(); err == nil && n.ID == entry.ID && c.Action != awa.Delete {
+			names[n.Key()] = true
 		}
-		for _, c := range changes {
-			since = c.ID
-			n, _, _, err := c.Node()
-			if err != nil || n.ID != entry.ID || c.Action == awa.Delete {
-				continue
-			}
-			if name != "" && n.Key() != name { // agents change no names
-				return awa.Condition{}, nil
-			}
-			name = n.Key()
-		}
-		if len(changes) == 0 {
-			break
-		}
+	})
+	if err != nil || len(names) > 1 { // agents change no names
+		return awa.Condition{}, err
 	}
 	return awa.Condition{Code: awa.OtherName, Text: fmt.Sprintf("the server of node %s is called %s now: awa-agent node set "+
 		"%[1]s --name %[2]s", entry.Name, want.Name)}, nil
@@ -294,35 +282,25 @@ func (r *Replica) newClusterName() string {
 func (r *Replica) removed(want awa.Node) (awa.Condition, error) {
 	var entry uint64 // the node that had this agent's uid last
 	var last awa.Change
-	for since := uint64(0); ; {
-		changes, err := r.list.Changes(since, page)
-		if err != nil {
-			return awa.Condition{}, fmt.Errorf("read the changes: %w", err)
+	err := r.eachChange(func(c awa.Change) {
+		if entry == 0 && !strings.Contains(c.Data, r.uid) {
+			return
 		}
-		for _, c := range changes {
-			since = c.ID
-			if entry == 0 && !strings.Contains(c.Data, r.uid) {
-				continue
+		n, _, _, err := c.Node()
+		switch {
+		case err != nil:
+		case c.Action == awa.Delete:
+			if n.ID == entry {
+				last, entry = c, 0
 			}
-			n, _, _, err := c.Node()
-			switch {
-			case err != nil:
-			case c.Action == awa.Delete:
-				if n.ID == entry {
-					last, entry = c, 0
-				}
-			case n.UID == r.uid:
-				last, entry = awa.Change{}, n.ID
-			case n.ID == entry:
-				last, entry = awa.Change{}, 0 // another agent has it
-			}
+		case n.UID == r.uid:
+			last, entry = awa.Change{}, n.ID
+		case n.ID == entry:
+			last, entry = awa.Change{}, 0 // another agent has it
 		}
-		if len(changes) == 0 {
-			break
-		}
-	}
-	if last.ID == 0 {
-		return awa.Condition{}, nil
+	})
+	if err != nil || last.ID == 0 {
+		return awa.Condition{}, err
 	}
 	_, by, at, err := last.Node()
 	if err != nil || by == awa.ByExpiry { // nobody wished that
@@ -331,6 +309,23 @@ func (r *Replica) removed(want awa.Node) (awa.Condition, error) {
 	return awa.Condition{Code: awa.Unlisted, Text: fmt.Sprintf("this agent was removed from the list by %s at "+
 		"%s: stop it, or put it back with awa-agent node add %s %s %s",
 		cmp.Or(by, "somebody"), cmp.Or(at, "a time that is not known"), want.Name, want.Host, want.Port)}, nil
+}
+
+// eachChange calls f with all changes of the list, in their order.
+func (r *Replica) eachChange(f func(awa.Change)) error {
+	for since := uint64(0); ; {
+		changes, err := r.list.Changes(since, page)
+		if err != nil {
+			return fmt.Errorf("read the changes: %w", err)
+		}
+		if len(changes) == 0 {
+			return nil
+		}
+		for _, c := range changes {
+			f(c)
+			since = c.ID
+		}
+	}
 }
 
 // registrationEdit returns the edit that makes want, with this agent's uid, the entry old;
