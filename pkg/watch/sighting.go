@@ -60,9 +60,7 @@ type Seen struct {
 	// For is the time between the first and the last sweep that saw it so. It
 	// is 0 after the first one, and doesn't grow while nobody looks.
 	For time.Duration
-	// Self is the last answer it gave as itself, the zero Self when it never did.
-	Self awa.Self
-	// RTT is the time of that answer, from its request; 0 without one.
+	// RTT is the time of its last answer, from the request; 0 without one.
 	RTT time.Duration
 }
 
@@ -76,9 +74,6 @@ func (w *Watcher) Seen(n awa.Node) (seen Seen, ok bool) {
 		return Seen{}, false
 	}
 	seen = Seen{Online: g.verdict == awa.Online, Elsewhere: g.verdict == awa.Unreachable, For: g.until.Sub(g.held), RTT: g.rtt}
-	if g.self != nil {
-		seen.Self = *g.self
-	}
 	return seen, true
 }
 

@@ -152,11 +152,11 @@ func TestWatcher_Seen(t *testing.T) {
 		list[2].UID = ""
 		net := newNetwork(list)
 		w := newWatcher(net, list)
-		want := func(online bool, span time.Duration, state uint64) {
+		want := func(online bool, span time.Duration) {
 			t.Helper()
 			seen := w.AllSeen()
-			if got := seen[list[1].UID]; got.Online != online || got.For != span || got.Self.State != state {
-				t.Errorf("%+v, want online %v for %s with state %d", got, online, span, state)
+			if got := seen[list[1].UID]; got.Online != online || got.For != span {
+				t.Errorf("%+v, want online %v for %s", got, online, span)
 			}
 			if _, ok := seen[""]; ok || len(seen) > 2 {
 				t.Errorf("the node without uid is seen: %v", seen)
@@ -167,20 +167,20 @@ func TestWatcher_Seen(t *testing.T) {
 		}
 		net.set(list[1], refuses)
 		w.Sweep(t.Context())
-		want(false, 0, 0)
+		want(false, 0)
 		pass(5 * time.Second)
-		want(false, 0, 0) // nobody looked
+		want(false, 0) // nobody looked
 		w.Sweep(t.Context())
-		want(false, 5*time.Second, 0)
+		want(false, 5*time.Second)
 		net.set(list[1], answers)
 		w.Sweep(t.Context())
-		want(true, 0, 12)
+		want(true, 0)
 		pass(7 * time.Second)
 		w.Sweep(t.Context())
-		want(true, 7*time.Second, 12)
+		want(true, 7*time.Second)
 		net.set(list[1], refuses)
 		w.Sweep(t.Context())
-		want(false, 0, 12) // what it said last
+		want(false, 0)
 
 		seen := w.AllSeen()
 		copied := maps.Clone(seen)
