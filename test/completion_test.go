@@ -29,7 +29,7 @@ var offers = []offer{
 	{line: "awa-agent ", all: []string{"init", "join", "run", "key", "node", "cluster",
 		"changes", "events", "notify", "backup", "restore", "doctor", "recover"}},
 	{line: "awa-agent re", all: []string{"restore", "recover"}},
-	{line: "awa-agent node ", all: []string{"list", "add", "set", "remove", "maintain"}},
+	{line: "awa-agent node ", all: []string{"list", "add", "import", "set", "remove", "maintain"}},
 	{line: "awa-agent key ch", all: []string{"check"}},
 	{line: "awa-agent node list --a", all: []string{"--agent"}},
 	{line: "awa-agent node list --key-file a.key -o ", all: []string{"table", "json"}},

@@ -325,7 +325,7 @@ func TestPage_large(t *testing.T) {
 	b.picture("large.png")
 }
 
-// TestPage_scenes has the checkers and people look at clusters to which something has happened, as pkg/daemon makes them.
+// TestPage_scenes has the checkers and people look at clusters to which something has happened, as pkg/web makes them.
 func TestPage_scenes(t *testing.T) {
 	t.Parallel()
 	axe, err := os.ReadFile(npmFile(t, "axe-core/axe.min.js"))
@@ -333,7 +333,7 @@ func TestPage_scenes(t *testing.T) {
 		t.Fatal(err)
 	}
 	dir := t.TempDir()
-	cmd := exec.Command("go", "test", "-count", "1", "-run", "^TestPageData$", "../pkg/daemon")
+	cmd := exec.Command("go", "test", "-count", "1", "-run", "^TestPageData$", "../pkg/web")
 	cmd.Env = append(os.Environ(), "AWA_TEST_SCENES="+dir)
 	if out, err := cmd.CombinedOutput(); err != nil {
 		t.Fatalf("%v: %s", err, out)
