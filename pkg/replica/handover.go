@@ -2,7 +2,9 @@ package replica
 
 import (
 	"context"
+	"slices"
 	"sync"
+	"time"
 
 	"are-we-alive/pkg/awa"
 )
@@ -14,21 +16,34 @@ func (r *Replica) handOverWhenCut(ctx context.Context) {
 		return
 	}
 	voters := r.list.Meta().Voters.UIDs
-	reached, cut := 0, false
+	reached := 0
+	var cut []string
 	for _, uid := range voters {
 		if seen, _ := r.cfg.Seen(uid); seen.Online || uid == r.uid {
 			reached++
 		} else if seen.Elsewhere {
-			cut = true
+			cut = append(cut, uid)
 		}
 	}
-	if !cut {
+	if len(cut) == 0 {
 		return
 	}
-	if to := r.reachesMore(ctx, voters, reached); to != "" {
+	if to := r.reachesMore(ctx, voters, reached); to != "" && !r.reachesAny(ctx, cut) {
 		r.log.Info("another voter reaches more voters than this leader", "node", r.name(to), "reached_here", reached)
 		r.raft.HandOver(to)
 	}
+}
+
+// reachesAny reports whether one of some agents answers now. Others reach an agent that came back after the last sweep,
+// and that is no cut link.
+func (r *Replica) reachesAny(ctx context.Context, uids []string) bool {
+	return slices.ContainsFunc(uids, func(uid string) bool {
+		ctx, cancel := context.WithTimeout(ctx, time.Second)
+		defer cancel()
+		addr, _ := r.listed(uid)
+		self, err := r.cfg.Peers.Ping(ctx, addr, true)
+		return err == nil && self.UID == uid
+	})
 }
 
 // reachesMore asks the other voters how many voters they reach now. It returns the uid of the one that reaches the most,

@@ -40,3 +40,20 @@ func TestLab_OneLinkCut(t *testing.T) {
 		})
 	}
 }
+
+// A voter came back after the leader's last sweep. The others, who are asked later, reach it, and so does the leader.
+func TestLab_VoterJustBack(t *testing.T) {
+	inLab(t, func(l *lab) {
+		all := l.voters(3)
+		leader := all[slices.IndexFunc(all, (*labAgent).IsLeader)]
+		back := all[slices.IndexFunc(all, func(a *labAgent) bool { return !a.IsLeader() })]
+		leader.mu.Lock()
+		leader.seen[back.uid] = sighting{since: time.Now()}
+		leader.mu.Unlock()
+		leader.handOverWhenCut(l.t.Context())
+		time.Sleep(10 * time.Second) // simulated
+		if !leader.IsLeader() {
+			t.Error("the leader has handed over, though it reaches all voters")
+		}
+	})
+}
