@@ -35,7 +35,7 @@ func (r *Replica) handOverWhenCut(ctx context.Context) {
 }
 
 // reachesAny reports whether one of some agents answers now. Others reach an agent that came back after the last sweep,
-// and that is no cut link.
+// and that is not a cut link.
 func (r *Replica) reachesAny(ctx context.Context, uids []string) bool {
 	return slices.ContainsFunc(uids, func(uid string) bool {
 		ctx, cancel := context.WithTimeout(ctx, time.Second)
