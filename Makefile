@@ -55,15 +55,18 @@ uninstall: ## Remove what make install copied.
 # Most tests wait for elections, sweeps and disks, so more of them run at once than there are cores, and the packages that
 # wait longest begin. make lint runs go vet.
 FIRST = ./pkg/daemon ./test
+# The tests that compute the most are left to make race. GOGC makes the compiler quicker.
+HEAVY = TestHTTPDocument|TestPromise_(All|With).*|TestStore_(anyWay|Decide_forgets.*)|TestDay|TestDraft_Repeated
 
 test: ## The quick tests: two minutes on a new machine, which compiles all libraries first, then one.
 	@echo "== Compiling, then testing each package. The first results take a minute on a new machine."
-	$(GO) test -vet=off -timeout 30m -p 4 -parallel 8 $(FIRST) ./agent ./check ./packaging/... ./pkg/...
+	GOGC=400 $(GO) test -vet=off -timeout 30m -p 4 -parallel 8 -skip '^($(HEAVY))$$' \
+		$(FIRST) ./agent ./check ./packaging/... ./pkg/...
 	@echo "== All quick tests passed. Before a commit: make lint race. What else there is: make help"
 
 # The race detector makes a cluster ten times as busy, so one at a time runs in each process. With GORACE a program's end
 # doesn't wait a second for goroutines that may be left.
-race: ## The quick tests and those of the test programs, with the race detector.
+race: ## The quick tests, the heavy ones and those of the test programs, with the race detector.
 	@[ -n "$(RACE)" ] || echo "== NO C COMPILER: the tests run without the race detector"
 	@[ -n "$(RACE)" ] || [ -z "$$AWA_TEST_NO_SKIP" ]
 	$(RACE_TEST) -vet=off -timeout 30m -p 3 -parallel 1 $(FIRST) ./...
