@@ -202,7 +202,7 @@ func TestPage_browser(t *testing.T) {
 	}
 	b := openBrowser(t)
 	requests := b.requests()
-	b.do(chromedp.Navigate(address))
+	b.do(chromedp.EmulateViewport(1280, 900), chromedp.Navigate(address)) // wide enough for the labels
 	b.shows("2 nodes online, 1 in maintenance", "Changes of the list", "owner=")
 
 	a3.kill()
