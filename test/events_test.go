@@ -67,7 +67,8 @@ type notices struct {
 func newNotices(t *testing.T) *notices {
 	t.Helper()
 	n := &notices{t: t, dir: t.TempDir(), program: filepath.Join(t.TempDir(), "handler")}
-	n.write(`cat >"` + n.dir + `/new.$$" && mv "` + n.dir + `/new.$$" "` + n.dir + `/$(date +%s%N).$$"`)
+	// The input is empty if the agent is killed right after starting the handler. Nobody has heard anything then.
+	n.write(`cd "` + n.dir + `" && cat >new.$$ && [ -s new.$$ ] && mv new.$$ "$(date +%s%N).$$"`)
 	return n
 }
 
