@@ -123,6 +123,7 @@ func (c *chaos) restore(a *agent) {
 // three come back with their old data. Of the two that are left, the first may have
 // missed the last edits: it must leave the new history to the other one.
 func (c *chaos) recover(*agent) {
+	c.settled() // with only three voters, the two that are left may be a majority
 	order := c.rand.Perm(len(c.agents))
 	behind := c.rand.IntN(2) == 0
 	if behind {
