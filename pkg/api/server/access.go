@@ -6,7 +6,6 @@ import (
 
 	"github.com/valyala/fasthttp"
 
-	"are-we-alive/pkg/api/internal/wire"
 	"are-we-alive/pkg/awa"
 )
 
@@ -18,10 +17,8 @@ func (h *handler) admit(ctx *fasthttp.RequestCtx) (route, awa.Role, error) {
 	if err != nil {
 		return route{}, "", err
 	}
-	if !markAuthorized(ctx.Conn(), role) {
-		ctx.SetConnectionClose()
-		return route{}, "", awa.Faultf(wire.CodeTooMany, "this address has a request under way on each connection that "+
-			"one caller may have: wait for their answers, or ask another agent")
+	if c := guardedBelow(ctx.Conn()); c != nil {
+		c.authorize(role)
 	}
 	r, err := h.find(string(ctx.Path()), string(ctx.Method()), ctx)
 	if err == nil && !role.May(r.role) {
@@ -45,13 +42,6 @@ func (h *handler) roleOf(ctx *fasthttp.RequestCtx) (awa.Role, error) {
 	ctx.SetConnectionClose() // the client must show another certificate
 	return "", awa.Faultf(awa.ErrForbidden, "this agent does not accept the key of this connection any more: use the "+
 		"key file that the servers of the cluster have now, and connect again")
-}
-
-// markAuthorized marks the connection below as that of a client with a role, and
-// reports whether there is room for one more of its connections.
-func markAuthorized(conn net.Conn, role awa.Role) bool {
-	c := guardedBelow(conn)
-	return c == nil || c.authorize(role)
 }
 
 // keyedConn is a stream that ends with the key of its peer. No request follows on it at which roleOf could notice that.

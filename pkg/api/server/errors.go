@@ -75,8 +75,6 @@ func statusOf(err error) int {
 		return fasthttp.StatusNotFound
 	case wire.CodeMethod:
 		return fasthttp.StatusMethodNotAllowed
-	case wire.CodeTooMany:
-		return fasthttp.StatusTooManyRequests
 	case wire.CodeTooLarge:
 		return fasthttp.StatusRequestEntityTooLarge
 	case awa.ErrNameTaken, awa.ErrUIDTaken, awa.ErrConflict, awa.ErrKeyReused, awa.ErrGap, awa.ErrOtherCluster,

@@ -27,14 +27,9 @@ func (h *handler) events(ctx *fasthttp.RequestCtx, from awa.Caller) error {
 	if err != nil {
 		return err
 	}
-	head, tail, err := around(wire.EventsBody{Agent: set.Agent, Newest: set.Newest, Through: set.Through,
-		Events: []awa.Event{}})
-	if err != nil {
-		return err
-	}
-	return h.answerPages(ctx, resultOf(set.Events), func() pages {
-		return slicePages(head, tail, set.Events, nil, func(e *awa.Event) any { return e })
-	})
+	body := wire.EventsBody{Agent: set.Agent, Newest: set.Newest, Through: set.Through,
+		Events: []awa.Event{}}
+	return answerList(h, ctx, body, set.Events, func(e *awa.Event) any { return e })
 }
 
 // eventQuery reads which events a request wants.
@@ -78,13 +73,8 @@ func (h *handler) availability(ctx *fasthttp.RequestCtx, from awa.Caller) error 
 	if err != nil {
 		return err
 	}
-	head, tail, err := around(wire.AvailabilityBody{Agent: self.Name, Nodes: []awa.NodeShare{}})
-	if err != nil {
-		return err
-	}
-	return h.answerPages(ctx, resultOf(all), func() pages {
-		return slicePages(head, tail, all, nil, func(s *awa.NodeShare) any { return s })
-	})
+	body := wire.AvailabilityBody{Agent: self.Name, Nodes: []awa.NodeShare{}}
+	return answerList(h, ctx, body, all, func(s *awa.NodeShare) any { return s })
 }
 
 // goodbye takes in that the caller is being stopped.

@@ -1,8 +1,6 @@
 package server
 
 import (
-	"bytes"
-	"fmt"
 	"strconv"
 
 	"github.com/valyala/fasthttp"
@@ -33,7 +31,7 @@ func (h *handler) sync(ctx *fasthttp.RequestCtx, from awa.Caller) error {
 		ctx.Response.Header.Set(wire.HeaderDigest, log.of.Digest.String())
 	}
 	return h.answerPages(ctx, result{}, func() pages {
-		return log.pages("[", "]", func(c awa.Change) (any, error) { return wire.Change(c), nil })
+		return log.pages([]any{}, func(c awa.Change) (any, error) { return wire.Change(c), nil })
 	})
 }
 
@@ -60,13 +58,10 @@ func (h *handler) changes(ctx *fasthttp.RequestCtx, from awa.Caller) error {
 	if err != nil {
 		return err
 	}
-	head, tail, err := around(wire.ChangesBody{Cluster: log.of.Cluster, History: log.of.History, State: log.of.State,
-		Changes: []wire.ChangeBody{}})
-	if err != nil {
-		return err
-	}
+	body := wire.ChangesBody{Cluster: log.of.Cluster, History: log.of.History, State: log.of.State,
+		Changes: []wire.ChangeBody{}}
 	return h.answerPages(ctx, result{}, func() pages {
-		return log.pages(head, tail, func(c awa.Change) (any, error) { return wire.NewChangeBody(c) })
+		return log.pages(body, func(c awa.Change) (any, error) { return wire.NewChangeBody(c) })
 	})
 }
 
@@ -79,28 +74,9 @@ func (h *handler) nodes(ctx *fasthttp.RequestCtx, from awa.Caller) error {
 	if err != nil {
 		return err
 	}
-	head, tail, err := around(wire.NodesBody{Cluster: set.Cluster, History: set.History, State: set.State,
-		Nodes: []awa.Node{}})
-	if err != nil {
-		return err
-	}
-	return h.answerPages(ctx, resultOf(set.Nodes), func() pages {
-		return slicePages(head, tail, set.Nodes, nil, func(n *awa.Node) any { return n })
-	})
-}
-
-// around encodes a body that ends with an empty array: what stands before the
-// array's elements, and what behind.
-func around(body any) (head, tail string, err error) {
-	const empty = "]}"
-	b, err := wire.Encode(body)
-	if err == nil && !bytes.HasSuffix(b, []byte(empty)) {
-		err = fmt.Errorf("%T does not end with an array", body)
-	}
-	if err != nil {
-		return "", "", err
-	}
-	return string(b[:len(b)-len(empty)]), empty, nil
+	body := wire.NodesBody{Cluster: set.Cluster, History: set.History, State: set.State,
+		Nodes: []awa.Node{}}
+	return answerList(h, ctx, body, set.Nodes, func(n *awa.Node) any { return n })
 }
 
 // resultOf is the result that a slice is, which all that are made of it share.
@@ -156,31 +132,20 @@ func (h *handler) changesAfter(ctx *fasthttp.RequestCtx, param string, from awa.
 	return l, nil
 }
 
-// pages are the changes as an array of what element makes of each.
-func (l changeLog) pages(head, tail string, element func(awa.Change) (any, error)) pages {
+// pages returns the pages of body with the changes, each as element converts it.
+func (l changeLog) pages(body any, element func(awa.Change) (any, error)) pages {
 	at, batch := l.since, l.first
-	l.first = nil // a reader who doesn't read holds no more than what is left of a batch
-	return jsonPages(head, tail, func(add func(any) (bool, error)) (bool, error) {
-		for full := false; !full; {
-			if len(batch) == 0 && at < l.until {
-				var err error
-				if batch, err = l.read(at); err != nil {
-					return false, err
-				}
-			}
-			if len(batch) == 0 {
-				return false, nil
-			}
-			v, err := element(batch[0])
-			if err == nil {
-				full, err = add(v)
-			}
-			if err != nil {
-				return false, err
-			}
-			at, batch = batch[0].ID, batch[1:]
+	l.first = nil // a client that doesn't read keeps one batch in memory
+	return jsonPages(body, func() (_ any, err error) {
+		if len(batch) == 0 && at < l.until {
+			batch, err = l.read(at)
 		}
-		return at < l.until || len(batch) > 0, nil
+		if len(batch) == 0 {
+			return nil, err
+		}
+		c := batch[0]
+		at, batch = c.ID, batch[1:]
+		return element(c)
 	})
 }
 

@@ -1,6 +1,7 @@
 package server
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
@@ -67,10 +68,7 @@ func NewServer(cfg Config) *Server {
 	h := &handler{errorWriter: errorWriter{cfg.Log, maxBody}, sender: newSender(), calls: routes(), agent: cfg.Agent,
 		role: cfg.Role, hosts: cfg.Hosts}
 	s := newServer(cfg.Log, h.serve, h.broken, maxBody)
-	s.secure, s.limits, s.sender = cfg.Secure, standardLimits(), &h.sender
-	if cfg.MaxConns > 0 {
-		s.limits = limitsFor(cfg.MaxConns)
-	}
+	s.secure, s.limits, s.sender = cfg.Secure, limitsFor(cmp.Or(cfg.MaxConns, maxConns)), &h.sender
 	return s
 }
 
@@ -95,8 +93,8 @@ func newServer(log *slog.Logger, serve fasthttp.RequestHandler, broken func(*fas
 	}}
 }
 
-// onState marks the connection below as busy while it has a request, as idle after it, and as
-// a stream once it has become one of Raft's.
+// onState marks the connection below as busy while it has a request, and as idle after it. A Raft stream
+// is never evicted.
 func onState(conn net.Conn, state fasthttp.ConnState) {
 	c := guardedBelow(conn)
 	if c == nil || !c.authorized.Load() {
@@ -104,9 +102,9 @@ func onState(conn net.Conn, state fasthttp.ConnState) {
 	}
 	switch state {
 	case fasthttp.StateActive, fasthttp.StateIdle:
-		c.turn(state == fasthttp.StateActive)
+		c.setBusy(state == fasthttp.StateActive)
 	case fasthttp.StateHijacked:
-		c.move(streaming)
+		c.release()
 	}
 }
 
@@ -147,7 +145,7 @@ func (s *Server) Shutdown(ctx context.Context) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.guard != nil {
-		s.guard.closePending()
+		s.guard.closeStrangers()
 	}
 	return err
 }

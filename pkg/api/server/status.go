@@ -17,9 +17,7 @@ func (h *handler) oldStatus(ctx *fasthttp.RequestCtx, _ awa.Caller) error {
 	if err != nil {
 		return err
 	}
-	return h.answerPages(ctx, resultOf(s.Nodes), func() pages {
-		return slicePages("[", "]", s.Nodes, nil, func(n *awa.NodeStatus) any { return wire.NewOldNode(*n) })
-	})
+	return answerList(h, ctx, []any{}, s.Nodes, func(n *awa.NodeStatus) any { return wire.NewOldNode(*n) })
 }
 
 func (h *handler) status(ctx *fasthttp.RequestCtx, _ awa.Caller) error {
@@ -69,14 +67,12 @@ func nodeArgs(ctx *fasthttp.RequestCtx) ([]string, error) {
 func (h *handler) answerStatus(ctx *fasthttp.RequestCtx, s awa.ClusterStatus, keep func(*awa.NodeStatus) bool) error {
 	without := s
 	without.Nodes = nil
-	head, tail, err := around(wire.NewStatusBody(without))
-	if err != nil {
-		return err
-	}
-	return h.answerPages(ctx, resultOf(s.Nodes), func() pages {
-		return slicePages(head, tail, s.Nodes, keep, func(n *awa.NodeStatus) any {
-			return wire.NewNodeStatus(shown(*n, len(s.Nodes) > longStatus))
-		})
+	body := wire.NewStatusBody(without)
+	return answerList(h, ctx, body, s.Nodes, func(n *awa.NodeStatus) any {
+		if keep != nil && !keep(n) {
+			return nil
+		}
+		return wire.NewNodeStatus(shown(*n, len(s.Nodes) > longStatus))
 	})
 }
 
@@ -145,11 +141,6 @@ func (h *handler) probe(ctx *fasthttp.RequestCtx, from awa.Caller) error {
 	slices.Sort(b.Nodes)
 	ids := slices.Compact(b.Nodes)
 	opinions := h.agent.Probe(bounded, ids, time.Duration(b.WithinMS)*time.Millisecond)
-	head, tail, err := around(wire.NewProbeAnswer(nil))
-	if err != nil {
-		return err
-	}
-	return h.answerPages(ctx, resultOf(opinions), func() pages {
-		return slicePages(head, tail, opinions, nil, func(o *awa.Opinion) any { return wire.NewOpinion(*o) })
-	})
+	body := wire.NewProbeAnswer(nil)
+	return answerList(h, ctx, body, opinions, func(o *awa.Opinion) any { return wire.NewOpinion(*o) })
 }

@@ -1,6 +1,7 @@
 package server
 
 import (
+	"bytes"
 	"errors"
 	"io"
 	"log/slog"
@@ -93,48 +94,48 @@ func newSender() sender {
 	return sender{newRetained(maxRetained), newTurn(), pace{stall: writeTimeout, rate: minRate}}
 }
 
-// jsonPages are the pages of a JSON text that is long because of one array in
-// it. some calls add for the next few elements until add has a page full, and
-// says whether there are more.
-func jsonPages(head, tail string, some func(add func(v any) (full bool, err error)) (more bool, err error)) pages {
-	begun, first := false, true
+// jsonPages returns the pages of body, which is an empty array or ends with one. next returns the array's elements one by
+// one, and then nil.
+func jsonPages(body any, next func() (any, error)) pages {
+	var tail, comma []byte
 	return func(b []byte) ([]byte, bool, error) {
-		if !begun {
-			b, begun = append(b, head...), true
-		}
-		more, err := some(func(v any) (bool, error) {
-			e, err := wire.Encode(v)
+		if tail == nil {
+			empty, err := wire.Encode(body)
 			if err != nil {
-				return false, err
+				return nil, false, err
 			}
-			if !first {
-				b = append(b, ',')
-			}
-			b, first = append(b, e...), false
-			return len(b) >= pageBytes, nil
-		})
-		if !more {
-			b = append(b, tail...)
+			end := bytes.LastIndexByte(empty, ']')
+			b, tail = append(b, empty[:end]...), empty[end:]
 		}
-		return b, more, err
+		for len(b) < pageBytes {
+			v, err := next()
+			if err != nil || v == nil {
+				return append(b, tail...), false, err
+			}
+			element, err := wire.Encode(v)
+			if err != nil {
+				return nil, false, err
+			}
+			b, comma = append(append(b, comma...), element...), []byte{','}
+		}
+		return b, true, nil
 	}
 }
 
-// slicePages are jsonPages whose elements are those of a slice that keep
-// accepts (nil: all), each as element makes it.
-func slicePages[T any](head, tail string, all []T, keep func(*T) bool, element func(*T) any) pages {
-	i := 0
-	return jsonPages(head, tail, func(add func(any) (bool, error)) (bool, error) {
-		for full := false; i < len(all) && !full; i++ {
-			if keep != nil && !keep(&all[i]) {
-				continue
+// answerList sends body, which ends with an empty array, with all as the array's elements. element converts one, or returns
+// nil to omit it.
+func answerList[T any](h *handler, ctx *fasthttp.RequestCtx, body any, all []T, element func(*T) any) error {
+	return h.answerPages(ctx, resultOf(all), func() pages {
+		rest := all
+		return jsonPages(body, func() (any, error) {
+			for len(rest) > 0 {
+				v := element(&rest[0])
+				if rest = rest[1:]; v != nil {
+					return v, nil
+				}
 			}
-			var err error
-			if full, err = add(element(&all[i])); err != nil {
-				return false, err
-			}
-		}
-		return i < len(all), nil
+			return nil, nil
+		})
 	})
 }
 

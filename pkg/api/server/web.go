@@ -66,27 +66,15 @@ var webPaths = [...]string{pathIndex, pathMetrics, pathTargets, pathCheck, pathH
 // use for any.
 const maxWebBody = 4 << 10
 
-// The most connections of a web server, in all and of one address.
-const (
-	maxWebConns        = 1280
-	maxWebConnsPerAddr = 1024
-)
-
-// webLimits are for strangers alone: all connections stay pending, and of too many the
-// oldest is closed, so that nobody can keep Prometheus or a load balancer out by holding
-// some. What their clients don't read is shared, and
-// bounded by maxRetained.
-func webLimits(conns int) limits {
-	n := min(conns, maxWebConns)
-	return limits{pending: {n, min(n, maxWebConnsPerAddr)}}
-}
+// maxWebConns is the most connections of a web server. All its clients count as strangers.
+const maxWebConns = 1280
 
 // NewWebServer makes a server of plain HTTP that shows pages to everybody, and
 // holds at most so many connections, maxWebConns when conns is 0; it starts nothing.
 func NewWebServer(pages Web, log *slog.Logger, conns int) *Server {
 	w := &web{errorWriter: errorWriter{log, maxWebBody}, sender: newSender(), pages: pages}
 	s := newServer(log, w.serve, w.unreadable, maxWebBody)
-	s.limits, s.sender = webLimits(cmp.Or(conns, maxWebConns)), &w.sender
+	s.limits, s.sender = limits{stranger: min(cmp.Or(conns, maxWebConns), maxWebConns)}, &w.sender
 	return s
 }
 

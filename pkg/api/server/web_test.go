@@ -203,7 +203,7 @@ func TestWeb_page(t *testing.T) {
 func TestWeb_manyStrangers(t *testing.T) {
 	addr, log := openWeb(t, &fakeWeb{metrics: text("awa_x 1\n")})
 	var many []net.Conn
-	for i := range 3 * maxWebConnsPerAddr {
+	for i := range maxWebConns + 100 {
 		c, err := net.Dial("tcp", addr)
 		if err != nil {
 			t.Fatal(err)
@@ -218,13 +218,13 @@ func TestWeb_manyStrangers(t *testing.T) {
 		bodyOf(r) != "awa_x 1\n" {
 		t.Errorf("%s", r.Status)
 	}
-	for i, c := range many[:2*maxWebConnsPerAddr] {
+	for i, c := range many[:100] {
 		c.SetReadDeadline(time.Now().Add(20 * time.Second))
 		if _, err := io.Copy(io.Discard, c); awa.IsTimeout(err) {
 			t.Fatalf("connection %d is still open", i)
 		}
 	}
-	if !strings.Contains(log.String(), "too many connections of strangers") {
+	if !strings.Contains(log.String(), "too many connections") {
 		t.Errorf("logged: %s", log)
 	}
 }

@@ -66,7 +66,6 @@ const (
 	CodeMethod   awa.Code = "method_not_allowed"
 	CodeTooLarge awa.Code = "too_large"
 	CodeInternal awa.Code = "internal"
-	CodeTooMany  awa.Code = "too_many" // requests of one caller at once
 )
 
 // Header is a header's name and value.
