@@ -6,31 +6,13 @@ import (
 	"strings"
 )
 
-// FromOtherCluster begins the error of a node in whose place an agent of another cluster answers.
-const FromOtherCluster = "an agent of another cluster answers there"
-
-// The beginnings of the errors of two sides that have different keys, or of which one has none. By
-// them a reader of the error is told what to do. The caller is the side that looked.
-const (
-	OtherKey       = "the agent there has another key ("
-	KeyNotAccepted = "it does not accept the key of its caller ("
-	CallerKeyless  = "the agent there speaks TLS only, and was called without a key"
-	CalledKeyless  = "it answers in plain HTTP and not in TLS"
-)
-
-// Refused is how the system says that a connection was refused.
-const Refused = "connection refused"
-
-// NoSuchHost is how a ping says that a name server has answered, and does not know the name.
-const NoSuchHost = "no such host"
-
 // NotRunning is what a refused connection means.
 const NotRunning = "the host answers, its agent is not running"
 
 // AgentDown reports whether the node's machine is up and its agent is not running: the machine
 // refuses the connection, and no other agent reaches it either.
 func (n NodeStatus) AgentDown() bool {
-	return n.Verdict == Offline && n.Stage == StageConnect && n.Error == Refused
+	return n.Verdict == Offline && n.Cause() == CauseRefused
 }
 
 // Failure says why a ping of the node failed: "resolve: no such host". What that means

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"strings"
 
 	"are-we-alive/pkg/awa"
 )
@@ -46,8 +45,7 @@ func (r Result) runs(n awa.NodeStatus) bool {
 // adviceOn says what to do about a node, by what its ping came to.
 func (r Result) adviceOn(n awa.NodeStatus) string {
 	asked := cmp.Or(r.Status.Agent, "the agent asked")
-	silent := strings.HasPrefix(n.Error, noAnswerWithin)
-	switch {
+	switch cause := n.Cause(); {
 	case n.Verdict == awa.Unjudged:
 		return "give the check more time with -t: " + asked + " could not ask all nodes within it"
 	case n.Verdict == awa.Unreachable && n.Stage == awa.StageResolve:
@@ -56,7 +54,7 @@ func (r Result) adviceOn(n awa.NodeStatus) string {
 		return "look at the network between " + asked + " and this node: routes, firewalls"
 	case n.Verdict == awa.Mismatch && n.Stage == awa.StageTLS:
 		return r.keyAdvice(n, asked)
-	case n.Verdict == awa.Mismatch && strings.HasPrefix(n.Error, awa.FromOtherCluster):
+	case cause == awa.CauseOtherCluster:
 		return "if this server belongs to the cluster, stop its agent, move its data folder away, and start it with join. If " +
 			"not, " + correctAddress(n)
 	case n.Verdict == awa.Mismatch:
@@ -67,14 +65,14 @@ func (r Result) adviceOn(n awa.NodeStatus) string {
 		return stoppedAdvice(n)
 	case n.AgentDown():
 		return "systemctl start awa-agent starts the agent, and journalctl -u awa-agent says why it ended"
-	case n.Error == awa.PortClosed:
+	case cause == awa.CausePortClosed:
 		return "start the service on its port, or name another port with awa-agent node set --port"
 	case n.Stage == awa.StageConnect:
 		return fmt.Sprintf("look whether the machine is on and in the network, and whether a firewall lets port %s through",
 			n.Node.Port)
 	case n.Stage == awa.StageResolve:
 		return "look at the name servers of " + asked + ", or " + correctAddress(n)
-	case silent:
+	case cause == awa.CauseTimeout:
 		return "the machine or the agent hangs: look at its load and its log"
 	case n.Stage == awa.StageTLS:
 		return "compare the key file with that of " + asked + ", and look at the agent's log"
@@ -85,17 +83,16 @@ func (r Result) adviceOn(n awa.NodeStatus) string {
 // keyAdvice says what to do about a node at whose address something answers that does not accept the
 // agent asked, or the other way round.
 func (r Result) keyAdvice(n awa.NodeStatus, asked string) string {
-	begins := func(with string) bool { return strings.HasPrefix(n.Error, with) }
-	switch {
-	case hasOtherKey(n):
+	switch n.Cause() {
+	case awa.CauseOtherKey:
 		return r.otherKeyAdvice(asked)
-	case begins(awa.CallerKeyless):
+	case awa.CauseCallerKeyless:
 		return asked + " has no key: copy the key file of another server to " + asked + ", and run systemctl reload awa-agent " +
 			"there"
-	case begins(awa.CalledKeyless):
+	case awa.CauseCalledKeyless:
 		return "if an agent answers there, it has no key: copy the key file of " + asked + " there, and run systemctl reload " +
 			"awa-agent. If not, " + correctAddress(n)
-	case strings.Contains(n.Error, "clock"): // by which a certificate is not valid
+	case awa.CauseClock:
 		return "compare the clock there with that of " + asked + ", and set the wrong one"
 	}
 	return correctAddress(n) + ", or stop what answers there"
@@ -103,8 +100,7 @@ func (r Result) keyAdvice(n awa.NodeStatus, asked string) string {
 
 // hasOtherKey reports whether a node's agent and the one asked have different keys.
 func hasOtherKey(n awa.NodeStatus) bool {
-	return n.Verdict == awa.Mismatch &&
-		(strings.HasPrefix(n.Error, awa.OtherKey) || strings.HasPrefix(n.Error, awa.KeyNotAccepted))
+	return n.Verdict == awa.Mismatch && n.Cause() == awa.CauseOtherKey
 }
 
 // keys counts the agents that have the key of the one asked, with that one, and those that have another.

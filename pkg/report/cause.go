@@ -11,12 +11,6 @@ import (
 	"are-we-alive/pkg/awa"
 )
 
-// noAnswerWithin begins the words of a ping whose time was over (pkg/watch).
-const noAnswerWithin = "no answer within "
-
-// noRoute is what the system says instead as soon as it knows that a machine of the same network does not answer.
-const noRoute = "no route to host"
-
 // words are why a node is not online: "resolve: no such host". What they mean stands
 // before them where that is sure.
 func (r Result) words(n awa.NodeStatus) string {
@@ -50,8 +44,7 @@ const callsArrive = "its own calls arrive"
 
 // cause is why a node is not online, in a few words that fit several nodes.
 func (r Result) cause(n awa.NodeStatus) string {
-	late := strings.HasPrefix(n.Error, noAnswerWithin)
-	switch {
+	switch cause := n.Cause(); {
 	case n.Verdict == awa.Unjudged:
 		return ""
 	case n.Verdict == awa.Unreachable && len(n.SeenBy) > 1:
@@ -66,13 +59,13 @@ func (r Result) cause(n awa.NodeStatus) string {
 		return "agent stopped " + whyStopped(n.Goodbye.Reason)
 	case n.AgentDown():
 		return shortNotRunning
-	case n.Error == awa.PortClosed:
+	case cause == awa.CausePortClosed:
 		return awa.PortClosed
-	case n.Stage == awa.StageConnect && (late || n.Error == noRoute), n.Told > 0:
+	case cause == awa.CauseNoAnswer, n.Told > 0:
 		return "no answer"
-	case late:
+	case cause == awa.CauseTimeout:
 		return "no answer after connecting"
-	case n.Stage == awa.StageResolve && n.Error == awa.NoSuchHost:
+	case cause == awa.CauseNoSuchHost:
 		return "name unknown"
 	}
 	why := brief(strings.TrimPrefix(n.Failure(), string(awa.StageReply)+": "))

@@ -242,7 +242,7 @@ func Evaluate(st awa.ClusterStatus, sel Selection, rules Rules, now time.Time) R
 // answers reports whether something answers at the address of a node that is not online: then the
 // network of the agent that looked works.
 func answers(n awa.NodeStatus) bool {
-	return n.Verdict == awa.Mismatch || n.AgentDown() || n.Error == awa.PortClosed
+	return n.Verdict == awa.Mismatch || n.AgentDown() || n.Cause() == awa.CausePortClosed
 }
 
 // countVoters finds out whether a majority of the voters is alive. A voter

@@ -314,7 +314,7 @@ func (p *ping) conclude(a attempt) {
 	case a.late:
 		st.Verdict = awa.Offline
 		if !strings.HasPrefix(a.text, "name server ") { // which is named where it is known
-			st.Error = "no answer within " + p.time.Round(time.Millisecond).String()
+			st.Error = awa.NoAnswerWithin + p.time.Round(time.Millisecond).String()
 		}
 	case p.s.cutShort(a.end):
 		return // it failed because nobody wants to know any more
