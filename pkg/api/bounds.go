@@ -66,9 +66,6 @@ const (
 	shareBytes = 512
 )
 
-// The bounds of the calls. The documentation of this package shows them as a
-// table, which a test compares with these functions.
-
 // PingBound is that of GET /ping: an agent's answer has some 500 bytes.
 func PingBound() Bound { return Bound{Bytes: 64 << 10, Elements: someFields} }
 

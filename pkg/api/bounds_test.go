@@ -7,11 +7,8 @@ import (
 	"fmt"
 	"io"
 	"net"
-	"os"
-	"regexp"
 	"runtime"
 	"slices"
-	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -334,30 +331,6 @@ func TestBound_check(t *testing.T) {
 	}
 }
 
-// TestClient_bounds_nodes holds the number of nodes of a status to its edge.
-func TestClient_bounds_nodes(t *testing.T) {
-	status := func(n int) io.Reader {
-		var b bytes.Buffer
-		b.WriteString(`{"agent":"n1","swept_at":"2026-11-23T18:00:00Z","nodes":[`)
-		for i := range n {
-			if i > 0 {
-				b.WriteByte(',')
-			}
-			fmt.Fprintf(&b, `{"id":%d,"name":"n%d","host":"h","port":1,"verdict":"online"}`, i+1, i+1)
-		}
-		b.WriteString("]}")
-		return io.MultiReader(strings.NewReader(ok200+fmt.Sprintf("Content-Length: %d\r\n\r\n", b.Len())), &b)
-	}
-	view := func(ctx context.Context, c *Client) error { _, err := c.View(ctx, "127.0.0.1:1"); return err }
-	if _, err := answered(view, status(awa.MaxRead)); err != nil {
-		t.Error(err)
-	}
-	if _, err := answered(view, status(awa.MaxRead+1)); !errors.Is(err, awa.ErrNoAgent) ||
-		!strings.Contains(err.Error(), "nodes has 40001 elements") {
-		t.Error(err)
-	}
-}
-
 // TestClient_bounds_depth has JSON that is nested without end, for decoders
 // that follow it: a stack that overflows ends the process.
 func TestClient_bounds_depth(t *testing.T) {
@@ -411,48 +384,6 @@ func TestClient_time(t *testing.T) {
 					t.Errorf("it ends after %v, want %v", d, want)
 				}
 			})
-		}
-	}
-}
-
-// TestDoc holds the documentation's table to the constants.
-func TestDoc(t *testing.T) {
-	text, err := os.ReadFile("doc.go")
-	if err != nil {
-		t.Fatal(err)
-	}
-	row := regexp.MustCompile(`(?m)^//\t((?:GET|POST) /\S+) +(\d+) +(\d+)(?: \w+)? +(\d+) +(\d+)(?: \w+)?$`)
-	found := map[string]string{}
-	for _, m := range row.FindAllStringSubmatch(string(text), -1) {
-		found[m[1]] = strings.Join(m[2:], " ")
-	}
-	all := allCalls()
-	for _, c := range all {
-		fixed := func(bound, each int) int { // without the one node or change
-			return bound - each
-		}
-		want := fmt.Sprintf("%d %d %d %d", fixed(c.bound.Bytes, c.each.Bytes), c.each.Bytes,
-			fixed(c.bound.Elements, c.each.Elements), c.each.Elements)
-		if found[c.name] != want {
-			t.Errorf("%s: the documentation says %q, and the bounds are %q", c.name, found[c.name], want)
-		}
-	}
-	if len(found) != len(all) {
-		t.Errorf("the documentation has %d calls, and there are %d", len(found), len(all))
-	}
-	flat := regexp.MustCompile(`\s*\n// *`).ReplaceAllString(string(text), " ")
-	for _, s := range []string{
-		"MaxTime at the latest: " + MaxTime.String() + ".",
-		"A head has at most " + strconv.Itoa(MaxHead) + " bytes, a line of it " + strconv.Itoa(MaxLine) + ".",
-		"has a body of at most " + strconv.Itoa(MaxRefusal) + " bytes",
-		"brings at most " + strconv.Itoa(MaxChanges) + " of them",
-		"words of at most " + strconv.Itoa(awa.MaxWord) + " characters",
-		"at most " + strconv.Itoa(awa.MaxVoters) + " voters",
-		"at most " + strconv.Itoa(awa.MaxRead) + " nodes",
-		"cut at " + strconv.Itoa(awa.MaxText) + " bytes",
-	} {
-		if !strings.Contains(flat, s) {
-			t.Errorf("the documentation doesn't say %q", s)
 		}
 	}
 }

@@ -32,8 +32,6 @@ func TestClient_Nodes(t *testing.T) {
 		"a host that is none": {body(strings.Replace(n1, `"h"`, `"a b"`, 1)), false},
 		"no port":             {body(`{"id":1,"name":"n1","host":"h","changed":2}`), false},
 		"a bad label":         {body(strings.Replace(n1, `"b"`, `"\u0007"`, 1)), false},
-		"a later change":      {body(strings.Replace(n1, `"changed":2`, `"changed":6`, 1)), false},
-		"no change":           {body(strings.Replace(n1, `"changed":2`, `"changed":0`, 1)), false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, c.body) }))

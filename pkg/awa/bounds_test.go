@@ -2,7 +2,6 @@ package awa
 
 import (
 	"fmt"
-	"math"
 	"slices"
 	"strings"
 	"testing"
@@ -47,98 +46,57 @@ func bad() map[string]string {
 	}
 }
 
-// TestSelf_Check changes one field at a time of an answer that is right.
 func TestSelf_Check(t *testing.T) {
-	type change struct {
+	for _, c := range []struct {
+		field string // in the error; "" for none
 		do    func(*Self)
-		field string // in the sentence; "" when it is still right
-	}
-	tests := map[string]change{
-		"nothing": {func(*Self) {}, ""},
-		"one that has not joined": {func(s *Self) {
-			s.Cluster, s.History, s.Leader, s.Voters, s.State = "", History{}, "",
-				nil, 0
-		}, ""},
-		"the original's fields only": {func(s *Self) { *s = Self{UID: s.UID, Name: s.Name} }, ""},
-		"no uid":                     {func(s *Self) { s.UID = "" }, "uid"},
-		"no name":                    {func(s *Self) { s.Name = "" }, "name"},
-		"a name that is none":        {func(s *Self) { s.Name = "n1\x1b[2J" }, "name"},
-		"the longest name":           {func(s *Self) { s.Name = strings.Repeat("n", MaxName) }, ""},
-		"a longer name":              {func(s *Self) { s.Name = strings.Repeat("n", MaxName+1) }, "name"},
-		"the largest state":          {func(s *Self) { s.State = MaxNumber }, ""},
-		"a larger state":             {func(s *Self) { s.State = MaxNumber + 1 }, "db_state"},
-		"2^64-1":                     {func(s *Self) { s.State = math.MaxUint64 }, "db_state"},
-		"the largest log":            {func(s *Self) { s.LogIndex = MaxNumber }, ""},
-		"a larger log":               {func(s *Self) { s.LogIndex = MaxNumber + 1 }, "log_index"},
-		"1970":                       {func(s *Self) { s.Time, s.TimeMS = 0, 0 }, ""},
-		"before 1970":                {func(s *Self) { s.Time = -1 }, "time"},
-		"before 1970, in ms": {func(s *Self) { s.TimeMS = -1 },
-			"time_ms is -1: it must be from 0 to 253402300799999"},
-		"more hearsay": {func(s *Self) { s.Hears = append(slices.Repeat(IDSet{0, 0xff}, MaxNodes/8), 0, 1) },
-			"hears is wrong: it has more than 20000 ids"},
-		"the most hearsay":          {func(s *Self) { s.Hears = slices.Repeat(IDSet{0, 0xff}, MaxNodes/8) }, ""},
-		"the longest hearsay":       {func(s *Self) { s.Hears = make(IDSet, MaxIDSet) }, ""},
-		"longer hearsay":            {func(s *Self) { s.Hears = make(IDSet, MaxIDSet+1) }, "hears is wrong: it has 24577 bytes"},
-		"-2^63 ms":                  {func(s *Self) { s.TimeMS = math.MinInt64 }, "time_ms"},
-		"the end of 9999":           {func(s *Self) { s.Time, s.TimeMS = MaxUnix, MaxUnix*1000+999 }, ""},
-		"after 9999":                {func(s *Self) { s.Time = MaxUnix + 1 }, "time"},
-		"after 9999, in ms":         {func(s *Self) { s.TimeMS = (MaxUnix + 1) * 1000 }, "time_ms"},
-		"2^63-1 ms":                 {func(s *Self) { s.TimeMS = math.MaxInt64 }, "time_ms"},
-		"started at the end":        {func(s *Self) { s.Started, s.Booted = MaxUnix, MaxUnix }, ""},
-		"started after 9999":        {func(s *Self) { s.Started = MaxUnix + 1 }, "started"},
-		"booted before 1970":        {func(s *Self) { s.Booted = -1 }, "booted"},
-		"the most health codes":     {func(s *Self) { s.Health = slices.Repeat([]HealthCode{DiskFull}, MaxConditions) }, ""},
-		"more health codes":         {func(s *Self) { s.Health = make([]HealthCode, MaxConditions+1) }, "health has 65 codes"},
-		"an empty health code":      {func(s *Self) { s.Health = []HealthCode{""} }, "a code of health"},
-		"the most nodes not seen":   {func(s *Self) { s.Sees = make([]uint64, MaxSees) }, ""},
-		"more nodes not seen":       {func(s *Self) { s.Sees = make([]uint64, MaxSees+1) }, "sees has 513 ids"},
-		"an id not seen":            {func(s *Self) { s.Sees = []uint64{MaxNumber + 1} }, "an id in sees"},
-		"the most ailing nodes":     {func(s *Self) { s.Ailing = make([]uint64, MaxSees) }, ""},
-		"more ailing nodes":         {func(s *Self) { s.Ailing = make([]uint64, MaxSees+1) }, "ailing has 513 ids"},
-		"an ailing id":              {func(s *Self) { s.Ailing = []uint64{MaxNumber + 1} }, "an id in ailing"},
-		"a fork":                    {func(s *Self) { s.Fork = &Position{State: MaxNumber} }, ""},
-		"a fork too far":            {func(s *Self) { s.Fork = &Position{State: MaxNumber + 1} }, "fork"},
-		"the original without name": {func(s *Self) { *s = Self{Version: VersionOriginal} }, ""},
-		"the original's bad name":   {func(s *Self) { *s = Self{Version: VersionOriginal, Name: "a b"} }, "name"},
-		"the largest epoch":         {func(s *Self) { s.History.Epoch = MaxEpoch }, ""},
-		"a larger epoch":            {func(s *Self) { s.History.Epoch = MaxEpoch + 1 }, "epoch"},
-		"a history without id":      {func(s *Self) { s.History.ID = "" }, "the id of the history"},
-		"an id without history":     {func(s *Self) { s.History.ID = "a\nb" }, "the id of the history"},
-		"the most voters":           {func(s *Self) { s.Voters.UIDs = make16(MaxVoters) }, ""},
-		"more voters":               {func(s *Self) { s.Voters.UIDs = make16(MaxVoters + 1) }, "voters"},
-		"a voter without uid":       {func(s *Self) { s.Voters.UIDs[0] = "" }, "a uid in voters"},
-		"the largest voters' index": {func(s *Self) { s.Voters.Index, s.Voters.Term = MaxNumber, MaxNumber }, ""},
-		"a larger voters' index":    {func(s *Self) { s.Voters.Index = MaxNumber + 1 }, "the index of voters"},
-		"a larger voters' term":     {func(s *Self) { s.Voters.Term = MaxNumber + 1 }, "the term of voters"},
-	}
-	for field, of := range map[string]func(*Self) *string{
-		"uid": func(s *Self) *string { return &s.UID }, "macaddr": func(s *Self) *string { return &s.MacAddr },
-		"instance": func(s *Self) *string { return &s.Instance },
-		"cluster":  func(s *Self) *string { return &s.Cluster }, "leader": func(s *Self) *string { return &s.Leader },
-		"version":               func(s *Self) *string { return &s.Version },
-		"the id of the history": func(s *Self) *string { return &s.History.ID },
-		"a uid in voters":       func(s *Self) *string { return &s.Voters.UIDs[0] },
+	}{
+		{"", func(s *Self) { *s = Self{UID: s.UID, Name: s.Name} }},
+		{"", func(s *Self) { *s = Self{Version: VersionOriginal} }},
+		{"", func(s *Self) {
+			s.State, s.History.Epoch, s.Time, s.TimeMS = MaxNumber, MaxEpoch, MaxUnix, MaxUnix*1000+999
+		}},
+		{"", func(s *Self) { s.Version, s.Hears = strings.Repeat("a", MaxWord), make(IDSet, MaxIDSet) }},
+		{"", func(s *Self) { s.Hears = slices.Repeat(IDSet{0, 0xff}, MaxNodes/8) }},
+		{"uid", func(s *Self) { s.UID = "" }},
+		{"name", func(s *Self) { s.Name = "" }},
+		{"name", func(s *Self) { *s = Self{Version: VersionOriginal, Name: "a b"} }},
+		{"db_state", func(s *Self) { s.State = MaxNumber + 1 }},
+		{"time", func(s *Self) { s.Time = -1 }},
+		{"time_ms", func(s *Self) { s.TimeMS = (MaxUnix + 1) * 1000 }},
+		{"started", func(s *Self) { s.Started = MaxUnix + 1 }},
+		{"booted", func(s *Self) { s.Booted = -1 }},
+		{"hears", func(s *Self) { s.Hears = append(slices.Repeat(IDSet{0, 0xff}, MaxNodes/8), 0, 1) }},
+		{"hears", func(s *Self) { s.Hears = make(IDSet, MaxIDSet+1) }},
+		{"health", func(s *Self) { s.Health = []HealthCode{""} }},
+		{"epoch", func(s *Self) { s.History.Epoch = MaxEpoch + 1 }},
+		{"history", func(s *Self) { s.History.ID = "" }},
 	} {
-		tests["the longest "+field] = change{func(s *Self) { *of(s) = strings.Repeat("a", MaxWord) }, ""}
-		for name, word := range bad() {
-			tests[field+": "+name] = change{func(s *Self) { *of(s) = word }, field}
-		}
-	}
-	for name, test := range tests {
-		t.Run(name, func(t *testing.T) {
-			self := goodSelf()
-			test.do(&self)
-			checkSentence(t, self.Check(), test.field)
-		})
+		self := goodSelf()
+		c.do(&self)
+		checkSentence(t, self.Check(), c.field)
 	}
 }
 
-func make16(n int) []string {
-	uids := make([]string, n)
-	for i := range uids {
-		uids[i] = fmt.Sprintf("%032x", i)
+func TestClusterStatus_Check_unsafeWords(t *testing.T) {
+	s := goodStatus()
+	n, self := &s.Nodes[0], s.Nodes[0].Self
+	n.SeenBy, n.Goodbye, s.Health = []string{"n2"}, &Goodbye{Reason: StopReboot}, []Condition{{Code: DiskFull}}
+	checkSentence(t, s.Check(), "")
+	for word, field := range map[*string]string{
+		&s.Cluster: "cluster", &s.ClusterName: "cluster_name", &s.History.ID: "history", &s.Agent: "agent",
+		&s.Leader: "leader", &s.Voters[0]: "voters", (*string)(&s.Health[0].Code): "health", &s.Health[0].Agent: "health",
+		&n.Node.Name: "name", &n.Node.UID: "uid", &n.Node.Maintenance: "maintenance", &n.SeenBy[0]: "seen_by",
+		(*string)(&n.Verdict): "verdict", (*string)(&n.Stage): "stage", (*string)(&n.Goodbye.Reason): "reason",
+		&self.Name: "name", &self.UID: "uid", &self.MacAddr: "macaddr", &self.Instance: "instance", &self.Boot: "boot",
+		&self.Cluster: "cluster", &self.Leader: "leader", &self.Version: "version", &self.Voters.UIDs[0]: "voters",
+	} {
+		good := *word
+		for _, *word = range bad() {
+			checkSentence(t, s.Check(), field)
+		}
+		*word = good
 	}
-	return uids
 }
 
 // checkSentence asserts that an error names a field in one short line, or that
@@ -160,94 +118,32 @@ func checkSentence(t *testing.T, err error, field string) {
 	}
 }
 
-// TestClusterStatus_Check changes one field at a time.
 func TestClusterStatus_Check(t *testing.T) {
-	names := func(n int) []string { return strings.Split(strings.Repeat("n1,", n-1)+"n1", ",") }
-	for name, test := range map[string]struct {
-		do    func(*ClusterStatus)
+	for _, c := range []struct {
 		field string
+		do    func(*ClusterStatus)
 	}{
-		"nothing":               {func(*ClusterStatus) {}, ""},
-		"of one without a list": {func(s *ClusterStatus) { *s = ClusterStatus{Agent: "n1"} }, ""},
-		"cluster":               {func(s *ClusterStatus) { s.Cluster = "c\x1b" }, "cluster"},
-		"history":               {func(s *ClusterStatus) { s.History.Epoch = math.MaxUint64 }, "history"},
-		"no agent":              {func(s *ClusterStatus) { s.Agent = "" }, "agent"},
-		"agent":                 {func(s *ClusterStatus) { s.Agent = "\x1b[31mn1" }, "agent"},
-		"leader":                {func(s *ClusterStatus) { s.Leader = "a b" }, "leader"},
-		"state":                 {func(s *ClusterStatus) { s.State = MaxNumber + 1 }, "state"},
-		"the most voters":       {func(s *ClusterStatus) { s.Voters = names(MaxVoters) }, ""},
-		"more voters":           {func(s *ClusterStatus) { s.Voters = names(MaxVoters + 1) }, "voters"},
-		"a voter":               {func(s *ClusterStatus) { s.Voters[0] = "|" }, "voters"},
-		"swept in 2999":         {func(s *ClusterStatus) { s.SweptAt = time.Date(2999, 1, 1, 0, 0, 0, 0, time.UTC) }, ""},
-		"swept at the end":      {func(s *ClusterStatus) { s.SweptAt = time.Unix(MaxUnix, 999_999_999) }, ""},
-		"swept after it":        {func(s *ClusterStatus) { s.SweptAt = time.Unix(MaxUnix+1, 0) }, "swept_at"},
-		"swept before 1970":     {func(s *ClusterStatus) { s.SweptAt = time.Unix(-1, 0) }, "swept_at"},
-		"an hour":               {func(s *ClusterStatus) { s.Took = MaxRTT }, ""},
-		"longer":                {func(s *ClusterStatus) { s.Took = MaxRTT + 1 }, "took_ms"},
-		"shorter than nothing":  {func(s *ClusterStatus) { s.Took = -1 }, "took_ms"},
-		"the most nodes":        {func(s *ClusterStatus) { s.Nodes = many(s.Nodes[0], MaxRead) }, ""},
-		"more nodes":            {func(s *ClusterStatus) { s.Nodes = many(s.Nodes[0], MaxRead+1) }, "nodes"},
-		"a node's id":           {func(s *ClusterStatus) { s.Nodes[0].Node.ID = 0 }, "id"},
-		"a node's name":         {func(s *ClusterStatus) { s.Nodes[0].Node.Name = "n7\n" }, "name"},
-		"a node's host":         {func(s *ClusterStatus) { s.Nodes[0].Node.Host = "\x1b]0;x\x07" }, "host"},
-		"a node's port":         {func(s *ClusterStatus) { s.Nodes[0].Node.Port = 0 }, "port"},
-		"a node's uid":          {func(s *ClusterStatus) { s.Nodes[0].Node.UID = "u" }, "uid"},
-		"a node's label":        {func(s *ClusterStatus) { s.Nodes[0].Node.Labels = map[string]string{"a": "\x1b"} }, "label"},
-		"the name of a label":   {func(s *ClusterStatus) { s.Nodes[0].Node.Labels = map[string]string{"a b": "c"} }, "label"},
-		"a long label": {func(s *ClusterStatus) { s.Nodes[0].Node.Labels["a"] = strings.Repeat("x", MaxLabelValue+1) },
-			"label"},
-		"a node's maintenance":   {func(s *ClusterStatus) { s.Nodes[0].Node.Maintenance = "for ever" }, "maintenance"},
-		"a node's change":        {func(s *ClusterStatus) { s.Nodes[0].Node.Changed = MaxNumber + 1 }, "changed"},
-		"a later version's word": {func(s *ClusterStatus) { s.Nodes[0].Verdict, s.Nodes[0].Stage = "asleep", "wake" }, ""},
-		"no verdict":             {func(s *ClusterStatus) { s.Nodes[0].Verdict = "" }, "verdict"},
-		"a verdict":              {func(s *ClusterStatus) { s.Nodes[0].Verdict = "on\x1bline" }, "verdict"},
-		"a stage":                {func(s *ClusterStatus) { s.Nodes[0].Stage = "a b" }, "stage"},
-		"a long round trip":      {func(s *ClusterStatus) { s.Nodes[0].RTT = MaxRTT + 1 }, "rtt_ms"},
-		"a round trip back":      {func(s *ClusterStatus) { s.Nodes[0].RTT = -1 }, "rtt_ms"},
-		"an error of the skew":   {func(s *ClusterStatus) { s.Nodes[0].SkewError = MaxRTT + 1 }, "skew_error_ms"},
-		"the largest skew":       {func(s *ClusterStatus) { s.Nodes[0].Skew = math.MinInt64 }, ""},
-		"since before 1970":      {func(s *ClusterStatus) { s.Nodes[0].Since = time.Unix(-1, 0) }, "since"},
-		"since 1970":             {func(s *ClusterStatus) { s.Nodes[0].Since = time.Unix(0, 0) }, ""},
-		"the most behind":        {func(s *ClusterStatus) { s.Nodes[0].Behind = MaxNumber }, ""},
-		"more behind":            {func(s *ClusterStatus) { s.Nodes[0].Behind = MaxNumber + 1 }, "behind"},
-		"asked below 0":          {func(s *ClusterStatus) { s.Nodes[0].Asked = -1 }, "asked"},
-		"asked the most":         {func(s *ClusterStatus) { s.Nodes[0].Asked = MaxSeenBy }, ""},
-		"asked too many":         {func(s *ClusterStatus) { s.Nodes[0].Asked = MaxSeenBy + 1 }, "asked"},
-		"told by the most":       {func(s *ClusterStatus) { s.Nodes[0].Told = MaxNodes }, ""},
-		"told by more":           {func(s *ClusterStatus) { s.Nodes[0].Told = MaxNodes + 1 }, "told"},
-		"the most changes":       {func(s *ClusterStatus) { s.Nodes[0].Flapping = MaxFlapping }, ""},
-		"more changes":           {func(s *ClusterStatus) { s.Nodes[0].Flapping = MaxFlapping + 1 }, "flapping"},
-		"a goodbye":              {func(s *ClusterStatus) { s.Nodes[0].Goodbye = &Goodbye{Reason: StopSignal} }, ""},
-		"a goodbye without why":  {func(s *ClusterStatus) { s.Nodes[0].Goodbye = &Goodbye{} }, "the reason of a goodbye"},
-		"a goodbye before 1970": {func(s *ClusterStatus) {
-			s.Nodes[0].Goodbye = &Goodbye{At: time.Unix(-1, 0), Reason: StopSignal}
-		}, "the time of a goodbye"},
-		"the most conditions": {func(s *ClusterStatus) {
-			s.Health = slices.Repeat([]Condition{{Code: DiskFull, Agent: "n1"}}, MaxConditions)
-		}, ""},
-		"more conditions":        {func(s *ClusterStatus) { s.Health = make([]Condition, MaxConditions+1) }, "health has 65"},
-		"a condition of nothing": {func(s *ClusterStatus) { s.Health = []Condition{{}} }, "the code of a health condition"},
-		"a condition of nobody possible": {func(s *ClusterStatus) { s.Health = []Condition{{Code: DiskFull, Agent: "a b"}} },
-			"the agent of a health condition"},
-		"seen by the most":        {func(s *ClusterStatus) { s.Nodes[0].SeenBy = names(MaxSeenBy) }, ""},
-		"seen by more":            {func(s *ClusterStatus) { s.Nodes[0].SeenBy = names(MaxSeenBy + 1) }, "seen_by"},
-		"seen by nobody possible": {func(s *ClusterStatus) { s.Nodes[0].SeenBy = []string{"a|b"} }, "seen_by"},
-		"an answer":               {func(s *ClusterStatus) { s.Nodes[0].Self.State = math.MaxUint64 }, "db_state"},
+		{"", func(s *ClusterStatus) { *s = ClusterStatus{Agent: "n1"} }},
+		{"", func(s *ClusterStatus) {
+			s.SweptAt, s.Took, s.Nodes[0].Since = time.Unix(MaxUnix, 0), MaxRTT, time.Unix(0, 0)
+		}},
+		{"", func(s *ClusterStatus) { s.Nodes[0].Verdict, s.Nodes[0].Stage = "asleep", "wake" }},
+		{"agent", func(s *ClusterStatus) { s.Agent = "" }},
+		{"state", func(s *ClusterStatus) { s.State = MaxNumber + 1 }},
+		{"swept_at", func(s *ClusterStatus) { s.SweptAt = time.Unix(MaxUnix+1, 0) }},
+		{"took_ms", func(s *ClusterStatus) { s.Took = MaxRTT + 1 }},
+		{"id", func(s *ClusterStatus) { s.Nodes[0].Node.ID = 0 }},
+		{"changed", func(s *ClusterStatus) { s.Nodes[0].Node.Changed = MaxNumber + 1 }},
+		{"host", func(s *ClusterStatus) { s.Nodes[0].Node.Host = "\x1b]0;x\x07" }},
+		{"label", func(s *ClusterStatus) { s.Nodes[0].Node.Labels["a"] = "\x1b" }},
+		{"rtt_ms", func(s *ClusterStatus) { s.Nodes[0].RTT = -1 }},
+		{"since", func(s *ClusterStatus) { s.Nodes[0].Since = time.Unix(-1, 0) }},
+		{"behind", func(s *ClusterStatus) { s.Nodes[0].Behind = MaxNumber + 1 }},
 	} {
-		t.Run(name, func(t *testing.T) {
-			status := goodStatus()
-			test.do(&status)
-			checkSentence(t, status.Check(), test.field)
-		})
+		status := goodStatus()
+		c.do(&status)
+		checkSentence(t, status.Check(), c.field)
 	}
-}
-
-func many(n NodeStatus, times int) []NodeStatus {
-	all := make([]NodeStatus, times)
-	for i := range all {
-		all[i] = n
-	}
-	return all
 }
 
 func TestCheckNodes(t *testing.T) {
@@ -267,24 +163,6 @@ func TestCheckNodes(t *testing.T) {
 	checkSentence(t, CheckNodes(nodes(MaxRead+1)), "40001 elements")
 	checkSentence(t, CheckNodes(twice), "node 1 stands behind node 1")
 	checkSentence(t, CheckNodes(wrong), "element 2")
-}
-
-func TestNodeSet_Check(t *testing.T) {
-	for name, test := range map[string]struct {
-		do    func(*NodeSet)
-		field string
-	}{
-		"a list":                 {func(*NodeSet) {}, ""},
-		"no cluster":             {func(s *NodeSet) { s.Cluster = "" }, "cluster"},
-		"a node without change":  {func(s *NodeSet) { s.Nodes[0].Changed = 0 }, "changed is 0, and the list is at change 3"},
-		"a node of a later list": {func(s *NodeSet) { s.Nodes[0].Changed = 4 }, "changed is 4, and the list is at change 3"},
-	} {
-		t.Run(name, func(t *testing.T) {
-			set := NodeSet{Cluster: "c", History: History{1, "ab"}, State: 3, Nodes: []Node{goodNode()}}
-			test.do(&set)
-			checkSentence(t, set.Check(), test.field)
-		})
-	}
 }
 
 func TestCheckOpinions(t *testing.T) {

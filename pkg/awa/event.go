@@ -1,6 +1,7 @@
 package awa
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"math"
@@ -87,14 +88,14 @@ type Event struct {
 // Check returns which field of an event is out of its range, if any. Why is left to
 // CleanText.
 func (e Event) Check() error {
-	err := errors.Join(
+	err := cmp.Or(
 		checkNumber("id", e.ID), checkTime("at", e.At), checkWord("event", string(e.Kind), false),
 		checkNumber("node_id", e.NodeID), checkWord("verdict", string(e.Verdict), true),
 		checkWord("before", string(e.Before), true), checkWord("code", string(e.Code), true),
 	)
 	switch {
 	case err != nil:
-		return first(err)
+		return err
 	case e.Node != "" && CheckName(e.Node) != nil:
 		return fmt.Errorf("node is wrong: %w", CheckName(e.Node))
 	case e.Lasted < 0 || e.Away < 0:
@@ -160,9 +161,9 @@ type EventSet struct {
 
 // Check returns what is wrong with an answer to a query, if anything.
 func (s EventSet) Check(q EventQuery) error {
-	if err := errors.Join(CheckName(s.Agent), checkNumber("newest", s.Newest),
+	if err := cmp.Or(CheckName(s.Agent), checkNumber("newest", s.Newest),
 		checkNumber("through", s.Through)); err != nil {
-		return first(err)
+		return err
 	}
 	if q.Limit > 0 && len(s.Events) > q.Limit {
 		return fmt.Errorf("%d events were sent: at most %d were asked for", len(s.Events), q.Limit)
@@ -209,8 +210,8 @@ func CheckShares(all []NodeShare) error {
 		return fmt.Errorf("nodes has %d elements: at most %d are allowed", len(all), MaxNodes)
 	}
 	for i, n := range all {
-		if err := errors.Join(checkNumber("id", n.ID), CheckName(n.Name)); err != nil {
-			return fmt.Errorf("element %d of nodes: %w", i, first(err))
+		if err := cmp.Or(checkNumber("id", n.ID), CheckName(n.Name)); err != nil {
+			return fmt.Errorf("element %d of nodes: %w", i, err)
 		}
 		for _, s := range n.Shares {
 			if s.Online < 0 || s.Online > s.Watched {

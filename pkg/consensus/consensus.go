@@ -322,13 +322,6 @@ func (c *Consensus) Term() uint64 {
 	return 0
 }
 
-func (c *Consensus) lastIndex() uint64 {
-	if r := c.running(); r != nil {
-		return r.LastIndex()
-	}
-	return 0
-}
-
 // Last returns the term and the index of the newest entry of this agent's log on its disk; 0 and 0
 // when there is none or Raft is stopped.
 func (c *Consensus) Last() (term, index uint64) {

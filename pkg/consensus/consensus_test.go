@@ -277,3 +277,10 @@ func TestHoldsMore(t *testing.T) {
 	c.list = &badDisk{st, 0}
 	want("when the log can't be read", true)
 }
+
+func (c *Consensus) lastIndex() uint64 {
+	if r := c.running(); r != nil {
+		return r.LastIndex()
+	}
+	return 0
+}

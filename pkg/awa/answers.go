@@ -1,0 +1,211 @@
+package awa
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"strings"
+)
+
+// Check returns an error if the answer to a ping has a word that is unsafe to print, or a number that outputs can't show.
+func (s Self) Check() error {
+	voters := cmp.Or(s.Voters, &VoterSet{})
+	return cmp.Or(
+		checkNameIn("name", s.Name, s.IsOriginal()),
+		checkWord("uid", s.UID, s.IsOriginal()),
+		checkWord("macaddr", s.MacAddr, true),
+		checkWord("instance", s.Instance, true),
+		checkWord("boot", s.Boot, true),
+		checkWord("cluster", s.Cluster, true),
+		checkWord("leader", s.Leader, true),
+		checkWord("version", s.Version, true),
+		checkWords("health", s.Health),
+		checkWords("voters", voters.UIDs),
+		checkHistory(s.History),
+		checkResults(s.Checks),
+		checkNumber("db_state", s.State),
+		checkRange("time", s.Time, MaxUnix),
+		checkRange("time_ms", s.TimeMS, MaxUnix*1000+999),
+		checkRange("started", s.Started, MaxUnix),
+		checkRange("booted", s.Booted, MaxUnix),
+		inField("hears", s.Hears.check()),
+	)
+}
+
+// Check returns which field of a node is out of its range, if any.
+func (n Node) Check() error {
+	if err := cmp.Or(checkNumber("id", n.ID), checkNumber("changed", n.Changed)); err != nil {
+		return err
+	}
+	for _, f := range nodeFields {
+		if err := f.checkIn(&n); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// CheckNodes says what is wrong with the nodes of a list, if anything: each has
+// its ranges, and they stand by id.
+func CheckNodes(nodes []Node) error {
+	if len(nodes) > MaxRead {
+		return fmt.Errorf("nodes has %d elements: at most %d are allowed", len(nodes), MaxRead)
+	}
+	last := uint64(0)
+	for i, n := range nodes {
+		if err := n.Check(); err != nil {
+			return fmt.Errorf("element %d of nodes: %w", i, err)
+		}
+		if n.ID <= last {
+			return fmt.Errorf("node %d stands behind node %d", n.ID, last)
+		}
+		last = n.ID
+	}
+	return nil
+}
+
+// Check returns an error if this can't be an agent's node list.
+func (s NodeSet) Check() error {
+	return cmp.Or(checkWord("cluster", s.Cluster, false), checkHistory(s.History), checkNumber("state", s.State),
+		CheckNodes(s.Nodes))
+}
+
+func (n NodeStatus) check() error {
+	err := cmp.Or(
+		n.Node.Check(),
+		checkWord("verdict", string(n.Verdict), false), // a later version may know more of them
+		checkWord("stage", string(n.Stage), true),
+		checkEach("seen_by", n.SeenBy, CheckName),
+		checkResults(n.Checks),
+		checkRange("rtt_ms", n.RTT, MaxRTT),
+		checkTime("since", n.Since),
+		checkNumber("behind", n.Behind),
+	)
+	if err == nil && n.Goodbye != nil {
+		err = n.Goodbye.Check()
+	}
+	if err == nil && n.Self != nil {
+		err = inField("status", n.Self.Check())
+	}
+	return err
+}
+
+// Check is like Self.Check. It leaves sentences to CleanText.
+func (s ClusterStatus) Check() error {
+	return cmp.Or(
+		checkWord("cluster", s.Cluster, true),
+		checkWord("cluster_name", s.ClusterName, true),
+		checkHistory(s.History),
+		checkNumber("state", s.State),
+		checkTime("swept_at", s.SweptAt),
+		checkRange("took_ms", s.Took, MaxRTT),
+		checkNameIn("agent", s.Agent, false),
+		checkNameIn("leader", s.Leader, true),
+		checkEach("voters", s.Voters, CheckName),
+		checkEach("health", s.Health, Condition.check),
+		checkEach("nodes", s.Nodes, NodeStatus.check),
+	)
+}
+
+// CheckOpinions says what is wrong with the opinions of an agent that was
+// asked about nodes by their ids, if anything: it may leave some out.
+func CheckOpinions(all []Opinion, asked []uint64) error {
+	open := make(map[uint64]bool, len(asked))
+	for _, id := range asked {
+		open[id] = true
+	}
+	for _, o := range all {
+		if !open[o.ID] {
+			return fmt.Errorf("an opinion of node %d was not asked for", o.ID)
+		}
+		delete(open, o.ID) // one each
+		switch o.Verdict {
+		case Online, Unreachable, Mismatch, Offline:
+		default:
+			return fmt.Errorf("%q is not a verdict", Clip(string(o.Verdict)))
+		}
+		if err := cmp.Or(checkWord("stage", string(o.Stage), true), checkRange("rtt_ms", o.RTT, MaxRTT)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// Check says what is wrong with changes that were asked for by the state that
+// they follow, if anything. At most limit are allowed.
+func (s ChangeSet) Check(since uint64, limit int) error {
+	if err := cmp.Or(checkWord("cluster", s.Cluster, true), checkHistory(s.History),
+		checkNumber("state", s.State)); err != nil {
+		return err
+	}
+	if len(s.Changes) > limit {
+		return fmt.Errorf("%d changes were sent: at most %d were asked for", len(s.Changes), limit)
+	}
+	for _, c := range s.Changes {
+		if since++; c.ID != since {
+			return fmt.Errorf("got change %d, expected change %d", c.ID, since)
+		}
+		if err := c.check(); err != nil {
+			return err
+		}
+	}
+	if n := len(s.Changes); n > 0 && s.State < since {
+		return fmt.Errorf("state is %d, but change %d was sent", s.State, since)
+	}
+	return nil
+}
+
+func (c Change) check() error {
+	if err := cmp.Or(checkNumber("the index of a change", c.Index), checkNumber("the term of a change",
+		c.Term)); err != nil {
+		return err
+	}
+	if !usableKey(c.Key) {
+		return fmt.Errorf("the key of change %d must be at most %d visible ASCII characters", c.ID, MaxKey)
+	}
+	if _, _, _, err := c.Node(); err != nil {
+		return fmt.Errorf("change %d can't be read: %w", c.ID, err)
+	}
+	return nil
+}
+
+// usableKey reports whether s can be an idempotency key; "" is none.
+func usableKey(s string) bool {
+	return len(s) <= MaxKey && !strings.ContainsFunc(s, func(r rune) bool { return r <= ' ' || r > '~' })
+}
+
+// CheckOutcome returns why an answer can't be what became of the edit, if so: the
+// id of the change, and the node after it, nil for a DELETE. So nobody who
+// just answers acknowledges it.
+func (e Edit) CheckOutcome(id uint64, n *Node) error {
+	p, err := e.Parse()
+	switch {
+	case err != nil:
+		return err
+	case id == 0 || id > MaxNumber:
+		return fmt.Errorf("the edit can't be change %d", id)
+	case e.ID != 0 && id != e.ID:
+		return fmt.Errorf("the edit was to be change %d, and is answered as change %d", e.ID, id)
+	case e.Action == Delete && n != nil:
+		return errors.New("a removal is answered with a node")
+	case e.Action == Delete:
+		return nil
+	case n == nil:
+		return errors.New("the answer to an edit names no node")
+	}
+	if err := n.Check(); err != nil {
+		return err
+	}
+	return p.data.checkNode(n)
+}
+
+// checkNode returns which field that an edit asks for a node does not have, if any.
+func (d data) checkNode(n *Node) error {
+	for _, f := range nodeFields {
+		same := f.same(n, &d.node) || f.key == "name" && n.Key() == d.node.Key()
+		if d.has(f.key) && !same {
+			return fmt.Errorf("the node was to have the %s %v, and is answered with %v", f.key, f.text(&d.node), f.text(n))
+		}
+	}
+	return nil
+}
