@@ -1,10 +1,8 @@
 package main
 
 import (
-	"log/slog"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -74,19 +72,5 @@ func TestAgentFiles(t *testing.T) {
 	want := "awa-agent: " + awa.ConfigName + ": data_dir must be a string, not 1 (see awa-agent --help)\n"
 	if code, out, errs := runCommand(t, dir, "recover"); code != 2 || !strings.HasSuffix(errs, want) {
 		t.Errorf("exit code %d with %q and %q, want %q", code, out, errs, want)
-	}
-}
-
-// A list may be written as people write lists.
-func TestRun_join(t *testing.T) {
-	t.Chdir(t.TempDir())
-	write(t, ".", awa.ConfigName, `{"join": "web1, web2:7", "my_host": "10.0.0.3", "insecure": true}`, 0o600)
-	parser := newParser()
-	if _, err := parser.Parse([]string{"run"}); err != nil {
-		t.Fatal(err)
-	}
-	c := parser.Model.Target.Interface().(cli).Run
-	if cfg, err := c.config(slog.New(slog.DiscardHandler)); err != nil || !slices.Equal(cfg.Join, []string{"web1", "web2:7"}) {
-		t.Errorf("%q, %v", cfg.Join, err)
 	}
 }

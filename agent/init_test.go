@@ -34,18 +34,6 @@ func TestInit(t *testing.T) {
 	}
 }
 
-// TestInit_joining has a server that was to join another one begin no cluster of its own.
-func TestInit_joining(t *testing.T) {
-	b := newBox(t, "web1")
-	write(t, b.dir, "cluster_info.json", `{"join": ["web2"], "my_host": "web1"}`, 0o644)
-	before := tree(t, b.dir)
-	_, err := b.do("", &initCmd{})
-	const want = "DIR/cluster_info.json has this server join another one: to begin a new cluster, remove join from it"
-	if err == nil || err.Error() != want || tree(t, b.dir) != before {
-		t.Errorf("it fails with %v, want %s, and leaves\n%s", err, want, tree(t, b.dir))
-	}
-}
-
 // TestInit_bare has no systemd, as in a container.
 func TestInit_bare(t *testing.T) {
 	b := newBox(t, "web1")

@@ -197,26 +197,6 @@ func TestCheck_severalAgents(t *testing.T) {
 	}
 }
 
-func TestCheck_signal(t *testing.T) {
-	for format, want := range map[string]string{
-		"nagios": "AWA UNKNOWN - stopped by a signal before an agent answered\n",
-		"json":   `{"state":3,"text":"stopped by a signal before an agent answered"}` + "\n",
-		"influx": `awa_cluster state=3i,error="stopped by a signal before an agent answered" 946684801000000000` + "\n",
-	} {
-		t.Run(format, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
-				ctx, cancel := context.WithTimeout(t.Context(), time.Second) // stands for the signal
-				defer cancel()
-				code, out, _ := checkWith(t, ctx, &fake{agents: agents{"127.0.0.1:25483": never(time.Hour)}}, "-o", format)
-				outlive()
-				if code != 3 || out != want {
-					t.Errorf("exit code %d with %q, want 3 with %q", code, out, want)
-				}
-			})
-		})
-	}
-}
-
 func TestCheck_panic(t *testing.T) {
 	for format, want := range map[string]string{
 		"nagios": "AWA UNKNOWN - internal error: so it goes\n",

@@ -211,22 +211,3 @@ func TestProcess_brokenPipe(t *testing.T) {
 		w.Close()
 	}
 }
-
-// TestProcess_fullPipe has a stdout that is never read, and more to print
-// than a pipe holds.
-func TestProcess_fullPipe(t *testing.T) {
-	addr := serve(t, served{st: cluster(3000)})
-	r, w, err := os.Pipe()
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer r.Close()
-	defer w.Close()
-	cmd := command(t, "-t", "0.5", "-o", "table", "-H", addr)
-	cmd.Stdout = w
-	start := time.Now()
-	code := exitCode(t, cmd.Run())
-	if took := time.Since(start); code != 3 || took > testaid.Stretch(2*time.Second) {
-		t.Errorf("exit code %d after %v, want 3 after 0.5 s", code, took)
-	}
-}

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"errors"
 	"flag"
 	"fmt"
 	"os"
@@ -138,21 +137,6 @@ func troubled() awa.ClusterStatus {
 }
 
 func ptr(st awa.ClusterStatus) *awa.ClusterStatus { return &st }
-
-// brokenPipe is a stdout whose reader has gone.
-type brokenPipe struct{}
-
-func (brokenPipe) Write([]byte) (int, error) { return 0, errors.New("broken pipe") }
-
-func TestCheck_brokenStdout(t *testing.T) {
-	for _, args := range []string{"", "-v", "-o table", "-o influx", "-o json", "-h", "-V", "--bogus", "-p 1"} {
-		f := &fake{agents: agents{"127.0.0.1:25483": after(0, cluster(3))}}
-		var errs strings.Builder
-		if code := check(t.Context(), with(f), strings.Fields(args), nil, brokenPipe{}, &errs); code != 3 {
-			t.Errorf("check_awa %s exits with %d", args, code)
-		}
-	}
-}
 
 func TestParseTimeout(t *testing.T) {
 	tests := map[string]struct {

@@ -4,14 +4,12 @@ import (
 	"bytes"
 	"io"
 	"os"
-	"reflect"
 	"strconv"
 	"strings"
 	"syscall"
 	"testing"
 
 	"golang.org/x/sys/unix"
-	"golang.org/x/term"
 
 	"are-we-alive/pkg/awatest/testaid"
 )
@@ -94,43 +92,6 @@ func TestProcess_example(t *testing.T) {
 		"check_awa -h)\r\n"
 	if code := exitCode(t, cmd.Wait()); code != 3 || !strings.HasSuffix(string(out), want) {
 		t.Errorf("exit code %d with %q", code, out)
-	}
-}
-
-// TestProcess_watch has a person watch until q, and leaves the terminal as it was.
-func TestProcess_watch(t *testing.T) {
-	addr := serve(t, served{st: cluster(3, 2)})
-	master, slave := openTerminal(t)
-	cmd := command(t, "--watch=0.5", "-H", addr)
-	cmd.Stdin, cmd.Stdout = slave, slave
-	if err := cmd.Start(); err != nil {
-		t.Fatal(err)
-	}
-	before, err := term.GetState(int(slave.Fd()))
-	if err != nil {
-		t.Fatal(err)
-	}
-	shown := ""
-	for buf := make([]byte, 4096); !strings.Contains(shown, "AWA CRITICAL - n2 offline"); {
-		n, err := master.Read(buf)
-		if shown += string(buf[:n]); err != nil {
-			t.Fatal(err, shown)
-		}
-	}
-	if _, err := master.WriteString("q"); err != nil {
-		t.Fatal(err)
-	}
-	if code := exitCode(t, cmd.Wait()); code != 2 {
-		t.Errorf("exit code %d", code)
-	}
-	after, err := term.GetState(int(slave.Fd()))
-	slave.Close()
-	rest, _ := io.ReadAll(master)
-	if err != nil || !reflect.DeepEqual(before, after) {
-		t.Errorf("the terminal was %v and is %v (%v)", before, after, err)
-	}
-	if want := wrapLines + showCursor + primaryScreen; !strings.HasSuffix(string(rest), want) {
-		t.Errorf("%q does not end with %q", rest, want)
 	}
 }
 

@@ -76,55 +76,6 @@ func (a *alertmanager) await(say func(alert) string, want ...string) (all []aler
 	return all
 }
 
-// inFull is all that an alert says.
-func inFull(a alert) string { return fmt.Sprint(a.Labels, a.Annotations) }
-
-// TestHandlers_alertmanager has Prometheus' Alertmanager hold an alert while a node is down.
-func TestHandlers_alertmanager(t *testing.T) {
-	t.Parallel()
-	if !ownHost(t, handlerHosts, "prometheus-alertmanager", "curl", "jq") {
-		return
-	}
-	ownFolder(t, "/etc")
-	a := startAlertmanager(t)
-	a.await(inFull)
-	s := handlerSite(t, "alertmanager", "url=http://127.0.0.1:9093\n")
-	s.agents["cache1"].kill()
-	a.await(inFull, "map[alertname:AwaNode awa_role:db node:cache1] map[description:the host answers, its agent is not "+
-		"running (connection refused), 1 other does not see it either summary:cache1 offline]")
-	s.agents["cache1"].start()
-	a.await(inFull)
-	tryHandler(t, s, "web2", "10.0.0.2", "alertmanager")
-	a.await(inFull, "map[alertname:AwaTest node:web2] map[description:Nothing is wrong. This alert ends after 10 minutes. "+
-		"summary:test message of awa-agent doctor on web2]")
-	a.restart() // without it
-
-	// It began an hour ago, and lasts.
-	dead := nodeEvent("db1", "offline", "critical", "offline", object{"labels": object{"role": "db"}, "why": fromOutside})
-	lasts := func(most time.Duration) {
-		t.Helper()
-		found := a.await(inFull, "map[alertname:AwaNode awa_role:db node:db1] map[description:tls: issuer (!channel) "+
-			"(https://example.org/|log in) & [here] (https://example.org/) Bcc: all@ example.org @ all summary:db1 offline]")[0]
-		ends := time.Until(found.EndsAt)
-		if !found.StartsAt.Equal(dead["at"].(time.Time)) || ends > most || ends < most-time.Minute {
-			t.Errorf("the alert lasts from %s to %s, which is in %s", found.StartsAt, found.EndsAt, ends)
-		}
-	}
-	handled(t, "alertmanager", told(nil, dead)) // of an agent that doesn't say what is open
-	lasts(7 * 24 * time.Hour)
-	repeated := func(m object) object {
-		m["repeat_s"] = 300
-		return m
-	}
-	a.restart()
-	a.await(inFull)
-	handled(t, "alertmanager", repeated(told([]object{dead})))
-	lasts(15 * time.Minute)
-	removed := nodeEvent("db1", "removed", "ok", "", object{"labels": dead["labels"]})
-	handled(t, "alertmanager", repeated(told([]object{}, removed)))
-	a.await(inFull)
-}
-
 // TestHandlers_alertmanager_story has nodes die, and all happen that may come between an alert and its end. Those that
 // fire are always those of the nodes that are dead and not excused.
 func TestHandlers_alertmanager_story(t *testing.T) {

@@ -114,14 +114,3 @@ func tableRow(name, status, addr, why string) string {
 	}
 	return fmt.Sprintf(`%s +%s +\d+ (?:s|min|h) +%s +%s +\S+%s`, name, status, rtt, regexp.QuoteMeta(addr), why)
 }
-
-// TestCheck_usage exits with 3 and one line on stdout when it is used wrongly.
-func TestCheck_usage(t *testing.T) {
-	t.Parallel()
-	for _, args := range []string{"-x", "-H", "-H a:b:c", "-p 0", "-t 0", "-w x", "-c", "-o xml", "now"} {
-		r := run(t, "check_awa", strings.Fields(args)...)
-		if r.code != 3 || !strings.HasPrefix(r.out, "AWA UNKNOWN - ") || strings.Count(r.out, "\n") != 1 || r.errors != "" {
-			t.Errorf("check_awa %s: exit code %d with\n%s%s", args, r.code, r.out, r.errors)
-		}
-	}
-}

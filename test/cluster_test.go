@@ -1,14 +1,10 @@
 package test
 
 import (
-	"bytes"
-	"context"
 	"encoding/json"
 	"fmt"
 	"io"
 	"net/http"
-	"strconv"
-	"strings"
 	"testing"
 	"time"
 
@@ -153,63 +149,6 @@ func (a *agent) get(path string) ([]byte, error) {
 	return b, err
 }
 
-// state is the id of the newest change that the agent holds.
-func (a *agent) state() (uint64, error) {
-	b, err := a.get("/ping")
-	if err != nil {
-		return 0, err
-	}
-	var ping struct {
-		Status struct {
-			State uint64 `json:"db_state"`
-		}
-	}
-	err = json.Unmarshal(b, &ping)
-	return ping.Status.State, err
-}
-
-// list waits until all agents hold one and the same sequence of changes, of
-// at least the given state, byte by byte, and returns it.
-func (c *cluster) list(atLeast uint64) []change {
-	c.t.Helper()
-	c.await(30*time.Second, func(a *agent) error {
-		state, err := a.state()
-		if err == nil && state < atLeast {
-			err = fmt.Errorf("its state is %d, not %d", state, atLeast)
-		}
-		return err
-	})
-	var first []byte
-	testaid.Await(c.t, 30*time.Second, func() error {
-		var all [][]byte
-		for _, a := range c.agents {
-			b, err := a.get("/sync?state=-1")
-			if err != nil {
-				return err
-			}
-			all = append(all, b)
-		}
-		first = all[0]
-		for i, b := range all[1:] {
-			if !bytes.Equal(b, first) {
-				return fmt.Errorf("agents %s and %s hold other lists:\n%s", c.agents[0].name, c.agents[i+1].name,
-					difference(first, b))
-			}
-		}
-		return nil
-	})
-	var changes []change
-	if err := json.Unmarshal(first, &changes); err != nil {
-		c.t.Fatal(err)
-	}
-	for i, ch := range changes {
-		if ch.ID != uint64(i)+1 {
-			c.t.Fatalf("the id of change %d is %d", i+1, ch.ID)
-		}
-	}
-	return changes
-}
-
 // difference shows two texts from where they differ.
 func difference(a, b []byte) string {
 	n := 0
@@ -219,61 +158,3 @@ func difference(a, b []byte) string {
 	show := func(b []byte) string { return fmt.Sprintf("%.300s", b[min(max(0, n-50), len(b)):]) }
 	return fmt.Sprintf("…%s\n…%s", show(a), show(b))
 }
-
-// change is an element of the answer of GET /sync.
-type change struct {
-	ID           uint64
-	Action, Data string
-	Key          string
-}
-
-// UnmarshalJSON reads [id, action, data, Raft index, term, idempotency key].
-func (c *change) UnmarshalJSON(b []byte) error {
-	var index, term uint64
-	return json.Unmarshal(b, &[]any{&c.ID, &c.Action, &c.Data, &index, &term, &c.Key})
-}
-
-// edit sends an edit to the agent, and returns the id of its change. Its error
-// is a refusal when it was answered.
-func (a *agent) edit(ctx context.Context, with *http.Client, action, data, key string) (editAnswer, error) {
-	body := fmt.Sprintf(`{"action":%q,"data":%s}`, action, data)
-	req, err := http.NewRequestWithContext(ctx, http.MethodPost, "http://"+a.addr()+"/v1/changes", strings.NewReader(body))
-	if err != nil {
-		return editAnswer{}, err
-	}
-	req.Header.Set("Idempotency-Key", key)
-	resp, err := with.Do(req)
-	if err != nil {
-		return editAnswer{}, err
-	}
-	defer resp.Body.Close()
-	b, err := io.ReadAll(resp.Body)
-	if err != nil {
-		return editAnswer{}, err
-	}
-	if resp.StatusCode != http.StatusOK {
-		r := refusal{Status: resp.StatusCode}
-		if err := json.Unmarshal(b, &r); err != nil || r.Code == "" || r.Text == "" {
-			return editAnswer{}, fmt.Errorf("%d %q is not a refusal", resp.StatusCode, b)
-		}
-		return editAnswer{}, r
-	}
-	var answer editAnswer
-	err = json.Unmarshal(b, &answer)
-	return answer, err
-}
-
-// editAnswer is the answer of POST /v1/changes.
-type editAnswer struct {
-	ID   uint64
-	Node struct{ ID uint64 }
-}
-
-// refusal is the answer to what was not done.
-type refusal struct {
-	Status int    `json:"-"`
-	Text   string `json:"error"`
-	Code   string
-}
-
-func (r refusal) Error() string { return strconv.Itoa(r.Status) + " " + r.Code + ": " + r.Text }

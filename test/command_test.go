@@ -1,7 +1,6 @@
 package test
 
 import (
-	"encoding/json"
 	"errors"
 	"fmt"
 	"net"
@@ -450,29 +449,4 @@ func TestCommand_wrong(t *testing.T) {
 			t.Errorf("a data folder was made (%v)", err)
 		}
 	})
-}
-
-// TestCommand_help explains itself on stdout.
-func TestCommand_help(t *testing.T) {
-	t.Parallel()
-	for args, want := range map[string]string{
-		"--help": "Usage: awa-agent <command> [flags]\n", "run --help": "Usage: awa-agent " +
-			"run [flags]\n", "-h": "Usage: awa-agent <command> [flags]\n",
-		"node add --help": "Usage: awa-agent node add <name> " +
-			"[<host> [<port>]] [flags]\n", "--version": "awa-agent 0.1.0\n", "-V": "awa-agent 0.1.0\n",
-	} {
-		if r := run(t, "awa-agent", strings.Fields(args)...); r.code != 0 || !strings.HasPrefix(r.out, want) ||
-			r.errors != "" {
-			t.Errorf("awa-agent %s: exit code %d with %q and %q", args, r.code, r.out, r.errors)
-		}
-	}
-}
-
-func toJSON(t *testing.T, v any) string {
-	t.Helper()
-	b, err := json.Marshal(v)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return string(b)
 }

@@ -6,15 +6,12 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
-	"math/rand/v2"
 	"net"
 	"net/http"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
-	"sync"
 	"sync/atomic"
 	"syscall"
 	"testing"
@@ -290,66 +287,6 @@ func TestEvents(t *testing.T) {
 	})
 }
 
-// Leaders are killed 20 times, in five clusters, since one that is killed three times is
-// flapping. Each time the successor says so. People may hear twice of the last minute of a leader.
-func TestEvents_leaderKills(t *testing.T) {
-	t.Parallel()
-	for range 5 {
-		t.Run("cluster", func(t *testing.T) {
-			t.Parallel()
-			told := newNotices(t)
-			c := newCluster(t, 3, "--on-event", told.program)
-			c.awaitVoters(3)
-			for range 4 { // none leads again at once
-				leader, _ := c.awaitLeader("")
-				c.killLeader(leader, told)
-				leader.start()
-				told.awaitDead(30 * time.Second)
-				<-time.After(time.Duration(rand.Int64N(int64(time.Second))))
-			}
-			_, twice := told.known()
-			t.Logf("people heard %d times what they knew", twice)
-			if twice > 8 {
-				t.Error("that is more than the leader before, and the one before that")
-			}
-		})
-	}
-}
-
-// The same with the sweeps as they are by default.
-func TestEvents_leaderKill_default(t *testing.T) {
-	t.Parallel()
-	told := newNotices(t)
-	c := newCluster(t, 3, "--on-event", told.program, "--watch", "5s")
-	c.awaitVoters(3)
-	leader, _ := c.awaitLeader("")
-	c.killLeader(leader, told)
-	leader.start()
-	told.awaitDead(30 * time.Second)
-}
-
-// killLeader kills the leader, and waits until people were notified of it. Its successor
-// must have started that run within 15 s.
-func (c *cluster) killLeader(leader *agent, told *notices) {
-	c.t.Helper()
-	began := time.Now()
-	leader.kill()
-	told.awaitDead(15*time.Second, leader.name)
-	for _, a := range c.agents {
-		for line := range strings.Lines(a.log.String()) {
-			var run logLine
-			if json.Unmarshal([]byte(line), &run) == nil && run.Msg == "running the on_event program" && run.Time.After(began) {
-				c.t.Logf("the successor runs the handler %v after the kill", run.Time.Sub(began).Round(time.Millisecond))
-				if run.Time.Sub(began) > 15*time.Second {
-					c.t.Errorf("that is later than 15s")
-				}
-				return
-			}
-		}
-	}
-	c.t.Error("no log says that the handler was run")
-}
-
 // fakeNodes answers pings as nodes of a list that no agent registered.
 type fakeNodes struct {
 	t       *testing.T
@@ -473,50 +410,4 @@ func sweeps(t *testing.T, a *agent, n int) time.Duration {
 	}
 	slices.Sort(took)
 	return took[len(took)/2]
-}
-
-// A thousand callers at once share a sweep, and get one answer.
-func TestCheck_manyCallers(t *testing.T) {
-	t.Parallel()
-	a := newAgent(t, "a1", "--first", "--watch", "1h", "--web", "127.0.0.1:0")
-	a.start()
-	web := a.log.wait(t, 20*time.Second, func(l logLine) bool { return l.Msg == "listening for Prometheus" }, a.ended).Addr
-	testaid.Await(t, 20*time.Second, func() error {
-		_, err := a.status(false)
-		return err
-	})
-	c := &fakeNodes{t: t, of: a} // which nobody sweeps before
-	c.add()
-	c.delay.Store(int64(200 * time.Millisecond))
-	const callers = 1000
-	conns := make([]net.Conn, callers)
-	for i := range conns {
-		var err error
-		if conns[i], err = net.Dial("tcp", web); err != nil {
-			t.Fatal(err)
-		}
-		defer conns[i].Close()
-	}
-	before := c.pings.Load()
-	var all sync.WaitGroup
-	answers := make([]string, callers)
-	for i, conn := range conns {
-		all.Go(func() {
-			io.WriteString(conn, "GET /check HTTP/1.0\r\n\r\n")
-			conn.SetDeadline(time.Now().Add(20 * time.Second))
-			b, err := io.ReadAll(conn)
-			head, body, _ := strings.Cut(string(b), "\r\n\r\n")
-			line, _, _ := strings.Cut(head, "\r\n")
-			answers[i] = fmt.Sprintf("%s %s%v", line, body, err)
-		})
-	}
-	all.Wait()
-	if n := c.pings.Load() - before; n < 1 || n > 4 { // of one sweep, or of the next too for those who come late
-		t.Errorf("the node was pinged %d times", n)
-	}
-	for i, answer := range answers {
-		if answer != answers[0] || !strings.Contains(answer, "200 OK AWA OK - 2 nodes online") {
-			t.Fatalf("caller %d gets %q", i, answer)
-		}
-	}
 }

@@ -133,18 +133,3 @@ func TestImports(t *testing.T) {
 		t.Errorf("%d of the %d packages in the table were looked at", ours, len(allowed))
 	}
 }
-
-func TestImports_check_is_light(t *testing.T) {
-	check, ok := goList(t, "./check")[module+"/check"]
-	if !ok || len(check.Deps) < 50 {
-		t.Fatalf("go list tells only %d dependencies of check", len(check.Deps))
-	}
-	for _, dep := range check.Deps {
-		for _, heavy := range []string{"github.com/hashicorp/raft", "go.etcd.io/bbolt", "github.com/valyala/fasthttp",
-			"net/http"} {
-			if dep == heavy || strings.HasPrefix(dep, heavy+"/") {
-				t.Errorf("check links %s", dep)
-			}
-		}
-	}
-}

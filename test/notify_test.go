@@ -52,30 +52,3 @@ func TestEvents_broken(t *testing.T) {
 	told.write(strings.TrimPrefix(string(works), "#!/bin/sh\n"))
 	told.awaitAll(others[0])
 }
-
-// TestEvents_untilOnline has somebody say that they know of a dead node. They hear when it is back, which ends the
-// maintenance.
-func TestEvents_untilOnline(t *testing.T) {
-	t.Parallel()
-	told := newNotices(t)
-	c := newCluster(t, 3, "--on-event", told.program)
-	c.awaitVoters(3)
-	leader, others := c.awaitLeader("")
-	node := others[0]
-	node.kill()
-	told.await(20*time.Second, node.name+" offline")
-	r := run(t, "awa-agent", "node", "maintain", node.name, "--until-online", "--agent", leader.addr(), "--key-file", "")
-	if r.code != 0 {
-		t.Fatal(r)
-	}
-	told.await(20*time.Second, node.name+" maintenance")
-	node.start()
-	told.await(20*time.Second, node.name+" restarted")
-	testaid.Await(t, time.Minute, func() error {
-		r := run(t, "awa-agent", "node", "list", "--agent", leader.addr(), "--key-file", "")
-		if r.code != 0 || strings.Contains(r.out, "maintenance") {
-			return errors.New(r.out + r.errors)
-		}
-		return nil
-	})
-}

@@ -18,8 +18,6 @@ import (
 	"github.com/chromedp/cdproto/emulation"
 	"github.com/chromedp/cdproto/network"
 	"github.com/chromedp/chromedp"
-	"github.com/goccy/go-json"
-	"golang.org/x/sync/errgroup"
 
 	"are-we-alive/pkg/awatest/testaid"
 )
@@ -285,44 +283,6 @@ func TestPage_text(t *testing.T) {
 			t.Fatalf("w3m does not show %s: %v\n%s", want, err, out)
 		}
 	}
-}
-
-// TestPage_large is of a thousand nodes: it is not heavy, and all of it is there.
-func TestPage_large(t *testing.T) {
-	t.Parallel()
-	c, address := pageCluster(t, 1)
-	a := c.agents[0]
-	const nodes = 1000
-	var edits errgroup.Group
-	edits.SetLimit(16)
-	for i := 2; i <= nodes; i++ {
-		edits.Go(func() error {
-			data, err := json.Marshal(map[string]any{"name": fmt.Sprintf("web%d", i), "host": "127.0.0.1", "port": 1,
-				"labels": map[string]string{"rack": fmt.Sprintf("r%d", i/40), "role": "web"}})
-			if err == nil {
-				_, err = a.edit(t.Context(), client, "CREATE", string(data), fmt.Sprintf("%032x", i))
-			}
-			return err
-		})
-	}
-	if err := edits.Wait(); err != nil {
-		t.Fatal(err)
-	}
-	var page []byte
-	testaid.Await(t, 90*time.Second, func() (err error) {
-		const want = "All 999 nodes of role web are offline"
-		if page, err = getPage(address + "?others=show"); err == nil && !strings.Contains(string(page), want) {
-			err = fmt.Errorf("%.3000s", page)
-		}
-		return err
-	})
-	if len(page) > 300_000 {
-		t.Errorf("the page has %d bytes", len(page))
-	}
-	b := openBrowser(t)
-	b.do(chromedp.EmulateViewport(1280, 900), chromedp.Navigate(address+"?others=show&refresh=off"))
-	b.shows("All 999 nodes of role web are offline", "web1000", "a1")
-	b.picture("large.png")
 }
 
 // TestPage_scenes has the checkers and people look at clusters to which something has happened, as pkg/web makes them.

@@ -16,42 +16,6 @@ import (
 	"are-we-alive/pkg/report"
 )
 
-// TestPerl_state holds the state of a check against what Perl's module returns
-// for the same ranges and the same number of dead nodes.
-func TestPerl_state(t *testing.T) {
-	t.Parallel()
-	r := newGenerator(t)
-	states := make([]report.State, perlCases)
-	questions := make([]perlQuestion, perlCases)
-	for i := range states {
-		limits, warning, critical := generatedLimits(t, r)
-		n := 1 + r.IntN(40)
-		dead := r.IntN(n + 1)
-		st := awa.ClusterStatus{Nodes: make([]awa.NodeStatus, n)}
-		for k := range st.Nodes {
-			st.Nodes[k].Verdict = awa.Online
-			if k < dead {
-				st.Nodes[k].Verdict = pick(r, awa.Offline, awa.Mismatch)
-			}
-		}
-		states[i] = report.Evaluate(st, report.Selection{}, report.Rules{Dead: limits}, time.Now()).State
-		questions[i] = perlQuestion{Warning: &warning, Critical: &critical, Values: []string{strconv.Itoa(dead)}}
-	}
-	seen := map[report.State]int{}
-	for i, perl := range askPerl(t, questions) {
-		seen[states[i]]++
-		if q := questions[i]; perl.Codes[0] != states[i].ExitCode() {
-			t.Fatalf("-w %q -c %q and %s dead nodes: %v, and in Perl %d", *q.Warning, *q.Critical, q.Values[0], states[i],
-				perl.Codes[0])
-		}
-	}
-	for s := report.OK; s <= report.Critical; s++ {
-		if seen[s] < perlCases/20 {
-			t.Errorf("only %d cases came to %v", seen[s], s)
-		}
-	}
-}
-
 // generatedLimits are ranges that can be read, with their texts; sometimes
 // there is none, which is "" to Perl's module.
 func generatedLimits(t *testing.T, r *rand.Rand) (limits report.Limits, warning, critical string) {

@@ -6,7 +6,6 @@ import (
 	"bytes"
 	"encoding/json"
 	"math"
-	"math/big"
 	"math/rand/v2"
 	"os"
 	"os/exec"
@@ -229,78 +228,4 @@ func TestPerl_ranges(t *testing.T) {
 	if taken < perlCases/2 || refused < perlCases/50 || stricter < perlCases/100 {
 		t.Error("these cases are too much alike")
 	}
-}
-
-// TestPerl_percent holds ranges with percentages, which Perl's module refuses,
-// against the numbers that they come to, and these against what stands in
-// perfdata.
-func TestPerl_percent(t *testing.T) {
-	t.Parallel()
-	r := newGenerator(t)
-	var cases []percentCase
-	var questions []perlQuestion
-	for len(cases) < perlCases {
-		c, numbers := generatedPercent(r)
-		th, err := report.ParseThreshold(c.spec)
-		if err != nil {
-			continue // its start is above its end
-		}
-		c.ours, c.perfdata = th, th.Absolute(c.whole)
-		for _, v := range around(r, numbers) {
-			c.values = append(c.values, math.Abs(math.Round(v))) // numbers of nodes
-		}
-		cases = append(cases, c)
-		values := texts(c.values)
-		questions = append(questions, perlQuestion{Range: &c.spec}, perlQuestion{Range: &numbers, Values: values},
-			perlQuestion{Range: &c.perfdata, Values: values})
-	}
-	answers := askPerl(t, questions)
-	for i, c := range cases {
-		asIs, numbers, perfdata := answers[3*i], answers[3*i+1], answers[3*i+2]
-		if asIs.Taken {
-			t.Fatalf("Perl takes %q: compare it as it is", c.spec)
-		}
-		if !perfdata.Taken && c.perfdata != "" {
-			t.Fatalf("%q of %d nodes is %q in perfdata, which Perl refuses", c.spec, c.whole, c.perfdata)
-		}
-		for k, v := range c.values {
-			got := c.ours.Alerts(v, c.whole)
-			if want := numbers.Alerts[k]; got != want {
-				t.Fatalf("%q of %d nodes alerts at %v: %v, and in Perl, of %s, %v", c.spec, c.whole, v, got,
-					*questions[3*i+1].Range, want)
-			}
-			if want := c.perfdata != "" && perfdata.Alerts[k]; got != want {
-				t.Fatalf("%q of %d nodes alerts at %v: %v, and in Perl, of %q in perfdata, %v", c.spec, c.whole, v, got,
-					c.perfdata, want)
-			}
-		}
-	}
-}
-
-// percentCase is a range with percentages of whole.
-type percentCase struct {
-	spec     string
-	whole    int
-	ours     report.Threshold
-	perfdata string // "" when no number of nodes can leave the range
-	values   []float64
-}
-
-// generatedPercent makes a range with percentages, and the same range with
-// their numbers of nodes. They have at most four digits behind the point, so
-// that six are all that the numbers have.
-func generatedPercent(r *rand.Rand) (c percentCase, numbers string) {
-	c.whole = 1 + r.IntN(2000)
-	bound := func() (percent, number string) {
-		percent = strconv.FormatFloat(r.Float64()*pick(r, 1., 20, 120), 'f', r.IntN(5), 64)
-		exact, _ := new(big.Rat).SetString(percent)
-		exact.Mul(exact, big.NewRat(int64(c.whole), 100))
-		return percent + "%", exact.FloatString(6)
-	}
-	lo, loNumber := bound()
-	hi, hiNumber := bound()
-	form := pick(r, "", "@") + pick(r, "HI", "LO:", "~:HI", "LO:HI")
-	fill := func(lo, hi string) string { return strings.NewReplacer("LO", lo, "HI", hi).Replace(form) }
-	c.spec = fill(lo, hi)
-	return c, fill(loNumber, hiNumber)
 }

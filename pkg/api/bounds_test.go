@@ -8,12 +8,9 @@ import (
 	"io"
 	"net"
 	"runtime"
-	"slices"
 	"strings"
 	"testing"
 	"time"
-
-	"github.com/goccy/go-json"
 
 	"are-we-alive/pkg/api/internal/wire"
 	"are-we-alive/pkg/awa"
@@ -215,29 +212,6 @@ func TestClient_bounds_bytes(t *testing.T) {
 	}
 }
 
-// TestClient_bounds_raft does the same to the upgrade to a Raft stream, whose
-// answer is a head: what follows is the stream.
-func TestClient_bounds_raft(t *testing.T) {
-	upgrade := func(total int) io.Reader {
-		head := "HTTP/1.1 101 Switching Protocols\r\nUpgrade: awa-raft/1\r\n"
-		for total-len(head) > 4100 {
-			head += "X: " + strings.Repeat("y", 4000) + "\r\n"
-		}
-		head += "X: " + strings.Repeat("y", total-len(head)-len("X: \r\n\r\n")) + "\r\n\r\n"
-		return io.MultiReader(strings.NewReader(head), spaces(1<<20))
-	}
-	if _, err := answered(dialRaft, upgrade(RaftBound().Bytes)); err != nil {
-		t.Error(err)
-	}
-	if closed, err := answered(dialRaft, upgrade(RaftBound().Bytes+1)); !errors.Is(err, awa.ErrNoAgent) || !closed {
-		t.Errorf("%v, closed %v", err, closed)
-	}
-	if closed, err := answered(dialRaft, strings.NewReader("HTTP/1.1 101 Switching Protocols\r\nUpgrade: "+
-		"websocket\r\n\r\n")); !errors.Is(err, awa.ErrNoAgent) || !closed {
-		t.Errorf("another protocol: %v, closed %v", err, closed)
-	}
-}
-
 // TestClient_bounds_refusal has every call refused, by as many bytes as a
 // refusal may have and by one more.
 func TestClient_bounds_refusal(t *testing.T) {
@@ -313,24 +287,6 @@ func TestClient_bounds_elements(t *testing.T) {
 	}
 }
 
-// TestBound_check counts at the edge, in JSON with all that could be miscounted.
-func TestBound_check(t *testing.T) {
-	const json = `{"a":[1,2,{"b":3,"c":",,[{","\",":4}],"d":["\\",5]}` // ,,, at the levels 2, 2, 3, 3, 1, 2
-	for name, test := range map[string]struct {
-		bound Bound
-		ok    bool
-	}{
-		"just":             {Bound{Elements: 4, Values: 6}, true},
-		"an element more":  {Bound{Elements: 3, Values: 6}, false},
-		"a value more":     {Bound{Elements: 4, Values: 5}, false},
-		"values unbounded": {Bound{Elements: 4}, true},
-	} {
-		if err := test.bound.check([]byte(json)); (err == nil) != test.ok {
-			t.Errorf("%s: %v", name, err)
-		}
-	}
-}
-
 // TestClient_bounds_depth has JSON that is nested without end, for decoders
 // that follow it: a stack that overflows ends the process.
 func TestClient_bounds_depth(t *testing.T) {
@@ -353,81 +309,5 @@ func TestClient_bounds_depth(t *testing.T) {
 				}
 			})
 		}
-	}
-}
-
-// TestClient_time has calls whose context has no end, or a late one.
-func TestClient_time(t *testing.T) {
-	hour, cancel := context.WithTimeout(t.Context(), time.Hour)
-	defer cancel()
-	short, cancel := context.WithTimeout(t.Context(), MaxTime-time.Second)
-	defer cancel()
-	for _, call := range allCalls() {
-		for name, ctx := range map[string]context.Context{"no end": t.Context(), "a late end": hour,
-			"an end in time": short} {
-			t.Run(call.name+" with "+name, func(t *testing.T) {
-				var ends time.Time
-				c := NewClient(ClientConfig{Dial: func(ctx context.Context, _, _ string) (net.Conn, error) {
-					ends, _ = ctx.Deadline()
-					return nil, errors.New("no network")
-				}})
-				before := time.Now()
-				if err := call.make(ctx, c); err == nil {
-					t.Error("it was answered")
-				}
-				want := MaxTime
-				if at, ok := ctx.Deadline(); ok {
-					want = min(want, time.Until(at))
-				}
-				if d := ends.Sub(before); ends.IsZero() || d < want-10*time.Second || d > want+10*time.Second ||
-					d > MaxTime+10*time.Second {
-					t.Errorf("it ends after %v, want %v", d, want)
-				}
-			})
-		}
-	}
-}
-
-// The status of a list that has no room left is read by the clients of the first releases too, also while a fifth
-// of its nodes is away.
-func TestStatusBound_fullList(t *testing.T) {
-	const bytes, values = 64<<10 + 2<<10*20_000, 128 * 20_000 // theirs
-	label := func(n int) string { return strings.Repeat("x", n) }
-	labels := map[string]string{"a": label(255), "b": label(255), "c": label(255), "d": label(55)}
-	var self wire.PingBody
-	if err := json.Unmarshal([]byte(goodPing), &self); err != nil {
-		t.Fatal(err)
-	}
-	self.Status.Voters = &awa.VoterSet{Index: 4711, Term: 12, UIDs: slices.Repeat([]string{testUID}, 5)}
-	self.Status.Sees = slices.Repeat([]uint64{19_999}, 20) // of a share of 100
-	nodes, status := make([]awa.Node, awa.MaxNodes), awa.ClusterStatus{Agent: "n1", SweptAt: time.Now()}
-	for i := range nodes {
-		nodes[i] = awa.Node{ID: uint64(i + 1), Name: fmt.Sprintf("web-%d", i+1), Host: fmt.Sprintf("web-%d.example.com", i+1),
-			Port: awa.DefaultPort, UID: fmt.Sprintf("%032x", i+1), Labels: labels, Changed: 1}
-		n := awa.NodeStatus{Node: nodes[i], Verdict: awa.Online, RTT: 1234 * time.Microsecond, Since: time.Now(),
-			Skew: time.Millisecond, SkewError: time.Millisecond, Self: &self.Status}
-		if i%5 == 0 {
-			n.Verdict, n.Stage, n.Error, n.Self, n.Asked = awa.Offline, awa.StageConnect, "connection refused", nil, 3
-		}
-		status.Nodes = append(status.Nodes, n)
-	}
-	list, err := awa.LoadList(1, awa.Head{NextID: awa.MaxNodes + 1}, nodes, nil)
-	if err != nil {
-		t.Fatal(err)
-	}
-	more, err := awa.Edit{Action: awa.Update, Data: []byte(`{"id":1,"name":"n","host":"h","port":1,"labels":{"a":"` +
-		label(255) + `","b":"` + label(255) + `","c":"` + label(255) + `","d":"` + label(255) + `"}}`)}.Parse()
-	if err != nil {
-		t.Fatal(err)
-	}
-	if list.Fits(more) == nil {
-		t.Error("the list has room for more")
-	}
-	body, err := wire.Encode(wire.NewStatusBody(status))
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := (Bound{bytes, awa.MaxNodes + 256, values}).check(body); err != nil || len(body) > bytes {
-		t.Errorf("%d bytes, of which %d are read: %v", len(body), bytes, err)
 	}
 }

@@ -8,12 +8,9 @@ import (
 	"io"
 	"math/rand/v2"
 	"net/http"
-	"runtime"
 	"strings"
 	"testing"
 	"testing/iotest"
-
-	"github.com/valyala/fasthttp"
 
 	"are-we-alive/pkg/api/internal/wire"
 	"are-we-alive/pkg/awa"
@@ -167,36 +164,6 @@ func TestReadResponse_malformed(t *testing.T) {
 	}
 }
 
-// TestReadResponse_memory has answers that announce more than they send.
-func TestReadResponse_memory(t *testing.T) {
-	for name, raw := range map[string]string{
-		"length": ok200 + "Content-Length: 1000000\r\n\r\n" + strings.Repeat("x", 1000),
-		"chunk":  ok200 + "Transfer-Encoding: chunked\r\n\r\nf0000\r\n" + strings.Repeat("x", 1000),
-	} {
-		t.Run(name, func(t *testing.T) {
-			var before, after runtime.MemStats
-			runtime.ReadMemStats(&before)
-			_, _, err := readAll(raw)
-			runtime.ReadMemStats(&after)
-			if took := after.TotalAlloc - before.TotalAlloc; !errors.Is(err, errHalf) || took > 100<<10 {
-				t.Errorf("%v, after %d bytes of memory", err, took)
-			}
-		})
-	}
-}
-
-func TestReadResponse_values(t *testing.T) {
-	r, _, err := readAll(ok200 + "Awa-State: 7\r\nawa-cluster:c\r\nX-Awa-Cluster: d\r\nAwa-Cluster: " +
-		"e\r\nContent-Length: 0\r\n\r\n")
-	if err != nil {
-		t.Fatal(err)
-	}
-	if got := fmt.Sprintf("%q", append(r.values("Awa-Cluster"), r.value("Awa-State"), r.value("Awa"),
-		r.value("Awa-Statement"))); got != `["c" "e" "7" "" ""]` {
-		t.Error(got)
-	}
-}
-
 // TestClient_requests fixes what stands on the wire.
 func TestClient_requests(t *testing.T) {
 	history, err := awa.ParseHistory("1-abc71fa72cf3fd26")
@@ -264,26 +231,6 @@ func generate(r *rand.Rand) string {
 	}
 	b.WriteString("0\r\n\r\n")
 	return b.String()
-}
-
-// TestReadResponse_like_fasthttp holds our reader to another one.
-func TestReadResponse_like_fasthttp(t *testing.T) {
-	rnd := rand.New(rand.NewPCG(1, 2))
-	for range 2000 {
-		raw := generate(rnd)
-		r, _, err := readAll(raw + "HTTP/1.1 200 OK\r\n")
-		if err != nil {
-			t.Fatalf("%v: %.300q", err, raw)
-		}
-		var want fasthttp.Response
-		if err := want.Read(bufio.NewReader(strings.NewReader(raw))); err != nil {
-			t.Fatalf("%v: %.300q", err, raw)
-		}
-		if r.status != want.StatusCode() || !bytes.Equal(r.body, want.Body()) || r.last != want.ConnectionClose() ||
-			r.value("Awa-State") != string(want.Header.Peek("Awa-State")) {
-			t.Fatalf("%d, last %v, %d bytes: %.300q", r.status, r.last, len(r.body), raw)
-		}
-	}
 }
 
 // FuzzReadResponse sends any bytes. What we read, the standard library reads

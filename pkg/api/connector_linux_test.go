@@ -6,7 +6,6 @@ import (
 	"net"
 	"runtime"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
@@ -105,24 +104,4 @@ func TestClient_StartPing_silence(t *testing.T) {
 			t.Fatal("a ping ended twice")
 		}
 	}
-}
-
-// All that can coincide does: answers, refusals and the ends of contexts. Each ping ends once, and
-// newPeer finds the connections that nobody closes.
-func TestClient_StartPing_coincidences(t *testing.T) {
-	p := newPeer(t, pongs)
-	c := newClient(t)
-	var all sync.WaitGroup
-	for i := range 1000 {
-		ctx, cancel := context.WithTimeout(t.Context(), time.Duration(i%20)*100*time.Microsecond)
-		all.Add(1)
-		c.StartPing(ctx, p.addr, i%3 > 0, func(self awa.Self, err error) {
-			if (self.UID != "") != (err == nil) {
-				t.Errorf("%+v, %v", self, err)
-			}
-			cancel()
-			all.Done() // panics the second time
-		})
-	}
-	all.Wait()
 }

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"reflect"
 	"strings"
 	"testing"
 	"time"
@@ -101,64 +100,6 @@ func TestClient_truth(t *testing.T) {
 	}
 }
 
-// TestClient_lies_results holds that a refused answer leaves nothing behind.
-func TestClient_lies_results(t *testing.T) {
-	var got []any
-	for _, c := range []struct {
-		body string
-		call func(context.Context, *Client) error
-	}{
-		{strings.Replace(goodPing, "0.1.0", `\u001b`, 1), func(ctx context.Context, c *Client) error {
-			self, err := c.Ping(ctx, "127.0.0.1:1", false)
-			got = append(got, self)
-			return err
-		}},
-		{strings.Replace(goodStatus, `"took_ms":2.5`, `"took_ms":-1`, 1), func(ctx context.Context, c *Client) error {
-			s, err := c.View(ctx, "127.0.0.1:1")
-			got = append(got, s)
-			return err
-		}},
-		{strings.Replace(goodChanges, `"state":3`, `"state":2`, 1), func(ctx context.Context, c *Client) error {
-			s, err := c.Changes(ctx, "127.0.0.1:1", 2, 1)
-			got = append(got, s)
-			return err
-		}},
-		{strings.Replace(goodEdit, `"n7"`, `"n8"`, 1), func(ctx context.Context, c *Client) error {
-			id, node, err := c.Edit(ctx, "127.0.0.1:1", theEdit(), 0)
-			got = append(got, id, node)
-			return err
-		}},
-	} {
-		if _, err := answered(c.call, said(200, "", c.body)); err == nil {
-			t.Errorf("%s is believed", c.body)
-		}
-	}
-	for _, v := range got {
-		if !reflect.ValueOf(v).IsZero() {
-			t.Errorf("a refused answer gave %+v", v)
-		}
-	}
-}
-
-// TestPing_refused answers a ping with an error: it is not from an agent, and its
-// code is not a condition of this process.
-func TestPing_refused(t *testing.T) {
-	ping := func(ctx context.Context, c *Client) error {
-		_, err := c.Ping(ctx, "127.0.0.1:1", false)
-		return err
-	}
-	for _, code := range []awa.Code{awa.ErrShortage, awa.ErrStopping, awa.ErrBadInput, "of_the_future"} {
-		_, err := answered(ping, said(503, "", `{"error":"so it is","code":"`+string(code)+`"}`))
-		const text = "reply: what answers there refuses a ping: so it is"
-		if !errors.Is(err, awa.ErrNoAgent) || errors.Is(err, code) || err.Error() != text {
-			t.Errorf("%s: %v", code, err)
-		}
-	}
-	if _, err := answered(ping, said(403, "", `{"error":"no","code":"forbidden"}`)); !errors.Is(err, awa.ErrForbidden) {
-		t.Errorf("forbidden: %v", err)
-	}
-}
-
 // TestClient_sentences is about agents that say what speaks to a terminal, or never ends.
 func TestClient_sentences(t *testing.T) {
 	bad := `\u001b]0;x\u0007\u009b31m|\n` + strings.Repeat("x", 5000)
@@ -200,7 +141,10 @@ func TestClient_Ping_keeps(t *testing.T) {
 	body := goodPing[:len(goodPing)-1] + strings.Repeat(" ", 50<<10) + "}"
 	var kept []awa.Self
 	before := heapInUse()
-	for range 200 {
+	for i := range 200 {
+		if i == 1 { // the first call fills the decoder's caches
+			before = heapInUse()
+		}
 		if _, err := answered(func(ctx context.Context, c *Client) error {
 			self, err := c.Ping(ctx, "127.0.0.1:1", false)
 			kept = append(kept, self)

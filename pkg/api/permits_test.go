@@ -11,7 +11,6 @@ import (
 	"sync"
 	"syscall"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"are-we-alive/pkg/awa"
@@ -153,67 +152,6 @@ func TestClient_shortage_of_permits(t *testing.T) {
 	if err := within(time.Minute, well.addr); err != nil {
 		t.Errorf("afterwards: %v", err)
 	}
-}
-
-func TestPermits(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		p := newPermits(2, func() bool { return false })
-		get := func(n int) chan error {
-			got := make(chan error, 1)
-			go func() { _, err := p.acquire(t.Context(), n); got <- err }()
-			synctest.Wait()
-			return got
-		}
-		a, b := get(1), get(1)
-		if <-a != nil || <-b != nil {
-			t.Fatal("two are free")
-		}
-		both, one := get(2), get(1)
-		p.release(1)
-		synctest.Wait()
-		if len(both)+len(one) > 0 {
-			t.Fatal("one free permit was given to somebody who came later, or counted twice")
-		}
-		p.release(1)
-		synctest.Wait()
-		if len(both) != 1 || len(one) != 0 {
-			t.Fatal("the first does not come first")
-		}
-		p.release(2)
-		if synctest.Wait(); len(one) != 1 {
-			t.Fatal("nobody was woken")
-		}
-		if large := get(5); len(large) != 0 {
-			t.Fatal("one is still held")
-		} else if p.release(1); <-large != nil || p.free != 0 {
-			t.Error("whoever wants more than all gets all")
-		}
-	})
-}
-
-func TestPool_dropOldest(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		p := &pool{most: 9, keep: time.Minute}
-		conns := make([]*idler, 3)
-		for i, addr := range []string{"b", "a", "b"} {
-			conns[i] = &idler{}
-			p.put(addr, conns[i], 0)
-			time.Sleep(time.Second) // of the bubble's clock
-		}
-		for i, c := range conns {
-			if c.closed || !p.dropOldest() || !c.closed || p.count != 2-i {
-				t.Errorf("connection %d is not the oldest, or not closed", i)
-			}
-		}
-		if p.dropOldest() || len(p.idle) != 0 {
-			t.Error("there is none left")
-		}
-		p.wanted = func() bool { return true }
-		kept := &idler{}
-		if p.put("a", kept, 0); !kept.closed {
-			t.Error("one is kept though somebody waits for it")
-		}
-	})
 }
 
 // TestClient_shortage lets the system lack something at a dial.

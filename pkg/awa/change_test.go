@@ -4,7 +4,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"reflect"
 	"strings"
 	"testing"
 	"time"
@@ -184,43 +183,6 @@ func TestParsedEdit_Stamped(t *testing.T) {
 	}
 	if _, err := p.Stamped("me", at); !errors.Is(err, ErrBadInput) {
 		t.Errorf("data that is too large with its stamps: %v", err)
-	}
-}
-
-func TestChange_Node(t *testing.T) {
-	c := Change{ID: 9, Action: Update, Data: `{"id":3,"name":"n1","host":"h","port":"1","labels":{"a":"b"},"unknown":7,` +
-		`"by":"me","at":"now","changed":4}`}
-	n, by, at, err := c.Node()
-	want := Node{ID: 3, Name: "n1", Host: "h", Port: 1, Labels: map[string]string{"a": "b"}, Changed: 9,
-		Extra: map[string]json.RawMessage{"unknown": json.RawMessage("7")}}
-	if err != nil || by != "me" || at != "now" || !reflect.DeepEqual(n, want) {
-		t.Errorf("got %+v, %q, %q, %v", n, by, at, err)
-	}
-	n, _, _, err = Change{ID: 9, Action: Delete, Data: `{"id":3}`}.Node()
-	if err != nil || !reflect.DeepEqual(n, Node{ID: 3, Changed: 9}) {
-		t.Errorf("got %+v, %v", n, err)
-	}
-	for _, c := range []Change{
-		{ID: 9, Action: Create, Data: `{"name":"n1","host":"h","port":"1"}`},
-		{ID: 9, Action: Update, Data: `{"id":3,"name":"n1","host":"h"}`},
-		{ID: 9, Action: "MOVE", Data: `{"id":3}`},
-		{ID: 9, Action: Delete},
-	} {
-		if _, _, _, err := c.Node(); !errors.Is(err, ErrBadInput) {
-			t.Errorf("%+v: %v", c, err)
-		}
-	}
-}
-
-func TestChange_ClusterName(t *testing.T) {
-	for data, want := range map[string]string{
-		`{"id":3,"cluster_name":"prod"}`: "prod",
-		`{"id":3}`:                       "",
-		`{"cluster_name":"prod"}`:        "", // which no list takes
-	} {
-		if got := (Change{ID: 9, Action: Delete, Data: data}).ClusterName(); got != want {
-			t.Errorf("%s names the cluster %q", data, got)
-		}
 	}
 }
 

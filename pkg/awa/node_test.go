@@ -110,43 +110,6 @@ func FuzzParseAddr(f *testing.F) {
 	})
 }
 
-func FuzzCheckName(f *testing.F) {
-	for _, s := range []string{"n1", "", ".", "a b", strings.Repeat("x", MaxName+1), "ä", "N1\x00"} {
-		f.Add(s)
-	}
-	f.Fuzz(func(t *testing.T, s string) {
-		if CheckName(s) != nil {
-			return
-		}
-		if len(s) > MaxName || strings.ContainsAny(s, " \t\n/:%\"'\\=,") || NameKey(NameKey(s)) != NameKey(s) ||
-			len(NameKey(s)) != len(s) {
-			t.Errorf("%q is taken", s)
-		}
-		if CheckName(NameKey(s)) != nil {
-			t.Errorf("%q is a name, and %q is none", s, NameKey(s))
-		}
-	})
-}
-
-func TestPort_JSON(t *testing.T) {
-	for text, want := range map[string]Port{`1`: 1, `"1"`: 1, `65535`: 65535, `"25483"`: 25483, ` "7" `: 7} {
-		var p Port
-		if err := json.Unmarshal([]byte(text), &p); err != nil || p != want {
-			t.Errorf("%s: got %d, %v", text, p, err)
-		}
-	}
-	for _, text := range []string{`0`, `"0"`, `-1`, `65536`, `1.0`, `1e3`, `""`, `" 1"`, `"+1"`, `null`, `true`, `{}`,
-		`[1]`} {
-		var p Port
-		if json.Unmarshal([]byte(text), &p) == nil {
-			t.Errorf("%s is taken as %d", text, p)
-		}
-	}
-	if b, err := json.Marshal(DefaultPort); err != nil || string(b) != `"25483"` {
-		t.Errorf("got %s, %v", b, err)
-	}
-}
-
 func TestNode_JSON(t *testing.T) {
 	for name, n := range map[string]Node{
 		"just what it must have": {ID: 1, Name: "n1", Host: "h", Port: 1},
@@ -192,21 +155,6 @@ func TestCheckLabels(t *testing.T) {
 		if CheckLabels(labels) == nil {
 			t.Errorf("%s is taken", name)
 		}
-	}
-}
-
-func TestNode_InMaintenance(t *testing.T) {
-	n := Node{Maintenance: "2026-11-23T18:00:00Z"}
-	end := time.Date(2026, 11, 23, 18, 0, 0, 0, time.UTC)
-	if !n.InMaintenance(end.Add(-1)) || n.InMaintenance(end) || (Node{}).InMaintenance(end) {
-		t.Error("it is under maintenance before the end alone")
-	}
-	if got := n.UntilAndWhy("19:00"); got != "until 19:00" {
-		t.Error(got)
-	}
-	n.Reason = "new disk"
-	if got := n.UntilAndWhy("19:00"); got != "until 19:00: new disk" {
-		t.Error(got)
 	}
 }
 

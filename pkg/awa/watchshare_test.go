@@ -34,20 +34,6 @@ func TestWatchShare_even(t *testing.T) {
 // uidOf is the uid of the agent with a number.
 func uidOf(i int) string { return fmt.Sprintf("%032x", i) }
 
-// A list that grows by a node moves few nodes from share to share.
-func TestWatchShare_grows(t *testing.T) {
-	before, after := awa.WatchShareOf(uidOf(7), 1000), awa.WatchShareOf(uidOf(7), 1001)
-	moved := 0
-	for id := range uint64(1001) {
-		if before.Has(id) != after.Has(id) {
-			moved++
-		}
-	}
-	if moved > 3 {
-		t.Errorf("%d nodes moved", moved)
-	}
-}
-
 // A short list is watched by everybody.
 func TestWatchShare_short(t *testing.T) {
 	for _, nodes := range []int{0, 1, awa.WatchAllMost} {

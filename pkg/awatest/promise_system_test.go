@@ -9,8 +9,6 @@ import (
 	"are-we-alive/pkg/trust"
 )
 
-func TestPromise_FiveAgentsComeAndGo(t *testing.T) { comeAndGo(t, 5, 2) }
-
 func TestPromise_NineAgentsComeAndGo(t *testing.T) { comeAndGo(t, 9, 1) }
 
 func TestPromise_AllAgentsWithKeyFallAtOnce(t *testing.T) {

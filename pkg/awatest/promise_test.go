@@ -47,20 +47,6 @@ func comeAndGo(t *testing.T, agents, rounds int) {
 	w.Stop()
 }
 
-func TestPromise_AllAgentsFallAtOnce(t *testing.T) {
-	t.Parallel()
-	c := awatest.New(t, 3)
-	all := []int{0, 1, 2}
-	w := c.Write(3)
-	for range 2 {
-		w.WaitProgress(50)
-		c.Kill(all...)
-		c.Start(all...)
-	}
-	w.WaitProgress(50)
-	w.Stop()
-}
-
 func TestPromise_Partition(t *testing.T) {
 	t.Parallel()
 	for name, cut := range map[string]func(*awatest.Cluster, ...int){

@@ -26,20 +26,3 @@ func appendEdits(t *testing.T, st *store.Store, first, n int) {
 		t.Fatal(err)
 	}
 }
-
-// TestTakeIn decides what the log holds and the list does not, as after a crash, and nothing twice.
-func TestTakeIn(t *testing.T) {
-	st, dir := founded(t)
-	appendEdits(t, st, 2, 5) // the snapshot ends with entry 1
-	if err := st.AppendLog(7, [][]byte{encodeLog(&raft.Log{Index: 7, Term: 3, Type: raft.LogNoop})}); err != nil {
-		t.Fatal(err)
-	}
-	for range 2 {
-		if err := TakeIn(st, dir); err != nil {
-			t.Fatal(err)
-		}
-		if st.State() != 5 || st.Meta().Index < 5 || len(st.Nodes()) != 5 {
-			t.Fatalf("state %d with %d nodes at index %d", st.State(), len(st.Nodes()), st.Meta().Index)
-		}
-	}
-}

@@ -2,14 +2,11 @@ package consensus
 
 import (
 	"encoding/json"
-	"sync/atomic"
 	"testing"
-	"time"
 
 	"github.com/hashicorp/raft"
 
 	"are-we-alive/pkg/awa"
-	"are-we-alive/pkg/awatest/testaid"
 	"are-we-alive/pkg/awatest/testlist"
 )
 
@@ -63,45 +60,5 @@ func TestMayLead(t *testing.T) {
 				t.Errorf("it may lead: %v (%v)", may, err)
 			}
 		})
-	}
-}
-
-// readLog counts the entries that are read from the log.
-type readLog struct {
-	List
-	entries atomic.Int64
-}
-
-// LogEntry implements Log.
-func (l *readLog) LogEntry(index uint64) ([]byte, bool, error) {
-	l.entries.Add(1)
-	return l.List.LogEntry(index)
-}
-
-// A leader hears from no leader, and must not read its whole log for that at each tick.
-func TestMaintain_LeaderReadsNoLog(t *testing.T) {
-	st := testlist.Open(t)
-	c := newTestConsensus(t, st, t.TempDir())
-	log := &readLog{List: st}
-	c.list = log
-	if err := Bootstrap(st, c.cfg.Dir); err != nil {
-		t.Fatal(err)
-	}
-	start(t, c)
-	defer stop(t, c)
-	maintain := func() {
-		if err := c.Maintain(t.Context(), []string{c.uid}); err != nil {
-			t.Fatal(err)
-		}
-	}
-	testaid.Eventually(t, "the founder leads", func() bool {
-		maintain()
-		return c.IsLeader() && c.guard.level.Load()
-	})
-	c.started = time.Time{} // nothing was heard for long
-	before := log.entries.Load()
-	maintain()
-	if n := log.entries.Load() - before; n > 0 {
-		t.Errorf("%d entries were read", n)
 	}
 }

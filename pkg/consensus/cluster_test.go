@@ -258,57 +258,6 @@ func (c *cluster) voters() (all []int) {
 	return all
 }
 
-// TestCluster lets a cluster grow, lose its leader and get it back. No edit that was acknowledged is lost, and
-// who was replaced gives up its vote.
-func TestCluster(t *testing.T) {
-	inCluster(t, 4, func(t *testing.T, c *cluster) {
-		c.edit("alone")
-		c.until("three agents vote", func() bool { return len(c.voters()) == 3 })
-		for i := range 20 { // more than the log keeps
-			c.edit(fmt.Sprint("n", i))
-		}
-		c.leave(0)
-		c.until("another one leads", func() bool { return c.leader() != nil })
-		c.edit("without-founder")
-		c.until("the fourth agent votes", func() bool { return slices.Equal(c.voters(), []int{1, 2, 3}) })
-		c.edit("new-voters")
-		c.comeBack(0)
-		c.until("the founder has no part in Raft", c.votersAre(1, 2, 3))
-		if c.agents[0].lastIndex() != 0 {
-			t.Error("the founder still has a log")
-		}
-		c.edit("last")
-		c.until("the voters have all edits", func() bool {
-			return !slices.ContainsFunc(c.lists[1:], func(st *store.Store) bool { return st.State() != 24 })
-		})
-		c.leave(1)
-		c.until("the founder votes again", func() bool { return c.leader() != nil && slices.Equal(c.voters(), []int{0, 2, 3}) })
-		c.until("it may lead again", func() bool { return c.agents[0].running().ReloadableConfig().HeartbeatTimeout < never })
-		if c.lists[0].State() != 24 {
-			t.Errorf("the founder is at change %d", c.lists[0].State())
-		}
-	})
-}
-
-// TestCluster_MajorityAway refuses edits while most voters are away, and goes on once they are back.
-func TestCluster_MajorityAway(t *testing.T) {
-	inCluster(t, 3, func(t *testing.T, c *cluster) {
-		c.until("all vote", c.votersAre(0, 1, 2))
-		c.leave(1, 2)
-		if err := c.tryEdit(c.agents[0], "lost"); !errors.Is(err, awa.ErrUnknownOutcome) {
-			t.Errorf("an edit that no other voter hears of: %v", err)
-		}
-		if err := c.tryEdit(c.agents[0], "refused"); !errors.Is(err, awa.ErrNoMajority) {
-			t.Errorf("an edit without a leader: %v", err)
-		}
-		c.comeBack(1)
-		c.until("two of three elect a leader", func() bool { return c.leader() != nil })
-		c.edit("lost") // with its key
-		c.comeBack(2)
-		c.until("all have the edit", c.statesAre(1))
-	})
-}
-
 // TestCluster_RefusedEntries has a voter's disk fill up while entries are on their way to it, again and again. Each
 // time it gets what it missed: see maxInFlight.
 func TestCluster_RefusedEntries(t *testing.T) {

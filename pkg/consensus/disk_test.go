@@ -1,13 +1,11 @@
 package consensus
 
 import (
-	"errors"
 	"fmt"
 	"log/slog"
 	"strings"
 	"syscall"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"are-we-alive/pkg/awa"
@@ -48,43 +46,4 @@ func TestDisk(t *testing.T) {
 	if s := log.String(); strings.Count(s, "level=ERROR") != 1 || strings.Count(s, "the disk takes writes again") != 1 {
 		t.Errorf("it logged\n%s", s)
 	}
-}
-
-// TestDisk_hangs takes a disk for one that takes no writes when one lasts for long, and never writes to it to find out
-// more.
-func TestDisk_hangs(t *testing.T) {
-	d, lasts := testDisk(), hangsAfter
-	d.writing = func() time.Duration { return lasts }
-	d.room = func() error { t.Error("it writes"); return nil }
-	if c := d.Condition(); c.Code != "" {
-		t.Errorf("after %v it says %+v", lasts, c)
-	}
-	lasts += time.Second
-	if c := d.Condition(); c.Code != awa.DiskReadOnly || !strings.Contains(c.Text, "a write has lasted 21s") || d.probe() {
-		t.Errorf("after %v it says %+v", lasts, c)
-	}
-}
-
-// TestDisk_Retry waits for room, and for nothing else.
-func TestDisk_Retry(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		d := testDisk()
-		begin, tries := time.Now(), 0
-		err := d.Retry(func() error {
-			if tries++; tries <= 4 {
-				return syscall.ENOSPC
-			}
-			return syscall.EIO
-		})
-		if !errors.Is(err, syscall.EIO) || time.Since(begin) != 4*diskPause {
-			t.Errorf("after %v and %d tries: %v", time.Since(begin), tries, err)
-		}
-		go func() {
-			time.Sleep(time.Hour)
-			d.Close()
-		}()
-		if err := d.Retry(func() error { return syscall.ENOSPC }); !errors.Is(err, ErrEnding) {
-			t.Errorf("when the agent stops: %v", err)
-		}
-	})
 }

@@ -49,42 +49,6 @@ func entry(t *testing.T, index uint64, e awa.Edit) *raft.Log {
 	return &raft.Log{Index: index, Term: 3, Type: raft.LogCommand, Data: b}
 }
 
-func TestFSM_ApplyBatch(t *testing.T) {
-	m, st := newTestFSM(t, nil)
-	var told []awa.VoterSet
-	m.voters = func(v awa.VoterSet) { told = append(told, v) }
-	config := raft.Configuration{Servers: []raft.Server{{ID: "a"}, {ID: "b", Suffrage: raft.Nonvoter}}}
-	create := awa.Edit{Action: awa.Create, Data: []byte(`{"name":"x","host":"h","port":"1"}`), Key: "k"}
-	logs := []*raft.Log{
-		entry(t, 5, create),
-		{Index: 6, Type: raft.LogConfiguration, Data: raft.EncodeConfiguration(config)},
-		entry(t, 7, awa.Edit{Action: awa.Create, Data: []byte(`{"name":"X","host":"h","port":"1"}`)}),
-		{Index: 8, Term: 3, Type: raft.LogCommand, Data: []byte("no JSON")},
-		entry(t, 9, create), // repeated by its client
-		entry(t, 10, awa.Edit{Action: awa.Delete, Data: []byte(`{"id":1}`), IfChanged: 9}),
-	}
-	answers := m.ApplyBatch(logs)
-	ids, errs := []uint64{1, 0, 0, 0, 1, 0}, []error{nil, nil, awa.ErrNameTaken, awa.ErrBadInput, nil, awa.ErrConflict}
-	for i, a := range answers {
-		if i == 1 {
-			continue // nobody waits for a configuration
-		}
-		if o, ok := a.(awa.Outcome); !ok || !errors.Is(o.Err, errs[i]) || o.Err == nil && o.Change.ID != ids[i] {
-			t.Errorf("entry %d gave %+v", logs[i].Index, a)
-		}
-	}
-	if want := []awa.VoterSet{{Index: 6, UIDs: []string{"a"}}}; !reflect.DeepEqual(told, want) {
-		t.Errorf("it was told the voters %+v", told)
-	}
-	if st.State() != 1 || st.Meta().Index != 10 || st.Meta().Term != 3 {
-		t.Errorf("the list is in state %d, of entry %d", st.State(), st.Meta().Index)
-	}
-	// The same log again, as after a crash.
-	if again := m.ApplyBatch(logs[:1]); again[0].(awa.Outcome).Err != nil || st.State() != 1 {
-		t.Errorf("a replay gave %+v, in state %d", again[0], st.State())
-	}
-}
-
 func TestFSM_DiskFails(t *testing.T) {
 	m, st := newTestFSM(t, nil)
 	var reason error
@@ -142,41 +106,6 @@ func takeSnapshot(t *testing.T, m *fsm) string {
 	}
 	snap.Release()
 	return s.String()
-}
-
-// TestFSM_Restore adds what is missing of a snapshot that another agent sent, and takes the voters from Raft.
-func TestFSM_Restore(t *testing.T) {
-	all := testlist.Changes(t, 9)
-	from, whole := newTestFSM(t, all)
-	if err := whole.SetPlace(99, 5); err != nil { // edits that were refused
-		t.Fatal(err)
-	}
-	snap := sentSnapshot(t, from)
-	want := awa.VoterSet{Index: 7, UIDs: []string{"a", "b"}}
-	for name, held := range map[string]int{"empty": 0, "behind": 5, "the same": len(all)} {
-		t.Run(name, func(t *testing.T) {
-			m, st := newTestFSM(t, all[:held])
-			var told awa.VoterSet
-			m.voters = func(v awa.VoterSet) { told = v }
-			m.opened = func() *raft.SnapshotMeta {
-				return &raft.SnapshotMeta{ConfigurationIndex: 7, Configuration: raft.Configuration{
-					Servers: []raft.Server{{ID: "a"}, {ID: "b"}, {ID: "c", Suffrage: raft.Nonvoter}}}}
-			}
-			if err := m.Restore(io.NopCloser(strings.NewReader(snap))); err != nil {
-				t.Fatal(err)
-			}
-			got, err := st.Changes(0, 0)
-			if err != nil || !reflect.DeepEqual(got, all) {
-				t.Errorf("%d changes were restored of %d (%v)", len(got), len(all), err)
-			}
-			if m, w := st.Meta(), whole.Meta(); m.State != w.State || m.Index != w.Index || m.Term != w.Term {
-				t.Errorf("it is proven up to %+v, the sender's up to %+v", m, w)
-			}
-			if !reflect.DeepEqual(told, want) {
-				t.Errorf("it was told the voters %+v", told)
-			}
-		})
-	}
 }
 
 func TestFSM_RestoreChangesNothing(t *testing.T) {

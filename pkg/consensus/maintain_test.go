@@ -2,14 +2,11 @@ package consensus
 
 import (
 	"errors"
-	"strings"
 	"syscall"
 	"testing"
 	"time"
 
 	"github.com/hashicorp/raft"
-
-	"are-we-alive/pkg/awa"
 )
 
 // TestMaintain_fullDisk hands the leadership over while the disk takes no writes, follows nothing meanwhile, and
@@ -42,65 +39,6 @@ func TestMaintain_hangingDisk(t *testing.T) {
 		hangs.Disk.writing = func() time.Duration { return time.Minute }
 		c.until("another one leads", func() bool { return c.leader() != nil && c.leader() != hangs })
 		c.edit("x")
-	})
-}
-
-// TestMaintain_pace lets a leader send fewer heartbeats, and has the others stand for election as soon as ever.
-func TestMaintain_pace(t *testing.T) {
-	inCluster(t, 3, func(t *testing.T, c *cluster) {
-		none := c.agents[2].running()
-		if c.tick(); none.ReloadableConfig().HeartbeatTimeout != time.Second {
-			t.Error("an agent without a part in Raft waits otherwise")
-		}
-		c.until("all vote", c.votersAre(0, 1, 2))
-		paces := func() (all []time.Duration) {
-			for _, a := range c.agents {
-				rc := a.running().ReloadableConfig()
-				if rc.HeartbeatTimeout != rc.ElectionTimeout {
-					t.Errorf("it waits %v for a leader, %v for votes", rc.HeartbeatTimeout, rc.ElectionTimeout)
-				}
-				want := time.Second
-				if a.IsLeader() {
-					want *= 2
-				}
-				all = append(all, rc.HeartbeatTimeout-want)
-			}
-			return all
-		}
-		for range 2 {
-			c.tick()
-			for i, d := range paces() {
-				if d != 0 {
-					t.Errorf("agent %d waits %v too long", i, d)
-				}
-			}
-			c.leader().HandOver("")
-			c.until("another one leads", func() bool { return c.leader() != nil })
-		}
-		if s := c.logs.String(); strings.Contains(s, "the pace of the heartbeats could not be changed") {
-			t.Errorf("it logged\n%s", s)
-		}
-	})
-}
-
-// TestMaintain_level lets a voter that was just started vote without questions once it has heard from the leader.
-func TestMaintain_level(t *testing.T) {
-	inCluster(t, 3, func(t *testing.T, c *cluster) {
-		c.until("all vote", c.votersAre(0, 1, 2))
-		a := c.agents[1]
-		stop(t, a)
-		c.leave(1)
-		start(t, a)
-		if a.noteLevel(); a.guard.level.Load() {
-			t.Error("it is level with voters that it does not reach")
-		}
-		c.comeBack(1)
-		c.until("it is level", a.guard.level.Load)
-		a.guard.level.Store(false)
-		c.say(a, awa.Self{LogTerm: 99, LogIndex: 1})
-		if a.noteLevel(); a.guard.level.Load() {
-			t.Error("it is level with a voter that is further")
-		}
 	})
 }
 

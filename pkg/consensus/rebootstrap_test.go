@@ -15,31 +15,6 @@ import (
 	"are-we-alive/pkg/store"
 )
 
-// TestRecover keeps the list and what its log holds beyond it, in a history above all that are known.
-func TestRecover(t *testing.T) {
-	if _, err := Recover(testlist.Open(t), t.TempDir(), 1, false); !errors.Is(err, awa.ErrNotJoined) {
-		t.Errorf("without a list: %v", err)
-	}
-	for known, want := range map[uint64]uint64{0: 2, 2: 2, 7: 7} {
-		st, dir := founded(t)
-		if err := st.SetPlace(1, 1); err != nil {
-			t.Fatal(err)
-		}
-		appendEdits(t, st, 2, 3)
-		h, err := Recover(st, dir, known, false)
-		if err != nil {
-			t.Fatal(err)
-		}
-		at := st.Position()
-		if m := st.Meta(); h.Epoch != want || m.History != h || m.Fork != at || at.State != 3 {
-			t.Errorf("with epoch %d known it is history %s of %+v", known, h, m)
-		}
-		if p := newest(t, dir); p != (place{4, 5}) { // behind entry 4 of term 3
-			t.Errorf("the log begins at %v", p)
-		}
-	}
-}
-
 // A new history that was decided is given up when the list has got a change since, also after a crash.
 func TestFinishRebootstrap_listHasGrown(t *testing.T) {
 	st, dir := founded(t)

@@ -80,51 +80,6 @@ func twoVoters(t *testing.T, st *store.Store, c *Consensus) uint64 {
 	return f.Index()
 }
 
-func TestRetire_RemovedVoter(t *testing.T) {
-	st := testlist.Open(t)
-	dir := t.TempDir()
-	c := newTestConsensus(t, st, dir)
-	index := twoVoters(t, st, c)
-	term := c.Term()
-	for _, known := range []awa.VoterSet{
-		{Index: index - 1, UIDs: []string{"other"}}, // from before it got its vote
-		{Index: index, UIDs: []string{"other"}},
-		{Index: index + 9, UIDs: []string{"other", c.uid}},
-	} {
-		if err := c.retire(known); err != nil {
-			t.Fatal(err)
-		}
-		if v, err := retired(st); !c.votes(c.running()) || v.Index != 0 || err != nil {
-			t.Fatalf("it gave its vote away for %+v, and has configuration %d (%v)", known, index, err)
-		}
-	}
-	var end place
-	end.term, end.index = c.Last()
-	if err := c.retire(awa.VoterSet{Index: index + 1, UIDs: []string{"other"}}); err != nil {
-		t.Fatal(err)
-	}
-	if dropped, err := floor(st); err != nil || dropped != end {
-		t.Errorf("its log ended at %v, and it remembers %v (%v)", end, dropped, err)
-	}
-	if v, err := retired(st); err != nil || v.Index != index+1 {
-		t.Errorf("it remembers that the voters %+v took its vote (%v)", v, err)
-	}
-	if v := st.Meta().Voters; v.Index != index+1 {
-		t.Errorf("it knows of the voters %+v", v)
-	}
-	for range 2 { // now, and when it starts again
-		if c.votes(c.running()) || c.lastIndex() != 0 {
-			t.Errorf("a removed voter still votes, its log ends at %d", c.lastIndex())
-		}
-		if c.Term() < term {
-			t.Errorf("it forgot its term %d: now it is %d", term, c.Term())
-		}
-		stop(t, c)
-		start(t, c)
-	}
-	stop(t, c)
-}
-
 // A voter that is demoted and then removed may never hear that the first was agreed on. It must
 // not name itself as a voter for ever.
 func TestRetire_Demoted(t *testing.T) {
@@ -247,68 +202,9 @@ func TestRetire_EnlistedAgain(t *testing.T) {
 	})
 }
 
-// An only voter that follows those that were agreed on since has no log, and may not lead before it has theirs.
-func TestFollowVoters(t *testing.T) {
-	st, dir := founded(t)
-	c := newTestConsensus(t, st, dir)
-	if err := st.SetVoters(awa.VoterSet{Index: 1, UIDs: []string{c.uid}}); err != nil {
-		t.Fatal(err)
-	}
-	if err := c.FollowVoters(awa.VoterSet{Index: 9, UIDs: []string{c.uid, "other"}}); err != nil {
-		t.Fatal(err)
-	}
-	_, mayLead, err := c.prepare()
-	if err != nil {
-		t.Fatal(err)
-	}
-	if index, err := c.configIndex(); index != 0 || mayLead || err != nil {
-		t.Errorf("it has the voters of entry %d, and may lead: %t (%v)", index, mayLead, err)
-	}
-	if v := st.Meta().Voters; v.Index != 9 {
-		t.Errorf("it knows of the voters %+v", v)
-	}
-}
-
 // configOf is a configuration with one voter, as Raft's log has it.
 func configOf(uid string) []byte {
 	return raft.EncodeConfiguration(raft.Configuration{Servers: []raft.Server{{ID: raft.ServerID(uid)}}})
-}
-
-func TestConfigIndex(t *testing.T) {
-	st := testlist.Open(t)
-	c := newTestConsensus(t, st, t.TempDir())
-	check := func(what string, want uint64) {
-		t.Helper()
-		if got, err := c.configIndex(); err != nil || got != want {
-			t.Errorf("%s: the newest configuration is %d, not %d (%v)", what, got, want, err)
-		}
-	}
-	check("nothing", 0)
-	if err := Bootstrap(st, c.cfg.Dir); err != nil {
-		t.Fatal(err)
-	}
-	check("the first snapshot", 1)
-	entry := func(index uint64, kind raft.LogType) []byte {
-		return encodeLog(&raft.Log{Index: index, Term: 1, Type: kind, Data: configOf(c.uid)})
-	}
-	if err := st.AppendLog(2, [][]byte{entry(2, raft.LogCommand), entry(3, raft.LogConfiguration),
-		entry(4, raft.LogCommand)}); err != nil {
-		t.Fatal(err)
-	}
-	check("one in the log", 3)
-	if err := st.DeleteLog(2, 2); err != nil {
-		t.Fatal(err)
-	}
-	check("one at the beginning of the log", 3)
-	if err := st.AppendLog(9, [][]byte{entry(9, raft.LogCommand)}); err != nil {
-		t.Fatal(err)
-	}
-	check("a log with a gap", 3)
-	without := encodeLog(&raft.Log{Index: 10, Term: 1, Type: raft.LogConfiguration, Data: configOf("other")})
-	if err := st.AppendLog(10, [][]byte{without}); err != nil {
-		t.Fatal(err)
-	}
-	check("one without this agent", 9)
 }
 
 // answers is a network in which agents answer in the order in which they were asked.

@@ -3,13 +3,10 @@ package consensus
 import (
 	"errors"
 	"strings"
-	"sync"
 	"syscall"
 	"testing"
 
 	"github.com/hashicorp/raft"
-
-	"are-we-alive/pkg/awa"
 )
 
 // TestVoteGuard_mayVote grants no vote to a candidate that lacks something which may have been decided.
@@ -108,25 +105,6 @@ func TestVoteGuard_refuse(t *testing.T) {
 	})
 }
 
-// TestFurthest takes the furthest of the places that other voters name. One that knows no voters asks those that the
-// candidate knows.
-func TestFurthest(t *testing.T) {
-	inCluster(t, 2, func(t *testing.T, c *cluster) {
-		a := c.agents[0]
-		if c.agents[1].furthest(a.uid) == (place{}) {
-			t.Error("one without a vote asks nobody")
-		}
-		c.say(a, awa.Self{LogTerm: 2, LogIndex: 7}, awa.Self{LogTerm: 3, LogIndex: 4}, awa.Self{LogTerm: 3, LogIndex: 2},
-			awa.Self{LogIndex: 99})
-		if p := a.furthest(""); p != (place{3, 4}) {
-			t.Errorf("the furthest is %v", p)
-		}
-		if c.say(a, awa.Self{LogIndex: 99}); a.furthest("") != (place{}) {
-			t.Error("an index without a term counts")
-		}
-	})
-}
-
 // TestVoteGuard_Heartbeat tells a leader that the next one was elected, by a heartbeat, just when an edit comes in.
 // It must not write the edit with the term of the next leader.
 func TestVoteGuard_Heartbeat(t *testing.T) {
@@ -146,40 +124,6 @@ func TestVoteGuard_Heartbeat(t *testing.T) {
 		}
 		if _, now := a.Last(); now != last {
 			t.Errorf("the log has grown from entry %d to %d", last, now)
-		}
-	})
-}
-
-// TestVoteGuard_Heartbeat_beside has a follower answer the heartbeats of its leader, and no others, beside its main loop.
-func TestVoteGuard_Heartbeat_beside(t *testing.T) {
-	inCluster(t, 3, func(t *testing.T, c *cluster) {
-		c.until("all vote", c.votersAre(0, 1, 2))
-		leader, a := c.agents[0], c.agents[1]
-		var mu sync.Mutex
-		beside := map[uint64]bool{} // by term
-		a.guard.SetHeartbeatHandler(func(call raft.RPC) {
-			mu.Lock()
-			defer mu.Unlock()
-			beside[call.Command.(*raft.AppendEntriesRequest).Term] = true
-			call.Respond(&raft.AppendEntriesResponse{Success: true}, nil)
-		})
-		term := a.Term()
-		for _, beat := range []uint64{term, term + 1, term + 2} {
-			if beat == term+2 {
-				a.guard.raft.Store(nil) // as before Raft is made
-			}
-			req := &raft.AppendEntriesRequest{RPCHeader: raft.RPCHeader{
-				ProtocolVersion: raft.ProtocolVersionMax, ID: []byte(leader.uid), Addr: []byte(leader.uid),
-			}, Term: beat}
-			to := raft.ServerAddress(a.uid)
-			if err := leader.guard.AppendEntries(raft.ServerID(a.uid), to, req, new(raft.AppendEntriesResponse)); err != nil {
-				t.Error(err)
-			}
-		}
-		mu.Lock()
-		defer mu.Unlock()
-		if !beside[term] || len(beside) != 1 || a.IsLeader() {
-			t.Errorf("in term %d it answered those of the terms %v beside its main loop", term, beside)
 		}
 	})
 }

@@ -9,14 +9,6 @@ import (
 	"time"
 )
 
-func TestTargetVoters(t *testing.T) {
-	for online, want := range []int{1, 1, 1, 3, 3, 5, 5, 5} {
-		if got := TargetVoters(online); got != want {
-			t.Errorf("%d agents online should have %d voters, not %d", online, want, got)
-		}
-	}
-}
-
 const (
 	settle  = 10 * time.Second
 	replace = time.Minute

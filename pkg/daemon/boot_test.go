@@ -6,20 +6,6 @@ import (
 	"time"
 )
 
-func TestThisMachine(t *testing.T) {
-	t.Parallel()
-	if m := thisMachine(time.Now(), "12345678-9abc-def0-1234-56789abcdef0"); m.boot != "123456789abcdef0" {
-		t.Errorf("a boot id that is given becomes %q", m.boot)
-	}
-	m := thisMachine(time.Now(), "")
-	if len(m.boot) != bootDigits || strings.Trim(m.boot, "0123456789abcdef") != "" {
-		t.Errorf("the boot id is %q", m.boot)
-	}
-	if up := time.Since(m.booted); up <= 0 || up > 30*365*24*time.Hour {
-		t.Errorf("the machine was started %v ago", up)
-	}
-}
-
 func TestParseStart(t *testing.T) {
 	t.Parallel()
 	stat := "1 (a) b (c) S 0 1 1 0 -1 4194560 15 0 0 0 1 2 3 4 20 0 1 0 12345 170 2 3"

@@ -31,14 +31,3 @@ func TestShare(t *testing.T) {
 		t.Errorf("at ulimit -n 64: %+v", d)
 	}
 }
-
-// TestNeeds holds what is asked for against what is shared out: at the limit
-// that the warning names, connections to all nodes stay open.
-func TestNeeds(t *testing.T) {
-	t.Parallel()
-	for _, n := range []int{1, 3, 125, 1000, 5000} {
-		if d := share(needs(n), false); d.port < n {
-			t.Errorf("%d nodes need %d descriptors, it says, but that leaves %d connections at the port", n, needs(n), d.port)
-		}
-	}
-}

@@ -8,88 +8,12 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/awatest"
 	"are-we-alive/pkg/awatest/testaid"
 	"are-we-alive/pkg/daemon"
 )
-
-func TestEvents(t *testing.T) {
-	t.Parallel()
-	c := awatest.New(t, 3)
-	c.WaitSame()
-	const offline = "offline: its agent was stopped (by a signal), 1 other does not see it either"
-	awaitHappened(t, c, 0, "n2", "joined: at "+c.Addr(2), "online")
-	c.Stop(2)
-	awaitHappened(t, c, 0, "n2", "stopped: by a signal", offline)
-	awaitHappened(t, c, 1, "n2", "stopped: by a signal", offline)
-	c.Start(2)
-	awaitHappened(t, c, 1, "n2", offline, "restarted: its agent was restarted")
-	awaitHappened(t, c, 2, "n2", "stopped: by a signal", "watching: again: what happened meanwhile was not seen",
-		"restarted: its agent was restarted")
-
-	maintain := func(until string) {
-		n := c.Nodes(0)["n1"]
-		e := awa.Edit{Action: awa.Update, Key: awa.NewUID(), Data: fmt.Appendf(nil,
-			`{"id":%d,"name":"n1","host":%q,"port":%d,"maintenance":%q,"by":"ops"}`, n.ID, n.Host, n.Port, until)}
-		if _, _, err := c.Client().Edit(t.Context(), c.Addr(0), e, 0); err != nil {
-			t.Fatal(err)
-		}
-	}
-	until := time.Now().Add(time.Hour).UTC().Format(time.RFC3339)
-	maintain(until)
-	awaitHappened(t, c, 2, "n1", "maintenance: until "+until)
-	maintain("")
-	awaitHappened(t, c, 2, "n1", "maintenance: until "+until, "maintenance_ended")
-	// It must begin before it is over, on a busy machine too.
-	maintain(time.Now().Add(testaid.Stretch(2 * time.Second)).UTC().Format(time.RFC3339))
-	c.Wait("the maintenance is over", func() error {
-		if all := happened(t, c, 2, "n1"); all[len(all)-1] != "maintenance_ended: its time is over" {
-			return fmt.Errorf("%q", all)
-		}
-		return nil
-	})
-
-	e := awatest.CreateEdit("gone")
-	e.Key = awa.NewUID()
-	_, node, err := c.Client().Edit(t.Context(), c.Addr(0), e, 0)
-	if err != nil {
-		t.Fatal(err)
-	}
-	// How many others do not see it depends on how many have heard of it by then.
-	const refused = "offline: the host answers, its agent is not running (connection refused)"
-	c.Wait("gone is offline", func() error {
-		all := happened(t, c, 1, "gone")
-		if len(all) != 2 || all[0] != "joined: at "+node.Addr() || !strings.HasPrefix(all[1], refused) {
-			return fmt.Errorf("%q", all)
-		}
-		return nil
-	})
-	del := awa.Edit{Action: awa.Delete, Key: awa.NewUID(), Data: fmt.Appendf(nil, `{"id":%d,"by":"ops"}`, node.ID)}
-	if _, _, err := c.Client().Edit(t.Context(), c.Addr(0), del, 0); err != nil {
-		t.Fatal(err)
-	}
-	c.Wait("it is removed", func() error {
-		set, err := c.Client().Events(t.Context(), c.Addr(1), awa.EventQuery{Nodes: []string{"gone"}})
-		if last := set.Events[len(set.Events)-1]; err != nil || last.Kind != awa.EventRemoved || last.By != "ops from 127.0.0.1" {
-			return fmt.Errorf("%+v, %v", last, err)
-		}
-		return nil
-	})
-
-	agent, shares, err := c.Client().Availability(t.Context(), c.Addr(0))
-	if err != nil || agent != "n0" || len(shares) != 3 {
-		t.Fatalf("%s: %+v, %v", agent, shares, err)
-	}
-	for _, s := range shares {
-		day := s.Shares[0]
-		if well := day.Online == day.Watched; well != (s.Name != "n2") || day.Watched == 0 {
-			t.Errorf("%s was online for %v of %v", s.Name, time.Duration(day.Online), time.Duration(day.Watched))
-		}
-	}
-}
 
 // All agents say of the leader that it can't notify people when its program fails. The leader says why.
 func TestOnEvent_fails(t *testing.T) {

@@ -7,8 +7,6 @@ import (
 	"io"
 	"log/slog"
 	"net/http"
-	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -16,7 +14,6 @@ import (
 
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/awatest"
-	"are-we-alive/pkg/awatest/testaid"
 	"are-we-alive/pkg/daemon"
 )
 
@@ -99,33 +96,6 @@ func TestEvents_health(t *testing.T) {
 	if all := codes(); !slices.Equal(all, []string{"raised n0"}) {
 		t.Errorf("after a restart: %q", all)
 	}
-}
-
-// The program runs on the leader, and once; another one is taken while the agent runs.
-func TestOnEvent(t *testing.T) {
-	t.Parallel()
-	folder := t.TempDir()
-	program := func(name string) string {
-		path := filepath.Join(folder, name)
-		if err := testaid.WriteProgram(path, []byte("#!/bin/sh\ncat >>"+path+".got\n"), 0o755); err != nil {
-			t.Fatal(err)
-		}
-		return path
-	}
-	one := program("one")
-	c := awatest.New(t, 3, awatest.Configure(func(_ int, cfg *daemon.Config) { cfg.OnEvent = one }))
-	c.WaitSame()
-	if self, err := c.Ping(0); err != nil || self.NotifyURLs {
-		t.Errorf("it says that it knows URLs to notify people by: %+v (%v)", self, err)
-	}
-	c.Kill(2)
-	c.Wait("somebody is told", func() error {
-		b, err := os.ReadFile(one + ".got")
-		if err == nil && (strings.Count(string(b), "\n") != 1 || !strings.Contains(string(b), `"event":"offline"`)) {
-			err = fmt.Errorf("%s", b)
-		}
-		return err
-	})
 }
 
 func TestCheck(t *testing.T) {

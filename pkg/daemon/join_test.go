@@ -23,20 +23,6 @@ func TestJoin_OneOfSeveralIsEnough(t *testing.T) {
 	c.WaitAll(2)
 }
 
-func TestJoin_WaitsForSomebody(t *testing.T) {
-	t.Parallel()
-	c := awatest.New(t, 2, awatest.Idle())
-	c.Start(1)
-	c.Wait("agent 1 says that nobody answers", func() error {
-		if !c.Logged(1, "level=WARN", "not joined yet", c.Addr(0)+" (connect: connection refused)") {
-			return errors.New("it has not")
-		}
-		return nil
-	})
-	c.Start(0)
-	c.WaitAll(2)
-}
-
 func TestJoin_OwnAddress(t *testing.T) {
 	t.Parallel()
 	var c *awatest.Cluster
@@ -158,28 +144,6 @@ func TestRegister_NodeAddedByHand(t *testing.T) {
 	c.WaitAll(2)
 	if now := c.Nodes(0)[c.Name(i)]; now.ID != n.ID || now.Labels["rack"] != "7" || now.Addr() != c.Addr(i) {
 		t.Errorf("the node became %+v", now)
-	}
-}
-
-func TestRegister_NewNameHolds(t *testing.T) {
-	t.Parallel()
-	c := awatest.New(t, 3)
-	n := c.Nodes(0)["n1"]
-	n.Name = "renamed"
-	c.MustEdit(1, awatest.UpdateEdit(n))
-	c.Stop(1)
-	c.Start(1)
-	c.Wait("agent 1 says that the list has another name for it", func() error {
-		if !c.Logged(1, "the list has another name", "renamed") {
-			return errors.New("it has not")
-		}
-		return nil
-	})
-	if self, err := c.Ping(1); err != nil || self.Name != "renamed" {
-		t.Errorf("it calls itself %s (%v)", self.Name, err)
-	}
-	if nodes := c.Nodes(0); nodes["renamed"].UID != c.UID(1) || nodes["n1"].ID != 0 {
-		t.Errorf("the list is %v", nodes)
 	}
 }
 

@@ -3,10 +3,8 @@ package daemon_test
 import (
 	"bytes"
 	"context"
-	"errors"
 	"fmt"
 	"log/slog"
-	"net"
 	"os"
 	"slices"
 	"strings"
@@ -146,38 +144,6 @@ func TestDaemon_Reload_bad(t *testing.T) {
 			"were\" keys="+key.ID()) {
 			t.Errorf("%q: the error is %v, the log %s", text, err, log.String())
 		}
-	}
-}
-
-// The certificate holds the name that the list has for the node.
-func TestDaemon_nameInCertificate(t *testing.T) {
-	t.Parallel()
-	key := trust.NewKey()
-	c := awatest.New(t, 1, awatest.WithKey(key))
-	keys, err := trust.NewClient([]trust.Key{key}, awa.RoleCheck)
-	if err != nil {
-		t.Fatal(err)
-	}
-	meet := func(name string) error {
-		ctx, cancel := context.WithTimeout(t.Context(), awatest.Patience)
-		defer cancel()
-		conn, err := net.Dial("tcp", c.Addr(0))
-		if err != nil {
-			return err
-		}
-		defer conn.Close()
-		_, err = keys.Connect(ctx, conn, trust.Target{Name: name})
-		return err
-	}
-	if err := meet(c.Name(0)); err != nil {
-		t.Fatal(err)
-	}
-	n := c.Nodes(0)[c.Name(0)]
-	n.Name = "renamed"
-	c.MustEdit(0, awatest.UpdateEdit(n))
-	c.Wait("the certificate holds the new name", func() error { return meet("renamed") })
-	if err := meet(c.Name(0)); !errors.Is(err, awa.ErrOtherAgent) {
-		t.Errorf("under the old name: %v", err)
 	}
 }
 

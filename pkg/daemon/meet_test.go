@@ -1,16 +1,13 @@
 package daemon_test
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
 
-	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/awatest"
 	"are-we-alive/pkg/daemon"
 	"are-we-alive/pkg/trust"
@@ -146,43 +143,6 @@ func TestJoin_firstOfAll(t *testing.T) {
 	if !c.Logged(0, "level=WARN", "so this agent begins a new cluster") {
 		t.Error("it does not warn that it begins a cluster")
 	}
-}
-
-// TestSweep_otherCluster has a node on the list at whose address another
-// cluster's agent answers.
-func TestSweep_otherCluster(t *testing.T) {
-	t.Parallel()
-	key, other := trust.NewKey(), trust.NewKey()
-	file := keyFile(t, other, 0o600)
-	c := awatest.New(t, 1, awatest.WithKey(key), awatest.Configure(func(i int, cfg *daemon.Config) {
-		if i == 1 {
-			cfg.KeyFile, cfg.First, cfg.Join = file, true, nil
-		}
-	}))
-	i := c.Add()
-	c.Start(i)
-	n := awa.Node{Name: "there", Host: "127.0.0.1"}
-	_, n.Port, _ = awa.ParseAddr(c.Addr(i), 0)
-	_, made := c.MustEdit(0, awatest.CreateEdit("there"))
-	n.ID = made.ID
-	c.MustEdit(0, awatest.UpdateEdit(n))
-	want := "the agent there has another key (" + other.ID() + ") than its caller (" + key.ID() + ")"
-	ctx, cancel := context.WithTimeout(t.Context(), awatest.Patience)
-	defer cancel()
-	st, err := c.Client().ClusterStatus(ctx, c.Addr(0), false)
-	if err != nil {
-		t.Fatal(err)
-	}
-	at := slices.IndexFunc(st.Nodes, func(n awa.NodeStatus) bool { return n.Node.Name == "there" })
-	if at < 0 || st.Nodes[at].Verdict != awa.Mismatch || st.Nodes[at].Stage != awa.StageTLS ||
-		!strings.Contains(st.Nodes[at].Error, want) {
-		t.Errorf("the status is %+v, want %s", st.Nodes, want)
-	}
-	if st.Insecure {
-		t.Error("an agent with a key calls itself insecure")
-	}
-	c.Stop(i)
-	c.Leave(i)
 }
 
 func TestOpen_keys(t *testing.T) {

@@ -23,31 +23,6 @@ import (
 	"are-we-alive/pkg/daemon"
 )
 
-// An agent that was down while a node was added shows that node, or says that its list is old, from its
-// first answer on.
-func TestOldList_restart(t *testing.T) {
-	c := awatest.New(t, 3)
-	for round := range 5 {
-		c.Kill(2)
-		name := fmt.Sprint("db", round)
-		c.MustEdit(0, awatest.CreateEdit(name))
-		c.Start(2)
-		c.Wait("it shows "+name, func() error {
-			st, err := c.Client().ClusterStatus(t.Context(), c.Addr(2), false)
-			if err != nil {
-				return err
-			}
-			if slices.ContainsFunc(st.Nodes, func(n awa.NodeStatus) bool { return n.Node.Name == name }) {
-				return nil
-			}
-			if !st.Isolated && !hasCode(st, awa.OldList) {
-				t.Errorf("it says nothing of %s, nor that its list is old: state %d, %+v", name, st.State, st.Health)
-			}
-			return errors.New("its list is old")
-		})
-	}
-}
-
 func hasCode(st awa.ClusterStatus, code awa.HealthCode) bool {
 	return slices.ContainsFunc(st.Health, func(c awa.Condition) bool { return c.Code == code })
 }

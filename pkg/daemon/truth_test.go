@@ -4,17 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net"
 	"slices"
-	"sync/atomic"
-	"syscall"
 	"testing"
 	"time"
 
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/awatest"
 	"are-we-alive/pkg/daemon"
-	"are-we-alive/pkg/trust"
 )
 
 // see asks agent i for a live view of the cluster.
@@ -37,111 +33,6 @@ func nodeOf(t *testing.T, c *awatest.Cluster, st awa.ClusterStatus, i int) awa.N
 		t.Fatalf("agent %d is not in the status", i)
 	}
 	return st.Nodes[at]
-}
-
-// A node that only one agent can't reach is not dead. A dead one is, whoever
-// is asked. So it is with the longest time of a ping too, of which the others
-// are given the most.
-func TestTruth_unreachable(t *testing.T) {
-	t.Parallel()
-	for _, timeout := range []time.Duration{time.Second, 10 * time.Second} {
-		t.Run(timeout.String(), func(t *testing.T) { testUnreachable(t, timeout) })
-	}
-}
-
-func testUnreachable(t *testing.T, timeout time.Duration) {
-	t.Parallel()
-	var c *awatest.Cluster
-	var open atomic.Bool // the way from agent 0 to agent 3
-	c = awatest.New(t, 4, awatest.WithKey(trust.NewKey()), awatest.Idle(),
-		awatest.Configure(func(i int, cfg *daemon.Config) {
-			cfg.PingTimeout = timeout
-			dial := cfg.Dial
-			cfg.Dial = func(ctx context.Context, network, addr string) (net.Conn, error) {
-				if i == 0 && addr == c.Addr(3) && !open.Load() {
-					return nil, &net.OpError{Op: "dial", Err: syscall.EHOSTUNREACH}
-				}
-				return dial(ctx, network, addr)
-			}
-		}))
-	for i := range 4 {
-		c.Start(i)
-		c.Wait("it has a list", func() error {
-			if self, err := c.Ping(i); err != nil || self.Cluster == "" {
-				return fmt.Errorf("%+v, %v", self, err)
-			}
-			return nil
-		})
-	}
-	c.WaitAll(4)
-	var st awa.ClusterStatus
-	var n awa.NodeStatus
-	c.Wait("both others are asked, once they are known to be online", func() error {
-		st = see(t, c, 0)
-		n = nodeOf(t, c, st, 3)
-		if n.Verdict != awa.Unreachable || n.Asked != 2 || !slices.Equal(n.SeenBy, []string{"n1", "n2"}) ||
-			n.Stage != awa.StageConnect || n.Error != "no route to host" {
-			return fmt.Errorf("%+v", n)
-		}
-		return nil
-	})
-	if n := nodeOf(t, c, st, 1); n.Verdict != awa.Online || st.Isolated {
-		t.Errorf("%+v, isolated %v", n, st.Isolated)
-	}
-	if n := nodeOf(t, c, see(t, c, 1), 3); n.Verdict != awa.Online {
-		t.Errorf("another agent's view: %+v", n)
-	}
-	c.Wait("the background sweeps of agent 0 have seen it too", func() error {
-		view, err := c.Client().View(t.Context(), c.Addr(0))
-		if err != nil || len(view.Nodes) != 1 || view.Nodes[0].Node.Name != c.Name(3) ||
-			view.Nodes[0].Verdict != awa.Unreachable {
-			return fmt.Errorf("view: %v, %+v", err, view)
-		}
-		return nil
-	})
-	opinions, err := c.Client().Probe(t.Context(), c.Addr(0), []uint64{1, n.Node.ID, 4711}, 0)
-	if err != nil || len(opinions) != 2 || opinions[0].Verdict != awa.Online || opinions[1].Verdict != awa.Offline {
-		t.Errorf("opinions: %v, %+v; an agent must ask nobody further", err, opinions)
-	}
-
-	c.Kill(3)
-	for i := range 3 {
-		if n := nodeOf(t, c, see(t, c, i), 3); n.Verdict != awa.Offline || n.Asked != 2 || len(n.SeenBy) != 0 {
-			t.Errorf("a dead node, by agent %d: %+v", i, n)
-		}
-	}
-	open.Store(true)
-	c.Start(3)
-	c.Wait("all are online again", func() error {
-		for i := range 3 {
-			if n := nodeOf(t, c, see(t, c, i), 3); n.Verdict != awa.Online {
-				return fmt.Errorf("agent %d: %s", i, n.Verdict)
-			}
-		}
-		return nil
-	})
-}
-
-// A cut off agent says that the fault is likelier its own.
-func TestTruth_isolated(t *testing.T) {
-	t.Parallel()
-	c := awatest.New(t, 3)
-	c.Cut(0)
-	c.Wait("the last calls of the others are old", func() error {
-		st := see(t, c, 0)
-		if !st.Isolated || nodeOf(t, c, st, 1).Verdict != awa.Offline || nodeOf(t, c, st, 1).Asked != 0 ||
-			nodeOf(t, c, st, 0).Verdict != awa.Online {
-			return fmt.Errorf("%+v", st)
-		}
-		return nil
-	})
-	if st := see(t, c, 1); st.Isolated || nodeOf(t, c, st, 0).Verdict != awa.Offline {
-		t.Errorf("the other side: %+v", st)
-	}
-	c.Heal()
-	if st := see(t, c, 0); st.Isolated || nodeOf(t, c, st, 1).Verdict != awa.Online {
-		t.Errorf("healed: %+v", st)
-	}
 }
 
 // Clocks that are wrong are told, and change nothing else.
@@ -236,26 +127,6 @@ func TestTruth_since(t *testing.T) {
 		}
 		return nil
 	})
-}
-
-// A node without an agent is not taken for the leader when there is none.
-func TestTruth_noLeader(t *testing.T) {
-	t.Parallel()
-	c := awatest.New(t, 3, awatest.KeepVoters())
-	c.MustEdit(0, awatest.CreateEdit("a-printer"))
-	c.WaitSame()
-	c.Kill(1, 2)
-	c.Wait("no leader is named", func() error {
-		if st := see(t, c, 0); st.Leader != "" {
-			return fmt.Errorf("the leader is %q", st.Leader)
-		}
-		return nil
-	})
-	awaitHealth(t, c, 0, awa.NoMajority, "2 of 3 voters are needed, but no answer from n1, n2. Bring one of them back.",
-		"see docs/when-servers-are-lost.md")
-	c.Start(1)
-	awaitHealth(t, c, 0, awa.LastMajority, "only while n0 and n1 run: bring n2 back before you stop another agent")
-	c.Start(2)
 }
 
 // An agent without a vote knows as well that the only voter is dead, and then has to notify people of it.

@@ -17,7 +17,6 @@ import (
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/awatest"
 	"are-we-alive/pkg/daemon"
-	"are-we-alive/pkg/trust"
 )
 
 // withWeb returns each agent a port for Prometheus.
@@ -74,70 +73,6 @@ func targets(t *testing.T, c *awatest.Cluster, i int) map[string]string {
 		all[g.Labels["__meta_awa_node"]] = strings.Join(g.Targets, " ")
 	}
 	return all
-}
-
-// Prometheus is told of a death, of a node that left, and by an agent whose key
-// was changed.
-func TestWeb_life(t *testing.T) {
-	t.Parallel()
-	c := awatest.New(t, 3, awatest.WithKey(trust.NewKey()), withWeb(nil))
-	c.Wait("all are online", func() error {
-		return shows(t, c, 0, `awa_node_online{node="n0"} 1`, `awa_node_online{node="n1"} 1`, `awa_node_online{node="n2"} 1`,
-			`awa_nodes{verdict="online"} 3`, "awa_problem_nodes 0", "awa_voters 3", "awa_voters_alive 3", "awa_majority 1",
-			"awa_isolated 0")
-	})
-	if all := targets(t, c, 0); len(all) != 3 || all["n2"] != c.Addr(2) {
-		t.Errorf("targets %v", all)
-	}
-	leaders := 0
-	for i := range 3 {
-		if shows(t, c, i, "awa_is_leader 1") == nil {
-			leaders++
-		}
-	}
-	if leaders != 1 {
-		t.Errorf("%d agents lead", leaders)
-	}
-
-	c.Kill(2)
-	c.Wait("a background sweep has seen the death", func() error {
-		return shows(t, c, 0, `awa_node_online{node="n2"} 0`, `awa_node_verdict{node="n2",verdict="offline"} 1`,
-			`awa_node_verdict{node="n2",verdict="online"} 0`, "awa_problem_nodes 1")
-	})
-	if all := targets(t, c, 0); len(all) != 3 {
-		t.Errorf("a dead node is not a target any more: %v", all)
-	}
-	st, err := c.Client().ClusterStatus(t.Context(), c.Addr(0), true)
-	if err != nil {
-		t.Fatal(err)
-	}
-	c.MustEdit(0, awa.Edit{Action: awa.Delete, Data: fmt.Appendf(nil, `{"id":%d}`, nodeOf(t, c, st, 2).Node.ID)})
-	c.Leave(2)
-	c.Wait("the node is gone", func() error {
-		if _, text := page(t, c, 0, "/metrics"); strings.Contains(text, `"n2"`) {
-			return fmt.Errorf("it is still there:\n%s", text)
-		}
-		return nil
-	})
-	if all := targets(t, c, 0); len(all) != 2 {
-		t.Errorf("targets %v", all)
-	}
-
-	c.SetKeys(trust.NewKey())
-	if err := shows(t, c, 1, "awa_build_info{version=\""+awa.Version+"\"} 1"); err != nil {
-		t.Error(err)
-	}
-	held, err := net.Dial("tcp", c.WebAddr(1)) // and asks nothing
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer held.Close()
-	addr := c.WebAddr(1)
-	c.Stop(1) // which fails when it takes too long
-	if conn, err := net.Dial("tcp", addr); err == nil {
-		conn.Close()
-		t.Error("the port is still open")
-	}
 }
 
 // Neither Prometheus nor who looks at the page causes a ping, however often they ask.

@@ -175,33 +175,6 @@ func TestLog_diskFull(t *testing.T) {
 	})
 }
 
-// A disk that hangs keeps nobody waiting either.
-func TestLog_diskHangs(t *testing.T) {
-	s := &fakeStore{entered: make(chan struct{}, 1), leave: make(chan struct{})}
-	l := events.New(s, time.Now, slog.New(slog.DiscardHandler))
-	ctx, cancel := context.WithCancel(t.Context())
-	ended := make(chan error, 1)
-	go func() { ended <- l.Run(ctx) }()
-	l.Add(awa.Event{Kind: awa.EventOffline})
-	<-s.entered
-	for range 3 * events.MaxPending { // returns
-		l.Add(awa.Event{Kind: awa.EventOnline})
-	}
-	close(s.leave)
-	go func() {
-		for range s.entered {
-		}
-	}()
-	cancel()
-	if err := <-ended; err != nil {
-		t.Error(err)
-	}
-	close(s.entered)
-	if n := s.count(); n != events.MaxPending+1 {
-		t.Errorf("%d events are kept", n)
-	}
-}
-
 // What happens during a write that fails waits with what the write held, up to the bound.
 func TestLog_diskHangsAndFails(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

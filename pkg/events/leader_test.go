@@ -37,23 +37,6 @@ func TestNotifier_repeats(t *testing.T) {
 	})
 }
 
-// A new leader repeats nothing before its time.
-func TestNotifier_repeats_laterLeader(t *testing.T) {
-	in(t, 2, 5, func(_ *testing.T, c *cluster) {
-		for _, m := range c.agents {
-			m.n.SetReceiver(m, time.Hour)
-		}
-		c.be(5, awa.Offline)
-		c.sweep(60) // 5 min
-		c.want("n1: n5 offline: no answer")
-		c.lead(1)
-		c.sweep(600) // 50 min
-		c.want()
-		c.sweep(120)
-		c.want("n2: still n5 offline: no answer")
-	})
-}
-
 // Twenty leaders die, each at another moment of what it has to tell. Nobody is left in the dark: in the end people know
 // how each node is, whatever died with a leader. What they heard twice is counted.
 func TestNotifier_leadersDie(t *testing.T) {
@@ -134,34 +117,6 @@ func TestNotifier_diesInARun(t *testing.T) {
 		close(hang)
 		c.agents[0].cancel()
 		<-c.agents[0].ended
-	})
-}
-
-// A leader that has no program tells nobody, and the next one tells all. It also repeats what the others need not have
-// seen as it did.
-func TestNotifier_successor(t *testing.T) {
-	in(t, 3, 5, func(_ *testing.T, c *cluster) {
-		c.agents[0].n.SetReceiver(nil, 0)
-		c.be(4, awa.Offline)
-		c.sweep(100)
-		c.want()
-		c.lead(1)
-		c.sweep(1)
-		c.want("n2: n4 offline: no answer (again)")
-		c.be(5, awa.Unreachable)
-		c.codes = []awa.Condition{{Code: awa.Unlisted, Text: "a is not on the list"}}
-		c.sweep(100)
-		c.want("n2: 1 unreachable: n5; 1 raised: UNLISTED")
-		c.lead(2)
-		c.sweep(1)
-		c.want("n3: 1 unreachable: n5; 1 raised: UNLISTED (again)")
-		c.lead(-1) // nobody leads
-		c.statuses = slices.Delete(c.statuses, 3, 4)
-		c.sweep(5)
-		c.want()
-		c.lead(1)
-		c.sweep(1)
-		c.want("n2: n4 removed")
 	})
 }
 

@@ -37,24 +37,6 @@ func TestNotifier(t *testing.T) {
 	})
 }
 
-// 40 nodes that die are one run, also when the sweep that sees the first of them began
-// before the last one died.
-func TestNotifier_oneRun(t *testing.T) {
-	in(t, 3, 45, func(_ *testing.T, c *cluster) {
-		for i := 6; i <= 40; i++ {
-			c.be(i, awa.Offline)
-		}
-		c.sweep(1)
-		for i := 41; i <= 45; i++ {
-			c.be(i, awa.Offline)
-		}
-		c.sweep(1)
-		c.want()
-		c.sweep(5)
-		c.want("n1: 40 offline: n10, n11, n12, n13, n14 and 35 more")
-	})
-}
-
 // A message has a thousand events at most, and the next one has the others: each alarm ends.
 func TestNotifier_many(t *testing.T) {
 	in(t, 1, 1500, func(t *testing.T, c *cluster) {

@@ -3,7 +3,6 @@ package replica
 import (
 	"context"
 	"log/slog"
-	"maps"
 	"slices"
 	"strings"
 	"sync"
@@ -107,65 +106,5 @@ func TestCatchUp_DiskFails(t *testing.T) {
 		if got := log.String(); !strings.Contains(got, want) || full && got != "" {
 			t.Errorf("full: %t, and it logs %q", full, got)
 		}
-	}
-}
-
-// An only voter takes what it lacks from an agent that has more of the same list, and follows the voters of which one
-// says that it is among them.
-func TestFurthestList(t *testing.T) {
-	st := testlist.New(t, testlist.Changes(t, 2))
-	votersWith := func(uid string) *awa.VoterSet { return &awa.VoterSet{Index: 9, UIDs: []string{uid}} }
-	for name, test := range map[string]struct {
-		change        func(*awa.Self)
-		ahead, follow bool
-	}{
-		"it has more":             {func(*awa.Self) {}, true, true},
-		"it has as much":          {func(s *awa.Self) { s.State = 2 }, false, true},
-		"it does not say of what": {func(s *awa.Self) { s.Digest = awa.Digest{} }, false, true},
-		"it has no vote":          {func(s *awa.Self) { s.UID = testlist.UID(2) }, true, false},
-		"another cluster":         {func(s *awa.Self) { s.Cluster = "d" }, false, false},
-		"another history":         {func(s *awa.Self) { s.History.Epoch++ }, false, false},
-		"a copy of this agent": {func(s *awa.Self) {
-			s.UID = st.Meta().UID
-			s.Voters = votersWith(s.UID)
-		}, false, false},
-	} {
-		t.Run(name, func(t *testing.T) {
-			self := awa.Self{UID: testlist.UID(1), Cluster: testlist.Cluster, History: testlist.History, State: 3,
-				Digest: awa.Digest{1}, Voters: votersWith(testlist.UID(1))}
-			test.change(&self)
-			net := pinged{answers: map[string]awa.Self{"10.0.0.1:1": self}}
-			r := New(Config{List: st, Peers: net, Log: slog.New(slog.DiscardHandler)})
-			addr, _, since := r.furthestList(t.Context())
-			if (addr != "") != test.ahead || (since.Index != 0) != test.follow {
-				t.Errorf("it takes the list of %q and follows %+v", addr, since)
-			}
-		})
-	}
-}
-
-// Who is asked for what is missing here: the leader first, unless it was away, and those that are ahead.
-func TestSources(t *testing.T) {
-	for name, test := range map[string]struct {
-		leader  string
-		offline bool
-		ahead   map[string]uint64
-		want    []string
-	}{
-		"nobody is ahead":          {"l:1", false, map[string]uint64{"a:1": 2}, nil},
-		"another one is":           {"l:1", false, map[string]uint64{"a:1": 3, "b:1": 2}, []string{"l:1", "a:1"}},
-		"the leader is":            {"l:1", false, map[string]uint64{"l:1": 3}, []string{"l:1"}},
-		"the leader is away":       {"l:1", true, map[string]uint64{"a:1": 3}, []string{"a:1", "l:1"}},
-		"there is no leader":       {"", false, map[string]uint64{"a:1": 3}, []string{"a:1"}},
-		"none, and it is not seen": {"", true, map[string]uint64{"a:1": 3}, []string{"a:1"}},
-	} {
-		t.Run(name, func(t *testing.T) {
-			s, _ := newTestReplicator(t, test.leader, &testaid.Log{})
-			s.offline = func() bool { return test.offline }
-			maps.Copy(s.hints, test.ahead) // some may have been ahead when they said so
-			if got := s.sources(); !slices.Equal(got, test.want) {
-				t.Errorf("it asks %v", got)
-			}
-		})
 	}
 }

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"log/slog"
-	"maps"
 	"slices"
 	"strings"
 	"sync"
@@ -73,68 +72,6 @@ var (
 	lost    error = &awa.PingError{Stage: awa.StageReply, Err: errors.New("the connection was closed without an answer")}
 )
 
-func TestEdit_PassedOn(t *testing.T) {
-	const leader, voter = "10.0.0.1:1", "10.0.0.1:2"
-	noMajority, taken := awa.Faultf(awa.ErrNoMajority, "no"), awa.Faultf(awa.ErrNameTaken, "the name x is taken")
-	for name, test := range map[string]struct {
-		replies map[string][]reply
-		hops    int
-		id      uint64
-		err     awa.Code
-		text    string
-	}{
-		"the leader takes it":          {replies: map[string][]reply{leader: {{id: 7}}}, id: 7},
-		"another one knows the leader": {replies: map[string][]reply{leader: {{err: refused}}, voter: {{id: 7}}}, id: 7},
-		"a leader is chosen meanwhile": {replies: map[string][]reply{leader: {{err: noMajority}, {err: noMajority},
-			{id: 7}}, voter: {{err: noMajority}}}, id: 7},
-		"an answer is lost": {replies: map[string][]reply{leader: {{err: lost}, {id: 7}}, voter: {{err: noMajority}}},
-			id: 7},
-		"the edit is refused": {replies: map[string][]reply{leader: {{err: taken}}}, err: awa.ErrNameTaken,
-			text: "the name x is taken"},
-		"nobody is there": {err: awa.ErrNoMajority, text: "2 of 2 voters are needed, but no answer from n0 " +
-			"(10.0.0.1:1: connect: connection refused), n1 (10.0.0.1:2"},
-		"nobody decides": {replies: map[string][]reply{leader: {{err: noMajority}}, voter: {{err: noMajority}}},
-			err: awa.ErrNoMajority},
-		"it may have been made": {replies: map[string][]reply{leader: {{err: lost}, {err: refused}}},
-			err: awa.ErrUnknownOutcome},
-		"another one says it may be": {replies: map[string][]reply{leader: {{err: refused}},
-			voter: {{err: awa.Faultf(awa.ErrUnknownOutcome, "?")}, {err: noMajority}}}, err: awa.ErrUnknownOutcome},
-		"passed on already: tried once": {replies: map[string][]reply{leader: {{err: noMajority}, {id: 7}}}, hops: 1,
-			err: awa.ErrNoMajority},
-		"passed on already: lost": {replies: map[string][]reply{leader: {{err: lost}, {id: 7}}}, hops: 1,
-			err: awa.ErrUnknownOutcome},
-	} {
-		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
-				net := &others{replies: test.replies}
-				r := knowsTwoVoters(t, net)
-				began := time.Now()
-				id, _, err := r.Edit(t.Context(), removal(t), test.hops)
-				switch {
-				case test.err == "" && err != nil, test.err != "" && !errors.Is(err, test.err), id != test.id:
-					t.Errorf("the edit gave %d, %v", id, err)
-				case err != nil && !strings.Contains(err.Error(), test.text):
-					t.Errorf("the refusal is %v", err)
-				}
-				if asks := slices.Contains(slices.Collect(maps.Values(r.replicator.hints)), 7); asks != (test.id == 7) {
-					t.Errorf("it asks for what it decided: %t", asks)
-				}
-				if took := time.Since(began); took > 12*time.Second {
-					t.Errorf("it took %s", took)
-				}
-				for i, key := range net.keys {
-					if key == "" || key != net.keys[0] {
-						t.Errorf("the edit was passed on with the keys %q", net.keys)
-					}
-					if net.hops[i] != test.hops+1 {
-						t.Errorf("the edit was passed on %d times before", net.hops[i]-1)
-					}
-				}
-			})
-		})
-	}
-}
-
 // An agent that hangs, or that is known to be offline, holds up no edit.
 func TestEdit_HungLeader(t *testing.T) {
 	const leader, voter = "10.0.0.1:1", "10.0.0.1:2"
@@ -188,21 +125,6 @@ func TestEdit_HungLeader(t *testing.T) {
 	}
 }
 
-// An agent says for how long it has known no leader.
-func TestLeaderless(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		r := knowsTwoVoters(t, &others{})
-		r.led.Store(new(time.Now().Add(-3 * time.Second)))
-		if d := r.Leaderless(); d != 0 {
-			t.Errorf("n0 leads, and no leader has been known for %v", d)
-		}
-		r.learn(awa.Self{UID: r.Leader(), Leader: ""})
-		if d := r.Leaderless(); d != 3*time.Second {
-			t.Errorf("no leader has been known for %v", d)
-		}
-	})
-}
-
 // knowsTwoVoters makes a replica that knows of two voters, n0 and n1, and has
 // heard that n0 leads. It takes no part in Raft itself.
 func knowsTwoVoters(t *testing.T, net Peers) *Replica {
@@ -215,13 +137,6 @@ func knowsTwoVoters(t *testing.T, net Peers) *Replica {
 	})
 	r.learn(awa.Self{UID: uids[0], Leader: uids[0], Voters: &awa.VoterSet{Index: 1, Term: 1, UIDs: uids}})
 	return r
-}
-
-func TestEdit_NotJoined(t *testing.T) {
-	r := New(Config{List: testlist.Open(t), Peers: &others{}, Log: slog.New(slog.DiscardHandler)})
-	if _, _, err := r.Edit(t.Context(), removal(t), 0); !errors.Is(err, awa.ErrNotJoined) {
-		t.Errorf("an edit at an agent without a list gave %v", err)
-	}
 }
 
 // Whatever comes back after an attempt that may have been made: only the

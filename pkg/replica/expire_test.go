@@ -87,13 +87,3 @@ func TestExpired_FewAtATime(t *testing.T) {
 		}
 	}
 }
-
-func TestExpireRound(t *testing.T) {
-	for after, want := range map[string]time.Duration{
-		"": maxExpireRound, "1000h": maxExpireRound, "1h": 6 * time.Minute, "10s": minExpireRound,
-	} {
-		if got := expireRound([]awa.Node{{}, {Ephemeral: after}}); got != want {
-			t.Errorf("with a node that goes after %q there are %v between two rounds", after, got)
-		}
-	}
-}

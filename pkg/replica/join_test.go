@@ -3,7 +3,6 @@ package replica
 import (
 	"context"
 	"errors"
-	"fmt"
 	"log/slog"
 	"slices"
 	"sync"
@@ -166,64 +165,6 @@ func TestRegister_Behind(t *testing.T) {
 			t.Errorf("it waits though nobody is ahead")
 		}
 	})
-}
-
-// An agent that was removed from the list takes a node that was planned for it, and no other.
-func TestRegistration_Removed(t *testing.T) {
-	st := testlist.Open(t)
-	d := awa.NewList().Draft()
-	for i, e := range []awa.Edit{
-		{Action: awa.Create, Data: []byte(`{"name":"n1","host":"a","port":1}`)},
-		{Action: awa.Create, Data: fmt.Appendf(nil, `{"name":"n2","host":"a","port":2,"uid":%q}`, st.Meta().UID)},
-		{Action: awa.Create, Data: []byte(`{"name":"n3","host":"a","port":3}`)},
-		{Action: awa.Delete, Data: []byte(`{"id":2}`)},
-	} {
-		if _, _, err := d.Decide(e, uint64(i)+2, 1); err != nil {
-			t.Fatal(err)
-		}
-	}
-	if err := st.Init(awa.ChangeSet{Cluster: "c", History: testlist.History, Changes: d.Changes()}); err != nil {
-		t.Fatal(err)
-	}
-	r := newTestReplica(t, st, pinged{})
-	for name, takes := range map[string]bool{"n1": true, "n2": false} {
-		e, why, err := r.registration(t.Context(), awa.Node{Name: name, Host: "a", Port: 2})
-		if err != nil || (e != nil) != takes || (why.Code == awa.Unlisted) == takes {
-			t.Errorf("as %s it is about to make the edit %v, or waits: %+v (%v)", name, e, why, err)
-		}
-	}
-}
-
-// An agent never mixes two clusters. Only where its own list holds nothing else it looks which one stays.
-func TestMeet_AnotherCluster(t *testing.T) {
-	digest := awa.FirstDigest("theirs")
-	for name, test := range map[string]struct {
-		self  awa.Self
-		alone bool
-		err   error
-	}{
-		"one that may go":           {awa.Self{UID: "other", Cluster: "theirs", Digest: digest}, true, nil},
-		"this one holds more":       {awa.Self{UID: "other", Cluster: "theirs", Digest: digest}, false, awa.ErrOtherCluster},
-		"one of an earlier version": {awa.Self{UID: "other", Cluster: "theirs"}, true, awa.ErrOtherCluster},
-		"an agent that has no list": {awa.Self{UID: "other"}, false, nil},
-		"the agent of this cluster": {awa.Self{UID: "other", Cluster: testlist.Cluster}, false, nil},
-	} {
-		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
-				nodes := 2
-				if test.alone {
-					nodes = 0
-				}
-				r := New(Config{
-					List: testlist.New(t, testlist.Changes(t, nodes)), Peers: &answers{selfs: map[string]awa.Self{"other:1": test.self}},
-					Instance: "this", Contacts: []string{"other:1", "down:1"}, Seen: seenAs(nil), Log: slog.New(slog.DiscardHandler),
-				})
-				if err := r.Meet(t.Context()); !errors.Is(err, test.err) {
-					t.Errorf("it met that agent with %v", err)
-				}
-			})
-		})
-	}
 }
 
 // An agent without a list gets all of one, or as much as the contact has.

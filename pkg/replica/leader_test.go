@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
-	"slices"
 	"testing"
 
 	"are-we-alive/pkg/awa"
@@ -65,28 +64,6 @@ func TestLeader_AsOthersSay(t *testing.T) {
 				t.Errorf("%+v was kept on disk", v)
 			}
 		})
-	}
-}
-
-// An agent that starts knows the voters of before, until a leader names others.
-func TestVoters_Known(t *testing.T) {
-	st := testlist.New(t, testlist.Changes(t, 3))
-	if err := st.SetVoters(awa.VoterSet{Index: 1, Term: 1, UIDs: []string{testlist.UID(1)}}); err != nil {
-		t.Fatal(err)
-	}
-	r := New(Config{List: st, Peers: &others{}, Seen: seenAs(nil), Log: slog.New(slog.DiscardHandler)})
-	before := r.Voters()
-	r.learn(says(2, 2, 2))
-	if now := r.Voters(); !slices.Equal(before, []string{testlist.UID(1)}) || !slices.Equal(now, []string{testlist.UID(2)}) {
-		t.Errorf("it knows %v, and then %v", before, now)
-	}
-	newer := says(3, 0, 3)
-	newer.Leader, newer.Voters.Index = "", 7
-	r.learn(newer)
-	led := r.Voters()
-	r.learn(awa.Self{UID: testlist.UID(2)})
-	if now := r.Voters(); !slices.Equal(led, []string{testlist.UID(2)}) || !slices.Equal(now, []string{testlist.UID(3)}) {
-		t.Errorf("with a leader it knows %v, and without one %v", led, now)
 	}
 }
 

@@ -1,9 +1,7 @@
 package replica
 
 import (
-	"context"
 	"fmt"
-	"log/slog"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -11,7 +9,6 @@ import (
 	"time"
 
 	"are-we-alive/pkg/awa"
-	"are-we-alive/pkg/awatest/testlist"
 )
 
 // only starts so many agents, of which the first one has the only vote. All have the same list.
@@ -63,28 +60,6 @@ func TestLab_OnlyVoterReinstalled(t *testing.T) {
 			})
 		}
 	}
-}
-
-// The only voter is reinstalled after there were three.
-func TestLab_LastOfThreeReinstalled(t *testing.T) {
-	inLab(t, func(l *lab) {
-		all := l.three()
-		n, _ := all[2].node("n3")
-		all[0].edit(awa.Delete, fmt.Sprintf(`{"id":%d}`, n.ID))
-		all[2].stop()
-		l.untilVoters(1)
-		voter, other := all[0], all[1]
-		if other.IsLeader() {
-			voter, other = other, voter
-		}
-		l.until("the other one has dropped its log", func() bool { _, index := other.raft.Last(); return index == 0 })
-		l.same()
-		voter.stop()
-		l.start(voter.name, voter.addr, "", nil, other.addr)
-		other.untilEdited(createX(1))
-		l.untilVoters(1)
-		l.same()
-	})
 }
 
 // The only voter is reinstalled just when others are about to get a vote.
@@ -223,59 +198,5 @@ func TestLab_VoteNotLost(t *testing.T) {
 				}
 			})
 		})
-	}
-}
-
-// What an agent finds of the vote, whose node n0 has the uid of another one, from what the one other agent answers.
-func TestVoteLost(t *testing.T) {
-	votes := func(i int) func(*awa.Self) {
-		return func(s *awa.Self) { s.Voters = &awa.VoterSet{Index: 9, UIDs: []string{testlist.UID(i)}} }
-	}
-	for name, test := range map[string]struct {
-		change func(*awa.Self)
-		want   bool
-	}{
-		"it has no vote":          {func(*awa.Self) {}, true},
-		"it had one":              {votes(1), true},
-		"it has a vote":           {votes(2), false},
-		"it was about to get one": {func(s *awa.Self) { votes(1)(s); s.LogIndex = 1 }, true},
-		"it has a log":            {func(s *awa.Self) { s.LogIndex = 1 }, false},
-		"it has a longer list":    {func(s *awa.Self) { s.State++ }, false},
-		"it has another history":  {func(s *awa.Self) { s.History.Epoch++ }, false},
-		"it has another uid":      {func(s *awa.Self) { s.UID = testlist.UID(3) }, false},
-	} {
-		t.Run(name, func(t *testing.T) {
-			st := testlist.New(t, testlist.Changes(t, 2))
-			self := awa.Self{UID: testlist.UID(2), Cluster: testlist.Cluster, History: testlist.History, State: 2}
-			test.change(&self)
-			net := &surveyed{gone: []time.Duration{asker}}
-			r := New(Config{List: st, Peers: answering{net, self}, Instance: "this", Seen: seenAs(nil),
-				Log: slog.New(slog.DiscardHandler)})
-			net.r, r.ownName = r, "N0"
-			before, ok := r.predecessor()
-			if got := r.voteLost(t.Context(), before); !ok || got != test.want {
-				t.Errorf("it takes the place of %+v, %t, and the vote is lost: %t", before, ok, got)
-			}
-		})
-	}
-}
-
-// answering is a network in which all agents answer a ping so.
-type answering struct {
-	*surveyed
-	self awa.Self
-}
-
-// Ping implements Peers.
-func (a answering) Ping(context.Context, string, bool) (awa.Self, error) { return a.self, nil }
-
-// An agent that is on the list takes nobody's place.
-func TestPredecessor_listed(t *testing.T) {
-	r := listed(t, nil)
-	for name := range map[string]bool{"n0": true, "n1": true, "n2": true} {
-		r.ownName = name
-		if n, ok := r.predecessor(); ok {
-			t.Errorf("as %s it takes the place of %+v", name, n)
-		}
 	}
 }

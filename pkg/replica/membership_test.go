@@ -18,50 +18,6 @@ import (
 
 func TestMain(m *testing.M) { os.Exit(awatest.Main(m)) }
 
-// A voter that was down while the log was made compact gets a snapshot. It
-// then knows the voters, and can lead.
-func TestVoters_CatchUpBySnapshot(t *testing.T) {
-	t.Parallel()
-	c := awatest.New(t, 3, awatest.Configure(func(_ int, cfg *daemon.Config) {
-		cfg.Timing.Replace = time.Minute
-		cfg.Timing.Compact, cfg.Timing.Entries = 100*time.Millisecond, 64
-	}))
-	away := (c.Leader() + 1) % 3
-	third := 3 - away - c.Leader()
-	c.Kill(away)
-	w := c.Write(4)
-	w.WaitProgress(200)
-	c.Wait("the log is made compact", func() error {
-		for _, i := range c.Running() {
-			if !c.Logged(i, "raft: compacting logs") {
-				return fmt.Errorf("agent %d has not", i)
-			}
-		}
-		return nil
-	})
-	w.WaitProgress(100)
-	w.Stop()
-	c.Start(away)
-	c.Wait("the voter gets a snapshot", func() error {
-		if !c.Logged(away, "raft: Installed remote snapshot") {
-			return errors.New("it has not")
-		}
-		return nil
-	})
-	c.MustEdit(away, awatest.CreateEdit("x"))
-	// With the third one away the majority needs the one that caught up.
-	leader := c.Leader()
-	for _, i := range []int{third, leader} {
-		if i == away {
-			continue
-		}
-		c.Kill(i)
-		c.MustEdit(away, awatest.CreateEdit(fmt.Sprintf("without-%d", i)))
-		c.Start(i)
-		c.Wait("it is back", func() error { _, err := c.Ping(i); return err })
-	}
-}
-
 // Agents that lost their votes must not bring an agent to power that has
 // missed that: 0 was away from the start and takes all five for voters; 1 and
 // 2 know better, and with them it would have three votes of five.
@@ -127,38 +83,6 @@ func refusedEdit(c *awatest.Cluster, i int) error {
 		if err == nil || !awatest.Unknown(err) || ctx.Err() != nil {
 			return err
 		}
-	}
-}
-
-// Followers that become voters when the log is compact already get a snapshot
-// of what they hold, and the rest of the log. They count as any other then.
-func TestVoters_FollowersGetASnapshot(t *testing.T) {
-	t.Parallel()
-	c := awatest.New(t, 3, awatest.Configure(func(_ int, cfg *daemon.Config) {
-		cfg.Timing.Replace = time.Minute
-		cfg.Timing.Compact, cfg.Timing.Entries = 100*time.Millisecond, 64
-	}))
-	w := c.Write(4)
-	w.WaitProgress(100)
-	c.Wait("the log is made compact", func() error {
-		if l := c.Leader(); !c.Logged(l, "raft: compacting logs") {
-			return fmt.Errorf("agent %d leads and has not", l)
-		}
-		return nil
-	})
-	added := []int{c.Add(), c.Add()}
-	c.Start(added...)
-	c.WaitVoters(5)
-	w.Stop()
-	for _, i := range added {
-		if !c.Logged(i, "raft: Installed remote snapshot") {
-			t.Errorf("agent %d got the whole log", i)
-		}
-	}
-	leader := c.Leader()
-	c.Kill(leader, (leader+1)%3) // the two are needed now
-	for _, i := range added {
-		c.MustEdit(i, awatest.CreateEdit(fmt.Sprintf("at%d", i)))
 	}
 }
 

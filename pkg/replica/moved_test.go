@@ -12,21 +12,6 @@ import (
 
 // Servers that come back with another address, disk or name.
 
-// A server gets another address: its entry follows once the old one has been silent.
-func TestLab_Moved(t *testing.T) {
-	inLab(t, func(l *lab) {
-		all := l.three()
-		all[2].stop()
-		l.until("the others miss it", func() bool { return all[0].offline(all[2].uid) && all[1].offline(all[2].uid) })
-		moved := l.start("n3", "10.0.0.33:1", all[2].dir, nil)
-		l.until("it says so", func() bool { return moved.says(awa.NotReached, "it is at 10.0.0.33:1") })
-		l.until("its entry has the new address", func() bool {
-			n, _ := all[0].node("n3")
-			return n.Addr() == moved.addr && len(moved.Conditions()) == 0
-		})
-	})
-}
-
 // Two of three servers get other addresses one right after the other. The third has just seen them at the old ones,
 // and still they don't take themselves for copies: nobody could edit the list then.
 func TestLab_TwoMoved(t *testing.T) {

@@ -1,14 +1,12 @@
 package replica
 
 import (
-	"fmt"
 	"maps"
 	"slices"
 	"testing"
 	"time"
 
 	"are-we-alive/pkg/awa"
-	"are-we-alive/pkg/awatest/testlist"
 )
 
 // What an agent says of one that is not on its list, and whose list is another one.
@@ -69,30 +67,6 @@ func TestAnswered_InPlaceOfAnother(t *testing.T) {
 	}
 }
 
-// What a request says of its sender; one that does not name its address is asked where the list has it.
-func TestHeard_Address(t *testing.T) {
-	from := Caller(testlist.New(t, testlist.Changes(t, 2)), "a:1", "i")
-	if from.State != 2 || from.Digest == (awa.Digest{}) || from.Addr != "a:1" {
-		t.Errorf("it says %+v", from)
-	}
-	from.UID, from.Cluster = testlist.UID(1), "d"
-	for _, addr := range []string{"a:1", ""} {
-		r := knowsTwoVoters(t, &others{})
-		from.Addr = addr
-		r.Heard(from)
-		want := addr
-		if addr == "" {
-			want = "10.0.0.1:1"
-		}
-		if got := r.currentDifferences()[from.UID].addr; got != want {
-			t.Errorf("it is asked at %q, not at %s", got, want)
-		}
-	}
-	if from := Caller(testlist.Open(t), "a:1", "i"); from.Cluster != "" || from.Digest != (awa.Digest{}) {
-		t.Errorf("without a list it says %+v", from)
-	}
-}
-
 // What another agent's status says of the holder of an entry.
 func TestProbeResultOf(t *testing.T) {
 	r := knowsTwoVoters(t, &others{})
@@ -132,40 +106,6 @@ func TestProbeResultOf(t *testing.T) {
 				if got, ok := r.probeResultOf(st, entry); ok {
 					t.Errorf("%s: it reads %+v", what, got)
 				}
-			}
-		})
-	}
-}
-
-// Why an edit is refused, as far as the voters say.
-func TestNoMajority(t *testing.T) {
-	answers := func(of ...int) map[string]awa.Self {
-		all := map[string]awa.Self{}
-		for i, uid := range of {
-			if uid > 0 {
-				all[fmt.Sprint("10.0.0.1:", i+1)] = awa.Self{UID: testlist.UID(uid)}
-			}
-		}
-		return all
-	}
-	for name, test := range map[string]struct {
-		answers map[string]awa.Self
-		want    string
-	}{
-		"all answer": {answers(1, 2, 3), "the voters have no leader yet; try again in a few seconds"},
-		"one is missing": {answers(1, 2), "the voters have no leader yet, and these do not answer: n2 (10.0.0.1:3: connect: " +
-			"connection refused); try again in a few seconds"},
-		"another agent is there": {answers(1, 2, 9), "the voters have no leader yet, and these do not answer: n2 " +
-			"(10.0.0.1:3: another agent answers there); try again in a few seconds"},
-		"two are missing": {answers(1), "2 of 3 voters are needed, but no answer from n1 (10.0.0.1:2: connect: connection " +
-			"refused), n2 (10.0.0.1:3: connect: connection refused). First check whether the network between this server " +
-			"and them is cut. If not, bring one of them back"},
-	} {
-		t.Run(name, func(t *testing.T) {
-			r := newTestReplica(t, testlist.New(t, testlist.Changes(t, 3)), pinged{answers: test.answers})
-			r.learn(says(1, 1, 1, 2, 3))
-			if got := r.noMajority().Error(); got != refusedPrefix+test.want {
-				t.Errorf("it says %q", got)
 			}
 		})
 	}

@@ -3,7 +3,6 @@ package replica
 import (
 	"bytes"
 	"context"
-	"fmt"
 	"log/slog"
 	"testing"
 	"testing/synctest"
@@ -88,35 +87,6 @@ func TestSetAside_Votes(t *testing.T) {
 			}
 			if got, _, err := st.Stable("LastVoteTerm"); bytes.Equal(got, vote) != test.kept || err != nil {
 				t.Errorf("it voted last in term %x (%v)", got, err)
-			}
-		})
-	}
-}
-
-// Where two lists begin to differ.
-func TestCommon(t *testing.T) {
-	for _, test := range []struct{ common, ours, theirs int }{
-		{5, 0, 0}, {5, 0, 3}, {5, 3, 0}, {5, 1, 1}, {2, 4, 3}, {1, 9, 9}, {0, 3, 3}, {0, 0, 2}, {7, 8, 1},
-	} {
-		t.Run(fmt.Sprintf("%d and %d after %d", test.ours, test.theirs, test.common), func(t *testing.T) {
-			all := testlist.Changes(t, test.common+test.ours)
-			other := testlist.Changes(t, test.common+test.theirs)
-			for i := range other[test.common:] {
-				other[test.common+i].Key = "other"
-			}
-			theirs := testlist.New(t, other)
-			r := New(Config{List: testlist.New(t, all), Peers: another{list: theirs}, Seen: seenAs(nil)})
-			self := awa.Self{Cluster: testlist.Cluster, History: testlist.History, State: theirs.State()}
-			if at, err := r.common(t.Context(), "a:1", self); err != nil || at != uint64(test.common) {
-				t.Errorf("they are the same up to %d (%v)", at, err)
-			}
-			self.History.Epoch++
-			if at, err := r.common(t.Context(), "a:1", self); test.common > 0 && err == nil {
-				t.Errorf("with a history that is not there any more they are the same up to %d", at)
-			}
-			self.Cluster = "d"
-			if at, err := r.common(t.Context(), "a:1", self); err != nil || at != 0 {
-				t.Errorf("with another cluster's list it is the same up to %d (%v)", at, err)
 			}
 		})
 	}

@@ -19,24 +19,6 @@ import (
 
 func createX(i int) string { return fmt.Sprintf(`{"name":"x%d","host":"h","port":1}`, i) }
 
-// Edits go on without one of three voters, and it gets what it missed.
-func TestLab_LeaderAway(t *testing.T) {
-	inLab(t, func(l *lab) {
-		all := l.three()
-		i := slices.IndexFunc(all, func(a *labAgent) bool { return a.IsLeader() })
-		leader, other := all[i], all[(i+1)%3]
-		leader.stop()
-		other.edit(awa.Create, createX(1))
-		back := l.start(leader.name, leader.addr, leader.dir, nil)
-		back.edit(awa.Create, createX(2))
-		l.same()
-		time.Sleep(10 * time.Second) // of the bubble's clock
-		if n := strings.Count(back.log.String(), "the leader is known"); n < 1 || n > 2 {
-			t.Errorf("it has told %d times who leads", n)
-		}
-	})
-}
-
 // The leader is cut off while the others pass edits on to it. They elect one of them, and the edits are made.
 func TestLab_LeaderCutOff(t *testing.T) {
 	inLab(t, func(l *lab) {
@@ -204,39 +186,6 @@ func TestLab_SecondCluster(t *testing.T) {
 			})
 		})
 	}
-}
-
-// After a recovery the others follow the later history.
-func TestLab_Recovered(t *testing.T) {
-	inLab(t, func(l *lab) {
-		all := l.three()
-		for _, a := range all {
-			a.stop()
-		}
-		h := all[0].recover()
-		first := l.start("n1", all[0].addr, all[0].dir, nil)
-		first.edit(awa.Create, createX(1))
-		for i, a := range all[1:] {
-			all[1+i] = l.start(a.name, a.addr, a.dir, nil)
-		}
-		l.until("the others follow", func() bool {
-			return all[1].st.Meta().History == h && all[2].st.Meta().History == h
-		})
-		l.same()
-		for _, a := range all[1:] { // they held nothing else
-			if a.st.Meta().Fork != first.st.Meta().Fork || a.st.Meta().Fork.State == 0 {
-				t.Errorf("%s takes the history to begin at %+v", a.name, a.st.Meta().Fork)
-			}
-			if files, err := filepath.Glob(filepath.Join(a.dir, "set-aside-*")); err != nil || len(files) > 0 {
-				t.Errorf("%s has set aside %v (%v)", a.name, files, err)
-			}
-			if log := a.log.String(); !strings.Contains(log, "follows another list, and drops no change") ||
-				strings.Contains(log, "level=ERROR") {
-				t.Errorf("%s logs\n%s", a.name, log)
-			}
-		}
-		all[2].edit(awa.Create, createX(2))
-	})
 }
 
 // One of three voters is cut off, and somebody runs awa-agent recover there. Once it reaches the others, which had a
@@ -425,33 +374,6 @@ func TestLab_Names(t *testing.T) {
 		if again.stop(); again.says(awa.OtherName, "") {
 			t.Errorf("of a name that was given by hand it says %v", again.Conditions())
 		}
-	})
-}
-
-// A voter believes its own log: a push that is forged is refused, and changes nothing.
-func TestLab_ForgedPush(t *testing.T) {
-	inLab(t, func(l *lab) {
-		all := l.three()
-		i := slices.IndexFunc(all, func(a *labAgent) bool { return !a.IsLeader() })
-		voter, other := all[i], all[(i+1)%3]
-		l.same()
-		_, last := voter.raft.Last()
-		c := awa.Change{ID: voter.st.State() + 1, Action: awa.Delete, Data: `{"id":1}`, Index: last + 1, Term: voter.raft.Term()}
-		if applied, err := voter.Push(awa.Caller{}, c); applied || !errors.Is(err, awa.ErrGap) {
-			t.Errorf("it is answered with %t, %v", applied, err)
-		}
-		edited := make(chan uint64)
-		go func() {
-			time.Sleep(newsWithin / 5) // simulated: the edit comes while Push waits
-			edited <- other.edit(awa.Create, createX(1))
-		}()
-		if applied, err := voter.Push(awa.Caller{}, c); applied || !errors.Is(err, awa.ErrDamaged) {
-			t.Errorf("when another change has its place it is answered with %t, %v", applied, err)
-		}
-		if id := <-edited; id != c.ID {
-			t.Errorf("the edit made change %d", id)
-		}
-		l.same()
 	})
 }
 

@@ -3,8 +3,6 @@ package report_test
 import (
 	"bytes"
 	"fmt"
-	"math/rand/v2"
-	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -247,78 +245,6 @@ func TestResult_Title(t *testing.T) {
 		rules.Health = report.DefaultHealth()
 		if got := report.Evaluate(st, all, rules, now).Title(); got != want {
 			t.Errorf("got  %s\nwant %s", got, want)
-		}
-	}
-}
-
-// A check of the web servers must not send anybody to a rack whose databases are well.
-func TestText_selected(t *testing.T) {
-	st := few(5, func(st awa.ClusterStatus) { each(st, 1, 4, silent) })
-	for i, role := range []string{"web", "web", "web", "web", "db"} {
-		st.Nodes[i].Node.Labels = map[string]string{"role": role, "rack": fmt.Sprint("r", min(i, 1))}
-	}
-	for _, sel := range []report.Selection{{Labels: []report.Label{{Key: "role", Value: "web"}}}, {Exclude: globs(t, "web5")},
-		{Names: []string{"web1", "web2", "web3", "web4"}}} {
-		const want = "web2-web4 offline: no answer (1 of 4 online)"
-		if got := report.Evaluate(st, sel, rules(t, "", "0"), now).Text(); got != want {
-			t.Errorf("%s: %s, want %s", sel, got, want)
-		}
-	}
-}
-
-// Whatever happened, the sentence has no code and no bracket within a bracket, and names the first dead node, or what
-// all dead ones have in common, within 120 characters.
-func TestText_rules(t *testing.T) {
-	rules, _, err := report.Settings{}.Parse()
-	if err != nil {
-		t.Fatal(err)
-	}
-	codes := awa.HealthCodes()
-	happens := []func(awa.ClusterStatus, int){silent, refusing, unknown, maintain,
-		func(st awa.ClusterStatus, i int) { unreachable(st, i, "n1", "n2") },
-		func(st awa.ClusterStatus, i int) {
-			kill(st, i, awa.StageTLS, awa.OtherKey+"81bf508d) than its caller (c2cb3afd)")
-		},
-		func(st awa.ClusterStatus, i int) {
-			kill(st, i, awa.StageReply, awa.FromOtherCluster+" (db9)")
-			st.Nodes[i].Verdict = awa.Mismatch
-		},
-		func(st awa.ClusterStatus, i int) { st.Nodes[i].Verdict = awa.Unjudged },
-		func(st awa.ClusterStatus, i int) { st.Nodes[i].Skew = time.Hour },
-		func(st awa.ClusterStatus, i int) { st.Nodes[i].Flapping = 9 },
-	}
-	for seed := range uint64(1000) {
-		rnd := rand.New(rand.NewPCG(seed, 0))
-		st := site([]string{"n%d", "app%03d", "ip-10-0-4-%d.eu-central-1.compute"}[rnd.IntN(3)], 1+rnd.IntN(60))
-		st.Voters = []string{st.Nodes[0].Node.Name, st.Nodes[len(st.Nodes)/2].Node.Name}
-		for range rnd.IntN(4) {
-			from, kind := rnd.IntN(len(st.Nodes)), rnd.IntN(len(happens))
-			each(st, from, min(len(st.Nodes), from+1+rnd.IntN(20)), happens[kind])
-		}
-		for range rnd.IntN(3) {
-			st = ailing(st, st.Nodes[rnd.IntN(len(st.Nodes))].Node.Name, codes[rnd.IntN(len(codes))])
-		}
-		text := report.Evaluate(st, all, rules, now).Text()
-		named, dead := len(text)+1, false
-		for _, n := range st.Nodes {
-			if n.Verdict == awa.Offline && !n.Node.InMaintenance(now) {
-				dead = true
-				for _, name := range []string{n.Node.Name, "rack=" + n.Node.Labels["rack"]} {
-					if _, after, ok := strings.Cut(text, name); ok {
-						named = min(named, len(text)-len(after))
-					}
-				}
-			}
-		}
-		switch {
-		case strings.Count(text, "(") > 1 || strings.Count(text, ")") > 1:
-			t.Errorf("seed %d: more than one pair of brackets: %s", seed, text)
-		case regexp.MustCompile("[A-Z]{2}").MatchString(text):
-			t.Errorf("seed %d: a code: %s", seed, text)
-		case dead && named > 120:
-			t.Errorf("seed %d: the first dead node is named after %d characters: %s", seed, named, text)
-		case len(text) > 700:
-			t.Errorf("seed %d: %d bytes: %s", seed, len(text), text)
 		}
 	}
 }

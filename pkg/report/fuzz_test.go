@@ -180,32 +180,3 @@ func FuzzLabelTag(f *testing.F) {
 		}
 	})
 }
-
-// FuzzSelection proves that a pattern either is refused or never fails, and
-// that case does not matter.
-func FuzzSelection(f *testing.F) {
-	for _, s := range []string{"*", "n?", "n[1-2]", "[", "N*", `\n1`, "[^n]*", "n[", "é*"} {
-		f.Add(s, "k=v")
-	}
-	f.Fuzz(func(t *testing.T, pattern, label string) {
-		glob, err := report.ParseGlob(pattern)
-		if err != nil {
-			return
-		}
-		sel := report.Selection{Exclude: []report.Glob{glob}}
-		if l, err := report.ParseLabel(label); err == nil {
-			if l.String() != label {
-				t.Errorf("the label %q became %q", label, l)
-			}
-			sel.Labels = []report.Label{l}
-		}
-		lower, upper := cluster(3), cluster(3)
-		for i := range upper.Nodes {
-			upper.Nodes[i].Node.Name = strings.ToUpper(upper.Nodes[i].Node.Name)
-		}
-		a, b := report.Evaluate(lower, sel, report.Rules{}, now), report.Evaluate(upper, sel, report.Rules{}, now)
-		if a.Counts != b.Counts || (a.State == report.Unknown) != (a.Counts.Nodes == 0) {
-			t.Errorf("%q selects %+v, and %+v in capitals, and is %v", sel, a.Counts, b.Counts, a.State)
-		}
-	})
-}

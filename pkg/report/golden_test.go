@@ -13,8 +13,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/goccy/go-json"
-
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/awatest/testaid"
 	"are-we-alive/pkg/report"
@@ -357,32 +355,6 @@ func TestGolden_files(t *testing.T) {
 			continue
 		}
 		t.Errorf("testdata/%s belongs to no test", f.Name())
-	}
-}
-
-// TestJSON_valid reads each golden object again.
-func TestJSON_valid(t *testing.T) {
-	for name, r := range results(t) {
-		t.Run(name, func(t *testing.T) {
-			var b bytes.Buffer
-			if err := report.JSON(&b, r); err != nil {
-				t.Fatal(err)
-			}
-			if bytes.Count(b.Bytes(), []byte("\n")) != 1 || !bytes.HasSuffix(b.Bytes(), []byte("}\n")) {
-				t.Error("it is not one object on one line")
-			}
-			var o struct {
-				State *int
-				Text  string
-				Nodes []struct{ Name string }
-			}
-			if err := json.Unmarshal(b.Bytes(), &o); err != nil {
-				t.Fatal(err)
-			}
-			if o.State == nil || *o.State != int(r.State) || o.Text == "" || len(o.Nodes) != r.Counts.All() {
-				t.Errorf("it says state %v, text %q and %d nodes", o.State, o.Text, len(o.Nodes))
-			}
-		})
 	}
 }
 

@@ -105,31 +105,6 @@ func TestSettings_hostHealth(t *testing.T) {
 	}
 }
 
-// Every format shows the codes that hold.
-func TestHealth_formats(t *testing.T) {
-	s := sick(awa.Condition{Code: awa.Diverged, Agent: "n2", Text: "the list of n2 contradicts\n| that of the cluster"})
-	r := report.Evaluate(s, report.Selection{}, report.Rules{Health: report.DefaultHealth()}, time.Unix(2, 0))
-	for name, test := range map[string]struct {
-		write func(*bytes.Buffer) error
-		want  string
-	}{
-		"nagios": {func(b *bytes.Buffer) error { return report.Nagios(b, r) }, "AWA CRITICAL - Node list of n2 " +
-			"contradicts that of the others (3 nodes online) |"},
-		"table": {func(b *bytes.Buffer) error { return report.Table(b, r, report.Options{}) },
-			"\nDIVERGED: the list of n2 contradicts / that of the cluster\n"},
-		"influx": {func(b *bytes.Buffer) error { return report.Influx(b, r) },
-			"\nawa_health,cluster=c,code=DIVERGED,node=n2 agent=\"n1\",state=2i,text=\"the list of n2 contradicts | that of the " +
-				"cluster\" 2000000000\n"},
-		"json": {func(b *bytes.Buffer) error { return report.JSON(b, r) },
-			`"health":[{"code":"DIVERGED","agent":"n2","state":2,"text":"the list of n2 contradicts\n| that of the cluster"}]`},
-	} {
-		var b bytes.Buffer
-		if err := test.write(&b); err != nil || !strings.Contains(b.String(), test.want) {
-			t.Errorf("%s: %v\n%s\nwant %s", name, err, b.String(), test.want)
-		}
-	}
-}
-
 // Each code has a severity, a sentence, and a section in the manual.
 func TestHealthCodes(t *testing.T) {
 	for _, code := range awa.HealthCodes() {

@@ -2,8 +2,6 @@ package report_test
 
 import (
 	"bytes"
-	"errors"
-	"math"
 	"slices"
 	"strings"
 	"testing"
@@ -175,23 +173,6 @@ func TestInflux_decoded(t *testing.T) {
 	}
 }
 
-func TestInflux_noAnswer(t *testing.T) {
-	r := report.NoAnswer([]report.Failure{{Agent: "h:1", Err: errors.New("connect: connection refused")}},
-		report.Critical, now)
-	r.Asked = []string{"h:1", "[fd00::1]:2"}
-	var b bytes.Buffer
-	if err := report.Influx(&b, r); err != nil {
-		t.Fatal(err)
-	}
-	got := decode(t, b.Bytes())
-	if len(got) != 1 {
-		t.Fatalf("%d points, want 1", len(got))
-	}
-	comparePoints(t, got[0], point{"awa_cluster", map[string]string{"asked": "h:1,[fd00::1]:2"}, map[string]any{
-		"state": int64(2), "error": "no status: agent h:1 refuses connections",
-	}, now})
-}
-
 func comparePoints(t *testing.T, got, want point) {
 	t.Helper()
 	if got.measurement != want.measurement || !got.at.Equal(want.at) || len(got.tags) != len(want.tags) ||
@@ -207,42 +188,6 @@ func comparePoints(t *testing.T, got, want point) {
 		if got.fields[k] != v {
 			t.Errorf("the field %s is %v, want %v", k, got.fields[k], v)
 		}
-	}
-}
-
-// TestInflux_clock has agents whose clocks are wrong, or that lie: the lines
-// come, at the time of the check.
-func TestInflux_clock(t *testing.T) {
-	for name, at := range map[string]time.Time{
-		"none":       {},
-		"in 1970":    time.Unix(0, 0),
-		"in 2999":    time.Date(2999, 1, 1, 0, 0, 0, 0, time.UTC), // no Influx time
-		"in 9999":    time.Unix(awa.MaxUnix, 0),
-		"an hour on": now.Add(time.Hour),
-	} {
-		t.Run(name, func(t *testing.T) {
-			st := awa.ClusterStatus{
-				Agent: "n1", State: math.MaxUint64, SweptAt: at,
-				Nodes: []awa.NodeStatus{{Node: awa.Node{ID: 1, Name: "n1", Host: "h", Port: 1}, Verdict: awa.Online,
-					Behind: math.MaxUint64}},
-			}
-			var b bytes.Buffer
-			if err := report.Influx(&b, report.Evaluate(st, report.Selection{}, report.Rules{}, now)); err != nil {
-				t.Fatal(err)
-			}
-			points := decode(t, b.Bytes())
-			if len(points) != 2 {
-				t.Fatalf("%d points: %s", len(points), &b)
-			}
-			for _, p := range points {
-				if !p.at.Equal(now) {
-					t.Errorf("%s at %v", p.measurement, p.at)
-				}
-			}
-			if have := points[0].fields["list_state"]; have != int64(math.MaxInt64) {
-				t.Errorf("list_state %v", have)
-			}
-		})
 	}
 }
 

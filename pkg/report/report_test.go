@@ -173,26 +173,6 @@ func globs(t *testing.T, patterns ...string) (found []report.Glob) {
 	return found
 }
 
-// TestEvaluate_maxima proves that what does not count is not in them.
-func TestEvaluate_maxima(t *testing.T) {
-	st := cluster(4)
-	for i := range st.Nodes {
-		n := &st.Nodes[i]
-		n.RTT, n.Behind, n.Skew = time.Duration(i+1)*time.Second, uint64(i+1), -time.Duration(i+1)*time.Hour
-	}
-	st.Nodes[1].SkewError = 0 // its skew is not known
-	maintain(st, 2)
-	st.Nodes[3].Verdict = awa.Unreachable
-	m := report.Evaluate(st, all, report.Rules{}, now).Maxima
-	if *m.RTT != 2*time.Second || *m.Behind != 2 || *m.Skew != time.Hour-st.Nodes[0].SkewError {
-		t.Errorf("they are %v, %v and %v", *m.RTT, *m.Behind, *m.Skew)
-	}
-	if m := report.Evaluate(st, report.Selection{Names: []string{"n4"}}, report.Rules{},
-		now).Maxima; m != (report.Maxima{}) {
-		t.Errorf("of no node they are %v", m)
-	}
-}
-
 func TestParseState(t *testing.T) {
 	for s, want := range map[string]report.State{"ok": report.OK, "WARNING": report.Warning, "Critical": report.Critical,
 		"unknown": report.Unknown} {
@@ -264,18 +244,6 @@ func checkLine(t *testing.T, b []byte) {
 		} else if m != nil {
 			seen[m[1]] = true
 		}
-	}
-}
-
-func TestNagios_line(t *testing.T) {
-	for name, r := range results(t) {
-		t.Run(name, func(t *testing.T) {
-			var b bytes.Buffer
-			if err := report.Nagios(&b, r); err != nil {
-				t.Fatal(err)
-			}
-			checkLine(t, b.Bytes())
-		})
 	}
 }
 

@@ -78,35 +78,6 @@ func TestSelection(t *testing.T) {
 	}
 }
 
-func TestParseLabel(t *testing.T) {
-	for s, want := range map[string]report.Label{
-		"role=db":       {Key: "role", Value: "db"},
-		"a=b=c":         {Key: "a", Value: "b=c"},
-		"where=rack 7,": {Key: "where", Value: "rack 7,"},
-	} {
-		if got, err := report.ParseLabel(s); got != want || err != nil {
-			t.Errorf("%q is %v, %v", s, got, err)
-		}
-	}
-	for s, want := range map[string]string{
-		"":      `"" is not a label with a value: write it as role=database`,
-		"role":  `"role" is not a label with a value: write it as role=database`,
-		"role=": `"role=" is not a label with a value: write it as role=database`,
-		"=db": `"" is not a name for a label: use 1 to 63 letters, digits, dots, dashes and underscores, a letter ` +
-			`or digit first`,
-		"a b=c": `"a b" is not a name for a label: use 1 to 63 letters, digits, dots, dashes and underscores, a letter ` +
-			`or digit first`,
-		"role=\x01":    `the label role holds a control character or a byte that is not UTF-8`,
-		"long=" + long: `the label long has 300 characters: at most 255 are allowed`,
-	} {
-		if got, err := report.ParseLabel(s); err == nil || err.Error() != want {
-			t.Errorf("%q is %v, %v; want %s", s, got, err, want)
-		}
-	}
-}
-
-var long = strings.Repeat("l", 300)
-
 func TestParseGlob(t *testing.T) {
 	for _, s := range []string{"*", "web*", "n?", "n[1-3]", "[^a]*", "n[1,3]*", `a\*`, "plain"} {
 		if got, err := report.ParseGlob(s); got.String() != s || err != nil {

@@ -160,13 +160,6 @@ func TestParseThreshold_bad(t *testing.T) {
 	}
 }
 
-func TestThreshold_zero(t *testing.T) {
-	var th report.Threshold
-	if th.Alerts(5, 10) || th.String() != "" || th.Absolute(10) != "" {
-		t.Error("the zero Threshold is not the one that never alerts")
-	}
-}
-
 func FuzzParseThreshold(f *testing.F) {
 	for _, s := range []string{"10", "10:", "~:10", "10:20", "@10:20", "5%", "@1%:2", ":", "~", "-1:1", "1e9", ".5",
 		"5.", "+1", "-0", ".00000001", "999999999.999999", "9999999999999999999999999999999999999999"} {

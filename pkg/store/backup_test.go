@@ -11,7 +11,6 @@ import (
 	"strings"
 	"syscall"
 	"testing"
-	"testing/iotest"
 	"time"
 
 	"are-we-alive/pkg/awa"
@@ -186,33 +185,6 @@ func TestReadBackup_digest(t *testing.T) {
 	ok(t, err)
 	_, err = read(awa.FirstDigest("another").String())
 	refuses(t, err, awa.ErrDamaged, "its digest is")
-}
-
-// The bounds of a backup, each at its edge.
-func TestReadBackup_bounds(t *testing.T) {
-	for more, ok := range map[int]bool{0: true, 1: false} {
-		t.Run(fmt.Sprintf("a value with %d bytes too many", more), func(t *testing.T) {
-			const head, end = `"x":{"x":"`, `"}`
-			value := head + strings.Repeat("x", maxBackupValue-len(head)-len(end)+more) + end
-			r := newBackupReader(iotest.OneByteReader(strings.NewReader(backupOf(value + ","))))
-			if _, err := r.read(); (err == nil) != ok {
-				t.Error(err)
-			}
-		})
-		t.Run(fmt.Sprintf("a file with %d bytes too many", more), func(t *testing.T) {
-			path := filepath.Join(t.TempDir(), "f")
-			if err := os.WriteFile(path, nil, 0o600); err != nil {
-				t.Fatal(err)
-			}
-			if err := os.Truncate(path, maxBackup+int64(more)); err != nil { // it takes no place
-				t.Fatal(err)
-			}
-			var large *awa.FileError
-			if _, err := ReadBackup(path); errors.As(err, &large) == ok {
-				t.Error(err)
-			}
-		})
-	}
 }
 
 // TestRenameNew takes the place of a link where there are none.

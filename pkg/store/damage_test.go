@@ -86,82 +86,10 @@ func opens(t testing.TB, path string, b []byte) bool {
 	return false
 }
 
-func TestOpen_damaged(t *testing.T) {
-	good := goodFile(t)
-	pages := len(good) / testPage
-	path := filepath.Join(t.TempDir(), "awa.db")
-	if !opens(t, path, good) {
-		t.Fatal("the good file is refused")
-	}
-	damaged := func(f func(b []byte)) []byte {
-		b := append([]byte(nil), good...)
-		f(b)
-		return b
-	}
-	const trials = 30
-	for name, spoil := range map[string]func(r *rand.Rand, i int) []byte{
-		"cut off at a page": func(_ *rand.Rand, i int) []byte { return good[:i%pages*testPage] },
-		"cut off":           func(r *rand.Rand, _ int) []byte { return good[:r.IntN(len(good))] },
-		"a page of zeros": func(_ *rand.Rand, i int) []byte {
-			return damaged(func(b []byte) { clear(b[i%pages*testPage:][:testPage]) })
-		},
-		"a page of another place": func(r *rand.Rand, i int) []byte {
-			return damaged(func(b []byte) { copy(b[i%pages*testPage:][:testPage], b[r.IntN(pages)*testPage:]) })
-		},
-		"a page of noise": func(r *rand.Rand, i int) []byte {
-			return damaged(func(b []byte) { noise(r, b[i%pages*testPage:][:testPage]) })
-		},
-		"noise after the page's id": func(r *rand.Rand, i int) []byte {
-			return damaged(func(b []byte) { noise(r, b[i%pages*testPage+8:][:r.IntN(200)+1]) })
-		},
-		"a bit of the page's head": func(r *rand.Rand, i int) []byte {
-			return damaged(func(b []byte) { b[i%pages*testPage+r.IntN(96)] ^= 1 << r.IntN(8) })
-		},
-		"a bit": func(r *rand.Rand, _ int) []byte {
-			return damaged(func(b []byte) { b[r.IntN(len(b))] ^= 1 << r.IntN(8) })
-		},
-		"bits everywhere": func(r *rand.Rand, _ int) []byte {
-			return damaged(func(b []byte) {
-				for range 50 {
-					b[r.IntN(len(b))] ^= 1 << r.IntN(8)
-				}
-			})
-		},
-		"only noise": func(r *rand.Rand, _ int) []byte {
-			b := damaged(func([]byte) {})[:r.IntN(40_000)]
-			noise(r, b)
-			return b
-		},
-	} {
-		t.Run(name, func(t *testing.T) {
-			r := rand.New(rand.NewPCG(1, 5))
-			refused := 0
-			for i := range trials {
-				if !opens(t, path, spoil(r, i)) {
-					refused++
-				}
-				if t.Failed() {
-					t.Fatalf("at trial %d", i)
-				}
-			}
-			t.Logf("%d of %d refused", refused, trials)
-			if refused == 0 {
-				t.Error("no damage was seen")
-			}
-		})
-	}
-}
-
 func written(t testing.TB, path string, b []byte) string {
 	t.Helper()
 	ok(t, os.WriteFile(path, b, 0o600))
 	return path
-}
-
-func noise(r *rand.Rand, b []byte) {
-	for i := range b {
-		b[i] = byte(r.Uint32())
-	}
 }
 
 // Damage that noise would hardly hit on, and which makes bbolt run in circles

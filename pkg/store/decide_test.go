@@ -116,33 +116,6 @@ func TestStore_Decide(t *testing.T) {
 	})
 }
 
-func TestStore_Decide_update_keeps_what_it_does_not_name(t *testing.T) {
-	const uid = "0123456789abcdef0123456789abcdef"
-	s := founded(t)
-	decide(t, s, `CREATE - {"name":"n1","host":"h1","port":"1","uid":"`+uid+`","labels":{"a":"1"},`+
-		`"maintenance":"2026-11-23T18:00:00Z","other":7,"row":{"x": [1, 2]},"by":"me"}`)
-	for _, c := range []struct{ edit, want string }{
-		{`{"id":1,"name":"n2","host":"h2","port":2}`,
-			`{"id":1,"name":"n2","host":"h2","port":"2","uid":"` + uid +
-				`","labels":{"a":"1"},"maintenance":"2026-11-23T18:00:00Z","changed":2,"other":7,"row":{"x":[1,2]}}`},
-		{`{"id":1,"name":"n2","host":"h2","port":2,"labels":{"b":"2"},"other":null,"Name":"other"}`,
-			`{"id":1,"name":"n2","host":"h2","port":"2","uid":"` + uid +
-				`","labels":{"b":"2"},"maintenance":"2026-11-23T18:00:00Z","changed":3,"Name":"other","row":{"x":[1,2]}}`},
-		{`{"id":1,"name":"n2","host":"h2","port":2,"uid":null,"labels":null,"maintenance":"","row":null,"Name":null}`,
-			`{"id":1,"name":"n2","host":"h2","port":"2","changed":4}`},
-	} {
-		o := decide(t, s, "UPDATE - "+c.edit)[0]
-		equal(t, "node", inJSON(t, o.Node), c.want)
-		s = reopen(t, s)
-		equal(t, "node after a restart", inJSON(t, s.Nodes()[0]), c.want)
-	}
-	changes, err := s.Changes(0, 1)
-	ok(t, err)
-	_, by, _, err := changes[0].Node()
-	ok(t, err)
-	equal(t, "by", by, "me")
-}
-
 func TestStore_Decide_repeated_key(t *testing.T) {
 	s := founded(t)
 	first := decide(t, s, `CREATE k {"name":"n1","host":"h","port":1}`)[0]

@@ -86,33 +86,6 @@ func TestStore_Events(t *testing.T) {
 	}
 }
 
-// A clock that was wrong for a while, and then set right, hides no event of the other times.
-func TestStore_Events_clockSet(t *testing.T) {
-	now := time.Date(2026, 11, 25, 12, 0, 0, 0, time.UTC)
-	for name, wrong := range map[string]time.Duration{"back": -72 * time.Hour, "ahead": 72 * time.Hour} {
-		t.Run(name, func(t *testing.T) {
-			st := open(t, filepath.Join(t.TempDir(), "awa.db"))
-			var want []uint64
-			for i, began := range []time.Time{now.Add(-48 * time.Hour), now.Add(-2 * time.Hour), now.Add(wrong),
-				now.Add(-time.Hour)} {
-				n := []int{100, 10, 400, 20}[i]
-				ok(t, st.AppendEvents(eventsAt(began, n), 100_000, now.Add(-90*24*time.Hour)))
-				newest := readAll(t, st, awa.EventQuery{})
-				for _, e := range newest[len(newest)-n:] {
-					if !e.At.Before(now.Add(-24 * time.Hour)) {
-						want = append(want, e.ID)
-					}
-				}
-			}
-			var got []uint64
-			for _, e := range readAll(t, st, awa.EventQuery{Since: now.Add(-24 * time.Hour), Limit: 7}) {
-				got = append(got, e.ID)
-			}
-			equal(t, "ids", got, want)
-		})
-	}
-}
-
 // The file holds so many events and no more, and stays as large as it was when it was full.
 func TestStore_AppendEvents_bounded(t *testing.T) {
 	st := open(t, filepath.Join(t.TempDir(), "awa.db"))

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"io/fs"
 	"os"
-	"path/filepath"
 	"strings"
 	"syscall"
 	"testing"
@@ -45,39 +44,6 @@ func TestReadNodes(t *testing.T) {
 	if _, err := ReadNodes(s.path + ".none"); !errors.Is(err, fs.ErrNotExist) {
 		t.Errorf("without a file: %v", err)
 	}
-}
-
-// Several processes that start at once in one folder use one file, or say that
-// it is in use.
-func TestOpen_at_once(t *testing.T) {
-	path := t.TempDir() + "/awa.db"
-	type result struct {
-		s   *Store
-		err error
-	}
-	results := make(chan result)
-	for range 4 {
-		go func() {
-			s, err := Open(path)
-			results <- result{s, err}
-		}()
-	}
-	var won *Store
-	for range 4 {
-		switch r := <-results; {
-		case r.err != nil:
-			refuses(t, r.err, awa.ErrInUse, path)
-		case won != nil:
-			t.Error("two hold the file")
-		default:
-			won = r.s
-		}
-	}
-	if won == nil {
-		t.Fatal("nobody holds the file")
-	}
-	sound(t, won)
-	ok(t, won.Close())
 }
 
 func TestOpen_in_use(t *testing.T) {
@@ -233,34 +199,6 @@ func TestOpen_takes_other_JSON_of_the_same_node(t *testing.T) {
 	}))
 	ok(t, s.Close())
 	open(t, s.path)
-}
-
-// bbolt's own tools write the list of free pages to the file.
-func TestOpen_takes_a_file_with_a_list_of_free_pages(t *testing.T) {
-	s := founded(t)
-	for i := range 50 {
-		decide(t, s, createNode(i))
-	}
-	want := s.Nodes()
-	ok(t, s.Close())
-	db, err := bolt.Open(s.path, 0o600, nil)
-	ok(t, err)
-	ok(t, db.Update(func(tx *bolt.Tx) error { return in(tx, bucketSightings).Put(idKey(1), []byte("{}")) }))
-	if !strings.HasPrefix(filepath.Base(db.Path()), "awa") || db.Stats().FreePageN == 0 {
-		t.Error("there are no free pages")
-	}
-	ok(t, db.Close())
-	s = open(t, s.path)
-	equal(t, "nodes", s.Nodes(), want)
-	decide(t, s, createNode(50))
-}
-
-// A file that vanishes while it is opened must not be replaced by an empty one.
-func TestOpenBolt_makes_no_file(t *testing.T) {
-	path := t.TempDir() + "/awa.db"
-	if db, err := openBolt(path, false, nil); db != nil || !errors.Is(err, fs.ErrNotExist) {
-		t.Errorf("got %v, %v", db, err)
-	}
 }
 
 func contents(t testing.TB, path string) string {

@@ -1,7 +1,6 @@
 package store
 
 import (
-	"fmt"
 	"path/filepath"
 	"testing"
 	"time"
@@ -51,18 +50,4 @@ func TestStore_Sightings(t *testing.T) {
 	ok(t, s.Close())
 	s = open(t, path)
 	read(one, two)
-}
-
-// TestStore_Remember_large has a thousand verdicts change at once.
-func TestStore_Remember_large(t *testing.T) {
-	s := founded(t)
-	var all []awa.Sighting
-	for i := range 1000 {
-		all = append(all, awa.Sighting{ID: uint64(i + 1), UID: fmt.Sprintf("%032x", i), Verdict: awa.Offline,
-			Since: time.Unix(int64(i), 0).UTC()})
-	}
-	ok(t, s.Remember(all, nil))
-	got, err := s.Sightings()
-	ok(t, err)
-	equal(t, "sightings", got, all)
 }

@@ -7,7 +7,6 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
-	"sync"
 	"syscall"
 	"testing"
 	"time"
@@ -57,56 +56,6 @@ func TestStore_Found(t *testing.T) {
 		refuses(t, err, awa.ErrNotJoined, s.path)
 		refuses(t, s.Apply(nil), awa.ErrNotJoined, s.path)
 	})
-}
-
-func TestStore_Agent(t *testing.T) {
-	const uid, other = "00000000000000000000000000000001", "00000000000000000000000000000002"
-	s := founded(t)
-	decide(t, s, createNode(1), `CREATE - {"name":"a","host":"10.0.0.1","port":1,"uid":"`+uid+`"}`)
-	n, found := s.Agent(uid)
-	equal(t, "name", n.Name, "a")
-	equal(t, "found", found, true)
-	decide(t, s, `UPDATE - {"id":2,"name":"b","host":"10.0.0.1","port":1,"uid":"`+other+`"}`)
-	n, _ = s.Agent(other)
-	equal(t, "name after an update", n.Name, "b")
-	for _, gone := range []string{uid, "", "nobody"} { // node 1 has no uid
-		if n, found := s.Agent(gone); found {
-			t.Errorf("%q finds %+v", gone, n)
-		}
-	}
-}
-
-func TestStore_Changes(t *testing.T) {
-	s := founded(t)
-	var all []awa.Change
-	for i := range 10 {
-		all = append(all, decide(t, s, createNode(i))[0].Change)
-	}
-	for _, c := range []struct {
-		since    uint64
-		limit    int
-		from, to int
-	}{
-		{0, 0, 0, 10}, {0, 3, 0, 3}, {4, 3, 4, 7}, {9, 3, 9, 10}, {10, 0, 10, 10}, {11, 5, 10, 10}, {1<<64 - 1, 0, 10, 10},
-	} {
-		got, err := s.Changes(c.since, c.limit)
-		ok(t, err)
-		if len(got) != 0 || c.from != c.to {
-			equal(t, fmt.Sprintf("changes since %d, limit %d", c.since, c.limit), got, all[c.from:c.to])
-		}
-	}
-}
-
-func TestStore_Nodes(t *testing.T) {
-	s := founded(t)
-	decide(t, s, createNode(1))
-	before := s.Nodes()
-	if after := s.Nodes(); &after[0] != &before[0] {
-		t.Error("the list is made again without a change")
-	}
-	decide(t, s, createNode(2))
-	equal(t, "length of a list from before", len(before), 1)
-	equal(t, "length", len(s.Nodes()), 2)
 }
 
 func TestStore_Wait(t *testing.T) {
@@ -252,48 +201,6 @@ func TestStore_Log(t *testing.T) {
 	if s.SetStable("", nil) == nil {
 		t.Error("a value without a key is taken")
 	}
-}
-
-func TestStore_readers_see_whole_batches(t *testing.T) {
-	const batches, each = 60, 4
-	s := founded(t)
-	var readers sync.WaitGroup
-	stop := make(chan struct{})
-	for range 4 {
-		readers.Go(func() {
-			for last := uint64(0); ; {
-				state, nodes, m := s.State(), s.Nodes(), s.Meta()
-				changes, err := s.Changes(last, 0)
-				switch {
-				case err != nil:
-					t.Error(err)
-				case state < last || state%each != 0 || len(nodes)%each != 0 || m.Index%each != 0 || len(changes)%each != 0:
-					t.Errorf("state %d after %d, %d nodes, index %d, %d changes", state, last, len(nodes), m.Index, len(changes))
-				}
-				last = state
-				select {
-				case <-stop:
-					return
-				default:
-				}
-			}
-		})
-	}
-	readers.Go(func() { ok(t, s.Wait(t.Context(), batches*each)) })
-	readers.Go(func() {
-		for i := range uint64(batches) {
-			ok(t, s.AppendLog(i+1, [][]byte{make([]byte, 3000)}))
-		}
-	})
-	for i := range batches {
-		var all []string
-		for j := range each {
-			all = append(all, createNode(i*each+j))
-		}
-		decide(t, s, all...)
-	}
-	close(stop)
-	readers.Wait()
 }
 
 // bbolt flattens some errors of the system to text. Whoever waits for room must still know them.

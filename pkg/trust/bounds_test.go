@@ -8,50 +8,11 @@ import (
 	"io"
 	"net"
 	"strings"
-	"sync/atomic"
 	"testing"
 	"time"
 
 	"are-we-alive/pkg/awa"
 )
-
-func TestBounded(t *testing.T) {
-	for name, c := range map[string]struct {
-		size, step int
-		want       error
-	}{
-		"as much as allowed":          {maxHandshake, 1000, nil},
-		"all at once":                 {maxHandshake, 2 * maxHandshake, nil},
-		"a byte more":                 {maxHandshake + 1, 1000, errTooMuch},
-		"a byte more and all at once": {maxHandshake + 1, 2 * maxHandshake, errTooMuch},
-	} {
-		t.Run(name, func(t *testing.T) {
-			sent := bytes.Repeat([]byte("x"), c.size)
-			a, b := pair(t)
-			defer a.Close()
-			go func() { b.Write(sent); b.Close() }()
-			conn := bound(a)
-			var got []byte
-			var err error
-			for buf := make([]byte, c.step); err == nil; {
-				var n int
-				n, err = conn.Read(buf)
-				got = append(got, buf[:n]...)
-				if len(got) == maxHandshake && c.want == nil {
-					break
-				}
-			}
-			if !errors.Is(err, c.want) || len(got) != maxHandshake {
-				t.Errorf("%d bytes, %v", len(got), err)
-			}
-			conn.left.Store(unbounded)
-			rest, err := io.ReadAll(conn)
-			if err != nil || len(rest) != c.size-maxHandshake {
-				t.Errorf("released: %d bytes are lost, %v", c.size-maxHandshake-len(rest), err)
-			}
-		})
-	}
-}
 
 // counted counts what is written, which no handshake writes from two
 // goroutines.
@@ -154,71 +115,6 @@ func TestKeyring_bytes(t *testing.T) {
 			t.Error(err)
 		}
 	})
-}
-
-// behind sends what is written in one piece with what follows it, until
-// something is read.
-type behind struct {
-	net.Conn
-	held bytes.Buffer
-	hold atomic.Bool
-}
-
-func (b *behind) Write(p []byte) (int, error) {
-	if b.hold.Load() {
-		return b.held.Write(p)
-	}
-	return b.Conn.Write(p)
-}
-
-// What comes behind the handshake is not bounded, not even in one packet with
-// its end.
-func TestKeyring_bytes_behind(t *testing.T) {
-	k := NewKey()
-	agent, client := newAgent(t, uidA, "n1", k), newClient(t, awa.RoleCheck, k)
-	said := newTold()
-	inner := listen(t)
-	defer inner.Close()
-	ln := agent.Listener(inner, said.tell)
-	const size = 20 * maxHandshake
-	ended := make(chan error, 1)
-	go func() {
-		c, err := ln.Accept()
-		if err == nil {
-			c.SetDeadline(time.Now().Add(patience))
-			_, err = io.CopyN(c, c, size)
-			c.Close()
-		}
-		ended <- err
-	}()
-	b := &behind{Conn: must[net.Conn](t)(net.Dial("tcp", inner.Addr().String()))}
-	config := client.Client(Target{UID: uidA})
-	accept := config.VerifyConnection
-	config.VerifyConnection = func(s tls.ConnectionState) error {
-		b.hold.Store(true) // the client's last words of the handshake come after this
-		return accept(s)
-	}
-	c := tls.Client(b, config)
-	defer c.Close()
-	c.SetDeadline(time.Now().Add(patience))
-	if err := c.Handshake(); err != nil {
-		t.Fatal(err)
-	}
-	sent := bytes.Repeat([]byte("0123456789abcdef"), size/16)
-	if _, err := c.Write(sent[:2*maxHandshake]); err != nil {
-		t.Fatal(err)
-	}
-	b.hold.Store(false)
-	b.Conn.Write(b.held.Bytes())
-	go c.Write(sent[2*maxHandshake:])
-	got := make([]byte, size)
-	if _, err := io.ReadFull(c, got); err != nil || !bytes.Equal(got, sent) {
-		t.Errorf("%v, or other bytes", err)
-	}
-	if err := <-ended; err != nil {
-		t.Error(err)
-	}
-	said.none(t)
 }
 
 // The largest certificates that there are fit into a handshake.

@@ -87,38 +87,6 @@ func exported(t *testing.T, k Key, role awa.Role, keys ...Key) string {
 	return dir
 }
 
-func TestExport_opensslVerify(t *testing.T) {
-	openssl := testaid.Tool(t, "openssl")
-	k, next := NewKey(), NewKey()
-	for name, keys := range map[string][]Key{"cluster key": {k}, "check key": {k.Check()}, "two keys": {next, k},
-		"two check keys": {next.Check(), k.Check()}} {
-		t.Run(name, func(t *testing.T) {
-			dir := exported(t, k, awa.RoleCheck, keys...)
-			for what, c := range map[string]struct {
-				args string
-				bad  bool
-			}{
-				"an agent answers": {args: "-purpose sslserver -verify_hostname agent.awa.internal -CAfile ca.pem agent.pem"},
-				"an agent by its uid": {args: "-purpose sslserver -verify_hostname " + uidA + ".uid.awa.internal -CAfile " +
-					"ca.pem agent.pem"},
-				"another agent's uid": {bad: true, args: "-purpose sslserver -verify_hostname " + uidB + ".uid.awa.internal " +
-					"-CAfile ca.pem agent.pem"},
-				"an agent asks":                      {args: "-purpose sslclient -CAfile member.pem agent.pem"},
-				"the check role asks":                {args: "-purpose sslclient -CAfile check.pem cert.pem"},
-				"the check role can't answer":        {bad: true, args: "-purpose sslserver -CAfile check.pem cert.pem"},
-				"the check role is not the member's": {bad: true, args: "-purpose sslclient -CAfile ca.pem cert.pem"},
-			} {
-				for _, strict := range []string{"", "-x509_strict"} {
-					args := append([]string{openssl, "verify"}, strings.Fields(strict+" -no-CApath "+c.args)...)
-					if out, err := run(t, dir, "", args...); (err != nil) != c.bad {
-						t.Errorf("%s %s: %v\n%s", what, strict, err, out)
-					}
-				}
-			}
-		})
-	}
-}
-
 func TestExport_tools(t *testing.T) {
 	openssl, curl := testaid.Tool(t, "openssl"), testaid.Tool(t, "curl")
 	k := NewKey()

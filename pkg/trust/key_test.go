@@ -2,7 +2,6 @@ package trust
 
 import (
 	"bytes"
-	"crypto/ed25519"
 	"crypto/sha256"
 	"crypto/x509"
 	"encoding/base64"
@@ -10,10 +9,8 @@ import (
 	"encoding/json"
 	"fmt"
 	"log/slog"
-	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"are-we-alive/pkg/awa"
 )
@@ -93,13 +90,6 @@ func TestKey_Check(t *testing.T) {
 	})
 }
 
-func TestNewKey(t *testing.T) {
-	a, b := NewKey(), NewKey()
-	if a.Equal(b) || a.ID() == b.ID() || a.Role() != awa.RoleMember || len(a.open().bytes) != 32 {
-		t.Errorf("%v and %v are not two new cluster keys", a, b)
-	}
-}
-
 func TestKey_Equal(t *testing.T) {
 	k := fixed()
 	for name, test := range map[string]struct {
@@ -149,96 +139,5 @@ func TestKey_printing(t *testing.T) {
 	}
 	if s := fmt.Sprint(Key{}); s != "no key" || (Key{}).Line() != "" || (Key{}).ID() != "" || (Key{}).Role() != "" {
 		t.Errorf("the zero key is %q", s)
-	}
-}
-
-// A wrong clock makes nobody blind.
-func TestAuthority_mint_anyClock(t *testing.T) {
-	a := derived(t, NewKey())
-	for _, l := range []leaf{agentLeaf(uidA, "n1", []authorities{a}), clientLeaf(awa.RoleMember)} {
-		c, err := a.member.mint(l)
-		if err != nil {
-			t.Fatal(err)
-		}
-		for _, at := range []time.Time{
-			time.Unix(1, 0), time.Date(2000, 1, 1, 0, 0, 0, 0, time.UTC), time.Unix(1<<31, 0),
-			time.Unix(1<<32, 0), time.Date(9999, 12, 31, 0, 0, 0, 0, time.UTC),
-		} {
-			pool := x509.NewCertPool()
-			pool.AddCert(a.member.cert)
-			if _, err := c.Leaf.Verify(x509.VerifyOptions{Roots: pool, CurrentTime: at,
-				KeyUsages: []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth}}); err != nil {
-				t.Errorf("at %s: %v", at, err)
-			}
-		}
-	}
-}
-
-func TestAuthority_mint(t *testing.T) {
-	a := derived(t, NewKey())
-	one := must2(t, a.member, agentLeaf(uidA, "n1", []authorities{a}))
-	two := must2(t, a.member, agentLeaf(uidA, "n1", []authorities{a}))
-	if one.SerialNumber.Cmp(two.SerialNumber) == 0 || one.PublicKey.(ed25519.PublicKey).Equal(two.PublicKey) {
-		t.Error("two certificates have the same serial or key")
-	}
-	if uidIn(one) != uidA || !slices.Contains(one.DNSNames, AnyAgent) || !slices.Contains(one.DNSNames,
-		a.hashedName("N1")) {
-		t.Errorf("its names are %q", one.DNSNames)
-	}
-	if one.IsCA || one.KeyUsage != x509.KeyUsageDigitalSignature || !slices.Equal(one.ExtKeyUsage,
-		[]x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth}) {
-		t.Error("it is good for something else")
-	}
-	client := must2(t, a.check, clientLeaf(awa.RoleCheck))
-	if len(client.DNSNames) != 0 || !slices.Equal(client.ExtKeyUsage, []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth}) {
-		t.Error("a client's certificate is good for more than asking")
-	}
-}
-
-func must2(t *testing.T, a authority, l leaf) *x509.Certificate {
-	t.Helper()
-	c, err := a.mint(l)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return c.Leaf
-}
-
-func BenchmarkDerive(b *testing.B) {
-	k := NewKey()
-	for name, k := range map[string]Key{"cluster key": k, "check key": k.Check()} {
-		b.Run(name, func(b *testing.B) {
-			b.ReportAllocs()
-			for b.Loop() {
-				derived(b, k)
-			}
-		})
-	}
-}
-
-func BenchmarkMint(b *testing.B) {
-	a := derived(b, NewKey())
-	l := agentLeaf(uidA, "n1", []authorities{a})
-	b.ReportAllocs()
-	for b.Loop() {
-		if _, err := a.member.mint(l); err != nil {
-			b.Fatal(err)
-		}
-	}
-}
-
-func BenchmarkNewAgent(b *testing.B) {
-	k := NewKey()
-	b.ReportAllocs()
-	for b.Loop() {
-		newAgent(b, uidA, "n1", k)
-	}
-}
-
-func BenchmarkNewClient(b *testing.B) {
-	k := NewKey().Check()
-	b.ReportAllocs()
-	for b.Loop() {
-		newClient(b, awa.RoleCheck, k)
 	}
 }

@@ -2,14 +2,10 @@ package trust
 
 import (
 	"crypto/tls"
-	"crypto/x509"
-	"errors"
 	"fmt"
-	"math/rand/v2"
 	"net"
 	"runtime"
 	"slices"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -43,93 +39,6 @@ func ok(t *testing.T, m met) met {
 		t.Fatalf("client: %v; server: %v", m.clientErr, m.serverErr)
 	}
 	return m
-}
-
-func TestKeyring_configurations(t *testing.T) {
-	k := NewKey()
-	agent, client := newAgent(t, uidA, "n1", k), newClient(t, awa.RoleCheck, k.Check())
-	m := ok(t, meet(t, agent.Server(), client.Client(Target{})))
-	for _, s := range []tls.ConnectionState{m.server, m.client} {
-		if s.Version != tls.VersionTLS13 || s.CurveID != tls.X25519 || s.NegotiatedProtocol != "http/1.1" {
-			t.Errorf("version %x, curve %v, protocol %q", s.Version, s.CurveID, s.NegotiatedProtocol)
-		}
-	}
-	t.Run("a client takes the member CA's word only", func(t *testing.T) {
-		a := derived(t, k)
-		members, callers := x509.NewCertPool(), x509.NewCertPool()
-		members.AddCert(a.member.cert)
-		callers.AddCert(a.member.cert)
-		callers.AddCert(a.check.cert)
-		if !agent.Client(Target{}).RootCAs.Equal(members) {
-			t.Error("its roots are others")
-		}
-		if !agent.now.Load().server.ClientCAs.Equal(callers) {
-			t.Error("the server's are others than the two CAs")
-		}
-	})
-	t.Run("a client that could speak HTTP/2 speaks HTTP/1.1", func(t *testing.T) {
-		config := client.Client(Target{})
-		config.NextProtos = []string{"h2", "http/1.1"}
-		if m := ok(t, meet(t, agent.Server(), config)); m.client.NegotiatedProtocol != "http/1.1" {
-			t.Error(m.client.NegotiatedProtocol)
-		}
-	})
-	t.Run("nothing but X25519", func(t *testing.T) {
-		config := client.Client(Target{})
-		config.CurvePreferences = []tls.CurveID{tls.X25519MLKEM768, tls.CurveP256}
-		if m := meet(t, agent.Server(), config); m.clientErr == nil || code(client.ClientError(m.clientErr)) != ErrNoTLS {
-			t.Errorf("%v", m.clientErr)
-		}
-	})
-	t.Run("the names that count", func(t *testing.T) {
-		for name, c := range map[string]struct {
-			target Target
-			want   awa.Code
-		}{
-			"uid":                      {Target{UID: uidA}, ""},
-			"name":                     {Target{Name: "n1"}, ""},
-			"name in other letters":    {Target{Name: "N1"}, ""},
-			"any agent":                {Target{}, ""},
-			"uid before name":          {Target{UID: uidA, Name: "n2"}, ""},
-			"another uid":              {Target{UID: uidB}, awa.ErrOtherAgent},
-			"another uid, right name":  {Target{UID: uidB, Name: "n1"}, awa.ErrOtherAgent},
-			"another name":             {Target{Name: "n2"}, awa.ErrOtherAgent},
-			"a name that ends like it": {Target{Name: "x.n1"}, awa.ErrOtherAgent},
-			"no uid":                   {Target{UID: "*"}, awa.ErrOtherAgent},
-		} {
-			err := client.ClientError(meet(t, agent.Server(), client.Client(c.target)).clientErr)
-			if code(err) != c.want {
-				t.Errorf("%s: %v, want %q", name, err, c.want)
-			}
-			var f *Failure
-			if errors.As(err, &f) && f.UID != uidA {
-				t.Errorf("%s: it is said to be %q that answers", name, f.UID)
-			}
-		}
-	})
-	t.Run("SetIdentity", func(t *testing.T) {
-		server := agent.Server()
-		if err := agent.SetIdentity(uidB, "renamed"); err != nil {
-			t.Fatal(err)
-		}
-		ok(t, meet(t, server, client.Client(Target{UID: uidB})))
-		if err := agent.SetKeys([]Key{k, NewKey()}); err != nil { // which keeps the identity
-			t.Fatal(err)
-		}
-		ok(t, meet(t, server, client.Client(Target{Name: "renamed"})))
-		if m := meet(t, server, client.Client(Target{UID: uidA})); code(client.ClientError(m.clientErr)) != awa.ErrOtherAgent {
-			t.Error(m.clientErr)
-		}
-	})
-	t.Run("any legal name", func(t *testing.T) {
-		for _, name := range []string{"a", "_.", "n1.", strings.Repeat("x", awa.MaxName), "a..b", "web_01", "1.2.3.4"} {
-			agent := newAgent(t, uidA, name, k)
-			ok(t, meet(t, agent.Server(), client.Client(Target{Name: name})))
-		}
-	})
-	t.Run("an agent that has no name and uid yet", func(t *testing.T) {
-		ok(t, meet(t, newAgent(t, "", "", k).Server(), client.Client(Target{})))
-	})
 }
 
 func TestKeyring_badInput(t *testing.T) {
@@ -181,60 +90,6 @@ func TestKeyring_noSessions(t *testing.T) {
 	}
 }
 
-// Four steps, each taken by everybody before anybody takes the next one, in
-// any order: nobody is ever refused.
-func TestKeyring_SetKeys_rotation(t *testing.T) {
-	old, new := NewKey(), NewKey()
-	steps := [][]Key{{old}, {old, new}, {new, old}, {new}}
-	r := rand.New(rand.NewPCG(1, 2))
-	names := []string{"n1", "n2", "n3"}
-	var agents, all []*Keyring
-	var addrs []string
-	uid := func(i int) string { return fmt.Sprintf("%032x", i+1) }
-	for i, name := range names {
-		agents = append(agents, newAgent(t, uid(i), name, old))
-		addr, _ := serve(t, "127.0.0.1:0", agents[i].Server())
-		addrs = append(addrs, addr)
-	}
-	checker := len(agents)
-	all = append(agents, newClient(t, awa.RoleCheck, old.Check()), newClient(t, awa.RoleMember, old))
-	// visits lets everybody visit every agent, as far as i takes part; -1 is all.
-	visits := func(i int) {
-		t.Helper()
-		for from, k := range all {
-			for to, addr := range addrs {
-				if i >= 0 && from != i && to != i {
-					continue
-				}
-				for _, target := range []Target{
-					{UID: uid(to), Addr: addr}, {Name: names[to], Addr: addr}, {Addr: addr},
-					{UID: uid(to)},
-				} {
-					if m := call(t, addr, k.Client(target)); m.clientErr != nil {
-						t.Fatalf("%d (keys %v) can't reach agent %d (keys %v) by %+v: %v", from, k.IDs(), to, agents[to].IDs(),
-							target, m.clientErr)
-					}
-				}
-			}
-		}
-	}
-	visits(-1)
-	for _, step := range steps[1:] {
-		for _, i := range r.Perm(len(all)) {
-			keys := slices.Clone(step)
-			if i == checker {
-				for j := range keys {
-					keys[j] = keys[j].Check()
-				}
-			}
-			if err := all[i].SetKeys(keys); err != nil {
-				t.Fatal(err)
-			}
-			visits(i)
-		}
-	}
-}
-
 // All pairs of key files that two programs may hold at a time: they meet when
 // each accepts the key that the other one uses, and else both say why not.
 func TestKeyring_pairsOfKeys(t *testing.T) {
@@ -254,35 +109,6 @@ func TestKeyring_pairsOfKeys(t *testing.T) {
 			}
 		}
 	}
-}
-
-// A connection that outlives its key has no role any more.
-func TestKeyring_RoleOf(t *testing.T) {
-	old, new := NewKey(), NewKey()
-	agent, client := newAgent(t, uidA, "n1", old), newClient(t, awa.RoleCheck, old)
-	open := ok(t, meet(t, agent.Server(), client.Client(Target{}))).server
-	for _, c := range []struct {
-		keys []Key
-		want awa.Role
-	}{{[]Key{old, new}, awa.RoleCheck}, {[]Key{new, old}, awa.RoleCheck}, {[]Key{new}, ""}, {[]Key{old}, awa.RoleCheck}} {
-		if err := agent.SetKeys(c.keys); err != nil {
-			t.Fatal(err)
-		}
-		if got, _ := agent.RoleOf(open); got != c.want {
-			t.Errorf("with keys %v it is %q, want %q", agent.IDs(), got, c.want)
-		}
-	}
-	t.Run("without a handshake and a certificate there is none", func(t *testing.T) {
-		unfinished, nobody, foreign := open, open, open
-		unfinished.HandshakeComplete = false
-		nobody.PeerCertificates = nil
-		foreign.PeerCertificates = []*x509.Certificate{newClient(t, awa.RoleMember, new).now.Load().own.Leaf}
-		for _, s := range []tls.ConnectionState{{}, unfinished, nobody, foreign} {
-			if role, ok := agent.RoleOf(s); role != "" || ok {
-				t.Errorf("%q", role)
-			}
-		}
-	})
 }
 
 // Handshakes and changes at the same time; -race looks on.

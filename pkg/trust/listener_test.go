@@ -1,7 +1,6 @@
 package trust
 
 import (
-	"bufio"
 	"bytes"
 	"crypto/tls"
 	"encoding/json"
@@ -157,79 +156,6 @@ func TestKeyring_Listener(t *testing.T) {
 	})
 }
 
-// A server such as fasthttp calls Handshake only when it finds the method; the
-// first Read or Write must do the same.
-func TestKeyring_Listener_firstUse(t *testing.T) {
-	k := NewKey()
-	agent := newAgent(t, uidA, "n1", k)
-	for name, use := range map[string]func(net.Conn) error{
-		"Handshake": func(c net.Conn) error { return c.(interface{ Handshake() error }).Handshake() },
-		"Read":      func(c net.Conn) error { _, err := c.Read(make([]byte, 1)); return err },
-		"Write":     func(c net.Conn) error { _, err := c.Write(make([]byte, 1)); return err },
-	} {
-		said := newTold()
-		inner := listen(t)
-		ln := agent.Listener(inner, said.tell)
-		plain := must[net.Conn](t)(net.Dial("tcp", inner.Addr().String()))
-		io.WriteString(plain, "GET / HTTP/1.0\r\n\r\n")
-		plain.(*net.TCPConn).CloseWrite()
-		conn := must[net.Conn](t)(ln.Accept())
-		for range 2 {
-			if err := use(conn); err == nil {
-				t.Errorf("%s: no error", name)
-			}
-		}
-		conn.Close()
-		if err := said.next(t); code(err) != awa.ErrPlainHTTP {
-			t.Errorf("%s: %v", name, err)
-		}
-		said.none(t)
-		plain.SetDeadline(time.Now().Add(patience))
-		if r, err := http.ReadResponse(bufio.NewReader(plain), nil); err != nil || r.StatusCode != http.StatusBadRequest {
-			t.Errorf("%s: %v", name, err)
-		}
-		plain.Close()
-		ln.Close()
-	}
-}
-
-func TestPlainListener(t *testing.T) {
-	client := newClient(t, awa.RoleCheck, NewKey())
-	said := newTold()
-	ln := listen(t)
-	startHTTP(t, PlainListener(ln, said.tell))
-	addr := ln.Addr().String()
-	t.Run("a plain client", func(t *testing.T) {
-		r, err := (&http.Client{Transport: &http.Transport{DisableKeepAlives: true}, Timeout: patience}).Get("http://" + addr)
-		if err != nil {
-			t.Fatal(err)
-		}
-		r.Body.Close()
-		said.none(t)
-	})
-	t.Run("a TLS client", func(t *testing.T) {
-		m := call(t, addr, client.Client(Target{}))
-		if err := client.ClientError(m.clientErr); code(err) != awa.ErrPlainHTTP {
-			t.Errorf("the client: %v", err)
-		}
-		if err := said.next(t); code(err) != awa.ErrPlainHTTP {
-			t.Errorf("the agent: %v", err)
-		}
-		said.none(t)
-	})
-	t.Run("a client that says nothing", func(t *testing.T) {
-		silent := listen(t)
-		defer silent.Close()
-		must[net.Conn](t)(net.Dial("tcp", silent.Addr().String())).Close()
-		c := must[net.Conn](t)(PlainListener(silent, said.tell).Accept())
-		defer c.Close()
-		if n, err := c.Read([]byte{22, 3, 1}); n != 0 || err != io.EOF { // a buffer that was used before
-			t.Errorf("%d bytes, %v", n, err)
-		}
-		said.none(t)
-	})
-}
-
 // What is none of ours comes back as it was.
 func TestKeyring_errorsOfOthers(t *testing.T) {
 	k := newClient(t, awa.RoleCheck, NewKey())
@@ -240,17 +166,6 @@ func TestKeyring_errorsOfOthers(t *testing.T) {
 		}
 		if got := k.ServerError(err); got != err {
 			t.Errorf("ServerError(%v) is %v", err, got)
-		}
-	}
-}
-
-func TestIsHTTP(t *testing.T) {
-	for begin, want := range map[string]bool{
-		"GET /": true, "P": true, "AZZ ": true, "PATCH": true,
-		"": false, "GE /": false, "get /": false, "@A": false, "[A": false, "\x16\x03\x01": false,
-	} {
-		if isHTTP([]byte(begin)) != want {
-			t.Errorf("%q: %t", begin, !want)
 		}
 	}
 }

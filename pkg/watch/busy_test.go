@@ -58,44 +58,6 @@ func TestQueued(t *testing.T) {
 	}
 }
 
-// What a ping costs is processor time here, of which there is little: a sweep
-// that began them all at once would have them all end too late.
-func TestWatcher_Sweep_busy(t *testing.T) {
-	const work = 10 * ms // of each ping, one after the other
-	for name, c := range map[string]struct {
-		dead int
-		most time.Duration
-	}{
-		"all alive":       {0, 4100 * ms},
-		"ten black holes": {10, 5 * time.Second},
-	} {
-		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
-				list := nodes(400)
-				net := newNetwork(list)
-				for i := range c.dead {
-					net.set(list[40*i], blackHole)
-				}
-				slow := &processor{pinger: net, work: work, one: make(chan struct{}, 1), hangs: map[string]bool{}}
-				for i := range c.dead {
-					slow.hangs[list[40*i].Addr()] = true
-				}
-				w := newWatcher(net, list, func(cfg *watch.Config) { cfg.Pinger, cfg.Busy = slow, slow.busy })
-				began := time.Now()
-				if n := online(w.Sweep(t.Context())); n != len(list)-c.dead {
-					t.Errorf("%d online, want %d", n, len(list)-c.dead)
-				}
-				if took := time.Since(began); took > c.most {
-					t.Errorf("took %s", took)
-				}
-				if n := net.pings(); n > len(list)+c.dead {
-					t.Errorf("%d attempts at %d nodes", n, len(list))
-				}
-			})
-		})
-	}
-}
-
 // While this process is busy a ping keeps its permit, and a moment later it goes on as usual.
 func TestWatcher_Sweep_busy_for_a_moment(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

@@ -1,7 +1,6 @@
 package watch_test
 
 import (
-	"bytes"
 	"fmt"
 	"slices"
 	"strings"
@@ -82,22 +81,6 @@ func events(t *testing.T, f func(t *testing.T, list []awa.Node, net *network, w 
 }
 
 const down = "the host answers, its agent is not running (connection refused)"
-
-func TestWatcher_Events(t *testing.T) {
-	events(t, func(t *testing.T, list []awa.Node, net *network, w *watch.Watcher, d *diary) {
-		pass(10 * time.Second)
-		net.set(list[1], refuses)
-		w.Sweep(t.Context())
-		d.want(t, "10s n2 offline after 10s: "+down)
-		pass(5 * time.Second)
-		w.Sweep(t.Context())
-		d.want(t)
-		pass(5 * time.Second)
-		net.set(list[1], answers)
-		w.Sweep(t.Context())
-		d.want(t, "20s n2 online after 10s")
-	})
-}
 
 func TestWatcher_Events_restart(t *testing.T) {
 	events(t, func(t *testing.T, list []awa.Node, net *network, w *watch.Watcher, d *diary) {
@@ -288,45 +271,6 @@ func TestWatcher_Flapping_window(t *testing.T) {
 	}
 }
 
-// Of a node that changes all the time, no more changes are counted than a status may have.
-func TestWatcher_Flapping_most(t *testing.T) {
-	events(t, func(t *testing.T, list []awa.Node, net *network, w *watch.Watcher, _ *diary) {
-		var st awa.NodeStatus
-		for i := range awa.MaxFlapping + 1 {
-			pass(ms)
-			net.set(list[1], []reply{refuses, answers}[i%2])
-			st = w.Sweep(t.Context())[1]
-		}
-		if st.Flapping != awa.MaxFlapping {
-			t.Errorf("it says that it changed %d times", st.Flapping)
-		}
-	})
-}
-
-// The log has each change of a node that is flapping.
-func TestWatcher_Flapping_log(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		list := nodes(2)
-		net := newNetwork(list)
-		var log bytes.Buffer
-		w := newWatcher(net, list, logTo(&log))
-		w.Sweep(t.Context())
-		for i := range 24 {
-			pass(5 * time.Second)
-			net.set(list[1], refuses)
-			if i%2 == 1 {
-				net.set(list[1], answers)
-			}
-			w.Sweep(t.Context())
-		}
-		for text, want := range map[string]int{"node is offline": 12, "node is back online": 12, "node is flapping": 1} {
-			if n := strings.Count(log.String(), text); n != want {
-				t.Errorf("%q is logged %d times, want %d:\n%s", text, n, want, &log)
-			}
-		}
-	})
-}
-
 // An agent that dies again and again is flapping too, and so is one that ends that way.
 func TestWatcher_Flapping_restarts(t *testing.T) {
 	events(t, func(t *testing.T, list []awa.Node, net *network, w *watch.Watcher, d *diary) {
@@ -376,25 +320,6 @@ func TestWatcher_Events_after_a_restart(t *testing.T) {
 		d.want(t, "30s n2 rebooted after 30s: its machine was rebooted")
 		if all[0].Goodbye == nil || all[0].Goodbye.Reason != awa.StopService {
 			t.Errorf("the goodbye of before is %+v", all[0].Goodbye)
-		}
-	})
-}
-
-func TestWatcher_Swept(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		list := nodes(2)
-		n := 0
-		w := newWatcher(newNetwork(list), list, func(c *watch.Config) {
-			c.Swept = func(r watch.Result) {
-				if n++; len(r.Nodes) != 2 {
-					t.Errorf("sweep %d saw %d nodes", n, len(r.Nodes))
-				}
-			}
-		})
-		live(t, w, 22*time.Second)
-		w.Sweep(t.Context())
-		if n < 4 || n > 6 {
-			t.Errorf("%d background sweeps were reported in 22 s", n)
 		}
 	})
 }

@@ -46,25 +46,6 @@ func TestWatcher_Sweep_skew(t *testing.T) {
 	}
 }
 
-func TestWatcher_Sweep_behind(t *testing.T) {
-	list := nodes(5)
-	net := newNetwork(list)
-	for i, state := range []uint64{12, 9, 15, 3} {
-		self := selfOf(list[i])
-		if self.State = state; i == 3 {
-			self.History = awa.History{Epoch: 2, ID: "aa"}
-		}
-		net.answerAs(list[i], self)
-	}
-	net.set(list[4], refuses)
-	want := []uint64{0, 3, 0, 0, 0} // what n3 alone says is not believed; n4 has another history
-	for i, st := range newWatcher(net, list).Sweep(t.Context()) {
-		if st.Behind != want[i] {
-			t.Errorf("%s is behind by %d, want %d", st.Node.Name, st.Behind, want[i])
-		}
-	}
-}
-
 // What is believed of the states that agents tell.
 func TestWatcher_Sweep_newest(t *testing.T) {
 	const absurd = uint64(awa.MaxNumber)

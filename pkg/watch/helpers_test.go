@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"log/slog"
 	"sync"
-	"sync/atomic"
 	"testing"
 	"time"
 
@@ -202,32 +201,6 @@ func online(statuses []awa.NodeStatus) int {
 	}
 	return n
 }
-
-// processor is a Pinger that needs the one processor there is for each ping,
-// except those of nodes that hang.
-type processor struct {
-	pinger watch.Pinger
-	work   time.Duration
-	one    chan struct{}
-	hangs  map[string]bool // by address
-	queue  atomic.Int64
-}
-
-func (p *processor) Ping(ctx context.Context, addr string, fresh bool) (awa.Self, error) {
-	if !p.hangs[addr] {
-		p.queue.Add(1)
-		p.one <- struct{}{}
-		time.Sleep(p.work) // of the bubble's clock
-		<-p.one
-		p.queue.Add(-1)
-		if ctx.Err() != nil {
-			return awa.Self{}, &awa.PingError{Stage: awa.StageTLS, Err: ctx.Err()}
-		}
-	}
-	return p.pinger.Ping(ctx, addr, fresh)
-}
-
-func (p *processor) busy() bool { return p.queue.Load() > 4 }
 
 // pings is how many attempts there were.
 func (n *network) pings() int {

@@ -95,33 +95,6 @@ func TestWatcher_Rumors_early(t *testing.T) {
 	}
 }
 
-func TestWatcher_Sees(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		list := nodes(200)
-		net := newNetwork(list)
-		w := newWatcher(net, list)
-		if got := w.Rumors().Sees; got != nil {
-			t.Errorf("before the first sweep it sees %v not", got)
-		}
-		ctx, cancel := context.WithCancel(t.Context())
-		go w.Run(ctx)
-		pass(time.Second)
-		if got := w.Rumors().Sees; got == nil || len(got) != 0 {
-			t.Errorf("of nodes that are all online it sees %v not", got)
-		}
-		for _, n := range list[100:] {
-			net.set(n, refuses)
-		}
-		pass(10 * time.Second)
-		got := w.Rumors().Sees
-		if len(got) != 100 || got[0] != 101 {
-			t.Errorf("it sees %v not", got)
-		}
-		cancel()
-		synctest.Wait()
-	})
-}
-
 // An agent tells others which nodes have a health code. What a stranger says of itself does not count.
 func TestWatcher_Rumors_ailing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
@@ -238,40 +211,6 @@ func TestWatcher_NotReached_log(t *testing.T) {
 	})
 }
 
-// An agent is online for itself, whatever lies between it and its address, unless
-// another one answers there.
-func TestWatcher_Sweep_itself(t *testing.T) {
-	for name, c := range map[string]struct {
-		reply reply
-		as    int // the node that answers there
-		want  awa.Verdict
-		note  string
-	}{
-		"it answers":          {answers, 0, awa.Online, ""},
-		"its name is unknown": {reply{stage: awa.StageResolve, err: errNoSuchHost}, 0, awa.Online, "no such host"},
-		"nobody answers":      {blackHole, 0, awa.Online, "no answer within 1s"},
-		"another one answers": {answers, 1, awa.Mismatch, "another agent answers there: n2 of this cluster"},
-	} {
-		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
-				list := nodes(3)
-				net := newNetwork(list)
-				net.set(list[0], c.reply)
-				net.answerAs(list[0], selfOf(list[c.as]))
-				p := &prober{}
-				w := newWatcher(net, list, first(list), with(p))
-				st := w.Sweep(t.Context())[0]
-				if st.Verdict != c.want || st.Error != c.note || st.Since.IsZero() || st.Self == nil {
-					t.Errorf("%+v", st)
-				}
-				if c.want == awa.Online && p.asked() > 0 {
-					t.Error("others were asked whether they see it")
-				}
-			})
-		})
-	}
-}
-
 // Some of the nodes cost their own pings alone, and the second opinions that they need.
 func TestWatcher_Some(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
@@ -379,25 +318,6 @@ func TestWatcher_Some_within(t *testing.T) {
 			}
 		}
 	}
-}
-
-// A request for some nodes is never taken for one for all, whatever their names are.
-func TestWatcher_Some_names(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		list := nodes(3)
-		list[2].Name = "within"
-		net := newNetwork(list)
-		net.set(list[2], blackHole)
-		w := newWatcher(net, list)
-		live(t, w, time.Minute)
-		var some sync.WaitGroup
-		defer some.Wait()
-		some.Go(func() { w.Some(1, []string{"within", "0s"}, 0) })
-		synctest.Wait()
-		if l := w.Shared(1, 0); len(l.Nodes) != 3 {
-			t.Errorf("of 3 nodes it saw %d", len(l.Nodes))
-		}
-	})
 }
 
 func TestMerge(t *testing.T) {

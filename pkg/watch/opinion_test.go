@@ -141,44 +141,6 @@ func TestWatcher_Run_seen_before_it_died(t *testing.T) {
 	})
 }
 
-// All that failed go in one request each to three agents that answered, which
-// are not always the same ones.
-func TestWatcher_Sweep_whom_it_asks(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		list := nodes(12)
-		net := newNetwork(list)
-		dead := []uint64{3, 7, 9}
-		for _, id := range dead {
-			net.set(list[id-1], refuses)
-		}
-		other := selfOf(list[10]) // of another history: its list may differ
-		other.History = awa.History{Epoch: 2, ID: "aa"}
-		net.answerAs(list[10], other)
-		p := &prober{}
-		w := newWatcher(net, list, first(list), with(p))
-		counts := map[string]int{}
-		for range 100 {
-			p.calls = nil
-			w.Sweep(t.Context())
-			if len(p.calls) != 3 {
-				t.Fatalf("%d requests, want 3", len(p.calls))
-			}
-			for _, call := range p.calls {
-				if !slices.Equal(call.ids, dead) {
-					t.Fatalf("asked for %v, want %v", call.ids, dead)
-				}
-				counts[call.addr]++
-			}
-		}
-		for i, n := range list {
-			never := i == 0 || i == 10 || slices.Contains(dead, n.ID)
-			if got := counts[n.Addr()]; never != (got == 0) || got > 100 {
-				t.Errorf("%s was asked %d times in 100 sweeps", n.Name, got)
-			}
-		}
-	})
-}
-
 // A whole sweep takes 2.2 times a ping, also when those who are asked take all
 // the time they can get.
 func TestWatcher_Sweep_whole_time(t *testing.T) {

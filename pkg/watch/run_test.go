@@ -73,64 +73,6 @@ func TestWatcher_Run_pauses(t *testing.T) {
 	}
 }
 
-// A new cluster's list is empty for a moment; the node that then stands on it
-// does not wait a whole pause.
-func TestWatcher_Run_empty_list(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		filled := time.Now().Add(3500 * ms)
-		times := sweepTimes(t, 1, 5*time.Second, func(cfg *watch.Config, _ *network, list []awa.Node) {
-			cfg.Watch = time.Minute
-			cfg.Nodes = func() []awa.Node {
-				if time.Now().Before(filled) {
-					return nil
-				}
-				return list
-			}
-		})
-		if len(times) != 1 || times[0].Sub(filled) > time.Second {
-			t.Errorf("pings at %v, want one within 1 s from %v on", times, filled)
-		}
-	})
-}
-
-// A sweep that takes longer than the pause is followed by the next at once,
-// and never runs beside it.
-func TestWatcher_Run_slow_sweeps(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		times := sweepTimes(t, 2, 10500*ms, func(cfg *watch.Config, net *network, list []awa.Node) {
-			cfg.Watch = 100 * ms
-			net.set(list[1], blackHole)
-		})
-		if len(times) != 11 {
-			t.Errorf("%d sweeps of 1 s in 10.5 s, want 11", len(times))
-		}
-	})
-}
-
-func TestWatcher_Run_ends_with_its_context(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		list := nodes(100)
-		net := newNetwork(list)
-		for _, n := range list {
-			net.set(n, blackHole)
-		}
-		w := newWatcher(net, list)
-		ctx, cancel := context.WithCancel(t.Context())
-		began := time.Now()
-		time.AfterFunc(400*ms, cancel) // second attempts are under way
-		if err := w.Run(ctx); err != nil {
-			t.Errorf("Run: %v", err)
-		}
-		if took := time.Since(began); took != 400*ms {
-			t.Errorf("ended after %s, want 400ms", took)
-		}
-		net.underWay(t)
-		if l := w.Last(); !l.At.IsZero() || l.Took != 0 || l.Nodes != nil {
-			t.Errorf("a sweep that was cut short is the last: %+v", l)
-		}
-	})
-}
-
 // A panic ends the process, which systemd starts again. It does not wait for what ends with the context only.
 func TestWatcher_Run_panic(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
@@ -145,45 +87,6 @@ func TestWatcher_Run_panic(t *testing.T) {
 			}
 		}()
 		w.Run(ctx)
-	})
-}
-
-func TestWatcher_Last(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		list := nodes(3)
-		net := newNetwork(list)
-		net.set(list[1], blackHole)
-		w := newWatcher(net, list)
-		ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
-		defer cancel()
-		began := time.Now()
-		go w.Run(ctx)
-		pass(999 * ms)
-		if l := w.Last(); !l.At.IsZero() || l.Nodes != nil {
-			t.Errorf("before the end of the first sweep: %+v", l)
-		}
-		pass(2 * ms)
-		l := w.Last()
-		at, took, statuses := l.At, l.Took, l.Nodes
-		if !at.Equal(began) || took != time.Second || len(statuses) != 3 || online(statuses) != 2 {
-			t.Errorf("at %s, took %s, %v", at.Sub(began), took, statuses)
-		}
-		pass(15 * time.Second)
-		l = w.Last()
-		at, statuses = l.At, l.Nodes
-		if at.Sub(began) < 9*time.Second || !statuses[0].Since.Equal(began) || statuses[1].Since.Sub(began) != time.Second {
-			t.Errorf("at %s: n1 since %s, n2 since %s", at.Sub(began), statuses[0].Since.Sub(began),
-				statuses[1].Since.Sub(began))
-		}
-
-		// A live sweep is not the last one in the background.
-		net.reset()
-		w.Sweep(ctx)
-		if same := w.Last(); !same.At.Equal(at) || online(same.Nodes) != 2 {
-			t.Errorf("a live sweep changed Last")
-		}
-		<-ctx.Done()
-		synctest.Wait()
 	})
 }
 

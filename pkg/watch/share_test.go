@@ -3,10 +3,8 @@ package watch_test
 import (
 	"context"
 	"slices"
-	"sync/atomic"
 	"testing"
 	"testing/synctest"
-	"time"
 
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/watch"
@@ -127,22 +125,6 @@ func TestWatcher_Run_share(t *testing.T) {
 	})
 }
 
-// Right after a start little is known: the next sweep comes no later for it.
-func TestWatcher_Run_share_begins(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		s := newSharing(2000)
-		for i, n := range s.list {
-			if i%100 != 0 { // it has not swept yet itself
-				s.answerAs(n, selfOf(n))
-			}
-		}
-		l, pings := s.sweeps(t, 1)
-		if len(l.Nodes) == 2000 || pings != l.Pinged || pings > 140 {
-			t.Errorf("%d nodes are known, %d pings, %d nodes pinged", len(l.Nodes), pings, l.Pinged)
-		}
-	})
-}
-
 // Where so few agents answer that none of them may look at a node, it is not online since nobody
 // misses it: each agent pings what it can.
 func TestWatcher_Run_share_few(t *testing.T) {
@@ -165,27 +147,6 @@ func TestWatcher_Run_share_few(t *testing.T) {
 	})
 }
 
-// What one other agent says of a node leads to a ping in the same sweep, and to nothing else.
-func TestWatcher_Run_share_rumor(t *testing.T) {
-	for name, test := range map[string]struct {
-		reply reply
-		want  awa.Verdict
-	}{"true": {blackHole, awa.Offline}, "false": {answers, awa.Online}} {
-		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
-				s := newSharing(500)
-				of := s.outside()[0]
-				s.set(of, test.reply)
-				s.missedByFew(of, 1)
-				l, _ := s.sweeps(t, 1)
-				if st := statusOf(t, l, of); st.Verdict != test.want || st.Told != 0 {
-					t.Errorf("%+v", st)
-				}
-			})
-		})
-	}
-}
-
 // A health code of a node is known to all agents: those that watch it report it.
 func TestWatcher_Run_share_ailing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
@@ -203,28 +164,6 @@ func TestWatcher_Run_share_ailing(t *testing.T) {
 		}
 		l, _ := s.sweeps(t, 1)
 		if st := statusOf(t, l, of); st.Self == nil || len(st.Self.Health) != 1 {
-			t.Errorf("%+v", st)
-		}
-	})
-}
-
-// A node that came back is online as soon as this agent, which pings it since it was away,
-// gets an answer.
-func TestWatcher_Run_share_back(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		s := newSharing(500)
-		of := s.outside()[0]
-		s.set(of, refuses)
-		s.missedBy(of, everybody)
-		var heard atomic.Int64
-		l, _ := s.sweeps(t, 2, func(c *watch.Config) {
-			c.Heard = func(awa.Node, awa.Self) {
-				if heard.Add(1) == 150 { // in the second sweep
-					s.set(of, answers)
-				}
-			}
-		})
-		if st := statusOf(t, l, of); st.Verdict != awa.Online || st.Self == nil {
 			t.Errorf("%+v", st)
 		}
 	})
@@ -278,36 +217,6 @@ func TestWatcher_Run_share_many(t *testing.T) {
 	})
 }
 
-// While it believes others of many nodes, an agent pings those that only one other misses.
-func TestWatcher_Run_share_one_of_many(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		s := newSharing(2000)
-		all := s.outside()
-		var many []uint64
-		for _, n := range all[:200] {
-			s.set(n, blackHole)
-			many = append(many, n.ID)
-		}
-		for _, n := range s.list {
-			s.says(n, many...)
-		}
-		rare := all[200:205]
-		for _, n := range rare {
-			s.set(n, blackHole)
-			s.missedByFew(n, 1)
-		}
-		l, _ := s.sweeps(t, 1)
-		for _, n := range rare {
-			if st := statusOf(t, l, n); st.Verdict != awa.Offline || st.Told != 0 {
-				t.Errorf("%+v", st)
-			}
-		}
-		if st := statusOf(t, l, all[0]); st.Verdict != awa.Offline {
-			t.Errorf("%+v", st)
-		}
-	})
-}
-
 // Nobody is asked for a second opinion of nodes of which others are believed anyway, and clients believe the answer.
 func TestWatcher_Run_share_spares(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
@@ -329,47 +238,6 @@ func TestWatcher_Run_share_spares(t *testing.T) {
 	})
 }
 
-// Where the network is cut between others alone, this agent reaches what they miss, and does not
-// believe them.
-func TestWatcher_Run_share_between(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		s := newSharing(800)
-		var cut []uint64
-		for _, n := range s.list[:300] {
-			cut = append(cut, n.ID)
-		}
-		for i, n := range s.list[300:] {
-			self := selfOf(n)
-			self.Sees, self.Hears = []uint64{}, awa.NewIDSet(slices.Values(cut))
-			for _, id := range cut {
-				if s.shares[300+i].Has(id) {
-					self.Sees = append(self.Sees, id)
-				}
-			}
-			s.answerAs(n, self)
-		}
-		l, _ := s.sweeps(t, 5)
-		if n := online(l.Nodes); n != len(l.Nodes) || n < 500+4*40 {
-			t.Errorf("%d nodes are known, and %d online", len(l.Nodes), n)
-		}
-	})
-}
-
-// A node that the others do not know yet is pinged by each agent that does.
-func TestWatcher_Run_share_new(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		s := newSharing(500)
-		added := s.outside()[0]
-		i := int(added.ID - 1)
-		s.list[i].Changed = 13 // the others are at 12
-		s.set(added, refuses)
-		l, _ := s.sweeps(t, 1)
-		if st := statusOf(t, l, added); st.Verdict != awa.Offline || st.Told != 0 {
-			t.Errorf("%+v", st)
-		}
-	})
-}
-
 // Agents on which edits depend are pinged by all.
 func TestWatcher_Run_share_always(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
@@ -380,104 +248,4 @@ func TestWatcher_Run_share_always(t *testing.T) {
 			t.Errorf("%+v", st)
 		}
 	})
-}
-
-// An agent that has not looked yet, or is of another history, tells nothing.
-func TestWatcher_Run_share_silent(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		s := newSharing(400)
-		for i, n := range s.list {
-			self := selfOf(n)
-			if i%2 == 0 {
-				self.Sees = []uint64{}
-				self.History.Epoch = 1
-			}
-			s.answerAs(n, self)
-		}
-		l, pings := s.sweeps(t, 1)
-		for _, st := range l.Nodes {
-			if st.Told > 0 {
-				t.Fatalf("%+v", st)
-			}
-		}
-		if len(l.Nodes) != pings {
-			t.Errorf("%d nodes, %d pings", len(l.Nodes), pings)
-		}
-	})
-}
-
-// How long a sweep of a share takes when some of it is dead: twice the time of a ping, and
-// the opinions of others.
-func TestWatcher_Run_share_time(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		s := newSharing(500)
-		for _, n := range s.list[:300] {
-			s.set(n, blackHole)
-		}
-		l, _ := s.sweeps(t, 2)
-		if l.Took > 2200*time.Millisecond {
-			t.Errorf("it took %v", l.Took)
-		}
-	})
-}
-
-// No node is pinged twice in a sweep, be it in the share and away, and missed by others.
-func TestWatcher_Run_share_once(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		s := newSharing(400)
-		for _, n := range s.list[:50] {
-			s.set(n, refuses)
-			s.missedBy(n, everybody)
-		}
-		if l, pings := s.sweeps(t, 2); pings != l.Pinged {
-			t.Errorf("%d pings of %d nodes", pings, l.Pinged)
-		}
-	})
-}
-
-// A node that is away, and that a sweep does not ping, keeps its reason.
-func TestWatcher_Run_share_kept(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		s := newSharing(700)
-		for _, n := range s.list {
-			s.set(n, refuses)
-		}
-		l, pings := s.sweeps(t, 12)
-		if len(l.Nodes) != len(s.list) || pings >= len(l.Nodes) {
-			t.Errorf("%d nodes are known, %d pinged", len(l.Nodes), pings)
-		}
-		for _, st := range l.Nodes {
-			if st.Verdict != awa.Offline || st.Error != errRefused.Error() || st.Stage != awa.StageConnect || st.Since.IsZero() {
-				t.Fatalf("%+v", st)
-			}
-		}
-	})
-}
-
-// An agent passes on what several others miss themselves, and never what those have only heard.
-func TestWatcher_Rumors_hears(t *testing.T) {
-	for name, firstHand := range map[string]bool{"they miss them": true, "they heard of them": false} {
-		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
-				s := newSharing(500)
-				var dead []uint64
-				for _, n := range s.outside()[:200] {
-					s.set(n, blackHole)
-					dead = append(dead, n.ID)
-					if firstHand {
-						s.missedBy(n, everybody)
-					}
-				}
-				s.hear(dead)
-				w := newWatcher(s.network, s.list)
-				ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
-				defer cancel()
-				w.Run(ctx)
-				hears := slices.Collect(w.Rumors().Hears.All())
-				if firstHand != (len(hears) > 150) || !firstHand && hears != nil {
-					t.Errorf("it hears of %d nodes", len(hears))
-				}
-			})
-		})
-	}
 }

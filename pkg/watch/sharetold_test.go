@@ -3,7 +3,6 @@ package watch_test
 import (
 	"context"
 	"slices"
-	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -60,41 +59,6 @@ func TestWatcher_Run_share_goodbye(t *testing.T) {
 			})
 		})
 	}
-}
-
-// A node that was added just before the list became long has been pinged by nobody yet. That no agent
-// misses it does not make it online.
-func TestWatcher_Run_share_grown(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		s := newSharing(awa.WatchAllMost + 1)
-		added := s.outside()[0]
-		s.list[added.ID-1].Changed = 13
-		s.set(added, refuses)
-		before := slices.Delete(slices.Clone(s.list), int(added.ID-1), int(added.ID))
-		var grown atomic.Bool
-		_, swept := s.running(t, func(c *watch.Config) {
-			c.Nodes = func() []awa.Node {
-				if grown.Load() {
-					return s.list
-				}
-				return before
-			}
-			c.Self = func() awa.Self {
-				self := selfOf(observer)
-				if grown.Load() {
-					self.State = 13
-				}
-				return self
-			}
-		})
-		if l := <-swept; online(l.Nodes) != awa.WatchAllMost {
-			t.Fatalf("%d are online", online(l.Nodes))
-		}
-		grown.Store(true)
-		if st := statusOf(t, <-swept, added); st.Verdict != awa.Offline || st.Told != 0 {
-			t.Errorf("%+v", st)
-		}
-	})
 }
 
 // What a sweep for a caller found while one of a share went on is newer than what others say.

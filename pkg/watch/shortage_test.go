@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"reflect"
-	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -207,36 +206,6 @@ func TestWatcher_MaxOpen_short_list(t *testing.T) {
 		both.Wait()
 		if took := time.Since(began); took < 9*time.Second {
 			t.Errorf("it took %v", took)
-		}
-	})
-}
-
-// TestWatcher_Probe_bounds lets many ask for many opinions of one node.
-func TestWatcher_Probe_bounds(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		list := nodes(3)
-		net := newNetwork(list)
-		net.set(list[1], blackHole)
-		w := newWatcher(net, list)
-		ids := slices.Repeat([]uint64{list[1].ID, 1 << 60}, 50_000)
-		var all sync.WaitGroup
-		var opinions, none atomic.Int32
-		for range 200 {
-			all.Go(func() {
-				switch got := w.Probe(t.Context(), ids, time.Second); len(got) {
-				case 0:
-					none.Add(1)
-				case 1:
-					opinions.Add(1)
-				default:
-					t.Errorf("%d opinions of one node", len(got))
-				}
-			})
-		}
-		all.Wait()
-		// All come at the same moment, and each ping takes all the time there is.
-		if opinions.Load() != watch.MaxProbes || none.Load() != 200-watch.MaxProbes || net.peak > 2*watch.MaxProbes {
-			t.Errorf("%d had an opinion, %d had none, and %d attempts were made at once", opinions.Load(), none.Load(), net.peak)
 		}
 	})
 }

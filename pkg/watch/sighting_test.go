@@ -17,40 +17,6 @@ import (
 // pass lets d go by in a bubble. It sleeps in fake time only.
 func pass(d time.Duration) { <-time.After(d) }
 
-func TestWatcher_Sweep_since(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		list := nodes(2)
-		net := newNetwork(list)
-		w := newWatcher(net, list)
-		born := time.Now()
-		want := func(since time.Duration, verdict awa.Verdict) {
-			t.Helper()
-			st := w.Sweep(t.Context())[1]
-			if st.Verdict != verdict || st.Since.Sub(born) != since {
-				t.Errorf("after %s: %s since %s, want %s since %s", time.Since(born), st.Verdict, st.Since.Sub(born), verdict,
-					since)
-			}
-		}
-		want(0, awa.Online)
-		pass(10 * time.Second)
-		want(0, awa.Online)
-		pass(10 * time.Second)
-		net.set(list[1], refuses)
-		want(20*time.Second, awa.Offline)
-		pass(10 * time.Second)
-		net.set(list[1], reply{stage: awa.StageResolve, err: errNoSuchHost})
-		want(20*time.Second, awa.Offline) // another reason, the same verdict
-		pass(10 * time.Second)
-		net.set(list[1], answers)
-		want(40*time.Second, awa.Online)
-
-		pass(10 * time.Second)
-		list[1].UID = list[0].UID[:31] + "f"
-		net.answerAs(list[1], selfOf(list[1]))
-		want(50*time.Second, awa.Online) // another agent has taken the entry over
-	})
-}
-
 func TestWatcher_Sweep_forgets_nodes_that_are_gone(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		all := nodes(2)

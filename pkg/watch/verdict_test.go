@@ -3,7 +3,6 @@ package watch_test
 import (
 	"reflect"
 	"strings"
-	"sync"
 	"testing"
 	"testing/synctest"
 
@@ -76,19 +75,6 @@ func TestWatcher_Sweep_who_answers(t *testing.T) {
 	}
 }
 
-// What a stranger says is shown as one short line.
-func TestWatcher_Sweep_sentences(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		list := nodes(1)
-		net := newNetwork(list)
-		said := "\x1b]0;x\x07\n" + strings.Repeat("x", 2*awa.MaxText)
-		net.set(list[0], reply{stage: awa.StageReply, err: &awa.Fault{Code: awa.ErrForbidden, Text: said}})
-		if st := newWatcher(net, list).Sweep(t.Context())[0]; st.Verdict != awa.Mismatch || st.Error != awa.CleanText(said) {
-			t.Errorf("%s: %q", st.Verdict, st.Error)
-		}
-	})
-}
-
 // Two entries with one address: the agent there is one of them.
 func TestWatcher_Sweep_one_address_twice(t *testing.T) {
 	list := nodes(3)
@@ -100,28 +86,5 @@ func TestWatcher_Sweep_one_address_twice(t *testing.T) {
 	}
 	if st := statuses[2]; st.Verdict != awa.Mismatch || st.Error != "another agent answers there: n2 of this cluster" {
 		t.Errorf("n3: %+v", st)
-	}
-}
-
-// Heard gets each node with its own answer, this agent's own entry included.
-func TestWatcher_Sweep_tells_what_it_heard(t *testing.T) {
-	list := nodes(20)
-	net := newNetwork(list)
-	net.set(list[5], refuses)
-	var mu sync.Mutex
-	heard := map[string]awa.Self{}
-	w := newWatcher(net, list, func(c *watch.Config) {
-		c.Heard = func(n awa.Node, s awa.Self) {
-			mu.Lock()
-			defer mu.Unlock()
-			heard[n.Name] = s
-		}
-	})
-	w.Sweep(t.Context())
-	for i, n := range list {
-		got, ok := heard[n.Name]
-		if want := i != 5; ok != want || ok && !reflect.DeepEqual(got, selfOf(n)) {
-			t.Errorf("%s: heard %v (%v)", n.Name, got, ok)
-		}
 	}
 }

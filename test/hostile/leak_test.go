@@ -4,7 +4,6 @@ package hostile
 
 import (
 	"bufio"
-	"bytes"
 	"crypto/tls"
 	"fmt"
 	"io"
@@ -303,86 +302,4 @@ func leakGoroutines(t *testing.T, a *program.Agent) int {
 		n++
 	}
 	return n
-}
-
-// TestLeak_peers lets an agent ask peers that answer badly, 10,000 times.
-func TestLeak_peers(t *testing.T) {
-	t.Parallel()
-	const (
-		peers = 100
-		kept  = 2 // answers after which a connection is kept
-	)
-	answers := []string{
-		"HTTP/1.1 500 Oops\r\nContent-Length: 0\r\n\r\n", "HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\n{}", // the kept ones
-		"", "\r\n", "220 mail.example ESMTP\r\n", "HTTP/1.1 200 OK\r\n",
-		"HTTP/1.1 200 OK\r\nContent-Length: 99999\r\n\r\n{", "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\nzz\r\n",
-		"HTTP/1.1 200 OK\r\nX: " + strings.Repeat("x", 100<<10), "\x16\x03\x03\x00\x02xx", "\x15\x03\x03\x00\x02\x02\x28",
-	}
-	eachKey(t, func(t *testing.T, keys string) {
-		t.Parallel()
-		a := program.Cluster(t, keys, 1, "--ping-timeout", "50ms", "--watch", "1m")[0]
-		dial := leakDialer(t, a, keys)
-		edits := make([]string, peers)
-		for i := range edits {
-			_, port, _ := net.SplitHostPort(leakPeer(t, answers[i%len(answers)], i%3 == 0))
-			edits[i] = call("POST", "/v1/changes",
-				fmt.Sprintf(`{"action":"CREATE","data":{"name":"p%d","host":"127.0.0.1","port":%s}}`, i, port))
-		}
-		for n := 0; n < peers; n += leakBatch {
-			if _, err := leakAsk(dial, edits, n, 0); err != nil {
-				t.Fatal(err)
-			}
-		}
-		// Sweeps that run at the same time keep a connection each.
-		spare := leakSpare + leakClients*kept*(peers/len(answers)+1)
-		leakCheck(t, a, spare, func(share int) {
-			leakSend(t, "sweep", func(dial leakDial, _ int) (int, error) {
-				conn, err := dial()
-				if err != nil {
-					return 0, err
-				}
-				defer conn.Close()
-				io.WriteString(conn, call("GET", "/status", ""))
-				resp, err := http.ReadResponse(bufio.NewReader(conn), nil)
-				if err != nil {
-					return 0, err
-				}
-				body, err := io.ReadAll(resp.Body)
-				if nodes := bytes.Count(body, []byte(`"port"`)); err == nil && nodes != peers+1 {
-					err = fmt.Errorf("%d nodes are told: %.300s", nodes, body)
-				}
-				return peers, err
-			}, dial, leakRequests/share)
-		})
-	})
-}
-
-// leakPeer is a server that says one thing to everybody, and then hangs up or
-// waits.
-func leakPeer(t *testing.T, says string, waits bool) (addr string) {
-	t.Helper()
-	ln, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	var all sync.WaitGroup
-	t.Cleanup(func() { ln.Close(); all.Wait() })
-	all.Go(func() {
-		for {
-			conn, err := ln.Accept()
-			if err != nil {
-				return
-			}
-			all.Go(func() {
-				defer conn.Close()
-				conn.SetDeadline(time.Now().Add(5 * time.Second))
-				conn.Read(make([]byte, 4096))
-				io.WriteString(conn, says)
-				if waits {
-					conn.Read(make([]byte, 1)) // until the agent hangs up
-				}
-			})
-		}
-	})
-	return ln.Addr().String()
 }

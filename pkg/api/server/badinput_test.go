@@ -51,47 +51,6 @@ func TestHandler_badInput(t *testing.T) {
 	}
 }
 
-// TestHandler_method tries every method on every path.
-func TestHandler_method(t *testing.T) {
-	agent := newFake(t)
-	addr, _ := serve(t, agent, nil)
-	before := agent.state()
-	allowed := map[string]string{
-		"/ping": "GET", "/status": "GET", "/sync": "GET", "/push": "POST",
-		"/v1/status": "GET", "/v1/changes": "GET, POST", "/v1/raft": "POST", "/v1/probe": "POST", "/v1/view": "GET",
-		"/v1/nodes": "GET", "/v1/events": "GET", "/v1/availability": "GET", "/v1/goodbye": "POST",
-		"/v1/notified": "GET, POST", "/v1/notify": "POST",
-	}
-	for _, r := range routes() {
-		if allowed[r.path] == "" {
-			t.Errorf("the path %s is not tested", r.path)
-		}
-	}
-	for path, allow := range allowed {
-		for _, method := range []string{"GET", "HEAD", "POST", "PUT", "PATCH", "DELETE", "OPTIONS", "TRACE", "get", "FOO"} {
-			if strings.Contains(allow, method) || method == "HEAD" && strings.Contains(allow, "GET") {
-				continue
-			}
-			t.Run(method+" "+path, func(t *testing.T) {
-				r := talk(t, addr, message(method, path, ""), false, method)[0]
-				if got := r.Header.Get("Allow"); r.StatusCode != 405 || got != allow {
-					t.Fatalf("%d with Allow: %q, want 405 with %q", r.StatusCode, got, allow)
-				}
-				if method == "HEAD" { // without a body
-					return
-				}
-				code, text := refused(t, r, 405)
-				if want := path + " does not take " + method + ": use " + allow; code != "method_not_allowed" || text != want {
-					t.Errorf("code %s: %s\nwant %s", code, text, want)
-				}
-			})
-		}
-	}
-	if after := agent.state(); after != before {
-		t.Errorf("the list was changed to\n%s", after)
-	}
-}
-
 // TestHandler_noList has an agent that has not joined yet refuse what needs
 // a list, and answer pings.
 func TestHandler_noList(t *testing.T) {

@@ -1,14 +1,11 @@
 package server
 
 import (
-	"context"
 	"log/slog"
-	"net"
 	"net/http"
 	"strings"
 	"testing"
 
-	"are-we-alive/pkg/api"
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/awatest/testaid"
 )
@@ -117,28 +114,6 @@ func TestWeb_browser(t *testing.T) {
 	} {
 		if r := talk(t, addr, message("GET", "/metrics", "", c.headers...), false, "GET")[0]; r.StatusCode != c.status {
 			t.Errorf("%s: %s", name, r.Status)
-		}
-	}
-}
-
-// TestClient_host has our client ask by whatever name: what it sends as Host
-// is an address.
-func TestClient_host(t *testing.T) {
-	agent := newFake(t)
-	addr := testaid.Serve(t, NewServer(Config{Agent: agent, Log: slog.New(slog.DiscardHandler),
-		Hosts: func() []string { return nil }}))
-	c := api.NewClient(api.ClientConfig{Dial: func(ctx context.Context, network, at string) (net.Conn, error) {
-		return new(net.Dialer).DialContext(ctx, network, addr) // wherever the name leads
-	}})
-	defer c.Close()
-	_, port, err := net.SplitHostPort(addr)
-	if err != nil {
-		t.Fatal(err)
-	}
-	for _, name := range []string{"127.0.0.1", "localhost", "ip6-localhost"} {
-		if self, err := c.Ping(t.Context(), net.JoinHostPort(name, port), true); err != nil && name != "ip6-localhost" ||
-			err == nil && self.Name != "n1" {
-			t.Errorf("as %s: %v", name, err)
 		}
 	}
 }

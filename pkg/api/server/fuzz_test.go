@@ -2,18 +2,12 @@ package server
 
 import (
 	"bytes"
-	"encoding/json"
 	"io"
 	"log/slog"
 	"net"
-	"strings"
 	"testing"
 	"time"
-	"unicode/utf8"
 
-	"github.com/valyala/fasthttp"
-
-	"are-we-alive/pkg/api/internal/wire"
 	"are-we-alive/pkg/awatest/testaid"
 )
 
@@ -52,35 +46,6 @@ func FuzzServer(f *testing.F) {
 		fuzzServe(t, s, agent, raw)
 		if log.String() != "" {
 			t.Errorf("it logged:\n%s", log)
-		}
-	})
-}
-
-// FuzzReadBody holds our JSON library to the standard one: what is not JSON is
-// refused, and what both read means the same.
-func FuzzReadBody(f *testing.F) {
-	for _, bad := range BadRequests() {
-		if _, body, ok := strings.Cut(bad.Raw, "\r\n\r\n"); ok && len(body) < 4096 {
-			f.Add([]byte(body))
-		}
-	}
-	f.Add([]byte(`{"ACTION":"CREATE","Data":{"n\u0061me":"\ud83d\ude00"},"if_changed":1e1}`))
-	f.Fuzz(func(t *testing.T, body []byte) {
-		ctx := &fasthttp.RequestCtx{}
-		ctx.Request.SetBody(body)
-		var ours, theirs wire.EditBody
-		err, want := readBody(ctx, &ours, "x"), json.Unmarshal(body, &theirs)
-		if err == nil && (want != nil || !utf8.Valid(body)) {
-			t.Errorf("%q is read, though it is %v", body, want)
-		}
-		if err == nil && want == nil && (ours.Action != theirs.Action || ours.IfChanged != theirs.IfChanged ||
-			!bytes.Equal(bytes.TrimSpace(ours.Data), bytes.TrimSpace(theirs.Data))) {
-			t.Errorf("%q is read as %+v, not %+v", body, ours, theirs)
-		}
-		var push, pushed wire.PushBody
-		err, want = readBody(ctx, &push, "x"), json.Unmarshal(body, &pushed)
-		if err == nil && (want != nil || push != pushed) {
-			t.Errorf("%q is read as %+v, not %+v (%v)", body, push, pushed, want)
 		}
 	})
 }

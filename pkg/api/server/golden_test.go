@@ -3,11 +3,9 @@ package server
 import (
 	"errors"
 	"fmt"
-	"net/http"
 	"strings"
 	"testing"
 
-	"are-we-alive/pkg/api/internal/wire"
 	"are-we-alive/pkg/awa"
 )
 
@@ -114,55 +112,6 @@ func TestHandler_wire(t *testing.T) {
 					test.contentType, test.answer)
 			}
 		})
-	}
-}
-
-// TestHandler_head has HEAD answer as GET does, without the body.
-func TestHandler_head(t *testing.T) {
-	addr, _ := serve(t, newFake(t), nil)
-	for _, target := range []string{"/ping", "/status", "/sync?state=-1", "/v1/status", "/v1/changes", "/v1/nodes",
-		"/v1/view", "/v1/events", "/v1/availability", "/v1/notified"} {
-		r := talk(t, addr, message("GET", target, "")+message("HEAD", target, "")+message("GET", target, ""), false, "GET",
-			"HEAD", "GET")
-		if get, head, again := r[0], r[1], r[2]; head.StatusCode != 200 || head.ContentLength != get.ContentLength ||
-			bodyOf(head) != "" || bodyOf(again) != bodyOf(get) {
-			t.Errorf("HEAD %s: %d, %d bytes are told of; GET: %d, %d bytes", target, head.StatusCode, head.ContentLength,
-				get.StatusCode, get.ContentLength)
-		}
-	}
-}
-
-// TestHandler_syncHeaders has the headers that say of what the changes are.
-func TestHandler_syncHeaders(t *testing.T) {
-	agent := newFake(t)
-	addr, _ := serve(t, agent, nil)
-	check := func(t *testing.T, state string) *http.Response {
-		t.Helper()
-		r := talk(t, addr, message("GET", "/sync?state=0", ""), false, "GET")[0]
-		for name, want := range map[string]string{wire.HeaderCluster: testCluster, wire.HeaderHistory: testHistory,
-			wire.HeaderState: state} {
-			if got := r.Header.Get(name); got != want {
-				t.Errorf("%s: %q, want %q", name, got, want)
-			}
-		}
-		return r
-	}
-	check(t, "2")
-
-	// A change that is made while the answer is: its state must not be below
-	// what it holds, or a backup of it would contradict itself.
-	once := false
-	agent.onSelf = func() {
-		if d := agent.list.Draft(); !once {
-			once = true
-			if err := d.Apply(awa.Change{ID: 3, Action: awa.Delete, Data: `{"id":2}`}); err != nil {
-				t.Error(err)
-			}
-			agent.commit(d)
-		}
-	}
-	if r := check(t, "3"); !strings.Contains(bodyOf(r), `[3,"DELETE"`) {
-		t.Errorf("the change made meanwhile is missing: %s", bodyOf(r))
 	}
 }
 

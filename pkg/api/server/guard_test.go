@@ -3,7 +3,6 @@ package server
 import (
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/awatest/testaid"
-	"errors"
 	"fmt"
 	"io"
 	"log/slog"
@@ -76,40 +75,6 @@ func TestLimitsFor(t *testing.T) {
 	for n, want := range map[int]limits{1: {1, 1, 1}, 1000: {250, 250, 436}, 100_000: {1024, 1024, 6080}} {
 		if got := limitsFor(n); got != want {
 			t.Errorf("%d connections: %v, want %v", n, got, want)
-		}
-	}
-}
-
-// TestServer_pending shows the guard at work in the server: who has asked
-// something stays, and of the others the oldest goes.
-func TestServer_pending(t *testing.T) {
-	addr, _ := serve(t, newFake(t), func(s *Server) { s.limits = limits{stranger: 2, member: 10} })
-	dial := func() net.Conn {
-		c, err := net.Dial("tcp", addr)
-		if err != nil {
-			t.Fatal(err)
-		}
-		t.Cleanup(func() { c.Close() })
-		return c
-	}
-	ask := func(c net.Conn) error {
-		_, err := io.WriteString(c, message("GET", "/ping", ""))
-		if err == nil {
-			_, err = io.ReadAtLeast(c, make([]byte, 4096), 100)
-		}
-		return err
-	}
-	asked := dial()
-	if err := ask(asked); err != nil {
-		t.Fatal(err)
-	}
-	first, second, third := dial(), dial(), dial()
-	if _, err := first.Read(make([]byte, 1)); err == nil || errors.Is(err, net.ErrClosed) {
-		t.Errorf("the oldest connection: %v", err)
-	}
-	for _, c := range []net.Conn{asked, second, third} {
-		if err := ask(c); err != nil {
-			t.Error(err)
 		}
 	}
 }

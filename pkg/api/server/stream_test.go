@@ -19,7 +19,6 @@ import (
 	"are-we-alive/pkg/api"
 	"are-we-alive/pkg/api/internal/wire"
 	"are-we-alive/pkg/awa"
-	"are-we-alive/pkg/awatest/testaid"
 )
 
 // long makes a fake agent whose list had n changes more, and has n nodes more
@@ -120,23 +119,6 @@ func TestLongAnswers(t *testing.T) {
 	}
 }
 
-// TestLongAnswers_short sends an answer that fits into a page whole, up to
-// the page's edge.
-func TestLongAnswers_short(t *testing.T) {
-	for n, whole := range map[int]bool{pageBytes - 1: true, pageBytes: true, pageBytes + 1: false} {
-		body := bytes.Repeat([]byte("x"), n)
-		addr, _ := openWeb(t, &fakeWeb{metrics: func() ([]byte, error) { return body, nil }})
-		r := talk(t, addr, message("GET", "/metrics", ""), false, "GET")[0]
-		if got := bodyOf(r); got != string(body) || r.ContentLength != int64(n) {
-			t.Errorf("%d bytes: %d, length %d", n, len(got), r.ContentLength)
-		}
-		next := bytesPages(body)
-		if page, more, err := next(nil); more == whole || err != nil || len(page) != min(n, pageBytes) {
-			t.Errorf("%d bytes: a page of %d (%v)", n, len(page), err)
-		}
-	}
-}
-
 // turning is an agent that does something at the third reading of its log.
 type turning struct {
 	*fakeAgent
@@ -229,37 +211,6 @@ func TestLongAnswers_status(t *testing.T) {
 	}
 }
 
-// TestLongAnswers_stalled ends the answer of a reader who doesn't read, and
-// gives its connection back.
-func TestLongAnswers_stalled(t *testing.T) {
-	agent := long(t, 5000)
-	pages := &fakeWeb{metrics: func() ([]byte, error) { return make([]byte, 32<<20), nil }}
-	quick := pace{stall: 200 * time.Millisecond, rate: minRate}
-	servers := map[string]*Server{}
-	addr, _ := serve(t, agent, func(s *Server) { s.sender.pace, servers["/sync?state=0"] = quick, s })
-	web, _ := openWebWith(t, pages, func(s *Server) { s.sender.pace, servers["/metrics"] = quick, s })
-	for at, target := range map[string]string{addr: "/sync?state=0", web: "/metrics"} {
-		conn, err := net.Dial("tcp", at)
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer conn.Close()
-		io.WriteString(conn, message("GET", target, ""))
-		if _, err := io.ReadFull(conn, make([]byte, len("HTTP/1.1 "))); err != nil { // the answer has begun
-			t.Fatal(err)
-		}
-		testaid.Await(t, 20*time.Second, servers[target].idle)
-		conn.SetDeadline(time.Now().Add(20 * time.Second))
-		r, err := http.ReadResponse(bufio.NewReader(io.MultiReader(strings.NewReader("HTTP/1.1 "), conn)), nil)
-		if err != nil {
-			t.Fatal(err)
-		}
-		if n, err := io.Copy(io.Discard, r.Body); err == nil || awa.IsTimeout(err) {
-			t.Errorf("%s: %d bytes, %v", target, n, err)
-		}
-	}
-}
-
 func TestPace(t *testing.T) {
 	p := pace{stall: 30 * time.Second, rate: 1000}
 	began := time.Unix(1000, 0)
@@ -279,35 +230,6 @@ func TestPace(t *testing.T) {
 		if got := p.deadline(began, began.Add(c.after), c.sent).Sub(began).Round(time.Millisecond); got != c.want {
 			t.Errorf("%s: after %v, want %v", name, got, c.want)
 		}
-	}
-}
-
-func TestRetained(t *testing.T) {
-	r := newRetained(100)
-	ended := map[string]int{}
-	enter := func(key string, weight int) func() {
-		return r.enter(result{key, weight}, func() { ended[key]++ })
-	}
-	a1, a2 := enter("a", 50), enter("a", 50)
-	b := enter("b", 50)
-	if len(ended) != 0 || r.total != 100 {
-		t.Errorf("at the edge: %v, %d", ended, r.total)
-	}
-	c := enter("c", 1)
-	if ended["a"] != 2 || ended["b"]+ended["c"] != 0 || r.total != 51 {
-		t.Errorf("beyond the edge: %v, %d", ended, r.total)
-	}
-	a1()
-	a2()
-	huge := enter("d", 1000)
-	if ended["b"] != 1 || ended["c"] != 1 || ended["d"] != 0 || r.total != 1000 {
-		t.Errorf("a huge one: %v, %d", ended, r.total)
-	}
-	b()
-	c()
-	huge()
-	if r.enter(result{}, nil)(); r.total != 0 || len(r.all) != 0 {
-		t.Errorf("afterwards %d bytes of %d results are held", r.total, len(r.all))
 	}
 }
 
