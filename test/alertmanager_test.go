@@ -15,6 +15,7 @@ import (
 
 	"are-we-alive/pkg/awatest/testaid"
 	"are-we-alive/pkg/events"
+	"are-we-alive/test/program"
 )
 
 // alertmanager is a running Alertmanager of Debian, on its usual port.
@@ -111,9 +112,9 @@ func TestHandlers_alertmanager_story(t *testing.T) {
 		Voters []string
 	}
 	testaid.Await(t, time.Minute, func() error { // two of them are dead at a time
-		r := run(t, "check_awa", "-H", hosts[0], "-k", s.checkKey, "-o", "json")
-		if err := json.Unmarshal([]byte(r.out), &seen); err != nil || len(seen.Voters) < len(hosts) {
-			return fmt.Errorf("there are not %d voters yet: %w %s", len(hosts), err, r.out)
+		r := program.Run(t, "check_awa", "-H", hosts[0], "-k", s.checkKey, "-o", "json")
+		if err := json.Unmarshal([]byte(r.Out), &seen); err != nil || len(seen.Voters) < len(hosts) {
+			return fmt.Errorf("there are not %d voters yet: %w %s", len(hosts), err, r.Out)
 		}
 		return nil
 	})
@@ -126,30 +127,30 @@ func TestHandlers_alertmanager_story(t *testing.T) {
 	}
 
 	fires()
-	s.agents[first].kill()
+	s.agents[first].Kill()
 	fires(first)
-	s.agents[leader].kill()
+	s.agents[leader].Kill()
 	fires(sorted(first, leader)...)
 	a.restart()
 	fires(sorted(first, leader)...)
-	s.agents[leader].start()
+	s.agents[leader].Start()
 	fires(first)
 	edit("set", first, "--label", "ticket=1")
-	if r := run(t, "awa-agent", "cluster", "name", "prod", "--agent", lives, "--key-file", s.keyFile); r.code != 0 {
+	if r := program.Run(t, "awa-agent", "cluster", "name", "prod", "--agent", lives, "--key-file", s.keyFile); r.Code != 0 {
 		t.Fatal(r)
 	}
 	fires(first)
-	s.agents[first].start()
+	s.agents[first].Start()
 	fires()
-	s.agents[first].kill()
+	s.agents[first].Kill()
 	fires(first)
-	s.agents[second].kill()
+	s.agents[second].Kill()
 	fires(sorted(first, second)...)
 	edit("remove", first)
 	fires(second)
 	edit("maintain", second, "--for", "1h")
 	fires()
-	s.agents[second].start()
+	s.agents[second].Start()
 	fires()
 }
 
@@ -179,23 +180,23 @@ func TestHandlers_alertmanager_edited(t *testing.T) {
 		s.node(t, append(args, "--agent", handlerHosts[0])...)
 	}
 
-	s.agents["cache1"].kill()
+	s.agents["cache1"].Kill()
 	raised := a.await(labels, "cache1 db")[0]
 	edit("set", "cache1", "--name", "cache9")
 	if renamed := a.await(labels, "cache9 db")[0]; renamed.StartsAt.Before(raised.StartsAt) {
 		t.Errorf("the alert began at %s, and under the new name at %s", raised.StartsAt, renamed.StartsAt)
 	}
 	edit("set", "cache9", "--label", "role=cache")
-	s.agents["web2"].kill() // whose alert is sent after the change of the label
+	s.agents["web2"].Kill() // whose alert is sent after the change of the label
 	a.await(labels, "cache9 db", "web2 web")
-	s.agents["cache1"].start()
+	s.agents["cache1"].Start()
 	a.await(labels, "web2 web")
-	s.agents["cache1"].kill()
+	s.agents["cache1"].Kill()
 	a.await(labels, "cache9 cache", "web2 web")
 	edit("remove", "cache9")
 	edit("set", "web2", "--name", "web9", "--label", "role=proxy")
 	a.await(labels, "web9 proxy")
-	s.agents["web2"].start()
+	s.agents["web2"].Start()
 	a.await(labels)
 }
 
@@ -218,10 +219,10 @@ func TestHandlers_alertmanager_released(t *testing.T) {
 	}
 	s := handlerSite(t, "released", "url=http://127.0.0.1:9093\n", "--on-event-repeat", "10s")
 	name := func(a alert) string { return a.Labels["node"] + " " + a.Labels["awa_role"] + a.Labels["code"] }
-	s.agents["cache1"].kill()
+	s.agents["cache1"].Kill()
 	a.await(name, "cache1 db")
 	s.node(t, "set", "cache1", "--label", "role=cache", "--agent", handlerHosts[0])
-	s.agents["cache1"].start()
+	s.agents["cache1"].Start()
 	a.await(name)
 }
 

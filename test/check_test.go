@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"are-we-alive/pkg/awatest/testaid"
+	"are-we-alive/test/program"
 )
 
 // TestCheck asks a real cluster with check_awa: all well, one killed, all
@@ -19,45 +20,45 @@ func TestCheck(t *testing.T) {
 	a1, a2, a3 := c.agents[0], c.agents[1], c.agents[2]
 	check := func(code int, out string, args ...string) string {
 		t.Helper()
-		r := run(t, "check_awa", args...)
-		if r.code != code || !regexp.MustCompile(`\A(?:`+out+`)\z`).MatchString(r.out) || r.errors != "" {
-			t.Errorf("check_awa %s: exit code %d, want %d, with\n%s%swant\n%s", strings.Join(args, " "), r.code, code, r.out,
-				r.errors, out)
+		r := program.Run(t, "check_awa", args...)
+		if r.Code != code || !regexp.MustCompile(`\A(?:`+out+`)\z`).MatchString(r.Out) || r.Errors != "" {
+			t.Errorf("check_awa %s: exit code %d, want %d, with\n%s%swant\n%s", strings.Join(args, " "), r.Code, code, r.Out,
+				r.Errors, out)
 		}
-		return r.out
+		return r.Out
 	}
 	const perfdata = ` \| online=\d;;;0;3 offline=\d;;0;0;3 unreachable=\d;0;;0;3 mismatch=\d;;0;0;3 ` +
 		`maintenance=0;;;0 health=\d;;;0 behind=0;;;0 ` +
 		`rtt_max=\d\.\d+s;;;0 skew_max=\d\.\d+s;5;;0 time=\d\.\d+s;;;0 state=\d;;;0;3` + "\n"
-	row := func(a *agent, status, why string) string { return tableRow(a.name, status, a.addr(), why) + "\n" }
+	row := func(a *agent, status, why string) string { return tableRow(a.Name, status, a.Addr(), why) + "\n" }
 
 	for _, a := range c.agents {
-		check(0, `AWA OK - 3 nodes online`+perfdata, "-H", a.addr())
+		check(0, `AWA OK - 3 nodes online`+perfdata, "-H", a.Addr())
 	}
-	check(0, `AWA OK - 3 nodes online`+perfdata, "-H", "127.0.0.1", "-p", a1.port())
+	check(0, `AWA OK - 3 nodes online`+perfdata, "-H", "127.0.0.1", "-p", a1.Port())
 	check(0, `AWA OK - 3 nodes online\n`+tableHead+row(a1, "Online", "")+row(a2, "Online", "")+row(a3, "Online", "")+tableFacts,
-		"-o", "table", "-H", a2.addr())
+		"-o", "table", "-H", a2.Addr())
 
-	a3.kill()
+	a3.Kill()
 	const one = `AWA CRITICAL - a3 offline: server up, agent not running \(2 of 3 online\)`
-	check(2, one+perfdata, "-H", a1.addr())
-	check(2, one+perfdata, "-H", a3.addr(), "-H", a2.addr())
-	check(2, one+perfdata, "-H", a3.addr()+","+a1.addr())
-	check(1, `AWA WARNING - a3 offline: .*`+"\n", "-H", a1.addr(), "-w", "0", "-c", "1")
-	check(0, `AWA OK - .*`+"\n", "-H", a1.addr(), "-c", "34%")
+	check(2, one+perfdata, "-H", a1.Addr())
+	check(2, one+perfdata, "-H", a3.Addr(), "-H", a2.Addr())
+	check(2, one+perfdata, "-H", a3.Addr()+","+a1.Addr())
+	check(1, `AWA WARNING - a3 offline: .*`+"\n", "-H", a1.Addr(), "-w", "0", "-c", "1")
+	check(0, `AWA OK - .*`+"\n", "-H", a1.Addr(), "-c", "34%")
 	check(2, one+perfdata+startIt("a3")+tableHead+row(a3, "Offline", "agent not running")+row(a1, "Online", "")+
-		row(a2, "Online", "")+tableFacts, "-v", "-H", a1.addr())
-	check(2, "a3\n", "-o", "names", "--problems", "-H", a1.addr())
+		row(a2, "Online", "")+tableFacts, "-v", "-H", a1.Addr())
+	check(2, "a3\n", "-o", "names", "--problems", "-H", a1.Addr())
 	var shown struct {
 		State int
 		Nodes []struct{ Name, Verdict string }
 	}
-	out := check(2, `(?s).*`, "-o", "json", "-H", a1.addr())
+	out := check(2, `(?s).*`, "-o", "json", "-H", a1.Addr())
 	if err := json.Unmarshal([]byte(out), &shown); err != nil || shown.State != 2 || len(shown.Nodes) != 3 ||
 		shown.Nodes[2].Verdict != "offline" {
 		t.Errorf("%v: %s", err, out)
 	}
-	if out := check(0, `(?s).*`, "-o", "influx", "-H", a1.addr()); !strings.Contains(out, "\nawa_node,") ||
+	if out := check(0, `(?s).*`, "-o", "influx", "-H", a1.Addr()); !strings.Contains(out, "\nawa_node,") ||
 		strings.Count(out, "\n") != 4+strings.Count(out, "\nawa_health,") {
 		t.Errorf("influx:\n%s", out)
 	}
@@ -68,27 +69,27 @@ func TestCheck(t *testing.T) {
 		lost   = `\. Node list read-only`
 		online = ` \(1 of 3 online\)`
 	)
-	a1.kill()
-	check(2, lone+lost+online+perfdata, "-H", a2.addr())
-	a2.kill()
+	a1.Kill()
+	check(2, lone+lost+online+perfdata, "-H", a2.Addr())
+	a2.Kill()
 	begin := time.Now()
 	var none []string
 	for _, a := range c.agents {
-		none = append(none, regexp.QuoteMeta(a.addr()+" refuses connections"))
+		none = append(none, regexp.QuoteMeta(a.Addr()+" refuses connections"))
 	}
 	check(2, `AWA CRITICAL - no status: agent `+strings.Join(none, ", ")+
-		` .*`+"\n", "-H", a1.addr(), "-H", a2.addr(), "-H", a3.addr())
+		` .*`+"\n", "-H", a1.Addr(), "-H", a2.Addr(), "-H", a3.Addr())
 	if took := time.Since(begin); took > testaid.Stretch(4*time.Second) {
 		t.Errorf("nobody answers: it took %v", took)
 	}
 
 	// Who votes it only knows when it is a voter: it has heard of none since
 	// it started.
-	a2.start()
-	check(2, lone+`(?:`+lost+`)?`+online+perfdata, "-H", a2.addr())
-	a1.start()
-	a3.start()
-	check(0, `AWA OK - 3 nodes online`+perfdata, "-H", a3.addr())
+	a2.Start()
+	check(2, lone+`(?:`+lost+`)?`+online+perfdata, "-H", a2.Addr())
+	a1.Start()
+	a3.Start()
+	check(0, `AWA OK - 3 nodes online`+perfdata, "-H", a3.Addr())
 }
 
 // startIt is what the table says to do about a node whose agent is not running.

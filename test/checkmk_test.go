@@ -25,7 +25,7 @@ func TestCheckmk(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3)
 	path := os.Getenv(program.EnvBin) + ":" + os.Getenv("PATH")
-	asked := "-w 0 -c 50% --rtt-warning 3 --exclude test* -v --perfdata nodes -H " + c.agents[0].addr()
+	asked := "-w 0 -c 50% --rtt-warning 3 --exclude test* -v --perfdata nodes -H " + c.agents[0].Addr()
 	check := func(want checkmkService) {
 		t.Helper()
 		if err := want.compare(runCheckmk(t, path, asked)); err != nil {
@@ -34,9 +34,9 @@ func TestCheckmk(t *testing.T) {
 	}
 	const dead = `AWA WARNING - a3 offline: server up, agent not running \(2 of 3 online\)`
 	check(checkmkService{"0", "are-we-alive", checkmkMetrics("3", "0", "0"), `AWA OK - 3 nodes online`})
-	c.agents[2].kill()
+	c.agents[2].Kill()
 	check(checkmkService{"1", "are-we-alive", checkmkMetrics("2", "1", "1"), dead})
-	c.agents[2].start()
+	c.agents[2].Start()
 	check(checkmkService{"0", "are-we-alive", checkmkMetrics("3", "0", "0"), `AWA OK - 3 nodes online`})
 
 	asked = "-H"

@@ -25,10 +25,10 @@ func newCluster(t *testing.T, n int, args ...string) *cluster {
 	for i := range n {
 		how := []string{"--first"}
 		if i > 0 {
-			how = []string{"--join", c.agents[0].addr()}
+			how = []string{"--join", c.agents[0].Addr()}
 		}
 		a := newAgent(t, fmt.Sprintf("a%d", i+1), append(how, args...)...)
-		a.start()
+		a.Start()
 		c.agents = append(c.agents, a)
 		c.awaitNodes(len(c.agents)) // one after the other, so that a1 is node 1
 	}
@@ -41,7 +41,7 @@ func (c *cluster) awaitNodes(n int) {
 	c.await(30*time.Second, func(a *agent) error {
 		st, err := a.status(true)
 		if err == nil && len(st.Nodes) != n {
-			err = fmt.Errorf("agent %s holds %d nodes, not %d", a.name, len(st.Nodes), n)
+			err = fmt.Errorf("agent %s holds %d nodes, not %d", a.Name, len(st.Nodes), n)
 		}
 		return err
 	})
@@ -53,7 +53,7 @@ func (c *cluster) await(most time.Duration, f func(*agent) error) {
 	testaid.Await(c.t, most, func() error {
 		for _, a := range c.agents {
 			if err := f(a); err != nil {
-				return fmt.Errorf("agent %s: %w", a.name, err)
+				return fmt.Errorf("agent %s: %w", a.Name, err)
 			}
 		}
 		return nil
@@ -80,7 +80,7 @@ func (c *cluster) awaitLeader(not string) (leader *agent, others []*agent) {
 	testaid.Await(c.t, 30*time.Second, func() error {
 		names := map[string]bool{}
 		for _, a := range c.agents {
-			if !a.alive() {
+			if !a.Alive() {
 				continue
 			}
 			st, err := a.status(true)
@@ -91,7 +91,7 @@ func (c *cluster) awaitLeader(not string) (leader *agent, others []*agent) {
 		}
 		leader, others = nil, nil
 		for _, a := range c.agents {
-			if len(names) == 1 && names[a.name] && a.name != not {
+			if len(names) == 1 && names[a.Name] && a.Name != not {
 				leader = a
 			} else {
 				others = append(others, a)
@@ -137,7 +137,7 @@ var client = &http.Client{Timeout: 5 * time.Second, Transport: &http.Transport{D
 
 // get asks the agent; an answer other than 200 is an error.
 func (a *agent) get(path string) ([]byte, error) {
-	resp, err := client.Get("http://" + a.addr() + path)
+	resp, err := client.Get("http://" + a.Addr() + path)
 	if err != nil {
 		return nil, err
 	}

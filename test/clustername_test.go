@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"are-we-alive/pkg/awatest/testaid"
+	"are-we-alive/test/program"
 )
 
 // TestClusterName names a cluster in the configuration and by a command, and looks for the
@@ -20,57 +21,57 @@ func TestClusterName(t *testing.T) {
 	a := c.agents[0]
 	says := func(want string, name string, args ...string) {
 		t.Helper()
-		if r := run(t, name, args...); !strings.HasPrefix(r.out+r.errors, want) {
+		if r := program.Run(t, name, args...); !strings.HasPrefix(r.Out+r.Errors, want) {
 			t.Errorf("%s %q: %+v, want %s", name, args, r, want)
 		}
 	}
-	says("AWA OK - prod-eu: 1 node online", "check_awa", "-H", a.addr())
-	says("AWA OK - prod-eu: 1 node online\n", "check_awa", "-H", a.addr(), "-o", "table")
-	says("prod-eu\n", "awa-agent", "cluster", "name", "--agent", a.addr())
-	says("     1  20", "awa-agent", "changes", "--agent", a.addr())
-	began := "CREATE  a1: node 1 at " + a.addr() + "; cluster name none → prod-eu"
-	if lines := c.changes(a.addr()); !strings.Contains(lines[0], began) {
+	says("AWA OK - prod-eu: 1 node online", "check_awa", "-H", a.Addr())
+	says("AWA OK - prod-eu: 1 node online\n", "check_awa", "-H", a.Addr(), "-o", "table")
+	says("prod-eu\n", "awa-agent", "cluster", "name", "--agent", a.Addr())
+	says("     1  20", "awa-agent", "changes", "--agent", a.Addr())
+	began := "CREATE  a1: node 1 at " + a.Addr() + "; cluster name none → prod-eu"
+	if lines := c.changes(a.Addr()); !strings.Contains(lines[0], began) {
 		t.Errorf("the changes are %q", lines)
 	}
 
-	other := newAgent(t, "a2", "--join", a.addr(), "--cluster-name", "test")
-	other.start()
+	other := newAgent(t, "a2", "--join", a.Addr(), "--cluster-name", "test")
+	other.Start()
 	warned := `"msg":"the cluster has another name","name":"prod-eu",` +
 		`"cluster_name":"test"`
 	testaid.Await(t, 10*time.Second, func() error {
-		if !strings.Contains(other.log.String(), warned) {
-			return fmt.Errorf("its log is\n%s", other.log)
+		if !strings.Contains(other.Log.String(), warned) {
+			return fmt.Errorf("its log is\n%s", other.Log)
 		}
 		return nil
 	})
 
 	says(`awa-agent: "a b" is not a name for a cluster: use 1 to 63`,
-		"awa-agent", "cluster", "name", "a b", "--agent", a.addr())
-	says("The name of the cluster is prod-us (change 3).\n", "awa-agent", "cluster", "name", "prod-us", "--agent", other.addr())
-	if lines := c.changes(a.addr()); !strings.Contains(lines[2], "UPDATE  cluster name prod-eu → prod-us  (") {
+		"awa-agent", "cluster", "name", "a b", "--agent", a.Addr())
+	says("The name of the cluster is prod-us (change 3).\n", "awa-agent", "cluster", "name", "prod-us", "--agent", other.Addr())
+	if lines := c.changes(a.Addr()); !strings.Contains(lines[2], "UPDATE  cluster name prod-eu → prod-us  (") {
 		t.Errorf("the changes are %q", lines)
 	}
 	backup := filepath.Join(t.TempDir(), "list.json")
-	says("Saved the list of cluster prod-us (", "awa-agent", "backup", backup, "--agent", a.addr())
-	a.kill()
-	a.start()
+	says("Saved the list of cluster prod-us (", "awa-agent", "backup", backup, "--agent", a.Addr())
+	a.Kill()
+	a.Start()
 	c.awaitNodes(2)
-	says("AWA OK - prod-us: 2 nodes online", "check_awa", "-H", a.addr(), "-o", "table")
-	says(`{"state":0,"text":"prod-us: 2 nodes online`, "check_awa", "-H", other.addr(), "-o", "json")
-	says("{\n  \"cluster\": \"", "awa-agent", "cluster", "name", "-o", "json", "--agent", other.addr())
-	web := a.log.wait(t, 20*time.Second, func(l logLine) bool { return l.Msg == "listening for Prometheus" }, a.ended).Addr
+	says("AWA OK - prod-us: 2 nodes online", "check_awa", "-H", a.Addr(), "-o", "table")
+	says(`{"state":0,"text":"prod-us: 2 nodes online`, "check_awa", "-H", other.Addr(), "-o", "json")
+	says("{\n  \"cluster\": \"", "awa-agent", "cluster", "name", "-o", "json", "--agent", other.Addr())
+	web := a.Log.Wait(t, 20*time.Second, func(l program.LogLine) bool { return l.Msg == "listening for Prometheus" }, a.Ended).Addr
 	awaitWeb(t, web, "/metrics", `cluster_name="prod-us",node="a1"} 1`)
 	awaitWeb(t, web, "/", "<title>Both nodes are online · prod-us</title>")
 	awaitWeb(t, web, "/sd", `"__meta_awa_cluster_name":"prod-us"`)
 
-	a.kill() // it would follow the restored list
-	other.kill()
+	a.Kill() // it would follow the restored list
+	other.Kill()
 	restored := newAgent(t, "a3")
-	if r := run(t, "awa-agent", "restore", backup, "--data-dir", restored.data()); r.code != 0 {
+	if r := program.Run(t, "awa-agent", "restore", backup, "--data-dir", restored.Data()); r.Code != 0 {
 		t.Fatal(r)
 	}
-	restored.start()
-	says("prod-us\n", "awa-agent", "cluster", "name", "--agent", restored.addr())
+	restored.Start()
+	says("prod-us\n", "awa-agent", "cluster", "name", "--agent", restored.Addr())
 }
 
 // awaitWeb waits until a page of an agent's second port holds a text.

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"are-we-alive/pkg/awatest/testaid"
+	"are-we-alive/test/program"
 )
 
 // alone starts an agent n1, the first and only of its cluster, and waits
@@ -22,8 +23,8 @@ import (
 func alone(t *testing.T) *agent {
 	t.Helper()
 	a := newAgent(t, "n1", "--first")
-	a.start()
-	a.log.wait(t, 30*time.Second, func(l logLine) bool { return l.Msg == "registered" }, a.ended)
+	a.Start()
+	a.Log.Wait(t, 30*time.Second, func(l program.LogLine) bool { return l.Msg == "registered" }, a.Ended)
 	return a
 }
 
@@ -32,7 +33,7 @@ func TestNode(t *testing.T) {
 	t.Parallel()
 	a := alone(t)
 	list := func(rows string) string {
-		return strings.ReplaceAll(rows, "PORT", fmt.Sprintf("%-5s", a.port()))
+		return strings.ReplaceAll(rows, "PORT", fmt.Sprintf("%-5s", a.Port()))
 	}
 	for _, step := range []struct {
 		args string
@@ -55,7 +56,7 @@ func TestNode(t *testing.T) {
     "id": 1,
     "name": "n1",
     "host": "127.0.0.1",
-    "port": "` + a.port() + `",
+    "port": "` + a.Port() + `",
     "uid": "UID",
     "changed": 1
   },
@@ -94,13 +95,13 @@ func TestNode(t *testing.T) {
 		{args: "node list", out: list("Id  Name  Host       Port   Labels\n1   n1    127.0.0.1  PORT  \n3   db2   ::1    " +
 			"    7      role=web\n")},
 	} {
-		r := run(t, "awa-agent", append(strings.Fields(step.args), "--agent", a.addr())...)
-		out, errs := regexp.MustCompile(`[0-9a-f]{32}`).ReplaceAllString(r.out, "UID"), ""
+		r := program.Run(t, "awa-agent", append(strings.Fields(step.args), "--agent", a.Addr())...)
+		out, errs := regexp.MustCompile(`[0-9a-f]{32}`).ReplaceAllString(r.Out, "UID"), ""
 		if step.code != 0 {
 			step.out, errs = "", "awa-agent: "+step.out+"\n"
 		}
-		if r.code != step.code || out != step.out || r.errors != errs {
-			t.Fatalf("awa-agent %s: exit code %d, want %d, with\n%s%swant\n%s%s", step.args, r.code, step.code, out, r.errors,
+		if r.Code != step.code || out != step.out || r.Errors != errs {
+			t.Fatalf("awa-agent %s: exit code %d, want %d, with\n%s%swant\n%s%s", step.args, r.Code, step.code, out, r.Errors,
 				step.out, errs)
 		}
 	}
@@ -116,14 +117,14 @@ func TestNode_again(t *testing.T) {
 		"node set db1 --port 7", "cluster name prod",
 	} {
 		for _, want := range []string{fmt.Sprintf(" (change %d).\n", i+2), " already: nothing was changed.\n"} {
-			if r := run(t, "awa-agent", append(strings.Fields(args), "--agent", a.addr())...); r.code != 0 ||
-				!strings.HasSuffix(r.out, want) || r.errors != "" {
+			if r := program.Run(t, "awa-agent", append(strings.Fields(args), "--agent", a.Addr())...); r.Code != 0 ||
+				!strings.HasSuffix(r.Out, want) || r.Errors != "" {
 				t.Errorf("%s: %+v, want %q", args, r, want)
 			}
 		}
 	}
-	if r := run(t, "awa-agent", "node", "maintain", "db1", "--off", "-o", "json", "--agent", a.addr()); r.code != 0 ||
-		!strings.HasPrefix(r.out, "{\n  \"node\": {") {
+	if r := program.Run(t, "awa-agent", "node", "maintain", "db1", "--off", "-o", "json", "--agent", a.Addr()); r.Code != 0 ||
+		!strings.HasPrefix(r.Out, "{\n  \"node\": {") {
 		t.Errorf("as JSON: %+v", r)
 	}
 }
@@ -133,31 +134,31 @@ func TestNode_again(t *testing.T) {
 func TestNode_removeAlive(t *testing.T) {
 	t.Parallel()
 	a := alone(t)
-	r := run(t, "awa-agent", "node", "remove", "n1", "--agent", a.addr())
-	want := "n1 still answers at " + a.addr() + ": stop its agent. It stays off the list, and says so, until awa-agent " +
+	r := program.Run(t, "awa-agent", "node", "remove", "n1", "--agent", a.Addr())
+	want := "n1 still answers at " + a.Addr() + ": stop its agent. It stays off the list, and says so, until awa-agent " +
 		"node add puts it back.\n"
-	if r.code != 0 || r.out != "Removed n1 (change 2).\n" || r.errors != want {
-		t.Errorf("exit code %d, %s%s", r.code, r.out, r.errors)
+	if r.Code != 0 || r.Out != "Removed n1 (change 2).\n" || r.Errors != want {
+		t.Errorf("exit code %d, %s%s", r.Code, r.Out, r.Errors)
 	}
 	waits := func() {
 		t.Helper()
 		testaid.Await(t, 20*time.Second, func() error {
-			if !strings.Contains(a.log.String(), "this agent was removed from the list by "+editorHere(t)+" from 127.0.0.1 at 20") {
+			if !strings.Contains(a.Log.String(), "this agent was removed from the list by "+editorHere(t)+" from 127.0.0.1 at 20") {
 				return errors.New("the agent does not say who removed it")
 			}
 			return nil
 		})
 	}
 	waits()
-	a.kill()
-	a.start() // with a new log
+	a.Kill()
+	a.Start() // with a new log
 	waits()
-	a.kill()
-	a.args = []string{"--join", "127.0.0.1:1"}
-	a.start()
-	a.log.wait(t, 30*time.Second, func(l logLine) bool { return l.Msg == "registered" }, a.ended)
-	if r := run(t, "awa-agent", "node", "list", "--agent", a.addr()); !strings.Contains(r.out, "n1") {
-		t.Errorf("the list is\n%s%s", r.out, r.errors)
+	a.Kill()
+	a.Args = []string{"--join", "127.0.0.1:1"}
+	a.Start()
+	a.Log.Wait(t, 30*time.Second, func(l program.LogLine) bool { return l.Msg == "registered" }, a.Ended)
+	if r := program.Run(t, "awa-agent", "node", "list", "--agent", a.Addr()); !strings.Contains(r.Out, "n1") {
+		t.Errorf("the list is\n%s%s", r.Out, r.Errors)
 	}
 }
 
@@ -166,26 +167,26 @@ func TestNode_putBack(t *testing.T) {
 	t.Parallel()
 	const name = "127.0.0.77" // which is the host too, so that nobody else is looked for
 	a := newAgent(t, name, "--first")
-	a.start()
+	a.Start()
 	at := func(host, port string) {
 		t.Helper()
 		testaid.Await(t, 30*time.Second, func() error {
-			r := run(t, "awa-agent", "node", "list", "--agent", a.addr())
-			if !regexp.MustCompile(name + ` +` + host + ` +` + port).MatchString(r.out) {
-				return fmt.Errorf("the list is\n%s%s", r.out, r.errors)
+			r := program.Run(t, "awa-agent", "node", "list", "--agent", a.Addr())
+			if !regexp.MustCompile(name + ` +` + host + ` +` + port).MatchString(r.Out) {
+				return fmt.Errorf("the list is\n%s%s", r.Out, r.Errors)
 			}
 			return nil
 		})
 	}
-	at("127.0.0.1", a.port())
-	if r := run(t, "awa-agent", "node", "remove", name, "--agent", a.addr()); r.code != 0 {
+	at("127.0.0.1", a.Port())
+	if r := program.Run(t, "awa-agent", "node", "remove", name, "--agent", a.Addr()); r.Code != 0 {
 		t.Fatal(r)
 	}
-	if r := run(t, "awa-agent", "node", "add", name, "--agent", a.addr()); r.out != name+" is node 2 at "+name+
+	if r := program.Run(t, "awa-agent", "node", "add", name, "--agent", a.Addr()); r.Out != name+" is node 2 at "+name+
 		":25483 (change 3).\n" {
 		t.Fatal(r)
 	}
-	at("127.0.0.1", a.port())
+	at("127.0.0.1", a.Port())
 }
 
 // TestNode_maintain has a dead node under maintenance be not a problem, until it
@@ -195,15 +196,15 @@ func TestNode_maintain(t *testing.T) {
 	a := alone(t)
 	do := func(out, args string) {
 		t.Helper()
-		r := run(t, "awa-agent", append(strings.Fields(args), "--agent", a.addr())...)
-		if r.code != 0 || !regexp.MustCompile(out).MatchString(r.out) {
-			t.Fatalf("awa-agent %s: exit code %d with\n%s%swant\n%s", args, r.code, r.out, r.errors, out)
+		r := program.Run(t, "awa-agent", append(strings.Fields(args), "--agent", a.Addr())...)
+		if r.Code != 0 || !regexp.MustCompile(out).MatchString(r.Out) {
+			t.Fatalf("awa-agent %s: exit code %d with\n%s%swant\n%s", args, r.Code, r.Out, r.Errors, out)
 		}
 	}
 	check := func(out string) {
 		t.Helper()
-		if r := run(t, "check_awa", "-H", a.addr(), "-v"); !regexp.MustCompile(out).MatchString(r.out) {
-			t.Errorf("check_awa: exit code %d with\n%swant\n%s", r.code, r.out, out)
+		if r := program.Run(t, "check_awa", "-H", a.Addr(), "-v"); !regexp.MustCompile(out).MatchString(r.Out) {
+			t.Errorf("check_awa: exit code %d with\n%swant\n%s", r.Code, r.Out, out)
 		}
 	}
 	do(`change 2`, "node add db1 127.0.0.3 1 --label role=database")
@@ -219,7 +220,7 @@ func TestNode_maintain(t *testing.T) {
 	do(`db1 .* role=database\n$`, "node list")
 	check(`(?s)^AWA CRITICAL - db1 offline: `)
 	do(`change 6`, "node maintain db1 --for 1s")
-	for end := time.Now().Add(20 * time.Second); run(t, "check_awa", "-H", a.addr()).code != 2; {
+	for end := time.Now().Add(20 * time.Second); program.Run(t, "check_awa", "-H", a.Addr()).Code != 2; {
 		if time.Now().After(end) {
 			t.Fatal("a maintenance of one second does not end")
 		}
@@ -232,8 +233,8 @@ func TestNode_many(t *testing.T) {
 	a := alone(t)
 	for _, args := range []string{"db1 127.0.0.3 1 --label role=db --label rack=1", "db2 127.0.0.4 1 --label role=db",
 		"web1 127.0.0.5 1 --label rack=1"} {
-		r := run(t, "awa-agent", append([]string{"node", "add", "--agent", a.addr()}, strings.Fields(args)...)...)
-		if r.code != 0 {
+		r := program.Run(t, "awa-agent", append([]string{"node", "add", "--agent", a.Addr()}, strings.Fields(args)...)...)
+		if r.Code != 0 {
 			t.Fatal(r)
 		}
 	}
@@ -256,13 +257,13 @@ func TestNode_many(t *testing.T) {
 		{"remove web1 db1", 0, "Removed web1 (change 10).\nRemoved db1 (change 11).\n"},
 		{"remove --label role=db -o json", 0, "{\n  \"id\": 12\n}\n"},
 	} {
-		r := run(t, "awa-agent", append(append([]string{"node"}, strings.Fields(step.args)...), "--agent", a.addr())...)
-		out, want := at.ReplaceAllString(r.out, "until THEN"), step.out
+		r := program.Run(t, "awa-agent", append(append([]string{"node"}, strings.Fields(step.args)...), "--agent", a.Addr())...)
+		out, want := at.ReplaceAllString(r.Out, "until THEN"), step.out
 		if step.code != 0 {
-			out, want = r.errors, "awa-agent: "+step.out+"\n"
+			out, want = r.Errors, "awa-agent: "+step.out+"\n"
 		}
-		if r.code != step.code || out != want {
-			t.Fatalf("awa-agent node %s: exit code %d with\n%swant\n%s", step.args, r.code, out, want)
+		if r.Code != step.code || out != want {
+			t.Fatalf("awa-agent node %s: exit code %d with\n%swant\n%s", step.args, r.Code, out, want)
 		}
 	}
 }
@@ -299,15 +300,15 @@ func testChanges(t *testing.T, a *agent) {
 		"--since 8":   "",
 		"--since 999": "",
 	} {
-		r := run(t, "awa-agent", append(append([]string{"changes"}, strings.Fields(args)...), "--agent", a.addr())...)
-		out := strings.ReplaceAll(at.ReplaceAllString(r.out, "AT"), editorHere(t)+" from 127.0.0.1", "WHO")
-		if r.code != 0 || out != want || r.errors != "" {
-			t.Errorf("changes %s: exit code %d with\n%s%swant\n%s", args, r.code, out, r.errors, want)
+		r := program.Run(t, "awa-agent", append(append([]string{"changes"}, strings.Fields(args)...), "--agent", a.Addr())...)
+		out := strings.ReplaceAll(at.ReplaceAllString(r.Out, "AT"), editorHere(t)+" from 127.0.0.1", "WHO")
+		if r.Code != 0 || out != want || r.Errors != "" {
+			t.Errorf("changes %s: exit code %d with\n%s%swant\n%s", args, r.Code, out, r.Errors, want)
 		}
 	}
-	if r := run(t, "awa-agent", "changes", "--agent", a.addr()); strings.Count(r.out, "\n") != 8 ||
-		!strings.Contains(r.out, "CREATE  n1: node 1 at "+a.addr()+"  (agent n1)\n") {
-		t.Errorf("all changes: %d\n%s", r.code, r.out)
+	if r := program.Run(t, "awa-agent", "changes", "--agent", a.Addr()); strings.Count(r.Out, "\n") != 8 ||
+		!strings.Contains(r.Out, "CREATE  n1: node 1 at "+a.Addr()+"  (agent n1)\n") {
+		t.Errorf("all changes: %d\n%s", r.Code, r.Out)
 	}
 }
 
@@ -316,33 +317,33 @@ func TestChanges_follow(t *testing.T) {
 	t.Parallel()
 	a := alone(t)
 	f := newAgent(t, "follower")
-	lines := &logBook{}
-	f.spawn([]string{"changes", "--follow", "-o", "json", "--agent", a.addr()}, func(cmd *exec.Cmd) { cmd.Stdout = lines })
-	first := lines.wait(t, 20*time.Second, func(l logLine) bool { return l.Addr == a.addr() }, f.ended)
+	lines := &program.Log{}
+	f.Spawn([]string{"changes", "--follow", "-o", "json", "--agent", a.Addr()}, func(cmd *exec.Cmd) { cmd.Stdout = lines })
+	first := lines.Wait(t, 20*time.Second, func(l program.LogLine) bool { return l.Addr == a.Addr() }, f.Ended)
 	if first.Addr == "" {
-		t.Fatalf("it ended: %s", f.log)
+		t.Fatalf("it ended: %s", f.Log)
 	}
-	if r := run(t, "awa-agent", "node", "add", "n2", "127.0.0.2", "--agent", a.addr()); r.code != 0 {
+	if r := program.Run(t, "awa-agent", "node", "add", "n2", "127.0.0.2", "--agent", a.Addr()); r.Code != 0 {
 		t.Fatal(r)
 	}
-	lines.wait(t, 20*time.Second, func(l logLine) bool { return l.Addr == "127.0.0.2:25483" }, f.ended)
-	a.kill() // as for an upgrade
+	lines.Wait(t, 20*time.Second, func(l program.LogLine) bool { return l.Addr == "127.0.0.2:25483" }, f.Ended)
+	a.Kill() // as for an upgrade
 	testaid.Await(t, 20*time.Second, func() error {
-		if !strings.HasSuffix(f.log.String(), ". Asking again until it answers.\n") {
-			return fmt.Errorf("it says %q", f.log)
+		if !strings.HasSuffix(f.Log.String(), ". Asking again until it answers.\n") {
+			return fmt.Errorf("it says %q", f.Log)
 		}
 		return nil
 	})
-	a.start()
+	a.Start()
 	testaid.Await(t, 20*time.Second, func() error {
-		if r := run(t, "awa-agent", "node", "add", "n3", "127.0.0.3", "--agent", a.addr()); r.code != 0 {
-			return errors.New(r.errors)
+		if r := program.Run(t, "awa-agent", "node", "add", "n3", "127.0.0.3", "--agent", a.Addr()); r.Code != 0 {
+			return errors.New(r.Errors)
 		}
 		return nil
 	})
-	lines.wait(t, 20*time.Second, func(l logLine) bool { return l.Addr == "127.0.0.3:25483" }, f.ended)
-	if code := f.stop(syscall.SIGINT); code != 0 || strings.Count(f.log.String(), "\n") != 1 {
-		t.Errorf("exit code %d\n%s", code, f.log)
+	lines.Wait(t, 20*time.Second, func(l program.LogLine) bool { return l.Addr == "127.0.0.3:25483" }, f.Ended)
+	if code := f.Stop(syscall.SIGINT); code != 0 || strings.Count(f.Log.String(), "\n") != 1 {
+		t.Errorf("exit code %d\n%s", code, f.Log)
 	}
 }
 
@@ -357,15 +358,15 @@ func TestCommand_interrupted(t *testing.T) {
 	for args, more := range map[string]string{"node list": "", "backup x": "", "changes": "",
 		"node add n2 h": ": whether an edit was made is not known"} {
 		a := newAgent(t, "command")
-		a.spawn(append(strings.Fields(args), "--agent", ln.Addr().String()), nil)
+		a.Spawn(append(strings.Fields(args), "--agent", ln.Addr().String()), nil)
 		conn, err := ln.Accept()
 		if err != nil {
 			t.Fatal(err)
 		}
 		conn.Read(make([]byte, 1)) // its request is here
 		want := "awa-agent: interrupted before the agent answered" + more + "\n"
-		if code := a.stop(syscall.SIGINT); code != 1 || a.log.String() != want {
-			t.Errorf("awa-agent %s: exit code %d with\n%swant\n%s", args, code, a.log, want)
+		if code := a.Stop(syscall.SIGINT); code != 1 || a.Log.String() != want {
+			t.Errorf("awa-agent %s: exit code %d with\n%swant\n%s", args, code, a.Log, want)
 		}
 		conn.Close()
 	}
@@ -438,9 +439,9 @@ func TestCommand_wrong(t *testing.T) {
 	} {
 		t.Run(args, func(t *testing.T) {
 			t.Parallel()
-			r := runIn(t, dir, nil, "awa-agent", strings.Fields(args)...)
-			if text := "awa-agent: " + want.text + "\n"; r.code != want.code || r.out != "" || r.errors != text {
-				t.Errorf("exit code %d, want %d; on stdout %q; on stderr\n%swant\n%s", r.code, want.code, r.out, r.errors, text)
+			r := program.RunIn(t, dir, nil, "awa-agent", strings.Fields(args)...)
+			if text := "awa-agent: " + want.text + "\n"; r.Code != want.code || r.Out != "" || r.Errors != text {
+				t.Errorf("exit code %d, want %d; on stdout %q; on stderr\n%swant\n%s", r.Code, want.code, r.Out, r.Errors, text)
 			}
 		})
 	}

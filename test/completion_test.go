@@ -96,10 +96,10 @@ func (o offer) holds(t *testing.T, offered []string) {
 func completionAgent(t *testing.T) []string {
 	t.Helper()
 	a := newCluster(t, 1, "--my-name", "n1").agents[0]
-	if r := run(t, "awa-agent", "node", "add", "spare7", "127.0.0.7", "--agent", a.addr()); r.code != 0 {
+	if r := program.Run(t, "awa-agent", "node", "add", "spare7", "127.0.0.7", "--agent", a.Addr()); r.Code != 0 {
 		t.Fatal(r)
 	}
-	return []string{"AWA_AGENT=" + a.addr(), "PATH=" + filepath.Dir(program.Path("awa-agent")) + ":" + os.Getenv("PATH")}
+	return []string{"AWA_AGENT=" + a.Addr(), "PATH=" + filepath.Dir(program.Path("awa-agent")) + ":" + os.Getenv("PATH")}
 }
 
 // completionFolder is a folder to press the tab key in. Beside it is the home

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"are-we-alive/pkg/awatest/testaid"
+	"are-we-alive/test/program"
 )
 
 // TestConfigured_labels has the labels of a node follow its agent's configuration, beside
@@ -15,34 +16,34 @@ import (
 func TestConfigured_labels(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 1)
-	asked := c.agents[0].addr()
+	asked := c.agents[0].Addr()
 	a := newAgent(t, "db1", "--join", asked)
 	configured := func(text string) {
 		t.Helper()
-		if a.alive() {
-			a.kill()
+		if a.Alive() {
+			a.Kill()
 		}
-		write(t, filepath.Join(a.dir, "cluster_info.json"), text)
-		a.start()
+		write(t, filepath.Join(a.Dir, "cluster_info.json"), text)
+		a.Start()
 	}
 	listed := func(want string) {
 		t.Helper()
 		testaid.Await(t, 20*time.Second, func() error {
-			r := run(t, "awa-agent", "node", "list", "--agent", asked)
+			r := program.Run(t, "awa-agent", "node", "list", "--agent", asked)
 			line := "  " + want + "\n"
 			if strings.Contains(want, "*") {
 				line += "* set in the configuration of the node's agent\n"
 			}
-			if !strings.HasSuffix(r.out, line) {
-				return fmt.Errorf("the list is\n%s%swant at its end\n%s", r.out, r.errors, line)
+			if !strings.HasSuffix(r.Out, line) {
+				return fmt.Errorf("the list is\n%s%swant at its end\n%s", r.Out, r.Errors, line)
 			}
 			return nil
 		})
 	}
 	set := func(code int, want string, args ...string) {
 		t.Helper()
-		if r := run(t, "awa-agent", append([]string{"node", "set", "db1", "--agent", asked}, args...)...); r.code != code ||
-			!strings.HasPrefix(r.out+r.errors, want) {
+		if r := program.Run(t, "awa-agent", append([]string{"node", "set", "db1", "--agent", asked}, args...)...); r.Code != code ||
+			!strings.HasPrefix(r.Out+r.Errors, want) {
 			t.Errorf("node set %q: %+v, want %s", args, r, want)
 		}
 	}
@@ -75,27 +76,27 @@ func TestConfigured_labels(t *testing.T) {
 func TestConfigured_name(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 1)
-	asked := c.agents[0].addr()
+	asked := c.agents[0].Addr()
 	a := newAgent(t, "db1", "--join", asked)
-	a.start()
+	a.Start()
 	c.awaitNodes(2)
-	if r := run(t, "awa-agent", "node", "set", "db1", "--name", "web2", "--agent", asked); r.code != 0 {
+	if r := program.Run(t, "awa-agent", "node", "set", "db1", "--name", "web2", "--agent", asked); r.Code != 0 {
 		t.Fatal(r)
 	}
-	a.kill()
+	a.Kill()
 	// A sweep that is under way may still see it, and then it takes itself for a copy.
 	testaid.Await(t, 20*time.Second, func() error {
-		if r := run(t, "check_awa", "-H", asked, "--node", "web2"); r.code != 2 {
-			return fmt.Errorf("check_awa says %s", r.out)
+		if r := program.Run(t, "check_awa", "-H", asked, "--node", "web2"); r.Code != 2 {
+			return fmt.Errorf("check_awa says %s", r.Out)
 		}
 		return nil
 	})
-	a.at.Store(nil) // at another port
-	a.args = append(a.args, "--take-over")
-	a.start()
+	a.SetAddr(testaid.FreeAddr(t)) // at another port
+	a.Args = append(a.Args, "--take-over")
+	a.Start()
 	testaid.Await(t, 20*time.Second, func() error {
-		if !strings.Contains(a.log.String(), `"msg":"registered","name":"web2"`) {
-			return fmt.Errorf("its log is\n%s", a.log)
+		if !strings.Contains(a.Log.String(), `"msg":"registered","name":"web2"`) {
+			return fmt.Errorf("its log is\n%s", a.Log)
 		}
 		return nil
 	})
@@ -104,9 +105,9 @@ func TestConfigured_name(t *testing.T) {
 // changes are the lines of awa-agent changes.
 func (c *cluster) changes(asked string) []string {
 	c.t.Helper()
-	r := run(c.t, "awa-agent", "changes", "--agent", asked)
-	if r.code != 0 {
+	r := program.Run(c.t, "awa-agent", "changes", "--agent", asked)
+	if r.Code != 0 {
 		c.t.Fatal(r)
 	}
-	return strings.Split(strings.TrimSuffix(r.out, "\n"), "\n")
+	return strings.Split(strings.TrimSuffix(r.Out, "\n"), "\n")
 }

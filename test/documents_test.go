@@ -15,6 +15,7 @@ import (
 	"unicode"
 
 	"are-we-alive/packaging/manual"
+	"are-we-alive/test/program"
 )
 
 // maxReadme is the size of the README, which a stranger reads in a minute.
@@ -142,7 +143,7 @@ func TestDocuments_commands(t *testing.T) {
 	t.Parallel()
 	all := documents(t)
 	a := newCluster(t, 1, "--my-name", "web1", "--label", "role=database").agents[0]
-	env := []string{"AWA_AGENT=" + a.addr()}
+	env := []string{"AWA_AGENT=" + a.Addr()}
 	tried, unused := 0, map[string]bool{}
 	for place := range elsewhere {
 		unused[place] = true
@@ -179,8 +180,8 @@ func TestDocuments_commands(t *testing.T) {
 				if slices.Contains(args, "events") { // of a node that is on the list
 					args = strings.Split(strings.Replace(strings.Join(args, "\n"), "db1", "web1", 1), "\n")
 				}
-				if r := runIn(t, t.TempDir(), env, args[0], args[1:]...); r.code != 0 {
-					t.Errorf("%s: %s: exit code %d\n%s%s", place, line, r.code, r.out, r.errors)
+				if r := program.RunIn(t, t.TempDir(), env, args[0], args[1:]...); r.Code != 0 {
+					t.Errorf("%s: %s: exit code %d\n%s%s", place, line, r.Code, r.Out, r.Errors)
 				}
 			}
 		}

@@ -20,6 +20,7 @@ import (
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/awatest/testaid"
 	"are-we-alive/pkg/events"
+	"are-we-alive/test/program"
 )
 
 // eventLine is an event in awa-agent events -o json.
@@ -31,11 +32,11 @@ type eventLine struct {
 // eventsOf returns what an agent says of a node, as "event: why".
 func (a *agent) eventsOf(node string) (lines []string) {
 	a.t.Helper()
-	r := run(a.t, "awa-agent", "events", "--agent", a.addr(), "--key-file", "", "--node", node, "-o", "json")
-	if r.code != 0 && !strings.Contains(r.errors, "the list has no node "+node) { // one that was removed has no events yet
+	r := program.Run(a.t, "awa-agent", "events", "--agent", a.Addr(), "--key-file", "", "--node", node, "-o", "json")
+	if r.Code != 0 && !strings.Contains(r.Errors, "the list has no node "+node) { // one that was removed has no events yet
 		a.t.Fatal(r)
 	}
-	for line := range strings.Lines(r.out) {
+	for line := range strings.Lines(r.Out) {
 		var e eventLine
 		if err := json.Unmarshal([]byte(line), &e); err != nil {
 			a.t.Fatalf("%s: %v", line, err)
@@ -169,7 +170,7 @@ func (c *cluster) witnesses(victim *agent) *witnesses {
 	for _, a := range c.agents {
 		if a != victim {
 			w.all = append(w.all, a)
-			w.before[a] = len(a.eventsOf(victim.name))
+			w.before[a] = len(a.eventsOf(victim.Name))
 		}
 	}
 	return w
@@ -188,14 +189,14 @@ func (w *witnesses) wantBut(words string, lines ...string) {
 	said := map[*agent]int{}
 	testaid.Await(w.t, 30*time.Second, func() error {
 		for _, a := range w.all {
-			all := slices.Clone(a.eventsOf(w.victim.name)[w.before[a]:])
+			all := slices.Clone(a.eventsOf(w.victim.Name)[w.before[a]:])
 			said[a] = len(all)
 			for i := range all { // a ping may have been under way when it was killed
 				all[i] = strings.Replace(all[i], "reply: connection reset by peer",
 					"the host answers, its agent is not running (connection refused)", 1)
 			}
 			if all = slices.DeleteFunc(all, allowed); !slices.Equal(all, lines) {
-				return fmt.Errorf("%s says of %s\n%s\nwant\n%s", a.name, w.victim.name, strings.Join(all, "\n"),
+				return fmt.Errorf("%s says of %s\n%s\nwant\n%s", a.Name, w.victim.Name, strings.Join(all, "\n"),
 					strings.Join(lines, "\n"))
 			}
 		}
@@ -218,48 +219,48 @@ func TestEvents(t *testing.T) {
 	w := c.witnesses(victim)
 	const refused = "offline: the host answers, its agent is not running (connection refused), 1 other does not see it either"
 
-	victim.kill()
+	victim.Kill()
 	w.want(refused)
-	told.await(20*time.Second, victim.name+" offline")
-	victim.start()
+	told.await(20*time.Second, victim.Name+" offline")
+	victim.Start()
 	w.want("restarted: its agent was restarted")
-	told.await(20*time.Second, victim.name+" restarted")
+	told.await(20*time.Second, victim.Name+" restarted")
 
-	victim.signal(syscall.SIGTERM)
-	victim.wait(20 * time.Second)
+	victim.Signal(syscall.SIGTERM)
+	victim.Wait(20 * time.Second)
 	w.want("stopped: by a signal", "offline: its agent was stopped (by a signal), 1 other does not see it either")
-	told.await(20*time.Second, victim.name+" offline")
-	if r := run(t, "check_awa", "-H", others[0].addr(), "-k", "", "--stopped-state", "ok"); r.code != 0 ||
-		!strings.Contains(r.out, victim.name+" offline: agent stopped ") {
+	told.await(20*time.Second, victim.Name+" offline")
+	if r := program.Run(t, "check_awa", "-H", others[0].Addr(), "-k", "", "--stopped-state", "ok"); r.Code != 0 ||
+		!strings.Contains(r.Out, victim.Name+" offline: agent stopped ") {
 		t.Errorf("check_awa: %+v", r)
 	}
-	if r := run(t, "check_awa", "-H", others[0].addr(), "-k", ""); r.code != 2 ||
-		!strings.Contains(r.out, victim.name+" offline: agent stopped ") {
+	if r := program.Run(t, "check_awa", "-H", others[0].Addr(), "-k", ""); r.Code != 2 ||
+		!strings.Contains(r.Out, victim.Name+" offline: agent stopped ") {
 		t.Errorf("check_awa: %+v", r)
 	}
-	victim.start()
+	victim.Start()
 	w.want("restarted: its agent was restarted")
-	told.await(20*time.Second, victim.name+" restarted")
+	told.await(20*time.Second, victim.Name+" restarted")
 
 	victim = others[0] // so that none is flapping
 	w = c.witnesses(victim)
-	victim.signal(syscall.SIGSTOP)
+	victim.Signal(syscall.SIGSTOP)
 	w.want("offline: reply: no answer within 1s, 1 other does not see it either")
-	told.await(20*time.Second, victim.name+" offline")
-	victim.signal(syscall.SIGCONT)
+	told.await(20*time.Second, victim.Name+" offline")
+	victim.Signal(syscall.SIGCONT)
 	w.wantBut("unreachable: ", "online") // it may answer one of them before the other
-	told.await(20*time.Second, victim.name+" online")
+	told.await(20*time.Second, victim.Name+" online")
 
 	for _, args := range [][]string{{"--for", "1h"}, {"--off"}} {
-		if r := run(t, "awa-agent", append([]string{"node", "maintain", victim.name, "--agent", w.all[0].addr(), "--key-file",
-			""}, args...)...); r.code != 0 {
+		if r := program.Run(t, "awa-agent", append([]string{"node", "maintain", victim.Name, "--agent", w.all[0].Addr(), "--key-file",
+			""}, args...)...); r.Code != 0 {
 			t.Fatal(r)
 		}
 		if args[0] == "--for" {
 			w.want("maintenance")
-			victim.kill()
+			victim.Kill()
 			w.want(refused)
-			victim.start()
+			victim.Start()
 			w.want("restarted: its agent was restarted")
 		} else {
 			w.want("maintenance_ended")
@@ -267,16 +268,16 @@ func TestEvents(t *testing.T) {
 	}
 	told.await(0) // nothing was told of it
 
-	other := newAgent(t, "a4", "--join", c.agents[0].addr())
-	other.start()
+	other := newAgent(t, "a4", "--join", c.agents[0].Addr())
+	other.Start()
 	c.awaitNodes(4)
-	if r := run(t, "awa-agent", "node", "remove", "a4", "--agent", c.agents[0].addr(), "--key-file", ""); r.code != 0 {
+	if r := program.Run(t, "awa-agent", "node", "remove", "a4", "--agent", c.agents[0].Addr(), "--key-file", ""); r.Code != 0 {
 		t.Fatal(r)
 	}
-	other.kill()
+	other.Kill()
 	testaid.Await(t, 20*time.Second, func() error {
 		all := w.all[0].eventsOf("a4")
-		want := []string{"joined: at " + other.addr(), "online", "removed"}
+		want := []string{"joined: at " + other.Addr(), "online", "removed"}
 		if len(all) == 3 && all[0] == want[1] { // seen by a sweep before its joining was written
 			want[0], want[1] = want[1], want[0]
 		}
@@ -340,8 +341,8 @@ func (c *fakeNodes) add() {
 	c.t.Cleanup(func() { s.Close() })
 	c.servers = append(c.servers, s)
 	_, port, _ := net.SplitHostPort(ln.Addr().String())
-	r := run(c.t, "awa-agent", "node", "add", name, "127.0.0.1", port, "--agent", c.of.addr(), "--key-file", "")
-	if r.code != 0 {
+	r := program.Run(c.t, "awa-agent", "node", "add", name, "127.0.0.1", port, "--agent", c.of.Addr(), "--key-file", "")
+	if r.Code != 0 {
 		c.t.Fatalf("%+v", r)
 	}
 }
@@ -359,7 +360,7 @@ func TestEvents_massDeath(t *testing.T) {
 	t.Parallel()
 	told := newNotices(t)
 	a := newAgent(t, "a1", "--first", "--on-event", told.program)
-	a.start()
+	a.Start()
 	(&cluster{t: t, agents: []*agent{a}}).awaitNodes(1)
 	c := newFakeNodes(t, a, 45)
 	told.await(0)
@@ -376,15 +377,15 @@ func TestEvents_massDeath(t *testing.T) {
 	} {
 		told.write(wild.text)
 		c.die(40+i, 41+i)
-		a.log.wait(t, 30*time.Second, func(l logLine) bool {
+		a.Log.Wait(t, 30*time.Second, func(l program.LogLine) bool {
 			return l.Msg == "running the on_event program" && strings.Contains(l.Text, fmt.Sprint("c", 41+i))
-		}, a.ended)
+		}, a.Ended)
 		t.Logf("a sweep takes %v with a handler that %s, and %v without", sweeps(t, a, 15), wild.name, calm)
-		a.signal(syscall.SIGHUP) // the one under way is not ended by that
+		a.Signal(syscall.SIGHUP) // the one under way is not ended by that
 		if wild.name == "forks and hangs" {
-			a.log.wait(t, 60*time.Second, func(l logLine) bool {
+			a.Log.Wait(t, 60*time.Second, func(l program.LogLine) bool {
 				return l.Msg == "people can't be notified" && strings.Contains(l.Error, "did not end within 30s")
-			}, a.ended)
+			}, a.Ended)
 		}
 	}
 }

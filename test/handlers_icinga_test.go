@@ -34,7 +34,7 @@ func TestHandlers_icinga(t *testing.T) {
 	}
 	s := newSite(t, siteNode{name: "web1", host: "10.0.0.1", label: "role=web"})
 	i := startIcinga(t, s)
-	s.agents["web1"].kill()
+	s.agents["web1"].Kill()
 	write(t, icingaConf+"/conf.d/handler.conf", fmt.Sprintf(`
 object ApiUser "awa" {
   password = "a\"b\\c$d&e"
@@ -62,9 +62,9 @@ for (n in range(%d)) {
 		t.Fatal("the head does not say how to copy the CA: ", err)
 	}
 	must(t, "sh", "-c", string(copies[1]))
-	s.agents["cache1"].kill()
+	s.agents["cache1"].Kill()
 	i.awaitPassive("cache1", 1, `AWA CRITICAL - cache1 is offline: the host answers, its agent is not running .*`)
-	s.agents["cache1"].start()
+	s.agents["cache1"].Start()
 	i.awaitPassive("cache1", 0, `AWA OK - cache1 is online: its agent was restarted`)
 	tryHandler(t, s, "cache1", "10.0.0.3", "icinga2")
 	i.awaitPassive("cache1", 0, `AWA OK - cache1 is online: test message`)

@@ -131,13 +131,13 @@ func tryHandler(t *testing.T, s *site, node, host, name string) {
 	t.Helper()
 	dir := t.TempDir()
 	config, err := json.Marshal(object{"my_name": node, "my_host": host, "listen": host, "key_file": s.keyFile,
-		"data_dir": s.agents[node].data(), "on_event": filepath.Join(handlerFolder, name)})
+		"data_dir": s.agents[node].Data(), "on_event": filepath.Join(handlerFolder, name)})
 	if err != nil {
 		t.Fatal(err)
 	}
 	write(t, filepath.Join(dir, "cluster_info.json"), string(config))
-	r := runIn(t, dir, []string{"LC_ALL=C"}, "awa-agent", "doctor", "--notify")
-	if !strings.Contains(strings.Join(strings.Fields(r.out), " "), name+" (on_event) has taken a test message: see") {
+	r := program.RunIn(t, dir, []string{"LC_ALL=C"}, "awa-agent", "doctor", "--notify")
+	if !strings.Contains(strings.Join(strings.Fields(r.Out), " "), name+" (on_event) has taken a test message: see") {
 		t.Errorf("%+v", r)
 	}
 }
@@ -318,7 +318,7 @@ define service {
     active_checks_enabled  0
 }
 `, "templates.cfg")
-	s.agents["web1"].kill()
+	s.agents["web1"].Kill()
 	s = handlerSite(t, "nagios", "command_file="+nagiosState+"/rw/nagios.cmd\n")
 	want := func(state, output string) {
 		t.Helper()
@@ -330,10 +330,10 @@ define service {
 			return err
 		})
 	}
-	s.agents["cache1"].kill()
+	s.agents["cache1"].Kill()
 	want("1", "AWA CRITICAL - cache1 is offline: the host answers, its agent is not running (connection refused), 1 other "+
 		"does not see it either")
-	s.agents["cache1"].start()
+	s.agents["cache1"].Start()
 	want("0", "AWA OK - cache1 is online: its agent was restarted")
 	tryHandler(t, s, "cache1", "10.0.0.3", "nagios")
 	want("0", "AWA OK - cache1 is online: test message")
@@ -439,14 +439,14 @@ func TestHandlers_mail(t *testing.T) {
 		"password secret\n")
 	s := handlerSite(t, "mail", "to=ops@example.org\nfrom=awa@example.org\nsendmail=/usr/bin/msmtp\n", "--notify-url",
 		"smtp://awa:secret@example.com:587/?from=awa@example.org&to=gone@example.org,+ops@example.org")
-	s.agents["cache1"].kill()
+	s.agents["cache1"].Kill()
 	mail("To: ops@example.org\n", "From: awa@example.org\n", "Subject: are-we-alive: cache1 offline: the host answers",
 		"\n\n2 of 3 nodes are online, as web1 sees it.\n", "  cache1 (10.0.0.3): offline, after ",
 		"\n    the host answers, its agent is not running (connection refused), 1 other does not see it either\n")
 	mail("To: ops@example.org\n", "<awa@example.org>\n", "Subject: cache1 is offline\n",
 		"\n\nThe host answers, its agent is not running (connection refused), 1 other does not see it either.\n",
 		"\n2 of 3 nodes are online.\n")
-	s.agents["cache1"].start()
+	s.agents["cache1"].Start()
 	mail("Subject: are-we-alive: cache1 restarted: its agent was restarted\n", "3 of 3 nodes are online")
 	mail("Subject: cache1 is back after ")
 
@@ -491,7 +491,7 @@ func TestHandlers_webhook(t *testing.T) {
 	go chat.ListenAndServe()
 	defer chat.Close()
 	s := handlerSite(t, "webhook", "url=http://127.0.0.1:8065/hooks/secret\n")
-	s.agents["cache1"].kill()
+	s.agents["cache1"].Kill()
 	want := "cache1 offline: the host answers, its agent is not running (connection refused), 1 other does not see it either " +
 		"(2 of 3 nodes are online)\nA part of this may have been sent before."
 	testaid.Await(t, 30*time.Second, func() error {

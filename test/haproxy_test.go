@@ -27,7 +27,7 @@ func TestCheck_haproxy(t *testing.T) {
 	s := newSiteWith(t, []string{"--web", ":25484"}, siteNode{name: "web1", host: "10.0.0.1", label: "role=web"})
 	for _, n := range []siteNode{{"web2", "10.0.0.2", "role=web"}, {"db1", "10.0.0.3", "role=db"}} {
 		a := newAgent(t, n.name, "--join", "10.0.0.1", "--key-file", s.keyFile, "--my-host", n.host, "--listen", n.host+":25483")
-		a.start()
+		a.Start()
 		s.agents[n.name] = a
 	}
 	s.awaitOK(t, "10.0.0.1", 3)
@@ -81,13 +81,13 @@ backend bare
 		})
 	}
 	want("cluster UP 200, databases UP 200, agent UP 200, options UP 200, agent_options UP 200, bare UP 200")
-	s.agents["web2"].kill()
+	s.agents["web2"].Kill()
 	want("cluster DOWN 503, databases UP 200, agent UP 200, options DOWN 503, agent_options UP 200, bare UP 200")
-	s.agents["db1"].kill()
+	s.agents["db1"].Kill()
 	want("cluster DOWN 503, databases DOWN 503, agent UP 200, options DOWN 503, agent_options UP 200, bare UP 200")
-	s.agents["db1"].start()
+	s.agents["db1"].Start()
 	want("cluster DOWN 503, databases UP 200, agent UP 200, options DOWN 503, agent_options UP 200, bare UP 200")
-	s.agents["web2"].start()
+	s.agents["web2"].Start()
 	want("cluster UP 200, databases UP 200, agent UP 200, options UP 200, agent_options UP 200, bare UP 200")
 
 	for query, line := range map[string]string{
@@ -110,7 +110,7 @@ backend bare
 			t.Errorf("/check%s: %s, %v, want %s", query, text, err, line)
 		}
 	}
-	s.agents["web1"].signal(syscall.SIGSTOP)
+	s.agents["web1"].Signal(syscall.SIGSTOP)
 	testaid.Await(t, 30*time.Second, func() error {
 		found, err := haproxyServers(dir + "/stats.sock")
 		if err == nil && strings.Contains(found, "UP") {
@@ -118,7 +118,7 @@ backend bare
 		}
 		return err
 	})
-	s.agents["web1"].signal(syscall.SIGCONT)
+	s.agents["web1"].Signal(syscall.SIGCONT)
 	want("cluster UP 200, databases UP 200, agent UP 200, options UP 200, agent_options UP 200, bare UP 200")
 }
 

@@ -19,28 +19,28 @@ func TestHostname(t *testing.T) {
 		return
 	}
 	key := filepath.Join(t.TempDir(), "cluster.key")
-	if r := run(t, "awa-agent", "key", "new", key); r.code != 0 {
+	if r := program.Run(t, "awa-agent", "key", "new", key); r.Code != 0 {
 		t.Fatal(r)
 	}
 	a := newAgent(t, "n1", "--first", "--key-file", key, "--my-host", "192.0.2.1", "--listen", "192.0.2.1")
-	a.start()
+	a.Start()
 	b := newAgent(t, "n2")
-	t.Chdir(b.dir)
+	t.Chdir(b.Dir)
 	if err := syscall.Mkfifo("named", 0o600); err != nil {
 		t.Fatal(err)
 	}
 	const name = "/proc/sys/kernel/hostname"
-	b.spawn(nil, func(cmd *exec.Cmd) {
+	b.Spawn(nil, func(cmd *exec.Cmd) {
 		agent := program.Path("awa-agent") + " run --log-format json --data-dir data --key-file " + key +
-			" --listen 192.0.2.2 --join " + a.addr()
+			" --listen 192.0.2.2 --join " + a.Addr()
 		cmd.Path, cmd.Args = "/bin/sh", []string{"sh", "-c", "echo localhost >" + name + "; (read x <named; echo 192.0.2.2 >" +
 			name + ") & exec " + agent}
 		cmd.SysProcAttr.Cloneflags = syscall.CLONE_NEWUTS
 	})
 	says := func(text string) {
 		t.Helper()
-		if l := b.log.wait(t, 30*time.Second, func(l logLine) bool { return l.Msg == text }, b.ended); l.Msg == "" {
-			t.Fatalf("it ended with\n%s", b.log)
+		if l := b.Log.Wait(t, 30*time.Second, func(l program.LogLine) bool { return l.Msg == text }, b.Ended); l.Msg == "" {
+			t.Fatalf("it ended with\n%s", b.Log)
 		}
 	}
 	says("this server has no host name yet, and joins when it has one")

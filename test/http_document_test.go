@@ -18,6 +18,7 @@ import (
 
 	"are-we-alive/packaging/manual"
 	"are-we-alive/pkg/awatest/testaid"
+	"are-we-alive/test/program"
 )
 
 // TestHTTPDocument sends the requests of docs/http-api.md to an agent, in their order, and compares
@@ -81,18 +82,18 @@ func newDocumentCluster(t *testing.T) *documentCluster {
 	for i, name := range []string{"web1", "web2", "db1"} {
 		how := []string{"--first", "--web", "127.0.0.1:0", "--watch", "1s"} // see awaitSweep
 		if i > 0 {
-			how = []string{"--join", d.agents[0].addr()}
+			how = []string{"--join", d.agents[0].Addr()}
 		}
 		a := newAgent(t, name, append(how, "--label", "role="+strings.TrimRight(name, "12"))...)
-		a.start()
+		a.Start()
 		d.agents = append(d.agents, a)
 		d.awaitNodes(i + 1)
-		inDocument = append(inDocument, a.addr(), fmt.Sprintf("10.0.0.%d:25483", i+1))
+		inDocument = append(inDocument, a.Addr(), fmt.Sprintf("10.0.0.%d:25483", i+1))
 	}
 	inDocument = append(inDocument, "127.0.0.1:1", "10.0.0.4:25483")
 	d.addresses = strings.NewReplacer(inDocument...)
 	a := d.agents[0]
-	d.web = a.log.wait(t, 30*time.Second, func(l logLine) bool { return l.Msg == "listening for Prometheus" }, a.ended).Addr
+	d.web = a.Log.Wait(t, 30*time.Second, func(l program.LogLine) bool { return l.Msg == "listening for Prometheus" }, a.Ended).Addr
 	d.awaitVoters(3)
 	return d
 }
@@ -134,7 +135,7 @@ func (d *documentCluster) send(text string) string {
 	if head, body = strings.TrimSuffix(head, "\n"), strings.TrimSuffix(body, "\n"); strings.HasPrefix(rest, "\n") {
 		head, body = "", strings.Trim(rest, "\n")
 	}
-	address := d.agents[0].addr()
+	address := d.agents[0].Addr()
 	if path, web := strings.CutPrefix(target, ":web"); web {
 		target, address = path, d.web
 	}

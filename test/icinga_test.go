@@ -65,7 +65,7 @@ func TestIcinga(t *testing.T) {
 	i.await(well)
 	i.checkExample()
 	i.checkEveryOption()
-	s.agents["db1"].kill()
+	s.agents["db1"].Kill()
 	const offline = `AWA CRITICAL - db1 offline: server up, agent not running`
 	const why = `agent not running`
 	down := icingaValues("0", "1", "null", "0", "1")
@@ -82,8 +82,8 @@ func TestIcinga(t *testing.T) {
 		{"hosts", "db1", 1, offline, "", down},
 		{"hosts", "db1.example.org", 1, offline, "", down},
 	})
-	s.agents["web1"].kill()
-	s.agents["web2"].kill()
+	s.agents["web1"].Kill()
+	s.agents["web2"].Kill()
 	const nobody = `AWA CRITICAL - no status: .*`
 	i.await([]icingaWant{
 		{"services", "web-cluster!awa", 2, nobody, "", nil},
@@ -94,7 +94,7 @@ func TestIcinga(t *testing.T) {
 			output: `AWA CRITICAL - no status: agent 10\.0\.0\.2:25483 refuses connections`},
 	})
 	for _, a := range s.agents {
-		a.start()
+		a.Start()
 	}
 	i.await(well)
 }
@@ -178,7 +178,7 @@ func (i *icinga) checkEveryOption() {
 			i.t.Errorf("of %s comes not %s but %s", o[0], o[1], line)
 		}
 	}
-	flags := regexp.MustCompile(`(?m)^  (?:-\w|    --[\w-]+)`).FindAllString(run(i.t, "check_awa", "-h").out, -1)
+	flags := regexp.MustCompile(`(?m)^  (?:-\w|    --[\w-]+)`).FindAllString(program.Run(i.t, "check_awa", "-h").Out, -1)
 	for _, f := range flags {
 		f = strings.TrimSpace(f)
 		if !slices.Contains([]string{"-o", "-V", "-h", "--color", "--watch", "--wait"}, f) && !strings.Contains(line, " "+f+" ") {

@@ -17,6 +17,7 @@ import (
 	"github.com/goccy/go-json"
 
 	"are-we-alive/pkg/awatest/testaid"
+	"are-we-alive/test/program"
 )
 
 // TestInfluxDB asks InfluxDB the questions of the document, once it has read what check_awa
@@ -28,17 +29,17 @@ func TestInfluxDB(t *testing.T) {
 	a1, a3 := c.agents[0], c.agents[2]
 	record := func() {
 		t.Helper()
-		r := run(t, "check_awa", "-o", "influx", "-H", a1.addr())
-		if r.code != 0 {
+		r := program.Run(t, "check_awa", "-o", "influx", "-H", a1.Addr())
+		if r.Code != 0 {
 			t.Fatal(r)
 		}
-		db.write(t, r.out)
+		db.write(t, r.Out)
 	}
 	record()
-	a3.kill()
+	a3.Kill()
 	record()
 	record()
-	a3.start()
+	a3.Start()
 	c.await(30*time.Second, func(a *agent) error { _, err := a.status(true); return err })
 	record()
 

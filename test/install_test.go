@@ -38,7 +38,7 @@ func TestInstall(t *testing.T) {
 	mustRun("make", "-C", clone, "install", "PREFIX="+prefix)
 	t.Setenv(program.EnvBin, filepath.Join(prefix, "bin"))
 	a := newCluster(t, 1).agents[0]
-	if r := run(t, "check_awa", "-H", a.addr()); r.code != 0 || !strings.HasPrefix(r.out, "AWA OK - 1 node online") {
+	if r := program.Run(t, "check_awa", "-H", a.Addr()); r.Code != 0 || !strings.HasPrefix(r.Out, "AWA OK - 1 node online") {
 		t.Errorf("check_awa says %+v", r)
 	}
 	holds(prefix+"/lib/systemd/system/awa-agent.service", "ExecStart="+prefix+"/bin/awa-agent run ")

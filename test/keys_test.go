@@ -3,6 +3,7 @@
 package test
 
 import (
+	"are-we-alive/test/program"
 	"os"
 	"path/filepath"
 	"strings"
@@ -13,7 +14,7 @@ import (
 func newKey(t *testing.T) string {
 	t.Helper()
 	file := filepath.Join(t.TempDir(), "key")
-	if r := run(t, "awa-agent", "key", "new", file); r.code != 0 {
+	if r := program.Run(t, "awa-agent", "key", "new", file); r.Code != 0 {
 		t.Fatal(r)
 	}
 	return lastLine(t, file)

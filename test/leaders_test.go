@@ -43,27 +43,27 @@ func TestEvents_leaderAndNode(t *testing.T) {
 			deaths[leader]++
 			deaths[node]++
 			pause := time.Duration(rand.Int64N(int64(3 * time.Second))) // from nothing seen to all told
-			node.kill()
+			node.Kill()
 			if dead := []*agent{node, leader}; round%2 == 0 {
 				<-time.After(pause)
-				leader.kill()
+				leader.Kill()
 				told.awaitAll(dead...)
-				node.start()
+				node.Start()
 			} else {
 				told.awaitAll(node)
-				node.start()
+				node.Start()
 				<-time.After(pause)
-				leader.kill()
+				leader.Kill()
 				told.awaitAll(leader)
 			}
-			leader.start()
+			leader.Start()
 			told.awaitAll()
 			_, all := told.known()
 			t.Logf("round %d: the leader died %v after the node had changed; people heard %d times what they knew", round+1,
 				pause.Round(time.Millisecond), twice+all)
 		}
 		for _, a := range c.agents {
-			a.kill()
+			a.Kill()
 		}
 		_, all := told.known()
 		twice += all
@@ -75,7 +75,7 @@ func (n *notices) awaitAll(agents ...*agent) {
 	n.t.Helper()
 	var want []string
 	for _, a := range agents {
-		want = append(want, a.name)
+		want = append(want, a.Name)
 	}
 	slices.Sort(want)
 	testaid.Await(n.t, time.Minute, func() error {

@@ -51,7 +51,7 @@ func TestNagios(t *testing.T) {
 		{"db1", "", "0", `AWA OK - .*db1.*`, nil},
 	}
 	n.await(well)
-	s.agents["web2"].kill()
+	s.agents["web2"].Kill()
 	n.await([]nagiosWant{
 		{"web-cluster", "Nodes", "2", `AWA CRITICAL - ` + offline + ` \(2 of 3 online\)`,
 			[]string{tableRow("web2", "Offline", "10.0.0.2:25483", "agent not running"), db1, web1}},
@@ -61,7 +61,7 @@ func TestNagios(t *testing.T) {
 		{"db1", "", "0", `AWA OK - .*db1.*`, nil},
 	})
 	n.awaitMail("PROBLEM", "CRITICAL", `AWA CRITICAL - `+offline+` \(2 of 3 online\)`)
-	s.agents["web2"].start()
+	s.agents["web2"].Start()
 	n.await(well)
 	n.awaitMail("RECOVERY", "OK", `AWA OK - 3 nodes online`)
 }

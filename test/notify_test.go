@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"are-we-alive/pkg/awatest/testaid"
+	"are-we-alive/test/program"
 )
 
 // TestEvents_broken has an on_event script that the system can't run. All agents say so when they start, and when they
@@ -27,24 +28,24 @@ func TestEvents_broken(t *testing.T) {
 	says := func(why string) {
 		t.Helper()
 		for _, a := range c.agents {
-			a.log.wait(t, 20*time.Second, func(l logLine) bool {
+			a.Log.Wait(t, 20*time.Second, func(l program.LogLine) bool {
 				return l.Msg == "people can't be notified" && strings.Contains(l.Error, why)
-			}, a.ended)
+			}, a.Ended)
 		}
 	}
 	says("does not begin with #!")
 	write(t, told.program, strings.ReplaceAll(string(works), "\n", "\r\n"))
 	for _, a := range c.agents {
-		a.signal(syscall.SIGHUP)
+		a.Signal(syscall.SIGHUP)
 	}
 	says("has Windows line ends")
 	c.awaitVoters(3)
 	_, others := c.awaitLeader("")
-	others[0].kill()
+	others[0].Kill()
 	testaid.Await(t, 30*time.Second, func() error {
-		if r := run(t, "check_awa", "-H", others[1].addr(), "-k", "", "-vv"); !strings.Contains(r.out, "NOT_NOTIFIED") ||
-			!strings.Contains(r.out, others[0].name+" offline") {
-			return errors.New(r.out)
+		if r := program.Run(t, "check_awa", "-H", others[1].Addr(), "-k", "", "-vv"); !strings.Contains(r.Out, "NOT_NOTIFIED") ||
+			!strings.Contains(r.Out, others[0].Name+" offline") {
+			return errors.New(r.Out)
 		}
 		return nil
 	})

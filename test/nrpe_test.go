@@ -29,9 +29,9 @@ func TestNRPE(t *testing.T) {
 	startNRPE(t, s)
 
 	awaitNRPE(t, s, 0, `AWA OK - 3 nodes online`)
-	s.agents["db1"].kill()
+	s.agents["db1"].Kill()
 	awaitNRPE(t, s, 2, `AWA CRITICAL - db1 offline: server up, agent not running \(2 of 3 online\)`)
-	s.agents["db1"].start()
+	s.agents["db1"].Start()
 	awaitNRPE(t, s, 0, `AWA OK - 3 nodes online`)
 
 	// So many nodes that die that their names would not go into one packet.
@@ -41,7 +41,7 @@ func TestNRPE(t *testing.T) {
 	awaitNRPE(t, s, 2, `AWA CRITICAL - 40 of 43 offline: agent not running on a-server-with-a-long-name.* and \d+ more`)
 
 	for _, a := range s.agents {
-		a.kill()
+		a.Kill()
 	}
 	awaitNRPE(t, s, 2, `AWA CRITICAL - no status: agent 127\.0\.0\.1:25483 refuses connections`)
 }
@@ -79,9 +79,9 @@ func awaitNRPE(t *testing.T, s *site, code int, line string) {
 	t.Helper()
 	want := regexp.MustCompile(`\A` + line + ` \| .*state=` + fmt.Sprint(code) + `;;;0;3\n\z`)
 	testaid.Await(t, 30*time.Second, func() error {
-		own := run(t, "check_awa", "-H", "127.0.0.1", "-t", "4", "-k", s.checkKey)
-		if own.code != code || !want.MatchString(own.out) || len(own.out) >= 1024 {
-			return fmt.Errorf("check_awa: %d with %d bytes: %s", own.code, len(own.out), own.out)
+		own := program.Run(t, "check_awa", "-H", "127.0.0.1", "-t", "4", "-k", s.checkKey)
+		if own.Code != code || !want.MatchString(own.Out) || len(own.Out) >= 1024 {
+			return fmt.Errorf("check_awa: %d with %d bytes: %s", own.Code, len(own.Out), own.Out)
 		}
 		for _, version := range [][]string{nil, {"-2"}} {
 			cmd := exec.CommandContext(t.Context(), nagiosPlugins+"/check_nrpe",
@@ -93,9 +93,9 @@ func awaitNRPE(t *testing.T, s *site, code int, line string) {
 			}
 			plain := func(s string) string { return volatile.ReplaceAllString(s, "$1=T") }
 			if got := cmd.ProcessState.ExitCode(); got != code ||
-				plain(strings.TrimSpace(string(out))) != plain(strings.TrimSpace(own.out)) {
-				return fmt.Errorf("check_nrpe %v: %d with\n%swhere check_awa gives %d with\n%s", version, got, out, own.code,
-					own.out)
+				plain(strings.TrimSpace(string(out))) != plain(strings.TrimSpace(own.Out)) {
+				return fmt.Errorf("check_nrpe %v: %d with\n%swhere check_awa gives %d with\n%s", version, got, out, own.Code,
+					own.Out)
 			}
 		}
 		return nil

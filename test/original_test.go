@@ -13,6 +13,7 @@ import (
 
 	"are-we-alive/pkg/api"
 	"are-we-alive/pkg/awatest/testaid"
+	"are-we-alive/test/program"
 )
 
 // TestOriginal has a client of the original program's kind (Ruby, SQLite)
@@ -29,7 +30,7 @@ func TestOriginal(t *testing.T) {
 		t.Helper()
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 		defer cancel()
-		out, err := exec.CommandContext(ctx, "ruby", "original/status_client.rb", "127.0.0.1", a.port(),
+		out, err := exec.CommandContext(ctx, "ruby", "original/status_client.rb", "127.0.0.1", a.Port(),
 			filepath.Join(dir, database)).CombinedOutput()
 		if err != nil {
 			t.Fatalf("%v\n%s", err, out)
@@ -41,8 +42,8 @@ func TestOriginal(t *testing.T) {
 		for _, r := range rows {
 			port := "1"
 			for _, a := range c.agents {
-				if a.name == r[0] {
-					port = a.port()
+				if a.Name == r[0] {
+					port = a.Port()
 				}
 			}
 			lines = append(lines, row(r[0], "127.0.0.1", port, r[1]))
@@ -51,16 +52,16 @@ func TestOriginal(t *testing.T) {
 	}
 	node := func(args ...string) {
 		t.Helper()
-		if r := run(t, "awa-agent", append(append([]string{"node"}, args...), "--agent",
-			c.agents[1].addr())...); r.code != 0 {
+		if r := program.Run(t, "awa-agent", append(append([]string{"node"}, args...), "--agent",
+			c.agents[1].Addr())...); r.Code != 0 {
 			t.Fatalf("awa-agent node %v: %+v", args, r)
 		}
 	}
 
 	all := table([2]string{"a1", "Online"}, [2]string{"a2", "Online"}, [2]string{"a3", "Online"})
 	for _, a := range c.agents {
-		if out := status(a, a.name); out != all {
-			t.Errorf("agent %s:\n%swant\n%s", a.name, out, all)
+		if out := status(a, a.Name); out != all {
+			t.Errorf("agent %s:\n%swant\n%s", a.Name, out, all)
 		}
 	}
 
@@ -70,7 +71,7 @@ func TestOriginal(t *testing.T) {
 	node("remove", "gone")
 	node("add", "dead", "127.0.0.1", "2")
 	node("set", "dead", "--name", "down", "--port", "1", "--label", "role=database")
-	c.agents[2].kill()
+	c.agents[2].Kill()
 	want := table([2]string{"a1", "Online"}, [2]string{"a2", "Online"}, [2]string{"a3", "Offline"},
 		[2]string{"down", "Offline"})
 	for _, database := range []string{"a1", "again"} {
@@ -93,7 +94,7 @@ func TestOriginal_server(t *testing.T) {
 	needRuby(t)
 	c := newCluster(t, 2)
 	port := freePort(t)
-	cmd := exec.Command("ruby", "original/server.rb", "old1", port, c.agents[1].addr())
+	cmd := exec.Command("ruby", "original/server.rb", "old1", port, c.agents[1].Addr())
 	var log testaid.Log
 	cmd.Stderr = &log
 	if err := cmd.Start(); err != nil {
@@ -107,18 +108,18 @@ func TestOriginal_server(t *testing.T) {
 	defer client.Close()
 	for i, change := range []string{"", "first", "second"} {
 		if change != "" {
-			r := run(t, "awa-agent", "node", "set", "old1", "--label", "seen="+change, "--agent", c.agents[0].addr())
-			if r.code != 0 {
-				t.Fatal(r.errors)
+			r := program.Run(t, "awa-agent", "node", "set", "old1", "--label", "seen="+change, "--agent", c.agents[0].Addr())
+			if r.Code != 0 {
+				t.Fatal(r.Errors)
 			}
 		}
 		testaid.Await(t, 30*time.Second, func() error {
-			r := run(t, "check_awa", "-H", c.agents[0].addr(), "-o", "table")
-			if !strings.Contains(r.out, "old1") || !strings.Contains(r.out, "original program") || r.code != 0 {
-				return fmt.Errorf("check_awa says %s%s", r.out, log.String())
+			r := program.Run(t, "check_awa", "-H", c.agents[0].Addr(), "-o", "table")
+			if !strings.Contains(r.Out, "old1") || !strings.Contains(r.Out, "original program") || r.Code != 0 {
+				return fmt.Errorf("check_awa says %s%s", r.Out, log.String())
 			}
 			self, err := client.Ping(t.Context(), "127.0.0.1:"+port, true)
-			ours, oursErr := client.Ping(t.Context(), c.agents[0].addr(), true)
+			ours, oursErr := client.Ping(t.Context(), c.agents[0].Addr(), true)
 			if err != nil || oursErr != nil || self.State != ours.State {
 				return fmt.Errorf("change %d: it has state %d, the agent %d (%v, %v)", i, self.State, ours.State, err, oursErr)
 			}
@@ -127,9 +128,9 @@ func TestOriginal_server(t *testing.T) {
 	}
 	cmd.Process.Kill()
 	cmd.Wait()
-	r := run(t, "check_awa", "-H", c.agents[0].addr())
-	if r.code != 2 || !strings.Contains(r.out, "old1 offline: server up, agent not running") {
-		t.Errorf("exit code %d: %s", r.code, r.out)
+	r := program.Run(t, "check_awa", "-H", c.agents[0].Addr())
+	if r.Code != 2 || !strings.Contains(r.Out, "old1 offline: server up, agent not running") {
+		t.Errorf("exit code %d: %s", r.Code, r.Out)
 	}
 }
 

@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"are-we-alive/pkg/awatest/testaid"
+	"are-we-alive/test/program"
 )
 
 // envOwnHost tells a test that it has a host of its own.
@@ -164,7 +165,7 @@ func newSiteWith(t *testing.T, args []string, nodes ...siteNode) *site {
 	s := &site{agents: map[string]*agent{}, keyFile: filepath.Join(dir, "cluster.key"),
 		checkKey: filepath.Join(dir, "check.key")}
 	for _, args := range [][]string{{"new", s.keyFile}, {"check", "--key-file", s.keyFile, s.checkKey}} {
-		if r := run(t, "awa-agent", append([]string{"key"}, args...)...); r.code != 0 {
+		if r := program.Run(t, "awa-agent", append([]string{"key"}, args...)...); r.Code != 0 {
 			t.Fatal(r)
 		}
 	}
@@ -174,8 +175,8 @@ func newSiteWith(t *testing.T, args []string, nodes ...siteNode) *site {
 			how = []string{"--join", nodes[0].host}
 		}
 		a := newAgent(t, n.name, append(how, "--key-file", s.keyFile, "--my-host", n.host, "--listen", n.host+":25483")...)
-		a.args = append(a.args, args...)
-		a.start()
+		a.Args = append(a.Args, args...)
+		a.Start()
 		s.agents[n.name] = a
 		s.awaitOK(t, n.host, i+1) // one after the other, so that their ids are in this order
 	}
@@ -189,9 +190,9 @@ func newSiteWith(t *testing.T, args []string, nodes ...siteNode) *site {
 func (s *site) awaitOK(t *testing.T, host string, nodes int) {
 	t.Helper()
 	testaid.Await(t, 30*time.Second, func() error {
-		r := run(t, "check_awa", "-H", host, "-k", s.checkKey)
-		if r.code != 0 || !strings.HasPrefix(r.out, fmt.Sprintf("AWA OK - %d node", nodes)) {
-			return errors.New(r.out)
+		r := program.Run(t, "check_awa", "-H", host, "-k", s.checkKey)
+		if r.Code != 0 || !strings.HasPrefix(r.Out, fmt.Sprintf("AWA OK - %d node", nodes)) {
+			return errors.New(r.Out)
 		}
 		return nil
 	})
@@ -200,7 +201,7 @@ func (s *site) awaitOK(t *testing.T, host string, nodes int) {
 // node runs awa-agent node.
 func (s *site) node(t *testing.T, args ...string) {
 	t.Helper()
-	if r := run(t, "awa-agent", append(append([]string{"node"}, args...), "--key-file", s.keyFile)...); r.code != 0 {
-		t.Fatalf("awa-agent node %v: %s", args, r.errors)
+	if r := program.Run(t, "awa-agent", append(append([]string{"node"}, args...), "--key-file", s.keyFile)...); r.Code != 0 {
+		t.Fatalf("awa-agent node %v: %s", args, r.Errors)
 	}
 }

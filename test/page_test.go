@@ -20,6 +20,7 @@ import (
 	"github.com/chromedp/chromedp"
 
 	"are-we-alive/pkg/awatest/testaid"
+	"are-we-alive/test/program"
 )
 
 // browser is a Chromium with one tab.
@@ -174,7 +175,7 @@ func pageCluster(t *testing.T, n int) (c *cluster, address string) {
 	t.Helper()
 	c = newCluster(t, n, "--web", "127.0.0.1:0")
 	a := c.agents[0]
-	line := a.log.wait(t, 30*time.Second, func(l logLine) bool { return l.Msg == "listening for Prometheus" }, a.ended)
+	line := a.Log.Wait(t, 30*time.Second, func(l program.LogLine) bool { return l.Msg == "listening for Prometheus" }, a.Ended)
 	return c, "http://" + line.Addr + "/"
 }
 
@@ -194,8 +195,8 @@ func TestPage_browser(t *testing.T) {
 		{"node", "set", "a2", "--label", "owner=" + evil},
 		{"node", "maintain", "a2", "--for", "1h", "--reason", evil},
 	} {
-		if r := run(t, "awa-agent", append(args, "--agent", a1.addr())...); r.code != 0 {
-			t.Fatal(r.errors)
+		if r := program.Run(t, "awa-agent", append(args, "--agent", a1.Addr())...); r.Code != 0 {
+			t.Fatal(r.Errors)
 		}
 	}
 	b := openBrowser(t)
@@ -203,7 +204,7 @@ func TestPage_browser(t *testing.T) {
 	b.do(chromedp.EmulateViewport(1280, 900), chromedp.Navigate(address)) // wide enough for the labels
 	b.shows("2 nodes online, 1 in maintenance", "Changes of the list", "owner=")
 
-	a3.kill()
+	a3.Kill()
 	b.shows("a3 is offline", "a3: agent not running", "a3 is offline after")
 	if title := evaluate[string](b, "document.title"); title != "a3 is offline" {
 		t.Errorf("the title is %s", title)
@@ -225,7 +226,7 @@ func TestPage_browser(t *testing.T) {
 	// By keyboard: the first thing to reach has it stay as it is.
 	b.do(chromedp.Navigate(address), chromedp.KeyEvent("\t"), chromedp.KeyEvent("\r"))
 	b.shows("refresh again")
-	a3.start()
+	a3.Start()
 	b.do(chromedp.Navigate(address))
 	b.shows("2 nodes online, 1 in maintenance")
 
@@ -267,7 +268,7 @@ func (b *browser) keep(name string, take chromedp.Action[[]byte]) {
 func TestPage_text(t *testing.T) {
 	t.Parallel()
 	c, address := pageCluster(t, 2)
-	c.agents[1].kill()
+	c.agents[1].Kill()
 	var page []byte
 	testaid.Await(t, 30*time.Second, func() (err error) {
 		if page, err = getPage(address); err == nil && !strings.Contains(string(page), "a2 is offline") {

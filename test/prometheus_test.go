@@ -22,6 +22,7 @@ import (
 	"time"
 
 	"are-we-alive/pkg/awatest/testaid"
+	"are-we-alive/test/program"
 )
 
 // promFiles holds the shipped files.
@@ -71,7 +72,7 @@ func TestPrometheus(t *testing.T) {
 	}
 	// A node that never answers, under maintenance, at an IPv6 address.
 	for _, args := range [][]string{{"add", "spare", "::1", "1"}, {"maintain", "spare", "--for", "1h"}} {
-		if r := run(t, "awa-agent", append(append([]string{"node"}, args...), "--agent", web2.addr())...); r.code != 0 {
+		if r := program.Run(t, "awa-agent", append(append([]string{"node"}, args...), "--agent", web2.Addr())...); r.Code != 0 {
 			t.Fatal(r)
 		}
 	}
@@ -84,13 +85,13 @@ func TestPrometheus(t *testing.T) {
 	online := map[string]string{}
 	for _, a := range c.agents {
 		for _, node := range []string{"web1", "web2", "db1"} {
-			online[a.name+" "+node] = "1"
+			online[a.Name+" "+node] = "1"
 		}
-		online[a.name+" spare"] = "0"
+		online[a.Name+" spare"] = "0"
 	}
 	p.await(t, targets, online, nil)
 
-	web1.kill()
+	web1.Kill()
 	targets["web1"] = target{targets["web1"].url, "down"}
 	dead := maps.Clone(online)
 	for k := range dead {
@@ -104,7 +105,7 @@ func TestPrometheus(t *testing.T) {
 	p.await(t, targets, dead, []string{"AwaNodeOffline web1"})
 	p.dashboard(t)
 
-	web1.start()
+	web1.Start()
 	targets["web1"] = target{targets["web1"].url, "up"}
 	p.await(t, targets, online, nil)
 }
@@ -171,12 +172,12 @@ func webCluster(t *testing.T) (c *cluster, hosts string) {
 		host := fmt.Sprint(network, i+1)
 		how := []string{"--first"}
 		if i > 0 {
-			how = []string{"--join", c.agents[0].addr()}
+			how = []string{"--join", c.agents[0].Addr()}
 		}
 		a := newAgent(t, name, append(how, "--my-host", host, "--web", host)...)
 		at := net.JoinHostPort(host, "0")
-		a.at.Store(&at)
-		a.start()
+		a.SetAddr(at)
+		a.Start()
 		c.agents = append(c.agents, a)
 		c.awaitNodes(i + 1)
 		if i < 2 {
@@ -196,7 +197,7 @@ func webCluster(t *testing.T) (c *cluster, hosts string) {
 
 // webAddr is where an agent of webCluster listens for Prometheus.
 func webAddr(a *agent) string {
-	host, _, err := net.SplitHostPort(a.addr())
+	host, _, err := net.SplitHostPort(a.Addr())
 	if err != nil {
 		a.t.Fatal(err)
 	}

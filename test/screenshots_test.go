@@ -23,14 +23,14 @@ func TestScreenshots(t *testing.T) {
 	t.Parallel()
 	c, address := pictured(t)
 	w := newWindow(t, 100, 24)
-	w.types(fmt.Sprintf("clear; exec %s --watch=1 -H %s", program.Path("check_awa"), c.agents[1].addr()), "Enter")
+	w.types(fmt.Sprintf("clear; exec %s --watch=1 -H %s", program.Path("check_awa"), c.agents[1].Addr()), "Enter")
 	w.shows(`^AWA OK - 6 nodes online`)
-	if r := run(t, "awa-agent", "node", "maintain", "mail1", "--for", "2h", "--reason", "new disk", "--agent",
-		c.agents[0].addr()); r.code != 0 {
+	if r := program.Run(t, "awa-agent", "node", "maintain", "mail1", "--for", "2h", "--reason", "new disk", "--agent",
+		c.agents[0].Addr()); r.Code != 0 {
 		t.Fatal(r)
 	}
-	c.agents[3].kill() // db1
-	c.agents[5].kill() // mail1
+	c.agents[3].Kill() // db1
+	c.agents[5].Kill() // mail1
 	b := openBrowser(t)
 	b.do(chromedp.EmulateViewport(1200, 760), chromedp.Navigate(address))
 	b.shows("db1 is offline", "db1: agent not running", "new disk", "db1, mail1 are offline")
@@ -52,23 +52,23 @@ func pictured(t *testing.T) (c *cluster, address string) {
 		host := fmt.Sprintf("127.10.0.%d", i+1)
 		how := []string{"--first"}
 		if i > 0 {
-			how = []string{"--join", c.agents[0].addr()}
+			how = []string{"--join", c.agents[0].Addr()}
 		}
 		a := newAgent(t, name, append(how, "--my-host", host, "--web", host+":0")...)
 		at := net.JoinHostPort(host, "0")
-		a.at.Store(&at)
-		a.start()
+		a.SetAddr(at)
+		a.Start()
 		c.agents = append(c.agents, a)
 		c.awaitNodes(i + 1)
-		r := run(t, "awa-agent", "node", "set", name, "--label", "role="+strings.TrimRight(name, "0123456789"), "--label",
-			fmt.Sprintf("rack=r%d", i%3+1), "--agent", c.agents[0].addr())
-		if r.code != 0 {
+		r := program.Run(t, "awa-agent", "node", "set", name, "--label", "role="+strings.TrimRight(name, "0123456789"), "--label",
+			fmt.Sprintf("rack=r%d", i%3+1), "--agent", c.agents[0].Addr())
+		if r.Code != 0 {
 			t.Fatal(r)
 		}
 	}
 	c.awaitVoters(5)
 	a := c.agents[1]
-	line := a.log.wait(t, 30*time.Second, func(l logLine) bool { return l.Msg == "listening for Prometheus" }, a.ended)
+	line := a.Log.Wait(t, 30*time.Second, func(l program.LogLine) bool { return l.Msg == "listening for Prometheus" }, a.Ended)
 	return c, "http://" + line.Addr + "/"
 }
 

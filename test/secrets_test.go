@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"are-we-alive/pkg/awatest/testaid"
+	"are-we-alive/test/program"
 )
 
 // secretWord is in all URLs and passwords of TestSecrets, and nowhere else.
@@ -52,31 +53,31 @@ func TestSecrets(t *testing.T) {
 			"smtp://ops:"+secretWord+"@"+at+"/?from=a@example.org&to=b@example.org")
 	}
 	installHandlers(t, "url=http://"+services[0]+"/"+secretWord+"\nuser=awa\npassword="+secretWord+"\n")
-	var all []patient
+	var all []server
 	for i := range 3 {
 		settings := map[string]any{"first": true, "notify": urls, "heartbeat_url": "http://" + services[0] + "/" + secretWord,
 			"on_event": handlerFolder + "/webhook", "web": "127.0.0.1:0",
 			"log_level": "debug"}
 		if i > 0 {
 			delete(settings, "first")
-			settings["join"] = all[0].addr()
+			settings["join"] = all[0].Addr()
 		}
-		all = append(all, newPatient(t, fmt.Sprint("a", i+1), settings))
-		if err := os.Chmod(filepath.Join(all[i].dir, "cluster_info.json"), 0o600); err != nil {
+		all = append(all, newServer(t, fmt.Sprint("a", i+1), settings))
+		if err := os.Chmod(filepath.Join(all[i].Dir, "cluster_info.json"), 0o600); err != nil {
 			t.Fatal(err)
 		}
 		all[i].begin()
 	}
 	(&cluster{t: t, agents: []*agent{all[0].agent, all[1].agent, all[2].agent}}).awaitVoters(3)
 	c := &cluster{t: t, agents: []*agent{all[0].agent, all[1].agent}}
-	all[2].kill()
+	all[2].Kill()
 	leader, _ := c.awaitLeader("a3")
 
 	says := func(parts ...string) {
 		t.Helper()
 		testaid.Await(t, time.Minute, func() error {
 			for _, part := range parts {
-				if !strings.Contains(leader.log.String(), part) {
+				if !strings.Contains(leader.Log.String(), part) {
 					return fmt.Errorf("the log of the leader has no %q", part)
 				}
 			}
@@ -87,45 +88,45 @@ func TestSecrets(t *testing.T) {
 	for _, at := range services {
 		says("ntfy://"+at+"/…", "gotify://"+at+"/…", "generic://"+at+"/…", "mattermost://"+at+"/…", "smtp://"+at+"/…")
 	}
-	alone := newPatient(t, "b1", map[string]any{"first": true, "heartbeat_url": "http://" + services[1] + "/" + secretWord})
+	alone := newServer(t, "b1", map[string]any{"first": true, "heartbeat_url": "http://" + services[1] + "/" + secretWord})
 	alone.begin()
-	alone.log.wait(t, time.Minute, func(l logLine) bool { return strings.Contains(l.Msg, "heartbeat_url") }, alone.ended)
+	alone.Log.Wait(t, time.Minute, func(l program.LogLine) bool { return strings.Contains(l.Msg, "heartbeat_url") }, alone.Ended)
 	testaid.Await(t, time.Minute, func() error {
-		if r := run(t, "check_awa", "-H", leader.addr(), "-k", "", "-vv"); !strings.Contains(r.out, "cannot notify people") {
+		if r := program.Run(t, "check_awa", "-H", leader.Addr(), "-k", "", "-vv"); !strings.Contains(r.Out, "cannot notify people") {
 			return fmt.Errorf("%+v", r)
 		}
 		return nil
 	})
 
-	texts := map[string]string{"log of b1": alone.log.String()}
+	texts := map[string]string{"log of b1": alone.Log.String()}
 	document, err := os.ReadFile("../docs/http-api.md")
 	if err != nil {
 		t.Fatal(err)
 	}
 	for _, p := range all[:2] {
-		texts["log of "+p.name] = p.log.String()
+		texts["log of "+p.Name] = p.Log.String()
 		for _, call := range append(regexp.MustCompile(`(?m)^GET /\S*`).FindAllString(string(document), -1), "GET /v1/notified") {
 			b, err := p.get(strings.TrimPrefix(call, "GET "))
-			texts[call+" of "+p.name] = fmt.Sprint(string(b), err)
+			texts[call+" of "+p.Name] = fmt.Sprint(string(b), err)
 		}
-		web := p.log.wait(t, 30*time.Second, func(l logLine) bool { return l.Msg == "listening for Prometheus" }, p.ended).Addr
+		web := p.Log.Wait(t, 30*time.Second, func(l program.LogLine) bool { return l.Msg == "listening for Prometheus" }, p.Ended).Addr
 		for _, path := range []string{"/", "/metrics", "/sd", "/check", "/healthz"} {
-			texts[path+" of "+p.name] = must(t, "curl", "--silent", "--show-error", "http://"+web+path)
+			texts[path+" of "+p.Name] = must(t, "curl", "--silent", "--show-error", "http://"+web+path)
 		}
 	}
 	p := all[0]
 	command := func(args ...string) {
-		r := runIn(t, p.dir, []string{"LC_ALL=C.UTF-8"}, args[0], args[1:]...)
-		texts[strings.Join(args, " ")] = r.out + r.errors
+		r := program.RunIn(t, p.Dir, []string{"LC_ALL=C.UTF-8"}, args[0], args[1:]...)
+		texts[strings.Join(args, " ")] = r.Out + r.Errors
 	}
 	for _, format := range []string{"nagios", "json", "table", "influx"} {
-		command("check_awa", "-H", p.addr(), "-k", "", "-vv", "-o", format)
+		command("check_awa", "-H", p.Addr(), "-k", "", "-vv", "-o", format)
 	}
 	for _, what := range []string{"changes", "events", "node list", "notify test", "notify drill a3", "doctor",
 		"doctor --notify", "doctor --config cluster_info.json"} {
 		args := append([]string{"awa-agent"}, strings.Fields(what)...)
 		if !strings.HasPrefix(what, "doctor") && what != "notify test" {
-			args = append(args, "--agent", p.addr(), "--key-file", "")
+			args = append(args, "--agent", p.Addr(), "--key-file", "")
 		}
 		command(args...)
 	}

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"are-we-alive/pkg/awatest/testaid"
+	"are-we-alive/test/program"
 )
 
 // TestStart_refused has all that keeps an agent from starting: the exit code
@@ -179,10 +180,10 @@ func TestStart_refused(t *testing.T) {
 				args[i] = own.Replace(args[i])
 			}
 			begin := time.Now()
-			r := runIn(t, dir, []string{own.Replace(test.env)}, "awa-agent", args...)
+			r := program.RunIn(t, dir, []string{own.Replace(test.env)}, "awa-agent", args...)
 			want := "awa-agent: " + own.Replace(test.text)
-			if r.code != test.code || r.out != "" || r.errors != want+"\n" {
-				t.Errorf("exit code %d, want %d; on stdout %q; on stderr\n%swant\n%s", r.code, test.code, r.out, r.errors, want)
+			if r.Code != test.code || r.Out != "" || r.Errors != want+"\n" {
+				t.Errorf("exit code %d, want %d; on stdout %q; on stderr\n%swant\n%s", r.Code, test.code, r.Out, r.Errors, want)
 			}
 			if took := time.Since(begin); took > testaid.Stretch(10*time.Second) {
 				t.Errorf("it took %v", took)
@@ -214,17 +215,17 @@ func TestStart_configuration(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			a := newAgent(t, "n1", "--first")
-			a.env = test.env
-			write(t, filepath.Join(a.dir, "cluster_info.json"), test.file)
-			a.start()
+			a.Env = test.env
+			write(t, filepath.Join(a.Dir, "cluster_info.json"), test.file)
+			a.Start()
 			testaid.Await(t, 10*time.Second, func() error {
-				if !strings.Contains(a.log.String(), test.want) {
-					return fmt.Errorf("the log is\n%s\nwant in it\n%s", a.log, test.want)
+				if !strings.Contains(a.Log.String(), test.want) {
+					return fmt.Errorf("the log is\n%s\nwant in it\n%s", a.Log, test.want)
 				}
 				return nil
 			})
-			if strings.Contains(a.log.String(), `"nearest":""`) || strings.Contains(a.log.String(), `"key":"#`) {
-				t.Errorf("the log is\n%s", a.log)
+			if strings.Contains(a.Log.String(), `"nearest":""`) || strings.Contains(a.Log.String(), `"key":"#`) {
+				t.Errorf("the log is\n%s", a.Log)
 			}
 		})
 	}
@@ -247,94 +248,94 @@ func TestStart_inUse(t *testing.T) {
 	// A founder whose list holds nothing but itself would join another cluster.
 	holdMore := func(founder *agent) {
 		t.Helper()
-		founder.log.wait(t, 30*time.Second, func(l logLine) bool { return l.Msg == "registered" }, founder.ended)
-		if r := run(t, "awa-agent", "node", "add", "more", "127.0.0.1", "1", "--agent", founder.addr()); r.code != 0 {
-			t.Fatal(r.errors)
+		founder.Log.Wait(t, 30*time.Second, func(l program.LogLine) bool { return l.Msg == "registered" }, founder.Ended)
+		if r := program.Run(t, "awa-agent", "node", "add", "more", "127.0.0.1", "1", "--agent", founder.Addr()); r.Code != 0 {
+			t.Fatal(r.Errors)
 		}
 	}
 	a := newAgent(t, "n1", "--first")
-	a.start()
+	a.Start()
 	holdMore(a)
 	t.Run("the data folder", func(t *testing.T) {
 		begin := time.Now()
-		r := run(t, "awa-agent", "run", "--my-host", "127.0.0.1", "--listen", "127.0.0.1:0", "--data-dir", a.data())
-		want := "awa-agent: " + a.data() + "/awa.db is in use by another process: stop the other agent, or give this one " +
+		r := program.Run(t, "awa-agent", "run", "--my-host", "127.0.0.1", "--listen", "127.0.0.1:0", "--data-dir", a.Data())
+		want := "awa-agent: " + a.Data() + "/awa.db is in use by another process: stop the other agent, or give this one " +
 			"a data folder of its own\n"
-		if r.code != 1 || r.errors != want {
-			t.Errorf("exit code %d with\n%swant\n%s", r.code, r.errors, want)
+		if r.Code != 1 || r.Errors != want {
+			t.Errorf("exit code %d with\n%swant\n%s", r.Code, r.Errors, want)
 		}
 		if took := time.Since(begin); took > testaid.Stretch(5*time.Second) {
 			t.Errorf("it took %v", took)
 		}
 	})
-	_, port, _ := net.SplitHostPort(a.addr())
+	_, port, _ := net.SplitHostPort(a.Addr())
 	holder := func(pid int, what, flag string) string {
 		return fmt.Sprintf("open %s: awa-agent (process %d) uses port %s. Stop it, or choose another port with %s. All that "+
 			"use the port: sudo ss -tanp sport = :%[3]s", what, pid, port, flag)
 	}
 	t.Run("the port", func(t *testing.T) {
 		first, second := newAgent(t, "n7", "--first"), newAgent(t, "n8", "--first")
-		first.start()
-		_, port, _ = net.SplitHostPort(first.addr())
-		second.spawn([]string{"run", "--first", "--my-name", "n8", "--my-host", "127.0.0.1", "--listen", first.addr(),
-			"--data-dir", second.data(), "--log-format", "json"}, nil)
-		says := func(msg string) logLine {
-			return second.log.wait(t, 30*time.Second, func(l logLine) bool { return l.Msg == msg }, second.ended)
+		first.Start()
+		_, port, _ = net.SplitHostPort(first.Addr())
+		second.Spawn([]string{"run", "--first", "--my-name", "n8", "--my-host", "127.0.0.1", "--listen", first.Addr(),
+			"--data-dir", second.Data(), "--log-format", "json"}, nil)
+		says := func(msg string) program.LogLine {
+			return second.Log.Wait(t, 30*time.Second, func(l program.LogLine) bool { return l.Msg == msg }, second.Ended)
 		}
-		if l := says(portTaken); l.Error != holder(first.cmd.Process.Pid, "the port", "--listen") {
+		if l := says(program.PortTaken); l.Error != holder(first.PID(), "the port", "--listen") {
 			t.Errorf("it says %q", l.Error)
 		}
-		first.kill()
-		if l := says("listening"); l.Addr != first.addr() {
+		first.Kill()
+		if l := says("listening"); l.Addr != first.Addr() {
 			t.Errorf("it listens at %q", l.Addr)
 		}
 	})
 	t.Run("the port for browsers", func(t *testing.T) {
 		first := newAgent(t, "n7", "--first")
-		first.start()
-		_, port, _ = net.SplitHostPort(first.addr())
-		second := newAgent(t, "n8", "--first", "--web", first.addr())
-		second.start() // it watches the cluster meanwhile
-		says := func(msg string) logLine {
-			return second.log.wait(t, 30*time.Second, func(l logLine) bool { return l.Msg == msg }, second.ended)
+		first.Start()
+		_, port, _ = net.SplitHostPort(first.Addr())
+		second := newAgent(t, "n8", "--first", "--web", first.Addr())
+		second.Start() // it watches the cluster meanwhile
+		says := func(msg string) program.LogLine {
+			return second.Log.Wait(t, 30*time.Second, func(l program.LogLine) bool { return l.Msg == msg }, second.Ended)
 		}
-		want := holder(first.cmd.Process.Pid, "the --web port", "--web")
+		want := holder(first.PID(), "the --web port", "--web")
 		if l := says("the --web port is taken, trying again"); l.Error != want {
 			t.Errorf("it says %q", l.Error)
 		}
 		says("registered")
-		first.kill()
+		first.Kill()
 		says("the --web port is open now")
-		if answer, err := http.Get("http://" + first.addr() + "/healthz"); err != nil || answer.StatusCode != 200 {
+		if answer, err := http.Get("http://" + first.Addr() + "/healthz"); err != nil || answer.StatusCode != 200 {
 			t.Errorf("%v, %v", answer, err)
 		}
 	})
 	t.Run("the name", func(t *testing.T) {
-		b := newAgent(t, "N1", "--join", a.addr())
-		b.start()
+		b := newAgent(t, "N1", "--join", a.Addr())
+		b.Start()
 		want := fmt.Sprintf(`"code":"DUPLICATE","why":"two agents claim node n1: %s (on the list) and this one, %s: stop one `+
-			`of them, start this one with another my_name and my_host, or replace the other with --take-over"`, a.addr(), b.addr())
+			`of them, start this one with another my_name and my_host, or replace the other with --take-over"`, a.Addr(), b.Addr())
 		testaid.Await(t, 30*time.Second, func() error { // while the first one does not answer, it says that
-			if !strings.Contains(b.log.String(), want) {
-				return fmt.Errorf("the log is\n%s, and does not hold\n%s", b.log, want)
+			if !strings.Contains(b.Log.String(), want) {
+				return fmt.Errorf("the log is\n%s, and does not hold\n%s", b.Log, want)
 			}
 			return nil
 		})
-		b.kill()
+		b.Kill()
 	})
 	t.Run("another cluster", func(t *testing.T) {
 		b := newAgent(t, "n2", "--first")
-		b.start()
+		b.Start()
 		holdMore(b)
-		b.kill()
-		b.args = []string{"--join", a.addr()}
-		b.start()
-		code := b.wait(30 * time.Second)
-		if text := b.log.String(); code != 1 || !strings.Contains(text, "and two clusters never mix: to move this server "+
+		b.Kill()
+		b.Args = []string{"--join", a.Addr()}
+		b.Start()
+		code := b.Wait(30 * time.Second)
+		if text := b.Log.String(); code != 1 || !strings.Contains(text, "and two clusters never mix: to move this server "+
 			"there, start it with an empty data folder\n") {
 			t.Errorf("exit code %d with\n%s", code, text)
 		}
-		if text := a.log.String(); !strings.Contains(text, "an agent of another cluster calls") {
+		if text := a.Log.String(); !strings.Contains(text, "an agent of another cluster calls") {
 			t.Errorf("the other side says nothing of it:\n%s", text)
 		}
 	})
@@ -346,7 +347,7 @@ func TestStart_inUse(t *testing.T) {
 // TestStart_join has an agent wait for the one that it joins, and say so.
 func TestStart_join(t *testing.T) {
 	t.Parallel()
-	waits := func(l logLine) bool {
+	waits := func(l program.LogLine) bool {
 		return l.Level == "WARN" && l.Msg == "not joined yet, trying again: is an agent to join running, and is its "+
 			"address right?"
 	}
@@ -354,34 +355,34 @@ func TestStart_join(t *testing.T) {
 		t.Parallel()
 		a, b := newAgent(t, "n1", "--first"), newAgent(t, "n2", "--join", "127.0.0.1:1,no-such-host.invalid")
 		addr := "127.0.0.1:" + freePort(t)
-		b.args[1] += "," + addr
-		b.start()
-		b.log.wait(t, 30*time.Second, waits, b.ended)
-		if text := b.log.String(); !strings.Contains(text, addr+" (connect: connection refused)") ||
+		b.Args[1] += "," + addr
+		b.Start()
+		b.Log.Wait(t, 30*time.Second, waits, b.Ended)
+		if text := b.Log.String(); !strings.Contains(text, addr+" (connect: connection refused)") ||
 			!strings.Contains(text, "127.0.0.1:1 (connect: connection refused)") {
 			t.Errorf("the log does not name all that were tried:\n%s", text)
 		}
-		if !a.launch(addr) {
-			t.Fatalf("it ended before it listened:\n%s", a.log)
+		if !a.Launch(addr) {
+			t.Fatalf("it ended before it listened:\n%s", a.Log)
 		}
-		b.log.wait(t, 30*time.Second, func(l logLine) bool { return l.Msg == "registered" }, b.ended)
+		b.Log.Wait(t, 30*time.Second, func(l program.LogLine) bool { return l.Msg == "registered" }, b.Ended)
 	})
 	t.Run("it never comes", func(t *testing.T) {
 		t.Parallel()
 		b := newAgent(t, "n2", "--join", "127.0.0.1:1")
-		b.start()
-		b.log.wait(t, 30*time.Second, waits, b.ended)
-		r := run(t, "awa-agent", "node", "list", "--agent", b.addr())
-		if want := "awa-agent: agent n2 holds no list yet: ask another one, or wait until it has joined\n"; r.code != 1 ||
-			r.errors != want {
-			t.Errorf("exit code %d with\n%swant\n%s", r.code, r.errors, want)
+		b.Start()
+		b.Log.Wait(t, 30*time.Second, waits, b.Ended)
+		r := program.Run(t, "awa-agent", "node", "list", "--agent", b.Addr())
+		if want := "awa-agent: agent n2 holds no list yet: ask another one, or wait until it has joined\n"; r.Code != 1 ||
+			r.Errors != want {
+			t.Errorf("exit code %d with\n%swant\n%s", r.Code, r.Errors, want)
 		}
-		r = run(t, "check_awa", "-H", b.addr())
+		r = program.Run(t, "check_awa", "-H", b.Addr())
 		const joins = "agent n2 holds no list yet, since it could not join: 127.0.0.1:1: connect: connection refused"
-		if r.code != 2 || !strings.Contains(r.out, joins) {
-			t.Errorf("exit code %d with\n%swant\n%s", r.code, r.out, joins)
+		if r.Code != 2 || !strings.Contains(r.Out, joins) {
+			t.Errorf("exit code %d with\n%swant\n%s", r.Code, r.Out, joins)
 		}
-		if code := b.stop(syscall.SIGTERM); code != 0 {
+		if code := b.Stop(syscall.SIGTERM); code != 0 {
 			t.Errorf("exit code %d", code)
 		}
 	})
@@ -414,16 +415,16 @@ func TestStart_order(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			a := newAgent(t, "", "")
-			write(t, filepath.Join(a.dir, "cluster_info.json"), test.file)
-			write(t, filepath.Join(a.dir, "other.json"), `{"my_name":"other"}`)
-			a.env = test.env
-			a.spawn(append([]string{"run", "--first", "--listen", "127.0.0.1:0", "--data-dir", "data", "--log-format", "json"},
+			write(t, filepath.Join(a.Dir, "cluster_info.json"), test.file)
+			write(t, filepath.Join(a.Dir, "other.json"), `{"my_name":"other"}`)
+			a.Env = test.env
+			a.Spawn(append([]string{"run", "--first", "--listen", "127.0.0.1:0", "--data-dir", "data", "--log-format", "json"},
 				test.args...), nil)
 			a.listening()
 			if got := a.self(); got != test.want {
 				t.Errorf("its name is %q, want %q", got, test.want)
 			}
-			if code := a.stop(syscall.SIGTERM); code != 0 {
+			if code := a.Stop(syscall.SIGTERM); code != 0 {
 				t.Errorf("exit code %d", code)
 			}
 		})
@@ -446,11 +447,11 @@ func TestStart_originalsFile(t *testing.T) {
 			t.Parallel()
 			port := freePort(t)
 			a := newAgent(t, "")
-			write(t, filepath.Join(a.dir, "cluster_info.json"), strings.ReplaceAll(file, "PORT", port))
-			a.spawn([]string{"run"}, nil)
+			write(t, filepath.Join(a.Dir, "cluster_info.json"), strings.ReplaceAll(file, "PORT", port))
+			a.Spawn([]string{"run"}, nil)
 			a.listening()
-			if want := "127.0.0.1:" + port; a.addr() != want {
-				t.Errorf("it listens on %s, want %s", a.addr(), want)
+			if want := "127.0.0.1:" + port; a.Addr() != want {
+				t.Errorf("it listens on %s, want %s", a.Addr(), want)
 			}
 			testaid.Await(t, 20*time.Second, func() error {
 				b, err := a.get("/sync?state=-1")
@@ -467,11 +468,11 @@ func TestStart_originalsFile(t *testing.T) {
 // listening waits until a spawned agent listens.
 func (a *agent) listening() {
 	a.t.Helper()
-	line := a.log.wait(a.t, 30*time.Second, func(l logLine) bool { return l.Msg == "listening" }, a.ended)
+	line := a.Log.Wait(a.t, 30*time.Second, func(l program.LogLine) bool { return l.Msg == "listening" }, a.Ended)
 	if line.Addr == "" {
-		a.t.Fatalf("the agent ended before it listened:\n%s", a.log)
+		a.t.Fatalf("the agent ended before it listened:\n%s", a.Log)
 	}
-	a.at.Store(&line.Addr)
+	a.SetAddr(line.Addr)
 }
 
 // self is the name that the agent gives itself.

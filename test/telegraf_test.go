@@ -45,16 +45,16 @@ func TestTelegraf(t *testing.T) {
 			agents, checkKey := keyedCluster(t)
 			var addrs []string
 			for _, a := range agents {
-				addrs = append(addrs, a.addr())
+				addrs = append(addrs, a.Addr())
 			}
 			site := checkSite{agents: strings.Join(addrs, ","), key: checkKey}
 			tg := startTelegraf(t, bin, site, files)
 
 			tg.await(t, site, 0, `AWA OK - 3 nodes online`)
 			// The first that is asked: the record shows the next one's view.
-			agents[0].kill()
+			agents[0].Kill()
 			tg.await(t, site, 2, `AWA CRITICAL - a1 offline: server up, agent not running(\. Node list read-only)? \(2 of 3 online\)`)
-			agents[0].start()
+			agents[0].Start()
 			tg.await(t, site, 0, `AWA OK - 3 nodes online`)
 			tg.checkTimes(t)
 		})
@@ -81,29 +81,29 @@ func keyedCluster(t *testing.T) (agents []*agent, checkKey string) {
 	t.Helper()
 	cluster, checkKey := filepath.Join(t.TempDir(), "cluster.key"), filepath.Join(t.TempDir(), "check.key")
 	rewrite(t, cluster, newKey(t))
-	r := run(t, "awa-agent", "key", "check", "--key-file", cluster)
-	if r.code != 0 {
+	r := program.Run(t, "awa-agent", "key", "check", "--key-file", cluster)
+	if r.Code != 0 {
 		t.Fatal(r)
 	}
-	rewrite(t, checkKey, strings.TrimSpace(r.out))
+	rewrite(t, checkKey, strings.TrimSpace(r.Out))
 	for i := range 3 {
 		how := []string{"--first"}
 		if i > 0 {
-			how = []string{"--join", agents[0].addr()}
+			how = []string{"--join", agents[0].Addr()}
 		}
 		a := newAgent(t, fmt.Sprint("a", i+1), append(how, "--key-file", cluster)...)
-		a.start()
+		a.Start()
 		agents = append(agents, a)
 		testaid.Await(t, 30*time.Second, func() error {
-			if r := run(t, "check_awa", "-H", a.addr(), "-k", checkKey); !strings.HasPrefix(r.out,
+			if r := program.Run(t, "check_awa", "-H", a.Addr(), "-k", checkKey); !strings.HasPrefix(r.Out,
 				fmt.Sprintf("AWA OK - %d node", i+1)) {
-				return fmt.Errorf("%d %s", r.code, r.out)
+				return fmt.Errorf("%d %s", r.Code, r.Out)
 			}
 			return nil
 		})
 	}
-	r = run(t, "awa-agent", "node", "set", "a1", "--label", "role=web", "--agent", agents[0].addr(), "--key-file", cluster)
-	if r.code != 0 {
+	r = program.Run(t, "awa-agent", "node", "set", "a1", "--label", "role=web", "--agent", agents[0].Addr(), "--key-file", cluster)
+	if r.Code != 0 {
 		t.Fatal(r)
 	}
 	return agents, checkKey
@@ -166,17 +166,17 @@ func (tg *telegraf) await(t *testing.T, site checkSite, code int, text string) {
 	t.Helper()
 	args := []string{"-H", site.agents, "-k", site.key}
 	testaid.Await(t, 30*time.Second, func() error {
-		influx := run(t, "check_awa", append(args, "-o", "influx")...)
-		plugin := run(t, "check_awa", args...)
-		line, _, _ := strings.Cut(plugin.out, " | ")
-		if plugin.code != code || !regexp.MustCompile(`\A(?:`+text+`)\z`).MatchString(line) {
-			return fmt.Errorf("check_awa says %d %s", plugin.code, plugin.out)
+		influx := program.Run(t, "check_awa", append(args, "-o", "influx")...)
+		plugin := program.Run(t, "check_awa", args...)
+		line, _, _ := strings.Cut(plugin.Out, " | ")
+		if plugin.Code != code || !regexp.MustCompile(`\A(?:`+text+`)\z`).MatchString(line) {
+			return fmt.Errorf("check_awa says %d %s", plugin.Code, plugin.Out)
 		}
 		recorded, err := tg.points()
 		if err != nil {
 			return err
 		}
-		if err := compareInflux(recorded, influx.out); err != nil {
+		if err := compareInflux(recorded, influx.Out); err != nil {
 			return err
 		}
 		return compareNagios(recorded, plugin)
@@ -307,10 +307,10 @@ var pluginValue = regexp.MustCompile(`^([a-z_]+)=([0-9.]+)(s?);([0-9.]*);([0-9.]
 
 // compareNagios holds the newest nagios_state and nagios of a record against
 // what check_awa printed as a plugin.
-func compareNagios(recorded []point, plugin result) error {
+func compareNagios(recorded []point, plugin program.Result) error {
 	states := newest(recorded, "nagios_state", "")
-	text, perfdata, _ := strings.Cut(strings.TrimSpace(plugin.out), " | ")
-	fields := map[string]any{"state": int64(plugin.code), "service_output": text}
+	text, perfdata, _ := strings.Cut(strings.TrimSpace(plugin.Out), " | ")
+	fields := map[string]any{"state": int64(plugin.Code), "service_output": text}
 	if got := states[""]; !maps.Equal(got.fields, fields) || got.tags["check"] != "awa" {
 		return fmt.Errorf("the record has %v, want %v", got, fields)
 	}

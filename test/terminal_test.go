@@ -115,7 +115,7 @@ const (
 func TestTerminal_question(t *testing.T) {
 	t.Parallel()
 	other := newAgent(t, "n1", "--first")
-	other.start()
+	other.Start()
 	type line struct{ sees, says string }
 	for name, test := range map[string]struct {
 		talk []line
@@ -138,7 +138,7 @@ func TestTerminal_question(t *testing.T) {
 			a, term := sitDown(t)
 			for _, l := range test.talk {
 				term.sees(l.sees)
-				term.says(strings.ReplaceAll(l.says, "PORT", other.port()))
+				term.says(strings.ReplaceAll(l.says, "PORT", other.Port()))
 			}
 			a.listening()
 			testaid.Await(t, 20*time.Second, func() error {
@@ -148,7 +148,7 @@ func TestTerminal_question(t *testing.T) {
 				}
 				return err
 			})
-			if code := a.stop(syscall.SIGTERM); code != 0 {
+			if code := a.Stop(syscall.SIGTERM); code != 0 {
 				t.Errorf("exit code %d", code)
 			}
 		})
@@ -160,8 +160,8 @@ func sitDown(t *testing.T) (*agent, *terminal) {
 	t.Helper()
 	a, term := newAgent(t, "seated"), newTerminal(t)
 	name := fmt.Sprintf("seated-%d", time.Now().UnixNano()) // the others join the same cluster
-	a.spawn([]string{"run", "--my-name", name, "--my-host", "127.0.0.1", "--listen", "127.0.0.1:0", "--data-dir",
-		a.data(), "--log-format", "json"}, term.sit)
+	a.Spawn([]string{"run", "--my-name", name, "--my-host", "127.0.0.1", "--listen", "127.0.0.1:0", "--data-dir",
+		a.Data(), "--log-format", "json"}, term.sit)
 	term.far.Close()
 	return a, term
 }
@@ -178,7 +178,7 @@ func TestTerminal_noAnswer(t *testing.T) {
 			text: "awa-agent: no answer: use --first, or --join HOST[:PORT]\n"},
 		"Ctrl-D": {leave: func(_ *agent, term *terminal) { io.WriteString(term.near, "\x04") }, code: 2,
 			text: "awa-agent: no answer: use --first, or --join HOST[:PORT]\n"},
-		"SIGTERM": {leave: func(a *agent, _ *terminal) { a.signal(syscall.SIGTERM) }, code: 2, text: "awa-agent: no " +
+		"SIGTERM": {leave: func(a *agent, _ *terminal) { a.Signal(syscall.SIGTERM) }, code: 2, text: "awa-agent: no " +
 			"answer: use --first, or --join HOST[:PORT]\n"},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -187,9 +187,9 @@ func TestTerminal_noAnswer(t *testing.T) {
 			term.sees(question)
 			test.leave(a, term)
 			begin := time.Now()
-			code := a.wait(20 * time.Second)
-			if took := time.Since(begin); code != test.code || took > testaid.Stretch(3*time.Second) || a.log.String() != test.text {
-				t.Errorf("exit code %d after %v, want %d within 3s; on stderr\n%swant\n%s", code, took, test.code, a.log, test.text)
+			code := a.Wait(20 * time.Second)
+			if took := time.Since(begin); code != test.code || took > testaid.Stretch(3*time.Second) || a.Log.String() != test.text {
+				t.Errorf("exit code %d after %v, want %d within 3s; on stderr\n%swant\n%s", code, took, test.code, a.Log, test.text)
 			}
 		})
 	}
@@ -199,11 +199,11 @@ func TestTerminal_noAnswer(t *testing.T) {
 func TestTerminal_told(t *testing.T) {
 	t.Parallel()
 	a, term := newAgent(t, "n1"), newTerminal(t)
-	a.spawn([]string{"run", "--first", "--my-host", "127.0.0.1", "--listen", "127.0.0.1:0", "--data-dir", a.data(),
+	a.Spawn([]string{"run", "--first", "--my-host", "127.0.0.1", "--listen", "127.0.0.1:0", "--data-dir", a.Data(),
 		"--log-format", "json"}, term.sit)
 	term.far.Close()
 	a.listening()
-	if _, err := net.Dial("tcp", a.addr()); err != nil {
+	if _, err := net.Dial("tcp", a.Addr()); err != nil {
 		t.Error(err)
 	}
 	term.mu.Lock()

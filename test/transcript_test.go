@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"are-we-alive/pkg/awatest/testaid"
+	"are-we-alive/test/program"
 )
 
 var update = flag.Bool("update", false, "write the transcript again")
@@ -19,10 +20,10 @@ func TestTranscript(t *testing.T) {
 	t.Parallel()
 	a := newCluster(t, 1, "--my-name", "web1", "--cluster-name", "prod-eu", "--label", "rack=1").agents[0]
 	testaid.Await(t, 20*time.Second, func() error { _, err := a.status(true); return err })
-	env := []string{"AWA_AGENT=" + a.addr(), "TZ=UTC", "COLUMNS=80"}
+	env := []string{"AWA_AGENT=" + a.Addr(), "TZ=UTC", "COLUMNS=80"}
 	masks := []struct{ pattern, word string }{
-		{regexp.QuoteMeta(a.addr()), "127.0.0.1:PORT"},
-		{`\b` + a.port() + `\b`, "PORT"},
+		{regexp.QuoteMeta(a.Addr()), "127.0.0.1:PORT"},
+		{`\b` + a.Port() + `\b`, "PORT"},
 		{regexp.QuoteMeta(editorHere(t)) + "( from 127.0.0.1)?", "WHO"},
 		{`20\d\d-\d\d-\d\d[T ]\d\d:\d\d:\d\dZ?`, "TIME"},
 		{`\b[0-9a-f]{32}\b`, "ID"},
@@ -68,14 +69,14 @@ awa-agent node list --agent 127.0.0.1:1,127.0.0.1:2
 		for i := range args {
 			args[i] = strings.Trim(args[i], `"`)
 		}
-		r := runIn(t, t.TempDir(), env, args[0], args[1:]...)
-		text := r.out + r.errors
+		r := program.RunIn(t, t.TempDir(), env, args[0], args[1:]...)
+		text := r.Out + r.Errors
 		for _, mask := range masks {
 			text = regexp.MustCompile(mask.pattern).ReplaceAllString(text, mask.word)
 		}
 		all.WriteString("$ " + line + "\n" + text)
-		if r.code != 0 {
-			all.WriteString("[exit code " + string(rune('0'+r.code)) + "]\n")
+		if r.Code != 0 {
+			all.WriteString("[exit code " + string(rune('0'+r.Code)) + "]\n")
 		}
 	}
 	testaid.Golden(t, filepath.Join("testdata", "transcript.golden"), all.String(), *update)

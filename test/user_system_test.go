@@ -29,12 +29,12 @@ func TestUser(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if r := run(t, "awa-agent", "key", "new", key); r.code != 0 {
+	if r := program.Run(t, "awa-agent", "key", "new", key); r.Code != 0 {
 		t.Fatal(r)
 	}
 	a := newAgent(t, "n1", "--first", "--key-file", key)
-	a.start()
-	if err := os.WriteFile(dir+"/cluster_info.json", []byte(`{"listen": "`+a.addr()+`"}`), 0o644); err != nil {
+	a.Start()
+	if err := os.WriteFile(dir+"/cluster_info.json", []byte(`{"listen": "`+a.Addr()+`"}`), 0o644); err != nil {
 		t.Fatal(err)
 	}
 	says := func(args string) (code int, text string) {
@@ -64,7 +64,7 @@ func TestUser(t *testing.T) {
 		}
 	}
 	for range 2 { // the second one takes the place of the first
-		if r := run(t, "awa-agent", "key", "check", "--for", user); r.code != 0 || !strings.Contains(r.out, dir+"/check-1.key") {
+		if r := program.Run(t, "awa-agent", "key", "check", "--for", user); r.Code != 0 || !strings.Contains(r.Out, dir+"/check-1.key") {
 			t.Fatal(r)
 		}
 	}
@@ -75,7 +75,7 @@ func TestUser(t *testing.T) {
 	}
 	os.Rename(key, dir+"/elsewhere.key") // as on a monitoring host
 	os.Rename(dir+"/check-1.key", dir+"/check.key")
-	if r := run(t, "awa-agent", "key", "check", "--for", "mail"); r.code != 0 {
+	if r := program.Run(t, "awa-agent", "key", "check", "--for", "mail"); r.Code != 0 {
 		t.Error(r)
 	}
 }

@@ -86,7 +86,7 @@ func TestWatch(t *testing.T) {
 	a1, a2, a3 := c.agents[0], c.agents[1], c.agents[2]
 	w := newWindow(t, 80, 24)
 	before := w.screen()
-	w.types(fmt.Sprintf("clear; %s --watch=1 -H %s -H %s; echo exit code $?", program.Path("check_awa"), a1.addr(), a2.addr()),
+	w.types(fmt.Sprintf("clear; %s --watch=1 -H %s -H %s; echo exit code $?", program.Path("check_awa"), a1.Addr(), a2.Addr()),
 		"Enter")
 
 	screen := w.shows(`^AWA OK - 3 nodes online$`)
@@ -99,7 +99,7 @@ func TestWatch(t *testing.T) {
 	}
 	w.narrow(screen, 80, 24)
 
-	a3.kill()
+	a3.Kill()
 	screen = w.shows(`^\* a3 +Offline +\d+ s +- +127`)
 	w.shows(`^AWA CRITICAL - a3 offline: .*2 of 3`)
 	w.shows(`^\d\d:\d\d:\d\d a3 is offline after \d+ (?:s|min) online: the host answers`) // the event of the agent asked
@@ -115,21 +115,21 @@ func TestWatch(t *testing.T) {
 	w.narrow(w.screen(), 40, 14)
 	w.tmux("resize-window", "-x", "80", "-y", "24")
 
-	a1.signal(syscall.SIGSTOP) // it is slow, so the next -H is asked beside it
+	a1.Signal(syscall.SIGSTOP) // it is slow, so the next -H is asked beside it
 	w.shows(`leader .* asked a2(?:, \d+ s ago)?$`)
-	a1.signal(syscall.SIGCONT)
+	a1.Signal(syscall.SIGCONT)
 	w.shows(`leader .* asked a1(?:, \d+ s ago)?$`)
-	a1.kill() // likewise, at once
+	a1.Kill() // likewise, at once
 	w.shows(`^AWA CRITICAL - a1, a3 offline: `)
 	w.shows(` asked a2(?:, \d+ s ago)?$`)
-	a2.kill() // nobody is left: what was seen stays, with its age
+	a2.Kill() // nobody is left: what was seen stays, with its age
 	w.shows(`^AWA CRITICAL - no status: agent `)
 	w.shows(`^the last answer:$`)
 	w.shows(` asked a2, \d+ s ago$`)
-	a2.start()
+	a2.Start()
 	w.shows(`^AWA CRITICAL - a1, a3 offline: `)
-	a1.start()
-	a3.start()
+	a1.Start()
+	a3.Start()
 	w.shows(`^\* a[13] +Online`)
 	w.shows(`^AWA OK - `)
 
@@ -141,7 +141,7 @@ func TestWatch(t *testing.T) {
 	w.types("clear; stty -a | head -1; echo typed", "Enter") // which a raw terminal would not echo
 	w.shows(`^\$ clear; stty|^typed$`)
 
-	w.types(fmt.Sprintf("clear; NO_COLOR=1 %s --watch -H %s; echo exit code $?", program.Path("check_awa"), a1.addr()), "Enter")
+	w.types(fmt.Sprintf("clear; NO_COLOR=1 %s --watch -H %s; echo exit code $?", program.Path("check_awa"), a1.Addr()), "Enter")
 	w.shows(`^AWA OK - 3 nodes online`)
 	if colored := w.tmux("capture-pane", "-e", "-p"); strings.Contains(colored, "\x1b[3") {
 		t.Errorf("there are colors: %q", colored)
@@ -149,7 +149,7 @@ func TestWatch(t *testing.T) {
 	w.types("C-c")
 	w.shows(`^exit code 0$`)
 
-	w.types(fmt.Sprintf("clear; exec %s --watch -H %s", program.Path("check_awa"), a1.addr()), "Enter")
+	w.types(fmt.Sprintf("clear; exec %s --watch -H %s", program.Path("check_awa"), a1.Addr()), "Enter")
 	w.shows(`^AWA OK - 3 nodes online`)
 	pid := strings.TrimSpace(w.tmux("list-panes", "-F", "#{pane_pid}"))
 	w.tmux("kill-server") // the terminal ends, as when a connection breaks
@@ -166,11 +166,11 @@ func TestWait(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3)
 	a1, a3 := c.agents[0], c.agents[2]
-	a3.kill()
+	a3.Kill()
 	w := newWindow(t, 80, 24)
-	w.types(fmt.Sprintf("clear; %s --wait 5m -H %s; echo exit code $?", program.Path("check_awa"), a1.addr()), "Enter")
+	w.types(fmt.Sprintf("clear; %s --wait 5m -H %s; echo exit code $?", program.Path("check_awa"), a1.Addr()), "Enter")
 	w.narrow(w.shows(`^waiting, [45] min left: AWA CRITICAL - a3 offline: `), 80, 24)
-	a3.start()
+	a3.Start()
 	screen := w.shows(`^exit code 0$`)
 	if !strings.Contains(screen, "AWA OK - 3 nodes online") || strings.Contains(screen, "waiting") {
 		t.Errorf("it ends with\n%s", screen)

@@ -61,11 +61,11 @@ func TestChaos(t *testing.T) {
 	for _, a := range c.agents {
 		writers = append(writers, startWriter(t, a))
 	}
-	onlookers := c.onlook(2 * time.Second)
+	pollers := c.poll(2 * time.Second)
 	for end := time.Now().Add(lasts); time.Now().Before(end) && !t.Failed(); {
 		c.happen()
 	}
-	answers := onlookers.end()
+	answers := pollers.end()
 	c.heal()
 	healed := time.Now()
 	acked, sent, listed := map[string]bool{}, 0, map[string]span{}

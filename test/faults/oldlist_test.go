@@ -37,12 +37,12 @@ func TestOldList(t *testing.T) {
 			c := newSmallCluster(t, test.size)
 			c.startAll()
 			c.awaitVoters(test.size, voterMost)
-			onlookers := c.onlook(100 * time.Millisecond)
+			pollers := c.poll(100 * time.Millisecond)
 			var dead []span
 			for i := range rounds {
 				dead = append(dead, test.round(c, i))
 			}
-			answers := onlookers.end()
+			answers := pollers.end()
 			for _, wrong := range falseOK(answers, dead) {
 				t.Error(wrong)
 			}

@@ -23,16 +23,17 @@ type Agent struct {
 	Args []string // of run, besides the usual ones
 	Env  []string // besides the test's own, without its AWA_…
 	Log  *Log     // of the newest start
+	// Ended is closed when the newest process has ended.
+	Ended chan struct{}
 	// Errors are texts that may stand in lines of the level ERROR; any other
 	// such line fails the test.
 	Errors []string
 	// Change, unless nil, may change the command of every start.
 	Change func(*exec.Cmd)
 
-	t     testing.TB
-	at    atomic.Pointer[string] // host:port of the newest start
-	cmd   *exec.Cmd
-	ended chan struct{} // closed when the process has ended
+	t   testing.TB
+	at  atomic.Pointer[string] // host:port of the newest start
+	cmd *exec.Cmd
 }
 
 // NewAgent prepares an agent; args are further ones for run. What is left of
@@ -97,6 +98,9 @@ func (a *Agent) Check(keys string, args ...string) Result {
 // Addr is where the agent listens, or listened last: host:port.
 func (a *Agent) Addr() string { return *a.at.Load() }
 
+// SetAddr sets the address of the next start.
+func (a *Agent) SetAddr(addr string) { a.at.Store(&addr) }
+
 // Data is the agent's data folder.
 func (a *Agent) Data() string { return filepath.Join(a.Dir, "data") }
 
@@ -113,24 +117,24 @@ func (a *Agent) Start() {
 	} else {
 		listen = testaid.FreeAddr(a.t)
 	}
-	if a.launch(listen) {
+	if a.Launch(listen) {
 		return
 	}
-	if !strings.Contains(a.Log.String(), portTaken) || !a.launch("127.0.0.1:0") {
+	if !strings.Contains(a.Log.String(), PortTaken) || !a.Launch("127.0.0.1:0") {
 		a.t.Fatalf("agent %s ended before it listened:\n%s", a.Name, a.Log)
 	}
 }
 
-// portTaken is what an agent logs that waits for its port.
-const portTaken = "the agent's port is taken, trying again"
+// PortTaken is what an agent logs that waits for its port.
+const PortTaken = "the agent's port is taken, trying again"
 
-// launch starts the process and reports whether it came to listen.
-func (a *Agent) launch(listen string) bool {
+// Launch starts the process and reports whether it came to listen.
+func (a *Agent) Launch(listen string) bool {
 	a.t.Helper()
 	args := []string{"run", "--my-name", a.Name, "--my-host", "127.0.0.1", "--listen", listen, "--data-dir", a.Data(),
 		"--watch", "200ms", "--log-format", "json"}
 	a.Spawn(append(args, a.Args...), a.Change)
-	line := a.Log.Wait(a.t, 30*time.Second, func(l LogLine) bool { return l.Msg == "listening" || l.Msg == portTaken }, a.ended)
+	line := a.Log.Wait(a.t, 30*time.Second, func(l LogLine) bool { return l.Msg == "listening" || l.Msg == PortTaken }, a.Ended)
 	if line.Addr == "" {
 		a.Kill()
 		return false
@@ -157,7 +161,7 @@ func (a *Agent) Spawn(args []string, change func(*exec.Cmd)) {
 		a.t.Fatal(err)
 	}
 	ended := make(chan struct{})
-	a.cmd, a.ended = cmd, ended
+	a.cmd, a.Ended = cmd, ended
 	go func() {
 		cmd.Wait() // the exit code is in cmd.ProcessState
 		close(ended)
@@ -170,7 +174,7 @@ func (a *Agent) Alive() bool {
 		return false
 	}
 	select {
-	case <-a.ended:
+	case <-a.Ended:
 		return false
 	default:
 		return true
@@ -191,8 +195,15 @@ func (a *Agent) Kill() {
 		a.cmd.Process.Kill() // fails when it has just ended
 	}
 	if a.cmd != nil {
-		<-a.ended
+		<-a.Ended
 	}
+}
+
+// Stop sends a signal and returns the exit code. An agent promises to end within three seconds.
+func (a *Agent) Stop(sig syscall.Signal) int {
+	a.t.Helper()
+	a.Signal(sig)
+	return a.Wait(4 * time.Second)
 }
 
 // Wait waits for the end of the process and returns its exit code, -1 when a
@@ -200,7 +211,7 @@ func (a *Agent) Kill() {
 func (a *Agent) Wait(most time.Duration) int {
 	a.t.Helper()
 	select {
-	case <-a.ended:
+	case <-a.Ended:
 		return a.cmd.ProcessState.ExitCode()
 	case <-time.After(testaid.Stretch(most)):
 		a.t.Fatalf("agent %s has not ended after %v:\n%s", a.Name, most, a.Log)
@@ -218,7 +229,10 @@ func (a *Agent) Port() string {
 }
 
 // LogLine is a line of the agent's log in JSON.
-type LogLine struct{ Level, Msg, Addr string }
+type LogLine struct {
+	Time                          time.Time
+	Level, Msg, Addr, Text, Error string
+}
 
 // Log is a log whose lines are JSON.
 type Log struct{ testaid.Log }

@@ -9,8 +9,8 @@ import (
 	"time"
 )
 
-// onlookers ask check_awa of every agent again and again, and keep the answers.
-type onlookers struct {
+// pollers ask check_awa of every agent again and again, and keep the answers.
+type pollers struct {
 	stop chan struct{}
 	all  sync.WaitGroup
 
@@ -25,9 +25,9 @@ type witnessed struct {
 	answer
 }
 
-// onlook starts onlookers, each of which asks one agent at a pace.
-func (c *cluster) onlook(pace time.Duration) *onlookers {
-	o := &onlookers{stop: make(chan struct{})}
+// poll starts pollers, each of which asks one agent at a pace.
+func (c *cluster) poll(pace time.Duration) *pollers {
+	o := &pollers{stop: make(chan struct{})}
 	for _, a := range c.agents {
 		o.all.Go(func() {
 			tick := time.NewTicker(pace)
@@ -54,7 +54,7 @@ func (c *cluster) onlook(pace time.Duration) *onlookers {
 }
 
 // end ends them, and returns the answers.
-func (o *onlookers) end() []witnessed {
+func (o *pollers) end() []witnessed {
 	close(o.stop)
 	o.all.Wait()
 	return o.answers

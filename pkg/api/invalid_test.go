@@ -18,10 +18,10 @@ func said(status int, heads, body string) *strings.Reader {
 		body))
 }
 
-// TestClient_lies answers calls with what are well formed, and that no agent
+// TestClient_invalidAnswers answers calls with what are well formed, and that no agent
 // sends: nothing of them reaches the caller but a sentence that names what is
-// wrong. TestClient_truth are the same without the lie. What may be in each field is in the tests of awa's checks.
-func TestClient_lies(t *testing.T) {
+// wrong. TestClient_validAnswers are the same without the lie. What may be in each field is in the tests of awa's checks.
+func TestClient_invalidAnswers(t *testing.T) {
 	calls := map[string]oneCall{}
 	for _, c := range allCalls() {
 		calls[c.name] = c
@@ -87,8 +87,8 @@ func TestClient_lies(t *testing.T) {
 	}
 }
 
-// TestClient_truth holds that the answers which the lies are made of are good.
-func TestClient_truth(t *testing.T) {
+// TestClient_validAnswers holds that the answers which the lies are made of are good.
+func TestClient_validAnswers(t *testing.T) {
 	for _, c := range allCalls() {
 		status := 200
 		if c.body == "" {
