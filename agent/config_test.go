@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/awatest/testaid"
 	"are-we-alive/pkg/conf"
 	"are-we-alive/pkg/trust"
 )
@@ -20,13 +21,9 @@ func TestReadConfig_files(t *testing.T) {
 		return []byte(fields + strings.Repeat(" ", size-len(fields)))
 	}
 	for name, size := range map[string]int{"full": conf.MaxSize, "large": conf.MaxSize + 1} {
-		if err := os.WriteFile(at(name), filled(size), 0o600); err != nil {
-			t.Fatal(err)
-		}
+		testaid.NoError(t, os.WriteFile(at(name), filled(size), 0o600))
 	}
-	if err := syscall.Mkfifo(at("pipe"), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, syscall.Mkfifo(at("pipe"), 0o600))
 	for name, want := range map[string]string{
 		"full":  "",
 		"large": "the configuration can't be read: DIR/large is larger than 1 MiB",

@@ -151,17 +151,13 @@ func TestSetup_seenFrom(t *testing.T) {
 	first, token := begun(t, "web1")
 	b := newBox(t, "web2")
 	text, err := os.ReadFile(b.dir + "/cluster_info.json")
-	if err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, err)
 	write(t, b.dir, "cluster_info.json", strings.NewReplacer(`"my_host": "127.0.0.1"`, `"my_host": "`+unknownHost+`"`,
 		"{", `{"join": "`+first.addr+`",`).Replace(string(text)), 0o644)
 	write(t, b.dir, "cluster.key", parseToken(token)[0].FileText(), 0o600)
 	b.start(t.Context(), true)
 	s := b.setup()
-	if err := s.read(""); err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, s.read(""))
 	const want = "web1 has no address for the name " + unknownHost + " (resolve: no such host): add it to your DNS, or " +
 		"to /etc/hosts on web1"
 	testaid.Await(t, 20*time.Second, func() error {
@@ -215,9 +211,7 @@ func TestJoin_refused(t *testing.T) {
 			"token " + parseToken(token)[0].ID() + "." + move},
 		"another node list": {token: token, change: func(b *box) {
 			member.stop()
-			if err := os.CopyFS(b.dir+"/data", os.DirFS(member.dir+"/data")); err != nil {
-				t.Fatal(err)
-			}
+			testaid.NoError(t, os.CopyFS(b.dir+"/data", os.DirFS(member.dir+"/data")))
 		}, want: "127.0.0.1 has a node list of another cluster than FIRST." + move},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -11,6 +11,8 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+
+	"are-we-alive/pkg/awatest/testaid"
 )
 
 func TestJournalHandler(t *testing.T) {
@@ -36,14 +38,10 @@ func TestRun_journal(t *testing.T) {
 	for name, journal := range map[string]bool{"the journal": true, "a file": false} {
 		t.Run(name, func(t *testing.T) {
 			f, err := os.Create(filepath.Join(t.TempDir(), "stderr"))
-			if err != nil {
-				t.Fatal(err)
-			}
+			testaid.NoError(t, err)
 			defer f.Close()
 			info, err := f.Stat()
-			if err != nil {
-				t.Fatal(err)
-			}
+			testaid.NoError(t, err)
 			stat := info.Sys().(*syscall.Stat_t)
 			if journal {
 				t.Setenv("JOURNAL_STREAM", fmt.Sprintf("%d:%d", stat.Dev, stat.Ino))

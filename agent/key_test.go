@@ -33,9 +33,7 @@ func runCommand(t *testing.T, dir string, args ...string) (code int, out, errs s
 func write(t *testing.T, dir, name, text string, mode os.FileMode) string {
 	t.Helper()
 	path := filepath.Join(dir, name)
-	if err := errors.Join(os.WriteFile(path, []byte(text), 0o600), os.Chmod(path, mode)); err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, errors.Join(os.WriteFile(path, []byte(text), 0o600), os.Chmod(path, mode)))
 	return path
 }
 
@@ -43,9 +41,7 @@ func write(t *testing.T, dir, name, text string, mode os.FileMode) string {
 func readKeys(t *testing.T, path string) []trust.Key {
 	t.Helper()
 	keys, err := trust.ReadFile(path, false)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, err)
 	return keys
 }
 
@@ -170,9 +166,7 @@ func tree(t *testing.T, dir string) string {
 		_, err = b.WriteString(path + " " + info.Mode().String() + "\n" + text)
 		return err
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, err)
 	return b.String()
 }
 
@@ -189,9 +183,7 @@ func keyed(t *testing.T, keys ...trust.Key) string {
 	cfg := server.Config{Log: slog.New(slog.DiscardHandler), Secure: trust.PlainListener}
 	if len(keys) > 0 {
 		ring, err := trust.NewAgent(keys, awa.NewUID(), "n1")
-		if err != nil {
-			t.Fatal(err)
-		}
+		testaid.NoError(t, err)
 		cfg.Secure, cfg.Role = ring.Listener, ring.RoleOf
 	}
 	agent := still{&growing{}}
@@ -311,8 +303,6 @@ func TestKeyPath(t *testing.T) {
 
 func link(t *testing.T, to, path string) string {
 	t.Helper()
-	if err := os.Symlink(to, path); err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, os.Symlink(to, path))
 	return path
 }

@@ -17,6 +17,7 @@ import (
 
 	"are-we-alive/packaging/manual"
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/awatest/testaid"
 	"are-we-alive/pkg/conf"
 	"are-we-alive/pkg/events"
 )
@@ -42,9 +43,7 @@ func TestManual_examples(t *testing.T) {
 	commands, files := 0, 0
 	for _, name := range []string{"awa-agent.8", "check_awa.8", "cluster_info.json.5"} {
 		page, err := os.ReadFile(filepath.Join("..", "packaging", "man", name))
-		if err != nil {
-			t.Fatal(err)
-		}
+		testaid.NoError(t, err)
 		for _, example := range manual.Examples(string(page)) {
 			for line := range strings.Lines(example) {
 				args := word.FindAllString(line, -1)
@@ -65,18 +64,14 @@ func TestManual_examples(t *testing.T) {
 				t.Setenv("XDG_CONFIG_HOME", home)
 				file := filepath.Join(home, "are-we-alive", "check.json")
 				err := errors.Join(os.Mkdir(filepath.Dir(file), 0o700), os.WriteFile(file, []byte(example), 0o600))
-				if err != nil {
-					t.Fatal(err)
-				}
+				testaid.NoError(t, err)
 				if c, err := conf.DefaultClient(); err != nil || len(c.Agents) != 2 || c.KeyFile == nil {
 					t.Errorf("%s: %+v, %v", name, c, err)
 				}
 			default:
 				files++
 				file := filepath.Join(t.TempDir(), "cluster_info.json")
-				if err := os.WriteFile(file, []byte(example), 0o600); err != nil {
-					t.Fatal(err)
-				}
+				testaid.NoError(t, os.WriteFile(file, []byte(example), 0o600))
 				if _, err := newParser().Parse([]string{"run", "--config", file}); err != nil {
 					t.Errorf("%s: %v", name, err)
 				}
@@ -94,9 +89,7 @@ func isSchema(example string) bool { return strings.Contains(example, `"properti
 // TestManual_schema holds the schema of a handler's message to the message.
 func TestManual_schema(t *testing.T) {
 	page, err := os.ReadFile("../packaging/man/awa-agent.8")
-	if err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, err)
 	type object struct {
 		Required   []string
 		Properties map[string]struct {
@@ -126,9 +119,7 @@ func TestManual_schema(t *testing.T) {
 	if err == nil {
 		err = json.Unmarshal(text, &full)
 	}
-	if err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, err)
 	event := full["events"].([]any)[0].(map[string]any)
 	items := schema.Properties["events"].Items
 	if have, want := slices.Sorted(maps.Keys(full)), slices.Sorted(maps.Keys(schema.Properties)); !slices.Equal(have, want) {

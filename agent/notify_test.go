@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/awatest/testaid"
 	"are-we-alive/pkg/daemon"
 )
 
@@ -53,9 +54,7 @@ func TestNotify_test_and_drill(t *testing.T) {
 	t.Chdir(dir)
 	d, err := daemon.Open(daemon.Config{Name: "web1", Host: "127.0.0.1", Listen: "127.0.0.1:0", DataDir: dir + "/data",
 		First: true, ClusterName: "prod", Log: slog.New(slog.DiscardHandler)})
-	if err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, err)
 	ctx, stop := context.WithCancel(t.Context())
 	ended := make(chan error, 1)
 	go func() { ended <- d.Run(ctx) }()

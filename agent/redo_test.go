@@ -17,9 +17,7 @@ import (
 func TestChanges_file(t *testing.T) {
 	dir := t.TempDir()
 	st, err := store.Open(dir + "/awa.db")
-	if err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, err)
 	defer st.Close()
 	agent := &growing{}
 	agent.grow(3)
@@ -43,13 +41,9 @@ func TestChanges_file(t *testing.T) {
 		changes = append(changes, awa.Change{ID: id, Action: awa.Action(c.action), Data: "{" + c.data + "}"})
 	}
 	set := awa.ChangeSet{Cluster: "c", History: history, State: uint64(len(changes)), Changes: changes}
-	if err := st.Init(set); err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, st.Init(set))
 	file, err := st.SetAside(2, "a test", time.Now())
-	if err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, err)
 	want := fmt.Sprintf("saved 6 changes that only it had (of db1, n9, node 2 and 1 more): make those again that you still "+
 		"want, sudo awa-agent changes --file %s prints the commands. Then remove the file: sudo rm %[1]s", file)
 	if got := st.HasSetAside(); got != want {

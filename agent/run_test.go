@@ -53,9 +53,7 @@ func TestRun_keyGone(t *testing.T) {
 			t.Errorf("%q: exit code %d with\n%swant\n%s", more, code, log, want)
 		}
 	}
-	if err := os.Remove(file); err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, os.Remove(file))
 	if code, log := runUntil(t, up, "--key-file", file); code != 2 || log != strings.Replace(want,
 		"/etc/are-we-alive/cluster.key", file, 1) {
 		t.Errorf("a file that is named: exit code %d with\n%s", code, log)
@@ -72,9 +70,7 @@ func TestReload_changed(t *testing.T) {
 	t.Chdir(t.TempDir())
 	write(t, ".", awa.ConfigName, `{"labels": {"role": "db"}, "watch": "5s", "on_event": "/a", "join": ["b", "c"]}`, 0o600)
 	first, err := (&runCmd{args: []string{"run", "--ping-timeout", "1s"}}).again()
-	if err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, err)
 	for file, want := range map[string]string{
 		`{"labels": {"role": "db"}, "watch": "5s", "on_event": "/b", "join": "b,c"}`: "",
 		`{"labels": {"role": "web"}, "web": "127.0.0.1", "join": ["b", "c"], "ping_timeout": "2s"}`: "changed, needs a restart: " +
@@ -83,9 +79,7 @@ func TestReload_changed(t *testing.T) {
 	} {
 		write(t, ".", awa.ConfigName, file, 0o600)
 		now, err := first.again()
-		if err != nil {
-			t.Fatal(err)
-		}
+		testaid.NoError(t, err)
 		if keys := first.changedIn(now); keys == nil && want != "" || keys != nil && needsRestart(keys).Error() != want {
 			t.Errorf("%s: %v, want %q", file, keys, want)
 		}

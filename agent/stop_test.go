@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/awatest/testaid"
 )
 
 func TestReasonOf(t *testing.T) {
@@ -46,9 +47,7 @@ func TestStopReason(t *testing.T) {
 	if got := stopReason(); got != awa.StopSignal {
 		t.Errorf("without jobs: %s", got)
 	}
-	if err := os.WriteFile(path, []byte("1 awa-agent.service restart running\n"), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, os.WriteFile(path, []byte("1 awa-agent.service restart running\n"), 0o600))
 	if got := stopReason(); got != awa.StopRestart {
 		t.Errorf("with jobs: %s", got)
 	}
@@ -58,9 +57,7 @@ func TestStopReason(t *testing.T) {
 	}
 	began = time.Now().Add(-2 * time.Hour)
 	old := time.Now().Add(-time.Hour)
-	if err := os.Chtimes(path, old, old); err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, os.Chtimes(path, old, old))
 	if got := stopReason(); got != awa.StopSignal {
 		t.Errorf("with the jobs of an earlier stop: %s", got)
 	}

@@ -8,14 +8,14 @@ import (
 	"regexp"
 	"strconv"
 	"testing"
+
+	"are-we-alive/pkg/awatest/testaid"
 )
 
 // systemd starts an agent again that found no memory to start, and leaves one alone whose configuration is wrong.
 func TestUnit_restart(t *testing.T) {
 	unit, err := os.ReadFile("../packaging/systemd/awa-agent.service")
-	if err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, err)
 	value := func(pattern string) string {
 		found := regexp.MustCompile(pattern).FindSubmatch(unit)
 		if found == nil {
@@ -24,9 +24,7 @@ func TestUnit_restart(t *testing.T) {
 		return string(found[1])
 	}
 	final, err := strconv.Atoi(value(`(?m)^RestartPreventExitStatus=(\d+)$`))
-	if err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, err)
 	t.Setenv("GOTRACEBACK", value(`(?m)^Environment=GOTRACEBACK=(\w+)$`))
 
 	// This test is a Go program too.

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/awatest/testaid"
 	"are-we-alive/pkg/report"
 )
 
@@ -74,9 +75,7 @@ func TestParse_bad(t *testing.T) {
 // TestParse_empty has values that a macro of a monitoring system left empty.
 func TestParse_empty(t *testing.T) {
 	want, _, err := parse(nil)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, err)
 	for _, flag := range []string{"--warning=", "--unreachable-critical=", "--behind-warning=", "--behind-critical=",
 		"--skew-critical=", "--rtt-warning=", "--rtt-critical="} {
 		if got, _, err := parse([]string{flag}); err != nil || !reflect.DeepEqual(got.rules, want.rules) {
@@ -89,9 +88,7 @@ func TestParse_empty(t *testing.T) {
 func TestParse_port(t *testing.T) {
 	t.Chdir(t.TempDir())
 	t.Setenv("XDG_CONFIG_HOME", t.TempDir())
-	if err := os.WriteFile(awa.ConfigName, []byte(`{"my_port": 7001}`), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, os.WriteFile(awa.ConfigName, []byte(`{"my_port": 7001}`), 0o600))
 	for args, want := range map[string]string{"": "127.0.0.1:7001", "-p 7002": "127.0.0.1:7002",
 		"-p 25483": "127.0.0.1:25483", "-p 7002 -H web1:7": "web1:7"} {
 		if cfg, _, err := parse(strings.Fields(args)); err != nil || !slices.Equal(cfg.agents, []string{want}) {
@@ -166,9 +163,7 @@ func TestDefaultTimeout_callers(t *testing.T) {
 	seconds := regexp.MustCompile(`(?m)^  timeout = "(\d+)s"$|/check_nrpe .* -t (\d+) `)
 	for _, file := range append(files, filepath.Join("..", "packaging", "nagios", "commands.cfg")) {
 		text, err := os.ReadFile(file)
-		if err != nil {
-			t.Fatal(err)
-		}
+		testaid.NoError(t, err)
 		found := seconds.FindSubmatch(text)
 		if found == nil {
 			t.Errorf("%s has no timeout", file)

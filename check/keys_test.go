@@ -22,9 +22,7 @@ import (
 func serveKeys(t *testing.T, agent served, keys ...trust.Key) string {
 	t.Helper()
 	ring, err := trust.NewAgent(keys, strings.Repeat("ab", 16), "n1")
-	if err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, err)
 	log := slog.New(slog.DiscardHandler)
 	return testaid.Serve(t, server.NewServer(server.Config{Agent: agent, Log: log, Secure: ring.Listener,
 		Role: ring.RoleOf}))
@@ -34,9 +32,7 @@ func serveKeys(t *testing.T, agent served, keys ...trust.Key) string {
 func write(t *testing.T, dir, name, text string, mode os.FileMode) string {
 	t.Helper()
 	path := filepath.Join(dir, name)
-	if err := errors.Join(os.WriteFile(path, []byte(text), 0o600), os.Chmod(path, mode)); err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, errors.Join(os.WriteFile(path, []byte(text), 0o600), os.Chmod(path, mode)))
 	return path
 }
 
@@ -130,9 +126,7 @@ func TestProcess_key_alone(t *testing.T) {
 	key, dir := trust.NewKey(), t.TempDir()
 	addr := serveKeys(t, served{st: cluster(3)}, key)
 	pipe := filepath.Join(dir, "pipe")
-	if err := syscall.Mkfifo(pipe, 0o600); err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, syscall.Mkfifo(pipe, 0o600))
 	cmd := command(t, "-t", "5", "-k", write(t, dir, "key", key.Check().FileText(), 0o600), "-H", addr)
 	cmd.Env = append(cmd.Env, "SSL_CERT_FILE="+pipe, "SSL_CERT_DIR="+dir)
 	if out, err := cmd.Output(); err != nil || !strings.HasPrefix(string(out), "AWA OK") {

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"are-we-alive/packaging/manual"
+	"are-we-alive/pkg/awatest/testaid"
 	"are-we-alive/pkg/report"
 )
 
@@ -38,9 +39,7 @@ func TestManual(t *testing.T) {
 // Every format has a section of the man page.
 func TestManual_formats(t *testing.T) {
 	page, err := os.ReadFile(filepath.Join("..", "packaging", "manual", "check_awa.8.in"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, err)
 	for _, name := range report.FormatNames() {
 		if !strings.Contains(string(page), "\n.Ss "+name+"\n") {
 			t.Errorf("the man page has no section on -o %s: add .Ss %[1]s to packaging/manual/check_awa.8.in", name)
@@ -64,9 +63,7 @@ func TestManual_examples(t *testing.T) {
 	tried := 0
 	for _, name := range []string{"awa-agent.8", "check_awa.8"} {
 		page, err := os.ReadFile(filepath.Join("..", "packaging", "man", name))
-		if err != nil {
-			t.Fatal(err)
-		}
+		testaid.NoError(t, err)
 		for _, example := range manual.Examples(string(page)) {
 			for line := range strings.Lines(example) {
 				if args := strings.Fields(line); args[0] == "check_awa" {

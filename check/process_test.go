@@ -31,9 +31,7 @@ func TestMain(m *testing.M) {
 func command(t *testing.T, args ...string) *exec.Cmd {
 	t.Helper()
 	self, err := os.Executable()
-	if err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, err)
 	cmd := exec.CommandContext(t.Context(), self, args...)
 	cmd.Env = append(os.Environ(), "AWA_TEST_MAIN=1", "NO_COLOR=", "TERM=xterm")
 	return cmd
@@ -58,9 +56,7 @@ func exitCode(t *testing.T, err error) int {
 func silent(t *testing.T) (string, <-chan struct{}) {
 	t.Helper()
 	ln, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, err)
 	came, done := make(chan struct{}, 16), make(chan struct{})
 	go func() {
 		defer close(done)
@@ -174,16 +170,12 @@ func TestProcess_signal(t *testing.T) {
 			cmd := command(t, "-t", "60", "-H", addr, "-H", addr)
 			var out bytes.Buffer
 			cmd.Stdout = &out
-			if err := cmd.Start(); err != nil {
-				t.Fatal(err)
-			}
+			testaid.NoError(t, cmd.Start())
 			<-came // SIGTERM is handled long before
 			if sig != syscall.SIGTERM {
 				<-came // when the second is asked, all are
 			}
-			if err := cmd.Process.Signal(sig); err != nil {
-				t.Fatal(err)
-			}
+			testaid.NoError(t, cmd.Process.Signal(sig))
 			code := exitCode(t, cmd.Wait())
 			if want := "AWA UNKNOWN - stopped by a signal before an agent answered\n"; code != 3 || out.String() != want {
 				t.Errorf("exit code %d with %q, want 3 with %q", code, &out, want)
@@ -198,9 +190,7 @@ func TestProcess_brokenPipe(t *testing.T) {
 	addr := serve(t, served{st: cluster(10)})
 	for _, args := range []string{"-H " + addr, "-o influx -H " + addr, "-h"} {
 		r, w, err := os.Pipe()
-		if err != nil {
-			t.Fatal(err)
-		}
+		testaid.NoError(t, err)
 		r.Close()
 		cmd := command(t, strings.Fields(args)...)
 		var errs bytes.Buffer

@@ -4,6 +4,8 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+
+	"are-we-alive/pkg/awatest/testaid"
 )
 
 // The address of a name is kept in the user's cache folder; a file that can't be used
@@ -22,12 +24,8 @@ func TestMemory(t *testing.T) {
 		"none": "", "not JSON": "{", "of another kind": `["web1"]`, "no address": `{"web1":"x"}`,
 	} {
 		if content != "" {
-			if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
-				t.Fatal(err)
-			}
-			if err := os.WriteFile(path, []byte(content), 0o600); err != nil {
-				t.Fatal(err)
-			}
+			testaid.NoError(t, os.MkdirAll(filepath.Dir(path), 0o700))
+			testaid.NoError(t, os.WriteFile(path, []byte(content), 0o600))
 		}
 		m = recall(asked)
 		if len(m.hosts) != 1 || m.names.Answered("web1") != "" {

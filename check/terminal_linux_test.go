@@ -38,9 +38,7 @@ func TestProcess_terminal(t *testing.T) {
 			cmd := command(t, strings.Fields("-H "+addr+" --color "+test.color)...)
 			cmd.Stdout = slave
 			cmd.Env = append(cmd.Env, strings.Fields(test.env)...)
-			if err := cmd.Start(); err != nil {
-				t.Fatal(err)
-			}
+			testaid.NoError(t, cmd.Start())
 			slave.Close()
 			out, _ := io.ReadAll(master) // ends with EIO, as a terminal does
 			if code := exitCode(t, cmd.Wait()); code != 2 || !bytes.Contains(out, []byte(test.want)) ||
@@ -62,9 +60,7 @@ func TestProcess_nagios(t *testing.T) {
 		master, slave := openTerminal(t)
 		cmd := command(t, append(strings.Fields(args), "-H", addr)...)
 		cmd.Stdout = slave
-		if err := cmd.Start(); err != nil {
-			t.Fatal(err)
-		}
+		testaid.NoError(t, cmd.Start())
 		slave.Close()
 		out, _ := io.ReadAll(master)
 		if code := exitCode(t, cmd.Wait()); code != 2 || !strings.Contains(string(out), " | online=2;") {
@@ -76,16 +72,12 @@ func TestProcess_nagios(t *testing.T) {
 // TestProcess_example has a person copy an example out of a message.
 func TestProcess_example(t *testing.T) {
 	home := t.TempDir()
-	if err := os.Mkdir(home+"/are-we-alive", 0o700); err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, os.Mkdir(home+"/are-we-alive", 0o700))
 	write(t, home, "are-we-alive/check.json", `{"agents": [7]}`, 0o600)
 	master, slave := openTerminal(t)
 	cmd := command(t)
 	cmd.Env, cmd.Stdout = append(cmd.Env, "XDG_CONFIG_HOME="+home), slave
-	if err := cmd.Start(); err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, cmd.Start())
 	slave.Close()
 	out, _ := io.ReadAll(master)
 	want := `check.json: agents must be a string or an array of strings, such as ["web1", "web2:25483"], not [7] (see ` +
@@ -104,13 +96,9 @@ func openTerminal(t *testing.T) (master, slave *os.File) {
 	}
 	t.Cleanup(func() { master.Close() })
 	number, err := unlockTerminal(master)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, err)
 	slave, err = os.OpenFile("/dev/pts/"+strconv.Itoa(number), os.O_RDWR|syscall.O_NOCTTY, 0)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, err)
 	return master, slave
 }
 

@@ -64,9 +64,7 @@ func (r reader) sees(line string, patterns ...string) {
 
 func saveFile(t *testing.T, path, text string) {
 	t.Helper()
-	if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, os.WriteFile(path, []byte(text), 0o600))
 }
 
 // One agent watches 30 nodes without one.
@@ -75,9 +73,7 @@ func TestAgentless(t *testing.T) {
 	web := httptest.NewServer(http.NotFoundHandler())
 	defer web.Close()
 	hole, err := testaid.OpenHole()
-	if err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, err)
 	defer hole.Close()
 	open, silent := web.Listener.Addr().(*net.TCPAddr).Port, hole.Addr.Port
 	_, closed, _ := net.SplitHostPort(testaid.FreeAddr(t))

@@ -214,9 +214,7 @@ func TestHandlers_alertmanager_released(t *testing.T) {
 	ownFolder(t, "/etc")
 	a := startAlertmanager(t)
 	must(t, "mkdir", handlerFolder)
-	if err := testaid.WriteProgram(handlerFolder+"/released", text, 0o755); err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, testaid.WriteProgram(handlerFolder+"/released", text, 0o755))
 	s := handlerSite(t, "released", "url=http://127.0.0.1:9093\n", "--on-event-repeat", "10s")
 	name := func(a alert) string { return a.Labels["node"] + " " + a.Labels["awa_role"] + a.Labels["code"] }
 	s.agents["cache1"].Kill()
@@ -232,18 +230,14 @@ func TestHandlers_alertmanager_many(t *testing.T) {
 		testaid.Skip(t, err, "; test/install-debian.sh installs it")
 	}
 	dir := t.TempDir()
-	if err := testaid.WriteProgram(filepath.Join(dir, "curl"), []byte("#!/bin/sh\nexec cat\n"), 0o755); err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, testaid.WriteProgram(filepath.Join(dir, "curl"), []byte("#!/bin/sh\nexec cat\n"), 0o755))
 	var all []object
 	for i := range events.MaxEvents {
 		all = append(all, nodeEvent(fmt.Sprint("web", i), "offline", "critical", "offline",
 			object{"why": "connect: no answer within 1s"}))
 	}
 	message, err := json.Marshal(told(all, all...))
-	if err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, err)
 	cmd := exec.Command("../packaging/handlers/alertmanager")
 	cmd.Env = []string{"PATH=" + dir + ":" + os.Getenv("PATH")}
 	cmd.Stdin = bytes.NewReader(message)

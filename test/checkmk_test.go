@@ -44,9 +44,7 @@ func TestCheckmk(t *testing.T) {
 	// check_awa is nowhere, also where a package of ours is installed.
 	asked, path = "", t.TempDir()
 	for _, name := range []string{"head", "sed"} {
-		if err := os.Symlink(testaid.Tool(t, name), filepath.Join(path, name)); err != nil {
-			t.Fatal(err)
-		}
+		testaid.NoError(t, os.Symlink(testaid.Tool(t, name), filepath.Join(path, name)))
 	}
 	check(checkmkService{"3", "are-we-alive", nil,
 		`AWA UNKNOWN - check_awa did not run \(exit code 127\): is it in PATH\?`})
@@ -57,9 +55,7 @@ func TestCheckmk(t *testing.T) {
 func runCheckmk(t *testing.T, path, options string) string {
 	t.Helper()
 	script, err := filepath.Abs("../packaging/checkmk/are_we_alive")
-	if err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, err)
 	cmd := exec.CommandContext(t.Context(), script)
 	cmd.Dir = t.TempDir()
 	write(t, filepath.Join(cmd.Dir, "test1"), "")

@@ -272,13 +272,9 @@ func TestNode_many(t *testing.T) {
 func editorHere(t *testing.T) string {
 	t.Helper()
 	host, err := os.Hostname()
-	if err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, err)
 	me, err := user.Current()
-	if err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, err)
 	return me.Username + "@" + host
 }
 
@@ -351,18 +347,14 @@ func TestChanges_follow(t *testing.T) {
 func TestCommand_interrupted(t *testing.T) {
 	t.Parallel()
 	ln, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, err)
 	defer ln.Close()
 	for args, more := range map[string]string{"node list": "", "backup x": "", "changes": "",
 		"node add n2 h": ": whether an edit was made is not known"} {
 		a := newAgent(t, "command")
 		a.Spawn(append(strings.Fields(args), "--agent", ln.Addr().String()), nil)
 		conn, err := ln.Accept()
-		if err != nil {
-			t.Fatal(err)
-		}
+		testaid.NoError(t, err)
 		conn.Read(make([]byte, 1)) // its request is here
 		want := "awa-agent: interrupted before the agent answered" + more + "\n"
 		if code := a.Stop(syscall.SIGINT); code != 1 || a.Log.String() != want {

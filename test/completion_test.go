@@ -107,19 +107,11 @@ func completionAgent(t *testing.T) []string {
 func completionFolder(t *testing.T) (here, own string) {
 	t.Helper()
 	here, own = t.TempDir(), t.TempDir()
-	if err := os.WriteFile(filepath.Join(here, "a.key"), nil, 0o600); err != nil {
-		t.Fatal(err)
-	}
-	if err := os.Mkdir(filepath.Join(here, "keys"), 0o700); err != nil {
-		t.Fatal(err)
-	}
-	if err := os.Mkdir(filepath.Join(own, ".ssh"), 0o700); err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, os.WriteFile(filepath.Join(here, "a.key"), nil, 0o600))
+	testaid.NoError(t, os.Mkdir(filepath.Join(here, "keys"), 0o700))
+	testaid.NoError(t, os.Mkdir(filepath.Join(own, ".ssh"), 0o700))
 	for name, text := range map[string]string{"hosts": "10.0.0.9 db9\n", ".ssh/known_hosts": "db9 ssh-ed25519 AAAA\n"} {
-		if err := os.WriteFile(filepath.Join(own, name), []byte(text), 0o600); err != nil {
-			t.Fatal(err)
-		}
+		testaid.NoError(t, os.WriteFile(filepath.Join(own, name), []byte(text), 0o600))
 	}
 	return here, own
 }
@@ -128,9 +120,7 @@ func completionFolder(t *testing.T) (here, own string) {
 func completionScript(t *testing.T, program, shell string) string {
 	t.Helper()
 	path, err := filepath.Abs(filepath.Join("..", "packaging", "completions", program+"."+shell))
-	if err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, err)
 	return path
 }
 
@@ -147,9 +137,7 @@ func TestCompletion_bash(t *testing.T) {
 	for _, program := range []string{"awa-agent", "check_awa"} {
 		rc += fmt.Sprintf("source '%s'\n", completionScript(t, program, "bash")) + fmt.Sprintf(typed, program, own)
 	}
-	if err := os.WriteFile(filepath.Join(own, "rc"), []byte(rc), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, os.WriteFile(filepath.Join(own, "rc"), []byte(rc), 0o600))
 	typeOffers(t, exec.CommandContext(t.Context(), shell, "--noprofile", "--rcfile", filepath.Join(own, "rc"), "-i"),
 		here, own)
 }
@@ -166,14 +154,10 @@ func TestCompletion_zsh(t *testing.T) {
 		"insert true\n" +
 		"zstyle ':completion:*:hosts' hosts db9\n"
 	for _, program := range []string{"awa-agent", "check_awa"} {
-		if err := os.Symlink(completionScript(t, program, "zsh"), filepath.Join(own, "_"+program)); err != nil {
-			t.Fatal(err)
-		}
+		testaid.NoError(t, os.Symlink(completionScript(t, program, "zsh"), filepath.Join(own, "_"+program)))
 		rc += fmt.Sprintf(typed, program, own)
 	}
-	if err := os.WriteFile(filepath.Join(own, ".zshrc"), []byte(rc), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, os.WriteFile(filepath.Join(own, ".zshrc"), []byte(rc), 0o600))
 	cmd := exec.CommandContext(t.Context(), shell, "-d", "-i")
 	cmd.Env = append(os.Environ(), "ZDOTDIR="+own)
 	typeOffers(t, cmd, here, own)
@@ -188,18 +172,14 @@ func typeOffers(t *testing.T, cmd *exec.Cmd, here, own string) {
 	cmd.Env = append(cmd.Environ(), "TERM=xterm", "HOME="+own, "HISTFILE=", "HOSTFILE="+filepath.Join(own, "hosts"),
 		"LC_ALL=C.UTF-8")
 	cmd.Env = append(cmd.Env, completionAgent(t)...)
-	if err := cmd.Start(); err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, cmd.Start())
 	term.far.Close()
 	for _, o := range offers {
 		term.sees("READY> ")
 		term.says(o.line + "\x1b*")
 		term.sees("OFFERED")
 		b, err := os.ReadFile(filepath.Join(own, "offered"))
-		if err != nil {
-			t.Fatal(err)
-		}
+		testaid.NoError(t, err)
 		words := strings.Fields(o.line)[1:]
 		if !strings.HasSuffix(o.line, " ") { // the last word is what is completed
 			words = words[:len(words)-1]

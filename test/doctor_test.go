@@ -39,9 +39,7 @@ func newServer(t *testing.T, name string, more map[string]any) server {
 func (p server) configure() {
 	p.t.Helper()
 	text, err := json.MarshalIndent(p.settings, "", "  ")
-	if err != nil {
-		p.t.Fatal(err)
-	}
+	testaid.NoError(p.t, err)
 	write(p.t, filepath.Join(p.Dir, "cluster_info.json"), string(text))
 }
 
@@ -118,9 +116,7 @@ func TestDoctor_golden(t *testing.T) {
 	all := newServers(t)
 	p := all[1]
 	key, err := os.ReadFile(p.settings["key_file"].(string))
-	if err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, err)
 	// Names of the same length in each run, as lines are wrapped.
 	write(t, filepath.Join(p.Dir, "cluster.key"), string(key))
 	p.settings["key_file"], p.settings["data_dir"], p.settings["on_event"] = "cluster.key", "data", "/bin/true"
@@ -129,9 +125,7 @@ func TestDoctor_golden(t *testing.T) {
 
 	p.Kill()
 	all[2].Kill()
-	if err := os.Chmod(filepath.Join(p.Dir, "cluster.key"), 0o644); err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, os.Chmod(filepath.Join(p.Dir, "cluster.key"), 0o644))
 	p.settings["wach"], p.settings["quorum"], p.settings["on_event"] = "5s", 2, "/no/such/program"
 	delete(p.settings, "watch")
 	p.configure()
@@ -153,9 +147,7 @@ func TestDoctor_notify(t *testing.T) {
 	p := newServer(t, "web1", map[string]any{"first": true})
 	p.begin()
 	silent, err := net.Listen("tcp", "127.0.0.1:0") // takes connections, and answers nobody
-	if err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, err)
 	defer silent.Close()
 	hangs := silent.Addr().String()
 	prog := filepath.Join(p.Dir, "notify")
@@ -177,9 +169,7 @@ func TestDoctor_notify(t *testing.T) {
 			p.configure()
 		}
 		write(t, prog, "#!/bin/sh\n"+test.script+"\n")
-		if err := os.Chmod(prog, 0o755); err != nil {
-			t.Fatal(err)
-		}
+		testaid.NoError(t, os.Chmod(prog, 0o755))
 		began := time.Now()
 		r := program.RunIn(t, p.Dir, []string{"LC_ALL=C"}, "awa-agent", "doctor", "--notify")
 		flat := strings.ReplaceAll(r.Out, "\n     ", " ")

@@ -15,6 +15,7 @@ import (
 	"unicode"
 
 	"are-we-alive/packaging/manual"
+	"are-we-alive/pkg/awatest/testaid"
 	"are-we-alive/test/program"
 )
 
@@ -30,9 +31,7 @@ func documents(t *testing.T) map[string]*manual.Document {
 			continue
 		}
 		d, err := manual.ReadDocument(filepath.Join("..", file))
-		if err != nil {
-			t.Fatal(err)
-		}
+		testaid.NoError(t, err)
 		all[file] = d
 	}
 	if len(all) < 15 {
@@ -100,13 +99,9 @@ func anchorOf(heading string) string {
 func TestDocuments_libraries(t *testing.T) {
 	t.Parallel()
 	mod, err := os.ReadFile("../go.mod")
-	if err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, err)
 	page, err := os.ReadFile("../docs/ARCHITECTURE.md")
-	if err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, err)
 	direct := regexp.MustCompile(`(?m)^\t(\S+?)(?:/v\d+)? v\S+$`).FindAllSubmatch(mod, -1)
 	if len(direct) < 10 {
 		t.Errorf("only %d modules were found", len(direct))
@@ -206,9 +201,7 @@ func TestDocuments_messages(t *testing.T) {
 	t.Parallel()
 	said := messages(t)
 	page, err := os.ReadFile("../docs/troubleshooting.md")
-	if err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, err)
 	found := 0
 	for paragraph := range strings.SplitSeq(string(page), "\n\n") {
 		if !messagesBegin.MatchString(paragraph) {
@@ -244,9 +237,7 @@ func messages(t *testing.T) []string {
 			continue
 		}
 		f, err := parser.ParseFile(token.NewFileSet(), filepath.Join("..", file), nil, 0)
-		if err != nil {
-			t.Fatal(err)
-		}
+		testaid.NoError(t, err)
 		ast.Inspect(f, func(n ast.Node) bool {
 			if e, ok := n.(ast.Expr); ok {
 				if s, ok := constant(e); ok {

@@ -83,9 +83,7 @@ func (n *notices) write(text string) {
 func (n *notices) all() (messages []events.Message) {
 	n.t.Helper()
 	files, err := filepath.Glob(n.dir + "/[0-9]*")
-	if err != nil {
-		n.t.Fatal(err)
-	}
+	testaid.NoError(n.t, err)
 	slices.Sort(files)
 	for _, file := range files {
 		b, err := os.ReadFile(file)
@@ -326,9 +324,7 @@ func (c *fakeNodes) add() {
 	c.t.Helper()
 	name, uid := fmt.Sprintf("c%d", len(c.servers)+1), fmt.Sprintf("u%d", len(c.servers)+1)
 	ln, err := net.Listen("tcp", testaid.FreeAddr(c.t)) // where nobody else's agent answers once it is closed
-	if err != nil {
-		c.t.Fatal(err)
-	}
+	testaid.NoError(c.t, err)
 	s := &http.Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		c.pings.Add(1)
 		<-time.After(time.Duration(c.delay.Load()))

@@ -7,6 +7,8 @@ import (
 	"testing"
 
 	"github.com/goccy/go-json"
+
+	"are-we-alive/pkg/awatest/testaid"
 )
 
 // dashboard is what a test reads of the shipped dashboard for Grafana.
@@ -34,13 +36,9 @@ type dashboardPanel struct {
 func readDashboard(t *testing.T) dashboard {
 	t.Helper()
 	b, err := os.ReadFile(filepath.Join("..", "packaging", "grafana", "are-we-alive.json"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, err)
 	var d dashboard
-	if err := json.Unmarshal(b, &d); err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, json.Unmarshal(b, &d))
 	return d
 }
 

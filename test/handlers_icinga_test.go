@@ -195,9 +195,7 @@ func TestHandlers_icinga_silent(t *testing.T) {
 	}
 	ownFolder(t, "/etc")
 	must(t, "mkdir", "-p", "/etc/are-we-alive")
-	if err := os.WriteFile(handlerConf, []byte("user=awa\npassword=x\nca=/etc/passwd\n"), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, os.WriteFile(handlerConf, []byte("user=awa\npassword=x\nca=/etc/passwd\n"), 0o600))
 	dir := t.TempDir()
 	calls := filepath.Join(dir, "calls")
 	if err := testaid.WriteProgram(filepath.Join(dir, "curl"), []byte("#!/bin/sh\necho >>"+calls+"\nexit 28\n"),
@@ -208,9 +206,7 @@ func TestHandlers_icinga_silent(t *testing.T) {
 	cmd.Env = []string{"PATH=" + dir + ":" + os.Getenv("PATH")}
 	message, err := json.Marshal(told(nil, nodeEvent("a", "offline", "critical", "offline", nil),
 		nodeEvent("b", "offline", "critical", "offline", nil)))
-	if err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, err)
 	cmd.Stdin = bytes.NewReader(message)
 	err = cmd.Run()
 	asked, failed := os.ReadFile(calls)

@@ -40,9 +40,7 @@ const handlerFolder = "/etc/awa-handlers"
 func installHandlers(t *testing.T, settings string) {
 	t.Helper()
 	all, err := filepath.Glob("../packaging/handlers/*")
-	if err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, err)
 	for _, path := range all {
 		install(t, path, filepath.Join(handlerFolder, filepath.Base(path)), "root", 0o755)
 	}
@@ -53,18 +51,14 @@ func installHandlers(t *testing.T, settings string) {
 // configure writes the settings of the handlers, which only root may read.
 func configure(t *testing.T, settings string) {
 	t.Helper()
-	if err := errors.Join(os.WriteFile(handlerConf, []byte(settings), 0o600), os.Chmod(handlerConf, 0o600)); err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, errors.Join(os.WriteFile(handlerConf, []byte(settings), 0o600), os.Chmod(handlerConf, 0o600)))
 }
 
 // handle runs a handler as an agent does, as a user of the machine, and returns what it writes and its exit code.
 func handle(t *testing.T, user, name string, message any) (string, int) {
 	t.Helper()
 	text, err := json.Marshal(message)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, err)
 	cmd := exec.Command(filepath.Join(handlerFolder, name))
 	asUser(t, cmd, user)
 	cmd.Env = []string{"PATH=" + command.Path, "LANG=C.UTF-8", "HOME=/"}
@@ -132,9 +126,7 @@ func tryHandler(t *testing.T, s *site, node, host, name string) {
 	dir := t.TempDir()
 	config, err := json.Marshal(object{"my_name": node, "my_host": host, "listen": host, "key_file": s.keyFile,
 		"data_dir": s.agents[node].Data(), "on_event": filepath.Join(handlerFolder, name)})
-	if err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, err)
 	write(t, filepath.Join(dir, "cluster_info.json"), string(config))
 	r := program.RunIn(t, dir, []string{"LC_ALL=C"}, "awa-agent", "doctor", "--notify")
 	if !strings.Contains(strings.Join(strings.Fields(r.Out), " "), name+" (on_event) has taken a test message: see") {
@@ -151,9 +143,7 @@ func startServer(t *testing.T, name string, args ...string) (stop func()) {
 	cmd := exec.Command(name, args...)
 	cmd.Stdout, cmd.Stderr = &log, &log
 	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
-	if err := cmd.Start(); err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, cmd.Start())
 	stop = sync.OnceFunc(func() {
 		cmd.Process.Kill()
 		cmd.Wait() // it was killed
@@ -397,9 +387,7 @@ func startMail(t *testing.T) (await func(parts ...string)) {
 	tls := httptest.NewTLSServer(nil) // which has a certificate for example.com
 	defer tls.Close()
 	key, err := x509.MarshalPKCS8PrivateKey(tls.TLS.Certificates[0].PrivateKey)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, err)
 	write(t, "/etc/mail/key", string(pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: key})))
 	write(t, "/etc/mail/certificate", string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: tls.Certificate().Raw})))
 	must(t, "sh", "-c", "cat /etc/mail/certificate >>/etc/ssl/certs/ca-certificates.crt && "+

@@ -101,9 +101,7 @@ backend bare
 		"?nodes=web1":                    `400 {"error":"\"nodes\" is not a parameter: use those of check_awa's flags`,
 	} {
 		resp, err := client.Get("http://10.0.0.1:25484/check" + query)
-		if err != nil {
-			t.Fatal(err)
-		}
+		testaid.NoError(t, err)
 		b, err := io.ReadAll(resp.Body)
 		resp.Body.Close()
 		if text := fmt.Sprintf("%d %s", resp.StatusCode, b); err != nil || !strings.HasPrefix(text, line) {

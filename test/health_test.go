@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/awatest/testaid"
 )
 
 // TestHealth_everywhere looks for each health code in its document, with its state by
@@ -15,9 +16,7 @@ func TestHealth_everywhere(t *testing.T) {
 	read := func(path string) string {
 		t.Helper()
 		b, err := os.ReadFile(path)
-		if err != nil {
-			t.Fatal(err)
-		}
+		testaid.NoError(t, err)
 		return string(b)
 	}
 	document, rules := read("../docs/health-codes.md"), read("../packaging/prometheus/are-we-alive.rules.yml")

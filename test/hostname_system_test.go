@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"are-we-alive/pkg/awatest/testaid"
 	"are-we-alive/test/program"
 )
 
@@ -26,9 +27,7 @@ func TestHostname(t *testing.T) {
 	a.Start()
 	b := newAgent(t, "n2")
 	t.Chdir(b.Dir)
-	if err := syscall.Mkfifo("named", 0o600); err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, syscall.Mkfifo("named", 0o600))
 	const name = "/proc/sys/kernel/hostname"
 	b.Spawn(nil, func(cmd *exec.Cmd) {
 		agent := program.Path("awa-agent") + " run --log-format json --data-dir data --key-file " + key +
@@ -44,8 +43,6 @@ func TestHostname(t *testing.T) {
 		}
 	}
 	says("this server has no host name yet, and joins when it has one")
-	if err := os.WriteFile("named", []byte("\n"), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, os.WriteFile("named", []byte("\n"), 0o600))
 	says("registered")
 }

@@ -27,13 +27,9 @@ func TestHTTPDocument(t *testing.T) {
 	t.Parallel()
 	path := filepath.Join("..", "docs", "http-api.md")
 	document, err := manual.ReadDocument(path)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, err)
 	source, err := os.ReadFile(path)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, err)
 	d := newDocumentCluster(t)
 	blocks, tried := document.Code(), 0
 	for i, request := range blocks {
@@ -62,9 +58,7 @@ func TestHTTPDocument(t *testing.T) {
 		t.Errorf("only %d requests were tried", tried)
 	}
 	if *update {
-		if err := os.WriteFile(path, source, 0o644); err != nil {
-			t.Fatal(err)
-		}
+		testaid.NoError(t, os.WriteFile(path, source, 0o644))
 	}
 }
 
@@ -140,22 +134,16 @@ func (d *documentCluster) send(text string) string {
 		target, address = path, d.web
 	}
 	req, err := http.NewRequestWithContext(d.t.Context(), method, "http://"+address+target, strings.NewReader(body))
-	if err != nil {
-		d.t.Fatal(err)
-	}
+	testaid.NoError(d.t, err)
 	for h := bufio.NewScanner(strings.NewReader(head)); h.Scan(); {
 		name, value, _ := strings.Cut(h.Text(), ": ")
 		req.Header.Set(name, value)
 	}
 	resp, err := http.DefaultClient.Do(req)
-	if err != nil {
-		d.t.Fatal(err)
-	}
+	testaid.NoError(d.t, err)
 	defer resp.Body.Close()
 	b, err := io.ReadAll(resp.Body)
-	if err != nil {
-		d.t.Fatal(err)
-	}
+	testaid.NoError(d.t, err)
 	var pretty bytes.Buffer
 	if json.Indent(&pretty, b, "", "  ") == nil {
 		b = pretty.Bytes()

@@ -107,9 +107,7 @@ func (i *icinga) checkExample() {
 		Name  string
 		Attrs struct{ Address string }
 	}
-	if err := errors.Join(i.ask("objects/hosts", "", &hosts), i.ask("objects/notifications", "", &told)); err != nil {
-		i.t.Fatal(err)
-	}
+	testaid.NoError(i.t, errors.Join(i.ask("objects/hosts", "", &hosts), i.ask("objects/notifications", "", &told)))
 	addresses, notifications := map[string]string{}, map[string]bool{}
 	for _, h := range hosts {
 		addresses[h.Name] = h.Attrs.Address
@@ -169,9 +167,7 @@ func (i *icinga) checkEveryOption() {
 	const name = "web-cluster!awa every option"
 	i.await([]icingaWant{{"services", name, 0, `AWA OK - web1 online.*`, `(?s:.*)`, nil}})
 	found, err := i.record("services", name)
-	if err != nil {
-		i.t.Fatal(err)
-	}
+	testaid.NoError(i.t, err)
 	line := strings.Trim(fmt.Sprint(found.Last.Command), "[]") + " "
 	for _, o := range everyOption {
 		if !strings.Contains(line, " "+o[1]+" ") {
@@ -295,9 +291,7 @@ func startIcinga(t *testing.T, s *site) *icinga {
 		"site.conf": icingaSite(),
 		"app.conf":  `object IcingaApplication "app" { enable_notifications = false }`, // there is no mail here
 	} {
-		if err := os.WriteFile(icingaConf+"/conf.d/"+name, []byte(text), 0o644); err != nil {
-			t.Fatal(err)
-		}
+		testaid.NoError(t, os.WriteFile(icingaConf+"/conf.d/"+name, []byte(text), 0o644))
 	}
 	if out := must(t, "icinga2", "daemon", "-C"); strings.Contains(out, "warning/") {
 		t.Fatalf("icinga2 daemon -C:\n%s", out)
@@ -307,9 +301,7 @@ func startIcinga(t *testing.T, s *site) *icinga {
 	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
 	var log testaid.Log
 	cmd.Stdout, cmd.Stderr = &log, &log
-	if err := cmd.Start(); err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, cmd.Start())
 	t.Cleanup(func() {
 		cmd.Process.Signal(syscall.SIGTERM)
 		if err := cmd.Wait(); err != nil || log.String() != "" {
@@ -325,9 +317,7 @@ func startIcinga(t *testing.T, s *site) *icinga {
 func (i *icinga) login() {
 	i.t.Helper()
 	users, err := os.ReadFile(icingaConf + "/conf.d/api-users.conf")
-	if err != nil {
-		i.t.Fatal(err)
-	}
+	testaid.NoError(i.t, err)
 	password := regexp.MustCompile(`password = "(\w+)"`).FindSubmatch(users)
 	authority, err := os.ReadFile(icingaState + "/certs/ca.crt")
 	roots := x509.NewCertPool()

@@ -44,9 +44,7 @@ func TestInfluxDB(t *testing.T) {
 	record()
 
 	document, err := os.ReadFile(filepath.Join("..", "docs", "monitoring.md"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, err)
 	queries := regexp.MustCompile("(?s)```sql\n(.*?)\n```").FindAllStringSubmatch(string(document), -1)
 	want := [][]string{ // of each row the tag, and the values behind the time
 		{`a3 offline the host answers, .*`, `a3 offline the host answers, .*`},
@@ -93,9 +91,7 @@ func startInfluxDB(t *testing.T) influxDB {
 func (db influxDB) post(t *testing.T, path, body string) {
 	t.Helper()
 	resp, err := client.Post(db.address+path, "text/plain", strings.NewReader(body))
-	if err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, err)
 	defer resp.Body.Close()
 	if resp.StatusCode/100 != 2 {
 		t.Fatalf("InfluxDB says %s", resp.Status)
@@ -111,9 +107,7 @@ func (db influxDB) write(t *testing.T, lines string) {
 func (db influxDB) query(t *testing.T, q string) (rows []string) {
 	t.Helper()
 	b, err := getPage(db.address + "/query?db=telegraf&q=" + url.QueryEscape(q))
-	if err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, err)
 	var answer struct {
 		Results []struct {
 			Error  string

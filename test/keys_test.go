@@ -3,6 +3,7 @@
 package test
 
 import (
+	"are-we-alive/pkg/awatest/testaid"
 	"are-we-alive/test/program"
 	"os"
 	"path/filepath"
@@ -23,9 +24,7 @@ func newKey(t *testing.T) string {
 func lastLine(t *testing.T, file string) string {
 	t.Helper()
 	b, err := os.ReadFile(file)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, err)
 	lines := strings.Split(strings.TrimSpace(string(b)), "\n")
 	return lines[len(lines)-1]
 }
@@ -35,7 +34,5 @@ func rewrite(t *testing.T, file string, keys ...string) {
 	t.Helper()
 	next := file + ".next"
 	write(t, next, strings.Join(keys, "\n")+"\n")
-	if err := os.Rename(next, file); err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, os.Rename(next, file))
 }

@@ -77,9 +77,7 @@ func TestLocalChecks(t *testing.T) {
 	r.sees("awa-agent events --node web3", "cleared.*CHECK:disk")
 	awaitTold("warning critical ok critical ok")
 
-	if err := os.Chmod(config, 0o666); err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, os.Chmod(config, 0o666))
 	if got := program.Run(t, "awa-agent", "doctor", "--config", config); got.Code != 1 || !strings.Contains(got.Out, "go-w") {
 		t.Errorf("of a file that all may write it says %+v", got)
 	}

@@ -99,9 +99,7 @@ func newNagiosWith(t *testing.T, s *site, own string, objects ...string) *nagios
 	for _, name := range objects {
 		install(t, filepath.Join("../packaging/nagios", name), filepath.Join(nagiosConf, "conf.d", name), "root", 0o644)
 	}
-	if err := os.WriteFile(filepath.Join(nagiosConf, "conf.d/own.cfg"), []byte(own), 0o644); err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, os.WriteFile(filepath.Join(nagiosConf, "conf.d/own.cfg"), []byte(own), 0o644))
 	edit(t, filepath.Join(nagiosConf, "objects/commands.cfg"), `\| /usr/bin/mail .*`, ">> "+nagiosMail)
 	main := filepath.Join(nagiosConf, "nagios.cfg")
 	edit(t, main, `(?m)^cfg_file=.*/localhost\.cfg$`, "")
@@ -123,9 +121,7 @@ func newNagiosWith(t *testing.T, s *site, own string, objects ...string) *nagios
 	cmd := exec.Command("nagios4", main)
 	cmd.Stdout, cmd.Stderr = &out, &out
 	asUser(t, cmd, "nagios")
-	if err := cmd.Start(); err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, cmd.Start())
 	t.Cleanup(func() {
 		cmd.Process.Signal(syscall.SIGTERM)
 		if err := cmd.Wait(); err != nil || t.Failed() {
@@ -140,16 +136,12 @@ func newNagiosWith(t *testing.T, s *site, own string, objects ...string) *nagios
 func edit(t *testing.T, path, what, with string) {
 	t.Helper()
 	text, err := os.ReadFile(path)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, err)
 	next := regexp.MustCompile(what).ReplaceAllLiteral(text, []byte(with))
 	if bytes.Equal(next, text) {
 		t.Fatalf("%s holds nothing like %s", path, what)
 	}
-	if err := os.WriteFile(path, next, 0o644); err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, os.WriteFile(path, next, 0o644))
 }
 
 // await waits until Nagios says what it shall, in states that are no longer

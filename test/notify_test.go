@@ -20,9 +20,7 @@ func TestEvents_broken(t *testing.T) {
 	t.Parallel()
 	told := newNotices(t)
 	works, err := os.ReadFile(told.program)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, err)
 	write(t, told.program, strings.TrimPrefix(string(works), "#!/bin/sh\n"))
 	c := newCluster(t, 3, "--on-event", told.program)
 	says := func(why string) {

@@ -58,9 +58,7 @@ func startNRPE(t *testing.T, s *site) {
 	cmd := exec.Command("/usr/sbin/nrpe", "-c", "/etc/nagios/nrpe.cfg", "-f")
 	cmd.Stdout, cmd.Stderr = log, log
 	asUser(t, cmd, "nagios")
-	if err := cmd.Start(); err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, cmd.Start())
 	t.Cleanup(func() {
 		cmd.Process.Kill()
 		cmd.Wait()

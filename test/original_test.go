@@ -97,9 +97,7 @@ func TestOriginal_server(t *testing.T) {
 	cmd := exec.Command("ruby", "original/server.rb", "old1", port, c.agents[1].Addr())
 	var log testaid.Log
 	cmd.Stderr = &log
-	if err := cmd.Start(); err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, cmd.Start())
 	t.Cleanup(func() {
 		cmd.Process.Kill()
 		cmd.Wait()

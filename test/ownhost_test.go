@@ -95,13 +95,9 @@ func must(t *testing.T, name string, args ...string) string {
 func install(t *testing.T, from, to, owner string, mode os.FileMode) {
 	t.Helper()
 	who, err := user.Lookup(owner)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, err)
 	text, err := os.ReadFile(from)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, err)
 	uid, _ := strconv.Atoi(who.Uid)
 	gid, _ := strconv.Atoi(who.Gid)
 	err = errors.Join(
@@ -110,9 +106,7 @@ func install(t *testing.T, from, to, owner string, mode os.FileMode) {
 		os.Chmod(to, mode),
 		os.Chown(to, uid, gid),
 	)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, err)
 }
 
 // installCheckKey puts a site's check key where check_awa looks for it. This
@@ -129,9 +123,7 @@ func installCheckKey(t *testing.T, s *site, owner string) {
 func asUser(t *testing.T, cmd *exec.Cmd, name string) {
 	t.Helper()
 	who, err := user.Lookup(name)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, err)
 	uid, _ := strconv.ParseUint(who.Uid, 10, 32)
 	gid, _ := strconv.ParseUint(who.Gid, 10, 32)
 	cmd.Dir = "/"

@@ -48,18 +48,14 @@ func openBrowser(t *testing.T) *browser {
 
 func (b *browser) do(actions ...chromedp.Action[chromedp.Void]) {
 	b.t.Helper()
-	if err := chromedp.Do(b.ctx, actions...); err != nil {
-		b.t.Fatal(err)
-	}
+	testaid.NoError(b.t, chromedp.Do(b.ctx, actions...))
 }
 
 // evaluate runs a script of the test's in the page, and returns what it does.
 func evaluate[T any](b *browser, script string) T {
 	b.t.Helper()
 	v, err := chromedp.Run(b.ctx, chromedp.Evaluate[T](script, chromedp.EvalAwaitPromise))
-	if err != nil {
-		b.t.Fatal(err)
-	}
+	testaid.NoError(b.t, err)
 	return v
 }
 
@@ -88,9 +84,7 @@ func (b *browser) looksLike(width int64, scheme string) {
 	_, err := chromedp.Call(b.ctx, emulation.SetEmulatedMedia, emulation.SetEmulatedMediaParams{
 		Features: []*emulation.MediaFeature{{Name: "prefers-color-scheme", Value: scheme}},
 	})
-	if err != nil {
-		b.t.Fatal(err)
-	}
+	testaid.NoError(b.t, err)
 }
 
 // requests returns a function that returns what the browser has asked for since.
@@ -108,9 +102,7 @@ func (b *browser) requests() func() []string {
 	if err == nil {
 		_, err = chromedp.Call(b.ctx, network.Enable, network.EnableParams{})
 	}
-	if err != nil {
-		b.t.Fatal(err)
-	}
+	testaid.NoError(b.t, err)
 	return func() []string {
 		mu.Lock()
 		defer mu.Unlock()
@@ -125,9 +117,7 @@ func (b *browser) requests() func() []string {
 func npmFile(t *testing.T, path string) string {
 	t.Helper()
 	cache, err := os.UserCacheDir()
-	if err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, err)
 	path = filepath.Join(cache, "are-we-alive", "npm", "node_modules", path)
 	if _, err := os.Stat(path); err != nil {
 		testaid.Skip(t, path, " is not there: test/install-npm.sh")
@@ -186,9 +176,7 @@ const evil = `"><script>document.title='owned'</script><img src=x onerror=alert(
 func TestPage_browser(t *testing.T) {
 	t.Parallel()
 	axe, err := os.ReadFile(npmFile(t, "axe-core/axe.min.js"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, err)
 	c, address := pageCluster(t, 3)
 	a1, a3 := c.agents[0], c.agents[2]
 	for _, args := range [][]string{
@@ -290,9 +278,7 @@ func TestPage_text(t *testing.T) {
 func TestPage_scenes(t *testing.T) {
 	t.Parallel()
 	axe, err := os.ReadFile(npmFile(t, "axe-core/axe.min.js"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, err)
 	dir := t.TempDir()
 	cmd := exec.Command("go", "test", "-count", "1", "-run", "^TestPageData$", "../pkg/web")
 	cmd.Env = append(os.Environ(), "AWA_TEST_SCENES="+dir)

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/awatest/testaid"
 	"are-we-alive/pkg/report"
 )
 
@@ -49,9 +50,7 @@ func TestPerl_perfdata(t *testing.T) {
 	var questions []perlQuestion
 	add := func(write func(io.Writer, report.Result) error, result report.Result, values []perfValue) {
 		var b bytes.Buffer
-		if err := write(&b, result); err != nil {
-			t.Fatal(err)
-		}
+		testaid.NoError(t, write(&b, result))
 		_, perf, _ := strings.Cut(strings.TrimSpace(b.String()), " | ")
 		questions = append(questions, perlQuestion{Perfdata: &perf})
 		meant = append(meant, values)

@@ -68,16 +68,12 @@ func askPerl(t *testing.T, questions []perlQuestion) []perlAnswer {
 	var in bytes.Buffer
 	write := json.NewEncoder(&in)
 	for _, q := range questions {
-		if err := write.Encode(q); err != nil {
-			t.Fatal(err)
-		}
+		testaid.NoError(t, write.Encode(q))
 	}
 	cmd := exec.CommandContext(t.Context(), "perl", "monitoring_plugin.pl")
 	cmd.Stdin, cmd.Stderr = &in, os.Stderr
 	out, err := cmd.Output()
-	if err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, err)
 	answers := make([]perlAnswer, len(questions))
 	read := json.NewDecoder(bytes.NewReader(out))
 	for i := range answers {

@@ -198,9 +198,7 @@ func webCluster(t *testing.T) (c *cluster, hosts string) {
 // webAddr is where an agent of webCluster listens for Prometheus.
 func webAddr(a *agent) string {
 	host, _, err := net.SplitHostPort(a.Addr())
-	if err != nil {
-		a.t.Fatal(err)
-	}
+	testaid.NoError(a.t, err)
 	return net.JoinHostPort(host, "25484")
 }
 
@@ -208,9 +206,7 @@ func webAddr(a *agent) string {
 func (a *agent) metrics() string {
 	a.t.Helper()
 	page, err := getPage("http://" + webAddr(a) + "/metrics")
-	if err != nil {
-		a.t.Fatal(err)
-	}
+	testaid.NoError(a.t, err)
 	return string(page)
 }
 
@@ -242,13 +238,9 @@ func startPrometheus(t *testing.T, hosts string) prometheus {
 	}
 	dir := t.TempDir()
 	job, err := os.ReadFile(filepath.Join(promFiles, "are-we-alive.yml"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, err)
 	rules, err := filepath.Abs(filepath.Join(promFiles, "are-we-alive.rules.yml"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, err)
 	config := filepath.Join(dir, "prometheus.yml")
 	write(t, config, fmt.Sprintf("global: {scrape_interval: 1s, evaluation_interval: 1s}\nrule_files: [%q]\n%s", rules,
 		job))
@@ -264,9 +256,7 @@ func startPrometheus(t *testing.T, hosts string) prometheus {
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGKILL}
 	var log testaid.Log
 	cmd.Stdout, cmd.Stderr = &log, &log
-	if err := cmd.Start(); err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, cmd.Start())
 	t.Cleanup(func() {
 		cmd.Process.Kill() // fails when it has ended, which the log tells
 		cmd.Wait()

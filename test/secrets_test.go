@@ -63,9 +63,7 @@ func TestSecrets(t *testing.T) {
 			settings["join"] = all[0].Addr()
 		}
 		all = append(all, newServer(t, fmt.Sprint("a", i+1), settings))
-		if err := os.Chmod(filepath.Join(all[i].Dir, "cluster_info.json"), 0o600); err != nil {
-			t.Fatal(err)
-		}
+		testaid.NoError(t, os.Chmod(filepath.Join(all[i].Dir, "cluster_info.json"), 0o600))
 		all[i].begin()
 	}
 	(&cluster{t: t, agents: []*agent{all[0].agent, all[1].agent, all[2].agent}}).awaitVoters(3)
@@ -100,9 +98,7 @@ func TestSecrets(t *testing.T) {
 
 	texts := map[string]string{"log of b1": alone.Log.String()}
 	document, err := os.ReadFile("../docs/http-api.md")
-	if err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, err)
 	for _, p := range all[:2] {
 		texts["log of "+p.Name] = p.Log.String()
 		for _, call := range append(regexp.MustCompile(`(?m)^GET /\S*`).FindAllString(string(document), -1), "GET /v1/notified") {

@@ -233,12 +233,8 @@ func TestStart_configuration(t *testing.T) {
 
 func write(t *testing.T, path, text string) {
 	t.Helper()
-	if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
-		t.Fatal(err)
-	}
-	if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, os.MkdirAll(filepath.Dir(path), 0o700))
+	testaid.NoError(t, os.WriteFile(path, []byte(text), 0o600))
 }
 
 // TestStart_inUse starts a second agent on a data folder, on the same port,
@@ -392,9 +388,7 @@ func TestStart_join(t *testing.T) {
 func TestStart_order(t *testing.T) {
 	t.Parallel()
 	host, err := os.Hostname()
-	if err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, err)
 	for name, test := range map[string]struct {
 		file string
 		env  []string
@@ -483,9 +477,7 @@ func (a *agent) self() string {
 	if err == nil {
 		err = json.Unmarshal(b, &ping)
 	}
-	if err != nil {
-		a.t.Fatal(err)
-	}
+	testaid.NoError(a.t, err)
 	return ping.Status.Name
 }
 
@@ -493,8 +485,6 @@ func (a *agent) self() string {
 func freePort(t *testing.T) string {
 	t.Helper()
 	_, port, err := net.SplitHostPort(testaid.FreeAddr(t))
-	if err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, err)
 	return port
 }

@@ -143,9 +143,7 @@ func startTelegraf(t *testing.T, bin string, site checkSite, files []string) *te
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGKILL}
 	var log testaid.Log
 	cmd.Stdout, cmd.Stderr = &log, &log
-	if err := cmd.Start(); err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, cmd.Start())
 	t.Cleanup(func() {
 		cmd.Process.Kill() // fails when it has ended, which the log tells
 		cmd.Wait()
@@ -358,9 +356,7 @@ func compareNagios(recorded []point, plugin program.Result) error {
 func (tg *telegraf) checkTimes(t *testing.T) {
 	t.Helper()
 	points, err := tg.points()
-	if err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, err)
 	rounded := true
 	for _, p := range points {
 		if p.at.Before(tg.began) || p.at.After(time.Now()) {

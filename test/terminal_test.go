@@ -37,9 +37,7 @@ func newTerminal(t *testing.T) *terminal {
 	}
 	t.Cleanup(func() { near.Close() })
 	raw, err := near.SyscallConn()
-	if err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, err)
 	var number int
 	var failed error
 	err = raw.Control(func(fd uintptr) {
@@ -51,9 +49,7 @@ func newTerminal(t *testing.T) *terminal {
 		t.Fatal(err, failed)
 	}
 	far, err := os.OpenFile(fmt.Sprintf("/dev/pts/%d", number), os.O_RDWR|syscall.O_NOCTTY, 0)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, err)
 	term := &terminal{t: t, near: near, far: far, moved: make(chan struct{})}
 	go io.Copy(term, near) // ends when the process does, or the test
 	return term

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"testing"
 
+	"are-we-alive/pkg/awatest/testaid"
 	"are-we-alive/test/program"
 )
 
@@ -26,17 +27,13 @@ func TestUser(t *testing.T) {
 	for _, name := range []string{"awa-agent", "check_awa"} {
 		err = errors.Join(err, exec.Command("install", "-m", "755", program.Path(name), bin).Run())
 	}
-	if err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, err)
 	if r := program.Run(t, "awa-agent", "key", "new", key); r.Code != 0 {
 		t.Fatal(r)
 	}
 	a := newAgent(t, "n1", "--first", "--key-file", key)
 	a.Start()
-	if err := os.WriteFile(dir+"/cluster_info.json", []byte(`{"listen": "`+a.Addr()+`"}`), 0o644); err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, os.WriteFile(dir+"/cluster_info.json", []byte(`{"listen": "`+a.Addr()+`"}`), 0o644))
 	says := func(args string) (code int, text string) {
 		words := strings.Fields(args)
 		cmd := exec.CommandContext(t.Context(), filepath.Join(bin, words[0]), words[1:]...)

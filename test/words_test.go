@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"are-we-alive/pkg/awatest/testaid"
 )
 
 // habit is a turn of phrase that makes a reader read twice, and what to write instead.
@@ -57,9 +59,7 @@ func TestWords(t *testing.T) {
 			continue
 		}
 		b, err := os.ReadFile(filepath.Join("..", file))
-		if err != nil {
-			t.Fatal(err)
-		}
+		testaid.NoError(t, err)
 		files++
 		before, raw := "", false // raw: the line begins inside a raw string
 		for i, line := range strings.Split(string(b), "\n") {
@@ -147,9 +147,7 @@ func TestWords_log(t *testing.T) {
 			continue
 		}
 		b, err := os.ReadFile(filepath.Join("..", file))
-		if err != nil {
-			t.Fatal(err)
-		}
+		testaid.NoError(t, err)
 		for _, m := range call.FindAllSubmatch(b, -1) {
 			if len(m[1]) > most || m[2] != nil {
 				t.Errorf("%s: write %q in one piece of at most %d characters", file, m[1], most)

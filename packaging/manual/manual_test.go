@@ -5,6 +5,8 @@ import (
 	"testing"
 
 	"github.com/alecthomas/kong"
+
+	"are-we-alive/pkg/awatest/testaid"
 )
 
 func TestText(t *testing.T) {
@@ -64,9 +66,7 @@ func TestCompletion_ambiguous(t *testing.T) {
 		} `cmd:""`
 	}
 	k, err := kong.New(&cli, kong.Name("x"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, err)
 	const want = "--off of b takes another kind of value than in a command before it"
 	for _, shell := range shells {
 		if _, err := (Program{App: k.Model}).Completion(shell); err == nil || err.Error() != want {
@@ -89,9 +89,7 @@ func TestOwned(t *testing.T) {
 		} `cmd:""`
 	}
 	k, err := kong.New(&cli, kong.Name("x"), kong.NoDefaultHelp())
-	if err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, err)
 	commands := Program{App: k.Model}.leaves()
 	own, shared := commands[1].owned(commands)
 	if name := func(f *kong.Flag) bool { return f.Name == "agent" }; len(own) != 1 || own[0].Name != "dir" ||

@@ -14,6 +14,7 @@ import (
 
 	"are-we-alive/pkg/api/internal/wire"
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/awatest/testaid"
 )
 
 func readAll(s string) (*response, *bufio.Reader, error) {
@@ -66,9 +67,7 @@ func TestReadResponse(t *testing.T) {
 				iotest.DataErrReader} {
 				br := bufio.NewReaderSize(wrap(strings.NewReader(test.raw)), 16)
 				r, err := readResponse(br, testBound, 0)
-				if err != nil {
-					t.Fatal(err)
-				}
+				testaid.NoError(t, err)
 				rest, _ := io.ReadAll(br)
 				if r.status != test.status || string(r.body) != test.body || r.last != test.last || string(rest) != test.rest {
 					t.Errorf("%d %q, last %v, then %q", r.status, r.body, r.last, rest)
@@ -167,9 +166,7 @@ func TestReadResponse_malformed(t *testing.T) {
 // TestClient_requests fixes what stands on the wire.
 func TestClient_requests(t *testing.T) {
 	history, err := awa.ParseHistory("1-abc71fa72cf3fd26")
-	if err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, err)
 	agent := func() awa.Caller { return awa.Caller{UID: "u", Cluster: "c", History: history, State: 7} }
 	agentUA := "User-Agent: are-we-alive/" + awa.Version + "\r\n"
 	for name, test := range map[string]struct {

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/awatest/testaid"
 	"are-we-alive/pkg/trust"
 )
 
@@ -18,9 +19,7 @@ const agentUID = "2965c4ba819f866b0b62263dab403dee"
 func must[T any](t *testing.T) func(T, error) T {
 	return func(v T, err error) T {
 		t.Helper()
-		if err != nil {
-			t.Fatal(err)
-		}
+		testaid.NoError(t, err)
 		return v
 	}
 }
@@ -89,9 +88,7 @@ func TestClient_CloseIdle_inUse(t *testing.T) {
 	<-asked
 	c.CloseIdle()
 	close(answer)
-	if err := <-done; err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, <-done)
 	for range 2 {
 		if _, err := c.Ping(t.Context(), p.addr, false); err != nil {
 			t.Fatal(err)

@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"are-we-alive/pkg/awatest/testaid"
 )
 
 func TestEdit_Check(t *testing.T) {
@@ -105,9 +107,7 @@ func configured(n int) string {
 
 func TestParsedEdit_WithKey(t *testing.T) {
 	p, err := Edit{Action: Delete, Data: []byte(`{"id":1}`)}.Parse()
-	if err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, err)
 	if p = p.WithKey("a"); p.Edit().Key != "a" {
 		t.Errorf("the key is %q", p.Edit().Key)
 	}
@@ -137,9 +137,7 @@ func TestParsedEdit_Made(t *testing.T) {
 		"one thing more":       {Update, `{"id":1,"name":"n1","host":"h","port":7,"reason":"disk"}`, false},
 	} {
 		p, err := Edit{Action: test.action, Data: []byte(test.data)}.Parse()
-		if err != nil {
-			t.Fatal(err)
-		}
+		testaid.NoError(t, err)
 		if got := p.Made(was); got != test.want {
 			t.Errorf("%s: %t", name, got)
 		}
@@ -153,9 +151,7 @@ func TestParsedEdit_Made(t *testing.T) {
 // A CREATE names no id, and the change that it made does.
 func TestParsedEdit_Made_create(t *testing.T) {
 	p, err := Edit{Action: Create, Data: []byte(`{"name":"n1","host":"h","port":7}`)}.Parse()
-	if err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, err)
 	if !p.Made(Change{ID: 1, Action: Create, Data: `{"id":1,"name":"n1","host":"h","port":"7"}`}) {
 		t.Error("it did not make the change")
 	}
@@ -178,9 +174,7 @@ func TestParsedEdit_Stamped(t *testing.T) {
 	}
 	full := `{"id":1,"x":"` + strings.Repeat("x", MaxData-len(`{"id":1,"x":""}`)) + `"}`
 	p, err := Edit{Action: Delete, Data: []byte(full)}.Parse()
-	if err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, err)
 	if _, err := p.Stamped("me", at); !errors.Is(err, ErrBadInput) {
 		t.Errorf("data that is too large with its stamps: %v", err)
 	}
@@ -260,9 +254,7 @@ func FuzzChange_Node(f *testing.F) {
 func inJSON(t *testing.T, v any) string {
 	t.Helper()
 	b, err := json.Marshal(v)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, err)
 	return string(b)
 }
 
@@ -276,11 +268,26 @@ func TestParsedEdit_From(t *testing.T) {
 		if err == nil {
 			p, err = p.From("10.0.0.9").Stamped("10.0.0.9", time.Now())
 		}
-		if err != nil {
-			t.Fatal(err)
-		}
+		testaid.NoError(t, err)
 		if _, got, _, err := (Change{ID: 1, Action: Delete, Data: string(p.Edit().Data)}).Node(); err != nil || got != want {
 			t.Errorf("%q: %q, %v, want %q", by, got, err, want)
+		}
+	}
+}
+
+// TestCanonical writes values of all kinds in the form that the fingerprints of older changes were
+// made of.
+func TestCanonical(t *testing.T) {
+	for _, raw := range []string{`"n1"`, `""`, `"10.0.0.1"`, `12`, `-1.50e+3`, `true`, `null`, `"<&>"`, `"\u0041"`, `"ä"`, `"a\/b"`,
+		"\"\u2028\"", `"{}"`, `[1, "b"]`, `{"b":"2", "a":{"d":1.0,"c":null}}`, "\"\x7f\""} {
+		d := json.NewDecoder(strings.NewReader(raw))
+		d.UseNumber()
+		var v any
+		testaid.NoError(t, d.Decode(&v))
+		want, err := json.Marshal(v)
+		testaid.NoError(t, err)
+		if got := canonical(json.RawMessage(raw)); got != string(want) {
+			t.Errorf("%s becomes %s, want %s", raw, got, want)
 		}
 	}
 }

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"are-we-alive/pkg/awatest/testaid"
 )
 
 // Every field of a Node is in the table, by its key in JSON: one that was forgotten would
@@ -69,9 +71,7 @@ func TestNodeFields_edit(t *testing.T) {
 		Extra: map[string]json.RawMessage{"unknown": []byte(`"r1"`)},
 	}
 	b, err := json.Marshal(full)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, err)
 	for _, f := range nodeFields {
 		if f.isZero(&full) || !strings.Contains(string(b), fmt.Sprintf("%q:", f.key)) {
 			t.Errorf("the node full has no %s: add one", f.key)
@@ -80,9 +80,7 @@ func TestNodeFields_edit(t *testing.T) {
 	create := strings.Replace(string(b), `"id":1,`, "", 1)
 	d := NewList().Draft()
 	c, decided, err := d.Decide(Edit{Action: Create, Data: []byte(create)}, 1, 1)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, err)
 	full.Changed = 1
 	read, _, _, err := c.Node()
 	if err != nil || !reflect.DeepEqual(read, full) || !reflect.DeepEqual(decided, full) {

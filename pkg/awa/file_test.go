@@ -10,6 +10,8 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+
+	"are-we-alive/pkg/awatest/testaid"
 )
 
 func TestReadFile(t *testing.T) {
@@ -17,23 +19,15 @@ func TestReadFile(t *testing.T) {
 	dir := t.TempDir()
 	at := func(name string) string { return filepath.Join(dir, name) }
 	for name, size := range map[string]int{"empty": 0, "full": most, "large": most + 1} {
-		if err := os.WriteFile(at(name), make([]byte, size), 0o600); err != nil {
-			t.Fatal(err)
-		}
+		testaid.NoError(t, os.WriteFile(at(name), make([]byte, size), 0o600))
 	}
 	for _, link := range [][2]string{{"full", "link"}, {"/dev/zero", "zero"}, {"pipe", "link to pipe"},
 		{".", "link to folder"}, {"nowhere", "dangling"}, {"loop", "loop"}} {
-		if err := os.Symlink(link[0], at(link[1])); err != nil {
-			t.Fatal(err)
-		}
+		testaid.NoError(t, os.Symlink(link[0], at(link[1])))
 	}
-	if err := syscall.Mkfifo(at("pipe"), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, syscall.Mkfifo(at("pipe"), 0o600))
 	ln, err := net.Listen("unix", at("socket"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, err)
 	defer ln.Close()
 	for name, want := range map[string]string{
 		"empty": "", "full": "", "link": "",
@@ -102,9 +96,7 @@ func TestFileError_IsFolder(t *testing.T) {
 
 func TestSyncFolder(t *testing.T) {
 	folder, err := os.Open(t.TempDir())
-	if err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, err)
 	if err := SyncFolder(folder); err != nil {
 		t.Error(err)
 	}

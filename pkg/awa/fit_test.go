@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+
+	"are-we-alive/pkg/awatest/testaid"
 )
 
 // fullOf is a list of nodes that have a label of some bytes.
@@ -23,9 +25,7 @@ func fullOf(t *testing.T, nodes, label int) *List {
 		}
 	}
 	l, err := LoadList(1, Head{NextID: uint64(nodes + 1)}, all, map[string]uint64{"made": 1})
-	if err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, err)
 	return l
 }
 
@@ -50,9 +50,7 @@ func TestList_Fits(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			p, err := Edit{Action: test.action, Data: json.RawMessage(test.data), Key: test.key}.Parse()
-			if err != nil {
-				t.Fatal(err)
-			}
+			testaid.NoError(t, err)
 			err = fullOf(t, test.nodes, test.label).Fits(p)
 			if test.want == "" && err != nil || test.want != "" && (!errors.Is(err, ErrConflict) ||
 				!strings.Contains(err.Error(), test.want)) {

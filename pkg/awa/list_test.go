@@ -6,6 +6,8 @@ import (
 	"reflect"
 	"strings"
 	"testing"
+
+	"are-we-alive/pkg/awatest/testaid"
 )
 
 // decide adds edits, written "CREATE {…}", to a draft; none may be refused.
@@ -107,9 +109,7 @@ func TestList_Decide(t *testing.T) {
 			other := listOf(t, start...)
 			d = other.Draft()
 			for _, change := range changes {
-				if err := d.Apply(change); err != nil {
-					t.Fatal(err)
-				}
+				testaid.NoError(t, d.Apply(change))
 			}
 			d.Commit()
 			if !reflect.DeepEqual(other, l) {
@@ -195,9 +195,7 @@ func TestLoadList(t *testing.T) {
 	l := listOf(t, `CREATE {"name":"n1","host":"h","port":1}`, `CREATE {"name":"n2","host":"h","port":1}`,
 		`DELETE {"id":1}`)
 	d := l.Draft()
-	if err := tryEdit(d, `CREATE {"name":"n1","host":"h","port":1}`, "k"); err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, tryEdit(d, `CREATE {"name":"n1","host":"h","port":1}`, "k"))
 	d.Commit()
 	loaded, err := LoadList(4, Head{NextID: 4}, l.Nodes(), map[string]uint64{"k": 4})
 	if err != nil || !reflect.DeepEqual(loaded, l) {
@@ -244,9 +242,7 @@ func TestDraft_Repeated(t *testing.T) {
 				c.Key = fmt.Sprint("k", id)
 				keys[c.Key] = id
 			}
-			if err := d.Apply(c); err != nil {
-				t.Fatal(err)
-			}
+			testaid.NoError(t, d.Apply(c))
 		}
 		d.Commit()
 	}
@@ -263,9 +259,7 @@ func TestDraft_Repeated(t *testing.T) {
 			}
 		}
 		loaded, err := LoadList(l.State(), l.Head(), l.Nodes(), window)
-		if err != nil {
-			t.Fatal(err)
-		}
+		testaid.NoError(t, err)
 		for key, id := range keys {
 			if got, repeated := loaded.Draft().Repeated(key); repeated != (l.State()-id < KeyWindow) || repeated && got != id {
 				t.Fatalf("loaded at state %d, %s: got %d, %t", l.State(), key, got, repeated)

@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"are-we-alive/pkg/awatest/testaid"
 )
 
 func TestCheckName(t *testing.T) {
@@ -122,9 +124,7 @@ func TestNode_JSON(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			b, err := json.Marshal(n)
-			if err != nil {
-				t.Fatal(err)
-			}
+			testaid.NoError(t, err)
 			var again Node
 			if err := json.Unmarshal(b, &again); err != nil || !reflect.DeepEqual(n, again) {
 				t.Errorf("%s reads as %+v, %v", b, again, err)

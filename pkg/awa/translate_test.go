@@ -6,6 +6,8 @@ import (
 	"maps"
 	"slices"
 	"testing"
+
+	"are-we-alive/pkg/awatest/testaid"
 )
 
 // olderProgram decides edits as a program does that knows only the first fields of a node (commit d12ac39): it
@@ -21,16 +23,12 @@ var olderKeys = []string{"id", "name", "host", "port", "uid", "labels", "mainten
 func (o *olderProgram) decide(t *testing.T, e Edit) {
 	t.Helper()
 	var sent, stamps map[string]json.RawMessage
-	if err := json.Unmarshal(e.Data, &sent); err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, json.Unmarshal(e.Data, &sent))
 	stamps = maps.Clone(sent)
 	node := map[string]json.RawMessage{"id": json.RawMessage(fmt.Sprint(len(o.nodes) + 1))}
 	if e.Action == Update {
 		var id uint64
-		if err := json.Unmarshal(sent["id"], &id); err != nil {
-			t.Fatal(err)
-		}
+		testaid.NoError(t, json.Unmarshal(sent["id"], &id))
 		node = o.nodes[id]
 	}
 	delete(sent, "by")
@@ -41,9 +39,7 @@ func (o *olderProgram) decide(t *testing.T, e Edit) {
 		return empty || string(value) == "null"
 	})
 	var id uint64
-	if err := json.Unmarshal(node["id"], &id); err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, json.Unmarshal(node["id"], &id))
 	o.nodes[id] = node
 	data := ""
 	add := func(key string, value json.RawMessage) {
@@ -121,9 +117,7 @@ func testTranslate(t *testing.T, edits ...string) {
 		}
 		older.decide(t, e)
 		p, err := Entry{Edit: e}.Parse()
-		if err != nil {
-			t.Fatal(err)
-		}
+		testaid.NoError(t, err)
 		if _, _, err := d.DecideParsed(p, 0, 0); err != nil {
 			t.Fatal(err)
 		}

@@ -17,9 +17,7 @@ import (
 func mustParse(t *testing.T, text string) []Check {
 	t.Helper()
 	var c Config
-	if err := c.UnmarshalText([]byte(text)); err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, c.UnmarshalText([]byte(text)))
 	return c.Checks
 }
 

@@ -16,9 +16,7 @@ func TestRead_permission(t *testing.T) {
 		testaid.Skip(t, "only root can become another user")
 	}
 	path := filepath.Join(t.TempDir(), "cluster_info.json")
-	if err := os.WriteFile(path, []byte("{}"), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, os.WriteFile(path, []byte("{}"), 0o600))
 	failed := make(chan error)
 	go func() {
 		runtime.LockOSThread() // for good, so that the thread ends with the goroutine

@@ -90,12 +90,8 @@ func TestDefaultClient(t *testing.T) {
 				if text == "" {
 					return
 				}
-				if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
-					t.Fatal(err)
-				}
-				if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
-					t.Fatal(err)
-				}
+				testaid.NoError(t, os.MkdirAll(filepath.Dir(path), 0o700))
+				testaid.NoError(t, os.WriteFile(path, []byte(text), 0o600))
 			}
 			write("cluster_info.json", test.agent)
 			write(path, test.check)

@@ -40,15 +40,9 @@ func TestAdopt_CrashAfterNews(t *testing.T) {
 	stop(t, c)
 	cluster := st.Meta().Cluster
 	record := fmt.Appendf(nil, `{"from":0,"state":0,"cluster":%q,"history":%q,"switch":true}`, cluster, later)
-	if err := st.SetStable(adoptingKey, record); err != nil {
-		t.Fatal(err)
-	}
-	if err := st.Rebase(0, 0, cluster, later, awa.Position{}); err != nil {
-		t.Fatal(err)
-	}
-	if err := st.Apply(testlist.Changes(t, 1)); err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, st.SetStable(adoptingKey, record))
+	testaid.NoError(t, st.Rebase(0, 0, cluster, later, awa.Position{}))
+	testaid.NoError(t, st.Apply(testlist.Changes(t, 1)))
 	if err := c.Start(); err != nil {
 		t.Fatalf("after the crash it does not start: %v", err)
 	}

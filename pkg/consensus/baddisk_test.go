@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/awatest/testaid"
 	"are-we-alive/pkg/awatest/testlist"
 	"are-we-alive/pkg/store"
 )
@@ -85,12 +86,8 @@ func TestDiskFails_AtAnyStep(t *testing.T) {
 	// found leaves a list with a change of Raft's, and two more in its log alone.
 	found := func(t *testing.T, st *store.Store, dir string) {
 		set := awa.ChangeSet{Cluster: testlist.Cluster, History: testlist.History, Changes: testlist.Changes(t, 1)}
-		if err := BootstrapFrom(st, dir, set); err != nil {
-			t.Fatal(err)
-		}
-		if err := st.SetVoters(awa.VoterSet{Index: 3, UIDs: []string{st.Meta().UID}}); err != nil {
-			t.Fatal(err)
-		}
+		testaid.NoError(t, BootstrapFrom(st, dir, set))
+		testaid.NoError(t, st.SetVoters(awa.VoterSet{Index: 3, UIDs: []string{st.Meta().UID}}))
 		if err := st.SetPlace(3, 2); err != nil { // as Raft does with its snapshot
 			t.Fatal(err)
 		}
@@ -133,18 +130,14 @@ func TestDiskFails_AtAnyStep(t *testing.T) {
 		"start an only voter without a snapshot": {
 			before: func(t *testing.T, st *store.Store, dir string) {
 				found(t, st, dir)
-				if err := os.RemoveAll(filepath.Join(dir, "snapshots")); err != nil {
-					t.Fatal(err)
-				}
+				testaid.NoError(t, os.RemoveAll(filepath.Join(dir, "snapshots")))
 			},
 			do: prepare, state: 3, leads: true,
 		},
 		"start an agent without a log": {
 			before: func(t *testing.T, st *store.Store, _ string) {
 				set := awa.ChangeSet{Cluster: testlist.Cluster, History: testlist.History, Changes: testlist.Changes(t, 1)}
-				if err := st.Init(set); err != nil {
-					t.Fatal(err)
-				}
+				testaid.NoError(t, st.Init(set))
 			},
 			do: prepare, state: 1,
 		},
@@ -152,22 +145,14 @@ func TestDiskFails_AtAnyStep(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			begin := t.TempDir()
 			st, err := store.Open(filepath.Join(begin, "awa.db"))
-			if err != nil {
-				t.Fatal(err)
-			}
+			testaid.NoError(t, err)
 			test.before(t, st, filepath.Join(begin, "raft"))
-			if err := st.Close(); err != nil {
-				t.Fatal(err)
-			}
+			testaid.NoError(t, st.Close())
 			for step := 0; ; step++ {
 				at := t.TempDir()
-				if err := os.CopyFS(at, os.DirFS(begin)); err != nil {
-					t.Fatal(err)
-				}
+				testaid.NoError(t, os.CopyFS(at, os.DirFS(begin)))
 				st, err := store.Open(filepath.Join(at, "awa.db"))
-				if err != nil {
-					t.Fatal(err)
-				}
+				testaid.NoError(t, err)
 				defer st.Close()
 				dir := filepath.Join(at, "raft")
 				c := newTestConsensus(t, st, dir)

@@ -7,6 +7,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/awatest/testaid"
 	"are-we-alive/pkg/awatest/testlist"
 )
 
@@ -42,19 +43,13 @@ func TestMayLead(t *testing.T) {
 				}
 				entries = append(entries, encodeLog(&raft.Log{Term: 3, Type: kind, Data: configOf(c.uid)}))
 			}
-			if err := st.AppendLog(1, entries); err != nil {
-				t.Fatal(err)
-			}
+			testaid.NoError(t, st.AppendLog(1, entries))
 			lost, err := json.Marshal(awa.VoterSet{Index: test.retired})
-			if err != nil {
-				t.Fatal(err)
-			}
+			testaid.NoError(t, err)
 			for key, value := range map[string][]byte{
 				retiredKey: lost, floorKey: append(bigEndian(test.dropped.term), bigEndian(test.dropped.index)...),
 			} {
-				if err := st.SetStable(key, value); err != nil {
-					t.Fatal(err)
-				}
+				testaid.NoError(t, st.SetStable(key, value))
 			}
 			if may, err := c.mayLead(test.snapshot); err != nil || may != test.may {
 				t.Errorf("it may lead: %v (%v)", may, err)

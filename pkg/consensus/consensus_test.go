@@ -47,9 +47,7 @@ func TestConsensus_Stopped(t *testing.T) {
 		if uid, part := c.Leader(); uid != c.uid || !part || !c.Running() || c.Accepts() != nil || !c.Replicates() {
 			t.Errorf("the leader is %q", uid)
 		}
-		if err := c.Hold(); err != nil {
-			t.Fatal(err)
-		}
+		testaid.NoError(t, c.Hold())
 		start(t, c) // does nothing
 		if idle("while it is held"); !c.Held() {
 			t.Error("it is not held")

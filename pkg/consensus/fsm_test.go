@@ -15,6 +15,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/awatest/testaid"
 	"are-we-alive/pkg/awatest/testlist"
 	"are-we-alive/pkg/store"
 )
@@ -24,9 +25,7 @@ func newTestFSM(t *testing.T, held []awa.Change) (*fsm, *store.Store) {
 	t.Helper()
 	st := testlist.New(t, held)
 	if n := len(held); n > 0 {
-		if err := st.SetPlace(held[n-1].Index, held[n-1].Term); err != nil {
-			t.Fatal(err)
-		}
+		testaid.NoError(t, st.SetPlace(held[n-1].Index, held[n-1].Term))
 	}
 	return &fsm{
 		list: st, disk: testDisk(), fail: func(err error) { t.Error(err) }, voters: func(awa.VoterSet) {},
@@ -43,9 +42,7 @@ func testDisk() *Disk {
 func entry(t *testing.T, index uint64, e awa.Edit) *raft.Log {
 	t.Helper()
 	b, err := encodeCommand(e)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, err)
 	return &raft.Log{Index: index, Term: 3, Type: raft.LogCommand, Data: b}
 }
 
@@ -53,9 +50,7 @@ func TestFSM_DiskFails(t *testing.T) {
 	m, st := newTestFSM(t, nil)
 	var reason error
 	m.fail = func(err error) { reason = err }
-	if err := st.Close(); err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, st.Close())
 	for range 2 {
 		o := m.Apply(entry(t, 5, awa.Edit{Action: awa.Create, Data: []byte(`{"name":"x","host":"h","port":"1"}`)}))
 		if !errors.Is(o.(awa.Outcome).Err, awa.ErrUnknownOutcome) {
@@ -88,18 +83,14 @@ func sentSnapshot(t *testing.T, m *fsm) string {
 	if err == nil {
 		err = writeWhole(&b, m.list, head)
 	}
-	if err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, err)
 	return b.String()
 }
 
 func takeSnapshot(t *testing.T, m *fsm) string {
 	t.Helper()
 	snap, err := m.Snapshot()
-	if err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, err)
 	var s sink
 	if err := snap.Persist(&s); err != nil || !s.closed || s.cancelled {
 		t.Fatalf("the snapshot was not written: %v", err)
@@ -187,5 +178,20 @@ func TestFSM_SnapshotOfRefusals(t *testing.T) {
 	place := fmt.Sprintf(`"state":2,"digest":%q,"index":9,"term":3`, st.Position().Digest)
 	if snap := takeSnapshot(t, m); !strings.Contains(snap, place) {
 		t.Errorf("the snapshot is %s", snap)
+	}
+}
+
+// pagedList is a list of any length.
+type pagedList struct{ List }
+
+func (pagedList) Changes(_ uint64, n int) ([]awa.Change, error) { return make([]awa.Change, n), nil }
+
+// TestWriteWhole_pages ends with the last change of the snapshot, on whichever page that is.
+func TestWriteWhole_pages(t *testing.T) {
+	const state = page + 15
+	var all bytes.Buffer
+	err := writeWhole(&all, pagedList{}, snapshotHead{State: state})
+	if lines := bytes.Count(all.Bytes(), []byte("\n")); err != nil || lines != 1+state {
+		t.Errorf("a snapshot of %d changes has %d lines (%v)", state, lines, err)
 	}
 }

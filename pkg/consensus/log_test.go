@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"testing"
 
+	"are-we-alive/pkg/awatest/testaid"
 	"are-we-alive/pkg/awatest/testlist"
 
 	"github.com/hashicorp/raft"
@@ -15,9 +16,7 @@ func TestRaftLog_DiskFails(t *testing.T) {
 	st := testlist.Open(t)
 	failed := make(chan error, 1)
 	l := raftLog{disk: st, fail: func(err error) { failed <- err }}
-	if err := st.Close(); err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, st.Close())
 	ended := make(chan bool, 1)
 	voted := false
 	go func() {

@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"are-we-alive/pkg/awatest/testaid"
 )
 
 // TestMaintain_fullDisk hands the leadership over while the disk takes no writes, follows nothing meanwhile, and
@@ -60,9 +62,7 @@ func TestMaintain_forgetOldEnd(t *testing.T) {
 		}
 		rc := now.running().ReloadableConfig()
 		rc.TrailingLogs = 0
-		if err := errors.Join(now.running().ReloadConfig(rc), now.running().Snapshot().Error()); err != nil {
-			t.Fatal(err)
-		}
+		testaid.NoError(t, errors.Join(now.running().ReloadConfig(rc), now.running().Snapshot().Error()))
 		c.comeBack(0)
 		c.until("all have the list", c.statesAre(4))
 		c.edit("after")
@@ -80,12 +80,8 @@ func TestMaintain_dropBeginning(t *testing.T) {
 	inCluster(t, 1, func(t *testing.T, c *cluster) {
 		c.edit("x")
 		a, list := c.agents[0], c.lists[0]
-		if err := list.AppendLog(1, [][]byte{encodeLog(&raft.Log{Index: 1, Term: 1, Type: raft.LogNoop})}); err != nil {
-			t.Fatal(err)
-		}
-		if err := a.Maintain(t.Context(), []string{a.uid}); err != nil {
-			t.Fatal(err)
-		}
+		testaid.NoError(t, list.AppendLog(1, [][]byte{encodeLog(&raft.Log{Index: 1, Term: 1, Type: raft.LogNoop})}))
+		testaid.NoError(t, a.Maintain(t.Context(), []string{a.uid}))
 		if first, _, err := list.LogBounds(); err != nil || first == 1 {
 			t.Errorf("the log begins with entry %d (%v)", first, err)
 		}

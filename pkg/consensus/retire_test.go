@@ -22,9 +22,7 @@ import (
 func founded(t *testing.T) (st *store.Store, dir string) {
 	t.Helper()
 	st, dir = testlist.Open(t), t.TempDir()
-	if err := Bootstrap(st, dir); err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, Bootstrap(st, dir))
 	return st, dir
 }
 
@@ -51,25 +49,19 @@ func (nobody) Ask(context.Context, bool, ...string) []awa.Self { return nil }
 
 func start(t *testing.T, c *Consensus) {
 	t.Helper()
-	if err := c.Start(); err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, c.Start())
 }
 
 func stop(t *testing.T, c *Consensus) {
 	t.Helper()
-	if err := c.Stop(10 * time.Second); err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, c.Stop(10*time.Second))
 }
 
 // twoVoters bootstraps a list and makes another agent its second voter, which never
 // answers. It returns the index of that configuration.
 func twoVoters(t *testing.T, st *store.Store, c *Consensus) uint64 {
 	t.Helper()
-	if err := Bootstrap(st, c.cfg.Dir); err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, Bootstrap(st, c.cfg.Dir))
 	start(t, c)
 	testaid.Eventually(t, "the founder leads", c.IsLeader)
 	f := c.running().AddVoter("other", "other", 0, time.Second)
@@ -92,23 +84,17 @@ func TestRetire_Demoted(t *testing.T) {
 		{ID: "other", Address: "other"}, {Suffrage: raft.Nonvoter, ID: raft.ServerID(c.uid), Address: raft.ServerAddress(c.uid)},
 	}})
 	entry := encodeLog(&raft.Log{Index: last, Term: term, Type: raft.LogConfiguration, Data: demoted})
-	if err := st.AppendLog(last, [][]byte{entry}); err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, st.AppendLog(last, [][]byte{entry}))
 	start(t, c)
 	defer stop(t, c)
 	if v := st.Meta().Voters; c.votes(c.running()) || !slices.Contains(v.UIDs, c.uid) {
 		t.Fatalf("it votes, or knows already that it doesn't: %+v", v)
 	}
-	if err := c.retire(awa.VoterSet{Index: last, UIDs: []string{"other"}}); err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, c.retire(awa.VoterSet{Index: last, UIDs: []string{"other"}}))
 	if v := st.Meta().Voters; !slices.Contains(v.UIDs, c.uid) {
 		t.Errorf("it takes what may not be agreed on: %+v", v)
 	}
-	if err := c.retire(awa.VoterSet{Index: last + 1, UIDs: []string{"other"}}); err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, c.retire(awa.VoterSet{Index: last + 1, UIDs: []string{"other"}}))
 	if v := st.Meta().Voters; slices.Contains(v.UIDs, c.uid) {
 		t.Errorf("removed, it still names itself as a voter: %+v", v)
 	}
@@ -128,9 +114,7 @@ func TestRetire_CrashInBetween(t *testing.T) {
 	if now, err := c.configIndex(); now != index || err != nil {
 		t.Fatalf("it dropped configuration %d (%v)", index, err)
 	}
-	if err := c.drop(index + 1); err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, c.drop(index+1))
 	if err := st.ClearLog(); err != nil { // the power fails here
 		t.Fatal(err)
 	}
@@ -140,9 +124,7 @@ func TestRetire_CrashInBetween(t *testing.T) {
 	}
 	stop(t, c)
 	// Once dropped, what comes later stays.
-	if err := st.AppendLog(1, [][]byte{encodeLog(&raft.Log{Index: 1, Term: 1, Type: raft.LogNoop})}); err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, st.AppendLog(1, [][]byte{encodeLog(&raft.Log{Index: 1, Term: 1, Type: raft.LogNoop})}))
 	start(t, c)
 	if c.lastIndex() != 1 {
 		t.Errorf("its new log ends at %d", c.lastIndex())
@@ -157,9 +139,7 @@ func TestRetire_EnlistedAgain(t *testing.T) {
 		st := testlist.Open(t)
 		c := newTestConsensus(t, st, t.TempDir())
 		index := twoVoters(t, st, c)
-		if err := c.retire(awa.VoterSet{Index: index + 1, UIDs: []string{"other"}}); err != nil {
-			t.Fatal(err)
-		}
+		testaid.NoError(t, c.retire(awa.VoterSet{Index: index + 1, UIDs: []string{"other"}}))
 		stop(t, c)
 		m := st.Meta()
 		first := snapshotHead{Version: snapshotPosition, Cluster: m.Cluster, History: m.History, Index: 1, Term: 1,
@@ -175,9 +155,7 @@ func TestRetire_EnlistedAgain(t *testing.T) {
 			if !c.votes(c.running()) || c.IsLeader() {
 				t.Errorf("after %v the first configuration does not name it, or it leads by that", silence)
 			}
-			if err := c.Maintain(t.Context(), []string{c.uid}); err != nil {
-				t.Fatal(err)
-			}
+			testaid.NoError(t, c.Maintain(t.Context(), []string{c.uid}))
 		}
 		if c.votes(c.running()) || c.lastIndex() != 0 {
 			t.Errorf("after %v its log ends at %d", patience, c.lastIndex())
@@ -193,9 +171,7 @@ func TestRetire_EnlistedAgain(t *testing.T) {
 			t.Errorf("its leader is %q", uid)
 		}
 		time.Sleep(patience)
-		if err := c.Maintain(t.Context(), []string{c.uid}); err != nil {
-			t.Fatal(err)
-		}
+		testaid.NoError(t, c.Maintain(t.Context(), []string{c.uid}))
 		if uid, _ := c.Leader(); uid != "" {
 			t.Errorf("its leader is still %q", uid)
 		}

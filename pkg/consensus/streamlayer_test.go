@@ -8,6 +8,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"are-we-alive/pkg/awatest/testaid"
 )
 
 // closed reports whether the other end of a connection was closed.
@@ -36,9 +38,7 @@ func TestStreamLayer(t *testing.T) {
 			t.Errorf("a failed dial ended with %v", err)
 		}
 		out, err := s.Dial("you", time.Second)
-		if err != nil {
-			t.Fatal(err)
-		}
+		testaid.NoError(t, err)
 		here, other := net.Pipe()
 		go s.accept(here)
 		if _, err := s.Accept(); err != nil {

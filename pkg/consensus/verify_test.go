@@ -34,9 +34,7 @@ func TestExamine(t *testing.T) {
 		"none":                             {},
 	} {
 		st, dir := testlist.New(t, nil), t.TempDir()
-		if err := bootstrapLog(st, dir, snapshotHead{Version: snapshotPosition, Index: 5, Term: 1}); err != nil {
-			t.Fatal(err)
-		}
+		testaid.NoError(t, bootstrapLog(st, dir, snapshotHead{Version: snapshotPosition, Index: 5, Term: 1}))
 		var entries [][]byte
 		for i := uint64(4); i < 9; i++ {
 			l := &raft.Log{Index: i, Term: 1, Type: raft.LogNoop}
@@ -46,19 +44,13 @@ func TestExamine(t *testing.T) {
 			}
 			entries = append(entries, encodeLog(l))
 		}
-		if err := errors.Join(st.AppendLog(4, entries), st.ResetVoters(test.held)); err != nil {
-			t.Fatal(err)
-		}
+		testaid.NoError(t, errors.Join(st.AppendLog(4, entries), st.ResetVoters(test.held)))
 		var logged testaid.Log
 		c := newTestConsensus(t, st, dir)
 		c.log = slog.New(slog.NewTextHandler(&logged, nil))
 		files, err := openSnapshots(dir, c.log)
-		if err != nil {
-			t.Fatal(err)
-		}
-		if err := c.examine(&snapshotStore{FileSnapshotStore: files}); err != nil {
-			t.Fatal(err)
-		}
+		testaid.NoError(t, err)
+		testaid.NoError(t, c.examine(&snapshotStore{FileSnapshotStore: files}))
 		want := awa.VoterSet{Index: 5, UIDs: []string{c.uid}}
 		if test.kept {
 			want = test.held

@@ -7,6 +7,8 @@ import (
 	"testing"
 
 	"github.com/hashicorp/raft"
+
+	"are-we-alive/pkg/awatest/testaid"
 )
 
 // TestVoteGuard_mayVote grants no vote to a candidate that lacks something which may have been decided.
@@ -30,18 +32,14 @@ func TestVoteGuard_mayVote(t *testing.T) {
 		check("as far as this agent", g, here, true)
 		check("one entry behind", g, place{here.term, here.index - 1}, false)
 		check("longer, of an earlier term", g, place{here.term - 1, here.index + 9}, false)
-		if err := c.lists[0].SetStable(floorKey, append(bigEndian(further.term), bigEndian(further.index)...)); err != nil {
-			t.Fatal(err)
-		}
+		testaid.NoError(t, c.lists[0].SetStable(floorKey, append(bigEndian(further.term), bigEndian(further.index)...)))
 		check("behind the log that this agent dropped", g, here, false)
 		check("as far as the log that this agent dropped", g, further, true)
 
 		none := c.agents[1].guard
 		none.level.Store(true)
 		check("at an agent without a log", none, place{1, 1}, true)
-		if err := c.lists[1].SetStable(retiredKey, []byte(`{"index":3}`)); err != nil {
-			t.Fatal(err)
-		}
+		testaid.NoError(t, c.lists[1].SetStable(retiredKey, []byte(`{"index":3}`)))
 		check("at an agent that lost its vote", none, further, false)
 		check("before Raft runs", &voteGuard{}, further, false)
 	})

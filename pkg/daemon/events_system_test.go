@@ -19,9 +19,7 @@ import (
 func TestOnEvent_fails(t *testing.T) {
 	t.Parallel()
 	program := filepath.Join(t.TempDir(), "program")
-	if err := testaid.WriteProgram(program, []byte("#!/bin/sh\necho no mail server >&2\nexit 1\n"), 0o755); err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, testaid.WriteProgram(program, []byte("#!/bin/sh\necho no mail server >&2\nexit 1\n"), 0o755))
 	c := awatest.New(t, 3, awatest.Configure(func(_ int, cfg *daemon.Config) { cfg.OnEvent = program }))
 	c.WaitSame()
 	c.MustEdit(0, awatest.CreateEdit("dead"))

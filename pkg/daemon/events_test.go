@@ -14,6 +14,7 @@ import (
 
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/awatest"
+	"are-we-alive/pkg/awatest/testaid"
 	"are-we-alive/pkg/daemon"
 )
 
@@ -23,9 +24,7 @@ import (
 func happened(t *testing.T, c *awatest.Cluster, i int, node string) (lines []string) {
 	t.Helper()
 	set, err := c.Client().Events(t.Context(), c.Addr(i), awa.EventQuery{Nodes: []string{node}})
-	if err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, err)
 	for _, e := range set.Events {
 		if e.Code == "" && e.Kind != awa.EventUnreachable {
 			lines = append(lines, strings.TrimSuffix(string(e.Kind)+": "+e.Why, ": "))
@@ -73,9 +72,7 @@ func TestEvents_health(t *testing.T) {
 	c.WaitSame()
 	codes := func() (all []string) {
 		set, err := c.Client().Events(t.Context(), c.Addr(0), awa.EventQuery{})
-		if err != nil {
-			t.Fatal(err)
-		}
+		testaid.NoError(t, err)
 		for _, e := range set.Events {
 			if e.Code == awa.NoKey {
 				all = append(all, string(e.Kind)+" "+e.Node)
@@ -133,18 +130,14 @@ func TestCheck_notJoined(t *testing.T) {
 	t.Parallel()
 	d, err := daemon.Open(daemon.Config{Name: "n0", Host: "127.0.0.1", Listen: "127.0.0.1:0", DataDir: t.TempDir(),
 		Join: []string{"127.0.0.1:1"}, Web: "127.0.0.1:0", Log: slog.New(slog.DiscardHandler)})
-	if err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, err)
 	ctx, cancel := context.WithCancel(t.Context())
 	ended := make(chan error, 1)
 	go func() { ended <- d.Run(ctx) }()
 	for path, want := range map[string]string{"/check": "503 AWA UNKNOWN - agent n0 holds no list yet", "/healthz": "200 ok",
 		"/": "200 <!DOCTYPE html>"} {
 		resp, err := http.Get("http://" + d.WebAddr() + path)
-		if err != nil {
-			t.Fatal(err)
-		}
+		testaid.NoError(t, err)
 		b, err := io.ReadAll(resp.Body)
 		resp.Body.Close()
 		text := fmt.Sprintf("%d %s", resp.StatusCode, b)

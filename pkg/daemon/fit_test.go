@@ -30,9 +30,7 @@ func TestEdit_longList(t *testing.T) {
 	}
 	d, err := daemon.Open(daemon.Config{Name: "own", Host: "127.0.0.1", Listen: "127.0.0.1:0", DataDir: dir,
 		Watch: time.Hour, Log: discard()})
-	if err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, err)
 	ctx, cancel := context.WithCancel(t.Context())
 	ended := make(chan error, 1)
 	go func() { ended <- d.Run(ctx) }()

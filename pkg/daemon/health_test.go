@@ -30,9 +30,7 @@ func startHealth(t *testing.T, cfg daemon.Config) *health {
 	cfg.Listen, cfg.Watch = "127.0.0.1:0", 100*time.Millisecond
 	cfg.Log = slog.New(slog.NewTextHandler(io.Discard, nil))
 	d, err := daemon.Open(cfg)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, err)
 	ctx, cancel := context.WithCancel(context.Background())
 	ended := make(chan error, 1)
 	go func() { ended <- d.Run(ctx) }()
@@ -86,9 +84,7 @@ func TestDaemon_Check(t *testing.T) {
 			t.Errorf("an agent that works: %v", err)
 		}
 		h.awaitSummary("1 of 1 node online, leader n1")
-		if err := h.stop(); err != nil {
-			t.Fatal(err)
-		}
+		testaid.NoError(t, h.stop())
 		if h.check(awatest.Patience) == nil {
 			t.Error("an agent that has ended passes for one that works")
 		}
@@ -108,9 +104,7 @@ func TestDaemon_Check(t *testing.T) {
 	})
 	t.Run("the port is deaf", func(t *testing.T) {
 		ln, err := net.Listen("tcp", "127.0.0.1:0")
-		if err != nil {
-			t.Fatal(err)
-		}
+		testaid.NoError(t, err)
 		h := startHealth(t, daemon.Config{First: true, Listener: deaf{ln, make(chan struct{})}})
 		<-h.Ready()
 		err = h.check(time.Second)

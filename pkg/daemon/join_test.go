@@ -11,6 +11,7 @@ import (
 	"are-we-alive/pkg/api"
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/awatest"
+	"are-we-alive/pkg/awatest/testaid"
 	"are-we-alive/pkg/daemon"
 )
 
@@ -61,9 +62,7 @@ func TestJoin_TwoClusters(t *testing.T) {
 		return err
 	})
 	other, err := c.Ping(1)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, err)
 	c.Stop(1)
 	second = false
 	c.Start(1)
@@ -102,9 +101,7 @@ func checkRefused(t *testing.T, c *awatest.Cluster, i int, who awa.Caller, want 
 	ctx, cancel := context.WithTimeout(t.Context(), awatest.Patience)
 	defer cancel()
 	before, err := c.Ping(i)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, err)
 	stranger, addr := c.Stranger(who), c.Addr(i)
 	for name, call := range map[string]func(*api.Client) error{
 		"sync": func(s *api.Client) error { _, err := s.Sync(ctx, addr, awa.Position{}, 0); return err },
@@ -202,9 +199,7 @@ func TestOpen_ErrorsSayWhatToDo(t *testing.T) {
 	}
 	cfg = good()
 	d, err := daemon.Open(cfg)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, err)
 	defer d.Close()
 	if _, err := daemon.Open(cfg); !errors.Is(err, awa.ErrInUse) {
 		t.Errorf("a second agent on the folder gave %v", err)

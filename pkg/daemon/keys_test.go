@@ -16,6 +16,7 @@ import (
 	"are-we-alive/pkg/api"
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/awatest"
+	"are-we-alive/pkg/awatest/testaid"
 	"are-we-alive/pkg/daemon"
 	"are-we-alive/pkg/trust"
 )
@@ -130,15 +131,11 @@ func TestDaemon_Reload_bad(t *testing.T) {
 		Name: "n1", Host: "127.0.0.1", Listen: "127.0.0.1:0", DataDir: t.TempDir(), First: true, KeyFile: file,
 		Log: slog.New(slog.NewTextHandler(&log, nil)),
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, err)
 	defer d.Close()
 	for _, text := range []string{"garbage\n", "", key.Check().FileText()} {
 		log.Reset()
-		if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
-			t.Fatal(err)
-		}
+		testaid.NoError(t, os.WriteFile(file, []byte(text), 0o600))
 		err := d.Reload()
 		if err == nil || !strings.Contains(err.Error(), file) || !strings.Contains(log.String(), "the keys stay as they "+
 			"were\" keys="+key.ID()) {
@@ -180,13 +177,9 @@ func TestNoMajority_otherKey(t *testing.T) {
 	c.WaitSame()
 	c.Stop(2)
 	file = keyFile(t, key, 0o600)
-	if err := c.TryStart(2); err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, c.TryStart(2))
 	ring, err := trust.NewClient([]trust.Key{key}, awa.RoleMember)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, err)
 	client := api.NewClient(api.ClientConfig{Secure: ring.Secure})
 	defer client.Close()
 	c.Wait("it says that the others have another key", func() error {

@@ -17,14 +17,10 @@ func TestUserOf(t *testing.T) {
 		testaid.Skip(t, err)
 	}
 	ln, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, err)
 	defer ln.Close()
 	conn, err := net.Dial("tcp", ln.Addr().String())
-	if err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, err)
 	defer conn.Close()
 	_, taken := net.Listen("tcp", conn.LocalAddr().String())
 	if !isTaken(taken) {
@@ -45,9 +41,7 @@ func TestListeners(t *testing.T) {
 	t.Parallel()
 	open := func() net.Listener {
 		ln, err := net.Listen("tcp", testaid.FreeAddr(t)) // where nobody else listens once it is closed
-		if err != nil {
-			t.Fatal(err)
-		}
+		testaid.NoError(t, err)
 		return ln
 	}
 	first, also := open(), open()
@@ -57,13 +51,9 @@ func TestListeners(t *testing.T) {
 	}
 	for _, ln := range []net.Listener{first, also, first} {
 		client, err := net.Dial("tcp", ln.Addr().String())
-		if err != nil {
-			t.Fatal(err)
-		}
+		testaid.NoError(t, err)
 		conn, err := both.Accept()
-		if err != nil {
-			t.Fatal(err)
-		}
+		testaid.NoError(t, err)
 		if conn.LocalAddr().String() != ln.Addr().String() {
 			t.Errorf("a connection to %v is accepted at %v", ln.Addr(), conn.LocalAddr())
 		}

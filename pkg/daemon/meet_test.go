@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"are-we-alive/pkg/awatest"
+	"are-we-alive/pkg/awatest/testaid"
 	"are-we-alive/pkg/daemon"
 	"are-we-alive/pkg/trust"
 )
@@ -17,9 +18,7 @@ import (
 func keyFile(t *testing.T, k trust.Key, mode os.FileMode) string {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), "a.key")
-	if err := os.WriteFile(path, []byte(k.FileText()), mode); err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, os.WriteFile(path, []byte(k.FileText()), mode))
 	return path
 }
 
@@ -135,9 +134,7 @@ func TestJoin_firstOfAll(t *testing.T) {
 	if c.Logged(0, "began a new cluster") {
 		t.Error("it began a cluster")
 	}
-	if err := os.WriteFile(file, []byte(key.FileText()), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, os.WriteFile(file, []byte(key.FileText()), 0o600))
 	c.SetKeys(key) // both read their files again
 	c.WaitAll(2)
 	if !c.Logged(0, "level=WARN", "so this agent begins a new cluster") {

@@ -49,9 +49,7 @@ func (n *ntfy) target(t *testing.T, more string) []notify.Target {
 	var c notify.Config
 	err := c.UnmarshalText(fmt.Appendf(nil, `[{"url": "ntfy://ops:geheim@%s/geheim?disabletls=yes"%s}]`, n.Listener.Addr(),
 		more))
-	if err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, err)
 	return c.Targets
 }
 
@@ -107,9 +105,7 @@ func TestHeartbeat(t *testing.T) {
 	}))
 	t.Cleanup(server.Close)
 	url, err := notify.ParseURL(server.URL + "/geheim")
-	if err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, err)
 	called := func(times int) {
 		t.Helper()
 		testaid.Await(t, awatest.Patience, func() error {

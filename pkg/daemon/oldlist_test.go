@@ -42,9 +42,7 @@ func TestOldList(t *testing.T) {
 	}))
 	defer node.Close()
 	program := filepath.Join(t.TempDir(), "program")
-	if err := testaid.WriteProgram(program, []byte("#!/bin/sh\ncat >>"+program+".got\n"), 0o755); err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, testaid.WriteProgram(program, []byte("#!/bin/sh\ncat >>"+program+".got\n"), 0o755))
 	c := awatest.New(t, 2, withWeb(func(cfg *daemon.Config) {
 		cfg.OnEvent = program
 		dial := cfg.Dial
@@ -59,9 +57,7 @@ func TestOldList(t *testing.T) {
 	id, _ := c.MustEdit(0, awa.Edit{Action: awa.Create,
 		Data: fmt.Appendf(nil, `{"name":"x","host":"127.0.0.1","port":%q}`, port)})
 	self, err := c.Ping(0)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, err)
 	const line = "AWA WARNING - Node list of n0 2 changes old (3 nodes online)"
 	check := func(path, want string) {
 		t.Helper()

@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -50,9 +52,7 @@ func TestRecover(t *testing.T) {
 		return nil
 	})
 	before, err := c.Ping(0)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, err)
 
 	// While a majority answers, or this agent would make it one.
 	if _, err := recoverAt(t, c, 2, false); err == nil || !strings.Contains(err.Error(),
@@ -145,9 +145,7 @@ func TestRecover_BothSides(t *testing.T) {
 	var histories []awa.History
 	for _, i := range []int{0, 1} {
 		done, err := recoverAt(t, c, i, true)
-		if err != nil {
-			t.Fatal(err)
-		}
+		testaid.NoError(t, err)
 		histories = append(histories, done.History)
 	}
 	if histories[0].Epoch != histories[1].Epoch {
@@ -214,9 +212,7 @@ func TestRecover_otherKey(t *testing.T) {
 	c.WaitSame()
 	c.Stop(2)
 	ring, err := trust.NewClient([]trust.Key{trust.NewKey()}, awa.RoleMember)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, err)
 	for name, cfg := range map[string]api.ClientConfig{"another key": {Secure: ring.Secure}, "no key": {}} {
 		t.Run(name, func(t *testing.T) {
 			client := api.NewClient(cfg)
@@ -237,9 +233,7 @@ func TestRecover_beyondReach(t *testing.T) {
 	c := awatest.New(t, 3, awatest.KeepVoters())
 	c.WaitSame()
 	set, err := c.Client().Sync(t.Context(), c.Addr(0), awa.Position{}, 0)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, err)
 	c.Stop(2)
 	c.Wait("the agent is down", func() error { return isDown(c, 2) })
 	for name, test := range map[string]struct {
@@ -267,5 +261,26 @@ func TestRecover_beyondReach(t *testing.T) {
 				t.Errorf("forced, restore finds %v, %v", names, err)
 			}
 		})
+	}
+}
+
+func discard() *slog.Logger { return slog.New(slog.DiscardHandler) }
+
+// Nothing of a restore that fails stays in the folder, so that an agent that joins
+// from there later begins with nothing.
+func TestRestore_fails(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	set := awa.ChangeSet{Cluster: "c", History: awa.History{Epoch: 1, ID: "5f3a0c21b7e94d10"}, State: 2,
+		Changes: []awa.Change{
+			{ID: 1, Action: awa.Create, Data: `{"id":1,"name":"n1","host":"h","port":"1"}`},
+			{ID: 3, Action: awa.Delete, Data: `{"id":1}`}, // found only after the first snapshot was written
+		}}
+	if _, err := recovery.Restore(dir, set); !errors.Is(err, awa.ErrGap) || !strings.Contains(err.Error(), dir) {
+		t.Errorf("it ends with %v", err)
+	}
+	left, err := os.ReadDir(dir)
+	if err != nil || len(left) > 0 {
+		t.Errorf("left are %v (%v)", left, err)
 	}
 }

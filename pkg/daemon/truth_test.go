@@ -2,14 +2,20 @@ package daemon_test
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
+	"net"
+	"net/http"
+	"net/http/httptest"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/awatest"
+	"are-we-alive/pkg/awatest/testaid"
 	"are-we-alive/pkg/daemon"
 )
 
@@ -86,9 +92,7 @@ func TestTruth_maintenanceOver(t *testing.T) {
 	for i := range 2 {
 		for _, names := range [][]string{nil, {"over", "lasts"}} {
 			st, err := c.Client().ClusterStatus(t.Context(), c.Addr(i), false, names...)
-			if err != nil {
-				t.Fatal(err)
-			}
+			testaid.NoError(t, err)
 			for _, n := range st.Nodes {
 				if n.Node.InMaintenance(behind()) != (n.Node.Name == "lasts") {
 					t.Errorf("agent %d, asked for %q: %s is under maintenance until %q", i, names, n.Node.Name,
@@ -179,5 +183,68 @@ func TestTruth_edited(t *testing.T) {
 	c.MustEdit(0, awatest.UpdateEdit(renamed))
 	if err := errors.Join(want(false, []string{"before"}), want(false, []string{"after"}, "after")); err != nil {
 		t.Error(err)
+	}
+}
+
+// Many warnings do not hide what is worse.
+func TestTruth_gravestFirst(t *testing.T) {
+	t.Parallel()
+	const many = awa.MaxConditions + 1
+	node := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		host, _, _ := net.SplitHostPort(r.Host)
+		name := "x" + host[strings.LastIndexByte(host, '.')+1:]
+		self := awa.Self{Name: name, UID: name, TimeMS: time.Now().UnixMilli(), Health: []awa.HealthCode{awa.NotReached}}
+		if name == fmt.Sprint("x", many) {
+			self.Health = []awa.HealthCode{awa.DiskFull}
+		}
+		json.NewEncoder(w).Encode(map[string]any{"status": self})
+	}))
+	defer node.Close()
+	_, port, _ := net.SplitHostPort(node.Listener.Addr().String())
+	c := awatest.New(t, 1, awatest.Configure(func(_ int, cfg *daemon.Config) {
+		dial := cfg.Dial
+		cfg.Dial = func(ctx context.Context, network, addr string) (net.Conn, error) {
+			if strings.HasPrefix(addr, "127.0.9.") {
+				return new(net.Dialer).DialContext(ctx, network, node.Listener.Addr().String())
+			}
+			return dial(ctx, network, addr)
+		}
+	}))
+	c.WaitSame()
+	for i := 1; i <= many; i++ {
+		c.MustEdit(0, awa.Edit{Action: awa.Create,
+			Data: fmt.Appendf(nil, `{"name":"x%d","host":"127.0.9.%[1]d","port":%q}`, i, port)})
+	}
+	st := see(t, c, 0)
+	if !slices.ContainsFunc(st.Health, func(c awa.Condition) bool { return c.Code == awa.DiskFull }) {
+		t.Errorf("%d conditions, the first is %+v; %+v", len(st.Health), st.Health[0], st.Nodes[1])
+	}
+}
+
+// Who asks for a silent node alone gets its verdict as soon as who asks for all.
+func TestTruth_oneInTime(t *testing.T) {
+	t.Parallel()
+	c := awatest.New(t, 4, awatest.Configure(func(_ int, cfg *daemon.Config) { cfg.PingTimeout = time.Second }))
+	c.WaitSame()
+	c.Wait("a look in the background", func() error {
+		st, err := c.Client().ClusterStatus(t.Context(), c.Addr(0), true)
+		if err == nil && len(st.Nodes) < 4 {
+			err = fmt.Errorf("%d nodes", len(st.Nodes))
+		}
+		return err
+	})
+	c.CutSilently(3)
+	defer c.Heal()
+	for _, names := range [][]string{nil, {c.Name(3)}} {
+		ctx, cancel := context.WithTimeout(t.Context(), 1800*time.Millisecond) // as check_awa -t 2
+		defer cancel()
+		st, err := c.Client().ClusterStatus(ctx, c.Addr(0), false, names...)
+		if err != nil {
+			t.Errorf("of %q: %v", names, err)
+			continue
+		}
+		if n := nodeOf(t, c, st, 3); n.Verdict != awa.Offline {
+			t.Errorf("of %q: %+v", names, n)
+		}
 	}
 }

@@ -9,13 +9,16 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"net/url"
+	"os"
 	"strings"
 	"sync/atomic"
+	"syscall"
 	"testing"
 	"time"
 
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/awatest"
+	"are-we-alive/pkg/awatest/testaid"
 	"are-we-alive/pkg/daemon"
 )
 
@@ -34,14 +37,10 @@ func page(t *testing.T, c *awatest.Cluster, i int, path string) (int, string) {
 	t.Helper()
 	client := http.Client{Timeout: 20 * time.Second, Transport: &http.Transport{DisableKeepAlives: true}}
 	r, err := client.Get("http://" + c.WebAddr(i) + path)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, err)
 	defer r.Body.Close()
 	b, err := io.ReadAll(r.Body)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, err)
 	return r.StatusCode, string(b)
 }
 
@@ -86,9 +85,7 @@ func TestWeb_noSweep(t *testing.T) {
 	}))
 	defer node.Close()
 	at, err := url.Parse(node.URL)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, err)
 	c := awatest.New(t, 1, withWeb(func(cfg *daemon.Config) {
 		cfg.Watch = time.Hour
 		dial := cfg.Dial
@@ -183,4 +180,67 @@ func TestWeb_start(t *testing.T) {
 	if all := targets(t, c, 0); len(all) != 3 {
 		t.Errorf("targets %v", all)
 	}
+}
+
+// awaitPage waits until the page of an agent holds all of some texts.
+func awaitPage(t *testing.T, c *awatest.Cluster, i int, path string, texts ...string) (body string) {
+	t.Helper()
+	c.Wait(path, func() error {
+		status := 0
+		status, body = page(t, c, i, path)
+		for _, want := range texts {
+			if status != 200 || !strings.Contains(body, want) {
+				return fmt.Errorf("%d, without %q: %s", status, want, body)
+			}
+		}
+		return nil
+	})
+	return body
+}
+
+func TestPage(t *testing.T) {
+	t.Parallel()
+	c := awatest.New(t, 3, withWeb(nil))
+	c.WaitSame()
+	awaitPage(t, c, 0, "/", "<h1>All 3 nodes are online</h1>", "seen by n0 ", `<a href="http://`+c.WebAddr(1)+`/">n1</a>`,
+		"stop refreshing")
+	awaitPage(t, c, 0, "/?refresh=off", "refresh again")
+
+	_, n := c.MustEdit(0, awatest.CreateEdit("gone"))
+	awaitPage(t, c, 0, "/", "gone was added")
+	c.MustEdit(0, awatest.DeleteEdit(n.ID))
+	awaitPage(t, c, 0, "/", "gone was removed")
+	c.Kill(1)
+	awaitPage(t, c, 0, "/", "<h1>n1 is offline</h1>", `<tr class="off"><th>n1<td class=s>Offline`, "n1 is offline after ",
+		"<h2>n1: <span>agent not running")
+}
+
+// An agent that can't look any more does not say that all is well because it was.
+func TestPage_stale(t *testing.T) {
+	t.Parallel()
+	var short atomic.Bool // of descriptors
+	c := awatest.New(t, 2, withWeb(func(cfg *daemon.Config) {
+		dial := cfg.Dial
+		cfg.Dial = func(ctx context.Context, network, addr string) (net.Conn, error) {
+			if short.Load() {
+				return nil, &net.OpError{Op: "dial", Err: os.NewSyscallError("socket", syscall.EMFILE)}
+			}
+			return dial(ctx, network, addr)
+		}
+		cfg.Clock = func() time.Time {
+			if short.Load() {
+				return time.Now().Add(10 * time.Minute)
+			}
+			return time.Now()
+		}
+	}))
+	c.WaitSame()
+	awaitPage(t, c, 0, "/", "<h1>Both nodes are online")
+	short.Store(true)
+	c.Kill(1)
+	awaitPage(t, c, 0, "/", "What is below is ", "<h1>n0 has not looked at the nodes for ")
+	if status, body := page(t, c, 0, "/healthz"); status != 503 {
+		t.Errorf("/healthz of an agent that can't look at any node: %d %s", status, body)
+	}
+	short.Store(false)
 }

@@ -107,9 +107,7 @@ func (w *world) server(t *testing.T) Server {
 	t.Helper()
 	n := w.nodes[0]
 	key := filepath.Join(t.TempDir(), "cluster.key")
-	if err := trust.WriteFile(key, trust.NewKey()); err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, trust.WriteFile(key, trust.NewKey()))
 	return Server{Name: n.Name, Host: n.Host, Port: n.Port, Addr: n.Addr(), Ask: w, KeyFile: key, DataDir: t.TempDir(),
 		Stored:   func() ([]awa.Node, error) { return w.nodes, nil },
 		PortUser: func(string) (string, int) { return "", 0 },
@@ -374,9 +372,7 @@ func TestLook_notify(t *testing.T) {
 func TestLook_oldName(t *testing.T) {
 	folder := t.TempDir()
 	const getent = "#!/bin/sh\n[ \"$*\" = '-s dns ahosts -- localhost' ] && echo '10.9.9.9        STREAM localhost'\n"
-	if err := testaid.WriteProgram(filepath.Join(folder, "getent"), []byte(getent), 0o700); err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, testaid.WriteProgram(filepath.Join(folder, "getent"), []byte(getent), 0o700))
 	t.Setenv("PATH", folder+":"+os.Getenv("PATH"))
 	w := newWorld(3)
 	s := w.server(t)
@@ -402,9 +398,7 @@ func TestCallers(t *testing.T) {
 			}
 			_, port, _ := net.SplitHostPort(l.Addr().String())
 			conn, err := net.Dial("tcp", net.JoinHostPort(host, port))
-			if err != nil {
-				t.Fatal(err)
-			}
+			testaid.NoError(t, err)
 			defer conn.Close()
 			if got := Callers(l.Addr().String()); len(got) != 1 || got[0] != host {
 				t.Errorf("%v call, want %s", got, host)
@@ -423,9 +417,7 @@ func TestServer_Set(t *testing.T) {
 		file := filepath.Join(t.TempDir(), "it's.json")
 		s := Server{ConfigFile: file}
 		err := errors.Join(os.WriteFile(file, []byte(before), 0o600), json.Unmarshal([]byte(before), &s.Settings))
-		if err != nil {
-			t.Fatal(err)
-		}
+		testaid.NoError(t, err)
 		command := s.Set("on_event", "/a/b")
 		if out, err := exec.Command("sh", "-c", command).CombinedOutput(); err != nil {
 			t.Fatalf("%s: %v: %s", command, err, out)

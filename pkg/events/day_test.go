@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/awatest/testaid"
 	"are-we-alive/pkg/events"
 	"are-we-alive/pkg/store"
 	"are-we-alive/pkg/watch"
@@ -77,9 +78,7 @@ func (w *world) step(fate *rand.Rand, every time.Duration) {
 func TestDay(t *testing.T) {
 	const n, every, day = 40, 20 * time.Second, 24 * time.Hour
 	st, err := store.Open(filepath.Join(t.TempDir(), "awa.db"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, err)
 	defer st.Close()
 	synctest.Test(t, func(t *testing.T) {
 		w := &world{nodes: map[string]*being{}, online: map[uint64]time.Duration{}}

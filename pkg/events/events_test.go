@@ -213,9 +213,7 @@ func TestLog_Recent_many(t *testing.T) {
 	node := awa.NodeStatus{Node: awa.Node{ID: 1, Name: "n1"}, Verdict: awa.Offline, Since: now.Add(-time.Minute)}
 	log := events.New(s, func() time.Time { return now }, nil)
 	recent, err := log.Recent([]awa.NodeStatus{node}, now.Add(-24*time.Hour), 3)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, err)
 	spans := recent.Spans[1]
 	if len(spans) != 200 || !spans[199].To.Equal(now) || !spans[0].From.Equal(now.Add(-200*time.Minute)) {
 		t.Errorf("%d spans, from %v to %v", len(spans), spans[0].From, spans[len(spans)-1].To)
@@ -341,9 +339,7 @@ func TestTally(t *testing.T) {
 				t.Errorf("from the disk: %v, %v, want %v", all, err, shares)
 			}
 			recent, err := log.Recent([]awa.NodeStatus{c.now}, since, 1)
-			if err != nil {
-				t.Fatal(err)
-			}
+			testaid.NoError(t, err)
 			if n := len(kept.all); n > 0 && (len(recent.Last) != 1 || recent.Last[0].ID != uint64(n)) {
 				t.Errorf("the last event is %v", recent.Last)
 			}

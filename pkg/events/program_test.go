@@ -22,9 +22,7 @@ import (
 func script(t *testing.T, text string) string {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), "program")
-	if err := testaid.WriteProgram(path, []byte("#!/bin/sh\n"+text+"\n"), 0o755); err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, testaid.WriteProgram(path, []byte("#!/bin/sh\n"+text+"\n"), 0o755))
 	return path
 }
 
@@ -108,9 +106,7 @@ until [ "$(wc -l <PIDS)" = 2 ]; do sleep 0.01; done`,
 			}
 			for _, text := range strings.Fields(string(b)) {
 				pid, err := strconv.Atoi(text)
-				if err != nil {
-					t.Fatal(err)
-				}
+				testaid.NoError(t, err)
 				testaid.Await(t, 20*time.Second, func() error {
 					if alive(pid) {
 						return fmt.Errorf("process %d is still there", pid)
@@ -137,35 +133,23 @@ func TestCheck(t *testing.T) {
 	folder := t.TempDir()
 	at := func(name string, mode os.FileMode) string {
 		path := filepath.Join(folder, name)
-		if err := testaid.WriteProgram(path, []byte("#!/bin/sh\n"), 0o755); err != nil {
-			t.Fatal(err)
-		}
-		if err := os.Chmod(path, mode); err != nil {
-			t.Fatal(err)
-		}
+		testaid.NoError(t, testaid.WriteProgram(path, []byte("#!/bin/sh\n"), 0o755))
+		testaid.NoError(t, os.Chmod(path, mode))
 		return path
 	}
 	holding := func(name, text string) string {
 		path := at(name, 0o755)
-		if err := testaid.WriteProgram(path, []byte(text), 0o755); err != nil {
-			t.Fatal(err)
-		}
+		testaid.NoError(t, testaid.WriteProgram(path, []byte(text), 0o755))
 		return path
 	}
 	loose := filepath.Join(folder, "loose")
-	if err := os.Mkdir(loose, 0o755); err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, os.Mkdir(loose, 0o755))
 	if err := errors.Join(os.Mkdir(loose+"/inner", 0o755), os.WriteFile(loose+"/program", nil, 0o755),
 		os.WriteFile(loose+"/inner/program", nil, 0o755)); err != nil {
 		t.Fatal(err)
 	}
-	if err := os.Chmod(loose, 0o777); err != nil {
-		t.Fatal(err)
-	}
-	if err := os.Symlink(loose+"/program", filepath.Join(folder, "link")); err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, os.Chmod(loose, 0o777))
+	testaid.NoError(t, os.Symlink(loose+"/program", filepath.Join(folder, "link")))
 	cases := map[string]struct{ path, want string }{
 		"a link into such":    {folder + "/link", "other users may change " + loose},
 		"good":                {at("good", 0o755), ""},
@@ -191,9 +175,7 @@ func TestCheck(t *testing.T) {
 	}
 	if os.Geteuid() == 0 {
 		theirs := at("theirs", 0o755)
-		if err := os.Chown(theirs, 65534, 65534); err != nil {
-			t.Fatal(err)
-		}
+		testaid.NoError(t, os.Chown(theirs, 65534, 65534))
 		cases["of another user"] = struct{ path, want string }{theirs, "belongs to another user (uid 65534)"}
 	}
 	for name, c := range cases {
@@ -213,9 +195,7 @@ func TestProgram_user(t *testing.T) {
 	}
 	const nobody = 65534
 	folder, err := os.MkdirTemp("/var/tmp", "awa-handler-") // others may not enter that of the test
-	if err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, err)
 	defer os.RemoveAll(folder)
 	program := filepath.Join(folder, "program")
 	if err := errors.Join(os.Chmod(folder, 0o755), testaid.WriteProgram(program, []byte("#!/bin/sh\nid -u\n"),
@@ -228,9 +208,7 @@ func TestProgram_user(t *testing.T) {
 	if err := p.Tell(t.Context(), events.Message{}); err != nil || !strings.Contains(log.String(), "line=65534") {
 		t.Errorf("%v, logged: %s", err, log)
 	}
-	if err := os.Chown(program, nobody, nobody); err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, os.Chown(program, nobody, nobody))
 	if mine, theirs := command.CheckAs(program, 0), p.Check(); mine == nil || theirs != nil {
 		t.Errorf("a program of nobody's: %v for root, %v for nobody", mine, theirs)
 	}

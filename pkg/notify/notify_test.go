@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/awatest/testaid"
 	"are-we-alive/pkg/events"
 	"are-we-alive/pkg/notify"
 )
@@ -88,9 +89,7 @@ func TestTextOf(t *testing.T) {
 func targets(t *testing.T, config string) []notify.Target {
 	t.Helper()
 	var c notify.Config
-	if err := c.UnmarshalText([]byte(config)); err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, c.UnmarshalText([]byte(config)))
 	return c.Targets
 }
 
@@ -144,9 +143,7 @@ func TestURL_secrets(t *testing.T) {
 		"pushover://shoutrrr:geheim1@geheim2", "generic+https://hooks.example/geheim1?token=geheim2",
 		"https://hc-ping.example/geheim1"} {
 		u, err := notify.ParseURL(secret)
-		if err != nil {
-			t.Fatal(err)
-		}
+		testaid.NoError(t, err)
 		inside := struct{ hidden notify.URL }{u}
 		b, _ := json.Marshal(map[string]any{"a": u, "b": []notify.Target{{URL: u}}})
 		text := fmt.Sprintf("%v %+v %#v %s %q %v %+v %#v %s", u, u, u, u, u, inside, inside, &inside, b)
@@ -184,9 +181,7 @@ func TestReceiver_ntfy(t *testing.T) {
 	r := notify.NewReceiver(targets(t, "ntfy://ops:geheim@"+host+"/ops?disabletls=yes")[0])
 	for _, node := range []string{"web2", "web3"} { // the second title must not be the first one
 		m := events.Message{Agent: "web1", Events: []events.MessageEvent{event(awa.EventOffline, node, stranger)}}
-		if err := r.Tell(t.Context(), m); err != nil {
-			t.Fatal(err)
-		}
+		testaid.NoError(t, r.Tell(t.Context(), m))
 		req := <-requests
 		body := bodyOf(req)
 		if title := req.Header.Get("Title"); title != node+" is offline" || req.URL.Path != "/ops" ||
@@ -201,13 +196,9 @@ func TestReceiver_mattermost(t *testing.T) {
 	host, requests := serve(t, 200, "ok")
 	r := notify.NewReceiver(targets(t, "mattermost://"+host+"/geheimgeheim?disabletls=yes")[0])
 	m := events.Message{Agent: "web1", Events: []events.MessageEvent{event(awa.EventOffline, "web2", stranger)}}
-	if err := r.Tell(t.Context(), m); err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, r.Tell(t.Context(), m))
 	var got struct{ Text string }
-	if err := json.Unmarshal([]byte(bodyOf(<-requests)), &got); err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, json.Unmarshal([]byte(bodyOf(<-requests)), &got))
 	if !strings.HasPrefix(got.Text, "web2 is offline\n") || strings.Contains(got.Text, "](") {
 		t.Errorf("the chat shows %q", got.Text)
 	}
@@ -216,9 +207,7 @@ func TestReceiver_mattermost(t *testing.T) {
 func TestReceiver_errors(t *testing.T) {
 	refusing, _ := serve(t, 403, `{"code":40301,"http":403,"error":"forbidden: geheimgeheim"}`)
 	closed, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, err)
 	closed.Close()
 	for url, want := range map[string]string{
 		"ntfy://u:geheim@" + refusing + "/geheimgeheim?disabletls=yes":                      "forbidden",
@@ -243,9 +232,7 @@ func TestReceiver_errors(t *testing.T) {
 // smtp is a mail server for one mail.
 func smtp(t *testing.T) (addr string, mails <-chan string) {
 	ln, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, err)
 	t.Cleanup(func() { ln.Close() })
 	got := make(chan string, 1)
 	go func() {
@@ -282,14 +269,10 @@ func TestReceiver_smtp(t *testing.T) {
 	r := notify.NewReceiver(targets(t, "smtp://"+addr+"/?from=awa@b.example&to=ops@b.example")[0])
 	m := events.Message{ClusterName: "Köln", Agent: "web1",
 		Events: []events.MessageEvent{event(awa.EventOffline, "web2", stranger+strings.Repeat(" long", 500))}}
-	if err := r.Tell(t.Context(), m); err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, r.Tell(t.Context(), m))
 	text := <-mails
 	got, err := mail.ReadMessage(strings.NewReader(text))
-	if err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, err)
 	if s := got.Header.Get("Subject"); s != "=?utf-8?q?K=C3=B6ln:_web2_is_offline?=" || got.Header.Get("Bcc") != "" {
 		t.Errorf("the mail is %s", text)
 	}

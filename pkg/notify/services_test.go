@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/awatest/testaid"
 	"are-we-alive/pkg/events"
 	"are-we-alive/pkg/notify"
 )
@@ -47,9 +48,7 @@ func TestReceiver_hosted(t *testing.T) {
 					Header: http.Header{"Content-Type": {"application/json"}}, Body: io.NopCloser(strings.NewReader(c.answer))}, nil
 			})
 			m := events.Message{Agent: "web1", Events: []events.MessageEvent{event(awa.EventOffline, "web2", stranger)}}
-			if err := notify.NewReceiver(targets(t, c.url)[0]).Tell(t.Context(), m); err != nil {
-				t.Fatal(err)
-			}
+			testaid.NoError(t, notify.NewReceiver(targets(t, c.url)[0]).Tell(t.Context(), m))
 			if name == "pushover" {
 				text, _ = url.QueryUnescape(text)
 			} else if !json.Valid([]byte(text)) {

@@ -17,28 +17,16 @@ func TestRulerOf(t *testing.T) {
 	}
 	const user, other = 12345, 12346
 	root, err := filepath.EvalSymlinks(t.TempDir())
-	if err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, err)
 	at := func(name string) string { return filepath.Join(root, name) }
 	folder := func(name string, owner int, mode os.FileMode) {
-		if err := os.MkdirAll(at(name), 0o700); err != nil {
-			t.Fatal(err)
-		}
-		if err := os.Chown(at(name), owner, owner); err != nil {
-			t.Fatal(err)
-		}
-		if err := os.Chmod(at(name), mode); err != nil {
-			t.Fatal(err)
-		}
+		testaid.NoError(t, os.MkdirAll(at(name), 0o700))
+		testaid.NoError(t, os.Chown(at(name), owner, owner))
+		testaid.NoError(t, os.Chmod(at(name), mode))
 	}
 	link := func(to, name string, owner int) {
-		if err := os.Symlink(to, at(name)); err != nil {
-			t.Fatal(err)
-		}
-		if err := os.Lchown(at(name), owner, owner); err != nil {
-			t.Fatal(err)
-		}
+		testaid.NoError(t, os.Symlink(to, at(name)))
+		testaid.NoError(t, os.Lchown(at(name), owner, owner))
 	}
 	folder("root", 0, 0o700)
 	folder("user", user, 0o700)
@@ -48,9 +36,7 @@ func TestRulerOf(t *testing.T) {
 	folder("sticky/root", 0, 0o700)
 	folder("sticky/user", user, 0o700)
 	folder("group", 0, 0o770)
-	if err := os.Chown(at("group"), 0, user); err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, os.Chown(at("group"), 0, user))
 	folder("group/root", 0, 0o700)
 	folder("group/user", user, 0o700)
 	folder("all", 0, 0o777)
@@ -60,9 +46,7 @@ func TestRulerOf(t *testing.T) {
 	link("root", "link of user", user)
 	link(at("user")+"/../root", "long way", 0)
 	link("loop", "loop", 0)
-	if err := os.WriteFile(at("file"), nil, 0o600); err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, os.WriteFile(at("file"), nil, 0o600))
 	const replaced = "other users may replace what lies in "
 	for name, want := range map[string]struct {
 		uid int

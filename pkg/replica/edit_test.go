@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/awatest/testaid"
 	"are-we-alive/pkg/awatest/testlist"
 )
 
@@ -220,8 +221,6 @@ func seenAs(all map[string]Seen) func(string) (Seen, bool) {
 func removal(t *testing.T) awa.ParsedEdit {
 	t.Helper()
 	e, err := awa.Edit{Action: awa.Delete, Data: []byte(`{"id":1}`)}.Parse()
-	if err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, err)
 	return e
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/awatest/testaid"
 	"are-we-alive/pkg/awatest/testlist"
 )
 
@@ -67,9 +68,7 @@ func (r *Replica) change(t *testing.T, data string) {
 	if err == nil {
 		err = r.list.Apply([]awa.Change{c})
 	}
-	if err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, err)
 }
 
 // A fault of the network must not empty the list.

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/awatest/testaid"
 	"are-we-alive/pkg/awatest/testlist"
 	"are-we-alive/pkg/consensus"
 )
@@ -47,9 +48,7 @@ func (a *answers) set(addr string, self awa.Self) {
 func TestMeet_ItselfIsNobody(t *testing.T) {
 	st := testlist.Open(t)
 	dir := t.TempDir()
-	if err := consensus.Bootstrap(st, dir); err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, consensus.Bootstrap(st, dir))
 	m := st.Meta()
 	own := awa.Self{UID: m.UID, Instance: "this", Cluster: m.Cluster, History: m.History}
 	other := awa.Self{UID: "other", Instance: "that", Cluster: m.Cluster, History: m.History}
@@ -133,9 +132,7 @@ func TestRegister_Behind(t *testing.T) {
 			}
 		}
 		all := d.Changes()
-		if err := st.Init(awa.ChangeSet{Cluster: "c", History: testlist.History, Changes: all[:2]}); err != nil {
-			t.Fatal(err)
-		}
+		testaid.NoError(t, st.Init(awa.ChangeSet{Cluster: "c", History: testlist.History, Changes: all[:2]}))
 		set := awa.ChangeSet{Cluster: "c", History: testlist.History, State: 3, Changes: all}
 		net := &mover{holder: &holder{addr: "10.0.0.2:1", set: set}}
 		net.self = awa.Self{UID: "00000000000000000000000000000002", Cluster: "c", History: testlist.History, State: 3}

@@ -68,9 +68,7 @@ func (l *lab) start(name, addr, dir string, change func(*Config, *awa.Node), con
 		dir = l.t.TempDir()
 	}
 	st, err := openStore(dir)
-	if err != nil {
-		l.t.Fatal(err)
-	}
+	testaid.NoError(l.t, err)
 	a := &labAgent{lab: l, name: name, addr: addr, dir: dir, st: st, seen: map[string]sighting{}, log: &testaid.Log{}}
 	host, port, _ := net.SplitHostPort(addr)
 	want := awa.Node{Name: name, Host: host}
@@ -230,9 +228,7 @@ func (a *labAgent) copied() (dir string) {
 	a.lab.t.Helper()
 	a.stop()
 	dir = a.lab.t.TempDir()
-	if err := os.CopyFS(dir, os.DirFS(a.dir)); err != nil {
-		a.lab.t.Fatal(err)
-	}
+	testaid.NoError(a.lab.t, os.CopyFS(dir, os.DirFS(a.dir)))
 	return dir
 }
 

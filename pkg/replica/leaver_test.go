@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/awatest/testaid"
 )
 
 // An agent that a person removed does not come back by itself, and the others say that it still calls.
@@ -92,9 +93,7 @@ func TestLab_RemovedTooEarly(t *testing.T) {
 		second, _ := n1.node("n2")
 		remove := fmt.Sprintf(`{"id":%d}`, first.ID)
 		e, err := awa.Edit{Action: awa.Delete, Data: []byte(remove)}.Parse()
-		if err != nil {
-			t.Fatal(err)
-		}
+		testaid.NoError(t, err)
 		_, _, err = n1.Edit(l.t.Context(), e, 0)
 		if !errors.Is(err, awa.ErrConflict) || !strings.Contains(err.Error(), "n1 has the only vote") {
 			t.Errorf("the removal ends with %v", err)

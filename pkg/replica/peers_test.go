@@ -1,12 +1,18 @@
 package replica
 
 import (
+	"context"
+	"fmt"
+	"log/slog"
 	"maps"
 	"slices"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/awatest/testaid"
+	"are-we-alive/pkg/awatest/testlist"
 )
 
 // What an agent says of one that is not on its list, and whose list is another one.
@@ -14,9 +20,7 @@ func TestConditions_OtherLists(t *testing.T) {
 	r := knowsTwoVoters(t, &others{})
 	m := r.list.Meta()
 	same, _, err := r.list.DigestAt(1)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, err)
 	for name, test := range map[string]struct {
 		cluster string
 		epoch   uint64
@@ -153,4 +157,110 @@ func TestPeer_addr(t *testing.T) {
 			t.Errorf("%s: it is at %q, %t", name, got, ok)
 		}
 	}
+}
+
+// Consensus believes only answers of the agents that it asked, as ones of this history.
+func TestVoters_Ask(t *testing.T) {
+	answer := func(i int) awa.Self {
+		return awa.Self{UID: testlist.UID(i), Cluster: testlist.Cluster, History: testlist.History}
+	}
+	otherHistory := answer(3)
+	otherHistory.History.Epoch++
+	peers := pinged{answers: map[string]awa.Self{
+		"10.0.0.1:1": answer(1), "10.0.0.1:2": answer(4), "10.0.0.1:3": otherHistory, "10.0.0.1:5": answer(5),
+	}}
+	r := New(Config{
+		List: testlist.New(t, testlist.Changes(t, 5)), Peers: peers, Seen: func(string) (Seen, bool) { return Seen{}, false },
+		Log: slog.New(slog.DiscardHandler),
+	})
+	asked := []string{"unknown"}
+	for i := range 5 { // 2 has moved away, 3 follows another history, 4 does not answer
+		asked = append(asked, testlist.UID(i+1))
+	}
+	var answered []string
+	for _, self := range (voters{r}).Ask(t.Context(), true, asked...) {
+		answered = append(answered, self.UID)
+	}
+	slices.Sort(answered)
+	if !slices.Equal(answered, []string{testlist.UID(1), testlist.UID(5)}) {
+		t.Errorf("it got the answers of %v", answered)
+	}
+}
+
+// listed makes a replica whose agent is n0 of a list, at 10.0.0.1:1. n1 and n3 are other agents, at the ports
+// 2 and 4, and n2 is a node without one, at port 3.
+func listed(t *testing.T, net Peers) *Replica {
+	t.Helper()
+	st := testlist.Open(t)
+	uids := []string{st.Meta().UID, testlist.UID(2), "", testlist.UID(4)}
+	d := awa.NewList().Draft()
+	for i, uid := range uids {
+		data := fmt.Sprintf(`{"name":"n%d","host":"10.0.0.1","port":%d`, i, i+1)
+		if uid != "" {
+			data += fmt.Sprintf(`,"uid":%q`, uid)
+		}
+		if _, _, err := d.Decide(awa.Edit{Action: awa.Create, Data: []byte(data + "}")}, uint64(i)+2, 1); err != nil {
+			t.Fatal(err)
+		}
+	}
+	err := st.Init(awa.ChangeSet{Cluster: testlist.Cluster, History: testlist.History, Changes: d.Changes()})
+	testaid.NoError(t, err)
+	r := New(Config{List: st, Peers: net, Dir: t.TempDir(), Instance: "this", Seen: seenAs(nil),
+		Log: slog.New(slog.DiscardHandler)})
+	r.ownAddr = "10.0.0.1:1"
+	return r
+}
+
+// A leader hands each change in its turn to the servers of the original program that lack it.
+func TestOriginals(t *testing.T) {
+	for name, test := range map[string]struct {
+		addr   string
+		state  uint64
+		refuse error
+		want   []uint64
+	}{
+		"it lacks some":         {"10.0.0.1:3", 1, nil, []uint64{2, 3, 4}},
+		"it refuses":            {"10.0.0.1:3", 1, refused, []uint64{2}},
+		"it has all":            {"10.0.0.1:3", 4, nil, nil},
+		"it is not on the list": {"b:1", 1, nil, nil},
+		"an agent's node":       {"10.0.0.1:2", 1, nil, nil},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				net := &holder{pushed: map[string][]uint64{}, refuse: test.refuse}
+				r := listed(t, net)
+				r.replicator.isLeader = func() bool { return true }
+				ctx, cancel := context.WithCancel(t.Context())
+				done := make(chan error)
+				go func() { done <- r.replicator.run(ctx) }()
+				r.Answered(test.addr, awa.Self{Version: awa.VersionOriginal, State: test.state})
+				synctest.Wait()
+				if got := net.pushes(test.addr); !slices.Equal(got, test.want) {
+					t.Errorf("it got %v", got)
+				}
+				cancel()
+				<-done
+			})
+		})
+	}
+}
+
+// An agent that can't write its log counts as away from its first answer that says so.
+func TestAgents_FullDisk(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		uid := testlist.UID(1)
+		r := New(Config{List: testlist.New(t, testlist.Changes(t, 1)), Log: slog.New(slog.DiscardHandler),
+			Seen: seenAs(map[string]Seen{uid: {Online: true, For: time.Hour}})})
+		for range 2 {
+			r.learn(awa.Self{UID: uid, Health: []awa.HealthCode{awa.DiskFull}})
+			time.Sleep(time.Minute) // of the bubble's clock
+		}
+		if a := r.agents()[0]; a.Online || a.For != 2*time.Minute {
+			t.Errorf("with a full disk it is %+v", a)
+		}
+		r.learn(awa.Self{UID: uid})
+		if a := r.agents()[0]; !a.Online {
+			t.Errorf("with room again it is %+v", a)
+		}
+	})
 }

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/awatest/testaid"
 	"are-we-alive/pkg/awatest/testlist"
 	"are-we-alive/pkg/store"
 )
@@ -79,9 +80,7 @@ func TestSetAside_Votes(t *testing.T) {
 			st := testlist.New(t, testlist.Changes(t, 3))
 			r := New(Config{List: st, Dir: t.TempDir(), Seen: seenAs(nil), Log: slog.New(slog.DiscardHandler)})
 			vote := []byte("12345678")
-			if err := st.SetStable("LastVoteTerm", vote); err != nil {
-				t.Fatal(err)
-			}
+			testaid.NoError(t, st.SetStable("LastVoteTerm", vote))
 			if done, err := r.setAside(2, test.to, "a test"); !done || err != nil || st.State() != 2 {
 				t.Errorf("it is at state %d: %t, %v", st.State(), done, err)
 			}

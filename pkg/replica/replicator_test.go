@@ -101,9 +101,7 @@ func TestPush_ToEveryNode(t *testing.T) {
 	}()
 	d := awa.NewList().Draft()
 	for _, c := range all {
-		if err := d.Apply(c); err != nil {
-			t.Fatal(err)
-		}
+		testaid.NoError(t, d.Apply(c))
 	}
 	for i := 0; i < 20 || len(net.pushes("10.0.0.1:3")) == 0; i++ {
 		c, _, err := d.Decide(awa.Edit{Action: awa.Update,
@@ -111,9 +109,7 @@ func TestPush_ToEveryNode(t *testing.T) {
 		if err == nil {
 			err = st.Apply([]awa.Change{c})
 		}
-		if err != nil {
-			t.Fatal(err)
-		}
+		testaid.NoError(t, err)
 	}
 	testaid.Eventually(t, "the newest change is pushed", func() bool {
 		got := net.pushes("10.0.0.1:3")

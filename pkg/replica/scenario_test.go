@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/awatest/testaid"
 	"are-we-alive/pkg/consensus"
 )
 
@@ -84,9 +85,7 @@ func TestLab_Ephemeral(t *testing.T) {
 			t.Errorf("that took only %v", took)
 		}
 		last, err := all[0].st.Changes(all[0].st.State()-1, 1)
-		if err != nil {
-			t.Fatal(err)
-		}
+		testaid.NoError(t, err)
 		if _, by, at, err := last[0].Node(); by != awa.ByExpiry || at == "" || err != nil {
 			t.Errorf("it was removed by %q at %q (%v)", by, at, err)
 		}
@@ -229,13 +228,9 @@ func TestLab_RecoveredWithoutNeed(t *testing.T) {
 func (a *labAgent) recover() awa.History {
 	a.lab.t.Helper()
 	st, err := openStore(a.dir)
-	if err != nil {
-		a.lab.t.Fatal(err)
-	}
+	testaid.NoError(a.lab.t, err)
 	h, err := consensus.Recover(st, filepath.Join(a.dir, "raft"), st.Meta().Epoch+1, true)
-	if err := errors.Join(err, st.Close()); err != nil {
-		a.lab.t.Fatal(err)
-	}
+	testaid.NoError(a.lab.t, errors.Join(err, st.Close()))
 	return h
 }
 
@@ -432,9 +427,7 @@ func TestLab_UntilOnline(t *testing.T) {
 		follower = l.start(follower.name, follower.addr, follower.dir, nil)
 		l.until("it has ended", func() bool { return node().Maintenance == "" && node().Reason == "" })
 		last, err := voter.st.Changes(voter.st.State()-1, 1)
-		if err != nil {
-			t.Fatal(err)
-		}
+		testaid.NoError(t, err)
 		if _, by, _, err := last[0].Node(); by != awa.ByReturn || err != nil || time.Since(began) > 2*time.Hour+time.Minute {
 			t.Errorf("it ended after %v by %q (%v)", time.Since(began), by, err)
 		}

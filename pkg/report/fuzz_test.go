@@ -10,6 +10,7 @@ import (
 	"unicode/utf8"
 
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/awatest/testaid"
 	"are-we-alive/pkg/report"
 )
 
@@ -74,14 +75,10 @@ func checkFormats(t *testing.T, r report.Result) {
 func checkTerminal(t *testing.T, r report.Result) {
 	t.Helper()
 	table, err := report.ParseFormat("table")
-	if err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, err)
 	const columns, lines = 60, 24
 	var b bytes.Buffer
-	if err := table.Write(&b, r, report.Options{Width: columns, Lines: lines}); err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, table.Write(&b, r, report.Options{Width: columns, Lines: lines}))
 	for line := range strings.Lines(b.String()) {
 		if w := report.DisplayWidth(strings.TrimSuffix(line, "\n")); w > columns || strings.Contains(line, "\x1b") {
 			t.Errorf("a line has %d columns: %q", w, line)

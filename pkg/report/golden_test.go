@@ -57,9 +57,7 @@ func threshold(t *testing.T, spec string) (th report.Threshold) {
 		return th
 	}
 	th, err := report.ParseThreshold(spec)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, err)
 	return th
 }
 
@@ -235,9 +233,7 @@ func selected(t *testing.T) map[string]report.Result {
 	}
 	glob := func(s string) report.Glob {
 		g, err := report.ParseGlob(s)
-		if err != nil {
-			t.Fatal(err)
-		}
+		testaid.NoError(t, err)
 		return g
 	}
 	role := func(value string) []report.Label { return []report.Label{{Key: "role", Value: value}} }
@@ -322,9 +318,7 @@ func TestGolden(t *testing.T) {
 		for kind, write := range kinds {
 			t.Run(name+"/"+kind, func(t *testing.T) {
 				var b bytes.Buffer
-				if err := write(&b, r); err != nil {
-					t.Fatal(err)
-				}
+				testaid.NoError(t, write(&b, r))
 				got := fmt.Sprintf("exit code %d\n%s", r.State.ExitCode(), abridge(b.String()))
 				testaid.Golden(t, filepath.Join("testdata", name+"."+kind), got, *update)
 			})
@@ -345,9 +339,7 @@ func abridge(s string) string {
 // TestGolden_files finds golden files that no test reads.
 func TestGolden_files(t *testing.T) {
 	files, err := os.ReadDir("testdata")
-	if err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, err)
 	known := results(t)
 	for _, f := range files {
 		name, kind, _ := strings.Cut(f.Name(), ".")

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/awatest/testaid"
 	"are-we-alive/pkg/report"
 )
 
@@ -96,9 +97,7 @@ func TestSettings_hostHealth(t *testing.T) {
 		"node n2 node n3":                   report.Critical,
 	} {
 		rules, sel, err := settingsOf(t, strings.Fields(settings)...).Parse()
-		if err != nil {
-			t.Fatal(err)
-		}
+		testaid.NoError(t, err)
 		if r := report.Evaluate(full, sel, rules, time.Unix(2, 0)); r.State != want {
 			t.Errorf("%s: %s, want %s", settings, r.Headline(), want)
 		}
@@ -121,9 +120,7 @@ func TestHealthCodes(t *testing.T) {
 // half its time.
 func TestEvaluate_skew(t *testing.T) {
 	warning, err := report.ParseThreshold("0.1")
-	if err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, err)
 	for _, test := range []struct {
 		skew, most time.Duration
 		state      report.State

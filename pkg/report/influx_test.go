@@ -10,6 +10,7 @@ import (
 	"github.com/influxdata/line-protocol/v2/lineprotocol"
 
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/awatest/testaid"
 	"are-we-alive/pkg/report"
 )
 
@@ -165,9 +166,7 @@ func TestInflux_decoded(t *testing.T) {
 	for name, r := range results(t) {
 		t.Run(name, func(t *testing.T) {
 			var b bytes.Buffer
-			if err := report.Influx(&b, r); err != nil {
-				t.Fatal(err)
-			}
+			testaid.NoError(t, report.Influx(&b, r))
 			checkInflux(t, b.Bytes(), r)
 		})
 	}
@@ -204,9 +203,7 @@ func TestInflux_stopped(t *testing.T) {
 		"without":              {nil, map[string]any{"offline": int64(1), "stopped": nil}},
 	} {
 		var b bytes.Buffer
-		if err := report.Influx(&b, report.Evaluate(st, report.Selection{}, report.Rules{Stopped: test.rule}, now)); err != nil {
-			t.Fatal(err)
-		}
+		testaid.NoError(t, report.Influx(&b, report.Evaluate(st, report.Selection{}, report.Rules{Stopped: test.rule}, now)))
 		for field, want := range test.want {
 			if got := decode(t, b.Bytes())[0].fields[field]; got != want {
 				t.Errorf("%s: %s is %v, want %v", name, field, got, want)
@@ -221,9 +218,7 @@ func TestInflux_health(t *testing.T) {
 		st := sick(awa.Condition{Code: code, Agent: "n2"})
 		var b bytes.Buffer
 		r := report.Evaluate(st, report.Selection{}, report.Rules{Health: report.DefaultHealth()}, now)
-		if err := report.Influx(&b, r); err != nil {
-			t.Fatal(err)
-		}
+		testaid.NoError(t, report.Influx(&b, r))
 		for _, p := range decode(t, b.Bytes()) {
 			switch p.measurement {
 			case "awa_cluster":

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/awatest/testaid"
 	"are-we-alive/pkg/report"
 )
 
@@ -24,9 +25,7 @@ func TestNagios_order(t *testing.T) {
 	r := report.Evaluate(st, report.Selection{}, rules, now)
 	r.Took = time.Millisecond
 	var line strings.Builder
-	if err := report.Nagios(&line, r); err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, report.Nagios(&line, r))
 	_, perfdata, _ := strings.Cut(line.String(), " | ")
 	var labels []string
 	for value := range strings.FieldsSeq(perfdata) {

@@ -13,6 +13,7 @@ import (
 	"unicode/utf8"
 
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/awatest/testaid"
 	"are-we-alive/pkg/report"
 )
 
@@ -165,9 +166,7 @@ func globs(t *testing.T, patterns ...string) (found []report.Glob) {
 	t.Helper()
 	for _, p := range patterns {
 		g, err := report.ParseGlob(p)
-		if err != nil {
-			t.Fatal(err)
-		}
+		testaid.NoError(t, err)
 		found = append(found, g)
 	}
 	return found
@@ -268,9 +267,7 @@ func TestNagios_size(t *testing.T) {
 	r := report.Evaluate(st, all, report.Rules{Dead: of, Unreachable: of, Behind: each, Skew: each, RTT: each, NoMajority: report.Warning}, now)
 	r.Took = math.MaxInt64
 	var b bytes.Buffer
-	if err := report.Nagios(&b, r); err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, report.Nagios(&b, r))
 	checkLine(t, b.Bytes())
 	text, _, _ := strings.Cut(b.String(), " | online=1;;;0;5000 ")
 	if text == b.String() || len(text) < 200 {
@@ -283,9 +280,7 @@ func TestNagios_size(t *testing.T) {
 	}
 	for _, n := range []int{0, 1, 2, 500} {
 		b.Reset()
-		if err := report.Nagios(&b, report.NoAnswer(failures[:n], report.Critical, now)); err != nil {
-			t.Fatal(err)
-		}
+		testaid.NoError(t, report.Nagios(&b, report.NoAnswer(failures[:n], report.Critical, now)))
 		checkLine(t, b.Bytes())
 	}
 }
@@ -294,9 +289,7 @@ func TestNagios_size(t *testing.T) {
 func TestTable_bar(t *testing.T) {
 	for name, r := range results(t) {
 		var b bytes.Buffer
-		if err := report.Table(&b, r, report.Options{}); err != nil {
-			t.Fatal(err)
-		}
+		testaid.NoError(t, report.Table(&b, r, report.Options{}))
 		if strings.ContainsRune(b.String(), '|') || strings.ContainsFunc(b.String(), func(r rune) bool { return r < ' ' && r != '\n' || r == 0x7f }) {
 			t.Errorf("%s holds a bar or a control character: %q", name, &b)
 		}
@@ -430,9 +423,7 @@ func TestFormat_Write_nagios(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			var b bytes.Buffer
-			if err := report.DefaultFormat().Write(&b, r, test.options); err != nil {
-				t.Fatal(err)
-			}
+			testaid.NoError(t, report.DefaultFormat().Write(&b, r, test.options))
 			_, below, _ := strings.Cut(b.String(), "\n")
 			for _, part := range []string{table, named, quiet, mesh, perfdata} {
 				if strings.Contains(below, part) != slices.Contains(test.parts, part) {

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/awatest/testaid"
 	"are-we-alive/pkg/report"
 )
 
@@ -45,9 +46,7 @@ func TestRows_order(t *testing.T) {
 		"since":    "db web02 web10 a1b2 a1b10 web1 Web2",
 	} {
 		order, err := report.ParseOrder(name)
-		if err != nil {
-			t.Fatal(err)
-		}
+		testaid.NoError(t, err)
 		rows := r.Rows(order, false)
 		if name == "problems" { // web02 and Web2 are the same to a WARNING
 			slices.SortStableFunc(rows[1:3], func(a, b report.Row) int { return strings.Compare(a.Name, b.Name) })

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/awatest/testaid"
 	"are-we-alive/pkg/report"
 )
 
@@ -89,29 +90,21 @@ func TestStopped(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			rules, sel, err := settingsOf(t, c.settings...).Parse()
-			if err != nil {
-				t.Fatal(err)
-			}
+			testaid.NoError(t, err)
 			st := stoppedStatus(now)
 			r := report.Evaluate(st, sel, rules, now)
 			var line strings.Builder
-			if err := report.Nagios(&line, r); err != nil {
-				t.Fatal(err)
-			}
+			testaid.NoError(t, report.Nagios(&line, r))
 			if r.State != c.state || !strings.Contains(line.String(), c.text) || !strings.Contains(line.String(), c.perfdata) {
 				t.Errorf("%s", &line)
 			}
 		})
 	}
 	rules, _, err := settingsOf(t, "stopped-state", "ok").Parse()
-	if err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, err)
 	var table strings.Builder
 	r := report.Evaluate(stoppedStatus(now), report.Selection{}, rules, now)
-	if err := report.Table(&table, r, report.Options{}); err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, report.Table(&table, r, report.Options{}))
 	for _, want := range []string{"agent stopped for a shutdown", "flapping (7 changes in 10 minutes)"} {
 		if !strings.Contains(table.String(), want) {
 			t.Errorf("the table lacks %s:\n%s", want, &table)

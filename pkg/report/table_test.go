@@ -112,13 +112,9 @@ func TestTable_terminal(t *testing.T) {
 				file := fmt.Sprintf("%s_%d_at_%d", name, n, size[0])
 				t.Run(file, func(t *testing.T) {
 					table, err := report.ParseFormat("table")
-					if err != nil {
-						t.Fatal(err)
-					}
+					testaid.NoError(t, err)
 					var b bytes.Buffer
-					if err := table.Write(&b, r, report.Options{Width: size[0], Lines: size[1]}); err != nil {
-						t.Fatal(err)
-					}
+					testaid.NoError(t, table.Write(&b, r, report.Options{Width: size[0], Lines: size[1]}))
 					testaid.Golden(t, filepath.Join("testdata", "tables", file), abridge(b.String()), *update)
 					lines := strings.Split(strings.TrimSuffix(b.String(), "\n"), "\n")
 					if size[1] > 0 && len(lines) > size[1] {
@@ -140,9 +136,7 @@ func TestTable_lines(t *testing.T) {
 	r := report.Evaluate(cluster(12), all, rules(t, "", "0"), now)
 	for lines, want := range map[int]string{15: "n12 ", 14: "and 2 more Online (-vv shows all)"} {
 		var b strings.Builder
-		if err := report.Table(&b, r, report.Options{Lines: lines}); err != nil {
-			t.Fatal(err)
-		}
+		testaid.NoError(t, report.Table(&b, r, report.Options{Lines: lines}))
 		all := strings.Split(strings.TrimSuffix(b.String(), "\n"), "\n")
 		if len(all) != lines || !strings.HasPrefix(all[len(all)-2], want) {
 			t.Errorf("of %d lines the last but one must begin with %q:\n%s", lines, want, &b)
@@ -169,9 +163,7 @@ func TestFormat_Write_linesOfTerminal(t *testing.T) {
 	rules.Health = report.DefaultHealth()
 	var b strings.Builder
 	o := report.Options{Verbose: 2, Width: width, Lines: lines}
-	if err := report.DefaultFormat().Write(&b, report.Evaluate(st, all, rules, now), o); err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, report.DefaultFormat().Write(&b, report.Evaluate(st, all, rules, now), o))
 	taken := 0
 	for line := range strings.Lines(b.String()) {
 		taken += (report.DisplayWidth(strings.TrimSuffix(line, "\n")) + width - 1) / width
@@ -198,9 +190,7 @@ func TestTable_changed(t *testing.T) {
 	allKinds(&st)
 	var b strings.Builder
 	o := report.Options{Width: 80, Changed: map[uint64]bool{2: true}}
-	if err := report.Table(&b, report.Evaluate(st, all, rules(t, "", "0"), now), o); err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, report.Table(&b, report.Evaluate(st, all, rules(t, "", "0"), now), o))
 	marks := strings.Count(b.String(), "\n* ")
 	if marks != 1 || !strings.Contains(b.String(), "\n* web2 ") || !strings.Contains(b.String(), "\n  web1 ") {
 		t.Errorf("only web2 must have a mark:\n%s", &b)

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"are-we-alive/pkg/awatest/testaid"
 	"are-we-alive/pkg/report"
 )
 
@@ -83,9 +84,7 @@ func TestParseThreshold(t *testing.T) {
 	for spec, test := range tests {
 		t.Run(spec, func(t *testing.T) {
 			th, err := report.ParseThreshold(spec)
-			if err != nil {
-				t.Fatal(err)
-			}
+			testaid.NoError(t, err)
 			for _, v := range test.alerts {
 				if !th.Alerts(v, test.whole) {
 					t.Errorf("%v does not alert", v)

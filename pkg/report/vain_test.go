@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/awatest/testaid"
 	"are-we-alive/pkg/report"
 )
 
@@ -14,9 +15,7 @@ func TestEvaluate_restartedInVain(t *testing.T) {
 	var s report.Settings
 	s.Set("stopped-state", "ok")
 	rules, all, err := s.Parse()
-	if err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, err)
 	now := time.Now()
 	for _, test := range []struct {
 		reason awa.StopReason
@@ -42,9 +41,7 @@ func TestEvaluate_restartedInVain(t *testing.T) {
 // may differ.
 func TestEvaluate_restartByOtherClock(t *testing.T) {
 	rules, all, err := settingsOf(t, "stopped-state", "ok").Parse()
-	if err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, err)
 	st := cluster(2)
 	kill(st, 1, awa.StageConnect, "connection refused")
 	st.Nodes[1].Goodbye, st.Voters = &awa.Goodbye{At: st.SweptAt.Add(-5 * time.Second), Reason: awa.StopRestart}, nil

@@ -45,9 +45,7 @@ func TestReadBackup_hostile(t *testing.T) {
 			"its state is 7 and holds 0 changes): nothing was changed"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			if err := os.WriteFile(at("f"), []byte(test.text), 0o600); err != nil {
-				t.Fatal(err)
-			}
+			ok(t, os.WriteFile(at("f"), []byte(test.text), 0o600))
 			if _, err := ReadBackup(at("f")); err == nil || err.Error() != at("f")+test.want {
 				t.Errorf("%v, want …%s", err, test.want)
 			}
@@ -68,9 +66,7 @@ func TestReadBackup_hostile(t *testing.T) {
 			}
 		}
 	})
-	if err := syscall.Mkfifo(at("pipe"), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	ok(t, syscall.Mkfifo(at("pipe"), 0o600))
 	t.Run("a pipe", func(t *testing.T) {
 		var kind *awa.FileError
 		if _, err := ReadBackup(at("pipe")); !errors.As(err, &kind) || kind.Kind == "" {
@@ -190,9 +186,7 @@ func TestReadBackup_digest(t *testing.T) {
 // TestRenameNew takes the place of a link where there are none.
 func TestRenameNew(t *testing.T) {
 	folder, err := os.OpenRoot(t.TempDir())
-	if err != nil {
-		t.Fatal(err)
-	}
+	ok(t, err)
 	defer folder.Close()
 	if err := errors.Join(folder.WriteFile("a", []byte("a"), 0o600), folder.WriteFile("b", []byte("b"), 0o600),
 		renameNew(folder, "a", "new")); err != nil {

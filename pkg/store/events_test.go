@@ -27,9 +27,7 @@ func readAll(t *testing.T, st *Store, q awa.EventQuery) (all []awa.Event) {
 	t.Helper()
 	for {
 		set, err := st.Events(q)
-		if err != nil {
-			t.Fatal(err)
-		}
+		ok(t, err)
 		if set.Agent = "n1"; set.Check(q) != nil {
 			t.Fatalf("%+v: %v", q, set.Check(q))
 		}
@@ -49,12 +47,8 @@ func TestStore_Events(t *testing.T) {
 	}
 	began := time.Date(2026, 11, 25, 12, 0, 0, 0, time.UTC)
 	want := eventsAt(began, 100)
-	if err := st.AppendEvents(want, 1000, began.Add(-time.Hour)); err != nil {
-		t.Fatal(err)
-	}
-	if err := st.Close(); err != nil {
-		t.Fatal(err)
-	}
+	ok(t, st.AppendEvents(want, 1000, began.Add(-time.Hour)))
+	ok(t, st.Close())
 	st = open(t, path)
 	all := readAll(t, st, awa.EventQuery{})
 	for i := range want {
@@ -157,12 +151,8 @@ func TestStore_Watched(t *testing.T) {
 		t.Errorf("a new file says %v, %v", at, err)
 	}
 	at := time.Date(2026, 11, 25, 12, 0, 0, 123e6, time.UTC)
-	if err := st.KeepWatched(at); err != nil {
-		t.Fatal(err)
-	}
-	if err := st.Close(); err != nil {
-		t.Fatal(err)
-	}
+	ok(t, st.KeepWatched(at))
+	ok(t, st.Close())
 	if got, err := open(t, path).Watched(); err != nil || !got.Equal(at) {
 		t.Errorf("it says %v, %v", got, err)
 	}
@@ -174,9 +164,7 @@ func TestStore_Notified(t *testing.T) {
 	if b, err := st.Notified(""); b != nil || err != nil {
 		t.Errorf("a new one keeps %s, %v", b, err)
 	}
-	if err := errors.Join(st.KeepNotified("", []byte("a")), st.KeepNotified("", []byte("[]")), st.Close()); err != nil {
-		t.Fatal(err)
-	}
+	ok(t, errors.Join(st.KeepNotified("", []byte("a")), st.KeepNotified("", []byte("[]")), st.Close()))
 	if b, err := open(t, path).Notified(""); err != nil || string(b) != "[]" {
 		t.Errorf("it keeps %s, %v", b, err)
 	}

@@ -18,9 +18,7 @@ import (
 func TestExport(t *testing.T) {
 	k, other := NewKey(), NewKey()
 	dir := filepath.Join(t.TempDir(), "a", "b")
-	if err := Export(dir, []Key{k, other}, awa.RoleCheck); err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, Export(dir, []Key{k, other}, awa.RoleCheck))
 	before := map[string][]byte{}
 	for name, mode := range map[string]os.FileMode{KeyFile: 0o600, CertFile: 0o644, CAFile: 0o644} {
 		info, err := os.Stat(filepath.Join(dir, name))
@@ -34,9 +32,7 @@ func TestExport(t *testing.T) {
 	}
 	t.Run("never overwrites", func(t *testing.T) {
 		for gone := range before {
-			if err := os.Remove(filepath.Join(dir, gone)); err != nil {
-				t.Fatal(err)
-			}
+			testaid.NoError(t, os.Remove(filepath.Join(dir, gone)))
 			err := Export(dir, []Key{other}, awa.RoleMember)
 			if !errors.Is(err, awa.ErrBadInput) || !strings.Contains(err.Error(), "is never overwritten") {
 				t.Errorf("without %s: %v", gone, err)
@@ -44,9 +40,7 @@ func TestExport(t *testing.T) {
 			if _, err := os.Stat(filepath.Join(dir, gone)); err == nil {
 				t.Errorf("%s was written", gone)
 			}
-			if err := os.WriteFile(filepath.Join(dir, gone), before[gone], 0o600); err != nil {
-				t.Fatal(err)
-			}
+			testaid.NoError(t, os.WriteFile(filepath.Join(dir, gone), before[gone], 0o600))
 			for name, text := range before {
 				if now, _ := os.ReadFile(filepath.Join(dir, name)); !bytes.Equal(now, text) {
 					t.Errorf("%s changed", name)
@@ -72,17 +66,13 @@ func run(t *testing.T, dir, in string, args ...string) (string, error) {
 func exported(t *testing.T, k Key, role awa.Role, keys ...Key) string {
 	t.Helper()
 	dir := t.TempDir()
-	if err := Export(dir, keys, role); err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, Export(dir, keys, role))
 	agent := newAgent(t, uidA, "n1", k).now.Load()
 	for name, der := range map[string][]byte{
 		"agent.pem": agent.own.Certificate[0], "member.pem": agent.all[0].member.cert.Raw,
 		"check.pem": derived(t, keys[0]).check.cert.Raw,
 	} {
-		if err := os.WriteFile(filepath.Join(dir, name), block("CERTIFICATE", der), 0o600); err != nil {
-			t.Fatal(err)
-		}
+		testaid.NoError(t, os.WriteFile(filepath.Join(dir, name), block("CERTIFICATE", der), 0o600))
 	}
 	return dir
 }

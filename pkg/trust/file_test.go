@@ -108,17 +108,13 @@ func TestReadFile(t *testing.T) {
 	dir := t.TempDir()
 	at := func(name string) string { return filepath.Join(dir, name) }
 	write := func(name string, mode os.FileMode, text string) {
-		if err := os.WriteFile(at(name), []byte(text), 0o600); err != nil {
-			t.Fatal(err)
-		}
+		testaid.NoError(t, os.WriteFile(at(name), []byte(text), 0o600))
 		if err := os.Chmod(at(name), mode); err != nil { // umask or not
 			t.Fatal(err)
 		}
 	}
 	link := func(to, name string) {
-		if err := os.Symlink(to, at(name)); err != nil {
-			t.Fatal(err)
-		}
+		testaid.NoError(t, os.Symlink(to, at(name)))
 	}
 	write("good", 0o600, k.FileText())
 	write("read-only", 0o400, k.FileText())
@@ -126,9 +122,7 @@ func TestReadFile(t *testing.T) {
 	write("others", 0o604, k.FileText())
 	write("group writes", 0o620, k.FileText())
 	write("huge", 0o600, strings.Repeat("#\n", maxKeyFile))
-	if err := syscall.Mkfifo(at("pipe"), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, syscall.Mkfifo(at("pipe"), 0o600))
 	link("good", "link")
 	link("group", "link to group")
 	link("nowhere", "dangling")
@@ -188,9 +182,7 @@ func TestWriteFile(t *testing.T) {
 	dir := t.TempDir()
 	path := filepath.Join(dir, "cluster.key")
 	k := NewKey()
-	if err := WriteFile(path, k); err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, WriteFile(path, k))
 	info, err := os.Stat(path)
 	if err != nil || info.Mode().Perm() != 0o600 {
 		t.Fatalf("%v, %v", info.Mode(), err)
@@ -204,9 +196,7 @@ func TestWriteFile(t *testing.T) {
 		t.Errorf("%v, %v", keys, err)
 	}
 	t.Run("never overwrites", func(t *testing.T) {
-		if err := os.Symlink("nowhere", filepath.Join(dir, "link")); err != nil {
-			t.Fatal(err)
-		}
+		testaid.NoError(t, os.Symlink("nowhere", filepath.Join(dir, "link")))
 		for _, name := range []string{"cluster.key", "link"} {
 			err := WriteFile(filepath.Join(dir, name), NewKey())
 			if !errors.Is(err, awa.ErrBadInput) || !strings.HasSuffix(err.Error(), "exists already and is never "+
@@ -306,9 +296,7 @@ func TestReadFile_group(t *testing.T) {
 			path := filepath.Join(t.TempDir(), "key")
 			err := errors.Join(os.WriteFile(path, []byte(c.key.FileText()), 0o600), os.Chown(path, c.uid, c.gid),
 				os.Chmod(path, c.mode))
-			if err != nil {
-				t.Fatal(err)
-			}
+			testaid.NoError(t, err)
 			keys, err := ReadFile(path, false)
 			if c.want == "" && (err != nil || len(keys) != 1) ||
 				c.want != "" && (err == nil || !strings.Contains(strings.ReplaceAll(err.Error(), path, "FILE"), c.want)) {

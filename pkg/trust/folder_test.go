@@ -4,6 +4,8 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+
+	"are-we-alive/pkg/awatest/testaid"
 )
 
 // A folder that its owner swaps for a link while root writes stays the folder
@@ -12,24 +14,14 @@ func TestWriteNew_swapped(t *testing.T) {
 	top := t.TempDir()
 	at := func(name string) string { return filepath.Join(top, name) }
 	for _, name := range []string{"dir", "victim"} {
-		if err := os.Mkdir(at(name), 0o700); err != nil {
-			t.Fatal(err)
-		}
+		testaid.NoError(t, os.Mkdir(at(name), 0o700))
 	}
-	if err := os.WriteFile(at("victim/key.pem"), []byte("keep me"), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, os.WriteFile(at("victim/key.pem"), []byte("keep me"), 0o600))
 	folder, err := openFolder(at("dir"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, err)
 	defer folder.Close()
-	if err := os.Rename(at("dir"), at("moved")); err != nil {
-		t.Fatal(err)
-	}
-	if err := os.Symlink("victim", at("dir")); err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, os.Rename(at("dir"), at("moved")))
+	testaid.NoError(t, os.Symlink("victim", at("dir")))
 	if err := writeNew(folder, at("dir"), "key.pem", []byte("new"), 0o600); err != nil {
 		t.Error(err)
 	}

@@ -12,6 +12,7 @@ import (
 	"unicode"
 
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/awatest/testaid"
 )
 
 // pair is two ends of a connection that takes no port.
@@ -20,9 +21,7 @@ func pair(t testing.TB) (a, b net.Conn) {
 	syscall.ForkLock.RLock() // until the ends are closed at an exec
 	defer syscall.ForkLock.RUnlock()
 	fds, err := syscall.Socketpair(syscall.AF_UNIX, syscall.SOCK_STREAM, 0)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, err)
 	var ends [2]net.Conn
 	for i, fd := range fds {
 		f := os.NewFile(uintptr(fd), "pair")

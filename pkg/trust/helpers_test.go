@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/awatest/testaid"
 )
 
 const (
@@ -26,9 +27,7 @@ const patience = 20 * time.Second
 func must[T any](t testing.TB) func(T, error) T {
 	return func(v T, err error) T {
 		t.Helper()
-		if err != nil {
-			t.Fatal(err)
-		}
+		testaid.NoError(t, err)
 		return v
 	}
 }

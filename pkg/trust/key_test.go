@@ -13,6 +13,7 @@ import (
 	"testing"
 
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/awatest/testaid"
 )
 
 // fixed is the key of the vectors: the bytes 0, 1, 2, …, 31.
@@ -121,9 +122,7 @@ func TestKey_printing(t *testing.T) {
 		slog.New(slog.NewTextHandler(&out, nil)).Info("key", "key", k, "holder", holder)
 		j, err := json.Marshal(holder)
 		out.Write(j)
-		if err != nil {
-			t.Fatal(err)
-		}
+		testaid.NoError(t, err)
 		b := k.open().bytes
 		for _, secret := range []string{
 			base64.StdEncoding.EncodeToString(b), hex.EncodeToString(b[:4]), strings.ToUpper(hex.EncodeToString(b[:4])),

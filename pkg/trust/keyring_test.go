@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/awatest/testaid"
 )
 
 // serve answers meetings at an address until the test ends or stop is called.
@@ -60,9 +61,7 @@ func TestKeyring_badInput(t *testing.T) {
 		agent.SetKeys(nil)
 		agent.SetIdentity("*", "n2")
 		ok(t, meet(t, agent.Server(), agent.Client(Target{UID: uidA})))
-		if err := agent.SetKeys([]Key{k}); err != nil {
-			t.Fatal(err)
-		}
+		testaid.NoError(t, agent.SetKeys([]Key{k}))
 		ok(t, meet(t, agent.Server(), agent.Client(Target{Name: "n1"})))
 	})
 	t.Run("a client can't serve", func(t *testing.T) {

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/awatest/testaid"
 )
 
 // told collects what a listener tells.
@@ -94,9 +95,7 @@ func TestKeyring_Listener(t *testing.T) {
 			// The body is much more than the TLS side reads by itself.
 			req, _ := http.NewRequest(method, "http://"+addr+"/v1/status", bytes.NewReader(make([]byte, 30<<10)))
 			r, err := (&http.Client{Transport: &http.Transport{DisableKeepAlives: true}, Timeout: patience}).Do(req)
-			if err != nil {
-				t.Fatal(err)
-			}
+			testaid.NoError(t, err)
 			var body struct{ Error, Code string }
 			err = json.NewDecoder(r.Body).Decode(&body)
 			r.Body.Close()

@@ -23,6 +23,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/awatest/testaid"
 )
 
 // presented is what a peer may present, and what comes of it.
@@ -220,9 +221,7 @@ func (s stage) everything(t testing.TB) map[string]presented {
 func threadTime(t testing.TB) time.Duration {
 	t.Helper()
 	var at unix.Timespec
-	if err := unix.ClockGettime(unix.CLOCK_THREAD_CPUTIME_ID, &at); err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, unix.ClockGettime(unix.CLOCK_THREAD_CPUTIME_ID, &at))
 	return time.Duration(at.Nano())
 }
 

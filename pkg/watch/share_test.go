@@ -5,6 +5,7 @@ import (
 	"slices"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/watch"
@@ -245,6 +246,128 @@ func TestWatcher_Run_share_always(t *testing.T) {
 		voter := s.outside()[0]
 		l, _ := s.sweeps(t, 1, func(c *watch.Config) { c.Always = func() []string { return []string{voter.UID} } })
 		if st := statusOf(t, l, voter); st.Self == nil {
+			t.Errorf("%+v", st)
+		}
+	})
+}
+
+// More agents with health codes than one can ping are not well by turns, and none is ill for longer than it is.
+func TestWatcher_Run_share_ailing_many(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newSharing(800)
+		ill := s.outside()[:150]
+		for i, n := range s.list {
+			self := s.selfs[n.Addr()]
+			for _, o := range ill {
+				if s.shares[i].Has(o.ID) {
+					self.Ailing = append(self.Ailing, o.ID)
+				}
+				if o.ID == n.ID {
+					self.Health = []awa.HealthCode{awa.DiskFull}
+					self.Checks = []awa.CheckResult{{Name: "disk", State: awa.CheckCritical}}
+				}
+			}
+			s.answerAs(n, self)
+		}
+		began, known, least := time.Now(), 0, len(ill)
+		w := newWatcher(s.network, s.list, with(&prober{}), func(c *watch.Config) {
+			c.Swept = func(l watch.Result) {
+				known = 0
+				for _, st := range l.Nodes {
+					if len(st.Checks) > 0 && (len(st.Ails) > 0 || st.Self != nil && len(st.Self.Health) > 0) {
+						known++
+					}
+				}
+				if since := time.Since(began); since > time.Minute && since < 5*time.Minute {
+					least = min(least, known)
+				}
+			}
+		})
+		ctx, cancel := context.WithCancel(t.Context())
+		go w.Run(ctx)
+		pass(5 * time.Minute)
+		for _, n := range s.list {
+			s.says(n) // it is well
+		}
+		pass(time.Minute)
+		cancel()
+		synctest.Wait()
+		if least < len(ill) {
+			t.Errorf("in some sweep it knew of %d of %d", least, len(ill))
+		}
+		if known != 0 {
+			t.Errorf("a minute after all were well %d were not", known)
+		}
+	})
+}
+
+// running starts the observer's Watcher, which waits after each background sweep until its result is received.
+func (s *sharing) running(t *testing.T, change ...func(*watch.Config)) (*watch.Watcher, <-chan watch.Result) {
+	swept := make(chan watch.Result)
+	ctx, cancel := context.WithCancel(t.Context())
+	w := newWatcher(s.network, s.list, append(change, with(&prober{}), func(c *watch.Config) {
+		c.Swept = func(l watch.Result) {
+			select {
+			case swept <- l:
+			case <-ctx.Done():
+			}
+		}
+	})...)
+	go w.Run(ctx)
+	t.Cleanup(synctest.Wait)
+	t.Cleanup(cancel)
+	return w, swept
+}
+
+// What an agent said when it was restarted does not explain why it is away minutes later. But one may take long to stop.
+func TestWatcher_Run_share_goodbye(t *testing.T) {
+	for name, test := range map[string]struct {
+		pinged    bool // by this agent, which then knows that it is still the same
+		after     time.Duration
+		explained bool
+	}{
+		"just now":                     {false, 30 * time.Second, true},
+		"it was back within a second":  {false, 5 * time.Minute, false},
+		"it answered until it stopped": {true, 2 * time.Minute, true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				s := newSharing(800)
+				i := slices.IndexFunc(s.list, func(n awa.Node) bool { return s.share.Has(n.ID) == test.pinged })
+				w := newWatcher(s.network, s.list, with(&prober{}))
+				ctx, cancel := context.WithCancel(t.Context())
+				defer synctest.Wait()
+				defer cancel()
+				go w.Run(ctx)
+				pass(time.Minute)
+				w.Goodbye(s.list[i].UID, "", awa.StopRestart)
+				pass(test.after)
+				s.set(s.list[i], blackHole)
+				if st := w.Sweep(t.Context())[i]; st.Verdict != awa.Offline || (st.Goodbye != nil) != test.explained {
+					t.Errorf("%s, goodbye %+v", st.Verdict, st.Goodbye)
+				}
+			})
+		})
+	}
+}
+
+// What a sweep for a caller found while one of a share went on is newer than what others say.
+func TestWatcher_Run_share_meanwhile(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newSharing(500)
+		n := s.outside()[5]
+		silent := slices.IndexFunc(s.list, func(o awa.Node) bool { return s.share.Has(o.ID) })
+		s.set(s.list[silent], blackHole) // so that a sweep takes as long as a ping
+		w, swept := s.running(t)
+		<-swept
+		for before := s.pings(); s.pings() == before; { // until the second one begins
+			pass(10 * ms)
+		}
+		s.set(n, refuses)
+		if l := w.Some(12, []string{n.Name}, 0); l.Nodes[0].Verdict != awa.Offline {
+			t.Fatalf("%+v", l.Nodes)
+		}
+		if st := statusOf(t, <-swept, n); st.Verdict != awa.Offline {
 			t.Errorf("%+v", st)
 		}
 	})

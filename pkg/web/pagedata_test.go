@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/awatest/testaid"
 	"are-we-alive/pkg/events"
 	"are-we-alive/pkg/web/page"
 )
@@ -106,23 +107,17 @@ func TestPageData(t *testing.T) {
 	for name, s := range scenes() {
 		t.Run(name, func(t *testing.T) {
 			d, err := pageData(s.ClusterStatus, s.recent, s.now, false)
-			if err != nil {
-				t.Fatal(err)
-			}
+			testaid.NoError(t, err)
 			d.Agent, d.Refresh = s.Agent, pageRefresh
 			b, err := maker.Render(d)
-			if err != nil {
-				t.Fatal(err)
-			}
+			testaid.NoError(t, err)
 			for _, want := range wants[name] {
 				if !strings.Contains(string(b), want) {
 					t.Errorf("it doesn't have %s:\n%s", want, b[strings.Index(string(b), "</head>"):])
 				}
 			}
 			if folder != "" {
-				if err := os.WriteFile(filepath.Join(folder, strings.ReplaceAll(name, " ", "-")+".html"), b, 0o644); err != nil {
-					t.Fatal(err)
-				}
+				testaid.NoError(t, os.WriteFile(filepath.Join(folder, strings.ReplaceAll(name, " ", "-")+".html"), b, 0o644))
 			}
 		})
 	}

@@ -16,9 +16,7 @@ func TestRun(t *testing.T) {
 	var out bytes.Buffer
 	cfg := config{only: []string{"edits", "sweep"}, runs: 1, each: 10 * time.Millisecond, agents: []int{3}, sweeps: 1,
 		scratch: t.TempDir()}
-	if err := run(t.Context(), cfg, &out); err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, run(t.Context(), cfg, &out))
 	for _, want := range []string{
 		`machine: \d+ cores`, `kernel \d`,
 		`\$ go run ./test/bench -only edits\n`, `fdatasync after appending 4 KiB, median +\d+\.\d{3} ms\n`,
@@ -44,9 +42,7 @@ func TestRun_unknown_part(t *testing.T) {
 
 func TestHole(t *testing.T) {
 	h, err := testaid.OpenHole()
-	if err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, err)
 	if err := h.Verify(); err != nil {
 		t.Error(err)
 	}
@@ -55,9 +51,7 @@ func TestHole(t *testing.T) {
 		t.Error("a closed port passes for a black hole")
 	}
 	ln, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, err)
 	defer ln.Close()
 	if (&testaid.Hole{Addr: ln.Addr().(*net.TCPAddr)}).Verify() == nil {
 		t.Error("an open port passes for a black hole")
@@ -84,15 +78,11 @@ func TestPercentile(t *testing.T) {
 
 func TestProcessFigures(t *testing.T) {
 	before, err := cpuTime(os.Getpid())
-	if err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, err)
 	for used := cpuUsed(); cpuUsed()-used < 50*time.Millisecond; {
 	}
 	after, err := cpuTime(os.Getpid())
-	if err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, err)
 	if d := after - before; d < 30*time.Millisecond || d > 5*time.Second {
 		t.Errorf("50 ms of work are counted as %v", d)
 	}

@@ -22,9 +22,7 @@ var public = []string{"./pkg/api", "./pkg/awa", "./pkg/report", "./pkg/trust"}
 // TestExports compares the exported names of the public packages with the released ones.
 func TestExports(t *testing.T) {
 	root, err := filepath.Abs("../..")
-	if err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, err)
 	if out, err := exec.Command("git", "-C", root, "cat-file", "-e", released+"^{commit}").CombinedOutput(); err != nil {
 		testaid.Skip(t, "the history has no ", released, " to compare the exported names with, run git fetch --unshallow: ",
 			err, " ", string(out))
@@ -50,9 +48,7 @@ func TestExports(t *testing.T) {
 func load(t *testing.T, dir string) []*packages.Package {
 	t.Helper()
 	found, err := packages.Load(&packages.Config{Dir: dir, Mode: packages.NeedName | packages.NeedTypes}, public...)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, err)
 	if packages.PrintErrors(found) > 0 || len(found) != len(public) {
 		t.Fatalf("%d of the %d packages of %s can be read", len(found), len(public), dir)
 	}

@@ -104,9 +104,7 @@ func (c *chaos) awaitSame() (final awa.ChangeSet) {
 	})
 	for i, a := range c.agents {
 		set, err := store.ReadBackup(c.backup(a))
-		if err != nil {
-			c.t.Fatal(err)
-		}
+		testaid.NoError(c.t, err)
 		if i > 0 && (final.Digest != set.Digest || final.History != set.History) {
 			c.t.Errorf("the list of %s is another one than that of %s", a.name, c.agents[0].name)
 		}
@@ -209,18 +207,14 @@ func (c *chaos) setAside() (all []asideFile) {
 	for _, a := range c.agents {
 		for _, folder := range []string{a.data(), a.asideDir()} {
 			files, err := filepath.Glob(filepath.Join(folder, "set-aside-*.json"))
-			if err != nil {
-				c.t.Fatal(err)
-			}
+			testaid.NoError(c.t, err)
 			for _, file := range files {
 				var f asideFile
 				b, err := os.ReadFile(file)
 				if err == nil {
 					err = json.Unmarshal(b, &f)
 				}
-				if err != nil {
-					c.t.Fatal(err)
-				}
+				testaid.NoError(c.t, err)
 				all = append(all, f)
 			}
 		}

@@ -48,23 +48,17 @@ func (h *host) knows(agents ...*agent) {
 	for _, a := range agents {
 		lines += a.host.addr + " " + a.at + "\n"
 	}
-	if err := os.WriteFile(filepath.Join(confDir, h.ns, "hosts"), []byte(lines), 0o644); err != nil {
-		h.t.Fatal(err)
-	}
+	testaid.NoError(h.t, os.WriteFile(filepath.Join(confDir, h.ns, "hosts"), []byte(lines), 0o644))
 }
 
 // notifies has all agents pass their notifications on to one file. more are other settings.
 func (c *cluster) notifies(more string) {
 	c.t.Helper()
 	script := filepath.Join(c.dir, "script")
-	if err := testaid.WriteProgram(script, []byte("#!/bin/sh\ncat >>"+c.dir+"/told\n"), 0o755); err != nil {
-		c.t.Fatal(err)
-	}
+	testaid.NoError(c.t, testaid.WriteProgram(script, []byte("#!/bin/sh\ncat >>"+c.dir+"/told\n"), 0o755))
 	for _, a := range c.agents {
 		conf := fmt.Appendf(nil, `{"on_event": %q%s}`, script, more)
-		if err := os.WriteFile(filepath.Join(a.dir, "cluster_info.json"), conf, 0o600); err != nil {
-			c.t.Fatal(err)
-		}
+		testaid.NoError(c.t, os.WriteFile(filepath.Join(a.dir, "cluster_info.json"), conf, 0o600))
 	}
 }
 
@@ -101,23 +95,15 @@ func (a *agent) everything() string {
 func (a *agent) status() string {
 	a.c.t.Helper()
 	keys, err := trust.ReadFile(a.c.checkKey(), false)
-	if err != nil {
-		a.c.t.Fatal(err)
-	}
+	testaid.NoError(a.c.t, err)
 	ring, err := trust.NewClient(keys, awa.RoleCheck)
-	if err != nil {
-		a.c.t.Fatal(err)
-	}
+	testaid.NoError(a.c.t, err)
 	client := api.NewClient(api.ClientConfig{Dial: a.host.dial, Secure: ring.Secure})
 	defer client.Close()
 	status, err := client.ClusterStatus(a.c.t.Context(), a.host.addr+":"+port, false)
-	if err != nil {
-		a.c.t.Fatal(err)
-	}
+	testaid.NoError(a.c.t, err)
 	text, err := json.Marshal(status)
-	if err != nil {
-		a.c.t.Fatal(err)
-	}
+	testaid.NoError(a.c.t, err)
 	return string(text)
 }
 
@@ -126,9 +112,7 @@ func (a *agent) page() string {
 	a.c.t.Helper()
 	client := http.Client{Transport: &http.Transport{DialContext: a.host.dial, DisableKeepAlives: true}}
 	resp, err := client.Get("http://" + a.host.addr + ":" + webPort + "/?others=show")
-	if err != nil {
-		a.c.t.Fatal(err)
-	}
+	testaid.NoError(a.c.t, err)
 	defer resp.Body.Close()
 	text, err := io.ReadAll(resp.Body)
 	if err != nil || resp.StatusCode != http.StatusOK {

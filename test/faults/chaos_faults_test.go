@@ -93,9 +93,7 @@ func (c *chaos) fillDisk(a *agent) {
 		a.start()
 		c.pause(4 * time.Second)
 	}
-	if err := os.Remove(filler); err != nil {
-		c.t.Fatal(err)
-	}
+	testaid.NoError(c.t, os.Remove(filler))
 }
 
 // restore has all agents fall at once, and one of them begin a new history with a
@@ -201,9 +199,7 @@ func (c *cluster) backup(a *agent) (file string) {
 func (a *agent) empty() {
 	a.c.t.Helper()
 	aside := a.asideDir()
-	if err := os.MkdirAll(aside, 0o700); err != nil {
-		a.c.t.Fatal(err)
-	}
+	testaid.NoError(a.c.t, os.MkdirAll(aside, 0o700))
 	must(a.c.t, "find", a.data(), "-name", "set-aside-*.json", "-exec", "mv", "-t", aside, "{}", "+")
 	must(a.c.t, "find", a.data(), "-mindepth", "1", "-delete")
 }

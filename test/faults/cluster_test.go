@@ -126,9 +126,7 @@ func (c *cluster) newAgent(name string, h *host, at string) *agent {
 	c.t.Helper()
 	a := &agent{c: c, host: h, name: name, at: at, key: c.clusterKey(), dir: c.t.TempDir(), log: &logBook{}}
 	// So that no file of this machine is found.
-	if err := os.WriteFile(filepath.Join(a.dir, "cluster_info.json"), []byte("{}"), 0o600); err != nil {
-		c.t.Fatal(err)
-	}
+	testaid.NoError(c.t, os.WriteFile(filepath.Join(a.dir, "cluster_info.json"), []byte("{}"), 0o600))
 	c.t.Cleanup(func() {
 		a.kill()
 		a.log.check(c.t, name)
@@ -149,9 +147,7 @@ func (a *agent) command(args ...string) *exec.Cmd {
 			args...)...)
 	}
 	self, err := os.Executable()
-	if err != nil {
-		a.c.t.Fatal(err)
-	}
+	testaid.NoError(a.c.t, err)
 	cmd := a.host.command(self, a.name, a.at, data, a.key)
 	cmd.Env = append(cmd.Env, envClock+"="+a.ahead.String())
 	return cmd
@@ -163,9 +159,7 @@ func (a *agent) start(args ...string) {
 	from := a.log.len()
 	cmd := a.command(args...)
 	cmd.Dir, cmd.Stderr = a.dir, a.log
-	if err := cmd.Start(); err != nil {
-		a.c.t.Fatal(err)
-	}
+	testaid.NoError(a.c.t, cmd.Start())
 	ended := make(chan struct{})
 	a.cmd, a.ended = cmd, ended
 	go func() {
@@ -313,9 +307,7 @@ func (c *cluster) ask(agents ...*agent) answer {
 func (c *cluster) askWith(args []string, agents ...*agent) answer {
 	c.t.Helper()
 	got, err := c.check(args, agents...)
-	if err != nil {
-		c.t.Fatal(err)
-	}
+	testaid.NoError(c.t, err)
 	return got
 }
 

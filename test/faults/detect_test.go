@@ -152,9 +152,7 @@ func (s *serfs) start(number int) {
 		}
 	}
 	cmd := a.host.command("serf", args...)
-	if err := cmd.Start(); err != nil {
-		s.c.t.Fatal(err)
-	}
+	testaid.NoError(s.c.t, cmd.Start())
 	s.cmds[number-1] = cmd
 }
 

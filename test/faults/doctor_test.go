@@ -32,9 +32,7 @@ func newServers(t *testing.T) (*cluster, []server) {
 	c.names = newNameServer(c.net.bridge)
 	c.newKey(filepath.Base(c.clusterKey()))
 	scp := "#!/bin/sh\ncp " + c.clusterKey() + " \"$2\"\n" // what every server has as its key
-	if err := testaid.WriteProgram(filepath.Join(c.dir, "scp"), []byte(scp), 0o755); err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, testaid.WriteProgram(filepath.Join(c.dir, "scp"), []byte(scp), 0o755))
 	var all []server
 	for i := 1; i <= 3; i++ {
 		all = append(all, c.newServer(fmt.Sprintf("web%d", i), i, "web1.awa.test"))
@@ -65,9 +63,7 @@ func (s server) configure() {
 	if err == nil {
 		err = os.WriteFile(filepath.Join(s.dir, "cluster_info.json"), text, 0o644)
 	}
-	if err != nil {
-		s.c.t.Fatal(err)
-	}
+	testaid.NoError(s.c.t, err)
 }
 
 // begin starts the agent with its file, again if it runs, and waits until it listens.
@@ -95,9 +91,7 @@ func (s server) launch() {
 	s.kill()
 	cmd := s.host.command(program.Path("awa-agent"), "run")
 	cmd.Dir, cmd.Stderr = s.dir, s.log
-	if err := cmd.Start(); err != nil {
-		s.c.t.Fatal(err)
-	}
+	testaid.NoError(s.c.t, cmd.Start())
 	ended := make(chan struct{})
 	s.cmd, s.ended = cmd, ended
 	go func() {
@@ -298,9 +292,7 @@ func TestDoctor(t *testing.T) {
 		web2.awaitHealthy()
 	}}, {"a full disk", func(t *testing.T) {
 		web3.kill()
-		if err := os.RemoveAll(web3.data()); err != nil {
-			t.Fatal(err)
-		}
+		testaid.NoError(t, os.RemoveAll(web3.data()))
 		web3.onTmpfs(8 << 20)
 		web3.log.expected = true
 		web3.begin()
@@ -312,14 +304,10 @@ func TestDoctor(t *testing.T) {
 			web1.run(t, "node", "set", "web1", "--label", fmt.Sprint("x=", i, strings.Repeat("x", 50)))
 		}
 		web3.awaitAlarm(t, "Disk of web3 full", "make room, it goes on by itself")
-		if err := os.Remove(filler); err != nil {
-			t.Fatal(err)
-		}
+		testaid.NoError(t, os.Remove(filler))
 		web3.awaitHealthy()
 		web3.kill() // which writes there
-		if err := syscall.Mount("", web3.data(), "", syscall.MS_REMOUNT|syscall.MS_RDONLY, ""); err != nil {
-			t.Fatal(err)
-		}
+		testaid.NoError(t, syscall.Mount("", web3.data(), "", syscall.MS_REMOUNT|syscall.MS_RDONLY, ""))
 		web3.awaitFault(t, false, "✗ The disk of "+web3.data()+" is read-only If dmesg shows no error of this disk, allow "+
 			"writing again: mount -o remount,rw "+web3.data())
 		must(t, "mount", "-o", "remount,rw", web3.data()) // a host has mounts of its own

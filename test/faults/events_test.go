@@ -49,15 +49,11 @@ func TestEvents(t *testing.T) {
 		t.Fatal(err)
 	}
 	conf, err := json.Marshal(map[string]string{"on_event": program})
-	if err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, err)
 	before := map[*agent]int{}
 	const flapping, cut = "n5", "n3"
 	for _, a := range c.agents { // they read it again
-		if err := os.WriteFile(filepath.Join(a.dir, "cluster_info.json"), conf, 0o600); err != nil {
-			t.Fatal(err)
-		}
+		testaid.NoError(t, os.WriteFile(filepath.Join(a.dir, "cluster_info.json"), conf, 0o600))
 		a.signal(syscall.SIGHUP)
 	}
 	since := func(a *agent, node string) []string { return c.eventsOf(a, node)[before[a]:] }
@@ -126,9 +122,7 @@ func TestEvents(t *testing.T) {
 		t.Errorf("%d of 4 agents say that %s is flapping", flap, flapping)
 	}
 	files, err := filepath.Glob(runs + "/[0-9]*")
-	if err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, err)
 	slices.Sort(files)
 	var texts []string
 	for _, file := range files {

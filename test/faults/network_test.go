@@ -122,9 +122,7 @@ func (h *host) add() {
 		os.WriteFile(filepath.Join(conf, "resolv.conf"), nameservers(dnsAddr), 0o644),
 		os.WriteFile(filepath.Join(conf, "hosts"), []byte("127.0.0.1 localhost\n"), 0o644),
 	)
-	if err != nil {
-		h.t.Fatal(err)
-	}
+	testaid.NoError(h.t, err)
 	must(h.t, "ip", "netns", "add", h.ns)
 	h.ip("link", "set", "lo", "up")
 }
@@ -139,9 +137,7 @@ func nameservers(addrs ...string) []byte {
 func (h *host) resolveBy(addrs ...string) {
 	h.t.Helper()
 	path := filepath.Join(confDir, h.ns, "resolv.conf")
-	if err := os.WriteFile(path, nameservers(addrs...), 0o644); err != nil {
-		h.t.Fatal(err)
-	}
+	testaid.NoError(h.t, os.WriteFile(path, nameservers(addrs...), 0o644))
 }
 
 // ip runs `ip` on the host.

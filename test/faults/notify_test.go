@@ -44,9 +44,7 @@ func newService(c *cluster) *service {
 	c.t.Cleanup(func() { server.Close() })
 	for _, a := range c.agents {
 		config := fmt.Sprintf(`{"notify": "ntfy://%s/ops?disabletls=yes"}`, s.addr)
-		if err := os.WriteFile(filepath.Join(a.dir, "cluster_info.json"), []byte(config), 0o600); err != nil {
-			c.t.Fatal(err)
-		}
+		testaid.NoError(c.t, os.WriteFile(filepath.Join(a.dir, "cluster_info.json"), []byte(config), 0o600))
 		a.signal(syscall.SIGHUP)
 	}
 	return s

@@ -16,6 +16,8 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"are-we-alive/pkg/awatest/testaid"
 )
 
 // nameServer is a DNS server on the bridge. It knows some names, denies the
@@ -169,16 +171,12 @@ func otherProgram(on *host, secure bool) (stop func()) {
 // ownCertificate is signed by nobody else.
 func ownCertificate(on *host) tls.Certificate {
 	public, private, err := ed25519.GenerateKey(rand.Reader)
-	if err != nil {
-		on.t.Fatal(err)
-	}
+	testaid.NoError(on.t, err)
 	template := &x509.Certificate{
 		SerialNumber: big.NewInt(1), DNSNames: []string{"example.test"},
 		NotBefore: time.Now().Add(-time.Hour), NotAfter: time.Now().Add(time.Hour),
 	}
 	der, err := x509.CreateCertificate(rand.Reader, template, template, public, private)
-	if err != nil {
-		on.t.Fatal(err)
-	}
+	testaid.NoError(on.t, err)
 	return tls.Certificate{Certificate: [][]byte{der}, PrivateKey: private}
 }

@@ -8,6 +8,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"are-we-alive/pkg/awatest/testaid"
 )
 
 // pace is the time from one live check to the next. At this pace 20 minutes
@@ -78,9 +80,7 @@ func TestSoak(t *testing.T) {
 func burn(on *host) {
 	on.t.Helper()
 	cmd := on.command("nice", "-n", "10", "sh", "-c", "while :; do :; done")
-	if err := cmd.Start(); err != nil {
-		on.t.Fatal(err)
-	}
+	testaid.NoError(on.t, cmd.Start())
 	on.t.Cleanup(func() {
 		cmd.Process.Kill()
 		cmd.Wait()

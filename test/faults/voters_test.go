@@ -145,9 +145,7 @@ func fillUp(t *testing.T, meanwhile func(*agent)) {
 		t.Error("no edit was acknowledged")
 	}
 
-	if err := os.Remove(filler); err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, os.Remove(filler))
 	began := time.Now()
 	testaid.Await(t, waitMost, func() error {
 		if got := c.ask(full); got.says("DISK_FULL", full.name) {
@@ -193,9 +191,7 @@ func TestDiskFull_snapshot(t *testing.T) {
 		}
 		return nil
 	})
-	if err := os.Remove(filler); err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, os.Remove(filler))
 	c.awaitVoters(3, voterMost)
 	folders, err := filepath.Glob(filepath.Join(full.data(), "raft", "snapshots", "*"))
 	if err != nil || len(folders) > 1 {
@@ -209,9 +205,7 @@ func (a *agent) onTmpfs(size int) {
 	t := a.c.t
 	t.Helper()
 	options := fmt.Sprintf("size=%d,mode=0700", size)
-	if err := errors.Join(os.Mkdir(a.data(), 0o700), syscall.Mount("tmpfs", a.data(), "tmpfs", 0, options)); err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, errors.Join(os.Mkdir(a.data(), 0o700), syscall.Mount("tmpfs", a.data(), "tmpfs", 0, options)))
 	t.Cleanup(func() {
 		a.kill()
 		if err := syscall.Unmount(a.data(), 0); err != nil {
@@ -224,9 +218,7 @@ func (a *agent) onTmpfs(size int) {
 func fill(t *testing.T, path string) {
 	t.Helper()
 	f, err := os.Create(path)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, err)
 	defer f.Close()
 	for block := make([]byte, 4<<10); err == nil; {
 		_, err = f.Write(block)

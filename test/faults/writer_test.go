@@ -17,6 +17,7 @@ import (
 
 	"are-we-alive/pkg/api"
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/awatest/testaid"
 	"are-we-alive/pkg/trust"
 )
 
@@ -104,19 +105,13 @@ type writer struct {
 func startWriter(t *testing.T, a *agent) *writer {
 	t.Helper()
 	self, err := os.Executable()
-	if err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, err)
 	out, err := os.CreateTemp(t.TempDir(), "writer")
-	if err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, err)
 	cmd := a.host.command(self, a.host.addr+":"+port, a.key)
 	cmd.Env = append(cmd.Env, envWriter+"="+a.name)
 	cmd.Stdout, cmd.Stderr = out, os.Stderr
-	if err := cmd.Start(); err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, cmd.Start())
 	w := &writer{cmd: cmd, out: out, done: make(chan error, 1), listed: map[string]span{}}
 	go func() { w.done <- cmd.Wait() }()
 	t.Cleanup(func() { cmd.Process.Kill() })

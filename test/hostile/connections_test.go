@@ -56,9 +56,7 @@ func newDialer(t *testing.T, from, keys string) *dialer {
 	if err == nil {
 		d.ring, err = trust.NewClient(all, awa.RoleCheck)
 	}
-	if err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, err)
 	return d
 }
 

@@ -58,25 +58,17 @@ func fakeAgents(t *testing.T, keys string, n int) []awa.Node {
 	for i := range n {
 		name, uid := fmt.Sprintf("fake%d", i), awa.NewUID()
 		ln, err := net.Listen("tcp", "127.0.0.1:0")
-		if err != nil {
-			t.Fatal(err)
-		}
+		testaid.NoError(t, err)
 		port := awa.Port(ln.Addr().(*net.TCPAddr).Port)
 		if keys != "" {
 			read, err := trust.ReadFile(keys, false)
-			if err != nil {
-				t.Fatal(err)
-			}
+			testaid.NoError(t, err)
 			ring, err := trust.NewAgent(read, uid, name)
-			if err != nil {
-				t.Fatal(err)
-			}
+			testaid.NoError(t, err)
 			ln = ring.Listener(ln, func(net.Addr, error) {})
 		}
 		body, err := json.Marshal(map[string]awa.Self{"status": {Name: name, UID: uid, Time: time.Now().Unix()}})
-		if err != nil {
-			t.Fatal(err)
-		}
+		testaid.NoError(t, err)
 		s := &http.Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.Write(body) })}
 		var served sync.WaitGroup
 		served.Go(func() { s.Serve(ln) })
@@ -106,9 +98,7 @@ func memberClient(t *testing.T, keys string) *api.Client {
 		if err == nil {
 			d.ring, err = trust.NewClient(read, awa.RoleMember)
 		}
-		if err != nil {
-			t.Fatal(err)
-		}
+		testaid.NoError(t, err)
 	}
 	return d.client(t)
 }
@@ -227,9 +217,7 @@ func TestDescriptors_shortage(t *testing.T) {
 func status(t *testing.T, c *api.Client, a *program.Agent) []awa.NodeStatus {
 	t.Helper()
 	s, err := c.ClusterStatus(t.Context(), a.Addr(), false)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, err)
 	return s.Nodes
 }
 

@@ -232,9 +232,7 @@ func leakDialer(t *testing.T, a *program.Agent, keys string) leakDial {
 		t.Fatal(r)
 	}
 	cert, err := tls.LoadX509KeyPair(filepath.Join(dir, "cert.pem"), filepath.Join(dir, "key.pem"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, err)
 	config := &tls.Config{Certificates: []tls.Certificate{cert}, InsecureSkipVerify: true,
 		NextProtos: []string{"http/1.1"}}
 	return func() (net.Conn, error) { return tls.Dial("tcp", a.Addr(), config) }

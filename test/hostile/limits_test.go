@@ -66,9 +66,7 @@ func TestFullList(t *testing.T) {
 func TestEvents_clockSet(t *testing.T) {
 	folder := folderWith(t, nil)
 	st, err := store.Open(filepath.Join(folder, "awa.db"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, err)
 	now := time.Now()
 	for _, ago := range []time.Duration{2 * time.Hour, 72 * time.Hour, time.Minute} {
 		all := make([]awa.Event, 300)
@@ -76,13 +74,9 @@ func TestEvents_clockSet(t *testing.T) {
 			all[i] = awa.Event{At: now.Add(-ago), Kind: awa.EventOffline, NodeID: 7, Node: "x", Verdict: awa.Offline,
 				Before: awa.Online}
 		}
-		if err := st.AppendEvents(all, 10_000, now.Add(-90*24*time.Hour)); err != nil {
-			t.Fatal(err)
-		}
+		testaid.NoError(t, st.AppendEvents(all, 10_000, now.Add(-90*24*time.Hour)))
 	}
-	if err := st.Close(); err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, st.Close())
 	a := startOn(t, folder, "")
 	r := program.Run(t, "awa-agent", "events", "--since", "24h", "--node", "x", "-o", "json", "--agent", a.Addr(),
 		"--key-file", "")
@@ -96,9 +90,7 @@ func TestRestore_entries(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "list.json")
 	text := `{"format":1,"cluster":"` + awa.NewUID() + `","history":"1-abc71fa72cf3fd26","state":11000000,"changes":[` +
 		strings.Repeat(`{"id":1},`, 11_000_000) + `{}]}`
-	if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, os.WriteFile(file, []byte(text), 0o600))
 	r := program.Run(t, "awa-agent", "restore", file, "--data-dir", filepath.Join(t.TempDir(), "data"), "--key-file", "")
 	if r.Code != 1 || !strings.Contains(r.Errors, "is a damaged backup") || r.Took > testaid.Stretch(time.Second) {
 		t.Errorf("it ended with %d after %v: %s", r.Code, r.Took, r.Errors)
@@ -111,9 +103,7 @@ func TestLargeBody(t *testing.T) {
 	for range 10 {
 		body := strings.NewReader(strings.Repeat("x", 2<<20))
 		resp, err := http.Post("http://"+a.Addr()+"/v1/changes", "application/json", body)
-		if err != nil {
-			t.Fatal(err)
-		}
+		testaid.NoError(t, err)
 		text, err := io.ReadAll(resp.Body)
 		resp.Body.Close()
 		if err != nil || resp.StatusCode != http.StatusRequestEntityTooLarge || !strings.Contains(string(text), "too_large") {

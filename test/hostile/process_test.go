@@ -35,9 +35,7 @@ type logPipe struct {
 func newLogPipe(t *testing.T, a *program.Agent) *logPipe {
 	t.Helper()
 	r, w, err := os.Pipe()
-	if err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, err)
 	p := &logPipe{t: t, r: r, w: w, stop: make(chan struct{})}
 	t.Cleanup(func() { r.Close(); w.Close() })
 	a.Change = func(cmd *exec.Cmd) {
@@ -79,9 +77,7 @@ func (p *logPipe) fill() {
 	p.t.Helper()
 	// A description of its own, so that the agent's stays blocking.
 	f, err := os.OpenFile(fmt.Sprintf("/proc/self/fd/%d", p.w.Fd()), os.O_WRONLY, 0)
-	if err != nil {
-		p.t.Fatal(err)
-	}
+	testaid.NoError(p.t, err)
 	defer f.Close()
 	for size := 4096; size > 0; size /= 2 {
 		for {
@@ -240,20 +236,12 @@ func lastSweepSees(t *testing.T, a *program.Agent, text string, want bool) {
 func TestConfig_notAFile(t *testing.T) {
 	dir := t.TempDir()
 	at := func(name string) string { return filepath.Join(dir, name) }
-	if err := syscall.Mkfifo(at("pipe"), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, syscall.Mkfifo(at("pipe"), 0o600))
 	ln, err := net.Listen("unix", at("socket"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, err)
 	t.Cleanup(func() { ln.Close() })
-	if err := os.Symlink("pipe", at("link")); err != nil {
-		t.Fatal(err)
-	}
-	if err := os.WriteFile(at("large"), bytes.Repeat([]byte(" "), 1<<20+1), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, os.Symlink("pipe", at("link")))
+	testaid.NoError(t, os.WriteFile(at("large"), bytes.Repeat([]byte(" "), 1<<20+1), 0o600))
 	for name, test := range map[string]struct{ script, want string }{
 		"a pipe": {`exec "$0" run --config pipe`, "pipe is a pipe: write what comes out of it to a file, and " +
 			"name that file"},
@@ -276,14 +264,10 @@ func TestConfig_notAFile(t *testing.T) {
 			cmd.Dir = dir
 			cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGKILL}
 			out, err := os.Create(filepath.Join(t.TempDir(), "out"))
-			if err != nil {
-				t.Fatal(err)
-			}
+			testaid.NoError(t, err)
 			defer out.Close()
 			cmd.Stdout, cmd.Stderr = out, out
-			if err := cmd.Start(); err != nil {
-				t.Fatal(err)
-			}
+			testaid.NoError(t, cmd.Start())
 			defer func() {
 				syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL)
 				cmd.Wait()
@@ -304,9 +288,7 @@ func TestConfig_notAFile(t *testing.T) {
 func TestSignal_early(t *testing.T) {
 	backup := filepath.Join(t.TempDir(), "list.json")
 	dir := filepath.Join(t.TempDir(), "data")
-	if err := os.Mkdir(dir, 0o700); err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, os.Mkdir(dir, 0o700))
 	a := program.NewAgent(t, "a1", "--first", "--key-file", "")
 	a.Start()
 	checkSays(t, a.Addr(), "1 node online")
@@ -315,9 +297,7 @@ func TestSignal_early(t *testing.T) {
 	}
 	// What was written to the silent listener is never answered.
 	ln, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, err)
 	defer ln.Close()
 	silent := ln.(*net.TCPListener)
 	for name, test := range map[string]struct {
@@ -384,9 +364,7 @@ func accepted(t *testing.T, ln *net.TCPListener) func() bool {
 func lease(t *testing.T, path string) (waits func() bool) {
 	t.Helper()
 	f, err := os.OpenFile(path, os.O_RDWR|os.O_CREATE|os.O_TRUNC, 0o600)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, err)
 	t.Cleanup(func() { f.Close(); os.Remove(path) })
 	if _, err := f.WriteString("not empty"); err != nil {
 		t.Fatal(err)
@@ -403,9 +381,7 @@ func lease(t *testing.T, path string) (waits func() bool) {
 // TestSignal_again ends an agent that is ending in good order, at once.
 func TestSignal_again(t *testing.T) {
 	silent, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, err)
 	defer silent.Close()
 	a := program.NewAgent(t, "a1", "--first", "--key-file", "", "--ping-timeout", "10s")
 	a.Start()
@@ -416,9 +392,7 @@ func TestSignal_again(t *testing.T) {
 		t.Fatal(r)
 	}
 	conn, err := net.Dial("tcp", a.Addr())
-	if err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, err)
 	defer conn.Close()
 	// A request that keeps the agent from ending for a second.
 	if _, err := io.WriteString(conn, "GET /status HTTP/1.1\r\nHost: a1\r\n\r\n"); err != nil {

@@ -41,15 +41,11 @@ func folderWith(t *testing.T, changes []awa.Change) string {
 	t.Helper()
 	dir := t.TempDir()
 	st, err := store.Open(filepath.Join(dir, "awa.db"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, err)
 	defer st.Close()
 	set := awa.ChangeSet{Cluster: awa.NewUID(), History: awa.NewHistory(awa.History{}), State: uint64(len(changes)),
 		Changes: changes}
-	if err := consensus.BootstrapFrom(st, filepath.Join(dir, "raft"), set); err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, consensus.BootstrapFrom(st, filepath.Join(dir, "raft"), set))
 	return dir
 }
 
@@ -58,12 +54,8 @@ func folderWith(t *testing.T, changes []awa.Change) string {
 func startOn(t *testing.T, folder, keys string, args ...string) *program.Agent {
 	t.Helper()
 	a := program.NewAgent(t, "a1", append([]string{"--key-file", keys}, args...)...)
-	if err := os.CopyFS(a.Data(), os.DirFS(folder)); err != nil {
-		t.Fatal(err)
-	}
-	if err := os.Chmod(a.Data(), 0o700); err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, os.CopyFS(a.Data(), os.DirFS(folder)))
+	testaid.NoError(t, os.Chmod(a.Data(), 0o700))
 	a.Start()
 	testaid.Await(t, 60*time.Second, func() error {
 		if r := a.Check(keys); r.Code != 0 {
@@ -90,9 +82,7 @@ func connect(t *testing.T, a *program.Agent, keys string) net.Conn {
 			conn, err = ring.Connect(ctx, conn, trust.Target{Addr: a.Addr()})
 		}
 	}
-	if err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, err)
 	t.Cleanup(func() { conn.Close() })
 	return conn
 }
@@ -113,9 +103,7 @@ func ask(t *testing.T, conn net.Conn, addr, target string) *bufio.Reader {
 func whole(t *testing.T, r *bufio.Reader) []byte {
 	t.Helper()
 	resp, err := http.ReadResponse(r, nil)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, err)
 	body, err := io.ReadAll(resp.Body)
 	if err != nil || resp.StatusCode != http.StatusOK {
 		t.Fatalf("%s, %d bytes: %v", resp.Status, len(body), err)
@@ -240,9 +228,7 @@ func TestLongStatus(t *testing.T) {
 	for id := uint64(1); id <= listedNodes; id++ { // under maintenance, so that the cluster is well
 		data, err := json.Marshal(awa.Node{ID: id, Name: fmt.Sprintf("node%d", id), Host: "127.0.0.1", Port: 1,
 			Labels: labels, Maintenance: "2199-01-01T00:00:00Z"})
-		if err != nil {
-			t.Fatal(err)
-		}
+		testaid.NoError(t, err)
 		changes = append(changes, awa.Change{ID: id, Action: awa.Create, Data: string(data)})
 	}
 	a := startOn(t, folderWith(t, changes), "", "--web", "127.0.0.1:0")

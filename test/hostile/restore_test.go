@@ -59,9 +59,7 @@ func newStage(t *testing.T, backup string) *stage {
 	s.folder(filepath.Join(s.victim, "data"), 0)
 	s.folder(filepath.Join(s.victim, "data", "raft"), 0)
 	for _, name := range []string{"data/raft/log", "data/secret"} {
-		if err := os.WriteFile(filepath.Join(s.victim, name), []byte("keep me\n"), 0o600); err != nil {
-			t.Fatal(err)
-		}
+		testaid.NoError(t, os.WriteFile(filepath.Join(s.victim, name), []byte("keep me\n"), 0o600))
 	}
 	s.before = s.inVictim()
 	return s
@@ -69,23 +67,15 @@ func newStage(t *testing.T, backup string) *stage {
 
 func (s *stage) folder(path string, owner int) {
 	s.t.Helper()
-	if err := os.MkdirAll(path, 0o755); err != nil {
-		s.t.Fatal(err)
-	}
-	if err := os.Chown(path, owner, owner); err != nil {
-		s.t.Fatal(err)
-	}
+	testaid.NoError(s.t, os.MkdirAll(path, 0o755))
+	testaid.NoError(s.t, os.Chown(path, owner, owner))
 }
 
 // link makes a symbolic link of the service's user.
 func (s *stage) link(to, path string) {
 	s.t.Helper()
-	if err := os.Symlink(to, path); err != nil {
-		s.t.Fatal(err)
-	}
-	if err := os.Lchown(path, serviceUser, serviceUser); err != nil {
-		s.t.Fatal(err)
-	}
+	testaid.NoError(s.t, os.Symlink(to, path))
+	testaid.NoError(s.t, os.Lchown(path, serviceUser, serviceUser))
 }
 
 // inVictim lists what lies in the victim's folder.
@@ -104,9 +94,7 @@ func (s *stage) inVictim() string {
 		fmt.Fprintf(&b, "%s %v %d:%d %d\n", path, info.Mode(), stat.Uid, stat.Gid, info.ModTime().UnixNano())
 		return nil
 	})
-	if err != nil {
-		s.t.Fatal(err)
-	}
+	testaid.NoError(s.t, err)
 	return b.String()
 }
 
@@ -151,9 +139,7 @@ func TestRestore_led(t *testing.T) {
 		}, 1, ""},
 		"awa.db is a pipe": {func(s *stage, dir string) {
 			s.folder(dir, serviceUser)
-			if err := syscall.Mkfifo(filepath.Join(dir, "awa.db"), 0o666); err != nil {
-				s.t.Fatal(err)
-			}
+			testaid.NoError(s.t, syscall.Mkfifo(filepath.Join(dir, "awa.db"), 0o666))
 		}, 1, "the node list needs a file there"},
 		"raft is a link": {func(s *stage, dir string) {
 			s.folder(dir, serviceUser)

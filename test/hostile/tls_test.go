@@ -100,9 +100,7 @@ var dear = sync.OnceValues(func() (tls.Certificate, error) {
 func dearChain(t *testing.T) tls.Certificate {
 	t.Helper()
 	c, err := dear()
-	if err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, err)
 	return c
 }
 
@@ -110,15 +108,11 @@ func dearChain(t *testing.T) tls.Certificate {
 func ordinary(t *testing.T) tls.Certificate {
 	t.Helper()
 	pub, priv, err := ed25519.GenerateKey(nil)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, err)
 	leaf := &x509.Certificate{SerialNumber: big.NewInt(1), Subject: pkix.Name{CommonName: "x"},
 		NotAfter: time.Now().AddDate(10, 0, 0)}
 	der, err := x509.CreateCertificate(rand.Reader, leaf, leaf, pub, priv)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, err)
 	return tls.Certificate{Certificate: [][]byte{der}, PrivateKey: priv}
 }
 
@@ -201,15 +195,11 @@ func askAlways(t *testing.T, a *program.Agent, keys string) (end func() time.Dur
 func readSoFar(t *testing.T, a *program.Agent) int {
 	t.Helper()
 	text, err := os.ReadFile(fmt.Sprintf("/proc/%d/io", a.PID()))
-	if err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, err)
 	_, rest, _ := strings.Cut(string(text), "rchar: ")
 	line, _, _ := strings.Cut(rest, "\n")
 	n, err := strconv.Atoi(line)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, err)
 	return n
 }
 
@@ -218,9 +208,7 @@ func each(t *testing.T, a *program.Agent, times int, handshake func() error) (cp
 	t.Helper()
 	time0, read0 := a.CPU(), readSoFar(t, a)
 	for range times {
-		if err := handshake(); err != nil {
-			t.Fatal(err)
-		}
+		testaid.NoError(t, handshake())
 	}
 	return (a.CPU() - time0) / time.Duration(times), (readSoFar(t, a) - read0) / times
 }
@@ -359,9 +347,7 @@ type strange struct {
 func strangeServer(t *testing.T) (s *strange, count *atomic.Int64) {
 	t.Helper()
 	ln, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, err)
 	s, count = &strange{addr: ln.Addr().String()}, &atomic.Int64{}
 	first := ordinary(t)
 	s.cert.Store(&first)

@@ -6,6 +6,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"are-we-alive/pkg/awatest/testaid"
 )
 
 // TestComplete takes the profile of a real run, in which the second of three
@@ -35,9 +37,7 @@ func F(n int) string {
 `,
 		"m_test.go": "package m\n\nimport \"testing\"\n\nfunc Test(t *testing.T) { F(7) }\n",
 	} {
-		if err := os.WriteFile(name, []byte(text), 0o600); err != nil {
-			t.Fatal(err)
-		}
+		testaid.NoError(t, os.WriteFile(name, []byte(text), 0o600))
 	}
 	profile := filepath.Join(dir, "profile")
 	cmd := exec.Command("go", "test", "-cover", "-coverprofile", profile, ".")
@@ -46,16 +46,10 @@ func F(n int) string {
 		t.Fatalf("%v: %s", err, out)
 	}
 	before, err := os.ReadFile(profile)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := complete(profile); err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, err)
+	testaid.NoError(t, complete(profile))
 	after, err := os.ReadFile(profile)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, err)
 	got, ok := strings.CutPrefix(string(after), string(before))
 	want := "m/m.go:3.16,3.17 1 1\n" + "m/m.go:9.9,9.10 1 1\n" + "m/m.go:11.9,11.10 1 1\n"
 	if !ok || got != want {

@@ -32,9 +32,7 @@ while [ $# -gt 2 ]; do shift; done
 exec nsenter --target "$(cat "` + f.dir + `/$1")" --all --wdns=/root env -i HOME=/root LC_ALL=C.UTF-8 \
 	PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin sh -c "$2"
 `
-	if err := testaid.WriteProgram(filepath.Join(f.dir, "ssh"), []byte(ssh), 0o755); err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, testaid.WriteProgram(filepath.Join(f.dir, "ssh"), []byte(ssh), 0o755))
 	text := "[are_we_alive]\n"
 	for i, name := range []string{"web1", "web2", "web3"} {
 		dir := filepath.Join(t.TempDir(), name)
@@ -45,17 +43,13 @@ exec nsenter --target "$(cat "` + f.dir + `/$1")" --all --wdns=/root env -i HOME
 		}
 		m := bootTree(t, name, dir, beside)
 		f.machines = append(f.machines, m)
-		if err := os.WriteFile(filepath.Join(f.dir, name), []byte(m.init), 0o600); err != nil {
-			t.Fatal(err)
-		}
+		testaid.NoError(t, os.WriteFile(filepath.Join(f.dir, name), []byte(m.init), 0o600))
 		text += fmt.Sprintf("%s awa_settings='{\"listen\": \"127.0.0.1%d\"}'\n", name, i+1)
 	}
 	text += "[are_we_alive:vars]\nansible_become=false\nansible_ssh_executable=" + filepath.Join(f.dir, "ssh") +
 		"\nansible_ssh_transfer_method=piped\nansible_ssh_args=\nansible_python_interpreter=/usr/bin/python3\n"
 	f.inventory = filepath.Join(f.dir, "inventory")
-	if err := os.WriteFile(f.inventory, []byte(text), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, os.WriteFile(f.inventory, []byte(text), 0o600))
 	return f
 }
 

@@ -28,13 +28,9 @@ func TestBuild_reproducible(t *testing.T) {
 	for _, kind := range append([]string{"awa-agent-*.cdx.json", "check_awa-*.cdx.json", "SHA256SUMS"}, kinds...) {
 		one, another := file(t, theStage.first, kind), file(t, theStage.again, kind)
 		a, err := os.ReadFile(one)
-		if err != nil {
-			t.Fatal(err)
-		}
+		testaid.NoError(t, err)
 		b, err := os.ReadFile(another)
-		if err != nil {
-			t.Fatal(err)
-		}
+		testaid.NoError(t, err)
 		if filepath.Base(one) != filepath.Base(another) || !bytes.Equal(a, b) {
 			t.Errorf("%s and %s are not the same", one, another)
 		}
@@ -47,9 +43,7 @@ func TestBuild_release(t *testing.T) {
 	dist := theStage.first
 	must(t, "sh", "-c", `cd "$0" && sha256sum --check --strict --quiet SHA256SUMS`, dist)
 	files, err := os.ReadDir(dist)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, err)
 	sums, err := os.ReadFile(filepath.Join(dist, "SHA256SUMS"))
 	if err != nil || bytes.Count(sums, []byte("\n")) != len(files)-1 || len(files) != len(kinds)+3 {
 		t.Errorf("%d files, and the sums are\n%s(%v)", len(files), sums, err)
@@ -64,17 +58,13 @@ func TestBuild_release(t *testing.T) {
 		if err == nil {
 			err = json.Unmarshal(b, &sbom)
 		}
-		if err != nil {
-			t.Fatal(err)
-		}
+		testaid.NoError(t, err)
 		listed := map[string]string{}
 		for _, c := range sbom.Components {
 			listed[c.Name] = c.Version
 		}
 		info, err := buildinfo.ReadFile(filepath.Join(dir, "usr", "bin", program))
-		if err != nil {
-			t.Fatal(err)
-		}
+		testaid.NoError(t, err)
 		if sbom.BomFormat != "CycloneDX" || len(info.Deps) == 0 || len(listed) != len(info.Deps)+1 || listed["std"] == "" {
 			t.Errorf("%s has %d libraries, its SBOM (%s) %v", program, len(info.Deps), sbom.BomFormat, listed)
 		}
@@ -133,9 +123,7 @@ func TestBuild_architectures(t *testing.T) {
 			dir := unpack(t, file(t, theStage.first, kind))
 			for _, program := range []string{"usr/bin/awa-agent", "usr/bin/check_awa"} { // the second is a link
 				f, err := elf.Open(filepath.Join(dir, program))
-				if err != nil {
-					t.Fatal(err)
-				}
+				testaid.NoError(t, err)
 				defer f.Close()
 				if f.Machine != machines[arch] || f.Type != elf.ET_EXEC || f.Section(".interp") != nil {
 					t.Errorf("%s: %v, %v, .interp %v; want a static program for %s", program, f.Machine, f.Type,
@@ -175,9 +163,7 @@ func runPair(t *testing.T, dir string, machine elf.Machine) {
 	agent := start(t, append(on(t, machine), filepath.Join(dir, "usr/bin/awa-agent"), "run", "--first", "--my-name",
 		"n1", "--my-host", "127.0.0.1", "--listen", "127.0.0.1:0", "--data-dir", t.TempDir())...)
 	agent.Stderr = &log
-	if err := agent.Start(); err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, agent.Start())
 	listening := regexp.MustCompile(`msg=listening addr=([0-9.:]+)`)
 	testaid.Await(t, bootMost, func() error {
 		found := listening.FindStringSubmatch(log.String())
@@ -225,9 +211,7 @@ func TestBuild_rpmlint(t *testing.T) {
 	// that takes these for the machine's own.
 	bin := t.TempDir()
 	cpio := "#!/bin/sh\nexec " + testaid.Tool(t, "cpio") + " --no-absolute-filenames \"$@\"\n"
-	if err := testaid.WriteProgram(filepath.Join(bin, "cpio"), []byte(cpio), 0o755); err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, testaid.WriteProgram(filepath.Join(bin, "cpio"), []byte(cpio), 0o755))
 	t.Setenv("PATH", bin+":"+os.Getenv("PATH"))
 	for _, kind := range kinds[2:] {
 		out, err := command("", "rpmlint", "-c", "../../packaging/rpmlint/are-we-alive.toml", file(t, theStage.first, kind))

@@ -10,6 +10,8 @@ import (
 	"slices"
 	"strconv"
 	"testing"
+
+	"are-we-alive/pkg/awatest/testaid"
 )
 
 // ownCgroups makes a cgroup for a machine in each hierarchy that a systemd
@@ -25,9 +27,7 @@ func ownCgroups(t *testing.T, name string) []string {
 			continue
 		}
 		dir := filepath.Join(hierarchy, "awa-"+strconv.Itoa(os.Getpid())+"-"+name)
-		if err := os.Mkdir(dir, 0o755); err != nil {
-			t.Fatal(err)
-		}
+		testaid.NoError(t, os.Mkdir(dir, 0o755))
 		t.Cleanup(func() {
 			if err := removeCgroup(dir); err != nil {
 				t.Error(err)

@@ -238,9 +238,7 @@ func (c *clinic) mend(faults string, a *ail) {
 func testDoctor(t *testing.T, all []*machine, token string) {
 	c := &clinic{t, map[string]*machine{}, token}
 	own, err := os.Executable()
-	if err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, err)
 	for _, m := range all {
 		m.t = t
 		c.servers[m.name] = m

@@ -15,9 +15,7 @@ import (
 func codeOf(t *testing.T, name, section string) []string {
 	t.Helper()
 	d, err := manual.ReadDocument("../../" + name)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, err)
 	blocks := d.CodeOf(section)
 	if len(blocks) == 0 {
 		t.Fatalf("%s has no code in a section %q", name, section)

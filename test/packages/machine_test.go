@@ -100,9 +100,7 @@ func (m *machine) start() {
 	m.cmd.Stdout, m.cmd.Stderr = &m.screen, &m.screen
 	// At SIGTERM it turns the machine off; killed, it would leave it running.
 	m.cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGTERM}
-	if err := m.cmd.Start(); err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, m.cmd.Start())
 	cmd := m.cmd
 	go func() {
 		cmd.Wait() // what it says is in screen
@@ -212,12 +210,8 @@ func (m *machine) path(name string) string { return filepath.Join(m.dir, name) }
 
 func (m *machine) write(name, text string) {
 	m.t.Helper()
-	if err := os.MkdirAll(filepath.Dir(m.path(name)), 0o755); err != nil {
-		m.t.Fatal(err)
-	}
-	if err := os.WriteFile(m.path(name), []byte(text), 0o644); err != nil {
-		m.t.Fatal(err)
-	}
+	testaid.NoError(m.t, os.MkdirAll(filepath.Dir(m.path(name)), 0o755))
+	testaid.NoError(m.t, os.WriteFile(m.path(name), []byte(text), 0o644))
 }
 
 // bring copies a file from outside to /root, and returns its name there.

@@ -21,6 +21,8 @@ import (
 	"testing"
 
 	"golang.org/x/sync/errgroup"
+
+	"are-we-alive/pkg/awatest/testaid"
 )
 
 // envNoSkip, in the environment, says that nothing may be left out, as in CI.
@@ -161,9 +163,7 @@ func command(dir, name string, args ...string) (string, error) {
 func must(t *testing.T, name string, args ...string) string {
 	t.Helper()
 	out, err := command("", name, args...)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, err)
 	return out
 }
 

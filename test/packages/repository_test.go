@@ -7,6 +7,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"are-we-alive/pkg/awatest/testaid"
 )
 
 // TestBuild_repositories makes the repositories of docs/RELEASE.md out of the packages, signs them,
@@ -15,9 +17,7 @@ func TestBuild_repositories(t *testing.T) {
 	dir := t.TempDir()
 	t.Setenv("GNUPGHOME", filepath.Join(dir, "gnupg"))
 	t.Setenv("HOME", dir)
-	if err := os.Mkdir(os.Getenv("GNUPGHOME"), 0o700); err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, os.Mkdir(os.Getenv("GNUPGHOME"), 0o700))
 	const who = "site@example.org"
 	must(t, "gpg", "--batch", "--quiet", "--passphrase", "", "--quick-generate-key", who, "rsa3072", "sign", "never")
 	t.Cleanup(func() { must(t, "gpgconf", "--kill", "gpg-agent") })

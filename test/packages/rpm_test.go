@@ -7,6 +7,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"are-we-alive/pkg/awatest/testaid"
 )
 
 // TestRPM_life installs, upgrades and erases the .rpm in a root of its own. The
@@ -17,9 +19,7 @@ func TestRPM_life(t *testing.T) {
 	rpm := func(args ...string) string {
 		t.Helper()
 		out, err := command("", "rpm", append([]string{"--root", root}, args...)...)
-		if err != nil {
-			t.Fatal(err)
-		}
+		testaid.NoError(t, err)
 		return out
 	}
 	in := func(line string) string { t.Helper(); return must(t, "chroot", root, "sh", "-c", line) }
@@ -109,9 +109,7 @@ func shellRPM(t *testing.T) string {
 	dir := t.TempDir()
 	text := "name: shell\narch: all\nversion: 1\nmaintainer: nobody <nobody@are-we-alive.example>\ndescription: a " +
 		"shell\nprovides: [/bin/sh]\n"
-	if err := os.WriteFile(filepath.Join(dir, "nfpm.yaml"), []byte(text), 0o644); err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, os.WriteFile(filepath.Join(dir, "nfpm.yaml"), []byte(text), 0o644))
 	script := must(t, "sed", "-n", "s/^nfpm=//p", "../../packaging/build.sh")
 	must(t, "go", "run", strings.TrimSpace(script), "package", "--config", filepath.Join(dir, "nfpm.yaml"), "--packager",
 		"rpm", "--target", dir)
@@ -120,9 +118,7 @@ func shellRPM(t *testing.T) string {
 
 func TestRPM_scripts(t *testing.T) {
 	sysusers, err := os.ReadFile("../../packaging/systemd/awa-agent.sysusers")
-	if err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, err)
 	_, user, _ := strings.Cut(string(sysusers), "\n") // below the comment
 	for _, kind := range kinds[2:] {
 		out := must(t, "rpm", "-qp", "--scripts", file(t, theStage.first, kind))

@@ -68,9 +68,7 @@ func TestDebian_handlers(t *testing.T) {
 	t.Parallel()
 	tree := treeWith(t, "web1", "curl", "icinga2", "jq", "nagios4-core", "prometheus-alertmanager")
 	alone := []byte("ARGS=--cluster.listen-address=\n") // it looks for others on the network, which the machine doesn't have
-	if err := os.WriteFile(filepath.Join(tree, "etc/default/prometheus-alertmanager"), alone, 0o644); err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, os.WriteFile(filepath.Join(tree, "etc/default/prometheus-alertmanager"), alone, 0o644))
 	m := bootTree(t, "web1", tree, nil)
 	m.install(file(t, theStage.first, kinds[0]))
 	m.write("/etc/icinga2/conf.d/told.conf", `object ApiUser "awa" {

@@ -149,9 +149,7 @@ func (c *cluster) upgraded(a *program.Agent) bool { return a.Change == nil }
 func run(t testing.TB, path string, args ...string) program.Result {
 	t.Helper()
 	name, err := filepath.Rel(program.Path(""), path) // where program looks for it
-	if err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, err)
 	return program.Run(t, name, args...)
 }
 
@@ -159,8 +157,6 @@ func run(t testing.TB, path string, args ...string) program.Result {
 func nobody(t testing.TB) (host, port string) {
 	t.Helper()
 	host, port, err := net.SplitHostPort(testaid.FreeAddr(t))
-	if err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, err)
 	return host, port
 }

@@ -116,9 +116,7 @@ func (c *cluster) restore(agent, backup string) {
 	c.t.Helper()
 	a := c.agents[0]
 	a.Kill()
-	if err := os.RemoveAll(a.Data()); err != nil {
-		c.t.Fatal(err)
-	}
+	testaid.NoError(c.t, os.RemoveAll(a.Data()))
 	if r := run(c.t, agent, "restore", backup, "--data-dir", a.Data()); r.Code != 0 {
 		c.t.Fatalf("restore: %s", r.Errors)
 	}
@@ -150,17 +148,13 @@ func TestData_key(t *testing.T) {
 func readFile(t testing.TB, path string) string {
 	t.Helper()
 	text, err := os.ReadFile(path)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, err)
 	return string(text)
 }
 
 func write(t testing.TB, path, text string) {
 	t.Helper()
-	if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, os.WriteFile(path, []byte(text), 0o600))
 }
 
 // TestData_many opens 20,000 changes of a few nodes, which a released program has
@@ -180,9 +174,7 @@ func TestData_many(t *testing.T) {
 				"data": fmt.Sprintf(`{"id":%d,"name":"x%d","host":"127.0.0.1","port":"%s","labels":{"n":"%d"}}`, n+1, n, c.port, i)})
 		}
 		text, err := json.Marshal(saved)
-		if err != nil {
-			t.Fatal(err)
-		}
+		testaid.NoError(t, err)
 		backup := filepath.Join(t.TempDir(), "list.json")
 		write(t, backup, string(text))
 		c.restore(c.agent, backup)

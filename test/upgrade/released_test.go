@@ -10,6 +10,8 @@ import (
 	"runtime"
 	"strings"
 	"testing"
+
+	"are-we-alive/pkg/awatest/testaid"
 )
 
 // The released commits, whose data and clusters every later version takes over.
@@ -33,9 +35,7 @@ func everyCommit(t *testing.T, test func(t *testing.T, commit string)) {
 func released(t testing.TB, commit string) (agent, check string) {
 	t.Helper()
 	dir, err := buildReleased(commit)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, err)
 	return filepath.Join(dir, "awa-agent"), filepath.Join(dir, "check_awa")
 }
 

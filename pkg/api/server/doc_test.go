@@ -9,6 +9,7 @@ import (
 
 	"are-we-alive/pkg/api/internal/wire"
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/awatest/testaid"
 )
 
 // TestDocument_http holds docs/http-api.md to the calls, the codes of errors and the bounds.
@@ -16,9 +17,7 @@ func TestDocument_http(t *testing.T) {
 	read := func(path string) string {
 		t.Helper()
 		b, err := os.ReadFile(path)
-		if err != nil {
-			t.Fatal(err)
-		}
+		testaid.NoError(t, err)
 		return string(b)
 	}
 	document := read("../../../docs/http-api.md")

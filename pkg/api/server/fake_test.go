@@ -51,9 +51,7 @@ type fakeAgent struct {
 func newFake(t testing.TB) *fakeAgent {
 	t.Helper()
 	history, err := awa.ParseHistory(testHistory)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, err)
 	f := &fakeAgent{list: awa.NewList(), streams: make(chan net.Conn, 4), self: awa.Self{
 		MacAddr: "1a:d6:6e:ce:b5:5f", Time: 1795423597, TimeMS: 1795423597123, Name: "n1", UID: testUID,
 		Instance: "faf9379e73b13049", Cluster: testCluster, History: history, Leader: testUID, Version: "0.1.0",
@@ -237,9 +235,7 @@ func serve(t testing.TB, agent Agent, change func(*Server)) (addr string, log *t
 func talk(t *testing.T, addr, send string, half bool, methods ...string) []*http.Response {
 	t.Helper()
 	conn, err := net.Dial("tcp", addr)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, err)
 	defer conn.Close()
 	conn.SetDeadline(time.Now().Add(20 * time.Second))
 	sent := make(chan struct{})
@@ -301,8 +297,6 @@ func chunked(method, target string, chunks ...string) string {
 func parsed(t testing.TB, e awa.Edit) awa.ParsedEdit {
 	t.Helper()
 	p, err := e.Parse()
-	if err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, err)
 	return p
 }

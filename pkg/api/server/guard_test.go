@@ -100,9 +100,7 @@ func TestServer_times(t *testing.T) {
 			var server *Server
 			addr, _ := serve(t, agent, func(s *Server) { c.change(s); server = s })
 			conn, err := net.Dial("tcp", addr)
-			if err != nil {
-				t.Fatal(err)
-			}
+			testaid.NoError(t, err)
 			defer conn.Close()
 			io.WriteString(conn, c.sends)
 			if !c.reads {

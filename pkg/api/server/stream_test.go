@@ -19,6 +19,7 @@ import (
 	"are-we-alive/pkg/api"
 	"are-we-alive/pkg/api/internal/wire"
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/awatest/testaid"
 )
 
 // long makes a fake agent whose list had n changes more, and has n nodes more
@@ -59,16 +60,12 @@ func TestLongAnswers(t *testing.T) {
 	for i, c := range agent.changes {
 		changes[i] = wire.Change(c)
 		one, err := wire.NewChangeBody(c)
-		if err != nil {
-			t.Fatal(err)
-		}
+		testaid.NoError(t, err)
 		body.Changes = append(body.Changes, one)
 	}
 	for _, s := range agent.status.Nodes {
 		b, err := wire.Encode(wire.NewOldNode(s))
-		if err != nil {
-			t.Fatal(err)
-		}
+		testaid.NoError(t, err)
 		nodes = append(nodes, string(b))
 	}
 	view := agent.status
@@ -81,9 +78,7 @@ func TestLongAnswers(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			target := longAnswers()[name]
 			want, err := wire.Encode(v)
-			if err != nil {
-				t.Fatal(err)
-			}
+			testaid.NoError(t, err)
 			if len(want) < 2*pageBytes {
 				t.Fatalf("%d bytes are not a long answer", len(want))
 			}
@@ -167,16 +162,12 @@ func TestLongAnswers_meanwhile(t *testing.T) {
 				agent.turn = func() error { return c.turn(agent.fakeAgent) }
 				addr, log := serve(t, agent, nil)
 				conn, err := net.Dial("tcp", addr)
-				if err != nil {
-					t.Fatal(err)
-				}
+				testaid.NoError(t, err)
 				defer conn.Close()
 				conn.SetDeadline(time.Now().Add(20 * time.Second))
 				io.WriteString(conn, message("GET", target, ""))
 				r, err := http.ReadResponse(bufio.NewReader(conn), nil)
-				if err != nil {
-					t.Fatal(err)
-				}
+				testaid.NoError(t, err)
 				body, err := io.ReadAll(r.Body)
 				if c.whole != (err == nil) || c.whole && (!json.Valid(body) || bytes.Contains(body, []byte(`"DELETE"`))) {
 					t.Errorf("%d bytes: %v", len(body), err)
@@ -246,9 +237,7 @@ func TestLongAnswers_manyReaders(t *testing.T) {
 		agent.status.Nodes = append([]awa.NodeStatus{}, agent.status.Nodes...) // of another sweep
 		agent.mu.Unlock()
 		conn, err := net.Dial("tcp", addr)
-		if err != nil {
-			t.Fatal(err)
-		}
+		testaid.NoError(t, err)
 		defer conn.Close()
 		conn.SetDeadline(time.Now().Add(20 * time.Second))
 		io.WriteString(conn, message("GET", "/v1/status", ""))
@@ -265,9 +254,7 @@ func TestLongAnswers_manyReaders(t *testing.T) {
 	}
 	for i, r := range many {
 		resp, err := http.ReadResponse(r, nil)
-		if err != nil {
-			t.Fatal(err)
-		}
+		testaid.NoError(t, err)
 		_, err = io.Copy(io.Discard, resp.Body)
 		if newest := i >= len(many)-5; newest != (err == nil) {
 			t.Errorf("reader %d of %d: %v", i+1, len(many), err)

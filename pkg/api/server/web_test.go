@@ -205,9 +205,7 @@ func TestWeb_manyStrangers(t *testing.T) {
 	var many []net.Conn
 	for i := range maxWebConns + 100 {
 		c, err := net.Dial("tcp", addr)
-		if err != nil {
-			t.Fatal(err)
-		}
+		testaid.NoError(t, err)
 		defer c.Close()
 		if i%2 == 0 {
 			io.WriteString(c, message("GET", "/metrics", "")) // fails when it was closed meanwhile
@@ -232,9 +230,7 @@ func TestWeb_manyStrangers(t *testing.T) {
 // TestWeb_Shutdown ends with its context, whoever doesn't read what it asked for.
 func TestWeb_Shutdown(t *testing.T) {
 	ln, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, err)
 	entered := make(chan struct{}, 1)
 	s := NewWebServer(&fakeWeb{metrics: func() ([]byte, error) {
 		entered <- struct{}{}
@@ -243,9 +239,7 @@ func TestWeb_Shutdown(t *testing.T) {
 	ended := make(chan error, 1)
 	go func() { ended <- s.Serve(ln) }()
 	conn, err := net.Dial("tcp", ln.Addr().String())
-	if err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, err)
 	defer conn.Close()
 	io.WriteString(conn, message("GET", "/metrics", ""))
 	<-entered

@@ -39,16 +39,12 @@ const secretName = "db-prod-3"
 func runWithKey(t *testing.T, key trust.Key) (d *daemon.Daemon, keyFile string) {
 	t.Helper()
 	keyFile = filepath.Join(t.TempDir(), "cluster.key")
-	if err := trust.WriteFile(keyFile, key); err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, trust.WriteFile(keyFile, key))
 	d, err := daemon.Open(daemon.Config{
 		Name: secretName, Host: "127.0.0.1", Listen: "127.0.0.1:0", DataDir: t.TempDir(), First: true,
 		KeyFile: keyFile, Log: slog.New(slog.DiscardHandler),
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, err)
 	ctx, cancel := context.WithCancel(context.Background())
 	ended := make(chan error, 1)
 	go func() { ended <- d.Run(ctx) }()
@@ -65,22 +61,14 @@ func runWithKey(t *testing.T, key trust.Key) (d *daemon.Daemon, keyFile string) 
 func exported(t *testing.T, key trust.Key, role awa.Role) (tls.Certificate, *x509.Certificate) {
 	t.Helper()
 	dir := t.TempDir()
-	if err := trust.Export(dir, []trust.Key{key}, role); err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, trust.Export(dir, []trust.Key{key}, role))
 	cert, err := tls.LoadX509KeyPair(filepath.Join(dir, trust.CertFile), filepath.Join(dir, trust.KeyFile))
-	if err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, err)
 	text, err := os.ReadFile(filepath.Join(dir, trust.CAFile))
-	if err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, err)
 	block, _ := pem.Decode(text)
 	ca, err := x509.ParseCertificate(block.Bytes)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, err)
 	return cert, ca
 }
 
@@ -90,9 +78,7 @@ func forged(t *testing.T, names []string, until time.Time, ca *x509.Certificate,
 	signer ed25519.PrivateKey) tls.Certificate {
 	t.Helper()
 	pub, own, err := ed25519.GenerateKey(nil)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, err)
 	template := &x509.Certificate{
 		SerialNumber: big.NewInt(7), Subject: pkix.Name{Organization: []string{"are-we-alive"},
 			CommonName: "are-we-alive member CA"},
@@ -105,9 +91,7 @@ func forged(t *testing.T, names []string, until time.Time, ca *x509.Certificate,
 		template.AuthorityKeyId = ca.SubjectKeyId // which is not set by itself for the CA's own name
 	}
 	der, err := x509.CreateCertificate(rand.Reader, template, ca, pub, signer)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, err)
 	return tls.Certificate{Certificate: [][]byte{der}, PrivateKey: own}
 }
 
@@ -115,13 +99,9 @@ func forged(t *testing.T, names []string, until time.Time, ca *x509.Certificate,
 func memberSigner(t *testing.T, key trust.Key) ed25519.PrivateKey {
 	t.Helper()
 	secret, err := base64.StdEncoding.DecodeString(strings.Fields(key.Line())[2])
-	if err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, err)
 	seed, err := hkdf.Key(sha256.New, secret, nil, "are-we-alive awa1 member CA", 32)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, err)
 	return ed25519.NewKeyFromSeed(seed)
 }
 
@@ -144,9 +124,7 @@ func everybody(t *testing.T, addr string, key trust.Key) map[string]caller {
 	add("check role", check, awa.RoleCheck)
 	add("other cluster's", foreign, "")
 	conn, err := dial(addr, caller{cert: &member})
-	if err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, err)
 	defer conn.Close()
 	names := conn.(*tls.Conn).ConnectionState().PeerCertificates[0].DNSNames
 	if len(names) < 2 {
@@ -257,14 +235,10 @@ func TestAccess(t *testing.T) {
 	})
 	list := func() string {
 		conn, err := dial(d.Addr(), member)
-		if err != nil {
-			t.Fatal(err)
-		}
+		testaid.NoError(t, err)
 		defer conn.Close()
 		_, answer, err := ask(conn, "GET", "/sync?state=-1", "")
-		if err != nil {
-			t.Fatal(err)
-		}
+		testaid.NoError(t, err)
 		return answer
 	}
 	before := list()
@@ -355,21 +329,15 @@ func TestAccess_removedKey(t *testing.T) {
 	open := map[string]net.Conn{}
 	for call := range calls(t) {
 		conn, err := dial(d.Addr(), caller{cert: &cert})
-		if err != nil {
-			t.Fatal(err)
-		}
+		testaid.NoError(t, err)
 		defer conn.Close()
 		if status, answer, err := ask(conn, "GET", "/ping", ""); err != nil || status != http.StatusOK {
 			t.Fatalf("%d %s, %v", status, answer, err)
 		}
 		open[call] = conn
 	}
-	if err := os.WriteFile(keyFile, []byte(trust.NewKey().Line()+"\n"), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	if err := d.Reload(); err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, os.WriteFile(keyFile, []byte(trust.NewKey().Line()+"\n"), 0o600))
+	testaid.NoError(t, d.Reload())
 	const want = `{"error":"this agent does not accept the key of this connection any more: use the key file that the ` +
 		`servers of the cluster have now, and connect again","code":"forbidden"}`
 	for call, try := range calls(t) {

@@ -199,3 +199,14 @@ func WriteProgram(path string, text []byte, mode os.FileMode) error {
 	defer syscall.ForkLock.RUnlock()
 	return os.WriteFile(path, text, mode)
 }
+
+// NoError ends the test if err is not nil.
+func NoError(t testing.TB, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+// Release reports whether the tests that only a release needs run too, as in make release-test.
+func Release() bool { return os.Getenv("AWA_TEST_RELEASE") != "" }

@@ -108,9 +108,7 @@ func views() map[string]awa.ClusterStatus {
 func ours(t *testing.T, st awa.ClusterStatus) string {
 	t.Helper()
 	text, err := metrics.New(func() awa.ClusterStatus { return st }, func() time.Time { return now }, metrics.OfAll).Text()
-	if err != nil {
-		t.Fatal(err)
-	}
+	testaid.NoError(t, err)
 	var b strings.Builder
 	for line := range strings.Lines(string(text)) {
 		if strings.HasPrefix(strings.TrimPrefix(strings.TrimPrefix(line, "# HELP "), "# TYPE "), "awa_") {
@@ -138,9 +136,7 @@ func TestExporter_lint(t *testing.T) {
 	for name, st := range views() {
 		t.Run(name, func(t *testing.T) {
 			text, err := metrics.New(func() awa.ClusterStatus { return st }, time.Now, metrics.OfAll).Text()
-			if err != nil {
-				t.Fatal(err)
-			}
+			testaid.NoError(t, err)
 			problems, err := promlint.New(bytes.NewReader(text)).Lint()
 			if err != nil || len(problems) > 0 {
 				t.Errorf("%v: %v", err, problems)
@@ -207,9 +203,7 @@ func BenchmarkExporter_Text(b *testing.B) {
 	size := 0
 	for b.Loop() {
 		text, err := e.Text()
-		if err != nil {
-			b.Fatal(err)
-		}
+		testaid.NoError(b, err)
 		size = len(text)
 	}
 	b.ReportMetric(float64(size), "bytes/scrape")
@@ -221,9 +215,7 @@ func TestText_of(t *testing.T) {
 	for of, want := range map[metrics.Of]int{metrics.OfAll: 3, metrics.OfOwn: 1, metrics.OfNone: 0} {
 		st := cluster(3)
 		text, err := metrics.New(func() awa.ClusterStatus { return st }, time.Now, of).Text()
-		if err != nil {
-			t.Fatal(err)
-		}
+		testaid.NoError(t, err)
 		if n := bytes.Count(text, []byte("\nawa_node_online{")); n != want {
 			t.Errorf("%s: %d nodes\n%s", of, n, text)
 		}

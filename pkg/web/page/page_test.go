@@ -103,9 +103,7 @@ func TestRender(t *testing.T) {
 	for name, d := range pages() {
 		t.Run(name, func(t *testing.T) {
 			b, err := maker.Render(d)
-			if err != nil {
-				t.Fatal(err)
-			}
+			testaid.NoError(t, err)
 			head, rest, _ := strings.Cut(string(b), "<style>")
 			style, rest, _ := strings.Cut(rest, "</style>")
 			if !strings.Contains(style, "prefers-color-scheme") {
@@ -122,9 +120,7 @@ func TestRender_hostile(t *testing.T) {
 		d := hostile(n)
 		d.All = n < 50
 		b, err := page.New().Render(d)
-		if err != nil {
-			t.Fatal(err)
-		}
+		testaid.NoError(t, err)
 		for _, bad := range []string{"<script", "<img", "javascript:", "\x00"} {
 			if strings.Contains(string(b), bad) {
 				t.Errorf("the page holds %s", bad)
@@ -188,9 +184,7 @@ func BenchmarkRender(b *testing.B) {
 			b.ReportAllocs()
 			for b.Loop() {
 				page, err := maker.Render(d)
-				if err != nil {
-					b.Fatal(err)
-				}
+				testaid.NoError(b, err)
 				b.SetBytes(int64(len(page)))
 			}
 		})

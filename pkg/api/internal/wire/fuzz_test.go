@@ -11,6 +11,7 @@ import (
 	goccy "github.com/goccy/go-json"
 
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/awatest/testaid"
 )
 
 // FuzzChange reads a change as a sync brings it, and writes it again.
@@ -32,9 +33,7 @@ func FuzzChange(f *testing.F) {
 			return
 		}
 		b, err := Encode([]Change{c})
-		if err != nil {
-			t.Fatal(err)
-		}
+		testaid.NoError(t, err)
 		all := []Change{}
 		if err := json.Unmarshal(b, &all); err != nil || len(all) != 1 {
 			t.Fatalf("%s: %v", b, err)
@@ -62,14 +61,10 @@ func FuzzAnswers(f *testing.F) {
 				SeenBy: []string{"n3"}},
 		},
 	}))
-	if err != nil {
-		f.Fatal(err)
-	}
+	testaid.NoError(f, err)
 	probe, err := Encode(NewProbeAnswer([]awa.Opinion{{ID: 1, Verdict: awa.Online, RTT: 4099 * time.Microsecond},
 		{ID: 2, Verdict: awa.Offline, Stage: awa.StageReply, Error: "x"}}))
-	if err != nil {
-		f.Fatal(err)
-	}
+	testaid.NoError(f, err)
 	f.Add(status)
 	f.Add(probe)
 	f.Add([]byte(`{"nodes":[{"id":1,"rtt_ms":1e300,"skew_ms":-1e300,"since":"9999-12-31T23:59:59+23:59","port":"1",` +
