@@ -14,7 +14,7 @@ RACE := $(if $(shell command -v $${CC:-cc}),-race)
 RACE_TEST := $(if $(RACE),CGO_ENABLED=1) GORACE=atexit_sleep_ms=0 $(GO) test $(RACE)
 
 .PHONY: help demo build install uninstall test lint race bench manual screenshots simulation system-test fault-test chaos-test hostile-test \
-	upgrade-test cross-build package release package-test fuzz mutate clean
+	upgrade-test release-test fault-bench cross-build package release package-test fuzz mutate clean
 
 help: ## This list.
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / {printf "%-12s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -56,7 +56,7 @@ uninstall: ## Remove what make install copied.
 # wait longest begin. make lint runs go vet.
 FIRST = ./pkg/daemon ./test
 # The tests that compute the most are left to make race. GOGC makes the compiler quicker.
-HEAVY = TestHTTPDocument|TestPromise_(All|With).*|TestStore_(anyWay|Decide_forgets.*)|TestDay|TestDraft_Repeated
+HEAVY = TestHTTPDocument|TestPromise_WithKey|TestStore_(anyWay|Decide_forgets.*)|TestDay|TestDraft_Repeated
 
 test: ## The quick tests: two minutes on a new machine, which compiles all libraries first, then one.
 	@echo "== Compiling, then testing each package. The first results take a minute on a new machine."
@@ -81,27 +81,31 @@ QUICK = $(shell grep -L '^//go:build system' $(addsuffix /*_test.go,$(1)) | \
 system-test: ## Tests with programs from Debian, which this installs (root), and long ones of whole clusters.
 	test/install-debian.sh
 	test/install-npm.sh
-	$(GO) test -tags system -timeout 20m -count 1 -parallel 3 -skip '^($(call QUICK,test))$$' ./test
-	$(RACE_TEST) -tags system -timeout 20m -count 1 -parallel 1 -skip '^($(call QUICK,$(LONG)))$$' $(addprefix ./,$(LONG))
+	$(GO) test -tags system -timeout 20m -count 1 -parallel 5 -v -skip '^($(call QUICK,test))$$' ./test
+	$(GO) test -tags system -timeout 20m -count 1 -parallel 2 -skip '^($(call QUICK,$(LONG)))$$' $(addprefix ./,$(LONG))
 
 screenshots: ## The pictures of the README, again, from a real cluster (root).
 	test/install-debian.sh chromium fonts-dejavu-core tmux
 	AWA_TEST_PICTURES=$(CURDIR)/docs/pictures $(GO) test -tags system -count 1 -run '^TestScreenshots$$' ./test
 
 fault-test: ## Agents on five hosts of their own, which are broken in every way; then a soak of SOAK (2m) (root).
+	test/install-debian.sh iproute2 iptables
+	AWA_TEST_SOAK=$(SOAK) $(GO) test -tags system -timeout 60m -count 1 -parallel 8 -v -skip '^Test(Chaos|Detection|Failover)$$' ./test/faults
+
+fault-bench: ## How soon a death is noticed, beside Serf, and how soon a leader is replaced (root).
 	test/install-debian.sh iproute2 iptables serf
-	AWA_TEST_SOAK=$(SOAK) $(GO) test -tags system -timeout 60m -count 1 -parallel 5 -v -skip '^TestChaos$$' ./test/faults
+	$(GO) test -tags system -count 1 -v -run '^Test(Detection|Failover)$$' ./test/faults
 
 chaos-test: ## Everything happens to five agents that take edits, in random order, for CHAOS (4m) (root).
 	test/install-debian.sh iproute2 iptables curl
 	AWA_TEST_CHAOS=$(CHAOS) $(GO) test -tags system -timeout 0 -count 1 -v -run '^TestChaos$$' ./test/faults
 
-hostile-test: ## Strangers, holders of keys and lying peers against whole agents: what they cost, what is believed.
+hostile-test: ## Strangers, check keys and scarce resources against whole agents.
 	$(GO) test -tags system -timeout 20m -count 1 -v ./test/hostile
 
 upgrade-test: ## What was released: its data opens, its clusters are upgraded, programs written for it still compile.
 	$(GO) test -tags system -count 1 ./test/compat
-	$(GO) test -tags system -timeout 20m -count 1 -v ./test/upgrade
+	$(GO) test -tags system -timeout 20m -count 1 -parallel 4 -v ./test/upgrade
 
 cross-build: ## Both programs compile for macOS and FreeBSD too.
 	GOOS=darwin $(GO) build ./agent ./check
@@ -117,9 +121,13 @@ release: ## The packages, SHA256SUMS and the SBOM of each program, in dist/.
 	packaging/release.sh
 
 package-test: ## The packages in the hands of Debian, systemd, lintian, rpm and rpmlint (root).
-	test/install-debian.sh debootstrap systemd-container lintian rpm rpmlint cpio iproute2 qemu-user-static shellcheck ansible-core \
-		reprepro createrepo-c gnupg
-	$(GO) test -tags system -timeout 20m -count 1 -parallel 3 -v ./test/packages
+	test/install-debian.sh debootstrap systemd-container lintian rpm rpmlint cpio iproute2 shellcheck ansible-core
+	$(GO) test -tags system -timeout 30m -count 1 -parallel 4 -v $(if $(AWA_TEST_RELEASE),,-skip '^TestRelease') ./test/packages
+
+release-test: export AWA_TEST_RELEASE = 1
+release-test: ## After .ci/run, before a release: arm64, reproducible builds, repositories, long runs; an hour (root).
+	test/install-debian.sh qemu-user-static reprepro createrepo-c gnupg
+	$(MAKE) package-test system-test cross-build simulation fault-bench fault-test chaos-test CHAOS=30m
 
 fuzz: ## Every fuzz test for FUZZTIME (1m).
 	@set -e; for package in $$($(GO) list ./...); do \

@@ -129,7 +129,7 @@ var elsewhere = map[string]string{
 	"docs/when-servers-are-lost.md: Most voters are lost": "TestDebian_lost",
 	"docs/when-servers-are-lost.md: All servers are lost": "TestDebian_lost",
 	"docs/when-servers-are-lost.md: A server was cloned":  "TestDebian_lost",
-	"docs/RELEASE.md: A repository of your own":           "TestBuild_repositories",
+	"docs/RELEASE.md: A repository of your own":           "TestRelease_repositories",
 }
 
 // TestDocuments_commands types what the documents say at a live agent, one block after the other.

@@ -39,6 +39,9 @@ const telegrafHost = "monitor"
 func TestTelegraf(t *testing.T) {
 	t.Parallel()
 	for version, files := range telegrafs {
+		if strings.Contains(files[0], "before") && !testaid.Release() { // each version takes minutes to compile
+			continue
+		}
 		t.Run(version, func(t *testing.T) {
 			t.Parallel()
 			bin := buildTelegraf(t, version)
@@ -68,7 +71,7 @@ func buildTelegraf(t *testing.T, version string) string {
 	cmd := exec.CommandContext(t.Context(), "go", "install",
 		"-tags", "custom,inputs.exec,outputs.file,parsers.influx,parsers.nagios,serializers.influx",
 		"github.com/influxdata/telegraf/cmd/telegraf@"+version)
-	cmd.Env = append(os.Environ(), "GOBIN="+dir, "CGO_ENABLED=0", "GOFLAGS=")
+	cmd.Env = append(os.Environ(), "GOBIN="+dir, "CGO_ENABLED=0")
 	if out, err := cmd.CombinedOutput(); err != nil {
 		testaid.Skip(t, "Telegraf ", version, " can't be built: ", err, "\n", string(out))
 	}

@@ -11,9 +11,10 @@ import (
 
 // A set has the ids that it was made of, and takes few bytes for them.
 func TestIDSet(t *testing.T) {
+	random := rand.New(rand.NewPCG(1, 1))
 	half := make([]uint64, 0, 10_000)
 	for id := range uint64(10_000) {
-		if rand.IntN(2) == 0 {
+		if random.IntN(2) == 0 {
 			half = append(half, id+1)
 		}
 	}

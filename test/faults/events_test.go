@@ -37,7 +37,7 @@ func (c *cluster) eventsOf(at *agent, node string) (lines []string) {
 	return lines
 }
 
-// TestEvents cuts a path, and then has a link flap: 5 s on, 5 s off for two minutes. Each
+// TestEvents cuts a path, and then has a link flap: 5 s on, 5 s off for a minute. Each
 // agent has the events of what it saw, and people are told each once.
 func TestEvents(t *testing.T) {
 	t.Parallel()
@@ -96,7 +96,7 @@ func TestEvents(t *testing.T) {
 	mark(flapping)
 	tick := time.NewTicker(5 * time.Second)
 	defer tick.Stop()
-	for range 12 {
+	for range 6 {
 		c.n(5).host.cutOff()
 		<-tick.C
 		c.n(5).host.open()

@@ -42,14 +42,11 @@ func TestMain(m *testing.M) {
 func runTests(m *testing.M) int {
 	if os.Geteuid() == 0 {
 		held, err := lock()
-		if err == nil {
-			defer held.Close()
-			err = removeLeftovers()
-		}
 		if err != nil {
 			fmt.Fprintln(os.Stderr, err)
 			return 1
 		}
+		defer held.Close()
 		defer os.Remove(confDir) // fails when others have files there
 	}
 	return program.Main(m)

@@ -27,7 +27,7 @@ import (
 // found by the next one.
 const prefix = "awa-faults-"
 
-// lockFile is held by the one run that a machine can have at a time.
+// lockFile is shared by the runs on a machine.
 const lockFile = "/run/awa-faults.lock"
 
 // The network of the hosts is one for documentation (RFC 5737), and is known
@@ -65,7 +65,7 @@ func newNetwork(t *testing.T) *network {
 	if os.Geteuid() != 0 {
 		testaid.Skip(t, "network namespaces take root: run  sudo make fault-test")
 	}
-	n := &network{t: t, prefix: fmt.Sprintf("%s%d-", prefix, networks.Add(1))}
+	n := &network{t: t, prefix: fmt.Sprintf("%s%d-%d-", prefix, os.Getpid(), networks.Add(1))}
 	n.bridge = n.newHost("bridge", dnsAddr)
 	t.Cleanup(func() {
 		if err := remove(n.prefix); err != nil {
@@ -83,18 +83,16 @@ func newNetwork(t *testing.T) *network {
 	return n
 }
 
-// lock keeps out a second run, whose load would spoil the times of both, until the
-// file is closed.
+// lock marks this run as under way until the file is closed. If it is the only one, it first removes leftovers.
 func lock() (*os.File, error) {
 	f, err := os.OpenFile(lockFile, os.O_CREATE|os.O_RDWR|syscall.O_CLOEXEC, 0o600)
 	if err != nil {
 		return nil, err
 	}
-	if err := syscall.Flock(int(f.Fd()), syscall.LOCK_EX|syscall.LOCK_NB); err != nil {
-		f.Close()
-		return nil, fmt.Errorf("%s: %w: another run is under way on this machine", lockFile, err)
+	if syscall.Flock(int(f.Fd()), syscall.LOCK_EX|syscall.LOCK_NB) == nil {
+		err = removeLeftovers()
 	}
-	return f, nil
+	return f, errors.Join(err, syscall.Flock(int(f.Fd()), syscall.LOCK_SH))
 }
 
 func (n *network) newHost(name, addr string) *host {
@@ -268,8 +266,7 @@ func processes(ns string) (pids []int, err error) {
 	return pids, err
 }
 
-// removeLeftovers ends what a run that was killed left behind. The lock tells
-// that no run is under way that it could belong to.
+// removeLeftovers ends what a run that was killed left behind. No other run may be under way.
 func removeLeftovers() error {
 	left, err := namespaces(prefix)
 	if err != nil {

@@ -17,6 +17,7 @@ import (
 // TestOldList has a voter miss edits, and asks every agent ten times a second meanwhile. None says OK from the first
 // moment on in which a node is dead, whether its list has that node or not.
 func TestOldList(t *testing.T) {
+	t.Parallel()
 	rounds := 1
 	if text := os.Getenv(envRounds); text != "" {
 		var err error

@@ -9,6 +9,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"are-we-alive/pkg/awatest/testaid"
 )
 
 // row is one line of the truth table.
@@ -55,7 +57,10 @@ type node struct {
 
 // TestTable breaks five healthy hosts in one way after the other, and mends
 // them again.
-func TestTable(t *testing.T) { playAll(t, "The truth table", rows()) }
+func TestTable(t *testing.T) {
+	t.Parallel()
+	playAll(t, "The truth table", rows())
+}
 
 // playAll plays the rows on hosts of their own.
 func playAll(t *testing.T, title string, rows []row) {
@@ -151,7 +156,7 @@ func (c *cluster) until(e expect, since time.Time, within time.Duration) (time.D
 	}
 	for right := 0; ; {
 		got := c.askWith(e.args, asked...)
-		late := time.Since(since) > within
+		late := time.Since(since) > testaid.Stretch(within)
 		err := e.check(got, asked[0].name)
 		if right++; err == nil && right < e.times {
 			continue
@@ -185,7 +190,7 @@ func (e expect) check(got answer, first string) error {
 		return fmt.Errorf("isolated is %v: %s", got.Isolated, got.Text)
 	case len(got.Nodes) != cmp.Or(e.count, 5):
 		return fmt.Errorf("it names %d nodes: %s", len(got.Nodes), got.Text)
-	case e.quick && got.took > slack:
+	case e.quick && got.took > testaid.Stretch(slack):
 		return fmt.Errorf("it took %v: %s", got.took, got.Text)
 	}
 	for _, part := range e.also {

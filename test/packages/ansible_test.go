@@ -76,7 +76,7 @@ func (f *fleet) try(args ...string) (string, error) {
 func TestAnsible(t *testing.T) {
 	t.Parallel()
 	f := newFleet(t)
-	old := file(t, theStage.first, kinds[0])
+	old := file(t, theStage.first, debs[0])
 	f.play("-e", "package="+old)
 	for _, m := range f.machines {
 		m.awaitOK(3)
@@ -120,7 +120,7 @@ func TestAnsible(t *testing.T) {
 		t.Error("the new key lies about")
 	}
 
-	f.play("-e", "package="+file(t, theStage.newer, kinds[0]))
+	f.play("-e", "package="+file(t, theStage.newer, debs[0]))
 	for _, m := range f.machines {
 		if got := strings.TrimSpace(m.must("dpkg-query", "-W", "-f", "${Version}", "are-we-alive")); got != newVersion+"-1" {
 			t.Errorf("%s has the version %s", m.name, got)

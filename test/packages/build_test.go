@@ -13,6 +13,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"syscall"
@@ -21,10 +22,22 @@ import (
 	"are-we-alive/pkg/awatest/testaid"
 )
 
-// kinds are the ends of the packages' names: what `make package` makes.
-var kinds = []string{"_amd64.deb", "_arm64.deb", ".x86_64.rpm", ".aarch64.rpm"}
+// debs and rpms are the ends of the packages' names, amd64 first.
+var (
+	debs  = architectures("_amd64.deb", "_arm64.deb")
+	rpms  = architectures(".x86_64.rpm", ".aarch64.rpm")
+	kinds = slices.Concat(debs, rpms)
+)
 
-func TestBuild_reproducible(t *testing.T) {
+// architectures omits arm64 except for a release: it compiles everything again.
+func architectures(amd64, arm64 string) []string {
+	if testaid.Release() {
+		return []string{amd64, arm64}
+	}
+	return []string{amd64}
+}
+
+func TestRelease_reproducible(t *testing.T) {
 	for _, kind := range append([]string{"awa-agent-*.cdx.json", "check_awa-*.cdx.json", "SHA256SUMS"}, kinds...) {
 		one, another := file(t, theStage.first, kind), file(t, theStage.again, kind)
 		a, err := os.ReadFile(one)
@@ -37,9 +50,9 @@ func TestBuild_reproducible(t *testing.T) {
 	}
 }
 
-// TestBuild_release has the sums be those of all files, and the SBOMs hold the libraries that
+// TestRelease_files has the sums be those of all files, and the SBOMs hold the libraries that
 // go version finds in the packaged programs.
-func TestBuild_release(t *testing.T) {
+func TestRelease_files(t *testing.T) {
 	dist := theStage.first
 	must(t, "sh", "-c", `cd "$0" && sha256sum --check --strict --quiet SHA256SUMS`, dist)
 	files, err := os.ReadDir(dist)
@@ -48,7 +61,7 @@ func TestBuild_release(t *testing.T) {
 	if err != nil || bytes.Count(sums, []byte("\n")) != len(files)-1 || len(files) != len(kinds)+3 {
 		t.Errorf("%d files, and the sums are\n%s(%v)", len(files), sums, err)
 	}
-	dir := unpack(t, file(t, dist, kinds[0]))
+	dir := unpack(t, file(t, dist, debs[0]))
 	for _, program := range []string{"awa-agent", "check_awa"} {
 		var sbom struct {
 			BomFormat  string
@@ -79,8 +92,8 @@ func TestBuild_release(t *testing.T) {
 // A build of a commit comes before its release and after the release before,
 // for both kinds of packages.
 func TestBuild_version(t *testing.T) {
-	version := strings.TrimSpace(must(t, "dpkg-deb", "-f", file(t, theStage.first, kinds[0]), "Version"))
-	rpm := strings.TrimSpace(must(t, "rpm", "-qp", "--qf", "%{VERSION}-%{RELEASE}", file(t, theStage.first, kinds[2])))
+	version := strings.TrimSpace(must(t, "dpkg-deb", "-f", file(t, theStage.first, debs[0]), "Version"))
+	rpm := strings.TrimSpace(must(t, "rpm", "-qp", "--qf", "%{VERSION}-%{RELEASE}", file(t, theStage.first, rpms[0])))
 	if version != rpm {
 		t.Errorf("the .deb is %s, the .rpm %s", version, rpm)
 	}
@@ -197,7 +210,7 @@ func TestBuild_scripts(t *testing.T) {
 
 func TestBuild_lintian(t *testing.T) {
 	t.Parallel()
-	for _, kind := range kinds[:2] {
+	for _, kind := range debs {
 		out, err := command("", "lintian", "--allow-root", "--fail-on", "error,warning", "--tag-display-limit", "0",
 			file(t, theStage.first, kind))
 		if err != nil || strings.TrimSpace(out) != "" {
@@ -213,7 +226,7 @@ func TestBuild_rpmlint(t *testing.T) {
 	cpio := "#!/bin/sh\nexec " + testaid.Tool(t, "cpio") + " --no-absolute-filenames \"$@\"\n"
 	testaid.NoError(t, testaid.WriteProgram(filepath.Join(bin, "cpio"), []byte(cpio), 0o755))
 	t.Setenv("PATH", bin+":"+os.Getenv("PATH"))
-	for _, kind := range kinds[2:] {
+	for _, kind := range rpms {
 		out, err := command("", "rpmlint", "-c", "../../packaging/rpmlint/are-we-alive.toml", file(t, theStage.first, kind))
 		if err != nil || !strings.Contains(out, " 0 errors, 0 warnings,") || !strings.Contains(out, "1 packages") {
 			t.Errorf("%v\n%s", err, out)
@@ -225,7 +238,7 @@ func TestBuild_rpmlint(t *testing.T) {
 const mostExposure = 1.3
 
 func TestBuild_unit(t *testing.T) {
-	root := unpack(t, file(t, theStage.first, kinds[0]))
+	root := unpack(t, file(t, theStage.first, debs[0]))
 	unit := filepath.Join(root, "lib/systemd/system/awa-agent.service")
 	out := must(t, "systemd-analyze", "security", "--offline=yes", "--no-pager", unit)
 	found := regexp.MustCompile(`Overall exposure level for awa-agent.service: ([0-9.]+)`).FindStringSubmatch(out)

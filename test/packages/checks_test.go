@@ -21,7 +21,7 @@ func TestDebian_checks(t *testing.T) {
 	var all []*machine
 	for _, name := range []string{"sick1", "sick2", "sick3"} {
 		m := bootTree(t, name, treeWith(t, name, "monitoring-plugins-basic", "openssh-server"), nil)
-		m.install(file(t, theStage.first, kinds[0]))
+		m.install(file(t, theStage.first, debs[0]))
 		m.sh("mount -t tmpfs -o size=10m,mode=755 data /srv; systemctl start ssh")
 		all = append(all, m)
 	}

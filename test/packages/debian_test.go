@@ -98,7 +98,7 @@ func wantText(t *testing.T, what, text string, want ...string) {
 
 // installed: the service is there, waits, and everything says for what.
 func installed(t *testing.T, m *machine) {
-	wantText(t, "apt", m.install(file(t, theStage.first, kinds[0])), "awa-agent init ", "awa-agent join HOST TOKEN ")
+	wantText(t, "apt", m.install(file(t, theStage.first, debs[0])), "awa-agent init ", "awa-agent join HOST TOKEN ")
 	const waits = "ConditionPathExists=/etc/are-we-alive/cluster_info.json was not met"
 	wantText(t, "systemctl status", m.status(), "inactive (dead)", "enabled", waits, "man:awa-agent(8)")
 	wantText(t, "doctor", m.run("awa-agent", "doctor").out, "✗ This server is not set up yet", "  awa-agent init\n")
@@ -301,7 +301,7 @@ func upgraded(t *testing.T, m *machine) {
 			"/var/lib/are-we-alive; awa-agent node list; awa-agent changes")
 	}
 	before, pid := kept(), m.property("MainPID")
-	m.install(file(t, theStage.newer, kinds[0]))
+	m.install(file(t, theStage.newer, debs[0]))
 	m.awaitRestart(pid)
 	m.awaitOK(1)
 	if after := kept(); after != before {
@@ -323,7 +323,7 @@ func upgradedStopped(t *testing.T, m *machine) {
 		"stop awa-agent":          "inactive enabled",
 	} {
 		m.sh("systemctl " + before)
-		m.install(file(t, theStage.newer, kinds[0])) // scripts and all, as for a newer one
+		m.install(file(t, theStage.newer, debs[0])) // scripts and all, as for a newer one
 		if state := m.property("ActiveState") + " " + m.property("UnitFileState"); state != want {
 			t.Errorf("after systemctl %s and an upgrade, the agent is %s, want %s", before, state, want)
 		}
@@ -347,7 +347,7 @@ func upgradedFolder(t *testing.T, m *machine) {
 		if c.override != "" {
 			m.sh("dpkg-statoverride --add " + c.override + " " + folder)
 		}
-		m.install(file(t, theStage.newer, kinds[0]))
+		m.install(file(t, theStage.newer, debs[0]))
 		if got := strings.TrimSpace(m.sh("stat -c '%U:%G %a' " + folder)); got != c.want {
 			t.Errorf("%s, with the override %q, is %s after an upgrade, want %s", c.before, c.override, got, c.want)
 		}
@@ -376,7 +376,7 @@ func removed(t *testing.T, m *machine) {
 			t.Errorf("after remove, that %s is there is not %v", name, want)
 		}
 	}
-	m.install(file(t, theStage.newer, kinds[0]))
+	m.install(file(t, theStage.newer, debs[0]))
 	m.awaitOK(1)
 }
 

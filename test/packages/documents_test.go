@@ -46,7 +46,7 @@ func setUpBlocks(t *testing.T) (first, other string) {
 func newServer(t *testing.T, name string, n int, beside *machine) *machine {
 	t.Helper()
 	m := boot(t, name, beside)
-	m.bring(file(t, theStage.first, kinds[0]))
+	m.bring(file(t, theStage.first, debs[0]))
 	m.write("/etc/are-we-alive/cluster_info.json", fmt.Sprintf(`{"listen": "127.0.0.1%d"}`, n))
 	return m
 }

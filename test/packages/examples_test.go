@@ -40,7 +40,7 @@ func TestDebian_examples(t *testing.T) {
 	t.Parallel()
 	m := bootTree(t, "monitor", treeWith(t, "monitoring", "nagios4-core", "icinga2", "nagios-nrpe-server", "nagios-nrpe-plugin",
 		"prometheus"), nil)
-	m.install(file(t, theStage.first, kinds[0]))
+	m.install(file(t, theStage.first, debs[0]))
 	m.write("/etc/are-we-alive/cluster_info.json", `{"my_name": "web1", "my_host": "web1", "web": ":25484"}`)
 	m.must("awa-agent", "init")
 	m.awaitOK(1)

@@ -36,7 +36,7 @@ type stage struct {
 	dir   string
 	tree  string // a minimal Debian
 	first string // the folders of packages: as the source stands,
-	again string // the same, built elsewhere by somebody with other habits,
+	again string // the same, built elsewhere by somebody with other habits (for a release only),
 	newer string // and with newVersion
 }
 
@@ -91,11 +91,13 @@ func prepare(dir string) (stage, error) {
 	group.Go(func() error { return bootstrap(s.tree) })
 	group.Go(func() error {
 		var err error
-		if s.first, err = build("release", filepath.Join(dir, "here"), "022"); err != nil {
-			return err
+		if !testaid.Release() {
+			s.first, err = build("package", filepath.Join(dir, "here"), "022", "PACKAGE_ARCHS=amd64")
+		} else if s.first, err = build("release", filepath.Join(dir, "here"), "022"); err == nil {
+			s.again, err = build("release", filepath.Join(dir, "in", "another", "folder"), "077", "TZ=Pacific/Auckland",
+				"LC_ALL=C.UTF-8")
 		}
-		if s.again, err = build("release", filepath.Join(dir, "in", "another", "folder"), "077", "TZ=Pacific/Auckland",
-			"LC_ALL=C.UTF-8"); err != nil {
+		if err != nil {
 			return err
 		}
 		built, err := build("package", filepath.Join(dir, "third"), "022", "PACKAGE_VERSION="+newVersion, "PACKAGE_ARCHS=amd64")

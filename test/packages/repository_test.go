@@ -11,9 +11,9 @@ import (
 	"are-we-alive/pkg/awatest/testaid"
 )
 
-// TestBuild_repositories makes the repositories of docs/RELEASE.md out of the packages, signs them,
+// TestRelease_repositories makes the repositories of docs/RELEASE.md out of the packages, signs them,
 // and has apt and rpm look at what they made.
-func TestBuild_repositories(t *testing.T) {
+func TestRelease_repositories(t *testing.T) {
 	dir := t.TempDir()
 	t.Setenv("GNUPGHOME", filepath.Join(dir, "gnupg"))
 	t.Setenv("HOME", dir)

@@ -24,7 +24,7 @@ func TestRPM_life(t *testing.T) {
 	}
 	in := func(line string) string { t.Helper(); return must(t, "chroot", root, "sh", "-c", line) }
 
-	wantText(t, "rpm -i", rpm("-i", "--nodeps", file(t, theStage.first, kinds[2])), "awa-agent is installed and waits "+
+	wantText(t, "rpm -i", rpm("-i", "--nodeps", file(t, theStage.first, rpms[0])), "awa-agent is installed and waits "+
 		"to be set up")
 	wantText(t, "the plugin", in("readlink -f /usr/bin/check_awa"), "/usr/lib64/nagios/plugins/check_awa\n")
 	wantText(t, "awa-agent", in("awa-agent --version"), "awa-agent ")
@@ -37,7 +37,7 @@ func TestRPM_life(t *testing.T) {
 	in(`echo '{"first": true}' >/etc/are-we-alive/cluster_info.json; echo '# mine' ` +
 		`>>/etc/are-we-alive/cluster_info.json.example; mkdir -p /var/lib/are-we-alive; echo data ` +
 		`>/var/lib/are-we-alive/awa.db; chgrp _awa-agent /etc/are-we-alive; chmod 750 /etc/are-we-alive`)
-	rpm("-U", "--nodeps", file(t, theStage.newer, kinds[2]))
+	rpm("-U", "--nodeps", file(t, theStage.newer, rpms[0]))
 	if v := rpm("-q", "--qf", "%{VERSION}", "are-we-alive"); v != newVersion {
 		t.Errorf("after the upgrade it is version %s", v)
 	}
@@ -70,7 +70,7 @@ func TestRPM_service(t *testing.T) {
 	dnf := func(what string) string { t.Helper(); return m.sh("dnf --releasever=1 -y " + what + " 2>&1") }
 	dnf("install " + m.bring(shellRPM(t)))
 
-	wantText(t, "dnf", dnf("install "+m.bring(file(t, theStage.first, kinds[2]))), "awa-agent is installed and waits "+
+	wantText(t, "dnf", dnf("install "+m.bring(file(t, theStage.first, rpms[0]))), "awa-agent is installed and waits "+
 		"to be set up")
 	wantText(t, "systemctl status", m.status(), "inactive (dead)")
 	m.must("awa-agent", "init")
@@ -78,7 +78,7 @@ func TestRPM_service(t *testing.T) {
 	m.must("awa-agent", "node", "set", "web1", "--label", "rack=7")
 	list, pid := m.must("awa-agent", "node", "list"), m.property("MainPID")
 
-	newer := m.bring(file(t, theStage.newer, kinds[2]))
+	newer := m.bring(file(t, theStage.newer, rpms[0]))
 	dnf("install " + newer)
 	m.awaitRestart(pid)
 	m.awaitOK(1)
@@ -120,7 +120,7 @@ func TestRPM_scripts(t *testing.T) {
 	sysusers, err := os.ReadFile("../../packaging/systemd/awa-agent.sysusers")
 	testaid.NoError(t, err)
 	_, user, _ := strings.Cut(string(sysusers), "\n") // below the comment
-	for _, kind := range kinds[2:] {
+	for _, kind := range rpms {
 		out := must(t, "rpm", "-qp", "--scripts", file(t, theStage.first, kind))
 		wantText(t, "rpm -qp --scripts", out, "preinstall scriptlet (using /bin/sh)", "postinstall scriptlet",
 			"preuninstall scriptlet", "postuninstall scriptlet", strings.TrimSpace(user), "try-restart awa-agent.service")

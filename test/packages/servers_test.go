@@ -70,7 +70,7 @@ func TestDebian_handlers(t *testing.T) {
 	alone := []byte("ARGS=--cluster.listen-address=\n") // it looks for others on the network, which the machine doesn't have
 	testaid.NoError(t, os.WriteFile(filepath.Join(tree, "etc/default/prometheus-alertmanager"), alone, 0o644))
 	m := bootTree(t, "web1", tree, nil)
-	m.install(file(t, theStage.first, kinds[0]))
+	m.install(file(t, theStage.first, debs[0]))
 	m.write("/etc/icinga2/conf.d/told.conf", `object ApiUser "awa" {
   password = "secret"
   permissions = [ "actions/process-check-result", "objects/query/Host" ]
@@ -248,7 +248,7 @@ func upgradedLeader(t *testing.T, servers []*machine) {
 	i := slices.IndexFunc(servers, func(m *machine) bool { return m.name == found[1] })
 	leader, other := servers[i], servers[(i+1)%len(servers)]
 	pid := leader.property("MainPID")
-	leader.install(file(t, theStage.newer, kinds[0]))
+	leader.install(file(t, theStage.newer, debs[0]))
 	other.must("awa-agent", "node", "set", other.name, "--label", "rack=7", "--agent", other.name)
 	leader.awaitRestart(pid)
 	leader.awaitJournal("the leadership was handed over")

@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"runtime"
 	"strings"
+	"sync"
 	"testing"
 
 	"are-we-alive/pkg/awatest/testaid"
@@ -39,7 +40,12 @@ func released(t testing.TB, commit string) (agent, check string) {
 	return filepath.Join(dir, "awa-agent"), filepath.Join(dir, "check_awa")
 }
 
+// building keeps parallel tests from building the same programs.
+var building sync.Mutex
+
 func buildReleased(commit string) (dir string, err error) {
+	building.Lock()
+	defer building.Unlock()
 	cache, err := os.UserCacheDir()
 	if err != nil {
 		return "", err
@@ -60,7 +66,7 @@ func buildReleased(commit string) (dir string, err error) {
 	if err := build(commit, work); err != nil {
 		return "", err
 	}
-	// Several tests may build at once: the first one's programs stay.
+	// Several runs may build at once: the first one's programs stay.
 	if err := os.Rename(filepath.Join(work, "bin"), dir); err != nil {
 		if _, missing := os.Stat(dir); missing != nil {
 			return "", err
