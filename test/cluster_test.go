@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"are-we-alive/pkg/awatest/testaid"
+	"are-we-alive/test/program"
 )
 
 // cluster is some agents that share a list.
@@ -157,4 +158,15 @@ func difference(a, b []byte) string {
 	}
 	show := func(b []byte) string { return fmt.Sprintf("%.300s", b[min(max(0, n-50), len(b)):]) }
 	return fmt.Sprintf("…%s\n…%s", show(a), show(b))
+}
+
+// agent is an awa-agent process that the tests ask over plain HTTP.
+type agent struct {
+	*program.Agent
+	t *testing.T
+}
+
+func newAgent(t *testing.T, name string, args ...string) *agent {
+	t.Helper()
+	return &agent{program.NewAgent(t, name, args...), t}
 }

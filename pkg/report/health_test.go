@@ -143,3 +143,82 @@ func TestEvaluate_skew(t *testing.T) {
 		}
 	}
 }
+
+// Nodes for which no time was left are never OK, and never hide what is known.
+func TestEvaluate_unjudged(t *testing.T) {
+	for name, test := range map[string]struct {
+		dead, unjudged []int
+		state          report.State
+		text           string
+	}{
+		"none known to be dead": {nil, []int{3, 4}, report.Unknown, "n4, n5 not asked in time (3 of 5 online)"},
+		"one dead": {[]int{1}, []int{3, 4}, report.Critical, "n2 offline: no answer. n4, n5 not asked in time " +
+			"(2 of 5 online)"},
+		"one alone": {nil, []int{4}, report.Unknown, "n5 not asked in time (4 of 5 online)"},
+		"all":       {nil, []int{0, 1, 2, 3, 4}, report.Unknown, "n1-n5 not asked in time (0 of 5 online)"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			st := cluster(5)
+			st.Voters = nil
+			for _, i := range test.dead {
+				silent(st, i)
+			}
+			for _, i := range test.unjudged {
+				st.Nodes[i] = awa.NodeStatus{Node: st.Nodes[i].Node, Verdict: awa.Unjudged, Error: "no time was left for it"}
+			}
+			r := report.Evaluate(st, report.Selection{}, rules(t, "", "0"), now)
+			if r.State != test.state || r.Text() != test.text {
+				t.Errorf("%v: %s\nwant %v: %s", r.State, r.Text(), test.state, test.text)
+			}
+			if r.Counts.Unjudged != len(test.unjudged) {
+				t.Errorf("%+v", r.Counts)
+			}
+			var b strings.Builder
+			if err := report.Table(&b, r, report.Options{}); err != nil || !strings.Contains(b.String(), "Not asked") {
+				t.Errorf("%v\n%s", err, &b)
+			}
+		})
+	}
+}
+
+// An agent that did not come back from its restart, at an upgrade say, was not stopped by intention, and
+// neither was one whose machine did not come back from its reboot.
+func TestEvaluate_restartedInVain(t *testing.T) {
+	var s report.Settings
+	s.Set("stopped-state", "ok")
+	rules, all, err := s.Parse()
+	testaid.NoError(t, err)
+	now := time.Now()
+	for _, test := range []struct {
+		reason awa.StopReason
+		ago    time.Duration
+		want   report.State
+	}{
+		{awa.StopRestart, 5 * time.Second, report.OK}, {awa.StopRestart, awa.RestartGrace, report.Critical},
+		{awa.StopReboot, 14 * time.Minute, report.OK}, {awa.StopReboot, awa.RebootGrace, report.Critical},
+		{awa.StopShutdown, 24 * time.Hour, report.OK}, {awa.StopService, 24 * time.Hour, report.OK},
+	} {
+		st := awa.ClusterStatus{Agent: "n1", Nodes: []awa.NodeStatus{
+			{Node: awa.Node{ID: 1, Name: "n1"}, Verdict: awa.Online},
+			{Node: awa.Node{ID: 2, Name: "n2"}, Verdict: awa.Offline,
+				Goodbye: &awa.Goodbye{At: now.Add(-test.ago), Reason: test.reason}},
+		}}
+		if r := report.Evaluate(st, all, rules, now); r.State != test.want {
+			t.Errorf("%v after its goodbye, %s: %s", test.ago, test.reason, r.Headline())
+		}
+	}
+}
+
+// When a goodbye was heard stands there by the clock of the agent asked, from which that of the monitoring host
+// may differ.
+func TestEvaluate_restartByOtherClock(t *testing.T) {
+	rules, all, err := settingsOf(t, "stopped-state", "ok").Parse()
+	testaid.NoError(t, err)
+	st := cluster(2)
+	kill(st, 1, awa.StageConnect, "connection refused")
+	st.Nodes[1].Goodbye, st.Voters = &awa.Goodbye{At: st.SweptAt.Add(-5 * time.Second), Reason: awa.StopRestart}, nil
+	r := report.Evaluate(st, all, rules, st.SweptAt.Add(time.Minute))
+	if r.State != report.OK || len(r.Advice()) != 1 || r.Advice()[0].Text != "wait: the agent is starting again" {
+		t.Errorf("%s, %v", r.Headline(), r.Advice())
+	}
+}
