@@ -148,11 +148,11 @@ func callOne(ctx context.Context, c *api.Client, role awa.Role, addr string, do 
 	var unsent unsentError
 	switch isUnsent := errors.As(err, &unsent); {
 	case err != nil && ctx.Err() != nil && isUnsent:
-		return errors.New("interrupted before an edit was sent: nothing was changed")
+		return errors.New("interrupted before the change was sent: nothing was changed")
 	case err != nil && ctx.Err() != nil && role == awa.RoleCheck:
 		return errors.New("interrupted before the agent answered")
 	case err != nil && ctx.Err() != nil:
-		return errors.New("interrupted before the agent answered: whether an edit was made is not known")
+		return errors.New("interrupted before the agent answered: the change may have been made")
 	case errors.As(err, &ping):
 		return unreachedError{addr, err, isUnsent}
 	}

@@ -56,7 +56,7 @@ func (c *backupCmd) Run(ctx context.Context, std streams) error {
 		}
 		more, err := c.page(ctx, at)
 		if err == nil && (more.Cluster != of.Cluster || more.History != of.History) {
-			err = fmt.Errorf("the agent's list became another one in the middle of it (history %s, before %s): try again",
+			err = fmt.Errorf("the node list was replaced during the backup (now %s, before %s): try again",
 				more.History, of.History)
 		}
 		page = more.Changes

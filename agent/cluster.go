@@ -17,7 +17,7 @@ type clusterCmd struct {
 // clusterNameCmd is awa-agent cluster name.
 type clusterNameCmd struct {
 	target
-	NewName string `arg:"" optional:"" name:"name" help:"New name, which stands in all outputs from then on."`
+	NewName string `arg:"" optional:"" name:"name" help:"New name, shown in all outputs."`
 }
 
 // Run shows or changes the name.

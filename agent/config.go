@@ -150,7 +150,7 @@ func readConfig(named string) (path string, fields map[string]json.RawMessage, e
 			continue
 		}
 		if errors.Is(err, fs.ErrPermission) {
-			err = fmt.Errorf("%w, or the agent alone if it holds passwords (chgrp %s, chmod 640)", err, serviceUser)
+			err = fmt.Errorf("%w, or only the agent if it has passwords (chgrp %s, chmod 640)", err, serviceUser)
 		}
 		return path, fields, err
 	}

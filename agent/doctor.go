@@ -37,7 +37,7 @@ import (
 
 // doctorCmd is awa-agent doctor.
 type doctorCmd struct {
-	Config string `placeholder:"FILE" help:"Look only at this configuration, before an agent uses it."`
+	Config string `placeholder:"FILE" help:"Check only this configuration, before an agent uses it."`
 	Notify bool   `help:"Send a test message through the on_event script and the URLs of notify, and show what came back."`
 
 	targets []notify.Target   // to be sent a test message
@@ -46,9 +46,9 @@ type doctorCmd struct {
 
 // Help is shown below the flags' head.
 func (c *doctorCmd) Help() string {
-	return "It looks at the configuration, the key, the disk, the agent and its port, the clocks, and at all other agents, " +
-		"which it asks whether they reach this one. It takes at most 5 s, changes nothing, and runs with the agent or " +
-		"without it. Root sees the most. The exit code is 1 when something is wrong."
+	return "Checks the configuration, key, disk, agent, port and clock, and whether the other agents reach this " +
+		"server. It takes at most 5 s, changes nothing, and also works while the agent is stopped. Run it as root to " +
+		"see everything. The exit code is 1 if there is a fault."
 }
 
 // Run looks at everything and prints what was found.
@@ -157,7 +157,7 @@ func notSetUp() []doctor.Finding {
 		Remedy: "Write it again", Commands: []string{"awa-agent init"}}
 	if !exists(filepath.Join(awa.DataDir, "awa.db")) {
 		f.Text = "This server is not set up yet"
-		f.Remedy = "Use init on the first server of a cluster, and on every other one the line that init has printed"
+		f.Remedy = "On the first server, run init. On all others, run the line that init prints"
 		f.Commands = append(f.Commands, "awa-agent join HOST TOKEN")
 	}
 	return []doctor.Finding{f}

@@ -138,6 +138,6 @@ func unknownOutcome(addr string, lost error) error {
 	if errors.Is(lost, awa.ErrUnknownOutcome) { // its sentence is for whoever has chosen the key of the edit
 		why = fmt.Sprintf("the agent at %s did not learn in time whether a majority of the voters has it", addr)
 	}
-	return awa.Faultf(awa.ErrUnknownOutcome, "it is not known whether the edit was made: %s. See awa-agent node list, and "+
-		"repeat the command if the edit is not there", why)
+	return awa.Faultf(awa.ErrUnknownOutcome, "the change may have been made: %s. Repeat the command if awa-agent "+
+		"node list doesn't show it", why)
 }

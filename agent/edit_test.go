@@ -43,8 +43,8 @@ func answers(t *testing.T, edits *atomic.Int64, all ...string) (addr string) {
 func TestEdit_outcome(t *testing.T) {
 	const (
 		made    = `{"id":6,"node":{"id":1,"name":"n1","host":"h","port":"2","changed":6}}`
-		unknown = "it is not known whether the edit was made: the agent at ADDR "
-		after   = ". See awa-agent node list, and repeat the command if the edit is not there\n"
+		unknown = "the change may have been made: the agent at ADDR "
+		after   = ". Repeat the command if awa-agent node list doesn't show it\n"
 		lost    = unknown + "gave no definite answer (reply: the connection was closed without an answer)" + after
 	)
 	for name, c := range map[string]struct {
@@ -72,9 +72,9 @@ func TestEdit_outcome(t *testing.T) {
 		"unknown, then made": {[]string{string(awa.ErrUnknownOutcome), made}, 2, 0, ""},
 		"an empty object": {answers: []string{`{}`}, tries: 1, code: 1, errs: unknown + "gave no definite " +
 			"answer (reply: something answers there that is not an awa-agent"},
-		"no change": {[]string{strings.Replace(made, `"id":6`, `"id":0`, 1)}, 1, 1, "it is not known"},
+		"no change": {[]string{strings.Replace(made, `"id":6`, `"id":0`, 1)}, 1, 1, "the change may have been made"},
 		"a name that is none": {answers: []string{strings.Replace(made, `n1`, `\u001b]0;x\u0007`, 1)}, tries: 1, code: 1,
-			errs: "it is not known"},
+			errs: "the change may have been made"},
 		"changed by somebody else, then ok": {[]string{string(awa.ErrConflict), string(awa.ErrConflict), made}, 3, 0, ""},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -114,7 +114,7 @@ func TestEdit_gone(t *testing.T) {
 	addr = strings.TrimPrefix(s.URL, "http://")
 	errs := &bytes.Buffer{}
 	code := run(t.Context(), []string{"node", "add", "n2", "h", "--key-file=", "--agent", addr}, nil, errs, errs)
-	if text := errs.String(); code != 1 || !strings.Contains(text, "it is not known whether the edit was made") ||
+	if text := errs.String(); code != 1 || !strings.Contains(text, "the change may have been made") ||
 		strings.Contains(text, "is it running") {
 		t.Errorf("%d %s", code, text)
 	}
@@ -212,7 +212,7 @@ func TestEdit_otherNode(t *testing.T) {
 			out := &bytes.Buffer{}
 			code := run(t.Context(), append(strings.Fields(args), "--key-file=", "--agent", strings.TrimPrefix(s.URL, "http://")),
 				nil, out, out)
-			if code != 1 || edits.Load() != 1 || !strings.HasPrefix(out.String(), "awa-agent: somebody has just changed n1, ") {
+			if code != 1 || edits.Load() != 1 || !strings.HasPrefix(out.String(), "awa-agent: n1 was just changed") {
 				t.Errorf("%d edits, exit code %d with %s", edits.Load(), code, out)
 			}
 		})
@@ -230,7 +230,7 @@ func TestEdit_interrupted(t *testing.T) {
 	errs := &bytes.Buffer{}
 	code := run(ctx, []string{"node", "remove", "n1", "--key-file=", "--agent", strings.TrimPrefix(s.URL, "http://")},
 		nil, errs, errs)
-	if want := "awa-agent: interrupted before an edit was sent: nothing was changed\n"; code != 1 ||
+	if want := "awa-agent: interrupted before the change was sent: nothing was changed\n"; code != 1 ||
 		errs.String() != want {
 		t.Errorf("%d %s", code, errs)
 	}

@@ -60,8 +60,7 @@ func parseSince(s string, now time.Time) (time.Time, error) {
 	if d, err := time.ParseDuration(s); err == nil && d >= 0 {
 		return now.Add(-d), nil
 	}
-	return time.Time{}, fmt.Errorf("--since: %q is not a time: use how long ago, such as 24h or 7d, a day such as "+
-		"2026-11-25, or a time such as 2026-11-25T18:00:00Z", s)
+	return time.Time{}, fmt.Errorf("--since: %q is not a time: use 24h, 7d, 2026-11-25 or 2026-11-25T18:00:00Z", s)
 }
 
 // wholeDays reads a number of days such as 7d.

@@ -29,7 +29,7 @@ func TestParseSince(t *testing.T) {
 		}
 	}
 	for _, bad := range []string{"yesterday", "-24h", "24", "d", "-7d", "7.5d", "2026-13-01", "99999999d"} {
-		if at, err := parseSince(bad, now); err == nil || !strings.Contains(err.Error(), "is not a time: use how long ago") {
+		if at, err := parseSince(bad, now); err == nil || !strings.Contains(err.Error(), "is not a time: use 24h") {
 			t.Errorf("%q is %v, %v", bad, at, err)
 		}
 	}

@@ -13,7 +13,7 @@ import (
 
 // errNoName says that this machine has no name yet, under which others could know it. Cloud images and machines that
 // get their names by DHCP may boot as localhost.
-var errNoName = errors.New("this machine has no host name yet")
+var errNoName = errors.New("this server has no host name yet")
 
 // isName reports whether a machine's name is its own.
 func isName(host string) bool {

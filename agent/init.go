@@ -18,9 +18,9 @@ type initCmd struct {
 
 // Help is shown below the flags' head.
 func (c *initCmd) Help() string {
-	return "Run it as root on the first server, once the package is installed. It makes the cluster key, writes the " +
-		"configuration, starts the service, and prints the line that every other server joins with. Whatever is there " +
-		"already stays. The line holds the cluster key: whoever reads it may do everything."
+	return "Run this as root on the first server. It creates the cluster key and the configuration, starts the " +
+		"service, and prints the command for the other servers. Existing files are kept. That command contains the " +
+		"cluster key, so keep it secret."
 }
 
 // Run sets up the first server.
@@ -53,7 +53,7 @@ func (c *initCmd) run(ctx context.Context, std streams, s *setup) error {
 		start = append(start, setting{"first", true})
 		_, isFirst := s.fields["first"]
 		if _, joins := s.fields["join"]; joins && !isFirst { // else it begins a second one while those to join are down
-			return usageError{fmt.Errorf("%s has this server join another one: to begin a new cluster, remove join from it",
+			return usageError{fmt.Errorf("%s makes this server join a cluster: to start a new cluster, remove join from it",
 				s.configFile)}
 		}
 	}

@@ -30,7 +30,7 @@ type joinCmd struct {
 func (c *joinCmd) Help() string {
 	return "Run it as root on every server but the first, as awa-agent init has printed it there; awa-agent init " +
 		"--show-join prints it again. It writes the cluster key and the configuration, and starts the service. Whatever is " +
-		"there already stays.\n\nThe token holds the cluster key. With - instead of it, this command asks for the token, or " +
+		"there already stays.\n\nThe token contains the cluster key. With - instead of it, this command asks for the token, or " +
 		"reads it from a pipe, which keeps it out of the process list, the shell's history and the log of sudo."
 }
 
@@ -54,7 +54,7 @@ func (c *joinCmd) run(ctx context.Context, std streams, s *setup) error {
 		return usageError{err}
 	}
 	if s.keys != nil && !slices.ContainsFunc(s.keys, keys[0].Equal) {
-		return fmt.Errorf("%s belongs to another cluster: its key is %s, and that of the token %s. %s", s.host, s.keys[0].ID(),
+		return fmt.Errorf("%s belongs to another cluster: its key is %s, the token's is %s. %s", s.host, s.keys[0].ID(),
 			keys[0].ID(), s.leaving())
 	}
 	own, err := s.cluster(ctx)
@@ -97,8 +97,7 @@ func (c *joinCmd) parse(ctx context.Context, std streams, root bool) (addr strin
 		return "", nil, err
 	}
 	if !root { // the log of sudo has all arguments
-		return "", nil, fmt.Errorf("awa-agent join needs root: run it with sudo, and enter the token when it asks: "+
-			"sudo awa-agent join %s -", c.Host)
+		return "", nil, fmt.Errorf("awa-agent join needs root: run this and enter the token: sudo awa-agent join %s -", c.Host)
 	}
 	text := strings.Join(c.Token, " ")
 	if text == "-" {
@@ -157,8 +156,7 @@ func (s *setup) clusterAt(ctx context.Context, keys []trust.Key, addr, host stri
 	case err == nil:
 		return self.Cluster, nil
 	case errors.Is(err, trust.ErrOtherKey):
-		return "", fmt.Errorf("the token is not of the cluster of %s: copy the line again that %[1]s prints with awa-agent init "+
-			"--show-join", host)
+		return "", fmt.Errorf("the token doesn't match the cluster of %s: on %[1]s, run awa-agent init --show-join", host)
 	case !errors.As(err, &ping):
 	case ping.Stage == awa.StageResolve:
 		return "", nameless(s.host, host, err)

@@ -177,8 +177,8 @@ func TestJoin_refused(t *testing.T) {
 	const copyAgain = ": copy the line again that FIRST prints with awa-agent init --show-join"
 	const cut = "the token isn't whole" + copyAgain
 	const oneServer = "name one server of the cluster: it knows the others"
-	const move = " To move it, put its key and node list aside first: systemctl stop awa-agent; " +
-		"mv DIR/cluster.key DIR/cluster.key.old; mv DIR/data DIR/data.old"
+	const move = " To move it, first run: systemctl stop awa-agent; mv DIR/cluster.key DIR/cluster.key.old; mv " +
+		"DIR/data DIR/data.old"
 	for name, c := range map[string]struct {
 		host, token, stdin string
 		change             func(*box)
@@ -190,25 +190,26 @@ func TestJoin_refused(t *testing.T) {
 		"cut at the front":   {token: token[3:], want: cut},
 		"a letter too many":  {token: token + "a", want: cut},
 		"a letter exchanged": {token: token[:9] + swapped(token[9:10]) + token[10:], want: cut},
-		"of another cluster": {token: otherToken, want: "the token is not of the cluster of FIRST" + copyAgain},
-		"no server":          {host: token, want: "the server is missing before the token: use awa-agent join HOST TOKEN"},
-		"two servers":        {host: "web1,web2", token: token, want: oneServer},
-		"two, with a blank":  {host: "web1 web2", token: token, want: oneServer},
+		"of another cluster": {token: otherToken, want: "the token doesn't match the cluster of FIRST: on FIRST, run " +
+			"awa-agent init --show-join"},
+		"no server":         {host: token, want: "the server is missing before the token: use awa-agent join HOST TOKEN"},
+		"two servers":       {host: "web1,web2", token: token, want: oneServer},
+		"two, with a blank": {host: "web1 web2", token: token, want: oneServer},
 		"a name without an address": {host: unknownHost, token: token, want: "127.0.0.1 has no address for the name " +
 			unknownHost + " (resolve: no such host): add it to your DNS, or to /etc/hosts on 127.0.0.1"},
 		"a closed port": {host: closed, token: token, want: "no agent runs at " + closed + " (connect: connection refused): " +
 			"start it there with systemctl start awa-agent"},
-		"a normal user": {token: token, change: func(b *box) { b.user = true }, want: "awa-agent join needs root: run it " +
-			"with sudo, and enter the token when it asks: sudo awa-agent join FIRST -"},
+		"a normal user": {token: token, change: func(b *box) { b.user = true }, want: "awa-agent join needs root: " +
+			"run this and enter the token: sudo awa-agent join FIRST -"},
 		"localhost": {token: token, change: func(b *box) {
 			b.host = "localhost.localdomain"
 			write(t, b.dir, "cluster_info.json", "{}", 0o644)
-		}, want: "the host name is localhost.localdomain, by which no other server reaches this one: name it, for example " +
-			"with hostnamectl set-hostname web1"},
+		}, want: "the host name is localhost.localdomain, which other servers can't reach: run hostnamectl " +
+			"set-hostname NAME"},
 		"another key": {token: token, change: func(b *box) {
 			write(t, b.dir, "cluster.key", parseToken(otherToken)[0].FileText(), 0o600)
-		}, want: "127.0.0.1 belongs to another cluster: its key is " + parseToken(otherToken)[0].ID() + ", and that of the " +
-			"token " + parseToken(token)[0].ID() + "." + move},
+		}, want: "127.0.0.1 belongs to another cluster: its key is " + parseToken(otherToken)[0].ID() +
+			", the token's is " + parseToken(token)[0].ID() + "." + move},
 		"another node list": {token: token, change: func(b *box) {
 			member.stop()
 			testaid.NoError(t, os.CopyFS(b.dir+"/data", os.DirFS(member.dir+"/data")))
@@ -228,7 +229,7 @@ func TestJoin_refused(t *testing.T) {
 				t.Errorf("it prints %q, and fails with\n%v\nwant\n%s", out, err, want)
 			}
 			if after := tree(t, b.dir); after != before {
-				t.Errorf("the folder holds\n%s\nand held\n%s", after, before)
+				t.Errorf("the directory holds\n%s\nand held\n%s", after, before)
 			}
 		})
 	}

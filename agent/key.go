@@ -87,8 +87,8 @@ func (c *keyNewCmd) Run(std streams) error {
 		return err
 	}
 	_, err := fmt.Fprintf(std.out, `Made cluster key %s in %s, which only its owner can read.
-Next: copy the file to every other server of the cluster, under the same name.
-Who holds it may do everything. Monitoring hosts need a check key only (awa-agent key check).
+Next: copy the file to the same path on all other servers.
+It gives full access. Monitoring hosts need only a check key (awa-agent key check).
 `, key.ID(), c.File)
 	return err
 }
@@ -115,8 +115,8 @@ func (c *keyCheckCmd) Run(std streams) error {
 		return err
 	}
 	if keys[0].Role() == awa.RoleCheck && c.For == "" {
-		return usageError{fmt.Errorf("key file %s: it holds a check key already: copy it, or name the cluster's key file "+
-			"with --key-file", c.path())}
+		return usageError{fmt.Errorf("key file %s: it is a check key already: copy it, or name the cluster key with "+
+			"--key-file", c.path())}
 	}
 	for i := range keys {
 		keys[i] = keys[i].Check()
@@ -132,7 +132,7 @@ func (c *keyCheckCmd) Run(std streams) error {
 		return err
 	}
 	_, err = fmt.Fprintf(std.out, `Wrote the check key of cluster key %s to %s, which only its owner can read.
-Next: copy the file to the monitoring hosts as %s. There, let the group of the programs that run check_awa read it:
+Next: copy the file to the monitoring hosts as %s, and let their monitoring group read it:
 chown root:nagios %[3]s && chmod 640 %[3]s
 `, keys[0].ID(), c.File, awa.CheckKeyFile)
 	return err
@@ -145,7 +145,7 @@ func (c *keyCheckCmd) writeFor(std streams, keys []trust.Key) error {
 		u, err = user.LookupId(c.For)
 	}
 	if err != nil {
-		return usageError{fmt.Errorf("--for: this machine has no user %s", c.For)}
+		return usageError{fmt.Errorf("--for: this server has no user %s", c.For)}
 	}
 	uid, _ := strconv.Atoi(u.Uid)
 	gid, _ := strconv.Atoi(u.Gid)
@@ -169,13 +169,13 @@ type keyCertCmd struct {
 	agentFiles
 	keyFlag
 	Role string `required:"" enum:"check,member" placeholder:"ROLE" help:"${help_role}"`
-	Out  string `required:"" placeholder:"DIR" help:"Folder for cert.pem, key.pem and ca.pem, none of which may exist."`
-	Days *int   `placeholder:"N" help:"Let the certificate expire after so many days."`
+	Out  string `required:"" placeholder:"DIR" help:"Directory for cert.pem, key.pem and ca.pem, none of which may exist."`
+	Days *int   `placeholder:"N" help:"Let the certificate expire after this many days."`
 }
 
 // Help is shown below the flags' head.
 func (c *keyCertCmd) Help() string {
-	return `The certificate ends with the key that it comes from, or after --days. Programs name the agent agent.awa.internal, whatever its host is. Chrome and Firefox can't use it: they take no Ed25519 certificates, and the agents' own are of that kind. What works: curl, Prometheus (tls_config with server_name), and other programs with TLS 1.3 by OpenSSL, GnuTLS or Go.`
+	return `The certificate is valid as long as its key, or for --days. Set the TLS server name to agent.awa.internal for every agent. It works with curl, Prometheus and other TLS 1.3 programs. Chrome and Firefox reject it, because it uses Ed25519.`
 }
 
 // maxCertDays is a hundred years.
@@ -202,8 +202,8 @@ func (c *keyCertCmd) Run(std streams) error {
 		return err
 	}
 	in := func(name string) string { return shellWord(filepath.Join(c.Out, name)) }
-	_, err = fmt.Fprintf(std.out, `Wrote a %s certificate of key %s to %s: %s, %s, and %s, by which agents are known.
-Next: try it with an agent's address instead of HOST. Its certificate names it %s, wherever it is:
+	_, err = fmt.Fprintf(std.out, `Wrote a %s certificate of key %s to %s: %s, %s and %s.
+Next: try it with an agent's address for HOST. The TLS server name is always %s:
 curl --cacert %s --cert %s --key %s --connect-to ::HOST:%s https://%s/v1/status
 `, role, keys[0].ID(), c.Out, trust.CertFile, trust.KeyFile, trust.CAFile, trust.AnyAgent,
 		in(trust.CAFile), in(trust.CertFile), in(trust.KeyFile), awa.DefaultPort, trust.AnyAgent)
@@ -216,7 +216,7 @@ func writing(err error) error {
 	case errors.Is(err, fs.ErrPermission):
 		return fmt.Errorf("%w: run it as root, or name another place", err)
 	case errors.Is(err, fs.ErrNotExist):
-		return fmt.Errorf("%w: make the folder first, or name another place", err)
+		return fmt.Errorf("%w: make the directory first, or name another place", err)
 	}
 	return err
 }

@@ -49,10 +49,9 @@ func TestKey_new(t *testing.T) {
 	dir := t.TempDir()
 	code, out, errs := runCommand(t, dir, "key", "new", "DIR/cluster.key")
 	keys := readKeys(t, filepath.Join(dir, "cluster.key"))
-	want := "Made cluster key " + keys[0].ID() + ` in DIR/cluster.key, which only its owner can read.
-Next: copy the file to every other server of the cluster, under the same name.
-Who holds it may do everything. Monitoring hosts need a check key only (awa-agent key check).
-`
+	want := "Made cluster key " + keys[0].ID() + " in DIR/cluster.key, which only its owner can read.\n" +
+		"Next: copy the file to the same path on all other servers.\n" +
+		"It gives full access. Monitoring hosts need only a check key (awa-agent key check).\n"
 	if code != 0 || out != want || errs != "" || len(keys) != 1 || keys[0].Role() != awa.RoleMember {
 		t.Errorf("exit code %d with\n%s%swant\n%s", code, out, errs, want)
 	}
@@ -89,7 +88,7 @@ func TestKey_wrong(t *testing.T) {
 	write(t, dir, "open", key.FileText(), 0o640)
 	const readOnly = "key file DIR/check: check key KEY can only read: this needs the cluster key"
 	const never = " exists already and is never overwritten: "
-	const noFolder = "no such file or directory: make the folder first, or name another place"
+	const noFolder = "no such file or directory: make the directory first, or name another place"
 	before := tree(t, dir)
 	for args, want := range map[string]struct {
 		code int
@@ -100,17 +99,17 @@ func TestKey_wrong(t *testing.T) {
 		"key new DIR/a DIR/b": {2, "unexpected argument DIR/b (see awa-agent --help)"},
 		"key check --key-file= DIR/new": {2, "there is no /etc/are-we-alive/cluster.key: name the key file with " +
 			"--key-file, or make a cluster's key with awa-agent key new"},
-		"key check --key-file DIR/none DIR/new": {2, "key file: open DIR/none: no such file or directory: make a cluster " +
-			"key with awa-agent key new, or copy the file from another server of the cluster"},
+		"key check --key-file DIR/none DIR/new": {2, "key file: open DIR/none: no such file or directory: copy it " +
+			"from another server, or make a cluster key with awa-agent key new"},
 		"key check --key-file DIR/cluster DIR/empty":  {1, "DIR/empty" + never + "name another file, or move it away first"},
 		"key check --key-file DIR/cluster DIR/none/k": {1, "open DIR/none/k: " + noFolder},
-		"key check --key-file DIR/check DIR/new": {2, "key file DIR/check: it holds a check key already: copy it, or " +
-			"name the cluster's key file with --key-file"},
-		"key check --key-file DIR/empty": {2, "key file DIR/empty: it holds no key: make one with awa-agent key new, or " +
-			"copy the file from another server of the cluster"},
-		"key check --key-file DIR/open": {2, "key file DIR/open: other users may read it (its mode is 0640): run chmod " +
-			"600 on it, and make a new key if somebody may have read it"},
-		"key check --key-file DIR": {2, "key file DIR: it is a folder: name the file in it"},
+		"key check --key-file DIR/check DIR/new": {2, "key file DIR/check: it is a check key already: copy it, or " +
+			"name the cluster key with --key-file"},
+		"key check --key-file DIR/empty": {2, "key file DIR/empty: it has no key: copy the file from another server, " +
+			"or make one with awa-agent key new"},
+		"key check --key-file DIR/open": {2, "key file DIR/open: other users may read it (its mode is 0640): run " +
+			"chmod 600 on it, and change the key if they have"},
+		"key check --key-file DIR": {2, "key file DIR: it is a directory: name the file in it"},
 		"key cert --key-file DIR/cluster --out DIR/new": {2, "missing flags: --role=ROLE (see awa-agent " +
 			"--help)"},
 		"key cert --key-file DIR/cluster --role check": {2, "missing flags: --out=DIR (see awa-agent " +
@@ -118,17 +117,17 @@ func TestKey_wrong(t *testing.T) {
 		"key cert --key-file DIR/cluster --role all --out DIR/new": {2,
 			`--role must be one of "check","member" but got "all" (see awa-agent --help)`},
 		"key cert --key-file DIR/check --role member --out DIR/new": {2, readOnly},
-		"key cert --key-file DIR/empty --role check --out DIR/new": {2, "key file DIR/empty: it holds no key: make one " +
-			"with awa-agent key new, or copy the file from another server of the cluster"},
+		"key cert --key-file DIR/empty --role check --out DIR/new": {2, "key file DIR/empty: it has no key: copy the " +
+			"file from another server, or make one with awa-agent key new"},
 		"key cert --key-file DIR/cluster --role check --out DIR/check": {1, "mkdir DIR/check: not a directory"},
 		"node add n2 h --key-file DIR/check --agent 127.0.0.1:1":       {2, readOnly},
 		"node remove n2 --key-file DIR/check --agent 127.0.0.1:1":      {2, readOnly},
-		"node list --key-file DIR/none --agent 127.0.0.1:1": {2, "key file: open DIR/none: no such file or directory: " +
-			"make a cluster key with awa-agent key new, or copy the file from another server of the cluster"},
-		"changes --key-file DIR/open --agent 127.0.0.1:1": {2, "key file DIR/open: other users may read it (its mode is " +
-			"0640): run chmod 600 on it, and make a new key if somebody may have read it"},
-		"backup DIR/new --key-file DIR/empty --agent 127.0.0.1:1": {2, "key file DIR/empty: it holds no key: make one " +
-			"with awa-agent key new, or copy the file from another server of the cluster"},
+		"node list --key-file DIR/none --agent 127.0.0.1:1": {2, "key file: open DIR/none: no such file or " +
+			"directory: copy it from another server, or make a cluster key with awa-agent key new"},
+		"changes --key-file DIR/open --agent 127.0.0.1:1": {2, "key file DIR/open: other users may read it (its mode " +
+			"is 0640): run chmod 600 on it, and change the key if they have"},
+		"backup DIR/new --key-file DIR/empty --agent 127.0.0.1:1": {2, "key file DIR/empty: it has no key: copy the " +
+			"file from another server, or make one with awa-agent key new"},
 		"backup DIR/new --key-file DIR/check --agent 127.0.0.1:1": {1, "the agent at 127.0.0.1:1 was not reached " +
 			"(connect: connection refused): is it running, and is --agent right?"},
 		"node set n2 --name n3 --key-file DIR/cluster --agent 127.0.0.1:1 ": {1, "the agent at 127.0.0.1:1 was not " +
@@ -143,7 +142,7 @@ func TestKey_wrong(t *testing.T) {
 		})
 	}
 	if after := tree(t, dir); after != before {
-		t.Errorf("the folder holds\n%sand held\n%s", after, before)
+		t.Errorf("the directory holds\n%sand held\n%s", after, before)
 	}
 }
 
@@ -205,13 +204,12 @@ func TestKeyFile(t *testing.T) {
 		"--key-file DIR/cluster --agent WITH": "",
 		"--key-file DIR/check --agent WITH":   "",
 		"--key-file= --agent WITHOUT":         "",
-		"--key-file= --agent WITH": "the agent there speaks TLS only, and was called without a key: give the caller the key " +
-			"file of the cluster (--key-file), or check_awa a check key (-k), or use https with a certificate " +
-			"(awa-agent key cert --role check))\n",
-		"--key-file DIR/other --agent WITH": "the agent there has another key (" + key.ID() + ") than its caller (" + other.ID() +
-			"): use the same key file on both sides, or correct the address if it belongs to another cluster)\n",
-		"--key-file DIR/cluster --agent WITHOUT": "it answers in plain HTTP and not in TLS: if it is an agent, give it " +
-			"the key file of the cluster (--key-file) and start it again; else correct the address)\n",
+		"--key-file= --agent WITH": "the agent there speaks TLS only, and was called without a key: give the caller " +
+			"a key file (--key-file), or use https with a certificate (awa-agent key cert))\n",
+		"--key-file DIR/other --agent WITH": "the agent there has another key (" + key.ID() + ") than its caller (" +
+			other.ID() + "): use the same key file on both sides, or correct the address)\n",
+		"--key-file DIR/cluster --agent WITHOUT": "it answers in plain HTTP and not in TLS: if it is an agent, give " +
+			"it the cluster key and restart it; otherwise correct the address)\n",
 	} {
 		for _, name := range []string{"node list", "changes", "backup DIR/saved"} {
 			t.Run(name+" "+args, func(t *testing.T) {
@@ -266,7 +264,7 @@ func TestKey_cert(t *testing.T) {
 			to := fmt.Sprintf("DIR/it's here, %d", made)
 			code, out, errs := runCommand(t, dir, append(strings.Fields("key cert "+args), "--out", to)...)
 			if code != 0 || errs != "" || !strings.HasPrefix(out,
-				"Wrote a "+role+" certificate of key "+key.ID()+" to "+to+": cert.pem, key.pem, and ca.pem") {
+				"Wrote a "+role+" certificate of key "+key.ID()+" to "+to+": cert.pem, key.pem and ca.pem") {
 				t.Fatalf("exit code %d with %q and %q", code, out, errs)
 			}
 			_, line, _ := strings.Cut(out, "\ncurl ")

@@ -54,16 +54,16 @@ type cli struct {
 	Init    initCmd    `cmd:"" help:"Set up the first server of a cluster."`
 	Join    joinCmd    `cmd:"" help:"Set up another server, which joins the cluster."`
 	Run     runCmd     `cmd:"" help:"Run the agent of this server."`
-	Key     keyCmd     `cmd:"" help:"Make the key of a cluster, and what is derived from it."`
-	Node    nodeCmd    `cmd:"" help:"Read and edit the node list."`
+	Key     keyCmd     `cmd:"" help:"Make cluster keys, check keys and certificates."`
+	Node    nodeCmd    `cmd:"" help:"Read and change the node list."`
 	Cluster clusterCmd `cmd:"" help:"Name the cluster."`
 	Changes changesCmd `cmd:"" help:"Show who changed the node list, and when."`
 	Events  eventsCmd  `cmd:"" help:"Show what happened to the nodes, as the agent asked saw it."`
 	Notify  notifyCmd  `cmd:"" help:"Try the notifications that the configuration names."`
 	Backup  backupCmd  `cmd:"" help:"Save the node list of a running agent to a file."`
-	Restore restoreCmd `cmd:"" help:"Begin again with the node list of a backup, on a stopped agent."`
+	Restore restoreCmd `cmd:"" help:"Restore the node list from a backup, on a stopped agent."`
 	Doctor  doctorCmd  `cmd:"" help:"Say why the agent doesn't work on this server, and how to fix that."`
-	Recover recoverCmd `cmd:"" help:"Make a stopped agent the only voter of a new history, when most voters are lost for good."`
+	Recover recoverCmd `cmd:"" help:"Make a stopped agent the only voter, if most voters are lost for good."`
 
 	Version kong.VersionFlag `short:"V" help:"Show the version."`
 }
@@ -82,7 +82,7 @@ func (e usageError) Unwrap() error { return e.error }
 
 // errEnded is what a command that did not end by itself after a signal is left
 // with. All commands can be repeated: what was done already is refused then.
-var errEnded = errors.New("ended by a signal before it was done: try it again, nothing is done twice")
+var errEnded = errors.New("interrupted: it is safe to run the command again")
 
 // ending is what happens when a signal comes.
 type ending struct {
@@ -173,8 +173,7 @@ func fail(stderr io.Writer, err error) int {
 func newParser(options ...kong.Option) *kong.Kong {
 	parser, err := kong.New(&cli{}, append(options,
 		kong.Name("awa-agent"),
-		kong.Description("The agent of are-we-alive: it keeps the list of a cluster's nodes and reports which of "+
-			"them are alive."),
+		kong.Description("The are-we-alive agent keeps a cluster's node list and reports which nodes are alive."),
 		kong.UsageOnError(),
 		kong.NamedMapper("span", kong.MapperFunc(readSpan)),
 		kong.ConfigureHelp(kong.HelpOptions{Compact: true}),

@@ -21,7 +21,7 @@ type nodeMaintainCmd struct {
 	target
 	selection
 	For    time.Duration `placeholder:"TIME" type:"span" help:"How long from now, such as 30m, 2h or 7d; it ends by itself."`
-	Reason string        `placeholder:"TEXT" help:"Why, for those who see the node under maintenance."`
+	Reason string        `placeholder:"TEXT" help:"Reason, shown with the node."`
 	Off    bool          `help:"End it now."`
 
 	UntilOnline bool `help:"${help_until_online}"`
@@ -95,7 +95,7 @@ func localTime(at string) string {
 func (c *nodeMaintainCmd) end(now time.Time) (string, error) {
 	switch {
 	case c.Off && c.For != 0:
-		return "", errors.New("--for and --off exclude each other: a maintenance either begins or ends")
+		return "", errors.New("--for and --off exclude each other: use one of them")
 	case c.UntilOnline && (c.Off || c.For != 0):
 		return "", errors.New("--until-online excludes --for and --off: the maintenance ends when the node is back online")
 	case c.UntilOnline:

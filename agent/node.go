@@ -67,7 +67,7 @@ func noteOf(n awa.Node, now time.Time) string {
 		parts = append(parts, "(no agent)")
 	}
 	if n.Ephemeral != "" {
-		parts = append(parts, "(ephemeral: "+n.Ephemeral+asterisk(n.EphemeralConfigured())+")")
+		parts = append(parts, "(temporary: "+n.Ephemeral+asterisk(n.EphemeralConfigured())+")")
 	}
 	if n.InMaintenance(now) {
 		parts = append(parts, "(under maintenance "+n.UntilAndWhy(localTime(n.Maintenance))+")")
@@ -97,7 +97,7 @@ type nodeAddCmd struct {
 	Host  string            `arg:"" optional:"" help:"DNS name or IP address of the node; its name by default."`
 	Port  string            `arg:"" optional:"" help:"${help_node_port}"`
 	TCP   tcpFlag           `help:"${help_tcp}"`
-	Label map[string]string `placeholder:"K=V" mapsep:"none" help:"Label of the node; may be repeated."`
+	Label map[string]string `placeholder:"K=V" mapsep:"none" help:"Label of the node; can be repeated."`
 }
 
 // Run adds the node.
@@ -150,7 +150,7 @@ type nodeSetCmd struct {
 	Host  string            `placeholder:"HOST" help:"New DNS name or IP address."`
 	Port  string            `placeholder:"PORT" help:"New port; several with commas for a node without an agent."`
 	TCP   tcpFlag           `help:"${help_set_tcp}"`
-	Label map[string]string `placeholder:"K=V" mapsep:"none" help:"Label to set; K= removes it; may be repeated."`
+	Label map[string]string `placeholder:"K=V" mapsep:"none" help:"Label to set; K= removes it; can be repeated."`
 
 	Ephemeral string `placeholder:"TIME" help:"${help_set_ephemeral}"`
 }
@@ -173,7 +173,7 @@ func (c *nodeSetCmd) Run(ctx context.Context, std streams) error {
 	}
 	if c.Ephemeral != "" {
 		err := c.read(ctx, func(ctx context.Context, client *api.Client, addr string) error {
-			return client.CheckFeature(ctx, addr, "ephemeral nodes")
+			return client.CheckFeature(ctx, addr, "temporary nodes")
 		})
 		if err != nil {
 			return err
@@ -247,8 +247,8 @@ func (c *nodeRemoveCmd) Run(ctx context.Context, std streams) error {
 			ctx, cancel := context.WithTimeout(ctx, aliveWait)
 			defer cancel()
 			if self, err := client.Ping(ctx, m.node.Addr(), true); err == nil && self.UID == m.node.UID {
-				fmt.Fprintf(std.err, "%s still answers at %s: stop its agent. It stays off the list, and says so, until "+
-					"awa-agent node add puts it back.\n", printable(m.node.Name), printable(m.node.Addr()))
+				fmt.Fprintf(std.err, "%s still answers at %s: stop its agent. To put it back, use awa-agent node add.\n",
+					printable(m.node.Name), printable(m.node.Addr()))
 			}
 			return nil
 		})

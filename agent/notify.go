@@ -23,12 +23,12 @@ import (
 // notifyCmd is awa-agent notify.
 type notifyCmd struct {
 	Test  notifyTestCmd  `cmd:"" help:"Send a test message to each URL of notify, and show what came back."`
-	Drill notifyDrillCmd `cmd:"" help:"Send what a death and a return of a node would, marked DRILL. It changes nothing."`
+	Drill notifyDrillCmd `cmd:"" help:"Send the messages for a node's outage and return, marked DRILL. It changes nothing."`
 }
 
 // notifyTestCmd is awa-agent notify test.
 type notifyTestCmd struct {
-	Config string `placeholder:"FILE" help:"Configuration with notify; by default that of this server's agent."`
+	Config string `placeholder:"FILE" help:"Configuration with notify; by default this server's."`
 }
 
 // Run sends from this server, as its agent would.
@@ -111,7 +111,7 @@ func sendAll(ctx context.Context, std streams, targets []notify.Target, textFor 
 	for i, t := range targets {
 		line := fmt.Sprintf("%s has taken %q", t.URL, textFor(t).Title)
 		if textFor(t) == (notify.Text{}) {
-			line = fmt.Sprintf("%s is not told what is over", t.URL)
+			line = fmt.Sprintf("%s gets no message when a problem ends", t.URL)
 		}
 		if answers[i] != nil {
 			failed++
@@ -131,8 +131,8 @@ func sendAll(ctx context.Context, std streams, targets []notify.Target, textFor 
 // notifyDrillCmd is awa-agent notify drill.
 type notifyDrillCmd struct {
 	askFlags
-	Node   string `arg:"" help:"Node whose death is played."`
-	Config string `placeholder:"FILE" help:"Configuration with notify; by default that of this server's agent."`
+	Node   string `arg:"" help:"Node whose outage is simulated."`
+	Config string `placeholder:"FILE" help:"Configuration with notify; by default this server's."`
 }
 
 // Run plays both events.
@@ -170,7 +170,7 @@ func (c *notifyDrillCmd) Run(ctx context.Context, std streams) error {
 			return notify.Text{}
 		})
 	}
-	err = play(awa.Event{Kind: awa.EventOffline, Verdict: awa.Offline, Why: "somebody tries the alarm"},
+	err = play(awa.Event{Kind: awa.EventOffline, Verdict: awa.Offline, Why: "this is only a test"},
 		awa.SeverityCritical)
 	m.Online++
 	return cmp.Or(err, play(awa.Event{Kind: awa.EventOnline, Verdict: awa.Online, Before: awa.Offline,

@@ -24,7 +24,7 @@ func TestNotify_configuration(t *testing.T) {
 		`"notify": {"uri": "ntfy://geheim"}`: "notify has a wrong entry: number 1 has no url",
 		`"notify": 7`:                        "notify has a wrong entry: number 1 is not a URL, such as ntfy://ntfy.sh/TOPIC",
 		`"heartbeat_url": ["geheim"]`:        "heartbeat_url is not a URL",
-		`"heartbeat_url": "ftp://geheim"`:    "heartbeat_url must be a URL that begins with https:// or http://",
+		`"heartbeat_url": "ftp://geheim"`:    "heartbeat_url must be a URL that starts with https:// or http://",
 	} {
 		write(t, dir, awa.ConfigName, `{"first": true, "my_name": "n1", "my_host": "127.0.0.1", `+config+`}`, 0o600)
 		for _, args := range [][]string{{"run", "--data-dir", dir + "/data"}, {"doctor", "--config", awa.ConfigName}} {
@@ -97,7 +97,8 @@ func TestNotify_test_and_drill(t *testing.T) {
 	agent := " --key-file= --agent " + d.Addr()
 	want(0, "notify drill WEB1"+agent, shown+` has taken "DRILL: prod: web1 is offline"`+"\n"+
 		shown+` has taken "DRILL: prod: web1 is back after 1 s"`+"\n", "",
-		"DRILL: prod: web1 is offline|Somebody tries the alarm.\nCheck the power and the network of web1 (127.0.0.1).\n"+
+		"DRILL: prod: web1 is offline|This is only a test.\n"+
+			"Check the power and the network of web1 (127.0.0.1).\n"+
 			"0 of 1 nodes are online.\nThis is a drill: nothing is wrong.",
 		"DRILL: prod: web1 is back after 1 s|1 of 1 nodes are online.\nThis is a drill: nothing is wrong.")
 	want(1, "notify drill web7"+agent, "", "awa-agent: the list has no node web7: see awa-agent node list\n")

@@ -21,9 +21,9 @@ type recoverCmd struct {
 
 // Help is shown below the flags' head.
 func (c *recoverCmd) Help() string {
-	return "For a cluster that has lost the majority of its voters for good, so that its list can't be edited any more. " +
-		"Stop the agent that holds the longest list, run this there, start it again: it is then the only voter of a new " +
-		"history, and all agents that reach it follow. It asks the others first, and refuses where it would do harm."
+	return "Use this if most voters are lost for good, so that you can't change the node list. Stop the agent " +
+		"with the longest list, run this on its server, and start the agent again. It becomes the only voter, and " +
+		"all other agents take its list. The command asks the other agents first, and refuses if it would do harm."
 }
 
 // Run makes this agent the only voter.
@@ -52,12 +52,12 @@ func (c *recoverCmd) Run(ctx context.Context, std streams) error {
 			others += "These don't: " + printable(strings.Join(done.Silent, ", ")) + ".\n"
 		}
 	case len(done.Silent) > 0:
-		others = "No other agent answers. If one of them runs, and only this server is cut off, do not start this agent: empty " +
-			"its data folder, and start it when it reaches the others.\n"
+		others = "No other agent answers. If only this server is cut off, don't start its agent:\n" +
+			"empty its data directory, and start the agent when the network works again.\n"
 		next = "If they are all lost"
 	}
-	_, err = fmt.Fprintf(std.out, "This agent is now the only voter of history %s, with its list at state %d.\n%s%s: start it "+
-		"(systemctl start awa-agent). Old voters that return save changes that only they had to a file.\n",
+	_, err = fmt.Fprintf(std.out, "Recovered the node list (%s) up to change %d. This server is now the only "+
+		"voter.\n%s%s: systemctl start awa-agent\n",
 		done.History, done.State, others, next)
 	return err
 }

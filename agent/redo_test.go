@@ -44,8 +44,8 @@ func TestChanges_file(t *testing.T) {
 	testaid.NoError(t, st.Init(set))
 	file, err := st.SetAside(2, "a test", time.Now())
 	testaid.NoError(t, err)
-	want := fmt.Sprintf("saved 6 changes that only it had (of db1, n9, node 2 and 1 more): make those again that you still "+
-		"want, sudo awa-agent changes --file %s prints the commands. Then remove the file: sudo rm %[1]s", file)
+	want := fmt.Sprintf("saved 6 changes that only it had (of db1, n9, node 2 and 1 more): sudo awa-agent changes "+
+		"--file %s shows how to repeat them. Then run sudo rm %[1]s", file)
 	if got := st.HasSetAside(); got != want {
 		t.Errorf("got  %s\nwant %s", got, want)
 	}

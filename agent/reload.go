@@ -27,7 +27,7 @@ type reloading struct {
 }
 
 // errRestart is why an agent ends that starts again.
-var errRestart = errors.New("this agent starts again")
+var errRestart = errors.New("restarting")
 
 // Reload reads them again. What can't be read stays as it was. An agent without a key
 // starts again when by now there is a key file where one is looked for; then the error is
@@ -91,14 +91,14 @@ func (c *runCmd) changedIn(now *runCmd) (keys []string) {
 func (r reloading) findKeys() error {
 	path := r.cmd.path()
 	if path == "" {
-		r.log.Warn("this agent still has no key", "looked_for", awa.ClusterKeyFile)
+		r.log.Warn("no key file found", "looked_for", awa.ClusterKeyFile)
 		return nil
 	}
 	if _, err := trust.ReadFile(path, false); err != nil {
-		r.log.Error("the key file can't be used, and this agent stays without a key", "error", err)
+		r.log.Error("can't use the key file: continuing without a key", "error", err)
 		return err
 	}
-	r.log.Info("there is a key file now, so this agent starts again with it", "file", path)
+	r.log.Info("found a key file: restarting", "file", path)
 	r.restart(errRestart)
 	return errRestart
 }

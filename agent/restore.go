@@ -17,7 +17,7 @@ type restoreCmd struct {
 	keyFlag
 	File    string `arg:"" help:"File that awa-agent backup wrote. - is standard input."`
 	DataDir string `placeholder:"DIR" default:"${data_dir}" env:"AWA_DATA_DIR" help:"${help_restore_data_dir}"`
-	Force   bool   `help:"Have agents that run follow the backup too, instead of the list that they hold."`
+	Force   bool   `help:"Reset running agents to the backup too."`
 }
 
 // Run puts the list into an empty data folder.
@@ -37,8 +37,8 @@ func (c *restoreCmd) Run(ctx context.Context, std streams) error {
 		return err
 	}
 	if len(running) > 0 && !c.Force {
-		return fmt.Errorf("the cluster of this backup runs (%s): start this agent with --join, and it gets the list from there; "+
-			"nothing was changed (--force has all agents go back to the backup)", printable(strings.Join(running, ", ")))
+		return fmt.Errorf("the backup's cluster is running (%s), so nothing was changed: start the agent with --join "+
+			"(--force resets all agents to the backup)", printable(strings.Join(running, ", ")))
 	}
 	set.History.Epoch = epoch
 	if err := recovery.BecomeOwner(c.DataDir); err != nil {
@@ -51,8 +51,7 @@ func (c *restoreCmd) Run(ctx context.Context, std streams) error {
 	if err != nil {
 		return err
 	}
-	_, err = fmt.Fprintf(std.out, "%s now holds the list at state %d as history %s, with this agent as its only voter. "+
-		"Start this agent; the others follow it when they are started, with their old data or with empty folders and "+
-		"--join.\n", c.DataDir, set.State, h)
+	_, err = fmt.Fprintf(std.out, "Restored the node list in %s up to change %d (%s). This server is the only "+
+		"voter.\nNext: start its agent, then the other agents, with their old data or with --join.\n", c.DataDir, set.State, h)
 	return err
 }

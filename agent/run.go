@@ -30,7 +30,7 @@ import (
 type runCmd struct {
 	keyFlag
 	Config      string        `placeholder:"FILE" env:"AWA_CONFIG" help:"${help_config}"`
-	MyName      string        `placeholder:"NAME" env:"AWA_MY_NAME" help:"Name of this node; the host's name by default."`
+	MyName      string        `placeholder:"NAME" env:"AWA_MY_NAME" help:"Name of this node. Default: the host name."`
 	MyHost      string        `placeholder:"HOST" env:"AWA_MY_HOST" help:"${help_my_host}"`
 	MyPort      string        `placeholder:"PORT" env:"AWA_MY_PORT" help:"${help_my_port}"`
 	Ephemeral   time.Duration `placeholder:"TIME" type:"span" env:"AWA_EPHEMERAL" help:"${help_ephemeral}"`
@@ -101,7 +101,7 @@ func (c *runCmd) serve(ctx context.Context, restart context.CancelCauseFunc, end
 	defer signal.Stop(hangups)
 	handler := c.logHandler(isJournal(std.err))
 	lines := newLogLines(std.err, func(out io.Writer, lost int) error {
-		r := slog.NewRecord(time.Now(), slog.LevelWarn, "lines of this log were lost, since its reader was slow or gone", 0)
+		r := slog.NewRecord(time.Now(), slog.LevelWarn, "lost log lines: the log's reader was slow or gone", 0)
 		r.AddAttrs(slog.Int("lines", lost))
 		return handler(out).Handle(context.Background(), r)
 	})

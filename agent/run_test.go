@@ -46,8 +46,8 @@ func TestRun_keyGone(t *testing.T) {
 	if code, log := runUntil(t, up, "--first", "--key-file", file); code != 0 || !strings.Contains(log, up) {
 		t.Fatalf("exit code %d with\n%s", code, log)
 	}
-	want := "awa-agent: /etc/are-we-alive/cluster.key is missing, and this agent had cluster key " + key.ID() + ": copy the " +
-		"file from another server of the cluster, then run systemctl restart awa-agent\n"
+	want := "awa-agent: /etc/are-we-alive/cluster.key with cluster key " + key.ID() + " is missing: copy it " +
+		"from another server, then run systemctl restart awa-agent\n"
 	for _, more := range [][]string{nil, {"--my-host", "192.0.2.1", "--listen", ""}, {"--insecure"}} {
 		if code, log := runUntil(t, up, more...); code != 2 || log != want {
 			t.Errorf("%q: exit code %d with\n%swant\n%s", more, code, log, want)

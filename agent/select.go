@@ -107,7 +107,7 @@ func (t target) editNodes(ctx context.Context, s selection, a awa.Action, fields
 	for i, n := range nodes {
 		fields := func(now awa.Node) (map[string]any, error) {
 			if !s.has(now) {
-				return nil, fmt.Errorf("somebody has just changed %s, so that it is not selected any more: see awa-agent changes",
+				return nil, fmt.Errorf("%s was just changed and doesn't match any more: see awa-agent changes",
 					n.Name)
 			}
 			return fields(now)
@@ -121,7 +121,7 @@ func (t target) editNodes(ctx context.Context, s selection, a awa.Action, fields
 			err = done(m)
 		}
 		if err != nil && len(nodes) > 1 {
-			err = fmt.Errorf("%s: %w (%d of %d nodes were edited)", n.Name, err, i, len(nodes))
+			err = fmt.Errorf("%s: %w (%d of %d nodes were changed)", n.Name, err, i, len(nodes))
 		}
 		if err != nil {
 			return err
@@ -157,7 +157,7 @@ func editNode(ctx context.Context, client *api.Client, addr string, n awa.Node, 
 		}
 		i := slices.IndexFunc(set.Nodes, func(other awa.Node) bool { return other.ID == n.ID })
 		if i < 0 {
-			return made{}, fmt.Errorf("somebody has removed the node %s meanwhile", n.Name)
+			return made{}, fmt.Errorf("node %s was just removed", n.Name)
 		}
 		n = set.Nodes[i]
 	}

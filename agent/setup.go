@@ -116,8 +116,7 @@ func (s *setup) readHost(myHost string) (err error) {
 			return fmt.Errorf("the host name can't be read: %w", err)
 		}
 		if !isName(host) {
-			return fmt.Errorf("the host name is %s, by which no other server reaches this one: name it, for example with "+
-				"hostnamectl set-hostname web1", host)
+			return fmt.Errorf("the host name is %s, which other servers can't reach: run hostnamectl set-hostname NAME", host)
 		}
 	}
 	s.host, s.port = host, awa.DefaultPort
@@ -167,8 +166,7 @@ func (s *setup) ping(ctx context.Context) (awa.Self, error) {
 // leaving says how this server leaves the cluster that it belongs to.
 func (s *setup) leaving() string {
 	key, data := shellWord(s.keyFile), shellWord(strings.TrimRight(s.dataDir, "/"))
-	return fmt.Sprintf("To move it, put its key and node list aside first: systemctl stop awa-agent; mv %s %[1]s.old; "+
-		"mv %s %[2]s.old", key, data)
+	return fmt.Sprintf("To move it, first run: systemctl stop awa-agent; mv %s %[1]s.old; mv %s %[2]s.old", key, data)
 }
 
 // write writes what is missing, says so, and reports whether anything was. When a file can't be written, none is.

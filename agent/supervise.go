@@ -138,7 +138,7 @@ func (s *supervisor) check(ctx context.Context, mayStart bool) {
 		}
 	}
 	if trouble != s.trouble && trouble != "" {
-		s.log.Warn("this agent is not well; systemd starts it again when that lasts", "error", trouble)
+		s.log.Warn("self-check failed: systemd restarts the agent if this lasts", "error", trouble)
 	}
 	s.trouble = trouble
 	s.notify(state)
@@ -182,6 +182,6 @@ func (s *supervisor) notify(state []string) {
 		return
 	}
 	if err := s.send(strings.Join(state, "\n")); err != nil {
-		s.log.Warn("systemd can't be notified of how this agent is", "error", err)
+		s.log.Warn("can't report the status to systemd", "error", err)
 	}
 }

@@ -71,7 +71,8 @@ func requireTCP(ctx context.Context, client *api.Client, addr string) error {
 		}
 	}
 	if len(old) > 0 {
-		return fmt.Errorf("%s would report a node without an agent as dead, so nothing was changed: upgrade awa-agent there first",
+		return fmt.Errorf("%s would report a node without an agent as dead, so nothing was changed: upgrade "+
+			"awa-agent first",
 			health.SomeOf(old))
 	}
 	return err

@@ -63,8 +63,8 @@ func TestCheck_severalAgents(t *testing.T) {
 		"the first is alone on its list, the next is not": {
 			agents{a1: after(20*time.Millisecond, founder), a2: after(20*time.Millisecond, seen)}, "-H 10.0.0.1 -H 10.0.0.2",
 			[]string{a1 + " +0s", a2 + " +20ms"}, 40 * time.Millisecond, 2,
-			"AWA CRITICAL - n3 offline: server up, agent not running. 10.0.0.1:25483 is alone on its list, not on it, or has " +
-				"another one (2 of 3 online) |",
+			"AWA CRITICAL - n3 offline: server up, agent not running. 10.0.0.1:25483 is alone on its list, not on it, " +
+				"or has a different list (2 of 3 online) |",
 		},
 		"the first has another list": {
 			agents{a1: after(0, stray), a2: after(0, well)}, "-H 10.0.0.1 -H 10.0.0.2",
@@ -250,8 +250,8 @@ func TestCheck_stuckStdout(t *testing.T) {
 				start := time.Now()
 				f := &fake{agents: agents{"127.0.0.1:25483": after(0, cluster(3)), a1: never(0)}}
 				code := check(ctx, with(f), test.args, nil, stuck{end}, &errs)
-				if took := time.Since(start); code != 3 || took != test.took || errs.String() != "check_awa: stdout took "+
-					"nothing until the time was over\n" {
+				if took := time.Since(start); code != 3 || took != test.took || errs.String() != "check_awa: timed out "+
+					"writing to standard output\n" {
 					t.Errorf("exit code %d after %v, want 3 after %v, and on stderr %q", code, took, test.took, errs.String())
 				}
 			})

@@ -26,8 +26,7 @@ func enoughFiles() error {
 	if !errors.Is(err, syscall.EMFILE) && !errors.Is(err, syscall.ENFILE) {
 		return nil
 	}
-	return fmt.Errorf("this check may open no more than %d files, too few to ask anybody: raise the limit (ulimit -n) "+
-		"of what starts it", openLimit())
+	return fmt.Errorf("check_awa can open only %d files, too few to ask an agent: raise the limit (ulimit -n)", openLimit())
 }
 
 // openLimit returns how many files this process may open. FreeBSD has an int64 for it.

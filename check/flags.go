@@ -90,7 +90,7 @@ type config struct {
 	rules     report.Rules
 	noAnswer  report.State // when no agent answers
 	wrongKey  report.State // likewise, when each of them wants another key, or one at all
-	tooLate   report.State // likewise, when the time was over for one of them
+	tooLate   report.State // likewise, on a timeout for one of them
 	selection report.Selection
 	format    report.Format
 	forPerson bool // no format was asked for: a person at a terminal gets the table
@@ -119,7 +119,7 @@ func parse(args []string) (cfg config, help string, err error) {
 	given := len(f.Host) > 0
 	f.Host = slices.DeleteFunc(splitNames(f.Host), func(host string) bool { return host == "" })
 	if given && len(f.Host) == 0 { // the default instead could be an agent of another cluster
-		return config{}, "", errors.New("bad -H: it is empty: name an agent, or leave out -H for the one of this machine")
+		return config{}, "", errors.New("bad -H: it is empty: name an agent, or omit -H to ask this server's agent")
 	}
 	cfg, err = f.config()
 	return cfg, "", err
@@ -153,7 +153,7 @@ func readValue(ctx *kong.DecodeContext, target reflect.Value) error {
 	return ctx.Scan.PopValueInto("string", target.Addr().Interface())
 }
 
-// addValue reads one more value of a flag that may be given several times. Kong's own would split it at
+// addValue reads one more value of a flag that can be repeated. Kong's own would split it at
 // its commas, and take an empty one, which a macro may leave, for none.
 func addValue(ctx *kong.DecodeContext, target reflect.Value) error {
 	value := reflect.New(target.Type().Elem()).Elem()

@@ -38,17 +38,17 @@ func TestParse_bad(t *testing.T) {
 		"--no-majority-state|red":      `bad --no-majority-state: "red" ` + states,
 		"--no-answer-state=":           `bad --no-answer-state: "" ` + states,
 		"--timeout-state|2":            `bad --timeout-state: "2" ` + states,
-		"-H|":                          `bad -H: it is empty: name an agent, or leave out -H for the one of this machine`,
+		"-H|":                          `bad -H: it is empty: name an agent, or omit -H to ask this server's agent`,
 		"-p|":                          `bad -p: "" is not a port: use a number from 1 to 65535`,
-		"--node|a b": `bad --node: "a b" is not a name for a node: use 1 to 63 letters, digits, dots, dashes and ` +
-			`underscores, a letter or digit first`,
-		"--node=": `bad --node: "" is not a name for a node: use 1 to 63 letters, digits, dots, dashes and underscores, ` +
-			`a letter or digit first`,
-		"--node|n1,,n2": `bad --node: "" is not a name for a node: use 1 to 63 letters, digits, dots, dashes and ` +
-			`underscores, a letter or digit first`,
+		"--node|a b": "bad --node: \"a b\" is not a name for a node: use 1 to 63 letters, digits, . - and _, a letter " +
+			"or digit first",
+		"--node=": "bad --node: \"\" is not a name for a node: use 1 to 63 letters, digits, . - and _, a letter or " +
+			"digit first",
+		"--node|n1,,n2": "bad --node: \"\" is not a name for a node: use 1 to 63 letters, digits, . - and _, a letter " +
+			"or digit first",
 		"--label|role": `bad --label: "role" is not a label with a value: write it as role=database`,
-		"--label=-x=1": `bad --label: "-x" is not a name for a label: use 1 to 63 letters, digits, dots, dashes and ` +
-			`underscores, a letter or digit first`,
+		"--label=-x=1": "bad --label: \"-x\" is not a name for a label: use 1 to 63 letters, digits, . - and _, a " +
+			"letter or digit first",
 		"--exclude|n[1-": `bad --exclude: "n[1-" is not a pattern for names: write one such as web*, db? or n[1-3]`,
 		"--exclude=":     `bad --exclude: "" is not a pattern for names: write one such as web*, db? or n[1-3]`,
 		"--perfdata|all": `bad --perfdata: "all" is neither cluster nor nodes`,

@@ -13,12 +13,12 @@ const description = `Asks an agent which servers of its cluster are alive.
 
 Exit code: 0 OK, 1 WARNING, 2 CRITICAL, 3 UNKNOWN; with -o influx 0 whenever lines were printed. ` +
 	`A node under maintenance never counts. When no agent answers, that is CRITICAL,
-and UNKNOWN when the time was over. When no agent accepts the key of check_awa, or it has none, that is UNKNOWN.
+and UNKNOWN on a timeout. When no agent accepts the key of check_awa, or it has none, that is UNKNOWN.
 
-A RANGE is that of the plugin guidelines: 10 (alert below 0 or above 10), 10:, ~:10, 10:20,
+A RANGE follows the plugin guidelines: 10 (alert below 0 or above 10), 10:, ~:10, 10:20,
 @10:20. Numbers of nodes may be percentages of the selected nodes: 10%.
 
-    check_awa                           the agent on this host, for a person
+    check_awa                           ask the agent on this server
     check_awa --watch                   the same, in place
     check_awa -H n1 -H n2 -w 0 -c 25%   the first agent that answers
     check_awa -H n1 --node n3           a host check of n3
@@ -30,14 +30,14 @@ A RANGE is that of the plugin guidelines: 10 (alert below 0 or above 10), 10:, ~
 func explain(program *kong.Application) {
 	program.Help = description
 	help := map[string]struct{ takes, means string }{
-		"hostname": {"HOST[:PORT]", "Agent to ask: the first that answers. May be given several " +
-			"times, or with commas between. Default: those of check.json, else the agent of this machine"},
+		"hostname": {"HOST[:PORT]", "Agent to ask; with several (repeated, or with commas), the first that answers. " +
+			"Default: check.json, or this server's agent"},
 		"port":    {"PORT", "Port of an agent given without one. Default: " + awa.DefaultPort.String()},
 		"timeout": {"SECONDS", "The plugin has ended by then. Default: " + seconds(defaultTimeout)},
 		"key-file": {"FILE", "Check key or cluster key; an empty name is none. Default: " + awa.CheckKeyFile +
 			", then " + filepath.Base(awa.ClusterKeyFile) + ", where they exist"},
-		"warning": {"RANGE", "WARNING when the number of nodes not alive (offline or a mismatch) is outside " +
-			"this range, such as 1 (from two on) or 10%. Default: none"},
+		"warning": {"RANGE", "WARNING when the number of offline or mismatched nodes is outside this range, such as " +
+			"1 or 10%. Default: none"},
 		"critical": {"RANGE", "CRITICAL when that number is outside this range; ~: turns it off. Default: " +
 			report.DefaultSetting("critical")},
 		"unreachable-warning": {"RANGE", "WARNING for the number of nodes that only other agents reach. Default: " +
@@ -51,39 +51,33 @@ func explain(program *kong.Application) {
 		"skew-critical": {"RANGE", "CRITICAL for the same skew. Default: none"},
 		"rtt-warning":   {"RANGE", "WARNING for the longest round trip to an online node, in seconds. Default: none"},
 		"rtt-critical":  {"RANGE", "CRITICAL for the same time. Default: none"},
-		"no-majority-state": {"STATE", "State when fewer than a majority of the voters are alive, so that nobody can " +
-			"edit the list: ok, warning, critical or unknown. Not judged with --node. Default: " +
-			report.DefaultSetting("no-majority-state")},
-		"stopped-state": {"STATE", "State when nodes are offline whose agents said that they were being stopped, and " +
-			"nothing worse holds: ok, warning, critical or unknown. Default: " +
-			report.DefaultSetting("stopped-state") + ", as for any node that is offline"},
-		"checks": {"STATE", "Worst state that the agents' local checks can cause: ok, warning, unknown or critical. " +
-			"Default: critical, and warning for a single --node, whose host is not down"},
-		"health": {"CODE=STATE", "State when a health code holds, such as LAST_MAJORITY=warning; " +
-			"may be given several times. The manual lists the codes and their defaults."},
-		"no-answer-state": {"STATE", "State when no agent answers: ok, warning, critical or unknown. Default: critical, and " +
-			"unknown when no agent accepts the key, or there is none"},
+		"no-majority-state": {"STATE", "State when too few voters are alive to change the node list: ok, warning, " +
+			"critical or unknown. Default: " + report.DefaultSetting("no-majority-state")},
+		"stopped-state": {"STATE", "State for nodes whose agent was shut down cleanly: ok, warning, critical or " +
+			"unknown. Default: " + report.DefaultSetting("stopped-state")},
+		"checks": {"STATE", "Worst state that local checks can cause: ok, warning, unknown or critical. Default: " +
+			"critical; warning for a single --node"},
+		"health": {"CODE=STATE", "State for an active health code, such as LAST_MAJORITY=warning; can be repeated."},
+		"no-answer-state": {"STATE", "State when no agent answers: ok, warning, critical or unknown. Default: " +
+			"critical; unknown for a wrong or missing key"},
 		"timeout-state": {"STATE", "State when no agent answers and the time was over for one of them. Default: unknown"},
-		"node":          {"NAME", "Only this node, as a host check does it; may be given several times."},
-		"label":         {"KEY=VALUE", "Only nodes with this label; may be given several times, then all must be there."},
-		"exclude":       {"GLOB", "No nodes whose name matches, such as test*; may be given several times."},
-		"output": {"FORMAT", report.Alternatives(report.FormatNames()) + ". Default: table at a terminal, else " +
+		"node":          {"NAME", "Only this node, as a host check does it; can be repeated."},
+		"label":         {"KEY=VALUE", "Only nodes with this label; can be repeated, then all must be there."},
+		"exclude":       {"GLOB", "No nodes whose name matches, such as test*; can be repeated."},
+		"output": {"FORMAT", report.Alternatives(report.FormatNames()) + ". Default: table at a terminal, otherwise " +
 			report.DefaultFormat().Name},
 		"perfdata": {"WHICH", "cluster, or nodes for the round trip of each node as well, on later lines. " +
 			"Default: cluster"},
 		"problems": {"", "Only the nodes that are a problem, in the table and as names."},
 		"sort": {"ORDER", report.Alternatives(report.OrderNames()) + ": the order of the table and of the names. " +
 			"Default: " + report.DefaultOrder().Name + " first, then by name"},
-		"color": {"WHEN", "auto, always or never: colors in the table. Default: auto, which is on a terminal, " +
-			"where NO_COLOR is not set"},
-		"watch": {"", "Show the table in place, and look again every " + seconds(defaultWatch) + " s, or as often as " +
-			"--watch=SECONDS says, until q or Ctrl-C. What changed is marked for some seconds."},
-		"wait": {"TIME", "Look again until the result is OK, for at most this time, such as 5m or 300. The output and the " +
-			"exit code are those of the last look."},
-		"mesh": {"", "Add who does not see whom, as all agents that answer report it: the agents and " +
-			"nodes that differ only."},
-		"verbose": {"", "Add the table of all nodes to the plugin's line; twice: cut nothing, and add the health codes that " +
-			"need nobody's hand."},
+		"color": {"WHEN", "Colors in the table: auto, always or never. Default: auto (on a terminal, without NO_COLOR)"},
+		"watch": {"", "Refresh the table every " + seconds(defaultWatch) + " s, or --watch=SECONDS, until q or " +
+			"Ctrl-C. Changes are marked."},
+		"wait": {"TIME", "Repeat the check until it is OK, for at most this time, such as 5m or 300. Prints the last " +
+			"result."},
+		"mesh":    {"", "Also show which agents can't reach which nodes."},
+		"verbose": {"", "Add the table of all nodes. Twice: shorten nothing, and show all health codes."},
 		"version": {"", "Print the version."},
 		"help":    {"", "Print this."},
 	}

@@ -57,12 +57,12 @@ func TestProcess_key(t *testing.T) {
 	}{
 		"check key":   {"-k DIR/check -H " + addr, 0, "AWA OK - 3 nodes online |"},
 		"cluster key": {"--key-file=DIR/cluster -H " + addr, 0, "AWA OK - 3 nodes online |"},
-		"no key": {args: "--key-file= -H " + addr, code: 3, out: "AWA UNKNOWN - no agent answers without a key, and check_awa " +
-			"has none: run awa-agent key check check.key on a server, and copy that file to /etc/are-we-alive/check.key "},
+		"no key": {args: "--key-file= -H " + addr, code: 3, out: "AWA UNKNOWN - no agent answers without a key: run " +
+			"awa-agent key check check.key on a server, and copy the file to /etc/are-we-alive/check.key "},
 		"no key, for two agents": {args: "--key-file= -H " + addr + " -H " + third, code: 3,
-			out: "AWA UNKNOWN - no agent answers without a key, "},
+			out: "AWA UNKNOWN - no agent answers without a key: "},
 		"no key, and a state": {args: "--no-answer-state critical --key-file= -H " + addr, code: 2,
-			out: "AWA CRITICAL - no agent answers without a key, "},
+			out: "AWA CRITICAL - no agent answers without a key: "},
 		"no key, and nobody": {args: "--key-file= -H " + addr + " -H " + closed, code: 2, out: "AWA CRITICAL - " +
 			onlyAsked + addr + ": tls: "},
 		"another key": {args: "-k DIR/other -H " + addr, code: 3, out: "AWA UNKNOWN - no agent accepts the key: " + addr +
@@ -89,14 +89,14 @@ func TestProcess_key(t *testing.T) {
 		"neither has one":         {"--key-file= -H " + plain, 0, "AWA OK - 3 nodes online |"},
 		"no such file": {args: "-k DIR/none -H " + addr, code: 3, out: "AWA UNKNOWN - key file DIR/none: file does not " +
 			"exist: derive a check key on a server (awa-agent key check) and copy it here\n"},
-		"a folder":      {"-k DIR -H " + addr, 3, "AWA UNKNOWN - key file DIR: it is a folder: name the file in it"},
-		"an empty file": {"-k DIR/empty -H " + addr, 3, "AWA UNKNOWN - key file DIR/empty: it holds no key: "},
+		"a directory":   {"-k DIR -H " + addr, 3, "AWA UNKNOWN - key file DIR: it is a directory: name the file in it"},
+		"an empty file": {"-k DIR/empty -H " + addr, 3, "AWA UNKNOWN - key file DIR/empty: it has no key: "},
 		"a file that others read": {args: "-k DIR/open -H " + addr, code: 3, out: "AWA UNKNOWN - key file DIR/open: " +
 			"other users may read it (its mode is 0644): run chmod 600 on it"},
 		"two kinds of keys": {args: "-k DIR/mixed -H " + addr, code: 3, out: "AWA UNKNOWN - key file DIR/mixed, line 6: " +
 			"this is a check key, and the first in the file is a member key"},
-		"no key in it": {args: "-k DIR/nonsense -H " + addr, code: 3, out: "AWA UNKNOWN - key file DIR/nonsense, line 1: " +
-			"it does not begin with awa1"},
+		"no key in it": {args: "-k DIR/nonsense -H " + addr, code: 3, out: "AWA UNKNOWN - key file DIR/nonsense, " +
+			"line 1: it does not start with awa1"},
 		"no value": {"-k", 3, "AWA UNKNOWN - --key-file: its value is missing"},
 		"a bad file, and -o json": {"-o json -k DIR/none", 3,
 			`{"state":3,"text":"key file DIR/none: file does not exist: `},
@@ -158,7 +158,7 @@ func TestFindKeys(t *testing.T) {
 		"the named one":                         {named: &second, usual: []string{good}, want: &key},
 		"an empty name":                         {named: new(string), usual: []string{good}},
 		"the named one is not there":            {named: &none, usual: []string{good}, err: "file does not exist"},
-		"a bad first one is not passed over":    {usual: []string{bad, second}, err: "it does not begin with awa1"},
+		"a bad first one is not passed over":    {usual: []string{bad, second}, err: "it does not start with awa1"},
 		"the second is not looked at":           {usual: []string{good, bad}, want: &check},
 		"one that can't be read is passed over": {usual: []string{denied, second}, want: &key},
 		"the second can't be read":              {usual: []string{good, denied}, want: &check},

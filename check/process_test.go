@@ -112,7 +112,7 @@ func TestProcess(t *testing.T) {
 			"running (2 of 3 online) |"},
 		"verbose": {"-v -H " + dead, 2, "AWA CRITICAL - n2 offline"},
 		"table": {"-o table -H " + dead, 2, "AWA CRITICAL - n2 offline: server up, agent not running (2 of 3 " +
-			"online)\nn2: systemctl start awa-agent"},
+			"online)\nn2: run journalctl -u awa-agent"},
 		"names": {"-o names --problems -H " + dead, 2, "n2\n"},
 		"no watch without a terminal": {"--watch -H " + dead, 3, "AWA UNKNOWN - bad --watch: the output must be " +
 			"a terminal"},

@@ -203,6 +203,6 @@ func (p printer) write(b []byte) error {
 	case err := <-done: // just so
 		return err
 	default:
-		return errors.New("stdout took nothing until the time was over")
+		return errors.New("timed out writing to standard output")
 	}
 }

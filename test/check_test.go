@@ -94,7 +94,7 @@ func TestCheck(t *testing.T) {
 
 // startIt is what the table says to do about a node whose agent is not running.
 func startIt(name string) string {
-	return name + ": systemctl start awa-agent starts the agent, and journalctl -u awa-agent says why it ended\n"
+	return name + ": run journalctl -u awa-agent to see why the agent stopped, then systemctl start awa-agent\n"
 }
 
 // What stands above and below the rows of the table, as regular expressions.

@@ -59,7 +59,7 @@ func TestClusterName(t *testing.T) {
 	says("AWA OK - prod-us: 2 nodes online", "check_awa", "-H", a.Addr(), "-o", "table")
 	says(`{"state":0,"text":"prod-us: 2 nodes online`, "check_awa", "-H", other.Addr(), "-o", "json")
 	says("{\n  \"cluster\": \"", "awa-agent", "cluster", "name", "-o", "json", "--agent", other.Addr())
-	web := a.Log.Wait(t, 20*time.Second, func(l program.LogLine) bool { return l.Msg == "listening for Prometheus" }, a.Ended).Addr
+	web := a.Log.Wait(t, 20*time.Second, func(l program.LogLine) bool { return l.Msg == "web port open" }, a.Ended).Addr
 	awaitWeb(t, web, "/metrics", `cluster_name="prod-us",node="a1"} 1`)
 	awaitWeb(t, web, "/", "<title>Both nodes are online · prod-us</title>")
 	awaitWeb(t, web, "/sd", `"__meta_awa_cluster_name":"prod-us"`)

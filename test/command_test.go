@@ -136,8 +136,7 @@ func TestNode_removeAlive(t *testing.T) {
 	t.Parallel()
 	a := alone(t)
 	r := program.Run(t, "awa-agent", "node", "remove", "n1", "--agent", a.Addr())
-	want := "n1 still answers at " + a.Addr() + ": stop its agent. It stays off the list, and says so, until awa-agent " +
-		"node add puts it back.\n"
+	want := "n1 still answers at " + a.Addr() + ": stop its agent. To put it back, use awa-agent node add.\n"
 	if r.Code != 0 || r.Out != "Removed n1 (change 2).\n" || r.Errors != want {
 		t.Errorf("exit code %d, %s%s", r.Code, r.Out, r.Errors)
 	}
@@ -351,7 +350,7 @@ func TestCommand_interrupted(t *testing.T) {
 	testaid.NoError(t, err)
 	defer ln.Close()
 	for args, more := range map[string]string{"node list": "", "backup x": "", "changes": "",
-		"node add n2 h": ": whether an edit was made is not known"} {
+		"node add n2 h": ": the change may have been made"} {
 		a := newAgent(t, "command")
 		a.Spawn(append(strings.Fields(args), "--agent", ln.Addr().String()), nil)
 		conn, err := ln.Accept()
@@ -393,13 +392,13 @@ func TestCommand_wrong(t *testing.T) {
 		"node list --agent 127.0.0.1:1": {1, noAgent},
 		"node add":                      {2, `expected "<name>"` + help},
 		"node add n2 h 1 2":             {2, "unexpected argument 2" + help},
-		"node add a/b h": {2, `"a/b" is not a name for a node: use 1 to 63 letters, digits, dots, dashes and ` +
-			`underscores, a letter or digit first`},
+		"node add a/b h": {2, "\"a/b\" is not a name for a node: use 1 to 63 letters, digits, . - and _, a letter or " +
+			"digit first"},
 		"node add n2 h:1":            {2, `"h:1" is a host with a port: give the port by itself`},
 		"node add n2 h 0":            {2, `"0" is not a port: use a number from 1 to 65535`},
 		"node add n2 h --label role": {2, `--label: expected "<key>=<value>" but got "role"` + help},
 		"node add n2 h --label a/b=c": {2,
-			`"a/b" is not a name for a label: use 1 to 63 letters, digits, dots, dashes and underscores, a letter or digit first`},
+			`"a/b" is not a name for a label: use 1 to 63 letters, digits, . - and _, a letter or digit first`},
 		"node add n2 h --agent 127.0.0.1:1":        {1, noAgent},
 		"node set":                                 {2, `expected "<name>"` + help},
 		"node set n1":                              {2, "nothing to change: give --name, --host, --port, --label or --ephemeral"},
@@ -410,7 +409,7 @@ func TestCommand_wrong(t *testing.T) {
 		"node maintain --for 2h":                   {2, "the nodes are missing: give their names, or --label"},
 		"node maintain n1": {2, "the time is missing: give --for, such as --for 2h, --until-online, " +
 			"or --off"},
-		"node maintain n1 --for 2h --off": {2, "--for and --off exclude each other: a maintenance either begins or ends"},
+		"node maintain n1 --for 2h --off": {2, "--for and --off exclude each other: use one of them"},
 		"node maintain n1 --off --reason x": {2, "--reason and --off exclude each other: a maintenance " +
 			"that ends has no reason"},
 		"node maintain n1 --for 2":      {2, `--for: "2" is not a time: use one such as 30m, 2h or 7d` + help},
@@ -427,8 +426,8 @@ func TestCommand_wrong(t *testing.T) {
 			"there is not a backup of a node list, or is damaged: nothing was changed"},
 		"restore other.json --data-dir d": {1, "other.json is a backup of format 2, and this program knows format 1: use " +
 			"a newer awa-agent"},
-		"restore lies.json --data-dir d": {1, "lies.json is a damaged backup (it says its state is 7 and holds 0 " +
-			"changes): nothing was changed"},
+		"restore lies.json --data-dir d": {1, "lies.json is a damaged backup (it should have 7 changes, but has 0): " +
+			"nothing was changed"},
 	} {
 		t.Run(args, func(t *testing.T) {
 			t.Parallel()
@@ -440,7 +439,7 @@ func TestCommand_wrong(t *testing.T) {
 	}
 	t.Cleanup(func() {
 		if _, err := os.Stat(filepath.Join(dir, "d")); !os.IsNotExist(err) {
-			t.Errorf("a data folder was made (%v)", err)
+			t.Errorf("a data directory was made (%v)", err)
 		}
 	})
 }

@@ -42,7 +42,8 @@ func TestConfigured_labels(t *testing.T) {
 	}
 	set := func(code int, want string, args ...string) {
 		t.Helper()
-		if r := program.Run(t, "awa-agent", append([]string{"node", "set", "db1", "--agent", asked}, args...)...); r.Code != code ||
+		if r := program.Run(t, "awa-agent", append([]string{"node", "set", "db1", "--agent", asked},
+			args...)...); r.Code != code ||
 			!strings.HasPrefix(r.Out+r.Errors, want) {
 			t.Errorf("node set %q: %+v, want %s", args, r, want)
 		}

@@ -47,7 +47,8 @@ func (p server) configure() {
 func (p server) begin() {
 	p.t.Helper()
 	p.Spawn([]string{"run"}, nil)
-	if line := p.Log.Wait(p.t, 30*time.Second, func(l program.LogLine) bool { return l.Msg == "listening" }, p.Ended); line.Addr == "" {
+	if line := p.Log.Wait(p.t, 30*time.Second, func(l program.LogLine) bool { return l.Msg == "listening" },
+		p.Ended); line.Addr == "" {
 		p.t.Fatalf("agent %s ended before it listened:\n%s", p.Name, p.Log)
 	}
 }

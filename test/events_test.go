@@ -250,7 +250,8 @@ func TestEvents(t *testing.T) {
 	told.await(20*time.Second, victim.Name+" online")
 
 	for _, args := range [][]string{{"--for", "1h"}, {"--off"}} {
-		if r := program.Run(t, "awa-agent", append([]string{"node", "maintain", victim.Name, "--agent", w.all[0].Addr(), "--key-file",
+		if r := program.Run(t, "awa-agent", append([]string{"node", "maintain", victim.Name, "--agent", w.all[0].Addr(),
+			"--key-file",
 			""}, args...)...); r.Code != 0 {
 			t.Fatal(r)
 		}
@@ -380,7 +381,7 @@ func TestEvents_massDeath(t *testing.T) {
 		a.Signal(syscall.SIGHUP) // the one under way is not ended by that
 		if wild.name == "forks and hangs" {
 			a.Log.Wait(t, 60*time.Second, func(l program.LogLine) bool {
-				return l.Msg == "people can't be notified" && strings.Contains(l.Error, "did not end within 30s")
+				return l.Msg == "can't send notifications" && strings.Contains(l.Error, "did not end within 30s")
 			}, a.Ended)
 		}
 	}

@@ -368,9 +368,9 @@ data:
 begin routers
 all:
   driver = accept
-  transport = folder
+  transport = directory
 begin transports
-folder:
+directory:
   driver = appendfile
   directory = /etc/mail/new
 begin authenticators

@@ -98,7 +98,7 @@ backend bare
 		"?node=nobody":                   "503 AWA UNKNOWN - the node list of web1 has no node nobody: ",
 		"?health=LAST_MAJORITY=critical": "503 AWA CRITICAL - One more lost voter makes the node list read-only",
 		"?critical=ten":                  `400 {"error":"critical: \"ten\" is not a range`,
-		"?nodes=web1":                    `400 {"error":"\"nodes\" is not a parameter: use those of check_awa's flags`,
+		"?nodes=web1":                    `400 {"error":"\"nodes\" is not a parameter: use one of these check_awa flags`,
 	} {
 		resp, err := client.Get("http://10.0.0.1:25484/check" + query)
 		testaid.NoError(t, err)

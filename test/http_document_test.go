@@ -87,7 +87,7 @@ func newDocumentCluster(t *testing.T) *documentCluster {
 	inDocument = append(inDocument, "127.0.0.1:1", "10.0.0.4:25483")
 	d.addresses = strings.NewReplacer(inDocument...)
 	a := d.agents[0]
-	d.web = a.Log.Wait(t, 30*time.Second, func(l program.LogLine) bool { return l.Msg == "listening for Prometheus" }, a.Ended).Addr
+	d.web = a.Log.Wait(t, 30*time.Second, func(l program.LogLine) bool { return l.Msg == "web port open" }, a.Ended).Addr
 	d.awaitVoters(3)
 	return d
 }

@@ -54,7 +54,7 @@ func TestInstall(t *testing.T) {
 	holds(staged+"/usr/share/man/man8/check_awa.8", "check_awa")
 	mustRun("make", "-C", clone, "uninstall", "DESTDIR="+staged, "PREFIX=/usr")
 	if _, err := os.Stat(staged + "/usr/bin"); err != nil {
-		t.Errorf("a folder of the system is gone: %v", err)
+		t.Errorf("a directory of the system is gone: %v", err)
 	}
 	if out, err := command("make", "-C", clone, "install", "PREFIX=here"); err == nil ||
 		!strings.Contains(out, "PREFIX=here is not an absolute path") {

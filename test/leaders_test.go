@@ -104,11 +104,11 @@ func TestEvents_broken(t *testing.T) {
 		t.Helper()
 		for _, a := range c.agents {
 			a.Log.Wait(t, 20*time.Second, func(l program.LogLine) bool {
-				return l.Msg == "people can't be notified" && strings.Contains(l.Error, why)
+				return l.Msg == "can't send notifications" && strings.Contains(l.Error, why)
 			}, a.Ended)
 		}
 	}
-	says("does not begin with #!")
+	says("does not start with #!")
 	write(t, told.program, strings.ReplaceAll(string(works), "\n", "\r\n"))
 	for _, a := range c.agents {
 		a.Signal(syscall.SIGHUP)

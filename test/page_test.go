@@ -165,7 +165,7 @@ func pageCluster(t *testing.T, n int) (c *cluster, address string) {
 	t.Helper()
 	c = newCluster(t, n, "--web", "127.0.0.1:0")
 	a := c.agents[0]
-	line := a.Log.Wait(t, 30*time.Second, func(l program.LogLine) bool { return l.Msg == "listening for Prometheus" }, a.Ended)
+	line := a.Log.Wait(t, 30*time.Second, func(l program.LogLine) bool { return l.Msg == "web port open" }, a.Ended)
 	return c, "http://" + line.Addr + "/"
 }
 

@@ -68,7 +68,7 @@ func pictured(t *testing.T) (c *cluster, address string) {
 	}
 	c.awaitVoters(5)
 	a := c.agents[1]
-	line := a.Log.Wait(t, 30*time.Second, func(l program.LogLine) bool { return l.Msg == "listening for Prometheus" }, a.Ended)
+	line := a.Log.Wait(t, 30*time.Second, func(l program.LogLine) bool { return l.Msg == "web port open" }, a.Ended)
 	return c, "http://" + line.Addr + "/"
 }
 

@@ -88,9 +88,11 @@ func TestSecrets(t *testing.T) {
 	}
 	alone := newServer(t, "b1", map[string]any{"first": true, "heartbeat_url": "http://" + services[1] + "/" + secretWord})
 	alone.begin()
-	alone.Log.Wait(t, time.Minute, func(l program.LogLine) bool { return strings.Contains(l.Msg, "heartbeat_url") }, alone.Ended)
+	alone.Log.Wait(t, time.Minute, func(l program.LogLine) bool { return strings.Contains(l.Msg, "heartbeat_url") },
+		alone.Ended)
 	testaid.Await(t, time.Minute, func() error {
-		if r := program.Run(t, "check_awa", "-H", leader.Addr(), "-k", "", "-vv"); !strings.Contains(r.Out, "cannot notify people") {
+		if r := program.Run(t, "check_awa", "-H", leader.Addr(), "-k", "", "-vv"); !strings.Contains(r.Out,
+			"can't send notifications") {
 			return fmt.Errorf("%+v", r)
 		}
 		return nil
@@ -105,7 +107,7 @@ func TestSecrets(t *testing.T) {
 			b, err := p.get(strings.TrimPrefix(call, "GET "))
 			texts[call+" of "+p.Name] = fmt.Sprint(string(b), err)
 		}
-		web := p.Log.Wait(t, 30*time.Second, func(l program.LogLine) bool { return l.Msg == "listening for Prometheus" }, p.Ended).Addr
+		web := p.Log.Wait(t, 30*time.Second, func(l program.LogLine) bool { return l.Msg == "web port open" }, p.Ended).Addr
 		for _, path := range []string{"/", "/metrics", "/sd", "/check", "/healthz"} {
 			texts[path+" of "+p.Name] = must(t, "curl", "--silent", "--show-error", "http://"+web+path)
 		}

@@ -23,15 +23,15 @@ import (
 func TestStart_refused(t *testing.T) {
 	t.Parallel()
 	const (
-		keyless = "listen: there is no key, and without one every stranger who reaches "
-		advice  = " could edit the node list: make the cluster's key with awa-agent key new, use 127.0.0.1 for a trial on " +
-			"one machine (with --my-host 127.0.0.1), or --insecure on a network that you trust"
+		keyless = "listen: there is no key, so anyone who reaches "
+		advice  = " could change the node list: make the cluster's key with awa-agent key new, use 127.0.0.1 for a " +
+			"trial (--my-host 127.0.0.1), or --insecure on a trusted network"
 		help      = " (see awa-agent --help)"
 		looksLike = `; it looks like {"my_name": "web1", "my_host": "10.0.0.1", "my_port": "25483"}` + help
 		noPort    = " is not a port: use a number from 1 to 65535"
-		noAddress = ": this machine does not have the address 192.0.2.1 (ip address shows those that it has): correct "
-		damaged   = ": move the data folder away and start the agent again, which then joins the cluster with an empty " +
-			"one; if no other agent holds the list, restore a backup"
+		noAddress = ": this server does not have the address 192.0.2.1 (see ip address): correct "
+		damaged   = ": move the data directory away and start the agent with join. If no other agent has the list, " +
+			"restore a backup"
 	)
 	usual := func(more ...string) []string {
 		return append([]string{"run", "--my-name", "n1", "--my-host", "127.0.0.1", "--listen", "127.0.0.1:0", "--data-dir",
@@ -46,9 +46,8 @@ func TestStart_refused(t *testing.T) {
 		text string
 	}{
 		"no list, and nobody to ask": {args: usual(), code: 2,
-			text: "DIR/data holds no node list yet: start the first agent of a new cluster with --first, and every other " +
-				"one with --join HOST[:PORT] of an agent that runs (in cluster_info.json: \"first\": true, or " +
-				"\"join\": [\"HOST\"])"},
+			text: "DIR/data has no node list yet: use --first on the first server, --join HOST on all others (\"first\" " +
+				"or \"join\" in cluster_info.json)"},
 		"another address":     {args: usual("--first", "--listen", "0.0.0.0"), code: 2, text: keyless + "0.0.0.0" + advice},
 		"another address, v6": {args: usual("--first", "--listen", "[::]:0"), code: 2, text: keyless + "::" + advice},
 		"an address of nobody's, by my_host": {args: []string{"run", "--first", "--data-dir", "DIR/data", "--my-host",
@@ -59,16 +58,16 @@ func TestStart_refused(t *testing.T) {
 			"node list (it is empty)" + damaged},
 		"a damaged awa.db": {args: usual("--first"), db: strings.Repeat("damaged\n", 4096), code: 1,
 			text: "DIR/data/awa.db is damaged, or is not a node list (invalid database)" + damaged},
-		"a data folder that is a file": {args: []string{"run", "--first", "--my-host", "127.0.0.1", "--data-dir",
+		"a data directory that is a file": {args: []string{"run", "--first", "--my-host", "127.0.0.1", "--data-dir",
 			"DIR/cluster_info.json"}, code: 1,
-			text: "make the data folder: mkdir DIR/cluster_info.json: not a directory; name another one with --data-dir"},
+			text: "make the data directory: mkdir DIR/cluster_info.json: not a directory; choose another with --data-dir"},
 
 		"the file named is not there": {args: usual("--first", "--config", "DIR/other.json"), code: 2,
 			text: "the configuration can't be read: open DIR/other.json: no such file or directory" + help},
 		"the file named, by the environment": {args: usual("--first"), env: "AWA_CONFIG=DIR/other.json", code: 2,
 			text: "the configuration can't be read: open DIR/other.json: no such file or directory" + help},
-		"the file is a folder": {args: usual("--first", "--config", "DIR"), code: 2, text: "the configuration can't be " +
-			"read: DIR is a folder: name a file in it" + help},
+		"the file is a directory": {args: usual("--first", "--config", "DIR"), code: 2, text: "the configuration can't " +
+			"be read: DIR is a directory: name a file in it" + help},
 		"the file is not JSON": {args: usual("--first"), file: "my_name = n1\n", code: 2,
 			text: "cluster_info.json:1:1 is not JSON: 'm' is not expected here" + looksLike},
 		"the file is half JSON": {args: usual("--first"), file: "{\"my_name\": \"n1\",\n", code: 2,
@@ -84,9 +83,9 @@ func TestStart_refused(t *testing.T) {
 		"the file is UTF-16": {args: usual("--first"), file: "\xff\xfe{\x00}\x00", code: 2,
 			text: "cluster_info.json:1:1 is not JSON: it is UTF-16, and must be UTF-8" + looksLike},
 		"the file is an array": {args: usual("--first"), file: `["n1"]`, code: 2,
-			text: "cluster_info.json:1:1 is not JSON: the file must hold an object" + looksLike},
+			text: "cluster_info.json:1:1 is not JSON: the file must contain an object" + looksLike},
 		"the file is null": {args: usual("--first"), file: `null`, code: 2,
-			text: "cluster_info.json:1:1 is not JSON: the file must hold an object" + looksLike},
+			text: "cluster_info.json:1:1 is not JSON: the file must contain an object" + looksLike},
 		"the file has a second object": {args: usual("--first"), file: `{}{}`, code: 2,
 			text: "cluster_info.json:1:3 is not JSON: more follows after the end of the object" + looksLike},
 
@@ -120,8 +119,8 @@ func TestStart_refused(t *testing.T) {
 			text: `--log-level must be one of "debug","info","warn","error" but got "loud"` + help},
 
 		"a bad name in the file": {args: []string{"run", "--my-host", "127.0.0.1"}, file: `{"my_name":"a b"}`, code: 2,
-			text: `my_name: "a b" is not a name for a node: use 1 to 63 letters, digits, dots, dashes and underscores, a ` +
-				`letter or digit first`},
+			text: "my_name: \"a b\" is not a name for a node: use 1 to 63 letters, digits, . - and _, a letter or digit " +
+				"first"},
 		"a host with a port": {args: usual("--my-host", "h:1"), code: 2,
 			text: `my_host: "h:1" is a host with a port: give the port by itself`},
 		"a port too high in the file": {args: []string{"run", "--my-host", "127.0.0.1"}, file: `{"my_port":65536}`, code: 2,
@@ -138,8 +137,8 @@ func TestStart_refused(t *testing.T) {
 		"a ping of 0s": {args: []string{"run", "--my-host", "127.0.0.1"}, file: `{"ping_timeout":"0s"}`, code: 2,
 			text: "watch and ping_timeout must not be 0: leave them out for the defaults"},
 		"a long ping": {args: usual("--ping-timeout", "1m"), code: 2, text: "ping_timeout: use 10ms to 10s, not 1m0s"},
-		"a web port alone": {args: usual("--first", "--web", "25484"), code: 2, text: "web: 25484 is a port without an " +
-			"address: write 127.0.0.1:25484 for this machine only, or :25484 for every address"},
+		"a web port alone": {args: usual("--first", "--web", "25484"), code: 2, text: "web: 25484 is a port without " +
+			"an address: use 127.0.0.1:25484 for this server only, or :25484 for all"},
 		"a web port that is none": {args: usual("--first"), env: "AWA_WEB=127.0.0.1:http", code: 2, text: `web: "http"` +
 			noPort},
 		"a web port that is missing": {args: usual("--first", "--web", "127.0.0.1:"), code: 2, text: `web: ""` + noPort},
@@ -252,11 +251,11 @@ func TestStart_inUse(t *testing.T) {
 	a := newAgent(t, "n1", "--first")
 	a.Start()
 	holdMore(a)
-	t.Run("the data folder", func(t *testing.T) {
+	t.Run("the data directory", func(t *testing.T) {
 		begin := time.Now()
 		r := program.Run(t, "awa-agent", "run", "--my-host", "127.0.0.1", "--listen", "127.0.0.1:0", "--data-dir", a.Data())
-		want := "awa-agent: " + a.Data() + "/awa.db is in use by another process: stop the other agent, or give this one " +
-			"a data folder of its own\n"
+		want := "awa-agent: " + a.Data() + "/awa.db is in use by another process: stop the other agent, or use " +
+			"another data directory\n"
 		if r.Code != 1 || r.Errors != want {
 			t.Errorf("exit code %d with\n%swant\n%s", r.Code, r.Errors, want)
 		}
@@ -266,8 +265,8 @@ func TestStart_inUse(t *testing.T) {
 	})
 	_, port, _ := net.SplitHostPort(a.Addr())
 	holder := func(pid int, what, flag string) string {
-		return fmt.Sprintf("open %s: awa-agent (process %d) uses port %s. Stop it, or choose another port with %s. All that "+
-			"use the port: sudo ss -tanp sport = :%[3]s", what, pid, port, flag)
+		return fmt.Sprintf("open %s: awa-agent (process %d) uses port %s. Stop it, or choose another port with %s. "+
+			"See: sudo ss -tanp sport = :%[3]s", what, pid, port, flag)
 	}
 	t.Run("the port", func(t *testing.T) {
 		first, second := newAgent(t, "n7", "--first"), newAgent(t, "n8", "--first")
@@ -309,8 +308,8 @@ func TestStart_inUse(t *testing.T) {
 	t.Run("the name", func(t *testing.T) {
 		b := newAgent(t, "N1", "--join", a.Addr())
 		b.Start()
-		want := fmt.Sprintf(`"code":"DUPLICATE","why":"two agents claim node n1: %s (on the list) and this one, %s: stop one `+
-			`of them, start this one with another my_name and my_host, or replace the other with --take-over"`, a.Addr(), b.Addr())
+		want := fmt.Sprintf("\"code\":\"DUPLICATE\",\"why\":\"two agents claim node n1: %s (on the list) and %s: stop one, "+
+			"give the second another my_name and my_host, or start it with --take-over\"", a.Addr(), b.Addr())
 		testaid.Await(t, 30*time.Second, func() error { // while the first one does not answer, it says that
 			if !strings.Contains(b.Log.String(), want) {
 				return fmt.Errorf("the log is\n%s, and does not hold\n%s", b.Log, want)
@@ -327,8 +326,8 @@ func TestStart_inUse(t *testing.T) {
 		b.Args = []string{"--join", a.Addr()}
 		b.Start()
 		code := b.Wait(30 * time.Second)
-		if text := b.Log.String(); code != 1 || !strings.Contains(text, "and two clusters never mix: to move this server "+
-			"there, start it with an empty data folder\n") {
+		if text := b.Log.String(); code != 1 || !strings.Contains(text, ": to move it, start it with an empty data "+
+			"directory\n") {
 			t.Errorf("exit code %d with\n%s", code, text)
 		}
 		if text := a.Log.String(); !strings.Contains(text, "an agent of another cluster calls") {
@@ -369,12 +368,12 @@ func TestStart_join(t *testing.T) {
 		b.Start()
 		b.Log.Wait(t, 30*time.Second, waits, b.Ended)
 		r := program.Run(t, "awa-agent", "node", "list", "--agent", b.Addr())
-		if want := "awa-agent: agent n2 holds no list yet: ask another one, or wait until it has joined\n"; r.Code != 1 ||
+		if want := "awa-agent: agent n2 has no node list yet: ask another agent, or wait until it has joined\n"; r.Code != 1 ||
 			r.Errors != want {
 			t.Errorf("exit code %d with\n%swant\n%s", r.Code, r.Errors, want)
 		}
 		r = program.Run(t, "check_awa", "-H", b.Addr())
-		const joins = "agent n2 holds no list yet, since it could not join: 127.0.0.1:1: connect: connection refused"
+		const joins = "agent n2 has no node list yet, because it can't join: 127.0.0.1:1: connect: connection refused"
 		if r.Code != 2 || !strings.Contains(r.Out, joins) {
 			t.Errorf("exit code %d with\n%swant\n%s", r.Code, r.Out, joins)
 		}

@@ -105,7 +105,8 @@ func keyedCluster(t *testing.T) (agents []*agent, checkKey string) {
 			return nil
 		})
 	}
-	r = program.Run(t, "awa-agent", "node", "set", "a1", "--label", "role=web", "--agent", agents[0].Addr(), "--key-file", cluster)
+	r = program.Run(t, "awa-agent", "node", "set", "a1", "--label", "role=web", "--agent", agents[0].Addr(), "--key-file",
+		cluster)
 	if r.Code != 0 {
 		t.Fatal(r)
 	}

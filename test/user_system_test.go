@@ -61,7 +61,8 @@ func TestUser(t *testing.T) {
 		}
 	}
 	for range 2 { // the second one takes the place of the first
-		if r := program.Run(t, "awa-agent", "key", "check", "--for", user); r.Code != 0 || !strings.Contains(r.Out, dir+"/check-1.key") {
+		if r := program.Run(t, "awa-agent", "key", "check", "--for", user); r.Code != 0 || !strings.Contains(r.Out,
+			dir+"/check-1.key") {
 			t.Fatal(r)
 		}
 	}

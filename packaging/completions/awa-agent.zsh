@@ -8,16 +8,16 @@ _awa-agent() {
         'init:Set up the first server of a cluster'
         'join:Set up another server, which joins the cluster'
         'run:Run the agent of this server'
-        'key:Make the key of a cluster, and what is derived from it'
-        'node:Read and edit the node list'
+        'key:Make cluster keys, check keys and certificates'
+        'node:Read and change the node list'
         'cluster:Name the cluster'
         'changes:Show who changed the node list, and when'
         'events:Show what happened to the nodes, as the agent asked saw it'
         'notify:Try the notifications that the configuration names'
         'backup:Save the node list of a running agent to a file'
-        'restore:Begin again with the node list of a backup, on a stopped agent'
+        'restore:Restore the node list from a backup, on a stopped agent'
         'doctor:Say why the agent doesn'\''t work on this server, and how to fix that'
-        'recover:Make a stopped agent the only voter of a new history, when most voters are lost for good'
+        'recover:Make a stopped agent the only voter, if most voters are lost for good'
     )
     _arguments -s -S -C \
         '(-h --help)'{-h,--help}'[Show context-sensitive help]' \
@@ -50,7 +50,7 @@ _awa-agent_init() {
     _arguments -s -S \
         '(-h --help)'{-h,--help}'[Show context-sensitive help]' \
         '(-V --version)'{-V,--version}'[Show the version]' \
-        '--my-host=[DNS name or IP address under which others reach this server, for the configuration]:HOST:_hosts' \
+        '--my-host=[DNS name or IP address at which other servers reach this server]:HOST:_hosts' \
         '--show-join[Only print the line that other servers join with]'
 }
 
@@ -58,7 +58,7 @@ _awa-agent_join() {
     _arguments -s -S \
         '(-h --help)'{-h,--help}'[Show context-sensitive help]' \
         '(-V --version)'{-V,--version}'[Show the version]' \
-        '--my-host=[DNS name or IP address under which others reach this server, for the configuration]:HOST:_hosts' \
+        '--my-host=[DNS name or IP address at which other servers reach this server]:HOST:_hosts' \
         '1::HOST:_hosts' \
         '*:TOKEN:( )'
 }
@@ -67,31 +67,31 @@ _awa-agent_run() {
     _arguments -s -S \
         '(-h --help)'{-h,--help}'[Show context-sensitive help]' \
         '(-V --version)'{-V,--version}'[Show the version]' \
-        '--key-file=[The cluster'\''s key file]:FILE:_files' \
+        '--key-file=[Key file]:FILE:_files' \
         '--config=[Configuration file]:FILE:_files' \
         '--my-name=[Name of this node]:NAME: ' \
-        '--my-host=[DNS name or IP address under which others reach this node]:HOST:_hosts' \
-        '--my-port=[Port under which others reach this node]:PORT: ' \
-        '--ephemeral=[Have this node removed from the list once it has been offline for so long, such as 72h, for servers that come and go]:TIME: ' \
+        '--my-host=[DNS name or IP address at which other servers reach this node]:HOST:_hosts' \
+        '--my-port=[Port at which other servers reach this node]:PORT: ' \
+        '--ephemeral=[Remove this node after it has been offline for this long, such as 72h]:TIME: ' \
         '--listen=[Address to listen on]:ADDR[\:PORT]: ' \
-        '--data-dir=[Folder of the node list (/var/lib/are-we-alive)]:DIR:_files -/' \
-        '--first[Begin a new cluster with this node, unless the data folder holds a list]' \
+        '--data-dir=[Directory of the node list (/var/lib/are-we-alive)]:DIR:_files -/' \
+        '--first[Start a new cluster if the data directory has no node list]' \
         '--cluster-name=[Name of the cluster, if it has none yet]:NAME: ' \
         '*--join=[Agents of the cluster to join]:HOST[\:PORT]:_hosts' \
-        '--take-over[Take this node'\''s name or entry from the agent that holds it, without waiting]' \
-        '--insecure[Without a key, allow listening on other addresses than loopback]' \
-        '--watch=[Time between sweeps in the background (5s)]:TIME: ' \
+        '--take-over[Take this node over from its old agent at once]' \
+        '--insecure[Allow a key file that others can read, or listen beyond loopback without a key, so that anyone can change the node list]' \
+        '--watch=[Time between background checks (5s)]:TIME: ' \
         '--ping-timeout=[How long a node may take to answer (1s)]:TIME: ' \
-        '--web=[Address of a second port over plain HTTP, where whoever reaches it can read]:ADDR[\:PORT]: ' \
-        '--web-nodes=[Nodes that have metrics of their own in /metrics]:all|own|none:(all own none)' \
-        '--on-event=[Program that is run when something happened, with the events as JSON on its standard input]:PROGRAM: ' \
+        '--web=[Serve the status page, metrics and health checks without a key]:ADDR[\:PORT]: ' \
+        '--web-nodes=[Nodes in /metrics]:all|own|none:(all own none)' \
+        '--on-event=[Script that the leader runs with events as JSON on standard input]:PROGRAM: ' \
         '--log-format=[Format of the log on stderr]:text|json:(text json)' \
         '--log-level=[What is logged]:debug|info|warn|error:(debug info warn error)' \
-        '--on-event-repeat=[Have the on_event program run again after this time, such as 5m, as long as something is wrong]:TIME: ' \
-        '--notify-url=[Whom to tell of problems]:URL: ' \
-        '--heartbeat-url=[URL that the leader calls every minute while it works, for a watcher outside of the cluster]:URL: ' \
+        '--on-event-repeat=[While a problem lasts, run the on_event script again after this time, such as 5m]:TIME: ' \
+        '--notify-url=[Where to send notifications, such as ntfy://ntfy.sh/TOPIC]:URL: ' \
+        '--heartbeat-url=[URL that the leader calls every minute, for an outside watchdog]:URL: ' \
         '--checks=[Commands that check this server, by name]:JSON: ' \
-        '*--label=[Label of this node]:K=V: '
+        '*--label=[Label for this node]:K=V: '
 }
 
 _awa-agent_key() {
@@ -130,8 +130,8 @@ _awa-agent_key_check() {
     _arguments -s -S \
         '(-h --help)'{-h,--help}'[Show context-sensitive help]' \
         '(-V --version)'{-V,--version}'[Show the version]' \
-        '--key-file=[The cluster'\''s key file]:FILE:_files' \
-        '--for=[User of this machine who gets the key, in a file where check_awa looks for it]:USER: ' \
+        '--key-file=[Key file]:FILE:_files' \
+        '--for=[Local user who gets the key, in a file that check_awa finds]:USER: ' \
         '1::FILE:_files'
 }
 
@@ -139,10 +139,10 @@ _awa-agent_key_cert() {
     _arguments -s -S \
         '(-h --help)'{-h,--help}'[Show context-sensitive help]' \
         '(-V --version)'{-V,--version}'[Show the version]' \
-        '--key-file=[The cluster'\''s key file]:FILE:_files' \
-        '--role=[What its holder may do]:ROLE:(check member)' \
-        '--out=[Folder for cert.pem, key.pem and ca.pem, none of which may exist]:DIR:_files -/' \
-        '--days=[Let the certificate expire after so many days]:N: '
+        '--key-file=[Key file]:FILE:_files' \
+        '--role=[Permissions]:ROLE:(check member)' \
+        '--out=[Directory for cert.pem, key.pem and ca.pem, none of which may exist]:DIR:_files -/' \
+        '--days=[Let the certificate expire after this many days]:N: '
 }
 
 _awa-agent_node() {
@@ -180,7 +180,7 @@ _awa-agent_node_list() {
     _arguments -s -S \
         '(-h --help)'{-h,--help}'[Show context-sensitive help]' \
         '(-V --version)'{-V,--version}'[Show the version]' \
-        '--key-file=[The cluster'\''s key file]:FILE:_files' \
+        '--key-file=[Key file]:FILE:_files' \
         '*--agent=[Agent to ask]:HOST[\:PORT]:_hosts' \
         '(-o --output)'{-o+,--output=}'[Form of the answer]:table|json:(table json)'
 }
@@ -189,7 +189,7 @@ _awa-agent_node_add() {
     _arguments -s -S \
         '(-h --help)'{-h,--help}'[Show context-sensitive help]' \
         '(-V --version)'{-V,--version}'[Show the version]' \
-        '--key-file=[The cluster'\''s key file]:FILE:_files' \
+        '--key-file=[Key file]:FILE:_files' \
         '*--agent=[Agent to ask]:HOST[\:PORT]:_hosts' \
         '(-o --output)'{-o+,--output=}'[Form of the answer]:table|json:(table json)' \
         '--tcp[The node has no agent]' \
@@ -203,7 +203,7 @@ _awa-agent_node_import() {
     _arguments -s -S \
         '(-h --help)'{-h,--help}'[Show context-sensitive help]' \
         '(-V --version)'{-V,--version}'[Show the version]' \
-        '--key-file=[The cluster'\''s key file]:FILE:_files' \
+        '--key-file=[Key file]:FILE:_files' \
         '*--agent=[Agent to ask]:HOST[\:PORT]:_hosts' \
         '--port=[Ports of servers for which the file names none, such as 22,443 (22)]:PORT: ' \
         '--prune[Remove the nodes that were imported from this source and that it lacks now]' \
@@ -216,7 +216,7 @@ _awa-agent_node_set() {
     _arguments -s -S \
         '(-h --help)'{-h,--help}'[Show context-sensitive help]' \
         '(-V --version)'{-V,--version}'[Show the version]' \
-        '--key-file=[The cluster'\''s key file]:FILE:_files' \
+        '--key-file=[Key file]:FILE:_files' \
         '*--agent=[Agent to ask]:HOST[\:PORT]:_hosts' \
         '(-o --output)'{-o+,--output=}'[Form of the answer]:table|json:(table json)' \
         '--name=[New name]:NAME: ' \
@@ -224,7 +224,7 @@ _awa-agent_node_set() {
         '--port=[New port]:PORT: ' \
         '--tcp[Watch the node by its port, without an agent]' \
         '*--label=[Label to set]:K=V: ' \
-        '--ephemeral=[Have the node removed once it has been offline for so long, such as 72h]:TIME: ' \
+        '--ephemeral=[Remove the node after it has been offline for this long, such as 72h, or "never"]:TIME: ' \
         '1::NAME:{compadd -- $(timeout 2 awa-agent node list 2>/dev/null | awk '\''$1 ~ /^[0-9]+$/ { print $2 }'\'')}'
 }
 
@@ -232,10 +232,10 @@ _awa-agent_node_remove() {
     _arguments -s -S \
         '(-h --help)'{-h,--help}'[Show context-sensitive help]' \
         '(-V --version)'{-V,--version}'[Show the version]' \
-        '--key-file=[The cluster'\''s key file]:FILE:_files' \
+        '--key-file=[Key file]:FILE:_files' \
         '*--agent=[Agent to ask]:HOST[\:PORT]:_hosts' \
         '(-o --output)'{-o+,--output=}'[Form of the answer]:table|json:(table json)' \
-        '*--label=[Nodes with this label instead of names]:K=V: ' \
+        '*--label=[Select nodes by label instead of by name]:K=V: ' \
         '*:NAME:{compadd -- $(timeout 2 awa-agent node list 2>/dev/null | awk '\''$1 ~ /^[0-9]+$/ { print $2 }'\'')}'
 }
 
@@ -243,14 +243,14 @@ _awa-agent_node_maintain() {
     _arguments -s -S \
         '(-h --help)'{-h,--help}'[Show context-sensitive help]' \
         '(-V --version)'{-V,--version}'[Show the version]' \
-        '--key-file=[The cluster'\''s key file]:FILE:_files' \
+        '--key-file=[Key file]:FILE:_files' \
         '*--agent=[Agent to ask]:HOST[\:PORT]:_hosts' \
         '(-o --output)'{-o+,--output=}'[Form of the answer]:table|json:(table json)' \
-        '*--label=[Nodes with this label instead of names]:K=V: ' \
+        '*--label=[Select nodes by label instead of by name]:K=V: ' \
         '--for=[How long from now, such as 30m, 2h or 7d]:TIME: ' \
-        '--reason=[Why, for those who see the node under maintenance]:TEXT: ' \
+        '--reason=[Reason, shown with the node]:TEXT: ' \
         '--off[End it now]' \
-        '--until-online[End the maintenance when the node is back online, and notify people]' \
+        '--until-online[End the maintenance and notify when the node is back, or after an hour if it never goes offline]' \
         '*:NAME:{compadd -- $(timeout 2 awa-agent node list 2>/dev/null | awk '\''$1 ~ /^[0-9]+$/ { print $2 }'\'')}'
 }
 
@@ -279,7 +279,7 @@ _awa-agent_cluster_name() {
     _arguments -s -S \
         '(-h --help)'{-h,--help}'[Show context-sensitive help]' \
         '(-V --version)'{-V,--version}'[Show the version]' \
-        '--key-file=[The cluster'\''s key file]:FILE:_files' \
+        '--key-file=[Key file]:FILE:_files' \
         '*--agent=[Agent to ask]:HOST[\:PORT]:_hosts' \
         '(-o --output)'{-o+,--output=}'[Form of the answer]:table|json:(table json)' \
         '1::NAME:( )'
@@ -289,7 +289,7 @@ _awa-agent_changes() {
     _arguments -s -S \
         '(-h --help)'{-h,--help}'[Show context-sensitive help]' \
         '(-V --version)'{-V,--version}'[Show the version]' \
-        '--key-file=[The cluster'\''s key file]:FILE:_files' \
+        '--key-file=[Key file]:FILE:_files' \
         '*--agent=[Agent to ask]:HOST[\:PORT]:_hosts' \
         '(-o --output)'{-o+,--output=}'[Form of the answer]:table|json:(table json)' \
         '--since=[Only the changes after the one with this id]:N: ' \
@@ -301,11 +301,11 @@ _awa-agent_events() {
     _arguments -s -S \
         '(-h --help)'{-h,--help}'[Show context-sensitive help]' \
         '(-V --version)'{-V,--version}'[Show the version]' \
-        '--key-file=[The cluster'\''s key file]:FILE:_files' \
+        '--key-file=[Key file]:FILE:_files' \
         '*--agent=[Agent to ask]:HOST[\:PORT]:_hosts' \
         '(-o --output)'{-o+,--output=}'[Form of the answer]:table|json:(table json)' \
         '*--node=[Only what happened to the node of this name]:NAME:{compadd -- $(timeout 2 awa-agent node list 2>/dev/null | awk '\''$1 ~ /^[0-9]+$/ { print $2 }'\'')}' \
-        '--since=[Only what happened since then]:TIME: ' \
+        '--since=[Only events since this time]:TIME: ' \
         '(-f --follow)'{-f,--follow}'[Wait for further events, until interrupted]' \
         '--availability[Show for which share of the time each node was online over 24 hours, 7 days and 30 days]'
 }
@@ -315,7 +315,7 @@ _awa-agent_notify() {
     local -A opt_args
     local -a commands=(
         'test:Send a test message to each URL of notify, and show what came back'
-        'drill:Send what a death and a return of a node would, marked DRILL'
+        'drill:Send the messages for a node'\''s outage and return, marked DRILL'
     )
     _arguments -s -S -C \
         '(-h --help)'{-h,--help}'[Show context-sensitive help]' \
@@ -344,7 +344,7 @@ _awa-agent_notify_drill() {
     _arguments -s -S \
         '(-h --help)'{-h,--help}'[Show context-sensitive help]' \
         '(-V --version)'{-V,--version}'[Show the version]' \
-        '--key-file=[The cluster'\''s key file]:FILE:_files' \
+        '--key-file=[Key file]:FILE:_files' \
         '*--agent=[Agent to ask]:HOST[\:PORT]:_hosts' \
         '--config=[Configuration with notify]:FILE:_files' \
         '1::NODE:( )'
@@ -354,7 +354,7 @@ _awa-agent_backup() {
     _arguments -s -S \
         '(-h --help)'{-h,--help}'[Show context-sensitive help]' \
         '(-V --version)'{-V,--version}'[Show the version]' \
-        '--key-file=[The cluster'\''s key file]:FILE:_files' \
+        '--key-file=[Key file]:FILE:_files' \
         '*--agent=[Agent to ask]:HOST[\:PORT]:_hosts' \
         '1::FILE:_files'
 }
@@ -363,9 +363,9 @@ _awa-agent_restore() {
     _arguments -s -S \
         '(-h --help)'{-h,--help}'[Show context-sensitive help]' \
         '(-V --version)'{-V,--version}'[Show the version]' \
-        '--key-file=[The cluster'\''s key file]:FILE:_files' \
-        '--data-dir=[Empty data folder of a stopped agent (/var/lib/are-we-alive)]:DIR:_files -/' \
-        '--force[Have agents that run follow the backup too, instead of the list that they hold]' \
+        '--key-file=[Key file]:FILE:_files' \
+        '--data-dir=[Empty data directory of a stopped agent (/var/lib/are-we-alive)]:DIR:_files -/' \
+        '--force[Reset running agents to the backup too]' \
         '1::FILE:_files'
 }
 
@@ -373,7 +373,7 @@ _awa-agent_doctor() {
     _arguments -s -S \
         '(-h --help)'{-h,--help}'[Show context-sensitive help]' \
         '(-V --version)'{-V,--version}'[Show the version]' \
-        '--config=[Look only at this configuration, before an agent uses it]:FILE:_files' \
+        '--config=[Check only this configuration, before an agent uses it]:FILE:_files' \
         '--notify[Send a test message through the on_event script and the URLs of notify, and show what came back]'
 }
 
@@ -381,9 +381,9 @@ _awa-agent_recover() {
     _arguments -s -S \
         '(-h --help)'{-h,--help}'[Show context-sensitive help]' \
         '(-V --version)'{-V,--version}'[Show the version]' \
-        '--key-file=[The cluster'\''s key file]:FILE:_files' \
-        '--data-dir=[Data folder of a stopped agent (/var/lib/are-we-alive)]:DIR:_files -/' \
-        '--force[Begin a new history although most voters answer or may run unseen, or another agent has a longer list]'
+        '--key-file=[Key file]:FILE:_files' \
+        '--data-dir=[Data directory of a stopped agent (/var/lib/are-we-alive)]:DIR:_files -/' \
+        '--force[Recover even if most voters may be running, or another agent has a longer node list]'
 }
 
 _awa-agent "$@"

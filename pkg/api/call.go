@@ -175,7 +175,7 @@ func (c *Client) fill(host string, req request) (headers []wire.Header, body []b
 	}
 	for _, h := range headers {
 		if strings.ContainsFunc(h.Value, unicode.IsControl) { // one could begin another header
-			return nil, nil, awa.Faultf(awa.ErrBadInput, "the header %s can't hold the control character in %q", h.Name, h.Value)
+			return nil, nil, awa.Faultf(awa.ErrBadInput, "the header %s can't contain the control character in %q", h.Name, h.Value)
 		}
 	}
 	return headers, body, nil

@@ -259,7 +259,7 @@ func (c *Client) Push(ctx context.Context, addr string, ch awa.Change) error {
 		case wire.PushApplied, wire.PushHeld:
 			return nil
 		}
-		return notOurs(errors.New("it takes a change with other words"))
+		return notOurs(errors.New("unexpected reply to a change"))
 	})
 }
 

@@ -85,7 +85,7 @@ func (c *Client) Notify(ctx context.Context, addr string, n awa.Notice) error {
 // taken reads the answer of an agent that took something in.
 func taken(r *response) error {
 	if string(bytes.TrimSpace(r.body)) != "{}" {
-		return notOurs(errors.New("it takes that with other words"))
+		return notOurs(errors.New("unexpected reply"))
 	}
 	return nil
 }

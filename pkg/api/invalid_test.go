@@ -63,9 +63,9 @@ func TestClient_invalidAnswers(t *testing.T) {
 		{"POST /v1/changes", `{"id":3,"node":` + goodNode + `}`, `{"ok":true}`, "change 0"},
 		{"POST /v1/changes", `{"id":3,"node":` + goodNode + `}`, `{"id":3}`, "no node"},
 		{"POST /v1/changes", `"name":"n7"`, `"name":"n8"`, "name"},
-		{"POST /push", "Change applied", "OK", "other words"},
-		{"POST /push", "Change applied", `{"status":"Change applied"}`, "other words"},
-		{"POST /push", "Change applied", "", "other words"},
+		{"POST /push", "Change applied", "OK", "unexpected reply"},
+		{"POST /push", "Change applied", `{"status":"Change applied"}`, "unexpected reply"},
+		{"POST /push", "Change applied", "", "unexpected reply"},
 	} {
 		t.Run(lie.call+" "+lie.field, func(t *testing.T) {
 			c := calls[lie.call]

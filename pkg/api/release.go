@@ -21,6 +21,6 @@ func (c *Client) CheckFeature(ctx context.Context, addr, feature string) error {
 }
 
 func tooOld(addr, feature string) error {
-	return awa.Faultf(wire.CodeNotFound, "the agent at %s is of the release %s, which has no %s: upgrade that agent, or ask "+
-		"a newer one (--agent)", addr, firstRelease, feature)
+	return awa.Faultf(wire.CodeNotFound, "the agent at %s is release %s, which has no %s: upgrade it, or ask a "+
+		"newer agent (--agent)", addr, firstRelease, feature)
 }

@@ -57,7 +57,7 @@ func CheckNodes(nodes []Node) error {
 			return fmt.Errorf("element %d of nodes: %w", i, err)
 		}
 		if n.ID <= last {
-			return fmt.Errorf("node %d stands behind node %d", n.ID, last)
+			return fmt.Errorf("node %d comes after node %d", n.ID, last)
 		}
 		last = n.ID
 	}
@@ -183,15 +183,15 @@ func (e Edit) CheckOutcome(id uint64, n *Node) error {
 	case err != nil:
 		return err
 	case id == 0 || id > MaxNumber:
-		return fmt.Errorf("the edit can't be change %d", id)
+		return fmt.Errorf("the answer can't be change %d", id)
 	case e.ID != 0 && id != e.ID:
-		return fmt.Errorf("the edit was to be change %d, and is answered as change %d", e.ID, id)
+		return fmt.Errorf("asked for change %d, and got change %d", e.ID, id)
 	case e.Action == Delete && n != nil:
 		return errors.New("a removal is answered with a node")
 	case e.Action == Delete:
 		return nil
 	case n == nil:
-		return errors.New("the answer to an edit names no node")
+		return errors.New("the answer to a change names no node")
 	}
 	if err := n.Check(); err != nil {
 		return err

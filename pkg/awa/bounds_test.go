@@ -161,7 +161,7 @@ func TestCheckNodes(t *testing.T) {
 	checkSentence(t, CheckNodes(nil), "")
 	checkSentence(t, CheckNodes(nodes(MaxRead)), "")
 	checkSentence(t, CheckNodes(nodes(MaxRead+1)), "40001 elements")
-	checkSentence(t, CheckNodes(twice), "node 1 stands behind node 1")
+	checkSentence(t, CheckNodes(twice), "node 1 comes after node 1")
 	checkSentence(t, CheckNodes(wrong), "element 2")
 }
 
@@ -246,7 +246,7 @@ func TestEdit_CheckOutcome(t *testing.T) {
 	}{
 		"made":                 {Create, create, 0, 3, nil, ""},
 		"made as asked":        {Create, create, 3, 3, nil, ""},
-		"another id":           {Create, create, 4, 3, nil, "was to be change 4"},
+		"another id":           {Create, create, 4, 3, nil, "asked for change 4"},
 		"no id":                {Create, create, 0, 0, nil, "change 0"},
 		"the largest id":       {Create, create, 0, MaxNumber, nil, ""},
 		"too large an id":      {Create, create, 0, MaxNumber + 1, nil, "change 9223372036854775808"},

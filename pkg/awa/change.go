@@ -282,8 +282,8 @@ func readStamp(key string, value json.RawMessage, to *string) error {
 // CheckClusterName returns what is wrong with the name of a cluster, if anything.
 func CheckClusterName(name string) error {
 	if CheckName(name) != nil {
-		return fmt.Errorf("%q is not a name for a cluster: use 1 to 63 letters, digits, dots, dashes and underscores, a "+
-			"letter or digit first", Clip(name))
+		return fmt.Errorf("%q is not a name for a cluster: use 1 to 63 letters, digits, . - and _, a letter or digit "+
+			"first", Clip(name))
 	}
 	return nil
 }
@@ -313,7 +313,7 @@ func (d data) check(a Action) error {
 	}
 	for _, key := range need {
 		if v, ok := d.fields[key]; !ok || string(v) == "null" {
-			return Faultf(ErrBadInput, "the data of %s must hold %s", a, key)
+			return Faultf(ErrBadInput, "the data of %s must contain %s", a, key)
 		}
 	}
 	return nil

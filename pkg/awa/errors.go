@@ -90,7 +90,7 @@ func NotJoined(agent string) error {
 	if agent != "" {
 		who = "agent " + agent
 	}
-	return Faultf(ErrNotJoined, "%s holds no list yet: ask another one, or wait until it has joined", who)
+	return Faultf(ErrNotJoined, "%s has no node list yet: ask another agent, or wait until it has joined", who)
 }
 
 // Error returns the sentence.

@@ -128,7 +128,7 @@ func TestCheckShares(t *testing.T) {
 func TestGoodbye(t *testing.T) {
 	at := time.Unix(1000, 0)
 	g := Goodbye{At: at, Reason: StopShutdown}
-	if text := g.Text("at 12:03"); text != "its agent was stopped at 12:03 (by systemd, the machine is shutting down)" {
+	if text := g.Text("at 12:03"); text != "its agent was stopped at 12:03 (by systemd, the server is shutting down)" {
 		t.Error(text)
 	}
 	if text := (Goodbye{Reason: "hibernate"}).Text(""); text != "its agent was stopped (for a reason that this version does "+
@@ -157,7 +157,7 @@ func TestNodeStatus_Reason(t *testing.T) {
 		"another agent sees it, this agent does not: no reason given":       {Verdict: Unreachable, Asked: 1},
 		"no reason given":               {Verdict: Offline},
 		"paused, reply: it was too hot": {Verdict: "paused", Stage: StageReply, Error: "it was too hot"},
-		"no verdict given":              {},
+		"no status given":               {},
 	} {
 		if got := n.Reason(n.Failure()); got != want {
 			t.Errorf("%s, want %s", got, want)

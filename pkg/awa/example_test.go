@@ -65,7 +65,7 @@ func ExampleEdit_Parse() {
 	fmt.Println(err)
 	// Output:
 	// 3 <nil>
-	// "a b" is not a name for a node: use 1 to 63 letters, digits, dots, dashes and underscores, a letter or digit first
+	// "a b" is not a name for a node: use 1 to 63 letters, digits, . - and _, a letter or digit first
 }
 
 // Two lists are equal when their digests are.

@@ -26,7 +26,7 @@ func (e *FileError) Error() string {
 	case "":
 		return fmt.Sprintf("%s is larger than %s", e.Path, sizeText(e.Most))
 	case kindFolder:
-		return e.Path + " is a folder: name a file in it"
+		return e.Path + " is a directory: name a file in it"
 	case kindPipe:
 		return e.Path + " is a pipe: write what comes out of it to a file, and name that file"
 	}
@@ -37,7 +37,7 @@ func (e *FileError) Error() string {
 func (e *FileError) IsFolder() bool { return e.Kind == kindFolder }
 
 const (
-	kindFolder = "a folder"
+	kindFolder = "a directory"
 	kindPipe   = "a pipe"
 	kindSocket = "a socket"
 	kindDevice = "a device"
@@ -141,5 +141,5 @@ func SyncFolder(folder *os.File) error {
 	if err == nil || errors.Is(err, syscall.EINVAL) || errors.Is(err, errors.ErrUnsupported) {
 		return nil
 	}
-	return fmt.Errorf("sync the folder: %w", err)
+	return fmt.Errorf("sync the directory: %w", err)
 }

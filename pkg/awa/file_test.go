@@ -22,7 +22,7 @@ func TestReadFile(t *testing.T) {
 		testaid.NoError(t, os.WriteFile(at(name), make([]byte, size), 0o600))
 	}
 	for _, link := range [][2]string{{"full", "link"}, {"/dev/zero", "zero"}, {"pipe", "link to pipe"},
-		{".", "link to folder"}, {"nowhere", "dangling"}, {"loop", "loop"}} {
+		{".", "link to directory"}, {"nowhere", "dangling"}, {"loop", "loop"}} {
 		testaid.NoError(t, os.Symlink(link[0], at(link[1])))
 	}
 	testaid.NoError(t, syscall.Mkfifo(at("pipe"), 0o600))
@@ -31,17 +31,17 @@ func TestReadFile(t *testing.T) {
 	defer ln.Close()
 	for name, want := range map[string]string{
 		"empty": "", "full": "", "link": "",
-		"large":          "DIR/large is larger than 1 KiB",
-		".":              "DIR is a folder: name a file in it",
-		"link to folder": "DIR/link to folder is a folder: name a file in it",
-		"pipe":           "DIR/pipe is a pipe: write what comes out of it to a file, and name that file",
-		"link to pipe":   "DIR/link to pipe is a pipe: write what comes out of it to a file, and name that file",
-		"zero":           "DIR/zero is a device: name a regular file",
-		"socket":         "DIR/socket is a socket: name a regular file",
-		"none":           "open DIR/none: no such file or directory",
-		"dangling":       "open DIR/dangling: no such file or directory",
-		"loop":           "open DIR/loop: too many levels of symbolic links",
-		"full/below":     "open DIR/full/below: not a directory",
+		"large":             "DIR/large is larger than 1 KiB",
+		".":                 "DIR is a directory: name a file in it",
+		"link to directory": "DIR/link to directory is a directory: name a file in it",
+		"pipe":              "DIR/pipe is a pipe: write what comes out of it to a file, and name that file",
+		"link to pipe":      "DIR/link to pipe is a pipe: write what comes out of it to a file, and name that file",
+		"zero":              "DIR/zero is a device: name a regular file",
+		"socket":            "DIR/socket is a socket: name a regular file",
+		"none":              "open DIR/none: no such file or directory",
+		"dangling":          "open DIR/dangling: no such file or directory",
+		"loop":              "open DIR/loop: too many levels of symbolic links",
+		"full/below":        "open DIR/full/below: not a directory",
 	} {
 		t.Run(name, func(t *testing.T) {
 			b, err := ReadFile(at(name), most, nil)
@@ -87,10 +87,10 @@ func TestFileError_IsFolder(t *testing.T) {
 	_, err := ReadFile(dir, 1, nil)
 	var wrong *FileError
 	if !errors.As(err, &wrong) || !wrong.IsFolder() {
-		t.Errorf("%s is a folder: %v", dir, err)
+		t.Errorf("%s is a directory: %v", dir, err)
 	}
 	if _, err = ReadFile("/dev/null", 1, nil); !errors.As(err, &wrong) || wrong.IsFolder() {
-		t.Errorf("a device is a folder: %v", err)
+		t.Errorf("a device is a directory: %v", err)
 	}
 }
 

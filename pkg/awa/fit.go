@@ -41,8 +41,8 @@ func (l *List) Fits(p ParsedEdit) error {
 	switch p.edit.Action {
 	case Create:
 		if len(l.nodes) >= MaxNodes {
-			return Faultf(ErrConflict, "%s can't be added, because the list has %d nodes and at most %d are "+
-				"allowed: remove nodes that are gone first", p.data.node.Name, len(l.nodes), MaxNodes)
+			return Faultf(ErrConflict, "%s can't be added: the list has %d nodes and at most %d are allowed: remove "+
+				"nodes first", p.data.node.Name, len(l.nodes), MaxNodes)
 		}
 		more = p.data.node.weight()
 	case Update:
@@ -52,8 +52,8 @@ func (l *List) Fits(p ParsedEdit) error {
 		more = merge(old, p.data).weight() - old.weight()
 	}
 	if more > 0 && l.weight+more > maxWeight {
-		return Faultf(ErrConflict, "there is no room for %s with its labels, because all nodes together may have "+
-			"%d MB: remove labels or nodes first", p.data.node.Name, maxWeight/1_000_000)
+		return Faultf(ErrConflict, "there is no room for %s with its labels: the list is limited to %d MB: remove "+
+			"labels or nodes first", p.data.node.Name, maxWeight/1_000_000)
 	}
 	return nil
 }

@@ -30,7 +30,8 @@ func fullOf(t *testing.T, nodes, label int) *List {
 }
 
 func TestList_Fits(t *testing.T) {
-	const full, labels = "and at most 20000 are allowed: remove nodes", "together may have 40 MB: remove labels or nodes first"
+	const full, labels = "and at most 20000 are allowed: remove nodes", "is limited to 40 MB: remove labels or " +
+		"nodes first"
 	for name, test := range map[string]struct {
 		nodes, label int
 		action       Action

@@ -40,9 +40,9 @@ func (r StopReason) String() string {
 	case StopRestart:
 		return "by systemd, to start it again"
 	case StopShutdown:
-		return "by systemd, the machine is shutting down"
+		return "by systemd, the server is shutting down"
 	case StopReboot:
-		return "by systemd, the machine is rebooting"
+		return "by systemd, the server is rebooting"
 	}
 	return "for a reason that this version does not know"
 }

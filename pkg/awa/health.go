@@ -73,34 +73,32 @@ type healthCode struct {
 
 // healthCodes are all codes, in the order in which they are reported.
 var healthCodes = []healthCode{
-	{OtherCluster, SeverityCritical, "%s belongs to another cluster: if that lasts a minute, compare awa-agent node " +
-		"list on both sides. Stop the agent with the wrong one, move its data folder away, and start it with join"},
-	{OtherHistory, SeverityCritical, "%s follows another history of this cluster: if that lasts a minute, stop the agent " +
-		"that is wrong, move its data folder away, and start it with join"},
-	{Diverged, SeverityCritical, "the list of %s contradicts that of the cluster: it follows within seconds, and its log " +
-		"names a file with the changes that it alone held"},
-	{DataDamaged, SeverityCritical, "a file of %s is damaged: stop its agent, move its data folder away, and start it " +
-		"with join: it gets the list from the others"},
+	{OtherCluster, SeverityCritical, "%s belongs to another cluster. If this lasts a minute, compare awa-agent " +
+		"node list on both sides. Stop the wrong agent, move its data directory away and start it with join"},
+	{OtherHistory, SeverityCritical, "%s uses a different copy of the node list. If this lasts a minute, stop the " +
+		"wrong agent, move its data directory away and start it with join"},
+	{Diverged, SeverityCritical, "the node list of %s conflicts with the cluster: it saves its own changes to a " +
+		"file and then recovers"},
+	{DataDamaged, SeverityCritical, "a file of %s is damaged: stop its agent, move its data directory away and " +
+		"start it with join"},
 	{Duplicate, SeverityCritical, "%s says that another agent claims its node: stop the one that is wrong"},
-	{DiskFull, SeverityCritical, "the disk of %s is full, so it can't follow the list: make room, it goes on by itself"},
-	{DiskReadOnly, SeverityCritical, "the disk of %s takes no writes, so it can't follow the list: look at its disk " +
-		"and its mounts"},
-	{NoMajority, SeverityWarning, "%s reaches no majority of the voters: the list can't be edited"},
-	{NoLeader, SeverityWarning, "%s knows no leader: the list can't be edited"},
-	{NotReached, SeverityWarning, "%s says that others can't reach it at the address on the list: correct " +
-		"its my_host or " +
-		"my_port, or the firewall"},
+	{DiskFull, SeverityCritical, "the disk of %s is full, so it misses changes: free disk space"},
+	{DiskReadOnly, SeverityCritical, "%s can't write to its disk, so it misses changes: check the disk and its mounts"},
+	{NoMajority, SeverityWarning, "%s reaches no majority of the voters: the node list can't be changed"},
+	{NoLeader, SeverityWarning, "%s knows no leader: the node list can't be changed"},
+	{NotReached, SeverityWarning, "other agents can't reach %s at its listed address: correct its my_host, " +
+		"my_port or firewall"},
 	{Unlisted, SeverityWarning, "%s says that it is not on the list: stop it, or add its node with awa-agent node add"},
-	{NotNotified, SeverityWarning, "%[1]s can't notify people: run awa-agent doctor --notify on %[1]s"},
-	{OldList, SeverityWarning, "the node list of %s is old: look at its log when that lasts"},
+	{NotNotified, SeverityWarning, "%[1]s can't send notifications: run awa-agent doctor --notify on %[1]s"},
+	{OldList, SeverityWarning, "the node list of %s is old: if this lasts, check its log"},
 	{SetAside, SeverityOK, "%s saved changes that only it had to a file: its own check_awa names the file"},
 	{OtherName, SeverityOK, "the server of %s has another name now: check_awa there says how to change the list"},
-	{LastMajority, SeverityOK, "%s says that one more lost voter stops edits"},
-	{Isolated, SeverityOK, "%s reaches no other agent: if the others run, look at its network"},
-	{ClockSkew, SeverityOK, "the clock of %s is wrong, or that of the agent asked: look at its NTP service"},
-	{Behind, SeverityOK, "the list of %s lacks changes: look at its log when that lasts"},
-	{NoKey, SeverityOK, "%s has no key, so everybody who reaches its port may edit the list: give all servers the " +
-		"same key file (awa-agent key new makes one), then run systemctl reload awa-agent on each"},
+	{LastMajority, SeverityOK, "%s reports that one more lost voter blocks changes"},
+	{Isolated, SeverityOK, "%s reaches no other agent: if they are running, check its network"},
+	{ClockSkew, SeverityOK, "the clocks of %s and the agent asked differ: check NTP on both"},
+	{Behind, SeverityOK, "the node list of %s lacks changes: if this lasts, check its log"},
+	{NoKey, SeverityOK, "%s has no key, so anyone can change the node list: run awa-agent key new, copy the file " +
+		"to all servers and run systemctl reload awa-agent on each"},
 }
 
 // HealthCodes are all codes that this program knows, the gravest first.

@@ -222,7 +222,7 @@ func (d *Draft) DecideParsed(p ParsedEdit, index, term uint64) (Change, Node, er
 		return Change{}, Node{}, err
 	}
 	if len(c.Data) > MaxData {
-		return Change{}, Node{}, Faultf(ErrBadInput, "node %s would hold %d bytes: at most %d are allowed", n.Name,
+		return Change{}, Node{}, Faultf(ErrBadInput, "node %s would have %d bytes: at most %d are allowed", n.Name,
 			len(c.Data), MaxData)
 	}
 	n.Changed = c.ID
@@ -237,7 +237,7 @@ func (d *Draft) nodeAfter(p ParsedEdit) (Node, error) {
 	e, asked := p.edit, p.data.node
 	if e.Action == Create {
 		if asked.ID != 0 {
-			return Node{}, Faultf(ErrBadInput, "a CREATE must not hold an id: the list assigns it")
+			return Node{}, Faultf(ErrBadInput, "a CREATE must not contain an id: the list assigns it")
 		}
 		return merge(Node{ID: d.head.NextID}, p.data), nil
 	}
@@ -246,8 +246,8 @@ func (d *Draft) nodeAfter(p ParsedEdit) (Node, error) {
 	case !ok:
 		return Node{}, Faultf(ErrUnknownNode, "the list has no node %d", asked.ID)
 	case e.IfChanged != 0 && e.IfChanged != old.Changed:
-		return Node{}, Faultf(ErrConflict, "node %s was changed by somebody else (change %d): read it again and repeat the "+
-			"edit", old.Name, old.Changed)
+		return Node{}, Faultf(ErrConflict, "node %s was just changed (change %d): read it again and repeat your change",
+			old.Name, old.Changed)
 	case e.Action == Update:
 		return merge(old, p.data), nil
 	}
@@ -260,8 +260,8 @@ func (d *Draft) checkID(id uint64) error {
 	case id > d.state+1:
 		return gap(id, d.state)
 	case id != 0 && id <= d.state:
-		return Faultf(ErrConflict, "change %d was made already, and it is another one: the state is %d, read what is new "+
-			"and ask for change %d", id, d.state, d.state+1)
+		return Faultf(ErrConflict, "change %d was made already with other data: read the list up to change %d and "+
+			"ask for change %d", id, d.state, d.state+1)
 	}
 	return nil
 }
@@ -299,7 +299,7 @@ func (d *Draft) add(c Change, n Node, clusterName string) error {
 			return Faultf(ErrNameTaken, "the name %s is taken by node %d: choose another name, or change that node", n.Name, id)
 		}
 		if id := lookup(d.uids, d.list.uids, n.UID); n.UID != "" && id != 0 && id != n.ID {
-			return Faultf(ErrUIDTaken, "the uid %s belongs to node %d: every agent needs a data folder of its own", n.UID, id)
+			return Faultf(ErrUIDTaken, "the uid %s belongs to node %d: every agent needs a data directory of its own", n.UID, id)
 		}
 	}
 	if exists {

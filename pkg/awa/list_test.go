@@ -278,7 +278,7 @@ func TestDraft_Repeated(t *testing.T) {
 func TestDraft_Decide_id(t *testing.T) {
 	for id, want := range map[uint64]string{
 		0: "", 3: "",
-		2: "change 2 was made already, and it is another one: the state is 2, read what is new and ask for change 3",
+		2: "change 2 was made already with other data: read the list up to change 2 and ask for change 3",
 		4: "change 4 does not follow state 2",
 	} {
 		l := listOf(t, `CREATE {"name":"n1","host":"h","port":1}`, `CREATE {"name":"n2","host":"h","port":1}`)

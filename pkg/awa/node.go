@@ -124,8 +124,8 @@ func CheckName(name string) error {
 		ok = isNameByte(name[i])
 	}
 	if !ok {
-		return fmt.Errorf("%q is not a name for a node: use 1 to 63 letters, digits, dots, dashes and underscores, a "+
-			"letter or digit first", Clip(name))
+		return fmt.Errorf("%q is not a name for a node: use 1 to 63 letters, digits, . - and _, a letter or digit first",
+			Clip(name))
 	}
 	return nil
 }
@@ -182,16 +182,15 @@ func CheckReachable(host string) error {
 	if err != nil {
 		last := host[strings.LastIndexByte(strings.TrimSuffix(host, "."), '.')+1:]
 		if _, err := strconv.ParseUint(strings.TrimSuffix(last, "."), 10, 64); err == nil {
-			return fmt.Errorf("%q is not an IPv4 address, which has four numbers from 0 to 255, and a DNS name can't "+
-				"end with a number: use one of these", Clip(host))
+			return fmt.Errorf("%q is not an IPv4 address or a DNS name: use four numbers from 0 to 255, or a name", Clip(host))
 		}
 		return nil
 	}
 	switch addr = addr.Unmap(); {
 	case addr.IsUnspecified():
-		return fmt.Errorf("%s stands for every address of a machine: use the one under which others reach it", host)
+		return fmt.Errorf("%s means every address of a server: use the address that other servers reach", host)
 	case addr.IsMulticast(), addr == netip.AddrFrom4([4]byte{255, 255, 255, 255}):
-		return fmt.Errorf("%s stands for many machines: use the address of one", host)
+		return fmt.Errorf("%s means many servers: use one server's address", host)
 	}
 	return nil
 }
@@ -238,15 +237,15 @@ func CheckLabels(labels map[string]string) error {
 	}
 	for _, k := range slices.Sorted(maps.Keys(labels)) {
 		if CheckName(k) != nil {
-			return fmt.Errorf("%q is not a name for a label: use 1 to 63 letters, digits, dots, dashes and underscores, a "+
-				"letter or digit first", Clip(k))
+			return fmt.Errorf("%q is not a name for a label: use 1 to 63 letters, digits, . - and _, a letter or digit first",
+				Clip(k))
 		}
 		v := labels[k]
 		if len(v) > MaxLabelValue {
 			return fmt.Errorf("the label %s has %d characters: at most %d are allowed", k, len(v), MaxLabelValue)
 		}
 		if !isLine(v) {
-			return fmt.Errorf("the label %s holds a control character or a byte that is not UTF-8", k)
+			return fmt.Errorf("the label %s has a control character or a byte that is not UTF-8", k)
 		}
 	}
 	return nil

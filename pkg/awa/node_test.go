@@ -51,9 +51,9 @@ func TestCheckReachable(t *testing.T) {
 	for host, text := range map[string]string{
 		"10.80.0.300": "is not an IPv4 address", "10.0.0": "is not an IPv4 address",
 		"10.0.0.1.": "is not an IPv4 address", "7": "is not an IPv4 address",
-		"010.0.0.1": "is not an IPv4 address", "0.0.0.0": "every address of a machine", "::": "every address of a machine",
-		"::ffff:0.0.0.0": "every address of a machine", "224.0.0.1": "many machines", "ff02::1": "many machines",
-		"255.255.255.255": "many machines",
+		"010.0.0.1": "is not an IPv4 address", "0.0.0.0": "every address of a server", "::": "every address of a server",
+		"::ffff:0.0.0.0": "every address of a server", "224.0.0.1": "many servers", "ff02::1": "many servers",
+		"255.255.255.255": "many servers",
 	} {
 		if err := CheckReachable(host); err == nil || !strings.Contains(err.Error(), text) {
 			t.Errorf("%q: %v", host, err)

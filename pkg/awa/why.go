@@ -47,7 +47,7 @@ func (n NodeStatus) ReasonOf(agent, failure string) string {
 	case n.Verdict == Offline, n.Verdict == Mismatch, n.Verdict == Unjudged:
 		why = cmp.Or(why, noReason)
 	case why == "":
-		why = cmp.Or(string(n.Verdict), "no verdict given")
+		why = cmp.Or(string(n.Verdict), "no status given")
 	default:
 		why = string(n.Verdict) + ", " + why
 	}

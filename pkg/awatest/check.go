@@ -271,13 +271,13 @@ func (c *Cluster) checkFolders() error {
 	for _, i := range c.members() {
 		changes, err := checkFolder(c.Dir(i))
 		if err != nil {
-			return fmt.Errorf("the data folder of agent %d: %w", i, err)
+			return fmt.Errorf("the data directory of agent %d: %w", i, err)
 		}
 		if first == nil {
 			first = changes
 		}
 		if err := sameChanges(first, changes); err != nil {
-			return fmt.Errorf("the data folders of agents 0 and %d: %w", i, err)
+			return fmt.Errorf("the data directories of agents 0 and %d: %w", i, err)
 		}
 	}
 	return c.outcomes.check(first)

@@ -62,7 +62,8 @@ func TestCheck_run(t *testing.T) {
 		"hangs":             {sh("sleep 1000"), "unknown: it did not end within 100ms, and was killed"},
 		"forks":             {sh("sleep 1000 & echo full; exit 2"), "critical: full"},
 		"floods":            {[]string{"yes"}, "unknown: it wrote more than 64 KiB"},
-		"is missing":        {[]string{"check_x"}, "unknown: there is no program check_x: install it, or name it with its folder"},
+		"is missing": {[]string{"check_x"}, "unknown: there is no program check_x: install it, or name it " +
+			"with its directory"},
 		"is not executable": {[]string{"/etc/passwd"}, "unknown: /etc/passwd is not executable: chmod 755 /etc/passwd"},
 	} {
 		c := Check{Args: test.args, Timeout: time.Minute}

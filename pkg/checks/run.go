@@ -17,7 +17,8 @@ import (
 func (c Check) Program(uid int) (string, error) {
 	path, found := command.Find(c.Args[0])
 	if !found {
-		return "", &command.Fault{Cause: "there is no program " + c.Args[0], Remedy: "install it, or name it with its folder"}
+		return "", &command.Fault{Cause: "there is no program " + c.Args[0], Remedy: "install it, or name it with " +
+			"its directory"}
 	}
 	return path, command.CheckAs(path, uid)
 }

@@ -26,18 +26,18 @@ func (f *Fault) Error() string { return strings.TrimSpace(f.Cause + ": " + f.Rem
 // run it, or other users than root and that one could change it.
 func CheckAs(program string, uid int) error {
 	if !filepath.IsAbs(program) {
-		return &Fault{program + " is not an absolute path", "name the program with its folder, without arguments", ""}
+		return &Fault{program + " is not an absolute path", "name the program with its directory, without arguments", ""}
 	}
 	info, err := os.Stat(program)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
 		return &Fault{"there is no " + program, "correct its name, or install the program", ""}
 	case errors.Is(err, fs.ErrPermission):
-		return &Fault{"the agent's user may not enter the folder of " + program, "install the program in /usr/local/bin", ""}
+		return &Fault{"the agent's user may not enter the directory of " + program, "install the program in /usr/local/bin", ""}
 	case err != nil:
 		return err
 	case !info.Mode().IsRegular():
-		return &Fault{program + " is not a program but a folder or a device", "correct its name", ""}
+		return &Fault{program + " is not a program but a directory or a device", "correct its name", ""}
 	case info.Mode().Perm()&0o111 == 0, uid == os.Geteuid() && syscall.Access(program, 1) != nil: // X_OK
 		return &Fault{program + " is not executable", "chmod 755", program}
 	}
@@ -98,8 +98,8 @@ func checkScript(program string) error {
 	case !found && strings.ContainsFunc(line, func(r rune) bool { return r < ' ' && !strings.ContainsRune("\t\r\n", r) }):
 		return nil // machine code
 	case !found:
-		return &Fault{program + " does not begin with #! and its interpreter (#!/bin/sh for a shell script), so the system " +
-			"can't run it", "sed -i '1i #!/bin/sh'", program}
+		return &Fault{program + " does not start with #!, so it can't run: add its interpreter, such as #!/bin/sh",
+			"sed -i '1i #!/bin/sh'", program}
 	case strings.HasSuffix(line, "\r\n"):
 		return &Fault{program + " has Windows line ends, so the system can't find its interpreter", `sed -i 's/\r$//'`, program}
 	case len(words) == 0:

@@ -78,7 +78,7 @@ func (c *Client) read(path string) error {
 				return fmt.Errorf("%s: key_file must be a string, not %s", path, value)
 			}
 		default:
-			return fmt.Errorf("%s: %q is not a key of this file, which may hold agents and key_file", path, key)
+			return fmt.Errorf("%s: %q is not a key of this file: use agents and key_file", path, key)
 		}
 	}
 	return nil

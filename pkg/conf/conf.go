@@ -52,7 +52,7 @@ func parse(path string, b []byte, example string) (map[string]json.RawMessage, e
 	if err == nil && fields != nil {
 		return fields, nil
 	}
-	at, cause := len(b)-len(bytes.TrimLeft(b, " \t\r\n")), "the file must hold an object"
+	at, cause := len(b)-len(bytes.TrimLeft(b, " \t\r\n")), "the file must contain an object"
 	if syntax, ok := errors.AsType[*json.SyntaxError](err); ok {
 		at, cause = faultOf(b, int(syntax.Offset), syntax)
 	}

@@ -71,7 +71,7 @@ func TestDefaultClient(t *testing.T) {
 		"check.json cut off": {check: `{"agents": ["a"`, fault: "FILE:1:16 is not JSON: the file ends too early; it looks like " +
 			clientExample},
 		"an unknown key in it": {check: `{"agent": ["a"]}`,
-			fault: `FILE: "agent" is not a key of this file, which may hold agents and key_file`},
+			fault: `FILE: "agent" is not a key of this file: use agents and key_file`},
 		"agents as a string": {check: `{"agents": "a, b:7"}`, want: Client{Agents: []string{"a", "b:7"}}},
 		"agents of a wrong type": {check: `{"agents": 7}`,
 			fault: `FILE: agents must be a string or an array of strings, such as ["web1", "web2:25483"], not 7`},

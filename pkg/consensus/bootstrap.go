@@ -22,7 +22,7 @@ func Bootstrap(list List, dir string) error {
 // empty and the next try begins again.
 func BootstrapFrom(list List, dir string, set awa.ChangeSet) error {
 	if m := list.Meta(); m.Cluster != "" {
-		return fmt.Errorf("the data folder holds the list of cluster %s already", m.Cluster)
+		return fmt.Errorf("the data directory already has the node list of cluster %s", m.Cluster)
 	}
 	next, err := nextPlace(list)
 	if err != nil {

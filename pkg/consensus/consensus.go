@@ -146,7 +146,7 @@ func (c *Consensus) Finish() error {
 		return fmt.Errorf("follow another list: %w", err)
 	}
 	if err := finishRebootstrap(c.list, c.cfg.Dir); err != nil {
-		return fmt.Errorf("begin Raft's log: %w", err)
+		return fmt.Errorf("create Raft's log: %w", err)
 	}
 	return nil
 }
@@ -413,7 +413,7 @@ func (c *Consensus) keepVoters(v awa.VoterSet) {
 func (c *Consensus) Accepts() error {
 	if c.running() == nil {
 		return awa.Faultf(awa.ErrStopping,
-			"this agent takes no part in the replication right now: it is starting or stopping")
+			"the agent is starting or stopping: try again")
 	}
 	return nil
 }
@@ -458,11 +458,11 @@ func (c *Consensus) dial(ctx context.Context, uid string) (net.Conn, error) {
 func (c *Consensus) Propose(ctx context.Context, e awa.Edit) (awa.Outcome, error) {
 	r := c.running()
 	if r == nil {
-		return awa.Outcome{}, awa.Faultf(awa.ErrStopping, "this agent is stopping: ask another one")
+		return awa.Outcome{}, awa.Faultf(awa.ErrStopping, "the agent is stopping: ask another agent")
 	}
 	b, err := encodeCommand(e)
 	if err != nil {
-		return awa.Outcome{}, awa.Faultf(awa.ErrBadInput, "the edit can't be written as JSON: %v", err)
+		return awa.Outcome{}, awa.Faultf(awa.ErrBadInput, "the change can't be written as JSON: %v", err)
 	}
 	timeout := time.Duration(0) // none
 	if deadline, ok := ctx.Deadline(); ok {
@@ -490,7 +490,7 @@ func (c *Consensus) Propose(ctx context.Context, e awa.Edit) (awa.Outcome, error
 
 // ErrNotLeader is the answer of an agent that does not lead (awa.ErrNoMajority): the
 // edit is to be sent to the leader.
-var ErrNotLeader = awa.Faultf(awa.ErrNoMajority, "this agent is not the leader")
+var ErrNotLeader = awa.Faultf(awa.ErrNoMajority, "the agent is not the leader")
 
 // UnknownOutcome returns the error of an edit that may have been made
 // (awa.ErrUnknownOutcome).
@@ -499,6 +499,6 @@ func UnknownOutcome(cause error) error {
 	if cause != nil {
 		text = fmt.Sprintf(" (%v)", cause)
 	}
-	return awa.Faultf(awa.ErrUnknownOutcome, "it is not known whether the edit was made%s: repeat it with the same "+
+	return awa.Faultf(awa.ErrUnknownOutcome, "the change may have been made%s: repeat it with the same "+
 		"Idempotency-Key, or read the list", text)
 }

@@ -90,14 +90,14 @@ func (d *Disk) Condition() awa.Condition {
 	defer d.mu.Unlock()
 	switch lasted := d.writing(); {
 	case d.code == awa.DiskFull:
-		return awa.Condition{Code: d.code, Text: fmt.Sprintf("the disk is full, so this agent can't follow the "+
-			"list: make room, it goes on by itself (%v)", d.err)}
+		return awa.Condition{Code: d.code, Text: fmt.Sprintf("the disk is full, so the agent misses changes: free "+
+			"disk space (%v)", d.err)}
 	case d.code == awa.DiskReadOnly:
-		return awa.Condition{Code: d.code, Text: fmt.Sprintf("the disk takes no writes, so this agent can't follow "+
-			"the list: look at its disk and its mounts (%v)", d.err)}
+		return awa.Condition{Code: d.code, Text: fmt.Sprintf("the disk takes no writes, so the agent misses changes: "+
+			"check the disk and its mounts (%v)", d.err)}
 	case lasted > hangsAfter: // which it may end at any time, so nothing has to be tried again
-		return awa.Condition{Code: awa.DiskReadOnly, Text: fmt.Sprintf("the disk hangs, so this agent can't follow the "+
-			"list: look at its disk and its mounts (a write has lasted %v so far)", lasted.Round(time.Second))}
+		return awa.Condition{Code: awa.DiskReadOnly, Text: fmt.Sprintf("the disk hangs, so the agent misses changes: "+
+			"check the disk and its mounts (a write has lasted %v)", lasted.Round(time.Second))}
 	}
 	return awa.Condition{}
 }

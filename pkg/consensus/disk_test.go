@@ -27,7 +27,7 @@ func TestDisk(t *testing.T) {
 		code awa.HealthCode
 		text string
 	}{
-		{syscall.ENOSPC, awa.DiskFull, "the disk is full, so this agent can't follow the list"},
+		{syscall.ENOSPC, awa.DiskFull, "the disk is full, so the agent misses changes"},
 		{fmt.Errorf("write: %w", syscall.EDQUOT), awa.DiskFull, "disk quota exceeded"},
 		{syscall.EROFS, awa.DiskReadOnly, "takes no writes"},
 	} {

@@ -51,8 +51,8 @@ func decodeEntry(l *raft.Log) (e awa.Entry, ok bool) {
 }
 
 // errBroken answers edits after the disk failed.
-var errBroken = awa.Faultf(awa.ErrUnknownOutcome, "it is not known whether the edit was made, since this agent's "+
-	"disk failed and it stops: repeat it with the same Idempotency-Key at another agent, or read the list there")
+var errBroken = awa.Faultf(awa.ErrUnknownOutcome, "the agent's disk failed, and the change may have been made: "+
+	"repeat it at another agent with the same Idempotency-Key")
 
 // Apply implements raft.FSM.
 func (m *fsm) Apply(l *raft.Log) any { return m.ApplyBatch([]*raft.Log{l})[0] }
@@ -69,7 +69,7 @@ func (m *fsm) ApplyBatch(logs []*raft.Log) []any {
 		}
 		e, ok := decodeEntry(l)
 		if !ok {
-			answers[i] = awa.Outcome{Err: awa.Faultf(awa.ErrBadInput, "entry %d of the voters' log is not an edit", l.Index)}
+			answers[i] = awa.Outcome{Err: awa.Faultf(awa.ErrBadInput, "entry %d of the voters' log is not a change", l.Index)}
 			continue
 		}
 		entries = append(entries, e)

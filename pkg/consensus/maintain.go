@@ -44,7 +44,7 @@ func (c *Consensus) dropBeginning() error {
 		return err
 	}
 	if err := within(stopWithin, r.Snapshot().Error); err != nil {
-		c.log.Info("a snapshot could not be made, trying again", "error", err)
+		c.log.Info("can't make a snapshot, trying again", "error", err)
 	}
 	return r.ReloadConfig(rc)
 }
@@ -106,7 +106,7 @@ func (c *Consensus) pace() error {
 	}
 	rc.HeartbeatTimeout, rc.ElectionTimeout = timeout, timeout
 	if err := r.ReloadConfig(rc); err != nil {
-		c.log.Info("the pace of the heartbeats could not be changed", "error", err)
+		c.log.Info("can't change the heartbeat rate", "error", err)
 	}
 	return nil
 }

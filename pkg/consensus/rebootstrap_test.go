@@ -32,7 +32,7 @@ func TestFinishRebootstrap_listHasGrown(t *testing.T) {
 		err = errors.Join(err, finishRebootstrap(st, dir))
 	}
 	if got := st.Meta().History; err != nil || got != before {
-		t.Errorf("it follows history %s, not %s (%v)", got, before, err)
+		t.Errorf("it has node list %s, not %s (%v)", got, before, err)
 	}
 }
 
@@ -68,7 +68,7 @@ func TestRepair(t *testing.T) {
 		}, "CRC mismatch"},
 		"the list is another one": {func(t *testing.T, st *store.Store, _ string) {
 			testaid.NoError(t, st.Rebase(0, 0, "other", testlist.History, awa.Position{}))
-		}, "awa.db holds an older or another one"},
+		}, "awa.db has an older or different list"},
 		"the log has a gap": {func(t *testing.T, st *store.Store, _ string) {
 			testaid.NoError(t, st.DeleteLog(2, 2))
 		}, "the snapshot ends with entry 1, and the log begins with entry 3"},

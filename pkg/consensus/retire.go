@@ -103,7 +103,7 @@ func (c *Consensus) retire(v awa.VoterSet) error {
 	if err := c.list.SetVoters(v); err != nil || !c.Replicates() {
 		return err
 	}
-	c.log.Info("this agent is not a voter any more")
+	c.log.Info("stopped being a voter")
 	text, err := json.Marshal(v)
 	if err == nil {
 		err = c.list.SetStable(retiredKey, text)

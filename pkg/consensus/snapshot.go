@@ -46,7 +46,7 @@ func headOf(list List) (snapshotHead, error) {
 	m := list.Meta()
 	digest, held, err := list.DigestAt(m.State)
 	if err == nil && !held {
-		err = fmt.Errorf("the list does not hold change %d", m.State)
+		err = fmt.Errorf("the list lacks change %d", m.State)
 	}
 	return snapshotHead{
 		Version: snapshotPosition, Cluster: m.Cluster, History: m.History, State: m.State, Digest: digest,
@@ -88,7 +88,7 @@ func writeWhole(to io.Writer, list List, head snapshotHead) error {
 	for at := uint64(0); at < head.State; {
 		changes, err := list.Changes(at, int(min(page, head.State-at)))
 		if err == nil && len(changes) == 0 {
-			err = fmt.Errorf("the list does not hold change %d of the snapshot", at+1)
+			err = fmt.Errorf("the list lacks change %d of the snapshot", at+1)
 		}
 		if err != nil {
 			return err
@@ -118,7 +118,7 @@ func openSnapshots(dir string, log *slog.Logger) (*raft.FileSnapshotStore, error
 	nameless := func(uid string) string { return uid } // a snapshot is nobody's
 	snaps, err := raft.NewFileSnapshotStoreWithLogger(dir, 1, newRaftLogger(log, nameless))
 	if err != nil {
-		return nil, fmt.Errorf("open the folder of snapshots %s: %w", dir, err)
+		return nil, fmt.Errorf("open the directory of snapshots %s: %w", dir, err)
 	}
 	return snaps, nil
 }
@@ -220,7 +220,7 @@ func (s *snapshotStore) tidyFolder(dir string) error {
 func (s *snapshotStore) newest(dir string) (index uint64, broken string, err error) {
 	all, err := s.List()
 	if err != nil {
-		return 0, "", fmt.Errorf("read the folder of snapshots: %w", err)
+		return 0, "", fmt.Errorf("read the directory of snapshots: %w", err)
 	}
 	folders, err := os.ReadDir(filepath.Join(dir, "snapshots"))
 	if err != nil {
@@ -255,7 +255,7 @@ func (s *snapshotStore) check(id string) error {
 	case err != nil:
 		return err
 	case !held || digest != head.Digest:
-		return fmt.Errorf("it is of a list with the digest %s at change %d, and awa.db holds an older or another one",
+		return fmt.Errorf("it is of a list with the digest %s at change %d, and awa.db has an older or different list",
 			head.Digest, head.State)
 	case s.list.Meta().Index == 0 && s.list.State() > head.State:
 		return fmt.Errorf("it is of the list at change %d, which others have brought to change %d since", head.State,

@@ -15,7 +15,7 @@ func (c *Consensus) examine(snaps *snapshotStore) error {
 	list := c.list
 	all, err := snaps.List()
 	if err != nil {
-		return fmt.Errorf("read the folder of snapshots: %w", err)
+		return fmt.Errorf("read the directory of snapshots: %w", err)
 	}
 	_, last, err := list.LogBounds()
 	if err != nil {

@@ -166,7 +166,7 @@ func (g *voteGuard) refuseEntries(call raft.RPC, c *raft.AppendEntriesRequest, h
 	}
 	why := g.full().Text
 	if c.PrevLogEntry == 0 && g.list.Meta().Index == 0 { // only a leader of the first release has such a log
-		why = "this agent gets its list with a snapshot, and not from the first entry on: upgrade the leader"
+		why = "a new voter needs a snapshot, not the log from the first entry on: upgrade the leader"
 	}
 	if why != "" {
 		call.Respond(&raft.AppendEntriesResponse{RPCHeader: header}, errors.New(why))

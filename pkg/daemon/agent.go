@@ -146,7 +146,7 @@ func (a *agent) Status(q awa.StatusQuery) (awa.ClusterStatus, error) {
 	}
 	if result.Short != nil {
 		return awa.ClusterStatus{}, awa.Faultf(awa.ErrShortage,
-			"agent %s could not look at all nodes, so it says nothing of them: %v", a.name, result.Short)
+			"agent %s can't check all nodes: %v", a.name, result.Short)
 	}
 	if len(q.Nodes) == 0 {
 		return a.status(result), nil
@@ -169,7 +169,7 @@ func (a *agent) hasList() error {
 		return nil
 	}
 	if failed := a.joining.Load(); failed != nil {
-		return awa.Faultf(awa.ErrNotJoined, "agent %s holds no list yet, since it could not join: %s", a.name, *failed)
+		return awa.Faultf(awa.ErrNotJoined, "agent %s has no node list yet, because it can't join: %s", a.name, *failed)
 	}
 	return awa.NotJoined(a.name)
 }

@@ -120,7 +120,7 @@ func (c Config) Validate() error {
 		return bad("%v", err)
 	}
 	if c.DataDir == "" {
-		return bad("data_dir is empty: name the folder for the node list")
+		return bad("data_dir is empty: name the directory for the node list")
 	}
 	for _, addr := range c.Join {
 		if _, _, err := awa.ParseAddr(addr, awa.DefaultPort); err != nil {
@@ -128,9 +128,8 @@ func (c Config) Validate() error {
 		}
 	}
 	if health.SaysLoopback(c.Host) && c.JoinsOthers() {
-		return bad("my_host: %s is this machine for each that asks, so the agents at %s could not reach it: set "+
-			"the DNS name "+
-			"or the address under which they do", c.Host, strings.Join(c.Join, ", "))
+		return bad("my_host: %s is a loopback address, which the agents at %s can't reach: set a DNS name or IP address",
+			c.Host, strings.Join(c.Join, ", "))
 	}
 	if c.Watch < 0 || c.Watch > 0 && c.Watch < 100*time.Millisecond || c.Watch > time.Hour {
 		return bad("watch: use 100ms to 1h, not %s", c.Watch)

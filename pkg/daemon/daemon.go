@@ -70,7 +70,7 @@ func Open(cfg Config) (*Daemon, error) {
 		return nil, err
 	}
 	if err := os.MkdirAll(cfg.DataDir, 0o700); err != nil {
-		return nil, fmt.Errorf("make the data folder: %w; name another one with --data-dir", err)
+		return nil, fmt.Errorf("make the data directory: %w; choose another with --data-dir", err)
 	}
 	st, err := store.Open(filepath.Join(cfg.DataDir, "awa.db"))
 	if err != nil {
@@ -102,10 +102,10 @@ func Open(cfg Config) (*Daemon, error) {
 	}
 	switch {
 	case d.cfg.insecure():
-		d.log.Warn("INSECURE: this agent has no key, and anybody can change the node list", "addr", d.ln.Addr().String(),
+		d.log.Warn("INSECURE: no cluster key, so anyone can change the node list", "addr", d.ln.Addr().String(),
 			"remedy", "make a key with awa-agent key new, and name it with --key-file")
 	case d.keys == nil && d.cfg.Listen == "":
-		d.log.Warn("this agent has no key, so it listens on loopback only",
+		d.log.Warn("no cluster key: listening on loopback only",
 			"addr", d.ln.Addr().String(),
 			"remedy", "copy the cluster key from another server or run awa-agent key new, then reload the agent")
 	}
@@ -128,9 +128,8 @@ func (d *Daemon) requireStartMode() error {
 		return nil
 	}
 	if d.cfg.Ask == nil {
-		return awa.Faultf(awa.ErrBadInput, "%s holds no node list yet: start the first agent of a new cluster with "+
-			"--first, and every other one with --join HOST[:PORT] of an agent that runs (in cluster_info.json: \"first\": "+
-			"true, or \"join\": [\"HOST\"])", d.cfg.DataDir)
+		return awa.Faultf(awa.ErrBadInput, "%s has no node list yet: use --first on the first server, --join HOST on "+
+			"all others (\"first\" or \"join\" in cluster_info.json)", d.cfg.DataDir)
 	}
 	first, join, err := d.cfg.Ask()
 	if err != nil {

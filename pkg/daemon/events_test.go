@@ -113,8 +113,8 @@ func TestCheck(t *testing.T) {
 	want("/check?node=N1", 200, "AWA OK - n1 online")
 	want("/check?health=NO_KEY%3Dwarning", 503, "AWA WARNING - n0 has no key (2 nodes online)")
 	want("/check?c=x", 400, `{"error":"critical: \"x\" is not a range`)
-	want("/check?verbose=1", 400, `{"error":"\"verbose\" is not a parameter: use those of check_awa's flags that say what `+
-		`is a problem: warning, critical, `)
+	want("/check?verbose=1", 400, "{\"error\":\"\\\"verbose\\\" is not a parameter: use one of these check_awa flags: "+
+		"warning, critical, ")
 	for _, costly := range []string{strings.Repeat("exclude=*z&", 600), "exclude=" + strings.Repeat("*[a-z]", 1000)} {
 		want("/check?"+costly, 400, `{"error":"exclude: at most 20 patterns of at most 100 bytes are allowed here`)
 	}
@@ -134,14 +134,14 @@ func TestCheck_notJoined(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	ended := make(chan error, 1)
 	go func() { ended <- d.Run(ctx) }()
-	for path, want := range map[string]string{"/check": "503 AWA UNKNOWN - agent n0 holds no list yet", "/healthz": "200 ok",
+	for path, want := range map[string]string{"/check": "503 AWA UNKNOWN - agent n0 has no node list yet", "/healthz": "200 ok",
 		"/": "200 <!DOCTYPE html>"} {
 		resp, err := http.Get("http://" + d.WebAddr() + path)
 		testaid.NoError(t, err)
 		b, err := io.ReadAll(resp.Body)
 		resp.Body.Close()
 		text := fmt.Sprintf("%d %s", resp.StatusCode, b)
-		if path == "/" && !strings.Contains(text, "<h1>agent n0 holds no list yet") {
+		if path == "/" && !strings.Contains(text, "<h1>agent n0 has no node list yet") {
 			t.Errorf("the page is %s", text)
 		}
 		if err != nil || !strings.HasPrefix(text, want) {

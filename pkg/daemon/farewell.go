@@ -38,7 +38,7 @@ func (d *Daemon) sayGoodbye() {
 	if d.cfg.StopReason != nil {
 		why = d.cfg.StopReason()
 	}
-	d.log.Info("this agent is being stopped", "why", why.String())
+	d.log.Info("shutting down", "why", why.String())
 	d.history.Stopped(why)
 	ctx, cancel := context.WithTimeout(context.Background(), farewellWithin)
 	defer cancel()
@@ -49,7 +49,7 @@ func (d *Daemon) sayGoodbye() {
 			permits <- struct{}{}
 			defer func() { <-permits }()
 			if err := d.pings.Goodbye(ctx, n.Addr(), why); err != nil {
-				d.log.Debug("an agent was not told of the end", "node", n.Name, "error", err)
+				d.log.Debug("can't announce the shutdown to an agent", "node", n.Name, "error", err)
 			}
 		})
 	}

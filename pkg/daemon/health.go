@@ -54,10 +54,10 @@ func (d *Daemon) Check(ctx context.Context) error {
 		return err
 	}
 	if _, err := d.pings.Ping(ctx, d.Addr(), false); err != nil {
-		return fmt.Errorf("this agent does not answer itself at %s: %w", d.Addr(), err)
+		return fmt.Errorf("the agent does not answer itself at %s: %w", d.Addr(), err)
 	}
 	if late := d.watch.Overdue(); late > overdue {
-		return fmt.Errorf("the background sweep should have been over %s ago", late.Round(time.Second))
+		return fmt.Errorf("the background check should have finished %s ago", late.Round(time.Second))
 	}
 	return nil
 }
@@ -104,13 +104,13 @@ func (d *Daemon) summary() string {
 		text += fmt.Sprintf(" (%d under maintenance)", maintained)
 	}
 	if result.Isolated {
-		text += ", this agent reaches no other one"
+		text += ", no other agent reached"
 	}
 	if short := d.watch.Shortage(); short != nil {
-		text += ", and could not look again since: " + short.Error()
+		text += ", and later checks failed: " + short.Error()
 	}
 	if uid := d.replica.Leader(); uid == "" {
-		text += ", no leader: the list can't be edited"
+		text += ", no leader: the node list can't be changed"
 	} else if n, ok := d.store.Agent(uid); ok {
 		text += ", leader " + n.Name
 	}

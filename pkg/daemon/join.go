@@ -19,7 +19,7 @@ import (
 func (d *Daemon) obtainList(ctx context.Context) error {
 	if m := d.store.Meta(); m.Cluster != "" {
 		if d.cfg.First {
-			d.log.Info("--first is ignored: this agent holds a list already", "cluster", m.Cluster)
+			d.log.Info("--first is ignored: the agent already has a node list", "cluster", m.Cluster)
 		}
 		return nil
 	}
@@ -29,9 +29,9 @@ func (d *Daemon) obtainList(ctx context.Context) error {
 		}
 	}
 	if err := consensus.Bootstrap(d.store, d.replicaConfig().Dir); err != nil {
-		return fmt.Errorf("begin a new cluster: %w", err)
+		return fmt.Errorf("start a new cluster: %w", err)
 	}
-	d.log.Info("began a new cluster", "cluster", d.store.Meta().Cluster)
+	d.log.Info("started a new cluster", "cluster", d.store.Meta().Cluster)
 	return nil
 }
 
@@ -57,7 +57,7 @@ func (d *Daemon) join(ctx context.Context) (joined bool, err error) {
 		}
 		text := strings.Join(all, ", ")
 		if d.cfg.First && len(otherKey) == 0 {
-			d.log.Warn("no agent to join sent a node list, so this agent begins a new cluster", "tried", text)
+			d.log.Warn("no agent to join sent a node list: starting a new cluster", "tried", text)
 			return false
 		}
 		d.notJoined(text)
@@ -73,9 +73,9 @@ func (d *Daemon) join(ctx context.Context) (joined bool, err error) {
 func joinAdvice(tried []replica.Tried, lacksKey bool) string {
 	switch {
 	case lacksKey:
-		return "this server lacks the key file of the agents to join: copy it from there, and run systemctl reload awa-agent"
+		return "copy the key file from an agent to join, and run systemctl reload awa-agent"
 	case slices.ContainsFunc(tried, func(t replica.Tried) bool { return errors.Is(t.Err, awa.ErrNotJoined) }):
-		return "no agent to join that answers has a node list: start one that has, or the first one of a new cluster with --first"
+		return "no agent to join has a node list: start one that has, or start a new cluster with --first"
 	}
 	return "is an agent to join running, and is its address right?"
 }

@@ -155,32 +155,30 @@ func TestOpen_ErrorsSayWhatToDo(t *testing.T) {
 		want   string
 	}{
 		"bad name": {func(c *daemon.Config) { c.Name = "a b" },
-			`my_name: "a b" is not a name for a node: use 1 to 63 letters, digits, dots, dashes and underscores, a letter ` +
-				`or digit first`},
-		"no host":        {func(c *daemon.Config) { c.Host = "" }, `my_host: the host is empty: give a DNS name or an IP address`},
-		"no data folder": {func(c *daemon.Config) { c.DataDir = "" }, `data_dir is empty: name the folder for the node list`},
+			"my_name: \"a b\" is not a name for a node: use 1 to 63 letters, digits, . - and _, a letter or digit first"},
+		"no host":           {func(c *daemon.Config) { c.Host = "" }, `my_host: the host is empty: give a DNS name or an IP address`},
+		"no data directory": {func(c *daemon.Config) { c.DataDir = "" }, `data_dir is empty: name the directory for the node list`},
 		"bad join": {func(c *daemon.Config) { c.First, c.Join = false, []string{"a:b"} },
 			`join: "b" is not a port: use a number from 1 to 65535`},
 		"watch":        {func(c *daemon.Config) { c.Watch = time.Millisecond }, `watch: use 100ms to 1h, not 1ms`},
 		"ping timeout": {func(c *daemon.Config) { c.PingTimeout = time.Minute }, `ping_timeout: use 10ms to 10s, not 1m0s`},
 		"open to all": {func(c *daemon.Config) { c.Listen = "0.0.0.0" },
-			`listen: there is no key, and without one every stranger who reaches 0.0.0.0 could edit the node list: make the ` +
-				`cluster's key with awa-agent key new, use 127.0.0.1 for a trial on one machine (with --my-host 127.0.0.1), ` +
-				`or --insecure on a network that you trust`},
+			"listen: there is no key, so anyone who reaches 0.0.0.0 could change the node list: make the cluster's key " +
+				"with awa-agent key new, use 127.0.0.1 for a trial (--my-host 127.0.0.1), or --insecure on a trusted network"},
 		"open to all, joining": {func(c *daemon.Config) {
 			c.Host, c.Listen, c.First, c.Join = "192.0.2.2", "", false, []string{"192.0.2.1"}
 		},
-			`listen: there is no key, and without one every stranger who reaches 192.0.2.2 could edit the node list: copy ` +
-				`/etc/are-we-alive/cluster.key from another server of the cluster, use 127.0.0.1 for a trial on one machine ` +
-				`(with --my-host 127.0.0.1), or --insecure on a network that you trust`},
+			"listen: there is no key, so anyone who reaches 192.0.2.2 could change the node list: copy " +
+				"/etc/are-we-alive/cluster.key from another server of the cluster, use 127.0.0.1 for a trial (--my-host " +
+				"127.0.0.1), or --insecure on a trusted network"},
 		"listen": {func(c *daemon.Config) { c.Listen = "127.0.0.1:http" },
 			`listen: "http" is not a port: use a number from 1 to 65535`},
 
 		"every address": {func(c *daemon.Config) { c.Host = "0.0.0.0" },
-			`my_host: 0.0.0.0 stands for every address of a machine: use the one under which others reach it`},
+			`my_host: 0.0.0.0 means every address of a server: use the address that other servers reach`},
 		"nobody else's": {func(c *daemon.Config) { c.Host, c.Join = "localhost", []string{"192.0.2.1", "192.0.2.2:7"} },
-			`my_host: localhost is this machine for each that asks, so the agents at 192.0.2.1, 192.0.2.2:7 could not reach ` +
-				`it: set the DNS name or the address under which they do`},
+			"my_host: localhost is a loopback address, which the agents at 192.0.2.1, 192.0.2.2:7 can't reach: set a " +
+				"DNS name or IP address"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			cfg := good()
@@ -202,6 +200,6 @@ func TestOpen_ErrorsSayWhatToDo(t *testing.T) {
 	testaid.NoError(t, err)
 	defer d.Close()
 	if _, err := daemon.Open(cfg); !errors.Is(err, awa.ErrInUse) {
-		t.Errorf("a second agent on the folder gave %v", err)
+		t.Errorf("a second agent on the directory gave %v", err)
 	}
 }

@@ -54,8 +54,8 @@ func (c Config) requireOldKey() error {
 	if err != nil || first == "" {
 		return nil
 	}
-	return awa.Faultf(awa.ErrBadInput, "%s is missing, and this agent had cluster key %s: copy the file from another server "+
-		"of the cluster, then run systemctl restart awa-agent", file, awa.CleanText(first))
+	return awa.Faultf(awa.ErrBadInput, "%s with cluster key %s is missing: copy it from another server, then run "+
+		"systemctl restart awa-agent", file, awa.CleanText(first))
 }
 
 // maxKeyNote is the most bytes of keyNote.
@@ -71,7 +71,7 @@ func (d *Daemon) noteKeys() {
 		err = os.WriteFile(path, ids, 0o600)
 	}
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		d.log.Warn("the ids of this agent's keys can't be saved", "error", err)
+		d.log.Warn("can't save the key ids", "error", err)
 	}
 }
 
@@ -98,7 +98,7 @@ func (e keyFileError) Unwrap() []error { return []error{e.error, awa.ErrBadInput
 // new; new, old; new.
 func (d *Daemon) Reload() error {
 	if d.keys == nil {
-		d.log.Info("this agent has no key file to read again")
+		d.log.Info("the agent has no key file to read again")
 		return nil
 	}
 	before := d.keys.IDs()

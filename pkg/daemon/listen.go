@@ -47,8 +47,8 @@ func (c Config) listenAddr() (string, error) {
 		if len(c.Join) > 0 {
 			get = "copy " + awa.ClusterKeyFile + " from another server of the cluster"
 		}
-		return "", fmt.Errorf("there is no key, and without one every stranger who reaches %s could edit the node list: %s, "+
-			"use 127.0.0.1 for a trial on one machine (with --my-host 127.0.0.1), or --insecure on a network that you trust",
+		return "", fmt.Errorf("there is no key, so anyone who reaches %s could change the node list: %s, use "+
+			"127.0.0.1 for a trial (--my-host 127.0.0.1), or --insecure on a trusted network",
 			describe(host), get)
 	}
 	return net.JoinHostPort(host, number), nil
@@ -59,7 +59,7 @@ func (c Config) insecure() bool { return c.Insecure && c.KeyFile == "" }
 
 func describe(host string) string {
 	if host == "" {
-		return "every address of this machine"
+		return "every address of this server"
 	}
 	return host
 }
@@ -105,7 +105,7 @@ func (d *Daemon) listen() error {
 	}
 	also, err := net.Listen("tcp", usual)
 	if err != nil {
-		d.log.Info("another program has the usual address, so this agent has its own only", "addr", at.String(), "error", err)
+		d.log.Info("the default address is in use: listening on my_host only", "addr", at.String(), "error", err)
 		return nil
 	}
 	d.ln = newListeners(d.ln, also)
@@ -117,11 +117,10 @@ func listenError(what, addr, hostFlag, portFlag string, err error) error {
 	host, port, _ := net.SplitHostPort(addr)
 	switch {
 	case isTaken(err):
-		return takenError{fmt.Sprintf("open %s: %s uses port %s. Stop it, or choose another port with %s. All that use the "+
-			"port: sudo ss -tanp sport = :%[3]s", what, userOf(addr), port, portFlag)}
+		return takenError{fmt.Sprintf("open %s: %s uses port %s. Stop it, or choose another port with %s. See: sudo "+
+			"ss -tanp sport = :%[3]s", what, userOf(addr), port, portFlag)}
 	case errors.Is(err, syscall.EADDRNOTAVAIL):
-		return fmt.Errorf("open %s: this machine does not have the address %s (ip address shows those that it has): "+
-			"correct %s", what, host, hostFlag)
+		return fmt.Errorf("open %s: this server does not have the address %s (see ip address): correct %s", what, host, hostFlag)
 	}
 	return fmt.Errorf("open %s: %w", what, err)
 }

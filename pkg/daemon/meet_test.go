@@ -34,16 +34,16 @@ func TestJoin_keysDiffer(t *testing.T) {
 		asked, joins string      // what the two say
 	}{
 		"a wrong key": {keys: []trust.Key{key}, own: &other,
-			asked: "a client does not accept the certificate of this agent (key " + key.ID() + "): it has another key, or " +
+			asked: "a client does not accept the agent's certificate (key " + key.ID() + "): it has another key, or " +
 				"meant another agent",
 			joins: "the agent there has another key (" + key.ID() + ") than its caller (" + other.ID() + "): use the same key " +
 				"file on both sides"},
 		"no key": {[]trust.Key{key}, nil,
-			"a client speaks plain HTTP to this TLS port: give it the key file of the cluster",
-			"the agent there speaks TLS only, and was called without a key: give the caller the key file of the cluster"},
+			"a client speaks plain HTTP to this TLS port: give it a key file",
+			"the agent there speaks TLS only, and was called without a key: give the caller a key file"},
 		"a key, and the cluster has none": {nil, &other,
-			"a client speaks TLS to this agent, which has no key: give this agent the key file of the cluster",
-			"it answers in plain HTTP and not in TLS: if it is an agent, give it the key file of the cluster"},
+			"a client speaks TLS, but the agent has no key: give the agent the cluster key",
+			"it answers in plain HTTP and not in TLS: if it is an agent, give it the cluster key"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -93,10 +93,10 @@ func TestJoin_firstWithAnotherKey(t *testing.T) {
 			i := c.Add()
 			c.Start(i)
 			c.Wait("it says what to do", func() error {
-				if c.Logged(i, "began a new cluster") {
+				if c.Logged(i, "started a new cluster") {
 					t.Fatal("it began a cluster of its own")
 				}
-				if !c.Logged(i, "level=WARN", "not joined yet", "copy it from there", c.Addr(0)+" (tls: ") {
+				if !c.Logged(i, "level=WARN", "not joined yet", "copy the key file from an agent", c.Addr(0)+" (tls: ") {
 					return errors.New("it does not")
 				}
 				return nil
@@ -131,13 +131,13 @@ func TestJoin_firstOfAll(t *testing.T) {
 		}
 		return nil
 	})
-	if c.Logged(0, "began a new cluster") {
+	if c.Logged(0, "started a new cluster") {
 		t.Error("it began a cluster")
 	}
 	testaid.NoError(t, os.WriteFile(file, []byte(key.FileText()), 0o600))
 	c.SetKeys(key) // both read their files again
 	c.WaitAll(2)
-	if !c.Logged(0, "level=WARN", "so this agent begins a new cluster") {
+	if !c.Logged(0, "level=WARN", "starting a new cluster") {
 		t.Error("it does not warn that it begins a cluster")
 	}
 }

@@ -33,7 +33,7 @@ func (d *Daemon) keepNames(ctx context.Context) error {
 		case <-ctx.Done():
 		}
 		if err := d.store.KeepAddresses(d.addresses()); err != nil {
-			d.log.Info("the addresses of names could not be kept", "error", err)
+			d.log.Info("can't save the last known addresses", "error", err)
 		}
 	}
 	return nil

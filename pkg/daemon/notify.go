@@ -24,7 +24,7 @@ func (d *Daemon) SetNotify(targets []notify.Target, heartbeat notify.URL) {
 // Notify implements server.Agent.
 func (a *agent) Notify(ctx context.Context, from awa.Caller, n awa.Notice) error {
 	if _, listed := a.store.Agent(from.UID); !listed {
-		return awa.Faultf(awa.ErrBadInput, "only agents on the node list can have people notified")
+		return awa.Faultf(awa.ErrBadInput, "only agents on the node list can send notifications")
 	}
 	return a.notify.PassOn(ctx, a.listedName(), n)
 }
@@ -84,5 +84,5 @@ func (a *agent) notNotified() awa.Condition {
 		return awa.Condition{}
 	}
 	own := a.listedName()
-	return awa.Condition{Code: awa.NotNotified, Agent: own, Text: own + " can't notify people: " + trouble}
+	return awa.Condition{Code: awa.NotNotified, Agent: own, Text: own + " can't send notifications: " + trouble}
 }

@@ -127,7 +127,7 @@ func TestHeartbeat(t *testing.T) {
 	c.Kill(c.Leader())
 	called(3)
 	c.Wait("the new leader has asked another one", func() error {
-		if !c.Logged(c.Leader(), "another agent has called the heartbeat_url") {
+		if !c.Logged(c.Leader(), "another agent called it") {
 			return errors.New("it has not")
 		}
 		return nil

@@ -61,7 +61,7 @@ func TestRecover(t *testing.T) {
 	}
 	c.Kill(1)
 	if _, err := recoverAt(t, c, 2, false); err == nil || !strings.Contains(err.Error(),
-		"this agent and those that answer (n0) are 2 of 3 voters, which is a majority: start this agent; ") {
+		"this server and the agents that answer (n0) are 2 of 3 voters, which is a majority: start the agent here; ") {
 		t.Errorf("with a majority that it makes it ends with %v", err)
 	}
 	c.Kill(0)
@@ -81,7 +81,7 @@ func TestRecover(t *testing.T) {
 	c.Wait("all hold the same", func() error {
 		for i := range 3 {
 			if self, err := c.Ping(i); err != nil || self.History != done.History || c.Nodes(i)["after"].ID == 0 {
-				return fmt.Errorf("agent %d follows history %s (%v)", i, self.History, err)
+				return fmt.Errorf("agent %d has node list %s (%v)", i, self.History, err)
 			}
 		}
 		return nil
@@ -117,7 +117,7 @@ func TestRecover_LongerListElsewhere(t *testing.T) {
 	})
 	c.Kill(0, 1, 2)
 	if _, err := recoverAt(t, c, 4, false); err == nil || !strings.Contains(err.Error(), "agent n3 holds change") ||
-		!strings.Contains(err.Error(), "run awa-agent recover there") {
+		!strings.Contains(err.Error(), "run awa-agent recover on") {
 		t.Errorf("it ends with %v", err)
 	}
 	c.Forget()
@@ -199,7 +199,7 @@ func TestRecover_Refused(t *testing.T) {
 		t.Errorf("beside a running agent it ends with %v", err)
 	}
 	if _, err := recovery.Recover(t.Context(), t.TempDir(), nobody, true); err == nil ||
-		!strings.Contains(err.Error(), "holds no node list") {
+		!strings.Contains(err.Error(), "has no node list") {
 		t.Errorf("without a list it ends with %v", err)
 	}
 }
@@ -245,7 +245,7 @@ func TestRecover_beyondReach(t *testing.T) {
 		"no network": {awa.PingError{Stage: awa.StageConnect, Err: syscall.ENETUNREACH},
 			" has no network to n0, n1, so their agents may run: fix that, and try again"},
 		"they hang": {awa.PingError{Stage: awa.StageReply, Err: context.DeadlineExceeded},
-			"n0, n1 accept connections and do not answer, so their agents may run: look at their logs"},
+			"n0, n1 accept connections and do not answer, so their agents may run: check their logs"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			ask := func(context.Context, string) (awa.Self, error) { return awa.Self{}, &test.err }

@@ -19,8 +19,8 @@ func (c Config) webAddr() (string, error) {
 		return "", nil
 	}
 	if strings.Trim(c.Web, "0123456789") == "" {
-		return "", fmt.Errorf("%s is a port without an address: write 127.0.0.1:%[1]s for this machine only, or :%[1]s "+
-			"for every address", c.Web)
+		return "", fmt.Errorf("%s is a port without an address: use 127.0.0.1:%[1]s for this server only, or :%[1]s "+
+			"for all", c.Web)
 	}
 	host, port, err := net.SplitHostPort(c.Web)
 	if err != nil {
@@ -69,7 +69,7 @@ func (d *Daemon) webPort() part {
 	if d.web == nil {
 		return task(func(ctx context.Context) error { <-ctx.Done(); return nil })
 	}
-	d.log.Info("listening for Prometheus", "addr", d.WebAddr())
+	d.log.Info("web port open", "addr", d.WebAddr())
 	return d.port(d.web.server, d.web.ln)
 }
 

@@ -161,7 +161,7 @@ func TestWeb_start(t *testing.T) {
 		}
 	}
 	c.Start(1)
-	unknown(1, `{"error":"agent n1 holds no list yet`)
+	unknown(1, `{"error":"agent n1 has no node list yet`)
 	if err := shows(t, c, 1, "awa_list_state 0"); err != nil {
 		t.Error(err)
 	}

@@ -118,7 +118,7 @@ func (e *exam) changedKey() []Finding {
 	text := "The agent still uses another key than the one in " + e.KeyFile
 	switch {
 	case wrong > right:
-		return e.copyKey("The key in "+e.KeyFile+" is wrong: the agents use another one", "")
+		return e.copyKey("The key in "+e.KeyFile+" is wrong: the agents use a different key", "")
 	case right > 0:
 		return fault(text, "Have it read the key file again"+e.byHand("restart"), e.then("reload")...)
 	}
@@ -150,7 +150,7 @@ func (e *exam) down(ctx context.Context) []Finding {
 			append([]string{e.Set("join", "web1")}, e.start()...)...)
 	case errors.Is(stored, awa.ErrInUse):
 		return fault("An agent uses "+e.DataDir+", but not port "+e.port(),
-			"It runs with another configuration than this one. Restart it", e.start()...)
+			"It runs with a different configuration. Restart it", e.start()...)
 	case errors.Is(stored, awa.ErrDamaged):
 		commands := []string{fmt.Sprintf("mv %s %[1]s.damaged", Quote(e.DataDir))}
 		remedy := "Move the data directory away. The agent then gets the list from an agent in join"
@@ -162,7 +162,7 @@ func (e *exam) down(ctx context.Context) []Finding {
 			e.startAfter(commands...)...)
 	case errors.Is(stored, fs.ErrNotExist) && e.First && len(e.Join) == 0:
 		return fault("The agent is not running, and has no node list",
-			"Start it. It then begins a new cluster (first). If there is a cluster already, set join instead", e.start()...)
+			"Start it to create a new cluster (first). If there is a cluster already, set join instead", e.start()...)
 	}
 	text := "The agent is not running"
 	if why := e.lastError(ctx); why != "" {

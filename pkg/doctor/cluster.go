@@ -231,7 +231,7 @@ func clocks(ctx context.Context, e *exam) []Finding {
 		if middle < 0 {
 			than = "ahead of"
 		}
-		return fault(fmt.Sprintf("The clock of %s is %s %s those of %d of %d other agents", e.Name, span(middle),
+		return fault(fmt.Sprintf("The clock of %s is %s %s %d of %d other agents", e.Name, span(middle),
 			than, len(wrong), looked), "Turn on time synchronization", here)
 	}
 	texts := make([]string, len(wrong))

@@ -240,8 +240,8 @@ func TestLook(t *testing.T) {
 		"the first server": {1, func(_ *world, s *Server) { s.KeyFile, s.Host, s.First = "", "web1", true },
 			[]string{"key file: There is no key file, so no other server reaches web1 ✗ Make the key of this new cluster"}, ""},
 		"another agent at an address": {3, func(w *world, _ *Server) { w.uids["web3"] = "x" },
-			[]string{"other agents: At the address of web3 (127.1.0.4:7) the agent other answers ✗ Correct the address: write " +
-				"that of web3 in place of ADDRESS: awa-agent node set web3 --host ADDRESS\n"}, ""},
+			[]string{"other agents: At the address of web3 (127.1.0.4:7) the agent other answers ✗ Correct the address: " +
+				"replace ADDRESS with the address of web3: awa-agent node set web3 --host ADDRESS\n"}, ""},
 		"another agent at an address that has changed": {3, func(w *world, _ *Server) {
 			w.uids["web3"], w.elsewhere = "x", map[string]string{"web3": "10.0.0.3:7"}
 		}, []string{"other agents: The agent of web3 answers at 10.0.0.3, and the node list has 127.1.0.4 ✗ "}, "ADDRESS"},
@@ -249,7 +249,7 @@ func TestLook(t *testing.T) {
 			[]string{"clocks: The clock is wrong on web3 (1m0s behind) ✗ Turn on time synchronization on web3: ssh "}, ""},
 		"the clock here": {4, func(w *world, _ *Server) {
 			w.ahead["web2"], w.ahead["web3"], w.ahead["web4"] = -time.Minute, -time.Minute, -time.Minute
-		}, []string{"clocks: The clock of web1 is 1m0s ahead of those of 3 of 3 other agents ✗ "}, "there"},
+		}, []string{"clocks: The clock of web1 is 1m0s ahead of 3 of 3 other agents ✗ "}, "there"},
 		"two clocks": {2, func(w *world, _ *Server) { w.ahead["web2"] = time.Hour },
 			[]string{"clocks: The clocks of web1 and web2 differ by 1h0m0s ✗ "}, ""},
 		"others can't look it up": {3, func(w *world, _ *Server) {

@@ -59,7 +59,7 @@ func (e *exam) lookAtKey(ctx context.Context) []Finding {
 		}
 		return e.copyKey("The key file can't be used: "+cause, "mv "+file+" "+file+".old")
 	case keys[0].Role() == awa.RoleCheck:
-		return e.copyKey(e.KeyFile+" holds a check key, and an agent needs the cluster's key", "mv "+file+" "+file+".old")
+		return e.copyKey(e.KeyFile+" has a check key, and an agent needs the cluster key", "mv "+file+" "+file+".old")
 	}
 	if mode&0o077 != 0 {
 		return fine("Other users can read the key file " + e.KeyFile + ", which the configuration allows (insecure)")
@@ -82,7 +82,7 @@ func (e *exam) noKey() []Finding {
 	case e.Broken && e.Settings == nil: // so nobody knows which one is set
 		return nil
 	case e.Insecure:
-		return fine("There is no key, so everybody who reaches the agent can edit the node list (insecure)")
+		return fine("There is no key, so anyone who reaches the agent can change the node list (insecure)")
 	case ip != nil && ip.IsLoopback():
 		return fine("There is no key, so only programs on " + e.Name + " reach its agent")
 	case slices.ContainsFunc(e.answers(), func(a answer) bool { return !a.own && a.err == nil }):

@@ -60,7 +60,8 @@ func (e *exam) unfit(err error) []Finding {
 	if errors.As(err, &f); f.On != "" {
 		return fault("The agent does not run on_event: "+f.Cause, "Correct that", f.Remedy+" "+Quote(f.On))
 	}
-	return fault("The agent does not run on_event: "+f.Cause, "Install the script, or name another one"+e.byHand("restart"),
+	return fault("The agent does not run on_event: "+f.Cause, "Install the script, or name a different script"+
+		e.byHand("restart"),
 		e.then("reload", e.Edit("on_event"))...)
 }
 
@@ -73,8 +74,8 @@ func (e *exam) notify(ctx context.Context) []Finding {
 	err := program.Tell(ctx, m)
 	found := fine(e.OnEvent + " (on_event) has taken a test message: see whether it arrived")
 	if len(m.Events) == 0 {
-		found = fine(e.OnEvent + " (on_event) has taken a test message without the state of a node, which Icinga and Nagios " +
-			"need: the leader does not see " + e.Name + " online")
+		found = fine(e.OnEvent + " (on_event) got no node status, which Icinga and Nagios need: the leader does " +
+			"not see " + e.Name + " online")
 	}
 	if err != nil {
 		text := err.Error()

@@ -127,8 +127,8 @@ func others(ctx context.Context, e *exam) []Finding {
 			"ip -brief address", "ip route")...)
 	}
 	if cutOff && len(e.places()) == 0 {
-		return append(found, fault("No name server and no other agent answers "+e.Name, "The network of "+e.Name+" is probably "+
-			"at fault. Compare its addresses, routes and name servers with another server", "ip -brief address", "ip route",
+		return append(found, fault("No name server and no other agent answers "+e.Name, "The network of "+e.Name+
+			" is probably at fault. Compare its addresses, routes and DNS with another server", "ip -brief address", "ip route",
 			"cat /etc/resolv.conf")...)
 	}
 	for why := moved; why <= unclear; why++ {
@@ -258,7 +258,7 @@ func (e *exam) explain(why cause, group []answer, answered int) []Finding {
 				"It takes over its node within a minute. If it does not, see why", on(nodes[:1], "journalctl -u awa-agent -n 20"))
 		}
 		return fault(fmt.Sprintf("At the address of %s (%s) the agent %s answers", first.node.Name, first.node.Addr(),
-			first.self.Name)+more(n), "Correct the address: write that of "+first.node.Name+" in place of ADDRESS",
+			first.self.Name)+more(n), "Correct the address: replace ADDRESS with the address of "+first.node.Name,
 			"awa-agent node set "+first.node.Name+" --host ADDRESS")
 	case otherCluster:
 		return fault("Another cluster has "+who, "If it belongs here, see docs/troubleshooting.md. Compare the node lists",
@@ -280,7 +280,7 @@ func (e *exam) explain(why cause, group []answer, answered int) []Finding {
 		return fault(who+" "+verb(n, "is", "are")+" in join, not on the node list, and "+verb(n, "does", "do")+" not answer",
 			"Name agents in join that run", "vi "+Quote(e.ConfigFile))
 	case tooMany:
-		return fault("This process could not ask "+who+": "+first.err.Error(), "Allow it more open files, and try again",
+		return fault("This process can't ask "+who+": "+first.err.Error(), "Allow it more open files, and try again",
 			"ulimit -n 65536; awa-agent doctor")
 	}
 	return fault(fmt.Sprintf("%s %s not answer as agents do: %v", who, verb(n, "does", "do"), first.err),

@@ -78,7 +78,7 @@ func (l *Log) Begin(node awa.Node) {
 	until, err := l.store.Watched()
 	switch {
 	case err != nil:
-		l.log.Warn("can't read when this agent was last running", "error", err)
+		l.log.Warn("can't read when the agent was last running", "error", err)
 	case until.IsZero():
 		e.Why = "for the first time"
 	default:

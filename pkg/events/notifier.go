@@ -136,7 +136,7 @@ func (n *Notifier) note(err error) {
 		now.since = before.since
 	}
 	if before == nil || before.text != now.text {
-		n.log.Warn("people can't be notified", "error", err)
+		n.log.Warn("can't send notifications", "error", err)
 	}
 	n.trouble.Store(now)
 }

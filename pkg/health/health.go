@@ -153,8 +153,8 @@ func (a Agent) oldList() awa.Condition {
 		return awa.Condition{}
 	}
 	own := a.Name
-	return awa.Condition{Code: awa.OldList, Agent: own, Text: fmt.Sprintf("the node list of %s is %s old, and %s has "+
-		"the newer one: ask another agent, and look at the log of %[1]s if this lasts", own,
+	return awa.Condition{Code: awa.OldList, Agent: own, Text: fmt.Sprintf("the node list of %s is %s old, and %s "+
+		"has a newer list: ask another agent, or check the log of %[1]s", own,
 		Count(int(a.Lag.Changes), "change"), a.Lag.Agent)}
 }
 

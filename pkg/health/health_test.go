@@ -9,7 +9,7 @@ import (
 
 func TestLastMajority(t *testing.T) {
 	t.Parallel()
-	const while = "the list can be edited only while "
+	const while = "the node list can be changed only while "
 	for want, test := range map[string]struct{ alive, missing []string }{
 		while + "n1 runs: keep it running until there are three voters":         {[]string{"n1"}, nil},
 		while + "n1 and n2 run: keep them running until there are three voters": {[]string{"n1", "n2"}, nil},
@@ -56,7 +56,7 @@ func TestOwnFault(t *testing.T) {
 			missed("n2", awa.Offline, awa.StageConnect, silent)}, "", false},
 		"ports": {[]awa.NodeStatus{missed("n1", awa.Unreachable, awa.StageConnect, silent),
 			missed("n2", awa.Offline, awa.StageConnect, silent)},
-			"db1 can't reach n1, whose agent calls it: look at the firewall and the routes of db1", false},
+			"db1 can't reach n1, whose agent calls it: check the firewall and the routes of db1", false},
 		"silence": {[]awa.NodeStatus{missed("n1", awa.Offline, awa.StageConnect, silent),
 			missed("n2", awa.Offline, awa.StageConnect, silent)}, "", false},
 		"the only other one": {[]awa.NodeStatus{missed("n1", awa.Offline, awa.StageConnect, silent)}, "", true},
@@ -87,7 +87,7 @@ func TestReachAdvice(t *testing.T) {
 		"another program": {NotReached{Addr: "192.0.2.1:1", Verdict: awa.Mismatch, Stage: awa.StageTLS}, false,
 			"something else answers there"},
 		"silence after connecting": {NotReached{Addr: "192.0.2.1:1", Verdict: awa.Offline, Stage: awa.StageReply}, false,
-			"look at the firewalls and the network between them and n1"},
+			"check the firewalls and the network between them and n1"},
 		"a name": {NotReached{Addr: "n1.test:1", Verdict: awa.Offline, Stage: awa.StageResolve}, false,
 			"set my_host to a name that their name servers know"},
 		"an address of before": {NotReached{Addr: "192.0.2.1:1", Verdict: awa.Offline, Stage: awa.StageConnect}, false,
@@ -106,11 +106,11 @@ func TestReachAdvice(t *testing.T) {
 // An agent that calls, and that nobody reaches, may have another address than its name.
 func TestBlocked(t *testing.T) {
 	t.Parallel()
-	const calls = "the agent of db1 runs and calls others, which can't reach it at "
+	const calls = "the agent of db1 runs, but others can't reach it at "
 	for host, want := range map[string]string{
-		"db1.test": calls + "db1.test:7: if db1.test has another address than 10.34.0.3, from which it calls, correct that " +
-			"name. If not, open that port in its firewall, or set its my_host ",
-		"10.34.0.3": calls + "10.34.0.3:7: open that port in its firewall, or set its my_host ",
+		"db1.test": calls + "db1.test:7: if db1.test has another address than 10.34.0.3, from which it calls, " +
+			"correct that name. If not, open that port in its firewall, or correct its my_host ",
+		"10.34.0.3": calls + "10.34.0.3:7: open that port in its firewall, or correct its my_host ",
 	} {
 		a := Agent{Peers: callsFrom{ip: "::ffff:10.34.0.3"}}
 		if got := a.blockedText(awa.Node{Name: "db1", UID: "u", Host: host, Port: 7}); !strings.HasPrefix(got, want) {

@@ -27,8 +27,8 @@ func (a Agent) blockedText(n awa.Node) string {
 		name = fmt.Sprintf("if %s has another address than %s, from which it calls, correct that name. If not, ", n.Host,
 			a.callerOf(n))
 	}
-	return fmt.Sprintf("the agent of %s runs and calls others, which can't reach it at %s: %sopen that port in its firewall, "+
-		"or set its my_host and my_port to an address that they can reach", n.Name, n.Addr(), name)
+	return fmt.Sprintf("the agent of %s runs, but others can't reach it at %s: %sopen that port in its firewall, "+
+		"or correct its my_host and my_port", n.Name, n.Addr(), name)
 }
 
 // callerOf returns the address from which the agent of a node has called last, the zero Addr when it has not.
@@ -71,7 +71,7 @@ func (a Agent) unreached() awa.Condition {
 	lost := slices.ContainsFunc(a.Nodes, func(s awa.NodeStatus) bool {
 		return s.Node.UID == a.UID && s.Stage == awa.StageConnect
 	})
-	text := fmt.Sprintf("%d of %s cannot reach this agent at %s (%s: %s): %s; %s",
+	text := fmt.Sprintf("%d of %s can't reach this agent at %s (%s: %s): %s; %s",
 		len(n.By), Count(n.Of, "agent"), n.Addr, n.Stage, n.Error, SomeOf(n.By), reachAdvice(own, n, lost))
 	return awa.Condition{Code: awa.NotReached, Agent: own, Text: text}
 }
@@ -82,9 +82,9 @@ func reachAdvice(own string, n NotReached, lost bool) string {
 	host, _, _ := net.SplitHostPort(n.Addr)
 	switch {
 	case SaysLoopback(host):
-		return "each machine takes that for itself, so set my_host to the name or address of this one"
+		return "that is a loopback address, so set my_host to the name or address of the server"
 	case n.Verdict == awa.Mismatch:
-		return "something else answers there, so set my_host and my_port to the address of this agent"
+		return "something else answers there, so correct my_host and my_port"
 	case n.Stage == awa.StageResolve:
 		return "set my_host to a name that their name servers know, or to an address"
 	case n.Stage == awa.StageConnect && !hasAddress(host):
@@ -92,10 +92,9 @@ func reachAdvice(own string, n NotReached, lost bool) string {
 	case n.Stage == awa.StageConnect && lost:
 		return fmt.Sprintf("%s can't either, so it probably has another address now: correct %s in DNS, or set my_host", own, host)
 	case n.Stage == awa.StageConnect:
-		return "open that port in the firewall (awa-agent doctor prints the command), or set my_host and my_port to an " +
-			"address that they can reach"
+		return "open that port in the firewall (awa-agent doctor prints the command), or correct my_host and my_port"
 	}
-	return "look at the firewalls and the network between them and " + own
+	return "check the firewalls and the network between them and " + own
 }
 
 // hasAddress reports whether a host is an address of this machine, or a name.
@@ -136,7 +135,7 @@ func ownFault(own string, nodes []awa.NodeStatus) string {
 }
 
 // checkWay is what to do about an agent that can't reach others, whose name is the first argument.
-const checkWay = "look at the firewall and the routes of %[1]s"
+const checkWay = "check the firewall and the routes of %[1]s"
 
 // heardOf reports whether anything answers at the address of a node that is not online: then the network of this
 // agent works.

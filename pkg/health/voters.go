@@ -27,7 +27,7 @@ func (a Agent) votersCondition() awa.Condition {
 	case len(voters) == 0 && a.noLeader(nil).Code == "": // it may be about to hear of them
 		return awa.Condition{}
 	case len(voters) == 0:
-		return awa.Condition{Code: awa.NoMajority, Text: "the list can't be edited: " + noVoter(a.Nodes)}
+		return awa.Condition{Code: awa.NoMajority, Text: "the node list can't be changed: " + noVoter(a.Nodes)}
 	}
 	alive, missing, otherKey := a.judgeVoters()
 	agents := 0
@@ -39,8 +39,8 @@ func (a Agent) votersCondition() awa.Condition {
 	leaderless := a.noLeader(alive)
 	switch need := Majority(len(voters)); {
 	case len(alive) < need && len(alive)+len(otherKey) >= need:
-		return awa.Condition{Code: awa.NoMajority, Text: fmt.Sprintf("the list can't be edited here: %s needed, and "+
-			"these run with another key than this agent: %s: give all the same key file, and run systemctl reload awa-agent",
+		return awa.Condition{Code: awa.NoMajority, Text: fmt.Sprintf("the node list can't be changed here: %s "+
+			"needed, and these have another key: %s: give all the same key file, and run systemctl reload awa-agent",
 			awa.VotersText(need, len(voters)), strings.Join(otherKey, ", "))}
 	case len(alive) < need:
 		here := "" // where the network may be at fault
@@ -49,7 +49,7 @@ func (a Agent) votersCondition() awa.Condition {
 		}) {
 			here = a.Name
 		}
-		return awa.Condition{Code: awa.NoMajority, Text: "the list can't be edited: " +
+		return awa.Condition{Code: awa.NoMajority, Text: "the node list can't be changed: " +
 			LostMajority(len(voters), missing, here)}
 	case leaderless.Code != "":
 		return leaderless
@@ -87,7 +87,7 @@ func (a Agent) judgeVoters() (alive, missing, otherKey []string) {
 
 // lastMajority says what to do when all voters that are alive are needed.
 func lastMajority(alive, missing []string) string {
-	text := "the list can be edited only while " + awa.Series(alive, "and")
+	text := "the node list can be changed only while " + awa.Series(alive, "and")
 	switch {
 	case len(alive) == 1:
 		return text + " runs: keep it running until there are three voters"
@@ -104,8 +104,8 @@ func (a Agent) noLeader(alive []string) awa.Condition {
 	if without <= ElectionMost || a.NotReached.Of > 0 {
 		return awa.Condition{}
 	}
-	return awa.Condition{Code: awa.NoLeader, Text: fmt.Sprintf("the list can't be edited: there has been no leader for "+
-		"%v: look at the logs of %s", without.Round(time.Second), cmp.Or(awa.Series(alive, "and"), "the voters"))}
+	return awa.Condition{Code: awa.NoLeader, Text: fmt.Sprintf("the node list can't be changed: there has been no "+
+		"leader for %v: check the logs of %s", without.Round(time.Second), cmp.Or(awa.Series(alive, "and"), "the voters"))}
 }
 
 // noVoter says that no agent which answers knows a voter, and which ones don't answer.

@@ -172,7 +172,7 @@ func expand(pattern string, most int) (names []string, err error) {
 	count := (to-from)/step + 1
 	switch {
 	case to < from:
-		return nil, fmt.Errorf("the range %s ends before it begins", found[0])
+		return nil, fmt.Errorf("the range %s ends before it starts", found[0])
 	case count > most:
 		return nil, fmt.Errorf(tooMany, awa.MaxNodes)
 	}

@@ -84,7 +84,7 @@ func (l *List) readBare(rows []row) {
 		case len(cells) == 2 && !isIP(cells[0]) && (strings.ContainsAny(cells[1], ".:") || cells[0] == cells[1]):
 			l.add(Server{Name: cells[0], Host: cells[1], Line: r.line}, ports)
 		default:
-			l.problem(r.line, "%q is not a name, an address and a port: begin the file with a header such as name,host,port",
+			l.problem(r.line, "%q is not a name, an address and a port: add a header such as name,host,port",
 				awa.Clip(strings.Join(cells, ",")))
 		}
 	}

@@ -27,7 +27,7 @@ const (
 )
 
 // errNoDeputy is the end of an attempt that nobody else could help with.
-var errNoDeputy = errors.New("no other agent can tell people either")
+var errNoDeputy = errors.New("no other agent can send it either")
 
 // askOthers has another agent tell people, or call the heartbeat URL, and logs that it did. It begins with the one that
 // could last time.
@@ -51,7 +51,7 @@ func (d *Dispatcher) askOthers(ctx context.Context, id string, text Text, did st
 			}
 			return nil
 		}
-		d.agent.Log.Debug("another agent can't tell people", "agent", n.Name, "error", err)
+		d.agent.Log.Debug("another agent can't send the notification", "agent", n.Name, "error", err)
 		d.deputy.Add(1)
 		if ctx.Err() != nil || time.Since(began) >= slow {
 			break

@@ -98,7 +98,7 @@ func (d *Dispatcher) SetNotify(targets []Target, heartbeat URL) {
 	for _, t := range targets {
 		id, to := t.URL.ID(), NewReceiver(t)
 		to.Others = func(ctx context.Context, text Text) error {
-			return d.askOthers(ctx, id, text, "another agent has told people, since this one can't reach the service")
+			return d.askOthers(ctx, id, text, "can't reach the service: another agent sent the notification")
 		}
 		senders[id] = to.Sender.Send
 		d.set(id, to, t.Repeat, t.After)

@@ -39,7 +39,7 @@ func (d *Dispatcher) keepBeating(ctx context.Context) {
 		case url := <-d.beats:
 			err := url.Call(ctx)
 			if err != nil && ctx.Err() == nil && d.askOthers(ctx, url.ID(), Text{Title: "heartbeat"},
-				"another agent has called the heartbeat_url, since this one can't") == nil {
+				"can't reach the heartbeat_url: another agent called it") == nil {
 				err = nil
 			}
 			if err != nil && !failed {

@@ -62,14 +62,14 @@ func TestTextOf(t *testing.T) {
 		"a return, and what came of its absence": {m: events.Message{Events: all{
 			lasting(events.MessageEvent{Event: awa.Event{Kind: awa.EventCleared, Code: awa.DiskFull, Node: "web5"},
 				Severity: awa.SeverityOK}, time.Minute), event(awa.EventOnline, "web5", "")}},
-			want: "web5 is back\nover after 1 min: the disk of web5 is full, so it can't follow the list"},
+			want: "web5 is back\nover after 1 min: the disk of web5 is full, so it misses changes"},
 		"a rack": {m: events.Message{Events: all{event(awa.EventOffline, "a", "x"), event(awa.EventOffline, "b", "x"),
 			event(awa.EventOffline, "c", "x"), event(awa.EventOnline, "d", "")}},
 			want: "a, b and c are offline\nd is back\nLook at what they share: power, switch, network."},
 		"again": {m: events.Message{Open: all{event(awa.EventOffline, "web2", "no answer")}},
 			want: "web2 is still offline\nNo answer.\nCheck the power and the network of web2 (10.0.0.2)."},
 		"a health code": {m: events.Message{Events: all{{Event: full, Severity: awa.SeverityCritical}}},
-			want: "the disk of web1 is full, so it can't follow the list\nMake room, it goes on by itself."},
+			want: "the disk of web1 is full, so it misses changes\nFree disk space."},
 		"cut off": {m: events.Message{Isolated: true, Events: all{event(awa.EventUnreachable, "web2", "")}},
 			want: "web2 is unreachable from the leader\nCheck the network between web1 and web2 (10.0.0.2).\n" +
 				"web1 reaches no other server, so its own network may be the cause."},

@@ -211,7 +211,7 @@ func remedyOf(e events.MessageEvent, agent string) string {
 	}
 	switch {
 	case strings.HasPrefix(e.Why, awa.NotRunning),
-		strings.HasPrefix(e.Why, "its agent was stopped") && !strings.Contains(e.Why, "the machine is"):
+		strings.HasPrefix(e.Why, "its agent was stopped") && !strings.Contains(e.Why, "the server is"):
 		return "Start its agent: run systemctl start awa-agent on " + server + "."
 	case e.Kind == awa.EventOffline && strings.Contains(e.Why, awa.PortClosed):
 		return "Start the service on " + server + "."

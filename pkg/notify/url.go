@@ -55,7 +55,7 @@ func (u URL) service() string {
 func (u URL) CheckHTTP() error {
 	if parsed, err := url.Parse(u.open()); !u.IsZero() && (err != nil || parsed.Host == "" || u.service() != "http" &&
 		u.service() != "https") {
-		return errors.New("must be a URL that begins with https:// or http://")
+		return errors.New("must be a URL that starts with https:// or http://")
 	}
 	return nil
 }

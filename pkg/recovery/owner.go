@@ -26,7 +26,7 @@ func BecomeOwner(dataDir string) error {
 	if !filepath.IsAbs(path) {
 		wd, err := os.Getwd()
 		if err != nil {
-			return fmt.Errorf("make the data folder: %w", err)
+			return fmt.Errorf("make the data directory: %w", err)
 		}
 		path = wd + "/" + path // not cleaned: ".." is what lies above what a link leads to
 	}
@@ -47,7 +47,7 @@ func BecomeOwner(dataDir string) error {
 		err = syscall.Setuid(uid)
 	}
 	if err != nil {
-		return fmt.Errorf("go on as the owner of %s (uid %d): %w: run it as that user", dataDir, uid, err)
+		return fmt.Errorf("continue as the owner of %s (uid %d): %w: run it as that user", dataDir, uid, err)
 	}
 	return nil
 }
@@ -69,12 +69,12 @@ func rulerOf(path string) (uid, gid int, err error) {
 		info, err := os.Lstat(next)
 		if errors.Is(err, fs.ErrNotExist) {
 			if err := os.Mkdir(next, 0o700); err != nil && !errors.Is(err, fs.ErrExist) {
-				return 0, 0, fmt.Errorf("make the data folder: %w", err)
+				return 0, 0, fmt.Errorf("make the data directory: %w", err)
 			}
 			info, err = os.Lstat(next) // somebody may have been quicker
 		}
 		if err != nil {
-			return 0, 0, fmt.Errorf("make the data folder: %w", err)
+			return 0, 0, fmt.Errorf("make the data directory: %w", err)
 		}
 		stat := info.Sys().(*syscall.Stat_t)
 		switch {
@@ -86,14 +86,14 @@ func rulerOf(path string) (uid, gid int, err error) {
 				err = &fs.PathError{Op: "open", Path: path, Err: syscall.ELOOP}
 			}
 			if err != nil {
-				return 0, 0, fmt.Errorf("make the data folder: %w", err)
+				return 0, 0, fmt.Errorf("make the data directory: %w", err)
 			}
 			if filepath.IsAbs(to) {
 				at = "/"
 			}
 			names = slices.Concat(split(to), names)
 		case !info.IsDir():
-			return 0, 0, fmt.Errorf("make the data folder: %w", &fs.PathError{Op: "mkdir", Path: next, Err: syscall.ENOTDIR})
+			return 0, 0, fmt.Errorf("make the data directory: %w", &fs.PathError{Op: "mkdir", Path: next, Err: syscall.ENOTDIR})
 		default:
 			at = next
 			if loose == "" && shared(info, stat, len(names) == 0) {
@@ -102,8 +102,8 @@ func rulerOf(path string) (uid, gid int, err error) {
 		}
 	}
 	if loose != "" {
-		return 0, 0, fmt.Errorf("other users may replace what lies in %s, and could lead root elsewhere: run it as the "+
-			"user of the agent, or use a folder that only its owner can change", loose)
+		return 0, 0, fmt.Errorf("other users can replace files in %s, which is unsafe for root: run this as the "+
+			"agent's user", loose)
 	}
 	return 0, 0, nil
 }

@@ -13,7 +13,7 @@ import (
 func TestRulerOf(t *testing.T) {
 	t.Parallel()
 	if os.Geteuid() != 0 {
-		testaid.Skip(t, "only root can give folders to others")
+		testaid.Skip(t, "only root can give directories to others")
 	}
 	const user, other = 12345, 12346
 	root, err := filepath.EvalSymlinks(t.TempDir())
@@ -47,7 +47,7 @@ func TestRulerOf(t *testing.T) {
 	link(at("user")+"/../root", "long way", 0)
 	link("loop", "loop", 0)
 	testaid.NoError(t, os.WriteFile(at("file"), nil, 0o600))
-	const replaced = "other users may replace what lies in "
+	const replaced = "other users can replace files in "
 	for name, want := range map[string]struct {
 		uid int
 		err string
@@ -89,7 +89,7 @@ func TestRulerOf(t *testing.T) {
 			}
 			if strings.HasPrefix(name, "user/new") {
 				if _, err := os.Lstat(at(name)); !os.IsNotExist(err) {
-					t.Error("root made a folder in the user's")
+					t.Error("root made a directory in the user's")
 				}
 			}
 		})

@@ -44,9 +44,8 @@ const recoverWithin = 2 * time.Second
 func Recover(ctx context.Context, dataDir string, ask func(ctx context.Context, addr string) (awa.Self, error),
 	force bool) (done Recovered, err error) {
 	path := filepath.Join(dataDir, "awa.db")
-	empty := fmt.Errorf("%s holds no node list, so there is nothing to recover: name the folder of the "+
-		"agent's configuration with --data-dir, run it on a server that has a list, or restore a backup; nothing was "+
-		"changed", dataDir)
+	empty := fmt.Errorf("%s has no node list, so nothing was changed: check --data-dir, try another server, or "+
+		"restore a backup", dataDir)
 	if _, err := os.Stat(path); errors.Is(err, fs.ErrNotExist) {
 		return done, empty
 	}
@@ -76,14 +75,14 @@ func Recover(ctx context.Context, dataDir string, ask func(ctx context.Context, 
 			if len(refused) == 1 {
 				run = "runs, but does"
 			}
-			return done, fmt.Errorf("%s %s not answer without the right key: name its file with --key-file and try again; "+
-				"nothing was changed (--force begins a new history anyway)", awa.Series(refused, "and"), run)
+			return done, fmt.Errorf("%s %s not answer without the right key, so nothing was changed: name its file with "+
+				"--key-file (--force recovers anyway)", awa.Series(refused, "and"), run)
 		}
 		if err := mayRecover(st, found.answers); err != nil {
 			return done, err
 		}
 		if err := found.unseen(st); err != nil {
-			return done, fmt.Errorf("%w; nothing was changed (--force begins a new history anyway, if they are lost for good)", err)
+			return done, fmt.Errorf("%w; nothing was changed (--force recovers anyway, if they are lost for good)", err)
 		}
 	}
 	done.History, err = consensus.Recover(st, filepath.Join(dataDir, "raft"), epoch+1, true)
@@ -134,7 +133,7 @@ func (s surveyed) beyondReach(own string) error {
 		return fmt.Errorf("%s has no network to %s, so their agents may run: fix that, and try again", own,
 			health.SomeOf(s.unrouted))
 	case len(s.hanging) > 0:
-		return fmt.Errorf("%s accept connections and do not answer, so their agents may run: look at their logs",
+		return fmt.Errorf("%s accept connections and do not answer, so their agents may run: check their logs",
 			health.SomeOf(s.hanging))
 	}
 	return nil
@@ -163,8 +162,8 @@ func (s surveyed) unseen(st *store.Store) error {
 	if len(ran) == 0 {
 		return nil
 	}
-	return fmt.Errorf("%s ran when %s was stopped, which could not reach them: look at the firewall and the routes of %[2]s, "+
-		"and start its agent. If the others have died since, let it run for a minute, stop it, and try again",
+	return fmt.Errorf("%s ran when %s was stopped, which could not reach them: check the firewall and the routes "+
+		"of %[2]s, and start its agent. If they have died since, let it run for a minute, stop it and try again",
 		health.SomeOf(ran), name)
 }
 
@@ -224,8 +223,8 @@ func mayRecover(st *store.Store, answers []awa.Self) error {
 	voters := m.Voters
 	for _, self := range answers {
 		if self.History.Epoch > m.History.Epoch {
-			return fmt.Errorf("agent %s follows the later history %s already: start this agent, which then follows it too; "+
-				"nothing was changed (--force begins another one anyway)", self.Name, self.History)
+			return fmt.Errorf("agent %s already has a recovered list (%s), so nothing was changed: start the agent here "+
+				"(--force recovers anyway)", self.Name, self.History)
 		}
 		if v := self.Voters; v != nil && self.History == m.History && v.Index > voters.Index {
 			voters = *v
@@ -240,22 +239,22 @@ func mayRecover(st *store.Store, answers []awa.Self) error {
 		}
 	}
 	need := health.Majority(len(voters.UIDs))
-	const unchanged = "nothing was changed (if there is no leader for minutes, --force begins a new history anyway)"
+	const unchanged = "nothing was changed (if there is no leader for minutes, --force recovers anyway)"
 	switch {
 	case len(voters.UIDs) == 1 && alive == 1:
-		return fmt.Errorf("the only voter answers (%s): start this agent, it follows that one; %s", names[0], unchanged)
+		return fmt.Errorf("the only voter answers (%s): start the agent here; %s", names[0], unchanged)
 	case len(voters.UIDs) > 0 && alive >= need:
-		return fmt.Errorf("%d of %d voters answer (%s), which is a majority: start this agent, it follows them; %s", alive,
+		return fmt.Errorf("%d of %d voters answer (%s), which is a majority: start the agent here; %s", alive,
 			len(voters.UIDs), strings.Join(names, ", "), unchanged)
 	case len(voters.UIDs) > 1 && here && alive+1 >= need:
-		return fmt.Errorf("this agent and those that answer (%s) are %d of %d voters, which is a majority: start this agent; %s",
+		return fmt.Errorf("this server and the agents that answer (%s) are %d of %d voters, which is a majority: "+
+			"start the agent here; %s",
 			strings.Join(names, ", "), alive+1, len(voters.UIDs), unchanged)
 	}
 	for _, self := range answers {
 		if self.History == m.History && self.State > state {
-			return fmt.Errorf("agent %s holds change %d, and this one only change %d: run awa-agent recover there instead; "+
-				"nothing was changed (--force begins with this list anyway, and the changes after it go to a file "+
-				"there)", self.Name, self.State, state)
+			return fmt.Errorf("agent %s has change %d, and this server only change %d, so nothing was changed: run "+
+				"awa-agent recover on %[1]s (--force uses this list, and later changes go to a file)", self.Name, self.State, state)
 		}
 	}
 	return nil

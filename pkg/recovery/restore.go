@@ -16,15 +16,15 @@ import (
 // that holds a list already stays as it is.
 func Restore(dataDir string, set awa.ChangeSet) (h awa.History, err error) {
 	if err := os.MkdirAll(dataDir, 0o700); err != nil {
-		return h, fmt.Errorf("make the data folder: %w", err)
+		return h, fmt.Errorf("make the data directory: %w", err)
 	}
 	st, err := store.Open(filepath.Join(dataDir, "awa.db"))
 	if err != nil {
 		return h, err
 	}
 	if m := st.Meta(); m.Cluster != "" {
-		err := fmt.Errorf("%s holds a list already (cluster %s, state %d): move the folder away first, nothing was "+
-			"changed", dataDir, m.Cluster, st.State())
+		err := fmt.Errorf("%s already has a node list (cluster %s, change %d), so nothing was changed: move the "+
+			"directory away", dataDir, m.Cluster, st.State())
 		return h, errors.Join(err, st.Close())
 	}
 	set.History, set.Fork = awa.NewHistory(set.History), awa.Position{State: set.State, Digest: set.Digest}

@@ -62,7 +62,7 @@ func (r *Replica) catchUpFirst(ctx context.Context) error {
 	}
 	r.log.Error("the data directory was rolled back: fetched the missing changes", "from", addr, "state", before, "now", state)
 	if err := consensus.Rebootstrap(r.list, r.cfg.Dir, r.list.Meta().History); err != nil {
-		return fmt.Errorf("begin Raft's log: %w", err)
+		return fmt.Errorf("create Raft's log: %w", err)
 	}
 	return nil
 }

@@ -93,7 +93,7 @@ func TestCatchUp(t *testing.T) {
 // What can't be written here is not the fault of the agent that sent it. While the disk is full, that is said elsewhere.
 func TestCatchUp_DiskFails(t *testing.T) {
 	for full, want := range map[bool]string{
-		true: "", false: `error="write what it sent to the disk of this agent: no space left on device"`,
+		true: "", false: `error="write the changes to the local disk: no space left on device"`,
 	} {
 		log := &testaid.Log{}
 		s, _ := newTestReplicator(t, "", log)

@@ -89,12 +89,12 @@ func (r *Replica) Conditions() []awa.Condition {
 		name := cmp.Or(d.addr, "the agent "+uid)
 		switch d.code {
 		case awa.OtherHistory:
-			all = append(all, awa.Condition{Code: d.code, Text: fmt.Sprintf("%s follows history %s of this cluster, and this "+
-				"agent history %s: %s", name, d.history, r.list.Meta().History, r.historyAdvice(d.history))})
+			all = append(all, awa.Condition{Code: d.code, Text: fmt.Sprintf("%s uses another copy of the node list (%s "+
+				"instead of %s): %s", name, d.history, r.list.Meta().History, r.historyAdvice(d.history))})
 		case awa.OtherCluster:
-			all = append(all, awa.Condition{Code: d.code, Text: fmt.Sprintf("%s belongs to another cluster and calls this "+
-				"one: compare awa-agent node list on both sides. Stop the agent with the wrong one, move its data folder away, and "+
-				"start it with join, or take the address off its list", name)})
+			all = append(all, awa.Condition{Code: d.code, Text: fmt.Sprintf("%s belongs to another cluster: compare "+
+				"awa-agent node list on both sides. Stop the wrong agent, move its data directory away and start it with "+
+				"join, or remove the address from its list", name)})
 		case awa.Diverged:
 			all = append(all, awa.Condition{Code: d.code, Text: d.code.Of(name)})
 		}
@@ -133,14 +133,14 @@ func (r *Replica) historyAdvice(theirs awa.History) string {
 	ours := r.list.Meta().History
 	switch {
 	case theirs.Epoch > ours.Epoch && theirs.GivesWay(r.ledFor(), time.Now()):
-		return "it was begun by awa-agent recover without need, and follows this one as soon as it can"
+		return "awa-agent recover was not needed, so it switches back automatically"
 	case theirs.Epoch > ours.Epoch:
-		return "this agent is about to follow it"
+		return "the cluster switches to it automatically"
 	case theirs.Epoch < ours.Epoch:
-		return "it follows this one as soon as it can"
+		return "it switches automatically"
 	}
-	return "neither is the later one, so a person must choose: stop the agents of one, empty their data folders, and " +
-		"let them join the other"
+	return "you must choose a list: stop the agents with the other list, empty their data directories and let " +
+		"them join"
 }
 
 // setOwn sets, or with an empty code clears, what is wrong with this agent's

@@ -117,8 +117,8 @@ func (r *Replica) verify(ctx context.Context, k caller) awa.Condition {
 				continue
 			}
 			if namesake = n; r.heldAgainst(ctx, n, self) {
-				return awa.Condition{Code: awa.Duplicate, Agent: n.Name, Text: fmt.Sprintf("two agents claim node %s: %s (on "+
-					"the list) and %s: stop one of them, or start one with another my_name and my_host", n.Name, n.Addr(), at)}
+				return awa.Condition{Code: awa.Duplicate, Agent: n.Name, Text: fmt.Sprintf("two agents claim node %s: %s "+
+					"(on the list) and %s: stop one, or change its my_name and my_host", n.Name, n.Addr(), at)}
 			}
 		}
 	}
@@ -134,10 +134,10 @@ func (r *Replica) verify(ctx context.Context, k caller) awa.Condition {
 func (r *Replica) unlisted(name, at string, namesake awa.Node) string {
 	switch n := namesake; {
 	case n.UID != "" && n.Addr() == at:
-		return fmt.Sprintf("%s at %s takes the place of node %s as soon as the list can be edited", name, at, n.Name)
+		return fmt.Sprintf("%s at %s replaces node %s as soon as the node list can be changed", name, at, n.Name)
 	case n.UID != "":
-		return fmt.Sprintf("%s at %s has the name of node %s, whose agent at %s does not answer: it takes its place once that "+
-			"one has been offline for %v, or at once after awa-agent node remove %s", name, at, n.Name, n.Addr(), r.cfg.Timing.Vacate,
+		return fmt.Sprintf("%s at %s has the name of node %s, which is silent at %s: it replaces the node after %v, "+
+			"or at once after awa-agent node remove %s", name, at, n.Name, n.Addr(), r.cfg.Timing.Vacate,
 			n.Name)
 	case n.Name != "": // its node was added before
 		return fmt.Sprintf("%s at %s has not registered as node %s yet: its log says why", name, at, n.Name)
@@ -147,8 +147,8 @@ func (r *Replica) unlisted(name, at string, namesake awa.Node) string {
 		who, name = "an agent", "NAME"
 	}
 	host, port, _ := net.SplitHostPort(at)
-	return fmt.Sprintf("%s at %s uses the key of this cluster but is not on the list: stop it, or add it with "+
-		"awa-agent node add %s %s %s", who, at, name, host, port)
+	return fmt.Sprintf("%s at %s has the cluster key but is not on the list: stop it, or run awa-agent node add "+
+		"%s %s %s", who, at, name, host, port)
 }
 
 // heldAgainst reports whether a node's agent answers at its address, and is another process than a caller.
@@ -159,8 +159,8 @@ func (r *Replica) heldAgainst(ctx context.Context, n awa.Node, caller awa.Self) 
 
 // copies says that two agents have one uid.
 func copies(name, listed, other string) string {
-	return fmt.Sprintf("two agents claim node %s: %s (on the list) and %s: one of them runs on a copy of the data "+
-		"folder of the other, so stop the copy, give it a host name of its own and empty its data folder", name, listed, other)
+	return fmt.Sprintf("two agents claim node %s: %s (on the list) and %s: one runs on a copied data directory. "+
+		"Stop the copy, change its host name and empty its data directory", name, listed, other)
 }
 
 // reach pings a caller where it says it is, or else where it called from.
@@ -199,10 +199,10 @@ func (r *Replica) holdIfCopy(ctx context.Context) error {
 func (r *Replica) holdOrRelease() error {
 	switch copied, held := r.copied.Load(), r.raft.Held(); {
 	case copied && !held:
-		r.log.Error("another agent uses the uid of this one: this agent does not vote")
+		r.log.Error("another agent uses a copy of this data directory: not voting")
 		return r.raft.Hold()
 	case !copied && held && r.holdsEntry():
-		r.log.Info("no other agent uses the uid of this one any more: it may vote again")
+		r.log.Info("the agent with a copy of this data directory is gone: voting again")
 		return r.raft.Release()
 	}
 	return nil

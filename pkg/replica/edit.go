@@ -67,7 +67,7 @@ func (r *Replica) editOnce(ctx, patience context.Context, e awa.ParsedEdit, hops
 	case r.IsLeader():
 		return r.decide(ctx, e)
 	case r.onlyVoter() && !r.raft.Running() && !r.raft.Held():
-		return 0, awa.Node{}, awa.Faultf(awa.ErrStarting, "this agent is the only voter, and is starting: try again")
+		return 0, awa.Node{}, awa.Faultf(awa.ErrStarting, "the only voter is starting: try again")
 	}
 	return r.passOn(patience, e, hops)
 }
@@ -118,7 +118,7 @@ func (r *Replica) catchUp(ctx context.Context, id uint64) {
 }
 
 // refusedPrefix begins the sentences of noMajority.
-const refusedPrefix = "the edit was refused: "
+const refusedPrefix = "the change was refused: "
 
 // noMajority says which voters are missing, by asking them all.
 func (r *Replica) noMajority() error {

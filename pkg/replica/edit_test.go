@@ -188,7 +188,7 @@ func TestEdit_AfterALostAnswer(t *testing.T) {
 					}
 					if want == awa.ErrUnknownOutcome && name != string(awa.ErrUnknownOutcome) &&
 						where != "told by the leader" &&
-						(!strings.Contains(got.Error(), "not known whether the edit was made") || !strings.Contains(got.Error(),
+						(!strings.Contains(got.Error(), "the change may have been made") || !strings.Contains(got.Error(),
 							"Idempotency-Key")) {
 						t.Errorf("the answer does not say what to do: %v", got)
 					}

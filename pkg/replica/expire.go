@@ -159,9 +159,9 @@ func (r *Replica) editNode(ctx context.Context, n awa.Node, action awa.Action, f
 // removeExpired removes a node.
 func (r *Replica) removeExpired(ctx context.Context, n awa.Node) {
 	if err := r.editNode(ctx, n, awa.Delete, map[string]any{"id": n.ID, "by": awa.ByExpiry}); err != nil {
-		r.log.Warn("an ephemeral node that was offline for too long is not removed yet", "node", n.Name, "error", err)
+		r.log.Warn("can't remove an expired temporary node, trying again", "node", n.Name, "error", err)
 		return
 	}
-	r.log.Info("removed an ephemeral node, which was offline for too long", "node", n.Name, "addr", n.Addr(), "ephemeral",
+	r.log.Info("removed an expired temporary node", "node", n.Name, "addr", n.Addr(), "ephemeral",
 		n.Ephemeral)
 }

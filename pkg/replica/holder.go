@@ -46,8 +46,7 @@ func (r *Replica) claimBlocked(ctx context.Context, entry, want awa.Node) awa.Co
 			return r.copyOf(entry, want.Addr())
 		case s.alive:
 			return awa.Condition{Code: awa.Duplicate, Text: fmt.Sprintf("two agents claim node %s: %s (on the list) and "+
-				"this one, %s: stop one of them, start this one with another my_name and my_host, or replace the other with "+
-				"--take-over",
+				"%s: stop one, give the second another my_name and my_host, or start it with --take-over",
 				entry.Name, entry.Addr(), want.Addr())}
 		case s.mine:
 			mine++
@@ -59,14 +58,13 @@ func (r *Replica) claimBlocked(ctx context.Context, entry, want awa.Node) awa.Co
 	case 2*mine > len(results), 2*gone > len(results), entry.UID == "", !move && r.onlyVoter():
 		return awa.Condition{} // an only voter without an entry was given this list by a restore
 	case move:
-		return awa.Condition{Code: awa.NotReached, Text: fmt.Sprintf("the list has this agent at %s, but it is at %s: it "+
-			"registers the new address once most other agents have found the old one silent for %v",
+		return awa.Condition{Code: awa.NotReached, Text: fmt.Sprintf("the list has this agent at %s, but it is at "+
+			"%s: it moves after the old address has been silent for %v",
 			entry.Addr(), want.Addr(), need)}
 	}
-	return awa.Condition{Code: awa.Unlisted, Text: fmt.Sprintf("this agent, %s, has the name of node %s, whose "+
-		"agent at %s "+
-		"does not answer: it replaces that one when it has been offline for %v, or now with --take-over or after awa-agent "+
-		"node remove %s", want.Addr(), entry.Name, entry.Addr(), need, entry.Name)}
+	return awa.Condition{Code: awa.Unlisted, Text: fmt.Sprintf("the agent at %s has the name of node %s, which is "+
+		"silent at %s: it replaces the node after %v, or now with --take-over or after awa-agent node remove %s", want.Addr(),
+		entry.Name, entry.Addr(), need, entry.Name)}
 }
 
 // onlyVoter reports whether this agent is the only voter, as far as it knows.

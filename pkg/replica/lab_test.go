@@ -129,7 +129,7 @@ func (l *lab) voters(n int) []*labAgent {
 	}
 	l.untilVoters(n)
 	for _, a := range all {
-		if log := a.log.String(); !strings.Contains(log, "msg=registered ") || strings.Contains(log, "could not be changed") {
+		if log := a.log.String(); !strings.Contains(log, "msg=registered ") || strings.Contains(log, "can't change the") {
 			l.t.Errorf("%s logs\n%s", a.name, log)
 		}
 	}

@@ -40,8 +40,8 @@ func (r *Replica) awaitLeaver(ctx context.Context, e awa.ParsedEdit) error {
 	defer cancel()
 	r.awaitVoters(ctx, func() bool { return !votes() && len(voters)%2 == 1 })
 	if votes() && len(voters) <= 2 && r.IsLeader() {
-		return awa.Faultf(awa.ErrConflict, "%s has the only vote, and no other agent can take it yet: try again once another "+
-			"one has been online for %v, or remove the others first", leaves.Name, r.cfg.Timing.Settle)
+		return awa.Faultf(awa.ErrConflict, "%s has the only vote: try again when another agent has been online for "+
+			"%v, or remove the others first", leaves.Name, r.cfg.Timing.Settle)
 	}
 	return nil
 }

@@ -21,7 +21,10 @@ func TestLab_Removed(t *testing.T) {
 		all[2].stop()
 		all[2] = l.start("n3", all[2].addr, all[2].dir, nil)
 		l.until("it still says why", func() bool { return all[2].says(awa.Unlisted, "awa-agent node add n3 10.0.0.3 1") })
-		l.until("the others say that it calls", func() bool { return all[0].says(awa.Unlisted, "n3 at 10.0.0.3:1 uses the key") })
+		l.until("the others say that it calls", func() bool {
+			return all[0].says(awa.Unlisted, "n3 at 10.0.0.3:1 has "+
+				"the cluster key")
+		})
 		if _, listed := all[0].node("n3"); listed {
 			t.Error("it is back")
 		}

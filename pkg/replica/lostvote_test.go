@@ -193,7 +193,7 @@ func TestLab_VoteNotLost(t *testing.T) {
 				time.Sleep(5 * time.Minute) // simulated: long after lostFor, nobody may have taken the vote
 				for _, a := range l.agents {
 					if m := a.st.Meta(); m.History.Epoch != 1 || strings.Contains(a.log.String(), "had the only vote") {
-						t.Errorf("%s at %s follows history %s\n%s", a.name, a.addr, m.History, a.log)
+						t.Errorf("%s at %s has node list %s\n%s", a.name, a.addr, m.History, a.log)
 					}
 				}
 			})
@@ -261,10 +261,11 @@ func TestLab_VoterReinstalled(t *testing.T) {
 		l.until("n1 is missed", func() bool { return n2.offline(n1.uid) })
 		n1 = l.start("n1", n1.addr, "", nil, n2.addr)
 		l.until("it says why it waits", func() bool {
-			return n1.says(awa.Unlisted, "this agent is not on the list yet: the edit was refused: no agent that answers has a vote")
+			return n1.says(awa.Unlisted, "this agent is not on the list yet: the change was refused: no agent that "+
+				"answers has a vote")
 		})
 		l.until("n2 says so", func() bool {
-			return n2.says(awa.Unlisted, "n1 at 10.0.0.1:1 takes the place of node n1 as soon as the list can be edited")
+			return n2.says(awa.Unlisted, "n1 at 10.0.0.1:1 replaces node n1 as soon as the node list can be changed")
 		})
 	})
 }

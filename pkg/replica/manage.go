@@ -44,7 +44,7 @@ func (r *Replica) manage(ctx context.Context) error {
 func (r *Replica) changeVoters(ctx context.Context) bool {
 	took, err := r.raft.ChangeVoters(ctx, r.agents())
 	if err != nil && ctx.Err() == nil {
-		r.log.Info("the voters could not be changed yet", "error", err)
+		r.log.Info("can't change the voters yet", "error", err)
 	}
 	return took && err == nil
 }
@@ -70,7 +70,7 @@ func (r *Replica) tend(ctx context.Context) error {
 
 func (r *Replica) logLeader(uid string) {
 	if uid == "" {
-		r.log.Warn("there is no leader: the list can't be edited until there is one")
+		r.log.Warn("there is no leader: the node list can't be changed")
 		return
 	}
 	r.log.Info("the leader is known", "node", r.name(uid), "uid", uid)

@@ -44,7 +44,7 @@ func TestVoters_MajorityOfThePast(t *testing.T) {
 		c.Leader()
 		c.Start(i)
 		c.Wait(fmt.Sprintf("agent %d knows that", i), func() error {
-			if !c.Logged(i, "this agent is not a voter any more") {
+			if !c.Logged(i, "stopped being a voter") {
 				return errors.New("it does not say so")
 			}
 			return dormant(c, i)

@@ -162,7 +162,7 @@ func TestLab_AllReturn(t *testing.T) {
 				l.untilVoters(5)
 				l.same()
 				for _, a := range all { // who hears of the voters late must not drop what it agreed to
-					if log := a.log.String(); strings.Contains(log, "not a voter any more") {
+					if log := a.log.String(); strings.Contains(log, "stopped being a voter") {
 						t.Errorf("%s lost its vote, and nobody was away:\n%s", a.name, log)
 					}
 				}

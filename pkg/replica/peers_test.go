@@ -29,11 +29,11 @@ func TestConditions_OtherLists(t *testing.T) {
 		words   string
 	}{
 		"a later history": {m.Cluster, m.History.Epoch + 1, awa.Position{}, awa.OtherHistory,
-			"this agent is about to follow it"},
+			"the cluster switches to it automatically"},
 		"an earlier history": {m.Cluster, m.History.Epoch - 1, awa.Position{}, awa.OtherHistory,
-			"it follows this one as soon"},
+			"it switches automatically"},
 		"another one of the same time": {m.Cluster, m.History.Epoch, awa.Position{}, awa.OtherHistory,
-			"a person must choose"},
+			"you must choose"},
 		"another cluster": {"d", 1, awa.Position{}, awa.OtherCluster, "there:1 belongs to another cluster"},
 	} {
 		t.Run(name, func(t *testing.T) {

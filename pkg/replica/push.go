@@ -16,8 +16,7 @@ func (r *Replica) Push(from awa.Caller, c awa.Change) (applied bool, err error) 
 	case r.list.Meta().Cluster == "":
 		return false, awa.NotJoined("")
 	case r.IsLeader():
-		return false, awa.Faultf(awa.ErrConflict, "this agent is the leader: it decides the changes and takes none from "+
-			"others, nothing was changed")
+		return false, awa.Faultf(awa.ErrConflict, "the leader accepts no pushed changes: nothing was changed")
 	case c.ID <= r.list.State():
 		return false, r.list.Apply([]awa.Change{c}) // says whether it is the same
 	}
@@ -31,9 +30,8 @@ func (r *Replica) Push(from awa.Caller, c awa.Change) (applied bool, err error) 
 			return err == nil, err
 		}
 	}
-	return false, awa.Faultf(awa.ErrGap, "change %d does not follow state %d here, or the leader was not asked for "+
-		"it yet: this "+
-		"agent fetches what it lacks", c.ID, next-1)
+	return false, awa.Faultf(awa.ErrGap, "change %d can't follow change %d yet: the agent fetches it from the leader",
+		c.ID, next-1)
 }
 
 const (

@@ -103,8 +103,8 @@ func (r *Replica) returnTo(ctx context.Context, d difference) (done bool, err er
 		self.Leader == "" || !gaveWay(m.History, self) && r.Leaderless() <= health.ElectionMost {
 		return false, nil
 	}
-	return r.rebase(ctx, d.addr, self, fmt.Sprintf("history %s was begun by awa-agent recover without need: the voters of "+
-		"history %s have a leader, as agent %s at %s says", m.History, self.History, self.Name, d.addr))
+	return r.rebase(ctx, d.addr, self, fmt.Sprintf("awa-agent recover made list %s without need: list %s has a "+
+		"leader, according to agent %s at %s", m.History, self.History, self.Name, d.addr))
 }
 
 // followHistory lets this agent follow a later history of its cluster.
@@ -115,9 +115,9 @@ func (r *Replica) followHistory(ctx context.Context, d difference) (done bool, e
 		self.Leader == "" && self.History.IsDoubtful() { // whoever began it may have returned, with the only vote
 		return false, nil // it says so no more, or is of a version that can't be followed
 	}
-	r.setOwn(awa.OtherHistory, "%s follows history %s, and this agent still history %s: it is about to follow",
+	r.setOwn(awa.OtherHistory, "%s has the recovered node list %s: switching to it from %s",
 		cmp.Or(self.Name, d.addr), self.History, m.History)
-	return r.rebase(ctx, d.addr, self, fmt.Sprintf("agent %s at %s began the later history %s", self.Name, d.addr,
+	return r.rebase(ctx, d.addr, self, fmt.Sprintf("agent %s at %s has the recovered node list %s", self.Name, d.addr,
 		self.History))
 }
 
@@ -127,8 +127,7 @@ func (r *Replica) followLeader(ctx context.Context, differences map[string]diffe
 	uid := r.Leader()
 	addr, _ := r.addr(uid)
 	if addr = cmp.Or(addr, differences[uid].addr); addr == "" {
-		r.setOwn(awa.Diverged, "the list of this agent contradicts that of another one, and no leader is known that could "+
-			"say which is right")
+		r.setOwn(awa.Diverged, "the node list conflicts with another agent, and there is no leader to decide")
 		return nil
 	}
 	self, err := r.ping(ctx, addr)
@@ -144,9 +143,8 @@ func (r *Replica) followLeader(ctx context.Context, differences map[string]diffe
 			return nil
 		}
 	}
-	r.setOwn(awa.Diverged, "the list of this agent contradicts that of the leader %s: it is about to set aside what it "+
-		"alone holds, and to follow", self.Name)
-	_, err = r.rebase(ctx, addr, self, fmt.Sprintf("the list contradicted that of the leader %s at %s", self.Name, addr))
+	r.setOwn(awa.Diverged, "the node list conflicts with the leader %s: saving the conflicting changes to a file", self.Name)
+	_, err = r.rebase(ctx, addr, self, fmt.Sprintf("the node list contradicted the leader's (%s at %s)", self.Name, addr))
 	return err
 }
 
@@ -178,8 +176,8 @@ func (r *Replica) leaveCluster(ctx context.Context, d difference) (done bool, er
 	if holdsOnly(set.Nodes, self.UID) && self.Cluster > m.Cluster {
 		return false, nil
 	}
-	return r.rebase(ctx, d.addr, self, fmt.Sprintf("this agent had begun a cluster of its own, and agent %s at %s "+
-		"called it as one of cluster %s", self.Name, d.addr, self.Cluster))
+	return r.rebase(ctx, d.addr, self, fmt.Sprintf("the server had started its own cluster, and agent %s at %s "+
+		"called it from cluster %s", self.Name, d.addr, self.Cluster))
 }
 
 // rebase drops what this agent's list holds beyond what it shares with that of
@@ -189,13 +187,13 @@ func (r *Replica) leaveCluster(ctx context.Context, d difference) (done bool, er
 func (r *Replica) rebase(ctx context.Context, addr string, to awa.Self, why string) (done bool, err error) {
 	at, err := r.common(ctx, addr, to)
 	if err != nil {
-		r.log.Warn("can't find where the node lists begin to differ, trying again", "from", addr, "error", err)
+		r.log.Warn("can't compare the node lists, trying again", "from", addr, "error", err)
 		return false, nil
 	}
 	if state := r.list.State(); state == at {
-		r.log.Info("this agent follows another list, and drops no change", "why", why, "state", state)
+		r.log.Info("switching to another node list, without losing changes", "why", why, "state", state)
 	} else {
-		r.log.Error("this agent drops what its list holds alone, and follows another one", "why", why, "state", state,
+		r.log.Error("switching to another node list, dropping conflicting changes", "why", why, "state", state,
 			"common_state", at)
 	}
 	// Raft stops first, so that nothing is decided meanwhile.
@@ -228,9 +226,9 @@ func (r *Replica) setAside(at uint64, to awa.Self, why string) (done bool, err e
 	if state > at && !r.onlyItself() {
 		if path, err = r.list.SetAside(at, why, time.Now()); err != nil {
 			r.raft.Disk.Failed(err)
-			r.setOwn(awa.Diverged, "the list of this agent contradicts that of %s, and what it alone holds can't be set "+
-				"aside: %v", to.Name, err)
-			r.log.Error("what this agent's list holds alone can't be set aside, trying again", "error", err)
+			r.setOwn(awa.Diverged, "the node list contradicts the list of %s, and the conflicting changes can't be saved: %v",
+				to.Name, err)
+			r.log.Error("can't save the conflicting changes, trying again", "error", err)
 			return false, nil
 		}
 	}
@@ -249,11 +247,11 @@ func (r *Replica) setAside(at uint64, to awa.Self, why string) (done bool, err e
 		return false, nil
 	}
 	if path != "" {
-		r.log.Error("changes were set aside in a file",
+		r.log.Error("saved conflicting changes to a file",
 			"file", path, "changes", state-at,
-			"remedy", "repeat those that you still want (awa-agent changes --file), then remove the file")
+			"remedy", "repeat the changes that you need (awa-agent changes --file), then remove the file")
 	}
-	r.log.Info("this agent follows another list now", "cluster", to.Cluster, "history", to.History, "state", at)
+	r.log.Info("switched to another node list", "cluster", to.Cluster, "history", to.History, "state", at)
 	return true, nil
 }
 
@@ -306,7 +304,7 @@ func (r *Replica) common(ctx context.Context, addr string, to awa.Self) (uint64,
 		case err != nil:
 			return 0, err
 		case set.Cluster != to.Cluster || set.History != to.History:
-			return 0, fmt.Errorf("the agent there has gone over to history %s", set.History)
+			return 0, fmt.Errorf("the other agent has switched to node list %s", set.History)
 		default:
 			low = at
 		}

@@ -40,7 +40,7 @@ func TestReconcile_NoLeader(t *testing.T) {
 			if err := r.reconcile(t.Context()); err != nil {
 				t.Error(err)
 			}
-			if a := (labAgent{Replica: r}); a.says(awa.Diverged, "no leader is known") != want {
+			if a := (labAgent{Replica: r}); a.says(awa.Diverged, "there is no leader") != want {
 				t.Errorf("it says %v", a.Conditions())
 			}
 		}

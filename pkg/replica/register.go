@@ -183,9 +183,8 @@ func (r *Replica) entryElsewhere(ctx context.Context, entry, want awa.Node) awa.
 	case itsAgent:
 		return r.copyOf(entry, want.Addr())
 	}
-	return awa.Condition{Code: awa.NotReached, Text: fmt.Sprintf("the list has this agent at %s, where it does "+
-		"not answer, "+
-		"but it is at %s: run awa-agent node set %s --host %s --port %s, or restart this agent",
+	return awa.Condition{Code: awa.NotReached, Text: fmt.Sprintf("the list has this agent at %s, but it is at %s: "+
+		"restart it, or run awa-agent node set %s --host %s --port %s",
 		entry.Addr(), want.Addr(), entry.Name, want.Host, want.Port)}
 }
 
@@ -198,9 +197,9 @@ func (r *Replica) setUnregistered(why awa.Condition) {
 	r.mu.Unlock()
 	switch {
 	case why.Code != "" && (why.Code != before.Code || why.Text != before.Text):
-		r.log.Warn("this agent is not registered as configured", "code", string(why.Code), "why", why.Text)
+		r.log.Warn("not registered as configured", "code", string(why.Code), "why", why.Text)
 	case why.Code == "" && before.Code != "":
-		r.log.Info("this agent is registered as configured again", "code", string(before.Code))
+		r.log.Info("registered as configured again", "code", string(before.Code))
 	}
 }
 
@@ -306,8 +305,8 @@ func (r *Replica) removed(want awa.Node) (awa.Condition, error) {
 	if err != nil || by == awa.ByExpiry { // nobody wished that
 		return awa.Condition{}, nil
 	}
-	return awa.Condition{Code: awa.Unlisted, Text: fmt.Sprintf("this agent was removed from the list by %s at "+
-		"%s: stop it, or put it back with awa-agent node add %s %s %s",
+	return awa.Condition{Code: awa.Unlisted, Text: fmt.Sprintf("this agent was removed from the list by %s at %s: "+
+		"stop it, or run awa-agent node add %s %s %s",
 		cmp.Or(by, "somebody"), cmp.Or(at, "a time that is not known"), want.Name, want.Host, want.Port)}, nil
 }
 

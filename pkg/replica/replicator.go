@@ -213,15 +213,15 @@ func (s *replicator) syncPage(ctx context.Context, addr string) (n int, more boo
 	}
 	m := s.list.Meta()
 	if got.Cluster != m.Cluster || got.History != m.History {
-		return 0, false, awa.Faultf(awa.ErrOtherHistory, "the agent holds the list of cluster %s, history %s; this one "+
-			"that of cluster %s, history %s", got.Cluster, got.History, m.Cluster, m.History)
+		return 0, false, awa.Faultf(awa.ErrOtherHistory, "the other agent has cluster %s and list %s instead of %s and %s",
+			got.Cluster, got.History, m.Cluster, m.History)
 	}
 	if len(got.Changes) == 0 {
 		return 0, false, nil
 	}
 	n, err = s.accept(translated(s.list, got).Changes)
 	if _, refused := errors.AsType[*awa.Fault](err); err != nil && !refused {
-		err = fmt.Errorf("write what it sent to the disk of this agent: %w", err)
+		err = fmt.Errorf("write the changes to the local disk: %w", err)
 	}
 	return n, since.State+uint64(n) < got.State, err
 }

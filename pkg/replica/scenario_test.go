@@ -91,7 +91,7 @@ func TestLab_Ephemeral(t *testing.T) {
 		}
 		l.until("that is logged", func() bool {
 			return slices.ContainsFunc(all, func(a *labAgent) bool {
-				return strings.Contains(a.log.String(), "removed an ephemeral node")
+				return strings.Contains(a.log.String(), "removed an expired temporary node")
 			})
 		})
 		l.start("n4", four.addr, four.dir, ephemeral)
@@ -172,7 +172,7 @@ func TestLab_SecondCluster(t *testing.T) {
 				if !more {
 					l.until("it is back in its cluster", func() bool { return founder.st.Meta().Cluster == cluster })
 					l.same()
-					if strings.Contains(founder.log.String(), "changes were set aside") {
+					if strings.Contains(founder.log.String(), "saved conflicting changes") {
 						t.Error("it set aside its own registration")
 					}
 					return
@@ -216,7 +216,7 @@ func TestLab_RecoveredWithoutNeed(t *testing.T) {
 			t.Errorf("set aside are %v (%v)", files, err)
 		}
 		for _, a := range others {
-			if log := a.log.String(); a.st.Meta().History != h || strings.Contains(log, "follows another list") {
+			if log := a.log.String(); a.st.Meta().History != h || strings.Contains(log, "to another node list") {
 				t.Errorf("%s follows %s:\n%s", a.name, a.st.Meta().History, log)
 			}
 		}
@@ -384,7 +384,7 @@ func TestLab_EntrySet(t *testing.T) {
 			all[0].edit(awa.Update, fmt.Sprintf(`{"id":%d,"name":"n3","host":%q,"port":1}`, n.ID, addr))
 			l.same()
 			time.Sleep(3 * elsewherePoll) // of the bubble's clock
-			got := all[2].says(awa.NotReached, "where it does not answer, but it is at 10.0.0.3:1")
+			got := all[2].says(awa.NotReached, "but it is at 10.0.0.3:1")
 			if got != says || len(all[2].Conditions()) > 0 != says {
 				t.Errorf("at %s: it says %v", addr, all[2].Conditions())
 			}

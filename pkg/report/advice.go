@@ -47,16 +47,16 @@ func (r Result) adviceOn(n awa.NodeStatus) string {
 	asked := cmp.Or(r.Status.Agent, "the agent asked")
 	switch cause := n.Cause(); {
 	case n.Verdict == awa.Unjudged:
-		return "give the check more time with -t: " + asked + " could not ask all nodes within it"
+		return asked + " can't ask all nodes in time: give the check more time with -t"
 	case n.Verdict == awa.Unreachable && n.Stage == awa.StageResolve:
 		return asked + " can't resolve the name: fix its DNS or /etc/hosts"
 	case n.Verdict == awa.Unreachable:
-		return "look at the network between " + asked + " and this node: routes, firewalls"
+		return "check routes and firewalls between " + asked + " and this node"
 	case n.Verdict == awa.Mismatch && n.Stage == awa.StageTLS:
 		return r.keyAdvice(n, asked)
 	case cause == awa.CauseOtherCluster:
-		return "if this server belongs to the cluster, stop its agent, move its data folder away, and start it with join. If " +
-			"not, " + correctAddress(n)
+		return "if the server belongs here, stop its agent, move its data directory away and start it with join. If not, " +
+			correctAddress(n)
 	case n.Verdict == awa.Mismatch:
 		return correctAddress(n) + ", or stop what answers there"
 	case n.Goodbye.Restarting(r.sweptAt()):
@@ -64,20 +64,20 @@ func (r Result) adviceOn(n awa.NodeStatus) string {
 	case n.Goodbye != nil:
 		return stoppedAdvice(n)
 	case n.AgentDown():
-		return "systemctl start awa-agent starts the agent, and journalctl -u awa-agent says why it ended"
+		return "run journalctl -u awa-agent to see why the agent stopped, then systemctl start awa-agent"
 	case cause == awa.CausePortClosed:
 		return "start the service on its port, or name another port with awa-agent node set --port"
 	case n.Stage == awa.StageConnect:
-		return fmt.Sprintf("look whether the machine is on and in the network, and whether a firewall lets port %s through",
+		return fmt.Sprintf("check its power and network, and whether a firewall blocks port %s",
 			n.Node.Port)
 	case n.Stage == awa.StageResolve:
-		return "look at the name servers of " + asked + ", or " + correctAddress(n)
+		return "check the name servers of " + asked + ", or " + correctAddress(n)
 	case cause == awa.CauseTimeout:
-		return "the machine or the agent hangs: look at its load and its log"
+		return "the server or the agent hangs: check its load and its log"
 	case n.Stage == awa.StageTLS:
-		return "compare the key file with that of " + asked + ", and look at the agent's log"
+		return "compare its key file with the file on " + asked + ", and check its log"
 	}
-	return "look at the agent's log: journalctl -u awa-agent"
+	return "check its log: journalctl -u awa-agent"
 }
 
 // keyAdvice says what to do about a node at whose address something answers that does not accept the
@@ -90,10 +90,10 @@ func (r Result) keyAdvice(n awa.NodeStatus, asked string) string {
 		return asked + " has no key: copy the key file of another server to " + asked + ", and run systemctl reload awa-agent " +
 			"there"
 	case awa.CauseCalledKeyless:
-		return "if an agent answers there, it has no key: copy the key file of " + asked + " there, and run systemctl reload " +
+		return "if that is an agent, it has no key: copy the key file from " + asked + ", and run systemctl reload " +
 			"awa-agent. If not, " + correctAddress(n)
 	case awa.CauseClock:
-		return "compare the clock there with that of " + asked + ", and set the wrong one"
+		return "compare its clock with the clock of " + asked + ", and set the wrong one"
 	}
 	return correctAddress(n) + ", or stop what answers there"
 }
@@ -125,7 +125,8 @@ func (r Result) otherKeyAdvice(asked string) string {
 	case other < same:
 		return "the key there is wrong: copy " + awa.ClusterKeyFile + " from " + asked + reload
 	}
-	return "the key file differs from that of " + asked + ": copy the one that most servers have over the other one" + reload
+	return "its key differs from the key of " + asked + ": copy the file that most servers have to the other server" +
+		reload
 }
 
 // stoppedAdvice says what to do about a node whose agent said that it was being stopped.
@@ -136,11 +137,11 @@ func stoppedAdvice(n awa.NodeStatus) string {
 	case reason == awa.StopRestart:
 		return "systemd restarted the agent, and it did not come back: journalctl -u awa-agent says why"
 	case wentDown && n.AgentDown():
-		return "the machine is up, and its agent is not running: if that lasts, systemctl start awa-agent starts it"
+		return "the server is up, but its agent is not: if this lasts, run systemctl start awa-agent"
 	case wentDown:
-		return "the machine went down and has not come back: look at its power and its console"
+		return "the server went down and has not come back: check its power and its console"
 	}
-	return "somebody stopped the agent: systemctl start awa-agent starts it again"
+	return "the agent was stopped: to start it, run systemctl start awa-agent"
 }
 
 // correctAddress says how to correct the address of a node. An agent registers the one of its
@@ -149,5 +150,5 @@ func correctAddress(n awa.NodeStatus) string {
 	if n.Node.UID == "" {
 		return "correct the address with awa-agent node set --host"
 	}
-	return "set my_host in the configuration of its agent to an address that is its own, and restart it"
+	return "correct my_host in its configuration, and restart its agent"
 }

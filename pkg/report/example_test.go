@@ -38,7 +38,7 @@ func ExampleTable() {
 	}
 	// Output:
 	// AWA CRITICAL - db1 offline: no answer (1 of 2 online)
-	// db1: look whether the machine is on and in the network, and whether a firewall lets port 25483 through
+	// db1: check its power and network, and whether a firewall blocks port 25483
 	// Name  Status   Since  RTT     Host:Port       Labels  Why
 	// db1   Offline  4 min  -       10.0.0.3:25483  -       no answer
 	// web1  Online   -      1.0 ms  10.0.0.1:25483  -

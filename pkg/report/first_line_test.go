@@ -301,7 +301,7 @@ func TestMesh(t *testing.T) {
 				view(st, i)
 			}
 			return st
-		}, "mesh of 3 agents: they see all nodes alike\n"},
+		}, "Views of 3 agents: they see all nodes alike\n"},
 		"one path cut": {func() awa.ClusterStatus {
 			st := cluster(3)
 			st.Agent = "n2"
@@ -309,7 +309,7 @@ func TestMesh(t *testing.T) {
 			view(st, 1)
 			view(st, 2, 1)
 			return st
-		}, "mesh of 3 agents: they do not see all nodes alike\nn1 does not see n3\nn3 does not see n1\n"},
+		}, "Views of 3 agents: they do not see all nodes alike\nn1 does not see n3\nn3 does not see n1\n"},
 		"one dead": {func() awa.ClusterStatus {
 			st := cluster(4)
 			for i := range 3 {
@@ -317,7 +317,7 @@ func TestMesh(t *testing.T) {
 			}
 			silent(st, 3)
 			return st
-		}, "mesh of 3 agents: they see all nodes alike\nnobody sees n4\n"},
+		}, "Views of 3 agents: they see all nodes alike\nno agent sees n4\n"},
 		"two halves": {func() awa.ClusterStatus {
 			st := cluster(6)
 			for i := range 3 {
@@ -325,13 +325,13 @@ func TestMesh(t *testing.T) {
 				silent(st, 3+i)
 			}
 			return st
-		}, "mesh of 3 agents: they see all nodes alike\nnobody sees n4-n6\n"},
+		}, "Views of 3 agents: they see all nodes alike\nno agent sees n4-n6\n"},
 		"some don't tell": {func() awa.ClusterStatus {
 			st := cluster(4)
 			view(st, 0)
 			view(st, 2, 2)
 			return st
-		}, "mesh of 2 agents: they do not see all nodes alike\nn3 does not see n2\n"},
+		}, "Views of 2 agents: they do not see all nodes alike\nn3 does not see n2\n"},
 		"more than a line holds": {func() awa.ClusterStatus {
 			st := cluster(200)
 			var dead, blind []uint64 // of odd and of even numbers, so that none stand in a row
@@ -347,8 +347,8 @@ func TestMesh(t *testing.T) {
 				silent(st, int(id-1))
 			}
 			return st
-		}, "mesh of 150 agents: they do not see all nodes alike\n" +
-			"nobody sees n101, n103, n105, n107, n109, n111, n113, n115, n117 and 41 more\n" +
+		}, "Views of 150 agents: they do not see all nodes alike\n" +
+			"no agent sees n101, n103, n105, n107, n109, n111, n113, n115, n117 and 41 more\n" +
 			"n3, n5, n7, n9 and 25 more do not see n100, n102, n104, n106, n108 and 45 more\n"},
 		"more than an agent tells": {func() awa.ClusterStatus { // of what comes after n514 it says nothing
 			st := cluster(700)
@@ -356,11 +356,10 @@ func TestMesh(t *testing.T) {
 			view(st, 1, ids(3, awa.MaxSees)...)
 			silent(st, int(untold-1))
 			return st
-		}, "mesh of 2 agents: they do not see all nodes alike\n" + fmt.Sprintf("nobody sees n%d\n", untold) +
+		}, "Views of 2 agents: they do not see all nodes alike\n" + fmt.Sprintf("no agent sees n%d\n", untold) +
 			"n2 does not see n3-n514\n"},
-		"300 nodes": {func() awa.ClusterStatus { return long }, "mesh of 100 agents: they do not see all nodes alike\n" +
-			"nobody sees n101-n300\n" +
-			fmt.Sprintf("n96 does not see n%d\n", blind)},
+		"300 nodes": {func() awa.ClusterStatus { return long }, "Views of 100 agents: they do not see all nodes " +
+			"alike\nno agent sees n101-n300\n" + fmt.Sprintf("n96 does not see n%d\n", blind)},
 	} {
 		t.Run(name, func(t *testing.T) {
 			var b bytes.Buffer

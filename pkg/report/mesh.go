@@ -143,9 +143,9 @@ func Mesh(w io.Writer, r Result, _ Options) error {
 	if len(m.rows) > 0 {
 		how = "they do not see all nodes alike"
 	}
-	fmt.Fprintf(&b, "mesh of %s: %s\n", countText(m.told, "agent"), how)
+	fmt.Fprintf(&b, "Views of %s: %s\n", countText(m.told, "agent"), how)
 	if len(m.nobody) > 0 {
-		const head = "nobody sees "
+		const head = "no agent sees "
 		b.WriteString(head + spansText(spansOf(m.nobody), meshWidth-len(head)) + "\n")
 	}
 	for _, row := range m.rows {

@@ -331,8 +331,8 @@ func KeyRefused(failures []Failure, now time.Time) Result {
 // NoKey is the result when the agents that were asked answer only callers with a key, and there is
 // none: Unknown likewise.
 func NoKey(failures []Failure, now time.Time) Result {
-	r := NoResult("no agent answers without a key, and check_awa has none: run awa-agent key check check.key on a server, and "+
-		"copy that file to "+awa.CheckKeyFile+" where check_awa runs", now)
+	r := NoResult("no agent answers without a key: run awa-agent key check check.key on a server, and copy the "+
+		"file to "+awa.CheckKeyFile+" where check_awa runs", now)
 	r.Failures = failures
 	return r
 }

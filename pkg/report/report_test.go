@@ -338,16 +338,16 @@ func TestResult_isolated(t *testing.T) {
 		note   string // in the table
 		advice int    // for how many reasons
 	}{
-		"nothing answers": {"no answer within 1s", nil, ". n1 may be cut off", "n1 reaches no other agent: ask another one too " +
-			"(-H), and if that answers, look at the network of n1", 0},
+		"nothing answers": {"no answer within 1s", nil, ". n1 may be cut off", "n1 reaches no other agent: ask a " +
+			"second agent (-H), and if that answers, check the network of n1", 0},
 		"n2 refuses": {"connection refused", nil, "", "", 2},
 		"nothing answers anybody": {"no answer within 1s", silent, "", "n1 reaches no other agent, and the others that were " +
 			"asked do not answer", 1},
 		"n2 refuses, another one is silent": {"connection refused", silent, "", "", 2},
-		"another one is alone on its list": {"no answer within 1s", report.ErrDoubtful, "", "n1 reaches no other agent, and " +
-			"10.0.0.9:25483 is alone on its list, not on it, or has another one", 1},
-		"two agents, apart": {"no answer within 1s", report.ErrIsolated, ". n1 may be cut off", "n1 reaches no other agent, " +
-			"and neither does 10.0.0.9:25483: look at the network of both", 0},
+		"another one is alone on its list": {"no answer within 1s", report.ErrDoubtful, "", "n1 reaches no other " +
+			"agent, and 10.0.0.9:25483 is alone on its list, not on it, or has a different list", 1},
+		"two agents, apart": {"no answer within 1s", report.ErrIsolated, ". n1 may be cut off", "n1 reaches no other " +
+			"agent, and neither does 10.0.0.9:25483: check the network of both", 0},
 		"one agent under two names, and n2 refuses": {"connection refused", report.ErrIsolated, "", "", 2},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -410,7 +410,7 @@ func TestFormat_Write_nagios(t *testing.T) {
 	rules := rules(t, "", "0")
 	rules.Health = report.DefaultHealth()
 	r := report.Evaluate(st, report.Selection{}, rules, now)
-	const table, named, quiet, mesh, perfdata = "Status", "LAST_MAJORITY: one more", "NO_KEY: everybody", "mesh of ", "rtt-n2="
+	const table, named, quiet, mesh, perfdata = "Status", "LAST_MAJORITY: one more", "NO_KEY: everybody", "Views of ", "rtt-n2="
 	for name, test := range map[string]struct {
 		options report.Options
 		parts   []string

@@ -145,13 +145,14 @@ func (r Result) viewText() string {
 	case !r.unanswered:
 		return ""
 	case also != "":
-		return agent + " reaches no other agent, and neither does " + also + ": look at the network of both"
+		return agent + " reaches no other agent, and neither does " + also + ": check the network of both"
 	case r.failedWith(ErrDoubtful) != "":
 		return agent + " reaches no other agent, and " + r.failedWith(ErrDoubtful) + doubtful
 	case len(r.Failures) > 0:
 		return agent + " reaches no other agent, and the others that were asked do not answer"
 	}
-	return agent + " reaches no other agent: ask another one too (-H), and if that answers, look at the network of " + agent
+	return agent + " reaches no other agent: ask a second agent (-H), and if that answers, check the network of " +
+		agent
 }
 
 // viewsLeftOut says which agent was asked first, and why its view is not used.
@@ -194,7 +195,7 @@ func unresolved(n awa.NodeStatus) bool {
 }
 
 // doubtful says of an agent why its view is not used, see ErrDoubtful.
-const doubtful = " is alone on its list, not on it, or has another one"
+const doubtful = " is alone on its list, not on it, or has a different list"
 
 // alsoIsolated returns the address of another agent that was asked and reaches nobody, "" for none.
 func (r Result) alsoIsolated() string { return r.failedWith(ErrIsolated) }

@@ -74,8 +74,9 @@ func allKinds(st *awa.ClusterStatus) {
 	}
 	if len(st.Nodes) > len(kinds) {
 		st.Health = []awa.Condition{
-			{Code: awa.DiskFull, Agent: st.Nodes[len(kinds)].Node.Name, Text: "the disk of " + st.Nodes[len(kinds)].Node.Name +
-				" is full, so it can't take part in edits: free some space in its data folder"},
+			{Code: awa.DiskFull, Agent: st.Nodes[len(kinds)].Node.Name, Text: "the disk of " +
+				st.Nodes[len(kinds)].Node.Name + " is full, so it can't take part in edits: free some space in its data " +
+				"directory"},
 			{Code: awa.LastMajority, Text: "one more lost voter stops edits, so stop none until another agent has become a " +
 				"voter: 3 of 5 voters are alive and needed, and these are not: web1, web4"},
 		}

@@ -53,7 +53,7 @@ func ParseThreshold(s string) (Threshold, error) {
 		return Threshold{}, errors.New("the range is empty: " + rangeForms)
 	}
 	if lo == "" && hi == "" {
-		return bad("it holds no number: " + rangeForms)
+		return bad("it has no number: " + rangeForms)
 	}
 	var err error
 	if lo == "~" {

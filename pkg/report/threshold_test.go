@@ -120,8 +120,8 @@ func TestParseThreshold_bad(t *testing.T) {
 	const forms = "write one such as 10, 10:, ~:10, 10:20, @10:20 or 10%"
 	tests := map[string]string{
 		"":                      "the range is empty: " + forms,
-		":":                     `":" is not a range: it holds no number: ` + forms,
-		"@":                     `"@" is not a range: it holds no number: ` + forms,
+		":":                     "\":\" is not a range: it has no number: " + forms,
+		"@":                     "\"@\" is not a range: it has no number: " + forms,
 		"~":                     `"~" is not a range: ` + forms,
 		"abc":                   `"abc" is not a range: ` + forms,
 		"10:abc":                `"10:abc" is not a range: "abc" is not a number or percentage`,

@@ -148,8 +148,8 @@ func (s *Store) describeAside(path string) string {
 			what = "a change that only it had (of " + of[0] + ")"
 		}
 	}
-	return fmt.Sprintf("saved %s: make those again that you still want, sudo awa-agent changes --file %s prints the commands. "+
-		"Then remove the file: sudo rm %[2]s", what, path)
+	return fmt.Sprintf("saved %s: sudo awa-agent changes --file %s shows how to repeat them. Then run sudo rm %[2]s", what,
+		path)
 }
 
 // createFile writes a backup. next returns its changes, those after head.After.

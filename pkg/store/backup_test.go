@@ -41,8 +41,8 @@ func TestReadBackup_hostile(t *testing.T) {
 		"changes of a kind": {`{"format":1,"changes":{"id":1}}`, damaged},
 		"a later format": {`{"format":2,"changes":7}`, " is a backup of format 2, and this program knows format 1: use a " +
 			"newer awa-agent"},
-		"a list that lies": {strings.Replace(backupOf(""), `"state":0`, `"state":7`, 1), " is a damaged backup (it says " +
-			"its state is 7 and holds 0 changes): nothing was changed"},
+		"a list that lies": {strings.Replace(backupOf(""), `"state":0`, `"state":7`, 1), " is a damaged backup (it " +
+			"should have 7 changes, but has 0): nothing was changed"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			ok(t, os.WriteFile(at("f"), []byte(test.text), 0o600))
@@ -159,7 +159,7 @@ func TestStore_SetAside(t *testing.T) {
 	ok(t, s.Rebase(set.State, pageSize+1, "c1", testHistory, awa.Position{}))
 	equal(t, "state", s.State(), pageSize+1)
 	_, err = ReadBackup(path)
-	refuses(t, err, awa.ErrBadInput, "it has changes that an agent set aside")
+	refuses(t, err, awa.ErrBadInput, "it has changes that an agent saved")
 	saved, err := ReadSaved(path)
 	ok(t, err)
 	equal(t, "saved changes", len(saved.Changes), pageSize+1)

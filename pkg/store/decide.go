@@ -48,8 +48,8 @@ func (s *Store) decide(d *awa.Draft, e awa.Entry) (awa.Outcome, error) {
 	if id, ok := d.Repeated(e.Edit.Key); ok {
 		o, err := s.outcome(d, id)
 		if err == nil && !edit.Made(o.Change) {
-			o = awa.Outcome{Err: awa.Faultf(awa.ErrKeyReused, "the Idempotency-Key %s was used for another edit before, which "+
-				"made change %d: nothing was changed now; send each edit with a key of its own", e.Edit.Key, id)}
+			o = awa.Outcome{Err: awa.Faultf(awa.ErrKeyReused, "the Idempotency-Key %s was used for change %d, so "+
+				"nothing was changed: use a new key for each change", e.Edit.Key, id)}
 		}
 		return o, err
 	}
@@ -108,7 +108,7 @@ func (s *Store) Apply(changes []awa.Change) error {
 		return err
 	}
 	if s.meta.Index > 0 && len(d.Changes()) > 0 {
-		return awa.Faultf(awa.ErrGap, "this agent is a voter and gets change %d by Raft", d.Changes()[0].ID)
+		return awa.Faultf(awa.ErrGap, "a voter gets change %d by Raft", d.Changes()[0].ID)
 	}
 	return s.commit(d, s.meta)
 }
@@ -122,8 +122,8 @@ func (s *Store) apply(d *awa.Draft, changes []awa.Change) error {
 				return err
 			}
 			if !held.Same(c) {
-				return awa.Faultf(awa.ErrDamaged, "the lists differ: change %d is %s %s here and %s %s there; one of the two "+
-					"agents must be emptied and join again", c.ID, held.Action, held.Data, c.Action, c.Data)
+				return awa.Faultf(awa.ErrDamaged, "the lists differ: change %d is %s %s here and %s %s there: empty one "+
+					"agent and let it join again", c.ID, held.Action, held.Data, c.Action, c.Data)
 			}
 			continue
 		}
@@ -143,7 +143,7 @@ func (s *Store) Init(set awa.ChangeSet) error {
 	m, d := s.meta, s.list.Draft()
 	switch {
 	case m.Cluster != "":
-		return awa.Faultf(awa.ErrOtherCluster, "%s holds the list of cluster %s already: move it away first", s.path,
+		return awa.Faultf(awa.ErrOtherCluster, "%s already has the node list of cluster %s: move it away first", s.path,
 			m.Cluster)
 	case set.Cluster == "" || set.History == awa.History{}:
 		return awa.Faultf(awa.ErrBadInput, "a node list needs the id of its cluster and a history")
@@ -236,5 +236,5 @@ func putNode(tx *bolt.Tx, n awa.Node) error {
 }
 
 func (s *Store) notJoined() error {
-	return awa.Faultf(awa.ErrNotJoined, "%s holds no node list yet: create a cluster or join one first", s.path)
+	return awa.Faultf(awa.ErrNotJoined, "%s has no node list yet: create a cluster or join one first", s.path)
 }

@@ -113,7 +113,7 @@ func TestStore_Rebase(t *testing.T) {
 	}), 1)
 	h, fork := awa.NewHistory(testHistory), s.Position()
 	refuses(t, s.Rebase(0, 0, "c1", h, fork), awa.ErrConflict)
-	refuses(t, s.Rebase(1, 1, "c2", h, fork), awa.ErrBadInput, "can't become that of cluster c2")
+	refuses(t, s.Rebase(1, 1, "c2", h, fork), awa.ErrBadInput, "can't switch to cluster c2")
 
 	ok(t, s.Rebase(1, 1, "c1", h, fork))
 	s = reopen(t, s)
@@ -160,7 +160,7 @@ func TestStore_altered_while_open(t *testing.T) {
 	ok(t, err)
 	alter(bucketChanges, idKey(1), `"digest"`, `"xigest"`)
 	_, _, err = s.DigestAt(1)
-	refuses(t, err, awa.ErrDamaged, "change 1 holds no digest")
+	refuses(t, err, awa.ErrDamaged, "change 1 has no digest")
 	ok(t, s.update(func(tx *bolt.Tx) error { return in(tx, bucketChanges).Put(idKey(1), good[bucketChanges]) }))
 	alter(bucketChanges, idKey(2), "10.0.0.9", "10.0.0.1")
 	alter(bucketStable, []byte("term"), "5", "6")
@@ -235,7 +235,7 @@ func TestOpen_altered(t *testing.T) {
 			}))
 			ok(t, db.Close())
 			_, err = Open(s.path)
-			refuses(t, err, awa.ErrDamaged, s.path, c.words, "damaged", "move the data folder away", "joins the cluster")
+			refuses(t, err, awa.ErrDamaged, s.path, c.words, "damaged", "move the data directory away", "with join")
 		})
 	}
 }
@@ -275,7 +275,7 @@ func TestOpen_flipped(t *testing.T) {
 		written(t, path, b)
 		s, err := Open(path)
 		if err != nil {
-			refuses(t, err, awa.ErrDamaged, path, "damaged", "move the data folder away")
+			refuses(t, err, awa.ErrDamaged, path, "damaged", "move the data directory away")
 			refused++
 			continue
 		}

@@ -167,7 +167,7 @@ func digestAt(tx *bolt.Tx, cluster string, state uint64) (awa.Digest, error) {
 	}
 	_, d, err := decodeChange(state, in(tx, bucketChanges).Get(idKey(state)))
 	if err == nil && d == (awa.Digest{}) {
-		err = damage("change %d holds no digest", state)
+		err = damage("change %d has no digest", state)
 	}
 	return d, err
 }
@@ -234,13 +234,13 @@ func getMeta(tx *bolt.Tx) (m awa.Meta, head awa.Head, highest place, err error) 
 	}
 	m.UID, m.Cluster = get(keyUID), get(keyCluster)
 	if m.UID == "" {
-		return awa.Meta{}, awa.Head{}, place{}, fmt.Errorf("it holds no uid")
+		return awa.Meta{}, awa.Head{}, place{}, fmt.Errorf("it has no uid")
 	}
 	if m.History, err = awa.ParseHistory(get(keyHistory)); err != nil {
 		return awa.Meta{}, awa.Head{}, place{}, err
 	}
 	if (m.Cluster == "") != (m.History == awa.History{}) {
-		return awa.Meta{}, awa.Head{}, place{}, fmt.Errorf("it holds a cluster or a history, and not both")
+		return awa.Meta{}, awa.Head{}, place{}, fmt.Errorf("it has a cluster or a history, and not both")
 	}
 	for key, to := range map[string]*uint64{keyIndex: &highest.index, keyTerm: &highest.term, keyNext: &head.NextID,
 		keyEpoch: &m.Epoch} {

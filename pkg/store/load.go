@@ -24,13 +24,13 @@ type content struct {
 func load(tx *bolt.Tx) (content, error) {
 	b := tx.Bucket([]byte(bucketMeta))
 	if b == nil {
-		return content{}, damage("it holds no node list")
+		return content{}, damage("it has no node list")
 	}
 	version := string(b.Get([]byte(keyFormat)))
 	switch version {
 	case format, formatPlain:
 	case "":
-		return content{}, damage("it holds no format version")
+		return content{}, damage("it has no format version")
 	default:
 		return content{}, awa.Faultf(awa.ErrFormat, "%s has the format version %q, this program knows version %s: use "+
 			"the program that wrote it", tx.DB().Path(), version, format)
@@ -66,11 +66,11 @@ func load(tx *bolt.Tx) (content, error) {
 		return content{}, damage("%d nodes and %d as the next id don't fit %d created and %d deleted ones", len(nodes),
 			head.NextID, seen.created, seen.deleted)
 	case high.index < seen.index:
-		return content{}, damage("it is said to end at log index %d and holds changes up to %d", high.index, seen.index)
+		return content{}, damage("it is said to end at log index %d and has changes up to %d", high.index, seen.index)
 	case m.State != unproven && m.State > seen.state:
-		return content{}, damage("it is said to be decided up to change %d and holds %d", m.State, seen.state)
+		return content{}, damage("it is said to be decided up to change %d and has %d", m.State, seen.state)
 	case m.Cluster == "" && seen.state != 0:
-		return content{}, damage("it holds changes of no cluster")
+		return content{}, damage("it has changes of no cluster")
 	}
 	head.ClusterName = seen.clusterName // keyName is absent where an older program wrote the file
 	list, err := awa.LoadList(seen.state, head, nodes, seen.keys)

@@ -139,8 +139,8 @@ func examine(path string) (held content, err error) {
 	case err != nil:
 		return content{}, err
 	case !info.Mode().IsRegular():
-		return content{}, awa.Faultf(awa.ErrDamaged, "%s is a folder or a device: the node list needs a file there, "+
-			"or a free name", path)
+		return content{}, awa.Faultf(awa.ErrDamaged, "%s is a directory or a device: the node list needs a file "+
+			"there, or a free name", path)
 	case info.Size() == 0:
 		return content{}, damage("it is empty")
 	}
@@ -214,9 +214,8 @@ func openError(path string, err error) error {
 	var fault *awa.Fault
 	var damaged damageError
 	damagedText := func(what string) error {
-		return awa.Faultf(awa.ErrDamaged, "%s is damaged, or is not a node list (%s): move the data "+
-			"folder away and start the agent again, which then joins the cluster with an empty one; if no other agent holds "+
-			"the list, restore a backup", path, what)
+		return awa.Faultf(awa.ErrDamaged, "%s is damaged, or is not a node list (%s): move the data directory away "+
+			"and start the agent with join. If no other agent has the list, restore a backup", path, what)
 	}
 	switch {
 	case errors.As(err, &fault):
@@ -229,8 +228,8 @@ func openError(path string, err error) error {
 		return awa.Faultf(awa.ErrFormat, "%s is a bbolt file of a version that this program doesn't know: use the "+
 			"program that wrote it", path)
 	case errors.Is(err, fs.ErrPermission):
-		return fmt.Errorf("open %s: this user (uid %d) may not read and write it: %w: if root has run an agent here by hand, "+
-			"run chown -R %[2]d %[4]s", path, os.Geteuid(), err, filepath.Dir(path))
+		return fmt.Errorf("open %s: uid %d may not read and write it: %w: run chown -R %[2]d %[4]s", path, os.Geteuid(), err,
+			filepath.Dir(path))
 	case isSystem(err):
 		return fmt.Errorf("open %s: %w", path, err)
 	default: // bbolt refuses it
@@ -242,17 +241,17 @@ func createError(path string, err error) error {
 	folder := filepath.Dir(path)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
-		return fmt.Errorf("create %s: the folder %s does not exist, make it first: %w", path, folder, err)
+		return fmt.Errorf("create %s: the directory %s does not exist, make it first: %w", path, folder, err)
 	case errors.Is(err, fs.ErrPermission):
-		return fmt.Errorf("create %s: this user (uid %d) may not write to the folder %s: %w", path, os.Geteuid(), folder, err)
+		return fmt.Errorf("create %s: this user (uid %d) may not write to the directory %s: %w", path, os.Geteuid(), folder, err)
 	default:
 		return fmt.Errorf("create %s: %w", path, err)
 	}
 }
 
 func inUse(path string) error {
-	return awa.Faultf(awa.ErrInUse, "%s is in use by another process: stop the other agent, or give this one a data "+
-		"folder of its own", path)
+	return awa.Faultf(awa.ErrInUse, "%s is in use by another process: stop the other agent, or use another data "+
+		"directory", path)
 }
 
 // isSystem reports whether an error is the system's, and not what bbolt says of a file.

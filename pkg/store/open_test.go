@@ -88,13 +88,13 @@ func TestOpen_refuses(t *testing.T) {
 		"an empty file": {content(""), awa.ErrDamaged, "empty"},
 		"one byte":      {content("x"), awa.ErrDamaged, "backup"},
 		"a text":        {content(strings.Repeat("not a database\n", 5000)), awa.ErrDamaged, "invalid database"},
-		"zeros":         {content(strings.Repeat("\x00", 100_000)), awa.ErrDamaged, "joins the cluster with an empty one"},
-		"a folder": {do: func(path string) error { os.Remove(path); return os.Mkdir(path, 0o700) }, code: awa.ErrDamaged,
-			words: "is a folder"},
+		"zeros":         {content(strings.Repeat("\x00", 100_000)), awa.ErrDamaged, "start the agent with join"},
+		"a directory": {do: func(path string) error { os.Remove(path); return os.Mkdir(path, 0o700) }, code: awa.ErrDamaged,
+			words: "is a directory"},
 		"a pipe": {do: func(path string) error { os.Remove(path); return syscall.Mkfifo(path, 0o600) },
 			code: awa.ErrDamaged, words: "a device"},
 		"another bbolt file": {do: inBolt(func(tx *bolt.Tx) error { return tx.DeleteBucket([]byte(bucketMeta)) }),
-			code: awa.ErrDamaged, words: "holds no node list"},
+			code: awa.ErrDamaged, words: "has no node list"},
 		"a newer format":        {put(bucketMeta, []byte(keyFormat), "3"), awa.ErrFormat, `"3", this program knows version 2`},
 		"no format":             {remove(bucketMeta, []byte(keyFormat)), awa.ErrDamaged, "no format version"},
 		"no uid":                {remove(bucketMeta, []byte(keyUID)), awa.ErrDamaged, "no uid"},
@@ -176,9 +176,9 @@ func TestOpen_says_why_it_can_not(t *testing.T) {
 		cause error
 		words string
 	}{
-		"no folder":          {folder + "/a/awa.db", fs.ErrNotExist, "the folder " + folder + "/a does not exist"},
-		"a file as a folder": {file + "/awa.db", syscall.ENOTDIR, "open " + file},
-		"a link to nothing":  {link, fs.ErrNotExist, "open " + link},
+		"no directory":          {folder + "/a/awa.db", fs.ErrNotExist, "the directory " + folder + "/a does not exist"},
+		"a file as a directory": {file + "/awa.db", syscall.ENOTDIR, "open " + file},
+		"a link to nothing":     {link, fs.ErrNotExist, "open " + link},
 	} {
 		t.Run(name, func(t *testing.T) {
 			_, err := Open(c.path)

@@ -52,18 +52,18 @@ func ReadBackupFrom(from io.Reader, path string) (awa.ChangeSet, error) {
 			"nothing was changed", path)
 	}
 	if file.After != nil {
-		return awa.ChangeSet{}, awa.Faultf(awa.ErrBadInput, "%s is not a backup: it has changes that an agent set aside. "+
-			"See how to make them again: awa-agent changes --file %[1]s", path)
+		return awa.ChangeSet{}, awa.Faultf(awa.ErrBadInput, "%s is not a backup: it has changes that an agent saved: "+
+			"see awa-agent changes --file %[1]s", path)
 	}
 	set := awa.ChangeSet{Cluster: file.Cluster, History: file.History, State: file.State, Changes: r.list.Changes()}
 	if err = r.wrong; err == nil {
 		set.Digest = awa.DigestOf(set.Cluster, set.Changes)
 		if file.Digest != "" && file.Digest != set.Digest.String() {
-			err = fmt.Errorf("its digest is %s, and that of its changes %s", file.Digest, set.Digest)
+			err = fmt.Errorf("its digest is %s, but its changes have %s", file.Digest, set.Digest)
 		}
 	}
 	if err == nil && (r.list.State() != set.State || set.Cluster == "" || set.History == awa.History{}) {
-		err = fmt.Errorf("it says its state is %d and holds %d changes", set.State, len(set.Changes))
+		err = fmt.Errorf("it should have %d changes, but has %d", set.State, len(set.Changes))
 	}
 	if err != nil {
 		return awa.ChangeSet{}, awa.Faultf(awa.ErrDamaged, "%s is a damaged backup (%v): nothing was changed", path, err)
@@ -95,7 +95,7 @@ func ReadSaved(path string) (Saved, error) {
 	case err == nil && file.Format == backupFormat && file.After == nil:
 		return Saved{}, awa.Faultf(awa.ErrBadInput, "%s is a backup of a whole list: awa-agent restore reads it", path)
 	case err != nil || r.wrong != nil || file.Format != backupFormat:
-		return Saved{}, awa.Faultf(awa.ErrDamaged, "%s does not have changes that an agent set aside, or is damaged", path)
+		return Saved{}, awa.Faultf(awa.ErrDamaged, "%s does not have changes that an agent saved, or is damaged", path)
 	}
 	return Saved{file.Cluster, file.After.State, file.Why, r.changes}, nil
 }

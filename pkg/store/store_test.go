@@ -115,7 +115,7 @@ func TestStore_Room(t *testing.T) {
 	equal(t, "files", len(files), 1)
 	ok(t, os.Rename(dir, dir+"-away"))
 	if err := s.Room(); !errors.Is(err, os.ErrNotExist) {
-		t.Errorf("without its folder: %v", err)
+		t.Errorf("without its directory: %v", err)
 	}
 	ok(t, os.Rename(dir+"-away", dir))
 }

@@ -85,8 +85,8 @@ func (s *Store) Rebase(from, state uint64, cluster string, h awa.History, fork a
 		return awa.Faultf(awa.ErrConflict, "the list is at change %d, and not at change %d any "+
 			"more: nothing was dropped", s.list.State(), from)
 	case state > s.list.State() || cluster != m.Cluster && state != 0 || cluster == "" || h == awa.History{}:
-		return awa.Faultf(awa.ErrBadInput, "the list of cluster %s at change %d can't become that "+
-			"of cluster %s and history %s from change %d on", m.Cluster, s.list.State(), cluster, h, state)
+		return awa.Faultf(awa.ErrBadInput, "the list of cluster %s at change %d can't switch to cluster %s and "+
+			"history %s at change %d", m.Cluster, s.list.State(), cluster, h, state)
 	}
 	if cluster != m.Cluster {
 		m.Epoch = 0

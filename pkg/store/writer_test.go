@@ -31,7 +31,7 @@ func TestStore_Restore(t *testing.T) {
 				s = reopen(t, s)
 			}
 			next := awa.Change{ID: 4, Action: awa.Delete, Data: `{"id":1}`}
-			refuses(t, s.Apply([]awa.Change{next}), awa.ErrGap, "is a voter")
+			refuses(t, s.Apply([]awa.Change{next}), awa.ErrGap, "a voter gets")
 			refuses(t, s.Restore([]awa.Change{next}, 50, 3), awa.ErrGap)
 			equal(t, "state", s.State(), 3)
 			ok(t, s.SetPlace(0, 0))

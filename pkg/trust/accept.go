@@ -122,7 +122,7 @@ func likeOurs(s tls.ConnectionState, issuer *authority) error {
 	// The signature is left out: under a check key our own copy of the member
 	// CA has another one, and nobody looks at it.
 	if len(certs) == maxCertificates && !bytes.Equal(certs[1].RawTBSCertificate, issuer.cert.RawTBSCertificate) {
-		return odd("it comes with another one that is not its CA's")
+		return odd("it comes with a certificate that is not its CA's")
 	}
 	if len(s.OCSPResponse) > 0 || len(s.SignedCertificateTimestamps) > 0 {
 		return odd("it comes with a stapled answer about it")

@@ -101,8 +101,8 @@ func TestKeyring_bytes(t *testing.T) {
 		if err := padded(t, maxHandshake+1, asClient); err == nil {
 			t.Error("a byte more is read")
 		}
-		if err := said.next(t); code(err) != awa.ErrNoAgent || !strings.Contains(err.Error(), "a client sends "+
-			"more than 8 KiB") {
+		if err := said.next(t); code(err) != awa.ErrNoAgent || !strings.Contains(err.Error(), "a client's TLS "+
+			"handshake has more than 8 KiB") {
 			t.Error(err)
 		}
 	})
@@ -111,7 +111,7 @@ func TestKeyring_bytes(t *testing.T) {
 			t.Error(err)
 		}
 		if err := padded(t, maxHandshake+1, asServer); code(err) != awa.ErrNoAgent || !strings.Contains(err.Error(),
-			"sends more than 8 KiB") {
+			"has more than 8 KiB") {
 			t.Error(err)
 		}
 	})

@@ -71,8 +71,8 @@ func ExportUntil(dir string, keys []Key, role awa.Role, until time.Time) error {
 	}
 	for _, f := range files {
 		if _, err := folder.Lstat(f.name); err == nil {
-			return awa.Faultf(awa.ErrBadInput, "%s exists already and is never overwritten: name another folder, "+
-				"or move it away first", filepath.Join(dir, f.name))
+			return awa.Faultf(awa.ErrBadInput, "%s exists already and is never overwritten: name another directory, or "+
+				"move it away first", filepath.Join(dir, f.name))
 		}
 	}
 	for i, f := range files {

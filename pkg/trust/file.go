@@ -55,11 +55,10 @@ func ReadFile(path string, insecure bool) ([]Key, error) {
 	case errors.As(err, &kind):
 		return nil, badKind(path, kind)
 	case errors.Is(err, fs.ErrNotExist):
-		return nil, fmt.Errorf("key file: %w: make a cluster key with awa-agent key new, or copy the file from another "+
-			"server of the cluster", err)
+		return nil, fmt.Errorf("key file: %w: copy it from another server, or make a cluster key with awa-agent key new", err)
 	case errors.Is(err, fs.ErrPermission):
-		return nil, fmt.Errorf("key file: %w: this runs as %s, so give the file to that user with chown, or run this as "+
-			"its owner or as root", err, ownUser())
+		return nil, fmt.Errorf("key file: %w: this runs as %s, so chown the file to that user, or run this as root", err,
+			ownUser())
 	}
 	return nil, fmt.Errorf("key file: %w", err)
 }
@@ -72,13 +71,13 @@ func checkReaders(path string, file fs.FileInfo, role awa.Role) error {
 	case mode&0o077 == 0:
 		return nil
 	case role != awa.RoleCheck:
-		return badFile(path, 0, "other users may read it (its mode is %04o): run chmod 600 on it, and make a new key if "+
-			"somebody may have read it", mode)
+		return badFile(path, 0, "other users may read it (its mode is %04o): run chmod 600 on it, and change the key "+
+			"if they have", mode)
 	case mode&0o077 == 0o040 && owner.Uid == 0 && !isEverybody(owner.Gid):
 		return nil
 	}
-	return badFile(path, 0, "too many users may read or write it (it belongs to %s:%s, its mode is %04o): run "+
-		"chown root:%s %s, then chmod 640 %[5]s", userName(owner.Uid), groupName(owner.Gid), mode, readingGroup(owner), path)
+	return badFile(path, 0, "too many users may read or write it (%s:%s, mode %04o): run chown root:%s %s, then "+
+		"chmod 640 %[5]s", userName(owner.Uid), groupName(owner.Gid), mode, readingGroup(owner), path)
 }
 
 // isEverybody reports whether a group has all users of a machine, or those who belong to no other one.
@@ -137,7 +136,7 @@ func badKind(path string, e *awa.FileError) error {
 	case e.Kind == "":
 		return tooLarge(path)
 	case e.IsFolder():
-		return badFile(path, 0, "it is a folder: name the file in it")
+		return badFile(path, 0, "it is a directory: name the file in it")
 	}
 	return badFile(path, 0, "it is %s: a key is read from a regular file only", e.Kind)
 }
@@ -180,14 +179,14 @@ func ParseKeys(path string, text []byte) ([]Key, error) {
 			return nil, badFile(path, n, "%v", err)
 		}
 		if len(keys) > 0 && k.Role() != keys[0].Role() {
-			return nil, badFile(path, n, "this is a %s key, and the first in the file is a %s key: keep cluster keys and "+
-				"check keys in files of their own", k.Role(), keys[0].Role())
+			return nil, badFile(path, n, "this is a %s key, and the first in the file is a %s key: keep them in "+
+				"separate files", k.Role(), keys[0].Role())
 		}
 		if slices.ContainsFunc(keys, k.Equal) {
 			continue
 		}
 		if len(keys) == maxKeys {
-			return nil, badFile(path, n, "this is one key too many, %d are allowed: remove those that no server uses any more",
+			return nil, badFile(path, n, "this is one key too many, %d are allowed: remove unused keys",
 				maxKeys)
 		}
 		keys = append(keys, k)
@@ -196,8 +195,8 @@ func ParseKeys(path string, text []byte) ([]Key, error) {
 		return nil, badFile(path, 0, "it is not readable: %v", err)
 	}
 	if len(keys) == 0 {
-		return nil, badFile(path, 0, "it holds no key: make one with awa-agent key new, or copy the file from another "+
-			"server of the cluster")
+		return nil, badFile(path, 0, "it has no key: copy the file from another server, or make one with awa-agent "+
+			"key new")
 	}
 	return keys, nil
 }
@@ -207,10 +206,9 @@ func parseKey(words []string) (Key, error) {
 	if words[0] != keyVersion {
 		if version, ok := strings.CutPrefix(words[0], "awa"); ok && len(words) == 3 && len(version) == 1 &&
 			version[0] >= '2' && version[0] <= '9' {
-			return Key{}, errors.New("this key was made by a newer version of are-we-alive: install that here, or make a " +
-				"key with this one")
+			return Key{}, errors.New("this key was made by a newer version of are-we-alive: upgrade, or make a new key")
 		}
-		return Key{}, fmt.Errorf("it does not begin with %s: a key looks like %s member BASE64, and # begins a comment",
+		return Key{}, fmt.Errorf("it does not start with %s: a key looks like %s member BASE64, and # starts a comment",
 			keyVersion, keyVersion)
 	}
 	if len(words) != 3 {

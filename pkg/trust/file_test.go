@@ -51,20 +51,19 @@ func TestParseKeys_errors(t *testing.T) {
 		many.WriteString(NewKey().Line() + "\n")
 	}
 	for name, c := range map[string]struct{ text, want string }{
-		"empty": {"", "key file k: it holds no key: make one with awa-agent key new, or copy the file from another " +
-			"server of the cluster"},
-		"comments only": {"# " + line, "key file k: it holds no key: make one with awa-agent key new, or copy the file " +
-			"from another server of the cluster"},
+		"empty": {"", "key file k: it has no key: copy the file from another server, or make one with awa-agent key new"},
+		"comments only": {"# " + line, "key file k: it has no key: copy the file from another server, or make one " +
+			"with awa-agent key new"},
 		"UTF-16": {"\xff\xfea\x00w\x00", "key file k: it is UTF-16, and must be UTF-8: copy the file itself, and not what a " +
 			"terminal shows of it"},
-		"the base64 alone": {"\n" + secret, "key file k, line 2: it does not begin with awa1: a key looks like awa1 " +
-			"member BASE64, and # begins a comment"},
-		"a PEM file": {"-----BEGIN PRIVATE KEY-----\n", "key file k, line 1: it does not begin with awa1: a key looks " +
-			"like awa1 member BASE64, and # begins a comment"},
+		"the base64 alone": {"\n" + secret, "key file k, line 2: it does not start with awa1: a key looks like awa1 " +
+			"member BASE64, and # starts a comment"},
+		"a PEM file": {"-----BEGIN PRIVATE KEY-----\n", "key file k, line 1: it does not start with awa1: a key " +
+			"looks like awa1 member BASE64, and # starts a comment"},
 		"a later version": {"awa2 member " + secret, "key file k, line 1: this key was made by a newer version of " +
-			"are-we-alive: install that here, or make a key with this one"},
+			"are-we-alive: upgrade, or make a new key"},
 		"the last version of one digit": {"awa9 member " + secret, "key file k, line 1: this key was made by a newer " +
-			"version of are-we-alive: install that here, or make a key with this one"},
+			"version of are-we-alive: upgrade, or make a new key"},
 		"no role": {"awa1 " + secret, "key file k, line 1: it has 2 words instead of 3: a key looks like awa1 " +
 			"member BASE64"},
 		"two keys in one line": {line + " " + line, "key file k, line 1: it has 6 words instead of 3: a key looks like " +
@@ -82,12 +81,11 @@ func TestParseKeys_errors(t *testing.T) {
 		"a member key's": {strings.Replace(line, "member", "check", 1), "key file k, line 1: the key has 32 bytes, and a " +
 			"check key has 64: copy the whole line again, nothing more and nothing less"},
 		"two roles": {line + "\n" + check, "key file k, line 2: this is a check key, and the first in the file is a " +
-			"member key: keep cluster keys and check keys in files of their own"},
-		"too many": {many.String(), "key file k, line 17: this is one key too many, 16 are allowed: remove those that no " +
-			"server uses any more"},
+			"member key: keep them in separate files"},
+		"too many":  {many.String(), "key file k, line 17: this is one key too many, 16 are allowed: remove unused keys"},
 		"too large": {strings.Repeat("#", maxKeyFile+1), "key file k: it is larger than 64 KiB: this is not a key file"},
-		"NULs": {strings.Repeat("\x00", 99), "key file k, line 1: it does not begin with awa1: a key looks like awa1 " +
-			"member BASE64, and # begins a comment"},
+		"NULs": {strings.Repeat("\x00", 99), "key file k, line 1: it does not start with awa1: a key looks like awa1 " +
+			"member BASE64, and # starts a comment"},
 		"trailing bits": {"awa1 member " + strings.Repeat("A", 42) + "B=", "key file k, line 1: the third word is not " +
 			"base64: copy the whole line again, nothing more and nothing less"},
 	} {
@@ -126,7 +124,7 @@ func TestReadFile(t *testing.T) {
 	link("good", "link")
 	link("group", "link to group")
 	link("nowhere", "dangling")
-	link(".", "link to folder")
+	link(".", "link to directory")
 	link("/dev/zero", "link to device")
 
 	for name, c := range map[string]struct {
@@ -136,23 +134,22 @@ func TestReadFile(t *testing.T) {
 	}{
 		"good":      {file: "good"},
 		"read-only": {file: "read-only"},
-		"the group reads": {file: "group", want: "group: other users may read it (its mode is 0640): run chmod 600 on " +
-			"it, and make a new key if somebody may have read it"},
-		"insecure": {file: "group", insecure: true},
-		"others read": {file: "others", want: "(its mode is 0604): run chmod 600 on it, and make a new key if somebody " +
-			"may have read it"},
-		"the group writes": {file: "group writes", want: "(its mode is 0620): run chmod 600 on it, and make a new key if " +
-			"somebody may have read it"},
+		"the group reads": {file: "group", want: "group: other users may read it (its mode is 0640): run chmod 600 " +
+			"on it, and change the key if they have"},
+		"insecure":    {file: "group", insecure: true},
+		"others read": {file: "others", want: "(its mode is 0604): run chmod 600 on it, and change the key if they have"},
+		"the group writes": {file: "group writes", want: "(its mode is 0620): run chmod 600 on it, and change the " +
+			"key if they have"},
 		"a link": {file: "link"},
-		"a link to a loose file": {file: "link to group", want: "(its mode is 0640): run chmod 600 on it, and make a new " +
-			"key if somebody may have read it"},
-		"none": {file: "none", want: "no such file or directory: make a cluster key with awa-agent key new, or copy the " +
-			"file from another server of the cluster"},
-		"a link to nowhere": {file: "dangling", want: "no such file or directory: make a cluster key with awa-agent key " +
-			"new, or copy the file from another server of the cluster"},
-		"a folder":           {file: ".", want: "it is a folder: name the file in it"},
-		"a link to a folder": {file: "link to folder", insecure: true, want: "it is a folder: name the file in it"},
-		"a pipe":             {file: "pipe", insecure: true, want: "it is a pipe: a key is read from a regular file only"},
+		"a link to a loose file": {file: "link to group", want: "(its mode is 0640): run chmod 600 on it, and change " +
+			"the key if they have"},
+		"none": {file: "none", want: "no such file or directory: copy it from another server, or make a cluster key " +
+			"with awa-agent key new"},
+		"a link to nowhere": {file: "dangling", want: "no such file or directory: copy it from another server, or " +
+			"make a cluster key with awa-agent key new"},
+		"a directory":           {file: ".", want: "it is a directory: name the file in it"},
+		"a link to a directory": {file: "link to directory", insecure: true, want: "it is a directory: name the file in it"},
+		"a pipe":                {file: "pipe", insecure: true, want: "it is a pipe: a key is read from a regular file only"},
 		"a link to a device": {file: "link to device", insecure: true, want: "it is a device: a key is read from a " +
 			"regular file only"},
 		"huge":                     {file: "huge", want: "it is larger than 64 KiB: this is not a key file"},

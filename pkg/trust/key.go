@@ -87,12 +87,12 @@ func (k Key) Line() string {
 // FileText returns a whole key file: comments that say what it is, the key, and
 // more keys of its role that are accepted.
 func (k Key) FileText(more ...Key) string {
-	what := "# The key of an are-we-alive cluster. Who holds it may do everything: keep it secret.\n" +
-		"# Every server of the cluster needs this file; monitoring hosts need a check key only\n" +
+	what := "# The key of an are-we-alive cluster. It gives full access: keep it secret.\n" +
+		"# Every server of the cluster needs this file; monitoring hosts need only a check key\n" +
 		"# (awa-agent key check).\n"
 	if k.Role() == awa.RoleCheck {
-		what = "# The check key of an are-we-alive cluster, for monitoring hosts. Who holds it can\n" +
-			"# read the cluster's state and change nothing: keep it secret.\n"
+		what = "# The check key of an are-we-alive cluster, for monitoring hosts.\n" +
+			"# It gives read access: keep it secret.\n"
 	}
 	for _, key := range append([]Key{k}, more...) {
 		what += "# id " + key.ID() + "\n" + key.Line() + "\n"

@@ -93,8 +93,8 @@ func (c *serverConn) report(err error) {
 // answerPlain answers a client that must speak TLS.
 func answerPlain(c net.Conn) {
 	body, err := json.Marshal(map[string]string{
-		"error": awa.CallerKeyless + ": give the caller the key file of the cluster (--key-file), or check_awa a check " +
-			"key (-k), or use https with a certificate (awa-agent key cert --role check)",
+		"error": awa.CallerKeyless + ": give the caller a key file (--key-file), or use https with a certificate " +
+			"(awa-agent key cert)",
 		"code": string(awa.ErrPlainHTTP),
 	})
 	if err != nil {
@@ -161,9 +161,8 @@ func (c *plainConn) Read(p []byte) (int, error) {
 		// A handshake record has type 22. No HTTP request begins with a control
 		// character.
 		if p[0] == 22 {
-			c.failed(c.RemoteAddr(), &Failure{Code: awa.ErrPlainHTTP, Err: awa.ErrBadInput, Text: "a client speaks TLS to " +
-				"this agent, which has no key: give this agent the key file of the cluster (--key-file) and start it again, " +
-				"or call it without a key"})
+			c.failed(c.RemoteAddr(), &Failure{Code: awa.ErrPlainHTTP, Err: awa.ErrBadInput, Text: "a client speaks TLS, " +
+				"but the agent has no key: give the agent the cluster key and restart it"})
 		}
 		c.failed = nil
 	}

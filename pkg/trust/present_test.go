@@ -142,8 +142,8 @@ func (s stage) everything(t testing.TB) map[string]presented {
 	ours := s.leafOf(t, s.ours.member, agent)
 	refused := func(c tls.Certificate, what string) presented {
 		return presented{c, "", awa.ErrNoAgent, awa.ErrNoAgent,
-			"its certificate names this cluster and is not that of an agent (" + what,
-			"the certificate of a client names this cluster and is not one that it makes (" + what}
+			"its certificate names this cluster, but it is not an agent (" + what,
+			"a client's certificate names this cluster, but is not ours (" + what}
 	}
 	stranger := func(c tls.Certificate) presented {
 		return presented{c, "", awa.ErrNoAgent, awa.ErrNoAgent, "what answers there in TLS is not an agent", "is issued by"}
@@ -152,8 +152,8 @@ func (s stage) everything(t testing.TB) map[string]presented {
 		return presented{c, "", ErrOtherKey, ErrOtherKey, "the agent there has another key (", "a client has another key ("}
 	}
 	cut := func(c tls.Certificate) presented {
-		return presented{cert: c, client: awa.ErrNoAgent, server: awa.ErrNoAgent, clientSays: "what answers there in TLS " +
-			"sends more than 8 KiB", serverSays: "a client sends more than 8 KiB"}
+		return presented{cert: c, client: awa.ErrNoAgent, server: awa.ErrNoAgent, clientSays: "its TLS handshake has " +
+			"more than 8 KiB", serverSays: "a client's TLS handshake has more than 8 KiB"}
 	}
 	rsaKey := must[*rsa.PrivateKey](t)(rsa.GenerateKey(rand.Reader, 2048))
 	ecdsaKey := must[*ecdsa.PrivateKey](t)(ecdsa.GenerateKey(elliptic.P256(), rand.Reader))
@@ -183,15 +183,15 @@ func (s stage) everything(t testing.TB) map[string]presented {
 		"its CA as of a check key": {cert: under(ours, s.stolen.member.cert), role: awa.RoleMember},
 		"of the size allowed":      {cert: s.sized(t, maxCertificate), role: awa.RoleMember},
 
-		"two of ours":      refused(under(ours, s.leafOf(t, s.ours.member, agent).Leaf), "it comes with another one"),
-		"the same twice":   refused(under(ours, ours.Leaf), "it comes with another one"),
-		"the other CA":     refused(under(ours, s.ours.check.cert), "it comes with another one"),
+		"two of ours":      refused(under(ours, s.leafOf(t, s.ours.member, agent).Leaf), "it comes with a certificate"),
+		"the same twice":   refused(under(ours, ours.Leaf), "it comes with a certificate"),
+		"the other CA":     refused(under(ours, s.ours.check.cert), "it comes with a certificate"),
 		"three":            refused(under(ours, s.ours.member.cert, s.ours.member.cert), "it comes with 3 certificates"),
 		"a byte too large": refused(s.sized(t, maxCertificate+1), "it has 2049 bytes"),
 		"ours, of RSA":     refused(s.leafWith(t, rsaKey, s.names, nil), "its key is of RSA"),
 		"ours, of ECDSA":   refused(s.leafWith(t, ecdsaKey, s.names, nil), "its key is of ECDSA"),
 		"ours, of X25519": {cert: exchange, client: awa.ErrNoAgent, server: awa.ErrNoAgent, clientSays: "its certificate " +
-			"is of an unknown kind", serverSays: "the certificate of a client is of an unknown kind"},
+			"is of an unknown kind", serverSays: "a client's certificate is of an unknown kind"},
 		"with a stapled reply": refused(stapled, "it comes with a stapled"),
 
 		"RSA":          stranger(self(rsaKey)),

@@ -210,7 +210,7 @@ func (g *sighting) why(st *awa.NodeStatus, again awa.EventKind) string {
 		case awa.EventRestarted:
 			return "its agent was restarted"
 		case awa.EventRebooted:
-			return "its machine was rebooted"
+			return "its server was rebooted"
 		}
 		return ""
 	}

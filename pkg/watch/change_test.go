@@ -102,7 +102,7 @@ func TestWatcher_Events_restart(t *testing.T) {
 		if st := w.Sweep(t.Context())[1]; st.Since.Sub(d.began) != 50*time.Second { // when it was seen again
 			t.Errorf("it is online since %v", st.Since.Sub(d.began))
 		}
-		d.want(t, "20s n2 offline after 14s: "+down, "50s n2 rebooted after 30s: its machine was rebooted")
+		d.want(t, "20s n2 offline after 14s: "+down, "50s n2 rebooted after 30s: its server was rebooted")
 	})
 }
 
@@ -132,19 +132,19 @@ func TestWatcher_Goodbye(t *testing.T) {
 		if st := w.Sweep(t.Context())[1]; st.Goodbye != nil {
 			t.Errorf("while it answers: %+v", st.Goodbye)
 		}
-		d.want(t, "10s n2 stopped: by systemd, the machine is shutting down")
+		d.want(t, "10s n2 stopped: by systemd, the server is shutting down")
 		pass(time.Second)
 		net.set(list[1], refuses)
 		st := w.Sweep(t.Context())[1]
 		if g := st.Goodbye; g == nil || g.Reason != awa.StopShutdown || g.At.Sub(d.began) != 10*time.Second {
 			t.Errorf("its goodbye is %+v", g)
 		}
-		d.want(t, "11s n2 offline after 11s: its agent was stopped (by systemd, the machine is shutting down)")
+		d.want(t, "11s n2 offline after 11s: its agent was stopped (by systemd, the server is shutting down)")
 		pass(time.Minute)
 		net.set(list[1], answers)
 		aged(net, list[1], "b", "boot2", time.Second)
 		w.Sweep(t.Context())
-		d.want(t, "1m11s n2 rebooted after 1m0s: its machine was rebooted")
+		d.want(t, "1m11s n2 rebooted after 1m0s: its server was rebooted")
 		pass(time.Second)
 		net.set(list[1], refuses)
 		if st := w.Sweep(t.Context())[1]; st.Goodbye != nil {
@@ -317,7 +317,7 @@ func TestWatcher_Events_after_a_restart(t *testing.T) {
 		aged(net, list[1], "b", "boot2", 5*time.Second)
 		second := newWatcher(net, list, with)
 		all := live(t, second, 10*time.Second)
-		d.want(t, "30s n2 rebooted after 30s: its machine was rebooted")
+		d.want(t, "30s n2 rebooted after 30s: its server was rebooted")
 		if all[0].Goodbye == nil || all[0].Goodbye.Reason != awa.StopService {
 			t.Errorf("the goodbye of before is %+v", all[0].Goodbye)
 		}

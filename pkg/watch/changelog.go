@@ -49,7 +49,7 @@ func messages(kind awa.EventKind) (level slog.Level, one, many string) {
 	case awa.EventRestarted:
 		return slog.LevelInfo, "the agent of a node was restarted", "the agents of many nodes were restarted"
 	case awa.EventRebooted:
-		return slog.LevelInfo, "the machine of a node was rebooted", "the machines of many nodes were rebooted"
+		return slog.LevelInfo, "a node's server was rebooted", "many servers were rebooted"
 	case awa.EventStopped:
 		return slog.LevelInfo, "the agent of a node says that it is being stopped",
 			"the agents of many nodes say that they are being stopped"
@@ -62,7 +62,7 @@ func messages(kind awa.EventKind) (level slog.Level, one, many string) {
 		return slog.LevelWarn, "what answers at the node's address is not accepted as its agent",
 			"what answers at the addresses of many nodes is not accepted as their agents"
 	case awa.EventUnreachable:
-		return slog.LevelWarn, "node does not answer this agent, but others", "many nodes do not answer this agent, but others"
+		return slog.LevelWarn, "node answers only other agents", "many nodes answer only other agents"
 	}
 	return slog.LevelWarn, "node is offline", "many nodes are offline"
 }

@@ -72,7 +72,7 @@ func (p *pendingWrites) drain() (seen []awa.Sighting, gone []uint64) {
 func (w *Watcher) recall() {
 	all, err := w.cfg.Memory.Sightings()
 	if err != nil {
-		w.cfg.Log.Warn("the times of the last verdicts can't be read, and count from now", "error", err)
+		w.cfg.Log.Warn("can't read status times, counting from now", "error", err)
 	}
 	now := w.cfg.Clock()
 	for _, g := range all {
@@ -106,7 +106,7 @@ func (w *Watcher) flush() {
 		return
 	}
 	if err := w.cfg.Memory.Remember(seen, gone); err != nil {
-		w.cfg.Log.Warn("can't store since when nodes have their status", "nodes",
+		w.cfg.Log.Warn("can't save status times", "nodes",
 			len(seen), "error", err)
 	}
 }

@@ -85,9 +85,9 @@ func (w *Watcher) checkReached(ctx context.Context, l Result) {
 	switch found.Addr {
 	case before.Addr: // nothing has changed
 	case "":
-		w.cfg.Log.Info("other agents can reach this one again", "addr", before.Addr)
+		w.cfg.Log.Info("other agents can reach this server again", "addr", before.Addr)
 	default:
-		w.cfg.Log.Warn("other agents can't reach this one", "addr", found.Addr, "by", found.By, "of", found.Of,
+		w.cfg.Log.Warn("other agents can't reach this server", "addr", found.Addr, "by", found.By, "of", found.Of,
 			"stage", string(found.Stage), "error", found.Error)
 	}
 }

@@ -163,7 +163,7 @@ func TestWatcher_NotReached(t *testing.T) {
 					return
 				}
 				if got.Addr != list[0].Addr() || got.Stage != awa.StageConnect ||
-					!strings.Contains(log.String(), "can't reach this one") {
+					!strings.Contains(log.String(), "can't reach this server") {
 					t.Errorf("%+v, %s", got, &log)
 				}
 				for _, n := range list[1:] {
@@ -200,14 +200,14 @@ func TestWatcher_NotReached_log(t *testing.T) {
 				t.Errorf("the log is\n%swant one line with %q", &log, what)
 			}
 		}
-		logged(20*time.Second, "can't reach this one\" addr=10.0.0.1:")
+		logged(20*time.Second, "can't reach this server\" addr=10.0.0.1:")
 		logged(20*time.Second, "")
 		logged(time.Second, "")
 		list[0].Host = "10.9.9.9"
 		net.answerAs(list[0], selfOf(list[0]))
-		logged(20*time.Second, "can't reach this one\" addr=10.9.9.9:")
+		logged(20*time.Second, "can't reach this server\" addr=10.9.9.9:")
 		p.after = 1501 * ms
-		logged(20*time.Second, "can reach this one again\" addr=10.9.9.9:")
+		logged(20*time.Second, "can reach this server again\" addr=10.9.9.9:")
 	})
 }
 

@@ -116,9 +116,8 @@ func (s *sweep) pingAll(nodes []int) {
 			}
 		}
 		if s.tooSlow() {
-			s.noteShortage(awa.Faultf(awa.ErrShortage, "%d pings at once, which is what its limit of open files leaves, "+
-				"were too few for %d nodes, some of which do not answer: raise the limit, with LimitNOFILE= in its systemd "+
-				"unit or ulimit -n in its shell", s.w.cfg.MaxOpen, len(nodes)))
+			s.noteShortage(awa.Faultf(awa.ErrShortage, "the open-file limit allows %d pings at once, too few for %d "+
+				"nodes: raise LimitNOFILE= or ulimit -n", s.w.cfg.MaxOpen, len(nodes)))
 			return
 		}
 		if !s.w.acquire(ctx) {

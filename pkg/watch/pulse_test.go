@@ -51,7 +51,7 @@ func TestWatcher_Sweep_stood_still(t *testing.T) {
 				if n := len(net.attempts[list[1].Addr()]); n != c.sweeps {
 					t.Errorf("%d sweeps, want %d", n, c.sweeps)
 				}
-				if again := strings.Contains(log.String(), "stood still during a check"); again != (c.sweeps == 2) {
+				if again := strings.Contains(log.String(), "paused during a check"); again != (c.sweeps == 2) {
 					t.Errorf("log: %s", &log)
 				}
 			})

@@ -92,7 +92,7 @@ func TestWatcher_Run_shortage(t *testing.T) {
 			!reflect.DeepEqual(now[list[2].UID], seen[list[2].UID]) {
 			t.Error("what is remembered has changed")
 		}
-		if n := strings.Count(log.String(), "could not look at all nodes"); n != 1 {
+		if n := strings.Count(log.String(), "can't check all nodes"); n != 1 {
 			t.Errorf("it is logged %d times:\n%s", n, &log)
 		}
 		net.set(list[1])
@@ -102,7 +102,7 @@ func TestWatcher_Run_shortage(t *testing.T) {
 			!last.Nodes[2].Since.Equal(before.Nodes[2].Since) {
 			t.Errorf("afterwards: %v, %+v", w.Shortage(), last)
 		}
-		if strings.Count(log.String(), "could look at all nodes again") != 1 {
+		if strings.Count(log.String(), "all nodes are checked again") != 1 {
 			t.Errorf("logged:\n%s", &log)
 		}
 		cancel()

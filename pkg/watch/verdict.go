@@ -113,7 +113,7 @@ func stranger(node *awa.Node, self *awa.Self, cluster string) string {
 	case node.IsAgent(self):
 		return ""
 	case self.IsOriginal():
-		return "the original program answers there, which knows no uid"
+		return "the original program answers there"
 	case awa.NameKey(self.Name) == node.Key():
 		who += " with another uid"
 	}

@@ -40,7 +40,7 @@ func TestWatcher_Sweep_who_answers(t *testing.T) {
 			"answers there (n1)"},
 		"the original program": {"", "c1", awa.Self{MacAddr: "x", Version: awa.VersionOriginal}, ""},
 		"the original program, not ours": {uid, "c1", awa.Self{MacAddr: "x", Version: awa.VersionOriginal},
-			"the original program answers there, which knows no uid"},
+			"the original program answers there"},
 		"no name": {"", "c1", self("", "", ""), "another agent answers there: one without a proper name"},
 		"a hostile name": {"", "c1", self("\x1b[2J"+strings.Repeat("x", 1000), "", ""),
 			"another agent answers there: one without a proper name"},

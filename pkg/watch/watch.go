@@ -288,7 +288,7 @@ func (w *Watcher) sweepAndNote(ctx context.Context, of scope) Result {
 func (w *Watcher) look(ctx context.Context, of scope) *sweep {
 	s, late := w.round(ctx, of, false)
 	if late > 0 {
-		w.cfg.Log.Info("this agent stood still during a check, and repeats it", "late",
+		w.cfg.Log.Info("the agent was paused during a check, repeating it", "late",
 			late.Round(time.Millisecond))
 		s, _ = w.round(ctx, of, true)
 	}
@@ -414,9 +414,9 @@ func (w *Watcher) keepResult(l Result) {
 	w.mu.Unlock()
 	switch {
 	case l.Short != nil && before == nil:
-		w.cfg.Log.Warn("this agent could not look at all nodes, and keeps their last status", "error", l.Short)
+		w.cfg.Log.Warn("some nodes not checked, keeping their last status", "error", l.Short)
 	case l.Short == nil && before != nil:
-		w.cfg.Log.Info("this agent could look at all nodes again")
+		w.cfg.Log.Info("all nodes are checked again")
 	}
 }
 

@@ -99,13 +99,13 @@ func settingsOf(query []server.Param) (s report.Settings, key string, err error)
 			name = long
 		}
 		if !s.Set(name, p.Value) {
-			return s, "", awa.Faultf(awa.ErrBadInput, "%q is not a parameter: use those of check_awa's flags that say what "+
-				"is a problem: %s", awa.Clip(p.Name), strings.Join(report.SettingNames(), ", "))
+			return s, "", awa.Faultf(awa.ErrBadInput, "%q is not a parameter: use one of these check_awa flags: %s",
+				awa.Clip(p.Name), strings.Join(report.SettingNames(), ", "))
 		}
 		if name == "exclude" {
 			if patterns++; patterns > maxPatterns || len(p.Value) > maxPattern {
-				return s, "", awa.Faultf(awa.ErrBadInput, "exclude: at most %d patterns of at most %d bytes are allowed here: give "+
-					"shorter ones, or use check_awa", maxPatterns, maxPattern)
+				return s, "", awa.Faultf(awa.ErrBadInput, "exclude: at most %d patterns of at most %d bytes are allowed "+
+					"here: shorten them, or use check_awa", maxPatterns, maxPattern)
 			}
 		}
 		fmt.Fprintf(&b, "%q=%q ", name, p.Value)
@@ -127,8 +127,8 @@ type wellness struct {
 }
 
 // errNoLook is of an agent whose disk or port hangs.
-var errNoLook = errors.New("this agent does not find within " + healthWithin.String() + " whether it works: its disk or " +
-	"its port hangs")
+var errNoLook = errors.New("the self-check took more than " + healthWithin.String() + ": the disk or the " +
+	"port hangs")
 
 // check returns why the agent does not work, or nil.
 func (w *wellness) check() error {

@@ -167,7 +167,7 @@ func (d *demo) start(name string) error {
 	for log.Scan() {
 		var line struct{ Msg, Addr string }
 		switch json.Unmarshal(log.Bytes(), &line); line.Msg {
-		case "listening for Prometheus":
+		case "web port open":
 			a.web = line.Addr
 		case "listening":
 			a.addr = line.Addr

@@ -52,7 +52,7 @@ func TestAdmin(t *testing.T) {
 	web1, web2, web3 := all[0], all[1], all[2]
 	// Three agents with one vote need nobody's hand.
 	web1.says(t, "check_awa -k $KEY", "AWA OK - 3 nodes online |")
-	web1.says(t, "check_awa -k $KEY -vv", "LAST_MAJORITY: the list can")
+	web1.says(t, "check_awa -k $KEY -vv", "LAST_MAJORITY: the node list can")
 
 	for _, step := range []struct {
 		name string
@@ -80,7 +80,7 @@ func TestAdmin(t *testing.T) {
 	}}, {"a backup in a pipe", func(t *testing.T) {
 		web1.says(t, "awa-agent backup - 2>sentence | gzip >list.gz; cat sentence", "Saved the list of cluster ")
 		web1.says(t, `(printf '\357\273\277'; zcat list.gz) | awa-agent restore - --data-dir restored --force; ls`,
-			"restored now holds the list at state ", "-\n-\n")
+			"restored up to change ", "-\n-\n")
 	}}, {"a change of the configuration", func(t *testing.T) {
 		web2.settings["labels"] = map[string]string{"role": "web"}
 		web2.configure()
@@ -116,7 +116,7 @@ func TestAdmin(t *testing.T) {
 		delete(web2.settings, "key_file")
 		web2.configure()
 		web2.settings["key_file"] = c.clusterKey()
-		web2.says(t, "awa-agent run", "/etc/are-we-alive/cluster.key is missing, and this agent had cluster key ",
+		web2.says(t, "awa-agent run", "/etc/are-we-alive/cluster.key with cluster key ",
 			"copy the file from another server")
 	}}} {
 		t.Run(step.name, func(t *testing.T) {

@@ -126,7 +126,7 @@ func (a *agent) redoes(file, node string) {
 	a.c.t.Helper()
 	says := func(want bool) {
 		a.c.t.Helper()
-		command := "sudo awa-agent changes --file " + file + " prints the commands. Then remove the file: sudo rm " + file
+		command := "sudo awa-agent changes --file " + file + " shows how to repeat them. Then run sudo rm " + file
 		testaid.Await(a.c.t, waitMost, func() error {
 			for _, h := range a.c.ask(a).Health {
 				if h.Code == "SET_ASIDE" && (!want || h.State != 0 || !strings.HasSuffix(h.Text, command)) {
@@ -218,8 +218,8 @@ func TestAdvice_ownFault(t *testing.T) {
 				db1.host.iptables("-A", "OUTPUT", "!", "-o", "lo", "-p", "tcp", "--dport", port, "-j", "DROP")
 			},
 			says: "db1 cannot reach web1, web2, web3, whose agents call it (",
-			refuses: "web1, web2, web3 ran when db1 was stopped, which could not reach them: look at the firewall and the " +
-				"routes of db1, and start its agent. If the others have died since, let it run for a minute, stop it, and try again",
+			refuses: "web1, web2, web3 ran when db1 was stopped, which could not reach them: check the firewall and the " +
+				"routes of db1, and start its agent. If they have died since, let it run for a minute, stop it and try again",
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -257,7 +257,7 @@ func TestAdvice_ownFault(t *testing.T) {
 			})
 			for _, a := range c.agents {
 				all, log := a.everything()+a.page(), a.log.String()
-				if strings.Contains(all, "t be edited") || strings.Contains(all+log, "recover") ||
+				if strings.Contains(all, "t be changed") || strings.Contains(all+log, "recover") ||
 					strings.Contains(all+log, "for good") {
 					t.Errorf("%s says\n%s\nand logs\n%s", a.name, all, log)
 				}
@@ -301,7 +301,7 @@ func TestAdvice_ownFault(t *testing.T) {
 			})
 			for _, a := range c.agents {
 				if got := c.historyOf(a); got != history {
-					t.Errorf("%s follows history %s, not %s", a.name, got, history)
+					t.Errorf("%s has node list %s, not %s", a.name, got, history)
 				}
 				files, _ := filepath.Glob(filepath.Join(a.data(), "set-aside-*"))
 				if test.force && a == db1 && len(files) == 1 {
@@ -341,7 +341,7 @@ func TestAdvice_moved(t *testing.T) {
 					}
 					return nil
 				})
-				if all := a.everything(); strings.Contains(all, "the machine is on") {
+				if all := a.everything(); strings.Contains(all, "its power and network") {
 					t.Errorf("%s says\n%s", a.name, all)
 				}
 			}

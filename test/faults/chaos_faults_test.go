@@ -175,7 +175,7 @@ func (c *chaos) settled() {
 		all := c.positions()
 		for a, at := range all {
 			if first := all[c.n(1)]; at.History != first.History {
-				return fmt.Errorf("%s follows history %s, and n1 history %s", a.name, at.History, first.History)
+				return fmt.Errorf("%s has node list %s, and n1 history %s", a.name, at.History, first.History)
 			}
 		}
 		return nil

@@ -201,11 +201,11 @@ func TestDoctor(t *testing.T) {
 		do   func(t *testing.T)
 	}{{"a blocked port", func(t *testing.T) {
 		web2.host.iptables("-A", "INPUT", "!", "-i", "lo", "-p", "tcp", "--dport", port, "-j", "DROP")
-		web2.awaitAlarm(t, "AWA WARNING - Others cannot reach web2 (3 nodes online)", "NOT_REACHED on web2: 2 of 2 agents cannot "+
-			"reach this agent at web2.awa.test:25483 (connect: no answer")
+		web2.awaitAlarm(t, "AWA WARNING - Others can't reach web2 (3 nodes online)", "NOT_REACHED on web2: 2 of 2 "+
+			"agents can't reach this agent at web2.awa.test:25483 (connect: no answer")
 		web2.begin()                  // it does not take itself for a copy
 		<-time.After(5 * time.Second) // in which it looks twice whether it is
-		web2.awaitAlarm(t, "Others cannot reach web2", "open that port in the firewall (awa-agent doctor prints the "+
+		web2.awaitAlarm(t, "Others can't reach web2", "open that port in the firewall (awa-agent doctor prints the "+
 			"command)")
 		web2.awaitFault(t, true, "✗ web1 and web3 can't reach web2 at web2.awa.test:25483, and its agent runs: a "+
 			"firewall blocks the port Open TCP port 25483 here, and in firewalls on the way: iptables -I INPUT")
@@ -249,10 +249,10 @@ func TestDoctor(t *testing.T) {
 		const network = "The network of web2 is probably at fault. Compare its addresses"
 		web2.host.cutOff()
 		web2.awaitFault(t, false, "✗ None of the 2 other agents answers web2 "+network)
-		web2.awaitAlarm(t, "web2 may be cut off", "look at the network of web2")
+		web2.awaitAlarm(t, "web2 may be cut off", "check the network of web2")
 		web2.begin() // it knows the others by name alone then
 		web2.awaitFault(t, false, "✗ No name server and no other agent answers web2 "+network)
-		web2.awaitAlarm(t, "web2 reaches no other agent", "if the others run, look at its network")
+		web2.awaitAlarm(t, "web2 reaches no other agent", "if they are running, check its network")
 		web2.host.open()
 		web2.awaitHealthy()
 	}}, {"a way that is closed", func(t *testing.T) {
@@ -264,9 +264,9 @@ func TestDoctor(t *testing.T) {
 		web2.host.readdress(subnet+"12", web1.host, web3.host)
 		leaderless := time.After(15 * time.Second) // it hears of no leader then, which is not the cause
 		<-leaderless
-		web2.awaitAlarm(t, "Others cannot reach web2 (3 nodes online)", "web2 cannot either, so it probably has another address "+
+		web2.awaitAlarm(t, "Others can't reach web2 (3 nodes online)", "web2 cannot either, so it probably has another address "+
 			"now: correct web2.awa.test in DNS, or set my_host")
-		web1.awaitAlarm(t, "Others cannot reach web2", "if web2.awa.test has another address than "+subnet+"12, from which it "+
+		web1.awaitAlarm(t, "Others can't reach web2", "if web2.awa.test has another address than "+subnet+"12, from which it "+
 			"calls, correct that name. If not, open that port in its firewall")
 		web2.awaitFault(t, true, "✗ web1 and web3 can't reach web2 at "+subnet+"2, which is not its address "+
 			"Register its new address, then restart the agent: sed -i")
@@ -283,7 +283,7 @@ func TestDoctor(t *testing.T) {
 		web2.awaitFault(t, false, "✗ The clock is wrong on web1 (2m0s ahead) Turn on time synchronization on web1: ssh "+
 			"web1.awa.test timedatectl set-ntp true")
 		ahead(web3)
-		web2.awaitFault(t, false, "✗ The clock of web2 is 2m0s behind those of 2 of 2 other agents Turn on time "+
+		web2.awaitFault(t, false, "✗ The clock of web2 is 2m0s behind 2 of 2 other agents Turn on time "+
 			"synchronization: timedatectl set-ntp true")
 		for _, s := range []server{web1, web3} {
 			s.ahead = 0
@@ -303,7 +303,7 @@ func TestDoctor(t *testing.T) {
 		for i := range 40 { // the file still has free pages for a while
 			web1.run(t, "node", "set", "web1", "--label", fmt.Sprint("x=", i, strings.Repeat("x", 50)))
 		}
-		web3.awaitAlarm(t, "Disk of web3 full", "make room, it goes on by itself")
+		web3.awaitAlarm(t, "Disk of web3 full", "free disk space")
 		testaid.NoError(t, os.Remove(filler))
 		web3.awaitHealthy()
 		web3.kill() // which writes there

@@ -73,7 +73,7 @@ func claims() []row {
 		expect: everyone(duplicate, 1, 2, 3, 4, 5, 6),
 		within: known, mend: stop,
 	}, {
-		name: "a copy of a node's data folder on a second machine",
+		name: "a copy of a node's data directory on a second machine",
 		breaks: func(c *cluster) {
 			a := c.newAgent("n3", c.spare, c.spare.addr)
 			c.n(3).stop()
@@ -128,7 +128,7 @@ func unreached() []row {
 	says := func(verdict, stage, addr, advice string) []expect {
 		there := expect{alarm: 2, count: 6, nodes: []node{{name: "n6", verdict: verdict, stage: stage}}}
 		itself := expect{alarm: 1, count: 6, view: "n6", health: []string{"NOT_REACHED"},
-			also: []string{"of 5 agents cannot reach this agent at " + addr + " (" + stage + ": ", advice}}
+			also: []string{"of 5 agents can't reach this agent at " + addr + " (" + stage + ": ", advice}}
 		return append(everyone(there, 1, 2, 3, 4, 5), everyone(itself, 6)...)
 	}
 	return []row{{

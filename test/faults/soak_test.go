@@ -132,7 +132,7 @@ func TestSoakWithoutDeaths(t *testing.T) {
 			c.n(4).host.readdress(subnet+"44", c.hosts()...)
 			c.n(4).host.addr = subnet + "44"
 		}},
-		{name: "a copy of a data folder is started", right: duplicate, do: func() {
+		{name: "a copy of a data directory is started", right: duplicate, do: func() {
 			must(t, "cp", "-a", c.n(3).data(), copied.data())
 			copied.start()
 		}},

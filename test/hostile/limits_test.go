@@ -26,7 +26,7 @@ func TestFullList(t *testing.T) {
 		add, refused  string
 	}{
 		"nodes":  {awa.MaxNodes - 1, 0, "", "at most 20000 are allowed: remove nodes"}, // and the agent's own
-		"labels": {2573, 55, "--label=a=b", "all nodes together may have 40 MB: remove labels or nodes"},
+		"labels": {2573, 55, "--label=a=b", "the list is limited to 40 MB: remove labels or nodes"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			labels := make([]string, test.labels)

@@ -202,7 +202,7 @@ func TestLog_full(t *testing.T) {
 		}
 		return nil
 	})
-	if strings.Contains(a.Log.String(), "were lost") {
+	if strings.Contains(a.Log.String(), "lost log lines") {
 		t.Errorf("lines were lost:\n%s", a.Log)
 	}
 	p.rest()
@@ -249,7 +249,7 @@ func TestConfig_notAFile(t *testing.T) {
 		"a device":         {`exec "$0" run --config /dev/zero`, "/dev/zero is a device: name a regular file"},
 		"a terminal":       {`exec "$0" run --config /dev/tty`, "/dev/tty is a device: name a regular file"},
 		"a socket":         {`exec "$0" run --config socket`, "socket is a socket: name a regular file"},
-		"a folder":         {`exec "$0" run --config .`, ". is a folder: name a file in it"},
+		"a directory":      {`exec "$0" run --config .`, ". is a directory: name a file in it"},
 		"too large":        {`exec "$0" run --config large`, "large is larger than 1 MiB"},
 		"standard input":   {`sleep 60 | exec "$0" run --config /dev/stdin`, "/dev/stdin is a pipe:"},
 		"a key in a pipe": {`exec "$0" run --first --my-host 127.0.0.1 --data-dir data --key-file pipe`, "key file pipe: " +
@@ -307,8 +307,8 @@ func TestSignal_early(t *testing.T) {
 		leased bool
 	}{
 		"run": {[]string{"run", "--my-host", "127.0.0.1", "--first", "--key-file", "", "--data-dir", dir}, 0, "", true},
-		"restore": {args: []string{"restore", backup, "--data-dir", dir, "--force"}, code: 1, says: "awa-agent: ended by a " +
-			"signal before it was done: try it again, nothing is done twice\n", leased: true},
+		"restore": {args: []string{"restore", backup, "--data-dir", dir, "--force"}, code: 1, says: "awa-agent: " +
+			"interrupted: it is safe to run the command again\n", leased: true},
 		"node list": {[]string{"node", "list", "--agent", silent.Addr().String(), "--key-file", ""}, 1, "", false},
 		"node add": {args: []string{"node", "add", "x", "127.0.0.1", "--agent", silent.Addr().String(), "--key-file", ""},
 			code: 1},

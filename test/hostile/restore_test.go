@@ -34,7 +34,7 @@ type stage struct {
 func saved(t *testing.T) string {
 	t.Helper()
 	if os.Geteuid() != 0 {
-		testaid.Skip(t, "only root can restore into the folder of another user")
+		testaid.Skip(t, "only root can restore into the directory of another user")
 	}
 	a := program.NewAgent(t, "a1", "--first", "--key-file", "")
 	a.Start()
@@ -121,12 +121,12 @@ func TestRestore_led(t *testing.T) {
 		code    int
 		says    string
 	}{
-		"nothing is there": {func(*stage, string) {}, 0, ""},
-		"an empty folder":  {func(s *stage, dir string) { s.folder(dir, serviceUser) }, 0, ""},
-		"the folder is a link": {func(s *stage, dir string) {
+		"nothing is there":   {func(*stage, string) {}, 0, ""},
+		"an empty directory": {func(s *stage, dir string) { s.folder(dir, serviceUser) }, 0, ""},
+		"the directory is a link": {func(s *stage, dir string) {
 			s.link(filepath.Join(s.victim, "data"), dir)
 		}, 1, "permission denied: run it as the user of the agent"},
-		"the folder is a link to what is not there": {func(s *stage, dir string) {
+		"the directory is a link to what is not there": {func(s *stage, dir string) {
 			s.link(filepath.Join(s.victim, "new"), dir)
 		}, 1, ""},
 		"awa.db is a link": {func(s *stage, dir string) {
@@ -194,9 +194,9 @@ func (s *stage) belongs(dir string) {
 func TestRestore_swapped(t *testing.T) {
 	backup := saved(t)
 	for name, test := range map[string]struct{ swapped, to string }{
-		"the parent": {"parent", ""},
-		"the folder": {"parent/data", "data"},
-		"raft":       {"parent/data/raft", "data/raft"},
+		"the parent":    {"parent", ""},
+		"the directory": {"parent/data", "data"},
+		"raft":          {"parent/data/raft", "data/raft"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := newStage(t, backup)

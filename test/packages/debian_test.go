@@ -27,7 +27,7 @@ func TestDebian_life(t *testing.T) {
 		{"monitoring host", monitored}, {"without IPv6", withoutIPv6}, {"restart and reload", restarted}, {"killed",
 			killed}, {"watchdog", watched},
 		{"restore", restored}, {"upgrade", upgraded}, {"upgrade of a stopped one", upgradedStopped},
-		{"upgrade of the folder", upgradedFolder}, {"remove", removed}, {"purge", purged},
+		{"upgrade of the directory", upgradedFolder}, {"remove", removed}, {"purge", purged},
 	}
 	for _, s := range steps {
 		ok := t.Run(s.name, func(t *testing.T) {
@@ -123,8 +123,8 @@ func misconfigured(t *testing.T, m *machine) {
 		`{"first": true, "my_host": "192.0.2.1"}`: "make the cluster's key with awa-agent key new, use 127.0.0.1 " +
 			"for a trial",
 		`{"first": true, "key_file": "/etc/are-we-alive/other.key"}`: "key file: open /etc/are-we-alive/other.key: " +
-			"permission denied: this runs as _awa-agent, so give the file to that user with chown",
-		`{"my_host": "127.0.0.1"}`: "in cluster_info.json: \"first\": true, or \"join\": [\"HOST\"]",
+			"permission denied: this runs as _awa-agent, so chown the file to that user",
+		`{"my_host": "127.0.0.1"}`: "\"first\" or \"join\" in cluster_info.json",
 	} {
 		m.write("/etc/are-we-alive/cluster_info.json", text)
 		if r := m.run("systemctl", "start", "awa-agent"); r.code == 0 {
@@ -147,10 +147,10 @@ func setUp(t *testing.T, m *machine) {
 	m.sh("systemctl enable --now awa-agent") // before there is a key
 	const noKey = "1 of 1 node online, leader web1; no key: loopback only"
 	m.awaitStatus(noKey)
-	m.awaitJournal("this agent has no key, so it listens on loopback only")
+	m.awaitJournal("no cluster key: listening on loopback only")
 	m.awaitOK(1) // at 127.0.0.1, though the host's name is another address
 	m.must("systemctl", "reload", "awa-agent")
-	m.awaitJournal("this agent still has no key")
+	m.awaitJournal("no key file found")
 	m.awaitStatus(noKey)
 	pid := m.property("MainPID")
 	m.sh("awa-agent key new")
@@ -198,8 +198,7 @@ func keyOwner(t *testing.T, m *machine) {
 	m.sh("chmod 644 " + key)
 	m.must("systemctl", "reload", "awa-agent")
 	m.awaitStatus("1 of 1 node online, leader web1; the last reload changed nothing: key file " + key +
-		": other users may read it (its mode is 0644): run chmod 600 on it, and make a new key if somebody may " +
-		"have read it")
+		": other users may read it (its mode is 0644): run chmod 600 on it, and change the key if they have")
 	m.sh("chmod 600 " + key)
 	m.awaitOK(1) // it works on with the key it had
 	m.must("systemctl", "reload", "awa-agent")

@@ -52,8 +52,8 @@ func notified(t *testing.T, servers []*machine) (told func()) {
 				}
 			}
 			// It is one problem when the server was back for a moment between its stop and its end.
-			want := regexp.MustCompile(`"why":"[^"]*its agent was stopped ` +
-				`\(by systemd(, the machine is (shutting down|rebooting))?\), 1 other does`)
+			want := regexp.MustCompile("\"why\":\"[^\"]*its agent was stopped \\(by systemd(, the server is (shutting " +
+				"down|rebooting))?\\), 1 other does")
 			if n := len(want.FindAllString(all, -1)); n < 1 || n > 2 {
 				return fmt.Errorf("%s was told %d times:\n%s", want, n, all)
 			}
@@ -176,9 +176,9 @@ func stopped(t *testing.T, watcher, victim *machine) {
 	all := func() []string { return watcher.eventsOf(victim.name)[before:] }
 	testaid.Await(t, bootMost, func() error { // whether a sweep saw it away depends on how fast it boots
 		if lines := slices.DeleteFunc(all(), func(line string) bool {
-			return strings.HasPrefix(line, "offline: its agent was stopped (by systemd, the machine is rebooting)")
-		}); !slices.Equal(lines, []string{"stopped: by systemd, the machine is rebooting",
-			"rebooted: its machine was rebooted"}) {
+			return strings.HasPrefix(line, "offline: its agent was stopped (by systemd, the server is rebooting)")
+		}); !slices.Equal(lines, []string{"stopped: by systemd, the server is rebooting",
+			"rebooted: its server was rebooted"}) {
 			return fmt.Errorf("%s says of %s\n%s", watcher.name, victim.name, strings.Join(all(), "\n"))
 		}
 		return nil
@@ -186,13 +186,13 @@ func stopped(t *testing.T, watcher, victim *machine) {
 	before += len(all())
 
 	victim.run("systemctl", "poweroff") // it may end before it has answered
-	const off = "offline: its agent was stopped (by systemd, the machine is shutting down)" + down
+	const off = "offline: its agent was stopped (by systemd, the server is shutting down)" + down
 	testaid.Await(t, bootMost, func() error { // where a sweep saw it away in the reboot, this is its sixth change
 		lines := all()
 		if len(lines) == 2 {
 			lines[1] = strings.TrimPrefix(lines[1], "flapping: 6 changes in 10 minutes, the last to ")
 		}
-		if !slices.Equal(lines, []string{"stopped: by systemd, the machine is shutting down", off}) {
+		if !slices.Equal(lines, []string{"stopped: by systemd, the server is shutting down", off}) {
 			return fmt.Errorf("%s says of %s\n%s", watcher.name, victim.name, strings.Join(all(), "\n"))
 		}
 		return nil

@@ -58,7 +58,7 @@ func TestClients_edits(t *testing.T) {
 				return program.Run(t, "awa-agent", append(strings.Fields(command), "--agent", a.Addr(), "--key-file", keys)...)
 			}
 			awaitList(t, func() program.Result { return ask("node list") })
-			old := "the agent at " + a.Addr() + " is of the release d12ac39, which has no "
+			old := "the agent at " + a.Addr() + " is release d12ac39, which has no "
 			host, port := nobody(t)
 			_, other := nobody(t)
 			for _, c := range []struct {
@@ -75,10 +75,10 @@ func TestClients_edits(t *testing.T) {
 				{"node maintain x1 --off", 0, "The maintenance of x1 has ended (change 5)."},
 				{"changes", 0, "x1: port " + port + " → " + other},
 				{"cluster name", 0, "has no name"},
-				{"cluster name north", 1, old + "cluster names: upgrade that agent"},
-				{"node set x1 --ephemeral 1h", 1, old + "ephemeral nodes: upgrade that agent"},
-				{"events", 1, old + "events: upgrade that agent"},
-				{"events --availability", 1, old + "events: upgrade that agent"},
+				{"cluster name north", 1, old + "cluster names: upgrade it"},
+				{"node set x1 --ephemeral 1h", 1, old + "temporary nodes: upgrade it"},
+				{"events", 1, old + "events: upgrade it"},
+				{"events --availability", 1, old + "events: upgrade it"},
 				{"backup list.json", 0, "at state 5 to list.json"},
 				{"node remove x1", 0, "Removed x1 (change 6)."},
 				{"node remove x1", 1, "the list has no node x1"},

@@ -22,8 +22,8 @@ func (h *handler) admit(ctx *fasthttp.RequestCtx) (route, awa.Role, error) {
 	}
 	r, err := h.find(string(ctx.Path()), string(ctx.Method()), ctx)
 	if err == nil && !role.May(r.role) {
-		err = awa.Faultf(awa.ErrForbidden, "%s %s needs the cluster key, and this client has a check key, which can only "+
-			"read: use the key file of a server of the cluster", r.method, r.path)
+		err = awa.Faultf(awa.ErrForbidden, "%s %s needs the cluster key, and a check key can only read: use a "+
+			"server's key file", r.method, r.path)
 	}
 	return r, role, err
 }
@@ -40,8 +40,8 @@ func (h *handler) roleOf(ctx *fasthttp.RequestCtx) (awa.Role, error) {
 		}
 	}
 	ctx.SetConnectionClose() // the client must show another certificate
-	return "", awa.Faultf(awa.ErrForbidden, "this agent does not accept the key of this connection any more: use the "+
-		"key file that the servers of the cluster have now, and connect again")
+	return "", awa.Faultf(awa.ErrForbidden, "the agent does not accept the key of this connection any more: "+
+		"reconnect with the current key file")
 }
 
 // keyedConn is a stream that ends with the key of its peer. No request follows on it at which roleOf could notice that.

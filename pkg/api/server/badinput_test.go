@@ -59,8 +59,8 @@ func TestHandler_badInput(t *testing.T) {
 func TestHandler_noList(t *testing.T) {
 	agent := newFake(t)
 	agent.self.Cluster, agent.self.History, agent.self.Leader = "", awa.History{}, ""
-	agent.err = &awa.Fault{Code: awa.ErrNotJoined, Text: "agent n1 holds no list yet: ask another one, or wait until " +
-		"it has joined"}
+	agent.err = &awa.Fault{Code: awa.ErrNotJoined, Text: "agent n1 has no node list yet: ask another agent, or " +
+		"wait until it has joined"}
 	addr, _ := serve(t, agent, nil)
 	for name, raw := range map[string]string{
 		"status":    message("GET", "/status", ""),
@@ -76,7 +76,7 @@ func TestHandler_noList(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			code, text := refused(t, talk(t, addr, raw, false, "POST")[0], 503)
-			if want := "agent n1 holds no list yet: ask another one, or wait until it has joined"; code != "not_joined" ||
+			if want := "agent n1 has no node list yet: ask another agent, or wait until it has joined"; code != "not_joined" ||
 				text != want {
 				t.Errorf("code %s: %s", code, text)
 			}

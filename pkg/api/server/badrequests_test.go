@@ -66,12 +66,10 @@ func badParameters() []BadRequest {
 		bad("/sync", "the parameter state is missing: /sync?state=-1 returns all changes"),
 		bad("/sync?State=1", "the parameter state is missing: /sync?state=-1 returns all changes"),
 		bad("/v1/status?cached=maybe", "cached=maybe is not understood: use cached=1 or leave it out"),
-		bad("/v1/status?node=", `node: "" is not a name for a node: use 1 to 63 letters, digits, dots, dashes and `+
-			`underscores, a letter or `+
-			`digit first`),
+		bad("/v1/status?node=", "node: \"\" is not a name for a node: use 1 to 63 letters, digits, . - and _, a letter "+
+			"or digit first"),
 		bad("/v1/status?node=n1&node=a+b",
-			`node: "a b" is not a name for a node: use 1 to 63 letters, digits, dots, dashes and `+
-				`underscores, a letter or digit first`),
+			"node: \"a b\" is not a name for a node: use 1 to 63 letters, digits, . - and _, a letter or digit first"),
 		bad("/v1/status?within_ms=0", "within_ms=0 is not a time to answer in: use a number of milliseconds, or leave it out"),
 		bad("/v1/status?within_ms=-5", "within_ms=-5 is not a time to answer in: use a number of milliseconds, or leave it out"),
 		bad("/v1/status?within_ms=9999999999", "within_ms=9999999999 is not a time to answer in: use a number of "+
@@ -235,26 +233,26 @@ func badEdits() []BadRequest {
 			return s + "}"
 		}
 		bad("CREATE without "+key, `{"action":"CREATE","data":`+data("")+`}`, 400, "bad_input",
-			"the data of CREATE must hold "+key)
+			"the data of CREATE must contain "+key)
 		bad("UPDATE without "+key, `{"action":"UPDATE","data":`+data("")+`}`, 400, "bad_input",
-			"the data of UPDATE must hold "+key)
+			"the data of UPDATE must contain "+key)
 	}
 	bad("UPDATE without id", `{"action":"UPDATE","data":{"name":"n2","host":"h","port":1}}`, 400, "bad_input",
-		"the data of UPDATE must hold id")
+		"the data of UPDATE must contain id")
 	bad("DELETE without id", `{"action":"DELETE","data":{"name":"n2"}}`, 400, "bad_input", "the data of DELETE "+
-		"must hold id")
+		"must contain id")
 	bad("DELETE of a node that is not there", `{"action":"DELETE","data":{"id":99}}`, 404, "unknown_node",
 		"the list has no node 99")
 	bad("UPDATE of a node that is not there", `{"action":"UPDATE","data":{"id":99,"name":"x","host":"h","port":1}}`, 404,
 		"unknown_node", "the list has no node 99")
 	bad("CREATE with an id", `{"action":"CREATE","data":{"id":2,"name":"x","host":"h","port":1}}`, 400, "bad_input",
-		"a CREATE must not hold an id: the list assigns it")
+		"a CREATE must not contain an id: the list assigns it")
 	bad("CREATE with a taken name", `{"action":"CREATE","data":{"name":"N2","host":"h","port":1}}`, 409, "name_taken",
 		"the name N2 is taken by node 2: choose another name, or change that node")
 	bad("UPDATE to a taken name", `{"action":"UPDATE","data":{"id":2,"name":"n1","host":"h","port":1}}`, 409, "name_taken",
 		"the name n1 is taken by node 1: choose another name, or change that node")
 	bad("DELETE of what was changed", `{"action":"DELETE","data":{"id":2},"if_changed":1}`, 409, "conflict",
-		"node n2 was changed by somebody else (change 2): read it again and repeat the edit")
+		"node n2 was just changed (change 2): read it again and repeat your change")
 	bad("an if_changed that is not a number", `{"action":"DELETE","data":{"id":2},"if_changed":"2"}`, 400, "bad_input",
 		notJSON+exampleEdit)
 	bad("an if_changed below 0", `{"action":"DELETE","data":{"id":2},"if_changed":-1}`, 400, "bad_input",
@@ -282,21 +280,19 @@ func badEdits() []BadRequest {
 	}
 	circle := message("POST", wire.PathChanges, `{"action":"DELETE","data":{"id":2}}`, "Awa-Hops: 4")
 	all = append(all, BadRequest{"edit, passed on in a circle", circle, 503, "no_majority",
-		"the edit was passed on 4 times and found no leader: try again"})
+		"the change was passed on 4 times and found no leader: try again"})
 	return all
 }
 
 // badNodes are edits whose node can't be.
 func badNodes() []BadRequest {
 	const (
-		noName = " is not a name for a node: use 1 to 63 letters, digits, dots, dashes and underscores, a letter " +
-			"or digit first"
-		noLabel = " is not a name for a label: use 1 to 63 letters, digits, dots, dashes and underscores, a letter " +
-			"or digit first"
-		noHost = " is not a host: give a DNS name or an IP address"
-		noV6   = " is not a host: an IPv6 address is written without brackets and without a port"
-		noPort = " is not a port: use a number from 1 to 65535"
-		noEnd  = "maintenance must be the time at which it ends, such as 2026-11-23T18:00:00Z"
+		noName  = " is not a name for a node: use 1 to 63 letters, digits, . - and _, a letter or digit first"
+		noLabel = " is not a name for a label: use 1 to 63 letters, digits, . - and _, a letter or digit first"
+		noHost  = " is not a host: give a DNS name or an IP address"
+		noV6    = " is not a host: an IPv6 address is written without brackets and without a port"
+		noPort  = " is not a port: use a number from 1 to 65535"
+		noEnd   = "maintenance must be the time at which it ends, such as 2026-11-23T18:00:00Z"
 	)
 	var all []BadRequest
 	bad := func(key, value, text string) {
@@ -361,8 +357,8 @@ func badNodes() []BadRequest {
 	bad("labels", `{"a":{}}`, "labels must be an object of strings")
 	bad("labels", `{"":"x"}`, `""`+noLabel)
 	bad("labels", `{"a b":"x"}`, `"a b"`+noLabel)
-	bad("labels", `{"a":"x\u0007"}`, "the label a holds a control character or a byte that is not UTF-8")
-	bad("labels", `{"a":"x\ud800"}`, "the label a holds a control character or a byte that is not UTF-8")
+	bad("labels", `{"a":"x\u0007"}`, "the label a has a control character or a byte that is not UTF-8")
+	bad("labels", `{"a":"x\ud800"}`, "the label a has a control character or a byte that is not UTF-8")
 	bad("labels", `{"a":"`+strings.Repeat("x", 256)+`"}`, "the label a has 256 characters: at most 255 are allowed")
 	var many []string
 	for i := range 65 {
@@ -399,7 +395,7 @@ func badPushes() []BadRequest {
 		push(name, body, status, code, text)
 		claim(name, body, status, code, text)
 	}
-	const noID = "the body holds no id of a change: send one such as " + examplePush
+	const noID = "the body has no id of a change: send one such as " + examplePush
 	node := func(id string) string {
 		return `"action":"CREATE","data":"{\"id\":` + id + `,\"name\":\"x\",\"host\":\"h\",\"port\":1}"}`
 	}
@@ -417,8 +413,8 @@ func badPushes() []BadRequest {
 		"follow state 2")
 	push("one before it is missing", `{"id":5,`+node("3"), 409, "gap", "apply change 5: change 5 does not follow state 2")
 	claim("one before it is missing", `{"id":5,`+next, 409, "gap", "change 5 does not follow state 2")
-	claim("an id that is taken", `{"id":2,`+next, 409, "conflict", "change 2 was made already, and it is another one: "+
-		"the state is 2, read what is new and ask for change 3")
+	claim("an id that is taken", `{"id":2,`+next, 409, "conflict", "change 2 was made already with other data: "+
+		"read the list up to change 2 and ask for change 3")
 	both("data as an object", `{"id":3,"action":"CREATE","data":{"id":3,"name":"x","host":"h","port":1}}`, 400,
 		"bad_input", notJSON+examplePush)
 	both("data that is not JSON", `{"id":3,"action":"CREATE","data":"x"}`, 400, "bad_input", notObject)
@@ -427,10 +423,11 @@ func badPushes() []BadRequest {
 		`"DROP" is not an action: use CREATE, UPDATE or DELETE`)
 	push("no id of a node", `{"id":3,"action":"CREATE","data":"{\"name\":\"x\",\"host\":\"h\",\"port\":1}"}`, 400,
 		"bad_input", "the data of change 3 names no node id")
-	claim("an id of a node", `{"id":3,`+node("3"), 400, "bad_input", "a CREATE must not hold an id: the list assigns it")
+	claim("an id of a node", `{"id":3,`+node("3"), 400, "bad_input", "a CREATE must not contain an id: the list "+
+		"assigns it")
 	both("a bad name", `{"id":3,"action":"CREATE","data":"{\"id\":3,\"name\":\"a b\",\"host\":\"h\",\"port\":1}"}`, 400,
 		"bad_input",
-		`"a b" is not a name for a node: use 1 to 63 letters, digits, dots, dashes and underscores, a letter or digit first`)
+		`"a b" is not a name for a node: use 1 to 63 letters, digits, . - and _, a letter or digit first`)
 	push("a node out of turn", `{"id":3,`+node("9"), 400, "bad_input", "apply change 3: change 3 creates node 9, but "+
 		"the next node is 3")
 	push("a node that is not there", `{"id":3,"action":"DELETE","data":"{\"id\":99}"}`, 404, "unknown_node",
@@ -474,11 +471,11 @@ func badCallers() []BadRequest {
 		`the header Awa-History: "x" is not a history: it looks like 1-5f3a0c21b7e94d10`,
 		"Awa-Uid: "+other, "Awa-State: 0", "Awa-Cluster: "+other, "Awa-History: x")
 	bad("another cluster", 409, "other_cluster",
-		"agent n1 belongs to cluster CLUSTER, the caller to cluster "+other+", and two clusters never mix: to move a "+
-			"server, stop its agent and start it with an empty data folder and --join",
+		"agent n1 belongs to cluster CLUSTER, the caller to "+other+": to move a server, empty its data "+
+			"directory and use --join",
 		"Awa-Uid: "+other, "Awa-State: 0", "Awa-Cluster: "+other, "Awa-History: 1-0123456789abcdef")
-	bad("another history", 409, "other_history", "agent n1 follows history HISTORY, the caller history "+
-		"9-0123456789abcdef: their lists may differ",
+	bad("another history", 409, "other_history", "agent n1 has node list HISTORY, the caller 9-0123456789abcdef: "+
+		"one of them was recovered or restored",
 		"Awa-Uid: "+other, "Awa-State: 0", "Awa-Cluster: CLUSTER", "Awa-History: 9-0123456789abcdef")
 	raft := func(name, text string, headers ...string) {
 		all = append(all, BadRequest{"raft, " + name, message("POST", wire.PathRaft, "", headers...), 400, "bad_input", text})
@@ -489,8 +486,8 @@ func badCallers() []BadRequest {
 	all = append(all, BadRequest{Name: "raft, for another agent",
 		Raw: message("POST", wire.PathRaft, "", "Connection: Upgrade", "Upgrade: awa-raft/1", "Awa-To: "+other,
 			"Awa-Uid: "+other, "Awa-State: 0", "Awa-Cluster: CLUSTER", "Awa-History: HISTORY"),
-		Status: 421, Code: "other_agent", Text: "this is the agent of node n1 with the uid OWNUID, and not the one " +
-			"with the uid " + other + ": the node list has a wrong address"})
+		Status: 421, Code: "other_agent", Text: "node n1 answers with the uid OWNUID instead of " + other +
+			": the node list has a wrong address"})
 	raft("no uid", "/v1/raft is for agents among themselves: the header Awa-Uid is missing", "Connection: Upgrade",
 		"Upgrade: awa-raft/1")
 	return all

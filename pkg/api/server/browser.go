@@ -46,22 +46,22 @@ func refusePage(ctx *fasthttp.RequestCtx, links bool, isOwn func(name string) bo
 	site := string(head.Peek(headerFetchSite))
 	byPerson := site == "" || site == "none" || links && string(head.Peek(headerFetchDest)) == "document"
 	if len(head.PeekAll(headerOrigin)) > 0 || !byPerson {
-		return awa.Faultf(awa.ErrForbidden, "a web page asks (the request has the header Origin or Sec-Fetch-Site), and "+
-			"no page may: use awa-agent, check_awa or curl")
+		return awa.Faultf(awa.ErrForbidden, "requests from a web page (Origin or Sec-Fetch-Site) are refused: use "+
+			"awa-agent, check_awa or curl")
 	}
 	// The kinds of body that a form can have, except the one that curl sends by default.
 	media, _, _ := strings.Cut(string(head.ContentType()), ";")
 	media = strings.ToLower(strings.TrimSpace(media))
 	if ctx.IsPost() && (media == "text/plain" || media == "multipart/form-data") {
-		return awa.Faultf(awa.ErrForbidden, "a body that says it is %s may come from a web page, and no page may ask: "+
-			"send Content-Type: application/json", media)
+		return awa.Faultf(awa.ErrForbidden, "a body of type %s could come from a web page: send Content-Type: "+
+			"application/json", media)
 	}
 	for _, host := range [][]byte{head.Host(), ctx.URI().Host()} { // they differ in GET http://HOST/… alone
 		name := hostname(string(host))
 		// Nobody can make a browser send an address that isn't the one it asks.
 		if _, err := netip.ParseAddr(name); err != nil && name != "" && name != "localhost" && !isOwn(name) {
-			return awa.Faultf(awa.ErrForbidden, "the request looks like a browser's and is for %s, which is not a name of "+
-				"this agent, so a web page may have sent it: use the agent's IP address, or have the proxy send that as Host",
+			return awa.Faultf(awa.ErrForbidden, "unknown Host %s, so a web page may have sent the request: use the "+
+				"agent's IP address as Host",
 				awa.Clip(string(host)))
 		}
 	}

@@ -14,16 +14,13 @@ const mozilla = "User-Agent: Mozilla/5.0 (X11; Linux x86_64; rv:140.0)"
 
 // TestHandler_browser refuses what a web page makes a browser send, and nothing that other programs do.
 func TestHandler_browser(t *testing.T) {
-	const page = "a web page asks (the request has the header Origin or Sec-Fetch-Site), and no page may: use " +
-		"awa-agent, check_awa or curl"
+	const page = "requests from a web page (Origin or Sec-Fetch-Site) are refused: use awa-agent, check_awa or curl"
 	const edit = `{"action":"DELETE","data":{"id":2}}`
 	host := func(name string) string {
-		return "the request looks like a browser's and is for " + name + ", which is not a name of this agent, so a web " +
-			"page may have sent it: use the agent's IP address, or have the proxy send that as Host"
+		return "unknown Host " + name + ", so a web page may have sent the request: use the agent's IP address as Host"
 	}
 	media := func(m string) string {
-		return "a body that says it is " + m + " may come from a web page, and no page may ask: send Content-Type: " +
-			"application/json"
+		return "a body of type " + m + " could come from a web page: send Content-Type: application/json"
 	}
 	raw := func(first string, headers ...string) string {
 		return first + " HTTP/1.1\r\n" + strings.Join(append(headers, "\r\n"), "\r\n")

@@ -81,7 +81,7 @@ func FuzzRoute_notified(f *testing.F)     { fuzzRoute(f, "/v1/notified") }
 
 // Each route has a target, and so the seeds of the bad requests.
 func TestFuzz_everyRoute(t *testing.T) {
-	text, err := os.ReadFile("fuzz_routes_test.go")
+	text, err := os.ReadFile("fuzz_test.go")
 	testaid.NoError(t, err)
 	for _, r := range routes() {
 		if want := fmt.Sprintf("{ fuzzRoute(f, %q) }", r.path); !strings.Contains(string(text), want) {

@@ -183,11 +183,11 @@ func sameList(self awa.Self, from awa.Caller) error {
 	case from.Cluster == "":
 		return nil
 	case from.Cluster != self.Cluster:
-		return awa.Faultf(awa.ErrOtherCluster, "agent %s belongs to cluster %s, the caller to cluster %s, and two "+
-			"clusters never mix: to move a server, stop its agent and start it with an empty data "+
-			"folder and --join", self.Name, self.Cluster, from.Cluster)
+		return awa.Faultf(awa.ErrOtherCluster, "agent %s belongs to cluster %s, the caller to %s: to move a server, "+
+			"empty its data directory and use --join", self.Name, self.Cluster, from.Cluster)
 	case from.History != self.History:
-		return awa.Faultf(awa.ErrOtherHistory, "agent %s follows history %s, the caller history %s: their lists may differ",
+		return awa.Faultf(awa.ErrOtherHistory, "agent %s has node list %s, the caller %s: one of them was recovered "+
+			"or restored",
 			self.Name, self.History, from.History)
 	}
 	return nil
@@ -226,7 +226,7 @@ func (h *handler) push(ctx *fasthttp.RequestCtx, from awa.Caller) error {
 		return err
 	}
 	if b.ID == 0 {
-		return awa.Faultf(awa.ErrBadInput, "the body holds no id of a change: send one such as "+
+		return awa.Faultf(awa.ErrBadInput, "the body has no id of a change: send one such as "+
 			"{\"id\":13,\"action\":\"CREATE\",\"data\":\"{…}\"}")
 	}
 	if err := sameList(h.agent.Self(), from); err != nil {
@@ -301,7 +301,7 @@ func (h *handler) edit(ctx *fasthttp.RequestCtx, from awa.Caller) error {
 		hops = int(n)
 	}
 	if hops > maxHops {
-		return awa.Faultf(awa.ErrNoMajority, "the edit was passed on %d times and found no leader: try again", hops)
+		return awa.Faultf(awa.ErrNoMajority, "the change was passed on %d times and found no leader: try again", hops)
 	}
 	if from.Cluster != "" {
 		if self := h.agent.Self(); self.Cluster != "" {
@@ -372,8 +372,8 @@ func (h *handler) raft(ctx *fasthttp.RequestCtx, from awa.Caller) error {
 		return err
 	}
 	if to := string(ctx.Request.Header.Peek(wire.HeaderTo)); to != self.UID {
-		return awa.Faultf(awa.ErrOtherAgent, "this is the agent of node %s with the uid %s, and not the one with the uid "+
-			"%s: the node list has a wrong address", self.Name, self.UID, awa.Clip(to))
+		return awa.Faultf(awa.ErrOtherAgent, "node %s answers with the uid %s instead of %s: the node list has a "+
+			"wrong address", self.Name, self.UID, awa.Clip(to))
 	}
 	if err := h.agent.AcceptRaft(); err != nil {
 		return err

@@ -47,8 +47,8 @@ func (h *handler) follows(ctx *fasthttp.RequestCtx, log changeLog) error {
 	}
 	ours, held, err := h.agent.DigestAt(log.since)
 	if err == nil && held && ours != theirs {
-		err = awa.Faultf(awa.ErrDiverged, "the lists differ: up to change %d that of agent %s has the digest %s, and the "+
-			"caller's %s", log.since, log.of.Name, ours, theirs)
+		err = awa.Faultf(awa.ErrDiverged, "the lists differ: up to change %d, agent %s has the digest %s, and the "+
+			"caller %s", log.since, log.of.Name, ours, theirs)
 	}
 	return err
 }
@@ -159,8 +159,8 @@ func (l changeLog) read(at uint64) ([]awa.Change, error) {
 		return nil, awa.Faultf(awa.ErrConflict, "the list was cut before change %d while it was read: ask again", at+1)
 	}
 	if now := l.agent.Self(); now.Cluster != l.of.Cluster || now.History != l.of.History {
-		return nil, awa.Faultf(awa.ErrConflict, "the list became that of history %s while it was read, and was that of "+
-			"history %s: ask again", now.History, l.of.History)
+		return nil, awa.Faultf(awa.ErrConflict, "the node list was replaced while it was read (now %s, before %s): "+
+			"ask again", now.History, l.of.History)
 	}
 	return batch, nil
 }

@@ -155,7 +155,7 @@ func TestLongAnswers_meanwhile(t *testing.T) {
 				f.self.History = awa.NewHistory(f.self.History)
 				f.mu.Unlock()
 				return nil
-			}, false, "became that of history"},
+			}, false, "was replaced while it was read"},
 		} {
 			t.Run(target+", "+name, func(t *testing.T) {
 				agent := &turning{fakeAgent: long(t, 700)}

@@ -338,8 +338,8 @@ func TestAccess_removedKey(t *testing.T) {
 	}
 	testaid.NoError(t, os.WriteFile(keyFile, []byte(trust.NewKey().Line()+"\n"), 0o600))
 	testaid.NoError(t, d.Reload())
-	const want = `{"error":"this agent does not accept the key of this connection any more: use the key file that the ` +
-		`servers of the cluster have now, and connect again","code":"forbidden"}`
+	const want = "{\"error\":\"the agent does not accept the key of this connection any more: reconnect with the " +
+		"current key file\",\"code\":\"forbidden\"}"
 	for call, try := range calls(t) {
 		method, _, _ := strings.Cut(call, " ")
 		status, answer, err := ask(open[call], method, try[0], try[1])

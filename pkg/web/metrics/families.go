@@ -42,25 +42,24 @@ func agentFamilies() []family {
 		{"awa_build_info", "The agent's version; the value is always 1.", []string{"version"}, func(_ scrape, add add) {
 			add(1, awa.Version)
 		}},
-		{"awa_agent_info", "The name of this agent's node, the id of its cluster and how that is called; the value is " +
-			"always 1.",
+		{"awa_agent_info", "The agent's node name, cluster id and cluster name; always 1.",
 			[]string{"cluster", "cluster_name", "node"}, func(v scrape, add add) {
 				if v.Cluster != "" {
 					add(1, v.Cluster, label(v.ClusterName), label(v.Agent))
 				}
 			}},
-		{"awa_list_state", "Number of the newest change in this agent's node list; 0 while it holds no list.", nil,
+		{"awa_list_state", "Number of the newest change in the agent's node list; 0 without a list.", nil,
 			func(v scrape, add add) {
 				add(float64(v.State))
 			}},
-		{"awa_has_leader", "1 when this agent knows of a leader, which decides the order of edits, else 0.", nil,
+		{"awa_has_leader", "1 if the agent knows a leader, otherwise 0.", nil,
 			func(v scrape, add add) {
 				add(number(v.Leader != ""))
 			}},
-		{"awa_is_leader", "1 when this agent is the leader, else 0.", nil, func(v scrape, add add) {
+		{"awa_is_leader", "1 if the agent is the leader, otherwise 0.", nil, func(v scrape, add add) {
 			add(number(v.Leader != "" && v.Leader == v.Agent))
 		}},
-		{"awa_voters", "Voters of the cluster, as far as this agent knows: an edit needs a majority of them.", nil,
+		{"awa_voters", "Voters that the agent knows; a change needs a majority of them.", nil,
 			func(v scrape, add add) {
 				add(float64(len(v.Voters)))
 			}},
@@ -70,40 +69,38 @@ func agentFamilies() []family {
 // clusterFamilies are what the last sweep saw of the whole cluster.
 func clusterFamilies() []family {
 	return []family{
-		{"awa_last_sweep_timestamp_seconds", "Unix time at which the last background sweep began, from which all that is " +
-			"said of nodes comes.", nil, fromSweep(func(v scrape) float64 {
-			return seconds(v.SweptAt)
-		})},
-		{"awa_last_sweep_duration_seconds", "How long the last background sweep took.", nil, fromSweep(func(v scrape) float64 {
+		{"awa_last_sweep_timestamp_seconds", "Unix time of the last background check, the source of all node metrics.", nil,
+			fromSweep(func(v scrape) float64 {
+				return seconds(v.SweptAt)
+			})},
+		{"awa_last_sweep_duration_seconds", "How long the last background check took.", nil, fromSweep(func(v scrape) float64 {
 			return v.Took.Seconds()
 		})},
-		{"awa_isolated", "1 when this agent reaches no other one, though there are some: the fault is likelier its " +
-			"own; else 0.", nil, fromSweep(func(v scrape) float64 {
+		{"awa_isolated", "1 if the agent is cut off from all other agents, otherwise 0.", nil, fromSweep(func(v scrape) float64 {
 			return number(v.Isolated)
 		})},
-		{"awa_voters_alive", "Voters that answer this agent, or another one; absent while one of them is too new for " +
-			"the last sweep.", nil, func(v scrape, add add) {
+		{"awa_voters_alive", "Voters that answer any agent; omitted until all were checked.", nil, func(v scrape, add add) {
 			if alive, known := v.votersAlive(); known {
 				add(float64(alive))
 			}
 		}},
-		{"awa_majority", "1 when a majority of the voters is alive, so that the node list can be edited, else 0; absent " +
-			"while awa_voters_alive is.", nil, func(v scrape, add add) {
-			if alive, known := v.votersAlive(); known {
-				add(number(alive >= health.Majority(len(v.Voters))))
-			}
-		}},
-		{"awa_nodes", "Nodes by verdict, those under maintenance too: online, unreachable (it answers other agents " +
-			"only), mismatch (somebody else answers at its address), offline.", []string{"verdict"}, func(v scrape, add add) {
-			if !v.swept() {
-				return
-			}
-			for _, verdict := range verdicts {
-				add(float64(v.count(func(n awa.NodeStatus) bool { return n.Verdict == verdict })), string(verdict))
-			}
-		}},
-		{"awa_health", "1 for each health code that holds, by the node it is about, which is empty for the cluster: see " +
-			"the manual.", []string{"code", "node"}, func(v scrape, add add) {
+		{"awa_majority", "1 if a majority of the voters is alive, otherwise 0; omitted with awa_voters_alive.", nil,
+			func(v scrape, add add) {
+				if alive, known := v.votersAlive(); known {
+					add(number(alive >= health.Majority(len(v.Voters))))
+				}
+			}},
+		{"awa_nodes", "Nodes by status (online, unreachable, mismatch, offline), including nodes under maintenance.",
+			[]string{"verdict"}, func(v scrape, add add) {
+				if !v.swept() {
+					return
+				}
+				for _, verdict := range verdicts {
+					add(float64(v.count(func(n awa.NodeStatus) bool { return n.Verdict == verdict })), string(verdict))
+				}
+			}},
+		{"awa_health", "1 for each active health code, by node; the node is empty for the cluster's codes.", []string{"code",
+			"node"}, func(v scrape, add add) {
 			told := map[[2]string]bool{} // two agents that are not on the list, say, are one code of the cluster
 			for _, c := range v.Health {
 				if key := [2]string{string(c.Code), label(c.Agent)}; !told[key] {
@@ -130,20 +127,20 @@ func nodeFamilies() []family {
 		})
 	}
 	return []family{
-		{"awa_node_online", "1 when the node answered this agent's last ping, as itself, else 0: awa_node_verdict says " +
-			"what it is then.", node, perNode(func(n awa.NodeStatus, _ scrape) (float64, bool) {
-			return number(n.Verdict == awa.Online), true
-		})},
-		{"awa_node_verdict", "1 for the node's verdict, 0 for the others: online, unreachable (it answers other agents " +
-			"only), mismatch (somebody else answers at its address), offline.", []string{"node", "verdict"}, func(v scrape, add add) {
-			for _, n := range v.perNode {
-				for _, verdict := range verdicts {
-					add(number(n.Verdict == verdict), label(n.Node.Name), string(verdict))
+		{"awa_node_online", "1 if the node answered the last ping, otherwise 0: see awa_node_verdict.", node,
+			perNode(func(n awa.NodeStatus, _ scrape) (float64, bool) {
+				return number(n.Verdict == awa.Online), true
+			})},
+		{"awa_node_verdict", "1 for the node's status (online, unreachable, mismatch, offline), otherwise 0.",
+			[]string{"node", "verdict"}, func(v scrape, add add) {
+				for _, n := range v.perNode {
+					for _, verdict := range verdicts {
+						add(number(n.Verdict == verdict), label(n.Node.Name), string(verdict))
+					}
 				}
-			}
-		}},
-		{"awa_node_since_timestamp_seconds", "Unix time since when the node has its verdict, or since when its agent " +
-			"runs if that is later.", node,
+			}},
+		{"awa_node_since_timestamp_seconds", "Unix time of the node's last status change, or its agent's start if " +
+			"that is later.", node,
 			perNode(func(n awa.NodeStatus, _ scrape) (float64, bool) {
 				return seconds(n.Since), !n.Since.IsZero()
 			})},
@@ -151,11 +148,11 @@ func nodeFamilies() []family {
 			"online nodes only.", node, perNode(func(n awa.NodeStatus, _ scrape) (float64, bool) {
 			return ofSelf(n, func(s awa.Self) int64 { return s.Started })
 		})},
-		{"awa_node_booted_timestamp_seconds", "Unix time at which the node's machine was started, by the node's clock; of " +
-			"online nodes only.", node, perNode(func(n awa.NodeStatus, _ scrape) (float64, bool) {
+		{"awa_node_booted_timestamp_seconds", "Unix time at which the node's server booted, by its own clock; online " +
+			"nodes only.", node, perNode(func(n awa.NodeStatus, _ scrape) (float64, bool) {
 			return ofSelf(n, func(s awa.Self) int64 { return s.Booted })
 		})},
-		{"awa_node_maintenance", "1 while the node is under maintenance, and no problem whatever its verdict is, else 0.",
+		{"awa_node_maintenance", "1 while the node is under maintenance, otherwise 0.",
 			node, perNode(func(n awa.NodeStatus, v scrape) (float64, bool) {
 				return number(n.Node.InMaintenance(v.now)), true
 			})},
@@ -163,12 +160,12 @@ func nodeFamilies() []family {
 			online(func(n awa.NodeStatus) float64 {
 				return n.RTT.Seconds()
 			})},
-		{"awa_node_behind_changes", "Changes that the node's list lacks, compared with this agent's; of online nodes only.",
+		{"awa_node_behind_changes", "Changes that the node's list lacks; online nodes only.",
 			node, online(func(n awa.NodeStatus) float64 {
 				return float64(n.Behind)
 			})},
-		{"awa_node_clock_skew_seconds", "How far the node's clock is ahead of this agent's (behind it when negative), " +
-			"give or take half of awa_node_rtt_seconds; of online nodes only.", node, perNode(func(n awa.NodeStatus,
+		{"awa_node_clock_skew_seconds", "How far the node's clock is ahead, give or take half of " +
+			"awa_node_rtt_seconds; online nodes only.", node, perNode(func(n awa.NodeStatus,
 			_ scrape) (float64, bool) {
 			return n.Skew.Seconds(), n.Verdict == awa.Online && n.SkewError > 0
 		})},

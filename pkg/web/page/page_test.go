@@ -62,7 +62,7 @@ func troubled(n int) page.Data {
 	d.Causes = []page.Cause{{Severity: page.Critical, Nodes: "db1", Why: "no answer", Status: "offline for 4 min",
 		Since: ago(4 * time.Minute), Common: "all 1 of role=db", Do: "systemctl start awa-agent starts the agent"}}
 	d.Alarms = []page.Advice{{Severity: page.Critical, Code: "DISK_FULL on web3", Text: "The disk of web3 is full",
-		Do: "free some space in its data folder"}}
+		Do: "free some space in its data directory"}}
 	d.Notes = []page.Advice{{Severity: page.OK, Code: "LAST_MAJORITY", Text: "One more lost voter stops edits"}}
 	d.Events = []page.Event{{At: ago(4 * time.Minute), State: page.Off, Text: "db1 is offline after 5 h online"},
 		{At: ago(30 * time.Hour), Text: "web3 restarted after 2 s away"}}
