@@ -71,7 +71,7 @@ documents() {
 	  packager: $PACKAGE_MAINTAINER
 	  deb: { urgency: medium, distributions: [stable] }
 	  changes:
-	    - note: "New version; what it changes stands in changelog.gz beside this file."
+	    - note: "New version; see changelog.gz beside this file."
 	EOF
 }
 

@@ -1,5 +1,5 @@
 #!/bin/sh
-# What `make install` copies, and `make uninstall` removes: install.sh install|uninstall, with the folders of the Makefile
+# What `make install` copies, and `make uninstall` removes: install.sh install|uninstall, with the directories of the Makefile
 # in the environment. Nothing below /etc and /var is touched.
 set -eu
 cd "$(dirname "$0")/.."
@@ -51,7 +51,7 @@ copy() {
 	esac
 }
 
-# remove deletes one of them, and the folders below PREFIX that it leaves empty. Those that belong to the system stay.
+# remove deletes one of them, and the directories below PREFIX that it leaves empty. Those that belong to the system stay.
 remove() {
 	rm -f "$DESTDIR$1"
 	folder=$(dirname "$1")

@@ -119,6 +119,9 @@ func TestDocuments_libraries(t *testing.T) {
 var elsewhere = map[string]string{
 	"README.md: Try it on your own servers":               "TestDebian_checks",
 	"docs/node-list.md: Nodes without an agent":           "TestAgentless",
+	"docs/monitoring.md: Set up":                          "TestDebian_examples",
+	"docs/monitoring.md: Nagios":                          "TestDebian_examples",
+	"docs/monitoring.md: Icinga 2":                        "TestDebian_examples",
 	"README.md: Try it":                                   ".ci/run",
 	"README.md: Install":                                  "TestDebian_setUp",
 	"CONTRIBUTING.md: Build, test, measure":               ".ci/run",

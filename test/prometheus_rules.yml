@@ -49,7 +49,7 @@ tests:
           - exp_labels: {severity: critical, awa_cluster: c, node: db1, verdict: offline}
             exp_annotations:
               summary: Node db1 is offline.
-              description: It answers no agent that was asked; 2 of them say so. check_awa -v tells why.
+              description: It answers no agent that was asked; 2 of them say so. check_awa -v shows why.
 
   - name: a restart in ten seconds is not an alert
     interval: 5s
@@ -138,14 +138,14 @@ tests:
           - exp_labels: {severity: warning, code: CLOCK_SKEW, awa_cluster: c, node: db1}
             exp_annotations:
               summary: The clock of db1 is 1m 30s off.
-              description: 'That is what half of the agents see, compared with their own clocks: look at its NTP service.'
+              description: 'That is what half of the agents see, compared with their own clocks: check its NTP service.'
       - alertname: AwaNodeBehind
         eval_time: 6m
         exp_alerts:
           - exp_labels: {severity: warning, code: BEHIND, awa_cluster: c, node: db1}
             exp_annotations:
               summary: The node list of db1 lacks 3 changes.
-              description: 'Its agent has not caught up for 5 minutes: look at its log.'
+              description: 'Its agent has not caught up for 5 minutes: check its log.'
 
   - name: no agent sees a majority, or knows of a leader; in another cluster one does
     interval: 5s

@@ -10,7 +10,7 @@
 groups:
   - name: are-we-alive
     rules:
-      # How many agents see a node in a verdict that is a problem.
+      # How many agents see a node in a status that is a problem.
       - record: awa_cluster_node_verdict:awa_node_verdict:count
         expr: |
           count by (awa_cluster, node, verdict) (
@@ -28,7 +28,7 @@ groups:
           severity: critical
         annotations:
           summary: 'Node {{ $labels.node }} is offline.'
-          description: 'It answers no agent that was asked; {{ $value }} of them say so. check_awa -v tells why.'
+          description: 'It answers no agent that was asked; {{ $value }} of them say so. check_awa -v shows why.'
 
       - alert: AwaNodeMismatch
         expr: awa_cluster_node_verdict:awa_node_verdict:count{verdict="mismatch"} > 0
@@ -36,8 +36,8 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: 'Something else than node {{ $labels.node }} answers at its address.'
-          description: 'Another agent, one of another cluster or none at all answers there, as {{ $value }} agents see it. check_awa -v tells what.'
+          summary: 'Something other than node {{ $labels.node }} answers at its address.'
+          description: 'Another agent, one of another cluster or none at all answers there, as {{ $value }} agents see it. check_awa -v shows which.'
 
       - alert: AwaNodeUnreachable
         expr: |
@@ -49,7 +49,7 @@ groups:
           severity: warning
         annotations:
           summary: 'Node {{ $labels.node }} is reached by some agents only.'
-          description: '{{ $value }} agents do not reach it, while others do: look at the network between them.'
+          description: '{{ $value }} agents do not reach it, while others do: check the network between them.'
 
       - alert: AwaNodeBehind
         expr: |
@@ -63,7 +63,7 @@ groups:
           code: BEHIND
         annotations:
           summary: 'The node list of {{ $labels.node }} lacks {{ $value }} changes.'
-          description: 'Its agent has not caught up for 5 minutes: look at its log.'
+          description: 'Its agent has not caught up for 5 minutes: check its log.'
 
       # As half of the agents see it, so that one wrong clock does not make all
       # others wrong.
@@ -79,7 +79,7 @@ groups:
           code: CLOCK_SKEW
         annotations:
           summary: 'The clock of {{ $labels.node }} is {{ $value | humanizeDuration }} off.'
-          description: 'That is what half of the agents see, compared with their own clocks: look at its NTP service.'
+          description: 'That is what half of the agents see, compared with their own clocks: check its NTP service.'
 
       - alert: AwaCheckCritical
         expr: |
@@ -114,7 +114,7 @@ groups:
           severity: warning
           code: NO_MAJORITY
         annotations:
-          summary: "The node list can't be edited: too few voters are alive."
+          summary: "The node list can't be changed: too few voters are alive."
           description: 'Nodes are still watched. check_awa -v on any server says which voters to bring back.'
 
       - alert: AwaNoLeader
@@ -124,8 +124,8 @@ groups:
           severity: warning
           code: NO_LEADER
         annotations:
-          summary: "The node list can't be edited: no agent knows of a leader."
-          description: 'Who is alive is still told. The logs of the agents tell why they elect none.'
+          summary: "The node list can't be changed: no agent knows of a leader."
+          description: 'Nodes are still checked. Check the logs of the voters.'
 
       - alert: AwaAgentIsolated
         expr: awa_isolated == 1
@@ -155,7 +155,7 @@ groups:
           code: OTHER_CLUSTER
         annotations:
           summary: 'An agent with our key belongs to another cluster.'
-          description: 'check_awa says which: stop the agent that is wrong, move its data folder away, and start it with join.'
+          description: 'check_awa says which: stop the agent that is wrong, move its data directory away, and start it with join.'
 
       - alert: AwaOtherHistory
         expr: max by (awa_cluster, node) (awa_health{code="OTHER_HISTORY"}) > 0
@@ -164,7 +164,7 @@ groups:
           severity: critical
           code: OTHER_HISTORY
         annotations:
-          summary: 'An agent follows another history of the cluster.'
+          summary: 'An agent uses a different copy of the node list.'
           description: 'check_awa says which, and what becomes of it.'
 
       - alert: AwaDiverged
@@ -174,8 +174,8 @@ groups:
           severity: critical
           code: DIVERGED
         annotations:
-          summary: 'The list of {{ $labels.node }} contradicts that of the cluster.'
-          description: 'It sets aside what it alone holds and follows the leader; when this stays, look at its log.'
+          summary: 'The list of {{ $labels.node }} conflicts with the cluster.'
+          description: 'It saves its own changes to a file and recovers. If this lasts, check its log.'
 
       - alert: AwaDataDamaged
         expr: max by (awa_cluster, node) (awa_health{code="DATA_DAMAGED"}) > 0
@@ -185,7 +185,7 @@ groups:
           code: DATA_DAMAGED
         annotations:
           summary: 'A file of {{ $labels.node }} is damaged.'
-          description: 'Look at its disk. Stop its agent, move its data folder away, and start it with join.'
+          description: 'Check its disk. Stop its agent, move its data directory away, and start it with join.'
 
       - alert: AwaDiskFull
         expr: max by (awa_cluster, node) (awa_health{code="DISK_FULL"}) > 0
@@ -195,7 +195,7 @@ groups:
           code: DISK_FULL
         annotations:
           summary: 'The disk of {{ $labels.node }} is full.'
-          description: 'Its agent follows no change and has no vote: make room, it goes on by itself.'
+          description: 'Its agent misses changes and has no vote. Free disk space. The agent then recovers.'
 
       - alert: AwaDiskReadonly
         expr: max by (awa_cluster, node) (awa_health{code="DISK_READONLY"}) > 0
@@ -205,7 +205,7 @@ groups:
           code: DISK_READONLY
         annotations:
           summary: 'The disk of {{ $labels.node }} takes no writes.'
-          description: 'Look at its disk and its mounts: once its agent can write again, it goes on by itself.'
+          description: 'Check its disk and its mounts. The agent recovers when it can write.'
 
       - alert: AwaNotReached
         expr: max by (awa_cluster, node) (awa_health{code="NOT_REACHED"}) > 0
@@ -234,7 +234,7 @@ groups:
           severity: warning
           code: NOT_NOTIFIED
         annotations:
-          summary: "{{ $labels.node }} can't notify people."
+          summary: "{{ $labels.node }} can't send notifications."
           description: 'Its on_event script fails: run awa-agent doctor --notify there.'
 
       - alert: AwaOldList
@@ -245,7 +245,7 @@ groups:
           code: OLD_LIST
         annotations:
           summary: 'The node list of {{ $labels.node }} is old.'
-          description: 'Other agents have a newer one, so it may watch too few nodes: look at its log.'
+          description: 'Other agents have a newer one, so it may watch too few nodes: check its log.'
 
       - alert: AwaSetAside
         expr: max by (awa_cluster, node) (awa_health{code="SET_ASIDE"}) > 0
@@ -255,7 +255,7 @@ groups:
           code: SET_ASIDE
         annotations:
           summary: '{{ $labels.node }} saved changes that only it had to a file.'
-          description: 'Make those again that you still want, then remove the file: check_awa -H {{ $labels.node }} names it.'
+          description: 'Repeat the changes that you need, then remove the file: check_awa -H {{ $labels.node }} names it.'
 
       - alert: AwaOtherName
         expr: max by (awa_cluster, node) (awa_health{code="OTHER_NAME"}) > 0
@@ -274,8 +274,8 @@ groups:
           severity: info
           code: LAST_MAJORITY
         annotations:
-          summary: 'One more lost voter stops edits.'
-          description: 'Stop, reinstall and move no server before another agent has become a voter.'
+          summary: 'One more lost voter blocks changes.'
+          description: 'Do not stop, reinstall or move a server until another agent has become a voter.'
 
       - alert: AwaNoKey
         expr: max by (awa_cluster, node) (awa_health{code="NO_KEY"}) > 0
@@ -285,7 +285,7 @@ groups:
           code: NO_KEY
         annotations:
           summary: 'The agent of {{ $labels.node }} has no key.'
-          description: 'Everybody who reaches its port may edit the node list: give all servers the same key file, which awa-agent key new makes.'
+          description: 'Anyone who reaches its port can change the node list: give all servers the same key file, which awa-agent key new makes.'
 
       - alert: AwaSweepStale
         expr: changes(awa_last_sweep_timestamp_seconds[5m]) == 0
@@ -293,10 +293,10 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: 'The agent of {{ $labels.instance }} has not looked at the nodes for 5 minutes.'
-          description: 'What it says is old: look at its log, and restart it.'
+          summary: 'The agent of {{ $labels.instance }} has not checked the nodes for 5 minutes.'
+          description: 'What it says is old: check its log, and restart it.'
 
-      # Of a node that has another problem, that one is told.
+      # A node with another problem alerts for that problem only.
       - alert: AwaAgentDown
         expr: |
           label_replace(up{job="are-we-alive"} == 0, "node", "$1", "instance", "(.+)")
@@ -317,5 +317,5 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: 'No agent answers Prometheus, so nobody tells which nodes are alive.'
+          summary: 'No agent answers Prometheus, so the status of the nodes is unknown.'
           description: 'Either all are down, or Prometheus is cut off from them; after its start it needs one agent for the list.'

@@ -1,6 +1,6 @@
 # Scrape job for agents that run with --web (key "web" in cluster_info.json).
 #
-# Prometheus 2.43 and newer: copy both files, in whose folder you are, beside prometheus.yml
+# Prometheus 2.43 and newer: copy both files, in whose directory you are, beside prometheus.yml
 #   $ cp are-we-alive.yml are-we-alive.rules.yml /etc/prometheus/
 # and have that name them:
 #
@@ -13,7 +13,7 @@
 #
 # Before 2.43: copy the job into the scrape_configs of prometheus.yml.
 #
-# To change: web1 and web2, of which each can tell the whole node list, and the
+# To change: web1 and web2, each of which has the whole node list, and the
 # port 25484 where --web names another one. All agents need the same port.
 scrape_configs:
   - job_name: are-we-alive
@@ -25,7 +25,7 @@ scrape_configs:
       - url: http://web2:25484/sd
         refresh_interval: 30s
     relabel_configs:
-      # In a large cluster a few agents are enough, since each tells of all nodes:
+      # In a large cluster a few agents are enough, because each reports all nodes:
       # awa-agent node set web1 --label prometheus=yes
       #- source_labels: [__meta_awa_label_prometheus]
       #  regex: 'yes'
@@ -40,7 +40,7 @@ scrape_configs:
         replacement: '[$1]:25484'
       - source_labels: [__meta_awa_node]
         target_label: instance
-      # The rules need this one: it tells clusters apart.
+      # The rules need this label to separate clusters.
       - source_labels: [__meta_awa_cluster]
         target_label: awa_cluster
       # The labels of the node: role becomes label_role.

@@ -5,6 +5,7 @@ package packages
 import (
 	"fmt"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -34,7 +35,7 @@ type example struct {
 	want    string // in its output
 }
 
-// TestDebian_examples follows the heads of the examples, and nothing else, on a server that
+// TestDebian_examples follows docs/monitoring.md and the heads of the examples, on a server that
 // monitors itself, with the monitoring systems of Debian.
 func TestDebian_examples(t *testing.T) {
 	t.Parallel()
@@ -72,6 +73,9 @@ func TestDebian_examples(t *testing.T) {
 			m.t = t
 			text := m.sh("cat /usr/share/doc/are-we-alive/examples/" + e.file)
 			commands := headCommands(text)
+			if section := regexp.MustCompile(`monitoring.md, "(.+)"`).FindStringSubmatch(text); len(commands) == 0 && section != nil {
+				commands = append(codeOf(t, "docs/monitoring.md", "Set up"), codeOf(t, "docs/monitoring.md", section[1])...)
+			}
 			if len(commands) == 0 {
 				t.Fatal("its head has no commands")
 			}
