@@ -113,7 +113,7 @@ func configKey(f *kong.Flag) string {
 // unknownKey is a key of the file that no flag has.
 type unknownKey struct{ file, key, nearest string }
 
-// unknownKeys returns those of a file. They are passed over, since the original program's
+// unknownKeys returns those of a file. They are ignored, because the original program's
 // files may hold some. One that begins with # is a comment.
 func unknownKeys(file string, fields map[string]json.RawMessage, known map[string]bool) (all []unknownKey) {
 	words := slices.Sorted(maps.Keys(known))

@@ -348,7 +348,7 @@ func describe(s *doctor.Server, c daemon.Config) {
 	s.User = agentUser(*s)
 }
 
-// agentUser returns who runs the agent: the service's user, or the owner of the data folder.
+// agentUser returns who runs the agent: the service's user, or the owner of the data directory.
 func agentUser(s doctor.Server) doctor.User {
 	u, err := user.Lookup(serviceUser)
 	if err != nil || s.Run == nil || s.ConfigFile != "" && s.ConfigFile != awa.ConfigFile {
@@ -380,7 +380,7 @@ func askWith(s *doctor.Server) (closeAll func(), blind bool) {
 		files = append(files, *usual.KeyFile)
 	}
 	for _, file := range append(files, awa.CheckKeyFile) {
-		keys, err := trust.ReadFile(file, true) // whoever else can read it is a fault of its own
+		keys, err := trust.ReadFile(file, true) // anyone who else can read it is a fault of its own
 		if err != nil {
 			blind = blind || errors.Is(err, fs.ErrPermission)
 			if blind {

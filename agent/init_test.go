@@ -10,7 +10,7 @@ import (
 	"are-we-alive/pkg/awa"
 )
 
-// TestInit sets up a first server from nothing but a folder, and once more.
+// TestInit sets up a first server from nothing but a directory, and once more.
 func TestInit(t *testing.T) {
 	b := newBox(t, "web1")
 	line := "awa-agent join ADDR "

@@ -116,7 +116,7 @@ func (c *joinCmd) parse(ctx context.Context, std streams, root bool) (addr strin
 	return awa.Addr(host, port), keys, nil
 }
 
-// readToken asks for the token at a terminal, without showing it, and else reads all there is.
+// readToken asks for the token at a terminal, without showing it, and otherwise reads all there is.
 func readToken(ctx context.Context, std streams) (string, error) {
 	in, ok := std.in.(*os.File)
 	if !ok || !term.IsTerminal(int(in.Fd())) {

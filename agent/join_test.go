@@ -143,7 +143,7 @@ func TestJoin(t *testing.T) {
 	}
 }
 
-// unknownHost is a name that Go asks no name server for, since no DNS name has a dash before a dot.
+// unknownHost is a name that Go asks no name server for, because no DNS name has a dash before a dot.
 const unknownHost = "nosuch-.test"
 
 // TestSetup_seenFrom has a server whose name the others can't look up.

@@ -26,8 +26,8 @@ type keyFlag struct {
 // path returns the key file, "" for none.
 func (f keyFlag) path() string { return keyPath(f.KeyFile, awa.ClusterKeyFile) }
 
-// keyPath returns the named file, or else the usual one if it is there. It is
-// there too when it can't be read: whoever has a key means to use it.
+// keyPath returns the named file, or otherwise the usual one if it is there. It is
+// there too when it can't be read: anyone who has a key means to use it.
 func keyPath(named *string, usual string) string {
 	if named != nil {
 		return *named

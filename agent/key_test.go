@@ -18,7 +18,7 @@ import (
 )
 
 // runCommand runs awa-agent and returns its exit code and what it printed, with DIR
-// for the folder; without a cluster's key on this machine.
+// for the directory; without a cluster's key on this machine.
 func runCommand(t *testing.T, dir string, args ...string) (code int, out, errs string) {
 	t.Helper()
 	for i := range args {
@@ -29,7 +29,7 @@ func runCommand(t *testing.T, dir string, args ...string) (code int, out, errs s
 	return code, strings.ReplaceAll(o.String(), dir, "DIR"), strings.ReplaceAll(e.String(), dir, "DIR")
 }
 
-// write writes a file into a folder and returns its path.
+// write writes a file into a directory and returns its path.
 func write(t *testing.T, dir, name, text string, mode os.FileMode) string {
 	t.Helper()
 	path := filepath.Join(dir, name)
@@ -146,7 +146,7 @@ func TestKey_wrong(t *testing.T) {
 	}
 }
 
-// tree returns every file below a folder with its mode and text.
+// tree returns every file below a directory with its mode and text.
 func tree(t *testing.T, dir string) string {
 	t.Helper()
 	var b strings.Builder

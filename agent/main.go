@@ -124,7 +124,7 @@ func isRun(args []string) bool { return len(args) > 0 && args[0] == "run" }
 // execute reads the command line and does what it says.
 func execute(ctx context.Context, end *ending, args []string, std streams) int {
 	if isRun(args) {
-		// Else an agent would die when the reader of its log goes away, and
+		// Otherwise an agent would die when the reader of its log goes away, and
 		// systemd would take that for a clean end.
 		signal.Ignore(syscall.SIGPIPE)
 	}

@@ -17,7 +17,7 @@ import (
 )
 
 // reloading is an agent that reads its key file, its checks and whom it notifies again at SIGHUP. It says what
-// else has changed in the configuration, which needs a restart.
+// otherwise has changed in the configuration, which needs a restart.
 type reloading struct {
 	*daemon.Daemon
 	cmd *runCmd

@@ -20,7 +20,7 @@ type restoreCmd struct {
 	Force   bool   `help:"Reset running agents to the backup too."`
 }
 
-// Run puts the list into an empty data folder.
+// Run puts the list into an empty data directory.
 func (c *restoreCmd) Run(ctx context.Context, std streams) error {
 	set, err := readBackup(c.File, std.in)
 	if err != nil {

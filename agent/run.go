@@ -58,7 +58,7 @@ type runCmd struct {
 
 	Label map[string]string `placeholder:"K=V" mapsep:"none" help:"${help_label}"`
 
-	rejoin bool // --join stands on the command line, by hand
+	rejoin bool // --join is on the command line, by hand
 	args   []string
 	// settings are all that the configuration file can set, by its keys.
 	settings map[string]string
@@ -83,7 +83,7 @@ func (c *runCmd) AfterApply(ctx *kong.Context) error {
 }
 
 // Run runs the agent until ctx ends. Where it has to start again, the process stays the
-// same, since that is the one that systemd knows.
+// same, because that is the one that systemd knows.
 func (c *runCmd) Run(ctx context.Context, end *ending, std streams) error {
 	ctx, restart := context.WithCancelCause(ctx)
 	defer restart(nil)
@@ -245,7 +245,7 @@ func askUntil(ctx context.Context, in io.Reader, out io.Writer) (first bool, joi
 }
 
 // ask asks the original program's question: whether this is the first node,
-// and else where to find another one.
+// and otherwise where to find another one.
 func ask(in io.Reader, out io.Writer) (first bool, join string, err error) {
 	lines := bufio.NewScanner(in)
 	next := func(question string) (string, error) {

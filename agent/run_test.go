@@ -12,7 +12,7 @@ import (
 	"are-we-alive/pkg/trust"
 )
 
-// runUntil runs an agent in the working folder until its log has a text, and returns its exit code and its log. It
+// runUntil runs an agent in the working directory until its log has a text, and returns its exit code and its log. It
 // also returns when the agent ends before.
 func runUntil(t *testing.T, text string, args ...string) (code int, log string) {
 	t.Helper()

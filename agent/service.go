@@ -136,7 +136,7 @@ func unitStatus(ctx context.Context) string {
 	return string(bytes.TrimSpace(out))
 }
 
-// runCheck runs the check_awa beside this program, or else that of the PATH. It does not fail because of what is wrong
+// runCheck runs the check_awa beside this program, or otherwise that of the PATH. It does not fail because of what is wrong
 // with the cluster.
 func runCheck(ctx context.Context, std streams, args ...string) error {
 	program := "check_awa"

@@ -22,7 +22,7 @@ type supervised interface {
 
 const (
 	// joinPatience is how long systemd is left waiting for an agent that is not
-	// ready, since it has to join a cluster first, unless it is known before that it
+	// ready, because it has to join a cluster first, unless it is known before that it
 	// must wait. Then it counts as started, and its status says what it lacks: the other
 	// servers may be down, or boot at the same time.
 	joinPatience = 3 * time.Second
@@ -144,7 +144,7 @@ func (s *supervisor) check(ctx context.Context, mayStart bool) {
 	s.notify(state)
 }
 
-// reloadKeys reads the key file again. What comes of it stands in the log too.
+// reloadKeys reads the key file again. What comes of it is in the log too.
 func (s *supervisor) reloadKeys() {
 	if s.started {
 		s.notify([]string{systemd.SdNotifyReloading})

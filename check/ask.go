@@ -209,7 +209,7 @@ func bestOf(poor []answer, cfg config) answer {
 }
 
 // maxAsked is how many nodes an agent is asked for by their names: with more of them it
-// is asked for all nodes, since the names would not fit into a request.
+// is asked for all nodes, because the names would not fit into a request.
 const maxAsked = 50
 
 // fetch asks one agent. A panic is handed on, so that it ends the check as
@@ -249,7 +249,7 @@ func failures(cfg config, errs []error) []report.Failure {
 }
 
 // isKeyRefused reports whether an agent and this side do not accept each
-// other's key. What an answer says does not count, since nobody has vouched
+// other's key. What an answer says does not count, because nobody has vouched
 // for who sent it.
 func isKeyRefused(err error) bool {
 	why, ok := errors.AsType[*trust.Failure](err)

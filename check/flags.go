@@ -32,7 +32,7 @@ const (
 )
 
 // flags is the command line as kong reads it. Kong's own -h isn't used, since
-// it exits with 0. What each flag means stands in explain, since kong would take
+// it exits with 0. What each flag means is in explain, since kong would take
 // it apart at every start, which costs a tenth of a run.
 type flags struct {
 	Host     []string `short:"H" name:"hostname" env:"AWA_AGENT"`

@@ -43,9 +43,9 @@ func connect(cfg config) (fetcher, error) {
 	return remembering{api.NewClient(asks), m}, nil
 }
 
-// findKeys reads the named key file, or else the first of the usual ones that
+// findKeys reads the named key file, or otherwise the first of the usual ones that
 // is there. None of them, or a name that is empty, means no keys. One that
-// this user can't read is passed over when a later one can be read: a
+// this user can't read is ignored when a later one can be read: a
 // monitoring host that is a server as well has both. Without any other that
 // is an error, since agents with a key answer nobody without one.
 func findKeys(named *string, usual []string, read reader) ([]trust.Key, error) {

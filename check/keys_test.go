@@ -28,7 +28,7 @@ func serveKeys(t *testing.T, agent served, keys ...trust.Key) string {
 		Role: ring.RoleOf}))
 }
 
-// write writes a file into a folder and returns its path.
+// write writes a file into a directory and returns its path.
 func write(t *testing.T, dir, name, text string, mode os.FileMode) string {
 	t.Helper()
 	path := filepath.Join(dir, name)
@@ -53,7 +53,7 @@ func TestProcess_key(t *testing.T) {
 	for name, test := range map[string]struct {
 		args string
 		code int
-		out  string // how stdout begins, with DIR for the folder
+		out  string // how stdout begins, with DIR for the directory
 	}{
 		"check key":   {"-k DIR/check -H " + addr, 0, "AWA OK - 3 nodes online |"},
 		"cluster key": {"--key-file=DIR/cluster -H " + addr, 0, "AWA OK - 3 nodes online |"},
@@ -160,7 +160,7 @@ func TestFindKeys(t *testing.T) {
 		"the named one is not there":            {named: &none, usual: []string{good}, err: "file does not exist"},
 		"a bad first one is not passed over":    {usual: []string{bad, second}, err: "it does not start with awa1"},
 		"the second is not looked at":           {usual: []string{good, bad}, want: &check},
-		"one that can't be read is passed over": {usual: []string{denied, second}, want: &key},
+		"one that can't be read is ignored": {usual: []string{denied, second}, want: &key},
 		"the second can't be read":              {usual: []string{good, denied}, want: &check},
 		"the only one can't be read": {usual: []string{none, denied}, err: "key file " + denied + ": permission denied: " +
 			conf.GetKey()},

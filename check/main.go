@@ -1,5 +1,4 @@
-// Command check_awa asks an agent which servers of its cluster are alive and
-// says it in the words of the monitoring system at hand: a Nagios or Icinga
+// Command check_awa asks an agent which servers of its cluster are alive and prints the answer as a Nagios or Icinga
 // plugin's line and exit code, a table, Influx line protocol or JSON.
 package main
 

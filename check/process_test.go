@@ -141,7 +141,7 @@ func TestProcess(t *testing.T) {
 	}
 }
 
-// onlyAsked stands before the only agent that was asked.
+// onlyAsked comes before the only agent that was asked.
 const onlyAsked = "no status: agent "
 
 // TestProcess_timeout proves that the process ends by -t. The bound has room

@@ -18,11 +18,11 @@ import (
 // Who answers there must have the key as everybody else. Nothing depends on the file.
 
 const (
-	// rememberedFile is the file in the user's cache folder.
+	// rememberedFile is the file in the user's cache directory.
 	rememberedFile = "are-we-alive/addresses.json"
 	// maxRemembered is how many bytes are read of it.
 	maxRemembered = 64 << 10
-	// rememberWithin is how long a read or a write may take. A home folder on a server
+	// rememberWithin is how long a read or a write may take. A home directory on a server
 	// that is gone must not hold a check up.
 	rememberWithin = 100 * time.Millisecond
 )

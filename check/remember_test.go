@@ -8,7 +8,7 @@ import (
 	"are-we-alive/pkg/awatest/testaid"
 )
 
-// The address of a name is kept in the user's cache folder; a file that can't be used
+// The address of a name is kept in the user's cache directory; a file that can't be used
 // is as none.
 func TestMemory(t *testing.T) {
 	folder := t.TempDir()

@@ -128,7 +128,7 @@ func (s *screen) draw(lines []string) error {
 		if i > 0 {
 			text += "\r\n"
 		}
-		text += clearLine + line // before it, since a line that fills the terminal leaves the cursor on its last character
+		text += clearLine + line // before it, because a line that fills the terminal leaves the cursor on its last character
 	}
 	if len(lines) < most {
 		text += "\r\n" + clearBelow

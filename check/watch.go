@@ -22,7 +22,7 @@ const (
 	maxEvents    = 3
 	// maxEventPages bounds how many calls are made for events each time.
 	maxEventPages = 20
-	// redrawEvery has the age of what is shown go on.
+	// redrawEvery has the age of what is shown continue.
 	redrawEvery = time.Second
 )
 
@@ -153,7 +153,7 @@ func (w *watcher) poll(ctx context.Context, to chan<- pollResult) {
 }
 
 // follow returns the last events of an agent, given those that were known. An agent that
-// shows none, of an earlier version, say, has none.
+// shows none, such as release d12ac39, has none.
 func (w *watcher) follow(ctx context.Context, tail eventTail, agent string) eventTail {
 	if tail.agent != agent {
 		tail = eventTail{agent: agent}

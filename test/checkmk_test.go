@@ -50,7 +50,7 @@ func TestCheckmk(t *testing.T) {
 		`AWA UNKNOWN - check_awa did not run \(exit code 127\): is it in PATH\?`})
 }
 
-// runCheckmk runs the local check, in a folder with a file that a pattern among
+// runCheckmk runs the local check, in a directory with a file that a pattern among
 // the options matches.
 func runCheckmk(t *testing.T, path, options string) string {
 	t.Helper()

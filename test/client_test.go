@@ -8,7 +8,7 @@ import (
 )
 
 // TestClient_agents has an agent that listens at an address which is not the usual one, and
-// asks it from its own folder, by the environment, and by the file of a workstation.
+// asks it from its own directory, by the environment, and by the file of a workstation.
 func TestClient_agents(t *testing.T) {
 	t.Parallel()
 	a := newCluster(t, 1).agents[0]

@@ -74,7 +74,7 @@ func TestClusterName(t *testing.T) {
 	says("prod-us\n", "awa-agent", "cluster", "name", "--agent", restored.Addr())
 }
 
-// awaitWeb waits until a page of an agent's second port holds a text.
+// awaitWeb waits until a page of an agent's second port has a text.
 func awaitWeb(t *testing.T, addr, path, want string) {
 	t.Helper()
 	testaid.Await(t, 20*time.Second, func() error {

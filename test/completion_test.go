@@ -23,7 +23,7 @@ type offer struct {
 	none []string // none of these
 }
 
-// offers hold in every shell. In the folder lie the file a.key and the folder
+// offers hold in every shell. In the directory lie the file a.key and the directory
 // keys, and db9 is a host that the user has been to.
 var offers = []offer{
 	{line: "awa-agent ", all: []string{"init", "join", "run", "key", "node", "cluster",
@@ -67,7 +67,7 @@ var offers = []offer{
 // holds compares what a shell offered with what it should.
 func (o offer) holds(t *testing.T, offered []string) {
 	t.Helper()
-	for i := range offered { // --flag=word, and a folder's slash, which not every shell shows
+	for i := range offered { // --flag=word, and a directory's slash, which not every shell shows
 		_, value, ok := strings.Cut(offered[i], "=")
 		if ok && strings.Contains(o.line, "=") {
 			offered[i] = value
@@ -102,8 +102,8 @@ func completionAgent(t *testing.T) []string {
 	return []string{"AWA_AGENT=" + a.Addr(), "PATH=" + filepath.Dir(program.Path("awa-agent")) + ":" + os.Getenv("PATH")}
 }
 
-// completionFolder is a folder to press the tab key in. Beside it is the home
-// folder, with the rc file, the hosts that are known, and what was offered.
+// completionFolder is a directory to press the tab key in. Beside it is the home
+// directory, with the rc file, the hosts that are known, and what was offered.
 func completionFolder(t *testing.T) (here, own string) {
 	t.Helper()
 	here, own = t.TempDir(), t.TempDir()

@@ -351,7 +351,7 @@ func (c *fakeNodes) die(from, to int) {
 	}
 }
 
-// 40 nodes that die at once are one call. Whatever the handler does, the sweeps go on. It leaves some of the
+// 40 nodes that die at once are one call. Whatever the handler does, the sweeps continue. It leaves some of the
 // processors to the tests beside it.
 func TestEvents_massDeath(t *testing.T) {
 	t.Parallel()

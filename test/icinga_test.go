@@ -28,7 +28,7 @@ import (
 // icingaName is the name that Icinga has for itself, and so in its certificate.
 const icingaName = "icinga1.example.org"
 
-// The folders of Debian's Icinga 2.
+// The directories of Debian's Icinga 2.
 const (
 	icingaConf  = "/etc/icinga2"
 	icingaState = "/var/lib/icinga2"

@@ -20,7 +20,7 @@ import (
 	"are-we-alive/test/program"
 )
 
-// The folders of Debian's Nagios Core.
+// The directories of Debian's Nagios Core.
 const (
 	nagiosConf    = "/etc/nagios4"
 	nagiosState   = "/var/lib/nagios4"

@@ -29,7 +29,7 @@ const envOwnHost = "AWA_TEST_OWN_HOST"
 // test. It reports whether this is that process; the other one is done then.
 //
 // The network is lo with the addresses given. The files are the machine's, but
-// for folders that were handed to ownFolder. The test needs root and the
+// for directories that were handed to ownFolder. The test needs root and the
 // programs named.
 func ownHost(t *testing.T, addrs []string, programs ...string) bool {
 	t.Helper()
@@ -68,7 +68,7 @@ func ownHost(t *testing.T, addrs []string, programs ...string) bool {
 	return false
 }
 
-// ownFolder makes what happens in a folder of the machine happen in a copy,
+// ownFolder makes what happens in a directory of the machine happen in a copy,
 // which only this host sees.
 func ownFolder(t *testing.T, dirs ...string) {
 	t.Helper()
@@ -111,7 +111,7 @@ func install(t *testing.T, from, to, owner string, mode os.FileMode) {
 
 // installCheckKey puts a site's check key where check_awa looks for it. This
 // host has an /etc of its own by then; an installed package of ours may have
-// left a folder in it that only its own user reads.
+// left a directory in it that only its own user reads.
 func installCheckKey(t *testing.T, s *site, owner string) {
 	t.Helper()
 	const dir = "/etc/are-we-alive"

@@ -59,7 +59,7 @@ func evaluate[T any](b *browser, script string) T {
 	return v
 }
 
-// shows waits until the page holds all of some texts, without loading it again: it does so
+// shows waits until the page has all of some texts, without loading it again: it does so
 // itself.
 func (b *browser) shows(texts ...string) {
 	b.t.Helper()
@@ -229,7 +229,7 @@ func TestPage_browser(t *testing.T) {
 	}
 }
 
-// envPictures names a folder for pictures of what the tests look at; without it none are kept.
+// envPictures names a directory for pictures of what the tests look at; without it none are kept.
 const envPictures = "AWA_TEST_PICTURES"
 
 // picture keeps a picture of the whole page.

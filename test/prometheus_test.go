@@ -31,7 +31,7 @@ var promFiles = filepath.Join("..", "packaging", "prometheus")
 // promtool runs promtool and fails the test unless it is content.
 func promtool(t *testing.T, stdin io.Reader, args ...string) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	ctx, cancel := context.WithTimeout(t.Context(), testaid.Stretch(time.Minute))
 	defer cancel()
 	cmd := exec.CommandContext(ctx, prometheusTool(t, "promtool"), args...)
 	cmd.Stdin = stdin

@@ -21,7 +21,7 @@ import (
 const secretWord = "q7geheim"
 
 // TestSecrets has services that refuse each message, and some that can't be reached. Nothing that an agent or a command
-// says of them holds a secret of their URLs.
+// says of them has a secret of their URLs.
 func TestSecrets(t *testing.T) {
 	t.Parallel()
 	if !ownHost(t, nil, "curl", "jq") {

@@ -19,7 +19,7 @@ import (
 
 // TestStart_refused has all that keeps an agent from starting: the exit code
 // is 2 for wrong usage or configuration and 1 for what else fails, and stderr
-// holds one sentence. DIR stands for the folder that it is started in.
+// holds one sentence. DIR stands for the directory that it is started in.
 func TestStart_refused(t *testing.T) {
 	t.Parallel()
 	const (
@@ -236,11 +236,11 @@ func write(t *testing.T, path, text string) {
 	testaid.NoError(t, os.WriteFile(path, []byte(text), 0o600))
 }
 
-// TestStart_inUse starts a second agent on a data folder, on the same port,
+// TestStart_inUse starts a second agent on a data directory, on the same port,
 // and as a copy of the first.
 func TestStart_inUse(t *testing.T) {
 	t.Parallel()
-	// A founder whose list holds nothing but itself would join another cluster.
+	// A founder whose list has nothing but itself would join another cluster.
 	holdMore := func(founder *agent) {
 		t.Helper()
 		founder.Log.Wait(t, 30*time.Second, func(l program.LogLine) bool { return l.Msg == "registered" }, founder.Ended)

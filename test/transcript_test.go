@@ -15,7 +15,7 @@ import (
 var update = flag.Bool("update", false, "write the transcript again")
 
 // TestTranscript types what an administrator types, and compares all that the programs say with
-// a golden file. What differs from run to run stands there as a word.
+// a golden file. What differs from run to run is there as a word.
 func TestTranscript(t *testing.T) {
 	t.Parallel()
 	a := newCluster(t, 1, "--my-name", "web1", "--cluster-name", "prod-eu", "--label", "rack=1").agents[0]

@@ -43,6 +43,12 @@ func habits() []habit {
 		{name: "-h tells more", word: "tells", instead: "see -h", found: regexp.MustCompile(`-h(elp)? tells\b`)},
 		{name: "has an edit decided", word: "decided", instead: "submits the edit", comments: true,
 			found: regexp.MustCompile(`\b(has|have) (an|the) edit decided\b`)},
+		{name: "whoever", word: "hoever", instead: "the noun", found: regexp.MustCompile(`\b[Ww]hoever\b`), comments: true},
+		{name: "data folder", word: "folder", instead: "data directory", found: regexp.MustCompile(`\b[Dd]ata folder`)},
+		{name: "passed over", word: "passed over", instead: "ignored", found: regexp.MustCompile(`\b(is|are) passed over\b`)},
+		{name: "goes on by itself", word: "by itself", instead: "recovers", found: regexp.MustCompile(`goes on by itself`)},
+		{name: "from one on", word: "from ", instead: "at 1 or more", found: regexp.MustCompile(`\bfrom (one|two)( node)? on\b`)},
+		{name: "a diary", word: "earlier version", instead: "the release's name", found: regexp.MustCompile(`earlier version`)},
 		{name: "colour", word: "colour", instead: "color", found: regexp.MustCompile(`\bcolour`)},
 	}
 }

@@ -110,7 +110,7 @@ func (p Program) Completion(shell string) (string, error) {
 }
 
 // script looks through all commands. A flag must be of one kind in all of
-// them, since the scripts see from its name alone whether a value follows.
+// them, because the scripts see from its name alone whether a value follows.
 func (p Program) script() (script, error) {
 	s := script{Name: p.App.Name, Ident: strings.ReplaceAll(p.App.Name, "-", "_")}
 	kinds := map[string]*value{}

@@ -41,7 +41,7 @@ type Program struct {
 var shells = [...]string{"bash", "zsh", "fish"}
 
 // Files compares the pages and the program's completions with the files
-// man/PAGE and completions/PROGRAM.SHELL in a folder, and the table of keys with that in
+// man/PAGE and completions/PROGRAM.SHELL in a directory, and the table of keys with that in
 // ../docs/configuration.md; the error names those that differ. With update it writes them instead.
 func Files(p Program, dir string, update bool, pages ...string) error {
 	texts := map[string]string{}
@@ -78,7 +78,7 @@ func Files(p Program, dir string, update bool, pages ...string) error {
 }
 
 // Page makes a man page in mdoc(7). Its name is that of the file, such as
-// awa-agent.8; docs is the folder of the documents. The source may call
+// awa-agent.8; docs is the directory of the documents. The source may call
 //
 //	{{synopsis}}       a line for each command
 //	{{commands}}       each command with its arguments and own options
@@ -225,7 +225,7 @@ func placeholder(f *kong.Flag) string {
 func argName(v *kong.Value) string { return strings.ToUpper(v.Name) }
 
 // keys lists the keys of the configuration file for the flags of a command:
-// its own, and not --config, since the file can't name itself.
+// its own, and not --config, because the file can't name itself.
 func (p Program) keys(commands []command, path string) (string, error) {
 	flags, err := p.keyFlags(commands, path)
 	var items []item

@@ -324,7 +324,7 @@ func (m *mdoc) inline(n ast.Node, b *strings.Builder) {
 	}
 }
 
-// pages are the man pages that hold what stands in a document.
+// pages are the man pages that hold what is in a document.
 var pages = map[string]string{
 	"configuration": "cluster_info.json(5)", "health-codes": "check_awa(8)", "http-api": "awa-http(7)",
 	"keys": "awa-agent(8)", "when-servers-are-lost": "awa-agent(8)", "monitoring": "check_awa(8)",

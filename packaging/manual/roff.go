@@ -57,7 +57,7 @@ func escape(s string) string {
 		switch {
 		case r == '\\':
 			b.WriteString(`\e`)
-		case r == '-': // else a hyphen, which can't be copied as a flag
+		case r == '-': // otherwise a hyphen, which can't be copied as a flag
 			b.WriteString(`\-`)
 		case r == '~':
 			b.WriteString(`\(ti`)

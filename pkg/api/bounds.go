@@ -26,7 +26,7 @@ const (
 	MaxRefusal = 8 << 10
 )
 
-// MaxChanges is how many changes one call brings. Whoever wants more asks again
+// MaxChanges is how many changes one call brings. Anyone who wants more asks again
 // for those after the last one.
 const MaxChanges = 250
 
@@ -56,7 +56,7 @@ const (
 	// nodeBytes is what a node costs in a status or a list, on the average of
 	// many: 500 with all that we send of it, and the rest for its labels.
 	nodeBytes = 2 << 10
-	// opinionBytes holds a sentence of awa.MaxText, each character of it escaped.
+	// opinionBytes has a sentence of awa.MaxText, each character of it escaped.
 	opinionBytes = 2*awa.MaxText + 560
 	// changeBytes holds the data of a change, each character of it escaped, and its key.
 	changeBytes = 2*awa.MaxData + 1<<10

@@ -30,7 +30,7 @@ type ClientConfig struct {
 	// MaxOpen is how many file descriptors the connections may hold, those too
 	// that are being opened, idle, or Raft streams; 0 means no bound. A call that
 	// needs one more closes the connection that has been idle for the longest
-	// time, and else waits: a time that is over before is awa.ErrShortage.
+	// time, and otherwise waits: a time that is over before is awa.ErrShortage.
 	MaxOpen int
 	// KeepIdle is how long an unused connection is kept, 2 minutes when 0. It
 	// must be shorter than the server's idle time (3 minutes).
@@ -121,7 +121,7 @@ func decode(r *response, most Bound, to any) error {
 }
 
 // believe turns what is wrong with an answer's content into the error of a
-// call: whoever sends such an answer is not an agent.
+// call: anyone who sends such an answer is not an agent.
 func believe(wrong error) error {
 	if wrong == nil {
 		return nil
@@ -199,14 +199,14 @@ func (c *Client) Probe(ctx context.Context, addr string, ids []uint64, within ti
 }
 
 // Sync asks for the changes after a position of the list, at most limit. It
-// brings no more than MaxChanges, also when limit is 0: whoever wants more asks
+// brings no more than MaxChanges, also when limit is 0: anyone who wants more asks
 // again. awa.ErrDiverged says that the agent's list has another digest at that
 // state; a zero digest is not compared.
 func (c *Client) Sync(ctx context.Context, addr string, since awa.Position, limit int) (awa.ChangeSet, error) {
 	return c.sync(ctx, addr, since, limit, false)
 }
 
-// Fetch is Sync by an agent that holds no list yet, or is ready to give up its
+// Fetch is Sync by an agent that has no list yet, or is ready to give up its
 // own: whose list the answer is does not matter.
 func (c *Client) Fetch(ctx context.Context, addr string, since awa.Position, limit int) (awa.ChangeSet, error) {
 	return c.sync(ctx, addr, since, limit, true)
@@ -265,7 +265,7 @@ func (c *Client) Push(ctx context.Context, addr string, ch awa.Change) error {
 
 // Edit hands an edit to an agent, which passes it to the leader; hops is how
 // often it has been passed on. The node is the zero Node after a DELETE. It is
-// sent once: whoever repeats it must remember that the first one may have been
+// sent once: anyone who repeats it must remember that the first one may have been
 // made, whatever the second gets. That is so when the error is of
 // awa.StageReply, and then the key makes it safe to repeat. An answer that says
 // anything else than what was asked for is such an error too.
@@ -360,7 +360,7 @@ const (
 	statusSwitching = 101
 )
 
-// isRaft says whether a switch of protocols is to a Raft stream.
+// isRaft reports whether a switch of protocols is to a Raft stream.
 func isRaft(r *response) error {
 	if !r.has("Upgrade", wire.RaftProtocol) {
 		return notOurs(errors.New("it switches to another protocol"))

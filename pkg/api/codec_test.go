@@ -163,7 +163,7 @@ func TestReadResponse_malformed(t *testing.T) {
 	}
 }
 
-// TestClient_requests fixes what stands on the wire.
+// TestClient_requests fixes what is on the wire.
 func TestClient_requests(t *testing.T) {
 	history, err := awa.ParseHistory("1-abc71fa72cf3fd26")
 	testaid.NoError(t, err)

@@ -72,7 +72,7 @@ func (p *pool) setIdle(addr string, conns []idleConn) {
 	p.idle[addr] = conns
 }
 
-// now returns the round. Whoever takes or opens a connection asks for it before,
+// now returns the round. Anyone who takes or opens a connection asks for it before,
 // and hands it back with the connection.
 func (p *pool) now() int {
 	p.mu.Lock()

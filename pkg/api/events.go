@@ -13,7 +13,7 @@ import (
 )
 
 // Events asks an agent for what happened, as that agent saw it. It brings no more than
-// MaxEvents, also when the query's limit is 0, and perhaps fewer than there are: whoever
+// MaxEvents, also when the query's limit is 0, and perhaps fewer than there are: anyone who
 // wants more asks for what is after EventSet.Through, until that does not grow any more.
 func (c *Client) Events(ctx context.Context, addr string, q awa.EventQuery) (set awa.EventSet, err error) {
 	if q.Limit <= 0 || q.Limit > MaxEvents {

@@ -37,7 +37,7 @@ type hostName struct {
 	err   error         // of the last lookup, nil when it succeeded
 	done  chan struct{} // closed when the lookup under way ends; nil when there is none
 	began time.Time     // when the last lookup began
-	gone  bool          // the name no longer exists, and that was logged
+	gone  bool          // the name has disappeared, and that was logged
 }
 
 const (
@@ -157,7 +157,7 @@ func (n *Names) logRemembered(host string, h *hostName) {
 	case ok && dns.IsNotFound:
 		if !h.gone {
 			h.gone = true
-			n.log.Warn("the name no longer exists: its last address is used", "name", host, "addr", h.good)
+			n.log.Warn("the name has disappeared: its last address is used", "name", host, "addr", h.good)
 		}
 	case !n.outage && time.Since(n.warned) > warnEvery:
 		n.outage, n.warned = true, time.Now()

@@ -225,7 +225,7 @@ func TestNames_log(t *testing.T) {
 			`WARN msg="names can't be looked up: their earlier addresses are used" name=web1 ` +
 				`error="name server 10.0.0.53: no answer in time"`,
 			`INFO msg="names can be looked up again"`,
-			`WARN msg="the name no longer exists: its last address is used" name=web3 addr=10.0.0.1`,
+			`WARN msg="the name has disappeared: its last address is used" name=web3 addr=10.0.0.1`,
 		}
 		if !slices.Equal(said, want) {
 			t.Errorf("logged:\n%s", strings.Join(said, "\n"))

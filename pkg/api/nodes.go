@@ -79,7 +79,7 @@ func apply(list *awa.List, page awa.ChangeSet) error {
 }
 
 // hostOf is what a request says it is for: the address that was connected to.
-// Agents without a key refuse requests for a name that is not theirs, since a
+// Agents without a key refuse requests for a name that is not theirs, because a
 // web page could have sent them, and they don't know every name by which they
 // are called here: /etc/hosts and DNS may hold others. addr is for a
 // connection that is not TCP.

@@ -37,7 +37,7 @@ func newPermits(most int, makeRoom func() bool) *permits {
 }
 
 // acquire takes n permits: at once when so many are free or idle connections can
-// be closed for it, else as soon as others give theirs back. waited is how
+// be closed for it, otherwise as soon as others give theirs back. waited is how
 // long that took. The error, when ctx ends before, is an *awa.PingError.
 func (p *permits) acquire(ctx context.Context, n int) (waited time.Duration, err error) {
 	if p == nil {
@@ -73,7 +73,7 @@ func (p *permits) acquire(ctx context.Context, n int) (waited time.Duration, err
 	return time.Since(began), &awa.PingError{Stage: awa.StageConnect, Err: tooFewPermits(p.most)}
 }
 
-// begin puts a wait into the queue unless it stands there, and reports whether
+// begin puts a wait into the queue unless it is there, and reports whether
 // it was granted.
 func (p *permits) begin(w *permitWait) bool {
 	p.mu.Lock()
@@ -128,7 +128,7 @@ func (p *permits) releaseOnClose(c net.Conn) net.Conn {
 	return &permitConn{Conn: c, of: p}
 }
 
-// permitConn is a connection that holds a permit.
+// permitConn is a connection that has a permit.
 type permitConn struct {
 	net.Conn
 	of     *permits

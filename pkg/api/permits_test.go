@@ -193,7 +193,7 @@ func TestClient_shortage(t *testing.T) {
 }
 
 // TestClient_once_kept closes a kept connection before an edit is sent. The
-// edit must go over a new one: whoever sends it could not know otherwise
+// edit must go over a new one: anyone who sends it could not know otherwise
 // whether it was made.
 func TestClient_once_kept(t *testing.T) {
 	for name, last := range map[string]string{

@@ -12,7 +12,7 @@ import (
 )
 
 // StartConnect connects to all ports of a host at once, and sends nothing. It returns at once, and calls done from another
-// goroutine: with nil if a port has accepted, else with an *awa.PingError. There must be a port.
+// goroutine: with nil if a port has accepted, otherwise with an *awa.PingError. There must be a port.
 func (c *Client) StartConnect(ctx context.Context, host string, ports []awa.Port, done func(error)) {
 	ctx, cancel := context.WithCancel(ctx)
 	var mu sync.Mutex
@@ -51,7 +51,7 @@ func (c *Client) startOpen(ctx context.Context, addr string, done func(net.Conn,
 	}
 }
 
-// bestResult returns success if there is one. A port that could not be tried leaves the answer open; else the
+// bestResult returns success if there is one. A port that could not be tried leaves the answer open; otherwise the
 // earliest failure says the most.
 func bestResult(all []error) error {
 	if slices.Contains(all, nil) {

@@ -10,11 +10,11 @@ import (
 	"are-we-alive/pkg/awa"
 )
 
-// What is missing here says nothing of whoever was to be called. So it is an
+// What is missing here says nothing of anyone who was to be called. So it is an
 // error of its own, awa.ErrShortage, that nobody takes for a dead node.
 
 // shortageOf returns the awa.ErrShortage that an error of opening a connection
-// to addr stands for, with how to mend it; nil for any other error.
+// to addr stands for, with how to fix it; nil for any other error.
 func shortageOf(err error, addr string) error {
 	why := ""
 	switch {

@@ -45,7 +45,7 @@ func (n Node) Check() error {
 	return nil
 }
 
-// CheckNodes says what is wrong with the nodes of a list, if anything: each has
+// CheckNodes checks the nodes of a list: each has
 // its ranges, and they stand by id.
 func CheckNodes(nodes []Node) error {
 	if len(nodes) > MaxRead {

@@ -1,4 +1,4 @@
-// Package awa holds the words of are-we-alive: nodes, changes and the list
+// Package awa defines the types that all packages share: nodes, changes and the list
 // they make, histories, verdicts, and the errors that cross package borders. Other programs
 // can use this package: its exported names keep working.
 //

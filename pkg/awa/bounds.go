@@ -67,7 +67,7 @@ func CleanText(s string) string {
 	}, s)
 }
 
-// checkWord says what is wrong with an id or another short word, if anything.
+// checkWord checks an id or another short word.
 // "" is one only when it may be missing.
 func checkWord(field, s string, missing bool) error {
 	if s == "" && missing {
@@ -137,5 +137,5 @@ func checkHistory(h History) error {
 	return cmp.Or(checkRange("the history's epoch", h.Epoch, MaxEpoch), checkWord("the history's id", h.ID, h == History{}))
 }
 
-// Check says whether this can be the code of an error.
+// Check reports whether this can be the code of an error.
 func (c Code) Check() error { return checkWord("code", string(c), false) }

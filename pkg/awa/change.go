@@ -51,7 +51,7 @@ type Edit struct {
 	Data json.RawMessage
 	// Key makes the edit safe to repeat; see List.
 	Key string
-	// ID, when not 0, is the id that the change must get; else it is refused
+	// ID, when not 0, is the id that the change must get; otherwise it is refused
 	// with ErrGap or ErrConflict.
 	ID uint64
 	// IfChanged, when not 0, refuses an UPDATE or DELETE with ErrConflict
@@ -184,7 +184,7 @@ func (c Change) parse() (data, error) {
 }
 
 // stamps are what a change's data says besides its node: who made the edit and when, and how
-// the cluster is called from then on. That stands in the change of some node, since the
+// the cluster is called from then on. That is in the change of some node, because the
 // original program knows no other changes.
 type stamps struct {
 	By          string `json:"by,omitempty"`

@@ -32,7 +32,7 @@ const (
 	// ErrUnknownOutcome: the edit may or may not have been made; it is safe
 	// to repeat it with the same idempotency key.
 	ErrUnknownOutcome Code = "unknown_outcome"
-	// ErrNotJoined: the agent holds no list yet.
+	// ErrNotJoined: the agent has no list yet.
 	ErrNotJoined Code = "not_joined"
 	// ErrOtherCluster: the two sides belong to clusters bootstrapped apart.
 	ErrOtherCluster Code = "other_cluster"
@@ -46,7 +46,7 @@ const (
 	ErrNoAgent Code = "no_agent"
 	// ErrNotReachable: nothing answered at an address.
 	ErrNotReachable Code = "not_reachable"
-	// ErrInUse: another process holds the data folder.
+	// ErrInUse: another process holds the data directory.
 	ErrInUse Code = "in_use"
 	// ErrDamaged: a file can't be what this program wrote.
 	ErrDamaged Code = "damaged"
@@ -57,7 +57,7 @@ const (
 	// ErrForbidden: the caller's key is not enough for the call, or is not
 	// accepted any more.
 	ErrForbidden Code = "forbidden"
-	// ErrNoNodes: the list holds no node.
+	// ErrNoNodes: the list has no node.
 	ErrNoNodes Code = "no_nodes"
 	// ErrStarting: the agent has not looked around yet since it was started.
 	ErrStarting Code = "starting"
@@ -83,7 +83,7 @@ func Faultf(code Code, format string, args ...any) error {
 	return &Fault{Code: code, Text: fmt.Sprintf(format, args...)}
 }
 
-// NotJoined returns the Fault (ErrNotJoined) of an agent that holds no list yet. A
+// NotJoined returns the Fault (ErrNotJoined) of an agent that has no list yet. A
 // name of "" stands for the agent that says so.
 func NotJoined(agent string) error {
 	who := "this agent"

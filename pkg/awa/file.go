@@ -33,7 +33,7 @@ func (e *FileError) Error() string {
 	return fmt.Sprintf("%s is %s: name a regular file", e.Path, e.Kind)
 }
 
-// IsFolder reports whether it is a folder.
+// IsFolder reports whether it is a directory.
 func (e *FileError) IsFolder() bool { return e.Kind == kindFolder }
 
 const (
@@ -134,7 +134,7 @@ func readAtMost(r io.Reader, path string, most int64) ([]byte, error) {
 	return b, err
 }
 
-// SyncFolder makes the names in an open folder survive a power failure. A file system that
+// SyncFolder makes the names in an open directory survive a power failure. A file system that
 // can't do that is not an error.
 func SyncFolder(folder *os.File) error {
 	err := folder.Sync()

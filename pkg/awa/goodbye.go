@@ -16,9 +16,9 @@ const (
 	StopService StopReason = "service"
 	// StopRestart: systemd stops the service to start it again, as at an upgrade.
 	StopRestart StopReason = "restart"
-	// StopShutdown: systemd stops it, since the machine is shutting down.
+	// StopShutdown: systemd stops it, because the machine is shutting down.
 	StopShutdown StopReason = "shutdown"
-	// StopReboot: systemd stops it, since the machine is rebooting.
+	// StopReboot: systemd stops it, because the machine is rebooting.
 	StopReboot StopReason = "reboot"
 )
 

@@ -17,9 +17,9 @@ const (
 	NoLeader HealthCode = "NO_LEADER"
 	// LastMajority: one more lost voter stops edits.
 	LastMajority HealthCode = "LAST_MAJORITY"
-	// DiskFull: an agent can't write, since its disk has no room.
+	// DiskFull: an agent can't write, because its disk has no room.
 	DiskFull HealthCode = "DISK_FULL"
-	// DiskReadOnly: an agent can't write, since its disk takes no writes.
+	// DiskReadOnly: an agent can't write, because its disk takes no writes.
 	DiskReadOnly HealthCode = "DISK_READONLY"
 	// DataDamaged: an agent found that its files are not what it wrote.
 	DataDamaged HealthCode = "DATA_DAMAGED"

@@ -53,7 +53,7 @@ func (h *History) UnmarshalText(b []byte) error {
 	return err
 }
 
-// doubt stands in the id of a doubtful history, before the time at which it began, in Unix seconds.
+// doubt is in the id of a doubtful history, before the time at which it began, in Unix seconds.
 const doubt = "~"
 
 // Doubtful returns the history as one that awa-agent recover begins while other servers are silent. They may run all the

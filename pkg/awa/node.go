@@ -116,7 +116,7 @@ func checkNoURL(s string) error {
 	return fmt.Errorf("%q is a URL: write %s", Clip(s), cmp.Or(Clip(rest), "a DNS name or an IP address"))
 }
 
-// CheckName says what is wrong with a node's name, if anything:
+// CheckName checks a node's name:
 // [A-Za-z0-9][A-Za-z0-9._-]{0,62}.
 func CheckName(name string) error {
 	ok := name != "" && len(name) <= MaxName && strings.IndexByte("._-", name[0]) < 0
@@ -134,7 +134,7 @@ func isNameByte(c byte) bool {
 	return c >= 'a' && c <= 'z' || c >= 'A' && c <= 'Z' || c >= '0' && c <= '9' || strings.IndexByte("._-", c) >= 0
 }
 
-// CheckHost says what is wrong with a host, if anything: it is a DNS name or
+// CheckHost checks a host: it is a DNS name or
 // an IP address, v6 without brackets (a zone, as in fe80::1%eth0, is allowed).
 func CheckHost(host string) error {
 	if host == "" {
@@ -227,7 +227,7 @@ func (p *Port) UnmarshalJSON(b []byte) error {
 	return err
 }
 
-// CheckLabels says what is wrong with a node's labels, if anything.
+// CheckLabels checks a node's labels.
 func CheckLabels(labels map[string]string) error {
 	if len(labels) == 0 { // as most nodes have it
 		return nil

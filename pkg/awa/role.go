@@ -11,7 +11,7 @@ const (
 	RoleCheck Role = "check"
 )
 
-// String returns the word that stands in a key file.
+// String returns the word that is in a key file.
 func (r Role) String() string { return string(r) }
 
 // May reports whether r is enough for what needs the role need.

@@ -53,7 +53,7 @@ type Self struct {
 	Name    string `json:"name"`
 	UID     string `json:"uid"`
 	// Instance is made again at each start: so a restart is seen, and an agent knows itself
-	// from another one that was given a copy of its data folder.
+	// from another one that was given a copy of its data directory.
 	Instance string `json:"instance"`
 	// Started and Booted are when the agent and its machine were started, in Unix seconds
 	// by the clock of Time; 0 is not known.
@@ -148,7 +148,7 @@ type NodeStatus struct {
 	// Goodbye is what the agent of a node that is not online said last, if it did.
 	Goodbye *Goodbye
 	// Flapping is how often the verdict has changed lately, when that is so often that the
-	// node counts as flapping; else 0.
+	// node counts as flapping; otherwise 0.
 	Flapping int
 
 	// Told is how many other agents told the verdict of a node that the agent asked left to
@@ -216,7 +216,7 @@ type ClusterStatus struct {
 	Nodes    []NodeStatus // by node id
 }
 
-// Meta is what a data folder says of itself and of the list in it.
+// Meta is what a data directory says of itself and of the list in it.
 type Meta struct {
 	Cluster string // "" until there is a list
 	History History

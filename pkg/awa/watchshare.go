@@ -9,7 +9,7 @@ const (
 	WatchShareSize = 100
 )
 
-// WatchShare is which nodes of a list an agent watches by itself. It is the same for whoever
+// WatchShare is which nodes of a list an agent watches by itself. It is the same for anyone who
 // computes it, follows from the agent's uid and the nodes' ids alone, and moves by few nodes
 // when the list grows or shrinks by one. Which agents watch a node, and what an agent
 // watches, is spread evenly over the list, so that what one agent sees reaches all others

@@ -16,7 +16,7 @@ func (n NodeStatus) AgentDown() bool {
 }
 
 // Failure says why a ping of the node failed: "resolve: no such host". What that means
-// stands before it where it is sure.
+// comes before it where it is sure.
 func (n NodeStatus) Failure() string {
 	switch {
 	case n.AgentDown():
@@ -32,7 +32,7 @@ func (n NodeStatus) Reason(failure string) string { return n.ReasonOf("this agen
 
 // ReasonOf says why the node is not online for the agent of that name, and what others say of it:
 // "resolve: no such host, 3 others do not see it either". failure is what Failure says, or better
-// words; "" is not known. A verdict that is not one of ours stands before it.
+// words; "" is not known. A verdict that is not one of ours comes before it.
 func (n NodeStatus) ReasonOf(agent, failure string) string {
 	why := failure
 	switch {

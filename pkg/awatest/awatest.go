@@ -1,6 +1,6 @@
 // Package awatest runs clusters of agents in one process, for tests. The
 // agents are those that production runs (daemon.Open and Run), on loopback and
-// in folders of the test; only the network between them can be cut.
+// in directories of the test; only the network between them can be cut.
 //
 // Whatever a test does with its cluster, in the end the promise of the lists
 // must hold, and the clean-up of every test asserts it: see Cluster.finish.
@@ -198,7 +198,7 @@ func (c *Cluster) Summary(i int) string {
 	return d.Summary()
 }
 
-// Dir is the data folder of an agent.
+// Dir is the data directory of an agent.
 func (c *Cluster) Dir(i int) string { return c.agent(i).dir }
 
 // UID is the uid of an agent; "" before its first start.
@@ -241,7 +241,7 @@ func (c *Cluster) Running() []int {
 	return up
 }
 
-// Start starts agents that are down, with the folders and the ports of their
+// Start starts agents that are down, with the directories and the ports of their
 // earlier lives.
 func (c *Cluster) Start(agents ...int) {
 	c.t.Helper()
@@ -311,7 +311,7 @@ func (c *Cluster) Stop(agents ...int) {
 			c.t.Errorf("agent %d ended with an error: %v", i, err)
 		}
 	}
-	// Three seconds are promised; folders are closed after that.
+	// Three seconds are promised; directories are closed after that.
 	if took := time.Since(began); took > testaid.Stretch(6*time.Second) {
 		c.t.Errorf("the agents %v took %s to stop", agents, took)
 	}
@@ -393,7 +393,7 @@ func (c *Cluster) Move(i int) {
 	}
 }
 
-// Wipe empties the data folder of an agent that is down.
+// Wipe empties the data directory of an agent that is down.
 func (c *Cluster) Wipe(i int) {
 	c.t.Helper()
 	if c.Up(i) {
@@ -404,7 +404,7 @@ func (c *Cluster) Wipe(i int) {
 	}
 }
 
-// Keep copies the data folder of an agent that is down, for PutBack.
+// Keep copies the data directory of an agent that is down, for PutBack.
 func (c *Cluster) Keep(i int) (copied string) {
 	c.t.Helper()
 	if c.Up(i) {
@@ -417,7 +417,7 @@ func (c *Cluster) Keep(i int) (copied string) {
 	return copied
 }
 
-// PutBack rolls the data folder of an agent that is down back to a copy.
+// PutBack rolls the data directory of an agent that is down back to a copy.
 func (c *Cluster) PutBack(i int, copied string) {
 	c.t.Helper()
 	c.Wipe(i)

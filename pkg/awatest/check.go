@@ -19,7 +19,7 @@ import (
 // finish asserts what must hold after every test: once the network is whole
 // and every agent runs, the cluster takes an edit; all agents hold the same
 // changes, with the ids 1, 2, 3, …; what clients were answered is
-// true; and each data folder opens again, with the nodes that the changes make.
+// true; and each data directory opens again, with the nodes that the changes make.
 func (c *Cluster) finish() {
 	c.Heal()
 	for i := range c.Len() {
@@ -264,7 +264,7 @@ func (c *Cluster) Nodes(i int) map[string]awa.Node {
 	return nodes
 }
 
-// checkFolders opens the data folders of stopped agents, which checks the
+// checkFolders opens the data directories of stopped agents, which checks the
 // files, and looks whether all hold the same.
 func (c *Cluster) checkFolders() error {
 	var first []awa.Change
@@ -283,7 +283,7 @@ func (c *Cluster) checkFolders() error {
 	return c.outcomes.check(first)
 }
 
-// checkFolder returns the changes in a data folder, and fails when its nodes are
+// checkFolder returns the changes in a data directory, and fails when its nodes are
 // not what they make.
 func checkFolder(dir string) (changes []awa.Change, err error) {
 	st, err := store.Open(filepath.Join(dir, "awa.db"))

@@ -19,7 +19,7 @@ type network struct {
 	ports   []*port // by agent
 	conns   map[*conn]bool
 	side    map[int]int // of a partition, by agent; all others are on side 0
-	silent  bool        // calls across the cut hang, else they are refused
+	silent  bool        // calls across the cut hang, otherwise they are refused
 	changed chan struct{}
 }
 

@@ -36,7 +36,7 @@ func (c *Cluster) Ping(i int) (awa.Self, error) {
 	return c.client.Ping(ctx, c.Addr(i), false)
 }
 
-// joined pings an agent, and fails while it holds no list.
+// joined pings an agent, and fails while it has no list.
 func (c *Cluster) joined(i int) (awa.Self, error) {
 	self, err := c.Ping(i)
 	if err == nil && self.Cluster == "" {

@@ -1,6 +1,5 @@
-// Package backoff waits between the attempts of a loop: a little at first, longer each
-// time, up to a limit. Each pause is random within a quarter of its length, so that those
-// which began together don't meet again. This package is for the agent only.
+// Package backoff provides growing delays between retries, up to a limit. Each pause is random within a quarter of its
+// length, so that callers spread out. This package is for the agent only.
 package backoff
 
 import (

@@ -47,8 +47,8 @@ func CheckAs(program string, uid int) error {
 	return checkScript(program)
 }
 
-// CheckOwners fails if others than root and a user may change a file, or a folder or a link on the way to
-// it. In a folder such as /tmp, others can't replace what is not theirs.
+// CheckOwners fails if others than root and a user may change a file, or a directory or a link on the way to
+// it. In a directory such as /tmp, others can't replace what is not theirs.
 func CheckOwners(file string, uid int) error {
 	at, rest := "/", strings.Split(file, "/")
 	for links := 0; len(rest) > 0; {

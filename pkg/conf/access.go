@@ -11,7 +11,7 @@ import (
 )
 
 // UserKeyFile is where a user has a check key of its own, which awa-agent key check --for writes. It has the uid in its
-// name, since a static program does not find all names.
+// name, because a static program does not find all names.
 func UserKeyFile(uid int) string {
 	return filepath.Join(filepath.Dir(awa.CheckKeyFile), fmt.Sprintf("check-%d.key", uid))
 }

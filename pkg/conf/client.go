@@ -25,8 +25,8 @@ type Client struct {
 	AgentKeyFile string
 }
 
-// DefaultClient returns what the files of this machine say: the user's check.json, else
-// that of the machine, else the agent of this machine as its configuration has it. An
+// DefaultClient returns what the files of this machine say: the user's check.json, otherwise
+// that of the machine, otherwise the agent of this machine as its configuration has it. An
 // error is about a check.json.
 func DefaultClient() (Client, error) {
 	c := localAgent()
@@ -124,7 +124,7 @@ func localAgent() Client {
 	return c
 }
 
-// AgentFiles are the places of the agent's configuration. The one in the working folder is none
+// AgentFiles are the places of the agent's configuration. The one in the working directory is none
 // where anybody could have put it there for this user to run into.
 func AgentFiles() []string {
 	if isPlanted(awa.ConfigName) {
@@ -133,7 +133,7 @@ func AgentFiles() []string {
 	return []string{awa.ConfigName, awa.ConfigFile}
 }
 
-// isPlanted reports whether a file belongs to another user than root and this one, in a folder
+// isPlanted reports whether a file belongs to another user than root and this one, in a directory
 // in which everybody may write.
 func isPlanted(path string) bool {
 	file, err := os.Lstat(path)

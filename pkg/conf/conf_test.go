@@ -23,7 +23,7 @@ func TestNearest(t *testing.T) {
 	}
 }
 
-// TestAgentFiles has root work in a folder like /tmp, where another user has left a configuration.
+// TestAgentFiles has root work in a directory like /tmp, where another user has left a configuration.
 func TestAgentFiles(t *testing.T) {
 	if os.Geteuid() != 0 {
 		testaid.Skip(t, "only root can give a file to another user")
@@ -45,7 +45,7 @@ func TestAgentFiles(t *testing.T) {
 	}
 }
 
-// TestDefaultClient has the files of a user, in a folder with an agent's configuration.
+// TestDefaultClient has the files of a user, in a directory with an agent's configuration.
 func TestDefaultClient(t *testing.T) {
 	file := "/keys/check.key"
 	for name, test := range map[string]struct {

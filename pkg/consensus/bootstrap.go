@@ -12,13 +12,13 @@ import (
 )
 
 // Bootstrap creates a cluster with an empty list, and with this agent as its only voter.
-// The data folder must hold no list.
+// The data directory must hold no list.
 func Bootstrap(list List, dir string) error {
 	return BootstrapFrom(list, dir, awa.ChangeSet{Cluster: awa.NewUID(), History: awa.NewHistory(awa.History{})})
 }
 
-// BootstrapFrom writes a list to an empty data folder, and makes this agent its only
-// voter. The list comes last: when the power fails before, the folder still counts as
+// BootstrapFrom writes a list to an empty data directory, and makes this agent its only
+// voter. The list comes last: when the power fails before, the directory still counts as
 // empty and the next try begins again.
 func BootstrapFrom(list List, dir string, set awa.ChangeSet) error {
 	if m := list.Meta(); m.Cluster != "" {

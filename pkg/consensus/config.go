@@ -22,7 +22,7 @@ type List interface {
 	// DigestAt returns the digest at a state, if the list has come that far.
 	DigestAt(state uint64) (d awa.Digest, held bool, err error)
 	Changes(since uint64, limit int) ([]awa.Change, error)
-	// Init writes the first content of an empty data folder.
+	// Init writes the first content of an empty data directory.
 	Init(awa.ChangeSet) error
 	// Decide turns edits into changes, all or none.
 	Decide([]awa.Entry) ([]awa.Outcome, error)
@@ -106,7 +106,7 @@ func (t Timing) WithDefaults() Timing {
 type Config struct {
 	List  List
 	Peers Peers
-	// Dir is the folder of Raft's snapshots.
+	// Dir is the directory of Raft's snapshots.
 	Dir string
 	// Name returns the name of an agent by its uid, for the log.
 	Name   func(uid string) string

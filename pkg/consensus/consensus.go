@@ -454,7 +454,7 @@ func (c *Consensus) dial(ctx context.Context, uid string) (net.Conn, error) {
 
 // Propose submits an edit to the voters, and returns what they made of it. Its errors:
 // awa.ErrNoMajority when this agent does not lead, so nothing was done;
-// awa.ErrUnknownOutcome when the outcome is not known; else the refusal.
+// awa.ErrUnknownOutcome when the outcome is not known; otherwise the refusal.
 func (c *Consensus) Propose(ctx context.Context, e awa.Edit) (awa.Outcome, error) {
 	r := c.running()
 	if r == nil {
@@ -482,7 +482,7 @@ func (c *Consensus) Propose(ctx context.Context, e awa.Edit) (awa.Outcome, error
 		return awa.Outcome{}, UnknownOutcome(nil)
 	}
 	if len(c.list.Meta().Voters.UIDs) > 1 {
-		// The other voters learn that an entry was agreed on with the next one, and else after Timing.Commit.
+		// The other voters learn that an entry was agreed on with the next one, and otherwise after Timing.Commit.
 		r.Barrier(c.cfg.Timing.Heartbeat)
 	}
 	return out, out.Err

@@ -16,8 +16,8 @@ func (c *Consensus) Stalled() bool {
 	return r != nil && r.State() != raft.Leader && c.Replicates() && c.silence(r) > c.cfg.Timing.Heartbeat
 }
 
-// Overwritten reports whether the list holds an edit in whose place Raft's log has another entry or none. The other voters
-// decided that place again, since the disk of one was put back to an older copy.
+// Overwritten reports whether the list has an edit in whose place Raft's log has another entry or none. The other voters
+// decided that place again, because the disk of one was put back to an older copy.
 func (c *Consensus) Overwritten() bool {
 	r, m := c.running(), c.list.Meta()
 	if r == nil || m.Index == 0 {

@@ -11,11 +11,11 @@ import (
 	"are-we-alive/pkg/awa"
 )
 
-// A disk that takes no writes ends nothing: this agent goes on as a follower that
+// A disk that takes no writes ends nothing: this agent continues as a follower that
 // can't follow. It answers pings and says what is wrong, takes no entry of Raft's
 // log, grants no vote and doesn't lead, until there is room again.
 
-// Disk knows whether the data folder takes writes. Its methods are safe for concurrent
+// Disk knows whether the data directory takes writes. Its methods are safe for concurrent
 // use.
 type Disk struct {
 	room    func() error         // nil when it does
@@ -130,7 +130,7 @@ func (d *Disk) probe() (again bool) {
 var ErrEnding = errors.New("the agent stops, and its disk takes no writes")
 
 // Retry calls write until it succeeds, or fails for another reason than a disk that
-// takes no writes. So nothing that Raft has decided, and no vote, is passed over.
+// takes no writes. So nothing that Raft has decided, and no vote, is ignored.
 func (d *Disk) Retry(write func() error) error {
 	for {
 		err := write()

@@ -31,7 +31,7 @@
 //   - Of two logs, the one that ends later may hold more that was decided. No vote goes to
 //     a candidate whose log lacks what this agent has applied, or what was in the log that
 //     it dropped; and an agent that was just started compares its log with those of the
-//     other voters before it votes, since its disk may have been rolled back: see
+//     other voters before it votes, because its disk may have been rolled back: see
 //     voteGuard.
 //   - A step from one set of voters to the next never leaves it without a majority that is
 //     online, and the next step waits until all voters know the last one.
@@ -46,7 +46,7 @@
 // and completed at the next start (Finish): awa.dropping (log and snapshots are being
 // dropped), awa.adopting (the list is becoming another one) and awa.rebootstrap (the log
 // is being created again from the list). A snapshot that was being written is a *.tmp
-// folder, which the next start removes. A log that lacks entries, or a snapshot that can't
+// directory, which the next start removes. A log that lacks entries, or a snapshot that can't
 // be read, is created again from the list by an only voter, and dropped by any other one:
 // the leader sends it again.
 package consensus

@@ -29,7 +29,7 @@ func (c *Consensus) Maintain(ctx context.Context, claimed []string) error {
 }
 
 // dropBeginning has a snapshot take the place of a log that begins with entry 1, as that of a cluster does which
-// an older program founded. Whoever gets that log from its beginning would make the list again from nothing; a
+// an older program founded. Anyone who gets that log from its beginning would make the list again from nothing; a
 // snapshot brings it whole.
 func (c *Consensus) dropBeginning() error {
 	r := c.running()
@@ -112,7 +112,7 @@ func (c *Consensus) pace() error {
 }
 
 // forgetOldEnd restarts Raft after a snapshot of the leader's has replaced a log that went on behind it: Raft drops the
-// log then and goes on with its old end, so that it refuses what follows the snapshot, and gets that again for ever.
+// log then and continues with its old end, so that it refuses what follows the snapshot, and gets that again for ever.
 func (c *Consensus) forgetOldEnd() error {
 	c.mu.RLock()
 	r, guard := c.raft, c.guard

@@ -36,7 +36,7 @@ func TestFinishRebootstrap_listHasGrown(t *testing.T) {
 	}
 }
 
-// newest returns where the newest snapshot of a folder ends.
+// newest returns where the newest snapshot of a directory ends.
 func newest(t *testing.T, dir string) place {
 	t.Helper()
 	files, err := openSnapshots(dir, newTestConsensus(t, testlist.Open(t), dir).log)

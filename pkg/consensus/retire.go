@@ -89,7 +89,7 @@ func (c *Consensus) confirmed(ctx context.Context, voters []string, need int, in
 // retire makes this agent dormant again when v, voters that a majority of those in Raft's
 // own configuration says were agreed on after it, are without this agent: a removed voter
 // would stand for election for ever. Whatever was agreed on with its vote is held by the
-// voters of v, so the log may go; and the snapshots must, since they may name this agent
+// voters of v, so the log may go; and the snapshots must, because they may name this agent
 // as a voter, the founder's even as the only one. The term and the vote are kept, so that
 // no vote can be given twice.
 func (c *Consensus) retire(v awa.VoterSet) error {
@@ -117,7 +117,7 @@ func (c *Consensus) retire(v awa.VoterSet) error {
 	return nil
 }
 
-// FollowVoters lets this agent, which was the only voter as far as its disk knows, drop its log, since others
+// FollowVoters lets this agent, which was the only voter as far as its disk knows, drop its log, because others
 // were agreed on since. It may be one of them, and then votes; but it does not lead before its log has come as
 // far as they have. Raft must be stopped.
 func (c *Consensus) FollowVoters(v awa.VoterSet) error {
@@ -135,7 +135,7 @@ func (c *Consensus) FollowVoters(v awa.VoterSet) error {
 	return err
 }
 
-// dropNow drops the log and the snapshots, and goes on with that after a crash.
+// dropNow drops the log and the snapshots, and continues with that after a crash.
 func (c *Consensus) dropNow() error {
 	if err := c.list.SetStable(droppingKey, []byte{1}); err != nil {
 		return err

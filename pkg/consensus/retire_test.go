@@ -18,7 +18,7 @@ import (
 	"are-we-alive/pkg/store"
 )
 
-// founded opens a list on which the first agent of a cluster has begun Raft's log, and returns Raft's folder too.
+// founded opens a list on which the first agent of a cluster has begun Raft's log, and returns Raft's directory too.
 func founded(t *testing.T) (st *store.Store, dir string) {
 	t.Helper()
 	st, dir = testlist.Open(t), t.TempDir()

@@ -103,7 +103,7 @@ func writeWhole(to io.Writer, list List, head snapshotHead) error {
 	return w.Flush()
 }
 
-// snapshotStore is Raft's folder of snapshots, and remembers which was opened
+// snapshotStore is Raft's directory of snapshots, and remembers which was opened
 // last: Raft doesn't say to the state machine what it restores.
 type snapshotStore struct {
 	*raft.FileSnapshotStore
@@ -113,7 +113,7 @@ type snapshotStore struct {
 	leads func() bool
 }
 
-// openSnapshots opens the folder of Raft's snapshots; one is kept.
+// openSnapshots opens the directory of Raft's snapshots; one is kept.
 func openSnapshots(dir string, log *slog.Logger) (*raft.FileSnapshotStore, error) {
 	nameless := func(uid string) string { return uid } // a snapshot is nobody's
 	snaps, err := raft.NewFileSnapshotStoreWithLogger(dir, 1, newRaftLogger(log, nameless))
@@ -179,7 +179,7 @@ func (s *snapshotStore) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, erro
 	if err := errors.Join(err, from.Close()); err != nil {
 		return nil, nil, err
 	}
-	// Whoever gets it must know its size before.
+	// Anyone who gets it must know its size before.
 	var size counter
 	if err := writeWhole(&size, s.list, head); err != nil {
 		return nil, nil, err

@@ -33,7 +33,7 @@ type voteGuard struct {
 	raft     atomic.Pointer[raft.Raft]    // once it is made
 	level    atomic.Bool                  // this agent's log has been as far as the others'
 	full     func() awa.Condition         // why the disk takes no writes; the zero Condition when it does
-	snapshot func() place                 // of the newest one, which the log goes on from
+	snapshot func() place                 // of the newest one, which the log continues from
 	out      chan raft.RPC
 
 	end  sync.Once

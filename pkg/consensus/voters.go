@@ -39,7 +39,7 @@ const (
 )
 
 // TargetVoters is how many voters a cluster should have for its number of
-// agents online: one while fewer than three, three below five, else five.
+// agents online: one while fewer than three, three below five, otherwise five.
 func TargetVoters(online int) int {
 	switch {
 	case online < 3:
@@ -54,7 +54,7 @@ func TargetVoters(online int) int {
 // each agent once, the leader (self) included; settle is how long an agent
 // must be online to become a voter, replace how long a voter may be away.
 //
-// A dead voter loses its vote before its replacement gets one, since an even
+// A dead voter loses its vote before its replacement gets one, because an even
 // number needs a larger majority; but the replacement catches up before that,
 // so that the time in between is short. No step is taken that would leave the configuration
 // without a majority of voters online.

@@ -16,7 +16,7 @@ import (
 
 // Config configures an agent. Validate returns what is wrong with it.
 type Config struct {
-	// Name, Host and Port are this node as it stands on the list. Port 0 is
+	// Name, Host and Port are this node as it is on the list. Port 0 is
 	// the port that is listened on.
 	Name, Host string
 	Port       awa.Port
@@ -31,19 +31,19 @@ type Config struct {
 	// and Host with neither; without a port it is Port, and awa.DefaultPort
 	// when that is 0.
 	Listen string
-	// DataDir is the folder of awa.db; made when it is missing.
+	// DataDir is the directory of awa.db; made when it is missing.
 	DataDir string
 	// First makes a new cluster, Join (host:port each) names agents of the
 	// one to join. With both, a new one begins only when none of Join sends its
-	// list, and none runs with another key. Both only matter as long as the folder holds no list;
+	// list, and none runs with another key. Both only matter as long as the directory has no list;
 	// Join is also asked when the nodes of the list have moved.
 	First bool
 	Join  []string
 	// Rejoin lets an agent register again that was removed from the list. TakeOver lets
-	// it register whoever holds its entry.
+	// it register anyone who holds its entry.
 	Rejoin, TakeOver bool
 	// KeyFile is the file of the cluster's keys, which Reload reads again. ""
-	// means no key: whoever reaches the port may read and edit the list, and only
+	// means no key: anyone who reaches the port may read and edit the list, and only
 	// loopback addresses are listened on.
 	KeyFile string
 	// KeySought is where a key file would be used if there were one, for an agent that was not told to have
@@ -57,7 +57,7 @@ type Config struct {
 	// PingTimeout is the time of one ping, 1 s when 0.
 	PingTimeout time.Duration
 	// Web is the address of a second port, ADDR, ADDR:PORT or :PORT, where
-	// Prometheus reads /metrics and /sd over plain HTTP: whoever reaches it can
+	// Prometheus reads /metrics and /sd over plain HTTP: anyone who reaches it can
 	// read, and nobody edit. "" is none. Without an address it is every one;
 	// without a port it is 25484; port 0 is any free one.
 	Web string
@@ -69,8 +69,8 @@ type Config struct {
 	Clock func() time.Time
 	// Timing of the replication; zero fields mean the defaults.
 	Timing replica.Timing
-	// Ask is asked when the folder holds no list and neither First nor Join
-	// is given: whether this is the first node, and else an address to join.
+	// Ask is asked when the directory has no list and neither First nor Join
+	// is given: whether this is the first node, and otherwise an address to join.
 	// When nil, Open fails instead.
 	Ask func() (first bool, join string, err error)
 	// OnEvent is a program that runs when something happened, see package events; "" is none. While something is wrong

@@ -56,14 +56,14 @@ type Daemon struct {
 	notify   *notify.Dispatcher
 	stopping atomic.Bool   // it was told to, and does not end by itself
 	web      *secondPort   // nil without one
-	listed   chan struct{} // closed once this agent holds the list and stands on it
+	listed   chan struct{} // closed once this agent has the list and is on it
 	waiting  chan struct{} // closed once it must wait for others to get the list
 	close    func() error
 }
 
-// Open opens the data folder and the port; nothing runs yet. The errors that
+// Open opens the data directory and the port; nothing runs yet. The errors that
 // a person must act on are *awa.Fault: awa.ErrBadInput for the configuration,
-// awa.ErrInUse, awa.ErrDamaged and awa.ErrFormat for the data folder. While another
+// awa.ErrInUse, awa.ErrDamaged and awa.ErrFormat for the data directory. While another
 // program has the port, the error is syscall.EADDRINUSE.
 func Open(cfg Config) (*Daemon, error) {
 	if err := cfg.Validate(); err != nil {
@@ -233,12 +233,12 @@ func (d *Daemon) SetChecks(all []checks.Check) { d.agent.checks.Set(all) }
 // Addr is the address that the agent listens on.
 func (d *Daemon) Addr() string { return d.ln.Addr().String() }
 
-// Node is this agent as it stands on the list, except the id.
+// Node is this agent as it is on the list, except the id.
 func (d *Daemon) Node() awa.Node {
 	return awa.Node{Name: d.cfg.Name, Host: d.cfg.Host, Port: d.cfg.Port, UID: d.store.Meta().UID, Labels: d.cfg.Labels,
 		Ephemeral: d.cfg.Ephemeral}
 }
 
-// Close closes the port and the data folder. It is safe to call it twice, and
+// Close closes the port and the data directory. It is safe to call it twice, and
 // after Run has returned.
 func (d *Daemon) Close() error { return d.close() }

@@ -11,7 +11,7 @@ import (
 	"are-we-alive/pkg/watch"
 )
 
-// Ready is closed once Run holds the cluster's list and this agent stands on
+// Ready is closed once Run holds the cluster's list and this agent is on
 // it. That of a new agent takes until others answer, and a majority of the
 // voters has agreed.
 func (d *Daemon) Ready() <-chan struct{} { return d.listed }
@@ -47,7 +47,7 @@ const overdue = 10 * time.Second
 
 // Check reports whether a running agent does its work: the list can be read from
 // the disk, the port answers as it answers everybody, and the background sweeps
-// go on. It waits for the port until ctx ends, and for a disk as long as that
+// continue. It waits for the port until ctx ends, and for a disk as long as that
 // takes.
 func (d *Daemon) Check(ctx context.Context) error {
 	if _, _, err := d.store.LogBounds(); err != nil {

@@ -15,7 +15,7 @@ import (
 	"are-we-alive/pkg/trust"
 )
 
-// obtainList gets the list that the folder lacks, or begins one.
+// obtainList gets the list that the directory lacks, or begins one.
 func (d *Daemon) obtainList(ctx context.Context) error {
 	if m := d.store.Meta(); m.Cluster != "" {
 		if d.cfg.First {

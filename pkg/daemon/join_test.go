@@ -41,7 +41,7 @@ func TestJoin_OwnAddress(t *testing.T) {
 }
 
 // Two clusters that were begun apart never mix: agent 1 has begun one of its own, and is told to join agent 0. Both
-// lists hold more than their founder, who would else follow whoever calls it.
+// lists hold more than their founder, who would else follow anyone who calls it.
 func TestJoin_TwoClusters(t *testing.T) {
 	t.Parallel()
 	var second bool // agent 1 begins a cluster

@@ -38,12 +38,12 @@ func (d *Daemon) openKeys() error {
 	return nil
 }
 
-// keyNote is the file in the data folder that has the ids of the keys that the agent uses, with blanks between
+// keyNote is the file in the data directory that has the ids of the keys that the agent uses, with blanks between
 // them. It is there while the agent has a key.
 const keyNote = "key-ids"
 
 // requireOldKey refuses to start without the key file that the agent had, unless somebody has said that it shall have none.
-// On loopback every user of the machine could edit the list, and the cluster would no longer know this agent.
+// On loopback every user of the machine could edit the list, and the cluster would not recognize this agent.
 func (c Config) requireOldKey() error {
 	file := cmp.Or(c.KeyFile, c.KeySought)
 	if _, err := os.Stat(file); file == "" || !errors.Is(err, fs.ErrNotExist) {

@@ -42,7 +42,7 @@ func (d *Daemon) swept(result watch.Result) {
 		return
 	}
 	result.Nodes = d.agent.current(result.Nodes, result)
-	conditions := d.agent.health(result).Facts() // a message is read when all may have changed: it holds no last resort
+	conditions := d.agent.health(result).Facts() // a message is read when all may have changed: it has no last resort
 	d.history.Swept(result.Nodes, conditions)
 	s := events.Sweep{
 		Cluster: d.store.Meta().Cluster, ClusterName: d.store.ClusterName(),

@@ -27,7 +27,7 @@ func userOf(addr string) string {
 	return "another program"
 }
 
-// PortUser returns the program that has the port of an address, and its process: one that listens there, or else one
+// PortUser returns the program that has the port of an address, and its process: one that listens there, or otherwise one
 // that has made a connection from there. It is "" and 0 where this process can't see it.
 func PortUser(addr string) (program string, pid int) {
 	sockets := socketsAt(addr)

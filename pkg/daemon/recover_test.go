@@ -102,7 +102,7 @@ func TestRecover(t *testing.T) {
 	}
 }
 
-// Another agent that answers holds more.
+// Another agent that answers has more.
 func TestRecover_LongerListElsewhere(t *testing.T) {
 	t.Parallel()
 	c := awatest.New(t, 5, awatest.KeepVoters())
@@ -266,7 +266,7 @@ func TestRecover_beyondReach(t *testing.T) {
 
 func discard() *slog.Logger { return slog.New(slog.DiscardHandler) }
 
-// Nothing of a restore that fails stays in the folder, so that an agent that joins
+// Nothing of a restore that fails stays in the directory, so that an agent that joins
 // from there later begins with nothing.
 func TestRestore_fails(t *testing.T) {
 	t.Parallel()

@@ -113,9 +113,9 @@ func (d *Daemon) port(s *server.Server, ln net.Listener) part {
 	}
 }
 
-// member is the agent as a member of its cluster. It gets the list that the folder lacks,
+// member is the agent as a member of its cluster. It gets the list that the directory lacks,
 // and runs all that needs one. What an agent that stops begins no more ends with quit; the
-// replication goes on until ctx ends.
+// replication continues until ctx ends.
 func (d *Daemon) member(quit, ctx context.Context) error {
 	starting, stop := context.WithCancel(ctx)
 	defer stop()

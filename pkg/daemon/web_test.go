@@ -131,7 +131,7 @@ func TestWeb_noSweep(t *testing.T) {
 // outage.
 func TestWeb_start(t *testing.T) {
 	t.Parallel()
-	const hangs = "192.0.2.1:1" // whoever dials it waits while the gate is shut
+	const hangs = "192.0.2.1:1" // a caller waits while the gate is shut
 	gate := make(chan struct{})
 	c := awatest.New(t, 2, awatest.Idle(), withWeb(func(cfg *daemon.Config) {
 		cfg.PingTimeout = 10 * time.Second
@@ -182,7 +182,7 @@ func TestWeb_start(t *testing.T) {
 	}
 }
 
-// awaitPage waits until the page of an agent holds all of some texts.
+// awaitPage waits until the page of an agent has all of some texts.
 func awaitPage(t *testing.T, c *awatest.Cluster, i int, path string, texts ...string) (body string) {
 	t.Helper()
 	c.Wait(path, func() error {

@@ -38,7 +38,7 @@ func (e *exam) checkResult(c checks.Check, all []awa.CheckResult) []Finding {
 	return fault(text+": "+awa.CleanText(all[i].Text), remedy)
 }
 
-// checkPrograms says whether the agent can run the programs of its checks.
+// checkPrograms reports whether the agent can run the programs of its checks.
 func checkPrograms(_ context.Context, e *exam) (found []Finding) {
 	for _, c := range e.Checks {
 		found = append(found, e.checkProgram(c)...)

@@ -62,7 +62,7 @@ type Server struct {
 	Addr string // host:port where programs of this server reach the agent
 
 	ConfigFile string                     // "" for none
-	Settings   map[string]json.RawMessage // what stands in it
+	Settings   map[string]json.RawMessage // what is in it
 	Broken     bool                       // the agent doesn't start with it
 
 	KeyFile  string // "" for none

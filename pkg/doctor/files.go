@@ -30,7 +30,7 @@ func (e *exam) lookAtKey(ctx context.Context) []Finding {
 	if errors.Is(err, fs.ErrNotExist) {
 		return e.copyKey("There is no key file "+e.KeyFile, "")
 	}
-	if errors.Is(err, fs.ErrPermission) { // of a folder, for this user
+	if errors.Is(err, fs.ErrPermission) { // of a directory, for this user
 		return nil
 	}
 	if err != nil {
@@ -91,7 +91,7 @@ func (e *exam) noKey() []Finding {
 	return e.copyKey("There is no key file, so no other server reaches "+e.Name, "")
 }
 
-// copyKey is a fault that a copy of the cluster's key mends; first is run before.
+// copyKey is a fault that a copy of the cluster's key fixes; first is run before.
 func (e *exam) copyKey(text, first string) []Finding {
 	path := e.KeyFile
 	if path == "" {
@@ -155,7 +155,7 @@ func ownerOf(info fs.FileInfo) string {
 	return "user " + uid
 }
 
-// fullBelow is how much room a data folder needs at least, in bytes.
+// fullBelow is how much room a data directory needs at least, in bytes.
 const fullBelow = 1 << 20
 
 // disk looks at the room for the node list.
@@ -194,7 +194,7 @@ func (e *exam) lookAtDisk() []Finding {
 }
 
 // strangeFile returns the node list's file where root has made it, by running an agent by hand in
-// the folder of another user.
+// the directory of another user.
 func (e *exam) strangeFile() string {
 	path := filepath.Join(e.DataDir, "awa.db")
 	file, err := os.Stat(path)
@@ -209,7 +209,7 @@ func (e *exam) strangeFile() string {
 	return path
 }
 
-// mountOf returns the highest folder that is on the disk of a folder.
+// mountOf returns the highest directory that is on the disk of a directory.
 func mountOf(dir string) string {
 	device := func(path string) uint64 {
 		info, err := os.Stat(path)

@@ -44,7 +44,7 @@ func onEvent(ctx context.Context, e *exam) []Finding {
 	return fine("The agent can run " + program + " (on_event)")
 }
 
-// hidden returns the folder that the service doesn't see, where a program lies in one.
+// hidden returns the directory that the service doesn't see, where a program lies in one.
 func (e *exam) hidden(program string) string {
 	for _, folder := range []string{"/home", "/root", "/run/user", "/tmp", "/var/tmp"} {
 		if e.unit().ours && strings.HasPrefix(program, folder+"/") {

@@ -139,9 +139,9 @@ func others(ctx context.Context, e *exam) []Finding {
 	return found
 }
 
-// known returns the answers of all agents. Where this server can't look up a name, it is the agent's that says whether the
-// node answers, since it remembers addresses: a network that is cut off keeps the name servers away too. cutOff is set
-// when neither they nor any other agent was heard of.
+// known returns the answers of all agents. Where this server can't look up a name, it is the agent's that reports
+// whether the node answers, because it remembers addresses: a network that is cut off keeps the name servers away too.
+// cutOff is set when neither they nor any other agent was heard of.
 func (e *exam) known(ctx context.Context) (all []answer, cutOff bool) {
 	all = slices.Clone(e.answers())
 	isNameless := func(a answer) bool { return !a.own && e.causeOf(a) == nameServers }

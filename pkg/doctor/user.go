@@ -23,8 +23,8 @@ func (u User) credential() *syscall.Credential {
 	return &syscall.Credential{Uid: uint32(u.UID), Gid: uint32(u.GID)}
 }
 
-// may reports whether the user can read ("-r") or run ("-x") a file. The system decides, since it
-// also knows of folders on the way and of access lists. Where this user can't ask it, the answer is
+// may reports whether the user can read ("-r") or run ("-x") a file. The system decides, because it
+// also knows of directories on the way and of access lists. Where this user can't ask it, the answer is
 // yes.
 func (u User) may(ctx context.Context, flag, path string) bool {
 	if os.Geteuid() != 0 && os.Geteuid() != u.UID {

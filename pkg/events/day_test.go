@@ -132,7 +132,7 @@ func TestDay(t *testing.T) {
 				t.Errorf("only %d are %s: the day tries nothing", kinds[kind], kind)
 			}
 		}
-		const week = 1 // of awa.ShareSpans, which holds all of it
+		const week = 1 // of awa.ShareSpans, which has all of it
 		for _, s := range tally.Shares(last) {
 			watched, online := time.Duration(s.Shares[week].Watched), time.Duration(s.Shares[week].Online)
 			if (watched-total).Abs() > time.Second || (online-w.online[s.ID]).Abs() > time.Second {

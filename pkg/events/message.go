@@ -78,7 +78,7 @@ func newMessage(s Sweep, events, open []MessageEvent) Message {
 }
 
 // TestMessage only shows that messages arrive. Its event says that the agent's node is online, for monitoring systems that
-// take nothing but the state of a node. There is none while the sweep says otherwise, since it would end an alarm.
+// take nothing but the state of a node. There is none while the sweep says otherwise, because it would end an alarm.
 func TestMessage(s Sweep) Message {
 	events := []MessageEvent{}
 	if st := s.agent(s.Agent); st != nil && st.Verdict == awa.Online && st.Flapping == 0 && !st.Node.InMaintenance(s.At) {
@@ -93,7 +93,7 @@ func TestMessage(s Sweep) Message {
 func (m Message) encode() []byte {
 	b, err := json.Marshal(m)
 	if err != nil {
-		panic(err) // it holds nothing that JSON can't have
+		panic(err) // it has nothing that JSON can't have
 	}
 	return append(b, '\n')
 }

@@ -317,7 +317,7 @@ func TestTestMessage(t *testing.T) {
 	}
 }
 
-// What heals itself within SetAfter is never told, nor its end, whoever leads meanwhile.
+// What heals itself within SetAfter is never told, nor its end, anyone who leads meanwhile.
 func TestNotifier_SetAfter(t *testing.T) {
 	in(t, 3, 7, func(_ *testing.T, c *cluster) {
 		for _, m := range c.agents {

@@ -41,7 +41,7 @@ type problems map[subject]problem
 func (all problems) encode() []byte {
 	b, err := json.Marshal(slices.Collect(maps.Values(all)))
 	if err != nil {
-		panic(err) // it holds nothing that JSON can't have
+		panic(err) // it has nothing that JSON can't have
 	}
 	return b
 }
@@ -189,7 +189,7 @@ func (s *Sweep) agent(name string) *awa.NodeStatus {
 	return nil
 }
 
-// eventOf is the event that says how a node is: the last one, or else what the sweep says itself.
+// eventOf is the event that says how a node is: the last one, or otherwise what the sweep says itself.
 func eventOf(st *awa.NodeStatus, e awa.Event, now time.Time) MessageEvent {
 	flapping := st.Flapping > 0
 	if flapping != (e.Kind == awa.EventFlapping) || !flapping && e.Verdict != st.Verdict {
@@ -294,7 +294,7 @@ func alone(e MessageEvent) bool {
 // lasts reports whether a change is old enough to be told. What is over always is. The caller holds n.mu.
 func (n *Notifier) lasts(c *change) bool { return c.over() || time.Since(c.began) >= n.after }
 
-// tells reports whether this agent has to tell people of a change: of each while it is on duty, and else of the end of
+// tells reports whether this agent has to tell people of a change: of each while it is on duty, and otherwise of the end of
 // what the leader may not know of. That is what this agent told without it, and, for the first agent besides the leader,
 // what people know of the leader. The caller holds n.mu.
 func (n *Notifier) tells(c *change) bool {

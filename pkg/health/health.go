@@ -1,5 +1,5 @@
-// Package health concludes from what an agent knows which health codes hold, and what to do about each. It also defines
-// what a majority is. It keeps nothing and asks nobody: pings are left to package watch, lists to package replica, and the
+// Package health computes which health codes are active, and what to do about each. It also defines
+// what a majority is. It has no state and makes no calls: pings are left to package watch, lists to package replica, and the
 // weight of a code to package report. This package is for the agent only.
 package health
 
@@ -63,8 +63,9 @@ type NotReached struct {
 	Error   string
 }
 
-// Conditions returns the health codes that hold, for whoever asks this agent: the facts, and what to read where voters are
-// lost for good. No text names the command for that, since an agent that is cut off can't know whether the others run.
+// Conditions returns the health codes that hold, for anyone who asks this agent: the facts, and what to read where
+// voters are lost for good. No text names the command for that, because an agent that is cut off can't know whether
+// the others run.
 func (a Agent) Conditions() []awa.Condition {
 	all := a.Facts()
 	_, _, otherKey := a.judgeVoters()

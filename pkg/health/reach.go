@@ -12,7 +12,7 @@ import (
 )
 
 // blocked says that the agent of a node that seems to be dead runs: it calls this one. It
-// can't say so itself, since nobody reaches it.
+// can't say so itself, because nobody reaches it.
 func (a Agent) blocked(n awa.NodeStatus) awa.Condition {
 	if n.Verdict != awa.Offline || n.Goodbye != nil || n.Since.IsZero() || !a.Peers.CallsSince(n.Node.UID, n.Since) {
 		return awa.Condition{}

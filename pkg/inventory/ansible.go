@@ -202,7 +202,7 @@ func (a *ansible) finish() {
 	}
 }
 
-// lookUp returns a variable of a host: its own, else that of the nearest group. Of equally near groups the last in the
+// lookUp returns a variable of a host: its own, otherwise that of the nearest group. Of equally near groups the last in the
 // alphabet counts.
 func (a *ansible) lookUp(h *member, key string) string {
 	value, seen := h.vars[key], map[string]bool{}

@@ -36,7 +36,7 @@ const (
 func (c Config) String() string { return fmt.Sprint(c.Targets) }
 
 // UnmarshalText reads a URL, or the JSON of notify: a URL, an object, or an array of these. An error says in one
-// sentence what is wrong with notify, and holds no secret.
+// sentence what is wrong with notify, and has no secret.
 func (c *Config) UnmarshalText(text []byte) error {
 	c.Targets = nil
 	text = bytes.TrimSpace(text)

@@ -10,7 +10,7 @@ import (
 	"are-we-alive/pkg/events"
 )
 
-// A leader that knows no URLs, since it is of an older release, say, leaves those to another agent: to one.
+// A leader that knows no URLs, because it is of an older release, say, leaves those to another agent: to one.
 func TestStandIn(t *testing.T) {
 	for name, test := range map[string]struct {
 		urls [3]bool // which agents know some: the first one leads

@@ -52,7 +52,7 @@ func (d *Dispatcher) keepBeating(ctx context.Context) {
 	}
 }
 
-// Call calls an http or https URL, whose answer must be a success. No error holds a secret.
+// Call calls an http or https URL, whose answer must be a success. No error has a secret.
 func (u URL) Call(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, sendWithin)
 	defer cancel()

@@ -1,9 +1,8 @@
-// Package notify tells people on their telephones and in their chats what is wrong with the cluster, by the URLs of notify
+// Package notify sends the cluster's problems to phones and chats, by the URLs of notify
 // in the configuration. This package is for the agent only.
 //
 // It owns what a message says, and how it is sent, by this agent or by another (Dispatcher).
-// Package events decides when and what: each Target is a
-// events.Receiver of its own, so a service that fails holds up no other one.
+// Package events decides when and what: each Target is its own events.Receiver, so a failing service delays no other.
 //
 // # What leaves the server
 //

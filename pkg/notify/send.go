@@ -76,7 +76,7 @@ type Sender struct {
 	waiting int
 }
 
-// Send sends a text, and returns once the service has taken it. No error holds a secret.
+// Send sends a text, and returns once the service has taken it. No error has a secret.
 func (s *Sender) Send(ctx context.Context, text Text) error {
 	s.mu.Lock()
 	if s.waiting == maxWaiting {

@@ -33,7 +33,7 @@ func (t Text) Drill() Text {
 	return Text{"DRILL: " + t.Title, strings.TrimSpace(t.Body + "\nThis is a drill: nothing is wrong.")}
 }
 
-// markup has what begins markup or calls people in any of the services, and what stands in its place. There is no
+// markup has what begins markup or calls people in any of the services, and what is in its place. There is no
 // escape that all of them know.
 var markup = strings.NewReplacer("<", "(", ">", ")", "@ ", "@ ", "@", "@ ", "`", "'", "](", "] (", "&#", "& #",
 	"*", "∗", "~~", "~ ~", "__", "_ _", "||", "| |")

@@ -17,7 +17,7 @@ import (
 // value: fmt prints pointers in fields as numbers. The zero URL is none.
 type URL struct{ secret *string }
 
-// ParseURL reads an address. No error holds a part of it.
+// ParseURL reads an address. No error has a part of it.
 func ParseURL(text string) (URL, error) {
 	u, err := url.Parse(strings.TrimSpace(text))
 	if err != nil || u.Scheme == "" || !strings.Contains(text, "://") {

@@ -1,5 +1,5 @@
-// Package ratelog bounds how often a log line of one kind is written, so that nobody who
-// causes it can fill a disk. This package is for the agent only.
+// Package ratelog bounds how often a log line of one kind is written, so that clients can't fill the disk. This
+// package is for the agent only.
 package ratelog
 
 import (

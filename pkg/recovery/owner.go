@@ -14,9 +14,9 @@ import (
 )
 
 // BecomeOwner makes the process of root that of the user who decides where
-// dataDir leads, for good: usually the folder's owner, the user of the service.
+// dataDir leads, for good: usually the directory's owner, the user of the service.
 // So root writes, reads and deletes nothing that this user couldn't, whatever
-// it puts into the way meanwhile, and what is written belongs to it. Folders
+// it puts into the way meanwhile, and what is written belongs to it. Directories
 // that are missing on the way are made. For anybody but root it does nothing.
 func BecomeOwner(dataDir string) error {
 	if os.Geteuid() != 0 {
@@ -36,7 +36,7 @@ func BecomeOwner(dataDir string) error {
 	}
 	if u, err := user.LookupId(strconv.Itoa(uid)); err == nil {
 		if own, err := strconv.Atoi(u.Gid); err == nil {
-			gid = own // a folder may have its group from the one above
+			gid = own // a directory may have its group from the one above
 		}
 	}
 	err = syscall.Setgroups([]int{gid})
@@ -55,16 +55,16 @@ func BecomeOwner(dataDir string) error {
 // maxLinks is how many symbolic links may stand in a path, as in Linux.
 const maxLinks = 40
 
-// rulerOf returns the user, and its folder's group, that decides where an
-// absolute path leads: the owner of the first folder or symbolic link on the
+// rulerOf returns the user, and its directory's group, that decides where an
+// absolute path leads: the owner of the first directory or symbolic link on the
 // way that isn't root's. Until there only root can change the way, so what
-// was seen stays true. It makes the folders that are missing. When all is
-// root's, a folder in which others may replace what lies there is an error.
+// was seen stays true. It makes the directories that are missing. When all is
+// root's, a directory in which others may replace what lies there is an error.
 func rulerOf(path string) (uid, gid int, err error) {
 	at, links := "/", 0
 	loose := "" // the first folder of root's that others may change
 	for names := split(path); len(names) > 0; {
-		next := filepath.Join(at, names[0]) // at holds no links, so ".." is what lies above
+		next := filepath.Join(at, names[0]) // at has no links, so ".." is what lies above
 		names = names[1:]
 		info, err := os.Lstat(next)
 		if errors.Is(err, fs.ErrNotExist) {
@@ -108,7 +108,7 @@ func rulerOf(path string) (uid, gid int, err error) {
 	return 0, 0, nil
 }
 
-// shared reports whether others than root may replace what lies in a folder of
+// shared reports whether others than root may replace what lies in a directory of
 // root's. In one with the sticky bit they can't replace what is root's, but
 // still put something there: it can't be the last one.
 func shared(info fs.FileInfo, stat *syscall.Stat_t, last bool) bool {

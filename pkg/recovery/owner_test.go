@@ -9,7 +9,7 @@ import (
 	"are-we-alive/pkg/awatest/testaid"
 )
 
-// Root goes on as the first owner on the way that isn't root.
+// Root continues as the first owner on the way that isn't root.
 func TestRulerOf(t *testing.T) {
 	t.Parallel()
 	if os.Geteuid() != 0 {

@@ -1,4 +1,4 @@
-// Package recovery begins a new history in the data folder of a stopped agent, from its own list or from a backup. It
+// Package recovery begins a new history in the data directory of a stopped agent, from its own list or from a backup. It
 // owns the reasons to refuse that while other agents may run. This package is for the agent only.
 package recovery
 
@@ -34,7 +34,7 @@ type Recovered struct {
 // recoverWithin is how long each agent may take to answer.
 const recoverWithin = 2 * time.Second
 
-// Recover makes the stopped agent of a data folder the only voter of a new
+// Recover makes the stopped agent of a data directory the only voter of a new
 // history, which keeps its list: for a cluster that has lost the majority of its
 // voters for good. It asks the agents on the list first, and refuses, unless
 // forced, while a majority of the voters answers, while another agent holds a

@@ -1,5 +1,5 @@
 // Package replica keeps one node list on all agents. It owns how an edit gets to the
-// leader, how what was decided gets to every agent (push, sync, join), who holds a name
+// leader, how what was decided gets to every agent (push, sync, join), who has a name
 // on the list, and what an agent does whose list contradicts that of the others. It leaves
 // to others who decides an edit (consensus), what an edit means (awa), where the list is
 // kept (List) and how agents talk (Peers). This package is for the agent only.
@@ -10,7 +10,7 @@
 //
 //   - without a list: it asks its contacts until one has a list (Join). All other calls
 //     fail with awa.ErrNotJoined.
-//   - follower: it believes what the leader sends, and nobody else. A push is only news:
+//   - follower: it applies changes that it fetches, from the leader first. A push is only news:
 //     a follower asks the leader for the change.
 //   - voter: Raft alone writes its list.
 //   - diverged: its list contradicts the leader's, or belongs to an earlier history. It
@@ -18,17 +18,17 @@
 //   - copy: another agent with its uid holds its entry. It does not vote, and says so,
 //     until that one is gone.
 //
-// Whether it stands on the list is another matter: see StayRegistered and claimBlocked.
+// Whether it is on the list is another matter: see StayRegistered and claimBlocked.
 //
 // # Invariants
 //
 //   - A list is a prefix of the leader's. Where digests say otherwise, the follower gives
-//     way, and nothing that it drops is lost: it stands in a file first.
+//     way, and nothing that it drops is lost: it is in a file first.
 //   - An agent never changes to an earlier history, and never to another cluster unless
-//     its own list holds nothing but itself.
+//     its own list has nothing but itself.
 //   - An edit has one idempotency key on its whole way, so that it can be sent to several
 //     agents, one after the other or at once, and is made once.
-//   - An edit is refused as not made only when no agent can have made it. Else the answer
+//   - An edit is refused as not made only when no agent can have made it. Otherwise the answer
 //     is awa.ErrUnknownOutcome.
 //   - An agent gives itself a vote only when the server with the only vote was reinstalled, and it is that server: see
 //     takeLostVote.

@@ -14,7 +14,7 @@ import (
 
 // Every request of an agent carries its uid and address. A caller that does not match the
 // list is either not on it, or one of two agents that claim a node: a second machine
-// with the node's name, or one with a copy of its data folder. A request alone proves
+// with the node's name, or one with a copy of its data directory. A request alone proves
 // nothing, so the caller and the node are pinged.
 
 const (
@@ -163,7 +163,7 @@ func copies(name, listed, other string) string {
 		"Stop the copy, change its host name and empty its data directory", name, listed, other)
 }
 
-// reach pings a caller where it says it is, or else where it called from.
+// reach pings a caller where it says it is, or otherwise where it called from.
 func (r *Replica) reach(ctx context.Context, from awa.Caller) (self awa.Self, at string, err error) {
 	at = from.Addr
 	if self, err = r.ping(ctx, at); err == nil && self.UID == from.UID && self.Instance == from.Instance {
@@ -184,7 +184,7 @@ var errNotThere = errors.New("the agent that called is not there")
 
 // holdIfCopy keeps Raft stopped while another agent with this agent's uid answers at the
 // address of its entry: two voters with one uid could vote twice. It looks twice: one that is held can
-// only go on once the list has its address, which may need its vote.
+// only continue once the list has its address, which may need its vote.
 func (r *Replica) holdIfCopy(ctx context.Context) error {
 	if r.isCopy(ctx, time.Second) && (backoff.Wait(ctx, copyAgain) != nil || r.isCopy(ctx, time.Second)) {
 		r.copied.Store(true)

@@ -44,7 +44,7 @@ func (r *Replica) Edit(ctx context.Context, e awa.ParsedEdit, hops int) (uint64,
 		case isDecision(err), !isTransient(err) && unknown == nil:
 			return 0, awa.Node{}, err
 		}
-		if hops > 0 { // whoever passed it on tries again
+		if hops > 0 { // the agent that passed it on tries again
 			return 0, awa.Node{}, err
 		}
 		if pauses.Wait(patience) == nil {

@@ -23,7 +23,7 @@ const (
 )
 
 // expire makes the rounds until ctx ends. The first one comes when this agent has led for as
-// long as is between two, since the leader before may just have made one.
+// long as is between two, because the leader before may just have made one.
 func (r *Replica) expire(ctx context.Context) error {
 	for began, last := time.Now(), time.Now(); ; {
 		if err := backoff.Wait(ctx, minExpireRound); err != nil {

@@ -19,7 +19,7 @@ const (
 	// holderAsked is how many other agents are asked.
 	holderAsked = 5
 	// holderWithin is how long they may take: a sweep with a dead node in it takes up
-	// to 2.2 s, and is repeated when an agent stood still meanwhile.
+	// to 2.2 s, and is repeated when an agent was paused meanwhile.
 	holderWithin = 5 * time.Second
 )
 

@@ -60,7 +60,7 @@ func inLab(t *testing.T, f func(l *lab)) {
 	})
 }
 
-// start starts an agent on a data folder, a new one when dir is "". It creates a cluster when
+// start starts an agent on a data directory, a new one when dir is "". It creates a cluster when
 // it has no contacts and no list.
 func (l *lab) start(name, addr, dir string, change func(*Config, *awa.Node), contacts ...string) *labAgent {
 	l.t.Helper()
@@ -223,7 +223,7 @@ func (l *lab) same() {
 	})
 }
 
-// copied stops an agent, and returns a copy of its data folder.
+// copied stops an agent, and returns a copy of its data directory.
 func (a *labAgent) copied() (dir string) {
 	a.lab.t.Helper()
 	a.stop()

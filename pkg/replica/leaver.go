@@ -9,7 +9,7 @@ import (
 )
 
 // Before an agent is removed from the list, the leader takes its vote, and gives it to another one where that is
-// needed: so whoever has removed a server may stop it at once, and go on with the next one.
+// needed: so anyone who has removed a server may stop it at once, and continue with the next one.
 
 // leaver is an agent that is about to be removed from the list.
 type leaver struct {

@@ -30,7 +30,7 @@ func TestLab_TwoMoved(t *testing.T) {
 	})
 }
 
-// An agent runs on a copy of another one's data folder. It does not vote, and both say so, until the
+// An agent runs on a copy of another one's data directory. It does not vote, and both say so, until the
 // other one is gone.
 func TestLab_Copy(t *testing.T) {
 	inLab(t, func(l *lab) {
@@ -52,7 +52,7 @@ func TestLab_Copy(t *testing.T) {
 	})
 }
 
-// A copy of an agent's data folder is in use before that agent is started again, and gives way to it.
+// A copy of an agent's data directory is in use before that agent is started again, and gives way to it.
 func TestLab_CopyFirst(t *testing.T) {
 	inLab(t, func(l *lab) {
 		all := l.three()

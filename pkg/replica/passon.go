@@ -14,7 +14,7 @@ import (
 const (
 	// hedgeAfter is how long an agent that was passed an edit may take before the
 	// next one is tried beside it: it may hang, or be cut off. To submit an edit
-	// twice is safe, since it has a key.
+	// twice is safe, because it has a key.
 	hedgeAfter = 400 * time.Millisecond
 	// maxHedged is how many are tried at once.
 	maxHedged = 3
@@ -36,7 +36,7 @@ func (a attempt) final() bool { return a.err == nil && a.id > 0 || isDecision(a.
 
 // passOn sends an edit to the agents that may lead, or may know the leader, one after
 // the other until one returns a decision. While one of them hangs, it asks the others
-// again and again, since they may elect a leader meanwhile. That may be this agent.
+// again and again, because they may elect a leader meanwhile. That may be this agent.
 func (r *Replica) passOn(ctx context.Context, e awa.ParsedEdit, hops int) (uint64, awa.Node, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel() // of the attempts that are left

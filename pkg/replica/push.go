@@ -18,7 +18,7 @@ func (r *Replica) Push(from awa.Caller, c awa.Change) (applied bool, err error) 
 	case r.IsLeader():
 		return false, awa.Faultf(awa.ErrConflict, "the leader accepts no pushed changes: nothing was changed")
 	case c.ID <= r.list.State():
-		return false, r.list.Apply([]awa.Change{c}) // says whether it is the same
+		return false, r.list.Apply([]awa.Change{c}) // reports whether it is the same
 	}
 	next := r.list.State() + 1
 	r.behind(from, c.ID)
@@ -26,7 +26,7 @@ func (r *Replica) Push(from awa.Caller, c awa.Change) (applied bool, err error) 
 		ctx, cancel := context.WithTimeout(context.Background(), newsWithin)
 		defer cancel()
 		if r.list.Wait(ctx, c.ID) == nil {
-			err := r.list.Apply([]awa.Change{c}) // says whether it is the one that came
+			err := r.list.Apply([]awa.Change{c}) // reports whether it is the one that came
 			return err == nil, err
 		}
 	}

@@ -112,7 +112,7 @@ func (r *Replica) followHistory(ctx context.Context, d difference) (done bool, e
 	self, err := r.ping(ctx, d.addr)
 	m := r.list.Meta()
 	if err != nil || self.Cluster != m.Cluster || self.History.Epoch <= m.History.Epoch || self.Digest == (awa.Digest{}) ||
-		self.Leader == "" && self.History.IsDoubtful() { // whoever began it may have returned, with the only vote
+		self.Leader == "" && self.History.IsDoubtful() { // its founder may have returned, with the only vote
 		return false, nil // it says so no more, or is of a version that can't be followed
 	}
 	r.setOwn(awa.OtherHistory, "%s has the recovered node list %s: switching to it from %s",
@@ -137,7 +137,7 @@ func (r *Replica) followLeader(ctx context.Context, differences map[string]diffe
 		return nil // the next ping shows more
 	}
 	if r.Compare(self) != awa.Diverged {
-		// Where the leader is ahead, it says whether it goes on from here.
+		// Where the leader is ahead, it reports whether it continues from here.
 		if _, err := r.fetch(ctx, addr, r.list.Position()); !errors.Is(err, awa.ErrDiverged) {
 			r.setOwn("", "")
 			return nil
@@ -148,11 +148,11 @@ func (r *Replica) followLeader(ctx context.Context, differences map[string]diffe
 	return err
 }
 
-// alone reports whether this agent's list holds nothing but itself, as that of a
+// alone reports whether this agent's list has nothing but itself, as that of a
 // new cluster does.
 func (r *Replica) alone() bool { return holdsOnly(r.list.Nodes(), r.uid) }
 
-// holdsOnly reports whether a list holds nothing but the agent with a uid.
+// holdsOnly reports whether a list has nothing but the agent with a uid.
 func holdsOnly(nodes []awa.Node, uid string) bool {
 	return len(nodes) == 0 || len(nodes) == 1 && nodes[0].UID == uid
 }
@@ -255,7 +255,7 @@ func (r *Replica) setAside(at uint64, to awa.Self, why string) (done bool, err e
 	return true, nil
 }
 
-// onlyItself reports whether the list holds no change but this agent's own
+// onlyItself reports whether the list has no change but this agent's own
 // registrations, which nobody misses.
 func (r *Replica) onlyItself() bool {
 	changes, err := r.list.Changes(0, 10)
@@ -271,7 +271,7 @@ func (r *Replica) onlyItself() bool {
 }
 
 // fetch asks for one change after a position, which shows whether the other list
-// goes on from there.
+// continues from there.
 func (r *Replica) fetch(ctx context.Context, addr string, at awa.Position) (awa.ChangeSet, error) {
 	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
 	defer cancel()

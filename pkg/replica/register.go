@@ -144,7 +144,7 @@ func (r *Replica) watchEntry(ctx context.Context, want awa.Node) error {
 			r.setUnregistered(r.entryElsewhere(ctx, n, want))
 			looked = time.Now()
 		}
-		if (r.rejoin.Load() || r.takeOver.Load()) && !r.raft.HoldsMore() { // else the entry may be removed already
+		if (r.rejoin.Load() || r.takeOver.Load()) && !r.raft.HoldsMore() { // otherwise the entry may be removed already
 			r.rejoin.Store(false)
 			r.takeOver.Store(false)
 		}
@@ -229,7 +229,7 @@ func (r *Replica) upToDate(ctx context.Context) bool {
 	}
 	ctx, cancel := context.WithTimeout(ctx, levelWait)
 	defer cancel()
-	r.list.Wait(ctx, had+1) // whoever says too much never gets there
+	r.list.Wait(ctx, had+1) // anyone who says too much never gets there
 	return r.list.State() == had
 }
 

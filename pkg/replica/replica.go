@@ -70,7 +70,7 @@ type Seen struct {
 type Config struct {
 	List  List
 	Peers Peers
-	// Dir is the folder of Raft's snapshots.
+	// Dir is the directory of Raft's snapshots.
 	Dir string
 	// Instance is this process, as its answers to pings name it.
 	Instance string
@@ -151,7 +151,7 @@ type Replica struct {
 	voteLostSince time.Time
 	copied        atomic.Bool // another agent has this one's uid, and holds its entry
 
-	// led is when a leader was known last, or the Replica was made. It holds the monotonic clock too, since the
+	// led is when a leader was known last, or the Replica was made. It holds the monotonic clock too, because the
 	// other one may be set back.
 	led atomic.Pointer[time.Time]
 	// ledSince is since when this agent has known a leader of its history, but for elections.
@@ -179,7 +179,7 @@ func New(cfg Config) *Replica {
 
 // Run takes part in the replication until ctx ends, and hands over the
 // leadership then. It returns early with an error when the disk fails or Raft
-// can't start. The data folder must hold a list: see consensus.Bootstrap and Join.
+// can't start. The data directory must hold a list: see consensus.Bootstrap and Join.
 func (r *Replica) Run(ctx context.Context) error {
 	switch err := r.start(ctx); {
 	case errors.Is(err, consensus.ErrEnding): // with ctx

@@ -14,7 +14,7 @@ import (
 )
 
 // replicator carries decided changes to where they are missing: the leader pushes
-// them to everybody, and whoever hears that another agent is ahead asks it.
+// them to everybody, and anyone who hears that another agent is ahead asks it.
 type replicator struct {
 	list     List
 	peers    Peers
@@ -261,7 +261,7 @@ func (s *replicator) push(ctx context.Context) {
 }
 
 // begin marks an address as busy; false when it was already: the push under
-// way goes on to the newest change by itself.
+// way continues to the newest change by itself.
 func (s *replicator) begin(addr string) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()

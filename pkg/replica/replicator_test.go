@@ -15,7 +15,7 @@ import (
 	"are-we-alive/pkg/store"
 )
 
-// holder is a network in which one agent holds a list.
+// holder is a network in which one agent has a list.
 type holder struct {
 	Peers
 	addr string
@@ -83,7 +83,7 @@ func TestSync_OtherHistory(t *testing.T) {
 }
 
 // The leader pushes each change to everybody, and a push that is under way
-// goes on to the newest change.
+// continues to the newest change.
 func TestPush_ToEveryNode(t *testing.T) {
 	all := testlist.Changes(t, 3)
 	st := testlist.New(t, all)

@@ -8,7 +8,7 @@ import (
 )
 
 // One of three voters is put back to a copy of the time when it did not vote, and another one is down that missed the
-// newest edits. All start: the edits stay, since the third one has them.
+// newest edits. All start: the edits stay, because the third one has them.
 func TestLab_RolledBackToFollower(t *testing.T) {
 	for i := range 20 {
 		t.Run(fmt.Sprint(i), func(t *testing.T) {

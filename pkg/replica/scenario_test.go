@@ -153,7 +153,7 @@ func TestLab_RolledBack(t *testing.T) {
 	}
 }
 
-// A founder that lost its disk begins a cluster of its own, since nobody answers, and gives it up when the
+// A founder that lost its disk begins a cluster of its own, because nobody answers, and gives it up when the
 // agents of the first one call.
 func TestLab_SecondCluster(t *testing.T) {
 	for name, more := range map[string]bool{"it holds nothing else": false, "it holds a node": true} {

@@ -12,7 +12,7 @@ import (
 
 // A reinstalled server has its name and a new uid, with which it takes over its
 // entry. Where its vote is needed, the leader makes the new uid a voter first, and
-// only then decides the edit: so whoever sees the server on the list may reinstall
+// only then decides the edit: so anyone who sees the server on the list may reinstall
 // the next one.
 
 // successor is an agent that is about to take over an entry.

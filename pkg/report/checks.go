@@ -53,7 +53,7 @@ func (r *Result) judgeChecks() (all []finding) {
 		if i == fewNodes {
 			return append(all, finding{state: state, text: countText(len(first)-i, "more check") + " failing"})
 		}
-		detail := len(nodes) == 1 && len(first) < fewNodes && r.problems() == 0 // else the line has enough to say
+		detail := len(nodes) == 1 && len(first) < fewNodes && r.problems() == 0 // otherwise the line has enough to say
 		text := namesText(nodes, maxNames) + ": " + clip(checkText(c, detail), maxWhy)
 		all = append(all, finding{state: state, text: text})
 	}

@@ -7,7 +7,7 @@ import (
 	"golang.org/x/text/width"
 )
 
-// cells are the columns of a table: what stands in them, one text for each.
+// cells are the columns of a table: what is in them, one text for each.
 type cells [7]string
 
 // The columns.
@@ -42,7 +42,7 @@ func fit(rows []cells, terminal int) widths {
 		for _, row := range rows {
 			natural[column] = max(natural[column], displayWidth(row[column]))
 		}
-		if terminal == 0 || natural[column] > 0 { // else there is nothing to show
+		if terminal == 0 || natural[column] > 0 { // otherwise there is nothing to show
 			natural[column] = max(natural[column], len(heads[column]))
 		}
 	}

@@ -350,7 +350,7 @@ func TestGolden_files(t *testing.T) {
 	}
 }
 
-// What an agent says of itself stands at its node, as far as it is known.
+// What an agent says of itself is at its node, as far as it is known.
 func TestJSON_self(t *testing.T) {
 	st := cluster(1)
 	st.Nodes[0].Self = &awa.Self{Version: "1.2.0", Started: now.Unix()}

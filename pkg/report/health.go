@@ -48,7 +48,7 @@ func (r Rules) healthState(code awa.HealthCode) State {
 // conditions are the health codes that hold, the worst first. With a selection
 // those count that are about a selected node; of the cluster as a whole nothing is
 // said in a host check, and of a part of it only what counts. An agent under maintenance never is a problem.
-// awa.OldList always counts, since it is about all that the status says.
+// awa.OldList always counts, because it is about all that the status says.
 func (r Result) conditions(selected []awa.NodeStatus, all []awa.Condition) []condition {
 	var found []condition
 	for _, c := range all {
@@ -159,7 +159,7 @@ var changesOld = regexp.MustCompile(`\b\d+ changes? old\b`)
 func (c condition) text() string { return c.head() + ": " + clip(plain(c.Text), maxOnlyWhy) }
 
 // head is the code, with the agent where the text does not name it. "This agent" is what an agent
-// calls itself, and whoever reads that elsewhere does not know which one it is.
+// calls itself, and anyone who reads that elsewhere does not know which one it is.
 func (c condition) head() string {
 	if strings.Contains(c.Text, c.Agent) && !strings.Contains(c.Text, "this agent") {
 		c.Agent = ""

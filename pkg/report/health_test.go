@@ -209,7 +209,7 @@ func TestEvaluate_restartedInVain(t *testing.T) {
 	}
 }
 
-// When a goodbye was heard stands there by the clock of the agent asked, from which that of the monitoring host
+// When a goodbye was heard is there by the clock of the agent asked, from which that of the monitoring host
 // may differ.
 func TestEvaluate_restartByOtherClock(t *testing.T) {
 	rules, all, err := settingsOf(t, "stopped-state", "ok").Parse()

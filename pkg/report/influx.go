@@ -155,7 +155,7 @@ func (r Result) encodeNode(e *lineprotocol.Encoder, n awa.NodeStatus) {
 	tags := map[string]string{"cluster": r.Status.Cluster, "cluster_name": r.Status.ClusterName, "host": n.Node.Host,
 		"node": n.Node.Name}
 	for key, value := range n.Node.Labels {
-		if awa.CheckName(key) == nil { // else no agent of ours gave it
+		if awa.CheckName(key) == nil { // otherwise no agent of ours gave it
 			tags[labelTag(key)] = value
 		}
 	}
@@ -238,7 +238,7 @@ func countValue(n uint64) lineprotocol.Value {
 	return lineprotocol.IntValue(int64(min(n, math.MaxInt64)))
 }
 
-// addBool writes a number, since most readers can't add booleans up.
+// addBool writes a number, because most readers can't add booleans up.
 func addBool(e *lineprotocol.Encoder, key string, v bool) {
 	n := 0
 	if v {

@@ -190,7 +190,7 @@ func comparePoints(t *testing.T, got, want point) {
 	}
 }
 
-// What offline leaves out, since it was stopped, has a field of its own.
+// What offline leaves out, because it was stopped, has a field of its own.
 func TestInflux_stopped(t *testing.T) {
 	st := sick()
 	st.Nodes[1].Verdict, st.Nodes[1].Goodbye = awa.Offline, &awa.Goodbye{At: now, Reason: awa.StopService}

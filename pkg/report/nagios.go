@@ -37,7 +37,7 @@ func Nagios(w io.Writer, r Result) error {
 // Headline returns the result as the plugin's line has it, without performance data.
 func (r Result) Headline() string { return r.lead() + r.Text() }
 
-// lead is what stands in front of the text: service and state.
+// lead is what is in front of the text: service and state.
 func (r Result) lead() string { return "AWA " + r.State.String() + " - " }
 
 // perfdata writes the performance data by the Monitoring Plugins Development
@@ -140,9 +140,9 @@ const (
 	// maxLabel is the longest label in bytes that every reader distinguishes from
 	// others (RRDtool's data sources).
 	maxLabel = 19
-	// rttPrefix begins the label of a node. No other label holds a dash.
+	// rttPrefix begins the label of a node. No other label has a dash.
 	rttPrefix = "rtt-"
-	// hashMark stands before the hash in a label. No name holds one, so that
+	// hashMark comes before the hash in a label. No name holds one, so that
 	// no short name looks like a long one that was cut.
 	hashMark = "~"
 	// hashLength is that of the hash in characters of 5 bits each: among a
@@ -151,7 +151,7 @@ const (
 )
 
 // rttLabel is the label of a node's round trip. It depends on nothing but the
-// node's name: that name if it is short, else its beginning and a hash of it
+// node's name: that name if it is short, otherwise its beginning and a hash of it
 // all, without regard to case.
 func rttLabel(name string) string {
 	const room = maxLabel - len(rttPrefix)

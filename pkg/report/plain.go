@@ -13,7 +13,7 @@ import (
 //	" ' ` \ $ & ; < >      mean something to a shell; Nagios strips some of
 //	                       them itself (illegal_macro_output_chars)
 //
-// A quote is dropped ("can't" becomes "cannot" before), a semicolon between two clauses becomes a dash, the
+// A quote is dropped ("can't" becomes "can't" before), a semicolon between two clauses becomes a dash, the
 // others give way to something that looks alike, and what can't be seen becomes a question mark, as ls does it.
 func plain(s string) string {
 	s = reworded.Replace(s)

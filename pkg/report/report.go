@@ -1,11 +1,9 @@
-// Package report says what an agent saw in the words of the monitoring system
-// at hand: it judges a status by thresholds, and writes the result as a
+// Package report judges a status by thresholds, and writes the result as a
 // Nagios plugin's line, a table, Influx line protocol or JSON. Other programs can use this
 // package: its exported names keep working.
 //
-// It owns those formats and the rule that makes a text safe for them. It asks
-// nobody and knows no clock and no terminal: every function is pure, or
-// writes onto the io.Writer it is given.
+// It owns those formats and the rule that makes a text safe for them. It uses no network, clock or terminal: every
+// function is pure, or writes onto the io.Writer it is given.
 package report
 
 import (
@@ -32,7 +30,7 @@ const (
 	Unknown  State = 3
 )
 
-// String returns the state as it stands in a plugin's line.
+// String returns the state as it is in a plugin's line.
 func (s State) String() string {
 	switch s {
 	case OK:
@@ -199,17 +197,17 @@ type Result struct {
 	keyRefused bool
 }
 
-// ErrIsolated is the Failure of an agent whose view was not used, since it
+// ErrIsolated is the Failure of an agent whose view was not used, because it
 // reaches no other agent and another one that was asked does.
 var ErrIsolated = errors.New("reaches no other agent, so its view is not used")
 
-// ErrDoubtful is the Failure of an agent whose view was not used, since it is alone on its
+// ErrDoubtful is the Failure of an agent whose view was not used, because it is alone on its
 // list or not on it, or its list is not that of the cluster, and another agent that was
 // asked knows better.
 var ErrDoubtful = errors.New("is alone on its list, not on it, or has another list than the cluster, so its view is " +
 	"not used")
 
-// ErrOldList is the Failure of an agent whose view was not used, since its node list is old and
+// ErrOldList is the Failure of an agent whose view was not used, because its node list is old and
 // another agent that was asked has a newer one.
 var ErrOldList = errors.New("has an old node list, so its view is not used")
 
@@ -218,7 +216,7 @@ var ErrOldList = errors.New("has an old node list, so its view is not used")
 // list. The voters are not judged when nodes are selected by name.
 func Evaluate(st awa.ClusterStatus, sel Selection, rules Rules, now time.Time) Result {
 	r := Result{at: now, rules: rules, named: len(sel.Names) > 0}
-	if !r.named { // else the status may be of those nodes alone
+	if !r.named { // otherwise the status may be of those nodes alone
 		r.countVoters(st)
 	}
 	r.listed = make(map[string]bool, len(st.Nodes))
@@ -246,7 +244,7 @@ func answers(n awa.NodeStatus) bool {
 }
 
 // countVoters finds out whether a majority of the voters is alive. A voter
-// that is not on the list, since it was just removed, counts no more.
+// that is not on the list, because it was just removed, counts no more.
 func (r *Result) countVoters(st awa.ClusterStatus) {
 	verdicts := make(map[string]awa.Verdict, len(st.Nodes))
 	for _, n := range st.Nodes {

@@ -327,7 +327,7 @@ type closed struct{}
 
 func (closed) Write([]byte) (int, error) { return 0, errClosed }
 
-// The network of an agent that reaches no other one is named only where it may be at fault. Whoever
+// The network of an agent that reaches no other one is named only where it may be at fault. Anyone who
 // has asked all agents already need not be told to ask another one.
 func TestResult_isolated(t *testing.T) {
 	silent := errors.New("no answer within 4s")

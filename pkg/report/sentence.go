@@ -218,7 +218,7 @@ func (r Result) onlyNode() (awa.NodeStatus, bool) {
 	return r.Status.Nodes[0], true
 }
 
-// nodeText says how one node is that is not a problem, "web1 online, 0.2 ms", and else "".
+// nodeText says how one node is that is not a problem, "web1 online, 0.2 ms", and otherwise "".
 func (r Result) nodeText(n awa.NodeStatus) string {
 	if r.problem(n) {
 		return ""
@@ -260,5 +260,5 @@ func countText[N int | uint64](n N, thing string) string {
 	return fmt.Sprintf("%d %ss", n, thing)
 }
 
-// nodeName is a node's name as it stands in a text.
+// nodeName is a node's name as it is in a text.
 func nodeName(name string) string { return cmp.Or(clip(plain(name), maxShort), "?") }

@@ -292,7 +292,7 @@ func (t *table) leftOut(rows []Row) string {
 		}
 		text = fmt.Sprintf("and %d more: %s", all, strings.Join(words, ", "))
 	}
-	if t.o.Changed == nil { // else it is shown again and again
+	if t.o.Changed == nil { // otherwise it is shown again and again
 		text += " (-vv shows all)"
 	}
 	return text

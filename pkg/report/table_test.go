@@ -132,7 +132,7 @@ func TestTable_terminal(t *testing.T) {
 	}
 }
 
-// All rows are shown where they just fit, and else the last line counts those that are not.
+// All rows are shown where they just fit, and otherwise the last line counts those that are not.
 func TestTable_lines(t *testing.T) {
 	r := report.Evaluate(cluster(12), all, rules(t, "", "0"), now)
 	for lines, want := range map[int]string{15: "n12 ", 14: "and 2 more Online (-vv shows all)"} {
@@ -185,7 +185,7 @@ func TestTable_age(t *testing.T) {
 	}
 }
 
-// A mark stands before the rows that have changed, and the terminal has room for it.
+// A mark comes before the rows that have changed, and the terminal has room for it.
 func TestTable_changed(t *testing.T) {
 	st := rack(12)
 	allKinds(&st)

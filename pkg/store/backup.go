@@ -154,7 +154,7 @@ func (s *Store) describeAside(path string) string {
 
 // createFile writes a backup. next returns its changes, those after head.After.
 func createFile(path string, head backupFile, next func() ([]awa.Change, error)) (err error) {
-	// An open folder stays the same, whatever becomes of its path meanwhile.
+	// An open directory stays the same, whatever becomes of its path meanwhile.
 	folder, err := os.OpenRoot(filepath.Dir(path))
 	if err != nil {
 		return fmt.Errorf("write backup: %w", err)

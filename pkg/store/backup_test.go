@@ -141,7 +141,7 @@ func TestCreateBackup_missing(t *testing.T) {
 	}
 }
 
-// What is set aside holds all that is given up, and is not taken for a backup.
+// What is set aside has all that is given up, and is not taken for a backup.
 func TestStore_SetAside(t *testing.T) {
 	s, set := founded(t), listOf(3+pageSize+1)
 	ok(t, s.Apply(set.Changes))

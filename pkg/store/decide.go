@@ -14,8 +14,8 @@ import (
 // entry up to the applied index is a replay and changes nothing: nobody waits
 // for its outcome, which is the zero one. An edit with the key of one of the
 // last awa.KeyWindow changes has the outcome of that one if it is the same
-// edit, and else is refused with awa.ErrKeyReused. An error means that the disk failed,
-// or that the file holds no list yet (awa.ErrNotJoined): nothing was done.
+// edit, and otherwise is refused with awa.ErrKeyReused. An error means that the disk failed,
+// or that the file has no list yet (awa.ErrNotJoined): nothing was done.
 func (s *Store) Decide(entries []awa.Entry) ([]awa.Outcome, error) {
 	s.deciding.Lock()
 	defer s.deciding.Unlock()
@@ -136,7 +136,7 @@ func (s *Store) apply(d *awa.Draft, changes []awa.Change) error {
 
 // Init makes an empty file hold the list of a cluster: none yet at a
 // bootstrap, or all changes from the first at a join or a restore. It fails
-// when the file holds a cluster already, and as Apply does.
+// when the file has a cluster already, and as Apply does.
 func (s *Store) Init(set awa.ChangeSet) error {
 	s.deciding.Lock()
 	defer s.deciding.Unlock()

@@ -62,7 +62,7 @@ func TestStore_Decide(t *testing.T) {
 		first, err := s.Decide(batch)
 		ok(t, err)
 		equal(t, "change of the repetition", first[1].Change.ID, 1)
-		// Whoever sends an edit again whose answer was lost, gets that of the first one.
+		// Anyone who sends an edit again whose answer was lost, gets that of the first one.
 		again, err := s.Decide(edits(s, `DELETE b {"id":1}`))
 		ok(t, err)
 		equal(t, "outcomes", inJSON(t, again[0]), inJSON(t, first[2]))

@@ -2,15 +2,14 @@
 // what a voter's Raft log needs, in one bbolt file. This package is for the agent only.
 //
 // It owns the file: its format, its checks when it is opened, and which writes
-// share a transaction. What a change may look like and what it does to the
-// list is said by package awa; who may decide one, and when, by packages consensus
-// and replica. Nothing of bbolt leaves this package.
+// share a transaction. Package awa defines changes; packages consensus and replica decide them. Nothing of bbolt
+// leaves this package.
 //
 // # States
 //
-// A file is empty (it has a uid and no cluster), or holds the list of one cluster in one
+// A file is empty (it has a uid and no cluster), or has the list of one cluster in one
 // history (Init, Rebase). It has one writer: this agent's own Raft while Meta.Index is not 0,
-// and else what other agents send. See writer.go.
+// and otherwise what other agents send. See writer.go.
 //
 // # Invariants
 //

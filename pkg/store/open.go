@@ -122,7 +122,7 @@ func create(path string) error {
 	return syncFolder(os.Open(folder))
 }
 
-// syncFolder makes a new name in a folder, which was just opened, survive a power failure.
+// syncFolder makes a new name in a directory, which was just opened, survive a power failure.
 func syncFolder(folder *os.File, err error) error {
 	if err != nil {
 		return err

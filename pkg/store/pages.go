@@ -80,7 +80,7 @@ func checkPages(tx *bolt.Tx, file *os.File) (err error) {
 }
 
 // walk checks the tree below a page, whose keys must rise and not be below last. It returns the last one.
-// kind is that of the elements in its leaves: bucketElement in the tree that holds all buckets, and 0 in a bucket.
+// kind is that of the elements in its leaves: bucketElement in the tree that has all buckets, and 0 in a bucket.
 func (c *pages) walk(p page, last []byte, kind uint32) []byte {
 	demand(p.flags == leafPage || p.flags == branchPage && p.count > 0)
 	for i := range p.count {

@@ -29,7 +29,7 @@ func (s *Store) Changes(since uint64, limit int) ([]awa.Change, error) {
 // Page returns the first changes with an id above since, in order: at most
 // limit of them, and no more than fill PageBytes. It is empty only when there
 // are none, or limit is 0. The transaction that it reads in has ended when it
-// returns, so that whoever passes a page on slowly holds back no write.
+// returns, so that anyone who passes a page on slowly holds back no write.
 func (s *Store) Page(since uint64, limit int) ([]awa.Change, error) {
 	return s.read(since, func(read, size int) bool { return read < limit && size < PageBytes })
 }

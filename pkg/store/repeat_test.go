@@ -20,7 +20,7 @@ type repetition struct {
 }
 
 // An edit under a used key is answered as the first one when it is the same
-// edit, however it was written and whenever it came, and else refused: on the
+// edit, however it was written and whenever it came, and otherwise refused: on the
 // agent that decided it, after a restart, and on one that has the
 // change from a program that keeps no fingerprints.
 func TestStore_Decide_keyUsedAgain(t *testing.T) {

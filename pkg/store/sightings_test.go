@@ -38,7 +38,7 @@ func TestStore_Sightings(t *testing.T) {
 	s = open(t, path)
 	read(one, two)
 
-	// What another version wrote there is passed over; an agent starts all the same.
+	// What another version wrote there is ignored; an agent starts all the same.
 	ok(t, s.update(func(tx *bolt.Tx) error {
 		for id, text := range map[uint64]string{3: "{", 4: `{"verdict":7}`, 5: `{"since":"2026-11-23T18:00:00Z"}`} {
 			if err := in(tx, bucketSightings).Put(idKey(id), []byte(text)); err != nil {

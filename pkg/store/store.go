@@ -157,7 +157,7 @@ func (s *Store) publish(d *awa.Draft, m awa.Meta, digest awa.Digest) {
 	}
 }
 
-// roomBytes is what the data folder must have room for to count as having some.
+// roomBytes is what the data directory must have room for to count as having some.
 const roomBytes = 256 << 10
 
 // Damaged is the first damage that a read has met since the file was opened, as
@@ -177,7 +177,7 @@ func (s *Store) Writing() time.Duration {
 	return 0
 }
 
-// Room tries whether the data folder takes writes, and returns the system's error
+// Room tries whether the data directory takes writes, and returns the system's error
 // when not.
 func (s *Store) Room() (err error) {
 	f, err := os.CreateTemp(filepath.Dir(s.path), ".awa-room-*")
@@ -198,7 +198,7 @@ func (s *Store) view(f func(tx *bolt.Tx) error) error {
 }
 
 // update runs f in a write transaction, which is on disk when update returns nil. After an error nothing of it
-// is; where that is not certain every later write fails too, because the memory and the disk may no longer agree.
+// is; where that is not certain every later write fails too, because the memory and the disk may differ.
 func (s *Store) update(f func(tx *bolt.Tx) error) error {
 	s.writing.Lock()
 	defer s.writing.Unlock()

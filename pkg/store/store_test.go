@@ -203,7 +203,7 @@ func TestStore_Log(t *testing.T) {
 	}
 }
 
-// bbolt flattens some errors of the system to text. Whoever waits for room must still know them.
+// bbolt flattens some errors of the system to text. Anyone who waits for room must still know them.
 func TestWithNumber(t *testing.T) {
 	for _, number := range []syscall.Errno{syscall.ENOSPC, syscall.EDQUOT, syscall.EROFS} {
 		text := "file resize error: " + number.Error()

@@ -9,7 +9,7 @@ import (
 )
 
 // upgrade makes a file of formatPlain one of format: each change gets the words of this program and its
-// digest, each value of the voters its sum. It goes on where a crash has stopped it, since what a change holds
+// digest, each value of the voters its sum. It continues where a crash has stopped it, since what a change holds
 // already is written again; the version comes last, with the sums, which can't be distinguished from the values.
 func (s *Store) upgrade() error {
 	var t awa.Translator

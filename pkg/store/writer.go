@@ -10,7 +10,7 @@ import (
 )
 
 // Each list has one writer. On a voter that is its own Raft: Meta.Index is the place in Raft's log up to which the
-// list has come, and Decide goes on from there. On every other agent Meta.Index is 0, and Apply writes what the
+// list has come, and Decide continues from there. On every other agent Meta.Index is 0, and Apply writes what the
 // others send. Restore and SetPlace hand the list over from one to the other.
 
 // pageSize is how many changes are read at a time.
@@ -55,7 +55,7 @@ func (s *Store) Restore(changes []awa.Change, index, term uint64) error {
 	return s.replace(list, d, m)
 }
 
-// beyond returns the last change of the list if the list goes on from the given changes, the zero Change if not.
+// beyond returns the last change of the list if the list continues from the given changes, the zero Change if not.
 func (s *Store) beyond(changes []awa.Change) (awa.Change, error) {
 	d := s.list.Draft()
 	if d.State() <= uint64(len(changes)) {

@@ -75,7 +75,7 @@ func TestStore_SetPlace(t *testing.T) {
 	equal(t, "place that was written", reopen(t, s).Meta().Index, 2)
 }
 
-// An earlier version let a voter learn changes that its Raft had not decided. They go when its file is opened.
+// Release ce9a265 lets a voter learn changes that its Raft has not decided. They go when its file is opened.
 func TestOpen_learnedByVoter(t *testing.T) {
 	s := founded(t)
 	decide(t, s, createNode(1), createNode(2))
@@ -85,7 +85,7 @@ func TestOpen_learnedByVoter(t *testing.T) {
 	equal(t, "next change", decide(t, s, createNode(3))[0].Change.ID, 2)
 }
 
-// Whoever has written the list, and however often a part of the log was handed in again: in the end it is what the
+// Anyone who has written the list, and however often a part of the log was handed in again: in the end it is what the
 // log makes.
 func TestStore_anyWay(t *testing.T) {
 	t.Parallel()

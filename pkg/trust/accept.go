@@ -26,7 +26,7 @@ const (
 	// when it finds it in its trust store.
 	maxCertificates = 2
 	// maxCertificate is the size of each of them, in bytes. The largest is an
-	// agent's, which holds a name for each of maxKeys keys: about 1.3 KiB.
+	// agent's, which has a name for each of maxKeys keys: about 1.3 KiB.
 	maxCertificate = 2 << 10
 )
 

@@ -151,7 +151,7 @@ func clientLeaf(r awa.Role) leaf {
 }
 
 // agentLeaf is an agent's own certificate, with which it answers and asks. Its
-// name is there under each key, since a client may use another of them first.
+// name is there under each key, because a client may use another of them first.
 func agentLeaf(uid, name string, keys []authorities) leaf {
 	l := leaf{
 		subject: "are-we-alive agent",

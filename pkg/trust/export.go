@@ -18,9 +18,9 @@ const (
 	CAFile   = "ca.pem"   // the member CA of each key, by which agents are known
 )
 
-// Export writes a client's certificate as PEM files into a folder, which it
+// Export writes a client's certificate as PEM files into a directory, which it
 // makes if need be, for programs that take no key file: curl, Prometheus,
-// openssl. They name the server AnyAgent ("agent.awa.internal"), since an
+// openssl. They name the server AnyAgent ("agent.awa.internal"), because an
 // agent's certificate holds neither its host nor its node's name:
 //
 //	curl --cacert ca.pem --cert cert.pem --key key.pem \

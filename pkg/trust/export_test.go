@@ -60,7 +60,7 @@ func run(t *testing.T, dir, in string, args ...string) (string, error) {
 	return string(out), err
 }
 
-// exported is a folder with the files of Export, the certificate of an agent
+// exported is a directory with the files of Export, the certificate of an agent
 // with the key k, and its member CA; check.pem is the check CA of the first of
 // the keys.
 func exported(t *testing.T, k Key, role awa.Role, keys ...Key) string {

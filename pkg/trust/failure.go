@@ -31,12 +31,12 @@ const (
 	ErrNoTLS awa.Code = "no_tls"
 )
 
-// Failure is a connection that failed for a reason that a person can mend.
+// Failure is a connection that failed for a reason that a person can fix.
 // errors.Is finds its code, and errors.As what crypto/tls said.
 type Failure struct {
 	Code awa.Code
 	// Text is one sentence: what is wrong and what to do. It stands well
-	// behind "node n1: " and holds no name of a node.
+	// behind "node n1: " and has no name of a node.
 	Text string
 	// UID is the agent that answered in place of another one (awa.ErrOtherAgent),
 	// "" when unknown.

@@ -91,7 +91,7 @@ func isEverybody(gid uint32) bool {
 	return false
 }
 
-// readingGroup returns the group that should read a check key: that of this process, or else of those who could read
+// readingGroup returns the group that should read a check key: that of this process, or otherwise of those who could read
 // the file so far.
 func readingGroup(file *syscall.Stat_t) string {
 	all := []uint32{uint32(os.Getegid()), file.Gid}
@@ -246,7 +246,7 @@ func WriteFile(path string, k Key, more ...Key) error {
 	return syncFolder(folder)
 }
 
-// openFolder opens a folder, so that all that is written and deleted lies in
+// openFolder opens a directory, so that all that is written and deleted lies in
 // it, whatever becomes of its path meanwhile.
 func openFolder(path string) (*os.Root, error) {
 	if path == "" {
@@ -256,7 +256,7 @@ func openFolder(path string) (*os.Root, error) {
 }
 
 // writeNew writes a file that was not there, or leaves none; dir is the
-// folder's name for messages.
+// directory's name for messages.
 func writeNew(folder *os.Root, dir, name string, data []byte, mode fs.FileMode) error {
 	path := filepath.Join(dir, name)
 	f, err := folder.OpenFile(name, os.O_WRONLY|os.O_CREATE|os.O_EXCL, mode)
@@ -289,7 +289,7 @@ func named(err error, path string) error {
 	return err
 }
 
-// syncFolder brings the names in a folder to the disk.
+// syncFolder brings the names in a directory to the disk.
 func syncFolder(folder *os.Root) error {
 	d, err := folder.Open(".")
 	if err != nil {

@@ -303,7 +303,7 @@ func TestReadFile_group(t *testing.T) {
 	}
 }
 
-// A folder that its owner swaps for a link while root writes stays the folder
+// A directory that its owner swaps for a link while root writes stays the directory
 // that was opened: nothing is written or deleted elsewhere.
 func TestWriteNew_swapped(t *testing.T) {
 	top := t.TempDir()

@@ -76,7 +76,7 @@ func (k Key) Check() Key {
 	return newKey(awa.RoleCheck, append(expand(k.open().bytes, infoCheck), k.memberKey()...))
 }
 
-// Line returns the line that stands in a key file. It holds the secret.
+// Line returns the line that is in a key file. It holds the secret.
 func (k Key) Line() string {
 	if k.open == nil {
 		return ""

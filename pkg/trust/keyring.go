@@ -26,7 +26,7 @@ type Keyring struct {
 // owner says whose certificate a Keyring mints.
 type owner struct {
 	role      awa.Role
-	agent     bool // else a client, which can only ask
+	agent     bool // otherwise a client, which can only ask
 	uid, name string
 	until     time.Time // when the certificate expires; zero for never
 }
@@ -198,7 +198,7 @@ type Target struct {
 // name that stands for the target; ClientError returns what a failure means.
 //
 // A target without uid and name is for a client that knows an address only,
-// such as check_awa or a joining agent: whoever answers is a member of the
+// such as check_awa or a joining agent: anyone who answers is a member of the
 // cluster, and its answer says which one.
 func (k *Keyring) Client(t Target) *tls.Config {
 	h := k.now.Load()

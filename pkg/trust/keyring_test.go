@@ -90,7 +90,7 @@ func TestKeyring_noSessions(t *testing.T) {
 }
 
 // All pairs of key files that two programs may hold at a time: they meet when
-// each accepts the key that the other one uses, and else both say why not.
+// each accepts the key that the other one uses, and otherwise both say why not.
 func TestKeyring_pairsOfKeys(t *testing.T) {
 	old, new := NewKey(), NewKey()
 	files := map[string][]Key{"old": {old}, "old,new": {old, new}, "new,old": {new, old}, "new": {new}}

@@ -48,7 +48,7 @@
 // for private use for ever: nobody can own such a name in public, no public
 // authority may sign one, and an administrator may still point agent.awa.internal
 // at an agent in their own DNS or in /etc/hosts. Any stranger can make an agent
-// show its certificate, before it knows who asks. So it holds no node name,
+// show its certificate, before it knows who asks. So it has no node name,
 // no host and no cluster id: a node's name is there as a keyed hash that only
 // holders of a key can compute. The uid is in the clear, 128 random bits.
 //
@@ -61,7 +61,7 @@
 // agents' own ones too, and so none has to be renewed while an agent runs. A
 // liveness checker that goes blind because a clock is wrong would be wrong
 // itself; 1970 is where a board without a battery starts to count. A shorter
-// life of a certificate would protect nothing, since whoever can read it in
+// life of a certificate would protect nothing, since anyone who can read it in
 // memory can read the key beside it, and mint another one. What ends a
 // certificate's life is the rotation of the key: a Keyring that no longer
 // holds the key refuses it, on open connections too. Each change of a Keyring

@@ -74,7 +74,7 @@ func TestWatcher_Run_believes_what_it_finds_too(t *testing.T) {
 	}
 }
 
-// A node that nobody misses is online when twenty agents have said what they miss. Else this agent pings more.
+// A node that nobody misses is online when twenty agents have said what they miss. Otherwise this agent pings more.
 func TestWatcher_Run_believes_twenty_voices(t *testing.T) {
 	for voices, believed := range map[int]bool{20: true, 19: false} {
 		synctest.Test(t, func(t *testing.T) {

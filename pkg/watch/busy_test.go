@@ -58,7 +58,7 @@ func TestQueued(t *testing.T) {
 	}
 }
 
-// While this process is busy a ping keeps its permit, and a moment later it goes on as usual.
+// While this process is busy a ping keeps its permit, and a moment later it continues as usual.
 func TestWatcher_Sweep_busy_for_a_moment(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		list := nodes(2)

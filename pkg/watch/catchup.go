@@ -29,7 +29,7 @@ func lagOf(nodes []awa.NodeStatus, ours awa.Self) (lag health.Lag) {
 }
 
 // catchUp makes sure that a sweep judges no old list. When another agent has a newer one, it waits for that.
-// It returns the names of the nodes that are to be looked at again, since they are new or changed there, and makes
+// It returns the names of the nodes that are to be looked at again, because they are new or changed there, and makes
 // the sweep forget what it saw of them. When the newer list does not come, it returns how far ours is behind.
 func (w *Watcher) catchUp(s *sweep) (again map[string]bool, lag health.Lag) {
 	lag = lagOf(s.everyone(), s.ours)

@@ -41,8 +41,8 @@ func (f *flaps) settled(at time.Time) bool {
 // change is something that a sweep found to be different from before.
 type change struct {
 	status *awa.NodeStatus
-	event  awa.Event // without a Kind: nobody is alarmed, since the agent is being restarted
-	logged bool      // it is for the log alone, since the node is flapping
+	event  awa.Event // without a Kind: nobody is alarmed, because the agent is being restarted
+	logged bool      // it is for the log alone, because the node is flapping
 }
 
 // update takes in one status of the node, whose ping began then, and completes it. It
@@ -101,7 +101,7 @@ func (g *sighting) complete(st *awa.NodeStatus) {
 }
 
 // answered takes in the answer of a node. It returns whether its agent, or its machine, was
-// started again since the answer before, and when: not before that answer, and else now.
+// started again since the answer before, and when: not before that answer, and otherwise now.
 func (g *sighting) answered(self *awa.Self, at time.Time) (began time.Time, again awa.EventKind) {
 	began = at
 	if g.instance != "" && self.Instance != "" && self.Instance != g.instance {
@@ -203,7 +203,7 @@ func (g *sighting) unchanged(st *awa.NodeStatus, at time.Time) []change {
 	return nil
 }
 
-// why are the words for a status, for whoever reads of it later.
+// why are the words for a status, for anyone who reads of it later.
 func (g *sighting) why(st *awa.NodeStatus, again awa.EventKind) string {
 	if st.Verdict == awa.Online {
 		switch again {

@@ -106,7 +106,7 @@ func TestWatcher_Events_restart(t *testing.T) {
 	})
 }
 
-// An agent of an earlier version says neither when it was started nor of which boot it is, and one whose
+// An agent of d12ac39 says neither when it was started nor of which boot it is, and one whose
 // clock was set back says that it will be.
 func TestWatcher_Events_restart_unknown(t *testing.T) {
 	for _, started := range []int64{0, 2_000_000_000} {

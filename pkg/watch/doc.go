@@ -21,21 +21,21 @@
 //
 // In the background an agent sweeps a list of up to awa.WatchAllMost nodes like that. Of a
 // longer one it pings its share (awa.WatchShare), twice as often, and the nodes that it has reason
-// to look at (runShare). How the rest are it learns from the agents that it pings, whose answers
+// to look at (runShare). It learns the status of the other nodes from the agents that it pings, whose answers
 // say which nodes they miss. So the cost of an agent does not grow with the list, and a node that
-// one agent misses is soon pinged by all. What others say of a node leads to a ping and is never a
+// one agent misses is soon pinged by all. Another agent's report leads to a ping and is never a
 // verdict, except when more nodes are missed than an agent may ping. Then (told) it believes
 //
 //   - two agents that miss a node themselves (awa.Self.Sees), or
 //   - two agents each of which has heard that from two others (awa.Self.Hears), and
 //   - only as long as the missed nodes that it did ping were silent to it too.
 //
-// What was believed is never passed on, so a false rumor ends when its source does.
+// Accepted reports are never passed on, so a false rumor ends when its source does.
 //
 // # Invariants
 //
-//   - Nobody is blamed for what this process may have done itself. A sweep during which it
-//     stood still (pulse) is repeated, and one that lacked descriptors, ports or memory
+//   - A fault in this process never makes a node look down. A sweep during which it
+//     was paused (pulse) is repeated, and one that lacked descriptors, ports or memory
 //     (awa.ErrShortage) says nothing of any node.
 //   - A sweep takes at most 2.2 times the time of one ping, however many nodes are dead,
 //     and twice that when it was repeated. One of a share pings a second time after
@@ -47,7 +47,7 @@
 //   - No goroutine of a sweep is left when it returns.
 //   - Spans are measured by the monotonic clock, and skews by Config.Clock. Nothing is
 //     ordered by a clock that a person can set.
-//   - Since when a node is as it is moves only when its verdict changes or its agent was
+//   - A node's status time moves only when its verdict changes or its agent was
 //     restarted, also over restarts of this agent.
 //   - A change is reported once (Config.Events), by whichever sweep sees it first. Of a node
 //     that is flapping it is not, until that has settled.
@@ -56,6 +56,6 @@
 //
 // # What a crash leaves behind
 //
-// Memory holds since when each node is as it is, written a moment after it changed. After
+// Memory has each node's status time, written a moment after it changed. After
 // a crash in that moment the next sweep finds the change again, and dates it to itself.
 package watch

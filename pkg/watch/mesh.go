@@ -55,7 +55,7 @@ func (w *Watcher) publish(missing []uint64, hears awa.IDSet) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.rumors.Hears = hears
-	if w.rumors.Sees != nil { // else this agent has not looked at all of its share yet
+	if w.rumors.Sees != nil { // otherwise this agent has not looked at all of its share yet
 		all := slices.Concat(w.rumors.Sees, missing)
 		slices.Sort(all)
 		all = slices.Compact(all)

@@ -121,7 +121,7 @@ func (s *sweep) askOthers() {
 	}
 }
 
-// calls reports whether the agent of a node that has not answered this ping runs all the same, since it has called
+// calls reports whether the agent of a node that has not answered this ping runs all the same, because it has called
 // this one after the first ping that it did not answer.
 func (w *Watcher) calls(n awa.Node, ping time.Time) bool {
 	w.mu.Lock()

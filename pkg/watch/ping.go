@@ -132,7 +132,7 @@ func (s *sweep) pingAll(nodes []int) {
 // acquire waits until one more ping may be under way, over all sweeps. It reports false
 // when ctx ended first.
 func (w *Watcher) acquire(ctx context.Context) bool {
-	if ctx.Err() != nil { // else select may choose either
+	if ctx.Err() != nil { // otherwise select may choose either
 		return false
 	}
 	select {
@@ -186,7 +186,7 @@ type ping struct {
 // begin pings node i. When the ping has ended, it has written down what it found, and calls
 // over. It calls release once before, with how long the next ping may hold the permit: when it
 // has held the permit for long enough, or has ended. While this process is busy it does neither
-// that nor a second attempt, since the answer may only be waiting for a processor.
+// that nor a second attempt, because the answer may only be waiting for a processor.
 func (s *sweep) begin(i int, hold time.Duration, release func(next time.Duration), over func()) {
 	p := &ping{s: s, i: i, began: time.Now(), time: s.timeOf(i), hold: hold, held: true,
 		release: release, over: over}

@@ -12,7 +12,7 @@ import (
 	"are-we-alive/pkg/watch"
 )
 
-// A process that stood still in the middle of a sweep doesn't blame others.
+// A process that was paused in the middle of a sweep doesn't blame others.
 func TestWatcher_Sweep_stood_still(t *testing.T) {
 	for name, c := range map[string]struct {
 		stop   time.Duration // how long it stands still; the clock then says so

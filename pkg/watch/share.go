@@ -63,7 +63,7 @@ func (s *sweep) runShare(p *pulse) {
 	s.ping(append(first, s.substitutes(len(away))...))
 	heard := s.reports()
 	s.excuseSelf()
-	if p.lateness() < s.w.tooLate() && s.shortage() == nil && s.ctx.Err() == nil { // else this agent may be the cause
+	if p.lateness() < s.w.tooLate() && s.shortage() == nil && s.ctx.Err() == nil { // otherwise this agent may be the cause
 		s.w.publish(s.missing(), s.hears(heard)) // at once: what follows takes longer than a ping
 	}
 	s.ping(s.extra(heard))
@@ -258,7 +258,7 @@ func (s *sweep) tell() {
 		case verdict != "" && s.ports[i] == nil:
 			*st, s.pings[i] = awa.NodeStatus{Verdict: verdict, Since: now, Told: cmp.Or(r.witnesses(), heard.agents)}, s.began
 		case v.known:
-			if g := s.w.sightings[v.id]; g != nil { // else it has left the list meanwhile
+			if g := s.w.sightings[v.id]; g != nil { // otherwise it has left the list meanwhile
 				if v.away && r.missed() {
 					g.until = now
 				}

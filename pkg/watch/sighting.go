@@ -22,7 +22,7 @@ type sighting struct {
 	told    int       // how many others told what until was; 0 of an own ping
 	stage   awa.Stage // where the last ping failed, and why
 	text    string
-	online  time.Time     // the last time that it was online, since this start
+	online  time.Time     // the last time that it was online, because this start
 	self    *awa.Self     // its last answer as itself, to an own ping; nil without one
 	rtt     time.Duration // of that
 	opinion opinion       // of others, the last time that it was away
@@ -115,7 +115,7 @@ func (w *Watcher) note(s *sweep) {
 	if s.of.names == nil && len(w.sightings) > len(s.nodes) {
 		maps.DeleteFunc(w.sightings, func(id uint64, g *sighting) bool {
 			_, listed := s.index(id)
-			gone := !listed && g.ping.Before(s.began) // else it is on a newer list
+			gone := !listed && g.ping.Before(s.began) // otherwise it is on a newer list
 			if gone {
 				w.pending.forget(id)
 			}

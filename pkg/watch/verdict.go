@@ -15,7 +15,7 @@ type attempt struct {
 	end  time.Time
 	at   time.Time // the same by Config.Clock
 
-	err   error // nil when it was answered; else:
+	err   error // nil when it was answered; otherwise:
 	stage awa.Stage
 	text  string // the system's own words
 	late  bool   // it ended because the ping timed out
@@ -40,7 +40,7 @@ func verdictOf(stage awa.Stage, err error) awa.Verdict {
 	return awa.Offline
 }
 
-// better returns the one of a ping's two attempts that was answered, or else
+// better returns the one of a ping's two attempts that was answered, or otherwise
 // the failure that says more: the one that came further, and at the same stage
 // the one that is not mere silence. After a connection that broke or fell silent, it says more that no new one
 // is accepted. When this agent could not make one of the attempts, the node had only one chance,
@@ -123,7 +123,7 @@ func stranger(node *awa.Node, self *awa.Self, cluster string) string {
 	return fmt.Sprintf("another agent answers there: %s of this cluster", who)
 }
 
-// excuseSelf makes this agent online for itself, since it is running. Where it can't
+// excuseSelf makes this agent online for itself, because it is running. Where it can't
 // reach the address of its own entry, as behind a NAT that does not lead back in, that
 // stays as a note in Stage and Error. An answer of another agent there is no silence.
 func (s *sweep) excuseSelf() {

@@ -50,7 +50,7 @@ const (
 // once.
 type Pinger interface {
 	// Ping asks the agent at addr, a host:port, who it is. With fresh it must
-	// not reuse a connection that was kept open, since that may be a dead
+	// not reuse a connection that was kept open, because that may be a dead
 	// one. It returns soon after ctx ends; ctx always has a deadline. The
 	// error is an *awa.PingError: the stage that was reached, and the
 	// system's own words without the address. Any other error counts as one
@@ -272,7 +272,7 @@ func (w *Watcher) sweepAndNote(ctx context.Context, of scope) Result {
 	again, lag := w.catchUp(s)
 	all := s.everyone()
 	setBehind(s.out, all, s.ours)
-	if ctx.Err() == nil { // else there was no time for second opinions
+	if ctx.Err() == nil { // otherwise there was no time for second opinions
 		w.note(s)
 	}
 	l := Result{At: at, Nodes: s.known(), Pinged: s.pinged(), Isolated: isolated(all, s.ours),
@@ -442,7 +442,7 @@ func (w *Watcher) expect(began time.Time) {
 }
 
 // Overdue returns for how long a background sweep should have been over, 0 when
-// none is late. A machine that stood still, or is too busy, makes them late;
+// none is late. A machine that was paused, or is too busy, makes them late;
 // one that stays so has come to a standstill itself.
 func (w *Watcher) Overdue() time.Duration {
 	w.mu.Lock()

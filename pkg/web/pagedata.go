@@ -119,7 +119,7 @@ func pageNode(row report.Row, recent events.Recent, now time.Time) page.Node {
 	case row.State != report.OK:
 		n.State = page.Cut
 	}
-	if row.State == report.OK { // else a cause says it
+	if row.State == report.OK { // otherwise a cause says it
 		n.Note = row.Why
 	}
 	if node.InMaintenance(now) {

@@ -86,7 +86,7 @@ func scenes() map[string]*scene {
 }
 
 // TestPageData tells from the page alone what is wrong, since when, and what to do. With AWA_TEST_SCENES it writes the
-// pages to that folder.
+// pages to that directory.
 func TestPageData(t *testing.T) {
 	wants := map[string][]string{
 		"one dead": {"<h1>app005 is offline</h1>", "agent not running", "offline for 4 min", ">03:08</time>",

@@ -105,7 +105,7 @@ func until(ctx context.Context, limit time.Duration, what string, ok func() bool
 }
 
 // listed is a cluster whose agents hold one list from the start, written
-// straight into their data folders. They neither vote nor sweep, except the
+// straight into their data directories. They neither vote nor sweep, except the
 // first one, which sweeps once.
 type listed struct {
 	agents    int
@@ -116,7 +116,7 @@ type listed struct {
 	wrap func(net.Listener) net.Listener
 }
 
-// start makes the cluster in a folder.
+// start makes the cluster in a directory.
 func (l listed) start(ctx context.Context, dir string) (c *cluster, err error) {
 	if err := roomFor(l.agents); err != nil {
 		return nil, err
@@ -182,7 +182,7 @@ func (l listed) start(ctx context.Context, dir string) (c *cluster, err error) {
 	return c, start(0, nil)
 }
 
-// inParallel is how many data folders are written or opened at a time.
+// inParallel is how many data directories are written or opened at a time.
 const inParallel = 8
 
 // first is the address of the agent that may be asked for its status.
@@ -190,7 +190,7 @@ func (c *cluster) first() string { return c.nodes[0].Addr() }
 
 func folder(dir string, i int) string { return filepath.Join(dir, fmt.Sprintf("agent%04d", i+1)) }
 
-// seed writes the list of nodes at the addresses into the folders of the
+// seed writes the list of nodes at the addresses into the directories of the
 // first n of them.
 func (c *cluster) seed(dir string, n int, addrs []net.Addr) (err error) {
 	stores := make([]*store.Store, n)

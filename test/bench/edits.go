@@ -158,7 +158,7 @@ func (e *editors) alone(ctx context.Context, d time.Duration, addr string,
 			}
 			took = append(took, time.Since(at))
 		}
-		if err := e.quiet(ctx); err != nil { // else their syncs are slowed down
+		if err := e.quiet(ctx); err != nil { // otherwise their syncs are slowed down
 			return nil, err
 		}
 		if err := disk.measure(block); err != nil {

@@ -16,7 +16,7 @@ type keys struct {
 	cluster, check string // files
 }
 
-// newKeys makes a cluster's keys in a folder.
+// newKeys makes a cluster's keys in a directory.
 func newKeys(dir string) (*keys, error) {
 	k := &keys{trust.NewKey(), filepath.Join(dir, "cluster.key"), filepath.Join(dir, "check.key")}
 	return k, errors.Join(trust.WriteFile(k.cluster, k.key), trust.WriteFile(k.check, k.key.Check()))

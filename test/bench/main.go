@@ -153,7 +153,7 @@ func run(ctx context.Context, cfg config, out io.Writer) (err error) {
 	return errors.Join(errs...)
 }
 
-// one measures a part in a folder of its own.
+// one measures a part in a directory of its own.
 func (b *bench) one(ctx context.Context, p part) (err error) {
 	if b.dir, err = os.MkdirTemp(b.scratch, "awa-bench-"); err != nil {
 		return err

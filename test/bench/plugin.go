@@ -119,7 +119,7 @@ func (b *bench) starts(ctx context.Context, ours *timed, agent string) error {
 	return nil
 }
 
-// build builds a program of this folder as make build does, and returns its path.
+// build builds a program of this directory as make build does, and returns its path.
 func (b *bench) build(ctx context.Context, name string) (string, error) {
 	path := filepath.Join(b.dir, name+".built")
 	build := exec.CommandContext(ctx, "go", "build", "-trimpath", "-ldflags", "-s -w", "-o", path,
@@ -150,7 +150,7 @@ type timed struct {
 }
 
 // inTurns runs programs one after the other, b.pairs times. Their order changes, since agents still
-// have work when check_awa ends, at the cost of whoever comes next.
+// have work when check_awa ends, at the cost of anyone who comes next.
 func (b *bench) inTurns(ctx context.Context, programs ...*timed) error {
 	const cold = 3 // turns in which the files may come from the disk
 	for _, p := range programs {
@@ -204,7 +204,7 @@ type web struct {
 	stop     func() error
 }
 
-// startWeb starts nginx where there is one, else a server in this process.
+// startWeb starts nginx where there is one, otherwise a server in this process.
 // With keys it must be there: it then has a certificate of the kind that agents
 // have, and asks for such a one.
 func startWeb(ctx context.Context, dir string, k *keys) (*web, error) {

@@ -108,7 +108,7 @@ func cpuModel() string {
 	return "unknown"
 }
 
-// disk names the device and the file system that hold a folder.
+// disk names the device and the file system that hold a directory.
 func disk(path string) string {
 	var st syscall.Stat_t
 	if err := syscall.Stat(path, &st); err != nil {

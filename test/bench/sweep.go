@@ -107,7 +107,7 @@ func (s *sweeper) times(ctx context.Context, sweeps, online int, cold bool) ([]t
 	return took, nil
 }
 
-// seen says whether a sweep saw so many agents online.
+// seen reports whether a sweep saw so many agents online.
 func seen(nodes []awa.NodeStatus, online int) error {
 	why := ""
 	for _, n := range nodes {

@@ -24,7 +24,7 @@ func tlsCosts(ctx context.Context, b *bench) error {
 	if err != nil {
 		return err
 	}
-	// First, since the other two leave much garbage behind in this process.
+	// First, because the other two leave much garbage behind in this process.
 	for _, keys := range []*keys{k, nil} {
 		if err := b.idleConns(ctx, keys); err != nil {
 			return fmt.Errorf("idle connections: %w", err)

@@ -1,6 +1,6 @@
 // Demo shows a cluster of three agents on this machine, and what check_awa
 // says of it when one of them has died. It is what `make demo` runs: the programs
-// are taken from the folder named on the command line. Everything it starts
+// are taken from the directory named on the command line. Everything it starts
 // and writes is gone afterwards; with --keep that is after Ctrl-C.
 package main
 
@@ -210,7 +210,7 @@ func (d *demo) gone(a *agent) error {
 	return err
 }
 
-// end stops what still runs and removes the folder.
+// end stops what still runs and removes the directory.
 func (d *demo) end() error {
 	var errs []error
 	for _, a := range d.agents {

@@ -168,7 +168,7 @@ func (c *chaos) account(final awa.ChangeSet, acked map[string]bool) {
 func (c *chaos) judge(answers []witnessed, final awa.ChangeSet, listed map[string]span) {
 	c.t.Helper()
 	dead := c.dead
-	for _, change := range final.Changes { // else it may have been given up
+	for _, change := range final.Changes { // otherwise it may have been given up
 		if s, ok := listed[change.Key]; ok {
 			dead = append(dead, s)
 		}
@@ -222,6 +222,6 @@ func (c *chaos) setAside() (all []asideFile) {
 	return all
 }
 
-// asideDir is where the files are that an agent had set aside when its folder was
+// asideDir is where the files are that an agent had set aside when its directory was
 // emptied.
 func (a *agent) asideDir() string { return filepath.Join(a.dir, "aside") }

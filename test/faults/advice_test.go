@@ -350,7 +350,7 @@ func TestAdvice_moved(t *testing.T) {
 }
 
 // A cable is pulled: a follower loses sight of all others for long enough to take itself for the one on duty. The
-// leader tells people of it, and it tells nobody.
+// leader notifies users of it, and it tells nobody.
 func TestAdvice_cutOffIsQuiet(t *testing.T) {
 	t.Parallel()
 	c := newSmallCluster(t, 3)

@@ -52,7 +52,7 @@ func (c *chaos) part(*agent) {
 	}
 }
 
-// rollBack puts an agent's folder back to a copy from some time ago, or makes the
+// rollBack puts an agent's directory back to a copy from some time ago, or makes the
 // copy. One of five is not a majority, so nothing may be lost.
 func (c *chaos) rollBack(a *agent) {
 	a.kill()
@@ -67,7 +67,7 @@ func (c *chaos) rollBack(a *agent) {
 	a.start()
 }
 
-// reinstall empties a folder. The founder is still told to begin a cluster, and
+// reinstall empties a directory. The founder is still told to begin a cluster, and
 // whom to join before that: edits come in at once, and on a list of its own they
 // would be in its way back.
 func (c *chaos) reinstall(a *agent) {
@@ -163,7 +163,7 @@ func (c *chaos) recover(*agent) {
 }
 
 // settled waits until all five agents vote, as check_awa tells: that is when an
-// administrator goes on.
+// administrator continues.
 func (c *chaos) settled() {
 	c.t.Helper()
 	testaid.Await(c.t, 2*time.Minute, func() error {
@@ -194,7 +194,7 @@ func (c *cluster) backup(a *agent) (file string) {
 	return file
 }
 
-// empty empties the data folder of an agent that is down, all but the files that
+// empty empties the data directory of an agent that is down, all but the files that
 // it has set aside: those an administrator saves.
 func (a *agent) empty() {
 	a.c.t.Helper()

@@ -17,7 +17,7 @@ import (
 type chaos struct {
 	*cluster
 	rand    *rand.Rand
-	kept    map[*agent]string // a copy of a data folder, from some time ago
+	kept    map[*agent]string // a copy of a data directory, from some time ago
 	saved   string            // a backup of the history of now, from some time ago
 	happens map[string]int
 	seen    map[position]string // each list that an agent had, and whose it was

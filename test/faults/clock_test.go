@@ -20,7 +20,7 @@ import (
 const envClock = "AWA_TEST_CLOCK"
 
 // runAhead runs that agent until it is told to end: its name, host, data
-// folder and key file are the arguments.
+// directory and key file are the arguments.
 func runAhead(ahead string, args []string) int {
 	by, err := time.ParseDuration(ahead)
 	if err == nil && len(args) != 4 {

@@ -48,7 +48,7 @@ type agent struct {
 	at    string        // the host under which the others know it
 	key   string        // the file of the cluster's key
 	ahead time.Duration // its clock's
-	dir   string        // holds the data folder; the process runs in it
+	dir   string        // holds the data directory; the process runs in it
 	log   *logBook
 	cmd   *exec.Cmd
 	ended chan struct{} // closed when the process has ended
@@ -134,7 +134,7 @@ func (c *cluster) newAgent(name string, h *host, at string) *agent {
 	return a
 }
 
-// data is the agent's data folder.
+// data is the agent's data directory.
 func (a *agent) data() string { return filepath.Join(a.dir, "data") }
 
 // command prepares the process: awa-agent, except an agent whose clock is

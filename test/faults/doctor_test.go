@@ -190,7 +190,7 @@ func (s server) awaitFault(t *testing.T, mend bool, want string) {
 }
 
 // TestDoctor breaks the network, the names, the key, the clocks and the disk of a server. Doctor must name the
-// true cause, and where its commands can run here, they must mend it. So must check_awa, asked on that server.
+// true cause, and where its commands can run here, they must fix it. So must check_awa, asked on that server.
 func TestDoctor(t *testing.T) {
 	t.Parallel()
 	c, all := newServers(t)

@@ -13,7 +13,7 @@ import (
 )
 
 // How soon check_awa must know: at once what an answer tells, be it a refusal,
-// and else after two ping timeouts and a fifth. Both leave the programs some
+// and otherwise after two ping timeouts and a fifth. Both leave the programs some
 // time to start, on a machine with two cores.
 const (
 	slack  = 500 * time.Millisecond
@@ -203,7 +203,7 @@ func impostors() []row {
 }
 
 // resolving are rows of the node that is known by its name, n4. It is started
-// again, since nobody resolves a name for a connection that is still open. None of
+// again, because nobody resolves a name for a connection that is still open. None of
 // them is a fault of n4, so nobody may take it for dead.
 func resolving() []row {
 	again := func(c *cluster) {

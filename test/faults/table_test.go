@@ -55,7 +55,7 @@ type node struct {
 	more    func(nodeAnswer) error
 }
 
-// TestTable breaks five healthy hosts in one way after the other, and mends
+// TestTable breaks five healthy hosts in one way after the other, and fixes
 // them again.
 func TestTable(t *testing.T) {
 	t.Parallel()
@@ -75,7 +75,7 @@ func playAll(t *testing.T, title string, rows []row) {
 		title, "what happens", "asked: verdict", "known", "check", "mended", report.String())
 }
 
-// play breaks, asks, mends, and returns the row with what was measured: the time
+// play breaks, asks, fixes, and returns the row with what was measured: the time
 // from the fault until check_awa said so, how long that check took, and the
 // time from the mending until all agents see all online.
 func (c *cluster) play(t *testing.T, r row) string {

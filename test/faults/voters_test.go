@@ -76,7 +76,7 @@ func (c *cluster) awaitEdit(at *agent, name string) time.Duration {
 	return time.Since(began)
 }
 
-// New connections of the leader are dropped for 25 s, while kept ones go on, just
+// New connections of the leader are dropped for 25 s, while kept ones continue, just
 // when it is about to enlist its first voters: a firewall is loaded again. An agent
 // that could not get the configuration does not vote, and ten seconds later the
 // list can be edited at each agent.
@@ -199,7 +199,7 @@ func TestDiskFull_snapshot(t *testing.T) {
 	}
 }
 
-// onTmpfs makes an agent's data folder a disk of its own, with room for so many
+// onTmpfs makes an agent's data directory a disk of its own, with room for so many
 // bytes.
 func (a *agent) onTmpfs(size int) {
 	t := a.c.t

@@ -214,7 +214,7 @@ func TestLog_full(t *testing.T) {
 	}
 }
 
-// lastSweepSees waits until the last background sweep holds a text, or doesn't.
+// lastSweepSees waits until the last background sweep has a text, or doesn't.
 func lastSweepSees(t *testing.T, a *program.Agent, text string, want bool) {
 	t.Helper()
 	client := http.Client{Timeout: 2 * time.Second}

@@ -36,7 +36,7 @@ const (
 	statusesGrow = 64 << 20
 )
 
-// folderWith makes a data folder, whose agent is not on the list yet.
+// folderWith makes a data directory, whose agent is not on the list yet.
 func folderWith(t *testing.T, changes []awa.Change) string {
 	t.Helper()
 	dir := t.TempDir()
@@ -49,7 +49,7 @@ func folderWith(t *testing.T, changes []awa.Change) string {
 	return dir
 }
 
-// startOn starts the only agent of a cluster on a copy of a data folder, and
+// startOn starts the only agent of a cluster on a copy of a data directory, and
 // waits until check_awa says OK.
 func startOn(t *testing.T, folder, keys string, args ...string) *program.Agent {
 	t.Helper()

@@ -18,15 +18,15 @@ import (
 	"are-we-alive/test/program"
 )
 
-// serviceUser is a user of nobody's, to whom the data folder belongs.
+// serviceUser is a user of nobody's, to whom the data directory belongs.
 const serviceUser = 54321
 
 // stage is what root restores into, and what must stay as it is.
 type stage struct {
 	t      *testing.T
 	backup string
-	home   string // a folder of the service's user
-	victim string // a folder of root's
+	home   string // a directory of the service's user
+	victim string // a directory of root's
 	before string // all that is in the victim
 }
 
@@ -78,7 +78,7 @@ func (s *stage) link(to, path string) {
 	testaid.NoError(s.t, os.Lchown(path, serviceUser, serviceUser))
 }
 
-// inVictim lists what lies in the victim's folder.
+// inVictim lists what lies in the victim's directory.
 func (s *stage) inVictim() string {
 	s.t.Helper()
 	var b strings.Builder
@@ -113,7 +113,7 @@ func (s *stage) restore(dir string) program.Result {
 	return r
 }
 
-// TestRestore_led has root restore into a folder whose owner has prepared it.
+// TestRestore_led has root restore into a directory whose owner has prepared it.
 func TestRestore_led(t *testing.T) {
 	backup := saved(t)
 	for name, test := range map[string]struct {
@@ -189,7 +189,7 @@ func (s *stage) belongs(dir string) {
 	}
 }
 
-// TestRestore_swapped has the owner of the data folder swap a folder on the
+// TestRestore_swapped has the owner of the data directory swap a directory on the
 // way for a link, over and over, while root restores.
 func TestRestore_swapped(t *testing.T) {
 	backup := saved(t)

@@ -244,7 +244,7 @@ func TestTLS_strangerCosts(t *testing.T) {
 }
 
 // Strangers with that chain, 300 at once, three times in three
-// seconds: the agent goes on answering, and to the others it is alive.
+// seconds: the agent continues answering, and to the others it is alive.
 func TestTLS_manyStrangers(t *testing.T) {
 	const many, rounds, mostMemory = 300, 3, 64 << 20
 	keys := program.NewKey(t)

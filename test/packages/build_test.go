@@ -114,7 +114,7 @@ func TestBuild_version(t *testing.T) {
 	}
 }
 
-// unpack unpacks a package into a folder.
+// unpack unpacks a package into a directory.
 func unpack(t *testing.T, path string) string {
 	t.Helper()
 	dir := t.TempDir()

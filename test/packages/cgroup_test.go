@@ -41,7 +41,7 @@ func ownCgroups(t *testing.T, name string) []string {
 	return all
 }
 
-// removeCgroup removes a cgroup and those in it, none of which holds a process
+// removeCgroup removes a cgroup and those in it, none of which has a process
 // any more.
 func removeCgroup(dir string) error {
 	var all []string

@@ -14,7 +14,7 @@ import (
 )
 
 // TestDebian_life is a server's whole life with the package, step by step: each
-// goes on where the one before has left off.
+// continues where the one before has left off.
 func TestDebian_life(t *testing.T) {
 	t.Parallel()
 	m := boot(t, "web1", nil)
@@ -51,7 +51,7 @@ func TestDebian_life(t *testing.T) {
 	}
 }
 
-// transient are folders and files that change by themselves, and those of dpkg,
+// transient are directories and files that change by themselves, and those of dpkg,
 // apt and shadow about what they do. The service's user stays, see postrm.
 var transient = []string{
 	"/dev", "/proc", "/run", "/sys", "/tmp", "/root", "/var/tmp", "/var/log", "/var/cache", "/var/backups", "/var/lib/apt",
@@ -331,7 +331,7 @@ func upgradedStopped(t *testing.T, m *machine) {
 	}
 }
 
-// upgradedFolder: a folder as the first package made it opens to the users of monitoring systems; one that
+// upgradedFolder: a directory as the first package made it opens to the users of monitoring systems; one that
 // an administrator has changed stays.
 func upgradedFolder(t *testing.T, m *machine) {
 	const folder, first = "/etc/are-we-alive", "root:_awa-agent 750"

@@ -234,7 +234,7 @@ func (c *clinic) mend(faults string, a *ail) {
 }
 
 // testDoctor has awa-agent doctor look at a healthy server, then breaks it in every way. Doctor must name the cause first,
-// and what it says must mend it.
+// and what it says must fix it.
 func testDoctor(t *testing.T, all []*machine, token string) {
 	c := &clinic{t, map[string]*machine{}, token}
 	own, err := os.Executable()

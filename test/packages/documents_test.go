@@ -23,7 +23,7 @@ func codeOf(t *testing.T, name, section string) []string {
 	return blocks
 }
 
-// follow runs a block of a document, as it stands there, in root's home folder; names are what a reader puts in, in pairs.
+// follow runs a block of a document, as it is there, in root's home directory; names are what a reader puts in, in pairs.
 // apt has no servers to ask.
 func (m *machine) follow(block string, names ...string) string {
 	m.t.Helper()
@@ -41,7 +41,7 @@ func setUpBlocks(t *testing.T) (first, other string) {
 	return blocks[0], blocks[1]
 }
 
-// newServer boots a machine that has the package, not installed yet, and an address of its own to listen on, since all
+// newServer boots a machine that has the package, not installed yet, and an address of its own to listen on, because all
 // machines share one loopback network.
 func newServer(t *testing.T, name string, n int, beside *machine) *machine {
 	t.Helper()

@@ -28,7 +28,7 @@ func headCommands(text string) []string {
 
 // example is a file that shows how a monitoring system asks.
 type example struct {
-	file    string // in the folder of examples
+	file    string // in the directory of examples
 	change  string // what a site changes before the commands, as a line of shell
 	user    string // who runs the check; "" is root
 	command string // a check as the example makes it
@@ -45,7 +45,7 @@ func TestDebian_examples(t *testing.T) {
 	m.write("/etc/are-we-alive/cluster_info.json", `{"my_name": "web1", "my_host": "web1", "web": ":25484"}`)
 	m.must("awa-agent", "init")
 	m.awaitOK(1)
-	// Telegraf is not in Debian: of it there are its user, its folder and the name of its unit.
+	// Telegraf is not in Debian: of it there are its user, its directory and the name of its unit.
 	m.sh(`useradd --system telegraf && mkdir -p /etc/telegraf/telegraf.d &&
 		printf '[Service]\nExecStart=/bin/sleep infinity\n' >/etc/systemd/system/telegraf.service && systemctl daemon-reload`)
 

@@ -42,7 +42,7 @@ type machine struct {
 	screen bytes.Buffer
 }
 
-// copyTree returns a folder with a minimal Debian of the test's own.
+// copyTree returns a directory with a minimal Debian of the test's own.
 func copyTree(t *testing.T, name string) string {
 	t.Helper()
 	dir := filepath.Join(t.TempDir(), name)
@@ -67,7 +67,7 @@ func boot(t *testing.T, name string, beside *machine) *machine {
 	return bootTree(t, name, copyTree(t, name), beside)
 }
 
-// bootTree starts a machine out of a folder and waits until it is up. It is
+// bootTree starts a machine out of a directory and waits until it is up. It is
 // gone when the test has ended, and turned off when the test's process dies. A
 // machine joins the network of another one, unless that is nil.
 func bootTree(t *testing.T, name, dir string, beside *machine) *machine {
@@ -249,7 +249,7 @@ func (m *machine) status() string {
 	return m.run("systemctl", "status", "--no-pager", "--full", "awa-agent").all()
 }
 
-// journal holds all that the service has said.
+// journal has all that the service has said.
 func (m *machine) journal() string {
 	m.t.Helper()
 	m.must("journalctl", "--sync")

@@ -5,7 +5,7 @@
 // rpmlint.
 //
 // It needs root and what `make package-test` installs. Nothing of the machine
-// itself is changed: all happens in a temporary folder, which is removed.
+// itself is changed: all happens in a temporary directory, which is removed.
 package packages
 
 import (
@@ -35,7 +35,7 @@ const newVersion = "99.0"
 type stage struct {
 	dir   string
 	tree  string // a minimal Debian
-	first string // the folders of packages: as the source stands,
+	first string // the directories of packages: as the source stands,
 	again string // the same, built elsewhere by somebody with other habits (for a release only),
 	newer string // and with newVersion
 }
@@ -83,7 +83,7 @@ func lacking() string {
 	return ""
 }
 
-// prepare builds the packages in two folders of different names and, at the
+// prepare builds the packages in two directories of different names and, at the
 // same time, makes a minimal Debian.
 func prepare(dir string) (stage, error) {
 	s := stage{dir: dir, tree: filepath.Join(dir, "debian"), newer: filepath.Join(dir, "newer")}
@@ -128,7 +128,7 @@ func bootstrap(tree string) error {
 	return fmt.Errorf("apt names no mirror for %q:\n%s", release, targets)
 }
 
-// build copies the source into a folder, as somebody with that umask would, and
+// build copies the source into a directory, as somebody with that umask would, and
 // makes a target of the Makefile there.
 func build(target, folder, umask string, env ...string) (dist string, err error) {
 	if err := os.MkdirAll(folder, 0o755); err != nil {
@@ -139,7 +139,7 @@ func build(target, folder, umask string, env ...string) (dist string, err error)
 		umask); err != nil {
 		return "", err
 	}
-	// git does not read a folder that belongs to somebody else.
+	// git does not read a directory that belongs to somebody else.
 	if _, err := command(folder, "chown", "-R", "0:0", "."); err != nil {
 		return "", err
 	}
@@ -169,7 +169,7 @@ func must(t *testing.T, name string, args ...string) string {
 	return out
 }
 
-// file returns the one package in a folder whose name ends so.
+// file returns the one package in a directory whose name ends so.
 func file(t *testing.T, dist, suffix string) string {
 	t.Helper()
 	found, err := filepath.Glob(filepath.Join(dist, "*"+suffix))

@@ -16,10 +16,10 @@ import (
 	"are-we-alive/pkg/awatest/testaid"
 )
 
-// Agent is an awa-agent with a data folder, started as often as a test wants.
+// Agent is an awa-agent with a data directory, started as often as a test wants.
 type Agent struct {
 	Name string
-	Dir  string   // holds the data folder; the process runs in it
+	Dir  string   // holds the data directory; the process runs in it
 	Args []string // of run, besides the usual ones
 	Env  []string // besides the test's own, without its AWA_…
 	Log  *Log     // of the newest start
@@ -101,7 +101,7 @@ func (a *Agent) Addr() string { return *a.at.Load() }
 // SetAddr sets the address of the next start.
 func (a *Agent) SetAddr(addr string) { a.at.Store(&addr) }
 
-// Data is the agent's data folder.
+// Data is the agent's data directory.
 func (a *Agent) Data() string { return filepath.Join(a.Dir, "data") }
 
 // PID is the process id of the newest start.

@@ -19,7 +19,7 @@ import (
 	"are-we-alive/pkg/awatest/testaid"
 )
 
-// EnvBin names, in the environment, the folder of the programs under test.
+// EnvBin names, in the environment, the directory of the programs under test.
 // When it is set, Main builds none: so the same tests can run against another
 // build.
 const EnvBin = "AWA_TEST_BIN"
@@ -70,14 +70,14 @@ type Result struct {
 	Took        time.Duration
 }
 
-// Run runs a program under test to its end, in an empty folder, with nothing
+// Run runs a program under test to its end, in an empty directory, with nothing
 // to read. It fails the test when that takes more than a minute, on a quiet machine.
 func Run(t testing.TB, name string, args ...string) Result {
 	t.Helper()
 	return RunIn(t, t.TempDir(), nil, name, args...)
 }
 
-// RunIn runs a program in a folder, with more in its environment.
+// RunIn runs a program in a directory, with more in its environment.
 func RunIn(t testing.TB, dir string, env []string, name string, args ...string) Result {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(context.Background(), testaid.Stretch(time.Minute))

@@ -16,7 +16,7 @@ import (
 	"are-we-alive/test/program"
 )
 
-// opens has today's program open the data folders of all agents, and fails the
+// opens has today's program open the data directories of all agents, and fails the
 // test unless each holds the whole list that a released agent had.
 func (c *cluster) opens(want list) {
 	c.t.Helper()
@@ -65,8 +65,8 @@ func TestData_one_agent(t *testing.T) {
 	})
 }
 
-// TestData_three_agents has Raft's snapshot hold changes, since a restored agent
-// begins with one, and kills agents while edits go on.
+// TestData_three_agents has Raft's snapshot hold changes, because a restored agent
+// begins with one, and kills agents while edits continue.
 func TestData_three_agents(t *testing.T) {
 	t.Parallel()
 	everyCommit(t, func(t *testing.T, commit string) {
@@ -96,7 +96,7 @@ func TestData_backup(t *testing.T) {
 		c.upgrade(a)
 		c.awaitOK(program.Path("check_awa"), 1)
 		got := c.read(today, a)
-		// The agent has registered itself again, since it has another data folder.
+		// The agent has registered itself again, because it has another data directory.
 		got.Digest, got.Changes = "", got.Changes[:len(want.Changes)]
 		got.nodes, want.nodes = got.nodes[1:], want.nodes[1:]
 		equal(t, "the restored list", got, want)
@@ -111,7 +111,7 @@ func (c *cluster) backup() (file string) {
 	return file
 }
 
-// restore has an awa-agent put a backup into a new data folder of the first agent.
+// restore has an awa-agent put a backup into a new data directory of the first agent.
 func (c *cluster) restore(agent, backup string) {
 	c.t.Helper()
 	a := c.agents[0]

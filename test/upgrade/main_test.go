@@ -1,6 +1,6 @@
 //go:build system
 
-// Package upgrade fills data folders with the released programs and opens them
+// Package upgrade fills data directories with the released programs and opens them
 // with today's, and upgrades running clusters one agent after the other, while
 // people edit and check_awa asks.
 //

@@ -69,7 +69,7 @@ func (e *editor) run(agent string, args ...string) {
 	}
 }
 
-// editWhile has all editors but that of an agent go on until f returns.
+// editWhile has all editors but that of an agent continue until f returns.
 func editWhile(editors []*editor, not *program.Agent, f func()) {
 	var done atomic.Bool
 	var all sync.WaitGroup

@@ -75,7 +75,7 @@ func buildReleased(commit string) (dir string, err error) {
 	return dir, nil
 }
 
-// build puts a commit's programs into the folder bin of the folder work.
+// build puts a commit's programs into the directory bin of the directory work.
 func build(commit, work string) error {
 	source, archive := filepath.Join(work, "source"), filepath.Join(work, "source.tar")
 	if err := os.Mkdir(source, 0o755); err != nil {
@@ -98,7 +98,7 @@ func build(commit, work string) error {
 	return nil
 }
 
-// execute runs a command in a folder; its error holds what the command said.
+// execute runs a command in a directory; its error holds what the command said.
 func execute(dir, name string, args ...string) error {
 	cmd := exec.Command(name, args...)
 	cmd.Dir = dir

@@ -31,7 +31,7 @@ type Agent interface {
 	Status(q awa.StatusQuery) (awa.ClusterStatus, error)
 	// Changes returns the first changes after a state, in order: at most limit
 	// of them, and fewer when they are large, but at least one if there is one.
-	// It holds nothing of the list any more when it returns.
+	// It has nothing of the list any more when it returns.
 	Changes(since uint64, limit int) ([]awa.Change, error)
 	// DigestAt returns the digest of the list at a state; held is false when the
 	// list has not come that far.
@@ -112,7 +112,7 @@ func (h *handler) serve(ctx *fasthttp.RequestCtx) {
 		}
 	}
 	var from awa.Caller
-	if err == nil && role == awa.RoleMember { // whoever can only read is not an agent, whatever it says
+	if err == nil && role == awa.RoleMember { // anyone who can only read is not an agent, whatever it says
 		from, err = wire.CallerOf(func(name string) string { return string(ctx.Request.Header.Peek(name)) })
 	}
 	if err == nil {
@@ -127,7 +127,7 @@ func (h *handler) serve(ctx *fasthttp.RequestCtx) {
 	}
 }
 
-// broken answers a request that could not be read. Whoever has no role gets
+// broken answers a request that could not be read. Anyone who has no role gets
 // that alone.
 func (h *handler) broken(ctx *fasthttp.RequestCtx, err error) {
 	if _, nobody := h.roleOf(ctx); nobody != nil {

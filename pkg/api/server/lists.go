@@ -27,7 +27,7 @@ func (h *handler) sync(ctx *fasthttp.RequestCtx, from awa.Caller) error {
 	ctx.Response.Header.Set(wire.HeaderCluster, log.of.Cluster)
 	ctx.Response.Header.Set(wire.HeaderHistory, log.of.History.String())
 	ctx.Response.Header.Set(wire.HeaderState, strconv.FormatUint(log.of.State, 10))
-	if log.of.State == log.state { // else the digest is of the state before
+	if log.of.State == log.state { // otherwise the digest is of the state before
 		ctx.Response.Header.Set(wire.HeaderDigest, log.of.Digest.String())
 	}
 	return h.answerPages(ctx, result{}, func() pages {

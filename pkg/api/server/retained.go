@@ -27,7 +27,7 @@ type result struct {
 
 // retained keeps account of the results that answers under way hold in
 // memory. When there are too many, the answers that are made of the oldest are
-// given up: whoever is still reading a result after so many newer ones is the
+// given up: anyone who is still reading a result after so many newer ones is the
 // slowest, and a new reader gets in however many don't read.
 type retained struct {
 	most int

@@ -23,7 +23,7 @@ const (
 	// handshake, which fasthttp bounds by nothing else.
 	readTimeout  = 5 * time.Second
 	writeTimeout = 30 * time.Second
-	idleTimeout  = 3 * time.Minute // must exceed the interval of sweeps, else every sweep is cold
+	idleTimeout  = 3 * time.Minute // must exceed the interval of sweeps, otherwise every sweep is cold
 	maxHeader    = 8 << 10
 	maxBody      = 1 << 20 // of a request
 )
@@ -37,7 +37,7 @@ type Config struct {
 	// the connections as they are.
 	Secure func(inner net.Listener, failed func(remote net.Addr, err error)) net.Listener
 	// Role returns the role that a client's certificate stands for; false for
-	// none. It is asked at every request, since keys may be removed. nil means
+	// none. It is asked at every request, because keys may be removed. nil means
 	// that there is no TLS and everybody may do everything.
 	Role func(tls.ConnectionState) (awa.Role, bool)
 	// MaxConns is how many connections may be open at a time, 8,192 when 0,
@@ -85,7 +85,7 @@ func newServer(log *slog.Logger, serve fasthttp.RequestHandler, broken func(*fas
 		ReadBufferSize:        maxHeader,
 		ConnState:             onState,
 		MaxRequestBodySize:    maxBody,
-		KeepHijackedConns:     true, // else Close doesn't wake a blocked Read of a Raft stream
+		KeepHijackedConns:     true, // otherwise Close doesn't wake a blocked Read of a Raft stream
 		ReduceMemoryUsage:     true,
 		CloseOnShutdown:       true,
 		NoDefaultServerHeader: true,
@@ -125,7 +125,7 @@ func (s *Server) Serve(ln net.Listener) error {
 	return nil
 }
 
-// failed logs that a client was not let in. What a person can mend has a code;
+// failed logs that a client was not let in. What a person can fix has a code;
 // the rest are connections that broke, or were given up.
 func (s *Server) failed(remote net.Addr, err error) {
 	var code awa.Code

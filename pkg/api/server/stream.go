@@ -21,7 +21,7 @@ const (
 	// fits goes out whole, with its length. A page may exceed it by one element:
 	// a change or a node, at most some 40 KiB.
 	pageBytes = 16 << 10
-	// minRate is the slowest reading, in bytes a second, that an answer goes on
+	// minRate is the slowest reading, in bytes a second, that an answer continues
 	// for. Without it a reader of a byte a minute would hold its page for days.
 	minRate = 16 << 10
 	// sendBuffer bounds what the kernel holds of a long answer that isn't read,
@@ -30,7 +30,7 @@ const (
 )
 
 // pages makes an answer piece by piece: each call appends the next piece to b
-// and says whether there are more. What it returns is valid until the next call.
+// and reports whether there are more. What it returns is valid until the next call.
 type pages func(b []byte) (page []byte, more bool, err error)
 
 // answerPages sends an answer in pages. start begins it, a second time where

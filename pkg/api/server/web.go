@@ -203,7 +203,7 @@ func (w *web) check(ctx *fasthttp.RequestCtx) (webPage, error) {
 	return webPage{r.Line, plainText, fasthttp.StatusOK}, nil
 }
 
-// healthy says whether this agent itself works.
+// healthy reports whether this agent itself works.
 func (w *web) healthy(ctx *fasthttp.RequestCtx) (webPage, error) {
 	ctx.Response.Header.Set(fasthttp.HeaderCacheControl, "no-store")
 	if err := w.pages.Healthy(); err != nil {

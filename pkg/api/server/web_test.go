@@ -227,7 +227,7 @@ func TestWeb_manyStrangers(t *testing.T) {
 	}
 }
 
-// TestWeb_Shutdown ends with its context, whoever doesn't read what it asked for.
+// TestWeb_Shutdown ends with its context, anyone who doesn't read what it asked for.
 func TestWeb_Shutdown(t *testing.T) {
 	ln, err := net.Listen("tcp", "127.0.0.1:0")
 	testaid.NoError(t, err)

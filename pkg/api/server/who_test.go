@@ -320,7 +320,7 @@ func checkAnswer(t *testing.T, c caller, call string, status int, answer string,
 	}
 }
 
-// Whoever has an open connection when the key is removed is nobody from then
+// Anyone who has an open connection when the key is removed is nobody from then
 // on: the same answer to everything.
 func TestAccess_removedKey(t *testing.T) {
 	old := trust.NewKey()

@@ -19,7 +19,7 @@ const Cluster = "c"
 // History is the history of New's lists.
 var History = awa.History{Epoch: 1, ID: "5f3a0c21b7e94d10"}
 
-// Open opens an empty data folder, and closes it when the test ends.
+// Open opens an empty data directory, and closes it when the test ends.
 func Open(t testing.TB) *store.Store {
 	t.Helper()
 	leaks := goleak.IgnoreCurrent()
@@ -38,7 +38,7 @@ func Open(t testing.TB) *store.Store {
 	return st
 }
 
-// New opens a data folder with a list of these changes.
+// New opens a data directory with a list of these changes.
 func New(t testing.TB, changes []awa.Change) *store.Store {
 	t.Helper()
 	st := Open(t)

@@ -17,7 +17,7 @@ type scrape struct {
 }
 
 // swept reports whether a sweep has ended. What only a sweep can know is left
-// out before, since a 0 would be a false alarm.
+// out before, because a 0 would be a false alarm.
 func (v scrape) swept() bool { return !v.SweptAt.IsZero() }
 
 // add adds a metric to a family, with the values of the family's labels.
@@ -226,7 +226,7 @@ func (v scrape) count(match func(awa.NodeStatus) bool) (n int) {
 }
 
 // votersAlive counts the voters that answered anybody. It is not known when the
-// last sweep did not ping all of them, since the list it read lacked one.
+// last sweep did not ping all of them, because the list it read lacked one.
 func (v scrape) votersAlive() (alive int, known bool) {
 	voters := func(n awa.NodeStatus) bool { return slices.Contains(v.Voters, n.Node.Name) }
 	asked := v.count(voters)

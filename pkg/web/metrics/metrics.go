@@ -2,9 +2,8 @@
 // metrics, and the node list as targets for service discovery. This package is for the agent
 // only.
 //
-// It owns the names of metrics and labels, which the alerts and dashboards of
-// users hang on. It asks nobody and listens nowhere: it is handed a status,
-// and returns the bytes of an answer. It alone uses client_golang.
+// It owns the names of metrics and labels, which the alerts and dashboards of users depend on. It asks nobody and
+// listens nowhere: it is handed a status, and returns the bytes of an answer. It alone uses client_golang.
 package metrics
 
 import (
@@ -58,7 +57,7 @@ func (o Of) in(st awa.ClusterStatus) []awa.NodeStatus {
 
 // New makes an Exporter. status is called once for each Text, and must give
 // what is known without asking anybody: the last background sweep. Its Cluster
-// is "" while the agent holds no list, its SweptAt zero before the end of the
+// is "" while the agent has no list, its SweptAt zero before the end of the
 // first sweep. now is the clock that maintenance ends by.
 func New(status func() awa.ClusterStatus, now func() time.Time, nodes Of) *Exporter {
 	e := &Exporter{registry: prometheus.NewRegistry()}

@@ -73,7 +73,7 @@ func (n Node) LabelText() string {
 	return strings.Join(all, ", ")
 }
 
-// newTable has the problems first, and else the order of the nodes.
+// newTable has the problems first, and otherwise the order of the nodes.
 func newTable(d Data) table {
 	rank := map[State]int{Off: 0, Cut: 1, Rest: 2, Up: 3}
 	nodes := slices.Clone(d.Nodes)

@@ -29,7 +29,7 @@ type bar struct {
 // minBar is the least width of a bar, which one sees and can point at: 14 minutes.
 const minBar = 1
 
-// newStrip draws the spans of a node. The bars of what was not online come last, since the short ones are drawn wider than
+// newStrip draws the spans of a node. The bars of what was not online come last, because the short ones are drawn wider than
 // they are. What was planned doesn't count.
 func newStrip(now time.Time, n Node) strip {
 	var online, known time.Duration

@@ -2,7 +2,7 @@
 //
 //	trust DIR
 //
-// DIR/cluster.key is for the servers, DIR/check.key for monitoring hosts, and DIR/prometheus holds a certificate.
+// DIR/cluster.key is for the servers, DIR/check.key for monitoring hosts, and DIR/prometheus has a certificate.
 package main
 
 import (

@@ -95,7 +95,7 @@ func NewStatusBody(s awa.ClusterStatus) StatusBody {
 	return b
 }
 
-// NewNodeStatus returns a node as it stands in a StatusBody.
+// NewNodeStatus returns a node as it is in a StatusBody.
 func NewNodeStatus(n awa.NodeStatus) NodeStatus {
 	return NodeStatus{
 		NodeFields: awa.NodeFields(n.Node), Verdict: n.Verdict, Stage: n.Stage, Error: n.Error, RTTMS: toMS(n.RTT),
@@ -106,7 +106,7 @@ func NewNodeStatus(n awa.NodeStatus) NodeStatus {
 }
 
 // Status is what NewStatusBody was given, to the microsecond, with sentences
-// that are fit to be shown. awa.ClusterStatus.Check says whether it can be true.
+// that are fit to be shown. awa.ClusterStatus.Check reports whether it can be true.
 func (b StatusBody) Status() awa.ClusterStatus {
 	s := awa.ClusterStatus{
 		Cluster: b.Cluster, ClusterName: b.Name, History: b.History, Agent: b.Agent, State: b.State, Leader: b.Leader,
@@ -201,7 +201,7 @@ func NewProbeAnswer(all []awa.Opinion) ProbeAnswer {
 	return a
 }
 
-// NewOpinion returns an opinion as it stands in a ProbeAnswer.
+// NewOpinion returns an opinion as it is in a ProbeAnswer.
 func NewOpinion(o awa.Opinion) Opinion {
 	return Opinion{o.ID, o.Verdict, o.Stage, o.Error, toMS(o.RTT)}
 }
