@@ -317,3 +317,54 @@ func TestCleanText(t *testing.T) {
 		}
 	}
 }
+
+func TestSelf_Check_results(t *testing.T) {
+	var most []CheckResult
+	for i := range MaxChecks {
+		most = append(most, CheckResult{Name: fmt.Sprintf("%0*d", MaxCheckName, i), State: CheckOK,
+			Text: strings.Repeat("x", MaxCheckText)})
+	}
+	self := goodSelf()
+	self.Checks = most
+	checkSentence(t, self.Check(), "")
+	for _, self.Checks = range [][]CheckResult{
+		append(most, CheckResult{Name: "z", State: CheckOK}), {most[0], most[0]}, {{Name: "a b", State: CheckOK}}, {{Name: "a"}},
+	} {
+		checkSentence(t, self.Check(), "checks")
+	}
+}
+
+func TestNotice_Check(t *testing.T) {
+	body := strings.Repeat("x", MaxNotice-1)
+	for want, n := range map[string]Notice{
+		"": {"a", "t", body}, "have 2001 bytes": {"a", "tt", body}, "title": {"a", "", ""}, "to is": {"", "t", ""},
+	} {
+		checkSentence(t, n.Check(), want)
+	}
+}
+
+func TestPredicates(t *testing.T) {
+	now := time.Unix(1795423597, 0)
+	overdue := func(why StopReason, ago time.Duration) bool {
+		return Goodbye{Reason: why, At: now.Add(-ago)}.Overdue(now)
+	}
+	recovered, planned, registered := History{2, "ab"}.Doubtful(now), Node{Name: "N7"}, goodNode()
+	changes := func(port string) bool {
+		p, err := Edit{Action: Update, Data: []byte(`{"id":7,"name":"n7","host":"10.0.0.7","port":"` + port + `"}`)}.Parse()
+		checkSentence(t, err, "")
+		return p.Changes(registered)
+	}
+	for name, c := range map[string]struct{ yes, no bool }{
+		"a restart is overdue":     {overdue(StopRestart, RestartGrace), overdue(StopRestart, RestartGrace-1)},
+		"a reboot is overdue":      {overdue(StopReboot, RebootGrace), overdue(StopReboot, RebootGrace-1)},
+		"a recovery was needless":  {recovered.GivesWay(time.Hour, now), recovered.GivesWay(clocksDiffer, now)},
+		"an agent matches by uid":  {registered.IsAgent(&Self{UID: testUID}), registered.IsAgent(&Self{Name: "n7"})},
+		"an agent matches by name": {planned.IsAgent(&Self{Name: "n7"}), planned.IsAgent(&Self{Name: "n8"})},
+		"a check fails":            {CheckState("critical").Fails(), CheckOK.Fails() || CheckPending.Fails()},
+		"an update changes a node": {changes("1"), changes("25483")},
+	} {
+		if !c.yes || c.no {
+			t.Errorf("%s: %t and %t, want true and false", name, c.yes, c.no)
+		}
+	}
+}

@@ -79,3 +79,10 @@ func TestList_Fits_removed(t *testing.T) {
 		t.Errorf("the weight was %d and is %d", before, l.weight)
 	}
 }
+
+func TestNode_weighsWhatItsJSONAdds(t *testing.T) {
+	n := Node{Labels: map[string]string{"a": `xx"\`}, Configured: []string{"ephemeral"}}.WithTCP([]Port{22})
+	if got, want := n.weight()-bareWeight, len(`"a":"xx\"\\","ephemeral","tcp":["22"],`); got != want {
+		t.Errorf("%d bytes, want %d", got, want)
+	}
+}

@@ -19,8 +19,9 @@ func TestChecks_firstLine(t *testing.T) {
 		"UNKNOWN web1: raid unknown: timeout. web1: load 9 (1 node online)":        {"load=warning=9,raid=unknown=timeout"},
 		"WARNING web1: a warning. web1: b warning. web1: c warning. 1 more check failing (1 node online)": {
 			"a=warning=x,b=warning=,c=warning=x,d=warning=x"},
-		"UNKNOWN web1: a x/y z (1 node online)":    {"a=newer=x|y\nz"},
-		"OK 1 node online. Checks pending on web1": {"disk=pending="},
+		"WARNING web1: a warning. web1: b warning. web1: c warning (1 node online)": {"a=warning=x,b=warning=x,c=warning=x"},
+		"UNKNOWN web1: a x/y z (1 node online)":                                     {"a=newer=x|y\nz"},
+		"OK 1 node online. Checks pending on web1":                                  {"disk=pending="},
 	} {
 		var st awa.ClusterStatus
 		for i, checks := range nodes {

@@ -49,17 +49,22 @@ func TestHappenings(t *testing.T) {
 	at := func(s int) time.Time { return now.Add(time.Duration(s) * time.Second) }
 	var got []string
 	for _, h := range report.Happenings([]awa.Event{
+		{At: at(261), Kind: awa.EventOffline, NodeID: 3, Node: "n3"},
+		{At: at(260), Kind: awa.EventOffline, NodeID: 4, Node: "n4"},
+		{At: at(201), Kind: awa.EventOffline, NodeID: 5, Node: "n5"},
 		{At: at(90), Kind: awa.EventRaised, Code: awa.DiskFull, Node: "n1", NodeID: 1},
 		{At: at(80), Kind: awa.EventRaised, Code: awa.LastMajority},
 		{At: at(71), Kind: awa.EventOffline, NodeID: 2, Node: "n2", Why: "no answer"},
 		{At: at(70), Kind: awa.EventOffline, NodeID: 1, Node: "n1", Why: "no answer"},
+		{At: at(60), Kind: awa.EventOnline, NodeID: 1, Node: "n1"},
 		{At: at(5), Kind: awa.EventOnline, NodeID: 2, Node: "n2"},
 		{At: at(4), Kind: awa.EventJoined, NodeID: 2, Node: "n2", Why: "at 10.0.0.2:25483"},
 		{At: at(0), Kind: awa.EventJoined, NodeID: 1, Node: "n1", Why: "at 10.0.0.1:25483"},
 	}) {
 		got = append(got, h.Text)
 	}
-	want := []string{"n1 DISK_FULL raised", "n1, n2 are offline: no answer", "n1, n2 joined"}
+	want := []string{"n3, n4 are offline", "n5 is offline", "n1 DISK_FULL raised", "n1, n2 are offline: no answer",
+		"n1 is online", "n1, n2 joined"}
 	if !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)
 	}

@@ -59,6 +59,11 @@ func unreachable(st awa.ClusterStatus, i int, seenBy ...string) {
 	st.Nodes[i].Verdict, st.Nodes[i].Asked, st.Nodes[i].SeenBy = awa.Unreachable, 3, seenBy
 }
 
+func calling(st awa.ClusterStatus, i int) {
+	unreachable(st, i)
+	st.Nodes[i].Asked = 0
+}
+
 func locked(st awa.ClusterStatus, i int) {
 	kill(st, i, awa.StageTLS, awa.OtherKey+"81bf508d) than its caller (c2cb3afd): use the same key file on both sides")
 	st.Nodes[i].Verdict = awa.Mismatch
@@ -107,6 +112,12 @@ func TestText(t *testing.T) {
 		want string
 	}{
 		{"fresh pair", ailing(few(2, func(awa.ClusterStatus) {}), "web1", awa.LastMajority, awa.NoKey), "2 nodes online"},
+		{"one calls", few(3, func(st awa.ClusterStatus) { calling(st, 1) }),
+			"web2 unreachable from web1, its own calls arrive (2 of 3 online)"},
+		{"two call", few(5, func(st awa.ClusterStatus) { each(st, 1, 3, calling) }),
+			"web2, web3 unreachable from web1, their own calls arrive (3 of 5 online)"},
+		{"one of two keys", few(2, func(st awa.ClusterStatus) { locked(st, 1) }),
+			"web2 mismatch: the agent there has another key than its caller (1 of 2 online)"},
 		{"one dead", few(5, func(st awa.ClusterStatus) {
 			refusing(st, 4)
 			st.Nodes[4].Asked = 3
@@ -237,9 +248,14 @@ func TestResult_Title(t *testing.T) {
 			refusing(st, 2)
 			unreachable(st, 3, "web5")
 		}),
-		"2 of 5 nodes are offline": few(5, func(st awa.ClusterStatus) { each(st, 1, 3, silent) }),
-		"2 nodes in maintenance":   few(2, func(st awa.ClusterStatus) { each(st, 0, 2, maintain) }),
-		"Disk of web2 full":        ailing(few(3, func(awa.ClusterStatus) {}), "web2", awa.DiskFull),
+		"web1 is online":                      site("web%d", 1),
+		"Both nodes are online":               site("web%d", 2),
+		"All 3 nodes are online":              site("web%d", 3),
+		"All 12 nodes of rack r2 are offline": many(40, func(st awa.ClusterStatus) { each(st, 12, 24, silent) }),
+		"All 3 nodes of rack r2 are offline":  many(18, func(st awa.ClusterStatus) { each(st, 12, 15, silent) }),
+		"2 of 5 nodes are offline":            few(5, func(st awa.ClusterStatus) { each(st, 1, 3, silent) }),
+		"2 nodes in maintenance":              few(2, func(st awa.ClusterStatus) { each(st, 0, 2, maintain) }),
+		"Disk of web2 full":                   ailing(few(3, func(awa.ClusterStatus) {}), "web2", awa.DiskFull),
 	} {
 		rules := rules(t, "", "0")
 		rules.Health = report.DefaultHealth()
@@ -376,5 +392,13 @@ func TestMesh(t *testing.T) {
 				}
 			}
 		})
+	}
+}
+
+// NOT_REACHED has its own advice: the agent runs.
+func TestAdvice_notReached(t *testing.T) {
+	st := ailing(few(5, func(st awa.ClusterStatus) { each(st, 1, 3, silent) }), "web2", awa.NotReached)
+	if got := report.Evaluate(st, all, rules(t, "", "0"), now).Advice(); len(got) != 1 || got[0].Nodes != "web3" {
+		t.Errorf("advice %q, want it for web3 only", got)
 	}
 }

@@ -205,7 +205,7 @@ func TestAdvice(t *testing.T) {
 		"restarted in vain": {at(awa.StageConnect, "connection refused", goodbye(awa.StopRestart, time.Hour)),
 			"it did not come back: journalctl -u awa-agent says why"},
 		"cut off": {at(awa.StageConnect, "no answer within 1s", func(n *awa.NodeStatus) { n.Verdict = awa.Unreachable }),
-			"the network between n1 and this node"},
+			"routes and firewalls between n1 and this node"},
 		"an agent of another cluster": {at(awa.StageReply, awa.FromOtherCluster+" (n2)", mismatch(uid)),
 			"n2: if the server belongs here, stop its agent, move its data directory away"},
 		"another agent": {at(awa.StageReply, "another agent answers there", mismatch(uid)), "n2: correct my_host in"},

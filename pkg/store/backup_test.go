@@ -1,6 +1,8 @@
 package store
 
 import (
+	"bytes"
+	"compress/gzip"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -204,4 +206,34 @@ func TestRenameNew(t *testing.T) {
 	if _, err := folder.Stat("other"); !errors.Is(err, fs.ErrNotExist) {
 		t.Errorf("an attempt that failed leaves a file (%v)", err)
 	}
+}
+
+func TestStore_HasSetAside(t *testing.T) {
+	s := founded(t)
+	decide(t, s, createNode(1), createNode(2), createNode(3), createNode(4), `DELETE - {"id":4}`)
+	equal(t, "without a file", s.HasSetAside(), "")
+	for after, want := range []string{
+		"5 changes that only it had (of n1, n2, n3 and 1 more)", "4 changes that only it had (of n2, n3 and n4)",
+		"3 changes", "2 changes", "a change that only it had (of node 4)",
+	} {
+		path, err := s.SetAside(uint64(after), "a test", time.Unix(int64(after), 0))
+		ok(t, err)
+		if got := s.HasSetAside(); !strings.Contains(got, want) || !strings.HasSuffix(got, path) {
+			t.Errorf("got %q, want %q and %s", got, want, path)
+		}
+	}
+}
+
+func TestStreamBackup_compressed(t *testing.T) {
+	set, path := listOf(3), filepath.Join(t.TempDir(), "list.gz")
+	var b bytes.Buffer
+	w := gzip.NewWriter(&b)
+	ok(t, StreamBackup(w, set, func() ([]awa.Change, error) { return set.Changes, nil }))
+	ok(t, w.Close())
+	ok(t, os.WriteFile(path, b.Bytes(), 0o600))
+	got, err := ReadBackup(path)
+	ok(t, err)
+	equal(t, "digest", got.Digest, set.Digest)
+	_, err = ReadSaved(path)
+	refuses(t, err, awa.ErrBadInput, "is a backup of a whole list")
 }

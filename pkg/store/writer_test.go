@@ -131,3 +131,14 @@ func TestStore_anyWay(t *testing.T) {
 		})
 	}
 }
+
+func TestStore_SetPlace_handsOver(t *testing.T) {
+	s := founded(t)
+	decide(t, s, createNode(1))
+	held, err := s.Changes(0, 0)
+	ok(t, err)
+	ok(t, s.Apply(held)) // a voter accepts a push of a change that it has
+	ok(t, s.SetPlace(0, 0))
+	equal(t, "state decided by Raft", s.Meta().State, 0)
+	equal(t, "writes the second time", transactions(t, s, func() { ok(t, s.SetPlace(0, 0)) }), 0)
+}

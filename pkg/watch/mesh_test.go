@@ -105,9 +105,14 @@ func TestWatcher_Rumors_ailing(t *testing.T) {
 			self.Health = []awa.HealthCode{awa.DiskFull}
 			net.answerAs(list[i], self)
 		}
+		for i, state := range map[int]awa.CheckState{0: awa.CheckOK, 3: awa.CheckPending} {
+			self := selfOf(list[i])
+			self.Checks = []awa.CheckResult{{Name: "disk", State: state}}
+			net.answerAs(list[i], self)
+		}
 		w := newWatcher(net, list)
 		live(t, w, ms)
-		if r := w.Rumors(); !slices.Equal(r.Ailing, []uint64{2}) || !slices.Equal(r.Sees, []uint64{3}) {
+		if r := w.Rumors(); !slices.Equal(r.Ailing, []uint64{2, 4}) || !slices.Equal(r.Sees, []uint64{3}) {
 			t.Errorf("it tells %+v", r)
 		}
 	})

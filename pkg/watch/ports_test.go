@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"sync/atomic"
+	"syscall"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -34,7 +35,7 @@ func TestRun_nodesWithoutAgent(t *testing.T) {
 					list = append(list, awa.Node{ID: uint64(1000 + len(list)), Name: host, Host: host, Port: 22}.WithTCP([]awa.Port{22}))
 				}
 				last := len(list) - 1
-				var dead atomic.Bool
+				var dead, closed atomic.Bool
 				var connections atomic.Int64
 				cfg := watch.Config{Pinger: s.network, Nodes: func() []awa.Node { return list },
 					Self: func() awa.Self { return selfOf(observer) }, Busy: func() bool { return false },
@@ -42,6 +43,8 @@ func TestRun_nodesWithoutAgent(t *testing.T) {
 						switch {
 						case host != list[last].Host:
 							go done(nil)
+						case closed.Load():
+							go done(&awa.PingError{Stage: awa.StageConnect, Err: syscall.ECONNREFUSED})
 						case dead.Load():
 							context.AfterFunc(ctx, func() { done(&awa.PingError{Stage: awa.StageConnect, Err: ctx.Err()}) })
 						default:
@@ -65,6 +68,11 @@ func TestRun_nodesWithoutAgent(t *testing.T) {
 					if l := w.Last(); l.Nodes[last].Error != "no answer within 3s" || l.Isolated {
 						t.Fatalf("it is %+v, isolated: %t", l.Nodes[last], l.Isolated)
 					}
+				}
+				closed.Store(true)
+				time.Sleep(2*test.every + 7*time.Second)
+				if n := w.Last().Nodes[last]; n.Cause() != awa.CausePortClosed {
+					t.Errorf("with a closed port it is %+v", n)
 				}
 			})
 		})

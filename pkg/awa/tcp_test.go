@@ -1,0 +1,34 @@
+package awa
+
+import (
+	"encoding/json"
+	"testing"
+)
+
+func TestParsePorts(t *testing.T) {
+	for text, want := range map[string]string{
+		"22, 443,22": "22,443", "1,2,3,4,5,6,7,8": "1,2,3,4,5,6,7,8", "1,2,3,4,5,6,7,8,9": "", "22,": "",
+	} {
+		ports, err := ParsePorts(text)
+		if got := PortsText(Node{}.WithTCP(ports).TCP()); got != want || (err != nil) != (want == "") {
+			t.Errorf("%q: %q, %v", text, got, err)
+		}
+	}
+	for value, valid := range map[string]bool{`null`: true, `[]`: false, `"22"`: false, `[1,2,3,4,5,6,7,8,9]`: false} {
+		if _, err := readPorts([]byte(value)); (err == nil) != valid {
+			t.Errorf("%s: %v", value, err)
+		}
+	}
+}
+
+func TestNode_agentTakesOverImported(t *testing.T) {
+	imported := Node{Extra: map[string]json.RawMessage{KeyImported: []byte(`"hosts"`)}}.WithTCP([]Port{22})
+	taken := imported
+	taken.UID = testUID
+	if imported.Imported() != "hosts" || taken.Imported() != "" || taken.TCP() != nil {
+		t.Errorf("sources %q and %q, ports %v", imported.Imported(), taken.Imported(), taken.TCP())
+	}
+	if n := CountAgents([]NodeStatus{{Node: imported}, {Node: taken}, {}}); n != 2 {
+		t.Errorf("%d agents, want 2", n)
+	}
+}
