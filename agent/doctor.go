@@ -53,7 +53,9 @@ func (c *doctorCmd) Help() string {
 
 // Run looks at everything and prints what was found.
 func (c *doctorCmd) Run(ctx context.Context, std streams) error {
+	began := time.Now()
 	found, server := c.configuration(ctx)
+	clean := len(found) == 0
 	tried := make(chan []doctor.Finding, 1)
 	go func() { tried <- tryTargets(ctx, c.targets, server.Name) }() // during the looks, as both take time
 	blind := false
@@ -67,12 +69,8 @@ func (c *doctorCmd) Run(ctx context.Context, std streams) error {
 		defer done()
 		found = append(found, doctor.Look(ctx, server)...)
 	}
-	select {
-	case read := <-c.late: // which a busy server has read meanwhile
-		if read.err != nil {
-			found = slices.Insert(found, 0, refuses(server.ConfigFile, read.err))
-		}
-	default:
+	if c.late != nil {
+		found = append(lateFinding(c.late, server.ConfigFile, clean, began.Add(doctor.Within)), found...)
 	}
 	found = append(found, <-tried...)
 	p := printer{out: std.out, plain: !isUTF8()}
@@ -135,14 +133,34 @@ func (c *doctorCmd) configuration(ctx context.Context) ([]doctor.Finding, doctor
 		found = append(found, doctor.Finding{Fault: true, Text: "All users can read the URLs of notify in " + path,
 			Remedy: "Let only root and the agent read it", Commands: []string{command}})
 	}
-	switch {
-	case len(found) > 0 || late != nil:
-	case path != "":
-		found = append(found, doctor.Finding{Text: "The configuration " + path + " has no errors"})
-	default:
-		found = append(found, doctor.Finding{Text: "There is no configuration file, so the agent uses its defaults"})
+	if len(found) == 0 && late == nil {
+		found = append(found, accepted(path))
 	}
 	return found, s
+}
+
+// lateFinding waits until a deadline for the configuration that a busy server has not read in time. clean is set if
+// nothing else is wrong with the file.
+func lateFinding(late <-chan configured, path string, clean bool, deadline time.Time) []doctor.Finding {
+	select {
+	case read := <-late:
+		if read.err != nil {
+			return []doctor.Finding{refuses(path, read.err)}
+		}
+		if clean {
+			return []doctor.Finding{accepted(path)}
+		}
+	case <-time.After(max(time.Until(deadline), 10*time.Millisecond)):
+	}
+	return nil
+}
+
+// accepted is the finding for a configuration without faults.
+func accepted(path string) doctor.Finding {
+	if path == "" {
+		return doctor.Finding{Text: "There is no configuration file, so the agent uses its defaults"}
+	}
+	return doctor.Finding{Text: "The configuration " + path + " has no errors"}
 }
 
 // refuses is the finding for a configuration with which the agent ends.

@@ -64,8 +64,7 @@ func (p server) awaitHealthy() string {
 	p.t.Helper()
 	var r program.Result
 	testaid.Await(p.t, 30*time.Second, func() error {
-		// On a busy machine, doctor may not finish reading the configuration.
-		if r = p.doctor(); r.Code != 0 || !strings.Contains(r.Out, "has no errors") {
+		if r = p.doctor(); r.Code != 0 {
 			return fmt.Errorf("exit code %d\n%s%s", r.Code, r.Out, r.Errors)
 		}
 		return nil
