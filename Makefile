@@ -14,7 +14,7 @@ RACE := $(if $(shell command -v $${CC:-cc}),-race)
 RACE_TEST := $(if $(RACE),CGO_ENABLED=1) GORACE=atexit_sleep_ms=0 $(GO) test $(RACE)
 
 .PHONY: help demo build install uninstall test lint race bench manual screenshots simulation system-test fault-test chaos-test hostile-test \
-	upgrade-test release-test fault-bench cross-build package release package-test fuzz mutate clean
+	tools upgrade-test release-test fault-bench cross-build package release package-test fuzz mutate clean
 
 help: ## This list.
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / {printf "%-12s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -55,7 +55,7 @@ uninstall: ## Remove what make install copied.
 # Most tests wait for elections, sweeps and disks, so more of them run at once than there are cores, and the packages that
 # wait longest begin. make lint runs go vet.
 FIRST = ./pkg/daemon ./test
-# The tests that compute the most are left to make race. GOGC makes the compiler quicker.
+# The tests that compute the most are left to make system-test. GOGC makes the compiler quicker.
 HEAVY = TestHTTPDocument|TestPromise_WithKey|TestStore_(anyWay|Decide_forgets.*)|TestDay|TestDraft_Repeated
 
 test: ## The quick tests: two minutes on a new machine, which compiles all libraries first, then one.
@@ -66,46 +66,52 @@ test: ## The quick tests: two minutes on a new machine, which compiles all libra
 
 # The race detector makes a cluster ten times as busy, so one at a time runs in each process. With GORACE a program's end
 # doesn't wait a second for goroutines that may be left.
-race: ## The quick tests, the heavy ones and those of the test programs, with the race detector.
+race: ## The tests of the concurrent packages, with the race detector.
 	@[ -n "$(RACE)" ] || echo "== NO C COMPILER: the tests run without the race detector"
 	@[ -n "$(RACE)" ] || [ -z "$$AWA_TEST_NO_SKIP" ]
-	$(RACE_TEST) -vet=off -timeout 30m -p 3 -parallel 1 $(FIRST) ./...
+	$(RACE_TEST) -vet=off -timeout 30m -p 3 -parallel 1 -skip '^($(HEAVY)|TestManual.*|TestHelp_golden)$$' \
+		$(addprefix ./pkg/,daemon awatest replica consensus api/... watch events notify checks trust) ./agent ./check
 
 # Packages that have long tests of whole clusters, with the build tag system.
 LONG = pkg/awatest pkg/daemon pkg/replica
 
-# What make race has run already: the tests of the folders' files without the build tag.
+# What make test has run already: the tests of the folders' files without the build tag.
 QUICK = $(shell grep -L '^//go:build system' $(addsuffix /*_test.go,$(1)) | \
 	xargs sed -n 's/^func \(Test[A-Za-z_]*\)(t \*testing.T) {/\1/p' | paste -s -d '|')
 
-system-test: ## Tests with programs from Debian, which this installs (root), and long ones of whole clusters.
+tools: ## Install the programs that system-test and package-test run (root).
 	test/install-debian.sh
+	test/install-debian.sh debootstrap systemd-container lintian rpm rpmlint cpio shellcheck
 	test/install-npm.sh
-	$(GO) test -tags system -timeout 20m -count 1 -parallel 5 -v -skip '^($(call QUICK,test))$$' ./test
-	$(GO) test -tags system -timeout 20m -count 1 -parallel 2 -skip '^($(call QUICK,$(LONG)))$$' $(addprefix ./,$(LONG))
+
+system-test: tools ## Tests with programs from Debian, and long ones of whole clusters (root).
+	$(GO) test -vet=off -tags system -timeout 20m -count 1 -parallel 5 -v -skip '^(TestScreenshots|$(call QUICK,test))$$' ./test
+	$(GO) test -vet=off -tags system -timeout 20m -count 1 -parallel 2 -skip '^($(call QUICK,$(LONG)))$$' $(addprefix ./,$(LONG))
+	$(GO) test -vet=off -run '^($(HEAVY))$$' ./test ./pkg/awa ./pkg/awatest ./pkg/events ./pkg/store
+	$(GO) test -vet=off ./test/bench ./test/mutate
 
 screenshots: ## The pictures of the README, again, from a real cluster (root).
 	test/install-debian.sh chromium fonts-dejavu-core tmux
-	AWA_TEST_PICTURES=$(CURDIR)/docs/pictures $(GO) test -tags system -count 1 -run '^TestScreenshots$$' ./test
+	AWA_TEST_PICTURES=$(CURDIR)/docs/pictures $(GO) test -vet=off -tags system -count 1 -run '^TestScreenshots$$' ./test
 
 fault-test: ## Agents on five hosts of their own, which are broken in every way; then a soak of SOAK (2m) (root).
 	test/install-debian.sh iproute2 iptables
-	AWA_TEST_SOAK=$(SOAK) $(GO) test -tags system -timeout 60m -count 1 -parallel 8 -v -skip '^Test(Chaos|Detection|Failover)$$' ./test/faults
+	AWA_TEST_SOAK=$(SOAK) $(GO) test -vet=off -tags system -timeout 60m -count 1 -parallel 8 -v -skip '^Test(Chaos|Detection|Failover)$$' ./test/faults
 
 fault-bench: ## How soon a death is noticed, beside Serf, and how soon a leader is replaced (root).
 	test/install-debian.sh iproute2 iptables serf
-	$(GO) test -tags system -count 1 -v -run '^Test(Detection|Failover)$$' ./test/faults
+	$(GO) test -vet=off -tags system -count 1 -v -run '^Test(Detection|Failover)$$' ./test/faults
 
 chaos-test: ## Everything happens to five agents that take edits, in random order, for CHAOS (4m) (root).
 	test/install-debian.sh iproute2 iptables curl
-	AWA_TEST_CHAOS=$(CHAOS) $(GO) test -tags system -timeout 0 -count 1 -v -run '^TestChaos$$' ./test/faults
+	AWA_TEST_CHAOS=$(CHAOS) $(GO) test -vet=off -tags system -timeout 0 -count 1 -v -run '^TestChaos$$' ./test/faults
 
 hostile-test: ## Strangers, check keys and scarce resources against whole agents.
-	$(GO) test -tags system -timeout 20m -count 1 -v ./test/hostile
+	$(GO) test -vet=off -tags system -timeout 20m -count 1 -v ./test/hostile
 
 upgrade-test: ## What was released: its data opens, its clusters are upgraded, programs written for it still compile.
-	$(GO) test -tags system -count 1 ./test/compat
-	$(GO) test -tags system -timeout 20m -count 1 -parallel 4 -v ./test/upgrade
+	$(GO) test -vet=off -tags system -count 1 ./test/compat
+	$(GO) test -vet=off -tags system -timeout 20m -count 1 -parallel 4 -v ./test/upgrade
 
 cross-build: ## Both programs compile for macOS and FreeBSD too.
 	GOOS=darwin $(GO) build ./agent ./check
@@ -120,13 +126,12 @@ package: ## A .deb and an .rpm each for amd64 and arm64, in dist/.
 release: ## The packages, SHA256SUMS and the SBOM of each program, in dist/.
 	packaging/release.sh
 
-package-test: ## The packages in the hands of Debian, systemd, lintian, rpm and rpmlint (root).
-	test/install-debian.sh debootstrap systemd-container lintian rpm rpmlint cpio iproute2 shellcheck ansible-core
-	$(GO) test -tags system -timeout 30m -count 1 -parallel 4 -v $(if $(AWA_TEST_RELEASE),,-skip '^TestRelease') ./test/packages
+package-test: tools ## The packages in the hands of Debian, systemd, lintian, rpm and rpmlint (root).
+	$(GO) test -vet=off -tags system -timeout 30m -count 1 -parallel 4 -v $(if $(AWA_TEST_RELEASE),,-skip '^TestRelease') ./test/packages
 
 release-test: export AWA_TEST_RELEASE = 1
-release-test: ## After .ci/run, before a release: arm64, reproducible builds, repositories, long runs; an hour (root).
-	test/install-debian.sh qemu-user-static reprepro createrepo-c gnupg
+release-test: ## After .ci/run, before a release: arm64, reproducible builds, repositories, Ansible, long runs; an hour (root).
+	test/install-debian.sh qemu-user-static reprepro createrepo-c gnupg ansible-core
 	$(MAKE) package-test system-test cross-build simulation fault-bench fault-test chaos-test CHAOS=30m
 
 fuzz: ## Every fuzz test for FUZZTIME (1m).

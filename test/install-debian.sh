@@ -8,7 +8,7 @@
 # checker of HTML), tmux with procps (check_awa --watch, and watch) and the monitoring
 # systems that run check_awa, each under its package's name; by `make bench`
 # monitoring-plugins-basic (check_http, check_awa's yardstick) and fping (that of long lists).
-# `make fault-test` and `make package-test` name theirs as arguments.
+# Other suites name theirs as arguments.
 #
 # No service is started: the tests start their own.
 set -eu

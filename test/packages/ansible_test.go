@@ -72,8 +72,8 @@ func (f *fleet) try(args ...string) (string, error) {
 	return string(out), err
 }
 
-// TestAnsible sets up a cluster with the playbook, gives it a new key, and upgrades it.
-func TestAnsible(t *testing.T) {
+// TestRelease_ansible sets up a cluster with the playbook, gives it a new key, and upgrades it.
+func TestRelease_ansible(t *testing.T) {
 	t.Parallel()
 	f := newFleet(t)
 	old := file(t, theStage.first, debs[0])
