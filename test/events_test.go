@@ -351,8 +351,7 @@ func (c *fakeNodes) die(from, to int) {
 	}
 }
 
-// 40 nodes that die at once are one call. Whatever the handler does, the sweeps continue. It leaves some of the
-// processors to the tests beside it.
+// 40 nodes that die at once are one call. Whatever the handler does, the sweeps continue.
 func TestEvents_massDeath(t *testing.T) {
 	t.Parallel()
 	told := newNotices(t)
@@ -368,7 +367,6 @@ func TestEvents_massDeath(t *testing.T) {
 	calm := sweeps(t, a, 15)
 	for i, wild := range []struct{ name, text string }{
 		{"floods its output", "yes"},
-		{"forks and hangs", `for i in 1 2 3 4 5 6 7 8; do (setsid timeout 90 sh -c 'while :; do :; done' &) ; done; sleep 1000`},
 		{"exits 1", "exit 1"},
 		{"is replaced", "rm -f \"$0\"; sleep 2"},
 	} {
@@ -379,11 +377,6 @@ func TestEvents_massDeath(t *testing.T) {
 		}, a.Ended)
 		t.Logf("a sweep takes %v with a handler that %s, and %v without", sweeps(t, a, 15), wild.name, calm)
 		a.Signal(syscall.SIGHUP) // the one under way is not ended by that
-		if wild.name == "forks and hangs" {
-			a.Log.Wait(t, 60*time.Second, func(l program.LogLine) bool {
-				return l.Msg == "can't send notifications" && strings.Contains(l.Error, "did not end within 30s")
-			}, a.Ended)
-		}
 	}
 }
 

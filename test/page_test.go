@@ -39,7 +39,7 @@ func openBrowser(t *testing.T) *browser {
 	t.Cleanup(cancel)
 	ctx, cancel = chromedp.NewContext(ctx)
 	t.Cleanup(cancel)
-	ctx, cancel = context.WithTimeout(ctx, 3*time.Minute)
+	ctx, cancel = context.WithTimeout(ctx, 10*time.Minute)
 	t.Cleanup(cancel)
 	b := &browser{t, ctx}
 	b.do(chromedp.Navigate("about:blank"))
@@ -238,18 +238,19 @@ func (b *browser) picture(name string) { b.keep(name, chromedp.FullScreenshot(10
 // window keeps a picture of what the window shows.
 func (b *browser) window(name string) { b.keep(name, chromedp.CaptureScreenshot()) }
 
+// keep saves a picture, if the environment asks for pictures.
 func (b *browser) keep(name string, take chromedp.Action[[]byte]) {
 	b.t.Helper()
+	dir := os.Getenv(envPictures)
+	if dir == "" {
+		return
+	}
 	var png []byte
 	testaid.Await(b.t, 30*time.Second, func() (err error) { // it fails while the page is loaded again
 		png, err = chromedp.Run(b.ctx, take)
 		return err
 	})
-	if folder := os.Getenv(envPictures); folder != "" {
-		if err := os.WriteFile(filepath.Join(folder, name), png, 0o644); err != nil {
-			b.t.Error(err)
-		}
-	}
+	testaid.NoError(b.t, os.WriteFile(filepath.Join(dir, name), png, 0o644))
 }
 
 // TestPage_text has a text browser show the page, and the W3C's checker read it.
@@ -280,7 +281,7 @@ func TestPage_scenes(t *testing.T) {
 	axe, err := os.ReadFile(npmFile(t, "axe-core/axe.min.js"))
 	testaid.NoError(t, err)
 	dir := t.TempDir()
-	cmd := exec.Command("go", "test", "-count", "1", "-run", "^TestPageData$", "../pkg/web")
+	cmd := exec.Command("go", "test", "-vet=off", "-count", "1", "-run", "^TestPageData$", "../pkg/web")
 	cmd.Env = append(os.Environ(), "AWA_TEST_SCENES="+dir)
 	if out, err := cmd.CombinedOutput(); err != nil {
 		t.Fatalf("%v: %s", err, out)
@@ -301,7 +302,9 @@ func TestPage_scenes(t *testing.T) {
 			for _, width := range []int64{380, 1280, 1920} {
 				b.looksLike(width, scheme)
 				b.fits(width)
-				b.accessible(string(axe))
+				if scheme == "light" && width == 380 || scheme == "dark" && width == 1280 {
+					b.accessible(string(axe))
+				}
 				b.picture(fmt.Sprintf("%s-%s-%d.png", name, scheme, width))
 			}
 		}

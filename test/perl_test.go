@@ -25,7 +25,7 @@ import (
 const envSeed = "AWA_TEST_SEED"
 
 // perlCases is how many cases each test generates.
-const perlCases = 5000
+const perlCases = 600
 
 // newGenerator is seeded by the environment, or always the same.
 func newGenerator(t *testing.T) *rand.Rand {

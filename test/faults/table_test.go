@@ -170,6 +170,7 @@ func (c *cluster) until(e expect, since time.Time, within time.Duration) (time.D
 		if err == nil || late {
 			return got.took, err
 		}
+		<-time.After(time.Since(since) / 50) // leaves the processors to other tests
 	}
 }
 

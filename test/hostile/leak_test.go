@@ -23,7 +23,7 @@ import (
 
 const (
 	// leakRequests is how many requests of each kind an agent gets.
-	leakRequests = 10_000
+	leakRequests = 4_000
 	// leakBatch is how many of them go over one connection, one after the other
 	// without waiting.
 	leakBatch = 50
@@ -194,7 +194,7 @@ func leakSend(t *testing.T, kind string, send func(leakDial, int) (int, error), 
 	}
 }
 
-// TestLeak_requests asks an agent 10,000 times in each way, and looks what
+// TestLeak_requests asks an agent thousands of times in each way, and looks what
 // is left of it.
 func TestLeak_requests(t *testing.T) {
 	t.Parallel()

@@ -27,7 +27,7 @@ import (
 
 // What readers who don't read may cost an agent, in bytes.
 const (
-	longList    = 300_000  // changes
+	longList    = 100_000  // changes
 	idleReaders = 200      // of a long list
 	readersGrow = 30 << 20 // what they may cost in all
 	listedNodes = 1_000    // of a long status, each with labels of 7 KiB

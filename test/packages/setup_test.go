@@ -27,7 +27,7 @@ func (s *transcript) add(m *machine, line string, r result) {
 	prompt := m.name + "# "
 	text := prompt + strings.ReplaceAll(strings.TrimSpace(line), "\n", "\n"+prompt) + "\n" + r.all()
 	for _, mask := range []struct{ differs, now string }{
-		{`awa1[a-z2-7]{40,}`, "TOKEN"}, {`\d+(\.\d+)? (ms|s)\b`, "1 s"}, {`(\S)  +`, "$1  "}, {`\d voters?`, "1 voter"},
+		{`awa1[a-z2-7]{40,}`, "TOKEN"}, {`\d+(\.\d+)? (ms|s|min)\b`, "1 s"}, {`(\S)  +`, "$1  "}, {`\d voters?`, "1 voter"},
 		{`\S+ [MGT]B of`, "60 GB of"}, {`version \d\S*`, "version 1"},
 		{`Waiting for .*\n`, ""}, // on a busy machine
 	} {

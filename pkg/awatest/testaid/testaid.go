@@ -63,13 +63,11 @@ func Golden(t testing.TB, file, got string, update bool) {
 	}
 }
 
-// Await waits until f has no error any more, and fails the test when it still
-// has one after the longest time, which a busy machine may Stretch.
+// Await waits until f returns nil, and fails the test after the longest time, which a busy machine may Stretch.
+// The pauses grow with the time waited, because f often starts a process.
 func Await(t testing.TB, most time.Duration, f func() error) {
 	t.Helper()
-	tick := time.NewTicker(20 * time.Millisecond)
-	defer tick.Stop()
-	for began := time.Now(); ; <-tick.C {
+	for began := time.Now(); ; <-time.After(min(max(time.Since(began)/10, 20*time.Millisecond), 500*time.Millisecond)) {
 		err := f()
 		if err == nil {
 			return
