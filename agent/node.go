@@ -67,7 +67,7 @@ func noteOf(n awa.Node, now time.Time) string {
 		parts = append(parts, "(no agent)")
 	}
 	if n.Ephemeral != "" {
-		parts = append(parts, "(temporary: "+n.Ephemeral+asterisk(n.EphemeralConfigured())+")")
+		parts = append(parts, "(ephemeral: "+n.Ephemeral+asterisk(n.EphemeralConfigured())+")")
 	}
 	if n.InMaintenance(now) {
 		parts = append(parts, "(under maintenance "+n.UntilAndWhy(localTime(n.Maintenance))+")")

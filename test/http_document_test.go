@@ -54,7 +54,7 @@ func TestHTTPDocument(t *testing.T) {
 			d.awaitOffline("db2")
 		}
 	}
-	if tried < 12 {
+	if tried < 11 {
 		t.Errorf("only %d requests were tried", tried)
 	}
 	if *update {

@@ -267,7 +267,7 @@ func TestPage_text(t *testing.T) {
 	})
 	valid(t, map[string][]byte{"page": page})
 	out, err := exec.Command(testaid.Tool(t, "w3m"), "-dump", "-cols", "80", address).CombinedOutput()
-	for _, want := range []string{"a2 is offline", "a2: agent not running", "systemctl start awa-agent", "All nodes",
+	for _, want := range []string{"a2 is offline", "a2: agent not running", "journalctl -u awa-agent", "All nodes",
 		"What happened"} {
 		if err != nil || !strings.Contains(string(out), want) {
 			t.Fatalf("w3m does not show %s: %v\n%s", want, err, out)

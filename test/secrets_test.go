@@ -92,7 +92,7 @@ func TestSecrets(t *testing.T) {
 		alone.Ended)
 	testaid.Await(t, time.Minute, func() error {
 		if r := program.Run(t, "check_awa", "-H", leader.Addr(), "-k", "", "-vv"); !strings.Contains(r.Out,
-			"can't send notifications") {
+			"cannot send notifications") {
 			return fmt.Errorf("%+v", r)
 		}
 		return nil

@@ -373,7 +373,7 @@ func TestStart_join(t *testing.T) {
 			t.Errorf("exit code %d with\n%swant\n%s", r.Code, r.Errors, want)
 		}
 		r = program.Run(t, "check_awa", "-H", b.Addr())
-		const joins = "agent n2 has no node list yet, because it can't join: 127.0.0.1:1: connect: connection refused"
+		const joins = "agent n2 has no node list yet, because it cannot join: 127.0.0.1:1: connect: connection refused"
 		if r.Code != 2 || !strings.Contains(r.Out, joins) {
 			t.Errorf("exit code %d with\n%swant\n%s", r.Code, r.Out, joins)
 		}

@@ -201,11 +201,11 @@ func TestDoctor(t *testing.T) {
 		do   func(t *testing.T)
 	}{{"a blocked port", func(t *testing.T) {
 		web2.host.iptables("-A", "INPUT", "!", "-i", "lo", "-p", "tcp", "--dport", port, "-j", "DROP")
-		web2.awaitAlarm(t, "AWA WARNING - Others can't reach web2 (3 nodes online)", "NOT_REACHED on web2: 2 of 2 "+
-			"agents can't reach this agent at web2.awa.test:25483 (connect: no answer")
+		web2.awaitAlarm(t, "AWA WARNING - Others cannot reach web2 (3 nodes online)", "NOT_REACHED on web2: 2 of 2 "+
+			"agents cannot reach this agent at web2.awa.test:25483 (connect: no answer")
 		web2.begin()                  // it does not take itself for a copy
 		<-time.After(5 * time.Second) // in which it looks twice whether it is
-		web2.awaitAlarm(t, "Others can't reach web2", "open that port in the firewall (awa-agent doctor prints the "+
+		web2.awaitAlarm(t, "Others cannot reach web2", "open that port in the firewall (awa-agent doctor prints the "+
 			"command)")
 		web2.awaitFault(t, true, "✗ web1 and web3 can't reach web2 at web2.awa.test:25483, and its agent runs: a "+
 			"firewall blocks the port Open TCP port 25483 here, and in firewalls on the way: iptables -I INPUT")
@@ -264,9 +264,9 @@ func TestDoctor(t *testing.T) {
 		web2.host.readdress(subnet+"12", web1.host, web3.host)
 		leaderless := time.After(15 * time.Second) // it hears of no leader then, which is not the cause
 		<-leaderless
-		web2.awaitAlarm(t, "Others can't reach web2 (3 nodes online)", "web2 cannot either, so it probably has another address "+
+		web2.awaitAlarm(t, "Others cannot reach web2 (3 nodes online)", "web2 cannot either, so it probably has another address "+
 			"now: correct web2.awa.test in DNS, or set my_host")
-		web1.awaitAlarm(t, "Others can't reach web2", "if web2.awa.test has another address than "+subnet+"12, from which it "+
+		web1.awaitAlarm(t, "Others cannot reach web2", "if web2.awa.test has another address than "+subnet+"12, from which it "+
 			"calls, correct that name. If not, open that port in its firewall")
 		web2.awaitFault(t, true, "✗ web1 and web3 can't reach web2 at "+subnet+"2, which is not its address "+
 			"Register its new address, then restart the agent: sed -i")

@@ -83,7 +83,7 @@ func TestNotify(t *testing.T) {
 	s.cutOff()
 	others[1].kill()
 	testaid.Await(t, 2*time.Minute, func() error {
-		if got := c.ask(leader); !strings.Contains(got.Text, leader.name+" can't send notifications") {
+		if got := c.ask(leader); !strings.Contains(got.Text, leader.name+" cannot send notifications") {
 			return fmt.Errorf("%s", got.Text)
 		}
 		return nil

@@ -205,7 +205,7 @@ func TestDescriptors_shortage(t *testing.T) {
 					n.Since)
 			}
 		}
-		if n := strings.Count(a.Log.String(), "can't check all nodes"); n != 1 {
+		if n := strings.Count(a.Log.String(), "some nodes not checked"); n != 1 {
 			t.Errorf("it is logged %d times", n)
 		}
 		if strings.Count(a.Log.String(), "node is offline") > 1 { // the one that is
