@@ -119,7 +119,7 @@ func parse(args []string) (cfg config, help string, err error) {
 	given := len(f.Host) > 0
 	f.Host = slices.DeleteFunc(splitNames(f.Host), func(host string) bool { return host == "" })
 	if given && len(f.Host) == 0 { // the default instead could be an agent of another cluster
-		return config{}, "", errors.New("bad -H: it is empty: name an agent, or omit -H to ask this server's agent")
+		return config{}, "", errors.New("bad -H: it is empty: name an agent, or omit -H to ask the local agent")
 	}
 	cfg, err = f.config()
 	return cfg, "", err

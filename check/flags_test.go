@@ -38,7 +38,7 @@ func TestParse_bad(t *testing.T) {
 		"--no-majority-state|red":      `bad --no-majority-state: "red" ` + states,
 		"--no-answer-state=":           `bad --no-answer-state: "" ` + states,
 		"--timeout-state|2":            `bad --timeout-state: "2" ` + states,
-		"-H|":                          `bad -H: it is empty: name an agent, or omit -H to ask this server's agent`,
+		"-H|":                          `bad -H: it is empty: name an agent, or omit -H to ask the local agent`,
 		"-p|":                          `bad -p: "" is not a port: use a number from 1 to 65535`,
 		"--node|a b": "bad --node: \"a b\" is not a name for a node: use 1 to 63 letters, digits, . - and _, a letter " +
 			"or digit first",

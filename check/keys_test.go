@@ -152,16 +152,16 @@ func TestFindKeys(t *testing.T) {
 		want  *trust.Key
 		err   string
 	}{
-		"the first":                             {usual: []string{good, second}, want: &check},
-		"the second":                            {usual: []string{none, second}, want: &key},
-		"none":                                  {usual: []string{none, none}},
-		"the named one":                         {named: &second, usual: []string{good}, want: &key},
-		"an empty name":                         {named: new(string), usual: []string{good}},
-		"the named one is not there":            {named: &none, usual: []string{good}, err: "file does not exist"},
-		"a bad first one is not passed over":    {usual: []string{bad, second}, err: "it does not start with awa1"},
-		"the second is not looked at":           {usual: []string{good, bad}, want: &check},
-		"one that can't be read is ignored": {usual: []string{denied, second}, want: &key},
-		"the second can't be read":              {usual: []string{good, denied}, want: &check},
+		"the first":                          {usual: []string{good, second}, want: &check},
+		"the second":                         {usual: []string{none, second}, want: &key},
+		"none":                               {usual: []string{none, none}},
+		"the named one":                      {named: &second, usual: []string{good}, want: &key},
+		"an empty name":                      {named: new(string), usual: []string{good}},
+		"the named one is not there":         {named: &none, usual: []string{good}, err: "file does not exist"},
+		"a bad first one is not passed over": {usual: []string{bad, second}, err: "it does not start with awa1"},
+		"the second is not looked at":        {usual: []string{good, bad}, want: &check},
+		"one that can't be read is ignored":  {usual: []string{denied, second}, want: &key},
+		"the second can't be read":           {usual: []string{good, denied}, want: &check},
 		"the only one can't be read": {usual: []string{none, denied}, err: "key file " + denied + ": permission denied: " +
 			conf.GetKey()},
 		"the named one can't be read": {named: &denied, err: "key file " + denied + ": permission denied: give the user of " +

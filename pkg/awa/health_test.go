@@ -12,7 +12,7 @@ func TestHealthCode(t *testing.T) {
 			"awa-agent node list on both sides. Stop the wrong agent, move its data directory away and start it with join"},
 		LastMajority: {true, SeverityOK, "n1 reports that one more lost voter blocks changes"},
 		Isolated:     {true, SeverityOK, "n1 reaches no other agent: if they are running, check its network"},
-		ClockSkew:    {true, SeverityOK, "the clock of n1 differs from the asked agent's: check NTP on both"},
+		ClockSkew:    {true, SeverityOK, "the clocks of n1 and the agent asked differ: check NTP on both"},
 		Behind:       {true, SeverityOK, "the node list of n1 lacks changes: if this lasts, check its log"},
 		NoKey: {true, SeverityOK, "n1 has no key, so anyone can change the node list: run awa-agent key new, copy " +
 			"the file to all servers and run systemctl reload awa-agent on each"},

@@ -116,7 +116,7 @@ func TestRecover_LongerListElsewhere(t *testing.T) {
 		return nil
 	})
 	c.Kill(0, 1, 2)
-	if _, err := recoverAt(t, c, 4, false); err == nil || !strings.Contains(err.Error(), "agent n3 holds change") ||
+	if _, err := recoverAt(t, c, 4, false); err == nil || !strings.Contains(err.Error(), "agent n3 has change") ||
 		!strings.Contains(err.Error(), "run awa-agent recover on") {
 		t.Errorf("it ends with %v", err)
 	}
@@ -219,7 +219,7 @@ func TestRecover_otherKey(t *testing.T) {
 			defer client.Close()
 			ask := func(ctx context.Context, addr string) (awa.Self, error) { return client.Ping(ctx, addr, true) }
 			_, err := recovery.Recover(t.Context(), c.Dir(2), ask, false)
-			if err == nil || !strings.Contains(err.Error(), "n0 and n1 run, but do not answer without the right key: ") ||
+			if err == nil || !strings.Contains(err.Error(), "n0 and n1 run, but do not answer without the right key, ") ||
 				!strings.Contains(err.Error(), "nothing was changed") {
 				t.Errorf("it ends with %v", err)
 			}

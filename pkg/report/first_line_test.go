@@ -112,6 +112,7 @@ func TestText(t *testing.T) {
 		want string
 	}{
 		{"fresh pair", ailing(few(2, func(awa.ClusterStatus) {}), "web1", awa.LastMajority, awa.NoKey), "2 nodes online"},
+		{"no apostrophe", ailing(site("web%d", 3), "web2", awa.NotReached), "Others cannot reach web2 (3 nodes online)"},
 		{"one calls", few(3, func(st awa.ClusterStatus) { calling(st, 1) }),
 			"web2 unreachable from web1, its own calls arrive (2 of 3 online)"},
 		{"two call", few(5, func(st awa.ClusterStatus) { each(st, 1, 3, calling) }),

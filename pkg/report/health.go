@@ -145,7 +145,7 @@ func (r Result) phrase(c condition) string {
 		text, _, _ = strings.Cut(c.Text, ": ")
 		return clip(plain(strings.ReplaceAll(text, string(c.Code), "a problem")), maxWhy)
 	}
-	text = strings.Replace(text, "%s", spansText(spansOf(agents), maxNames), 1)
+	text = strings.Replace(plain(text), "%s", spansText(spansOf(agents), maxNames), 1)
 	if found := changesOld.FindString(c.Text); c.Code == awa.OldList && len(agents) == 1 && found != "" {
 		text = strings.TrimSuffix(text, "old") + found
 	}

@@ -281,11 +281,11 @@ func TestReadFile_group(t *testing.T) {
 		"a group reads":      {key: k.Check(), gid: own, mode: 0o640},
 		"a group reads only": {key: k.Check(), gid: own, mode: 0o440},
 		"the cluster's key":  {key: k, gid: own, mode: 0o640, want: "(its mode is 0640): run chmod 600"},
-		"everybody is in the group": {key: k.Check(), gid: users, mode: 0o640, want: "root:users, its mode is 0640): run chown " +
+		"everybody is in the group": {key: k.Check(), gid: users, mode: 0o640, want: "root:users, mode 0640): run chown " +
 			"root:nagios FILE, then chmod 640 FILE"},
-		"the group writes": {key: k.Check(), gid: own, mode: 0o660, want: "its mode is 0660): run chown root:54321 FILE"},
-		"others read":      {key: k.Check(), gid: own, mode: 0o644, want: "its mode is 0644): run chown root:54321 FILE"},
-		"a user owns it": {key: k.Check(), uid: own, gid: own, mode: 0o640, want: "54321:54321, its mode is 0640): run chown " +
+		"the group writes": {key: k.Check(), gid: own, mode: 0o660, want: "mode 0660): run chown root:54321 FILE"},
+		"others read":      {key: k.Check(), gid: own, mode: 0o644, want: "mode 0644): run chown root:54321 FILE"},
+		"a user owns it": {key: k.Check(), uid: own, gid: own, mode: 0o640, want: "54321:54321, mode 0640): run chown " +
 			"root:54321 FILE"},
 		"a user alone": {key: k.Check(), uid: own, gid: own, mode: 0o600},
 	} {

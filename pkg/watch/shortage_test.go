@@ -92,7 +92,7 @@ func TestWatcher_Run_shortage(t *testing.T) {
 			!reflect.DeepEqual(now[list[2].UID], seen[list[2].UID]) {
 			t.Error("what is remembered has changed")
 		}
-		if n := strings.Count(log.String(), "can't check all nodes"); n != 1 {
+		if n := strings.Count(log.String(), "some nodes not checked"); n != 1 {
 			t.Errorf("it is logged %d times:\n%s", n, &log)
 		}
 		net.set(list[1])

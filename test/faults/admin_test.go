@@ -117,7 +117,7 @@ func TestAdmin(t *testing.T) {
 		web2.configure()
 		web2.settings["key_file"] = c.clusterKey()
 		web2.says(t, "awa-agent run", "/etc/are-we-alive/cluster.key with cluster key ",
-			"copy the file from another server")
+			"copy it from another server")
 	}}} {
 		t.Run(step.name, func(t *testing.T) {
 			c.t = t
