@@ -14,6 +14,7 @@ import (
 )
 
 func heapInUse() int64 {
+	runtime.GC() // twice, to empty each sync.Pool
 	runtime.GC()
 	var m runtime.MemStats
 	runtime.ReadMemStats(&m)

@@ -219,6 +219,7 @@ func TestPage(t *testing.T) {
 func TestPage_stale(t *testing.T) {
 	t.Parallel()
 	var short atomic.Bool // of descriptors
+	var ahead atomic.Int64
 	c := awatest.New(t, 2, withWeb(func(cfg *daemon.Config) {
 		dial := cfg.Dial
 		cfg.Dial = func(ctx context.Context, network, addr string) (net.Conn, error) {
@@ -228,16 +229,14 @@ func TestPage_stale(t *testing.T) {
 			return dial(ctx, network, addr)
 		}
 		cfg.Clock = func() time.Time {
-			if short.Load() {
-				return time.Now().Add(10 * time.Minute)
-			}
-			return time.Now()
+			return time.Now().Add(time.Duration(ahead.Load()))
 		}
 	}))
 	c.WaitSame()
 	awaitPage(t, c, 0, "/", "<h1>Both nodes are online")
 	short.Store(true)
 	c.Kill(1)
+	ahead.Store(int64(10 * time.Minute)) // only now: until here, a check can succeed over a kept connection
 	awaitPage(t, c, 0, "/", "What is below is ", "<h1>n0 has not looked at the nodes for ")
 	if status, body := page(t, c, 0, "/healthz"); status != 503 {
 		t.Errorf("/healthz of an agent that can't look at any node: %d %s", status, body)
