@@ -10,6 +10,7 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"time"
 
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/awatest/testaid"
@@ -71,8 +72,10 @@ func TestData_three_agents(t *testing.T) {
 	t.Parallel()
 	everyCommit(t, func(t *testing.T, commit string) {
 		c := newCluster(t, commit, "", 3)
-		c.agents[0].Start()
-		c.fill(c.agents[0])
+		first := c.agents[0]
+		first.Start()
+		first.Log.Wait(t, time.Minute, func(l program.LogLine) bool { return l.Msg == "registered" }, first.Ended)
+		c.fill(first)
 		c.restore(c.agent, c.backup())
 		c.start(3)
 		c.agents[2].Kill()
