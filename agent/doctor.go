@@ -30,6 +30,7 @@ import (
 	"are-we-alive/pkg/conf"
 	"are-we-alive/pkg/daemon"
 	"are-we-alive/pkg/doctor"
+	"are-we-alive/pkg/host"
 	"are-we-alive/pkg/notify"
 	"are-we-alive/pkg/store"
 	"are-we-alive/pkg/trust"
@@ -103,7 +104,7 @@ func (c *doctorCmd) configuration(ctx context.Context) ([]doctor.Finding, doctor
 		os.Chdir("/") // this user may not look into the folder that it is in, as after su
 	}
 	path, fields, err := readConfig(named)
-	s := doctor.Server{Notify: c.Notify, ConfigFile: path, Settings: fields, Run: runSystemd(), PortUser: daemon.PortUser,
+	s := doctor.Server{Notify: c.Notify, ConfigFile: path, Settings: fields, Run: runSystemd(), PortUser: host.PortUser,
 		Callers: doctor.Callers}
 	if path == "" && s.Run != nil && exists(unitFile()) {
 		return notSetUp(), s

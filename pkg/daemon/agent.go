@@ -15,6 +15,7 @@ import (
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/checks"
 	"are-we-alive/pkg/events"
+	"are-we-alive/pkg/host"
 	"are-we-alive/pkg/notify"
 	"are-we-alive/pkg/ratelog"
 	"are-we-alive/pkg/replica"
@@ -37,7 +38,7 @@ type agent struct {
 	host     string
 	instance string // new at each start, see awa.Self
 	started  time.Time
-	machine  machine
+	boot     host.Boot
 	macAddr  string
 	clock    func() time.Time
 	hasKey   bool
@@ -67,7 +68,7 @@ func (a *agent) Self() awa.Self {
 	self := awa.Self{
 		MacAddr: a.macAddr, Time: now.Unix(), TimeMS: now.UnixMilli(),
 		Instance: a.instance, Version: awa.Version, WebPort: a.webPort, TCP: true, Checks: a.checks.Results(),
-		Started: unixAt(a.started, now), Booted: unixAt(a.machine.booted, now), Boot: a.machine.boot,
+		Started: host.UnixAt(a.started, now), Booted: host.UnixAt(a.boot.At, now), Boot: a.boot.ID,
 	}
 	a.Describe(&self)
 	self.Name = a.listedName()

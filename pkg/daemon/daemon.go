@@ -22,6 +22,7 @@ import (
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/checks"
 	"are-we-alive/pkg/events"
+	"are-we-alive/pkg/host"
 	"are-we-alive/pkg/notify"
 	"are-we-alive/pkg/replica"
 	"are-we-alive/pkg/store"
@@ -165,7 +166,7 @@ func (d *Daemon) wire() {
 	now := time.Now()
 	d.agent = &agent{
 		store: d.store, log: d.log, name: d.cfg.Name, host: d.cfg.Host, instance: d.instance, macAddr: macAddr(),
-		started: now, machine: thisMachine(now, d.cfg.BootID), clock: d.cfg.Clock, hasKey: d.keys != nil,
+		started: now, boot: host.ReadBoot(now, d.cfg.BootID), clock: d.cfg.Clock, hasKey: d.keys != nil,
 		insecure: d.cfg.insecure(), webPort: d.pagePort(), checks: checks.New(d.log),
 	}
 	d.watch = watch.New(watch.Config{

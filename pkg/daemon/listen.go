@@ -6,16 +6,16 @@ import (
 	"net"
 	"slices"
 	"strings"
-	"sync"
 	"syscall"
 
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/host"
 )
 
 // onLoopback reports whether an address of an agent is one of this machine alone.
 func onLoopback(addr string) bool {
-	host, _, err := awa.ParseAddr(addr, awa.DefaultPort)
-	return err == nil && isLoopback(host)
+	name, _, err := awa.ParseAddr(addr, awa.DefaultPort)
+	return err == nil && isLoopback(name)
 }
 
 // JoinsOthers reports whether the agents to join are on other machines.
@@ -25,54 +25,54 @@ func (c Config) JoinsOthers() bool {
 
 // listenAddr is the address to listen on.
 func (c Config) listenAddr() (string, error) {
-	host, port := strings.Trim(c.Listen, "[]"), c.Port
+	name, port := strings.Trim(c.Listen, "[]"), c.Port
 	if port == 0 {
 		port = awa.DefaultPort
 	}
 	number := port.String()
 	if h, p, err := net.SplitHostPort(c.Listen); err == nil {
-		host, number = h, p
+		name, number = h, p
 		if _, err := awa.ParsePort(p); err != nil && p != "0" {
 			return "", err
 		}
 	}
 	if c.KeyFile != "" || c.Insecure {
-		return net.JoinHostPort(host, number), nil
+		return net.JoinHostPort(name, number), nil
 	}
 	if c.Listen == "" {
-		host = c.Host
+		name = c.Host
 	}
-	if !isLoopback(host) {
+	if !isLoopback(name) {
 		get := "make the cluster's key with awa-agent key new"
 		if len(c.Join) > 0 {
 			get = "copy " + awa.ClusterKeyFile + " from another server of the cluster"
 		}
 		return "", fmt.Errorf("there is no key, so anyone who reaches %s could change the node list: %s, use "+
 			"127.0.0.1 for a trial (--my-host 127.0.0.1), or --insecure on a trusted network",
-			describe(host), get)
+			describe(name), get)
 	}
-	return net.JoinHostPort(host, number), nil
+	return net.JoinHostPort(name, number), nil
 }
 
 // insecure reports whether everybody may do everything, at any address.
 func (c Config) insecure() bool { return c.Insecure && c.KeyFile == "" }
 
-func describe(host string) string {
-	if host == "" {
+func describe(name string) string {
+	if name == "" {
 		return "every address of this server"
 	}
-	return host
+	return name
 }
 
 // isLoopback reports whether a host can only be reached from this machine.
-func isLoopback(host string) bool {
-	if ip := net.ParseIP(host); ip != nil {
+func isLoopback(name string) bool {
+	if ip := net.ParseIP(name); ip != nil {
 		return ip.IsLoopback()
 	}
-	if host == "" {
+	if name == "" {
 		return false
 	}
-	ips, err := net.LookupIP(host)
+	ips, err := net.LookupIP(name)
 	return err == nil && !slices.ContainsFunc(ips, func(ip net.IP) bool { return !ip.IsLoopback() })
 }
 
@@ -108,19 +108,19 @@ func (d *Daemon) listen() error {
 		d.log.Info("the default address is in use: listening on my_host only", "addr", at.String(), "error", err)
 		return nil
 	}
-	d.ln = newListeners(d.ln, also)
+	d.ln = host.Join(d.ln, also)
 	return nil
 }
 
 // listenError says why a port can't be opened, and which flag names another address or another port.
 func listenError(what, addr, hostFlag, portFlag string, err error) error {
-	host, port, _ := net.SplitHostPort(addr)
+	name, port, _ := net.SplitHostPort(addr)
 	switch {
-	case isTaken(err):
+	case host.IsTaken(err):
 		return takenError{fmt.Sprintf("open %s: %s uses port %s. Stop it, or choose another port with %s. See: sudo "+
-			"ss -tanp sport = :%[3]s", what, userOf(addr), port, portFlag)}
+			"ss -tanp sport = :%[3]s", what, host.UserOf(addr), port, portFlag)}
 	case errors.Is(err, syscall.EADDRNOTAVAIL):
-		return fmt.Errorf("open %s: this server does not have the address %s (see ip address): correct %s", what, host, hostFlag)
+		return fmt.Errorf("open %s: this server does not have the address %s (see ip address): correct %s", what, name, hostFlag)
 	}
 	return fmt.Errorf("open %s: %w", what, err)
 }
@@ -133,61 +133,3 @@ func (e takenError) Error() string { return e.text }
 
 // Unwrap returns the cause.
 func (e takenError) Unwrap() error { return syscall.EADDRINUSE }
-
-// listeners are two listeners as one, which has the address of the first.
-type listeners struct {
-	net.Listener
-	also     net.Listener
-	accepted chan accepted
-	closed   chan struct{}
-	close    func() error
-}
-
-// accepted is what an Accept returned.
-type accepted struct {
-	conn net.Conn
-	err  error
-}
-
-func newListeners(first, also net.Listener) *listeners {
-	l := &listeners{Listener: first, also: also, accepted: make(chan accepted), closed: make(chan struct{})}
-	l.close = sync.OnceValue(func() error {
-		close(l.closed)
-		return errors.Join(first.Close(), also.Close())
-	})
-	for _, ln := range []net.Listener{first, also} {
-		go l.acceptFrom(ln)
-	}
-	return l
-}
-
-// acceptFrom passes on what a listener accepts, until it is closed.
-func (l *listeners) acceptFrom(ln net.Listener) {
-	for {
-		conn, err := ln.Accept()
-		select {
-		case l.accepted <- accepted{conn, err}:
-		case <-l.closed:
-			if conn != nil {
-				conn.Close()
-			}
-			return
-		}
-		if errors.Is(err, net.ErrClosed) {
-			return
-		}
-	}
-}
-
-// Accept implements net.Listener.
-func (l *listeners) Accept() (net.Conn, error) {
-	select {
-	case a := <-l.accepted:
-		return a.conn, a.err
-	case <-l.closed:
-		return nil, net.ErrClosed
-	}
-}
-
-// Close implements net.Listener.
-func (l *listeners) Close() error { return l.close() }

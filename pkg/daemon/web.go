@@ -10,6 +10,7 @@ import (
 	"are-we-alive/pkg/api/server"
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/health"
+	"are-we-alive/pkg/host"
 	"are-we-alive/pkg/web"
 )
 
@@ -22,18 +23,18 @@ func (c Config) webAddr() (string, error) {
 		return "", fmt.Errorf("%s is a port without an address: use 127.0.0.1:%[1]s for this server only, or :%[1]s "+
 			"for all", c.Web)
 	}
-	host, port, err := net.SplitHostPort(c.Web)
+	name, port, err := net.SplitHostPort(c.Web)
 	if err != nil {
-		host, port = strings.Trim(c.Web, "[]"), awa.DefaultWebPort.String()
+		name, port = strings.Trim(c.Web, "[]"), awa.DefaultWebPort.String()
 	} else if _, err := awa.ParsePort(port); err != nil && port != "0" {
 		return "", err
 	}
 	if !strings.HasPrefix(c.Web, ":") {
-		if err := awa.CheckHost(host); err != nil {
+		if err := awa.CheckHost(name); err != nil {
 			return "", err
 		}
 	}
-	return net.JoinHostPort(host, port), nil
+	return net.JoinHostPort(name, port), nil
 }
 
 // secondPort is the agent's second port, which Prometheus asks.
@@ -49,9 +50,9 @@ func (d *Daemon) openWeb() error {
 		return err
 	}
 	ln, err := net.Listen("tcp", addr)
-	if isTaken(err) { // the cluster is watched meanwhile
+	if host.IsTaken(err) { // the cluster is watched meanwhile
 		d.log.Warn("the --web port is taken, trying again", "error", listenError("the --web port", addr, "--web", "--web", err))
-		ln, err = listenLate(addr, func() { d.log.Info("the --web port is open now", "addr", addr) })
+		ln, err = host.ListenLate(addr, func() { d.log.Info("the --web port is open now", "addr", addr) })
 	}
 	if err != nil {
 		return listenError("the --web port", addr, "--web", "--web", err)

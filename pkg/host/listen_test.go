@@ -1,4 +1,4 @@
-package daemon
+package host
 
 import (
 	"errors"
@@ -23,15 +23,15 @@ func TestUserOf(t *testing.T) {
 	testaid.NoError(t, err)
 	defer conn.Close()
 	_, taken := net.Listen("tcp", conn.LocalAddr().String())
-	if !isTaken(taken) {
+	if !IsTaken(taken) {
 		t.Errorf("the port of a connection: %v", taken)
 	}
 	for _, addr := range []net.Addr{ln.Addr(), conn.LocalAddr()} {
-		if got, want := userOf(addr.String()), fmt.Sprintf(" (process %d)", os.Getpid()); !strings.HasSuffix(got, want) {
+		if got, want := UserOf(addr.String()), fmt.Sprintf(" (process %d)", os.Getpid()); !strings.HasSuffix(got, want) {
 			t.Errorf("%v: %q, want …%q", addr, got, want)
 		}
 	}
-	if got := userOf(testaid.FreeAddr(t)); got != "another program" {
+	if got := UserOf(testaid.FreeAddr(t)); got != "another program" {
 		t.Errorf("a free port: %q", got)
 	}
 }
@@ -45,7 +45,7 @@ func TestListeners(t *testing.T) {
 		return ln
 	}
 	first, also := open(), open()
-	both := newListeners(first, also)
+	both := Join(first, also)
 	if both.Addr() != first.Addr() {
 		t.Errorf("the address is %v, want %v", both.Addr(), first.Addr())
 	}

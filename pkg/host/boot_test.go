@@ -1,4 +1,4 @@
-package daemon
+package host
 
 import (
 	"strings"
@@ -37,10 +37,10 @@ func TestUnixAt(t *testing.T) {
 	t.Parallel()
 	began := time.Now().Add(-90 * time.Second)
 	shown := time.Unix(1_000_000, 0) // by a clock that was set
-	if at := unixAt(began, shown); at != 1_000_000-90 {
+	if at := UnixAt(began, shown); at != 1_000_000-90 {
 		t.Errorf("it began at %d", at)
 	}
-	if at := unixAt(time.Time{}, shown); at != 0 {
+	if at := UnixAt(time.Time{}, shown); at != 0 {
 		t.Errorf("what is not known is %d", at)
 	}
 }

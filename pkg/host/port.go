@@ -1,4 +1,4 @@
-package daemon
+package host
 
 import (
 	"errors"
@@ -8,19 +8,17 @@ import (
 	"path/filepath"
 	"strconv"
 	"strings"
-	"sync"
 	"syscall"
-	"time"
 
 	"are-we-alive/pkg/awa"
 )
 
-// isTaken reports whether a port can't be opened because another program has it, which may end.
-func isTaken(err error) bool { return errors.Is(err, syscall.EADDRINUSE) }
+// IsTaken reports whether a port can't be opened because another program has it, which may end.
+func IsTaken(err error) bool { return errors.Is(err, syscall.EADDRINUSE) }
 
-// userOf names the program that has the port of an address, "another program" where that can't be seen: the service
+// UserOf names the program that has the port of an address, "another program" where that can't be seen: the service
 // of the agent sees its own processes only.
-func userOf(addr string) string {
+func UserOf(addr string) string {
 	if program, pid := PortUser(addr); pid != 0 {
 		return fmt.Sprintf("%s (process %d)", program, pid)
 	}
@@ -78,69 +76,3 @@ func meets(local string, ip net.IP) bool {
 	return strings.Trim(local, "0") == "" || ip == nil || ip.IsUnspecified() || v4 == nil ||
 		local == fmt.Sprintf("%02X%02X%02X%02X", v4[3], v4[2], v4[1], v4[0])
 }
-
-// lateEvery is how often a lateListener tries.
-const lateEvery = time.Second
-
-// lateListener is a listener at an address that another program still has.
-type lateListener struct {
-	addr   net.Addr
-	opened chan net.Listener // one, once it is there
-	closed chan struct{}
-	close  func() error
-}
-
-// listenLate opens a port as soon as it is free, and calls then.
-func listenLate(addr string, then func()) (net.Listener, error) {
-	at, err := net.ResolveTCPAddr("tcp", addr)
-	if err != nil {
-		return nil, err
-	}
-	l := &lateListener{addr: at, opened: make(chan net.Listener, 1), closed: make(chan struct{})}
-	ended := make(chan struct{})
-	go func() {
-		defer close(ended)
-		tick := time.NewTicker(lateEvery)
-		defer tick.Stop()
-		for {
-			select {
-			case <-tick.C:
-			case <-l.closed:
-				return
-			}
-			if ln, err := net.Listen("tcp", addr); err == nil {
-				l.opened <- ln
-				then()
-				return
-			}
-		}
-	}()
-	l.close = sync.OnceValue(func() error {
-		close(l.closed)
-		<-ended
-		select {
-		case ln := <-l.opened:
-			return ln.Close()
-		default:
-			return nil
-		}
-	})
-	return l, nil
-}
-
-// Accept implements net.Listener.
-func (l *lateListener) Accept() (net.Conn, error) {
-	select {
-	case ln := <-l.opened:
-		l.opened <- ln
-		return ln.Accept()
-	case <-l.closed:
-		return nil, net.ErrClosed
-	}
-}
-
-// Addr implements net.Listener.
-func (l *lateListener) Addr() net.Addr { return l.addr }
-
-// Close implements net.Listener.
-func (l *lateListener) Close() error { return l.close() }

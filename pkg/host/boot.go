@@ -1,4 +1,6 @@
-package daemon
+// Package host asks the operating system when the server booted and who uses a port, and has listeners for ports that are
+// taken. It knows nothing of the cluster. This package is for the agent only.
+package host
 
 import (
 	"bytes"
@@ -8,24 +10,24 @@ import (
 	"time"
 )
 
-// machine is what this agent tells others of the machine that it runs on.
-type machine struct {
-	boot   string    // made by the kernel at each start, "" when it can't be read
-	booted time.Time // zero when it is not known; it holds the monotonic clock
+// Boot is the last start of the server.
+type Boot struct {
+	ID string    // made by the kernel at each start, "" when it can't be read
+	At time.Time // zero when it is not known; it holds the monotonic clock
 }
 
 // bootDigits is how many digits of the kernel's boot id are shown: enough to tell two apart.
 const bootDigits = 16
 
-// thisMachine reads what the kernel says, except of the boot id when that is known. A
+// ReadBoot reads what the kernel says, except of the boot id when that is known. A
 // container that has a boot id or an uptime of its own counts as a machine, and so does one
 // whose first process can be seen.
-func thisMachine(now time.Time, boot string) machine {
+func ReadBoot(now time.Time, boot string) Boot {
 	if b, err := os.ReadFile("/proc/sys/kernel/random/boot_id"); err == nil && boot == "" {
 		boot = string(bytes.TrimSpace(b))
 	}
 	boot = strings.ReplaceAll(boot, "-", "")
-	m := machine{boot: boot[:min(len(boot), bootDigits)]}
+	m := Boot{ID: boot[:min(len(boot), bootDigits)]}
 	b, err := os.ReadFile("/proc/uptime")
 	if err != nil {
 		return m
@@ -34,10 +36,10 @@ func thisMachine(now time.Time, boot string) machine {
 	if !ok {
 		return m
 	}
-	m.booted = now.Add(-up)
+	m.At = now.Add(-up)
 	if b, err := os.ReadFile("/proc/1/stat"); err == nil { // hidden from users other than root
 		if first, ok := parseStart(string(b)); ok && first < up {
-			m.booted = now.Add(first - up)
+			m.At = now.Add(first - up)
 		}
 	}
 	return m
@@ -65,9 +67,9 @@ func parseSeconds(s string) (time.Duration, bool) {
 	return time.Duration(f * float64(time.Second)), err == nil && f >= 0 && f < most
 }
 
-// unixAt is a moment in Unix seconds by a clock that now shows now, 0 for the zero time. It
+// UnixAt is a moment in Unix seconds by a clock that now shows now, 0 for the zero time. It
 // follows that clock when it is set, since spans are measured by the monotonic one.
-func unixAt(t, now time.Time) int64 {
+func UnixAt(t, now time.Time) int64 {
 	if t.IsZero() {
 		return 0
 	}
