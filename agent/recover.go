@@ -52,12 +52,11 @@ func (c *recoverCmd) Run(ctx context.Context, std streams) error {
 			others += "These don't: " + printable(strings.Join(done.Silent, ", ")) + ".\n"
 		}
 	case len(done.Silent) > 0:
-		others = "No other agent answers. If only this server is cut off, don't start its agent:\n" +
-			"empty its data directory, and start the agent when the network works again.\n"
+		others = "No other agent answers. If only this server is cut off, fix the network before you start its agent.\n"
 		next = "If they are all lost"
 	}
 	_, err = fmt.Fprintf(std.out, "Recovered the node list (%s) up to change %d. This server is now the only "+
-		"voter.\n%s%s: systemctl start awa-agent\n",
+		"voter.\n%s%s: systemctl start awa-agent\nThen reinstall the lost servers, or run awa-agent node remove NAME.\n",
 		done.History, done.State, others, next)
 	return err
 }

@@ -200,7 +200,7 @@ func TestDocuments_commands(t *testing.T) {
 
 // TestDocuments_messages looks for the messages of docs/troubleshooting.md in the program: a reader
 // searches for what the screen shows. They are in the headings of the third level, and in the
-// paragraphs that begin with "In the log:" or "Also:".
+// paragraphs that begin with "Also:".
 func TestDocuments_messages(t *testing.T) {
 	t.Parallel()
 	said := messages(t)
@@ -227,7 +227,7 @@ func TestDocuments_messages(t *testing.T) {
 }
 
 // messagesBegin begins a paragraph of messages.
-var messagesBegin = regexp.MustCompile(`^(### |In the log:|Also:)`)
+var messagesBegin = regexp.MustCompile(`^(### |Also:)`)
 
 // stages stand before a cause, which is a text of its own.
 var stages = regexp.MustCompile(`^(resolve|connect|tls|reply): `)

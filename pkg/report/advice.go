@@ -73,7 +73,7 @@ func (r Result) adviceOn(n awa.NodeStatus) string {
 	case n.Stage == awa.StageResolve:
 		return "check the name servers of " + asked + ", or " + correctAddress(n)
 	case cause == awa.CauseTimeout:
-		return "the server or the agent hangs: check its load and its log"
+		return "the server or the agent hangs: check its load, then run systemctl restart awa-agent"
 	case n.Stage == awa.StageTLS:
 		return "compare its key file with the file on " + asked + ", and check its log"
 	}

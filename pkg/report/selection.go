@@ -104,8 +104,8 @@ func (s Selection) of(st awa.ClusterStatus) ([]awa.NodeStatus, string) {
 		return nil, "the node list of " + agent + " has no node " + spansText(spansOf(unknown), maxOnlyWhy) +
 			": correct --node, or add the node (see awa-agent node list)"
 	case len(selected) == 0:
-		return nil, fmt.Sprintf("none of the %d nodes is selected by %s: correct them (see awa-agent node list for "+
-			"names and labels)", len(st.Nodes), clip(plain(s.String()), maxOnlyWhy))
+		return nil, fmt.Sprintf("none of the %d nodes is selected by %s: see awa-agent node list for names and labels",
+			len(st.Nodes), clip(plain(s.String()), maxOnlyWhy))
 	}
 	return selected, ""
 }
