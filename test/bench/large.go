@@ -30,6 +30,7 @@ func large(ctx context.Context, b *bench) error {
 			return fmt.Errorf("%d nodes: %w", n, err)
 		}
 	}
+	b.atMost("GET /v1/status of ten times the nodes, times as long", ms(b.statusTook[1])/ms(b.statusTook[0]), 11, "%.1f")
 	return nil
 }
 
@@ -63,7 +64,7 @@ func (b *bench) largeOf(ctx context.Context, n int) error {
 		return err
 	}
 	defer hole.Close()
-	answers := nodesOf{name: "answer", port: alive.Addr().(*net.TCPAddr).Port, times: 7, most: time.Second}
+	answers := nodesOf{name: "answer", port: alive.Addr().(*net.TCPAddr).Port, times: 16, most: time.Second}
 	for _, of := range []nodesOf{
 		answers,
 		{name: "refuse", port: closed.Addr().(*net.TCPAddr).Port, times: 5},
@@ -174,6 +175,7 @@ func (b *bench) statusOf(ctx context.Context, n int, of nodesOf, f *fakes) (err 
 	if of.name != "answer" {
 		return nil
 	}
+	b.statusTook = append(b.statusTook, median(took[1:]))
 	return b.viewsOf(ctx, n, a, web, median(took[1:]))
 }
 

@@ -124,6 +124,8 @@ type bench struct {
 	config
 	*report
 	dir string // for the part that runs; empty when it begins
+
+	statusTook []time.Duration // by the part large, for each size of the list
 }
 
 // run measures the parts that are asked for.
