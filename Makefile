@@ -66,11 +66,14 @@ test: ## The quick tests: two minutes on a new machine, which compiles all libra
 
 # The race detector makes a cluster ten times as busy, so one at a time runs in each process. With GORACE a program's end
 # doesn't wait a second for goroutines that may be left.
-race: ## The tests of the concurrent packages, with the race detector.
+race: ## Whole agents and the most concurrent packages, with the race detector.
 	@[ -n "$(RACE)" ] || echo "== NO C COMPILER: the tests run without the race detector"
 	@[ -n "$(RACE)" ] || [ -z "$$AWA_TEST_NO_SKIP" ]
-	$(RACE_TEST) -vet=off -timeout 30m -p 3 -parallel 1 -skip '^($(HEAVY)|TestManual.*|TestHelp_golden)$$' \
-		$(addprefix ./pkg/,daemon awatest replica consensus api/... watch events notify checks trust) ./agent ./check
+	$(RACE_TEST) -vet=off -timeout 30m -p 3 -parallel 1 -skip '^($(HEAVY)|TestEdit_longList)$$' \
+		$(if $(AWA_TEST_RELEASE),./...,$(addprefix ./pkg/,daemon awatest consensus watch events checks))
+
+# The tests that only make release-test runs.
+RELEASE_ONLY = $(if $(AWA_TEST_RELEASE),,TestRelease_.*)
 
 # Packages that have long tests of whole clusters, with the build tag system.
 LONG = pkg/awatest pkg/daemon pkg/replica
@@ -85,7 +88,7 @@ tools: ## Install the programs that system-test and package-test run (root).
 	test/install-npm.sh
 
 system-test: tools ## Tests with programs from Debian, and long ones of whole clusters (root).
-	$(GO) test -vet=off -tags system -timeout 20m -count 1 -parallel 5 -v -skip '^(TestScreenshots|$(call QUICK,test))$$' ./test
+	$(GO) test -vet=off -tags system -timeout 20m -count 1 -parallel 5 -v -skip '^($(RELEASE_ONLY)|TestScreenshots|$(call QUICK,test))$$' ./test
 	$(GO) test -vet=off -tags system -timeout 20m -count 1 -parallel 2 -skip '^($(call QUICK,$(LONG)))$$' $(addprefix ./,$(LONG))
 	$(GO) test -vet=off -run '^($(HEAVY))$$' ./test ./pkg/awa ./pkg/awatest ./pkg/events ./pkg/store
 	$(GO) test -vet=off ./test/bench ./test/mutate
@@ -107,7 +110,8 @@ chaos-test: ## Everything happens to five agents that take edits, in random orde
 	AWA_TEST_CHAOS=$(CHAOS) $(GO) test -vet=off -tags system -timeout 0 -count 1 -v -run '^TestChaos$$' ./test/faults
 
 hostile-test: ## Strangers, check keys and scarce resources against whole agents.
-	$(GO) test -vet=off -tags system -timeout 20m -count 1 -v ./test/hostile
+	$(GO) test -vet=off -tags system -timeout 20m -count 1 -v \
+		$(if $(AWA_TEST_RELEASE),,-skip '^Test(FullList|LongList|Leak_requests)$$/^(labels|plain)$$') ./test/hostile
 
 upgrade-test: ## What was released: its data opens, its clusters are upgraded, programs written for it still compile.
 	$(GO) test -vet=off -tags system -count 1 ./test/compat
@@ -127,12 +131,12 @@ release: ## The packages, SHA256SUMS and the SBOM of each program, in dist/.
 	packaging/release.sh
 
 package-test: tools ## The packages in the hands of Debian, systemd, lintian, rpm and rpmlint (root).
-	$(GO) test -vet=off -tags system -timeout 30m -count 1 -parallel 4 -v $(if $(AWA_TEST_RELEASE),,-skip '^TestRelease') ./test/packages
+	$(GO) test -vet=off -tags system -timeout 30m -count 1 -parallel 4 -v -skip '^$(RELEASE_ONLY)$$' ./test/packages
 
 release-test: export AWA_TEST_RELEASE = 1
 release-test: ## After .ci/run, before a release: arm64, reproducible builds, repositories, Ansible, long runs; an hour (root).
 	test/install-debian.sh qemu-user-static reprepro createrepo-c gnupg ansible-core
-	$(MAKE) package-test system-test cross-build simulation fault-bench fault-test chaos-test CHAOS=30m
+	$(MAKE) race hostile-test package-test system-test cross-build simulation fault-bench fault-test chaos-test CHAOS=30m
 
 fuzz: ## Every fuzz test for FUZZTIME (1m).
 	@set -e; for package in $$($(GO) list ./...); do \

@@ -33,15 +33,12 @@ var telegrafs = map[string][]string{
 // telegrafHost is what Telegraf calls the host it runs on.
 const telegrafHost = "monitor"
 
-// TestTelegraf runs Telegraf on the shipped files, against a cluster with a
+// TestRelease_telegraf runs Telegraf on the shipped files, against a cluster with a
 // key of which an agent dies and comes back, and compares what it writes to
 // its file output with what check_awa says.
-func TestTelegraf(t *testing.T) {
+func TestRelease_telegraf(t *testing.T) {
 	t.Parallel()
 	for version, files := range telegrafs {
-		if strings.Contains(files[0], "before") && !testaid.Release() { // each version takes minutes to compile
-			continue
-		}
 		t.Run(version, func(t *testing.T) {
 			t.Parallel()
 			bin := buildTelegraf(t, version)
