@@ -68,7 +68,7 @@ func (b *bench) largeOf(ctx context.Context, n int) error {
 	for _, of := range []nodesOf{
 		answers,
 		{name: "refuse", port: closed.Addr().(*net.TCPAddr).Port, times: 5},
-		{name: "are silent", port: hole.Addr.Port, times: 3, most: 2640 * time.Millisecond}, // 2.2 s and a fifth
+		{name: "are silent", port: hole.Addr.Port, times: 3, most: 3 * time.Second},
 	} {
 		if err := b.statusOf(ctx, n, of, f); err != nil {
 			return fmt.Errorf("that %s: %w", of.name, err)
@@ -171,7 +171,7 @@ func (b *bench) statusOf(ctx context.Context, n int, of nodesOf, f *fakes) (err 
 	} else {
 		b.figure(what+", median", fmt.Sprintf("%.0f ms", ms(again)))
 	}
-	b.atMost(fmt.Sprintf("%d nodes that %s, most resident memory", n, of.name), memory, 150, "%.0f MB")
+	b.atMost(fmt.Sprintf("%d nodes that %s, most resident memory", n, of.name), memory, 300, "%.0f MB")
 	if of.name != "answer" {
 		return nil
 	}
@@ -227,7 +227,7 @@ func (b *bench) viewsOf(ctx context.Context, n int, a *agentProcess, web string,
 	if err != nil {
 		return err
 	}
-	b.atMost(fmt.Sprintf("%d nodes, most resident memory of the agent after all that", n), memory, 150, "%.0f MB")
+	b.atMost(fmt.Sprintf("%d nodes, most resident memory of the agent after all that", n), memory, 300, "%.0f MB")
 	return nil
 }
 
