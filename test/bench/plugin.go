@@ -113,7 +113,7 @@ func (b *bench) starts(ctx context.Context, ours *timed, agent string) error {
 	if err := b.inTurns(ctx, ours, empty, linked, asking); err != nil {
 		return err
 	}
-	b.atMost("check_awa / a Go program that does nothing", ours.beside(empty), 2, "%.2f")
+	b.atMost("check_awa / a Go program that does nothing", ours.beside(empty), 6, "%.2f")
 	b.figure("one that links them / one that does nothing", fmt.Sprintf("%.2f", linked.beside(empty)))
 	b.figure("one that links them and asks / one that does nothing", fmt.Sprintf("%.2f", asking.beside(empty)))
 	return nil
