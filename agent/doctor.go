@@ -399,7 +399,7 @@ func askWith(s *doctor.Server) (closeAll func(), blind bool) {
 		files = append(files, *usual.KeyFile)
 	}
 	for _, file := range append(files, awa.CheckKeyFile) {
-		keys, err := trust.ReadFile(file, true) // anyone who else can read it is a fault of its own
+		keys, err := trust.ReadFile(file, true) // loose permissions are a separate fault
 		if err != nil {
 			blind = blind || errors.Is(err, fs.ErrPermission)
 			if blind {

@@ -135,7 +135,7 @@ func definite(err error) bool {
 // the first try whose answer was lost.
 func unknownOutcome(addr string, lost error) error {
 	why := fmt.Sprintf("the agent at %s gave no definite answer (%v)", addr, lost)
-	if errors.Is(lost, awa.ErrUnknownOutcome) { // its sentence is for anyone who has chosen the key of the edit
+	if errors.Is(lost, awa.ErrUnknownOutcome) { // its sentence is for a caller that has chosen the key of the edit
 		why = fmt.Sprintf("the agent at %s did not learn in time whether a majority of the voters has it", addr)
 	}
 	return awa.Faultf(awa.ErrUnknownOutcome, "the change may have been made: %s. Repeat the command if awa-agent "+

@@ -18,7 +18,7 @@ const (
 )
 
 // logLines writes lines one by one, in their order, in a goroutine of its own:
-// anyone who logs never waits for the reader of the log, which may be slow, stuck
+// a caller never waits for the reader of the log, which may be slow, stuck
 // or gone. A line that can't be written is lost, and the next one is tried.
 type logLines struct {
 	out io.Writer

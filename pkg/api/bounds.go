@@ -26,7 +26,7 @@ const (
 	MaxRefusal = 8 << 10
 )
 
-// MaxChanges is how many changes one call brings. Anyone who wants more asks again
+// MaxChanges is how many changes one call brings. A caller that wants more asks again
 // for those after the last one.
 const MaxChanges = 250
 

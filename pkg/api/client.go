@@ -121,7 +121,7 @@ func decode(r *response, most Bound, to any) error {
 }
 
 // believe turns what is wrong with an answer's content into the error of a
-// call: anyone who sends such an answer is not an agent.
+// call: the sender of such an answer is not an agent.
 func believe(wrong error) error {
 	if wrong == nil {
 		return nil
@@ -199,7 +199,7 @@ func (c *Client) Probe(ctx context.Context, addr string, ids []uint64, within ti
 }
 
 // Sync asks for the changes after a position of the list, at most limit. It
-// brings no more than MaxChanges, also when limit is 0: anyone who wants more asks
+// brings no more than MaxChanges, also when limit is 0: a caller that wants more asks
 // again. awa.ErrDiverged says that the agent's list has another digest at that
 // state; a zero digest is not compared.
 func (c *Client) Sync(ctx context.Context, addr string, since awa.Position, limit int) (awa.ChangeSet, error) {

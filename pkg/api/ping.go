@@ -17,7 +17,7 @@ func (c *Client) Ping(ctx context.Context, addr string, fresh bool) (awa.Self, e
 	return c.ping(ctx, addr, request{path: wire.PathPing, fresh: fresh})
 }
 
-// StartPing is Ping for anyone who pings thousands at once: it returns before the ping has ended,
+// StartPing is Ping for a caller that pings thousands at once: it returns before the ping has ended,
 // and calls done then, from another goroutine. No goroutine waits while a connection to an IP
 // address is being opened, unless the client has a bound on its descriptors.
 func (c *Client) StartPing(ctx context.Context, addr string, fresh bool, done func(awa.Self, error)) {
@@ -76,7 +76,7 @@ func (c *Client) original(body []byte) (awa.Self, bool) {
 	return awa.Self{MacAddr: s.MacAddr, State: uint64(max(*s.State, 0)), Time: s.Time, Version: awa.VersionOriginal}, true
 }
 
-// pingError turns the refusal of a ping into an error about anyone who answers there.
+// pingError turns the refusal of a ping into an error about the program that answers.
 // Our agents refuse a ping only because of its key. Any other code must not be taken
 // for a condition of this process, such as awa.ErrShortage.
 func pingError(err error) error {

@@ -10,7 +10,7 @@ import (
 	"are-we-alive/pkg/awa"
 )
 
-// What is missing here says nothing of anyone who was to be called. So it is an
+// What is missing here says nothing about the node. So it is an
 // error of its own, awa.ErrShortage, that nobody takes for a dead node.
 
 // shortageOf returns the awa.ErrShortage that an error of opening a connection

@@ -194,7 +194,7 @@ func (d *Draft) Repeated(key string) (uint64, bool) {
 
 // Decide turns an edit into the next change and adds it to the draft, or returns why not,
 // as a Fault: ErrBadInput, ErrNameTaken, ErrUIDTaken, ErrUnknownNode, ErrConflict or
-// ErrGap. Anyone who calls it must look for a repeated key before, with Repeated.
+// ErrGap. The caller must look for a repeated key before, with Repeated.
 func (d *Draft) Decide(e Edit, index, term uint64) (Change, Node, error) {
 	p, err := e.Parse()
 	if err != nil {

@@ -29,7 +29,7 @@ func (c *Consensus) Maintain(ctx context.Context, claimed []string) error {
 }
 
 // dropBeginning has a snapshot take the place of a log that begins with entry 1, as that of a cluster does which
-// an older program founded. Anyone who gets that log from its beginning would make the list again from nothing; a
+// an older program founded. An agent that gets that log from its beginning would make the list again from nothing; a
 // snapshot brings it whole.
 func (c *Consensus) dropBeginning() error {
 	r := c.running()

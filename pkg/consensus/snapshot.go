@@ -179,7 +179,7 @@ func (s *snapshotStore) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, erro
 	if err := errors.Join(err, from.Close()); err != nil {
 		return nil, nil, err
 	}
-	// Anyone who gets it must know its size before.
+	// The receiver must know its size before.
 	var size counter
 	if err := writeWhole(&size, s.list, head); err != nil {
 		return nil, nil, err

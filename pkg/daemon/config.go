@@ -40,7 +40,7 @@ type Config struct {
 	First bool
 	Join  []string
 	// Rejoin lets an agent register again that was removed from the list. TakeOver lets
-	// it register anyone who holds its entry.
+	// it register even if another agent has its entry.
 	Rejoin, TakeOver bool
 	// KeyFile is the file of the cluster's keys, which Reload reads again. ""
 	// means no key: anyone who reaches the port may read and edit the list, and only

@@ -33,7 +33,7 @@ func (l local) runs() bool { return l.err == nil }
 func (e *exam) askLocal(ctx context.Context) local {
 	host, _, _ := net.SplitHostPort(e.Addr)
 	if ip := net.ParseIP(host); ip != nil && !ip.IsLoopback() && !slices.ContainsFunc(ownAddresses(), ip.Equal) {
-		return local{err: errNotHere} // anyone who answers there is another server
+		return local{err: errNotHere} // another server answers there
 	}
 	ctx, cancel := context.WithTimeout(ctx, oneCall)
 	defer cancel()

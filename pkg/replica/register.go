@@ -229,7 +229,7 @@ func (r *Replica) upToDate(ctx context.Context) bool {
 	}
 	ctx, cancel := context.WithTimeout(ctx, levelWait)
 	defer cancel()
-	r.list.Wait(ctx, had+1) // anyone who says too much never gets there
+	r.list.Wait(ctx, had+1) // not newest, which could be wrong
 	return r.list.State() == had
 }
 

@@ -14,7 +14,7 @@ import (
 )
 
 // replicator carries decided changes to where they are missing: the leader pushes
-// them to everybody, and anyone who hears that another agent is ahead asks it.
+// them to everybody, and an agent that hears that another agent is ahead asks it.
 type replicator struct {
 	list     List
 	peers    Peers

@@ -86,7 +86,7 @@ func eventOf(id uint64, value []byte) awa.Event {
 }
 
 // Events returns the events that a query wants. It looks at some thousand events in one
-// call, and says how far it has come: anyone who wants more asks for what is after that.
+// call, and says how far it has come: a caller that wants more asks for what is after that.
 func (s *Store) Events(q awa.EventQuery) (set awa.EventSet, err error) {
 	set.Through = q.After
 	err = s.view(func(tx *bolt.Tx) error {

@@ -11,7 +11,7 @@ import (
 )
 
 // linesMost is how many changes of one kind that a sweep finds have a line of the log
-// each. More of them are one line together, and each is one for anyone who debugs.
+// each. More of them are one line together, and each is one at the debug level.
 const linesMost = 10
 
 // log writes changes to the log, except that a node is online that was not known before.

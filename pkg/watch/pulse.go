@@ -23,7 +23,7 @@ type pulse struct {
 // beats is how often a pulse beats in the time of one ping.
 const beats = 20
 
-// startPulse starts a pulse. Anyone who does must stop it.
+// startPulse starts a pulse. The caller must stop it.
 func (w *Watcher) startPulse() *pulse {
 	p := &pulse{now: w.cfg.Clock, every: w.cfg.PingTimeout / beats, last: w.cfg.Clock()}
 	p.mu.Lock()

@@ -112,7 +112,7 @@ func (h *handler) serve(ctx *fasthttp.RequestCtx) {
 		}
 	}
 	var from awa.Caller
-	if err == nil && role == awa.RoleMember { // anyone who can only read is not an agent, whatever it says
+	if err == nil && role == awa.RoleMember { // a client that can only read is not an agent, whatever it says
 		from, err = wire.CallerOf(func(name string) string { return string(ctx.Request.Header.Peek(name)) })
 	}
 	if err == nil {
