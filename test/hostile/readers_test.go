@@ -29,7 +29,7 @@ import (
 const (
 	longList    = 100_000  // changes
 	idleReaders = 200      // of a long list
-	readersGrow = 30 << 20 // what they may cost in all
+	readersGrow = 45 << 20 // what they may cost in all; three whole answers are more
 	listedNodes = 1_000    // of a long status, each with labels of 7 KiB
 	statusReads = 24       // of it, each of another sweep
 	// what they may cost: the 32 MiB that the agent promises, and as much again until it is collected
