@@ -11,7 +11,7 @@ PACKAGES ?= pkg/awa pkg/report pkg/events pkg/trust pkg/store pkg/watch pkg/repl
 export CGO_ENABLED := 0
 export GOFLAGS := $(strip -trimpath -gcflags=all=-dwarf=false $(GOFLAGS))
 RACE := $(if $(shell command -v $${CC:-cc}),-race)
-RACE_TEST := $(if $(RACE),CGO_ENABLED=1) GORACE=atexit_sleep_ms=0 $(GO) test $(RACE)
+RACE_TEST := $(if $(RACE),CGO_ENABLED=1) GOGC=400 GORACE=atexit_sleep_ms=0 $(GO) test $(RACE)
 
 .PHONY: help demo build install uninstall test lint race bench manual screenshots simulation system-test fault-test chaos-test hostile-test \
 	tools upgrade-test release-test fault-bench cross-build package release package-test fuzz mutate clean
@@ -29,10 +29,10 @@ build: bin/awa-agent bin/check_awa ## bin/awa-agent and bin/check_awa.
 SOURCES := go.mod go.sum $(shell find agent check pkg -type f ! -name '*_test.go')
 
 bin/awa-agent: $(SOURCES)
-	$(GO) build -ldflags '-s -w' -o $@ ./agent
+	GOGC=400 $(GO) build -ldflags '-s -w' -o $@ ./agent
 
 bin/check_awa: $(SOURCES)
-	$(GO) build -ldflags '-s -w' -o $@ ./check
+	GOGC=400 $(GO) build -ldflags '-s -w' -o $@ ./check
 
 # Where make install copies to, each below DESTDIR.
 PREFIX ?= /usr/local
@@ -151,8 +151,8 @@ mutate: ## Change one operator after the other in PACKAGES, and list what no tes
 
 lint: ## gofmt, go vet, staticcheck.
 	@unformatted=$$(gofmt -l .); [ -z "$$unformatted" ] || { echo "gofmt wants: $$unformatted"; exit 1; }
-	$(GO) vet -tags system,simulation ./...
-	$(GO) tool staticcheck -tags system,simulation ./...
+	GOGC=400 $(GO) vet -tags system,simulation ./...
+	GOGC=400 $(GO) tool staticcheck -tags system,simulation ./...
 
 manual: ## The man pages, the shells' completions and the help texts of the tests, again from the flags of the programs.
 	$(GO) test -count 1 -run '^(TestManual|TestHelp_golden|TestGolden)$$/(help|usage)' ./agent ./check -update
