@@ -21,7 +21,7 @@ import (
 	"are-we-alive/pkg/trust"
 )
 
-// steady asks all the time, and no request may fail.
+// steady asks all the time, and no request may fail. Its pauses leave the agents in this process time for handshakes.
 type steady struct {
 	edits, sweeps atomic.Int64
 	stop          func()
@@ -39,6 +39,7 @@ func runSteady(t *testing.T, c *awatest.Cluster) *steady {
 					t.Errorf("edit at agent %d: %v", i, err)
 					return
 				}
+				<-time.After(testaid.Stretch(10 * time.Millisecond))
 			}
 		})
 		all.Go(func() {
@@ -47,6 +48,7 @@ func runSteady(t *testing.T, c *awatest.Cluster) *steady {
 					t.Errorf("status of agent %d: %v", i, err)
 					return
 				}
+				<-time.After(testaid.Stretch(10 * time.Millisecond))
 			}
 		})
 	}
