@@ -4,11 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
-	"sync"
 	"time"
-
-	"golang.org/x/sync/errgroup"
 
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/consensus"
@@ -40,23 +38,15 @@ func (r *Replica) catchUpFirst(ctx context.Context) error {
 	if err := r.list.SetPlace(0, 0); err != nil { // until Raft's log is created again, others write the list
 		return fmt.Errorf("write the node list: %w", err)
 	}
-	for r.list.State() < ahead.State {
-		asking, cancel := context.WithTimeout(ctx, syncTimeout)
-		set, err := r.cfg.Peers.Sync(asking, addr, r.list.Position(), page)
-		cancel()
-		if err == nil {
-			err = r.list.Apply(set.Changes)
-		}
-		if errors.Is(err, awa.ErrDiverged) {
-			return nil // this agent is the majority, and the other one follows
-		}
-		if err != nil || len(set.Changes) == 0 {
-			r.log.Warn("can't get all of another agent's newer node list", "from", addr,
-				"its_state", ahead.State, "state", r.list.State(), "error", err)
-			break
-		}
+	err := pull(ctx, r.cfg, addr)
+	if errors.Is(err, awa.ErrDiverged) {
+		return nil // this agent is the majority, and the other one follows
 	}
 	state := r.list.State()
+	if state < ahead.State {
+		r.log.Warn("can't get all of another agent's newer node list", "from", addr, "its_state", ahead.State,
+			"state", state, "error", err)
+	}
 	if state == before {
 		return nil
 	}
@@ -92,44 +82,35 @@ func (r *Replica) furthestList(ctx context.Context) (addr string, most awa.Self,
 	m := r.list.Meta()
 	addrs := map[string]bool{}
 	for _, n := range r.list.Nodes() {
-		addrs[n.Addr()] = n.UID != "" && n.UID != r.uid
+		if n.UID != "" && n.UID != r.uid {
+			addrs[n.Addr()] = true
+		}
 	}
 	for _, contact := range r.cfg.Contacts {
 		addrs[contact] = true
 	}
-	most.State, voters.Index = r.list.State(), m.Voters.Index
+	most.State = r.list.State()
 	ctx, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
-	var all errgroup.Group
-	var mu sync.Mutex
-	all.SetLimit(asksInFlight)
-	for at, ask := range addrs {
-		if !ask {
+	type reply struct {
+		at string
+		awa.Self
+	}
+	replies := askAll(slices.Collect(maps.Keys(addrs)), func(at string) (reply, bool) {
+		self, err := r.ping(ctx, at)
+		return reply{at, self}, err == nil && self.UID != r.uid && self.Cluster == m.Cluster
+	})
+	for _, a := range replies {
+		if a.History != m.History {
+			r.observe(a.UID, a.at, a.Cluster, a.History, a.Position())
 			continue
 		}
-		all.Go(func() error {
-			self, err := r.ping(ctx, at)
-			if err != nil || self.UID == r.uid || self.Cluster != m.Cluster {
-				return nil
-			}
-			if self.History != m.History {
-				r.observe(self.UID, at, self.Cluster, self.History, self.Position())
-				return nil
-			}
-			mu.Lock()
-			defer mu.Unlock()
-			if self.State > most.State && self.Digest != (awa.Digest{}) {
-				addr, most = at, self
-			}
-			if v := self.Voters; v != nil && v.Index > voters.Index && slices.Contains(v.UIDs, self.UID) {
-				voters = *v
-			}
-			return nil
-		})
-	}
-	all.Wait()
-	if voters.Index == m.Voters.Index {
-		voters = awa.VoterSet{}
+		if a.State > most.State && a.Digest != (awa.Digest{}) {
+			addr, most = a.at, a.Self
+		}
+		if v := a.Voters; v != nil && v.Index > max(voters.Index, m.Voters.Index) && slices.Contains(v.UIDs, a.UID) {
+			voters = *v
+		}
 	}
 	return addr, most, voters
 }

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"are-we-alive/pkg/awa"
@@ -55,8 +54,7 @@ func (r *Replica) Edit(ctx context.Context, e awa.ParsedEdit, hops int) (uint64,
 			reason = awa.Faultf(awa.ErrUnknownOutcome, "%v. Since then: %s", unknown, strings.TrimPrefix(reason.Error(),
 				refusedPrefix))
 		}
-		err = reason
-		return 0, awa.Node{}, err
+		return 0, awa.Node{}, reason
 	}
 }
 
@@ -128,27 +126,17 @@ func (r *Replica) noMajority() error {
 	if len(voters) == 0 {
 		return awa.Faultf(awa.ErrNoMajority, refusedPrefix+"%s", health.NoVoter(r.silent()))
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
-	defer cancel()
-	missing := make([]string, len(voters))
-	var asked sync.WaitGroup
-	for i, uid := range voters {
-		if uid == r.uid {
-			continue
+	missing := askAll(voters, func(uid string) (why string, missing bool) {
+		addr, ok := r.addr(uid)
+		if !ok || uid == r.uid {
+			return uid + " (not on the list)", uid != r.uid
 		}
-		asked.Go(func() {
-			addr, ok := r.addr(uid)
-			if !ok {
-				missing[i] = uid + " (not on the list)"
-			} else if self, err := r.cfg.Peers.Ping(ctx, addr, true); err != nil {
-				missing[i] = fmt.Sprintf("%s (%s: %v)", r.name(uid), addr, err)
-			} else if self.UID != uid {
-				missing[i] = fmt.Sprintf("%s (%s: another agent answers there)", r.name(uid), addr)
-			}
-		})
-	}
-	asked.Wait()
-	missing = slices.DeleteFunc(missing, func(s string) bool { return s == "" })
+		self, err := r.ping(context.Background(), addr)
+		if err != nil {
+			return fmt.Sprintf("%s (%s: %v)", r.name(uid), addr, err), true
+		}
+		return fmt.Sprintf("%s (%s: another agent answers there)", r.name(uid), addr), self.UID != uid
+	})
 	switch {
 	case len(voters)-len(missing) < health.Majority(len(voters)):
 		return awa.Faultf(awa.ErrNoMajority, refusedPrefix+"%s", health.LostMajority(len(voters), missing, here))

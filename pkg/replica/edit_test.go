@@ -3,70 +3,14 @@ package replica
 import (
 	"context"
 	"errors"
-	"log/slog"
 	"slices"
 	"strings"
-	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"are-we-alive/pkg/awa"
-	"are-we-alive/pkg/awatest/testaid"
-	"are-we-alive/pkg/awatest/testlist"
 )
-
-// reply is what an agent answers to an edit that is passed on to it.
-type reply struct {
-	id   uint64
-	node awa.Node
-	err  error
-	hang bool // it answers only when nobody waits any more
-}
-
-// others is a network in which each agent answers edits one after the other
-// from a list; the last one stays.
-type others struct {
-	Peers
-	replies map[string][]reply // by address
-
-	mu   sync.Mutex
-	keys []string // of the edits that were passed on
-	hops []int
-	to   []string
-}
-
-// Edit implements Peers.
-func (o *others) Edit(ctx context.Context, addr string, e awa.Edit, hops int) (uint64, awa.Node, error) {
-	a := o.next(addr, e, hops)
-	if a.hang {
-		<-ctx.Done()
-		return 0, awa.Node{}, lost
-	}
-	return a.id, a.node, a.err
-}
-
-func (o *others) next(addr string, e awa.Edit, hops int) reply {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	o.keys, o.hops, o.to = append(o.keys, e.Key), append(o.hops, hops), append(o.to, addr)
-	all := o.replies[addr]
-	if len(all) == 0 {
-		return reply{err: refused}
-	}
-	if len(all) > 1 {
-		o.replies[addr] = all[1:]
-	}
-	return all[0]
-}
-
-// Ping implements Peers.
-func (o *others) Ping(context.Context, string, bool) (awa.Self, error) { return awa.Self{}, refused }
-
-// Sync implements Peers.
-func (o *others) Sync(context.Context, string, awa.Position, int) (awa.ChangeSet, error) {
-	return awa.ChangeSet{}, refused
-}
 
 var (
 	refused error = &awa.PingError{Stage: awa.StageConnect, Err: errors.New("connection refused")}
@@ -100,7 +44,7 @@ func TestEdit_HungLeader(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				net := &others{replies: test.replies}
+				net := &network{replies: test.replies}
 				r := knowsTwoVoters(t, net)
 				if test.offline {
 					r.cfg.Seen = seenAs(map[string]Seen{r.Leader(): {}})
@@ -124,20 +68,6 @@ func TestEdit_HungLeader(t *testing.T) {
 			})
 		})
 	}
-}
-
-// knowsTwoVoters makes a replica that knows of two voters, n0 and n1, and has
-// heard that n0 leads. It takes no part in Raft itself.
-func knowsTwoVoters(t *testing.T, net Peers) *Replica {
-	t.Helper()
-	st := testlist.New(t, testlist.Changes(t, 2))
-	uids := []string{st.Nodes()[0].UID, st.Nodes()[1].UID}
-	r := New(Config{
-		List: st, Peers: net, Dir: "unused", Instance: "this",
-		Seen: func(string) (Seen, bool) { return Seen{}, false }, Log: slog.New(slog.DiscardHandler),
-	})
-	r.learn(awa.Self{UID: uids[0], Leader: uids[0], Voters: &awa.VoterSet{Index: 1, Term: 1, UIDs: uids}})
-	return r
 }
 
 // Whatever comes back after an attempt that may have been made: only the
@@ -181,7 +111,7 @@ func TestEdit_AfterALostAnswer(t *testing.T) {
 			}
 			t.Run(name+" "+where, func(t *testing.T) {
 				synctest.Test(t, func(t *testing.T) {
-					r := knowsTwoVoters(t, &others{replies: replies})
+					r := knowsTwoVoters(t, &network{replies: replies})
 					_, _, got := r.Edit(t.Context(), removal(t), 0)
 					if !errors.Is(got, want) {
 						t.Errorf("the answer is %v, not %s", got, want)
@@ -198,7 +128,7 @@ func TestEdit_AfterALostAnswer(t *testing.T) {
 		// Without a lost answer before, a refusal is one.
 		t.Run(name+" at first", func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				r := knowsTwoVoters(t, &others{replies: map[string][]reply{leader: {{err: err}}}})
+				r := knowsTwoVoters(t, &network{replies: map[string][]reply{leader: {{err: err}}}})
 				_, _, got := r.Edit(t.Context(), removal(t), 0)
 				want := f != nil && isRefusal(err) && !errors.Is(err, awa.ErrForbidden)
 				if want && !errors.Is(got, f.Code) {
@@ -207,20 +137,4 @@ func TestEdit_AfterALostAnswer(t *testing.T) {
 			})
 		})
 	}
-}
-
-// seenAs returns a Config.Seen that knows these agents.
-func seenAs(all map[string]Seen) func(string) (Seen, bool) {
-	return func(uid string) (Seen, bool) {
-		seen, ok := all[uid]
-		return seen, ok
-	}
-}
-
-// removal returns an edit.
-func removal(t *testing.T) awa.ParsedEdit {
-	t.Helper()
-	e, err := awa.Edit{Action: awa.Delete, Data: []byte(`{"id":1}`)}.Parse()
-	testaid.NoError(t, err)
-	return e
 }

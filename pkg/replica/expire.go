@@ -5,8 +5,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/goccy/go-json"
-
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/backoff"
 )
@@ -142,14 +140,7 @@ func (r *Replica) endMaintenance(ctx context.Context, n awa.Node) {
 
 // editNode edits a node, unless its entry has changed meanwhile.
 func (r *Replica) editNode(ctx context.Context, n awa.Node, action awa.Action, fields map[string]any) error {
-	data, err := json.Marshal(fields)
-	var e awa.ParsedEdit
-	if err == nil {
-		e, err = awa.Edit{Action: action, Data: data, Key: awa.NewUID(), IfChanged: n.Changed}.Parse()
-	}
-	if err == nil {
-		e, err = e.Stamped("", time.Now())
-	}
+	e, err := ownEdit(action, n, fields)
 	if err == nil {
 		_, _, err = r.Edit(ctx, e, 0)
 	}

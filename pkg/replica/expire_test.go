@@ -2,7 +2,6 @@ package replica
 
 import (
 	"fmt"
-	"log/slog"
 	"strings"
 	"testing"
 	"time"
@@ -27,7 +26,7 @@ func TestExpired(t *testing.T) {
 		"one has missed it less": {"", away, []time.Duration{time.Minute}, false},
 		"one of two has":         {"", away, []time.Duration{time.Minute, time.Hour}, true},
 		"both have":              {"", away, []time.Duration{time.Minute, time.Minute}, false},
-		"somebody sees it":       {"", away, []time.Duration{time.Hour, -1}, false},
+		"somebody sees it":       {"", away, []time.Duration{time.Hour, alive}, false},
 		"not for long enough":    {"", map[string]Seen{testlist.UID(2): {For: time.Hour - 1}}, nil, false},
 		"it is online":           {"", map[string]Seen{testlist.UID(2): {Online: true, For: time.Hour}}, nil, false},
 		"nobody has looked":      {"", nil, nil, false},
@@ -35,10 +34,8 @@ func TestExpired(t *testing.T) {
 		"it is not ephemeral":    {`,"ephemeral":""`, away, nil, false},
 	} {
 		t.Run(name, func(t *testing.T) {
-			net := &surveyed{gone: test.others}
-			r := New(Config{List: testlist.New(t, testlist.Changes(t, 4)), Peers: net, Seen: seenAs(test.seen),
-				Log: slog.New(slog.DiscardHandler)})
-			net.r = r
+			r := (&network{gone: test.others}).replica(t, listOf(t, 4))
+			r.cfg.Seen = seenAs(test.seen)
 			set := `"ephemeral":"1h"` + test.set
 			if strings.Contains(test.set, "ephemeral") {
 				set = test.set[1:]
@@ -51,32 +48,18 @@ func TestExpired(t *testing.T) {
 	}
 }
 
-// change decides an update on a replica's list as a leader elsewhere does.
+// change updates a node on the list of a replica.
 func (r *Replica) change(t *testing.T, data string) {
 	t.Helper()
-	list, err := r.list.Changes(0, 0)
-	d := awa.NewList().Draft()
-	for _, c := range list {
-		if err == nil {
-			err = d.Apply(c)
-		}
-	}
-	var c awa.Change
-	if err == nil {
-		c, _, err = d.Decide(awa.Edit{Action: awa.Update, Data: []byte(data)}, 99, 1)
-	}
-	if err == nil {
-		err = r.list.Apply([]awa.Change{c})
-	}
-	testaid.NoError(t, err)
+	testaid.NoError(t, r.list.Apply([]awa.Change{{ID: r.list.State() + 1, Action: awa.Update, Data: data}}))
 }
 
 // A fault of the network must not empty the list.
 func TestExpired_FewAtATime(t *testing.T) {
 	for nodes, most := range map[int]int{4: 1, 20: 2} {
 		seen := map[string]Seen{}
-		r := New(Config{List: testlist.New(t, testlist.Changes(t, nodes)), Peers: &surveyed{}, Seen: seenAs(seen),
-			Log: slog.New(slog.DiscardHandler)})
+		r := new(network).replica(t, listOf(t, nodes))
+		r.cfg.Seen = seenAs(seen)
 		for i := 1; i <= 3; i++ {
 			seen[testlist.UID(i)] = Seen{For: 2 * time.Hour}
 			r.change(t, fmt.Sprintf(`{"id":%d,"name":"n%d","host":"h","port":1,"uid":%q,"ephemeral":"1h"}`, i, i-1, testlist.UID(i)))

@@ -3,8 +3,6 @@ package replica
 import (
 	"context"
 	"slices"
-	"sync"
-	"time"
 
 	"are-we-alive/pkg/awa"
 )
@@ -28,22 +26,11 @@ func (r *Replica) handOverWhenCut(ctx context.Context) {
 	if len(cut) == 0 {
 		return
 	}
-	if to := r.reachesMore(ctx, voters, reached); to != "" && !r.reachesAny(ctx, cut) {
+	// Others also reach an agent that came back after the last sweep, and that is not a cut link.
+	if to := r.reachesMore(ctx, voters, reached); to != "" && len(r.ask(ctx, cut...)) == 0 {
 		r.log.Info("another voter reaches more voters than this leader", "node", r.name(to), "reached_here", reached)
 		r.raft.HandOver(to)
 	}
-}
-
-// reachesAny reports whether one of some agents answers now. Others reach an agent that came back after the last sweep,
-// and that is not a cut link.
-func (r *Replica) reachesAny(ctx context.Context, uids []string) bool {
-	return slices.ContainsFunc(uids, func(uid string) bool {
-		ctx, cancel := context.WithTimeout(ctx, time.Second)
-		defer cancel()
-		addr, _ := r.listed(uid)
-		self, err := r.cfg.Peers.Ping(ctx, addr, true)
-		return err == nil && self.UID == uid
-	})
 }
 
 // reachesMore asks the other voters how many voters they reach now. It returns the uid of the one that reaches the most,
@@ -55,31 +42,19 @@ func (r *Replica) reachesMore(ctx context.Context, voters []string, than int) (b
 	for _, uid := range voters {
 		names = append(names, r.name(uid))
 	}
-	var all sync.WaitGroup
-	var mu sync.Mutex
-	for _, uid := range voters {
+	counts := askAll(voters, func(uid string) (int, bool) {
 		addr, ok := r.addr(uid)
 		if uid == r.uid || !ok || !r.online(uid) {
-			continue
+			return 0, true
 		}
-		all.Go(func() {
-			there, err := r.cfg.Peers.ClusterStatus(ctx, addr, false, names...)
-			if err != nil {
-				return
-			}
-			reached := 0
-			for _, n := range there.Nodes {
-				if n.Verdict == awa.Online {
-					reached++
-				}
-			}
-			mu.Lock()
-			defer mu.Unlock()
-			if reached > than {
-				best, than = uid, reached
-			}
-		})
+		there, err := r.cfg.Peers.ClusterStatus(ctx, addr, false, names...)
+		if err != nil {
+			return 0, true
+		}
+		return len(slices.DeleteFunc(there.Nodes, func(n awa.NodeStatus) bool { return n.Verdict != awa.Online })), true
+	})
+	if most := slices.Max(counts); most > than {
+		best = voters[slices.Index(counts, most)]
 	}
-	all.Wait()
 	return best
 }

@@ -23,7 +23,7 @@ func Caller(l List, addr, instance string) awa.Caller {
 // Answered notes an answer to a ping: who leads, who votes, and whether that agent is ahead.
 func (r *Replica) Answered(addr string, self awa.Self) {
 	if self.IsOriginal() {
-		r.replicator.original(addr, self.State)
+		r.noteOriginal(addr, self.State)
 	}
 	if self.Cluster == "" || self.UID == r.uid {
 		return
@@ -52,7 +52,7 @@ func (r *Replica) Answered(addr string, self awa.Self) {
 	})
 	r.observe(self.UID, addr, self.Cluster, self.History, self.Position())
 	if ours {
-		r.replicator.behind(addr, self.State)
+		r.behind(self.UID, addr, self.State)
 	}
 }
 
@@ -68,8 +68,7 @@ func (r *Replica) Heard(from awa.Caller) {
 	if from.Cluster == "" || from.UID == r.uid && from.Instance == r.cfg.Instance {
 		return
 	}
-	m := r.list.Meta()
-	ours := from.Cluster == m.Cluster && from.History == m.History
+	ours := r.ours(from.Cluster, from.History)
 	listed, ok := r.listed(from.UID)
 	// While an agent answers at the address on the list, a caller from elsewhere is a copy of it.
 	moved := ok && from.UID != r.uid && from.Addr != listed && r.offline(from.UID)
@@ -89,7 +88,7 @@ func (r *Replica) Heard(from awa.Caller) {
 	r.observe(from.UID, cmp.Or(from.Addr, listed), from.Cluster, from.History,
 		awa.Position{State: from.State, Digest: from.Digest})
 	if ours {
-		r.behind(from, from.State)
+		r.behindCaller(from, from.State)
 	}
 }
 
@@ -119,9 +118,9 @@ func (r *Replica) CallsSince(uid string, since time.Time) bool {
 // CallerIP returns the IP address from which an agent has called last, "" if it has not called.
 func (r *Replica) CallerIP(uid string) string { return r.peer(uid).ip }
 
-// behind notes the state of an agent that may be ahead. When the list is too old to know
+// behindCaller notes the state of an agent that may be ahead. When the list is too old to know
 // it, it is asked where it says it is; failing that, a contact may know as much.
-func (r *Replica) behind(from awa.Caller, state uint64) {
+func (r *Replica) behindCaller(from awa.Caller, state uint64) {
 	addr, ok := r.addr(from.UID)
 	if !ok {
 		addr = from.Addr
@@ -130,6 +129,6 @@ func (r *Replica) behind(from awa.Caller, state uint64) {
 		addr = r.cfg.Contacts[rand.N(n)]
 	}
 	if addr != "" {
-		r.replicator.behind(addr, state)
+		r.behind(from.UID, addr, state)
 	}
 }

@@ -1,10 +1,10 @@
 package replica
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"math/rand/v2"
-	"sync"
 	"time"
 
 	"are-we-alive/pkg/awa"
@@ -105,33 +105,18 @@ func (r *Replica) probeFromOthers(ctx context.Context, entry awa.Node) []probeRe
 			rest = append(rest, n)
 		}
 	}
-	var all sync.WaitGroup
-	var mu sync.Mutex
-	var results []probeResult
 	candidates := append(online, rest...)
-	for _, n := range candidates[:min(len(candidates), holderAsked)] {
-		addr, ok := r.addr(n.UID)
-		if !ok {
-			continue
-		}
-		all.Go(func() {
-			st, err := r.cfg.Peers.ClusterStatus(ctx, addr, false, entry.Name)
-			s, ok := r.probeResultOf(st, entry)
-			if err != nil || !ok {
-				return
-			}
-			mu.Lock()
-			defer mu.Unlock()
-			results = append(results, s)
-		})
-	}
-	all.Wait()
-	return results
+	return askAll(candidates[:min(len(candidates), holderAsked)], func(n awa.Node) (probeResult, bool) {
+		addr, _ := r.addr(n.UID)
+		st, err := r.cfg.Peers.ClusterStatus(ctx, cmp.Or(addr, n.Addr()), false, entry.Name)
+		s, ok := r.probeResultOf(st, entry)
+		return s, ok && err == nil
+	})
 }
 
 // probeResultOf reads the result from the status of an agent that holds the same list.
 func (r *Replica) probeResultOf(st awa.ClusterStatus, entry awa.Node) (probeResult, bool) {
-	if m := r.list.Meta(); st.Cluster != m.Cluster || st.History != m.History {
+	if !r.ours(st.Cluster, st.History) {
 		return probeResult{}, false
 	}
 	for _, n := range st.Nodes {

@@ -74,14 +74,8 @@ func joinFrom(ctx context.Context, cfg Config, addr string, patience time.Durati
 		return err
 	}
 	cfg.Log.Info("joined", "from", addr, "cluster", set.Cluster, "state", set.State)
-	for cfg.List.State() < set.State {
-		more, err := cfg.Peers.Sync(ctx, addr, cfg.List.Position(), page)
-		if err == nil {
-			err = cfg.List.Apply(translated(cfg.List, more).Changes)
-		}
-		if err != nil || len(more.Changes) == 0 {
-			return nil // pings show soon who has the rest
-		}
+	if cfg.List.State() < set.State {
+		pull(ctx, cfg, addr) // if that fails, pings show soon who has the rest
 	}
 	return nil
 }

@@ -233,8 +233,8 @@ func (a *labAgent) copied() (dir string) {
 }
 
 // says reports whether an agent finds a condition, with these words.
-func (a *labAgent) says(code awa.HealthCode, words string) bool {
-	return slices.ContainsFunc(a.Conditions(), func(c awa.Condition) bool {
+func (r *Replica) says(code awa.HealthCode, words string) bool {
+	return slices.ContainsFunc(r.Conditions(), func(c awa.Condition) bool {
 		return c.Code == code && strings.Contains(c.Text, words)
 	})
 }

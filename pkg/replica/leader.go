@@ -80,9 +80,6 @@ func (r *Replica) leaderAddr() string {
 	return ""
 }
 
-// leaderOffline reports whether the leader was offline when this agent looked.
-func (r *Replica) leaderOffline() bool { return r.offline(r.leaderUID()) }
-
 // Leaderless returns how long no leader has been known, to about a Timing.Tick; 0 while
 // one is.
 func (r *Replica) Leaderless() time.Duration {

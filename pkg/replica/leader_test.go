@@ -1,9 +1,6 @@
 package replica
 
 import (
-	"context"
-	"fmt"
-	"log/slog"
 	"testing"
 
 	"are-we-alive/pkg/awa"
@@ -12,13 +9,13 @@ import (
 
 // says is an answer to a ping of agent i.
 func says(i, leader int, voters ...int) awa.Self {
-	s := awa.Self{UID: fmt.Sprintf("%032x", i), Leader: fmt.Sprintf("%032x", leader), Cluster: "c",
+	s := awa.Self{UID: testlist.UID(i), Leader: testlist.UID(leader), Cluster: "c",
 		History: testlist.History}
 	if len(voters) > 0 {
 		s.Voters = &awa.VoterSet{Index: 1, Term: 1}
 	}
 	for _, v := range voters {
-		s.Voters.UIDs = append(s.Voters.UIDs, fmt.Sprintf("%032x", v))
+		s.Voters.UIDs = append(s.Voters.UIDs, testlist.UID(v))
 	}
 	return s
 }
@@ -40,27 +37,25 @@ func TestLeader_AsOthersSay(t *testing.T) {
 		"a founder that was put back":      {[]awa.Self{leads(2, 7, 2, 1, 2, 3), leads(1, 1, 3, 1)}, 2},
 		"one that has stepped down":        {[]awa.Self{leads(4, 1, 9, 4), says(4, 1), says(1, 1, 1, 2)}, 1},
 		"an agent that is not on the list": {[]awa.Self{says(99, 99, 99)}, 0},
-		"a leader without voters": {[]awa.Self{{UID: fmt.Sprintf("%032x", 1), Leader: fmt.Sprintf("%032x", 1),
+		"a leader without voters": {[]awa.Self{{UID: testlist.UID(1), Leader: testlist.UID(1),
 			Voters: &awa.VoterSet{Index: 9}}}, 0},
 		"what a voter that is not a leader is": {[]awa.Self{says(2, 1, 1, 2, 3)}, 0},
 	} {
 		t.Run(name, func(t *testing.T) {
-			st := testlist.New(t, testlist.Changes(t, 5))
-			r := New(Config{List: st, Peers: &others{}, Seen: func(string) (Seen, bool) { return Seen{}, false },
-				Log: slog.New(slog.DiscardHandler)})
+			r := new(network).replica(t, listOf(t, 5))
 			for _, self := range test.answers {
 				r.learn(self)
 			}
 			want := ""
 			if test.want > 0 {
-				want = fmt.Sprintf("%032x", test.want)
+				want = testlist.UID(test.want)
 			}
 			for range 50 { // in whatever order the answers are looked at
 				if got := r.Leader(); got != want {
 					t.Fatalf("the leader is %s, not %s", got, want)
 				}
 			}
-			if v := st.Meta().Voters; v.Index != 0 {
+			if v := r.list.Meta().Voters; v.Index != 0 {
 				t.Errorf("%+v was kept on disk", v)
 			}
 		})
@@ -70,8 +65,8 @@ func TestLeader_AsOthersSay(t *testing.T) {
 // What agents said before they went away does not count against one that leads now.
 func TestLeader_OthersAway(t *testing.T) {
 	seen := map[string]Seen{}
-	r := New(Config{List: testlist.New(t, testlist.Changes(t, 5)), Peers: &others{}, Seen: seenAs(seen),
-		Log: slog.New(slog.DiscardHandler)})
+	r := new(network).replica(t, listOf(t, 5))
+	r.cfg.Seen = seenAs(seen)
 	for _, self := range []awa.Self{says(3, 3, 1, 2, 3), says(2, 3), says(1, 3)} {
 		r.learn(self)
 	}
@@ -83,27 +78,4 @@ func TestLeader_OthersAway(t *testing.T) {
 	if got := r.Leader(); got != testlist.UID(1) {
 		t.Errorf("the leader is %s", got)
 	}
-}
-
-// pinged answers pings from a list, by address.
-type pinged struct {
-	Peers
-	answers map[string]awa.Self
-}
-
-// Ping implements Peers.
-func (p pinged) Ping(_ context.Context, addr string, _ bool) (awa.Self, error) {
-	self, ok := p.answers[addr]
-	if !ok {
-		return awa.Self{}, refused
-	}
-	return self, nil
-}
-
-// learn has an agent of this history answer at its address.
-func (r *Replica) learn(self awa.Self) {
-	m := r.list.Meta()
-	self.Cluster, self.History = m.Cluster, m.History
-	addr, _ := r.listed(self.UID)
-	r.Answered(addr, self)
 }

@@ -86,9 +86,7 @@ func (r *Replica) voteLost(ctx context.Context, before awa.Node) bool {
 			others = append(others, n.UID)
 		}
 	}
-	asking, cancel := context.WithTimeout(ctx, time.Second)
-	defer cancel()
-	answers := voters{r}.Ask(asking, true, others...)
+	answers := r.ask(ctx, others...)
 	if len(others) == 0 || len(answers) < len(others) || slices.ContainsFunc(answers, r.mayVote) {
 		return false
 	}

@@ -96,7 +96,7 @@ func (r *Replica) passTo(ctx context.Context, addr string, e awa.ParsedEdit, hop
 	defer cancel()
 	id, node, err := r.cfg.Peers.Edit(ctx, addr, e.Edit(), hops)
 	if err == nil {
-		r.replicator.behind(addr, id)
+		r.behind("", addr, id)
 	}
 	return attempt{addr, id, node, err}
 }

@@ -21,7 +21,16 @@ type peer struct {
 	callers   map[string]caller // by instance: processes with its uid that don't match the list
 	succeeds  successor         // zero unless it is about to take over a node
 	unfit     time.Time         // since when it has said that it can't write to its disk
+	ahead     source            // where to fetch changes that it has, until that was tried
+	pushing   bool              // a push to it is under way
+	wants     uint64            // the next change that a server of the original program needs; 0 for an agent
 	touched   time.Time         // when any of this was written last
+}
+
+// source is an address with a list of some length.
+type source struct {
+	addr  string
+	state uint64
 }
 
 // answer is what counts of an answer to a ping. Only agents of our history have a leader and voters here.
@@ -32,8 +41,8 @@ type answer struct {
 	voters         awa.VoterSet
 }
 
-// peerTable has the peers by uid. It lives in memory: the next pings fill it again. Its methods read nothing else, not
-// even the clock.
+// peerTable has the peers by uid, or by address if no uid is known. It lives in memory: the next pings fill it again. Its
+// methods read nothing else, not even the clock.
 type peerTable map[string]*peer
 
 const (
@@ -135,6 +144,17 @@ func (t peerTable) differences(now time.Time) map[string]difference {
 		}
 	}
 	return all
+}
+
+// takeAhead returns the addresses of the lists that are beyond a state, in random order, and forgets them.
+func (t peerTable) takeAhead(state uint64) (addrs []string) {
+	for _, p := range t {
+		if p.ahead.state > state {
+			addrs = append(addrs, p.ahead.addr)
+		}
+		p.ahead = source{}
+	}
+	return addrs
 }
 
 // callers returns the processes whose requests don't match the list.

@@ -1,8 +1,6 @@
 package replica
 
 import (
-	"context"
-	"fmt"
 	"log/slog"
 	"maps"
 	"slices"
@@ -17,7 +15,7 @@ import (
 
 // What an agent says of one that is not on its list, and whose list is another one.
 func TestConditions_OtherLists(t *testing.T) {
-	r := knowsTwoVoters(t, &others{})
+	r := knowsTwoVoters(t, &network{})
 	m := r.list.Meta()
 	same, _, err := r.list.DigestAt(1)
 	testaid.NoError(t, err)
@@ -38,14 +36,13 @@ func TestConditions_OtherLists(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			r.observe("x", "there:1", test.cluster, awa.History{Epoch: test.epoch, ID: "other"}, test.at)
-			a := labAgent{Replica: r}
-			if !a.says(test.code, test.words) {
+			if !r.says(test.code, test.words) {
 				t.Errorf("it says %v", r.Conditions())
 			}
 		})
 	}
 	r.observe("x", "", m.Cluster, m.History, awa.Position{State: 1, Digest: awa.FirstDigest("x")})
-	if a := (labAgent{Replica: r}); !a.says(awa.Diverged, "the agent x") {
+	if !r.says(awa.Diverged, "the agent x") {
 		t.Errorf("of a list that contradicts this one it says %v", r.Conditions())
 	}
 	r.observe("x", "", m.Cluster, m.History, awa.Position{State: 1, Digest: same})
@@ -56,8 +53,8 @@ func TestConditions_OtherLists(t *testing.T) {
 
 // Who answers where another agent did is who counts there.
 func TestAnswered_InPlaceOfAnother(t *testing.T) {
-	r := knowsTwoVoters(t, &others{})
-	m, a := r.list.Meta(), labAgent{Replica: r}
+	r := knowsTwoVoters(t, &network{})
+	m := r.list.Meta()
 	var self awa.Self
 	if r.Describe(&self); self.Voters != nil || self.Fork != nil || self.State != 2 {
 		t.Errorf("it describes itself as %+v", self)
@@ -66,14 +63,14 @@ func TestAnswered_InPlaceOfAnother(t *testing.T) {
 		r.observe("of "+addr, addr, "d", m.History, awa.Position{})
 	}
 	r.Answered("a:1", awa.Self{UID: "y", Cluster: m.Cluster, History: m.History})
-	if a.says(awa.OtherCluster, "a:1") || !a.says(awa.OtherCluster, "b:1") {
-		t.Errorf("it says %v", a.Conditions())
+	if r.says(awa.OtherCluster, "a:1") || !r.says(awa.OtherCluster, "b:1") {
+		t.Errorf("it says %v", r.Conditions())
 	}
 }
 
 // What another agent's status says of the holder of an entry.
 func TestProbeResultOf(t *testing.T) {
-	r := knowsTwoVoters(t, &others{})
+	r := knowsTwoVoters(t, &network{})
 	entry, m, now := r.list.Nodes()[0], r.list.Meta(), time.Now()
 	for name, test := range map[string]struct {
 		status awa.NodeStatus
@@ -166,13 +163,10 @@ func TestVoters_Ask(t *testing.T) {
 	}
 	otherHistory := answer(3)
 	otherHistory.History.Epoch++
-	peers := pinged{answers: map[string]awa.Self{
+	peers := &network{selfs: map[string]awa.Self{
 		"10.0.0.1:1": answer(1), "10.0.0.1:2": answer(4), "10.0.0.1:3": otherHistory, "10.0.0.1:5": answer(5),
 	}}
-	r := New(Config{
-		List: testlist.New(t, testlist.Changes(t, 5)), Peers: peers, Seen: func(string) (Seen, bool) { return Seen{}, false },
-		Log: slog.New(slog.DiscardHandler),
-	})
+	r := peers.replica(t, listOf(t, 5))
 	asked := []string{"unknown"}
 	for i := range 5 { // 2 has moved away, 3 follows another history, 4 does not answer
 		asked = append(asked, testlist.UID(i+1))
@@ -181,67 +175,23 @@ func TestVoters_Ask(t *testing.T) {
 	for _, self := range (voters{r}).Ask(t.Context(), true, asked...) {
 		answered = append(answered, self.UID)
 	}
-	slices.Sort(answered)
 	if !slices.Equal(answered, []string{testlist.UID(1), testlist.UID(5)}) {
 		t.Errorf("it got the answers of %v", answered)
 	}
 }
 
-// listed makes a replica whose agent is n0 of a list, at 10.0.0.1:1. n1 and n3 are other agents, at the ports
-// 2 and 4, and n2 is a node without one, at port 3.
-func listed(t *testing.T, net Peers) *Replica {
-	t.Helper()
-	st := testlist.Open(t)
-	uids := []string{st.Meta().UID, testlist.UID(2), "", testlist.UID(4)}
-	d := awa.NewList().Draft()
-	for i, uid := range uids {
-		data := fmt.Sprintf(`{"name":"n%d","host":"10.0.0.1","port":%d`, i, i+1)
-		if uid != "" {
-			data += fmt.Sprintf(`,"uid":%q`, uid)
-		}
-		if _, _, err := d.Decide(awa.Edit{Action: awa.Create, Data: []byte(data + "}")}, uint64(i)+2, 1); err != nil {
-			t.Fatal(err)
-		}
-	}
-	err := st.Init(awa.ChangeSet{Cluster: testlist.Cluster, History: testlist.History, Changes: d.Changes()})
-	testaid.NoError(t, err)
-	r := New(Config{List: st, Peers: net, Dir: t.TempDir(), Instance: "this", Seen: seenAs(nil),
-		Log: slog.New(slog.DiscardHandler)})
-	r.ownAddr = "10.0.0.1:1"
-	return r
-}
-
-// A leader hands each change in its turn to the servers of the original program that lack it.
+// A server of the original program gets each change that it lacks in its turn, once.
 func TestOriginals(t *testing.T) {
-	for name, test := range map[string]struct {
-		addr   string
-		state  uint64
-		refuse error
-		want   []uint64
-	}{
-		"it lacks some":         {"10.0.0.1:3", 1, nil, []uint64{2, 3, 4}},
-		"it refuses":            {"10.0.0.1:3", 1, refused, []uint64{2}},
-		"it has all":            {"10.0.0.1:3", 4, nil, nil},
-		"it is not on the list": {"b:1", 1, nil, nil},
-		"an agent's node":       {"10.0.0.1:2", 1, nil, nil},
-	} {
-		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
-				net := &holder{pushed: map[string][]uint64{}, refuse: test.refuse}
-				r := listed(t, net)
-				r.replicator.isLeader = func() bool { return true }
-				ctx, cancel := context.WithCancel(t.Context())
-				done := make(chan error)
-				go func() { done <- r.replicator.run(ctx) }()
-				r.Answered(test.addr, awa.Self{Version: awa.VersionOriginal, State: test.state})
-				synctest.Wait()
-				if got := net.pushes(test.addr); !slices.Equal(got, test.want) {
-					t.Errorf("it got %v", got)
-				}
-				cancel()
-				<-done
-			})
-		})
+	for refuse, want := range map[error][]uint64{nil: {2, 3, 4}, refused: {2, 2}} {
+		net := &network{refuse: refuse}
+		r := net.replica(t, listOf(t, 4))
+		r.Answered("a:1", awa.Self{Version: awa.VersionOriginal, State: 1})
+		for _, addr := range []string{"a:1", "a:1", "silent:1"} {
+			r.pushEach(t.Context(), addr)
+		}
+		if !slices.Equal(net.pushed, want) {
+			t.Errorf("it answers %v, and got %v", refuse, net.pushed)
+		}
 	}
 }
 

@@ -1,8 +1,12 @@
 package replica
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"time"
+
+	"golang.org/x/sync/errgroup"
 
 	"are-we-alive/pkg/awa"
 )
@@ -21,7 +25,7 @@ func (r *Replica) Push(from awa.Caller, c awa.Change) (applied bool, err error) 
 		return false, r.list.Apply([]awa.Change{c}) // reports whether it is the same
 	}
 	next := r.list.State() + 1
-	r.behind(from, c.ID)
+	r.behindCaller(from, c.ID)
 	if c.ID == next {
 		ctx, cancel := context.WithTimeout(context.Background(), newsWithin)
 		defer cancel()
@@ -34,19 +38,55 @@ func (r *Replica) Push(from awa.Caller, c awa.Change) (applied bool, err error) 
 		c.ID, next-1)
 }
 
-const (
-	// newsWithin is how long a push waits until the leader was asked for the
-	// change. It must be below Timing.Push.
-	newsWithin = 400 * time.Millisecond
-)
+// newsWithin is how long a push waits until the leader was asked for the change. It must be below Timing.Push.
+const newsWithin = 400 * time.Millisecond
 
-// acceptChanges takes changes that another agent was asked for, and returns how many of
-// them the list holds now. To a voter Raft brings them.
-func (r *Replica) acceptChanges(changes []awa.Change) (int, error) {
-	if r.raft.Replicates() {
-		return 0, nil
+// pushNews sends the newest change to every agent whenever the list has grown and this agent leads. An agent that lacks
+// earlier ones asks for them, so nothing needs to be queued.
+func (r *Replica) pushNews(ctx context.Context) error {
+	var all errgroup.Group
+	all.SetLimit(asksInFlight)
+	for at := r.list.State(); r.list.Wait(ctx, at+1) == nil && ctx.Err() == nil; {
+		if at = r.list.State(); !r.IsLeader() {
+			continue
+		}
+		wake(r.wakeOriginals)
+		for _, n := range r.list.Nodes() {
+			if n.UID == r.uid || n.UID == "" || r.offline(n.UID) { // it will ask when it is back
+				continue
+			}
+			var busy bool
+			if r.note(n.UID, func(p *peer) { busy, p.pushing = p.pushing, true }); !busy {
+				all.Go(func() error { r.pushNewest(ctx, n); return nil })
+			}
+		}
 	}
-	err := r.list.Apply(changes)
-	r.raft.Disk.Failed(err)
-	return len(changes), err
+	return all.Wait()
+}
+
+// pushNewest pushes the newest change to an agent, again while newer ones come in.
+func (r *Replica) pushNewest(ctx context.Context, n awa.Node) {
+	for again := true; again; {
+		sent := r.list.State()
+		err := r.push(ctx, n.Addr(), sent)
+		again = (err == nil || errors.Is(err, awa.ErrGap)) && r.IsLeader()
+		r.note(n.UID, func(p *peer) { // in one step, or pushNews could skip the agent for a change that comes now
+			again = again && sent < r.list.State()
+			p.pushing = again
+		})
+	}
+}
+
+// push sends one change.
+func (r *Replica) push(ctx context.Context, addr string, id uint64) error {
+	changes, err := r.list.Changes(id-1, 1)
+	if len(changes) == 0 {
+		return cmp.Or(err, errors.New("the change was dropped meanwhile"))
+	}
+	ctx, cancel := context.WithTimeout(ctx, r.cfg.Timing.Push)
+	defer cancel()
+	if err = r.cfg.Peers.Push(ctx, addr, changes[0]); err != nil {
+		r.log.Debug("a push failed", "to", addr, "change", id, "error", err)
+	}
+	return err
 }

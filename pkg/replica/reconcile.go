@@ -83,10 +83,8 @@ func (r *Replica) outlasts(ctx context.Context, later awa.History) bool {
 	if !later.IsDoubtful() {
 		return false
 	}
-	ctx, cancel := context.WithTimeout(ctx, time.Second)
-	defer cancel()
 	return later.GivesWay(r.ledFor(), time.Now()) || slices.ContainsFunc(
-		voters{r}.Ask(ctx, true, r.list.Meta().Voters.UIDs...), func(self awa.Self) bool { return gaveWay(later, self) })
+		r.ask(ctx, r.list.Meta().Voters.UIDs...), func(self awa.Self) bool { return gaveWay(later, self) })
 }
 
 // gaveWay reports whether a history was begun without need, as an agent of an earlier one says.
@@ -212,10 +210,7 @@ func (r *Replica) rebase(ctx context.Context, addr string, to awa.Self, why stri
 	r.ledSince.Store(new(time.Now()))
 	r.setOwn("", "")
 	r.Answered(addr, to) // it may be ahead
-	select {
-	case r.rebased <- struct{}{}:
-	default:
-	}
+	wake(r.rebased)
 	return true, nil
 }
 

@@ -2,7 +2,6 @@ package replica
 
 import (
 	"bytes"
-	"context"
 	"log/slog"
 	"testing"
 	"testing/synctest"
@@ -14,34 +13,18 @@ import (
 	"are-we-alive/pkg/store"
 )
 
-// another is a network in which an agent has a list of its own.
-type another struct {
-	Peers
-	list *store.Store
-}
-
-// Fetch implements Peers.
-func (a another) Fetch(_ context.Context, _ string, since awa.Position, _ int) (awa.ChangeSet, error) {
-	m := a.list.Meta()
-	if digest, held, err := a.list.DigestAt(since.State); err != nil || held && digest != since.Digest {
-		return awa.ChangeSet{}, awa.Faultf(awa.ErrDiverged, "%v", err)
-	}
-	return awa.ChangeSet{Cluster: m.Cluster, History: m.History}, nil
-}
-
 // While no leader is known, an agent whose list contradicts another one says so, until that is over. One with a
 // history that is not later changes nothing about it.
 func TestReconcile_NoLeader(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		r := New(Config{List: testlist.New(t, testlist.Changes(t, 2)), Peers: &others{}, Seen: seenAs(nil),
-			Log: slog.New(slog.DiscardHandler)})
+		r := new(network).replica(t, listOf(t, 2))
 		says := func(want bool) {
 			t.Helper()
 			if err := r.reconcile(t.Context()); err != nil {
 				t.Error(err)
 			}
-			if a := (labAgent{Replica: r}); a.says(awa.Diverged, "there is no leader") != want {
-				t.Errorf("it says %v", a.Conditions())
+			if r.says(awa.Diverged, "there is no leader") != want {
+				t.Errorf("it says %v", r.Conditions())
 			}
 		}
 		other := awa.History{Epoch: testlist.History.Epoch, ID: "x"}
@@ -56,8 +39,7 @@ func TestReconcile_NoLeader(t *testing.T) {
 
 // The highest epoch of this cluster that was met is remembered, so that a later history has a higher one.
 func TestReconcile_Epochs(t *testing.T) {
-	r := New(Config{List: testlist.New(t, testlist.Changes(t, 2)), Peers: &others{}, Seen: seenAs(nil),
-		Log: slog.New(slog.DiscardHandler)})
+	r := new(network).replica(t, listOf(t, 2))
 	r.observe("x", "", testlist.Cluster, awa.History{Epoch: 9, ID: "x"}, awa.Position{})
 	r.observe("y", "", testlist.Cluster, awa.History{Epoch: 7, ID: "y"}, awa.Position{})
 	r.observe("z", "", "d", awa.History{Epoch: 99, ID: "z"}, awa.Position{})
@@ -91,12 +73,22 @@ func TestSetAside_Votes(t *testing.T) {
 	}
 }
 
-// A list that is cut meanwhile is compared again later.
-func TestCommon_WhileTheListIsCut(t *testing.T) {
-	st := testlist.New(t, testlist.Changes(t, 2))
-	r := New(Config{List: cutList{st}, Peers: another{list: st}, Seen: seenAs(nil)})
-	self := awa.Self{Cluster: testlist.Cluster, History: testlist.History, State: 2}
-	if at, err := r.common(t.Context(), "a:1", self); err == nil {
+// cutList is a list that lost its newest change just now.
+type cutList struct{ *store.Store }
+
+// Changes implements List.
+func (cutList) Changes(uint64, int) ([]awa.Change, error) { return nil, nil }
+
+// DigestAt implements List.
+func (cutList) DigestAt(uint64) (awa.Digest, bool, error) { return awa.Digest{}, false, nil }
+
+// A list may be cut while it is compared or pushed.
+func TestListIsCutMeanwhile(t *testing.T) {
+	r := new(network).replica(t, cutList{listOf(t, 2)})
+	if at, err := r.common(t.Context(), "a:1", awa.Self{Cluster: testlist.Cluster, State: 2}); err == nil {
 		t.Errorf("the two lists are the same up to %d", at)
+	}
+	if r.push(t.Context(), "a:1", 2) == nil {
+		t.Error("a change that is gone was pushed")
 	}
 }

@@ -219,7 +219,7 @@ func (r *Replica) upToDate(ctx context.Context) bool {
 	rand.Shuffle(len(others), func(i, j int) { others[i], others[j] = others[j], others[i] })
 	for _, n := range others[:min(len(others), levelAsked)] {
 		self, err := r.ping(ctx, n.Addr())
-		if m := r.list.Meta(); err == nil && self.UID == n.UID && self.Cluster == m.Cluster && self.History == m.History {
+		if err == nil && self.UID == n.UID && r.ours(self.Cluster, self.History) {
 			r.Answered(n.Addr(), self)
 			newest = max(newest, self.State)
 		}
@@ -344,13 +344,19 @@ func (r *Replica) registrationEdit(a awa.Action, old, want awa.Node) (*awa.Parse
 	if name := r.newClusterName(); name != "" {
 		fields["cluster_name"] = name
 	}
+	e, err := ownEdit(a, old, fields)
+	return &e, err
+}
+
+// ownEdit returns an edit by this agent, which is refused if the node has changed meanwhile.
+func ownEdit(a awa.Action, n awa.Node, fields map[string]any) (awa.ParsedEdit, error) {
 	b, err := json.Marshal(fields)
 	if err != nil {
-		return nil, err
+		return awa.ParsedEdit{}, err
 	}
-	e, err := awa.Edit{Action: a, Data: b, Key: awa.NewUID(), IfChanged: old.Changed}.Parse()
-	if err == nil {
-		e, err = e.Stamped("", time.Now())
+	e, err := awa.Edit{Action: a, Data: b, Key: awa.NewUID(), IfChanged: n.Changed}.Parse()
+	if err != nil {
+		return e, err
 	}
-	return &e, err
+	return e.Stamped("", time.Now())
 }

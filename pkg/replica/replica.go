@@ -121,12 +121,11 @@ func (t Timing) attempt() time.Duration { return t.Patience / 3 }
 // Replica is one agent's part in the replication. It is safe for concurrent
 // use.
 type Replica struct {
-	cfg        Config
-	list       List
-	log        *slog.Logger
-	uid        string
-	raft       *consensus.Consensus
-	replicator *replicator
+	cfg  Config
+	list List
+	log  *slog.Logger
+	uid  string
+	raft *consensus.Consensus
 
 	mu           sync.Mutex
 	peers        peerTable
@@ -142,11 +141,13 @@ type Replica struct {
 	rejoin   atomic.Bool // see Config; cleared once this agent is registered
 	takeOver atomic.Bool // likewise
 
-	mayDiverge  atomic.Bool   // the list may contradict the leader's
-	metHistory  atomic.Bool   // another agent has begun to follow another history
-	rebased     chan struct{} // capacity 1: the list has become another one
-	wakeManager chan struct{} // capacity 1: the voters are to be looked at now
-	reconciled  time.Time     // when reconcile looked last
+	mayDiverge    atomic.Bool   // the list may contradict the leader's
+	metHistory    atomic.Bool   // another agent has begun to follow another history
+	rebased       chan struct{} // capacity 1: the list has become another one
+	wakeManager   chan struct{} // capacity 1: the voters are to be looked at now
+	wakeSync      chan struct{} // capacity 1: another agent is ahead
+	wakeOriginals chan struct{} // capacity 1: a server of the original program may lack a change
+	reconciled    time.Time     // when reconcile looked last
 	// voteLostSince is since when this agent could take the only vote, see takeLostVote.
 	voteLostSince time.Time
 	copied        atomic.Bool // another agent has this one's uid, and holds its entry
@@ -162,7 +163,8 @@ type Replica struct {
 func New(cfg Config) *Replica {
 	cfg.Timing = cfg.Timing.WithDefaults()
 	r := &Replica{cfg: cfg, list: cfg.List, log: cfg.Log, uid: cfg.List.Meta().UID, peers: peerTable{},
-		rebased: make(chan struct{}, 1), wakeManager: make(chan struct{}, 1)}
+		rebased: make(chan struct{}, 1), wakeManager: make(chan struct{}, 1),
+		wakeSync: make(chan struct{}, 1), wakeOriginals: make(chan struct{}, 1)}
 	r.led.Store(new(time.Now()))
 	r.ledSince.Store(new(time.Now()))
 	r.rejoin.Store(cfg.Rejoin)
@@ -170,10 +172,6 @@ func New(cfg Config) *Replica {
 	r.raft = consensus.New(consensus.Config{
 		List: cfg.List, Peers: voters{r}, Dir: cfg.Dir, Name: r.name, Timing: cfg.Timing.Timing, Log: cfg.Log,
 	})
-	r.replicator = newReplicator(cfg, r.uid, r.IsLeader)
-	r.replicator.leader, r.replicator.offline = r.leaderAddr, r.leaderOffline
-	r.replicator.accept, r.replicator.diverged = r.acceptChanges, func() { r.mayDiverge.Store(true) }
-	r.replicator.full = func() bool { return r.raft.Disk.Condition().Code != "" }
 	return r
 }
 
@@ -196,7 +194,9 @@ func (r *Replica) Run(ctx context.Context) error {
 			return nil
 		}
 	})
-	group.Go(func() error { return r.replicator.run(inner) })
+	group.Go(func() error { return r.keepUp(inner) })
+	group.Go(func() error { return r.pushNews(inner) })
+	group.Go(func() error { return r.pushToOriginals(inner) })
 	group.Go(func() error { return r.manage(inner) })
 	group.Go(func() error { return r.watchCallers(inner) })
 	group.Go(func() error { return r.expire(inner) })
@@ -301,4 +301,18 @@ func (r *Replica) name(uid string) string {
 		return n.Name
 	}
 	return uid
+}
+
+// ours reports whether a cluster and a history are the ones of the local list.
+func (r *Replica) ours(cluster string, h awa.History) bool {
+	m := r.list.Meta()
+	return cluster == m.Cluster && h == m.History
+}
+
+// wake signals a channel of capacity 1. It never blocks.
+func wake(c chan<- struct{}) {
+	select {
+	case c <- struct{}{}:
+	default:
+	}
 }

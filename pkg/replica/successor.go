@@ -55,10 +55,7 @@ func (r *Replica) awaitVoters(ctx context.Context, settled func() bool) {
 		if !r.IsLeader() || settled() {
 			return true
 		}
-		select {
-		case r.wakeManager <- struct{}{}: // the manager need not wait for its next tick
-		default:
-		}
+		wake(r.wakeManager) // it need not wait for its next tick
 		return false
 	})
 }

@@ -3,9 +3,9 @@ package replica
 import (
 	"context"
 	"net"
-	"sync"
+	"time"
 
-	"golang.org/x/sync/semaphore"
+	"golang.org/x/sync/errgroup"
 
 	"are-we-alive/pkg/awa"
 )
@@ -27,30 +27,41 @@ func (v voters) Dial(ctx context.Context, uid string) (net.Conn, error) {
 
 // Ask implements consensus.Peers.
 func (v voters) Ask(ctx context.Context, fresh bool, uids ...string) []awa.Self {
-	m := v.r.list.Meta()
-	few := semaphore.NewWeighted(asksInFlight)
-	var all sync.WaitGroup
-	var mu sync.Mutex
-	var answers []awa.Self
-	for _, uid := range uids {
+	return askAll(uids, func(uid string) (awa.Self, bool) {
 		addr, ok := v.r.addr(uid)
-		if uid == m.UID || !ok {
-			continue
+		if uid == v.r.uid || !ok || ctx.Err() != nil {
+			return awa.Self{}, false
 		}
-		if few.Acquire(ctx, 1) != nil {
-			break
-		}
-		all.Go(func() {
-			defer few.Release(1)
-			self, err := v.r.cfg.Peers.Ping(ctx, addr, fresh)
-			if err != nil || self.UID != uid || self.Cluster != m.Cluster || self.History != m.History {
-				return
+		self, err := v.r.cfg.Peers.Ping(ctx, addr, fresh)
+		return self, err == nil && self.UID == uid && v.r.ours(self.Cluster, self.History)
+	})
+}
+
+// ask pings agents over new connections, and returns the answers of the first second.
+func (r *Replica) ask(ctx context.Context, uids ...string) []awa.Self {
+	ctx, cancel := context.WithTimeout(ctx, time.Second)
+	defer cancel()
+	return voters{r}.Ask(ctx, true, uids...)
+}
+
+// askAll calls ask for many agents at once, and returns the answers that are ok, in the order of the agents.
+func askAll[Agent, Answer any](agents []Agent, ask func(Agent) (a Answer, ok bool)) (answers []Answer) {
+	got := make([]*Answer, len(agents))
+	var all errgroup.Group
+	all.SetLimit(asksInFlight)
+	for i, agent := range agents {
+		all.Go(func() error {
+			if a, ok := ask(agent); ok {
+				got[i] = &a
 			}
-			mu.Lock()
-			defer mu.Unlock()
-			answers = append(answers, self)
+			return nil
 		})
 	}
 	all.Wait()
+	for _, a := range got {
+		if a != nil {
+			answers = append(answers, *a)
+		}
+	}
 	return answers
 }
