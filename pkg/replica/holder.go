@@ -177,11 +177,12 @@ func (r *Replica) probeFromHere(ctx context.Context, entry awa.Node) probeResult
 	if who == nobody {
 		who, _ = r.whoAnswers(ctx, entry)
 	}
-	if who == thisProcess || who == itsAgent {
-		return probeResult{own: true, mine: who == thisProcess, alive: who == itsAgent}
-	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	if who == thisProcess || who == itsAgent {
+		r.silentAddr = ""
+		return probeResult{own: true, mine: who == thisProcess, alive: who == itsAgent}
+	}
 	if r.silentAddr != entry.Addr() {
 		r.silentAddr, r.silentSince = entry.Addr(), time.Now()
 	}

@@ -2,6 +2,7 @@ package replica
 
 import (
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"are-we-alive/pkg/awa"
@@ -39,4 +40,22 @@ func TestClaimBlocked(t *testing.T) {
 			}
 		})
 	}
+}
+
+// When no other agent answers, an agent's own pings count: the holder must be silent without a break.
+func TestClaimBlocked_alone(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		net := &network{}
+		r := net.replica(t, listOf(t, 1))
+		entry := r.list.Nodes()[0]
+		for i, want := range []awa.HealthCode{awa.Unlisted, awa.Duplicate, awa.Unlisted, ""} {
+			if net.selfs = nil; want == awa.Duplicate {
+				net.selfs = map[string]awa.Self{entry.Addr(): {UID: entry.UID, Name: entry.Name}}
+			}
+			if got := r.claimBlocked(t.Context(), entry, awa.Node{}); got.Code != want {
+				t.Errorf("at look %d it says %+v", i, got)
+			}
+			time.Sleep(r.cfg.Timing.Vacate) // simulated
+		}
+	})
 }
