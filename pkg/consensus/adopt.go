@@ -1,9 +1,7 @@
 package consensus
 
 import (
-	"encoding/json"
 	"errors"
-	"fmt"
 
 	"are-we-alive/pkg/awa"
 )
@@ -24,11 +22,7 @@ type Adoption struct {
 // Adopt carries out an adoption, and reports whether it was. done is false, and nothing was dropped, when the
 // list is not at its From any more. Raft must be stopped.
 func (c *Consensus) Adopt(a Adoption) (done bool, err error) {
-	b, err := json.Marshal(a)
-	if err == nil {
-		err = c.list.SetStable(adoptingKey, b)
-	}
-	if err != nil {
+	if err := keep(c.list, adoptingKey, a); err != nil {
 		return false, err
 	}
 	return c.finishAdopting()
@@ -37,16 +31,9 @@ func (c *Consensus) Adopt(a Adoption) (done bool, err error) {
 // finishAdopting does what Adopt has decided, if there is something.
 func (c *Consensus) finishAdopting() (done bool, err error) {
 	list := c.list
-	b, ok, err := list.Stable(adoptingKey)
-	if err != nil || !ok {
+	a, err := load[Adoption](list, adoptingKey)
+	if err != nil || a.Cluster == "" {
 		return false, err
-	}
-	var a Adoption
-	if err := json.Unmarshal(b, &a); err != nil {
-		return false, fmt.Errorf("read %s: %w", adoptingKey, err)
-	}
-	if a.Cluster == "" {
-		return false, nil
 	}
 	m := list.Meta()
 	// Once the list is that of another history, it may get changes of that one.

@@ -3,7 +3,6 @@ package consensus
 import (
 	"errors"
 	"fmt"
-	"log/slog"
 	"os"
 
 	"github.com/hashicorp/raft"
@@ -69,7 +68,7 @@ func (p place) behind(c awa.Change) place {
 func bootstrapLog(list List, dir string, head snapshotHead) error {
 	uid := list.Meta().UID
 	config := raft.Configuration{Servers: []raft.Server{{ID: raft.ServerID(uid), Address: raft.ServerAddress(uid)}}}
-	snaps, err := openSnapshots(dir, slog.New(slog.DiscardHandler))
+	snaps, err := openSnapshots(list, dir)
 	if err != nil {
 		return err
 	}

@@ -1,6 +1,7 @@
 package consensus
 
 import (
+	"cmp"
 	"fmt"
 	"time"
 )
@@ -29,17 +30,8 @@ func (c *Consensus) mayLead(snapshot place) (bool, error) {
 	if err != nil || dropped == (place{}) {
 		return true, err
 	}
-	_, last, err := c.list.LogBounds()
-	if err != nil {
-		return false, err
-	}
-	end := snapshot
-	if l, ok, err := c.entry(last); err != nil {
-		return false, err
-	} else if ok {
-		end = place{l.Term, l.Index}
-	}
-	return !dropped.after(end), nil
+	end, err := c.logEnd()
+	return !dropped.after(cmp.Or(end, snapshot)), err
 }
 
 // dropUnfinished drops what a leader has sent that fell silent before this agent may lead. One that
@@ -59,13 +51,10 @@ func (c *Consensus) dropUnfinished() error {
 	c.log.Info("the leader fell silent before it had sent all of its log")
 	err := c.restart(func() error {
 		voters, err := retired(c.list)
-		if err == nil { // first: an only voter that has no log creates one
-			err = c.list.ResetVoters(voters)
+		if err != nil {
+			return err
 		}
-		if err == nil {
-			err = c.dropNow()
-		}
-		return err
+		return c.FollowVoters(voters)
 	})
 	if err != nil {
 		return fmt.Errorf("drop an unfinished log: %w", err)

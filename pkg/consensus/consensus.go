@@ -11,6 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
 
 	"are-we-alive/pkg/awa"
@@ -44,12 +45,10 @@ type Consensus struct {
 // New makes a Consensus; it starts nothing.
 func New(cfg Config) *Consensus {
 	cfg.Timing = cfg.Timing.WithDefaults()
-	c := &Consensus{
+	return &Consensus{
 		Disk: newDisk(cfg.List.Room, cfg.List.Writing, cfg.Log), cfg: cfg, list: cfg.List, uid: cfg.List.Meta().UID,
-		log:    cfg.Log,
-		failed: make(chan error, 1),
+		log: cfg.Log, failed: make(chan error, 1),
 	}
-	return c
 }
 
 // Failed returns the channel on which the first reason comes why the agent must stop.
@@ -97,9 +96,7 @@ func (c *Consensus) Start() error {
 	if err != nil {
 		return err
 	}
-	m := &fsm{
-		list: c.list, disk: c.Disk, fail: c.fail, voters: c.keepVoters, opened: snaps.last.Load, log: c.log,
-	}
+	m := &fsm{list: c.list, disk: c.Disk, fail: c.fail, voters: c.keepVoters, opened: snaps.last.Load}
 	rc := raftConfig(c.uid, c.cfg.Timing, log)
 	if !may {
 		rc.HeartbeatTimeout, rc.ElectionTimeout = never, never
@@ -125,11 +122,10 @@ func (c *Consensus) prepare() (snaps *snapshotStore, mayLead bool, err error) {
 	if err := c.repair(); err != nil {
 		return nil, false, fmt.Errorf("repair Raft's log in %s: %w", c.cfg.Dir, err)
 	}
-	files, err := openSnapshots(c.cfg.Dir, c.log)
-	if err != nil {
+	if snaps, err = openSnapshots(c.list, c.cfg.Dir); err != nil {
 		return nil, false, err
 	}
-	snaps = &snapshotStore{FileSnapshotStore: files, list: c.list, disk: c.Disk, leads: c.IsLeader}
+	snaps.disk, snaps.leads = c.Disk, c.IsLeader
 	if err := c.examine(snaps); err != nil {
 		return nil, false, err
 	}
@@ -166,7 +162,7 @@ func (c *Consensus) electAlone() {
 	}
 }
 
-func raftConfig(uid string, t Timing, log *raftLogger) *raft.Config {
+func raftConfig(uid string, t Timing, log hclog.Logger) *raft.Config {
 	rc := raft.DefaultConfig()
 	rc.LocalID = raft.ServerID(uid)
 	rc.HeartbeatTimeout = t.Heartbeat
@@ -450,55 +446,4 @@ func (c *Consensus) dial(ctx context.Context, uid string) (net.Conn, error) {
 		return here, nil
 	}
 	return c.cfg.Peers.Dial(ctx, uid)
-}
-
-// Propose submits an edit to the voters, and returns what they made of it. Its errors:
-// awa.ErrNoMajority when this agent does not lead, so nothing was done;
-// awa.ErrUnknownOutcome when the outcome is not known; otherwise the refusal.
-func (c *Consensus) Propose(ctx context.Context, e awa.Edit) (awa.Outcome, error) {
-	r := c.running()
-	if r == nil {
-		return awa.Outcome{}, awa.Faultf(awa.ErrStopping, "the agent is stopping: ask another agent")
-	}
-	b, err := encodeCommand(e)
-	if err != nil {
-		return awa.Outcome{}, awa.Faultf(awa.ErrBadInput, "the change can't be written as JSON: %v", err)
-	}
-	timeout := time.Duration(0) // none
-	if deadline, ok := ctx.Deadline(); ok {
-		timeout = max(time.Until(deadline), 1)
-	}
-	f := r.Apply(b, timeout)
-	switch err := wait(ctx, f.Error, c.Disk.Stuck()); {
-	case err == nil:
-	case errors.Is(err, raft.ErrNotLeader), errors.Is(err, raft.ErrLeadershipTransferInProgress),
-		errors.Is(err, raft.ErrEnqueueTimeout):
-		return awa.Outcome{}, ErrNotLeader
-	default: // leadership lost, shutdown, time ran out
-		return awa.Outcome{}, UnknownOutcome(err)
-	}
-	out, ok := f.Response().(awa.Outcome)
-	if !ok || out.Err == nil && out.Change.ID == 0 {
-		return awa.Outcome{}, UnknownOutcome(nil)
-	}
-	if len(c.list.Meta().Voters.UIDs) > 1 {
-		// The other voters learn that an entry was agreed on with the next one, and otherwise after Timing.Commit.
-		r.Barrier(c.cfg.Timing.Heartbeat)
-	}
-	return out, out.Err
-}
-
-// ErrNotLeader is the answer of an agent that does not lead (awa.ErrNoMajority): the
-// edit is to be sent to the leader.
-var ErrNotLeader = awa.Faultf(awa.ErrNoMajority, "the agent is not the leader")
-
-// UnknownOutcome returns the error of an edit that may have been made
-// (awa.ErrUnknownOutcome).
-func UnknownOutcome(cause error) error {
-	text := ""
-	if cause != nil {
-		text = fmt.Sprintf(" (%v)", cause)
-	}
-	return awa.Faultf(awa.ErrUnknownOutcome, "the change may have been made%s: repeat it with the same "+
-		"Idempotency-Key, or read the list", text)
 }

@@ -49,21 +49,12 @@ func (d *Disk) Close() { d.once.Do(func() { close(d.stop) }) }
 // waiting doesn't help.
 func diskCode(err error) awa.HealthCode {
 	switch {
-	case isAnyErrno(err, syscall.ENOSPC, syscall.EDQUOT):
+	case errors.Is(err, syscall.ENOSPC), errors.Is(err, syscall.EDQUOT):
 		return awa.DiskFull
-	case isAnyErrno(err, syscall.EROFS):
+	case errors.Is(err, syscall.EROFS):
 		return awa.DiskReadOnly
 	}
 	return ""
-}
-
-func isAnyErrno(err error, all ...syscall.Errno) bool {
-	for _, number := range all {
-		if errors.Is(err, number) {
-			return true
-		}
-	}
-	return false
 }
 
 // Failed notes an error of a write, and reports whether it may pass. A nil disk

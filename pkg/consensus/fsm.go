@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"log/slog"
 	"sync/atomic"
 
 	"github.com/goccy/go-json"
@@ -23,8 +22,7 @@ type fsm struct {
 	fail   func(error)               // stops the agent
 	voters func(awa.VoterSet)        // called with each committed configuration
 	opened func() *raft.SnapshotMeta // the snapshot that was opened last
-	log    *slog.Logger
-	broken atomic.Bool // the disk failed: nothing may be applied any more
+	broken atomic.Bool               // the disk failed: nothing may be applied any more
 }
 
 // command is an entry of Raft's log, in JSON. Version 1.

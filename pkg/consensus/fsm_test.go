@@ -29,7 +29,7 @@ func newTestFSM(t *testing.T, held []awa.Change) (*fsm, *store.Store) {
 	}
 	return &fsm{
 		list: st, disk: testDisk(), fail: func(err error) { t.Error(err) }, voters: func(awa.VoterSet) {},
-		opened: func() *raft.SnapshotMeta { return &raft.SnapshotMeta{} }, log: slog.New(slog.DiscardHandler),
+		opened: func() *raft.SnapshotMeta { return &raft.SnapshotMeta{} },
 	}, st
 }
 

@@ -3,6 +3,7 @@ package consensus
 import (
 	"context"
 	"errors"
+	"io"
 	"log/slog"
 	"slices"
 
@@ -19,18 +20,21 @@ import (
 // agents by their uids alone, which become names. Who leads and who votes is logged
 // by the Replica.
 type raftLogger struct {
-	hclog.Logger // for the methods that raft doesn't use
-	log          *slog.Logger
-	name         func(uid string) string
-	limiter      *ratelog.Limiter
+	log     *slog.Logger
+	name    func(uid string) string
+	limiter *ratelog.Limiter
 }
 
-func newRaftLogger(log *slog.Logger, name func(uid string) string) *raftLogger {
-	return &raftLogger{hclog.NewNullLogger(), log, name, &ratelog.Limiter{}}
+func newRaftLogger(log *slog.Logger, name func(uid string) string) hclog.Logger {
+	l := hclog.NewInterceptLogger(&hclog.LoggerOptions{Level: hclog.Off, Output: io.Discard})
+	l.RegisterSink(&raftLogger{log, name, &ratelog.Limiter{}})
+	return l
 }
 
-func (l *raftLogger) write(level slog.Level, msg string, args []any) {
-	if level == slog.LevelDebug && !l.IsDebug() {
+// Accept implements hclog.SinkAdapter.
+func (l *raftLogger) Accept(_ string, severity hclog.Level, msg string, args ...any) {
+	level := slog.LevelDebug
+	if severity == hclog.Trace || severity < hclog.Error && !l.log.Enabled(context.Background(), level) {
 		return
 	}
 	args, kind := l.named(args), msg
@@ -40,13 +44,9 @@ func (l *raftLogger) write(level slog.Level, msg string, args []any) {
 	} else {
 		msg = "raft: " + msg
 	}
-	if level > slog.LevelDebug {
-		ok := !normal(kind, args)
-		if ok {
-			_, ok = l.limiter.Allow(kind)
-		}
-		if !ok {
-			level = slog.LevelDebug
+	if severity == hclog.Error && !normal(kind, args) {
+		if _, ok := l.limiter.Allow(kind); ok {
+			level = slog.LevelWarn
 		}
 	}
 	l.log.Log(context.Background(), level, msg, args...)
@@ -97,53 +97,3 @@ func normal(msg string, args []any) bool {
 	}
 	return false
 }
-
-// Trace implements hclog.Logger.
-func (l *raftLogger) Trace(string, ...any) {}
-
-// Debug implements hclog.Logger.
-func (l *raftLogger) Debug(msg string, args ...any) { l.write(slog.LevelDebug, msg, args) }
-
-// Info implements hclog.Logger.
-func (l *raftLogger) Info(msg string, args ...any) { l.write(slog.LevelDebug, msg, args) }
-
-// Warn implements hclog.Logger.
-func (l *raftLogger) Warn(msg string, args ...any) { l.write(slog.LevelDebug, msg, args) }
-
-// Error implements hclog.Logger.
-func (l *raftLogger) Error(msg string, args ...any) { l.write(slog.LevelWarn, msg, args) }
-
-// Log implements hclog.Logger.
-func (l *raftLogger) Log(level hclog.Level, msg string, args ...any) {
-	if level >= hclog.Error {
-		l.Error(msg, args...)
-		return
-	}
-	l.Debug(msg, args...)
-}
-
-// With implements hclog.Logger.
-func (l *raftLogger) With(args ...any) hclog.Logger {
-	return &raftLogger{l.Logger, l.log.With(args...), l.name, l.limiter}
-}
-
-// Named implements hclog.Logger.
-func (l *raftLogger) Named(string) hclog.Logger { return l }
-
-// ResetNamed implements hclog.Logger.
-func (l *raftLogger) ResetNamed(string) hclog.Logger { return l }
-
-// The levels that raft asks for before it writes.
-func (l *raftLogger) IsTrace() bool { return false }
-
-// IsDebug implements hclog.Logger.
-func (l *raftLogger) IsDebug() bool { return l.log.Enabled(context.Background(), slog.LevelDebug) }
-
-// IsInfo implements hclog.Logger.
-func (l *raftLogger) IsInfo() bool { return l.IsDebug() }
-
-// IsWarn implements hclog.Logger.
-func (l *raftLogger) IsWarn() bool { return true }
-
-// IsError implements hclog.Logger.
-func (l *raftLogger) IsError() bool { return true }

@@ -12,6 +12,7 @@ import (
 
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/backoff"
+	"are-we-alive/pkg/health"
 )
 
 // Agent is what the others know of an agent, as far as the choice of voters needs it.
@@ -85,7 +86,7 @@ func (c *Consensus) majorityAnswers(ctx context.Context, others []string) bool {
 	}
 	ctx, cancel := context.WithTimeout(ctx, askWithin)
 	defer cancel()
-	return 2*(len(c.cfg.Peers.Ask(ctx, true, others...))+1) > len(others)+1
+	return len(c.cfg.Peers.Ask(ctx, true, others...))+1 >= health.Majority(len(others)+1)
 }
 
 func sameVoters(a, b awa.VoterSet) bool {

@@ -1,10 +1,8 @@
 package consensus
 
 import (
-	"encoding/json"
 	"errors"
 	"fmt"
-	"log/slog"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -65,13 +63,10 @@ func Rebootstrap(list List, dir string, h awa.History) error {
 		}
 	}
 	at := list.Position()
-	b, err := json.Marshal(snapshotHead{
+	err = keep(list, rebootstrapKey, snapshotHead{
 		Version: snapshotPosition, Cluster: m.Cluster, History: h, State: at.State, Digest: at.Digest,
 		Index: next.index, Term: next.term,
 	})
-	if err == nil {
-		err = list.SetStable(rebootstrapKey, b)
-	}
 	if err != nil {
 		return err
 	}
@@ -85,15 +80,10 @@ func TakeIn(list List, dir string) error {
 	restoreNewest(list, dir)
 	var entries []awa.Entry
 	for index := list.Meta().Index + 1; ; index++ {
-		b, ok, err := list.LogEntry(index)
-		if err != nil {
-			return err
-		}
-		if !ok {
-			break
-		}
 		var l raft.Log
-		if err := decodeLog(index, b, &l); err != nil {
+		if err := (raftLog{disk: list}).GetLog(index, &l); errors.Is(err, raft.ErrLogNotFound) {
+			break
+		} else if err != nil {
 			return err
 		}
 		if e, ok := decodeEntry(&l); ok && l.Type == raft.LogCommand {
@@ -110,35 +100,22 @@ func TakeIn(list List, dir string) error {
 // restoreNewest does with the newest snapshot what Raft does when it starts: the list on disk may not know how far
 // it has come in a log that went on from there. One that can't be read is for repair.
 func restoreNewest(list List, dir string) {
-	log := slog.New(slog.DiscardHandler)
-	snaps, err := openSnapshots(dir, log)
-	if err != nil {
+	snaps, err := openSnapshots(list, dir)
+	if err != nil || snaps.place().index <= list.Meta().Index {
 		return
 	}
-	all, err := snaps.List()
-	if err != nil || len(all) == 0 || all[0].Index <= list.Meta().Index {
-		return
+	newest, _ := snaps.latest() // after an error Open fails
+	if _, from, err := snaps.Open(newest.ID); err == nil {
+		m := &fsm{list: list, voters: func(awa.VoterSet) {}, opened: snaps.last.Load}
+		m.Restore(from)
 	}
-	meta, from, err := snaps.Open(all[0].ID)
-	if err != nil {
-		return
-	}
-	m := &fsm{list: list, voters: func(awa.VoterSet) {}, opened: func() *raft.SnapshotMeta { return meta }, log: log}
-	m.Restore(from)
 }
 
 // finishRebootstrap does what Rebootstrap has decided, if there is something.
 func finishRebootstrap(list List, dir string) error {
-	b, ok, err := list.Stable(rebootstrapKey)
-	if err != nil || !ok {
+	head, err := load[snapshotHead](list, rebootstrapKey)
+	if err != nil || head.Version == 0 {
 		return err
-	}
-	var head snapshotHead
-	if err := json.Unmarshal(b, &head); err != nil {
-		return fmt.Errorf("read %s: %w", rebootstrapKey, err)
-	}
-	if head.Version == 0 {
-		return nil
 	}
 	if m := list.Meta(); m.History != head.History {
 		fork := awa.Position{State: head.State, Digest: head.Digest}
@@ -167,11 +144,10 @@ func finishRebootstrap(list List, dir string) error {
 // only voter creates the log again from its list, which is whole, and any other
 // agent drops what is left: the leader sends it all again.
 func (c *Consensus) repair() error {
-	files, err := openSnapshots(c.cfg.Dir, c.log)
+	snaps, err := openSnapshots(c.list, c.cfg.Dir)
 	if err != nil {
 		return err
 	}
-	snaps := &snapshotStore{FileSnapshotStore: files, list: c.list}
 	if err := snaps.tidyFolder(c.cfg.Dir); err != nil {
 		return err
 	}

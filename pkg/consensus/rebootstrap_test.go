@@ -1,7 +1,6 @@
 package consensus
 
 import (
-	"encoding/json"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -23,25 +22,14 @@ import (
 func TestFinishRebootstrap_listHasGrown(t *testing.T) {
 	st, dir := founded(t)
 	before := st.Meta().History
-	b, err := json.Marshal(snapshotHead{Version: snapshotPosition, Cluster: st.Meta().Cluster, State: st.State() + 1,
+	err := keep(st, rebootstrapKey, snapshotHead{Version: snapshotPosition, Cluster: st.Meta().Cluster, State: st.State() + 1,
 		History: awa.NewHistory(before), Index: 9, Term: 9})
-	if err == nil {
-		err = st.SetStable(rebootstrapKey, b)
-	}
 	for range 2 {
 		err = errors.Join(err, finishRebootstrap(st, dir))
 	}
 	if got := st.Meta().History; err != nil || got != before {
 		t.Errorf("it has node list %s, not %s (%v)", got, before, err)
 	}
-}
-
-// newest returns where the newest snapshot of a directory ends.
-func newest(t *testing.T, dir string) place {
-	t.Helper()
-	files, err := openSnapshots(dir, newTestConsensus(t, testlist.Open(t), dir).log)
-	testaid.NoError(t, err)
-	return (&snapshotStore{FileSnapshotStore: files}).place()
 }
 
 // TestRepair finds out whether Raft can start from its log and snapshot. Where it can't, an only voter creates them
@@ -100,7 +88,9 @@ func TestRepair(t *testing.T) {
 				t.Fatalf("%s: %v", name, err)
 			}
 			_, last, _ := st.LogBounds()
-			snapshot := newest(t, dir)
+			snaps, err := openSnapshots(st, dir)
+			testaid.NoError(t, err)
+			snapshot := snaps.place()
 			switch wrong := log.String(); {
 			case test.why == "" || !alone && before == 0 && snapshot == place{}: // most agents have neither
 				if wrong != "" || last != before {

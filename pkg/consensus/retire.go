@@ -2,9 +2,7 @@ package consensus
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
-	"log/slog"
 	"slices"
 	"time"
 
@@ -16,9 +14,6 @@ import (
 
 // askPause is how many ticks pass between two questions to the other voters.
 const askPause = 5
-
-// confirmWithin is how long the other voters may take to answer.
-const confirmWithin = time.Second
 
 // retireIfRemoved lets this agent drop its part in Raft when it lost its vote: nobody
 // tells a removed voter so by Raft. A leader that is silent, and to a voter a hint from
@@ -59,7 +54,7 @@ func (c *Consensus) retireIfRemoved(ctx context.Context, claimed []string) error
 // confirmed asks voters for theirs. ok is true when as many as are needed have a newer configuration than the one
 // with an index, without this agent; v is the oldest of those.
 func (c *Consensus) confirmed(ctx context.Context, voters []string, need int, index uint64) (v awa.VoterSet, ok bool) {
-	ctx, cancel := context.WithTimeout(ctx, confirmWithin)
+	ctx, cancel := context.WithTimeout(ctx, askWithin)
 	defer cancel()
 	answers := c.cfg.Peers.Ask(ctx, true, voters...)
 	without := func(self awa.Self) bool {
@@ -104,10 +99,7 @@ func (c *Consensus) retire(v awa.VoterSet) error {
 		return err
 	}
 	c.log.Info("stopped being a voter")
-	text, err := json.Marshal(v)
-	if err == nil {
-		err = c.list.SetStable(retiredKey, text)
-	}
+	err := keep(c.list, retiredKey, v)
 	if err == nil {
 		err = c.restart(func() error { return c.drop(v.Index) })
 	}
@@ -122,10 +114,7 @@ func (c *Consensus) retire(v awa.VoterSet) error {
 // far as they have. Raft must be stopped.
 func (c *Consensus) FollowVoters(v awa.VoterSet) error {
 	v.Term = 0
-	text, err := json.Marshal(v)
-	if err == nil {
-		err = c.list.SetStable(retiredKey, text)
-	}
+	err := keep(c.list, retiredKey, v)
 	if err == nil { // first: an only voter that has no log creates one
 		err = c.list.ResetVoters(v)
 	}
@@ -172,10 +161,15 @@ func (c *Consensus) finishDropping() error {
 // holds, in the log or in the snapshot; raft does not return it. Where that one is without this agent it is the
 // index before: then others need not know a newer one to confirm it.
 func (c *Consensus) configIndex() (uint64, error) {
-	newest, err := snapshotConfig(c.cfg.Dir)
+	snaps, err := openSnapshots(c.list, c.cfg.Dir)
 	if err != nil {
 		return 0, err
 	}
+	snapshot, err := snaps.latest()
+	if err != nil {
+		return 0, err
+	}
+	newest := snapshot.ConfigurationIndex
 	first, last, err := c.list.LogBounds()
 	if err != nil {
 		return 0, err
@@ -194,18 +188,4 @@ func (c *Consensus) configIndex() (uint64, error) {
 		}
 	}
 	return newest, nil
-}
-
-// snapshotConfig is the index of the configuration in the newest snapshot, 0
-// when there is none.
-func snapshotConfig(dir string) (uint64, error) {
-	snaps, err := openSnapshots(dir, slog.New(slog.DiscardHandler))
-	if err != nil {
-		return 0, err
-	}
-	all, err := snaps.List()
-	if err != nil || len(all) == 0 {
-		return 0, err
-	}
-	return all[0].ConfigurationIndex, nil
 }

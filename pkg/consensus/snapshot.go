@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"log/slog"
 	"os"
 	"path/filepath"
 	"sync/atomic"
@@ -52,15 +51,6 @@ func headOf(list List) (snapshotHead, error) {
 		Version: snapshotPosition, Cluster: m.Cluster, History: m.History, State: m.State, Digest: digest,
 		Index: m.Index, Term: m.Term,
 	}, err
-}
-
-// readHead reads the first line of a snapshot.
-func readHead(from io.Reader) (head snapshotHead, err error) {
-	line, err := bufio.NewReader(from).ReadBytes('\n')
-	if err == nil {
-		err = json.Unmarshal(line, &head)
-	}
-	return head, err
 }
 
 // Persist implements raft.FSMSnapshot.
@@ -113,23 +103,28 @@ type snapshotStore struct {
 	leads func() bool
 }
 
-// openSnapshots opens the directory of Raft's snapshots; one is kept.
-func openSnapshots(dir string, log *slog.Logger) (*raft.FileSnapshotStore, error) {
-	nameless := func(uid string) string { return uid } // a snapshot is nobody's
-	snaps, err := raft.NewFileSnapshotStoreWithLogger(dir, 1, newRaftLogger(log, nameless))
+// openSnapshots opens the directory of Raft's snapshots; one is kept. Raft and repair log what fails there.
+func openSnapshots(list List, dir string) (*snapshotStore, error) {
+	files, err := raft.NewFileSnapshotStore(dir, 1, io.Discard)
 	if err != nil {
 		return nil, fmt.Errorf("open the directory of snapshots %s: %w", dir, err)
 	}
-	return snaps, nil
+	return &snapshotStore{FileSnapshotStore: files, list: list, leads: func() bool { return false }}, nil
+}
+
+// latest describes the newest snapshot. It returns the zero value if there is none.
+func (s *snapshotStore) latest() (raft.SnapshotMeta, error) {
+	all, err := s.List()
+	if len(all) == 0 {
+		return raft.SnapshotMeta{}, err
+	}
+	return *all[0], nil
 }
 
 // place returns where the newest snapshot ends in Raft's log.
 func (s *snapshotStore) place() place {
-	all, err := s.List()
-	if err != nil || len(all) == 0 {
-		return place{}
-	}
-	return place{all[0].Term, all[0].Index}
+	newest, _ := s.latest() // as none
+	return place{newest.Term, newest.Index}
 }
 
 // Create implements raft.SnapshotStore. Raft only logs that a snapshot had no room, and
@@ -246,8 +241,8 @@ func (s *snapshotStore) check(id string) error {
 		return err
 	}
 	defer from.Close()
-	head, err := readHead(from)
-	if err != nil || head.Version != snapshotPosition {
+	var head snapshotHead
+	if err := json.NewDecoder(from).Decode(&head); err != nil || head.Version != snapshotPosition {
 		return err
 	}
 	digest, held, err := s.list.DigestAt(head.State)

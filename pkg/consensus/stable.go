@@ -3,8 +3,7 @@ package consensus
 import (
 	"encoding/binary"
 	"encoding/json"
-
-	"github.com/hashicorp/raft"
+	"fmt"
 
 	"are-we-alive/pkg/awa"
 )
@@ -32,15 +31,30 @@ const (
 // none is the value of a key for which there is nothing to complete.
 const none = "{}"
 
-// retired returns the configuration that took this agent's vote, as it was proven; its
-// index is 0 when none did.
-func retired(disk Log) (v awa.VoterSet, err error) {
-	text, ok, err := disk.Stable(retiredKey)
+// load reads a value that is kept in JSON. It returns the zero value if there is none.
+func load[T any](disk Log, key string) (v T, err error) {
+	text, ok, err := disk.Stable(key)
 	if err == nil && ok {
 		err = json.Unmarshal(text, &v)
 	}
-	return v, err
+	if err != nil {
+		return v, fmt.Errorf("read %s: %w", key, err)
+	}
+	return v, nil
 }
+
+// keep writes a value in JSON.
+func keep(disk Log, key string, v any) error {
+	text, err := json.Marshal(v)
+	if err != nil {
+		return err
+	}
+	return disk.SetStable(key, text)
+}
+
+// retired returns the configuration that took this agent's vote, as it was proven; its
+// index is 0 when none did.
+func retired(disk Log) (awa.VoterSet, error) { return load[awa.VoterSet](disk, retiredKey) }
 
 // floor returns where the log ended that this agent dropped last.
 func floor(disk Log) (place, error) {
@@ -53,16 +67,19 @@ func floor(disk Log) (place, error) {
 
 // setFloor remembers where the log ends that is to be dropped.
 func (c *Consensus) setFloor() error {
+	end, err := c.logEnd()
+	if err != nil || end.index == 0 {
+		return err
+	}
+	return c.list.SetStable(floorKey, append(bigEndian(end.term), bigEndian(end.index)...))
+}
+
+// logEnd returns where the log on the disk ends, the zero place if it is empty.
+func (c *Consensus) logEnd() (place, error) {
 	_, last, err := c.list.LogBounds()
-	if err != nil || last == 0 {
-		return err
-	}
-	l, ok, err := c.entry(last)
-	if err == nil && !ok {
-		err = raft.ErrLogNotFound
-	}
 	if err != nil {
-		return err
+		return place{}, err
 	}
-	return c.list.SetStable(floorKey, append(bigEndian(l.Term), bigEndian(last)...))
+	l, _, err := c.entry(last)
+	return place{l.Term, l.Index}, err
 }

@@ -13,7 +13,7 @@ import (
 // does.
 func (c *Consensus) examine(snaps *snapshotStore) error {
 	list := c.list
-	all, err := snaps.List()
+	newest, err := snaps.latest()
 	if err != nil {
 		return fmt.Errorf("read the directory of snapshots: %w", err)
 	}
@@ -21,16 +21,14 @@ func (c *Consensus) examine(snaps *snapshotStore) error {
 	if err != nil {
 		return err
 	}
-	voters := awa.VoterSet{}
-	if len(all) == 0 && last == 0 { // no part in Raft
+	voters := voterSet(newest.ConfigurationIndex, newest.Configuration.Servers)
+	if newest.Index == 0 && last == 0 { // no part in Raft
 		if err := list.SetPlace(0, 0); err != nil {
 			return err
 		}
 		if voters, err = retired(list); err != nil {
 			return err
 		}
-	} else if len(all) > 0 {
-		voters = voterSet(all[0].ConfigurationIndex, all[0].Configuration.Servers)
 	}
 	held := list.Meta().Voters
 	if proven, err := c.proves(held, voters); err != nil || proven {

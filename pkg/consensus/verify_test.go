@@ -48,9 +48,9 @@ func TestExamine(t *testing.T) {
 		var logged testaid.Log
 		c := newTestConsensus(t, st, dir)
 		c.log = slog.New(slog.NewTextHandler(&logged, nil))
-		files, err := openSnapshots(dir, c.log)
+		snaps, err := openSnapshots(st, dir)
 		testaid.NoError(t, err)
-		testaid.NoError(t, c.examine(&snapshotStore{FileSnapshotStore: files}))
+		testaid.NoError(t, c.examine(snaps))
 		want := awa.VoterSet{Index: 5, UIDs: []string{c.uid}}
 		if test.kept {
 			want = test.held

@@ -1,0 +1,63 @@
+package consensus
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/hashicorp/raft"
+
+	"are-we-alive/pkg/awa"
+)
+
+// Propose submits an edit to the voters, and returns what they made of it. Its errors:
+// awa.ErrNoMajority when this agent does not lead, so nothing was done;
+// awa.ErrUnknownOutcome when the outcome is not known; otherwise the refusal.
+func (c *Consensus) Propose(ctx context.Context, e awa.Edit) (awa.Outcome, error) {
+	r := c.running()
+	if r == nil {
+		return awa.Outcome{}, awa.Faultf(awa.ErrStopping, "the agent is stopping: ask another agent")
+	}
+	b, err := encodeCommand(e)
+	if err != nil {
+		return awa.Outcome{}, awa.Faultf(awa.ErrBadInput, "the change can't be written as JSON: %v", err)
+	}
+	timeout := time.Duration(0) // none
+	if deadline, ok := ctx.Deadline(); ok {
+		timeout = max(time.Until(deadline), 1)
+	}
+	f := r.Apply(b, timeout)
+	switch err := wait(ctx, f.Error, c.Disk.Stuck()); {
+	case err == nil:
+	case errors.Is(err, raft.ErrNotLeader), errors.Is(err, raft.ErrLeadershipTransferInProgress),
+		errors.Is(err, raft.ErrEnqueueTimeout):
+		return awa.Outcome{}, ErrNotLeader
+	default: // leadership lost, shutdown, time ran out
+		return awa.Outcome{}, UnknownOutcome(err)
+	}
+	out, ok := f.Response().(awa.Outcome)
+	if !ok || out.Err == nil && out.Change.ID == 0 {
+		return awa.Outcome{}, UnknownOutcome(nil)
+	}
+	if len(c.list.Meta().Voters.UIDs) > 1 {
+		// The other voters learn that an entry was agreed on with the next one, and otherwise after Timing.Commit.
+		r.Barrier(c.cfg.Timing.Heartbeat)
+	}
+	return out, out.Err
+}
+
+// ErrNotLeader is the answer of an agent that does not lead (awa.ErrNoMajority): the
+// edit is to be sent to the leader.
+var ErrNotLeader = awa.Faultf(awa.ErrNoMajority, "the agent is not the leader")
+
+// UnknownOutcome returns the error of an edit that may have been made
+// (awa.ErrUnknownOutcome).
+func UnknownOutcome(cause error) error {
+	text := ""
+	if cause != nil {
+		text = fmt.Sprintf(" (%v)", cause)
+	}
+	return awa.Faultf(awa.ErrUnknownOutcome, "the change may have been made%s: repeat it with the same "+
+		"Idempotency-Key, or read the list", text)
+}
