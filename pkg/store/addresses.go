@@ -38,12 +38,7 @@ func (s *Store) KeepAddresses(all map[string]string) error {
 		return err
 	}
 	return s.update(func(tx *bolt.Tx) error {
-		if in(tx, bucketAddresses) != nil {
-			if err := tx.DeleteBucket([]byte(bucketAddresses)); err != nil {
-				return err
-			}
-		}
-		b, err := tx.CreateBucket([]byte(bucketAddresses))
+		b, err := emptied(tx, bucketAddresses)
 		if err != nil {
 			return err
 		}

@@ -216,15 +216,12 @@ func putAfter(tx *bolt.Tx, digest awa.Digest, changes []awa.Change) (awa.Digest,
 
 // putTouched writes the nodes that a draft touches.
 func putTouched(tx *bolt.Tx, d *awa.Draft) error {
-	return d.Touched(func(id uint64, n *awa.Node) error { return putOrDelete(tx, id, n) })
-}
-
-// putOrDelete writes a node, or deletes it when it is nil.
-func putOrDelete(tx *bolt.Tx, id uint64, n *awa.Node) error {
-	if n == nil {
-		return in(tx, bucketNodes).Delete(idKey(id))
-	}
-	return putNode(tx, *n)
+	return d.Touched(func(id uint64, n *awa.Node) error {
+		if n == nil {
+			return in(tx, bucketNodes).Delete(idKey(id))
+		}
+		return putNode(tx, *n)
+	})
 }
 
 func putNode(tx *bolt.Tx, n awa.Node) error {

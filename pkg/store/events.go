@@ -134,36 +134,18 @@ func timeOf(value []byte) (at time.Time, ok bool) {
 
 // KeepWatched keeps until when this agent has watched the others.
 func (s *Store) KeepWatched(until time.Time) error {
-	return s.update(func(tx *bolt.Tx) error {
-		b, err := tx.CreateBucketIfNotExists([]byte(bucketWatched))
-		if err != nil {
-			return err
-		}
-		return b.Put([]byte(keyUntil), []byte(until.UTC().Format(time.RFC3339Nano)))
-	})
+	return s.keep(bucketWatched, keyUntil, []byte(until.UTC().Format(time.RFC3339Nano)))
 }
 
 // Watched returns what KeepWatched kept, the zero time when that is nothing.
-func (s *Store) Watched() (until time.Time, err error) {
-	err = s.view(func(tx *bolt.Tx) error {
-		if b := in(tx, bucketWatched); b != nil {
-			until, _ = time.Parse(time.RFC3339Nano, string(b.Get([]byte(keyUntil)))) // zero when it can't be read
-		}
-		return nil
-	})
+func (s *Store) Watched() (time.Time, error) {
+	text, err := s.kept(bucketWatched, keyUntil)
+	until, _ := time.Parse(time.RFC3339Nano, string(text)) // zero when it can't be read
 	return until, err
 }
 
 // Notified returns what KeepNotified kept of a way to notify people, nil for nothing.
-func (s *Store) Notified(way string) (value []byte, err error) {
-	err = s.view(func(tx *bolt.Tx) error {
-		if b := in(tx, bucketNotified); b != nil {
-			value = bytes.Clone(b.Get([]byte(keyOpen + way)))
-		}
-		return nil
-	})
-	return value, err
-}
+func (s *Store) Notified(way string) ([]byte, error) { return s.kept(bucketNotified, keyOpen+way) }
 
 // keepPatience is how long the write under way may have lasted for KeepNotified to wait for it.
 const keepPatience = 2 * time.Second
@@ -174,11 +156,27 @@ func (s *Store) KeepNotified(way string, value []byte) error {
 	if lasts := s.Writing(); lasts > keepPatience {
 		return fmt.Errorf("the disk hangs: a write has lasted %v so far", lasts.Round(time.Second))
 	}
+	return s.keep(bucketNotified, keyOpen+way, value)
+}
+
+// kept returns what keep wrote, nil for nothing.
+func (s *Store) kept(bucket, key string) (value []byte, err error) {
+	err = s.view(func(tx *bolt.Tx) error {
+		if b := in(tx, bucket); b != nil {
+			value = bytes.Clone(b.Get([]byte(key)))
+		}
+		return nil
+	})
+	return value, err
+}
+
+// keep writes a value to a bucket that may not exist yet.
+func (s *Store) keep(bucket, key string, value []byte) error {
 	return s.update(func(tx *bolt.Tx) error {
-		b, err := tx.CreateBucketIfNotExists([]byte(bucketNotified))
+		b, err := tx.CreateBucketIfNotExists([]byte(bucket))
 		if err != nil {
 			return err
 		}
-		return b.Put([]byte(keyOpen+way), value)
+		return b.Put([]byte(key), value)
 	})
 }

@@ -1,6 +1,7 @@
 package store
 
 import (
+	"cmp"
 	"encoding/binary"
 	"encoding/json"
 	"fmt"
@@ -130,6 +131,16 @@ func allBuckets() []string {
 // in returns a bucket, which must be there: Open has seen it.
 func in(tx *bolt.Tx, bucket string) *bolt.Bucket { return tx.Bucket([]byte(bucket)) }
 
+// emptied returns a new bucket in place of the one that there may be.
+func emptied(tx *bolt.Tx, bucket string) (*bolt.Bucket, error) {
+	if in(tx, bucket) != nil {
+		if err := tx.DeleteBucket([]byte(bucket)); err != nil {
+			return nil, err
+		}
+	}
+	return tx.CreateBucket([]byte(bucket))
+}
+
 func idKey(id uint64) []byte { return binary.BigEndian.AppendUint64(nil, id) }
 
 func parseIDKey(key []byte) (uint64, error) {
@@ -250,27 +261,16 @@ func getMeta(tx *bolt.Tx) (m awa.Meta, head awa.Head, highest place, err error) 
 			}
 		}
 	}
-	if text := get(keyVoters); text != "" {
-		if err = json.Unmarshal([]byte(text), &m.Voters); err != nil {
-			return awa.Meta{}, awa.Head{}, place{}, fmt.Errorf("the voters can't be read: %w", err)
+	var proven *provenValue
+	for key, to := range map[string]any{keyVoters: &m.Voters, keyFork: &m.Fork, keyProven: &proven} {
+		if err := json.Unmarshal([]byte(cmp.Or(get(key), "null")), to); err != nil {
+			return awa.Meta{}, awa.Head{}, place{}, fmt.Errorf("the value of %s can't be read: %w", key, err)
 		}
 	}
-	if text := get(keyFork); text != "" {
-		if err = json.Unmarshal([]byte(text), &m.Fork); err != nil {
-			return awa.Meta{}, awa.Head{}, place{}, fmt.Errorf("the fork can't be read: %w", err)
-		}
+	if proven == nil || proven.Of != highest.index {
+		proven = &provenValue{State: unproven, Index: highest.index, Term: highest.term}
 	}
 	m.Epoch = max(m.Epoch, m.History.Epoch)
-	proven := provenValue{State: unproven, Index: highest.index, Term: highest.term}
-	if text := get(keyProven); text != "" {
-		var v provenValue
-		if err = json.Unmarshal([]byte(text), &v); err != nil {
-			return awa.Meta{}, awa.Head{}, place{}, fmt.Errorf("the value of %s can't be read: %w", keyProven, err)
-		}
-		if v.Of == highest.index {
-			proven = v
-		}
-	}
 	m.Index, m.Term, m.State = proven.Index, proven.Term, proven.State
 	head.ClusterName = get(keyName)
 	return m, head, highest, nil

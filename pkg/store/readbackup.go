@@ -2,6 +2,7 @@ package store
 
 import (
 	"bufio"
+	"cmp"
 	"compress/gzip"
 	"encoding/json"
 	"errors"
@@ -144,6 +145,10 @@ func (r *backupReader) read() (file backupFile, err error) {
 	if err := r.delim('{'); err != nil {
 		return file, err
 	}
+	fields := map[json.Token]any{
+		"format": &file.Format, "cluster": &file.Cluster, "history": &file.History, "state": &file.State,
+		"digest": &file.Digest, "why": &file.Why, "after": &file.After,
+	}
 	for keys := 1; r.values.More(); keys++ {
 		key, err := r.values.Token()
 		if err != nil {
@@ -152,25 +157,10 @@ func (r *backupReader) read() (file backupFile, err error) {
 		if keys > maxBackupKeys {
 			return file, errNoBackup
 		}
-		switch key {
-		case "format":
-			err = r.value(&file.Format)
-		case "cluster":
-			err = r.value(&file.Cluster)
-		case "history":
-			err = r.value(&file.History)
-		case "state":
-			err = r.value(&file.State)
-		case "digest":
-			err = r.value(&file.Digest)
-		case "why":
-			err = r.value(&file.Why)
-		case "after":
-			err = r.value(&file.After)
-		case "changes":
+		if key == "changes" {
 			err = r.readChanges()
-		default:
-			err = r.value(&json.RawMessage{})
+		} else {
+			err = r.value(cmp.Or[any](fields[key], &json.RawMessage{}))
 		}
 		if err != nil || r.wrong != nil || file.After != nil && !r.aside {
 			return file, err

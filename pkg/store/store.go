@@ -91,14 +91,7 @@ func (s *Store) Position() awa.Position {
 
 // Nodes returns the node list by id. All callers share the slice, which is made
 // again after a change: they must not modify it nor what it refers to.
-func (s *Store) Nodes() []awa.Node {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.nodes == nil {
-		s.nodes = s.list.Nodes()
-	}
-	return s.nodes
-}
+func (s *Store) Nodes() []awa.Node { return s.NodeSet().Nodes }
 
 // ClusterName returns how people call the cluster, "" for no name.
 func (s *Store) ClusterName() string {
@@ -113,6 +106,13 @@ func (s *Store) Agent(uid string) (awa.Node, bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.list.Agent(uid)
+}
+
+// Fits returns why an edit does not fit into the list, or nil: see awa.List.Fits.
+func (s *Store) Fits(e awa.ParsedEdit) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.list.Fits(e)
 }
 
 // Wait returns once the state is at least the given one. It fails with the

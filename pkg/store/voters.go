@@ -2,7 +2,6 @@ package store
 
 import (
 	"bytes"
-	"fmt"
 	"slices"
 
 	"are-we-alive/pkg/awa"
@@ -123,10 +122,7 @@ func (s *Store) DeleteLog(min, max uint64) error {
 // that was given must be remembered.
 func (s *Store) ClearLog() error {
 	return s.update(func(tx *bolt.Tx) error {
-		if err := tx.DeleteBucket([]byte(bucketLog)); err != nil {
-			return err
-		}
-		_, err := tx.CreateBucket([]byte(bucketLog))
+		_, err := emptied(tx, bucketLog)
 		return err
 	})
 }
@@ -138,9 +134,6 @@ func (s *Store) Stable(key string) ([]byte, bool, error) {
 
 // SetStable sets a value. The key must not be empty.
 func (s *Store) SetStable(key string, value []byte) error {
-	if key == "" {
-		return fmt.Errorf("write %s: a stable value needs a key", s.path)
-	}
 	return s.update(func(tx *bolt.Tx) error {
 		return in(tx, bucketStable).Put([]byte(key), withSum([]byte(key), value))
 	})

@@ -129,10 +129,7 @@ func (s *Store) replace(list *awa.List, d *awa.Draft, m awa.Meta) error {
 		if digest, err = putChanges(tx, m.Cluster, d.State(), d.Changes(), &high); err != nil {
 			return err
 		}
-		if err := tx.DeleteBucket([]byte(bucketNodes)); err != nil {
-			return err
-		}
-		if _, err := tx.CreateBucket([]byte(bucketNodes)); err != nil {
+		if _, err := emptied(tx, bucketNodes); err != nil {
 			return err
 		}
 		for _, n := range list.Nodes() {
