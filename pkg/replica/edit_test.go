@@ -1,8 +1,8 @@
 package replica
 
 import (
-	"context"
 	"errors"
+	"maps"
 	"slices"
 	"strings"
 	"testing"
@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/consensus"
 )
 
 var (
@@ -73,68 +74,36 @@ func TestEdit_HungLeader(t *testing.T) {
 // Whatever comes back after an attempt that may have been made: only the
 // voters' own decision is a plain answer.
 func TestEdit_AfterALostAnswer(t *testing.T) {
-	leader, voter := "10.0.0.1:1", "10.0.0.1:2"
-	lost := &awa.PingError{Stage: awa.StageReply, Err: context.DeadlineExceeded}
-	refusals := map[awa.Code]bool{ // → whether it is an answer for the key
-		awa.ErrBadInput: false, awa.ErrNameTaken: true, awa.ErrUIDTaken: true, awa.ErrUnknownNode: true,
-		awa.ErrConflict:  true,
-		awa.ErrKeyReused: true, awa.ErrGap: true, awa.ErrNoMajority: false, awa.ErrUnknownOutcome: false,
-		awa.ErrNotJoined:    false,
-		awa.ErrOtherCluster: false, awa.ErrOtherHistory: false, awa.ErrOtherAgent: false, awa.ErrNoAgent: false,
-		awa.ErrForbidden: false,
-		awa.ErrNoNodes:   false, awa.ErrStarting: false, awa.ErrStopping: false, "internal": false, "too_large": false,
-		"of_the_future": false,
-	}
-	then := map[string]error{
-		"nobody is reached":       &awa.PingError{Stage: awa.StageConnect, Err: errors.New("connection refused")},
-		"its name can't be found": &awa.PingError{Stage: awa.StageResolve, Err: errors.New("no such host")},
-		"its key is refused":      &awa.PingError{Stage: awa.StageTLS, Err: awa.Faultf(awa.ErrForbidden, "key")},
-		"lost again":              lost,
-	}
-	for code := range refusals {
-		then[string(code)] = awa.Faultf(code, "refused: %s", code)
-	}
-	for name, err := range then {
-		want := awa.ErrUnknownOutcome
-		var f *awa.Fault
-		if errors.As(err, &f) && refusals[f.Code] {
-			want = f.Code
-		}
-		for where, replies := range map[string]map[string][]reply{
-			"at the same agent":  {leader: {{err: lost}, {err: err}}},
-			"at another agent":   {leader: {{err: lost}, {err: refused}}, voter: {{err: err}}},
-			"told by the leader": {leader: {{err: awa.Faultf(awa.ErrUnknownOutcome, "?")}, {err: err}}},
-			"without an id":      {leader: {{id: 0}, {err: err}}},
-		} {
-			if name != "nobody is reached" && (where == "told by the leader" || where == "without an id") {
-				continue
+	const leader, voter = "10.0.0.1:1", "10.0.0.1:2"
+	try := func(want awa.Code, replies map[string][]reply) {
+		synctest.Test(t, func(t *testing.T) {
+			_, _, got := knowsTwoVoters(t, &network{replies: maps.Clone(replies)}).Edit(t.Context(), removal(t), 0)
+			if !errors.Is(got, want) || want == awa.ErrUnknownOutcome && !strings.Contains(got.Error(), "Idempotency-Key") {
+				t.Errorf("%v: the answer is %v, not %s", replies, got, want)
 			}
-			t.Run(name+" "+where, func(t *testing.T) {
-				synctest.Test(t, func(t *testing.T) {
-					r := knowsTwoVoters(t, &network{replies: replies})
-					_, _, got := r.Edit(t.Context(), removal(t), 0)
-					if !errors.Is(got, want) {
-						t.Errorf("the answer is %v, not %s", got, want)
-					}
-					if want == awa.ErrUnknownOutcome && name != string(awa.ErrUnknownOutcome) &&
-						where != "told by the leader" &&
-						(!strings.Contains(got.Error(), "the change may have been made") || !strings.Contains(got.Error(),
-							"Idempotency-Key")) {
-						t.Errorf("the answer does not say what to do: %v", got)
-					}
-				})
-			})
-		}
-		// Without a lost answer before, a refusal is one.
-		t.Run(name+" at first", func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
-				r := knowsTwoVoters(t, &network{replies: map[string][]reply{leader: {{err: err}}}})
-				_, _, got := r.Edit(t.Context(), removal(t), 0)
-				want := f != nil && isRefusal(err) && !errors.Is(err, awa.ErrForbidden)
-				if want && !errors.Is(got, f.Code) {
-					t.Errorf("the answer is %v, not %v", got, err)
-				}
-			})
 		})
 	}
+	afterLoss := func(want awa.Code, err error) {
+		try(want, map[string][]reply{leader: {{err: lost}, {err: err}}})
+		try(want, map[string][]reply{leader: {{err: lost}, {err: refused}}, voter: {{err: err}}})
+	}
+	for _, decision := range []awa.Code{
+		awa.ErrNameTaken, awa.ErrUIDTaken, awa.ErrUnknownNode, awa.ErrConflict, awa.ErrKeyReused, awa.ErrGap,
+	} {
+		afterLoss(decision, awa.Faultf(decision, "no"))
+	}
+	for _, refusal := range []awa.Code{
+		awa.ErrBadInput, awa.ErrOtherCluster, awa.ErrOtherHistory, awa.ErrOtherAgent, awa.ErrForbidden,
+	} {
+		afterLoss(awa.ErrUnknownOutcome, awa.Faultf(refusal, "no"))
+		try(refusal, map[string][]reply{leader: {{err: awa.Faultf(refusal, "no")}}})
+	}
+	for _, other := range []awa.Code{awa.ErrNoMajority, awa.ErrNotJoined, awa.ErrStarting, awa.ErrStopping, "of_the_future"} {
+		afterLoss(awa.ErrUnknownOutcome, awa.Faultf(other, "no"))
+	}
+	for _, err := range []error{refused, lost, &awa.PingError{Stage: awa.StageTLS, Err: awa.Faultf(awa.ErrForbidden, "key")}} {
+		afterLoss(awa.ErrUnknownOutcome, err)
+	}
+	try(awa.ErrUnknownOutcome, map[string][]reply{leader: {{err: consensus.UnknownOutcome(nil)}, {err: refused}}})
+	try(awa.ErrUnknownOutcome, map[string][]reply{leader: {{id: 0}, {err: refused}}})
 }

@@ -13,30 +13,28 @@ import (
 // both: they keep their votes, and have each edit at once, wherever it was made.
 func TestLab_OneLinkCut(t *testing.T) {
 	for _, n := range []int{3, 5} {
-		t.Run(fmt.Sprint(n, " agents"), func(t *testing.T) {
-			inLab(t, func(l *lab) {
-				all := l.voters(n)
-				leader := all[slices.IndexFunc(all, (*labAgent).IsLeader)]
-				out := all[slices.IndexFunc(all, func(a *labAgent) bool { return !a.IsLeader() })]
-				l.unlink(leader, out)
-				var next string
-				for i := range 12 {
-					time.Sleep(10 * time.Second) // simulated: the leader notices the cut, and hands over
-					id := all[i%n].edit(awa.Create, createX(i))
-					began := time.Now()
-					l.until("both have the edit", func() bool { return min(out.st.State(), leader.st.State()) >= id })
-					if took := time.Since(began); took > time.Second {
-						t.Errorf("both have edit %d after %v", i, took)
-					}
-					if i == 0 {
-						next = out.Leader()
-					}
-					got := out.Leader()
-					if got != next || got == out.uid || got == leader.uid || leader.Leader() != got || len(out.Voters()) != n {
-						t.Errorf("after edit %d %q leads, and %d agents vote", i, out.name, len(out.Voters()))
-					}
+		runLab(t, fmt.Sprint(n, " agents"), func(t *testing.T, l *lab) {
+			all := l.voters(n)
+			leader := all[slices.IndexFunc(all, (*labAgent).IsLeader)]
+			out := all[slices.IndexFunc(all, func(a *labAgent) bool { return !a.IsLeader() })]
+			l.unlink(leader, out)
+			var next string
+			for i := range 12 {
+				time.Sleep(10 * time.Second) // simulated: the leader notices the cut, and hands over
+				id := all[i%n].edit(awa.Create, createX(i))
+				began := time.Now()
+				l.until("both have the edit", func() bool { return min(out.st.State(), leader.st.State()) >= id })
+				if took := time.Since(began); took > time.Second {
+					t.Errorf("both have edit %d after %v", i, took)
 				}
-			})
+				if i == 0 {
+					next = out.Leader()
+				}
+				got := out.Leader()
+				if got != next || got == out.uid || got == leader.uid || leader.Leader() != got || len(out.Voters()) != n {
+					t.Errorf("after edit %d %q leads, and %d agents vote", i, out.name, len(out.Voters()))
+				}
+			}
 		})
 	}
 }

@@ -60,6 +60,11 @@ func inLab(t *testing.T, f func(l *lab)) {
 	})
 }
 
+// runLab runs a subtest in a bubble.
+func runLab(t *testing.T, name string, f func(*testing.T, *lab)) {
+	t.Run(name, func(t *testing.T) { inLab(t, func(l *lab) { f(l.t, l) }) })
+}
+
 // start starts an agent on a data directory, a new one when dir is "". It creates a cluster when
 // it has no contacts and no list.
 func (l *lab) start(name, addr, dir string, change func(*Config, *awa.Node), contacts ...string) *labAgent {
@@ -118,15 +123,30 @@ func (l *lab) start(name, addr, dir string, change func(*Config, *awa.Node), con
 
 func openStore(dir string) (*store.Store, error) { return store.Open(filepath.Join(dir, "awa.db")) }
 
-// three starts three agents, and waits until all of them vote.
-func (l *lab) three() []*labAgent { return l.voters(3) }
-
-func (l *lab) voters(n int) []*labAgent {
+// only starts so many agents, of which the first one has the only vote. All have the same list.
+func (l *lab) only(n int) []*labAgent {
 	l.t.Helper()
 	all := []*labAgent{l.start("n1", "10.0.0.1:1", "", nil)}
 	for i := 2; i <= n; i++ {
 		all = append(all, l.start(fmt.Sprint("n", i), fmt.Sprintf("10.0.0.%d:1", i), "", nil, all[0].addr))
 	}
+	l.until("all are on the list", func() bool { return len(all[0].st.Nodes()) == n })
+	l.same()
+	return all
+}
+
+// two starts two agents, of which the first votes alone.
+func (l *lab) two() (voter, follower *labAgent) {
+	all := l.only(2)
+	return all[0], all[1]
+}
+
+// three starts three agents, and waits until all of them vote.
+func (l *lab) three() []*labAgent { return l.voters(3) }
+
+func (l *lab) voters(n int) []*labAgent {
+	l.t.Helper()
+	all := l.only(n)
 	l.untilVoters(n)
 	for _, a := range all {
 		if log := a.log.String(); !strings.Contains(log, "msg=registered ") || strings.Contains(log, "can't change the") {
@@ -239,14 +259,32 @@ func (r *Replica) says(code awa.HealthCode, words string) bool {
 	})
 }
 
-// node returns the node of a name on an agent's list.
-func (a *labAgent) node(name string) (n awa.Node, ok bool) {
-	nodes := a.st.Nodes()
-	i := slices.IndexFunc(nodes, func(n awa.Node) bool { return n.Name == name })
-	if i < 0 {
-		return awa.Node{}, false
+// node returns the node of a name on an agent's list, the zero Node if there is none.
+func (a *labAgent) node(name string) awa.Node {
+	for _, n := range a.st.Nodes() {
+		if n.Name == name {
+			return n
+		}
 	}
-	return nodes[i], true
+	return awa.Node{}
+}
+
+func (a *labAgent) has(name string) bool { return a.node(name).ID != 0 }
+
+func (a *labAgent) remove(name string) { a.edit(awa.Delete, fmt.Sprintf(`{"id":%d}`, a.node(name).ID)) }
+
+// untilSays waits until an agent finds a condition, with these words.
+func (a *labAgent) untilSays(code awa.HealthCode, words string) {
+	a.lab.t.Helper()
+	a.lab.until(fmt.Sprintf("%s says %s %q", a.name, code, words), func() bool { return a.says(code, words) })
+}
+
+// untilListed waits until the list of each of some agents has it at its address.
+func (l *lab) untilListed(all ...*labAgent) {
+	l.t.Helper()
+	for _, a := range all {
+		l.until(a.name+" is at "+a.addr, func() bool { return a.node(a.name).Addr() == a.addr && a.node(a.name).UID == a.uid })
+	}
 }
 
 // sweep pings all nodes each second.

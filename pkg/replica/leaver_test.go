@@ -15,32 +15,22 @@ import (
 func TestLab_Removed(t *testing.T) {
 	inLab(t, func(l *lab) {
 		all := l.three()
-		n, _ := all[0].node("n3")
-		all[0].edit(awa.Delete, fmt.Sprintf(`{"id":%d}`, n.ID))
-		l.until("it says why", func() bool { return all[2].says(awa.Unlisted, "this agent was removed from the list by a test") })
+		all[0].remove("n3")
+		all[2].untilSays(awa.Unlisted, "this agent was removed from the list by a test")
 		all[2].stop()
 		all[2] = l.start("n3", all[2].addr, all[2].dir, nil)
-		l.until("it still says why", func() bool { return all[2].says(awa.Unlisted, "awa-agent node add n3 10.0.0.3 1") })
-		l.until("the others say that it calls", func() bool {
-			return all[0].says(awa.Unlisted, "n3 at 10.0.0.3:1 has "+
-				"the cluster key")
-		})
-		if _, listed := all[0].node("n3"); listed {
+		all[2].untilSays(awa.Unlisted, "awa-agent node add n3 10.0.0.3 1")
+		all[0].untilSays(awa.Unlisted, "n3 at 10.0.0.3:1 has the cluster key")
+		if all[0].has("n3") {
 			t.Error("it is back")
 		}
 		all[0].edit(awa.Create, `{"name":"n3","host":"10.0.0.3","port":1}`)
-		l.until("it takes the node that was made for it", func() bool {
-			n, _ = all[0].node("n3")
-			return n.UID == all[2].uid
-		})
-		all[0].edit(awa.Delete, fmt.Sprintf(`{"id":%d}`, n.ID))
-		l.until("it is gone again", func() bool { return all[2].says(awa.Unlisted, "this agent was removed") })
+		l.untilListed(all[2])
+		l.same()
+		all[0].remove("n3")
+		all[2].untilSays(awa.Unlisted, "this agent was removed")
 		all[2].stop()
-		l.start("n3", all[2].addr, all[2].dir, func(c *Config, _ *awa.Node) { c.Rejoin = true })
-		l.until("it is on the list again", func() bool {
-			_, listed := all[0].node("n3")
-			return listed
-		})
+		l.untilListed(l.start("n3", all[2].addr, all[2].dir, func(c *Config, _ *awa.Node) { c.Rejoin = true }))
 	})
 }
 
@@ -48,18 +38,15 @@ func TestLab_Removed(t *testing.T) {
 // then, for which it needed that of the first.
 func TestLab_RemovedLeader(t *testing.T) {
 	for i := range 2 { // where the edit is made
-		t.Run(fmt.Sprint("at n", i+1), func(t *testing.T) {
-			inLab(t, func(l *lab) {
-				n1, n2 := l.two()
-				time.Sleep(20 * time.Second) // of the bubble's clock, until n2 may have a vote
-				n, _ := n2.node("n1")
-				[]*labAgent{n1, n2}[i].edit(awa.Delete, fmt.Sprintf(`{"id":%d}`, n.ID))
-				n1.stop()
-				n2.edit(awa.Create, createX(1))
-				if n := strings.Count(n1.log.String(), "step=resign"); n != 1 {
-					t.Errorf("n1 resigned %d times", n)
-				}
-			})
+		runLab(t, fmt.Sprint("at n", i+1), func(t *testing.T, l *lab) {
+			n1, n2 := l.two()
+			time.Sleep(20 * time.Second) // of the bubble's clock, until n2 may have a vote
+			[]*labAgent{n1, n2}[i].remove("n1")
+			n1.stop()
+			n2.edit(awa.Create, createX(1))
+			if n := strings.Count(n1.log.String(), "step=resign"); n != 1 {
+				t.Errorf("n1 resigned %d times", n)
+			}
 		})
 	}
 }
@@ -68,20 +55,17 @@ func TestLab_RemovedLeader(t *testing.T) {
 // only vote by then.
 func TestLab_RemovedOneAfterTheOther(t *testing.T) {
 	for last := range 3 {
-		t.Run(fmt.Sprint("n", last+1, " stays"), func(t *testing.T) {
-			inLab(t, func(l *lab) {
-				all := l.three()
-				for i, a := range all {
-					if i == last {
-						continue
-					}
-					time.Sleep(time.Second) // of the bubble's clock, until those that are left have looked
-					n, _ := all[last].node(a.name)
-					all[last].edit(awa.Delete, fmt.Sprintf(`{"id":%d}`, n.ID))
-					a.stop()
+		runLab(t, fmt.Sprint("n", last+1, " stays"), func(t *testing.T, l *lab) {
+			all := l.three()
+			for i, a := range all {
+				if i == last {
+					continue
 				}
-				all[last].edit(awa.Create, createX(1))
-			})
+				time.Sleep(time.Second) // of the bubble's clock, until those that are left have looked
+				all[last].remove(a.name)
+				a.stop()
+			}
+			all[last].edit(awa.Create, createX(1))
 		})
 	}
 }
@@ -92,16 +76,13 @@ func TestLab_RemovedTooEarly(t *testing.T) {
 		n1, n2 := l.two()
 		n2.stop()
 		l.until("n2 is missed", func() bool { return n1.offline(n2.uid) })
-		first, _ := n1.node("n1")
-		second, _ := n1.node("n2")
-		remove := fmt.Sprintf(`{"id":%d}`, first.ID)
-		e, err := awa.Edit{Action: awa.Delete, Data: []byte(remove)}.Parse()
+		e, err := ownEdit(awa.Delete, awa.Node{}, map[string]any{"id": n1.node("n1").ID})
 		testaid.NoError(t, err)
 		_, _, err = n1.Edit(l.t.Context(), e, 0)
 		if !errors.Is(err, awa.ErrConflict) || !strings.Contains(err.Error(), "n1 has the only vote") {
 			t.Errorf("the removal ends with %v", err)
 		}
-		n1.edit(awa.Delete, fmt.Sprintf(`{"id":%d}`, second.ID))
-		n1.edit(awa.Delete, remove) // alone it may go
+		n1.remove("n2")
+		n1.remove("n1") // alone it may go
 	})
 }

@@ -3,7 +3,6 @@ package replica
 import (
 	"errors"
 	"fmt"
-	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -13,52 +12,38 @@ import (
 	"are-we-alive/pkg/awatest/testaid"
 )
 
-// only starts so many agents, of which the first one has the only vote. All have the same list.
-func (l *lab) only(n int) []*labAgent {
-	l.t.Helper()
-	all := []*labAgent{l.start("n1", "10.0.0.1:1", "", nil)}
-	for i := 2; i <= n; i++ {
-		all = append(all, l.start(fmt.Sprint("n", i), fmt.Sprintf("10.0.0.%d:1", i), "", nil, all[0].addr))
-	}
-	l.until("all are on the list", func() bool { return len(all[0].st.Nodes()) == n })
-	l.same()
-	return all
-}
-
 // The only voter is reinstalled. It takes its vote and its node again, and nothing is lost that another agent had.
 func TestLab_OnlyVoterReinstalled(t *testing.T) {
 	for _, size := range []int{2, 3} {
 		for name, joins := range map[string]bool{"it joins": true, "it begins a cluster first": false} {
-			t.Run(fmt.Sprintf("%d agents/%s", size, name), func(t *testing.T) {
-				inLab(t, func(l *lab) {
-					all := l.only(size)
-					n, _ := all[0].node("n1")
-					all[0].edit(awa.Update, fmt.Sprintf(`{"id":%d,"name":"n1","host":"10.0.0.1","port":1,"uid":%q,"labels":{"a":"b"}}`,
-						n.ID, n.UID))
-					l.same()
-					all[0].stop()
-					began, contacts := time.Now(), []string{all[1].addr}
-					if !joins {
-						contacts = nil
-					}
-					all[0] = l.start("n1", all[0].addr, "", nil, contacts...)
-					l.until("all is well", func() bool {
-						return !slices.ContainsFunc(all, func(a *labAgent) bool {
-							n, _ := a.node("n1")
-							return n.UID != all[0].uid || n.Labels["a"] != "b" || a.Leader() != all[0].uid || len(a.Conditions()) > 0
-						})
+			runLab(t, fmt.Sprintf("%d agents/%s", size, name), func(t *testing.T, l *lab) {
+				all := l.only(size)
+				n := all[0].node("n1")
+				all[0].edit(awa.Update, fmt.Sprintf(`{"id":%d,"name":"n1","host":"10.0.0.1","port":1,"uid":%q,"labels":{"a":"b"}}`,
+					n.ID, n.UID))
+				l.same()
+				all[0].stop()
+				began, contacts := time.Now(), []string{all[1].addr}
+				if !joins {
+					contacts = nil
+				}
+				all[0] = l.start("n1", all[0].addr, "", nil, contacts...)
+				l.until("all is well", func() bool {
+					return !slices.ContainsFunc(all, func(a *labAgent) bool {
+						n := a.node("n1")
+						return n.UID != all[0].uid || n.Labels["a"] != "b" || a.Leader() != all[0].uid || len(a.Conditions()) > 0
 					})
-					if took := time.Since(began); took > 10*time.Second {
-						t.Errorf("that took %v", took)
-					}
-					for i, a := range all {
-						a.edit(awa.Create, createX(i))
-					}
-					l.same()
-					if got := all[1].st.Nodes(); len(got) != 2*size {
-						t.Errorf("the list has %v", got)
-					}
 				})
+				if took := time.Since(began); took > 10*time.Second {
+					t.Errorf("that took %v", took)
+				}
+				for i, a := range all {
+					a.edit(awa.Create, createX(i))
+				}
+				l.same()
+				if got := all[1].st.Nodes(); len(got) != 2*size {
+					t.Errorf("the list has %v", got)
+				}
 			})
 		}
 	}
@@ -107,17 +92,19 @@ func TestLab_OnlyVoterIsBack(t *testing.T) {
 		all[1].edit(awa.Create, createX(4))
 		l.same()
 		for x, want := range map[string]bool{"x0": true, "x1": false, "x2": true, "x3": true, "x4": true} {
-			if _, ok := all[1].node(x); ok != want {
-				t.Errorf("%s is on the list: %t", x, ok)
+			if all[1].has(x) != want {
+				t.Errorf("%s is on the list: %t", x, !want)
 			}
 		}
-		if files, err := filepath.Glob(filepath.Join(old.dir, "set-aside-*.json")); err != nil || len(files) != 1 {
-			t.Errorf("set aside are %v (%v)", files, err)
-		}
-		if !all[0].says(awa.SetAside, "") {
-			t.Errorf("it says %v", all[0].Conditions())
-		}
+		all[0].untilSays(awa.SetAside, "(of x1)")
 	})
+}
+
+// withoutVoter starts so many agents, and stops the one with the only vote.
+func (l *lab) withoutVoter(n int) []*labAgent {
+	all := l.only(n)
+	all[0].stop()
+	return all
 }
 
 // When nobody may take the vote: the voter may be alive, or others may vote.
@@ -126,44 +113,37 @@ func TestLab_VoteNotLost(t *testing.T) {
 		return func(_ *Config, n *awa.Node) { n.Host = host }
 	}
 	for name, play := range map[string]func(l *lab){
-		"the voter is away": func(l *lab) { l.only(2)[0].stop() },
+		"the voter is away": func(l *lab) { l.withoutVoter(2) },
 		"an agent with its name is at another address": func(l *lab) {
-			all := l.only(2)
-			all[0].stop()
+			all := l.withoutVoter(2)
 			l.start("n1", "10.0.0.9:1", "", nil, all[1].addr)
 		},
 		"an agent with its name has its address as a wrong my_host": func(l *lab) {
-			all := l.only(2)
-			all[0].stop()
+			all := l.withoutVoter(2)
 			l.start("n1", "10.0.0.9:1", "", at("10.0.0.1"), all[1].addr)
 		},
 		"an agent with another name is at its address": func(l *lab) {
-			all := l.only(2)
-			all[0].stop()
+			all := l.withoutVoter(2)
 			l.start("n9", all[0].addr, "", nil, all[1].addr)
 		},
 		"a copy of another agent is at its address": func(l *lab) {
-			all := l.only(2)
-			all[0].stop()
+			all := l.withoutVoter(2)
 			dir := all[1].copied()
 			l.start("n2", all[1].addr, all[1].dir, nil)
 			l.start("n1", all[0].addr, dir, nil)
 		},
 		"the voter runs elsewhere, and calls": func(l *lab) {
-			all := l.only(2)
-			all[0].stop()
+			all := l.withoutVoter(2)
 			l.start("n1", "10.0.0.9:1", all[0].dir, at("10.0.0.1"))
 			l.start("n1", all[0].addr, "", nil, all[1].addr)
 		},
 		"another agent does not answer": func(l *lab) {
-			all := l.only(3)
-			all[0].stop()
+			all := l.withoutVoter(3)
 			all[2].stop()
 			l.start("n1", all[0].addr, "", nil, all[1].addr)
 		},
 		"two of three are reinstalled": func(l *lab) {
-			all := l.only(3)
-			all[0].stop()
+			all := l.withoutVoter(3)
 			all[1].stop()
 			l.start("n1", all[0].addr, "", nil, all[2].addr)
 			l.start("n2", all[1].addr, "", nil, all[2].addr)
@@ -187,16 +167,14 @@ func TestLab_VoteNotLost(t *testing.T) {
 			l.start("n1", all[0].addr, "", nil, all[1].addr)
 		},
 	} {
-		t.Run(name, func(t *testing.T) {
-			inLab(t, func(l *lab) {
-				play(l)
-				time.Sleep(5 * time.Minute) // simulated: long after lostFor, nobody may have taken the vote
-				for _, a := range l.agents {
-					if m := a.st.Meta(); m.History.Epoch != 1 || strings.Contains(a.log.String(), "had the only vote") {
-						t.Errorf("%s at %s has node list %s\n%s", a.name, a.addr, m.History, a.log)
-					}
+		runLab(t, name, func(t *testing.T, l *lab) {
+			play(l)
+			time.Sleep(5 * time.Minute) // simulated: long after lostFor, nobody may have taken the vote
+			for _, a := range l.agents {
+				if m := a.st.Meta(); m.History.Epoch != 1 || strings.Contains(a.log.String(), "had the only vote") {
+					t.Errorf("%s at %s has node list %s\n%s", a.name, a.addr, m.History, a.log)
 				}
-			})
+			}
 		})
 	}
 }
@@ -260,12 +238,8 @@ func TestLab_VoterReinstalled(t *testing.T) {
 		all[2].stop()
 		l.until("n1 is missed", func() bool { return n2.offline(n1.uid) })
 		n1 = l.start("n1", n1.addr, "", nil, n2.addr)
-		l.until("it says why it waits", func() bool {
-			return n1.says(awa.Unlisted, "this agent is not on the list yet: the change was refused: no agent that "+
-				"answers has a vote")
-		})
-		l.until("n2 says so", func() bool {
-			return n2.says(awa.Unlisted, "n1 at 10.0.0.1:1 replaces node n1 as soon as the node list can be changed")
-		})
+		n1.untilSays(awa.Unlisted, "this agent is not on the list yet: the change was refused: no agent that "+
+			"answers has a vote")
+		n2.untilSays(awa.Unlisted, "n1 at 10.0.0.1:1 replaces node n1 as soon as the node list can be changed")
 	})
 }

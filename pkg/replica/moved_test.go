@@ -22,11 +22,7 @@ func TestLab_TwoMoved(t *testing.T) {
 			all[i].stop()
 			all[i] = l.start(all[i].name, fmt.Sprintf("10.0.9.%d:1", i), all[i].dir, nil, all[2].addr)
 		}
-		l.until("the list has their addresses", func() bool {
-			n1, _ := all[2].node("n1")
-			n2, _ := all[2].node("n2")
-			return n1.Addr() == all[0].addr && n2.Addr() == all[1].addr
-		})
+		l.untilListed(all...)
 	})
 }
 
@@ -40,15 +36,13 @@ func TestLab_Copy(t *testing.T) {
 		l.until("it is back", func() bool { return all[2].Leader() != "" && all[0].online(all[2].uid) })
 		second := l.start("n3", "10.0.0.33:1", dir, nil)
 		for _, a := range []*labAgent{second, all[2], all[0]} {
-			l.until(a.name+" says that there is a copy", func() bool { return a.says(awa.Duplicate, "two agents claim node n3") })
+			a.untilSays(awa.Duplicate, "two agents claim node n3")
 		}
-		l.until("it says where it is", func() bool { return second.says(awa.Duplicate, "and this one, 10.0.0.33:1") })
+		second.untilSays(awa.Duplicate, "and this one, 10.0.0.33:1")
 		l.until("only the copy does not vote", func() bool { return second.raft.Held() && !all[2].raft.Held() })
 		all[2].stop()
-		l.until("the copy takes its place", func() bool {
-			n, _ := all[0].node("n3")
-			return n.Addr() == second.addr && !second.raft.Held()
-		})
+		l.untilListed(second)
+		l.until("the copy votes", func() bool { return !second.raft.Held() })
 	})
 }
 
@@ -60,7 +54,7 @@ func TestLab_CopyFirst(t *testing.T) {
 		l.until("the copy takes part", func() bool { return second.Leader() != "" })
 		again := l.start("n3", all[2].addr, all[2].dir, nil)
 		for _, a := range []*labAgent{second, again, all[0]} {
-			l.until(a.name+" says that there is a copy", func() bool { return a.says(awa.Duplicate, "two agents claim node n3") })
+			a.untilSays(awa.Duplicate, "two agents claim node n3")
 		}
 		l.until("only the copy does not vote", func() bool { return second.raft.Held() && !again.raft.Held() })
 	})
@@ -78,25 +72,23 @@ func TestLab_Reinstalled(t *testing.T) {
 		"at another address":              {"10.0.0.33:1", false, true},
 		"at another address, --take-over": {"10.0.0.33:1", true, false},
 	} {
-		t.Run(name, func(t *testing.T) {
-			inLab(t, func(l *lab) {
-				all := l.three()
-				old, _ := all[0].node("n3")
-				all[2].stop()
-				began := time.Now()
-				again := l.start("N3", test.addr, "", func(c *Config, _ *awa.Node) { c.TakeOver = test.takeOver }, all[0].addr)
-				if test.waits {
-					l.until("it says why it waits", func() bool { return again.says(awa.Unlisted, "has the name of node n3") })
-				}
-				l.until("it has the entry", func() bool {
-					n, _ := all[0].st.Agent(again.uid)
-					return n.ID == old.ID
-				})
-				if took := time.Since(began); (took > time.Minute) != test.waits {
-					t.Errorf("it took %v", took)
-				}
-				l.until("it votes", func() bool { return slices.Contains(again.Voters(), again.uid) && len(again.Voters()) == 3 })
+		runLab(t, name, func(t *testing.T, l *lab) {
+			all := l.three()
+			old := all[0].node("n3")
+			all[2].stop()
+			began := time.Now()
+			again := l.start("N3", test.addr, "", func(c *Config, _ *awa.Node) { c.TakeOver = test.takeOver }, all[0].addr)
+			if test.waits {
+				again.untilSays(awa.Unlisted, "has the name of node n3")
+			}
+			l.until("it has the entry", func() bool {
+				n, _ := all[0].st.Agent(again.uid)
+				return n.ID == old.ID
 			})
+			if took := time.Since(began); (took > time.Minute) != test.waits {
+				t.Errorf("it took %v", took)
+			}
+			l.until("it votes", func() bool { return slices.Contains(again.Voters(), again.uid) && len(again.Voters()) == 3 })
 		})
 	}
 }
@@ -119,20 +111,18 @@ func TestLab_ReinstalledInARow(t *testing.T) {
 // any moment.
 func TestLab_AllReinstalled(t *testing.T) {
 	for name, away := range map[string]time.Duration{"soon": time.Second, "when its vote is gone for long": 5 * time.Minute} {
-		t.Run(name, func(t *testing.T) {
-			inLab(t, func(l *lab) {
-				all := l.three()
-				for i, a := range all {
-					other := all[(i+1)%3]
-					a.stop()
-					other.edit(awa.Create, createX(i))
-					time.Sleep(away) // simulated
-					all[i] = l.start(a.name, a.addr, "", nil, other.addr)
-					l.until("it is online", func() bool { return other.online(all[i].uid) })
-				}
-				all[0].edit(awa.Create, createX(9))
-				l.untilVoters(3)
-			})
+		runLab(t, name, func(t *testing.T, l *lab) {
+			all := l.three()
+			for i, a := range all {
+				other := all[(i+1)%3]
+				a.stop()
+				other.edit(awa.Create, createX(i))
+				time.Sleep(away) // simulated
+				all[i] = l.start(a.name, a.addr, "", nil, other.addr)
+				l.until("it is online", func() bool { return other.online(all[i].uid) })
+			}
+			all[0].edit(awa.Create, createX(9))
+			l.untilVoters(3)
 		})
 	}
 }
@@ -140,33 +130,26 @@ func TestLab_AllReinstalled(t *testing.T) {
 // All servers are switched off, and come back where they were or at other addresses.
 func TestLab_AllReturn(t *testing.T) {
 	for name, addr := range map[string]string{"where they were": "10.0.0.%d:1", "at other addresses": "10.0.9.%d:1"} {
-		t.Run(name, func(t *testing.T) {
-			inLab(t, func(l *lab) {
-				all := l.voters(5)
-				id := all[4].edit(awa.Create, createX(1))
-				for _, a := range all {
-					a.stop()
+		runLab(t, name, func(t *testing.T, l *lab) {
+			all := l.voters(5)
+			id := all[4].edit(awa.Create, createX(1))
+			for _, a := range all {
+				a.stop()
+			}
+			for i, a := range all {
+				all[i] = l.start(a.name, fmt.Sprintf(addr, i+1), a.dir, nil, fmt.Sprintf(addr, 1))
+			}
+			if again := all[0].edit(awa.Create, createX(2)); again <= id {
+				t.Errorf("change %d came after change %d", again, id)
+			}
+			l.untilListed(all...)
+			l.untilVoters(5)
+			l.same()
+			for _, a := range all { // who hears of the voters late must not drop what it agreed to
+				if log := a.log.String(); strings.Contains(log, "stopped being a voter") {
+					t.Errorf("%s lost its vote, and nobody was away:\n%s", a.name, log)
 				}
-				for i, a := range all {
-					all[i] = l.start(a.name, fmt.Sprintf(addr, i+1), a.dir, nil, fmt.Sprintf(addr, 1))
-				}
-				if again := all[0].edit(awa.Create, createX(2)); again <= id {
-					t.Errorf("change %d came after change %d", again, id)
-				}
-				l.until("the list has their addresses", func() bool {
-					return !slices.ContainsFunc(all, func(a *labAgent) bool {
-						n, _ := all[0].node(a.name)
-						return n.Addr() != a.addr
-					})
-				})
-				l.untilVoters(5)
-				l.same()
-				for _, a := range all { // who hears of the voters late must not drop what it agreed to
-					if log := a.log.String(); strings.Contains(log, "stopped being a voter") {
-						t.Errorf("%s lost its vote, and nobody was away:\n%s", a.name, log)
-					}
-				}
-			})
+			}
 		})
 	}
 }
@@ -177,9 +160,9 @@ func TestLab_SameName(t *testing.T) {
 		all := l.three()
 		second := l.start("N3", "10.0.0.33:1", "", nil, all[0].addr)
 		for _, a := range []*labAgent{second, all[0]} {
-			l.until(a.name+" says so", func() bool { return a.says(awa.Duplicate, "two agents claim node n3") })
+			a.untilSays(awa.Duplicate, "two agents claim node n3")
 		}
-		if n, _ := all[0].node("n3"); n.UID != all[2].uid {
+		if n := all[0].node("n3"); n.UID != all[2].uid {
 			t.Error("it took the entry")
 		}
 		time.Sleep(time.Minute) // of the bubble's clock
@@ -198,10 +181,6 @@ func TestLab_Swapped(t *testing.T) {
 		all[2].stop()
 		all[1], all[2] = l.start("n2", all[2].addr, all[1].dir, nil), l.start("n3", all[1].addr, all[2].dir, nil)
 		all[0].edit(awa.Create, createX(1))
-		l.until("the list has the new addresses", func() bool {
-			n2, _ := all[0].node("n2")
-			n3, _ := all[0].node("n3")
-			return n2.Addr() == all[1].addr && n3.Addr() == all[2].addr
-		})
+		l.untilListed(all...)
 	})
 }

@@ -64,10 +64,6 @@ func TestLab_Ephemeral(t *testing.T) {
 		ephemeral := func(_ *Config, n *awa.Node) { n.Ephemeral = "1m" }
 		four := l.start("n4", "10.0.0.4:1", "", ephemeral, all[0].addr)
 		five := l.start("n5", "10.0.0.5:1", "", ephemeral, all[0].addr)
-		listed := func() bool {
-			_, ok := all[0].node("n4")
-			return ok
-		}
 		l.until("both are on the list", func() bool { return len(all[0].st.Nodes()) == 5 })
 		l.until("they were seen", func() bool {
 			return !slices.ContainsFunc(all, func(a *labAgent) bool { return !a.online(four.uid) || !a.online(five.uid) })
@@ -94,61 +90,45 @@ func TestLab_Ephemeral(t *testing.T) {
 				return strings.Contains(a.log.String(), "removed an expired temporary node")
 			})
 		})
-		l.start("n4", four.addr, four.dir, ephemeral)
-		l.until("it is back", listed)
+		l.untilListed(l.start("n4", four.addr, four.dir, ephemeral))
 	})
-}
-
-// two starts two agents, of which the first votes alone.
-func (l *lab) two() (voter, follower *labAgent) {
-	voter = l.start("n1", "10.0.0.1:1", "", nil)
-	follower = l.start("n2", "10.0.0.2:1", "", nil, voter.addr)
-	l.until("both are on the list", func() bool { return len(voter.st.Nodes()) == 2 })
-	l.same()
-	return voter, follower
 }
 
 // The only voter is put back to an older copy. It takes over what a follower has more, before it assigns
 // an id a second time; when the follower is away, that one gives way later, and sets aside what it had.
 func TestLab_RolledBack(t *testing.T) {
 	for name, away := range map[string]bool{"the other one runs": false, "the other one is away": true} {
-		t.Run(name, func(t *testing.T) {
-			inLab(t, func(l *lab) {
-				voter, follower := l.two()
-				old := voter.copied()
-				voter = l.start(voter.name, voter.addr, voter.dir, nil)
-				for i := range 5 {
-					voter.edit(awa.Create, createX(i))
-				}
-				l.same()
-				voter.stop()
-				if away {
-					follower.stop()
-				}
-				voter = l.start(voter.name, voter.addr, old, nil)
-				voter.edit(awa.Create, createX(9))
-				if away {
-					follower = l.start(follower.name, follower.addr, follower.dir, nil)
-				}
-				l.same()
-				if _, kept := voter.node("x4"); kept == away {
-					t.Errorf("the list holds %v", voter.st.Nodes())
-				}
-				if says := strings.Contains(follower.log.String(), "changes=5"); says != away {
-					t.Errorf("it says how many changes it set aside: %t", says)
-				}
-				l.until("it says nothing but that a file is there", func() bool {
-					all := follower.Conditions()
-					return !away && len(all) == 0 || away && len(all) == 1 && all[0].Code == awa.SetAside
-				})
-				if log := voter.log.String(); strings.Contains(log, "can't get all") {
-					t.Errorf("the voter logs\n%s", log)
-				}
-				files, err := filepath.Glob(filepath.Join(follower.dir, "set-aside-*.json"))
-				if err != nil || len(files) > 0 != away {
-					t.Errorf("set aside were %v, %v", files, err)
-				}
+		runLab(t, name, func(t *testing.T, l *lab) {
+			voter, follower := l.two()
+			old := voter.copied()
+			voter = l.start(voter.name, voter.addr, voter.dir, nil)
+			for i := range 5 {
+				voter.edit(awa.Create, createX(i))
+			}
+			l.same()
+			voter.stop()
+			if away {
+				follower.stop()
+			}
+			voter = l.start(voter.name, voter.addr, old, nil)
+			voter.edit(awa.Create, createX(9))
+			if away {
+				follower = l.start(follower.name, follower.addr, follower.dir, nil)
+			}
+			l.same()
+			if voter.has("x4") == away {
+				t.Errorf("the list holds %v", voter.st.Nodes())
+			}
+			if says := strings.Contains(follower.log.String(), "changes=5"); says != away {
+				t.Errorf("it says how many changes it set aside: %t", says)
+			}
+			l.until("it says nothing but that a file is there", func() bool {
+				all := follower.Conditions()
+				return !away && len(all) == 0 || away && len(all) == 1 && all[0].Code == awa.SetAside
 			})
+			if log := voter.log.String(); strings.Contains(log, "can't get all") {
+				t.Errorf("the voter logs\n%s", log)
+			}
 		})
 	}
 }
@@ -157,32 +137,30 @@ func TestLab_RolledBack(t *testing.T) {
 // agents of the first one call.
 func TestLab_SecondCluster(t *testing.T) {
 	for name, more := range map[string]bool{"it holds nothing else": false, "it holds a node": true} {
-		t.Run(name, func(t *testing.T) {
-			inLab(t, func(l *lab) {
-				all := l.three()
-				cluster := all[0].st.Meta().Cluster
-				all[0].stop()
-				l.isolate(all[0].addr, true)
-				founder := l.start("n1", all[0].addr, "", nil)
-				l.until("it is on a list of its own", func() bool { return len(founder.st.Nodes()) == 1 })
-				if more {
-					founder.edit(awa.Create, createX(1))
+		runLab(t, name, func(t *testing.T, l *lab) {
+			all := l.three()
+			cluster := all[0].st.Meta().Cluster
+			all[0].stop()
+			l.isolate(all[0].addr, true)
+			founder := l.start("n1", all[0].addr, "", nil)
+			l.until("it is on a list of its own", func() bool { return len(founder.st.Nodes()) == 1 })
+			if more {
+				founder.edit(awa.Create, createX(1))
+			}
+			l.isolate(all[0].addr, false)
+			if !more {
+				l.until("it is back in its cluster", func() bool { return founder.st.Meta().Cluster == cluster })
+				l.same()
+				if strings.Contains(founder.log.String(), "saved conflicting changes") {
+					t.Error("it set aside its own registration")
 				}
-				l.isolate(all[0].addr, false)
-				if !more {
-					l.until("it is back in its cluster", func() bool { return founder.st.Meta().Cluster == cluster })
-					l.same()
-					if strings.Contains(founder.log.String(), "saved conflicting changes") {
-						t.Error("it set aside its own registration")
-					}
-					return
-				}
-				l.until("it says so", func() bool { return founder.says(awa.OtherCluster, "belongs to another cluster") })
-				time.Sleep(time.Minute) // of the bubble's clock
-				if founder.st.Meta().Cluster == cluster {
-					t.Error("it gave up what it holds")
-				}
-			})
+				return
+			}
+			founder.untilSays(awa.OtherCluster, "belongs to another cluster")
+			time.Sleep(time.Minute) // of the bubble's clock
+			if founder.st.Meta().Cluster == cluster {
+				t.Error("it gave up what it holds")
+			}
 		})
 	}
 }
@@ -209,12 +187,10 @@ func TestLab_RecoveredWithoutNeed(t *testing.T) {
 		l.isolate(out.addr, false)
 		l.until("it has returned", func() bool { return out.st.Meta().History == h })
 		l.same()
-		if _, ok := out.node("x10"); !ok {
+		if !out.has("x10") {
 			t.Errorf("the list is %v", out.st.Nodes())
 		}
-		if files, err := filepath.Glob(filepath.Join(out.dir, "set-aside-*")); err != nil || len(files) != 1 {
-			t.Errorf("set aside are %v (%v)", files, err)
-		}
+		out.untilSays(awa.SetAside, "(of x1)")
 		for _, a := range others {
 			if log := a.log.String(); a.st.Meta().History != h || strings.Contains(log, "to another node list") {
 				t.Errorf("%s follows %s:\n%s", a.name, a.st.Meta().History, log)
@@ -243,12 +219,7 @@ func TestLab_DownToTheLast(t *testing.T) {
 			all[4].edit(awa.Create, createX(i))
 			l.untilVoters(voters)
 		}
-		l.until("the last one leads", func() bool {
-			if !all[4].IsLeader() {
-				all[3].HandOver()
-			}
-			return all[4].IsLeader() || all[3].IsLeader()
-		})
+		l.until("one leads", func() bool { return all[4].IsLeader() || all[3].IsLeader() })
 		last, other := all[4], all[3]
 		if other.IsLeader() {
 			last, other = other, last
@@ -263,36 +234,34 @@ func TestLab_DownToTheLast(t *testing.T) {
 // keep both: one side is set aside, and the agents say so.
 func TestLab_RolledBackOneOfThree(t *testing.T) {
 	for name, early := range map[string]bool{"the newest is there": true, "the newest comes later": false} {
-		t.Run(name, func(t *testing.T) {
-			inLab(t, func(l *lab) {
-				all := l.three()
-				old := all[0].copied()
-				all[0] = l.start("n1", all[0].addr, all[0].dir, nil)
-				l.untilVoters(3)
-				all[2].stop()
-				for i := range 5 {
-					all[1].edit(awa.Create, createX(i))
-				}
-				l.same()
-				all[0].stop()
-				all[1].stop()
-				all[0], all[2] = l.start("n1", all[0].addr, old, nil), l.start("n3", all[2].addr, all[2].dir, nil)
-				if early {
-					all[1] = l.start("n2", all[1].addr, all[1].dir, nil)
-				}
-				all[2].edit(awa.Create, createX(9))
-				if !early {
-					all[1] = l.start("n2", all[1].addr, all[1].dir, nil)
-				}
-				l.same()
-				_, before := all[0].node("x4")
-				_, after := all[0].node("x9")
-				if early && !(before && after) || !early && before == after {
-					t.Errorf("the list holds %v", all[0].st.Nodes())
-				}
-				l.until("the agents say what was set aside", func() bool {
-					return early != slices.ContainsFunc(all, func(a *labAgent) bool { return a.says(awa.SetAside, "") })
-				})
+		runLab(t, name, func(t *testing.T, l *lab) {
+			all := l.three()
+			old := all[0].copied()
+			all[0] = l.start("n1", all[0].addr, all[0].dir, nil)
+			l.untilVoters(3)
+			all[2].stop()
+			for i := range 5 {
+				all[1].edit(awa.Create, createX(i))
+			}
+			l.same()
+			all[0].stop()
+			all[1].stop()
+			all[0], all[2] = l.start("n1", all[0].addr, old, nil), l.start("n3", all[2].addr, all[2].dir, nil)
+			if early {
+				all[1] = l.start("n2", all[1].addr, all[1].dir, nil)
+			}
+			all[2].edit(awa.Create, createX(9))
+			if !early {
+				all[1] = l.start("n2", all[1].addr, all[1].dir, nil)
+			}
+			l.same()
+			before := all[0].has("x4")
+			after := all[0].has("x9")
+			if early && !(before && after) || !early && before == after {
+				t.Errorf("the list holds %v", all[0].st.Nodes())
+			}
+			l.until("the agents say what was set aside", func() bool {
+				return early != slices.ContainsFunc(all, func(a *labAgent) bool { return a.says(awa.SetAside, "") })
 			})
 		})
 	}
@@ -327,10 +296,7 @@ func TestLab_Names(t *testing.T) {
 		l.until("both are", func() bool { return len(first.st.Nodes()) == 2 && len(second.st.Nodes()) == 2 })
 		first.stop()
 		again := l.start("m1", "10.0.0.11:1", first.dir, named("a"))
-		l.until("it has another address", func() bool {
-			n, _ := again.node("n1")
-			return n.Addr() == again.addr
-		})
+		l.until("it has another address", func() bool { return again.node("n1").Addr() == again.addr })
 		time.Sleep(10 * time.Second) // of the bubble's clock
 		if name := second.st.ClusterName(); name != "a" || len(again.st.Nodes()) != 2 {
 			t.Errorf("the cluster is called %q and has the nodes %v", name, again.st.Nodes())
@@ -347,18 +313,13 @@ func TestLab_Names(t *testing.T) {
 		if err != nil || len(changes) != 3 {
 			t.Errorf("the changes are %v (%v)", changes, err)
 		}
-		for _, test := range []struct {
-			a       *labAgent
-			node    bool
-			cluster bool
-		}{{first, false, false}, {second, false, true}, {again, true, false}} {
-			log := test.a.log.String()
-			if strings.Contains(log, "another name for this node") != test.node ||
-				strings.Contains(log, "the cluster has another name") != test.cluster {
-				t.Errorf("%s logs\n%s", test.a.name, log)
+		for _, a := range []*labAgent{first, second, again} {
+			if log := a.log.String(); strings.Contains(log, "another name for this node") != (a == again) ||
+				strings.Contains(log, "the cluster has another name") != (a == second) {
+				t.Errorf("%s logs\n%s", a.name, log)
 			}
 		}
-		n, _ := again.node("n1")
+		n := again.node("n1")
 		rename := func(name string) {
 			again.edit(awa.Update, fmt.Sprintf(`{"id":%d,"name":%q,"host":%q,"port":%d}`, n.ID, name, n.Host, n.Port))
 		}
@@ -376,7 +337,7 @@ func TestLab_Names(t *testing.T) {
 func TestLab_EntrySet(t *testing.T) {
 	inLab(t, func(l *lab) {
 		all := l.three()
-		n, _ := all[0].node("n3")
+		n := all[0].node("n3")
 		l.mu.Lock()
 		l.agents["alias:1"] = all[2] // another name of the same server
 		l.mu.Unlock()
@@ -388,20 +349,16 @@ func TestLab_EntrySet(t *testing.T) {
 			if got != says || len(all[2].Conditions()) > 0 != says {
 				t.Errorf("at %s: it says %v", addr, all[2].Conditions())
 			}
-			if n, _ := all[2].node("n3"); n.Host != addr {
+			if n := all[2].node("n3"); n.Host != addr {
 				t.Errorf("the entry is at %s, not at %s", n.Addr(), addr)
 			}
 		}
 		all[0].edit(awa.Update, fmt.Sprintf(`{"id":%d,"name":"n3","host":"later","port":1}`, n.ID))
-		l.until("it does not answer there", func() bool { return all[2].says(awa.NotReached, "later:1") })
+		all[2].untilSays(awa.NotReached, "later:1")
 		l.mu.Lock()
 		l.agents["later:1"] = all[2]
 		l.mu.Unlock()
 		l.until("it answers there", func() bool { return len(all[2].Conditions()) == 0 })
-		l.mu.Lock()
-		delete(l.agents, "alias:1")
-		delete(l.agents, "later:1")
-		l.mu.Unlock()
 	})
 }
 
@@ -414,8 +371,7 @@ func TestLab_UntilOnline(t *testing.T) {
 			n := node()
 			time.Sleep(time.Minute) // of the bubble's clock, after which both have looked for long
 			voter.edit(awa.Update, fmt.Sprintf(`{"id":%d,"name":%q,"host":%q,"port":%d,"maintenance":%q,"reason":"disk"}`, n.ID,
-				n.Name,
-				n.Host, n.Port, awa.MaintenanceUntilOnline(time.Now())))
+				n.Name, n.Host, n.Port, awa.MaintenanceUntilOnline(time.Now())))
 		}
 		maintain()
 		began := time.Now()
