@@ -29,18 +29,16 @@ type cluster struct {
 	lists  []*store.Store
 	logs   testaid.Log
 
-	unlisted string // the uid of one that is off the node list
-
 	mu      sync.Mutex
-	away    map[string]time.Time         // by uid, since when: nobody reaches them, and they reach nobody
-	answers map[string]func() []awa.Self // by the uid of who asks, in place of what the others know
+	away    map[string]time.Time  // by uid, since when: nobody reaches them, and they reach nobody
+	answers map[string][]awa.Self // by the uid of who asks, in place of what the others know
 }
 
 // inCluster runs a test in a bubble with n agents that have one list. The first of them leads.
 func inCluster(t *testing.T, n int, test func(*testing.T, *cluster)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
-		c := &cluster{t: t, away: map[string]time.Time{}, answers: map[string]func() []awa.Self{}}
+		c := &cluster{t: t, away: map[string]time.Time{}, answers: map[string][]awa.Self{}}
 		for range n {
 			c.lists = append(c.lists, testlist.Open(t))
 		}
@@ -108,10 +106,10 @@ func (p peers) Dial(ctx context.Context, uid string) (net.Conn, error) {
 // Ask implements Peers.
 func (p peers) Ask(_ context.Context, _ bool, uids ...string) (all []awa.Self) {
 	p.mu.Lock()
-	answer := p.answers[p.uid]
+	all, said := p.answers[p.uid]
 	p.mu.Unlock()
-	if answer != nil {
-		return answer()
+	if said {
+		return all
 	}
 	for _, uid := range uids {
 		a, ok := p.reach(p.uid, uid)
@@ -129,15 +127,12 @@ func (p peers) Ask(_ context.Context, _ bool, uids ...string) (all []awa.Self) {
 	return all
 }
 
-// answer has f answer what an agent asks the others from now on.
-func (c *cluster) answer(a *Consensus, f func() []awa.Self) {
+// say has an agent's questions answered so from now on.
+func (c *cluster) say(a *Consensus, all ...awa.Self) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.answers[a.uid] = f
+	c.answers[a.uid] = all
 }
-
-// say has an agent's questions answered so from now on.
-func (c *cluster) say(a *Consensus, all ...awa.Self) { c.answer(a, func() []awa.Self { return all }) }
 
 // leave cuts agents off.
 func (c *cluster) leave(agents ...int) {
@@ -164,7 +159,7 @@ func (c *cluster) seen() (all []Agent) {
 	defer c.mu.Unlock()
 	for _, a := range c.agents {
 		since, away := c.away[a.uid]
-		seen := Agent{UID: a.uid, Online: !away, For: time.Hour, Listed: a.uid != c.unlisted}
+		seen := Agent{UID: a.uid, Online: !away, For: time.Hour, Listed: true}
 		if away {
 			seen.For = time.Since(since)
 		}
@@ -317,12 +312,7 @@ func TestCluster_SnapshotEndsOldLog(t *testing.T) {
 		}
 		c.comeBack(slices.Index(c.agents, old))
 		want := c.leader().list.State()
-		for range 60 {
-			if old.list.State() == want {
-				break
-			}
-			time.Sleep(time.Second)
-		}
+		testaid.Eventually(t, "it has the snapshot", func() bool { return old.list.State() == want })
 		time.Sleep(time.Second)
 		id := raft.ServerID(old.uid)
 		testaid.NoError(t, c.leader().running().LeadershipTransferToServer(id, raft.ServerAddress(id)).Error())

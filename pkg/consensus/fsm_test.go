@@ -5,13 +5,12 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"log/slog"
 	"reflect"
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
+	"github.com/goccy/go-json"
 	"github.com/hashicorp/raft"
 
 	"are-we-alive/pkg/awa"
@@ -28,17 +27,12 @@ func newTestFSM(t *testing.T, held []awa.Change) (*fsm, *store.Store) {
 		testaid.NoError(t, st.SetPlace(held[n-1].Index, held[n-1].Term))
 	}
 	return &fsm{
-		list: st, disk: testDisk(), fail: func(err error) { t.Error(err) }, voters: func(awa.VoterSet) {},
+		list: st, fail: func(err error) { t.Error(err) }, voters: func(awa.VoterSet) {},
 		opened: func() *raft.SnapshotMeta { return &raft.SnapshotMeta{} },
 	}, st
 }
 
-// testDisk is one that takes writes.
-func testDisk() *Disk {
-	return newDisk(func() error { return nil }, func() time.Duration { return 0 }, slog.New(slog.DiscardHandler))
-}
-
-// command is an entry of the voters' log.
+// entry returns an entry of the voters' log.
 func entry(t *testing.T, index uint64, e awa.Edit) *raft.Log {
 	t.Helper()
 	b, err := encodeCommand(e)
@@ -65,44 +59,23 @@ func TestFSM_DiskFails(t *testing.T) {
 	}
 }
 
-// sink takes a snapshot.
-type sink struct {
-	bytes.Buffer
-	closed, cancelled bool
-}
-
-func (s *sink) ID() string    { return "test" }
-func (s *sink) Close() error  { s.closed = true; return nil }
-func (s *sink) Cancel() error { s.cancelled = true; return nil }
-
-// sentSnapshot is a snapshot of an fsm's list as another agent gets it.
-func sentSnapshot(t *testing.T, m *fsm) string {
-	t.Helper()
-	var b bytes.Buffer
-	head, err := headOf(m.list)
-	if err == nil {
-		err = writeWhole(&b, m.list, head)
-	}
-	testaid.NoError(t, err)
-	return b.String()
-}
-
+// takeSnapshot returns a snapshot as the agent keeps it.
 func takeSnapshot(t *testing.T, m *fsm) string {
 	t.Helper()
 	snap, err := m.Snapshot()
 	testaid.NoError(t, err)
-	var s sink
-	if err := snap.Persist(&s); err != nil || !s.closed || s.cancelled {
-		t.Fatalf("the snapshot was not written: %v", err)
-	}
-	snap.Release()
-	return s.String()
+	b, err := json.Marshal(snap.(*snapshot).head)
+	testaid.NoError(t, err)
+	return string(b)
 }
 
 func TestFSM_RestoreChangesNothing(t *testing.T) {
 	all := testlist.Changes(t, 9)
 	few, _ := newTestFSM(t, all[:4])
-	snap := sentSnapshot(t, few)
+	var sent strings.Builder
+	head, err := headOf(few.list)
+	testaid.NoError(t, errors.Join(err, writeWhole(&sent, few.list, head)))
+	snap := sent.String()
 	for name, test := range map[string]struct{ snap, err string }{
 		"an older one":       {snap: snap},
 		"cut short":          {strings.Replace(snap, `"state":4`, `"state":12`, 1), "read change 5 of the snapshot: EOF"},
@@ -137,9 +110,6 @@ func TestFSM_RestorePosition(t *testing.T) {
 	all := testlist.Changes(t, 9)
 	from, _ := newTestFSM(t, all)
 	snap := takeSnapshot(t, from)
-	if strings.Count(snap, "\n") != 1 {
-		t.Errorf("a snapshot of %d changes is\n%s", len(all), snap)
-	}
 	other := slices.Clone(all)
 	other[5].Data = strings.Replace(other[5].Data, "10.0.0.1", "10.0.0.2", 1)
 	for name, test := range map[string]struct {

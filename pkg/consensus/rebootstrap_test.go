@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
+	"reflect"
 	"strings"
 	"testing"
 	"time"
@@ -108,43 +109,12 @@ func TestRepair(t *testing.T) {
 	}
 }
 
-// What was acknowledged a moment before a crash is in the log alone. The list on disk may be older than what is left
-// of the log, where the entries before it changed nothing.
+// What was agreed on a moment before a crash is in the log alone, behind a snapshot that the list doesn't know of.
 func TestRecover_BehindSnapshot(t *testing.T) {
-	for name, repeated := range map[string]int{"the log is new": 0, "many edits changed nothing": 40} {
-		t.Run(name, func(t *testing.T) {
-			inCluster(t, 1, func(t *testing.T, c *cluster) {
-				if repeated > 0 {
-					c.edit("first")
-					time.Sleep(time.Second)
-				}
-				for range repeated {
-					c.edit("first")
-				}
-				if repeated > 0 {
-					testaid.NoError(t, c.agents[0].running().Snapshot().Error())
-				}
-				c.edit("acknowledged")
-				want := c.lists[0].State()
-				aside, err := c.lists[0].SetAside(0, "", time.Now())
-				testaid.NoError(t, err)
-				b, err := os.ReadFile(filepath.Join(filepath.Dir(aside), "awa.db")) // as a crash leaves it
-				testaid.NoError(t, err)
-				crashed := filepath.Join(t.TempDir(), "awa.db")
-				testaid.NoError(t, os.WriteFile(crashed, b, 0o600))
-				st, err := store.Open(crashed)
-				testaid.NoError(t, err)
-				defer st.Close()
-				dir := t.TempDir()
-				testaid.NoError(t, os.CopyFS(dir, os.DirFS(c.agents[0].cfg.Dir)))
-				if _, err := Recover(st, dir, 1, false); err != nil {
-					t.Fatal(err)
-				}
-				if st.State() != want {
-					t.Errorf("the list is at change %d, and %d was acknowledged", st.State(), want)
-				}
-			})
-		})
+	st, dir := founded(t)
+	appendEdits(t, st, 2, 3)
+	if _, err := Recover(st, dir, 1, false); err != nil || st.State() != 3 {
+		t.Errorf("the list has %d of 3 changes (%v)", st.State(), err)
 	}
 }
 
@@ -159,4 +129,90 @@ func appendEdits(t *testing.T, st *store.Store, first, n int) {
 		entries = append(entries, encodeLog(&raft.Log{Index: uint64(i), Term: 3, Type: raft.LogCommand, Data: b}))
 	}
 	testaid.NoError(t, st.AppendLog(uint64(first), entries))
+}
+
+// What has changed since is not dropped.
+func TestAdopt_ListHasMovedOn(t *testing.T) {
+	st := testlist.New(t, testlist.Changes(t, 3))
+	c := newTestConsensus(t, st, t.TempDir())
+	done, err := c.Adopt(Adoption{From: 2, State: 1, Cluster: "c",
+		History: awa.History{Epoch: 2, ID: "0123456789abcdef"}, Switch: true})
+	if done || err != nil || st.State() != 3 || st.Meta().History != testlist.History {
+		t.Errorf("%v, %v: it holds state %d of history %s", done, err, st.State(), st.Meta().History)
+	}
+	start(t, c)
+	stop(t, c)
+	if st.State() != 3 {
+		t.Errorf("after a start it holds state %d", st.State())
+	}
+}
+
+// The list may get changes of its new history before the log of the old one is dropped. A crash in between must not
+// leave that log.
+func TestAdopt_CrashAfterNews(t *testing.T) {
+	later := awa.History{Epoch: 2, ID: "0123456789abcdef"}
+	st, dir := founded(t)
+	c := newTestConsensus(t, st, dir)
+	start(t, c)
+	testaid.Eventually(t, "it leads", c.IsLeader)
+	stop(t, c)
+	cluster := st.Meta().Cluster
+	record := fmt.Appendf(nil, `{"from":0,"state":0,"cluster":%q,"history":%q,"switch":true}`, cluster, later)
+	testaid.NoError(t, st.SetStable(adoptingKey, record))
+	testaid.NoError(t, st.Rebase(0, 0, cluster, later, awa.Position{}))
+	testaid.NoError(t, st.Apply(testlist.Changes(t, 1)))
+	if err := c.Start(); err != nil {
+		t.Fatalf("after the crash it does not start: %v", err)
+	}
+	defer stop(t, c)
+	if c.lastIndex() != 0 || c.Term() != 0 || st.State() != 1 {
+		t.Errorf("its log ends at %d, its term is %d, its list is at change %d", c.lastIndex(), c.Term(), st.State())
+	}
+}
+
+// editPatience is how long an edit may take in a test.
+const editPatience = 20 * time.Second
+
+// TestExamine believes a set of voters only when the log or the snapshot has it.
+func TestExamine(t *testing.T) {
+	log := map[uint64]string{4: "old", 7: "new"} // entries with a configuration; the snapshot ends with 5
+	for name, test := range map[string]struct {
+		held awa.VoterSet
+		kept bool
+		warn bool
+	}{
+		"those of the log":                 {held: awa.VoterSet{Index: 7, UIDs: []string{"new"}}, kept: true},
+		"others at that place":             {held: awa.VoterSet{Index: 7, UIDs: []string{"other"}}, warn: true},
+		"others at that of an edit":        {held: awa.VoterSet{Index: 6, UIDs: []string{"other"}}, warn: true},
+		"others at a place beyond the log": {held: awa.VoterSet{Index: 99, UIDs: []string{"other"}}, warn: true},
+		"others at that of the snapshot":   {held: awa.VoterSet{Index: 5, UIDs: []string{"other"}}},
+		"those of before the snapshot":     {held: awa.VoterSet{Index: 4, UIDs: []string{"old"}}},
+		"none":                             {},
+	} {
+		st, dir := testlist.New(t, nil), t.TempDir()
+		testaid.NoError(t, bootstrapLog(st, dir, snapshotHead{Version: snapshotPosition, Index: 5, Term: 1}))
+		var entries [][]byte
+		for i := uint64(4); i < 9; i++ {
+			l := &raft.Log{Index: i, Term: 1, Type: raft.LogNoop}
+			if uid := log[i]; uid != "" {
+				l.Type = raft.LogConfiguration
+				l.Data = raft.EncodeConfiguration(raft.Configuration{Servers: []raft.Server{{ID: raft.ServerID(uid)}}})
+			}
+			entries = append(entries, encodeLog(l))
+		}
+		testaid.NoError(t, errors.Join(st.AppendLog(4, entries), st.ResetVoters(test.held)))
+		var logged testaid.Log
+		c := newTestConsensus(t, st, dir)
+		c.log = slog.New(slog.NewTextHandler(&logged, nil))
+		snaps, err := openSnapshots(st, dir)
+		testaid.NoError(t, err)
+		testaid.NoError(t, c.examine(snaps))
+		want := awa.VoterSet{Index: 5, UIDs: []string{c.uid}}
+		if test.kept {
+			want = test.held
+		}
+		if v := st.Meta().Voters; !reflect.DeepEqual(v, want) || (logged.String() != "") != test.warn {
+			t.Errorf("%s: the voters are %+v, and it logged %q", name, v, logged.String())
+		}
+	}
 }

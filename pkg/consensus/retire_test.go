@@ -30,22 +30,11 @@ func founded(t *testing.T) (st *store.Store, dir string) {
 func newTestConsensus(t *testing.T, st *store.Store, dir string) *Consensus {
 	t.Helper()
 	return New(Config{
-		List: st, Peers: nobody{}, Dir: dir, Name: func(uid string) string { return uid },
+		List: st, Peers: answers{}, Dir: dir, Name: func(uid string) string { return uid },
 		Log:    slog.New(slog.DiscardHandler),
 		Timing: Timing{Heartbeat: 100 * time.Millisecond, Commit: 10 * time.Millisecond},
 	})
 }
-
-// nobody is a network without other agents.
-type nobody struct{}
-
-// Dial implements Peers.
-func (nobody) Dial(context.Context, string) (net.Conn, error) {
-	return nil, &awa.PingError{Stage: awa.StageConnect, Err: net.ErrClosed}
-}
-
-// Ask implements Peers.
-func (nobody) Ask(context.Context, bool, ...string) []awa.Self { return nil }
 
 func start(t *testing.T, c *Consensus) {
 	t.Helper()
@@ -65,9 +54,7 @@ func twoVoters(t *testing.T, st *store.Store, c *Consensus) uint64 {
 	start(t, c)
 	testaid.Eventually(t, "the founder leads", c.IsLeader)
 	f := c.running().AddVoter("other", "other", 0, time.Second)
-	if err := f.Error(); err != nil { // raft asks only the old majority
-		t.Fatal(err)
-	}
+	testaid.NoError(t, f.Error()) // raft asks only the old majority
 	testaid.Eventually(t, "it leads no more", func() bool { return !c.IsLeader() })
 	return f.Index()
 }
@@ -108,16 +95,12 @@ func TestRetire_CrashInBetween(t *testing.T) {
 	c := newTestConsensus(t, st, dir)
 	index := twoVoters(t, st, c)
 	stop(t, c)
-	if err := errors.Join(c.drop(index), c.Finish()); err != nil { // it got a vote since
-		t.Fatal(err)
-	}
+	testaid.NoError(t, errors.Join(c.drop(index), c.Finish())) // it got a vote since
 	if now, err := c.configIndex(); now != index || err != nil {
 		t.Fatalf("it dropped configuration %d (%v)", index, err)
 	}
 	testaid.NoError(t, c.drop(index+1))
-	if err := st.ClearLog(); err != nil { // the power fails here
-		t.Fatal(err)
-	}
+	testaid.NoError(t, st.ClearLog()) // the power fails here
 	start(t, c)
 	if c.votes(c.running()) || c.IsLeader() {
 		t.Error("it votes again")
@@ -144,9 +127,7 @@ func TestRetire_EnlistedAgain(t *testing.T) {
 		m := st.Meta()
 		first := snapshotHead{Version: snapshotPosition, Cluster: m.Cluster, History: m.History, Index: 1, Term: 1,
 			Digest: awa.DigestOf(m.Cluster, nil)}
-		if err := bootstrapLog(st, c.cfg.Dir, first); err != nil { // as the leader's snapshot has it
-			t.Fatal(err)
-		}
+		testaid.NoError(t, bootstrapLog(st, c.cfg.Dir, first)) // as the leader's snapshot has it
 		start(t, c)
 		defer stop(t, c)
 		patience := 3 * c.cfg.Timing.Heartbeat
@@ -183,10 +164,12 @@ func configOf(uid string) []byte {
 	return raft.EncodeConfiguration(raft.Configuration{Servers: []raft.Server{{ID: raft.ServerID(uid)}}})
 }
 
-// answers is a network in which agents answer in the order in which they were asked.
-type answers struct {
-	Peers
-	all []awa.Self
+// answers is a network in which pings have these answers, and Raft reaches nobody.
+type answers struct{ all []awa.Self }
+
+// Dial implements Peers.
+func (answers) Dial(context.Context, string) (net.Conn, error) {
+	return nil, &awa.PingError{Stage: awa.StageConnect, Err: net.ErrClosed}
 }
 
 // Ask implements Peers.
@@ -266,6 +249,48 @@ func TestRetire_MajorityConfirms(t *testing.T) {
 			v, ok := c.confirmed(t.Context(), nil, min((test.voters+1)/2+1, test.voters), held)
 			if ok != test.retires || ok && (v.Index <= held || v.Index > 20) { // the oldest of them
 				t.Errorf("%v, by %+v", ok, v)
+			}
+		})
+	}
+}
+
+// TestMayLead lets an agent stand for election once its log has come as far as the one that it dropped, and to the
+// configuration that took its vote.
+func TestMayLead(t *testing.T) {
+	for name, test := range map[string]struct {
+		retired  uint64 // entry of the configuration that took the vote
+		dropped  place
+		snapshot place
+		log      int // entries of term 3, from 1 on; the third is a configuration
+		may      bool
+	}{
+		"it never lost anything":              {may: true},
+		"it has not come to the loss":         {retired: 4, log: 9},
+		"it has come to the loss":             {retired: 3, log: 3, may: true},
+		"a log as long as the dropped one":    {dropped: place{3, 5}, log: 5, may: true},
+		"a shorter log":                       {dropped: place{3, 5}, log: 4},
+		"a shorter log of a later term":       {dropped: place{2, 5}, log: 4, may: true},
+		"a longer log of an earlier term":     {dropped: place{4, 5}, log: 9},
+		"nothing yet":                         {dropped: place{3, 5}},
+		"a snapshot that ends where that did": {dropped: place{3, 5}, snapshot: place{3, 5}, may: true},
+		"a snapshot that ends before":         {dropped: place{3, 5}, snapshot: place{3, 4}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			st := testlist.Open(t)
+			c := newTestConsensus(t, st, t.TempDir())
+			var entries [][]byte
+			for i := range test.log {
+				kind := raft.LogNoop
+				if i == 2 {
+					kind = raft.LogConfiguration
+				}
+				entries = append(entries, encodeLog(&raft.Log{Term: 3, Type: kind, Data: configOf(c.uid)}))
+			}
+			testaid.NoError(t, st.AppendLog(1, entries))
+			testaid.NoError(t, keep(st, retiredKey, awa.VoterSet{Index: test.retired}))
+			testaid.NoError(t, st.SetStable(floorKey, append(bigEndian(test.dropped.term), bigEndian(test.dropped.index)...)))
+			if may, err := c.mayLead(test.snapshot); err != nil || may != test.may {
+				t.Errorf("it may lead: %v (%v)", may, err)
 			}
 		})
 	}

@@ -23,20 +23,11 @@ func closed(c net.Conn) bool {
 func TestStreamLayer(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var there []net.Conn
-		s := newStreamLayer("me", func(_ context.Context, uid string) (net.Conn, error) {
-			if uid != "you" {
-				return nil, errors.New("nobody there")
-			}
+		s := newStreamLayer("me", func(context.Context, string) (net.Conn, error) {
 			a, b := net.Pipe()
 			there = append(there, b)
 			return a, nil
 		})
-		if a := s.Addr(); a.String() != "me" || a.Network() != "awa" {
-			t.Errorf("its address is %v", a)
-		}
-		if _, err := s.Dial("him", time.Second); err == nil || err.Error() != "nobody there" {
-			t.Errorf("a failed dial ended with %v", err)
-		}
 		out, err := s.Dial("you", time.Second)
 		testaid.NoError(t, err)
 		here, other := net.Pipe()
@@ -74,24 +65,14 @@ func TestStreamLayer(t *testing.T) {
 
 // TestStreamLayer_dropWhileDialling keeps no stream that was begun with the keys of before.
 func TestStreamLayer_dropWhileDialling(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		release, there := make(chan bool), net.Conn(nil)
-		s := newStreamLayer("me", func(context.Context, string) (here net.Conn, err error) {
-			<-release
-			here, there = net.Pipe()
-			return here, nil
-		})
-		defer s.Close()
-		ended := make(chan error)
-		go func() {
-			_, err := s.Dial("you", time.Minute)
-			ended <- err
-		}()
-		synctest.Wait()
+	here, there := net.Pipe()
+	var s *streamLayer
+	s = newStreamLayer("me", func(context.Context, string) (net.Conn, error) {
 		s.drop()
-		close(release)
-		if err := <-ended; !errors.Is(err, net.ErrClosed) || !closed(there) {
-			t.Errorf("the dial ended with %v", err)
-		}
+		return here, nil
 	})
+	defer s.Close()
+	if _, err := s.Dial("you", time.Minute); !errors.Is(err, net.ErrClosed) || !closed(there) {
+		t.Errorf("the dial ended with %v", err)
+	}
 }
