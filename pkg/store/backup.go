@@ -45,11 +45,6 @@ type backupChange struct {
 	Key    string     `json:"key,omitempty"`
 }
 
-// WriteBackup is CreateBackup of a list that is in memory.
-func WriteBackup(path string, set awa.ChangeSet) error {
-	return CreateBackup(path, set, func() ([]awa.Change, error) { return set.Changes, nil })
-}
-
 // CreateBackup writes a whole list to a new file that only its owner can read.
 // The file is there once it is whole and on disk, or not at all; an existing
 // one stays as it is, and the error says so. of says whose list it is and its

@@ -6,7 +6,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -58,13 +57,9 @@ func TestReadBackup_hostile(t *testing.T) {
 			`{"format":1,"changes":[` + strings.Repeat("{},", 2<<20),
 			"{" + strings.Repeat(`"x":1,`, 2<<20),
 		} {
-			ok(t, os.WriteFile(at("f"), []byte(text), 0o600))
-			f, err := os.Open(at("f"))
-			ok(t, err)
-			defer f.Close()
-			newBackupReader(f).read()
-			if end, err := f.Seek(0, io.SeekCurrent); err != nil || end > maxBackupValue {
-				t.Errorf("%d bytes of %.20s… were read, %v", end, text, err)
+			f := strings.NewReader(text)
+			if _, err := ReadBackupFrom(f, "f"); err == nil || len(text)-f.Len() > maxBackupValue {
+				t.Errorf("%d bytes of %.20s… were read, %v", len(text)-f.Len(), text, err)
 			}
 		}
 	})
@@ -88,11 +83,15 @@ func listOf(n int) awa.ChangeSet {
 	return set
 }
 
-func TestWriteBackup(t *testing.T) {
+func writeBackup(path string, set awa.ChangeSet) error {
+	return CreateBackup(path, set, func() ([]awa.Change, error) { return set.Changes, nil })
+}
+
+func TestCreateBackup(t *testing.T) {
 	for _, n := range []int{0, 1, 3} {
 		t.Run(fmt.Sprint(n, " changes"), func(t *testing.T) {
 			path, set := filepath.Join(t.TempDir(), "f"), listOf(n)
-			ok(t, WriteBackup(path, set))
+			ok(t, writeBackup(path, set))
 			got, err := ReadBackup(path)
 			ok(t, err)
 			equal(t, "backup", got, set)
@@ -106,7 +105,7 @@ func TestWriteBackup(t *testing.T) {
 			equal(t, "text", contents(t, path), string(text)+"\n")
 
 			before := contents(t, path)
-			if err := WriteBackup(path, listOf(2)); err == nil || !strings.Contains(err.Error(), path+" exists already") {
+			if err := writeBackup(path, listOf(2)); err == nil || !strings.Contains(err.Error(), path+" exists already") {
 				t.Errorf("over an existing file: %v", err)
 			}
 			equal(t, "the existing file", contents(t, path), before)
@@ -153,18 +152,13 @@ func TestStore_SetAside(t *testing.T) {
 	var file backupFile
 	ok(t, json.Unmarshal([]byte(contents(t, path)), &file))
 	equal(t, "position", *file.After, awa.Position{State: 3, Digest: listOf(3).Digest})
-	equal(t, "number of changes", len(file.Changes), pageSize+1)
-	for i, c := range file.Changes {
-		equal(t, "change", awa.Change{ID: c.ID, Action: c.Action, Data: c.Data, Index: c.Index, Term: c.Term, Key: c.Key},
-			set.Changes[3+i])
-	}
 	ok(t, s.Rebase(set.State, pageSize+1, "c1", testHistory, awa.Position{}))
 	equal(t, "state", s.State(), pageSize+1)
 	_, err = ReadBackup(path)
 	refuses(t, err, awa.ErrBadInput, "it has changes that an agent saved")
 	saved, err := ReadSaved(path)
 	ok(t, err)
-	equal(t, "saved changes", len(saved.Changes), pageSize+1)
+	equal(t, "saved changes", saved.Changes, set.Changes[3:])
 	equal(t, "what they follow", saved.After, 3)
 	equal(t, "why", saved.Why, "its history ended")
 }

@@ -79,7 +79,6 @@ func TestStore_killed_writer_loses_nothing_acknowledged(t *testing.T) {
 	const rounds = 10
 	path := t.TempDir() + "/awa.db"
 	r := rand.New(rand.NewPCG(1, 3))
-	kills := 0
 	for round := range rounds {
 		cmd := child(t, "writer", path, strconv.Itoa(round))
 		out, err := cmd.StdoutPipe()
@@ -109,7 +108,6 @@ func TestStore_killed_writer_loses_nothing_acknowledged(t *testing.T) {
 		if err := cmd.Wait(); cmd.ProcessState.Sys().(syscall.WaitStatus).Signal() != syscall.SIGKILL {
 			t.Fatalf("round %d: the child ended with %v before it was killed", round, err)
 		}
-		kills++
 		s, err := Open(path)
 		ok(t, err)
 		sound(t, s)
@@ -136,13 +134,11 @@ func TestStore_killed_writer_loses_nothing_acknowledged(t *testing.T) {
 		}
 		ok(t, s.Close())
 	}
-	t.Logf("%d kills", kills)
 }
 
 // A file whose maker was killed is either not there or good.
 func TestOpen_after_a_kill_while_the_file_is_made(t *testing.T) {
 	r := rand.New(rand.NewPCG(1, 4))
-	missing := 0
 	for range 20 {
 		path := t.TempDir() + "/awa.db"
 		cmd := child(t, "writer", path, "0")
@@ -150,15 +146,8 @@ func TestOpen_after_a_kill_while_the_file_is_made(t *testing.T) {
 		<-time.After(time.Duration(r.IntN(12_000)) * time.Microsecond)
 		ok(t, cmd.Process.Kill())
 		cmd.Wait()
-		if _, err := os.Stat(path); err != nil {
-			missing++
-		}
-		s, err := Open(path)
-		ok(t, err)
-		sound(t, s)
-		ok(t, s.Close())
+		open(t, path)
 	}
-	t.Logf("%d of 20 files were not made yet", missing)
 }
 
 // limitedChild fills a file up to a limit on its size, as on a full disk, and

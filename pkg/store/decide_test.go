@@ -4,7 +4,9 @@ import (
 	"encoding/json"
 	"fmt"
 	"math/rand/v2"
+	"strings"
 	"testing"
+	"time"
 
 	"are-we-alive/pkg/awa"
 )
@@ -36,13 +38,11 @@ func TestStore_Decide(t *testing.T) {
 	t.Run("replay changes nothing", func(t *testing.T) {
 		s := founded(t)
 		batch := edits(s, createNode(1), `CREATE - {"name":"N1","host":"h","port":1}`, createNode(2), `DELETE - {"id":1}`)
-		first, err := s.Decide(batch)
-		ok(t, err)
+		first := outcomesOf(t, s, batch)
 		refuses(t, first[1].Err, awa.ErrNameTaken)
 		for range 2 {
 			n := transactions(t, s, func() {
-				again, err := s.Decide(batch)
-				ok(t, err)
+				again := outcomesOf(t, s, batch)
 				equal(t, "outcomes", again, make([]awa.Outcome, len(batch)))
 			})
 			equal(t, "transactions", n, 0)
@@ -51,21 +51,8 @@ func TestStore_Decide(t *testing.T) {
 		equal(t, "state", s.State(), 3)
 		// A batch that begins before the applied index and ends after it.
 		entries := append(batch[2:], awa.Entry{Index: 5, Term: 4, Edit: edits(s, createNode(5))[0].Edit})
-		again, err := s.Decide(entries)
-		ok(t, err)
+		again := outcomesOf(t, s, entries)
 		equal(t, "change ids", [3]uint64{again[0].Change.ID, again[1].Change.ID, again[2].Change.ID}, [3]uint64{0, 0, 4})
-	})
-	t.Run("edits with one key", func(t *testing.T) {
-		s := founded(t)
-		batch := edits(s, `CREATE a {"name":"n1","host":"h","port":1}`, `CREATE a {"name":"n1","host":"h","port":1}`,
-			`DELETE b {"id":1}`)
-		first, err := s.Decide(batch)
-		ok(t, err)
-		equal(t, "change of the repetition", first[1].Change.ID, 1)
-		// Anyone who sends an edit again whose answer was lost, gets that of the first one.
-		again, err := s.Decide(edits(s, `DELETE b {"id":1}`))
-		ok(t, err)
-		equal(t, "outcomes", inJSON(t, again[0]), inJSON(t, first[2]))
 	})
 	t.Run("refused edits consume nothing", func(t *testing.T) {
 		s := founded(t)
@@ -87,8 +74,7 @@ func TestStore_Decide(t *testing.T) {
 			all = append(all, r.edit)
 		}
 		n := transactions(t, s, func() {
-			outcomes, err := s.Decide(edits(s, all...))
-			ok(t, err)
+			outcomes := outcomesOf(t, s, edits(s, all...))
 			for i, o := range outcomes {
 				refuses(t, o.Err, refused[i].code)
 				equal(t, "change", o.Change, awa.Change{})
@@ -108,8 +94,7 @@ func TestStore_Decide(t *testing.T) {
 		for i := range batch {
 			batch[i].Edit.IfChanged = 1
 		}
-		outcomes, err := s.Decide(batch)
-		ok(t, err)
+		outcomes := outcomesOf(t, s, batch)
 		ok(t, outcomes[0].Err)
 		refuses(t, outcomes[1].Err, awa.ErrConflict)
 		refuses(t, outcomes[2].Err, awa.ErrConflict)
@@ -123,9 +108,8 @@ func TestStore_Decide_repeated_key(t *testing.T) {
 	check := func(what string) {
 		t.Helper()
 		n := transactions(t, s, func() {
-			again, err := s.Decide(edits(s, `CREATE k {"name":"n1","host":"h","port":1}`, `DELETE d {"id":2}`,
+			again := outcomesOf(t, s, edits(s, `CREATE k {"name":"n1","host":"h","port":1}`, `DELETE d {"id":2}`,
 				`DELETE k {"id":1}`))
-			ok(t, err)
 			equal(t, what, inJSON(t, again[:2]), inJSON(t, []awa.Outcome{first, gone}))
 			refuses(t, again[2].Err, awa.ErrKeyReused, "Idempotency-Key k", "change 1")
 		})
@@ -136,9 +120,8 @@ func TestStore_Decide_repeated_key(t *testing.T) {
 	check("outcomes after a restart")
 
 	// Within one batch, a refused edit doesn't use its key up.
-	outcomes, err := s.Decide(edits(s, `CREATE x {"name":"n1","host":"h","port":1}`,
+	outcomes := outcomesOf(t, s, edits(s, `CREATE x {"name":"n1","host":"h","port":1}`,
 		`CREATE x {"name":"n3","host":"h","port":1}`, `CREATE x {"name":"n3","host":"h","port":1}`))
-	ok(t, err)
 	refuses(t, outcomes[0].Err, awa.ErrNameTaken)
 	equal(t, "second and third", inJSON(t, outcomes[1]), inJSON(t, outcomes[2]))
 	equal(t, "state", s.State(), 4)
@@ -176,8 +159,7 @@ func TestStore_Decide_forgets_keys_after_the_window(t *testing.T) {
 func TestStore_Apply(t *testing.T) {
 	from := founded(t)
 	decide(t, from, createNode(1), createNode(2), `UPDATE - {"id":1,"name":"a","host":"h","port":1}`, `DELETE d {"id":2}`)
-	all, err := from.Changes(0, 0)
-	ok(t, err)
+	all := changesOf(t, from)
 
 	t.Run("one after the other", func(t *testing.T) {
 		s := founded(t)
@@ -265,4 +247,117 @@ func randomEdit(r *rand.Rand) awa.Edit {
 	}
 	e.Data, _ = json.Marshal(fields)
 	return e
+}
+
+// repetition is an edit with the key of another one.
+type repetition struct {
+	action    awa.Action
+	data      string
+	ifChanged uint64
+	id        uint64
+	same      bool
+	// unseen: in a change without a fingerprint the difference can't be seen.
+	unseen bool
+}
+
+// An edit under a used key is answered as the first one when it is the same
+// edit, however it was written and whenever it came, and otherwise refused: on the
+// agent that decided it, after a restart, and on one that has the
+// change from a program that keeps no fingerprints.
+func TestStore_Decide_keyUsedAgain(t *testing.T) {
+	const label = `"labels":{"rack":"7","row":"b"}`
+	create := `{"name":"x","host":"h","port":1,` + label +
+		`,"maintenance":"2026-11-23T18:00:00Z","reason":"disk","by":"me"}`
+	with := func(old, new string) string { return strings.Replace(create, old, new, 1) }
+	update := `{"id":1,"name":"n1","host":"h","port":"7",` + label + `,"rack":null}`
+	for name, test := range map[string]struct {
+		action awa.Action
+		data   string
+		again  map[string]repetition
+	}{
+		"create": {action: awa.Create, data: create, again: map[string]repetition{
+			"the same":          {data: create, same: true},
+			"by another, later": {data: with(`"me"`, `"you","at":"2027-01-01T00:00:00Z"`), same: true},
+			"in another order": {data: `{"reason":"disk","maintenance":"2026-11-23T18:00:00Z","labels":{"row":"b", ` +
+				`"rack":"7"},"port":1,"host":"h","name":"x"}`, same: true},
+			"the port as a string": {data: with(`"port":1`, `"port":"1"`), same: true},
+			"another name":         {data: with(`"x"`, `"y"`)},
+			"the name in capitals": {data: with(`"x"`, `"X"`)},
+			"another port":         {data: with(`"port":1`, `"port":2`)},
+			"another label":        {data: with(`"7"`, `"8"`)},
+			"another maintenance":  {data: with("T18", "T19")},
+			"another reason":       {data: with("disk", "fan")},
+			"one label less":       {data: with(`,"row":"b"`, "")},
+			"no label":             {data: with(label+",", ""), unseen: true},
+			"an update":            {action: awa.Update, data: `{"id":2,"name":"x","host":"h","port":1}`},
+			"a removal":            {action: awa.Delete, data: `{"id":1}`},
+			"a wish for its id":    {data: create, id: 2, unseen: true},
+		}},
+		"update": {action: awa.Update, data: update, again: map[string]repetition{
+			"the same":           {data: update, same: true},
+			"the port as number": {data: `{"id":1,"name":"n1","host":"h","port":7,` + label + `,"rack":null}`, same: true},
+			"with changed": {data: `{"id":1,"name":"n1","host":"h","port":7,` + label + `,"rack":null,"changed":1}`,
+				same: true},
+			"another node":      {data: `{"id":2,"name":"n1","host":"h","port":"7",` + label + `,"rack":null}`},
+			"another host":      {data: `{"id":1,"name":"n1","host":"g","port":"7",` + label + `,"rack":null}`},
+			"only one field":    {data: `{"id":1,"name":"n1","host":"h","port":"7"}`, unseen: true},
+			"if it was changed": {data: update, ifChanged: 1, unseen: true},
+			"a removal":         {action: awa.Delete, data: `{"id":1}`},
+		}},
+		"delete": {awa.Delete, `{"id":1}`, map[string]repetition{
+			"the same":     {data: ` { "id" : 1 } `, same: true},
+			"another node": {data: `{"id":2}`},
+			"an update":    {action: awa.Update, data: `{"id":1,"name":"n1","host":"h","port":1}`},
+		}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := founded(t)
+			decide(t, s, createNode(1))
+			first := stamped(t, awa.Edit{Action: test.action, Data: json.RawMessage(test.data), Key: "k"}, "10.0.0.1")
+			out := outcomesOf(t, s, []awa.Entry{{Index: s.Meta().Index + 1, Term: 3, Edit: first}})
+			ok(t, out[0].Err)
+			all := changesOf(t, s)
+			check := func(s *Store, where string, blind bool) {
+				t.Helper()
+				for name, again := range test.again {
+					e := awa.Edit{Action: test.action, Data: json.RawMessage(again.data), Key: "k", ID: again.id,
+						IfChanged: again.ifChanged}
+					if again.action != "" {
+						e.Action = again.action
+					}
+					e = stamped(t, e, "10.0.0.2")
+					got := outcomesOf(t, s, []awa.Entry{{Index: s.Meta().Index + 1, Term: 3, Edit: e}})
+					if again.same || blind && again.unseen {
+						ok(t, got[0].Err)
+						equal(t, where+": "+name, got[0].Change.ID, out[0].Change.ID)
+						continue
+					}
+					if s.State() != out[0].Change.ID {
+						t.Fatalf("%s: %s: it was made", where, name)
+					}
+					refuses(t, got[0].Err, awa.ErrKeyReused, "Idempotency-Key k", "change 2")
+				}
+			}
+			check(s, "where it was decided", false)
+			s = reopen(t, s)
+			check(s, "after a restart", false)
+			told := founded(t)
+			for i := range all {
+				all[i].Asked = "" // as /sync hands it on
+			}
+			ok(t, told.Restore(all, 2, 3))
+			check(told, "where it came with a snapshot", true)
+			check(reopen(t, told), "the same, after a restart", true)
+		})
+	}
+}
+
+// stamped returns an edit that says who made it, as the HTTP interface submits it.
+func stamped(t *testing.T, e awa.Edit, by string) awa.Edit {
+	t.Helper()
+	p, err := e.Parse()
+	ok(t, err)
+	p, err = p.Stamped(by, time.Unix(1, 0))
+	ok(t, err)
+	return p.Edit()
 }

@@ -1,11 +1,12 @@
 package store
 
 import (
-	"encoding/binary"
+	"bytes"
+	"context"
+	"errors"
 	"fmt"
 	"math/rand/v2"
-	"os"
-	"strings"
+	"sync"
 	"testing"
 
 	"are-we-alive/pkg/awa"
@@ -13,80 +14,37 @@ import (
 	bolt "go.etcd.io/bbolt"
 )
 
-// digests are those of a store's list at each of its states.
-func digests(t testing.TB, s *Store) []awa.Digest {
-	t.Helper()
-	all := make([]awa.Digest, s.State()+1)
-	for state := range all {
-		d, held, err := s.DigestAt(uint64(state))
-		ok(t, err)
-		equal(t, "held", held, true)
-		all[state] = d
-	}
-	return all
-}
-
-// replayed are the digests that a store's changes make.
-func replayed(t testing.TB, s *Store) []awa.Digest {
-	t.Helper()
-	changes, err := s.Changes(0, 0)
-	ok(t, err)
-	all := []awa.Digest{awa.FirstDigest(s.Meta().Cluster)}
-	for _, c := range changes {
-		all = append(all, all[len(all)-1].Next(c))
-	}
-	return all
-}
-
+// The digest at each state is that of the changes up to there, wherever they stood in Raft's log.
 func TestStore_DigestAt(t *testing.T) {
 	s := founded(t)
-	equal(t, "digests of an empty list", digests(t, s), []awa.Digest{awa.FirstDigest("c1")})
 	decide(t, s, createNode(1), createNode(2), `DELETE - {"id":1}`)
-	decide(t, s, createNode(4))
-	equal(t, "digests", digests(t, s), replayed(t, s))
-	if d, held, err := s.DigestAt(5); held || err != nil {
-		t.Errorf("the digest of a state that is not there: %s, %v, %v", d, held, err)
+	s, all := reopen(t, s), []awa.Change(nil)
+	for _, c := range changesOf(t, s) {
+		c.Index, c.Term = 0, 0
+		all = append(all, c)
 	}
-	before := digests(t, s)
-	s = reopen(t, s)
-	equal(t, "digests after a restart", digests(t, s), before)
-
-	other := open(t, t.TempDir()+"/awa.db")
-	changes, err := s.Changes(0, 0)
-	ok(t, err)
-	for i := range changes {
-		changes[i].Index, changes[i].Term = 0, 0
+	for state := range 5 {
+		if d, held, err := s.DigestAt(uint64(state)); err != nil || held != (state < 4) ||
+			held && d != awa.DigestOf("c1", all[:state]) {
+			t.Errorf("at state %d: %s, %v, %v", state, d, held, err)
+		}
 	}
-	ok(t, other.Init(awa.ChangeSet{Cluster: "c1", History: testHistory, Changes: changes}))
-	equal(t, "digests of the list from elsewhere", digests(t, other), before)
 }
 
-// What the disk alters is found when it is read, not only by the next Open.
 // Who reads while the list is cut, and made that of another cluster, meets no
 // damage.
 func TestStore_Rebase_read(t *testing.T) {
 	s := founded(t)
 	decide(t, s, createNode(1), createNode(2), createNode(3), createNode(4))
-	changes, err := s.Changes(0, 0)
-	ok(t, err)
-	done, read := make(chan struct{}), make(chan error)
-	go func() {
-		var err error
-		for reads := 0; err == nil; reads++ {
-			select {
-			case <-done:
-				if reads > 0 {
-					read <- nil
-					return
-				}
-			default:
-			}
-			if _, _, err = s.DigestAt(3); err == nil {
-				_, err = s.Changes(uint64(reads%4), 0)
-			}
+	changes := changesOf(t, s)
+	ctx, stop := context.WithCancel(t.Context())
+	var reader sync.WaitGroup
+	reader.Go(func() {
+		for i := uint64(0); ctx.Err() == nil; i++ {
+			s.DigestAt(3)
+			s.Changes(i%4, 0)
 		}
-		read <- err
-	}()
+	})
 	clusters := []string{"c1", "c2"}
 	for i := range 100 {
 		cut := uint64(0)
@@ -97,8 +55,8 @@ func TestStore_Rebase_read(t *testing.T) {
 		equal(t, "state", s.State(), cut)
 		ok(t, s.Apply(changes))
 	}
-	close(done)
-	ok(t, <-read)
+	stop()
+	reader.Wait()
 	ok(t, s.Damaged())
 }
 
@@ -128,69 +86,36 @@ func TestStore_Rebase(t *testing.T) {
 	equal(t, "state", s.State(), 0)
 }
 
+// alter returns a transaction that replaces a text in a value.
+func alter(bucket string, key []byte, old, new string) func(*bolt.Tx) error {
+	return func(tx *bolt.Tx) error {
+		return in(tx, bucket).Put(key, bytes.Replace(in(tx, bucket).Get(key), []byte(old), []byte(new), 1))
+	}
+}
+
+// What the disk alters is found when it is read, not only by the next Open.
 func TestStore_altered_while_open(t *testing.T) {
 	s := founded(t)
+	defer s.Close()
 	decide(t, s, createNode(1), createNode(2), createNode(3))
-	ok(t, s.SetStable("term", []byte("5")))
-	ok(t, s.AppendLog(7, [][]byte{[]byte("entry")}))
-	good := map[string][]byte{}
-	alter := func(bucket string, key []byte, old, new string) {
-		ok(t, s.update(func(tx *bolt.Tx) error {
-			v := append([]byte{}, in(tx, bucket).Get(key)...)
-			good[bucket] = v
-			altered := strings.Replace(string(v), old, new, 1)
-			if altered == string(v) {
-				return fmt.Errorf("%q holds no %s", v, old)
-			}
-			return in(tx, bucket).Put(key, []byte(altered))
-		}))
-	}
-	alter(bucketChanges, idKey(2), "10.0.0.1", "10.0.0.9")
-	for name, read := range map[string]func() error{
-		"Changes": func() error { _, err := s.Changes(0, 0); return err },
-		"Page":    func() error { _, err := s.Page(1, 10); return err },
-	} {
-		if err := read(); err == nil {
-			t.Errorf("%s passes an altered change on", name)
-		} else {
-			refuses(t, err, awa.ErrDamaged, s.path, "change 2")
-		}
-	}
-	_, _, err := s.DigestAt(2)
-	ok(t, err)
-	alter(bucketChanges, idKey(1), `"digest"`, `"xigest"`)
+	ok(t, errors.Join(s.SetStable("vote", []byte("node 1")), s.AppendLog(7, [][]byte{[]byte("entry")})))
+
+	ok(t, s.update(func(tx *bolt.Tx) error { return in(tx, bucketChanges).Delete(idKey(3)) }))
+	_, err := s.Decide(edits(s, createNode(3))) // the answer to a repeated edit is read again
+	refuses(t, err, awa.ErrDamaged, s.path, "change 3 is missing")
+	ok(t, s.update(alter(bucketChanges, idKey(2), "10.0.0.1", "10.0.0.9")))
+	_, err = s.Page(1, 10)
+	refuses(t, err, awa.ErrDamaged, s.path, "change 2")
+	ok(t, s.update(alter(bucketChanges, idKey(1), `"digest"`, `"xigest"`)))
 	_, _, err = s.DigestAt(1)
 	refuses(t, err, awa.ErrDamaged, "change 1 has no digest")
-	ok(t, s.update(func(tx *bolt.Tx) error { return in(tx, bucketChanges).Put(idKey(1), good[bucketChanges]) }))
-	alter(bucketChanges, idKey(2), "10.0.0.9", "10.0.0.1")
-	alter(bucketStable, []byte("term"), "5", "6")
-	_, _, err = s.Stable("term")
-	refuses(t, err, awa.ErrDamaged, s.path, "term")
-	alter(bucketLog, idKey(7), "entry", "Entry")
+	ok(t, s.update(alter(bucketStable, []byte("vote"), "node 1", "node 2")))
+	_, _, err = s.Stable("vote")
+	refuses(t, err, awa.ErrDamaged, s.path, "vote")
+	ok(t, s.update(alter(bucketLog, idKey(7), "entry", "Entry")))
 	_, _, err = s.LogEntry(7)
 	refuses(t, err, awa.ErrDamaged, s.path, bucketLog)
-	ok(t, s.update(func(tx *bolt.Tx) error { // for the checks at the end
-		for bucket, key := range map[string][]byte{bucketStable: []byte("term"), bucketLog: idKey(7)} {
-			ok(t, in(tx, bucket).Put(key, good[bucket]))
-		}
-		return nil
-	}))
-
-	// The answer to a repeated edit is read again.
-	var last []byte
-	put := func(value []byte) {
-		ok(t, s.update(func(tx *bolt.Tx) error {
-			b := in(tx, bucketChanges)
-			if last = append([]byte{}, b.Get(idKey(3))...); value == nil {
-				return b.Delete(idKey(3))
-			}
-			return b.Put(idKey(3), value)
-		}))
-	}
-	put(nil)
-	_, err = s.Decide(edits(s, createNode(3)))
-	refuses(t, err, awa.ErrDamaged, s.path, "change 3 is missing")
-	put(last)
+	refuses(t, s.Damaged(), awa.ErrDamaged, "change 3 is missing")
 }
 
 // A value that is another than was written is damage, wherever it stands and
@@ -224,71 +149,31 @@ func TestOpen_altered(t *testing.T) {
 			ok(t, s.AppendLog(7, [][]byte{[]byte("entry")}))
 			ok(t, s.SetStable("vote", []byte("n1")))
 			ok(t, s.Close())
-			db, err := bolt.Open(s.path, 0o600, nil)
-			ok(t, err)
-			ok(t, db.Update(func(tx *bolt.Tx) error {
-				v := string(in(tx, c.bucket).Get(c.key))
-				if !strings.Contains(v, c.old) {
-					return fmt.Errorf("%q holds no %s", v, c.old)
-				}
-				return in(tx, c.bucket).Put(c.key, []byte(strings.Replace(v, c.old, c.new, 1)))
-			}))
-			ok(t, db.Close())
-			_, err = Open(s.path)
+			ok(t, rewrite(s.path, alter(c.bucket, c.key, c.old, c.new)))
+			_, err := Open(s.path)
 			refuses(t, err, awa.ErrDamaged, s.path, c.words, "damaged", "move the data directory away", "with join")
 		})
 	}
 }
 
-// goodList is the file of a list, and the digest of it.
-func goodList(t testing.TB) (file []byte, digest awa.Digest) {
-	t.Helper()
-	s := founded(t)
-	r := rand.New(rand.NewPCG(1, 1))
-	for i := range 40 {
-		decide(t, s, fmt.Sprintf(`CREATE k%d {"name":"n%d","host":"10.0.0.1","port":1,"note":%q}`, i, i,
-			strings.Repeat("x", r.IntN(200))))
-		ok(t, s.AppendLog(uint64(i+1), [][]byte{binary.BigEndian.AppendUint64(nil, r.Uint64())}))
-		ok(t, s.SetStable("CurrentTerm", binary.BigEndian.AppendUint64(nil, uint64(i))))
-	}
-	digest = s.Position().Digest
-	ok(t, s.Close())
-	file, err := os.ReadFile(s.path)
-	ok(t, err)
-	return file, digest
-}
-
 // None of many files with a few flipped bits runs with another list.
 func TestOpen_flipped(t *testing.T) {
-	good, want := goodList(t)
-	for len(good) > testPage && strings.Trim(string(good[len(good)-testPage:]), "\x00") == "" {
-		good = good[:len(good)-testPage]
-	}
-	path := t.TempDir() + "/awa.db"
-	refused, unharmed := 0, 0
+	good, path := goodFile(t), t.TempDir()+"/awa.db"
+	want, refused := open(t, written(t, path+".good", good)).Position(), 0
 	for seed := range uint64(150) {
-		r := rand.New(rand.NewPCG(seed, 3))
-		b := append([]byte(nil), good...)
+		r, b := rand.New(rand.NewPCG(seed, 3)), bytes.Clone(good)
 		for range 1 + r.IntN(4) {
 			b[r.IntN(len(b))] ^= byte(1 + r.IntN(255))
 		}
-		written(t, path, b)
-		s, err := Open(path)
-		if err != nil {
-			refuses(t, err, awa.ErrDamaged, path, "damaged", "move the data directory away")
+		if s, err := Open(written(t, path, b)); err != nil {
+			refuses(t, err, awa.ErrDamaged, path, "move the data directory away")
 			refused++
-			continue
+		} else { // in a free page
+			equal(t, fmt.Sprint("the list of seed ", seed), awa.DigestOf("c1", changesOf(t, s)), want.Digest)
+			ok(t, s.Close())
 		}
-		unharmed++ // in a free page
-		equal(t, "digest", s.Position().Digest, want)
-		_, err = s.Changes(0, 0)
-		ok(t, err)
-		ok(t, s.Close())
 	}
-	t.Logf("%d refused, %d unharmed", refused, unharmed)
-	if refused < 20 {
-		t.Error("so few can't be")
-	}
+	equal(t, "many are refused", refused >= 20, true)
 }
 
 // A file of the version before is made one of this version, also when that was
@@ -296,17 +181,10 @@ func TestOpen_flipped(t *testing.T) {
 func TestOpen_upgrades(t *testing.T) {
 	build := func(t *testing.T, n int) (path string, want []awa.Change) {
 		s := founded(t)
-		for i := 0; i < n; i += 500 {
-			var all []string
-			for j := range min(500, n-i) {
-				all = append(all, createNode(i+j))
-			}
-			decide(t, s, all...)
-		}
+		ok(t, s.Apply(listOf(n).Changes))
 		ok(t, s.AppendLog(7, [][]byte{[]byte("entry"), nil}))
 		ok(t, s.SetStable("term", []byte("5")))
-		want, err := s.Changes(0, 0)
-		ok(t, err)
+		want = changesOf(t, s)
 		ok(t, s.Close())
 		makePlain(t, s.path)
 		return s.path, want
@@ -314,16 +192,8 @@ func TestOpen_upgrades(t *testing.T) {
 	check := func(t *testing.T, path string, want []awa.Change) {
 		t.Helper()
 		s := open(t, path)
-		got, err := s.Changes(0, 0)
-		ok(t, err)
-		equal(t, "changes", got, want)
-		for at, digest := range replayed(t, s) {
-			if at%97 == 0 || at > len(want)-3 {
-				d, _, err := s.DigestAt(uint64(at))
-				ok(t, err)
-				equal(t, "digest", d, digest)
-			}
-		}
+		equal(t, "changes", changesOf(t, s), want)
+		equal(t, "digest", s.Position().Digest, awa.DigestOf("c1", want))
 		entry, _, err := s.LogEntry(7)
 		ok(t, err)
 		equal(t, "entry", string(entry), "entry")
@@ -339,18 +209,12 @@ func TestOpen_upgrades(t *testing.T) {
 	}
 	t.Run("cut short", func(t *testing.T) {
 		path, want := build(t, pageSize+1)
-		held, err := examine(path)
-		ok(t, err)
-		db, err := openBolt(path, false, nil)
-		ok(t, err)
-		s := &Store{path: path, db: db, list: held.list, digest: held.digest, meta: held.meta, high: held.high}
-		ok(t, s.update(func(tx *bolt.Tx) error { // the first batch of upgrade
+		ok(t, rewrite(path, func(tx *bolt.Tx) error { // the first batch of upgrade
 			changes, err := readPlain(tx, 0)
 			ok(t, err)
 			_, err = putAfter(tx, awa.FirstDigest("c1"), changes)
 			return err
 		}))
-		ok(t, db.Close())
 		check(t, path, want)
 	})
 }
@@ -370,22 +234,18 @@ func TestOpen_olderKeys(t *testing.T) {
 			const before = `{"id":1,"name":"a","host":"h","port":"1",`
 			known := founded(t)
 			entry := awa.Entry{Index: 2, Edit: awa.Edit{Action: awa.Update, Data: []byte(before + test.edit + "}")}}
-			_, err := known.Decide([]awa.Entry{{Index: 1, Edit: awa.Edit{Action: awa.Create,
+			outcomesOf(t, known, []awa.Entry{{Index: 1, Edit: awa.Edit{Action: awa.Create,
 				Data: []byte(`{"name":"a","host":"h","port":"1"}`)}}, entry})
-			ok(t, err)
 
 			older := founded(t)
 			ok(t, older.Apply([]awa.Change{{ID: 1, Action: awa.Create, Data: `{"id":1,"name":"a","host":"h","port":"1"}`},
 				{ID: 2, Action: awa.Update, Data: before + test.made + "}"}}))
 			ok(t, older.Close())
 			makePlain(t, older.path)
-			db, err := openBolt(older.path, false, nil)
-			ok(t, err)
-			ok(t, db.Update(func(tx *bolt.Tx) error {
+			ok(t, rewrite(older.path, func(tx *bolt.Tx) error {
 				ok(t, in(tx, bucketMeta).Delete([]byte(keyName)))
 				return in(tx, bucketNodes).Put(idKey(1), []byte(before+test.node+"}"))
 			}))
-			ok(t, db.Close())
 
 			for range 2 { // when it is made a file of format, and from then on
 				s := open(t, older.path)

@@ -8,6 +8,8 @@ import (
 	"testing"
 	"time"
 
+	bolt "go.etcd.io/bbolt"
+
 	"are-we-alive/pkg/awa"
 )
 
@@ -40,16 +42,14 @@ func readAll(t *testing.T, st *Store, q awa.EventQuery) (all []awa.Event) {
 }
 
 func TestStore_Events(t *testing.T) {
-	path := filepath.Join(t.TempDir(), "awa.db")
-	st := open(t, path)
+	st := founded(t)
 	if all := readAll(t, st, awa.EventQuery{}); len(all) != 0 {
 		t.Errorf("a new file has %d events", len(all))
 	}
 	began := time.Date(2026, 11, 25, 12, 0, 0, 0, time.UTC)
 	want := eventsAt(began, 100)
 	ok(t, st.AppendEvents(want, 1000, began.Add(-time.Hour)))
-	ok(t, st.Close())
-	st = open(t, path)
+	st = reopen(t, st)
 	all := readAll(t, st, awa.EventQuery{})
 	for i := range want {
 		if want[i].ID = uint64(i + 1); len(all) != len(want) || fmt.Sprint(all[i]) != fmt.Sprint(want[i]) {
@@ -144,28 +144,71 @@ func TestStore_AppendEvents_oldest(t *testing.T) {
 	}
 }
 
-func TestStore_Watched(t *testing.T) {
-	path := filepath.Join(t.TempDir(), "awa.db")
-	st := open(t, path)
-	if at, err := st.Watched(); err != nil || !at.IsZero() {
-		t.Errorf("a new file says %v, %v", at, err)
-	}
-	at := time.Date(2026, 11, 25, 12, 0, 0, 123e6, time.UTC)
-	ok(t, st.KeepWatched(at))
-	ok(t, st.Close())
-	if got, err := open(t, path).Watched(); err != nil || !got.Equal(at) {
-		t.Errorf("it says %v, %v", got, err)
-	}
+func TestStore_WatchedAndNotified(t *testing.T) {
+	s, at := founded(t), time.Date(2026, 11, 25, 12, 0, 0, 123e6, time.UTC)
+	equal(t, "in a new file", fmt.Sprint(s.Watched())+fmt.Sprint(s.Notified("")), fmt.Sprint(time.Time{})+" <nil>[] <nil>")
+	ok(t, errors.Join(s.KeepWatched(at), s.KeepNotified("", []byte{1}), s.KeepNotified("", []byte{2})))
+	s = reopen(t, s)
+	equal(t, "watched", fmt.Sprint(s.Watched()), fmt.Sprint(at, nil))
+	equal(t, "notified", fmt.Sprint(s.Notified("")), "[2] <nil>")
 }
 
-func TestStore_Notified(t *testing.T) {
-	path := filepath.Join(t.TempDir(), "awa.db")
-	st := open(t, path)
-	if b, err := st.Notified(""); b != nil || err != nil {
-		t.Errorf("a new one keeps %s, %v", b, err)
+func TestStore_Sightings(t *testing.T) {
+	s := founded(t)
+	read := func(want ...awa.Sighting) {
+		t.Helper()
+		got, err := s.Sightings()
+		ok(t, err)
+		equal(t, "sightings", got, want)
 	}
-	ok(t, errors.Join(st.KeepNotified("", []byte("a")), st.KeepNotified("", []byte("[]")), st.Close()))
-	if b, err := open(t, path).Notified(""); err != nil || string(b) != "[]" {
-		t.Errorf("it keeps %s, %v", b, err)
+	since := time.Date(2026, 11, 23, 18, 0, 0, 123456789, time.UTC)
+	one := awa.Sighting{ID: 1, UID: "u1", Verdict: awa.Online, Since: since}
+	two := awa.Sighting{ID: 2, Verdict: awa.Unreachable, Since: since.Add(time.Hour)}
+	late := awa.Sighting{ID: 300, UID: "u300", Verdict: awa.Offline, Since: since}
+
+	read()
+	ok(t, s.Remember([]awa.Sighting{late, two, one}, nil))
+	read(one, two, late)
+	two.Verdict = awa.Mismatch
+	ok(t, s.Remember([]awa.Sighting{two}, []uint64{1}))
+	read(two, late)
+	ok(t, s.Remember([]awa.Sighting{one}, []uint64{4711, 300}))
+	read(one, two)
+	ok(t, s.Remember(nil, nil))
+	s = reopen(t, s)
+	read(one, two)
+
+	// What another version wrote there is ignored; an agent starts all the same.
+	ok(t, s.update(func(tx *bolt.Tx) error {
+		for id, text := range map[uint64]string{3: "{", 4: `{"verdict":7}`, 5: `{"since":"2026-11-23T18:00:00Z"}`} {
+			if err := in(tx, bucketSightings).Put(idKey(id), []byte(text)); err != nil {
+				return err
+			}
+		}
+		return nil
+	}))
+	s = reopen(t, s)
+	read(one, two)
+}
+
+func TestStore_addresses(t *testing.T) {
+	s := founded(t)
+	kept := func(want map[string]string) {
+		t.Helper()
+		for range 2 {
+			got, err := s.Addresses()
+			ok(t, err)
+			equal(t, "addresses", got, want)
+			s = reopen(t, s)
+		}
 	}
+	kept(map[string]string{})
+	ok(t, s.KeepAddresses(map[string]string{}))
+	kept(map[string]string{})
+	ok(t, s.KeepAddresses(map[string]string{"web1": "10.0.0.1", "web2": "fe80::1%eth0"}))
+	kept(map[string]string{"web1": "10.0.0.1", "web2": "fe80::1%eth0"})
+	ok(t, s.KeepAddresses(map[string]string{"web2": "10.0.0.2"}))
+	kept(map[string]string{"web2": "10.0.0.2"})
+	ok(t, s.db.Update(func(tx *bolt.Tx) error { return in(tx, bucketAddresses).Put([]byte("web3"), []byte("10.0.0.")) }))
+	kept(map[string]string{"web2": "10.0.0.2"})
 }

@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/awatest/testaid"
 
 	bolt "go.etcd.io/bbolt"
 )
@@ -31,12 +32,7 @@ func TestMain(m *testing.M) {
 
 var testHistory = awa.History{Epoch: 1, ID: "5f3a0c21b7e94d10"}
 
-func ok(t testing.TB, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
+var ok = testaid.NoError
 
 func refuses(t testing.TB, err error, code awa.Code, words ...string) {
 	t.Helper()
@@ -87,35 +83,35 @@ func reopen(t testing.TB, s *Store) *Store {
 	return open(t, s.path)
 }
 
-// rewrite changes a key of a store's meta, as another program would, and opens
-// the file again; "" removes it.
-func rewrite(t testing.TB, s *Store, key, value string) *Store {
+// rewrite changes a file that is closed, as another program would.
+func rewrite(path string, f func(*bolt.Tx) error) error {
+	db, err := bolt.Open(path, 0o600, nil)
+	if err != nil {
+		return err
+	}
+	return errors.Join(db.Update(f), db.Close())
+}
+
+// changesOf returns all changes of a list.
+func changesOf(t testing.TB, s *Store) []awa.Change {
 	t.Helper()
-	sound(t, s)
-	ok(t, s.Close())
-	db, err := openBolt(s.path, false, nil)
+	all, err := s.Changes(0, 0) // no limit
 	ok(t, err)
-	ok(t, db.Update(func(tx *bolt.Tx) error {
-		if err := in(tx, bucketMeta).Put([]byte(key), []byte(value)); err != nil {
-			return err
-		}
-		if value == "" {
-			if err := in(tx, bucketMeta).Delete([]byte(key)); err != nil {
-				return err
-			}
-		}
-		return in(tx, bucketMeta).Put([]byte(keySum), []byte(metaSum(tx)))
-	}))
-	ok(t, db.Close())
-	return open(t, s.path)
+	return all
+}
+
+// outcomesOf decides entries, which may be refused.
+func outcomesOf(t testing.TB, s *Store, entries []awa.Entry) []awa.Outcome {
+	t.Helper()
+	all, failed := s.Decide(entries)
+	ok(t, failed)
+	return all
 }
 
 // makePlain makes a file one of formatPlain, as the program before wrote it.
 func makePlain(t testing.TB, path string) {
 	t.Helper()
-	db, err := openBolt(path, false, nil)
-	ok(t, err)
-	ok(t, db.Update(func(tx *bolt.Tx) error {
+	ok(t, rewrite(path, func(tx *bolt.Tx) error {
 		for _, name := range []string{bucketChanges, bucketLog, bucketStable} {
 			values := map[string][]byte{}
 			ok(t, in(tx, name).ForEach(func(key, value []byte) error {
@@ -141,7 +137,6 @@ func makePlain(t testing.TB, path string) {
 		ok(t, meta.Delete([]byte(keySum)))
 		return meta.Put([]byte(keyFormat), []byte(formatPlain))
 	}))
-	ok(t, db.Close())
 }
 
 // sound checks what must hold of an open store at any time: bbolt finds no
@@ -167,8 +162,7 @@ func sound(t testing.TB, s *Store) {
 		equal(t, "meta on disk", inJSON(t, held.meta), inJSON(t, m))
 		return nil
 	}))
-	changes, err := s.Changes(0, 0)
-	ok(t, err)
+	changes := changesOf(t, s)
 	equal(t, "number of changes", uint64(len(changes)), s.State())
 	list := awa.NewList()
 	replay := list.Draft()
@@ -204,8 +198,7 @@ func edits(s *Store, all ...string) []awa.Entry {
 // decide decides edits, none of which may be refused.
 func decide(t testing.TB, s *Store, all ...string) []awa.Outcome {
 	t.Helper()
-	outcomes, err := s.Decide(edits(s, all...))
-	ok(t, err)
+	outcomes := outcomesOf(t, s, edits(s, all...))
 	for i, o := range outcomes {
 		if o.Err != nil {
 			t.Fatalf("edit %d: %v", i, o.Err)

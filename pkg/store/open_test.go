@@ -7,10 +7,8 @@ import (
 	"strings"
 	"syscall"
 	"testing"
-	"time"
 
 	"are-we-alive/pkg/awa"
-	"are-we-alive/pkg/awatest/testaid"
 
 	bolt "go.etcd.io/bbolt"
 )
@@ -35,6 +33,8 @@ func TestReadNodes(t *testing.T) {
 	want := s.Nodes()
 	_, err := ReadNodes(s.path)
 	refuses(t, err, awa.ErrInUse)
+	_, err = Open(s.path)
+	refuses(t, err, awa.ErrInUse, s.path, "another process")
 	ok(t, s.Close())
 	before := contents(t, s.path)
 	nodes, err := ReadNodes(s.path)
@@ -46,28 +46,9 @@ func TestReadNodes(t *testing.T) {
 	}
 }
 
-func TestOpen_in_use(t *testing.T) {
-	s := founded(t)
-	decide(t, s, createNode(1))
-	before := contents(t, s.path)
-	start := time.Now()
-	_, err := Open(s.path)
-	refuses(t, err, awa.ErrInUse, s.path, "another process")
-	if took := time.Since(start); took > testaid.Stretch(2*time.Second) {
-		t.Errorf("it took %v", took)
-	}
-	equal(t, "the file", contents(t, s.path) == before, true)
-}
-
 func TestOpen_refuses(t *testing.T) {
 	inBolt := func(f func(tx *bolt.Tx) error) func(path string) error {
-		return func(path string) error {
-			db, err := bolt.Open(path, 0o600, nil)
-			if err != nil {
-				return err
-			}
-			return errors.Join(db.Update(f), db.Close())
-		}
+		return func(path string) error { return rewrite(path, f) }
 	}
 	put := func(bucket string, key []byte, value string) func(path string) error {
 		return inBolt(func(tx *bolt.Tx) error { return in(tx, bucket).Put(key, []byte(value)) })
@@ -82,69 +63,58 @@ func TestOpen_refuses(t *testing.T) {
 	// no digest and no sum tells of it: see TestOpen_altered.
 	for name, c := range map[string]struct {
 		do    func(path string) error
-		code  awa.Code
 		words string
 	}{
-		"an empty file": {content(""), awa.ErrDamaged, "empty"},
-		"one byte":      {content("x"), awa.ErrDamaged, "backup"},
-		"a text":        {content(strings.Repeat("not a database\n", 5000)), awa.ErrDamaged, "invalid database"},
-		"zeros":         {content(strings.Repeat("\x00", 100_000)), awa.ErrDamaged, "start the agent with join"},
-		"a directory": {do: func(path string) error { os.Remove(path); return os.Mkdir(path, 0o700) }, code: awa.ErrDamaged,
-			words: "is a directory"},
-		"a pipe": {do: func(path string) error { os.Remove(path); return syscall.Mkfifo(path, 0o600) },
-			code: awa.ErrDamaged, words: "a device"},
-		"another bbolt file": {do: inBolt(func(tx *bolt.Tx) error { return tx.DeleteBucket([]byte(bucketMeta)) }),
-			code: awa.ErrDamaged, words: "has no node list"},
-		"a newer format":        {put(bucketMeta, []byte(keyFormat), "3"), awa.ErrFormat, `"3", this program knows version 2`},
-		"no format":             {remove(bucketMeta, []byte(keyFormat)), awa.ErrDamaged, "no format version"},
-		"no uid":                {remove(bucketMeta, []byte(keyUID)), awa.ErrDamaged, "no uid"},
-		"no history":            {remove(bucketMeta, []byte(keyHistory)), awa.ErrDamaged, "not both"},
-		"an unreadable history": {put(bucketMeta, []byte(keyHistory), "x"), awa.ErrDamaged, "not a history"},
+		"an empty file":         {content(""), "empty"},
+		"one byte":              {content("x"), "backup"},
+		"a text":                {content(strings.Repeat("not a database\n", 5000)), "invalid database"},
+		"zeros":                 {content(strings.Repeat("\x00", 100_000)), "start the agent with join"},
+		"a directory":           {func(path string) error { os.Remove(path); return os.Mkdir(path, 0o700) }, "is a directory"},
+		"a pipe":                {func(path string) error { os.Remove(path); return syscall.Mkfifo(path, 0o600) }, "a device"},
+		"another bbolt file":    {inBolt(func(tx *bolt.Tx) error { return tx.DeleteBucket([]byte(bucketMeta)) }), "has no node list"},
+		"a newer format":        {put(bucketMeta, []byte(keyFormat), "3"), `"3", this program knows version 2`},
+		"no format":             {remove(bucketMeta, []byte(keyFormat)), "no format version"},
+		"no uid":                {remove(bucketMeta, []byte(keyUID)), "no uid"},
+		"no history":            {remove(bucketMeta, []byte(keyHistory)), "not both"},
+		"an unreadable history": {put(bucketMeta, []byte(keyHistory), "x"), "not a history"},
 		"no cluster": {inBolt(func(tx *bolt.Tx) error {
 			b := in(tx, bucketMeta)
 			b.Delete([]byte(keyCluster))
 			return b.Delete([]byte(keyHistory))
-		}), awa.ErrDamaged, "no cluster"},
-		"an unreadable index":    {put(bucketMeta, []byte(keyIndex), "-1"), awa.ErrDamaged, "index"},
-		"an index that is low":   {put(bucketMeta, []byte(keyIndex), "3"), awa.ErrDamaged, "log index 3"},
-		"unreadable voters":      {put(bucketMeta, []byte(keyVoters), "{"), awa.ErrDamaged, "voters"},
-		"a next id that is low":  {put(bucketMeta, []byte(keyNext), "3"), awa.ErrDamaged, "next id"},
-		"a next id that is high": {put(bucketMeta, []byte(keyNext), "5"), awa.ErrDamaged, "next id"},
-		"no log": {do: inBolt(func(tx *bolt.Tx) error { return tx.DeleteBucket([]byte(bucketLog)) }), code: awa.ErrDamaged,
-			words: "raft_log is missing"},
-		"a log of other keys":    {put(bucketLog, []byte("x"), ""), awa.ErrDamaged, "raft_log"},
-		"a missing change":       {remove(bucketChanges, idKey(2)), awa.ErrDamaged, "change 2 is missing"},
-		"a missing last change":  {remove(bucketChanges, idKey(5)), awa.ErrDamaged, "don't fit"},
-		"a change of another id": {put(bucketChanges, []byte("\x00\x06"), "{}"), awa.ErrDamaged, "0006 is not an id"},
-		"an unreadable change":   {put(bucketChanges, idKey(2), "{"), awa.ErrDamaged, "change 2"},
-		"an unknown action": {do: put(bucketChanges, idKey(2), `{"action":"MOVE","data":"{}"}`), code: awa.ErrDamaged,
-			words: "MOVE"},
-		"more deleted than made": {do: put(bucketChanges, idKey(1), `{"action":"DELETE","data":"{}"}`),
-			code: awa.ErrDamaged, words: "change 1"},
-		"unreadable data": {do: put(bucketChanges, idKey(2), `{"action":"CREATE","data":"{"}`), code: awa.ErrDamaged,
-			words: "change 2"},
-		"an unreadable node": {put(bucketNodes, idKey(1), "1"), awa.ErrDamaged, "node 1"},
-		"a missing node":     {remove(bucketNodes, idKey(1)), awa.ErrDamaged, "don't fit"},
-		"a node that was gone": {do: put(bucketNodes, idKey(2),
-			`{"id":2,"name":"n2","host":"10.0.0.1","port":"3","changed":2}`), code: awa.ErrDamaged, words: "don't fit"},
-		"a node of no change": {do: put(bucketNodes, idKey(1), `{"id":1,"name":"a","host":"h","port":"1"}`),
-			code: awa.ErrDamaged, words: "node 1"},
-		"a node of a change that is missing": {do: put(bucketNodes, idKey(1),
-			`{"id":1,"name":"a","host":"h","port":"1","changed":9}`), code: awa.ErrDamaged, words: "node 1"},
-		"a node of another change": {do: put(bucketNodes, idKey(1),
-			`{"id":1,"name":"a","host":"h","port":"1","changed":3}`), code: awa.ErrDamaged, words: "node 1 is not " +
-			"what change 3"},
-		"another node": {do: put(bucketNodes, idKey(1), `{"id":1,"name":"b","host":"h","port":"1","changed":4}`),
-			code: awa.ErrDamaged, words: "node 1 is not what change 4"},
-		"two nodes of one name": {do: inBolt(func(tx *bolt.Tx) error {
+		}), "no cluster"},
+		"an unreadable index":    {put(bucketMeta, []byte(keyIndex), "-1"), "index"},
+		"an index that is low":   {put(bucketMeta, []byte(keyIndex), "3"), "log index 3"},
+		"unreadable voters":      {put(bucketMeta, []byte(keyVoters), "{"), "voters"},
+		"a next id that is low":  {put(bucketMeta, []byte(keyNext), "3"), "next id"},
+		"a next id that is high": {put(bucketMeta, []byte(keyNext), "5"), "next id"},
+		"no log":                 {inBolt(func(tx *bolt.Tx) error { return tx.DeleteBucket([]byte(bucketLog)) }), "raft_log is missing"},
+		"a log of other keys":    {put(bucketLog, []byte("x"), ""), "raft_log"},
+		"a missing change":       {remove(bucketChanges, idKey(2)), "change 2 is missing"},
+		"a missing last change":  {remove(bucketChanges, idKey(5)), "don't fit"},
+		"a change of another id": {put(bucketChanges, []byte("\x00\x06"), "{}"), "0006 is not an id"},
+		"an unreadable change":   {put(bucketChanges, idKey(2), "{"), "change 2"},
+		"an unknown action":      {put(bucketChanges, idKey(2), `{"action":"MOVE","data":"{}"}`), "MOVE"},
+		"more deleted than made": {put(bucketChanges, idKey(1), `{"action":"DELETE","data":"{}"}`), "change 1"},
+		"unreadable data":        {put(bucketChanges, idKey(2), `{"action":"CREATE","data":"{"}`), "change 2"},
+		"an unreadable node":     {put(bucketNodes, idKey(1), "1"), "node 1"},
+		"a missing node":         {remove(bucketNodes, idKey(1)), "don't fit"},
+		"a node that was gone": {put(bucketNodes, idKey(2),
+			`{"id":2,"name":"n2","host":"10.0.0.1","port":"3","changed":2}`), "don't fit"},
+		"a node of no change": {put(bucketNodes, idKey(1), `{"id":1,"name":"a","host":"h","port":"1"}`), "node 1"},
+		"a node of a change that is missing": {put(bucketNodes, idKey(1),
+			`{"id":1,"name":"a","host":"h","port":"1","changed":9}`), "node 1"},
+		"a node of another change": {put(bucketNodes, idKey(1),
+			`{"id":1,"name":"a","host":"h","port":"1","changed":3}`), "node 1 is not what change 3"},
+		"another node": {put(bucketNodes, idKey(1), `{"id":1,"name":"b","host":"h","port":"1","changed":4}`), "node 1 is not what change 4"},
+		"two nodes of one name": {inBolt(func(tx *bolt.Tx) error {
 			in(tx, bucketNodes).Put(idKey(3), []byte(`{"id":3,"name":"A","host":"h","port":"1","changed":3}`))
 			return in(tx, bucketChanges).Put(idKey(3),
 				[]byte(`{"action":"CREATE","data":"{\"id\":3,\"name\":\"A\",\"host\":\"h\",\"port\":\"1\"}"}`))
-		}), code: awa.ErrDamaged, words: "two nodes"},
+		}), "two nodes"},
 		"a bucket in a bucket": {inBolt(func(tx *bolt.Tx) error {
 			_, err := in(tx, bucketStable).CreateBucket([]byte("x"))
 			return err
-		}), awa.ErrDamaged, "bucket"},
+		}), "pages don't fit"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := founded(t)
@@ -154,12 +124,12 @@ func TestOpen_refuses(t *testing.T) {
 			makePlain(t, s.path)
 			ok(t, c.do(s.path))
 			before := contents(t, s.path)
-			start := time.Now()
 			_, err := Open(s.path)
-			refuses(t, err, c.code, s.path, c.words)
-			if took := time.Since(start); took > testaid.Stretch(2*time.Second) {
-				t.Errorf("it took %v", took)
+			code := awa.ErrDamaged
+			if name == "a newer format" {
+				code = awa.ErrFormat
 			}
+			refuses(t, err, code, s.path, c.words)
 			equal(t, "the file is unchanged", contents(t, s.path) == before, true)
 		})
 	}

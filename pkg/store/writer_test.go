@@ -5,6 +5,8 @@ import (
 	"math/rand/v2"
 	"testing"
 
+	bolt "go.etcd.io/bbolt"
+
 	"are-we-alive/pkg/awa"
 )
 
@@ -12,8 +14,7 @@ import (
 func TestStore_Restore(t *testing.T) {
 	from := founded(t)
 	decide(t, from, createNode(1), createNode(2), `DELETE d {"id":2}`)
-	all, err := from.Changes(0, 0)
-	ok(t, err)
+	all := changesOf(t, from)
 	for name, sent := range map[string][]awa.Change{
 		"nothing": nil, "a part": all[:1], "all": all,
 		"another list": {all[0], {ID: 2, Action: awa.Delete, Data: `{"id":1}`}},
@@ -23,9 +24,7 @@ func TestStore_Restore(t *testing.T) {
 			ok(t, s.Apply(sent))
 			equal(t, "transactions", transactions(t, s, func() { ok(t, s.Restore(all, 40, 3)) }), 1)
 			for range 2 {
-				got, err := s.Changes(0, 0)
-				ok(t, err)
-				equal(t, "changes", got, all)
+				equal(t, "changes", changesOf(t, s), all)
 				equal(t, "place", [3]uint64{s.Meta().Index, s.Meta().Term, s.Meta().State}, [3]uint64{40, 3, 3})
 				equal(t, "position", s.Position(), from.Position())
 				s = reopen(t, s)
@@ -44,8 +43,7 @@ func TestStore_Restore(t *testing.T) {
 func TestStore_Restore_older(t *testing.T) {
 	from := founded(t)
 	decide(t, from, createNode(1), createNode(2), createNode(3))
-	all, err := from.Changes(0, 0)
-	ok(t, err)
+	all := changesOf(t, from)
 	s := founded(t)
 	ok(t, s.Apply(all))
 	ok(t, s.Restore(all[:2], all[1].Index, all[1].Term))
@@ -64,13 +62,11 @@ func TestStore_Restore_older(t *testing.T) {
 func TestStore_SetPlace(t *testing.T) {
 	s := founded(t)
 	decide(t, s, createNode(1))
-	_, err := s.Decide(edits(s, `DELETE - {"id":7}`))
-	ok(t, err)
+	outcomesOf(t, s, edits(s, `DELETE - {"id":7}`))
 	equal(t, "place", s.Meta().Index, 2)
 	s = reopen(t, s)
 	equal(t, "place after a restart", s.Meta().Index, 1)
-	_, err = s.Decide(edits(s, `DELETE - {"id":7}`))
-	ok(t, err)
+	outcomesOf(t, s, edits(s, `DELETE - {"id":7}`))
 	ok(t, s.SetPlace(s.Meta().Index, s.Meta().Term))
 	equal(t, "place that was written", reopen(t, s).Meta().Index, 2)
 }
@@ -79,7 +75,12 @@ func TestStore_SetPlace(t *testing.T) {
 func TestOpen_learnedByVoter(t *testing.T) {
 	s := founded(t)
 	decide(t, s, createNode(1), createNode(2))
-	s = rewrite(t, s, keyProven, `{"of":2,"index":1,"term":3,"state":1}`)
+	ok(t, s.update(func(tx *bolt.Tx) error {
+		ok(t, in(tx, bucketMeta).Put([]byte(keyProven), []byte(`{"of":2,"index":1,"term":3,"state":1}`)))
+		return in(tx, bucketMeta).Put([]byte(keySum), []byte(metaSum(tx)))
+	}))
+	ok(t, s.Close())
+	s = open(t, s.path)
 	equal(t, "place", [2]uint64{s.Meta().Index, s.Meta().State}, [2]uint64{1, 1})
 	equal(t, "state", s.State(), 1)
 	equal(t, "next change", decide(t, s, createNode(3))[0].Change.ID, 2)
@@ -99,10 +100,8 @@ func TestStore_anyWay(t *testing.T) {
 			}
 			var snapshots [][]awa.Change
 			for i := range log {
-				_, err := from.Decide(log[i : i+1])
-				ok(t, err)
-				all, err := from.Changes(0, 0)
-				ok(t, err)
+				outcomesOf(t, from, log[i:i+1])
+				all := changesOf(t, from)
 				snapshots = append(snapshots, all)
 			}
 			right := snapshots[len(log)-1]
@@ -120,13 +119,10 @@ func TestStore_anyWay(t *testing.T) {
 					s = reopen(t, s)
 				default:
 					at = max(0, at-r.IntN(9))
-					_, err := s.Decide(log[at:min(len(log), at+1+r.IntN(8))])
-					ok(t, err)
+					outcomesOf(t, s, log[at:min(len(log), at+1+r.IntN(8))])
 				}
 			}
-			got, err := s.Changes(0, 0)
-			ok(t, err)
-			equal(t, "changes", got, right)
+			equal(t, "changes", changesOf(t, s), right)
 			equal(t, "nodes", inJSON(t, reopen(t, s).Nodes()), inJSON(t, from.Nodes()))
 		})
 	}
@@ -135,8 +131,7 @@ func TestStore_anyWay(t *testing.T) {
 func TestStore_SetPlace_handsOver(t *testing.T) {
 	s := founded(t)
 	decide(t, s, createNode(1))
-	held, err := s.Changes(0, 0)
-	ok(t, err)
+	held := changesOf(t, s)
 	ok(t, s.Apply(held)) // a voter accepts a push of a change that it has
 	ok(t, s.SetPlace(0, 0))
 	equal(t, "state decided by Raft", s.Meta().State, 0)
