@@ -20,32 +20,29 @@ const maxAdvice = 3
 // Advice says what to do about the nodes that are a problem, the largest groups first. There is none
 // when the network of the agent asked may be at fault: then viewText says what to do.
 func (r Result) Advice() (all []Advice) {
-	if r.Status == nil || r.ownFault() != "" || r.unanswered && (len(r.Failures) == 0 || r.alsoIsolated() != "") {
+	if r.Status == nil || r.ownFault() != "" || r.unanswered && r.unconfirmed() {
 		return nil
 	}
 	names := map[string][]string{} // of the nodes, by the advice
 	for _, n := range r.Status.Nodes {
-		if text := r.adviceOn(n); text != "" && r.problem(n) && !r.runs(n) {
+		if text := r.adviceOn(n); text != "" {
 			names[text] = append(names[text], n.Node.Name)
 		}
 	}
 	for _, text := range largestFirst(names)[:min(maxAdvice, len(names))] {
-		all = append(all, Advice{spansText(spansOf(names[text]), maxWhy), clip(plain(text), maxOnlyWhy)})
+		all = append(all, Advice{joinNames(names[text], maxWhy), clip(plain(text), maxOnlyWhy)})
 	}
 	return all
 }
 
-// runs reports whether a health code says that the agent of a node runs, and what to do about it.
-func (r Result) runs(n awa.NodeStatus) bool {
-	return slices.ContainsFunc(r.health, func(c condition) bool {
-		return c.Code == awa.NotReached && awa.NameKey(c.Agent) == n.Node.Key()
-	})
-}
-
-// adviceOn says what to do about a node, by what its ping came to.
+// adviceOn says what to do about a node, by what its ping came to, or "".
 func (r Result) adviceOn(n awa.NodeStatus) string {
 	asked := cmp.Or(r.Status.Agent, "the agent asked")
 	switch cause := n.Cause(); {
+	case !r.problem(n):
+		return ""
+	case slices.ContainsFunc(r.healthOf(n), func(c condition) bool { return c.Code == awa.NotReached }):
+		return "" // its agent runs, and the health code says what to do
 	case n.Verdict == awa.Unjudged:
 		return asked + " can't ask all nodes in time: give the check more time with -t"
 	case n.Verdict == awa.Unreachable && n.Stage == awa.StageResolve:

@@ -78,12 +78,8 @@ func (r Result) cause(n awa.NodeStatus) string {
 // whyStopped is why an agent was stopped.
 func whyStopped(reason awa.StopReason) string {
 	switch reason {
-	case awa.StopRestart:
-		return "for a restart"
-	case awa.StopShutdown:
-		return "for a shutdown"
-	case awa.StopReboot:
-		return "for a reboot"
+	case awa.StopRestart, awa.StopShutdown, awa.StopReboot:
+		return "for a " + string(reason)
 	}
 	return reason.String()
 }
@@ -92,7 +88,7 @@ func whyStopped(reason awa.StopReason) string {
 // several causes, "3 of 300 offline: app042 agent not running, app121 no answer".
 func (r Result) nodesText(word string, nodes []awa.NodeStatus) (text string, counts bool) {
 	follows := func(n awa.NodeStatus) bool { return n.Verdict == awa.Unreachable || unresolved(n) }
-	if fault := r.ownFault(); fault != "" && len(nodesThat(nodes, follows)) == len(nodes) {
+	if fault := r.ownFault(); fault != "" && len(filter(nodes, follows)) == len(nodes) {
 		text, _, _ = strings.Cut(fault, ": ")
 		return text, false
 	}
@@ -100,7 +96,7 @@ func (r Result) nodesText(word string, nodes []awa.NodeStatus) (text string, cou
 	first, names := groups[0], namesText(nodes, maxNames)
 	same, other := r.keys()
 	switch {
-	case other > same && len(nodesThat(nodes, hasOtherKey)) == len(nodes):
+	case other > same && len(filter(nodes, hasOtherKey)) == len(nodes):
 		return r.asked() + " has another key than " + names, false
 	case first.cause == "":
 		return names + " " + word, false
@@ -135,14 +131,10 @@ func causesText(groups []group) (text string) {
 			return fmt.Sprintf("%s and %d more", text, rest)
 		}
 		who := cmp.Or(g.label, namesText(g.nodes, maxRowName))
-		last := strings.LastIndex(who, ", ")
-		switch {
-		case strings.HasSuffix(who, " more"):
+		if strings.HasSuffix(who, " more") {
 			who = onto(g.cause) + " " + who
-		case last >= 0: // so that a comma is between two causes only
-			who = who[:last] + " and " + who[last+2:] + " " + g.cause
-		default:
-			who += " " + g.cause
+		} else { // with "and", so that the next comma begins another cause
+			who = awa.Series(strings.Split(who, ", "), "and") + " " + g.cause
 		}
 		text += []string{"", ", "}[min(i, 1)] + who
 	}
@@ -166,20 +158,9 @@ type group struct {
 
 // groupsOf groups nodes by their causes, the largest group first.
 func (r Result) groupsOf(nodes []awa.NodeStatus) (all []group) {
-	at := map[string]int{}
-	var causes []group
-	for _, n := range nodes {
-		why := r.cause(n)
-		i, known := at[why]
-		if !known {
-			i = len(causes)
-			at[why], causes = i, append(causes, group{cause: why})
-		}
-		causes[i].nodes = append(causes[i].nodes, n)
-	}
 	having := labelsOf(r.all)
-	for _, g := range causes {
-		all = append(all, r.byLabel(g, having)...)
+	for _, same := range groupBy(nodes, r.cause) {
+		all = append(all, r.byLabel(group{cause: r.cause(same[0]), nodes: same}, having)...)
 	}
 	slices.SortStableFunc(all, func(a, b group) int { return cmp.Compare(len(b.nodes), len(a.nodes)) })
 	return all
@@ -189,7 +170,7 @@ func (r Result) groupsOf(nodes []awa.NodeStatus) (all []group) {
 // rack is one thing. A label that every selected node has says nothing, and with nodes selected by name the others are
 // not known.
 func (r Result) byLabel(g group, having map[Label]int) []group {
-	if r.named || len(g.nodes) < fewNodes {
+	if r.named {
 		return []group{g}
 	}
 	var best Label
@@ -203,14 +184,9 @@ func (r Result) byLabel(g group, having map[Label]int) []group {
 	if hit[best] == 0 {
 		return []group{g}
 	}
-	with, rest := group{cause: g.cause, label: clip(plain(best.String()), maxShort)}, group{cause: g.cause}
-	for _, n := range g.nodes {
-		to := &rest
-		if n.Node.Labels[best.Key] == best.Value {
-			to = &with
-		}
-		to.nodes = append(to.nodes, n)
-	}
+	has := func(n awa.NodeStatus) bool { return n.Node.Labels[best.Key] == best.Value }
+	with := group{cause: g.cause, label: clip(plain(best.String()), maxShort), nodes: filter(g.nodes, has)}
+	rest := group{cause: g.cause, nodes: slices.DeleteFunc(slices.Clone(g.nodes), has)}
 	if len(rest.nodes) == 0 {
 		return []group{with}
 	}
@@ -230,6 +206,9 @@ func labelsOf(nodes []awa.NodeStatus) map[Label]int {
 
 // labelOf returns the label that these nodes have and no other one, "" for none.
 func (r Result) labelOf(nodes []awa.NodeStatus) string {
+	if len(nodes) < fewNodes {
+		return ""
+	}
 	if groups := r.byLabel(group{nodes: nodes}, labelsOf(r.all)); len(groups) == 1 {
 		return groups[0].label
 	}
@@ -242,18 +221,12 @@ func namesText(nodes []awa.NodeStatus, room int) string {
 	for _, n := range nodes {
 		names = append(names, n.Node.Name)
 	}
-	return spansText(spansOf(names), room)
+	return joinNames(names, room)
 }
 
-// span is some names in a row: "n1-n9".
-type span struct {
-	text  string
-	total int
-}
-
-// spansOf returns names in their natural order; three and more of which only a number
-// differs, by one from each to the next, become one span.
-func spansOf(names []string) []span {
+// joinNames joins as many names as fit into room bytes, and at least one, in their natural order, and counts the rest.
+// Three and more of which only a number differs, by one from each to the next, become one span: "n1-n9".
+func joinNames(names []string, room int) string {
 	type numbered struct {
 		name, stem string
 		number     uint64
@@ -274,7 +247,8 @@ func spansOf(names []string) []span {
 		}
 		return len(a.name) == len(b.name) || a.name[len(a.stem)] != '0' && b.name[len(b.stem)] != '0'
 	}
-	var spans []span
+	var spans []string
+	joined := ""
 	for len(all) > 0 {
 		n := 1
 		for n < len(all) && follows(all[n-1], all[n]) {
@@ -291,8 +265,15 @@ func spansOf(names []string) []span {
 			}
 			text += to + nodeName(all[n-1].name)
 		}
-		spans = append(spans, span{text, n})
-		all = all[n:]
+		spans, all = append(spans, text), all[n:]
+		longer := strings.Join(spans, ", ")
+		if len(all) > 0 {
+			longer += fmt.Sprintf(" and %d more", len(all))
+		}
+		if joined != "" && (len(spans) > maxNamed || len(longer) > room) {
+			break
+		}
+		joined = longer
 	}
-	return spans
+	return joined
 }

@@ -5,8 +5,6 @@ import (
 	"slices"
 	"strings"
 	"time"
-
-	"are-we-alive/pkg/awa"
 )
 
 // Cause is why some nodes are a problem, in words for a person. All of them are safe, see plain.
@@ -19,7 +17,6 @@ type Cause struct {
 	Since  time.Time // of the first of them
 	Why    string    // "no answer"
 	Do     string    // what to do, "" for no advice
-	count  int
 }
 
 // Causes are why nodes are a problem, the worst first. An agent that has a fault of its own knows none.
@@ -27,23 +24,10 @@ func (r Result) Causes() (all []Cause) {
 	if r.Status == nil || r.ownFault() != "" {
 		return nil
 	}
-	rows := r.Rows(DefaultOrder(), true)
-	same := alike(rows)
-	for _, row := range rows {
-		row.of = same[row.words()]
-		if row.of[0].Node.ID != row.NodeStatus.Node.ID {
-			continue
-		}
-		since := slices.MinFunc(row.of, func(a, b awa.NodeStatus) int { return a.Since.Compare(b.Since) }).Since
-		joined := r.joined(row)
-		c := Cause{State: row.State, Nodes: joined.Name, Status: row.Status, For: joined.Since, Since: since, Why: row.Why,
-			count: len(row.of)}
-		if len(row.of) >= fewNodes {
-			c.Common = r.labelOf(row.of)
-		}
-		if r.problem(row.NodeStatus) && !r.runs(row.NodeStatus) {
-			c.Do = clip(plain(r.adviceOn(row.NodeStatus)), maxOnlyWhy)
-		}
+	for _, same := range groupBy(r.Rows(DefaultOrder(), true), Row.words) {
+		row := r.joined(same)
+		c := Cause{State: row.State, Nodes: row.Name, Common: r.labelOf(row.of), Status: row.Status, For: row.Since,
+			Since: slices.MinFunc(row.of, bySince).Since, Why: row.Why, Do: clip(plain(r.adviceOn(row.NodeStatus)), maxOnlyWhy)}
 		all = append(all, c)
 	}
 	return all
@@ -58,37 +42,8 @@ func (r Result) Title() string {
 		what, _, _ := strings.Cut(fault, ": ")
 		return what
 	}
-	var away []Cause // of nodes that are not online
-	for _, c := range r.Causes() {
-		if c.Status != "Online" {
-			away = append(away, c)
-		}
-	}
-	var words []string // in the order of the causes
-	count, counts := 0, map[string]int{}
-	for _, c := range away {
-		word := strings.ToLower(c.Status)
-		if counts[word] == 0 {
-			words = append(words, word)
-		}
-		count, counts[word] = count+c.count, counts[word]+c.count
-	}
-	status := strings.Join(words, ", ")
-	if status == "unreachable" {
-		status += " from " + r.asked()
-	}
-	switch {
-	case len(words) > 1:
-		for i, word := range words {
-			words[i] = fmt.Sprintf("%d %s", counts[word], word)
-		}
-		return fmt.Sprintf("%s of %d nodes", strings.Join(words, ", "), r.Counts.Nodes)
-	case count == 1:
-		return away[0].Nodes + " is " + status
-	case len(away) == 1 && away[0].Common != "":
-		return fmt.Sprintf("All %d nodes of %s are %s", count, strings.Replace(away[0].Common, "=", " ", 1), status)
-	case count > 0:
-		return fmt.Sprintf("%d of %d nodes are %s", count, r.Counts.Nodes, status)
+	if away := slices.DeleteFunc(r.Rows(DefaultOrder(), true), Row.online); len(away) > 0 {
+		return r.awayTitle(away)
 	}
 	if i := slices.IndexFunc(r.health, func(c condition) bool { return c.state != OK }); i >= 0 {
 		return r.phrase(r.health[i])
@@ -107,4 +62,21 @@ func (r Result) Title() string {
 		return "Both nodes are online"
 	}
 	return fmt.Sprintf("All %d nodes are online", r.Counts.Nodes)
+}
+
+// awayTitle is the title when the nodes of some rows are not online.
+func (r Result) awayTitle(rows []Row) string {
+	status := strings.ToLower(rows[0].Status)
+	if status == "unreachable" {
+		status += " from " + r.asked()
+	}
+	switch counts, label := tally(rows), r.labelOf(nodesOf(rows)); {
+	case len(counts) > 1:
+		return fmt.Sprintf("%s of %d nodes", strings.ToLower(strings.Join(counts, ", ")), r.Counts.Nodes)
+	case len(rows) == 1:
+		return rows[0].Name + " is " + status
+	case label != "" && len(groupBy(rows, Row.words)) == 1:
+		return fmt.Sprintf("All %d nodes of %s are %s", len(rows), strings.Replace(label, "=", " ", 1), status)
+	}
+	return fmt.Sprintf("%d of %d nodes are %s", len(rows), r.Counts.Nodes, status)
 }

@@ -101,7 +101,7 @@ func Happenings(all []awa.Event) (some []Happening) {
 			if rest, ok := strings.CutPrefix(text, "is "); ok {
 				text = "are " + rest
 			}
-			some[i].Text = spansText(spansOf(nodes), maxWhy) + " " + text
+			some[i].Text = joinNames(nodes, maxWhy) + " " + text
 		}
 	}
 	return some

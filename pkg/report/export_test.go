@@ -11,4 +11,4 @@ var (
 )
 
 // HealthProblems is how many health codes count.
-func (r Result) HealthProblems() int { return r.healthProblems() }
+func (r Result) HealthProblems() int { return countProblems(r.health) }

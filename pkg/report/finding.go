@@ -25,14 +25,9 @@ func (r *Result) judge() {
 			r.findings = append(r.findings, finding{state, text, counts})
 		}
 	}
-	problems := map[string][]awa.NodeStatus{} // by their status
-	for _, n := range r.Status.Nodes {
-		if r.problem(n) {
-			problems[r.statusOf(n)] = append(problems[r.statusOf(n)], n)
-		}
-	}
+	problems := filter(r.Status.Nodes, r.problem)
 	nodes := func(status, word string, state State) {
-		if found := problems[status]; len(found) > 0 {
+		if found := filter(problems, func(n awa.NodeStatus) bool { return r.statusOf(n) == status }); len(found) > 0 {
 			text, counts := r.nodesText(word, found)
 			add(state, text, counts)
 		}
@@ -63,29 +58,40 @@ func (r *Result) judge() {
 	if len(r.DeadVoters) > 0 && r.rules.NoMajority != OK {
 		add(r.rules.NoMajority, phrases[awa.NoMajority], false)
 	}
-	for _, c := range r.health {
-		if c.state != OK || !c.Code.Quiet() {
-			add(c.state, r.phrase(c), false)
-		}
+	for _, c := range filter(r.health, condition.shown) {
+		add(c.state, r.phrase(c), false)
 	}
 	if text := r.cutOff(); text != "" {
 		add(OK, text, false)
 	}
-	flapping := nodesThat(r.Status.Nodes, func(n awa.NodeStatus) bool { return n.Flapping > 0 && r.counts(n) })
+	flapping := filter(r.Status.Nodes, func(n awa.NodeStatus) bool { return n.Flapping > 0 && r.counts(n) })
 	if len(flapping) > 0 {
 		add(OK, "Flapping: "+namesText(flapping, maxNames), false)
 	}
 	slices.SortStableFunc(r.findings, func(a, b finding) int { return worstFirst(a.state, b.state) })
 }
 
-// nodesThat returns the nodes of which something is true.
-func nodesThat(nodes []awa.NodeStatus, is func(awa.NodeStatus) bool) (found []awa.NodeStatus) {
-	for _, n := range nodes {
-		if is(n) {
-			found = append(found, n)
+// filter returns the elements of which something is true.
+func filter[T any](all []T, is func(T) bool) (found []T) {
+	for _, v := range all {
+		if is(v) {
+			found = append(found, v)
 		}
 	}
 	return found
+}
+
+// groupBy returns the elements that have the same key, in the order in which the keys first appear.
+func groupBy[T any, K comparable](all []T, key func(T) K) (groups [][]T) {
+	index := map[K]int{}
+	for _, v := range all {
+		k := key(v)
+		if _, known := index[k]; !known {
+			index[k], groups = len(groups), append(groups, nil)
+		}
+		groups[index[k]] = append(groups[index[k]], v)
+	}
+	return groups
 }
 
 // measure is a number that online nodes have, in the unit of its limits.

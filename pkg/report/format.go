@@ -1,12 +1,12 @@
 package report
 
 import (
-	"bytes"
-	"errors"
 	"fmt"
 	"io"
 	"slices"
 	"strings"
+
+	"are-we-alive/pkg/awa"
 )
 
 // Format is a form in which a result is written: check_awa -o.
@@ -48,7 +48,7 @@ type Options struct {
 // table, which nobody modifies.
 var formats = [...]Format{
 	{Name: "nagios", write: writeNagios},
-	{Name: "table", write: writeTable},
+	{Name: "table", write: writeAround},
 	{Name: "influx", write: func(w io.Writer, r Result, _ Options) error { return Influx(w, r) }, alwaysOK: true,
 		noMesh: true, noRows: true},
 	{Name: "json", write: func(w io.Writer, r Result, _ Options) error { return JSON(w, r) }, strict: true, noRows: true},
@@ -77,13 +77,7 @@ func ParseFormat(name string) (Format, error) {
 }
 
 // Alternatives joins words: "a, b or c".
-func Alternatives(words []string) string {
-	last := len(words) - 1
-	if last < 1 {
-		return strings.Join(words, "")
-	}
-	return strings.Join(words[:last], ", ") + " or " + words[last]
-}
+func Alternatives(words []string) string { return awa.Series(words, "or") }
 
 // ShowsMesh reports whether the format has a place for Options.Mesh.
 func (f Format) ShowsMesh() bool { return !f.noMesh }
@@ -113,64 +107,34 @@ func (f Format) ExitCode(r Result) int {
 	return r.State.ExitCode()
 }
 
-// section is one part of an output.
-type section func(io.Writer, Result, Options) error
+func writeNagios(w io.Writer, r Result, o Options) error {
+	o.behindLine = true
+	return writeAround(w, r, o)
+}
 
-func nagiosLine(w io.Writer, r Result, _ Options) error   { return Nagios(w, r) }
-func nodePerfdata(w io.Writer, r Result, _ Options) error { return NodePerfdata(w, r) }
-
-func writeTable(w io.Writer, r Result, o Options) error { return around(w, r, o, nil, below(o)) }
-
-// below are the parts that stand below a table.
-func below(o Options) (parts []section) {
+// writeAround writes the table with the parts above and below it, which leave it fewer lines. Behind a plugin's line the
+// table itself is optional.
+func writeAround(w io.Writer, r Result, o Options) error {
+	var top, bottom strings.Builder // which never fail
+	if o.behindLine {
+		Nagios(&top, r)
+	}
 	if o.Verbose > 1 {
-		parts = append(parts, Notes)
+		Notes(&bottom, r, o)
 	}
 	if o.Mesh {
-		parts = append(parts, Mesh)
+		Mesh(&bottom, r, o)
 	}
-	return parts
-}
-
-func writeNagios(w io.Writer, r Result, o Options) error {
-	below := below(o)
-	if o.NodePerfdata {
-		below = append(below, nodePerfdata)
-	}
-	if o.Verbose == 0 || r.Counts.All() == 0 {
-		return sections(w, r, o, append([]section{nagiosLine}, below...)...)
-	}
-	o.behindLine = true
-	return around(w, r, o, []section{nagiosLine}, below)
-}
-
-// sections writes one part after the other, until one fails.
-func sections(w io.Writer, r Result, o Options, parts ...section) error {
-	for _, write := range parts {
-		if err := write(w, r, o); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// around writes a table with what stands above and below it, which leaves the table fewer of
-// the lines.
-func around(w io.Writer, r Result, o Options, above, below []section) error {
-	var top, bottom bytes.Buffer
-	if err := errors.Join(sections(&top, r, o, above...), sections(&bottom, r, o, below...)); err != nil {
-		return err
+	if o.behindLine && o.NodePerfdata {
+		NodePerfdata(&bottom, r)
 	}
 	if o.Lines > 0 {
-		o.Lines = max(minLines, o.Lines-height(top.String(), o.Width)-height(bottom.String(), o.Width))
+		o.Lines = max(minLines, o.Lines-height(top.String()+bottom.String(), o.Width))
 	}
-	if _, err := w.Write(top.Bytes()); err != nil {
-		return err
+	if !o.behindLine || o.Verbose > 0 && r.Counts.All() > 0 {
+		Table(&top, r, o)
 	}
-	if err := Table(w, r, o); err != nil {
-		return err
-	}
-	_, err := w.Write(bottom.Bytes())
+	_, err := io.WriteString(w, top.String()+bottom.String())
 	return err
 }
 

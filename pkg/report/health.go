@@ -58,11 +58,11 @@ func (r Result) conditions(selected []awa.NodeStatus, all []awa.Condition) []con
 			continue
 		}
 		if c.Agent != "" {
-			i := slices.IndexFunc(selected, func(n awa.NodeStatus) bool { return n.Node.Key() == awa.NameKey(c.Agent) })
-			if i < 0 && (r.named || r.isListed(c.Agent)) || i >= 0 && selected[i].Node.InMaintenance(r.at) {
+			i := indexOf(selected, c.Agent)
+			if i < 0 && (r.named || indexOf(r.all, c.Agent) >= 0) || i >= 0 && selected[i].Node.InMaintenance(r.at) {
 				continue
 			}
-		} else if r.named || state == OK && len(selected) < len(r.listed) {
+		} else if r.named || state == OK && len(selected) < len(r.all) {
 			continue
 		}
 		found = append(found, condition{c, state})
@@ -87,25 +87,18 @@ func (r Result) Conditions() []Condition {
 	return all
 }
 
-// healthProblems is how many of the health codes that hold count as a problem.
-func (r Result) healthProblems() int { return r.countHealth(func(condition) bool { return true }) }
-
-// healthProblemsOf is healthProblems of those about one node.
-func (r Result) healthProblemsOf(node string) int {
-	return r.countHealth(func(c condition) bool { return awa.NameKey(c.Agent) == awa.NameKey(node) })
+// healthOf returns the conditions of a node's agent.
+func (r Result) healthOf(n awa.NodeStatus) []condition {
+	return filter(r.health, func(c condition) bool { return c.Agent != "" && awa.NameKey(c.Agent) == n.Node.Key() })
 }
 
-func (r Result) countHealth(counts func(condition) bool) (n int) {
-	for _, c := range r.health {
-		if c.state != OK && counts(c) {
-			n++
-		}
-	}
-	return n
+// countProblems returns how many of the conditions count as a problem.
+func countProblems(all []condition) int {
+	return len(filter(all, func(c condition) bool { return c.state != OK }))
 }
 
-// isListed reports whether a name is that of a node of the whole list.
-func (r Result) isListed(name string) bool { return r.listed[awa.NameKey(name)] }
+// shown reports whether the condition appears without -vv.
+func (c condition) shown() bool { return c.state != OK || !c.Code.Quiet() }
 
 // phrases say in a few words what the health codes mean of agents, whose names stand for %s.
 var phrases = map[awa.HealthCode]string{
@@ -145,7 +138,7 @@ func (r Result) phrase(c condition) string {
 		text, _, _ = strings.Cut(c.Text, ": ")
 		return clip(plain(strings.ReplaceAll(text, string(c.Code), "a problem")), maxWhy)
 	}
-	text = strings.Replace(plain(text), "%s", spansText(spansOf(agents), maxNames), 1)
+	text = strings.Replace(plain(text), "%s", joinNames(agents, maxNames), 1)
 	if found := changesOld.FindString(c.Text); c.Code == awa.OldList && len(agents) == 1 && found != "" {
 		text = strings.TrimSuffix(text, "old") + found
 	}
@@ -161,16 +154,8 @@ func (c condition) text() string { return c.head() + ": " + clip(plain(c.Text), 
 // head is the code, with the agent where the text does not name it. "This agent" is what an agent
 // calls itself, and anyone who reads that elsewhere does not know which one it is.
 func (c condition) head() string {
-	if strings.Contains(c.Text, c.Agent) && !strings.Contains(c.Text, "this agent") {
-		c.Agent = ""
-	}
-	return c.short()
-}
-
-// short is the condition without its text: "DISK_FULL on n4".
-func (c condition) short() string {
 	code := clip(plain(string(c.Code)), awa.MaxWord)
-	if c.Agent == "" {
+	if c.Agent == "" || strings.Contains(c.Text, c.Agent) && !strings.Contains(c.Text, "this agent") {
 		return code
 	}
 	return code + " on " + nodeName(c.Agent)

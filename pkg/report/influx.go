@@ -7,8 +7,6 @@ import (
 	"math"
 	"slices"
 	"strings"
-	"unicode"
-	"unicode/utf8"
 
 	"github.com/influxdata/line-protocol/v2/lineprotocol"
 
@@ -66,23 +64,22 @@ import (
 // Without an agent's answer there is one line awa_cluster with the tag asked alone, and
 // the fields state and error.
 func Influx(w io.Writer, r Result) error {
-	var e lineprotocol.Encoder
+	e := &encoder{status: r.Status}
+	e.start("awa_cluster", map[string]string{"asked": strings.Join(r.Asked, ",")})
+	e.field("state", r.State.ExitCode())
 	if r.Status == nil {
-		e.StartLine("awa_cluster")
-		addTag(&e, "asked", strings.Join(r.Asked, ","))
-		e.AddField("state", lineprotocol.IntValue(int64(r.State.ExitCode())))
-		e.AddField("error", stringValue(r.Text()))
+		e.field("error", r.Text())
 		e.EndLine(r.at)
 	} else {
-		r.encodeCluster(&e)
+		r.encodeCluster(e)
 		for _, c := range r.health {
-			r.encodeHealth(&e, c)
+			r.encodeHealth(e, c)
 		}
 		for _, n := range r.Status.Nodes {
-			r.encodeNode(&e, n)
+			r.encodeNode(e, n)
 		}
 		for _, n := range r.Status.Nodes {
-			r.encodeChecks(&e, n)
+			r.encodeChecks(e, n)
 		}
 	}
 	if err := e.Err(); err != nil {
@@ -92,111 +89,91 @@ func Influx(w io.Writer, r Result) error {
 	return err
 }
 
-func (r Result) encodeCluster(e *lineprotocol.Encoder) {
+// encodeCluster completes the line awa_cluster.
+func (r Result) encodeCluster(e *encoder) {
 	st := r.Status
-	e.StartLine("awa_cluster")
-	addTag(e, "asked", strings.Join(r.Asked, ","))
-	addTag(e, "cluster", st.Cluster)
-	addTag(e, "cluster_name", st.ClusterName)
-	e.AddField("agent", stringValue(st.Agent))
-	addInt(e, "state", r.State.ExitCode())
-	addInt(e, "nodes", r.Counts.Nodes)
-	addInt(e, "online", r.Counts.Online)
-	addInt(e, "offline", r.Counts.Offline)
-	addInt(e, "mismatch", r.Counts.Mismatch)
-	addInt(e, "unreachable", r.Counts.Unreachable)
-	addInt(e, "maintenance", r.Counts.Maintenance)
+	e.field("nodes", r.Counts.Nodes)
+	e.field("online", r.Counts.Online)
+	e.field("offline", r.Counts.Offline)
+	e.field("mismatch", r.Counts.Mismatch)
+	e.field("unreachable", r.Counts.Unreachable)
+	e.field("maintenance", r.Counts.Maintenance)
 	if r.Counts.Unjudged > 0 {
-		addInt(e, "unjudged", r.Counts.Unjudged)
+		e.field("unjudged", r.Counts.Unjudged)
 	}
 	if r.rules.Stopped != nil {
-		addInt(e, "stopped", r.Counts.Stopped)
+		e.field("stopped", r.Counts.Stopped)
 	}
 	if m := r.Maxima.Behind; m != nil {
-		e.AddField("behind_max", countValue(*m))
+		e.field("behind_max", *m)
 	}
 	if m := r.Maxima.RTT; m != nil {
-		addFloat(e, "rtt_max", m.Seconds())
+		e.field("rtt_max", m.Seconds())
 	}
 	if m := r.Maxima.Skew; m != nil {
-		addFloat(e, "skew_max", m.Seconds())
+		e.field("skew_max", m.Seconds())
 	}
-	addFloat(e, "took", st.Took.Seconds())
-	e.AddField("list_state", countValue(st.State))
-	addInt(e, "voters", len(st.Voters))
-	addBool(e, "no_majority", len(r.DeadVoters) > 0 || slices.ContainsFunc(st.Health, func(c awa.Condition) bool {
+	e.field("took", st.Took.Seconds())
+	e.field("list_state", st.State)
+	e.field("voters", len(st.Voters))
+	e.field("no_majority", len(r.DeadVoters) > 0 || slices.ContainsFunc(st.Health, func(c awa.Condition) bool {
 		return c.Code == awa.NoMajority
 	}))
-	addInt(e, "health", r.healthProblems())
+	e.field("health", countProblems(r.health))
 	if st.Leader != "" {
-		e.AddField("leader", stringValue(st.Leader))
+		e.field("leader", st.Leader)
 	}
-	addBool(e, "isolated", st.Isolated)
+	e.field("isolated", st.Isolated)
 	if r.sentence != "" {
-		e.AddField("error", stringValue(r.Text()))
+		e.field("error", r.Text())
 	}
 	e.EndLine(r.at)
 }
 
-func (r Result) encodeHealth(e *lineprotocol.Encoder, c condition) {
-	e.StartLine("awa_health")
-	addTag(e, "cluster", r.Status.Cluster)
-	addTag(e, "cluster_name", r.Status.ClusterName)
-	addTag(e, "code", string(c.Code))
-	addTag(e, "node", c.Agent)
-	e.AddField("agent", stringValue(r.Status.Agent))
-	addInt(e, "state", c.state.ExitCode())
-	e.AddField("text", stringValue(c.Text))
+func (r Result) encodeHealth(e *encoder, c condition) {
+	e.start("awa_health", map[string]string{"code": string(c.Code), "node": c.Agent})
+	e.field("state", c.state.ExitCode())
+	e.field("text", c.Text)
 	e.EndLine(r.at)
 }
 
-func (r Result) encodeNode(e *lineprotocol.Encoder, n awa.NodeStatus) {
-	e.StartLine("awa_node")
-	tags := map[string]string{"cluster": r.Status.Cluster, "cluster_name": r.Status.ClusterName, "host": n.Node.Host,
-		"node": n.Node.Name}
+func (r Result) encodeNode(e *encoder, n awa.NodeStatus) {
+	tags := map[string]string{"host": n.Node.Host, "node": n.Node.Name}
 	for key, value := range n.Node.Labels {
 		if awa.CheckName(key) == nil { // otherwise no agent of ours gave it
 			tags[labelTag(key)] = value
 		}
 	}
-	for _, key := range slices.Sorted(maps.Keys(tags)) { // as the format wants them
-		addTag(e, key, tags[key])
-	}
-	e.AddField("agent", stringValue(r.Status.Agent))
-	addBool(e, "online", n.Verdict == awa.Online)
-	e.AddField("verdict", stringValue(string(n.Verdict)))
+	e.start("awa_node", tags)
+	e.field("online", n.Verdict == awa.Online)
+	e.field("verdict", string(n.Verdict))
 	if !n.Since.IsZero() {
-		e.AddField("since", lineprotocol.IntValue(n.Since.Unix()))
+		e.field("since", n.Since.Unix())
 	}
-	addInt(e, "health", r.healthProblemsOf(n.Node.Name))
-	addBool(e, "maintenance", n.Node.InMaintenance(r.at))
-	addInt(e, "port", int(n.Node.Port))
+	e.field("health", countProblems(r.healthOf(n)))
+	e.field("maintenance", n.Node.InMaintenance(r.at))
+	e.field("port", int(n.Node.Port))
 	if n.Verdict == awa.Online {
-		addFloat(e, "rtt", n.RTT.Seconds())
-		e.AddField("behind", countValue(n.Behind))
+		e.field("rtt", n.RTT.Seconds())
+		e.field("behind", n.Behind)
 		if n.SkewError > 0 {
-			addFloat(e, "skew", n.Skew.Seconds())
-			addFloat(e, "skew_error", n.SkewError.Seconds())
+			e.field("skew", n.Skew.Seconds())
+			e.field("skew_error", n.SkewError.Seconds())
 		}
 	} else {
-		e.AddField("error", stringValue(r.reason(n)))
+		e.field("error", r.reason(n))
 	}
 	e.EndLine(r.at)
 }
 
-func (r Result) encodeChecks(e *lineprotocol.Encoder, n awa.NodeStatus) {
+func (r Result) encodeChecks(e *encoder, n awa.NodeStatus) {
 	for _, c := range n.Checks {
 		if c.State == awa.CheckPending {
 			continue
 		}
-		e.StartLine("awa_check")
-		addTag(e, "check", c.Name)
-		addTag(e, "cluster", r.Status.Cluster)
-		addTag(e, "cluster_name", r.Status.ClusterName)
-		addTag(e, "node", n.Node.Name)
-		e.AddField("agent", stringValue(r.Status.Agent))
-		addInt(e, "state", c.State.Number())
-		e.AddField("text", stringValue(c.Text))
+		e.start("awa_check", map[string]string{"check": c.Name, "node": n.Node.Name})
+		e.field("state", c.State.Number())
+		e.field("text", c.Text)
 		e.EndLine(r.at)
 	}
 }
@@ -219,56 +196,46 @@ func labelTag(key string) string {
 	return key
 }
 
-// addTag leaves an empty tag out, which the format doesn't know.
-func addTag(e *lineprotocol.Encoder, key, value string) {
-	if value = printable(value); strings.HasSuffix(value, `\`) {
-		value = value[:len(value)-1] + "?" // can't be written as the last character of a tag
+// encoder writes the lines of a status, which is nil if no agent answered.
+type encoder struct {
+	lineprotocol.Encoder
+	status *awa.ClusterStatus
+}
+
+// start begins a line with its tags, and with the cluster and the agent that all lines have.
+func (e *encoder) start(measurement string, tags map[string]string) {
+	e.StartLine(measurement)
+	if e.status != nil {
+		tags["cluster"], tags["cluster_name"] = e.status.Cluster, e.status.ClusterName
 	}
-	if value != "" {
-		e.AddTag(key, value)
-	}
-}
-
-func addInt(e *lineprotocol.Encoder, key string, v int) {
-	e.AddField(key, lineprotocol.IntValue(int64(v)))
-}
-
-// countValue is a number that the format can hold.
-func countValue(n uint64) lineprotocol.Value {
-	return lineprotocol.IntValue(int64(min(n, math.MaxInt64)))
-}
-
-// addBool writes a number, because most readers can't add booleans up.
-func addBool(e *lineprotocol.Encoder, key string, v bool) {
-	n := 0
-	if v {
-		n = 1
-	}
-	addInt(e, key, n)
-}
-
-func addFloat(e *lineprotocol.Encoder, key string, v float64) {
-	value, ok := lineprotocol.FloatValue(v)
-	if ok { // a duration in seconds always is finite
-		e.AddField(key, value)
-	}
-}
-
-func stringValue(s string) lineprotocol.Value {
-	v, _ := lineprotocol.StringValue(printable(s)) // which is valid UTF-8
-	return v
-}
-
-// printable replaces what can't be seen and what is not UTF-8, so that a line
-// stays one line for readers that don't know the escape.
-func printable(s string) string {
-	return strings.Map(func(r rune) rune {
-		switch {
-		case unicode.IsSpace(r):
-			return ' '
-		case r == utf8.RuneError || !unicode.IsPrint(r):
-			return '?'
+	for _, key := range slices.Sorted(maps.Keys(tags)) { // as the format wants them
+		value, escapes := strings.CutSuffix(printable(tags[key]), `\`)
+		if escapes {
+			value += "?" // a tag can't end with a backslash
 		}
-		return r
-	}, s)
+		if value != "" { // or be empty
+			e.AddTag(key, value)
+		}
+	}
+	if e.status != nil {
+		e.field("agent", e.status.Agent)
+	}
+}
+
+// field adds a text, a finite number or a boolean.
+func (e *encoder) field(key string, value any) {
+	switch v := value.(type) {
+	case string:
+		value = printable(v)
+	case int:
+		value = int64(v)
+	case uint64:
+		value = int64(min(v, math.MaxInt64))
+	case bool: // as a number, because most readers can't add booleans up
+		value = int64(0)
+		if v {
+			value = int64(1)
+		}
+	}
+	e.AddField(key, lineprotocol.MustNewValue(value))
 }

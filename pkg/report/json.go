@@ -33,7 +33,7 @@ type object struct {
 	SkewMaxS   *float64       `json:"skew_max_s,omitempty"` // absolute
 	Health     []objectHealth `json:"health,omitempty"`     // the conditions that hold
 	Counts     *objectCounts  `json:"counts,omitempty"`     // of the selected nodes
-	Mesh       *objectMesh    `json:"mesh,omitempty"`       // with --mesh
+	Mesh       *mesh          `json:"mesh,omitempty"`       // with --mesh
 	Nodes      *[]objectNode  `json:"nodes,omitempty"`      // the selected ones
 	Errors     []objectError  `json:"errors,omitempty"`
 }
@@ -118,16 +118,18 @@ func JSON(w io.Writer, r Result) error {
 		o.Cluster, o.Agent, o.Leader, o.Voters, o.ListState = st.Cluster, st.Agent, st.Leader, st.Voters, &st.State
 		o.Isolated, o.DeadVoters = st.Isolated, r.DeadVoters
 		o.SweptAt, o.TookS, o.Counts, o.Nodes = timeText(r.sweptAt()), &took, &c, &nodes
-		o.Mesh = r.objectMesh()
+		if r.ShowMesh {
+			o.Mesh = new(r.mesh())
+		}
 		for _, c := range r.health {
 			o.Health = append(o.Health, objectHealth{c.Code, c.Agent, c.state.ExitCode(), c.Text})
 		}
 		o.BehindMax = r.Maxima.Behind
 		if r.Maxima.RTT != nil {
-			o.RTTMaxS = secondsOf(*r.Maxima.RTT)
+			o.RTTMaxS = new(r.Maxima.RTT.Seconds())
 		}
 		if r.Maxima.Skew != nil {
-			o.SkewMaxS = secondsOf(*r.Maxima.Skew)
+			o.SkewMaxS = new(r.Maxima.Skew.Seconds())
 		}
 	}
 	var b bytes.Buffer
@@ -154,13 +156,13 @@ func (r Result) objectNodes() []objectNode {
 			o.Goodbye = &objectGoodbye{timeText(n.Goodbye.At), n.Goodbye.Reason}
 		}
 		if n.Verdict == awa.Online {
-			o.RTTS, o.Behind = secondsOf(n.RTT), &n.Behind
+			o.RTTS, o.Behind = new(n.RTT.Seconds()), &n.Behind
 			if n.Self != nil {
 				o.Version = n.Self.Version
 				o.Started, o.Booted = unixText(n.Self.Started), unixText(n.Self.Booted)
 			}
 			if n.SkewError > 0 {
-				o.SkewS, o.SkewErrorS = secondsOf(n.Skew), secondsOf(n.SkewError)
+				o.SkewS, o.SkewErrorS = new(n.Skew.Seconds()), new(n.SkewError.Seconds())
 			}
 		}
 		if n.Node.InMaintenance(r.at) {
@@ -174,7 +176,7 @@ func (r Result) objectNodes() []objectNode {
 // sweptAt is the time of the agent's sweep, or of the check when it is not
 // known.
 func (r Result) sweptAt() time.Time {
-	if r.Status == nil || r.Status.SweptAt.IsZero() {
+	if r.Status.SweptAt.IsZero() {
 		return r.at
 	}
 	return r.Status.SweptAt
@@ -186,11 +188,6 @@ func unixText(s int64) string {
 		return ""
 	}
 	return timeText(time.Unix(s, 0))
-}
-
-func secondsOf(d time.Duration) *float64 {
-	s := d.Seconds()
-	return &s
 }
 
 func timeText(t time.Time) string {

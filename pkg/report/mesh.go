@@ -13,15 +13,15 @@ import (
 // mesh is who does not see whom: what every agent that answered reported of the nodes, as
 // against what all of them see alike.
 type mesh struct {
-	told   int      // agents that reported what they see
-	nobody []string // names of the nodes that none of them sees
-	rows   []meshRow
+	Agents int       `json:"agents"`      // agents that reported what they see
+	Nobody []string  `json:"nobody_sees"` // names of the nodes that none of them sees
+	Rows   []meshRow `json:"rows"`
 }
 
 // meshRow is some agents that don't see the same nodes.
 type meshRow struct {
-	agents []string
-	blind  []string // the names of those nodes
+	Agents []string `json:"agents"`
+	Blind  []string `json:"do_not_see"` // the names of those nodes
 }
 
 // meshView is what one agent reported of the nodes.
@@ -40,14 +40,14 @@ func (v *meshView) sees(id uint64) bool {
 }
 
 // meshViews are what the agents of a status reported, and what the agent asked saw itself.
-func (r Result) meshViews() []meshView {
-	var all []meshView
+func (r Result) meshViews() []*meshView {
+	var all []*meshView
 	agents := awa.CountAgents(r.all)
 	for _, n := range r.all {
 		if n.Verdict != awa.Online || n.Self == nil {
 			continue
 		}
-		v := meshView{agent: n.Node.Name, id: n.Node.ID, not: map[uint64]bool{}, until: awa.MaxNumber,
+		v := &meshView{agent: n.Node.Name, id: n.Node.ID, not: map[uint64]bool{}, until: awa.MaxNumber,
 			looks: awa.WatchShareOf(n.Node.UID, agents)}
 		sees := n.Self.Sees
 		switch {
@@ -77,7 +77,7 @@ func (r Result) meshViews() []meshView {
 // it does. A node that is not online and that nobody sees does not count as a difference.
 func (r Result) mesh() mesh {
 	views := r.meshViews()
-	m := mesh{told: len(views)}
+	m := mesh{Agents: len(views), Nobody: []string{}, Rows: []meshRow{}}
 	blind := make([][]string, len(views)) // what each does not see, though others do
 	missed := map[uint64][]int{}          // by the id of a node: the views of those that don't see it
 	for i, v := range views {
@@ -92,12 +92,8 @@ func (r Result) mesh() mesh {
 		if len(not) == 0 {
 			continue // a thousand agents that see it are not worth asking
 		}
-		seen := false
-		for i := 0; !seen && i < len(views); i++ {
-			seen = views[i].sees(n.Node.ID)
-		}
-		if !seen && n.Verdict != awa.Online {
-			m.nobody = append(m.nobody, n.Node.Name)
+		if n.Verdict != awa.Online && !slices.ContainsFunc(views, func(v *meshView) bool { return v.sees(n.Node.ID) }) {
+			m.Nobody = append(m.Nobody, n.Node.Name)
 			continue
 		}
 		for _, i := range not {
@@ -105,21 +101,13 @@ func (r Result) mesh() mesh {
 		}
 	}
 	for i, v := range views {
-		if len(blind[i]) > 0 {
-			m.add(v.agent, blind[i])
+		if at := slices.IndexFunc(m.Rows, func(row meshRow) bool { return slices.Equal(row.Blind, blind[i]) }); at >= 0 {
+			m.Rows[at].Agents = append(m.Rows[at].Agents, v.agent)
+		} else if len(blind[i]) > 0 {
+			m.Rows = append(m.Rows, meshRow{[]string{v.agent}, blind[i]})
 		}
 	}
 	return m
-}
-
-// add adds an agent to the row of those that don't see the same nodes.
-func (m *mesh) add(agent string, blind []string) {
-	i := slices.IndexFunc(m.rows, func(r meshRow) bool { return slices.Equal(r.blind, blind) })
-	if i < 0 {
-		m.rows = append(m.rows, meshRow{blind: blind})
-		i = len(m.rows) - 1
-	}
-	m.rows[i].agents = append(m.rows[i].agents, agent)
 }
 
 // meshWidth is the widest line of the mesh, in bytes.
@@ -130,7 +118,7 @@ const meshWidth = 80
 // nodes than the rest do. What an agent does not see it reported in answer to the ping, at
 // most awa.MaxSees nodes, so this costs no further request.
 //
-//	mesh of 3 agents: they do not see all nodes alike
+//	Views of 3 agents: they do not see all nodes alike
 //	n1 does not see n3
 //	n3 does not see n1
 func Mesh(w io.Writer, r Result, _ Options) error {
@@ -140,28 +128,28 @@ func Mesh(w io.Writer, r Result, _ Options) error {
 	m := r.mesh()
 	var b strings.Builder
 	how := "they see all nodes alike"
-	if len(m.rows) > 0 {
+	if len(m.Rows) > 0 {
 		how = "they do not see all nodes alike"
 	}
-	fmt.Fprintf(&b, "Views of %s: %s\n", countText(m.told, "agent"), how)
-	if len(m.nobody) > 0 {
+	fmt.Fprintf(&b, "Views of %s: %s\n", countText(m.Agents, "agent"), how)
+	if len(m.Nobody) > 0 {
 		const head = "no agent sees "
-		b.WriteString(head + spansText(spansOf(m.nobody), meshWidth-len(head)) + "\n")
+		b.WriteString(head + joinNames(m.Nobody, meshWidth-len(head)) + "\n")
 	}
-	for _, row := range m.rows {
+	for _, row := range m.Rows {
 		verb := " does not see "
-		if len(row.agents) > 1 {
+		if len(row.Agents) > 1 {
 			verb = " do not see "
 		}
-		agents := spansText(spansOf(row.agents), meshWidth/2-len(verb))
-		b.WriteString(agents + verb + spansText(spansOf(row.blind), meshWidth-len(agents)-len(verb)) + "\n")
+		agents := joinNames(row.Agents, meshWidth/2-len(verb))
+		b.WriteString(agents + verb + joinNames(row.Blind, meshWidth-len(agents)-len(verb)) + "\n")
 	}
 	_, err := io.WriteString(w, b.String())
 	return err
 }
 
 // Differs reports whether the agents that answered do not see all nodes alike.
-func (r Result) Differs() bool { return len(r.mesh().rows) > 0 }
+func (r Result) Differs() bool { return len(r.mesh().Rows) > 0 }
 
 // cutOff says which nodes see each other, while of the others only the agent asked sees them. Of a long list no agent
 // looks at all nodes.
@@ -170,12 +158,12 @@ func (r Result) cutOff() string {
 		return ""
 	}
 	m := r.mesh()
-	for _, few := range m.rows {
-		nodes := nodesThat(r.all, func(n awa.NodeStatus) bool { return slices.Contains(few.agents, n.Node.Name) })
+	for _, few := range m.Rows {
+		nodes := filter(r.all, func(n awa.NodeStatus) bool { return slices.Contains(few.Agents, n.Node.Name) })
 		who := cmp.Or(r.labelOf(nodes), namesText(nodes, maxNames))
-		switch many := m.told - 1 - len(few.agents); {
-		case many <= len(few.agents) || !slices.ContainsFunc(m.rows, func(row meshRow) bool {
-			return len(row.agents) == many && slices.Equal(row.blind, few.agents) && slices.Equal(row.agents, few.blind)
+		switch many := m.Agents - 1 - len(few.Agents); {
+		case many <= len(few.Agents) || !slices.ContainsFunc(m.Rows, func(row meshRow) bool {
+			return len(row.Agents) == many && slices.Equal(row.Blind, few.Agents) && slices.Equal(row.Agents, few.Blind)
 		}):
 		case len(nodes) == 1:
 			return who + " is cut off: only " + r.asked() + " sees it"
@@ -196,38 +184,13 @@ func (r Result) mayBeCutOff() string {
 	if slices.ContainsFunc(r.all, answers) {
 		return ""
 	}
-	silent := nodesThat(r.all, func(n awa.NodeStatus) bool { return r.problem(n) && n.Verdict == awa.Offline })
+	silent := filter(r.all, func(n awa.NodeStatus) bool { return r.problem(n) && n.Verdict == awa.Offline })
 	if 2*len(silent) <= len(r.all) {
 		return ""
 	}
-	online := nodesThat(r.all, func(n awa.NodeStatus) bool { return n.Verdict == awa.Online })
+	online := filter(r.all, func(n awa.NodeStatus) bool { return n.Verdict == awa.Online })
 	if label := r.labelOf(online); label != "" {
 		return fmt.Sprintf("%s may be cut off: its %d nodes see only each other", label, len(online))
 	}
 	return ""
-}
-
-// objectMesh is the mesh in JSON.
-type objectMesh struct {
-	Agents int             `json:"agents"` // that reported what they see
-	Nobody []string        `json:"nobody_sees"`
-	Rows   []objectMeshRow `json:"rows"`
-}
-
-type objectMeshRow struct {
-	Agents []string `json:"agents"`
-	Blind  []string `json:"do_not_see"`
-}
-
-// objectMesh returns the mesh as JSON shows it.
-func (r Result) objectMesh() *objectMesh {
-	if !r.ShowMesh {
-		return nil
-	}
-	m := r.mesh()
-	o := &objectMesh{Agents: m.told, Nobody: append([]string{}, m.nobody...), Rows: []objectMeshRow{}}
-	for _, row := range m.rows {
-		o.Rows = append(o.Rows, objectMeshRow{row.agents, row.blind})
-	}
-	return o
 }

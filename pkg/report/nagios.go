@@ -82,7 +82,7 @@ func (r Result) perfdata() string {
 		}
 		add("mismatch", strconv.Itoa(r.Counts.Mismatch), r.rules.Dead, of)
 		add("maintenance", strconv.Itoa(r.Counts.Maintenance), Limits{}, "")
-		add("health", strconv.Itoa(r.healthProblems()), Limits{}, "")
+		add("health", strconv.Itoa(countProblems(r.health)), Limits{}, "")
 	}
 	if m := r.Maxima.Behind; m != nil {
 		add("behind", strconv.FormatUint(*m, 10), r.rules.Behind, "")

@@ -13,46 +13,30 @@ import (
 //	" ' ` \ $ & ; < >      mean something to a shell; Nagios strips some of
 //	                       them itself (illegal_macro_output_chars)
 //
-// A quote is dropped ("can't" becomes "can't" before), a semicolon between two clauses becomes a dash, the
+// A quote is dropped (a contraction is written out first), a semicolon between two clauses becomes a dash, the
 // others give way to something that looks alike, and what can't be seen becomes a question mark, as ls does it.
-func plain(s string) string {
-	s = reworded.Replace(s)
-	clean := func(r rune) bool { return r >= ' ' && r <= '~' && !strings.ContainsRune("|\"'`\\$&;<>", r) }
-	if strings.IndexFunc(s, func(r rune) bool { return !clean(r) }) < 0 {
-		return strings.TrimSpace(s)
-	}
-	var b strings.Builder
-	for _, r := range s {
-		switch {
-		case clean(r):
-			b.WriteRune(r)
-		case strings.ContainsRune("\"'`", r):
-		case r == '|' || r == '\\':
-			b.WriteByte('/')
-		case r == ';':
-			b.WriteByte(',')
-		case r == '<':
-			b.WriteByte('(')
-		case r == '>':
-			b.WriteByte(')')
-		case r == '&':
-			b.WriteByte('+')
-		case r == '$':
-			b.WriteByte('_')
-		case unicode.IsSpace(r):
-			b.WriteByte(' ')
-		case r == utf8.RuneError || !unicode.IsPrint(r):
-			b.WriteByte('?')
-		default:
-			b.WriteRune(r)
-		}
-	}
-	return strings.TrimSpace(b.String())
-}
+func plain(s string) string { return strings.TrimSpace(printable(harmless.Replace(s))) }
 
-// reworded is what would be misread without the characters that plain replaces: contractions, and two
-// clauses, of which often each says what to do.
-var reworded = strings.NewReplacer("can't", "cannot", "won't", "will not", "n't", " not", "; ", " - ")
+// harmless replaces those characters, and first the words that would be misread without them.
+var harmless = strings.NewReplacer(
+	"can't", "cannot", "won't", "will not", "n't", " not", "; ", " - ",
+	`"`, "", "'", "", "`", "",
+	"|", "/", `\`, "/", ";", ",", "<", "(", ">", ")", "&", "+", "$", "_",
+)
+
+// printable replaces what can't be seen and what is not UTF-8, so that a line
+// stays one line for readers that don't know the escape.
+func printable(s string) string {
+	return strings.Map(func(r rune) rune {
+		switch {
+		case unicode.IsSpace(r):
+			return ' '
+		case r == utf8.RuneError || !unicode.IsPrint(r):
+			return '?'
+		}
+		return r
+	}, s)
+}
 
 // clip cuts a text to at most n bytes, between two characters, and shows that
 // it did.

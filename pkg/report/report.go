@@ -32,15 +32,7 @@ const (
 
 // String returns the state as it is in a plugin's line.
 func (s State) String() string {
-	switch s {
-	case OK:
-		return "OK"
-	case Warning:
-		return "WARNING"
-	case Critical:
-		return "CRITICAL"
-	}
-	return "UNKNOWN"
+	return [...]string{OK: "OK", Warning: "WARNING", Critical: "CRITICAL", Unknown: "UNKNOWN"}[s.ExitCode()]
 }
 
 // ExitCode is 0 to 3, whatever number the state holds.
@@ -64,23 +56,12 @@ func ParseState(s string) (State, error) {
 
 // worse returns the worse of two states: CRITICAL before UNKNOWN before WARNING
 // before OK, since what is known to be dead matters more than what is not known.
-func worse(a, b State) State {
-	rank := [...]int{OK: 0, Warning: 1, Unknown: 2, Critical: 3}
-	if rank[b] > rank[a] {
-		return b
-	}
-	return a
-}
+func worse(a, b State) State { return slices.MinFunc([]State{a, b}, worstFirst) }
 
 // worstFirst compares two states for sorting, the worse one first.
 func worstFirst(a, b State) int {
-	switch {
-	case a == b:
-		return 0
-	case worse(a, b) == a:
-		return -1
-	}
-	return 1
+	rank := [...]int{OK: 0, Warning: 1, Unknown: 2, Critical: 3}
+	return rank[b] - rank[a]
 }
 
 // Limits are the two ranges of one value. The zero Limits never alert.
@@ -183,8 +164,6 @@ type Result struct {
 	at      time.Time // when it was judged
 	rules   Rules
 	named   bool             // nodes were selected by name
-	voters  int              // that are on the list
-	listed  map[string]bool  // names of the whole list, by awa.NameKey
 	all     []awa.NodeStatus // that the agent answered with, whichever are selected
 	health  []condition
 	failing map[failedCheck][]awa.NodeStatus
@@ -217,11 +196,7 @@ var ErrOldList = errors.New("has an old node list, so its view is not used")
 func Evaluate(st awa.ClusterStatus, sel Selection, rules Rules, now time.Time) Result {
 	r := Result{at: now, rules: rules, named: len(sel.Names) > 0}
 	if !r.named { // otherwise the status may be of those nodes alone
-		r.countVoters(st)
-	}
-	r.listed = make(map[string]bool, len(st.Nodes))
-	for _, n := range st.Nodes {
-		r.listed[n.Node.Key()] = true
+		r.DeadVoters = deadVoters(st)
 	}
 	r.all = st.Nodes
 	r.unanswered = st.Isolated && !slices.ContainsFunc(st.Nodes, answers)
@@ -243,30 +218,24 @@ func answers(n awa.NodeStatus) bool {
 	return n.Verdict == awa.Mismatch || n.AgentDown() || n.Cause() == awa.CausePortClosed
 }
 
-// countVoters finds out whether a majority of the voters is alive. A voter
+// deadVoters returns the voters that are not alive, if the others are not a majority. A voter
 // that is not on the list, because it was just removed, counts no more.
-func (r *Result) countVoters(st awa.ClusterStatus) {
-	verdicts := make(map[string]awa.Verdict, len(st.Nodes))
-	for _, n := range st.Nodes {
-		verdicts[n.Node.Key()] = n.Verdict
-		if st.Isolated && unresolved(n) {
-			verdicts[n.Node.Key()] = awa.Unjudged
-		}
+func deadVoters(st awa.ClusterStatus) []string {
+	voters := filter(st.Voters, func(name string) bool { return indexOf(st.Nodes, name) >= 0 })
+	dead := filter(voters, func(name string) bool {
+		n := st.Nodes[indexOf(st.Nodes, name)]
+		unknown := n.Verdict == awa.Unjudged || st.Isolated && unresolved(n)
+		return n.Verdict != awa.Online && n.Verdict != awa.Unreachable && !unknown
+	})
+	if len(voters)-len(dead) >= health.Majority(len(voters)) {
+		return nil
 	}
-	var dead []string
-	for _, name := range st.Voters {
-		verdict, listed := verdicts[awa.NameKey(name)]
-		if !listed {
-			continue
-		}
-		r.voters++
-		if verdict != awa.Online && verdict != awa.Unreachable && verdict != awa.Unjudged {
-			dead = append(dead, name)
-		}
-	}
-	if r.voters-len(dead) < health.Majority(r.voters) {
-		r.DeadVoters = dead
-	}
+	return dead
+}
+
+// indexOf returns the index of the node with a name, or -1.
+func indexOf(nodes []awa.NodeStatus, name string) int {
+	return slices.IndexFunc(nodes, func(n awa.NodeStatus) bool { return strings.EqualFold(n.Node.Name, name) })
 }
 
 // count fills in Counts and Maxima.

@@ -39,15 +39,9 @@ func (r Result) Rows(order Order, problems bool) []Row {
 		return nil
 	}
 	usual, _ := r.versions()
-	codes := map[string][]condition{} // by the name of the agent that they are of
-	for _, c := range r.health {
-		if c.Agent != "" {
-			codes[awa.NameKey(c.Agent)] = append(codes[awa.NameKey(c.Agent)], c)
-		}
-	}
 	rows := make([]Row, 0, len(r.Status.Nodes))
 	for _, n := range r.Status.Nodes {
-		row := r.row(n, codes[n.Node.Key()], usual)
+		row := r.row(n, usual)
 		if row.State != OK || !problems {
 			rows = append(rows, row)
 		}
@@ -57,14 +51,14 @@ func (r Result) Rows(order Order, problems bool) []Row {
 }
 
 // row says how a node is, with the health codes that are of its agent.
-func (r Result) row(n awa.NodeStatus, codes []condition, usual string) Row {
+func (r Result) row(n awa.NodeStatus, usual string) Row {
 	row := Row{NodeStatus: n, Name: nodeName(n.Node.Name), Status: r.statusOf(n), Labels: labelsText(n.Node.Labels),
 		Addr: clip(plain(n.Node.Addr()), maxAddr), of: []awa.NodeStatus{n}}
 	row.Since = r.ago(n.Since)
 	if n.Verdict == awa.Online && n.Told == 0 {
 		row.RTT = shortSpan(n.RTT)
 	}
-	row.State, row.Why = r.whatIs(n, codes, usual)
+	row.State, row.Why = r.whatIs(n, usual)
 	if n.Node.InMaintenance(r.at) {
 		row.State = OK
 		row.Why = strings.TrimSuffix(r.maintenanceText(n.Node)+", "+row.Why, ", ")
@@ -91,7 +85,7 @@ func (r Result) statusOf(n awa.NodeStatus) string {
 
 // whatIs returns how grave a node is, maintenance aside, and what there is to say of it.
 // usual is the version that most agents have.
-func (r Result) whatIs(n awa.NodeStatus, codes []condition, usual string) (state State, why string) {
+func (r Result) whatIs(n awa.NodeStatus, usual string) (state State, why string) {
 	var all []string
 	switch {
 	case n.Verdict == awa.Online:
@@ -110,8 +104,8 @@ func (r Result) whatIs(n awa.NodeStatus, codes []condition, usual string) (state
 	if n.Flapping > 0 {
 		all = append(all, flappingText(n))
 	}
-	for _, c := range codes {
-		if c.state != OK || !c.Code.Quiet() {
+	for _, c := range r.healthOf(n) {
+		if c.shown() {
 			all = append(all, string(c.Code))
 		}
 		state = worse(state, c.state)
@@ -130,48 +124,56 @@ type words struct{ status, why string }
 
 func (row Row) words() words { return words{row.Status, row.Why} }
 
-// alike returns the nodes of rows by their words, in the order of the rows.
-func alike(rows []Row) map[words][]awa.NodeStatus {
-	same := map[words][]awa.NodeStatus{}
+// nodesOf returns the nodes of rows.
+func nodesOf(rows []Row) (nodes []awa.NodeStatus) {
 	for _, row := range rows {
-		same[row.words()] = append(same[row.words()], row.NodeStatus)
+		nodes = append(nodes, row.of...)
 	}
-	return same
+	return nodes
+}
+
+// tally counts the nodes of rows by their status: "12 Offline".
+func tally(rows []Row) (counts []string) {
+	for _, same := range groupBy(rows, func(row Row) string { return row.Status }) {
+		counts = append(counts, strconv.Itoa(len(nodesOf(same)))+" "+same[0].Status)
+	}
+	return counts
 }
 
 // byCause makes one row of all that say the same, when more than a few do: "web5-web11  Offline  4 min  agent not running".
 func (r Result) byCause(rows []Row) (all []Row) {
-	same := alike(rows)
+	alike := map[words][]Row{}
 	for _, row := range rows {
-		nodes := same[row.words()]
-		switch {
-		case row.Why == "" || len(nodes) <= fewNodes:
+		alike[row.words()] = append(alike[row.words()], row)
+	}
+	for _, row := range rows {
+		switch same := alike[row.words()]; {
+		case row.Why == "" || len(same) <= fewNodes:
 			all = append(all, row)
-		case nodes[0].Node.ID == row.NodeStatus.Node.ID:
-			row.of = nodes
-			all = append(all, r.joined(row))
+		case same[0].NodeStatus.Node.ID == row.NodeStatus.Node.ID:
+			all = append(all, r.joined(same))
 		}
 	}
 	return all
 }
 
 // joined is a row of several nodes, with the labels that all of them have.
-func (r Result) joined(row Row) Row {
-	labels, first, last := maps.Clone(row.NodeStatus.Node.Labels), row.NodeStatus.Since, row.NodeStatus.Since
+func (r Result) joined(same []Row) Row {
+	row := same[0]
+	row.of = nodesOf(same)
+	labels := maps.Clone(row.NodeStatus.Node.Labels)
 	for _, n := range row.of {
 		maps.DeleteFunc(labels, func(key, value string) bool { return n.Node.Labels[key] != value })
-		if n.Since.Before(first) {
-			first = n.Since
-		} else if n.Since.After(last) {
-			last = n.Since
-		}
 	}
+	first, last := slices.MinFunc(row.of, bySince).Since, slices.MaxFunc(row.of, bySince).Since
 	if row.Since = r.ago(last); row.Since != r.ago(first) {
 		row.Since += " to " + r.ago(first)
 	}
 	row.Name, row.Labels, row.RTT, row.Addr = namesText(row.of, maxRowName), labelsText(labels), "", ""
 	return row
 }
+
+func bySince(a, b awa.NodeStatus) int { return a.Since.Compare(b.Since) }
 
 // ago is how long ago something was, "" when that is not known.
 func (r Result) ago(at time.Time) string {
@@ -195,7 +197,7 @@ func (r Result) measuredOf(n awa.NodeStatus) (state State, notable []string) {
 		alarm := r.rules.Skew.state(inSeconds(skew), 0)
 		state = worse(state, alarm)
 		if alarm != OK || skew >= notableSkew {
-			notable = append(notable, "clock "+skewText(n)+" "+cmp.Or(clip(plain(r.Status.Agent), maxShort), "the agent asked"))
+			notable = append(notable, "clock "+skewText(n)+" "+r.asked())
 		}
 	}
 	if r.rules.RTT.state(inSeconds(n.RTT), 0) != OK {
@@ -251,7 +253,7 @@ func (r Result) versions() (usual, text string) {
 	}
 	var parts []string
 	for _, v := range all {
-		parts = append(parts, clip(plain(v), maxShort)+" ("+spansText(spansOf(names[v]), maxWhy)+")")
+		parts = append(parts, clip(plain(v), maxShort)+" ("+joinNames(names[v], maxWhy)+")")
 	}
 	if len(all) > 1 {
 		text = "versions: " + strings.Join(parts[:min(len(parts), maxNamed)], ", ")

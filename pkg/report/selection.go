@@ -101,7 +101,7 @@ func (s Selection) of(st awa.ClusterStatus) ([]awa.NodeStatus, string) {
 	}
 	switch {
 	case len(unknown) > 0:
-		return nil, "the node list of " + agent + " has no node " + spansText(spansOf(unknown), maxOnlyWhy) +
+		return nil, "the node list of " + agent + " has no node " + joinNames(unknown, maxOnlyWhy) +
 			": correct --node, or add the node (see awa-agent node list)"
 	case len(selected) == 0:
 		return nil, fmt.Sprintf("none of the %d nodes is selected by %s: see awa-agent node list for names and labels",

@@ -49,8 +49,8 @@ func (r Result) text(room int) string {
 	}
 	var parts []string
 	count := r.howMany()
-	if n, ok := r.onlyNode(); ok {
-		count = r.nodeText(n)
+	if r.named && len(r.Status.Nodes) == 1 { // a host check
+		count = r.nodeText(r.Status.Nodes[0])
 	}
 	if r.State == OK && r.problems() == 0 {
 		count, parts = "", append(parts, count)
@@ -61,7 +61,7 @@ func (r Result) text(room int) string {
 		}
 	}
 	parts = append(parts, r.viewsLeftOut()...)
-	if len(r.Failures) == 0 || r.alsoIsolated() != "" { // else they are silent to more than one
+	if r.unconfirmed() {
 		if text := r.mayBeCutOff(); text != "" && r.ownFault() == "" {
 			parts = append(parts, text)
 		}
@@ -110,38 +110,13 @@ func (r Result) howMany() string {
 	return text
 }
 
-// spansText joins as many spans as fit into room bytes and counts the names of the
-// rest: "n1-n9, n12 and 7 more". The first one always stands.
-func spansText(spans []span, room int) string {
-	left := 0
-	for _, s := range spans {
-		left += s.total
-	}
-	text := ""
-	for i, s := range spans {
-		joint, more := ", ", ""
-		if i == 0 {
-			joint = ""
-		}
-		if left > s.total {
-			more = fmt.Sprintf(" and %d more", left-s.total)
-		}
-		if i > 0 && (i == maxNamed || len(text)+len(joint)+len(s.text)+len(more) > room) {
-			return text + fmt.Sprintf(" and %d more", left)
-		}
-		text += joint + s.text
-		left -= s.total
-	}
-	return text
-}
-
 // viewText says what to do when the agent asked may see what only it sees.
 func (r Result) viewText() string {
 	if fault := r.ownFault(); fault != "" {
 		return fault
 	}
 	agent := r.asked()
-	switch also := r.alsoIsolated(); {
+	switch also := r.failedWith(ErrIsolated); {
 	case !r.unanswered:
 		return ""
 	case also != "":
@@ -197,8 +172,9 @@ func unresolved(n awa.NodeStatus) bool {
 // doubtful says of an agent why its view is not used, see ErrDoubtful.
 const doubtful = " is alone on its list, not on it, or has a different list"
 
-// alsoIsolated returns the address of another agent that was asked and reaches nobody, "" for none.
-func (r Result) alsoIsolated() string { return r.failedWith(ErrIsolated) }
+// unconfirmed reports whether the nodes may be silent to the agent asked alone: no other agent has failed to answer the
+// check, or one answers and is cut off too.
+func (r Result) unconfirmed() bool { return len(r.Failures) == 0 || r.failedWith(ErrIsolated) != "" }
 
 // failedWith returns the address of the first agent whose view was not used for that reason, "" for none.
 func (r Result) failedWith(why error) string {
@@ -207,15 +183,6 @@ func (r Result) failedWith(why error) string {
 		return ""
 	}
 	return clip(plain(r.Failures[i].Agent), maxAddr)
-}
-
-// onlyNode returns the node of a host check: the only one that was selected, by
-// its name.
-func (r Result) onlyNode() (awa.NodeStatus, bool) {
-	if !r.named || len(r.Status.Nodes) != 1 {
-		return awa.NodeStatus{}, false
-	}
-	return r.Status.Nodes[0], true
 }
 
 // nodeText says how one node is that is not a problem, "web1 online, 0.2 ms", and otherwise "".

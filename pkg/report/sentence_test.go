@@ -82,13 +82,13 @@ func TestSpansText(t *testing.T) {
 		"a1 b2 c3":               "a1, b2, c3",
 		"18446744073709551615 18446744073709551616 x": "18446744073709551615, 18446744073709551616, x",
 	} {
-		if got := spansText(spansOf(strings.Fields(names)), 99); got != want {
+		if got := joinNames(strings.Fields(names), 99); got != want {
 			t.Errorf("%s: %s, want %s", names, got, want)
 		}
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
-			if got := spansText(spansOf(strings.Fields(test.names)), test.room); got != test.want {
+			if got := joinNames(strings.Fields(test.names), test.room); got != test.want {
 				t.Errorf("got %q, want %q", got, test.want)
 			}
 		})

@@ -1,6 +1,7 @@
 package report
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -11,42 +12,40 @@ import (
 // Settings are what a check is asked for, as texts: by the flags of check_awa, or by the
 // query of a URL, which has the same names.
 type Settings struct {
-	texts map[string]string
-	lists map[string][]string
+	lists map[string][]string // by name; of a text the last one counts
 }
 
 // setting is one text of Settings: a range or a state.
 type setting struct {
-	name     string
-	def      string
-	optional bool // it may be empty, as a macro that a monitoring system fills in may be
-	ofNodes  bool // it is a number of nodes, which may be a percentage
-	limit    func(*Rules) *Threshold
-	state    func(*Rules) *State
+	name    string
+	def     string
+	ofNodes bool // it is a number of nodes, which may be a percentage
+	limit   func(*Rules) *Threshold
+	state   func(*Rules) *State
 }
 
 // settings are all of them. One with a default may not be empty, so that nobody loses an
-// alarm that way.
+// alarm that way. The others may: a monitoring system fills in macros that are empty.
 var settings = [...]setting{
-	{name: "warning", optional: true, ofNodes: true, limit: func(r *Rules) *Threshold { return &r.Dead.Warning }},
+	{name: "warning", ofNodes: true, limit: func(r *Rules) *Threshold { return &r.Dead.Warning }},
 	{name: "critical", def: "0", ofNodes: true, limit: func(r *Rules) *Threshold { return &r.Dead.Critical }},
 	{name: "unreachable-warning", def: "0", ofNodes: true,
 		limit: func(r *Rules) *Threshold { return &r.Unreachable.Warning }},
-	{name: "unreachable-critical", optional: true, ofNodes: true,
+	{name: "unreachable-critical", ofNodes: true,
 		limit: func(r *Rules) *Threshold { return &r.Unreachable.Critical }},
-	{name: "behind-warning", optional: true, limit: func(r *Rules) *Threshold { return &r.Behind.Warning }},
-	{name: "behind-critical", optional: true, limit: func(r *Rules) *Threshold { return &r.Behind.Critical }},
+	{name: "behind-warning", limit: func(r *Rules) *Threshold { return &r.Behind.Warning }},
+	{name: "behind-critical", limit: func(r *Rules) *Threshold { return &r.Behind.Critical }},
 	{name: "skew-warning", def: decimal(awa.DefaultMaxSkew.Seconds()),
 		limit: func(r *Rules) *Threshold { return &r.Skew.Warning }},
-	{name: "skew-critical", optional: true, limit: func(r *Rules) *Threshold { return &r.Skew.Critical }},
-	{name: "rtt-warning", optional: true, limit: func(r *Rules) *Threshold { return &r.RTT.Warning }},
-	{name: "rtt-critical", optional: true, limit: func(r *Rules) *Threshold { return &r.RTT.Critical }},
+	{name: "skew-critical", limit: func(r *Rules) *Threshold { return &r.Skew.Critical }},
+	{name: "rtt-warning", limit: func(r *Rules) *Threshold { return &r.RTT.Warning }},
+	{name: "rtt-critical", limit: func(r *Rules) *Threshold { return &r.RTT.Critical }},
 	{name: "no-majority-state", def: "warning", state: func(r *Rules) *State { return &r.NoMajority }},
 	{name: "stopped-state", def: "critical", state: func(r *Rules) *State {
 		r.Stopped = new(State)
 		return r.Stopped
 	}},
-	{name: "checks", optional: true, state: func(r *Rules) *State { return &r.Checks }},
+	{name: "checks", state: func(r *Rules) *State { return &r.Checks }},
 }
 
 // The lists of Settings.
@@ -57,15 +56,13 @@ const (
 	settingHealth  = "health"
 )
 
-var settingLists = [...]string{settingNode, settingLabel, settingExclude, settingHealth}
-
 // SettingNames are the names of all settings, in the order of the manual.
 func SettingNames() []string {
 	var all []string
 	for _, s := range settings {
 		all = append(all, s.name)
 	}
-	return append(all, settingLists[:]...)
+	return append(all, settingNode, settingLabel, settingExclude, settingHealth)
 }
 
 // DefaultSetting returns the default of a setting, "" for none.
@@ -78,21 +75,11 @@ func DefaultSetting(name string) string {
 
 // Set sets a text, or adds to a list. It reports whether there is a setting of that name.
 func (s *Settings) Set(name, value string) bool {
-	switch {
-	case slices.Contains(settingLists[:], name):
-		if s.lists == nil {
-			s.lists = map[string][]string{}
-		}
-		s.lists[name] = append(s.lists[name], value)
-	case slices.ContainsFunc(settings[:], func(e setting) bool { return e.name == name }):
-		if s.texts == nil {
-			s.texts = map[string]string{}
-		}
-		s.texts[name] = value
-	default:
-		return false
+	if s.lists == nil {
+		s.lists = map[string][]string{}
 	}
-	return true
+	s.lists[name] = append(s.lists[name], value)
+	return slices.Contains(SettingNames(), name)
 }
 
 // SettingError says which setting is wrong, and why.
@@ -114,11 +101,11 @@ func (s Settings) Parse() (Rules, Selection, error) {
 		r.Checks = Warning
 	}
 	for _, e := range settings {
-		value, set := s.texts[e.name]
-		if !set {
-			value = e.def
+		value := e.def
+		if given := s.lists[e.name]; len(given) > 0 {
+			value = given[len(given)-1]
 		}
-		if value == "" && (e.optional || !set) {
+		if value == "" && e.def == "" {
 			continue
 		}
 		if err := e.parse(&r, value); err != nil {
@@ -193,31 +180,23 @@ func codeList() string {
 
 // selection reads the lists that select nodes.
 func (s Settings) selection() (Selection, error) {
-	var sel Selection
-	var wrong []error
-	each := func(name string, read func(text string) error) {
-		for _, text := range s.lists[name] {
-			if err := read(text); err != nil {
-				wrong = append(wrong, &SettingError{name, err})
-			}
+	names, badName := parseList(s, settingNode, func(name string) (string, error) { return name, awa.CheckName(name) })
+	labels, badLabel := parseList(s, settingLabel, ParseLabel)
+	globs, badGlob := parseList(s, settingExclude, ParseGlob)
+	if err := cmp.Or(badName, badLabel, badGlob); err != nil {
+		return Selection{}, err
+	}
+	return Selection{names, labels, globs}, nil
+}
+
+// parseList reads each text of a list.
+func parseList[T any](s Settings, name string, parse func(string) (T, error)) (all []T, err error) {
+	for _, text := range s.lists[name] {
+		v, err := parse(text)
+		if err != nil {
+			return nil, &SettingError{name, err}
 		}
+		all = append(all, v)
 	}
-	each(settingNode, func(text string) error {
-		sel.Names = append(sel.Names, text)
-		return awa.CheckName(text)
-	})
-	each(settingLabel, func(text string) error {
-		label, err := ParseLabel(text)
-		sel.Labels = append(sel.Labels, label)
-		return err
-	})
-	each(settingExclude, func(text string) error {
-		glob, err := ParseGlob(text)
-		sel.Exclude = append(sel.Exclude, glob)
-		return err
-	})
-	if len(wrong) > 0 {
-		return Selection{}, wrong[0]
-	}
-	return sel, nil
+	return all, nil
 }

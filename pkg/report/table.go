@@ -26,7 +26,7 @@ const (
 // for the cluster.
 //
 //	AWA CRITICAL - db1 offline: no answer (2 of 3 online)
-//	db1: look whether the machine is on and in the network, and whether a firewall lets port 25483 through
+//	db1: check its power and network, and whether a firewall blocks port 25483
 //	Name  Status   Since  RTT     Host:Port       Labels   Why
 //	db1   Offline  4 min  -       10.0.0.3:25483  role=db  no answer
 //	web1  Online   3 h    0.2 ms  10.0.0.1:25483  -
@@ -51,10 +51,8 @@ func Table(w io.Writer, r Result, o Options) error {
 		for _, a := range r.Advice() {
 			t.say("", a.Nodes+": "+a.Text)
 		}
-		for _, c := range r.health {
-			if c.state != OK || !c.Code.Quiet() {
-				t.say("", c.text())
-			}
+		for _, c := range filter(r.health, condition.shown) {
+			t.say("", c.text())
 		}
 		rows, below := r.Rows(o.Order, o.Problems), r.belowTable(o)
 		if o.Width > 0 {
@@ -97,15 +95,11 @@ func (r Result) belowTable(o Options) []string {
 
 // Notes writes a line for each health code that needs nobody's hand.
 func Notes(w io.Writer, r Result, o Options) error {
-	t := table{o: o}
 	for _, c := range r.health {
-		if c.state == OK && c.Code.Quiet() && c.Code != awa.Isolated { // which the table has said
-			t.say("", c.text())
-		}
-	}
-	for _, line := range t.lines {
-		if _, err := io.WriteString(w, line+"\n"); err != nil {
-			return err
+		if !c.shown() && c.Code != awa.Isolated { // which the table has said
+			if _, err := fmt.Fprintln(w, fold(c.text(), o.Width)); err != nil {
+				return err
+			}
 		}
 	}
 	return nil
@@ -172,7 +166,7 @@ func (r Result) facts() []string {
 		leader = "leader " + clip(plain(st.Leader), maxShort)
 	}
 	facts := []string{leader, countText(len(st.Voters), "voter"), fmt.Sprintf("list %d", st.State)}
-	if all := len(r.listed); r.Counts.All() < all {
+	if all := len(r.all); r.Counts.All() < all {
 		facts = append(facts, fmt.Sprintf("%d of %d nodes selected", r.Counts.All(), all))
 	}
 	return facts
@@ -206,36 +200,28 @@ func (t *table) rows(rows []Row, below []string) {
 	for _, row := range shown {
 		all = append(all, cells{row.Name, row.Status, row.Since, row.RTT, row.Addr, row.Labels, row.Why})
 	}
-	gutter, width := 0, t.o.Width
+	gutter, width := "", t.o.Width
 	if t.o.Changed != nil {
-		gutter, width = len(gap), max(1, width-len(gap))
+		gutter, width = gap, max(1, width-len(gap))
 	}
 	w := fit(all, width)
 	if len(all) > 0 {
-		all = slices.Insert(all, 0, heads)
+		t.line(gutter + t.paint(bright, t.cells(heads, w, "")))
 	}
-	for i, c := range all {
-		color, marked := bright, false
-		if i > 0 {
-			color = statusColor(shown[i-1])
-			marked = slices.ContainsFunc(shown[i-1].of, func(n awa.NodeStatus) bool { return t.o.Changed[n.Node.ID] })
+	for i, row := range shown {
+		mark := gutter
+		if slices.ContainsFunc(row.of, func(n awa.NodeStatus) bool { return t.o.Changed[n.Node.ID] }) {
+			mark = t.paint(reverse, "*") + " "
 		}
-		text := t.cells(c, w, i == 0, color)
-		switch {
-		case marked:
-			text = t.paint(reverse, "*") + " " + text
-		case gutter > 0:
-			text = gap + text
-		}
-		t.lines = append(t.lines, text)
+		t.line(mark + t.cells(all[i], w, statusColor(row)))
 	}
 	if len(shown) < len(rows) {
 		t.lines = append(t.lines, t.paint(bright, t.cut(t.leftOut(rows[len(shown):]), t.o.Width)))
 	}
 }
 
-// cells is a line of the table. The head is painted whole, of a row the status.
-func (t *table) cells(c cells, all widths, head bool, color string) string {
+// cells is a line of the table, with its status in a color.
+func (t *table) cells(c cells, all widths, color string) string {
 	last := len(all) - 1
 	for last > 0 && (all[last] == 0 || last == columnWhy && c[last] == "") {
 		last--
@@ -250,47 +236,29 @@ func (t *table) cells(c cells, all widths, head bool, color string) string {
 		if column < last {
 			fill = strings.Repeat(" ", w-displayWidth(text)) + gap
 		}
-		if column == columnStatus && !head {
+		if column == columnStatus {
 			text = t.paint(color, text)
 		}
 		b.WriteString(text + fill)
-	}
-	if head {
-		return t.paint(color, b.String())
 	}
 	return b.String()
 }
 
 // statusColor is the color of a row's status.
 func statusColor(row Row) string {
-	switch {
-	case row.online() && row.State == OK:
-		return green
-	case row.State == Critical:
-		return red
+	if row.online() {
+		return stateColor(row.State)
 	}
-	return yellow
+	return stateColor(worse(row.State, Warning))
 }
 
 // leftOut says which rows are not shown: "and 274 more: 12 Offline, 262 Online (-vv shows
 // all)".
 func (t *table) leftOut(rows []Row) string {
-	counts := map[string]int{}
-	var words []string // in the order of the rows
-	all := 0
-	for _, row := range rows {
-		if counts[row.Status] == 0 {
-			words = append(words, row.Status)
-		}
-		counts[row.Status] += len(row.of)
-		all += len(row.of)
-	}
-	text := fmt.Sprintf("and %d more %s", all, words[0])
-	if len(words) > 1 {
-		for i, word := range words {
-			words[i] = fmt.Sprintf("%d %s", counts[word], word)
-		}
-		text = fmt.Sprintf("and %d more: %s", all, strings.Join(words, ", "))
+	all := len(nodesOf(rows))
+	text := fmt.Sprintf("and %d more %s", all, rows[0].Status)
+	if counts := tally(rows); len(counts) > 1 {
+		text = fmt.Sprintf("and %d more: %s", all, strings.Join(counts, ", "))
 	}
 	if t.o.Changed == nil { // otherwise it is shown again and again
 		text += " (-vv shows all)"

@@ -114,9 +114,6 @@ func (t Threshold) Percent() bool { return t.lo.percent || t.hi.percent }
 // of returns the bound as a number, rounded to what perfdata shows, so that
 // what is compared is what is read.
 func (b bound) of(whole int) float64 {
-	if math.IsInf(b.value, 0) {
-		return b.value
-	}
 	v := b.value
 	if b.percent {
 		v = v * float64(whole) / 100
