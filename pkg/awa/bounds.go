@@ -73,14 +73,10 @@ func checkWord(field, s string, missing bool) error {
 	if s == "" && missing {
 		return nil
 	}
-	if s == "" || len(s) > MaxWord || strings.ContainsFunc(s, func(r rune) bool { return !isWordRune(r) }) {
+	if s == "" || len(s) > MaxWord || !madeOf(s, nameBytes+":+~") {
 		return fmt.Errorf("%s is %q: it must be 1 to %d letters, digits and some of . _ : + ~ -", field, Clip(s), MaxWord)
 	}
 	return nil
-}
-
-func isWordRune(r rune) bool {
-	return r < utf8.RuneSelf && (isNameByte(byte(r)) || strings.ContainsRune(":+~", r))
 }
 
 // checkRange returns an error unless n is from 0 to most.

@@ -2,6 +2,7 @@ package awa
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"maps"
@@ -110,9 +111,7 @@ func (p ParsedEdit) Changes(n Node) bool {
 
 // WithKey returns the edit with an idempotency key, unless it has one.
 func (p ParsedEdit) WithKey(key string) ParsedEdit {
-	if p.edit.Key == "" {
-		p.edit.Key = key
-	}
+	p.edit.Key = cmp.Or(p.edit.Key, key)
 	return p
 }
 
@@ -129,12 +128,8 @@ func (p ParsedEdit) From(addr string) ParsedEdit {
 // Stamped returns the edit with who makes it and when, where its data does not say so. It
 // fails with ErrBadInput when the data is too large then.
 func (p ParsedEdit) Stamped(by string, at time.Time) (ParsedEdit, error) {
-	if p.data.By == "" {
-		p.data.By = by
-	}
-	if p.data.At == "" {
-		p.data.At = at.UTC().Format(time.RFC3339)
-	}
+	p.data.By = cmp.Or(p.data.By, by)
+	p.data.At = cmp.Or(p.data.At, at.UTC().Format(time.RFC3339))
 	stamp, err := json.Marshal(p.data.stamps)
 	if err != nil {
 		return ParsedEdit{}, err
@@ -270,7 +265,7 @@ func (d *data) drop(key string) bool {
 }
 
 func readStamp(key string, value json.RawMessage, to *string) error {
-	if unmarshal(value, to) != nil {
+	if json.Unmarshal(value, to) != nil {
 		return fmt.Errorf("%s must be a string", key)
 	}
 	if len(*to) > MaxLabelValue || strings.ContainsFunc(*to, func(r rune) bool { return r < ' ' || r == 0x7f }) {

@@ -55,12 +55,7 @@ func (f *nodeField) textIn(n *Node) string {
 
 // bothKeys returns the keys of both maps, sorted.
 func bothKeys[V any](a, b map[string]V) []string {
-	all := slices.Sorted(maps.Keys(a))
-	for key := range b {
-		if _, ok := a[key]; !ok {
-			all = append(all, key)
-		}
-	}
+	all := slices.AppendSeq(slices.Collect(maps.Keys(a)), maps.Keys(b))
 	slices.Sort(all)
-	return all
+	return slices.Compact(all)
 }

@@ -23,9 +23,7 @@ func FirstDigest(cluster string) Digest {
 // and action, data and key, each after its length (4 bytes, big-endian). The
 // change's place in the voters' log is not part of it: a restored list has none.
 func (d Digest) Next(c Change) Digest {
-	b := make([]byte, 0, len(d)+8+3*4+len(c.Action)+len(c.Data)+len(c.Key))
-	b = append(b, d[:]...)
-	b = binary.BigEndian.AppendUint64(b, c.ID)
+	b := binary.BigEndian.AppendUint64(d[:], c.ID)
 	for _, s := range []string{string(c.Action), c.Data, c.Key} {
 		b = binary.BigEndian.AppendUint32(b, uint32(len(s)))
 		b = append(b, s...)

@@ -92,12 +92,11 @@ func (e Event) Check() error {
 		checkNumber("id", e.ID), checkTime("at", e.At), checkWord("event", string(e.Kind), false),
 		checkNumber("node_id", e.NodeID), checkWord("verdict", string(e.Verdict), true),
 		checkWord("before", string(e.Before), true), checkWord("code", string(e.Code), true),
+		checkNameIn("node", e.Node, true),
 	)
 	switch {
 	case err != nil:
 		return err
-	case e.Node != "" && CheckName(e.Node) != nil:
-		return fmt.Errorf("node is wrong: %w", CheckName(e.Node))
 	case e.Lasted < 0 || e.Away < 0:
 		return errors.New("lasted_s and away_s must not be negative")
 	case len(e.SeenBy) > MaxSeenBy:
@@ -209,15 +208,11 @@ func CheckShares(all []NodeShare) error {
 	if len(all) > MaxNodes {
 		return fmt.Errorf("nodes has %d elements: at most %d are allowed", len(all), MaxNodes)
 	}
-	for i, n := range all {
-		if err := cmp.Or(checkNumber("id", n.ID), CheckName(n.Name)); err != nil {
-			return fmt.Errorf("element %d of nodes: %w", i, err)
+	return checkEach("nodes", all, func(n NodeShare) error {
+		err := cmp.Or(checkNumber("id", n.ID), CheckName(n.Name))
+		if err == nil && slices.ContainsFunc(n.Shares[:], func(s Share) bool { return s.Online < 0 || s.Online > s.Watched }) {
+			return errors.New("online_s must be from 0 to watched_s")
 		}
-		for _, s := range n.Shares {
-			if s.Online < 0 || s.Online > s.Watched {
-				return fmt.Errorf("element %d of nodes: online_s must be from 0 to watched_s", i)
-			}
-		}
-	}
-	return nil
+		return err
+	})
 }

@@ -102,7 +102,7 @@ func fieldOf(key string) *nodeField {
 
 // read reads and checks the field's value into a node.
 func (f *nodeField) read(n *Node, value json.RawMessage) error {
-	if err := unmarshal(value, f.at(n)); err != nil {
+	if err := json.Unmarshal(value, f.at(n)); err != nil {
 		if f.kind == "" {
 			return err
 		}
@@ -192,13 +192,13 @@ func (n *Node) UnmarshalJSON(b []byte) error {
 			if f.read(&read, value) != nil {
 				f.copy(&read, &Node{})
 			}
-		} else if err := unmarshal(value, f.at(&read)); err != nil {
+		} else if err := json.Unmarshal(value, f.at(&read)); err != nil {
 			return fmt.Errorf("%s: %w", f.key, err)
 		}
 	}
 	if value, ok := fields["changed"]; ok {
 		delete(fields, "changed")
-		if err := unmarshal(value, &read.Changed); err != nil {
+		if err := json.Unmarshal(value, &read.Changed); err != nil {
 			return fmt.Errorf("changed: %w", err)
 		}
 	}

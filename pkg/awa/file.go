@@ -123,11 +123,7 @@ func ReadFile(path string, most int64, check func(fs.FileInfo) error) ([]byte, e
 			return nil, err
 		}
 	}
-	return readAtMost(f, path, most)
-}
-
-func readAtMost(r io.Reader, path string, most int64) ([]byte, error) {
-	b, err := io.ReadAll(io.LimitReader(r, most+1))
+	b, err := io.ReadAll(io.LimitReader(f, most+1))
 	if err == nil && int64(len(b)) > most {
 		return nil, &FileError{Path: path, Most: most}
 	}

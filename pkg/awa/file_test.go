@@ -1,7 +1,6 @@
 package awa
 
 import (
-	"bytes"
 	"errors"
 	"io/fs"
 	"net"
@@ -71,13 +70,6 @@ func TestReadFile(t *testing.T) {
 		var large *FileError
 		if b, err := ReadFile("/proc/self/maps", 64, nil); !errors.As(err, &large) || large.Kind != "" || b != nil {
 			t.Errorf("%d bytes, %v", len(b), err)
-		}
-	})
-	t.Run("the edge", func(t *testing.T) {
-		for size, ok := range map[int]bool{most: true, most + 1: false} {
-			if b, err := readAtMost(bytes.NewReader(make([]byte, size)), "f", most); (err == nil) != ok || ok && len(b) != size {
-				t.Errorf("%d bytes: %d, %v", size, len(b), err)
-			}
 		}
 	})
 }

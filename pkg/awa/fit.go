@@ -1,5 +1,7 @@
 package awa
 
+import "strings"
+
 // Every answer about a whole list must be one that its readers take. So a list has bounds, which are
 // checked where an edit comes in, and not where it is decided: voters decide alike, those of older programs too.
 const (
@@ -14,11 +16,7 @@ func (n Node) weight() int {
 	size := bareWeight
 	for key, value := range n.Labels {
 		size += len(key) + len(value) + len(`"":"",`)
-		for _, c := range []byte(value) {
-			if c == '"' || c == '\\' { // JSON escapes it
-				size++
-			}
-		}
+		size += strings.Count(value, `"`) + strings.Count(value, `\`) // JSON escapes them
 	}
 	for _, what := range n.Configured {
 		size += len(what) + len(`"",`)

@@ -1,6 +1,7 @@
 package awa
 
 import (
+	"cmp"
 	"fmt"
 	"time"
 )
@@ -58,13 +59,11 @@ type Goodbye struct {
 
 // Check returns which field of a goodbye is out of its range, if any.
 func (g Goodbye) Check() error {
-	if err := checkTime("the time of a goodbye", g.At); err != nil {
-		return err
-	}
-	if err := checkWord("the reason of a goodbye", string(g.Reason), false); err != nil {
-		return err
-	}
-	return checkWord("the instance of a goodbye", g.Instance, true)
+	return cmp.Or(
+		checkTime("the time of a goodbye", g.At),
+		checkWord("the reason of a goodbye", string(g.Reason), false),
+		checkWord("the instance of a goodbye", g.Instance, true),
+	)
 }
 
 // Restarting reports whether the agent was stopped to be started again, and its time for

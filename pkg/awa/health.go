@@ -1,6 +1,7 @@
 package awa
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 )
@@ -151,13 +152,10 @@ type Condition struct {
 const MaxConditions = 64
 
 func (c Condition) check() error {
-	if err := checkWord("the code of a health condition", string(c.Code), false); err != nil {
-		return err
-	}
-	if c.Agent != "" && CheckName(c.Agent) != nil {
-		return fmt.Errorf("the agent of a health condition is wrong: %w", CheckName(c.Agent))
-	}
-	return nil
+	return cmp.Or(
+		checkWord("the code of a health condition", string(c.Code), false),
+		checkNameIn("the agent of a health condition", c.Agent, true),
+	)
 }
 
 // VotersText is the subject of a sentence on how many of all voters are needed, with its

@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"encoding/json"
 	"fmt"
+	"maps"
 	"slices"
 )
 
@@ -80,10 +81,7 @@ func (l *List) Head() Head { return l.head }
 
 // Nodes returns all nodes by id.
 func (l *List) Nodes() []Node {
-	all := make([]Node, 0, len(l.nodes))
-	for _, n := range l.nodes {
-		all = append(all, n)
-	}
+	all := slices.AppendSeq(make([]Node, 0, len(l.nodes)), maps.Values(l.nodes))
 	slices.SortFunc(all, func(a, b Node) int { return cmp.Compare(a.ID, b.ID) })
 	return all
 }
@@ -126,12 +124,7 @@ func (d *Draft) Changes() []Change { return d.changes }
 // Touched calls f for each node that the draft touches: with the node as it
 // is afterwards, or nil when it is gone. The order is by id.
 func (d *Draft) Touched(f func(id uint64, n *Node) error) error {
-	ids := make([]uint64, 0, len(d.nodes))
-	for id := range d.nodes {
-		ids = append(ids, id)
-	}
-	slices.Sort(ids)
-	for _, id := range ids {
+	for _, id := range slices.Sorted(maps.Keys(d.nodes)) {
 		if err := f(id, d.nodes[id]); err != nil {
 			return err
 		}
@@ -153,9 +146,7 @@ func (d *Draft) Commit() {
 	for _, n := range d.nodes {
 		l.put(*n)
 	}
-	for key, id := range d.keys {
-		l.recent[key] = id
-	}
+	maps.Copy(l.recent, d.keys)
 	l.state, l.head = d.state, d.head
 	if l.state-l.pivot >= KeyWindow {
 		l.older, l.recent, l.pivot = l.recent, map[string]uint64{}, l.state
@@ -362,9 +353,7 @@ func merge(old Node, in data) Node {
 	}
 	if len(in.node.Extra) > 0 {
 		n.Extra = map[string]json.RawMessage{}
-		for k, v := range old.Extra {
-			n.Extra[k] = v
-		}
+		maps.Copy(n.Extra, old.Extra)
 		for k, v := range in.node.Extra {
 			n.Extra[k] = v
 			if bytes.Equal(v, []byte("null")) {
@@ -385,15 +374,11 @@ func (d data) has(key string) bool {
 
 // encodeData writes a change's data: the node, or just its id, then its stamps.
 func encodeData(a Action, n Node, s stamps) (string, error) {
-	var b []byte
-	var err error
+	var node any = n
 	if a == Delete {
-		b, err = json.Marshal(struct {
-			ID uint64 `json:"id"`
-		}{n.ID})
-	} else {
-		b, err = json.Marshal(n)
+		node = map[string]uint64{"id": n.ID}
 	}
+	b, err := json.Marshal(node)
 	if err != nil {
 		return "", err
 	}

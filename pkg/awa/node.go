@@ -76,15 +76,14 @@ func ParseAddr(s string, def Port) (string, Port, error) {
 	}
 	switch {
 	case strings.HasPrefix(s, "["):
-		end := strings.IndexByte(s, ']')
-		if end < 0 {
+		inside, rest, closed := strings.Cut(s[1:], "]")
+		if !closed {
 			return "", 0, fmt.Errorf("%q is not an address: the bracket is not closed", Clip(s))
 		}
-		rest := s[end+1:]
 		if rest != "" && !strings.HasPrefix(rest, ":") {
 			return "", 0, fmt.Errorf("%q is not an address: only :PORT may follow the bracket", Clip(s))
 		}
-		host, port = s[1:end], strings.TrimPrefix(rest, ":")
+		host, port = inside, strings.TrimPrefix(rest, ":")
 		if rest == ":" {
 			return "", 0, fmt.Errorf("%q is not an address: the port after the colon is missing", Clip(s))
 		}
@@ -119,20 +118,18 @@ func checkNoURL(s string) error {
 // CheckName checks a node's name:
 // [A-Za-z0-9][A-Za-z0-9._-]{0,62}.
 func CheckName(name string) error {
-	ok := name != "" && len(name) <= MaxName && strings.IndexByte("._-", name[0]) < 0
-	for i := 0; ok && i < len(name); i++ {
-		ok = isNameByte(name[i])
-	}
-	if !ok {
+	if name == "" || len(name) > MaxName || strings.ContainsAny(name[:1], "._-") || !madeOf(name, nameBytes) {
 		return fmt.Errorf("%q is not a name for a node: use 1 to 63 letters, digits, . - and _, a letter or digit first",
 			Clip(name))
 	}
 	return nil
 }
 
-func isNameByte(c byte) bool {
-	return c >= 'a' && c <= 'z' || c >= 'A' && c <= 'Z' || c >= '0' && c <= '9' || strings.IndexByte("._-", c) >= 0
-}
+// nameBytes are the characters of names and hosts.
+const nameBytes = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-"
+
+// madeOf reports whether s has only the allowed characters.
+func madeOf(s, allowed string) bool { return strings.TrimLeft(s, allowed) == "" }
 
 // CheckHost checks a host: it is a DNS name or
 // an IP address, v6 without brackets (a zone, as in fe80::1%eth0, is allowed).
@@ -150,24 +147,13 @@ func CheckHost(host string) error {
 		return fmt.Errorf("%q is a host with a port: give the port by itself", Clip(host))
 	}
 	if strings.Contains(host, ":") {
-		addr, err := netip.ParseAddr(host)
-		for i := 0; err == nil && i < len(addr.Zone()); i++ {
-			if !isNameByte(addr.Zone()[i]) {
-				err = fmt.Errorf("bad zone")
-			}
-		}
-		if err != nil {
+		if addr, err := netip.ParseAddr(host); err != nil || !madeOf(addr.Zone(), nameBytes) {
 			return fmt.Errorf("%q is not a host: an IPv6 address is written without brackets and without a port", Clip(host))
 		}
 		return nil
 	}
-	for i := 0; i < len(host); i++ {
-		if !isNameByte(host[i]) {
-			return fmt.Errorf("%q is not a host: give a DNS name or an IP address", Clip(host))
-		}
-	}
 	for label := range strings.SplitSeq(strings.TrimSuffix(host, "."), ".") {
-		if label == "" || len(label) > 63 || label[0] == '-' {
+		if label == "" || len(label) > 63 || label[0] == '-' || !madeOf(label, nameBytes) {
 			return fmt.Errorf("%q is not a host: give a DNS name or an IP address", Clip(host))
 		}
 	}
@@ -202,7 +188,7 @@ type Port uint16
 // ParsePort reads a port in decimal.
 func ParsePort(s string) (Port, error) {
 	n, err := strconv.ParseUint(s, 10, 16)
-	if err != nil || n == 0 || s[0] == '+' {
+	if err != nil || n == 0 {
 		return 0, fmt.Errorf("%q is not a port: use a number from 1 to 65535", Clip(s))
 	}
 	return Port(n), nil
@@ -218,7 +204,7 @@ func (p Port) MarshalJSON() ([]byte, error) { return strconv.AppendQuote(nil, p.
 func (p *Port) UnmarshalJSON(b []byte) error {
 	s := string(bytes.TrimSpace(b))
 	if strings.HasPrefix(s, `"`) {
-		if err := unmarshal(b, &s); err != nil {
+		if err := json.Unmarshal(b, &s); err != nil {
 			return err
 		}
 	}

@@ -7,7 +7,6 @@ import (
 	"encoding/json"
 	"maps"
 	"slices"
-	"strings"
 )
 
 // fingerprintSize is how many bytes of the hash are kept: two edits that share
@@ -81,9 +80,6 @@ func (d data) asked() map[string]string {
 // canonical writes JSON with the keys of its objects in order, no blanks, and
 // numbers as they were.
 func canonical(raw json.RawMessage) string {
-	if isPlain(raw) {
-		return string(raw)
-	}
 	d := json.NewDecoder(bytes.NewReader(raw))
 	d.UseNumber()
 	var v any
@@ -95,31 +91,6 @@ func canonical(raw json.RawMessage) string {
 		return string(raw)
 	}
 	return string(b)
-}
-
-// isPlain reports whether a value is written in one way only, as most are: a string without
-// anything that may be escaped, a number, true, false or null.
-func isPlain(raw json.RawMessage) bool {
-	for _, c := range raw {
-		if c < ' ' || c > '~' || strings.IndexByte(`{}[]\<>&`, c) >= 0 {
-			return false
-		}
-	}
-	return true
-}
-
-// unmarshal is json.Unmarshal of a value that was read already, and faster for what most are.
-func unmarshal(value json.RawMessage, to any) error {
-	switch to := to.(type) {
-	case *string:
-		if last := len(value) - 1; last > 0 && value[0] == '"' && value[last] == '"' && isPlain(value) {
-			*to = string(value[1:last])
-			return nil
-		}
-	case *Port:
-		return to.UnmarshalJSON(value)
-	}
-	return json.Unmarshal(value, to)
 }
 
 // isEmpty reports whether a value stands for an optional key that is left out.
