@@ -25,44 +25,31 @@ type answer struct {
 	panicked any
 }
 
-// What ask ends with when it has no status.
-var (
-	errNoAgent = errors.New("no agent answers")
-	errTooLate = errors.New("no agent answers in time")
-	errKey     = errors.New("no agent accepts the key")
-	errNoKey   = errors.New("no agent answers without a key")
-	// errShort says that this process or an agent lacks descriptors or the like,
-	// and nothing of the cluster.
-	errShort = errors.New("something is missing to ask with")
-)
-
-// without is the result when ask ended with an error and without a status.
-func (c config) without(failures []report.Failure, err error) (r report.Result) {
-	now := time.Now()
-	switch {
-	case errors.Is(err, errShort):
-		r = report.NoAnswer(failures, report.Unknown, now)
-	case errors.Is(err, errKey):
-		r = report.KeyRefused(failures, now)
-		r.State = c.wrongKey
-	case errors.Is(err, errNoKey):
-		r = report.NoKey(failures, now)
-		r.State = c.wrongKey
-	case errors.Is(err, errTooLate):
-		r = report.NoAnswer(failures, c.tooLate, now)
-	default:
-		r = report.NoAnswer(failures, c.noAnswer, now)
+// without returns the result when each agent has failed with an error.
+func (c config) without(errs []error) (r report.Result) {
+	all := func(is func(error) bool) bool {
+		return !slices.ContainsFunc(errs, func(err error) bool { return !is(err) })
 	}
+	failed, now := failures(c, errs), time.Now()
+	switch {
+	case errors.Is(errors.Join(errs...), awa.ErrShortage): // which says nothing of the cluster
+		return report.NoAnswer(failed, report.Unknown, now)
+	case slices.ContainsFunc(errs, awa.IsTimeout):
+		return report.NoAnswer(failed, c.tooLate, now)
+	case all(isKeyRefused):
+		r = report.KeyRefused(failed, now)
+	case all(isKeyMissing):
+		r = report.NoKey(failed, now)
+	default:
+		return report.NoAnswer(failed, c.noAnswer, now)
+	}
+	r.State = c.wrongKey // the agents run, and nothing is known of the cluster
 	return r
 }
 
-// ask returns the first answer of an agent that has a status, and the agents that failed
-// before, in the order of the command line. They are asked one after the
-// other: the next at once when one fails, and beside it when it has not
-// answered for a while. With errNoAgent all have failed, with errTooLate one of
-// them because the time was over, with errShort one since something was missing
-// to ask with, and with errKey or errNoKey each of them because of the key: they run,
-// and nothing is known of the cluster.
+// ask returns the first answer of an agent that has a status, or nil, and the error of each agent
+// of the command line, nil for one that has not failed. They are asked one after the other: the next at
+// once when one fails, and beside it when it has not answered for a while.
 //
 // The view of an agent that reaches no other one is poor, and so is that of one that is
 // alone on its list or not on it, has an old list, or contradicts the cluster. The next agent is asked for
@@ -70,8 +57,7 @@ func (c config) without(failures []report.Failure, err error) (r report.Result) 
 //
 // An agent that hangs is not waited for: the process must end in time, and
 // its end ends whatever is left.
-func ask(ctx context.Context, agents fetcher, cfg config,
-	start time.Time) (answer, []report.Failure, error) {
+func ask(ctx context.Context, agents fetcher, cfg config, start time.Time) (*answer, []error) {
 	// What remains after the call ends in time is for those who notice that
 	// late, and then for printing.
 	margin := min(cfg.timeout/5, 200*time.Millisecond)
@@ -100,7 +86,7 @@ func ask(ctx context.Context, agents fetcher, cfg config,
 				panic(a.panicked)
 			}
 			if a.err == nil && !poorView(a.status, cfg) {
-				return a, failures(cfg, errs), nil
+				return &a, errs
 			}
 			if errs[a.agent] = a.err; a.err == nil {
 				poor = append(poor, a)
@@ -109,7 +95,7 @@ func ask(ctx context.Context, agents fetcher, cfg config,
 			failed++
 			next.Reset(0)
 		case <-ctx.Done():
-			return answer{}, nil, ctx.Err()
+			return nil, nil
 		case <-over.C:
 			for i := range errs {
 				if errs[i] == nil {
@@ -122,27 +108,9 @@ func ask(ctx context.Context, agents fetcher, cfg config,
 	if len(poor) > 0 {
 		best := bestOf(poor, cfg)
 		errs[best.agent] = nil
-		return best, failures(cfg, errs), nil
+		return &best, errs
 	}
-	return answer{}, failures(cfg, errs), noAnswer(errs)
-}
-
-// noAnswer returns why no agent answered, when each has failed with an error: see ask.
-func noAnswer(errs []error) error {
-	all := func(is func(error) bool) bool {
-		return !slices.ContainsFunc(errs, func(err error) bool { return !is(err) })
-	}
-	switch {
-	case slices.ContainsFunc(errs, func(err error) bool { return errors.Is(err, awa.ErrShortage) }):
-		return errShort
-	case slices.ContainsFunc(errs, awa.IsTimeout):
-		return errTooLate
-	case all(isKeyRefused):
-		return errKey
-	case all(isKeyMissing):
-		return errNoKey
-	}
-	return errNoAgent
+	return nil, errs
 }
 
 // whyPoor says why a poor view is not used when there is a better one.

@@ -32,14 +32,13 @@ func connect(cfg config) (fetcher, error) {
 	}
 	m := recall(cfg.agents)
 	asks := api.ClientConfig{Names: m.names}
-	if keys == nil {
-		return remembering{api.NewClient(asks), m}, nil
+	if keys != nil {
+		ring, err := trust.NewClient(keys, awa.RoleCheck)
+		if err != nil {
+			return nil, err
+		}
+		asks.Secure = ring.Secure
 	}
-	ring, err := trust.NewClient(keys, awa.RoleCheck)
-	if err != nil {
-		return nil, err
-	}
-	asks.Secure = ring.Secure
 	return remembering{api.NewClient(asks), m}, nil
 }
 

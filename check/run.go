@@ -43,18 +43,17 @@ func check(ctx context.Context, connect func(config) (fetcher, error), args []st
 	defer func() {
 		if v := recover(); v != nil {
 			fmt.Fprintf(stderr, "%v\n\n%s", v, debug.Stack())
-			p.forced = true
-			code = p.print(report.NoResult(fmt.Sprintf("internal error: %v", v), time.Now()))
+			code = p.fail(fmt.Sprintf("internal error: %v", v))
 		}
 	}()
 	if err := enoughFiles(); err != nil {
-		p.forced, p.bare = true, true
-		return p.print(report.NoResult(err.Error(), start))
+		p.bare = true
+		return p.fail(err.Error())
 	}
 	cfg, help, err := parse(args)
 	switch {
 	case err != nil:
-		return p.refuse(err.Error()+" (see check_awa -h)", start)
+		return p.refuse(err.Error() + " (see check_awa -h)")
 	case help != "":
 		p.write([]byte(help))
 		return report.Unknown.ExitCode() // as the monitoring plugins do
@@ -67,7 +66,7 @@ func check(ctx context.Context, connect func(config) (fetcher, error), args []st
 
 	agents, err := connect(cfg)
 	if err != nil {
-		return p.refuse(err.Error(), start)
+		return p.refuse(err.Error())
 	}
 	defer agents.Close()
 	switch {
@@ -78,8 +77,7 @@ func check(ctx context.Context, connect func(config) (fetcher, error), args []st
 	}
 	done, err := checkOnce(ctx, agents, cfg, start)
 	if err != nil {
-		p.forced = true
-		return p.print(report.NoResult("stopped by a signal before an agent answered", time.Now()))
+		return p.fail("stopped by a signal before an agent answered")
 	}
 	return p.print(done.result)
 }
@@ -93,16 +91,16 @@ type outcome struct {
 
 // checkOnce asks the agents once, and judges the answer. It fails only when ctx ends.
 func checkOnce(ctx context.Context, agents fetcher, cfg config, start time.Time) (outcome, error) {
-	a, failures, err := ask(ctx, agents, cfg, start)
+	a, errs := ask(ctx, agents, cfg, start)
 	o := outcome{asked: start}
 	switch {
 	case ctx.Err() != nil:
 		return o, ctx.Err()
-	case err != nil:
-		o.result = cfg.without(failures, err)
+	case a == nil:
+		o.result = cfg.without(errs)
 	default:
 		o.result = report.Evaluate(a.status, cfg.selection, cfg.rules, time.Now())
-		o.result.Failures, o.result.ShowMesh, o.agent = failures, cfg.options.Mesh, cfg.agents[a.agent]
+		o.result.Failures, o.result.ShowMesh, o.agent = failures(cfg, errs), cfg.options.Mesh, cfg.agents[a.agent]
 	}
 	o.result.Took, o.result.Asked = time.Since(start), cfg.agents
 	return o, nil
@@ -114,9 +112,6 @@ type printer struct {
 	stdout, stderr io.Writer
 	format         report.Format
 	options        report.Options
-	// forced keeps the exit code that of the result, also where the format's
-	// reader wants another: when no check was made.
-	forced bool
 	// dropped repeats on stderr why no check was made: of a failing command Telegraf logs that alone.
 	dropped  bool
 	deadline time.Time // by which everything must be written
@@ -127,8 +122,7 @@ type printer struct {
 
 // refuse says what is wrong with the usage or a file, and returns the exit code. The line of a plugin has no quotes,
 // without which nobody can copy an example. So a terminal gets the sentence as it is.
-func (p printer) refuse(text string, now time.Time) int {
-	p.forced = true
+func (p printer) refuse(text string) int {
 	if _, _, isTerminal := sizeOf(p.stdout); isTerminal && !p.format.Strict() {
 		visible := func(r rune) rune {
 			if unicode.IsPrint(r) {
@@ -139,7 +133,17 @@ func (p printer) refuse(text string, now time.Time) int {
 		p.write([]byte("AWA UNKNOWN - " + strings.Map(visible, text) + "\n"))
 		return report.Unknown.ExitCode()
 	}
-	return p.print(report.NoResult(text, now))
+	return p.fail(text)
+}
+
+// fail says why no check was made. The exit code is UNKNOWN, also where the format's reader wants another.
+func (p printer) fail(text string) int {
+	r := report.NoResult(text, time.Now())
+	if p.dropped {
+		fmt.Fprintf(p.stderr, "check_awa: %s\n", r.Text())
+	}
+	p.print(r)
+	return report.Unknown.ExitCode()
 }
 
 // print writes the result in the chosen format and returns the exit code: the
@@ -152,7 +156,7 @@ func (p printer) print(r report.Result) int {
 	if isTerminal && !p.uncut {
 		p.options.Width, p.options.Lines = columns, lines-1 // the last one is the shell's
 	}
-	if p.format.NamesOnly() && r.Counts.All() == 0 || p.forced && p.dropped {
+	if p.format.NamesOnly() && r.Counts.All() == 0 {
 		fmt.Fprintf(p.stderr, "check_awa: %s\n", r.Text())
 	}
 	err := p.format.Write(&b, r, p.options)
@@ -165,8 +169,6 @@ func (p printer) print(r report.Result) int {
 	case err != nil:
 		fmt.Fprintf(p.stderr, "check_awa: %v\n", err)
 		return report.Unknown.ExitCode()
-	case p.forced:
-		return r.State.ExitCode()
 	}
 	return p.format.ExitCode(r)
 }

@@ -5,6 +5,7 @@ import (
 	"io"
 	"os"
 	"os/signal"
+	"strings"
 	"syscall"
 
 	"golang.org/x/term"
@@ -123,13 +124,8 @@ func (s *screen) size() (columns, lines int) {
 func (s *screen) draw(lines []string) error {
 	_, most := s.size()
 	lines = lines[:min(len(lines), most)]
-	text := home
-	for i, line := range lines {
-		if i > 0 {
-			text += "\r\n"
-		}
-		text += clearLine + line // before it, because a line that fills the terminal leaves the cursor on its last character
-	}
+	// Each line is cleared first, because one that fills the terminal leaves the cursor on its last character.
+	text := home + clearLine + strings.Join(lines, "\r\n"+clearLine)
 	if len(lines) < most {
 		text += "\r\n" + clearBelow
 	}

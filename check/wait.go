@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"fmt"
+	"io"
 	"time"
 
 	"are-we-alive/pkg/awa"
@@ -16,7 +17,7 @@ const waitEvery = time.Second
 // terminal stderr shows what it waits for.
 func wait(ctx context.Context, agents fetcher, cfg config, p printer, start time.Time) int {
 	end := start.Add(cfg.wait)
-	progress := progressLine{p: p}
+	progress := progressLine{stderr: p.stderr}
 	for {
 		began := time.Now()
 		done, err := checkOnce(ctx, agents, cfg, began)
@@ -36,31 +37,30 @@ func wait(ctx context.Context, agents fetcher, cfg config, p printer, start time
 		}
 		if err != nil {
 			progress.clear()
-			p.forced = true
-			return p.print(report.NoResult("stopped by a signal while it waited", time.Now()))
+			return p.fail("stopped by a signal while it waited")
 		}
 	}
 }
 
 // progressLine is a line on stderr that is overwritten, where stderr is a terminal.
 type progressLine struct {
-	p     printer
-	shown bool
+	stderr io.Writer
+	shown  bool
 }
 
 func (l *progressLine) show(r report.Result, left time.Duration) {
-	columns, _, isTerminal := sizeOf(l.p.stderr)
+	columns, _, isTerminal := sizeOf(l.stderr)
 	if !isTerminal {
 		return
 	}
 	l.shown = true
 	lead := fmt.Sprintf("waiting, %s left: ", awa.Ago(left))
-	fmt.Fprintf(l.p.stderr, "\r%s%s", report.Cut(lead+r.Headline(), columns-1), clearLine)
+	fmt.Fprintf(l.stderr, "\r%s%s", report.Cut(lead+r.Headline(), columns-1), clearLine)
 }
 
 // clear takes the line away.
 func (l *progressLine) clear() {
 	if l.shown {
-		fmt.Fprint(l.p.stderr, "\r"+clearLine)
+		fmt.Fprint(l.stderr, "\r"+clearLine)
 	}
 }

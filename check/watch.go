@@ -59,13 +59,11 @@ type pollResult struct {
 func watch(ctx context.Context, agents fetcher, cfg config, p printer, stdin io.Reader) int {
 	_, _, isTerminal := sizeOf(p.stdout)
 	if !isTerminal {
-		p.forced = true
-		return p.print(report.NoResult("bad --watch: the output must be a terminal (see check_awa -h)", time.Now()))
+		return p.fail("bad --watch: the output must be a terminal (see check_awa -h)")
 	}
 	screen, err := openScreen(stdin, p.stdout.(*os.File))
 	if err != nil {
-		p.forced = true
-		return p.print(report.NoResult(err.Error(), time.Now()))
+		return p.fail(err.Error())
 	}
 	w := watcher{agents: agents, cfg: cfg, screen: screen, color: cfg.color.on(true), changed: map[uint64]time.Time{}}
 	if err := w.run(ctx); err != nil {
