@@ -54,7 +54,7 @@ func (r Result) Title() string {
 		}
 	}
 	switch c := r.Counts; {
-	case c.Maintenance > 0:
+	case c.Online < c.All():
 		return r.howMany()
 	case c.Nodes == 1:
 		return nodeName(r.Status.Nodes[0].Node.Name) + " is online"

@@ -93,6 +93,9 @@ func TestStopped(t *testing.T) {
 			testaid.NoError(t, err)
 			st := stoppedStatus(now)
 			r := report.Evaluate(st, sel, rules, now)
+			if title := r.Title(); strings.HasPrefix(title, "All") || title == "n1 is online" {
+				t.Errorf("the title is %s", title)
+			}
 			var line strings.Builder
 			testaid.NoError(t, report.Nagios(&line, r))
 			if r.State != c.state || !strings.Contains(line.String(), c.text) || !strings.Contains(line.String(), c.perfdata) {
