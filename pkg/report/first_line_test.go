@@ -1,9 +1,7 @@
 package report_test
 
 import (
-	"bytes"
 	"fmt"
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -12,394 +10,195 @@ import (
 	"are-we-alive/pkg/report"
 )
 
-// silent and refusing are what most dead nodes are.
-func silent(st awa.ClusterStatus, i int)   { kill(st, i, awa.StageConnect, "no answer within 1s") }
-func refusing(st awa.ClusterStatus, i int) { kill(st, i, awa.StageConnect, "connection refused") }
-
-// site makes a cluster with names as people choose them, of which five of six nodes have a rack of twelve.
-func site(name string, n int) awa.ClusterStatus {
-	st := cluster(n)
-	for i := range st.Nodes {
-		st.Nodes[i].Node.Name = fmt.Sprintf(name, i+1)
-		st.Nodes[i].Node.Labels = map[string]string{"env": "prod"}
-		if i < n/6*5 {
-			st.Nodes[i].Node.Labels["rack"] = fmt.Sprintf("r%d", i/12+1)
-		}
-	}
-	st.Agent, st.Leader, st.Voters = st.Nodes[0].Node.Name, st.Nodes[0].Node.Name, nil
-	return st
-}
-
-func slow(st awa.ClusterStatus, i int) { st.Nodes[i].Skew = -5 * time.Minute }
-
-func unknown(st awa.ClusterStatus, i int) { kill(st, i, awa.StageResolve, "no such host") }
-
-// each has something happen to nodes in a row.
-func each(st awa.ClusterStatus, from, to int, happens func(awa.ClusterStatus, int)) {
-	for i := from; i < to; i++ {
-		happens(st, i)
-	}
-}
-
-// few and many are sites that happened to.
-func few(n int, happened func(awa.ClusterStatus)) awa.ClusterStatus {
-	st := site("web%d", n)
-	happened(st)
-	return st
-}
-
-func many(n int, happened func(awa.ClusterStatus)) awa.ClusterStatus {
-	st := site("app%03d", n)
-	happened(st)
-	return st
-}
-
-func unreachable(st awa.ClusterStatus, i int, seenBy ...string) {
-	silent(st, i)
-	st.Nodes[i].Verdict, st.Nodes[i].Asked, st.Nodes[i].SeenBy = awa.Unreachable, 3, seenBy
-}
-
-func calling(st awa.ClusterStatus, i int) {
-	unreachable(st, i)
-	st.Nodes[i].Asked = 0
-}
-
-func locked(st awa.ClusterStatus, i int) {
-	kill(st, i, awa.StageTLS, awa.OtherKey+"81bf508d) than its caller (c2cb3afd): use the same key file on both sides")
-	st.Nodes[i].Verdict = awa.Mismatch
-}
-
-// ailing adds health codes.
-func ailing(st awa.ClusterStatus, agent string, codes ...awa.HealthCode) awa.ClusterStatus {
-	for _, code := range codes {
-		st.Health = append(st.Health, awa.Condition{Code: code, Agent: agent, Text: code.Of(agent)})
-	}
-	return st
-}
-
-// noDNS is what an agent sees that can't look up names, and perhaps a node that is dead.
-func noDNS(dead bool) awa.ClusterStatus {
-	st := few(3, func(awa.ClusterStatus) {})
-	if dead {
-		st = few(4, func(st awa.ClusterStatus) { refusing(st, 3) })
-	}
-	each(st, 1, 3, unknown)
-	for i := 1; i < 3; i++ {
-		st.Nodes[i].Verdict, st.Nodes[i].Node.UID = awa.Unreachable, "an agent's"
-	}
-	st.Isolated = true
-	st.Health = []awa.Condition{{Code: awa.Isolated, Agent: "web1", Text: "web1 can't resolve web2, web3: fix its DNS"}}
-	return st
+// noDNS is what an agent sees that can't resolve the names of two other voters.
+func noDNS(n int) status {
+	return web(n).with(both(unknown, registered), 2, 3).voting("web1 web2 web3").isolated().
+		ailing("web1", awa.Isolated, "web1 can't resolve web2, web3: fix its DNS")
 }
 
 // The first line is what wakes somebody up.
-func TestText(t *testing.T) {
-	lost := few(5, func(st awa.ClusterStatus) {
-		silent(st, 1)
-		silent(st, 2)
-	})
-	lost.Voters = []string{"web1", "web2", "web3"}
-	alone := few(3, func(st awa.ClusterStatus) {
-		silent(st, 1)
-		silent(st, 2)
-	})
-	alone.Isolated = true
-	prod := few(2, func(awa.ClusterStatus) {})
-	prod.ClusterName = "prod-eu"
-	for _, test := range []struct {
-		name string
-		st   awa.ClusterStatus
-		want string
+func TestHeadline(t *testing.T) {
+	// split has only the agent asked see both some nodes and the rest.
+	split := func(n, first, last uint64) status {
+		rest := append(every(1, 2, first-1), every(1, last+1, n)...)
+		return app(int(n)).from(1, n, missing(every(1, first, last)...)).from(first, last, missing(rest...))
+	}
+	full, disk := checked("disk", "critical", "DISK CRITICAL - 4% free"), web(3).ailing("web2", awa.DiskFull)
+	three := web(1).with(checked("a", "warning", "x"), 1).with(checked("b", "warning", ""), 1).
+		with(checked("c", "warning", "x"), 1)
+	old := web(3).ailing("web1", awa.OldList, "the node list of web1 is 2 changes old")
+	aside := web(3).ailing("", awa.SetAside, "changes were saved")
+	stranger := web(3).ailing("", awa.OtherCluster, "10.0.0.9:1 belongs to another cluster")
+	mixed := web(9).with(unreachable(1), 2).with(otherKey, 3).with(silent, 4)
+	labelled := func(n *node) { n.Node.Labels = map[string]string{"a": "1", "b": "1", "c": "1", "d": "1"} }
+	ownCause := func(n *node) { offline(awa.StageReply, strings.Repeat(n.Node.Name, 15))(n) }
+	const quiet = "critical=~: unreachable-warning=~: skew-warning=~: no-majority-state=ok "
+	for _, c := range []struct {
+		st             status
+		settings, want string
 	}{
-		{"fresh pair", ailing(few(2, func(awa.ClusterStatus) {}), "web1", awa.LastMajority, awa.NoKey), "2 nodes online"},
-		{"no apostrophe", ailing(site("web%d", 3), "web2", awa.NotReached), "Others cannot reach web2 (3 nodes online)"},
-		{"one calls", few(3, func(st awa.ClusterStatus) { calling(st, 1) }),
-			"web2 unreachable from web1, its own calls arrive (2 of 3 online)"},
-		{"two call", few(5, func(st awa.ClusterStatus) { each(st, 1, 3, calling) }),
-			"web2, web3 unreachable from web1, their own calls arrive (3 of 5 online)"},
-		{"one of two keys", few(2, func(st awa.ClusterStatus) { locked(st, 1) }),
-			"web2 mismatch: the agent there has another key than its caller (1 of 2 online)"},
-		{"one dead", few(5, func(st awa.ClusterStatus) {
-			refusing(st, 4)
-			st.Nodes[4].Asked = 3
-		}), "web5 offline: server up, agent not running (4 of 5 online)"},
-		{"a rack", many(40, func(st awa.ClusterStatus) {
-			each(st, 12, 24, silent)
-			kill(st, 12, awa.StageConnect, "no route to host")
-		}),
-			"rack=r2 offline: no answer from all 12, app013-app024 (28 of 40 online)"},
-		{"3 of 300", many(300, func(st awa.ClusterStatus) {
-			refusing(st, 41)
-			silent(st, 120)
-			unknown(st, 233)
-		}), "3 of 300 offline: app042 agent not running, app121 no answer, app234 name unknown"},
-		{"a cut", few(5, func(st awa.ClusterStatus) { unreachable(st, 3, "web2", "web3", "web5") }),
-			"web4 unreachable from web1, 3 others reach it (4 of 5 online)"},
-		{"majority lost, disk full", ailing(lost, "web4", awa.DiskFull, awa.NoMajority),
-			"web2, web3 offline: no answer. Disk of web4 full. Node list read-only (3 of 5 online)"},
-		{"maintenance", few(5, func(st awa.ClusterStatus) { maintain(st, 4) }), "4 nodes online, 1 in maintenance"},
+		// Causes, and nodes that share one.
+		{web(5).with(both(refusing, asked(3)), 5), "", "CRITICAL - web5 offline: server up, agent not running (4 of 5 online)"},
+		{web(5).with(refusing, 2, 3), "", "CRITICAL - web2, web3 offline: agent not running (3 of 5 online)"},
+		{web(2).with(silent, 2), "", "CRITICAL - web2 offline: no answer (1 of 2 online)"},
+		{web(2).with(offline(awa.StageConnect, awa.PortClosed), 2), "", "CRITICAL - web2 offline: server up, port closed (…"},
+		{web(2).with(offline(awa.StageReply, "no answer within 1s"), 2), "",
+			"… web2 offline: no answer after connecting (…"},
+		{web(5).with(replacedBy("db9"), 2), "",
+			"CRITICAL - web2 mismatch: another agent answers there: db9 of this cluster (…"},
+		{web(2).with(otherKey, 2), "", "CRITICAL - web2 mismatch: the agent there has another key than its caller (…"},
+		{web(3).with(otherKey, 2, 3), "", "CRITICAL - web1 has another key than web2, web3 (1 of 3 online)"},
+		{app(40).from(13, 24, silent).with(noRoute, 13), "",
+			"CRITICAL - rack=r2 offline: no answer from all 12, app013-app024 (28 of 40 online)"},
+		{app(40).from(13, 24, silent), "label=rack=r2", "CRITICAL - app013-app024 offline: no answer (0 of 12 online)"},
+		{web(9).from(2, 4, both(silent, labelled)), "", "CRITICAL - a=1 offline: …"},
+		{app(300).from(13, 23, silent), "", "CRITICAL - app013-app023 offline: no answer (289 of 300 online)"},
+		{app(300).from(13, 36, silent), "", "CRITICAL - 24 of 300 offline: rack=r2 no answer, rack=r3 no answer"},
+		{app(300).from(13, 24, silent).with(refusing, 51).with(silent, 61), "",
+			"CRITICAL - 14 of 300 offline: rack=r2 no answer, app061 no answer, app051 agent not running"},
+		{app(300).from(21, 29, silent).with(refusing, 51, 53).with(unknown, 61), "",
+			"CRITICAL - 12 of 300 offline: app021-app029 no answer, app051 and app053 agent not running, app061 name unknown"},
+		{app(300).with(silent, every(8, 5, 99)...).with(refusing, every(8, 9, 99)...), "",
+			"… 24 of 300 offline: no answer from app005, app013 and 10 more, agent not running on app009, app017 and 10 more"},
+		{app(300).with(refusing, every(3, 1, 300)...), "",
+			"CRITICAL - 100 of 300 offline: agent not running on app001, app004, app007, app010, app013, app016 and 94 more"},
+		{web(9).from(2, 8, ownCause), "", "CRITICAL - 7 of 9 offline: web2 …web5 and 3 more"},
+		{web(5).with(flapping, 3), "", "OK - 5 nodes online. Flapping: web3"},
 
-		{"one node", few(1, func(awa.ClusterStatus) {}), "1 node online"},
-		{"a name", prod, "prod-eu: 2 nodes online"},
-		{"maintenance and one dead", few(5, func(st awa.ClusterStatus) {
-			maintain(st, 4)
-			silent(st, 1)
-		}), "web2 offline: no answer (3 of 4 online, 1 in maintenance)"},
-		{"all in maintenance", few(2, func(st awa.ClusterStatus) { each(st, 0, 2, maintain) }), "2 nodes in maintenance"},
-		{"two agents of one cause", few(5, func(st awa.ClusterStatus) { each(st, 1, 3, refusing) }),
-			"web2, web3 offline: agent not running (3 of 5 online)"},
-		{"stopped", few(5, func(st awa.ClusterStatus) {
-			refusing(st, 1)
-			st.Nodes[1].Goodbye = &awa.Goodbye{At: now.Add(-time.Hour), Reason: awa.StopService}
-		}), "web2 offline: agent stopped by systemd (4 of 5 online)"},
-		{"another agent", few(5, func(st awa.ClusterStatus) {
-			kill(st, 1, awa.StageReply, "another agent answers there: db9 of this cluster")
-			st.Nodes[1].Verdict = awa.Mismatch
-		}), "web2 mismatch: another agent answers there: db9 of this cluster (4 of 5 online)"},
-		{"another key", few(5, func(st awa.ClusterStatus) { locked(st, 1) }),
-			"web2 mismatch: the agent there has another key than its caller (4 of 5 online)"},
-		{"another key than all others", few(3, func(st awa.ClusterStatus) { each(st, 1, 3, locked) }),
-			"web1 has another key than web2, web3 (1 of 3 online)"},
-		{"a rack and two more", many(300, func(st awa.ClusterStatus) {
-			each(st, 12, 24, silent)
-			refusing(st, 50)
-			silent(st, 60)
-		}), "14 of 300 offline: rack=r2 no answer, app061 no answer, app051 agent not running"},
-		{"three causes", many(300, func(st awa.ClusterStatus) {
-			each(st, 20, 29, silent)
-			refusing(st, 50)
-			refusing(st, 52)
-			unknown(st, 60)
-		}), "12 of 300 offline: app021-app029 no answer, app051 and app053 agent not running, app061 name unknown"},
-		{"two causes here and there", many(300, func(st awa.ClusterStatus) {
-			for i := 4; i < 100; i += 8 {
-				silent(st, i)
-				refusing(st, i+4)
-			}
-		}), "24 of 300 offline: no answer from app005, app013 and 10 more, agent not running on app009, app017 and 10 more"},
-		{"two racks", many(300, func(st awa.ClusterStatus) { each(st, 12, 36, silent) }),
-			"24 of 300 offline: rack=r2 no answer, rack=r3 no answer"},
-		{"a rack but one", many(300, func(st awa.ClusterStatus) { each(st, 12, 23, silent) }),
-			"app013-app023 offline: no answer (289 of 300 online)"},
-		{"every third", many(300, func(st awa.ClusterStatus) {
-			for i := 0; i < 300; i += 3 {
-				refusing(st, i)
-			}
-		}), "100 of 300 offline: agent not running on app001, app004, app007, app010, app013, app016 and 94 more"},
-		{"pair, one silent", few(2, func(st awa.ClusterStatus) { silent(st, 1) }), "web2 offline: no answer (1 of 2 online)"},
-		{"an agent that reaches nobody", alone, "web2, web3 offline: no answer. web1 may be cut off (1 of 3 online)"},
-		{"the same, and a dead one", noDNS(true),
-			"web4 offline: server up, agent not running. web1 cannot resolve web2, web3 (1 of 4 online)"},
-		{"an agent without DNS", noDNS(false), "web1 cannot resolve web2, web3 (1 of 3 online)"},
-		{"asked in a rack that is cut off", many(40, func(st awa.ClusterStatus) { each(st, 12, 40, silent) }),
-			"app013-app040 offline: no answer. rack=r1 may be cut off: its 12 nodes see only each other (12 of 40 online)"},
-		{"all others in maintenance", many(40, func(st awa.ClusterStatus) {
-			each(st, 12, 40, silent)
-			each(st, 12, 40, maintain)
-		}), "12 nodes online, 28 in maintenance"},
-		{"one reaches both sides", many(40, func(st awa.ClusterStatus) {
-			for i := range st.Nodes {
-				switch {
-				case i == 0:
-				case 12 <= i && i < 24:
-					view(st, i, slices.Concat(ids(2, 11), ids(25, 16))...)
-				default:
-					view(st, i, ids(13, 12)...)
-				}
-			}
-			view(st, 0)
-		}), "40 nodes online. rack=r2 is cut off: its 12 nodes see each other, of the others only app001 sees them"},
-		{"a rack that others reach", many(40, func(st awa.ClusterStatus) {
-			for i := 12; i < 24; i++ {
-				unreachable(st, i, "app030", "app031")
-			}
-		}), "rack=r2 unreachable from app001, others reach them (28 of 40 online)"},
-		{"not asked", few(5, func(st awa.ClusterStatus) {
-			for i := 3; i < 5; i++ {
-				st.Nodes[i].Verdict, st.Nodes[i].Error = awa.Unjudged, "no time was left for it"
-			}
-		}), "web4, web5 not asked in time (3 of 5 online)"},
-		{"clocks of half of the others", few(5, func(st awa.ClusterStatus) { each(st, 1, 3, slow) }),
-			"Clock of web2 300 s behind web1, web3 300 s behind web1 (5 nodes online)"},
-		{"the own clock", few(5, func(st awa.ClusterStatus) { each(st, 1, 4, slow) }),
-			"Clock of web1 may be wrong: web2 300 s behind web1, web3 300 s behind web1, web4 300 s behind web1 (5 nodes online)"},
-		{"flapping", few(5, func(st awa.ClusterStatus) { st.Nodes[2].Flapping = 7 }), "5 nodes online. Flapping: web3"},
-		{"two disks", ailing(ailing(few(5, func(awa.ClusterStatus) {}), "web2", awa.DiskFull), "web4", awa.DiskFull),
-			"Disk of web2, web4 full (5 nodes online)"},
-		{"a file to look at", ailing(few(5, func(awa.ClusterStatus) {}), "web2", awa.SetAside),
-			"5 nodes online. Changes of web2 saved to a file"},
-		{"what only a later version knows", ailing(few(5, func(awa.ClusterStatus) {}), "web2", "TOO_HOT"),
-			"web2 reports a problem (5 nodes online)"},
+		// Networks.
+		{web(3).with(unreachable(0), 2), "", "WARNING - web2 unreachable from web1, its own calls arrive (2 of 3 online)"},
+		{web(3).with(both(unreachable(0), func(n *node) { n.Told = 2 }), 2), "", "WARNING - …, others reach it (…"},
+		{web(5).with(unreachable(0), 2, 3), "", "WARNING - web2, web3 unreachable from web1, their own calls arrive (…"},
+		{web(5).with(unreachable(3, "web2", "web3"), 4), "", "WARNING - web4 unreachable from web1, 2 others reach it (…"},
+		{app(40).from(13, 24, unreachable(3, "app030")), "",
+			"WARNING - rack=r2 unreachable from app001, others reach them (…"},
+		{noDNS(3), "", "CRITICAL - web1 cannot resolve web2, web3 (1 of 3 online)"},
+		{noDNS(3).with(is(awa.Unreachable), 2, 3), "", "WARNING - web1 cannot resolve web2, web3 (1 of 3 online)"},
+		{noDNS(4).with(is(awa.Unreachable), 2, 3).with(refusing, 4), "",
+			"CRITICAL - web4 offline: server up, agent not running. web1 cannot resolve web2, web3 (1 of 4 online)"},
+		{app(40).from(13, 40, silent), "",
+			"… app013-app040 offline: no answer. rack=r1 may be cut off: its 12 nodes see only each other (12 of 40 online)"},
+		{app(24).from(13, 24, silent), "", "CRITICAL - 12 of 24 offline: … no answer"},
+		{split(40, 13, 24), "",
+			"OK - 40 nodes online. rack=r2 is cut off: its 12 nodes see each other, of the others only app001 sees them"},
+		{split(awa.WatchAllMost, 2, 2), "", "OK - 250 nodes online. app002 is cut off: only app001 sees it"},
+		{split(5, 2, 3), "", "OK - 5 nodes online"},
+
+		// Maintenance.
+		{web(5).with(maintained, 5).with(silent, 2), "", "CRITICAL - web2 offline: no answer (3 of 4 online, 1 in maintenance)"},
+		{app(40).from(13, 40, both(silent, maintained)), "", "OK - 12 nodes online, 28 in maintenance"},
+		{web(3).with(both(silent, until(0)), 2), "", "CRITICAL - … (2 of 3 online)"},
+
+		// A node without a verdict is never OK, and hides nothing that is known.
+		{web(5).from(1, 5, is(awa.Unjudged)).voting("web1"), "", "UNKNOWN - web1-web5 not asked in time (0 of 5 online)"},
+		{web(5).with(silent, 2).with(is(awa.Unjudged), 4), "",
+			"CRITICAL - web2 offline: no answer. web4 not asked in time (…"},
+		{web(3).with(is(""), 3), "", "CRITICAL - web3 offline: no reason given (2 of 3 online)"},
+
+		// An agent that doesn't return from a restart or reboot was not stopped on purpose.
+		{web(3).with(stopped(awa.StopService, time.Hour), 2), "", "CRITICAL - web2 offline: agent stopped by systemd (…"},
+		{web(3).with(stopped(awa.StopService, 24*time.Hour), 2), "stopped-state=warning", "WARNING - web2 offline…"},
+		{web(3).with(stopped(awa.StopShutdown, 24*time.Hour), 2), "stopped-state=ok node=web2", "OK - web2 … for a shutdown"},
+		{web(3).with(stopped(awa.StopRestart, 31*time.Second), 2), "stopped-state=ok", "CRITICAL - … for a restart (…"},
+		{web(3).with(stopped(awa.StopReboot, 14*time.Minute), 2), "stopped-state=ok", "OK - …"},
+		{web(3).with(stopped(awa.StopReboot, 16*time.Minute), 2), "stopped-state=ok", "CRITICAL - …"},
+		// The clock of the agent asked counts, which is 10 ms behind.
+		{web(3).with(stopped(awa.StopRestart, awa.RestartGrace), 2), "stopped-state=ok", "OK - …"},
+
+		// Ranges, and the worst finding first.
+		{web(3).from(1, 3, refusing), "warning=0 critical=2", "CRITICAL - …"},
+		{web(3).from(1, 2, refusing), "warning=0 critical=2", "WARNING - …"},
+		{web(10).from(1, 2, refusing).with(maintained, 1), "warning=11% critical=12%", "WARNING - …"},
+		{mixed, "critical=1", "CRITICAL - …"},
+		{mixed, "critical=2", "WARNING - web2 unreachable…"},
+		{troubled(), quiet + "behind-warning=7 skew-warning=3600 rtt-warning=0.7 warning=", "OK - n2 offline…"},
+		{troubled(), quiet + "behind-warning=6 behind-critical=7", "WARNING - n5 lacks 7 changes. n2 offline…"},
+		{troubled(), quiet + "behind-warning=0 behind-critical=5", "CRITICAL - n5 lacks 7 changes. n2 offline…"},
+		{troubled(), quiet + "skew-warning=5", "WARNING - Clock of n8 3600 s behind n1, n7 7.2 s ahead of n1. n2 offline…"},
+		{troubled(), quiet + "rtt-critical=0.699999", "CRITICAL - n9 answers after 700 ms. n2 offline…"},
+		{troubled(), quiet + "no-majority-state=unknown warning=0", "UNKNOWN - Node list read-only. n2 offline…"},
+		{troubled(), "no-majority-state=unknown", "CRITICAL - n2 offline…"},
+		{web(3).with(rtt(time.Second), 2).with(rtt(999*time.Millisecond), 3), "rtt-warning=0.5",
+			"WARNING - web2 answers after 1 s, web3 answers after 999 ms (3 nodes online)"},
+
+		// Only the certain part of a clock's skew counts.
+		{web(3).with(skewed(-151, 60), 2).with(skewed(9000, 0), 3), "skew-warning=0.1", "OK - …"},
+		{web(3).with(skewed(-151, 50), 2), "skew-warning=0.1", "WARNING - …"},
+		{web(5).from(2, 3, skewed(-9000, 1)), "", "WARNING - Clock of web2 9 s behind web1, web3 9 s behind web1 (…"},
+		{web(5).from(2, 4, skewed(-9000, 1)), "",
+			"WARNING - Clock of web1 may be wrong: web2 9 s …, web4 9 s behind web1 (…"},
+
+		// Health codes. In a host check, CRITICAL would mean that the host is down.
+		{disk.ailing("web1", awa.DiskFull), "", "CRITICAL - Disk of web1, web2 full (3 nodes online)"},
+		{disk, "health=disk_full=ok", "OK - 3 nodes online. Disk of web2 full"},
+		{disk, "node=web2", "WARNING - Disk of web2 full (web2 online, 0.201 ms)"},
+		{disk, "node=web2 health=DISK_FULL=critical", "CRITICAL - …"},
+		{disk, "node=web2 node=web3", "CRITICAL - …"},
+		{disk, "node=web1", "OK - web1 online, 0.2 ms"},
+		{disk.ailing("web1", awa.DiskFull), "exclude=web[12]", "OK - 1 node online"},
+		{disk.ailing("web1", awa.DiskFull).with(maintained, 1, 2), "", "OK - 1 node online, 2 in maintenance"},
+		{disk.ailing("web2", awa.NoMajority).voting("web3").with(silent, 3), "",
+			"CRITICAL - web3 offline: no answer. Disk of web2 full. Node list read-only (2 of 3 online)"},
+		{web(2).voting("web2").with(silent, 2), "critical=1 health=NO_MAJORITY=ok", "OK - …"},
+		{web(2).ailing("web2", awa.NoMajority), "no-majority-state=ok", "OK - …"},
+		{web(2).ailing("", awa.LastMajority).ailing("web1", awa.NoKey), "", "OK - 2 nodes online"},
+		{web(3).ailing("web2", awa.NotReached), "", "WARNING - Others cannot reach web2 (3 nodes online)"},
+		{web(3).ailing("web2", "TOO_HOT"), "", "WARNING - web2 reports a problem (3 nodes online)"},
+		{aside, "", "OK - 3 nodes online. changes were saved"},
+		{aside, "exclude=web3", "OK - 2 nodes online"},
+		{aside.ailing("web2", awa.DiskFull), "", "CRITICAL - Disk of web2 full. changes were saved (3 nodes online)"},
+		{stranger, "exclude=web3", "CRITICAL - 10.0.0.9:1 belongs to another cluster (2 nodes online)"},
+		{stranger, "node=web1", "OK - web1 online, 0.2 ms"},
+		{old, "node=web3", "WARNING - Node list of web1 2 changes old (web3 online…"},
+		{old.with(maintained, 1), "", "WARNING - Node list of web1 2 changes old (2 nodes online, 1 in maintenance)"},
+
+		// Local checks.
+		{web(2).with(checked("disk", "ok", "fine"), 1).with(full, 2), "", "CRITICAL - web2: disk 4% free (2 nodes online)"},
+		{web(4).from(1, 4, full), "", "CRITICAL - web1-web4: disk critical (4 nodes online)"},
+		{web(1).with(full, 1), "node=web1", "WARNING - web1: disk 4% free (…"},
+		{web(1).with(full, 1), "checks=ok", "OK - 1 node online"},
+		{web(2).with(full, 1).with(unknown, 2), "", "CRITICAL - web2 offline: name unknown. web1: disk critical (…"},
+		{web(1).with(checked("load", "warning", "9"), 1).with(checked("raid", "unknown", "timeout"), 1), "",
+			"UNKNOWN - web1: raid unknown: timeout. web1: load 9 (1 node online)"},
+		{three, "", "WARNING - web1: a warning. web1: b warning. web1: c warning (1 node online)"},
+		{three.with(checked("d", "warning", "x"), 1), "", "WARNING - … web1: c warning. 1 more check failing (1 node online)"},
+		{web(1).with(checked("a", "newer", "x|y\nz"), 1), "", "UNKNOWN - web1: a x/y z (1 node online)"},
+		{web(1).with(checked("disk", "pending", ""), 1), "", "OK - 1 node online. Checks pending on web1"},
 	} {
-		t.Run(test.name, func(t *testing.T) {
-			rules := rules(t, "", "0")
-			rules.Health = report.DefaultHealth()
-			if got := report.Evaluate(test.st, all, rules, now).Text(); got != test.want {
-				t.Errorf("got  %s\nwant %s", got, test.want)
-			}
-		})
+		t.Run(c.settings, func(t *testing.T) { matches(t, judge(t, c.st, c.settings).Headline(), "AWA "+c.want) })
 	}
 }
 
 // The title of the page has no room for causes.
 func TestResult_Title(t *testing.T) {
-	for want, st := range map[string]awa.ClusterStatus{
-		"2 offline, 1 unreachable of 5 nodes": few(5, func(st awa.ClusterStatus) {
-			silent(st, 1)
-			refusing(st, 2)
-			unreachable(st, 3, "web5")
-		}),
-		"web1 is online":                      site("web%d", 1),
-		"Both nodes are online":               site("web%d", 2),
-		"All 3 nodes are online":              site("web%d", 3),
-		"All 12 nodes of rack r2 are offline": many(40, func(st awa.ClusterStatus) { each(st, 12, 24, silent) }),
-		"All 3 nodes of rack r2 are offline":  many(18, func(st awa.ClusterStatus) { each(st, 12, 15, silent) }),
-		"2 of 5 nodes are offline":            few(5, func(st awa.ClusterStatus) { each(st, 1, 3, silent) }),
-		"2 nodes in maintenance":              few(2, func(st awa.ClusterStatus) { each(st, 0, 2, maintain) }),
-		"Disk of web2 full":                   ailing(few(3, func(awa.ClusterStatus) {}), "web2", awa.DiskFull),
+	for want, st := range map[string]status{
+		"2 offline, 1 unreachable of 5 nodes": web(5).with(silent, 2).with(refusing, 3).with(unreachable(1), 4),
+		"web1 is online":                      web(1),
+		"Both nodes are online":               web(2),
+		"All 3 nodes are online":              web(3).ailing("web2", awa.SetAside),
+		"All 3 nodes of rack r2 are offline":  app(18).from(13, 15, silent),
+		"2 of 5 nodes are offline":            web(5).with(silent, 2, 3),
+		"web2 is unreachable from web1":       web(3).with(unreachable(1), 2),
+		"web1 cannot resolve web2, web3":      noDNS(3),
+		"2 nodes in maintenance":              web(2).with(maintained, 1, 2),
+		"2 of 3 online":                       web(3).with(stopped(awa.StopService, 0), 2),
+		"web1: a critical":                    web(1).with(checked("a", "critical", ""), 1),
+		"Disk of web1 full":                   web(1).with(checked("a", "critical", ""), 1).ailing("web1", awa.DiskFull),
 	} {
-		rules := rules(t, "", "0")
-		rules.Health = report.DefaultHealth()
-		if got := report.Evaluate(st, all, rules, now).Title(); got != want {
-			t.Errorf("got  %s\nwant %s", got, want)
-		}
+		matches(t, judge(t, st, "stopped-state=ok").Title(), want)
 	}
 }
 
-// view is a node that answers and tells which nodes it does not see.
-func view(st awa.ClusterStatus, i int, not ...uint64) {
-	st.Nodes[i].Self = &awa.Self{Name: st.Nodes[i].Node.Name, Sees: append([]uint64{}, not...)}
+func TestResult_Causes(t *testing.T) {
+	st := app(18).from(13, 15, silent).with(func(n *node) { n.Since = now.Add(-time.Hour) }, 14).with(unreachable(1), 2)
+	matches(t, fmt.Sprint(judge(t, st, "").Causes()), "[{CRITICAL app013-app015 rack=r2 Offline 1 min to 1 h 2026-11-23 17:00"+
+		"… no answer check its power …} {WARNING app002  Unreachable 1 min 2026-… others reach it check routes …}]")
+	matches(t, fmt.Sprint(judge(t, noDNS(3), "").Causes()), "[]")
 }
 
-// ids are so many ids in a row.
-func ids(from uint64, n int) (all []uint64) {
-	for i := range uint64(n) {
-		all = append(all, from+i)
-	}
-	return all
-}
-
-func TestMesh(t *testing.T) {
-	long := cluster(300)
-	for i := range long.Nodes {
-		view(long, i)
-	}
-	for i := 100; i < 300; i++ {
-		silent(long, i)
-	}
-	// Each reports of those that it watches, and n96 of one more, which the others see.
-	blind := uint64(0)
-	for i := 1; i < 100; i++ {
-		watched := awa.WatchShareOf(long.Nodes[i].Node.UID, 300)
-		var ids []uint64
-		for id := uint64(2); id <= 300; id++ {
-			switch {
-			case !watched.Has(id):
-			case i == 95 && blind == 0:
-				blind = id
-				ids = append(ids, id)
-			case id > 100:
-				ids = append(ids, id)
-			}
-		}
-		view(long, i, ids...)
-	}
-	untold := uint64(3 + awa.MaxSees) // the first one that n2 watches behind those that it can tell
-	for !awa.WatchShareOf("", 700).Has(untold) {
-		untold++
-	}
-	for name, test := range map[string]struct {
-		make func() awa.ClusterStatus
-		want string
-	}{
-		"all is well": {func() awa.ClusterStatus {
-			st := cluster(3)
-			for i := range 3 {
-				view(st, i)
-			}
-			return st
-		}, "Views of 3 agents: they see all nodes alike\n"},
-		"one path cut": {func() awa.ClusterStatus {
-			st := cluster(3)
-			st.Agent = "n2"
-			view(st, 0, 3)
-			view(st, 1)
-			view(st, 2, 1)
-			return st
-		}, "Views of 3 agents: they do not see all nodes alike\nn1 does not see n3\nn3 does not see n1\n"},
-		"one dead": {func() awa.ClusterStatus {
-			st := cluster(4)
-			for i := range 3 {
-				view(st, i, 4)
-			}
-			silent(st, 3)
-			return st
-		}, "Views of 3 agents: they see all nodes alike\nno agent sees n4\n"},
-		"two halves": {func() awa.ClusterStatus {
-			st := cluster(6)
-			for i := range 3 {
-				view(st, i, 4, 5, 6)
-				silent(st, 3+i)
-			}
-			return st
-		}, "Views of 3 agents: they see all nodes alike\nno agent sees n4-n6\n"},
-		"some don't tell": {func() awa.ClusterStatus {
-			st := cluster(4)
-			view(st, 0)
-			view(st, 2, 2)
-			return st
-		}, "Views of 2 agents: they do not see all nodes alike\nn3 does not see n2\n"},
-		"more than a line holds": {func() awa.ClusterStatus {
-			st := cluster(200)
-			var dead, blind []uint64 // of odd and of even numbers, so that none stand in a row
-			for id := uint64(100); id < 200; id += 2 {
-				dead, blind = append(dead, id+1), append(blind, id)
-			}
-			for i := range 200 {
-				if view(st, i, dead...); i < 60 && i%2 == 0 {
-					view(st, i, append(blind, dead...)...)
-				}
-			}
-			for _, id := range dead {
-				silent(st, int(id-1))
-			}
-			return st
-		}, "Views of 150 agents: they do not see all nodes alike\n" +
-			"no agent sees n101, n103, n105, n107, n109, n111, n113, n115, n117 and 41 more\n" +
-			"n3, n5, n7, n9 and 25 more do not see n100, n102, n104, n106, n108 and 45 more\n"},
-		"more than an agent tells": {func() awa.ClusterStatus { // of what comes after n514 it says nothing
-			st := cluster(700)
-			view(st, 0)
-			view(st, 1, ids(3, awa.MaxSees)...)
-			silent(st, int(untold-1))
-			return st
-		}, "Views of 2 agents: they do not see all nodes alike\n" + fmt.Sprintf("no agent sees n%d\n", untold) +
-			"n2 does not see n3-n514\n"},
-		"300 nodes": {func() awa.ClusterStatus { return long }, "Views of 100 agents: they do not see all nodes " +
-			"alike\nno agent sees n101-n300\n" + fmt.Sprintf("n96 does not see n%d\n", blind)},
-	} {
-		t.Run(name, func(t *testing.T) {
-			var b bytes.Buffer
-			r := report.Evaluate(test.make(), report.Selection{}, rules(t, "", "0"), now)
-			if err := report.Mesh(&b, r, report.Options{}); err != nil || b.String() != test.want {
-				t.Errorf("%v\n%swant\n%s", err, &b, test.want)
-			}
-			if differ := strings.Contains(test.want, "do not see all"); r.Differs() != differ {
-				t.Errorf("that they differ is %t", !differ)
-			}
-			for line := range strings.Lines(b.String()) {
-				if len(line) > 81 {
-					t.Errorf("%d bytes: %s", len(line), line)
-				}
-			}
-		})
-	}
-}
-
-// NOT_REACHED has its own advice: the agent runs.
-func TestAdvice_notReached(t *testing.T) {
-	st := ailing(few(5, func(st awa.ClusterStatus) { each(st, 1, 3, silent) }), "web2", awa.NotReached)
-	if got := report.Evaluate(st, all, rules(t, "", "0"), now).Advice(); len(got) != 1 || got[0].Nodes != "web3" {
-		t.Errorf("advice %q, want it for web3 only", got)
-	}
+// A summary is there also when there are no nodes to sum up.
+func TestResult_Summary(t *testing.T) {
+	matches(t, judge(t, cluster(3), "").Summary(nil), "3 nodes online · leader n2 · 3 voters · list 3")
+	matches(t, judge(t, cluster(0), "").Summary(nil), "the node list of n1 is empty…")
+	matches(t, report.NoAnswer(nil, report.Critical, now).Summary(nil), "no agent was asked")
 }

@@ -1,13 +1,16 @@
 package report_test
 
 import (
-	"bytes"
+	"encoding/json"
 	"errors"
 	"math/rand/v2"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
 	"unicode/utf8"
+
+	"github.com/influxdata/line-protocol/v2/lineprotocol"
 
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/awatest/testaid"
@@ -38,51 +41,96 @@ func TestFormats_generated(t *testing.T) {
 	}
 }
 
-// checkFormats holds every format to its promise.
-func checkFormats(t *testing.T, r report.Result) {
+// checkFormats holds every format to its promise, and returns the outputs.
+func checkFormats(t *testing.T, r report.Result) map[string]string {
 	t.Helper()
-	var b bytes.Buffer
+	out := map[string]string{}
 	for kind, write := range kinds {
-		b.Reset()
-		if err := write(&b, r); err != nil {
-			t.Fatalf("%s: %v", kind, err)
-		}
-		switch kind {
-		case "nagios":
-			checkLine(t, b.Bytes())
-		case "table":
-			if strings.ContainsRune(b.String(), '|') || !utf8.Valid(b.Bytes()) {
-				t.Errorf("the table is %q", &b)
-			}
-		case "influx":
-			checkInflux(t, b.Bytes(), r)
-		case "json":
-			if bytes.Count(b.Bytes(), []byte("\n")) != 1 || !utf8.Valid(b.Bytes()) {
-				t.Errorf("the object is %q", &b)
-			}
-		case "node_perfdata":
-			checkNodePerfdata(t, b.String())
-		}
+		var b strings.Builder
+		testaid.NoError(t, write(&b, r))
+		out[kind] = b.String()
 	}
-	checkTerminal(t, r)
-	c := r.Counts
-	if c.Online+c.Offline+c.Mismatch+c.Unreachable+c.Stopped != c.Nodes {
+	checkLine(t, out["nagios"])
+	checkPerfdata(t, out["node_perfdata"], nodeItem)
+	checkInflux(t, out["influx"], r)
+	if s := strings.ReplaceAll(out["table"], "\n", ""); strings.Contains(s, "|") || s != report.Printable(s) {
+		t.Errorf("the table can't follow a plugin's line: %q", s)
+	}
+	if s := out["json"]; strings.Count(s, "\n") != 1 || !utf8.ValidString(s) || !json.Valid([]byte(s)) {
+		t.Errorf("the object is %q", s)
+	}
+	checkWidth(t, written(t, "table", r, report.Options{Width: 60, Lines: 24}), 60)
+	if c := r.Counts; c.Online+c.Offline+c.Mismatch+c.Unreachable+c.Stopped+c.Unjudged != c.Nodes {
 		t.Errorf("%+v do not add up", c)
+	}
+	return out
+}
+
+// checkWidth fails if a line doesn't fit a terminal, or sends it a code.
+func checkWidth(t *testing.T, s string, columns int) {
+	t.Helper()
+	for line := range strings.SplitSeq(s, "\n") {
+		if w := report.DisplayWidth(line); columns > 0 && w > columns || strings.Contains(line, "\x1b") {
+			t.Errorf("a line has %d columns: %q", w, line)
+		}
 	}
 }
 
-// checkTerminal holds the table to the size of a terminal.
-func checkTerminal(t *testing.T, r report.Result) {
+// checkLine fails when s is not one line that a Nagios plugin may print.
+func checkLine(t *testing.T, s string) {
 	t.Helper()
-	table, err := report.ParseFormat("table")
-	testaid.NoError(t, err)
-	const columns, lines = 60, 24
-	var b bytes.Buffer
-	testaid.NoError(t, table.Write(&b, r, report.Options{Width: columns, Lines: lines}))
-	for line := range strings.Lines(b.String()) {
-		if w := report.DisplayWidth(strings.TrimSuffix(line, "\n")); w > columns || strings.Contains(line, "\x1b") {
-			t.Errorf("a line has %d columns: %q", w, line)
+	line, ok := strings.CutSuffix(s, "\n")
+	text, _, _ := strings.Cut(line, " | ")
+	if !ok || len(s) >= 1024 || line != report.Printable(line) || strings.ContainsAny(text, "|\"'`\\$&;<>") {
+		t.Errorf("the line of %d bytes is not safe: %q", len(s), s)
+	}
+	checkPerfdata(t, s, perfItem)
+}
+
+// perfItem is one value of the performance data as the guidelines allow it
+// and as the project narrows it: no quotes, no U, no exponent.
+var perfItem = regexp.MustCompile(`^([a-z_]{1,19})=-?[0-9]+(\.[0-9]+)?(s?)(;[@~:.0-9-]*){0,2}(;[0-9.]*){0,2}$`)
+
+// nodeItem is one value of the performance data of nodes.
+var nodeItem = regexp.MustCompile(`^rtt-[A-Za-z0-9._~-]{1,15}=[0-9]+\.[0-9]{6}s$`)
+
+// checkPerfdata fails unless each value behind the bar has the form, and a label of its own.
+func checkPerfdata(t *testing.T, line string, form *regexp.Regexp) {
+	t.Helper()
+	_, perf, found := strings.Cut(strings.TrimSuffix(line, "\n"), " | ")
+	seen := map[string]bool{}
+	for item := range strings.SplitSeq(perf, " ") {
+		label, _, _ := strings.Cut(item, "=")
+		if found && !form.MatchString(item) || seen[label] {
+			t.Errorf("%q is not perfdata of its own", item)
 		}
+		seen[label] = true
+	}
+}
+
+// checkInflux fails unless Influx's decoder reads a line for the cluster and for each node, with no key twice.
+func checkInflux(t *testing.T, s string, r report.Result) {
+	t.Helper()
+	lines := 0
+	for d := lineprotocol.NewDecoderWithBytes([]byte(s)); d.Next(); lines++ {
+		keys := map[string]bool{"time": true}
+		for key, _, err := d.NextTag(); key != nil || err != nil; key, _, err = d.NextTag() {
+			if err != nil || keys[string(key)] {
+				t.Fatalf("tag %s: %v in %q", key, err, s)
+			}
+			keys[string(key)] = true
+		}
+		for key, _, err := d.NextField(); key != nil || err != nil; key, _, err = d.NextField() {
+			if err != nil || keys[string(key)] {
+				t.Fatalf("field %s: %v in %q", key, err, s)
+			}
+		}
+		if at, err := d.Time(lineprotocol.Nanosecond, time.Time{}); !at.Equal(now) {
+			t.Errorf("time %v: %v in %q", at, err, s)
+		}
+	}
+	if lines != 1+r.Counts.All() || lines != strings.Count(s, "\n") {
+		t.Errorf("%d points in %q", lines, s)
 	}
 }
 
@@ -113,14 +161,14 @@ func generate(rnd *rand.Rand, texts []string) report.Result {
 	for i := range st.Nodes {
 		n := &st.Nodes[i]
 		if n.Verdict = verdicts[rnd.IntN(len(verdicts))]; n.Verdict != awa.Online {
-			kill(st, i, awa.Stage(text()), text())
+			offline(awa.Stage(text()), text())(n)
 			n.Verdict, n.Asked, n.SeenBy = verdicts[2+rnd.IntN(4)], rnd.IntN(4), []string{text(), text()}
 		}
 		if rnd.IntN(2) == 0 {
 			n.Node.Name, n.Node.Host = text(), text()
 		}
 		if rnd.IntN(5) == 0 {
-			maintain(st, i)
+			maintained(n)
 		}
 		n.Node.Labels = map[string]string{text(): text(), "role": text(), "host": text(), "label_host": text(), "time": "x"}
 		n.RTT, n.Behind = time.Duration(rnd.Uint64()>>(1+rnd.IntN(60))), rnd.Uint64()>>(1+rnd.IntN(60))
@@ -137,7 +185,7 @@ func generate(rnd *rand.Rand, texts []string) report.Result {
 	}
 	rules := report.Rules{Dead: limits(), Unreachable: limits(), Behind: limits(), Skew: limits(), RTT: limits(),
 		NoMajority: report.State(rnd.IntN(4))}
-	r := report.Evaluate(st, sel, rules, now)
+	r := report.Evaluate(awa.ClusterStatus(st), sel, rules, now)
 	r.Failures, r.Took = failures, time.Duration(rnd.Uint64()>>1)
 	return r
 }

@@ -1,80 +1,43 @@
 package report_test
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 	"testing"
+	"time"
 
 	"are-we-alive/pkg/report"
 )
 
 func ExampleSelection() {
-	web, err := report.ParseGlob("web*")
+	db, err := report.ParseGlob("db*")
 	if err != nil {
 		fmt.Println(err)
 		return
 	}
-	st := cluster(3)
-	st.Nodes[1].Node.Name = "Web1"
-	r := report.Evaluate(st, report.Selection{Exclude: []report.Glob{web}}, report.Rules{}, now)
+	r := report.Evaluate(exampleStatus(), report.Selection{Exclude: []report.Glob{db}}, report.Rules{}, time.Now())
 	fmt.Println(r.Text())
 	// Output:
-	// 2 nodes online
+	// 1 node online
 }
 
 func TestSelection(t *testing.T) {
-	tests := map[string]struct {
-		sel  report.Selection
-		want string // names, or the sentence
-	}{
-		"every node":       {all, "n1 n2 n3 n4 n5 n6 n7 n8 n9 n10 n11 n12"},
-		"a name":           {report.Selection{Names: []string{"N5"}}, "n5"},
-		"names, one twice": {report.Selection{Names: []string{"n5", "N5", "n2"}}, "n2 n5"},
-		"a label":          {report.Selection{Labels: []report.Label{{Key: "role", Value: "db"}}}, "n1 n2 n3"},
-		"two labels": {report.Selection{Labels: []report.Label{{Key: "role", Value: "db"},
-			{Key: "host", Value: "rack db"}}}, "n1 n2 n3"},
-		"another value": {report.Selection{Labels: []report.Label{{Key: "role", Value: "db"},
-			{Key: "host", Value: "rack web"}}}, "none of the 12 nodes is selected by --label role=db --label host=rack " +
-			"web: see awa-agent node list for names and labels"},
-		"a label by case": {report.Selection{Labels: []report.Label{{Key: "role", Value: "DB"}}}, "none of the 12 " +
-			"nodes is selected by --label role=DB: see awa-agent node list for names and labels"},
-		"a label nobody has": {report.Selection{Labels: []report.Label{{Key: "rack", Value: "1"}}}, "none of the 12 " +
-			"nodes is selected by --label rack=1: see awa-agent node list for names and labels"},
-		"all but":        {report.Selection{Exclude: globs(t, "n1*", "N[2-4]")}, "n5 n6 n7 n8 n9"},
-		"the whole name": {report.Selection{Exclude: globs(t, "1")}, "n1 n2 n3 n4 n5 n6 n7 n8 n9 n10 n11 n12"},
-		"all of it": {report.Selection{Names: []string{"n1", "n2", "n7"},
-			Labels: []report.Label{{Key: "role", Value: "db"}}, Exclude: globs(t, "n2")}, "n1"},
-		"none is left": {report.Selection{Exclude: globs(t, "*")}, "none of the 12 nodes is selected by --exclude *: " +
-			"see awa-agent node list for names and labels"},
-		"a name not there": {report.Selection{Names: []string{"n1", "n13"}}, "the node list of n1 has no node n13: " +
-			"correct --node, or add the node (see awa-agent node list)"},
-		"a name that is out": {report.Selection{Names: []string{"n1"}, Exclude: globs(t, "n?")}, "none of the 12 " +
-			"nodes is selected by --node n1 --exclude n?: see awa-agent node list for names and labels"},
-		"more than fit in one": {report.Selection{Names: strings.Fields(strings.Repeat("no-such-node ", 99))},
-			"the node list of n1 has no node " + strings.Repeat("no-such-node, ", 9) + "no-such-node and 89 more: correct " +
-				"--node, or add the node (see awa-agent node list)"},
-	}
-	for name, test := range tests {
-		t.Run(name, func(t *testing.T) {
-			st := troubled()
-			st.Nodes[11].Node.Name = "n12"
-			before := len(st.Nodes)
-			r := report.Evaluate(st, test.sel, report.Rules{}, now)
-			if len(st.Nodes) != before {
-				t.Error("it took the nodes from the caller")
-			}
-			var names []string
-			for _, n := range r.Status.Nodes {
-				names = append(names, n.Node.Name)
-			}
-			got := strings.Join(names, " ")
-			if len(names) == 0 {
-				got = r.Text()
-			}
-			if got != test.want || (r.State == report.Unknown) != (len(names) == 0) || r.Counts.All() != len(names) {
-				t.Errorf("it is %v of\n%s, want\n%s", r.State, got, test.want)
-			}
-		})
+	const none = "AWA UNKNOWN - none of the 18 nodes is selected by "
+	st := site("N%d", 18)
+	for settings, want := range map[string]string{
+		"node=n5 node=N5 node=n2":                           "N2 N5 ",
+		"label=rack=r2 label=env=prod":                      "N13 N14 N15 ",
+		"label=rack=r2 label=env=PROD":                      none + "--label rack=r2 --label env=PROD: see awa-agent node list…",
+		"label=role=db":                                     none + "--label role=db: …",
+		"exclude=n1* exclude=N[2-4] exclude=5":              "N5 N6 N7 N8 N9 ",
+		"node=n1 node=n2 node=n13 label=rack=r1 exclude=n2": "N1 ",
+		"node=n1 exclude=n?":                                none + "--node n1 --exclude n?: …",
+		"node=n1 node=n19":                                  "AWA UNKNOWN - the node list of N1 has no node n19: …",
+		strings.Repeat("node=x ", 99):                       "… has no node x, x, x, x, x, x, x, x, x, x and 89 more: …",
+	} {
+		r := judge(t, st, settings)
+		matches(t, cmp.Or(strings.ReplaceAll(written(t, "names", r, report.Options{}), "\n", " "), r.Headline()), want)
 	}
 }
 

@@ -56,7 +56,7 @@ func TestClip(t *testing.T) {
 	}
 }
 
-func TestSpansText(t *testing.T) {
+func TestJoinNames(t *testing.T) {
 	tests := map[string]struct {
 		names string
 		room  int
@@ -98,8 +98,8 @@ func TestSpansText(t *testing.T) {
 // A code that has no phrase would have its whole text in the sentence.
 func TestPhrases(t *testing.T) {
 	for _, code := range awa.HealthCodes() {
-		if phrases[code] == "" {
-			t.Errorf("%s has none", code)
+		if text := code.Of("n2"); phrases[code] == "" || !strings.Contains(text, "n2") || strings.Contains(text, "%!") {
+			t.Errorf("%s has the phrase %q and the text %q", code, phrases[code], text)
 		}
 	}
 }

@@ -1,6 +1,7 @@
 package report_test
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 	"testing"
@@ -95,23 +96,8 @@ func TestParseThreshold(t *testing.T) {
 					t.Errorf("%v alerts", v)
 				}
 			}
-			text := test.text
-			if text == "" {
-				text = spec
-			}
-			if got := th.String(); got != text {
-				t.Errorf("String is %q, want %q", got, text)
-			}
-			perf := test.perf
-			switch perf {
-			case "":
-				perf = text
-			case "none":
-				perf = ""
-			}
-			if got := th.Absolute(test.whole); got != perf {
-				t.Errorf("Absolute is %q, want %q", got, perf)
-			}
+			matches(t, th.String(), cmp.Or(test.text, spec))
+			matches(t, cmp.Or(th.Absolute(test.whole), "none"), cmp.Or(test.perf, test.text, spec))
 		})
 	}
 }
@@ -147,15 +133,8 @@ func TestParseThreshold_bad(t *testing.T) {
 		strings.Repeat("1", 41): `"` + strings.Repeat("1", 37) + `..." is not a range: it is longer than 40 characters`,
 	}
 	for spec, want := range tests {
-		t.Run(spec, func(t *testing.T) {
-			th, err := report.ParseThreshold(spec)
-			if err == nil {
-				t.Fatalf("was read as %q", th)
-			}
-			if err.Error() != want {
-				t.Errorf("the error is %q, want %q", err, want)
-			}
-		})
+		_, err := report.ParseThreshold(spec)
+		matches(t, fmt.Sprint(err), want)
 	}
 }
 
