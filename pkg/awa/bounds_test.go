@@ -354,12 +354,14 @@ func TestPredicates(t *testing.T) {
 		checkSentence(t, err, "")
 		return p.Changes(registered)
 	}
+	removal := func(data string) Change { return Change{ID: 3, Action: Delete, Data: data} }
 	for name, c := range map[string]struct{ yes, no bool }{
 		"a restart is overdue":     {overdue(StopRestart, RestartGrace), overdue(StopRestart, RestartGrace-1)},
 		"a reboot is overdue":      {overdue(StopReboot, RebootGrace), overdue(StopReboot, RebootGrace-1)},
 		"a recovery was needless":  {recovered.GivesWay(time.Hour, now), recovered.GivesWay(clocksDiffer, now)},
 		"an agent matches by uid":  {registered.IsAgent(&Self{UID: testUID}), registered.IsAgent(&Self{Name: "n7"})},
 		"an agent matches by name": {planned.IsAgent(&Self{Name: "n7"}), planned.IsAgent(&Self{Name: "n8"})},
+		"two changes are the same": {removal(`{"id":1}`).Same(removal(`{"id": 1}`)), removal(`{"id":1}`).Same(removal(`{"id":2}`))},
 		"a check fails":            {CheckState("critical").Fails(), CheckOK.Fails() || CheckPending.Fails()},
 		"an update changes a node": {changes("1"), changes("25483")},
 	} {

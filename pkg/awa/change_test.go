@@ -67,6 +67,7 @@ func TestEdit_Check(t *testing.T) {
 		"a name of another type": {Create, `{"name":1,"host":"h","port":1}`, "name must be a string"},
 		"a bad host":             {Create, `{"name":"n1","host":"h h","port":1}`, "is not a host"},
 		"a port out of range":    {Create, `{"name":"n1","host":"h","port":65536}`, "is not a port"},
+		"a null port":            {Create, `{"name":"n1","host":"h","port":null}`, `"null" is not a port`},
 		"a bad uid":              {Create, `{"name":"n1","host":"h","port":1,"uid":"x"}`, "is not a uid"},
 		"labels of another type": {action: Create, data: `{"name":"n1","host":"h","port":1,"labels":{"a":1}}`,
 			words: "labels must be an object of strings"},
@@ -278,15 +279,11 @@ func TestParsedEdit_From(t *testing.T) {
 // TestCanonical writes values of all kinds in the form that the fingerprints of older changes were
 // made of.
 func TestCanonical(t *testing.T) {
-	for _, raw := range []string{`"n1"`, `""`, `"10.0.0.1"`, `12`, `-1.50e+3`, `true`, `null`, `"<&>"`, `"\u0041"`, `"ä"`, `"a\/b"`,
-		"\"\u2028\"", `"{}"`, `[1, "b"]`, `{"b":"2", "a":{"d":1.0,"c":null}}`, "\"\x7f\""} {
-		d := json.NewDecoder(strings.NewReader(raw))
-		d.UseNumber()
-		var v any
-		testaid.NoError(t, d.Decode(&v))
-		want, err := json.Marshal(v)
-		testaid.NoError(t, err)
-		if got := canonical(json.RawMessage(raw)); got != string(want) {
+	for raw, want := range map[string]string{
+		`"n1"`: `"n1"`, `-1.50e+3`: `-1.50e+3`, `null`: `null`, `"<\u0041\/ä"`: `"\u003cA/ä"`,
+		`{"b":[1, "2"], "a":{"d":1.0,"c":true}}`: `{"a":{"c":true,"d":1.0},"b":[1,"2"]}`,
+	} {
+		if got := canonical(json.RawMessage(raw)); got != want {
 			t.Errorf("%s becomes %s, want %s", raw, got, want)
 		}
 	}

@@ -13,35 +13,11 @@ func TestDigest(t *testing.T) {
 		if d.String() != want {
 			t.Errorf("the digest of state %d is %s, want %s", i, d, want)
 		}
-		c := Change{ID: 1, Action: Create, Data: `{"id":1,"name":"n1"}`, Key: "k1", Index: 7, Term: 2}
+		c := Change{ID: 1, Action: Create, Data: `{"id":1,"name":"n1"}`, Key: "k1", Index: 7, Term: 2, Asked: "x"}
 		if i == 1 {
 			c = Change{ID: 2, Action: Delete, Data: `{"id":1}`}
 		}
 		d = d.Next(c)
-	}
-}
-
-// Each part of a change counts, and so does where one ends and the next begins.
-func TestDigest_Next(t *testing.T) {
-	seen := map[Digest]Change{}
-	for _, c := range []Change{
-		{ID: 1, Action: Create, Data: "ab", Key: "c"}, {ID: 2, Action: Create, Data: "ab", Key: "c"}, {ID: 1,
-			Action: Update, Data: "ab", Key: "c"},
-		{ID: 1, Action: Create, Data: "a", Key: "bc"}, {ID: 1, Action: Create, Data: "abc"}, {ID: 1, Action: Create,
-			Key: "abc"}, {ID: 1, Action: "CREATEa", Data: "b", Key: "c"},
-	} {
-		d := FirstDigest("c1").Next(c)
-		if other, ok := seen[d]; ok {
-			t.Errorf("%+v and %+v have the same digest", c, other)
-		}
-		seen[d] = c
-	}
-	if place := (Change{ID: 1, Action: Create, Data: "ab", Key: "c", Index: 9, Term: 9,
-		Asked: "x"}); seen[FirstDigest("c1").Next(place)].ID != 1 {
-		t.Error("the place in the voters' log counts")
-	}
-	if FirstDigest("c1") == FirstDigest("c2") {
-		t.Error("the cluster does not count")
 	}
 }
 

@@ -31,14 +31,10 @@ func TestSeconds(t *testing.T) {
 
 func TestEvent_Check(t *testing.T) {
 	good := Event{ID: 1, At: time.Unix(1, 0), Kind: EventOffline, NodeID: 1, Node: "n1", Verdict: Offline, Before: Online}
-	if err := good.Check(); err != nil {
-		t.Error(err)
-	}
+	checkSentence(t, good.Check(), "")
 	seen := good
 	seen.SeenBy = slices.Repeat([]string{"n2"}, MaxSeenBy)
-	if err := seen.Check(); err != nil {
-		t.Error(err)
-	}
+	checkSentence(t, seen.Check(), "")
 	for want, change := range map[string]func(*Event){
 		"event is":        func(e *Event) { e.Kind = "" },
 		"node is wrong":   func(e *Event) { e.Node = "a b" },
@@ -155,6 +151,7 @@ func TestNodeStatus_Reason(t *testing.T) {
 			Error: Refused, Asked: 1, SeenBy: []string{"n1"}}, // so its agent runs
 		"its agent calls this agent, which can't reach it: no reason given": {Verdict: Unreachable},
 		"another agent sees it, this agent does not: no reason given":       {Verdict: Unreachable, Asked: 1},
+		"another agent sees it, this agent does not: x":                     {Verdict: Unreachable, Asked: 1, Told: 1, Error: "x"},
 		"no reason given":               {Verdict: Offline},
 		"paused, reply: it was too hot": {Verdict: "paused", Stage: StageReply, Error: "it was too hot"},
 		"no status given":               {},

@@ -13,9 +13,7 @@ import (
 
 func TestCheckName(t *testing.T) {
 	for _, name := range []string{"a", "7", "n1", "web-01.example.org", "A_b.c-D", "AZaz09", strings.Repeat("x", MaxName)} {
-		if err := CheckName(name); err != nil {
-			t.Errorf("%q: %v", name, err)
-		}
+		checkSentence(t, CheckName(name), "")
 	}
 	for _, name := range []string{"", ".a", "-a", "_a", "a b", "a/b", "a:1", "ä", "a\n", "a\x00",
 		strings.Repeat("x", MaxName+1)} {
@@ -26,12 +24,11 @@ func TestCheckName(t *testing.T) {
 }
 
 func TestCheckHost(t *testing.T) {
+	checkSentence(t, CheckHost("web1:80"), "give the port by itself")
 	long := strings.Repeat(strings.Repeat("x", 49)+".", 5)
 	for _, host := range []string{"localhost", "a.example.org", "a.example.org.", "a_b", "10.0.0.1", "::1",
 		"fe80::1%eth0", "2001:db8::1", long + "xyz", strings.Repeat("x", 63)} {
-		if err := CheckHost(host); err != nil {
-			t.Errorf("%q: %v", host, err)
-		}
+		checkSentence(t, CheckHost(host), "")
 	}
 	for _, host := range []string{"", ".", "a..b", ".a", "-a", "a.-b", "a b", "a/b", "[::1]", "::1]", "10.0.0.1:80",
 		"fe80::1%", "fe80::1%a b", "1::2::3", "ä", "a\n", long + "wxyz", strings.Repeat("x", 64)} {
@@ -44,9 +41,7 @@ func TestCheckHost(t *testing.T) {
 func TestCheckReachable(t *testing.T) {
 	for _, host := range []string{"localhost", "a.example.org", "a.example.org.", "10.0.0.1", "127.0.0.1", "::1",
 		"fe80::1%eth0", "2001:db8::1", "10.0.0.1a", "1a", "web-1"} {
-		if err := CheckReachable(host); err != nil {
-			t.Errorf("%q: %v", host, err)
-		}
+		checkSentence(t, CheckReachable(host), "")
 	}
 	for host, text := range map[string]string{
 		"10.80.0.300": "is not an IPv4 address", "10.0.0": "is not an IPv4 address",
@@ -144,9 +139,7 @@ func TestCheckLabels(t *testing.T) {
 	}
 	most := maps.Clone(many)
 	delete(most, "k1")
-	if err := CheckLabels(most); err != nil {
-		t.Error(err)
-	}
+	checkSentence(t, CheckLabels(most), "")
 	for name, labels := range map[string]map[string]string{
 		"too many": many, "a bad name": {"a b": ""}, "an empty name": {"": ""}, "too long": {"a": strings.Repeat("x",
 			MaxLabelValue+1)},

@@ -15,7 +15,8 @@ func TestParsePorts(t *testing.T) {
 		}
 	}
 	for value, valid := range map[string]bool{`null`: true, `[]`: false, `"22"`: false, `[1,2,3,4,5,6,7,8,9]`: false} {
-		if _, err := readPorts([]byte(value)); (err == nil) != valid {
+		e := Edit{Action: Create, Data: []byte(`{"name":"a","host":"h","port":1,"tcp":` + value + `}`)}
+		if err := e.Check(); (err == nil) != valid {
 			t.Errorf("%s: %v", value, err)
 		}
 	}
