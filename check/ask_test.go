@@ -2,7 +2,7 @@ package main
 
 import (
 	"context"
-	"slices"
+	"fmt"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -12,9 +12,11 @@ import (
 	"are-we-alive/pkg/report"
 )
 
-const a1, a2, a3 = "10.0.0.1:25483", "10.0.0.2:25483", "10.0.0.3:25483"
+const a1 = "10.0.0.1:25483"
 
-type agents = map[string]func(context.Context) (awa.ClusterStatus, error)
+type agent = func(context.Context) (awa.ClusterStatus, error)
+
+type agents = map[string]agent
 
 // outlive lets the bubble's time run until the agents that ignore their
 // context have ended, as the end of the process ends them.
@@ -33,166 +35,85 @@ func TestCheck_severalAgents(t *testing.T) {
 	stranger.Health = []awa.Condition{{Code: awa.Unlisted, Text: "n9 is not on the list"}}
 	old := cluster(2)
 	old.Health = []awa.Condition{{Code: awa.OldList, Agent: "n1", Text: "the node list of n1 is 2 changes old"}}
-	tests := map[string]struct {
-		agents agents
+	const n3 = "CRITICAL - n3 offline: server up, agent not running"
+	const readOnly = "CRITICAL - n2, n3 offline: agent not running. Node list read-only (1 of 3 online) |"
+	at := func(ms time.Duration, st awa.ClusterStatus) agent { return after(ms*time.Millisecond, st) }
+	late, stopping := never(0), refuse(&awa.Fault{Code: awa.ErrStopping, Text: "it is shutting down"})
+	shortage := &awa.Fault{Code: awa.ErrShortage, Text: "too many open files"}
+	for _, c := range []struct {
+		agents []agent // 10.0.0.1, 10.0.0.2, …; nil refuses connections
 		args   string
-		asked  []string
-		took   time.Duration
-		code   int
+		times  string // when each is asked, and when the check ends
 		line   string
 	}{
-		"the first answers": {
-			agents{a1: after(20*time.Millisecond, well)}, "-H 10.0.0.1 -H 10.0.0.2",
-			[]string{a1 + " +0s"}, 20 * time.Millisecond, 0, "AWA OK - 3 nodes online |",
-		},
-		"the first refuses, the next is asked at once": {
-			agents{a2: after(20*time.Millisecond, seen)}, "-H 10.0.0.1,10.0.0.2",
-			[]string{a1 + " +0s", a2 + " +0s"}, 20 * time.Millisecond, 2, "AWA CRITICAL - n3 offline: server up, " +
-				"agent not running (2 of 3 online) |",
-		},
-		"the first holds no list": {
-			agents: agents{a1: refuse(&awa.Fault{Code: awa.ErrNotJoined, Text: "no list yet"}),
-				a2: after(0, well)}, args: "-H 10.0.0.1 -H 10.0.0.2",
-			asked: []string{a1 + " +0s", a2 + " +0s"}, line: "AWA OK - 3 nodes online |",
-		},
-		"the first is isolated, the next has a better view": {
-			agents{a1: after(20*time.Millisecond, lonely), a2: after(20*time.Millisecond, seen)}, "-H 10.0.0.1 -H 10.0.0.2",
-			[]string{a1 + " +0s", a2 + " +20ms"}, 40 * time.Millisecond, 2,
-			"AWA CRITICAL - n3 offline: server up, agent not running. 10.0.0.1:25483 reaches no other agent (2 of 3 online) |",
-		},
-		"the first is alone on its list, the next is not": {
-			agents{a1: after(20*time.Millisecond, founder), a2: after(20*time.Millisecond, seen)}, "-H 10.0.0.1 -H 10.0.0.2",
-			[]string{a1 + " +0s", a2 + " +20ms"}, 40 * time.Millisecond, 2,
-			"AWA CRITICAL - n3 offline: server up, agent not running. 10.0.0.1:25483 is alone on its list, not on it, " +
-				"or has a different list (2 of 3 online) |",
-		},
-		"the first has another list": {
-			agents{a1: after(0, stray), a2: after(0, well)}, "-H 10.0.0.1 -H 10.0.0.2",
-			[]string{a1 + " +0s", a2 + " +0s"}, 0, 0, "AWA OK - 3 nodes online. 10.0.0.1:25483 is alone",
-		},
-		"the first has another list, and nobody else answers": {
-			agents{a1: after(0, stray)}, "-H 10.0.0.1 -H 10.0.0.2",
-			[]string{a1 + " +0s", a2 + " +0s"}, 0, 2, "AWA CRITICAL - n1 follows another node list (3 nodes online) |",
-		},
-		"the first has an old list": {
-			agents{a1: after(0, old), a2: after(0, seen)}, "-H 10.0.0.1 -H 10.0.0.2",
-			[]string{a1 + " +0s", a2 + " +0s"}, 0, 2, "AWA CRITICAL - n3 offline: server up, agent not running. " +
-				"10.0.0.1:25483 has an old node list (2 of 3 online) |",
-		},
-		"the first has an old list, and nobody else answers": {
-			agents{a1: after(0, old)}, "-H 10.0.0.1 -H 10.0.0.2 --node n2",
-			[]string{a1 + " +0s", a2 + " +0s"}, 0, 1, "AWA WARNING - Node list of n1 2 changes old (n2 online, 0.2 ms) |",
-		},
-		"the first is not on its list": {
-			agents{a1: after(0, unlisted), a2: after(0, well)}, "-H 10.0.0.1 -H 10.0.0.2",
-			[]string{a1 + " +0s", a2 + " +0s"}, 0, 0, "AWA OK - 3 nodes online. 10.0.0.1:25483 is alone on its list, not on it",
-		},
-		"a stranger is not on the list": {
-			agents{a1: after(0, stranger), a2: after(0, well)}, "-H 10.0.0.1 -H 10.0.0.2",
-			[]string{a1 + " +0s"}, 0, 1, "AWA WARNING - n9 is not on the list (3 nodes online) |",
-		},
-		"the first has no node of that name, the next has": {
-			agents{a1: after(0, founder), a2: after(0, well)}, "-H 10.0.0.1 -H 10.0.0.2 --node n1",
-			[]string{a1 + " +0s"}, 0, 0, "AWA OK - n1 online",
-		},
-		"the first knows none of the nodes, the next does": {
-			agents{a1: after(0, empty), a2: after(0, well)}, "-H 10.0.0.1 -H 10.0.0.2 --node n1",
-			[]string{a1 + " +0s", a2 + " +0s"}, 0, 0, "AWA OK - n1 online",
-		},
-		"the first knows one of two nodes, the next knows both": {
-			agents{a1: after(0, founder), a2: after(0, seen)}, "-H 10.0.0.1 -H 10.0.0.2 --node n1,n3",
-			[]string{a1 + " +0s", a2 + " +0s"}, 0, 2, "AWA CRITICAL - n3 offline: ",
-		},
-		"nobody knows one of two nodes": {
-			agents{a1: after(0, well), a2: after(0, seen)}, "-H 10.0.0.1 -H 10.0.0.2 --node n1,n9",
-			[]string{a1 + " +0s", a2 + " +0s"}, 0, 3, "AWA UNKNOWN - the node list of n1 has no node n9: ",
-		},
-		"the only one is alone on its list": {
-			agents{a1: after(0, founder)}, "-H 10.0.0.1", []string{a1 + " +0s"}, 0, 0, "AWA OK - 1 node online |",
-		},
-		"the first is isolated, and nobody else answers": {
-			agents{a1: after(0, lonely)}, "-H 10.0.0.1 -H 10.0.0.2",
-			[]string{a1 + " +0s", a2 + " +0s"}, 0, 2,
-			"AWA CRITICAL - n2, n3 offline: agent not running. Node list read-only (1 of 3 online) |",
-		},
-		"the first is isolated, the next silent": {
-			agents{a1: after(0, lonely), a2: never(0)}, "-t 4 -H 10.0.0.1 -H 10.0.0.2",
-			[]string{a1 + " +0s", a2 + " +0s"}, 3800 * time.Millisecond, 2, "AWA CRITICAL - n2, n3 offline: agent not running",
-		},
-		"all are isolated": {
-			agents{a1: after(0, lonely), a2: after(0, other)}, "-H 10.0.0.1 -H 10.0.0.2",
-			[]string{a1 + " +0s", a2 + " +0s"}, 0, 2,
-			"AWA CRITICAL - n2, n3 offline: agent not running. Node list read-only (1 of 3 online) |",
-		},
-		"each is alone in a cluster of its own": {
-			agents{a1: after(0, founder), a2: after(0, cluster(1))}, "-H 10.0.0.1 -H 10.0.0.2",
-			[]string{a1 + " +0s", a2 + " +0s"}, 0, 2, "AWA CRITICAL - 10.0.0.2:25483 belongs to another cluster. ",
-		},
-		"the first is alone on its list, the next is isolated": {
-			agents{a1: after(0, founder), a2: after(0, other)}, "-H 10.0.0.1 -H 10.0.0.2",
-			[]string{a1 + " +0s", a2 + " +0s"}, 0, 2, "AWA CRITICAL - n1, n3 offline: agent not running. ",
-		},
-		"the first is isolated, the next has another list": {
-			agents{a1: after(0, lonely), a2: after(0, stray)}, "-H 10.0.0.1 -H 10.0.0.2",
-			[]string{a1 + " +0s", a2 + " +0s"}, 0, 2, "AWA CRITICAL - n1 follows another node list. ",
-		},
-		"the first is slow, the next is asked beside it": {
-			agents{a1: after(3*time.Second, well), a2: after(20*time.Millisecond, seen)}, "-H 10.0.0.1 -H 10.0.0.2",
-			[]string{a1 + " +0s", a2 + " +500ms"}, 520 * time.Millisecond, 2, "AWA CRITICAL - n3 offline",
-		},
-		"the first is slow, yet faster than the next": {
-			agents{a1: after(600*time.Millisecond, well), a2: after(time.Second, seen)}, "-H 10.0.0.1 -H 10.0.0.2",
-			[]string{a1 + " +0s", a2 + " +500ms"}, 600 * time.Millisecond, 0, "AWA OK",
-		},
-		"the next fails beside a slow one": {
-			agents{a1: after(time.Second, well), a3: after(2*time.Second, seen)}, "-H 10.0.0.1 -H 10.0.0.2 -H 10.0.0.3",
-			[]string{a1 + " +0s", a2 + " +500ms", a3 + " +500ms"}, time.Second, 0, "AWA OK",
-		},
-		"one after another is silent": {
-			agents{a1: never(0), a2: never(0), a3: after(0, seen)}, "-H 10.0.0.1 -H 10.0.0.2 -H 10.0.0.3",
-			[]string{a1 + " +0s", a2 + " +500ms", a3 + " +1s"}, time.Second, 2, "AWA CRITICAL - n3 offline",
-		},
-		"little time, and yet everyone is asked": {
-			agents{a1: never(0), a2: never(0), a3: after(100*time.Millisecond, well)}, "-t 0.6 -H 10.0.0.1 -H " +
-				"10.0.0.2 -H 10.0.0.3",
-			[]string{a1 + " +0s", a2 + " +100ms", a3 + " +200ms"}, 300 * time.Millisecond, 0, "AWA OK",
-		},
-		"all refuse": {
-			args:  "-H 10.0.0.1 -H 10.0.0.2 -p 99 -H [::1]:7",
-			asked: []string{"10.0.0.1:99 +0s", "10.0.0.2:99 +0s", "[::1]:7 +0s"}, code: 2,
-			line: "AWA CRITICAL - no status: agent 10.0.0.1:99 refuses connections, 10.0.0.2:99 refuses connections, [::1]:7 " +
-				"refuses connections | state=2;;;0;3",
-		},
-		"nobody answers in time": {
-			agents: agents{a1: never(0), a2: after(time.Hour, well)}, args: "-t 4 -H 10.0.0.1 -H 10.0.0.2",
-			asked: []string{a1 + " +0s", a2 + " +500ms"}, took: 3800 * time.Millisecond, code: 3,
-			line: "AWA UNKNOWN - no status: agent 10.0.0.1:25483: connect: no answer within 4s, 10.0.0.2:25483: reply: no answer " +
-				"within 4s |",
-		},
-		"an agent that ignores the time": {
-			agents: agents{a1: never(time.Hour),
-				a2: refuse(&awa.Fault{Code: awa.ErrStopping, Text: "it is shutting down"})}, args: "-t 500ms -H " +
-				"10.0.0.1 -H 10.0.0.2",
-			asked: []string{a1 + " +0s", a2 + " +125ms"}, took: 450 * time.Millisecond, code: 3,
-			line: "AWA UNKNOWN - no status: agent 10.0.0.1:25483: no answer within 500ms, 10.0.0.2:25483: it is shutting down |",
-		},
-	}
-	for name, test := range tests {
-		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
-				f, start := &fake{agents: test.agents}, time.Now()
-				code, out, errs := checkWith(t, t.Context(), f, strings.Fields(test.args)...)
-				took := time.Since(start)
-				outlive()
-				f.mu.Lock()
-				defer f.mu.Unlock()
-				if code != test.code || !strings.HasPrefix(out, test.line) || errs != "" {
-					t.Errorf("exit code %d, want %d, with\n%s%s", code, test.code, out, errs)
-				}
-				if took != test.took || !slices.Equal(f.asked, test.asked) {
-					t.Errorf("it took %v and asked %v, want %v and %v", took, f.asked, test.took, test.asked)
-				}
-			})
+		// The next agent is asked when one fails, and beside one that is slow.
+		{[]agent{at(20, well), nil}, "", "[0s] 20ms", "OK - 3 nodes online |"},
+		{[]agent{nil, at(20, seen)}, "", "[0s 0s] 20ms", n3 + " (2 of 3 online) |"},
+		{[]agent{refuse(awa.NotJoined("")), at(0, well)}, "", "[0s 0s] 0s", "OK - 3 nodes online |"},
+		{[]agent{at(3000, well), at(20, seen)}, "", "[0s 500ms] 520ms", n3},
+		{[]agent{at(600, well), at(1000, seen)}, "", "[0s 500ms] 600ms", "OK"},
+		{[]agent{at(1000, well), nil, at(2000, seen)}, "", "[0s 500ms 500ms] 1s", "OK"},
+		{[]agent{late, late, at(0, seen)}, "", "[0s 500ms 1s] 1s", n3},
+		{[]agent{late, late, at(100, well)}, "-t 0.6 --timeout-state critical", "[0s 100ms 200ms] 300ms", "OK"},
+
+		// A better view replaces a poor one.
+		{[]agent{at(20, lonely), at(20, seen)}, "", "[0s 20ms] 40ms", n3 + ". 10.0.0.1:25483 reaches no other agent ("},
+		{[]agent{at(0, founder), at(0, seen)}, "", "[0s 0s] 0s", n3 + ". 10.0.0.1:25483 is alone on its list, not on it"},
+		{[]agent{at(0, stray), at(0, well)}, "", "[0s 0s] 0s", "OK - 3 nodes online. 10.0.0.1:25483 is alone"},
+		{[]agent{at(0, unlisted), at(0, well)}, "", "[0s 0s] 0s", "OK - 3 nodes online. 10.0.0.1:25483 is alone"},
+		{[]agent{at(0, old), at(0, seen)}, "", "[0s 0s] 0s", n3 + ". 10.0.0.1:25483 has an old node list ("},
+		{[]agent{at(0, empty), at(0, well)}, "--node n1", "[0s 0s] 0s", "OK - n1 online"},
+		{[]agent{at(0, founder), at(0, seen)}, "--node n1,n3", "[0s 0s] 0s", n3},
+
+		// These views are not poor.
+		{[]agent{at(0, stranger), at(0, well)}, "", "[0s] 0s", "WARNING - n9 is not on the list (3 nodes online) |"},
+		{[]agent{at(0, founder), at(0, well)}, "--node n1", "[0s] 0s", "OK - n1 online"},
+		{[]agent{at(0, founder)}, "", "[0s] 0s", "OK - 1 node online |"},
+
+		// Without a good view, the best poor one counts.
+		{[]agent{at(0, stray), nil}, "", "[0s 0s] 0s", "CRITICAL - n1 follows another node list (3 nodes online) |"},
+		{[]agent{at(0, old), nil}, "--node n2", "[0s 0s] 0s", "WARNING - Node list of n1 2 changes old (n2 online"},
+		{[]agent{at(0, well), at(0, seen)}, "--node n1,n9", "[0s 0s] 0s", "UNKNOWN - the node list of n1 has no node n9"},
+		{[]agent{at(0, lonely), nil}, "", "[0s 0s] 0s", readOnly},
+		{[]agent{at(0, lonely), late}, "-t 4", "[0s 0s] 3.8s", readOnly},
+		{[]agent{at(0, lonely), at(0, other)}, "", "[0s 0s] 0s", readOnly},
+		{[]agent{at(0, founder), at(0, cluster(1))}, "", "[0s 0s] 0s", "CRITICAL - 10.0.0.2:25483 belongs to another cluster"},
+		{[]agent{at(0, founder), at(0, other)}, "", "[0s 0s] 0s", "CRITICAL - n1, n3 offline: agent not running."},
+		{[]agent{at(0, lonely), at(0, stray)}, "", "[0s 0s] 0s", "CRITICAL - n1 follows another node list."},
+
+		// No agent has a status.
+		{[]agent{nil}, "-p 99 -H [::1]:7", "[0s 0s] 0s",
+			"CRITICAL - no status: agent 10.0.0.1:99 refuses connections, [::1]:7 refuses connections | state=2;;;0;3"},
+		{[]agent{late, at(9000, well)}, "-t 4", "[0s 500ms] 3.8s",
+			"UNKNOWN - no status: agent 10.0.0.1:25483: connect: no answer within 4s, 10.0.0.2:25483: reply: no answer within 4s"},
+		{[]agent{never(time.Hour), stopping}, "-t 500ms", "[0s 125ms] 450ms",
+			"UNKNOWN - no status: agent 10.0.0.1:25483: no answer within 500ms, 10.0.0.2:25483: it is shutting down |"},
+		{[]agent{stopping, stopping}, "", "[0s 0s] 0s", "CRITICAL"},
+		{[]agent{stopping, stopping}, "--no-answer-state warning --timeout-state ok", "[0s 0s] 0s", "WARNING"},
+		{[]agent{stopping, late}, "-t 4 --no-answer-state critical --timeout-state OK", "[0s 0s] 3.8s", "OK"},
+		{[]agent{late, late}, "-t 4 --node n1 --timeout-state critical", "[0s 500ms] 3.8s", "CRITICAL"},
+
+		// A shortage, here or at an agent, says nothing of the cluster.
+		{[]agent{refuse(&awa.PingError{Stage: awa.StageConnect, Err: shortage})}, "", "[0s] 0s",
+			"UNKNOWN - no status: agent 10.0.0.1:25483: connect: too many open files"},
+		{[]agent{nil, refuse(shortage)}, "--no-answer-state ok", "[0s 0s] 0s", "UNKNOWN"},
+		{[]agent{refuse(shortage), at(0, well)}, "", "[0s 0s] 0s", "OK"},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			f, start, hosts := &fake{agents: agents{}}, time.Now(), ""
+			for i, a := range c.agents {
+				host := fmt.Sprint("10.0.0.", i+1)
+				f.agents[host+":25483"], hosts = a, hosts+host+","
+			}
+			code, out, errs := checkWith(t, t.Context(), f, strings.Fields("-H "+hosts+" "+c.args)...)
+			took := time.Since(start)
+			outlive()
+			f.mu.Lock()
+			defer f.mu.Unlock()
+			if times := fmt.Sprint(f.asked, took); times != c.times || errs != "" || !strings.HasPrefix(out, "AWA "+c.line) ||
+				!strings.HasPrefix(c.line, report.State(code).String()) {
+				t.Errorf("%s: exit code %d, %s: %s%swant %s: %s", c.args, code, times, out, errs, c.times, c.line)
+			}
 		})
 	}
 }

@@ -18,7 +18,7 @@ type fake struct {
 	agents map[string]func(context.Context) (awa.ClusterStatus, error)
 
 	mu    sync.Mutex
-	asked []string // addresses, each with when it was asked after the first
+	asked []time.Duration // when each agent was asked after the first
 	start time.Time
 }
 
@@ -28,7 +28,7 @@ func (f *fake) ClusterStatus(ctx context.Context, addr string, cached bool,
 	if f.start.IsZero() {
 		f.start = time.Now()
 	}
-	f.asked = append(f.asked, fmt.Sprintf("%s +%v", addr, time.Since(f.start)))
+	f.asked = append(f.asked, time.Since(f.start))
 	f.mu.Unlock()
 	if cached {
 		return awa.ClusterStatus{}, errors.New("the plugin must ask for a live sweep")
@@ -64,7 +64,7 @@ func cluster(n int, dead ...int) awa.ClusterStatus {
 }
 
 // after answers with st when the time has passed, or fails with the context.
-func after(d time.Duration, st awa.ClusterStatus) func(context.Context) (awa.ClusterStatus, error) {
+func after(d time.Duration, st awa.ClusterStatus) agent {
 	return func(ctx context.Context) (awa.ClusterStatus, error) {
 		select {
 		case <-time.After(d):
@@ -76,7 +76,7 @@ func after(d time.Duration, st awa.ClusterStatus) func(context.Context) (awa.Clu
 }
 
 // never answers until its context ends, and a while longer.
-func never(late time.Duration) func(context.Context) (awa.ClusterStatus, error) {
+func never(late time.Duration) agent {
 	return func(ctx context.Context) (awa.ClusterStatus, error) {
 		<-ctx.Done()
 		time.Sleep(late) // in the bubble of synctest, where it takes no time
@@ -85,7 +85,7 @@ func never(late time.Duration) func(context.Context) (awa.ClusterStatus, error) 
 }
 
 // refuse answers with an error.
-func refuse(err error) func(context.Context) (awa.ClusterStatus, error) {
+func refuse(err error) agent {
 	return func(context.Context) (awa.ClusterStatus, error) { return awa.ClusterStatus{}, err }
 }
 

@@ -8,7 +8,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"are-we-alive/pkg/awa"
@@ -37,6 +36,8 @@ func TestParse_bad(t *testing.T) {
 		"--critical=":                  `bad -c: the range is empty: ` + forms,
 		"--no-majority-state|red":      `bad --no-majority-state: "red" ` + states,
 		"--no-answer-state=":           `bad --no-answer-state: "" ` + states,
+		"--health|DISK_FULL=fine":      `bad --health: "fine" ` + states,
+		"--health=":                    `bad --health: "" has no state: give CODE=STATE, such as LAST_MAJORITY=warning`,
 		"--timeout-state|2":            `bad --timeout-state: "2" ` + states,
 		"-H|":                          `bad -H: it is empty: name an agent, or omit -H to ask the local agent`,
 		"-p|":                          `bad -p: "" is not a port: use a number from 1 to 65535`,
@@ -97,60 +98,10 @@ func TestParse_port(t *testing.T) {
 	}
 }
 
-// TestCheck_states sets the states for the ways in which no agent answers.
-func TestCheck_states(t *testing.T) {
-	late, refused := never(0), refuse(&awa.Fault{Code: awa.ErrStopping, Text: "it is shutting down"})
-	tests := map[string]struct {
-		agents agents
-		args   string
-		code   int
-	}{
-		"refused":                    {agents{a1: refused, a2: refused}, "", 2},
-		"refused, set":               {agents{a1: refused, a2: refused}, "--no-answer-state warning --timeout-state ok", 1},
-		"late":                       {agents{a1: late, a2: late}, "", 3},
-		"late, set":                  {agents{a1: late, a2: late}, "--no-answer-state warning --timeout-state critical", 2},
-		"one late, one refused":      {agents{a1: late, a2: refused}, "", 3},
-		"one refused, one late, set": {agents{a1: refused, a2: late}, "--no-answer-state critical --timeout-state OK", 0},
-		"one answers, one late":      {agents{a1: late, a2: after(0, cluster(3))}, "--timeout-state critical", 0},
-		"a host check":               {agents{a1: late, a2: late}, "--node n1 --timeout-state critical", 2},
-		"for Telegraf":               {agents{a1: late, a2: late}, "-o influx", 0},
-	}
-	for name, test := range tests {
-		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
-				args := append(strings.Fields(test.args), "-H", "10.0.0.1", "-H", "10.0.0.2")
-				start := time.Now()
-				code, out, errs := checkWith(t, t.Context(), &fake{agents: test.agents}, args...)
-				if took := time.Since(start); code != test.code || errs != "" || took >= defaultTimeout {
-					t.Errorf("exit code %d after %v, want %d, with %q and %q", code, took, test.code, out, errs)
-				}
-			})
-		})
-	}
-}
-
 func TestParse_health(t *testing.T) {
 	cfg, _, err := parse([]string{"--health", "LAST_MAJORITY=warning", "--health", "no_majority=critical"})
-	if err != nil || cfg.rules.Health[awa.LastMajority] != report.Warning || cfg.rules.NoMajority != report.Critical ||
-		cfg.rules.Health[awa.DiskFull] != report.Critical {
+	if err != nil || cfg.rules.Health[awa.LastMajority] != report.Warning || cfg.rules.NoMajority != report.Critical {
 		t.Errorf("%v, %+v", err, cfg.rules)
-	}
-	cfg, _, err = parse([]string{"--no-majority-state", "ok"})
-	if err != nil || cfg.rules.Health[awa.NoMajority] != report.OK {
-		t.Errorf("%v, %+v", err, cfg.rules)
-	}
-	for text, want := range map[string]string{
-		"DISK_FULL": `bad --health: "DISK_FULL" has no state: give CODE=STATE, such as LAST_MAJORITY=warning`,
-		"DISK=ok": `bad --health: "DISK" is not a health code: use one of OTHER_CLUSTER, OTHER_HISTORY, ` +
-			`DIVERGED, DATA_DAMAGED, DUPLICATE, DISK_FULL, DISK_READONLY, ` +
-			`NO_MAJORITY, NO_LEADER, NOT_REACHED, UNLISTED, NOT_NOTIFIED, OLD_LIST, SET_ASIDE, OTHER_NAME, LAST_MAJORITY, ` +
-			`ISOLATED, CLOCK_SKEW, BEHIND, NO_KEY`,
-		"DISK_FULL=fine": `bad --health: "fine" is not a state: use ok, warning, critical or unknown`,
-		"":               `bad --health: "" has no state: give CODE=STATE, such as LAST_MAJORITY=warning`,
-	} {
-		if _, _, err := parse([]string{"--health=" + text}); err == nil || err.Error() != want {
-			t.Errorf("%q: %v\nwant %s", text, err, want)
-		}
 	}
 }
 

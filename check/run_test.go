@@ -58,7 +58,7 @@ func TestGolden(t *testing.T) {
 		"perfdata_cluster":       {&one, "--perfdata cluster"},
 		"refused_unknown":        {nil, "--no-answer-state unknown --perfdata nodes"},
 		"refused_ok":             {nil, "--no-answer-state ok --timeout-state critical"},
-		"all_well":               {ptr(cluster(3)), ""},
+		"all_well":               {new(cluster(3)), ""},
 		"one_offline":            {&one, ""},
 		"one_offline_verbose":    {&one, "-v"},
 		"one_offline_verbose2":   {&one, "-vv"},
@@ -69,14 +69,14 @@ func TestGolden(t *testing.T) {
 		"percent":                {&many, "-w 10% -c 33%"},
 		"no_critical":            {&many, "-c ~:"},
 		"maintenance":            {&bare, "-v"},
-		"empty":                  {ptr(cluster(0)), "-v"},
+		"empty":                  {new(cluster(0)), "-v"},
 		"refused":                {nil, ""},
 		"refused_verbose":        {nil, "-v"},
 		"refused_table":          {nil, "-o table"},
 		"refused_influx":         {nil, "-o influx"},
 		"refused_json":           {nil, "-o json"},
-		"second_agent":           {ptr(cluster(2)), "-H 10.9.9.9 -H 127.0.0.1 -v"},
-		"second_agent_json":      {ptr(cluster(2)), "-H 10.9.9.9 -H 127.0.0.1 -o json"},
+		"second_agent":           {new(cluster(2)), "-H 10.9.9.9 -H 127.0.0.1 -v"},
+		"second_agent_json":      {new(cluster(2)), "-H 10.9.9.9 -H 127.0.0.1 -o json"},
 		"help":                   {nil, "-h"},
 		"help_with_a_bad_range":  {nil, "-h -c ten"},
 		"version":                {nil, "-V"},
@@ -135,8 +135,6 @@ func troubled() awa.ClusterStatus {
 	st.Nodes[7].Node.Maintenance = "2999-01-01T00:00:00Z"
 	return st
 }
-
-func ptr(st awa.ClusterStatus) *awa.ClusterStatus { return &st }
 
 func TestParseTimeout(t *testing.T) {
 	tests := map[string]struct {
