@@ -61,7 +61,7 @@ func (h *holding) accept(s tls.ConnectionState, opts x509.VerifyOptions) error {
 		return refused(odd("no certificate"))
 	}
 	leaf := s.PeerCertificates[0]
-	opts.CurrentTime = h.clock()
+	opts.CurrentTime = time.Now()
 	if opts.CurrentTime.Before(leaf.NotBefore) || opts.CurrentTime.After(leaf.NotAfter) {
 		return refused(x509.CertificateInvalidError{Cert: leaf, Reason: x509.Expired})
 	}
@@ -129,6 +129,3 @@ func likeOurs(s tls.ConnectionState, issuer *authority) error {
 	}
 	return nil
 }
-
-// clock is what time it is, for tests of other times.
-type clock func() time.Time

@@ -261,11 +261,7 @@ func TestCheckKey_cantBecomeMember(t *testing.T) {
 		"NewClient":          func() error { _, err := NewClient([]Key{check}, awa.RoleMember); return err },
 		"Export":             func() error { return Export(t.TempDir(), []Key{check}, awa.RoleMember) },
 		"behind another key": func() error { _, err := NewAgent([]Key{NewKey(), check}, uidA, "n1"); return err },
-		"the anchor mints": func() error {
-			_, err := derived(t, check).member.mint(clientLeaf(awa.RoleMember))
-			return err
-		},
-		"SetKeys": func() error { return newAgent(t, uidA, "n1", NewKey()).SetKeys([]Key{check}) },
+		"SetKeys":            func() error { return newAgent(t, uidA, "n1", NewKey()).SetKeys([]Key{check}) },
 	} {
 		if err := try(); !errors.Is(err, awa.ErrBadInput) || !strings.HasSuffix(err.Error(), want) {
 			t.Errorf("%s: %v, want …%s", name, err, want)

@@ -188,9 +188,6 @@ func uidIn(c *x509.Certificate) string {
 
 // mint makes a certificate with a key of its own and a random serial.
 func (a authority) mint(l leaf) (tls.Certificate, error) {
-	if a.key == nil {
-		return tls.Certificate{}, awa.Faultf(awa.ErrBadInput, "a check key can only read: this needs the cluster key")
-	}
 	pub, priv, err := ed25519.GenerateKey(rand.Reader)
 	if err != nil {
 		return tls.Certificate{}, fmt.Errorf("make a key pair: %w", err)

@@ -157,7 +157,7 @@ func (h *holding) badServer(bad *tls.CertificateVerificationError, err error) er
 	// The name is looked at before the chain: whose certificate it is must be
 	// known before "another agent" can be said.
 	if _, wrongName := errors.AsType[x509.HostnameError](bad.Err); wrongName {
-		_, chain := cert.Verify(x509.VerifyOptions{Roots: h.members, CurrentTime: h.clock()})
+		_, chain := cert.Verify(x509.VerifyOptions{Roots: h.members})
 		if chain == nil && slices.Contains(cert.DNSNames, AnyAgent) {
 			return h.otherAgent(cert, err)
 		}
@@ -198,12 +198,7 @@ func (h *holding) otherAgent(cert *x509.Certificate, err error) error {
 
 // knows reports whether a certificate says that it comes from a key of ours.
 func (h *holding) knows(cert *x509.Certificate) bool {
-	for _, a := range h.all {
-		if a.id == keyOfCert(cert) {
-			return true
-		}
-	}
-	return false
+	return slices.Contains(h.ids(), keyOfCert(cert))
 }
 
 // keyOfCert is the id of the key that a certificate says it comes from.

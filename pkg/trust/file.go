@@ -1,8 +1,8 @@
 package trust
 
 import (
-	"bufio"
 	"bytes"
+	"cmp"
 	"encoding/base64"
 	"errors"
 	"fmt"
@@ -38,7 +38,6 @@ func ReadFile(path string, insecure bool) ([]Key, error) {
 		file = info
 		return nil
 	})
-	var fault *awa.Fault
 	var kind *awa.FileError
 	switch {
 	case err == nil:
@@ -50,8 +49,6 @@ func ReadFile(path string, insecure bool) ([]Key, error) {
 			return nil, err
 		}
 		return keys, nil
-	case errors.As(err, &fault):
-		return nil, err
 	case errors.As(err, &kind):
 		return nil, badKind(path, kind)
 	case errors.Is(err, fs.ErrNotExist):
@@ -165,11 +162,10 @@ func ParseKeys(path string, text []byte) ([]Key, error) {
 		return nil, badFile(path, 0, "it is UTF-16, and must be UTF-8: copy the file itself, and not what a terminal shows of it")
 	}
 	var keys []Key
-	lines := bufio.NewScanner(bytes.NewReader(text))
-	lines.Buffer(nil, maxKeyFile+1)
-	for n := 1; lines.Scan(); n++ {
+	for i, line := range strings.Split(string(text), "\n") {
+		n := i + 1
 		// Files of Windows may begin with a byte order mark, also where one was added to another.
-		content, _, _ := strings.Cut(strings.TrimPrefix(lines.Text(), "\ufeff"), "#")
+		content, _, _ := strings.Cut(strings.TrimPrefix(line, "\ufeff"), "#")
 		words := strings.Fields(content)
 		if len(words) == 0 {
 			continue
@@ -190,9 +186,6 @@ func ParseKeys(path string, text []byte) ([]Key, error) {
 				maxKeys)
 		}
 		keys = append(keys, k)
-	}
-	if err := lines.Err(); err != nil {
-		return nil, badFile(path, 0, "it is not readable: %v", err)
 	}
 	if len(keys) == 0 {
 		return nil, badFile(path, 0, "it has no key: copy the file from another server, or make one with awa-agent "+
@@ -249,10 +242,7 @@ func WriteFile(path string, k Key, more ...Key) error {
 // openFolder opens a directory, so that all that is written and deleted lies in
 // it, whatever becomes of its path meanwhile.
 func openFolder(path string) (*os.Root, error) {
-	if path == "" {
-		path = "."
-	}
-	return os.OpenRoot(path)
+	return os.OpenRoot(cmp.Or(path, "."))
 }
 
 // writeNew writes a file that was not there, or leaves none; dir is the

@@ -6,6 +6,7 @@ import (
 	"crypto/x509"
 	"errors"
 	"net"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -39,7 +40,6 @@ type holding struct {
 	members *x509.CertPool // whom a client accepts
 	callers *x509.CertPool // whom a server accepts
 	server  *tls.Config    // nil for a client
-	clock   clock
 }
 
 // NewAgent makes an agent's keyring. The keys must be cluster keys, all of
@@ -111,8 +111,7 @@ func newHolding(keys []Key, o owner) (*holding, error) {
 	if o.uid != "" && awa.CheckUID(o.uid) != nil {
 		return nil, errors.New("trust: an agent's uid is 32 hex digits")
 	}
-	h := &holding{keys: append([]Key(nil), keys...), members: x509.NewCertPool(), callers: x509.NewCertPool(),
-		clock: time.Now}
+	h := &holding{keys: slices.Clone(keys), members: x509.NewCertPool(), callers: x509.NewCertPool()}
 	for _, key := range keys {
 		if key.open == nil {
 			return nil, errors.New("trust: the zero Key was handed in")
@@ -274,7 +273,7 @@ func (k *Keyring) RoleOf(s tls.ConnectionState) (awa.Role, bool) {
 		return "", false
 	}
 	h, leaf := k.now.Load(), s.PeerCertificates[0]
-	if a := h.issuerOf(leaf); a != nil && !h.clock().After(leaf.NotAfter) {
+	if a := h.issuerOf(leaf); a != nil && !time.Now().After(leaf.NotAfter) {
 		return a.role, true
 	}
 	return "", false

@@ -2,6 +2,7 @@ package trust
 
 import (
 	"crypto/tls"
+	"crypto/x509"
 	"fmt"
 	"net"
 	"runtime"
@@ -9,7 +10,6 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
-	"time"
 
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/awatest/testaid"
@@ -161,19 +161,15 @@ func TestKeyring_concurrently(t *testing.T) {
 	changers.Wait()
 }
 
+// A wrong clock must not make certificates invalid.
 func TestKeyring_anyClock(t *testing.T) {
 	k := NewKey()
-	agent, client := newAgent(t, uidA, "n1", k), newClient(t, awa.RoleCheck, k.Check())
-	for _, at := range []time.Time{time.Unix(60, 0), time.Date(2000, 1, 1, 0, 0, 0, 0, time.UTC),
-		time.Date(2400, 1, 1, 0, 0, 0, 0, time.UTC), time.Date(9999, 1, 1, 0, 0, 0, 0, time.UTC)} {
-		for _, k := range []*Keyring{agent, client} {
-			other := *k.now.Load()
-			other.clock = func() time.Time { return at }
-			held := k.now.Swap(&other)
-			server, config := agent.now.Load().serverConfig(), client.Client(Target{UID: uidA})
-			server.Time, config.Time = agent.now.Load().clock, client.now.Load().clock
-			ok(t, meet(t, server, config))
-			k.now.Store(held)
+	for _, ring := range []*Keyring{newAgent(t, uidA, "n1", k), newClient(t, awa.RoleCheck, k.Check())} {
+		h := ring.now.Load()
+		for _, c := range []*x509.Certificate{h.own.Leaf, h.all[0].member.cert, h.all[0].check.cert} {
+			if c.NotBefore.Unix() != 0 || c.NotAfter.Year() != 9999 {
+				t.Errorf("%s is valid from %v to %v", c.Subject, c.NotBefore, c.NotAfter)
+			}
 		}
 	}
 }

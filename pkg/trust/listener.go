@@ -92,14 +92,11 @@ func (c *serverConn) report(err error) {
 
 // answerPlain answers a client that must speak TLS.
 func answerPlain(c net.Conn) {
-	body, err := json.Marshal(map[string]string{
+	body, _ := json.Marshal(map[string]string{ // strings never fail
 		"error": awa.CallerKeyless + ": give the caller a key file (--key-file), or use https with a certificate " +
 			"(awa-agent key cert)",
 		"code": string(awa.ErrPlainHTTP),
 	})
-	if err != nil {
-		return
-	}
 	c.SetWriteDeadline(time.Now().Add(lingerTime))
 	fmt.Fprintf(c, "HTTP/1.1 400 Bad Request\r\nContent-Type: application/json\r\nContent-Length: %d\r\nConnection: "+
 		"close\r\n\r\n%s", len(body), body)
