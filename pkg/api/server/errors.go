@@ -62,10 +62,7 @@ func (r errorWriter) unreadable(ctx *fasthttp.RequestCtx, err error) {
 
 // statusOf maps an error's code to the HTTP status that fits it.
 func statusOf(err error) int {
-	var code awa.Code
-	if !errors.As(err, &code) {
-		return fasthttp.StatusInternalServerError
-	}
+	code, _ := errors.AsType[awa.Code](err)
 	switch code {
 	case awa.ErrBadInput:
 		return fasthttp.StatusBadRequest

@@ -83,11 +83,7 @@ func (h *handler) goodbye(ctx *fasthttp.RequestCtx, from awa.Caller) error {
 	if err := readBody(ctx, &b, `{"reason":"service"}`); err != nil {
 		return err
 	}
-	if from.UID == "" {
-		return awa.Faultf(awa.ErrBadInput, "%s is for agents among themselves: the header %s is missing", wire.PathGoodbye,
-			wire.HeaderUID)
-	}
-	if err := sameList(h.agent.Self(), from); err != nil {
+	if err := agentsOnly(ctx, h.agent.Self(), from); err != nil {
 		return err
 	}
 	if err := (awa.Goodbye{Reason: b.Reason}).Check(); err != nil {
@@ -109,11 +105,7 @@ func (h *handler) notify(ctx *fasthttp.RequestCtx, from awa.Caller) error {
 	if err := readBody(ctx, &n, exampleNotice); err != nil {
 		return err
 	}
-	if from.UID == "" {
-		return awa.Faultf(awa.ErrBadInput, "%s is for agents among themselves: the header %s is missing", wire.PathNotify,
-			wire.HeaderUID)
-	}
-	if err := sameList(h.agent.Self(), from); err != nil {
+	if err := agentsOnly(ctx, h.agent.Self(), from); err != nil {
 		return err
 	}
 	if err := n.Check(); err != nil {

@@ -241,8 +241,7 @@ func (c *guarded) CloseWrite() error {
 }
 
 // originOf returns the address, or the IPv6 network, that a connection is counted under;
-// the zero Prefix
-// for what is not TCP.
+// the zero Prefix for what is not TCP.
 func originOf(addr net.Addr) netip.Prefix {
 	tcp, ok := addr.(*net.TCPAddr)
 	if !ok {
@@ -253,9 +252,5 @@ func originOf(addr net.Addr) netip.Prefix {
 	if ip.Is4() {
 		bits = 32
 	}
-	p, err := ip.Prefix(bits)
-	if err != nil {
-		return netip.Prefix{}
-	}
-	return p
+	return netip.PrefixFrom(ip, bits).Masked()
 }

@@ -193,6 +193,15 @@ func sameList(self awa.Self, from awa.Caller) error {
 	return nil
 }
 
+// agentsOnly is sameList for a call that only agents can make.
+func agentsOnly(ctx *fasthttp.RequestCtx, self awa.Self, from awa.Caller) error {
+	if from.UID == "" {
+		return awa.Faultf(awa.ErrBadInput, "%s is for agents among themselves: the header %s is missing", ctx.Path(),
+			wire.HeaderUID)
+	}
+	return sameList(self, from)
+}
+
 // stateArg reads a state: a number from -1, which like 0 means before the
 // first change. A missing one is 0.
 func stateArg(ctx *fasthttp.RequestCtx, name string) (uint64, error) {
@@ -232,12 +241,10 @@ func (h *handler) push(ctx *fasthttp.RequestCtx, from awa.Caller) error {
 	if err := sameList(h.agent.Self(), from); err != nil {
 		return err
 	}
-	bounded, cancel := context.WithTimeout(context.Background(), editTimeout)
-	defer cancel()
 	var applied bool
 	var err error
 	if from.Cluster == "" {
-		applied, err = h.claim(bounded, ctx, b)
+		applied, err = h.claim(ctx, b)
 	} else {
 		applied, err = h.decided(from, b)
 	}
@@ -248,7 +255,7 @@ func (h *handler) push(ctx *fasthttp.RequestCtx, from awa.Caller) error {
 	if applied {
 		text = wire.PushApplied
 	}
-	ctx.SetContentType("text/plain; charset=utf-8")
+	ctx.SetContentType(plainText)
 	ctx.SetBodyString(text)
 	return nil
 }
@@ -266,7 +273,7 @@ func (h *handler) decided(from awa.Caller, b wire.PushBody) (applied bool, err e
 // number their edits themselves, and push them to every agent they know. It is
 // an edit that gets its number or is refused, for two with the same number
 // would make the lists differ for good.
-func (h *handler) claim(bounded context.Context, ctx *fasthttp.RequestCtx, b wire.PushBody) (applied bool, err error) {
+func (h *handler) claim(ctx *fasthttp.RequestCtx, b wire.PushBody) (applied bool, err error) {
 	sum := sha256.Sum256([]byte(string(b.Action) + " " + b.Data))
 	e := awa.Edit{Action: b.Action, Data: []byte(b.Data), ID: b.ID, Key: fmt.Sprintf("push-%d-%x", b.ID, sum)}
 	held, err := h.agent.Changes(b.ID-1, 1)
@@ -276,7 +283,7 @@ func (h *handler) claim(bounded context.Context, ctx *fasthttp.RequestCtx, b wir
 	if len(held) > 0 && (held[0].Key == e.Key || held[0].Action == b.Action && held[0].Data == b.Data) {
 		return false, nil
 	}
-	_, err = h.submit(bounded, ctx, e, 0, false)
+	_, err = h.submit(ctx, e, 0, false)
 	return err == nil, err
 }
 
@@ -310,9 +317,7 @@ func (h *handler) edit(ctx *fasthttp.RequestCtx, from awa.Caller) error {
 			}
 		}
 	}
-	bounded, cancel := context.WithTimeout(context.Background(), editTimeout)
-	defer cancel()
-	a, err := h.submit(bounded, ctx, awa.Edit{
+	a, err := h.submit(ctx, awa.Edit{
 		Action: b.Action, Data: append([]byte(nil),
 			b.Data...), Key: string(ctx.Request.Header.Peek(wire.HeaderKey)), ID: b.ID, IfChanged: b.IfChanged,
 	}, hops, from.UID != "")
@@ -324,8 +329,7 @@ func (h *handler) edit(ctx *fasthttp.RequestCtx, from awa.Caller) error {
 
 // submit submits an edit, and returns when it is decided. The edit says where it came from, beside
 // who made it. One that another agent has passed on says so already.
-func (h *handler) submit(bounded context.Context, ctx *fasthttp.RequestCtx, e awa.Edit, hops int,
-	passedOn bool) (wire.EditAnswer, error) {
+func (h *handler) submit(ctx *fasthttp.RequestCtx, e awa.Edit, hops int, passedOn bool) (wire.EditAnswer, error) {
 	p, err := e.Parse()
 	if err == nil && !passedOn {
 		p = p.From(ctx.RemoteIP().String())
@@ -339,6 +343,8 @@ func (h *handler) submit(bounded context.Context, ctx *fasthttp.RequestCtx, e aw
 	if err != nil {
 		return wire.EditAnswer{}, err
 	}
+	bounded, cancel := context.WithTimeout(context.Background(), editTimeout)
+	defer cancel()
 	id, node, err := h.agent.Edit(bounded, p, hops)
 	if err != nil || e.Action == awa.Delete {
 		return wire.EditAnswer{ID: id}, err
@@ -363,12 +369,8 @@ func (h *handler) raft(ctx *fasthttp.RequestCtx, from awa.Caller) error {
 		return awa.Faultf(awa.ErrBadInput, "%s is for agents among themselves: it needs the header Upgrade: %s",
 			wire.PathRaft, wire.RaftProtocol)
 	}
-	if from.UID == "" {
-		return awa.Faultf(awa.ErrBadInput, "%s is for agents among themselves: the header %s is missing", wire.PathRaft,
-			wire.HeaderUID)
-	}
 	self := h.agent.Self()
-	if err := sameList(self, from); err != nil {
+	if err := agentsOnly(ctx, self, from); err != nil {
 		return err
 	}
 	if to := string(ctx.Request.Header.Peek(wire.HeaderTo)); to != self.UID {

@@ -1,7 +1,6 @@
 package server
 
 import (
-	"runtime"
 	"slices"
 	"sync"
 )
@@ -14,9 +13,6 @@ const maxRetained = 32 << 20
 // nodeBytes is about what a node costs in the result of a sweep, in bytes: its
 // status, what it said of itself, and the texts in both.
 const nodeBytes = 1 << 10
-
-// maxWorking is how many processors may work on the pages of long answers.
-func maxWorking() int { return max(1, runtime.GOMAXPROCS(0)/2) }
 
 // result is what answers are made of while they are sent. Results with the
 // same key are one; without a key it is not counted.
@@ -42,8 +38,6 @@ type held struct {
 	result
 	readers map[*func()]struct{} // each by what ends it
 }
-
-func newRetained(most int) *retained { return &retained{most: most} }
 
 // enter counts a reader of a result; cut ends it. The returned function says
 // that it has done.

@@ -187,14 +187,5 @@ type debugLog struct{ *rateLimitedLog }
 
 // Printf implements fasthttp.Logger. Its lines are distinguished by their format.
 func (l debugLog) Printf(format string, args ...any) {
-	l.line(slog.LevelDebug, format, "http server", "message", lazy{format, args})
+	l.line(slog.LevelDebug, format, "http server", "message", fmt.Sprintf(format, args...))
 }
-
-// lazy is a text that is made only when it is logged.
-type lazy struct {
-	format string
-	args   []any
-}
-
-// LogValue implements slog.LogValuer.
-func (l lazy) LogValue() slog.Value { return slog.StringValue(fmt.Sprintf(l.format, l.args...)) }

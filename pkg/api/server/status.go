@@ -141,6 +141,6 @@ func (h *handler) probe(ctx *fasthttp.RequestCtx, from awa.Caller) error {
 	slices.Sort(b.Nodes)
 	ids := slices.Compact(b.Nodes)
 	opinions := h.agent.Probe(bounded, ids, time.Duration(b.WithinMS)*time.Millisecond)
-	body := wire.NewProbeAnswer(nil)
+	body := wire.ProbeAnswer{Nodes: []wire.Opinion{}}
 	return answerList(h, ctx, body, opinions, func(o *awa.Opinion) any { return wire.NewOpinion(*o) })
 }

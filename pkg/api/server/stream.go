@@ -6,6 +6,7 @@ import (
 	"io"
 	"log/slog"
 	"net"
+	"runtime"
 	"sync/atomic"
 	"time"
 
@@ -91,7 +92,8 @@ type sender struct {
 }
 
 func newSender() sender {
-	return sender{newRetained(maxRetained), newTurn(), pace{stall: writeTimeout, rate: minRate}}
+	processors := max(1, runtime.GOMAXPROCS(0)/2)
+	return sender{&retained{most: maxRetained}, make(turn, processors), pace{stall: writeTimeout, rate: minRate}}
 }
 
 // jsonPages returns the pages of body, which is an empty array or ends with one. next returns the array's elements one by
@@ -269,8 +271,6 @@ func (p pace) deadline(began, now time.Time, sent int64) time.Time {
 // are, the rest stays for pings and checks.
 type turn chan struct{}
 
-func newTurn() turn { return make(turn, maxWorking()) }
-
 // do runs f when it is its turn. f must not wait for anybody.
 func (t turn) do(f func()) {
 	t <- struct{}{}
@@ -280,17 +280,9 @@ func (t turn) do(f func()) {
 
 // shrink bounds the kernel's memory for what a connection's client doesn't read.
 func shrink(conn net.Conn) {
-	for conn != nil {
-		switch c := conn.(type) {
-		case interface{ SetWriteBuffer(int) error }: // TCP
-			c.SetWriteBuffer(sendBuffer) // a failure leaves the system's own bound
-			return
-		case *guarded:
-			conn = c.Conn
-		case interface{ NetConn() net.Conn }:
-			conn = c.NetConn()
-		default:
-			return
+	if c := guardedBelow(conn); c != nil {
+		if tcp, ok := c.Conn.(interface{ SetWriteBuffer(int) error }); ok {
+			tcp.SetWriteBuffer(sendBuffer) // a failure leaves the system's own bound
 		}
 	}
 }

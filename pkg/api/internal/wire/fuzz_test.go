@@ -62,11 +62,8 @@ func FuzzAnswers(f *testing.F) {
 		},
 	}))
 	testaid.NoError(f, err)
-	probe, err := Encode(NewProbeAnswer([]awa.Opinion{{ID: 1, Verdict: awa.Online, RTT: 4099 * time.Microsecond},
-		{ID: 2, Verdict: awa.Offline, Stage: awa.StageReply, Error: "x"}}))
-	testaid.NoError(f, err)
 	f.Add(status)
-	f.Add(probe)
+	f.Add([]byte(`{"id":2,"verdict":"offline","stage":"reply","error":"x","rtt_ms":4.099}`))
 	f.Add([]byte(`{"nodes":[{"id":1,"rtt_ms":1e300,"skew_ms":-1e300,"since":"9999-12-31T23:59:59+23:59","port":"1",` +
 		`"status":null}],"took_ms":1e-300,"voters":null}`))
 	f.Add([]byte(`{"nodes":[null],"swept_at":null,"history":""}`))
@@ -76,7 +73,7 @@ func FuzzAnswers(f *testing.F) {
 			b.Nodes = slices.DeleteFunc(b.Nodes, func(n NodeStatus) bool { return n.Port == 0 })
 			return NewStatusBody(b.Status())
 		})
-		stays(t, raw, func(a ProbeAnswer) ProbeAnswer { return NewProbeAnswer(a.Opinions()) })
+		stays(t, raw, func(o Opinion) Opinion { return NewOpinion(ProbeAnswer{[]Opinion{o}}.Opinions()[0]) })
 	})
 }
 

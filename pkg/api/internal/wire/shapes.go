@@ -192,21 +192,12 @@ type Opinion struct {
 	RTTMS   float64     `json:"rtt_ms,omitempty"`
 }
 
-// NewProbeAnswer returns opinions as POST /v1/probe does.
-func NewProbeAnswer(all []awa.Opinion) ProbeAnswer {
-	a := ProbeAnswer{make([]Opinion, len(all))}
-	for i, o := range all {
-		a.Nodes[i] = NewOpinion(o)
-	}
-	return a
-}
-
 // NewOpinion returns an opinion as it is in a ProbeAnswer.
 func NewOpinion(o awa.Opinion) Opinion {
 	return Opinion{o.ID, o.Verdict, o.Stage, o.Error, toMS(o.RTT)}
 }
 
-// Opinions are what NewProbeAnswer was given, to the microsecond, with sentences
+// Opinions are what NewOpinion was given, to the microsecond, with sentences
 // that are fit to be shown.
 func (a ProbeAnswer) Opinions() []awa.Opinion {
 	all := make([]awa.Opinion, len(a.Nodes))
