@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"time"
 
-	"are-we-alive/pkg/api/internal/wire"
 	"are-we-alive/pkg/awa"
 )
 
@@ -115,36 +114,6 @@ func NotifiedBound() Bound { return Bound{} }
 // RaftBound is that of POST /v1/raft: a head without body. What follows it is
 // the stream.
 func RaftBound() Bound { return Bound{Bytes: MaxHead} }
-
-// boundOf is the bound of a request's answer.
-func boundOf(req request) Bound {
-	switch req.path {
-	case wire.PathPing:
-		return PingBound()
-	case wire.PathStatus1, wire.PathView:
-		return StatusBound()
-	case wire.PathNodes:
-		return NodesBound()
-	case wire.PathProbe:
-		return ProbeBound(req.items)
-	case wire.PathSync:
-		return ChangesBound(req.items)
-	case wire.PathChanges:
-		if req.method == methodPost {
-			return EditBound()
-		}
-		return ChangesBound(req.items)
-	case wire.PathEvents:
-		return EventsBound(req.items)
-	case wire.PathAvailability:
-		return AvailabilityBound()
-	case wire.PathPush, wire.PathGoodbye, wire.PathNotify:
-		return PushBound()
-	case wire.PathRaft:
-		return RaftBound()
-	}
-	panic("api: a call without a bound: " + req.path)
-}
 
 // page is the limit of a call that brings changes, which 0 leaves to us.
 func page(limit int) int {

@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"net"
 	"strconv"
 	"strings"
@@ -63,13 +64,12 @@ func (c *Client) kept(addr string, req request) net.Conn {
 // stays good.
 func (c *Client) use(ctx context.Context, conn net.Conn, round int, addr string, req request,
 	read func(*response) error) error {
-	br, bw := c.reader(conn), c.writer(conn)
+	br := c.reader(conn)
 	release := bound(ctx, conn)
-	whole, err := c.exchange(bw, br, hostOf(conn, addr), req, read)
+	whole, err := c.exchange(conn, br, hostOf(conn, addr), req, read)
 	givenUp(ctx, err)
 	good := release() && whole && br.Buffered() == 0
 	c.readers.Put(br)
-	c.writers.Put(bw)
 	if good {
 		c.pool.put(addr, conn, round)
 	} else {
@@ -89,24 +89,20 @@ func givenUp(ctx context.Context, err error) {
 
 // exchange writes a request and reads its answer. It reports whether the answer
 // was read whole and the connection may serve another request.
-func (c *Client) exchange(bw *bufio.Writer, br *bufio.Reader, host string, req request,
+func (c *Client) exchange(w io.Writer, br *bufio.Reader, host string, req request,
 	read func(*response) error) (whole bool, err error) {
-	headers, body, err := c.fill(host, req)
+	raw, err := c.encode(host, req)
 	if err != nil {
 		return false, err
-	}
-	target := req.path
-	if req.query != "" {
-		target += "?" + req.query
 	}
 	want := statusOK
 	if req.raftTo != "" {
 		want = statusSwitching
 	}
-	err = writeRequest(bw, cmp.Or(req.method, methodGet), target, headers, body)
+	_, err = w.Write(raw)
 	var a *response
 	if err == nil {
-		a, err = readResponse(br, boundOf(req).Bytes, want)
+		a, err = readResponse(br, req.bound.Bytes, want)
 	}
 	if err != nil {
 		return false, &awa.PingError{Stage: stageOf(err), Err: plain(err)}
@@ -143,10 +139,10 @@ func refusal(a *response) error {
 	return fault
 }
 
-// fill returns a request's headers, except its length, and its body.
-func (c *Client) fill(host string, req request) (headers []wire.Header, body []byte, err error) {
+// encode returns a request as it is sent.
+func (c *Client) encode(host string, req request) (raw []byte, err error) {
+	headers := make([]wire.Header, 0, 10)
 	add := func(name, value string) { headers = append(headers, wire.Header{Name: name, Value: value}) }
-	headers = make([]wire.Header, 0, 10)
 	add("Host", host)
 	add("User-Agent", "are-we-alive/"+awa.Version)
 	if c.cfg.Caller != nil {
@@ -167,18 +163,27 @@ func (c *Client) fill(host string, req request) (headers []wire.Header, body []b
 		add("Connection", "Upgrade")
 		add("Upgrade", wire.RaftProtocol)
 	}
+	var body []byte
 	if req.body != nil {
 		if body, err = wire.Encode(req.body); err != nil {
-			return nil, nil, awa.Faultf(awa.ErrBadInput, "the request can't be written as JSON: %v", err)
+			return nil, awa.Faultf(awa.ErrBadInput, "the request can't be written as JSON: %v", err)
 		}
 		add("Content-Type", "application/json")
 	}
+	if req.method == methodPost {
+		add("Content-Length", strconv.Itoa(len(body)))
+	}
+	target := strings.TrimSuffix(req.path+"?"+req.query, "?")
+	raw = fmt.Appendf(make([]byte, 0, 512), "%s %s HTTP/1.1\r\n", cmp.Or(req.method, methodGet), target)
 	for _, h := range headers {
 		if strings.ContainsFunc(h.Value, unicode.IsControl) { // one could begin another header
-			return nil, nil, awa.Faultf(awa.ErrBadInput, "the header %s can't contain the control character in %q", h.Name, h.Value)
+			return nil, awa.Faultf(awa.ErrBadInput, "the header %s can't contain the control character in %q", h.Name, h.Value)
+		}
+		for _, part := range []string{h.Name, ": ", h.Value, "\r\n"} {
+			raw = append(raw, part...)
 		}
 	}
-	return headers, body, nil
+	return append(append(raw, "\r\n"...), body...), nil
 }
 
 func (c *Client) reader(conn net.Conn) *bufio.Reader {
@@ -187,12 +192,4 @@ func (c *Client) reader(conn net.Conn) *bufio.Reader {
 		return r
 	}
 	return bufio.NewReader(conn)
-}
-
-func (c *Client) writer(conn net.Conn) *bufio.Writer {
-	if w, ok := c.writers.Get().(*bufio.Writer); ok {
-		w.Reset(conn)
-		return w
-	}
-	return bufio.NewWriter(conn)
 }

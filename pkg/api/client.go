@@ -65,17 +65,12 @@ type Client struct {
 	names     *Names
 	connector *connector // nil where each connection needs a goroutine while it is being opened
 	readers   sync.Pool  // *bufio.Reader
-	writers   sync.Pool  // *bufio.Writer
 }
 
 // NewClient makes a client; it opens nothing yet.
 func NewClient(cfg ClientConfig) *Client {
-	if cfg.MaxIdle == 0 {
-		cfg.MaxIdle = 2000
-	}
-	if cfg.KeepIdle == 0 {
-		cfg.KeepIdle = 2 * time.Minute
-	}
+	cfg.MaxIdle = cmp.Or(cfg.MaxIdle, 2000)
+	cfg.KeepIdle = cmp.Or(cfg.KeepIdle, 2*time.Minute)
 	var own *connector
 	if cfg.Dial == nil && cfg.MaxOpen == 0 {
 		own = new(connector)
@@ -120,13 +115,21 @@ func decode(r *response, most Bound, to any) error {
 	return nil
 }
 
-// believe turns what is wrong with an answer's content into the error of a
-// call: the sender of such an answer is not an agent.
-func believe(wrong error) error {
-	if wrong == nil {
-		return nil
-	}
-	return notOurs(wrong)
+// ask makes a call whose answer is the JSON of a B. read converts and checks it. With an error, the result is zero.
+func ask[B, T any](ctx context.Context, c *Client, addr string, req request,
+	read func(B, *response) (T, error)) (result T, err error) {
+	err = c.call(ctx, addr, req, func(r *response) error {
+		var body B
+		if err := decode(r, req.bound, &body); err != nil {
+			return err
+		}
+		v, wrong := read(body, r)
+		if wrong == nil {
+			result = v
+		}
+		return notOurs(wrong)
+	})
+	return result, err
 }
 
 // onTheWay is what of a caller's time is kept for an answer to arrive and to be read.
@@ -149,53 +152,34 @@ func (c *Client) ClusterStatus(ctx context.Context, addr string, cached bool,
 	if len(nodes) > 0 {
 		query["node"] = nodes
 	}
-	return c.status(ctx, addr, request{path: wire.PathStatus1, query: query.Encode()})
+	return ask(ctx, c, addr, request{path: wire.PathStatus1, query: query.Encode(), bound: StatusBound()}, readStatus)
 }
 
 // View asks an agent what it last saw of the nodes that are not online, which
 // are the only ones in the answer.
 func (c *Client) View(ctx context.Context, addr string) (awa.ClusterStatus, error) {
-	return c.status(ctx, addr, request{path: wire.PathView})
+	return ask(ctx, c, addr, request{path: wire.PathView, bound: StatusBound()}, readStatus)
 }
 
-func (c *Client) status(ctx context.Context, addr string, req request) (s awa.ClusterStatus, err error) {
-	err = c.call(ctx, addr, req, func(r *response) error {
-		var body wire.StatusBody
-		if err := decode(r, StatusBound(), &body); err != nil {
-			return err
-		}
-		if body.Agent == "" {
-			return errNoAgent
-		}
-		s = body.Status()
-		return believe(s.Check())
-	})
-	if err != nil {
-		return awa.ClusterStatus{}, err
+func readStatus(body wire.StatusBody, _ *response) (awa.ClusterStatus, error) {
+	if body.Agent == "" {
+		return awa.ClusterStatus{}, errNoAgent
 	}
-	return s, nil
+	s := body.Status()
+	return s, s.Check()
 }
 
 // Probe asks an agent for its own pings of nodes, by their ids, within a time
 // (0: that of one ping). Nodes that it knows nothing of are left out.
 func (c *Client) Probe(ctx context.Context, addr string, ids []uint64, within time.Duration) ([]awa.Opinion, error) {
-	var all []awa.Opinion
 	req := request{
-		method: methodPost, path: wire.PathProbe, items: len(ids),
+		method: methodPost, path: wire.PathProbe, bound: ProbeBound(len(ids)),
 		body: wire.ProbeBody{Nodes: ids, WithinMS: within.Milliseconds()},
 	}
-	err := c.call(ctx, addr, req, func(r *response) error {
-		var body wire.ProbeAnswer
-		if err := decode(r, ProbeBound(len(ids)), &body); err != nil {
-			return err
-		}
-		all = body.Opinions()
-		return believe(awa.CheckOpinions(all, ids))
+	return ask(ctx, c, addr, req, func(body wire.ProbeAnswer, _ *response) ([]awa.Opinion, error) {
+		all := body.Opinions()
+		return all, awa.CheckOpinions(all, ids)
 	})
-	if err != nil {
-		return nil, err
-	}
-	return all, nil
 }
 
 // Sync asks for the changes after a position of the list, at most limit. It
@@ -215,44 +199,34 @@ func (c *Client) Fetch(ctx context.Context, addr string, since awa.Position, lim
 func (c *Client) sync(ctx context.Context, addr string, since awa.Position, limit int,
 	newcomer bool) (awa.ChangeSet, error) {
 	limit = page(limit)
-	var a awa.ChangeSet
-	req := request{path: wire.PathSync, query: fmt.Sprintf("state=%d&limit=%d", since.State, limit), items: limit,
-		newcomer: newcomer}
+	req := request{path: wire.PathSync, query: fmt.Sprintf("state=%d&limit=%d", since.State, limit),
+		bound: ChangesBound(limit), newcomer: newcomer}
 	if since.Digest != (awa.Digest{}) {
 		req.query += "&digest=" + since.Digest.String()
 	}
-	err := c.call(ctx, addr, req, func(r *response) error {
-		var all []wire.Change
-		err := decode(r, ChangesBound(limit), &all)
-		if err != nil {
-			return err
-		}
+	return ask(ctx, c, addr, req, func(all []wire.Change, r *response) (a awa.ChangeSet, err error) {
 		a.Cluster = r.value(wire.HeaderCluster)
 		if a.History, err = awa.ParseHistory(r.value(wire.HeaderHistory)); err != nil {
-			return notOurs(err)
+			return a, err
 		}
 		if a.State, err = strconv.ParseUint(r.value(wire.HeaderState), 10, 64); err != nil {
-			return notOurs(fmt.Errorf("the header %s must be a number", wire.HeaderState))
+			return a, fmt.Errorf("the header %s must be a number", wire.HeaderState)
 		}
 		if a.Digest, err = awa.ParseDigest(r.value(wire.HeaderDigest)); err != nil {
-			return notOurs(err)
+			return a, err
 		}
 		a.Changes = make([]awa.Change, len(all))
 		for i := range all {
 			a.Changes[i] = awa.Change(all[i])
 		}
-		return believe(a.Check(since.State, limit))
+		return a, a.Check(since.State, limit)
 	})
-	if err != nil {
-		return awa.ChangeSet{}, err
-	}
-	return a, nil
 }
 
 // Push hands a change to an agent. awa.ErrGap says that it lacks one before.
 func (c *Client) Push(ctx context.Context, addr string, ch awa.Change) error {
 	return c.call(ctx, addr, request{
-		method: methodPost, path: wire.PathPush,
+		method: methodPost, path: wire.PathPush, bound: PushBound(),
 		body: wire.PushBody{ID: ch.ID, Action: ch.Action, Data: ch.Data, Index: ch.Index, Term: ch.Term, Key: ch.Key},
 	}, func(r *response) error {
 		switch strings.TrimSpace(string(r.body)) {
@@ -271,22 +245,15 @@ func (c *Client) Push(ctx context.Context, addr string, ch awa.Change) error {
 // anything else than what was asked for is such an error too.
 func (c *Client) Edit(ctx context.Context, addr string, e awa.Edit, hops int) (uint64, awa.Node, error) {
 	req := request{
-		method: methodPost, path: wire.PathChanges,
+		method: methodPost, path: wire.PathChanges, bound: EditBound(),
 		body: wire.EditBody{Action: e.Action, Data: json.RawMessage(e.Data), ID: e.ID,
 			IfChanged: e.IfChanged}, key: e.Key, hops: hops, once: true,
 	}
-	var answer wire.EditAnswer
-	err := c.call(ctx, addr, req, func(r *response) error {
-		if err := decode(r, EditBound(), &answer); err != nil {
-			return err
-		}
-		return believe(e.CheckOutcome(answer.ID, answer.Node))
+	answer, err := ask(ctx, c, addr, req, func(a wire.EditAnswer, _ *response) (wire.EditAnswer, error) {
+		return a, e.CheckOutcome(a.ID, a.Node)
 	})
-	switch {
-	case err != nil:
-		return 0, awa.Node{}, err
-	case answer.Node == nil:
-		return answer.ID, awa.Node{}, nil
+	if answer.Node == nil {
+		return answer.ID, awa.Node{}, err
 	}
 	return answer.ID, *answer.Node, nil
 }
@@ -295,23 +262,14 @@ func (c *Client) Edit(ctx context.Context, addr string, e awa.Edit, hops int) (u
 // Its changes come without Raft index, term and key.
 func (c *Client) Changes(ctx context.Context, addr string, since uint64, limit int) (awa.ChangeSet, error) {
 	limit = page(limit)
-	var a awa.ChangeSet
-	req := request{path: wire.PathChanges, query: fmt.Sprintf("since=%d&limit=%d", since, limit), items: limit}
-	err := c.call(ctx, addr, req, func(r *response) error {
-		var body wire.ChangesBody
-		if err := decode(r, ChangesBound(limit), &body); err != nil {
-			return err
-		}
-		a = awa.ChangeSet{Cluster: body.Cluster, History: body.History, State: body.State}
+	req := request{path: wire.PathChanges, query: fmt.Sprintf("since=%d&limit=%d", since, limit), bound: ChangesBound(limit)}
+	return ask(ctx, c, addr, req, func(body wire.ChangesBody, _ *response) (awa.ChangeSet, error) {
+		a := awa.ChangeSet{Cluster: body.Cluster, History: body.History, State: body.State}
 		for _, ch := range body.Changes {
 			a.Changes = append(a.Changes, awa.Change{ID: ch.ID, Action: ch.Action, Data: string(ch.Data)})
 		}
-		return believe(a.Check(since, limit))
+		return a, a.Check(since, limit)
 	})
-	if err != nil {
-		return awa.ChangeSet{}, err
-	}
-	return a, nil
 }
 
 // DialRaft opens a Raft stream to the agent with a uid; awa.ErrOtherAgent says
@@ -325,8 +283,8 @@ func (c *Client) DialRaft(ctx context.Context, addr, uid string) (net.Conn, erro
 	}
 	stream := &streamConn{conn, bufio.NewReader(conn)}
 	release := bound(ctx, conn)
-	req := request{path: wire.PathRaft, method: methodPost, raftTo: uid}
-	_, err = c.exchange(bufio.NewWriter(conn), stream.r, hostOf(conn, addr), req, isRaft)
+	req := request{path: wire.PathRaft, method: methodPost, raftTo: uid, bound: RaftBound()}
+	_, err = c.exchange(conn, stream.r, hostOf(conn, addr), req, isRaft)
 	givenUp(ctx, err)
 	if !release() && err == nil {
 		err = &awa.PingError{Stage: awa.StageReply, Err: cmp.Or(plain(ctx.Err()), errClosed)}
@@ -344,7 +302,7 @@ type request struct {
 	body                any    // encoded as JSON when not nil
 	key                 string
 	hops                int
-	items               int // nodes asked about, or changes asked for: see boundOf
+	bound               Bound // of its answer
 	fresh               bool
 	once                bool     // not to be repeated here
 	newcomer            bool     // the caller does not say which list it holds

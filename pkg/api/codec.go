@@ -11,7 +11,6 @@ import (
 	"strconv"
 	"strings"
 
-	"are-we-alive/pkg/api/internal/wire"
 	"are-we-alive/pkg/awa"
 )
 
@@ -30,8 +29,13 @@ var (
 // malformed is an answer that is not HTTP/1.1; why is the place to look at.
 func malformed(why string) error { return fmt.Errorf("%w (HTTP: %s)", errNoAgent, why) }
 
-// notOurs is an answer whose content no agent of ours sends.
-func notOurs(why error) error { return fmt.Errorf("%w: %s", errNoAgent, awa.CleanText(why.Error())) }
+// notOurs returns the error for an answer whose content no agent sends, or nil if why is nil.
+func notOurs(why error) error {
+	if why == nil || why == errNoAgent {
+		return why
+	}
+	return fmt.Errorf("%w: %s", errNoAgent, awa.CleanText(why.Error()))
+}
 
 // answerReader reads one answer, byte by byte against what it may have. It
 // never takes a byte more from the connection than its buffer is large.
@@ -49,25 +53,6 @@ func (in *answerReader) count(n int) error {
 	}
 	in.left -= n
 	return nil
-}
-
-// writeRequest writes a request. The headers' values hold no line break.
-func writeRequest(w *bufio.Writer, method, target string, headers []wire.Header, body []byte) error {
-	write := func(parts ...string) {
-		for _, p := range parts {
-			w.WriteString(p)
-		}
-	}
-	write(method, " ", target, " HTTP/1.1\r\n")
-	for _, h := range headers {
-		write(h.Name, ": ", h.Value, "\r\n")
-	}
-	if method != methodGet {
-		write("Content-Length: ", strconv.Itoa(len(body)), "\r\n")
-	}
-	write("\r\n")
-	w.Write(body)
-	return w.Flush() // returns the first error
 }
 
 // response is an answer that was read whole.
@@ -108,7 +93,7 @@ func (r *response) has(name, word string) bool {
 
 // readResponse reads the answer to a request that is not HEAD, of at most so
 // many bytes. Answers 1xx before it are skipped, except 101. The body of an
-// answer with another status than want (0: none is another) is left out when it
+// answer with another status than want is left out when it
 // is larger than a refusal may be.
 func readResponse(br *bufio.Reader, most, want int) (*response, error) {
 	in := &answerReader{br, most, most}
@@ -123,7 +108,7 @@ func readResponse(br *bufio.Reader, most, want int) (*response, error) {
 		if r.status < 200 && r.status != statusSwitching {
 			continue
 		}
-		refusal := want != 0 && r.status != want
+		refusal := r.status != want
 		if refusal {
 			in.left = min(in.left, MaxRefusal)
 		}
@@ -146,10 +131,9 @@ func (in *answerReader) readHead(left *int) (*response, error) {
 		return nil, err
 	}
 	version, rest, _ := strings.Cut(string(line), " ")
-	code, _, reason := strings.Cut(rest, " ")
+	code, _, _ := strings.Cut(rest, " ")
 	status, err := strconv.ParseUint(code, 10, 16)
-	if err != nil || len(code) != 3 || status < 100 || !reason && len(rest) != 3 || version != "HTTP/1.1" &&
-		version != "HTTP/1.0" {
+	if err != nil || len(code) != 3 || status < 100 || version != "HTTP/1.1" && version != "HTTP/1.0" {
 		return nil, malformed("its first line")
 	}
 	r := &response{status: int(status), http10: version == "HTTP/1.0"}

@@ -19,7 +19,7 @@ import (
 
 func readAll(s string) (*response, *bufio.Reader, error) {
 	br := bufio.NewReader(strings.NewReader(s))
-	r, err := readResponse(br, testBound, 0)
+	r, err := readResponse(br, testBound, statusOK)
 	return r, br, err
 }
 
@@ -66,7 +66,7 @@ func TestReadResponse(t *testing.T) {
 			for _, wrap := range []func(io.Reader) io.Reader{func(r io.Reader) io.Reader { return r }, iotest.OneByteReader,
 				iotest.DataErrReader} {
 				br := bufio.NewReaderSize(wrap(strings.NewReader(test.raw)), 16)
-				r, err := readResponse(br, testBound, 0)
+				r, err := readResponse(br, testBound, statusOK)
 				testaid.NoError(t, err)
 				rest, _ := io.ReadAll(br)
 				if r.status != test.status || string(r.body) != test.body || r.last != test.last || string(rest) != test.rest {
@@ -190,7 +190,7 @@ func TestClient_requests(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			c, sent := NewClient(ClientConfig{Caller: test.caller}), bytes.Buffer{}
-			c.exchange(bufio.NewWriter(&sent), bufio.NewReader(strings.NewReader("")), "h:1", test.req, isRaft)
+			c.exchange(&sent, bufio.NewReader(strings.NewReader("")), "h:1", test.req, isRaft)
 			if sent.String() != test.raw {
 				t.Errorf("%q\nwant\n%q", &sent, test.raw)
 			}
@@ -198,7 +198,7 @@ func TestClient_requests(t *testing.T) {
 	}
 	t.Run("nothing can be smuggled into a header", func(t *testing.T) {
 		c, sent := NewClient(ClientConfig{}), bytes.Buffer{}
-		_, err := c.exchange(bufio.NewWriter(&sent), nil, "h:1", request{path: wire.PathPing, key: "k\r\nX: y"}, isRaft)
+		_, err := c.exchange(&sent, nil, "h:1", request{path: wire.PathPing, key: "k\r\nX: y"}, isRaft)
 		if !errors.Is(err, awa.ErrBadInput) || sent.Len() > 0 {
 			t.Errorf("%v, %q", err, &sent)
 		}
@@ -251,12 +251,15 @@ func FuzzReadResponse(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, raw []byte) {
 		br := bufio.NewReader(bytes.NewReader(raw))
-		r, err := readResponse(br, testBound, 0)
+		r, err := readResponse(br, testBound, statusOK)
 		if err != nil {
 			if text := err.Error(); strings.ContainsAny(text, "\r\n\x00") || len(text) > 200 {
 				t.Errorf("the sentence is not fit for one line: %q", text)
 			}
 			return
+		}
+		if r.status != statusOK && r.body == nil && len(raw) > MaxRefusal {
+			return // the body of a long refusal is not read
 		}
 		rest, _ := io.ReadAll(br)
 		theirs := bufio.NewReader(bytes.NewReader(raw))

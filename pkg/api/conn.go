@@ -8,7 +8,6 @@ import (
 	"io"
 	"net"
 	"net/netip"
-	"slices"
 	"strings"
 	"sync"
 	"syscall"
@@ -226,8 +225,8 @@ func dnsWords(err *net.DNSError) error {
 	if errno, ok := errors.AsType[syscall.Errno](err); ok {
 		return errno
 	}
-	for errno := range slices.Values([]syscall.Errno{syscall.ECONNREFUSED, syscall.ENETUNREACH, syscall.EHOSTUNREACH,
-		syscall.EPERM}) { // by the firewall of this server
+	for _, errno := range []syscall.Errno{syscall.ECONNREFUSED, syscall.ENETUNREACH, syscall.EHOSTUNREACH,
+		syscall.EPERM} { // by the firewall of this server
 		if strings.HasSuffix(err.Err, errno.Error()) {
 			return errno
 		}
@@ -250,9 +249,6 @@ func (noAnswer) Is(target error) bool { return target == context.DeadlineExceede
 func bound(ctx context.Context, c net.Conn) (release func() bool) {
 	if at, ok := ctx.Deadline(); ok {
 		c.SetDeadline(at)
-	}
-	if ctx.Done() == nil {
-		return func() bool { return true }
 	}
 	stop := context.AfterFunc(ctx, func() { c.SetDeadline(time.Unix(1, 0)) })
 	return func() bool {

@@ -2,6 +2,7 @@ package api
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"net/url"
@@ -26,60 +27,45 @@ func (c *Client) Events(ctx context.Context, addr string, q awa.EventQuery) (set
 	if !q.Since.IsZero() {
 		query.Set("since", q.Since.UTC().Format(time.RFC3339))
 	}
-	req := request{path: wire.PathEvents, query: query.Encode(), items: q.Limit}
-	err = c.call(ctx, addr, req, func(r *response) error {
-		var body wire.EventsBody
-		if err := decode(r, EventsBound(q.Limit), &body); err != nil {
-			return err
-		}
-		set = awa.EventSet(body)
+	req := request{path: wire.PathEvents, query: query.Encode(), bound: EventsBound(q.Limit)}
+	set, err = ask(ctx, c, addr, req, func(body wire.EventsBody, _ *response) (awa.EventSet, error) {
+		set := awa.EventSet(body)
 		for i := range set.Events {
 			set.Events[i].Why = awa.CleanText(set.Events[i].Why)
 			set.Events[i].By = awa.CleanText(set.Events[i].By)
 		}
-		return believe(set.Check(q))
+		return set, set.Check(q)
 	})
-	switch {
-	case errors.Is(err, wire.CodeNotFound):
-		return awa.EventSet{}, tooOld(addr, "events")
-	case err != nil:
-		return awa.EventSet{}, err
-	}
-	return set, nil
+	return set, eventsError(addr, err)
 }
 
 // Availability asks an agent for which share of the time each node was online, as that
 // agent saw it.
 func (c *Client) Availability(ctx context.Context, addr string) (agent string, all []awa.NodeShare, err error) {
-	err = c.call(ctx, addr, request{path: wire.PathAvailability}, func(r *response) error {
-		var body wire.AvailabilityBody
-		if err := decode(r, AvailabilityBound(), &body); err != nil {
-			return err
-		}
-		agent, all = body.Agent, body.Nodes
-		if err := awa.CheckName(agent); err != nil {
-			return believe(err)
-		}
-		return believe(awa.CheckShares(all))
+	req := request{path: wire.PathAvailability, bound: AvailabilityBound()}
+	body, err := ask(ctx, c, addr, req, func(b wire.AvailabilityBody, _ *response) (wire.AvailabilityBody, error) {
+		return b, cmp.Or(awa.CheckName(b.Agent), awa.CheckShares(b.Nodes))
 	})
-	switch {
-	case errors.Is(err, wire.CodeNotFound):
-		return "", nil, tooOld(addr, "events")
-	case err != nil:
-		return "", nil, err
+	return body.Agent, body.Nodes, eventsError(addr, err)
+}
+
+// eventsError explains the refusal of an agent whose release has no events.
+func eventsError(addr string, err error) error {
+	if errors.Is(err, wire.CodeNotFound) {
+		return tooOld(addr, "events")
 	}
-	return agent, all, nil
+	return err
 }
 
 // Goodbye tells an agent that the caller is being stopped.
 func (c *Client) Goodbye(ctx context.Context, addr string, why awa.StopReason) error {
-	req := request{method: methodPost, path: wire.PathGoodbye, body: wire.GoodbyeBody{Reason: why}}
+	req := request{method: methodPost, path: wire.PathGoodbye, body: wire.GoodbyeBody{Reason: why}, bound: PushBound()}
 	return c.call(ctx, addr, req, taken)
 }
 
 // Notify has an agent tell people something, and returns once they were told. An agent of an older release refuses.
 func (c *Client) Notify(ctx context.Context, addr string, n awa.Notice) error {
-	return c.call(ctx, addr, request{method: methodPost, path: wire.PathNotify, body: n}, taken)
+	return c.call(ctx, addr, request{method: methodPost, path: wire.PathNotify, body: n, bound: PushBound()}, taken)
 }
 
 // taken reads the answer of an agent that took something in.

@@ -29,19 +29,11 @@ func (c *Client) NodesOf(ctx context.Context, addr string) (awa.NodeSet, error) 
 }
 
 func (c *Client) nodes(ctx context.Context, addr string, newcomer bool) (awa.NodeSet, error) {
-	var set awa.NodeSet
-	err := c.call(ctx, addr, request{path: wire.PathNodes, newcomer: newcomer}, func(r *response) error {
-		var body wire.NodesBody
-		if err := decode(r, NodesBound(), &body); err != nil {
-			return err
-		}
-		set = awa.NodeSet(body)
-		return believe(set.Check())
+	req := request{path: wire.PathNodes, bound: NodesBound(), newcomer: newcomer}
+	return ask(ctx, c, addr, req, func(body wire.NodesBody, _ *response) (awa.NodeSet, error) {
+		set := awa.NodeSet(body)
+		return set, set.Check()
 	})
-	if err != nil {
-		return awa.NodeSet{}, err
-	}
-	return set, nil
 }
 
 // replay makes an agent's node list from its changes.

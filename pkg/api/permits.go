@@ -29,6 +29,15 @@ type permitWait struct {
 	granted chan struct{}
 }
 
+func (w *permitWait) isGranted() bool {
+	select {
+	case <-w.granted:
+		return true
+	default:
+		return false
+	}
+}
+
 func newPermits(most int, makeRoom func() bool) *permits {
 	if most == 0 {
 		return nil
@@ -44,14 +53,16 @@ func (p *permits) acquire(ctx context.Context, n int) (waited time.Duration, err
 		return 0, nil
 	}
 	w := &permitWait{min(n, p.most), make(chan struct{})}
-	for !p.begin(w) && p.makeRoom() { // which frees a permit
+	p.mu.Lock()
+	p.waiting = append(p.waiting, w)
+	p.grant()
+	p.mu.Unlock()
+	for !w.isGranted() && p.makeRoom() { // which frees a permit
+	}
+	if w.isGranted() {
+		return 0, nil
 	}
 	began := time.Now()
-	select {
-	case <-w.granted:
-		return 0, nil
-	default:
-	}
 	select {
 	case <-w.granted:
 		return time.Since(began), nil
@@ -71,23 +82,6 @@ func (p *permits) acquire(ctx context.Context, n int) (waited time.Duration, err
 		return time.Since(began), &awa.PingError{Stage: awa.StageConnect, Err: context.Canceled}
 	}
 	return time.Since(began), &awa.PingError{Stage: awa.StageConnect, Err: tooFewPermits(p.most)}
-}
-
-// begin puts a wait into the queue unless it is there, and reports whether
-// it was granted.
-func (p *permits) begin(w *permitWait) bool {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	select {
-	case <-w.granted:
-		return true
-	default:
-	}
-	if !slices.Contains(p.waiting, w) {
-		p.waiting = append(p.waiting, w)
-	}
-	p.grant()
-	return !slices.Contains(p.waiting, w)
 }
 
 // grant hands free permits to those who wait; the caller holds mu.

@@ -14,7 +14,7 @@ import (
 
 // Ping asks an agent for a sign of life. With fresh no kept connection is used.
 func (c *Client) Ping(ctx context.Context, addr string, fresh bool) (awa.Self, error) {
-	return c.ping(ctx, addr, request{path: wire.PathPing, fresh: fresh})
+	return c.ping(ctx, addr, request{path: wire.PathPing, bound: PingBound(), fresh: fresh})
 }
 
 // StartPing is Ping for a caller that pings thousands at once: it returns before the ping has ended,
@@ -26,7 +26,7 @@ func (c *Client) StartPing(ctx context.Context, addr string, fresh bool, done fu
 			done(awa.Self{}, connectError(err, addr))
 			return
 		}
-		done(c.ping(ctx, addr, request{path: wire.PathPing, fresh: true, conn: conn}))
+		done(c.ping(ctx, addr, request{path: wire.PathPing, bound: PingBound(), fresh: true, conn: conn}))
 	}
 	if !fresh && c.pool.has(addr) || !c.connector.start(ctx, addr, opened) {
 		go func() { done(c.Ping(ctx, addr, fresh)) }()
@@ -47,7 +47,7 @@ func (c *Client) ping(ctx context.Context, addr string, req request) (awa.Self, 
 		if len(r.body) > ownPing { // its strings would keep all of it
 			body.Status = detached(body.Status)
 		}
-		return believe(body.Status.Check())
+		return notOurs(body.Status.Check())
 	})
 	if err != nil {
 		return awa.Self{}, pingError(err)
