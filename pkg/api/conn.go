@@ -178,7 +178,7 @@ func (c *Client) open(ctx context.Context, addr string) (conn net.Conn, waited t
 		return nil, 0, &awa.PingError{Stage: awa.StageResolve, Err: err}
 	}
 	needs := 1
-	if _, err := netip.ParseAddr(host); err != nil {
+	if _, err := netip.ParseAddr(host); err != nil && c.cfg.MaxOpen > 1 {
 		needs = 2 // a name's lookup has two sockets, and two of its addresses may be tried at once
 	}
 	if waited, err = c.permits.acquire(ctx, needs); err != nil {

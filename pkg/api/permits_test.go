@@ -228,3 +228,13 @@ func TestClient_once_kept(t *testing.T) {
 		})
 	}
 }
+
+// A name needs two permits. A client that has only one must not get two back.
+func TestClient_MaxOpen_name(t *testing.T) {
+	c := NewClient(ClientConfig{MaxOpen: 1})
+	defer c.Close()
+	c.names.lookup = func(ctx context.Context, _ string) ([]string, error) { return unknown(ctx) }
+	if _, err := c.Ping(t.Context(), "web1:1", false); err == nil || c.permits.free != 1 {
+		t.Errorf("%d permits are free: %v", c.permits.free, err)
+	}
+}
