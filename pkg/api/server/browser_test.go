@@ -2,7 +2,6 @@ package server
 
 import (
 	"log/slog"
-	"net/http"
 	"strings"
 	"testing"
 
@@ -15,7 +14,6 @@ const mozilla = "User-Agent: Mozilla/5.0 (X11; Linux x86_64; rv:140.0)"
 // TestHandler_browser refuses what a web page makes a browser send, and nothing that other programs do.
 func TestHandler_browser(t *testing.T) {
 	const page = "requests from a web page (Origin or Sec-Fetch-Site) are refused: use awa-agent, check_awa or curl"
-	const edit = `{"action":"DELETE","data":{"id":2}}`
 	host := func(name string) string {
 		return "unknown Host " + name + ", so a web page may have sent the request: use the agent's IP address as Host"
 	}
@@ -29,27 +27,27 @@ func TestHandler_browser(t *testing.T) {
 		send string
 		want string // "" for an answer
 	}{
-		"another origin":  {message("GET", "/ping", "", "Origin: http://evil.example"), page},
-		"its own origin":  {message("GET", "/ping", "", "Origin: http://n1"), page},
-		"the origin null": {message("GET", "/v1/status", "", "Origin: null"), page},
-		"an empty origin": {message("GET", "/v1/status", "", "Origin:"), page},
-		"an edit":         {message("POST", "/v1/changes", edit, "Origin: http://evil.example", "Content-Type: text/plain"), page},
-		"a push":          {message("POST", "/push", edit, "origin: x"), page},
-		"a probe":         {message("POST", "/v1/probe", `{"nodes":[2]}`, "ORIGIN: x"), page},
+		"another origin":  {get("/ping", "Origin: http://evil.example"), page},
+		"its own origin":  {get("/ping", "Origin: http://n1"), page},
+		"the origin null": {get("/v1/status", "Origin: null"), page},
+		"an empty origin": {get("/v1/status", "Origin:"), page},
+		"an edit":         {post("/v1/changes", deleteN2, "Origin: http://evil.example", "Content-Type: text/plain"), page},
+		"a push":          {post("/push", deleteN2, "origin: x"), page},
+		"a probe":         {post("/v1/probe", `{"nodes":[2]}`, "ORIGIN: x"), page},
 		"a preflight":     {message("OPTIONS", "/v1/changes", "", "Origin: x", "Access-Control-Request-Method: POST"), page},
-		"an unknown path": {message("GET", "/x", "", "Origin: x"), page},
-		"another site":    {message("GET", "/ping", "", "Sec-Fetch-Site: cross-site"), page},
-		"the same site":   {message("GET", "/ping", "", "Sec-Fetch-Site: same-origin"), page},
-		"a typed address": {message("GET", "/ping", "", "Sec-Fetch-Site: none"), ""},
-		"a form": {message("POST", "/v1/changes", edit, mozilla, "Content-Type: Text/Plain; charset=utf-8"),
+		"an unknown path": {get("/x", "Origin: x"), page},
+		"another site":    {get("/ping", "Sec-Fetch-Site: cross-site"), page},
+		"the same site":   {get("/ping", "Sec-Fetch-Site: same-origin"), page},
+		"a typed address": {get("/ping", "Sec-Fetch-Site: none"), ""},
+		"a form": {post("/v1/changes", deleteN2, mozilla, "Content-Type: Text/Plain; charset=utf-8"),
 			media("text/plain")},
-		"a form with files": {message("POST", "/v1/changes", edit, mozilla, "Content-Type: multipart/form-data"),
+		"a form with files": {post("/v1/changes", deleteN2, mozilla, "Content-Type: multipart/form-data"),
 			media("multipart/form-data")},
-		"a program's text": {message("POST", "/v1/changes", edit, "Content-Type: text/plain"), ""},
-		"curl -d":          {message("POST", "/v1/changes", edit, "Content-Type: application/x-www-form-urlencoded"), ""},
-		"JSON":             {message("POST", "/v1/changes", edit, "Content-Type: application/json"), ""},
+		"a program's text": {post("/v1/changes", deleteN2, "Content-Type: text/plain"), ""},
+		"curl -d":          {post("/v1/changes", deleteN2, "Content-Type: application/x-www-form-urlencoded"), ""},
+		"JSON":             {post("/v1/changes", deleteN2, "Content-Type: application/json"), ""},
 		"an alias":         {raw("GET /v1/status", "Host: monitor.example:25483", "User-Agent: curl/8.5.0"), ""},
-		"an edit by an alias": {strings.Replace(message("POST", "/v1/changes", edit), "Host: n1", "Host: monitor.example",
+		"an edit by an alias": {strings.Replace(post("/v1/changes", deleteN2), "Host: n1", "Host: monitor.example",
 			1), ""},
 		"an alias in the target": {raw("GET http://monitor.example/ping", "Host: n1"), ""},
 		"a name that was bound":  {raw("GET /v1/status", "Host: evil.example:25483", mozilla), host("evil.example:25483")},
@@ -75,16 +73,12 @@ func TestHandler_browser(t *testing.T) {
 			s := NewServer(Config{Agent: agent, Log: slog.New(slog.DiscardHandler),
 				Hosts: func() []string { return []string{"n1", "", "web1.example.com"} }})
 			addr := testaid.Serve(t, s)
-			method, _, _ := strings.Cut(c.send, " ")
-			r := talk(t, addr, c.send, false, method)[0]
-			if c.want == "" {
-				if r.StatusCode != 200 {
-					t.Errorf("%s %s", r.Status, bodyOf(r))
-				}
+			r := talk(t, addr, c.send)
+			if c.want == "" && r.StatusCode == 200 {
 				return
 			}
-			if code, text := refused(t, r, http.StatusForbidden); code != string(awa.ErrForbidden) || text != c.want {
-				t.Errorf("%s: %s\nwant %s", code, text, c.want)
+			if want := refusal(403, awa.ErrForbidden, c.want); r.String() != want {
+				t.Errorf("%s\nwant %s", r, want)
 			}
 			if agent.state() != before || r.Header.Get("Access-Control-Allow-Origin") != "" {
 				t.Error("the list was changed, or the page may read the refusal")
@@ -96,7 +90,7 @@ func TestHandler_browser(t *testing.T) {
 // TestWeb_browser lets people look at the second port with a browser, and no
 // page read it.
 func TestWeb_browser(t *testing.T) {
-	addr, _ := openWeb(t, &fakeWeb{metrics: text("awa_x 1\n")})
+	addr, _ := openWeb(t, fakeWeb{})
 	for name, c := range map[string]struct {
 		headers []string
 		status  int
@@ -109,8 +103,10 @@ func TestWeb_browser(t *testing.T) {
 		"a frame":                 {[]string{"Sec-Fetch-Site: cross-site", "Sec-Fetch-Dest: iframe"}, 403},
 		"an origin":               {[]string{"Origin: http://evil.example", "Sec-Fetch-Dest: document"}, 403},
 	} {
-		if r := talk(t, addr, message("GET", "/metrics", "", c.headers...), false, "GET")[0]; r.StatusCode != c.status {
-			t.Errorf("%s: %s", name, r.Status)
+		for _, path := range webPaths {
+			if r := talk(t, addr, get(path, c.headers...)); r.StatusCode != c.status {
+				t.Errorf("%s, %s: %s", name, path, r.Status)
+			}
 		}
 	}
 }

@@ -2,7 +2,6 @@ package server
 
 import (
 	"bufio"
-	"bytes"
 	"context"
 	"fmt"
 	"io"
@@ -24,7 +23,6 @@ const (
 	testUID     = "2965c4ba819f866b0b62263dab403dee"
 	testCluster = "d92d900e040fdfbd9ea5060a2ad48f9b"
 	testHistory = "1-abc71fa72cf3fd26"
-	testDigest  = "9bfa565cbb386d3a89657c9abac11fa0" // of its list
 )
 
 // fakeAgent is an agent with a list in memory, the first and only of its
@@ -33,19 +31,13 @@ type fakeAgent struct {
 	self    awa.Self
 	status  awa.ClusterStatus
 	streams chan net.Conn
-	entered chan struct{} // when not nil, Status is under way
-	leave   chan struct{} // … until this is closed
 
 	mu      sync.Mutex
 	list    *awa.List
 	changes []awa.Change
-	query   awa.StatusQuery // the last one
-	heard   []awa.Caller
-	within  time.Duration // of the last probe
-	err     error         // when not nil, the answer to everything that can fail
-	onSelf  func()
-
-	goodbyes []string
+	heardAt uint64 // its state when it last heard of a caller
+	probed  []uint64
+	err     error // when not nil, the answer to everything that can fail
 }
 
 func newFake(t testing.TB) *fakeAgent {
@@ -61,9 +53,7 @@ func newFake(t testing.TB) *fakeAgent {
 		`{"name":"n1","host":"10.0.0.1","port":25483,"uid":"` + testUID + `","by":"agent n1","at":"2026-11-23T18:00:00Z"}`,
 		`{"name":"n2","host":"10.0.0.2","port":"25483","by":"ops","at":"2026-11-23T18:00:01Z"}`,
 	} {
-		if _, _, err := f.Edit(t.Context(), parsed(t, awa.Edit{Action: awa.Create, Data: []byte(data)}), 0); err != nil {
-			t.Fatal(err)
-		}
+		f.edit(t, awa.Create, data)
 	}
 	self := f.Self()
 	since := time.Date(2026, 11, 23, 17, 0, 0, 5e6, time.UTC)
@@ -84,26 +74,18 @@ func (f *fakeAgent) Self() awa.Self {
 	self := f.self
 	self.State = f.list.State()
 	self.Digest = awa.DigestOf(testCluster, f.changes)
-	if f.onSelf != nil {
-		f.onSelf()
-	}
 	return self
 }
 
-func (f *fakeAgent) Heard(from awa.Caller) {
+func (f *fakeAgent) Heard(awa.Caller) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	f.heard = append(f.heard, from)
+	f.heardAt = f.list.State()
 }
 
-func (f *fakeAgent) Status(q awa.StatusQuery) (awa.ClusterStatus, error) {
-	if f.entered != nil {
-		f.entered <- struct{}{}
-		<-f.leave
-	}
+func (f *fakeAgent) Status(awa.StatusQuery) (awa.ClusterStatus, error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	f.query = q
 	return f.status, f.err
 }
 
@@ -169,10 +151,10 @@ func (f *fakeAgent) commit(d *awa.Draft) {
 	d.Commit()
 }
 
-func (f *fakeAgent) Probe(_ context.Context, ids []uint64, within time.Duration) []awa.Opinion {
+func (f *fakeAgent) Probe(_ context.Context, ids []uint64, _ time.Duration) []awa.Opinion {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	f.within = within
+	f.probed = ids
 	var all []awa.Opinion
 	for _, n := range f.status.Nodes {
 		if slices.Contains(ids, n.Node.ID) {
@@ -199,11 +181,7 @@ func (f *fakeAgent) Availability() ([]awa.NodeShare, error) {
 	return []awa.NodeShare{{ID: 2, Name: "n2", Shares: [3]awa.Share{share, share, share}}}, f.err
 }
 
-func (f *fakeAgent) Goodbye(from awa.Caller, why awa.StopReason) {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	f.goodbyes = append(f.goodbyes, from.UID+" "+string(why))
-}
+func (f *fakeAgent) Goodbye(awa.Caller, awa.StopReason) {}
 
 func (f *fakeAgent) Notify(context.Context, awa.Caller, awa.Notice) error { return f.err }
 
@@ -230,44 +208,65 @@ func serve(t testing.TB, agent Agent, change func(*Server)) (addr string, log *t
 	return testaid.Serve(t, s), log
 }
 
-// talk sends bytes over a new connection, ends its own half when half is set,
-// and reads until the other side closes or the answers to methods are there.
-func talk(t *testing.T, addr, send string, half bool, methods ...string) []*http.Response {
+// send opens a connection, which ends with the test, and sends bytes over it.
+func send(t *testing.T, addr, raw string) net.Conn {
 	t.Helper()
 	conn, err := net.Dial("tcp", addr)
 	testaid.NoError(t, err)
-	defer conn.Close()
-	conn.SetDeadline(time.Now().Add(20 * time.Second))
-	sent := make(chan struct{})
-	go func() { // the server may answer and close before it has read all
-		defer close(sent)
-		io.WriteString(conn, send)
-		if half {
-			conn.(*net.TCPConn).CloseWrite()
-		}
-	}()
-	defer func() { conn.Close(); <-sent }()
-	var all []*http.Response
-	for r, i := bufio.NewReader(conn), 0; i < len(methods); i++ {
-		resp, err := http.ReadResponse(r, &http.Request{Method: methods[i]})
-		if err != nil {
-			t.Fatalf("answer %d: %v", i+1, err)
-		}
-		body, err := io.ReadAll(resp.Body)
-		if err != nil {
-			t.Fatalf("answer %d: its body: %v", i+1, err)
-		}
-		resp.Body = io.NopCloser(bytes.NewReader(body))
-		all = append(all, resp)
-	}
-	return all
+	t.Cleanup(func() { conn.Close() })
+	conn.SetDeadline(time.Now().Add(time.Minute))
+	io.WriteString(conn, raw) // the server may answer and close before it has read all
+	return conn
 }
 
-// bodyOf reads an answer's body.
-func bodyOf(r *http.Response) string {
-	b, _ := io.ReadAll(r.Body) // it is in memory
-	r.Body = io.NopCloser(bytes.NewReader(b))
-	return string(b)
+// reply is an answer with its body.
+type reply struct {
+	*http.Response
+	body string
+	err  error // of reading the body
+}
+
+func (r reply) String() string {
+	return fmt.Sprintf("%d %s %s", r.StatusCode, r.Header.Get("Content-Type"), r.body)
+}
+
+// readReply reads the answer to a request.
+func readReply(t *testing.T, r *bufio.Reader, request string) reply {
+	t.Helper()
+	method, _, _ := strings.Cut(request, " ")
+	resp, err := http.ReadResponse(r, &http.Request{Method: method})
+	testaid.NoError(t, err)
+	body, err := io.ReadAll(resp.Body)
+	return reply{resp, string(body), err}
+}
+
+// talk sends a request over a new connection, and returns its whole answer.
+func talk(t *testing.T, addr, request string) reply {
+	t.Helper()
+	conn := send(t, addr, request)
+	defer conn.Close()
+	r := readReply(t, bufio.NewReader(conn), request)
+	testaid.NoError(t, r.err)
+	return r
+}
+
+// awaitClose waits until the server closes a connection.
+func awaitClose(t *testing.T, conn net.Conn) {
+	t.Helper()
+	if _, err := io.Copy(io.Discard, conn); awa.IsTimeout(err) {
+		t.Fatal("the connection is still open")
+	}
+}
+
+// refusal is the text of a reply that refuses.
+func refusal(status int, code awa.Code, text string) string {
+	return fmt.Sprintf(`%d application/json {"error":%q,"code":%q}`, status, text, string(code))
+}
+
+func get(target string, headers ...string) string { return message("GET", target, "", headers...) }
+
+func post(target, body string, headers ...string) string {
+	return message("POST", target, body, headers...)
 }
 
 // message writes a request with a body, in HTTP/1.1.
@@ -293,10 +292,11 @@ func chunked(method, target string, chunks ...string) string {
 	return b.String()
 }
 
-// parsed returns an edit that is right.
-func parsed(t testing.TB, e awa.Edit) awa.ParsedEdit {
+// edit changes the list.
+func (f *fakeAgent) edit(t testing.TB, action awa.Action, data string) {
 	t.Helper()
-	p, err := e.Parse()
+	p, err := awa.Edit{Action: action, Data: []byte(data)}.Parse()
 	testaid.NoError(t, err)
-	return p
+	_, _, err = f.Edit(t.Context(), p, 0)
+	testaid.NoError(t, err)
 }

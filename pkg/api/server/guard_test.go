@@ -1,10 +1,6 @@
 package server
 
 import (
-	"are-we-alive/pkg/awa"
-	"are-we-alive/pkg/awatest/testaid"
-	"fmt"
-	"io"
 	"log/slog"
 	"net"
 	"net/netip"
@@ -14,6 +10,9 @@ import (
 	"time"
 
 	"github.com/valyala/fasthttp"
+
+	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/awatest/testaid"
 )
 
 // fakeConn is a connection from an address that records whether it was closed.
@@ -79,53 +78,16 @@ func TestLimitsFor(t *testing.T) {
 	}
 }
 
-// TestServer_times shortens the times and shows that they end what they bound. For that of a request see TestServer_slow.
+// A client without another request loses its connection, and so does one that reads no answer.
 func TestServer_times(t *testing.T) {
 	const short = 200 * time.Millisecond
 	agent := newFake(t)
-	for range 20_000 { // an answer that no system's buffers hold
-		agent.status.Nodes = append(agent.status.Nodes, agent.status.Nodes[0])
-	}
-	for name, c := range map[string]struct {
-		sends  string
-		reads  bool
-		change func(*Server)
-	}{
-		"a client without another request": {message("GET", "/ping", ""), true,
-			func(s *Server) { s.http.IdleTimeout = short }},
-		"a client that reads no answer": {sends: message("GET", "/v1/status", ""),
-			change: func(s *Server) { s.sender.pace.stall = short }},
-	} {
-		t.Run(name, func(t *testing.T) {
-			var server *Server
-			addr, _ := serve(t, agent, func(s *Server) { c.change(s); server = s })
-			conn, err := net.Dial("tcp", addr)
-			testaid.NoError(t, err)
-			defer conn.Close()
-			io.WriteString(conn, c.sends)
-			if !c.reads {
-				if _, err := conn.Read(make([]byte, 1)); err != nil { // the answer has begun
-					t.Fatal(err)
-				}
-				testaid.Await(t, 20*time.Second, func() error { return server.idle() })
-				return
-			}
-			conn.SetReadDeadline(time.Now().Add(20 * time.Second))
-			if _, err := io.Copy(io.Discard, conn); awa.IsTimeout(err) {
-				t.Error("the connection is still open")
-			}
-		})
-	}
-}
+	agent.status.Nodes = slices.Repeat(agent.status.Nodes[:1], 20_000) // an answer that no system's buffers hold
+	addr, _ := serve(t, agent, func(s *Server) { s.http.IdleTimeout = short })
+	awaitClose(t, send(t, addr, get("/ping")))
 
-// idle says that connections are open.
-func (s *Server) idle() error {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.guard.mu.Lock()
-	defer s.guard.mu.Unlock()
-	if s.guard.open != [kinds]int{} {
-		return fmt.Errorf("%v connections are open", s.guard.open)
-	}
-	return nil
+	var server *Server
+	addr, _ = serve(t, agent, func(s *Server) { s.sender.pace.stall, server = short, s })
+	send(t, addr, get("/v1/status")).Read(make([]byte, 1)) // the answer has begun
+	testaid.Eventually(t, "the connection is closed", func() bool { return server.http.GetCurrentConcurrency() == 0 })
 }

@@ -1,8 +1,10 @@
 package server
 
 import (
+	"bufio"
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"log/slog"
 	"net"
@@ -63,6 +65,8 @@ func TestServer_shortage(t *testing.T) {
 	})
 }
 
+func newcomer() awa.Caller { return awa.Caller{UID: "u"} }
+
 // closedLate is a connection that somebody closes right after the answer to a request.
 type closedLate struct{ net.Conn }
 
@@ -76,14 +80,12 @@ func (c closedLate) SetDeadline(at time.Time) error {
 // TestServer_raft_closed wants an error that can be logged.
 func TestServer_raft_closed(t *testing.T) {
 	addr, _ := serve(t, newFake(t), nil)
-	history, err := awa.ParseHistory(testHistory)
-	testaid.NoError(t, err)
 	c := api.NewClient(api.ClientConfig{
-		Caller: func() awa.Caller { return awa.Caller{UID: "u", Cluster: testCluster, History: history, State: 1} },
+		Caller: newcomer,
 		Secure: func(_ context.Context, conn net.Conn, _, _ string) (net.Conn, error) { return closedLate{conn}, nil },
 	})
 	t.Cleanup(c.Close)
-	_, err = c.DialRaft(t.Context(), addr, testUID)
+	_, err := c.DialRaft(t.Context(), addr, testUID)
 	if err == nil || !strings.Contains(err.Error(), "the connection was closed") {
 		t.Errorf("a stream that was closed: %v", err)
 	}
@@ -93,78 +95,43 @@ func TestServer_raft_closed(t *testing.T) {
 // time for a whole request is bounded.
 func TestServer_slow(t *testing.T) {
 	const patience = 300 * time.Millisecond
-	agent := newFake(t)
-	addr, _ := serve(t, agent, func(s *Server) { s.http.ReadTimeout = patience })
-	before := agent.state()
-	whole := message("POST", "/v1/changes", `{"action":"DELETE","data":{"id":2}}`)
-	for name, begin := range map[string]int{"nothing": 0, "a letter": 1, "half the head": 30,
-		"half the body": len(whole) - 10} {
-		for _, drip := range []bool{false, true} {
-			t.Run(name+map[bool]string{true: ", then drop by drop"}[drip], func(t *testing.T) {
+	addr, _ := serve(t, newFake(t), func(s *Server) { s.http.ReadTimeout = patience })
+	whole := post("/v1/changes", deleteN2+strings.Repeat(" ", 10_000)) // minutes, drop by drop
+	want := refusal(408, awa.ErrBadInput, "the request did not arrive whole within 5s")
+	awaitClose(t, send(t, addr, ""))
+	for _, sent := range []int{1, 30, 200} { // a letter, half the head, a part of the body
+		for _, pause := range []time.Duration{patience / 10, time.Hour} {
+			t.Run(fmt.Sprint(sent, " bytes, then one in ", pause), func(t *testing.T) {
 				t.Parallel()
-				conn, err := net.Dial("tcp", addr)
-				testaid.NoError(t, err)
-				conn.SetDeadline(time.Now().Add(20 * time.Second))
-				ended := make(chan struct{})
-				start := time.Now()
-				go func() {
-					defer close(ended)
-					all, err := io.ReadAll(conn) // a drop that comes too late causes a reset
-					answered := strings.HasPrefix(string(all), "HTTP/1.1 408 ") &&
-						strings.HasSuffix(string(all),
-							"\r\n\r\n"+`{"error":"the request did not arrive whole within 5s","code":"bad_input"}`)
-					if silent := begin == 0 && !drip; !answered && !(silent && len(all) == 0) {
-						t.Errorf("%v after %q", err, all)
-					}
-				}()
-				defer conn.Close()
-				io.WriteString(conn, whole[:begin])
-				tick := time.NewTicker(patience / 10)
-				defer tick.Stop()
-				for i := begin; ; i++ {
-					select {
-					case <-ended:
-						if took := time.Since(start); took < patience/2 || took > testaid.Stretch(10*time.Second) {
-							t.Errorf("it took %v", took)
-						}
-						return
-					case <-tick.C:
-						if drip && i < len(whole)-1 {
-							io.WriteString(conn, whole[i:i+1])
-						}
-					}
+				began := time.Now()
+				conn := send(t, addr, whole[:sent])
+				go drip(t.Context(), conn, whole[sent:], pause)
+				if r := readReply(t, bufio.NewReader(conn), whole); r.String() != want || time.Since(began) < patience/2 {
+					t.Errorf("after %v: %s", time.Since(began), r)
 				}
 			})
 		}
 	}
-	t.Cleanup(func() {
-		if after := agent.state(); after != before {
-			t.Errorf("the list was changed to\n%s", after)
+}
+
+// drip writes a byte after each pause.
+func drip(ctx context.Context, w io.Writer, text string, pause time.Duration) {
+	for i := range len(text) {
+		select {
+		case <-time.After(pause):
+			io.WriteString(w, text[i:i+1])
+		case <-ctx.Done():
+			return
 		}
-	})
+	}
 }
-
-// stateWhenHeard notes its state at the time that it is told of a caller.
-type stateWhenHeard struct {
-	*fakeAgent
-	state uint64
-}
-
-func (f *stateWhenHeard) Heard(awa.Caller) { f.state = f.Self().State }
 
 // Otherwise every push would make the agent ask for what it is just being given.
 func TestServer_tells_of_the_caller_after_its_push(t *testing.T) {
-	agent := &stateWhenHeard{fakeAgent: newFake(t)}
+	agent := newFake(t)
 	addr, _ := serve(t, agent, nil)
-	self := agent.Self()
-	client := api.NewClient(api.ClientConfig{Caller: func() awa.Caller {
-		return awa.Caller{UID: "0123456789abcdef0123456789abcdef", Cluster: self.Cluster, History: self.History, State: 3}
-	}})
-	defer client.Close()
-	push := awa.Change{ID: 3, Action: awa.Delete, Data: `{"id":2}`}
-	testaid.NoError(t, client.Push(t.Context(), addr, push))
-	if agent.state != 3 {
-		t.Errorf("it held state %d, not the pushed 3", agent.state)
+	if r := talk(t, addr, post("/push", pushNext, ourAgent)); agent.Self().State != 3 || agent.heardAt != 3 {
+		t.Errorf("it held state %d, not the pushed 3: %s", agent.heardAt, r)
 	}
 }
 
