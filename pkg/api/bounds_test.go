@@ -1,7 +1,6 @@
 package api
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -18,26 +17,15 @@ import (
 
 // scripted is a connection to a server whose answer is known before.
 type scripted struct {
-	io.Reader
+	net.Conn
+	answer io.Reader
 	closed *bool
 }
 
-func (scripted) Write(b []byte) (int, error)      { return len(b), nil }
-func (s scripted) Close() error                   { *s.closed = true; return nil }
-func (scripted) LocalAddr() net.Addr              { return &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1)} }
-func (scripted) RemoteAddr() net.Addr             { return &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1), Port: 1} }
-func (scripted) SetDeadline(time.Time) error      { return nil }
-func (scripted) SetReadDeadline(time.Time) error  { return nil }
-func (scripted) SetWriteDeadline(time.Time) error { return nil }
-
-// answered makes a call to a server that answers with raw.
-func answered(call func(context.Context, *Client) error, raw io.Reader) (closed bool, err error) {
-	c := NewClient(ClientConfig{Dial: func(context.Context, string, string) (net.Conn, error) {
-		return scripted{raw, &closed}, nil
-	}})
-	err = call(context.Background(), c)
-	return closed, err
-}
+func (s scripted) Read(b []byte) (int, error) { return s.answer.Read(b) }
+func (scripted) Write(b []byte) (int, error)  { return len(b), nil }
+func (s scripted) Close() error               { *s.closed = true; return nil }
+func (scripted) SetDeadline(time.Time) error  { return nil }
 
 const (
 	testUID  = "2965c4ba819f866b0b62263dab403dee"
@@ -69,245 +57,185 @@ func theEdit() awa.Edit {
 	return awa.Edit{Action: awa.Create, Data: []byte(`{"name":"n7","host":"10.0.0.7","port":25483}`), Key: "k"}
 }
 
-// oneCall is a call with an answer to it that is believed.
+// oneCall is a call with a valid answer.
 type oneCall struct {
-	name  string // as in the documentation
 	bound Bound
-	each  Bound  // what one node or change more adds to it
 	heads string // of its answer, besides the length
 	body  string // "" for a Raft stream
-	make  func(context.Context, *Client) error
+	make  func(context.Context, *Client) (any, error)
 }
 
-func allCalls() []oneCall {
-	more := func(more, less Bound) Bound {
-		return Bound{more.Bytes - less.Bytes, more.Elements - less.Elements, more.Values - less.Values}
-	}
-	return []oneCall{
-		{name: "GET /ping", bound: PingBound(), each: Bound{}, body: goodPing,
-			make: func(ctx context.Context, c *Client) error { _, err := c.Ping(ctx, "127.0.0.1:1", false); return err }},
-		{"GET /v1/status", StatusBound(), Bound{}, "", goodStatus, func(ctx context.Context, c *Client) error {
-			_, err := c.ClusterStatus(ctx, "127.0.0.1:1", false)
-			return err
-		}},
-		{name: "GET /v1/view", bound: StatusBound(), each: Bound{}, body: goodStatus,
-			make: func(ctx context.Context, c *Client) error { _, err := c.View(ctx, "127.0.0.1:1"); return err }},
-		{name: "GET /v1/nodes", bound: NodesBound(), each: Bound{}, body: goodNodes,
-			make: func(ctx context.Context, c *Client) error { _, err := c.Nodes(ctx, "127.0.0.1:1"); return err }},
-		{name: "POST /v1/probe", bound: ProbeBound(1), each: more(ProbeBound(2), ProbeBound(1)), body: goodProbe,
-			make: func(ctx context.Context, c *Client) error {
-				_, err := c.Probe(ctx, "127.0.0.1:1", []uint64{7}, time.Second)
-				return err
-			}},
-		{name: "GET /sync", bound: ChangesBound(1), each: more(ChangesBound(2), ChangesBound(1)), heads: syncHeads,
-			body: "[" + goodChange + "]", make: func(ctx context.Context, c *Client) error {
-				_, err := c.Sync(ctx, "127.0.0.1:1", awa.Position{State: 2}, 1)
-				return err
-			}},
-		{name: "GET /v1/changes", bound: ChangesBound(1), each: more(ChangesBound(2), ChangesBound(1)), body: goodChanges,
-			make: func(ctx context.Context, c *Client) error {
-				_, err := c.Changes(ctx, "127.0.0.1:1", 2, 1)
-				return err
-			}},
-		{"POST /v1/changes", EditBound(), Bound{}, "", goodEdit, func(ctx context.Context, c *Client) error {
-			_, _, err := c.Edit(ctx, "127.0.0.1:1", theEdit(), 0)
-			return err
-		}},
-		{name: "GET /v1/events", bound: EventsBound(1), each: more(EventsBound(2), EventsBound(1)), body: goodEvents,
-			make: func(ctx context.Context, c *Client) error {
-				_, err := c.Events(ctx, "127.0.0.1:1", awa.EventQuery{Limit: 1})
-				return err
-			}},
-		{name: "GET /v1/availability", bound: AvailabilityBound(), each: Bound{}, body: goodShares,
-			make: func(ctx context.Context, c *Client) error {
-				_, _, err := c.Availability(ctx, "127.0.0.1:1")
-				return err
-			}},
-		{"POST /v1/goodbye", PushBound(), Bound{}, "", "{}", func(ctx context.Context, c *Client) error {
-			return c.Goodbye(ctx, "127.0.0.1:1", awa.StopSignal)
-		}},
-		{"POST /v1/notify", PushBound(), Bound{}, "", "{}", func(ctx context.Context, c *Client) error {
-			return c.Notify(ctx, "127.0.0.1:1", awa.Notice{To: "a", Title: "b"})
-		}},
-		{"POST /push", PushBound(), Bound{}, "", wire.PushApplied, func(ctx context.Context, c *Client) error {
-			return c.Push(ctx, "127.0.0.1:1", awa.Change{ID: 3, Action: awa.Delete, Data: `{"id":7}`})
-		}},
-		{"POST /v1/raft", RaftBound(), Bound{}, "Upgrade: awa-raft/1\r\n", "", dialRaft},
-	}
+// scriptedAddr is the address of every oneCall. Its client must have a Dial.
+const scriptedAddr = "127.0.0.1:1"
+
+// answered makes the call to a server that answers with raw.
+func (c oneCall) answered(raw string) (result any, closed bool, err error) {
+	client := NewClient(ClientConfig{Dial: func(context.Context, string, string) (net.Conn, error) {
+		return scripted{answer: strings.NewReader(raw), closed: &closed}, nil
+	}})
+	result, err = c.make(context.Background(), client)
+	return result, closed, err
 }
 
-func dialRaft(ctx context.Context, c *Client) error {
-	conn, err := c.DialRaft(ctx, "127.0.0.1:1", testUID)
-	if err == nil {
-		conn.Close()
+// with returns the call's answer with a body.
+func (c oneCall) with(body string) string {
+	if c.body == "" {
+		return said(101, c.heads, body)
 	}
-	return err
+	return said(200, c.heads, body)
 }
 
-// ways are the ways in which an answer can be made longer than it need be.
-func ways() map[string]func(status, heads, body string, total int) io.Reader {
-	return map[string]func(status, heads, body string, total int) io.Reader{
-		"a length": func(status, heads, body string, total int) io.Reader {
-			head := status + heads + "Content-Length: %012d\r\n\r\n"
-			n := total - len(fmt.Sprintf(head, 0))
-			return io.MultiReader(strings.NewReader(fmt.Sprintf(head, n)+body), spaces(n-len(body)))
-		},
-		"the end of the connection": func(status, heads, body string, total int) io.Reader {
-			head := status + heads + "\r\n"
-			return io.MultiReader(strings.NewReader(head+body), spaces(total-len(head)-len(body)))
-		},
-		"extensions of chunks": func(status, heads, body string, total int) io.Reader {
-			var b bytes.Buffer
-			fmt.Fprintf(&b, "%s%sTransfer-Encoding: chunked\r\n\r\n%x\r\n%s\r\n", status, heads, len(body), body)
-			const bare, end = len("1;\r\n \r\n"), "0\r\n\r\n"
-			for left := total - b.Len() - len(end); left > 0; left = total - b.Len() - len(end) {
-				n := min(left, 4000)
-				if rest := left - n; rest > 0 && rest < bare {
-					n -= bare
-				}
-				b.WriteString("1;" + strings.Repeat("x", n-bare) + "\r\n \r\n")
-			}
-			b.WriteString(end)
-			return &b
-		},
-		"answers 100 and a length": func(status, heads, body string, total int) io.Reader {
-			const more = "HTTP/1.1 100 Continue\r\nX: y\r\n\r\n"
-			before := strings.Repeat(more, 100)
-			head := before + status + heads + "Content-Length: %012d\r\n\r\n"
-			n := total - len(fmt.Sprintf(head, 0))
-			return io.MultiReader(strings.NewReader(fmt.Sprintf(head, n)+body), spaces(n-len(body)))
-		},
-	}
+// said returns an answer as a server sends it.
+func said(status int, heads, body string) string {
+	return fmt.Sprintf("HTTP/1.1 %d X\r\n%sContent-Length: %d\r\n\r\n%s", status, heads, len(body), body)
 }
 
-func spaces(n int) io.Reader { return io.LimitReader(blanks{}, int64(n)) }
+// allocated returns how many bytes f allocates.
+func allocated(f func()) int {
+	var before, after runtime.MemStats
+	runtime.ReadMemStats(&before)
+	f()
+	runtime.ReadMemStats(&after)
+	return int(after.TotalAlloc - before.TotalAlloc)
+}
 
-type blanks struct{}
+var allCalls = map[string]oneCall{
+	"GET /ping": {PingBound(), "", goodPing, func(ctx context.Context, c *Client) (any, error) {
+		return c.Ping(ctx, scriptedAddr, false)
+	}},
+	"GET /v1/status": {StatusBound(), "", goodStatus, func(ctx context.Context, c *Client) (any, error) {
+		return c.ClusterStatus(ctx, scriptedAddr, true)
+	}},
+	"GET /v1/view": {StatusBound(), "", goodStatus, func(ctx context.Context, c *Client) (any, error) {
+		return c.View(ctx, scriptedAddr)
+	}},
+	"GET /v1/nodes": {NodesBound(), "", goodNodes, func(ctx context.Context, c *Client) (any, error) {
+		return c.Nodes(ctx, scriptedAddr)
+	}},
+	"POST /v1/probe": {ProbeBound(1), "", goodProbe, func(ctx context.Context, c *Client) (any, error) {
+		return c.Probe(ctx, scriptedAddr, []uint64{7}, time.Second)
+	}},
+	"GET /sync": {ChangesBound(1), syncHeads, "[" + goodChange + "]", func(ctx context.Context, c *Client) (any, error) {
+		return c.Sync(ctx, scriptedAddr, awa.Position{State: 2}, 1)
+	}},
+	"GET /v1/changes": {ChangesBound(1), "", goodChanges, func(ctx context.Context, c *Client) (any, error) {
+		return c.Changes(ctx, scriptedAddr, 2, 1)
+	}},
+	"POST /v1/changes": {EditBound(), "", goodEdit, func(ctx context.Context, c *Client) (any, error) {
+		id, node, err := c.Edit(ctx, scriptedAddr, theEdit(), 0)
+		return wire.EditAnswer{ID: id, Node: &node}, err
+	}},
+	"GET /v1/events": {EventsBound(1), "", goodEvents, func(ctx context.Context, c *Client) (any, error) {
+		return c.Events(ctx, scriptedAddr, awa.EventQuery{Limit: 1})
+	}},
+	"GET /v1/availability": {AvailabilityBound(), "", goodShares, func(ctx context.Context, c *Client) (any, error) {
+		_, all, err := c.Availability(ctx, scriptedAddr)
+		return all, err
+	}},
+	"POST /v1/goodbye": {PushBound(), "", "{}", func(ctx context.Context, c *Client) (any, error) {
+		return nil, c.Goodbye(ctx, scriptedAddr, awa.StopSignal)
+	}},
+	"POST /v1/notify": {PushBound(), "", "{}", func(ctx context.Context, c *Client) (any, error) {
+		return nil, c.Notify(ctx, scriptedAddr, awa.Notice{To: "a", Title: "b"})
+	}},
+	"POST /push": {PushBound(), "", wire.PushApplied, func(ctx context.Context, c *Client) (any, error) {
+		return nil, c.Push(ctx, scriptedAddr, awa.Change{ID: 3, Action: awa.Delete, Data: `{"id":7}`})
+	}},
+	"POST /v1/raft": {RaftBound(), "Upgrade: awa-raft/1\r\n", "", func(ctx context.Context, c *Client) (any, error) {
+		return c.DialRaft(ctx, scriptedAddr, testUID)
+	}},
+}
 
-var blank = bytes.Repeat([]byte(" "), 64<<10)
-
-func (blanks) Read(b []byte) (int, error) {
-	return copy(b, blank), nil
+// framings complete a head, and pad a body to n bytes with its framing. The head's length doesn't depend on n.
+var framings = map[string]func(head, body string, n int) (string, string){
+	"a length": func(head, body string, n int) (string, string) {
+		head = strings.Repeat("HTTP/1.1 100 Continue\r\nX: y\r\n\r\n", 100) + head // they count too
+		return fmt.Sprintf("%sContent-Length: %012d\r\n\r\n", head, n), body + strings.Repeat(" ", n-len(body))
+	},
+	"the end of the connection": func(head, body string, n int) (string, string) {
+		return head + "\r\n", body + strings.Repeat(" ", n-len(body))
+	},
+	"extensions of chunks": func(head, body string, n int) (string, string) {
+		const blank, last = "1;extension\r\n \r\n", "\r\n\r\n"
+		body = fmt.Sprintf("%x\r\n%s\r\n", len(body), body) + strings.Repeat(blank, (n-1000)/len(blank)) + "0;"
+		return head + "Transfer-Encoding: chunked\r\n\r\n", body + strings.Repeat("x", n-len(body)-len(last)) + last
+	},
 }
 
 // TestClient_bounds_bytes answers every call with just as many bytes as it
 // takes, in every way that it can be made longer, and of one more.
 func TestClient_bounds_bytes(t *testing.T) {
-	for _, c := range allCalls() {
-		for way, long := range ways() {
-			if c.body == "" || c.bound.Bytes > 1<<20 && (way != "a length" || c.name == "GET /v1/view") {
+	for name, c := range allCalls {
+		for way, frame := range framings {
+			if c.body == "" || c.bound.Bytes > 1<<20 && (way != "a length" || name == "GET /v1/view") {
 				continue // large ones are read by the same code
 			}
-			t.Run(c.name+" by "+way, func(t *testing.T) {
-				if _, err := answered(c.make, long(ok200, c.heads, c.body, c.bound.Bytes)); err != nil {
-					t.Errorf("%d bytes: %v", c.bound.Bytes, err)
-				}
-				closed, err := answered(c.make, long(ok200, c.heads, c.body, c.bound.Bytes+1))
-				if !errors.Is(err, awa.ErrNoAgent) || !closed || !strings.Contains(err.Error(),
-					fmt.Sprintf("(its answer is larger than %d KiB)", c.bound.Bytes>>10)) {
-					t.Errorf("%d bytes: %v, closed %v", c.bound.Bytes+1, err, closed)
-				}
-			})
+			head, _ := frame(ok200+c.heads, c.body, 1000)
+			head, body := frame(ok200+c.heads, c.body, c.bound.Bytes-len(head))
+			if _, _, err := c.answered(head + body); err != nil {
+				t.Errorf("%s by %s: %v", name, way, err)
+			}
+			head, body = frame(ok200+c.heads, c.body, len(body)+1)
+			_, closed, err := c.answered(head + body)
+			if !isNoAgent(err, fmt.Sprintf("(its answer is larger than %d KiB)", c.bound.Bytes>>10)) || !closed {
+				t.Errorf("%s by %s, one byte more: %v, closed %v", name, way, err, closed)
+			}
 		}
 	}
+}
+
+// isNoAgent reports whether err is about an answer that no agent sends, and contains a text.
+func isNoAgent(err error, text string) bool {
+	return failedAt(err, awa.StageReply) && errors.Is(err, awa.ErrNoAgent) && strings.Contains(err.Error(), text)
+}
+
+func failedAt(err error, stage awa.Stage) bool {
+	ping, ok := errors.AsType[*awa.PingError](err)
+	return ok && ping.Stage == stage
 }
 
 // TestClient_bounds_refusal has every call refused, by as many bytes as a
 // refusal may have and by one more.
 func TestClient_bounds_refusal(t *testing.T) {
-	const status, body = "HTTP/1.1 503 No\r\n", `{"error":"it stops","code":"stopping"}`
-	for _, c := range allCalls() {
-		for way, long := range ways() {
-			t.Run(c.name+" by "+way, func(t *testing.T) {
-				head := len(status)
-				switch way {
-				case "a length":
-					head += len("Content-Length: 000000000000\r\n\r\n")
-				case "the end of the connection":
-					head += len("\r\n")
-				case "extensions of chunks":
-					head += len("Transfer-Encoding: chunked\r\n\r\n")
-				default:
-					head += 100*len("HTTP/1.1 100 Continue\r\nX: y\r\n\r\n") + len("Content-Length: 000000000000\r\n\r\n")
-				}
-				var fault *awa.Fault
-				want := awa.Fault{Code: awa.ErrStopping, Text: "it stops"}
-				if c.name == "GET /ping" {
-					want = awa.Fault{Code: awa.ErrNoAgent, Text: "what answers there refuses a ping: it stops"}
-				}
-				if _, err := answered(c.make, long(status, "", body, head+MaxRefusal)); !errors.As(err, &fault) || *fault != want {
-					t.Errorf("%v", err)
-				}
-				closed, err := answered(c.make, long(status, "", body, head+MaxRefusal+1))
-				if !errors.Is(err, awa.ErrNoAgent) || !closed || !strings.HasSuffix(err.Error(), "(HTTP status 503)") {
-					t.Errorf("one byte more: %v, closed %v", err, closed)
-				}
-			})
+	const status, text = "HTTP/1.1 503 No\r\n", `{"error":"it stops","code":"stopping"}`
+	for name, c := range allCalls {
+		want := awa.Fault{Code: awa.ErrStopping, Text: "it stops"}
+		if name == "GET /ping" {
+			want = awa.Fault{Code: awa.ErrNoAgent, Text: "what answers there refuses a ping: it stops"}
+		}
+		for way, frame := range framings {
+			var fault *awa.Fault
+			head, body := frame(status, text, MaxRefusal)
+			if _, _, err := c.answered(head + body); !errors.As(err, &fault) || *fault != want {
+				t.Errorf("%s by %s: %v", name, way, err)
+			}
+			head, body = frame(status, text, MaxRefusal+1)
+			if _, closed, err := c.answered(head + body); !isNoAgent(err, "(HTTP status 503)") || !closed {
+				t.Errorf("%s by %s, one byte more: %v, closed %v", name, way, err, closed)
+			}
 		}
 	}
 }
 
-// TestClient_bounds_elements has answers that are short, and hold more elements
-// than there can be: they are refused before memory is taken for them.
-func TestClient_bounds_elements(t *testing.T) {
-	for _, c := range allCalls() {
+// Short answers with too many elements are refused before they take memory. Endless nesting doesn't overflow the stack.
+func TestClient_bounds_JSON(t *testing.T) {
+	for name, c := range allCalls {
 		if c.bound.Elements == 0 {
 			continue
 		}
-		for what, element := range map[string]string{"nulls": "null", "objects": "{}", "arrays": "[]", "numbers": "0"} {
-			t.Run(c.name+" with "+what, func(t *testing.T) {
-				list := "[" + strings.Repeat(element+",", min(c.bound.Bytes/8, 200_000)) + element + "]"
-				body := list
-				if c.name != "GET /sync" {
-					key := `{"nodes":`
-					switch c.name {
-					case "GET /v1/changes":
-						key = `{"changes":`
-					case "GET /v1/events":
-						key = `{"events":`
-					case "GET /ping":
-						key = `{"status":`
-					}
-					body = key + list + "}"
-				}
-				raw := ok200 + c.heads + fmt.Sprintf("Content-Length: %d\r\n\r\n", len(body)) + body
-				var before, after runtime.MemStats
-				runtime.ReadMemStats(&before)
-				_, err := answered(c.make, strings.NewReader(raw))
-				runtime.ReadMemStats(&after)
-				if !errors.Is(err, awa.ErrNoAgent) || !strings.Contains(err.Error(), fmt.Sprintf("more than %d elements",
-					c.bound.Elements)) {
-					t.Error(err)
-				}
-				if took := after.TotalAlloc - before.TotalAlloc; took > 4*uint64(len(raw))+100<<10 {
-					t.Errorf("%d bytes took %d bytes of memory", len(raw), took)
-				}
-			})
+		size := min(c.bound.Bytes, 1<<20) - 1<<10
+		for _, element := range []string{"null,", "{},", "[],", "0,"} {
+			raw := c.with(`{"nodes":[` + strings.Repeat(element, min(c.bound.Bytes/8, 200_000)) + "0]}")
+			var err error
+			took := allocated(func() { _, _, err = c.answered(raw) })
+			if !isNoAgent(err, fmt.Sprintf("more than %d elements", c.bound.Elements)) || took > 4*len(raw)+100<<10 {
+				t.Errorf("%s with %s %d bytes took %d of memory: %v", name, element, len(raw), took, err)
+			}
 		}
-	}
-}
-
-// TestClient_bounds_depth has JSON that is nested without end, for decoders
-// that follow it: a stack that overflows ends the process.
-func TestClient_bounds_depth(t *testing.T) {
-	for _, c := range allCalls() {
-		if c.bound.Elements == 0 {
-			continue
-		}
-		for name, open := range map[string]string{
-			"arrays": "[", "objects": `{"a":`, "arrays in what is known": `{"status":[`, "nodes in nodes": `{"nodes":[`,
-			"data in data": `{"data":`, "nodes": `{"node":`,
-		} {
-			const most = 1 << 20 // a stack that follows it needs a hundred times as much
-			t.Run(c.name+" of "+name, func(t *testing.T) {
-				n := (min(c.bound.Bytes, most) - 1<<10) / len(open)
-				body := strings.Repeat(open, n)
-				raw := ok200 + c.heads + fmt.Sprintf("Content-Length: %d\r\n\r\n", len(body))
-				if _, err := answered(c.make, io.MultiReader(strings.NewReader(raw), strings.NewReader(body))); !errors.Is(err,
-					awa.ErrNoAgent) {
-					t.Error(err)
-				}
-			})
+		for _, open := range []string{"[", `{"a":`, `{"status":[`, `{"nodes":[`, `{"data":`, `{"node":`} {
+			if _, _, err := c.answered(c.with(strings.Repeat(open, size/len(open)))); !isNoAgent(err, "") {
+				t.Errorf("%s with nested %s: %v", name, open, err)
+			}
 		}
 	}
 }

@@ -3,19 +3,22 @@ package api
 import (
 	"bufio"
 	"context"
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"io"
 	"net"
 	"net/http"
-	"net/http/httptest"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/awatest/testaid"
+	"are-we-alive/pkg/trust"
 )
 
 func newClient(t *testing.T) *Client {
@@ -30,9 +33,7 @@ func newClient(t *testing.T) *Client {
 // client that leaks one fails the test.
 type peer struct {
 	addr  string
-	mu    sync.Mutex
-	conns int // opened so far
-	open  int
+	conns atomic.Int32 // opened so far
 }
 
 func newPeer(t *testing.T, f func(conn net.Conn, n int)) *peer {
@@ -48,10 +49,7 @@ func newPeer(t *testing.T, f func(conn net.Conn, n int)) *peer {
 				return
 			}
 			conn.SetDeadline(time.Now().Add(20 * time.Second))
-			p.mu.Lock()
-			p.conns, p.open = p.conns+1, p.open+1
-			n := p.conns
-			p.mu.Unlock()
+			n := int(p.conns.Add(1))
 			all.Go(func() {
 				f(conn, n)
 				// The client's end shows as the end of what it sends.
@@ -59,9 +57,6 @@ func newPeer(t *testing.T, f func(conn net.Conn, n int)) *peer {
 					t.Errorf("connection %d to %s is still open", n, p.addr)
 				}
 				conn.Close()
-				p.mu.Lock()
-				p.open--
-				p.mu.Unlock()
 			})
 		}
 	})
@@ -69,224 +64,165 @@ func newPeer(t *testing.T, f func(conn net.Conn, n int)) *peer {
 	return p
 }
 
-func (p *peer) count() int {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	return p.conns
-}
-
-// request reads one, and returns "" when there is none.
-func readRequest(r *bufio.Reader) string {
-	req, err := http.ReadRequest(r)
-	if err != nil {
-		return ""
+// readRequest reads a request, and reports whether there was one.
+func readRequest(conn net.Conn) bool {
+	req, err := http.ReadRequest(bufio.NewReader(conn))
+	if err == nil {
+		io.Copy(io.Discard, req.Body)
 	}
-	body, _ := io.ReadAll(req.Body)
-	return req.Method + " " + req.RequestURI + " " + string(body)
+	return err == nil
 }
 
-// reply writes an answer with a length.
-func reply(conn net.Conn, body string) { io.WriteString(conn, withLength(body)) }
-
-func withLength(body string) string {
-	return fmt.Sprintf("HTTP/1.1 200 OK\r\nContent-Length: %d\r\n\r\n%s", len(body), body)
-}
-
-const pong = `{"status":{"macaddr":"1a:d6:6e:ce:b5:5f","db_state":2,"name":"n1","uid":"2965c4ba819f866b0b62263dab403dee"}}`
+var pong = said(200, "", goodPing)
 
 // pongs answers each request as a ping.
 func pongs(conn net.Conn, _ int) {
-	for r := bufio.NewReader(conn); readRequest(r) != ""; {
-		reply(conn, pong)
+	for readRequest(conn) {
+		io.WriteString(conn, pong)
 	}
+}
+
+// mustPing fails the test unless n1 answers.
+func mustPing(t *testing.T, c *Client, addr string, fresh bool) {
+	t.Helper()
+	if self, err := c.Ping(t.Context(), addr, fresh); err != nil || self.Name != "n1" {
+		t.Errorf("the answer of %q: %v", self.Name, err)
+	}
+}
+
+// silence is a Dial whose connections never answer.
+func silence(context.Context, string, string) (net.Conn, error) {
+	near, far := net.Pipe()
+	go io.Copy(io.Discard, far)
+	return near, nil
 }
 
 // TestClient_cancel ends each call at each stage by its context.
 func TestClient_cancel(t *testing.T) {
-	hung := make(chan struct{}, 1)
-	p := newPeer(t, func(conn net.Conn, _ int) {
-		if readRequest(bufio.NewReader(conn)) != "" {
-			hung <- struct{}{}
-		}
-	})
-	dialing := make(chan struct{}, 1)
-	stuck := NewClient(ClientConfig{Dial: func(ctx context.Context, _, _ string) (net.Conn, error) {
-		dialing <- struct{}{}
-		<-ctx.Done()
-		return nil, ctx.Err()
-	}})
-	c := newClient(t)
-	for name, call := range map[string]func(context.Context, *Client) error{
-		"ping":   func(ctx context.Context, c *Client) error { _, err := c.Ping(ctx, p.addr, true); return err },
-		"status": func(ctx context.Context, c *Client) error { _, err := c.ClusterStatus(ctx, p.addr, false); return err },
-		"sync": func(ctx context.Context, c *Client) error {
-			_, err := c.Sync(ctx, p.addr, awa.Position{}, 0)
-			return err
-		},
-		"changes": func(ctx context.Context, c *Client) error { _, err := c.Changes(ctx, p.addr, 0, 0); return err },
-		"push":    func(ctx context.Context, c *Client) error { return c.Push(ctx, p.addr, awa.Change{ID: 1}) },
-		"edit": func(ctx context.Context, c *Client) error {
-			_, _, err := c.Edit(ctx, p.addr, awa.Edit{Data: []byte("{}"), Key: "k"}, 0)
-			return err
-		},
-		"raft": func(ctx context.Context, c *Client) error { _, err := c.DialRaft(ctx, p.addr, "u"); return err },
-	} {
-		for _, at := range []struct {
-			stage  awa.Stage
-			client *Client
-			came   chan struct{}
-		}{{awa.StageReply, c, hung}, {awa.StageConnect, stuck, dialing}} {
-			t.Run(name+" "+string(at.stage), func(t *testing.T) {
+	stuck := (&world{silent: []string{"127.0.0.1"}}).dial
+	for name, call := range allCalls {
+		for stage, dial := range map[awa.Stage]Dial{awa.StageConnect: stuck, awa.StageReply: silence} {
+			synctest.Test(t, func(t *testing.T) {
 				ctx, cancel := context.WithCancel(t.Context())
-				defer cancel()
-				ended := make(chan error, 1)
-				go func() { ended <- call(ctx, at.client) }()
-				<-at.came
-				cancel()
-				start := time.Now()
-				err := <-ended
-				var ping *awa.PingError
-				if !errors.As(err, &ping) || ping.Stage != at.stage || !errors.Is(err, context.Canceled) {
-					t.Errorf("%v, want %s: context canceled", err, at.stage)
-				}
-				if took := time.Since(start); took > testaid.Stretch(2*time.Second) {
-					t.Errorf("it took %v", took)
+				time.AfterFunc(time.Second, cancel)
+				began := time.Now()
+				_, err := call.make(ctx, NewClient(ClientConfig{Dial: dial}))
+				if !failedAt(err, stage) || !errors.Is(err, context.Canceled) || time.Since(began) != time.Second {
+					t.Errorf("%s at %s: %v after %v", name, stage, err, time.Since(began))
 				}
 			})
 		}
 	}
 }
 
-// TestClient_keptConnections has servers that treat kept connections badly.
+// TestClient_keptConnections counts the connections for three pings and a fresh one.
 func TestClient_keptConnections(t *testing.T) {
-	t.Run("one serves many calls", func(t *testing.T) {
-		p := newPeer(t, pongs)
+	for name, test := range map[string]struct {
+		answer    string
+		closes    bool // the server, after each answer
+		closeIdle bool // the client, during the first call: the key of that connection may be gone
+		conns     int32
+	}{
+		"one serves many calls":      {answer: pong, conns: 2},
+		"closed between calls":       {answer: pong, closes: true, conns: 4},
+		"more than was asked for":    {answer: pong + strings.Replace(pong, "n1", "n2", 1), conns: 4},
+		"it says that it will close": {answer: said(200, "Connection: close\r\n", goodPing), conns: 4},
+		"CloseIdle during a call":    {answer: pong, closeIdle: true, conns: 3},
+	} {
 		c := newClient(t)
-		for range 5 {
-			if _, err := c.Ping(t.Context(), p.addr, false); err != nil {
-				t.Fatal(err)
-			}
-		}
-		if _, err := c.Ping(t.Context(), p.addr, true); err != nil {
-			t.Fatal(err)
-		}
-		if n := p.count(); n != 2 {
-			t.Errorf("%d connections, want 1 and a fresh one", n)
-		}
-	})
-	t.Run("closed between calls", func(t *testing.T) {
-		var mu sync.Mutex
-		var all []string
-		p := newPeer(t, func(conn net.Conn, _ int) {
-			req := readRequest(bufio.NewReader(conn))
-			mu.Lock()
-			all = append(all, req)
-			mu.Unlock()
-			if strings.HasPrefix(req, "POST ") {
-				reply(conn, "Change applied")
-			} else {
-				reply(conn, pong)
-			}
-			conn.Close()
-		})
-		c := newClient(t)
-		for i := range 5 {
-			if _, err := c.Ping(t.Context(), p.addr, false); err != nil {
-				t.Fatalf("ping %d: %v", i+1, err)
-			}
-			if err := c.Push(t.Context(), p.addr, awa.Change{ID: 1}); err != nil {
-				t.Fatalf("push %d: %v", i+1, err)
-			}
-		}
-		if n := p.count(); n != 10 {
-			t.Errorf("%d connections for 10 calls", n)
-		}
-		mu.Lock()
-		defer mu.Unlock()
-		for _, req := range all {
-			if req == "" {
-				t.Errorf("a connection carried no request: %q", all)
-			}
-		}
-	})
-	t.Run("closed under a call", func(t *testing.T) {
 		p := newPeer(t, func(conn net.Conn, n int) {
-			r := bufio.NewReader(conn)
-			readRequest(r)
-			reply(conn, pong)
-			if n == 1 {
-				readRequest(r) // and no answer
-				conn.Close()
-			}
-			if readRequest(r) != "" {
-				reply(conn, `{"id":1}`)
+			for readRequest(conn) {
+				if test.closeIdle && n == 1 {
+					c.CloseIdle()
+				}
+				io.WriteString(conn, test.answer)
+				if test.closes {
+					conn.Close()
+				}
 			}
 		})
-		c := newClient(t)
-		if _, err := c.Ping(t.Context(), p.addr, false); err != nil {
-			t.Fatal(err)
+		for i := range 4 {
+			mustPing(t, c, p.addr, i == 3)
 		}
-		// The edit may have been made: who repeats it must know that.
-		_, _, err := c.Edit(t.Context(), p.addr, awa.Edit{Action: awa.Delete, Data: []byte(`{"id":1}`), Key: "k"}, 0)
-		var ping *awa.PingError
-		if !errors.As(err, &ping) || ping.Stage != awa.StageReply || p.count() != 1 {
-			t.Errorf("%v, over %d connections", err, p.count())
+		c.Close()
+		if n := p.conns.Load(); n != test.conns {
+			t.Errorf("%s: %d connections, want %d", name, n, test.conns)
 		}
+	}
+}
+
+// An answer that comes too late is not taken for that of the next call.
+func TestClient_lateAnswer(t *testing.T) {
+	ctx, giveUp := context.WithCancel(t.Context())
+	defer giveUp()
+	p := newPeer(t, func(conn net.Conn, n int) {
+		if n == 1 && readRequest(conn) {
+			giveUp()
+			readRequest(conn)
+			io.WriteString(conn, strings.Replace(pong, "n1", "n2", 1))
+		}
+		pongs(conn, n)
 	})
-	t.Run("an answer that came too late", func(t *testing.T) {
-		late := make(chan struct{})
+	c := newClient(t)
+	if _, err := c.Ping(ctx, p.addr, false); !errors.Is(err, context.Canceled) {
+		t.Error(err)
+	}
+	mustPing(t, c, p.addr, false)
+}
+
+// An edit is sent once, so it takes no kept connection that is closed already. If the connection breaks later, the
+// caller must learn that the edit may have been made. A push is simply repeated.
+func TestClient_sendsEditOnce(t *testing.T) {
+	for name, test := range map[string]struct {
+		call, lastWord string
+		during         bool // the server closes after it has read the call
+		conns          int32
+	}{
+		"closed":                  {call: "POST /v1/changes", conns: 2},
+		"closed with a last word": {call: "POST /v1/changes", lastWord: said(408, "", ""), conns: 2},
+		"closed during an edit":   {call: "POST /v1/changes", during: true, conns: 1},
+		"closed during a push":    {call: "POST /push", during: true, conns: 2},
+	} {
+		call, closed := allCalls[test.call], make(chan struct{})
 		p := newPeer(t, func(conn net.Conn, n int) {
-			r := bufio.NewReader(conn)
-			readRequest(r)
-			if n == 1 {
-				<-late
-				reply(conn, strings.Replace(pong, `"n1"`, `"late"`, 1))
+			if readRequest(conn) && n > 1 {
+				io.WriteString(conn, call.with(call.body))
 				return
 			}
-			reply(conn, pong)
-		})
-		c := newClient(t)
-		ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
-		defer cancel()
-		if _, err := c.Ping(ctx, p.addr, false); !errors.Is(err, context.DeadlineExceeded) {
-			t.Error(err)
-		}
-		close(late)
-		if self, err := c.Ping(t.Context(), p.addr, false); err != nil || self.Name != "n1" {
-			t.Errorf("%v: the answer of %s", err, self.Name)
-		}
-	})
-	t.Run("more than was asked for", func(t *testing.T) {
-		p := newPeer(t, func(conn net.Conn, _ int) {
-			r := bufio.NewReader(conn)
-			readRequest(r)
-			more := strings.Replace(pong, `"n1"`, `"more"`, 1)
-			io.WriteString(conn, withLength(pong)+withLength(more))
-			readRequest(r)
-		})
-		c := newClient(t)
-		for range 3 {
-			if self, err := c.Ping(t.Context(), p.addr, false); err != nil || self.Name != "n1" {
-				t.Errorf("%v: the answer of %s", err, self.Name)
+			io.WriteString(conn, pong)
+			io.WriteString(conn, test.lastWord)
+			if test.during {
+				readRequest(conn)
 			}
-		}
-	})
-	t.Run("it says that it will close", func(t *testing.T) {
-		p := newPeer(t, func(conn net.Conn, _ int) {
-			readRequest(bufio.NewReader(conn))
-			io.WriteString(conn, "HTTP/1.1 200 OK\r\nConnection: close\r\n\r\n"+pong)
-			conn.(*net.TCPConn).CloseWrite()
+			conn.Close()
+			close(closed)
 		})
-		c := newClient(t)
-		for range 2 {
-			if _, err := c.Ping(t.Context(), p.addr, false); err != nil {
-				t.Error(err)
-			}
+		dial := func(context.Context, string, string) (net.Conn, error) { return net.Dial("tcp", p.addr) }
+		c := NewClient(ClientConfig{Dial: dial, MaxOpen: 2})
+		t.Cleanup(c.Close)
+		mustPing(t, c, scriptedAddr, false)
+		if !test.during {
+			<-closed
 		}
-		if p.count() != 2 {
-			t.Errorf("%d connections", p.count())
+		_, err := call.make(t.Context(), c)
+		if n := p.conns.Load(); n != test.conns || n == 1 && !failedAt(err, awa.StageReply) || n == 2 && err != nil {
+			t.Errorf("%s: %d connections: %v", name, n, err)
 		}
-	})
+	}
+}
+
+// TLS refuses a key with the first answer. Such an edit must not pass for one that may have been made.
+func TestClient_Secure_edit(t *testing.T) {
+	key := trust.NewKey()
+	agent, err := trust.NewAgent([]trust.Key{key}, testUID, "n1")
+	testaid.NoError(t, err)
+	ring, err := trust.NewClient([]trust.Key{trust.NewKey(), key}, awa.RoleCheck)
+	testaid.NoError(t, err)
+	p := newPeer(t, func(conn net.Conn, _ int) { tls.Server(conn, agent.Server()).Handshake() })
+	_, _, err = NewClient(ClientConfig{Secure: ring.Secure}).Edit(t.Context(), p.addr, theEdit(), 0)
+	if !failedAt(err, awa.StageTLS) {
+		t.Error(err)
+	}
 }
 
 // A server of the original program is known by its answer to a ping, without a key.
@@ -305,27 +241,12 @@ func TestPing_original(t *testing.T) {
 		`{"status":{"macaddr":"x","db_state":12,"time":9e99}}`:                                nil,
 		`{"status":{}}`: nil, `{}`: nil, `[]`: nil,
 	} {
-		srv := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, body) }))
-		defer srv.Close()
-		addr := srv.Listener.Addr().String()
-		c := NewClient(ClientConfig{})
-		defer c.Close()
-		self, err := c.Ping(t.Context(), addr, true)
-		if want == nil {
-			if !errors.Is(err, awa.ErrNoAgent) {
-				t.Errorf("%s: %+v, %v", body, self, err)
-			}
-			continue
-		}
-		if err != nil || fmt.Sprintf("%+v", self) != fmt.Sprintf("%+v", *want) || !self.IsOriginal() {
+		self, _, err := allCalls["GET /ping"].answered(said(200, "", body))
+		if want == nil && !isNoAgent(err, "") || want != nil && fmt.Sprint(self, err) != fmt.Sprint(*want, nil) {
 			t.Errorf("%s: %+v, %v", body, self, err)
 		}
-		secure := NewClient(ClientConfig{Secure: func(_ context.Context, conn net.Conn, _, _ string) (net.Conn, error) {
-			return conn, nil
-		}})
-		defer secure.Close()
-		if self, err := secure.Ping(t.Context(), addr, true); !errors.Is(err, awa.ErrNoAgent) {
-			t.Errorf("with a key: %+v, %v", self, err)
+		if self, ok := NewClient(ClientConfig{Secure: new(trust.Keyring).Secure}).original([]byte(body)); ok {
+			t.Errorf("with a key: %+v", self)
 		}
 	}
 }

@@ -4,9 +4,7 @@ import (
 	"bufio"
 	"bytes"
 	"errors"
-	"fmt"
 	"io"
-	"math/rand/v2"
 	"net/http"
 	"strings"
 	"testing"
@@ -17,51 +15,47 @@ import (
 	"are-we-alive/pkg/awatest/testaid"
 )
 
-func readAll(s string) (*response, *bufio.Reader, error) {
-	br := bufio.NewReader(strings.NewReader(s))
-	r, err := readResponse(br, testBound, statusOK)
-	return r, br, err
-}
-
 // testBound is the bound of the answers in these tests.
 const testBound = 1 << 20
 
 const ok200 = "HTTP/1.1 200 OK\r\n"
 
+var wellFormed = map[string]struct {
+	raw    string
+	status int
+	body   string
+	last   bool
+	rest   string // what is left for the next answer
+}{
+	"a length":              {ok200 + "Content-Length: 2\r\n\r\nhimore", 200, "hi", false, "more"},
+	"another case":          {ok200 + "content-LENGTH:2\r\n\r\nhi", 200, "hi", false, ""},
+	"spaces around a value": {ok200 + "Content-Length: \t 2 \r\n\r\nhi", 200, "hi", false, ""},
+	"a length twice":        {ok200 + "Content-Length: 2\r\nContent-Length: 2\r\n\r\nhi", 200, "hi", false, ""},
+	"length 0":              {ok200 + "Content-Length: 0\r\n\r\nx", 200, "", false, "x"},
+	"no reason":             {"HTTP/1.1 200\r\nContent-Length: 0\r\n\r\n", 200, "", false, ""},
+	"an empty reason":       {"HTTP/1.1 200 \r\nContent-Length: 0\r\n\r\n", 200, "", false, ""},
+	"chunks": {raw: ok200 + "Transfer-Encoding: chunked\r\n\r\n2\r\nhi\r\n00A \r\n0123456789\r\n0\r\n\r\nx",
+		status: 200, body: "hi0123456789", rest: "x"},
+	"chunks with more": {raw: ok200 + "Transfer-Encoding: Chunked\r\n\r\n2;a=b\r\nhi\r\n0;c\r\nTrailer: x\r\n\r\nx",
+		status: 200, body: "hi", rest: "x"},
+	"no length":               {ok200 + "\r\nhi", 200, "hi", true, ""},
+	"it will close":           {ok200 + "Connection: close\r\nContent-Length: 2\r\n\r\nhi", 200, "hi", true, ""},
+	"it will close, in words": {ok200 + "Connection: x , Close\r\nContent-Length: 2\r\n\r\nhi", 200, "hi", true, ""},
+	"HTTP/1.0":                {"HTTP/1.0 200 OK\r\nContent-Length: 2\r\n\r\nhi", 200, "hi", true, ""},
+	"HTTP/1.0, kept open": {raw: "HTTP/1.0 200 OK\r\nConnection: Keep-Alive\r\nContent-Length: 2\r\n\r\nhi",
+		status: 200, body: "hi"},
+	"100 before it": {raw: "HTTP/1.1 100 Continue\r\n\r\nHTTP/1.1 103 Hints\r\nLink: x\r\n\r\n" + ok200 +
+		"Content-Length: 2\r\n\r\nhi", status: 200, body: "hi"},
+	"101":               {"HTTP/1.1 101 Switching Protocols\r\nUpgrade: x\r\n\r\nraft", 101, "", true, "raft"},
+	"101 with a length": {"HTTP/1.1 101 Switching Protocols\r\nContent-Length: 4\r\n\r\nraft", 101, "", true, "raft"},
+	"204":               {"HTTP/1.1 204 No Content\r\n\r\nx", 204, "", false, "x"},
+	"304 with a length": {"HTTP/1.1 304 Not Modified\r\nContent-Length: 9\r\n\r\nx", 304, "", false, "x"},
+	"the longest line": {raw: ok200 + "X: " + strings.Repeat("y", MaxLine-5) + "\r\nContent-Length: 2\r\n\r\nhi",
+		status: 200, body: "hi"},
+}
+
 func TestReadResponse(t *testing.T) {
-	for name, test := range map[string]struct {
-		raw    string
-		status int
-		body   string
-		last   bool
-		rest   string // what is left for the next answer
-	}{
-		"a length":              {ok200 + "Content-Length: 2\r\n\r\nhimore", 200, "hi", false, "more"},
-		"another case":          {ok200 + "content-LENGTH:2\r\n\r\nhi", 200, "hi", false, ""},
-		"spaces around a value": {ok200 + "Content-Length: \t 2 \r\n\r\nhi", 200, "hi", false, ""},
-		"a length twice":        {ok200 + "Content-Length: 2\r\nContent-Length: 2\r\n\r\nhi", 200, "hi", false, ""},
-		"length 0":              {ok200 + "Content-Length: 0\r\n\r\nx", 200, "", false, "x"},
-		"no reason":             {"HTTP/1.1 200\r\nContent-Length: 0\r\n\r\n", 200, "", false, ""},
-		"an empty reason":       {"HTTP/1.1 200 \r\nContent-Length: 0\r\n\r\n", 200, "", false, ""},
-		"chunks": {raw: ok200 + "Transfer-Encoding: chunked\r\n\r\n2\r\nhi\r\n00A \r\n0123456789\r\n0\r\n\r\nx",
-			status: 200, body: "hi0123456789", rest: "x"},
-		"chunks with more": {raw: ok200 + "Transfer-Encoding: Chunked\r\n\r\n2;a=b\r\nhi\r\n0;c\r\nTrailer: x\r\n\r\nx",
-			status: 200, body: "hi", rest: "x"},
-		"no length":               {ok200 + "\r\nhi", 200, "hi", true, ""},
-		"it will close":           {ok200 + "Connection: close\r\nContent-Length: 2\r\n\r\nhi", 200, "hi", true, ""},
-		"it will close, in words": {ok200 + "Connection: x , Close\r\nContent-Length: 2\r\n\r\nhi", 200, "hi", true, ""},
-		"HTTP/1.0":                {"HTTP/1.0 200 OK\r\nContent-Length: 2\r\n\r\nhi", 200, "hi", true, ""},
-		"HTTP/1.0, kept open": {raw: "HTTP/1.0 200 OK\r\nConnection: Keep-Alive\r\nContent-Length: 2\r\n\r\nhi",
-			status: 200, body: "hi"},
-		"100 before it": {raw: "HTTP/1.1 100 Continue\r\n\r\nHTTP/1.1 103 Hints\r\nLink: x\r\n\r\n" + ok200 +
-			"Content-Length: 2\r\n\r\nhi", status: 200, body: "hi"},
-		"101":               {"HTTP/1.1 101 Switching Protocols\r\nUpgrade: x\r\n\r\nraft", 101, "", true, "raft"},
-		"101 with a length": {"HTTP/1.1 101 Switching Protocols\r\nContent-Length: 4\r\n\r\nraft", 101, "", true, "raft"},
-		"204":               {"HTTP/1.1 204 No Content\r\n\r\nx", 204, "", false, "x"},
-		"304 with a length": {"HTTP/1.1 304 Not Modified\r\nContent-Length: 9\r\n\r\nx", 304, "", false, "x"},
-		"the longest line": {raw: ok200 + "X: " + strings.Repeat("y", MaxLine-5) + "\r\nContent-Length: 2\r\n\r\nhi",
-			status: 200, body: "hi"},
-	} {
+	for name, test := range wellFormed {
 		t.Run(name, func(t *testing.T) {
 			for _, wrap := range []func(io.Reader) io.Reader{func(r io.Reader) io.Reader { return r }, iotest.OneByteReader,
 				iotest.DataErrReader} {
@@ -156,7 +150,8 @@ func TestReadResponse_malformed(t *testing.T) {
 		"a length just in the bound": {ok200 + "Content-Length: 1048000\r\n\r\n{", half},
 	} {
 		t.Run(name, func(t *testing.T) {
-			if r, _, err := readAll(test.raw); err == nil || err.Error() != test.text {
+			r, err := readResponse(bufio.NewReader(strings.NewReader(test.raw)), testBound, statusOK)
+			if err == nil || err.Error() != test.text {
 				t.Errorf("%v, %+v\nwant %s", err, r, test.text)
 			}
 		})
@@ -205,49 +200,11 @@ func TestClient_requests(t *testing.T) {
 	})
 }
 
-// generate writes an answer as a server may.
-func generate(r *rand.Rand) string {
-	pick := func(all ...string) string { return all[r.IntN(len(all))] }
-	body := strings.Repeat(pick("", "x", "{\"a\":1}\r\n", "0\r\n\r\n"), r.IntN(2000))
-	var b strings.Builder
-	b.WriteString("HTTP/1.1 " + pick("200 OK", "404 Not Found", "503 Service Unavailable", "409") + "\r\n")
-	for range r.IntN(4) {
-		b.WriteString(pick("Date: Mon, 23 Nov 2026 20:00:00 GMT", "Content-Type: application/json", "X-Empty:",
-			"Awa-State: 7", "Via: 1.1 ü") + "\r\n")
-	}
-	b.WriteString(pick("", "", "Connection: close\r\n", "Connection: keep-alive\r\n"))
-	if r.IntN(2) == 0 {
-		fmt.Fprintf(&b, "Content-Length: %d\r\n\r\n%s", len(body), body)
-		return b.String()
-	}
-	b.WriteString("Transfer-Encoding: chunked\r\n\r\n")
-	for len(body) > 0 {
-		n := 1 + r.IntN(len(body))
-		fmt.Fprintf(&b, "%x\r\n%s\r\n", n, body[:n])
-		body = body[n:]
-	}
-	b.WriteString("0\r\n\r\n")
-	return b.String()
-}
-
 // FuzzReadResponse sends any bytes. What we read, the standard library reads
 // too, and understands in the same way.
 func FuzzReadResponse(f *testing.F) {
-	rnd := rand.New(rand.NewPCG(3, 4))
-	for range 20 {
-		f.Add([]byte(generate(rnd)))
-	}
-	for _, seed := range []string{
-		ok200 + "Content-Length: 2\r\nContent-Length: 2\r\n\r\nhi", ok200 + "\r\nhi", "HTTP/1.0 200 OK\r\nConnection: " +
-			"Keep-Alive\r\nContent-Length: 2\r\n\r\nhi",
-		"HTTP/1.1 100 Continue\r\n\r\n" + ok200 + "Content-Length: 2\r\n\r\nhi", "HTTP/1.1 101 Switching " +
-			"Protocols\r\nConnection: Upgrade\r\nUpgrade: awa-raft/1\r\n\r\nraft",
-		"HTTP/1.1 304 Not Modified\r\nContent-Length: 9\r\n\r\n", ok200 + "Content-Length: 2\r\nTransfer-Encoding: " +
-			"chunked\r\n\r\n0\r\n\r\n",
-		ok200 + "Transfer-Encoding: chunked\r\n\r\n2;a=b\r\nhi\r\n0;c\r\nTrailer: x\r\n\r\nx", ok200 +
-			"X: y\r\n z\r\n\r\n", "SSH-2.0-OpenSSH_9.2\r\n",
-	} {
-		f.Add([]byte(seed))
+	for _, test := range wellFormed {
+		f.Add([]byte(test.raw))
 	}
 	f.Fuzz(func(t *testing.T, raw []byte) {
 		br := bufio.NewReader(bytes.NewReader(raw))

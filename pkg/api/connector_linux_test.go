@@ -1,8 +1,10 @@
 package api
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"net"
 	"runtime"
 	"strings"
@@ -63,14 +65,9 @@ func TestClient_StartPing(t *testing.T) {
 					ctx, cancel = context.WithTimeout(t.Context(), 20*time.Second)
 				}
 				defer cancel()
-				done := startPing(ctx, c, test.addr, fresh)
-				got, said := <-done, ""
-				if ping, ok := errors.AsType[*awa.PingError](got.err); ok {
-					said = string(ping.Stage) + ": " + ping.Err.Error()
-				}
-				if (got.err == nil) != (test.want == "") || (got.self.UID == "") != (got.err != nil) ||
-					!strings.HasPrefix(said, test.want) {
-					t.Errorf("got %q (%v) from %+v, want %q", said, got.err, got.self, test.want)
+				got := <-startPing(ctx, c, test.addr, fresh)
+				if (got.self.UID == "") != (test.want != "") || !strings.HasPrefix(fmt.Sprint(got.err), cmp.Or(test.want, "<nil>")) {
+					t.Errorf("got %v from %+v, want %q", got.err, got.self, test.want)
 				}
 			}
 		})

@@ -1,33 +1,26 @@
 package api
 
 import (
-	"context"
 	"errors"
 	"fmt"
+	"maps"
+	"runtime"
+	"slices"
 	"strings"
 	"testing"
-	"time"
 	"unicode"
 
+	"are-we-alive/pkg/api/internal/wire"
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/awatest/testaid"
 )
-
-// said is an answer as a server says it.
-func said(status int, heads, body string) *strings.Reader {
-	return strings.NewReader(fmt.Sprintf("HTTP/1.1 %d X\r\n%sContent-Length: %d\r\n\r\n%s", status, heads, len(body),
-		body))
-}
 
 // TestClient_invalidAnswers answers calls with what are well formed, and that no agent
 // sends: nothing of them reaches the caller but a sentence that names what is
-// wrong. TestClient_validAnswers are the same without the lie. What may be in each field is in the tests of awa's checks.
+// wrong. What may be in each field is in the tests of awa's checks.
 func TestClient_invalidAnswers(t *testing.T) {
-	calls := map[string]oneCall{}
-	for _, c := range allCalls() {
-		calls[c.name] = c
-	}
 	long := strings.Repeat("9", 20<<10)
-	for _, lie := range []struct{ call, old, new, field string }{
+	for _, test := range []struct{ call, old, new, field string }{
 		{"GET /ping", `"version":"0.1.0"`, `"version":"` + long + `"`, "version"},
 		{"GET /ping", `"version":"0.1.0"`, `"version":"\u001b[2J"`, "version"},
 		{"GET /ping", `"name":"n1"`, `"name":["n1"]`, "name"},
@@ -48,6 +41,15 @@ func TestClient_invalidAnswers(t *testing.T) {
 		{"GET /v1/view", `"port":"25483"`, `"port":"0"`, ""},
 		{"GET /v1/view", `"changed":3`, `"changed":3,"rtt_ms":1e308`, "rtt_ms"},
 		{"GET /v1/view", `"status":null`, `"status":{"uid":"u","name":"n1","version":"\u001b"}`, "version"},
+		{"GET /v1/nodes", goodNodes, `{}`, ""},
+		{"GET /v1/nodes", goodNodes, `<html>`, ""},
+		{"GET /v1/nodes", `}]`, `},` + goodNode + `]`, ""},
+		{"GET /v1/nodes", `}]`, `},{"id":1,"name":"n1","host":"h","port":1,"changed":2}]`, ""},
+		{"GET /v1/nodes", `"id":7`, `"id":0`, ""},
+		{"GET /v1/nodes", `n7`, `\u001b[2J`, "name"},
+		{"GET /v1/nodes", `10.0.0.7`, `a b`, "host"},
+		{"GET /v1/nodes", `"port":"25483",`, ``, "port"},
+		{"GET /v1/nodes", `"changed"`, `"labels":{"a":"\u0007"},"changed"`, "label"},
 		{"POST /v1/probe", `"id":7`, `"id":8`, "node 8 was not asked"},
 		{"POST /v1/probe", `"rtt_ms":1.5`, `"rtt_ms":1e308`, "rtt_ms"},
 		{"GET /sync", `[3,`, `[4,`, "got change 4, expected change 3"},
@@ -67,17 +69,12 @@ func TestClient_invalidAnswers(t *testing.T) {
 		{"POST /push", "Change applied", `{"status":"Change applied"}`, "unexpected reply"},
 		{"POST /push", "Change applied", "", "unexpected reply"},
 	} {
-		t.Run(lie.call+" "+lie.field, func(t *testing.T) {
-			c := calls[lie.call]
-			heads, body := strings.Replace(c.heads, lie.old, lie.new, 1), strings.Replace(c.body, lie.old, lie.new, 1)
-			if heads == c.heads && body == c.body {
-				t.Fatalf("%s does not stand in the answer", lie.old)
-			}
-			_, err := answered(c.make, said(200, heads, body))
-			var ping *awa.PingError
-			if !errors.As(err, &ping) || ping.Stage != awa.StageReply || !errors.Is(err, awa.ErrNoAgent) ||
-				errors.Is(err, awa.ErrBadInput) || !strings.Contains(err.Error(), lie.field) {
-				t.Fatalf("%v, want %s", err, lie.field)
+		t.Run(test.call+" "+test.field, func(t *testing.T) {
+			c := allCalls[test.call]
+			c.heads = strings.Replace(c.heads, test.old, test.new, 1)
+			_, _, err := c.answered(c.with(strings.Replace(c.body, test.old, test.new, 1)))
+			if !isNoAgent(err, test.field) || errors.Is(err, awa.ErrBadInput) {
+				t.Fatalf("%v, want %s", err, test.field)
 			}
 			if text := err.Error(); len(text) > awa.MaxText+200 || strings.ContainsFunc(text,
 				func(r rune) bool { return !unicode.IsPrint(r) }) {
@@ -87,51 +84,24 @@ func TestClient_invalidAnswers(t *testing.T) {
 	}
 }
 
-// TestClient_validAnswers holds that the answers which the lies are made of are good.
-func TestClient_validAnswers(t *testing.T) {
-	for _, c := range allCalls() {
-		status := 200
-		if c.body == "" {
-			status = 101
-		}
-		if _, err := answered(c.make, said(status, c.heads, c.body)); err != nil {
-			t.Errorf("%s: %v", c.name, err)
-		}
-	}
-}
-
 // TestClient_sentences is about agents that say what speaks to a terminal, or never ends.
 func TestClient_sentences(t *testing.T) {
 	bad := `\u001b]0;x\u0007\u009b31m|\n` + strings.Repeat("x", 5000)
 	want := awa.CleanText("\x1b]0;x\x07\u009b31m|\n" + strings.Repeat("x", 5000))
-	var fault *awa.Fault
-	if _, err := answered(dialRaft, said(409, "", `{"error":"`+bad+`","code":"conflict"}`)); !errors.As(err, &fault) ||
-		fault.Text != want || fault.Code != awa.ErrConflict {
+	raft := allCalls["POST /v1/raft"]
+	_, _, err := raft.answered(said(409, "", `{"error":"`+bad+`","code":"conflict"}`))
+	if !errors.Is(err, awa.ErrConflict) || err.Error() != want {
 		t.Errorf("a refusal: %v", err)
 	}
-	if _, err := answered(dialRaft, said(409, "", `{"error":"x","code":"\u001b"}`)); !errors.Is(err, awa.ErrNoAgent) ||
-		errors.As(err, &fault) && fault.Code == "\x1b" {
+	if _, _, err := raft.answered(said(409, "", `{"error":"x","code":"\u001b"}`)); !isNoAgent(err, "HTTP status 409") {
 		t.Errorf("a code: %v", err)
 	}
-	_, err := answered(func(ctx context.Context, c *Client) error {
-		s, err := c.View(ctx, "127.0.0.1:1")
-		if err == nil && s.Nodes[0].Error != want {
-			t.Errorf("the reason of a node: %q", s.Nodes[0].Error)
+	for name, old := range map[string]string{"GET /v1/view": `"error":"connection refused"`, "POST /v1/probe": `"rtt_ms":1.5`} {
+		c := allCalls[name]
+		got, _, err := c.answered(c.with(strings.Replace(c.body, old, `"error":"`+bad+`"`, 1)))
+		if err != nil || !strings.Contains(fmt.Sprintf("%+v", got), "Error:"+want+" ") {
+			t.Errorf("%s: %+v, %v", name, got, err)
 		}
-		return err
-	}, said(200, "", strings.Replace(goodStatus, "connection refused", bad, 1)))
-	if err != nil {
-		t.Error(err)
-	}
-	_, err = answered(func(ctx context.Context, c *Client) error {
-		all, err := c.Probe(ctx, "127.0.0.1:1", []uint64{7}, time.Second)
-		if err == nil && all[0].Error != want {
-			t.Errorf("the reason of an opinion: %q", all[0].Error)
-		}
-		return err
-	}, said(200, "", strings.Replace(goodProbe, `"rtt_ms":1.5`, `"error":"`+bad+`"`, 1)))
-	if err != nil {
-		t.Error(err)
 	}
 }
 
@@ -139,24 +109,81 @@ func TestClient_sentences(t *testing.T) {
 // rest of it.
 func TestClient_Ping_keeps(t *testing.T) {
 	body := goodPing[:len(goodPing)-1] + strings.Repeat(" ", 50<<10) + "}"
-	var kept []awa.Self
+	var kept []any
 	before := heapInUse()
 	for i := range 200 {
 		if i == 1 { // the first call fills the decoder's caches
 			before = heapInUse()
 		}
-		if _, err := answered(func(ctx context.Context, c *Client) error {
-			self, err := c.Ping(ctx, "127.0.0.1:1", false)
-			kept = append(kept, self)
-			return err
-		}, said(200, "", body)); err != nil {
-			t.Fatal(err)
-		}
+		self, _, err := allCalls["GET /ping"].answered(said(200, "", body))
+		testaid.NoError(t, err)
+		kept = append(kept, self)
 	}
 	if grown := heapInUse() - before; grown > 5<<20 { // all of it: 10 MB
 		t.Errorf("200 answers keep %d bytes", grown)
 	}
-	if kept[199].Name != "n1" {
-		t.Error(kept[199])
+	runtime.KeepAlive(kept)
+}
+
+func heapInUse() int64 {
+	runtime.GC() // twice, to empty each sync.Pool
+	runtime.GC()
+	var m runtime.MemStats
+	runtime.ReadMemStats(&m)
+	return int64(m.HeapAlloc)
+}
+
+// FuzzAnswer answers any call with any bytes: nothing panics, the memory stays in proportion to what was sent, and the
+// result is either valid or an error whose sentence can be shown.
+func FuzzAnswer(f *testing.F) {
+	names := slices.Sorted(maps.Keys(allCalls))
+	for i, name := range names {
+		c := allCalls[name]
+		for _, body := range []string{
+			c.body, c.body + c.body, strings.Repeat("[", 20_000), strings.Repeat(`{"a":`, 10_000),
+			`{"nodes":[` + strings.Repeat("{},", 10_000) + "{}]}", "[" + strings.Repeat("[],", 10_000) + "[]]",
+			"null", "{}", "[]", `""`, "1e999", `{"nodes":null,"changes":null,"node":null,"status":null,"voters":null}`,
+			strings.ReplaceAll(c.body, "1", "18446744073709551615"), strings.ReplaceAll(c.body, "7", "-9e307"),
+			strings.ReplaceAll(c.body, "n", `\u001b`),
+		} {
+			f.Add(uint8(i), c.with(body))
+		}
+		f.Add(uint8(i), said(409, "", `{"error":"\u001b[2J","code":"gap"}`))
+		f.Add(uint8(i), "HTTP/1.0 200 OK\r\n"+c.heads+"\r\n"+c.body)
+		_, _, err := c.answered(c.with(c.body)) // also fills the decoder's caches
+		testaid.NoError(f, err)
 	}
+	f.Fuzz(func(t *testing.T, call uint8, raw string) {
+		var result any
+		var err error
+		took := allocated(func() { result, _, err = allCalls[names[int(call)%len(names)]].answered(raw) })
+		if took > 1<<20+500*len(raw) { // an empty node has three bytes, and some 500 when it is decoded
+			t.Errorf("%d bytes took %d bytes of memory", len(raw), took)
+		}
+		if err == nil {
+			testaid.NoError(t, checkResult(result))
+			return
+		}
+		if !errors.As(err, new(*awa.PingError)) && !errors.As(err, new(*awa.Fault)) {
+			t.Errorf("%q is an error of another kind: %v", raw, err)
+		}
+		if text := err.Error(); awa.CleanText(text) != text && len(text) < awa.MaxText || len(text) > 2*awa.MaxText {
+			t.Errorf("%q has a sentence that can't be shown: %q", raw, text)
+		}
+	})
+}
+
+// checkResult returns what is wrong with the result of one of allCalls.
+func checkResult(result any) error {
+	switch r := result.(type) {
+	case interface{ Check() error }:
+		return r.Check()
+	case awa.ChangeSet:
+		return r.Check(2, 1)
+	case []awa.Opinion:
+		return awa.CheckOpinions(r, []uint64{7})
+	case wire.EditAnswer:
+		return theEdit().CheckOutcome(r.ID, r.Node)
+	}
+	return nil
 }

@@ -41,10 +41,7 @@ func (w *world) client(t *testing.T) *Client {
 }
 
 func (w *world) dial(ctx context.Context, _, addr string) (net.Conn, error) {
-	host, _, err := net.SplitHostPort(addr)
-	if err != nil {
-		return nil, err
-	}
+	host, _, _ := net.SplitHostPort(addr)
 	w.mu.Lock()
 	w.dialed = append(w.dialed, host)
 	w.mu.Unlock()
@@ -55,9 +52,7 @@ func (w *world) dial(ctx context.Context, _, addr string) (net.Conn, error) {
 	case slices.Contains(w.refuses, host):
 		return nil, errors.New("connection refused")
 	}
-	conn, other := net.Pipe()
-	other.Close()
-	return conn, nil
+	return &idler{}, nil
 }
 
 // says is a name server that answers at once.
@@ -91,14 +86,10 @@ func (w *world) open(t *testing.T, c *Client) (dialed []string, took time.Durati
 	ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 	defer cancel()
 	began := time.Now()
-	conn, err := c.connect(ctx, "web1", 1)
-	took = time.Since(began)
-	if err == nil {
-		conn.Close()
-	}
+	_, err = c.connect(ctx, "web1", 1)
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	return slices.Clone(w.dialed), took, err
+	return slices.Clone(w.dialed), time.Since(began), err
 }
 
 const ms = time.Millisecond
@@ -107,7 +98,7 @@ func TestConnect_names(t *testing.T) {
 	const a, b, c, d = "10.0.0.1", "10.0.0.2", "10.0.0.3", "10.0.0.4"
 	never := after(time.Hour, unknown)
 	for name, test := range map[string]struct {
-		first func(context.Context) ([]string, error) // what a connection before learned; nil for none
+		first string // the address that answered before
 		then  *world
 		dials []string
 		takes time.Duration
@@ -126,29 +117,24 @@ func TestConnect_names(t *testing.T) {
 		"it has no address":                 {then: &world{lookup: unknown}, err: "resolve: no such host"},
 		"nobody knows":                      {then: &world{lookup: never}, takes: time.Second, err: "resolve: no answer in time"},
 		"the server is slow":                {then: &world{lookup: after(300*ms, says(a))}, dials: []string{a}, takes: 300 * ms},
-		"it has moved":                      {first: says(a), then: &world{lookup: says(b)}, dials: []string{b}},
-		"the one that was good comes first": {first: says(b), then: &world{lookup: says(a, b, c)}, dials: []string{b}},
-		"the server is silent":              {first: says(a), then: &world{lookup: never}, dials: []string{a}, takes: lookupWait},
-		"it is unknown by now":              {first: says(a), then: &world{lookup: unknown}, dials: []string{a}},
-		"it has moved, and the server is slow": {first: says(a), then: &world{lookup: after(300*ms, says(b)),
+		"it has moved":                      {first: a, then: &world{lookup: says(b)}, dials: []string{b}},
+		"the one that was good comes first": {first: b, then: &world{lookup: says(a, b, c)}, dials: []string{b}},
+		"the server is silent":              {first: a, then: &world{lookup: never}, dials: []string{a}, takes: lookupWait},
+		"it is unknown by now":              {first: a, then: &world{lookup: unknown}, dials: []string{a}},
+		"it has moved, and the server is slow": {first: a, then: &world{lookup: after(300*ms, says(b)),
 			silent: []string{a}},
 			dials: []string{a, b}, takes: 500 * ms},
-		"it is dead, and the server is silent": {first: says(a), then: &world{lookup: never, refuses: []string{a}},
+		"it is dead, and the server is silent": {first: a, then: &world{lookup: never, refuses: []string{a}},
 			dials: []string{a}, takes: time.Second, err: "connect: connection refused"},
-		"it is dead, and unknown": {first: says(a), then: &world{lookup: unknown, refuses: []string{a}}, dials: []string{a},
+		"it is dead, and unknown": {first: a, then: &world{lookup: unknown, refuses: []string{a}}, dials: []string{a},
 			err: "connect: connection refused"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				w := test.then
 				client := w.client(t)
-				if then := w.lookup; test.first != nil {
-					silent, refuses := w.silent, w.refuses
-					w.lookup, w.silent, w.refuses = test.first, nil, nil
-					if _, _, err := w.open(t, client); err != nil {
-						t.Fatal(err)
-					}
-					w.lookup, w.silent, w.refuses = then, silent, refuses
+				if test.first != "" {
+					client.names.Remember("web1", test.first)
 				}
 				dialed, took, err := w.open(t, client)
 				if test.err == "" && err != nil || test.err != "" && (err == nil || err.Error() != test.err) {
@@ -159,6 +145,9 @@ func TestConnect_names(t *testing.T) {
 				}
 				if !slices.Equal(dialed, test.dials) || took != test.takes {
 					t.Errorf("dialed were %v, within %v", dialed, took)
+				}
+				if good := client.names.Answered("web1"); err == nil && good != dialed[len(dialed)-1] {
+					t.Errorf("it remembers %q", good)
 				}
 			})
 		})

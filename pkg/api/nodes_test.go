@@ -1,50 +1,13 @@
 package api
 
 import (
-	"errors"
 	"fmt"
 	"net"
 	"net/http"
 	"net/http/httptest"
 	"strings"
 	"testing"
-
-	"are-we-alive/pkg/awa"
 )
-
-// TestClient_Nodes takes a list, and nothing that can't be one.
-func TestClient_Nodes(t *testing.T) {
-	const n1, n3 = `{"id":1,"name":"n1","host":"h","port":"1","labels":{"a":"b"},"changed":2}`,
-		`{"id":3,"name":"n3","host":"::1","port":1,"changed":5}`
-	body := func(nodes string) string { return `{"cluster":"c","history":"1-ab","state":5,"nodes":[` + nodes + `]}` }
-	for name, c := range map[string]struct {
-		body string
-		ok   bool
-	}{
-		"two nodes":           {body(n1 + "," + n3), true},
-		"none":                {body(""), true},
-		"no list":             {`{}`, false},
-		"no JSON":             {`<html>`, false},
-		"one node twice":      {body(n1 + "," + n1), false},
-		"the order":           {body(n3 + "," + n1), false},
-		"no id":               {body(strings.Replace(n1, `"id":1`, `"id":0`, 1)), false},
-		"a name that is none": {body(strings.Replace(n1, "n1", `\u001b[2J`, 1)), false},
-		"a host that is none": {body(strings.Replace(n1, `"h"`, `"a b"`, 1)), false},
-		"no port":             {body(`{"id":1,"name":"n1","host":"h","changed":2}`), false},
-		"a bad label":         {body(strings.Replace(n1, `"b"`, `"\u0007"`, 1)), false},
-	} {
-		t.Run(name, func(t *testing.T) {
-			s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, c.body) }))
-			defer s.Close()
-			client := NewClient(ClientConfig{})
-			defer client.Close()
-			set, err := client.Nodes(t.Context(), strings.TrimPrefix(s.URL, "http://"))
-			if c.ok != (err == nil) || !c.ok && !errors.Is(err, awa.ErrNoAgent) || len(set.Nodes) > 0 && set.Nodes[1].Port != 1 {
-				t.Errorf("%+v, %v", set, err)
-			}
-		})
-	}
-}
 
 // TestClient_Nodes_firstRelease makes the list from pages of changes, and takes no part of a list for all of it.
 func TestClient_Nodes_firstRelease(t *testing.T) {
@@ -56,7 +19,7 @@ func TestClient_Nodes_firstRelease(t *testing.T) {
 	)
 	for name, c := range map[string]struct {
 		pages []string // by the state that is asked for
-		want  string   // names of the nodes
+		want  string   // name of the only node
 		wrong string
 	}{
 		"two pages":            {pages: []string{n1 + "," + n2, "", removed}, want: "n2"},
@@ -76,15 +39,10 @@ func TestClient_Nodes_firstRelease(t *testing.T) {
 				fmt.Fprintf(w, `{"cluster":"c","history":"1-ab","state":3,"changes":[%s]}`, c.pages[since])
 			}))
 			defer s.Close()
-			client := NewClient(ClientConfig{})
-			defer client.Close()
-			set, err := client.Nodes(t.Context(), strings.TrimPrefix(s.URL, "http://"))
-			var names []string
-			for _, n := range set.Nodes {
-				names = append(names, n.Name)
-			}
-			if c.wrong == "" && (err != nil || strings.Join(names, " ") != c.want || set.State != 3 || set.Cluster != "c") ||
-				c.wrong != "" && (!errors.Is(err, awa.ErrNoAgent) || !strings.Contains(err.Error(), c.wrong)) {
+			set, err := newClient(t).Nodes(t.Context(), strings.TrimPrefix(s.URL, "http://"))
+			if c.wrong == "" && (err != nil || len(set.Nodes) != 1 || set.Nodes[0].Name != c.want ||
+				set.State != 3 || set.Cluster != "c") ||
+				c.wrong != "" && !isNoAgent(err, c.wrong) {
 				t.Errorf("%+v, %v", set, err)
 			}
 		})

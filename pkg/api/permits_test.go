@@ -1,20 +1,18 @@
 package api
 
 import (
-	"bufio"
 	"context"
 	"errors"
-	"fmt"
 	"net"
 	"os"
 	"strings"
 	"sync"
 	"syscall"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"are-we-alive/pkg/awa"
-	"are-we-alive/pkg/awatest/testaid"
 )
 
 // counter counts the connections that are open or being opened.
@@ -47,15 +45,10 @@ type countedConn struct {
 	once sync.Once
 }
 
-func (c *countedConn) NetConn() net.Conn { return c.Conn }
-
 func (c *countedConn) Close() error {
 	c.once.Do(func() { c.of.add(-1) })
 	return c.Conn.Close()
 }
-
-// hangs reads requests and never answers.
-func hangs(conn net.Conn, _ int) { bufio.NewReader(conn).ReadByte() }
 
 // TestClient_MaxOpen asks more agents at once than connections may be open:
 // all of them answer, some a little later. Few connections are kept.
@@ -72,11 +65,7 @@ func TestClient_MaxOpen(t *testing.T) {
 		var all sync.WaitGroup
 		for _, addr := range addrs {
 			for range 3 {
-				all.Go(func() {
-					if _, err := c.Ping(t.Context(), addr, false); err != nil {
-						t.Error(err)
-					}
-				})
+				all.Go(func() { mustPing(t, c, addr, false) })
 			}
 		}
 		all.Wait()
@@ -95,62 +84,31 @@ func TestClient_MaxOpen(t *testing.T) {
 
 // A call that gets no descriptor in time says so, and nothing of the agent.
 func TestClient_shortage_of_permits(t *testing.T) {
-	silent, well := newPeer(t, hangs), newPeer(t, pongs)
-	c := NewClient(ClientConfig{MaxOpen: 1})
-	t.Cleanup(c.Close)
-	within := func(d time.Duration, addr string) error {
-		ctx, cancel := context.WithTimeout(t.Context(), d)
-		defer cancel()
-		_, err := c.Ping(ctx, addr, false)
-		return err
-	}
-	long, stop := context.WithTimeout(t.Context(), time.Minute)
-	defer stop()
-	held := make(chan error, 1)
-	go func() {
-		_, err := c.Ping(long, silent.addr, false)
-		held <- err
-	}()
-	testaid.Await(t, 10*time.Second, func() error {
-		if silent.count() == 0 {
-			return errors.New("not connected yet")
-		}
-		return nil
-	})
-	var ping *awa.PingError
-	if err := within(50*time.Millisecond, well.addr); !errors.Is(err, awa.ErrShortage) || !errors.As(err, &ping) ||
-		ping.Stage != awa.StageConnect || !strings.Contains(err.Error(), "LimitNOFILE") {
-		t.Errorf("without a descriptor: %v", err)
-	}
-	ctx, cancel := context.WithCancel(t.Context())
-	cancel()
-	if _, err := c.Ping(ctx, well.addr, false); !errors.Is(err, context.Canceled) || errors.Is(err, awa.ErrShortage) {
-		t.Errorf("given up while it waits: %v", err)
-	}
-
-	// One that waited for half of its time, and then got no answer, is not better.
-	late := make(chan error, 1)
-	go func() { late <- within(2*time.Second, silent.addr) }()
-	testaid.Await(t, 10*time.Second, func() error {
-		if !c.permits.wanted() {
-			return errors.New("nobody waits")
-		}
-		return nil
-	})
-	time.AfterFunc(time.Second, stop)
-	if err := <-held; !errors.Is(err, context.Canceled) {
-		t.Error(err)
-	}
-	if err := <-late; !errors.Is(err, awa.ErrShortage) {
-		t.Errorf("after half of its time without a descriptor: %v", err)
-	}
-	// And with all of its time an agent that doesn't answer is one.
-	if err := within(50*time.Millisecond, silent.addr); errors.Is(err, awa.ErrShortage) ||
-		!errors.Is(err, context.DeadlineExceeded) {
-		t.Errorf("no answer: %v", err)
-	}
-	if err := within(time.Minute, well.addr); err != nil {
-		t.Errorf("afterwards: %v", err)
+	for name, test := range map[string]struct {
+		held, cancel time.Duration // when the only descriptor is freed, and when a call of one second is given up
+		want         error
+		stage        awa.Stage
+	}{
+		"without a descriptor":      {time.Minute, time.Hour, awa.ErrShortage, awa.StageConnect},
+		"given up while it waits":   {time.Minute, ms, context.Canceled, awa.StageConnect},
+		"it waits half of its time": {500 * ms, time.Hour, awa.ErrShortage, awa.StageReply},
+		"it hardly waits":           {ms, time.Hour, context.DeadlineExceeded, awa.StageReply},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			c := NewClient(ClientConfig{MaxOpen: 1, Dial: silence})
+			first, stop := context.WithTimeout(t.Context(), test.held)
+			go c.Ping(first, scriptedAddr, false)
+			synctest.Wait()
+			ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+			time.AfterFunc(test.cancel, cancel)
+			_, err := c.Ping(ctx, scriptedAddr, false)
+			stop()
+			synctest.Wait()
+			if !errors.Is(err, test.want) || !failedAt(err, test.stage) || c.permits.free != 1 ||
+				strings.Contains(err.Error(), "LimitNOFILE") != (test.want == awa.ErrShortage) {
+				t.Errorf("%s: %v, and %d permits are free", name, err, c.permits.free)
+			}
+		})
 	}
 }
 
@@ -178,8 +136,7 @@ func TestClient_shortage(t *testing.T) {
 				return nil, &net.OpError{Op: "dial", Net: "tcp", Err: os.NewSyscallError("socket", c.errno)}
 			}})
 			_, err := client.Ping(t.Context(), c.addr, false)
-			var ping *awa.PingError
-			if !errors.As(err, &ping) || ping.Stage != awa.StageConnect {
+			if !failedAt(err, awa.StageConnect) {
 				t.Fatalf("%v", err)
 			}
 			if errors.Is(err, awa.ErrShortage) != (c.short != "") || !strings.Contains(err.Error(), c.short) {
@@ -192,49 +149,14 @@ func TestClient_shortage(t *testing.T) {
 	}
 }
 
-// TestClient_once_kept closes a kept connection before an edit is sent. The
-// edit must go over a new one: anyone who sends it could not know otherwise
-// whether it was made.
-func TestClient_once_kept(t *testing.T) {
-	for name, last := range map[string]string{
-		"closed":                  "",
-		"closed with a last word": "HTTP/1.1 408 Request Timeout\r\nContent-Length: 0\r\nConnection: close\r\n\r\n",
-	} {
-		t.Run(name, func(t *testing.T) {
-			closed := make(chan struct{})
-			p := newPeer(t, func(conn net.Conn, n int) {
-				r := bufio.NewReader(conn)
-				if readRequest(r) == "" {
-					return
-				}
-				if n == 1 {
-					reply(conn, pong)
-					fmt.Fprint(conn, last)
-					conn.Close()
-					close(closed)
-					return
-				}
-				reply(conn, `{"id":13}`)
-			})
-			c := newClient(t)
-			if _, err := c.Ping(t.Context(), p.addr, false); err != nil {
-				t.Fatal(err)
-			}
-			<-closed
-			id, _, err := c.Edit(t.Context(), p.addr, awa.Edit{Action: awa.Delete, Data: []byte(`{"id":1}`)}, 0)
-			if err != nil || id != 13 || p.count() != 2 {
-				t.Errorf("change %d over %d connections: %v", id, p.count(), err)
-			}
-		})
-	}
-}
-
 // A name needs two permits. A client that has only one must not get two back.
 func TestClient_MaxOpen_name(t *testing.T) {
-	c := NewClient(ClientConfig{MaxOpen: 1})
-	defer c.Close()
-	c.names.lookup = func(ctx context.Context, _ string) ([]string, error) { return unknown(ctx) }
-	if _, err := c.Ping(t.Context(), "web1:1", false); err == nil || c.permits.free != 1 {
-		t.Errorf("%d permits are free: %v", c.permits.free, err)
+	for _, most := range []int{1, 2} {
+		c := NewClient(ClientConfig{MaxOpen: most})
+		defer c.Close()
+		c.names.lookup = func(ctx context.Context, _ string) ([]string, error) { return unknown(ctx) }
+		if _, err := c.Ping(t.Context(), "web1:1", false); err == nil || c.permits.free != most {
+			t.Errorf("%d of %d permits are free: %v", c.permits.free, most, err)
+		}
 	}
 }

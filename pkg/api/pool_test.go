@@ -47,10 +47,14 @@ func TestPool(t *testing.T) {
 			if c := give(p, "x"); c.closed {
 				t.Error("there was room for one more")
 			}
+			time.Sleep(keep) // of the bubble's clock, here and below
+			if c := give(p, "y"); c.closed || !all[3].closed {
+				t.Error("the expired ones were preferred")
+			}
 		},
 		"drops what was idle for long": func(t *testing.T, p *pool) {
 			old := give(p, "a")
-			time.Sleep(keep - 1) // of the bubble's clock, here and below
+			time.Sleep(keep - 1)
 			fresh := give(p, "a")
 			if p.get("a") != fresh || p.get("a") != old {
 				t.Error("one went too early")
@@ -72,33 +76,13 @@ func TestPool(t *testing.T) {
 				t.Errorf("closed is %v, and %d are idle", gone.closed, p.count)
 			}
 		},
-		"makes room for new ones": func(t *testing.T, p *pool) {
-			var all []*idler
-			for i := range 4 {
-				all = append(all, give(p, fmt.Sprint(i)))
-			}
-			time.Sleep(keep)
-			if c := give(p, "x"); c.closed {
-				t.Error("the old ones were preferred")
-			}
-			for i, c := range all {
-				if !c.closed {
-					t.Errorf("connection %d was not closed", i)
+		"closes all, for now or for good": func(t *testing.T, p *pool) {
+			for _, forGood := range []bool{false, true} {
+				before := give(p, "a")
+				p.close(forGood)
+				if after := give(p, "a"); !before.closed || after.closed != forGood {
+					t.Errorf("for good %v: closed are %v and %v", forGood, before.closed, after.closed)
 				}
-			}
-		},
-		"closes all, for now": func(t *testing.T, p *pool) {
-			a := give(p, "a")
-			p.close(false)
-			if b := give(p, "a"); !a.closed || b.closed || p.get("a") != b {
-				t.Error("it is closed for good, or not at all")
-			}
-		},
-		"closes all, for good": func(t *testing.T, p *pool) {
-			a := give(p, "a")
-			p.close(true)
-			if b := give(p, "a"); !a.closed || !b.closed || p.get("a") != nil {
-				t.Error("it is not closed for good")
 			}
 		},
 	} {

@@ -1,6 +1,7 @@
 package wire
 
 import (
+	"strings"
 	"testing"
 	"time"
 
@@ -16,16 +17,7 @@ func TestNewStatusBody_zone(t *testing.T) {
 	b, err := json.Marshal(NewStatusBody(awa.ClusterStatus{SweptAt: at, Nodes: []awa.NodeStatus{{Since: at,
 		Goodbye: &awa.Goodbye{At: at}}}}))
 	testaid.NoError(t, err)
-	var got struct {
-		SweptAt string `json:"swept_at"`
-		Nodes   []struct {
-			Since   string
-			Goodbye struct{ At string }
-		}
-	}
-	testaid.NoError(t, json.Unmarshal(b, &got))
-	const want = "2027-03-28T01:00:10Z"
-	if n := got.Nodes[0]; got.SweptAt != want || n.Since != want || n.Goodbye.At != want {
-		t.Errorf("the times are %q, %q and %q, want %s", got.SweptAt, n.Since, n.Goodbye.At, want)
+	if strings.Count(string(b), `"2027-03-28T01:00:10Z"`) != 3 {
+		t.Errorf("not all three times are in UTC: %s", b)
 	}
 }
