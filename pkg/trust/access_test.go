@@ -83,45 +83,36 @@ func (s stage) all(t testing.TB) map[string]shown {
 		subject: agent.subject, names: s.names, uses: bothUses, parent: s.ours.member.cert, signer: s.ours.member.key,
 		from: time.Now().Add(time.Hour), to: time.Now().Add(2 * time.Hour),
 	}.make(t), shown{asClient: ErrOtherKey, byServer: ErrExpired, byClient: ErrExpired, asServer: ErrRefused})
-	add("self-made with our names", forge{subject: memberName, names: s.names, uses: bothUses}.make(t), shown{
-		asClient: ErrOtherKey, byServer: ErrOtherKey, byClient: ErrOtherKey, asServer: ErrRefused})
-	add("of a stranger", forge{subject: "www.example.org", names: []string{"www.example.org"}}.make(t), shown{
-		asClient: ErrOtherKey, byServer: awa.ErrNoAgent, byClient: awa.ErrNoAgent, asServer: ErrRefused})
+	add("self-made with our names", forge{subject: memberName, names: s.names, uses: bothUses}.make(t), otherKey)
+	add("of a stranger", forge{subject: "www.example.org", names: []string{"www.example.org"}}.make(t), madeUp)
 
 	add("of a stranger, expired", forge{
 		subject: "www.example.org", names: []string{"www.example.org"}, from: time.Unix(0, 0), to: time.Unix(1, 0),
-	}.make(t), shown{asClient: ErrOtherKey, byServer: awa.ErrNoAgent, byClient: awa.ErrNoAgent, asServer: ErrRefused})
+	}.make(t), madeUp)
 
 	// What can be made of a check key.
+	signedBy := func(parent *x509.Certificate, signer ed25519.PrivateKey) tls.Certificate {
+		return forge{subject: agent.subject, names: s.names, uses: bothUses, parent: parent, signer: signer}.make(t)
+	}
 	add("check CA signs an agent's", s.leafOf(t, s.stolen.check, agent), check)
 	add("the check CA's own", tls.Certificate{Certificate: [][]byte{s.stolen.check.cert.Raw},
 		PrivateKey: s.stolen.check.key}, check)
 	below := forge{subject: memberName, ca: true, id: s.ours.member.cert.SubjectKeyId, parent: s.stolen.check.cert,
 		signer: s.stolen.check.key}.make(t)
-	add("check CA signs a member CA", under(forge{
-		subject: agent.subject, names: s.names, uses: bothUses, parent: below.Leaf, signer: keyOf(below),
-	}.make(t), below.Leaf, s.stolen.check.cert), shown{asClient: ErrOtherKey, byServer: awa.ErrNoAgent,
-		byClient: awa.ErrNoAgent, asServer: ErrRefused})
+	add("check CA signs a member CA", under(signedBy(below.Leaf, keyOf(below)),
+		below.Leaf, s.stolen.check.cert), madeUp)
 	beneath := forge{subject: "any", ca: true, parent: s.stolen.check.cert, signer: s.stolen.check.key}.make(t)
-	add("check CA signs a CA", under(forge{
-		subject: agent.subject, names: s.names, uses: bothUses, parent: beneath.Leaf, signer: keyOf(beneath),
-	}.make(t), beneath.Leaf), shown{asClient: ErrOtherKey, byServer: awa.ErrNoAgent, byClient: awa.ErrNoAgent,
-		asServer: ErrRefused})
-	add("a check certificate signs", under(forge{
-		subject: agent.subject, names: s.names, uses: bothUses, parent: beneath.Leaf, signer: keyOf(beneath),
-	}.make(t), s.leafOf(t, s.stolen.check, clientLeaf(awa.RoleCheck)).Leaf),
-		shown{asClient: ErrOtherKey, byServer: awa.ErrNoAgent, byClient: awa.ErrNoAgent, asServer: ErrRefused})
+	add("check CA signs a CA", under(signedBy(beneath.Leaf, keyOf(beneath)),
+		beneath.Leaf), madeUp)
+	add("a check certificate signs", under(signedBy(beneath.Leaf, keyOf(beneath)),
+		s.leafOf(t, s.stolen.check, clientLeaf(awa.RoleCheck)).Leaf), madeUp)
 	forged := forge{subject: memberName, ca: true, id: s.ours.member.cert.SubjectKeyId}.make(t)
-	add("forged member CA", under(forge{
-		subject: agent.subject, names: s.names, uses: bothUses, parent: forged.Leaf, signer: keyOf(forged),
-	}.make(t), forged.Leaf), madeUp)
-	add("the key of the anchor's signature signs", under(forge{
-		subject: agent.subject, names: s.names, uses: bothUses, parent: anyKey(s.stolen.member.cert), signer: anchorSigner(),
-	}.make(t), s.stolen.member.cert), madeUp)
-	add("check CA's key signs as the member CA", under(forge{
-		subject: agent.subject, names: s.names, uses: bothUses, parent: anyKey(s.stolen.member.cert),
-		signer: s.stolen.check.key,
-	}.make(t), s.stolen.member.cert), madeUp)
+	add("forged member CA", under(signedBy(forged.Leaf, keyOf(forged)),
+		forged.Leaf), madeUp)
+	add("the key of the anchor's signature signs", under(signedBy(anyKey(s.stolen.member.cert), anchorSigner()),
+		s.stolen.member.cert), madeUp)
+	add("check CA's key signs as the member CA", under(signedBy(anyKey(s.stolen.member.cert), s.stolen.check.key),
+		s.stolen.member.cert), madeUp)
 	noProof := shown{asClient: ErrRefused, byServer: "?", byClient: awa.ErrNoAgent, asServer: ErrRefused}
 	add("the anchor itself", tls.Certificate{Certificate: [][]byte{s.stolen.member.cert.Raw},
 		PrivateKey: anchorSigner()}, madeUp)

@@ -45,11 +45,9 @@ func padded(t *testing.T, want int, shake func(pad int) (sent int, err error)) e
 func TestKeyring_bytes(t *testing.T) {
 	s := newStage(t)
 	agent, client := newAgent(t, uidA, "n1", s.key), newClient(t, awa.RoleCheck, s.key.Check())
-	said := newTold()
-	ln := listen(t)
-	startHTTP(t, agent.Listener(ln, said.tell))
+	addr, said := startHTTP(t, agent)
 	asClient := func(pad int) (int, error) {
-		raw := must[net.Conn](t)(net.Dial("tcp", ln.Addr().String()))
+		raw := must[net.Conn](t)(net.Dial("tcp", addr))
 		c := &counted{Conn: raw}
 		config := client.Client(Target{UID: uidA})
 		for ; pad > 1; pad -= 200 {
@@ -124,20 +122,12 @@ func TestKeyring_largest(t *testing.T) {
 		keys = append(keys, NewKey())
 	}
 	name := strings.Repeat("x", awa.MaxName)
-	agent, said := newAgent(t, uidA, name, keys...), newTold()
-	ln := must[net.Listener](t)(net.Listen("tcp", "127.0.0.1:0"))
-	defer ln.Close()
-	go func() {
-		if c, err := agent.Listener(ln, said.tell).Accept(); err == nil {
-			io.Copy(c, c)
-			c.Close()
-		}
-	}()
-	conn := must[net.Conn](t)(net.Dial("tcp", ln.Addr().String()))
+	addr, said := startHTTP(t, newAgent(t, uidA, name, keys...))
+	conn := must[net.Conn](t)(net.Dial("tcp", addr))
 	conn.SetDeadline(time.Now().Add(patience))
 	c := must[net.Conn](t)(newAgent(t, uidB, name, keys...).Connect(t.Context(), conn, Target{UID: uidA}))
 	defer c.Close()
-	c.Write([]byte("x"))
+	io.WriteString(c, "GET / HTTP/1.0\r\n\r\n")
 	if _, err := c.Read(make([]byte, 1)); err != nil {
 		t.Error(err)
 	}

@@ -60,60 +60,41 @@ func run(t *testing.T, dir, in string, args ...string) (string, error) {
 	return string(out), err
 }
 
-// exported is a directory with the files of Export, the certificate of an agent
-// with the key k, and its member CA; check.pem is the check CA of the first of
-// the keys.
-func exported(t *testing.T, k Key, role awa.Role, keys ...Key) string {
+// exported returns a directory with the files of Export.
+func exported(t *testing.T, role awa.Role, keys ...Key) string {
 	t.Helper()
 	dir := t.TempDir()
 	testaid.NoError(t, Export(dir, keys, role))
-	agent := newAgent(t, uidA, "n1", k).now.Load()
-	for name, der := range map[string][]byte{
-		"agent.pem": agent.own.Certificate[0], "member.pem": agent.all[0].member.cert.Raw,
-		"check.pem": derived(t, keys[0]).check.cert.Raw,
-	} {
-		testaid.NoError(t, os.WriteFile(filepath.Join(dir, name), block("CERTIFICATE", der), 0o600))
-	}
 	return dir
 }
 
 func TestExport_tools(t *testing.T) {
 	openssl, curl := testaid.Tool(t, "openssl"), testaid.Tool(t, "curl")
 	k := NewKey()
-	agent := newAgent(t, uidA, "n1", k)
-	said := newTold()
-	ln := listen(t)
-	startHTTP(t, agent.Listener(ln, said.tell))
-	addr := ln.Addr().String()
+	addr, said := startHTTP(t, newAgent(t, uidA, "n1", k))
 	_, port, _ := net.SplitHostPort(addr)
 	sClient := []string{openssl, "s_client", "-connect", addr, "-servername", AnyAgent, "-verify_hostname", AnyAgent,
 		"-verify_return_error", "-CAfile", "ca.pem", "-no-CApath", "-quiet"}
 	request := "GET / HTTP/1.0\r\n\r\n"
-	for name, c := range map[string]struct {
-		role awa.Role
-		keys []Key
-	}{"check": {awa.RoleCheck, []Key{k}}, "check with a check key": {awa.RoleCheck,
-		[]Key{k.Check()}}, "member": {awa.RoleMember, []Key{k}}, "two keys": {awa.RoleCheck, []Key{k, NewKey()}}} {
-		t.Run(name, func(t *testing.T) {
-			dir := exported(t, k, c.role, c.keys...)
-			t.Run("curl", func(t *testing.T) {
-				out, err := run(t, dir, "", curl, "-sS", "--cacert", CAFile, "--cert", CertFile, "--key", KeyFile,
-					"--connect-to", "::127.0.0.1:"+port, "https://"+AnyAgent+"/")
-				if err != nil || out != "hello" {
-					t.Errorf("%v: %s", err, out)
-				}
-			})
-			t.Run("openssl s_client", func(t *testing.T) {
-				out, err := run(t, dir, request, append(sClient, "-cert", CertFile, "-key", KeyFile, "-ign_eof")...)
-				if err != nil || !strings.HasSuffix(out, "hello") {
-					t.Errorf("%v: %s", err, out)
-				}
-			})
-			said.none(t)
-		})
+	for name, dir := range map[string]string{
+		"check":                  exported(t, awa.RoleCheck, k),
+		"check with a check key": exported(t, awa.RoleCheck, k.Check()),
+		"member":                 exported(t, awa.RoleMember, k),
+		"two keys":               exported(t, awa.RoleCheck, k, NewKey()),
+	} {
+		for _, args := range [][]string{
+			{curl, "-sS", "--cacert", CAFile, "--cert", CertFile, "--key", KeyFile, "--connect-to", "::127.0.0.1:" + port,
+				"https://" + AnyAgent + "/"},
+			append(sClient, "-cert", CertFile, "-key", KeyFile, "-ign_eof"),
+		} {
+			if out, err := run(t, dir, request, args...); err != nil || !strings.HasSuffix(out, "hello") {
+				t.Errorf("%s with %s: %v: %s", name, args[0], err, out)
+			}
+		}
 	}
+	said.none(t)
 	t.Run("refused", func(t *testing.T) {
-		ours, theirs := exported(t, k, awa.RoleCheck, k), exported(t, k, awa.RoleCheck, NewKey())
+		ours, theirs := exported(t, awa.RoleCheck, k), exported(t, awa.RoleCheck, NewKey())
 		for name, c := range map[string]struct {
 			dir, extra string
 			want       awa.Code

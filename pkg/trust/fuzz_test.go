@@ -3,6 +3,7 @@ package trust
 import (
 	"bytes"
 	"crypto/tls"
+	"io"
 	"net"
 	"os"
 	"strings"
@@ -100,14 +101,7 @@ func FuzzBytes(f *testing.F) {
 		plain := &plainConn{Conn: a, failed: said.tell}
 		b.Write(data)
 		b.Close()
-		var got []byte
-		for buf := make([]byte, 100); ; {
-			n, err := plain.Read(buf)
-			got = append(got, buf[:n]...)
-			if err != nil {
-				break
-			}
-		}
+		got, _ := io.ReadAll(plain)
 		a.Close()
 		if !bytes.Equal(got, data) {
 			t.Error("a plain connection lost something")

@@ -53,21 +53,13 @@ type met struct {
 	serverErr, clientErr error // of the handshake and one byte each way
 }
 
-// meet lets a client meet a server over loopback.
+// meet lets a client meet a server.
 func meet(t testing.TB, server, client *tls.Config) met {
 	t.Helper()
-	ln := listen(t)
-	defer ln.Close()
+	a, b := pair(t)
 	done := make(chan met, 1)
-	go func() {
-		c, err := ln.Accept()
-		if err != nil {
-			done <- met{serverErr: err}
-			return
-		}
-		done <- answer(tls.Server(c, server))
-	}()
-	m := call(t, ln.Addr().String(), client)
+	go func() { done <- answer(tls.Server(a, server)) }()
+	m := call(b, client)
 	s := <-done
 	m.server, m.serverErr = s.server, s.serverErr
 	return m
@@ -95,13 +87,7 @@ func answer(c *tls.Conn) (m met) {
 }
 
 // call is the client's side of one meeting.
-func call(t testing.TB, addr string, config *tls.Config) (m met) {
-	t.Helper()
-	raw, err := net.Dial("tcp", addr)
-	if err != nil {
-		m.clientErr = err
-		return m
-	}
+func call(raw net.Conn, config *tls.Config) (m met) {
 	c := tls.Client(raw, config)
 	defer c.Close()
 	c.SetDeadline(time.Now().Add(patience))

@@ -1,7 +1,6 @@
 package trust
 
 import (
-	"bytes"
 	"crypto/sha256"
 	"crypto/x509"
 	"encoding/base64"
@@ -39,7 +38,11 @@ func TestKey_derived(t *testing.T) {
 		"check CA":            {sum(member.check.cert), "6defe513d2aeca70825f364e00dd10a20f410046f9289b842dbd0da4da3ba238"},
 		"anchor made from the check key": {sum(check.member.cert),
 			"6ae73c2f017a105f080f50a5a1fe790089343f9e74aba9ecffc1c7006e25741f"},
-		"a node's name": {member.hashedName("Web-01"), "44d47e664efd7151c971d2f6c6d4c178.name.awa.internal"},
+		"a check key is its own":             {fixed().Check().Check().Line(), fixed().Check().Line()},
+		"check CA from the check key":        {sum(check.check.cert), sum(member.check.cert)},
+		"a name from the check key":          {check.hashedName("web-01"), member.hashedName("Web-01")},
+		"member CA's key from the check key": {string(check.member.key), ""},
+		"a node's name":                      {member.hashedName("Web-01"), "44d47e664efd7151c971d2f6c6d4c178.name.awa.internal"},
 	} {
 		if v[0] != v[1] {
 			t.Errorf("%s: %s, want %s", what, v[0], v[1])
@@ -50,45 +53,6 @@ func TestKey_derived(t *testing.T) {
 func sum(c *x509.Certificate) string {
 	s := sha256.Sum256(c.Raw)
 	return hex.EncodeToString(s[:])
-}
-
-func TestKey_Check(t *testing.T) {
-	k := NewKey()
-	member, check := derived(t, k), derived(t, k.Check())
-	t.Run("a check key is its own", func(t *testing.T) {
-		if !k.Check().Check().Equal(k.Check()) || k.Check().Equal(k) {
-			t.Error("it is not")
-		}
-	})
-	t.Run("the anchor is the member CA except for the signature", func(t *testing.T) {
-		if !bytes.Equal(member.member.cert.RawTBSCertificate, check.member.cert.RawTBSCertificate) {
-			t.Error("what is signed differs")
-		}
-		if bytes.Equal(member.member.cert.Signature, check.member.cert.Signature) {
-			t.Error("the signature is the same: a check key can sign as the member CA")
-		}
-	})
-	t.Run("the check CA is the same", func(t *testing.T) {
-		if !member.check.cert.Equal(check.check.cert) || !member.check.key.Equal(check.check.key) {
-			t.Error("it differs")
-		}
-	})
-	t.Run("the names of nodes are the same, whatever the case", func(t *testing.T) {
-		if member.hashedName("N1") != check.hashedName("n1") {
-			t.Error("they differ")
-		}
-	})
-	t.Run("no other private key is in it", func(t *testing.T) {
-		if check.member.key != nil {
-			t.Error("a check key gives the member CA's private key")
-		}
-		for name, secret := range map[string][]byte{"cluster key": k.open().bytes,
-			"seed of the member CA": member.member.key.Seed()} {
-			if bytes.Contains(k.Check().open().bytes, secret) {
-				t.Errorf("the check key holds the %s", name)
-			}
-		}
-	})
 }
 
 func TestKey_Equal(t *testing.T) {

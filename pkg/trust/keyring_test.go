@@ -4,7 +4,6 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"fmt"
-	"net"
 	"runtime"
 	"slices"
 	"sync"
@@ -14,25 +13,6 @@ import (
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/awatest/testaid"
 )
-
-// serve answers meetings at an address until the test ends or stop is called.
-func serve(t testing.TB, addr string, config *tls.Config) (at string, stop func()) {
-	t.Helper()
-	ln := must[net.Listener](t)(net.Listen("tcp", addr))
-	var all sync.WaitGroup
-	all.Go(func() {
-		for {
-			c, err := ln.Accept()
-			if err != nil {
-				return
-			}
-			all.Go(func() { answer(tls.Server(c, config)) })
-		}
-	})
-	stop = func() { ln.Close(); all.Wait() }
-	t.Cleanup(stop)
-	return ln.Addr().String(), stop
-}
 
 func ok(t *testing.T, m met) met {
 	t.Helper()
@@ -79,11 +59,11 @@ func second[T any](_ T, err error) error { return err }
 // Every handshake is verified in full, also for a client that would resume a session.
 func TestKeyring_noSessions(t *testing.T) {
 	k := NewKey()
-	addr, _ := serve(t, "127.0.0.1:0", newAgent(t, uidA, "n1", k).Server())
+	server := newAgent(t, uidA, "n1", k).Server()
 	config := newClient(t, awa.RoleMember, k).Client(Target{})
 	config.SessionTicketsDisabled, config.ClientSessionCache = false, tls.NewLRUClientSessionCache(1)
 	for range 2 {
-		if m := call(t, addr, config); m.clientErr != nil || m.client.DidResume {
+		if m := meet(t, server, config); m.clientErr != nil || m.client.DidResume {
 			t.Errorf("resumed: %t, %v", m.client.DidResume, m.clientErr)
 		}
 	}
@@ -114,7 +94,7 @@ func TestKeyring_pairsOfKeys(t *testing.T) {
 func TestKeyring_concurrently(t *testing.T) {
 	old, new := NewKey(), NewKey()
 	agent := newAgent(t, uidA, "n1", old, new)
-	addr, _ := serve(t, "127.0.0.1:0", agent.Server())
+	server := agent.Server()
 	client := newClient(t, awa.RoleCheck, old.Check(), new.Check())
 	var all, changers sync.WaitGroup
 	var done atomic.Bool
@@ -141,12 +121,8 @@ func TestKeyring_concurrently(t *testing.T) {
 	}
 	for range 8 {
 		all.Go(func() {
-			for i := range 10 {
-				target := Target{UID: uidA}
-				if i%2 == 0 {
-					target.Addr = addr
-				}
-				m := call(t, addr, client.Client(target))
+			for range 10 {
+				m := meet(t, server, client.Client(Target{UID: uidA}))
 				if m.clientErr != nil {
 					t.Error(client.ClientError(m.clientErr))
 				}

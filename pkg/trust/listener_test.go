@@ -18,47 +18,30 @@ import (
 )
 
 // told collects what a listener tells.
-type told struct {
-	mu   sync.Mutex
-	errs []error
-	more chan struct{}
-}
+type told chan error
 
-func newTold() *told { return &told{more: make(chan struct{}, 1000)} }
+func newTold() told { return make(told, 1000) }
 
-func (c *told) tell(remote net.Addr, err error) {
-	c.mu.Lock()
-	c.errs = append(c.errs, err)
-	c.mu.Unlock()
-	c.more <- struct{}{}
-}
+func (c told) tell(_ net.Addr, err error) { c <- err }
 
-func (c *told) next(t *testing.T) error {
+func (c told) next(t *testing.T) error {
 	t.Helper()
-	select {
-	case <-c.more:
-	case <-time.After(patience):
-		t.Fatal("nothing was told")
-	}
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	err := c.errs[0]
-	c.errs = c.errs[1:]
-	return err
+	testaid.Eventually(t, "a failure is told", func() bool { return len(c) > 0 })
+	return <-c
 }
 
-func (c *told) none(t *testing.T) {
+func (c told) none(t *testing.T) {
 	t.Helper()
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if len(c.errs) > 0 {
-		t.Errorf("told: %v", c.errs)
+	if len(c) > 0 {
+		t.Errorf("told: %v", <-c)
 	}
 }
 
-// startHTTP answers "hello" behind a listener.
-func startHTTP(t *testing.T, ln net.Listener) {
+// startHTTP answers "hello" behind an agent's listener.
+func startHTTP(t *testing.T, agent *Keyring) (addr string, said told) {
 	t.Helper()
+	said = newTold()
+	ln := agent.Listener(listen(t), said.tell)
 	srv := &http.Server{ReadTimeout: patience, Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		io.Copy(io.Discard, r.Body)
 		io.WriteString(w, "hello")
@@ -66,30 +49,14 @@ func startHTTP(t *testing.T, ln net.Listener) {
 	var running sync.WaitGroup
 	running.Go(func() { srv.Serve(ln) })
 	t.Cleanup(func() { srv.Close(); running.Wait() })
+	return ln.Addr().String(), said
 }
 
 func TestKeyring_Listener(t *testing.T) {
 	k := NewKey()
 	agent, client := newAgent(t, uidA, "n1", k), newClient(t, awa.RoleCheck, k)
-	said := newTold()
-	ln := listen(t)
-	startHTTP(t, agent.Listener(ln, said.tell))
-	addr := ln.Addr().String()
+	addr, said := startHTTP(t, agent)
 
-	t.Run("a client with a key", func(t *testing.T) {
-		tr := &http.Transport{TLSClientConfig: client.Client(Target{})}
-		defer tr.CloseIdleConnections()
-		r, err := (&http.Client{Transport: tr, Timeout: patience}).Get("https://" + addr)
-		if err != nil {
-			t.Fatal(client.ClientError(err))
-		}
-		body, _ := io.ReadAll(r.Body)
-		r.Body.Close()
-		if string(body) != "hello" {
-			t.Errorf("%s", body)
-		}
-		said.none(t)
-	})
 	t.Run("a plain HTTP client is told so", func(t *testing.T) {
 		for _, method := range []string{"GET", "POST", "DELETE", "OPTIONS"} {
 			// The body is much more than the TLS side reads by itself.

@@ -17,6 +17,7 @@ import (
 	"runtime"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -241,13 +242,14 @@ func asClient(t testing.TB, agent *Keyring, cert *tls.Certificate) (role awa.Rol
 	t.Helper()
 	inner := listen(t)
 	defer inner.Close()
+	raw := must[net.Conn](t)(net.Dial("tcp", inner.Addr().String()))
 	ended := make(chan struct{})
 	go func() {
 		defer close(ended)
 		config := base()
 		config.InsecureSkipVerify = true
 		config.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return cert, nil }
-		call(t, inner.Addr().String(), config)
+		call(raw, config)
 	}()
 	var said error
 	ln := agent.Listener(inner, func(_ net.Addr, err error) { said = err })
@@ -271,10 +273,10 @@ func asServer(t testing.TB, client *Keyring, cert *tls.Certificate) (cost time.D
 	config := base()
 	config.ClientAuth = tls.RequireAnyClientCert
 	config.Certificates = []tls.Certificate{*cert}
-	addr, stop := serve(t, "127.0.0.1:0", config)
-	defer stop()
-	raw := must[net.Conn](t)(net.Dial("tcp", addr))
-	raw.SetDeadline(time.Now().Add(patience))
+	raw, far := pair(t)
+	var serving sync.WaitGroup
+	serving.Go(func() { answer(tls.Server(far, config)) })
+	defer serving.Wait()
 	var conn net.Conn
 	cost = costOf(t, func() { conn, err = client.Connect(t.Context(), raw, Target{UID: uidA}) })
 	if err == nil {
@@ -306,10 +308,10 @@ func TestKeyring_presented(t *testing.T) {
 		fewest(func() time.Duration { cost, _ := asServer(t, client, &plain); return cost }),
 	}
 	t.Logf("an ordinary stranger costs the server %v, the client %v", strangers[0], strangers[1])
-	says := func(t *testing.T, err error, code awa.Code, text string) {
+	says := func(t *testing.T, err error, want awa.Code, text string) {
 		t.Helper()
-		if !isFailure(err, code) || !strings.Contains(err.Error(), text) {
-			t.Errorf("%v, want %q: …%s…", err, code, text)
+		if code(err) != want || !strings.Contains(err.Error(), text) {
+			t.Errorf("%v, want %q: …%s…", err, want, text)
 		}
 		sentences(t, err)
 	}
@@ -349,5 +351,3 @@ func TestKeyring_presented(t *testing.T) {
 		})
 	}
 }
-
-func isFailure(err error, want awa.Code) bool { return err != nil && code(err) == want }
