@@ -13,10 +13,10 @@ import (
 	"strconv"
 	"strings"
 	"sync"
-	"syscall"
 	"testing"
 	"time"
-	"unsafe"
+
+	"golang.org/x/sys/unix"
 
 	"are-we-alive/pkg/api"
 	"are-we-alive/pkg/awa"
@@ -36,18 +36,12 @@ func fileLimit(n int) func(*exec.Cmd) {
 // lowered changes the soft limit of a process that runs.
 func lowered(t *testing.T, pid int, n uint64) (restore func()) {
 	t.Helper()
-	var before syscall.Rlimit
-	set := func(to, from *syscall.Rlimit) {
-		t.Helper()
-		_, _, errno := syscall.RawSyscall6(syscall.SYS_PRLIMIT64, uintptr(pid), syscall.RLIMIT_NOFILE,
-			uintptr(unsafe.Pointer(to)), uintptr(unsafe.Pointer(from)), 0, 0)
-		if errno != 0 {
-			testaid.Skip(t, "prlimit: ", errno)
-		}
+	var before unix.Rlimit
+	if err := unix.Prlimit(pid, unix.RLIMIT_NOFILE, nil, &before); err != nil {
+		testaid.Skip(t, "prlimit: ", err)
 	}
-	set(nil, &before)
-	set(&syscall.Rlimit{Cur: n, Max: before.Max}, nil)
-	return func() { t.Helper(); set(&before, nil) }
+	testaid.NoError(t, unix.Prlimit(pid, unix.RLIMIT_NOFILE, &unix.Rlimit{Cur: n, Max: before.Max}, nil))
+	return func() { testaid.NoError(t, unix.Prlimit(pid, unix.RLIMIT_NOFILE, &before, nil)) }
 }
 
 // fakeAgents are listed nodes that answer pings, as members when there are keys.
@@ -89,27 +83,13 @@ func add(t *testing.T, c *api.Client, addr string, nodes []awa.Node) {
 	}
 }
 
-// memberClient is a client with the cluster's key.
-func memberClient(t *testing.T, keys string) *api.Client {
-	t.Helper()
-	d := newDialer(t, "127.0.0.1", "")
-	if keys != "" {
-		read, err := trust.ReadFile(keys, false)
-		if err == nil {
-			d.ring, err = trust.NewClient(read, awa.RoleMember)
-		}
-		testaid.NoError(t, err)
-	}
-	return d.client(t)
-}
-
 // TestDescriptors starts an agent with ulimit -n 64 in a cluster of 125 nodes,
 // 43 of which live. It sees every one of them, in each sweep, and they see it.
 func TestDescriptors(t *testing.T) {
 	const limit, listed, fakes = 64, 125, 40
 	eachKey(t, func(t *testing.T, keys string) {
 		agents := program.Cluster(t, keys, 2)
-		c := memberClient(t, keys)
+		c := newDialer(t, "127.0.0.1", keys).client(t)
 		add(t, c, agents[0].Addr(), fakeAgents(t, keys, fakes))
 		dead := make([]awa.Node, listed-3-fakes)
 		for i := range dead {
@@ -171,7 +151,7 @@ func TestDescriptors_shortage(t *testing.T) {
 	eachKey(t, func(t *testing.T, keys string) {
 		agents := program.Cluster(t, keys, 3)
 		a := agents[0]
-		c := memberClient(t, keys)
+		c := newDialer(t, "127.0.0.1", keys).client(t)
 		add(t, c, a.Addr(), []awa.Node{{Name: "dead", Host: "127.0.0.9", Port: 1}})
 		before := status(t, c, a)
 		restore := lowered(t, a.PID(), 4)

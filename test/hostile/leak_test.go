@@ -9,10 +9,8 @@ import (
 	"io"
 	"net"
 	"net/http"
-	"path/filepath"
 	"regexp"
 	"strings"
-	"sync"
 	"syscall"
 	"testing"
 	"time"
@@ -27,8 +25,6 @@ const (
 	// leakBatch is how many of them go over one connection, one after the other
 	// without waiting.
 	leakBatch = 50
-	// leakClients is how many connections there are at once.
-	leakClients = 8
 	// leakMemory is how much more memory an agent may have afterwards than
 	// after a tenth of it all: some 300 bytes a request.
 	leakMemory = 16 << 20
@@ -36,9 +32,6 @@ const (
 	// workers that wait for the next connection, and connections to agents.
 	leakSpare = 48
 )
-
-// leakDial opens a connection to an agent.
-type leakDial func() (net.Conn, error)
 
 func call(method, target, body string, headers ...string) string {
 	head := fmt.Sprintf("%s %s HTTP/1.1\r\nHost: 127.0.0.1\r\n", method, target)
@@ -85,27 +78,9 @@ func leakRefused() []string {
 	}
 }
 
-// leakKinds are the kinds of requests: each makes some over a new connection,
-// beginning with the nth, and says how many.
-func leakKinds() map[string]func(dial leakDial, n int) (int, error) {
-	return map[string]func(leakDial, int) (int, error){
-		"good":    func(dial leakDial, n int) (int, error) { return leakAsk(dial, leakGood(), n, 0) },
-		"bad":     func(dial leakDial, n int) (int, error) { return leakAsk(dial, leakBad(), n, http.StatusBadRequest) },
-		"refused": func(dial leakDial, n int) (int, error) { return leakAsk(dial, leakRefused(), n, http.StatusNotFound) },
-		"cut":     leakCut,
-		"unread":  leakUnread,
-	}
-}
-
 // leakAsk sends a batch and reads the answers, whose status must be at least
 // the given one, and none of which may be the agent's failure.
-func leakAsk(dial leakDial, requests []string, n, atLeast int) (int, error) {
-	conn, err := dial()
-	if err != nil {
-		return 0, err
-	}
-	defer conn.Close()
-	conn.SetDeadline(time.Now().Add(30 * time.Second))
+func leakAsk(conn net.Conn, requests []string, n, atLeast int) error {
 	sent := make(chan struct{})
 	go func() {
 		defer close(sent)
@@ -120,78 +95,34 @@ func leakAsk(dial leakDial, requests []string, n, atLeast int) (int, error) {
 		method, _, _ := strings.Cut(request, " ")
 		resp, err := http.ReadResponse(r, &http.Request{Method: method})
 		if err != nil {
-			return 0, fmt.Errorf("answer %d, to %.60q: %w", i, request, err)
+			return fmt.Errorf("answer %d, to %.60q: %w", i, request, err)
 		}
 		body, err := io.ReadAll(resp.Body)
 		if err != nil || resp.StatusCode < atLeast || resp.StatusCode >= 500 || resp.StatusCode != 200 && atLeast == 0 {
-			return 0, fmt.Errorf("%.60q is answered with %d %.200s (%v)", request, resp.StatusCode, body, err)
+			return fmt.Errorf("%.60q is answered with %d %.200s (%v)", request, resp.StatusCode, body, err)
 		}
 	}
-	return leakBatch, nil
+	return nil
 }
 
 // leakCut ends a connection in the middle of a request.
-func leakCut(dial leakDial, n int) (int, error) {
+func leakCut(conn net.Conn, n int) error {
 	all := append(leakGood(), leakBad()...)
-	conn, err := dial()
-	if err != nil {
-		return 0, err
-	}
-	defer conn.Close()
 	request := all[n%len(all)]
-	_, err = io.WriteString(conn, request[:1+n*7%(len(request)-1)])
-	return 1, err
+	_, err := io.WriteString(conn, request[:1+n*7%(len(request)-1)])
+	return err
 }
 
 // leakUnread sends a batch, and goes without reading an answer.
-func leakUnread(dial leakDial, n int) (int, error) {
+func leakUnread(conn net.Conn, n int) error {
 	all := leakGood()
-	conn, err := dial()
-	if err != nil {
-		return 0, err
-	}
-	defer conn.Close()
-	conn.SetDeadline(time.Now().Add(30 * time.Second))
 	for i := range leakBatch {
 		if _, err := io.WriteString(conn, all[(n+i)%len(all)]); err != nil {
-			return 0, err
+			return err
 		}
 	}
 	conn.Read(make([]byte, 1)) // the first answer is there, so the agent was at it
-	return leakBatch, nil
-}
-
-// leakSend makes count requests of a kind.
-func leakSend(t *testing.T, kind string, send func(leakDial, int) (int, error), dial leakDial, count int) {
-	t.Helper()
-	var mu sync.Mutex
-	var all sync.WaitGroup
-	sent, next := 0, 0
-	var failed error
-	for range leakClients {
-		all.Go(func() {
-			for {
-				mu.Lock()
-				n, over := next, sent >= count || failed != nil
-				next++
-				mu.Unlock()
-				if over {
-					return
-				}
-				made, err := send(dial, n)
-				mu.Lock()
-				sent += made
-				if err != nil && failed == nil {
-					failed = err
-				}
-				mu.Unlock()
-			}
-		})
-	}
-	all.Wait()
-	if failed != nil {
-		t.Errorf("%s: %v", kind, failed)
-	}
+	return nil
 }
 
 // TestLeak_requests asks an agent thousands of times in each way, and looks what
@@ -200,71 +131,59 @@ func TestLeak_requests(t *testing.T) {
 	t.Parallel()
 	eachKey(t, func(t *testing.T, keys string) {
 		t.Parallel()
-		a := program.Cluster(t, keys, 1)[0]
-		dial := leakDialer(t, a, keys)
-		kinds, count := leakKinds(), map[string]int{}
-		if keys != "" {
-			kinds["strangers"] = func(leakDial, int) (int, error) { return leakStranger(a.Addr()) }
-			// Each of these is a handshake, which costs a millisecond.
-			count["cut"], count["strangers"] = leakRequests/10, leakRequests/10
-		}
-		round := func(share int) {
-			for kind, send := range kinds {
-				n, set := count[kind]
-				if !set {
-					n = leakRequests
+		a := alone(t, keys)
+		member, stranger := newDialer(t, "127.0.0.1", keys), newDialer(t, "127.0.0.1", "")
+		send := func(d *dialer, conns int, use func(conn net.Conn, n int) error) {
+			inParallel(conns, func(n int) {
+				if t.Failed() {
+					return
 				}
-				leakSend(t, kind, send, dial, n/share)
-			}
+				conn, err := d.dial(a.Addr())
+				if err == nil {
+					defer conn.Close()
+					err = use(conn, n)
+				}
+				if err != nil {
+					t.Error(err)
+				}
+			})
 		}
-		leakCheck(t, a, leakSpare, round)
+		leakCheck(t, a, func(count int) {
+			for status, requests := range map[int][]string{0: leakGood(), 400: leakBad(), 404: leakRefused()} {
+				send(member, count/leakBatch, func(conn net.Conn, n int) error { return leakAsk(conn, requests, n, status) })
+			}
+			send(member, count/leakBatch, leakUnread)
+			if keys != "" {
+				count /= 10 // each of the rest is a handshake, which costs a millisecond
+				send(stranger, count/2, leakStranger)
+			}
+			send(member, count, leakCut)
+		})
 	})
 }
 
-// leakDialer opens connections to an agent, with a key those of a member.
-func leakDialer(t *testing.T, a *program.Agent, keys string) leakDial {
-	t.Helper()
-	if keys == "" {
-		return func() (net.Conn, error) { return net.Dial("tcp", a.Addr()) }
-	}
-	dir := filepath.Join(t.TempDir(), "cert")
-	if r := program.Run(t, "awa-agent", "key", "cert", "--role", "member", "--out", dir, "--key-file", keys); r.Code != 0 {
-		t.Fatal(r)
-	}
-	cert, err := tls.LoadX509KeyPair(filepath.Join(dir, "cert.pem"), filepath.Join(dir, "key.pem"))
-	testaid.NoError(t, err)
-	config := &tls.Config{Certificates: []tls.Certificate{cert}, InsecureSkipVerify: true,
-		NextProtos: []string{"http/1.1"}}
-	return func() (net.Conn, error) { return tls.Dial("tcp", a.Addr(), config) }
-}
-
 // leakStranger speaks no TLS, and then has no certificate.
-func leakStranger(addr string) (int, error) {
-	conn, err := net.Dial("tcp", addr)
-	if err != nil {
-		return 0, err
-	}
-	defer conn.Close()
+func leakStranger(conn net.Conn, _ int) error {
 	io.WriteString(conn, call("GET", "/ping", ""))
-	if c, err := tls.Dial("tcp", addr, &tls.Config{InsecureSkipVerify: true}); err == nil {
+	if c, err := tls.Dial("tcp", conn.RemoteAddr().String(), &tls.Config{InsecureSkipVerify: true}); err == nil {
 		c.Read(make([]byte, 1)) // in TLS 1.3 the refusal comes after the handshake
 		c.Close()
 	}
-	return 2, nil
+	return nil
 }
 
 // leakCheck compares what an agent holds after a round with what it held
 // after a tenth of one, and its goroutines with those of an agent that nobody
 // has asked.
-func leakCheck(t *testing.T, a *program.Agent, spare int, round func(share int)) {
+func leakCheck(t *testing.T, a *program.Agent, round func(requests int)) {
 	t.Helper()
-	round(10)
+	round(leakRequests / 10)
 	descriptors, memory := a.Descriptors(), a.RSS()
 	began := time.Now()
-	round(1)
+	round(leakRequests)
 	took := time.Since(began)
 	testaid.Await(t, 20*time.Second, func() error {
-		if now := a.Descriptors(); now > descriptors+spare {
+		if now := a.Descriptors(); now > descriptors+leakSpare {
 			return fmt.Errorf("%d descriptors are open, before there were %d", now, descriptors)
 		}
 		if now := a.RSS(); now > memory+leakMemory {
@@ -274,10 +193,7 @@ func leakCheck(t *testing.T, a *program.Agent, spare int, round func(share int))
 	})
 	t.Logf("after %v: descriptors %d, before %d; memory %d KiB, before %d", took.Round(time.Millisecond),
 		a.Descriptors(), descriptors, a.RSS()>>10, memory>>10)
-	quiet := program.NewAgent(t, "quiet", "--first", "--key-file", "")
-	quiet.Start()
-	checkSays(t, quiet.Addr(), "1 node online")
-	before, after := leakGoroutines(t, quiet), leakGoroutines(t, a)
+	before, after := leakGoroutines(t, alone(t, "")), leakGoroutines(t, a)
 	if t.Logf("goroutines %d, without requests %d", after, before); after > before+leakSpare {
 		t.Errorf("%d goroutines are left, an agent that nobody asks has %d:\n%s", after, before, a.Log)
 	}

@@ -180,12 +180,8 @@ func TestLog_full(t *testing.T) {
 	a.Signal(syscall.SIGHUP)
 	end := a.Witness("", testaid.Stretch(time.Second))
 	for range 5 {
-		for _, args := range [][]string{{"--for", "1h"}, {"--off"}} {
-			args = append([]string{"node", "maintain", "a2", "--agent", a.Addr(), "--key-file", ""}, args...)
-			if r := program.Run(t, "awa-agent", args...); r.Code != 0 {
-				t.Errorf("an edit ended with %d: %s", r.Code, r.Errors)
-			}
-		}
+		command(t, a, "", "node", "maintain", "a2", "--for", "1h")
+		command(t, a, "", "node", "maintain", "a2", "--off")
 	}
 	end()
 	b.Kill()
@@ -286,15 +282,9 @@ func TestConfig_notAFile(t *testing.T) {
 // TestSignal_early stops programs that hang before they serve, or elsewhere: a
 // lease (fcntl(2)) makes opening a file wait, as a disk that hangs does.
 func TestSignal_early(t *testing.T) {
-	backup := filepath.Join(t.TempDir(), "list.json")
+	backup := saved(t)
 	dir := filepath.Join(t.TempDir(), "data")
 	testaid.NoError(t, os.Mkdir(dir, 0o700))
-	a := program.NewAgent(t, "a1", "--first", "--key-file", "")
-	a.Start()
-	checkSays(t, a.Addr(), "1 node online")
-	if r := program.Run(t, "awa-agent", "backup", backup, "--agent", a.Addr(), "--key-file", ""); r.Code != 0 {
-		t.Fatal(r)
-	}
 	// What was written to the silent listener is never answered.
 	ln, err := net.Listen("tcp", "127.0.0.1:0")
 	testaid.NoError(t, err)
@@ -383,17 +373,10 @@ func TestSignal_again(t *testing.T) {
 	silent, err := net.Listen("tcp", "127.0.0.1:0")
 	testaid.NoError(t, err)
 	defer silent.Close()
-	a := program.NewAgent(t, "a1", "--first", "--key-file", "", "--ping-timeout", "10s")
-	a.Start()
-	checkSays(t, a.Addr(), "1 node online")
+	a := alone(t, "", "--ping-timeout", "10s")
 	_, port, _ := net.SplitHostPort(silent.Addr().String())
-	if r := program.Run(t, "awa-agent", "node", "add", "silent", "127.0.0.1", port, "--agent", a.Addr(), "--key-file",
-		""); r.Code != 0 {
-		t.Fatal(r)
-	}
-	conn, err := net.Dial("tcp", a.Addr())
-	testaid.NoError(t, err)
-	defer conn.Close()
+	command(t, a, "", "node", "add", "silent", "127.0.0.1", port)
+	conn := connect(t, a, "")
 	// A request that keeps the agent from ending for a second.
 	if _, err := io.WriteString(conn, "GET /status HTTP/1.1\r\nHost: a1\r\n\r\n"); err != nil {
 		t.Fatal(err)

@@ -4,7 +4,6 @@ package hostile
 
 import (
 	"bufio"
-	"context"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -13,7 +12,6 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
@@ -21,7 +19,6 @@ import (
 	"are-we-alive/pkg/awatest/testaid"
 	"are-we-alive/pkg/consensus"
 	"are-we-alive/pkg/store"
-	"are-we-alive/pkg/trust"
 	"are-we-alive/test/program"
 )
 
@@ -69,19 +66,7 @@ func startOn(t *testing.T, folder, keys string, args ...string) *program.Agent {
 // connect opens a connection to an agent as a member, until the test ends.
 func connect(t *testing.T, a *program.Agent, keys string) net.Conn {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
-	defer cancel()
-	conn, err := new(net.Dialer).DialContext(ctx, "tcp", a.Addr())
-	if err == nil && keys != "" {
-		var all []trust.Key
-		var ring *trust.Keyring
-		if all, err = trust.ReadFile(keys, false); err == nil {
-			ring, err = trust.NewClient(all, awa.RoleMember)
-		}
-		if err == nil {
-			conn, err = ring.Connect(ctx, conn, trust.Target{Addr: a.Addr()})
-		}
-	}
+	conn, err := newDialer(t, "127.0.0.1", keys).dial(a.Addr())
 	testaid.NoError(t, err)
 	t.Cleanup(func() { conn.Close() })
 	return conn
@@ -155,32 +140,23 @@ func TestLongList(t *testing.T) {
 
 // commandLine reads and edits the list, with the short one as a yardstick.
 func commandLine(t *testing.T, a, short *program.Agent, keys string) {
-	run := func(at *program.Agent, args ...string) time.Duration {
-		t.Helper()
-		r := program.Run(t, "awa-agent", append(append([]string{"node"}, args...), "--agent", at.Addr(), "--key-file",
-			keys)...)
-		if r.Code != 0 {
-			t.Fatalf("node %v: %d %s%s", args, r.Code, r.Out, r.Errors)
-		}
-		return r.Took
-	}
 	for _, args := range [][]string{{"list"}, {"set", "a1", "--label", "x=y"}, {"maintain", "a1", "--for", "1h"},
 		{"maintain", "a1", "--off"}} {
-		yardstick := run(short, args...)
+		args = append([]string{"node"}, args...)
+		yardstick := command(t, short, keys, args...).Took
 		before := a.CPU()
-		if took := run(a, args...); took > 4*yardstick+500*time.Millisecond {
-			t.Errorf("node %v took %v with a long list and %v with a short one", args, took, yardstick)
+		if took := command(t, a, keys, args...).Took; took > 4*yardstick+500*time.Millisecond {
+			t.Errorf("%v took %v with a long list and %v with a short one", args, took, yardstick)
 		}
 		if used := a.CPU() - before; used > 300*time.Millisecond {
-			t.Errorf("node %v cost the agent %v of processor time", args, used)
+			t.Errorf("%v cost the agent %v of processor time", args, used)
 		}
 	}
 }
 
 // idle has readers ask for the whole list and not read it.
 func idle(t *testing.T, a *program.Agent, keys string) {
-	end := sync.OnceValue(a.Witness(keys, patience(a, keys)))
-	defer end()
+	end := a.Witness(keys, patience(a, keys))
 	before, open := a.RSS(), a.Descriptors()
 	a.ResetPeak()
 	var many []net.Conn
@@ -191,10 +167,7 @@ func idle(t *testing.T, a *program.Agent, keys string) {
 		grown(t, a, before, readersGrow, fmt.Sprintf("%d readers who don't read", i+1))
 	}
 	// None of them holds up an edit, or one who reads.
-	if r := program.Run(t, "awa-agent", "node", "set", "a1", "--label", "x=z", "--agent", a.Addr(), "--key-file",
-		keys); r.Code != 0 {
-		t.Errorf("node set: %d %s%s", r.Code, r.Out, r.Errors)
-	}
+	command(t, a, keys, "node", "set", "a1", "--label", "x=z")
 	<-time.After(time.Second)
 	grown(t, a, before, readersGrow, fmt.Sprintf("%d readers who don't read", len(many)))
 	t.Logf("%d readers who don't read: the agent grew from %d to %d MiB", len(many), before>>20, a.PeakRSS()>>20)

@@ -30,24 +30,11 @@ type stage struct {
 	before string // all that is in the victim
 }
 
-// saved makes a backup, as root.
-func saved(t *testing.T) string {
+func newStage(t *testing.T, backup string) *stage {
 	t.Helper()
 	if os.Geteuid() != 0 {
 		testaid.Skip(t, "only root can restore into the directory of another user")
 	}
-	a := program.NewAgent(t, "a1", "--first", "--key-file", "")
-	a.Start()
-	checkSays(t, a.Addr(), "1 node online")
-	file := filepath.Join(t.TempDir(), "list.json")
-	if r := program.Run(t, "awa-agent", "backup", file, "--agent", a.Addr(), "--key-file", ""); r.Code != 0 {
-		t.Fatal(r)
-	}
-	return file
-}
-
-func newStage(t *testing.T, backup string) *stage {
-	t.Helper()
 	dir := t.TempDir()
 	for d := dir; d != "/" && d != os.TempDir(); d = filepath.Dir(d) {
 		if err := os.Chmod(d, 0o755); err != nil { // t.TempDir is root's alone
@@ -82,11 +69,7 @@ func (s *stage) link(to, path string) {
 func (s *stage) inVictim() string {
 	s.t.Helper()
 	var b strings.Builder
-	err := filepath.WalkDir(s.victim, func(path string, d fs.DirEntry, err error) error {
-		if err != nil {
-			return err
-		}
-		info, err := d.Info()
+	err := filepath.Walk(s.victim, func(path string, info fs.FileInfo, err error) error {
 		if err != nil {
 			return err
 		}
@@ -170,18 +153,14 @@ func TestRestore_led(t *testing.T) {
 func (s *stage) belongs(dir string) {
 	s.t.Helper()
 	found := false
-	err := filepath.WalkDir(dir, func(path string, d fs.DirEntry, err error) error {
-		if err != nil {
-			return err
-		}
-		info, err := d.Info()
+	err := filepath.Walk(dir, func(path string, info fs.FileInfo, err error) error {
 		if err != nil {
 			return err
 		}
 		if stat := info.Sys().(*syscall.Stat_t); stat.Uid != serviceUser || stat.Gid != serviceUser {
 			s.t.Errorf("%s belongs to %d:%d", path, stat.Uid, stat.Gid)
 		}
-		found = found || d.Name() == "awa.db"
+		found = found || info.Name() == "awa.db"
 		return nil
 	})
 	if err != nil || !found {

@@ -39,19 +39,15 @@ const (
 // allowed is the processor time that a handshake may cost.
 func allowed(ordinary time.Duration) time.Duration { return max(mostTime, mostTimes*ordinary) }
 
-// dear is a chain of 100 intermediates with RSA keys of 8192 bits and the
+// dearChain is a chain of 100 intermediates with RSA keys of 8192 bits and the
 // largest exponent, named like an agent's CA: 139 KB. To find out that it is
 // none of ours by computing takes a quarter of a second.
-var dear = sync.OnceValues(func() (tls.Certificate, error) {
+func dearChain(t *testing.T) tls.Certificate {
 	const intermediates, bytes = 100, 1024
 	pub, priv, err := ed25519.GenerateKey(nil)
-	if err != nil {
-		return tls.Certificate{}, err
-	}
+	testaid.NoError(t, err)
 	any, err := rsa.GenerateKey(rand.Reader, 2048)
-	if err != nil {
-		return tls.Certificate{}, err
-	}
+	testaid.NoError(t, err)
 	ca := &x509.Certificate{
 		SerialNumber: big.NewInt(1), Subject: pkix.Name{Organization: []string{"are-we-alive"},
 			CommonName: "are-we-alive member CA"},
@@ -64,23 +60,19 @@ var dear = sync.OnceValues(func() (tls.Certificate, error) {
 			x509.ExtKeyUsageServerAuth}, DNSNames: []string{"agent.awa.internal"},
 	}
 	der, err := x509.CreateCertificate(rand.Reader, leaf, ca, pub, any)
-	if err != nil {
-		return tls.Certificate{}, err
-	}
+	testaid.NoError(t, err)
 	// A signature as long as those keys': others are refused without computing.
 	var signed struct {
 		TBS, Algorithm asn1.RawValue
 		Signature      asn1.BitString
 	}
-	if _, err := asn1.Unmarshal(der, &signed); err != nil {
-		return tls.Certificate{}, err
-	}
+	_, err = asn1.Unmarshal(der, &signed)
+	testaid.NoError(t, err)
 	junk := make([]byte, bytes)
 	rand.Read(junk[1:])
 	signed.Signature = asn1.BitString{Bytes: junk, BitLength: 8 * bytes}
-	if der, err = asn1.Marshal(signed); err != nil {
-		return tls.Certificate{}, err
-	}
+	der, err = asn1.Marshal(signed)
+	testaid.NoError(t, err)
 	chain := [][]byte{der}
 	for i := range intermediates {
 		n := make([]byte, bytes) // nobody knows its factors, and nobody needs them
@@ -89,19 +81,10 @@ var dear = sync.OnceValues(func() (tls.Certificate, error) {
 		ca.SerialNumber = big.NewInt(int64(100 + i))
 		der, err := x509.CreateCertificate(rand.Reader, ca, ca, &rsa.PublicKey{N: new(big.Int).SetBytes(n), E: 1<<31 - 1},
 			priv)
-		if err != nil {
-			return tls.Certificate{}, err
-		}
+		testaid.NoError(t, err)
 		chain = append(chain, der)
 	}
-	return tls.Certificate{Certificate: chain, PrivateKey: priv}, nil
-})
-
-func dearChain(t *testing.T) tls.Certificate {
-	t.Helper()
-	c, err := dear()
-	testaid.NoError(t, err)
-	return c
+	return tls.Certificate{Certificate: chain, PrivateKey: priv}
 }
 
 // ordinary is a stranger's certificate, signed by itself.
@@ -142,20 +125,6 @@ func shake(raw net.Conn, cert tls.Certificate, protocols ...string) error {
 		}
 	}
 	return nil
-}
-
-// alone starts an agent that is a cluster of its own, and so does little else.
-func alone(t *testing.T, keys string) *program.Agent {
-	t.Helper()
-	a := program.NewAgent(t, "a1", "--key-file", keys, "--first")
-	a.Start()
-	testaid.Await(t, 30*time.Second, func() error {
-		if r := a.Check(keys); r.Code != 0 {
-			return fmt.Errorf("check_awa: %d %s%s", r.Code, r.Out, r.Errors)
-		}
-		return nil
-	})
-	return a
 }
 
 // askAlways asks an agent with check_awa over and over from now on, all of
@@ -302,10 +271,7 @@ func TestTLS_strangeServer(t *testing.T) {
 	shown, count := strangeServer(t)
 	plain, chain := ordinary(t), dearChain(t)
 	_, port, _ := net.SplitHostPort(shown.addr)
-	if r := program.Run(t, "awa-agent", "node", "add", "ghost", "127.0.0.1", port, "--agent", a.Addr(), "--key-file",
-		keys); r.Code != 0 {
-		t.Fatalf("node add: %d %s%s", r.Code, r.Out, r.Errors)
-	}
+	command(t, a, keys, "node", "add", "ghost", "127.0.0.1", port)
 	// cost is the processor time of each visit, and of all that an agent does
 	// between two.
 	cost := func(cert tls.Certificate, visits int64) time.Duration {
