@@ -26,45 +26,13 @@ func (noMemory) Sightings() ([]awa.Sighting, error) { return nil, nil }
 // Remember implements Memory.
 func (noMemory) Remember([]awa.Sighting, []uint64) error { return nil }
 
-// pendingWrites are the changes of sightings that Memory does not have yet.
-type pendingWrites struct {
-	seen map[uint64]awa.Sighting
-	gone map[uint64]bool
-	news chan struct{} // holds a token when there are any
-}
-
-func newPendingWrites() pendingWrites {
-	return pendingWrites{map[uint64]awa.Sighting{}, map[uint64]bool{}, make(chan struct{}, 1)}
-}
-
-func (p *pendingWrites) add(g awa.Sighting) {
-	delete(p.gone, g.ID)
-	p.seen[g.ID] = g
-	p.wake()
-}
-
-func (p *pendingWrites) forget(id uint64) {
-	delete(p.seen, id)
-	p.gone[id] = true
-	p.wake()
-}
-
-func (p *pendingWrites) wake() {
+// markUnsaved has the sighting of a node written to Memory, or deleted there if it is gone. The caller holds w.mu.
+func (w *Watcher) markUnsaved(id uint64) {
+	w.unsaved[id] = true
 	select {
-	case p.news <- struct{}{}:
+	case w.news <- struct{}{}:
 	default:
 	}
-}
-
-// drain returns all changes in the order of their ids, and forgets them.
-func (p *pendingWrites) drain() (seen []awa.Sighting, gone []uint64) {
-	for _, id := range slices.Sorted(maps.Keys(p.seen)) {
-		seen = append(seen, p.seen[id])
-	}
-	gone = slices.Sorted(maps.Keys(p.gone))
-	clear(p.seen)
-	clear(p.gone)
-	return seen, gone
 }
 
 // recall begins with what an earlier life of this agent remembered. A since in
@@ -89,7 +57,7 @@ func (w *Watcher) recall() {
 func (w *Watcher) writePending(ctx context.Context) {
 	for {
 		select {
-		case <-w.pending.news:
+		case <-w.news:
 			w.flush()
 		case <-ctx.Done():
 			return
@@ -99,8 +67,17 @@ func (w *Watcher) writePending(ctx context.Context) {
 
 // flush passes all changes that Memory does not have yet to it, in one call.
 func (w *Watcher) flush() {
+	var seen []awa.Sighting
+	var gone []uint64
 	w.mu.Lock()
-	seen, gone := w.pending.drain()
+	for _, id := range slices.Sorted(maps.Keys(w.unsaved)) {
+		if g := w.sightings[id]; g != nil {
+			seen = append(seen, g.saved(id))
+		} else {
+			gone = append(gone, id)
+		}
+	}
+	clear(w.unsaved)
 	w.mu.Unlock()
 	if len(seen)+len(gone) == 0 {
 		return

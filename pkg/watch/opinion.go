@@ -39,14 +39,6 @@ type opinion struct {
 	at     time.Time
 }
 
-// conclude joins our own ping of a node that failed with the second opinion.
-func conclude(own awa.Verdict, o opinion) awa.Verdict {
-	if len(o.seenBy) > 0 {
-		return awa.Unreachable
-	}
-	return own
-}
-
 // Probe pings nodes for another agent that got no answer from them. It returns
 // this agent's own view within the given time (0: Config.PingTimeout), asks nobody
 // further, and changes nothing of what is remembered. Ids that are not on the
@@ -66,7 +58,11 @@ func (w *Watcher) Probe(ctx context.Context, ids []uint64, within time.Duration)
 	}
 	s := newSweep(ctx, w)
 	s.ends = ends
-	s.only(idsOf(s.nodes, ids))
+	ids = slices.Sorted(slices.Values(ids))
+	s.only(func(n awa.Node) bool {
+		_, wanted := slices.BinarySearch(ids, n.ID)
+		return wanted
+	})
 	s.run()
 	all := make([]awa.Opinion, 0, len(s.out))
 	for _, st := range s.out {
@@ -75,21 +71,6 @@ func (w *Watcher) Probe(ctx context.Context, ids []uint64, within time.Duration)
 		}
 	}
 	return all
-}
-
-// idsOf returns a function that reports whether a node has one of some ids. A caller
-// may name more ids than there are nodes.
-func idsOf(nodes []awa.Node, ids []uint64) func(awa.Node) bool {
-	wanted := make(map[uint64]bool, min(len(ids), len(nodes)))
-	for _, n := range nodes {
-		wanted[n.ID] = false
-	}
-	for _, id := range ids {
-		if _, listed := wanted[id]; listed {
-			wanted[id] = true
-		}
-	}
-	return func(n awa.Node) bool { return wanted[n.ID] }
 }
 
 // askOthers gets second opinions of the nodes that failed, and makes them part
@@ -113,8 +94,10 @@ func (s *sweep) askOthers() {
 	for i := range s.out {
 		st := &s.out[i]
 		if o, ok := opinions[st.Node.ID]; ok {
-			st.Verdict, st.Asked, st.SeenBy = conclude(st.Verdict, o), o.asked, o.seenBy
-			s.opinions[i] = o
+			st.Asked, st.SeenBy, s.opinions[i] = o.asked, o.seenBy, o
+			if len(o.seenBy) > 0 {
+				st.Verdict = awa.Unreachable
+			}
 		} else if st.Verdict == awa.Offline && !st.Since.IsZero() && s.w.calls(st.Node, s.pings[i]) {
 			st.Verdict = awa.Unreachable // the fault is on the way from here
 		}

@@ -84,7 +84,7 @@ func (s *sweep) ping(nodes []int) {
 func (s *sweep) pingAll(nodes []int) {
 	most := s.w.cfg.InFlight
 	granted := min(most, firstPermits)
-	free, permit := granted, s.w.permitTime()
+	free, permit := granted, permitTime
 	returned := make(chan time.Duration, most)
 	ctx := s.ctx // in which pings begin
 	if !s.last.IsZero() {
@@ -149,15 +149,11 @@ func (w *Watcher) acquire(ctx context.Context) bool {
 	}
 }
 
-// permitTime is how long a ping may hold a permit when the ping before it was
-// answered. It ends before the second attempt starts.
-func (w *Watcher) permitTime() time.Duration { return min(permitTime, w.cfg.Retry) }
-
 // shorter returns how long a ping may hold a permit when the ping before it was
 // slow. So each dead node in a row holds it up for less time, and a thousand of them
 // cost little more than one.
-func (w *Watcher) shorter(permit time.Duration) time.Duration {
-	return max(permit/2, w.permitTime()/64)
+func shorter(permit time.Duration) time.Duration {
+	return max(permit/2, permitTime/64)
 }
 
 // ping is the ping of one node: one attempt, and a second one beside it when the first is
@@ -223,18 +219,18 @@ func (p *ping) slow() {
 	switch {
 	case p.ended == p.begun, !p.held && p.begun == 2: // there is nothing left to do
 	case w.cfg.Busy():
-		p.timer.Reset(w.permitTime() / 16)
+		p.timer.Reset(permitTime / 16)
 	case p.held:
 		p.held = false
-		p.release(w.shorter(p.hold))
-		p.timer.Reset(time.Until(p.began.Add(w.cfg.Retry)))
+		p.release(shorter(p.hold))
+		p.timer.Reset(time.Until(p.began.Add(retryAfter)))
 	default:
 		select {
 		case w.second <- struct{}{}:
 			p.beside = true
 			p.try()
 		default: // thousands of nodes are silent
-			p.timer.Reset(w.permitTime())
+			p.timer.Reset(permitTime)
 		}
 	}
 }
@@ -265,7 +261,7 @@ func (p *ping) end(n int, a attempt) {
 	p.cancel()
 	p.timer.Stop()
 	if p.held {
-		p.release(p.s.w.permitTime())
+		p.release(permitTime)
 	}
 	p.over()
 }

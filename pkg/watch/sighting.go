@@ -117,7 +117,7 @@ func (w *Watcher) note(s *sweep) {
 			_, listed := s.index(id)
 			gone := !listed && g.ping.Before(s.began) // otherwise it is on a newer list
 			if gone {
-				w.pending.forget(id)
+				w.markUnsaved(id)
 			}
 			return gone
 		})
@@ -129,12 +129,17 @@ func (w *Watcher) note(s *sweep) {
 // keep queues what is remembered of a node for Memory. The caller holds w.mu.
 func (w *Watcher) keep(id uint64, g *sighting) {
 	g.kept = g.keeps()
+	w.markUnsaved(id)
+}
+
+// saved returns the part of a node's sighting that survives a restart.
+func (g *sighting) saved(id uint64) awa.Sighting {
 	s := awa.Sighting{ID: id, UID: g.uid, Verdict: g.verdict, Since: g.since, Instance: g.instance, Boot: g.boot,
 		Goodbye: g.goodbye}
 	if e := g.withheld; e != nil { // what nobody was told of yet is to be found again after a restart
 		s.Verdict, s.Since = e.Before, e.At.Add(-time.Duration(e.Lasted))
 	}
-	w.pending.add(s)
+	return s
 }
 
 // Goodbye records that the agent with a uid is being stopped. It ignores an agent that is

@@ -3,6 +3,7 @@ package watch
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"are-we-alive/pkg/awa"
@@ -87,17 +88,7 @@ func (a attempt) broken() bool {
 
 // depth returns the order of the stages.
 func depth(s awa.Stage) int {
-	switch s {
-	case awa.StageResolve:
-		return 1
-	case awa.StageConnect:
-		return 2
-	case awa.StageTLS:
-		return 3
-	case awa.StageReply:
-		return 4
-	}
-	return 0
+	return slices.Index([]awa.Stage{awa.StageResolve, awa.StageConnect, awa.StageTLS, awa.StageReply}, s)
 }
 
 // stranger says who answered instead of the node, "" when it was the node

@@ -1,6 +1,7 @@
 package watch
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"log/slog"
@@ -17,7 +18,6 @@ import (
 
 // What stands in for the zero values of a Config.
 const (
-	DefaultRetry    = 300 * time.Millisecond
 	DefaultInFlight = 128
 	// DefaultMaxOpen is enough to ping ten thousand silent nodes in the time of one ping.
 	DefaultMaxOpen = 10_240
@@ -35,6 +35,9 @@ const (
 	coldPing = 10
 	// permitTime is how long a ping may hold a permit without an answer.
 	permitTime = 50 * time.Millisecond
+	// retryAfter is the time without an answer after which a second attempt starts beside the first. Lower finds lost
+	// packets sooner and costs a second connection to every node that is slower than this.
+	retryAfter = 300 * time.Millisecond
 	// firstPermits is how many pings a sweep begins with; see pingAll.
 	firstPermits = 32
 	// longSweep is how many ping timeouts a sweep of the longest list takes at most.
@@ -113,11 +116,6 @@ type Config struct {
 	// Longer forgives slower networks; a sweep with a dead node in it takes
 	// as long.
 	PingTimeout time.Duration
-	// Retry is the time without an answer after which a second attempt
-	// starts beside the first. 0 means 300 ms; at PingTimeout and above none
-	// does. Lower finds lost packets sooner and costs a second connection to
-	// every node that is slower than this.
-	Retry time.Duration
 	// Watch is the time from the start of one background sweep to the next,
 	// ±10 %. 0 means 5 s. A sweep of n nodes is made every n/50 s at most, and more
 	// seldom when connections have to be opened again (Kept).
@@ -160,12 +158,13 @@ type Watcher struct {
 	second  chan struct{} // filled by second attempts beside the first
 	probes  chan struct{} // filled by probes under way
 	timed   chan struct{} // filled by sweeps of Shared that must be over in time
+	news    chan struct{} // holds a token when there are unsaved sightings
 
 	shared singleflight.Group // sweeps under way, by state
 
 	mu        sync.Mutex
 	sightings map[uint64]*sighting // by node id
-	pending   pendingWrites
+	unsaved   map[uint64]bool      // ids of the nodes whose sightings Memory does not have yet
 	last      Result
 	rumors    Rumors
 	unreached health.NotReached
@@ -178,12 +177,11 @@ type Watcher struct {
 
 // New makes a Watcher and starts nothing.
 func New(cfg Config) *Watcher {
-	cfg.PingTimeout = positive(cfg.PingTimeout, awa.DefaultPingTimeout)
-	cfg.Retry = positive(cfg.Retry, DefaultRetry)
-	cfg.Watch = positive(cfg.Watch, awa.DefaultWatch)
-	cfg.MaxOpen = min(positive(cfg.MaxOpen, DefaultMaxOpen), DefaultMaxOpen)
-	cfg.MaxSecond = min(positive(cfg.MaxSecond, cfg.MaxOpen), cfg.MaxOpen)
-	cfg.InFlight = min(positive(cfg.InFlight, DefaultInFlight), cfg.MaxOpen)
+	cfg.PingTimeout = cmp.Or(cfg.PingTimeout, awa.DefaultPingTimeout)
+	cfg.Watch = cmp.Or(cfg.Watch, awa.DefaultWatch)
+	cfg.MaxOpen = min(cmp.Or(cfg.MaxOpen, DefaultMaxOpen), DefaultMaxOpen)
+	cfg.MaxSecond = min(cmp.Or(cfg.MaxSecond, cfg.MaxOpen), cfg.MaxOpen)
+	cfg.InFlight = min(cmp.Or(cfg.InFlight, DefaultInFlight), cfg.MaxOpen)
 	if cfg.Clock == nil {
 		cfg.Clock = time.Now
 	}
@@ -215,18 +213,11 @@ func New(cfg Config) *Watcher {
 		probes:    make(chan struct{}, maxProbes),
 		timed:     make(chan struct{}, maxTimed),
 		sightings: map[uint64]*sighting{},
-		pending:   newPendingWrites(),
+		unsaved:   map[uint64]bool{},
+		news:      make(chan struct{}, 1),
 	}
 	w.recall()
 	return w
-}
-
-// positive returns v, or the standard value when v is not above 0.
-func positive[T int | time.Duration](v, standard T) T {
-	if v > 0 {
-		return v
-	}
-	return standard
 }
 
 // Result is what one sweep saw.
