@@ -90,7 +90,7 @@ func newCluster(t *testing.T, agents, nodes int) *cluster {
 
 func (m *member) start() {
 	m.n = events.NewNotifier(m.store, slog.New(slog.NewTextHandler(&m.c.log, nil)))
-	m.n.SetReceiver(m, m.c.repeat)
+	m.n.SetReceiver(m, m.c.repeat, 0)
 	ctx, cancel := context.WithCancel(context.Background())
 	m.cancel, m.ended, m.dead = cancel, make(chan error, 1), false
 	go func() { m.ended <- m.n.Run(ctx) }()

@@ -15,7 +15,7 @@ func TestNotifier_repeats(t *testing.T) {
 	in(t, 2, 5, func(_ *testing.T, c *cluster) {
 		c.repeat = time.Minute
 		for _, m := range c.agents {
-			m.n.SetReceiver(m, c.repeat)
+			m.n.SetReceiver(m, c.repeat, 0)
 		}
 		c.be(4, awa.Offline)
 		c.sweep(2)

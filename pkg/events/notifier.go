@@ -13,7 +13,7 @@ import (
 const (
 	// stands is for how many sweeps a change must hold.
 	stands = 2
-	// nearly is how much younger than SetAfter wants a change may be for another one to wait for it.
+	// nearly is how much younger than SetReceiver wants a change may be for another one to wait for it.
 	nearly = 10 * time.Second
 	// settles is after what time the change that another agent has to tell was told.
 	settles = time.Minute
@@ -55,12 +55,12 @@ type Notifier struct {
 	store   Memory
 	log     *slog.Logger
 	news    chan struct{}           // holds a token when there was a sweep
-	trouble atomic.Pointer[trouble] // nil without a Receiver
+	trouble atomic.Pointer[trouble] // nil until the Receiver was checked
 
 	mu      sync.Mutex
-	to      Receiver // nil for none
+	to      Receiver
 	repeat  time.Duration
-	after   time.Duration        // see SetAfter
+	after   time.Duration        // see SetReceiver
 	sweep   Sweep                // the last one
 	leader  string               // of sweep
 	since   time.Time            // since when it has been able to notify people
@@ -80,7 +80,7 @@ type trouble struct {
 	text  string // "" while nothing is known to be wrong
 }
 
-// NewNotifier makes a Notifier, which tells nobody anything before SetReceiver and Run.
+// NewNotifier makes a Notifier. Call SetReceiver before Run.
 func NewNotifier(store Memory, log *slog.Logger) *Notifier {
 	n := &Notifier{store: store, log: log, news: make(chan struct{}, 1), events: map[uint64]awa.Event{},
 		open: problems{}, changes: map[subject]*change{}}
@@ -94,26 +94,14 @@ func NewNotifier(store Memory, log *slog.Logger) *Notifier {
 	return n
 }
 
-// SetReceiver has another one told from now on, nil for none, and what is open told again after some time, 0 for never.
-func (n *Notifier) SetReceiver(to Receiver, repeat time.Duration) {
+// SetReceiver sets who is told from now on. A problem is told once it has lasted for after, and again every repeat,
+// 0 for never.
+func (n *Notifier) SetReceiver(to Receiver, repeat, after time.Duration) {
 	n.mu.Lock()
-	n.to, n.repeat, n.next, n.pause = to, repeat, time.Time{}, firstPause
-	if to == nil { // then nothing is followed, which would cost memory for each node
-		clear(n.changes)
-		clear(n.events)
-	}
+	n.to, n.repeat, n.after, n.next, n.pause = to, repeat, after, time.Time{}, firstPause
 	n.mu.Unlock()
 	n.trouble.Store(nil)
-	if to != nil {
-		n.note(to.Check())
-	}
-}
-
-// SetAfter has a problem told only once it has lasted for so long; 0 is at once.
-func (n *Notifier) SetAfter(after time.Duration) {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	n.after = after
+	n.note(to.Check())
 }
 
 // Trouble says why people can't be notified, "" when nothing has been wrong for a while, and whether they can be.
@@ -146,7 +134,7 @@ func (n *Notifier) Add(all []awa.Event) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	for _, e := range all {
-		if e.Verdict != "" && n.to != nil {
+		if e.Verdict != "" {
 			e.At = e.At.UTC().Truncate(time.Millisecond) // as in a message
 			n.events[e.NodeID] = e
 		}
@@ -157,7 +145,7 @@ func (n *Notifier) Add(all []awa.Event) {
 func (n *Notifier) Swept(s Sweep) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	if n.to == nil || len(s.Nodes) == 0 {
+	if len(s.Nodes) == 0 {
 		return
 	}
 	n.sweep = s
@@ -186,9 +174,6 @@ func (n *Notifier) tell(ctx context.Context) {
 	n.mu.Lock()
 	to := n.to
 	n.mu.Unlock()
-	if to == nil {
-		return
-	}
 	err := to.Check() // which may wait for a disk
 	if err == nil {
 		m, changes, idle := n.begin()

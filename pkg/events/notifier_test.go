@@ -283,13 +283,6 @@ func TestNotifier_unfit(t *testing.T) {
 		if s, _ := c.agents[0].n.Trouble(); s != "" {
 			t.Errorf("it still says %s", s)
 		}
-		c.agents[0].n.SetReceiver(nil, 0)
-		c.be(5, awa.Online)
-		c.sweep(5)
-		c.want()
-		c.agents[0].n.SetReceiver(c.agents[0], 0)
-		c.sweep(2)
-		c.want("n1: n5 online")
 	})
 }
 
@@ -317,11 +310,11 @@ func TestTestMessage(t *testing.T) {
 	}
 }
 
-// What heals itself within SetAfter is never told, nor its end, anyone who leads meanwhile.
-func TestNotifier_SetAfter(t *testing.T) {
+// What heals itself within the delay is never told, nor its end, whichever agent leads meanwhile.
+func TestNotifier_after(t *testing.T) {
 	in(t, 3, 7, func(_ *testing.T, c *cluster) {
 		for _, m := range c.agents {
-			m.n.SetAfter(2 * time.Minute)
+			m.n.SetReceiver(m, 0, 2*time.Minute)
 		}
 		c.be(5, awa.Offline)
 		c.sweep(20)

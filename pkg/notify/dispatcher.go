@@ -127,8 +127,7 @@ func (d *Dispatcher) set(way string, to events.Receiver, repeat, after time.Dura
 	if d.all[way] == nil {
 		d.all[way] = &notifier{Notifier: events.NewNotifier(memory{d.agent.Store, way}, d.agent.Log)}
 	}
-	d.all[way].SetAfter(after)
-	d.all[way].SetReceiver(to, repeat)
+	d.all[way].SetReceiver(to, repeat, after)
 	select {
 	case d.changed <- struct{}{}:
 	default:

@@ -8,7 +8,7 @@ import (
 	"net/url"
 	"slices"
 	"strings"
-	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/nicholas-fedor/shoutrrr/pkg/router"
@@ -72,28 +72,22 @@ func (u URL) check() error {
 type Sender struct {
 	URL URL
 
-	mu      sync.Mutex
-	waiting int
+	waiting atomic.Int32 // attempts without an answer so far
 }
 
 // Send sends a text, and returns once the service has taken it. No error has a secret.
 func (s *Sender) Send(ctx context.Context, text Text) error {
-	s.mu.Lock()
-	if s.waiting == maxWaiting {
-		s.mu.Unlock()
+	if s.waiting.Add(1) > maxWaiting {
+		s.waiting.Add(-1)
 		return fmt.Errorf("%s takes messages and does not answer", s.URL)
 	}
-	s.waiting++
-	s.mu.Unlock()
 	began := time.Now()
 	ctx, cancel := context.WithTimeout(ctx, sendWithin)
 	defer cancel()
 	sent := make(chan error, 1)
 	go func() {
 		err := s.URL.send(text.plain())
-		s.mu.Lock()
-		s.waiting--
-		s.mu.Unlock()
+		s.waiting.Add(-1)
 		sent <- err
 	}()
 	select {
