@@ -36,7 +36,7 @@ func TestUserOf(t *testing.T) {
 	}
 }
 
-// TestListeners connects to each of two ports that are served as one.
+// TestListeners connects to each of two ports that are served as one. The second port is taken at first.
 func TestListeners(t *testing.T) {
 	t.Parallel()
 	open := func() net.Listener {
@@ -45,7 +45,11 @@ func TestListeners(t *testing.T) {
 		return ln
 	}
 	first, also := open(), open()
-	both := Join(first, also)
+	opened := make(chan struct{})
+	late, err := ListenLate(also.Addr().String(), func() { close(opened) })
+	testaid.NoError(t, errors.Join(err, also.Close()))
+	both := Join(first, late)
+	<-opened
 	if both.Addr() != first.Addr() {
 		t.Errorf("the address is %v, want %v", both.Addr(), first.Addr())
 	}
