@@ -14,7 +14,6 @@ import (
 	"runtime/debug"
 	"slices"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"are-we-alive/pkg/api"
@@ -49,14 +48,13 @@ type Daemon struct {
 	names    *api.Names
 	client   *api.Client
 	pings    *api.Client // the same, unless descriptors are scarce
-	server   *server.Server
+	ports    []port      // ln, and web if there is one
 	replica  *replica.Replica
 	watch    *watch.Watcher
 	agent    *agent
 	history  *events.History
 	notify   *notify.Dispatcher
-	stopping atomic.Bool   // it was told to, and does not end by itself
-	web      *secondPort   // nil without one
+	web      net.Listener  // nil without a web port
 	listed   chan struct{} // closed once this agent has the list and is on it
 	waiting  chan struct{} // closed once it must wait for others to get the list
 	close    func() error
@@ -116,8 +114,9 @@ func Open(cfg Config) (*Daemon, error) {
 		d.names.Close()
 		d.client.Close()
 		d.pings.Close()
-		d.ln.Close()
-		d.closeWeb()
+		for _, p := range d.ports {
+			p.ln.Close()
+		}
 		return st.Close()
 	})
 	return d, nil
@@ -189,9 +188,9 @@ func (d *Daemon) wire() {
 	d.SetChecks(d.cfg.Checks)
 	d.SetOnEvent(d.cfg.OnEvent, d.cfg.OnEventRepeat)
 	d.SetNotify(d.cfg.Notify, d.cfg.Heartbeat)
-	d.server = server.NewServer(d.serverConfig())
+	d.ports = []port{{d.ln, server.NewServer(d.serverConfig())}}
 	if d.web != nil {
-		d.web.server = server.NewWebServer(d.pages(), d.log, d.files.web)
+		d.ports = append(d.ports, port{d.web, server.NewWebServer(d.pages(), d.log, d.files.web)})
 	}
 }
 
@@ -225,7 +224,7 @@ func (d *Daemon) seen(uid string) (seen replica.Seen, ok bool) {
 
 func (d *Daemon) seenNode(n awa.Node) (replica.Seen, bool) {
 	s, ok := d.watch.Seen(n)
-	return replica.Seen{Online: s.Online, Elsewhere: s.Elsewhere, For: s.For, RTT: s.RTT}, ok
+	return replica.Seen(s), ok
 }
 
 // SetChecks replaces the local checks.

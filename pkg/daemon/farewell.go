@@ -17,21 +17,6 @@ const (
 	longAway = time.Minute
 )
 
-// farewell is the part that tells the other agents, when it stops, that this one is being
-// stopped, unless it ends by itself.
-func (d *Daemon) farewell() part {
-	held := make(chan struct{})
-	return part{
-		run: func() error { <-held; return nil },
-		stop: func() {
-			defer close(held)
-			if d.stopping.Load() {
-				d.sayGoodbye()
-			}
-		},
-	}
-}
-
 // sayGoodbye tells all agents that may be running.
 func (d *Daemon) sayGoodbye() {
 	why := awa.StopSignal

@@ -7,7 +7,6 @@ import (
 	"net"
 	"strings"
 
-	"are-we-alive/pkg/api/server"
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/health"
 	"are-we-alive/pkg/host"
@@ -37,12 +36,6 @@ func (c Config) webAddr() (string, error) {
 	return net.JoinHostPort(name, port), nil
 }
 
-// secondPort is the agent's second port, which Prometheus asks.
-type secondPort struct {
-	ln     net.Listener
-	server *server.Server
-}
-
 // openWeb opens the second port, if there shall be one.
 func (d *Daemon) openWeb() error {
 	addr, err := d.cfg.webAddr()
@@ -61,17 +54,8 @@ func (d *Daemon) openWeb() error {
 		d.log.Warn("everybody who reaches the --web port can read the cluster's status", "addr", at.String(),
 			"remedy", "to keep it to this server, use --web 127.0.0.1")
 	}
-	d.web = &secondPort{ln: ln}
+	d.web = ln
 	return nil
-}
-
-// webPort is the part that serves the second port, if there is one.
-func (d *Daemon) webPort() part {
-	if d.web == nil {
-		return task(func(ctx context.Context) error { <-ctx.Done(); return nil })
-	}
-	d.log.Info("web port open", "addr", d.WebAddr())
-	return d.port(d.web.server, d.web.ln)
 }
 
 // pagePort is where others find this agent's page, see awa.Self.
@@ -79,18 +63,11 @@ func (d *Daemon) pagePort() awa.Port {
 	if d.web == nil {
 		return 0
 	}
-	at := d.web.ln.Addr().(*net.TCPAddr)
+	at := d.web.Addr().(*net.TCPAddr)
 	if at.IP.IsLoopback() && !health.SaysLoopback(d.cfg.Host) {
 		return 0
 	}
 	return awa.Port(at.Port)
-}
-
-// closeWeb closes the second port; it is safe to call it twice.
-func (d *Daemon) closeWeb() {
-	if d.web != nil {
-		d.web.ln.Close()
-	}
 }
 
 // WebAddr is the address that Prometheus asks, "" when there is none.
@@ -98,7 +75,7 @@ func (d *Daemon) WebAddr() string {
 	if d.web == nil {
 		return ""
 	}
-	return d.web.ln.Addr().String()
+	return d.web.Addr().String()
 }
 
 // pages returns what the second port serves.
