@@ -1,7 +1,6 @@
 // Package daemon wires one agent: the node list on disk, its replication, the
 // sweeps, and the HTTP interface over them. It owns the order in which they
-// start and end, and what the agent answers out of all of them. This package is for the agent
-// only.
+// start and end, and leaves what the agent says to package answer. This package is for the agent only.
 package daemon
 
 import (
@@ -16,6 +15,7 @@ import (
 	"sync"
 	"time"
 
+	"are-we-alive/pkg/answer"
 	"are-we-alive/pkg/api"
 	"are-we-alive/pkg/api/server"
 	"are-we-alive/pkg/awa"
@@ -38,26 +38,23 @@ var (
 
 // Daemon is one agent.
 type Daemon struct {
-	cfg      Config
-	log      *slog.Logger
-	instance string // new at each start, see awa.Self
-	store    *store.Store
-	ln       net.Listener
-	keys     *trust.Keyring // nil without a key
-	files    descriptors
-	names    *api.Names
-	client   *api.Client
-	pings    *api.Client // the same, unless descriptors are scarce
-	ports    []port      // ln, and web if there is one
-	replica  *replica.Replica
-	watch    *watch.Watcher
-	agent    *agent
-	history  *events.History
-	notify   *notify.Dispatcher
-	web      net.Listener  // nil without a web port
-	listed   chan struct{} // closed once this agent has the list and is on it
-	waiting  chan struct{} // closed once it must wait for others to get the list
-	close    func() error
+	cfg     Config
+	log     *slog.Logger
+	store   *store.Store
+	ln      net.Listener
+	keys    *trust.Keyring // nil without a key
+	files   descriptors
+	names   *api.Names
+	client  *api.Client
+	pings   *api.Client // the same, unless descriptors are scarce
+	ports   []port      // ln, and web if there is one
+	replica *replica.Replica
+	watch   *watch.Watcher
+	agent   *answer.Agent
+	web     net.Listener  // nil without a web port
+	listed  chan struct{} // closed once this agent has the list and is on it
+	waiting chan struct{} // closed once it must wait for others to get the list
+	close   func() error
 }
 
 // Open opens the data directory and the port; nothing runs yet. The errors that
@@ -79,8 +76,13 @@ func Open(cfg Config) (*Daemon, error) {
 	if cfg.Clock == nil {
 		cfg.Clock = time.Now
 	}
-	d := &Daemon{cfg: cfg, log: cfg.Log, instance: awa.NewUID()[:16], store: st,
-		listed: make(chan struct{}), waiting: make(chan struct{})}
+	now := time.Now()
+	agent := &answer.Agent{
+		Store: st, EventLog: events.New(st, cfg.Clock, cfg.Log), Checks: checks.New(cfg.Log), Log: cfg.Log, Clock: cfg.Clock,
+		Name: cfg.Name, Host: cfg.Host, Instance: awa.NewUID()[:16], Started: now, Boot: host.ReadBoot(now, cfg.BootID),
+		MACAddr: host.MACAddr(), HasKey: cfg.KeyFile != "", Insecure: cfg.insecure(),
+	}
+	d := &Daemon{cfg: cfg, log: cfg.Log, agent: agent, store: st, listed: make(chan struct{}), waiting: make(chan struct{})}
 	if err = d.shareDescriptors(); err == nil {
 		err = d.openKeys()
 	}
@@ -150,7 +152,7 @@ const keptConnections = 2000
 func (d *Daemon) wire() {
 	d.names = api.NewNames(d.log)
 	asks := api.ClientConfig{
-		Caller: func() awa.Caller { return replica.Caller(d.store, d.Node().Addr(), d.instance) }, Dial: d.cfg.Dial,
+		Caller: func() awa.Caller { return replica.Caller(d.store, d.Node().Addr(), d.agent.Instance) }, Dial: d.cfg.Dial,
 		MaxIdle: d.files.kept, MaxOpen: d.files.calls, Names: d.names,
 	}
 	if d.keys != nil {
@@ -162,29 +164,23 @@ func (d *Daemon) wire() {
 		asks.MaxOpen = d.files.pingDescriptors()
 		d.pings = api.NewClient(asks)
 	}
-	now := time.Now()
-	d.agent = &agent{
-		store: d.store, log: d.log, name: d.cfg.Name, host: d.cfg.Host, instance: d.instance, macAddr: macAddr(),
-		started: now, boot: host.ReadBoot(now, d.cfg.BootID), clock: d.cfg.Clock, hasKey: d.keys != nil,
-		insecure: d.cfg.insecure(), webPort: d.pagePort(), checks: checks.New(d.log),
-	}
+	d.agent.Join, d.agent.WebPort = d.cfg.Join, d.pagePort()
 	d.watch = watch.New(watch.Config{
-		Pinger: d.pings, Nodes: d.store.Nodes, Self: d.agent.Self, Await: d.store.Wait, Heard: d.agent.answered,
+		Pinger: d.pings, Nodes: d.store.Nodes, Self: d.agent.Self, Await: d.store.Wait,
+		Heard:   func(n awa.Node, self awa.Self) { d.replica.Answered(n.Addr(), self) },
 		Connect: d.pings.StartConnect,
 		Prober:  d.pings, Always: d.deciders, Memory: d.store, Clock: d.cfg.Clock, Kept: d.files.kept,
 		Calls:   func(uid string, since time.Time) bool { return d.replica.CallsSince(uid, since) }, // which is made below
 		MaxOpen: d.files.pings, MaxSecond: d.files.second,
 		PingTimeout: d.cfg.PingTimeout, Watch: d.cfg.Watch, Log: d.log,
-		Events: d.happened, Swept: d.swept,
+		Events: d.agent.Happened, Swept: d.agent.Swept,
 	})
 	d.replica = replica.New(d.replicaConfig())
-	d.agent.watch, d.agent.Replica = d.watch, d.replica
-	d.agent.events = events.New(d.store, d.cfg.Clock, d.log)
-	d.history = events.NewHistory(d.store, d.agent.events)
-	d.notify = notify.NewDispatcher(notify.Agent{
+	d.agent.Watcher, d.agent.Replica = d.watch, d.replica
+	d.agent.History = events.NewHistory(d.store, d.agent.EventLog)
+	d.agent.Dispatcher = notify.NewDispatcher(notify.Agent{
 		UID: d.store.Meta().UID, Store: d.store, Voters: d.replica.Voters, Ask: d.client.Notify, Log: d.log,
 	})
-	d.agent.notify = d.notify
 	d.SetChecks(d.cfg.Checks)
 	d.SetOnEvent(d.cfg.OnEvent, d.cfg.OnEventRepeat)
 	d.SetNotify(d.cfg.Notify, d.cfg.Heartbeat)
@@ -201,7 +197,7 @@ func (d *Daemon) replicaConfig() replica.Config {
 		contacts[i] = awa.Addr(host, port)
 	}
 	return replica.Config{
-		List: d.store, Peers: d.client, Dir: filepath.Join(d.cfg.DataDir, "raft"), Instance: d.instance,
+		List: d.store, Peers: d.client, Dir: filepath.Join(d.cfg.DataDir, "raft"), Instance: d.agent.Instance,
 		Seen: d.seen, SeenNode: d.seenNode, Contacts: contacts, ClusterName: d.cfg.ClusterName,
 		Rejoin: d.cfg.Rejoin, TakeOver: d.cfg.TakeOver, Timing: d.cfg.Timing, Log: d.log,
 	}
@@ -227,8 +223,18 @@ func (d *Daemon) seenNode(n awa.Node) (replica.Seen, bool) {
 	return replica.Seen(s), ok
 }
 
+// SetOnEvent replaces the on_event program, see notify.Dispatcher.
+func (d *Daemon) SetOnEvent(program string, repeat time.Duration) {
+	d.agent.Dispatcher.SetOnEvent(program, repeat)
+}
+
+// SetNotify replaces those who are notified by URLs, see notify.Dispatcher.
+func (d *Daemon) SetNotify(targets []notify.Target, heartbeat notify.URL) {
+	d.agent.Dispatcher.SetNotify(targets, heartbeat)
+}
+
 // SetChecks replaces the local checks.
-func (d *Daemon) SetChecks(all []checks.Check) { d.agent.checks.Set(all) }
+func (d *Daemon) SetChecks(all []checks.Check) { d.agent.Checks.Set(all) }
 
 // Addr is the address that the agent listens on.
 func (d *Daemon) Addr() string { return d.ln.Addr().String() }

@@ -24,7 +24,7 @@ func (d *Daemon) sayGoodbye() {
 		why = d.cfg.StopReason()
 	}
 	d.log.Info("shutting down", "why", why.String())
-	d.history.Stopped(why)
+	d.agent.History.Stopped(why)
 	ctx, cancel := context.WithTimeout(context.Background(), farewellWithin)
 	defer cancel()
 	var all sync.WaitGroup
@@ -60,9 +60,4 @@ func (d *Daemon) others() []awa.Node {
 		}
 	}
 	return append(online, maybe...)
-}
-
-// Goodbye implements server.Agent.
-func (a *agent) Goodbye(from awa.Caller, why awa.StopReason) {
-	a.watch.Goodbye(from.UID, from.Instance, why)
 }

@@ -32,7 +32,7 @@ func (d *Daemon) openKeys() error {
 		return keyFileError{err}
 	}
 	uid := d.store.Meta().UID
-	if d.keys, err = trust.NewAgent(keys, uid, listedName(d.store, d.cfg.Name)); err != nil {
+	if d.keys, err = trust.NewAgent(keys, uid, d.agent.ListedName()); err != nil {
 		return fmt.Errorf("key file %s: %w", d.cfg.KeyFile, err)
 	}
 	return nil
@@ -136,7 +136,7 @@ func (d *Daemon) keyIDs() string {
 // serverConfig is that of the agent's port.
 func (d *Daemon) serverConfig() server.Config {
 	if d.keys == nil {
-		return server.Config{Agent: d.agent, Log: d.log, Secure: trust.PlainListener, Hosts: d.agent.hosts,
+		return server.Config{Agent: d.agent, Log: d.log, Secure: trust.PlainListener, Hosts: d.agent.Hosts,
 			MaxConns: d.files.port}
 	}
 	return server.Config{Agent: d.agent, Log: d.log, Secure: d.keys.Listener, Role: d.keys.RoleOf, MaxConns: d.files.port}
@@ -150,7 +150,7 @@ func (d *Daemon) followName(ctx context.Context) error {
 	}
 	for in := ""; ; {
 		state, uid := d.store.State(), d.store.Meta().UID
-		if name := listedName(d.store, d.cfg.Name); name != in {
+		if name := d.agent.ListedName(); name != in {
 			if err := d.keys.SetIdentity(uid, name); err != nil {
 				return err
 			}

@@ -23,7 +23,7 @@ func (d *Daemon) Run(ctx context.Context) error {
 	working, stop := context.WithCancel(context.Background())
 	var parts errgroup.Group
 	for _, run := range []func(context.Context) error{
-		d.keepNames, d.agent.events.Run, d.notify.Run, d.agent.checks.Run,
+		d.keepNames, d.agent.EventLog.Run, d.agent.Dispatcher.Run, d.agent.Checks.Run,
 		func(working context.Context) error { return d.member(ctx, working) },
 	} {
 		parts.Go(func() error {
@@ -91,12 +91,12 @@ func (d *Daemon) member(quit, ctx context.Context) error {
 		return err
 	}
 	d.warnFiles()
-	d.history.Begin(d.cfg.Name)
+	d.agent.History.Begin(d.cfg.Name)
 	group, ctx := errgroup.WithContext(ctx)
 	defer context.AfterFunc(ctx, stop)()
 	group.Go(func() error { return d.replica.Run(ctx) })
 	for _, run := range []func(context.Context) error{
-		d.watch.Run, d.history.Run, d.awaitListed, d.followName, d.replica.Meet,
+		d.watch.Run, d.agent.History.Run, d.awaitListed, d.followName, d.replica.Meet,
 		func(ctx context.Context) error { return d.replica.StayRegistered(ctx, d.Node()) },
 	} {
 		group.Go(func() error { return ignoreCancel(run(starting)) })

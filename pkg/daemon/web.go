@@ -82,8 +82,8 @@ func (d *Daemon) WebAddr() string {
 func (d *Daemon) pages() *web.Pages {
 	a := d.agent
 	return web.New(web.Config{
-		Name: a.listedName, Ready: a.hasSwept, Live: a.Status, Last: a.lastStatus,
-		Works: func(ctx context.Context) error { return cmp.Or(d.Check(ctx), a.watch.Shortage()) },
-		List:  d.store, Events: a.events, Clock: a.clock, Watch: d.cfg.Watch, Nodes: d.cfg.WebNodes,
+		Name: a.ListedName, Ready: a.HasSwept, Live: a.Status, Last: a.LastStatus,
+		Works: func(ctx context.Context) error { return cmp.Or(d.Check(ctx), a.Watcher.Shortage()) },
+		List:  d.store, Events: a.EventLog, Clock: a.Clock, Watch: d.cfg.Watch, Nodes: d.cfg.WebNodes,
 	})
 }

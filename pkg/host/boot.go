@@ -4,6 +4,7 @@ package host
 
 import (
 	"bytes"
+	"net"
 	"os"
 	"strconv"
 	"strings"
@@ -74,4 +75,15 @@ func UnixAt(t, now time.Time) int64 {
 		return 0
 	}
 	return max(now.Add(-time.Since(t)).Round(time.Second).Unix(), 0)
+}
+
+// MACAddr returns the hardware address of the first network interface that has one.
+func MACAddr() string {
+	all, _ := net.Interfaces() // without any it is the zero address
+	for _, i := range all {
+		if len(i.HardwareAddr) == 6 && !bytes.Equal(i.HardwareAddr, make([]byte, 6)) {
+			return i.HardwareAddr.String()
+		}
+	}
+	return "00:00:00:00:00:00"
 }

@@ -35,8 +35,10 @@ const (
 func (s *sweep) isShare() bool { return s.of.share && s.agents() > awa.WatchAllMost }
 
 // index returns which node has an id.
-func (s *sweep) index(id uint64) (i int, ok bool) {
-	return slices.BinarySearchFunc(s.nodes, id, func(n awa.Node, id uint64) int { return cmp.Compare(n.ID, id) })
+func (s *sweep) index(id uint64) (i int, ok bool) { return indexOf(s.nodes, id) }
+
+func indexOf(nodes []awa.Node, id uint64) (i int, ok bool) {
+	return slices.BinarySearchFunc(nodes, id, func(n awa.Node, id uint64) int { return cmp.Compare(n.ID, id) })
 }
 
 // runShare pings this agent's share of a long list, and what it has reason to look at itself:

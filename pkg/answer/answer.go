@@ -1,0 +1,264 @@
+// Package answer is what one agent says: to pings, to clients, to systemd, and to its notifications. It puts that
+// together from the agent's parts. It leaves HTTP to package server, health codes to package health, and starting and
+// stopping the parts to package daemon. This package is for the agent only.
+package answer
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"os"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"are-we-alive/pkg/api/server"
+	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/checks"
+	"are-we-alive/pkg/events"
+	"are-we-alive/pkg/host"
+	"are-we-alive/pkg/notify"
+	"are-we-alive/pkg/ratelog"
+	"are-we-alive/pkg/replica"
+	"are-we-alive/pkg/store"
+	"are-we-alive/pkg/watch"
+)
+
+var _ server.Agent = (*Agent)(nil)
+
+// Agent answers the HTTP interface. What its Replica can answer alone, that does. Set the exported fields before the
+// first call; then it is safe for concurrent use.
+type Agent struct {
+	*replica.Replica
+	Store      *store.Store
+	Watcher    *watch.Watcher
+	EventLog   *events.Log
+	History    *events.History
+	Dispatcher *notify.Dispatcher
+	Checks     *checks.Runner
+	Log        *slog.Logger
+	Clock      func() time.Time
+
+	Name, Host string   // as configured; see ListedName
+	Join       []string // as configured
+	Instance   string   // new at each start, see awa.Self
+	Started    time.Time
+	Boot       host.Boot
+	MACAddr    string
+	WebPort    awa.Port // see awa.Self
+	HasKey     bool
+	Insecure   bool // everybody may do everything, at any address
+
+	strangers ratelog.Limiter // agents of other clusters, by uid
+
+	joining atomic.Pointer[string] // why it has no list yet, as far as it has tried
+}
+
+// Self implements server.Agent.
+func (a *Agent) Self() awa.Self {
+	now := a.Clock()
+	self := awa.Self{
+		MacAddr: a.MACAddr, Time: now.Unix(), TimeMS: now.UnixMilli(),
+		Instance: a.Instance, Version: awa.Version, WebPort: a.WebPort, TCP: true, Checks: a.Checks.Results(),
+		Started: host.UnixAt(a.Started, now), Booted: host.UnixAt(a.Boot.At, now), Boot: a.Boot.ID,
+	}
+	a.Describe(&self)
+	self.Name = a.ListedName()
+	rumors := a.Watcher.Rumors()
+	self.Sees, self.Ailing, self.Hears = rumors.Sees, rumors.Ailing, rumors.Hears
+	if a.Watcher.NotReached().Of > 0 && !slices.Contains(self.Health, awa.NotReached) {
+		self.Health = append(self.Health, awa.NotReached)
+	}
+	trouble, notifies := a.Dispatcher.Trouble()
+	self.NotifyURLs = a.Dispatcher.HasURLs()
+	if self.Notifies = notifies; trouble != "" {
+		self.Health = append(self.Health, awa.NotNotified)
+	}
+	return self
+}
+
+// ListedName returns this agent's name: the list's, once it is there.
+func (a *Agent) ListedName() string {
+	if n, ok := a.Store.Agent(a.Store.Meta().UID); ok {
+		return n.Name
+	}
+	return a.Name
+}
+
+// Hosts returns the names that clients may call this agent by: those of its configuration,
+// those of its own entry, and the machine's.
+func (a *Agent) Hosts() []string {
+	all := []string{a.Name, a.Host}
+	if n, ok := a.Store.Agent(a.Store.Meta().UID); ok {
+		all = append(all, n.Name, n.Host)
+	}
+	if machine, err := os.Hostname(); err == nil {
+		all = append(all, machine)
+	}
+	return all
+}
+
+// Heard implements server.Agent.
+func (a *Agent) Heard(from awa.Caller) {
+	if own := a.Store.Meta().Cluster; from.Cluster != "" && own != "" && from.Cluster != own {
+		a.stranger(from, own)
+	}
+	a.Replica.Heard(from)
+}
+
+// stranger logs that an agent of another cluster calls, once a minute each.
+func (a *Agent) stranger(from awa.Caller, own string) {
+	if _, ok := a.strangers.Allow(from.UID); ok {
+		a.Log.Warn("an agent of another cluster calls", "uid", from.UID, "its_cluster",
+			from.Cluster, "our_cluster", own,
+			"remedy", "remove its node here, or start it with an empty data directory and join")
+	}
+}
+
+// Status implements server.Agent.
+func (a *Agent) Status(q awa.StatusQuery) (awa.ClusterStatus, error) {
+	if err := a.hasList(); err != nil {
+		return awa.ClusterStatus{}, err
+	}
+	var result watch.Result
+	if q.Cached {
+		result = a.Watcher.Last()
+		result.Short = a.Watcher.Shortage()
+	}
+	switch {
+	case !result.At.IsZero() || result.Short != nil:
+	case len(q.Nodes) > 0:
+		result = a.Watcher.Some(a.Store.State(), q.Nodes, q.Within)
+	default:
+		result = a.Watcher.Shared(a.Store.State(), q.Within)
+	}
+	if result.Short != nil {
+		return awa.ClusterStatus{}, awa.Faultf(awa.ErrShortage,
+			"agent %s can't check all nodes: %v", a.Name, result.Short)
+	}
+	if len(q.Nodes) == 0 {
+		return a.status(result), nil
+	}
+	// What is said of the cluster besides takes all nodes. But only those that were looked at may be in the
+	// answer: when they were last seen, others may have had these names.
+	looked := result.Nodes
+	result.Nodes = watch.Merge(a.Watcher.Last().Nodes, looked)
+	s := a.status(result)
+	s.Nodes = slices.DeleteFunc(slices.Clone(s.Nodes), func(n awa.NodeStatus) bool {
+		return !slices.ContainsFunc(q.Nodes, func(name string) bool { return awa.NameKey(name) == n.Node.Key() }) ||
+			!slices.ContainsFunc(looked, func(l awa.NodeStatus) bool { return l.Node.ID == n.Node.ID })
+	})
+	return s, nil
+}
+
+// JoinFailed records why no agent to join sent the list, and reports whether this is the first failure.
+func (a *Agent) JoinFailed(why string) (first bool) { return a.joining.Swap(&why) == nil }
+
+// hasList says that this agent has none yet, and why it could not join. Agents that
+// ask for the list are told less (see api/server), so that no two repeat one another.
+func (a *Agent) hasList() error {
+	if a.Store.Meta().Cluster != "" {
+		return nil
+	}
+	if failed := a.joining.Load(); failed != nil {
+		return awa.Faultf(awa.ErrNotJoined, "agent %s has no node list yet, because it can't join: %s", a.Name, *failed)
+	}
+	return awa.NotJoined(a.Name)
+}
+
+// HasSwept returns why no background sweep has ended yet, or nil.
+func (a *Agent) HasSwept() error {
+	if err := a.hasList(); err != nil || !a.Watcher.Last().At.IsZero() {
+		return err
+	}
+	return awa.Faultf(awa.ErrStarting, "agent %s was just started and has not seen the nodes yet: ask again in a few seconds",
+		a.Name)
+}
+
+// LastStatus returns what the last background sweep saw.
+func (a *Agent) LastStatus() awa.ClusterStatus { return a.status(a.Watcher.Last()) }
+
+// status is what a sweep saw, with what this agent knows besides. What has left the
+// list since is left out.
+func (a *Agent) status(result watch.Result) awa.ClusterStatus {
+	m := a.Store.Meta()
+	list := a.Store.Nodes()
+	result = result.Current(list)
+	s := awa.ClusterStatus{
+		Cluster: m.Cluster, ClusterName: a.Store.ClusterName(), History: m.History, Agent: a.ListedName(),
+		State: a.Store.State(), Insecure: a.Insecure, Isolated: result.Isolated, SweptAt: result.At,
+		Took: result.Took, Health: a.health(result).Conditions(), Nodes: result.Nodes,
+	}
+	names := map[string]string{}
+	for _, n := range list {
+		if n.UID != "" { // no agent runs there
+			names[n.UID] = n.Name
+		}
+	}
+	s.Leader = names[a.Leader()]
+	for _, uid := range a.Voters() {
+		if name, ok := names[uid]; ok {
+			s.Voters = append(s.Voters, name)
+		}
+	}
+	return s
+}
+
+// Changes implements server.Agent.
+func (a *Agent) Changes(since uint64, limit int) ([]awa.Change, error) {
+	return a.Store.Page(since, limit)
+}
+
+// DigestAt implements server.Agent.
+func (a *Agent) DigestAt(state uint64) (awa.Digest, bool, error) { return a.Store.DigestAt(state) }
+
+// Nodes implements server.Agent.
+func (a *Agent) Nodes() (awa.NodeSet, error) {
+	if err := a.hasList(); err != nil {
+		return awa.NodeSet{}, err
+	}
+	return a.Store.NodeSet(), nil
+}
+
+// Probe implements server.Agent.
+func (a *Agent) Probe(ctx context.Context, ids []uint64, within time.Duration) []awa.Opinion {
+	return a.Watcher.Probe(ctx, ids, within)
+}
+
+// Events implements server.Agent.
+func (a *Agent) Events(q awa.EventQuery) (awa.EventSet, error) {
+	if err := a.hasList(); err != nil {
+		return awa.EventSet{}, err
+	}
+	set, err := a.EventLog.Read(q)
+	set.Agent = a.ListedName()
+	return set, err
+}
+
+// Availability implements server.Agent.
+func (a *Agent) Availability() ([]awa.NodeShare, error) {
+	if err := a.HasSwept(); err != nil {
+		return nil, err
+	}
+	shares, err := a.EventLog.Shares(a.LastStatus().Nodes)
+	if err != nil {
+		return nil, fmt.Errorf("sum up the events: %w", err)
+	}
+	return shares, nil
+}
+
+// Fits implements server.Agent.
+func (a *Agent) Fits(e awa.ParsedEdit) error { return a.Store.Fits(e) }
+
+// Goodbye implements server.Agent.
+func (a *Agent) Goodbye(from awa.Caller, why awa.StopReason) {
+	a.Watcher.Goodbye(from.UID, from.Instance, why)
+}
+
+// Notify implements server.Agent.
+func (a *Agent) Notify(ctx context.Context, from awa.Caller, n awa.Notice) error {
+	if _, listed := a.Store.Agent(from.UID); !listed {
+		return awa.Faultf(awa.ErrBadInput, "only agents on the node list can send notifications")
+	}
+	return a.Dispatcher.PassOn(ctx, a.ListedName(), n)
+}

@@ -1,0 +1,144 @@
+package answer
+
+import (
+	"fmt"
+	"strings"
+	"time"
+
+	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/events"
+	"are-we-alive/pkg/health"
+	"are-we-alive/pkg/watch"
+)
+
+// Happened takes in what the sweeps found.
+func (a *Agent) Happened(all []awa.Event) {
+	a.EventLog.Add(all...)
+	a.Dispatcher.Add(all)
+}
+
+// Swept takes in a background sweep. What must stand for two of them must do so for as long in any
+// cluster.
+func (a *Agent) Swept(result watch.Result) {
+	if result.Interim {
+		return
+	}
+	result = result.Current(a.Store.Nodes())
+	conditions := a.health(result).Facts() // a message is read when all may have changed: it has no last resort
+	a.History.Swept(result.Nodes, conditions)
+	s := events.Sweep{
+		Cluster: a.Store.Meta().Cluster, ClusterName: a.Store.ClusterName(),
+		Agent: a.ListedName(), Isolated: result.Isolated, Duty: a.onDuty(result),
+		At: a.Clock(), Nodes: result.Nodes, Conditions: conditions,
+	}
+	if leader := a.Leader(); leader != "" {
+		for _, n := range result.Nodes {
+			if n.Node.UID == leader && n.Verdict == awa.Online && n.Self != nil {
+				s.Leader, s.Notified = n.Node.Name, n.Self.Notifies
+			}
+		}
+	}
+	a.Dispatcher.Swept(s)
+}
+
+// onDuty reports whether this agent is the one that notifies people: the leader, or without
+// one for a while the online agent with the lowest id. One that is cut off leaves that to the others.
+func (a *Agent) onDuty(result watch.Result) bool {
+	own := a.Store.Meta().UID
+	if leader := a.Leader(); leader != "" || a.Leaderless() <= health.ElectionMost {
+		return leader == own
+	}
+	if result.Isolated && !health.LastAlive(own, result.Nodes) {
+		return false
+	}
+	for _, n := range result.Nodes {
+		if n.Verdict == awa.Online && n.Node.UID != "" {
+			return n.Node.UID == own
+		}
+	}
+	return false
+}
+
+// notNotified says that this agent can't notify people, if so.
+func (a *Agent) notNotified() awa.Condition {
+	trouble, _ := a.Dispatcher.Trouble()
+	if trouble == "" {
+		return awa.Condition{}
+	}
+	own := a.ListedName()
+	return awa.Condition{Code: awa.NotNotified, Agent: own, Text: own + " can't send notifications: " + trouble}
+}
+
+// health returns what this agent knows after a sweep.
+func (a *Agent) health(sweep watch.Result) health.Agent {
+	return health.Agent{
+		UID: a.Store.Meta().UID, Name: a.ListedName(), HasKey: a.HasKey, Found: append(a.Conditions(), a.notNotified()),
+		Swept: !sweep.At.IsZero(), Nodes: sweep.Nodes, Isolated: sweep.Isolated, Lag: sweep.Lag,
+		Voters: a.Voters(), Leaderless: a.Leaderless(), NameOf: a.nameOf, Peers: a.Replica, NotReached: a.Watcher.NotReached(),
+	}
+}
+
+// nameOf is the name of an agent by its uid, or the uid where its node is gone.
+func (a *Agent) nameOf(uid string) string {
+	if n, ok := a.Store.Agent(uid); ok {
+		return n.Name
+	}
+	return uid + " (not on the list any more)"
+}
+
+// Summary is how this agent sees the cluster, out of its last background
+// sweep, in one short line for a person.
+func (a *Agent) Summary() string {
+	if !a.HasKey && !a.Insecure {
+		return a.summary() + "; no key: loopback only"
+	}
+	return a.summary()
+}
+
+func (a *Agent) summary() string {
+	if a.Store.Meta().Cluster == "" {
+		switch failed := a.joining.Load(); {
+		case len(a.Join) == 0:
+			return "no node list yet"
+		case failed != nil:
+			return "no node list yet, not joined: " + *failed
+		}
+		return "no node list yet, joining " + strings.Join(a.Join, ", ")
+	}
+	result := a.Watcher.Last().Current(a.Store.Nodes())
+	if len(result.Nodes) == 0 {
+		return health.Count(len(a.Store.Nodes()), "node") + " on the list, not pinged yet"
+	}
+	online, counted, now := 0, 0, time.Now()
+	for _, n := range result.Nodes {
+		if n.Node.InMaintenance(now) {
+			continue
+		}
+		counted++
+		if n.Verdict == awa.Online {
+			online++
+		}
+	}
+	text := fmt.Sprintf("%d of %s online", online, health.Count(counted, "node"))
+	if name := a.Store.ClusterName(); name != "" {
+		text = name + ": " + text
+	}
+	if maintained := len(result.Nodes) - counted; maintained > 0 {
+		text += fmt.Sprintf(" (%d under maintenance)", maintained)
+	}
+	if result.Isolated {
+		text += ", no other agent reached"
+	}
+	if short := a.Watcher.Shortage(); short != nil {
+		text += ", and later checks failed: " + short.Error()
+	}
+	if uid := a.Leader(); uid == "" {
+		text += ", no leader: the node list can't be changed"
+	} else if n, ok := a.Store.Agent(uid); ok {
+		text += ", leader " + n.Name
+	}
+	for _, c := range a.health(result).Own() {
+		text += "; " + string(c.Code) + ": " + c.Text
+	}
+	return text
+}
