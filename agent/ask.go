@@ -79,12 +79,24 @@ func canRead(path string) bool {
 // client makes a client of a role, with the keys of the key file if there is one.
 func (f keyFlag) client(role awa.Role) (*api.Client, error) {
 	keys, err := f.keys()
-	if err != nil || keys == nil {
-		return api.NewClient(api.ClientConfig{}), err
+	if err != nil {
+		return nil, err
+	}
+	client, err := clientOf(keys, role)
+	if err != nil {
+		return nil, usageError{fmt.Errorf("key file %s: %w", f.path(), err)}
+	}
+	return client, nil
+}
+
+// clientOf returns a client of a role with these keys, or with none.
+func clientOf(keys []trust.Key, role awa.Role) (*api.Client, error) {
+	if keys == nil {
+		return api.NewClient(api.ClientConfig{}), nil
 	}
 	ring, err := trust.NewClient(keys, role)
 	if err != nil {
-		return nil, usageError{fmt.Errorf("key file %s: %w", f.path(), err)}
+		return nil, err
 	}
 	return api.NewClient(api.ClientConfig{Secure: ring.Secure}), nil
 }

@@ -9,6 +9,7 @@ import (
 
 	"are-we-alive/pkg/api"
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/backoff"
 )
 
 // changesCmd is awa-agent changes.
@@ -54,7 +55,7 @@ func (c *changesCmd) Run(ctx context.Context, std streams) error {
 	list := replayed{nodes: map[uint64]awa.Node{}}
 	var f following
 	for at := uint64(0); ; {
-		changes, err := c.page(ctx, at)
+		set, err := c.page(ctx, at)
 		switch {
 		case c.Follow && ctx.Err() != nil:
 			return nil
@@ -62,7 +63,7 @@ func (c *changesCmd) Run(ctx context.Context, std streams) error {
 		case err != nil:
 			return err
 		}
-		for _, ch := range changes {
+		for _, ch := range set.Changes {
 			d, err := list.apply(ch)
 			if err == nil && int64(ch.ID) > c.Since {
 				err = c.print(std, d)
@@ -72,15 +73,10 @@ func (c *changesCmd) Run(ctx context.Context, std streams) error {
 			}
 			at = ch.ID
 		}
-		switch {
-		case len(changes) > 0: // there may be more
+		if len(set.Changes) > 0 { // there may be more
 			continue
-		case !c.Follow:
-			return nil
 		}
-		select {
-		case <-time.After(followEvery):
-		case <-ctx.Done():
+		if !c.Follow || backoff.Wait(ctx, followEvery) != nil {
 			return nil
 		}
 	}
@@ -88,13 +84,12 @@ func (c *changesCmd) Run(ctx context.Context, std streams) error {
 
 // page gets the next changes after one. Its time doesn't run while they are
 // printed, perhaps to somebody who reads page by page.
-func (c *changesCmd) page(ctx context.Context, at uint64) (changes []awa.Change, err error) {
+func (c *changesCmd) page(ctx context.Context, at uint64) (set awa.ChangeSet, err error) {
 	err = c.read(ctx, func(ctx context.Context, client *api.Client, addr string) error {
-		set, err := client.Changes(ctx, addr, at, 0)
-		changes = set.Changes
+		set, err = client.Changes(ctx, addr, at, 0)
 		return err
 	})
-	return changes, err
+	return set, err
 }
 
 // doneChange is a change with its node before and after it, as -o json has it, one a line.

@@ -65,14 +65,9 @@ func (agentFiles) BeforeResolve(ctx *kong.Context) error {
 // flag has.
 func resolve(ctx *kong.Context, path string, fields map[string]json.RawMessage) (unknown []unknownKey, err error) {
 	values := map[string]any{} // by the flag's name
-	known := map[string]bool{}
 	for _, f := range ctx.Flags() {
 		key := configKey(f)
-		if key == "" {
-			continue
-		}
-		known[key] = true
-		if value, ok := fields[key]; ok {
+		if value, ok := fields[key]; ok && key != "" {
 			if values[f.Name], err = configValue(f, value); err != nil {
 				return nil, fmt.Errorf("%s: %s %w", path, key, err)
 			}
@@ -85,7 +80,7 @@ func resolve(ctx *kong.Context, path string, fields map[string]json.RawMessage) 
 		}
 		return value, nil
 	}))
-	return unknownKeys(path, fields, known), nil
+	return unknownKeys(path, fields, byKey(ctx.Flags())), nil
 }
 
 func inEnvironment(f *kong.Flag) bool {
@@ -110,15 +105,25 @@ func configKey(f *kong.Flag) string {
 	return strings.ReplaceAll(f.Name, "-", "_")
 }
 
+// byKey returns the flags that the file can set, by their keys.
+func byKey(flags []*kong.Flag) map[string]*kong.Flag {
+	all := map[string]*kong.Flag{}
+	for _, f := range flags {
+		all[configKey(f)] = f
+	}
+	delete(all, "")
+	return all
+}
+
 // unknownKey is a key of the file that no flag has.
 type unknownKey struct{ file, key, nearest string }
 
 // unknownKeys returns those of a file. They are ignored, because the original program's
 // files may hold some. One that begins with # is a comment.
-func unknownKeys(file string, fields map[string]json.RawMessage, known map[string]bool) (all []unknownKey) {
+func unknownKeys(file string, fields map[string]json.RawMessage, known map[string]*kong.Flag) (all []unknownKey) {
 	words := slices.Sorted(maps.Keys(known))
 	for _, key := range slices.Sorted(maps.Keys(fields)) {
-		if !known[key] && !strings.HasPrefix(key, "#") {
+		if known[key] == nil && !strings.HasPrefix(key, "#") {
 			all = append(all, unknownKey{file, key, conf.Nearest(key, words)})
 		}
 	}

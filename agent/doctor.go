@@ -222,15 +222,9 @@ func upperFirst(s string) string { return strings.ToUpper(s[:1]) + s[1:] }
 
 // runFlags are the flags of awa-agent run, by their keys in the configuration.
 func runFlags() map[string]*kong.Flag {
-	all := map[string]*kong.Flag{}
-	for _, command := range newParser().Model.Children {
-		for _, f := range command.Flags {
-			if key := configKey(f); command.Name == "run" && key != "" {
-				all[key] = f
-			}
-		}
-	}
-	return all
+	commands := newParser().Model.Children
+	i := slices.IndexFunc(commands, func(c *kong.Node) bool { return c.Name == "run" })
+	return byKey(commands[i].Flags)
 }
 
 // wrongValues are the values of a wrong type.
@@ -251,11 +245,7 @@ func wrongValues(s doctor.Server) (found []doctor.Finding) {
 
 // unknownSettings are the keys that the agent ignores.
 func unknownSettings(s doctor.Server) (found []doctor.Finding) {
-	known := map[string]bool{}
-	for key := range runFlags() {
-		known[key] = true
-	}
-	for _, k := range unknownKeys(s.ConfigFile, s.Settings, known) {
+	for _, k := range unknownKeys(s.ConfigFile, s.Settings, runFlags()) {
 		f := doctor.Finding{Fault: true, Text: fmt.Sprintf("%q in %s is not a setting, so the agent ignores it", k.key,
 			k.file), Remedy: "Turn it into a comment"}
 		to := "#" + k.key
@@ -291,12 +281,12 @@ func agentConfig(ctx context.Context, named string, fields map[string]json.RawMe
 		if named != "" {
 			args = append(args, "--config", named)
 		}
-		parsed, err := newParser(kong.Writers(io.Discard, io.Discard)).Parse(args)
+		cmd, err := parseRun(args)
 		if err != nil {
 			read <- configured{usable(fields), err}
 			return
 		}
-		cfg, err := parsed.Selected().Target.Addr().Interface().(*runCmd).config(slog.New(slog.DiscardHandler))
+		cfg, err := cmd.config(slog.New(slog.DiscardHandler))
 		if lacksKey(cfg) {
 			err = nil
 		}
@@ -407,11 +397,10 @@ func askWith(s *doctor.Server) (closeAll func(), blind bool) {
 			}
 			return plain.Close, false
 		}
-		ring, err := trust.NewClient(keys, awa.RoleCheck)
+		c, err := clientOf(keys, awa.RoleCheck)
 		if err != nil {
 			continue
 		}
-		c := api.NewClient(api.ClientConfig{Secure: ring.Secure})
 		s.Ask = c
 		return func() { plain.Close(); c.Close() }, false
 	}

@@ -11,6 +11,7 @@ import (
 
 	"are-we-alive/pkg/api"
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/backoff"
 )
 
 // eventsCmd is awa-agent events.
@@ -108,12 +109,7 @@ func (c *eventsCmd) events(ctx context.Context, std streams, q awa.EventQuery) e
 		switch {
 		case none && !c.Follow:
 			return c.listed(ctx)
-		case !c.Follow:
-			return nil
-		}
-		select {
-		case <-time.After(followEvery):
-		case <-ctx.Done():
+		case !c.Follow || backoff.Wait(ctx, followEvery) != nil:
 			return nil
 		}
 	}
@@ -235,17 +231,13 @@ func (c *eventsCmd) wanted(all []awa.NodeShare) ([]awa.NodeShare, error) {
 	if len(c.Node) == 0 {
 		return all, nil
 	}
-	byName := map[string]awa.NodeShare{}
-	for _, n := range all {
-		byName[awa.NameKey(n.Name)] = n
-	}
 	var found []awa.NodeShare
 	for _, name := range c.Node {
-		n, ok := byName[awa.NameKey(name)]
-		if !ok {
+		i := slices.IndexFunc(all, func(n awa.NodeShare) bool { return awa.NameKey(n.Name) == awa.NameKey(name) })
+		if i < 0 {
 			return nil, notListed(name)
 		}
-		found = append(found, n)
+		found = append(found, all[i])
 	}
 	return found, nil
 }

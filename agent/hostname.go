@@ -9,6 +9,8 @@ import (
 	"time"
 
 	systemd "github.com/coreos/go-systemd/v22/daemon"
+
+	"are-we-alive/pkg/backoff"
 )
 
 // errNoName says that this machine has no name yet, under which others could know it. Cloud images and machines that
@@ -34,17 +36,13 @@ const nameEvery = time.Second
 func awaitName(ctx context.Context, log *slog.Logger) bool {
 	log.Warn("this server has no host name yet, and joins when it has one",
 		"remedy", "hostnamectl set-hostname NAME")
-	tick := time.NewTicker(nameEvery)
-	defer tick.Stop()
 	for {
 		if host, err := os.Hostname(); err == nil && isName(host) {
 			log.Info("this server has a host name now", "name", host)
 			return true
 		}
 		notifyWaiting("waiting for a host name: hostnamectl set-hostname NAME")
-		select {
-		case <-tick.C:
-		case <-ctx.Done():
+		if backoff.Wait(ctx, nameEvery) != nil {
 			return false
 		}
 	}

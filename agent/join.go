@@ -14,7 +14,6 @@ import (
 	"github.com/alecthomas/kong"
 	"golang.org/x/term"
 
-	"are-we-alive/pkg/api"
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/trust"
 )
@@ -140,14 +139,7 @@ const contactTimeout = 5 * time.Second
 
 // clusterAt returns the id of the cluster of the agent at an address, which people call host.
 func (s *setup) clusterAt(ctx context.Context, keys []trust.Key, addr, host string) (string, error) {
-	ctx, cancel := context.WithTimeout(ctx, contactTimeout)
-	defer cancel()
-	client, err := clientOf(keys)
-	if err != nil {
-		return "", err
-	}
-	defer client.Close()
-	self, err := client.Ping(ctx, addr, true)
+	self, err := pingOnce(ctx, keys, addr, contactTimeout)
 	var ping *awa.PingError
 	_, port, _ := awa.ParseAddr(addr, awa.DefaultPort)
 	switch {
@@ -175,16 +167,4 @@ func nameless(from, to string, cause error) error {
 
 func firewalled(from, to string, port awa.Port, cause error) error {
 	return fmt.Errorf("%s can't connect to %s (%w): let TCP port %s through the firewall of %[2]s", from, to, cause, port)
-}
-
-// clientOf returns a client with these keys, or with none.
-func clientOf(keys []trust.Key) (*api.Client, error) {
-	if keys == nil {
-		return api.NewClient(api.ClientConfig{}), nil
-	}
-	ring, err := trust.NewClient(keys, awa.RoleMember)
-	if err != nil {
-		return nil, err
-	}
-	return api.NewClient(api.ClientConfig{Secure: ring.Secure}), nil
 }

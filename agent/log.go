@@ -26,10 +26,10 @@ type logLines struct {
 	// them. It may be nil.
 	note func(out io.Writer, lost int) error
 
-	more  chan struct{} // holds a token when something changed
 	ended chan struct{}
 
 	mu     sync.Mutex
+	more   sync.Cond // signals a new line, and the end
 	queue  []logLine
 	size   int // bytes of the queue, and of the line that is being written
 	lost   int // lines since the newest one of the queue
@@ -42,7 +42,8 @@ type logLine struct {
 }
 
 func newLogLines(out io.Writer, note func(out io.Writer, lost int) error) *logLines {
-	l := &logLines{out: out, note: note, more: make(chan struct{}, 1), ended: make(chan struct{})}
+	l := &logLines{out: out, note: note, ended: make(chan struct{})}
+	l.more.L = &l.mu
 	go l.run()
 	return l
 }
@@ -58,7 +59,7 @@ func (l *logLines) Write(line []byte) (int, error) {
 		l.lost = 0
 	}
 	l.mu.Unlock()
-	l.wake()
+	l.more.Signal()
 	return len(line), nil
 }
 
@@ -68,17 +69,10 @@ func (l *logLines) close() {
 	l.mu.Lock()
 	l.closed = true
 	l.mu.Unlock()
-	l.wake()
+	l.more.Signal()
 	select {
 	case <-l.ended:
 	case <-time.After(logFlush):
-	}
-}
-
-func (l *logLines) wake() {
-	select {
-	case l.more <- struct{}{}:
-	default:
 	}
 }
 
@@ -105,20 +99,15 @@ func (l *logLines) run() {
 
 // next waits for the next line.
 func (l *logLines) next() logLine {
-	for {
-		l.mu.Lock()
-		if len(l.queue) > 0 {
-			line := l.queue[0]
-			l.queue = l.queue[1:]
-			l.mu.Unlock()
-			return line
-		}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for len(l.queue) == 0 {
 		if l.closed {
-			line := logLine{lost: l.lost}
-			l.mu.Unlock()
-			return line
+			return logLine{lost: l.lost}
 		}
-		l.mu.Unlock()
-		<-l.more
+		l.more.Wait()
 	}
+	line := l.queue[0]
+	l.queue = l.queue[1:]
+	return line
 }

@@ -53,7 +53,7 @@ func (c *nodeMaintainCmd) Run(ctx context.Context, std streams) error {
 	if err != nil {
 		return usageError{err}
 	}
-	if !c.Off { // by the clock of an agent, because that of a laptop may have was paused for hours
+	if !c.Off { // by the clock of an agent, because that of a laptop may have been paused for hours
 		err = c.read(ctx, func(ctx context.Context, client *api.Client, addr string) error {
 			self, err := client.Ping(ctx, addr, true)
 			if err != nil {

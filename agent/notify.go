@@ -3,7 +3,6 @@ package main
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -58,11 +57,7 @@ func readTargets(file string) ([]notify.Target, string, error) {
 		return nil, "", usageError{fmt.Errorf(`notify is not set in %s: add "notify": "ntfy://ntfy.sh/TOPIC", for example`,
 			cmp.Or(path, awa.ConfigFile))}
 	}
-	name, _ := os.Hostname()
-	if own := ""; json.Unmarshal(fields["my_name"], &own) == nil && own != "" {
-		name = own
-	}
-	return c.Targets, name, nil
+	return c.Targets, usable(fields).Name, nil
 }
 
 // openSecrets returns the command that keeps other users from reading the URLs in a configuration, "" when they can't.

@@ -7,7 +7,6 @@ import (
 	"strings"
 	"text/tabwriter"
 	"unicode"
-	"unicode/utf8"
 
 	"github.com/goccy/go-json"
 )
@@ -20,9 +19,6 @@ func printable(s string) string { return escape(s, "") }
 
 // escape is printable except the control characters in keep.
 func escape(s, keep string) string {
-	if !strings.ContainsFunc(s, func(r rune) bool { return isSteering(r) }) && utf8.ValidString(s) {
-		return s
-	}
 	var b strings.Builder
 	for _, r := range s {
 		if isSteering(r) && !strings.ContainsRune(keep, r) {

@@ -10,7 +10,6 @@ import (
 	"strings"
 	"time"
 
-	"are-we-alive/pkg/api"
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/store"
 )
@@ -58,11 +57,7 @@ func (c *changesCmd) redo(ctx context.Context, std streams) error {
 func (c *changesCmd) listBefore(ctx context.Context, saved store.Saved) (replayed, error) {
 	list := replayed{nodes: map[uint64]awa.Node{}}
 	for at := uint64(0); at < saved.After; {
-		var set awa.ChangeSet
-		err := c.read(ctx, func(ctx context.Context, client *api.Client, addr string) (err error) {
-			set, err = client.Changes(ctx, addr, at, 0)
-			return err
-		})
+		set, err := c.page(ctx, at)
 		if err != nil {
 			return list, err
 		}

@@ -41,7 +41,7 @@ func (r reloading) Reload() error {
 	if errors.Is(err, errRestart) {
 		return err
 	}
-	now, wrong := r.cmd.again()
+	now, wrong := parseRun(r.cmd.args)
 	if wrong != nil {
 		r.log.Error("the configuration can't be read again, and stays as it was", "error", wrong)
 		return errors.Join(err, wrong)
@@ -66,10 +66,10 @@ func (keys needsRestart) Error() string {
 	return "changed, needs a restart: " + strings.Join(keys, ", ")
 }
 
-// again parses the command line again, with the current configuration file.
-func (c *runCmd) again() (*runCmd, error) {
+// parseRun parses a command line of awa-agent run, with the current configuration file.
+func parseRun(args []string) (*runCmd, error) {
 	parser := newParser(kong.Writers(io.Discard, io.Discard))
-	if _, err := parser.Parse(c.args); err != nil {
+	if _, err := parser.Parse(args); err != nil {
 		return nil, err
 	}
 	now := parser.Model.Target.Interface().(cli).Run

@@ -2,6 +2,7 @@ package main
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -68,16 +69,12 @@ type runCmd struct {
 
 // AfterApply notes what was given by hand, and not in the configuration.
 func (c *runCmd) AfterApply(ctx *kong.Context) error {
-	byHand := func(flag string) bool {
-		return slices.ContainsFunc(ctx.Path, func(p *kong.Path) bool {
-			return p.Flag != nil && p.Flag.Name == flag && !p.Resolved
-		})
-	}
-	c.rejoin, c.args, c.settings = byHand("join"), ctx.Args, map[string]string{}
-	for _, f := range ctx.Flags() {
-		if key := configKey(f); key != "" {
-			c.settings[key] = fmt.Sprint(reflect.Indirect(f.Target)) // of a map by its keys, in their order
-		}
+	c.rejoin = slices.ContainsFunc(ctx.Path, func(p *kong.Path) bool {
+		return p.Flag != nil && p.Flag.Name == "join" && !p.Resolved
+	})
+	c.args, c.settings = ctx.Args, map[string]string{}
+	for key, f := range byKey(ctx.Flags()) {
+		c.settings[key] = fmt.Sprint(reflect.Indirect(f.Target)) // of a map by its keys, in their order
 	}
 	return nil
 }
@@ -202,12 +199,7 @@ func (c *runCmd) config(log *slog.Logger) (daemon.Config, error) {
 	if (cfg.Name == "" || cfg.Host == "") && !isName(host) && cfg.JoinsOthers() {
 		return cfg, errNoName
 	}
-	if cfg.Name == "" {
-		cfg.Name = host
-	}
-	if cfg.Host == "" {
-		cfg.Host = host
-	}
+	cfg.Name, cfg.Host = cmp.Or(cfg.Name, host), cmp.Or(cfg.Host, host)
 	if c.MyPort != "" {
 		cfg.Port, err = awa.ParsePort(c.MyPort)
 		if err != nil {
@@ -279,10 +271,7 @@ func ask(in io.Reader, out io.Writer) (first bool, join string, err error) {
 		if err != nil {
 			return false, "", err
 		}
-		if port == "" {
-			port = awa.DefaultPort.String()
-		}
-		p, err := awa.ParsePort(port)
+		p, err := awa.ParsePort(cmp.Or(port, awa.DefaultPort.String()))
 		if err == nil {
 			err = awa.CheckHost(host)
 		}

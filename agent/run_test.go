@@ -69,7 +69,7 @@ func TestRun_keyGone(t *testing.T) {
 func TestReload_changed(t *testing.T) {
 	t.Chdir(t.TempDir())
 	write(t, ".", awa.ConfigName, `{"labels": {"role": "db"}, "watch": "5s", "on_event": "/a", "join": ["b", "c"]}`, 0o600)
-	first, err := (&runCmd{args: []string{"run", "--ping-timeout", "1s"}}).again()
+	first, err := parseRun([]string{"run", "--ping-timeout", "1s"})
 	testaid.NoError(t, err)
 	for file, want := range map[string]string{
 		`{"labels": {"role": "db"}, "watch": "5s", "on_event": "/b", "join": "b,c"}`: "",
@@ -78,14 +78,14 @@ func TestReload_changed(t *testing.T) {
 		`{"watch": "1s", "join": "b"}`: "changed, needs a restart: join, labels, watch",
 	} {
 		write(t, ".", awa.ConfigName, file, 0o600)
-		now, err := first.again()
+		now, err := parseRun(first.args)
 		testaid.NoError(t, err)
 		if keys := first.changedIn(now); keys == nil && want != "" || keys != nil && needsRestart(keys).Error() != want {
 			t.Errorf("%s: %v, want %q", file, keys, want)
 		}
 	}
 	write(t, ".", awa.ConfigName, `{"watch": 1}`, 0o600)
-	if _, err := first.again(); err == nil || !strings.Contains(err.Error(), "watch must be a string") {
+	if _, err := parseRun(first.args); err == nil || !strings.Contains(err.Error(), "watch must be a string") {
 		t.Error(err)
 	}
 }

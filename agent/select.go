@@ -81,8 +81,7 @@ func (s selection) has(n awa.Node) bool {
 type fieldsOf func(awa.Node) (map[string]any, error)
 
 // editNodes makes an edit of each node that is selected, and has done called with it. It
-// edits all, or none when a name is unknown or fields fails. An error in the midst says what
-// was done.
+// edits all, or none when a name is unknown. An error in the midst says what was done.
 func (t target) editNodes(ctx context.Context, s selection, a awa.Action, fields fieldsOf, done func(made) error) error {
 	if err := s.check(); err != nil {
 		return usageError{err}
@@ -98,11 +97,6 @@ func (t target) editNodes(ctx context.Context, s selection, a awa.Action, fields
 	})
 	if err != nil {
 		return err
-	}
-	for _, n := range nodes {
-		if _, err := fields(n); err != nil {
-			return err
-		}
 	}
 	for i, n := range nodes {
 		fields := func(now awa.Node) (map[string]any, error) {

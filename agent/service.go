@@ -2,6 +2,7 @@ package main
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -25,9 +26,7 @@ const (
 // bringUp starts the agent, waits until the agent at an address (this server's own for "") sees it online, calls done,
 // and shows the table of the cluster.
 func (s *setup) bringUp(ctx context.Context, std streams, changed bool, addr string, done func() error) error {
-	if addr == "" {
-		addr = s.own
-	}
+	addr = cmp.Or(addr, s.own)
 	limited, cancel := context.WithTimeout(ctx, upWithin)
 	defer cancel()
 	if s.start != nil {
@@ -79,7 +78,7 @@ func (s *setup) seenFrom(ctx context.Context, addr string) error {
 	if err != nil {
 		return err
 	}
-	client, err := clientOf(s.keys)
+	client, err := clientOf(s.keys, awa.RoleMember)
 	if err != nil {
 		return err
 	}

@@ -2,6 +2,7 @@ package main
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -119,7 +120,7 @@ func (s *setup) readHost(myHost string) (err error) {
 			return fmt.Errorf("the host name is %s, which other servers can't reach: run hostnamectl set-hostname NAME", host)
 		}
 	}
-	s.host, s.port = host, awa.DefaultPort
+	s.host = host
 	listen, _ := s.text("listen")
 	myPort, _ := s.text("my_port")
 	own, port, err := awa.ParseAddr(conf.ListenAddr(listen, myPort), awa.DefaultPort)
@@ -153,14 +154,19 @@ func (s *setup) cluster(ctx context.Context) (string, error) {
 
 // ping asks the agent of this server for a sign of life.
 func (s *setup) ping(ctx context.Context) (awa.Self, error) {
-	ctx, cancel := context.WithTimeout(ctx, time.Second)
+	return pingOnce(ctx, s.keys, s.own, time.Second)
+}
+
+// pingOnce pings an agent with a client of its own.
+func pingOnce(ctx context.Context, keys []trust.Key, addr string, within time.Duration) (awa.Self, error) {
+	ctx, cancel := context.WithTimeout(ctx, within)
 	defer cancel()
-	client, err := clientOf(s.keys)
+	client, err := clientOf(keys, awa.RoleMember)
 	if err != nil {
 		return awa.Self{}, err
 	}
 	defer client.Close()
-	return client.Ping(ctx, s.own, true)
+	return client.Ping(ctx, addr, true)
 }
 
 // leaving says how this server leaves the cluster that it belongs to.
@@ -234,11 +240,7 @@ func insert(object []byte, line string) []byte {
 	if body[0] == '}' {
 		return fmt.Appendf(nil, "%s{%s%s", head, line, body)
 	}
-	between := blank
-	if between == "" {
-		between = " "
-	}
-	return fmt.Appendf(nil, "%s{%s%s,%s%s", head, blank, line, between, body)
+	return fmt.Appendf(nil, "%s{%s%s,%s%s", head, blank, line, cmp.Or(blank, " "), body)
 }
 
 // serviceUser is the user of the service, which owns the cluster key.
