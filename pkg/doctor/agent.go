@@ -65,7 +65,7 @@ func agentHere(ctx context.Context, e *exam) []Finding {
 	switch {
 	case errors.Is(l.err, errNotHere):
 		return fault("The agent can't listen on "+e.Addr+", which is not an address of "+e.Name,
-			"Have it listen on every address", append([]string{e.Set("listen", "")}, e.start()...)...)
+			"Have it listen on every address", e.start(e.Set("listen", ""))...)
 	case l.err == nil && e.Ask == nil:
 		return fine("A program listens on port " + port)
 	case l.err == nil && l.self.Version != awa.Version:
@@ -118,7 +118,7 @@ func (e *exam) changedKey() []Finding {
 	text := "The agent still uses another key than the one in " + e.KeyFile
 	switch {
 	case wrong > right:
-		return e.copyKey("The key in "+e.KeyFile+" is wrong: the agents use a different key", "")
+		return e.copyKey("The key in " + e.KeyFile + " is wrong: the agents use a different key")
 	case right > 0:
 		return fault(text, "Have it read the key file again"+e.byHand("restart"), e.then("reload")...)
 	}
@@ -147,7 +147,7 @@ func (e *exam) down(ctx context.Context) []Finding {
 	case len(e.list().nodes) == 0 && (stored == nil || errors.Is(stored, fs.ErrNotExist)) && !e.First && len(e.Join) == 0:
 		return fault("The agent is not running: it has no node list, and no agent to join is set",
 			"Name a server of the cluster instead of web1, then start the agent",
-			append([]string{e.Set("join", "web1")}, e.start()...)...)
+			e.start(e.Set("join", "web1"))...)
 	case errors.Is(stored, awa.ErrInUse):
 		return fault("An agent uses "+e.DataDir+", but not port "+e.port(),
 			"It runs with a different configuration. Restart it", e.start()...)
@@ -159,7 +159,7 @@ func (e *exam) down(ctx context.Context) []Finding {
 			remedy = "Move the data directory away, and name another server instead of web1, which has the list"
 		}
 		return fault("The agent is not running: its node list "+filepath.Join(e.DataDir, "awa.db")+" is damaged", remedy,
-			e.startAfter(commands...)...)
+			e.start(commands...)...)
 	case errors.Is(stored, fs.ErrNotExist) && e.First && len(e.Join) == 0:
 		return fault("The agent is not running, and has no node list",
 			"Start it to create a new cluster (first). If there is a cluster already, set join instead", e.start()...)
@@ -174,10 +174,8 @@ func (e *exam) down(ctx context.Context) []Finding {
 	return fault(text, "Start it", e.start()...)
 }
 
-// start returns the command that starts the agent.
-func (e *exam) start() []string { return e.startAfter() }
-
-func (e *exam) startAfter(commands ...string) []string {
+// start adds the command that starts the agent.
+func (e *exam) start(commands ...string) []string {
 	switch {
 	case e.unit().ours:
 		return append(commands, "systemctl restart awa-agent")

@@ -56,7 +56,7 @@ func (e *exam) findPlaces(ctx context.Context) map[string]string {
 			missing[a.node.UID] = a.node
 		}
 	}
-	if len(missing) == 0 || e.Callers == nil {
+	if len(missing) == 0 {
 		return places
 	}
 	ctx, cancel := context.WithTimeout(ctx, oneCall)

@@ -34,7 +34,7 @@ func (e *exam) findList(ctx context.Context) (l list) {
 			return l
 		}
 	}
-	if !e.local().runs() && e.Stored != nil {
+	if !e.local().runs() {
 		l.nodes, l.stored = e.Stored()
 	}
 	if len(l.nodes) > 0 || e.Ask == nil {
@@ -183,12 +183,7 @@ func (e *exam) named(code awa.HealthCode) bool {
 }
 
 // count writes a number with its noun.
-func count(n int, noun string) string {
-	if n == 1 {
-		return "1 " + noun
-	}
-	return fmt.Sprintf("%d %ss", n, noun)
-}
+func count(n int, noun string) string { return fmt.Sprintf("%d %s", n, verb(n, noun, noun+"s")) }
 
 // upper begins a sentence.
 func upper(s string) string {

@@ -1,7 +1,7 @@
 // Package doctor says why an agent doesn't work on its server, and how to fix that. This package
 // is for awa-agent doctor only.
 //
-// Each look is a function that returns findings: what was looked at, what was found, and for a
+// Each look is a function that returns findings: what was found, and for a
 // fault the one remedy. All looks run at once, and share what several of them need: the answer of
 // this server's agent, the node list, and the answers of all agents. A look that has nothing to
 // say returns nothing, so a fault is named once: an agent that isn't running is not also called
@@ -31,7 +31,6 @@ const (
 
 // Finding is what a look has found.
 type Finding struct {
-	Look     string // what was looked at
 	Fault    bool
 	Text     string   // what was found, as a sentence without a full stop
 	Remedy   string   // what to do about a fault, likewise
@@ -124,34 +123,23 @@ func run(ctx context.Context, s Server, all []look, within time.Duration) []Find
 		go func() { found[i] <- l.do(ctx, e) }()
 	}
 	// A look that asks agents ends with ctx, and then still has to say what it knows.
-	late := time.After(within + within/20)
+	late, stop := context.WithTimeout(context.Background(), within+within/20)
+	defer stop()
 	var findings []Finding
 	for i, l := range all {
 		var these []Finding
 		select {
 		case these = <-found[i]:
-		case <-late:
-			late = closed()
-			select {
-			case these = <-found[i]:
-			default:
-				these = fault("The "+l.name+" check has not ended after "+within.String(),
-					"A disk or a program hangs. See what the kernel says", "dmesg | tail -n 20")
+		case <-late.Done():
+			these = fault("The "+l.name+" check has not ended after "+within.String(),
+				"A disk or a program hangs. See what the kernel says", "dmesg | tail -n 20")
+			if len(found[i]) > 0 { // it has ended, and an earlier one was late
+				these = <-found[i]
 			}
 		}
-		for _, f := range these {
-			f.Look = l.name
-			findings = append(findings, f)
-		}
+		findings = append(findings, these...)
 	}
 	return findings
-}
-
-// closed returns a channel that never blocks.
-func closed() <-chan time.Time {
-	c := make(chan time.Time)
-	close(c)
-	return c
 }
 
 // exam is a server with what several looks need of it, each found out once.

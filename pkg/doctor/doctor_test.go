@@ -125,7 +125,7 @@ func (w *world) server(t *testing.T) Server {
 func print(found []Finding) string {
 	var b strings.Builder
 	for _, f := range found {
-		fmt.Fprintf(&b, "%s: %s", f.Look, f.Text)
+		b.WriteString(f.Text)
 		if f.Fault {
 			fmt.Fprintf(&b, " ✗ %s: %s", f.Remedy, strings.Join(f.Commands, "; "))
 		}
@@ -153,116 +153,116 @@ func TestLook(t *testing.T) {
 		want   []string // lines that begin so
 		not    string
 	}{
-		"all is well": {300, func(*world, *Server) {}, []string{"other agents: 300 of 300 agents answer\n",
-			"agent: The agent web1 answers on port 7\n", "address: web2, web3 and web4 reach web1 at 127.1.0.2:7\n",
-			"clocks: The clock agrees with those of 299 other agents\n"}, "✗"},
+		"all is well": {300, func(*world, *Server) {}, []string{"300 of 300 agents answer\n",
+			"The agent web1 answers on port 7\n", "web2, web3 and web4 reach web1 at 127.1.0.2:7\n",
+			"The clock agrees with those of 299 other agents\n"}, "✗"},
 		"three of 300": {300, func(w *world, _ *Server) {
 			w.fails["web7"], w.fails["web9"], w.fails["web8"] = refused, refused, silent
-		}, []string{"other agents: 297 of 300 agents answer\n",
-			"other agents: The agents are not running on web7 and web9 ✗ Start them: for h in 127.1.0.8 127.1.0.10; do ssh $h " +
-				"systemctl start awa-agent; done\n", "other agents: web8 does not answer: no answer within 1.5s ✗ "}, ""},
+		}, []string{"297 of 300 agents answer\n",
+			"The agents are not running on web7 and web9 ✗ Start them: for h in 127.1.0.8 127.1.0.10; do ssh $h " +
+				"systemctl start awa-agent; done\n", "web8 does not answer: no answer within 1.5s ✗ "}, ""},
 		"others reach it": {3, func(w *world, _ *Server) {
 			w.fails["web2"], w.online["web2"] = silent, true
-		}, []string{"other agents: Other agents reach web2, and web1 does not ✗ "}, "elsewhere"},
+		}, []string{"Other agents reach web2, and web1 does not ✗ "}, "elsewhere"},
 		"a server that is cut off": {4, func(w *world, _ *Server) {
 			w.fails["web2"], w.fails["web3"], w.fails["web4"] = silent, silent, silent
-		}, []string{"other agents: None of the 3 other agents answers web1 ✗ "}, "see whether"},
+		}, []string{"None of the 3 other agents answers web1 ✗ "}, "see whether"},
 		"a server that is cut off from its name servers too": {3, func(w *world, _ *Server) {
 			w.fails["web2"], w.fails["web3"] = nameless, nameless
 			w.agent = map[string]awa.NodeStatus{"web2": away, "web3": away}
-		}, []string{"other agents: None of the 2 other agents answers web1 ✗ "}, "look up"},
+		}, []string{"None of the 2 other agents answers web1 ✗ "}, "look up"},
 		"the same, and its agent was started since": {3, func(w *world, _ *Server) {
 			w.fails["web2"], w.fails["web3"] = nameless, silent
 			w.agent = map[string]awa.NodeStatus{"web1": {Verdict: awa.Online},
 				"web2": {Verdict: awa.Offline, Stage: awa.StageResolve, Error: "name server 10.0.0.53: no answer in time"}, "web3": away}
-		}, []string{"other agents: No name server and no other agent answers web1 ✗ The network of web1 is probably at fault. "},
+		}, []string{"No name server and no other agent answers web1 ✗ The network of web1 is probably at fault. "},
 			"look up"},
 		"a name server that was stopped": {2, func(w *world, _ *Server) {
 			w.fails["web2"] = &awa.PingError{Stage: awa.StageResolve, Err: errors.New("name server 127.0.0.1: connection refused")}
-		}, []string{"other agents: web1 can't look up web2: "}, "network"},
+		}, []string{"web1 can't look up web2: "}, "network"},
 		"name servers, and others call": {3, func(w *world, _ *Server) {
 			w.fails["web2"], w.fails["web3"] = nameless, nameless
 			w.agent = map[string]awa.NodeStatus{"web2": {Verdict: awa.Unreachable, Stage: awa.StageResolve}}
-		}, []string{"other agents: web1 can't look up web2 and web3: "}, "network"},
+		}, []string{"web1 can't look up web2 and web3: "}, "network"},
 		"name servers alone": {3, func(w *world, _ *Server) {
 			w.fails["web2"], w.fails["web3"] = nameless, nameless
 			w.agent = map[string]awa.NodeStatus{"web2": {Verdict: awa.Online}, "web3": {Verdict: awa.Online}}
 			w.elsewhere = map[string]string{"web2": "10.0.0.2:7"}
-		}, []string{"other agents: web1 can't look up web2 and web3: no answer within 1.5s ✗ Correct its name servers, or " +
+		}, []string{"web1 can't look up web2 and web3: no answer within 1.5s ✗ Correct its name servers, or " +
 			"write the addresses into /etc/hosts, in place of ADDRESS: echo '10.0.0.2 127.1.0.3' >>/etc/hosts; " +
 			"echo 'ADDRESS 127.1.0.4' >>/etc/hosts\n"}, "None"},
 		"an address that has changed": {3, func(w *world, _ *Server) {
 			w.fails["web3"], w.elsewhere = silent, map[string]string{"web3": "10.0.0.3:7"}
-		}, []string{"other agents: The agent of web3 answers at 10.0.0.3, and the node list has 127.1.0.4 ✗ Correct the node " +
+		}, []string{"The agent of web3 answers at 10.0.0.3, and the node list has 127.1.0.4 ✗ Correct the node " +
 			"list: awa-agent node set web3 --host 10.0.0.3\n"}, "firewall"},
 		"an address that has changed behind a name": {3, func(w *world, _ *Server) {
 			w.nodes[2].Host = "localhost"
 			w.fails["web3"], w.elsewhere = silent, map[string]string{"web3": "10.0.0.3:7"}
-		}, []string{"other agents: The agent of web3 answers at 10.0.0.3, and the name localhost leads elsewhere ✗ Correct " +
+		}, []string{"The agent of web3 answers at 10.0.0.3, and the name localhost leads elsewhere ✗ Correct " +
 			"the name in DNS or /etc/hosts. Until then, use the address on the node list: awa-agent node set web3 --host " +
 			"10.0.0.3\n"}, "firewall"},
 		"a name that leads this server alone to an old address": {3, func(w *world, _ *Server) {
 			w.nodes[2].Host, w.online["web3"] = "localhost", true
 			w.fails["web3"], w.elsewhere = silent, map[string]string{"web3": "10.0.0.3:7"}
-		}, []string{"other agents: The agent of web3 answers at 10.0.0.3, and the name localhost leads web1 elsewhere ✗ " +
+		}, []string{"The agent of web3 answers at 10.0.0.3, and the name localhost leads web1 elsewhere ✗ " +
 			"Correct the name in DNS, or write its address into /etc/hosts: "}, "node set"},
 		"another way to an address": {3, func(w *world, _ *Server) {
 			w.online["web3"] = true
 			w.fails["web3"], w.elsewhere = silent, map[string]string{"web3": "10.0.0.3:7"}
-		}, []string{"other agents: Other agents reach web3, and web1 does not ✗ "}, "node set"},
+		}, []string{"Other agents reach web3, and web1 does not ✗ "}, "node set"},
 		"a name that leads to the caller": {3, func(w *world, _ *Server) {
 			w.nodes[2].Host = "localhost"
 			w.fails["web3"], w.elsewhere = refused, map[string]string{"web3": "127.0.0.1:7"}
-		}, []string{"other agents: The agent is not running on web3 ✗ "}, "elsewhere"},
+		}, []string{"The agent is not running on web3 ✗ "}, "elsewhere"},
 		"under maintenance": {3, func(w *world, _ *Server) {
 			w.fails["web2"], w.nodes[1].Maintenance = silent, time.Now().Add(time.Hour).UTC().Format(time.RFC3339)
-		}, []string{"other agents: 2 of 2 agents answer (1 more under maintenance)\n"}, "✗"},
+		}, []string{"2 of 2 agents answer (1 more under maintenance)\n"}, "✗"},
 		"one has another key": {4, func(w *world, _ *Server) { w.fails["web3"] = otherKey },
-			[]string{"other agents: The agent has another key on web3 ✗ Copy the key to web3: scp "}, ""},
+			[]string{"The agent has another key on web3 ✗ Copy the key to web3: scp "}, ""},
 		"this one has another key": {4, func(w *world, _ *Server) {
 			w.fails["web2"], w.fails["web3"], w.fails["web4"] = otherKey, otherKey, otherKey
-		}, []string{"other agents: web1 has another key than web2, web3 and web4 ✗ "}, "there"},
+		}, []string{"web1 has another key than web2, web3 and web4 ✗ "}, "there"},
 		"a key file that was changed rightly": {4, func(w *world, _ *Server) { w.fails["web1"] = otherKey },
-			[]string{"agent: The agent still uses another key than the one in "}, "wrong"},
+			[]string{"The agent still uses another key than the one in "}, "wrong"},
 		"a key file that was changed wrongly": {4, func(w *world, s *Server) {
 			for _, n := range w.nodes {
 				w.fails[n.Name] = otherKey
 			}
 			s.Join = []string{w.nodes[1].Addr()}
-		}, []string{"agent: The key in "}, "reload"},
+		}, []string{"The key in "}, "reload"},
 		"no key": {3, func(w *world, s *Server) {
 			s.KeyFile, s.Host, s.Addr = "", "web1", w.nodes[0].Addr()
 			w.fails["web2"], w.fails["web3"] = awa.ErrPlainHTTP, awa.ErrPlainHTTP
-		}, []string{"key file: There is no key file, so no other server reaches web1 ✗ Copy the key of the cluster from " +
+		}, []string{"There is no key file, so no other server reaches web1 ✗ Copy the key of the cluster from " +
 			"another server, then restart the agent: scp 127.1.0.3:/etc/"}, "key new"},
 		"no key anywhere": {3, func(w *world, s *Server) { s.KeyFile, s.Host = "", "web1" },
-			[]string{"key file: There is no key, and other agents have none either\n"}, "✗"},
+			[]string{"There is no key, and other agents have none either\n"}, "✗"},
 		"the first server": {1, func(_ *world, s *Server) { s.KeyFile, s.Host, s.First = "", "web1", true },
-			[]string{"key file: There is no key file, so no other server reaches web1 ✗ Make the key of this new cluster"}, ""},
+			[]string{"There is no key file, so no other server reaches web1 ✗ Make the key of this new cluster"}, ""},
 		"another agent at an address": {3, func(w *world, _ *Server) { w.uids["web3"] = "x" },
-			[]string{"other agents: At the address of web3 (127.1.0.4:7) the agent other answers ✗ Correct the address: " +
+			[]string{"At the address of web3 (127.1.0.4:7) the agent other answers ✗ Correct the address: " +
 				"replace ADDRESS with the address of web3: awa-agent node set web3 --host ADDRESS\n"}, ""},
 		"another agent at an address that has changed": {3, func(w *world, _ *Server) {
 			w.uids["web3"], w.elsewhere = "x", map[string]string{"web3": "10.0.0.3:7"}
-		}, []string{"other agents: The agent of web3 answers at 10.0.0.3, and the node list has 127.1.0.4 ✗ "}, "ADDRESS"},
+		}, []string{"The agent of web3 answers at 10.0.0.3, and the node list has 127.1.0.4 ✗ "}, "ADDRESS"},
 		"one clock": {4, func(w *world, _ *Server) { w.ahead["web3"] = -time.Minute },
-			[]string{"clocks: The clock is wrong on web3 (1m0s behind) ✗ Turn on time synchronization on web3: ssh "}, ""},
+			[]string{"The clock is wrong on web3 (1m0s behind) ✗ Turn on time synchronization on web3: ssh "}, ""},
 		"the clock here": {4, func(w *world, _ *Server) {
 			w.ahead["web2"], w.ahead["web3"], w.ahead["web4"] = -time.Minute, -time.Minute, -time.Minute
-		}, []string{"clocks: The clock of web1 is 1m0s ahead of 3 of 3 other agents ✗ "}, "there"},
+		}, []string{"The clock of web1 is 1m0s ahead of 3 of 3 other agents ✗ "}, "there"},
 		"two clocks": {2, func(w *world, _ *Server) { w.ahead["web2"] = time.Hour },
-			[]string{"clocks: The clocks of web1 and web2 differ by 1h0m0s ✗ "}, ""},
+			[]string{"The clocks of web1 and web2 differ by 1h0m0s ✗ "}, ""},
 		"others can't look it up": {3, func(w *world, _ *Server) {
 			w.seen = awa.NodeStatus{Verdict: awa.Offline, Stage: awa.StageResolve, Error: awa.NoSuchHost}
-		}, []string{"address: web2 and web3 can't look up 127.1.0.2: no such host ✗ "}, "ADDRESS"},
+		}, []string{"web2 and web3 can't look up 127.1.0.2: no such host ✗ "}, "ADDRESS"},
 		"a condition": {3, func(w *world, _ *Server) {
 			w.health = []awa.Condition{{Code: awa.Duplicate, Agent: "web1", Text: "another agent claims it: stop that one"},
 				{Code: awa.Duplicate, Agent: "web2", Text: "web2 is not here"}}
-		}, []string{"node list: Another agent claims it (DUPLICATE) ✗ Stop that one: check_awa -v\n"}, "not here"},
+		}, []string{"Another agent claims it (DUPLICATE) ✗ Stop that one: check_awa -v\n"}, "not here"},
 		"an address in join that is gone": {3, func(w *world, s *Server) {
 			s.Join = []string{"127.9.9.9:7"}
 			w.fails[""] = silent
-		}, []string{"other agents: 3 of 3 agents answer\n", "other agents: 127.9.9.9 is in join, not on the node list, and does " +
+		}, []string{"3 of 3 agents answer\n", "127.9.9.9 is in join, not on the node list, and does " +
 			"not answer ✗ "}, "ssh"},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -321,17 +321,17 @@ func TestLook_service(t *testing.T) {
 		want    string
 	}{
 		"well": {"LoadState=loaded\nActiveState=active\nUnitFileState=enabled\n", nil,
-			"service: The service awa-agent starts at boot\n"},
-		"not enabled": {"LoadState=loaded\nActiveState=active\nUnitFileState=disabled\n", nil, "service: The service awa-agent " +
+			"The service awa-agent starts at boot\n"},
+		"not enabled": {"LoadState=loaded\nActiveState=active\nUnitFileState=disabled\n", nil, "The service awa-agent " +
 			"does not start at boot ✗ Enable it: systemctl enable awa-agent\n"},
 		"failed": {"LoadState=loaded\nActiveState=failed\nUnitFileState=enabled\nInvocationID=7\n", syscall.ECONNREFUSED,
-			"agent: The agent is not running. It said: no room ✗ Start it. If it ends again, journalctl -u awa-agent says why: " +
+			"The agent is not running. It said: no room ✗ Start it. If it ends again, journalctl -u awa-agent says why: " +
 				"systemctl restart awa-agent\n"},
 		"masked": {"LoadState=masked\nActiveState=inactive\nUnitFileState=masked\n", syscall.ECONNREFUSED,
-			"agent: The agent is not running: its service is masked, which keeps it from starting ✗ Allow it, then start it: " +
+			"The agent is not running: its service is masked, which keeps it from starting ✗ Allow it, then start it: " +
 				"systemctl unmask awa-agent; systemctl enable --now awa-agent\n"},
 		"not installed": {"LoadState=not-found\nActiveState=inactive\n", syscall.ECONNREFUSED,
-			"agent: The agent is not running ✗ Start it: awa-agent run\n"},
+			"The agent is not running ✗ Start it: awa-agent run\n"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			w := newWorld(2)
@@ -378,7 +378,7 @@ func TestLook_oldName(t *testing.T) {
 	s := w.server(t)
 	s.Host, w.nodes[0].Host = "localhost", "localhost"
 	w.seen = awa.NodeStatus{Verdict: awa.Offline, Stage: awa.StageConnect, Error: "no answer in time"}
-	const want = "address: web2 and web3 can't reach web1 at 10.9.9.9, which is not its address ✗ Register its new address"
+	const want = "web2 and web3 can't reach web1 at 10.9.9.9, which is not its address ✗ Register its new address"
 	if got := print(Look(t.Context(), s)); !strings.Contains(got, want) {
 		t.Errorf("want %s in\n%s", want, got)
 	}

@@ -1,6 +1,7 @@
 package doctor
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -28,7 +29,7 @@ func (e *exam) lookAtKey(ctx context.Context) []Finding {
 	file, name := Quote(e.KeyFile), e.User.Name
 	info, err := os.Stat(e.KeyFile)
 	if errors.Is(err, fs.ErrNotExist) {
-		return e.copyKey("There is no key file "+e.KeyFile, "")
+		return e.copyKey("There is no key file " + e.KeyFile)
 	}
 	if errors.Is(err, fs.ErrPermission) { // of a directory, for this user
 		return nil
@@ -88,19 +89,12 @@ func (e *exam) noKey() []Finding {
 	case slices.ContainsFunc(e.answers(), func(a answer) bool { return !a.own && a.err == nil }):
 		return fine("There is no key, and other agents have none either")
 	}
-	return e.copyKey("There is no key file, so no other server reaches "+e.Name, "")
+	return e.copyKey("There is no key file, so no other server reaches " + e.Name)
 }
 
-// copyKey is a fault that a copy of the cluster's key fixes; first is run before.
-func (e *exam) copyKey(text, first string) []Finding {
-	path := e.KeyFile
-	if path == "" {
-		path = awa.ClusterKeyFile
-	}
-	var commands []string
-	if first != "" {
-		commands = []string{first}
-	}
+// copyKey is a fault that a copy of the cluster's key fixes; commands are run before.
+func (e *exam) copyKey(text string, commands ...string) []Finding {
+	path := cmp.Or(e.KeyFile, awa.ClusterKeyFile)
 	from := e.other()
 	if from == "" && e.isNew() {
 		return fault(text, "Make the key of this new cluster"+e.byHand("restart"),

@@ -86,10 +86,8 @@ func others(ctx context.Context, e *exam) []Finding {
 	all, cutOff := e.known(ctx)
 	now := time.Now()
 	groups := map[cause][]answer{}
-	answered, looked, resting, joined := 0, 0, 0, false
-	for _, a := range all {
-		joined = joined || !a.joining || a.err == nil
-	}
+	answered, looked, resting := 0, 0, 0
+	joined := slices.ContainsFunc(all, func(a answer) bool { return !a.joining || a.err == nil })
 	for _, a := range all {
 		why := e.causeOf(a)
 		switch {
@@ -343,10 +341,7 @@ func (e *exam) explainKey(nodes []awa.Node, answered int) []Finding {
 		return fault("The "+verb(len(nodes), "agent has", "agents have")+" another key on "+who, "Copy the key to "+who,
 			e.sendKey(nodes)...)
 	}
-	path := e.KeyFile
-	if path == "" {
-		path = awa.ClusterKeyFile
-	}
+	path := cmp.Or(e.KeyFile, awa.ClusterKeyFile)
 	from := sshHost(nodes[0].Host)
 	return fault(e.Name+" has another key than "+who, "Copy the key of the cluster"+e.byHand("restart"),
 		e.then("reload-or-restart", fmt.Sprintf("scp %s:%s %[2]s", from, Quote(path)))...)
@@ -354,7 +349,7 @@ func (e *exam) explainKey(nodes []awa.Node, answered int) []Finding {
 
 // sendKey returns the commands that copy this server's key to others.
 func (e *exam) sendKey(nodes []awa.Node) (commands []string) {
-	for _, n := range nodes[:min(len(nodes), 5)] {
+	for _, n := range nodes[:min(len(nodes), maxCommands)] {
 		commands = append(commands, fmt.Sprintf("scp %s %s:%s", Quote(e.KeyFile), sshHost(n.Host), awa.ClusterKeyFile))
 	}
 	return append(commands, on(nodes, "systemctl reload-or-restart awa-agent"))
