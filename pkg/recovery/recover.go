@@ -230,15 +230,14 @@ func mayRecover(st *store.Store, answers []awa.Self) error {
 			voters = *v
 		}
 	}
-	alive, here := 0, slices.Contains(voters.UIDs, m.UID)
+	here := slices.Contains(voters.UIDs, m.UID)
 	var names []string
 	for _, self := range answers {
 		if self.History == m.History && slices.Contains(voters.UIDs, self.UID) {
-			alive++
 			names = append(names, self.Name)
 		}
 	}
-	need := health.Majority(len(voters.UIDs))
+	alive, need := len(names), health.Majority(len(voters.UIDs))
 	const unchanged = "nothing was changed (if there is no leader for minutes, --force recovers anyway)"
 	switch {
 	case len(voters.UIDs) == 1 && alive == 1:
