@@ -235,6 +235,11 @@ func TestLook(t *testing.T) {
 			w.fails["web2"], w.fails["web3"] = awa.ErrPlainHTTP, awa.ErrPlainHTTP
 		}, []string{"There is no key file, so no other server reaches web1 ✗ Copy the key of the cluster from " +
 			"another server, then restart the agent: scp 127.1.0.3:/etc/"}, "key new"},
+		"no key, and a node without an agent": {3, func(w *world, s *Server) {
+			s.KeyFile += ".gone"
+			testaid.NoError(t, json.Unmarshal([]byte(`{"id":2,"name":"switch","host":"127.1.0.3","port":"22","tcp":["22"]}`),
+				&w.nodes[1]))
+		}, []string{"There is no key file "}, "scp 127.1.0.3:"},
 		"no key anywhere": {3, func(w *world, s *Server) { s.KeyFile, s.Host = "", "web1" },
 			[]string{"There is no key, and other agents have none either\n"}, "✗"},
 		"the first server": {1, func(_ *world, s *Server) { s.KeyFile, s.Host, s.First = "", "web1", true },

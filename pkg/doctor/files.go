@@ -116,11 +116,11 @@ func (e *exam) isNew() bool {
 	return e.First && len(l.nodes) <= 1 && (len(l.nodes) == 1 || errors.Is(l.stored, fs.ErrNotExist))
 }
 
-// other returns the host of another server of the cluster, "" for none.
+// other returns the host of another agent of the cluster, "" for none.
 func (e *exam) other() string {
 	own := []string{e.Addr, awa.Addr(e.Host, e.Port)}
 	for _, n := range e.list().nodes {
-		if n.Name != e.Name && !slices.Contains(own, n.Addr()) {
+		if n.TCP() == nil && n.Name != e.Name && !slices.Contains(own, n.Addr()) {
 			return sshHost(n.Host)
 		}
 	}
