@@ -1,9 +1,9 @@
 package watch_test
 
 import (
+	"fmt"
 	"runtime"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"are-we-alive/pkg/watch"
@@ -24,17 +24,13 @@ func TestLoad(t *testing.T) {
 		"it looks once in 1 ms":  {{0, true, false}, {5 * ms, true, true}, {999 * us, false, true}, {us, false, false}},
 		"the last look is older": {{0, true, false}, {20*ms - 1, true, true}, {20 * ms, true, false}, {4 * ms, true, true}},
 	} {
-		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
-				waits := false
-				busy := watch.NewLoad(func() bool { return waits })
-				for i, l := range looks {
-					pass(l.after)
-					if waits = l.queued; busy() != l.busy {
-						t.Errorf("look %d: busy is %v", i+1, !l.busy)
-					}
-				}
-			})
+		run(t, name, 0, func(s *scene) {
+			var l look
+			busy := watch.NewLoad(func() bool { return l.queued })
+			for _, l = range looks {
+				pass(l.after)
+				s.want(fmt.Sprint("busy at ", s.now()), busy(), l.busy)
+			}
 		})
 	}
 }
@@ -60,20 +56,11 @@ func TestQueued(t *testing.T) {
 
 // While this process is busy a ping keeps its permit, and a moment later it continues as usual.
 func TestWatcher_Sweep_busy_for_a_moment(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		list := nodes(2)
-		net := newNetwork(list)
-		net.set(list[0], blackHole)
-		began := time.Now()
-		w := newWatcher(net, list, func(c *watch.Config) {
-			c.InFlight, c.Busy = 1, func() bool { return time.Since(began) < 60*ms }
-		})
-		w.Sweep(t.Context())
-		if at := net.attempts[list[0].Addr()][1].at.Sub(began); at != 300*ms {
-			t.Errorf("the second attempt began after %v", at)
-		}
-		if at := net.attempts[list[1].Addr()][0].at.Sub(began); at < 60*ms || at > 65*ms {
-			t.Errorf("the second ping began after %v", at)
-		}
+	in(t, 2, func(s *scene) {
+		s.set(s.list[0], blackHole)
+		s.cfg.InFlight, s.cfg.Busy = 1, func() bool { return s.now() < 60*ms }
+		s.sweep()
+		s.want("second attempt", s.attempts[s.list[0].Addr()][1].at, 300*ms)
+		wantBetween(s, "second ping", s.attempts[s.list[1].Addr()][0].at, 60*ms, 65*ms)
 	})
 }

@@ -2,351 +2,176 @@ package watch_test
 
 import (
 	"fmt"
-	"slices"
 	"strings"
-	"sync"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"are-we-alive/pkg/awa"
-	"are-we-alive/pkg/watch"
 )
 
-// diary keeps the events of a Watcher as lines, without those of the first sight.
-type diary struct {
-	began time.Time
-	mu    sync.Mutex
-	lines []string
-}
+const (
+	down         = "the host answers, its agent is not running (connection refused)"
+	stopped      = "n2 stopped: by systemd, to start it again"
+	notRestarted = "its agent was stopped (by systemd, to start it again)"
+)
 
-func (d *diary) add(all []awa.Event) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	if len(all) == 0 {
-		d.lines = append(d.lines, "a report of nothing")
+// wantEvents compares the events since the last call, without those of the first sight.
+func (s *scene) wantEvents(want ...string) {
+	s.Helper()
+	var lines []string
+	for _, e := range s.events {
+		if e.Before != "" || e.Verdict == "" || e.Lasted != 0 {
+			line := fmt.Sprintf("%v %s %s after %v away %v: %s", e.At.Sub(s.began), e.Node, e.Kind, time.Duration(e.Lasted),
+				time.Duration(e.Away), e.Why)
+			lines = append(lines, strings.TrimSuffix(strings.NewReplacer(" after 0s", "", " away 0s", "").Replace(line), ": "))
+		}
 	}
-	for _, e := range all {
-		if e.Before == "" && e.Verdict != "" && e.Lasted == 0 {
-			continue
-		}
-		line := fmt.Sprintf("%v %s %s", e.At.Sub(d.began), e.Node, e.Kind)
-		if e.Lasted > 0 {
-			line += fmt.Sprintf(" after %v", time.Duration(e.Lasted))
-		}
-		if e.Away > 0 {
-			line += fmt.Sprintf(" away %v", time.Duration(e.Away))
-		}
-		if e.Why != "" {
-			line += ": " + e.Why
-		}
-		d.lines = append(d.lines, line)
-	}
+	s.want("events", strings.Join(lines, "\n"), strings.Join(want, "\n"))
+	s.events = nil
 }
 
-// want compares the lines since the last call.
-func (d *diary) want(t *testing.T, lines ...string) {
-	t.Helper()
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	if !slices.Equal(d.lines, lines) {
-		t.Errorf("the events are\n%s\nwant\n%s", strings.Join(d.lines, "\n"), strings.Join(lines, "\n"))
-	}
-	d.lines = nil
+// after lets seconds pass, has n2 reply so to a sweep, compares the events, and returns the status of n2.
+func (s *scene) after(seconds time.Duration, r reply, events ...string) awa.NodeStatus {
+	s.Helper()
+	pass(seconds * time.Second)
+	s.set(s.list[1], r)
+	st := s.sweep()[1]
+	s.wantEvents(events...)
+	return st
 }
 
-// aged makes a node's agent one of an instance and a boot, which were started a while ago.
-func aged(net *network, n awa.Node, instance, boot string, up time.Duration) {
-	self := selfOf(n)
-	now := time.Now().Unix()
-	self.Instance, self.Boot, self.Time, self.Started = instance, boot, now, now-int64(up.Seconds())
-	net.answerAs(n, self)
+// restarted makes the agent of n2 one of an instance and a boot, which says that it has run for some seconds.
+func (s *scene) restarted(instance, boot string, up int64) reply {
+	s.says(s.list[1], func(a *awa.Self) { a.Instance, a.Boot, a.Time, a.Started = instance, boot, 1e9, 1e9-up })
+	return answers
 }
 
-// events runs a test with a Watcher of two nodes whose events are kept.
-func events(t *testing.T, f func(t *testing.T, list []awa.Node, net *network, w *watch.Watcher, d *diary)) {
-	t.Helper()
-	synctest.Test(t, func(t *testing.T) {
-		list := nodes(2)
-		net := newNetwork(list)
-		d := &diary{began: time.Now()}
-		w := newWatcher(net, list, func(c *watch.Config) { c.Events = d.add })
-		for _, n := range list {
-			aged(net, n, "a", "boot1", time.Hour)
-		}
-		w.Sweep(t.Context())
-		d.want(t)
-		f(t, list, net, w, d)
+// story runs a test with two nodes, which were online at first sight.
+func story(t *testing.T, test func(s *scene)) {
+	in(t, 2, func(s *scene) {
+		s.cfg.Memory = newMemory()
+		s.after(0, s.restarted("a", "boot1", 3600))
+		test(s)
 	})
 }
-
-const down = "the host answers, its agent is not running (connection refused)"
 
 func TestWatcher_Events_restart(t *testing.T) {
-	events(t, func(t *testing.T, list []awa.Node, net *network, w *watch.Watcher, d *diary) {
-		pass(10 * time.Second)
-		aged(net, list[1], "b", "boot1", 4*time.Second)
-		if st := w.Sweep(t.Context())[1]; st.Since.Sub(d.began) != 6*time.Second {
-			t.Errorf("it is online since %v", st.Since.Sub(d.began))
-		}
-		d.want(t, "10s n2 restarted after 10s away 6s: its agent was restarted")
-		pass(10 * time.Second)
-		w.Sweep(t.Context())
-		d.want(t)
-
-		net.set(list[1], refuses)
-		w.Sweep(t.Context())
-		pass(30 * time.Second)
-		net.set(list[1], answers)
-		aged(net, list[1], "c", "boot2", 5*time.Second)
-		if st := w.Sweep(t.Context())[1]; st.Since.Sub(d.began) != 50*time.Second { // when it was seen again
-			t.Errorf("it is online since %v", st.Since.Sub(d.began))
-		}
-		d.want(t, "20s n2 offline after 14s: "+down, "50s n2 rebooted after 30s: its server was rebooted")
+	story(t, func(s *scene) {
+		since := func(st awa.NodeStatus, want string) { s.want("online since", st.Since.Sub(s.began), want) }
+		since(s.after(10, s.restarted("b", "boot1", 4), "10s n2 restarted after 10s away 6s: its agent was restarted"), "6s")
+		s.after(10, answers)
+		s.after(0, refuses, "20s n2 offline after 14s: "+down)
+		since(s.after(30, s.restarted("c", "boot2", 5), "50s n2 rebooted after 30s: its server was rebooted"), "50s")
+		// An agent of d12ac39 says neither when it was started nor of which boot it is, and one whose
+		// clock was set back says that it will be.
+		since(s.after(3, s.restarted("d", "", 1e9), "53s n2 restarted after 3s away 3s: its agent was restarted"), "53s")
+		since(s.after(3, s.restarted("e", "", -1e9), "56s n2 restarted after 3s away 3s: its agent was restarted"), "56s")
 	})
-}
-
-// An agent of d12ac39 says neither when it was started nor of which boot it is, and one whose
-// clock was set back says that it will be.
-func TestWatcher_Events_restart_unknown(t *testing.T) {
-	for _, started := range []int64{0, 2_000_000_000} {
-		events(t, func(t *testing.T, list []awa.Node, net *network, w *watch.Watcher, d *diary) {
-			pass(10 * time.Second)
-			self := selfOf(list[1])
-			self.Instance, self.Time, self.Started = "b", 1_000_000_000, started
-			net.answerAs(list[1], self)
-			if st := w.Sweep(t.Context())[1]; st.Since.Sub(d.began) != 10*time.Second {
-				t.Errorf("started at %d, it is online since %v", started, st.Since.Sub(d.began))
-			}
-			d.want(t, "10s n2 restarted after 10s away 10s: its agent was restarted")
-		})
-	}
 }
 
 func TestWatcher_Goodbye(t *testing.T) {
-	events(t, func(t *testing.T, list []awa.Node, net *network, w *watch.Watcher, d *diary) {
-		pass(10 * time.Second)
-		w.Goodbye(list[1].UID, "a", awa.StopShutdown)
-		w.Goodbye(list[1].UID, "a", awa.StopShutdown) // it may be sent twice
-		w.Goodbye("somebody", "a", awa.StopShutdown)
-		if st := w.Sweep(t.Context())[1]; st.Goodbye != nil {
-			t.Errorf("while it answers: %+v", st.Goodbye)
+	story(t, func(s *scene) {
+		for _, uid := range []string{s.list[1].UID, s.list[1].UID, "somebody"} { // it may be sent twice
+			s.w.Goodbye(uid, "a", awa.StopShutdown)
 		}
-		d.want(t, "10s n2 stopped: by systemd, the server is shutting down")
-		pass(time.Second)
-		net.set(list[1], refuses)
-		st := w.Sweep(t.Context())[1]
-		if g := st.Goodbye; g == nil || g.Reason != awa.StopShutdown || g.At.Sub(d.began) != 10*time.Second {
-			t.Errorf("its goodbye is %+v", g)
-		}
-		d.want(t, "11s n2 offline after 11s: its agent was stopped (by systemd, the server is shutting down)")
-		pass(time.Minute)
-		net.set(list[1], answers)
-		aged(net, list[1], "b", "boot2", time.Second)
-		w.Sweep(t.Context())
-		d.want(t, "1m11s n2 rebooted after 1m0s: its server was rebooted")
-		pass(time.Second)
-		net.set(list[1], refuses)
-		if st := w.Sweep(t.Context())[1]; st.Goodbye != nil {
-			t.Errorf("the goodbye of an earlier start: %+v", st.Goodbye)
-		}
+		s.want("while it answers", s.after(0, answers, "0s n2 stopped: by systemd, the server is shutting down").Goodbye, nil)
+		st := s.after(1, refuses, "1s n2 offline after 1s: its agent was stopped (by systemd, the server is shutting down)")
+		s.want("goodbye", st.Goodbye, &awa.Goodbye{At: s.began, Reason: awa.StopShutdown, Instance: "a"})
+		s.after(60, s.restarted("b", "boot2", 1), "1m1s n2 rebooted after 1m0s: its server was rebooted")
+		s.want("of an earlier start", s.after(1, refuses, "1m2s n2 offline after 1s: "+down).Goodbye, nil)
 	})
 }
 
 // An agent that is stopped to be started again has its time for that.
 func TestWatcher_Goodbye_restart(t *testing.T) {
-	events(t, func(t *testing.T, list []awa.Node, net *network, w *watch.Watcher, d *diary) {
-		const stopped = "n2 stopped: by systemd, to start it again"
+	story(t, func(s *scene) {
 		pass(10 * time.Second)
-		w.Goodbye(list[1].UID, "a", awa.StopRestart)
-		net.set(list[1], refuses)
-		for range 5 {
-			if st := w.Sweep(t.Context())[1]; st.Verdict != awa.Offline {
-				t.Errorf("asked live it is %s", st.Verdict)
-			}
-			pass(5 * time.Second)
-		}
-		net.set(list[1], answers)
-		aged(net, list[1], "b", "boot1", time.Second)
-		w.Sweep(t.Context())
-		d.want(t, "10s "+stopped, "35s n2 restarted after 10s away 25s: its agent was restarted")
+		s.w.Goodbye(s.list[1].UID, "a", awa.StopRestart)
+		s.after(0, refuses, "10s "+stopped)
+		s.want("asked live", s.after(20, refuses).Verdict, awa.Offline)
+		s.after(5, s.restarted("b", "boot1", 1), "35s n2 restarted after 10s away 25s: its agent was restarted")
 
-		pass(5 * time.Second)
-		w.Goodbye(list[1].UID, "b", awa.StopRestart)
-		net.set(list[1], refuses)
-		for range 8 {
-			w.Sweep(t.Context())
-			pass(5 * time.Second)
-		}
-		d.want(t, "40s "+stopped, "40s n2 offline after 5s: its agent was stopped (by systemd, to start it again)")
-		net.set(list[1], answers)
-		aged(net, list[1], "c", "boot1", time.Second)
-		w.Sweep(t.Context())
-		d.want(t, "1m20s n2 restarted after 40s: its agent was restarted")
-	})
-}
+		// It gets no more time by saying goodbye again.
+		s.w.Goodbye(s.list[1].UID, "b", awa.StopRestart)
+		s.after(5, refuses, "35s "+stopped)
+		s.after(20, refuses)
+		s.w.Goodbye(s.list[1].UID, "b2", awa.StopRestart)
+		s.after(10, refuses, "40s n2 offline after 5s: "+notRestarted)
+		s.after(10, s.restarted("c", "boot1", 1), "1m20s n2 restarted after 40s: its agent was restarted")
 
-// Nobody gets more time for a restart by saying goodbye again and again.
-func TestWatcher_Goodbye_again(t *testing.T) {
-	events(t, func(t *testing.T, list []awa.Node, net *network, w *watch.Watcher, d *diary) {
-		net.set(list[1], refuses)
-		for i := range 12 {
-			w.Goodbye(list[1].UID, fmt.Sprint("a", i), awa.StopRestart)
-			w.Sweep(t.Context())
-			pass(5 * time.Second)
-		}
-		d.want(t, "0s n2 stopped: by systemd, to start it again",
-			"0s n2 offline: its agent was stopped (by systemd, to start it again)")
-	})
-}
-
-// One that said so and answers again as the same was away, and was not restarted.
-func TestWatcher_Goodbye_restart_broken_off(t *testing.T) {
-	events(t, func(t *testing.T, list []awa.Node, net *network, w *watch.Watcher, d *diary) {
-		w.Goodbye(list[1].UID, "a", awa.StopRestart)
-		d.want(t, "0s n2 stopped: by systemd, to start it again")
-		pass(10 * time.Second)
-		net.set(list[1], refuses)
-		w.Sweep(t.Context())
-		d.want(t)
-		pass(10 * time.Second)
-		net.set(list[1], answers)
-		w.Sweep(t.Context())
-		d.want(t, "10s n2 offline after 10s: its agent was stopped (by systemd, to start it again)", "20s n2 online after 10s")
+		// One that answers again as the same was away, and was not restarted.
+		s.w.Goodbye(s.list[1].UID, "c", awa.StopRestart)
+		s.after(10, refuses, "1m20s "+stopped)
+		s.after(10, answers, "1m30s n2 offline after 10s: "+notRestarted, "1m40s n2 online after 10s")
 	})
 }
 
 func TestWatcher_Flapping(t *testing.T) {
-	events(t, func(t *testing.T, list []awa.Node, net *network, w *watch.Watcher, d *diary) {
-		var st awa.NodeStatus
-		for i := range 24 { // for two minutes
-			pass(5 * time.Second)
-			net.set(list[1], refuses)
-			if i%2 == 1 {
-				net.set(list[1], answers)
-			}
-			st = w.Sweep(t.Context())[1]
+	story(t, func(s *scene) {
+		s.after(5, refuses, "5s n2 offline after 5s: "+down)
+		s.after(5, answers, "10s n2 online after 5s")
+		s.after(5, refuses, "15s n2 offline after 5s: "+down)
+		s.after(5, answers, "20s n2 online after 5s")
+		s.after(5, refuses, "25s n2 offline after 5s: "+down)
+		s.after(5, answers, "30s n2 flapping after 5s: 6 changes in 10 minutes, the last to online")
+		for range 9 {
+			s.after(4, refuses)
+			s.after(6, answers)
 		}
-		d.want(t, "5s n2 offline after 5s: "+down, "10s n2 online after 5s", "15s n2 offline after 5s: "+down,
-			"20s n2 online after 5s", "25s n2 offline after 5s: "+down,
-			"30s n2 flapping after 5s: 6 changes in 10 minutes, the last to online")
-		if st.Flapping != 24 {
-			t.Errorf("it says that it changed %d times", st.Flapping)
-		}
-		for range 59 {
-			pass(5 * time.Second)
-			st = w.Sweep(t.Context())[1]
-		}
-		d.want(t)
-		pass(5 * time.Second)
-		if st = w.Sweep(t.Context())[1]; st.Flapping != 0 {
-			t.Errorf("it still says that it changed %d times", st.Flapping)
-		}
-		// Of the 90 s from 30 s to 120 s it was away from 35 to 40, …, and from 115 to 120.
-		d.want(t, "7m0s n2 settled after 6m30s away 45s: online for 5m0s")
-		net.set(list[1], refuses)
-		pass(5 * time.Second)
-		w.Sweep(t.Context())
-		d.want(t, "7m5s n2 offline after 5m5s: "+down)
+		s.want("changes", s.after(299, answers).Flapping, 24)
+		s.want("changes", s.after(1, answers, "7m0s n2 settled after 6m30s away 54s: online for 5m0s").Flapping, 0)
+		s.after(5, refuses, "7m5s n2 offline after 5m5s: "+down)
 	})
 }
 
 // Six changes in ten minutes are flapping.
 func TestWatcher_Flapping_window(t *testing.T) {
-	for span, flapping := range map[time.Duration]bool{10 * time.Minute: true, 10*time.Minute + 1: false} {
-		events(t, func(t *testing.T, list []awa.Node, net *network, w *watch.Watcher, _ *diary) {
-			var st awa.NodeStatus
+	for span, changes := range map[time.Duration]int{10 * time.Minute: 6, 10*time.Minute + 5: 0} {
+		story(t, func(s *scene) {
 			for i := range 6 {
-				if i == 5 {
-					pass(span - 5*time.Second)
-				}
-				net.set(list[1], []reply{refuses, answers}[i%2])
-				st = w.Sweep(t.Context())[1]
-				pass(time.Second)
+				pass(span / 5)
+				s.set(s.list[1], []reply{refuses, answers}[i%2])
+				s.sweep()
 			}
-			if flapping != (st.Flapping == 6) {
-				t.Errorf("after 6 changes in %v it says that it changed %d times", span, st.Flapping)
-			}
+			s.want(fmt.Sprint("changes in ", span), s.sweep()[1].Flapping, changes)
 		})
 	}
 }
 
 // An agent that dies again and again is flapping too, and so is one that ends that way.
 func TestWatcher_Flapping_restarts(t *testing.T) {
-	events(t, func(t *testing.T, list []awa.Node, net *network, w *watch.Watcher, d *diary) {
+	story(t, func(s *scene) {
 		for i := range 10 {
 			pass(5 * time.Second)
-			aged(net, list[1], fmt.Sprint("crash", i), "boot1", time.Second)
-			w.Sweep(t.Context())
+			s.restarted(fmt.Sprint("crash", i), "boot1", 1)
+			s.sweep()
 		}
-		d.mu.Lock()
-		if n := len(d.lines); n != 6 || !strings.Contains(d.lines[5], "n2 flapping") {
-			t.Errorf("the events are\n%s", strings.Join(d.lines, "\n"))
-		}
-		d.lines = nil
-		d.mu.Unlock()
-		net.set(list[1], refuses)
-		for range 61 {
-			pass(5 * time.Second)
-			w.Sweep(t.Context())
-		}
+		s.events = s.events[5:]
+		s.after(5, refuses, "30s n2 flapping after 6s away 4s: 6 changes in 10 minutes, the last to online: "+
+			"its agent was restarted")
 		// 4 s after each of the last four starts, and the end.
-		d.want(t, "5m55s n2 settled after 5m25s away 5m16s: offline for 5m0s")
+		s.after(300, refuses, "5m55s n2 settled after 5m25s away 5m16s: offline for 5m0s")
 	})
 }
 
-// What a Watcher knew is known after its restart.
+// What a Watcher knew is known after its restart. A node that does not come back from its restart is reported once, also
+// when this agent was restarted meanwhile, as at an upgrade of all.
 func TestWatcher_Events_after_a_restart(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		list := nodes(2)
-		net := newNetwork(list)
-		kept := &memory{}
-		d := &diary{began: time.Now()}
-		with := func(c *watch.Config) { c.Events, c.Memory = d.add, kept }
-		for _, n := range list {
-			aged(net, n, "a", "boot1", time.Hour)
+	story(t, func(s *scene) {
+		life := func(seconds time.Duration, events ...string) awa.NodeStatus {
+			s.Helper()
+			st := s.live(seconds * time.Second).Nodes[1]
+			s.wantEvents(events...)
+			s.w = nil
+			return st
 		}
-		first := newWatcher(net, list, with)
-		live(t, first, 10*time.Second)
-		first.Goodbye(list[0].UID, "a", awa.StopService)
-		net.set(list[0], refuses)
-		live(t, first, 10*time.Second)
-		d.want(t, "10s n1 stopped: by systemd", "10s n1 offline after 10s: its agent was stopped (by systemd)")
-
-		pass(10 * time.Second)
-		aged(net, list[1], "b", "boot2", 5*time.Second)
-		second := newWatcher(net, list, with)
-		all := live(t, second, 10*time.Second)
-		d.want(t, "30s n2 rebooted after 30s: its server was rebooted")
-		if all[0].Goodbye == nil || all[0].Goodbye.Reason != awa.StopService {
-			t.Errorf("the goodbye of before is %+v", all[0].Goodbye)
-		}
-	})
-}
-
-// A node that does not come back from its restart is told of, also when this agent was restarted meanwhile, as
-// at an upgrade of all.
-func TestWatcher_Goodbye_restart_of_both(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		list, m := nodes(3), &memory{}
-		net := newNetwork(list)
-		for _, n := range list {
-			aged(net, n, "a", "boot1", time.Hour)
-		}
-		d := &diary{began: time.Now()}
-		start := func() *watch.Watcher {
-			return newWatcher(net, list, func(c *watch.Config) { c.Memory, c.Events = m, d.add })
-		}
-		first := start()
-		time.AfterFunc(10*time.Second, func() {
-			first.Goodbye(list[1].UID, "a", awa.StopRestart)
-			net.set(list[1], refuses)
-		})
-		live(t, first, 20*time.Second)
-		d.want(t, "10s n2 stopped: by systemd, to start it again")
-		live(t, start(), time.Minute)
-		d.want(t, "20s n2 offline after 20s: its agent was stopped (by systemd, to start it again)")
-		live(t, start(), time.Minute)
-		d.want(t) // not again
+		life(10)
+		s.restarted("b", "boot2", 5)
+		life(10, "10s n2 rebooted after 10s: its server was rebooted")
+		s.watcher().Goodbye(s.list[1].UID, "b", awa.StopRestart)
+		s.set(s.list[1], refuses)
+		life(10, "20s "+stopped)
+		life(60, "30s n2 offline after 25s: "+notRestarted)
+		s.want("goodbye", life(60).Goodbye.Reason, awa.StopRestart)
 	})
 }

@@ -2,11 +2,9 @@ package watch_test
 
 import (
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"are-we-alive/pkg/awa"
-	"are-we-alive/pkg/watch"
 )
 
 // The skew is that of the clocks at the middle of the exchange.
@@ -22,26 +20,15 @@ func TestWatcher_Sweep_skew(t *testing.T) {
 		"an hour behind":     {0, -time.Hour, 0, -time.Hour + 500*time.Microsecond, 500 * time.Microsecond},
 		"ours an hour ahead": {time.Hour, 0, 0, -time.Hour + 500*time.Microsecond, 500 * time.Microsecond},
 	} {
-		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
-				list := nodes(2)
-				net := newNetwork(list)
-				self := selfOf(list[1])
-				self.TimeMS = time.Now().Add(c.theirs).UnixMilli() // it reads its clock when the question comes
-				net.answerAs(list[1], self)
-				net.set(list[1], answers.in(c.rtt))
-				w := newWatcher(net, list, func(cfg *watch.Config) { cfg.Clock = func() time.Time { return time.Now().Add(c.ours) } })
-				all := w.Sweep(t.Context())
-				if st := all[1]; st.Skew != c.want || st.SkewError != c.most {
-					t.Errorf("skew %s ± %s, want %s ± %s", st.Skew, st.SkewError, c.want, c.most)
-				}
-				if truth := c.theirs - c.ours; (all[1].Skew - truth).Abs() > all[1].SkewError {
-					t.Errorf("skew %s ± %s, and in truth it is %s", all[1].Skew, all[1].SkewError, truth)
-				}
-				if st := all[0]; st.Skew != 0 || st.SkewError != 0 {
-					t.Errorf("of a node that does not tell: %s ± %s", st.Skew, st.SkewError)
-				}
-			})
+		run(t, name, 2, func(s *scene) {
+			// It reads its clock when the question comes.
+			s.says(s.list[1], func(a *awa.Self) { a.TimeMS = time.Now().Add(c.theirs).UnixMilli() })
+			s.set(s.list[1], answers.in(c.rtt))
+			s.jump(0, c.ours)
+			all := s.sweep()
+			s.want("skew", all[1].Skew, c.want)
+			s.want("its error", all[1].SkewError, c.most)
+			s.want("of a node that does not tell", all[0].Skew.Abs()+all[0].SkewError, "0s")
 		})
 	}
 }
@@ -65,98 +52,73 @@ func TestWatcher_Sweep_newest(t *testing.T) {
 		"ours is behind the only one":  {5, []uint64{8}, []uint64{3, 0}},
 		"the only other, we are ahead": {8, []uint64{5}, []uint64{0, 3}},
 	} {
-		t.Run(name, func(t *testing.T) {
-			list := nodes(1 + len(c.others))
-			net := newNetwork(list)
-			self := selfOf(list[0])
-			self.State = c.ours
-			net.answerAs(list[0], self)
-			for i, state := range c.others {
-				other := selfOf(list[i+1])
-				other.State = state
-				net.answerAs(list[i+1], other)
+		run(t, name, len(c.behind), func(s *scene) {
+			for i, state := range append([]uint64{c.ours}, c.others...) {
+				s.says(s.list[i], func(a *awa.Self) { a.State = state })
 			}
-			w := newWatcher(net, list, func(cfg *watch.Config) { cfg.Self = func() awa.Self { return self } })
-			for i, st := range w.Sweep(t.Context()) {
-				if st.Verdict != awa.Online || st.Behind != c.behind[i] {
-					t.Errorf("%s is %s and behind by %d, want %d", st.Node.Name, st.Verdict, st.Behind, c.behind[i])
-				}
+			s.self = s.selfs[s.list[0].Addr()]
+			for i, st := range s.sweep() {
+				s.want(st.Node.Name+" is behind", st.Behind, c.behind[i])
 			}
 		})
 	}
-	t.Run("one agent listed twice has one voice", func(t *testing.T) {
-		list := nodes(4)
-		list[1].UID, list[2].UID = "", ""
-		list[2].Name = "N2"
-		net := newNetwork(list)
-		self := selfOf(list[0])
-		self.State = 5
-		net.answerAs(list[0], self)
-		ahead := awa.Self{Name: "n2", UID: "u", Cluster: self.Cluster, History: self.History, State: 9}
-		net.answerAs(list[1], ahead)
-		net.answerAs(list[2], ahead)
-		other := selfOf(list[3])
-		other.State = 5
-		net.answerAs(list[3], other)
-		w := newWatcher(net, list, func(cfg *watch.Config) { cfg.Self = func() awa.Self { return self } })
-		if st := w.Sweep(t.Context())[0]; st.Behind != 0 {
-			t.Errorf("behind by %d", st.Behind)
+	run(t, "one agent listed twice has one voice", 3, func(s *scene) {
+		for i := 1; i < 3; i++ {
+			s.list[i].UID = ""
+			s.says(s.list[i], func(a *awa.Self) { a.UID, a.State = "u", 99 })
 		}
+		s.want("behind", s.sweep()[0].Behind, 0)
 	})
 }
 
 func TestWatcher_isolated(t *testing.T) {
 	for name, c := range map[string]struct {
-		nodes int
-		dead  []int
-		want  bool
+		replies []reply // the first one is our own
+		want    bool
 	}{
-		"alone on the list":     {1, nil, false},
-		"alone, not even we":    {1, []int{0}, false},
-		"all answer":            {3, nil, false},
-		"one other answers":     {3, []int{1}, false},
-		"no other answers":      {3, []int{1, 2}, true},
-		"nobody, not even we":   {3, []int{0, 1, 2}, true},
-		"we ourselves don't":    {3, []int{0}, false},
-		"one other, it is dead": {2, []int{1}, true},
+		"an empty list":                   {nil, false},
+		"alone on the list":               {[]reply{answers}, false},
+		"alone, not even we":              {[]reply{refuses}, false},
+		"one other answers":               {[]reply{answers, refuses, answers}, false},
+		"no other answers":                {[]reply{answers, refuses, refuses}, true},
+		"nobody, not even we":             {[]reply{refuses, refuses, refuses}, true},
+		"we ourselves don't":              {[]reply{refuses, answers, answers}, false},
+		"no time was left for the others": {[]reply{answers, answers.in(200 * ms)}, false},
 	} {
-		t.Run(name, func(t *testing.T) {
-			list := nodes(c.nodes)
-			net := newNetwork(list)
-			for _, i := range c.dead {
-				net.set(list[i], refuses)
+		run(t, name, len(c.replies), func(s *scene) {
+			s.self = selfOf(nodes(1)[0])
+			for i, r := range c.replies {
+				s.set(s.list[i], r)
 			}
-			if got := newWatcher(net, list, first(list)).Shared(1, 0).Isolated; got != c.want {
-				t.Errorf("isolated: %v, want %v", got, c.want)
-			}
+			s.want("isolated", s.watcher().Shared(1, 100*ms).Isolated, c.want)
 		})
 	}
-	t.Run("our own entry has no uid yet", func(t *testing.T) {
-		list := nodes(2)
-		us := list[0]
-		list[0].UID = ""
-		net := newNetwork(list)
-		net.answerAs(us, selfOf(us))
-		net.set(list[1], refuses)
-		w := newWatcher(net, list, func(cfg *watch.Config) { cfg.Self = func() awa.Self { return selfOf(us) } })
-		if !w.Shared(1, 0).Isolated {
-			t.Error("an agent that reaches itself alone is not isolated")
-		}
+	run(t, "our own entry has no uid yet", 2, func(s *scene) {
+		s.self, s.list[0].UID = selfOf(s.list[0]), ""
+		s.set(s.list[1], refuses)
+		s.want("isolated", s.watcher().Shared(1, 0).Isolated, true)
 	})
-	t.Run("no time was left for the others", func(t *testing.T) {
-		synctest.Test(t, func(t *testing.T) {
-			list := nodes(2)
-			net := newNetwork(list)
-			net.set(list[1], answers.in(200*ms))
-			if l := newWatcher(net, list, first(list)).Shared(1, 100*ms); l.Isolated || l.Nodes[1].Verdict != awa.Unjudged {
-				t.Errorf("%+v", l)
+}
+
+// A maintenance ends by this agent's clock, unless most others are ahead of it, or most behind it.
+func TestResult_Current(t *testing.T) {
+	for _, c := range []struct {
+		skews []time.Duration // in hours
+		want  time.Duration
+	}{{nil, 0}, {[]time.Duration{3, -1, 2}, 2}, {[]time.Duration{-3, 1, 2, -2}, 0}, {[]time.Duration{-2, -1}, -1}} {
+		run(t, c, 2, func(s *scene) {
+			ends := s.began.Add(c.want * time.Hour)
+			for i, d := range []time.Duration{-time.Minute, time.Minute} {
+				s.list[i].Maintenance = ends.Add(d).Format(time.RFC3339)
 			}
+			l := s.live(1)
+			s.want("its time is over", l.Current(s.list).Nodes[0].Node.Maintenance == "", c.want <= 0)
+			for _, skew := range c.skews { // of nodes that have left the list
+				l.Nodes = append(l.Nodes, awa.NodeStatus{Verdict: awa.Online, Skew: skew * time.Hour, SkewError: 1})
+			}
+			all := l.Current(s.list).Nodes
+			s.want("nodes", len(all), 2)
+			s.want("maintenances", all[0].Node.Maintenance+all[1].Node.Maintenance, s.list[1].Maintenance)
 		})
-	})
-	t.Run("an empty list", func(t *testing.T) {
-		w := watch.New(watch.Config{Nodes: func() []awa.Node { return nil }, Self: func() awa.Self { return awa.Self{} }})
-		if w.Shared(0, 0).Isolated {
-			t.Error("isolated without a list")
-		}
-	})
+	}
 }

@@ -2,26 +2,23 @@ package watch_test
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"log/slog"
+	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/awatest/testaid"
 	"are-we-alive/pkg/watch"
 )
 
 const cluster = "c0ffee"
-
-var (
-	errRefused    = errors.New("connection refused")
-	errReset      = errors.New("connection reset by peer")
-	errNoSuchHost = errors.New("no such host")
-	errNameServer = errors.New("name server 10.0.0.53: no answer")
-)
 
 // nodes makes nodes n1 to nN, each with a uid.
 func nodes(n int) []awa.Node {
@@ -50,147 +47,14 @@ type reply struct {
 var (
 	answers   = reply{}
 	blackHole = reply{hangs: true, stage: awa.StageConnect}
-	refuses   = reply{stage: awa.StageConnect, err: errRefused}
+	refuses   = reply{stage: awa.StageConnect, err: errors.New("connection refused")}
+	reset     = reply{stage: awa.StageReply, err: errors.New("connection reset by peer")}
 )
 
 func (r reply) in(d time.Duration) reply { r.after = d; return r }
 
-// network is a Pinger of fake nodes. Those without replies answer at once.
-type network struct {
-	mu       sync.Mutex
-	selfs    map[string]awa.Self
-	replies  map[string][]reply // one for each attempt of a sweep; the last one for those after it
-	attempts map[string][]call
-	inside   int // attempts under way
-	peak     int
-	starts   map[time.Time]int
-}
-
-type call struct {
-	at    time.Time
-	fresh bool
-}
-
-func newNetwork(nodes []awa.Node) *network {
-	n := &network{selfs: map[string]awa.Self{}, starts: map[time.Time]int{}}
-	for _, node := range nodes {
-		n.selfs[node.Addr()] = selfOf(node)
-	}
-	n.reset()
-	return n
-}
-
-// reset makes every node answer at once, and forgets the attempts.
-func (n *network) reset() {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	n.replies, n.attempts = map[string][]reply{}, map[string][]call{}
-}
-
-func (n *network) set(node awa.Node, replies ...reply) {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	n.replies[node.Addr()] = replies
-	delete(n.attempts, node.Addr())
-}
-
-// answerAs makes somebody else answer at a node's address.
-func (n *network) answerAs(node awa.Node, self awa.Self) {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	n.selfs[node.Addr()] = self
-}
-
-func (n *network) Ping(ctx context.Context, addr string, fresh bool) (awa.Self, error) {
-	n.mu.Lock()
-	var r reply
-	if rs := n.replies[addr]; len(rs) > 0 {
-		r = rs[min(len(n.attempts[addr]), len(rs)-1)]
-	}
-	n.attempts[addr] = append(n.attempts[addr], call{time.Now(), fresh})
-	n.starts[time.Now()]++
-	n.inside++
-	n.peak = max(n.peak, n.inside)
-	self := n.selfs[addr]
-	n.mu.Unlock()
-	defer func() {
-		n.mu.Lock()
-		n.inside--
-		n.mu.Unlock()
-	}()
-
-	var done <-chan time.Time
-	if !r.hangs {
-		done = time.After(r.after)
-	}
-	if r.hangs || r.after > 0 {
-		select {
-		case <-ctx.Done():
-			stage := r.stage
-			if stage == awa.StageNone {
-				stage = awa.StageReply
-			}
-			if r.hangs && r.err != nil {
-				return awa.Self{}, &awa.PingError{Stage: stage, Err: r.err}
-			}
-			return awa.Self{}, &awa.PingError{Stage: stage, Err: ctx.Err()}
-		case <-done:
-		}
-	}
-	switch {
-	case r.err == nil:
-		return self, nil
-	case r.stage == awa.StageNone:
-		return awa.Self{}, r.err
-	}
-	return awa.Self{}, &awa.PingError{Stage: r.stage, Err: r.err}
-}
-
-// underWay fails the test when an attempt is still going on.
-func (n *network) underWay(t *testing.T) {
-	t.Helper()
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	if n.inside != 0 {
-		t.Errorf("%d attempts are still under way", n.inside)
-	}
-}
-
 // observer is an agent that is on no list of these tests.
 var observer = awa.Node{Name: "observer", UID: "ffffffffffffffffffffffffffffffff"}
-
-// first makes the Watcher that of the first node.
-func first(list []awa.Node) func(*watch.Config) {
-	return func(cfg *watch.Config) { cfg.Self = func() awa.Self { return selfOf(list[0]) } }
-}
-
-// newWatcher makes a Watcher of the observer.
-func newWatcher(net *network, list []awa.Node, change ...func(*watch.Config)) *watch.Watcher {
-	cfg := watch.Config{
-		Pinger: net,
-		Nodes:  func() []awa.Node { return list },
-		Self:   func() awa.Self { return selfOf(observer) },
-		Busy:   func() bool { return false },
-	}
-	for _, c := range change {
-		c(&cfg)
-	}
-	return watch.New(cfg)
-}
-
-// logTo writes the log into a buffer, without times.
-func logTo(buf *bytes.Buffer) func(*watch.Config) {
-	return func(cfg *watch.Config) {
-		cfg.Log = slog.New(slog.NewTextHandler(buf, &slog.HandlerOptions{
-			ReplaceAttr: func(_ []string, a slog.Attr) slog.Attr {
-				if a.Key == slog.TimeKey {
-					return slog.Attr{}
-				}
-				return a
-			},
-		}))
-	}
-}
 
 func online(statuses []awa.NodeStatus) int {
 	n := 0
@@ -202,13 +66,193 @@ func online(statuses []awa.NodeStatus) int {
 	return n
 }
 
-// pings is how many attempts there were.
-func (n *network) pings() int {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	all := 0
-	for _, at := range n.attempts {
-		all += len(at)
+// pass lets d go by in a bubble. It sleeps in fake time only.
+func pass(d time.Duration) { <-time.After(d) }
+
+// scene is a Watcher among fake nodes, on a simulated clock. Unless a test says otherwise, all nodes answer at once, the
+// Watcher is the observer's, and it asks nobody for second opinions.
+type scene struct {
+	*testing.T
+	list  []awa.Node
+	self  awa.Self // of the Watcher's agent
+	cfg   watch.Config
+	began time.Time
+	log   bytes.Buffer
+	w     *watch.Watcher // see watcher
+
+	mu           sync.Mutex
+	selfs        map[string]awa.Self // by address
+	replies      map[string][]reply  // one for each attempt; the last one for those after it
+	attempts     map[string][]call
+	inside, peak int // attempts under way
+	events       []awa.Event
+}
+
+type call struct {
+	at    time.Duration
+	fresh bool
+}
+
+// in runs a test with n nodes. In the end no attempt may be under way.
+func in(t *testing.T, n int, test func(s *scene)) {
+	synctest.Test(t, func(t *testing.T) {
+		s := &scene{T: t, list: nodes(n), self: selfOf(observer), began: time.Now(),
+			selfs: map[string]awa.Self{}, replies: map[string][]reply{}, attempts: map[string][]call{}}
+		for _, node := range s.list {
+			s.selfs[node.Addr()] = selfOf(node)
+		}
+		s.cfg = watch.Config{
+			Pinger: s, Events: s.happened, Log: slog.New(slog.NewTextHandler(&s.log, nil)),
+			Nodes: func() []awa.Node { return s.list },
+			Self:  func() awa.Self { return s.self },
+			Busy:  func() bool { return false },
+		}
+		t.Cleanup(func() { s.want("attempts under way", s.inside, 0) })
+		test(s)
+	})
+}
+
+// run is in for a case of a table.
+func run(t *testing.T, name any, n int, test func(s *scene)) {
+	t.Run(fmt.Sprint(name), func(t *testing.T) { in(t, n, test) })
+}
+
+// watcher returns the Watcher. Its first call reads s.cfg.
+func (s *scene) watcher() *watch.Watcher {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.w == nil {
+		s.w = watch.New(s.cfg)
+	}
+	return s.w
+}
+
+func (s *scene) sweep() []awa.NodeStatus { return s.watcher().Sweep(s.Context()) }
+
+// live runs the background sweeps for a while, and returns the last one.
+func (s *scene) live(span time.Duration) watch.Result {
+	ctx, cancel := context.WithTimeout(s.Context(), span)
+	defer cancel()
+	testaid.NoError(s, s.watcher().Run(ctx))
+	return s.w.Last()
+}
+
+// now returns how long the test has lasted.
+func (s *scene) now() time.Duration { return time.Since(s.began) }
+
+// remembers reports whether a sweep has learned anything of a node.
+func (s *scene) remembers(n awa.Node) bool {
+	_, ok := s.watcher().Seen(n)
+	return ok
+}
+
+// want compares two values as they are printed.
+func (s *scene) want(what string, got, want any) {
+	s.Helper()
+	if fmt.Sprint(got) != fmt.Sprint(want) {
+		s.Errorf("%s: %v, want %v", what, got, want)
+	}
+}
+
+func wantBetween[T cmp.Ordered](s *scene, what string, got, least, most T) {
+	s.Helper()
+	if got < least || got > most {
+		s.Errorf("%s: %v, want %v to %v", what, got, least, most)
+	}
+}
+
+// wantLog checks that so many lines were logged since the last call, each with a text.
+func (s *scene) wantLog(lines int, text string) {
+	s.Helper()
+	if log := s.log.String(); strings.Count(log, "\n") != lines || lines > 0 && strings.Count(log, text) != lines {
+		s.Errorf("the log is\n%swant %d lines with %q", log, lines, text)
+	}
+	s.log.Reset()
+}
+
+func (s *scene) happened(all []awa.Event) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.want("an empty report", len(all) == 0, false)
+	s.events = append(s.events, all...)
+}
+
+// set has a node reply so from now on, and forgets its attempts.
+func (s *scene) set(node awa.Node, replies ...reply) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.replies[node.Addr()] = replies
+	delete(s.attempts, node.Addr())
+}
+
+func (s *scene) setAll(nodes []awa.Node, r reply) {
+	for _, n := range nodes {
+		s.set(n, r)
+	}
+}
+
+// says changes the answer at a node's address.
+func (s *scene) says(node awa.Node, change func(*awa.Self)) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	self := s.selfs[node.Addr()]
+	change(&self)
+	s.selfs[node.Addr()] = self
+}
+
+func (s *scene) answerAs(node awa.Node, self awa.Self) { s.says(node, func(a *awa.Self) { *a = self }) }
+
+// pings returns how many attempts these nodes got.
+func (s *scene) pings(nodes ...awa.Node) (all int) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, n := range nodes {
+		all += len(s.attempts[n.Addr()])
 	}
 	return all
+}
+
+func (s *scene) Ping(ctx context.Context, addr string, fresh bool) (awa.Self, error) {
+	s.mu.Lock()
+	var r reply
+	if rs := s.replies[addr]; len(rs) > 0 {
+		r = rs[min(len(s.attempts[addr]), len(rs)-1)]
+	}
+	s.attempts[addr] = append(s.attempts[addr], call{s.now(), fresh})
+	s.inside++
+	s.peak = max(s.peak, s.inside)
+	self := s.selfs[addr]
+	s.mu.Unlock()
+	defer func() {
+		s.mu.Lock()
+		s.inside--
+		s.mu.Unlock()
+	}()
+
+	switch {
+	case r.hangs:
+		<-ctx.Done()
+		r.err = cmp.Or(r.err, ctx.Err())
+	case r.after > 0 && wait(ctx, r.after) != nil:
+		r.err = ctx.Err()
+	}
+	if r.stage == awa.StageNone {
+		return self, r.err
+	}
+	return awa.Self{}, &awa.PingError{Stage: r.stage, Err: r.err}
+}
+
+// verdict returns a status as "offline connect: connection refused", or "online".
+func verdict(st awa.NodeStatus) string {
+	return strings.TrimSuffix(fmt.Sprintf("%s %s: %s", st.Verdict, st.Stage, st.Error), " : ")
+}
+
+// wait returns after a time, or with the error of ctx.
+func wait(ctx context.Context, d time.Duration) error {
+	select {
+	case <-time.After(d):
+		return nil
+	case <-ctx.Done():
+		return ctx.Err()
+	}
 }

@@ -1,16 +1,22 @@
 package watch_test
 
 import (
-	"bytes"
 	"strings"
-	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"are-we-alive/pkg/awa"
-	"are-we-alive/pkg/watch"
 )
+
+// jump has the agent's clock jump at a moment, as it does when the process stood still.
+func (s *scene) jump(at, by time.Duration) {
+	s.cfg.Clock = func() time.Time {
+		if s.now() < at {
+			return time.Now()
+		}
+		return time.Now().Add(by)
+	}
+}
 
 // A process that was paused in the middle of a sweep doesn't blame others.
 func TestWatcher_Sweep_stood_still(t *testing.T) {
@@ -22,7 +28,6 @@ func TestWatcher_Sweep_stood_still(t *testing.T) {
 		want   awa.Verdict
 	}{
 		"it runs all the time":        {0, 500 * ms, answers, 1, awa.Offline},
-		"late by little":              {180 * ms, 500 * ms, answers, 1, awa.Offline},
 		"just not late":               {200*ms - 1, 500 * ms, answers, 1, awa.Offline},
 		"just late":                   {200 * ms, 500 * ms, answers, 2, awa.Online},
 		"stopped for 10 s":            {10 * time.Second, 500 * ms, answers, 2, awa.Online},
@@ -31,30 +36,13 @@ func TestWatcher_Sweep_stood_still(t *testing.T) {
 		"the clock is set back":       {-10 * time.Second, 500 * ms, answers, 1, awa.Offline},
 		"stopped after all was over ": {10 * time.Second, 5 * time.Second, answers, 1, awa.Offline},
 	} {
-		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
-				list := nodes(3)
-				net := newNetwork(list)
-				net.set(list[2], blackHole, blackHole, c.later)
-				var offset atomic.Int64
-				var log bytes.Buffer
-				p := &prober{after: time.Second}
-				w := newWatcher(net, list, with(p), logTo(&log), func(cfg *watch.Config) {
-					cfg.Clock = func() time.Time { return time.Now().Add(time.Duration(offset.Load())) }
-				})
-				clock := time.AfterFunc(c.after, func() { offset.Store(int64(c.stop)) })
-				defer clock.Stop()
-				st := w.Sweep(t.Context())
-				if st[2].Verdict != c.want {
-					t.Errorf("%s, want %s", st[2].Verdict, c.want)
-				}
-				if n := len(net.attempts[list[1].Addr()]); n != c.sweeps {
-					t.Errorf("%d sweeps, want %d", n, c.sweeps)
-				}
-				if again := strings.Contains(log.String(), "paused during a check"); again != (c.sweeps == 2) {
-					t.Errorf("log: %s", &log)
-				}
-			})
+		run(t, name, 3, func(s *scene) {
+			s.set(s.list[2], blackHole, blackHole, c.later)
+			s.asks(&prober{after: time.Second})
+			s.jump(c.after, c.stop)
+			s.want("verdict", s.sweep()[2].Verdict, c.want)
+			s.want("sweeps", s.pings(s.list[1]), c.sweeps)
+			s.want("repetitions logged", strings.Count(s.log.String(), "paused during a check"), c.sweeps-1)
 		})
 	}
 }
@@ -62,28 +50,34 @@ func TestWatcher_Sweep_stood_still(t *testing.T) {
 // A sweep is repeated once, not for ever, and then others are asked in any case. It is not repeated when all
 // is well.
 func TestWatcher_Sweep_stands_still_always(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		list := nodes(3)
-		net := newNetwork(list)
-		net.set(list[2], blackHole)
-		p := &prober{sees: map[string][]uint64{list[1].Addr(): {3}}}
-		w := newWatcher(net, list, with(p), func(cfg *watch.Config) {
-			began := time.Now()
-			cfg.Clock = func() time.Time { return began.Add(10 * time.Since(began)) }
-		})
-		began := time.Now()
-		if st := w.Sweep(t.Context()); st[2].Verdict != awa.Unreachable || time.Since(began) > 4400*ms {
-			t.Errorf("%s after %s", st[2].Verdict, time.Since(began))
-		}
-		began = time.Now()
-		if w.Shared(1, 1500*ms); time.Since(began) > 1500*ms {
-			t.Errorf("a caller who waits for 1.5s gets an answer after %s", time.Since(began))
-		}
-		net.set(list[1], answers.in(290*ms))
-		net.set(list[2], answers)
-		w.Sweep(t.Context())
-		if n := len(net.attempts[list[1].Addr()]); n != 1 {
-			t.Errorf("a sweep in which all answered was made %d times", n)
-		}
+	in(t, 3, func(s *scene) {
+		s.set(s.list[2], blackHole)
+		s.asks(&prober{see: s.list[1:2]})
+		s.cfg.Clock = func() time.Time { return s.began.Add(10 * s.now()) }
+		s.want("verdict", s.sweep()[2].Verdict, awa.Unreachable)
+		wantBetween(s, "took", s.now(), 0, 4400*ms)
+		wantBetween(s, "took for a hurried caller", s.w.Shared(1, 1500*ms).Took, 0, 1500*ms)
+		s.setAll(s.list, answers.in(290*ms))
+		s.sweep()
+		s.want("sweeps when all answer", s.pings(s.list[1]), 1)
 	})
+}
+
+// How late a sweep's timers may come is a fifth of the time of a ping.
+func TestWatcher_Sweep_how_late(t *testing.T) {
+	for timeout, most := range map[time.Duration]time.Duration{
+		100 * ms: 20 * ms, time.Second: 200 * ms, 10 * time.Second: 2 * time.Second,
+	} {
+		for late, sweeps := range map[time.Duration]int{most - 1: 1, most: 2} {
+			run(t, late, 3, func(s *scene) {
+				s.set(s.list[2], blackHole)
+				p := s.asks(&prober{})
+				s.cfg.PingTimeout = timeout
+				s.jump(timeout/2, late)
+				s.sweep()
+				s.want("sweeps", s.pings(s.list[1]), sweeps)
+				s.want("agents asked", p.asked.Load(), 2) // only by the last sweep
+			})
+		}
+	}
 }

@@ -236,16 +236,6 @@ func (m *member) opinions(ctx context.Context, ids []uint64, within time.Duratio
 	return all
 }
 
-// wait returns after a time, or with the error of ctx.
-func wait(ctx context.Context, d time.Duration) error {
-	select {
-	case <-time.After(d):
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
-	}
-}
-
 func (m *member) note(l watch.Result) {
 	m.mu.Lock()
 	defer m.mu.Unlock()

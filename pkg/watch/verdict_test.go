@@ -1,13 +1,11 @@
 package watch_test
 
 import (
-	"reflect"
+	"fmt"
 	"strings"
 	"testing"
-	"testing/synctest"
 
 	"are-we-alive/pkg/awa"
-	"are-we-alive/pkg/watch"
 )
 
 // Only the node's own agent makes the node online.
@@ -45,46 +43,28 @@ func TestWatcher_Sweep_who_answers(t *testing.T) {
 		"a hostile name": {"", "c1", self("\x1b[2J"+strings.Repeat("x", 1000), "", ""),
 			"another agent answers there: one without a proper name"},
 	} {
-		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
-				node := awa.Node{ID: 1, Name: "n1", Host: "10.0.0.1", Port: awa.DefaultPort, UID: c.uid}
-				net := newNetwork(nil)
-				net.answerAs(node, c.self)
-				heard := 0
-				w := newWatcher(net, []awa.Node{node}, func(cfg *watch.Config) {
-					cfg.Self = func() awa.Self { return awa.Self{Name: "n2", Cluster: c.ours} }
-					cfg.Heard = func(awa.Node, awa.Self) { heard++ }
-				})
-				st := w.Sweep(t.Context())[0]
-				if c.want == "" {
-					if st.Verdict != awa.Online || st.Error != "" || st.Stage != "" || st.Self == nil ||
-						!reflect.DeepEqual(*st.Self, c.self) || heard != 1 {
-						t.Errorf("%+v, heard %d times; want online", st, heard)
-					}
-					return
-				}
-				if st.Verdict != awa.Mismatch || st.Stage != awa.StageReply || st.Error != c.want ||
-					!reflect.DeepEqual(*st.Self, c.self) || heard != 0 {
-					t.Errorf("%+v, heard %d times; want %q", st, heard, c.want)
-				}
-				if n := len(net.attempts[node.Addr()]); n != 1 {
-					t.Errorf("%d attempts, want 1: another one would find the same", n)
-				}
-			})
+		run(t, name, 1, func(s *scene) {
+			s.list[0].UID, s.self.Cluster = c.uid, c.ours
+			s.answerAs(s.list[0], c.self)
+			heard, want := 0, "online, heard 1"
+			s.cfg.Heard = func(awa.Node, awa.Self) { heard++ }
+			if c.want != "" {
+				want = "mismatch reply: " + c.want + ", heard 0"
+			}
+			st := s.sweep()[0]
+			s.want("status", fmt.Sprint(verdict(st), ", heard ", heard), want)
+			s.want("answer", st.Self, &c.self)
+			s.want("attempts", s.pings(s.list...), 1) // another one would find the same
 		})
 	}
 }
 
 // Two entries with one address: the agent there is one of them.
 func TestWatcher_Sweep_one_address_twice(t *testing.T) {
-	list := nodes(3)
-	list[2].Host = list[1].Host
-	net := newNetwork(list[:2])
-	statuses := newWatcher(net, list).Sweep(t.Context())
-	if st := statuses[1]; st.Verdict != awa.Online {
-		t.Errorf("n2: %+v", st)
-	}
-	if st := statuses[2]; st.Verdict != awa.Mismatch || st.Error != "another agent answers there: n2 of this cluster" {
-		t.Errorf("n3: %+v", st)
-	}
+	in(t, 2, func(s *scene) {
+		s.list[1].Host = s.list[0].Host
+		all := s.sweep()
+		s.want("n1", verdict(all[0]), "online")
+		s.want("n2", verdict(all[1]), "mismatch reply: another agent answers there: n1 of this cluster")
+	})
 }
