@@ -1,18 +1,19 @@
 package test
 
 import (
-	"are-we-alive/test/program"
+	"cmp"
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"are-we-alive/test/program"
 )
 
 // TestClient_agents has an agent that listens at an address which is not the usual one, and
 // asks it from its own directory, by the environment, and by the file of a workstation.
 func TestClient_agents(t *testing.T) {
 	t.Parallel()
-	a := newCluster(t, 1).agents[0]
-	_, port, _ := strings.Cut(a.Addr(), ":")
+	a := alone(t)
 	server, workstation, dead := t.TempDir(), t.TempDir(), "127.0.0.1:1"
 	write(t, filepath.Join(server, "cluster_info.json"), `{"listen": "`+a.Addr()+`"}`)
 	write(t, filepath.Join(workstation, "are-we-alive", "check.json"), `{"agents": ["`+dead+`", "`+a.Addr()+`"]}`)
@@ -22,8 +23,8 @@ func TestClient_agents(t *testing.T) {
 	for name, test := range map[string]struct {
 		dir   string
 		env   []string
-		args  []string // of both programs
-		fault string   // what both say, "" when they reach the agent
+		flag  string // for -H and --agent
+		fault string // what both say, "" when they reach the agent
 	}{
 		"the agent's configuration":             {dir: server},
 		"the environment":                       {env: []string{"AWA_AGENT=" + dead + "," + a.Addr()}},
@@ -31,26 +32,18 @@ func TestClient_agents(t *testing.T) {
 		"the environment comes first":           {env: []string{home(workstation), "AWA_AGENT=" + dead}, fault: dead},
 		"the file comes before the local agent": {dir: server, env: []string{home(workstation)}},
 		"empty is unset":                        {env: []string{home(workstation), "AWA_AGENT="}},
-		"the flag comes first":                  {env: []string{"AWA_AGENT=" + dead}, args: []string{"FLAG", a.Addr()}},
-		"the flag, several":                     {args: []string{"FLAG", dead + "," + a.Addr()}},
+		"the flag comes first":                  {env: []string{"AWA_AGENT=" + dead}, flag: a.Addr()},
+		"the flag, several":                     {flag: dead + "," + a.Addr()},
 		"a file cut off": {env: []string{home(cut)}, fault: cut +
 			"/are-we-alive/check.json:1:19 is not JSON: the file ends too early"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			dir := test.dir
-			if dir == "" {
-				dir = t.TempDir()
-			}
-			for prog, flag := range map[string]string{"check_awa": "-H", "awa-agent": "--agent"} {
-				var args []string
-				if prog == "awa-agent" {
-					args = []string{"node", "list"}
+			for prog, flag := range map[string]string{"check_awa": " -H ", "awa-agent node list": " --agent "} {
+				if test.flag != "" {
+					prog += flag + test.flag
 				}
-				for _, arg := range test.args {
-					args = append(args, strings.Replace(arg, "FLAG", flag, 1))
-				}
-				r := program.RunIn(t, dir, test.env, prog, args...)
+				r := runLine(t, cmp.Or(test.dir, t.TempDir()), prog, test.env...)
 				switch said := r.Out + r.Errors; {
 				case test.fault != "" && (r.Code == 0 || !strings.Contains(said, test.fault)):
 					t.Errorf("%s: %+v, want %s", prog, r, test.fault)
@@ -61,7 +54,7 @@ func TestClient_agents(t *testing.T) {
 		})
 	}
 	t.Run("-p without -H", func(t *testing.T) {
-		if r := program.Run(t, "check_awa", "-p", port); r.Code != 0 {
+		if r := program.Run(t, "check_awa", "-p", a.Port()); r.Code != 0 {
 			t.Errorf("%+v", r)
 		}
 	})

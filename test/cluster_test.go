@@ -3,13 +3,11 @@ package test
 import (
 	"encoding/json"
 	"fmt"
-	"io"
-	"net/http"
+	"slices"
 	"testing"
 	"time"
 
 	"are-we-alive/pkg/awatest/testaid"
-	"are-we-alive/test/program"
 )
 
 // cluster is some agents that share a list.
@@ -24,86 +22,62 @@ func newCluster(t *testing.T, n int, args ...string) *cluster {
 	t.Helper()
 	c := &cluster{t: t}
 	for i := range n {
-		how := []string{"--first"}
-		if i > 0 {
-			how = []string{"--join", c.agents[0].Addr()}
-		}
-		a := newAgent(t, fmt.Sprintf("a%d", i+1), append(how, args...)...)
-		a.Start()
-		c.agents = append(c.agents, a)
-		c.awaitNodes(len(c.agents)) // one after the other, so that a1 is node 1
+		c.add(fmt.Sprintf("a%d", i+1), args...)
 	}
 	return c
+}
+
+// add starts an agent, and waits until all have its node, so that ids are in the order of the calls.
+func (c *cluster) add(name string, args ...string) *agent {
+	c.t.Helper()
+	how := "--first"
+	if len(c.agents) > 0 {
+		how = "--join=" + c.agents[0].Addr()
+	}
+	a := newAgent(c.t, name, append([]string{how}, args...)...)
+	a.Start()
+	c.agents = append(c.agents, a)
+	c.awaitNodes(len(c.agents))
+	return a
+}
+
+// await waits until the status of every agent is as wanted.
+func (c *cluster) await(what string, wanted func(status) bool) {
+	c.t.Helper()
+	testaid.Await(c.t, time.Minute, func() error {
+		for _, a := range c.agents {
+			if st, err := a.status(true); err != nil || !wanted(st) {
+				return fmt.Errorf("agent %s lacks %s: %+v, %v", a.Name, what, st, err)
+			}
+		}
+		return nil
+	})
 }
 
 // awaitNodes waits until every agent holds so many nodes.
 func (c *cluster) awaitNodes(n int) {
 	c.t.Helper()
-	c.await(30*time.Second, func(a *agent) error {
-		st, err := a.status(true)
-		if err == nil && len(st.Nodes) != n {
-			err = fmt.Errorf("agent %s holds %d nodes, not %d", a.Name, len(st.Nodes), n)
-		}
-		return err
-	})
-}
-
-// await waits until f has no error for any agent.
-func (c *cluster) await(most time.Duration, f func(*agent) error) {
-	c.t.Helper()
-	testaid.Await(c.t, most, func() error {
-		for _, a := range c.agents {
-			if err := f(a); err != nil {
-				return fmt.Errorf("agent %s: %w", a.Name, err)
-			}
-		}
-		return nil
-	})
+	c.await(fmt.Sprint(n, " nodes"), func(st status) bool { return len(st.Nodes) == n })
 }
 
 // awaitVoters waits until every agent knows of n voters and of the leader. It
 // takes as long as an agent must be online to become one: 10 s.
 func (c *cluster) awaitVoters(n int) {
 	c.t.Helper()
-	c.await(time.Minute, func(a *agent) error {
-		st, err := a.status(true)
-		if err == nil && (len(st.Voters) != n || st.Leader == "") {
-			err = fmt.Errorf("it knows of the voters %v and the leader %q", st.Voters, st.Leader)
-		}
-		return err
-	})
+	c.await(fmt.Sprint(n, " voters and a leader"), func(st status) bool { return len(st.Voters) == n && st.Leader != "" })
 }
 
-// awaitLeader waits until all agents know of one and the same leader, other
-// than the one named, and returns it first, then the others.
-func (c *cluster) awaitLeader(not string) (leader *agent, others []*agent) {
+// awaitLeader waits until all agents name the same one of them as their leader.
+func (c *cluster) awaitLeader() (leader *agent, others []*agent) {
 	c.t.Helper()
-	testaid.Await(c.t, 30*time.Second, func() error {
-		names := map[string]bool{}
-		for _, a := range c.agents {
-			if !a.Alive() {
-				continue
-			}
-			st, err := a.status(true)
-			if err != nil {
-				return err
-			}
-			names[st.Leader] = true
+	i := -1
+	c.await("the common leader", func(st status) bool {
+		if st.Agent == c.agents[0].Name {
+			i = slices.IndexFunc(c.agents, func(a *agent) bool { return a.Name == st.Leader })
 		}
-		leader, others = nil, nil
-		for _, a := range c.agents {
-			if len(names) == 1 && names[a.Name] && a.Name != not {
-				leader = a
-			} else {
-				others = append(others, a)
-			}
-		}
-		if leader == nil {
-			return fmt.Errorf("the agents see as leaders %v", names)
-		}
-		return nil
+		return i >= 0 && st.Leader == c.agents[i].Name
 	})
-	return leader, others
+	return c.agents[i], slices.Concat(c.agents[:i], c.agents[i+1:])
 }
 
 // status is what is used here of GET /v1/status.
@@ -111,13 +85,8 @@ type status struct {
 	Agent, Leader string
 	State         uint64
 	Voters        []string
-	SweptAt       string  `json:"swept_at"`
-	TookMS        float64 `json:"took_ms"`
-	Nodes         []struct {
-		ID                             uint64
-		Name, Host, Port, Verdict, UID string
-		Status                         *struct{ UID string }
-	}
+	SweptAt       string `json:"swept_at"`
+	Nodes         []struct{ Name, Verdict string }
 }
 
 // status asks the agent for the cluster's; cached for its last sweep's.
@@ -133,23 +102,6 @@ func (a *agent) status(cached bool) (st status, err error) {
 	return st, err
 }
 
-// client is for single questions; each has 5 s.
-var client = &http.Client{Timeout: 5 * time.Second, Transport: &http.Transport{DisableKeepAlives: true}}
-
-// get asks the agent; an answer other than 200 is an error.
-func (a *agent) get(path string) ([]byte, error) {
-	resp, err := client.Get("http://" + a.Addr() + path)
-	if err != nil {
-		return nil, err
-	}
-	defer resp.Body.Close()
-	b, err := io.ReadAll(resp.Body)
-	if err == nil && resp.StatusCode != http.StatusOK {
-		err = fmt.Errorf("GET %s: %d %s", path, resp.StatusCode, b)
-	}
-	return b, err
-}
-
 // difference shows two texts from where they differ.
 func difference(a, b []byte) string {
 	n := 0
@@ -158,15 +110,4 @@ func difference(a, b []byte) string {
 	}
 	show := func(b []byte) string { return fmt.Sprintf("%.300s", b[min(max(0, n-50), len(b)):]) }
 	return fmt.Sprintf("…%s\n…%s", show(a), show(b))
-}
-
-// agent is an awa-agent process that the tests ask over plain HTTP.
-type agent struct {
-	*program.Agent
-	t *testing.T
-}
-
-func newAgent(t *testing.T, name string, args ...string) *agent {
-	t.Helper()
-	return &agent{program.NewAgent(t, name, args...), t}
 }

@@ -95,10 +95,8 @@ func (o offer) holds(t *testing.T, offered []string) {
 // which the shells find it.
 func completionAgent(t *testing.T) []string {
 	t.Helper()
-	a := newCluster(t, 1, "--my-name", "n1").agents[0]
-	if r := program.Run(t, "awa-agent", "node", "add", "spare7", "127.0.0.7", "--agent", a.Addr()); r.Code != 0 {
-		t.Fatal(r)
-	}
+	a := alone(t, "--my-name", "n1")
+	a.does("node add spare7 127.0.0.7")
 	return []string{"AWA_AGENT=" + a.Addr(), "PATH=" + filepath.Dir(program.Path("awa-agent")) + ":" + os.Getenv("PATH")}
 }
 
@@ -109,10 +107,8 @@ func completionFolder(t *testing.T) (here, own string) {
 	here, own = t.TempDir(), t.TempDir()
 	testaid.NoError(t, os.WriteFile(filepath.Join(here, "a.key"), nil, 0o600))
 	testaid.NoError(t, os.Mkdir(filepath.Join(here, "keys"), 0o700))
-	testaid.NoError(t, os.Mkdir(filepath.Join(own, ".ssh"), 0o700))
-	for name, text := range map[string]string{"hosts": "10.0.0.9 db9\n", ".ssh/known_hosts": "db9 ssh-ed25519 AAAA\n"} {
-		testaid.NoError(t, os.WriteFile(filepath.Join(own, name), []byte(text), 0o600))
-	}
+	write(t, filepath.Join(own, "hosts"), "10.0.0.9 db9\n")
+	write(t, filepath.Join(own, ".ssh/known_hosts"), "db9 ssh-ed25519 AAAA\n")
 	return here, own
 }
 

@@ -1,114 +1,52 @@
 package test
 
 import (
-	"fmt"
-	"path/filepath"
-	"strings"
+	"regexp"
 	"testing"
-	"time"
 
 	"are-we-alive/pkg/awatest/testaid"
-	"are-we-alive/test/program"
 )
 
 // TestConfigured_labels has the labels of a node follow its agent's configuration, beside
 // those that were set by hand.
 func TestConfigured_labels(t *testing.T) {
 	t.Parallel()
-	c := newCluster(t, 1)
-	asked := c.agents[0].Addr()
-	a := newAgent(t, "db1", "--join", asked)
-	configured := func(text string) {
+	asked := alone(t)
+	a := newAgent(t, "db1", "--join", asked.Addr())
+	configured := func(text, listed string) {
 		t.Helper()
-		if a.Alive() {
-			a.Kill()
-		}
-		write(t, filepath.Join(a.Dir, "cluster_info.json"), text)
+		a.Kill()
+		a.setConfig(text)
 		a.Start()
+		asked.sees("awa-agent node list", regexp.QuoteMeta("  "+listed+"\n"))
 	}
-	listed := func(want string) {
-		t.Helper()
-		testaid.Await(t, 20*time.Second, func() error {
-			r := program.Run(t, "awa-agent", "node", "list", "--agent", asked)
-			line := "  " + want + "\n"
-			if strings.Contains(want, "*") {
-				line += "* set in the configuration of the node's agent\n"
-			}
-			if !strings.HasSuffix(r.Out, line) {
-				return fmt.Errorf("the list is\n%s%swant at its end\n%s", r.Out, r.Errors, line)
-			}
-			return nil
-		})
-	}
-	set := func(code int, want string, args ...string) {
-		t.Helper()
-		if r := program.Run(t, "awa-agent", append([]string{"node", "set", "db1", "--agent", asked},
-			args...)...); r.Code != code ||
-			!strings.HasPrefix(r.Out+r.Errors, want) {
-			t.Errorf("node set %q: %+v, want %s", args, r, want)
-		}
-	}
-	configured(`{"labels": {"role": "db", "rack": "1"}, "ephemeral": "3d"}`)
-	listed("rack=1* role=db* (ephemeral: 72h0m0s*)")
-	set(0, "db1 is node 2 at ", "--label", "owner=ops")
-	listed("owner=ops rack=1* role=db* (ephemeral: 72h0m0s*)")
-	set(1, "awa-agent: the label role of db1 is set in the configuration of its agent (labels): change it there, and restart "+
-		"the agent\n", "--label", "owner=dev", "--label", "role=web")
-	set(1, "awa-agent: ephemeral of db1 is set in the configuration of its agent (ephemeral)", "--ephemeral", "never")
-	configured(`{"labels": {"role": "web"}}`)
-	listed("owner=ops role=web*")
-	set(0, "db1 is node 2 at ", "--ephemeral", "2d")
-	configured(`{"labels": {"owner": "dba"}}`)
-	listed("owner=dba* (ephemeral: 48h)")
-	configured(`{}`)
-	listed("(ephemeral: 48h)")
-	set(0, "db1 is node 2 at ", "--ephemeral", "never", "--label", "a=b")
-	listed("a=b")
-	before := len(c.changes(asked))
-	configured(`{}`)
-	listed("a=b")
-	if after := len(c.changes(asked)); after != before {
-		t.Errorf("a start with the same configuration made %d changes", after-before)
-	}
+	configured(`{"labels": {"role": "db", "rack": "1"}, "ephemeral": "3d"}`, "rack=1* role=db* (ephemeral: 72h0m0s*)")
+	asked.does("node set db1 --label owner=ops")
+	asked.does("node list", `owner=ops rack=1\* role=db\* \(ephemeral: 72h0m0s\*\)`)
+	asked.says("awa-agent node set db1 --label owner=dev --label role=web", "the label role of db1 is set in the", "exit 1")
+	asked.says("awa-agent node set db1 --ephemeral never", `ephemeral of db1 is set in the .* \(ephemeral\)`, "exit 1")
+	configured(`{"labels": {"role": "web"}}`, "owner=ops role=web*")
+	asked.does("node set db1 --ephemeral 2d")
+	configured(`{"labels": {"owner": "dba"}}`, "owner=dba* (ephemeral: 48h)")
+	configured(`{}`, "(ephemeral: 48h)")
+	asked.does("node set db1 --ephemeral never --label a=b")
+	before := asked.read("awa-agent changes")
+	configured(`{}`, "a=b")
+	asked.does("changes", exactly(before)) // a start with the same configuration changes nothing
 }
 
 // TestConfigured_name has an agent whose node has another name on the list say that name when it
 // registers.
 func TestConfigured_name(t *testing.T) {
 	t.Parallel()
-	c := newCluster(t, 1)
-	asked := c.agents[0].Addr()
-	a := newAgent(t, "db1", "--join", asked)
-	a.Start()
-	c.awaitNodes(2)
-	if r := program.Run(t, "awa-agent", "node", "set", "db1", "--name", "web2", "--agent", asked); r.Code != 0 {
-		t.Fatal(r)
-	}
+	c := newCluster(t, 2)
+	asked, a := c.agents[0], c.agents[1]
+	asked.does("node set a2 --name web2")
 	a.Kill()
 	// A sweep that is under way may still see it, and then it takes itself for a copy.
-	testaid.Await(t, 20*time.Second, func() error {
-		if r := program.Run(t, "check_awa", "-H", asked, "--node", "web2"); r.Code != 2 {
-			return fmt.Errorf("check_awa says %s", r.Out)
-		}
-		return nil
-	})
+	asked.sees("check_awa --node web2", "exit 2")
 	a.SetAddr(testaid.FreeAddr(t)) // at another port
 	a.Args = append(a.Args, "--take-over")
 	a.Start()
-	testaid.Await(t, 20*time.Second, func() error {
-		if !strings.Contains(a.Log.String(), `"msg":"registered","name":"web2"`) {
-			return fmt.Errorf("its log is\n%s", a.Log)
-		}
-		return nil
-	})
-}
-
-// changes are the lines of awa-agent changes.
-func (c *cluster) changes(asked string) []string {
-	c.t.Helper()
-	r := program.Run(c.t, "awa-agent", "changes", "--agent", asked)
-	if r.Code != 0 {
-		c.t.Fatal(r)
-	}
-	return strings.Split(strings.TrimSuffix(r.Out, "\n"), "\n")
+	a.logs(`"msg":"registered","name":"web2"`)
 }

@@ -47,29 +47,7 @@ func (p server) configure() {
 func (p server) begin() {
 	p.t.Helper()
 	p.Spawn([]string{"run"}, nil)
-	if line := p.Log.Wait(p.t, 30*time.Second, func(l program.LogLine) bool { return l.Msg == "listening" },
-		p.Ended); line.Addr == "" {
-		p.t.Fatalf("agent %s ended before it listened:\n%s", p.Name, p.Log)
-	}
-}
-
-// doctor runs awa-agent doctor beside the agent.
-func (p server) doctor(args ...string) program.Result {
-	p.t.Helper()
-	return program.RunIn(p.t, p.Dir, []string{"LC_ALL=C.UTF-8"}, "awa-agent", append([]string{"doctor"}, args...)...)
-}
-
-// awaitHealthy waits until doctor finds nothing, and returns what it prints then.
-func (p server) awaitHealthy() string {
-	p.t.Helper()
-	var r program.Result
-	testaid.Await(p.t, 30*time.Second, func() error {
-		if r = p.doctor(); r.Code != 0 {
-			return fmt.Errorf("exit code %d\n%s%s", r.Code, r.Out, r.Errors)
-		}
-		return nil
-	})
-	return r.Out
+	p.listening()
 }
 
 // newServers starts web1 to web3, which share a key, and waits until all are well.
@@ -86,12 +64,7 @@ func newServers(t *testing.T) []server {
 		all[i].begin()
 	}
 	for _, p := range all {
-		testaid.Await(t, 30*time.Second, func() error {
-			if out := p.awaitHealthy(); !strings.Contains(out, "3 of 3 agents answer") {
-				return fmt.Errorf("doctor prints\n%s", out)
-			}
-			return nil
-		})
+		p.sees("awa-agent doctor", "3 of 3 agents answer", "exit 0")
 	}
 	return all
 }
@@ -115,13 +88,12 @@ func TestDoctor_golden(t *testing.T) {
 	t.Parallel()
 	all := newServers(t)
 	p := all[1]
-	key, err := os.ReadFile(p.settings["key_file"].(string))
-	testaid.NoError(t, err)
 	// Names of the same length in each run, as lines are wrapped.
-	write(t, filepath.Join(p.Dir, "cluster.key"), string(key))
+	write(t, filepath.Join(p.Dir, "cluster.key"), fileText(t, p.settings["key_file"].(string)))
 	p.settings["key_file"], p.settings["data_dir"], p.settings["on_event"] = "cluster.key", "data", "/bin/true"
 	p.configure()
-	testaid.Golden(t, "testdata/doctor-healthy.golden", general(p.awaitHealthy(), all...), *update)
+	healthy := awaitText(t, func() string { return p.read("awa-agent doctor") }, "exit 0")
+	testaid.Golden(t, "testdata/doctor-healthy.golden", general(strings.TrimSuffix(healthy, "exit 0"), all...), *update)
 
 	p.Kill()
 	all[2].Kill()
@@ -129,7 +101,7 @@ func TestDoctor_golden(t *testing.T) {
 	p.settings["wach"], p.settings["quorum"], p.settings["on_event"] = "5s", 2, "/no/such/program"
 	delete(p.settings, "watch")
 	p.configure()
-	r := p.doctor()
+	r := p.run("awa-agent doctor")
 	testaid.Golden(t, "testdata/doctor-broken.golden", general(r.Out+r.Errors, all...), *update)
 	if r.Code != 1 {
 		t.Errorf("exit code %d", r.Code)
@@ -170,8 +142,7 @@ func TestDoctor_notify(t *testing.T) {
 		}
 		write(t, prog, "#!/bin/sh\n"+test.script+"\n")
 		testaid.NoError(t, os.Chmod(prog, 0o755))
-		began := time.Now()
-		r := program.RunIn(t, p.Dir, []string{"LC_ALL=C"}, "awa-agent", "doctor", "--notify")
+		r := p.run("LC_ALL=C awa-agent doctor --notify")
 		flat := strings.ReplaceAll(r.Out, "\n     ", " ")
 		for _, want := range test.want {
 			if r.Code != test.code || !strings.Contains(r.Out, want) && !strings.Contains(flat, want) {
@@ -181,8 +152,8 @@ func TestDoctor_notify(t *testing.T) {
 		if strings.ContainsFunc(r.Out, func(r rune) bool { return r > 126 }) {
 			t.Errorf("without UTF-8 it prints\n%s", r.Out)
 		}
-		if took := time.Since(began); took > testaid.Stretch(5*time.Second) {
-			t.Errorf("%s: it took %v", test.script, took)
+		if r.Took > testaid.Stretch(5*time.Second) {
+			t.Errorf("%s: it took %v", test.script, r.Took)
 		}
 	}
 }

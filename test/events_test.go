@@ -12,7 +12,6 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-	"sync/atomic"
 	"syscall"
 	"testing"
 	"time"
@@ -23,12 +22,6 @@ import (
 	"are-we-alive/test/program"
 )
 
-// eventLine is an event in awa-agent events -o json.
-type eventLine struct {
-	Event string
-	Why   string
-}
-
 // eventsOf returns what an agent says of a node, as "event: why".
 func (a *agent) eventsOf(node string) (lines []string) {
 	a.t.Helper()
@@ -37,10 +30,8 @@ func (a *agent) eventsOf(node string) (lines []string) {
 		a.t.Fatal(r)
 	}
 	for line := range strings.Lines(r.Out) {
-		var e eventLine
-		if err := json.Unmarshal([]byte(line), &e); err != nil {
-			a.t.Fatalf("%s: %v", line, err)
-		}
+		var e struct{ Event, Why string }
+		testaid.NoError(a.t, json.Unmarshal([]byte(line), &e))
 		if e.Event == "raised" || e.Event == "cleared" {
 			continue // that the list was behind for a moment, say
 		}
@@ -86,29 +77,22 @@ func (n *notices) all() (messages []events.Message) {
 	testaid.NoError(n.t, err)
 	slices.Sort(files)
 	for _, file := range files {
-		b, err := os.ReadFile(file)
 		var m events.Message
-		if err == nil {
-			err = json.Unmarshal(b, &m)
-		}
-		if err != nil {
-			n.t.Fatalf("%s: %v", b, err)
-		}
+		testaid.NoError(n.t, json.Unmarshal([]byte(fileText(n.t, file)), &m))
 		messages = append(messages, m)
 	}
 	return messages
 }
 
 // awaitDead waits until people take just these nodes for dead.
-func (n *notices) awaitDead(most time.Duration, names ...string) {
+func (n *notices) awaitDead(names ...string) {
 	n.t.Helper()
-	testaid.Await(n.t, most+whileBusy, func() error {
+	slices.Sort(names)
+	awaitText(n.t, func() string {
 		dead, _ := n.known()
-		if !slices.Equal(dead, names) {
-			return fmt.Errorf("people take %q for dead, want %q", dead, names)
-		}
-		return nil
-	})
+		slices.Sort(dead)
+		return fmt.Sprint(dead)
+	}, exactly(fmt.Sprint(names)))
 }
 
 // known returns which nodes people take for dead, and how often they heard what they knew.
@@ -131,26 +115,17 @@ func (n *notices) known() (dead []string, twice int) {
 	return dead, twice
 }
 
-// whileBusy is how much longer the end of a run may take on a busy machine.
-const whileBusy = 30 * time.Second
-
 // await waits for further runs with these texts, and for no others.
-func (n *notices) await(most time.Duration, texts ...string) {
+func (n *notices) await(texts ...string) {
 	n.t.Helper()
-	if len(texts) > 0 {
-		most += whileBusy
-	}
-	testaid.Await(n.t, most, func() error {
+	awaitText(n.t, func() string {
 		var all []string
 		for _, m := range n.all()[n.seen:] {
 			text, _, _ := strings.Cut(m.Text, ":")
 			all = append(all, text)
 		}
-		if !slices.Equal(all, texts) {
-			return fmt.Errorf("the runs are %q, want %q", all, texts)
-		}
-		return nil
-	})
+		return fmt.Sprintf("%q", all)
+	}, exactly(fmt.Sprintf("%q", texts)))
 	n.seen += len(texts)
 }
 
@@ -212,193 +187,100 @@ func TestEvents(t *testing.T) {
 	told := newNotices(t)
 	c := newCluster(t, 3, "--on-event", told.program)
 	c.awaitVoters(3)
-	_, others := c.awaitLeader("")
+	_, others := c.awaitLeader()
 	victim := others[1]
 	w := c.witnesses(victim)
 	const refused = "offline: the host answers, its agent is not running (connection refused), 1 other does not see it either"
 
 	victim.Kill()
 	w.want(refused)
-	told.await(20*time.Second, victim.Name+" offline")
+	told.await(victim.Name + " offline")
 	victim.Start()
 	w.want("restarted: its agent was restarted")
-	told.await(20*time.Second, victim.Name+" restarted")
+	told.await(victim.Name + " restarted")
 
 	victim.Signal(syscall.SIGTERM)
 	victim.Wait(20 * time.Second)
 	w.want("stopped: by a signal", "offline: its agent was stopped (by a signal), 1 other does not see it either")
-	told.await(20*time.Second, victim.Name+" offline")
-	if r := program.Run(t, "check_awa", "-H", others[0].Addr(), "-k", "", "--stopped-state", "ok"); r.Code != 0 ||
-		!strings.Contains(r.Out, victim.Name+" offline: agent stopped ") {
-		t.Errorf("check_awa: %+v", r)
-	}
-	if r := program.Run(t, "check_awa", "-H", others[0].Addr(), "-k", ""); r.Code != 2 ||
-		!strings.Contains(r.Out, victim.Name+" offline: agent stopped ") {
-		t.Errorf("check_awa: %+v", r)
-	}
+	told.await(victim.Name + " offline")
+	others[0].says("check_awa --stopped-state ok", victim.Name+" offline: agent stopped ", "exit 0")
+	others[0].says("check_awa", victim.Name+" offline: agent stopped ", "exit 2")
 	victim.Start()
 	w.want("restarted: its agent was restarted")
-	told.await(20*time.Second, victim.Name+" restarted")
+	told.await(victim.Name + " restarted")
 
 	victim = others[0] // so that none is flapping
 	w = c.witnesses(victim)
 	victim.Signal(syscall.SIGSTOP)
 	w.want("offline: reply: no answer within 1s, 1 other does not see it either")
-	told.await(20*time.Second, victim.Name+" offline")
+	told.await(victim.Name + " offline")
 	victim.Signal(syscall.SIGCONT)
 	w.wantBut("unreachable: ", "online") // it may answer one of them before the other
-	told.await(20*time.Second, victim.Name+" online")
+	told.await(victim.Name + " online")
 
-	for _, args := range [][]string{{"--for", "1h"}, {"--off"}} {
-		if r := program.Run(t, "awa-agent", append([]string{"node", "maintain", victim.Name, "--agent", w.all[0].Addr(),
-			"--key-file",
-			""}, args...)...); r.Code != 0 {
-			t.Fatal(r)
-		}
-		if args[0] == "--for" {
-			w.want("maintenance")
-			victim.Kill()
-			w.want(refused)
-			victim.Start()
-			w.want("restarted: its agent was restarted")
-		} else {
-			w.want("maintenance_ended")
-		}
-	}
-	told.await(0) // nothing was told of it
+	w.all[0].does("node maintain --for 1h " + victim.Name)
+	w.want("maintenance")
+	victim.Kill()
+	w.want(refused)
+	victim.Start()
+	w.want("restarted: its agent was restarted")
+	w.all[0].does("node maintain --off " + victim.Name)
+	w.want("maintenance_ended")
+	told.await() // nothing was told of it
 
-	other := newAgent(t, "a4", "--join", c.agents[0].Addr())
-	other.Start()
-	c.awaitNodes(4)
-	if r := program.Run(t, "awa-agent", "node", "remove", "a4", "--agent", c.agents[0].Addr(), "--key-file", ""); r.Code != 0 {
-		t.Fatal(r)
-	}
+	other := c.add("a4")
+	c.agents[0].does("node remove a4")
 	other.Kill()
-	testaid.Await(t, 20*time.Second, func() error {
-		all := w.all[0].eventsOf("a4")
-		want := []string{"joined: at " + other.Addr(), "online", "removed"}
-		if len(all) == 3 && all[0] == want[1] { // seen by a sweep before its joining was written
-			want[0], want[1] = want[1], want[0]
-		}
-		if !slices.Equal(all, want) {
-			return fmt.Errorf("%q", all)
-		}
-		return nil
-	})
-}
-
-// fakeNodes answers pings as nodes of a list that no agent registered.
-type fakeNodes struct {
-	t       *testing.T
-	of      *agent // whose list it is
-	servers []*http.Server
-	pings   atomic.Int64
-	delay   atomic.Int64 // of an answer, in nanoseconds
-}
-
-// newFakeNodes opens so many ports, adds their nodes c1, c2, … to the list of an agent, and
-// waits until it sees them.
-func newFakeNodes(t *testing.T, a *agent, n int) *fakeNodes {
-	t.Helper()
-	c := &fakeNodes{t: t, of: a}
-	for range n {
-		c.add()
-	}
-	testaid.Await(t, 30*time.Second, func() error {
-		st, err := a.status(true)
-		online := 0
-		for _, node := range st.Nodes {
-			if node.Verdict == "online" {
-				online++
-			}
-		}
-		if err == nil && online != n+1 {
-			err = fmt.Errorf("%d of %d nodes are online", online, n+1)
-		}
-		return err
-	})
-	return c
-}
-
-// add opens a port, and adds its node to the list.
-func (c *fakeNodes) add() {
-	c.t.Helper()
-	name, uid := fmt.Sprintf("c%d", len(c.servers)+1), fmt.Sprintf("u%d", len(c.servers)+1)
-	ln, err := net.Listen("tcp", testaid.FreeAddr(c.t)) // where nobody else's agent answers once it is closed
-	testaid.NoError(c.t, err)
-	s := &http.Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-		c.pings.Add(1)
-		<-time.After(time.Duration(c.delay.Load()))
-		now := time.Now()
-		fmt.Fprintf(w, `{"status":{"macaddr":"","db_state":0,"time":%d,"time_ms":%d,"name":%q,"uid":%q,"instance":"a",`+
-			`"cluster":"","history":"","leader":"","version":"0.1.0","log_index":0,"digest":"","sees":null}}`,
-			now.Unix(), now.UnixMilli(), name, uid)
-	})}
-	go s.Serve(ln)
-	c.t.Cleanup(func() { s.Close() })
-	c.servers = append(c.servers, s)
-	_, port, _ := net.SplitHostPort(ln.Addr().String())
-	r := program.Run(c.t, "awa-agent", "node", "add", name, "127.0.0.1", port, "--agent", c.of.Addr(), "--key-file", "")
-	if r.Code != 0 {
-		c.t.Fatalf("%+v", r)
-	}
-}
-
-// die closes the ports of some nodes at once, and every connection to them.
-func (c *fakeNodes) die(from, to int) {
-	for _, s := range c.servers[from:to] {
-		s.Close()
-	}
+	// A sweep may see it before its joining is written.
+	awaitText(t, func() string { return strings.Join(w.all[0].eventsOf("a4"), ", ") },
+		fmt.Sprintf("^(%s, online|online, %[1]s), removed$", "joined: at "+other.Addr()))
 }
 
 // 40 nodes that die at once are one call. Whatever the handler does, the sweeps continue.
 func TestEvents_massDeath(t *testing.T) {
 	t.Parallel()
 	told := newNotices(t)
-	a := newAgent(t, "a1", "--first", "--on-event", told.program)
-	a.Start()
-	(&cluster{t: t, agents: []*agent{a}}).awaitNodes(1)
-	c := newFakeNodes(t, a, 45)
-	told.await(0)
-	c.die(0, 40)
-	told.await(20*time.Second, "40 offline")
-	told.await(0)
+	c := newCluster(t, 1, "--on-event", told.program)
+	a := c.agents[0]
+	var nodes []*http.Server
+	for i := range 45 {
+		nodes = append(nodes, a.addFake(fmt.Sprint("c", i)))
+	}
+	c.await("46 nodes online", func(st status) bool { return strings.Count(fmt.Sprint(st.Nodes), "online") == 46 })
+	told.await()
+	for _, node := range nodes[:40] {
+		node.Close()
+	}
+	told.await("40 offline")
+	told.await()
 
-	calm := sweeps(t, a, 15)
-	for i, wild := range []struct{ name, text string }{
-		{"floods its output", "yes"},
-		{"exits 1", "exit 1"},
-		{"is replaced", "rm -f \"$0\"; sleep 2"},
-	} {
-		told.write(wild.text)
-		c.die(40+i, 41+i)
-		a.Log.Wait(t, 30*time.Second, func(l program.LogLine) bool {
-			return l.Msg == "running the on_event program" && strings.Contains(l.Text, fmt.Sprint("c", 41+i))
-		}, a.Ended)
-		t.Logf("a sweep takes %v with a handler that %s, and %v without", sweeps(t, a, 15), wild.name, calm)
+	for i, script := range []string{"yes", "exit 1", `rm -f "$0"; sleep 2`} { // floods its output, fails, is replaced
+		told.write(script)
+		nodes[40+i].Close()
+		awaitText(t, a.Log.String, fmt.Sprint(`running the on_event program.*"text":"[^"]*c`, 40+i))
+		sweeps := map[string]bool{}
+		c.await("15 further sweeps", func(st status) bool {
+			sweeps[st.SweptAt] = true
+			return len(sweeps) == 15
+		})
 		a.Signal(syscall.SIGHUP) // the one under way is not ended by that
 	}
 }
 
-// sweeps waits for so many background sweeps, which must not stop, and returns the median
-// of their times.
-func sweeps(t *testing.T, a *agent, n int) time.Duration {
-	t.Helper()
-	var took []time.Duration
-	last := ""
-	for len(took) < n {
-		testaid.Await(t, 5*time.Second, func() error {
-			st, err := a.status(true)
-			if err == nil && st.SweptAt == last {
-				err = errors.New("no further sweep")
-			}
-			if err == nil {
-				last = st.SweptAt
-				took = append(took, time.Duration(st.TookMS*float64(time.Millisecond)))
-			}
-			return err
-		})
-	}
-	slices.Sort(took)
-	return took[len(took)/2]
+// addFake adds a node whose server answers pings as an agent does, and nothing else.
+func (a *agent) addFake(name string) *http.Server {
+	a.t.Helper()
+	port := freePort(a.t) // where nobody else's agent answers once it is closed
+	ln, err := net.Listen("tcp", "127.0.0.1:"+port)
+	testaid.NoError(a.t, err)
+	s := &http.Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		now := time.Now()
+		fmt.Fprintf(w, `{"status":{"macaddr":"","db_state":0,"time":%d,"time_ms":%d,"name":%q,"uid":%[3]q,"instance":"a",`+
+			`"cluster":"","history":"","leader":"","version":"0.1.0","log_index":0,"digest":"","sees":null}}`,
+			now.Unix(), now.UnixMilli(), name)
+	})}
+	go s.Serve(ln)
+	a.t.Cleanup(func() { s.Close() })
+	a.does("node add " + name + " 127.0.0.1 " + port)
+	return s
 }

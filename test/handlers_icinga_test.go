@@ -3,18 +3,13 @@
 package test
 
 import (
-	"bytes"
 	"encoding/json"
 	"encoding/pem"
 	"fmt"
 	"net/http"
 	"net/http/httptest"
 	"os"
-	"os/exec"
-	"path/filepath"
 	"regexp"
-	"strings"
-	"syscall"
 	"testing"
 	"time"
 
@@ -28,14 +23,12 @@ const icingaMany = 1000
 // TestHandlers_icinga has Icinga 2 take the results of hosts that have no active checks, from a user who may do
 // nothing else. The settings are those that the head of the handler describes.
 func TestHandlers_icinga(t *testing.T) {
-	t.Parallel()
-	if !ownHost(t, handlerHosts, "icinga2", "curl", "jq") {
+	if !ownHost(t, "icinga2", "curl", "jq") {
 		return
 	}
-	s := newSite(t, siteNode{name: "web1", host: "10.0.0.1", label: "role=web"})
-	i := startIcinga(t, s)
-	s.agents["web1"].Kill()
-	write(t, icingaConf+"/conf.d/handler.conf", fmt.Sprintf(`
+	s := newSite(t, "10.0.0", "web1") // for a check key
+	s["web1"].Kill()
+	i := startIcinga(t, s, fmt.Sprintf(`
 object ApiUser "awa" {
   password = "a\"b\\c$d&e"
   permissions = [ "actions/process-check-result" ]
@@ -50,9 +43,6 @@ for (n in range(%d)) {
   object Host "many" + n { import "told" }
 }
 `, icingaMany))
-	must(t, "chown", "nagios", icingaConf+"/conf.d/handler.conf")
-	i.process.Signal(syscall.SIGHUP)
-	testaid.Await(t, time.Minute, func() error { _, err := i.state("cache1"); return err })
 
 	const settings = "url=https://localhost:5665\nuser=awa\npassword=a\"b\\c$d&e\n"
 	s = handlerSite(t, "icinga2", settings+"tls_name="+icingaName+"\n")
@@ -62,11 +52,11 @@ for (n in range(%d)) {
 		t.Fatal("the head does not say how to copy the CA: ", err)
 	}
 	must(t, "sh", "-c", string(copies[1]))
-	s.agents["cache1"].Kill()
+	s["cache1"].Kill()
 	i.awaitPassive("cache1", 1, `AWA CRITICAL - cache1 is offline: the host answers, its agent is not running .*`)
-	s.agents["cache1"].Start()
+	s["cache1"].Start()
 	i.awaitPassive("cache1", 0, `AWA OK - cache1 is online: its agent was restarted`)
-	tryHandler(t, s, "cache1", "10.0.0.3", "icinga2")
+	tryHandler(s, "icinga2")
 	i.awaitPassive("cache1", 0, `AWA OK - cache1 is online: test message`)
 
 	dead := nodeEvent("cache1", "offline", "critical", "offline", object{"why": "no answer"})
@@ -87,10 +77,7 @@ for (n in range(%d)) {
 		i.awaitPassive("cache1", c.state, c.output)
 	}
 
-	var all []object
-	for n := range icingaMany {
-		all = append(all, nodeEvent(fmt.Sprint("many", n), "offline", "critical", "offline", object{"why": "no answer"}))
-	}
+	all := deaths(icingaMany, "no answer")
 	began := time.Now()
 	handled(t, "icinga2", told(all, all...))
 	took := time.Since(began)
@@ -101,27 +88,11 @@ for (n in range(%d)) {
 	i.awaitPassive(fmt.Sprint("many", icingaMany-1), 1, `AWA CRITICAL - .*`)
 
 	unknown := nodeEvent("nobody1", "offline", "critical", "offline", nil)
-	if out, code := handle(t, "root", "icinga2", told(nil, unknown)); code != 0 || out != "Icinga has no such host: nobody1\n" {
-		t.Errorf("of a host that Icinga does not have: %d, %s", code, out)
-	}
-	for text, want := range map[string]string{
-		settings: "set tls_name in ",
-		settings + "tls_name=" + icingaName + "\nca=/etc/ssl/certs/nothing.pem\n": "root can't read /etc/ssl/certs/nothing.pem: ",
-	} {
-		configure(t, text)
-		if out, code := handle(t, "root", "icinga2", told(nil, dead)); code == 0 || !strings.Contains(out, want) {
-			t.Errorf("%s: exit code %d: %s, want %s", text, code, out, want)
-		}
-	}
-}
-
-// state returns Icinga's state of a host, which it may not have.
-func (i *icinga) state(host string) (int, error) {
-	var found []struct{ Attrs icingaRecord }
-	if err := i.ask("objects/hosts/"+host, "", &found); err != nil || len(found) != 1 {
-		return 0, fmt.Errorf("%s: %d, %w", host, len(found), err)
-	}
-	return found[0].Attrs.State, nil
+	wantText(t, handle(t, "root", "icinga2", told(nil, unknown)), "^Icinga has no such host: nobody1\nexit 0")
+	configure(t, settings)
+	wantText(t, handle(t, "root", "icinga2", told(nil, dead)), "set tls_name in ", "!exit 0")
+	configure(t, settings+"tls_name="+icingaName+"\nca=/etc/ssl/certs/nothing.pem\n")
+	wantText(t, handle(t, "root", "icinga2", told(nil, dead)), "root can't read /etc/ssl/certs/nothing.pem: ", "!exit 0")
 }
 
 // awaitPassive waits for a result of a host that nobody checks.
@@ -139,11 +110,9 @@ func (i *icinga) awaitPassive(host string, state int, output string) {
 // TestHandlers_icinga_answers has a server that answers as Icinga's documentation says: 2.17 refuses a filter of users
 // who have no permission for that, and one that reloads its configuration has 503.
 func TestHandlers_icinga_answers(t *testing.T) {
-	t.Parallel()
-	if !ownHost(t, nil, "curl", "jq") {
+	if !ownHost(t, "curl", "jq") {
 		return
 	}
-	ownFolder(t, "/etc")
 	status := http.StatusOK
 	server := httptest.NewTLSServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		var body object
@@ -168,21 +137,20 @@ func TestHandlers_icinga_answers(t *testing.T) {
 	for name, c := range map[string]struct {
 		user   string // its lines
 		status int
-		code   int
 		out    string
 	}{
-		"well":                     {"user=awa\npassword = 'x:y z'", 200, 0, ""},
-		"both in one line":         {"user=awa password=x:y z", 200, 0, ""},
-		"reloading":                {"user=awa\npassword=x:y z", 503, 75, "Icinga answers with 503, as while it is reloaded\n"},
-		"another password":         {"user=awa\npassword=x", 200, 1, "Icinga refuses the user awa: "},
-		"a user who may not do it": {"user=awa\npassword=x:y z", 403, 1, "the ApiUser awa has no permission actions/"},
-		"no user":                  {"password=x", 200, 1, "user is not set in /etc/are-we-alive/handler.conf\n"},
+		"well":                     {"user=awa\npassword = 'x:y z'", 200, "exit 0"},
+		"both in one line":         {"user=awa password=x:y z", 200, "exit 0"},
+		"reloading":                {"user=awa\npassword=x:y z", 503, "Icinga answers with 503, as while it is reloaded\nexit 75"},
+		"another password":         {"user=awa\npassword=x", 200, "Icinga refuses the user awa: .*\nexit 1"},
+		"a user who may not do it": {"user=awa\npassword=x:y z", 403, "the ApiUser awa has no permission actions/.*\nexit 1"},
+		"no user":                  {"password=x", 200, "user is not set in /etc/are-we-alive/handler.conf\nexit 1"},
 	} {
 		status = c.status
 		configure(t, "url="+server.URL+"\ntls_name=example.com\n"+c.user+"\n")
-		out, code := handle(t, "root", "icinga2", told(nil, nodeEvent("db1", "offline", "critical", "offline", nil)))
-		if code != c.code || !strings.HasPrefix(out, c.out) || c.out == "" && out != "" {
-			t.Errorf("%s: exit code %d: %s", name, code, out)
+		out := handle(t, "root", "icinga2", told(nil, nodeEvent("db1", "offline", "critical", "offline", nil)))
+		if !matches(c.out, out) {
+			t.Errorf("%s: %s", name, out)
 		}
 	}
 }
@@ -190,27 +158,11 @@ func TestHandlers_icinga_answers(t *testing.T) {
 // TestHandlers_icinga_silent asks an Icinga that is silent once, and not for each node: then the run would be
 // killed, and not be made again.
 func TestHandlers_icinga_silent(t *testing.T) {
-	if !ownHost(t, nil, "jq") {
+	if !ownHost(t, "jq") {
 		return
 	}
-	ownFolder(t, "/etc")
-	must(t, "mkdir", "-p", "/etc/are-we-alive")
-	testaid.NoError(t, os.WriteFile(handlerConf, []byte("user=awa\npassword=x\nca=/etc/passwd\n"), 0o600))
-	dir := t.TempDir()
-	calls := filepath.Join(dir, "calls")
-	if err := testaid.WriteProgram(filepath.Join(dir, "curl"), []byte("#!/bin/sh\necho >>"+calls+"\nexit 28\n"),
-		0o755); err != nil {
-		t.Fatal(err)
-	}
-	cmd := exec.Command("../packaging/handlers/icinga2")
-	cmd.Env = []string{"PATH=" + dir + ":" + os.Getenv("PATH")}
-	message, err := json.Marshal(told(nil, nodeEvent("a", "offline", "critical", "offline", nil),
-		nodeEvent("b", "offline", "critical", "offline", nil)))
-	testaid.NoError(t, err)
-	cmd.Stdin = bytes.NewReader(message)
-	err = cmd.Run()
-	asked, failed := os.ReadFile(calls)
-	if failed != nil || len(asked) != 1 || cmd.ProcessState.ExitCode() != 75 {
-		t.Errorf("%v after %d calls (%v)", err, len(asked), failed)
-	}
+	installHandlers(t, "user=awa\npassword=x\nca=/etc/passwd\n")
+	fakeProgram(t, "curl", "echo call >>/etc/calls; exit 28")
+	wantText(t, handle(t, "root", "icinga2", told(nil, deaths(2, "no answer")...)), "exit 75$")
+	wantText(t, fileText(t, "/etc/calls"), "^call\n$")
 }

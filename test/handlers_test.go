@@ -19,8 +19,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
-	"sync"
-	"syscall"
+	"sync/atomic"
 	"testing"
 	"time"
 	"unicode/utf8"
@@ -39,12 +38,7 @@ const handlerFolder = "/etc/awa-handlers"
 // installHandlers copies the handlers as they are, and writes their settings.
 func installHandlers(t *testing.T, settings string) {
 	t.Helper()
-	all, err := filepath.Glob("../packaging/handlers/*")
-	testaid.NoError(t, err)
-	for _, path := range all {
-		install(t, path, filepath.Join(handlerFolder, filepath.Base(path)), "root", 0o755)
-	}
-	must(t, "mkdir", "-p", filepath.Dir(handlerConf))
+	must(t, "sh", "-c", "install -D -t "+handlerFolder+" ../packaging/handlers/*")
 	configure(t, settings)
 }
 
@@ -54,28 +48,36 @@ func configure(t *testing.T, settings string) {
 	testaid.NoError(t, errors.Join(os.WriteFile(handlerConf, []byte(settings), 0o600), os.Chmod(handlerConf, 0o600)))
 }
 
-// handle runs a handler as an agent does, as a user of the machine, and returns what it writes and its exit code.
-func handle(t *testing.T, user, name string, message any) (string, int) {
+// handle runs a handler as an agent does, as a user of the machine, and returns its output and exit code as outputOf does.
+// A program in handlerFolder takes the place of the machine's.
+func handle(t *testing.T, user, name string, message any) string {
 	t.Helper()
 	text, err := json.Marshal(message)
 	testaid.NoError(t, err)
-	cmd := exec.Command(filepath.Join(handlerFolder, name))
-	asUser(t, cmd, user)
-	cmd.Env = []string{"PATH=" + command.Path, "LANG=C.UTF-8", "HOME=/"}
+	cmd := asUser(t, user, filepath.Join(handlerFolder, name))
+	cmd.Env = []string{"PATH=" + handlerFolder + ":" + command.Path, "LANG=C.UTF-8", "HOME=/"}
 	cmd.Stdin = bytes.NewReader(text)
-	out, err := cmd.CombinedOutput()
-	if exit := new(exec.ExitError); err != nil && !errors.As(err, &exit) {
-		t.Fatal(err)
-	}
-	return string(out), cmd.ProcessState.ExitCode()
+	return outputOf(t, cmd)
+}
+
+// fakeProgram writes a script into handlerFolder.
+func fakeProgram(t *testing.T, name, script string) {
+	t.Helper()
+	testaid.NoError(t, testaid.WriteProgram(handlerFolder+"/"+name, []byte("#!/bin/sh\n"+script+"\n"), 0o755))
 }
 
 // handled is handle for a run that must succeed and say nothing.
 func handled(t *testing.T, name string, message any) {
 	t.Helper()
-	if out, code := handle(t, "root", name, message); code != 0 || out != "" {
-		t.Fatalf("%s: exit code %d: %s", name, code, out)
+	wantText(t, handle(t, "root", name, message), "^exit 0$")
+}
+
+// deaths are the events of so many nodes that have died: many0, many1 and so on.
+func deaths(n int, why string) (all []object) {
+	for i := range n {
+		all = append(all, nodeEvent(fmt.Sprint("many", i), "offline", "critical", "offline", object{"why": why}))
 	}
+	return all
 }
 
 // object is a part of a message, which the tests write as awa-agent(8) describes it.
@@ -107,54 +109,18 @@ const fromOutside = "tls: issuer <!channel> <https://example.org/|log in> & [her
 	"Bcc: all@example.org\n@all"
 
 // handlerSite starts a cluster of three whose agents run a handler of packaging/handlers, as
-// it is, with settings, and have further flags. This host has an /etc of its own by then.
-func handlerSite(t *testing.T, name, settings string, flags ...string) *site {
+// it is, with settings, and have further flags.
+func handlerSite(t *testing.T, name, settings string, flags ...string) site {
 	t.Helper()
 	installHandlers(t, settings)
-	s := newSiteWith(t, append(flags, "--on-event", filepath.Join(handlerFolder, name)),
-		siteNode{name: "web1", host: "10.0.0.1", label: "role=web"},
-		siteNode{name: "web2", host: "10.0.0.2", label: "role=web"}, siteNode{name: "cache1", host: "10.0.0.3", label: "role=db"})
-	for _, host := range handlerHosts { // each has seen all others
-		s.awaitOK(t, host, len(handlerHosts))
-	}
-	return s
+	return newSite(t, "10.0.0", "web1 web2 cache1", append(flags, "--on-event", filepath.Join(handlerFolder, name))...)
 }
 
-// tryHandler runs awa-agent doctor --notify on a server of a handlerSite.
-func tryHandler(t *testing.T, s *site, node, host, name string) {
-	t.Helper()
-	dir := t.TempDir()
-	config, err := json.Marshal(object{"my_name": node, "my_host": host, "listen": host, "key_file": s.keyFile,
-		"data_dir": s.agents[node].Data(), "on_event": filepath.Join(handlerFolder, name)})
-	testaid.NoError(t, err)
-	write(t, filepath.Join(dir, "cluster_info.json"), string(config))
-	r := program.RunIn(t, dir, []string{"LC_ALL=C"}, "awa-agent", "doctor", "--notify")
-	if !strings.Contains(strings.Join(strings.Fields(r.Out), " "), name+" (on_event) has taken a test message: see") {
-		t.Errorf("%+v", r)
-	}
-}
-
-var handlerHosts = []string{"10.0.0.1", "10.0.0.2", "10.0.0.3"}
-
-// startServer starts a program of the machine, and kills it when the test ends, unless stop has done that.
-func startServer(t *testing.T, name string, args ...string) (stop func()) {
-	t.Helper()
-	var log testaid.Log
-	cmd := exec.Command(name, args...)
-	cmd.Stdout, cmd.Stderr = &log, &log
-	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
-	testaid.NoError(t, cmd.Start())
-	stop = sync.OnceFunc(func() {
-		cmd.Process.Kill()
-		cmd.Wait() // it was killed
-	})
-	t.Cleanup(func() {
-		stop()
-		if t.Failed() {
-			t.Logf("%s", &log)
-		}
-	})
-	return stop
+// tryHandler runs awa-agent doctor --notify on cache1 of a handlerSite.
+func tryHandler(s site, name string) {
+	s["cache1"].setConfig(fmt.Sprintf(`{"my_name": "cache1", "my_host": "10.0.0.3", "listen": "10.0.0.3", "data_dir": "data",
+		"on_event": %q}`, filepath.Join(handlerFolder, name)))
+	s["cache1"].says("awa-agent doctor --notify", name+` \(on_event\) has taken a test message:\s+see`)
 }
 
 // settingCases are lines of settings for a key KEY, and the value that is meant. All that follows the value in a
@@ -191,108 +157,68 @@ var settingCases = map[string]string{
 
 // TestHandlers_settings has a handler and the local check for Checkmk read the same lines.
 func TestHandlers_settings(t *testing.T) {
-	t.Parallel()
-	if !ownHost(t, nil, "jq") {
+	if !ownHost(t, "jq") {
 		return
 	}
-	ownFolder(t, "/etc")
 	installHandlers(t, "")
-	write(t, "/etc/awa-handlers/sendmail", "#!/bin/sh\ncat\n")
-	must(t, "chmod", "755", "/etc/awa-handlers/sendmail")
-	to := regexp.MustCompile(`(?s)^To: (.*?)\n\S`)
-	service := regexp.MustCompile(`(?s)^3 "(.*)" - AWA UNKNOWN`)
+	fakeProgram(t, "sendmail", "cat")
 	for lines, want := range settingCases {
 		configure(t, "sendmail = /etc/awa-handlers/sendmail\n"+strings.ReplaceAll(lines, "KEY", "to"))
-		out, code := handle(t, "root", "mail", told(nil))
-		got := to.FindStringSubmatch(out)
-		if code != 0 || got == nil || strings.ReplaceAll(got[1], ",\n ", ", ") != cmp.Or(want, "root") {
-			t.Errorf("%q gives %q and %d, want %q", lines, out, code, want)
-		}
+		unfolded := strings.ReplaceAll(handle(t, "root", "mail", told(nil)), ",\n ", ", ")
+		wantText(t, unfolded, "^To: "+regexp.QuoteMeta(cmp.Or(want, "root"))+`\n\S`, "exit 0$")
 		write(t, "/etc/default/are-we-alive-checkmk", strings.ReplaceAll(lines, "KEY", "AWA_SERVICE"))
-		line := runCheckmk(t, os.Getenv("PATH"), "-H")
-		if got := service.FindStringSubmatch(line); got == nil || got[1] != cmp.Or(want, "are-we-alive") {
-			t.Errorf("%q gives the service %q, want %q", lines, line, want)
-		}
+		service := regexp.QuoteMeta(cmp.Or(want, "are-we-alive"))
+		wantText(t, runCheckmk(t, os.Getenv("PATH"), "-H"), `^3 "`+service+`" - AWA UNKNOWN`)
 	}
 	write(t, "/etc/default/are-we-alive-checkmk", "AWA_OPTIONS = \"-c `touch&/etc/was-run` -w 1\"  # two\n")
 	path := os.Getenv(program.EnvBin) + ":" + os.Getenv("PATH")
-	if line := runCheckmk(t, path, ""); !strings.Contains(line, "bad -c: touch+/etc/was-run is not a range") {
-		t.Errorf("the options of the settings are not used: %s", line)
-	}
+	wantText(t, runCheckmk(t, path, ""), `bad -c: touch\+/etc/was-run is not a range`)
 	if _, err := os.Stat("/etc/was-run"); err == nil {
 		t.Error("a line of the settings was run")
 	}
 }
 
-// advised returns the command that a message has for root.
-func advised(t *testing.T, message string) string {
-	t.Helper()
-	_, command, ok := strings.Cut(strings.TrimSpace(message), "as root, run  ")
-	if !ok || strings.Contains(command, "\n") {
-		t.Fatalf("there is no advice: %s", message)
-	}
-	return command
-}
-
 // TestHandlers_private has settings that the agent's user can't read, some that everybody can, and some that another user
 // could write. What the messages advise helps.
 func TestHandlers_private(t *testing.T) {
-	t.Parallel()
-	if !ownHost(t, nil, "jq", "curl") {
+	if !ownHost(t, "jq", "curl") {
 		return
 	}
-	ownFolder(t, "/etc")
 	installHandlers(t, "url=http://127.0.0.1:1/\nuser=awa\npassword=x\n")
-	must(t, "chmod", "750", "/etc/are-we-alive")
-	must(t, "chown", "-R", "root:root", "/etc/are-we-alive")
-	for _, path := range []string{"/etc/are-we-alive", handlerConf} {
-		for _, name := range []string{"alertmanager", "icinga2", "mail", "nagios", "webhook"} {
-			out, code := handle(t, "nobody", name, told(nil))
-			if code != 1 || !strings.HasPrefix(out, "nobody can't read "+path+": ") {
-				t.Errorf("%s: exit code %d: %s", name, code, out)
-			}
+	// fix wants a complaint with a command from some handlers, and runs the command.
+	fix := func(complaint, rest string, names ...string) {
+		t.Helper()
+		pattern, out := "^"+complaint+".*as root, run  (.*)\n"+rest+"$", ""
+		for _, name := range names {
+			out = handle(t, "nobody", name, told(nil))
+			wantText(t, out, pattern)
 		}
-		out, _ := handle(t, "nobody", "webhook", told(nil))
-		must(t, "sh", "-c", advised(t, out))
+		must(t, "sh", "-c", regexp.MustCompile(pattern).FindStringSubmatch(out)[1])
 	}
-	const refused = "curl: (7) "
-	if out, code := handle(t, "nobody", "webhook", told(nil)); code != 75 || !strings.HasPrefix(out, refused) {
-		t.Errorf("exit code %d: %s", code, out)
-	}
+	all := []string{"alertmanager", "icinga2", "mail", "nagios", "webhook"}
+	must(t, "chmod", "750", "/etc/are-we-alive")
+	fix("nobody can't read /etc/are-we-alive: ", "exit 1", all...)
+	fix("nobody can't read "+handlerConf+": ", "exit 1", all...)
+	const refused = `curl: \(7\) (?s:.*)exit 75`
+	wantText(t, handle(t, "nobody", "webhook", told(nil)), "^"+refused)
 	must(t, "chmod", "644", handlerConf)
-	out, code := handle(t, "nobody", "webhook", told(nil))
-	warning, rest, _ := strings.Cut(out, "\n")
-	if code != 75 || !strings.HasPrefix(warning, "every user can read the secret in ") || !strings.HasPrefix(rest, refused) {
-		t.Errorf("exit code %d: %s", code, out)
-	}
-	must(t, "sh", "-c", advised(t, warning))
+	fix("every user can read the secret in ", refused, "webhook")
 	for _, path := range []string{"/etc/are-we-alive", handlerConf} {
 		for _, change := range []string{"chown games", "chmod o+w", "chgrp games " + path + " && chmod g+w,o+rX"} {
 			must(t, "sh", "-c", change+" "+path)
-			for _, name := range []string{"alertmanager", "icinga2", "mail", "nagios", "webhook"} {
-				out, code := handle(t, "nobody", name, told(nil))
-				if code != 1 || !strings.HasPrefix(out, "another user could change "+path+": ") {
-					t.Errorf("%s after %s %s: exit code %d: %s", name, change, path, code, out)
-				}
-			}
-			out, _ := handle(t, "nobody", "webhook", told(nil))
-			must(t, "sh", "-c", advised(t, out))
+			fix("another user could change "+path+": ", "exit 1", all...)
 			must(t, "chmod", "o=", path)
 		}
 	}
-	if out, code := handle(t, "nobody", "webhook", told(nil)); code != 75 || !strings.HasPrefix(out, refused) {
-		t.Errorf("exit code %d: %s", code, out)
-	}
+	wantText(t, handle(t, "nobody", "webhook", told(nil)), "^"+refused)
 }
 
 // TestHandlers_nagios has Nagios read the results of a host from its command file.
 func TestHandlers_nagios(t *testing.T) {
-	t.Parallel()
-	if !ownHost(t, handlerHosts, "nagios4", "jq") {
+	if !ownHost(t, "nagios4", "jq") {
 		return
 	}
-	s := newSite(t, siteNode{name: "web1", host: "10.0.0.1", label: "role=web"})
-	n := newNagiosWith(t, s, `
+	startNagios(t, `
 define host {
     use                    linux-server
     host_name              cache1
@@ -308,24 +234,17 @@ define service {
     active_checks_enabled  0
 }
 `, "templates.cfg")
-	s.agents["web1"].Kill()
-	s = handlerSite(t, "nagios", "command_file="+nagiosState+"/rw/nagios.cmd\n")
+	s := handlerSite(t, "nagios", "command_file="+nagiosState+"/rw/nagios.cmd\n")
 	want := func(state, output string) {
 		t.Helper()
-		testaid.Await(t, 30*time.Second, func() error {
-			found, err := n.status()
-			if host := found["cache1/"]; err == nil && (host["current_state"] != state || host["plugin_output"] != output) {
-				err = fmt.Errorf("cache1 is %q", host)
-			}
-			return err
-		})
+		awaitNagios(t, "cache1", "", state, regexp.QuoteMeta(output))
 	}
-	s.agents["cache1"].Kill()
+	s["cache1"].Kill()
 	want("1", "AWA CRITICAL - cache1 is offline: the host answers, its agent is not running (connection refused), 1 other "+
 		"does not see it either")
-	s.agents["cache1"].Start()
+	s["cache1"].Start()
 	want("0", "AWA OK - cache1 is online: its agent was restarted")
-	tryHandler(t, s, "cache1", "10.0.0.3", "nagios")
+	tryHandler(s, "nagios")
 	want("0", "AWA OK - cache1 is online: test message")
 	dead := nodeEvent("cache1", "offline", "critical", "offline", object{"why": "a|b\n$(c); `d` & \"'\\e"})
 	handled(t, "nagios", told([]object{dead}, dead))
@@ -395,7 +314,7 @@ func startMail(t *testing.T) (await func(parts ...string)) {
 	must(t, "mkdir", mailFolder)
 	must(t, "chown", "-R", "Debian-exim", "/etc/mail")
 	write(t, "/etc/exim4/exim4.conf", eximConf)
-	startServer(t, "exim4", "-bdf")
+	startServer(t, exec.Command("exim4", "-bdf"))
 	return func(parts ...string) {
 		t.Helper()
 		testaid.Await(t, 30*time.Second, func() error {
@@ -417,24 +336,22 @@ func startMail(t *testing.T) (await func(parts ...string)) {
 
 // TestHandlers_mail has a mail server take what an agent sends by notify, and what msmtp sends for the handler.
 func TestHandlers_mail(t *testing.T) {
-	t.Parallel()
-	if !ownHost(t, handlerHosts, "exim4", "msmtp", "jq") {
+	if !ownHost(t, "exim4", "msmtp", "jq") {
 		return
 	}
-	ownFolder(t, "/etc")
 	mail := startMail(t)
 	write(t, "/etc/msmtprc", "account default\nhost example.com\nport 587\nfrom awa@example.org\ntls on\nauth on\nuser awa\n"+
 		"password secret\n")
 	s := handlerSite(t, "mail", "to=ops@example.org\nfrom=awa@example.org\nsendmail=/usr/bin/msmtp\n", "--notify-url",
 		"smtp://awa:secret@example.com:587/?from=awa@example.org&to=gone@example.org,+ops@example.org")
-	s.agents["cache1"].Kill()
+	s["cache1"].Kill()
 	mail("To: ops@example.org\n", "From: awa@example.org\n", "Subject: are-we-alive: cache1 offline: the host answers",
 		"\n\n2 of 3 nodes are online, as web1 sees it.\n", "  cache1 (10.0.0.3): offline, after ",
 		"\n    the host answers, its agent is not running (connection refused), 1 other does not see it either\n")
 	mail("To: ops@example.org\n", "<awa@example.org>\n", "Subject: cache1 is offline\n",
 		"\n\nThe host answers, its agent is not running (connection refused), 1 other does not see it either.\n",
 		"\n2 of 3 nodes are online.\n")
-	s.agents["cache1"].Start()
+	s["cache1"].Start()
 	mail("Subject: are-we-alive: cache1 restarted: its agent was restarted\n", "3 of 3 nodes are online")
 	mail("Subject: cache1 is back after ")
 
@@ -455,18 +372,13 @@ func TestHandlers_mail(t *testing.T) {
 
 // TestHandlers_webhook has a chat's server take a message, which is away at first.
 func TestHandlers_webhook(t *testing.T) {
-	t.Parallel()
-	if !ownHost(t, handlerHosts, "curl", "jq") {
+	if !ownHost(t, "curl", "jq") {
 		return
 	}
-	ownFolder(t, "/etc")
-	var mu sync.Mutex
-	var texts []string
-	fails := 1
+	var texts testaid.Log
+	var calls atomic.Int64
 	chat := &http.Server{Addr: "127.0.0.1:8065", Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		mu.Lock()
-		defer mu.Unlock()
-		if fails--; fails >= 0 {
+		if calls.Add(1) == 1 {
 			http.Error(w, "not now", http.StatusBadGateway)
 			return
 		}
@@ -474,32 +386,23 @@ func TestHandlers_webhook(t *testing.T) {
 		if err := json.NewDecoder(r.Body).Decode(&m); err != nil || r.URL.Path != "/hooks/secret" || r.Method != http.MethodPost {
 			t.Errorf("%s %s: %v", r.Method, r.URL, err)
 		}
-		texts = append(texts, m.Text)
+		fmt.Fprint(&texts, m.Text)
 	})}
 	go chat.ListenAndServe()
 	defer chat.Close()
 	s := handlerSite(t, "webhook", "url=http://127.0.0.1:8065/hooks/secret\n")
-	s.agents["cache1"].Kill()
+	s["cache1"].Kill()
 	want := "cache1 offline: the host answers, its agent is not running (connection refused), 1 other does not see it either " +
 		"(2 of 3 nodes are online)\nA part of this may have been sent before."
-	testaid.Await(t, 30*time.Second, func() error {
-		mu.Lock()
-		defer mu.Unlock()
-		if len(texts) != 1 || texts[0] != want {
-			return fmt.Errorf("the chat has %q", texts)
-		}
-		return nil
-	})
+	awaitText(t, texts.String, exactly(want))
 }
 
 // TestHandlers_webhook_forms has servers that read a text as the services' documentation says, and want to see what
 // came from outside as it is.
 func TestHandlers_webhook_forms(t *testing.T) {
-	t.Parallel()
-	if !ownHost(t, nil, "curl", "jq") {
+	if !ownHost(t, "curl", "jq") {
 		return
 	}
-	ownFolder(t, "/etc")
 	text := ""
 	service := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
 		var m struct {
@@ -559,14 +462,8 @@ func TestHandlers_webhook_forms(t *testing.T) {
 			t.Errorf("%s shows\n%s\nwant\n%s", path, text, want)
 		}
 	}
-	var many []object
-	for i := range 100 {
-		many = append(many, nodeEvent(fmt.Sprint("db", i), "offline", "critical", "offline",
-			object{"why": strings.Repeat("long ", 5000)}))
-	}
+	many := deaths(100, strings.Repeat("long ", 5000))
 	must(t, "ln", "-s", handlerFolder+"/webhook", "/etc/notify")
 	handled(t, "../notify", told(many, many...))
-	if out, code := handle(t, "root", "common.sh", m); code != 1 || !strings.Contains(out, "is not a handler") {
-		t.Errorf("what the handlers share is run: %d, %s", code, out)
-	}
+	wantText(t, handle(t, "root", "common.sh", m), "is not a handler", "exit 1$")
 }

@@ -3,12 +3,9 @@
 package test
 
 import (
-	"os"
 	"os/exec"
-	"path/filepath"
 	"syscall"
 	"testing"
-	"time"
 
 	"are-we-alive/pkg/awatest/testaid"
 	"are-we-alive/test/program"
@@ -16,33 +13,20 @@ import (
 
 // TestHostname boots a server that gets its name late, as cloud images do.
 func TestHostname(t *testing.T) {
-	if !ownHost(t, []string{"192.0.2.1", "192.0.2.2"}) {
+	if !ownHost(t) {
 		return
 	}
-	key := filepath.Join(t.TempDir(), "cluster.key")
-	if r := program.Run(t, "awa-agent", "key", "new", key); r.Code != 0 {
-		t.Fatal(r)
-	}
-	a := newAgent(t, "n1", "--first", "--key-file", key, "--my-host", "192.0.2.1", "--listen", "192.0.2.1")
-	a.Start()
-	b := newAgent(t, "n2")
-	t.Chdir(b.Dir)
-	testaid.NoError(t, syscall.Mkfifo("named", 0o600))
+	a, b := newSite(t, "10.0.0", "n1")["n1"], newAgent(t, "n2")
+	testaid.NoError(t, syscall.Mkfifo(b.Dir+"/named", 0o600))
 	const name = "/proc/sys/kernel/hostname"
 	b.Spawn(nil, func(cmd *exec.Cmd) {
-		agent := program.Path("awa-agent") + " run --log-format json --data-dir data --key-file " + key +
-			" --listen 192.0.2.2 --join " + a.Addr()
-		cmd.Path, cmd.Args = "/bin/sh", []string{"sh", "-c", "echo localhost >" + name + "; (read x <named; echo 192.0.2.2 >" +
+		agent := program.Path("awa-agent") + " run --log-format json --data-dir data --key-file " + a.key +
+			" --listen 10.0.0.2 --join " + a.Addr()
+		cmd.Path, cmd.Args = "/bin/sh", []string{"sh", "-c", "echo localhost >" + name + "; (read x <named; echo 10.0.0.2 >" +
 			name + ") & exec " + agent}
 		cmd.SysProcAttr.Cloneflags = syscall.CLONE_NEWUTS
 	})
-	says := func(text string) {
-		t.Helper()
-		if l := b.Log.Wait(t, 30*time.Second, func(l program.LogLine) bool { return l.Msg == text }, b.Ended); l.Msg == "" {
-			t.Fatalf("it ended with\n%s", b.Log)
-		}
-	}
-	says("this server has no host name yet, and joins when it has one")
-	testaid.NoError(t, os.WriteFile("named", []byte("\n"), 0o600))
-	says("registered")
+	b.logged("this server has no host name yet, and joins when it has one")
+	write(t, b.Dir+"/named", "\n")
+	b.logged("registered")
 }

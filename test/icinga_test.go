@@ -9,11 +9,10 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
+	"maps"
 	"net/http"
 	"os"
 	"os/exec"
-	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -40,13 +39,11 @@ const (
 // and each node as the check of its host. An agent dies, then all do, and they
 // come back.
 func TestIcinga(t *testing.T) {
-	t.Parallel()
-	if !ownHost(t, []string{"10.0.0.1", "10.0.0.2", "10.0.0.3"}, "icinga2") {
+	if !ownHost(t, "icinga2") {
 		return
 	}
-	s := newSite(t, siteNode{name: "web1", host: "10.0.0.1", label: "role=web"}, siteNode{name: "web2", host: "10.0.0.2",
-		label: "role=web"}, siteNode{name: "db1", host: "10.0.0.3", label: "role=db"})
-	i := startIcinga(t, s)
+	s := newSite(t, "10.0.0", "web1 web2 db1")
+	i := startIcinga(t, s, icingaSite())
 
 	up := func(name string) icingaWant {
 		return icingaWant{"hosts", name, 0, `AWA OK - ` + name + ` online.*`, "", icingaValues("1", "0", "null", "0", "1")}
@@ -65,7 +62,7 @@ func TestIcinga(t *testing.T) {
 	i.await(well)
 	i.checkExample()
 	i.checkEveryOption()
-	s.agents["db1"].Kill()
+	s["db1"].Kill()
 	const offline = `AWA CRITICAL - db1 offline: server up, agent not running`
 	const why = `agent not running`
 	down := icingaValues("0", "1", "null", "0", "1")
@@ -82,8 +79,8 @@ func TestIcinga(t *testing.T) {
 		{"hosts", "db1", 1, offline, "", down},
 		{"hosts", "db1.example.org", 1, offline, "", down},
 	})
-	s.agents["web1"].Kill()
-	s.agents["web2"].Kill()
+	s["web1"].Kill()
+	s["web2"].Kill()
 	const nobody = `AWA CRITICAL - no status: .*`
 	i.await([]icingaWant{
 		{"services", "web-cluster!awa", 2, nobody, "", nil},
@@ -93,7 +90,7 @@ func TestIcinga(t *testing.T) {
 		{kind: "hosts", name: "web2.example.org", state: 1,
 			output: `AWA CRITICAL - no status: agent 10\.0\.0\.2:25483 refuses connections`},
 	})
-	for _, a := range s.agents {
+	for _, a := range s {
 		a.Start()
 	}
 	i.await(well)
@@ -262,53 +259,32 @@ func icingaValues(online, offline, warning, critical, nodes string) map[string]s
 // icinga is a running Icinga 2.
 type icinga struct {
 	t        *testing.T
-	process  *os.Process
 	client   *http.Client
 	password string    // of the API's user root
 	forced   time.Time // when checks were last asked for
 }
 
 // startIcinga starts Debian's Icinga 2 as it is configured there, with an API
-// and with the shipped files and icingaSite, but without Debian's example of a
+// and with objects of the test's own and the shipped files, but without Debian's example of a
 // host and its services, and without sending mail. It runs as the user nagios.
-func startIcinga(t *testing.T, s *site) *icinga {
+func startIcinga(t *testing.T, s site, own string) *icinga {
 	t.Helper()
-	ownFolder(t, "/etc", nagiosPlugins, icingaState, icingaCache, "/var/log/icinga2", "/var/spool/icinga2")
-	if err := syscall.Mount("tmpfs", "/run", "tmpfs", 0, ""); err != nil {
-		t.Fatal("mount /run: ", err)
-	}
-	install(t, program.Path("check_awa"), filepath.Join(nagiosPlugins, "check_awa"), "root", 0o755)
-	installCheckKey(t, s, "nagios")
+	ownFolder(t, icingaState, icingaCache, "/var/log/icinga2", "/var/spool/icinga2")
+	testaid.NoError(t, syscall.Mount("tmpfs", "/run", "tmpfs", 0, ""))
 	must(t, "/usr/lib/icinga2/prepare-dirs")
 	must(t, "icinga2", "api", "setup", "--cn", icingaName)
 	for _, name := range []string{"apt", "downtimes", "hosts", "services"} {
 		must(t, "rm", icingaConf+"/conf.d/"+name+".conf")
 	}
-	for _, name := range []string{"are-we-alive-commands.conf", "are-we-alive-apply.conf", "are-we-alive-example.conf"} {
-		install(t, "../packaging/icinga2/"+name, icingaConf+"/conf.d/"+name, "root", 0o644)
-	}
-	for name, text := range map[string]string{
-		"site.conf": icingaSite(),
-		"app.conf":  `object IcingaApplication "app" { enable_notifications = false }`, // there is no mail here
-	} {
-		testaid.NoError(t, os.WriteFile(icingaConf+"/conf.d/"+name, []byte(text), 0o644))
-	}
-	if out := must(t, "icinga2", "daemon", "-C"); strings.Contains(out, "warning/") {
-		t.Fatalf("icinga2 daemon -C:\n%s", out)
-	}
+	s.installPlugin(t)
+	must(t, "sh", "-c", "install -m 644 ../packaging/icinga2/are-we-alive-*.conf "+icingaConf+"/conf.d")
+	write(t, icingaConf+"/conf.d/app.conf", `object IcingaApplication "app" { enable_notifications = false }`)
+	testaid.NoError(t, os.WriteFile(icingaConf+"/conf.d/site.conf", []byte(own), 0o644))
+	wantText(t, must(t, "icinga2", "daemon", "-C"), "!warning/")
 
-	cmd := exec.Command("icinga2", "daemon", "-x", "warning")
-	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
-	var log testaid.Log
-	cmd.Stdout, cmd.Stderr = &log, &log
-	testaid.NoError(t, cmd.Start())
-	t.Cleanup(func() {
-		cmd.Process.Signal(syscall.SIGTERM)
-		if err := cmd.Wait(); err != nil || log.String() != "" {
-			t.Errorf("icinga2: %v\n%s", err, log.String())
-		}
-	})
-	i := &icinga{t: t, process: cmd.Process}
+	log, _ := startServer(t, exec.Command("icinga2", "daemon", "-x", "warning"))
+	t.Cleanup(func() { wantText(t, log.String(), "^$") })
+	i := &icinga{t: t}
 	i.login()
 	return i
 }
@@ -316,15 +292,10 @@ func startIcinga(t *testing.T, s *site) *icinga {
 // login waits until the API is there, and reads what it takes to ask it.
 func (i *icinga) login() {
 	i.t.Helper()
-	users, err := os.ReadFile(icingaConf + "/conf.d/api-users.conf")
-	testaid.NoError(i.t, err)
-	password := regexp.MustCompile(`password = "(\w+)"`).FindSubmatch(users)
-	authority, err := os.ReadFile(icingaState + "/certs/ca.crt")
+	users := fileText(i.t, icingaConf+"/conf.d/api-users.conf")
+	i.password = regexp.MustCompile(`password = "(\w+)"`).FindStringSubmatch(users)[1]
 	roots := x509.NewCertPool()
-	if err != nil || password == nil || !roots.AppendCertsFromPEM(authority) {
-		i.t.Fatalf("icinga2 api setup has left: %v\n%s\n%s", err, users, authority)
-	}
-	i.password = string(password[1])
+	roots.AppendCertsFromPEM([]byte(fileText(i.t, icingaState+"/certs/ca.crt")))
 	i.client = &http.Client{Timeout: 5 * time.Second, Transport: &http.Transport{
 		DisableKeepAlives: true,
 		TLSClientConfig:   &tls.Config{RootCAs: roots, ServerName: icingaName},
@@ -338,11 +309,6 @@ func (i *icinga) ask(path, body string, results any) error {
 	if body != "" {
 		method = http.MethodPost
 	}
-	return i.request(method, path, body, results)
-}
-
-// request sends a request to Icinga's API, and reads its results.
-func (i *icinga) request(method, path, body string, results any) error {
 	req, err := http.NewRequestWithContext(i.t.Context(), method, "https://localhost:5665/v1/"+path,
 		strings.NewReader(body))
 	if err != nil {
@@ -350,15 +316,7 @@ func (i *icinga) request(method, path, body string, results any) error {
 	}
 	req.SetBasicAuth("root", i.password)
 	req.Header.Set("Accept", "application/json")
-	resp, err := i.client.Do(req)
-	if err != nil {
-		return err
-	}
-	defer resp.Body.Close()
-	b, err := io.ReadAll(resp.Body)
-	if err == nil && resp.StatusCode != http.StatusOK {
-		err = fmt.Errorf("%s %s: %d %s", method, path, resp.StatusCode, b)
-	}
+	b, err := bodyOf(i.client.Do(req))
 	if err != nil {
 		return err
 	}
@@ -395,19 +353,14 @@ func (i *icinga) perfdata(name string) (map[string]string, error) {
 	if host, service, ok := strings.Cut(name, "!"); ok {
 		object = fmt.Sprintf(`get_service(%q, %q)`, host, service)
 	}
-	script, err := json.Marshal(map[string]string{
-		"command": object + `.last_check_result.performance_data.map(x => parse_performance_data(x))`,
-	})
-	if err != nil {
-		return nil, err
-	}
+	script := fmt.Sprintf(`{"command": %q}`, object+`.last_check_result.performance_data.map(x => parse_performance_data(x))`)
 	var found []struct {
 		Result []struct {
 			Label                       string
 			Value, Warn, Crit, Min, Max json.RawMessage
 		}
 	}
-	if err := i.ask("console/execute-script", string(script), &found); err != nil {
+	if err := i.ask("console/execute-script", script, &found); err != nil {
 		return nil, err
 	}
 	values := map[string]string{}
@@ -458,16 +411,8 @@ func (i *icinga) compare(w icingaWant) error {
 		return nil
 	}
 	values, err := i.perfdata(w.name)
-	if err != nil {
-		return err
+	if err == nil && !maps.EqualFunc(w.perfdata, values, matches) {
+		err = fmt.Errorf("its perfdata are %q, want %q", values, w.perfdata)
 	}
-	for label, form := range w.perfdata {
-		if !regexp.MustCompile(`\A(?:` + form + `)\z`).MatchString(values[label]) {
-			return fmt.Errorf("its perfdata hold %s %s, not %s", label, values[label], form)
-		}
-	}
-	if len(values) != len(w.perfdata) {
-		return fmt.Errorf("its perfdata have other labels than %v: %v", w.perfdata, values)
-	}
-	return nil
+	return err
 }

@@ -5,19 +5,16 @@ package test
 import (
 	"fmt"
 	"net/url"
-	"os"
 	"os/exec"
 	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/goccy/go-json"
 
 	"are-we-alive/pkg/awatest/testaid"
-	"are-we-alive/test/program"
 )
 
 // TestInfluxDB asks InfluxDB the questions of the document, once it has read what check_awa
@@ -27,25 +24,16 @@ func TestInfluxDB(t *testing.T) {
 	db := startInfluxDB(t)
 	c := newCluster(t, 3)
 	a1, a3 := c.agents[0], c.agents[2]
-	record := func() {
-		t.Helper()
-		r := program.Run(t, "check_awa", "-o", "influx", "-H", a1.Addr())
-		if r.Code != 0 {
-			t.Fatal(r)
-		}
-		db.write(t, r.Out)
-	}
+	record := func() { db.post(t, "/write?db=telegraf", a1.run("check_awa -o influx").Out) }
 	record()
 	a3.Kill()
 	record()
 	record()
 	a3.Start()
-	c.await(30*time.Second, func(a *agent) error { _, err := a.status(true); return err })
+	c.awaitNodes(3)
 	record()
 
-	document, err := os.ReadFile(filepath.Join("..", "docs", "monitoring.md"))
-	testaid.NoError(t, err)
-	queries := regexp.MustCompile("(?s)```sql\n(.*?)\n```").FindAllStringSubmatch(string(document), -1)
+	queries := regexp.MustCompile("(?s)```sql\n(.*?)\n```").FindAllStringSubmatch(fileText(t, "../docs/monitoring.md"), -1)
 	want := [][]string{ // of each row the tag, and the values behind the time
 		{`a3 offline the host answers, .*`, `a3 offline the host answers, .*`},
 		{`a3 -1`, `a3 1`},
@@ -75,39 +63,27 @@ func startInfluxDB(t *testing.T) influxDB {
 		testaid.Skip(t, "influxd is not installed: test/install-debian.sh influxdb")
 	}
 	address, dir := "127.0.0.1:"+freePort(t), t.TempDir()
-	startServer(t, "env", "INFLUXDB_REPORTING_DISABLED=true", "INFLUXDB_HTTP_BIND_ADDRESS="+address,
+	startServer(t, exec.Command("env", "INFLUXDB_REPORTING_DISABLED=true", "INFLUXDB_HTTP_BIND_ADDRESS="+address,
 		"INFLUXDB_BIND_ADDRESS=127.0.0.1:0", "INFLUXDB_META_DIR="+filepath.Join(dir, "meta"),
 		"INFLUXDB_DATA_DIR="+filepath.Join(dir, "data"), "INFLUXDB_DATA_WAL_DIR="+filepath.Join(dir, "wal"),
-		"INFLUXDB_MONITOR_STORE_ENABLED=false", "INFLUXDB_CONFIG_PATH=/dev/null", influxd, "run")
+		"INFLUXDB_MONITOR_STORE_ENABLED=false", "INFLUXDB_CONFIG_PATH=/dev/null", influxd, "run"))
 	db := influxDB{"http://" + address}
-	testaid.Await(t, 30*time.Second, func() error {
-		_, err := getPage(db.address + "/query?q=" + url.QueryEscape("SHOW DATABASES"))
-		return err
-	})
+	awaitText(t, func() string { return readPage(db.address + "/query?q=SHOW+DATABASES") }, "results")
 	db.post(t, "/query?q="+url.QueryEscape("CREATE DATABASE telegraf"), "")
 	return db
 }
 
-func (db influxDB) post(t *testing.T, path, body string) {
+func (db influxDB) post(t *testing.T, path, body string) []byte {
 	t.Helper()
-	resp, err := client.Post(db.address+path, "text/plain", strings.NewReader(body))
+	b, err := bodyOf(client.Post(db.address+path, "text/plain", strings.NewReader(body)))
 	testaid.NoError(t, err)
-	defer resp.Body.Close()
-	if resp.StatusCode/100 != 2 {
-		t.Fatalf("InfluxDB says %s", resp.Status)
-	}
-}
-
-func (db influxDB) write(t *testing.T, lines string) {
-	t.Helper()
-	db.post(t, "/write?db=telegraf", lines)
+	return b
 }
 
 // query returns the rows that a query finds, each as its tag and the values behind the time.
 func (db influxDB) query(t *testing.T, q string) (rows []string) {
 	t.Helper()
-	b, err := getPage(db.address + "/query?db=telegraf&q=" + url.QueryEscape(q))
-	testaid.NoError(t, err)
+	b := db.post(t, "/query?db=telegraf&q="+url.QueryEscape(q), "")
 	var answer struct {
 		Results []struct {
 			Error  string

@@ -6,7 +6,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"strings"
 	"testing"
 
 	"are-we-alive/test/program"
@@ -16,48 +15,29 @@ import (
 // since the programs that it installs are those under test meanwhile.
 func TestInstall(t *testing.T) {
 	clone, prefix := filepath.Join(t.TempDir(), "clone"), filepath.Join(t.TempDir(), "prefix")
-	command := func(name string, args ...string) (string, error) {
-		cmd := exec.Command(name, args...)
-		cmd.Env = append(program.Environment(), "MAKEFLAGS=", "MAKELEVEL=") // of the make that runs this test
-		out, err := cmd.CombinedOutput()
-		return string(out), err
+	runMake := func(args ...string) string {
+		cmd := exec.Command("make", append([]string{"-C", clone}, args...)...)
+		cmd.Env = program.Environment("MAKEFLAGS=", "MAKELEVEL=") // of the make that runs this test
+		return outputOf(t, cmd)
 	}
-	mustRun := func(name string, args ...string) {
-		t.Helper()
-		if out, err := command(name, args...); err != nil {
-			t.Fatalf("%s %q: %v\n%s", name, args, err, out)
-		}
-	}
-	holds := func(file, text string) {
-		t.Helper()
-		if b, err := os.ReadFile(file); err != nil || !strings.Contains(string(b), text) {
-			t.Errorf("%s does not hold %q (%v)", file, text, err)
-		}
-	}
-	mustRun("git", "clone", "--quiet", "..", clone)
-	mustRun("make", "-C", clone, "install", "PREFIX="+prefix)
+	must(t, "git", "clone", "--quiet", "..", clone)
+	wantText(t, runMake("install", "PREFIX="+prefix), "exit 0$")
 	t.Setenv(program.EnvBin, filepath.Join(prefix, "bin"))
-	a := newCluster(t, 1).agents[0]
-	if r := program.Run(t, "check_awa", "-H", a.Addr()); r.Code != 0 || !strings.HasPrefix(r.Out, "AWA OK - 1 node online") {
-		t.Errorf("check_awa says %+v", r)
-	}
-	holds(prefix+"/lib/systemd/system/awa-agent.service", "ExecStart="+prefix+"/bin/awa-agent run ")
-	holds(prefix+"/share/doc/are-we-alive/examples/nagios/commands.cfg", "check_awa")
-	mustRun("make", "-C", clone, "uninstall", "PREFIX="+prefix)
+	alone(t).says("check_awa", "^AWA OK - 1 node online", "exit 0")
+	wantText(t, fileText(t, prefix+"/lib/systemd/system/awa-agent.service"), "ExecStart="+prefix+"/bin/awa-agent run ")
+	wantText(t, fileText(t, prefix+"/share/doc/are-we-alive/examples/nagios/commands.cfg"), "check_awa")
+	wantText(t, runMake("uninstall", "PREFIX="+prefix), "exit 0$")
 	if left, err := os.ReadDir(prefix); err != nil || len(left) > 0 {
 		t.Errorf("make uninstall leaves %v (%v)", left, err)
 	}
 
 	staged := t.TempDir()
-	mustRun("make", "-C", clone, "install", "DESTDIR="+staged, "PREFIX=/usr")
-	holds(staged+"/usr/lib/systemd/system/awa-agent.service", "ExecStart=/usr/bin/awa-agent run ")
-	holds(staged+"/usr/share/man/man8/check_awa.8", "check_awa")
-	mustRun("make", "-C", clone, "uninstall", "DESTDIR="+staged, "PREFIX=/usr")
+	wantText(t, runMake("install", "DESTDIR="+staged, "PREFIX=/usr"), "exit 0$")
+	wantText(t, fileText(t, staged+"/usr/lib/systemd/system/awa-agent.service"), "ExecStart=/usr/bin/awa-agent run ")
+	wantText(t, fileText(t, staged+"/usr/share/man/man8/check_awa.8"), "check_awa")
+	wantText(t, runMake("uninstall", "DESTDIR="+staged, "PREFIX=/usr"), "exit 0$")
 	if _, err := os.Stat(staged + "/usr/bin"); err != nil {
 		t.Errorf("a directory of the system is gone: %v", err)
 	}
-	if out, err := command("make", "-C", clone, "install", "PREFIX=here"); err == nil ||
-		!strings.Contains(out, "PREFIX=here is not an absolute path") {
-		t.Errorf("with a relative PREFIX: %v\n%s", err, out)
-	}
+	wantText(t, runMake("install", "PREFIX=here"), "PREFIX=here is not an absolute path", "!exit 0$")
 }

@@ -3,8 +3,7 @@
 package test
 
 import (
-	"errors"
-	"fmt"
+	"cmp"
 	"math/rand/v2"
 	"os"
 	"slices"
@@ -15,7 +14,6 @@ import (
 	"time"
 
 	"are-we-alive/pkg/awatest/testaid"
-	"are-we-alive/test/program"
 )
 
 // envRounds is how many leaders TestEvents_leaderAndNode kills, 2 when it is empty.
@@ -25,20 +23,15 @@ const envRounds = "AWA_TEST_ROUNDS"
 // back. People always hear of both. How often they hear what they knew is logged.
 func TestEvents_leaderAndNode(t *testing.T) {
 	t.Parallel()
-	rounds := 2
-	if text := os.Getenv(envRounds); text != "" {
-		var err error
-		if rounds, err = strconv.Atoi(text); err != nil {
-			t.Fatalf("%s: %v", envRounds, err)
-		}
-	}
+	rounds, err := strconv.Atoi(cmp.Or(os.Getenv(envRounds), "2"))
+	testaid.NoError(t, err)
 	for round, twice := 0, 0; round < rounds; {
 		told := newNotices(t)
 		c := newCluster(t, 5, "--on-event", told.program)
 		c.awaitVoters(5)
 		deaths := map[*agent]int{}
 		for ; round < rounds; round++ {
-			leader, others := c.awaitLeader("")
+			leader, others := c.awaitLeader()
 			slices.SortStableFunc(others, func(a, b *agent) int { return deaths[a] - deaths[b] })
 			node := others[0]
 			if deaths[leader] == 2 || deaths[node] == 2 { // at the third one it is flapping
@@ -48,20 +41,20 @@ func TestEvents_leaderAndNode(t *testing.T) {
 			deaths[node]++
 			pause := time.Duration(rand.Int64N(int64(3 * time.Second))) // from nothing seen to all told
 			node.Kill()
-			if dead := []*agent{node, leader}; round%2 == 0 {
+			if round%2 == 0 {
 				<-time.After(pause)
 				leader.Kill()
-				told.awaitAll(dead...)
+				told.awaitDead(node.Name, leader.Name)
 				node.Start()
 			} else {
-				told.awaitAll(node)
+				told.awaitDead(node.Name)
 				node.Start()
 				<-time.After(pause)
 				leader.Kill()
-				told.awaitAll(leader)
+				told.awaitDead(leader.Name)
 			}
 			leader.Start()
-			told.awaitAll()
+			told.awaitDead()
 			_, all := told.known()
 			t.Logf("round %d: the leader died %v after the node had changed; people heard %d times what they knew", round+1,
 				pause.Round(time.Millisecond), twice+all)
@@ -74,57 +67,27 @@ func TestEvents_leaderAndNode(t *testing.T) {
 	}
 }
 
-// awaitAll waits until people take just these agents for dead.
-func (n *notices) awaitAll(agents ...*agent) {
-	n.t.Helper()
-	var want []string
-	for _, a := range agents {
-		want = append(want, a.Name)
-	}
-	slices.Sort(want)
-	testaid.Await(n.t, time.Minute, func() error {
-		dead, _ := n.known()
-		if slices.Sort(dead); !slices.Equal(dead, want) {
-			return fmt.Errorf("people take %q for dead, want %q", dead, want)
-		}
-		return nil
-	})
-}
-
 // TestEvents_broken has an on_event script that the system can't run. All agents say so when they start, and when they
 // read their configuration again. What happened meanwhile is told once the script is repaired.
 func TestEvents_broken(t *testing.T) {
 	t.Parallel()
 	told := newNotices(t)
-	works, err := os.ReadFile(told.program)
-	testaid.NoError(t, err)
-	write(t, told.program, strings.TrimPrefix(string(works), "#!/bin/sh\n"))
+	works := fileText(t, told.program)
+	write(t, told.program, strings.TrimPrefix(works, "#!/bin/sh\n"))
 	c := newCluster(t, 3, "--on-event", told.program)
-	says := func(why string) {
-		t.Helper()
-		for _, a := range c.agents {
-			a.Log.Wait(t, 20*time.Second, func(l program.LogLine) bool {
-				return l.Msg == "can't send notifications" && strings.Contains(l.Error, why)
-			}, a.Ended)
-		}
+	for _, a := range c.agents {
+		awaitText(t, a.Log.String, "can't send notifications.*does not start with #!")
 	}
-	says("does not start with #!")
-	write(t, told.program, strings.ReplaceAll(string(works), "\n", "\r\n"))
+	write(t, told.program, strings.ReplaceAll(works, "\n", "\r\n"))
 	for _, a := range c.agents {
 		a.Signal(syscall.SIGHUP)
+		awaitText(t, a.Log.String, "can't send notifications.*has Windows line ends")
 	}
-	says("has Windows line ends")
 	c.awaitVoters(3)
-	_, others := c.awaitLeader("")
+	_, others := c.awaitLeader()
 	others[0].Kill()
-	testaid.Await(t, 30*time.Second, func() error {
-		if r := program.Run(t, "check_awa", "-H", others[1].Addr(), "-k", "", "-vv"); !strings.Contains(r.Out, "NOT_NOTIFIED") ||
-			!strings.Contains(r.Out, others[0].Name+" offline") {
-			return errors.New(r.Out)
-		}
-		return nil
-	})
-	told.await(0)
-	told.write(strings.TrimPrefix(string(works), "#!/bin/sh\n"))
-	told.awaitAll(others[0])
+	others[1].sees("check_awa -vv", "NOT_NOTIFIED", others[0].Name+" offline")
+	told.await()
+	told.write(strings.TrimPrefix(works, "#!/bin/sh\n"))
+	told.awaitDead(others[0].Name)
 }

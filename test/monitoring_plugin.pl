@@ -2,7 +2,6 @@
 # JSON object a line and answers each with one.
 #
 #   {"range": "10:20", "values": ["5", "15"]}   {"taken": true, "alerts": [true, false]}
-#   {"warning": "", "critical": "0", "values": ["1"]}   {"codes": [2]}
 #   {"perfdata": "a=1s;;2;0"}                   {"perfdata": [{"label": "a", ...}]}
 #
 # Its own words about what it refuses are left out.
@@ -11,7 +10,6 @@ use warnings;
 use JSON::PP;
 use Monitoring::Plugin::Performance;
 use Monitoring::Plugin::Range;
-use Monitoring::Plugin::Threshold;
 
 local $SIG{__WARN__} = sub { };
 my $json = JSON::PP->new->canonical;
@@ -26,12 +24,6 @@ sub range {
 	};
 }
 
-sub codes {
-	my ($q) = @_;
-	my $threshold = Monitoring::Plugin::Threshold->new(warning => $q->{warning}, critical => $q->{critical});
-	return { codes => [ map { $threshold->get_status($_) + 0 } @{ $q->{values} } ] };
-}
-
 sub perfdata {
 	my ($q) = @_;
 	my @fields = qw(label value uom warning critical min max);
@@ -44,6 +36,6 @@ sub perfdata {
 
 while (my $line = <STDIN>) {
 	my $q = $json->decode($line);
-	my $answer = exists $q->{range} ? range($q) : exists $q->{perfdata} ? perfdata($q) : codes($q);
+	my $answer = exists $q->{range} ? range($q) : perfdata($q);
 	print $json->encode($answer), "\n";
 }

@@ -3,19 +3,20 @@
 package test
 
 import (
+	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"os"
 	"os/exec"
 	"os/user"
-	"path/filepath"
 	"strconv"
 	"strings"
+	"sync"
 	"syscall"
 	"testing"
 	"time"
 
+	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/awatest/testaid"
 	"are-we-alive/test/program"
 )
@@ -28,20 +29,20 @@ const envOwnHost = "AWA_TEST_OWN_HOST"
 // has them configured, on the ports they have by default, and none outlives the
 // test. It reports whether this is that process; the other one is done then.
 //
-// The network is lo with the addresses given. The files are the machine's, but
-// for directories that were handed to ownFolder. The test needs root and the
-// programs named.
-func ownHost(t *testing.T, addrs []string, programs ...string) bool {
+// The network is lo with 10.0.0.1 to 10.0.0.5. The files are the machine's, except /etc and the directories that were
+// handed to ownFolder. The test is parallel to others, and needs root and the programs named.
+func ownHost(t *testing.T, programs ...string) bool {
 	t.Helper()
+	t.Parallel()
 	if os.Getenv(envOwnHost) != "" {
-		err := syscall.Mount("proc", "/proc", "proc", 0, "")
-		if err != nil {
-			t.Fatal("mount /proc: ", err)
-		}
+		testaid.NoError(t, syscall.Mount("proc", "/proc", "proc", 0, ""))
 		must(t, "ip", "link", "set", "lo", "up")
-		for _, a := range addrs {
-			must(t, "ip", "addr", "add", a+"/32", "dev", "lo")
+		for i := range 5 {
+			must(t, "ip", "addr", "add", fmt.Sprintf("10.0.0.%d/32", i+1), "dev", "lo")
 		}
+		ownFolder(t, "/etc")
+		must(t, "rm", "-rf", "/etc/are-we-alive") // of an installed package
+		must(t, "mkdir", "-m", "755", "/etc/are-we-alive")
 		return true
 	}
 	if os.Geteuid() != 0 {
@@ -91,109 +92,88 @@ func must(t *testing.T, name string, args ...string) string {
 	return string(out)
 }
 
-// install copies a file to where its users have it, with an owner and a mode.
-func install(t *testing.T, from, to, owner string, mode os.FileMode) {
+// install copies a file to where its users have it, with a mode.
+func install(t *testing.T, from, to, mode string) {
 	t.Helper()
-	who, err := user.Lookup(owner)
-	testaid.NoError(t, err)
-	text, err := os.ReadFile(from)
-	testaid.NoError(t, err)
-	uid, _ := strconv.Atoi(who.Uid)
-	gid, _ := strconv.Atoi(who.Gid)
-	err = errors.Join(
-		os.MkdirAll(filepath.Dir(to), 0o755),
-		os.WriteFile(to, text, mode),
-		os.Chmod(to, mode),
-		os.Chown(to, uid, gid),
-	)
-	testaid.NoError(t, err)
+	must(t, "install", "-D", "-m", mode, from, to)
 }
 
-// installCheckKey puts a site's check key where check_awa looks for it. This
-// host has an /etc of its own by then; an installed package of ours may have
-// left a directory in it that only its own user reads.
-func installCheckKey(t *testing.T, s *site, owner string) {
+// outputOf runs a command, and returns what it prints followed by "exit N".
+func outputOf(t *testing.T, cmd *exec.Cmd) string {
 	t.Helper()
-	const dir = "/etc/are-we-alive"
-	must(t, "rm", "-rf", dir)
-	install(t, s.checkKey, filepath.Join(dir, "check.key"), owner, 0o400)
+	out, err := cmd.CombinedOutput()
+	if cmd.ProcessState == nil {
+		t.Fatal(err)
+	}
+	return fmt.Sprintf("%sexit %d", out, cmd.ProcessState.ExitCode())
 }
 
-// asUser runs a command as a user of the machine, and die with the test.
-func asUser(t *testing.T, cmd *exec.Cmd, name string) {
+// wantText fails the test on a mismatch.
+func wantText(t *testing.T, text string, patterns ...string) {
+	t.Helper()
+	testaid.NoError(t, mismatch(text, patterns...))
+}
+
+// startServer starts a program of the machine, and kills it when the test ends, unless stop has done that.
+func startServer(t *testing.T, cmd *exec.Cmd) (log *testaid.Log, stop func()) {
+	t.Helper()
+	log = &testaid.Log{}
+	cmd.Stdout, cmd.Stderr, cmd.WaitDelay = log, log, time.Second // its children may keep the output open
+	cmd.SysProcAttr = cmp.Or(cmd.SysProcAttr, &syscall.SysProcAttr{})
+	cmd.SysProcAttr.Setpgid, cmd.SysProcAttr.Pdeathsig = true, syscall.SIGKILL
+	testaid.NoError(t, cmd.Start())
+	stop = sync.OnceFunc(func() {
+		syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL)
+		cmd.Wait() // it was killed
+	})
+	t.Cleanup(func() {
+		stop()
+		if t.Failed() {
+			t.Logf("%s:\n%s", cmd, log)
+		}
+	})
+	return log, stop
+}
+
+// asUser returns a command that runs as a user of the machine.
+func asUser(t *testing.T, name string, args ...string) *exec.Cmd {
 	t.Helper()
 	who, err := user.Lookup(name)
 	testaid.NoError(t, err)
 	uid, _ := strconv.ParseUint(who.Uid, 10, 32)
 	gid, _ := strconv.ParseUint(who.Gid, 10, 32)
+	cmd := exec.Command(args[0], args[1:]...)
 	cmd.Dir = "/"
-	cmd.SysProcAttr = &syscall.SysProcAttr{
-		Credential: &syscall.Credential{Uid: uint32(uid), Gid: uint32(gid)},
-		Pdeathsig:  syscall.SIGKILL,
-	}
+	cmd.SysProcAttr = &syscall.SysProcAttr{Credential: &syscall.Credential{Uid: uint32(uid), Gid: uint32(gid)}}
+	return cmd
 }
 
-// site is a cluster with a key: agents at the default port, each at an
-// address of its own.
-type site struct {
-	agents   map[string]*agent
-	keyFile  string
-	checkKey string // the file of the check key
-}
+// site is a cluster with a key, by name: agents at the default ports, each at an address of its own.
+type site map[string]*agent
 
-// siteNode is a node of a site; labels are those of "awa-agent node set".
-type siteNode struct{ name, host, label string }
-
-// newSite starts the agents one after the other.
-func newSite(t *testing.T, nodes ...siteNode) *site {
+// newSite starts agents at the first addresses of a network, such as 10.0.0. A node's role is its name without digits.
+func newSite(t *testing.T, network, names string, flags ...string) site {
 	t.Helper()
-	return newSiteWith(t, nil, nodes...)
-}
-
-// newSiteWith is newSite with further arguments for the agents.
-func newSiteWith(t *testing.T, args []string, nodes ...siteNode) *site {
-	t.Helper()
-	dir := t.TempDir()
-	s := &site{agents: map[string]*agent{}, keyFile: filepath.Join(dir, "cluster.key"),
-		checkKey: filepath.Join(dir, "check.key")}
-	for _, args := range [][]string{{"new", s.keyFile}, {"check", "--key-file", s.keyFile, s.checkKey}} {
-		if r := program.Run(t, "awa-agent", append([]string{"key"}, args...)...); r.Code != 0 {
-			t.Fatal(r)
-		}
-	}
-	for i, n := range nodes {
-		how := []string{"--first"}
-		if i > 0 {
-			how = []string{"--join", nodes[0].host}
-		}
-		a := newAgent(t, n.name, append(how, "--key-file", s.keyFile, "--my-host", n.host, "--listen", n.host+":25483")...)
-		a.Args = append(a.Args, args...)
+	s, key, how := site{}, program.NewKey(t), "--first"
+	for i, name := range strings.Fields(names) {
+		host := fmt.Sprint(network, ".", i+1)
+		a := newAgent(t, name, append(flags, how, "--key-file", key, "--my-host", host, "--listen", host, "--web", host)...)
+		s[name], a.key, how = a, key, "--join="+network+".1"
 		a.Start()
-		s.agents[n.name] = a
-		s.awaitOK(t, n.host, i+1) // one after the other, so that their ids are in this order
+		a.logged("registered") // one after the other, so that their ids are in this order
+		a.does("node set " + name + " --label role=" + strings.TrimRight(name, "0123456789"))
 	}
-	for _, n := range nodes {
-		s.node(t, "set", n.name, "--label", n.label, "--agent", nodes[0].host)
+	for _, a := range s {
+		a.sees("check_awa", fmt.Sprintf("^AWA OK - %d node", len(s)))
 	}
 	return s
 }
 
-// awaitOK waits until the agent at a host sees so many nodes, all online.
-func (s *site) awaitOK(t *testing.T, host string, nodes int) {
+// installPlugin puts check_awa where Debian has the plugins, and the site's check key where the user nagios finds it.
+func (s site) installPlugin(t *testing.T) {
 	t.Helper()
-	testaid.Await(t, 30*time.Second, func() error {
-		r := program.Run(t, "check_awa", "-H", host, "-k", s.checkKey)
-		if r.Code != 0 || !strings.HasPrefix(r.Out, fmt.Sprintf("AWA OK - %d node", nodes)) {
-			return errors.New(r.Out)
-		}
-		return nil
-	})
-}
-
-// node runs awa-agent node.
-func (s *site) node(t *testing.T, args ...string) {
-	t.Helper()
-	if r := program.Run(t, "awa-agent", append(append([]string{"node"}, args...), "--key-file", s.keyFile)...); r.Code != 0 {
-		t.Fatalf("awa-agent node %v: %s", args, r.Errors)
-	}
+	ownFolder(t, nagiosPlugins)
+	install(t, program.Path("check_awa"), nagiosPlugins+"/check_awa", "755")
+	s["web1"].does("key check " + awa.CheckKeyFile)
+	must(t, "chown", "nagios:", awa.CheckKeyFile)
 }

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"net/url"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -63,18 +62,10 @@ func evaluate[T any](b *browser, script string) T {
 // itself.
 func (b *browser) shows(texts ...string) {
 	b.t.Helper()
-	testaid.Await(b.t, 40*time.Second, func() error {
-		page, err := chromedp.Run(b.ctx, chromedp.Evaluate[string](`document.body?.innerText ?? ""`))
-		if err != nil { // it is just loading
-			return err
-		}
-		for _, want := range texts {
-			if !strings.Contains(page, want) {
-				return fmt.Errorf("the page does not show %s:\n%s", want, page)
-			}
-		}
-		return nil
-	})
+	awaitText(b.t, func() string {
+		// It fails while the page is loading.
+		return fmt.Sprint(chromedp.Run(b.ctx, chromedp.Evaluate[string](`document.body?.innerText ?? ""`)))
+	}, texts...)
 }
 
 // looksLike sets the width of the window, and its reader a preference.
@@ -145,28 +136,11 @@ func (b *browser) accessible(axe string) {
 	}
 }
 
-// valid has the checker of the W3C read pages.
-func valid(t *testing.T, pages map[string][]byte) {
+// valid has the checker of the W3C read files.
+func valid(t *testing.T, files ...string) {
 	t.Helper()
-	dir := t.TempDir()
-	args := []string{"-jar", npmFile(t, "vnu-jar/build/dist/vnu.jar"), "--Werror"}
-	for name, page := range pages {
-		path := filepath.Join(dir, name+".html")
-		write(t, path, string(page))
-		args = append(args, path)
-	}
-	if out, err := exec.Command(testaid.Tool(t, "java"), args...).CombinedOutput(); err != nil {
-		t.Errorf("the HTML is not valid: %v\n%s", err, out)
-	}
-}
-
-// pageCluster is a cluster whose agents have pages; it returns the address of the first one's.
-func pageCluster(t *testing.T, n int) (c *cluster, address string) {
-	t.Helper()
-	c = newCluster(t, n, "--web", "127.0.0.1:0")
-	a := c.agents[0]
-	line := a.Log.Wait(t, 30*time.Second, func(l program.LogLine) bool { return l.Msg == "web port open" }, a.Ended)
-	return c, "http://" + line.Addr + "/"
+	jar := npmFile(t, "vnu-jar/build/dist/vnu.jar")
+	must(t, testaid.Tool(t, "java"), append([]string{"-jar", jar, "--Werror"}, files...)...)
 }
 
 // evil is what an attacker may give a node as a label.
@@ -175,10 +149,9 @@ const evil = `"><script>document.title='owned'</script><img src=x onerror=alert(
 // TestPage_browser has a person look at the page of an agent while others die.
 func TestPage_browser(t *testing.T) {
 	t.Parallel()
-	axe, err := os.ReadFile(npmFile(t, "axe-core/axe.min.js"))
-	testaid.NoError(t, err)
-	c, address := pageCluster(t, 3)
-	a1, a3 := c.agents[0], c.agents[2]
+	axe := fileText(t, npmFile(t, "axe-core/axe.min.js"))
+	c := newCluster(t, 3, "--web", "127.0.0.1:0")
+	a1, a3, address := c.agents[0], c.agents[2], c.agents[0].web()+"/"
 	for _, args := range [][]string{
 		{"node", "set", "a2", "--label", "owner=" + evil},
 		{"node", "maintain", "a2", "--for", "1h", "--reason", evil},
@@ -206,7 +179,7 @@ func TestPage_browser(t *testing.T) {
 		for _, width := range []int64{320, 800, 1280, 2560} {
 			b.looksLike(width, scheme)
 			b.fits(width)
-			b.accessible(string(axe))
+			b.accessible(axe)
 			b.picture(fmt.Sprintf("%s-%d.png", scheme, width))
 		}
 	}
@@ -256,58 +229,40 @@ func (b *browser) keep(name string, take chromedp.Action[[]byte]) {
 // TestPage_text has a text browser show the page, and the W3C's checker read it.
 func TestPage_text(t *testing.T) {
 	t.Parallel()
-	c, address := pageCluster(t, 2)
+	c := newCluster(t, 2, "--web", "127.0.0.1:0")
+	a := c.agents[0]
 	c.agents[1].Kill()
-	var page []byte
-	testaid.Await(t, 30*time.Second, func() (err error) {
-		if page, err = getPage(address); err == nil && !strings.Contains(string(page), "a2 is offline") {
-			err = fmt.Errorf("%s", page)
-		}
-		return err
-	})
-	valid(t, map[string][]byte{"page": page})
-	out, err := exec.Command(testaid.Tool(t, "w3m"), "-dump", "-cols", "80", address).CombinedOutput()
-	for _, want := range []string{"a2 is offline", "a2: agent not running", "journalctl -u awa-agent", "All nodes",
-		"What happened"} {
-		if err != nil || !strings.Contains(string(out), want) {
-			t.Fatalf("w3m does not show %s: %v\n%s", want, err, out)
-		}
-	}
+	a.sees("/", "a2 is offline")
+	write(t, a.Dir+"/page.html", a.read("/"))
+	valid(t, a.Dir+"/page.html")
+	wantText(t, must(t, testaid.Tool(t, "w3m"), "-dump", "-cols", "80", a.web()), "a2 is offline", "a2: agent not running",
+		"journalctl -u awa-agent", "All nodes", "What happened")
 }
 
 // TestPage_scenes has the checkers and people look at clusters to which something has happened, as pkg/web makes them.
 func TestPage_scenes(t *testing.T) {
 	t.Parallel()
-	axe, err := os.ReadFile(npmFile(t, "axe-core/axe.min.js"))
-	testaid.NoError(t, err)
+	axe := fileText(t, npmFile(t, "axe-core/axe.min.js"))
 	dir := t.TempDir()
-	cmd := exec.Command("go", "test", "-vet=off", "-count", "1", "-run", "^TestPageData$", "../pkg/web")
-	cmd.Env = append(os.Environ(), "AWA_TEST_SCENES="+dir)
-	if out, err := cmd.CombinedOutput(); err != nil {
-		t.Fatalf("%v: %s", err, out)
-	}
+	must(t, "env", "AWA_TEST_SCENES="+dir, "go", "test", "-vet=off", "-count", "1", "-run", "^TestPageData$", "../pkg/web")
 	files, err := filepath.Glob(filepath.Join(dir, "*.html"))
 	if err != nil || len(files) == 0 {
 		t.Fatalf("there is no scene (%v)", err)
 	}
-	pages := map[string][]byte{}
 	b := openBrowser(t)
 	for _, file := range files {
 		name := strings.TrimSuffix(filepath.Base(file), ".html")
-		if pages[name], err = os.ReadFile(file); err != nil {
-			t.Fatal(err)
-		}
 		b.do(chromedp.Navigate("file://" + file))
 		for _, scheme := range []string{"light", "dark"} {
 			for _, width := range []int64{380, 1280, 1920} {
 				b.looksLike(width, scheme)
 				b.fits(width)
 				if scheme == "light" && width == 380 || scheme == "dark" && width == 1280 {
-					b.accessible(string(axe))
+					b.accessible(axe)
 				}
 				b.picture(fmt.Sprintf("%s-%s-%d.png", name, scheme, width))
 			}
 		}
 	}
-	valid(t, pages)
+	valid(t, files...)
 }

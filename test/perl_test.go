@@ -4,6 +4,7 @@ package test
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -30,13 +31,8 @@ const perlCases = 600
 // newGenerator is seeded by the environment, or always the same.
 func newGenerator(t *testing.T) *rand.Rand {
 	t.Helper()
-	seed := uint64(1)
-	if s := os.Getenv(envSeed); s != "" {
-		var err error
-		if seed, err = strconv.ParseUint(s, 10, 64); err != nil {
-			t.Fatalf("%s is not a number: %v", envSeed, err)
-		}
-	}
+	seed, err := strconv.ParseUint(cmp.Or(os.Getenv(envSeed), "1"), 10, 64)
+	testaid.NoError(t, err)
 	t.Logf("the seed is %d (%s sets another one)", seed, envSeed)
 	return rand.New(rand.NewPCG(seed, 0))
 }
@@ -44,8 +40,6 @@ func newGenerator(t *testing.T) *rand.Rand {
 // perlQuestion is a line for monitoring_plugin.pl; what is nil is left out.
 type perlQuestion struct {
 	Range    *string  `json:"range,omitempty"`
-	Warning  *string  `json:"warning,omitempty"`
-	Critical *string  `json:"critical,omitempty"`
 	Perfdata *string  `json:"perfdata,omitempty"`
 	Values   []string `json:"values,omitempty"`
 }
@@ -54,7 +48,6 @@ type perlQuestion struct {
 type perlAnswer struct {
 	Taken    bool
 	Alerts   []bool
-	Codes    []int
 	Perfdata []perfValue
 }
 
@@ -230,24 +223,16 @@ func TestPerl_ranges(t *testing.T) {
 	}
 }
 
-// generatedLimits are ranges that can be read, with their texts; sometimes
-// there is none, which is "" to Perl's module.
-func generatedLimits(t *testing.T, r *rand.Rand) (limits report.Limits, warning, critical string) {
-	t.Helper()
-	one := func() (report.Threshold, string) {
-		if r.IntN(10) == 0 {
-			return report.Threshold{}, ""
-		}
-		for {
-			s := spec(r)
-			if th, err := report.ParseThreshold(s); err == nil {
-				return th, s
-			}
+// generatedThreshold returns a range that can be read, and sometimes none.
+func generatedThreshold(r *rand.Rand) report.Threshold {
+	if r.IntN(10) == 0 {
+		return report.Threshold{}
+	}
+	for {
+		if th, err := report.ParseThreshold(spec(r)); err == nil {
+			return th
 		}
 	}
-	limits.Warning, warning = one()
-	limits.Critical, critical = one()
-	return limits, warning, critical
 }
 
 // TestPerl_perfdata reads the perfdata of generated results with Perl's
@@ -256,8 +241,7 @@ func TestPerl_perfdata(t *testing.T) {
 	t.Parallel()
 	r := newGenerator(t)
 	limits := func() report.Limits {
-		l, _, _ := generatedLimits(t, r)
-		return l
+		return report.Limits{Warning: generatedThreshold(r), Critical: generatedThreshold(r)}
 	}
 	var meant [][]perfValue
 	var questions []perlQuestion

@@ -5,12 +5,10 @@ package test
 import (
 	"fmt"
 	"html"
-	"net"
 	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/chromedp/chromedp"
 
@@ -25,10 +23,7 @@ func TestScreenshots(t *testing.T) {
 	w := newWindow(t, 100, 24)
 	w.types(fmt.Sprintf("clear; exec %s --watch=1 -H %s", program.Path("check_awa"), c.agents[1].Addr()), "Enter")
 	w.shows(`^AWA OK - 6 nodes online`)
-	if r := program.Run(t, "awa-agent", "node", "maintain", "mail1", "--for", "2h", "--reason", "new disk", "--agent",
-		c.agents[0].Addr()); r.Code != 0 {
-		t.Fatal(r)
-	}
+	c.agents[0].does(`node maintain mail1 --for 2h --reason "new disk"`)
 	c.agents[3].Kill() // db1
 	c.agents[5].Kill() // mail1
 	b := openBrowser(t)
@@ -50,26 +45,11 @@ func pictured(t *testing.T) (c *cluster, address string) {
 	c = &cluster{t: t}
 	for i, name := range []string{"web1", "web2", "web3", "db1", "db2", "mail1"} {
 		host := fmt.Sprintf("127.10.0.%d", i+1)
-		how := []string{"--first"}
-		if i > 0 {
-			how = []string{"--join", c.agents[0].Addr()}
-		}
-		a := newAgent(t, name, append(how, "--my-host", host, "--web", host+":0")...)
-		at := net.JoinHostPort(host, "0")
-		a.SetAddr(at)
-		a.Start()
-		c.agents = append(c.agents, a)
-		c.awaitNodes(i + 1)
-		r := program.Run(t, "awa-agent", "node", "set", name, "--label", "role="+strings.TrimRight(name, "0123456789"), "--label",
-			fmt.Sprintf("rack=r%d", i%3+1), "--agent", c.agents[0].Addr())
-		if r.Code != 0 {
-			t.Fatal(r)
-		}
+		a := c.add(name, "--my-host", host, "--listen", host+":0", "--web", host+":0")
+		a.does(fmt.Sprintf("node set %s --label role=%s --label rack=r%d", name, strings.TrimRight(name, "0123456789"), i%3+1))
 	}
 	c.awaitVoters(5)
-	a := c.agents[1]
-	line := a.Log.Wait(t, 30*time.Second, func(l program.LogLine) bool { return l.Msg == "web port open" }, a.Ended)
-	return c, "http://" + line.Addr + "/"
+	return c, c.agents[1].web()
 }
 
 // sgr is a sequence that sets colors (ECMA-48, "Select Graphic Rendition").

@@ -14,7 +14,6 @@ import (
 	"time"
 
 	"are-we-alive/pkg/awatest/testaid"
-	"are-we-alive/test/program"
 )
 
 // secretWord is in all URLs and passwords of TestSecrets, and nowhere else.
@@ -23,11 +22,9 @@ const secretWord = "q7geheim"
 // TestSecrets has services that refuse each message, and some that can't be reached. Nothing that an agent or a command
 // says of them has a secret of their URLs.
 func TestSecrets(t *testing.T) {
-	t.Parallel()
-	if !ownHost(t, nil, "curl", "jq") {
+	if !ownHost(t, "curl", "jq") {
 		return
 	}
-	ownFolder(t, "/etc")
 	var arguments testaid.Log // of all processes, which every user can read
 	refuses := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		all, _ := filepath.Glob("/proc/[0-9]*/cmdline") // the pattern is good
@@ -69,34 +66,19 @@ func TestSecrets(t *testing.T) {
 	(&cluster{t: t, agents: []*agent{all[0].agent, all[1].agent, all[2].agent}}).awaitVoters(3)
 	c := &cluster{t: t, agents: []*agent{all[0].agent, all[1].agent}}
 	all[2].Kill()
-	leader, _ := c.awaitLeader("a3")
+	leader, _ := c.awaitLeader()
 
-	says := func(parts ...string) {
-		t.Helper()
-		testaid.Await(t, time.Minute, func() error {
-			for _, part := range parts {
-				if !strings.Contains(leader.Log.String(), part) {
-					return fmt.Errorf("the log of the leader has no %q", part)
-				}
-			}
-			return nil
-		})
-	}
-	says("webhook failed", "heartbeat_url")
+	leader.logs("webhook failed")
+	leader.logs("heartbeat_url")
 	for _, at := range services {
-		says("ntfy://"+at+"/…", "gotify://"+at+"/…", "generic://"+at+"/…", "mattermost://"+at+"/…", "smtp://"+at+"/…")
+		for _, scheme := range []string{"ntfy", "gotify", "generic", "mattermost", "smtp"} {
+			leader.logs(scheme + "://" + at + "/…")
+		}
 	}
 	alone := newServer(t, "b1", map[string]any{"first": true, "heartbeat_url": "http://" + services[1] + "/" + secretWord})
 	alone.begin()
-	alone.Log.Wait(t, time.Minute, func(l program.LogLine) bool { return strings.Contains(l.Msg, "heartbeat_url") },
-		alone.Ended)
-	testaid.Await(t, time.Minute, func() error {
-		if r := program.Run(t, "check_awa", "-H", leader.Addr(), "-k", "", "-vv"); !strings.Contains(r.Out,
-			"cannot send notifications") {
-			return fmt.Errorf("%+v", r)
-		}
-		return nil
-	})
+	awaitText(t, alone.Log.String, `"msg":"[^"]*heartbeat_url`)
+	leader.sees("check_awa -vv", "cannot send notifications")
 
 	texts := map[string]string{"log of b1": alone.Log.String()}
 	document, err := os.ReadFile("../docs/http-api.md")
@@ -107,35 +89,28 @@ func TestSecrets(t *testing.T) {
 			b, err := p.get(strings.TrimPrefix(call, "GET "))
 			texts[call+" of "+p.Name] = fmt.Sprint(string(b), err)
 		}
-		web := p.Log.Wait(t, 30*time.Second, func(l program.LogLine) bool { return l.Msg == "web port open" }, p.Ended).Addr
 		for _, path := range []string{"/", "/metrics", "/sd", "/check", "/healthz"} {
-			texts[path+" of "+p.Name] = must(t, "curl", "--silent", "--show-error", "http://"+web+path)
+			texts[path+" of "+p.Name] = must(t, "curl", "--silent", "--show-error", p.web()+path)
 		}
 	}
 	p := all[0]
-	command := func(args ...string) {
-		r := program.RunIn(t, p.Dir, []string{"LC_ALL=C.UTF-8"}, args[0], args[1:]...)
-		texts[strings.Join(args, " ")] = r.Out + r.Errors
+	command := func(line string) {
+		r := p.run(line)
+		texts[line] = r.Out + r.Errors
 	}
 	for _, format := range []string{"nagios", "json", "table", "influx"} {
-		command("check_awa", "-H", p.Addr(), "-k", "", "-vv", "-o", format)
+		command("check_awa -vv -o " + format)
 	}
 	for _, what := range []string{"changes", "events", "node list", "notify test", "notify drill a3", "doctor",
 		"doctor --notify", "doctor --config cluster_info.json"} {
-		args := append([]string{"awa-agent"}, strings.Fields(what)...)
-		if !strings.HasPrefix(what, "doctor") && what != "notify test" {
-			args = append(args, "--agent", p.Addr(), "--key-file", "")
-		}
-		command(args...)
+		command("awa-agent " + what)
 	}
 	for _, name := range []string{"alertmanager", "icinga2", "webhook"} {
 		for _, at := range services {
 			configure(t, "url=http://awa:"+secretWord+"@"+at+"/"+secretWord+"\nuser=awa\npassword="+secretWord+
 				"\nca=/etc/hosts\n")
-			out, code := handle(t, "root", name, told(nil, nodeEvent("db1", "offline", "critical", "offline", nil)))
-			if texts[name+" to "+at] = out; code == 0 {
-				t.Errorf("%s has told %s: %s", name, at, out)
-			}
+			texts[name+" to "+at] = handle(t, "root", name, told(nil, deaths(1, "no answer")...))
+			wantText(t, texts[name+" to "+at], "!^exit|exit 0$") // it fails, and says why
 		}
 	}
 	texts["arguments"] = arguments.String()

@@ -13,7 +13,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"syscall"
 	"testing"
 	"time"
 
@@ -42,12 +41,10 @@ func TestRelease_telegraf(t *testing.T) {
 		t.Run(version, func(t *testing.T) {
 			t.Parallel()
 			bin := buildTelegraf(t, version)
-			agents, checkKey := keyedCluster(t)
-			var addrs []string
-			for _, a := range agents {
-				addrs = append(addrs, a.Addr())
-			}
-			site := checkSite{agents: strings.Join(addrs, ","), key: checkKey}
+			key := program.NewKey(t)
+			agents := program.Cluster(t, key, 3, "--label", "role=web")
+			site := checkSite{agents: agents[0].Addr() + "," + agents[1].Addr() + "," + agents[2].Addr(), key: key + ".check"}
+			must(t, program.Path("awa-agent"), "key", "check", "--key-file", key, site.key)
 			tg := startTelegraf(t, bin, site, files)
 
 			tg.await(t, site, 0, `AWA OK - 3 nodes online`)
@@ -73,41 +70,6 @@ func buildTelegraf(t *testing.T, version string) string {
 		testaid.Skip(t, "Telegraf ", version, " can't be built: ", err, "\n", string(out))
 	}
 	return filepath.Join(dir, "telegraf")
-}
-
-// keyedCluster starts agents a1 to a3 with a key, a1 with a label, and returns
-// them and the file of their check key.
-func keyedCluster(t *testing.T) (agents []*agent, checkKey string) {
-	t.Helper()
-	cluster, checkKey := filepath.Join(t.TempDir(), "cluster.key"), filepath.Join(t.TempDir(), "check.key")
-	rewrite(t, cluster, newKey(t))
-	r := program.Run(t, "awa-agent", "key", "check", "--key-file", cluster)
-	if r.Code != 0 {
-		t.Fatal(r)
-	}
-	rewrite(t, checkKey, strings.TrimSpace(r.Out))
-	for i := range 3 {
-		how := []string{"--first"}
-		if i > 0 {
-			how = []string{"--join", agents[0].Addr()}
-		}
-		a := newAgent(t, fmt.Sprint("a", i+1), append(how, "--key-file", cluster)...)
-		a.Start()
-		agents = append(agents, a)
-		testaid.Await(t, 30*time.Second, func() error {
-			if r := program.Run(t, "check_awa", "-H", a.Addr(), "-k", checkKey); !strings.HasPrefix(r.Out,
-				fmt.Sprintf("AWA OK - %d node", i+1)) {
-				return fmt.Errorf("%d %s", r.Code, r.Out)
-			}
-			return nil
-		})
-	}
-	r = program.Run(t, "awa-agent", "node", "set", "a1", "--label", "role=web", "--agent", agents[0].Addr(), "--key-file",
-		cluster)
-	if r.Code != 0 {
-		t.Fatal(r)
-	}
-	return agents, checkKey
 }
 
 // checkSite is what differs from site to site.
@@ -141,21 +103,8 @@ func startTelegraf(t *testing.T, bin string, site checkSite, files []string) *te
 	}
 	cmd := exec.Command(bin, args...)
 	cmd.Env = program.Environment("PATH="+os.Getenv(program.EnvBin), "AWA_AGENTS="+site.agents, "AWA_CHECK_KEY="+site.key)
-	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGKILL}
-	var log testaid.Log
-	cmd.Stdout, cmd.Stderr = &log, &log
-	testaid.NoError(t, cmd.Start())
-	t.Cleanup(func() {
-		cmd.Process.Kill() // fails when it has ended, which the log tells
-		cmd.Wait()
-		text := log.String()
-		if strings.Contains(text, " E! ") || strings.Contains(text, "DeprecationWarning") {
-			t.Error("Telegraf complains")
-		}
-		if t.Failed() {
-			t.Logf("the log of Telegraf:\n%s", text)
-		}
-	})
+	log, _ := startServer(t, cmd)
+	t.Cleanup(func() { wantText(t, log.String(), "! E! |DeprecationWarning") })
 	return tg
 }
 
@@ -370,30 +319,4 @@ func (tg *telegraf) checkTimes(t *testing.T) {
 	if rounded {
 		t.Error("the times of the sweeps are rounded")
 	}
-}
-
-// newKey makes a key with awa-agent and returns the line of it.
-func newKey(t *testing.T) string {
-	t.Helper()
-	file := filepath.Join(t.TempDir(), "key")
-	if r := program.Run(t, "awa-agent", "key", "new", file); r.Code != 0 {
-		t.Fatal(r)
-	}
-	return lastLine(t, file)
-}
-
-func lastLine(t *testing.T, file string) string {
-	t.Helper()
-	b, err := os.ReadFile(file)
-	testaid.NoError(t, err)
-	lines := strings.Split(strings.TrimSpace(string(b)), "\n")
-	return lines[len(lines)-1]
-}
-
-// rewrite puts keys into a key file as an administrator's editor would.
-func rewrite(t *testing.T, file string, keys ...string) {
-	t.Helper()
-	next := file + ".next"
-	write(t, next, strings.Join(keys, "\n")+"\n")
-	testaid.NoError(t, os.Rename(next, file))
 }

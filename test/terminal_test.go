@@ -3,11 +3,10 @@ package test
 import (
 	"fmt"
 	"io"
-	"net"
 	"os"
 	"os/exec"
+	"regexp"
 	"strings"
-	"sync"
 	"syscall"
 	"testing"
 	"time"
@@ -24,9 +23,8 @@ type terminal struct {
 	near *os.File
 	far  *os.File // the process's; nil once that has it
 
-	mu    sync.Mutex
-	shown strings.Builder
-	moved chan struct{} // closed and made again when something is shown
+	shown testaid.Log
+	seen  int // bytes of it
 }
 
 func newTerminal(t *testing.T) *terminal {
@@ -50,18 +48,9 @@ func newTerminal(t *testing.T) *terminal {
 	}
 	far, err := os.OpenFile(fmt.Sprintf("/dev/pts/%d", number), os.O_RDWR|syscall.O_NOCTTY, 0)
 	testaid.NoError(t, err)
-	term := &terminal{t: t, near: near, far: far, moved: make(chan struct{})}
-	go io.Copy(term, near) // ends when the process does, or the test
+	term := &terminal{t: t, near: near, far: far}
+	go io.Copy(&term.shown, near) // ends when the process does, or the test
 	return term
-}
-
-// Write takes what the process shows.
-func (term *terminal) Write(b []byte) (int, error) {
-	term.mu.Lock()
-	defer term.mu.Unlock()
-	close(term.moved)
-	term.moved = make(chan struct{})
-	return term.shown.Write(b)
 }
 
 // sit makes the terminal a command's.
@@ -73,24 +62,8 @@ func (term *terminal) sit(cmd *exec.Cmd) {
 // sees waits until the terminal shows a text after what was seen before.
 func (term *terminal) sees(text string) {
 	term.t.Helper()
-	for over := time.After(testaid.Stretch(20 * time.Second)); ; {
-		term.mu.Lock()
-		shown, moved := term.shown.String(), term.moved
-		_, rest, seen := strings.Cut(shown, text)
-		if seen {
-			term.shown.Reset()
-			term.shown.WriteString(rest)
-		}
-		term.mu.Unlock()
-		if seen {
-			return
-		}
-		select {
-		case <-moved:
-		case <-over:
-			term.t.Fatalf("the terminal does not show %q, but %q", text, shown)
-		}
-	}
+	fresh := awaitText(term.t, func() string { return term.shown.String()[term.seen:] }, regexp.QuoteMeta(text))
+	term.seen += strings.Index(fresh, text) + len(text)
 }
 
 // says types a line.
@@ -144,20 +117,18 @@ func TestTerminal_question(t *testing.T) {
 				}
 				return err
 			})
-			if code := a.Stop(syscall.SIGTERM); code != 0 {
-				t.Errorf("exit code %d", code)
-			}
+			a.terminates()
 		})
 	}
 }
 
 // sitDown starts an agent without a list at a terminal.
-func sitDown(t *testing.T) (*agent, *terminal) {
+func sitDown(t *testing.T, more ...string) (*agent, *terminal) {
 	t.Helper()
 	a, term := newAgent(t, "seated"), newTerminal(t)
 	name := fmt.Sprintf("seated-%d", time.Now().UnixNano()) // the others join the same cluster
-	a.Spawn([]string{"run", "--my-name", name, "--my-host", "127.0.0.1", "--listen", "127.0.0.1:0", "--data-dir",
-		a.Data(), "--log-format", "json"}, term.sit)
+	a.Spawn(append([]string{"run", "--my-name", name, "--my-host", "127.0.0.1", "--listen", "127.0.0.1:0", "--data-dir",
+		a.Data(), "--log-format", "json"}, more...), term.sit)
 	term.far.Close()
 	return a, term
 }
@@ -165,45 +136,26 @@ func sitDown(t *testing.T) (*agent, *terminal) {
 // TestTerminal_noAnswer leaves the question open.
 func TestTerminal_noAnswer(t *testing.T) {
 	t.Parallel()
-	for name, test := range map[string]struct {
-		leave func(*agent, *terminal)
-		code  int
-		text  string
-	}{
-		"Ctrl-C": {leave: func(_ *agent, term *terminal) { io.WriteString(term.near, "\x03") }, code: 2,
-			text: "awa-agent: no answer: use --first, or --join HOST[:PORT]\n"},
-		"Ctrl-D": {leave: func(_ *agent, term *terminal) { io.WriteString(term.near, "\x04") }, code: 2,
-			text: "awa-agent: no answer: use --first, or --join HOST[:PORT]\n"},
-		"SIGTERM": {leave: func(a *agent, _ *terminal) { a.Signal(syscall.SIGTERM) }, code: 2, text: "awa-agent: no " +
-			"answer: use --first, or --join HOST[:PORT]\n"},
+	for name, leave := range map[string]func(*agent, *terminal){
+		"Ctrl-C":  func(_ *agent, term *terminal) { io.WriteString(term.near, "\x03") },
+		"Ctrl-D":  func(_ *agent, term *terminal) { io.WriteString(term.near, "\x04") },
+		"SIGTERM": func(a *agent, _ *terminal) { a.Signal(syscall.SIGTERM) },
 	} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			a, term := sitDown(t)
-			term.sees(question)
-			test.leave(a, term)
-			begin := time.Now()
-			code := a.Wait(20 * time.Second)
-			if took := time.Since(begin); code != test.code || took > testaid.Stretch(3*time.Second) || a.Log.String() != test.text {
-				t.Errorf("exit code %d after %v, want %d within 3s; on stderr\n%swant\n%s", code, took, test.code, a.Log, test.text)
-			}
-		})
+		a, term := sitDown(t)
+		term.sees(question)
+		leave(a, term)
+		const want = "awa-agent: no answer: use --first, or --join HOST[:PORT]\n"
+		if code := a.Wait(3 * time.Second); code != 2 || a.Log.String() != want {
+			t.Errorf("%s: exit code %d with %s", name, code, a.Log)
+		}
 	}
 }
 
 // TestTerminal_told asks nobody at a terminal who has said it already.
 func TestTerminal_told(t *testing.T) {
 	t.Parallel()
-	a, term := newAgent(t, "n1"), newTerminal(t)
-	a.Spawn([]string{"run", "--first", "--my-host", "127.0.0.1", "--listen", "127.0.0.1:0", "--data-dir", a.Data(),
-		"--log-format", "json"}, term.sit)
-	term.far.Close()
+	a, term := sitDown(t, "--first")
 	a.listening()
-	if _, err := net.Dial("tcp", a.Addr()); err != nil {
-		t.Error(err)
-	}
-	term.mu.Lock()
-	defer term.mu.Unlock()
 	if shown := term.shown.String(); shown != "" {
 		t.Errorf("the terminal shows %q", shown)
 	}

@@ -2,11 +2,12 @@ package test
 
 import (
 	"flag"
+	"fmt"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"are-we-alive/pkg/awatest/testaid"
 	"are-we-alive/test/program"
@@ -14,28 +15,58 @@ import (
 
 var update = flag.Bool("update", false, "write the transcript again")
 
-// TestTranscript types what an administrator types, and compares all that the programs say with
-// a golden file. What differs from run to run is there as a word.
+// transcript is what an administrator types and all that the programs say. Standard error is marked with !.
+type transcript struct {
+	strings.Builder
+	run func(line string) program.Result
+}
+
+// types runs each of some lines, with a prefix in front.
+func (tr *transcript) types(prefix, lines string) {
+	for line := range strings.SplitSeq(strings.TrimSpace(lines), "\n") {
+		line = strings.TrimSpace(prefix + line)
+		r := tr.run(line)
+		tr.WriteString("$ " + line + "\n" + r.Out)
+		for text := range strings.Lines(r.Errors) {
+			tr.WriteString("! " + text)
+		}
+		if r.Code != 0 {
+			fmt.Fprintf(tr, "[exit code %d]\n", r.Code)
+		}
+	}
+}
+
+// compare compares it with a golden file, after replacing pairs of a pattern and a word.
+func (tr *transcript) compare(t *testing.T, name string, masks ...string) {
+	t.Helper()
+	text := tr.String()
+	for mask := range slices.Chunk(masks, 2) {
+		text = regexp.MustCompile(mask[0]).ReplaceAllString(text, mask[1])
+	}
+	testaid.Golden(t, filepath.Join("testdata", name+".golden"), text, *update)
+}
+
+// varying returns the masks for what differs from run to run.
+func (a *agent) varying() []string {
+	return []string{
+		`\b` + a.Port() + `\b`, "APORT",
+		regexp.QuoteMeta(editorHere(a.t)), "WHO",
+		`20\d\d-\d\d-\d\d[T ]\d\d:\d\d:\d\dZ?`, "TIME",
+		`\b[0-9a-f]{32}\b`, "ID",
+		`(?m)^(\w+ +(?:Offline|Online) +)\d+ (?:s|min) `, "${1}SINCE ",
+		`(?m)^(web1 +Online +SINCE +)\S+ m?s `, "${1}RTT ",
+		`(rtt_max|skew_max|time)=\d+\.\d+s`, "$1=SECONDSs",
+		`, \S+ m?s ago`, ", AGO",
+		`until \d\d:\d\d`, "until TIME",
+	}
+}
+
+// TestTranscript has both programs show each step of a maintenance.
 func TestTranscript(t *testing.T) {
 	t.Parallel()
-	a := newCluster(t, 1, "--my-name", "web1", "--cluster-name", "prod-eu", "--label", "rack=1").agents[0]
-	testaid.Await(t, 20*time.Second, func() error { _, err := a.status(true); return err })
-	env := []string{"AWA_AGENT=" + a.Addr(), "TZ=UTC", "COLUMNS=80"}
-	masks := []struct{ pattern, word string }{
-		{regexp.QuoteMeta(a.Addr()), "127.0.0.1:PORT"},
-		{`\b` + a.Port() + `\b`, "PORT"},
-		{regexp.QuoteMeta(editorHere(t)) + "( from 127.0.0.1)?", "WHO"},
-		{`20\d\d-\d\d-\d\d[T ]\d\d:\d\d:\d\dZ?`, "TIME"},
-		{`\b[0-9a-f]{32}\b`, "ID"},
-		{`(?m)^(\w+ +(?:Offline|Online) +)\d+ (?:s|min) `, "${1}SINCE "},
-		{`(?m)^(web1 +Online +SINCE +)\S+ m?s `, "${1}RTT "},
-		{`(rtt_max|skew_max|time)=\d+\.\d+s`, "$1=SECONDSs"},
-		{`, \S+ m?s ago`, ", AGO"},
-		{`until \d\d:\d\d`, "until TIME"},
-		{` {2,}`, "  "}, // the width of columns
-	}
-	var all strings.Builder
-	for _, line := range strings.Split(strings.TrimSpace(`
+	a := alone(t, "--my-name", "web1", "--cluster-name", "prod-eu", "--label", "rack=1")
+	tr := transcript{run: a.run}
+	tr.types("", `
 awa-agent cluster name
 awa-agent node add db1 127.0.0.3 1 --label role=db
 awa-agent node add db2 127.0.0.4 1 --label role=db
@@ -64,20 +95,6 @@ check_awa --node db1,,web1
 check_awa -H 127.0.0.1:1
 awa-agent node list --agent 127.0.0.1:1
 awa-agent node list --agent 127.0.0.1:1,127.0.0.1:2
-`), "\n") {
-		args := regexp.MustCompile(`"[^"]*"|\S+`).FindAllString(line, -1)
-		for i := range args {
-			args[i] = strings.Trim(args[i], `"`)
-		}
-		r := program.RunIn(t, t.TempDir(), env, args[0], args[1:]...)
-		text := r.Out + r.Errors
-		for _, mask := range masks {
-			text = regexp.MustCompile(mask.pattern).ReplaceAllString(text, mask.word)
-		}
-		all.WriteString("$ " + line + "\n" + text)
-		if r.Code != 0 {
-			all.WriteString("[exit code " + string(rune('0'+r.Code)) + "]\n")
-		}
-	}
-	testaid.Golden(t, filepath.Join("testdata", "transcript.golden"), all.String(), *update)
+`)
+	tr.compare(t, "transcript", append(a.varying(), ` {2,}`, "  ")...) // the width of columns varies too
 }

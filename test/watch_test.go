@@ -7,7 +7,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"regexp"
 	"strconv"
 	"strings"
 	"syscall"
@@ -39,11 +38,7 @@ func newWindow(t *testing.T, columns, lines int) *window {
 // tmux runs a command of tmux and returns what it prints.
 func (w *window) tmux(args ...string) string {
 	w.t.Helper()
-	out, err := exec.Command("tmux", append([]string{"-S", w.socket, "-u"}, args...)...).CombinedOutput()
-	if err != nil {
-		w.t.Fatalf("tmux %q: %v: %s", args, err, out)
-	}
-	return string(out)
+	return must(w.t, "tmux", append([]string{"-S", w.socket, "-u"}, args...)...)
 }
 
 // types sends keys.
@@ -55,14 +50,7 @@ func (w *window) screen() string { return w.tmux("capture-pane", "-p") }
 // shows waits until a regular expression fits the screen, and returns that.
 func (w *window) shows(want string) (screen string) {
 	w.t.Helper()
-	re := regexp.MustCompile(`(?m)` + want)
-	testaid.Await(w.t, 30*time.Second, func() error {
-		if screen = w.screen(); !re.MatchString(screen) {
-			return fmt.Errorf("the screen does not show %s:\n%s", want, screen)
-		}
-		return nil
-	})
-	return screen
+	return awaitText(w.t, w.screen, `(?m)`+want)
 }
 
 // narrow reports the lines of a screen that are wider.
@@ -85,18 +73,12 @@ func TestWatch(t *testing.T) {
 	c := newCluster(t, 3)
 	a1, a2, a3 := c.agents[0], c.agents[1], c.agents[2]
 	w := newWindow(t, 80, 24)
-	before := w.screen()
 	w.types(fmt.Sprintf("clear; %s --watch=1 -H %s -H %s; echo exit code $?", program.Path("check_awa"), a1.Addr(), a2.Addr()),
 		"Enter")
 
 	screen := w.shows(`^AWA OK - 3 nodes online$`)
-	for _, want := range []string{`(?m)^\d\d:\d\d:\d\d, every 1s, q quits$`,
-		`(?m)^  a1 +Online +\d+ s +\d+(?:\.\d)? m?s +127`,
-		`(?m)^  a3 +Online +`, `(?m) asked a1(?:, \d+ s ago)?$`} {
-		if !regexp.MustCompile(want).MatchString(screen) {
-			t.Errorf("the screen does not show %s:\n%s", want, screen)
-		}
-	}
+	wantText(t, screen, `(?m)^\d\d:\d\d:\d\d, every 1s, q quits$`, `(?m)^  a1 +Online +\d+ s +\d+(?:\.\d)? m?s +127`,
+		`(?m)^  a3 +Online +`, `(?m) asked a1(?:, \d+ s ago)?$`)
 	w.narrow(screen, 80, 24)
 
 	a3.Kill()
@@ -134,18 +116,13 @@ func TestWatch(t *testing.T) {
 	w.shows(`^AWA OK - `)
 
 	w.types("q")
-	screen = w.shows(`^exit code 0$`)
-	if strings.Contains(screen, "Online") {
-		t.Errorf("the terminal is not as it was:\n%s\nand was\n%s", screen, before)
-	}
+	wantText(t, w.shows(`^exit code 0$`), "!Online")         // the terminal is as it was
 	w.types("clear; stty -a | head -1; echo typed", "Enter") // which a raw terminal would not echo
 	w.shows(`^\$ clear; stty|^typed$`)
 
 	w.types(fmt.Sprintf("clear; NO_COLOR=1 %s --watch -H %s; echo exit code $?", program.Path("check_awa"), a1.Addr()), "Enter")
 	w.shows(`^AWA OK - 3 nodes online`)
-	if colored := w.tmux("capture-pane", "-e", "-p"); strings.Contains(colored, "\x1b[3") {
-		t.Errorf("there are colors: %q", colored)
-	}
+	wantText(t, w.tmux("capture-pane", "-e", "-p"), `!\x1b\[3`) // no colors
 	w.types("C-c")
 	w.shows(`^exit code 0$`)
 
@@ -171,8 +148,5 @@ func TestWait(t *testing.T) {
 	w.types(fmt.Sprintf("clear; %s --wait 5m -H %s; echo exit code $?", program.Path("check_awa"), a1.Addr()), "Enter")
 	w.narrow(w.shows(`^waiting, [45] min left: AWA CRITICAL - a3 offline: `), 80, 24)
 	a3.Start()
-	screen := w.shows(`^exit code 0$`)
-	if !strings.Contains(screen, "AWA OK - 3 nodes online") || strings.Contains(screen, "waiting") {
-		t.Errorf("it ends with\n%s", screen)
-	}
+	wantText(t, w.shows(`^exit code 0$`), "AWA OK - 3 nodes online", "!waiting")
 }
