@@ -116,8 +116,9 @@ func TestDoctor_golden(t *testing.T) {
 // TestDoctor_notify sends test messages through programs, and prints in ASCII.
 func TestDoctor_notify(t *testing.T) {
 	t.Parallel()
-	p := newServer(t, "web1", map[string]any{"first": true})
+	p := newServer(t, "web1", map[string]any{"first": true, "web": "127.0.0.1:0"})
 	p.begin()
+	p.sees("/metrics", `awa_node_online\{.*\} 1`)   // the message has the last background check
 	silent, err := net.Listen("tcp", "127.0.0.1:0") // takes connections, and answers nobody
 	testaid.NoError(t, err)
 	defer silent.Close()
