@@ -107,6 +107,9 @@ func TestStore_AppendEvents_bounded(t *testing.T) {
 	set, err := st.Events(awa.EventQuery{})
 	ok(t, err)
 	equal(t, "events of one call", len(set.Events), readEvents)
+	set, err = st.Events(awa.EventQuery{Since: began.Add(24 * time.Hour)})
+	ok(t, err)
+	equal(t, "old events that one call passes", set.Through, set.Newest)
 	if size() > full || full > 640*most {
 		t.Errorf("with %d events the file has %d kB, and later %d", most, full>>10, size()>>10)
 	}
