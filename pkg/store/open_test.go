@@ -65,13 +65,14 @@ func TestOpen_refuses(t *testing.T) {
 		do    func(path string) error
 		words string
 	}{
-		"an empty file":         {content(""), "empty"},
-		"one byte":              {content("x"), "backup"},
-		"a text":                {content(strings.Repeat("not a database\n", 5000)), "invalid database"},
-		"zeros":                 {content(strings.Repeat("\x00", 100_000)), "start the agent with join"},
-		"a directory":           {func(path string) error { os.Remove(path); return os.Mkdir(path, 0o700) }, "is a directory"},
-		"a pipe":                {func(path string) error { os.Remove(path); return syscall.Mkfifo(path, 0o600) }, "a device"},
-		"another bbolt file":    {inBolt(func(tx *bolt.Tx) error { return tx.DeleteBucket([]byte(bucketMeta)) }), "has no node list"},
+		"an empty file": {content(""), "empty"},
+		"one byte":      {content("x"), "backup"},
+		"a text":        {content(strings.Repeat("not a database\n", 5000)), "invalid database"},
+		"zeros":         {content(strings.Repeat("\x00", 100_000)), "start the agent with join"},
+		"a directory":   {func(path string) error { os.Remove(path); return os.Mkdir(path, 0o700) }, "is a directory"},
+		"a pipe":        {func(path string) error { os.Remove(path); return syscall.Mkfifo(path, 0o600) }, "a device"},
+		"another bbolt file": {inBolt(func(tx *bolt.Tx) error { return tx.DeleteBucket([]byte(bucketMeta)) }),
+			"has no node list"},
 		"a newer format":        {put(bucketMeta, []byte(keyFormat), "3"), `"3", this program knows version 2`},
 		"no format":             {remove(bucketMeta, []byte(keyFormat)), "no format version"},
 		"no uid":                {remove(bucketMeta, []byte(keyUID)), "no uid"},
@@ -88,7 +89,8 @@ func TestOpen_refuses(t *testing.T) {
 		"unreadable voters":      {put(bucketMeta, []byte(keyVoters), "{"), "voters"},
 		"a next id that is low":  {put(bucketMeta, []byte(keyNext), "3"), "next id"},
 		"a next id that is high": {put(bucketMeta, []byte(keyNext), "5"), "next id"},
-		"no log":                 {inBolt(func(tx *bolt.Tx) error { return tx.DeleteBucket([]byte(bucketLog)) }), "raft_log is missing"},
+		"no log": {inBolt(func(tx *bolt.Tx) error { return tx.DeleteBucket([]byte(bucketLog)) }),
+			"raft_log is missing"},
 		"a log of other keys":    {put(bucketLog, []byte("x"), ""), "raft_log"},
 		"a missing change":       {remove(bucketChanges, idKey(2)), "change 2 is missing"},
 		"a missing last change":  {remove(bucketChanges, idKey(5)), "don't fit"},
@@ -106,7 +108,8 @@ func TestOpen_refuses(t *testing.T) {
 			`{"id":1,"name":"a","host":"h","port":"1","changed":9}`), "node 1"},
 		"a node of another change": {put(bucketNodes, idKey(1),
 			`{"id":1,"name":"a","host":"h","port":"1","changed":3}`), "node 1 is not what change 3"},
-		"another node": {put(bucketNodes, idKey(1), `{"id":1,"name":"b","host":"h","port":"1","changed":4}`), "node 1 is not what change 4"},
+		"another node": {put(bucketNodes, idKey(1), `{"id":1,"name":"b","host":"h","port":"1","changed":4}`),
+			"node 1 is not what change 4"},
 		"two nodes of one name": {inBolt(func(tx *bolt.Tx) error {
 			in(tx, bucketNodes).Put(idKey(3), []byte(`{"id":3,"name":"A","host":"h","port":"1","changed":3}`))
 			return in(tx, bucketChanges).Put(idKey(3),
