@@ -76,9 +76,9 @@ func (b *bench) plugins(ctx context.Context, k *keys, aim float64) (err error) {
 	if err != nil {
 		return err
 	}
-	// The other agents dial nobody, so they say that they can't reach the one asked, and nobody leads.
+	// The other agents dial nobody, so they say that they can't reach the one asked, and nobody votes.
 	ours := &timed{name: "check_awa, ten agents", command: []string{bin, "-H", c.first(),
-		"--health", "NOT_REACHED=ok", "--health", "NO_LEADER=ok", "-k", ""}}
+		"--health", "NOT_REACHED=ok", "--health", "NO_MAJORITY=ok", "-k", ""}}
 	theirs := &timed{name: "check_http, one URL",
 		command: append([]string{checkHTTP, "-H", host, "-p", port, "-u", "/"}, web.flags...)}
 	if k != nil {
