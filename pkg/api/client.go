@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"net"
 	"net/url"
 	"strconv"
@@ -32,6 +33,9 @@ type ClientConfig struct {
 	// needs one more closes the connection that has been idle for the longest
 	// time, and otherwise waits: a time that is over before is awa.ErrShortage.
 	MaxOpen int
+	// MaxHeld is how many idle connections and attempts of StartPing and StartConnect there may be together; 0 means no
+	// bound. Idle connections are closed to keep it, and no attempt waits.
+	MaxHeld int
 	// KeepIdle is how long an unused connection is kept, 2 minutes when 0. It
 	// must be shorter than the server's idle time (3 minutes).
 	KeepIdle time.Duration
@@ -78,7 +82,8 @@ func NewClient(cfg ClientConfig) *Client {
 	if cfg.Dial == nil {
 		cfg.Dial = new(net.Dialer).DialContext
 	}
-	c := &Client{cfg: cfg, connector: own, pool: pool{most: cfg.MaxIdle, keep: cfg.KeepIdle}, names: cfg.Names}
+	c := &Client{cfg: cfg, connector: own, names: cfg.Names,
+		pool: pool{most: cfg.MaxIdle, keep: cfg.KeepIdle, room: cmp.Or(cfg.MaxHeld, math.MaxInt)}}
 	if c.names == nil {
 		c.names = NewNames(nil)
 	}

@@ -27,6 +27,7 @@ type pool struct {
 	mu     sync.Mutex
 	idle   map[string][]idleConn // by address, the newest last
 	count  int
+	room   int // for idle connections, beside the attempts under way
 	pruned time.Time
 	closed bool
 	round  int // how often all were closed
@@ -87,7 +88,7 @@ func (p *pool) put(addr string, c net.Conn, round int) {
 	if time.Since(p.pruned) >= p.keep/4 {
 		p.prune()
 	}
-	if p.closed || p.round != round || p.count >= p.most || p.wanted != nil && p.wanted() {
+	if p.closed || p.round != round || p.count >= min(p.most, p.room) || p.wanted != nil && p.wanted() {
 		c.Close()
 		return
 	}
@@ -96,6 +97,32 @@ func (p *pool) put(addr string, c net.Conn, round int) {
 	}
 	p.idle[addr] = append(p.idle[addr], idleConn{c, time.Now()})
 	p.count++
+}
+
+// attempt takes the room of one connection until the returned function is called in place of done.
+func attempt[T any](p *pool, done func(T, error)) func(T, error) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.room--; p.count > p.room {
+		for addr := range p.idle { // any: the oldest is the one that a sweep needs next
+			p.drop(addr)
+			break
+		}
+	}
+	return func(v T, err error) {
+		p.mu.Lock()
+		p.room++
+		p.mu.Unlock()
+		done(v, err)
+	}
+}
+
+// drop closes an idle connection to an address. The caller holds mu.
+func (p *pool) drop(addr string) {
+	conns := p.idle[addr]
+	conns[0].Close()
+	p.count--
+	p.setIdle(addr, conns[1:])
 }
 
 // prune closes what has been idle for too long. Nobody else would close the
@@ -130,10 +157,7 @@ func (p *pool) dropOldest() bool {
 	if at.IsZero() {
 		return false
 	}
-	conns := p.idle[oldest]
-	conns[0].Close()
-	p.count--
-	p.setIdle(oldest, conns[1:])
+	p.drop(oldest)
 	return true
 }
 

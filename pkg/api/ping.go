@@ -21,6 +21,7 @@ func (c *Client) Ping(ctx context.Context, addr string, fresh bool) (awa.Self, e
 // and calls done then, from another goroutine. No goroutine waits while a connection to an IP
 // address is being opened, unless the client has a bound on its descriptors.
 func (c *Client) StartPing(ctx context.Context, addr string, fresh bool, done func(awa.Self, error)) {
+	done = attempt(&c.pool, done)
 	opened := func(conn net.Conn, err error) {
 		if err != nil {
 			done(awa.Self{}, connectError(err, addr))

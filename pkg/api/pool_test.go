@@ -1,11 +1,14 @@
 package api
 
 import (
+	"context"
 	"fmt"
 	"net"
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"are-we-alive/pkg/awa"
 )
 
 // idler is a connection that knows whether it was closed.
@@ -87,7 +90,38 @@ func TestPool(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) { test(t, &pool{most: 4, keep: keep}) })
+			synctest.Test(t, func(t *testing.T) { test(t, &pool{most: 4, room: 5, keep: keep}) })
 		})
 	}
+}
+
+// Idle connections make room for pings under way, and get it back afterwards.
+func TestClient_MaxHeld(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := NewClient(ClientConfig{MaxHeld: 5, Dial: func(ctx context.Context, _, _ string) (net.Conn, error) {
+			<-ctx.Done()
+			return nil, ctx.Err()
+		}})
+		defer c.Close()
+		keeps := func(offered, want int) {
+			t.Helper()
+			synctest.Wait()
+			for range offered {
+				conn, _ := net.Pipe()
+				c.pool.put("127.0.0.2:1", conn, 0)
+			}
+			if c.pool.count != want {
+				t.Errorf("%d idle connections, want %d", c.pool.count, want)
+			}
+		}
+		keeps(4, 4)
+		ctx, cancel := context.WithCancel(t.Context())
+		c.StartPing(ctx, "127.0.0.1:1", false, func(awa.Self, error) {})
+		keeps(0, 4)
+		c.StartConnect(ctx, "127.0.0.1", []awa.Port{1, 2}, func(error) {})
+		keeps(0, 2)
+		keeps(1, 2)
+		cancel()
+		keeps(9, 5)
+	})
 }

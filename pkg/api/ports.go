@@ -36,6 +36,7 @@ func (c *Client) StartConnect(ctx context.Context, host string, ports []awa.Port
 
 // startOpen is open that calls done from another goroutine.
 func (c *Client) startOpen(ctx context.Context, addr string, done func(net.Conn, error)) {
+	done = attempt(&c.pool, done)
 	started := c.connector.start(ctx, addr, func(conn net.Conn, err error) {
 		if err != nil {
 			err = connectError(err, addr)

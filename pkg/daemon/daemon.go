@@ -153,7 +153,7 @@ func (d *Daemon) wire() {
 	d.names = api.NewNames(d.log)
 	asks := api.ClientConfig{
 		Caller: func() awa.Caller { return replica.Caller(d.store, d.Node().Addr(), d.agent.Instance) }, Dial: d.cfg.Dial,
-		MaxIdle: d.files.kept, MaxOpen: d.files.calls, Names: d.names,
+		MaxIdle: d.files.kept, MaxHeld: d.files.held, MaxOpen: d.files.calls, Names: d.names,
 	}
 	if d.keys != nil {
 		asks.Secure = d.keys.Secure

@@ -48,6 +48,7 @@ type descriptors struct {
 	second int // pings that have a second connection
 	calls  int // descriptors for calls that are not pings
 	kept   int // connections to others that stay open for the next sweep
+	held   int // kept connections and attempts of pings together
 }
 
 // share shares out a limit.
@@ -56,9 +57,10 @@ func share(limit int, withWeb bool) descriptors {
 		free := limit - notPings
 		pings := min(watch.DefaultMaxOpen, free-leastSecond)
 		second := min(pings, free-pings)
-		// To open a connection takes as much time again as a ping, and with TLS many times that.
-		kept := min(watch.DefaultMaxOpen, keptConnections+free-pings-second)
-		return descriptors{limit: limit, pings: pings, second: second, kept: kept}
+		// To open a connection takes as much time again as a ping, and with TLS many times that. So kept
+		// connections may use what the pings leave.
+		held := keptConnections + free
+		return descriptors{limit: limit, pings: pings, second: second, kept: min(watch.DefaultMaxOpen, held), held: held}
 	}
 	left := limit - ownFiles
 	d := descriptors{limit: limit}

@@ -18,12 +18,12 @@ func TestShare(t *testing.T) {
 		}
 	}
 	for limit, want := range map[int]descriptors{
-		plentyFiles: {pings: 6986, second: leastSecond, kept: 2000},
-		32_768:      {pings: 10_240, second: 10_240, kept: 2298},
-		65_536:      {pings: 10_240, second: 10_240, kept: 10_240}, // as in the systemd unit
+		plentyFiles: {pings: 6986, second: leastSecond, kept: 10_010, held: 10_010},
+		32_768:      {pings: 10_240, second: 10_240, kept: 10_240, held: 22_778},
+		65_536:      {pings: 10_240, second: 10_240, kept: 10_240, held: 55_546}, // as in the systemd unit
 	} {
 		want.limit = limit
-		if d := share(limit, true); d != want || notPings-keptConnections+d.kept+d.pings+d.second > limit {
+		if d := share(limit, true); d != want || notPings-keptConnections+max(d.held, d.pings+d.second) > limit {
 			t.Errorf("a limit of plenty bounds %+v, want %+v", d, want)
 		}
 	}
