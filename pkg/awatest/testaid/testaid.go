@@ -155,13 +155,20 @@ func FreeAddr(t testing.TB) string {
 	first := held.Addr().(*net.TCPAddr).Port + 1
 	for range portBlock {
 		addr := fmt.Sprint("127.0.0.1:", first+int(nextPort.Add(1)%(portBlock-1)))
-		if ln, err := net.Listen("tcp", addr); err == nil {
-			ln.Close()
+		if isFree(addr) {
 			return addr
 		}
 	}
 	t.Fatal("no port of loopback is free")
 	return ""
+}
+
+// isFree tries to listen. No process is started meanwhile: it would inherit the listener, and keep the port for a moment.
+func isFree(addr string) bool {
+	syscall.ForkLock.RLock()
+	defer syscall.ForkLock.RUnlock()
+	ln, err := net.Listen("tcp", addr)
+	return err == nil && ln.Close() == nil
 }
 
 // Server is what Serve runs.
