@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -69,6 +70,31 @@ func TestEdit_HungLeader(t *testing.T) {
 			})
 		})
 	}
+}
+
+// While the leader is slow, waiting edits do not multiply. All of them are made once another agent takes edits.
+func TestEdit_ManyWaitForOneLeader(t *testing.T) {
+	const leader, voter, edits = "10.0.0.1:1", "10.0.0.1:2", 64
+	synctest.Test(t, func(t *testing.T) {
+		net := &network{replies: map[string][]reply{leader: {{hang: true}}, voter: {{hang: true}}}}
+		r := knowsTwoVoters(t, net)
+		var all sync.WaitGroup
+		for range edits {
+			all.Go(func() {
+				if _, _, err := r.Edit(t.Context(), removal(t), 0); err != nil {
+					t.Error(err)
+				}
+			})
+		}
+		<-time.After(time.Second)
+		net.mu.Lock()
+		if len(net.to) != edits+maxSeekers {
+			t.Errorf("%d edits were sent %d times", edits, len(net.to))
+		}
+		net.replies[voter] = []reply{{id: 7}}
+		net.mu.Unlock()
+		all.Wait()
+	})
 }
 
 // Whatever comes back after an attempt that may have been made: only the

@@ -18,6 +18,9 @@ const (
 	hedgeAfter = 400 * time.Millisecond
 	// maxHedged is how many are tried at once.
 	maxHedged = 3
+	// maxSeekers is how many edits at a time may go to other agents than the leader. Without a limit, many edits that
+	// wait for a slow leader multiply, until the voters are too busy to keep or elect one.
+	maxSeekers = 2
 	// leaderPoll is how often an edit that waits looks whether there is another
 	// leader by now.
 	leaderPoll = 100 * time.Millisecond
@@ -41,8 +44,19 @@ func (r *Replica) passOn(ctx context.Context, e awa.ParsedEdit, hops int) (uint6
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel() // of the attempts that are left
 	done, running, last := make(chan attempt, maxHedged), map[string]bool{}, time.Now()
+	seeks := false
+	defer func() {
+		if seeks {
+			r.seekers.Release(1)
+		}
+	}()
 	try := func(addrs []string) (rest []string) {
 		addrs = slices.DeleteFunc(addrs, func(addr string) bool { return running[addr] })
+		if leader := r.leaderAddr(); len(addrs) > 0 && addrs[0] != leader && !seeks {
+			if seeks = r.seekers.TryAcquire(1); !seeks {
+				return addrs
+			}
+		}
 		if len(addrs) == 0 || len(running) == maxHedged {
 			return addrs
 		}

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"golang.org/x/sync/errgroup"
+	"golang.org/x/sync/semaphore"
 
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/consensus"
@@ -127,6 +128,8 @@ type Replica struct {
 	uid  string
 	raft *consensus.Consensus
 
+	seekers *semaphore.Weighted // edits that look for another way to the leader
+
 	mu           sync.Mutex
 	peers        peerTable
 	leaver       leaver        // the last one
@@ -163,7 +166,7 @@ type Replica struct {
 func New(cfg Config) *Replica {
 	cfg.Timing = cfg.Timing.WithDefaults()
 	r := &Replica{cfg: cfg, list: cfg.List, log: cfg.Log, uid: cfg.List.Meta().UID, peers: peerTable{},
-		rebased: make(chan struct{}, 1), wakeManager: make(chan struct{}, 1),
+		seekers: semaphore.NewWeighted(maxSeekers), rebased: make(chan struct{}, 1), wakeManager: make(chan struct{}, 1),
 		wakeSync: make(chan struct{}, 1), wakeOriginals: make(chan struct{}, 1)}
 	r.led.Store(new(time.Now()))
 	r.ledSince.Store(new(time.Now()))
