@@ -13,6 +13,7 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
+	"golang.org/x/sync/singleflight"
 
 	"are-we-alive/pkg/awa"
 )
@@ -30,6 +31,8 @@ type Consensus struct {
 	log    *slog.Logger
 	failed chan error // buffered; the first reason why the agent must stop
 	asked  time.Time  // when retireIfRemoved asked the other voters last
+
+	proposals singleflight.Group // the edits under way, by term and content
 
 	starting sync.Mutex // held by Start, so that Stop waits for it
 

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"net"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -73,15 +74,42 @@ func (h heldDisk) AppendLog(first uint64, entries [][]byte) error {
 	return h.Store.AppendLog(first, entries)
 }
 
+// holdDisk makes the only voter's log wait until release is called.
+func (c *cluster) holdDisk() (leader *Consensus, release func()) {
+	a, disk := c.agents[0], heldDisk{c.lists[0], make(chan struct{}, 1)}
+	testaid.NoError(c.t, a.restart(func() error { a.list = disk; return nil }))
+	c.until("it leads", a.IsLeader)
+	disk.hold <- struct{}{}
+	return a, func() { <-disk.hold }
+}
+
+// An edit that is sent again while the leader is slow is one entry of the log, and every copy gets the answer.
+func TestPropose_again(t *testing.T) {
+	inCluster(t, 1, func(t *testing.T, c *cluster) {
+		a, release := c.holdDisk()
+		before := a.lastIndex()
+		var copies sync.WaitGroup
+		for range 10 {
+			copies.Go(func() {
+				if err := c.tryEdit(a, "db1"); err != nil {
+					t.Error(err)
+				}
+			})
+		}
+		synctest.Wait()
+		release()
+		copies.Wait()
+		if entries := a.lastIndex() - before; entries != 1 {
+			t.Errorf("the log has grown by %d entries", entries)
+		}
+	})
+}
+
 // TestPropose_late has an edit come whose time is over, when Raft takes no more edits for as long as the disk hangs.
 func TestPropose_late(t *testing.T) {
 	inCluster(t, 1, func(t *testing.T, c *cluster) {
-		a, disk := c.agents[0], heldDisk{c.lists[0], make(chan struct{}, 1)}
-		if err := a.restart(func() error { a.list = disk; return nil }); err != nil {
-			t.Fatal(err)
-		}
-		c.until("it leads", a.IsLeader)
-		disk.hold <- struct{}{}
+		a, release := c.holdDisk()
+		defer release()
 		for range 200 { // it reads 64 at once, and keeps as many
 			a.running().Apply([]byte("{}"), time.Millisecond)
 		}
@@ -100,7 +128,6 @@ func TestPropose_late(t *testing.T) {
 		case <-time.After(time.Minute):
 			t.Error("it waits for the disk")
 		}
-		<-disk.hold
 	})
 }
 

@@ -27,8 +27,20 @@ func (c *Consensus) Propose(ctx context.Context, e awa.Edit) (awa.Outcome, error
 	if deadline, ok := ctx.Deadline(); ok {
 		timeout = max(time.Until(deadline), 1)
 	}
-	f := r.Apply(b, timeout)
-	switch err := wait(ctx, f.Error, c.Disk.Stuck()); {
+	var response any
+	apply := func() (err error) {
+		// An edit that is sent again while it waits joins its first copy, or the copies would delay a slow leader ever more.
+		// The term is part of the key because raft can leave a future open when it stops.
+		response, err, _ = c.proposals.Do(fmt.Sprint(r.CurrentTerm(), string(b)), func() (any, error) {
+			f := r.Apply(b, timeout)
+			if err := f.Error(); err != nil {
+				return nil, err
+			}
+			return f.Response(), nil
+		})
+		return err
+	}
+	switch err := wait(ctx, apply, c.Disk.Stuck()); {
 	case err == nil:
 	case errors.Is(err, raft.ErrNotLeader), errors.Is(err, raft.ErrLeadershipTransferInProgress),
 		errors.Is(err, raft.ErrEnqueueTimeout):
@@ -36,7 +48,7 @@ func (c *Consensus) Propose(ctx context.Context, e awa.Edit) (awa.Outcome, error
 	default: // leadership lost, shutdown, time ran out
 		return awa.Outcome{}, UnknownOutcome(err)
 	}
-	out, ok := f.Response().(awa.Outcome)
+	out, ok := response.(awa.Outcome)
 	if !ok || out.Err == nil && out.Change.ID == 0 {
 		return awa.Outcome{}, UnknownOutcome(nil)
 	}
