@@ -140,7 +140,7 @@ func TestPromise_NameRace(t *testing.T) {
 	var all sync.WaitGroup
 	var mu sync.Mutex
 	won := 0
-	for i := range 64 {
+	for i := range 4 * c.Len() {
 		all.Go(func() {
 			name := []string{"Racer", "racer", "RACER"}[i%3]
 			_, _, err := c.Insist(i%c.Len(), awatest.CreateEdit(name))
