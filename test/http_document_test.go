@@ -45,8 +45,8 @@ func TestHTTPDocument(t *testing.T) {
 		got := d.send(request.Text)
 		if *update {
 			source = bytes.Replace(source, []byte(request.Text+"```\n\n```"+answer.Lang+"\n"+answer.Text), []byte(
-				request.Text+"```\n\n```"+answer.Lang+"\n"+got), 1)
-		} else if want := answer.Text; masked(got) != masked(want) {
+				request.Text+"```\n\n```"+answer.Lang+"\n"+folded(got)), 1)
+		} else if want := indented([]byte(answer.Text)); masked(got) != masked(want) {
 			t.Errorf("%s\nis answered with\n%s\nand the document says\n%s\n%s", request.Text, got, want,
 				difference([]byte(masked(got)), []byte(masked(want))))
 		}
@@ -144,15 +144,36 @@ func (d *documentCluster) send(text string) string {
 	defer resp.Body.Close()
 	b, err := io.ReadAll(resp.Body)
 	testaid.NoError(d.t, err)
-	var pretty bytes.Buffer
-	if json.Indent(&pretty, b, "", "  ") == nil {
-		b = pretty.Bytes()
-	}
-	answer := strings.TrimSpace(string(b)) + "\n"
+	answer := indented(b)
 	if method == http.MethodGet {
 		answer = firstOnly(answer)
 	}
 	return d.shown(answer)
+}
+
+// indented returns JSON with one value on each line, and any other text as it is.
+func indented(b []byte) string {
+	var pretty bytes.Buffer
+	if json.Indent(&pretty, b, "", "  ") == nil {
+		b = pretty.Bytes()
+	}
+	return strings.TrimSpace(string(b)) + "\n"
+}
+
+var (
+	innermost = regexp.MustCompile(`(?m)^.*[{\[]\n(?:.*[^{\[\n]\n)+? *[}\]]`)
+	lineBreak = regexp.MustCompile(`\n *`)
+)
+
+// folded returns indented JSON with each innermost object and array on one line, if it fits a man page.
+func folded(answer string) string {
+	const columns = 72
+	return innermost.ReplaceAllStringFunc(answer, func(lines string) string {
+		if line := lineBreak.ReplaceAllString(strings.ReplaceAll(lines, ",\n", ", \n"), ""); len(line) <= columns {
+			return line
+		}
+		return lines
+	})
 }
 
 // firstOnly returns indented JSON with only the first object of its list of nodes or targets, as the document shows it.
