@@ -16,13 +16,13 @@ import (
 	"are-we-alive/pkg/trust"
 )
 
-// askFlags say which agents a command asks, and with what key.
+// askFlags select the agents that a command asks, and its key.
 type askFlags struct {
 	keyFlag
 	Agent []string `placeholder:"HOST[:PORT]" env:"AWA_AGENT" help:"${help_agent}"`
 }
 
-// target is askFlags with the form of the answer.
+// target adds the output format to askFlags.
 type target struct {
 	askFlags
 	Output string `short:"o" enum:"table,json" default:"table" help:"Form of the answer: table or json (${default})."`
@@ -31,7 +31,7 @@ type target struct {
 // callTimeout bounds a command's call: an edit may wait for an election.
 const callTimeout = 15 * time.Second
 
-// open returns a client of a role, and the addresses of the agents to ask.
+// open returns a client with the given role, and the addresses of the agents to ask.
 func (f askFlags) open(role awa.Role) (*api.Client, []string, error) {
 	usual, err := conf.DefaultClient()
 	if err != nil && (len(f.Agent) == 0 || f.KeyFile == nil) {
@@ -76,7 +76,7 @@ func canRead(path string) bool {
 	return err == nil
 }
 
-// client makes a client of a role, with the keys of the key file if there is one.
+// client returns a client with the given role. It uses the key file, if there is one.
 func (f keyFlag) client(role awa.Role) (*api.Client, error) {
 	keys, err := f.keys()
 	if err != nil {
@@ -89,7 +89,7 @@ func (f keyFlag) client(role awa.Role) (*api.Client, error) {
 	return client, nil
 }
 
-// clientOf returns a client of a role with these keys, or with none.
+// clientOf returns a client with the given role and keys. If keys is nil, the client uses plain HTTP.
 func clientOf(keys []trust.Key, role awa.Role) (*api.Client, error) {
 	if keys == nil {
 		return api.NewClient(api.ClientConfig{}), nil
@@ -101,14 +101,14 @@ func clientOf(keys []trust.Key, role awa.Role) (*api.Client, error) {
 	return api.NewClient(api.ClientConfig{Secure: ring.Secure}), nil
 }
 
-// asking is what a command does with an agent.
+// asking is the work that a command does against one agent.
 type asking func(ctx context.Context, c *api.Client, addr string) error
 
-// read is call for what the check role may do. A cluster key can do that too.
+// read is like call, for requests that need only the check role. A cluster key works too.
 func (f askFlags) read(ctx context.Context, do asking) error { return f.call(ctx, awa.RoleCheck, do) }
 
-// call runs do with a client of a role, a deadline, and the first of the agents that can be
-// reached. It says which agent failed.
+// call runs do, with a deadline, against the first reachable agent. An edit moves on to the next agent only if it was
+// certainly not sent. The error names the agents that failed.
 func (f askFlags) call(ctx context.Context, role awa.Role, do asking) error {
 	c, addrs, err := f.open(role)
 	if err != nil {
@@ -131,18 +131,18 @@ func (f askFlags) call(ctx context.Context, role awa.Role, do asking) error {
 		strings.Join(failed, ", "))
 }
 
-// unreachedError is the end of a call to an agent that was not reached.
+// unreachedError reports that an agent could not be reached.
 type unreachedError struct {
 	addr   string
 	cause  error
-	unsent bool // nothing was changed for sure
+	unsent bool // certainly nothing was changed
 }
 
 // Error implements error.
 func (e unreachedError) Error() string {
 	var ping *awa.PingError
 	text := fmt.Sprintf("the agent at %s was not reached (%v)", e.addr, e.cause)
-	if errors.As(e.cause, &ping) && ping.Stage == awa.StageTLS { // which says what to do
+	if errors.As(e.cause, &ping) && ping.Stage == awa.StageTLS { // a TLS error already includes a remedy
 		return text
 	}
 	return text + ": is it running, and is --agent right?"
@@ -151,7 +151,7 @@ func (e unreachedError) Error() string {
 // Unwrap returns the cause.
 func (e unreachedError) Unwrap() error { return e.cause }
 
-// callOne is call with one agent.
+// callOne runs do against one agent, within callTimeout.
 func callOne(ctx context.Context, c *api.Client, role awa.Role, addr string, do asking) error {
 	bounded, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()

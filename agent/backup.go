@@ -17,10 +17,10 @@ type backupCmd struct {
 	File string `arg:"" help:"File to write; it must not exist. - is standard output."`
 }
 
-// standard names standard output or standard input where a command takes a file.
+// standard is the file name for standard input or standard output.
 const standard = "-"
 
-// readBackup reads the backup that a command names.
+// readBackup reads a backup from file, or from stdin if file is "-".
 func readBackup(file string, stdin io.Reader) (awa.ChangeSet, error) {
 	if file == standard {
 		return store.ReadBackupFrom(stdin, "standard input")
@@ -73,8 +73,8 @@ func (c *backupCmd) Run(ctx context.Context, std streams) error {
 	return err
 }
 
-// page gets the next changes after one. Each page has a time of its own, so
-// that a list of any length can be saved.
+// page fetches the next page of changes after change at. Each page has its own timeout, so a list of any length can be
+// saved.
 func (c *backupCmd) page(ctx context.Context, at uint64) (set awa.ChangeSet, err error) {
 	err = c.read(ctx, func(ctx context.Context, client *api.Client, addr string) error {
 		set, err = client.Sync(ctx, addr, awa.Position{State: at}, 0)

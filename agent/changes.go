@@ -20,14 +20,14 @@ type changesCmd struct {
 	File   string `placeholder:"FILE" help:"${help_changes_file}"`
 }
 
-// followEvery is how often --follow asks.
+// followEvery is the polling interval of --follow.
 const followEvery = time.Second
 
-// following is whether a command with --follow gets answers.
+// following tracks whether the agent answers a command with --follow.
 type following struct{ answered, away bool }
 
-// again notes what a request came to, and reports whether to ignore its error and ask again: once there was
-// an answer, the agent may be away for a while, as for an upgrade. It says so once.
+// again records the result of a request and reports whether to ignore err and retry. An agent that has answered before
+// may just be restarting, for example for an upgrade. again prints one notice per outage.
 func (f *following) again(std streams, err error) bool {
 	if err == nil {
 		f.answered, f.away = true, false
@@ -40,8 +40,8 @@ func (f *following) again(std streams, err error) bool {
 	return f.answered
 }
 
-// Run prints the change log. It reads it from its beginning, since what a change has
-// changed shows only beside the one before it.
+// Run prints the change log. It always reads from the start, because showing what a change did requires the node's
+// previous state.
 func (c *changesCmd) Run(ctx context.Context, std streams) error {
 	if c.Since < -1 {
 		return usageError{fmt.Errorf("--since %d: use a change's id, or 0 for all", c.Since)}
@@ -82,8 +82,7 @@ func (c *changesCmd) Run(ctx context.Context, std streams) error {
 	}
 }
 
-// page gets the next changes after one. Its time doesn't run while they are
-// printed, perhaps to somebody who reads page by page.
+// page fetches the next page of changes after change at. The timeout excludes printing, which can block on a pager.
 func (c *changesCmd) page(ctx context.Context, at uint64) (set awa.ChangeSet, err error) {
 	err = c.read(ctx, func(ctx context.Context, client *api.Client, addr string) error {
 		set, err = client.Changes(ctx, addr, at, 0)
@@ -92,30 +91,30 @@ func (c *changesCmd) page(ctx context.Context, at uint64) (set awa.ChangeSet, er
 	return set, err
 }
 
-// doneChange is a change with its node before and after it, as -o json has it, one a line.
+// doneChange is a change with the node before and after it. -o json prints one per line.
 type doneChange struct {
 	ID     uint64     `json:"id"`
 	Action awa.Action `json:"action"`
 	Node   uint64     `json:"node"`
-	Name   string     `json:"name,omitempty"` // after it, or before a DELETE
+	Name   string     `json:"name,omitempty"` // after the change, or before a DELETE
 	Addr   string     `json:"addr,omitempty"`
 	By     string     `json:"by,omitempty"`
 	At     string     `json:"at,omitempty"` // RFC 3339
 	Before *awa.Node  `json:"before"`       // null for a CREATE
 	After  *awa.Node  `json:"after"`        // null for a DELETE
-	// ClusterName is the new name of the cluster, where the change gives it one.
+	// ClusterName is the new cluster name, if the change sets one.
 	ClusterName string `json:"cluster_name,omitempty"`
 
 	nameBefore string
 }
 
-// replayed is the list as the changes so far have made it.
+// replayed is the node list after the changes applied so far.
 type replayed struct {
 	nodes       map[uint64]awa.Node
 	clusterName string
 }
 
-// apply makes a change of the list.
+// apply applies ch to the list.
 func (l *replayed) apply(ch awa.Change) (doneChange, error) {
 	n, by, at, err := ch.Node()
 	if err != nil {
@@ -137,7 +136,7 @@ func (l *replayed) apply(ch awa.Change) (doneChange, error) {
 	return d, nil
 }
 
-// text says what was changed.
+// text describes the change.
 func (d doneChange) text() string {
 	if d.ClusterName == "" {
 		return d.nodeText()
@@ -149,7 +148,7 @@ func (d doneChange) text() string {
 	return text
 }
 
-// nodeText says what of the node was changed.
+// nodeText describes the change to the node.
 func (d doneChange) nodeText() string {
 	if d.Before == nil || d.After == nil {
 		text := fmt.Sprintf("%s: node %d at %s", d.Name, d.Node, d.Addr)

@@ -43,7 +43,7 @@ func (c *clusterNameCmd) Run(ctx context.Context, std streams) error {
 		if st, err := client.ClusterStatus(ctx, addr, true); err == nil && st.ClusterName == c.NewName {
 			return nil
 		}
-		// The name is in a change of some node, which stays as it is.
+		// The cluster name travels in a node update, so update any node without changing it.
 		m, err = editNode(ctx, client, addr, set.Nodes[0], awa.Update, func(n awa.Node) (map[string]any, error) {
 			return map[string]any{"name": n.Name, "host": n.Host, "port": n.Port, "cluster_name": c.NewName}, nil
 		})

@@ -20,8 +20,7 @@ import (
 	"are-we-alive/pkg/conf"
 )
 
-// BeforeResolve lets flags that are neither on the command line nor in the
-// environment come from the configuration file.
+// BeforeResolve uses the configuration file for flags that are not set on the command line or in the environment.
 func (c *runCmd) BeforeResolve(ctx *kong.Context) error {
 	named := ""
 	for _, f := range ctx.Flags() {
@@ -36,7 +35,7 @@ func (c *runCmd) BeforeResolve(ctx *kong.Context) error {
 	if c.unknown, err = resolve(ctx, path, fields); err != nil || fields["checks"] == nil {
 		return err
 	}
-	// Everybody who can write the file can have commands run with the cluster's key at hand.
+	// Anyone who can write the file could run commands with access to the cluster key.
 	if path, err = filepath.Abs(path); err == nil {
 		err = command.CheckOwners(path, os.Geteuid())
 	}
@@ -46,8 +45,8 @@ func (c *runCmd) BeforeResolve(ctx *kong.Context) error {
 	return nil
 }
 
-// agentFiles has the flags --data-dir and --key-file of a command come from the agent's
-// configuration too: it means the data and the key of this server's agent.
+// agentFiles makes a command read --data-dir and --key-file from the agent's configuration too, so that it uses the
+// local agent's data and key.
 type agentFiles struct{}
 
 // BeforeResolve is called by kong.
@@ -61,8 +60,7 @@ func (agentFiles) BeforeResolve(ctx *kong.Context) error {
 	return err
 }
 
-// resolve has flags come from the keys of a configuration file. It returns the keys that no
-// flag has.
+// resolve makes kong fill flags from a configuration file. It returns the keys that match no flag.
 func resolve(ctx *kong.Context, path string, fields map[string]json.RawMessage) (unknown []unknownKey, err error) {
 	values := map[string]any{} // by the flag's name
 	for _, f := range ctx.Flags() {
@@ -92,7 +90,7 @@ func inEnvironment(f *kong.Flag) bool {
 	return false
 }
 
-// configKey is a flag's key in the file, "" for none.
+// configKey returns a flag's key in the configuration file, or "" if the file can't set it.
 func configKey(f *kong.Flag) string {
 	switch f.Name {
 	case "config", "help", "version":
@@ -115,11 +113,11 @@ func byKey(flags []*kong.Flag) map[string]*kong.Flag {
 	return all
 }
 
-// unknownKey is a key of the file that no flag has.
+// unknownKey is a configuration key that matches no flag.
 type unknownKey struct{ file, key, nearest string }
 
-// unknownKeys returns those of a file. They are ignored, because the original program's
-// files may hold some. One that begins with # is a comment.
+// unknownKeys returns the keys in fields that match no flag. They are not errors, because files written for the
+// original program may contain some. A key that starts with # is a comment.
 func unknownKeys(file string, fields map[string]json.RawMessage, known map[string]*kong.Flag) (all []unknownKey) {
 	words := slices.Sorted(maps.Keys(known))
 	for _, key := range slices.Sorted(maps.Keys(fields)) {
@@ -130,7 +128,7 @@ func unknownKeys(file string, fields map[string]json.RawMessage, known map[strin
 	return all
 }
 
-// warn logs it.
+// warn logs that the key is ignored.
 func (k unknownKey) warn(log *slog.Logger) {
 	log = log.With("file", k.file, "key", k.key)
 	if k.nearest != "" {
@@ -139,11 +137,11 @@ func (k unknownKey) warn(log *slog.Logger) {
 	log.Warn("a key of the configuration is not known, and is ignored")
 }
 
-// configExample is a configuration file.
+// configExample is the sample configuration shown in syntax errors.
 const configExample = `{"my_name": "web1", "my_host": "10.0.0.1", "my_port": "25483"}`
 
-// readConfig reads the named file, or the first one found; none is not an error
-// unless it was named.
+// readConfig reads the named file, or the first default file that exists. A missing file is an error only if it was
+// named.
 func readConfig(named string) (path string, fields map[string]json.RawMessage, err error) {
 	paths := conf.AgentFiles()
 	if named != "" {
@@ -162,8 +160,7 @@ func readConfig(named string) (path string, fields map[string]json.RawMessage, e
 	return "", nil, nil
 }
 
-// configValue turns a value of the file into what the flag would be given on
-// the command line.
+// configValue converts a JSON value to the flag's command-line form.
 func configValue(f *kong.Flag, value json.RawMessage) (any, error) {
 	var v any
 	if err := json.Unmarshal(value, &v); err != nil {
@@ -174,7 +171,7 @@ func configValue(f *kong.Flag, value json.RawMessage) (any, error) {
 		if !isText {
 			text = string(value)
 		}
-		return text, secret.UnmarshalText([]byte(text)) // whose errors hold no secret, as the value may
+		return text, secret.UnmarshalText([]byte(text)) // its errors never quote the value, which may be secret
 	}
 	switch v := v.(type) {
 	case bool:
@@ -212,7 +209,7 @@ func configValue(f *kong.Flag, value json.RawMessage) (any, error) {
 	return "", fmt.Errorf("must be %s, not %s", keyType(f), value)
 }
 
-// keyType says what the value of a flag's key may be.
+// keyType describes the JSON types that a flag's key accepts.
 func keyType(f *kong.Flag) string {
 	switch {
 	case f.Target.Kind() == reflect.Bool:

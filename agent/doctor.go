@@ -41,27 +41,27 @@ type doctorCmd struct {
 	Config string `placeholder:"FILE" help:"Check only this configuration, before an agent uses it."`
 	Notify bool   `help:"Send a test message through the on_event script and the URLs of notify, and show what came back."`
 
-	targets []notify.Target   // to be sent a test message
-	late    <-chan configured // the configuration, where it could not be read in time; nil when it was
+	targets []notify.Target   // recipients of a test message
+	late    <-chan configured // delivers the configuration if reading it timed out; otherwise nil
 }
 
-// Help is shown below the flags' head.
+// Help returns the long description for --help.
 func (c *doctorCmd) Help() string {
 	return "Checks the configuration, key, disk, agent, port and clock, and whether the other agents reach this " +
 		"server. It takes at most 5 s, changes nothing, and also works while the agent is stopped. Run it as root to " +
 		"see everything. The exit code is 1 if there is a fault."
 }
 
-// Run looks at everything and prints what was found.
+// Run examines the server and prints the findings.
 func (c *doctorCmd) Run(ctx context.Context, std streams) error {
 	began := time.Now()
 	found, server := c.configuration(ctx)
 	clean := len(found) == 0
 	tried := make(chan []doctor.Finding, 1)
-	go func() { tried <- tryTargets(ctx, c.targets, server.Name) }() // during the looks, as both take time
+	go func() { tried <- tryTargets(ctx, c.targets, server.Name) }() // concurrently, because the looks are slow too
 	blind := false
 	switch {
-	case server.Name == "": // it isn't set up
+	case server.Name == "": // not set up yet
 	case c.Config != "" && server.Settings != nil:
 		found = append(found, doctor.LookAtFiles(ctx, server)...)
 	case c.Config == "":
@@ -96,12 +96,12 @@ func (c *doctorCmd) Run(ctx context.Context, std streams) error {
 	return nil
 }
 
-// configuration reads the configuration as awa-agent run does. It returns what is wrong with it, and
-// the server as far as it says.
+// configuration reads the configuration as awa-agent run does. It returns the findings about the file, and the server
+// that the file describes.
 func (c *doctorCmd) configuration(ctx context.Context) ([]doctor.Finding, doctor.Server) {
 	named := cmp.Or(c.Config, os.Getenv("AWA_CONFIG"))
 	if syscall.Access(".", 1) != nil {
-		os.Chdir("/") // this user may not look into the folder that it is in, as after su
+		os.Chdir("/") // this user can't access the working directory, for example after su
 	}
 	path, fields, err := readConfig(named)
 	s := doctor.Server{Notify: c.Notify, ConfigFile: path, Settings: fields, Run: runSystemd(), PortUser: host.PortUser,
@@ -140,8 +140,8 @@ func (c *doctorCmd) configuration(ctx context.Context) ([]doctor.Finding, doctor
 	return found, s
 }
 
-// lateFinding waits until a deadline for the configuration that a busy server has not read in time. clean is set if
-// nothing else is wrong with the file.
+// lateFinding waits until deadline for a configuration that was slow to read, and returns the finding about it. clean
+// means that no other fault was found in the file.
 func lateFinding(late <-chan configured, path string, clean bool, deadline time.Time) []doctor.Finding {
 	select {
 	case read := <-late:
@@ -164,7 +164,7 @@ func accepted(path string) doctor.Finding {
 	return doctor.Finding{Text: "The configuration " + path + " has no errors"}
 }
 
-// refuses is the finding for a configuration with which the agent ends.
+// refuses returns the finding for a configuration that the agent rejects.
 func refuses(path string, err error) doctor.Finding {
 	return doctor.Finding{Fault: true, Text: "The agent refuses its configuration: " + err.Error(), Remedy: "Correct it",
 		Commands: []string{"vi " + doctor.Quote(cmp.Or(path, awa.ConfigFile))}}
@@ -182,7 +182,7 @@ func notSetUp() []doctor.Finding {
 	return []doctor.Finding{f}
 }
 
-// unitFile returns where the service is installed, or would be.
+// unitFile returns the path of the systemd unit, or the default path if it is not installed.
 func unitFile() string {
 	for _, folder := range []string{"/etc/systemd/system/", "/usr/local/lib/systemd/system/", "/lib/systemd/system/"} {
 		if exists(folder + "awa-agent.service") {
@@ -208,7 +208,7 @@ func unreadable(path string, err error) []doctor.Finding {
 	if errors.Is(err, fs.ErrPermission) {
 		f.Text = "This user can't read the configuration " + path
 		f.Remedy, f.Commands = "Let all users read it", []string{"chmod 644 " + file}
-		if info, err := os.Stat(path); err == nil && info.Mode().Perm()&0o040 != 0 { // it holds the URLs of notify
+		if info, err := os.Stat(path); err == nil && info.Mode().Perm()&0o040 != 0 { // restricted for its notify URLs
 			f.Remedy, f.Commands = "Root can", []string{"sudo awa-agent doctor"}
 		}
 	}
@@ -220,14 +220,14 @@ func unreadable(path string, err error) []doctor.Finding {
 
 func upperFirst(s string) string { return strings.ToUpper(s[:1]) + s[1:] }
 
-// runFlags are the flags of awa-agent run, by their keys in the configuration.
+// runFlags returns the flags of awa-agent run, by configuration key.
 func runFlags() map[string]*kong.Flag {
 	commands := newParser().Model.Children
 	i := slices.IndexFunc(commands, func(c *kong.Node) bool { return c.Name == "run" })
 	return byKey(commands[i].Flags)
 }
 
-// wrongValues are the values of a wrong type.
+// wrongValues returns a finding for each value of the wrong type.
 func wrongValues(s doctor.Server) (found []doctor.Finding) {
 	known := runFlags()
 	for _, key := range slices.Sorted(maps.Keys(s.Settings)) {
@@ -243,7 +243,7 @@ func wrongValues(s doctor.Server) (found []doctor.Finding) {
 	return found
 }
 
-// unknownSettings are the keys that the agent ignores.
+// unknownSettings returns a finding for each key that the agent ignores.
 func unknownSettings(s doctor.Server) (found []doctor.Finding) {
 	for _, k := range unknownKeys(s.ConfigFile, s.Settings, runFlags()) {
 		f := doctor.Finding{Fault: true, Text: fmt.Sprintf("%q in %s is not a setting, so the agent ignores it", k.key,
@@ -261,18 +261,17 @@ func unknownSettings(s doctor.Server) (found []doctor.Finding) {
 	return found
 }
 
-// readingWithin is how long a configuration may take to be checked: without a key the agent looks
-// up names for that.
+// readingWithin limits the wait for validating a configuration, which needs DNS lookups if there is no key.
 const readingWithin = 400 * time.Millisecond
 
-// configured is what awa-agent run would do with a configuration, and its error.
+// configured is the result of reading a configuration as awa-agent run does.
 type configured struct {
 	cfg daemon.Config
 	err error
 }
 
-// agentConfig reads a configuration as awa-agent run does. When that takes too long, it returns what can be used of it, and
-// late has the rest in time.
+// agentConfig reads a configuration as awa-agent run does. After readingWithin it returns only the usable settings, and
+// delivers the full result on late.
 func agentConfig(ctx context.Context, named string, fields map[string]json.RawMessage) (_ configured,
 	late <-chan configured) {
 	read := make(chan configured, 1)
@@ -301,15 +300,14 @@ func agentConfig(ctx context.Context, named string, fields map[string]json.RawMe
 	return configured{cfg: usable(fields)}, read
 }
 
-// lacksKey reports whether an agent refuses its configuration only because the key file is missing, which is a finding of
-// its own.
+// lacksKey reports whether c is invalid only because the key file is missing. That fault has its own finding.
 func lacksKey(c daemon.Config) bool {
 	with := c
 	with.KeyFile, with.KeySought, with.Insecure = "", "", true
 	return c.Validate() != nil && with.Validate() == nil
 }
 
-// usable is what can be used of a configuration that has errors.
+// usable extracts the usable settings from a configuration that may have errors.
 func usable(fields map[string]json.RawMessage) daemon.Config {
 	text := func(key string) (value string) {
 		if json.Unmarshal(fields[key], &value) != nil {
@@ -317,7 +315,7 @@ func usable(fields map[string]json.RawMessage) daemon.Config {
 		}
 		return value
 	}
-	host, _ := os.Hostname() // without it the agent is named by nothing
+	host, _ := os.Hostname() // on error, the name defaults to ""
 	c := daemon.Config{
 		Name: cmp.Or(text("my_name"), host), Host: cmp.Or(text("my_host"), host), Listen: text("listen"),
 		DataDir: cmp.Or(text("data_dir"), awa.DataDir), KeyFile: cmp.Or(text("key_file"), keyPath(nil, awa.ClusterKeyFile)),
@@ -336,13 +334,13 @@ func usable(fields map[string]json.RawMessage) daemon.Config {
 	return c
 }
 
-// describe fills in what an agent's configuration says of its server.
+// describe fills in s from the agent's configuration.
 func describe(s *doctor.Server, c daemon.Config) {
 	s.Name, s.Host, s.Port = c.Name, c.Host, cmp.Or(c.Port, awa.DefaultPort)
 	s.KeyFile, s.Insecure, s.DataDir, s.First, s.OnEvent = c.KeyFile, c.Insecure, c.DataDir, c.First, c.OnEvent
 	s.Checks = c.Checks
 	s.Stored = func() ([]awa.Node, error) { return store.ReadNodes(filepath.Join(c.DataDir, "awa.db")) }
-	s.Join, _ = conf.ParseAgents(c.Join, awa.DefaultPort) // what can't be read was found before
+	s.Join, _ = conf.ParseAgents(c.Join, awa.DefaultPort) // errors were already reported
 	host, port := strings.Trim(c.Listen, "[]"), s.Port.String()
 	if h, p, err := net.SplitHostPort(c.Listen); err == nil {
 		host, port = h, p
@@ -357,7 +355,7 @@ func describe(s *doctor.Server, c daemon.Config) {
 	s.User = agentUser(*s)
 }
 
-// agentUser returns who runs the agent: the service's user, or the owner of the data directory.
+// agentUser returns the user that runs the agent: the service user, or the owner of the data directory.
 func agentUser(s doctor.Server) doctor.User {
 	u, err := user.Lookup(serviceUser)
 	if err != nil || s.Run == nil || s.ConfigFile != "" && s.ConfigFile != awa.ConfigFile {
@@ -370,13 +368,13 @@ func agentUser(s doctor.Server) doctor.User {
 		}
 	}
 	is := doctor.User{Name: u.Username}
-	is.UID, _ = strconv.Atoi(u.Uid) // which are numbers on every system that we know
+	is.UID, _ = strconv.Atoi(u.Uid) // ids are numeric on all supported systems
 	is.GID, _ = strconv.Atoi(u.Gid)
 	return is
 }
 
-// askWith makes clients with the first key that this user can read. It reports whether there is a
-// key and this user can read none.
+// askWith sets the clients of s, using the first key that this user can read. blind reports that a key exists but this
+// user can read none.
 func askWith(s *doctor.Server) (closeAll func(), blind bool) {
 	plain := api.NewClient(api.ClientConfig{})
 	s.Keyless = plain
@@ -407,7 +405,7 @@ func askWith(s *doctor.Server) (closeAll func(), blind bool) {
 	return plain.Close, blind
 }
 
-// runSystemd returns what runs its programs, nil where it doesn't run.
+// runSystemd returns a function that runs systemd's tools, or nil if systemd is not running.
 func runSystemd() func(ctx context.Context, name string, args ...string) string {
 	if !exists("/run/systemd/system") {
 		return nil
@@ -416,27 +414,27 @@ func runSystemd() func(ctx context.Context, name string, args ...string) string 
 		cmd := exec.CommandContext(ctx, name, args...)
 		cmd.Env = append(os.Environ(), "LC_ALL=C")
 		cmd.WaitDelay = 100 * time.Millisecond
-		out, _ := cmd.Output() // without an answer nothing is known of the service
+		out, _ := cmd.Output() // on error, the service's state is unknown
 		return string(out)
 	}
 }
 
-// isUTF8 reports whether the locale is one of UTF-8.
+// isUTF8 reports whether the locale uses UTF-8.
 func isUTF8() bool {
 	locale := strings.ToLower(cmp.Or(os.Getenv("LC_ALL"), os.Getenv("LC_CTYPE"), os.Getenv("LANG")))
 	return strings.Contains(locale, "utf-8") || strings.Contains(locale, "utf8")
 }
 
-// printer prints findings for people, at most columns wide except commands, which are to be pasted.
+// printer prints findings, wrapped at columns. It does not wrap commands, so that they can be pasted.
 type printer struct {
 	out   io.Writer
-	plain bool // ASCII alone
+	plain bool // ASCII only
 	err   error
 }
 
 const columns = 80
 
-// finding prints one, with the remedy of a fault below it.
+// finding prints f. A fault is followed by its remedy.
 func (p *printer) finding(f doctor.Finding) {
 	mark, indent := "✓ ", "  "
 	switch {
@@ -480,7 +478,7 @@ func (p *printer) wrap(first, indent, text string) {
 	p.line(line)
 }
 
-// line prints a line. What others have said is in it.
+// line prints one line. It escapes text, which may come from other programs.
 func (p *printer) line(text string) {
 	text = printable(text)
 	if p.plain {

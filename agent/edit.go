@@ -13,16 +13,14 @@ import (
 	"are-we-alive/pkg/backoff"
 )
 
-// editTries is how often a command sends one edit whose answer is lost. Its
-// key makes that safe: an edit that was made already answers as it did then.
+// editTries is how many times a command sends an edit whose answer is lost. The edit's key makes that safe: repeating
+// an applied edit returns the original answer.
 const editTries = 3
 
-// editConflicts is how often a command reads a node again because somebody else
-// has just changed it.
+// editConflicts is how many times a command tries to edit a node that others keep changing.
 const editConflicts = 10
 
-// newPauses returns the pauses before something is tried again. They are random, so that
-// commands which got into each other's way don't meet again.
+// newPauses returns the backoff for retries. Pauses are random, so that conflicting commands don't collide again.
 func newPauses() *backoff.Backoff { return backoff.New(50*time.Millisecond, time.Second) }
 
 // nodeEdit is an edit that a command asks for.
@@ -32,13 +30,13 @@ type nodeEdit struct {
 	ifChanged uint64
 }
 
-// made is an edit that was made.
+// made is the result of a successful edit.
 type made struct {
-	change uint64   // 0 when the node was like that already, so that none was needed
+	change uint64   // 0 if the node needed no change
 	node   awa.Node // as it is now, or as it was before a DELETE
 }
 
-// parse returns the edit as it is sent.
+// parse validates the edit and returns it ready to send.
 func (e nodeEdit) parse() (awa.ParsedEdit, error) {
 	e.fields["by"] = editor()
 	b, err := json.Marshal(e.fields)
@@ -52,7 +50,7 @@ func (e nodeEdit) parse() (awa.ParsedEdit, error) {
 	return p, nil
 }
 
-// edit makes an edit at an agent.
+// edit sends the edit to the agent at addr.
 func (e nodeEdit) edit(ctx context.Context, client *api.Client, addr string) (made, error) {
 	p, err := e.parse()
 	if err != nil {
@@ -62,7 +60,7 @@ func (e nodeEdit) edit(ctx context.Context, client *api.Client, addr string) (ma
 	return made{id, node}, err
 }
 
-// print prints what was made: as a sentence, or as JSON, which has no id when nothing was changed.
+// print prints m as a sentence or as JSON. The JSON has no id if nothing changed.
 func (t target) print(std streams, m made, sentence string) error {
 	if t.Output == "json" {
 		answer := map[string]any{}
@@ -82,17 +80,15 @@ func (t target) print(std streams, m made, sentence string) error {
 	return err
 }
 
-// isAt is the sentence on a node that was added or changed.
+// isAt describes a node that was added or changed.
 func isAt(n awa.Node) string { return fmt.Sprintf("%s is node %d at %s", n.Name, n.ID, n.Addr()) }
 
-// sendEdit sends an edit until its outcome is known, at most editTries times.
-// Once an answer was lost, the edit may have been made whatever a later try is
-// told: another agent may have answered that one, of another cluster even, or
-// the first try may still be on its way. Only a success proves anything then,
-// and a refusal of the edit as such, which every agent answers alike. All else is
-// an error with awa.ErrUnknownOutcome.
+// sendEdit sends an edit until its outcome is known, at most editTries times. After an answer is lost, a later error
+// does not prove that the edit failed: it may come from another agent, even of another cluster, or the first try may
+// still be in flight. Only success and awa.ErrBadInput, which every agent returns alike, are conclusive. Any other
+// result becomes awa.ErrUnknownOutcome.
 func sendEdit(ctx context.Context, client *api.Client, addr string, e awa.Edit) (uint64, awa.Node, error) {
-	var lost error // of the first try whose answer was lost
+	var lost error // from the first try whose answer was lost
 	for try, pauses := 1, newPauses(); ; try++ {
 		id, node, err := client.Edit(ctx, addr, e, 0)
 		switch {
@@ -111,31 +107,30 @@ func sendEdit(ctx context.Context, client *api.Client, addr string, e awa.Edit) 
 	}
 }
 
-// unsentError is the end of a command that has changed nothing.
+// unsentError wraps an error after which certainly nothing was changed.
 type unsentError struct{ error }
 
 // Unwrap returns the cause.
 func (e unsentError) Unwrap() error { return e.error }
 
-// isLost reports whether an edit was sent and nobody knows what became of it.
+// isLost reports whether an edit was sent but its outcome is unknown.
 func isLost(err error) bool {
 	var ping *awa.PingError
 	return errors.Is(err, awa.ErrUnknownOutcome) || errors.As(err, &ping) && ping.Stage == awa.StageReply
 }
 
-// definite reports whether another try would get the same answer: an agent
-// refused, or what answers is not one.
+// definite reports whether a retry would get the same answer: an agent refused, or the peer is not an agent.
 func definite(err error) bool {
 	var fault *awa.Fault
 	return errors.As(err, &fault) && !errors.Is(err, awa.ErrUnknownOutcome) && !errors.Is(err, awa.ErrNoMajority) &&
 		!errors.Is(err, awa.ErrStopping)
 }
 
-// unknownOutcome is what a person reads when nobody knows whether an edit was made. lost is the error of
-// the first try whose answer was lost.
+// unknownOutcome returns the error to show for an edit that may or may not have been applied. lost is the error of the
+// first try whose answer was lost.
 func unknownOutcome(addr string, lost error) error {
 	why := fmt.Sprintf("the agent at %s gave no definite answer (%v)", addr, lost)
-	if errors.Is(lost, awa.ErrUnknownOutcome) { // its sentence is for a caller that has chosen the key of the edit
+	if errors.Is(lost, awa.ErrUnknownOutcome) { // its text is meant for API callers that choose the edit key
 		why = fmt.Sprintf("the agent at %s did not learn in time whether a majority of the voters has it", addr)
 	}
 	return awa.Faultf(awa.ErrUnknownOutcome, "the change may have been made: %s. Repeat the command if awa-agent "+

@@ -23,7 +23,7 @@ type eventsCmd struct {
 	Availability bool     `help:"${help_availability}"`
 }
 
-// Run prints what happened.
+// Run prints the events, or the availability.
 func (c *eventsCmd) Run(ctx context.Context, std streams) error {
 	q := awa.EventQuery{Nodes: c.Node}
 	var err error
@@ -44,7 +44,7 @@ func (c *eventsCmd) Run(ctx context.Context, std streams) error {
 	return c.events(ctx, std, q)
 }
 
-// parseSince reads how long ago or when; "" is the zero time.
+// parseSince parses an age or a point in time. It returns the zero time for "".
 func parseSince(s string, now time.Time) (time.Time, error) {
 	if s == "" {
 		return time.Time{}, nil
@@ -71,10 +71,10 @@ func wholeDays(s string) (n int, ok bool) {
 	return int(days), ok && err == nil
 }
 
-// events prints the oldest event first, and with --follow waits for new ones. An agent has them in the order in
-// which it learned of them.
+// events prints events, oldest first, and with --follow waits for new ones. It sorts them because an agent stores them
+// in the order in which it learned of them.
 func (c *eventsCmd) events(ctx context.Context, std streams, q awa.EventQuery) error {
-	var found []awa.Event // and not printed yet
+	var found []awa.Event // not printed yet
 	var f following
 	for none, first := true, true; ; {
 		var set awa.EventSet
@@ -115,8 +115,8 @@ func (c *eventsCmd) events(ctx context.Context, std streams, q awa.EventQuery) e
 	}
 }
 
-// listed returns an error when the list lacks a node that is asked for. That nothing happened to it
-// is true of a misspelt name too.
+// listed returns an error if a --node is not on the list. Otherwise a misspelled name would look like a node without
+// events.
 func (c *eventsCmd) listed(ctx context.Context) error {
 	if len(c.Node) == 0 {
 		return nil
@@ -135,12 +135,12 @@ func (c *eventsCmd) listed(ctx context.Context) error {
 	})
 }
 
-// notListed says that the list has no node of a name.
+// notListed returns the error for a name that is not on the list.
 func notListed(name string) error {
 	return fmt.Errorf("the list has no node %s: awa-agent node list shows the names", name)
 }
 
-// eventRow is a line of the table: when, node, what, for how long, why.
+// eventRow is the format of a table row: time, node, event, duration, reason.
 const eventRow = "%-19s  %-15s  %-17s  %-7s  %s\n"
 
 // print writes one event.
@@ -153,7 +153,7 @@ func (c *eventsCmd) print(std streams, e awa.Event) error {
 		why = strings.TrimSuffix(string(e.Code)+": "+why, ": ")
 	}
 	lasted := e.Lasted
-	if e.Away > 0 { // how long it was away says more than how long it had been online
+	if e.Away > 0 { // the downtime is more useful than the uptime before it
 		lasted = e.Away
 	}
 	if e.By != "" {
@@ -164,8 +164,7 @@ func (c *eventsCmd) print(std streams, e awa.Event) error {
 	return err
 }
 
-// spanText is how long something lasted, in at most two units: "2d3h", "4m12s", "0.3s"; ""
-// is not known.
+// spanText formats d in at most two units: "2d3h", "4m12s", "0.3s". It returns "" if d is unknown (0).
 func spanText(d time.Duration) string {
 	const day = 24 * time.Hour
 	switch {
@@ -190,7 +189,7 @@ type shareJSON struct {
 	Shares map[string]awa.Share `json:"shares"` // by span
 }
 
-// availability prints the shares.
+// availability prints the share of time that each node was online.
 func (c *eventsCmd) availability(ctx context.Context, std streams) error {
 	var agent string
 	var all []awa.NodeShare
@@ -226,7 +225,7 @@ func (c *eventsCmd) availability(ctx context.Context, std streams) error {
 	})
 }
 
-// wanted returns the shares of the nodes that are asked for.
+// wanted returns the shares of the nodes that --node selects.
 func (c *eventsCmd) wanted(all []awa.NodeShare) ([]awa.NodeShare, error) {
 	if len(c.Node) == 0 {
 		return all, nil
@@ -249,7 +248,7 @@ func spanName(d time.Duration) string {
 	return fmt.Sprintf("%dd", int(d/(24*time.Hour)))
 }
 
-// percent is a share as a person reads it. What is not quite all is not shown as all.
+// percent formats s as a percentage. It never rounds up to 100 %.
 func percent(s awa.Share) string {
 	if s.Watched <= 0 {
 		return "-"

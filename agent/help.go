@@ -6,8 +6,7 @@ import (
 	"are-we-alive/pkg/awa"
 )
 
-// vars are what the tags of the command line name as ${…}: the defaults, and the help texts
-// that don't fit into a tag.
+// vars returns the ${…} variables of the flag tags: defaults, and help texts that are too long for a tag.
 func vars() kong.Vars {
 	const dataDir = " (" + awa.DataDir + ")."
 	const logFormat, logLevel, webNodes = "text", "info", "all"

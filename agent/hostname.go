@@ -13,26 +13,27 @@ import (
 	"are-we-alive/pkg/backoff"
 )
 
-// errNoName says that this machine has no name yet, under which others could know it. Cloud images and machines that
-// get their names by DHCP may boot as localhost.
+// errNoName means that this server has no usable host name yet. Cloud images and servers that get their name from DHCP
+// may boot as localhost.
 var errNoName = errors.New("this server has no host name yet")
 
-// isName reports whether a machine's name is its own.
+// isName reports whether host is a real host name rather than a placeholder such as localhost.
 func isName(host string) bool {
 	first, _, _ := strings.Cut(host, ".")
 	return host != "" && host != "(none)" && !strings.EqualFold(first, "localhost")
 }
 
-// notifyWaiting tells systemd what the agent waits for before it starts. Without systemd it does nothing.
+// notifyWaiting reports the agent to systemd as ready and alive, with the given status. Without systemd it does
+// nothing.
 func notifyWaiting(status string) {
 	systemd.SdNotify(false, systemd.SdNotifyReady+"\n"+systemd.SdNotifyWatchdog+"\nSTATUS="+status)
 }
 
-// nameEvery is how often awaitName looks.
+// nameEvery is the polling interval of awaitName.
 const nameEvery = time.Second
 
-// awaitName waits until this machine has a name, and reports false when ctx ends before. Meanwhile systemd takes the
-// agent for started, and does not end it.
+// awaitName waits until this server has a host name. It returns false if ctx ends first. While it waits, it reports the
+// agent as started, so that systemd does not kill it.
 func awaitName(ctx context.Context, log *slog.Logger) bool {
 	log.Warn("this server has no host name yet, and joins when it has one",
 		"remedy", "hostnamectl set-hostname NAME")

@@ -33,12 +33,12 @@ type nodeImportCmd struct {
 
 // importStep is what an import does to one node.
 type importStep struct {
-	what string   // in words
-	node awa.Node // as it will be, or as it was before a removal
-	edit nodeEdit // without an action: nothing
+	what string   // the Action column
+	node awa.Node // after the step, or before a removal
+	edit nodeEdit // has no action if the node is kept
 }
 
-// Run shows what it has understood, asks, and edits the list.
+// Run shows the planned changes, asks for confirmation, and edits the list.
 func (c *nodeImportCmd) Run(ctx context.Context, std streams) error {
 	list, err := c.readFile(std)
 	if err != nil {
@@ -46,7 +46,7 @@ func (c *nodeImportCmd) Run(ctx context.Context, std streams) error {
 	}
 	var set awa.NodeSet
 	err = c.read(ctx, func(ctx context.Context, client *api.Client, addr string) (err error) {
-		if err = requireTCP(ctx, client, addr); err == nil { // its check also brings the list up to date
+		if err = requireTCP(ctx, client, addr); err == nil { // its sweep also brings the list up to date
 			set, err = client.Nodes(ctx, addr)
 		}
 		return err
@@ -102,7 +102,7 @@ func (c *nodeImportCmd) readFile(std streams) (*inventory.List, error) {
 	return list, nil
 }
 
-// plan returns the steps that bring servers onto a list, removals first. It fails if any edit would be refused.
+// plan returns the steps that import servers into the list nodes, removals first. It fails if any edit is invalid.
 func (c *nodeImportCmd) plan(servers []inventory.Server, nodes []awa.Node) ([]importStep, error) {
 	usual, err := awa.ParsePorts(cmp.Or(c.Port, defaultTCPPort))
 	if err != nil {
@@ -117,7 +117,7 @@ func (c *nodeImportCmd) plan(servers []inventory.Server, nodes []awa.Node) ([]im
 		old := left[awa.NameKey(s.Name)]
 		delete(left, old.Key())
 		if s.Ports == nil && c.Port == "" {
-			s.Ports = old.TCP() // somebody may have corrected them
+			s.Ports = old.TCP() // keep ports that were corrected by hand
 		}
 		if s.Ports == nil {
 			s.Ports = usual
@@ -142,7 +142,8 @@ func (c *nodeImportCmd) plan(servers []inventory.Server, nodes []awa.Node) ([]im
 	return append(removals, steps...), nil
 }
 
-// stepFor returns the step for a server; old is the node with its name, or zero. Nodes from elsewhere stay as they are.
+// stepFor returns the step for s. old is the node with the same name, or zero. Nodes that were not imported from this
+// source are left unchanged.
 func (c *nodeImportCmd) stepFor(s inventory.Server, old awa.Node) (importStep, error) {
 	switch {
 	case old.UID != "":
@@ -187,7 +188,7 @@ func (c *nodeImportCmd) confirm(std streams, changes string) error {
 		return usageError{fmt.Errorf("nothing was changed: add --yes to make %s", changes)}
 	}
 	fmt.Fprintf(std.err, "Make %s? [y/N] ", changes)
-	answer, _ := bufio.NewReader(std.in).ReadString('\n') // no answer is no
+	answer, _ := bufio.NewReader(std.in).ReadString('\n') // a read error counts as "no"
 	if answer = strings.ToLower(strings.TrimSpace(answer)); answer != "y" && answer != "yes" {
 		return errors.New("nothing was changed")
 	}

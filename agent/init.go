@@ -16,7 +16,7 @@ type initCmd struct {
 	ShowJoin bool   `help:"Only print the line that other servers join with."`
 }
 
-// Help is shown below the flags' head.
+// Help returns the long description for --help.
 func (c *initCmd) Help() string {
 	return "Run this as root on the first server. It creates the cluster key and the configuration, starts the " +
 		"service, and prints the command for the other servers. Existing files are kept. That command contains the " +
@@ -49,10 +49,10 @@ func (c *initCmd) run(ctx context.Context, std streams, s *setup) error {
 		keys = []trust.Key{trust.NewKey()}
 	}
 	var start []setting
-	if cluster == "" { // an agent that has a node list needs no key to begin with
+	if cluster == "" { // an agent with a node list needs neither "first" nor "join"
 		start = append(start, setting{"first", true})
 		_, isFirst := s.fields["first"]
-		if _, joins := s.fields["join"]; joins && !isFirst { // else it begins a second one while those to join are down
+		if _, joins := s.fields["join"]; joins && !isFirst { // would start a second cluster if those agents are down
 			return usageError{fmt.Errorf("%s makes this server join a cluster: to start a new cluster, remove join from it",
 				s.configFile)}
 		}
@@ -67,7 +67,7 @@ func (c *initCmd) run(ctx context.Context, std streams, s *setup) error {
 	})
 }
 
-// joinLine is what other servers run to join this one. It holds the cluster key.
+// joinLine returns the command that other servers run to join. It contains the cluster key.
 func (s *setup) joinLine() string {
 	at := s.host
 	if s.port != awa.DefaultPort {

@@ -25,7 +25,7 @@ type joinCmd struct {
 	MyHost string   `placeholder:"HOST" help:"${help_set_my_host}"`
 }
 
-// Help is shown below the flags' head.
+// Help returns the long description for --help.
 func (c *joinCmd) Help() string {
 	return "Run it as root on every server but the first, as awa-agent init has printed it there; awa-agent init " +
 		"--show-join prints it again. It writes the cluster key and the configuration, and starts the service. Whatever is " +
@@ -33,7 +33,7 @@ func (c *joinCmd) Help() string {
 		"reads it from a pipe, which keeps it out of the process list, the shell's history and the log of sudo."
 }
 
-// BeforeApply says what to type when nothing was given but flags.
+// BeforeApply fails with a usage hint if there are no positional arguments.
 func (c *joinCmd) BeforeApply(line *kong.Context) error {
 	if slices.ContainsFunc(line.Path, func(p *kong.Path) bool { return p.Positional != nil }) {
 		return nil
@@ -41,7 +41,7 @@ func (c *joinCmd) BeforeApply(line *kong.Context) error {
 	return errors.New("type the line awa-agent join HOST TOKEN that awa-agent init --show-join prints on the first server")
 }
 
-// Run has this server join a cluster.
+// Run joins this server to a cluster.
 func (c *joinCmd) Run(ctx context.Context, std streams) error { return c.run(ctx, std, thisServer()) }
 
 func (c *joinCmd) run(ctx context.Context, std streams, s *setup) error {
@@ -62,7 +62,7 @@ func (c *joinCmd) run(ctx context.Context, std streams, s *setup) error {
 	}
 	there, err := s.clusterAt(ctx, keys, addr, c.Host)
 	switch isMember := own != "" && s.keys != nil; {
-	case err != nil && !isMember: // which may find the others down
+	case err != nil && !isMember: // a member can continue while the other agent is down
 		return err
 	case err == nil && own != "" && own != there:
 		return fmt.Errorf("%s has a node list of another cluster than %s. %s", s.host, c.Host, s.leaving())
@@ -83,19 +83,19 @@ func (c *joinCmd) run(ctx context.Context, std streams, s *setup) error {
 	})
 }
 
-// parse returns the address to join at and the keys of the token. No error repeats the token.
+// parse returns the address to join and the token's keys. Its errors never quote the token.
 func (c *joinCmd) parse(ctx context.Context, std streams, root bool) (addr string, keys []trust.Key, err error) {
-	if strings.HasPrefix(c.Host, tokenPrefix) && len(c.Host) > minToken { // it must not get to a name server
+	if strings.HasPrefix(c.Host, tokenPrefix) && len(c.Host) > minToken { // never send a token to a name server
 		return "", nil, errors.New("the server is missing before the token: use awa-agent join HOST TOKEN")
 	}
-	if strings.ContainsAny(c.Host, ", \t") { // as the configuration's join may have it
+	if strings.ContainsAny(c.Host, ", \t") { // a list, as "join" in the configuration allows
 		return "", nil, errors.New("name one server of the cluster: it knows the others")
 	}
 	host, port, err := awa.ParseAddr(c.Host, awa.DefaultPort)
 	if err != nil {
 		return "", nil, err
 	}
-	if !root { // the log of sudo has all arguments
+	if !root { // suggest "-", because sudo logs all arguments
 		return "", nil, fmt.Errorf("awa-agent join needs root: run this and enter the token: sudo awa-agent join %s -", c.Host)
 	}
 	text := strings.Join(c.Token, " ")
@@ -115,7 +115,7 @@ func (c *joinCmd) parse(ctx context.Context, std streams, root bool) (addr strin
 	return awa.Addr(host, port), keys, nil
 }
 
-// readToken asks for the token at a terminal, without showing it, and otherwise reads all there is.
+// readToken prompts for the token without echo if stdin is a terminal. Otherwise it reads up to maxToken bytes.
 func readToken(ctx context.Context, std streams) (string, error) {
 	in, ok := std.in.(*os.File)
 	if !ok || !term.IsTerminal(int(in.Fd())) {
@@ -126,7 +126,7 @@ func readToken(ctx context.Context, std streams) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	// A signal ends the process while this still reads: the terminal must show again what is typed.
+	// A signal ends the process during the read, so turn echo back on first.
 	defer context.AfterFunc(ctx, func() { term.Restore(int(in.Fd()), before) })()
 	fmt.Fprint(std.err, "Token: ")
 	b, err := term.ReadPassword(int(in.Fd()))
@@ -137,7 +137,7 @@ func readToken(ctx context.Context, std streams) (string, error) {
 // contactTimeout is how long the server to join at may take to answer.
 const contactTimeout = 5 * time.Second
 
-// clusterAt returns the id of the cluster of the agent at an address, which people call host.
+// clusterAt returns the cluster id of the agent at addr. host is the agent's name in errors.
 func (s *setup) clusterAt(ctx context.Context, keys []trust.Key, addr, host string) (string, error) {
 	self, err := pingOnce(ctx, keys, addr, contactTimeout)
 	var ping *awa.PingError
@@ -160,7 +160,7 @@ func (s *setup) clusterAt(ctx context.Context, keys []trust.Key, addr, host stri
 	return "", fmt.Errorf("the agent at %s was not reached: %w", host, err)
 }
 
-// nameless and firewalled say why an agent doesn't reach another one, and what to do.
+// nameless and firewalled explain why one agent can't reach another, with a remedy.
 func nameless(from, to string, cause error) error {
 	return fmt.Errorf("%s has no address for the name %s (%w): add it to your DNS, or to /etc/hosts on %[1]s", from, to, cause)
 }

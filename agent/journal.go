@@ -9,7 +9,7 @@ import (
 	"syscall"
 )
 
-// Priorities of lines, as the journal reads them (sd-daemon(3)).
+// Line prefixes that set the priority in the journal (sd-daemon(3)).
 const (
 	priorityErr     = "<3>"
 	priorityWarning = "<4>"
@@ -17,8 +17,7 @@ const (
 	priorityDebug   = "<7>"
 )
 
-// isJournal reports whether systemd has connected w with its journal, see
-// JOURNAL_STREAM in systemd.exec(5).
+// isJournal reports whether w is connected to systemd's journal. See JOURNAL_STREAM in systemd.exec(5).
 func isJournal(w io.Writer) bool {
 	f, ok := w.(*os.File)
 	if !ok {
@@ -32,8 +31,8 @@ func isJournal(w io.Writer) bool {
 	return ok && os.Getenv("JOURNAL_STREAM") == fmt.Sprintf("%d:%d", stat.Dev, stat.Ino)
 }
 
-// journalHandler writes text for the journal, which knows the time by itself
-// and is told the priority at the beginning of a line.
+// journalHandler returns a text handler for the journal. Lines start with a priority and omit the time, which the
+// journal adds.
 func journalHandler(w io.Writer, level slog.Level) slog.Handler {
 	return slog.NewTextHandler(journalLines{w}, &slog.HandlerOptions{
 		Level: level,
@@ -46,8 +45,8 @@ func journalHandler(w io.Writer, level slog.Level) slog.Handler {
 	})
 }
 
-// journalLines puts the priority before the lines of a slog.TextHandler without
-// times, which begin with the level and are written one by one.
+// journalLines prefixes each line with its priority. Each Write must be one line from a slog.TextHandler, starting with
+// the level.
 type journalLines struct{ io.Writer }
 
 func (j journalLines) Write(line []byte) (int, error) {

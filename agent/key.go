@@ -19,15 +19,15 @@ import (
 
 // keyFlag names the key file.
 type keyFlag struct {
-	// nil when it is not named; a name that is empty means no key.
+	// KeyFile is nil if the flag is not set. "" means no key.
 	KeyFile *string `placeholder:"FILE" env:"AWA_KEY_FILE" help:"${help_key_file}"`
 }
 
-// path returns the key file, "" for none.
+// path returns the key file, or "" if there is none.
 func (f keyFlag) path() string { return keyPath(f.KeyFile, awa.ClusterKeyFile) }
 
-// keyPath returns the named file, or otherwise the usual one if it is there. It is
-// there too when it can't be read: anyone who has a key means to use it.
+// keyPath returns *named if it is set, otherwise usual if that file exists, otherwise "". An unreadable file counts as
+// existing, because a server that has a key is meant to use it.
 func keyPath(named *string, usual string) string {
 	if named != nil {
 		return *named
@@ -38,14 +38,14 @@ func keyPath(named *string, usual string) string {
 	return usual
 }
 
-// keys reads the key file; none without one.
+// keys reads the key file. It returns nil if there is none.
 func (f keyFlag) keys() ([]trust.Key, error) {
 	path := f.path()
 	if path == "" {
 		return nil, nil
 	}
 	keys, err := trust.ReadFile(path, false)
-	if errors.Is(err, fs.ErrPermission) { // the key stays with the agent's user
+	if errors.Is(err, fs.ErrPermission) { // only the agent's user can read the key
 		err = fmt.Errorf("key file %s: %w: run the command with sudo", path, fs.ErrPermission)
 	}
 	if err != nil {
@@ -54,7 +54,7 @@ func (f keyFlag) keys() ([]trust.Key, error) {
 	return keys, nil
 }
 
-// someKeys reads the key file, which must be there.
+// someKeys is like keys, but fails if there is no key file.
 func (f keyFlag) someKeys() ([]trust.Key, error) {
 	keys, err := f.keys()
 	if err == nil && keys == nil {
@@ -101,8 +101,7 @@ type keyCheckCmd struct {
 	For  string `placeholder:"USER" help:"${help_key_for}"`
 }
 
-// Run derives the check keys of all keys in the file, in their order: during
-// a rotation a monitoring host needs them all, as every server does.
+// Run derives a check key from each key in the file, in order. During a rotation, monitoring hosts need them all.
 func (c *keyCheckCmd) Run(std streams) error {
 	if c.For != "" && c.File != "" {
 		return usageError{errors.New("--for names the file by itself: leave out " + c.File)}
@@ -138,7 +137,7 @@ chown root:nagios %[3]s && chmod 640 %[3]s
 	return err
 }
 
-// writeFor writes the check keys of one user of this server, and replaces the old file.
+// writeFor writes the check keys to the key file of the --for user, replacing any old file.
 func (c *keyCheckCmd) writeFor(std streams, keys []trust.Key) error {
 	u, err := user.Lookup(c.For)
 	if err != nil {
@@ -150,7 +149,7 @@ func (c *keyCheckCmd) writeFor(std streams, keys []trust.Key) error {
 	uid, _ := strconv.Atoi(u.Uid)
 	gid, _ := strconv.Atoi(u.Gid)
 	path := conf.UserKeyFile(uid)
-	temp := path + ".new" // nobody but root writes into this folder
+	temp := path + ".new" // safe: only root can write to this directory
 	os.Remove(temp)
 	err = trust.WriteFile(temp, keys[0], keys[1:]...)
 	if err == nil {
@@ -173,7 +172,7 @@ type keyCertCmd struct {
 	Days *int   `placeholder:"N" help:"Let the certificate expire after this many days."`
 }
 
-// Help is shown below the flags' head.
+// Help returns the long description for --help.
 func (c *keyCertCmd) Help() string {
 	return `The certificate is valid as long as its key, or for --days. Set the TLS server name to agent.awa.internal for every agent. It works with curl, Prometheus and other TLS 1.3 programs. Chrome and Firefox reject it, because it uses Ed25519.`
 }
@@ -210,7 +209,7 @@ curl --cacert %s --cert %s --key %s --connect-to ::HOST:%s https://%s/v1/status
 	return err
 }
 
-// writing says what to do when a file can't be written.
+// writing adds a remedy to an error from writing a file.
 func writing(err error) error {
 	switch {
 	case errors.Is(err, fs.ErrPermission):
@@ -221,7 +220,7 @@ func writing(err error) error {
 	return err
 }
 
-// shellWord quotes a word for a shell if it must be.
+// shellWord quotes s for a shell, if necessary.
 func shellWord(s string) string {
 	plain := func(r rune) bool {
 		return r >= 'a' && r <= 'z' || r >= 'A' && r <= 'Z' || r >= '0' && r <= '9' || strings.ContainsRune("/._-+", r)

@@ -8,31 +8,27 @@ import (
 )
 
 const (
-	// maxLogQueue is how many bytes of lines may wait for the log's reader:
-	// thousands of lines, more than an agent logs in hours. Lines beyond are
-	// dropped and counted.
+	// maxLogQueue limits the bytes queued for the log's reader. That is thousands of lines, more than an agent logs in
+	// hours. Further lines are dropped and counted.
 	maxLogQueue = 1 << 20
-	// logFlush is how long the lines that wait may take to be written when a
-	// program ends. A reader that reads needs a moment.
+	// logFlush limits the wait for queued lines at exit. A working reader needs far less.
 	logFlush = time.Second
 )
 
-// logLines writes lines one by one, in their order, in a goroutine of its own:
-// a caller never waits for the reader of the log, which may be slow, stuck
-// or gone. A line that can't be written is lost, and the next one is tried.
+// logLines writes lines in order from its own goroutine, so callers never block on a reader that is slow, stuck or
+// gone. If a write fails, that line is lost and the next is tried.
 type logLines struct {
 	out io.Writer
-	// note writes to out that lines were lost, before the line that follows
-	// them. It may be nil.
+	// note writes a notice about lost lines to out, before the next line. It may be nil.
 	note func(out io.Writer, lost int) error
 
 	ended chan struct{}
 
 	mu     sync.Mutex
-	more   sync.Cond // signals a new line, and the end
+	more   sync.Cond // signals a new line, or close
 	queue  []logLine
-	size   int // bytes of the queue, and of the line that is being written
-	lost   int // lines since the newest one of the queue
+	size   int // bytes queued or being written
+	lost   int // lines dropped after the newest queued line
 	closed bool
 }
 
@@ -63,8 +59,7 @@ func (l *logLines) Write(line []byte) (int, error) {
 	return len(line), nil
 }
 
-// close waits until all lines are written, for at most logFlush. Lines that
-// come later are dropped.
+// close waits up to logFlush for all lines to be written. Later lines are dropped.
 func (l *logLines) close() {
 	l.mu.Lock()
 	l.closed = true

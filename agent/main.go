@@ -1,4 +1,4 @@
-// Awa-agent runs on every server of a cluster, and edits its node list.
+// Awa-agent is the agent that runs on every server of a cluster. It also sets up servers and edits the node list.
 package main
 
 import (
@@ -25,26 +25,25 @@ const (
 	exitUsage   = 2 // wrong usage or configuration; envUsage overrides it
 )
 
-// envUsage names the exit code for wrong usage or configuration. The systemd unit sets it, because Go's
-// runtime also exits with 2 when it runs out of memory, and systemd must restart the agent then.
+// envUsage is the variable that overrides exitUsage. The systemd unit sets it, because Go's runtime also exits with 2
+// when it runs out of memory, and systemd must restart the agent in that case.
 const envUsage = "AWA_EXIT_USAGE"
 
 const (
-	// endGrace is how long a command may take to end by itself after a signal:
-	// one that waits for another agent stops waiting, and says what is known.
+	// endGrace is how long a command has to return after a signal, for example to report that the outcome of an edit is
+	// unknown.
 	endGrace = 500 * time.Millisecond
-	// oneSignal is the time within which a second signal counts as the first
-	// one, which timeout(1) and some shells send to a process twice.
+	// oneSignal is how long repeated signals count as one. timeout(1) and some shells send a signal twice.
 	oneSignal = 200 * time.Millisecond
 )
 
 func main() {
 	conf.UnsetEmpty()
-	// Keep memory, and so the key, out of core dumps. Linux ignores the limit of their size when it pipes them to a program:
-	// see core(5). Other systems have no such file.
+	// Keep memory, and so the key, out of core dumps. A size limit is not enough: Linux ignores it when it pipes a dump
+	// to a program (core(5)). On other systems the write just fails.
 	os.WriteFile("/proc/self/coredump_filter", []byte("0"), 0)
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
-	// A second signal then ends the process at once, whatever it is doing.
+	// After that, a second signal kills the process immediately.
 	context.AfterFunc(ctx, func() { time.AfterFunc(oneSignal, stop) })
 	os.Exit(run(ctx, os.Args[1:], os.Stdin, os.Stdout, os.Stderr))
 }
@@ -74,27 +73,24 @@ type streams struct {
 	out, err io.Writer
 }
 
-// usageError is wrong usage or configuration, which has an exit code of its own.
+// usageError marks wrong usage or configuration, which has its own exit code.
 type usageError struct{ error }
 
 // Unwrap returns the cause.
 func (e usageError) Unwrap() error { return e.error }
 
-// errEnded is what a command that did not end by itself after a signal is left
-// with. All commands can be repeated: what was done already is refused then.
+// errEnded is reported for a command that does not return within endGrace of a signal. Every command is safe to repeat:
+// steps that are already done are refused.
 var errEnded = errors.New("interrupted: it is safe to run the command again")
 
-// ending is what happens when a signal comes.
+// ending tells run how to handle a signal.
 type ending struct {
-	// serving is set once the agent serves: it ends by itself, within a few
-	// seconds.
+	// serving is set once the agent serves. run then waits for it to shut down, which takes a few seconds at most.
 	serving atomic.Bool
 }
 
-// run is main with all that it touches handed in; it returns the exit code.
-// When ctx ends it returns soon, whatever the command is doing: a read from a
-// dead file system or a name server that doesn't answer can't be interrupted.
-// What is left of the command then ends with the process.
+// run is main with its dependencies passed in. It returns the exit code. It returns soon after ctx ends, even if the
+// command is stuck reading a dead file system or waiting for a name server. Such a command ends with the process.
 func run(ctx context.Context, args []string, stdin io.Reader, stdout, stderr io.Writer) int {
 	var end ending
 	done := make(chan int, 1)
@@ -112,20 +108,19 @@ func run(ctx context.Context, args []string, stdin io.Reader, stdout, stderr io.
 	switch {
 	case end.serving.Load():
 		return <-done
-	case isRun(args): // it was stopped before it had begun
+	case isRun(args): // the agent was stopped before it served
 		return exitOK
 	}
 	return fail(stderr, errEnded)
 }
 
-// isRun reports whether a command line is that of awa-agent run.
+// isRun reports whether args select awa-agent run.
 func isRun(args []string) bool { return len(args) > 0 && args[0] == "run" }
 
-// execute reads the command line and does what it says.
+// execute parses args and runs the command.
 func execute(ctx context.Context, end *ending, args []string, std streams) int {
 	if isRun(args) {
-		// Otherwise an agent would die when the reader of its log goes away, and
-		// systemd would take that for a clean end.
+		// Otherwise the agent would die when its log reader goes away, and systemd would treat that as a clean exit.
 		signal.Ignore(syscall.SIGPIPE)
 	}
 	code, exited := exitOK, false
@@ -149,8 +144,7 @@ func execute(ctx context.Context, end *ending, args []string, std streams) int {
 	return fail(std.err, err)
 }
 
-// fail says why a command failed, and returns its exit code. It waits for the
-// reader of stderr no longer than logFlush.
+// fail prints err and returns the exit code for it. It blocks on stderr for at most logFlush.
 func fail(stderr io.Writer, err error) int {
 	priority := ""
 	if isJournal(stderr) {
@@ -169,7 +163,7 @@ func fail(stderr io.Writer, err error) int {
 	return exitUsage
 }
 
-// newParser knows the command line; the options say where it reads and writes.
+// newParser returns the command-line parser.
 func newParser(options ...kong.Option) *kong.Kong {
 	parser, err := kong.New(&cli{}, append(options,
 		kong.Name("awa-agent"),

@@ -13,7 +13,7 @@ import (
 	"are-we-alive/pkg/awa"
 )
 
-// maxMaintenance bounds what is more likely a slip of the finger.
+// maxMaintenance limits --for. A longer time is probably a typo.
 const maxMaintenance = 366 * 24 * time.Hour
 
 // nodeMaintainCmd is awa-agent node maintain.
@@ -53,7 +53,7 @@ func (c *nodeMaintainCmd) Run(ctx context.Context, std streams) error {
 	if err != nil {
 		return usageError{err}
 	}
-	if !c.Off { // by the clock of an agent, because that of a laptop may have been paused for hours
+	if !c.Off { // use the agent's clock: a laptop's may be hours off after a pause
 		err = c.read(ctx, func(ctx context.Context, client *api.Client, addr string) error {
 			self, err := client.Ping(ctx, addr, true)
 			if err != nil {
@@ -78,7 +78,7 @@ func (c *nodeMaintainCmd) Run(ctx context.Context, std streams) error {
 	})
 }
 
-// localTime writes a time in RFC 3339, or when a maintenance ends, as a person of this machine reads it.
+// localTime formats an RFC 3339 time, or the end of a maintenance, in the local time zone.
 func localTime(at string) string {
 	if _, back := (awa.Node{Maintenance: at}).UntilOnline(); back {
 		return "until it is back online"
@@ -90,8 +90,7 @@ func localTime(at string) string {
 	return t.Local().Format("2006-01-02 15:04:05 MST")
 }
 
-// end is the time at which the maintenance ends, in RFC 3339; "" removes it.
-// The next second is meant when it is not a whole one.
+// end returns the end of the maintenance in RFC 3339, rounded up to a whole second. It returns "" for --off.
 func (c *nodeMaintainCmd) end(now time.Time) (string, error) {
 	switch {
 	case c.Off && c.For != 0:

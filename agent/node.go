@@ -54,8 +54,7 @@ func (c *nodeListCmd) Run(ctx context.Context, std streams) error {
 	})
 }
 
-// noteOf is what the list says of a node besides its address. What the configuration of its
-// agent sets has an asterisk.
+// noteOf returns the Labels column of n: labels and remarks. An asterisk marks values from its agent's configuration.
 func noteOf(n awa.Node, now time.Time) string {
 	var parts []string
 	for _, key := range slices.Sorted(maps.Keys(n.Labels)) {
@@ -184,15 +183,15 @@ func (c *nodeSetCmd) Run(ctx context.Context, std streams) error {
 	})
 }
 
-// texts are the fields that the command line sets to a text.
+// texts returns the string fields that are set on the command line.
 func (c *nodeSetCmd) texts() map[string]any {
 	all := map[string]any{"name": c.Name, "host": c.Host, "port": c.Port, "ephemeral": c.Ephemeral}
 	maps.DeleteFunc(all, func(_ string, value any) bool { return value == "" })
 	return all
 }
 
-// fields are those of the edit of a node. What the configuration of its agent sets is not
-// to be changed here: it would be back at the next start.
+// fields returns the fields of the edit for n. It refuses to change values from the configuration of n's agent, because
+// the agent would restore them at its next start.
 func (c *nodeSetCmd) fields(n awa.Node) (map[string]any, error) {
 	const configured = "%s of %s is set in the configuration of its agent (%s): change it there, and restart the agent"
 	fields := map[string]any{"name": n.Name, "host": n.Host, "port": n.Port}
@@ -255,10 +254,10 @@ func (c *nodeRemoveCmd) Run(ctx context.Context, std streams) error {
 	})
 }
 
-// aliveWait is how long another agent than the one asked may take to answer a command.
+// aliveWait is the timeout for a command's extra calls to agents other than --agent.
 const aliveWait = time.Second
 
-// editor says who edits: user@host.
+// editor returns the author of an edit, as user@host.
 func editor() string {
 	name := "?"
 	if u, err := user.Current(); err == nil {

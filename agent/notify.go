@@ -30,7 +30,7 @@ type notifyTestCmd struct {
 	Config string `placeholder:"FILE" help:"Configuration with notify; by default this server's."`
 }
 
-// Run sends from this server, as its agent would.
+// Run sends a test message from this server, as its agent would.
 func (c *notifyTestCmd) Run(ctx context.Context, std streams) error {
 	targets, name, err := readTargets(c.Config)
 	if err != nil {
@@ -39,7 +39,7 @@ func (c *notifyTestCmd) Run(ctx context.Context, std streams) error {
 	return sendAll(ctx, std, targets, func(notify.Target) notify.Text { return notify.Test(name) })
 }
 
-// readTargets returns whom a configuration notifies, and how this server is called.
+// readTargets returns the notification targets and this server's name from a configuration file.
 func readTargets(file string) ([]notify.Target, string, error) {
 	path, fields, err := readConfig(cmp.Or(file, os.Getenv("AWA_CONFIG")))
 	if errors.Is(err, fs.ErrPermission) {
@@ -60,7 +60,8 @@ func readTargets(file string) ([]notify.Target, string, error) {
 	return c.Targets, usable(fields).Name, nil
 }
 
-// openSecrets returns the command that keeps other users from reading the URLs in a configuration, "" when they can't.
+// openSecrets returns a command that protects the configuration file if it is world-readable and contains notify or
+// heartbeat URLs. Otherwise it returns "".
 func openSecrets(path string, targets []notify.Target, heartbeat notify.URL) string {
 	info, err := os.Stat(path)
 	if path == "" || err != nil || len(targets) == 0 && heartbeat.IsZero() || info.Mode().Perm()&0o004 == 0 {
@@ -73,7 +74,7 @@ func openSecrets(path string, targets []notify.Target, heartbeat notify.URL) str
 	return group + "chmod 640 " + file
 }
 
-// tryTargets sends a test message to each target, within what awa-agent doctor may take.
+// tryTargets sends a test message to each target, within doctor.Within.
 func tryTargets(ctx context.Context, targets []notify.Target, name string) []doctor.Finding {
 	ctx, cancel := context.WithTimeout(ctx, doctor.Within)
 	defer cancel()
@@ -92,7 +93,7 @@ func tryTargets(ctx context.Context, targets []notify.Target, name string) []doc
 	return found
 }
 
-// sendAll sends a text to each target, and prints what came back. An empty text is not sent.
+// sendAll sends a text to each target and prints the results. It skips empty texts.
 func sendAll(ctx context.Context, std streams, targets []notify.Target, textFor func(notify.Target) notify.Text) error {
 	answers := make([]error, len(targets))
 	var all sync.WaitGroup
@@ -130,7 +131,7 @@ type notifyDrillCmd struct {
 	Config string `placeholder:"FILE" help:"Configuration with notify; by default this server's."`
 }
 
-// Run plays both events.
+// Run sends the notifications for a simulated outage and recovery.
 func (c *notifyDrillCmd) Run(ctx context.Context, std streams) error {
 	targets, name, err := readTargets(c.Config)
 	if err != nil {

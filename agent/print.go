@@ -11,13 +11,11 @@ import (
 	"github.com/goccy/go-json"
 )
 
-// printable makes a text that came from elsewhere safe for a terminal: what
-// would move its cursor, change its title or turn its letters round is written
-// as \u001b and the like. An agent lets no such thing into the list; a program
-// that takes an agent's place may send anything.
+// printable makes untrusted text safe for a terminal. It escapes, as \u001b and so on, characters that could move the
+// cursor, change the title or reverse the text. Agents keep those out of the list, but an impostor can send anything.
 func printable(s string) string { return escape(s, "") }
 
-// escape is printable except the control characters in keep.
+// escape is like printable, but leaves the characters in keep unchanged.
 func escape(s, keep string) string {
 	var b strings.Builder
 	for _, r := range s {
@@ -30,14 +28,13 @@ func escape(s, keep string) string {
 	return b.String()
 }
 
-// isSteering reports whether a terminal would act on a character instead of
-// showing it: C0, C1, DEL, the line separators, and those that change the
-// direction of writing.
+// isSteering reports whether a terminal would act on r instead of showing it: C0, C1, DEL, line separators and
+// bidirectional controls.
 func isSteering(r rune) bool {
 	return unicode.IsControl(r) || unicode.Is(unicode.Bidi_Control, r) || r == '\u2028' || r == '\u2029'
 }
 
-// table prints aligned columns; the head's are separated by tabs.
+// table prints aligned columns. head contains the titles, separated by tabs.
 func table(w io.Writer, head string, rows func(row func(cells ...any))) error {
 	t := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(t, head)
@@ -57,8 +54,7 @@ func printJSON(w io.Writer, v any) error { return writeJSON(w, v, "  ") }
 // printJSONLine prints v on one line.
 func printJSONLine(w io.Writer, v any) error { return writeJSON(w, v, "") }
 
-// writeJSON prints v. What JSON allows in a string and a terminal would act
-// on is escaped as JSON does it.
+// writeJSON prints v as JSON. It also escapes characters that JSON allows in strings but a terminal would act on.
 func writeJSON(w io.Writer, v any, indent string) error {
 	var b bytes.Buffer
 	e := json.NewEncoder(&b)

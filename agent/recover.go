@@ -19,7 +19,7 @@ type recoverCmd struct {
 	Force   bool   `help:"${help_recover_force}"`
 }
 
-// Help is shown below the flags' head.
+// Help returns the long description for --help.
 func (c *recoverCmd) Help() string {
 	return "Use this if most voters are lost for good, so that you can't change the node list. Stop the agent " +
 		"with the longest list, run this on its server, and start the agent again. It becomes the only voter, and " +

@@ -52,8 +52,8 @@ func (c *changesCmd) redo(ctx context.Context, std streams) error {
 	return err
 }
 
-// listBefore returns the list that saved changes follow, which the cluster has too. Without it, nobody knows the
-// names of the nodes that they change. In another cluster there is none.
+// listBefore fetches the node list as it was before the saved changes, to supply the names of the changed nodes. It
+// returns an empty list if the agent belongs to another cluster or lacks those earlier changes.
 func (c *changesCmd) listBefore(ctx context.Context, saved store.Saved) (replayed, error) {
 	list := replayed{nodes: map[uint64]awa.Node{}}
 	for at := uint64(0); at < saved.After; {
@@ -111,7 +111,7 @@ func (d doneChange) commands(now time.Time) string {
 	return all.String()
 }
 
-// setFlags returns the flags of awa-agent node set that make one node of another.
+// setFlags returns the flags of awa-agent node set that turn before into after.
 func setFlags(before, after awa.Node) (flags []string) {
 	for _, f := range []struct{ flag, from, to string }{
 		{"--name", before.Name, after.Name}, {"--host", before.Host, after.Host},
@@ -146,7 +146,7 @@ func sharedFlags(before, after awa.Node) (flags []string) {
 	return flags
 }
 
-// maintainWords returns the command for a node's maintenance, nil for none: it may be over by now.
+// maintainWords returns the command that repeats a maintenance change, or nil if there is none or it has expired.
 func maintainWords(before *awa.Node, after awa.Node, now time.Time) []string {
 	if before == nil {
 		before = &awa.Node{}

@@ -16,22 +16,21 @@ import (
 	"are-we-alive/pkg/trust"
 )
 
-// reloading is an agent that reads its key file, its checks and whom it notifies again at SIGHUP. It says what
-// otherwise has changed in the configuration, which needs a restart.
+// reloading is an agent that reloads its key file, checks and notification settings on SIGHUP. It reports other
+// configuration changes, which need a restart.
 type reloading struct {
 	*daemon.Daemon
 	cmd *runCmd
 	log *slog.Logger
-	// restart ends the agent, so that it starts again in the same process.
+	// restart stops the agent so that it starts again in the same process.
 	restart context.CancelCauseFunc
 }
 
-// errRestart is why an agent ends that starts again.
+// errRestart is the cancellation cause when the agent restarts itself.
 var errRestart = errors.New("restarting")
 
-// Reload reads them again. What can't be read stays as it was. An agent without a key
-// starts again when by now there is a key file where one is looked for; then the error is
-// errRestart.
+// Reload rereads the key file and the configuration. If either can't be read, its old values remain. If an agent
+// without a key now finds a key file, it restarts, and Reload returns errRestart.
 func (r reloading) Reload() error {
 	reloadKeys := r.Daemon.Reload
 	if r.cmd.noKey {
@@ -58,7 +57,7 @@ func (r reloading) Reload() error {
 	return err
 }
 
-// needsRestart are the keys of the configuration that have another value than this agent was started with.
+// needsRestart lists the configuration keys that have changed since the agent started.
 type needsRestart []string
 
 // Error implements error.
@@ -87,7 +86,7 @@ func (c *runCmd) changedIn(now *runCmd) (keys []string) {
 	return keys
 }
 
-// findKeys has an agent without a key start again when there is a key file by now.
+// findKeys restarts an agent without a key if a key file has appeared.
 func (r reloading) findKeys() error {
 	path := r.cmd.path()
 	if path == "" {

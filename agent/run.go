@@ -26,8 +26,7 @@ import (
 	"are-we-alive/pkg/notify"
 )
 
-// runCmd is awa-agent run. Every flag but --config may stand in the
-// configuration file under its name with _ for -.
+// runCmd is awa-agent run. Every flag except --config can also be set in the configuration file; see configKey.
 type runCmd struct {
 	keyFlag
 	Config      string        `placeholder:"FILE" env:"AWA_CONFIG" help:"${help_config}"`
@@ -59,28 +58,27 @@ type runCmd struct {
 
 	Label map[string]string `placeholder:"K=V" mapsep:"none" help:"${help_label}"`
 
-	rejoin bool // --join is on the command line, by hand
+	rejoin bool // --join was given on the command line
 	args   []string
-	// settings are all that the configuration file can set, by its keys.
+	// settings has the value of every flag that the configuration file can set, by key.
 	settings map[string]string
-	unknown  []unknownKey // of the configuration file
-	noKey    bool         // there was no key file where one is looked for
+	unknown  []unknownKey // keys in the configuration file
+	noKey    bool         // no key file was found at the default path
 }
 
-// AfterApply notes what was given by hand, and not in the configuration.
+// AfterApply records the arguments, the settings, and whether --join was on the command line.
 func (c *runCmd) AfterApply(ctx *kong.Context) error {
 	c.rejoin = slices.ContainsFunc(ctx.Path, func(p *kong.Path) bool {
 		return p.Flag != nil && p.Flag.Name == "join" && !p.Resolved
 	})
 	c.args, c.settings = ctx.Args, map[string]string{}
 	for key, f := range byKey(ctx.Flags()) {
-		c.settings[key] = fmt.Sprint(reflect.Indirect(f.Target)) // of a map by its keys, in their order
+		c.settings[key] = fmt.Sprint(reflect.Indirect(f.Target)) // fmt sorts map keys, so the text is stable
 	}
 	return nil
 }
 
-// Run runs the agent until ctx ends. Where it has to start again, the process stays the
-// same, because that is the one that systemd knows.
+// Run runs the agent until ctx ends. It restarts with exec, to keep the process id that systemd tracks.
 func (c *runCmd) Run(ctx context.Context, end *ending, std streams) error {
 	ctx, restart := context.WithCancelCause(ctx)
 	defer restart(nil)
@@ -94,7 +92,7 @@ func (c *runCmd) Run(ctx context.Context, end *ending, std streams) error {
 // serve runs the agent once.
 func (c *runCmd) serve(ctx context.Context, restart context.CancelCauseFunc, end *ending, std streams) error {
 	hangups := make(chan os.Signal, 1)
-	signal.Notify(hangups, syscall.SIGHUP) // before the agent is open it would end it
+	signal.Notify(hangups, syscall.SIGHUP) // early, or SIGHUP would kill an agent that is still opening
 	defer signal.Stop(hangups)
 	handler := c.logHandler(isJournal(std.err))
 	lines := newLogLines(std.err, func(out io.Writer, lost int) error {
@@ -117,7 +115,7 @@ func (c *runCmd) serve(ctx context.Context, restart context.CancelCauseFunc, end
 	if err != nil {
 		return usageError{err}
 	}
-	path, _, _ := readConfig(c.Config) // which was read before
+	path, _, _ := readConfig(c.Config) // errors were already reported
 	if command := openSecrets(path, cfg.Notify, cfg.Heartbeat); command != "" {
 		log.Warn("all users can read the URLs of notify in the configuration", "file", path, "remedy", command)
 	}
@@ -137,8 +135,8 @@ func (c *runCmd) serve(ctx context.Context, restart context.CancelCauseFunc, end
 	return errors.Join(d.Run(ctx), d.Close())
 }
 
-// openAgent opens the agent. While another program has its port, it tries again: that may be a connection of a few
-// seconds, or an agent that somebody has started by hand. It returns nil when ctx ends before.
+// openAgent opens the agent, retrying while its port is in use, perhaps by a short-lived connection or an agent started
+// by hand. It returns nil, nil if ctx ends first.
 func openAgent(ctx context.Context, cfg daemon.Config, log *slog.Logger) (*daemon.Daemon, error) {
 	for said, pauses := "", backoff.New(time.Second, 10*time.Second); ; {
 		d, err := daemon.Open(cfg)
@@ -156,10 +154,10 @@ func openAgent(ctx context.Context, cfg daemon.Config, log *slog.Logger) (*daemo
 	}
 }
 
-// logHandler returns what makes the log's handler.
+// logHandler returns a constructor for the log handler.
 func (c *runCmd) logHandler(journal bool) func(io.Writer) slog.Handler {
 	var level slog.Level
-	level.UnmarshalText([]byte(c.LogLevel)) // kong let only levels through
+	level.UnmarshalText([]byte(c.LogLevel)) // kong has validated the level
 	opts := &slog.HandlerOptions{Level: level}
 	return func(w io.Writer) slog.Handler {
 		switch {
@@ -206,17 +204,17 @@ func (c *runCmd) config(log *slog.Logger) (daemon.Config, error) {
 			return cfg, fmt.Errorf("my_port: %w", err)
 		}
 	}
-	if c.Watch == 0 || c.PingTimeout == 0 { // which is the default in a Config, and was not meant as that
+	if c.Watch == 0 || c.PingTimeout == 0 { // daemon.Config would silently treat 0 as the default
 		return cfg, errors.New("watch and ping_timeout must not be 0: leave them out for the defaults")
 	}
 	return cfg, cfg.Validate()
 }
 
-// errNoAnswer is the original program's question left open.
+// errNoAnswer means that the question of ask got no answer.
 var errNoAnswer = usageError{errors.New("no answer: use --first, or --join HOST[:PORT]")}
 
-// askUntil asks until ctx ends. Nothing interrupts a read from a terminal, so
-// the goroutine that reads then ends with the process.
+// askUntil is like ask, but gives up when ctx ends. A terminal read can't be interrupted, so the reading goroutine
+// remains until the process exits.
 func askUntil(ctx context.Context, in io.Reader, out io.Writer) (first bool, join string, err error) {
 	type answer struct {
 		first bool

@@ -11,13 +11,13 @@ import (
 	"are-we-alive/pkg/awa"
 )
 
-// selection is which nodes a command edits.
+// selection selects the nodes that a command edits.
 type selection struct {
 	Name  []string          `arg:"" optional:"" complete:"node" help:"Names of nodes."`
 	Label map[string]string `placeholder:"K=V" mapsep:"none" help:"${help_label_selection}"`
 }
 
-// check returns what is wrong with it, if anything.
+// check returns an error unless s has either names or labels.
 func (s selection) check() error {
 	switch {
 	case len(s.Name) == 0 && len(s.Label) == 0:
@@ -28,8 +28,7 @@ func (s selection) check() error {
 	return nil
 }
 
-// of returns the nodes of a list that are selected, each once. When a name is not on the
-// list, there are none.
+// of returns the selected nodes in list, without duplicates. It fails if a name is not on the list.
 func (s selection) of(list []awa.Node) ([]awa.Node, error) {
 	if len(s.Label) > 0 {
 		return s.labelled(list)
@@ -80,8 +79,8 @@ func (s selection) has(n awa.Node) bool {
 // fieldsOf returns the fields of a node's edit.
 type fieldsOf func(awa.Node) (map[string]any, error)
 
-// editNodes makes an edit of each node that is selected, and has done called with it. It
-// edits all, or none when a name is unknown. An error in the midst says what was done.
+// editNodes edits each selected node and calls done with the result. If a name is unknown, it edits nothing. If it
+// fails partway, the error says how many nodes were changed.
 func (t target) editNodes(ctx context.Context, s selection, a awa.Action, fields fieldsOf, done func(made) error) error {
 	if err := s.check(); err != nil {
 		return usageError{err}
@@ -124,8 +123,8 @@ func (t target) editNodes(ctx context.Context, s selection, a awa.Action, fields
 	return nil
 }
 
-// editNode edits a node on what the list says of it, unless the node is like that already. When
-// somebody else was faster, it reads the list again, so that no edit is undone unseen.
+// editNode edits n, unless the edit would change nothing. If someone else changed n first, it rereads the node and
+// retries, so that their edit is not silently overwritten.
 func editNode(ctx context.Context, client *api.Client, addr string, n awa.Node, a awa.Action,
 	fields fieldsOf) (made, error) {
 	for try, pauses := 1, newPauses(); ; try++ {
@@ -157,8 +156,8 @@ func editNode(ctx context.Context, client *api.Client, addr string, n awa.Node, 
 	}
 }
 
-// isNewest reports whether the leader's list has a node as it was read at an agent. One that has
-// just been started may not know of the last edits yet.
+// isNewest reports whether the leader has the same version of n. An agent that has just started may lack the latest
+// edits.
 func isNewest(ctx context.Context, client *api.Client, addr string, n awa.Node) bool {
 	ctx, cancel := context.WithTimeout(ctx, aliveWait)
 	defer cancel()

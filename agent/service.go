@@ -17,14 +17,14 @@ import (
 )
 
 const (
-	// upWithin is how long the agent may take to be on the list.
+	// upWithin is how long bringUp waits for the agent to be online.
 	upWithin = 30 * time.Second
-	// quietFor is how long nothing is said of what it waits for.
+	// quietFor is how long bringUp waits before it prints what it is waiting for.
 	quietFor = 3 * time.Second
 )
 
-// bringUp starts the agent, waits until the agent at an address (this server's own for "") sees it online, calls done,
-// and shows the table of the cluster.
+// bringUp starts the agent and waits until the agent at addr (the local agent if "") sees it online. It then calls done
+// and prints the cluster table.
 func (s *setup) bringUp(ctx context.Context, std streams, changed bool, addr string, done func() error) error {
 	addr = cmp.Or(addr, s.own)
 	limited, cancel := context.WithTimeout(ctx, upWithin)
@@ -65,14 +65,14 @@ func (s *setup) bringUp(ctx context.Context, std streams, changed bool, addr str
 	return s.check(ctx, std, "-o", "table", "-H", addr, "-k", s.keyFile)
 }
 
-// notUp prints what awa-agent doctor finds when an agent that was set up doesn't run as it should.
+// notUp prints the findings of awa-agent doctor for an agent that failed to come up, and returns err.
 func (s *setup) notUp(ctx context.Context, std streams, err error) error {
 	fmt.Fprintln(std.out)
-	s.doctor(ctx, std) // its error counts what it has printed
+	s.doctor(ctx, std) // its error only counts the faults that it printed
 	return err
 }
 
-// seenFrom returns why the agent at an address doesn't see this server's agent online, nil when it does.
+// seenFrom returns nil if the agent at addr sees the local agent online, and otherwise the reason.
 func (s *setup) seenFrom(ctx context.Context, addr string) error {
 	self, err := s.ping(ctx)
 	if err != nil {
@@ -129,14 +129,14 @@ func startUnit(ctx context.Context, changed bool) (started bool, err error) {
 	return false, fmt.Errorf("the service doesn't start: %s", bytes.TrimSpace(out))
 }
 
-// unitStatus is the line of the service in systemctl status.
+// unitStatus returns the service's status line in systemctl status.
 func unitStatus(ctx context.Context) string {
 	out, _ := exec.CommandContext(ctx, "systemctl", "show", "--value", "--property=StatusText", "awa-agent").Output()
 	return string(bytes.TrimSpace(out))
 }
 
-// runCheck runs the check_awa beside this program, or otherwise that of the PATH. It does not fail because of what is wrong
-// with the cluster.
+// runCheck runs check_awa from this program's directory, or otherwise from PATH. It ignores the exit code, which
+// describes the cluster.
 func runCheck(ctx context.Context, std streams, args ...string) error {
 	program := "check_awa"
 	if own, err := os.Executable(); err == nil {

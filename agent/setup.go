@@ -24,30 +24,30 @@ import (
 	"are-we-alive/pkg/trust"
 )
 
-// setup is a server that init and join set up: where its files are, and what they hold.
+// setup is the server that init or join sets up: the paths and contents of its files.
 type setup struct {
 	configFile, keyFile, dataDir string
 
 	root     bool
 	hostname func() (string, error)
-	// start starts the service, or starts it again when its files have changed, and reports whether it did either; nil
-	// where no systemd runs. status is what the service says of itself, "" for nothing.
+	// start starts the service, or restarts it if its files changed, and reports whether it did either. status returns
+	// the service's status line, or "". Both are nil without systemd.
 	start  func(ctx context.Context, changed bool) (started bool, err error)
 	status func(context.Context) string
-	// check runs check_awa, and doctor awa-agent doctor.
+	// check runs check_awa; doctor runs awa-agent doctor.
 	check  func(ctx context.Context, std streams, args ...string) error
 	doctor func(ctx context.Context, std streams) error
 
-	config []byte // nil while there is none
+	config []byte // nil if there is no file yet
 	fields map[string]json.RawMessage
-	keys   []trust.Key // nil while there are none
-	host   string      // by which others reach it
+	keys   []trust.Key // nil if there is no key file yet
+	host   string      // name or address at which other servers reach this server
 	port   awa.Port
-	own    string // where this server reaches its agent, HOST:PORT
+	own    string // local address of the agent, HOST:PORT
 	extra  []setting
 }
 
-// setting is a key of the configuration that is to be written.
+// setting is a configuration key and value to write.
 type setting struct {
 	key   string
 	value any
@@ -63,7 +63,7 @@ func thisServer() *setup {
 	return s
 }
 
-// read reads the files that are there; myHost is what others are to call this server, "" for no wish.
+// read reads the existing configuration and key files. myHost is the value of --my-host, or "".
 func (s *setup) read(myHost string) error {
 	fields, err := conf.Read(s.configFile, configExample)
 	if err == nil {
@@ -93,13 +93,13 @@ func (s *setup) read(myHost string) error {
 	return s.readHost(myHost)
 }
 
-// text returns a key of the configuration that is a text or a number, and reports whether it is there.
+// text returns a string or number from the configuration, and reports whether key is set.
 func (s *setup) text(key string) (string, bool) {
 	value, ok := s.fields[key]
 	return strings.Trim(string(value), `"`), ok
 }
 
-// readHost finds out how others and this server itself reach the agent.
+// readHost determines the agent's external and local addresses.
 func (s *setup) readHost(myHost string) (err error) {
 	host, named := s.text("my_host")
 	switch {
@@ -136,7 +136,7 @@ func (s *setup) readHost(myHost string) (err error) {
 	return nil
 }
 
-// cluster returns the id of the cluster whose node list this server has, "" for none.
+// cluster returns the cluster id of this server's node list, or "" if it has no list.
 func (s *setup) cluster(ctx context.Context) (string, error) {
 	path := filepath.Join(s.dataDir, "awa.db")
 	if _, err := os.Stat(path); errors.Is(err, fs.ErrNotExist) {
@@ -152,12 +152,12 @@ func (s *setup) cluster(ctx context.Context) (string, error) {
 	return list.Meta().Cluster, list.Close()
 }
 
-// ping asks the agent of this server for a sign of life.
+// ping pings the local agent.
 func (s *setup) ping(ctx context.Context) (awa.Self, error) {
 	return pingOnce(ctx, s.keys, s.own, time.Second)
 }
 
-// pingOnce pings an agent with a client of its own.
+// pingOnce pings an agent with a new client.
 func pingOnce(ctx context.Context, keys []trust.Key, addr string, within time.Duration) (awa.Self, error) {
 	ctx, cancel := context.WithTimeout(ctx, within)
 	defer cancel()
@@ -169,13 +169,14 @@ func pingOnce(ctx context.Context, keys []trust.Key, addr string, within time.Du
 	return client.Ping(ctx, addr, true)
 }
 
-// leaving says how this server leaves the cluster that it belongs to.
+// leaving returns instructions for taking this server out of its cluster.
 func (s *setup) leaving() string {
 	key, data := shellWord(s.keyFile), shellWord(strings.TrimRight(s.dataDir, "/"))
 	return fmt.Sprintf("To move it, first run: systemctl stop awa-agent; mv %s %[1]s.old; mv %s %[2]s.old", key, data)
 }
 
-// write writes what is missing, says so, and reports whether anything was. When a file can't be written, none is.
+// write adds the missing key file and settings, prints what it did, and reports whether anything changed. If either
+// file can't be written, both stay as they were.
 func (s *setup) write(out io.Writer, keys []trust.Key, start []setting) (changed bool, err error) {
 	text, saidKey, saidConfig := s.config, "Kept", "Kept"
 	if text == nil {
@@ -222,7 +223,7 @@ func (s *setup) write(out io.Writer, keys []trust.Key, start []setting) (changed
 	return newKey || newConfig, err
 }
 
-// syncFolderOf has the name of a file survive a power failure.
+// syncFolderOf syncs the directory of path, so that the file's name survives a power failure.
 func syncFolderOf(path string) error {
 	folder, err := os.Open(filepath.Dir(path))
 	if err != nil {
@@ -232,7 +233,7 @@ func syncFolderOf(path string) error {
 	return awa.SyncFolder(folder)
 }
 
-// insert puts a line in front of all others of a JSON object, which stay as they are.
+// insert adds line as the first member of a JSON object, and keeps the rest of the text unchanged.
 func insert(object []byte, line string) []byte {
 	head, rest, _ := bytes.Cut(object, []byte("{"))
 	body := bytes.TrimLeft(rest, " \t\r\n")
@@ -246,10 +247,10 @@ func insert(object []byte, line string) []byte {
 // serviceUser is the user of the service, which owns the cluster key.
 const serviceUser = "_awa-agent"
 
-// writeKey writes a key file, which gets its name once it is complete and belongs to the agent.
+// writeKey writes a key file. It appears at path only when it is complete and owned by the service user.
 func writeKey(path string, keys []trust.Key) error {
 	temp := path + ".new"
-	os.Remove(temp) // left by one that was killed
+	os.Remove(temp) // left over from a killed run
 	if err := trust.WriteFile(temp, keys[0], keys[1:]...); err != nil {
 		return err
 	}
@@ -261,10 +262,10 @@ func writeKey(path string, keys []trust.Key) error {
 			return err
 		}
 	}
-	return os.Link(temp, path) // which overwrites nothing
+	return os.Link(temp, path) // unlike Rename, Link never overwrites
 }
 
-// replaceConfig writes a configuration, with the owner and the mode that it had.
+// replaceConfig atomically replaces a configuration file, keeping its owner and mode.
 func replaceConfig(path string, text []byte) error {
 	if target, err := filepath.EvalSymlinks(path); err == nil {
 		path = target

@@ -9,21 +9,21 @@ import (
 	"are-we-alive/pkg/awa"
 )
 
-// envJobs names the file into which the unit writes systemd's jobs (systemctl list-jobs)
-// before it stops this agent. systemd says in no other way why a service is stopped.
+// envJobs names the file to which the unit writes the output of systemctl list-jobs before it stops the agent. systemd
+// has no other way to report why a service is stopped.
 const envJobs = "AWA_JOBS_FILE"
 
-// envBootID names the id that systemd has for this start of the machine. Behind the unit's
-// ProtectProc=, the agent of a container reads that of the host.
+// envBootID is the variable that carries systemd's boot id. With the unit's ProtectProc=, an agent in a container would
+// otherwise read the host's boot id.
 const envBootID = "AWA_BOOT_ID"
 
-// jobsAge is how old that file may be: an older one is of an earlier stop.
+// jobsAge is the maximum age of the jobs file. An older file is from an earlier stop.
 const jobsAge = 20 * time.Second
 
-// maxJobs is the most bytes of it.
+// maxJobs is the size limit of the jobs file, in bytes.
 const maxJobs = 1 << 20
 
-// stopReason says why this agent, which began at a time, is being stopped.
+// stopReason returns why the agent is being stopped. began is its start time.
 func stopReason(began time.Time) awa.StopReason {
 	path := os.Getenv(envJobs)
 	if path == "" {
@@ -40,10 +40,10 @@ func stopReason(began time.Time) awa.StopReason {
 	return reasonOf(string(b))
 }
 
-// ownUnit begins the name of this agent's unit.
+// ownUnit is the prefix of the agent's unit name.
 const ownUnit = "awa-agent"
 
-// reasonOf reads systemd's jobs, one a line: number, unit, type, state.
+// reasonOf derives the stop reason from systemd's jobs, one per line: number, unit, type, state.
 func reasonOf(jobs string) awa.StopReason {
 	reason := awa.StopService
 	for line := range strings.Lines(jobs) {

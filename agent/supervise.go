@@ -12,7 +12,7 @@ import (
 	systemd "github.com/coreos/go-systemd/v22/daemon"
 )
 
-// supervised is the agent as its supervisor needs it.
+// supervised is the part of the agent that the supervisor uses.
 type supervised interface {
 	Ready() <-chan struct{}
 	Waiting() <-chan struct{}
@@ -22,39 +22,35 @@ type supervised interface {
 }
 
 const (
-	// joinPatience is how long systemd is left waiting for an agent that is not
-	// ready, because it has to join a cluster first, unless it is known before that it
-	// must wait. Then it counts as started, and its status says what it lacks: the other
-	// servers may be down, or boot at the same time.
+	// joinPatience is the longest that systemd waits for an agent that has yet to join a cluster. After that, or as
+	// soon as Waiting is closed, the agent counts as started and its status shows what it is waiting for. The other
+	// servers may be down or still booting.
 	joinPatience = 3 * time.Second
-	// checkEvery is the time between two looks of an agent at itself, at most.
+	// checkEvery is the longest interval between self-checks.
 	checkEvery = 5 * time.Second
-	// statusEvery is how old the line of systemctl status may be.
+	// statusEvery is how often the line in systemctl status is updated.
 	statusEvery = time.Second
 )
 
-// supervisor does what is asked from outside while an agent runs: it reads the
-// key file again at SIGHUP, and tells systemd, when that has started it, how
-// the agent is (sd_notify(3)). A keep-alive is only sent for an agent that does
-// its work, so that systemd ends and starts one that has come to a standstill.
+// supervisor reloads the agent on SIGHUP and, under systemd, reports its health (sd_notify(3)). It sends keep-alives
+// only while the agent passes its self-check, so that systemd restarts a stuck agent.
 type supervisor struct {
 	agent supervised
 	log   *slog.Logger
-	// send sends systemd a message; nil when nobody listens.
+	// send sends a message to systemd. It is nil without systemd.
 	send func(state string) error
-	// every is the time between two looks at the agent.
+	// every is the interval between self-checks.
 	every time.Duration
-	// hangups are the requests to read the key file again.
+	// hangups delivers reload requests.
 	hangups <-chan os.Signal
 
-	started bool   // systemd knows that it has
-	status  string // what systemd got last
-	trouble string // the last check's
-	reload  string // the last reload's trouble
+	started bool   // READY=1 was sent
+	status  string // last status sent
+	trouble string // error of the last self-check
+	reload  string // error of the last reload
 }
 
-// supervise runs a supervisor until ctx ends, which it reports to systemd, or the
-// returned function is called.
+// supervise runs a supervisor until ctx ends or stop is called. It reports the shutdown to systemd.
 func supervise(ctx context.Context, d supervised, log *slog.Logger, hangups <-chan os.Signal) (stop func()) {
 	s := &supervisor{agent: d, log: log, every: checkEvery, hangups: hangups}
 	if os.Getenv("NOTIFY_SOCKET") != "" {
@@ -114,8 +110,8 @@ func (s *supervisor) run(ctx context.Context) {
 	}
 }
 
-// check reports to systemd how the agent is; when it is well and may count as
-// started, that too.
+// check runs the self-check and reports the result to systemd. If it passes and mayStart is set, check also reports
+// that the agent has started.
 func (s *supervisor) check(ctx context.Context, mayStart bool) {
 	if s.send == nil {
 		return
@@ -142,14 +138,14 @@ func (s *supervisor) check(ctx context.Context, mayStart bool) {
 	s.notify(state)
 }
 
-// reloadKeys reads the key file again. What comes of it is in the log too.
+// reloadKeys reloads the agent and shows any error in the status. Reload itself logs the result.
 func (s *supervisor) reloadKeys() {
 	if s.started {
 		s.notify([]string{systemd.SdNotifyReloading})
 	}
 	s.reload = ""
 	err := s.agent.Reload()
-	if errors.Is(err, errRestart) { // the agent that follows is the one that is ready
+	if errors.Is(err, errRestart) { // the restarted agent will report that it is ready
 		return
 	}
 	if keys, ok := errors.AsType[needsRestart](err); ok && err.Error() == keys.Error() {
@@ -162,8 +158,7 @@ func (s *supervisor) reloadKeys() {
 	}
 }
 
-// notify sends systemd the state, and the line of systemctl status when that
-// has changed.
+// notify sends state to systemd, and the status line if it has changed.
 func (s *supervisor) notify(state []string) {
 	status := s.agent.Summary()
 	if s.trouble != "" {

@@ -12,7 +12,7 @@ import (
 	"are-we-alive/pkg/health"
 )
 
-// defaultTCPPort is the port of a node without an agent, unless another is given: most servers and switches run SSH.
+// defaultTCPPort is the default port of a node without an agent: most servers and switches run SSH.
 const defaultTCPPort = "22"
 
 // tcpFlag is --tcp, or --tcp=PORTS.
@@ -33,7 +33,7 @@ func (f *tcpFlag) Decode(ctx *kong.DecodeContext) error {
 	return nil
 }
 
-// setPorts makes the fields of an edit those of a node without an agent.
+// setPorts parses the ports in text and sets the edit fields for a node without an agent.
 func setPorts(fields map[string]any, text string) error {
 	ports, err := awa.ParsePorts(text)
 	if err != nil {
@@ -43,13 +43,13 @@ func setPorts(fields map[string]any, text string) error {
 	return nil
 }
 
-// portsOf returns the port of a node, or all ports of one without an agent.
+// portsOf returns the port of n, or all its ports if it has no agent.
 func portsOf(n awa.Node) string { return cmp.Or(awa.PortsText(n.TCP()), n.Port.String()) }
 
-// namesPerCall is how many names of nodes fit into the head of a request.
+// namesPerCall is how many node names fit in a request header.
 const namesPerCall = 100
 
-// requireTCP fails while an agent runs that would take a node without an agent for a dead one.
+// requireTCP fails if an online agent is too old for nodes without an agent, and would report them as dead.
 func requireTCP(ctx context.Context, client *api.Client, addr string) error {
 	set, err := client.Nodes(ctx, addr)
 	if err != nil {

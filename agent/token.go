@@ -13,17 +13,17 @@ import (
 	"are-we-alive/pkg/trust"
 )
 
-// A token is a word that holds the keys of a key file: tokenPrefix, and in tokenCode the 32 bytes of each key and the
-// first sumSize bytes of the SHA-256 of them all.
+// A token encodes the keys of a key file as one word. It is tokenPrefix followed by the tokenCode encoding of all keys
+// (32 bytes each) and the first sumSize bytes of their SHA-256.
 const (
 	tokenPrefix = "awa1"
 	keySize     = 32
 	sumSize     = 4
-	minToken    = 40      // characters, of a name that may be a token
-	maxToken    = 4 << 10 // bytes to read, more than 16 keys take
+	minToken    = 40      // a longer host name with tokenPrefix is taken for a token
+	maxToken    = 4 << 10 // bytes to read; enough for 16 keys
 )
 
-// tokenCode has letters and digits alone, so that a double click selects a whole token.
+// tokenCode returns an encoding with only letters and digits, so that a double click selects a whole token.
 func tokenCode() *base32.Encoding {
 	return base32.NewEncoding("abcdefghijklmnopqrstuvwxyz234567").WithPadding(base32.NoPadding)
 }
@@ -43,8 +43,8 @@ func tokenOf(keys []trust.Key) string {
 	return tokenPrefix + tokenCode().EncodeToString(append(all, sum[:sumSize]...))
 }
 
-// parseToken returns the keys of a token, nil when it isn't whole. It may have blanks and line breaks inside, and the
-// rest of the line that awa-agent init prints in front.
+// parseToken returns the keys in a token, or nil if it is damaged. text may contain spaces and line breaks, and may be
+// the whole command that awa-agent init prints.
 func parseToken(text string) []trust.Key {
 	words := strings.Fields(text)
 	if len(words) > 3 && words[0] == "awa-agent" { // join HOST
