@@ -13,11 +13,10 @@ import (
 	"are-we-alive/pkg/trust"
 )
 
-// patience is how long one agent is asked alone before the next is asked
-// beside it.
+// patience is how long to wait for an agent before asking the next one in parallel.
 const patience = 500 * time.Millisecond
 
-// answer is what came of asking the agent of that index.
+// answer is the result of asking one agent, identified by its index in config.agents.
 type answer struct {
 	agent    int
 	status   awa.ClusterStatus
@@ -25,14 +24,14 @@ type answer struct {
 	panicked any
 }
 
-// without returns the result when each agent has failed with an error.
+// without returns the result when all agents have failed. errs has one error per agent.
 func (c config) without(errs []error) (r report.Result) {
 	all := func(is func(error) bool) bool {
 		return !slices.ContainsFunc(errs, func(err error) bool { return !is(err) })
 	}
 	failed, now := failures(c, errs), time.Now()
 	switch {
-	case errors.Is(errors.Join(errs...), awa.ErrShortage): // which says nothing of the cluster
+	case errors.Is(errors.Join(errs...), awa.ErrShortage): // says nothing about the cluster
 		return report.NoAnswer(failed, report.Unknown, now)
 	case slices.ContainsFunc(errs, awa.IsTimeout):
 		return report.NoAnswer(failed, c.tooLate, now)
@@ -43,36 +42,33 @@ func (c config) without(errs []error) (r report.Result) {
 	default:
 		return report.NoAnswer(failed, c.noAnswer, now)
 	}
-	r.State = c.wrongKey // the agents run, and nothing is known of the cluster
+	r.State = c.wrongKey // the agents are running, but the cluster's state is unknown
 	return r
 }
 
-// ask returns the first answer of an agent that has a status, or nil, and the error of each agent
-// of the command line, nil for one that has not failed. They are asked one after the other: the next at
-// once when one fails, and beside it when it has not answered for a while.
+// ask returns the first good answer, or nil, and one error per agent (nil if it has not failed). It asks the agents in
+// order, and starts on the next as soon as one fails or is slow.
 //
-// The view of an agent that reaches no other one is poor, and so is that of one that is
-// alone on its list or not on it, has an old list, or contradicts the cluster. The next agent is asked for
-// a better view. Only when there is none, the poor one that sees most is used, and is not a failure.
+// A view is poor if its agent reaches no other agent, is alone on its list or missing from it, has an old list, or
+// contradicts the cluster. After a poor view, ask tries the next agent. If all views are poor, it returns the best of
+// them, which does not count as a failure.
 //
-// An agent that hangs is not waited for: the process must end in time, and
-// its end ends whatever is left.
+// ask does not wait for calls that hang. The process must exit in time, and exiting ends them.
 func ask(ctx context.Context, agents fetcher, cfg config, start time.Time) (*answer, []error) {
-	// What remains after the call ends in time is for those who notice that
-	// late, and then for printing.
+	// Reserve half of the margin for calls that notice their deadline late, and half for printing.
 	margin := min(cfg.timeout/5, 200*time.Millisecond)
 	callCtx, cancel := context.WithDeadline(ctx, start.Add(cfg.timeout-margin))
 	defer cancel()
 	over := time.NewTimer(time.Until(start.Add(cfg.timeout - margin/2)))
 	defer over.Stop()
-	// Everyone shall have been asked when half the time is over.
+	// Ask every agent within the first half of the timeout.
 	turn := min(patience, cfg.timeout/time.Duration(2*len(cfg.agents)))
 	next := time.NewTimer(0)
 	defer next.Stop()
 
 	answers := make(chan answer, len(cfg.agents))
 	errs := make([]error, len(cfg.agents))
-	var poor []answer // whose views are, while others are asked
+	var poor []answer // fallbacks, in case no agent has a better view
 	for asked, failed := 0, 0; failed < len(cfg.agents); {
 		select {
 		case <-next.C:
@@ -113,7 +109,7 @@ func ask(ctx context.Context, agents fetcher, cfg config, start time.Time) (*ans
 	return nil, errs
 }
 
-// whyPoor says why a poor view is not used when there is a better one.
+// whyPoor returns the error to report for an agent whose poor view is not used.
 func whyPoor(s awa.ClusterStatus) error {
 	switch {
 	case s.Isolated:
@@ -129,9 +125,9 @@ func hasOldList(s awa.ClusterStatus) bool {
 	return slices.ContainsFunc(s.Health, func(c awa.Condition) bool { return c.Code == awa.OldList })
 }
 
-// poorView reports whether another agent, if there is one, may know better: a
-// founder that lost its disk, say, has a cluster of its own until the others call.
-// One that was asked for some nodes alone reports no others, and may not know each of them.
+// poorView reports whether another agent may have a better view than s. For example, a founder that lost its disk has
+// its own cluster until other agents contact it. If nodes are selected by name, s has only those, so the view is poor
+// if a name is missing rather than if it has a single node.
 func poorView(s awa.ClusterStatus, cfg config) bool {
 	few := len(s.Nodes) <= 1
 	if len(cfg.selection.Names) > 0 {
@@ -146,15 +142,15 @@ func poorView(s awa.ClusterStatus, cfg config) bool {
 			case awa.OtherCluster, awa.Diverged, awa.OtherHistory:
 				return own
 			case awa.Unlisted:
-				return own && c.Agent != "" // else it is about a stranger
+				return own && c.Agent != "" // otherwise it is about another agent
 			}
 			return false
 		})
 }
 
-// bestOf returns the view with the most nodes online, and of several the one of the longest list: an agent that is
-// alone on its list has all of it online, and knows nothing of a cluster that is dying. Where each of two
-// servers has begun a cluster, neither watches the other: then the view says so.
+// bestOf returns the view with the most nodes online. The longer list wins a tie, because an agent that is alone on its
+// list knows nothing about a dying cluster. If the views come from different clusters, which don't watch each other,
+// bestOf adds awa.OtherCluster to the result.
 func bestOf(poor []answer, cfg config) answer {
 	online := func(s awa.ClusterStatus) (n int) {
 		for _, node := range s.Nodes {
@@ -176,12 +172,10 @@ func bestOf(poor []answer, cfg config) answer {
 	return best
 }
 
-// maxAsked is how many nodes an agent is asked for by their names: with more of them it
-// is asked for all nodes, because the names would not fit into a request.
+// maxAsked is how many node names fit in a request. With more names, fetch asks for all nodes.
 const maxAsked = 50
 
-// fetch asks one agent. A panic is handed on, so that it ends the check as
-// one of its own does.
+// fetch asks one agent. It forwards a panic to ask, which raises it again where it can be recovered.
 func fetch(ctx context.Context, agents fetcher, cfg config, i int, to chan<- answer) {
 	a := answer{agent: i}
 	defer func() {
@@ -189,14 +183,13 @@ func fetch(ctx context.Context, agents fetcher, cfg config, i int, to chan<- ans
 		to <- a
 	}()
 	names := cfg.selection.Names
-	if len(names) > maxAsked || cfg.options.Mesh { // which is of all nodes
+	if len(names) > maxAsked || cfg.options.Mesh { // the mesh needs all nodes
 		names = nil
 	}
 	a.status, a.err = agents.ClusterStatus(ctx, cfg.agents[i], false, names...)
 }
 
-// failures names the agents that failed and why. A time that was over is reported
-// as the user set it.
+// failures returns the agents that failed, and why. Timeouts are reported with the value of -t.
 func failures(cfg config, errs []error) []report.Failure {
 	var all []report.Failure
 	for i, err := range errs {
@@ -216,17 +209,16 @@ func failures(cfg config, errs []error) []report.Failure {
 	return all
 }
 
-// isKeyRefused reports whether an agent and this side do not accept each
-// other's key. What an answer says does not count, because nobody has vouched
-// for who sent it.
+// isKeyRefused reports whether an agent and this client reject each other's key. Only a failed handshake counts: the
+// text of an answer is not authenticated.
 func isKeyRefused(err error) bool {
 	why, ok := errors.AsType[*trust.Failure](err)
 	return ok && (why.Code == trust.ErrOtherKey || why.Code == trust.ErrRefused)
 }
 
-// isKeyMissing reports whether an agent speaks TLS only, and this side has no key. That is what an
-// answer says: without a key nobody can vouch for one.
+// isKeyMissing reports whether an agent requires TLS and this client has no key. It relies on the agent's answer, which
+// can't be authenticated without a key.
 func isKeyMissing(err error) bool {
-	_, ours := errors.AsType[*trust.Failure](err) // of a side with a key
+	_, ours := errors.AsType[*trust.Failure](err) // only a client with a key gets these
 	return !ours && errors.Is(err, awa.ErrPlainHTTP)
 }

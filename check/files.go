@@ -6,14 +6,12 @@ import (
 	"syscall"
 )
 
-// neededFiles are the file descriptors that a check needs at the same moment:
-// two of Go's own for the network, and two for a connection or a name's lookup.
+// neededFiles is how many file descriptors a check needs at once: two for Go's network poller, and two for a connection
+// or a DNS lookup.
 const neededFiles = 4
 
-// enoughFiles says that this process may not open as many files as a check
-// needs. Without Go's own two the process would end with exit code 2, which
-// means CRITICAL. So this is found out before anything needs them: that is also
-// the first timer.
+// enoughFiles returns an error if this process can't open neededFiles files. If Go can't open its two, the process
+// exits with 2, which means CRITICAL. So call enoughFiles before any use of the network or of a timer.
 func enoughFiles() error {
 	var err error
 	for range neededFiles {
@@ -29,7 +27,7 @@ func enoughFiles() error {
 	return fmt.Errorf("check_awa can open only %d files, too few to ask an agent: raise the limit (ulimit -n)", openLimit())
 }
 
-// openLimit returns how many files this process may open. FreeBSD has an int64 for it.
+// openLimit returns the open-file limit. The conversion is for FreeBSD, where it is an int64.
 func openLimit() uint64 {
 	var limit syscall.Rlimit
 	syscall.Getrlimit(syscall.RLIMIT_NOFILE, &limit) // 0 when it fails

@@ -19,10 +19,10 @@ import (
 	"are-we-alive/pkg/report"
 )
 
-// defaultTimeout is that of -t. An agent takes at most 2.2 s, or 3.5 s with nodes that have no agent.
+// defaultTimeout is the default of -t. An agent takes at most 2.2 s, or 3.5 s with nodes that have no agent.
 const defaultTimeout = 4 * time.Second
 
-// seconds writes a time as -t and the ranges take it.
+// seconds formats d as seconds, the unit of -t and the ranges.
 func seconds(d time.Duration) string { return strconv.FormatFloat(d.Seconds(), 'g', -1, 64) }
 
 // The shortest and the longest -t.
@@ -31,9 +31,8 @@ const (
 	maxTimeout = 24 * time.Hour
 )
 
-// flags is the command line as kong reads it. Kong's own -h isn't used, since
-// it exits with 0. What each flag means is in explain, since kong would take
-// it apart at every start, which costs a tenth of a run.
+// flags is the command line as kong reads it. Kong's own -h isn't used, because it exits with 0. The help texts are in
+// explain, because parsing them as tags at every start would cost a tenth of the run time.
 type flags struct {
 	Host     []string `short:"H" name:"hostname" env:"AWA_AGENT"`
 	Port     *string  `short:"p"`
@@ -81,23 +80,23 @@ const (
 	perfdataNodes   = "nodes"
 )
 
-// config is what the command line asks for, checked.
+// config is the validated command line.
 type config struct {
 	agents    []string // host:port, at least one
-	keyFile   *string  // nil: keyFiles; "": none
-	keyFiles  []string // the usual places, searched in turn
+	keyFile   *string  // nil means search keyFiles; "" means no key
+	keyFiles  []string // default paths, in search order
 	timeout   time.Duration
 	rules     report.Rules
 	noAnswer  report.State // when no agent answers
-	wrongKey  report.State // likewise, when each of them wants another key, or one at all
-	tooLate   report.State // likewise, on a timeout for one of them
+	wrongKey  report.State // when all agents reject the key, or there is none
+	tooLate   report.State // when no agent answers and at least one timed out
 	selection report.Selection
 	format    report.Format
-	forPerson bool // no format was asked for: a person at a terminal gets the table
+	forPerson bool // no format was requested, so a terminal gets the table
 	options   report.Options
 	color     colorMode
-	watch     time.Duration // how often to look, on a terminal; 0 looks once
-	wait      time.Duration // how long to look again until it is OK; 0 looks once
+	watch     time.Duration // refresh interval of --watch; 0 checks once
+	wait      time.Duration // how long --wait retries until OK; 0 checks once
 }
 
 // parse reads the command line. With -h or -V it returns the text to print
@@ -118,14 +117,14 @@ func parse(args []string) (cfg config, help string, err error) {
 	}
 	given := len(f.Host) > 0
 	f.Host = slices.DeleteFunc(splitNames(f.Host), func(host string) bool { return host == "" })
-	if given && len(f.Host) == 0 { // the default instead could be an agent of another cluster
+	if given && len(f.Host) == 0 { // the default agent could belong to another cluster
 		return config{}, "", errors.New("bad -H: it is empty: name an agent, or omit -H to ask the local agent")
 	}
 	cfg, err = f.config()
 	return cfg, "", err
 }
 
-// newParser knows the command line, except what help says of it: see explain.
+// newParser returns the command-line parser, without help texts. explain adds them.
 func newParser(f *flags, options ...kong.Option) *kong.Kong {
 	k, err := kong.New(f, append(options, kong.Name("check_awa"), kong.NoDefaultHelp(), kong.Exit(func(int) {}),
 		kong.KindMapper(reflect.String, kong.MapperFunc(readValue)), kong.KindMapper(reflect.Slice, kong.MapperFunc(addValue)),
@@ -145,7 +144,7 @@ func newParser(f *flags, options ...kong.Option) *kong.Kong {
 	return k
 }
 
-// readValue is kong's own except for its words when the value is missing.
+// readValue is like kong's string mapper, with a clearer error for a missing value.
 func readValue(ctx *kong.DecodeContext, target reflect.Value) error {
 	if ctx.Scan.Peek().IsEOL() {
 		return errors.New("its value is missing")
@@ -153,8 +152,8 @@ func readValue(ctx *kong.DecodeContext, target reflect.Value) error {
 	return ctx.Scan.PopValueInto("string", target.Addr().Interface())
 }
 
-// addValue reads one more value of a flag that can be repeated. Kong's own would split it at
-// its commas, and take an empty one, which a macro may leave, for none.
+// addValue appends one value of a repeatable flag. Kong's mapper would split it at commas, and drop an empty value,
+// such as from an unset macro.
 func addValue(ctx *kong.DecodeContext, target reflect.Value) error {
 	value := reflect.New(target.Type().Elem()).Elem()
 	if err := readValue(ctx, value); err != nil {
@@ -164,7 +163,7 @@ func addValue(ctx *kong.DecodeContext, target reflect.Value) error {
 	return nil
 }
 
-// optionalValue reads a flag that may stand without a value: --watch or --watch=5s.
+// optionalValue reads a flag whose value is optional: --watch or --watch=5s.
 type optionalValue struct{}
 
 // IsBool implements kong.BoolMapper: the next word is not its value.
@@ -180,7 +179,7 @@ func (optionalValue) Decode(ctx *kong.DecodeContext, target reflect.Value) error
 	return nil
 }
 
-// config checks the flags.
+// config validates the flags and returns the config.
 func (f flags) config() (config, error) {
 	c := config{options: report.Options{Verbose: f.Verbose, Mesh: f.Mesh, Problems: f.Problems}}
 	c.format, c.forPerson = report.DefaultFormat(), f.Output == "" && f.Perfdata == perfdataCluster
@@ -215,7 +214,7 @@ func (f flags) config() (config, error) {
 	return c, f.repeat(&c)
 }
 
-// states reads the states for the ways in which no agent answers.
+// states parses the states to report when no agent answers.
 func (f flags) states(c *config) (err error) {
 	if c.tooLate, err = report.ParseState(f.TimeoutState); err != nil {
 		return fmt.Errorf("bad --timeout-state: %w", err)
@@ -261,7 +260,7 @@ const (
 	maxWatch     = time.Hour
 )
 
-// repeat checks the flags that have it look more than once.
+// repeat parses --watch and --wait.
 func (f flags) repeat(c *config) (err error) {
 	if f.Watch != "" {
 		if c.watch, err = parseTime(f.Watch, minWatch, maxWatch); err != nil {
@@ -284,7 +283,7 @@ func (f flags) repeat(c *config) (err error) {
 	return nil
 }
 
-// tableFormat is the format for a person.
+// tableFormat returns the human-readable format.
 func tableFormat() report.Format {
 	table, err := report.ParseFormat("table")
 	if err != nil {
@@ -293,7 +292,7 @@ func tableFormat() report.Format {
 	return table
 }
 
-// ask reads the flags that say which agents are asked, and with what key.
+// ask parses the flags that select the agents and the key.
 func (f flags) ask(c *config) error {
 	port := awa.DefaultPort
 	if f.Port != nil {
@@ -311,7 +310,7 @@ func (f flags) ask(c *config) error {
 		if len(hosts) == 0 {
 			hosts = usual.Agents
 			if host, _, err := awa.ParseAddr(hosts[0], port); err == nil && usual.Local && f.Port != nil {
-				hosts = []string{awa.Addr(host, port)} // another agent of this machine
+				hosts = []string{awa.Addr(host, port)} // -p selects another agent on this server
 			}
 		}
 		if c.keyFile == nil {
@@ -326,7 +325,7 @@ func (f flags) ask(c *config) error {
 	return nil
 }
 
-// settings returns the flags that say what is a problem, and of which nodes.
+// settings returns the flags that select nodes and define what is a problem.
 func (f flags) settings() report.Settings {
 	var s report.Settings
 	for name, value := range map[string]string{
@@ -348,7 +347,7 @@ func (f flags) settings() report.Settings {
 	return s
 }
 
-// splitNames returns the names of words that may hold several, with commas between.
+// splitNames splits each word at its commas.
 func splitNames(words []string) (names []string) {
 	for _, word := range words {
 		names = append(names, strings.Split(word, ",")...)
@@ -356,7 +355,7 @@ func splitNames(words []string) (names []string) {
 	return names
 }
 
-// badFlag is what a person reads of a setting that is wrong.
+// badFlag rewrites a *report.SettingError to name the flag.
 func badFlag(err error) error {
 	wrong, ok := errors.AsType[*report.SettingError](err)
 	if !ok {
@@ -369,11 +368,11 @@ func badFlag(err error) error {
 	return fmt.Errorf("bad %s: %w", flag, wrong.Err)
 }
 
-// parseTime reads seconds (4, 0.5) or a duration of Go (4s, 500ms, 5m), from least to most.
+// parseTime parses seconds (4, 0.5) or a Go duration (4s, 500ms, 5m) between least and most.
 func parseTime(s string, least, most time.Duration) (time.Duration, error) {
 	d, err := time.ParseDuration(s)
 	if seconds, e := strconv.ParseFloat(s, 64); e == nil && !math.IsNaN(seconds) {
-		seconds = min(max(seconds, -1), 2*most.Seconds()) // what a Duration holds
+		seconds = min(max(seconds, -1), 2*most.Seconds()) // avoid overflowing a Duration
 		d, err = time.Duration(seconds*float64(time.Second)), nil
 	}
 	switch {
@@ -385,7 +384,7 @@ func parseTime(s string, least, most time.Duration) (time.Duration, error) {
 	return d, nil
 }
 
-// formatOf returns the format that a command line asks for, which may be unusable otherwise.
+// formatOf returns the output format that args ask for, even if they are otherwise invalid.
 func formatOf(args []string) report.Format {
 	for i, a := range args {
 		for _, flag := range []string{"-o", "--output"} {

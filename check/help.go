@@ -26,7 +26,7 @@ A RANGE follows the plugin guidelines: 10 (alert below 0 or above 10), 10:, ~:10
     check_awa -H n1 --wait 5m           wait until all is well
     check_awa -H n1 -o influx           for Telegraf`
 
-// explain adds what the program does, and what each flag takes and means.
+// explain adds the program's description, and each flag's placeholder and help text.
 func explain(program *kong.Application) {
 	program.Help = description
 	help := map[string]struct{ takes, means string }{

@@ -11,7 +11,7 @@ import (
 	"are-we-alive/pkg/trust"
 )
 
-// remembering is a client that keeps where the agents answered when it is closed.
+// remembering is a client that saves the agents' addresses when it is closed.
 type remembering struct {
 	*api.Client
 	memory *memory
@@ -42,11 +42,9 @@ func connect(cfg config) (fetcher, error) {
 	return remembering{api.NewClient(asks), m}, nil
 }
 
-// findKeys reads the named key file, or otherwise the first of the usual ones that
-// is there. None of them, or a name that is empty, means no keys. One that
-// this user can't read is ignored when a later one can be read: a
-// monitoring host that is a server as well has both. Without any other that
-// is an error, since agents with a key answer nobody without one.
+// findKeys reads the named key file, or otherwise the first usual file that exists. It returns no keys if the name is
+// "" or no file exists. It skips an unreadable file if a later one is readable, because a monitoring host that is also
+// a server has both. If none is readable it fails, because agents with a key only answer clients with a key.
 func findKeys(named *string, usual []string, read reader) ([]trust.Key, error) {
 	if named != nil {
 		if *named == "" {
@@ -75,7 +73,7 @@ type reader func(path string) ([]trust.Key, error)
 
 func readFile(path string) ([]trust.Key, error) { return trust.ReadFile(path, false) }
 
-// keys reads a key file, and says in the plugin's own words why it can't.
+// keys reads a key file, and adds a remedy for check_awa users to the error.
 func (read reader) keys(path string) ([]trust.Key, error) {
 	keys, err := read(path)
 	switch {

@@ -1,5 +1,5 @@
-// Command check_awa asks an agent which servers of its cluster are alive and prints the answer as a Nagios or Icinga
-// plugin's line and exit code, a table, Influx line protocol or JSON.
+// Command check_awa asks an agent which servers of its cluster are alive. It reports the answer as a Nagios or Icinga
+// plugin, or as a table, Influx line protocol or JSON.
 package main
 
 import (
@@ -12,14 +12,12 @@ import (
 )
 
 func main() {
-	// With SIGPIPE ignored, a closed stdout is an error of Write and not the
-	// end of the process by a signal.
+	// Ignore SIGPIPE, so that a closed stdout makes Write fail instead of killing the process.
 	signal.Ignore(syscall.SIGPIPE)
 	ctx, cancel := context.WithCancel(context.Background())
 	stop := make(chan os.Signal, 1)
-	// To handle a signal costs some 0.1 ms of the three that a usual run takes.
-	// So SIGTERM, which monitoring systems send, comes before anything else, and
-	// the others, which come from a terminal, while the agent is asked.
+	// Installing a signal handler costs about 0.1 ms of a typical 3 ms run. So install only SIGTERM, which monitoring
+	// systems send, up front, and the terminal's signals in the background.
 	signal.Notify(stop, syscall.SIGTERM)
 	go func() {
 		signal.Notify(stop, syscall.SIGINT, syscall.SIGHUP, syscall.SIGQUIT)

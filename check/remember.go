@@ -13,30 +13,27 @@ import (
 	"are-we-alive/pkg/awa"
 )
 
-// The address at which an agent answered is kept from one check to the next, so that a
-// check does not hang on a name server that is silent: it is tried beside the lookup.
-// Who answers there must have the key as everybody else. Nothing depends on the file.
+// The address at which an agent answered is cached between checks and tried in parallel with the DNS lookup, so that a
+// dead name server does not block a check. The agent at a cached address must still have the key. The file is optional.
 
 const (
 	// rememberedFile is the file in the user's cache directory.
 	rememberedFile = "are-we-alive/addresses.json"
-	// maxRemembered is how many bytes are read of it.
+	// maxRemembered is the size limit of the file, in bytes.
 	maxRemembered = 64 << 10
-	// rememberWithin is how long a read or a write may take. A home directory on a server
-	// that is gone must not hold a check up.
+	// rememberWithin limits a read or write, so that a home directory on a dead file server does not delay a check.
 	rememberWithin = 100 * time.Millisecond
 )
 
-// memory is the names of the agents that are asked, and their addresses.
+// memory caches the addresses of the agents' host names.
 type memory struct {
 	names *api.Names
 	path  string
-	hosts []string          // the names among the agents
-	known map[string]string // addresses by name, as the file has them
+	hosts []string          // agents' hosts that are DNS names
+	known map[string]string // addresses by name, as read from the file
 }
 
-// recall reads the addresses of those agents that are given by their names; without
-// any it touches no file.
+// recall loads the cached addresses of the agents that are given by name. If there are none, it reads no file.
 func recall(agents []string) *memory {
 	m := &memory{names: api.NewNames(nil)}
 	for _, addr := range agents {
@@ -71,7 +68,7 @@ func recall(agents []string) *memory {
 	return m
 }
 
-// keep writes the addresses that answered, where they are new.
+// keep saves the addresses that answered, if any has changed.
 func (m *memory) keep() {
 	changed := false
 	for _, host := range m.hosts {

@@ -17,7 +17,7 @@ import (
 	"are-we-alive/pkg/report"
 )
 
-// fetcher asks one agent for its view of the cluster, and what happened in it.
+// fetcher asks an agent for its view of the cluster and for its events.
 type fetcher interface {
 	ClusterStatus(ctx context.Context, addr string, cached bool, nodes ...string) (awa.ClusterStatus, error)
 	Events(ctx context.Context, addr string, q awa.EventQuery) (awa.EventSet, error)
@@ -26,18 +26,18 @@ type fetcher interface {
 
 var _ fetcher = (*api.Client)(nil)
 
-// run is the whole program except its signals: it checks once and returns the
-// exit code, 0 to 3 whatever happens. When ctx ends, it says so and stops.
+// run is the whole program except for signal handling. It returns the exit code, always 0 to 3. If ctx ends, it reports
+// that and stops.
 func run(ctx context.Context, args []string, stdin io.Reader, stdout, stderr io.Writer) int {
 	return check(ctx, connect, args, stdin, stdout, stderr)
 }
 
-// check is run with agents of the caller.
+// check is like run, but the caller supplies the connect function.
 func check(ctx context.Context, connect func(config) (fetcher, error), args []string, stdin io.Reader, stdout,
 	stderr io.Writer) (code int) {
 	start := time.Now()
 	p := printer{ctx: ctx, stdout: stdout, stderr: stderr, deadline: start.Add(defaultTimeout)}
-	if p.format = formatOf(args); !p.format.Strict() { // then a plugin's line is read as well
+	if p.format = formatOf(args); !p.format.Strict() { // its readers also accept a plugin line
 		p.dropped, p.format = p.format.DropsFailures(), report.DefaultFormat()
 	}
 	defer func() {
@@ -82,11 +82,11 @@ func check(ctx context.Context, connect func(config) (fetcher, error), args []st
 	return p.print(done.result)
 }
 
-// outcome is what came of asking the agents once.
+// outcome is the result of asking the agents once.
 type outcome struct {
 	result report.Result
-	asked  time.Time // when that began
-	agent  string    // the address of the agent whose view it is, "" when there was none
+	asked  time.Time // when the check started
+	agent  string    // address of the agent whose view was used, or ""
 }
 
 // checkOnce asks the agents once, and judges the answer. It fails only when ctx ends.
@@ -106,22 +106,22 @@ func checkOnce(ctx context.Context, agents fetcher, cfg config, start time.Time)
 	return o, nil
 }
 
-// printer writes a result and knows the exit code that goes with it.
+// printer writes a result and returns its exit code.
 type printer struct {
-	ctx            context.Context // its end ends a write that hangs
+	ctx            context.Context // cancels a blocked write
 	stdout, stderr io.Writer
 	format         report.Format
 	options        report.Options
-	// dropped repeats on stderr why no check was made: of a failing command Telegraf logs that alone.
+	// dropped repeats errors on stderr, because Telegraf logs only the stderr of a failing command.
 	dropped  bool
 	deadline time.Time // by which everything must be written
 	bare     bool      // Go's timers can't be used, see enoughFiles
 	color    colorMode
-	uncut    bool // nothing is cut, also on a terminal
+	uncut    bool // never truncate, even on a terminal
 }
 
-// refuse says what is wrong with the usage or a file, and returns the exit code. The line of a plugin has no quotes,
-// without which nobody can copy an example. So a terminal gets the sentence as it is.
+// refuse reports wrong usage or a bad file, and returns the exit code. A plugin line has its quotes removed, which
+// would break examples in text, so a terminal gets text with its quotes.
 func (p printer) refuse(text string) int {
 	if _, _, isTerminal := sizeOf(p.stdout); isTerminal && !p.format.Strict() {
 		visible := func(r rune) rune {
@@ -136,7 +136,7 @@ func (p printer) refuse(text string) int {
 	return p.fail(text)
 }
 
-// fail says why no check was made. The exit code is UNKNOWN, also where the format's reader wants another.
+// fail reports why no check was made. It returns UNKNOWN, even for formats that normally exit with another code.
 func (p printer) fail(text string) int {
 	r := report.NoResult(text, time.Now())
 	if p.dropped {
@@ -146,15 +146,14 @@ func (p printer) fail(text string) int {
 	return report.Unknown.ExitCode()
 }
 
-// print writes the result in the chosen format and returns the exit code: the
-// result's state, UNKNOWN when it could not be written, and 0 for Influx
-// lines, since Telegraf throws away what a failing command printed.
+// print writes the result in the chosen format and returns the exit code: the result's state, UNKNOWN if the write
+// fails, or 0 for Influx lines, because Telegraf discards the output of a failing command.
 func (p printer) print(r report.Result) int {
 	var b bytes.Buffer
 	columns, lines, isTerminal := sizeOf(p.stdout)
 	p.options.Color = p.color.on(isTerminal)
 	if isTerminal && !p.uncut {
-		p.options.Width, p.options.Lines = columns, lines-1 // the last one is the shell's
+		p.options.Width, p.options.Lines = columns, lines-1 // leave a line for the prompt
 	}
 	if p.format.NamesOnly() && r.Counts.All() == 0 {
 		fmt.Fprintf(p.stderr, "check_awa: %s\n", r.Text())
@@ -164,7 +163,7 @@ func (p printer) print(r report.Result) int {
 		err = p.write(b.Bytes())
 	}
 	switch {
-	case errors.Is(err, syscall.EPIPE): // check_awa | head: who reads has enough
+	case errors.Is(err, syscall.EPIPE): // check_awa | head: the reader has enough
 		return report.Unknown.ExitCode()
 	case err != nil:
 		fmt.Fprintf(p.stderr, "check_awa: %v\n", err)
@@ -173,12 +172,12 @@ func (p printer) print(r report.Result) int {
 	return p.format.ExitCode(r)
 }
 
-// minWrite is how long a write may take at least: a process that is late, as on a machine that is busy or was
-// paused, must not end without a word, or with another exit code than that of its words.
+// minWrite is the minimum write timeout. On a busy or paused server the deadline may have passed, but the process must
+// still print its result and exit with the matching code.
 const minWrite = time.Second
 
-// write gives up at the deadline, and when ctx ends: a pipe that nobody reads
-// must not keep the process alive.
+// write writes b to stdout. It gives up at the deadline or when ctx ends, so that a full pipe can't keep the process
+// alive.
 func (p printer) write(b []byte) error {
 	if p.bare {
 		_, err := p.stdout.Write(b)
@@ -190,7 +189,7 @@ func (p printer) write(b []byte) error {
 		done <- err
 	}()
 	wait, stopped := max(minWrite, time.Until(p.deadline)), p.ctx.Done()
-	if p.ctx.Err() != nil { // then this is the line that says so
+	if p.ctx.Err() != nil { // b reports the interruption, so still try to write it
 		wait, stopped = min(wait, time.Second), nil
 	}
 	timer := time.NewTimer(wait)
@@ -202,7 +201,7 @@ func (p printer) write(b []byte) error {
 	case <-stopped:
 	}
 	select {
-	case err := <-done: // just so
+	case err := <-done: // finished just in time
 		return err
 	default:
 		return errors.New("timed out writing to standard output")

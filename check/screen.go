@@ -11,7 +11,7 @@ import (
 	"golang.org/x/term"
 )
 
-// colorMode is when there are colors: --color.
+// colorMode is the value of --color.
 type colorMode string
 
 // The values of --color.
@@ -29,7 +29,7 @@ func parseColor(s string) (colorMode, error) {
 	return "", fmt.Errorf("%q is not one of auto, always or never", s)
 }
 
-// on reports whether there are colors (no-color.org, bixense.com/clicolors).
+// on reports whether to use colors (no-color.org, bixense.com/clicolors).
 func (m colorMode) on(isTerminal bool) bool {
 	switch force := os.Getenv("CLICOLOR_FORCE"); {
 	case m != colorAuto:
@@ -55,29 +55,28 @@ func sizeOf(w io.Writer) (columns, lines int, isTerminal bool) {
 	return columns, lines, true
 }
 
-// What a terminal is told (ECMA-48; the names with a question mark are DEC's).
+// Terminal control sequences (ECMA-48; sequences with a question mark are DEC private modes).
 const (
-	alternateScreen = "\x1b[?1049h" // so that what was there comes back
+	alternateScreen = "\x1b[?1049h" // preserves the previous contents
 	primaryScreen   = "\x1b[?1049l"
 	hideCursor      = "\x1b[?25l"
 	showCursor      = "\x1b[?25h"
 	cutLines        = "\x1b[?7l" // instead of wrapping them
 	wrapLines       = "\x1b[?7h"
 	home            = "\x1b[H"
-	clearLine       = "\x1b[K" // from the cursor on
+	clearLine       = "\x1b[K" // to the end of the line
 	clearBelow      = "\x1b[J"
 )
 
-// screen is a terminal that is drawn as a whole, again and again.
+// screen is a terminal that is redrawn in full for each frame.
 type screen struct {
 	out     *os.File
 	restore func()
-	keys    chan byte      // what is typed; closed never
-	resized chan os.Signal // when the window has another size
+	keys    chan byte      // typed keys; never closed
+	resized chan os.Signal // signals a change of the window size
 }
 
-// openScreen takes over the terminal until close. Without a terminal for input, nothing that
-// is typed arrives.
+// openScreen takes over the terminal until close. If in is not a terminal, no keys arrive.
 func openScreen(in io.Reader, out *os.File) (*screen, error) {
 	s := &screen{out: out, restore: func() {}, keys: make(chan byte, 16), resized: make(chan os.Signal, 1)}
 	if typed, ok := in.(*os.File); ok && term.IsTerminal(int(typed.Fd())) {
@@ -86,14 +85,14 @@ func openScreen(in io.Reader, out *os.File) (*screen, error) {
 			return nil, fmt.Errorf("take over the terminal: %w", err)
 		}
 		s.restore = func() { term.Restore(int(typed.Fd()), before) }
-		go s.read(typed) // a read of a terminal can't be ended: it ends with the process
+		go s.read(typed) // a terminal read can't be canceled, so this runs until exit
 	}
 	signal.Notify(s.resized, syscall.SIGWINCH)
 	_, err := s.out.WriteString(alternateScreen + hideCursor + cutLines)
 	return s, err
 }
 
-// read hands on what is typed, and drops what nobody takes.
+// read sends typed keys to s.keys, and drops them if it is full.
 func (s *screen) read(typed io.Reader) {
 	key := make([]byte, 1)
 	for {
@@ -107,7 +106,7 @@ func (s *screen) read(typed io.Reader) {
 	}
 }
 
-// close leaves the terminal as it was.
+// close restores the terminal.
 func (s *screen) close() {
 	signal.Stop(s.resized)
 	s.out.WriteString(wrapLines + showCursor + primaryScreen)
@@ -120,7 +119,7 @@ func (s *screen) size() (columns, lines int) {
 	return columns, lines
 }
 
-// draw shows lines from the top on, as many as there is room for.
+// draw shows as many lines as fit, starting at the top.
 func (s *screen) draw(lines []string) error {
 	_, most := s.size()
 	lines = lines[:min(len(lines), most)]

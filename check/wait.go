@@ -13,8 +13,8 @@ import (
 // waitEvery is how long --wait waits before it asks again.
 const waitEvery = time.Second
 
-// wait asks until the result is OK or cfg.wait is over, and prints the last one. On a
-// terminal stderr shows what it waits for.
+// wait repeats the check until it is OK or cfg.wait has passed, and prints the last result. If stderr is a terminal, it
+// shows the progress there.
 func wait(ctx context.Context, agents fetcher, cfg config, p printer, start time.Time) int {
 	end := start.Add(cfg.wait)
 	progress := progressLine{stderr: p.stderr}
@@ -42,7 +42,7 @@ func wait(ctx context.Context, agents fetcher, cfg config, p printer, start time
 	}
 }
 
-// progressLine is a line on stderr that is overwritten, where stderr is a terminal.
+// progressLine is a line on stderr that is updated in place. It appears only on a terminal.
 type progressLine struct {
 	stderr io.Writer
 	shown  bool
@@ -58,7 +58,7 @@ func (l *progressLine) show(r report.Result, left time.Duration) {
 	fmt.Fprintf(l.stderr, "\r%s%s", report.Cut(lead+r.Headline(), columns-1), clearLine)
 }
 
-// clear takes the line away.
+// clear erases the line.
 func (l *progressLine) clear() {
 	if l.shown {
 		fmt.Fprint(l.stderr, "\r"+clearLine)

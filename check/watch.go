@@ -17,16 +17,16 @@ import (
 const (
 	// markFor is how long a row is marked after its status changed.
 	markFor = 10 * time.Second
-	// recentEvents is from when on events are shown, and maxEvents how many.
+	// The newest maxEvents events within recentEvents are shown.
 	recentEvents = time.Hour
 	maxEvents    = 3
-	// maxEventPages bounds how many calls are made for events each time.
+	// maxEventPages limits the calls for events per poll.
 	maxEventPages = 20
-	// redrawEvery has the age of what is shown continue.
+	// redrawEvery keeps the clock and the displayed ages current between polls.
 	redrawEvery = time.Second
 )
 
-// watcher shows the table in place until it is told to quit: check_awa --watch.
+// watcher implements check_awa --watch: it refreshes the table until the user quits.
 type watcher struct {
 	agents fetcher
 	cfg    config
@@ -34,9 +34,9 @@ type watcher struct {
 	color  bool
 
 	latest  outcome
-	nodes   outcome // the latest one that has nodes
+	nodes   outcome // the latest outcome that has nodes
 	status  map[uint64]string
-	changed map[uint64]time.Time // when the status of a node became another one, by id
+	changed map[uint64]time.Time // when each node's status last changed, by id
 	tail    eventTail
 }
 
@@ -47,7 +47,7 @@ type eventTail struct {
 	events []awa.Event
 }
 
-// pollResult is what is new each time that the agents were asked.
+// pollResult is the result of one poll.
 type pollResult struct {
 	outcome  outcome
 	tail     eventTail
@@ -76,7 +76,7 @@ func watch(ctx context.Context, agents fetcher, cfg config, p printer, stdin io.
 	return w.latest.result.State.ExitCode()
 }
 
-// run shows the table until it is told to quit. It fails when the terminal does.
+// run shows the table until the user quits or ctx ends. It fails if it can't write to the terminal.
 func (w *watcher) run(ctx context.Context) error {
 	defer w.screen.close()
 	ctx, cancel := context.WithCancel(ctx)
@@ -114,13 +114,13 @@ func (w *watcher) run(ctx context.Context) error {
 	}
 }
 
-// ctrlC is what a terminal that is not interpreted sends for Ctrl-C.
+// ctrlC is the byte that Ctrl-C sends in raw mode.
 const ctrlC = 3
 
-// poll asks again and again until ctx ends.
+// poll asks the agents every cfg.watch until ctx ends.
 func (w *watcher) poll(ctx context.Context, to chan<- pollResult) {
 	defer func() {
-		if v := recover(); v != nil { // the terminal is to be left first
+		if v := recover(); v != nil { // let run restore the terminal before it panics
 			select {
 			case to <- pollResult{panicked: v}:
 			case <-ctx.Done():
@@ -150,8 +150,8 @@ func (w *watcher) poll(ctx context.Context, to chan<- pollResult) {
 	}
 }
 
-// follow returns the last events of an agent, given those that were known. An agent that
-// shows none, such as release d12ac39, has none.
+// follow returns tail updated with the agent's new events. It ignores errors, because old agents, such as release
+// d12ac39, don't serve events.
 func (w *watcher) follow(ctx context.Context, tail eventTail, agent string) eventTail {
 	if tail.agent != agent {
 		tail = eventTail{agent: agent}
@@ -173,7 +173,7 @@ func (w *watcher) follow(ctx context.Context, tail eventTail, agent string) even
 	return tail
 }
 
-// apply keeps what is new, and notes whose status has changed.
+// apply stores u and records which nodes changed status.
 func (w *watcher) apply(u pollResult, now time.Time) {
 	w.latest, w.tail = u.outcome, u.tail
 	if u.outcome.result.Counts.All() == 0 {
@@ -191,7 +191,7 @@ func (w *watcher) apply(u pollResult, now time.Time) {
 	w.status = status
 }
 
-// frame returns the lines to show: the result first, the last events, and at last the clock and the keys.
+// frame returns the lines to show: the result, the last events, and a footer with the time and the keys.
 func (w *watcher) frame(now time.Time) []string {
 	columns, lines := w.screen.size()
 	var top, middle, bottom []string
