@@ -12,7 +12,7 @@ import (
 	"are-we-alive/pkg/awa"
 )
 
-// fromOutside looks whether others reach this server's agent at the address on the list.
+// fromOutside checks that other agents reach the local agent at its listed address.
 func fromOutside(ctx context.Context, e *exam) []Finding {
 	if !e.local().runs() || e.Ask == nil {
 		return nil
@@ -39,14 +39,14 @@ func fromOutside(ctx context.Context, e *exam) []Finding {
 	return e.notReached(ctx, fail, failed)
 }
 
-// notReached says why others don't reach this server's agent.
+// notReached explains why other agents can't reach the local agent.
 func (e *exam) notReached(ctx context.Context, by []awa.Node, v outsideView) []Finding {
 	who := names(by)
 	node, own := v.Node, ownAddresses()
 	now := cmp.Or(addressFor(ctx, by[0]), e.Host)
 	configured, right := e.leadsHere(ctx, e.Host, own)
 	at, here := e.leadsHere(ctx, node.Host, own)
-	if right && configured != nil && (at == nil || !here || e.Port != node.Port) { // it was restarted just now
+	if right && configured != nil && (at == nil || !here || e.Port != node.Port) { // the agent has just restarted
 		return fault(fmt.Sprintf("The node list still has %s at %s, not at %s", node.Name, node.Addr(), awa.Addr(e.Host, e.Port)),
 			"The agent corrects that within a minute. This does it at once",
 			fmt.Sprintf("awa-agent node set %s --host %s --port %s", node.Name, e.Host, e.Port))
@@ -61,7 +61,7 @@ func (e *exam) notReached(ctx context.Context, by []awa.Node, v outsideView) []F
 	}
 	if self, err := e.Ask.Ping(ctx, node.Addr(), true); err != nil || self.UID != e.local().self.UID {
 		if e.KeyFile == "" && !e.Insecure {
-			return nil // which keyFile names
+			return nil // keyFile reports this
 		}
 		return fault(fmt.Sprintf("%s can't reach %s at %s, where its agent does not listen", who, node.Name,
 			node.Addr()),
@@ -72,9 +72,9 @@ func (e *exam) notReached(ctx context.Context, by []awa.Node, v outsideView) []F
 		letIn(node.Port, at != nil && at.To4() == nil)...)
 }
 
-// addressFor returns the address with which this server calls another one.
+// addressFor returns the source address that this server uses to reach n.
 func addressFor(ctx context.Context, n awa.Node) string {
-	conn, err := new(net.Dialer).DialContext(ctx, "udp", n.Addr()) // which sends nothing
+	conn, err := new(net.Dialer).DialContext(ctx, "udp", n.Addr()) // sends no packets
 	if err != nil {
 		return ""
 	}
@@ -83,9 +83,9 @@ func addressFor(ctx context.Context, n awa.Node) string {
 	return host
 }
 
-// ownAddresses are those of this server under which others may reach it.
+// ownAddresses returns this server's global unicast addresses.
 func ownAddresses() (all []net.IP) {
-	found, _ := net.InterfaceAddrs() // without any there is none to name
+	found, _ := net.InterfaceAddrs() // on error, return none
 	for _, a := range found {
 		if n, ok := a.(*net.IPNet); ok && n.IP.IsGlobalUnicast() {
 			all = append(all, n.IP)
@@ -94,11 +94,11 @@ func ownAddresses() (all []net.IP) {
 	return all
 }
 
-// lookupOutside asks only the name servers, as other servers do: Debian writes a server's own name into its /etc/hosts.
+// lookupOutside resolves host as other servers would, by DNS only. Debian puts a server's own name in its /etc/hosts.
 func lookupOutside(ctx context.Context, host string) (found []net.IP) {
 	ctx, cancel := context.WithTimeout(ctx, oneCall)
 	defer cancel()
-	out, _ := exec.CommandContext(ctx, "getent", "-s", "dns", "ahosts", "--", host).Output() // which not every system has
+	out, _ := exec.CommandContext(ctx, "getent", "-s", "dns", "ahosts", "--", host).Output() // some systems lack getent
 	for line := range strings.Lines(string(out)) {
 		addr, _, _ := strings.Cut(line, " ")
 		if ip := net.ParseIP(addr); ip != nil {
@@ -108,8 +108,8 @@ func lookupOutside(ctx context.Context, host string) (found []net.IP) {
 	return found
 }
 
-// leadsHere reports whether a host is an address of this server, and which address it has. A name
-// that can't be looked up, or has a loopback address for this server alone, may be right elsewhere.
+// leadsHere resolves host and reports whether it is this server. A name that doesn't resolve, or resolves to loopback
+// only locally, counts as this server, because it may resolve correctly elsewhere.
 func (e *exam) leadsHere(ctx context.Context, host string, own []net.IP) (at net.IP, here bool) {
 	found := []net.IP{net.ParseIP(host)}
 	if found[0] == nil {

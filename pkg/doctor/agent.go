@@ -15,21 +15,21 @@ import (
 	"are-we-alive/pkg/trust"
 )
 
-// local is what this server's agent has answered.
+// local is the local agent's answer to a ping.
 type local struct {
 	self awa.Self
 	err  error
-	// keyless is set when an agent without a key answers, where one with a key is expected.
+	// keyless is set if the agent should have a key but answers without one.
 	keyless bool
 }
 
-// errNotHere says that the agent is to listen on an address of another server.
+// errNotHere means that the agent's listen address does not belong to this server.
 var errNotHere = errors.New("not an address of this server")
 
 // runs reports whether the agent answers, as far as this user can know.
 func (l local) runs() bool { return l.err == nil }
 
-// askLocal pings this server's agent. Without a key it only looks whether anything listens.
+// askLocal pings the local agent. If no key is readable, it only checks that the port is open.
 func (e *exam) askLocal(ctx context.Context) local {
 	host, _, _ := net.SplitHostPort(e.Addr)
 	if ip := net.ParseIP(host); ip != nil && !ip.IsLoopback() && !slices.ContainsFunc(ownAddresses(), ip.Equal) {
@@ -53,11 +53,11 @@ func (e *exam) askLocal(ctx context.Context) local {
 	return local{self: self, err: err}
 }
 
-// agentHere looks at this server's agent and its port.
+// agentHere checks the local agent and its port.
 func agentHere(ctx context.Context, e *exam) []Finding {
 	l := e.local()
 	port := e.port()
-	program, pid := "", 0 // that has the port
+	program, pid := "", 0 // the process that has the port
 	if l.err != nil && !errors.Is(l.err, syscall.ECONNREFUSED) {
 		program, pid = e.PortUser(e.Addr)
 	}
@@ -80,7 +80,7 @@ func agentHere(ctx context.Context, e *exam) []Finding {
 			"Have it read the key file"+e.byHand("restart"), e.then("reload")...)
 	case isAgent && l.otherKey():
 		return e.changedKey()
-	case isAgent && e.KeyFile == "" && errors.Is(l.err, awa.ErrPlainHTTP): // noKey says the rest
+	case isAgent && e.KeyFile == "" && errors.Is(l.err, awa.ErrPlainHTTP): // noKey reports the fault
 		return fine("An agent with a key answers on port " + port)
 	case !isAgent:
 		return fault(fmt.Sprintf("Another program has port %s, so the agent can't use it: %s (process %d)", port, program, pid),
@@ -96,13 +96,13 @@ func agentHere(ctx context.Context, e *exam) []Finding {
 		"Stop that program. Root sees which it is", "ss -ltnp 'sport = :"+port+"'")
 }
 
-// otherKey reports whether the agent runs with another key than the key file's.
+// otherKey reports whether the running agent's key differs from the key file.
 func (l local) otherKey() bool {
 	return errors.Is(l.err, trust.ErrOtherKey) || errors.Is(l.err, trust.ErrRefused)
 }
 
-// changedKey is about a key file that was changed since the agent has read it. The others show which
-// key is right: with a wrong one the agent would lose them.
+// changedKey explains a key file that changed after the agent read it. The other agents show which key is right.
+// Reloading a wrong key would cut the agent off from them.
 func (e *exam) changedKey() []Finding {
 	right, wrong := 0, 0
 	for _, a := range e.answers() {
@@ -126,20 +126,20 @@ func (e *exam) changedKey() []Finding {
 		e.then("reload")...)
 }
 
-// port is the agent's here.
+// port returns the local agent's port.
 func (e *exam) port() string {
 	_, port, _ := net.SplitHostPort(e.Addr)
 	return port
 }
 
-// down says why an agent doesn't run.
+// down explains why the agent is not running.
 func (e *exam) down(ctx context.Context) []Finding {
 	stored := e.list().stored
 	blocked := isFault(e.keyFault()) || isFault(e.diskIs()) || isFault(configFile(ctx, e))
 	switch u := e.unit(); {
 	case e.Broken, blocked && !u.ours:
 		return fault("The agent is not running", "Fix the faults above, then start it", e.start()...)
-	case blocked: // which says how the service starts again
+	case blocked: // that fault's remedy restarts the service
 		return nil
 	case u.enabled == "masked":
 		return fault("The agent is not running: its service is masked, which keeps it from starting", "Allow it, then start it",
@@ -185,11 +185,11 @@ func (e *exam) start(commands ...string) []string {
 	return append(commands, "awa-agent run")
 }
 
-// unit is what systemd says of the service.
+// unit is the service's state according to systemd.
 type unit struct {
-	ours            bool // the agent that was looked at is the service's
+	ours            bool // the service runs the agent being examined
 	active, enabled string
-	invocation      string // of its last start
+	invocation      string // id of its last start
 }
 
 func (e *exam) askSystemd(ctx context.Context) unit {
@@ -204,11 +204,11 @@ func (e *exam) askSystemd(ctx context.Context) unit {
 		key, value, _ := strings.Cut(strings.TrimSpace(line), "=")
 		said[key] = value
 	}
-	// Without D-Bus a user learns nothing of it.
+	// Without D-Bus, systemctl prints nothing and the states stay empty.
 	return unit{said["LoadState"] != "not-found", said["ActiveState"], said["UnitFileState"], said["InvocationID"]}
 }
 
-// lastError is what the service has logged last before it ended.
+// lastError returns the last error that the service logged in its latest run.
 func (e *exam) lastError(ctx context.Context) string {
 	if !e.unit().ours || e.unit().invocation == "" {
 		return ""
@@ -220,7 +220,7 @@ func (e *exam) lastError(ctx context.Context) string {
 	return awa.CleanText(strings.TrimPrefix(strings.TrimSpace(said), "awa-agent: "))
 }
 
-// service looks whether the agent starts with its server.
+// service checks that the agent runs as a service and starts at boot.
 func service(_ context.Context, e *exam) []Finding {
 	switch u := e.unit(); {
 	case !u.ours || !e.local().runs():

@@ -15,13 +15,13 @@ import (
 	"are-we-alive/pkg/awa"
 )
 
-// Callers returns the hosts that are connected with the port of an address, as Linux tells every user. Agents stay
-// connected.
+// Callers returns the hosts that are connected to the port of addr, from /proc/net, which any user can read. Agents
+// keep their connections open, so they appear here.
 func Callers(addr string) (hosts []string) {
 	_, port, _ := net.SplitHostPort(addr)
 	number, _ := strconv.ParseUint(port, 10, 16)
 	for _, table := range []string{"/proc/net/tcp", "/proc/net/tcp6"} {
-		text, _ := os.ReadFile(table) // which other systems don't have
+		text, _ := os.ReadFile(table) // Linux only
 		for line := range strings.Lines(string(text)) {
 			words := strings.Fields(line) // sl, local address, remote address, state
 			const established = "01"
@@ -45,13 +45,13 @@ func Callers(addr string) (hosts []string) {
 // maxCallers is how many hosts findPlaces asks.
 const maxCallers = 50
 
-// findPlaces asks the hosts that call this server's agent which agents they have, if some don't answer where the node
-// list has them. It returns the addresses of those by uid.
+// findPlaces locates agents that don't answer at their listed address, by pinging the hosts that are connected to the
+// local agent. It returns their actual addresses by uid.
 func (e *exam) findPlaces(ctx context.Context) map[string]string {
 	places := map[string]string{}
 	missing := map[string]awa.Node{}
 	for _, a := range e.answers() {
-		// One port for each caller, which is the agent's on almost every server, so that no host is searched for ports.
+		// Try only this agent's port number, which almost all agents share, so that no host is port-scanned.
 		if !a.own && a.node.UID != "" && a.node.Port == e.Port && e.causeOf(a) != well {
 			missing[a.node.UID] = a.node
 		}
@@ -82,8 +82,8 @@ func (e *exam) findPlaces(ctx context.Context) map[string]string {
 	return places
 }
 
-// leadsTo reports whether a host has an address.
+// leadsTo reports whether host resolves to addr.
 func leadsTo(ctx context.Context, host, addr string) bool {
-	found, _ := net.DefaultResolver.LookupHost(ctx, host) // a name without any leads nowhere
+	found, _ := net.DefaultResolver.LookupHost(ctx, host) // on error, found is empty
 	return slices.Contains(found, addr)
 }

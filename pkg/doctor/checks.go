@@ -10,7 +10,7 @@ import (
 	"are-we-alive/pkg/command"
 )
 
-// localChecks says how the agent's checks are. It runs none.
+// localChecks reports the agent's latest check results. It does not run the checks.
 func localChecks(_ context.Context, e *exam) (found []Finding) {
 	for _, c := range e.Checks {
 		f := e.checkProgram(c)

@@ -16,12 +16,12 @@ import (
 // list is the node list, as far as it can be found.
 type list struct {
 	nodes  []awa.Node
-	stored error // why it could not be read from the disk, where no agent runs here
-	joined error // why this server's agent has none
+	stored error // error from reading the list from disk, if the local agent is down
+	joined error // error from asking the local agent for it
 }
 
-// findList asks this server's agent for the list. Without one it reads the disk, and then asks the
-// agents to join.
+// findList asks the local agent for the list, or reads it from disk if the agent is down. If that yields no list, it
+// asks the agents to join.
 func (e *exam) findList(ctx context.Context) (l list) {
 	ask := func(addr string) ([]awa.Node, error) {
 		ctx, cancel := context.WithTimeout(ctx, oneCall)
@@ -43,7 +43,7 @@ func (e *exam) findList(ctx context.Context) (l list) {
 	found := make(chan []awa.Node, len(e.Join))
 	for _, addr := range e.Join {
 		go func() {
-			nodes, _ := ask(addr) // a ping says why not
+			nodes, _ := ask(addr) // pingAll reports the error
 			found <- nodes
 		}()
 	}
@@ -55,19 +55,19 @@ func (e *exam) findList(ctx context.Context) (l list) {
 	return l
 }
 
-// answer is what an agent has answered.
+// answer is an agent's answer to a ping.
 type answer struct {
 	node awa.Node
-	own  bool // it is this server's
+	own  bool // the local agent
 	// joining is set for an address in join that is not on the node list.
 	joining bool
 	self    awa.Self
 	err     error
-	ahead   time.Duration // its clock's, give or take unsure
+	ahead   time.Duration // clock offset, give or take unsure
 	unsure  time.Duration
 }
 
-// pingAll pings the agents of the list and those to join, all at once.
+// pingAll concurrently pings the agents on the list and in join.
 func (e *exam) pingAll(ctx context.Context) []answer {
 	if e.Ask == nil {
 		return nil
@@ -95,7 +95,7 @@ func (e *exam) pingAll(ctx context.Context) []answer {
 	var pings sync.WaitGroup
 	for i := range all {
 		a := &all[i]
-		if a.own { // others are asked whether they reach it
+		if a.own { // askOthers tests whether it is reachable
 			a.self, a.err = e.local().self, e.local().err
 			continue
 		}
@@ -115,14 +115,14 @@ func (e *exam) pingAll(ctx context.Context) []answer {
 		})
 	}
 	pings.Wait()
-	listed := map[string]bool{} // an address in join may be another one of a node
+	listed := map[string]bool{} // an address in join may be an alias of a listed node
 	for _, a := range all {
 		listed[a.node.UID] = !a.joining && a.node.UID != ""
 	}
 	return slices.DeleteFunc(all, func(a answer) bool { return a.joining && a.err == nil && listed[a.self.UID] })
 }
 
-// nodeList looks at what this server's agent says of itself and of its list.
+// nodeList checks the local agent's node list and health codes.
 func nodeList(ctx context.Context, e *exam) []Finding {
 	if !e.local().runs() || e.Ask == nil {
 		return nil
@@ -132,7 +132,7 @@ func nodeList(ctx context.Context, e *exam) []Finding {
 			return fault("The agent has no node list, and no agent to join is set", "Name a server of the cluster instead of web1"+
 				e.byHand("restart"), e.then("restart", e.Set("join", "web1"))...)
 		}
-		if slices.ContainsFunc(e.answers(), func(a answer) bool { return !a.own && a.err != nil }) { // which others explains
+		if slices.ContainsFunc(e.answers(), func(a answer) bool { return !a.own && a.err != nil }) { // see func others
 			return nil
 		}
 		return fault("The agent has not joined the cluster yet", "It joins once it reaches one of "+
@@ -166,7 +166,7 @@ func nodeList(ctx context.Context, e *exam) []Finding {
 	return fine(text)
 }
 
-// named reports whether another look names the fault behind a health code.
+// named reports whether another look already reports the cause of a health code.
 func (e *exam) named(code awa.HealthCode) bool {
 	switch code {
 	case awa.NotReached, awa.Isolated, awa.ClockSkew, awa.NoKey:
@@ -176,16 +176,16 @@ func (e *exam) named(code awa.HealthCode) bool {
 	case awa.OldList, awa.Behind:
 		unseen := func(v outsideView) bool { return v.found && v.Verdict != awa.Online }
 		return isFault(e.diskIs()) || slices.ContainsFunc(e.views(), unseen)
-	case awa.NoLeader, awa.NoMajority: // which follow from agents that don't answer
+	case awa.NoLeader, awa.NoMajority: // caused by agents that don't answer
 		return slices.ContainsFunc(e.answers(), func(a answer) bool { return a.err != nil })
 	}
 	return false
 }
 
-// count writes a number with its noun.
+// count formats a number with its noun.
 func count(n int, noun string) string { return fmt.Sprintf("%d %s", n, verb(n, noun, noun+"s")) }
 
-// upper begins a sentence.
+// upper capitalizes the first letter of s.
 func upper(s string) string {
 	if s == "" {
 		return ""
@@ -193,7 +193,7 @@ func upper(s string) string {
 	return strings.ToUpper(s[:1]) + s[1:]
 }
 
-// clocks compares the clock of this server with those of the others.
+// clocks compares this server's clock with the other agents' clocks.
 func clocks(ctx context.Context, e *exam) []Finding {
 	var wrong []answer
 	looked := 0

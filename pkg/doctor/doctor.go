@@ -1,11 +1,10 @@
 // Package doctor says why an agent doesn't work on its server, and how to fix that. This package
 // is for awa-agent doctor only.
 //
-// Each look is a function that returns findings: what was found, and for a
-// fault the one remedy. All looks run at once, and share what several of them need: the answer of
-// this server's agent, the node list, and the answers of all agents. A look that has nothing to
-// say returns nothing, so a fault is named once: an agent that isn't running is not also called
-// unreachable. Nothing is changed, except by the program of on_event where it is to be tried.
+// A look is one diagnostic check: a function that returns findings, with one remedy for each fault. All looks run
+// concurrently and share the local agent's answer, the node list, and the other agents' answers. A look stays silent if
+// another look reports the cause, so each fault appears once: a stopped agent is not also reported as unreachable.
+// Doctor changes nothing, but runs the on_event script if asked to test it.
 package doctor
 
 import (
@@ -22,26 +21,25 @@ import (
 const (
 	// Within is how long all looks together may take.
 	Within = 4200 * time.Millisecond
-	// oneCall is how long this server's agent may take to answer, and an agent that is asked for the
-	// node list.
+	// oneCall is the timeout for a call to the local agent, or for fetching a node list.
 	oneCall = 800 * time.Millisecond
-	// onePing is how long each agent may take. The system sends a lost first packet again after 1 s.
+	// onePing is the ping timeout. It allows for a lost SYN, which the kernel resends after 1 s.
 	onePing = 1500 * time.Millisecond
 )
 
-// Finding is what a look has found.
+// Finding is one result of a look.
 type Finding struct {
 	Fault    bool
 	Text     string   // what was found, as a sentence without a full stop
 	Remedy   string   // what to do about a fault, likewise
-	Commands []string // that do it, ready to paste
+	Commands []string // commands for the remedy, ready to paste
 	Output   []string // lines that a program has printed
 }
 
-// fine is a finding that is not a fault.
+// fine returns a finding that is not a fault.
 func fine(text string) []Finding { return []Finding{{Text: text}} }
 
-// fault is a finding that is one.
+// fault returns a fault with its remedy.
 func fault(text, remedy string, commands ...string) []Finding {
 	return []Finding{{Fault: true, Text: text, Remedy: remedy, Commands: commands}}
 }
@@ -53,7 +51,7 @@ type Asker interface {
 	ClusterStatus(ctx context.Context, addr string, cached bool, nodes ...string) (awa.ClusterStatus, error)
 }
 
-// Server is what is known of a server before anything is looked at.
+// Server describes the server to examine.
 type Server struct {
 	Name string // as its agent is configured
 	Host string
@@ -61,8 +59,8 @@ type Server struct {
 	Addr string // host:port where programs of this server reach the agent
 
 	ConfigFile string                     // "" for none
-	Settings   map[string]json.RawMessage // what is in it
-	Broken     bool                       // the agent doesn't start with it
+	Settings   map[string]json.RawMessage // its contents
+	Broken     bool                       // the agent rejects the file
 
 	KeyFile  string // "" for none
 	Insecure bool
@@ -70,34 +68,35 @@ type Server struct {
 	First    bool
 	Join     []string // host:port each
 	OnEvent  string   // "" for none
-	Notify   bool     // send a test message through it
+	Notify   bool     // send a test message through OnEvent
 	Checks   []checks.Check
-	User     User // that the agent runs as
+	User     User // the user that runs the agent
 
-	// Ask has the cluster's key or a check key; nil when this user can read neither. Keyless has none.
+	// Ask uses the cluster key or a check key, and is nil if this user can read neither. Keyless uses no key.
 	Ask, Keyless Asker
 	// Stored reads the node list on the disk, while no agent runs.
 	Stored func() ([]awa.Node, error)
-	// PortUser returns the program that has the port of an address, and its process; "" and 0 when this user can't see it.
+	// PortUser returns the name and pid of the process that has the port of addr, or "" and 0 if this user can't see
+	// it.
 	PortUser func(addr string) (program string, pid int)
-	// Callers returns the hosts that are connected with the port of an address; see the function Callers.
+	// Callers returns the hosts that are connected to the port of addr; see the function Callers.
 	Callers func(addr string) []string
-	// Run returns what a program of systemd prints; nil where systemd doesn't run.
+	// Run runs a systemd tool and returns its output. It is nil without systemd.
 	Run func(ctx context.Context, name string, args ...string) string
 }
 
-// look is one thing to look at.
+// look is one diagnostic check.
 type look struct {
 	name string
 	do   func(ctx context.Context, e *exam) []Finding
 }
 
-// filesOnly are the looks that ask nobody, in the order in which faults follow from each other.
+// filesOnly returns the looks that examine files, ordered so that causes come before their effects.
 func filesOnly() []look {
 	return []look{{"configuration", configFile}, {"key file", keyFile}, {"on_event", onEvent}, {"checks", checkPrograms}}
 }
 
-// looks are all of them, in that order too.
+// looks returns all looks, ordered so that causes come before their effects.
 func looks() []look {
 	return []look{
 		{"configuration", configFile}, {"key file", keyFile}, {"disk", disk}, {"agent", agentHere}, {"service", service},
@@ -106,23 +105,23 @@ func looks() []look {
 	}
 }
 
-// Look looks at everything, and returns after Within at the latest.
+// Look runs all looks and returns their findings. It gives up shortly after Within.
 func Look(ctx context.Context, s Server) []Finding { return run(ctx, s, looks(), Within) }
 
-// LookAtFiles looks only at the files that a configuration names.
+// LookAtFiles checks only the files that the configuration names.
 func LookAtFiles(ctx context.Context, s Server) []Finding { return run(ctx, s, filesOnly(), Within) }
 
-// run makes all looks at once, and returns what they found in their order.
+// run runs the looks concurrently and returns their findings in order.
 func run(ctx context.Context, s Server, all []look, within time.Duration) []Finding {
 	ctx, cancel := context.WithTimeout(ctx, within)
 	defer cancel()
 	e := newExam(ctx, s)
 	found := make([]chan []Finding, len(all))
 	for i, l := range all {
-		found[i] = make(chan []Finding, 1) // nothing interrupts a read from a dead disk: its goroutine is left behind
+		found[i] = make(chan []Finding, 1) // buffered: a look stuck on a dead disk is abandoned
 		go func() { found[i] <- l.do(ctx, e) }()
 	}
-	// A look that asks agents ends with ctx, and then still has to say what it knows.
+	// Give looks that are canceled by ctx a little more time to return their findings.
 	late, stop := context.WithTimeout(context.Background(), within+within/20)
 	defer stop()
 	var findings []Finding
@@ -133,7 +132,7 @@ func run(ctx context.Context, s Server, all []look, within time.Duration) []Find
 		case <-late.Done():
 			these = fault("The "+l.name+" check has not ended after "+within.String(),
 				"A disk or a program hangs. See what the kernel says", "dmesg | tail -n 20")
-			if len(found[i]) > 0 { // it has ended, and an earlier one was late
+			if len(found[i]) > 0 { // this look did finish; an earlier look used up the time
 				these = <-found[i]
 			}
 		}
@@ -142,7 +141,7 @@ func run(ctx context.Context, s Server, all []look, within time.Duration) []Find
 	return findings
 }
 
-// exam is a server with what several looks need of it, each found out once.
+// exam is a server plus the results that several looks share, each computed once.
 type exam struct {
 	Server
 	local    func() local             // this server's agent
@@ -152,7 +151,7 @@ type exam struct {
 	unit     func() unit              // the service
 	keyFault func() []Finding         // see keyFile
 	diskIs   func() []Finding         // see disk
-	views    func() []outsideView     // of this server, by others
+	views    func() []outsideView     // other agents' views of this server
 }
 
 func newExam(ctx context.Context, s Server) *exam {
@@ -168,10 +167,10 @@ func newExam(ctx context.Context, s Server) *exam {
 	return e
 }
 
-// isFault reports whether a look has found one.
+// isFault reports whether the first finding is a fault.
 func isFault(found []Finding) bool { return len(found) > 0 && found[0].Fault }
 
-// exists reports whether a path leads to something.
+// exists reports whether path exists and is accessible.
 func exists(path string) bool {
 	_, err := os.Stat(path)
 	return err == nil

@@ -19,7 +19,7 @@ import (
 	"are-we-alive/pkg/trust"
 )
 
-// keyFile looks at the key, and who may read it.
+// keyFile checks the key file and its permissions.
 func keyFile(_ context.Context, e *exam) []Finding { return e.keyFault() }
 
 func (e *exam) lookAtKey(ctx context.Context) []Finding {
@@ -31,7 +31,7 @@ func (e *exam) lookAtKey(ctx context.Context) []Finding {
 	if errors.Is(err, fs.ErrNotExist) {
 		return e.copyKey("There is no key file " + e.KeyFile)
 	}
-	if errors.Is(err, fs.ErrPermission) { // of a directory, for this user
+	if errors.Is(err, fs.ErrPermission) { // this user can't enter its directory
 		return nil
 	}
 	if err != nil {
@@ -43,7 +43,7 @@ func (e *exam) lookAtKey(ctx context.Context) []Finding {
 			"If a stranger may have read it, change the key soon (docs/keys.md). Now let only its owner read it"+
 				e.byHand("restart"), e.then("reload-or-restart", "chmod 600 "+file)...)
 	}
-	// The service gives its user the usual file whenever it starts.
+	// At every start, the service makes its user the owner of the default key file.
 	given := e.unit().ours && e.KeyFile == awa.ClusterKeyFile
 	if given && mode&0o400 == 0 || !given && !e.User.may(ctx, "-r", e.KeyFile) {
 		return fault(fmt.Sprintf("%s, who runs the agent, can't read the key file %s (mode %04o, owner %s)", name, e.KeyFile,
@@ -52,10 +52,10 @@ func (e *exam) lookAtKey(ctx context.Context) []Finding {
 	}
 	keys, err := trust.ReadFile(e.KeyFile, true)
 	switch {
-	case errors.Is(err, fs.ErrPermission): // for this user
+	case errors.Is(err, fs.ErrPermission): // only this user can't read it, which is fine
 	case err != nil:
 		cause := strings.TrimPrefix(err.Error(), "key file ")
-		if at := strings.LastIndex(cause, ": "); at > 0 { // and what to do
+		if at := strings.LastIndex(cause, ": "); at > 0 { // drop the error's own remedy
 			cause = cause[:at]
 		}
 		return e.copyKey("The key file can't be used: "+cause, "mv "+file+" "+file+".old")
@@ -68,7 +68,7 @@ func (e *exam) lookAtKey(ctx context.Context) []Finding {
 	return fine("Only " + ownerOf(info) + " can read the key file " + e.KeyFile)
 }
 
-// configFile looks whether the service can read its configuration. It may run with the one that it has read before.
+// configFile checks that the service can read its configuration. A running agent may have read it while it still could.
 func configFile(ctx context.Context, e *exam) []Finding {
 	if !e.unit().ours || !exists(e.ConfigFile) || e.User.may(ctx, "-r", e.ConfigFile) {
 		return nil
@@ -77,10 +77,10 @@ func configFile(ctx context.Context, e *exam) []Finding {
 		e.then("restart", "chmod 644 "+Quote(e.ConfigFile))...)
 }
 
-// noKey is what there is to say of an agent without a key file.
+// noKey returns the findings for an agent without a key file.
 func (e *exam) noKey() []Finding {
 	switch ip := net.ParseIP(e.Host); {
-	case e.Broken && e.Settings == nil: // so nobody knows which one is set
+	case e.Broken && e.Settings == nil: // the configuration is unreadable, so the key file is unknown
 		return nil
 	case e.Insecure:
 		return fine("There is no key, so anyone who reaches the agent can change the node list (insecure)")
@@ -92,7 +92,8 @@ func (e *exam) noKey() []Finding {
 	return e.copyKey("There is no key file, so no other server reaches " + e.Name)
 }
 
-// copyKey is a fault that a copy of the cluster's key fixes; commands are run before.
+// copyKey returns a fault whose remedy is to copy the cluster key, or to create it for a new cluster. commands come
+// first in the remedy.
 func (e *exam) copyKey(text string, commands ...string) []Finding {
 	path := cmp.Or(e.KeyFile, awa.ClusterKeyFile)
 	from := e.other()
@@ -109,8 +110,7 @@ func (e *exam) copyKey(text string, commands ...string) []Finding {
 		e.then("reload-or-restart", append(commands, fmt.Sprintf("scp %s:%s %[2]s", from, Quote(path)))...)...)
 }
 
-// isNew reports whether this server is the first one of a cluster that has no other yet: only then
-// a new key does no harm.
+// isNew reports whether this server is the first and only one of its cluster. Only in that case is a new key harmless.
 func (e *exam) isNew() bool {
 	l := e.list()
 	return e.First && len(l.nodes) <= 1 && (len(l.nodes) == 1 || errors.Is(l.stored, fs.ErrNotExist))
@@ -132,7 +132,7 @@ func (e *exam) other() string {
 	return ""
 }
 
-// sshHost writes a host as scp wants it before a colon.
+// sshHost puts an IPv6 address in brackets, for scp.
 func sshHost(host string) string {
 	if strings.Contains(host, ":") {
 		return "[" + host + "]"
@@ -149,15 +149,15 @@ func ownerOf(info fs.FileInfo) string {
 	return "user " + uid
 }
 
-// fullBelow is how much room a data directory needs at least, in bytes.
+// fullBelow is the free space, in bytes, below which a disk counts as full.
 const fullBelow = 1 << 20
 
-// disk looks at the room for the node list.
+// disk checks that the agent can write to its data directory.
 func disk(_ context.Context, e *exam) []Finding { return e.diskIs() }
 
 func (e *exam) lookAtDisk() []Finding {
 	dir := e.DataDir
-	for !exists(dir) && dir != filepath.Dir(dir) { // the agent makes it
+	for !exists(dir) && dir != filepath.Dir(dir) { // the agent creates missing directories
 		dir = filepath.Dir(dir)
 	}
 	var at syscall.Statfs_t
@@ -187,8 +187,8 @@ func (e *exam) lookAtDisk() []Finding {
 	return fine(e.DataDir + " has " + size(free) + " of free space")
 }
 
-// strangeFile returns the node list's file where root has made it, by running an agent by hand in
-// the directory of another user.
+// strangeFile returns the path of awa.db if its owner differs from the data directory's, and otherwise "". That happens
+// when root runs an agent by hand in another user's directory.
 func (e *exam) strangeFile() string {
 	path := filepath.Join(e.DataDir, "awa.db")
 	file, err := os.Stat(path)
@@ -203,7 +203,7 @@ func (e *exam) strangeFile() string {
 	return path
 }
 
-// mountOf returns the highest directory that is on the disk of a directory.
+// mountOf returns the mount point of dir's file system.
 func mountOf(dir string) string {
 	device := func(path string) uint64 {
 		info, err := os.Stat(path)
@@ -222,7 +222,7 @@ func mountOf(dir string) string {
 	return dir
 }
 
-// size writes a number of bytes for people.
+// size formats a number of bytes with a decimal unit.
 func size(n uint64) string {
 	for _, unit := range []struct {
 		name  string

@@ -15,7 +15,7 @@ import (
 // notifyWithin is how long a program may take for a test message.
 const notifyWithin = 2500 * time.Millisecond
 
-// onEvent looks at the program of on_event, and has it pass on a test message if that is wanted.
+// onEvent checks the on_event script and, if e.Notify is set, runs it with a test message.
 func onEvent(ctx context.Context, e *exam) []Finding {
 	program := e.OnEvent
 	switch {
@@ -44,7 +44,7 @@ func onEvent(ctx context.Context, e *exam) []Finding {
 	return fine("The agent can run " + program + " (on_event)")
 }
 
-// hidden returns the directory that the service doesn't see, where a program lies in one.
+// hidden returns the directory that contains program if it is hidden from the service, and otherwise "".
 func (e *exam) hidden(program string) string {
 	for _, folder := range []string{"/home", "/root", "/run/user", "/tmp", "/var/tmp"} {
 		if e.unit().ours && strings.HasPrefix(program, folder+"/") {
@@ -65,7 +65,7 @@ func (e *exam) unfit(err error) []Finding {
 		e.then("reload", e.Edit("on_event"))...)
 }
 
-// notify has the program pass on a test message, as the user of the agent.
+// notify runs the script with a test message, as the agent's user.
 func (e *exam) notify(ctx context.Context) []Finding {
 	var printed []string
 	program := events.Program{Path: e.OnEvent, Log: slog.New(slog.DiscardHandler), Timeout: notifyWithin,
@@ -79,7 +79,7 @@ func (e *exam) notify(ctx context.Context) []Finding {
 	}
 	if err != nil {
 		text := err.Error()
-		if len(printed) > 0 { // which it ends with
+		if len(printed) > 0 { // the error ends with the last line, which Output already shows
 			text = strings.TrimSuffix(text, ": "+printed[len(printed)-1])
 		}
 		found = fault("A test message through on_event failed: "+text,
@@ -89,7 +89,7 @@ func (e *exam) notify(ctx context.Context) []Finding {
 	return found
 }
 
-// lastSweep returns what the leader saw last, which is what people know. Without a leader it has no nodes.
+// lastSweep returns the leader's last sweep, on which notifications are based. Without a leader it has no nodes.
 func (e *exam) lastSweep(ctx context.Context) events.Sweep {
 	self := e.local().self
 	s := events.Sweep{Cluster: self.Cluster, Agent: e.Name, At: time.Now()}
@@ -103,7 +103,7 @@ func (e *exam) lastSweep(ctx context.Context) events.Sweep {
 			s.Agent = n.Name
 		}
 		if n.UID == self.Leader {
-			status, _ := e.Ask.ClusterStatus(ctx, n.Addr(), true) // without an answer nothing is known
+			status, _ := e.Ask.ClusterStatus(ctx, n.Addr(), true) // on error, there are no nodes
 			s.ClusterName, s.Nodes = status.ClusterName, status.Nodes
 		}
 	}

@@ -19,13 +19,13 @@ import (
 // cause is why an agent does not answer as it should.
 type cause int
 
-// The causes, in the order in which they are named.
+// The causes, in the order in which they are reported.
 const (
 	well   cause = iota
-	moved        // it answers at another address than the node list leads to
-	misled       // … which leads others to it
+	moved        // it answers, but not at its listed address
+	misled       // its name resolves wrongly here, but other agents reach it
 	otherKey
-	nameServers // don't answer
+	nameServers // the name servers don't answer
 	noName
 	notRunning
 	noKey // the agent has none
@@ -34,10 +34,10 @@ const (
 	otherCluster
 	hangs
 	wrongTime
-	closedWay // others reach it
+	closedWay // only other agents reach it
 	silent
-	unlisted // an address in join, of which others answer
-	tooMany  // this process could not look
+	unlisted // an address in join fails, but the cluster is reachable without it
+	tooMany  // this process ran out of resources
 	unclear
 )
 
@@ -80,9 +80,9 @@ func (e *exam) causeOf(a answer) cause {
 	return unclear
 }
 
-// others says how many agents answer, and why the rest does not.
+// others reports how many agents answer, and why the rest don't.
 func others(ctx context.Context, e *exam) []Finding {
-	go e.places() // which takes a while, and ends with ctx
+	go e.places() // start early, because it is slow; ends with ctx
 	all, cutOff := e.known(ctx)
 	now := time.Now()
 	groups := map[cause][]answer{}
@@ -103,7 +103,7 @@ func others(ctx context.Context, e *exam) []Finding {
 		}
 		if why == well {
 			answered++
-		} else if !a.own { // which agentHere names
+		} else if !a.own { // agentHere reports the local agent
 			groups[why] = append(groups[why], a)
 		}
 	}
@@ -137,9 +137,9 @@ func others(ctx context.Context, e *exam) []Finding {
 	return found
 }
 
-// known returns the answers of all agents. Where this server can't look up a name, it is the agent's that reports
-// whether the node answers, because it remembers addresses: a network that is cut off keeps the name servers away too.
-// cutOff is set when neither they nor any other agent was heard of.
+// known returns the answers of all agents. If DNS is down, as it is when the network is cut off, it uses the local
+// agent's result for a node, because the agent caches addresses. cutOff is set if neither a name server nor another
+// agent responded.
 func (e *exam) known(ctx context.Context) (all []answer, cutOff bool) {
 	all = slices.Clone(e.answers())
 	isNameless := func(a answer) bool { return !a.own && e.causeOf(a) == nameServers }
@@ -155,7 +155,7 @@ func (e *exam) known(ctx context.Context) (all []answer, cutOff bool) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, lookOfOthers)
 	defer cancel()
-	status, _ := e.Ask.ClusterStatus(ctx, e.Addr, false) // without one the names are all that is known
+	status, _ := e.Ask.ClusterStatus(ctx, e.Addr, false) // on error, the DNS errors remain
 	for _, n := range status.Nodes {
 		lives := n.Verdict == awa.Online || n.Verdict == awa.Unreachable
 		cutOff = cutOff && (!lives || n.Node.UID == e.local().self.UID)
@@ -168,19 +168,19 @@ func (e *exam) known(ctx context.Context) (all []answer, cutOff bool) {
 	return all, cutOff
 }
 
-// split looks which agents answer others, or at another address, of those that don't answer here.
+// split regroups the failed agents that answer other agents, or answer at a different address.
 func (e *exam) split(ctx context.Context, groups map[cause][]answer) {
 	places := e.places()
 	if len(groups[silent]) == 0 && len(places) == 0 {
 		return
 	}
 	online := e.onlineElsewhere(ctx)
-	if online == nil && len(e.witnesses()) > 0 { // so others may reach them where the node list has them
+	if online == nil && len(e.witnesses()) > 0 { // no witness replied, so the listed addresses may still work for them
 		places = nil
 	}
 	for why := otherKey; why <= silent; why++ {
 		all := groups[why]
-		if why == nameServers || why == noName { // which others may know
+		if why == nameServers || why == noName { // the names may resolve on other servers
 			continue
 		}
 		groups[why] = nil
@@ -200,7 +200,7 @@ func (e *exam) split(ctx context.Context, groups map[cause][]answer) {
 	}
 }
 
-// onlineElsewhere returns which nodes another agent reaches, by id; nil when none says that.
+// onlineElsewhere returns which nodes another agent reaches, by id, or nil if no agent replies.
 func (e *exam) onlineElsewhere(ctx context.Context) map[uint64]bool {
 	ctx, cancel := context.WithTimeout(ctx, lookOfOthers)
 	defer cancel()
@@ -218,7 +218,7 @@ func (e *exam) onlineElsewhere(ctx context.Context) map[uint64]bool {
 	return nil
 }
 
-// explain says what is wrong with some agents, and what to do. answered is how many agents answer.
+// explain returns the findings for a group of agents with the same cause. answered is how many agents answer.
 func (e *exam) explain(why cause, group []answer, answered int) []Finding {
 	nodes := nodesOf(group)
 	who, n, first := names(nodes), len(nodes), group[0]
@@ -230,7 +230,7 @@ func (e *exam) explain(why cause, group []answer, answered int) []Finding {
 			e.places()[first.node.UID], first.node.Host, e.Name)+more(n), "Correct the name in DNS, or write "+
 			verb(n, "its address", "the addresses")+" into /etc/hosts", e.hosts(nodes)...)
 	case otherKey:
-		if e.local().otherKey() || isFault(e.keyFault()) { // which changedKey or keyFile explains
+		if e.local().otherKey() || isFault(e.keyFault()) { // changedKey or keyFile reports this
 			return nil
 		}
 		return e.explainKey(nodes, answered)
@@ -292,13 +292,13 @@ func more(n int) string {
 	return fmt.Sprintf(", and likewise at %d more", n-1)
 }
 
-// maxCommands is how many commands a finding has that are alike.
+// maxCommands limits the number of similar commands in a finding.
 const maxCommands = 5
 
-// hosts returns the commands that write addresses into /etc/hosts, in place of those that are there. An address that is
-// not known is ADDRESS.
+// hosts returns the commands that set the nodes' addresses in /etc/hosts, replacing old entries. An unknown address
+// appears as ADDRESS.
 func (e *exam) hosts(nodes []awa.Node) (commands []string) {
-	text, _ := awa.ReadFile("/etc/hosts", 1<<20, nil) // without it no line is wrong
+	text, _ := awa.ReadFile("/etc/hosts", 1<<20, nil) // on error, there are no entries to replace
 	for _, n := range nodes[:min(len(nodes), maxCommands)] {
 		if name := regexp.QuoteMeta(n.Host); regexp.MustCompile(`(?m)^[^#\n]*\s` + name + `(\s|$)`).Match(text) {
 			commands = append(commands, `sed -i -E 's/(\s)`+name+`(\s|$)/\1\2/' /etc/hosts`)
@@ -308,7 +308,7 @@ func (e *exam) hosts(nodes []awa.Node) (commands []string) {
 	return commands
 }
 
-// fillIn ends a remedy with the commands of hosts.
+// fillIn returns the end of the remedy if the commands from hosts contain ADDRESS, and otherwise "".
 func (e *exam) fillIn(nodes []awa.Node) string {
 	if slices.ContainsFunc(nodes, func(n awa.Node) bool { return e.places()[n.UID] == "" }) {
 		return ", in place of ADDRESS"
@@ -316,7 +316,7 @@ func (e *exam) fillIn(nodes []awa.Node) string {
 	return ""
 }
 
-// explainPlace is about agents that answer at another address than the node list leads to.
+// explainPlace returns the finding for agents that answer, but not at their listed address.
 func (e *exam) explainPlace(nodes []awa.Node) []Finding {
 	var commands []string
 	for _, n := range nodes[:min(len(nodes), maxCommands)] {
@@ -331,10 +331,11 @@ func (e *exam) explainPlace(nodes []awa.Node) []Finding {
 		"then, use the address on the node list", commands...)
 }
 
-// explainKey is about agents that have another key than this server: most are right.
+// explainKey returns the finding for agents whose key differs from this server's. It assumes that the majority is
+// right.
 func (e *exam) explainKey(nodes []awa.Node, answered int) []Finding {
 	if e.local().runs() {
-		answered-- // with the same key, of course
+		answered-- // don't count the local agent
 	}
 	who := names(nodes)
 	if answered >= len(nodes) {
@@ -355,21 +356,21 @@ func (e *exam) sendKey(nodes []awa.Node) (commands []string) {
 	return append(commands, on(nodes, "systemctl reload-or-restart awa-agent"))
 }
 
-// outsideView is what another agent sees of this server's.
+// outsideView is another agent's view of the local agent.
 type outsideView struct {
 	by awa.Node
 	awa.NodeStatus
-	found bool // it is on that agent's list
+	found bool // the local agent is on that agent's list, and has a verdict
 }
 
 const (
 	// askedOthers is how many other agents are asked for what they see.
 	askedOthers = 3
-	// lookOfOthers is how long they may take for it: they ping twice, and ask others for a second opinion.
+	// lookOfOthers is the timeout for their answers. They ping twice and ask for second opinions.
 	lookOfOthers = 2500 * time.Millisecond
 )
 
-// witnesses are other agents that answer.
+// witnesses returns up to askedOthers other agents that answer.
 func (e *exam) witnesses() (all []awa.Node) {
 	for _, a := range e.answers() {
 		if !a.own && e.causeOf(a) == well && !a.self.IsOriginal() && len(all) < askedOthers {
@@ -379,7 +380,7 @@ func (e *exam) witnesses() (all []awa.Node) {
 	return all
 }
 
-// askOthers has other agents ping this one.
+// askOthers asks the witnesses to ping the local agent.
 func (e *exam) askOthers(ctx context.Context) []outsideView {
 	ctx, cancel := context.WithTimeout(ctx, lookOfOthers)
 	defer cancel()
@@ -397,7 +398,7 @@ func (e *exam) askOthers(ctx context.Context) []outsideView {
 	for i := range all {
 		asked.Go(func() {
 			v := &all[i]
-			for range 2 { // a look that others began before this agent was started may be shared
+			for range 2 { // the first answer may share a sweep from before the local agent started
 				status, err := e.Ask.ClusterStatus(ctx, v.by.Addr(), false, own)
 				if err == nil && len(status.Nodes) == 1 {
 					v.NodeStatus, v.found = status.Nodes[0], status.Nodes[0].Verdict != awa.Unjudged

@@ -9,7 +9,7 @@ import (
 	"are-we-alive/pkg/awa"
 )
 
-// then adds a systemctl command for the agent, where that is a service.
+// then appends a systemctl command to commands if the agent is a service.
 func (e *exam) then(verb string, commands ...string) []string {
 	if e.unit().ours {
 		return append(commands, "systemctl "+verb+" awa-agent")
@@ -17,7 +17,7 @@ func (e *exam) then(verb string, commands ...string) []string {
 	return commands
 }
 
-// byHand ends a remedy where the agent isn't a service, which then can do it.
+// byHand returns the manual step to append to a remedy if the agent is not a service. It complements exam.then.
 func (e *exam) byHand(what string) string {
 	if e.unit().ours {
 		return ""
@@ -25,7 +25,7 @@ func (e *exam) byHand(what string) string {
 	return ", then " + what + " the agent"
 }
 
-// Quote makes a text one word of a shell.
+// Quote quotes s for a shell, if necessary.
 func Quote(s string) string {
 	if regexp.MustCompile(`^[A-Za-z0-9/._:@%+-]+$`).MatchString(s) {
 		return s
@@ -33,7 +33,7 @@ func Quote(s string) string {
 	return "'" + strings.ReplaceAll(s, "'", `'\''`) + "'"
 }
 
-// on returns a command that runs on other servers.
+// on returns a shell command that runs command on nodes through ssh.
 func on(nodes []awa.Node, command string) string {
 	var hosts []string
 	for _, n := range nodes[:min(len(nodes), maxNames)] {
@@ -53,7 +53,7 @@ func on(nodes []awa.Node, command string) string {
 // maxNames is how many nodes a finding names.
 const maxNames = 20
 
-// names joins the names of nodes, of many only the first.
+// names joins the names of up to maxNames nodes, and counts the rest.
 func names(nodes []awa.Node) string {
 	var all []string
 	for _, n := range nodes[:min(len(nodes), maxNames)] {
@@ -65,7 +65,7 @@ func names(nodes []awa.Node) string {
 	return awa.Series(all, "and")
 }
 
-// verb returns the form of a verb that follows so many names.
+// verb returns the singular or plural form, depending on count.
 func verb(count int, one, several string) string {
 	if count == 1 {
 		return one
@@ -73,7 +73,7 @@ func verb(count int, one, several string) string {
 	return several
 }
 
-// Set returns the command that sets a key of the configuration to a text.
+// Set returns the command that sets a configuration key to a string.
 func (s Server) Set(key, value string) string {
 	file := Quote(s.ConfigFile)
 	old, is := s.Settings[key]
@@ -111,6 +111,6 @@ func letIn(port awa.Port, v6 bool) []string {
 
 // isUFW reports whether Ubuntu's firewall is on.
 func isUFW() bool {
-	text, _ := awa.ReadFile("/etc/ufw/ufw.conf", 64<<10, nil) // which isn't there on most servers
+	text, _ := awa.ReadFile("/etc/ufw/ufw.conf", 64<<10, nil) // missing on most servers
 	return regexp.MustCompile(`(?m)^ENABLED=yes`).Match(text)
 }

@@ -9,13 +9,13 @@ import (
 	"syscall"
 )
 
-// User is who an agent runs as.
+// User is the user that an agent runs as.
 type User struct {
 	Name     string
 	UID, GID int
 }
 
-// credential is that of a process of the user, nil where this process is one, or can't start one.
+// credential returns the credential for running a process as u, or nil if switching users is unnecessary or impossible.
 func (u User) credential() *syscall.Credential {
 	if os.Geteuid() != 0 || u.UID == 0 {
 		return nil
@@ -23,9 +23,8 @@ func (u User) credential() *syscall.Credential {
 	return &syscall.Credential{Uid: uint32(u.UID), Gid: uint32(u.GID)}
 }
 
-// may reports whether the user can read ("-r") or run ("-x") a file. The system decides, because it
-// also knows of directories on the way and of access lists. Where this user can't ask it, the answer is
-// yes.
+// may reports whether u can read ("-r") or run ("-x") a file. It runs test(1) as u, so that parent directories and ACLs
+// count too. If it can't do that, it returns true.
 func (u User) may(ctx context.Context, flag, path string) bool {
 	if os.Geteuid() != 0 && os.Geteuid() != u.UID {
 		return true
@@ -35,7 +34,7 @@ func (u User) may(ctx context.Context, flag, path string) bool {
 		return true
 	}
 	cmd := exec.CommandContext(ctx, "test", flag, path)
-	cmd.Dir = "/" // which every user may enter
+	cmd.Dir = "/" // every user can enter it
 	cmd.SysProcAttr = &syscall.SysProcAttr{Credential: u.credential()}
 	exit, ended := errors.AsType[*exec.ExitError](cmd.Run())
 	return !ended || exit.ExitCode() != 1
