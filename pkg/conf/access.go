@@ -10,16 +10,16 @@ import (
 	"are-we-alive/pkg/awa"
 )
 
-// UserKeyFile is where a user has a check key of its own, which awa-agent key check --for writes. It has the uid in its
-// name, because a static program does not find all names.
+// UserKeyFile returns the path of a user's own check key, which awa-agent key check --for writes. The file name has the
+// uid, because a static binary can't look up every user name.
 func UserKeyFile(uid int) string {
 	return filepath.Join(filepath.Dir(awa.CheckKeyFile), fmt.Sprintf("check-%d.key", uid))
 }
 
-// CheckKeyFiles are the usual places of a check key: that of this user, and that of the machine.
+// CheckKeyFiles returns the default check key paths: this user's file, then the system-wide file.
 func CheckKeyFiles() []string { return []string{UserKeyFile(os.Geteuid()), awa.CheckKeyFile} }
 
-// GetKey says what to do for a user who can't read any key file and asks how the cluster is.
+// GetKey returns advice for a user who wants to query the cluster but can't read any key file.
 func GetKey() string {
 	name := strconv.Itoa(os.Geteuid())
 	if u, err := user.LookupId(name); err == nil {

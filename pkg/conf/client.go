@@ -16,18 +16,17 @@ import (
 	"are-we-alive/pkg/awa"
 )
 
-// Client is which agents a program asks, and with what key.
+// Client lists the agents that a program asks, and its key file.
 type Client struct {
 	Agents  []string // HOST[:PORT] each, at least one
-	Local   bool     // Agents is the agent of this machine, where its configuration says that it listens
-	KeyFile *string  // nil where check.json names none
+	Local   bool     // Agents is the local agent, at the address from its configuration
+	KeyFile *string  // nil if check.json sets none
 	// AgentKeyFile is the key file of this machine's agent.
 	AgentKeyFile string
 }
 
-// DefaultClient returns what the files of this machine say: the user's check.json, otherwise
-// that of the machine, otherwise the agent of this machine as its configuration has it. An
-// error is about a check.json.
+// DefaultClient returns the settings from the user's check.json, or otherwise the system-wide one. The default is the
+// local agent, as configured. Only a bad check.json causes an error.
 func DefaultClient() (Client, error) {
 	c := localAgent()
 	for _, path := range clientFiles() {
@@ -38,7 +37,7 @@ func DefaultClient() (Client, error) {
 	return c, nil
 }
 
-// clientFiles are the places of check.json.
+// clientFiles returns the paths of check.json, in search order.
 func clientFiles() []string {
 	var all []string
 	if dir, err := os.UserConfigDir(); err == nil {
@@ -47,7 +46,7 @@ func clientFiles() []string {
 	return append(all, awa.CheckConfigFile)
 }
 
-// clientExample is a check.json.
+// clientExample is the sample check.json shown in syntax errors.
 const clientExample = `{"agents": ["web1", "web2:25483"], "key_file": "/home/me/check.key"}`
 
 // read reads a check.json.
@@ -62,7 +61,7 @@ func (c *Client) read(path string) error {
 		case "agents":
 			c.Agents, c.Local = nil, false
 			var one string
-			if json.Unmarshal(value, &one) == nil && one != "" { // with commas, as join has them
+			if json.Unmarshal(value, &one) == nil && one != "" { // comma-separated, like join
 				for agent := range strings.SplitSeq(one, ",") {
 					c.Agents = append(c.Agents, strings.TrimSpace(agent))
 				}
@@ -84,7 +83,7 @@ func (c *Client) read(path string) error {
 	return nil
 }
 
-// ParseAgents reads HOST[:PORT] each, where a word may hold several with commas between.
+// ParseAgents parses HOST[:PORT] addresses, with port as the default. Each word can be a comma-separated list.
 func ParseAgents(words []string, port awa.Port) ([]string, error) {
 	var all []string
 	for _, word := range words {
@@ -99,8 +98,8 @@ func ParseAgents(words []string, port awa.Port) ([]string, error) {
 	return all, nil
 }
 
-// localAgent is the agent of this machine. A configuration that can't be used is the
-// agent's to complain of: the one that runs may have started with an earlier one.
+// localAgent returns the Client for the local agent. It ignores errors in the configuration: the agent reports them,
+// and may still be running with an older file.
 func localAgent() Client {
 	c := Client{Agents: []string{awa.DefaultAgent}, Local: true, AgentKeyFile: awa.ClusterKeyFile}
 	for _, path := range AgentFiles() {
@@ -124,8 +123,8 @@ func localAgent() Client {
 	return c
 }
 
-// AgentFiles are the places of the agent's configuration. The one in the working directory is none
-// where anybody could have put it there for this user to run into.
+// AgentFiles returns the paths of the agent's configuration, in search order. It omits the file in the working
+// directory if another user could have planted it.
 func AgentFiles() []string {
 	if isPlanted(awa.ConfigName) {
 		return []string{awa.ConfigFile}
@@ -133,8 +132,7 @@ func AgentFiles() []string {
 	return []string{awa.ConfigName, awa.ConfigFile}
 }
 
-// isPlanted reports whether a file belongs to another user than root and this one, in a directory
-// in which everybody may write.
+// isPlanted reports whether path is in a world-writable directory and is owned by neither root nor this user.
 func isPlanted(path string) bool {
 	file, err := os.Lstat(path)
 	if err != nil {
@@ -145,7 +143,7 @@ func isPlanted(path string) bool {
 	return err == nil && folder.Mode().Perm()&0o002 != 0 && owner != 0 && int(owner) != os.Geteuid()
 }
 
-// ListenAddr is where to reach an agent that listens there, HOST[:PORT].
+// ListenAddr returns the local HOST[:PORT] of an agent with the given listen and my_port settings.
 func ListenAddr(listen, myPort string) string {
 	host, port := strings.Trim(listen, "[]"), myPort
 	if h, p, err := net.SplitHostPort(listen); err == nil {

@@ -1,6 +1,5 @@
-// Package conf reads the configuration files that people write: the agent's own, and
-// check.json, which says which agents a client asks. This package is for the agent and
-// check_awa only.
+// Package conf reads the configuration files: the agent's own, and check.json, which lists the agents that a client
+// asks. This package is for the agent and check_awa only.
 package conf
 
 import (
@@ -16,11 +15,11 @@ import (
 	"are-we-alive/pkg/awa"
 )
 
-// MaxSize is the most bytes of a file: thousands of times what all settings need.
+// MaxSize is the size limit of a file in bytes, thousands of times more than all settings need.
 const MaxSize = 1 << 20
 
-// Read returns the keys of a file that holds one JSON object; example is what an error
-// says that it looks like. Errors: those of awa.ReadFile, and a *SyntaxError.
+// Read returns the members of the JSON object in a file. Syntax errors show example as a valid file. The error is a
+// *SyntaxError or wraps an error from awa.ReadFile.
 func Read(path, example string) (map[string]json.RawMessage, error) {
 	b, err := awa.ReadFile(path, MaxSize, nil)
 	if errors.Is(err, fs.ErrPermission) {
@@ -35,7 +34,7 @@ func Read(path, example string) (map[string]json.RawMessage, error) {
 // SyntaxError says where a file is not a JSON object, and why.
 type SyntaxError struct {
 	Path         string
-	Line, Column int // from 1 on, the column in characters
+	Line, Column int // 1-based; the column counts characters
 	Cause        string
 	Example      string
 }
@@ -45,7 +44,6 @@ func (e *SyntaxError) Error() string {
 	return fmt.Sprintf("%s:%d:%d is not JSON: %s; it looks like %s", e.Path, e.Line, e.Column, e.Cause, e.Example)
 }
 
-// parse reads an object.
 func parse(path string, b []byte, example string) (map[string]json.RawMessage, error) {
 	var fields map[string]json.RawMessage
 	err := json.Unmarshal(b, &fields)
@@ -61,8 +59,8 @@ func parse(path string, b []byte, example string) (map[string]json.RawMessage, e
 		Cause: cause, Example: example}
 }
 
-// faultOf returns where an error of encoding/json lies, and what is wrong there. read is
-// how many bytes had been read when it was noticed.
+// faultOf returns the byte offset of an encoding/json error and a plain explanation. read is the number of bytes that
+// the decoder had read.
 func faultOf(b []byte, read int, err error) (at int, cause string) {
 	if strings.Contains(err.Error(), "unexpected end") {
 		return len(bytes.TrimRight(b, " \t\r\n")), "the file ends too early"
@@ -83,8 +81,8 @@ func faultOf(b []byte, read int, err error) (at int, cause string) {
 	return at, fmt.Sprintf("%q is not expected here", r)
 }
 
-// UnsetEmpty unsets this program's variables that are empty: where a unit file or a script
-// leaves one so, the setting is left out and not "".
+// UnsetEmpty unsets empty AWA_ environment variables, so that a variable left empty by a unit file or script means "not
+// set" rather than "".
 func UnsetEmpty() {
 	for _, variable := range os.Environ() {
 		if name, value, _ := strings.Cut(variable, "="); value == "" && strings.HasPrefix(name, "AWA_") {
@@ -93,9 +91,9 @@ func UnsetEmpty() {
 	}
 }
 
-// Nearest returns the word of known that key was probably meant to be, "" for none.
+// Nearest returns the word in known of which key is probably a misspelling, or "".
 func Nearest(key string, known []string) string {
-	const most = 3 // changes: from there on it is another word
+	const most = 3 // at this distance it is a different word
 	found, least := "", most
 	for _, word := range known {
 		if d := distance(strings.ToLower(key), word); d < least {
@@ -105,8 +103,8 @@ func Nearest(key string, known []string) string {
 	return found
 }
 
-// distance is how many letters must be inserted, deleted, replaced or exchanged with
-// their neighbours to get b from a (Damerau, as optimal string alignment).
+// distance returns the number of insertions, deletions, substitutions and adjacent swaps that turn a into b (Damerau,
+// optimal string alignment).
 func distance(a, b string) int {
 	d := make([][]int, len(a)+1)
 	for i := range d {
