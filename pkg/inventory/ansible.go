@@ -28,7 +28,7 @@ var (
 type member struct {
 	line   int
 	vars   map[string]string
-	groups []string // that it is in
+	groups []string // its parent groups
 }
 
 // ansible is an inventory that is being read.
@@ -43,7 +43,7 @@ func (l *List) newAnsible(format string) *ansible {
 	return &ansible{List: l, hosts: map[string]*member{}, groups: map[string]*member{}}
 }
 
-// note adds a group, "" for none, and variables to a member.
+// note adds vars and a parent group ("" for none) to the named member, creating it if necessary.
 func note(all map[string]*member, name string, line int, group string, vars map[string]string) {
 	if all[name] == nil {
 		all[name] = &member{line: line, vars: map[string]string{}}
@@ -71,7 +71,7 @@ func (l *List) readINI(text string) {
 			group, kind = head[1], head[2]
 		case kind == ":vars":
 			note(a.groups, group, at, "", vars)
-		case len(words) != 1: // the line is not quoted: it may have a password
+		case len(words) != 1: // don't quote the line: it may contain a password
 			l.problem(at, "it is not one name followed by KEY=VALUE")
 		case kind == ":children":
 			note(a.groups, words[0], at, group, nil)
@@ -82,7 +82,7 @@ func (l *List) readINI(text string) {
 	a.finish()
 }
 
-// yamlGroup is a group in YAML. Nodes know their lines, and may be of any type, such as a secret of the vault.
+// yamlGroup is a group in YAML. A yaml.Node keeps its line number and accepts any type, such as a vault secret.
 type yamlGroup struct {
 	Hosts, Vars map[string]yaml.Node
 	Children    map[string]yamlGroup
@@ -134,7 +134,7 @@ func texts(vars map[string]yaml.Node) map[string]string {
 	return all
 }
 
-// host notes the hosts of a pattern, such as web[01:20]:2222.
+// host records the hosts of a pattern, such as web[01:20]:2222.
 func (a *ansible) host(pattern string, line int, group string, vars map[string]string) {
 	names, err := expand(pattern, awa.MaxNodes)
 	if err == nil && len(a.order) > awa.MaxNodes {
@@ -155,7 +155,7 @@ func (a *ansible) host(pattern string, line int, group string, vars map[string]s
 	}
 }
 
-// expand returns the names that a pattern's ranges stand for.
+// expand expands the ranges in pattern. It fails if there would be more names than most.
 func expand(pattern string, most int) (names []string, err error) {
 	found := hostRange.FindStringSubmatch(pattern)
 	if found == nil || len(pattern) > awa.MaxHost {
@@ -202,8 +202,8 @@ func (a *ansible) finish() {
 	}
 }
 
-// lookUp returns a variable of a host: its own, otherwise that of the nearest group. Of equally near groups the last in the
-// alphabet counts.
+// lookUp returns a variable from the host itself, or otherwise from its nearest group. Among equally near groups, the
+// last in alphabetical order wins.
 func (a *ansible) lookUp(h *member, key string) string {
 	value, seen := h.vars[key], map[string]bool{}
 	for level := h.groups; value == "" && len(level) > 0; {

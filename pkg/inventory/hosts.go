@@ -27,16 +27,16 @@ func (l *List) readHosts(text string) {
 		}
 		name := words[1]
 		if short, _, _ := strings.Cut(name, "."); slices.Contains(words[2:], short) {
-			name = short // as its agent would call it
+			name = short // the name that its agent would use
 		}
-		// Of several addresses the first one counts, as for the resolver.
+		// If a name has several addresses, the first wins, as in the resolver.
 		if _, known := l.byName[awa.NameKey(name)]; !known && !isBuiltIn(words[0], name) {
 			l.add(Server{Name: name, Host: words[0], Line: at}, "")
 		}
 	}
 }
 
-// isBuiltIn reports whether an entry is one that systems write for themselves, or that blocks a name.
+// isBuiltIn reports whether an entry is a system default, such as localhost, or blocks a name.
 func isBuiltIn(addr, name string) bool {
 	return slices.Contains([]string{"127.0.0.1", "127.0.1.1", "::1"}, addr) || awa.CheckReachable(addr) != nil ||
 		name == "localhost" || strings.HasPrefix(name, "ip6-") || strings.HasPrefix(name, "ipv6-")

@@ -1,5 +1,5 @@
-// Package inventory reads lists of servers as people keep them: /etc/hosts, Ansible inventories, CSV, one name a line. It
-// owns their formats and encodings, and knows nothing of the node list. This package is for the agent only.
+// Package inventory reads server lists: /etc/hosts, Ansible inventories, CSV, or one name per line. It detects the
+// format and encoding, and knows nothing of the node list. This package is for the agent only.
 package inventory
 
 import (
@@ -20,7 +20,7 @@ import (
 	"are-we-alive/pkg/awa"
 )
 
-// MaxSize is the most bytes of a list.
+// MaxSize is the size limit of a list, in bytes.
 const MaxSize = 4 << 20
 
 // maxProblems is how many lines an error names.
@@ -34,17 +34,17 @@ type Server struct {
 	Line       int
 }
 
-// List is what was understood.
+// List is a parsed server list.
 type List struct {
-	Format  string   // in words
+	Format  string   // description of the detected format
 	Servers []Server // in the order of the file, each name once
-	Ignored []string // what was left out, in words
+	Ignored []string // descriptions of the skipped parts
 
 	byName   map[string]int // index in Servers
 	problems []string
 }
 
-// Read reads a list, whose format it finds by the content. The error names each line that can't be read, up to ten.
+// Read reads a list and detects its format from the content. The error names up to ten lines that can't be parsed.
 func Read(from io.Reader) (*List, error) {
 	text, err := readText(from)
 	if err != nil {
@@ -93,10 +93,10 @@ func readText(from io.Reader) (string, error) {
 	return plain.Replace(strings.ToValidUTF8(string(b), "\ufffd")), nil
 }
 
-// comment is the rest of a line from a # on that begins a word.
+// comment matches a comment: a # at the start of a word, and the rest of the line.
 var comment = regexp.MustCompile(`(^|\s)#.*`)
 
-// lines returns the lines that have more than a comment, by their numbers, until there are too many problems.
+// lines yields the nonblank lines, without comments, with their line numbers. It stops after maxProblems problems.
 func (l *List) lines(text string) iter.Seq2[int, string] {
 	return func(yield func(int, string) bool) {
 		for i, line := range strings.Split(text, "\n") {

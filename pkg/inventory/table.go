@@ -12,7 +12,7 @@ import (
 	"are-we-alive/pkg/awa"
 )
 
-// row is a line of a table that is not empty.
+// row is a nonempty line of a table.
 type row struct {
 	line  int
 	cells []string
@@ -132,13 +132,12 @@ func (l *List) rowsOf(text string) (rows []row) {
 }
 
 var (
-	// notData matches comments, blanks at the end of a line, and Excel's line that names the separator. In "Rack #3" the #
-	// begins no comment.
+	// notData matches comments, trailing spaces, and Excel's sep= line. The # in "Rack #3" does not start a comment.
 	notData = regexp.MustCompile(`(?m)^[ \t]*#.*|^([^"\n]*?)[ \t]+#[^0-9\n].*| +$|^"?sep=."?$`)
 	quoted  = regexp.MustCompile(`"[^"]*"`)
 )
 
-// headerOf returns the index of the header, -1 for none. Only titles may be above it.
+// headerOf returns the index of the header row, or -1. Only titles can precede it.
 func headerOf(rows []row) int {
 	names := false // a row above could be a server
 	for i, r := range rows {
@@ -159,8 +158,8 @@ func headerOf(rows []row) int {
 	return -1
 }
 
-// columnOf returns what a column has by its title: name, host, ip, port, the key of a label, or "" for anything else.
-// Labels are public, so a column of notes or passwords must not become one.
+// columnOf maps a column title to name, host, ip, port, a label key, or "" for anything else. Labels are public, so a
+// column of notes or passwords must not become one.
 func columnOf(title string) string {
 	switch word := strings.ToLower(titleJoints.Replace(title)); word {
 	case "name", "node", "nodename", "server", "servername", "device", "devicename", "computer", "computername":
