@@ -14,78 +14,69 @@ import (
 	"are-we-alive/pkg/replica"
 )
 
-// Config configures an agent. Validate returns what is wrong with it.
+// Config configures an agent. Use Validate to check it.
 type Config struct {
-	// Name, Host and Port are this node as it is on the list. Port 0 is
-	// the port that is listened on.
+	// Name, Host and Port identify this node on the list. Port 0 means the listening port.
 	Name, Host string
 	Port       awa.Port
-	// Labels and Ephemeral are what the configuration sets of this node's entry beside, see
-	// awa.Node.Configure.
+	// Labels and Ephemeral are further fields of this node; see awa.Node.Configure.
 	Labels    map[string]string
 	Ephemeral string
-	// ClusterName is how to call the cluster if it has no name yet.
+	// ClusterName names the cluster if it has no name yet.
 	ClusterName string
-	// Listen is the address to listen on, ADDR or ADDR:PORT, where port 0 is
-	// any free one. Without an address it is every one with a key or Insecure,
-	// and Host with neither; without a port it is Port, and awa.DefaultPort
-	// when that is 0.
+	// Listen is the address to listen on, ADDR or ADDR:PORT. Port 0 picks a free port. The address defaults to all
+	// addresses with a key or Insecure, and otherwise to Host. The port defaults to Port, then to awa.DefaultPort.
 	Listen string
-	// DataDir is the directory of awa.db; made when it is missing.
+	// DataDir is the directory of awa.db. Open creates it if necessary.
 	DataDir string
-	// First makes a new cluster, Join (host:port each) names agents of the
-	// one to join. With both, a new one begins only when none of Join sends its
-	// list, and none runs with another key. Both only matter as long as the directory has no list;
-	// Join is also asked when the nodes of the list have moved.
+	// First starts a new cluster. Join lists agents (host:port) of a cluster to join. With both, a new cluster starts
+	// only if no agent in Join sends a list or has a different key. Both apply only until DataDir has a list, except
+	// that Join is also asked when the listed nodes have moved.
 	First bool
 	Join  []string
-	// Rejoin lets an agent register again that was removed from the list. TakeOver lets
-	// it register even if another agent has its entry.
+	// Rejoin lets an agent register again after it was removed from the list. TakeOver lets it register even if another
+	// agent has its entry.
 	Rejoin, TakeOver bool
-	// KeyFile is the file of the cluster's keys, which Reload reads again. ""
-	// means no key: anyone who reaches the port may read and edit the list, and only
-	// loopback addresses are listened on.
+	// KeyFile is the cluster key file, which Reload rereads. "" means no key: anyone who reaches the port can read and
+	// edit the list, so the agent listens only on loopback unless Insecure is set.
 	KeyFile string
-	// KeySought is where a key file would be used if there were one, for an agent that was not told to have
-	// none. One that had a key before does not start without it.
+	// KeySought is the default key file path if no file was found there, and "" if the key was turned off explicitly.
+	// An agent that had a key before refuses to start without that file.
 	KeySought string
-	// Insecure without a KeyFile allows other addresses than loopback. With
-	// one it only allows that other users may read the file.
+	// Insecure allows non-loopback addresses without a KeyFile. With a KeyFile, it only allows the file to be readable
+	// by other users.
 	Insecure bool
 	// Watch is the time between background sweeps, 5 s when 0.
 	Watch time.Duration
-	// PingTimeout is the time of one ping, 1 s when 0.
+	// PingTimeout is the timeout of one ping, 1 s when 0.
 	PingTimeout time.Duration
-	// Web is the address of a second port, ADDR, ADDR:PORT or :PORT, where
-	// Prometheus reads /metrics and /sd over plain HTTP: anyone who reaches it can
-	// read, and nobody edit. "" is none. Without an address it is every one;
-	// without a port it is 25484; port 0 is any free one.
+	// Web is the address of the web port (ADDR, ADDR:PORT or :PORT), or "" for none. It serves the status page,
+	// /metrics and /sd over plain HTTP, read-only, to anyone who reaches it. The defaults are all addresses and port
+	// 25484. Port 0 picks a free port.
 	Web string
-	// WebNodes is of which nodes /metrics has metrics of their own: all, own or none; ""
-	// is of all.
+	// WebNodes selects the nodes that get per-node metrics in /metrics: all, own or none. "" means all.
 	WebNodes string
-	// Clock is this agent's clock, which it sends to others and compares with theirs
-	// with it; nil is time.Now. No order of anything hangs on it.
+	// Clock is the clock that this agent reports and compares with other agents' clocks; nil means time.Now. No
+	// ordering depends on it.
 	Clock func() time.Time
 	// Timing of the replication; zero fields mean the defaults.
 	Timing replica.Timing
-	// Ask is asked when the directory has no list and neither First nor Join
-	// is given: whether this is the first node, and otherwise an address to join.
-	// When nil, Open fails instead.
+	// Ask is called if DataDir has no list and neither First nor Join is set. It returns whether this is the first
+	// node, and otherwise an address to join. If Ask is nil, Open fails instead.
 	Ask func() (first bool, join string, err error)
-	// OnEvent is a program that runs when something happened, see package events; "" is none. While something is wrong
-	// it runs again after OnEventRepeat; 0 is never.
+	// OnEvent is the script to run on events (see package events), or "" for none. While a problem lasts, it runs again
+	// every OnEventRepeat; 0 disables that.
 	OnEvent       string
 	OnEventRepeat time.Duration
-	// Notify are those who are told of problems without a program, see package notify. While this agent leads and works,
-	// it calls Heartbeat, an http or https URL, every minute; the zero URL is none.
+	// Notify lists the URLs to notify of problems (see package notify). Heartbeat is an optional http or https URL that
+	// this agent calls every minute while it is the leader and healthy.
 	Notify    []notify.Target
 	Heartbeat notify.URL
-	// Checks are the local checks of this server, by name.
+	// Checks are the local checks of this server, sorted by name.
 	Checks []checks.Check
-	// BootID is made again at each start of the machine; "" reads the kernel's.
+	// BootID identifies the current boot of the server. If it is "", the kernel's id is used.
 	BootID string
-	// StopReason is asked why this agent is being stopped, once it is; nil is a signal.
+	// StopReason is called at shutdown to learn the reason. nil means awa.StopSignal.
 	StopReason func() awa.StopReason
 	Log        *slog.Logger
 	// Listener and Dial are the network; nil means TCP. A Listener takes the
@@ -94,7 +85,7 @@ type Config struct {
 	Dial     api.Dial
 }
 
-// Validate says in one sentence what is wrong, with awa.ErrBadInput.
+// Validate returns an awa.ErrBadInput that describes the first invalid setting, or nil.
 func (c Config) Validate() error {
 	bad := func(format string, args ...any) error {
 		return awa.Faultf(awa.ErrBadInput, format, args...)

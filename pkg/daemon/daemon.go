@@ -1,6 +1,6 @@
-// Package daemon wires one agent: the node list on disk, its replication, the
-// sweeps, and the HTTP interface over them. It owns the order in which they
-// start and end, and leaves what the agent says to package answer. This package is for the agent only.
+// Package daemon assembles an agent from its parts: the node list on disk, replication, sweeps and the HTTP interface.
+// It decides the order in which they start and stop, and leaves the agent's responses to package answer. This package
+// is for the agent only.
 package daemon
 
 import (
@@ -46,21 +46,20 @@ type Daemon struct {
 	files   descriptors
 	names   *api.Names
 	client  *api.Client
-	pings   *api.Client // the same, unless descriptors are scarce
+	pings   *api.Client // same as client, unless descriptors are scarce
 	ports   []port      // ln, and web if there is one
 	replica *replica.Replica
 	watch   *watch.Watcher
 	agent   *answer.Agent
 	web     net.Listener  // nil without a web port
 	listed  chan struct{} // closed once this agent has the list and is on it
-	waiting chan struct{} // closed once it must wait for others to get the list
+	waiting chan struct{} // closed after the first failed attempt to join
 	close   func() error
 }
 
-// Open opens the data directory and the port; nothing runs yet. The errors that
-// a person must act on are *awa.Fault: awa.ErrBadInput for the configuration,
-// awa.ErrInUse, awa.ErrDamaged and awa.ErrFormat for the data directory. While another
-// program has the port, the error is syscall.EADDRINUSE.
+// Open opens the data directory and the port, but starts nothing. Errors that the user must fix are *awa.Fault:
+// awa.ErrBadInput for the configuration; awa.ErrInUse, awa.ErrDamaged and awa.ErrFormat for the data directory. If
+// another program has the port, the error is syscall.EADDRINUSE.
 func Open(cfg Config) (*Daemon, error) {
 	if err := cfg.Validate(); err != nil {
 		return nil, err
@@ -72,7 +71,7 @@ func Open(cfg Config) (*Daemon, error) {
 	if err != nil {
 		return nil, err
 	}
-	debug.FreeOSMemory() // what it took to read the whole file
+	debug.FreeOSMemory() // release the memory used to read the whole file
 	if cfg.Clock == nil {
 		cfg.Clock = time.Now
 	}
@@ -144,8 +143,8 @@ func (d *Daemon) requireStartMode() error {
 	return d.cfg.Validate()
 }
 
-// keptConnections is how many connections to other agents stay open at least where the limit of open
-// files is plentyFiles or more, see api.ClientConfig.MaxIdle and share.
+// keptConnections is how many connections to other agents can stay open, at least, if the open-file limit is
+// plentyFiles or more. See api.ClientConfig.MaxIdle and share.
 const keptConnections = 2000
 
 // wire makes the parts and connects them.
@@ -160,7 +159,7 @@ func (d *Daemon) wire() {
 	}
 	d.client = api.NewClient(asks)
 	d.pings = d.client
-	if asks.MaxOpen > 0 { // no push and no Raft stream may keep a ping waiting
+	if asks.MaxOpen > 0 { // use a separate client, so that pushes and Raft streams can't delay pings
 		asks.MaxOpen = d.files.pingDescriptors()
 		d.pings = api.NewClient(asks)
 	}
@@ -170,7 +169,7 @@ func (d *Daemon) wire() {
 		Heard:   func(n awa.Node, self awa.Self) { d.replica.Answered(n.Addr(), self) },
 		Connect: d.pings.StartConnect,
 		Prober:  d.pings, Always: d.deciders, Memory: d.store, Clock: d.cfg.Clock, Kept: d.files.kept,
-		Calls:   func(uid string, since time.Time) bool { return d.replica.CallsSince(uid, since) }, // which is made below
+		Calls:   func(uid string, since time.Time) bool { return d.replica.CallsSince(uid, since) }, // d.replica is set below
 		MaxOpen: d.files.pings, MaxSecond: d.files.second,
 		PingTimeout: d.cfg.PingTimeout, Watch: d.cfg.Watch, Log: d.log,
 		Events: d.agent.Happened, Swept: d.agent.Swept,
@@ -193,7 +192,7 @@ func (d *Daemon) wire() {
 func (d *Daemon) replicaConfig() replica.Config {
 	contacts := make([]string, len(d.cfg.Join))
 	for i, addr := range d.cfg.Join {
-		host, port, _ := awa.ParseAddr(addr, awa.DefaultPort) // Validate has read it
+		host, port, _ := awa.ParseAddr(addr, awa.DefaultPort) // Validate has checked it
 		contacts[i] = awa.Addr(host, port)
 	}
 	return replica.Config{
@@ -203,13 +202,12 @@ func (d *Daemon) replicaConfig() replica.Config {
 	}
 }
 
-// deciders are the uids of the agents on which edits depend.
+// deciders returns the uids of the voters and the leader.
 func (d *Daemon) deciders() []string {
 	return append(slices.Clone(d.replica.Voters()), d.replica.Leader())
 }
 
-// seen returns what the background sweeps saw of an agent, for the replication. It reports false
-// when they know nothing of it.
+// seen returns what the background sweeps saw of an agent, for the replica. ok is false if they have no data on it.
 func (d *Daemon) seen(uid string) (seen replica.Seen, ok bool) {
 	n, listed := d.store.Agent(uid)
 	if !listed {
@@ -228,7 +226,7 @@ func (d *Daemon) SetOnEvent(program string, repeat time.Duration) {
 	d.agent.Dispatcher.SetOnEvent(program, repeat)
 }
 
-// SetNotify replaces those who are notified by URLs, see notify.Dispatcher.
+// SetNotify replaces the notification targets and the heartbeat URL; see notify.Dispatcher.
 func (d *Daemon) SetNotify(targets []notify.Target, heartbeat notify.URL) {
 	d.agent.Dispatcher.SetNotify(targets, heartbeat)
 }
@@ -239,7 +237,7 @@ func (d *Daemon) SetChecks(all []checks.Check) { d.agent.Checks.Set(all) }
 // Addr is the address that the agent listens on.
 func (d *Daemon) Addr() string { return d.ln.Addr().String() }
 
-// Node is this agent as it is on the list, except the id.
+// Node returns this agent's node as configured, without an id.
 func (d *Daemon) Node() awa.Node {
 	return awa.Node{Name: d.cfg.Name, Host: d.cfg.Host, Port: d.cfg.Port, UID: d.store.Meta().UID, Labels: d.cfg.Labels,
 		Ephemeral: d.cfg.Ephemeral}

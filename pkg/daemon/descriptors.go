@@ -8,57 +8,52 @@ import (
 	"are-we-alive/pkg/watch"
 )
 
-// Every connection and every open file takes a file descriptor of this process,
-// and the system grants it a limit of them. They are shared out once, at the
-// start, so that none of the parts can starve another one: above all not the
-// connections to others the agent's own port and its disk.
+// Every connection and open file takes a file descriptor. The process's limit is divided up once, at startup, so that
+// no part can starve another. Above all, outgoing connections must not starve the agent's port or its disk.
 const (
-	// ownFiles is for what is not a connection: the log, the two databases of
-	// the list and of Raft's snapshots, the ports, the key file, the resolver's
-	// and the kernel's own. An agent at rest has ten of them.
+	// ownFiles is reserved for everything but connections: the log, the list database, Raft's snapshots, the listeners,
+	// the key file, the resolver and the poller. An idle agent uses ten.
 	ownFiles = 18
-	// minFiles is the limit without which an agent does not start: fewer leave
-	// no ping and no connection for each kind of caller.
+	// minFiles is the lowest limit at which an agent starts. Fewer would not allow one ping and one connection for each
+	// kind of caller.
 	minFiles = 50
 	// spareFiles is what an agent needs besides two for each node: for checks,
 	// strangers, second attempts and second opinions.
 	spareFiles = 128
-	// plentyFiles is a limit that bounds nothing except the pings of silent nodes, which get
-	// what notPings leaves.
+	// At a limit of plentyFiles or more, only pings of silent nodes are restricted. They get the descriptors beyond
+	// notPings.
 	plentyFiles = 20_000
-	// notPings is for 8,192 connections at the port and 1,280 at the second one, 2,000 kept ones
-	// to others, and 500 calls that are not pings.
+	// notPings is reserved for 8,192 connections to the agent's port, 1,280 to the web port, 2,000 kept connections to
+	// other agents, and 500 calls that are not pings.
 	notPings = ownFiles + 8192 + 1280 + keptConnections + 500
-	// leastSecond is how many second attempts of pings there are at once where not each ping can
-	// have one.
+	// leastSecond is the number of concurrent second attempts reserved if there is not room for one per ping.
 	leastSecond = 1024
-	// otherCalls is the least for what is not a ping: Raft's streams to four
-	// other voters, pushes, syncs, edits that are passed on. With enoughCalls
-	// they take no more than a quarter of what there is.
+	// otherCalls is the minimum for calls that are not pings: Raft streams to four other voters, pushes, syncs and
+	// forwarded edits. Beyond enoughCalls, they get only a quarter of the outgoing descriptors.
 	otherCalls  = 10
 	enoughCalls = 16
 )
 
-// descriptors is how an agent shares out its limit. Zero fields bound nothing.
+// descriptors divides the open-file limit among an agent's parts. A zero field means no limit.
 type descriptors struct {
 	limit  int
 	port   int // connections at the agent's port
-	web    int // connections at the port for Prometheus
-	pings  int // pings and second opinions under way at once
+	web    int // connections at the web port
+	pings  int // concurrent pings and second opinions
 	second int // pings that have a second connection
 	calls  int // descriptors for calls that are not pings
 	kept   int // connections to others that stay open for the next sweep
-	held   int // kept connections and attempts of pings together
+	held   int // kept connections plus ping attempts
 }
 
-// share shares out a limit.
+// share divides up an open-file limit.
 func share(limit int, withWeb bool) descriptors {
 	if limit >= plentyFiles {
 		free := limit - notPings
 		pings := min(watch.DefaultMaxOpen, free-leastSecond)
 		second := min(pings, free-pings)
-		// To open a connection takes as much time again as a ping, and with TLS many times that. So kept
-		// connections may use what the pings leave.
+		// Opening a connection doubles the cost of a ping, and TLS multiplies it. So kept connections can use any
+		// descriptors that pings leave free.
 		held := keptConnections + free
 		return descriptors{limit: limit, pings: pings, second: second, kept: min(watch.DefaultMaxOpen, held), held: held}
 	}
@@ -75,8 +70,7 @@ func share(limit int, withWeb bool) descriptors {
 	return d
 }
 
-// What pings need: one has two attempts at most, and three agents are asked for
-// their opinions at once.
+// A ping makes at most two attempts, and three agents are asked for second opinions at once.
 const (
 	pingFiles = 2
 	opinions  = 3
@@ -85,11 +79,10 @@ const (
 // pingDescriptors is how many descriptors pings and second opinions may have.
 func (d descriptors) pingDescriptors() int { return d.pings*pingFiles + opinions }
 
-// needs is the limit for a list of n nodes: each keeps a connection to this
-// agent, and this agent one to each.
+// needs returns the open-file limit needed for n nodes, with one connection to and one from each.
 func needs(n int) int { return ownFiles + spareFiles + 2*n }
 
-// shareDescriptors reads this process's limit and shares it out.
+// shareDescriptors reads the open-file limit and divides it up.
 func (d *Daemon) shareDescriptors() error {
 	limit, err := fileLimit()
 	if err != nil {
@@ -103,8 +96,7 @@ func (d *Daemon) shareDescriptors() error {
 	return nil
 }
 
-// fileLimit is the limit of open files. Go has raised the soft one to the hard
-// one already.
+// fileLimit returns the open-file limit. Go has already raised the soft limit to the hard limit.
 func fileLimit() (int, error) {
 	var limit syscall.Rlimit
 	if err := syscall.Getrlimit(syscall.RLIMIT_NOFILE, &limit); err != nil {

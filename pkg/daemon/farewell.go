@@ -9,15 +9,15 @@ import (
 )
 
 const (
-	// farewellWithin is how long an agent that is being stopped may take to say so.
+	// farewellWithin limits the time for announcing a shutdown.
 	farewellWithin = time.Second
-	// farewellsAtOnce is how many agents it tells at once.
+	// farewellsAtOnce limits the concurrent announcements.
 	farewellsAtOnce = 64
-	// longAway is how long an agent must have been away to be taken for one that still is.
+	// longAway is how long an agent must be offline before sayGoodbye skips it.
 	longAway = time.Minute
 )
 
-// sayGoodbye tells all agents that may be running.
+// sayGoodbye announces the shutdown to all agents that may be running.
 func (d *Daemon) sayGoodbye() {
 	why := awa.StopSignal
 	if d.cfg.StopReason != nil {
@@ -41,8 +41,8 @@ func (d *Daemon) sayGoodbye() {
 	all.Wait()
 }
 
-// others are the other agents, without those that have been away for long. Those come first that
-// were online when this one looked last: of the rest, some have joined or come back since.
+// others returns the other agents, except those offline for longAway or more. Agents that were online in the last sweep
+// come first. The rest may have joined or returned since.
 func (d *Daemon) others() []awa.Node {
 	own := d.store.Meta().UID
 	seen := map[uint64]awa.NodeStatus{}

@@ -6,23 +6,21 @@ import (
 	"time"
 )
 
-// Ready is closed once Run holds the cluster's list and this agent is on
-// it. That of a new agent takes until others answer, and a majority of the
-// voters has agreed.
+// Ready returns a channel that is closed once this agent has the node list and is on it. For a new agent, that requires
+// an answer from another agent and a majority of the voters.
 func (d *Daemon) Ready() <-chan struct{} { return d.listed }
 
-// Waiting is closed once it is known that Ready has to wait for others: none of those to
-// join has answered with a list.
+// Waiting returns a channel that is closed once an attempt to join has failed, so that Ready depends on other servers.
 func (d *Daemon) Waiting() <-chan struct{} { return d.waiting }
 
-// notJoined keeps why none of the agents to join had the list.
+// notJoined records why no agent to join sent the list.
 func (d *Daemon) notJoined(failed string) {
 	if d.agent.JoinFailed(failed) {
 		close(d.waiting)
 	}
 }
 
-// awaitListed has Ready closed in time; it returns early when ctx ends.
+// awaitListed closes the Ready channel once this agent is on the list. It returns early if ctx ends.
 func (d *Daemon) awaitListed(ctx context.Context) error {
 	for {
 		state := d.store.State()
@@ -36,14 +34,11 @@ func (d *Daemon) awaitListed(ctx context.Context) error {
 	}
 }
 
-// overdue is how late a background sweep may be. Not the plight of a busy
-// machine is looked for, but what stands still.
+// overdue is how late a background sweep may be. It is long, to detect a stuck agent rather than a busy server.
 const overdue = 10 * time.Second
 
-// Check reports whether a running agent does its work: the list can be read from
-// the disk, the port answers as it answers everybody, and the background sweeps
-// continue. It waits for the port until ctx ends, and for a disk as long as that
-// takes.
+// Check returns an error unless the running agent can read its list from disk, answers a ping on its own port, and
+// keeps up its background sweeps. ctx limits the ping, but not the disk read.
 func (d *Daemon) Check(ctx context.Context) error {
 	if _, _, err := d.store.LogBounds(); err != nil {
 		return err
@@ -57,5 +52,5 @@ func (d *Daemon) Check(ctx context.Context) error {
 	return nil
 }
 
-// Summary returns the cluster's status in one short line for a person.
+// Summary returns the cluster's status in one short, human-readable line.
 func (d *Daemon) Summary() string { return d.agent.Summary() }

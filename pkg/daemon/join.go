@@ -15,7 +15,7 @@ import (
 	"are-we-alive/pkg/trust"
 )
 
-// obtainList gets the list that the directory lacks, or begins one.
+// obtainList joins a cluster or starts a new one, unless the data directory already has a list.
 func (d *Daemon) obtainList(ctx context.Context) error {
 	if m := d.store.Meta(); m.Cluster != "" {
 		if d.cfg.First {
@@ -35,15 +35,15 @@ func (d *Daemon) obtainList(ctx context.Context) error {
 	return nil
 }
 
-// joinPatience is how long each agent to join may take at first. One that is down must not keep the
-// first agent of a new cluster waiting for long.
+// joinPatience is the initial timeout for each agent to join. It is short, so that an agent that is down does not delay
+// the start of a new cluster.
 const joinPatience = 2 * time.Second
 
-// join gets the list from an agent to join, and reports whether it has. Without Config.First it asks until
-// one sends it. With it, an agent that has another key keeps this one from beginning a cluster: it may well
-// have a list. That holds while it is silent too, until it says that it has none.
+// join fetches the list from an agent in Config.Join and reports whether it succeeded. Without Config.First it retries
+// until it does. With First it gives up after one round, unless an agent has a different key and so may have a list.
+// Such an agent blocks a new cluster, even if it goes silent, until it answers that it has no list.
 func (d *Daemon) join(ctx context.Context) (joined bool, err error) {
-	otherKey := map[string]bool{} // by address: whether it is this agent that lacks a key
+	otherKey := map[string]bool{} // by address; true if this agent is the one that lacks a key
 	return replica.Join(ctx, d.replicaConfig(), joinPatience, func(tried []replica.Tried, pause time.Duration) (again bool) {
 		var all []string
 		for _, t := range tried {
@@ -68,8 +68,8 @@ func (d *Daemon) join(ctx context.Context) (joined bool, err error) {
 	})
 }
 
-// joinAdvice says what to do when no agent to join has sent its list. lacksKey: one of them has a key
-// that this agent lacks.
+// joinAdvice returns the remedy when no agent to join has sent a list. lacksKey means that one of them has a key that
+// this agent lacks.
 func joinAdvice(tried []replica.Tried, lacksKey bool) string {
 	switch {
 	case lacksKey:

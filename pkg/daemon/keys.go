@@ -17,10 +17,8 @@ import (
 	"are-we-alive/pkg/trust"
 )
 
-// What an agent does with the cluster's key. Its certificate is minted in
-// memory when it starts and whenever its keys or its node's name change. There
-// is no timer to renew it: it is valid until the year 9999, for the reasons
-// that package trust gives.
+// The agent creates its certificate in memory at startup, and whenever its keys or its node name change. There is no
+// renewal timer: the certificate is valid until the year 9999. Package trust explains why.
 
 // openKeys reads the key file and makes the agent's certificate.
 func (d *Daemon) openKeys() error {
@@ -38,12 +36,12 @@ func (d *Daemon) openKeys() error {
 	return nil
 }
 
-// keyNote is the file in the data directory that has the ids of the keys that the agent uses, with blanks between
-// them. It is there while the agent has a key.
+// keyNote is the file in the data directory that lists the agent's key ids, separated by spaces. It exists only while
+// the agent has a key.
 const keyNote = "key-ids"
 
-// requireOldKey refuses to start without the key file that the agent had, unless somebody has said that it shall have none.
-// On loopback every user of the machine could edit the list, and the cluster would not recognize this agent.
+// requireOldKey fails if the agent had a key and its key file is now missing, unless the key was turned off explicitly.
+// Without the key, any local user could edit the list, and the cluster would reject this agent.
 func (c Config) requireOldKey() error {
 	file := cmp.Or(c.KeyFile, c.KeySought)
 	if _, err := os.Stat(file); file == "" || !errors.Is(err, fs.ErrNotExist) {
@@ -58,10 +56,10 @@ func (c Config) requireOldKey() error {
 		"systemctl restart awa-agent", file, awa.CleanText(first))
 }
 
-// maxKeyNote is the most bytes of keyNote.
+// maxKeyNote is the size limit of keyNote, in bytes.
 const maxKeyNote = 1 << 10
 
-// noteKeys keeps which keys this agent has, for requireOldKey.
+// noteKeys records this agent's key ids for requireOldKey.
 func (d *Daemon) noteKeys() {
 	path := filepath.Join(d.cfg.DataDir, keyNote)
 	var err error
@@ -75,27 +73,25 @@ func (d *Daemon) noteKeys() {
 	}
 }
 
-// isFile reports whether a file has that text.
+// isFile reports whether the file at path contains exactly text.
 func isFile(path string, text []byte) bool {
 	has, err := awa.ReadFile(path, maxKeyNote, nil)
 	return err == nil && bytes.Equal(has, text)
 }
 
-// keyFileError says why a key file can't be read. It is awa.ErrBadInput too: to
-// start again changes nothing before somebody has put it right.
+// keyFileError wraps an error from reading the key file. It also matches awa.ErrBadInput, because restarting is useless
+// until the file is fixed.
 type keyFileError struct{ error }
 
 // Unwrap returns the cause and the code.
 func (e keyFileError) Unwrap() []error { return []error{e.error, awa.ErrBadInput} }
 
-// Reload reads the key file again, as after SIGHUP. An error, which is logged
-// too, leaves all as it was. Requests under way end well: only idle connections
-// are closed, and Raft streams when a key was removed, all of which are opened
-// again with the keys of now. An agent without a key file reads nothing.
+// Reload rereads the key file, if there is one. On error it logs the error and keeps the old keys. Requests in progress
+// are not interrupted. Reload closes only idle connections and, if a key was removed, Raft streams. Both reopen with
+// the new keys.
 //
-// No request fails during a rotation when all programs of the cluster take
-// each of these steps before any takes the next one: the file holds old; old,
-// new; new, old; new.
+// A rotation has four steps, in which the file contains: old; old, new; new, old; new. No request fails if all programs
+// of the cluster complete each step before any starts the next.
 func (d *Daemon) Reload() error {
 	if d.keys == nil {
 		d.log.Info("the agent has no key file to read again")
@@ -118,14 +114,14 @@ func (d *Daemon) Reload() error {
 	d.pings.CloseIdle()
 	closed := 0
 	if slices.ContainsFunc(before, func(id string) bool { return !slices.Contains(after, id) }) {
-		closed = d.replica.DropStreams() // also the ones that this agent has opened
+		closed = d.replica.DropStreams() // including outgoing streams
 	}
 	d.log.Info("read the key file again", "file", d.cfg.KeyFile, "keys_before", strings.Join(before, " "), "keys",
 		strings.Join(after, " "), "raft_streams_closed", closed)
 	return nil
 }
 
-// keyIDs names the keys for the log, the one in use first.
+// keyIDs returns the key ids for the log, the active key first.
 func (d *Daemon) keyIDs() string {
 	if d.keys == nil {
 		return "none"
@@ -133,7 +129,7 @@ func (d *Daemon) keyIDs() string {
 	return strings.Join(d.keys.IDs(), " ")
 }
 
-// serverConfig is that of the agent's port.
+// serverConfig returns the server configuration for the agent's port.
 func (d *Daemon) serverConfig() server.Config {
 	if d.keys == nil {
 		return server.Config{Agent: d.agent, Log: d.log, Secure: trust.PlainListener, Hosts: d.agent.Hosts,
@@ -142,8 +138,7 @@ func (d *Daemon) serverConfig() server.Config {
 	return server.Config{Agent: d.agent, Log: d.log, Secure: d.keys.Listener, Role: d.keys.RoleOf, MaxConns: d.files.port}
 }
 
-// followName keeps the certificate's name the one that the list has for this
-// node, until ctx ends.
+// followName keeps the name in the certificate equal to this node's name on the list, until ctx ends.
 func (d *Daemon) followName(ctx context.Context) error {
 	if d.keys == nil {
 		return nil

@@ -12,7 +12,7 @@ import (
 	"are-we-alive/pkg/host"
 )
 
-// onLoopback reports whether an address of an agent is one of this machine alone.
+// onLoopback reports whether an agent's HOST[:PORT] is a loopback address.
 func onLoopback(addr string) bool {
 	name, _, err := awa.ParseAddr(addr, awa.DefaultPort)
 	return err == nil && isLoopback(name)
@@ -54,7 +54,7 @@ func (c Config) listenAddr() (string, error) {
 	return net.JoinHostPort(name, number), nil
 }
 
-// insecure reports whether everybody may do everything, at any address.
+// insecure reports whether the agent runs without a key and can listen on any address.
 func (c Config) insecure() bool { return c.Insecure && c.KeyFile == "" }
 
 func describe(name string) string {
@@ -98,7 +98,7 @@ func (d *Daemon) listen() error {
 	if !ok || d.cfg.Listen != "" || !at.IP.IsLoopback() {
 		return nil
 	}
-	// The host's own name often is 127.0.1.1 for itself, where nobody looks for an agent.
+	// A server's own name often resolves to 127.0.1.1, so also listen where local clients look by default.
 	usual := net.JoinHostPort(awa.DefaultAgent, fmt.Sprint(at.Port))
 	if usual == at.String() {
 		return nil
@@ -112,7 +112,7 @@ func (d *Daemon) listen() error {
 	return nil
 }
 
-// listenError says why a port can't be opened, and which flag names another address or another port.
+// listenError explains why a port can't be opened, and names the flag that changes the address or port.
 func listenError(what, addr, hostFlag, portFlag string, err error) error {
 	name, port, _ := net.SplitHostPort(addr)
 	switch {

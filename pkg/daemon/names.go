@@ -8,11 +8,10 @@ import (
 	"are-we-alive/pkg/awa"
 )
 
-// keepNamesEvery is how often the addresses of names are kept, for an agent that is
-// started while the name servers are silent.
+// keepNamesEvery is how often resolved addresses are saved, in case the agent restarts while DNS is down.
 const keepNamesEvery = time.Minute
 
-// recallNames remembers the addresses that names had in an earlier life.
+// recallNames loads the addresses that an earlier run saved.
 func (d *Daemon) recallNames() {
 	all, err := d.store.Addresses()
 	if err != nil {
@@ -23,7 +22,7 @@ func (d *Daemon) recallNames() {
 	}
 }
 
-// keepNames keeps the addresses of the names that are in use, also when ctx ends.
+// keepNames saves the addresses of the host names in use, periodically and when ctx ends.
 func (d *Daemon) keepNames(ctx context.Context) error {
 	tick := time.NewTicker(keepNamesEvery)
 	defer tick.Stop()
@@ -39,7 +38,7 @@ func (d *Daemon) keepNames(ctx context.Context) error {
 	return nil
 }
 
-// addresses are those at which the names of nodes, and of agents to join, answered.
+// addresses maps the host names of nodes and of agents to join to the addresses at which they answered.
 func (d *Daemon) addresses() map[string]string {
 	all := map[string]string{}
 	add := func(host string) {

@@ -13,9 +13,8 @@ import (
 	"are-we-alive/pkg/awa"
 )
 
-// Run is the agent's life: it serves, gets its list if it has none, registers
-// itself, and sweeps, until ctx ends. Then it hands over its leadership, lets
-// the requests under way finish and closes the port, all within 3 s.
+// Run serves requests, gets a node list if necessary, registers the agent, and sweeps until ctx ends. It then hands
+// over leadership, lets requests in progress finish and closes the port, all within 3 s.
 func (d *Daemon) Run(ctx context.Context) error {
 	d.recallNames()
 	ending, end := context.WithCancel(ctx)
@@ -49,7 +48,7 @@ func (d *Daemon) Run(ctx context.Context) error {
 	// The agent stops in this order, so that no request under way fails.
 	var step sync.WaitGroup
 	step.Go(func() { d.replica.HandOver() })
-	if ctx.Err() != nil { // it was told to, and does not end by itself
+	if ctx.Err() != nil { // a requested shutdown, not a failure
 		step.Go(d.sayGoodbye)
 	}
 	step.Wait()
@@ -61,7 +60,7 @@ func (d *Daemon) Run(ctx context.Context) error {
 	return parts.Wait()
 }
 
-// shutdownWithin is how long the requests under way may take when an agent stops.
+// shutdownWithin is how long requests in progress have to finish at shutdown.
 const shutdownWithin = 1200 * time.Millisecond
 
 // port is a listener with its server.
@@ -77,12 +76,11 @@ func (d *Daemon) shutDown(p port) {
 	if err := p.server.Shutdown(ctx); err != nil && !errors.Is(err, net.ErrClosed) {
 		d.log.Info("some requests did not finish in time", "addr", p.ln.Addr().String(), "error", err)
 	}
-	p.ln.Close() // when Serve had not begun
+	p.ln.Close() // in case Serve had not started
 }
 
-// member is the agent as a member of its cluster. It gets the list that the directory lacks,
-// and runs all that needs one. What an agent that stops begins no more ends with quit; the
-// replication continues until ctx ends.
+// member gets a node list if necessary, and runs the parts that need one. Replication runs until ctx ends. The other
+// parts stop earlier, when quit ends at the start of a shutdown.
 func (d *Daemon) member(quit, ctx context.Context) error {
 	starting, stop := context.WithCancel(ctx)
 	defer stop()

@@ -13,7 +13,7 @@ import (
 	"are-we-alive/pkg/web"
 )
 
-// webAddr is the address that Prometheus asks; "" for none.
+// webAddr returns the address for the web port, or "" if it is off.
 func (c Config) webAddr() (string, error) {
 	if c.Web == "" {
 		return "", nil
@@ -36,14 +36,14 @@ func (c Config) webAddr() (string, error) {
 	return net.JoinHostPort(name, port), nil
 }
 
-// openWeb opens the second port, if there shall be one.
+// openWeb opens the web port, if it is configured.
 func (d *Daemon) openWeb() error {
 	addr, err := d.cfg.webAddr()
 	if err != nil || addr == "" {
 		return err
 	}
 	ln, err := net.Listen("tcp", addr)
-	if host.IsTaken(err) { // the cluster is watched meanwhile
+	if host.IsTaken(err) { // keep watching the cluster until the port is free
 		d.log.Warn("the --web port is taken, trying again", "error", listenError("the --web port", addr, "--web", "--web", err))
 		ln, err = host.ListenLate(addr, func() { d.log.Info("the --web port is open now", "addr", addr) })
 	}
@@ -58,7 +58,7 @@ func (d *Daemon) openWeb() error {
 	return nil
 }
 
-// pagePort is where others find this agent's page, see awa.Self.
+// pagePort returns the web port to advertise in awa.Self, or 0 if other servers can't reach it.
 func (d *Daemon) pagePort() awa.Port {
 	if d.web == nil {
 		return 0
@@ -70,7 +70,7 @@ func (d *Daemon) pagePort() awa.Port {
 	return awa.Port(at.Port)
 }
 
-// WebAddr is the address that Prometheus asks, "" when there is none.
+// WebAddr returns the address of the web port, or "" if it is off.
 func (d *Daemon) WebAddr() string {
 	if d.web == nil {
 		return ""
@@ -78,7 +78,7 @@ func (d *Daemon) WebAddr() string {
 	return d.web.Addr().String()
 }
 
-// pages returns what the second port serves.
+// pages returns the pages that the web port serves.
 func (d *Daemon) pages() *web.Pages {
 	a := d.agent
 	return web.New(web.Config{
