@@ -1,6 +1,6 @@
-// Package answer is what one agent says: to pings, to clients, to systemd, and to its notifications. It puts that
-// together from the agent's parts. It leaves HTTP to package server, health codes to package health, and starting and
-// stopping the parts to package daemon. This package is for the agent only.
+// Package answer builds an agent's responses to pings and clients, its systemd status, and the input for its
+// notifications, from the agent's parts. It leaves HTTP to package server, health codes to package health, and starting
+// and stopping the parts to package daemon. This package is for the agent only.
 package answer
 
 import (
@@ -26,8 +26,8 @@ import (
 
 var _ server.Agent = (*Agent)(nil)
 
-// Agent answers the HTTP interface. What its Replica can answer alone, that does. Set the exported fields before the
-// first call; then it is safe for concurrent use.
+// Agent implements server.Agent, partly through the embedded Replica. Set the exported fields before the first call.
+// After that it is safe for concurrent use.
 type Agent struct {
 	*replica.Replica
 	Store      *store.Store
@@ -47,11 +47,11 @@ type Agent struct {
 	MACAddr    string
 	WebPort    awa.Port // see awa.Self
 	HasKey     bool
-	Insecure   bool // everybody may do everything, at any address
+	Insecure   bool // no key: anyone can do anything, on any address
 
 	strangers ratelog.Limiter // agents of other clusters, by uid
 
-	joining atomic.Pointer[string] // why it has no list yet, as far as it has tried
+	joining atomic.Pointer[string] // why the last attempt to join failed
 }
 
 // Self implements server.Agent.
@@ -77,7 +77,7 @@ func (a *Agent) Self() awa.Self {
 	return self
 }
 
-// ListedName returns this agent's name: the list's, once it is there.
+// ListedName returns this agent's name on the node list, or its configured name if it is not listed.
 func (a *Agent) ListedName() string {
 	if n, ok := a.Store.Agent(a.Store.Meta().UID); ok {
 		return n.Name
@@ -85,8 +85,8 @@ func (a *Agent) ListedName() string {
 	return a.Name
 }
 
-// Hosts returns the names that clients may call this agent by: those of its configuration,
-// those of its own entry, and the machine's.
+// Hosts returns the names that clients can use for this agent: from its configuration, from its node, and the host
+// name.
 func (a *Agent) Hosts() []string {
 	all := []string{a.Name, a.Host}
 	if n, ok := a.Store.Agent(a.Store.Meta().UID); ok {
@@ -106,7 +106,7 @@ func (a *Agent) Heard(from awa.Caller) {
 	a.Replica.Heard(from)
 }
 
-// stranger logs that an agent of another cluster calls, once a minute each.
+// stranger logs a call from an agent of another cluster, at most once a minute per agent.
 func (a *Agent) stranger(from awa.Caller, own string) {
 	if _, ok := a.strangers.Allow(from.UID); ok {
 		a.Log.Warn("an agent of another cluster calls", "uid", from.UID, "its_cluster",
@@ -139,8 +139,8 @@ func (a *Agent) Status(q awa.StatusQuery) (awa.ClusterStatus, error) {
 	if len(q.Nodes) == 0 {
 		return a.status(result), nil
 	}
-	// What is said of the cluster besides takes all nodes. But only those that were looked at may be in the
-	// answer: when they were last seen, others may have had these names.
+	// The cluster's health depends on all nodes, so merge in the last sweep. But return only nodes that were just
+	// pinged: in the last sweep, other nodes may have had these names.
 	looked := result.Nodes
 	result.Nodes = watch.Merge(a.Watcher.Last().Nodes, looked)
 	s := a.status(result)
@@ -154,8 +154,8 @@ func (a *Agent) Status(q awa.StatusQuery) (awa.ClusterStatus, error) {
 // JoinFailed records why no agent to join sent the list, and reports whether this is the first failure.
 func (a *Agent) JoinFailed(why string) (first bool) { return a.joining.Swap(&why) == nil }
 
-// hasList says that this agent has none yet, and why it could not join. Agents that
-// ask for the list are told less (see api/server), so that no two repeat one another.
+// hasList returns an error, with the reason why joining failed, if this agent has no node list. Agents that ask for the
+// list don't get the reason (see api/server), so that two agents don't keep quoting each other's errors.
 func (a *Agent) hasList() error {
 	if a.Store.Meta().Cluster != "" {
 		return nil
@@ -166,7 +166,7 @@ func (a *Agent) hasList() error {
 	return awa.NotJoined(a.Name)
 }
 
-// HasSwept returns why no background sweep has ended yet, or nil.
+// HasSwept returns nil once a background sweep has finished, and otherwise the reason why none has.
 func (a *Agent) HasSwept() error {
 	if err := a.hasList(); err != nil || !a.Watcher.Last().At.IsZero() {
 		return err
@@ -178,8 +178,7 @@ func (a *Agent) HasSwept() error {
 // LastStatus returns what the last background sweep saw.
 func (a *Agent) LastStatus() awa.ClusterStatus { return a.status(a.Watcher.Last()) }
 
-// status is what a sweep saw, with what this agent knows besides. What has left the
-// list since is left out.
+// status combines a sweep's result with this agent's own state. It omits nodes that were removed since the sweep.
 func (a *Agent) status(result watch.Result) awa.ClusterStatus {
 	m := a.Store.Meta()
 	list := a.Store.Nodes()
@@ -191,7 +190,7 @@ func (a *Agent) status(result watch.Result) awa.ClusterStatus {
 	}
 	names := map[string]string{}
 	for _, n := range list {
-		if n.UID != "" { // no agent runs there
+		if n.UID != "" { // skip nodes without an agent
 			names[n.UID] = n.Name
 		}
 	}

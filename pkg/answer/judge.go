@@ -11,20 +11,20 @@ import (
 	"are-we-alive/pkg/watch"
 )
 
-// Happened takes in what the sweeps found.
+// Happened passes the sweeps' events to the event log and the dispatcher.
 func (a *Agent) Happened(all []awa.Event) {
 	a.EventLog.Add(all...)
 	a.Dispatcher.Add(all)
 }
 
-// Swept takes in a background sweep. What must stand for two of them must do so for as long in any
-// cluster.
+// Swept passes a background sweep to the history and the dispatcher. It ignores interim results, so that "for two
+// sweeps" means the same time in every cluster.
 func (a *Agent) Swept(result watch.Result) {
 	if result.Interim {
 		return
 	}
 	result = result.Current(a.Store.Nodes())
-	conditions := a.health(result).Facts() // a message is read when all may have changed: it has no last resort
+	conditions := a.health(result).Facts() // Facts omits the advice on lost voters, which may be stale when it is read
 	a.History.Swept(result.Nodes, conditions)
 	s := events.Sweep{
 		Cluster: a.Store.Meta().Cluster, ClusterName: a.Store.ClusterName(),
@@ -41,8 +41,8 @@ func (a *Agent) Swept(result watch.Result) {
 	a.Dispatcher.Swept(s)
 }
 
-// onDuty reports whether this agent is the one that notifies people: the leader, or without
-// one for a while the online agent with the lowest id. One that is cut off leaves that to the others.
+// onDuty reports whether this agent sends the notifications. That is the leader or, after a while without a leader, the
+// online agent with the lowest id. An isolated agent takes over only if it may be the last one alive.
 func (a *Agent) onDuty(result watch.Result) bool {
 	own := a.Store.Meta().UID
 	if leader := a.Leader(); leader != "" || a.Leaderless() <= health.ElectionMost {
@@ -59,7 +59,7 @@ func (a *Agent) onDuty(result watch.Result) bool {
 	return false
 }
 
-// notNotified says that this agent can't notify people, if so.
+// notNotified returns the awa.NotNotified condition if this agent can't send notifications, and otherwise zero.
 func (a *Agent) notNotified() awa.Condition {
 	trouble, _ := a.Dispatcher.Trouble()
 	if trouble == "" {
@@ -69,7 +69,7 @@ func (a *Agent) notNotified() awa.Condition {
 	return awa.Condition{Code: awa.NotNotified, Agent: own, Text: own + " can't send notifications: " + trouble}
 }
 
-// health returns what this agent knows after a sweep.
+// health returns the input for package health after a sweep.
 func (a *Agent) health(sweep watch.Result) health.Agent {
 	return health.Agent{
 		UID: a.Store.Meta().UID, Name: a.ListedName(), HasKey: a.HasKey, Found: append(a.Conditions(), a.notNotified()),
@@ -78,7 +78,7 @@ func (a *Agent) health(sweep watch.Result) health.Agent {
 	}
 }
 
-// nameOf is the name of an agent by its uid, or the uid where its node is gone.
+// nameOf returns the name of the agent with uid, or the uid and a note if it is no longer listed.
 func (a *Agent) nameOf(uid string) string {
 	if n, ok := a.Store.Agent(uid); ok {
 		return n.Name
@@ -86,8 +86,7 @@ func (a *Agent) nameOf(uid string) string {
 	return uid + " (not on the list any more)"
 }
 
-// Summary is how this agent sees the cluster, out of its last background
-// sweep, in one short line for a person.
+// Summary describes the last background sweep in one short, human-readable line.
 func (a *Agent) Summary() string {
 	if !a.HasKey && !a.Insecure {
 		return a.summary() + "; no key: loopback only"
