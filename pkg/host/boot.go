@@ -1,5 +1,6 @@
-// Package host asks the operating system when the server booted and who uses a port, and has listeners for ports that are
-// taken. It knows nothing of the cluster. This package is for the agent only.
+// Package host asks the operating system when the server booted and which process uses a port. It also provides
+// listeners that combine ports or wait for a busy port. It knows nothing of the cluster. This package is for the agent
+// only.
 package host
 
 import (
@@ -14,15 +15,14 @@ import (
 // Boot is the last start of the server.
 type Boot struct {
 	ID string    // made by the kernel at each start, "" when it can't be read
-	At time.Time // zero when it is not known; it holds the monotonic clock
+	At time.Time // zero if unknown; includes a monotonic clock reading
 }
 
 // bootDigits is how many digits of the kernel's boot id are shown: enough to tell two apart.
 const bootDigits = 16
 
-// ReadBoot reads what the kernel says, except of the boot id when that is known. A
-// container that has a boot id or an uptime of its own counts as a machine, and so does one
-// whose first process can be seen.
+// ReadBoot reads the boot id and boot time from /proc. A nonempty boot overrides the kernel's id. A container counts as
+// its own server if it has its own boot id or uptime, or if its first process is visible.
 func ReadBoot(now time.Time, boot string) Boot {
 	if b, err := os.ReadFile("/proc/sys/kernel/random/boot_id"); err == nil && boot == "" {
 		boot = string(bytes.TrimSpace(b))
@@ -38,7 +38,7 @@ func ReadBoot(now time.Time, boot string) Boot {
 		return m
 	}
 	m.At = now.Add(-up)
-	if b, err := os.ReadFile("/proc/1/stat"); err == nil { // hidden from users other than root
+	if b, err := os.ReadFile("/proc/1/stat"); err == nil { // may be hidden from users other than root
 		if first, ok := parseStart(string(b)); ok && first < up {
 			m.At = now.Add(first - up)
 		}
@@ -52,10 +52,10 @@ func parseUptime(s string) (time.Duration, bool) {
 	return parseSeconds(first)
 }
 
-// parseStart reads when a process was started out of its stat (proc_pid_stat(5)): the 22nd
-// field, in hundredths of a second since the start of the kernel.
+// parseStart parses a process's start time from its stat file (proc_pid_stat(5)): field 22, in hundredths of a second
+// since boot.
 func parseStart(s string) (time.Duration, bool) {
-	fields := strings.Fields(s[strings.LastIndexByte(s, ')')+1:]) // its name may hold anything
+	fields := strings.Fields(s[strings.LastIndexByte(s, ')')+1:]) // the process name can contain any character
 	if len(fields) < 20 {
 		return 0, false
 	}
@@ -68,8 +68,8 @@ func parseSeconds(s string) (time.Duration, bool) {
 	return time.Duration(f * float64(time.Second)), err == nil && f >= 0 && f < most
 }
 
-// UnixAt is a moment in Unix seconds by a clock that now shows now, 0 for the zero time. It
-// follows that clock when it is set, since spans are measured by the monotonic one.
+// UnixAt returns t in Unix seconds on a clock that currently shows now, or 0 for the zero time. It measures t's age
+// with the monotonic clock, so the result moves with the wall clock when that is set.
 func UnixAt(t, now time.Time) int64 {
 	if t.IsZero() {
 		return 0
@@ -79,7 +79,7 @@ func UnixAt(t, now time.Time) int64 {
 
 // MACAddr returns the hardware address of the first network interface that has one.
 func MACAddr() string {
-	all, _ := net.Interfaces() // without any it is the zero address
+	all, _ := net.Interfaces() // on error, return the zero address
 	for _, i := range all {
 		if len(i.HardwareAddr) == 6 && !bytes.Equal(i.HardwareAddr, make([]byte, 6)) {
 			return i.HardwareAddr.String()

@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// listener accepts the connections of several listeners, or of one that is opened later.
+// listener merges several listeners, or stands in for a listener that opens later.
 type listener struct {
 	addr     net.Addr
 	accepted chan accepted
@@ -38,7 +38,7 @@ func Join(first, also net.Listener) net.Listener {
 // lateEvery is how often ListenLate tries.
 const lateEvery = time.Second
 
-// ListenLate opens a port as soon as it is free, and calls then.
+// ListenLate returns a listener that opens addr as soon as the port is free. It calls the function then when it has.
 func ListenLate(addr string, then func()) (net.Listener, error) {
 	at, err := net.ResolveTCPAddr("tcp", addr)
 	if err != nil {
@@ -62,7 +62,7 @@ func ListenLate(addr string, then func()) (net.Listener, error) {
 	return l, nil
 }
 
-// acceptFrom passes on what ln accepts, and closes ln with l.
+// acceptFrom forwards the connections from ln, and closes ln when l is closed.
 func (l *listener) acceptFrom(ln net.Listener) {
 	l.running.Go(func() {
 		<-l.open.Done()

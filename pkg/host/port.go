@@ -13,11 +13,11 @@ import (
 	"are-we-alive/pkg/awa"
 )
 
-// IsTaken reports whether a port can't be opened because another program has it, which may end.
+// IsTaken reports whether err means that a port is in use, which may be temporary.
 func IsTaken(err error) bool { return errors.Is(err, syscall.EADDRINUSE) }
 
-// UserOf names the program that has the port of an address, "another program" where that can't be seen: the service
-// of the agent sees its own processes only.
+// UserOf names the process that has the port of addr, or returns "another program" if it is not visible. The agent's
+// service sees only its own processes.
 func UserOf(addr string) string {
 	if program, pid := PortUser(addr); pid != 0 {
 		return fmt.Sprintf("%s (process %d)", program, pid)
@@ -25,11 +25,11 @@ func UserOf(addr string) string {
 	return "another program"
 }
 
-// PortUser returns the program that has the port of an address, and its process: one that listens there, or otherwise one
-// that has made a connection from there. It is "" and 0 where this process can't see it.
+// PortUser returns the name and pid of the process that listens on the port of addr, or otherwise uses it as a source
+// port. It returns "" and 0 if that process is not visible.
 func PortUser(addr string) (program string, pid int) {
 	sockets := socketsAt(addr)
-	all, _ := filepath.Glob("/proc/[0-9]*/fd/*") // the pattern is good
+	all, _ := filepath.Glob("/proc/[0-9]*/fd/*") // the pattern is valid
 	for _, socket := range sockets {
 		for _, fd := range all {
 			if to, err := os.Readlink(fd); err == nil && to == socket {
@@ -43,15 +43,15 @@ func PortUser(addr string) (program string, pid int) {
 	return "", 0
 }
 
-// socketsAt returns the sockets of this machine that have the port of an address, as links in /proc name them: those
-// that listen first.
+// socketsAt returns the local sockets that use the port of addr, listeners first, as /proc link targets:
+// socket:[INODE].
 func socketsAt(addr string) []string {
 	host, port, _ := net.SplitHostPort(addr)
 	number, _ := strconv.ParseUint(port, 10, 16)
 	suffix, ip := fmt.Sprintf(":%04X", number), net.ParseIP(host)
 	var listen, rest []string
 	for _, table := range []string{"/proc/net/tcp", "/proc/net/tcp6"} {
-		text, _ := os.ReadFile(table) // which other systems don't have
+		text, _ := os.ReadFile(table) // Linux only
 		for line := range strings.Lines(string(text)) {
 			// sl, local address, remote address, state, queues, timer, retransmits, uid, timeout, inode
 			words := strings.Fields(line)
@@ -70,7 +70,7 @@ func socketsAt(addr string) []string {
 	return append(listen, rest...)
 }
 
-// meets reports whether a socket at an address, as /proc/net/tcp writes it, is in the way of one at an IP address.
+// meets reports whether a socket bound to local, in the format of /proc/net/tcp, conflicts with binding to ip.
 func meets(local string, ip net.IP) bool {
 	v4 := ip.To4()
 	return strings.Trim(local, "0") == "" || ip == nil || ip.IsUnspecified() || v4 == nil ||
