@@ -12,18 +12,18 @@ import (
 	"syscall"
 )
 
-// Fault is why a program can't or must not be run, and what to do.
+// Fault explains why a program can't or must not be run, and how to fix that.
 type Fault struct {
 	Cause string
-	// Remedy is a command without its last argument, On. Without an On it is words.
+	// Remedy is a command, and On is its last argument. If On is "", Remedy is advice in prose.
 	Remedy, On string
 }
 
 // Error implements error.
 func (f *Fault) Error() string { return strings.TrimSpace(f.Cause + ": " + f.Remedy + " " + f.On) }
 
-// CheckAs returns why a process of a user can't or must not run a program, if so: it is missing, the system can't
-// run it, or other users than root and that one could change it.
+// CheckAs returns an error if user uid can't or must not run program: it is missing, the system can't run it, or a user
+// other than root and uid could change it.
 func CheckAs(program string, uid int) error {
 	if !filepath.IsAbs(program) {
 		return &Fault{program + " is not an absolute path", "name the program with its directory, without arguments", ""}
@@ -47,8 +47,8 @@ func CheckAs(program string, uid int) error {
 	return checkScript(program)
 }
 
-// CheckOwners fails if others than root and a user may change a file, or a directory or a link on the way to
-// it. In a directory such as /tmp, others can't replace what is not theirs.
+// CheckOwners fails if a user other than root and uid can change file, or a directory or link in its path. Sticky
+// directories such as /tmp are safe, because users can't replace each other's files in them.
 func CheckOwners(file string, uid int) error {
 	at, rest := "/", strings.Split(file, "/")
 	for links := 0; len(rest) > 0; {
@@ -118,7 +118,7 @@ func checkScript(program string) error {
 	return &Fault{program + " needs " + missing + ", which is not installed", Installer(), filepath.Base(missing)}
 }
 
-// Installer is the command that installs a package on this server.
+// Installer returns the command that installs a package on this server.
 func Installer() string {
 	if _, err := os.Stat("/usr/bin/dnf"); err == nil {
 		return "dnf install"

@@ -1,5 +1,5 @@
-// Package command runs an administrator's programs: without a shell, within limits of time and output, and so that no
-// child is left. It also says why a program can't or must not be run. This package is for the agent only.
+// Package command runs an administrator's programs without a shell, limits their time and output, and kills leftover
+// children. It also checks whether a program is safe and able to run. This package is for the agent only.
 package command
 
 import (
@@ -19,20 +19,19 @@ import (
 	"are-we-alive/pkg/awa"
 )
 
-// Path is where a program finds others.
+// Path is the PATH that programs run with.
 const Path = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
 
 const (
-	// maxOutput is how much a program may write, in bytes. One that writes more is ended.
+	// maxOutput is a program's output limit, in bytes. At the limit, its pipe is closed.
 	maxOutput = 64 << 10
-	// leftTime is how long the end of a program's output is waited for, which a child may
-	// hold open.
+	// leftTime is how long to wait for the output to close after a program exits. A child may keep it open.
 	leftTime = time.Second
-	// envRun marks the processes of a run.
+	// envRun is the environment variable that marks the processes of a run.
 	envRun = "AWA_HANDLER_RUN"
 )
 
-// errFlood ends a program that writes too much.
+// errFlood is the error for a program that writes too much.
 var errFlood = fmt.Errorf("it wrote more than %d KiB", maxOutput>>10)
 
 // Command is one run of a program.
@@ -40,14 +39,14 @@ type Command struct {
 	Args    []string // the first is an absolute path
 	Input   []byte
 	Timeout time.Duration
-	// User is who runs it; nil is the user of this process. Only root can name another one.
+	// User is the user to run as; nil means the current user. Only root can choose another.
 	User *syscall.Credential
 	// Apart keeps standard error out of the output, unless nothing else was written.
 	Apart bool
 }
 
-// Run returns when the program and all that it started have ended, with the lines that it wrote, fit to be shown. The
-// error is an *exec.ExitError if the program has failed by itself.
+// Run runs the program, kills any children that it leaves, and returns its output lines, cleaned for display. If the
+// program itself fails, the error is an *exec.ExitError.
 func (c Command) Run(ctx context.Context) (lines []string, err error) {
 	ctx, cancel := context.WithTimeout(ctx, c.Timeout)
 	defer cancel()
@@ -83,7 +82,7 @@ func (c Command) Run(ctx context.Context) (lines []string, err error) {
 	return lines, err
 }
 
-// wait is cmd.Wait, but gives up on a process that can't be killed, as one that waits for a dead disk.
+// wait is like cmd.Wait, but gives up on a process that can't be killed, for example because it waits for a dead disk.
 func wait(ctx context.Context, cmd *exec.Cmd) error {
 	ended := make(chan error, 1)
 	go func() { ended <- cmd.Wait() }()
@@ -100,7 +99,7 @@ func wait(ctx context.Context, cmd *exec.Cmd) error {
 	}
 }
 
-// Find returns the path of a program in Path; a name with a slash is a path already.
+// Find looks up a program in Path. A name with a slash is returned unchanged.
 func Find(name string) (path string, found bool) {
 	if strings.Contains(name, "/") {
 		return name, true
@@ -113,10 +112,9 @@ func Find(name string) (path string, found bool) {
 	return "", false
 }
 
-// killGroup kills what a run has left: its process group, and what has left that but
-// still has the run's mark in its environment.
+// killGroup kills a run's process group, and any process that left the group but still has mark in its environment.
 func killGroup(group int, mark string) {
-	for range 10 { // one may start another meanwhile
+	for range 10 { // repeat, because a process may fork before it is killed
 		found := syscall.Kill(-group, syscall.SIGKILL) == nil
 		for _, pid := range marked(mark) {
 			found = syscall.Kill(pid, syscall.SIGKILL) == nil || found
@@ -127,12 +125,12 @@ func killGroup(group int, mark string) {
 	}
 }
 
-// marked returns the processes of a run that can be seen.
+// marked returns the visible processes that have mark in their environment.
 func marked(mark string) []int {
 	all, _ := filepath.Glob("/proc/[0-9]*/environ")
 	var pids []int
 	for _, path := range all {
-		b, err := os.ReadFile(path) // of this user's processes alone
+		b, err := os.ReadFile(path) // fails for other users' processes
 		if err != nil || !bytes.Contains(b, []byte(mark)) {
 			continue
 		}
@@ -143,13 +141,13 @@ func marked(mark string) []int {
 	return pids
 }
 
-// output is what a program has written.
+// output collects a program's output.
 type output struct {
 	mu   sync.Mutex // a child may still write when the program has ended
 	text []byte
 }
 
-// Write implements io.Writer. It fails once there was too much, which closes the pipe.
+// Write implements io.Writer. It fails at maxOutput, which closes the pipe.
 func (o *output) Write(b []byte) (int, error) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -159,7 +157,7 @@ func (o *output) Write(b []byte) (int, error) {
 	return len(b), nil
 }
 
-// lines returns the lines that are not empty, and whether there was too much.
+// lines returns the nonblank lines, and reports whether the output reached maxOutput.
 func (o *output) lines() (all []string, flood bool) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
