@@ -1,7 +1,7 @@
-// Package checks runs the local checks of a server: Nagios plugins and other commands. It owns their configuration, when
-// they run, and when a result counts. It leaves processes to package command, and what a result means for the cluster to
-// packages report and events. No request reaches it: commands come from the configuration alone. This package is for the
-// agent only.
+// Package checks runs a server's local checks: Nagios plugins and other commands. It parses their configuration,
+// schedules them, and decides when a new state is confirmed. It leaves processes to package command, and what a result
+// means for the cluster to packages report and events. Commands come only from the configuration, never from a request.
+// This package is for the agent only.
 package checks
 
 import (
@@ -16,9 +16,9 @@ import (
 )
 
 const (
-	// hurry is how many times as often a check runs while it is not OK, or changes.
+	// hurry divides the interval of a check that is not OK or is changing state.
 	hurry = 4
-	// staleAfter is after how many intervals a result is UNKNOWN.
+	// staleAfter is the number of intervals after which a result becomes UNKNOWN.
 	staleAfter = 3
 )
 
@@ -26,20 +26,20 @@ const (
 type Runner struct {
 	log     *slog.Logger
 	run     func(Check, context.Context) awa.CheckResult
-	changed chan struct{} // holds a token when there are other checks
+	changed chan struct{} // signals that Set replaced the checks
 
 	mu  sync.Mutex
-	all []*running // by name
+	all []*running // sorted by name
 }
 
 // running is a check with its results.
 type running struct {
 	Check
-	result awa.CheckResult  // the one that counts
+	result awa.CheckResult  // the confirmed result
 	recent []awa.CheckState // of the last Attempts runs
 	ran    time.Time        // when the last run ended, or the check was set
 	due    time.Time
-	slot   time.Time // while it is OK it runs whole intervals after this, so that checks are spread
+	slot   time.Time // an OK check runs at slot plus whole intervals, to spread the checks out
 }
 
 // New returns a Runner without checks.
@@ -67,7 +67,7 @@ func (r *Runner) Set(checks []Check) {
 	}
 }
 
-// Results returns the results that count, by name. It waits for no check.
+// Results returns the confirmed results, sorted by name. It does not wait for a running check.
 func (r *Runner) Results() (all []awa.CheckResult) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -81,7 +81,7 @@ func (r *Runner) Results() (all []awa.CheckResult) {
 	return all
 }
 
-// Run runs the checks until ctx ends, which also ends the one under way. It returns nil.
+// Run runs the checks until ctx ends, which also kills a running check. It returns nil.
 func (r *Runner) Run(ctx context.Context) error {
 	for {
 		c, due := r.next()
@@ -97,7 +97,7 @@ func (r *Runner) Run(ctx context.Context) error {
 	}
 }
 
-// next returns the check that is due first, and when; nil without checks.
+// next returns the check that is due first and a channel that fires when it is due, or nils if there are no checks.
 func (r *Runner) next() (*running, <-chan time.Time) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -108,7 +108,7 @@ func (r *Runner) next() (*running, <-chan time.Time) {
 	return c, time.After(time.Until(c.due))
 }
 
-// note takes in the result of an attempt, and plans the next one.
+// note records the result of an attempt and schedules the next.
 func (r *Runner) note(c *running, result awa.CheckResult) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -126,14 +126,14 @@ func (r *Runner) note(c *running, result awa.CheckResult) {
 	}
 }
 
-// counts reports whether the state of the last attempt is that of the check now.
+// counts reports whether state, from the last attempt, is confirmed as the check's state.
 func (c *running) counts(state awa.CheckState) bool {
 	switch {
 	case state == c.result.State, state == awa.CheckOK && c.result.State == awa.CheckPending:
 		return true
 	case len(c.recent) < c.Attempts:
 		return false
-	case !c.result.State.Fails(): // one that fails in changing ways is not OK
+	case !c.result.State.Fails(): // any mix of failures ends the OK state
 		return !slices.Contains(c.recent, awa.CheckOK)
 	}
 	return !slices.ContainsFunc(c.recent, func(s awa.CheckState) bool { return s != state })

@@ -23,22 +23,22 @@ const (
 	defaultAttempts, maxAttempts              = 3, 10
 )
 
-// Check is a command that says by its exit code how this server is.
+// Check is a command whose exit code reports this server's health.
 type Check struct {
 	Name     string
 	Args     []string
 	Interval time.Duration // between two runs while it is OK
 	Timeout  time.Duration // of one run, at most Interval
-	Attempts int           // how often in a row a new state must be seen
+	Attempts int           // consecutive runs needed to confirm a new state
 }
 
 // Config is the value of checks in the configuration.
 type Config struct {
-	Checks []Check // by name
+	Checks []Check // sorted by name
 }
 
-// UnmarshalText reads a JSON object of checks. Its errors follow the word "checks", and quote no command: it may have
-// a password.
+// UnmarshalText parses a JSON object of checks. Its errors are worded to follow the word "checks". They never quote a
+// command, which may contain a password.
 func (c *Config) UnmarshalText(text []byte) error {
 	var all map[string]json.RawMessage
 	if json.Unmarshal(text, &all) != nil {
@@ -49,7 +49,7 @@ func (c *Config) UnmarshalText(text []byte) error {
 	}
 	c.Checks = nil
 	for _, name := range slices.Sorted(maps.Keys(all)) {
-		if strings.HasPrefix(name, "#") { // a comment, as among the keys of the file
+		if strings.HasPrefix(name, "#") { // a comment, as at the top level of the file
 			continue
 		}
 		check, err := parse(name, all[name])
@@ -61,7 +61,7 @@ func (c *Config) UnmarshalText(text []byte) error {
 	return nil
 }
 
-// parse reads a command line, or an object.
+// parse parses one check, given as a command line or as an object.
 func parse(name string, value json.RawMessage) (c Check, err error) {
 	if awa.CheckName(name) != nil || len(name) > awa.MaxCheckName {
 		return c, fmt.Errorf("name it with 1 to %d letters, digits, dots, dashes and underscores", awa.MaxCheckName)

@@ -13,7 +13,8 @@ import (
 	"are-we-alive/pkg/command"
 )
 
-// Program returns the path of the check's program, or why a user can't or must not run it: a *command.Fault, mostly.
+// Program returns the path of the check's program. If user uid can't or must not run it, the error is usually a
+// *command.Fault.
 func (c Check) Program(uid int) (string, error) {
 	path, found := command.Find(c.Args[0])
 	if !found {
@@ -43,8 +44,8 @@ func (c Check) run(ctx context.Context) awa.CheckResult {
 	return awa.CheckResult{Name: c.Name, State: state, Text: strings.Trim(text, " ;")}
 }
 
-// stateOf reads the exit code of a program that has failed. 3 is UNKNOWN only for plugins, which say so or print their
-// usage: for systemctl and init scripts it is a service that doesn't run.
+// stateOf maps a nonzero exit code to a state. 3 is UNKNOWN only if the output contains UNKNOWN or a usage line, as a
+// plugin's does. For systemctl and init scripts, 3 means that a service is not running.
 func stateOf(code int, lines []string) awa.CheckState {
 	unsure := func(line string) bool { return strings.Contains(line, "UNKNOWN") || strings.HasPrefix(line, "Usage:") }
 	switch {
