@@ -223,9 +223,9 @@ func (e *exam) lastError(ctx context.Context) string {
 // service checks that the agent runs as a service and starts at boot.
 func service(_ context.Context, e *exam) []Finding {
 	switch u := e.unit(); {
-	case !u.ours || !e.local().runs():
+	case !u.ours || u.active == "" || !e.local().runs():
 		return nil
-	case u.active != "active" && u.active != "":
+	case u.active != "active":
 		const text, remedy = "The agent was started by hand, and not as a service", "End that agent, then start the service"
 		_, pid := e.PortUser(e.Addr)
 		if pid == 0 {

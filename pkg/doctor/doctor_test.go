@@ -327,6 +327,7 @@ func TestLook_service(t *testing.T) {
 	}{
 		"well": {"LoadState=loaded\nActiveState=active\nUnitFileState=enabled\n", nil,
 			"The service awa-agent starts at boot\n"},
+		"systemctl says nothing": {"", nil, ""},
 		"not enabled": {"LoadState=loaded\nActiveState=active\nUnitFileState=disabled\n", nil, "The service awa-agent " +
 			"does not start at boot ✗ Enable it: systemctl enable awa-agent\n"},
 		"failed": {"LoadState=loaded\nActiveState=failed\nUnitFileState=enabled\nInvocationID=7\n", syscall.ECONNREFUSED,
@@ -350,7 +351,8 @@ func TestLook_service(t *testing.T) {
 			if test.stopped != nil {
 				w.fails["web1"] = connect(test.stopped)
 			}
-			if got := print(Look(t.Context(), s)); !strings.Contains("\n"+got, "\n"+test.want) {
+			got := print(Look(t.Context(), s))
+			if !strings.Contains("\n"+got, "\n"+test.want) || test.want == "" && strings.Contains(got, "at boot") {
 				t.Errorf("want %s in\n%s", test.want, got)
 			}
 		})
