@@ -41,13 +41,14 @@ func (r reloading) Reload() error {
 		return err
 	}
 	now, wrong := parseRun(r.cmd.args)
+	if wrong == nil {
+		wrong = r.Reconfigure(daemon.Config{Checks: now.Checks.Checks, OnEvent: now.OnEvent, OnEventRepeat: now.OnEventRepeat,
+			Notify: now.Notify.Targets, Heartbeat: now.HeartbeatURL})
+	}
 	if wrong != nil {
 		r.log.Error("the configuration can't be read again, and stays as it was", "error", wrong)
 		return errors.Join(err, wrong)
 	}
-	r.SetChecks(now.Checks.Checks)
-	r.SetOnEvent(now.OnEvent, now.OnEventRepeat)
-	r.SetNotify(now.Notify.Targets, now.HeartbeatURL)
 	if changed := r.cmd.changedIn(now); changed != nil {
 		r.log.Warn("the configuration has changed and needs a restart", "changed",
 			strings.Join(changed, ", "),

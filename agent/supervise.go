@@ -151,7 +151,7 @@ func (s *supervisor) reloadKeys() {
 	if keys, ok := errors.AsType[needsRestart](err); ok && err.Error() == keys.Error() {
 		s.reload = err.Error()
 	} else if err != nil {
-		s.reload = "the last reload changed nothing: " + err.Error()
+		s.reload = "not reloaded: " + err.Error()
 	}
 	if s.started {
 		s.notify([]string{systemd.SdNotifyReady})

@@ -2,6 +2,7 @@ package test
 
 import (
 	"regexp"
+	"syscall"
 	"testing"
 
 	"are-we-alive/pkg/awatest/testaid"
@@ -33,6 +34,19 @@ func TestConfigured_labels(t *testing.T) {
 	before := asked.read("awa-agent changes")
 	configured(`{}`, "a=b")
 	asked.does("changes", exactly(before)) // a start with the same configuration changes nothing
+}
+
+// A reload refuses the values that a start refuses.
+func TestConfigured_reload(t *testing.T) {
+	t.Parallel()
+	a := alone(t)
+	a.Errors = []string{"stays as it was"}
+	a.setConfig(`{"on_event_repeat": "1s"}`)
+	a.Signal(syscall.SIGHUP)
+	a.logs("on_event_repeat: use 10s to 24h")
+	a.setConfig(`{"heartbeat_url": "ntfy://127.0.0.1/awa"}`)
+	a.Signal(syscall.SIGHUP)
+	a.logs(`"error":"heartbeat_url`)
 }
 
 // TestConfigured_name has an agent whose node has another name on the list say that name when it

@@ -128,11 +128,8 @@ func (c Config) Validate() error {
 	if c.PingTimeout < 0 || c.PingTimeout > 0 && c.PingTimeout < 10*time.Millisecond || c.PingTimeout > 10*time.Second {
 		return bad("ping_timeout: use 10ms to 10s, not %s", c.PingTimeout)
 	}
-	if c.OnEventRepeat < 0 || c.OnEventRepeat > 0 && c.OnEventRepeat < 10*time.Second || c.OnEventRepeat > 24*time.Hour {
-		return bad("on_event_repeat: use 10s to 24h, not %s", c.OnEventRepeat)
-	}
-	if err := c.Heartbeat.CheckHTTP(); err != nil {
-		return bad("heartbeat_url %v", err)
+	if err := c.validateNotifications(); err != nil {
+		return err
 	}
 	if err := c.requireOldKey(); err != nil {
 		return err
@@ -142,6 +139,17 @@ func (c Config) Validate() error {
 	}
 	if _, err := c.webAddr(); err != nil {
 		return bad("web: %v", err)
+	}
+	return nil
+}
+
+// validateNotifications is the part of Validate that a reload needs too.
+func (c Config) validateNotifications() error {
+	if c.OnEventRepeat < 0 || c.OnEventRepeat > 0 && c.OnEventRepeat < 10*time.Second || c.OnEventRepeat > 24*time.Hour {
+		return awa.Faultf(awa.ErrBadInput, "on_event_repeat: use 10s to 24h, not %s", c.OnEventRepeat)
+	}
+	if err := c.Heartbeat.CheckHTTP(); err != nil {
+		return awa.Faultf(awa.ErrBadInput, "heartbeat_url %v", err)
 	}
 	return nil
 }

@@ -180,9 +180,7 @@ func (d *Daemon) wire() {
 	d.agent.Dispatcher = notify.NewDispatcher(notify.Agent{
 		UID: d.store.Meta().UID, Store: d.store, Voters: d.replica.Voters, Ask: d.client.Notify, Log: d.log,
 	})
-	d.SetChecks(d.cfg.Checks)
-	d.SetOnEvent(d.cfg.OnEvent, d.cfg.OnEventRepeat)
-	d.SetNotify(d.cfg.Notify, d.cfg.Heartbeat)
+	d.configure(d.cfg)
 	d.ports = []port{{d.ln, server.NewServer(d.serverConfig())}}
 	if d.web != nil {
 		d.ports = append(d.ports, port{d.web, server.NewWebServer(d.pages(), d.log, d.files.web)})
@@ -221,18 +219,21 @@ func (d *Daemon) seenNode(n awa.Node) (replica.Seen, bool) {
 	return replica.Seen(s), ok
 }
 
-// SetOnEvent replaces the on_event program, see notify.Dispatcher.
-func (d *Daemon) SetOnEvent(program string, repeat time.Duration) {
-	d.agent.Dispatcher.SetOnEvent(program, repeat)
+// Reconfigure applies the Checks, OnEvent, OnEventRepeat, Notify and Heartbeat of cfg, and ignores its other fields. If
+// one of them is invalid, it changes nothing and returns an awa.ErrBadInput.
+func (d *Daemon) Reconfigure(cfg Config) error {
+	if err := cfg.validateNotifications(); err != nil {
+		return err
+	}
+	d.configure(cfg)
+	return nil
 }
 
-// SetNotify replaces the notification targets and the heartbeat URL; see notify.Dispatcher.
-func (d *Daemon) SetNotify(targets []notify.Target, heartbeat notify.URL) {
-	d.agent.Dispatcher.SetNotify(targets, heartbeat)
+func (d *Daemon) configure(cfg Config) {
+	d.agent.Checks.Set(cfg.Checks)
+	d.agent.Dispatcher.SetOnEvent(cfg.OnEvent, cfg.OnEventRepeat)
+	d.agent.Dispatcher.SetNotify(cfg.Notify, cfg.Heartbeat)
 }
-
-// SetChecks replaces the local checks.
-func (d *Daemon) SetChecks(all []checks.Check) { d.agent.Checks.Set(all) }
 
 // Addr is the address that the agent listens on.
 func (d *Daemon) Addr() string { return d.ln.Addr().String() }

@@ -197,7 +197,7 @@ func keyOwner(t *testing.T, m *machine) {
 
 	m.sh("chmod 644 " + key)
 	m.must("systemctl", "reload", "awa-agent")
-	m.awaitStatus("1 of 1 node online, leader web1; the last reload changed nothing: key file " + key +
+	m.awaitStatus("1 of 1 node online, leader web1; not reloaded: key file " + key +
 		": other users may read it (its mode is 0644): run chmod 600 on it, and change the key if they have")
 	m.sh("chmod 600 " + key)
 	m.awaitOK(1) // it works on with the key it had
