@@ -6,21 +6,20 @@ import (
 	"are-we-alive/pkg/awa"
 )
 
-// Adoption makes this agent's list the beginning of another one: what comes after
-// a state is dropped, and Raft's log and snapshots with it.
+// Adoption cuts this agent's list back to the prefix that it shares with another list. It drops the
+// changes after State, and Raft's log and snapshots.
 type Adoption struct {
-	From    uint64       `json:"from"`  // state of the list before
-	State   uint64       `json:"state"` // up to which the two lists are the same
+	From    uint64       `json:"from"`  // state of the list before the cut
+	State   uint64       `json:"state"` // last state that the two lists share
 	Cluster string       `json:"cluster"`
 	History awa.History  `json:"history"`
 	Fork    awa.Position `json:"fork"`
-	// Switch reports whether the history is another one. Raft starts from
-	// nothing there, so its term and what it dropped before don't count.
+	// Switch is set if the history changes. Raft then starts from scratch, so its term and the floor are reset.
 	Switch bool `json:"switch"`
 }
 
-// Adopt carries out an adoption, and reports whether it was. done is false, and nothing was dropped, when the
-// list is not at its From any more. Raft must be stopped.
+// Adopt carries out an adoption. If the list is no longer at a.From, it drops nothing and returns
+// false. Raft must be stopped.
 func (c *Consensus) Adopt(a Adoption) (done bool, err error) {
 	if err := keep(c.list, adoptingKey, a); err != nil {
 		return false, err
@@ -28,7 +27,7 @@ func (c *Consensus) Adopt(a Adoption) (done bool, err error) {
 	return c.finishAdopting()
 }
 
-// finishAdopting does what Adopt has decided, if there is something.
+// finishAdopting completes the adoption that Adopt recorded, if any.
 func (c *Consensus) finishAdopting() (done bool, err error) {
 	list := c.list
 	a, err := load[Adoption](list, adoptingKey)
@@ -36,10 +35,10 @@ func (c *Consensus) finishAdopting() (done bool, err error) {
 		return false, err
 	}
 	m := list.Meta()
-	// Once the list is that of another history, it may get changes of that one.
+	// Don't rebase twice: after a switch, the list may already have changes of the new history.
 	if m.Cluster != a.Cluster || m.History != a.History || !a.Switch && list.State() != a.State {
 		err := list.Rebase(a.From, a.State, a.Cluster, a.History, a.Fork)
-		if errors.Is(err, awa.ErrConflict) { // it got a change in between
+		if errors.Is(err, awa.ErrConflict) { // the list has changed since Adopt
 			return false, list.SetStable(adoptingKey, []byte(none))
 		}
 		if err != nil {
@@ -52,7 +51,7 @@ func (c *Consensus) finishAdopting() (done bool, err error) {
 	return true, list.SetStable(adoptingKey, []byte(none))
 }
 
-// dropLog drops Raft's log and snapshots; with reset, its votes as well.
+// dropLog drops Raft's log and snapshots. With reset, it also clears the term, the vote and the floor.
 func (c *Consensus) dropLog(reset bool) error {
 	if !reset {
 		if err := c.setFloor(); err != nil {

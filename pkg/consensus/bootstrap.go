@@ -10,15 +10,14 @@ import (
 	"are-we-alive/pkg/awa"
 )
 
-// Bootstrap creates a cluster with an empty list, and with this agent as its only voter.
-// The data directory must hold no list.
+// Bootstrap creates a cluster with an empty list and this agent as the sole voter. The data directory
+// must not have a list.
 func Bootstrap(list List, dir string) error {
 	return BootstrapFrom(list, dir, awa.ChangeSet{Cluster: awa.NewUID(), History: awa.NewHistory(awa.History{})})
 }
 
-// BootstrapFrom writes a list to an empty data directory, and makes this agent its only
-// voter. The list comes last: when the power fails before, the directory still counts as
-// empty and the next try begins again.
+// BootstrapFrom writes a list to an empty data directory and makes this agent the sole voter. It
+// writes the list last, so that after a power failure the directory still counts as empty.
 func BootstrapFrom(list List, dir string, set awa.ChangeSet) error {
 	if m := list.Meta(); m.Cluster != "" {
 		return fmt.Errorf("the data directory already has the node list of cluster %s", m.Cluster)
@@ -47,8 +46,7 @@ func BootstrapFrom(list List, dir string, set awa.ChangeSet) error {
 	return nil
 }
 
-// nextPlace returns a place in Raft's log behind everything that the log has held,
-// in a term that nobody has voted in.
+// nextPlace returns a place after the last entry of Raft's log, in a new term.
 func nextPlace(list List) (place, error) {
 	term, err := raftLog{disk: list}.GetUint64([]byte("CurrentTerm"))
 	if err != nil && !errors.Is(err, errNotFound) {
@@ -58,7 +56,7 @@ func nextPlace(list List) (place, error) {
 	return place{term + 1, last + 1}, err
 }
 
-// behind returns the further one of a place and the one after that of a change.
+// behind returns p, advanced if necessary so that its term and index are higher than c's.
 func (p place) behind(c awa.Change) place {
 	return place{max(p.term, c.Term+1), max(p.index, c.Index+1)}
 }
@@ -83,9 +81,8 @@ func bootstrapLog(list List, dir string, head snapshotHead) error {
 	return list.SetStable("CurrentTerm", bigEndian(head.Term))
 }
 
-// Forget drops Raft's log and snapshots. Raft must be stopped. Before an agent joins a
-// list, it drops what an interrupted bootstrap may have left, which must not lead that
-// list.
+// Forget drops Raft's log and snapshots. Raft must be stopped. Join calls it so that the remains of an
+// interrupted bootstrap can't make the agent lead the list that it joins.
 func Forget(list List, dir string) error {
 	if err := os.RemoveAll(dir); err != nil {
 		return err

@@ -6,18 +6,17 @@ import (
 	"time"
 )
 
-// An agent that lost its vote has dropped its log, and so has one whose log was damaged. The leader
-// then sends it everything from the beginning, and the first configurations may name it as a voter,
-// the founder even as the only one. If the leader fell silent just then, the agent would elect itself
-// and lead a list of its own. So it does not stand for election before its log has come as far
-// again. When the leader falls silent before, the agent drops what it has got and forgets the leader,
-// or Raft would refuse its vote to the next one.
+// An agent drops its log when it stops being a voter or the log is damaged. A leader later resends the
+// log from the start. Early configurations may name the agent as a voter, or the founder as the sole
+// voter. If the leader failed at that point, the agent would elect itself and fork the list. So it
+// starts no election until its log has caught up. If the leader fails first, the agent drops the
+// partial log and forgets the leader; otherwise Raft would refuse to vote for the next leader.
 
-// never is how long Raft waits for a leader on an agent that must not stand for election.
+// never is the election timeout of an agent that must not start an election.
 const never = 365 * 24 * time.Hour
 
-// mayLead reports whether this agent's log has come as far as the one that it dropped, and to the
-// voters that took its vote. snapshot is where the newest snapshot ends.
+// mayLead reports whether this agent's log has reached both the end of the log that it dropped and the
+// configuration that removed it. snapshot is the end of the newest snapshot.
 func (c *Consensus) mayLead(snapshot place) (bool, error) {
 	lost, err := retired(c.list)
 	if err != nil {
@@ -34,8 +33,8 @@ func (c *Consensus) mayLead(snapshot place) (bool, error) {
 	return !dropped.after(cmp.Or(end, snapshot)), err
 }
 
-// dropUnfinished drops what a leader has sent that fell silent before this agent may lead. One that
-// may lead has no reason to look, which means to read the log; and a leader hears from no other.
+// dropUnfinished drops a partial log if the leader went silent before this agent caught up. It skips
+// agents that may lead, because the check reads the log and a leader never gets heartbeats.
 func (c *Consensus) dropUnfinished() error {
 	r := c.running()
 	if r == nil || r.ReloadableConfig().HeartbeatTimeout != never || c.silence(r) < 3*c.cfg.Timing.Heartbeat {

@@ -17,33 +17,33 @@ type List interface {
 	Log
 	Meta() awa.Meta
 	State() uint64
-	// Position returns where the list is.
+	// Position returns the list's state and digest.
 	Position() awa.Position
-	// DigestAt returns the digest at a state, if the list has come that far.
+	// DigestAt returns the digest at a state, if the list has reached that state.
 	DigestAt(state uint64) (d awa.Digest, held bool, err error)
 	Changes(since uint64, limit int) ([]awa.Change, error)
 	// Init writes the first content of an empty data directory.
 	Init(awa.ChangeSet) error
 	// Decide turns edits into changes, all or none.
 	Decide([]awa.Entry) ([]awa.Outcome, error)
-	// Restore makes the list that of a snapshot, which is of a place in Raft's log.
+	// Restore replaces the list with a snapshot taken at index and term of Raft's log.
 	Restore(changes []awa.Change, index, term uint64) error
-	// SetPlace says up to which place in Raft's log the list has come; 0 and 0, that Raft does not write it.
+	// SetPlace records the last Raft entry applied to the list. 0, 0 means that Raft does not write the list.
 	SetPlace(index, term uint64) error
-	// Rebase drops the changes after a state, and makes what is left the list of
-	// another history, or at state 0 of another cluster.
+	// Rebase drops the changes after state and moves the rest to history h. The cluster can change
+	// only at state 0.
 	Rebase(from, state uint64, cluster string, h awa.History, fork awa.Position) error
-	// Room tries whether the disk takes writes.
+	// Room makes a test write and returns its error.
 	Room() error
-	// Writing returns for how long the write under way has lasted, 0 while there is none.
+	// Writing returns how long the current write has been running, or 0 if there is none.
 	Writing() time.Duration
-	// SetVoters keeps the set unless a newer one is known.
+	// SetVoters stores the set unless a newer one is stored.
 	SetVoters(awa.VoterSet) error
-	// ResetVoters keeps the set whatever is known.
+	// ResetVoters stores the set unconditionally.
 	ResetVoters(awa.VoterSet) error
 }
 
-// Log is the disk of a voter: opaque entries by index, and a few values.
+// Log is a voter's storage: opaque entries by index, and a few key-value pairs.
 type Log interface {
 	LogBounds() (first, last uint64, err error) // 0, 0 when empty
 	LogEntry(index uint64) ([]byte, bool, error)
@@ -58,37 +58,31 @@ type Log interface {
 type Peers interface {
 	// Dial opens a Raft stream.
 	Dial(ctx context.Context, uid string) (net.Conn, error)
-	// Ask pings agents at once, over new connections when fresh is set. It returns
-	// the answers that come before ctx ends, of those agents themselves and of this
-	// agent's history.
+	// Ask pings agents concurrently, over new connections if fresh is set. It returns the answers that
+	// arrive before ctx ends and have the expected uid and this agent's history.
 	Ask(ctx context.Context, fresh bool, uids ...string) []awa.Self
 }
 
-// Timing is how patient consensus is. Zero fields mean the default.
+// Timing sets the timeouts and intervals of consensus. Zero fields mean the default.
 type Timing struct {
-	// Heartbeat is how long a voter hears nothing from the leader before it
-	// stands for election, 1 s by default. A leader sends three to five
-	// heartbeats in that time, so lower costs CPU when idle: half of it about
-	// doubles that. A killed leader is replaced after about one to two and a half
-	// of it.
+	// Heartbeat is how long a voter waits for the leader before it starts an election, 1 s by default.
+	// A leader sends three to five heartbeats in that time, so halving it about doubles the idle CPU
+	// use. Replacing a killed leader takes about 1 to 2.5 times Heartbeat.
 	Heartbeat time.Duration
-	// Commit is how soon a voter learns that an edit was decided when no
-	// other follows, 200 ms by default. Agents learn of it by push at once;
-	// lower costs CPU when idle.
+	// Commit is how soon a voter learns that an edit was committed if no other edit follows, 200 ms by
+	// default. Agents get a push at once anyway. A lower value costs CPU when idle.
 	Commit time.Duration
 	// Settle is how long an agent must be online to become a voter, 10 s.
 	Settle time.Duration
-	// Replace is how long a voter must be away to be replaced, 60 s.
+	// Replace is how long a voter must be offline to be replaced, 60 s.
 	Replace time.Duration
-	// Tick is how often the leader looks at its voters, 1 s.
+	// Tick is how often the leader checks its voters, 1 s.
 	Tick time.Duration
-	// Compact is how often a voter looks whether its log has become long,
-	// 2 min by default.
+	// Compact is how often a voter checks whether its log needs compacting, 2 min by default.
 	Compact time.Duration
-	// Entries is by how many entries the log grows before a snapshot takes
-	// their place, 4096 by default. A quarter as many stay, for voters that
-	// were away for a moment. Fewer entries save disk and write the whole
-	// list, which is the snapshot, more often.
+	// Entries is how many new log entries trigger a snapshot, 4096 by default. A quarter as many are
+	// kept for voters that were briefly offline. A lower value saves disk space but takes snapshots
+	// more often.
 	Entries uint64
 }
 

@@ -18,11 +18,10 @@ import (
 	"are-we-alive/pkg/awa"
 )
 
-// Consensus is this agent's part in Raft. Its methods are safe for concurrent use,
-// except that those which stop and start Raft (Start, Stop, Hold, Release, Adopt,
-// Maintain) must not run beside each other.
+// Consensus is this agent's part in Raft. Its methods are safe for concurrent use, except that Start,
+// Stop, Hold, Release, Adopt and Maintain must not run concurrently with each other.
 type Consensus struct {
-	// Disk is the guard of every write of consensus.
+	// Disk tracks whether writes succeed.
 	Disk *Disk
 
 	cfg    Config
@@ -30,9 +29,9 @@ type Consensus struct {
 	uid    string
 	log    *slog.Logger
 	failed chan error // buffered; the first reason why the agent must stop
-	asked  time.Time  // when retireIfRemoved asked the other voters last
+	asked  time.Time  // when retireIfRemoved last asked the other voters
 
-	proposals singleflight.Group // the edits under way, by term and content
+	proposals singleflight.Group // edits in flight, by term and content
 
 	starting sync.Mutex // held by Start, so that Stop waits for it
 
@@ -42,7 +41,7 @@ type Consensus struct {
 	guard   *voteGuard
 	started time.Time
 
-	held atomic.Bool // Start does nothing: another agent has this one's uid
+	held atomic.Bool // Start does nothing, because another agent has the same uid
 }
 
 // New makes a Consensus; it starts nothing.
@@ -54,7 +53,7 @@ func New(cfg Config) *Consensus {
 	}
 }
 
-// Failed returns the channel on which the first reason comes why the agent must stop.
+// Failed returns a channel that receives the first fatal error. The agent must then stop.
 func (c *Consensus) Failed() <-chan error { return c.failed }
 
 // fail stops the agent; only the first reason counts.
@@ -65,13 +64,13 @@ func (c *Consensus) fail(err error) {
 	}
 }
 
-// maxInFlight is how many requests a leader has on the way to a voter. With more, one that is refused
-// can leave the leader waiting for itself: it never sends this voter an entry again, but heartbeats, so
-// nobody notices (https://github.com/hashicorp/raft/issues/612).
+// maxInFlight limits a leader's outstanding requests to one voter. With more than one, a rejected
+// request can deadlock replication to that voter. Heartbeats continue, so the failure goes unnoticed
+// (https://github.com/hashicorp/raft/issues/612).
 const maxInFlight = 1
 
-// Start starts Raft, unless this agent is held. While the disk takes no writes it may wait, and holds mu only for
-// moments: every ping asks for what mu guards.
+// Start starts Raft, unless this agent is held. It may block while the disk is unwritable, so it locks
+// mu only briefly: every ping needs mu.
 func (c *Consensus) Start() error {
 	c.starting.Lock()
 	defer c.starting.Unlock()
@@ -120,7 +119,7 @@ func (c *Consensus) Start() error {
 	return nil
 }
 
-// prepare brings what is on the disk in order, and reports whether this agent may lead with it.
+// prepare checks and repairs Raft's data on disk, and reports whether this agent may lead.
 func (c *Consensus) prepare() (snaps *snapshotStore, mayLead bool, err error) {
 	if err := c.repair(); err != nil {
 		return nil, false, fmt.Errorf("repair Raft's log in %s: %w", c.cfg.Dir, err)
@@ -136,7 +135,7 @@ func (c *Consensus) prepare() (snaps *snapshotStore, mayLead bool, err error) {
 	return snaps, mayLead, err
 }
 
-// Finish completes what was decided before a crash. Raft must be stopped.
+// Finish completes operations that a crash interrupted. Raft must be stopped.
 func (c *Consensus) Finish() error {
 	if err := c.finishDropping(); err != nil {
 		return err
@@ -150,9 +149,8 @@ func (c *Consensus) Finish() error {
 	return nil
 }
 
-// electAlone lets an agent that is the only voter elect itself at once. Raft would wait
-// for a heartbeat that nobody can send; a leader that hands over tells its successor
-// not to wait, and so does this agent tell itself.
+// electAlone makes a sole voter elect itself at once, instead of waiting for a heartbeat timeout. It
+// sends itself the TimeoutNow request that a leader sends to its successor.
 func (c *Consensus) electAlone() {
 	all, err := servers(c.raft)
 	if err != nil || len(all) != 1 || string(all[0].ID) != c.uid || all[0].Suffrage != raft.Voter {
@@ -170,23 +168,22 @@ func raftConfig(uid string, t Timing, log hclog.Logger) *raft.Config {
 	rc.LocalID = raft.ServerID(uid)
 	rc.HeartbeatTimeout = t.Heartbeat
 	rc.ElectionTimeout = t.Heartbeat
-	// The lease only says when a leader without a majority gives up. Nothing is
-	// read on its strength, so it is as long as raft allows: shorter ones let
-	// the leadership wander on a machine that is busy.
+	// The lease only decides when a leader without a majority steps down; no read relies on it. Use
+	// the longest that raft allows, because short leases cause elections on a busy server.
 	rc.LeaderLeaseTimeout = t.Heartbeat
 	rc.CommitTimeout = t.Commit
 	rc.ShutdownOnRemove = false // with true the transport stays open
 	rc.SnapshotInterval = t.Compact
 	rc.SnapshotThreshold = t.Entries
 	rc.TrailingLogs = t.Entries / 4
-	rc.BatchApplyCh = true // edits that come together share a write more often
+	rc.BatchApplyCh = true // lets concurrent edits share a write more often
 	rc.NoLegacyTelemetry = true
 	rc.Logger = log
 	return rc
 }
 
-// Stop ends Raft, and the streams to other voters. It does not wait for ever: raft's
-// own shutdown can hang on a busy state machine, and then the error is ErrSlow.
+// Stop stops Raft and closes the streams to other voters. It returns ErrSlow if that takes longer than
+// patience, because raft's shutdown can hang on a busy state machine.
 func (c *Consensus) Stop(patience time.Duration) error {
 	c.starting.Lock()
 	c.mu.Lock()
@@ -201,7 +198,7 @@ func (c *Consensus) Stop(patience time.Duration) error {
 	return errors.Join(within(patience, r.Shutdown().Error), guard.Close())
 }
 
-// restart stops Raft, changes what it has on the disk, and starts it again.
+// restart stops Raft, calls change to modify its data on disk, and starts it again.
 func (c *Consensus) restart(change func() error) error {
 	if err := c.Stop(stopWithin); err != nil {
 		return fmt.Errorf("stop Raft: %w", err)
@@ -212,8 +209,8 @@ func (c *Consensus) restart(change func() error) error {
 	return c.Start()
 }
 
-// Hold stops Raft until Release: another agent uses this one's uid, and two voters with
-// one uid could vote twice. Others write the list meanwhile.
+// Hold stops Raft until Release. It is used when another agent has the same uid, because two voters
+// with one uid could vote twice. While held, the agent fetches changes from other agents.
 func (c *Consensus) Hold() error {
 	c.held.Store(true)
 	if err := c.Stop(stopWithin); err != nil {
@@ -231,8 +228,8 @@ func (c *Consensus) Release() error {
 // Held reports whether this agent is held.
 func (c *Consensus) Held() bool { return c.held.Load() }
 
-// HandOver hands the leadership over to the voter with a uid, to any one for "", if this
-// agent leads and there is another voter. It takes at most a second.
+// HandOver transfers the leadership to the voter with uid to, or to any voter if to is "". It does
+// nothing unless this agent leads and there is another voter. It takes at most a second.
 func (c *Consensus) HandOver(to string) {
 	r := c.running()
 	if r == nil || r.State() != raft.Leader || len(c.list.Meta().Voters.UIDs) < 2 {
@@ -249,23 +246,25 @@ func (c *Consensus) HandOver(to string) {
 	c.log.Info("the leadership was handed over")
 }
 
-// ErrSlow is a future of raft's that was not fulfilled in time.
+// ErrSlow means that a raft future did not complete in time.
 var ErrSlow = errors.New("raft did not answer in time")
 
-// errStuck is what an edit ends with that the leader can't write.
+// errStuck is the error of an edit that the leader can't write to disk.
 var errStuck = errors.New("the disk of the leader takes no writes")
 
-// stopWithin is how long a stop of Raft may take when it is to be started again.
+// stopWithin limits how long a restart waits for Raft to stop.
 const stopWithin = 10 * time.Second
 
-// within waits for what raft does, mostly the Error of a future: some never end while raft shuts down.
+// within calls do, usually a future's Error method, and waits at most d. Some futures never complete
+// while raft shuts down.
 func within(d time.Duration, do func() error) error {
 	ctx, cancel := context.WithTimeout(context.Background(), d)
 	defer cancel()
 	return wait(ctx, do, nil)
 }
 
-// wait is within until ctx ends, or while the disk is stuck that it may need.
+// wait calls do and returns its error. It returns ErrSlow if ctx ends first, and errStuck if do is
+// still running diskPause after stuck is closed.
 func wait(ctx context.Context, do func() error, stuck <-chan struct{}) error {
 	done := make(chan error, 1)
 	go func() { done <- do() }()
@@ -277,7 +276,7 @@ func wait(ctx context.Context, do func() error, stuck <-chan struct{}) error {
 	case <-stuck:
 	}
 	select {
-	case err := <-done: // it needed no write, or one that succeeded
+	case err := <-done: // do needed no write, or its write succeeded
 		return err
 	case <-ctx.Done():
 		return ErrSlow
@@ -302,8 +301,8 @@ func (c *Consensus) IsLeader() bool {
 	return r != nil && r.State() == raft.Leader
 }
 
-// Leader returns the uid of the leader as Raft knows it. part reports whether this agent
-// takes part in Raft at all, so that nobody knows better.
+// Leader returns the leader's uid according to Raft. part reports whether this agent takes part in
+// Raft, in which case the result is authoritative.
 func (c *Consensus) Leader() (uid string, part bool) {
 	r := c.running()
 	if r == nil {
@@ -321,8 +320,8 @@ func (c *Consensus) Term() uint64 {
 	return 0
 }
 
-// Last returns the term and the index of the newest entry of this agent's log on its disk; 0 and 0
-// when there is none or Raft is stopped.
+// Last returns the term and index of the newest entry in this agent's log on disk. It returns 0, 0 if
+// there is none or Raft is stopped.
 func (c *Consensus) Last() (term, index uint64) {
 	c.mu.RLock()
 	r, guard := c.raft, c.guard
@@ -330,18 +329,18 @@ func (c *Consensus) Last() (term, index uint64) {
 	if r != nil {
 		index = r.LastIndex()
 	}
-	if index == 0 { // most agents have no log, and each ping asks for its end
+	if index == 0 { // fast path: most agents have no log, and every ping calls Last
 		return 0, 0
 	}
 	if l, ok, err := c.entry(index); ok && err == nil {
 		return l.Term, index
 	}
-	end := guard.snapshot() // it stands for the entry
+	end := guard.snapshot() // a snapshot has replaced the entry
 	return end.term, end.index
 }
 
-// HoldsMore reports whether this agent's log ends with edits that its list does not have
-// yet. After a crash those may have been decided before.
+// HoldsMore reports whether this agent's log ends with edits that are not yet applied to its list.
+// After a crash, these edits may already be committed.
 func (c *Consensus) HoldsMore() bool {
 	_, last, err := c.list.LogBounds() // Raft may not have been started yet
 	if err != nil {
@@ -355,8 +354,8 @@ func (c *Consensus) HoldsMore() bool {
 	return false
 }
 
-// entry returns an entry of this agent's log; ok is false when it does not hold that
-// one, which a snapshot may stand for.
+// entry returns an entry of this agent's log. ok is false if the entry is missing, for example because
+// a snapshot has replaced it.
 func (c *Consensus) entry(index uint64) (l raft.Log, ok bool, err error) {
 	err = raftLog{c.list, c.fail, c.Disk}.GetLog(index, &l)
 	if errors.Is(err, raft.ErrLogNotFound) {
@@ -365,23 +364,23 @@ func (c *Consensus) entry(index uint64) (l raft.Log, ok bool, err error) {
 	return l, err == nil, err
 }
 
-// place is where a log ends. Of two logs the one that ends at the later place may hold
-// more that was decided (Raft, section 5.4.1).
+// place is a position in Raft's log. The log that ends at the later place may have more committed
+// entries (Raft, section 5.4.1).
 type place struct{ term, index uint64 }
 
 func (p place) after(q place) bool {
 	return p.term > q.term || p.term == q.term && p.index > q.index
 }
 
-// servers returns Raft's newest configuration. Its index can't be had from raft: the
-// future's is always 0, and so is that of Stats.
+// servers returns Raft's newest configuration. For its index use configIndex: the future and Stats
+// always report 0.
 func servers(r *raft.Raft) ([]raft.Server, error) {
 	f := r.GetConfiguration()
 	err := f.Error()
 	return f.Configuration().Servers, err
 }
 
-// otherVoters returns the uids of the voters of a configuration except this agent's.
+// otherVoters returns the uids of the voters in config, except this agent.
 func (c *Consensus) otherVoters(config []raft.Server) []string {
 	var uids []string
 	for _, s := range config {
@@ -408,7 +407,7 @@ func (c *Consensus) keepVoters(v awa.VoterSet) {
 	}
 }
 
-// Accepts returns why no Raft stream is accepted now, or nil.
+// Accepts returns nil if Raft streams are accepted now, and otherwise the reason.
 func (c *Consensus) Accepts() error {
 	if c.running() == nil {
 		return awa.Faultf(awa.ErrStopping,
@@ -429,8 +428,7 @@ func (c *Consensus) Accept(conn net.Conn) {
 	s.accept(conn)
 }
 
-// DropStreams closes all Raft streams and returns how many were open. Raft opens them
-// again, with the keys of now.
+// DropStreams closes all Raft streams and returns how many were open. Raft reopens them with the current keys.
 func (c *Consensus) DropStreams() int {
 	c.mu.RLock()
 	s := c.streams

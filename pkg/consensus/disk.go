@@ -11,42 +11,38 @@ import (
 	"are-we-alive/pkg/awa"
 )
 
-// A disk that takes no writes ends nothing: this agent continues as a follower that
-// can't follow. It answers pings and says what is wrong, takes no entry of Raft's
-// log, grants no vote and doesn't lead, until there is room again.
+// An unwritable disk is not fatal. Until writes succeed again, the agent answers pings and reports the
+// problem, but accepts no log entries, grants no votes and does not lead.
 
-// Disk knows whether the data directory takes writes. Its methods are safe for concurrent
-// use.
+// Disk tracks whether the data directory is writable. Its methods are safe for concurrent use.
 type Disk struct {
-	room    func() error         // nil when it does
-	writing func() time.Duration // for how long the write under way has lasted
+	room    func() error         // makes a test write
+	writing func() time.Duration // how long the current write has been running
 	log     *slog.Logger
 	stop    chan struct{} // closed by Close
 	once    sync.Once
 
 	mu    sync.Mutex
-	code  awa.HealthCode // "" while all is well
+	code  awa.HealthCode // "" while the disk is writable
 	err   error
-	stuck chan struct{} // closed while all is not
+	stuck chan struct{} // closed while the disk is unwritable
 }
 
-// diskPause is how long a write that failed waits before it is tried again.
+// diskPause is the delay before a failed write is retried.
 const diskPause = 250 * time.Millisecond
 
-// hangsAfter is how long a write lasts on a disk that hangs. A snapshot of the machine may hold one up for some
-// seconds.
+// hangsAfter is how long a write must take for the disk to count as hung. A VM snapshot can delay a
+// write for several seconds.
 const hangsAfter = 20 * time.Second
 
-// newDisk makes a Disk; room tries to write, and writing returns for how long the write under way has lasted.
 func newDisk(room func() error, writing func() time.Duration, log *slog.Logger) *Disk {
 	return &Disk{room: room, writing: writing, log: log, stop: make(chan struct{}), stuck: make(chan struct{})}
 }
 
-// Close ends all waits of Retry: the agent stops.
+// Close makes Retry stop waiting. Call it when the agent stops.
 func (d *Disk) Close() { d.once.Do(func() { close(d.stop) }) }
 
-// diskCode returns the health code of an error of a write, or "" for one that
-// waiting doesn't help.
+// diskCode returns the health code for a write error, or "" if retrying won't help.
 func diskCode(err error) awa.HealthCode {
 	switch {
 	case errors.Is(err, syscall.ENOSPC), errors.Is(err, syscall.EDQUOT):
@@ -57,8 +53,8 @@ func diskCode(err error) awa.HealthCode {
 	return ""
 }
 
-// Failed notes an error of a write, and reports whether it may pass. A nil disk
-// notes nothing.
+// Failed records a write error and reports whether it may be temporary. A nil Disk records nothing and
+// returns false.
 func (d *Disk) Failed(err error) bool {
 	code := diskCode(err)
 	if code == "" || d == nil {
@@ -75,7 +71,7 @@ func (d *Disk) Failed(err error) bool {
 	return true
 }
 
-// Condition returns what is wrong, or the zero Condition.
+// Condition returns the current disk problem, or the zero Condition.
 func (d *Disk) Condition() awa.Condition {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -86,22 +82,21 @@ func (d *Disk) Condition() awa.Condition {
 	case d.code == awa.DiskReadOnly:
 		return awa.Condition{Code: d.code, Text: fmt.Sprintf("the disk takes no writes, so the agent misses changes: "+
 			"check the disk and its mounts (%v)", d.err)}
-	case lasted > hangsAfter: // which it may end at any time, so nothing has to be tried again
+	case lasted > hangsAfter: // the write may still finish, so there is nothing to retry
 		return awa.Condition{Code: awa.DiskReadOnly, Text: fmt.Sprintf("the disk hangs, so the agent misses changes: "+
 			"check the disk and its mounts (a write has lasted %v)", lasted.Round(time.Second))}
 	}
 	return awa.Condition{}
 }
 
-// Stuck returns a channel that is closed while the disk takes no writes.
+// Stuck returns a channel that is closed while the disk is unwritable.
 func (d *Disk) Stuck() <-chan struct{} {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	return d.stuck
 }
 
-// probe tries to write after a failure, and reports whether that has just become
-// possible.
+// probe makes a test write after a failure, and reports whether the disk has just recovered.
 func (d *Disk) probe() (again bool) {
 	d.mu.Lock()
 	failed := d.code != ""
@@ -116,12 +111,11 @@ func (d *Disk) probe() (again bool) {
 	return true
 }
 
-// ErrEnding is what Retry returns when the agent stops before the disk takes
-// writes.
+// ErrEnding is returned by Retry if the agent stops while the disk is unwritable.
 var ErrEnding = errors.New("the agent stops, and its disk takes no writes")
 
-// Retry calls write until it succeeds, or fails for another reason than a disk that
-// takes no writes. So nothing that Raft has decided, and no vote, is ignored.
+// Retry calls write until it succeeds or fails for a reason other than a full or read-only disk, so
+// that no committed entry or vote is lost.
 func (d *Disk) Retry(write func() error) error {
 	for {
 		err := write()

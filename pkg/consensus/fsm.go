@@ -13,9 +13,8 @@ import (
 	"are-we-alive/pkg/awa"
 )
 
-// fsm is the list as Raft's state machine. The list knows up to where the log is
-// applied to it, in memory and on disk, so a replay after a crash adds what the disk lacks and
-// changes nothing else.
+// fsm makes the list Raft's state machine. The list records its applied index in memory and on disk,
+// so a replay after a crash only adds missing changes.
 type fsm struct {
 	list   List
 	disk   *Disk
@@ -48,7 +47,7 @@ func decodeEntry(l *raft.Log) (e awa.Entry, ok bool) {
 	return awa.Entry{Index: l.Index, Term: l.Term, Edit: edit}, true
 }
 
-// errBroken answers edits after the disk failed.
+// errBroken is returned for edits after the disk has failed.
 var errBroken = awa.Faultf(awa.ErrUnknownOutcome, "the agent's disk failed, and the change may have been made: "+
 	"repeat it at another agent with the same Idempotency-Key")
 
@@ -100,8 +99,7 @@ func (m *fsm) ApplyBatch(logs []*raft.Log) []any {
 	return answers
 }
 
-// StoreConfiguration implements raft.ConfigurationStore: the voters as they
-// were agreed on.
+// StoreConfiguration implements raft.ConfigurationStore. It saves the committed voters.
 func (m *fsm) StoreConfiguration(index uint64, c raft.Configuration) {
 	m.voters(voterSet(index, c.Servers))
 }
@@ -116,8 +114,8 @@ func voterSet(index uint64, all []raft.Server) awa.VoterSet {
 	return v
 }
 
-// Snapshot implements raft.FSM. Raft drops the entries before it, so the disk must know first how far the list has
-// come: entries that changed nothing are not written.
+// Snapshot implements raft.FSM. It saves the applied index first, because Raft drops the earlier
+// entries and entries that changed nothing did not update the index on disk.
 func (m *fsm) Snapshot() (raft.FSMSnapshot, error) {
 	if m.broken.Load() {
 		return nil, errBroken
@@ -131,7 +129,8 @@ func (m *fsm) Snapshot() (raft.FSMSnapshot, error) {
 	return &snapshot{head}, err
 }
 
-// Restore implements raft.FSM: the list becomes that of the snapshot, unless Raft has brought it further.
+// Restore implements raft.FSM. It replaces the list with the snapshot, unless Raft has already applied
+// later entries.
 func (m *fsm) Restore(from io.ReadCloser) error {
 	defer from.Close()
 	d := json.NewDecoder(bufio.NewReader(from))
@@ -145,8 +144,8 @@ func (m *fsm) Restore(from io.ReadCloser) error {
 		return fmt.Errorf("the snapshot (version %d, cluster %s, history %s) is not of this list (cluster %s, history %s)",
 			head.Version, head.Cluster, head.History, meta.Cluster, meta.History)
 	}
-	file := m.opened()   // raft does not pass the configuration, nor the snapshot's place
-	if head.Index == 0 { // it comes from an older program
+	file := m.opened()   // raft passes neither the configuration nor the snapshot's place
+	if head.Index == 0 { // written by an older release
 		head.Index, head.Term = file.Index, file.Term
 	}
 	if head.Index > meta.Index {
@@ -158,7 +157,8 @@ func (m *fsm) Restore(from io.ReadCloser) error {
 	return nil
 }
 
-// restore takes the list of a snapshot, or the place of one whose list is on this disk already.
+// restore loads the list from a whole snapshot. For a position snapshot the list is already on disk,
+// so it only sets the applied index.
 func (m *fsm) restore(head snapshotHead, d *json.Decoder) error {
 	write := func() error { return m.list.SetPlace(head.Index, head.Term) }
 	if head.Version == snapshotWhole {
@@ -189,7 +189,7 @@ func readWhole(head snapshotHead, d *json.Decoder) ([]awa.Change, error) {
 		if c.ID != i {
 			return nil, fmt.Errorf("change %d of the snapshot says that it is change %d", i, c.ID)
 		}
-		if head.Digest == (awa.Digest{}) { // it comes from a program that knows none
+		if head.Digest == (awa.Digest{}) { // written by a release without digests
 			c = t.Translate(c)
 		}
 		changes = append(changes, c)

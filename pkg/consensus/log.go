@@ -10,15 +10,14 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// raftLog is a Log in the form that raft wants: raft.LogStore and
-// raft.StableStore.
+// raftLog adapts a Log to raft.LogStore and raft.StableStore.
 type raftLog struct {
 	disk  Log
 	fail  func(error) // stops the agent
-	guard *Disk       // nil: a write that fails is not tried again
+	guard *Disk       // if nil, failed writes are not retried
 }
 
-// errNotFound must have just this text: raft compares it (api.go).
+// errNotFound must have exactly this text, because raft compares it (api.go).
 var errNotFound = errors.New("not found")
 
 // FirstIndex implements raft.LogStore.
@@ -58,12 +57,12 @@ func (l raftLog) StoreLogs(logs []*raft.Log) error {
 		entries[i] = encodeLog(one)
 	}
 	err := l.disk.AppendLog(logs[0].Index, entries)
-	l.guard.Failed(err) // raft asks for them again
+	l.guard.Failed(err) // raft retries the entries
 	return err
 }
 
-// IsMonotonic implements raft.MonotonicLogStore: the log goes when the leader sends a snapshot. Its end may never
-// have been agreed on, and this agent would send it to others once it leads.
+// IsMonotonic implements raft.MonotonicLogStore, so that raft deletes the log when the leader sends a
+// snapshot. The log's tail may be uncommitted, and this agent would replicate it if it became leader.
 func (l raftLog) IsMonotonic() bool { return true }
 
 // DeleteRange implements raft.LogStore.
@@ -109,9 +108,8 @@ func (l raftLog) Set(key, value []byte) error {
 		runtime.Goexit()
 	}
 	if err != nil {
-		// raft panics when it can't keep its term or vote. Going on without
-		// would break an election, so this goroutine of raft's ends here and
-		// the agent stops with the reason.
+		// raft panics if it can't save its term or vote, and continuing would make elections unsafe.
+		// So end this raft goroutine and stop the agent with the reason.
 		l.fail(fmt.Errorf("keep the vote on disk: %w", err))
 		runtime.Goexit()
 	}

@@ -14,11 +14,10 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// raftLogger passes raft's log lines on to slog. Raft repeats itself while a
-// voter is away and calls its own shutdown an error, so only its errors are
-// for an administrator, each once a minute; the rest is for debugging. Raft knows
-// agents by their uids alone, which become names. Who leads and who votes is logged
-// by the Replica.
+// raftLogger forwards raft's log lines to slog and replaces uids with node names. Raft repeats itself
+// while a voter is offline and logs its own shutdown as an error. So real errors become warnings, each
+// at most once a minute, and all other lines are debug output. The Replica logs who leads and who
+// votes.
 type raftLogger struct {
 	log     *slog.Logger
 	name    func(uid string) string
@@ -38,7 +37,7 @@ func (l *raftLogger) Accept(_ string, severity hclog.Level, msg string, args ...
 		return
 	}
 	args, kind := l.named(args), msg
-	if node, err := unreached(args); err != nil { // whatever Raft wanted of it
+	if node, err := unreached(args); err != nil { // one message for all kinds of request
 		msg, args = "a voter is not reached", []any{"node", node, "error", err}
 		kind = msg + " " + node
 	} else {
@@ -70,7 +69,8 @@ func (l *raftLogger) named(args []any) []any {
 	return all
 }
 
-// unreached returns the agent that a message is about and the error, if that says that the agent was not reached.
+// unreached returns the node and the error from a message's arguments, if the error is a failure to
+// reach that node.
 func unreached(args []any) (node string, err error) {
 	for i := 0; i+1 < len(args); i += 2 {
 		switch args[i] {
@@ -86,8 +86,8 @@ func unreached(args []any) (node string, err error) {
 	return node, err
 }
 
-// normal reports whether a message of raft's is not an error, though raft calls it one: an entry that a snapshot has
-// replaced, connections that end when an agent does, and a look at a list that has not changed.
+// normal reports whether an error that raft logs is harmless: an entry replaced by a snapshot, a
+// connection closed because an agent stopped, or a snapshot of an unchanged list.
 func normal(msg string, args []any) bool {
 	switch msg {
 	case "failed to get log", "failed to decode incoming command", "failed to accept connection":

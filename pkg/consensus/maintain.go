@@ -6,8 +6,8 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// Maintain looks after this agent's own part in Raft. It is to be called once a tick,
-// also while Raft is stopped. claimed are the voters of the agent that is said to lead.
+// Maintain does this agent's periodic Raft housekeeping. Call it once per tick, even while Raft is
+// stopped. claimed lists the voters according to the agent that claims to lead.
 func (c *Consensus) Maintain(ctx context.Context, claimed []string) error {
 	if err := c.recoverDisk(); err != nil {
 		return err
@@ -28,9 +28,9 @@ func (c *Consensus) Maintain(ctx context.Context, claimed []string) error {
 	return c.dropBeginning()
 }
 
-// dropBeginning has a snapshot take the place of a log that begins with entry 1, as that of a cluster does which
-// an older program founded. An agent that gets that log from its beginning would make the list again from nothing; a
-// snapshot brings it whole.
+// dropBeginning replaces a log that starts at entry 1 with a snapshot. Clusters founded by an older
+// release have such a log. An agent that received it would rebuild the list from scratch, whereas a
+// snapshot delivers the whole list at once.
 func (c *Consensus) dropBeginning() error {
 	r := c.running()
 	first, _, err := c.list.LogBounds()
@@ -49,9 +49,8 @@ func (c *Consensus) dropBeginning() error {
 	return r.ReloadConfig(rc)
 }
 
-// recoverDisk hands the leadership over while the disk takes no writes. Once it does
-// again, Raft is restarted: an append that failed may have left it with another idea of
-// its log than what is on the disk.
+// recoverDisk gives up the leadership while the disk is unwritable. When the disk recovers, it
+// restarts Raft, because after a failed append Raft's view of its log may differ from the disk.
 func (c *Consensus) recoverDisk() error {
 	again := c.Disk.probe()
 	switch {
@@ -63,9 +62,8 @@ func (c *Consensus) recoverDisk() error {
 	return nil
 }
 
-// noteLevel notes when this agent's log has come as far as those of the other voters
-// that answer, so that it need not ask them before it votes any more. It counts as level
-// once it leads, or hears from a leader and lacks nothing.
+// noteLevel records that this agent's log has caught up with all voters that answer, so that it no
+// longer has to ask them before it votes. The agent must lead or have heard from a leader.
 func (c *Consensus) noteLevel() {
 	r := c.running()
 	c.mu.RLock()
@@ -81,9 +79,9 @@ func (c *Consensus) noteLevel() {
 	guard.level.Store(true)
 }
 
-// pace lets a leader send its heartbeats at half the rate that raft derives from the
-// time after which the others stand for election: a fifth to two fifths of that time
-// apart, which costs a third less when idle. An agent that must not lead waits for ever.
+// pace halves the heartbeat rate that raft derives from the election timeout. A leader then sends
+// heartbeats 1/5 to 2/5 of the timeout apart, which costs a third less when idle. An agent that must
+// not lead keeps the timeout never.
 func (c *Consensus) pace() error {
 	r := c.running()
 	if r == nil {
@@ -111,8 +109,9 @@ func (c *Consensus) pace() error {
 	return nil
 }
 
-// forgetOldEnd restarts Raft after a snapshot of the leader's has replaced a log that went on behind it: Raft drops the
-// log then and continues with its old end, so that it refuses what follows the snapshot, and gets that again for ever.
+// forgetOldEnd restarts Raft after the leader's snapshot has replaced a log that extended past it.
+// Raft deletes that log but remembers its last index, so it would forever reject the entries after the
+// snapshot.
 func (c *Consensus) forgetOldEnd() error {
 	c.mu.RLock()
 	r, guard := c.raft, c.guard
@@ -120,7 +119,7 @@ func (c *Consensus) forgetOldEnd() error {
 	if r == nil || r.State() == raft.Leader {
 		return nil
 	}
-	end := r.LastIndex() // first: the disk is never behind it
+	end := r.LastIndex() // read first, because the disk is never behind it
 	_, last, err := c.list.LogBounds()
 	if err != nil || end <= max(last, guard.snapshot().index) {
 		return err

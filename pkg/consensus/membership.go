@@ -15,29 +15,28 @@ import (
 	"are-we-alive/pkg/health"
 )
 
-// Agent is what the others know of an agent, as far as the choice of voters needs it.
+// Agent describes an agent for the purpose of choosing voters.
 type Agent struct {
 	UID    string
 	Online bool // and able to write to its disk
-	// For is how long it has been online, or away.
+	// For is how long it has been online or offline.
 	For time.Duration
-	// Listed reports whether it is on the node list as one that may vote.
+	// Listed reports whether it is on the node list and eligible to vote.
 	Listed bool
-	// Of is the uid of the voter whose place on the list it is about to take, "" for none.
+	// Of is the uid of the voter whose node it is about to take over, or "".
 	Of string
 }
 
-// ChangeVoters takes the next step towards the voters that the cluster should have, and
-// waits until all voters know it. took reports whether there was a step to take; the next
-// one may follow at once. agents are all agents that are or may become voters, this one
-// included. It does nothing unless this agent leads.
+// ChangeVoters takes one step toward the desired voter set and waits until all voters know it. took
+// reports whether there was a step; the next may follow at once. agents lists all current and possible
+// voters, including this agent. ChangeVoters does nothing unless this agent leads.
 func (c *Consensus) ChangeVoters(ctx context.Context, agents []Agent) (took bool, err error) {
 	r := c.running()
 	if r == nil {
 		return false, nil
 	}
-	// Raft must not know a newer configuration than the one agreed on last. It
-	// checks that itself by the index; here it saves the waiting.
+	// Raft's newest configuration must be committed. Raft checks that by the index too, but checking
+	// here avoids the wait.
 	agreed := c.list.Meta().Voters
 	config, err := servers(r)
 	if err != nil || !sameVoters(voterSet(agreed.Index, config), agreed) {
@@ -54,8 +53,7 @@ func (c *Consensus) ChangeVoters(ctx context.Context, agents []Agent) (took bool
 		c.HandOver("")
 		return false, nil
 	}
-	// The last sweep may be a while ago. A step that the voters who are left
-	// can't agree on would be worse than none.
+	// The last sweep may be stale. A step that the remaining voters can't commit is worse than no step.
 	if err := within(t.Heartbeat, r.VerifyLeader().Error); err != nil {
 		return false, fmt.Errorf("ask the voters: %w", err)
 	}
@@ -69,7 +67,7 @@ func (c *Consensus) ChangeVoters(ctx context.Context, agents []Agent) (took bool
 	return true, c.awaitVoters(ctx, r, index, agents)
 }
 
-// left returns the other voters that a step leaves, when it takes a vote.
+// left returns the other voters that remain after a remove or demote step, and nil for other steps.
 func (c *Consensus) left(config []raft.Server, next step) []string {
 	if next.kind != remove && next.kind != demote {
 		return nil
@@ -77,9 +75,9 @@ func (c *Consensus) left(config []raft.Server, next step) []string {
 	return slices.DeleteFunc(c.otherVoters(config), func(uid string) bool { return uid == next.uid })
 }
 
-// majorityAnswers pings voters, and reports whether enough of them answer to agree with this
-// one. A leader counts the votes of a step without the voter that it takes: one that only a
-// voter who is away could agree on would leave nobody to lead, although most are there.
+// majorityAnswers pings others and reports whether those that answer form a majority with this agent.
+// Raft commits a removal without counting the removed voter. If the commit needed an offline voter,
+// the cluster would lose its leader although most voters are online.
 func (c *Consensus) majorityAnswers(ctx context.Context, others []string) bool {
 	if len(others) == 0 {
 		return true
@@ -94,7 +92,7 @@ func sameVoters(a, b awa.VoterSet) bool {
 	return len(a.UIDs) == len(b.UIDs) && !slices.ContainsFunc(a.UIDs, missing)
 }
 
-// candidates returns what nextStep needs to know of every agent.
+// candidates returns the input for nextStep.
 func (c *Consensus) candidates(ctx context.Context, agents []Agent, config []raft.Server, last uint64) []server {
 	all := map[string]server{c.uid: {uid: c.uid}}
 	for _, a := range agents {
@@ -115,16 +113,16 @@ func (c *Consensus) candidates(ctx context.Context, agents []Agent, config []raf
 }
 
 const (
-	// levelWithin is how far behind the leader's log an agent may be to get a vote; it
-	// catches up with that in one message.
+	// levelWithin is how many entries an agent may lag behind the leader and still get a vote. One
+	// message closes that gap.
 	levelWithin = 64
-	// askWithin is how long one agent may take to say how far its log is.
+	// askWithin is how long an agent may take to report its log position.
 	askWithin = time.Second
 )
 
-// level reports whether the log of an agent is all but level with this leader's and holds
-// the configuration by which it was enlisted: raft itself doesn't say. The log alone says
-// nothing while the leader's is short.
+// level reports whether an agent's log has nearly caught up with the leader's and has the
+// configuration that enlisted the agent. raft does not expose this. The lag alone proves nothing while
+// the leader's log is short.
 func (c *Consensus) level(ctx context.Context, uid string, last uint64) bool {
 	self, ok := c.ask(ctx, true, uid)
 	enlisted := c.list.Meta().Voters.Index
@@ -143,8 +141,8 @@ func (c *Consensus) ask(ctx context.Context, fresh bool, uid string) (awa.Self, 
 	return answers[0], true
 }
 
-// applyStep takes one step and returns the index of the new configuration. prev is that of
-// the one that it was chosen for: raft refuses the step when there is a newer one.
+// applyStep takes one step and returns the index of the new configuration. prev is the index of the
+// configuration that the step is based on; raft rejects the step if there is a newer one.
 func applyStep(r *raft.Raft, s step, prev uint64, timeout time.Duration) (uint64, error) {
 	id, addr := raft.ServerID(s.uid), raft.ServerAddress(s.uid)
 	var f raft.IndexFuture
@@ -164,9 +162,8 @@ func applyStep(r *raft.Raft, s step, prev uint64, timeout time.Duration) (uint64
 	return f.Index(), nil
 }
 
-// awaitVoters waits until all voters that are online have the configuration with this
-// index, the newest: a leader that dies before could leave the others unable to elect a
-// new one.
+// awaitVoters waits until all online voters have the newest configuration, which is at index. If the
+// leader died before that, they might be unable to elect a new leader.
 func (c *Consensus) awaitVoters(ctx context.Context, r *raft.Raft, index uint64, agents []Agent) error {
 	config, err := servers(r)
 	if err != nil {
@@ -186,7 +183,7 @@ func (c *Consensus) awaitVoters(ctx context.Context, r *raft.Raft, index uint64,
 			return fmt.Errorf("voter %s has not got the new configuration yet: %w", c.cfg.Name(uid), err)
 		}
 	}
-	// The state machine keeps it once it is agreed on.
+	// The state machine saves the configuration once it is committed.
 	kept := func() bool { return c.list.Meta().Voters.Index >= index }
 	if backoff.Poll(ctx, time.Millisecond, 100*time.Millisecond, kept) != nil {
 		return errors.New("the new configuration is not agreed on yet")

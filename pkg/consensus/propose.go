@@ -11,9 +11,9 @@ import (
 	"are-we-alive/pkg/awa"
 )
 
-// Propose submits an edit to the voters, and returns what they made of it. Its errors:
-// awa.ErrNoMajority when this agent does not lead, so nothing was done;
-// awa.ErrUnknownOutcome when the outcome is not known; otherwise the refusal.
+// Propose submits an edit to the voters and returns the outcome. The error is awa.ErrNoMajority if
+// this agent does not lead (nothing was done), awa.ErrUnknownOutcome if the edit may have been made,
+// and otherwise the reason why the edit was refused.
 func (c *Consensus) Propose(ctx context.Context, e awa.Edit) (awa.Outcome, error) {
 	r := c.running()
 	if r == nil {
@@ -23,14 +23,15 @@ func (c *Consensus) Propose(ctx context.Context, e awa.Edit) (awa.Outcome, error
 	if err != nil {
 		return awa.Outcome{}, awa.Faultf(awa.ErrBadInput, "the change can't be written as JSON: %v", err)
 	}
-	timeout := time.Duration(0) // none
+	timeout := time.Duration(0) // no timeout
 	if deadline, ok := ctx.Deadline(); ok {
 		timeout = max(time.Until(deadline), 1)
 	}
 	var response any
 	apply := func() (err error) {
-		// An edit that is sent again while it waits joins its first copy, or the copies would delay a slow leader ever more.
-		// The term is part of the key because raft can leave a future open when it stops.
+		// A resent edit joins its pending first copy; otherwise the copies would slow down a slow
+		// leader further. The key includes the term because raft can leave a future open when it
+		// stops.
 		response, err, _ = c.proposals.Do(fmt.Sprint(r.CurrentTerm(), string(b)), func() (any, error) {
 			f := r.Apply(b, timeout)
 			if err := f.Error(); err != nil {
@@ -53,14 +54,14 @@ func (c *Consensus) Propose(ctx context.Context, e awa.Edit) (awa.Outcome, error
 		return awa.Outcome{}, UnknownOutcome(nil)
 	}
 	if len(c.list.Meta().Voters.UIDs) > 1 {
-		// The other voters learn that an entry was agreed on with the next one, and otherwise after Timing.Commit.
+		// The next entry shows the other voters that this edit is committed. Without it they would
+		// wait for Timing.Commit.
 		r.Barrier(c.cfg.Timing.Heartbeat)
 	}
 	return out, out.Err
 }
 
-// ErrNotLeader is the answer of an agent that does not lead (awa.ErrNoMajority): the
-// edit is to be sent to the leader.
+// ErrNotLeader means that the edit must be sent to the leader. It matches awa.ErrNoMajority.
 var ErrNotLeader = awa.Faultf(awa.ErrNoMajority, "the agent is not the leader")
 
 // UnknownOutcome returns the error of an edit that may have been made

@@ -10,13 +10,12 @@ import (
 	"are-we-alive/pkg/awa"
 )
 
-// Raft's log is created again from the list where the list is whole and the log is
-// not: after recover, and on an only voter whose log or snapshot was lost, or is
-// older than what others hold.
+// Raft's log is rebuilt from the list when only the list is intact: after recover, and on a sole voter
+// whose log or snapshot is lost or older than other agents' lists.
 
-// Recover makes this agent the only voter of a new history that keeps its list
-// and notes where it forked. The agent must not run. epoch must be above that of
-// every history of this cluster that anybody knows. doubtful is set while other voters may run: see awa.History.Doubtful.
+// Recover makes this agent the sole voter of a new history, which keeps the list and records the fork.
+// The agent must be stopped. epoch must be higher than every known epoch of this cluster. Set doubtful
+// if other voters may still be running (see awa.History.Doubtful).
 func Recover(list List, dir string, epoch uint64, doubtful bool) (awa.History, error) {
 	m := list.Meta()
 	if m.Cluster == "" {
@@ -29,8 +28,8 @@ func Recover(list List, dir string, epoch uint64, doubtful bool) (awa.History, e
 	return h, Rebootstrap(list, dir, h)
 }
 
-// Recover is the function Recover for an agent that runs. done is false, and nothing was changed, if the list got a
-// change meanwhile.
+// Recover is like the function Recover, but for a running agent. If the list changes concurrently, it
+// does nothing and returns false.
 func (c *Consensus) Recover() (done bool, err error) {
 	var h awa.History
 	err = c.restart(func() error {
@@ -40,8 +39,8 @@ func (c *Consensus) Recover() (done bool, err error) {
 	return h == c.list.Meta().History, err
 }
 
-// Rebootstrap creates Raft's log again, with all of the list and this agent as the
-// only voter. The history may be another one than before.
+// Rebootstrap rebuilds Raft's log from the whole list, with this agent as the sole voter. h may be a
+// new history.
 func Rebootstrap(list List, dir string, h awa.History) error {
 	if err := TakeIn(list, dir); err != nil {
 		return err
@@ -52,7 +51,7 @@ func Rebootstrap(list List, dir string, h awa.History) error {
 		return err
 	}
 	next = next.behind(awa.Change{Index: m.Index, Term: m.Term})
-	next.index = max(next.index, m.Voters.Index+1) // the new set is newer than the one that others may still know
+	next.index = max(next.index, m.Voters.Index+1) // newer than any voter set that other agents know
 	for at := uint64(0); at < list.State(); {
 		changes, err := list.Changes(at, page)
 		if err != nil {
@@ -73,9 +72,9 @@ func Rebootstrap(list List, dir string, h awa.History) error {
 	return finishRebootstrap(list, dir)
 }
 
-// TakeIn decides the entries of Raft's log that the list on disk does not hold yet: what was
-// acknowledged a moment before a crash is in the log alone. Raft must be stopped, and this agent be
-// the only voter, or become it. Nothing is written: an agent starts on a full disk too.
+// TakeIn applies the entries of Raft's log that the list lacks: an edit acknowledged just before a
+// crash is only in the log. Raft must be stopped, and this agent must be or become the sole voter. If
+// the list lacks nothing, TakeIn writes nothing, so that an agent can start on a full disk.
 func TakeIn(list List, dir string) error {
 	restoreNewest(list, dir)
 	var entries []awa.Entry
@@ -97,21 +96,21 @@ func TakeIn(list List, dir string) error {
 	return err
 }
 
-// restoreNewest does with the newest snapshot what Raft does when it starts: the list on disk may not know how far
-// it has come in a log that went on from there. One that can't be read is for repair.
+// restoreNewest restores the newest snapshot, as Raft does at start, because the list's applied index
+// on disk may be older than the snapshot. An unreadable snapshot is left to repair.
 func restoreNewest(list List, dir string) {
 	snaps, err := openSnapshots(list, dir)
 	if err != nil || snaps.place().index <= list.Meta().Index {
 		return
 	}
-	newest, _ := snaps.latest() // after an error Open fails
+	newest, _ := snaps.latest() // after an error, Open fails too
 	if _, from, err := snaps.Open(newest.ID); err == nil {
 		m := &fsm{list: list, voters: func(awa.VoterSet) {}, opened: snaps.last.Load}
 		m.Restore(from)
 	}
 }
 
-// finishRebootstrap does what Rebootstrap has decided, if there is something.
+// finishRebootstrap completes the rebuild that Rebootstrap recorded, if any.
 func finishRebootstrap(list List, dir string) error {
 	head, err := load[snapshotHead](list, rebootstrapKey)
 	if err != nil || head.Version == 0 {
@@ -120,7 +119,7 @@ func finishRebootstrap(list List, dir string) error {
 	if m := list.Meta(); m.History != head.History {
 		fork := awa.Position{State: head.State, Digest: head.Digest}
 		err := list.Rebase(head.State, head.State, m.Cluster, head.History, fork)
-		if errors.Is(err, awa.ErrConflict) { // it got a change in between
+		if errors.Is(err, awa.ErrConflict) { // the list has changed since Rebootstrap
 			return list.SetStable(rebootstrapKey, []byte(none))
 		}
 		if err != nil {
@@ -133,16 +132,15 @@ func finishRebootstrap(list List, dir string) error {
 	if err := bootstrapLog(list, dir, head); err != nil {
 		return err
 	}
-	// What this agent dropped before does not count: the new log has all of the list.
+	// The dropped log no longer matters, because the new log covers the whole list.
 	if err := errors.Join(list.SetStable(floorKey, make([]byte, 16)), list.SetStable(retiredKey, []byte(none))); err != nil {
 		return err
 	}
 	return list.SetStable(rebootstrapKey, []byte(none))
 }
 
-// repair checks that Raft can start from what is on the disk. Where it can't, an
-// only voter creates the log again from its list, which is whole, and any other
-// agent drops what is left: the leader sends it all again.
+// repair checks that Raft can start from the data on disk. If it can't, a sole voter rebuilds the log
+// from its list. Any other agent drops the remains, and the leader resends everything.
 func (c *Consensus) repair() error {
 	snaps, err := openSnapshots(c.list, c.cfg.Dir)
 	if err != nil {
@@ -173,8 +171,7 @@ func (c *Consensus) repair() error {
 	return c.dropNow()
 }
 
-// whyUnusable returns why Raft can't start from what is on the disk, or "" when it
-// can.
+// whyUnusable returns why Raft can't start from the data on disk, or "" if it can.
 func (c *Consensus) whyUnusable(snaps *snapshotStore) (why string, err error) {
 	newest, broken, err := snaps.newest(c.cfg.Dir)
 	if err != nil {

@@ -12,14 +12,14 @@ import (
 	"are-we-alive/pkg/health"
 )
 
-// askPause is how many ticks pass between two questions to the other voters.
+// askPause is the number of ticks between queries to the other voters.
 const askPause = 5
 
-// retireIfRemoved lets this agent drop its part in Raft when it lost its vote: nobody
-// tells a removed voter so by Raft. A leader that is silent, and to a voter a hint from
-// anybody, is the reason to ask the voters of the configuration that it holds. A majority
-// of them must say that there is a newer one without it. After a minute without a leader they may be gone, or were
-// removed with this agent: then a majority of the voters of now must say so.
+// retireIfRemoved takes this agent out of Raft if it is no longer a voter; Raft does not notify
+// removed voters. If the leader is silent, or claimed omits this voter, it asks the voters in its own
+// configuration. A majority of them must report a newer configuration without this agent. After
+// Timing.Replace without a leader, those voters may be gone or removed too, so it asks for a majority
+// of claimed instead.
 func (c *Consensus) retireIfRemoved(ctx context.Context, claimed []string) error {
 	r := c.running()
 	if r == nil || r.State() == raft.Leader {
@@ -30,7 +30,7 @@ func (c *Consensus) retireIfRemoved(ctx context.Context, claimed []string) error
 		return nil
 	}
 	t := c.cfg.Timing
-	// To an agent that is about to become a voter everybody says so.
+	// claimed also omits an agent that is still waiting for its vote, so only a voter takes the hint.
 	hinted := !slices.Contains(claimed, c.uid) && c.votes(r)
 	if time.Since(c.asked) < askPause*t.Tick || !hinted && c.silence(r) < 3*t.Heartbeat {
 		return nil
@@ -41,7 +41,7 @@ func (c *Consensus) retireIfRemoved(ctx context.Context, claimed []string) error
 		return err
 	}
 	voters := c.otherVoters(config)
-	need := min(health.Majority(len(voters)+1), len(voters)) // of two voters the other one alone
+	need := min(health.Majority(len(voters)+1), len(voters)) // with two voters, the other voter is enough
 	if len(claimed) > 0 && !slices.Contains(claimed, c.uid) && c.silence(r) >= t.Replace {
 		voters, need = claimed, health.Majority(len(claimed))
 	}
@@ -51,8 +51,8 @@ func (c *Consensus) retireIfRemoved(ctx context.Context, claimed []string) error
 	return nil
 }
 
-// confirmed asks voters for theirs. ok is true when as many as are needed have a newer configuration than the one
-// with an index, without this agent; v is the oldest of those.
+// confirmed asks voters for their configurations. ok is true if at least need of them have one that is
+// newer than index and omits this agent. v is the oldest such configuration.
 func (c *Consensus) confirmed(ctx context.Context, voters []string, need int, index uint64) (v awa.VoterSet, ok bool) {
 	ctx, cancel := context.WithTimeout(ctx, askWithin)
 	defer cancel()
@@ -62,8 +62,7 @@ func (c *Consensus) confirmed(ctx context.Context, voters []string, need int, in
 	}
 	count := 0
 	for _, self := range answers {
-		// A voter of d12ac39 names only the leader: it stands behind what
-		// that one says.
+		// A voter running d12ac39 reports only its leader, so use that leader's answer.
 		if self.Voters == nil {
 			at := slices.IndexFunc(answers, func(other awa.Self) bool { return other.UID == self.Leader })
 			if at >= 0 {
@@ -81,19 +80,18 @@ func (c *Consensus) confirmed(ctx context.Context, voters []string, need int, in
 	return v, count > 0 && count >= need
 }
 
-// retire makes this agent dormant again when v, voters that a majority of those in Raft's
-// own configuration says were agreed on after it, are without this agent: a removed voter
-// would stand for election for ever. Whatever was agreed on with its vote is held by the
-// voters of v, so the log may go; and the snapshots must, because they may name this agent
-// as a voter, the founder's even as the only one. The term and the vote are kept, so that
-// no vote can be given twice.
+// retire makes this agent dormant, because a removed voter would start elections forever. v is a
+// confirmed, newer voter set without this agent. Its voters have every entry committed with this
+// agent's vote, so the log can be dropped. The snapshots must be dropped, because they may name this
+// agent as a voter, even the sole voter. The term and last vote are kept, so that the agent can't vote
+// twice.
 func (c *Consensus) retire(v awa.VoterSet) error {
 	r := c.running()
 	if r == nil || slices.Contains(v.UIDs, c.uid) || r.State() == raft.Leader {
 		return nil
 	}
 	if index, err := c.configIndex(); err != nil || v.Index <= index {
-		return err // it got a vote since
+		return err // the agent has been added again since v
 	}
 	if err := c.list.SetVoters(v); err != nil || !c.Replicates() {
 		return err
@@ -109,13 +107,13 @@ func (c *Consensus) retire(v awa.VoterSet) error {
 	return nil
 }
 
-// FollowVoters lets this agent, which was the only voter as far as its disk knows, drop its log, because others
-// were agreed on since. It may be one of them, and then votes; but it does not lead before its log has come as
-// far as they have. Raft must be stopped.
+// FollowVoters drops the log of an agent whose disk names it as the sole voter, although the newer
+// voter set v has been committed. If the agent is in v it votes, but it does not lead until its log
+// has reached v. Raft must be stopped.
 func (c *Consensus) FollowVoters(v awa.VoterSet) error {
 	v.Term = 0
 	err := keep(c.list, retiredKey, v)
-	if err == nil { // first: an only voter that has no log creates one
+	if err == nil { // before the drop: a sole voter without a log would rebuild it
 		err = c.list.ResetVoters(v)
 	}
 	if err == nil {
@@ -124,7 +122,7 @@ func (c *Consensus) FollowVoters(v awa.VoterSet) error {
 	return err
 }
 
-// dropNow drops the log and the snapshots, and continues with that after a crash.
+// dropNow drops the log and the snapshots. After a crash, Finish completes the drop.
 func (c *Consensus) dropNow() error {
 	if err := c.list.SetStable(droppingKey, []byte{1}); err != nil {
 		return err
@@ -132,8 +130,8 @@ func (c *Consensus) dropNow() error {
 	return c.finishDropping()
 }
 
-// drop decides that the log and the snapshots go, unless a configuration from
-// at on came in until Raft was stopped.
+// drop marks the log and the snapshots for dropping, unless a configuration with an index of at least
+// at arrived before Raft stopped.
 func (c *Consensus) drop(at uint64) error {
 	index, err := c.configIndex()
 	if err != nil || index >= at {
@@ -145,7 +143,7 @@ func (c *Consensus) drop(at uint64) error {
 	return c.list.SetStable(droppingKey, []byte{1})
 }
 
-// finishDropping drops the log and the snapshots when that was decided.
+// finishDropping drops the log and the snapshots if they are marked for dropping.
 func (c *Consensus) finishDropping() error {
 	mark, ok, err := c.list.Stable(droppingKey)
 	if err != nil || !ok || len(mark) != 1 || mark[0] != 1 {
@@ -157,9 +155,9 @@ func (c *Consensus) finishDropping() error {
 	return c.list.SetStable(droppingKey, []byte{0})
 }
 
-// configIndex finds the index of the newest configuration that this agent
-// holds, in the log or in the snapshot; raft does not return it. Where that one is without this agent it is the
-// index before: then others need not know a newer one to confirm it.
+// configIndex returns the index of the newest configuration in the log or snapshot; raft does not
+// expose it. If a configuration in the log omits this agent, the result is one less, so that voters
+// with that same configuration can confirm the removal.
 func (c *Consensus) configIndex() (uint64, error) {
 	snaps, err := openSnapshots(c.list, c.cfg.Dir)
 	if err != nil {

@@ -15,17 +15,16 @@ import (
 	"are-we-alive/pkg/awa"
 )
 
-// snapshotHead is the first line of a snapshot. In version 1, which agents send
-// each other, one line for each change follows. In version 2, which they keep,
-// nothing does: the list itself is on the same disk.
+// snapshotHead is the first line of a snapshot. In version 1, which agents send each other, one line
+// per change follows. In version 2, which agents store, nothing follows, because the list is on the
+// same disk.
 type snapshotHead struct {
 	Version int         `json:"version"`
 	Cluster string      `json:"cluster"`
 	History awa.History `json:"history"`
 	State   uint64      `json:"state"`
 	Digest  awa.Digest  `json:"digest"`
-	// Index and Term are the place in Raft's log where the list had this state:
-	// it may be further than Raft says.
+	// Index and Term are the last Raft entry applied to the list. They may be ahead of Raft's snapshot metadata.
 	Index uint64 `json:"index"`
 	Term  uint64 `json:"term"`
 }
@@ -36,11 +35,10 @@ const (
 	snapshotPosition = 2
 )
 
-// snapshot is the list up to a state. Since changes never change, it needs no
-// copy: what is written is where the list was.
+// snapshot is the list up to a state. Changes are immutable, so it records only the list's position.
 type snapshot struct{ head snapshotHead }
 
-// headOf is the head of a snapshot of a list that Raft writes.
+// headOf returns the snapshot head for a list that Raft writes.
 func headOf(list List) (snapshotHead, error) {
 	m := list.Meta()
 	digest, held, err := list.DigestAt(m.State)
@@ -67,7 +65,7 @@ func (s *snapshot) Release() {}
 // page is how many changes are read, sent or applied at a time.
 const page = 4096
 
-// writeWhole writes a snapshot of version 1 out of the list.
+// writeWhole writes the list as a version 1 snapshot.
 func writeWhole(to io.Writer, list List, head snapshotHead) error {
 	head.Version = snapshotWhole
 	w := bufio.NewWriter(to)
@@ -93,8 +91,8 @@ func writeWhole(to io.Writer, list List, head snapshotHead) error {
 	return w.Flush()
 }
 
-// snapshotStore is Raft's directory of snapshots, and remembers which was opened
-// last: Raft doesn't say to the state machine what it restores.
+// snapshotStore is Raft's snapshot directory. It remembers the last snapshot opened, because Raft does
+// not pass the metadata to the state machine.
 type snapshotStore struct {
 	*raft.FileSnapshotStore
 	list  List
@@ -103,7 +101,8 @@ type snapshotStore struct {
 	leads func() bool
 }
 
-// openSnapshots opens the directory of Raft's snapshots; one is kept. Raft and repair log what fails there.
+// openSnapshots opens Raft's snapshot directory, which retains one snapshot. The store's own log is
+// discarded, because Raft and repair log its failures.
 func openSnapshots(list List, dir string) (*snapshotStore, error) {
 	files, err := raft.NewFileSnapshotStore(dir, 1, io.Discard)
 	if err != nil {
@@ -123,12 +122,12 @@ func (s *snapshotStore) latest() (raft.SnapshotMeta, error) {
 
 // place returns where the newest snapshot ends in Raft's log.
 func (s *snapshotStore) place() place {
-	newest, _ := s.latest() // as none
+	newest, _ := s.latest() // treat an error as no snapshot
 	return place{newest.Term, newest.Index}
 }
 
-// Create implements raft.SnapshotStore. Raft only logs that a snapshot had no room, and
-// tries again later.
+// Create implements raft.SnapshotStore. It reports write errors to the Disk, because Raft only logs
+// them and retries later.
 func (s *snapshotStore) Create(version raft.SnapshotVersion, index, term uint64, configuration raft.Configuration,
 	configurationIndex uint64, trans raft.Transport) (raft.SnapshotSink, error) {
 	sink, err := s.FileSnapshotStore.Create(version, index, term, configuration, configurationIndex, trans)
@@ -139,7 +138,7 @@ func (s *snapshotStore) Create(version raft.SnapshotVersion, index, term uint64,
 	return notingSink{sink, s.disk}, nil
 }
 
-// notingSink tells the disk of writes that failed.
+// notingSink reports failed writes to the Disk.
 type notingSink struct {
 	raft.SnapshotSink
 	disk *Disk
@@ -159,8 +158,9 @@ func (s notingSink) Close() error {
 	return err
 }
 
-// Open implements raft.SnapshotStore. A leader opens a snapshot in order to send it, and sends the list of now: the
-// agent that gets it has an older one already, and must not go back behind that.
+// Open implements raft.SnapshotStore. A leader opens a snapshot only to send it, so it gets the
+// current list instead. The receiver's list may be newer than the stored snapshot and must not move
+// backward.
 func (s *snapshotStore) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, error) {
 	meta, from, err := s.FileSnapshotStore.Open(id)
 	if err != nil {
@@ -174,7 +174,7 @@ func (s *snapshotStore) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, erro
 	if err := errors.Join(err, from.Close()); err != nil {
 		return nil, nil, err
 	}
-	// The receiver must know its size before.
+	// The receiver needs the size in advance.
 	var size counter
 	if err := writeWhole(&size, s.list, head); err != nil {
 		return nil, nil, err
@@ -195,8 +195,7 @@ func (c *counter) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-// tidyFolder removes what a crash in the middle of a snapshot has left, and all
-// but the newest one.
+// tidyFolder removes unfinished snapshots left by a crash, and all but the newest snapshot.
 func (s *snapshotStore) tidyFolder(dir string) error {
 	all, err := filepath.Glob(filepath.Join(dir, "snapshots", "*.tmp"))
 	if err != nil {
@@ -210,8 +209,8 @@ func (s *snapshotStore) tidyFolder(dir string) error {
 	return s.ReapSnapshots()
 }
 
-// newest is the index of the newest snapshot, 0 when there is none, or says why
-// one can't be used.
+// newest returns the index of the newest snapshot, or 0 if there is none. If a snapshot is unusable,
+// broken says why.
 func (s *snapshotStore) newest(dir string) (index uint64, broken string, err error) {
 	all, err := s.List()
 	if err != nil {
@@ -221,7 +220,7 @@ func (s *snapshotStore) newest(dir string) (index uint64, broken string, err err
 	if err != nil {
 		return 0, "", err
 	}
-	if len(folders) > len(all) { // one whose description can't be read is not listed
+	if len(folders) > len(all) { // List skips snapshots with unreadable metadata
 		broken = "a snapshot's description can't be read"
 	}
 	for _, meta := range all {
@@ -234,9 +233,9 @@ func (s *snapshotStore) newest(dir string) (index uint64, broken string, err err
 	return index, broken, nil
 }
 
-// check says why a snapshot can't be restored here.
+// check returns an error if a snapshot can't be restored on this agent.
 func (s *snapshotStore) check(id string) error {
-	_, from, err := s.FileSnapshotStore.Open(id) // compares its sum
+	_, from, err := s.FileSnapshotStore.Open(id) // verifies the checksum
 	if err != nil {
 		return err
 	}

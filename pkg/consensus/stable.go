@@ -8,27 +8,23 @@ import (
 	"are-we-alive/pkg/awa"
 )
 
-// The stable values of this package, beside those of raft.
+// This package's keys in the stable store, which it shares with raft.
 const (
-	// retiredKey holds the voters without this agent, in JSON, as a majority named
-	// them; "{}" when it never lost its vote.
+	// retiredKey stores the confirmed voter set that made this agent drop its log, in JSON, or "{}".
 	retiredKey = "awa.retired"
-	// floorKey holds where the log ended that was dropped: term and index, 8 bytes
-	// each, big-endian.
+	// floorKey stores the end of the dropped log: term and index, 8 bytes each, big-endian.
 	floorKey = "awa.floor"
-	// droppingKey holds the byte 1 while the log and the snapshots are being dropped.
-	// After a crash in between the rest must go too: a snapshot without the log could
-	// make this agent lead alone.
+	// droppingKey stores the byte 1 while the log and snapshots are being dropped. After a crash the
+	// drop must be completed, because a snapshot without the log could make this agent lead alone.
 	droppingKey = "awa.dropping"
-	// adoptingKey holds the Adoption that is under way, in JSON, and "{}" otherwise,
-	// so that no list is ever left with the votes of another history.
+	// adoptingKey stores the Adoption in progress, in JSON, or "{}". It ensures that a crash never
+	// leaves a list with the votes of another history.
 	adoptingKey = "awa.adopting"
-	// rebootstrapKey holds the snapshotHead of the log that is to be created again, in
-	// JSON, and "{}" otherwise.
+	// rebootstrapKey stores the snapshotHead of the log to rebuild, in JSON, or "{}".
 	rebootstrapKey = "awa.rebootstrap"
 )
 
-// none is the value of a key for which there is nothing to complete.
+// none is the value of a key with no pending operation.
 const none = "{}"
 
 // load reads a value that is kept in JSON. It returns the zero value if there is none.
@@ -52,11 +48,10 @@ func keep(disk Log, key string, v any) error {
 	return disk.SetStable(key, text)
 }
 
-// retired returns the configuration that took this agent's vote, as it was proven; its
-// index is 0 when none did.
+// retired returns the voter set stored under retiredKey. Its index is 0 if there is none.
 func retired(disk Log) (awa.VoterSet, error) { return load[awa.VoterSet](disk, retiredKey) }
 
-// floor returns where the log ended that this agent dropped last.
+// floor returns the end of the log that this agent last dropped.
 func floor(disk Log) (place, error) {
 	b, ok, err := disk.Stable(floorKey)
 	if err != nil || !ok || len(b) != 16 {
@@ -65,7 +60,7 @@ func floor(disk Log) (place, error) {
 	return place{binary.BigEndian.Uint64(b), binary.BigEndian.Uint64(b[8:])}, nil
 }
 
-// setFloor remembers where the log ends that is to be dropped.
+// setFloor records the end of the log before it is dropped.
 func (c *Consensus) setFloor() error {
 	end, err := c.logEnd()
 	if err != nil || end.index == 0 {

@@ -20,7 +20,7 @@ type streamLayer struct {
 	cancel   context.CancelFunc
 
 	mu    sync.Mutex
-	open  map[*stream]bool // closed by Close, since raft leaves inbound ones open
+	open  map[*stream]bool // closed by Close, because raft leaves inbound streams open
 	drops int              // how often drop was called
 }
 
@@ -51,7 +51,7 @@ func (s *streamLayer) dropped() int {
 	return s.drops
 }
 
-// track keeps a connection, unless it was begun before the last drop.
+// track registers conn. It closes conn instead if drop was called after the caller read drops.
 func (s *streamLayer) track(conn net.Conn, drops int) (net.Conn, error) {
 	c := &stream{conn, s}
 	s.mu.Lock()
@@ -106,8 +106,7 @@ func (s *streamLayer) Close() error {
 	return nil
 }
 
-// drop closes all streams, those too that are being opened, and returns how many
-// were open. Raft opens them again.
+// drop closes all streams, including those being opened, and returns how many were open. Raft reopens them.
 func (s *streamLayer) drop() int {
 	s.mu.Lock()
 	open := s.open

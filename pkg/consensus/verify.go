@@ -8,9 +8,8 @@ import (
 	"are-we-alive/pkg/awa"
 )
 
-// examine brings what the list says of Raft in line with what Raft's log and snapshots
-// can prove. A file of d12ac39 may have voters from a ping. It must run before Raft
-// does.
+// examine resets the list's Raft metadata to what the log and snapshots prove. A file written by
+// d12ac39 may have voters learned from a ping. examine must run before Raft starts.
 func (c *Consensus) examine(snaps *snapshotStore) error {
 	list := c.list
 	newest, err := snaps.latest()
@@ -41,7 +40,7 @@ func (c *Consensus) examine(snaps *snapshotStore) error {
 	return list.ResetVoters(voters)
 }
 
-// proves reports whether a set of voters is one that the log holds, or base.
+// proves reports whether v equals base or is a later configuration in the log.
 func (c *Consensus) proves(v, base awa.VoterSet) (bool, error) {
 	if v.Index == base.Index {
 		return sameVoters(v, base), nil

@@ -13,27 +13,24 @@ import (
 	"are-we-alive/pkg/awa"
 )
 
-// voteGuard is Raft's network with one more rule for votes. Raft trusts an
-// agent's log to reject a candidate that has missed something; but an agent
-// that is not a voter any more has dropped its log, and raft would let it vote
-// for anybody. With a few such votes an agent that was away could lead by the
-// voters of the past. So an agent that learned that it lost its vote
-// grants none, and no agent grants one to a candidate whose log lacks an entry that
-// its own Raft has applied, or that was in the log that it dropped.
+// voteGuard wraps Raft's transport and adds rules for votes. Raft relies on an agent's log to reject a
+// candidate that lacks entries. A former voter has dropped its log, so raft would let it vote for any
+// candidate, and a few such votes could elect an agent with an outdated voter set. Therefore an agent
+// that knows it was removed grants no votes. Also, no agent votes for a candidate that lacks an entry
+// that the agent has applied or dropped.
 //
-// A disk may be older than it was when the agent stopped: rolled back, or put
-// back from a copy. Then its log says too little, and its vote could help a
-// candidate that lacks what was decided. So an agent that was just started asks the
-// other voters before it votes, and grants no vote to a candidate that is behind
-// any of those that answer, until it is level with them.
+// A disk may have been rolled back or restored from a copy while the agent was stopped. Its log is
+// then too short, and its vote could elect a candidate that lacks committed entries. So from its start
+// until it has caught up, an agent asks the other voters before it votes, and rejects a candidate that
+// is behind any voter that answers.
 type voteGuard struct {
 	*raft.NetworkTransport
 	list     List
-	furthest func(candidate string) place // where the logs of the other voters end that answer
-	raft     atomic.Pointer[raft.Raft]    // once it is made
-	level    atomic.Bool                  // this agent's log has been as far as the others'
-	full     func() awa.Condition         // why the disk takes no writes; the zero Condition when it does
-	snapshot func() place                 // of the newest one, which the log continues from
+	furthest func(candidate string) place // latest log end among the other voters that answer
+	raft     atomic.Pointer[raft.Raft]    // nil until Raft is created
+	level    atomic.Bool                  // this agent's log has caught up with the other voters
+	full     func() awa.Condition         // why the disk is unwritable, or the zero Condition
+	snapshot func() place                 // end of the newest snapshot
 	out      chan raft.RPC
 
 	end  sync.Once
@@ -41,19 +38,19 @@ type voteGuard struct {
 	over sync.WaitGroup
 }
 
-// start makes the channels and begins to hand calls on. The fields must be set.
+// start makes the channels and starts forwarding RPCs. The other fields must be set.
 func (g *voteGuard) start() *voteGuard {
 	g.out, g.done = make(chan raft.RPC), make(chan struct{})
 	g.over.Go(g.run)
 	return g
 }
 
-// retryPause is how long a leader waits before it sends entries again to a voter that did not take them.
+// retryPause is how long a leader waits before it resends entries to a voter after a failure.
 const retryPause = 300 * time.Millisecond
 
-// AppendEntries implements raft.Transport. Raft itself would pause for ever longer after each failure, up to 10 s, and
-// a voter that is back would have an old list for as long. So failures are tried again here, and Raft sees none while
-// this agent leads. Heartbeats have their own pace.
+// AppendEntries implements raft.Transport. It retries failures for as long as this agent leads. Raft's
+// own backoff grows to 10 s, and a returning voter would have a stale list for that long. Heartbeats
+// are not retried.
 func (g *voteGuard) AppendEntries(id raft.ServerID, target raft.ServerAddress, req *raft.AppendEntriesRequest,
 	resp *raft.AppendEntriesResponse) error {
 	heartbeat := req.PrevLogEntry == 0 && req.LeaderCommitIndex == 0 && len(req.Entries) == 0
@@ -71,7 +68,7 @@ func (g *voteGuard) AppendEntries(id raft.ServerID, target raft.ServerAddress, r
 	}
 }
 
-// leadsStill reports whether this agent leads in a term, and another one is to get its log.
+// leadsStill reports whether this agent still leads in term and id is still in the configuration.
 func (g *voteGuard) leadsStill(id raft.ServerID, term uint64) bool {
 	r := g.raft.Load()
 	if r == nil || r.State() != raft.Leader || r.CurrentTerm() != term {
@@ -81,9 +78,10 @@ func (g *voteGuard) leadsStill(id raft.ServerID, term uint64) bool {
 	return err == nil && slices.ContainsFunc(all, func(s raft.Server) bool { return s.ID == id })
 }
 
-// SetHeartbeatHandler implements raft.Transport. Raft handles heartbeats beside its main loop. One that ends the
-// leadership of this agent must not: the loop could give an entry the term of the next leader, and then two logs
-// have different entries at one place (https://github.com/hashicorp/raft/issues/695).
+// SetHeartbeatHandler implements raft.Transport. Raft handles heartbeats outside its main loop. A
+// heartbeat that deposes this agent must go through the loop. Otherwise the loop could give an entry
+// the next leader's term, and two logs would have different entries at the same place
+// (https://github.com/hashicorp/raft/issues/695).
 func (g *voteGuard) SetHeartbeatHandler(handle func(raft.RPC)) {
 	g.NetworkTransport.SetHeartbeatHandler(func(call raft.RPC) {
 		c, r := call.Command.(*raft.AppendEntriesRequest), g.raft.Load()
@@ -108,7 +106,7 @@ func (g *voteGuard) Close() error {
 	return g.NetworkTransport.Close()
 }
 
-// run hands the calls of other agents on, except those that are refused here.
+// run forwards incoming RPCs to Raft, except those that refuse answers.
 func (g *voteGuard) run() {
 	for {
 		select {
@@ -127,7 +125,7 @@ func (g *voteGuard) run() {
 	}
 }
 
-// refuse answers a candidate that must not have this agent's vote.
+// refuse rejects an RPC that Raft must not see, and reports whether it did.
 func (g *voteGuard) refuse(call raft.RPC) bool {
 	header := raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax}
 	switch c := call.Command.(type) {
@@ -155,11 +153,10 @@ func (g *voteGuard) refuse(call raft.RPC) bool {
 	return true
 }
 
-// refuseEntries answers a leader whose entries can't be written. With raft's own
-// answer the leader would go back in its log, entry by entry, to its snapshot, and
-// send that again and again. From there raft refuses what follows the snapshot of
-// this agent, which it compares with its log alone: what a snapshot ends with is
-// known to be the same, so it need not be compared.
+// refuseEntries rejects entries that can't be written. Raft's own answer would make the leader walk
+// back through its log and then send its snapshot repeatedly. Raft would also reject the entries right
+// after this agent's snapshot, because it looks for the previous entry only in its log. That entry is
+// known to match, so refuseEntries turns the comparison off.
 func (g *voteGuard) refuseEntries(call raft.RPC, c *raft.AppendEntriesRequest, header raft.RPCHeader) bool {
 	if len(c.Entries) == 0 {
 		return false
@@ -180,7 +177,7 @@ func (g *voteGuard) refuseEntries(call raft.RPC, c *raft.AppendEntriesRequest, h
 	return false
 }
 
-// mayVote reports whether a candidate whose log ends so may have a vote.
+// mayVote reports whether this agent may vote for a candidate whose log ends at term and index.
 func (g *voteGuard) mayVote(uid string, term, index uint64) bool {
 	r := g.raft.Load()
 	if r == nil {
@@ -191,8 +188,8 @@ func (g *voteGuard) mayVote(uid string, term, index uint64) bool {
 		return false
 	}
 	if len(config) == 0 {
-		// One that was made a voter before its log had come to it may vote, or
-		// a cluster that it is needed in could never elect a leader again.
+		// An agent that was made a voter before it received the log may vote. Otherwise a cluster that
+		// needs its vote could never elect a leader.
 		if v, err := retired(g.list); err != nil || v.Index > 0 && !slices.Contains(v.UIDs, g.list.Meta().UID) {
 			return false
 		}
@@ -209,9 +206,8 @@ func (g *voteGuard) mayVote(uid string, term, index uint64) bool {
 	return g.level.Load() || !g.furthest(uid).after(candidate)
 }
 
-// furthest asks the other voters of the configuration where their logs end, and returns
-// the furthest place. An agent that has no configuration may have had one, and asks those that the
-// candidate names.
+// furthest asks the other voters where their logs end and returns the latest place. An agent without a
+// configuration may have lost it, so it asks the voters that the candidate names.
 func (c *Consensus) furthest(candidate string) place {
 	r := c.running()
 	if r == nil {
@@ -233,7 +229,7 @@ func (c *Consensus) furthest(candidate string) place {
 	}
 	var most place
 	for _, self := range c.cfg.Peers.Ask(ctx, true, voters...) {
-		// One of a version that does not send the term says nothing.
+		// Ignore releases that don't send the term.
 		if p := (place{self.LogTerm, self.LogIndex}); p.term > 0 && p.after(most) {
 			most = p
 		}
@@ -241,6 +237,5 @@ func (c *Consensus) furthest(candidate string) place {
 	return most
 }
 
-// furthestWithin is how long furthest takes at most. It must be far below the time after
-// which a candidate gives up.
+// furthestWithin limits how long furthest takes. It must be far below the election timeout.
 const furthestWithin = 300 * time.Millisecond

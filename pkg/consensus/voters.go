@@ -8,16 +8,16 @@ import (
 	"are-we-alive/pkg/health"
 )
 
-// server is an agent as the choice of voters sees it.
+// server describes an agent for nextStep.
 type server struct {
 	uid    string
-	member bool          // it is in Raft's configuration
-	voter  bool          // … with a vote
-	online bool          //
-	since  time.Duration // how long it has been online or away
-	listed bool          // it is on the node list as one that may vote
-	ready  bool          // its log is all but level with the leader's
-	of     string        // the voter whose place on the list it is about to take
+	member bool // it is in Raft's configuration
+	voter  bool // … with a vote
+	online bool
+	since  time.Duration // how long it has been online or offline
+	listed bool          // it is on the node list and eligible to vote
+	ready  bool          // its log has nearly caught up with the leader's
+	of     string        // the voter whose node it is about to take over
 }
 
 // step is one change of Raft's configuration.
@@ -30,16 +30,16 @@ type stepKind string
 
 const (
 	stay    stepKind = ""
-	await   stepKind = "await"   // a server catches up
+	await   stepKind = "await"   // wait for a server to catch up
 	enlist  stepKind = "enlist"  // add without a vote, so that it catches up
 	promote stepKind = "promote" // give it a vote
 	demote  stepKind = "demote"  // take the vote
 	remove  stepKind = "remove"
-	resign  stepKind = "resign" // the leader itself is off the list, and another voter is not
+	resign  stepKind = "resign" // hand over, because the leader is not listed and another voter is
 )
 
-// TargetVoters is how many voters a cluster should have for its number of
-// agents online: one while fewer than three, three below five, otherwise five.
+// TargetVoters returns the desired number of voters: 1 for fewer than three agents online, 3 for fewer
+// than five, otherwise 5.
 func TargetVoters(online int) int {
 	switch {
 	case online < 3:
@@ -50,13 +50,12 @@ func TargetVoters(online int) int {
 	return 5
 }
 
-// nextStep chooses the next change of the configuration, if any. all holds
-// each agent once, the leader (self) included; settle is how long an agent
-// must be online to become a voter, replace how long a voter may be away.
+// nextStep chooses the next configuration change, if any. all lists each agent once, including the
+// leader (self). settle is how long an agent must be online to become a voter, and replace is how long
+// a voter may be offline.
 //
-// A dead voter loses its vote before its replacement gets one, because an even
-// number needs a larger majority; but the replacement catches up before that,
-// so that the time in between is short. No step is taken that would leave the configuration
+// A dead voter loses its vote before its replacement gets one, because an even number needs a larger
+// majority. The replacement catches up first, to keep the gap short. No step leaves the configuration
 // without a majority of voters online.
 func nextStep(self string, all []server, settle, replace time.Duration) step {
 	all = slices.Clone(all)
@@ -77,7 +76,7 @@ func nextStep(self string, all []server, settle, replace time.Duration) step {
 		}
 	}
 	if live < health.Majority(voters) {
-		return step{} // nothing can be agreed on
+		return step{} // nothing can be committed
 	}
 	if next := addSuccessor(all, voters, live); next.kind != stay {
 		return next
@@ -106,9 +105,9 @@ func nextStep(self string, all []server, settle, replace time.Duration) step {
 	return grow(all, target-voters, settle)
 }
 
-// addSuccessor has a reinstalled server take the vote of its old uid, so that the list can be edited at any moment while
-// one server after the other is reinstalled. The old vote goes first, or a server that is lost again would leave two dead
-// votes of four.
+// addSuccessor moves the vote of a reinstalled server from its old uid to its new uid, so that the
+// list stays editable while servers are reinstalled in turn. It removes the old vote first; otherwise
+// losing the server again would leave two of four votes dead.
 func addSuccessor(all []server, voters, live int) step {
 	for _, s := range all {
 		switch {
@@ -117,7 +116,7 @@ func addSuccessor(all []server, voters, live int) step {
 			return step{enlist, s.uid}
 		case !s.ready:
 			return step{await, s.uid}
-		default: // a majority that is online stays one with it
+		default: // adding an online voter keeps the majority
 			dead := func(old server) bool { return old.uid == s.of && old.voter && !old.online }
 			if slices.ContainsFunc(all, dead) && majorityAfter(voters-1, live, false) {
 				return step{remove, s.of}
@@ -133,9 +132,8 @@ func gone(s server, replace time.Duration) bool {
 	return !s.listed || !s.online && s.since >= replace
 }
 
-// substitute finds an agent to take a dead voter's place and has it catch up:
-// the step is to enlist it, to wait for it, or none when it is ready or there
-// is nobody.
+// substitute prepares a replacement for a dead voter. It returns an enlist or await step, or no step
+// if the replacement is ready or there is no candidate.
 func substitute(all []server, settle time.Duration) step {
 	var next step
 	for _, s := range all {
@@ -157,8 +155,8 @@ func settled(s server, settle time.Duration) bool {
 	return s.listed && s.online && s.since >= settle
 }
 
-// majorityAfter reports whether the voters that stay can agree: live are those
-// online before one leaves.
+// majorityAfter reports whether a majority is online after one voter leaves. voters is the count after
+// it leaves, and live is the count online before.
 func majorityAfter(voters, live int, leaverOnline bool) bool {
 	if leaverOnline {
 		live--
@@ -166,7 +164,7 @@ func majorityAfter(voters, live int, leaverOnline bool) bool {
 	return live >= health.Majority(voters)
 }
 
-// shrink takes one vote, of an agent that is away if there is one.
+// shrink demotes one voter, preferably an offline voter.
 func shrink(self string, all []server, voters, live int) step {
 	for _, online := range []bool{false, true} {
 		for _, s := range slices.Backward(all) {
@@ -178,9 +176,8 @@ func shrink(self string, all []server, voters, live int) step {
 	return step{}
 }
 
-// grow adds need voters, or, when none are needed, lets those go that wait
-// for a vote. Nobody gets a vote before all that are needed are ready: the
-// step from one voter to two must not be where it ends.
+// grow adds need voters and removes surplus nonvoters. It promotes no agent until all needed agents
+// are ready, so that growing from one voter does not stall at two.
 func grow(all []server, need int, settle time.Duration) step {
 	var waiting, ready int
 	for _, s := range all {
