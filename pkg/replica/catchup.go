@@ -12,10 +12,9 @@ import (
 	"are-we-alive/pkg/consensus"
 )
 
-// catchUpFirst is for an only voter that is started: its disk may be older than it
-// was, and then the others hold what was decided since. It would assign the
-// same ids to other changes. So it asks all agents of its list, and where one holds
-// more of the same list, it takes that as decided before it leads.
+// catchUpFirst runs when a sole voter starts. If its disk was rolled back, other agents have later
+// changes, whose ids it would reuse. So before it leads, it asks all agents on its list and fetches
+// the changes that it lacks.
 func (r *Replica) catchUpFirst(ctx context.Context) error {
 	if !r.onlyVoter() {
 		return nil
@@ -35,12 +34,12 @@ func (r *Replica) catchUpFirst(ctx context.Context) error {
 		return nil
 	}
 	before := r.list.State()
-	if err := r.list.SetPlace(0, 0); err != nil { // until Raft's log is created again, others write the list
+	if err := r.list.SetPlace(0, 0); err != nil { // lets pull write the list until Raft's log is rebuilt
 		return fmt.Errorf("write the node list: %w", err)
 	}
 	err := pull(ctx, r.cfg, addr)
 	if errors.Is(err, awa.ErrDiverged) {
-		return nil // this agent is the majority, and the other one follows
+		return nil // this agent is the majority, so the other agent must follow
 	}
 	state := r.list.State()
 	if state < ahead.State {
@@ -57,8 +56,8 @@ func (r *Replica) catchUpFirst(ctx context.Context) error {
 	return nil
 }
 
-// followFirst lets an only voter follow the right history before it leads: the edits that it would take until then would
-// be set aside. Raft runs then.
+// followFirst switches a sole voter to the right history before it leads; otherwise the edits that it
+// accepts would be set aside later. After a switch, Raft is running.
 func (r *Replica) followFirst(ctx context.Context) error {
 	for _, d := range r.currentDifferences() {
 		if d.code != awa.OtherHistory {
@@ -75,9 +74,9 @@ func (r *Replica) followFirst(ctx context.Context) error {
 	return nil
 }
 
-// furthestList asks all agents of the list, and the contacts, for their lists. It returns the answer and
-// the address of the one that is furthest ahead, "" when none is ahead of this one. voters are those that
-// were agreed on after the ones that this agent knows, as one of them says; their index is 0 when there are none.
+// furthestList pings all listed agents and the contacts. It returns the address and answer of the
+// agent with the longest list; addr is "" if no agent is ahead. voters is a newer voter set reported
+// by one of its members, or has index 0.
 func (r *Replica) furthestList(ctx context.Context) (addr string, most awa.Self, voters awa.VoterSet) {
 	m := r.list.Meta()
 	addrs := map[string]bool{}

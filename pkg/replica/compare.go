@@ -8,29 +8,27 @@ import (
 	"are-we-alive/pkg/awa"
 )
 
-// Machines are cloned, rolled back and restored, and then equal numbers are not
-// equal lists. So each agent holds what the others say of their lists, in every
-// ping and every request, against its own. What it finds is kept in the peer, until
-// that agent says something better or falls silent; reconcile acts on it.
+// Servers get cloned, rolled back and restored, so two lists with the same state can differ. Each
+// agent therefore compares its list with the position in every ping and request. A difference is
+// stored in the peer until that agent's list matches or the agent goes silent. reconcile acts on it.
 
-// difference is what an agent said last of its list when it was not the same
-// line of changes as ours.
+// difference records that another agent's list conflicted with ours when we last heard from it.
 type difference struct {
 	code    awa.HealthCode
-	addr    string // where it can be asked; "" when it is not known
+	addr    string // the agent's address, or "" if unknown
 	history awa.History
 	at      time.Time
 }
 
-// Compare returns how another agent's list relates to this agent's, as far as that can be
-// known from what it says: "" when one is the beginning of the other, or may be.
+// Compare returns the health code for a conflict between another agent's list and ours. It returns ""
+// if one list is, or may be, a prefix of the other.
 func (r *Replica) Compare(self awa.Self) awa.HealthCode {
 	code, _ := r.compareLists(self.Cluster, self.History, self.Position())
 	return code
 }
 
-// compareLists is Compare; known is false when the digests could not be compared,
-// since the other list is longer or of a program that knows none.
+// compareLists implements Compare. known is false if the digests can't be compared, because the other
+// list is longer or comes from a release without digests.
 func (r *Replica) compareLists(cluster string, h awa.History, at awa.Position) (code awa.HealthCode, known bool) {
 	m := r.list.Meta()
 	switch {
@@ -53,7 +51,7 @@ func (r *Replica) compareLists(cluster string, h awa.History, at awa.Position) (
 	return "", true
 }
 
-// observe keeps what an agent, which can be asked at addr, says of its list.
+// observe records how the list of the agent at addr compares with ours.
 func (r *Replica) observe(uid, addr, cluster string, h awa.History, at awa.Position) {
 	code, known := r.compareLists(cluster, h, at)
 	if !known {
@@ -73,8 +71,7 @@ func (r *Replica) currentDifferences() map[string]difference {
 	return r.peers.differences(time.Now())
 }
 
-// Conditions are what this agent finds of its own list, and of agents that are
-// not on it: those that are, Compare is for.
+// Conditions returns the problems of this agent and of unlisted agents. For listed agents, use Compare.
 func (r *Replica) Conditions() []awa.Condition {
 	all := r.ownConditions()
 	for _, k := range r.callers() {
@@ -102,7 +99,7 @@ func (r *Replica) Conditions() []awa.Condition {
 	return all
 }
 
-// ownConditions are those of this agent itself.
+// ownConditions returns the problems of this agent.
 func (r *Replica) ownConditions() []awa.Condition {
 	r.mu.Lock()
 	own, claim, addr, file := r.own, r.unregistered, r.ownAddr, r.setAsideIn
@@ -128,7 +125,7 @@ func (r *Replica) ownConditions() []awa.Condition {
 	return all
 }
 
-// historyAdvice says what becomes of an agent with another history.
+// historyAdvice returns the advice to show for an agent with another history.
 func (r *Replica) historyAdvice(theirs awa.History) string {
 	ours := r.list.Meta().History
 	switch {
@@ -143,8 +140,7 @@ func (r *Replica) historyAdvice(theirs awa.History) string {
 		"them join"
 }
 
-// setOwn sets, or with an empty code clears, what is wrong with this agent's
-// own list.
+// setOwn records a problem with this agent's own list. An empty code clears it.
 func (r *Replica) setOwn(code awa.HealthCode, format string, args ...any) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

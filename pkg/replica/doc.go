@@ -1,45 +1,43 @@
-// Package replica keeps one node list on all agents. It owns how an edit gets to the
-// leader, how what was decided gets to every agent (push, sync, join), who has a name
-// on the list, and what an agent does whose list contradicts that of the others. It leaves
-// to others who decides an edit (consensus), what an edit means (awa), where the list is
-// kept (List) and how agents talk (Peers). This package is for the agent only.
+// Package replica keeps the node list the same on all agents. It forwards edits to the leader,
+// delivers committed changes to every agent (push, sync, join), registers agents on the list, and
+// repairs a list that conflicts with other agents' lists. Other code orders edits (consensus), defines
+// what they mean (awa), stores the list (List) and connects the agents (Peers). This package is for
+// the agent only.
 //
 // # States
 //
 // An agent is in one of these states:
 //
-//   - without a list: it asks its contacts until one has a list (Join). All other calls
-//     fail with awa.ErrNotJoined.
-//   - follower: it applies changes that it fetches, from the leader first. A push is only news:
-//     a follower asks the leader for the change.
-//   - voter: Raft alone writes its list.
-//   - diverged: its list contradicts the leader's, or belongs to an earlier history. It
-//     sets aside what it alone holds, in a file, and follows (reconcile).
-//   - copy: another agent with its uid holds its entry. It does not vote, and says so,
-//     until that one is gone.
+//   - without a list: it asks its contacts until one sends a list (Join). All other calls fail with
+//     awa.ErrNotJoined.
+//   - follower: it fetches changes, preferably from the leader. A push is only a hint to fetch.
+//   - voter: only Raft writes its list.
+//   - diverged: its list conflicts with the leader's or belongs to an earlier history. It saves its
+//     conflicting changes to a file and switches lists (reconcile).
+//   - copy: another agent with the same uid answers at its node's address. It reports this and does
+//     not vote until that agent is gone.
 //
-// Whether it is on the list is another matter: see StayRegistered and claimBlocked.
+// Being on the list is independent of these states: see StayRegistered and claimBlocked.
 //
 // # Invariants
 //
-//   - A list is a prefix of the leader's. Where digests say otherwise, the follower gives
-//     way, and nothing that it drops is lost: it is in a file first.
-//   - An agent never changes to an earlier history, and never to another cluster unless
-//     its own list has nothing but itself.
-//   - An edit has one idempotency key on its whole way, so that it can be sent to several
-//     agents, one after the other or at once, and is made once.
-//   - An edit is refused as not made only when no agent can have made it. Otherwise the answer
-//     is awa.ErrUnknownOutcome.
-//   - An agent gives itself a vote only when the server with the only vote was reinstalled, and it is that server: see
-//     takeLostVote.
-//   - An agent that was removed from the list does not come back by itself.
-//   - An agent does not take over an entry while another agent answers for it, unless a
-//     person says so (Config.TakeOver).
+//   - Every list is a prefix of the leader's. If the digests differ, the follower drops its
+//     conflicting changes, after saving them to a file.
+//   - An agent returns to an earlier history only if its own was unnecessary or has no leader (see
+//     returnTo). It switches clusters only if it is the only node on its list.
+//   - An edit keeps one idempotency key, so it is made only once even if it is sent to several
+//     agents.
+//   - An edit is refused only if no agent can have made it. Otherwise the error is
+//     awa.ErrUnknownOutcome.
+//   - An agent makes itself a voter only if it runs on the reinstalled server that had the only
+//     vote (see takeLostVote).
+//   - An agent that was removed from the list does not register again by itself.
+//   - An agent does not take over an entry while another agent answers for it, unless
+//     Config.TakeOver is set.
 //
 // # What a crash leaves behind
 //
-// Nothing that this package keeps is on disk except through List and consensus: the table
-// of peers is filled again by the next pings. An adoption that was
-// under way is completed by consensus at the next start. A join that was interrupted left
-// a part of the list, and the rest is fetched as after any absence.
+// This package writes to disk only through List and consensus. Pings refill the peer table. Consensus
+// completes an interrupted adoption at the next start. An interrupted join leaves a prefix of the
+// list, and the agent fetches the rest as usual.
 package replica

@@ -12,19 +12,19 @@ import (
 	"are-we-alive/pkg/backoff"
 )
 
-// Every request of an agent carries its uid and address. A caller that does not match the
-// list is either not on it, or one of two agents that claim a node: a second machine
-// with the node's name, or one with a copy of its data directory. A request alone proves
-// nothing, so the caller and the node are pinged.
+// Every request from an agent carries its uid and address. A caller that does not match the list is
+// either unlisted or one of two agents that claim a node: a second server has the node's name or a
+// copy of its data directory. A request alone proves nothing, so both the caller and the node are
+// pinged.
 
 const (
-	// unlistedAfter is how long an agent may call before it is reported as unlisted: a new
-	// one is about to register.
+	// unlistedAfter is how long an agent may call before it is reported as unlisted. It gives a new
+	// agent time to register.
 	unlistedAfter = 15 * time.Second
 	// verifyEvery is how often the callers are pinged.
 	verifyEvery = 5 * time.Second
-	// copyAgain is when an agent that takes itself for a copy looks again: what others saw of it before it
-	// was started at another address is over by then.
+	// copyAgain is how long an agent that seems to be a copy waits before it checks again. By then,
+	// other agents' sightings of its previous process have expired.
 	copyAgain = 3 * time.Second
 )
 
@@ -58,7 +58,7 @@ func (r *Replica) watchCallers(ctx context.Context) error {
 	}
 }
 
-// verifyCallers forgets what has fallen silent, and pings some of the callers that are left, in random order.
+// verifyCallers forgets silent callers and pings a random sample of the rest.
 func (r *Replica) verifyCallers(ctx context.Context) {
 	r.mu.Lock()
 	r.peers.prune(time.Now(), func(uid string) bool {
@@ -94,7 +94,7 @@ func (r *Replica) verify(ctx context.Context, k caller) awa.Condition {
 	node, listed := r.list.Agent(k.from.UID)
 	var namesake awa.Node // another node with its name, whose agent does not answer
 	switch {
-	case listed && err != nil: // the node has moved on, or the caller has
+	case listed && err != nil: // the node or the caller has moved
 		return awa.Condition{}
 	case listed && k.from.UID == r.uid && at == node.Addr(): // this agent is the one that is not on the list
 		r.mu.Lock()
@@ -122,7 +122,7 @@ func (r *Replica) verify(ctx context.Context, k caller) awa.Condition {
 			}
 		}
 	}
-	// One that can't be pinged counts as long as it calls.
+	// A caller that can't be pinged is reported for as long as it keeps calling.
 	fresh, silent := time.Since(k.first) < min(unlistedAfter, 15*r.cfg.Timing.Tick), time.Since(k.last) > stillCalls
 	if fresh || err != nil && silent {
 		return awa.Condition{}
@@ -130,7 +130,7 @@ func (r *Replica) verify(ctx context.Context, k caller) awa.Condition {
 	return awa.Condition{Code: awa.Unlisted, Text: r.unlisted(self.Name, at, namesake)}
 }
 
-// unlisted says what to do about an agent with the cluster's key that is not on the list.
+// unlisted returns advice about an agent that has the cluster key but is not on the list.
 func (r *Replica) unlisted(name, at string, namesake awa.Node) string {
 	switch n := namesake; {
 	case n.UID != "" && n.Addr() == at:
@@ -143,7 +143,7 @@ func (r *Replica) unlisted(name, at string, namesake awa.Node) string {
 		return fmt.Sprintf("%s at %s has not registered as node %s yet: its log says why", name, at, n.Name)
 	}
 	who := name
-	if awa.CheckName(name) != nil { // a person may copy the command
+	if awa.CheckName(name) != nil { // the user may paste the command
 		who, name = "an agent", "NAME"
 	}
 	host, port, _ := net.SplitHostPort(at)
@@ -151,19 +151,19 @@ func (r *Replica) unlisted(name, at string, namesake awa.Node) string {
 		"%s %s %s", who, at, name, host, port)
 }
 
-// heldAgainst reports whether a node's agent answers at its address, and is another process than a caller.
+// heldAgainst reports whether a process other than caller answers as the node's agent at its address.
 func (r *Replica) heldAgainst(ctx context.Context, n awa.Node, caller awa.Self) bool {
 	who, instance := r.whoAnswers(ctx, n)
 	return n.UID == r.uid || who == itsAgent && instance != caller.Instance
 }
 
-// copies says that two agents have one uid.
+// copies returns the message for two agents with one uid.
 func copies(name, listed, other string) string {
 	return fmt.Sprintf("two agents claim node %s: %s (on the list) and %s: one runs on a copied data directory. "+
 		"Stop the copy, change its host name and empty its data directory", name, listed, other)
 }
 
-// reach pings a caller where it says it is, or otherwise where it called from.
+// reach pings a caller at the address that it states, and then at the IP address that it called from.
 func (r *Replica) reach(ctx context.Context, from awa.Caller) (self awa.Self, at string, err error) {
 	at = from.Addr
 	if self, err = r.ping(ctx, at); err == nil && self.UID == from.UID && self.Instance == from.Instance {
@@ -182,9 +182,9 @@ func (r *Replica) reach(ctx context.Context, from awa.Caller) (self awa.Self, at
 
 var errNotThere = errors.New("the agent that called is not there")
 
-// holdIfCopy keeps Raft stopped while another agent with this agent's uid answers at the
-// address of its entry: two voters with one uid could vote twice. It looks twice: one that is held can
-// only continue once the list has its address, which may need its vote.
+// holdIfCopy keeps Raft stopped while another agent with the same uid answers at this agent's listed
+// address, because two voters with one uid could vote twice. It checks twice, because a held agent
+// resumes only once the list has its address, and that edit may need its vote.
 func (r *Replica) holdIfCopy(ctx context.Context) error {
 	if r.isCopy(ctx, time.Second) && (backoff.Wait(ctx, copyAgain) != nil || r.isCopy(ctx, time.Second)) {
 		r.copied.Store(true)
@@ -193,9 +193,9 @@ func (r *Replica) holdIfCopy(ctx context.Context) error {
 	return nil
 }
 
-// holdOrRelease stops Raft when another agent turns out to use this agent's uid. It starts
-// Raft again when that one is gone and the list has this agent's address: during a
-// partition the other one may only be out of sight.
+// holdOrRelease stops Raft if another agent uses this agent's uid. It restarts Raft only when that
+// agent is gone and the list has this agent's address, because during a partition the other agent may
+// just be unreachable.
 func (r *Replica) holdOrRelease() error {
 	switch copied, held := r.copied.Load(), r.raft.Held(); {
 	case copied && !held:
@@ -208,8 +208,8 @@ func (r *Replica) holdOrRelease() error {
 	return nil
 }
 
-// holdsEntry reports whether the list has this agent's address. The only voter can't edit
-// the list before it leads.
+// holdsEntry reports whether the list has this agent's address. It is always true for a sole voter,
+// which can't edit the list before it leads.
 func (r *Replica) holdsEntry() bool {
 	entry, ok := r.list.Agent(r.uid)
 	r.mu.Lock()
@@ -217,7 +217,7 @@ func (r *Replica) holdsEntry() bool {
 	return ok && entry.Addr() == r.ownAddr || r.onlyVoter()
 }
 
-// suspect reports whether another agent may run with this one's uid.
+// suspect reports whether another agent may be running with this agent's uid.
 func (r *Replica) suspect() bool {
 	r.mu.Lock()
 	claimed := r.unregistered.Code == awa.Duplicate
@@ -225,10 +225,9 @@ func (r *Replica) suspect() bool {
 	return claimed || len(r.peer(r.uid).callers) > 0
 }
 
-// isCopy reports whether another agent with this one's uid answers at the address of
-// its entry, as this agent sees it or most of some others do. One that has just been
-// started at another address may take itself for a copy for a moment: another agent may
-// answer with a sweep that began before, and saw the process before.
+// isCopy reports whether another agent with the same uid answers at this agent's listed address,
+// according to this agent or most of the agents that it asks. Just after a restart at a new address it
+// can be wrong, because an answer may come from a sweep that saw the previous process.
 func (r *Replica) isCopy(ctx context.Context, within time.Duration) bool {
 	entry, ok := r.list.Agent(r.uid)
 	if !ok {

@@ -14,19 +14,17 @@ import (
 	"are-we-alive/pkg/health"
 )
 
-// Edit submits an edit, at this agent or at the leader, and returns when
-// a majority of the voters has it on disk and this agent's own list shows it.
-// hops is how often the edit was passed on already. Errors: the Faults of
-// awa.Draft.Decide; awa.ErrNoMajority, which names the voters that are
-// missing; awa.ErrUnknownOutcome; awa.ErrNotJoined. An edit without a key is
-// given one, so that it can be repeated here.
+// Edit submits an edit to the leader, and returns when a majority of the voters has it on disk and the
+// local list shows it. hops is how often the edit has been forwarded. An edit without a key gets one,
+// so that Edit can retry it. The error is a Fault of awa.Draft.Decide, awa.ErrNoMajority (naming the
+// missing voters), awa.ErrUnknownOutcome or awa.ErrNotJoined.
 func (r *Replica) Edit(ctx context.Context, e awa.ParsedEdit, hops int) (uint64, awa.Node, error) {
 	if r.list.Meta().Cluster == "" {
 		return 0, awa.Node{}, awa.NotJoined("")
 	}
 	e = e.WithKey(awa.NewUID())
 	within := r.cfg.Timing.Patience
-	if hops > 0 { // for no longer than it is waited for
+	if hops > 0 { // the forwarding agent waits no longer than this
 		within = r.cfg.Timing.attempt()
 	}
 	patience, cancel := context.WithTimeout(ctx, within)
@@ -43,7 +41,7 @@ func (r *Replica) Edit(ctx context.Context, e awa.ParsedEdit, hops int) (uint64,
 		case isDecision(err), !isTransient(err) && unknown == nil:
 			return 0, awa.Node{}, err
 		}
-		if hops > 0 { // the agent that passed it on tries again
+		if hops > 0 { // the forwarding agent retries
 			return 0, awa.Node{}, err
 		}
 		if pauses.Wait(patience) == nil {
@@ -58,8 +56,7 @@ func (r *Replica) Edit(ctx context.Context, e awa.ParsedEdit, hops int) (uint64,
 	}
 }
 
-// editOnce submits an edit to the leader. Unless this agent leads, it passes the edit on,
-// which ends with patience.
+// editOnce decides an edit if this agent leads. Otherwise it forwards the edit until patience ends.
 func (r *Replica) editOnce(ctx, patience context.Context, e awa.ParsedEdit, hops int) (uint64, awa.Node, error) {
 	switch {
 	case r.IsLeader():
@@ -80,21 +77,19 @@ func (r *Replica) decide(ctx context.Context, e awa.ParsedEdit) (uint64, awa.Nod
 	return out.Change.ID, out.Node, err
 }
 
-// isDecision reports whether an error is what the voters' log made of an edit.
-// It is an answer for its key, earlier attempts included: had one of them been
-// made, the edit would have been answered as that one.
+// isDecision reports whether err is the voters' decision on an edit. A decision also covers earlier
+// attempts with the same key: if one had succeeded, its outcome would have been returned.
 func isDecision(err error) bool {
 	return isAny(err, awa.ErrNameTaken, awa.ErrUIDTaken, awa.ErrUnknownNode, awa.ErrConflict, awa.ErrGap, awa.ErrKeyReused)
 }
 
-// isTransient reports whether an error says that this attempt was not made,
-// and that the next one may be.
+// isTransient reports whether err means that this attempt changed nothing and a retry may succeed.
 func isTransient(err error) bool {
 	return isAny(err, awa.ErrNoMajority, awa.ErrStopping, awa.ErrStarting, awa.ErrNotJoined)
 }
 
-// isRefusal reports whether an error says that an agent did not look at the
-// edit. It proves nothing for another attempt.
+// isRefusal reports whether err means that an agent rejected the edit without submitting it. This
+// proves nothing about other attempts.
 func isRefusal(err error) bool {
 	return isAny(err, awa.ErrBadInput, awa.ErrForbidden, awa.ErrOtherCluster, awa.ErrOtherHistory, awa.ErrOtherAgent)
 }
@@ -103,9 +98,8 @@ func isAny(err error, codes ...awa.Code) bool {
 	return slices.ContainsFunc(codes, func(c awa.Code) bool { return errors.Is(err, c) })
 }
 
-// catchUp waits until this agent's list shows a change, so that who edits
-// here reads it here; the change is decided in any case. A voter that hears no
-// leader would wait in vain.
+// catchUp waits briefly until the local list has change id, so that a client can read its own edit.
+// The change is committed either way. A voter without leader contact does not wait.
 func (r *Replica) catchUp(ctx context.Context, id uint64) {
 	if r.raft.Stalled() {
 		return
@@ -115,10 +109,10 @@ func (r *Replica) catchUp(ctx context.Context, id uint64) {
 	r.list.Wait(ctx, id)
 }
 
-// refusedPrefix begins the sentences of noMajority.
+// refusedPrefix starts every noMajority message.
 const refusedPrefix = "the change was refused: "
 
-// noMajority says which voters are missing, by asking them all.
+// noMajority pings all voters and returns an error that names the missing voters.
 func (r *Replica) noMajority() error {
 	voters := r.Voters()
 	own, _ := r.list.Agent(r.uid)
@@ -147,7 +141,7 @@ func (r *Replica) noMajority() error {
 	return awa.Faultf(awa.ErrNoMajority, refusedPrefix+"the voters have no leader yet; try again in a few seconds")
 }
 
-// silent returns the names of the agents that did not answer when this one looked.
+// silent returns the names of the agents that were not online in the last sweep.
 func (r *Replica) silent() (names []string) {
 	for _, n := range r.list.Nodes() {
 		if n.UID != "" && n.UID != r.uid && !r.online(n.UID) {

@@ -9,9 +9,9 @@ import (
 	"are-we-alive/pkg/backoff"
 )
 
-// Ephemeral nodes are removed once they have been offline for as long as their entry says,
-// by the leader, for a majority of the agents asked. A fault of the network must not empty
-// the list: in one round at most a tenth of it goes, or one node.
+// The leader removes an ephemeral node once a majority of the agents that it asks has seen the node
+// offline for its Expiry. A network fault must not empty the list, so one round removes at most a
+// tenth of the nodes, or one node.
 
 const (
 	// minExpireRound and maxExpireRound bound the time between two rounds, which is a tenth
@@ -20,8 +20,9 @@ const (
 	maxExpireRound = 10 * time.Minute
 )
 
-// expire makes the rounds until ctx ends. The first one comes when this agent has led for as
-// long as is between two, because the leader before may just have made one.
+// expire removes expired nodes, and ends the maintenance of returned nodes, until ctx ends. A new
+// leader waits a full interval before its first removal, because the previous leader may have just run
+// a round.
 func (r *Replica) expire(ctx context.Context) error {
 	for began, last := time.Now(), time.Now(); ; {
 		if err := backoff.Wait(ctx, minExpireRound); err != nil {
@@ -44,7 +45,7 @@ func (r *Replica) expire(ctx context.Context) error {
 	}
 }
 
-// seen returns how a node looked, with or without an agent.
+// seen returns the last sighting of a node, with or without an agent.
 func (r *Replica) seen(n awa.Node) (Seen, bool) {
 	if n.TCP() != nil {
 		return r.cfg.SeenNode(n)
@@ -83,8 +84,8 @@ func (r *Replica) expired(ctx context.Context) []awa.Node {
 	return all
 }
 
-// othersMiss reports whether a majority of the agents asked, this one included, finds that a
-// node which is offline here has been so for its Expiry, and nobody that it is alive.
+// othersMiss reports whether a majority of the agents asked, counting this agent, has seen n offline
+// for its Expiry, and none sees it alive.
 func (r *Replica) othersMiss(ctx context.Context, n awa.Node) bool {
 	ctx, cancel := context.WithTimeout(ctx, holderWithin)
 	defer cancel()
@@ -102,15 +103,16 @@ func (r *Replica) othersMiss(ctx context.Context, n awa.Node) bool {
 }
 
 const (
-	// steady is for how long a node is online before it counts as back.
+	// steady is how long a node must be online to count as back.
 	steady = 10 * time.Second
-	// leavesWithin is how long a node may stay online under a maintenance that lasts until it is back. Nobody wants one that
-	// was forgotten to hide an outage.
+	// leavesWithin is how long a node may stay online under a maintenance that lasts until it is back.
+	// The limit keeps a forgotten maintenance from hiding an outage.
 	leavesWithin = time.Hour
 )
 
-// returned are the nodes whose maintenance lasts until they are back online, and that are. An agent that began to
-// look after the maintenance did does not know whether a node has been away, unless it saw it come back.
+// returned returns the nodes whose maintenance lasts until they are back, and that are back. began is
+// when this agent started watching. If that was after the maintenance started, it knows that a node
+// was away only if it saw the node come back.
 func (r *Replica) returned(began time.Time) (all []awa.Node) {
 	for _, n := range r.list.Nodes() {
 		from, ok := n.UntilOnline()
@@ -138,7 +140,7 @@ func (r *Replica) endMaintenance(ctx context.Context, n awa.Node) {
 	r.log.Info("ended the maintenance of a node, which is back online", "node", n.Name)
 }
 
-// editNode edits a node, unless its entry has changed meanwhile.
+// editNode edits a node, unless its entry has changed since n was read.
 func (r *Replica) editNode(ctx context.Context, n awa.Node, action awa.Action, fields map[string]any) error {
 	e, err := ownEdit(action, n, fields)
 	if err == nil {
@@ -147,7 +149,6 @@ func (r *Replica) editNode(ctx context.Context, n awa.Node, action awa.Action, f
 	return err
 }
 
-// removeExpired removes a node.
 func (r *Replica) removeExpired(ctx context.Context, n awa.Node) {
 	if err := r.editNode(ctx, n, awa.Delete, map[string]any{"id": n.ID, "by": awa.ByExpiry}); err != nil {
 		r.log.Warn("can't remove an expired temporary node, trying again", "node", n.Name, "error", err)

@@ -7,8 +7,8 @@ import (
 	"are-we-alive/pkg/awa"
 )
 
-// handOverWhenCut hands the leadership over when this leader doesn't reach a voter that others reach, as when the
-// link between two servers is cut: the voter would get no edits. The new leader is one that reaches more voters.
+// handOverWhenCut transfers the leadership if this leader can't reach a voter that other agents reach,
+// because that voter would get no edits. The new leader must reach more voters.
 func (r *Replica) handOverWhenCut(ctx context.Context) {
 	if !r.IsLeader() {
 		return
@@ -26,15 +26,15 @@ func (r *Replica) handOverWhenCut(ctx context.Context) {
 	if len(cut) == 0 {
 		return
 	}
-	// Others also reach an agent that came back after the last sweep, and that is not a cut link.
+	// Ping first: a voter that came back after the last sweep looks the same as a cut link.
 	if to := r.reachesMore(ctx, voters, reached); to != "" && len(r.ask(ctx, cut...)) == 0 {
 		r.log.Info("another voter reaches more voters than this leader", "node", r.name(to), "reached_here", reached)
 		r.raft.HandOver(to)
 	}
 }
 
-// reachesMore asks the other voters how many voters they reach now. It returns the uid of the one that reaches the most,
-// or "" when none reaches more than a number.
+// reachesMore asks the other voters how many voters they reach. It returns the uid of the voter with
+// the highest count, or "" if no count exceeds than.
 func (r *Replica) reachesMore(ctx context.Context, voters []string, than int) (best string) {
 	ctx, cancel := context.WithTimeout(ctx, holderWithin)
 	defer cancel()

@@ -9,7 +9,7 @@ import (
 	"are-we-alive/pkg/awa"
 )
 
-// Caller is what an agent at an address says of itself in its requests.
+// Caller returns the identity that the agent at addr sends with its requests.
 func Caller(l List, addr, instance string) awa.Caller {
 	m := l.Meta()
 	c := awa.Caller{UID: m.UID, Instance: instance, Cluster: m.Cluster, History: m.History, Addr: addr}
@@ -20,7 +20,7 @@ func Caller(l List, addr, instance string) awa.Caller {
 	return c
 }
 
-// Answered notes an answer to a ping: who leads, who votes, and whether that agent is ahead.
+// Answered records an answer to a ping: the leader, the voters, and whether that agent is ahead.
 func (r *Replica) Answered(addr string, self awa.Self) {
 	if self.IsOriginal() {
 		r.noteOriginal(addr, self.State)
@@ -33,7 +33,7 @@ func (r *Replica) Answered(addr string, self awa.Self) {
 	listed, ok := r.listed(self.UID)
 	a := answer{at: time.Now(), addr: addr, instance: self.Instance}
 	voters := *cmp.Or(self.Voters, &awa.VoterSet{})
-	// A voter that was away, and whose list is old, also listens to agents that have got a vote since.
+	// A voter with a stale list also trusts unlisted agents that have become voters since.
 	if ours && (ok || m.Index > 0 && voters.Index > m.Voters.Index && slices.Contains(voters.UIDs, self.UID)) {
 		a.leader, a.voters = self.Leader, voters
 	}
@@ -56,21 +56,21 @@ func (r *Replica) Answered(addr string, self awa.Self) {
 	}
 }
 
-// unfit reports whether an agent says that it can't keep a log.
+// unfit reports whether an agent's health codes show that it can't store a log.
 func unfit(self awa.Self) bool {
 	return slices.ContainsFunc(self.Health, func(code awa.HealthCode) bool {
 		return code == awa.DiskFull || code == awa.DiskReadOnly || code == awa.DataDamaged
 	})
 }
 
-// Heard notes a request of another agent: it may have moved, be ahead, or be a copy.
+// Heard records a request from another agent, which may have moved, be ahead, or be a copy.
 func (r *Replica) Heard(from awa.Caller) {
 	if from.Cluster == "" || from.UID == r.uid && from.Instance == r.cfg.Instance {
 		return
 	}
 	ours := r.ours(from.Cluster, from.History)
 	listed, ok := r.listed(from.UID)
-	// While an agent answers at the address on the list, a caller from elsewhere is a copy of it.
+	// While an agent answers at its listed address, a caller from another address is a copy.
 	moved := ok && from.UID != r.uid && from.Addr != listed && r.offline(from.UID)
 	r.note(from.UID, func(p *peer) {
 		p.ip = from.IP
@@ -108,18 +108,18 @@ func (p *peer) call(from awa.Caller, asListed bool, now time.Time) {
 	}
 }
 
-// CallsSince reports whether the agent of a node has called this one since a time, and still
-// does: then it runs, whatever a ping came to.
+// CallsSince reports whether an agent has sent a request after since, and recently. If so, it is
+// running even if pings fail.
 func (r *Replica) CallsSince(uid string, since time.Time) bool {
 	last := r.peer(uid).called
 	return last.After(since) && time.Since(last) < stillCalls
 }
 
-// CallerIP returns the IP address from which an agent has called last, "" if it has not called.
+// CallerIP returns the source IP address of an agent's last request, or "" if there was none.
 func (r *Replica) CallerIP(uid string) string { return r.peer(uid).ip }
 
-// behindCaller notes the state of an agent that may be ahead. When the list is too old to know
-// it, it is asked where it says it is; failing that, a contact may know as much.
+// behindCaller records the state of a caller that may be ahead. If the local list does not have the
+// caller yet, it uses the address that the caller states, or otherwise a random contact.
 func (r *Replica) behindCaller(from awa.Caller, state uint64) {
 	addr, ok := r.addr(from.UID)
 	if !ok {

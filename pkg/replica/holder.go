@@ -10,29 +10,29 @@ import (
 	"are-we-alive/pkg/awa"
 )
 
-// The agent with an entry's uid at the entry's address holds the entry until it is proven
-// to be gone. An agent that claims the entry with another uid or
-// from another address asks other agents to ping the holder. Its own ping counts only
-// when none of them answers: its name server may resolve the entry's name to itself.
+// The holder of an entry is the agent with the entry's uid at the entry's address. It keeps the entry
+// until it is proven to be gone. An agent that claims the entry with another uid or address asks other
+// agents to ping the holder. Its own ping proves the holder gone only if none of them answers, because
+// its DNS may resolve the entry's host to itself.
 
 const (
 	// holderAsked is how many other agents are asked.
 	holderAsked = 5
-	// holderWithin is how long they may take: a sweep with a dead node in it takes up
-	// to 2.2 s, and is repeated when an agent was paused meanwhile.
+	// holderWithin is how long they may take. A sweep with a dead node takes up to 2.2 s, and is
+	// repeated if the agent was paused during it.
 	holderWithin = 5 * time.Second
 )
 
 // probeResult is what one agent found at an entry's address.
 type probeResult struct {
-	own   bool // this agent pinged
-	alive bool // the entry's holder answers it
-	mine  bool // this agent answers there
-	// gone is for how long nobody has answered in the holder's name.
+	own   bool // the result is from this agent's own ping
+	alive bool // the holder answered
+	mine  bool // this agent answered at the address
+	// gone is how long the holder has been silent.
 	gone time.Duration
 }
 
-// claimBlocked returns why this agent must not take over an entry yet; zero when it may.
+// claimBlocked returns why this agent must not take over an entry yet, or the zero Condition.
 func (r *Replica) claimBlocked(ctx context.Context, entry, want awa.Node) awa.Condition {
 	move, need := entry.UID == r.uid, r.cfg.Timing.Vacate
 	if move {
@@ -56,7 +56,7 @@ func (r *Replica) claimBlocked(ctx context.Context, entry, want awa.Node) awa.Co
 	}
 	switch {
 	case 2*mine > len(results), 2*gone > len(results), entry.UID == "", !move && r.onlyVoter():
-		return awa.Condition{} // an only voter without an entry was given this list by a restore
+		return awa.Condition{} // a sole voter without an entry got its list from a restore
 	case move:
 		return awa.Condition{Code: awa.NotReached, Text: fmt.Sprintf("the list has this agent at %s, but it is at "+
 			"%s: it moves after the old address has been silent for %v",
@@ -73,7 +73,7 @@ func (r *Replica) onlyVoter() bool {
 	return len(voters) == 1 && voters[0] == r.uid
 }
 
-// copyOf is the condition of this agent when it uses the uid of another one.
+// copyOf returns the condition to report when this agent shares its uid with another agent.
 func (r *Replica) copyOf(entry awa.Node, at string) awa.Condition {
 	return awa.Condition{Code: awa.Duplicate, Text: copies(entry.Name, entry.Addr(), "this one, "+at)}
 }
@@ -92,7 +92,7 @@ func (r *Replica) probeHolder(ctx context.Context, entry awa.Node) []probeResult
 	return results
 }
 
-// probeFromOthers asks some other agents at once. It prefers those that were online lately.
+// probeFromOthers asks a few other agents concurrently, preferring those that are online.
 func (r *Replica) probeFromOthers(ctx context.Context, entry awa.Node) []probeResult {
 	var online, rest []awa.Node
 	nodes := r.list.Nodes()
@@ -114,7 +114,8 @@ func (r *Replica) probeFromOthers(ctx context.Context, entry awa.Node) []probeRe
 	})
 }
 
-// probeResultOf reads the result from the status of an agent that holds the same list.
+// probeResultOf extracts the result for entry from another agent's status. It returns false if that
+// agent has another history or entry.
 func (r *Replica) probeResultOf(st awa.ClusterStatus, entry awa.Node) (probeResult, bool) {
 	if !r.ours(st.Cluster, st.History) {
 		return probeResult{}, false
@@ -130,14 +131,14 @@ func (r *Replica) probeResultOf(st awa.ClusterStatus, entry awa.Node) (probeResu
 		case n.Verdict == awa.Online:
 			s.alive = true
 		case n.Verdict == awa.Unreachable && len(n.SeenBy) == 0:
-			// Nobody sees it. Its calls are known, and those may be this agent's.
+			// No agent reaches the holder. Only its requests were seen, and they may come from this agent.
 		case n.Verdict == awa.Unreachable:
-			if st.State > r.list.State() { // others may see this agent, which has just registered another address
+			if st.State > r.list.State() { // the sightings may be of this agent, at a newly registered address
 				return probeResult{}, false
 			}
 			s.alive = true
-		case n.Verdict == awa.Offline, n.Self != nil && n.Self.UID != entry.UID: // which is not there
-			if !n.Since.IsZero() && !st.SweptAt.IsZero() { // both by the clock of that agent
+		case n.Verdict == awa.Offline, n.Self != nil && n.Self.UID != entry.UID: // the holder is not there
+			if !n.Since.IsZero() && !st.SweptAt.IsZero() { // both times are from that agent's clock
 				s.gone = max(0, st.SweptAt.Sub(n.Since))
 			}
 		}

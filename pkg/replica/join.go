@@ -12,17 +12,17 @@ import (
 	"are-we-alive/pkg/consensus"
 )
 
-// Tried is a contact that was asked for its list, and why it did not send one.
+// Tried records why a contact did not send its list.
 type Tried struct {
 	Addr string
-	Err  error // awa.ErrNotJoined when it holds none itself
+	Err  error // awa.ErrNotJoined if the contact has no list
 }
 
 func (t Tried) String() string { return fmt.Sprintf("%s (%v)", t.Addr, t.Err) }
 
-// Join fetches the list from one of the contacts, asked in random order, and reports whether
-// it is here. While none sends one it calls failed with why, and asks them again after a pause, which
-// grows, unless failed returns false. In the first round each contact may take as long as patience.
+// Join fetches the list from one of the contacts, tried in random order, and reports whether it
+// succeeded. After each unsuccessful round it calls failed with the reasons, and retries after a
+// growing pause unless failed returns false. patience is the timeout per contact in the first round.
 func Join(ctx context.Context, cfg Config, patience time.Duration,
 	failed func(tried []Tried, pause time.Duration) (again bool)) (joined bool, err error) {
 	for pauses := newJoinPauses(); ; patience = syncTimeout {
@@ -40,8 +40,7 @@ func Join(ctx context.Context, cfg Config, patience time.Duration,
 	}
 }
 
-// joinAny asks the contacts in random order until one has the list, and waits
-// for each for so long.
+// joinAny tries the contacts in random order until one sends the list. patience is the timeout per contact.
 func joinAny(ctx context.Context, cfg Config, patience time.Duration) (joined bool, tried []Tried) {
 	for _, i := range rand.Perm(len(cfg.Contacts)) {
 		addr := cfg.Contacts[i]
@@ -75,15 +74,14 @@ func joinFrom(ctx context.Context, cfg Config, addr string, patience time.Durati
 	}
 	cfg.Log.Info("joined", "from", addr, "cluster", set.Cluster, "state", set.State)
 	if cfg.List.State() < set.State {
-		pull(ctx, cfg, addr) // if that fails, pings show soon who has the rest
+		pull(ctx, cfg, addr) // on failure, later pings find an agent with the rest
 	}
 	return nil
 }
 
-// Meet asks the contacts, in random order, what they hold, again with growing
-// pauses while none answers: this agent may have been away while all others
-// moved. It fails with awa.ErrOtherCluster when one belongs to a cluster that
-// was bootstrapped apart.
+// Meet pings the contacts in random order, with growing pauses until one answers, because all other
+// agents may have moved while this agent was down. It returns awa.ErrOtherCluster if a contact belongs
+// to a separately bootstrapped cluster.
 func (r *Replica) Meet(ctx context.Context) error {
 	for pauses := newJoinPauses(); ; {
 		met := 0
@@ -94,10 +92,10 @@ func (r *Replica) Meet(ctx context.Context) error {
 			switch m := r.list.Meta(); {
 			case err != nil:
 				failed = append(failed, fmt.Sprintf("%s (%v)", addr, err))
-			case self.UID == r.uid && self.Instance == r.cfg.Instance: // all agents may have the same contacts
+			case self.UID == r.uid && self.Instance == r.cfg.Instance: // the contacts may include this agent
 			case self.Cluster != "" && self.Cluster != m.Cluster && self.Digest != (awa.Digest{}) && r.alone():
 				met++
-				r.Answered(addr, self) // reconcile looks which of the two stays
+				r.Answered(addr, self) // reconcile decides which cluster stays
 			case self.Cluster != "" && self.Cluster != m.Cluster:
 				return awa.Faultf(awa.ErrOtherCluster, "agent %s at %s belongs to cluster %s, this server to %s: to move "+
 					"it, start it with an empty data directory", self.Name, addr, self.Cluster, m.Cluster)

@@ -7,11 +7,11 @@ import (
 	"are-we-alive/pkg/health"
 )
 
-// A voter knows from Raft who leads and who votes. Other agents go by the answers to their pings, and try elsewhere
-// when an edit shows that these were out of date.
+// A voter learns the leader and the voters from Raft. Other agents rely on ping answers, and try other
+// agents if an edit shows that those answers were stale.
 
-// Leader returns the uid of the leader as far as known, "" for none. One that is offline leads only as long as a voter
-// that is online says so.
+// Leader returns the leader's uid, or "" if none is known. An offline leader counts only while an
+// online voter still names it.
 func (r *Replica) Leader() string {
 	if uid, voting := r.raft.Leader(); voting {
 		return uid
@@ -22,9 +22,9 @@ func (r *Replica) Leader() string {
 	return ""
 }
 
-// Voters returns the uids of the voters as far as known: on a voter those of Raft, and on
-// other agents those that the leader names. Without a leader they are the last ones that any agent
-// knows of: others may have been chosen while this one was away.
+// Voters returns the voters' uids: Raft's set on a voter, and the leader's set on other agents.
+// Without a leader it returns the newest set that any agent has reported, because the voters may have
+// changed while this agent was down.
 func (r *Replica) Voters() []string {
 	own := r.list.Meta().Voters
 	if r.Leader() == "" {
@@ -70,8 +70,7 @@ func (r *Replica) leaderUID() string {
 	return c.leader
 }
 
-// leaderAddr is where the leader can be asked, "" when it is not known or is
-// this agent.
+// leaderAddr returns the leader's address, or "" if it is unknown or this agent leads.
 func (r *Replica) leaderAddr() string {
 	uid := r.leaderUID()
 	if addr, ok := r.addr(uid); ok && uid != r.uid {
@@ -80,8 +79,8 @@ func (r *Replica) leaderAddr() string {
 	return ""
 }
 
-// Leaderless returns how long no leader has been known, to about a Timing.Tick; 0 while
-// one is.
+// Leaderless returns how long no leader has been known, to about one Timing.Tick. It returns 0 if a
+// leader is known.
 func (r *Replica) Leaderless() time.Duration {
 	if r.Leader() != "" {
 		return 0
@@ -97,7 +96,7 @@ func (r *Replica) noteLeader() {
 	r.led.Store(new(time.Now()))
 }
 
-// ledFor returns for how long this agent has known a leader of its history.
+// ledFor returns how long this agent has known a leader of its history.
 func (r *Replica) ledFor() time.Duration {
 	if r.Leaderless() > health.ElectionMost {
 		return 0

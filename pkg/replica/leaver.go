@@ -8,8 +8,9 @@ import (
 	"are-we-alive/pkg/awa"
 )
 
-// Before an agent is removed from the list, the leader takes its vote, and gives it to another one where that is
-// needed: so anyone who has removed a server may stop it at once, and continue with the next one.
+// Before the leader removes an agent from the list, it takes away the agent's vote and, if necessary,
+// gives it to another agent. So an administrator can stop a removed server at once and continue with
+// the next.
 
 // leaver is an agent that is about to be removed from the list.
 type leaver struct {
@@ -20,9 +21,9 @@ type leaver struct {
 // leaveWithin is how long a removal waits for the vote to be taken. It must be below Timing.attempt.
 const leaveWithin = 2 * time.Second
 
-// awaitLeaver waits until the agent that an edit removes has no vote any more, or for leaveWithin. It fails when nobody
-// could edit the list without that agent, though there are others. An even number of voters is on the way to another
-// one, and can bear the loss of fewer.
+// awaitLeaver waits up to leaveWithin until the agent that e removes has lost its vote and the number
+// of voters is odd. An even number is transitional and tolerates fewer failures. awaitLeaver fails if
+// the remaining agents could not edit the list without that agent.
 func (r *Replica) awaitLeaver(ctx context.Context, e awa.ParsedEdit) error {
 	leaves, ok := r.leaverOf(e)
 	if !ok {
@@ -46,7 +47,7 @@ func (r *Replica) awaitLeaver(ctx context.Context, e awa.ParsedEdit) error {
 	return nil
 }
 
-// leaverOf returns the node whose agent is to lose its vote before an edit; ok is false when none is.
+// leaverOf returns the node that must lose its vote before e is made, if any.
 func (r *Replica) leaverOf(e awa.ParsedEdit) (leaves awa.Node, ok bool) {
 	if e.Edit().Action != awa.Delete {
 		return leaves, false

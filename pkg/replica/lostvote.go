@@ -9,32 +9,35 @@ import (
 	"are-we-alive/pkg/awa"
 )
 
-// One or two agents have one voter, and more agents have one in their first seconds. If that server is reinstalled, no
-// agent has a vote. The reinstalled agent then takes the vote itself: it becomes the only voter of a new history with the
-// longest list of all agents, as after awa-agent recover, and the others follow it.
+// A cluster of one or two agents has one voter, and so does a larger cluster in its first seconds. If
+// that server is reinstalled, no agent has a vote. The reinstalled agent then makes itself the sole
+// voter of a new history with the longest list, like awa-agent recover, and the other agents follow
+// it.
 //
-// This proves that the vote is lost, once all of it has been true for lostFor:
+// The vote counts as lost once all of the following have been true for lostFor:
 //
-//   - This agent is not on the list. A node with its name is, with the uid of another agent, the predecessor.
-//   - Other agents that ping that node reach this agent. An agent with a wrong my_host, or on another port, is not
-//     reached there. One that runs on a copy of the predecessor's data has its uid.
-//   - All other agents on the list answer, which takes the cluster's key. None of them has a vote, and none has a longer
-//     list. So nobody but the predecessor can have had a vote.
-//   - The predecessor calls nobody here: it has not moved to another address.
+//   - This agent is not on the list, but a node has its name and another uid: the predecessor.
+//   - Other agents that ping that node reach this agent. This rules out a wrong my_host or port.
+//     (An agent on a copy of the predecessor's data would have its uid.)
+//   - All other listed agents answer, which requires the cluster key. None has a vote or a longer
+//     list, so only the predecessor can have had a vote.
+//   - The predecessor sends no requests to this agent, so it has not moved to another address.
 //
-// Two agents can't both find that: each of them needs the answer of the other one, under the uid on the list.
+// Two agents can't both meet these conditions, because each needs an answer from the other agent under
+// its listed uid.
 //
-// Two voters, as there are for a moment on the way from one to three, don't count: the other one may know of more edits
-// than its list has. Then somebody must run awa-agent recover, as with a majority of three.
+// The rule does not apply to two voters, which exist briefly on the way from one to three: the second
+// voter's log may have more edits than its list. That case needs awa-agent recover, like a lost
+// majority of three.
 //
-// The predecessor's disk may come back, for example a volume that was not mounted. Its history is the earlier one then,
-// so that agent saves the changes that only it had to a file, and follows: see followFirst.
+// The predecessor's disk may come back, for example if a volume was not mounted. That agent then has
+// the earlier history, so it saves its conflicting changes to a file and follows (see followFirst).
 
-// lostFor is longer than the time between two background sweeps. An agent that is missing on an old list has called by
-// then, which brings the newer list.
+// lostFor is longer than the background sweep interval. By then, an agent that is missing from a stale
+// list has sent a request, which triggers a sync.
 const lostFor = 6 * time.Second
 
-// takeLostVote makes this agent the only voter if it replaces the only one there was.
+// takeLostVote makes this agent the sole voter if it replaces the previous sole voter.
 func (r *Replica) takeLostVote(ctx context.Context) error {
 	before, ok := r.predecessor()
 	if !ok || !r.voteLost(ctx, before) {
@@ -58,8 +61,8 @@ func (r *Replica) takeLostVote(ctx context.Context) error {
 	return nil
 }
 
-// predecessor returns the node that has this agent's name and the uid of another one, if this agent is not on the list
-// and nobody leads.
+// predecessor returns the node with this agent's name and another uid, if this agent is unlisted and
+// there is no leader.
 func (r *Replica) predecessor() (n awa.Node, ok bool) {
 	r.mu.Lock()
 	name := awa.NameKey(r.ownName)
@@ -75,7 +78,7 @@ func (r *Replica) predecessor() (n awa.Node, ok bool) {
 	return nodes[i], true
 }
 
-// voteLost reports whether this agent has taken the place of the only voter, as far as can be seen now.
+// voteLost reports whether this agent currently appears to have replaced the sole voter.
 func (r *Replica) voteLost(ctx context.Context, before awa.Node) bool {
 	if _, calls := r.peer(before.UID).callsFrom(time.Now()); calls || r.CallsSince(before.UID, time.Time{}) {
 		return false
@@ -94,8 +97,8 @@ func (r *Replica) voteLost(ctx context.Context, before awa.Node) bool {
 	return len(probed) > 0 && !slices.ContainsFunc(probed, func(p probeResult) bool { return !p.mine })
 }
 
-// mayVote reports whether an agent has or may have a vote, or has a longer list. One that was about to get a vote has the
-// voters' log, and knows that it is none of them.
+// mayVote reports whether an agent may be a voter or has a longer list. A log alone does not count if
+// the agent reports a voter set without itself, as an enlisted agent does.
 func (r *Replica) mayVote(self awa.Self) bool {
 	votes := self.LogIndex > 0
 	if self.Voters != nil {

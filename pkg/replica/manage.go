@@ -10,8 +10,8 @@ import (
 	"are-we-alive/pkg/consensus"
 )
 
-// manage keeps the right number of voters while this agent leads: each tick
-// it takes one step, and lets all voters learn of it before the next.
+// manage does the periodic Raft housekeeping until ctx ends. While this agent leads, it also adjusts
+// the voters, one step at a time.
 func (r *Replica) manage(ctx context.Context) error {
 	tick := time.NewTicker(r.cfg.Timing.Tick)
 	defer tick.Stop()
@@ -39,8 +39,7 @@ func (r *Replica) manage(ctx context.Context) error {
 	}
 }
 
-// changeVoters takes one step towards the right voters, and reports whether the next one may
-// follow at once.
+// changeVoters takes one step toward the desired voters and reports whether the next may follow at once.
 func (r *Replica) changeVoters(ctx context.Context) bool {
 	took, err := r.raft.ChangeVoters(ctx, r.agents())
 	if err != nil && ctx.Err() == nil {
@@ -49,7 +48,7 @@ func (r *Replica) changeVoters(ctx context.Context) bool {
 	return took && err == nil
 }
 
-// tend looks after this agent's own part in Raft.
+// tend does one round of housekeeping for this agent's own Raft and list.
 func (r *Replica) tend(ctx context.Context) error {
 	claimed, _ := r.claim()
 	if err := r.raft.Maintain(ctx, claimed.voters.UIDs); err != nil {
@@ -76,12 +75,11 @@ func (r *Replica) logLeader(uid string) {
 	r.log.Info("the leader is known", "node", r.name(uid), "uid", uid)
 }
 
-// agents returns what this agent knows of those that are or may become voters.
+// agents describes all current and possible voters.
 func (r *Replica) agents() []consensus.Agent {
 	all := map[string]consensus.Agent{}
 	nodes, leaver := r.list.Nodes(), r.currentLeaver()
-	// One that is removed when it is away must not be needed for a majority; but where
-	// there are no others, such agents vote.
+	// A majority should not depend on ephemeral nodes, so they vote only if no other agent can.
 	others := slices.ContainsFunc(nodes, func(n awa.Node) bool {
 		return n.Ephemeral == "" && n.UID != "" && n.UID != leaver && (n.UID == r.uid || r.online(n.UID))
 	})
@@ -92,7 +90,7 @@ func (r *Replica) agents() []consensus.Agent {
 		a := consensus.Agent{UID: n.UID, Listed: n.UID != leaver && (n.Ephemeral == "" || !others)}
 		if s, ok := r.cfg.Seen(n.UID); ok {
 			a.Online, a.For = s.Online, s.For
-			if since := r.peer(n.UID).unfit; s.Online && !since.IsZero() { // it keeps no entry of the log
+			if since := r.peer(n.UID).unfit; s.Online && !since.IsZero() { // it can't store log entries
 				a.Online, a.For = false, time.Since(since)
 			}
 		}

@@ -2,8 +2,8 @@ package replica
 
 import "context"
 
-// Servers of the original program have no uid and ask for nothing: they take each change in its turn, by a push. The
-// leader of a cluster without a key hands them what they lack.
+// Servers that run the original program have no uid and never fetch changes. They accept only pushes,
+// in order. The leader of a cluster without a key pushes the changes that they lack.
 
 // noteOriginal notes the state of a server of the original program.
 func (r *Replica) noteOriginal(addr string, state uint64) {
@@ -13,7 +13,8 @@ func (r *Replica) noteOriginal(addr string, state uint64) {
 	}
 }
 
-// pushToOriginals hands the originals what they lack, whenever one says so and when the list has grown, until ctx ends.
+// pushToOriginals pushes missing changes to the original servers whenever one reports an old state or
+// the list grows, until ctx ends.
 func (r *Replica) pushToOriginals(ctx context.Context) error {
 	for {
 		select {
@@ -29,7 +30,7 @@ func (r *Replica) pushToOriginals(ctx context.Context) error {
 	}
 }
 
-// pushEach pushes the changes that an original lacks in their order, until one is refused.
+// pushEach pushes missing changes to one original server in order, until a push fails.
 func (r *Replica) pushEach(ctx context.Context, addr string) {
 	last := r.list.State()
 	for id := r.peer(addr).wants; id > 0 && id <= last && r.push(ctx, addr, id) == nil; id++ {

@@ -12,21 +12,20 @@ import (
 )
 
 const (
-	// hedgeAfter is how long an agent that was passed an edit may take before the
-	// next one is tried beside it: it may hang, or be cut off. To submit an edit
-	// twice is safe, because it has a key.
+	// hedgeAfter is how long to wait for a forwarded edit before also trying the next agent, in case
+	// the first is hung or cut off. Submitting an edit twice is safe because it has a key.
 	hedgeAfter = 400 * time.Millisecond
-	// maxHedged is how many are tried at once.
+	// maxHedged limits the concurrent attempts for one edit.
 	maxHedged = 3
-	// maxSeekers is how many edits at a time may go to other agents than the leader. Without a limit, many edits that
-	// wait for a slow leader multiply, until the voters are too busy to keep or elect one.
+	// maxSeekers limits how many edits at a time go to agents other than the leader. Without a limit,
+	// edits that wait for a slow leader multiply until the voters are too busy to keep or elect a
+	// leader.
 	maxSeekers = 2
-	// leaderPoll is how often an edit that waits looks whether there is another
-	// leader by now.
+	// leaderPoll is how often a waiting edit checks for a new leader.
 	leaderPoll = 100 * time.Millisecond
 )
 
-// attempt is what came of passing an edit on.
+// attempt is the result of forwarding an edit to one agent.
 type attempt struct {
 	addr string
 	id   uint64
@@ -34,15 +33,15 @@ type attempt struct {
 	err  error
 }
 
-// final reports whether it is the answer to the edit.
+// final reports whether the attempt settles the edit.
 func (a attempt) final() bool { return a.err == nil && a.id > 0 || isDecision(a.err) }
 
-// passOn sends an edit to the agents that may lead, or may know the leader, one after
-// the other until one returns a decision. While one of them hangs, it asks the others
-// again and again, because they may elect a leader meanwhile. That may be this agent.
+// passOn forwards an edit to each agent that may lead or know the leader, until one returns a
+// decision. While an attempt hangs, it keeps trying the other agents, because they may elect a new
+// leader, possibly this agent.
 func (r *Replica) passOn(ctx context.Context, e awa.ParsedEdit, hops int) (uint64, awa.Node, error) {
 	ctx, cancel := context.WithCancel(ctx)
-	defer cancel() // of the attempts that are left
+	defer cancel() // cancels the remaining attempts
 	done, running, last := make(chan attempt, maxHedged), map[string]bool{}, time.Now()
 	seeks := false
 	defer func() {
@@ -74,7 +73,7 @@ func (r *Replica) passOn(ctx context.Context, e awa.ParsedEdit, hops int) (uint6
 			leader = r.leaderAddr()
 			switch {
 			case r.IsLeader():
-				cancel() // Edit tries again, here
+				cancel() // Edit retries locally
 			case leader != before:
 				addrs = try(r.whoMayLead(hops))
 			case time.Since(last) < hedgeAfter:
@@ -83,7 +82,7 @@ func (r *Replica) passOn(ctx context.Context, e awa.ParsedEdit, hops int) (uint6
 			default:
 				addrs = try(addrs)
 			}
-		case <-ctx.Done(): // and so the attempts end
+		case <-ctx.Done(): // this also ends the attempts
 			for range running {
 				a := <-done
 				if a.final() {
@@ -115,15 +114,14 @@ func (r *Replica) passTo(ctx context.Context, addr string, e awa.ParsedEdit, hop
 	return attempt{addr, id, node, err}
 }
 
-// afterAttempt is what is known of an edit when one more attempt has failed. That
-// its outcome is unknown is not forgotten.
+// afterAttempt returns an edit's error after one more failed attempt. An unknown outcome stays unknown.
 func afterAttempt(before, failed error) error {
 	var missing *awa.PingError
 	switch {
 	case errors.Is(failed, awa.ErrUnknownOutcome):
 		return failed
 	case errors.As(failed, &missing) && missing.Stage == awa.StageReply:
-		return consensus.UnknownOutcome(failed) // it was sent, and nobody knows what became of it
+		return consensus.UnknownOutcome(failed) // the edit was sent, but no reply arrived
 	case errors.As(failed, &missing), isTransient(failed):
 		return before
 	case isRefusal(failed):
@@ -132,13 +130,12 @@ func afterAttempt(before, failed error) error {
 		}
 		return failed
 	}
-	return consensus.UnknownOutcome(failed) // it failed over there, or was answered without an id
+	return consensus.UnknownOutcome(failed) // the other agent failed, or its reply had no id
 }
 
-// whoMayLead returns the addresses to try in turn: the leader, the voters, those that answer
-// the quickest first, the contacts from the start, and at last those that were offline when
-// this agent looked. An edit that was passed on goes to the leader alone if that is online,
-// and at most twice to another one.
+// whoMayLead returns the addresses to try, in order: the leader, the voters (fastest first), the
+// contacts, and finally offline agents. An edit that was already forwarded goes only to the leader if
+// the leader is online, or if hops is 2 or more.
 func (r *Replica) whoMayLead(hops int) []string {
 	var online, offline []string
 	add := func(uid string) {
@@ -173,7 +170,7 @@ func (r *Replica) whoMayLead(hops int) []string {
 	return append(online, offline...)
 }
 
-// nearestFirst sorts agents by the time of their last answer.
+// nearestFirst sorts agents by their last round-trip time.
 func (r *Replica) nearestFirst(uids []string) []string {
 	const unknown = time.Hour
 	near := map[string]time.Duration{}

@@ -9,31 +9,32 @@ import (
 	"are-we-alive/pkg/awa"
 )
 
-// peer is what this agent knows of another agent. The zero peer is one that it never heard of.
+// peer is this agent's record of another agent. The zero value means an unknown agent.
 type peer struct {
-	answer answer // the last one to a ping
-	// called is when the process that matches its node sent the last request. ip is where the last request came from.
+	answer answer // its last answer to a ping
+	// called is the time of the last request from the process that matches its node. ip is the source
+	// address of the last request.
 	called time.Time
 	ip     string
-	// elsewhere is the address at which it was met, if the list has another one.
+	// elsewhere is the address at which it was seen, if that differs from its listed address.
 	elsewhere string
-	differs   difference        // without a code while its list fits ours
+	differs   difference        // has no code while its list matches ours
 	callers   map[string]caller // by instance: processes with its uid that don't match the list
 	succeeds  successor         // zero unless it is about to take over a node
-	unfit     time.Time         // since when it has said that it can't write to its disk
-	ahead     source            // where to fetch changes that it has, until that was tried
+	unfit     time.Time         // since when it has reported an unusable disk
+	ahead     source            // where to fetch its newer changes; cleared when tried
 	pushing   bool              // a push to it is under way
 	wants     uint64            // the next change that a server of the original program needs; 0 for an agent
-	touched   time.Time         // when any of this was written last
+	touched   time.Time         // when this record was last written
 }
 
-// source is an address with a list of some length.
+// source is the address of an agent and the state of its list.
 type source struct {
 	addr  string
 	state uint64
 }
 
-// answer is what counts of an answer to a ping. Only agents of our history have a leader and voters here.
+// answer is the relevant part of a ping answer. leader and voters are set only for agents of our history.
 type answer struct {
 	at             time.Time
 	addr, instance string
@@ -41,12 +42,12 @@ type answer struct {
 	voters         awa.VoterSet
 }
 
-// peerTable has the peers by uid, or by address if no uid is known. It lives in memory: the next pings fill it again. Its
-// methods read nothing else, not even the clock.
+// peerTable maps a uid, or an address if the uid is unknown, to its peer. It is only in memory; pings
+// refill it. Its methods read no other state, not even the clock.
 type peerTable map[string]*peer
 
 const (
-	// remembered is how long a difference or a caller counts after the last sign of it.
+	// remembered is how long a difference or a caller is kept after it was last seen.
 	remembered = 30 * time.Second
 	// stillCalls is how long after its last request an agent counts as running.
 	stillCalls = remembered / 2
@@ -146,7 +147,7 @@ func (t peerTable) differences(now time.Time) map[string]difference {
 	return all
 }
 
-// takeAhead returns the addresses of the lists that are beyond a state, in random order, and forgets them.
+// takeAhead returns the addresses of the agents that are ahead of state, in random order, and forgets them.
 func (t peerTable) takeAhead(state uint64) (addrs []string) {
 	for _, p := range t {
 		if p.ahead.state > state {
@@ -178,8 +179,8 @@ func (t peerTable) successors(now time.Time) map[string]successor {
 	return all
 }
 
-// callsFrom returns the address that a caller states which does not match the list. A voter that was removed from the
-// list keeps its vote until the others have agreed to take it, which may need that vote.
+// callsFrom returns the address stated by a recent caller that does not match the list. This is how a
+// voter is reached after its removal from the list: taking its vote away may need that vote.
 func (p peer) callsFrom(now time.Time) (addr string, calls bool) {
 	for _, k := range p.callers {
 		if now.Sub(k.last) < stillCalls {
@@ -189,8 +190,9 @@ func (p peer) callsFrom(now time.Time) (addr string, calls bool) {
 	return "", false
 }
 
-// addr returns where to reach an agent; listed is its address on the list, "" for none. Another address counts only
-// while it is not online at that one: when all voters have moved, the list can't say so before they have met.
+// addr returns the address at which to reach an agent. listed is its listed address, or "". Another
+// address is used only while the agent is not online at the listed address: if all voters have moved,
+// they must find each other before they can update the list.
 func (p peer) addr(listed string, online bool, now time.Time) (string, bool) {
 	switch {
 	case p.elsewhere != "" && !online:

@@ -11,10 +11,9 @@ import (
 	"are-we-alive/pkg/awa"
 )
 
-// Push takes news of a decided change from another agent. applied is false when
-// it was held already; awa.ErrGap says that the agent will get what it lacks by
-// itself. A push is not believed: a leader refuses it, a voter looks for the
-// change in its own log, and others ask the leader.
+// Push handles a change that another agent announces. applied is false if the list already had it.
+// awa.ErrGap means that this agent will fetch the missing changes itself. A push is only a hint: a
+// leader refuses it, a voter waits for its own log, and other agents fetch from the leader.
 func (r *Replica) Push(from awa.Caller, c awa.Change) (applied bool, err error) {
 	switch {
 	case r.list.Meta().Cluster == "":
@@ -22,7 +21,7 @@ func (r *Replica) Push(from awa.Caller, c awa.Change) (applied bool, err error) 
 	case r.IsLeader():
 		return false, awa.Faultf(awa.ErrConflict, "the leader accepts no pushed changes: nothing was changed")
 	case c.ID <= r.list.State():
-		return false, r.list.Apply([]awa.Change{c}) // reports whether it is the same
+		return false, r.list.Apply([]awa.Change{c}) // fails if the stored change differs
 	}
 	next := r.list.State() + 1
 	r.behindCaller(from, c.ID)
@@ -30,7 +29,7 @@ func (r *Replica) Push(from awa.Caller, c awa.Change) (applied bool, err error) 
 		ctx, cancel := context.WithTimeout(context.Background(), newsWithin)
 		defer cancel()
 		if r.list.Wait(ctx, c.ID) == nil {
-			err := r.list.Apply([]awa.Change{c}) // reports whether it is the one that came
+			err := r.list.Apply([]awa.Change{c}) // fails if the change that arrived differs
 			return err == nil, err
 		}
 	}
@@ -38,7 +37,7 @@ func (r *Replica) Push(from awa.Caller, c awa.Change) (applied bool, err error) 
 		c.ID, next-1)
 }
 
-// newsWithin is how long a push waits until the leader was asked for the change. It must be below Timing.Push.
+// newsWithin is how long Push waits for the change to arrive from the leader. It must be below Timing.Push.
 const newsWithin = 400 * time.Millisecond
 
 // pushNews sends the newest change to every agent whenever the list has grown and this agent leads. An agent that lacks
@@ -70,7 +69,7 @@ func (r *Replica) pushNewest(ctx context.Context, n awa.Node) {
 		sent := r.list.State()
 		err := r.push(ctx, n.Addr(), sent)
 		again = (err == nil || errors.Is(err, awa.ErrGap)) && r.IsLeader()
-		r.note(n.UID, func(p *peer) { // in one step, or pushNews could skip the agent for a change that comes now
+		r.note(n.UID, func(p *peer) { // under the lock, or pushNews could skip the agent for a new change
 			again = again && sent < r.list.State()
 			p.pushing = again
 		})

@@ -14,9 +14,9 @@ import (
 	"are-we-alive/pkg/health"
 )
 
-// reconcile acts on what observe has found. This agent follows a later history, an earlier one where its own was begun
-// without need, and the leader of its own history where their lists contradict each other. reconcile
-// must not run beside Consensus.Maintain, which stops and starts Raft too.
+// reconcile acts on the differences that observe recorded. The agent switches to a later history,
+// returns to an earlier history if its own was unnecessary, or follows the leader if their lists
+// conflict. reconcile must not run concurrently with Consensus.Maintain, which also restarts Raft.
 func (r *Replica) reconcile(ctx context.Context) error {
 	if !r.metHistory.Swap(false) && time.Since(r.reconciled) < 5*r.cfg.Timing.Tick {
 		return nil
@@ -28,7 +28,7 @@ func (r *Replica) reconcile(ctx context.Context) error {
 	}
 	history := r.list.Meta().History
 	contradicted, later := r.mayDiverge.Swap(false), false
-	needless := map[awa.History]bool{} // the later histories
+	needless := map[awa.History]bool{} // by later history: whether it was unnecessary
 	for _, d := range all {
 		var done bool
 		var err error
@@ -54,7 +54,7 @@ func (r *Replica) reconcile(ctx context.Context) error {
 		}
 	}
 	switch {
-	case later: // followHistory has said what is wrong
+	case later: // followHistory has set the condition
 		return nil
 	case contradicted && !r.IsLeader():
 		return r.followLeader(ctx, all)
@@ -74,11 +74,11 @@ func (r *Replica) rememberEpochs(all map[string]difference) error {
 			highest = max(highest, d.history.Epoch)
 		}
 	}
-	return r.list.SetEpoch(highest) // writes only a higher one
+	return r.list.SetEpoch(highest) // writes only if the epoch is higher
 }
 
-// outlasts reports whether a later history was begun without need: this agent's own never lacked a leader, as it has seen
-// itself, or a voter that ran all along.
+// outlasts reports whether a later history was unnecessary because our history never lacked a leader,
+// according to this agent or a voter.
 func (r *Replica) outlasts(ctx context.Context, later awa.History) bool {
 	if !later.IsDoubtful() {
 		return false
@@ -87,13 +87,13 @@ func (r *Replica) outlasts(ctx context.Context, later awa.History) bool {
 		r.ask(ctx, r.list.Meta().Voters.UIDs...), func(self awa.Self) bool { return gaveWay(later, self) })
 }
 
-// gaveWay reports whether a history was begun without need, as an agent of an earlier one says.
+// gaveWay reports whether history later was unnecessary, according to an agent of an earlier history.
 func gaveWay(later awa.History, self awa.Self) bool {
 	return later.GivesWay(time.Duration(self.Led)*time.Second, time.Now())
 }
 
-// returnTo lets this agent return to an earlier history that has a leader, if its own was begun without need, or has
-// nobody left who votes.
+// returnTo switches this agent to an earlier history that has a leader, if its own history was
+// unnecessary or has no leader.
 func (r *Replica) returnTo(ctx context.Context, d difference) (done bool, err error) {
 	self, err := r.ping(ctx, d.addr)
 	m := r.list.Meta()
@@ -110,8 +110,8 @@ func (r *Replica) followHistory(ctx context.Context, d difference) (done bool, e
 	self, err := r.ping(ctx, d.addr)
 	m := r.list.Meta()
 	if err != nil || self.Cluster != m.Cluster || self.History.Epoch <= m.History.Epoch || self.Digest == (awa.Digest{}) ||
-		self.Leader == "" && self.History.IsDoubtful() { // its founder may have returned, with the only vote
-		return false, nil // it says so no more, or is of a version that can't be followed
+		self.Leader == "" && self.History.IsDoubtful() { // its founder, the sole voter, may have switched back
+		return false, nil // the agent has switched since, or its release has no digests
 	}
 	r.setOwn(awa.OtherHistory, "%s has the recovered node list %s: switching to it from %s",
 		cmp.Or(self.Name, d.addr), self.History, m.History)
@@ -119,8 +119,8 @@ func (r *Replica) followHistory(ctx context.Context, d difference) (done bool, e
 		self.History))
 }
 
-// followLeader lets this agent follow the leader of its history where their lists
-// contradict each other. This agent's list may have another node in the leader's place.
+// followLeader switches to the leader's list if the two lists conflict. The local list may have
+// another node in the leader's place.
 func (r *Replica) followLeader(ctx context.Context, differences map[string]difference) error {
 	uid := r.Leader()
 	addr, _ := r.addr(uid)
@@ -132,10 +132,10 @@ func (r *Replica) followLeader(ctx context.Context, differences map[string]diffe
 	m := r.list.Meta()
 	if err != nil || self.UID != uid || self.Leader != uid || self.Cluster != m.Cluster || self.History != m.History ||
 		self.Digest == (awa.Digest{}) {
-		return nil // the next ping shows more
+		return nil // retry after the next ping
 	}
 	if r.Compare(self) != awa.Diverged {
-		// Where the leader is ahead, it reports whether it continues from here.
+		// If the leader is ahead, only the leader can compare the digests.
 		if _, err := r.fetch(ctx, addr, r.list.Position()); !errors.Is(err, awa.ErrDiverged) {
 			r.setOwn("", "")
 			return nil
@@ -146,19 +146,17 @@ func (r *Replica) followLeader(ctx context.Context, differences map[string]diffe
 	return err
 }
 
-// alone reports whether this agent's list has nothing but itself, as that of a
-// new cluster does.
+// alone reports whether this agent's list has no other node, as in a new cluster.
 func (r *Replica) alone() bool { return holdsOnly(r.list.Nodes(), r.uid) }
 
-// holdsOnly reports whether a list has nothing but the agent with a uid.
+// holdsOnly reports whether nodes is empty or has only the agent with uid.
 func holdsOnly(nodes []awa.Node, uid string) bool {
 	return len(nodes) == 0 || len(nodes) == 1 && nodes[0].UID == uid
 }
 
-// leaveCluster is for a founder that lost its disk, and created a second cluster
-// since its configuration still says so: it joins the first one, whose agents
-// call it. Of two new clusters that hold nothing yet, the one with the lower id
-// stays.
+// leaveCluster handles a founder that lost its disk and created a second cluster because its
+// configuration still says first. It rejoins the original cluster, whose agents still call it. If both
+// clusters are new and empty, the lower cluster id wins.
 func (r *Replica) leaveCluster(ctx context.Context, d difference) (done bool, err error) {
 	self, err := r.ping(ctx, d.addr)
 	m := r.list.Meta()
@@ -178,10 +176,9 @@ func (r *Replica) leaveCluster(ctx context.Context, d difference) (done bool, er
 		"called it from cluster %s", self.Name, d.addr, self.Cluster))
 }
 
-// rebase drops what this agent's list holds beyond what it shares with that of
-// another agent, and follows that one from then on. What it drops is written to a
-// file first. done is false when one of the lists has changed meanwhile, or the
-// file can't be written: then nothing was dropped, and the next look tries again.
+// rebase switches to another agent's list. It saves the changes after the common prefix to a file and
+// drops them. If either list changes concurrently or the file can't be written, it drops nothing and
+// returns false; the next reconcile retries.
 func (r *Replica) rebase(ctx context.Context, addr string, to awa.Self, why string) (done bool, err error) {
 	at, err := r.common(ctx, addr, to)
 	if err != nil {
@@ -194,7 +191,7 @@ func (r *Replica) rebase(ctx context.Context, addr string, to awa.Self, why stri
 		r.log.Error("switching to another node list, dropping conflicting changes", "why", why, "state", state,
 			"common_state", at)
 	}
-	// Raft stops first, so that nothing is decided meanwhile.
+	// Stop Raft first, so that no edit is committed during the switch.
 	if err := r.raft.Stop(10 * time.Second); err != nil {
 		return false, fmt.Errorf("stop Raft: %w", err)
 	}
@@ -203,7 +200,7 @@ func (r *Replica) rebase(ctx context.Context, addr string, to awa.Self, why stri
 		return false, err
 	}
 	r.mu.Lock()
-	for _, p := range r.peers { // all this was about the other list
+	for _, p := range r.peers { // these fields refer to the old list
 		p.differs, p.answer.leader, p.answer.voters, p.elsewhere = difference{}, "", awa.VoterSet{}, ""
 	}
 	r.mu.Unlock()
@@ -250,8 +247,8 @@ func (r *Replica) setAside(at uint64, to awa.Self, why string) (done bool, err e
 	return true, nil
 }
 
-// onlyItself reports whether the list has no change but this agent's own
-// registrations, which nobody misses.
+// onlyItself reports whether the list's only changes are this agent's own registrations, which are not
+// worth saving.
 func (r *Replica) onlyItself() bool {
 	changes, err := r.list.Changes(0, 10)
 	if err != nil || uint64(len(changes)) != r.list.State() || !r.alone() {
@@ -265,16 +262,14 @@ func (r *Replica) onlyItself() bool {
 	return true
 }
 
-// fetch asks for one change after a position, which shows whether the other list
-// continues from there.
+// fetch requests one change after at, to find out whether the other list continues from that position.
 func (r *Replica) fetch(ctx context.Context, addr string, at awa.Position) (awa.ChangeSet, error) {
 	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
 	defer cancel()
 	return r.cfg.Peers.Fetch(ctx, addr, at, 1)
 }
 
-// common is the highest state up to which this agent's list and that of another
-// one are the same.
+// common returns the highest state up to which the local list and the list at addr are equal.
 func (r *Replica) common(ctx context.Context, addr string, to awa.Self) (uint64, error) {
 	low, high := uint64(0), min(r.list.State(), to.State)
 	if to.Cluster != r.list.Meta().Cluster {
@@ -283,7 +278,7 @@ func (r *Replica) common(ctx context.Context, addr string, to awa.Self) (uint64,
 	for first := true; low < high; first = false {
 		at := (low + high + 1) / 2
 		if first {
-			at = high // most often one list is the beginning of the other
+			at = high // usually one list is a prefix of the other
 		}
 		digest, held, err := r.list.DigestAt(at)
 		if err == nil && !held {

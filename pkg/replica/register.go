@@ -23,11 +23,10 @@ const (
 	maxRegisterPause = 5 * time.Second
 )
 
-// StayRegistered registers this agent on the list with the host and port of want, and
-// with its name unless the list has another one for this uid. It returns when ctx ends.
-// It retries while no majority can be reached, and waits while another agent holds the
-// entry or after this agent was removed: see holder.go. Once registered it watches its
-// entry, and registers again when this agent follows another list.
+// StayRegistered registers this agent with want's host and port, and with want's name unless the list
+// has another name for this uid. It retries while there is no majority, and waits while another agent
+// has the entry or after this agent was removed (see holder.go). It then watches the entry, and
+// registers again if the agent switches lists. It returns when ctx ends.
 func (r *Replica) StayRegistered(ctx context.Context, want awa.Node) error {
 	r.mu.Lock()
 	r.ownName, r.ownAddr = want.Name, want.Addr()
@@ -64,8 +63,8 @@ func (r *Replica) StayRegistered(ctx context.Context, want awa.Node) error {
 	}
 }
 
-// register submits this agent's edit, and reports whether it was made. Only what a retry
-// can't cure is an error.
+// register submits this agent's edit and reports whether it was made. It returns an error only if
+// retrying won't help.
 func (r *Replica) register(ctx context.Context, want awa.Node, edit awa.ParsedEdit) (bool, error) {
 	id, node, err := r.Edit(ctx, edit, 0)
 	switch {
@@ -80,9 +79,9 @@ func (r *Replica) register(ctx context.Context, want awa.Node, edit awa.ParsedEd
 	case errors.Is(err, awa.ErrBadInput):
 		return false, err
 	}
-	// Refused for what this agent's list doesn't show yet, or not decided.
+	// The edit was not decided, or was refused because the local list is stale.
 	r.log.Warn("not registered yet, trying again", "error", err)
-	if _, listed := r.list.Agent(r.uid); !listed { // whatever it waited for before
+	if _, listed := r.list.Agent(r.uid); !listed { // replaces any earlier reason
 		r.setUnregistered(awa.Condition{Code: awa.Unlisted, Text: "this agent is not on the list yet: " + err.Error()})
 	}
 	return false, nil
@@ -99,16 +98,14 @@ func (r *Replica) awaitList(ctx context.Context, pause time.Duration) error {
 }
 
 const (
-	// entryPoll is how often a registered agent looks at its entry.
+	// entryPoll is how often a registered agent checks its entry.
 	entryPoll = time.Second
-	// elsewherePoll is how often it looks who answers at its entry's address when that
-	// is not its own.
+	// elsewherePoll is how often it pings its listed address if that differs from its own address.
 	elsewherePoll = 5 * time.Second
 )
 
-// watchEntry watches this agent's entry, which is as it should be, and returns when it is
-// not on the list any more, or the list is another one. When somebody sets the entry to
-// another address, that holds: it may be another name of this agent's own.
+// watchEntry watches this agent's entry until the entry is removed or the agent switches lists. It
+// does not undo a manual address change, because the new address may be an alias of this server.
 func (r *Replica) watchEntry(ctx context.Context, want awa.Node) error {
 	renamed, err := r.serverRenamed(want)
 	if err != nil {
@@ -154,8 +151,8 @@ func (r *Replica) watchEntry(ctx context.Context, want awa.Node) error {
 	}
 }
 
-// serverRenamed reports that the list has the name that this agent's server had before. A name that somebody has
-// given to the node by hand is as it should be.
+// serverRenamed returns a condition if the list still has this server's previous name. It ignores a
+// node that was renamed by hand.
 func (r *Replica) serverRenamed(want awa.Node) (awa.Condition, error) {
 	entry, ok := r.list.Agent(r.uid)
 	if !ok || entry.Key() == want.Key() {
@@ -167,15 +164,14 @@ func (r *Replica) serverRenamed(want awa.Node) (awa.Condition, error) {
 			names[n.Key()] = true
 		}
 	})
-	if err != nil || len(names) > 1 { // agents change no names
+	if err != nil || len(names) > 1 { // agents never rename nodes, so a user did
 		return awa.Condition{}, err
 	}
 	return awa.Condition{Code: awa.OtherName, Text: fmt.Sprintf("the server of node %s is called %s now: awa-agent node set "+
 		"%[1]s --name %[2]s", entry.Name, want.Name)}, nil
 }
 
-// entryElsewhere says what is wrong when this agent's entry has another address than its
-// own, if anything.
+// entryElsewhere returns the problem, if any, with an entry whose address differs from this agent's.
 func (r *Replica) entryElsewhere(ctx context.Context, entry, want awa.Node) awa.Condition {
 	switch who, _ := r.whoAnswers(ctx, entry); who {
 	case thisProcess:
@@ -188,8 +184,7 @@ func (r *Replica) entryElsewhere(ctx context.Context, entry, want awa.Node) awa.
 		entry.Addr(), want.Addr(), entry.Name, want.Host, want.Port)}
 }
 
-// setUnregistered keeps why this agent is not registered as configured; the zero Condition
-// clears that.
+// setUnregistered records why this agent is not registered as configured. The zero Condition clears the reason.
 func (r *Replica) setUnregistered(why awa.Condition) {
 	r.mu.Lock()
 	before := r.unregistered
@@ -206,13 +201,12 @@ func (r *Replica) setUnregistered(why awa.Condition) {
 const (
 	// levelAsked is how many agents upToDate asks.
 	levelAsked = 3
-	// levelWait is how long upToDate waits for what this agent's list lacks.
+	// levelWait is how long register and upToDate wait for missing changes.
 	levelWait = 10 * time.Second
 )
 
-// upToDate reports whether no other agent is ahead, as far as a few of them say.
-// One that was stopped just after it had registered at an address may not hold
-// that edit, and must not take its old entry for the one that holds.
+// upToDate asks a few agents and reports whether none is ahead. An agent that was stopped just after
+// it registered a new address may lack that edit, and must not trust its old entry.
 func (r *Replica) upToDate(ctx context.Context) bool {
 	had, newest := r.list.State(), uint64(0)
 	others := slices.DeleteFunc(slices.Clone(r.list.Nodes()), func(n awa.Node) bool { return n.UID == "" || n.UID == r.uid })
@@ -233,7 +227,8 @@ func (r *Replica) upToDate(ctx context.Context) bool {
 	return r.list.State() == had
 }
 
-// registration returns the edit that registers this agent, or nil; or why it must wait.
+// registration returns the edit that registers this agent, or why the agent must wait, or neither if
+// it is registered.
 func (r *Replica) registration(ctx context.Context, want awa.Node) (e *awa.ParsedEdit, why awa.Condition, err error) {
 	nodes := r.list.Nodes()
 	byUID := slices.IndexFunc(nodes, func(n awa.Node) bool { return n.UID == r.uid })
@@ -276,8 +271,8 @@ func (r *Replica) newClusterName() string {
 	return r.cfg.ClusterName
 }
 
-// removed reports that this agent's entry was removed from the list, if it was: then
-// it must not come back by itself. The changes say who has done so.
+// removed returns a condition if this agent's entry was removed from the list, naming who removed it.
+// The agent must then not register again by itself.
 func (r *Replica) removed(want awa.Node) (awa.Condition, error) {
 	var entry uint64 // the node that had this agent's uid last
 	var last awa.Change
@@ -295,14 +290,14 @@ func (r *Replica) removed(want awa.Node) (awa.Condition, error) {
 		case n.UID == r.uid:
 			last, entry = awa.Change{}, n.ID
 		case n.ID == entry:
-			last, entry = awa.Change{}, 0 // another agent has it
+			last, entry = awa.Change{}, 0 // another agent took the node over
 		}
 	})
 	if err != nil || last.ID == 0 {
 		return awa.Condition{}, err
 	}
 	_, by, at, err := last.Node()
-	if err != nil || by == awa.ByExpiry { // nobody wished that
+	if err != nil || by == awa.ByExpiry { // an expired node may come back
 		return awa.Condition{}, nil
 	}
 	return awa.Condition{Code: awa.Unlisted, Text: fmt.Sprintf("this agent was removed from the list by %s at %s: "+
@@ -327,8 +322,8 @@ func (r *Replica) eachChange(f func(awa.Change)) error {
 	}
 }
 
-// registrationEdit returns the edit that makes want, with this agent's uid, the entry old;
-// the zero old is none yet. The labels and Ephemeral of want are those of its configuration.
+// registrationEdit returns the edit that changes entry old to want, with this agent's uid. old is zero
+// for a new entry. want has the configured labels and Ephemeral.
 func (r *Replica) registrationEdit(a awa.Action, old, want awa.Node) (*awa.ParsedEdit, error) {
 	fields := map[string]any{"name": want.Name, "host": want.Host, "port": want.Port, "uid": r.uid, "by": "agent " +
 		want.Name}
@@ -348,7 +343,7 @@ func (r *Replica) registrationEdit(a awa.Action, old, want awa.Node) (*awa.Parse
 	return &e, err
 }
 
-// ownEdit returns an edit by this agent, which is refused if the node has changed meanwhile.
+// ownEdit returns an edit by this agent, which is refused if the node has changed since n was read.
 func ownEdit(a awa.Action, n awa.Node, fields map[string]any) (awa.ParsedEdit, error) {
 	b, err := json.Marshal(fields)
 	if err != nil {

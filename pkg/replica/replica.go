@@ -24,16 +24,15 @@ type List interface {
 	Nodes() []awa.Node
 	ClusterName() string
 	Agent(uid string) (awa.Node, bool)
-	// Apply takes changes that other agents have sent; those that are held
-	// already do nothing.
+	// Apply adds changes that other agents sent, skipping those that the list already has.
 	Apply([]awa.Change) error
 	// SetAside writes the changes after a state to a new file.
 	SetAside(after uint64, why string, now time.Time) (path string, err error)
-	// HasSetAside says what is in the newest of these files that is still there, and what to do; "" for none.
+	// HasSetAside describes the newest such file and what to do with it, or returns "" if there is none.
 	HasSetAside() string
-	// Damaged returns the first damage of the file that a read has met.
+	// Damaged returns the first file damage that a read has found.
 	Damaged() error
-	// SetEpoch remembers the highest epoch that was met.
+	// SetEpoch records the highest epoch seen.
 	SetEpoch(epoch uint64) error
 	// Wait returns when the state is reached or ctx ends.
 	Wait(ctx context.Context, state uint64) error
@@ -43,13 +42,11 @@ type List interface {
 // *awa.PingError when nobody was reached and *awa.Fault when refused.
 type Peers interface {
 	Ping(ctx context.Context, addr string, fresh bool) (awa.Self, error)
-	// ClusterStatus returns what an agent sees now of the nodes of some names.
+	// ClusterStatus returns an agent's view of the named nodes.
 	ClusterStatus(ctx context.Context, addr string, cached bool, nodes ...string) (awa.ClusterStatus, error)
-	// Sync fails with awa.ErrDiverged when the list there has another digest at
-	// that state.
+	// Sync fails with awa.ErrDiverged if the remote list has another digest at that state.
 	Sync(ctx context.Context, addr string, since awa.Position, limit int) (awa.ChangeSet, error)
-	// Fetch is Sync whatever list this agent holds itself, and NodesOf returns the
-	// nodes likewise.
+	// Fetch is like Sync, but works across clusters and histories, and so does NodesOf.
 	Fetch(ctx context.Context, addr string, since awa.Position, limit int) (awa.ChangeSet, error)
 	NodesOf(ctx context.Context, addr string) (awa.NodeSet, error)
 	Push(ctx context.Context, addr string, c awa.Change) error
@@ -61,9 +58,9 @@ type Peers interface {
 // Seen is how another agent looked in the last background sweeps.
 type Seen struct {
 	Online bool
-	// Elsewhere is set when it answers others, and not this agent.
+	// Elsewhere is set if it answers other agents but not this agent.
 	Elsewhere bool
-	For       time.Duration // since it is so
+	For       time.Duration // how long it has been online or offline
 	RTT       time.Duration // of its last answer; 0 without one
 }
 
@@ -73,32 +70,31 @@ type Config struct {
 	Peers Peers
 	// Dir is the directory of Raft's snapshots.
 	Dir string
-	// Instance is this process, as its answers to pings name it.
+	// Instance identifies this process in its ping answers.
 	Instance string
-	// Seen returns how another agent looked, by its uid; ok is false of one that is not on the
-	// list, or was not looked at yet.
+	// Seen returns the last sighting of the agent with uid. ok is false if the agent is unlisted or
+	// has not been checked yet.
 	Seen func(uid string) (seen Seen, ok bool)
 	// SeenNode is Seen for a node without an agent.
 	SeenNode func(awa.Node) (seen Seen, ok bool)
 	// Contacts are addresses of agents that may know the cluster.
 	Contacts []string
-	// ClusterName is how to call the cluster if it has no name yet; "" to leave it so.
+	// ClusterName is the name to give the cluster if it has none. "" leaves it unnamed.
 	ClusterName string
-	// Rejoin lets this agent register again though it was removed from the list, and
-	// TakeOver though another agent holds its entry; both once.
+	// Rejoin lets this agent register although it was removed from the list. TakeOver lets it register
+	// although another agent has its entry. Each applies once.
 	Rejoin, TakeOver bool
 	Timing           Timing
 	Log              *slog.Logger
 }
 
-// Timing is how patient a Replica is. Zero fields mean the default.
+// Timing sets a Replica's timeouts. Zero fields mean the default.
 type Timing struct {
 	consensus.Timing
-	// Move is how long the address of this agent's entry must have been silent before
-	// it registers at another one, 30 s.
+	// Move is how long this agent's listed address must be silent before it registers a new address, 30 s.
 	Move time.Duration
-	// Vacate is how long an agent must have been away before one with its name and
-	// another uid takes over its entry, 5 min.
+	// Vacate is how long an agent must be offline before an agent with the same name and another uid
+	// takes over its entry, 5 min.
 	Vacate time.Duration
 	// Patience is how long an edit waits for a leader before it is refused,
 	// 8 s by default. It must be longer than an election takes, which is up to
@@ -116,7 +112,7 @@ func (t Timing) WithDefaults() Timing {
 	}
 }
 
-// attempt is how long an agent may take that is passed an edit: it leaves time for others.
+// attempt returns the timeout for forwarding an edit to one agent. It leaves time to try other agents.
 func (t Timing) attempt() time.Duration { return t.Patience / 3 }
 
 // Replica is one agent's part in the replication. It is safe for concurrent
@@ -128,37 +124,37 @@ type Replica struct {
 	uid  string
 	raft *consensus.Consensus
 
-	seekers *semaphore.Weighted // edits that look for another way to the leader
+	seekers *semaphore.Weighted // limits edits sent to agents other than the leader
 
 	mu           sync.Mutex
 	peers        peerTable
-	leaver       leaver        // the last one
-	own          awa.Condition // of this agent's own list; zero when it is well
-	setAsideIn   string        // what HasSetAside of the list says
+	leaver       leaver        // the most recent leaver
+	own          awa.Condition // problem with this agent's own list, or zero
+	setAsideIn   string        // cached result of List.HasSetAside
 	unregistered awa.Condition // why this agent is not registered as configured; zero when it is
 	ownName      string        // of this agent, as configured
-	ownAddr      string        // where this agent is, as it is to stand on the list
-	silentAddr   string        // an address of this agent's entry at which nobody answered it
-	silentSince  time.Time     // since when
+	ownAddr      string        // this agent's address, as it should be listed
+	silentAddr   string        // listed address that did not answer probeFromHere
+	silentSince  time.Time     // when silentAddr first failed to answer
 
 	rejoin   atomic.Bool // see Config; cleared once this agent is registered
 	takeOver atomic.Bool // likewise
 
 	mayDiverge    atomic.Bool   // the list may contradict the leader's
-	metHistory    atomic.Bool   // another agent has begun to follow another history
-	rebased       chan struct{} // capacity 1: the list has become another one
-	wakeManager   chan struct{} // capacity 1: the voters are to be looked at now
+	metHistory    atomic.Bool   // another agent was newly seen with another history
+	rebased       chan struct{} // capacity 1: the agent has switched lists
+	wakeManager   chan struct{} // capacity 1: check the voters now
 	wakeSync      chan struct{} // capacity 1: another agent is ahead
 	wakeOriginals chan struct{} // capacity 1: a server of the original program may lack a change
-	reconciled    time.Time     // when reconcile looked last
-	// voteLostSince is since when this agent could take the only vote, see takeLostVote.
+	reconciled    time.Time     // when reconcile last ran
+	// voteLostSince is when the conditions for takeLostVote became true.
 	voteLostSince time.Time
-	copied        atomic.Bool // another agent has this one's uid, and holds its entry
+	copied        atomic.Bool // another agent with the same uid answers for this agent's entry
 
-	// led is when a leader was known last, or the Replica was made. It holds the monotonic clock too, because the
-	// other one may be set back.
+	// led is when a leader was last known, or when the Replica was made. It is a time.Time to keep the
+	// monotonic reading, because the wall clock can be set back.
 	led atomic.Pointer[time.Time]
-	// ledSince is since when this agent has known a leader of its history, but for elections.
+	// ledSince is when this agent's history got a leader, ignoring short gaps for elections.
 	ledSince atomic.Pointer[time.Time]
 }
 
@@ -178,12 +174,12 @@ func New(cfg Config) *Replica {
 	return r
 }
 
-// Run takes part in the replication until ctx ends, and hands over the
-// leadership then. It returns early with an error when the disk fails or Raft
-// can't start. The data directory must hold a list: see consensus.Bootstrap and Join.
+// Run replicates the list until ctx ends, and then stops Raft. It returns early with an error if the
+// disk fails or Raft can't start. The data directory must have a list (see consensus.Bootstrap and
+// Join).
 func (r *Replica) Run(ctx context.Context) error {
 	switch err := r.start(ctx); {
-	case errors.Is(err, consensus.ErrEnding): // with ctx
+	case errors.Is(err, consensus.ErrEnding): // ctx has ended
 		return nil
 	case err != nil:
 		return err
@@ -206,14 +202,14 @@ func (r *Replica) Run(ctx context.Context) error {
 	err := group.Wait()
 	r.raft.Disk.Close()
 	slow := r.raft.Stop(700 * time.Millisecond)
-	if errors.Is(slow, consensus.ErrSlow) { // what was acknowledged is on disk
+	if errors.Is(slow, consensus.ErrSlow) { // acknowledged edits are already on disk
 		r.log.Info("the replication did not end in time", "error", slow)
 		slow = nil
 	}
 	return errors.Join(err, slow)
 }
 
-// start starts Raft, once the disk takes writes.
+// start starts Raft as soon as the disk is writable.
 func (r *Replica) start(ctx context.Context) error {
 	defer context.AfterFunc(ctx, r.raft.Disk.Close)()
 	return r.raft.Disk.Retry(func() error {
@@ -223,7 +219,7 @@ func (r *Replica) start(ctx context.Context) error {
 		if err := r.catchUpFirst(ctx); err != nil {
 			return err
 		}
-		if err := r.holdIfCopy(ctx); err != nil || r.raft.Running() { // it runs if this agent follows another list
+		if err := r.holdIfCopy(ctx); err != nil || r.raft.Running() { // switching lists has already started Raft
 			return err
 		}
 		return r.raft.Start()
@@ -237,7 +233,7 @@ func (r *Replica) HandOver() { r.raft.HandOver("") }
 // IsLeader reports whether this agent is the leader.
 func (r *Replica) IsLeader() bool { return r.raft.IsLeader() }
 
-// Describe fills in what the answer to a ping says of the replication.
+// Describe fills in the replication fields of a ping answer.
 func (r *Replica) Describe(self *awa.Self) {
 	m := r.list.Meta()
 	self.UID, self.Cluster, self.History = m.UID, m.Cluster, m.History
@@ -262,14 +258,13 @@ func (r *Replica) Describe(self *awa.Self) {
 	}
 }
 
-// AcceptRaft returns why no Raft stream is accepted now, or nil.
+// AcceptRaft returns nil if Raft streams are accepted now, and otherwise the reason.
 func (r *Replica) AcceptRaft() error { return r.raft.Accepts() }
 
 // RaftStream takes over a Raft stream.
 func (r *Replica) RaftStream(conn net.Conn) { r.raft.Accept(conn) }
 
-// DropStreams closes all Raft streams and returns how many were open. They are opened
-// again, with the keys of now.
+// DropStreams closes all Raft streams and returns how many were open. Raft reopens them with the current keys.
 func (r *Replica) DropStreams() int { return r.raft.DropStreams() }
 
 // addr returns the address of an agent by its uid.
@@ -278,13 +273,14 @@ func (r *Replica) addr(uid string) (string, bool) {
 	return r.peer(uid).addr(listed, r.online(uid), time.Now())
 }
 
-// online reports whether another agent was online when this one looked.
+// online reports whether another agent was online in the last sweep.
 func (r *Replica) online(uid string) bool {
 	seen, _ := r.cfg.Seen(uid)
 	return seen.Online
 }
 
-// offline reports whether it was not. Of one that was not looked at yet, neither is known.
+// offline reports whether another agent was checked and found not online. An unchecked agent is
+// neither online nor offline.
 func (r *Replica) offline(uid string) bool {
 	seen, ok := r.cfg.Seen(uid)
 	return ok && !seen.Online
@@ -306,7 +302,7 @@ func (r *Replica) name(uid string) string {
 	return uid
 }
 
-// ours reports whether a cluster and a history are the ones of the local list.
+// ours reports whether cluster and h match the local list.
 func (r *Replica) ours(cluster string, h awa.History) bool {
 	m := r.list.Meta()
 	return cluster == m.Cluster && h == m.History

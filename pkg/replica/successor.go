@@ -10,15 +10,14 @@ import (
 	"are-we-alive/pkg/consensus"
 )
 
-// A reinstalled server has its name and a new uid, with which it takes over its
-// entry. Where its vote is needed, the leader makes the new uid a voter first, and
-// only then decides the edit: so anyone who sees the server on the list may reinstall
-// the next one.
+// A reinstalled server has its old name and a new uid, and takes over its old entry. If its vote is
+// needed, the leader makes the new uid a voter before it decides that edit. So an administrator can
+// reinstall the next server as soon as the list shows this server.
 
 // successor is an agent that is about to take over an entry.
 type successor struct {
 	addr  string
-	of    string // uid of the entry before
+	of    string // the entry's previous uid
 	until time.Time
 }
 
@@ -26,13 +25,12 @@ const (
 	// succeedWithin is how long the edit waits for the vote. It must be below
 	// Timing.Patience.
 	succeedWithin = 5 * time.Second
-	// successorFor is how long a successor counts as on the list, where it is about
-	// to be.
+	// successorFor is how long a successor is treated as listed while its edit is pending.
 	successorFor = 15 * time.Second
 )
 
-// awaitSuccessor waits until the agent that takes over an entry by an edit has its
-// vote, if one is needed, or for succeedWithin.
+// awaitSuccessor waits up to succeedWithin until the agent that takes over an entry with e has its
+// vote, if that is needed.
 func (r *Replica) awaitSuccessor(ctx context.Context, e awa.ParsedEdit) {
 	uid, s, ok := r.successorOf(e)
 	if !ok || uid == r.uid { // this agent leads, so it has its vote
@@ -47,7 +45,8 @@ func (r *Replica) awaitSuccessor(ctx context.Context, e awa.ParsedEdit) {
 	r.awaitVoters(ctx, func() bool { return !r.needs(uid, s) })
 }
 
-// awaitVoters has the voters changed until a condition holds, while this agent leads, and for succeedWithin at most.
+// awaitVoters triggers voter changes until settled returns true, this agent stops leading, or
+// succeedWithin has passed.
 func (r *Replica) awaitVoters(ctx context.Context, settled func() bool) {
 	ctx, cancel := context.WithTimeout(ctx, succeedWithin)
 	defer cancel()
@@ -55,7 +54,7 @@ func (r *Replica) awaitVoters(ctx context.Context, settled func() bool) {
 		if !r.IsLeader() || settled() {
 			return true
 		}
-		wake(r.wakeManager) // it need not wait for its next tick
+		wake(r.wakeManager) // don't wait for the next tick
 		return false
 	})
 }
@@ -76,8 +75,7 @@ func (r *Replica) needs(uid string, s successor) bool {
 	return slices.Contains(voters, s.of) || len(voters) < consensus.TargetVoters(online)
 }
 
-// successorOf returns the agent that takes over an entry by an edit; ok is false
-// when none does.
+// successorOf returns the agent that takes over an entry with e, if any.
 func (r *Replica) successorOf(e awa.ParsedEdit) (uid string, s successor, ok bool) {
 	to := e.Node()
 	if e.Edit().Action != awa.Update || to.UID == "" {
@@ -91,7 +89,7 @@ func (r *Replica) successorOf(e awa.ParsedEdit) (uid string, s successor, ok boo
 	return to.UID, successor{to.Addr(), nodes[i].UID, time.Now().Add(successorFor)}, true
 }
 
-// currentSuccessors returns the successors whose time is not over, by uid.
+// currentSuccessors returns the unexpired successors, by uid.
 func (r *Replica) currentSuccessors() map[string]successor {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -12,14 +12,14 @@ import (
 	"are-we-alive/pkg/awa"
 )
 
-// An agent without a part in Raft fetches what it lacks, as soon as it hears that another agent is ahead.
+// An agent that is not in Raft fetches missing changes as soon as it hears that another agent is ahead.
 
 const (
 	// page is how many changes are asked for, or read, at a time.
 	page = 4096
 	// syncTimeout bounds the fetching of one page.
 	syncTimeout = 10 * time.Second
-	// hedge is how long one agent is waited for before the next is asked too.
+	// hedge is how long to wait for one agent before also asking the next.
 	hedge = 2 * time.Second
 	// maxSources is how many agents are asked beside the leader.
 	maxSources = 16
@@ -45,7 +45,8 @@ func (r *Replica) keepUp(ctx context.Context) error {
 	}
 }
 
-// sources returns the addresses to ask, the leader first: nobody can be ahead of it. It comes last if it is offline.
+// sources returns the addresses to ask. The leader comes first, because no agent can be ahead of it,
+// or last if it is offline.
 func (r *Replica) sources() []string {
 	leader, state := r.leaderAddr(), r.list.State()
 	r.mu.Lock()
@@ -61,8 +62,8 @@ func (r *Replica) sources() []string {
 	return slices.Insert(all, 0, leader)
 }
 
-// syncAny asks one agent after the other, until the list has grown or the leader has answered. An agent that hangs does
-// not hold up the next.
+// syncAny asks the sources in turn until the list has grown or the leader has answered. A hung agent
+// delays the next by at most hedge.
 func (r *Replica) syncAny(ctx context.Context, sources []string) {
 	ctx, enough := context.WithCancel(ctx)
 	defer enough()
@@ -86,7 +87,7 @@ func (r *Replica) syncAny(ctx context.Context, sources []string) {
 	}
 }
 
-// sync fetches what one agent has, and reports whether no other one needs to be asked.
+// sync fetches changes from one agent and reports whether the remaining sources can be skipped.
 func (r *Replica) sync(ctx context.Context, addr string) bool {
 	before := r.list.State()
 	err := pull(ctx, r.cfg, addr)
@@ -124,7 +125,7 @@ func pull(ctx context.Context, cfg Config, addr string) error {
 	}
 }
 
-// translated returns what an agent has sent to follow a list, in the words of this program.
+// translated converts changes sent by a release without digests to the current format.
 func translated(list List, set awa.ChangeSet) awa.ChangeSet {
 	if set.Digest != (awa.Digest{}) {
 		return set

@@ -10,7 +10,7 @@ import (
 	"are-we-alive/pkg/awa"
 )
 
-// voters are the agents by uid, as consensus calls them: it implements consensus.Peers.
+// voters implements consensus.Peers, which addresses agents by uid.
 type voters struct{ r *Replica }
 
 // asksInFlight bounds how many agents are asked at a time.
@@ -37,14 +37,14 @@ func (v voters) Ask(ctx context.Context, fresh bool, uids ...string) []awa.Self 
 	})
 }
 
-// ask pings agents over new connections, and returns the answers of the first second.
+// ask pings agents over new connections and returns the answers that arrive within a second.
 func (r *Replica) ask(ctx context.Context, uids ...string) []awa.Self {
 	ctx, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
 	return voters{r}.Ask(ctx, true, uids...)
 }
 
-// askAll calls ask for many agents at once, and returns the answers that are ok, in the order of the agents.
+// askAll calls ask for the agents concurrently and returns the ok answers, in the order of agents.
 func askAll[Agent, Answer any](agents []Agent, ask func(Agent) (a Answer, ok bool)) (answers []Answer) {
 	got := make([]*Answer, len(agents))
 	var all errgroup.Group
