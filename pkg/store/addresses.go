@@ -7,12 +7,11 @@ import (
 	bolt "go.etcd.io/bbolt"
 )
 
-// bucketAddresses has the address at which each name answered last. It is made when
-// there is one to keep.
+// bucketAddresses maps each host name to the address at which it last answered. It is created on first use.
 const bucketAddresses = "addresses"
 
-// Addresses returns what KeepAddresses kept, by name. It leaves out what it can't read,
-// since the agent can start without it.
+// Addresses returns the addresses that KeepAddresses stored, by name. It skips unreadable entries,
+// because the agent can start without them.
 func (s *Store) Addresses() (map[string]string, error) {
 	all := map[string]string{}
 	err := s.view(func(tx *bolt.Tx) error {
@@ -30,8 +29,7 @@ func (s *Store) Addresses() (map[string]string, error) {
 	return all, err
 }
 
-// KeepAddresses keeps the addresses of names in place of those that were kept. It
-// writes only when they differ.
+// KeepAddresses replaces the stored addresses. It writes only if they differ.
 func (s *Store) KeepAddresses(all map[string]string) error {
 	kept, err := s.Addresses()
 	if err != nil || maps.Equal(kept, all) {

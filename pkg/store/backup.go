@@ -18,8 +18,7 @@ import (
 	"are-we-alive/pkg/awa"
 )
 
-// backupFormat is the version of a backup: one JSON object, in which changes
-// stand in their order, from the first.
+// backupFormat is the version of the backup format: one JSON object with all changes in order.
 const backupFormat = 1
 
 type backupFile struct {
@@ -27,10 +26,9 @@ type backupFile struct {
 	Cluster string      `json:"cluster"`
 	History awa.History `json:"history"`
 	State   uint64      `json:"state"`
-	// Digest is that of the list; files of older programs have none.
+	// Digest is the list's digest. Files from older releases have none.
 	Digest string `json:"digest,omitempty"`
-	// Why and After stand in what SetAside writes: the reason, and the position
-	// of the list that the changes follow.
+	// Why and After are set only by SetAside: the reason, and the list position that the changes follow.
 	Why     string         `json:"why,omitempty"`
 	After   *awa.Position  `json:"after,omitempty"`
 	Changes []backupChange `json:"changes"`
@@ -45,18 +43,16 @@ type backupChange struct {
 	Key    string     `json:"key,omitempty"`
 }
 
-// CreateBackup writes a whole list to a new file that only its owner can read.
-// The file is there once it is whole and on disk, or not at all; an existing
-// one stays as it is, and the error says so. of says whose list it is and its
-// state; next returns the next of its changes, any number but none, and is
-// asked until all up to that state are there. So no more than what it returns
-// at once is in memory.
+// CreateBackup writes a whole list to a new file that only its owner can read. The file appears only
+// when it is complete and on disk. An existing file is left unchanged and is an error. of identifies
+// the list and its state. next returns the next batch of changes, at least one, and is called until
+// that state is reached. Only one batch is in memory at a time.
 func CreateBackup(path string, of awa.ChangeSet, next func() ([]awa.Change, error)) error {
 	return createFile(path, headOf(of), next)
 }
 
-// StreamBackup writes what CreateBackup does, but not to a file. After an error, what was written is cut
-// off, and ReadBackup refuses it.
+// StreamBackup is like CreateBackup, but writes to an io.Writer. After an error the output is
+// truncated, and ReadBackup refuses it.
 func StreamBackup(to io.Writer, of awa.ChangeSet, next func() ([]awa.Change, error)) error {
 	if err := writeChanges(to, headOf(of), next); err != nil {
 		return fmt.Errorf("write backup: %w", err)
@@ -64,15 +60,14 @@ func StreamBackup(to io.Writer, of awa.ChangeSet, next func() ([]awa.Change, err
 	return nil
 }
 
-// headOf is a backup of a whole list without its changes.
+// headOf returns the fields of a full backup, without the changes.
 func headOf(of awa.ChangeSet) backupFile {
 	return backupFile{Format: backupFormat, Cluster: of.Cluster, History: of.History, State: of.State,
 		Digest: of.Digest.String(), Changes: []backupChange{}}
 }
 
-// SetAside writes the changes after a state, which are about to be given up, to
-// a new file beside awa.db, as a backup has them, and returns its path. why is
-// one sentence.
+// SetAside saves the changes after a state, which are about to be dropped, to a new file next to
+// awa.db. It uses the backup format and returns the path. why is one sentence.
 func (s *Store) SetAside(after uint64, why string, now time.Time) (path string, err error) {
 	m := s.Meta()
 	to := s.Position()
@@ -94,14 +89,14 @@ func (s *Store) SetAside(after uint64, why string, now time.Time) (path string, 
 	})
 }
 
-// HasSetAside says what the newest file has that SetAside has written, and what to do with it, behind the name of
-// this agent. It returns "" when somebody has removed all of them.
+// HasSetAside describes the newest file that SetAside wrote and what to do with it. The text is meant
+// to follow the agent's name. It returns "" if no such file exists.
 func (s *Store) HasSetAside() string {
-	all, _ := filepath.Glob(filepath.Join(filepath.Dir(s.path), "set-aside-*.json")) // the pattern is good
+	all, _ := filepath.Glob(filepath.Join(filepath.Dir(s.path), "set-aside-*.json")) // the pattern is valid
 	if len(all) == 0 {
 		return ""
 	}
-	path := all[len(all)-1] // they are sorted, and have the time in their names
+	path := all[len(all)-1] // Glob sorts, and the names contain the time
 	known := s.aside.Load()
 	if known == nil || known.path != path {
 		known = &asideFile{path, s.describeAside(path)}
@@ -110,15 +105,15 @@ func (s *Store) HasSetAside() string {
 	return known.text
 }
 
-// asideFile is what HasSetAside says of a file, which stays as it is.
+// asideFile caches the text of HasSetAside for a file, which never changes.
 type asideFile struct{ path, text string }
 
-// describeAside reads a file of SetAside.
+// describeAside reads a file written by SetAside and returns the text for HasSetAside.
 func (s *Store) describeAside(path string) string {
 	what := "changes that only it had"
 	if saved, err := ReadSaved(path); err == nil {
 		names := map[uint64]string{}
-		for _, n := range s.Nodes() { // for those that were removed
+		for _, n := range s.Nodes() { // a Delete change may have no name
 			names[n.ID] = n.Name
 		}
 		var of []string
@@ -149,7 +144,7 @@ func (s *Store) describeAside(path string) string {
 
 // createFile writes a backup. next returns its changes, those after head.After.
 func createFile(path string, head backupFile, next func() ([]awa.Change, error)) (err error) {
-	// An open directory stays the same, whatever becomes of its path meanwhile.
+	// Keep the directory open, so that a concurrent change of its path has no effect.
 	folder, err := os.OpenRoot(filepath.Dir(path))
 	if err != nil {
 		return fmt.Errorf("write backup: %w", err)
@@ -160,7 +155,7 @@ func createFile(path string, head backupFile, next func() ([]awa.Change, error))
 	if err != nil {
 		return fmt.Errorf("write backup: %w", inFolder(err, path))
 	}
-	defer folder.Remove(temp) // its other name, once it is linked
+	defer folder.Remove(temp) // after Link, the file keeps its final name
 	err = writeChanges(tmp, head, next)
 	if err == nil {
 		err = tmp.Sync()
@@ -181,7 +176,8 @@ func createFile(path string, head backupFile, next func() ([]awa.Change, error))
 	return syncFolder(folder.Open("."))
 }
 
-// renameNew renames a file, and replaces none, where a file system has no links, such as that of a USB stick.
+// renameNew renames a file without replacing an existing file. It is for file systems without hard
+// links, such as on a USB stick.
 func renameNew(folder *os.Root, from, to string) error {
 	f, err := folder.OpenFile(to, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
 	if err != nil {
@@ -193,8 +189,7 @@ func renameNew(folder *os.Root, from, to string) error {
 	return err
 }
 
-// inFolder puts the whole path into an error of os.Root, which names the last
-// part alone.
+// inFolder puts the full path into an os.Root error, which has only the base name.
 func inFolder(err error, path string) error {
 	if e, ok := err.(*fs.PathError); ok {
 		return &fs.PathError{Op: "open", Path: path, Err: e.Err}

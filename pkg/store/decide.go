@@ -9,13 +9,11 @@ import (
 	bolt "go.etcd.io/bbolt"
 )
 
-// Decide brings entries of the voters' log into the list, in their order, and
-// returns the outcome of each. An
-// entry up to the applied index is a replay and changes nothing: nobody waits
-// for its outcome, which is the zero one. An edit with the key of one of the
-// last awa.KeyWindow changes has the outcome of that one if it is the same
-// edit, and otherwise is refused with awa.ErrKeyReused. An error means that the disk failed,
-// or that the file has no list yet (awa.ErrNotJoined): nothing was done.
+// Decide applies entries of the voters' log to the list, in order, and returns each outcome. An entry
+// up to the applied index is a replay: it changes nothing and has the zero outcome. If an edit has the
+// key of one of the last awa.KeyWindow changes, it gets that change's outcome if it is the same edit,
+// and awa.ErrKeyReused otherwise. An error means that nothing was done, because the disk failed or the
+// file has no list yet (awa.ErrNotJoined).
 func (s *Store) Decide(entries []awa.Entry) ([]awa.Outcome, error) {
 	s.deciding.Lock()
 	defer s.deciding.Unlock()
@@ -38,8 +36,8 @@ func (s *Store) Decide(entries []awa.Entry) ([]awa.Outcome, error) {
 	return outcomes, s.commit(d, m)
 }
 
-// decide adds the change that comes of an edit to the draft, if any does. An
-// error is the disk's; a refusal is in the outcome.
+// decide adds the edit's change, if any, to the draft. The error reports disk failures; a refusal is
+// in the outcome.
 func (s *Store) decide(d *awa.Draft, e awa.Entry) (awa.Outcome, error) {
 	edit, err := e.Parse()
 	if err != nil {
@@ -78,7 +76,7 @@ func (s *Store) change(d *awa.Draft, id uint64) (awa.Change, error) {
 	return held[0], nil
 }
 
-// held returns at least one and at most so many of the changes after a state, which the list holds.
+// held returns between one and most changes after since. The list must have at least one.
 func (s *Store) held(since uint64, most int) ([]awa.Change, error) {
 	changes, err := s.Changes(since, most)
 	if err != nil {
@@ -90,13 +88,11 @@ func (s *Store) held(since uint64, most int) ([]awa.Change, error) {
 	return changes, nil
 }
 
-// Apply adds changes that were decided elsewhere, in one transaction. It writes only while this agent has no part
-// in Raft, which else brings them. Those
-// that are held already are skipped, after a look at whether they are the
-// same; if not, the error is a Fault with awa.ErrDamaged. A change that does
-// not follow the state returns awa.ErrGap, one that can't belong to this list
-// the error of awa.Draft.Apply, an empty file awa.ErrNotJoined. After any
-// error nothing was applied.
+// Apply adds changes that were decided elsewhere, in one transaction. It skips changes that the list
+// already has, and returns a Fault with awa.ErrDamaged if they differ. It returns awa.ErrGap if a
+// change does not follow the current state, or is new while Raft writes the list; the error of
+// awa.Draft.Apply for an invalid change; and awa.ErrNotJoined for an empty file. After an error,
+// nothing was applied.
 func (s *Store) Apply(changes []awa.Change) error {
 	s.deciding.Lock()
 	defer s.deciding.Unlock()
@@ -134,9 +130,8 @@ func (s *Store) apply(d *awa.Draft, changes []awa.Change) error {
 	return nil
 }
 
-// Init makes an empty file hold the list of a cluster: none yet at a
-// bootstrap, or all changes from the first at a join or a restore. It fails
-// when the file has a cluster already, and as Apply does.
+// Init writes a cluster's list to an empty file: no changes for a bootstrap, or the changes from id 1
+// for a join or restore. It fails if the file already has a cluster, and otherwise like Apply.
 func (s *Store) Init(set awa.ChangeSet) error {
 	s.deciding.Lock()
 	defer s.deciding.Unlock()
@@ -155,8 +150,8 @@ func (s *Store) Init(set awa.ChangeSet) error {
 	return s.save(d, m)
 }
 
-// commit writes a draft and the meta that goes with it. A draft without
-// changes needs no transaction: the applied index alone is not worth one.
+// commit writes a draft and its meta. A draft without changes is not written, because the applied
+// index alone is not worth a transaction.
 func (s *Store) commit(d *awa.Draft, m awa.Meta) error {
 	if len(d.Changes()) == 0 {
 		s.publish(d, m, s.digest)
@@ -183,9 +178,8 @@ func (s *Store) save(d *awa.Draft, m awa.Meta) error {
 	return err
 }
 
-// putChanges writes the changes that lead to a state, if any, moves high to the highest
-// place of theirs, and returns the digest of the list at that state. The change before
-// them must be there.
+// putChanges writes the changes that end at state, advances high to their highest Raft position, and
+// returns the digest at state. The preceding change must already be stored.
 func putChanges(tx *bolt.Tx, cluster string, state uint64, changes []awa.Change, high *place) (awa.Digest, error) {
 	digest, err := digestAt(tx, cluster, state-uint64(len(changes)))
 	if err != nil {
@@ -197,7 +191,7 @@ func putChanges(tx *bolt.Tx, cluster string, state uint64, changes []awa.Change,
 	return putAfter(tx, digest, changes)
 }
 
-// putAfter writes changes that follow the digest of a list, and returns that of the list with them.
+// putAfter appends changes to the list with the given digest and returns the new digest.
 func putAfter(tx *bolt.Tx, digest awa.Digest, changes []awa.Change) (awa.Digest, error) {
 	b := in(tx, bucketChanges)
 	b.FillPercent = appendFill

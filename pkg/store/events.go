@@ -12,24 +12,24 @@ import (
 	bolt "go.etcd.io/bbolt"
 )
 
-// The buckets of what happened. They are made when there is something to keep.
+// The event buckets, which are created on first use.
 const (
 	bucketEvents   = "events"   // event id → awa.Event in JSON; ids are without gaps
 	bucketWatched  = "watched"  // keyUntil → RFC 3339
-	bucketNotified = "notified" // keyOpen and the way → what package events writes; other keys are of older agents
+	bucketNotified = "notified" // keyOpen + notification method → data of package events; older agents wrote other keys
 
 	keyUntil = "until"
 	keyOpen  = "open"
 )
 
-// readEvents is how many events one transaction reads, wanted or not, besides those that are too old.
+// readEvents limits how many events one transaction reads, matching or not. Events that are too old don't count.
 const readEvents = 5000
 
-// dropEvents is how many old events one transaction drops, besides as many as it adds.
+// dropEvents is how many more events one transaction may drop than it adds.
 const dropEvents = 1000
 
-// AppendEvents keeps events, with the next ids, and drops the oldest until there are at
-// most so many, and none from before a time.
+// AppendEvents stores events under the next ids. It then drops the oldest events, so that no more than
+// most remain and none is from before oldest. Each call drops a limited number (see dropEvents).
 func (s *Store) AppendEvents(all []awa.Event, most int, oldest time.Time) error {
 	return s.update(func(tx *bolt.Tx) error {
 		b, err := tx.CreateBucketIfNotExists([]byte(bucketEvents))
@@ -54,7 +54,7 @@ func (s *Store) AppendEvents(all []awa.Event, most int, oldest time.Time) error 
 	})
 }
 
-// trimEvents drops at most so many of the oldest events.
+// trimEvents deletes up to drop of the oldest events that exceed the limits.
 func trimEvents(b *bolt.Bucket, most int, oldest time.Time, drop int) error {
 	last := b.Sequence()
 	c := b.Cursor()
@@ -74,8 +74,7 @@ func trimEvents(b *bolt.Bucket, most int, oldest time.Time, drop int) error {
 	return nil
 }
 
-// eventOf reads an event. Of one that can't be read it has the id alone: it is worth less
-// than an agent that starts.
+// eventOf decodes an event. For an unreadable event it returns only the id, so that the agent can still start.
 func eventOf(id uint64, value []byte) awa.Event {
 	var e awa.Event
 	if json.Unmarshal(value, &e) != nil {
@@ -85,8 +84,8 @@ func eventOf(id uint64, value []byte) awa.Event {
 	return e
 }
 
-// Events returns the events that a query wants. It looks at some thousand events in one
-// call, and says how far it has come: a caller that wants more asks for what is after that.
+// Events returns the events that match q. One call examines at most readEvents events and sets Through
+// to the last id examined. To get more, query again after that id.
 func (s *Store) Events(q awa.EventQuery) (set awa.EventSet, err error) {
 	set.Through = q.After
 	err = s.view(func(tx *bolt.Tx) error {
@@ -103,7 +102,7 @@ func (s *Store) Events(q awa.EventQuery) (set awa.EventSet, err error) {
 				return damage("the key of an event is not an id: %v", err)
 			}
 			set.Through = id
-			// Times need not be in the order of the ids, since clocks are set. So each one is read.
+			// Clocks can be set back, so times need not be in id order. Check every event.
 			if at, ok := timeOf(v); ok && at.Before(q.Since) {
 				continue
 			}
@@ -119,8 +118,8 @@ func (s *Store) Events(q awa.EventQuery) (set awa.EventSet, err error) {
 	return set, err
 }
 
-// timeOf returns when an event was seen, without reading the rest of its JSON: a hundred
-// thousand old events are passed in some milliseconds. ok is false when it is not where AppendEvents puts it.
+// timeOf returns an event's time without parsing the rest of its JSON, so that skipping 100,000 old
+// events takes milliseconds. ok is false if the time is not where AppendEvents puts it.
 func timeOf(value []byte) (at time.Time, ok bool) {
 	const key = `,"at":"`
 	_, rest, found := bytes.Cut(value[:min(len(value), 64)], []byte(key))
@@ -132,26 +131,26 @@ func timeOf(value []byte) (at time.Time, ok bool) {
 	return at, err == nil
 }
 
-// KeepWatched keeps until when this agent has watched the others.
+// KeepWatched stores the time until which this agent has watched the other nodes.
 func (s *Store) KeepWatched(until time.Time) error {
 	return s.keep(bucketWatched, keyUntil, []byte(until.UTC().Format(time.RFC3339Nano)))
 }
 
-// Watched returns what KeepWatched kept, the zero time when that is nothing.
+// Watched returns the time that KeepWatched stored, or the zero time.
 func (s *Store) Watched() (time.Time, error) {
 	text, err := s.kept(bucketWatched, keyUntil)
 	until, _ := time.Parse(time.RFC3339Nano, string(text)) // zero when it can't be read
 	return until, err
 }
 
-// Notified returns what KeepNotified kept of a way to notify people, nil for nothing.
+// Notified returns the value that KeepNotified stored for way, or nil.
 func (s *Store) Notified(way string) ([]byte, error) { return s.kept(bucketNotified, keyOpen+way) }
 
-// keepPatience is how long the write under way may have lasted for KeepNotified to wait for it.
+// keepPatience is how long the current write may have been running before KeepNotified refuses to wait.
 const keepPatience = 2 * time.Second
 
-// KeepNotified keeps what people were notified of in a way; "" is the on_event program. It fails while the disk hangs:
-// people are waiting to be notified.
+// KeepNotified stores which notifications were sent by a method; way "" is the on_event script. It
+// fails at once if the disk hangs, so that notifications are not delayed.
 func (s *Store) KeepNotified(way string, value []byte) error {
 	if lasts := s.Writing(); lasts > keepPatience {
 		return fmt.Errorf("the disk hangs: a write has lasted %v so far", lasts.Round(time.Second))
@@ -159,7 +158,7 @@ func (s *Store) KeepNotified(way string, value []byte) error {
 	return s.keep(bucketNotified, keyOpen+way, value)
 }
 
-// kept returns what keep wrote, nil for nothing.
+// kept returns the value that keep wrote, or nil.
 func (s *Store) kept(bucket, key string) (value []byte, err error) {
 	err = s.view(func(tx *bolt.Tx) error {
 		if b := in(tx, bucket); b != nil {

@@ -14,9 +14,8 @@ import (
 	bolt "go.etcd.io/bbolt"
 )
 
-// format is the version of the layout below. A program that changes the
-// layout counts it up, and reads the older ones or refuses them. formatPlain
-// has neither digests nor sums; Open makes it format.
+// format is the version of the layout below. A release that changes the layout increments it, and
+// either reads or refuses older versions. formatPlain has no digests or checksums; Open upgrades it.
 const (
 	format      = "2"
 	formatPlain = "1"
@@ -28,31 +27,31 @@ const (
 	bucketNodes     = "nodes"         // node id → the node, as awa.Node writes it in JSON
 	bucketChanges   = "nodes_changes" // change id → changeValue in JSON; ids are 1, 2, 3, … without gaps
 	bucketMeta      = "meta"          // the keys below → text
-	bucketLog       = "raft_log"      // log index → a voter's log entry, opaque here, behind its sum
-	bucketStable    = "raft_stable"   // key → value, both opaque here, the value behind its sum
+	bucketLog       = "raft_log"      // log index → checksum, then an opaque log entry
+	bucketStable    = "raft_stable"   // opaque key → checksum, then an opaque value
 	bucketSightings = "sightings"     // node id → verdict and since when
 )
 
-// The keys of bucketMeta. A key whose value would be empty is absent.
+// The keys of bucketMeta. An absent key and an empty value mean the same.
 const (
 	keyFormat  = "format"    // see format
 	keyUID     = "uid"       // the agent's own uid, 32 hex digits
 	keyCluster = "cluster"   // the cluster's id
 	keyHistory = "history"   // as awa.History writes it
 	keyFork    = "fork"      // awa.Position in JSON, where that history began
-	keyEpoch   = "epoch"     // highest epoch of a history that was followed or met, decimal
+	keyEpoch   = "epoch"     // highest epoch that was followed or seen, decimal
 	keyIndex   = "index"     // highest place in the Raft log of any change, decimal
 	keyTerm    = "term"      // its term, decimal
 	keyProven  = "proven"    // provenValue in JSON
 	keyNext    = "next_node" // id that the next CREATE assigns, decimal
 	keyName    = "cluster_name"
 	keyVoters  = "voters" // awa.VoterSet in JSON
-	keySum     = "sum"    // of all the others, see metaSum
+	keySum     = "sum"    // checksum of all other keys, see metaSum
 )
 
-// provenValue is up to where this agent's own Raft has decided the list: all of it, or on an agent without a log
-// nothing. An older program wrote only keyIndex, and moves it without this one: so it
-// only counts while Of is what keyIndex holds.
+// provenValue records how far this agent's own Raft has applied the list: all of it, or nothing on an
+// agent without a log. Older releases update only keyIndex, so the value is valid only while Of equals
+// keyIndex.
 type provenValue struct {
 	Of    uint64 `json:"of"`
 	Index uint64 `json:"index"`
@@ -78,16 +77,16 @@ type changeValue struct {
 	Term   uint64     `json:"term,omitempty"`
 	Key    string     `json:"key,omitempty"`
 	Asked  string     `json:"asked,omitempty"` // see awa.Change
-	// Digest is that of the list with this change as its newest, and Sum that
-	// of the fields which the digest leaves out. Both are absent in formatPlain.
+	// Digest is the list's digest after this change. Sum covers the fields that the digest omits. Both
+	// are absent in formatPlain.
 	Digest awa.Digest `json:"digest,omitzero"`
 	Sum    uint32     `json:"sum,omitempty"`
 }
 
-// castagnoli is the polynomial of all sums, the one that processors know.
+// castagnoli is the table for all checksums. CPUs compute this polynomial in hardware.
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
-// sum is the sum of the fields that the digest leaves out, and of the digest.
+// sum returns the checksum of the digest and of the fields that the digest omits.
 func (v changeValue) sum() uint32 {
 	return crc32.Checksum(fmt.Appendf(nil, "%s %d %d %s", v.Digest, v.Index, v.Term, v.Asked), castagnoli)
 }
@@ -95,15 +94,14 @@ func (v changeValue) sum() uint32 {
 // sumSize is the size of the sum before a value of bucketLog and bucketStable.
 const sumSize = 4
 
-// withSum puts the sum of a key and its value before the value.
+// withSum returns value prefixed with the checksum of key and value.
 func withSum(key, value []byte) []byte {
 	b := make([]byte, sumSize, sumSize+len(value))
 	binary.BigEndian.PutUint32(b, crc32.Update(crc32.Checksum(key, castagnoli), castagnoli, value))
 	return append(b, value...)
 }
 
-// withoutSum returns the value that withSum was called with; ok is false when what is
-// stored can't come from it.
+// withoutSum reverses withSum. ok is false if the checksum does not match.
 func withoutSum(key, stored []byte) (value []byte, ok bool) {
 	if len(stored) < sumSize {
 		return nil, false
@@ -112,11 +110,11 @@ func withoutSum(key, stored []byte) (value []byte, ok bool) {
 	return value, binary.BigEndian.Uint32(stored) == crc32.Update(crc32.Checksum(key, castagnoli), castagnoli, value)
 }
 
-// metaSum is the sum of all of bucketMeta but keySum.
+// metaSum returns the checksum of bucketMeta, excluding keySum.
 func metaSum(tx *bolt.Tx) string {
 	sum := uint32(0)
 	c := in(tx, bucketMeta).Cursor()
-	for k, v := c.First(); k != nil; k, v = c.Next() { // in their order
+	for k, v := c.First(); k != nil; k, v = c.Next() { // in key order
 		if string(k) != keySum {
 			sum = crc32.Update(sum, castagnoli, fmt.Appendf(nil, "%q %q\n", k, v))
 		}
@@ -128,10 +126,10 @@ func allBuckets() []string {
 	return []string{bucketNodes, bucketChanges, bucketMeta, bucketLog, bucketStable, bucketSightings}
 }
 
-// in returns a bucket, which must be there: Open has seen it.
+// in returns a bucket, or nil if it does not exist. Open has checked that allBuckets exist.
 func in(tx *bolt.Tx, bucket string) *bolt.Bucket { return tx.Bucket([]byte(bucket)) }
 
-// emptied returns a new bucket in place of the one that there may be.
+// emptied returns a new, empty bucket, replacing any existing bucket of that name.
 func emptied(tx *bolt.Tx, bucket string) (*bolt.Bucket, error) {
 	if in(tx, bucket) != nil {
 		if err := tx.DeleteBucket([]byte(bucket)); err != nil {
@@ -157,8 +155,8 @@ func encodeChange(c awa.Change, d awa.Digest) ([]byte, error) {
 	return json.Marshal(v)
 }
 
-// decodeChange reads what encodeChange wrote. The digest is zero, and nothing
-// vouches for the places in Raft's log, in formatPlain.
+// decodeChange reverses encodeChange. In formatPlain the digest is zero and no checksum covers the
+// Raft position.
 func decodeChange(id uint64, value []byte) (awa.Change, awa.Digest, error) {
 	var v changeValue
 	if err := json.Unmarshal(value, &v); err != nil {
@@ -171,7 +169,7 @@ func decodeChange(id uint64, value []byte) (awa.Change, awa.Digest, error) {
 		Asked: v.Asked}, v.Digest, nil
 }
 
-// digestAt is the digest of the list up to a state, which must be there.
+// digestAt returns the list's digest at a state, which must exist.
 func digestAt(tx *bolt.Tx, cluster string, state uint64) (awa.Digest, error) {
 	if state == 0 {
 		return awa.FirstDigest(cluster), nil
@@ -183,11 +181,10 @@ func digestAt(tx *bolt.Tx, cluster string, state uint64) (awa.Digest, error) {
 	return d, err
 }
 
-// clusterOf is the cluster whose list the file holds; "" when it holds none.
+// clusterOf returns the id of the file's cluster, or "" if the file has no list.
 func clusterOf(tx *bolt.Tx) string { return string(in(tx, bucketMeta).Get([]byte(keyCluster))) }
 
-// putMeta writes what differs from what is there; next is the next node id,
-// highest the highest place in the Raft log of any change.
+// putMeta writes the keys of bucketMeta that have changed. highest is the highest Raft position of any change.
 func putMeta(tx *bolt.Tx, m awa.Meta, head awa.Head, highest place) error {
 	highest = highest.max(m.Index, m.Term)
 	proven, err := json.Marshal(provenValue{highest.index, m.Index, m.Term, m.State})
@@ -235,8 +232,7 @@ func jsonText(v any) (string, error) {
 	return string(b), err
 }
 
-// getMeta reads what putMeta wrote. In a file of an older program the state of
-// the Meta is unproven.
+// getMeta reads what putMeta wrote. For a file from an older release, m.State is unproven.
 func getMeta(tx *bolt.Tx) (m awa.Meta, head awa.Head, highest place, err error) {
 	b := in(tx, bucketMeta)
 	get := func(key string) string { return string(b.Get([]byte(key))) }
@@ -276,10 +272,10 @@ func getMeta(tx *bolt.Tx) (m awa.Meta, head awa.Head, highest place, err error) 
 	return m, head, highest, nil
 }
 
-// unproven is the state that getMeta returns where the file does not say it.
+// unproven is the state that getMeta returns if the file does not record it.
 const unproven = math.MaxUint64
 
-// number writes a number of bucketMeta; 0 is an absent one.
+// number formats a number for bucketMeta. 0 becomes "".
 func number(n uint64) string {
 	if n == 0 {
 		return ""

@@ -9,18 +9,18 @@ import (
 	bolt "go.etcd.io/bbolt"
 )
 
-// content is what a good file holds.
+// content is the result of loading a valid file.
 type content struct {
 	meta   awa.Meta
 	list   *awa.List
 	digest awa.Digest // of the list
 	high   place      // highest place in the Raft log
 	txid   int        // of the newest transaction
-	plain  bool       // it is of formatPlain
+	plain  bool       // the file has formatPlain
 }
 
-// load reads the file and checks that it makes sense: ids without gaps, each
-// node as its last change left it, and as many nodes as the changes made.
+// load reads the file and checks its consistency: the ids have no gaps, each node matches its last
+// change, and the node count matches the changes.
 func load(tx *bolt.Tx) (content, error) {
 	b := tx.Bucket([]byte(bucketMeta))
 	if b == nil {
@@ -72,7 +72,7 @@ func load(tx *bolt.Tx) (content, error) {
 	case m.Cluster == "" && seen.state != 0:
 		return content{}, damage("it has changes of no cluster")
 	}
-	head.ClusterName = seen.clusterName // keyName is absent where an older program wrote the file
+	head.ClusterName = seen.clusterName // older releases don't write keyName
 	list, err := awa.LoadList(seen.state, head, nodes, seen.keys)
 	if err != nil {
 		return content{}, damage("%v", err)
@@ -83,7 +83,7 @@ func load(tx *bolt.Tx) (content, error) {
 	return content{meta: m, list: list, digest: seen.digest, high: high, txid: tx.ID(), plain: version == formatPlain}, nil
 }
 
-// checkSums checks the buckets whose values stand behind their sums.
+// checkSums verifies the checksums in bucketLog and bucketStable.
 func checkSums(tx *bolt.Tx, summed bool) error {
 	err := eachID(tx, bucketLog, func(index uint64, value []byte) error {
 		if _, ok := withoutSum(idKey(index), value); summed && !ok {
@@ -102,7 +102,7 @@ func checkSums(tx *bolt.Tx, summed bool) error {
 	})
 }
 
-// summary is what the changes come to.
+// summary is the cumulative result of all changes.
 type summary struct {
 	state, created, deleted uint64
 	index                   uint64 // highest place in the voters' log
@@ -111,8 +111,8 @@ type summary struct {
 	keys                    map[string]uint64 // idempotency keys of the last awa.KeyWindow changes
 }
 
-// loadChanges reads all changes. digested is true when each holds its digest, which
-// it does in every format except formatPlain.
+// loadChanges reads all changes. digested is set if each change stores its digest, as in every format
+// except formatPlain.
 func loadChanges(tx *bolt.Tx, cluster string, digested bool) (summary, error) {
 	s := summary{keys: map[string]uint64{}, digest: awa.FirstDigest(cluster)}
 	newest := uint64(0)
@@ -151,7 +151,7 @@ func loadChanges(tx *bolt.Tx, cluster string, digested bool) (summary, error) {
 	return s, err
 }
 
-// loadNodes reads the nodes, each from the change that it says was its last.
+// loadNodes reads each node from its last change and checks the stored node against it.
 func loadNodes(tx *bolt.Tx) ([]awa.Node, error) {
 	var nodes []awa.Node
 	changes := in(tx, bucketChanges)
@@ -175,8 +175,8 @@ func loadNodes(tx *bolt.Tx) ([]awa.Node, error) {
 	return nodes, err
 }
 
-// holds reports whether a value of bucketNodes means the node. An older program writes the keys that it doesn't
-// know in its own way, and the name of the cluster is one of them.
+// holds reports whether a value of bucketNodes matches n. It ignores cluster_name, which older
+// releases store as an unknown key.
 func holds(value []byte, n awa.Node) bool {
 	var stored awa.Node
 	if json.Unmarshal(value, &stored) != nil {

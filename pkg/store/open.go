@@ -17,22 +17,18 @@ import (
 )
 
 const (
-	// lockTimeout is how long each of Open's two locks is waited for: an
-	// agent that is just stopping may still hold it.
+	// lockTimeout is how long Open waits for each of its two file locks. An agent that is stopping may
+	// still have the lock.
 	lockTimeout = 800 * time.Millisecond
-	// firstMap is what the file grows to with its first changes. bbolt maps
-	// twice as much each time it is full, and has to wait for all readers
-	// then. The file is sparse.
+	// firstMap is the initial mmap size, to which the sparse file grows with its first changes. bbolt
+	// doubles the mapping when it is full, and must wait for all readers to do so.
 	firstMap = 1 << 20
 )
 
-// Open opens the file at path, or makes one with a fresh uid (mode 0600) when
-// there is none. A file that is there is checked from end to end before
-// anything is written; one of formatPlain is made one of format then. The error is a Fault with
-// awa.ErrInUse when another
-// process holds the file, awa.ErrDamaged when it can't be what this program
-// wrote, awa.ErrFormat when it was written in a format that this program
-// doesn't know; or it wraps the system's.
+// Open opens the file at path, or creates it with a new uid and mode 0600. It checks an existing file
+// completely before writing, and then upgrades it if it has formatPlain. The error is a Fault with
+// awa.ErrInUse if another process has the file open, awa.ErrDamaged if the file is corrupt, or
+// awa.ErrFormat if its format is unknown. Other errors wrap the system error.
 func Open(path string) (*Store, error) {
 	if _, err := os.Stat(path); errors.Is(err, fs.ErrNotExist) {
 		if err := create(path); err != nil {
@@ -53,7 +49,7 @@ func Open(path string) (*Store, error) {
 	}
 	s := &Store{path: path, db: db, list: held.list, digest: held.digest, meta: held.meta, high: held.high,
 		moved: make(chan struct{})}
-	// Between the two locks somebody else may have had the file.
+	// Another process may have written the file between the two locks.
 	err = s.view(func(tx *bolt.Tx) error {
 		if tx.ID() != held.txid {
 			return inUse(path)
@@ -63,18 +59,18 @@ func Open(path string) (*Store, error) {
 	if err == nil && held.plain {
 		err = s.upgrade()
 	}
-	if m := s.meta; err == nil && m.Index > 0 && m.State < s.list.State() { // in ce9a265 voters also learn changes from others
+	if m := s.meta; err == nil && m.Index > 0 && m.State < s.list.State() { // ce9a265 let voters fetch changes
 		err = s.cut(m.State, m)
 	}
 	if err != nil {
 		return nil, errors.Join(err, db.Close())
 	}
-	s.release() // bbolt has looked at every page
+	s.release() // bbolt has read every page
 	return s, nil
 }
 
-// ReadNodes returns the node list of a file that no agent has open, and changes nothing. Its errors
-// are those of Open, and the system's where there is no file.
+// ReadNodes returns the node list from a file that no agent has open, without modifying it. It fails
+// like Open, or with the system error if the file does not exist.
 func ReadNodes(path string) ([]awa.Node, error) {
 	held, err := examine(path)
 	if err != nil {
@@ -83,9 +79,9 @@ func ReadNodes(path string) ([]awa.Node, error) {
 	return held.list.Nodes(), nil
 }
 
-// create makes an empty list with a fresh uid. It gets its name when it is
-// complete and on disk, so that a crash leaves no half-made file there. Who
-// loses a race for the name uses the winner's file.
+// create makes an empty file with a new uid. The file gets its name only when it is complete and on
+// disk, so a crash leaves no partial file at path. If two processes race, the loser uses the winner's
+// file.
 func create(path string) error {
 	folder := filepath.Dir(path)
 	temp, err := os.CreateTemp(folder, filepath.Base(path)+".new-*") // mode 0600
@@ -122,7 +118,8 @@ func create(path string) error {
 	return syncFolder(os.Open(folder))
 }
 
-// syncFolder makes a new name in a directory, which was just opened, survive a power failure.
+// syncFolder syncs and closes a directory, so that a new name in it survives a power failure. Its
+// arguments are the results of an Open call.
 func syncFolder(folder *os.File, err error) error {
 	if err != nil {
 		return err
@@ -131,8 +128,7 @@ func syncFolder(folder *os.File, err error) error {
 	return awa.SyncFolder(folder)
 }
 
-// examine reads and checks a file without writing to it. The file must not
-// change meanwhile: it is locked against writers.
+// examine reads and checks a file without writing to it. It locks out writers while it reads.
 func examine(path string) (held content, err error) {
 	info, err := os.Stat(path)
 	switch {
@@ -162,15 +158,15 @@ func examine(path string) (held content, err error) {
 	return held, err
 }
 
-// openBolt opens a file that is there; file, if not nil, is set to its
-// descriptor. The file is closed again when bbolt panics on what it finds.
+// openBolt opens an existing file. If file is not nil, it is set to the open file. The file is closed
+// if bbolt panics on its contents.
 func openBolt(path string, readOnly bool, file **os.File) (db *bolt.DB, err error) {
 	if file == nil {
 		file = new(*os.File)
 	}
 	defer func() {
 		if db == nil {
-			(*file).Close() // bbolt has done so, unless it panicked
+			(*file).Close() // bbolt has already closed it, unless it panicked
 		}
 	}()
 	return bolt.Open(path, 0o600, &bolt.Options{
@@ -187,11 +183,11 @@ func openBolt(path string, readOnly bool, file **os.File) (db *bolt.DB, err erro
 	})
 }
 
-// unreadable is what guard says of a file.
+// unreadable is the message for a panic that guard catches.
 const unreadable = "it can't be read"
 
-// guard turns a panic of f into an error, and a fault as well: reading mapped
-// memory that the disk can't deliver is one.
+// guard turns a panic or memory fault in f into an error. Reading mapped memory faults if the disk
+// can't deliver the page.
 func guard(f func() error) (err error) {
 	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true))
 	defer func() {
@@ -202,14 +198,14 @@ func guard(f func() error) (err error) {
 	return f()
 }
 
-// damage says what is wrong inside the file; openError adds its name.
+// damageError describes damage inside the file. openError adds the file name.
 type damageError struct{ text string }
 
 func (e damageError) Error() string { return e.text }
 
 func damage(format string, args ...any) error { return damageError{fmt.Sprintf(format, args...)} }
 
-// openError makes the sentence that a person reads.
+// openError turns err into a message for the user.
 func openError(path string, err error) error {
 	var fault *awa.Fault
 	var damaged damageError
@@ -254,7 +250,7 @@ func inUse(path string) error {
 		"directory", path)
 }
 
-// isSystem reports whether an error is the system's, and not what bbolt says of a file.
+// isSystem reports whether err comes from the operating system rather than from bbolt's checks.
 func isSystem(err error) bool {
 	var inPath *fs.PathError
 	var number syscall.Errno

@@ -9,17 +9,17 @@ import (
 	bolt "go.etcd.io/bbolt"
 )
 
-// bbolt trusts its pages: a damaged one leads it outside the file or in circles, in a goroutine of its own, where
-// neither debug.SetPanicOnFault nor recover helps: the process ends. So its trees are followed here first, with plain
-// reads. The layout is that of bbolt's internal/common, in the machine's own byte order:
+// bbolt trusts its pages. A damaged page can send it outside the file or into a loop, in its own
+// goroutine, where neither debug.SetPanicOnFault nor recover can prevent a crash. So this file walks
+// the trees first, with plain reads. The layout follows bbolt's internal/common, in native byte order:
 //
-//	page          id u64, flags u16, count u16, overflow u32 (further pages that belong to it), then its elements
+//	page          id u64, flags u16, count u16, overflow u32 (number of extra pages), then its elements
 //	branch        count × { pos u32, key size u32, page u64 }, then the keys
 //	leaf          count × { flags u32, pos u32, key size u32, value size u32 }, then keys and values
 //	freelist      count × page u64; a count of 65535 means that the first u64 is the count
 //	bucket value  root u64, sequence u64; when root is 0, a leaf page follows
 //
-// where pos counts from the start of its element.
+// pos is relative to the start of its element.
 const (
 	pageHeader   = 16
 	elementSize  = 16
@@ -31,18 +31,18 @@ const (
 
 	bucketElement = 0x01 // flag of a leaf's element
 
-	metaFreelist = pageHeader + 32 // where a meta page names the list of free pages
+	metaFreelist = pageHeader + 32 // offset of the freelist's page id in a meta page
 	noPage       = ^uint64(0)
 )
 
-// pages is the check of one file. Its methods panic on damage, most often because an index is out of range.
+// pages checks the pages of one file. Its methods panic on damage, usually with an index out of range.
 type pages struct {
 	file io.ReaderAt
 	size int    // of a page, bytes
-	seen []bool // by page id: whether it has its one place
+	seen []bool // by page id: already referenced
 }
 
-// page is one page with those that belong to it, or a bucket that is small enough to stand in a value.
+// page is a page with its overflow pages, or an inline bucket.
 type page struct {
 	id    uint64
 	flags uint16
@@ -50,9 +50,9 @@ type page struct {
 	bytes []byte // header included
 }
 
-// checkPages checks every page that a transaction can reach. bbolt has looked at the checksum of its meta page. A file
-// with one bad meta page is taken as bbolt takes it: such a page is most likely a write that a power failure cut short,
-// and then nobody was answered that its transaction is on disk.
+// checkPages checks every page that a transaction can reach. bbolt has verified the meta page's
+// checksum. Like bbolt, checkPages accepts a file with one bad meta page: most likely a power failure
+// interrupted that write, so its transaction was never acknowledged.
 func checkPages(tx *bolt.Tx, file *os.File) (err error) {
 	info, err := file.Stat()
 	if err != nil {
@@ -71,7 +71,7 @@ func checkPages(tx *bolt.Tx, file *os.File) (err error) {
 	}()
 	size := tx.DB().Info().PageSize
 	c := &pages{file: file, size: size, seen: make([]bool, tx.Size()/int64(size))}
-	c.seen[0], c.seen[1] = true, true // the meta pages, which take turns
+	c.seen[0], c.seen[1] = true, true // the two meta pages
 	c.walk(c.read(uint64(tx.Cursor().Bucket().Root())), nil, bucketElement)
 	if id := binary.NativeEndian.Uint64(c.bytes(uint64(tx.ID()%2), size)[metaFreelist:]); id != noPage {
 		c.freelist(c.read(id)) // bbolt's own tools write one
@@ -79,8 +79,8 @@ func checkPages(tx *bolt.Tx, file *os.File) (err error) {
 	return nil
 }
 
-// walk checks the tree below a page, whose keys must rise and not be below last. It returns the last one.
-// kind is that of the elements in its leaves: bucketElement in the tree that has all buckets, and 0 in a bucket.
+// walk checks the tree below p and returns its last key. Keys must ascend and not be below last. kind
+// is the expected flags of leaf elements: bucketElement in the root tree, 0 inside a bucket.
 func (c *pages) walk(p page, last []byte, kind uint32) []byte {
 	demand(p.flags == leafPage || p.flags == branchPage && p.count > 0)
 	for i := range p.count {
@@ -107,7 +107,7 @@ func (c *pages) walk(p page, last []byte, kind uint32) []byte {
 	return last
 }
 
-// freelist checks the list of free pages, over which bbolt writes.
+// freelist checks that no free page is in use, because bbolt overwrites free pages.
 func (c *pages) freelist(p page) {
 	demand(p.flags == freelistPage)
 	count, ids := uint64(p.count), p.bytes[pageHeader:]
@@ -119,7 +119,7 @@ func (c *pages) freelist(p page) {
 	}
 }
 
-// read reads a page and takes its place.
+// read reads a page and marks it as seen.
 func (c *pages) read(id uint64) page {
 	c.take(id)
 	p := parsePage(c.bytes(id, c.size))

@@ -8,36 +8,32 @@ import (
 	bolt "go.etcd.io/bbolt"
 )
 
-// PageBytes is about the most that Page copies into memory, in bytes. A page may exceed it by its
-// last change, which is at
-// most some 2 * awa.MaxData.
+// PageBytes is the approximate limit on the bytes that Page returns. The last change may exceed the
+// limit; it has at most about 2 * awa.MaxData bytes.
 const PageBytes = 4 << 10
 
-// changeBytes is what a change has besides its texts: numbers, the digest.
+// changeBytes is the size of a change without its strings: the numbers and the digest.
 const changeBytes = 32
 
-// releaseAfter is how many bytes of changes are read before the memory that holds them is
-// returned to the system. In the file short changes take up to three times as much.
+// releaseAfter is how many bytes of changes are read before the mapped memory is released. Short
+// changes take up to three times as much space in the file.
 const releaseAfter = 2 << 20
 
-// Changes returns the changes with an id above since, in order, at most limit
-// of them; a limit of 0 is none.
+// Changes returns up to limit changes with an id above since, in order. A limit of 0 means no limit.
 func (s *Store) Changes(since uint64, limit int) ([]awa.Change, error) {
 	return s.read(since, func(read, _ int) bool { return limit <= 0 || read < limit })
 }
 
-// Page returns the first changes with an id above since, in order: at most
-// limit of them, and no more than fill PageBytes. It is empty only when there
-// are none, or limit is 0. The transaction that it reads in has ended when it
-// returns, so that anyone who passes a page on slowly holds back no write.
+// Page returns the first changes with an id above since, in order, up to limit changes or about
+// PageBytes. The result is empty only if there are none or limit is 0. The read transaction ends
+// before Page returns, so a slow consumer blocks no writes.
 func (s *Store) Page(since uint64, limit int) ([]awa.Change, error) {
 	return s.read(since, func(read, size int) bool { return read < limit && size < PageBytes })
 }
 
-// read returns changes as long as more, which is asked with their number and
-// size so far, allows another one. Each is held against its digest, so that
-// nothing that the disk has altered since Open is passed on: the error is a
-// Fault with awa.ErrDamaged then.
+// read returns changes for as long as more, called with the count and size so far, returns true. It
+// verifies each digest, and returns a Fault with awa.ErrDamaged if the disk has altered a change since
+// Open.
 func (s *Store) read(since uint64, more func(read, size int) bool) ([]awa.Change, error) {
 	var changes []awa.Change
 	if since+1 == 0 {
@@ -82,8 +78,7 @@ func (s *Store) read(since uint64, more func(read, size int) bool) ([]awa.Change
 // sizeOf returns about how many bytes a change takes.
 func sizeOf(c awa.Change) int { return len(c.Data) + len(c.Key) + len(c.Asked) + changeBytes }
 
-// DigestAt is the digest of the list as it was at a state, and whether the
-// list has come that far.
+// DigestAt returns the list's digest at a state, and whether the list has reached that state.
 func (s *Store) DigestAt(state uint64) (d awa.Digest, held bool, err error) {
 	if now := s.Position(); state == now.State {
 		return now.Digest, true, nil
@@ -99,8 +94,8 @@ func (s *Store) DigestAt(state uint64) (d awa.Digest, held bool, err error) {
 	return d, held, err
 }
 
-// NodeSet returns the node list with what it is a list of, from memory, all of
-// one moment. As with Nodes, the caller must not modify what it refers to.
+// NodeSet returns a consistent in-memory view of the nodes, cluster, history and state. As with Nodes,
+// the caller must not modify it.
 func (s *Store) NodeSet() awa.NodeSet {
 	s.mu.Lock()
 	defer s.mu.Unlock()

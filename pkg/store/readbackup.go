@@ -16,16 +16,16 @@ import (
 )
 
 const (
-	// maxBackup is the most bytes of a backup: some ten million changes.
+	// maxBackup is the maximum size of a backup in bytes, about ten million changes.
 	maxBackup = 4 << 30
-	// maxBackupValue is the most bytes of one change in a backup. Its data has
-	// at most awa.MaxData, each of which may be written as six.
+	// maxBackupValue is the maximum size of one change in a backup. Its data has at most awa.MaxData
+	// bytes, and JSON may escape each byte as six.
 	maxBackupValue = 256 << 10
-	// maxBackupKeys is the most keys beside the changes. Later programs may write some that this one doesn't know.
+	// maxBackupKeys limits the top-level keys of a backup. Later releases may add unknown keys.
 	maxBackupKeys = 100
 )
 
-// ReadBackup is ReadBackupFrom a file.
+// ReadBackup is like ReadBackupFrom, but reads the file at path.
 func ReadBackup(path string) (awa.ChangeSet, error) {
 	f, _, err := awa.OpenFile(path, maxBackup)
 	if err != nil {
@@ -35,9 +35,9 @@ func ReadBackup(path string) (awa.ChangeSet, error) {
 	return ReadBackupFrom(f, path)
 }
 
-// ReadBackupFrom reads what CreateBackup or StreamBackup wrote, change by change; path
-// is for messages. It fails with awa.ErrFormat for a format that this program doesn't
-// know, and with awa.ErrDamaged when the changes don't make a list.
+// ReadBackupFrom reads the output of CreateBackup or StreamBackup, one change at a time. path is used
+// in messages. It returns awa.ErrFormat for an unknown format, and awa.ErrDamaged if the changes don't
+// form a valid list.
 func ReadBackupFrom(from io.Reader, path string) (awa.ChangeSet, error) {
 	r := newBackupReader(io.LimitReader(plainText(from), maxBackup))
 	file, err := r.read()
@@ -72,7 +72,7 @@ func ReadBackupFrom(from io.Reader, path string) (awa.ChangeSet, error) {
 	return set, nil
 }
 
-// Saved is what a file of SetAside holds.
+// Saved is the content of a file written by SetAside.
 type Saved struct {
 	Cluster string
 	After   uint64 // the state of the list that the changes follow
@@ -80,7 +80,7 @@ type Saved struct {
 	Changes []awa.Change
 }
 
-// ReadSaved reads a file of SetAside.
+// ReadSaved reads a file written by SetAside.
 func ReadSaved(path string) (Saved, error) {
 	f, _, err := awa.OpenFile(path, maxBackup)
 	if err != nil {
@@ -101,8 +101,8 @@ func ReadSaved(path string) (Saved, error) {
 	return Saved{file.Cluster, file.After.State, file.Why, r.changes}, nil
 }
 
-// plainText returns a backup as it was written: editors and shells of Windows save it as UTF-16 or
-// with a byte order mark, and people compress it.
+// plainText undoes common conversions of a backup: gzip, and the UTF-16 or byte order mark that
+// Windows editors and shells produce.
 func plainText(from io.Reader) io.Reader {
 	r := bufio.NewReader(from)
 	start, _ := r.Peek(2) // the next read has the same error
@@ -120,16 +120,16 @@ func plainText(from io.Reader) io.Reader {
 	return transform.NewReader(r, text)
 }
 
-// backupReader reads a backup without holding more of its text than one value. It ends at the
-// first change that doesn't follow those before it, so that a file of anything else is soon refused.
+// backupReader parses a backup and buffers only one value at a time. It stops at the first invalid
+// change, so that other kinds of file are refused early.
 type backupReader struct {
 	values *json.Decoder
 	meter  *meter
-	list   *awa.Draft // what the changes make
-	wrong  error      // why the last change read can't be in a list
+	list   *awa.Draft // the list built from the changes
+	wrong  error      // why the last change read is invalid
 
-	aside   bool         // it reads a file of SetAside
-	changes []awa.Change // of that file
+	aside   bool         // the file was written by SetAside
+	changes []awa.Change // the changes, if aside is set
 }
 
 func newBackupReader(from io.Reader) *backupReader {
@@ -139,8 +139,8 @@ func newBackupReader(from io.Reader) *backupReader {
 
 var errNoBackup = errors.New("not a backup")
 
-// read reads the whole file, or up to where it is known to be no backup that can be restored. What it
-// returns holds what was read before an error, without the changes.
+// read reads to the end of the file, or until it is clear that the file can't be restored. It returns
+// the fields read so far, without the changes, even after an error.
 func (r *backupReader) read() (file backupFile, err error) {
 	if err := r.delim('{'); err != nil {
 		return file, err
@@ -199,14 +199,14 @@ func (r *backupReader) readChanges() error {
 	return r.delim(']')
 }
 
-// value reads one value, after which the next one may be as long again.
+// value decodes one value and resets the size limit for the next.
 func (r *backupReader) value(to any) error {
 	err := r.values.Decode(to)
 	r.meter.left = maxBackupValue
 	return err
 }
 
-// delim reads one of the signs that stand round values.
+// delim reads the JSON delimiter want.
 func (r *backupReader) delim(want json.Delim) error {
 	if token, err := r.values.Token(); err != nil || token != want {
 		return errors.Join(err, errNoBackup)

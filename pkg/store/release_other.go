@@ -2,5 +2,5 @@
 
 package store
 
-// release does nothing here.
+// release does nothing on systems other than Linux.
 func (s *Store) release() {}

@@ -22,8 +22,8 @@ type sightingValue struct {
 	Goodbye  *awa.Goodbye `json:"goodbye,omitempty"`
 }
 
-// Sightings returns what Remember kept, by node id. One that can't be read is
-// left out: it is worth less than an agent that starts.
+// Sightings returns the sightings that Remember stored, by node id. It skips unreadable entries, so
+// that the agent can still start.
 func (s *Store) Sightings() ([]awa.Sighting, error) {
 	var all []awa.Sighting
 	err := s.view(func(tx *bolt.Tx) error {
@@ -39,14 +39,13 @@ func (s *Store) Sightings() ([]awa.Sighting, error) {
 	return all, err
 }
 
-// Remember keeps sightings, and forgets those of the nodes that are gone, in
-// one transaction.
+// Remember stores seen and deletes the sightings of the nodes in gone, in one transaction.
 func (s *Store) Remember(seen []awa.Sighting, gone []uint64) error {
 	if len(seen)+len(gone) == 0 {
 		return nil
 	}
 	seen = slices.Clone(seen)
-	// keys in their order are written faster
+	// bbolt writes sorted keys faster.
 	slices.SortFunc(seen, func(a, b awa.Sighting) int { return cmp.Compare(a.ID, b.ID) })
 	return s.update(func(tx *bolt.Tx) error {
 		b := in(tx, bucketSightings)

@@ -18,18 +18,16 @@ import (
 	bolterrors "go.etcd.io/bbolt/errors"
 )
 
-// Store is an open awa.db. All its methods are safe for concurrent use; those
-// that write do so one after the other, and return once the disk has it. After
-// Close those that need the disk fail with awa.ErrStopping.
+// Store is an open awa.db. Its methods are safe for concurrent use. Writes are serialized and return
+// once the data is on disk. After Close, methods that need the disk fail with awa.ErrStopping.
 type Store struct {
 	path string
 	db   *bolt.DB
 
 	high place // highest place in the Raft log of any change; guarded by deciding
 
-	// deciding is held from looking at the list to carrying the outcome into
-	// it. What mu guards changes only while deciding is held too, so its
-	// holder may read list and meta without mu.
+	// deciding is held from reading the list until the outcome is published. The fields under mu
+	// change only while deciding is held too, so its holder may read list and meta without mu.
 	deciding sync.Mutex
 
 	mu     sync.Mutex
@@ -41,11 +39,11 @@ type Store struct {
 	closed bool
 
 	writing sync.Mutex
-	began   atomic.Pointer[time.Time] // when the write under way began; nil while there is none
-	failed  atomic.Pointer[error]     // why nothing can be written any more; set by the holder of writing
+	began   atomic.Pointer[time.Time] // start of the current write, or nil
+	failed  atomic.Pointer[error]     // why all writes now fail; set while writing is held
 
 	aside   atomic.Pointer[asideFile]
-	damaged atomic.Pointer[error] // the first damage that was met since Open
+	damaged atomic.Pointer[error] // the first damage found since Open
 	reads   atomic.Int64          // bytes of changes that were read since the last release
 }
 
@@ -66,34 +64,34 @@ func (s *Store) Close() error {
 	return nil
 }
 
-// Meta returns what the file says of itself, from memory. Its Index and Term
-// may be ahead of the disk by entries that changed nothing there:
-// deciding those again comes to the same. The caller must not modify the slice in it.
+// Meta returns the file's metadata, from memory. Index and Term may be ahead of the disk by entries
+// that changed nothing; replaying those entries has the same result. The caller must not modify
+// Voters.UIDs.
 func (s *Store) Meta() awa.Meta {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.meta
 }
 
-// State is the id of the newest change, 0 when there is none.
+// State returns the id of the newest change, or 0 if there is none.
 func (s *Store) State() uint64 {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.list.State()
 }
 
-// Position is where the list is.
+// Position returns the list's state and digest.
 func (s *Store) Position() awa.Position {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return awa.Position{State: s.list.State(), Digest: s.digest}
 }
 
-// Nodes returns the node list by id. All callers share the slice, which is made
-// again after a change: they must not modify it nor what it refers to.
+// Nodes returns the nodes, sorted by id. All callers share the slice until the next change, and must
+// not modify it or anything that it refers to.
 func (s *Store) Nodes() []awa.Node { return s.NodeSet().Nodes }
 
-// ClusterName returns how people call the cluster, "" for no name.
+// ClusterName returns the cluster's name, or "" if it has none.
 func (s *Store) ClusterName() string {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -136,8 +134,8 @@ func (s *Store) Wait(ctx context.Context, state uint64) error {
 	}
 }
 
-// publish makes the memory say what the disk does, or is about to. d may be nil; if not,
-// digest is that of the list with it. The caller holds deciding.
+// publish updates the in-memory state after a commit. d may be nil; otherwise digest is the list's
+// digest after d. The caller holds deciding.
 func (s *Store) publish(d *awa.Draft, m awa.Meta, digest awa.Digest) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -157,11 +155,10 @@ func (s *Store) publish(d *awa.Draft, m awa.Meta, digest awa.Digest) {
 	}
 }
 
-// roomBytes is what the data directory must have room for to count as having some.
+// roomBytes is the size of Room's test write.
 const roomBytes = 256 << 10
 
-// Damaged is the first damage that a read has met since the file was opened, as
-// its reader got it, or nil.
+// Damaged returns the error of the first read that found damage since Open, or nil.
 func (s *Store) Damaged() error {
 	if err := s.damaged.Load(); err != nil {
 		return *err
@@ -169,7 +166,7 @@ func (s *Store) Damaged() error {
 	return nil
 }
 
-// Writing returns for how long the write under way has lasted, 0 while there is none.
+// Writing returns how long the current write has been running, or 0 if there is none.
 func (s *Store) Writing() time.Duration {
 	if began := s.began.Load(); began != nil {
 		return time.Since(*began)
@@ -177,8 +174,7 @@ func (s *Store) Writing() time.Duration {
 	return 0
 }
 
-// Room tries whether the data directory takes writes, and returns the system's error
-// when not.
+// Room makes a test write in the data directory and returns the system error if it fails.
 func (s *Store) Room() (err error) {
 	f, err := os.CreateTemp(filepath.Dir(s.path), ".awa-room-*")
 	if err != nil {
@@ -197,8 +193,9 @@ func (s *Store) view(f func(tx *bolt.Tx) error) error {
 	return s.wrap("read", s.db.View(f))
 }
 
-// update runs f in a write transaction, which is on disk when update returns nil. After an error nothing of it
-// is; where that is not certain every later write fails too, because the memory and the disk may differ.
+// update runs f in a write transaction, which is on disk if update returns nil. After an error,
+// nothing was written. If that is uncertain, all later writes fail too, because memory and disk may
+// differ.
 func (s *Store) update(f func(tx *bolt.Tx) error) error {
 	s.writing.Lock()
 	defer s.writing.Unlock()
@@ -207,7 +204,7 @@ func (s *Store) update(f func(tx *bolt.Tx) error) error {
 	}
 	s.began.Store(new(time.Now()))
 	defer s.began.Store(nil)
-	id := 0 // none begins once the file is closed
+	id := 0 // stays 0 if the file is closed
 	err := s.db.Update(func(tx *bolt.Tx) error {
 		id = tx.ID()
 		return f(tx)
@@ -220,9 +217,8 @@ func (s *Store) update(f func(tx *bolt.Tx) error) error {
 	return s.wrap("write", err)
 }
 
-// undone looks whether a transaction that failed has left no trace. It
-// may have: bbolt writes its meta page, which makes all the rest count, and
-// only then may the sync fail. The kernel then shows what the disk may lack.
+// undone returns an error if the failed transaction id is visible. bbolt commits by writing its meta
+// page, and the sync can fail after that. The page cache then shows data that the disk may lack.
 func (s *Store) undone(id int, cause error) error {
 	seen := 0
 	err := s.db.View(func(tx *bolt.Tx) error {
@@ -232,7 +228,7 @@ func (s *Store) undone(id int, cause error) error {
 	if err == nil && seen < id {
 		return nil
 	}
-	// Not wrapped: it does not pass when the disk has room again.
+	// Don't wrap cause: freeing disk space doesn't fix this, so it must not be retried.
 	return fmt.Errorf("write %s: %v: the last write may not be on the disk: restart the agent", s.path, cause)
 }
 
@@ -251,8 +247,8 @@ func (s *Store) wrap(operation string, err error) error {
 	return nil
 }
 
-// withNumber returns an error with its number, where it says that a disk takes no writes: bbolt keeps only the text
-// when the file must grow.
+// withNumber restores the errno of a full or read-only disk. bbolt keeps only the error text when it
+// fails to grow the file.
 func withNumber(err error) error {
 	for _, number := range []syscall.Errno{syscall.ENOSPC, syscall.EDQUOT, syscall.EROFS} {
 		if text, ok := strings.CutSuffix(err.Error(), number.Error()); ok && !errors.Is(err, number) {

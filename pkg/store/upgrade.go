@@ -8,9 +8,10 @@ import (
 	bolt "go.etcd.io/bbolt"
 )
 
-// upgrade makes a file of formatPlain one of format: each change gets the words of this program and its
-// digest, each value of the voters its sum. It continues where a crash has stopped it, since what a change holds
-// already is written again; the version comes last, with the sums, which can't be distinguished from the values.
+// upgrade converts a formatPlain file to format: it translates each change and adds its digest, and
+// adds checksums to Raft's entries and values. It is safe to repeat after a crash, because rewriting a
+// change has the same result. The checksums can't be told apart from the values, so they are written
+// last, in one transaction with the version.
 func (s *Store) upgrade() error {
 	var t awa.Translator
 	s.digest = awa.FirstDigest(s.meta.Cluster)
@@ -44,7 +45,7 @@ func (s *Store) upgrade() error {
 	return nil
 }
 
-// readPlain reads the next changes after a state in a file of formatPlain.
+// readPlain reads up to pageSize changes after state from a formatPlain file.
 func readPlain(tx *bolt.Tx, state uint64) ([]awa.Change, error) {
 	var changes []awa.Change
 	for id := state + 1; id <= state+pageSize; id++ {
@@ -61,11 +62,11 @@ func readPlain(tx *bolt.Tx, state uint64) ([]awa.Change, error) {
 	return changes, nil
 }
 
-// putSums puts the values of a bucket behind their sums.
+// putSums prefixes each value in a bucket with its checksum.
 func putSums(tx *bolt.Tx, bucket string) error {
 	b := in(tx, bucket)
 	b.FillPercent = appendFill
-	var all [][2][]byte // bbolt's own must not be kept over a Put
+	var all [][2][]byte // copies, because Put invalidates bbolt's slices
 	err := b.ForEach(func(key, value []byte) error {
 		all = append(all, [2][]byte{bytes.Clone(key), bytes.Clone(value)})
 		return nil

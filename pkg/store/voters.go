@@ -9,12 +9,12 @@ import (
 	bolt "go.etcd.io/bbolt"
 )
 
-// appendFill is how full bbolt leaves the pages of a bucket that only grows at
-// its end. Its own 50 % would leave half the file empty.
+// appendFill is the page fill factor for append-only buckets. bbolt's default of 50% would leave half
+// the file empty.
 const appendFill = 0.9
 
-// SetVoters keeps a set of voters if its index is higher than the held one's.
-// It must be one that Raft agreed on, in this agent's own log or in those of a majority of the voters.
+// SetVoters stores v if its index is higher than the stored set's. v must be committed, according to
+// this agent's log or a majority of the voters.
 func (s *Store) SetVoters(v awa.VoterSet) error {
 	v.UIDs = slices.Clone(v.UIDs)
 	return s.setMeta(func(m *awa.Meta) bool {
@@ -26,7 +26,7 @@ func (s *Store) SetVoters(v awa.VoterSet) error {
 	})
 }
 
-// ResetVoters keeps a set of voters whatever is held.
+// ResetVoters stores v unconditionally.
 func (s *Store) ResetVoters(v awa.VoterSet) error {
 	v.UIDs = slices.Clone(v.UIDs)
 	return s.setMeta(func(m *awa.Meta) bool {
@@ -35,7 +35,7 @@ func (s *Store) ResetVoters(v awa.VoterSet) error {
 	})
 }
 
-// setMeta writes the meta when f says that it changed it.
+// setMeta calls f and writes the meta if f returns true.
 func (s *Store) setMeta(f func(m *awa.Meta) bool) error {
 	s.deciding.Lock()
 	defer s.deciding.Unlock()
@@ -139,7 +139,7 @@ func (s *Store) SetStable(key string, value []byte) error {
 	})
 }
 
-// get copies a value out of a bucket whose values stand behind their sums.
+// get returns a copy of a value after verifying and removing its checksum.
 func (s *Store) get(bucket string, key []byte) (value []byte, ok bool, err error) {
 	err = s.view(func(tx *bolt.Tx) error {
 		v := in(tx, bucket).Get(key)

@@ -9,15 +9,15 @@ import (
 	bolt "go.etcd.io/bbolt"
 )
 
-// Each list has one writer. On a voter that is its own Raft: Meta.Index is the place in Raft's log up to which the
-// list has come, and Decide continues from there. On every other agent Meta.Index is 0, and Apply writes what the
-// others send. Restore and SetPlace hand the list over from one to the other.
+// Each list has one writer. On a voter it is Raft: Meta.Index is the last log entry applied, and
+// Decide continues from there. On other agents Meta.Index is 0, and Apply writes the changes that they
+// fetch. Restore and SetPlace switch between the two writers.
 
 // pageSize is how many changes are read at a time.
 const pageSize = 1024
 
-// SetPlace writes up to which place in Raft's log the list has come: Decide keeps it in memory alone where no edit
-// was made. 0 and 0 say that this agent has no log.
+// SetPlace writes the last applied Raft position to disk. Decide keeps it only in memory for entries
+// that change nothing. 0, 0 means that this agent has no log.
 func (s *Store) SetPlace(index, term uint64) error {
 	return s.setMeta(func(m *awa.Meta) bool {
 		had := m.Index > 0
@@ -29,8 +29,9 @@ func (s *Store) SetPlace(index, term uint64) error {
 	})
 }
 
-// Restore makes the list that of a snapshot, all at once. The snapshot is of a place in Raft's log. What others have sent
-// that was decided after it stays, so that nobody sees the list go back. After an error the list is as it was.
+// Restore atomically replaces the list with a snapshot taken at index and term. If the list already
+// continues the snapshot with later changes from other agents, it is kept, so that it never moves
+// backward. After an error the list is unchanged.
 func (s *Store) Restore(changes []awa.Change, index, term uint64) error {
 	s.deciding.Lock()
 	defer s.deciding.Unlock()
@@ -55,25 +56,25 @@ func (s *Store) Restore(changes []awa.Change, index, term uint64) error {
 	return s.replace(list, d, m)
 }
 
-// beyond returns the last change of the list if the list continues from the given changes, the zero Change if not.
+// beyond returns the list's last change if changes is a proper prefix of the list, and otherwise the
+// zero Change.
 func (s *Store) beyond(changes []awa.Change) (awa.Change, error) {
 	d := s.list.Draft()
 	if d.State() <= uint64(len(changes)) {
 		return awa.Change{}, nil
 	}
 	if err := s.apply(d, changes); errors.Is(err, awa.ErrDamaged) {
-		return awa.Change{}, nil // another list
+		return awa.Change{}, nil // the lists differ
 	} else if err != nil {
 		return awa.Change{}, err
 	}
 	return s.change(d, d.State())
 }
 
-// Rebase drops all changes after a state, which must be held, and makes what is
-// left the list of a history of a cluster, at whose fork it may be or not. This agent
-// has no part in that cluster's Raft then. The cluster can only be another one at state 0. It
-// fails with awa.ErrConflict unless the list is at the state from, so that
-// nothing is dropped that the caller does not know.
+// Rebase drops all changes after state, which the list must have reached, and assigns the rest to
+// history h of cluster. state need not be the fork. Raft then no longer writes the list. The cluster
+// can change only at state 0. Rebase returns awa.ErrConflict unless the list is at from, so that it
+// drops no change that the caller has not seen.
 func (s *Store) Rebase(from, state uint64, cluster string, h awa.History, fork awa.Position) error {
 	s.deciding.Lock()
 	defer s.deciding.Unlock()
@@ -115,7 +116,7 @@ func (s *Store) cut(state uint64, m awa.Meta) error {
 	return s.replace(list, list.Draft(), m)
 }
 
-// replace makes a list with its draft the one of the file: what the file holds after that list is dropped. The
+// replace makes list, plus its draft d, the file's list, and drops the stored changes after list. The
 // caller holds deciding.
 func (s *Store) replace(list *awa.List, d *awa.Draft, m awa.Meta) error {
 	high, digest := s.high, awa.Digest{}
@@ -157,7 +158,7 @@ func (s *Store) replace(list *awa.List, d *awa.Draft, m awa.Meta) error {
 	return nil
 }
 
-// SetEpoch remembers the epoch of a history that was met, if it is the highest.
+// SetEpoch stores epoch if it is the highest seen so far.
 func (s *Store) SetEpoch(epoch uint64) error {
 	return s.setMeta(func(m *awa.Meta) bool {
 		higher := epoch > m.Epoch
