@@ -13,11 +13,10 @@ import (
 	"syscall"
 )
 
-// BecomeOwner makes the process of root that of the user who decides where
-// dataDir leads, for good: usually the directory's owner, the user of the service.
-// So root writes, reads and deletes nothing that this user couldn't, whatever
-// it puts into the way meanwhile, and what is written belongs to it. Directories
-// that are missing on the way are made. For anybody but root it does nothing.
+// BecomeOwner permanently switches a root process to the user who controls the path dataDir, usually
+// the service user that owns the directory. The process then can't touch anything that this user
+// couldn't, even if the user swaps a part of the path, and new files belong to the user. Missing
+// directories are created. BecomeOwner does nothing unless the process runs as root.
 func BecomeOwner(dataDir string) error {
 	if os.Geteuid() != 0 {
 		return nil
@@ -28,7 +27,7 @@ func BecomeOwner(dataDir string) error {
 		if err != nil {
 			return fmt.Errorf("make the data directory: %w", err)
 		}
-		path = wd + "/" + path // not cleaned: ".." is what lies above what a link leads to
+		path = wd + "/" + path // not cleaned: ".." after a symlink is the parent of the link's target
 	}
 	uid, gid, err := rulerOf(path)
 	if err != nil || uid == 0 {
@@ -36,7 +35,7 @@ func BecomeOwner(dataDir string) error {
 	}
 	if u, err := user.LookupId(strconv.Itoa(uid)); err == nil {
 		if own, err := strconv.Atoi(u.Gid); err == nil {
-			gid = own // a directory may have its group from the one above
+			gid = own // the directory may have inherited its parent's group
 		}
 	}
 	err = syscall.Setgroups([]int{gid})
@@ -52,26 +51,25 @@ func BecomeOwner(dataDir string) error {
 	return nil
 }
 
-// maxLinks is how many symbolic links may stand in a path, as in Linux.
+// maxLinks limits the symbolic links in a path, as in Linux.
 const maxLinks = 40
 
-// rulerOf returns the user, and its directory's group, that decides where an
-// absolute path leads: the owner of the first directory or symbolic link on the
-// way that isn't root's. Until there only root can change the way, so what
-// was seen stays true. It makes the directories that are missing. When all is
-// root's, a directory in which others may replace what lies there is an error.
+// rulerOf returns the owner and group of the first directory or symbolic link in an absolute path that
+// root does not own. That user controls where the path leads. Only root can change the earlier
+// components, so the result can't go stale. rulerOf creates missing directories. If root owns the
+// whole path, a directory whose entries other users can replace is an error.
 func rulerOf(path string) (uid, gid int, err error) {
 	at, links := "/", 0
-	loose := "" // the first folder of root's that others may change
+	loose := "" // the first root-owned directory that other users can change
 	for names := split(path); len(names) > 0; {
-		next := filepath.Join(at, names[0]) // at has no links, so ".." is what lies above
+		next := filepath.Join(at, names[0]) // at has no symlinks, so ".." is its parent
 		names = names[1:]
 		info, err := os.Lstat(next)
 		if errors.Is(err, fs.ErrNotExist) {
 			if err := os.Mkdir(next, 0o700); err != nil && !errors.Is(err, fs.ErrExist) {
 				return 0, 0, fmt.Errorf("make the data directory: %w", err)
 			}
-			info, err = os.Lstat(next) // somebody may have been quicker
+			info, err = os.Lstat(next) // another process may have created it first
 		}
 		if err != nil {
 			return 0, 0, fmt.Errorf("make the data directory: %w", err)
@@ -108,9 +106,8 @@ func rulerOf(path string) (uid, gid int, err error) {
 	return 0, 0, nil
 }
 
-// shared reports whether others than root may replace what lies in a directory of
-// root's. In one with the sticky bit they can't replace what is root's, but
-// still put something there: it can't be the last one.
+// shared reports whether other users can replace entries in a root-owned directory. The sticky bit
+// protects root's entries but still allows new entries, so it does not make the last directory safe.
 func shared(info fs.FileInfo, stat *syscall.Stat_t, last bool) bool {
 	mode := info.Mode()
 	if mode&fs.ModeSticky != 0 && !last {

@@ -1,5 +1,6 @@
-// Package recovery begins a new history in the data directory of a stopped agent, from its own list or from a backup. It
-// owns the reasons to refuse that while other agents may run. This package is for the agent only.
+// Package recovery starts a new history in the data directory of a stopped agent, from the agent's own
+// list or from a backup. It also decides when to refuse because other agents may still be running.
+// This package is for the agent only.
 package recovery
 
 import (
@@ -23,24 +24,23 @@ import (
 	"are-we-alive/pkg/trust"
 )
 
-// Recovered is what Recover has done.
+// Recovered is the result of Recover.
 type Recovered struct {
-	History  awa.History // that this agent begins
-	State    uint64      // of its list, which stays
-	Answered []string    // the agents of the list that answered, by name
-	Silent   []string    // those that did not
+	History  awa.History // the new history
+	State    uint64      // state of the list, which is kept
+	Answered []string    // names of the listed agents that answered
+	Silent   []string    // names of the agents that did not answer
 }
 
 // recoverWithin is how long each agent may take to answer.
 const recoverWithin = 2 * time.Second
 
-// Recover makes the stopped agent of a data directory the only voter of a new
-// history, which keeps its list: for a cluster that has lost the majority of its
-// voters for good. It asks the agents on the list first, and refuses, unless
-// forced, while a majority of the voters answers, while another agent holds a
-// longer list, where one has begun a later history already, and where others may run unseen: with
-// another key, or beyond the reach of this server. Even a forced history gives way to that of voters which turn out to
-// have had a leader all along. ask is a ping.
+// Recover makes the stopped agent in dataDir the sole voter of a new history that keeps its list. It
+// is for a cluster that has permanently lost the majority of its voters. It first pings the listed
+// agents with ask. Unless force is set, it refuses if a majority of the voters answers, if another
+// agent has a longer list or a later history, or if agents may be running with another key or out of
+// this server's reach. Even a forced history is abandoned if the old voters turn out to have had a
+// leader all along.
 func Recover(ctx context.Context, dataDir string, ask func(ctx context.Context, addr string) (awa.Self, error),
 	force bool) (done Recovered, err error) {
 	path := filepath.Join(dataDir, "awa.db")
@@ -86,13 +86,13 @@ func Recover(ctx context.Context, dataDir string, ask func(ctx context.Context, 
 		}
 	}
 	done.History, err = consensus.Recover(st, filepath.Join(dataDir, "raft"), epoch+1, true)
-	done.State = st.State() // with what a crash had left in Raft's log alone
+	done.State = st.State() // includes edits that a crash left only in Raft's log
 	return done, err
 }
 
-// Running asks the agents of a backup's cluster. It returns the names of those that run, and the highest epoch of
-// a history that they know, or that of the backup: a restore must begin a higher one. It fails when
-// this server can't find out which ones run, unless forced.
+// Running pings the agents listed in a backup. It returns the names of the running agents, and the
+// highest epoch among them and the backup; a restore must use a higher epoch. Unless force is set, it
+// fails if it finds no running agent and this server can't rule one out.
 func Running(ctx context.Context, set awa.ChangeSet, ask func(ctx context.Context, addr string) (awa.Self, error),
 	force bool) (names []string, epoch uint64, err error) {
 	list, err := awa.Replay(set.Changes)
@@ -111,19 +111,19 @@ func Running(ctx context.Context, set awa.ChangeSet, ask func(ctx context.Contex
 	return names, epoch, nil
 }
 
-// surveyed is what came of asking the agents of a list.
+// surveyed is the result of pinging the agents of a list.
 type surveyed struct {
-	answers []awa.Self // of those of the same cluster
-	// The names of those that don't answer, and of those among them:
+	answers []awa.Self // from agents of the same cluster
+	// silent names the agents that did not answer. The other fields are subsets of it.
 	silent     []string
-	refused    []string // that run and don't accept the key
-	unresolved []string // whose names this server can't resolve
-	unrouted   []string // to which it has no way
-	hanging    []string // that take a connection, and no request
+	refused    []string // running, but refused the key
+	unresolved []string // host name does not resolve
+	unrouted   []string // network is unreachable
+	hanging    []string // accepted the connection, then timed out
 }
 
-// beyondReach says why a server can't know whether the agents run that it got no answer from, nil when it can. own is
-// what it is called.
+// beyondReach returns an error if this server can't know whether the silent agents are running. own is
+// the server's name for the message.
 func (s surveyed) beyondReach(own string) error {
 	switch {
 	case len(s.unresolved) > 0:
@@ -139,8 +139,8 @@ func (s surveyed) beyondReach(own string) error {
 	return nil
 }
 
-// unseen says why agents may run that don't answer, nil when nothing hints at that. Those that called this agent, or
-// answered others, until it was stopped are known from its last look at them.
+// unseen returns an error if there is a sign that silent agents are running. The stored sightings show
+// which agents still called this agent, or answered other agents, when it was stopped.
 func (s surveyed) unseen(st *store.Store) error {
 	own, _ := st.Agent(st.Meta().UID)
 	name := cmp.Or(own.Name, "this server")
@@ -167,7 +167,7 @@ func (s surveyed) unseen(st *store.Store) error {
 		health.SomeOf(ran), name)
 }
 
-// survey pings the agents of a list at once, except the one whose list it is.
+// survey concurrently pings all listed agents except the agent with m.UID.
 func survey(ctx context.Context, m awa.Meta, nodes []awa.Node,
 	ask func(ctx context.Context, addr string) (awa.Self, error)) (found surveyed) {
 	ctx, cancel := context.WithTimeout(ctx, recoverWithin)
@@ -197,7 +197,7 @@ func survey(ctx context.Context, m awa.Meta, nodes []awa.Node,
 	return found
 }
 
-// missed adds an agent that did not answer, or not as one of the cluster.
+// missed records an agent that did not answer, or answered for another cluster.
 func (s *surveyed) missed(name string, err error) {
 	s.silent = append(s.silent, name)
 	var failed *awa.PingError
@@ -215,8 +215,7 @@ func (s *surveyed) missed(name string, err error) {
 	}
 }
 
-// mayRecover says why the agent of a list should not begin a history, given what
-// the others answer.
+// mayRecover returns an error if the answers show that this agent should not start a new history.
 func mayRecover(st *store.Store, answers []awa.Self) error {
 	m := st.Meta()
 	state := st.State()

@@ -11,9 +11,8 @@ import (
 	"are-we-alive/pkg/store"
 )
 
-// Restore puts the list of a backup into an empty data directory, as a new
-// history of the same cluster with this agent as its only voter. A directory
-// that has a list already stays as it is.
+// Restore writes a backup's list to an empty data directory, as a new history of the same cluster with
+// this agent as the sole voter. It leaves a directory that already has a list unchanged.
 func Restore(dataDir string, set awa.ChangeSet) (h awa.History, err error) {
 	if err := os.MkdirAll(dataDir, 0o700); err != nil {
 		return h, fmt.Errorf("make the data directory: %w", err)
@@ -31,8 +30,8 @@ func Restore(dataDir string, set awa.ChangeSet) (h awa.History, err error) {
 	raft := filepath.Join(dataDir, "raft")
 	err = errors.Join(consensus.BootstrapFrom(st, raft, set), st.Close())
 	if err != nil {
-		// The directory held no list, so nothing is lost with what the attempt has
-		// left; half of it could mislead an agent that joins from here.
+		// The directory had no list, so removing the partial result loses nothing. Leaving it could
+		// mislead an agent that later joins with this directory.
 		err = errors.Join(fmt.Errorf("restore into %s: %w", dataDir, err), os.RemoveAll(raft),
 			os.Remove(filepath.Join(dataDir, "awa.db")))
 	}
