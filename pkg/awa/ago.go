@@ -5,8 +5,7 @@ import (
 	"time"
 )
 
-// Ago is how long something has lasted, in one unit, for a person: "4 min". What is negative,
-// since a clock differs, is 0.
+// Ago formats a duration in a single unit, such as "4 min". A negative duration, caused by clock skew, counts as 0.
 func Ago(d time.Duration) string {
 	switch d = d.Round(time.Second); {
 	case d < time.Minute:

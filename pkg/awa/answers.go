@@ -7,7 +7,7 @@ import (
 	"strings"
 )
 
-// Check returns an error if the answer to a ping has a word that is unsafe to print, or a number that outputs can't show.
+// Check returns an error if the ping answer has a word that is unsafe to print or a number that is out of range.
 func (s Self) Check() error {
 	voters := cmp.Or(s.Voters, &VoterSet{})
 	return cmp.Or(
@@ -32,7 +32,7 @@ func (s Self) Check() error {
 	)
 }
 
-// Check returns which field of a node is out of its range, if any.
+// Check returns an error if a field of the node is out of range.
 func (n Node) Check() error {
 	if err := cmp.Or(checkNumber("id", n.ID), checkNumber("changed", n.Changed)); err != nil {
 		return err
@@ -45,8 +45,7 @@ func (n Node) Check() error {
 	return nil
 }
 
-// CheckNodes checks the nodes of a list: each has
-// its ranges, and they stand by id.
+// CheckNodes checks that every node is valid and that the nodes are sorted by id.
 func CheckNodes(nodes []Node) error {
 	if len(nodes) > MaxRead {
 		return fmt.Errorf("nodes has %d elements: at most %d are allowed", len(nodes), MaxRead)
@@ -73,7 +72,7 @@ func (s NodeSet) Check() error {
 func (n NodeStatus) check() error {
 	err := cmp.Or(
 		n.Node.Check(),
-		checkWord("verdict", string(n.Verdict), false), // a later version may know more of them
+		checkWord("verdict", string(n.Verdict), false), // newer versions may have more verdicts
 		checkWord("stage", string(n.Stage), true),
 		checkEach("seen_by", n.SeenBy, CheckName),
 		checkResults(n.Checks),
@@ -90,7 +89,7 @@ func (n NodeStatus) check() error {
 	return err
 }
 
-// Check is like Self.Check. It leaves sentences to CleanText.
+// Check is like Self.Check. It does not check free text; use CleanText for that.
 func (s ClusterStatus) Check() error {
 	return cmp.Or(
 		checkWord("cluster", s.Cluster, true),
@@ -107,8 +106,7 @@ func (s ClusterStatus) Check() error {
 	)
 }
 
-// CheckOpinions says what is wrong with the opinions of an agent that was
-// asked about nodes by their ids, if anything: it may leave some out.
+// CheckOpinions checks an agent's opinions against the node ids it was asked about. The agent may omit nodes.
 func CheckOpinions(all []Opinion, asked []uint64) error {
 	open := make(map[uint64]bool, len(asked))
 	for _, id := range asked {
@@ -118,7 +116,7 @@ func CheckOpinions(all []Opinion, asked []uint64) error {
 		if !open[o.ID] {
 			return fmt.Errorf("an opinion of node %d was not asked for", o.ID)
 		}
-		delete(open, o.ID) // one each
+		delete(open, o.ID) // one opinion per node
 		switch o.Verdict {
 		case Online, Unreachable, Mismatch, Offline:
 		default:
@@ -131,8 +129,7 @@ func CheckOpinions(all []Opinion, asked []uint64) error {
 	return nil
 }
 
-// Check says what is wrong with changes that were asked for by the state that
-// they follow, if anything. At most limit are allowed.
+// Check validates the answer to a request for at most limit changes after state since.
 func (s ChangeSet) Check(since uint64, limit int) error {
 	if err := cmp.Or(checkWord("cluster", s.Cluster, true), checkHistory(s.History),
 		checkNumber("state", s.State)); err != nil {
@@ -169,14 +166,13 @@ func (c Change) check() error {
 	return nil
 }
 
-// usableKey reports whether s can be an idempotency key; "" is none.
+// usableKey reports whether s is a valid idempotency key. "" means no key.
 func usableKey(s string) bool {
 	return len(s) <= MaxKey && !strings.ContainsFunc(s, func(r rune) bool { return r <= ' ' || r > '~' })
 }
 
-// CheckOutcome returns why an answer can't be what became of the edit, if so: the
-// id of the change, and the node after it, nil for a DELETE. So nobody who
-// just answers acknowledges it.
+// CheckOutcome returns an error if an answer can't be the result of the edit. id is the change id, and n is the
+// node after the change, or nil for a DELETE. This keeps an arbitrary answer from counting as an acknowledgment.
 func (e Edit) CheckOutcome(id uint64, n *Node) error {
 	p, err := e.Parse()
 	switch {
@@ -199,7 +195,7 @@ func (e Edit) CheckOutcome(id uint64, n *Node) error {
 	return p.data.checkNode(n)
 }
 
-// checkNode returns which field that an edit asks for a node does not have, if any.
+// checkNode returns an error if n differs from a field that the edit sets.
 func (d data) checkNode(n *Node) error {
 	for _, f := range nodeFields {
 		same := f.same(n, &d.node) || f.key == "name" && n.Key() == d.node.Key()

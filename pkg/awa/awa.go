@@ -1,11 +1,9 @@
-// Package awa defines the types that all packages share: nodes, changes and the list
-// they make, histories, verdicts, and the errors that cross package borders. Other programs
-// can use this package: its exported names keep working.
+// Package awa defines the types that all packages share: nodes, changes, the node list, histories, verdicts, and
+// the errors that cross package boundaries. Other programs can import it: its exported names are stable.
 //
-// It owns the rules that must be the same on every agent: what a name, a host,
-// a port and a change's data may look like, and what a change does to the
-// node list. It also reads small files within limits. It knows no network and no clock; the
-// packages around it bring those. It uses the standard library only.
+// It owns the rules that must be the same on every agent: which names, hosts, ports and change data are valid, and
+// how a change affects the node list. It also reads small files with a size limit. It leaves the network and the
+// clock to other packages, and imports only the standard library.
 package awa
 
 import (
@@ -14,32 +12,29 @@ import (
 	"strings"
 )
 
-// NewUID makes 128 random bits in hex: an agent's uid, a cluster's id, an
-// idempotency key.
+// NewUID returns 128 random bits in hex, for use as an agent uid, a cluster id or an idempotency key.
 func NewUID() string {
 	var b [16]byte
 	rand.Read(b[:]) // never fails, see crypto/rand.Read
 	return hex.EncodeToString(b[:])
 }
 
-// Caller is what a request or a stream says of the agent it comes from. A
-// monitoring client says nothing: the zero Caller.
+// Caller identifies the agent that sent a request or opened a stream. A monitoring client is the zero Caller.
 type Caller struct {
 	UID string
-	// Instance is the one of Self; "" when it does not say.
+	// Instance is the caller's Self.Instance, or "" if it sent none.
 	Instance string
 	Cluster  string
 	History  History
 	State    uint64
-	Digest   Digest // of its list; zero when it does not say
-	// Addr is where it can be reached, as it says; "" when it does not say.
+	Digest   Digest // of the caller's list; zero if it sent none
+	// Addr is the address that the caller advertises, or "" if it sent none.
 	Addr string
-	// IP is the address that its connection came from, which it does not say itself.
+	// IP is the source address of the connection. Unlike the other fields, the caller does not supply it.
 	IP string
 }
 
-// Clip shortens what somebody sent before it goes into a message: to 80 bytes, between two
-// characters.
+// Clip shortens untrusted input for use in a message. It cuts after at most 80 bytes, at a character boundary.
 func Clip(s string) string {
 	const most = 80
 	if len(s) <= most {

@@ -2,7 +2,7 @@ package awa
 
 import "strings"
 
-// Cause is why a ping failed, as a code. Outputs choose their words and advice by it.
+// Cause classifies why a ping failed. Outputs use it to choose their wording and advice.
 type Cause int
 
 // The causes. The caller is the agent that pinged.
@@ -11,12 +11,12 @@ const (
 	CauseNoSuchHost                 // the name server doesn't know the name
 	CauseNoAnswer                   // the server doesn't answer the connection attempt
 	CauseRefused                    // the server is up, and nothing listens on the agent's port
-	CausePortClosed                 // the same for a node without an agent
-	CauseTimeout                    // the time ran out at another stage than connecting
+	CausePortClosed                 // like CauseRefused, for a node without an agent
+	CauseTimeout                    // timeout at a stage other than connect
 	CauseOtherKey                   // the two agents have different keys
 	CauseCallerKeyless              // only the node has a key
 	CauseCalledKeyless              // only the caller has a key
-	CauseClock                      // a certificate is not valid by one of the clocks
+	CauseClock                      // one side's clock is outside a certificate's validity
 	CauseOtherCluster               // an agent of another cluster answers
 )
 
@@ -49,7 +49,7 @@ func (n NodeStatus) Cause() Cause {
 	return CauseOther
 }
 
-// How NodeStatus.Error begins for each cause.
+// The prefixes of NodeStatus.Error for each cause.
 const (
 	NoSuchHost       = "no such host"
 	NoAnswerWithin   = "no answer within "

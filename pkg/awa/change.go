@@ -15,69 +15,60 @@ import (
 // Action is what a change does.
 type Action string
 
-// The actions, as they stand on the wire and on disk.
+// The actions, as they appear on the wire and on disk.
 const (
 	Create Action = "CREATE"
 	Update Action = "UPDATE"
 	Delete Action = "DELETE"
 )
 
-// Change is one edit of the list that was decided: ids are 1, 2, 3, …
-// without gaps, and a change never changes again.
+// Change is a committed edit of the list. Changes are immutable, and their ids are 1, 2, 3, … without gaps.
 type Change struct {
 	ID     uint64
 	Action Action
-	// Data is a JSON object. Of CREATE and UPDATE it is the whole node as it
-	// is afterwards, with its id; of DELETE the id. It also says who made the
-	// edit ("by") and when ("at"), where that is known.
+	// Data is a JSON object: the whole resulting node with its id for CREATE and UPDATE, only the id for DELETE. It
+	// also has the author ("by") and the time ("at") of the edit, if known.
 	Data string
-	// Index and Term place the change in the voters' log. They are 0 in a
-	// list that was founded from a backup.
+	// Index and Term are the change's position in the Raft log. They are 0 in a list restored from a backup.
 	Index, Term uint64
 	// Key is the edit's idempotency key, "" for none.
 	Key string
-	// Asked is the fingerprint of the edit that was asked for (Edit.Asked). It
-	// is "" in a change that another agent has sent or made by an older
-	// program.
+	// Asked is the fingerprint of the requested edit (see ParsedEdit.Made). It is "" if the change was received
+	// from another agent or made by an older version.
 	Asked string `json:",omitempty"`
 }
 
-// Edit is a change that somebody asks for: it has no id yet, and its data may
-// leave out what it doesn't want to change.
+// Edit is a requested change that is not committed yet. Its data may omit the fields that stay the same.
 type Edit struct {
 	Action Action
-	// Data as sent: CREATE must hold name, host and port, UPDATE an id as
-	// well, DELETE just the id. Keys that an UPDATE doesn't name stay as they
-	// are, null removes one.
+	// Data is the JSON as sent. CREATE needs name, host and port, UPDATE also needs id, and DELETE needs only id.
+	// An UPDATE keeps the keys that it omits, and removes those set to null.
 	Data json.RawMessage
-	// Key makes the edit safe to repeat; see List.
+	// Key is the idempotency key, which makes the edit safe to repeat; see KeyWindow.
 	Key string
-	// ID, when not 0, is the id that the change must get; otherwise it is refused
-	// with ErrGap or ErrConflict.
+	// ID, if not 0, is the id that the change must get. If it can't, the edit fails with ErrGap or ErrConflict.
 	ID uint64
-	// IfChanged, when not 0, refuses an UPDATE or DELETE with ErrConflict
-	// unless the node's Changed is this.
+	// IfChanged, if not 0, makes an UPDATE or DELETE fail with ErrConflict unless it equals Node.Changed.
 	IfChanged uint64
 }
 
-// MaxKey is the longest idempotency key.
+// MaxKey is the maximum length of an idempotency key.
 const MaxKey = 128
 
-// Check returns what is wrong with the edit, if anything, as far as that can be known
-// without a list. The error is a Fault with ErrBadInput.
+// Check validates the edit as far as possible without a list. The error is a Fault with ErrBadInput.
 func (e Edit) Check() error {
 	_, err := e.Parse()
 	return err
 }
 
-// ParsedEdit is an Edit that passed Check, with what its data says. It is made by
-// Edit.Parse where an edit comes in, so that what is behind need not look at JSON again.
+// ParsedEdit is a valid Edit with its decoded data. Edit.Parse creates it when an edit arrives, so that later steps
+// need not parse the JSON again.
 type ParsedEdit struct {
 	edit Edit
 	data data
 }
 
-// Parse is Check, and returns what it has read.
+// Parse is like Check, but also returns the decoded edit.
 func (e Edit) Parse() (ParsedEdit, error) {
 	if !usableKey(e.Key) {
 		return ParsedEdit{}, Faultf(ErrBadInput, "the idempotency key is not usable: send 1 to %d visible ASCII characters",
@@ -98,25 +89,25 @@ func (e Edit) parse(decided bool) (ParsedEdit, error) {
 	return ParsedEdit{e, d}, err
 }
 
-// Edit returns the edit as it is to be sent on.
+// Edit returns the edit in the form in which it is forwarded.
 func (p ParsedEdit) Edit() Edit { return p.edit }
 
-// Node returns the node with the fields that the edit names.
+// Node returns a node with only the fields that the edit sets.
 func (p ParsedEdit) Node() Node { return p.data.node }
 
-// Changes reports whether the edit, an UPDATE, changes the node n or names the cluster.
+// Changes reports whether the edit, an UPDATE, changes n or sets the cluster name.
 func (p ParsedEdit) Changes(n Node) bool {
 	return p.data.ClusterName != "" || len(Differences(n, merge(n, p.data))) > 0
 }
 
-// WithKey returns the edit with an idempotency key, unless it has one.
+// WithKey returns the edit with the given idempotency key. An existing key is kept.
 func (p ParsedEdit) WithKey(key string) ParsedEdit {
 	p.edit.Key = cmp.Or(p.edit.Key, key)
 	return p
 }
 
-// From returns the edit with the address that it came from behind who made it: anybody can say to be somebody else.
-// An edit that does not say who made it stays as it is.
+// From returns the edit with its source address appended to the author, because anyone can claim any name. An edit
+// without an author is returned unchanged.
 func (p ParsedEdit) From(addr string) ParsedEdit {
 	if by := p.data.By; by != "" {
 		from := " from " + addr
@@ -125,8 +116,8 @@ func (p ParsedEdit) From(addr string) ParsedEdit {
 	return p
 }
 
-// Stamped returns the edit with who makes it and when, where its data does not say so. It
-// fails with ErrBadInput when the data is too large then.
+// Stamped returns the edit with its author and time filled in if they are missing. It fails with ErrBadInput if
+// that makes the data too large.
 func (p ParsedEdit) Stamped(by string, at time.Time) (ParsedEdit, error) {
 	p.data.By = cmp.Or(p.data.By, by)
 	p.data.At = cmp.Or(p.data.At, at.UTC().Format(time.RFC3339))
@@ -144,21 +135,19 @@ func (p ParsedEdit) Stamped(by string, at time.Time) (ParsedEdit, error) {
 	return p, err
 }
 
-// Node returns the node as it is after the change, by and at, and fails with
-// ErrBadInput when the data is not what the action needs. Of a DELETE only
-// the id is set.
+// Node returns the node after the change, and the change's author and time. For a DELETE only the node's id is set.
+// It fails with ErrBadInput if the data is not valid for the action.
 func (c Change) Node() (n Node, by, at string, err error) {
 	d, err := c.parse()
 	return d.node, d.By, d.At, err
 }
 
-// ClusterName returns the name that the change gives to the cluster, "" where it leaves that
-// as it is.
+// ClusterName returns the cluster name that the change sets, or "" if it sets none.
 func (c Change) ClusterName() string {
-	if !strings.Contains(c.Data, `"cluster_name"`) { // as in all but a few
+	if !strings.Contains(c.Data, `"cluster_name"`) { // the common case
 		return ""
 	}
-	d, _ := c.parse() // empty when it can't be read
+	d, _ := c.parse() // empty on error
 	return d.ClusterName
 }
 
@@ -178,9 +167,8 @@ func (c Change) parse() (data, error) {
 	return d, nil
 }
 
-// stamps are what a change's data says besides its node: who made the edit and when, and how
-// the cluster is called from then on. That is in the change of some node, because the
-// original program knows no other changes.
+// stamps are the non-node fields of a change's data: the author, the time and a new cluster name. The name travels
+// in a node change because the original program has no other kind of change.
 type stamps struct {
 	By          string `json:"by,omitempty"`
 	At          string `json:"at,omitempty"`
@@ -190,18 +178,18 @@ type stamps struct {
 // data is the checked content of a change's data.
 type data struct {
 	fields map[string]json.RawMessage // all keys, as sent
-	node   Node                       // the known ones; Extra holds the rest
+	node   Node                       // the decoded keys; unknown keys are in Extra
 	stamps
 }
 
-// parseData reads a change's data and checks each key that is there. decided is true for what the
-// voters have agreed on. An older program may have voted for it that knows fewer keys and takes any value
-// of the others: a value that can't be used counts as none then.
+// parseData decodes a change's data and checks each key. decided is true for committed data. An older version that
+// accepts any value for keys it doesn't know may have voted for that data, so invalid values of such keys are
+// dropped.
 func parseData(raw []byte, decided bool) (data, error) {
 	if err := checkSize(raw); err != nil {
 		return data{}, err
 	}
-	if !utf8.Valid(raw) { // JSON on disk and on the wire would change it
+	if !utf8.Valid(raw) { // encoding it as JSON would alter it
 		return data{}, Faultf(ErrBadInput, "the data is not UTF-8")
 	}
 	var d data
@@ -209,7 +197,7 @@ func parseData(raw []byte, decided bool) (data, error) {
 		return data{}, Faultf(ErrBadInput, "the data is not a JSON object: send one such as "+
 			"{\"name\":\"n1\",\"host\":\"10.0.0.1\",\"port\":\"25483\"}")
 	}
-	for _, key := range slices.Sorted(maps.Keys(d.fields)) { // so that all agents find the same fault first
+	for _, key := range slices.Sorted(maps.Keys(d.fields)) { // so that all agents report the same error
 		if err := d.read(key, d.fields[key]); err != nil && !(decided && d.drop(key)) {
 			return data{}, Faultf(ErrBadInput, "%v", err)
 		}
@@ -224,7 +212,7 @@ func checkSize(raw []byte) error {
 	return nil
 }
 
-// read checks the value of one key.
+// read decodes and checks the value of one key.
 func (d *data) read(key string, value json.RawMessage) error {
 	if f := fieldOf(key); f != nil {
 		return f.read(&d.node, value)
@@ -245,12 +233,12 @@ func (d *data) read(key string, value json.RawMessage) error {
 	if d.node.Extra == nil {
 		d.node.Extra = map[string]json.RawMessage{}
 	}
-	compact, err := json.Marshal(value) // as it is written, so that the list is the same once it is read again
+	compact, err := json.Marshal(value) // normalize, so that the list is identical after a reload
 	d.node.Extra[key] = compact
 	return err
 }
 
-// drop empties a key that the first release didn't know, and reports whether it is one.
+// drop clears a key if the first release didn't know it, and reports whether it did so.
 func (d *data) drop(key string) bool {
 	f := fieldOf(key)
 	switch {
@@ -274,7 +262,7 @@ func readStamp(key string, value json.RawMessage, to *string) error {
 	return nil
 }
 
-// CheckClusterName returns what is wrong with the name of a cluster, if anything.
+// CheckClusterName returns an error if name is not a valid cluster name.
 func CheckClusterName(name string) error {
 	if CheckName(name) != nil {
 		return fmt.Errorf("%q is not a name for a cluster: use 1 to 63 letters, digits, . - and _, a letter or digit "+
@@ -283,7 +271,7 @@ func CheckClusterName(name string) error {
 	return nil
 }
 
-// CheckUID returns what is wrong with an agent's uid, if anything: it is 32 hex digits.
+// CheckUID returns an error unless uid is 32 lowercase hex digits.
 func CheckUID(uid string) error {
 	if len(uid) != 32 || strings.Trim(uid, "0123456789abcdef") != "" {
 		return fmt.Errorf("%q is not a uid: it is 32 hex digits", Clip(uid))
@@ -291,7 +279,7 @@ func CheckUID(uid string) error {
 	return nil
 }
 
-// check returns what the data lacks that the action needs, if anything.
+// check returns an error if the data lacks a key that the action needs.
 func (d data) check(a Action) error {
 	var need []string
 	switch a {
@@ -314,37 +302,36 @@ func (d data) check(a Action) error {
 	return nil
 }
 
-// Entry is an edit at its place in the voters' log, ready to be decided.
+// Entry is an edit and its position in the Raft log, ready to be decided.
 type Entry struct {
 	Index, Term uint64
 	Edit        Edit
 }
 
-// Parse returns what the voters have agreed on. Unlike Edit.Parse it takes what an older program let pass.
+// Parse decodes the committed edit. Unlike Edit.Parse, it tolerates values that an older version accepted.
 func (e Entry) Parse() (ParsedEdit, error) { return e.Edit.parse(true) }
 
-// Outcome is what became of an edit: a change and the node as it was right
-// after it, or the reason for its refusal (a Fault).
+// Outcome is the result of an edit: the change and the resulting node, or a Fault if the edit was refused.
 type Outcome struct {
 	Change Change
 	Node   Node
 	Err    error
 }
 
-// ChangeSet is a piece of a list's changes with what it is a piece of.
+// ChangeSet is a range of changes, with the identity and state of the list they come from.
 type ChangeSet struct {
 	Cluster string
 	History History
-	State   uint64 // of the whole list it was taken from
-	Digest  Digest // of the whole list; zero when it is not known
+	State   uint64 // of the whole list
+	Digest  Digest // of the whole list; zero if unknown
 	Fork    Position
 	Changes []Change
 }
 
-// NodeSet is a node list with what it is a list of.
+// NodeSet is a node list with its cluster, history and state.
 type NodeSet struct {
 	Cluster string
 	History History
 	State   uint64 // id of the newest change in it
-	Nodes   []Node // by id
+	Nodes   []Node // sorted by id
 }

@@ -5,7 +5,7 @@ import (
 	"strings"
 )
 
-// Limits of the local checks of one agent.
+// Limits on one agent's local checks.
 const (
 	MaxChecks    = 20
 	MaxCheckName = 32
@@ -40,20 +40,20 @@ func (s CheckState) Number() int {
 	return 3
 }
 
-// CheckResult is what a local check of an agent came to.
+// CheckResult is the result of one of an agent's local checks.
 type CheckResult struct {
 	Name  string     `json:"name"`
 	State CheckState `json:"state"`
-	Text  string     `json:"text,omitempty"` // the first line of its output, without perfdata; left to CleanText
+	Text  string     `json:"text,omitempty"` // first output line, without perfdata; pass it through CleanText
 }
 
-// checkPrefix begins the code of a local check in events.
+// checkPrefix is the prefix of a local check's code in events.
 const checkPrefix = "CHECK:"
 
-// Code returns the code by which events name the check: "CHECK:disk".
+// Code returns the code that identifies the check in events, such as "CHECK:disk".
 func (c CheckResult) Code() HealthCode { return HealthCode(checkPrefix + c.Name) }
 
-// CheckName returns the name of the local check that a code is of, if it is of one.
+// CheckName returns the name of the local check that c refers to. ok is false for other codes.
 func (c HealthCode) CheckName() (name string, ok bool) {
 	return strings.CutPrefix(string(c), checkPrefix)
 }

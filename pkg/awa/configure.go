@@ -8,15 +8,14 @@ import (
 	"time"
 )
 
-// What of a node its agent's configuration may set, as Node.Configured names it.
+// The entries of Node.Configured: the node fields that an agent's configuration can set.
 const (
 	configuredEphemeral = "ephemeral"
-	configuredLabel     = "labels." // and the key
+	configuredLabel     = "labels." // followed by the label key
 )
 
-// Configure returns the node with the labels and the Ephemeral that its agent's
-// configuration has. What an earlier configuration had set, and this one doesn't, is gone.
-// What was set by hand stays, unless the configuration sets the same.
+// Configure returns the node with the labels and Ephemeral from its agent's configuration. It removes values that
+// only a previous configuration set. Values set by hand stay unless the configuration overrides them.
 func (n Node) Configure(labels map[string]string, ephemeral string) Node {
 	all := map[string]string{}
 	maps.Copy(all, n.Labels)
@@ -51,18 +50,18 @@ func (n Node) LabelConfigured(key string) bool {
 // EphemeralConfigured reports whether the configuration of the node's agent sets Ephemeral.
 func (n Node) EphemeralConfigured() bool { return slices.Contains(n.Configured, configuredEphemeral) }
 
-// ConfiguredAs reports whether the configuration has set all of a node as it is in another.
+// ConfiguredAs reports whether n and other have the same Configured, Labels and Ephemeral.
 func (n Node) ConfiguredAs(other Node) bool {
 	return slices.Equal(n.Configured, other.Configured) && maps.Equal(n.Labels, other.Labels) && n.Ephemeral == other.Ephemeral
 }
 
-// ByExpiry is who removes an ephemeral node.
+// ByExpiry is the author of the edit that removes an expired ephemeral node.
 const ByExpiry = "expiry"
 
-// ByReturn is who ends a maintenance that lasts until the node is back online.
+// ByReturn is the author of the edit that ends a maintenance when the node is back online.
 const ByReturn = "its return"
 
-// Expiry is for how long the node may be offline before it is removed, 0 for ever.
+// Expiry returns how long the node may be offline before it is removed. 0 means forever.
 func (n Node) Expiry() time.Duration {
 	d, err := time.ParseDuration(n.Ephemeral)
 	if err != nil {

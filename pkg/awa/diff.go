@@ -8,13 +8,13 @@ import (
 	"strings"
 )
 
-// Difference is a field in which a node is not as it was.
+// Difference is a field that differs between two versions of a node.
 type Difference struct {
 	Field    string // "host", "label role"
-	From, To string // "" where there was or is none
+	From, To string // "" if unset
 }
 
-// Differences returns in which fields a node is not as it was, label by label.
+// Differences returns the fields that differ between before and after. Each label counts as a field.
 func Differences(before, after Node) []Difference {
 	var all []Difference
 	add := func(field, from, to string) {
@@ -36,7 +36,7 @@ func Differences(before, after Node) []Difference {
 	return all
 }
 
-// DifferencesText says in which fields a node is not as it was: "host 10.0.0.3 → 10.0.0.4".
+// DifferencesText formats Differences, such as "host 10.0.0.3 → 10.0.0.4".
 func DifferencesText(before, after Node) string {
 	var parts []string
 	for _, d := range Differences(before, after) {
@@ -45,7 +45,7 @@ func DifferencesText(before, after Node) string {
 	return cmp.Or(strings.Join(parts, ", "), "nothing was changed")
 }
 
-// textIn is the field's value in a node, "" for none.
+// textIn returns the field's value in n as text, or "" if it is unset.
 func (f *nodeField) textIn(n *Node) string {
 	if f.isZero(n) {
 		return ""

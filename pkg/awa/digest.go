@@ -7,21 +7,19 @@ import (
 	"fmt"
 )
 
-// Digest is a hash over all changes of a list up to a state. Two lists of one
-// cluster are equal when their states and digests are; and a list is the
-// beginning of a longer one when its digest is the longer one's at its state.
+// Digest is a hash of all changes of a list up to a state. Two lists of one cluster are equal if their states and
+// digests are equal. A list is a prefix of a longer list if their digests match at the shorter list's state.
 type Digest [16]byte
 
-// FirstDigest is the digest of a cluster's list at state 0.
+// FirstDigest returns the digest of a cluster's list at state 0.
 func FirstDigest(cluster string) Digest {
 	sum := sha256.Sum256([]byte("are-we-alive " + cluster))
 	return Digest(sum[:])
 }
 
-// Next is the digest after one more change, whose id must follow. It is the
-// first 16 bytes of the SHA-256 of the digest before, the id (8 bytes, big-endian),
-// and action, data and key, each after its length (4 bytes, big-endian). The
-// change's place in the voters' log is not part of it: a restored list has none.
+// Next returns the digest after c, which must be the next change. It is the first 16 bytes of the SHA-256 of the
+// previous digest, the id (8 bytes, big-endian), and action, data and key, each prefixed with its length (4 bytes,
+// big-endian). The Raft log position is not hashed, because a restored list has none.
 func (d Digest) Next(c Change) Digest {
 	b := binary.BigEndian.AppendUint64(d[:], c.ID)
 	for _, s := range []string{string(c.Action), c.Data, c.Key} {
@@ -32,8 +30,7 @@ func (d Digest) Next(c Change) Digest {
 	return Digest(sum[:])
 }
 
-// DigestOf returns the digest of a cluster's list with all of these changes,
-// which begin with the first.
+// DigestOf returns the digest of a cluster's list after the given changes, which must start at change 1.
 func DigestOf(cluster string, changes []Change) Digest {
 	d := FirstDigest(cluster)
 	for _, c := range changes {
@@ -50,7 +47,7 @@ func (d Digest) String() string {
 	return hex.EncodeToString(d[:])
 }
 
-// ParseDigest reads what String wrote.
+// ParseDigest is the inverse of String.
 func ParseDigest(s string) (d Digest, err error) {
 	if s == "" {
 		return d, nil

@@ -6,22 +6,22 @@ import (
 	"fmt"
 )
 
-// Code is an error's name: the constants below are the sentinels to compare
-// with errors.Is, and on the wire they stand in the "code" of an error.
+// Code identifies a kind of error. The constants below are sentinels for errors.Is, and appear in the "code" field
+// of an error on the wire.
 type Code string
 
-// The errors that cross package borders.
+// The errors that cross package boundaries.
 const (
-	// ErrBadInput: a parameter, a body or a name is not what it must be.
+	// ErrBadInput: a parameter, a body or a name is invalid.
 	ErrBadInput Code = "bad_input"
-	// ErrNameTaken: another node has this name (case does not count).
+	// ErrNameTaken: another node has this name, ignoring case.
 	ErrNameTaken Code = "name_taken"
 	// ErrUIDTaken: another node has this uid.
 	ErrUIDTaken Code = "uid_taken"
 	// ErrUnknownNode: the list has no such node.
 	ErrUnknownNode Code = "unknown_node"
-	// ErrConflict: the node was changed since the caller read it, or has the only vote, which no other
-	// agent can take yet.
+	// ErrConflict: the node was changed since the caller read it, or it is the only voter and no other agent can
+	// take over yet.
 	ErrConflict Code = "conflict"
 	// ErrKeyReused: the idempotency key was used for another edit before.
 	ErrKeyReused Code = "key_reused"
@@ -34,57 +34,54 @@ const (
 	ErrUnknownOutcome Code = "unknown_outcome"
 	// ErrNotJoined: the agent has no list yet.
 	ErrNotJoined Code = "not_joined"
-	// ErrOtherCluster: the two sides belong to clusters bootstrapped apart.
+	// ErrOtherCluster: the two sides belong to separately bootstrapped clusters.
 	ErrOtherCluster Code = "other_cluster"
-	// ErrOtherHistory: the two sides' lists belong to different histories.
+	// ErrOtherHistory: the two lists belong to different histories.
 	ErrOtherHistory Code = "other_history"
 	// ErrDiverged: the two sides' lists contradict each other.
 	ErrDiverged Code = "diverged"
-	// ErrOtherAgent: another agent answers at an address than was meant.
+	// ErrOtherAgent: the agent at an address is not the expected agent.
 	ErrOtherAgent Code = "other_agent"
-	// ErrNoAgent: what answers at an address is not an agent.
+	// ErrNoAgent: the service at an address is not an agent.
 	ErrNoAgent Code = "no_agent"
 	// ErrNotReachable: nothing answered at an address.
 	ErrNotReachable Code = "not_reachable"
-	// ErrInUse: another process holds the data directory.
+	// ErrInUse: another process has locked the data directory.
 	ErrInUse Code = "in_use"
-	// ErrDamaged: a file can't be what this program wrote.
+	// ErrDamaged: a file is corrupt.
 	ErrDamaged Code = "damaged"
 	// ErrFormat: a file's format version is not known to this program.
 	ErrFormat Code = "unknown_format"
-	// ErrPlainHTTP: one side speaks HTTP without TLS, and the other one TLS.
+	// ErrPlainHTTP: only one of the two sides uses TLS.
 	ErrPlainHTTP Code = "plain_http"
-	// ErrForbidden: the caller's key is not enough for the call, or is not
-	// accepted any more.
+	// ErrForbidden: the caller's key does not permit the call, or is no longer accepted.
 	ErrForbidden Code = "forbidden"
 	// ErrNoNodes: the list has no node.
 	ErrNoNodes Code = "no_nodes"
-	// ErrStarting: the agent has not looked around yet since it was started.
+	// ErrStarting: the agent has not finished its first sweep.
 	ErrStarting Code = "starting"
 	// ErrStopping: the agent is shutting down.
 	ErrStopping Code = "stopping"
-	// ErrShortage: this process lacks file descriptors, local ports or memory,
-	// so that it could not look, and says nothing of whom it wanted to look at.
+	// ErrShortage: this process is out of file descriptors, local ports or memory. The error implies nothing about
+	// the node that it tried to reach.
 	ErrShortage Code = "shortage"
 )
 
 // Error implements error.
 func (c Code) Error() string { return string(c) }
 
-// Fault is an error with a sentence for people and a Code for programs.
-// errors.Is(fault, code) holds for its code.
+// Fault is an error with a readable message and a Code for programs. errors.Is(fault, fault.Code) is true.
 type Fault struct {
 	Code Code
 	Text string // one sentence: what happened, to what, and what to do next
 }
 
-// Faultf returns a *Fault whose sentence is formatted as by fmt.Sprintf.
+// Faultf returns a *Fault whose text is formatted with fmt.Sprintf.
 func Faultf(code Code, format string, args ...any) error {
 	return &Fault{Code: code, Text: fmt.Sprintf(format, args...)}
 }
 
-// NotJoined returns the Fault (ErrNotJoined) of an agent that has no list yet. A
-// name of "" stands for the agent that says so.
+// NotJoined returns the ErrNotJoined Fault for an agent that has no list yet. "" means this agent.
 func NotJoined(agent string) error {
 	who := "this agent"
 	if agent != "" {
@@ -93,14 +90,13 @@ func NotJoined(agent string) error {
 	return Faultf(ErrNotJoined, "%s has no node list yet: ask another agent, or wait until it has joined", who)
 }
 
-// Error returns the sentence.
+// Error returns f.Text.
 func (f *Fault) Error() string { return f.Text }
 
 // Unwrap returns the code, so that errors.Is finds it.
 func (f *Fault) Unwrap() error { return f.Code }
 
-// IsTimeout reports whether an error says that a time was over, be it a deadline of a
-// context or of a connection.
+// IsTimeout reports whether err is a context or connection timeout.
 func IsTimeout(err error) bool {
 	var late interface{ Timeout() bool }
 	return errors.Is(err, context.DeadlineExceeded) || errors.As(err, &late) && late.Timeout()

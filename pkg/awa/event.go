@@ -19,74 +19,72 @@ const (
 	EventUnreachable = EventKind(Unreachable)
 	EventMismatch    = EventKind(Mismatch)
 	EventOffline     = EventKind(Offline)
-	// EventRestarted: the agent of the node was started again, and is online.
+	// EventRestarted: the node's agent restarted and is online.
 	EventRestarted EventKind = "restarted"
-	// EventRebooted: the machine of the node was started again, and its agent is online.
+	// EventRebooted: the node's server rebooted and its agent is online.
 	EventRebooted EventKind = "rebooted"
-	// EventStopped: the agent of the node said that it is being stopped.
+	// EventStopped: the node's agent announced that it is stopping.
 	EventStopped EventKind = "stopped"
 	// EventFlapping: the verdict changed so often that its changes are not listed as events
 	// until EventSettled.
 	EventFlapping EventKind = "flapping"
 	// EventSettled: the verdict has not changed for a while after EventFlapping.
 	EventSettled EventKind = "settled"
-	// EventMaintenance and EventMaintenanceEnded: the maintenance of the node began and ended.
+	// EventMaintenance and EventMaintenanceEnded: the node's maintenance started or ended.
 	EventMaintenance      EventKind = "maintenance"
 	EventMaintenanceEnded EventKind = "maintenance_ended"
-	// EventJoined and EventRemoved: the node was added to the list and removed from it.
+	// EventJoined and EventRemoved: the node was added to or removed from the list.
 	EventJoined  EventKind = "joined"
 	EventRemoved EventKind = "removed"
-	// EventRaised and EventCleared: a health code began and ceased to hold.
+	// EventRaised and EventCleared: a health code became active or inactive.
 	EventRaised  EventKind = "raised"
 	EventCleared EventKind = "cleared"
-	// EventWatching: the agent that keeps the events was started, and has seen nothing of
-	// the others since it was stopped.
+	// EventWatching: the agent that records the events started. It saw nothing while it was stopped.
 	EventWatching EventKind = "watching"
 )
 
-// eventKinds are all kinds, in the order in which a document lists them.
+// eventKinds lists all kinds in documentation order.
 var eventKinds = [...]EventKind{
 	EventOnline, EventUnreachable, EventMismatch, EventOffline, EventRestarted, EventRebooted, EventStopped,
 	EventFlapping, EventSettled, EventMaintenance, EventMaintenanceEnded, EventJoined, EventRemoved, EventRaised,
 	EventCleared, EventWatching,
 }
 
-// EventKinds are all kinds of events that this program knows.
+// EventKinds returns all event kinds that this version knows.
 func EventKinds() []EventKind { return slices.Clone(eventKinds[:]) }
 
-// Event is something that happened to a node or to the cluster, as one agent saw it. Its
-// JSON is that of awa.db, of GET /v1/events and of what a handler reads.
+// Event is something that happened to a node or to the cluster, as one agent saw it. The same JSON is used in
+// awa.db, in GET /v1/events and as input to the on_event program.
 type Event struct {
-	// ID counts up on each agent, and is never used twice. 0 is not kept yet.
+	// ID increases on each agent and is never reused. It is 0 until the event is stored.
 	ID uint64 `json:"id,omitempty"`
 	// At is when it was seen, by the clock of the agent that saw it.
 	At   time.Time `json:"at"`
 	Kind EventKind `json:"event"`
-	// NodeID and Node, its name then, are of the node; 0 and "" of an event of the cluster.
+	// NodeID and Node are the node's id and its name at the time. They are 0 and "" for cluster events.
 	NodeID uint64 `json:"node_id,omitempty"`
 	Node   string `json:"node,omitempty"`
-	// Verdict holds since the event, Before held before it. Both are "" in events that say
-	// nothing of the verdict, and Before in the first one of a node.
+	// Verdict and Before are the verdicts after and before the event. Both are "" if the event is not about the
+	// verdict. Before is also "" in a node's first event.
 	Verdict Verdict `json:"verdict,omitempty"`
 	Before  Verdict `json:"before,omitempty"`
-	// Lasted is how long what ended with the event had lasted: the verdict before, a
-	// maintenance, a health code, the time without an agent that watches. 0 is not known.
+	// Lasted is the duration of whatever the event ended: the previous verdict, a maintenance, a health code, or
+	// the time in which the agent was not watching. 0 means unknown.
 	Lasted Seconds `json:"lasted_s,omitempty"`
-	// Away is for how long the node was not online before the event, although Before says
-	// that it was: while its agent restarted, or while it was flapping.
+	// Away is how long the node was not online before the event even though Before is Online, because its agent was
+	// restarting or the node was flapping.
 	Away Seconds `json:"away_s,omitempty"`
-	// Why is the cause in words, one line.
+	// Why is a one-line description of the cause.
 	Why string `json:"why,omitempty"`
 	// SeenBy are the names of agents that an unreachable node answered.
 	SeenBy []string `json:"seen_by,omitempty"`
-	// Code is that of EventRaised and EventCleared.
+	// Code is set for EventRaised and EventCleared.
 	Code HealthCode `json:"code,omitempty"`
-	// By says who made the edit that the event is of.
+	// By is the author of the edit that caused the event.
 	By string `json:"by,omitempty"`
 }
 
-// Check returns which field of an event is out of its range, if any. Why is left to
-// CleanText.
+// Check returns an error if a field is out of range. It does not check Why; use CleanText for that.
 func (e Event) Check() error {
 	err := cmp.Or(
 		checkNumber("id", e.ID), checkTime("at", e.At), checkWord("event", string(e.Kind), false),
@@ -110,7 +108,7 @@ func (e Event) Check() error {
 	return nil
 }
 
-// Seconds is a duration that JSON has as a number of seconds, to the millisecond.
+// Seconds is a duration that is encoded in JSON as seconds, with millisecond precision.
 type Seconds time.Duration
 
 // MarshalJSON implements json.Marshaler.
@@ -119,7 +117,7 @@ func (s Seconds) MarshalJSON() ([]byte, error) {
 	return strconv.AppendFloat(nil, float64(ms)/1000, 'f', -1, 64), nil
 }
 
-// UnmarshalJSON implements json.Unmarshaler. It takes numbers of up to a hundred years.
+// UnmarshalJSON implements json.Unmarshaler. It accepts up to a hundred years.
 func (s *Seconds) UnmarshalJSON(b []byte) error {
 	f, err := strconv.ParseFloat(string(b), 64)
 	const most = 100 * 366 * 24 * 3600
@@ -130,15 +128,15 @@ func (s *Seconds) UnmarshalJSON(b []byte) error {
 	return nil
 }
 
-// EventQuery says which events are wanted. The zero EventQuery wants all.
+// EventQuery selects events. The zero EventQuery selects all.
 type EventQuery struct {
-	After uint64    // only those with a larger id
-	Since time.Time // only those at that time or later
-	Nodes []string  // only those of these nodes, by name without regard to case
-	Limit int       // at most so many, the oldest first; 0 leaves it to the agent
+	After uint64    // only events with a larger id
+	Since time.Time // only events at or after this time
+	Nodes []string  // only events of these nodes, by name, ignoring case
+	Limit int       // maximum count, oldest first; 0 lets the agent choose
 }
 
-// Wants reports whether the query wants an event.
+// Wants reports whether e matches the query.
 func (q EventQuery) Wants(e Event) bool {
 	if e.ID <= q.After || e.At.Before(q.Since) {
 		return false
@@ -148,17 +146,16 @@ func (q EventQuery) Wants(e Event) bool {
 	})
 }
 
-// EventSet is what an agent returns of its events.
+// EventSet is an agent's answer to an EventQuery.
 type EventSet struct {
-	Agent  string // whose events they are
+	Agent  string // the agent that recorded the events
 	Newest uint64 // the id of its newest event
-	// Through is the id up to which the agent has looked: who asks again asks for what is
-	// after it.
+	// Through is the last id that the agent examined. To continue, set EventQuery.After to it.
 	Through uint64
-	Events  []Event // by id
+	Events  []Event // sorted by id
 }
 
-// Check returns what is wrong with an answer to a query, if anything.
+// Check returns an error if s is not a valid answer to q.
 func (s EventSet) Check(q EventQuery) error {
 	if err := cmp.Or(CheckName(s.Agent), checkNumber("newest", s.Newest),
 		checkNumber("through", s.Through)); err != nil {
@@ -180,30 +177,30 @@ func (s EventSet) Check(q EventQuery) error {
 	return nil
 }
 
-// Share is for how long a node was online of the time in which an agent watched it.
+// Share is a node's uptime: how long an agent watched it, and how much of that time it was online.
 type Share struct {
 	Online  Seconds `json:"online_s"`
 	Watched Seconds `json:"watched_s"`
 }
 
-// ShareSpans are the times, up to now, that Shares are of.
+// ShareSpans are the periods, ending now, that shares cover.
 var ShareSpans = [...]time.Duration{24 * time.Hour, 7 * 24 * time.Hour, 30 * 24 * time.Hour}
 
-// NodeShare are the shares of one node, one for each of ShareSpans.
+// NodeShare has one node's Share for each of ShareSpans.
 type NodeShare struct {
 	ID     uint64                 `json:"id"`
 	Name   string                 `json:"name"`
 	Shares [len(ShareSpans)]Share `json:"shares"`
 }
 
-// Span is a time during which a node was seen to be one thing. Of an online node it may be
-// Offline for the time that its agent was away.
+// Span is a period during which a node had one verdict. The time in which an online node's agent was away
+// (Event.Away) is an Offline span.
 type Span struct {
 	From, To time.Time
 	Verdict  Verdict
 }
 
-// CheckShares returns what is wrong with shares as an agent returns them, if anything.
+// CheckShares validates the shares that an agent returned.
 func CheckShares(all []NodeShare) error {
 	if len(all) > MaxNodes {
 		return fmt.Errorf("nodes has %d elements: at most %d are allowed", len(all), MaxNodes)

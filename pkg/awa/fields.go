@@ -10,23 +10,22 @@ import (
 	"time"
 )
 
-// nodeField is a key of a node in JSON, in a change's data and in an edit.
+// nodeField describes one JSON key of a node, as used in changes and edits.
 type nodeField struct {
 	key      string
 	optional bool   // an edit may leave it out, and null removes it
-	later    bool   // the first release takes it for a key that nobody knows, with any value
-	kind     string // what its value must be, when it can't be read
+	later    bool   // unknown to the first release, which accepts any value
+	kind     string // the expected type, for error messages
 	at       func(n *Node) any
 	check    func(n *Node) error
 	copy     func(to, from *Node)
 	isZero   func(n *Node) bool
 	same     func(a, b *Node) bool
-	text     func(n *Node) string // as a message names it
+	text     func(n *Node) string // formats the value for messages
 }
 
-// nodeFields are all fields of a Node except Changed, which the list alone sets, and
-// Extra. What reads, checks, merges or compares nodes goes by this table, which nobody
-// modifies. It gets no more lines: see TestNodeFields_released.
+// nodeFields lists all Node fields except Extra and Changed, which only the list sets. This read-only table drives
+// decoding, checking, merging and comparing nodes. Do not add entries: see TestNodeFields_released.
 var nodeFields = [...]nodeField{
 	field("id", "the number of a node", func(n *Node) *uint64 { return &n.ID }, checkID),
 	field("name", "a string", func(n *Node) *string { return &n.Name }, CheckName),
@@ -40,9 +39,8 @@ var nodeFields = [...]nodeField{
 	later(configuredField()),
 }
 
-// field makes the field that lies at a place of a Node. check gets its value, unless that
-// is the zero value of an optional one. kind is "" when the error of the value's own
-// UnmarshalJSON says what it must be.
+// field returns the nodeField for the Node field that at points to. check is not called for the zero value of an
+// optional field. kind is "" if the value's own UnmarshalJSON returns a good enough error.
 func field[T comparable](key, kind string, at func(*Node) *T, check func(T) error) nodeField {
 	return nodeField{
 		key: key, kind: kind,
@@ -60,7 +58,7 @@ func optional(f nodeField) nodeField {
 	return f
 }
 
-// later is optional for a field that the first release didn't have.
+// later marks a field as optional and as unknown to the first release.
 func later(f nodeField) nodeField {
 	f.later = true
 	return optional(f)
@@ -111,7 +109,7 @@ func (f *nodeField) read(n *Node, value json.RawMessage) error {
 	return f.checkIn(n)
 }
 
-// checkIn returns what is wrong with the field in a node, if anything.
+// checkIn validates the field's value in n.
 func (f *nodeField) checkIn(n *Node) error {
 	if f.optional && f.isZero(n) {
 		return nil
@@ -139,7 +137,7 @@ const (
 	MaxEphemeral = 366 * 24 * time.Hour
 )
 
-// CheckEphemeral returns what is wrong with a Node's Ephemeral, if anything.
+// CheckEphemeral returns an error if s is not a valid Node.Ephemeral.
 func CheckEphemeral(s string) error {
 	if d, err := time.ParseDuration(s); err != nil || d < MinEphemeral || d > MaxEphemeral {
 		return fmt.Errorf("ephemeral must be a time from 1m to 8784h, such as 72h, and not %q", Clip(s))
@@ -173,9 +171,8 @@ func (n Node) MarshalJSON() ([]byte, error) {
 	return appendFields(b, n.Extra)
 }
 
-// UnmarshalJSON reads what MarshalJSON wrote. A key that differs from a known one by case is an unknown one, as in
-// a change's data. The value of a later field may come from a program that doesn't know it: one that can't be used
-// counts as none.
+// UnmarshalJSON is the inverse of MarshalJSON. Keys are case-sensitive, as in a change's data. An invalid value of
+// a field marked later is dropped, because it may come from a version that doesn't know the field.
 func (n *Node) UnmarshalJSON(b []byte) error {
 	var fields map[string]json.RawMessage
 	if err := json.Unmarshal(b, &fields); err != nil {
@@ -209,7 +206,7 @@ func (n *Node) UnmarshalJSON(b []byte) error {
 	return nil
 }
 
-// appendFields adds fields, sorted by key, to the JSON object b, which holds one already.
+// appendFields adds fields, sorted by key, to the non-empty JSON object b.
 func appendFields(b []byte, fields map[string]json.RawMessage) ([]byte, error) {
 	if len(fields) == 0 {
 		return b, nil

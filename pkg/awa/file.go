@@ -9,14 +9,12 @@ import (
 	"syscall"
 )
 
-// FileError says why a file is not read: it is not a regular file, or it is
-// too large.
+// FileError reports that a file is not a regular file or is too large.
 type FileError struct {
 	Path string
-	// Kind is what it is instead of a regular file, with an article; "" for a
-	// regular file that is too large.
+	// Kind is the file type with an article, such as "a pipe". It is "" for a regular file that is too large.
 	Kind string
-	// Most is the most bytes that it may have.
+	// Most is the size limit in bytes.
 	Most int64
 }
 
@@ -33,7 +31,7 @@ func (e *FileError) Error() string {
 	return fmt.Sprintf("%s is %s: name a regular file", e.Path, e.Kind)
 }
 
-// IsFolder reports whether it is a directory.
+// IsFolder reports whether the file is a directory.
 func (e *FileError) IsFolder() bool { return e.Kind == kindFolder }
 
 const (
@@ -55,12 +53,11 @@ func sizeText(n int64) string {
 	return fmt.Sprintf("%d bytes", n)
 }
 
-// OpenFile opens a regular file, or a link to one, of at most most bytes for
-// reading. Anything else is a *FileError, and is not waited for: opening a
-// pipe would wait for its writer, and a device never ends. The file may still
-// grow while it is read.
+// OpenFile opens a regular file, or a link to one, for reading. It returns a *FileError without blocking if the
+// file is larger than most bytes or of another type: opening a pipe would wait for a writer, and a device has no
+// end. The file may still grow while it is read.
 func OpenFile(path string, most int64) (*os.File, fs.FileInfo, error) {
-	info, err := os.Stat(path) // first, since to open some devices is to use them
+	info, err := os.Stat(path) // first, because opening some devices has side effects
 	if err == nil {
 		err = CheckFile(path, info, most)
 	}
@@ -71,7 +68,7 @@ func OpenFile(path string, most int64) (*os.File, fs.FileInfo, error) {
 	if err != nil {
 		return nil, nil, err
 	}
-	info, err = f.Stat() // of what was opened: the path may lead elsewhere by now
+	info, err = f.Stat() // again, because the path may have changed
 	if err == nil {
 		err = CheckFile(path, info, most)
 	}
@@ -82,7 +79,7 @@ func OpenFile(path string, most int64) (*os.File, fs.FileInfo, error) {
 	return f, info, nil
 }
 
-// openError is the error of a stat as that of an open, which it stands for.
+// openError rewrites a stat error as an open error.
 func openError(path string, err error) error {
 	if e, ok := err.(*fs.PathError); ok {
 		return &fs.PathError{Op: "open", Path: path, Err: e.Err}
@@ -90,8 +87,7 @@ func openError(path string, err error) error {
 	return err
 }
 
-// CheckFile returns a *FileError unless info is that of a regular file of at
-// most most bytes.
+// CheckFile returns a *FileError unless info describes a regular file no larger than most bytes.
 func CheckFile(path string, info fs.FileInfo, most int64) error {
 	kind := ""
 	switch mode := info.Mode(); {
@@ -110,8 +106,8 @@ func CheckFile(path string, info fs.FileInfo, most int64) error {
 	return &FileError{Path: path, Kind: kind, Most: most}
 }
 
-// ReadFile reads a file that OpenFile opens, of at most most bytes however
-// much it grows meanwhile. check, unless nil, may refuse it before it is read.
+// ReadFile reads a file with the limits of OpenFile, even if the file grows during the read. If check is not nil,
+// it can reject the file before it is read.
 func ReadFile(path string, most int64, check func(fs.FileInfo) error) ([]byte, error) {
 	f, info, err := OpenFile(path, most)
 	if err != nil {
@@ -130,8 +126,8 @@ func ReadFile(path string, most int64, check func(fs.FileInfo) error) ([]byte, e
 	return b, err
 }
 
-// SyncFolder makes the names in an open directory survive a power failure. A file system that
-// can't do that is not an error.
+// SyncFolder flushes an open directory so that its entries survive a power failure. It returns nil if the file
+// system does not support that.
 func SyncFolder(folder *os.File) error {
 	err := folder.Sync()
 	if err == nil || errors.Is(err, syscall.EINVAL) || errors.Is(err, errors.ErrUnsupported) {

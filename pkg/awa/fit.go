@@ -2,16 +2,16 @@ package awa
 
 import "strings"
 
-// Every answer about a whole list must be one that its readers take. So a list has bounds, which are
-// checked where an edit comes in, and not where it is decided: voters decide alike, those of older programs too.
+// A list has size limits so that clients accept every answer that contains all of it. The limits are checked when
+// an edit arrives, not when it is decided, because voters of all versions must decide the same way.
 const (
-	// maxWeight is the most bytes of a list in an answer, about.
+	// maxWeight is the approximate size limit of a list in an answer, in bytes.
 	maxWeight = MaxNodes * 2 << 10
-	// bareWeight is what a node without labels has, with what was seen of it and what its agent says.
+	// bareWeight is the size of a node without labels, including its status and its agent's Self.
 	bareWeight = 1200
 )
 
-// weight is about how many bytes a node has in an answer.
+// weight returns the approximate size of the node in an answer, in bytes.
 func (n Node) weight() int {
 	size := bareWeight
 	for key, value := range n.Labels {
@@ -27,9 +27,9 @@ func (n Node) weight() int {
 	return size
 }
 
-// Fits returns why an edit does not fit into the list, if so: a Fault with ErrConflict. There is always room for an
-// edit that adds neither a node nor labels, and for one that was made already and is sent again. Edits that come in
-// at the same moment may go beyond the bounds by as much as they add, which MaxRead allows for.
+// Fits returns a Fault with ErrConflict if the edit would make the list too large. A repeated edit always fits, as
+// does an edit that adds neither a node nor labels. Concurrent edits can exceed the limits by as much as they add;
+// MaxRead allows for that.
 func (l *List) Fits(p ParsedEdit) error {
 	if _, made := l.Draft().Repeated(p.edit.Key); made {
 		return nil
@@ -45,7 +45,7 @@ func (l *List) Fits(p ParsedEdit) error {
 		more = p.data.node.weight()
 	case Update:
 		if !exists {
-			return nil // which is for the voters to say
+			return nil // the voters will refuse it
 		}
 		more = merge(old, p.data).weight() - old.weight()
 	}

@@ -11,11 +11,11 @@ type StopReason string
 
 // The reasons.
 const (
-	// StopSignal: by a signal that somebody sent.
+	// StopSignal: the agent received a signal.
 	StopSignal StopReason = "signal"
 	// StopService: systemd stops the service.
 	StopService StopReason = "service"
-	// StopRestart: systemd stops the service to start it again, as at an upgrade.
+	// StopRestart: systemd restarts the service, for example during an upgrade.
 	StopRestart StopReason = "restart"
 	// StopShutdown: systemd stops it, because the machine is shutting down.
 	StopShutdown StopReason = "shutdown"
@@ -23,15 +23,13 @@ const (
 	StopReboot StopReason = "reboot"
 )
 
-// RestartGrace is how long an agent that said StopRestart may be away before that counts
-// as more than its restart.
+// RestartGrace is how long an agent that announced StopRestart may be away before it is overdue.
 const RestartGrace = 30 * time.Second
 
-// RebootGrace is how long a machine that was rebooted may be away before that counts as more than its
-// reboot: a large server tests its memory for minutes.
+// RebootGrace is like RestartGrace for a reboot. A large server tests its memory for minutes.
 const RebootGrace = 15 * time.Minute
 
-// String returns the reason in words: "by systemd, the machine is shutting down".
+// String describes the reason, such as "by systemd, the server is shutting down".
 func (r StopReason) String() string {
 	switch r {
 	case StopSignal:
@@ -48,16 +46,16 @@ func (r StopReason) String() string {
 	return "for a reason that this version does not know"
 }
 
-// Goodbye is what an agent said when it was stopped. It explains why the agent does not
-// answer, and is never a verdict.
+// Goodbye is an agent's announcement that it is stopping. It explains why the agent does not answer, but never
+// determines a verdict.
 type Goodbye struct {
-	At     time.Time  `json:"at"` // when it was heard, by the clock of the agent that heard it
+	At     time.Time  `json:"at"` // when it was received, by the receiver's clock
 	Reason StopReason `json:"reason"`
-	// Instance is the one of Self that said it: it is over when another one answers.
+	// Instance is the sender's Self.Instance. The goodbye expires when another instance answers.
 	Instance string `json:"instance,omitempty"`
 }
 
-// Check returns which field of a goodbye is out of its range, if any.
+// Check returns an error if a field is out of range.
 func (g Goodbye) Check() error {
 	return cmp.Or(
 		checkTime("the time of a goodbye", g.At),
@@ -66,19 +64,18 @@ func (g Goodbye) Check() error {
 	)
 }
 
-// Restarting reports whether the agent was stopped to be started again, and its time for
-// that is not over yet. A goodbye of the future is one of another clock, or was said before this one was set back.
+// Restarting reports whether the agent announced a restart within RestartGrace of now. At can be in the future if
+// it comes from another clock or this clock was set back.
 func (g *Goodbye) Restarting(now time.Time) bool {
 	return g != nil && g.Reason == StopRestart && now.Sub(g.At).Abs() < RestartGrace
 }
 
-// Overdue reports whether the agent was to come back, from a restart or a reboot, and its time for that is over.
+// Overdue reports whether the agent announced a restart or a reboot and its grace period has expired.
 func (g Goodbye) Overdue(now time.Time) bool {
 	return g.Reason == StopRestart && !g.Restarting(now) || g.Reason == StopReboot && now.Sub(g.At).Abs() >= RebootGrace
 }
 
-// Text says that the agent was stopped, and why. at is when, in the words of the reader: ""
-// leaves it out.
+// Text describes why the agent was stopped. at is the formatted time, or "" to omit it.
 func (g Goodbye) Text(at string) string {
 	if at != "" {
 		at = " " + at

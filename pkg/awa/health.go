@@ -6,8 +6,8 @@ import (
 	"slices"
 )
 
-// HealthCode names a condition of the cluster or of an agent, as against one
-// of a node. The manual has a section for each.
+// HealthCode names a condition of the cluster or of an agent, as opposed to a node's verdict. The manual has a
+// section for each.
 type HealthCode string
 
 // The health codes.
@@ -18,13 +18,13 @@ const (
 	NoLeader HealthCode = "NO_LEADER"
 	// LastMajority: one more lost voter stops edits.
 	LastMajority HealthCode = "LAST_MAJORITY"
-	// DiskFull: an agent can't write, because its disk has no room.
+	// DiskFull: an agent can't write, because its disk is full.
 	DiskFull HealthCode = "DISK_FULL"
-	// DiskReadOnly: an agent can't write, because its disk takes no writes.
+	// DiskReadOnly: an agent can't write, because its disk is read-only.
 	DiskReadOnly HealthCode = "DISK_READONLY"
-	// DataDamaged: an agent found that its files are not what it wrote.
+	// DataDamaged: an agent's files are corrupt.
 	DataDamaged HealthCode = "DATA_DAMAGED"
-	// Diverged: an agent's list contradicts that of the cluster.
+	// Diverged: an agent's list contradicts the cluster's list.
 	Diverged HealthCode = "DIVERGED"
 	// OtherHistory: an agent follows another history of the same cluster.
 	OtherHistory HealthCode = "OTHER_HISTORY"
@@ -36,26 +36,25 @@ const (
 	Unlisted HealthCode = "UNLISTED"
 	// NotReached: others can't reach an agent at the address that it registered.
 	NotReached HealthCode = "NOT_REACHED"
-	// OldList: the agent asked knows that another one has changes that its own list lacks.
+	// OldList: the queried agent knows that its list lacks changes that another agent has.
 	OldList HealthCode = "OLD_LIST"
-	// SetAside: an agent has saved changes to a file that only it had, and nobody has dealt with them.
+	// SetAside: an agent saved changes that only it had to a file, which still needs attention.
 	SetAside HealthCode = "SET_ASIDE"
-	// NotNotified: an agent can't notify people of what happened.
+	// NotNotified: an agent can't send notifications.
 	NotNotified HealthCode = "NOT_NOTIFIED"
-	// OtherName: the list has an agent under the name that its server had before.
+	// OtherName: an agent is listed under its server's previous name.
 	OtherName HealthCode = "OTHER_NAME"
-	// Isolated: the agent asked reaches no other one.
+	// Isolated: the queried agent reaches no other agent.
 	Isolated HealthCode = "ISOLATED"
-	// ClockSkew: the clock of an agent differs from that of the agent asked.
+	// ClockSkew: an agent's clock differs from the queried agent's clock.
 	ClockSkew HealthCode = "CLOCK_SKEW"
-	// Behind: the list of an agent lacks changes.
+	// Behind: an agent's list lacks changes.
 	Behind HealthCode = "BEHIND"
-	// NoKey: the agent asked has no key.
+	// NoKey: the queried agent has no key.
 	NoKey HealthCode = "NO_KEY"
 )
 
-// Severity is how bad a condition is unless a user says otherwise: "ok",
-// "warning" or "critical".
+// Severity is how serious a condition is by default: "ok", "warning" or "critical".
 type Severity string
 
 // The severities.
@@ -65,11 +64,11 @@ const (
 	SeverityCritical Severity = "critical"
 )
 
-// healthCode is what there is to say of a code by default.
+// healthCode is a code with its default severity and message.
 type healthCode struct {
 	code     HealthCode
 	severity Severity
-	text     string // what it means of an agent, whose name stands for %s
+	text     string // format of the message; %s is the agent's name
 }
 
 // healthCodes are all codes, in the order in which they are reported.
@@ -102,7 +101,7 @@ var healthCodes = []healthCode{
 		"to all servers and run systemctl reload awa-agent on each"},
 }
 
-// HealthCodes are all codes that this program knows, the gravest first.
+// HealthCodes returns all codes that this version knows, the most severe first.
 func HealthCodes() []HealthCode {
 	all := make([]HealthCode, len(healthCodes))
 	for i, h := range healthCodes {
@@ -111,14 +110,14 @@ func HealthCodes() []HealthCode {
 	return all
 }
 
-// Quiet reports whether a plugin's line leaves the code out unless a state was set for
-// it: it has said the same with other words, it is the same at each check, or it is over without anybody's help.
+// Quiet reports whether the plugin's status line omits the code unless the user set a state for it. Such a code
+// repeats other parts of the line, is the same at every check, or clears by itself.
 func (c HealthCode) Quiet() bool {
 	return c == Isolated || c == ClockSkew || c == Behind || c == NoKey || c == LastMajority
 }
 
-// Severity is that of the code by default. One that this program does not know
-// is of a later version, and may matter: it is a warning.
+// Severity returns the code's default severity. An unknown code comes from a newer version and may matter, so it is
+// a warning.
 func (c HealthCode) Severity() Severity {
 	if i := c.index(); i >= 0 {
 		return healthCodes[i].severity
@@ -126,7 +125,7 @@ func (c HealthCode) Severity() Severity {
 	return SeverityWarning
 }
 
-// Of is the sentence about another agent that reports this code of itself.
+// Of returns the message for an agent that reports this code about itself.
 func (c HealthCode) Of(agent string) string {
 	if i := c.index(); i >= 0 {
 		return fmt.Sprintf(healthCodes[i].text, agent)
@@ -138,17 +137,16 @@ func (c HealthCode) index() int {
 	return slices.IndexFunc(healthCodes, func(h healthCode) bool { return h.code == c })
 }
 
-// Condition is a health code that holds now.
+// Condition is an active health code.
 type Condition struct {
 	Code HealthCode `json:"code"`
-	// Agent is the name of the agent that it is about, "" when it is about the
-	// cluster.
+	// Agent is the name of the affected agent, or "" for the whole cluster.
 	Agent string `json:"agent,omitempty"`
 	// Text is one sentence: what is wrong, and what to do.
 	Text string `json:"text"`
 }
 
-// MaxConditions is how many an answer may hold, and how many codes a ping.
+// MaxConditions limits the conditions in a status and the health codes in a ping answer.
 const MaxConditions = 64
 
 func (c Condition) check() error {
@@ -158,8 +156,7 @@ func (c Condition) check() error {
 	)
 }
 
-// VotersText is the subject of a sentence on how many of all voters are needed, with its
-// verb: "2 of 3 voters are".
+// VotersText returns the start of a sentence about how many voters are needed: "2 of 3 voters are".
 func VotersText(need, all int) string {
 	if all == 1 {
 		return "the only voter is"

@@ -7,15 +7,14 @@ import (
 	"time"
 )
 
-// History names a line of changes. Two agents whose histories differ hold
-// lists that may contradict each other and must not be mixed.
+// History identifies a sequence of changes. Lists of different histories may contradict each other and must not be
+// mixed.
 type History struct {
-	Epoch uint64 // 1 at bootstrap, one more each time a list is founded again
+	Epoch uint64 // 1 at bootstrap, incremented by each recover or restore
 	ID    string // random, hex; see Doubtful
 }
 
-// NewHistory makes the history that follows the given one; NewHistory of the
-// zero History is the first of a cluster.
+// NewHistory returns the history that follows after. The zero History yields a cluster's first history.
 func NewHistory(after History) History {
 	return History{Epoch: after.Epoch + 1, ID: NewUID()[:16]}
 }
@@ -29,7 +28,7 @@ func (h History) String() string {
 	return strconv.FormatUint(h.Epoch, 10) + "-" + h.ID
 }
 
-// ParseHistory reads what String wrote.
+// ParseHistory is the inverse of String.
 func ParseHistory(s string) (History, error) {
 	if s == "" {
 		return History{}, nil
@@ -53,11 +52,11 @@ func (h *History) UnmarshalText(b []byte) error {
 	return err
 }
 
-// doubt is in the id of a doubtful history, before the time at which it began, in Unix seconds.
+// doubt separates the id of a doubtful history from its start time in Unix seconds.
 const doubt = "~"
 
-// Doubtful returns the history as one that awa-agent recover begins while other servers are silent. They may run all the
-// same: then it gives way, see GivesWay.
+// Doubtful returns h marked as started by awa-agent recover while other servers did not answer. If they were
+// running after all, the history is abandoned; see GivesWay.
 func (h History) Doubtful(began time.Time) History {
 	h.ID += doubt + strconv.FormatInt(began.Unix(), 10)
 	return h
@@ -66,11 +65,11 @@ func (h History) Doubtful(began time.Time) History {
 // IsDoubtful reports whether the history was made by Doubtful.
 func (h History) IsDoubtful() bool { return strings.Contains(h.ID, doubt) }
 
-// clocksDiffer is how far the clocks of two servers may be apart.
+// clocksDiffer is the clock skew between servers that GivesWay tolerates.
 const clocksDiffer = time.Minute
 
-// GivesWay reports whether the history was begun without need: an agent of an earlier one has known a leader for so
-// long, since before.
+// GivesWay reports whether h is doubtful and was not needed, because an earlier history has had a leader since
+// before h began. led is how long an agent of the earlier history has known a leader.
 func (h History) GivesWay(led time.Duration, now time.Time) bool {
 	_, at, doubtful := strings.Cut(h.ID, doubt)
 	began, err := strconv.ParseInt(at, 10, 64)

@@ -7,18 +7,17 @@ import (
 	"math/bits"
 )
 
-// MaxIDSet is the most bytes of an IDSet. Twenty thousand ids that follow on each other take 5,000.
+// MaxIDSet is the size limit of an IDSet in bytes. 20,000 consecutive ids take 5,000 bytes.
 const MaxIDSet = 24 << 10
 
-// IDSet is a set of node ids in few bytes, for thousands of them: of each eight ids in a row
-// that hold one of the set, how many such rows were left out since the one before, as a varint,
-// and a byte with a bit for each id. JSON has it in base64.
+// IDSet is a compact set of node ids. Ids are grouped into rows of eight. Each non-empty row is encoded as a
+// varint, the number of empty rows skipped before it, and a byte with one bit per id. In JSON it is base64.
 type IDSet []byte
 
-// NewIDSet makes a set of ids, which must ascend. What does not fit into MaxIDSet is left out.
+// NewIDSet returns the set of ids, which must be ascending. Ids that do not fit into MaxIDSet are dropped.
 func NewIDSet(ids iter.Seq[uint64]) IDSet {
 	var set IDSet
-	next := uint64(0) // the row that would follow
+	next := uint64(0) // the row after the last encoded row
 	for id := range ids {
 		if row := id / 8; len(set) == 0 || row >= next {
 			if len(set)+binary.MaxVarintLen64 >= MaxIDSet {
@@ -32,7 +31,7 @@ func NewIDSet(ids iter.Seq[uint64]) IDSet {
 	return set
 }
 
-// All returns the ids, which ascend. It ends where the set is malformed.
+// All returns the ids in ascending order. It stops at malformed data.
 func (s IDSet) All() iter.Seq[uint64] {
 	return func(yield func(uint64) bool) {
 		for next := uint64(0); ; next++ {
@@ -53,7 +52,7 @@ func (s IDSet) All() iter.Seq[uint64] {
 	}
 }
 
-// check says what is wrong with a set that another agent sent.
+// check validates a set received from another agent.
 func (s IDSet) check() error {
 	if len(s) > MaxIDSet {
 		return fmt.Errorf("it has %d bytes: at most %d are allowed", len(s), MaxIDSet)

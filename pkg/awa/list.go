@@ -9,14 +9,12 @@ import (
 	"slices"
 )
 
-// KeyWindow is how long an idempotency key is remembered, in changes: an edit
-// with the key of one of the last KeyWindow changes answers as that one did.
-// It is counted in changes, not in time, so that every agent forgets alike.
+// KeyWindow is the number of changes for which an idempotency key is remembered. An edit with a remembered key gets
+// the original result. The window counts changes, not time, so that all agents forget a key together.
 const KeyWindow = 1 << 16
 
-// List is the node list in memory, with what is needed to decide the next
-// edit. It is made by applying changes 1, 2, 3, …, and equal changes make
-// equal lists on every agent. It is not safe for concurrent use.
+// List is the in-memory node list, with the data needed to decide the next edit. It is built by applying changes 1,
+// 2, 3, …, and the same changes build the same list on every agent. It is not safe for concurrent use.
 type List struct {
 	state uint64
 	head  Head
@@ -26,19 +24,18 @@ type List struct {
 
 	weight int // of all nodes, see Fits
 
-	// Keys of the last changes, in two generations: when recent alone spans
-	// the window, older is dropped.
+	// Keys of the latest changes, in two generations. When recent covers the whole window, it replaces older.
 	recent, older map[string]uint64 // idempotency key → change id
-	pivot         uint64            // recent holds the keys of the changes after this one
+	pivot         uint64            // recent has the keys of the changes after this id
 }
 
-// Head is what a list holds besides its nodes.
+// Head is the part of a list other than its nodes.
 type Head struct {
-	NextID      uint64 // that the next CREATE assigns
-	ClusterName string // for people; "" for none
+	NextID      uint64 // the id that the next CREATE assigns
+	ClusterName string // display name; "" for none
 }
 
-// NewList makes the empty list.
+// NewList returns an empty list.
 func NewList() *List {
 	return &List{
 		head:   Head{NextID: 1},
@@ -49,8 +46,7 @@ func NewList() *List {
 	}
 }
 
-// LoadList makes a list from what a disk holds: its state, its head, its nodes, and the keys
-// of the last KeyWindow changes.
+// LoadList rebuilds a list from stored data: its state, head and nodes, and the keys of the last KeyWindow changes.
 func LoadList(state uint64, head Head, nodes []Node, keys map[string]uint64) (*List, error) {
 	l := NewList()
 	l.state, l.head, l.recent, l.pivot = state, head, keys, state-min(state, KeyWindow)
@@ -73,27 +69,27 @@ func LoadList(state uint64, head Head, nodes []Node, keys map[string]uint64) (*L
 	return l, nil
 }
 
-// State is the id of the newest change, 0 when there is none.
+// State returns the id of the newest change, or 0 if there is none.
 func (l *List) State() uint64 { return l.state }
 
-// Head returns what the list holds besides its nodes.
+// Head returns the list's Head.
 func (l *List) Head() Head { return l.head }
 
-// Nodes returns all nodes by id.
+// Nodes returns all nodes, sorted by id.
 func (l *List) Nodes() []Node {
 	all := slices.AppendSeq(make([]Node, 0, len(l.nodes)), maps.Values(l.nodes))
 	slices.SortFunc(all, func(a, b Node) int { return cmp.Compare(a.ID, b.ID) })
 	return all
 }
 
-// Agent returns the node of the agent with a uid, and whether there is one.
+// Agent returns the node with the given uid, and reports whether it exists.
 func (l *List) Agent(uid string) (Node, bool) {
 	n, ok := l.nodes[l.uids[uid]] // no node has the id 0
 	return n, ok
 }
 
-// Draft is a batch of changes on top of a list, which stays as it is until
-// Commit. So a batch that can't be written to disk leaves no trace.
+// Draft is a batch of changes on top of a list. The list is unchanged until Commit, so a batch that can't be
+// written to disk leaves no trace.
 type Draft struct {
 	list        *List
 	state       uint64
@@ -104,7 +100,7 @@ type Draft struct {
 	keys        map[string]uint64
 }
 
-// Draft begins a batch. One draft at a time may be committed.
+// Draft starts a batch. Of several concurrent drafts, only one may be committed.
 func (l *List) Draft() *Draft {
 	return &Draft{
 		list: l, state: l.state, head: l.head,
@@ -112,17 +108,16 @@ func (l *List) Draft() *Draft {
 	}
 }
 
-// State is the id of the newest change, those of the draft included.
+// State returns the id of the newest change, including the draft's changes.
 func (d *Draft) State() uint64 { return d.state }
 
-// Head returns what the list holds besides its nodes, after the draft.
+// Head returns the list's Head after the draft's changes.
 func (d *Draft) Head() Head { return d.head }
 
 // Changes returns the changes of the draft in their order.
 func (d *Draft) Changes() []Change { return d.changes }
 
-// Touched calls f for each node that the draft touches: with the node as it
-// is afterwards, or nil when it is gone. The order is by id.
+// Touched calls f, in id order, for each node that the draft changes. n is the new node, or nil if it was removed.
 func (d *Draft) Touched(f func(id uint64, n *Node) error) error {
 	for _, id := range slices.Sorted(maps.Keys(d.nodes)) {
 		if err := f(id, d.nodes[id]); err != nil {
@@ -132,7 +127,7 @@ func (d *Draft) Touched(f func(id uint64, n *Node) error) error {
 	return nil
 }
 
-// Commit carries the draft into its list.
+// Commit applies the draft to its list.
 func (d *Draft) Commit() {
 	l := d.list
 	for id, n := range d.nodes {
@@ -169,8 +164,7 @@ func (l *List) drop(n Node) {
 	delete(l.uids, n.UID)
 }
 
-// Repeated returns the id of the change that was made with an idempotency key,
-// when that was at most KeyWindow changes ago.
+// Repeated returns the id of the change that used key, if it is among the last KeyWindow changes.
 func (d *Draft) Repeated(key string) (uint64, bool) {
 	if key == "" {
 		return 0, false
@@ -183,9 +177,8 @@ func (d *Draft) Repeated(key string) (uint64, bool) {
 	return 0, false
 }
 
-// Decide turns an edit into the next change and adds it to the draft, or returns why not,
-// as a Fault: ErrBadInput, ErrNameTaken, ErrUIDTaken, ErrUnknownNode, ErrConflict or
-// ErrGap. The caller must look for a repeated key before, with Repeated.
+// Decide turns an edit into the next change and adds it to the draft. It fails with a Fault: ErrBadInput,
+// ErrNameTaken, ErrUIDTaken, ErrUnknownNode, ErrConflict or ErrGap. The caller must call Repeated first.
 func (d *Draft) Decide(e Edit, index, term uint64) (Change, Node, error) {
 	p, err := e.Parse()
 	if err != nil {
@@ -223,7 +216,7 @@ func (d *Draft) DecideParsed(p ParsedEdit, index, term uint64) (Change, Node, er
 	return c, n, nil
 }
 
-// nodeAfter returns the node as it is after an edit; of a DELETE only its id.
+// nodeAfter returns the node that results from an edit. For a DELETE only its id is set.
 func (d *Draft) nodeAfter(p ParsedEdit) (Node, error) {
 	e, asked := p.edit, p.data.node
 	if e.Action == Create {
@@ -245,7 +238,7 @@ func (d *Draft) nodeAfter(p ParsedEdit) (Node, error) {
 	return Node{ID: old.ID}, nil
 }
 
-// checkID says why the next change can't have the id that an edit asks for.
+// checkID returns an error if the next change can't have the requested id.
 func (d *Draft) checkID(id uint64) error {
 	switch {
 	case id > d.state+1:
@@ -261,9 +254,8 @@ func gap(id, state uint64) error {
 	return Faultf(ErrGap, "change %d does not follow state %d", id, state)
 }
 
-// Apply adds a decided change to the draft. It fails with ErrGap when the
-// change is not the next one, and with the errors of Decide when this list
-// can't be the one that it was decided on.
+// Apply adds a decided change to the draft. It fails with ErrGap if c is not the next change, and with the errors
+// of Decide if c was decided on a different list.
 func (d *Draft) Apply(c Change) error {
 	if c.ID != d.state+1 {
 		return gap(c.ID, d.state)
@@ -275,8 +267,7 @@ func (d *Draft) Apply(c Change) error {
 	return d.add(c, in.node, in.ClusterName)
 }
 
-// add adds a change, after which its node is n, to the draft. clusterName is "" where it
-// leaves that as it is.
+// add adds c to the draft. n is the resulting node. An empty clusterName keeps the current name.
 func (d *Draft) add(c Change, n Node, clusterName string) error {
 	old, exists := d.node(n.ID)
 	switch {
@@ -331,7 +322,7 @@ func (d *Draft) node(id uint64) (Node, bool) {
 	return n, ok
 }
 
-// lookup reads through the draft's map into the list's; 0 is nobody.
+// lookup returns the id for key from the draft's map, falling back to the list's map. 0 means no node.
 func lookup(draft, list map[string]uint64, key string) uint64 {
 	if id, ok := draft[key]; ok {
 		return id
@@ -339,14 +330,13 @@ func lookup(draft, list map[string]uint64, key string) uint64 {
 	return list[key]
 }
 
-// merge lays the keys that an edit names over the node: null removes an
-// optional one.
+// merge returns old with the edit's keys applied. null removes an optional key.
 func merge(old Node, in data) Node {
 	n := old
 	for _, f := range nodeFields {
 		if in.has(f.key) && f.key != "id" {
 			f.copy(&n, &in.node)
-			if f.isZero(&n) { // as it is once it is read again
+			if f.isZero(&n) { // normalize empty to nil, as a reload would
 				f.copy(&n, &Node{})
 			}
 		}
@@ -372,7 +362,7 @@ func (d data) has(key string) bool {
 	return ok
 }
 
-// encodeData writes a change's data: the node, or just its id, then its stamps.
+// encodeData encodes a change's data: the node (only its id for a DELETE), then the stamps.
 func encodeData(a Action, n Node, s stamps) (string, error) {
 	var node any = n
 	if a == Delete {
@@ -393,7 +383,7 @@ func encodeData(a Action, n Node, s stamps) (string, error) {
 	return string(b), nil
 }
 
-// Replay makes the list that changes 1, 2, 3, … make.
+// Replay builds a list by applying changes 1, 2, 3, ….
 func Replay(changes []Change) (*List, error) {
 	l := NewList()
 	d := l.Draft()

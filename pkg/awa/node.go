@@ -13,8 +13,7 @@ import (
 	"time"
 )
 
-// Limits on what a node may hold. They keep one node from filling every
-// agent's disk; all are far above what a person would type.
+// Size limits for a node. They keep one node from filling every agent's disk, and are far above normal use.
 const (
 	MaxName       = 63
 	MaxHost       = 253 // RFC 1035, section 2.3.4, without the trailing dot
@@ -27,36 +26,35 @@ const (
 // Node is an entry of the node list. In JSON it is one flat object: the known keys, then
 // those of Extra, sorted. A new field stays in Extra, see TestNodeFields_released.
 type Node struct {
-	ID          uint64            `json:"id"`                    // assigned by CREATE, counted up, never used twice
-	Name        string            `json:"name"`                  // unique, compared without regard to case
+	ID          uint64            `json:"id"`                    // assigned by CREATE, increasing, never reused
+	Name        string            `json:"name"`                  // unique, ignoring case
 	Host        string            `json:"host"`                  // DNS name or IP address, v6 without brackets
 	Port        Port              `json:"port"`                  //
-	UID         string            `json:"uid,omitempty"`         // the agent's; "" until an agent registered itself
+	UID         string            `json:"uid,omitempty"`         // the agent's uid; "" until an agent registers
 	Labels      map[string]string `json:"labels,omitempty"`      // may be nil
 	Maintenance string            `json:"maintenance,omitempty"` // RFC 3339 time at which it ends; "" for none
 	Reason      string            `json:"reason,omitempty"`      // why it is under maintenance
-	Ephemeral   string            `json:"ephemeral,omitempty"`   // for how long it may be offline before it is removed: "72h"
-	Configured  []string          `json:"configured,omitempty"`  // what its agent's configuration sets of it, see Configure
+	Ephemeral   string            `json:"ephemeral,omitempty"`   // offline time after which it is removed: "72h"
+	Configured  []string          `json:"configured,omitempty"`  // fields set by its agent's configuration, see Configure
 	Changed     uint64            `json:"changed,omitempty"`     // id of the last change of this node
 
 	// Extra keeps the keys of a change's data that this version doesn't know.
 	Extra map[string]json.RawMessage `json:"-"`
 }
 
-// NodeFields is a Node without its methods, for shapes in JSON that hold the known keys of
-// a node among others.
+// NodeFields is a Node without its methods, for JSON types that mix a node's known keys with other keys.
 type NodeFields Node
 
-// Key returns the form of the name in which names are compared.
+// Key returns NameKey of the node's name.
 func (n Node) Key() string { return NameKey(n.Name) }
 
-// NameKey is the form in which names are compared.
+// NameKey returns the normalized name that is used for comparisons.
 func NameKey(name string) string { return strings.ToLower(name) }
 
-// Addr returns host:port, with brackets round an IPv6 address.
+// Addr returns host:port, with brackets around an IPv6 address.
 func (n Node) Addr() string { return Addr(n.Host, n.Port) }
 
-// Addr joins a host and a port, with brackets round an IPv6 address.
+// Addr joins a host and a port, with brackets around an IPv6 address.
 func Addr(host string, port Port) string {
 	if strings.Contains(host, ":") {
 		return "[" + host + "]:" + port.String()
@@ -103,7 +101,7 @@ func ParseAddr(s string, def Port) (string, Port, error) {
 	return host, p, err
 }
 
-// checkNoURL says what to write instead of a URL.
+// checkNoURL returns an error that suggests a replacement if s is a URL.
 func checkNoURL(s string) error {
 	_, rest, isURL := strings.Cut(s, "://")
 	if !isURL {
@@ -125,14 +123,14 @@ func CheckName(name string) error {
 	return nil
 }
 
-// nameBytes are the characters of names and hosts.
+// nameBytes are the characters allowed in names and hosts.
 const nameBytes = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-"
 
 // madeOf reports whether s has only the allowed characters.
 func madeOf(s, allowed string) bool { return strings.TrimLeft(s, allowed) == "" }
 
-// CheckHost checks a host: it is a DNS name or
-// an IP address, v6 without brackets (a zone, as in fe80::1%eth0, is allowed).
+// CheckHost checks that host is a DNS name or an IP address. IPv6 has no brackets and may have a zone
+// (fe80::1%eth0).
 func CheckHost(host string) error {
 	if host == "" {
 		return fmt.Errorf("the host is empty: give a DNS name or an IP address")
@@ -160,9 +158,8 @@ func CheckHost(host string) error {
 	return nil
 }
 
-// CheckReachable says why a host, which CheckHost allows, can't be one under which
-// others reach a node, if anything: it stands for no machine, or for many. A list may
-// hold such a host, since earlier programs took it.
+// CheckReachable returns an error if a host that passes CheckHost does not identify exactly one server, such as
+// 0.0.0.0 or a multicast address. A list can still contain such a host, because older versions accepted it.
 func CheckReachable(host string) error {
 	addr, err := netip.ParseAddr(host)
 	if err != nil {
@@ -215,7 +212,7 @@ func (p *Port) UnmarshalJSON(b []byte) error {
 
 // CheckLabels checks a node's labels.
 func CheckLabels(labels map[string]string) error {
-	if len(labels) == 0 { // as most nodes have it
+	if len(labels) == 0 { // the common case
 		return nil
 	}
 	if len(labels) > MaxLabels {
@@ -237,8 +234,8 @@ func CheckLabels(labels map[string]string) error {
 	return nil
 }
 
-// UntilAndWhy says until when the node is under maintenance, and the reason where there is
-// one: "until 19:00: new disk". end is when, in the words of the reader.
+// UntilAndWhy describes the end of the node's maintenance and its reason, if any: "until 19:00: new disk". end is
+// the formatted end time.
 func (n Node) UntilAndWhy(end string) string {
 	if _, back := n.UntilOnline(); back {
 		end = "it is back online"
@@ -249,16 +246,17 @@ func (n Node) UntilAndWhy(end string) string {
 	return "until " + end + ": " + n.Reason
 }
 
-// openYears is how many years are added to the time at which a maintenance begins that lasts until the node is back
-// online. Older agents read it as one that does not end. It is a multiple of 400, after which the calendar repeats.
+// openYears encodes a maintenance that lasts until the node is back online: its end is its start plus openYears.
+// Older agents see a maintenance that never ends. It is a multiple of 400, the period of the calendar.
 const openYears = 7200
 
-// MaintenanceUntilOnline returns the Node.Maintenance that lasts from a time until the node is back online.
+// MaintenanceUntilOnline returns the Node.Maintenance value that starts at from and lasts until the node is back
+// online.
 func MaintenanceUntilOnline(from time.Time) string {
 	return from.UTC().AddDate(openYears, 0, 0).Format(time.RFC3339)
 }
 
-// UntilOnline reports whether the maintenance of the node lasts until it is back online, and since when it does.
+// UntilOnline reports whether the node's maintenance lasts until it is back online, and returns its start.
 func (n Node) UntilOnline() (from time.Time, ok bool) {
 	end, err := time.Parse(time.RFC3339, n.Maintenance)
 	if err != nil || end.Year() < openYears {
@@ -272,14 +270,14 @@ func isLine(s string) bool {
 	return !strings.ContainsFunc(s, func(r rune) bool { return r < ' ' || r == 0x7f || r == '�' })
 }
 
-// InMaintenance reports whether the node is under maintenance at a moment.
+// InMaintenance reports whether the node is under maintenance at the given time.
 func (n Node) InMaintenance(at time.Time) bool {
 	end, err := time.Parse(time.RFC3339, n.Maintenance)
 	return err == nil && at.Before(end)
 }
 
-// IsAgent reports whether an answer to a ping is from the node's own agent. An agent is known by its uid, because a name
-// may have been changed a moment ago; by its name only until it has registered.
+// IsAgent reports whether a ping answer comes from the node's own agent. It compares uids, because the node may
+// just have been renamed. Until the agent has registered, it compares names.
 func (n Node) IsAgent(self *Self) bool {
 	if n.UID != "" {
 		return self.UID == n.UID

@@ -5,19 +5,19 @@ import (
 	"fmt"
 )
 
-// Notice is what one agent asks another one to tell people, when it can't itself. Its JSON is the body of
-// POST /v1/notify.
+// Notice is a notification that an agent can't send and asks another agent to send. It is the JSON body of POST
+// /v1/notify.
 type Notice struct {
-	// To is the id of an entry of the configuration. The address itself never leaves a server.
+	// To is the id of a configured URL. The URL itself is never sent to other agents.
 	To    string `json:"to"`
 	Title string `json:"title"`
-	Body  string `json:"body"` // with line ends
+	Body  string `json:"body"` // may contain newlines
 }
 
-// MaxNotice is how many bytes the texts of a Notice hold together.
+// MaxNotice is the size limit of Title and Body together, in bytes.
 const MaxNotice = 2000
 
-// Check returns which field of a Notice is wrong, if any.
+// Check returns an error if a field is invalid.
 func (n Notice) Check() error {
 	switch {
 	case checkWord("to", n.To, false) != nil:

@@ -5,9 +5,9 @@ import (
 	"time"
 )
 
-// Notified is what older agents tell each other of what people were notified of.
+// Notified is the record of a sent notification that older agents exchange.
 //
-// Deprecated: agents tell each other nothing of that any more.
+// Deprecated: agents no longer exchange these records.
 type Notified struct {
 	NodeID   uint64     `json:"node_id,omitempty"`
 	Code     HealthCode `json:"code,omitempty"`
@@ -21,7 +21,7 @@ type Notified struct {
 	Done     bool       `json:"done,omitempty"`
 }
 
-// Key returns what it is about.
+// Key identifies the node or health code that the record is about.
 func (n Notified) Key() string {
 	if n.Code != "" {
 		return "code " + string(n.Code) + " " + n.Agent
@@ -29,16 +29,16 @@ func (n Notified) Key() string {
 	return "node " + strconv.FormatUint(n.NodeID, 10)
 }
 
-// Same reports whether the two say the same.
+// Same reports whether n and o are equal apart from At, By and Done.
 func (n Notified) Same(o Notified) bool {
 	n.At, n.By, n.Done = o.At, o.By, o.Done
 	return n == o
 }
 
-// Newer reports whether n was said after o.
+// Newer reports whether n is more recent than o.
 func (n Notified) Newer(o Notified) bool { return n.At.After(o.At) }
 
-// MaxNotified is how many an answer or a request may hold.
+// MaxNotified limits the records in a request or an answer.
 //
 // Deprecated: see Notified.
 const MaxNotified = 2 * MaxNodes

@@ -9,19 +9,16 @@ import (
 	"slices"
 )
 
-// fingerprintSize is how many bytes of the hash are kept: two edits that share
-// a key by mistake differ in it for certain, and nobody gains by finding two
-// that don't.
+// fingerprintSize is how many bytes of the hash are kept. That is enough to distinguish edits that share a key by
+// mistake, and an attacker gains nothing from a collision.
 const fingerprintSize = 12
 
-// notAsked are the keys of an edit's data that don't belong to what it asks
-// for: who asked and when differs between repetitions of the same edit, and
+// notAsked are the data keys that a fingerprint ignores. Author and time differ between repetitions of an edit, and
 // "changed" is never read.
 var notAsked = []string{"by", "at", "changed"}
 
-// Made reports whether this edit, which has the key of the change, is the one
-// that made it. Where the change has no fingerprint, the edit counts as the
-// same when it asks for nothing that the change has not done.
+// Made reports whether this edit, which has the same key as c, is the edit that made c. If c has no fingerprint,
+// the edit matches if c did everything that it requests.
 func (p ParsedEdit) Made(c Change) bool {
 	in := p.data
 	if p.edit.Action != c.Action {
@@ -44,8 +41,7 @@ func (p ParsedEdit) Made(c Change) bool {
 	return true
 }
 
-// fingerprint returns the hash of all that an edit asks for, in the same form
-// however its JSON was written.
+// fingerprint returns a hash of everything the edit requests, independent of its JSON formatting.
 func (p ParsedEdit) fingerprint() string {
 	e, asked := p.edit, p.data.asked()
 	b, err := json.Marshal(struct {
@@ -56,13 +52,13 @@ func (p ParsedEdit) fingerprint() string {
 		Asked     map[string]string
 	}{e.Action, e.ID, e.IfChanged, slices.Sorted(maps.Keys(asked)), asked})
 	if err != nil {
-		panic(err) // strings and numbers
+		panic(err) // strings and numbers always encode
 	}
 	sum := sha256.Sum256(b)
 	return hex.EncodeToString(sum[:fingerprintSize])
 }
 
-// asked are the keys that are named, each with its value in one form.
+// asked returns the requested keys with their values in canonical form.
 func (d data) asked() map[string]string {
 	all := map[string]string{}
 	for key, value := range d.fields {
@@ -77,8 +73,7 @@ func (d data) asked() map[string]string {
 	return all
 }
 
-// canonical writes JSON with the keys of its objects in order, no blanks, and
-// numbers as they were.
+// canonical returns raw with sorted object keys and no whitespace. Numbers are unchanged.
 func canonical(raw json.RawMessage) string {
 	d := json.NewDecoder(bytes.NewReader(raw))
 	d.UseNumber()
@@ -93,5 +88,5 @@ func canonical(raw json.RawMessage) string {
 	return string(b)
 }
 
-// isEmpty reports whether a value stands for an optional key that is left out.
+// isEmpty reports whether value is equivalent to omitting an optional key.
 func isEmpty(value string) bool { return value == "null" || value == `""` || value == "{}" }

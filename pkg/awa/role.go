@@ -1,20 +1,20 @@
 package awa
 
-// Role is what somebody who was let in may do.
+// Role is the permission level of an authenticated caller.
 type Role string
 
 // The roles.
 const (
-	// RoleMember may do everything: agents, and who edits the list.
+	// RoleMember may do everything. It is for agents and for editing the list.
 	RoleMember Role = "member"
-	// RoleCheck may read only: monitoring.
+	// RoleCheck may only read. It is for monitoring.
 	RoleCheck Role = "check"
 )
 
-// String returns the word that is in a key file.
+// String returns the role as it appears in a key file.
 func (r Role) String() string { return string(r) }
 
-// May reports whether r is enough for what needs the role need.
+// May reports whether r has the permissions of need.
 func (r Role) May(need Role) bool {
 	return r == RoleMember && (need == RoleMember || need == RoleCheck) || r == RoleCheck && need == RoleCheck
 }

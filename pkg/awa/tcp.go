@@ -8,10 +8,11 @@ import (
 	"strings"
 )
 
-// KeyTCP is the key of a node without an agent: an array of its ports, the first of which is also Node.Port.
+// KeyTCP is the JSON key that marks a node without an agent. Its value is an array of ports, starting with
+// Node.Port.
 const KeyTCP = "tcp"
 
-// KeyImported is the key of a node that awa-agent node import has added: the name of its source.
+// KeyImported is the JSON key in which awa-agent node import records the name of a node's source.
 const KeyImported = "imported"
 
 // MaxPorts is how many ports a node without an agent may have.
@@ -20,25 +21,25 @@ const MaxPorts = 8
 // PortClosed is the error of a node without an agent that refuses connections.
 const PortClosed = "port closed"
 
-// TCP returns the ports of a node without an agent, which is online while one of them accepts connections. It returns nil
-// for all other nodes, also once an agent has registered for this one.
+// TCP returns the ports of a node without an agent. Such a node is online while any of them accepts connections.
+// TCP returns nil for other nodes, including a node for which an agent has since registered.
 func (n Node) TCP() []Port {
 	value, ok := n.Extra[KeyTCP]
 	if !ok || n.UID != "" {
 		return nil
 	}
-	ports, _ := readPorts(value) // older programs accept any value
+	ports, _ := readPorts(value) // older versions accept any value
 	return ports
 }
 
-// WithTCP returns the node as one without an agent. Without ports it stays as it is.
+// WithTCP returns n as a node without an agent. If ports is empty, it returns n unchanged.
 func (n Node) WithTCP(ports []Port) Node {
 	if len(ports) == 0 {
 		return n
 	}
 	extra := map[string]json.RawMessage{}
 	maps.Copy(extra, n.Extra)
-	extra[KeyTCP], _ = json.Marshal(ports) // which can't fail
+	extra[KeyTCP], _ = json.Marshal(ports) // can't fail
 	n.Extra = extra
 	return n
 }
@@ -51,7 +52,7 @@ func (n Node) Imported() (source string) {
 	return source
 }
 
-// readPorts reads the value of KeyTCP; null has none.
+// readPorts decodes the value of KeyTCP. null means no ports.
 func readPorts(value json.RawMessage) (ports []Port, err error) {
 	if json.Unmarshal(value, &ports) != nil || ports != nil && len(ports) == 0 || len(ports) > MaxPorts {
 		return nil, Faultf(ErrBadInput, "tcp must be an array of 1 to %d ports, such as [22, 443]", MaxPorts)
@@ -59,7 +60,7 @@ func readPorts(value json.RawMessage) (ports []Port, err error) {
 	return ports, nil
 }
 
-// ParsePorts reads ports with commas between them.
+// ParsePorts parses a comma-separated list of ports.
 func ParsePorts(s string) (ports []Port, err error) {
 	for word := range strings.SplitSeq(s, ",") {
 		p, err := ParsePort(strings.TrimSpace(word))
@@ -76,7 +77,7 @@ func ParsePorts(s string) (ports []Port, err error) {
 	return ports, nil
 }
 
-// PortsText returns ports as ParsePorts reads them.
+// PortsText is the inverse of ParsePorts.
 func PortsText(ports []Port) string {
 	words := make([]string, len(ports))
 	for i, p := range ports {

@@ -2,18 +2,17 @@ package awa
 
 import "cmp"
 
-// A program stores the keys that it doesn't know as they were sent: an empty one stays, they are sorted
-// behind the known ones, and the name of the cluster is repeated in each later change of that node. So its
-// voters write a change in other words than those of a program that knows the keys, and the digests differ
-// though the lists say the same.
+// Each version stores unknown keys as they were sent: it keeps empty values, sorts the keys after the known ones,
+// and repeats the cluster name in every later change of that node. Versions that know different keys therefore
+// encode the same change differently, and equal lists get different digests.
 
-// Translator puts the changes of a program that knows no digests, one after the other, into the words of this
-// program. Those of any later program stay as they are, since digests hold them to it.
+// Translator re-encodes, in order, the changes of a version without digests as this version would encode them.
+// Changes of later versions must not be translated, because digests depend on their exact encoding.
 type Translator struct {
 	ClusterName string // before the next change
 }
 
-// Translate returns a change as this program would have made it.
+// Translate returns c as this version would have encoded it.
 func (t *Translator) Translate(c Change) Change {
 	d, err := c.parse()
 	if err != nil {
@@ -30,7 +29,7 @@ func (t *Translator) Translate(c Change) Change {
 	return c
 }
 
-// Same reports whether two changes of one id do the same, in whatever words. Their places in Raft's log don't count.
+// Same reports whether two changes have the same id and effect, ignoring encoding and Raft log position.
 func (c Change) Same(other Change) bool {
 	if c.ID != other.ID || c.Action != other.Action || c.Key != other.Key {
 		return false

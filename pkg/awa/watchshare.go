@@ -3,20 +3,19 @@ package awa
 import "hash/fnv"
 
 const (
-	// WatchAllMost is the longest list of which an agent watches every node by itself.
+	// WatchAllMost is the largest list in which an agent pings every node itself.
 	WatchAllMost = 250
-	// WatchShareSize is about how many nodes of a longer list an agent watches by itself.
+	// WatchShareSize is roughly how many nodes an agent pings itself in a larger list.
 	WatchShareSize = 100
 )
 
-// WatchShare is which nodes of a list an agent watches by itself. It is the same for anyone who
-// computes it, follows from the agent's uid and the nodes' ids alone, and moves by few nodes
-// when the list grows or shrinks by one. Which agents watch a node, and what an agent
-// watches, is spread evenly over the list, so that what one agent sees reaches all others
-// over a few of them. It is rendezvous hashing (Thaler and Ravishankar, 1998).
+// WatchShare is the subset of a list that an agent pings itself. Anyone can compute it from the agent's uid, the
+// node ids and the list size, and it changes little when a node is added or removed. Shares are spread evenly over
+// the list, so news from one agent reaches all others in a few hops. It uses rendezvous hashing (Thaler and
+// Ravishankar, 1998).
 type WatchShare struct{ seed, most uint64 }
 
-// WatchShareOf returns what the agent with a uid watches of a list of so many nodes.
+// WatchShareOf returns the share of the agent with the given uid in a list of the given size.
 func WatchShareOf(uid string, nodes int) WatchShare {
 	if nodes <= WatchAllMost {
 		return WatchShare{most: ^uint64(0)}

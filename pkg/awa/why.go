@@ -6,17 +6,16 @@ import (
 	"strings"
 )
 
-// NotRunning is what a refused connection means.
+// NotRunning explains a refused connection.
 const NotRunning = "the host answers, its agent is not running"
 
-// AgentDown reports whether the node's machine is up and its agent is not running: the machine
-// refuses the connection, and no other agent reaches it either.
+// AgentDown reports whether the node's server is up but its agent is not running: the server refuses the
+// connection, and no other agent reaches the node.
 func (n NodeStatus) AgentDown() bool {
 	return n.Verdict == Offline && n.Cause() == CauseRefused
 }
 
-// Failure says why a ping of the node failed: "resolve: no such host". What that means
-// comes before it where it is sure.
+// Failure describes why the ping failed, such as "resolve: no such host". If AgentDown, it starts with NotRunning.
 func (n NodeStatus) Failure() string {
 	switch {
 	case n.AgentDown():
@@ -27,12 +26,12 @@ func (n NodeStatus) Failure() string {
 	return n.Error
 }
 
-// Reason is ReasonOf for readers who know which agent has looked.
+// Reason is like ReasonOf, but refers to the pinging agent as "this agent".
 func (n NodeStatus) Reason(failure string) string { return n.ReasonOf("this agent", failure) }
 
-// ReasonOf says why the node is not online for the agent of that name, and what others say of it:
-// "resolve: no such host, 3 others do not see it either". failure is what Failure says, or better
-// words; "" is not known. A verdict that is not one of ours comes before it.
+// ReasonOf describes why the named agent does not see the node online, and what other agents report: "resolve: no
+// such host, 3 others do not see it either". failure is the result of Failure or a better text, or "" if unknown. A
+// verdict that this version doesn't know is prepended.
 func (n NodeStatus) ReasonOf(agent, failure string) string {
 	why := failure
 	switch {
@@ -60,7 +59,7 @@ func (n NodeStatus) ReasonOf(agent, failure string) string {
 	return why
 }
 
-// seenText says who sees the node, in front of who does not.
+// seenText returns the start of a sentence that names the agents that see the node.
 func (n NodeStatus) seenText() string {
 	verb := " sees it, "
 	if len(n.SeenBy) > 1 {
@@ -69,7 +68,7 @@ func (n NodeStatus) seenText() string {
 	return cmp.Or(Series(n.SeenBy, "and"), "another agent") + verb
 }
 
-// Series joins names as a sentence does, with a word before the last: "n1, n2 and n3".
+// Series joins names with commas, and with word before the last name: "n1, n2 and n3".
 func Series(names []string, word string) string {
 	last := len(names) - 1
 	if last < 1 {
