@@ -8,32 +8,29 @@ import (
 )
 
 const (
-	// busySample is the least time from one look at the scheduler to the next.
+	// busySample is the minimum time between two samples of the scheduler.
 	busySample = time.Millisecond
-	// busyFor is how long there must be more to do than the processors can. A hundred pings
-	// that time out in the same moment are over in less.
+	// busyFor is how long an overload must last to count. A hundred simultaneous ping timeouts take less.
 	busyFor = 4 * time.Millisecond
-	// busyStale is how old a look may be for the next one to say that nothing has changed since.
+	// busyStale is the sample age after which an overload is no longer assumed to have been continuous.
 	busyStale = 20 * time.Millisecond
 )
 
 // processors is the load of this process.
 var processors = load{queued: queued}
 
-// load is whether there are more goroutines that could run than processors.
+// load tracks whether there are more runnable goroutines than the processors can serve.
 type load struct {
 	queued func() bool
 
 	mu     sync.Mutex
 	looked time.Time
-	since  time.Time // zero when there were not, when last looked
+	since  time.Time // start of the overload; zero if the last sample showed none
 }
 
-// busy reports whether this process has more to do than its processors can.
-// Then a ping is late because it waits for a processor, and not for its node:
-// to begin further pings, or second attempts, would make all of them later
-// still, until a thousand that share a processor are all too late at once. A
-// TLS handshake takes 0.4 ms of it on each side.
+// busy reports whether this process is overloaded. A late ping is then waiting for a processor, not for its node.
+// More pings or second attempts would delay all pings further, until a thousand time out together. A TLS handshake
+// takes 0.4 ms of processor time on each side.
 func (l *load) busy() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -50,7 +47,7 @@ func (l *load) busy() bool {
 	return !l.since.IsZero() && now.Sub(l.since) >= busyFor
 }
 
-// queued reports whether more goroutines wait for a processor than two for each.
+// queued reports whether more than two goroutines per processor are runnable.
 func queued() bool {
 	runnable := []metrics.Sample{{Name: "/sched/goroutines/runnable:goroutines"}}
 	metrics.Read(runnable)

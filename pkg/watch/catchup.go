@@ -9,12 +9,12 @@ import (
 	"are-we-alive/pkg/health"
 )
 
-// minAwait is the least time that a sweep waits for changes that its list lacks, unless its caller
-// has less. Right after an edit they arrive within milliseconds.
+// minAwait is the minimum time that a sweep waits for missing changes, unless its caller has less time. After an
+// edit they arrive within milliseconds.
 const minAwait = 300 * time.Millisecond
 
-// lagOf returns how far our list is behind the newest one of our history that a node told of. Unlike
-// newestState it believes a single agent: the others may lack the same change.
+// lagOf returns how far our list is behind the newest list of our history that any node reported. Unlike
+// newestState, it trusts a single agent, because the other agents may lack the same change.
 func lagOf(nodes []awa.NodeStatus, ours awa.Self) (lag health.Lag) {
 	for i := range nodes {
 		st := &nodes[i]
@@ -28,9 +28,9 @@ func lagOf(nodes []awa.NodeStatus, ours awa.Self) (lag health.Lag) {
 	return lag
 }
 
-// catchUp makes sure that a sweep judges no old list. When another agent has a newer one, it waits for that.
-// It returns the names of the nodes that are to be looked at again, because they are new or changed there, and makes
-// the sweep forget what it saw of them. When the newer list does not come, it returns how far ours is behind.
+// catchUp keeps a sweep from using an outdated list. If another agent has a newer list, catchUp waits for it,
+// discards the results of the new or changed nodes, and returns their names so that they are pinged again. If the
+// list does not arrive, it returns how far ours is behind.
 func (w *Watcher) catchUp(s *sweep) (again map[string]bool, lag health.Lag) {
 	lag = lagOf(s.everyone(), s.ours)
 	if lag.Changes == 0 || s.shortage() != nil {
@@ -50,7 +50,7 @@ func (w *Watcher) catchUp(s *sweep) (again map[string]bool, lag health.Lag) {
 		if i, ok := s.index(n.ID); ok {
 			s.pings[i] = time.Time{}
 		}
-		if s.isShare() && len(again) == extraPings { // the next sweep looks at the others
+		if s.isShare() && len(again) == extraPings { // the next sweep pings the rest
 			break
 		}
 	}
@@ -58,7 +58,7 @@ func (w *Watcher) catchUp(s *sweep) (again map[string]bool, lag health.Lag) {
 	return again, health.Lag{}
 }
 
-// awaitTime is how long a sweep that must be over when due waits for a newer list: a third of the time left.
+// awaitTime returns how long a sweep with deadline due waits for a newer list: a third of the time left.
 func (w *Watcher) awaitTime(due time.Time) time.Duration {
 	if due.IsZero() {
 		return w.cfg.PingTimeout
@@ -67,7 +67,7 @@ func (w *Watcher) awaitTime(due time.Time) time.Duration {
 	return min(left, max(left/3, minAwait))
 }
 
-// lookAgain adds to the result of a sweep what these nodes are like by the newer list.
+// lookAgain pings the named nodes using the newer list, and merges the results into seen.
 func (w *Watcher) lookAgain(first *sweep, names map[string]bool, seen Result) Result {
 	s := w.look(first.ctx, scope{knownOpinion: first.of.knownOpinion, names: names, before: first.everyone(),
 		due: first.of.due})

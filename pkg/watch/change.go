@@ -10,17 +10,17 @@ import (
 
 // What counts as flapping.
 const (
-	// flapWindow and flapMost: more than so many changes in that time are.
+	// A node is flapping if it changes more than flapMost times within flapWindow.
 	flapWindow = 10 * time.Minute
 	flapMost   = 5
-	// flapSettled is how long a verdict must stand for the end of it.
+	// flapSettled is how long a verdict must stay the same for flapping to end.
 	flapSettled = 5 * time.Minute
 )
 
 // flaps are the last changes of a node.
 type flaps struct {
-	changes []time.Time // in flapWindow before the last one, awa.MaxFlapping at most
-	since   time.Time   // of the flapping; zero when it is not
+	changes []time.Time // within flapWindow of the latest, at most awa.MaxFlapping
+	since   time.Time   // start of the flapping; zero if not flapping
 	away    time.Duration
 }
 
@@ -33,23 +33,23 @@ func (f *flaps) add(at time.Time) int {
 
 func (f *flaps) flapping() bool { return !f.since.IsZero() }
 
-// settled reports whether the last change was long enough ago.
+// settled reports whether the node is flapping and has not changed for flapSettled.
 func (f *flaps) settled(at time.Time) bool {
 	return f.flapping() && at.Sub(f.changes[len(f.changes)-1]) >= flapSettled
 }
 
-// change is something that a sweep found to be different from before.
+// change is a difference between a sweep's result and the previous status.
 type change struct {
 	status *awa.NodeStatus
-	event  awa.Event // without a Kind: nobody is alarmed, because the agent is being restarted
-	logged bool      // it is for the log alone, because the node is flapping
+	event  awa.Event // Kind is "" if the agent is restarting, which raises no alarm
+	logged bool      // only log it, because the node is flapping
 }
 
-// update takes in one status of the node, whose ping began then, and completes it. It
-// returns what changed.
+// update records st, whose ping started at the time ping, and fills in its fields from earlier sweeps. It returns
+// the changes.
 func (g *sighting) update(st *awa.NodeStatus, ping time.Time, o opinion) []change {
 	defer g.complete(st)
-	if ping.Before(g.ping) { // another sweep was newer
+	if ping.Before(g.ping) { // a newer sweep has already updated it
 		if st.Since = g.since; st.Verdict != g.verdict {
 			st.Since = time.Time{}
 		}
@@ -71,7 +71,7 @@ func (g *sighting) update(st *awa.NodeStatus, ping time.Time, o opinion) []chang
 		g.held = at
 	}
 	if g.told > 0 && st.Verdict == awa.Online && g.goodbye != nil && at.Sub(g.goodbye.At).Abs() > 2*awa.RestartGrace {
-		g.goodbye = nil // it is back, though this agent has not asked it
+		g.goodbye = nil // other agents report that it is back
 	}
 	began, again := at, awa.EventKind("")
 	if st.Verdict == awa.Online && st.Told == 0 {
@@ -90,7 +90,7 @@ func (g *sighting) update(st *awa.NodeStatus, ping time.Time, o opinion) []chang
 	return g.changes(before, st, at, again)
 }
 
-// complete fills in what the status of a node has from earlier sweeps.
+// complete fills in the fields of st that come from earlier sweeps.
 func (g *sighting) complete(st *awa.NodeStatus) {
 	if g.flaps.flapping() {
 		st.Flapping = len(g.flaps.changes)
@@ -100,8 +100,8 @@ func (g *sighting) complete(st *awa.NodeStatus) {
 	}
 }
 
-// answered takes in the answer of a node. It returns whether its agent, or its machine, was
-// started again since the answer before, and when: not before that answer, and otherwise now.
+// answered records a node's answer. If the agent or its server restarted since the previous answer, it returns the
+// event kind and the start time, which is never before that answer. Otherwise it returns at and "".
 func (g *sighting) answered(self *awa.Self, at time.Time) (began time.Time, again awa.EventKind) {
 	began = at
 	if g.instance != "" && self.Instance != "" && self.Instance != g.instance {
@@ -111,7 +111,7 @@ func (g *sighting) answered(self *awa.Self, at time.Time) (began time.Time, agai
 		}
 	}
 	if again != "" {
-		// By its own clock alone, since ours may differ.
+		// Use only the node's own clock for its uptime, because ours may differ.
 		if self.Started > 0 {
 			began = at.Add(-max(0, time.Duration(self.Time-self.Started)*time.Second))
 		}
@@ -126,7 +126,7 @@ func (g *sighting) answered(self *awa.Self, at time.Time) (began time.Time, agai
 	return began, again
 }
 
-// changes are what there is to report after an update of what was before.
+// changes returns the changes to report after an update. before is the sighting before the update.
 func (g *sighting) changes(before sighting, st *awa.NodeStatus, at time.Time, again awa.EventKind) []change {
 	e := awa.Event{At: at, Kind: awa.EventKind(st.Verdict), NodeID: st.Node.ID, Node: st.Node.Name, Verdict: st.Verdict,
 		Before: before.verdict, Why: g.why(st, again), SeenBy: st.SeenBy}
@@ -146,7 +146,7 @@ func (g *sighting) changes(before sighting, st *awa.NodeStatus, at time.Time, ag
 		e.Before, e.Away = awa.Online, awa.Seconds(at.Sub(before.withheld.At))
 		e.Lasted = before.withheld.Lasted
 		g.withheld = nil
-	case before.withheld != nil: // it was away, and not restarted
+	case before.withheld != nil: // it was away, but did not restart
 		g.withheld = nil
 		return append([]change{{status: st, event: *before.withheld}}, g.count(before, st, e)...)
 	case again != "" && !changed && !before.online.IsZero():
@@ -158,7 +158,7 @@ func (g *sighting) changes(before sighting, st *awa.NodeStatus, at time.Time, ag
 	return g.count(before, st, e)
 }
 
-// count makes an event of a change. While the node is flapping, it is for the log alone.
+// count counts e toward flapping and returns the changes to report. While the node is flapping, e is only logged.
 func (g *sighting) count(before sighting, st *awa.NodeStatus, e awa.Event) []change {
 	n := g.flaps.add(e.At)
 	if g.flaps.flapping() {
@@ -182,7 +182,8 @@ func (g *sighting) count(before sighting, st *awa.NodeStatus, e awa.Event) []cha
 	return append(all, change{status: st, event: e})
 }
 
-// unchanged is what there is to report of a node that is as it was.
+// unchanged returns the changes to report for a node whose verdict is the same: a withheld event, or the end of
+// flapping.
 func (g *sighting) unchanged(st *awa.NodeStatus, at time.Time) []change {
 	switch {
 	case g.withheld != nil && !g.goodbye.Restarting(at):
@@ -203,7 +204,7 @@ func (g *sighting) unchanged(st *awa.NodeStatus, at time.Time) []change {
 	return nil
 }
 
-// why are the words for a status, for anyone who reads of it later.
+// why returns the Event.Why text for a status.
 func (g *sighting) why(st *awa.NodeStatus, again awa.EventKind) string {
 	if st.Verdict == awa.Online {
 		switch again {
@@ -221,7 +222,7 @@ func (g *sighting) why(st *awa.NodeStatus, again awa.EventKind) string {
 	return st.Reason(failure)
 }
 
-// report logs changes, and passes on the events among them.
+// report logs changes and passes their events to Config.Events.
 func (w *Watcher) report(changes []change) {
 	w.log(changes)
 	var events []awa.Event

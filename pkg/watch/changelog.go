@@ -10,16 +10,16 @@ import (
 	"are-we-alive/pkg/awa"
 )
 
-// linesMost is how many changes of one kind that a sweep finds have a line of the log
-// each. More of them are one line together, and each is one at the debug level.
+// linesMost is how many changes of one kind a sweep logs individually. Above that, it logs one summary line and
+// moves the individual lines to the debug level.
 const linesMost = 10
 
-// log writes changes to the log, except that a node is online that was not known before.
+// log logs changes, except for a previously unknown node that is online.
 func (w *Watcher) log(changes []change) {
 	changes = slices.DeleteFunc(slices.Clone(changes), func(c change) bool {
 		return c.event.Kind == awa.EventOnline && c.event.Before == ""
 	})
-	alike := map[string][]string{} // names of nodes, by the message
+	alike := map[string][]string{} // node names by message
 	for _, c := range changes {
 		_, message, _ := messages(c.event.Kind)
 		alike[message] = append(alike[message], c.status.Node.Name)
@@ -39,7 +39,7 @@ func (w *Watcher) log(changes []change) {
 	}
 }
 
-// messages say what an event is, of one node and of many.
+// messages returns the log level of an event kind, and its messages for one node and for many.
 func messages(kind awa.EventKind) (level slog.Level, one, many string) {
 	switch kind {
 	case "":
@@ -67,7 +67,7 @@ func messages(kind awa.EventKind) (level slog.Level, one, many string) {
 	return slog.LevelWarn, "node is offline", "many nodes are offline"
 }
 
-// attrs describe a change in the log.
+// attrs returns the log attributes of the change.
 func (c change) attrs() []slog.Attr {
 	st, e := c.status, c.event
 	attrs := []slog.Attr{slog.String("node", st.Node.Name), slog.String("addr", st.Node.Addr())}

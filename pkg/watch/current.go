@@ -7,8 +7,9 @@ import (
 	"are-we-alive/pkg/awa"
 )
 
-// Current returns the result without the nodes that have left the list, which is sorted by id, and without a maintenance
-// that is over by most clocks. For an agent or a reader whose own clock is behind, that would hide a dead node.
+// Current returns the result without nodes that are no longer in list, which must be sorted by id. It also clears
+// maintenance that has ended by most clocks, because an agent or reader with a slow clock would otherwise miss a
+// dead node.
 func (l Result) Current(list []awa.Node) Result {
 	gone := func(st awa.NodeStatus) bool {
 		_, listed := indexOf(list, st.Node.ID)
@@ -18,7 +19,7 @@ func (l Result) Current(list []awa.Node) Result {
 		return l
 	}
 	now := timeOfMost(l)
-	l.Nodes = slices.DeleteFunc(slices.Clone(l.Nodes), gone) // what a sweep saw is shared
+	l.Nodes = slices.DeleteFunc(slices.Clone(l.Nodes), gone) // the result is shared
 	for i := range l.Nodes {
 		if n := &l.Nodes[i].Node; n.Maintenance != "" && !n.InMaintenance(now) {
 			n.Maintenance, n.Reason = "", ""
@@ -27,8 +28,8 @@ func (l Result) Current(list []awa.Node) Result {
 	return l
 }
 
-// timeOfMost is when a sweep began, by the clock of the agent that made it unless most others are ahead of it, or
-// most behind it.
+// timeOfMost returns the sweep's start time by this agent's clock, corrected if most clocks are ahead or most are
+// behind.
 func timeOfMost(sweep Result) time.Time {
 	var skews []time.Duration
 	for _, n := range sweep.Nodes {

@@ -1,61 +1,55 @@
-// Package watch pings the nodes of a cluster and concludes who is alive. This package is for
-// the agent only.
+// Package watch pings the nodes of a cluster and decides which are alive. This package is for the agent only.
 //
-// It owns how a ping is made (its time, its second attempt, how many at once), what is
-// concluded from an answer or a failure, and the memory of what happened to each node and
-// when. Others supply the call over the network (Pinger), read what an answer says of the
-// node lists (Heard), and keep what must survive a restart (Memory).
+// It owns ping timeouts, retries and concurrency, the verdict for each answer or failure, and the record of what
+// happened to each node and when. The caller supplies the network call (Pinger), handles the list state in each
+// answer (Config.Heard), and stores what must survive a restart (Memory).
 //
-// # A sweep
+// # Sweeps
 //
-// A sweep pings every node at once (sweep.pingAll, sweep.ping), excuses the agent's own
-// entry, and asks three other agents about each node that failed (askOthers). Then a node
-// is
+// A sweep pings every node at once (sweep.pingAll), treats the agent's own entry as online, and asks three other
+// agents about each node that failed (askOthers). A node is then
 //
-//   - online: it answered this agent, as itself;
-//   - unreachable: it answered another agent;
-//   - mismatch: something answered at its address, and was not its agent;
-//   - offline: it answered nobody who was asked.
+//   - online: its own agent answered this agent;
+//   - unreachable: it answered only another agent;
+//   - mismatch: something other than its agent answered at its address;
+//   - offline: it answered none of the agents that pinged it.
 //
-// # A share
+// # Shares
 //
-// In the background an agent sweeps a list of up to awa.WatchAllMost nodes like that. Of a
-// longer one it pings its share (awa.WatchShare), twice as often, and the nodes that it has reason
-// to look at (runShare). It learns the status of the other nodes from the agents that it pings, whose answers
-// say which nodes they miss. So the cost of an agent does not grow with the list, and a node that
-// one agent misses is soon pinged by all. Another agent's report leads to a ping and is never a
-// verdict, except when more nodes are missed than an agent may ping. Then (told) it believes
+// Background sweeps ping every node if the list has at most awa.WatchAllMost agents. In a longer list, an agent
+// pings only its share (awa.WatchShare), twice as often, plus suspect nodes (runShare). It learns about the other
+// nodes from ping answers, which list the nodes that the answering agent can't reach. The cost per agent therefore
+// does not grow with the list, and all agents soon ping a node that one agent reports missing.
 //
-//   - two agents that miss a node themselves (awa.Self.Sees), or
-//   - two agents each of which has heard that from two others (awa.Self.Hears), and
-//   - only as long as the missed nodes that it did ping were silent to it too.
+// A report normally triggers a ping and is not a verdict. If more nodes are reported than an agent may ping, it
+// accepts a node as offline (sweep.told) on the word of
 //
-// Accepted reports are never passed on, so a false rumor ends when its source does.
+//   - two agents that can't reach the node themselves (awa.Self.Sees), or
+//   - two agents that each heard this from two others (awa.Self.Hears),
+//
+// but only while the reported nodes that it did ping fail too. Accepted reports are never passed on, so a false
+// rumor ends when its source stops.
 //
 // # Invariants
 //
-//   - A fault in this process never makes a node look down. A sweep during which it
-//     was paused (pulse) is repeated, and one that lacked descriptors, ports or memory
-//     (awa.ErrShortage) says nothing of any node.
-//   - A sweep takes at most 2.2 times the time of one ping, however many nodes are dead,
-//     and twice that when it was repeated. One of a share pings a second time after
-//     the first, and takes one more. Thousands of silent nodes take longer where fewer
-//     pings may be under way. A caller that can't wait says so (Shared), and gets what is known by then.
-//   - No node is judged by an old list without a word. A sweep that hears of a newer one waits for it, for the
-//     time of one ping at most or a third of its caller's time left, and pings what is new or changed there. If the
-//     list does not come, Result.Lag says so.
-//   - No goroutine of a sweep is left when it returns.
-//   - Spans are measured by the monotonic clock, and skews by Config.Clock. Nothing is
-//     ordered by a clock that a person can set.
-//   - A node's status time moves only when its verdict changes or its agent was
-//     restarted, also over restarts of this agent.
-//   - A change is reported once (Config.Events), by whichever sweep sees it first. Of a node
-//     that is flapping it is not, until that has settled.
-//   - What an agent says when it is stopped (Goodbye) explains a silence, and is never a
-//     verdict.
+//   - A fault in this process never makes a node look down. A sweep is repeated if the process was paused (pulse),
+//     and its result is not shown if it ran out of descriptors, ports or memory (awa.ErrShortage).
+//   - A sweep takes at most 2.2 ping timeouts, however many nodes are dead, and twice that if it is repeated. A
+//     share sweep has a second round of pings and takes one more timeout. Thousands of silent nodes take longer if
+//     Config.MaxOpen is low. A caller can set a time limit (Shared) and gets the results known by then.
+//   - A sweep never silently uses an outdated list. If it hears of a newer list, it waits for one ping timeout or a
+//     third of its caller's remaining time, and pings the new or changed nodes. If the list does not arrive, it
+//     sets Result.Lag.
+//   - A sweep leaves no goroutine behind.
+//   - Durations use the monotonic clock, and skews use Config.Clock. No ordering depends on the wall clock.
+//   - A node's status time changes only when its verdict changes or its agent restarts. It survives restarts of
+//     this agent.
+//   - A change is reported once (Config.Events), by the first sweep that sees it. Changes of a flapping node are
+//     not reported until it settles.
+//   - A stopping agent's Goodbye explains its silence, but never determines a verdict.
 //
-// # What a crash leaves behind
+// # Crashes
 //
-// Memory has each node's status time, written a moment after it changed. After
-// a crash in that moment the next sweep finds the change again, and dates it to itself.
+// A node's status time is written to Memory shortly after it changes. After a crash in between, the next sweep
+// detects the change again and uses its own time.
 package watch

@@ -8,12 +8,11 @@ import (
 	"are-we-alive/pkg/awa"
 )
 
-// Memory keeps sightings over restarts.
+// Memory stores sightings across restarts.
 type Memory interface {
-	// Sightings returns what was kept.
+	// Sightings returns the stored sightings.
 	Sightings() ([]awa.Sighting, error)
-	// Remember keeps sightings, and forgets nodes by their ids. It is never
-	// called by two goroutines at once.
+	// Remember stores seen and deletes the nodes with the ids in gone. It is never called concurrently.
 	Remember(seen []awa.Sighting, gone []uint64) error
 }
 
@@ -26,7 +25,7 @@ func (noMemory) Sightings() ([]awa.Sighting, error) { return nil, nil }
 // Remember implements Memory.
 func (noMemory) Remember([]awa.Sighting, []uint64) error { return nil }
 
-// markUnsaved has the sighting of a node written to Memory, or deleted there if it is gone. The caller holds w.mu.
+// markUnsaved schedules a node's sighting to be written to Memory, or deleted if it is gone. The caller holds w.mu.
 func (w *Watcher) markUnsaved(id uint64) {
 	w.unsaved[id] = true
 	select {
@@ -35,8 +34,8 @@ func (w *Watcher) markUnsaved(id uint64) {
 	}
 }
 
-// recall begins with what an earlier life of this agent remembered. A since in
-// the future is one of another clock, and becomes now.
+// recall loads the sightings from the agent's previous run. A time in the future means that the clock changed, and
+// is replaced by now.
 func (w *Watcher) recall() {
 	all, err := w.cfg.Memory.Sightings()
 	if err != nil {
@@ -53,7 +52,7 @@ func (w *Watcher) recall() {
 	}
 }
 
-// writePending passes each change to Memory, away from the sweeps, until ctx ends.
+// writePending writes changes to Memory until ctx ends, so that sweeps need not wait for the disk.
 func (w *Watcher) writePending(ctx context.Context) {
 	for {
 		select {
@@ -65,7 +64,7 @@ func (w *Watcher) writePending(ctx context.Context) {
 	}
 }
 
-// flush passes all changes that Memory does not have yet to it, in one call.
+// flush writes all unsaved sightings to Memory in one call.
 func (w *Watcher) flush() {
 	var seen []awa.Sighting
 	var gone []uint64

@@ -8,8 +8,8 @@ import (
 	"are-we-alive/pkg/health"
 )
 
-// missing are the ids of the nodes that did not answer this agent: in this sweep, or, where they
-// belong to its share, when it pinged them last. They are awa.MaxSees at most.
+// missing returns the ids of at most awa.MaxSees nodes that did not answer this agent, either in this sweep or, for
+// nodes in its share, at their last ping.
 func (s *sweep) missing() []uint64 {
 	ids := []uint64{}
 	for i := range s.out {
@@ -22,8 +22,7 @@ func (s *sweep) missing() []uint64 {
 	return ids[:min(len(ids), awa.MaxSees)]
 }
 
-// ailing are the ids of the nodes that answered this agent with a health code or a check that is not OK, awa.MaxSees
-// at most.
+// ailing returns the ids of at most awa.MaxSees nodes that answered with a health code or a non-OK check.
 func ailing(nodes []awa.NodeStatus) []uint64 {
 	var ids []uint64
 	notOK := func(c awa.CheckResult) bool { return c.State != awa.CheckOK }
@@ -35,27 +34,26 @@ func ailing(nodes []awa.NodeStatus) []uint64 {
 	return ids[:min(len(ids), awa.MaxSees)]
 }
 
-// Rumors are what an agent tells others of the nodes, in answer to a ping. They must not be
-// modified.
+// Rumors are the reports about other nodes that an agent includes in its ping answers. They must not be modified.
 type Rumors struct {
 	Sees   []uint64  // see awa.Self
 	Ailing []uint64  // likewise
 	Hears  awa.IDSet // likewise
 }
 
-// Rumors returns what Run has found out last, the zero Rumors before the end of its first sweep.
+// Rumors returns Run's latest findings, or the zero Rumors until its first sweep ends.
 func (w *Watcher) Rumors() Rumors {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return w.rumors
 }
 
-// publish tells others what the first pings of a sweep have found. Who is back they learn at its end.
+// publish adds the results of a sweep's first pings to the rumors. Recovered nodes are removed when the sweep ends.
 func (w *Watcher) publish(missing []uint64, hears awa.IDSet) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.rumors.Hears = hears
-	if w.rumors.Sees != nil { // otherwise this agent has not looked at all of its share yet
+	if w.rumors.Sees != nil { // nil until this agent has pinged its whole share
 		all := slices.Concat(w.rumors.Sees, missing)
 		slices.Sort(all)
 		all = slices.Compact(all)
@@ -63,19 +61,18 @@ func (w *Watcher) publish(missing []uint64, hears awa.IDSet) {
 	}
 }
 
-// NotReached returns what Run has found out last.
+// NotReached returns Run's latest finding on whether other agents can reach this agent.
 func (w *Watcher) NotReached() health.NotReached {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return w.unreached
 }
 
-// checkReached finds out whether most of the agents that this one reaches can't reach
-// it. What they report in answer to a ping may be older than this agent's last start, so
-// some of them are asked for a ping of now.
+// checkReached determines whether most of the agents that this agent reaches can't reach it in return. Their ping
+// answers may predate this agent's start, so it asks some of them for a fresh ping.
 func (w *Watcher) checkReached(ctx context.Context, l Result) {
 	found := w.notReached(ctx, l)
-	if ctx.Err() != nil { // then nobody had the time to say anything
+	if ctx.Err() != nil { // the answers are incomplete
 		return
 	}
 	w.mu.Lock()
@@ -108,7 +105,7 @@ func (w *Watcher) notReached(ctx context.Context, l Result) health.NotReached {
 		}
 		blindTo := slices.Contains(n.Self.Sees, entry.ID)
 		if !blindTo && !awa.WatchShareOf(n.Node.UID, agents).Has(entry.ID) {
-			continue // it does not look
+			continue // it does not ping this agent
 		}
 		if found.Of++; blindTo {
 			blind = append(blind, n.Node)

@@ -14,35 +14,31 @@ import (
 const (
 	// asked is how many other agents are asked for a second opinion.
 	asked = 3
-	// opinionLasts is how long background sweeps reuse a second opinion of a
-	// node that stays away. If they asked at each sweep, a dead node would cost
-	// every agent several times the pings of a live one.
+	// opinionLasts is how long background sweeps reuse a second opinion on a node that stays away. Asking in every
+	// sweep would make a dead node cost each agent several times the pings of a live node.
 	opinionLasts = 30 * time.Second
-	// justDied is how long after the first missed ping an agent that still sees a node may have
-	// looked before it died. The next sweep asks again.
+	// justDied is the time after the first missed ping during which an "online" opinion may predate the node's
+	// death. Such an opinion is not reused.
 	justDied = 3 * time.Second
 )
 
-// Prober asks other agents to ping nodes. It is called from many goroutines at
-// once.
+// Prober asks other agents to ping nodes. It must be safe for concurrent use.
 type Prober interface {
-	// Probe asks the agent at addr, a host:port, for its own pings of nodes, by
-	// their ids, within a time. It returns soon after ctx ends. A node that
-	// the agent learned nothing of is left out.
+	// Probe asks the agent at addr, a host:port, to ping the nodes with the given ids within the given time. It
+	// returns soon after ctx ends. Nodes without a result are omitted.
 	Probe(ctx context.Context, addr string, ids []uint64, within time.Duration) ([]awa.Opinion, error)
 }
 
-// opinion is what other agents said of a node that did not answer us.
+// opinion summarizes the second opinions on a node that did not answer us.
 type opinion struct {
-	asked  int      // how many said anything
-	seenBy []string // names of those that it answered, sorted
+	asked  int      // number of agents that gave an opinion
+	seenBy []string // sorted names of the agents that reached it
 	at     time.Time
 }
 
-// Probe pings nodes for another agent that got no answer from them. It returns
-// this agent's own view within the given time (0: Config.PingTimeout), asks nobody
-// further, and changes nothing of what is remembered. Ids that are not on the
-// list, and nodes that nothing was learned of, are left out.
+// Probe pings nodes on behalf of another agent that got no answer from them. It returns within the given time (0
+// means Config.PingTimeout), asks no other agents, and does not update the sightings. Unlisted ids and nodes
+// without a result are omitted.
 func (w *Watcher) Probe(ctx context.Context, ids []uint64, within time.Duration) []awa.Opinion {
 	if within <= 0 {
 		within = w.cfg.PingTimeout
@@ -73,10 +69,9 @@ func (w *Watcher) Probe(ctx context.Context, ids []uint64, within time.Duration)
 	return all
 }
 
-// askOthers gets second opinions of the nodes that failed, and makes them part
-// of the sweep's verdicts.
+// askOthers gets second opinions on the nodes that failed, and updates their verdicts.
 func (s *sweep) askOthers() {
-	var ids []uint64 // to ask for
+	var ids []uint64 // nodes that need a new opinion
 	opinions := map[uint64]opinion{}
 	for _, st := range s.out {
 		if st.Verdict == awa.Online || st.Since.IsZero() {
@@ -99,13 +94,13 @@ func (s *sweep) askOthers() {
 				st.Verdict = awa.Unreachable
 			}
 		} else if st.Verdict == awa.Offline && !st.Since.IsZero() && s.w.calls(st.Node, s.pings[i]) {
-			st.Verdict = awa.Unreachable // the fault is on the way from here
+			st.Verdict = awa.Unreachable // only the path from this agent is broken
 		}
 	}
 }
 
-// calls reports whether the agent of a node that has not answered this ping runs all the same, because it has called
-// this one after the first ping that it did not answer.
+// calls reports whether the node's agent has called this agent since its first missed ping, which proves that it
+// runs.
 func (w *Watcher) calls(n awa.Node, ping time.Time) bool {
 	w.mu.Lock()
 	if g := w.sightings[n.ID]; g != nil && g.uid == n.UID && !g.missed.IsZero() {
@@ -121,7 +116,7 @@ func (s *sweep) gather(ids []uint64, to map[uint64]opinion) {
 	if len(ids) == 0 || len(others) == 0 {
 		return
 	}
-	// A little is left for the way there and back.
+	// Leave some time for the round trip.
 	within := s.timeLeft()
 	ctx, cancel := context.WithTimeout(s.ctx, within)
 	defer cancel()
@@ -135,14 +130,14 @@ func (s *sweep) gather(ids []uint64, to map[uint64]opinion) {
 		}
 		for _, o := range answer {
 			if wanted[o.ID] {
-				delete(wanted, o.ID) // one voice each
+				delete(wanted, o.ID) // one opinion per agent and node
 				to[o.ID] = to[o.ID].with(others[i].Name, o.Verdict == awa.Online)
 			}
 		}
 	}
 }
 
-// ask asks agents for their opinions of nodes, all at once. One that does not answer has none, and an error.
+// ask asks agents concurrently for their opinions on nodes. answers and errs are indexed like agents.
 func (w *Watcher) ask(ctx context.Context, agents []awa.Node, ids []uint64,
 	within time.Duration) (answers [][]awa.Opinion, errs []error) {
 	answers, errs = make([][]awa.Opinion, len(agents)), make([]error, len(agents))
@@ -154,9 +149,8 @@ func (w *Watcher) ask(ctx context.Context, agents []awa.Node, ids []uint64,
 	return answers, errs
 }
 
-// unasked notes when this agent could ask nobody because it lacks something itself.
-// Then it has learned nothing of the nodes, since one that only this agent can't reach would
-// seem dead.
+// unasked discards the nodes' results if every request failed with awa.ErrShortage. Otherwise a node that only this
+// agent can't reach would look dead.
 func (s *sweep) unasked(ids []uint64, errs []error) {
 	for _, err := range errs {
 		if !errors.Is(err, awa.ErrShortage) {
@@ -181,10 +175,9 @@ func (o opinion) with(name string, online bool) opinion {
 	return o
 }
 
-// timeLeft is what remains for second opinions: a whole sweep takes 2.2 times
-// the time of a ping. It is never less than half a ping, in which a second
-// attempt has its place too: only a list so long that its own pings took 1.7
-// times one makes a sweep longer.
+// timeLeft returns the time left for second opinions, given that a sweep takes 2.2 ping timeouts. Unless the
+// caller's deadline is earlier, it is at least half a timeout, enough for a second attempt. A sweep therefore
+// overruns only if its own pings took more than 1.7 timeouts.
 func (s *sweep) timeLeft() time.Duration {
 	timeout := s.w.cfg.PingTimeout
 	left := max(timeout*22/10-time.Since(s.began), timeout/2)
@@ -194,8 +187,7 @@ func (s *sweep) timeLeft() time.Duration {
 	return left
 }
 
-// others picks the agents to ask: some of those that have just answered, and
-// hold the same list.
+// others picks random agents to ask among those that just answered and have our history.
 func (s *sweep) others() []awa.Node {
 	if s.w.cfg.Prober == nil {
 		return nil

@@ -11,25 +11,25 @@ import (
 	"are-we-alive/pkg/awa"
 )
 
-// sweep is one ping to every node. Each ping begins once it has a permit. A ping that is slow
-// returns its permit and waits on without it, so that dead nodes don't hold up the others.
+// sweep pings every node once. Each ping needs a permit to start. A slow ping returns its permit and keeps waiting
+// without it, so that dead nodes don't delay the others.
 type sweep struct {
 	w     *Watcher
 	ctx   context.Context
 	began time.Time // before the list was read
-	last  time.Time // when not zero, no ping begins later
-	ends  time.Time // when not zero, no ping lasts longer
+	last  time.Time // if not zero, no ping starts after this
+	ends  time.Time // if not zero, the deadline of every ping
 	ours  awa.Self
 	of    scope
 	nodes []awa.Node
-	ports map[int][]awa.Port // by index, of the nodes without an agent
+	ports map[int][]awa.Port // ports of the nodes without an agent, by index
 
-	short atomic.Pointer[error] // why some nodes could not be looked at
+	short atomic.Pointer[error] // why some nodes could not be pinged
 
 	// One element for each node, written by its ping.
 	out      []awa.NodeStatus // Verdict stays empty when nothing was learned
 	pings    []time.Time      // when each ping began; zero without one
-	opinions []opinion        // of others; zero when nobody was asked
+	opinions []opinion        // second opinions; zero if none was requested
 }
 
 func newSweep(ctx context.Context, w *Watcher) *sweep {
@@ -50,7 +50,7 @@ func (s *sweep) setNodes(nodes []awa.Node) {
 	s.out, s.pings, s.opinions = make([]awa.NodeStatus, n), make([]time.Time, n), make([]opinion, n)
 }
 
-// indices are those of the nodes for which f holds.
+// indices returns the indices of the nodes for which f is true.
 func (s *sweep) indices(f func(i int) bool) []int {
 	var all []int
 	for i := range s.nodes {
@@ -66,7 +66,7 @@ func (s *sweep) run() {
 	s.ping(s.indices(func(i int) bool { return s.out[i].Verdict == "" }))
 }
 
-// ping is run for some of the nodes, by their indices.
+// ping is like run for the nodes with the given indices. Nodes without a result become awa.Unjudged.
 func (s *sweep) ping(nodes []int) {
 	s.pingAll(nodes)
 	for _, i := range nodes {
@@ -76,17 +76,16 @@ func (s *sweep) ping(nodes []int) {
 	}
 }
 
-// pingAll begins with few permits. Each one that comes back brings another one with it, so
-// that their number doubles in the time of one ping, unless this process is busy: then
-// more of them would make all pings later, and none of them sooner.
+// pingAll starts with few permits and adds one for each permit that is returned, so their number doubles with each
+// round trip. It adds none while this process is busy, because that would only delay all pings.
 //
-// A permit is how long its ping may hold it.
+// A permit's value is how long its ping may hold it.
 func (s *sweep) pingAll(nodes []int) {
 	most := s.w.cfg.InFlight
 	granted := min(most, firstPermits)
 	free, permit := granted, permitTime
 	returned := make(chan time.Duration, most)
-	ctx := s.ctx // in which pings begin
+	ctx := s.ctx // limits when pings may start
 	if !s.last.IsZero() {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithDeadline(ctx, s.last)
@@ -129,8 +128,7 @@ func (s *sweep) pingAll(nodes []int) {
 	}
 }
 
-// acquire waits until one more ping may be under way, over all sweeps. It reports false
-// when ctx ended first.
+// acquire waits until the limits shared by all sweeps allow another ping. It returns false if ctx ends first.
 func (w *Watcher) acquire(ctx context.Context) bool {
 	if ctx.Err() != nil { // otherwise select may choose either
 		return false
@@ -149,22 +147,21 @@ func (w *Watcher) acquire(ctx context.Context) bool {
 	}
 }
 
-// shorter returns how long a ping may hold a permit when the ping before it was
-// slow. So each dead node in a row holds it up for less time, and a thousand of them
-// cost little more than one.
+// shorter returns how long a ping may hold a permit after a slow ping. Each consecutive dead node holds the permit
+// for less time, so a thousand dead nodes cost little more than one.
 func shorter(permit time.Duration) time.Duration {
 	return max(permit/2, permitTime/64)
 }
 
-// ping is the ping of one node: one attempt, and a second one beside it when the first is
-// slow, or after it when the connection broke. It has no goroutine that waits, since
-// thousands are under way at once when a network is cut: its timer and its attempts call it.
+// ping is the ping of one node. A second attempt runs in parallel if the first is slow, or afterward if the
+// connection broke. A ping is driven by timer and attempt callbacks instead of a goroutine, because thousands are
+// pending at once during a network outage.
 type ping struct {
 	s       *sweep
 	i       int
 	began   time.Time
 	time    time.Duration   // how long it may take
-	ctx     context.Context // ends with the time of the ping, or with an answer
+	ctx     context.Context // ends at the timeout or at the first answer
 	cancel  context.CancelFunc
 	hold    time.Duration            // how long it may hold the permit
 	release func(next time.Duration) // returns the permit
@@ -172,17 +169,16 @@ type ping struct {
 
 	mu       sync.Mutex // guards what follows
 	timer    *time.Timer
-	held     bool       // the permit
-	begun    int        // attempts, two at most
-	ended    int        // of those
-	beside   bool       // the second one was begun beside the first
+	held     bool       // it still holds the permit
+	begun    int        // attempts started, at most two
+	ended    int        // attempts finished
+	beside   bool       // the second attempt started while the first was running
 	attempts [2]attempt // their results
 }
 
-// begin pings node i. When the ping has ended, it has written down what it found, and calls
-// over. It calls release once before, with how long the next ping may hold the permit: when it
-// has held the permit for long enough, or has ended. While this process is busy it does neither
-// that nor a second attempt, because the answer may only be waiting for a processor.
+// begin starts the ping of node i. When the ping ends, it records its result and calls over. Before that it calls
+// release once, after hold or when it ends, with the hold time for the next ping. While this process is busy, the
+// ping keeps its permit and starts no parallel attempt, because the answer may only be waiting for a processor.
 func (s *sweep) begin(i int, hold time.Duration, release func(next time.Duration), over func()) {
 	p := &ping{s: s, i: i, began: time.Now(), time: s.timeOf(i), hold: hold, held: true,
 		release: release, over: over}
@@ -210,8 +206,7 @@ func (p *ping) try() {
 	})
 }
 
-// slow is called when the ping has held its permit for as long as it may, and then when it is
-// time for the second attempt.
+// slow is called when the permit's hold time expires, and again when the second attempt is due.
 func (p *ping) slow() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -266,10 +261,9 @@ func (p *ping) end(n int, a attempt) {
 	p.over()
 }
 
-// again reports whether a second attempt is worthwhile although the first has
-// already failed. A refused connection or an unknown host is an answer, and so
-// is TLS that failed with a reason; a connection that broke may have been a kept
-// one, or have waited at its agent's door, and the agent was started again.
+// again reports whether to retry after the first attempt failed. A refused connection, an unknown host and a TLS
+// error with an awa.Code are final. A broken connection is retried: it may have been idle or waiting to be accepted
+// when the agent restarted.
 func (p *ping) again(first attempt) bool {
 	if first.err == nil || p.ctx.Err() != nil {
 		return false
@@ -303,16 +297,16 @@ func (p *ping) conclude(a attempt) {
 		p.answered(&st, a)
 	case errors.Is(a.err, awa.ErrShortage):
 		p.s.noteShortage(a.err)
-		return // the node was not even asked
+		return // the node was not pinged
 	case a.late && p.time < p.s.w.cfg.PingTimeout/4:
-		return // so little time was left for it that silence proves nothing
+		return // the timeout was too short for silence to prove anything
 	case a.late:
 		st.Verdict = awa.Offline
-		if !strings.HasPrefix(a.text, "name server ") { // which is named where it is known
+		if !strings.HasPrefix(a.text, "name server ") { // keep an error that names the name server
 			st.Error = awa.NoAnswerWithin + p.time.Round(time.Millisecond).String()
 		}
 	case p.s.cutShort(a.end):
-		return // it failed because nobody wants to know any more
+		return // the caller gave up
 	default:
 		st.Verdict = verdictOf(a.stage, a.err)
 	}
@@ -332,7 +326,7 @@ func (p *ping) answered(st *awa.NodeStatus, a attempt) {
 	}
 }
 
-// cutShort reports whether the caller's time was over at that moment.
+// cutShort reports whether the sweep was canceled or its deadline had passed at the given time.
 func (s *sweep) cutShort(at time.Time) bool {
 	end, ok := s.ctx.Deadline()
 	return s.ctx.Err() != nil || ok && !at.Before(end)

@@ -8,16 +8,16 @@ import (
 	"are-we-alive/pkg/awa"
 )
 
-// A node without an agent (awa.Node.TCP) is pinged by connecting to its ports. It has no part in shares: few agents
-// can't vouch for many nodes. Instead, background sweeps leave it alone for a while as long as it is online.
+// A node without an agent (awa.Node.TCP) is pinged by connecting to its ports. Shares do not apply to it, because a
+// few agents can't cover many such nodes. Instead, background sweeps ping it less often while it is online.
 
 const (
-	// connectTime lets the system send a lost first packet again.
+	// connectTime is long enough for the kernel to retransmit a lost SYN.
 	connectTime = 3 * time.Second
 	// connectsPerSecond is how many online nodes an agent connects to in the background, on average.
 	connectsPerSecond = 200
-	// restPerAgent lets a node get two connections a second from all agents without a vote together, unless it would
-	// be left alone for longer than maxRest. A printer must not be flooded by a large cluster.
+	// restPerAgent limits all non-voters together to two connections a second per node, so that a large cluster
+	// does not flood a printer. maxRest caps the resulting pause between one agent's pings.
 	restPerAgent, maxRest = 500 * time.Millisecond, time.Minute
 )
 
@@ -33,14 +33,14 @@ func (s *sweep) timeOf(i int) time.Duration {
 	return max(timeout, min(3*timeout, connectTime))
 }
 
-// letRest fills in the last status of the nodes without an agent that a background sweep leaves alone.
+// letRest reuses the last status of the nodes without an agent that this background sweep skips.
 func (s *sweep) letRest() {
 	if !s.of.share || len(s.ports) == 0 {
 		return
 	}
 	w := s.w
 	every := time.Duration(len(s.ports)) * time.Second / connectsPerSecond
-	if w.cfg.Always == nil || !slices.Contains(w.cfg.Always(), s.ours.UID) { // the leader notifies, so voters look more often
+	if w.cfg.Always == nil || !slices.Contains(w.cfg.Always(), s.ours.UID) { // voters ping more often, to notify sooner
 		every = max(every, min(time.Duration(s.agents())*restPerAgent, maxRest))
 	}
 	w.mu.Lock()

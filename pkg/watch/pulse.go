@@ -5,10 +5,8 @@ import (
 	"time"
 )
 
-// pulse finds out whether this process could run while it waited for others.
-// One that was stopped, starved of processor time or suspended with its machine
-// finds all its timers run out when it comes back, and would blame the nodes
-// whose answers it had no chance to read.
+// pulse detects pauses of this process. A process that was stopped, starved of processor time or suspended finds
+// all its timers expired when it resumes, and would blame nodes whose answers it could not read.
 type pulse struct {
 	now   func() time.Time
 	every time.Duration
@@ -16,11 +14,11 @@ type pulse struct {
 
 	mu   sync.Mutex
 	last time.Time     // the last beat
-	late time.Duration // the longest time without a beat, beyond every
+	late time.Duration // the longest delay of a beat
 	over bool
 }
 
-// beats is how often a pulse beats in the time of one ping.
+// beats is the number of beats per ping timeout.
 const beats = 20
 
 // startPulse starts a pulse. The caller must stop it.
@@ -41,7 +39,7 @@ func (p *pulse) beat() {
 	}
 }
 
-// lateness is how late the latest beat was so far.
+// lateness returns the longest delay of a beat so far.
 func (p *pulse) lateness() time.Duration {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -56,16 +54,14 @@ func (p *pulse) stop() {
 	p.timer.Stop()
 }
 
-// observe notes that the process runs at a moment; the caller holds mu. The
-// monotonic clock stands still while the machine is suspended, the wall clock
-// doesn't. It may also have been set forward: then a sweep is repeated for
-// nothing, which is harmless.
+// observe records that the process is running at now; the caller holds mu. It also checks the wall clock, because
+// the monotonic clock stops during suspend. If the wall clock is set forward, a sweep is repeated needlessly, which
+// is harmless.
 func (p *pulse) observe(now time.Time) {
 	gap := max(now.Sub(p.last), now.Round(0).Sub(p.last.Round(0)))
 	p.late = max(p.late, gap-p.every)
 	p.last = now
 }
 
-// tooLate is how late the timers of a sweep may come. A process that is kept
-// waiting for longer could owe a failed ping to itself.
+// tooLate returns the timer delay from which a failed ping may be this process's own fault.
 func (w *Watcher) tooLate() time.Duration { return w.cfg.PingTimeout / 5 }

@@ -9,20 +9,19 @@ import (
 	"are-we-alive/pkg/awa"
 )
 
-// scope says what a sweep is about. The zero scope is every node, and no
-// opinion known from before.
+// scope has the options of a sweep. The zero scope pings every node and reuses no opinions.
 type scope struct {
-	// knownOpinion returns an opinion that need not be asked for again. nil has none.
+	// knownOpinion, if not nil, returns a cached opinion that need not be requested again.
 	knownOpinion func(awa.Node) (opinion, bool)
-	// names, by awa.NameKey, are those of the nodes to ping; nil is all.
+	// names has the awa.NameKey of each node to ping. nil means all nodes.
 	names map[string]bool
-	// before is what was seen of all nodes before, when names are given.
+	// before is the previous status of all nodes. It is used if names is set.
 	before []awa.NodeStatus
-	// due, when not zero, is when the sweep must be over. It begins no ping that could take longer.
+	// due, if not zero, is the sweep's deadline. Pings are shortened or skipped to meet it.
 	due time.Time
 	// share makes the sweep leave most nodes of a long list to other agents, see runShare.
 	share bool
-	// views is what this agent knew of each node before, when share is set and the list is long.
+	// views is what this agent knew about each node before the sweep. Only runShare sets it.
 	views []view
 }
 
@@ -44,8 +43,7 @@ func (s *sweep) only(wanted func(awa.Node) bool) {
 	s.setNodes(slices.DeleteFunc(slices.Clone(s.nodes), func(n awa.Node) bool { return !wanted(n) }))
 }
 
-// everyone returns what the sweep saw, and for the nodes that it left out, what was
-// seen of them before.
+// everyone returns the sweep's results, plus the previous status of the nodes outside its scope.
 func (s *sweep) everyone() []awa.NodeStatus {
 	if s.of.names == nil {
 		return s.out
@@ -53,8 +51,8 @@ func (s *sweep) everyone() []awa.NodeStatus {
 	return Merge(s.of.before, s.out)
 }
 
-// Merge returns the statuses of before, each replaced by that of since where there is one.
-// Both are sorted by node id, and so is the result.
+// Merge returns the union of before and since, preferring since. The arguments and the result are sorted by node
+// id.
 func Merge(before, since []awa.NodeStatus) []awa.NodeStatus {
 	all := make([]awa.NodeStatus, 0, len(before)+len(since))
 	for _, n := range before {
@@ -68,11 +66,9 @@ func Merge(before, since []awa.NodeStatus) []awa.NodeStatus {
 	return append(all, since...)
 }
 
-// Some is Shared for only the nodes with these names, in upper or lower case. Names that are
-// not on the list are ignored. It pings those nodes, and when one of them fails it asks some
-// of the agents that were online in the last sweep of Run. It falls back to Shared when none of
-// those answers and there is time left for that, before the first sweep of Run, and while maxProbes others
-// are under way.
+// Some is like Shared, but pings only the named nodes. It ignores case and unlisted names. Second opinions come
+// from agents that were online in Run's last sweep. Some falls back to Shared if none of them answers and there is
+// time left, before Run's first sweep, and while maxProbes other requests are running.
 func (w *Watcher) Some(state uint64, names []string, within time.Duration) Result {
 	began := time.Now()
 	within = w.alike(within)
@@ -86,7 +82,7 @@ func (w *Watcher) Some(state uint64, names []string, within time.Duration) Resul
 			select {
 			case w.probes <- struct{}{}:
 				defer func() { <-w.probes }()
-			default: // so many at once cost more than a sweep that they share
+			default: // a shared full sweep is cheaper than this many small ones
 				return Result{}, nil
 			}
 			return w.sweepAndNote(context.Background(), scope{names: wanted, before: last.Nodes, due: dueIn(within)}), nil
@@ -102,7 +98,7 @@ func (w *Watcher) Some(state uint64, names []string, within time.Duration) Resul
 	return w.Shared(state, within)
 }
 
-// alike rounds how long a caller waits, so that callers alike share a sweep; 0 is for as long as one takes.
+// alike rounds a caller's time limit so that callers with similar limits share a sweep. 0 means no limit.
 func (w *Watcher) alike(within time.Duration) time.Duration {
 	const step = 100 * time.Millisecond
 	if within >= longSweep*w.cfg.PingTimeout {
@@ -111,7 +107,7 @@ func (w *Watcher) alike(within time.Duration) time.Duration {
 	return max(within.Truncate(step), min(within, step))
 }
 
-// dueIn is when a sweep must be over whose caller waits for so long; the zero time for 0.
+// dueIn returns the deadline for a caller that waits for within, or the zero time if within is 0.
 func dueIn(within time.Duration) time.Time {
 	if within <= 0 {
 		return time.Time{}
@@ -119,7 +115,7 @@ func dueIn(within time.Duration) time.Time {
 	return time.Now().Add(within)
 }
 
-// lonely reports whether a node failed of which no other agent said anything.
+// lonely reports whether a node failed and got no second opinion.
 func (l Result) lonely() bool {
 	return slices.ContainsFunc(l.Nodes, func(n awa.NodeStatus) bool { return n.Verdict != awa.Online && n.Asked == 0 })
 }

@@ -11,39 +11,37 @@ import (
 )
 
 const (
-	// shareSweeps is how many sweeps of a share there are in Config.Watch.
+	// shareSweeps is the number of share sweeps per Config.Watch.
 	shareSweeps = 2
-	// extraPings is how many nodes a sweep of a share pings at most that were away, or that others
-	// miss. Where they make it more than 50 pings a second, the next sweep comes later.
+	// extraPings limits a share sweep's pings of nodes that were away or are reported missing. If they push the
+	// rate above 50 pings a second, the next sweep is delayed.
 	extraPings = 40
-	// ownLasts is how long this agent trusts its own ping of a node more than what others say.
+	// ownLasts is how long this agent's own ping result overrides other agents' reports.
 	ownLasts = 10 * time.Second
 )
 
-// What it takes to believe other agents, of a node that this one did not ping.
+// Thresholds for accepting reports about a node that this agent did not ping.
 const (
-	// believed is how many must say the same: one alone may be wrong, or lie.
+	// believed is how many agents must report a node missing. A single agent may be wrong or lie.
 	believed = 2
-	// voices is how many must have answered that nobody who was asked misses a node.
+	// voices is how many agents must answer before a node that none reports missing counts as online.
 	voices = 20
-	// proofs is how many nodes that others miss must have been silent to this agent too, for
-	// each one that answered it, and at least.
+	// proofs is how many reported nodes must fail this agent's own ping, plus as many for each that answers.
 	proofs = 10
 )
 
 // isShare reports whether the sweep leaves nodes to other agents.
 func (s *sweep) isShare() bool { return s.of.share && s.agents() > awa.WatchAllMost }
 
-// index returns which node has an id.
+// index returns the index of the node with the given id.
 func (s *sweep) index(id uint64) (i int, ok bool) { return indexOf(s.nodes, id) }
 
 func indexOf(nodes []awa.Node, id uint64) (i int, ok bool) {
 	return slices.BinarySearchFunc(nodes, id, func(n awa.Node, id uint64) int { return cmp.Compare(n.ID, id) })
 }
 
-// runShare pings this agent's share of a long list, and what it has reason to look at itself:
-// nodes that were away, and those that another agent does not see or finds a health code at. In
-// place of those of its share that were away it pings others, for what they have to say.
+// runShare pings this agent's share of a long list, plus nodes that were away or that another agent reports as
+// missing or ailing. For each node in its share that was away, it pings a substitute to get enough reports.
 func (s *sweep) runShare(p *pulse) {
 	always := map[string]bool{s.ours.UID: true}
 	if s.w.cfg.Always != nil {
@@ -59,21 +57,20 @@ func (s *sweep) runShare(p *pulse) {
 			s.of.views[i].mine = s.out[i].Verdict == ""
 		}
 	}
-	// Those that were away come later, so that they keep no news of others waiting.
+	// Ping the nodes that were away later, so that they don't delay news about the others.
 	first := s.indices(func(i int) bool { return s.of.views[i].mine && !s.of.views[i].away })
 	away := s.indices(func(i int) bool { return s.of.views[i].mine && s.of.views[i].away })
 	s.ping(append(first, s.substitutes(len(away))...))
 	heard := s.reports()
 	s.excuseSelf()
 	if p.lateness() < s.w.tooLate() && s.shortage() == nil && s.ctx.Err() == nil { // otherwise this agent may be the cause
-		s.w.publish(s.missing(), s.hears(heard)) // at once: what follows takes longer than a ping
+		s.w.publish(s.missing(), s.hears(heard)) // now, because the rest takes longer than a ping
 	}
 	s.ping(s.extra(heard))
 	s.spareOthers(s.reports())
 }
 
-// spareOthers makes the sweep ask for no second opinions of nodes that enough others miss already, where
-// there are many such nodes.
+// spareOthers skips second opinions on nodes that enough agents already report missing, if bearsOut is true.
 func (s *sweep) spareOthers(heard reports) {
 	known := s.of.knownOpinion
 	if known == nil || !s.bearsOut(heard) {
@@ -92,13 +89,13 @@ type view struct {
 	id     uint64
 	mine   bool // it belongs to this agent's share
 	known  bool
-	new    bool // it is not known, and came to the list after Watcher.sharedFrom
+	new    bool // unknown, and added or changed after Watcher.sharedFrom
 	away   bool
 	own    time.Time // when this agent's own last ping of it began
-	lately bool      // that, or a word of others that it is away, was not long ago: see ownLasts
+	lately bool      // pinged, or reported away, within ownLasts
 }
 
-// lastViews returns a view of each node. state is that of the list.
+// lastViews returns a view of each node. state is the list's state.
 func (w *Watcher) lastViews(nodes []awa.Node, state uint64) []view {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -132,24 +129,22 @@ func (s *sweep) substitutes(n int) []int {
 	return others[:n]
 }
 
-// report is how many of the agents that answered a sweep say what of a node: that they miss it
-// themselves, that others told them so, and that it has a health code.
+// report counts the answering agents that list a node in Sees, Hears and Ailing of their awa.Self.
 type report struct{ misses, hears, ails int }
 
-// witnesses is how many say in the same way that the node is away, missed reports whether anybody does,
-// and proven whether enough do to be believed.
+// witnesses returns the larger of the two counts of agents that report the node missing. missed reports whether
+// there is any witness, and proven whether there are enough to be believed.
 func (r report) witnesses() int { return max(r.misses, r.hears) }
 func (r report) missed() bool   { return r.witnesses() > 0 }
 func (r report) proven() bool   { return r.witnesses() >= believed }
 
-// reports are what all of them say.
+// reports has the report for every node.
 type reports struct {
-	of     []report // by node
-	agents int      // how many said anything
+	of     []report // by node index
+	agents int      // number of agents that reported
 }
 
-// reports returns what the agents that answered say. Each has one voice, however often it is
-// listed, or repeats itself.
+// reports tallies the answers so far. Each agent counts once, even if it is listed twice or repeats an id.
 func (s *sweep) reports() reports {
 	all := reports{of: make([]report, len(s.nodes))}
 	counted := map[string]bool{s.ours.UID: true}
@@ -167,7 +162,7 @@ func (s *sweep) reports() reports {
 	return all
 }
 
-// each calls f for the nodes of some ids, as long as those ascend.
+// each calls f with the index of the node for each id. It skips ids that are out of ascending order.
 func (s *sweep) each(ids iter.Seq[uint64], f func(i int)) {
 	i := 0
 	for id := range ids {
@@ -181,8 +176,8 @@ func (s *sweep) each(ids iter.Seq[uint64], f func(i int)) {
 	}
 }
 
-// hears returns the nodes that enough agents miss themselves, when there are more of them than
-// this agent can ping. Fewer are found sooner when each agent pings them.
+// hears returns the nodes that enough agents can't reach themselves, if there are more than extraPings. With fewer,
+// it is faster for each agent to ping them.
 func (s *sweep) hears(heard reports) awa.IDSet {
 	var ids []uint64
 	for i, r := range heard.of {
@@ -196,20 +191,19 @@ func (s *sweep) hears(heard reports) awa.IDSet {
 	return awa.NewIDSet(slices.Values(ids))
 }
 
-// The reasons to ping a node besides those of the share, the best first.
+// The reasons for an extra ping, highest priority first.
 const (
 	missedByMany = iota
 	missedByOne
-	unheard   // nobody has told anything of it
-	shareAway // it was away, or has a health code, and belongs to the share
-	otherAway // likewise, and does not
+	unheard   // too few reports, or the node is new
+	shareAway // it was away and is in the share
+	otherAway // it was away and is outside the share, or is ailing
 	reasons   // the number of reasons
 )
 
-// extra returns the nodes that this agent pings besides, at most extraPings: by their reason, and of
-// one reason those first that it has not pinged for the longest time. Those that were away have a quarter
-// of the pings at least. When more nodes are missed by many than it can ping, it pings only enough of them to
-// bear the others out (told), and then those that too few miss to be believed.
+// extra returns at most extraPings more nodes to ping, ordered by reason, then by the age of their last ping. A
+// quarter of the pings is reserved for nodes that were away. If more nodes are missedByMany than it can ping, it
+// takes just enough of them to confirm the reports (see told), then the nodes with too few reports to be believed.
 func (s *sweep) extra(heard reports) []int {
 	var nodes [reasons][]int
 	for i, v := range s.of.views {
@@ -233,7 +227,7 @@ func (s *sweep) extra(heard reports) []int {
 		slices.SortStableFunc(of, func(i, j int) int { return s.of.views[i].own.Compare(s.of.views[j].own) })
 	}
 	many, later := nodes[missedByMany], []int(nil)
-	if len(many) > extraPings { // others are believed of those, see told
+	if len(many) > extraPings { // reports decide the rest, see told
 		many, later = many[:2*proofs], many[2*proofs:]
 	}
 	news := slices.Concat(many, nodes[missedByOne], nodes[unheard], later)
@@ -242,7 +236,7 @@ func (s *sweep) extra(heard reports) []int {
 	return slices.Concat(news, away[:min(len(away), extraPings-len(news))])
 }
 
-// tell fills in how the nodes are that this agent did not ping.
+// tell fills in the status of the nodes that this agent did not ping.
 func (s *sweep) tell() {
 	heard := s.reports()
 	borneOut := s.bearsOut(heard)
@@ -250,17 +244,17 @@ func (s *sweep) tell() {
 	s.w.mu.Lock()
 	defer s.w.mu.Unlock()
 	for i := range s.out {
-		if !s.pings[i].IsZero() || s.out[i].Verdict == awa.Online { // or it rests
+		if !s.pings[i].IsZero() || s.out[i].Verdict == awa.Online { // pinged, or filled in by letRest
 			continue
 		}
-		// Not the view from before this sweep: one for a caller may have pinged the node meanwhile.
+		// Don't use s.of.views: a concurrent live sweep may have pinged the node.
 		v := s.w.viewOf(s.nodes[i])
 		st, r := &s.out[i], heard.of[i]
 		switch verdict := s.told(v, r, heard.agents, borneOut); {
 		case verdict != "" && s.ports[i] == nil:
 			*st, s.pings[i] = awa.NodeStatus{Verdict: verdict, Since: now, Told: cmp.Or(r.witnesses(), heard.agents)}, s.began
 		case v.known:
-			if g := s.w.sightings[v.id]; g != nil { // otherwise it has left the list meanwhile
+			if g := s.w.sightings[v.id]; g != nil { // nil if it has just left the list
 				if v.away && r.missed() {
 					g.until = now
 				}
@@ -274,9 +268,9 @@ func (s *sweep) tell() {
 	}
 }
 
-// told returns what the agents that answered say of a node, "" where that changes nothing. One that
-// none of them misses is online. One that several miss is offline, where this agent can't ping all of
-// those, as long as those that it did ping bear the others out.
+// told returns the verdict that follows from the reports on a node, or "" to keep the previous verdict. A node that
+// no agent reports missing is online. A node that several report missing is offline if this agent's own pings
+// confirm the reports (borneOut).
 func (s *sweep) told(v view, r report, agents int, borneOut bool) awa.Verdict {
 	switch {
 	case !v.away && !v.lately && r.proven() && borneOut:
@@ -287,8 +281,8 @@ func (s *sweep) told(v view, r report, agents int, borneOut bool) awa.Verdict {
 	return awa.Online
 }
 
-// bearsOut reports whether the nodes that others miss are silent to this agent too, as far as it has
-// just pinged them. Where a network is cut between others alone, they are not.
+// bearsOut reports whether this sweep's pings confirm the reports of missing nodes. They don't if the network is
+// cut only between other servers.
 func (s *sweep) bearsOut(heard reports) bool {
 	silent, answered := 0, 0
 	for i, r := range heard.of {
@@ -303,17 +297,17 @@ func (s *sweep) bearsOut(heard reports) bool {
 	return silent >= proofs*(1+answered)
 }
 
-// known are the nodes of which anything is known.
+// known returns the statuses that have a verdict.
 func (s *sweep) known() []awa.NodeStatus {
 	unknown := func(st awa.NodeStatus) bool { return st.Verdict == "" }
 	if !s.isShare() || !slices.ContainsFunc(s.out, unknown) {
 		return s.out
 	}
-	// Not in place: what stands beside it has the same indices.
+	// Clone, because s.out shares its indices with other slices.
 	return slices.DeleteFunc(slices.Clone(s.out), unknown)
 }
 
-// pinged is how many agents this one pinged itself.
+// pinged returns how many agents this sweep pinged.
 func (s *sweep) pinged() int {
 	return len(s.indices(func(i int) bool { return s.out[i].Told == 0 && !s.pings[i].IsZero() && s.ports[i] == nil }))
 }

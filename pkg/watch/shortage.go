@@ -7,16 +7,14 @@ import (
 	"are-we-alive/pkg/awa"
 )
 
-// slowSweep is how many ping timeouts a sweep may last before it begins no further
-// pings, when Config.MaxOpen allows so few at once that dead nodes hold it up.
-// The caller would soon give up.
+// slowSweep is the number of ping timeouts after which a sweep starts no more pings, because the caller would soon
+// give up. It applies only if Config.MaxOpen is so low that dead nodes delay the sweep.
 const slowSweep = 5
 
-// noteShortage notes that a node could not be pinged because this agent lacks
-// something. The node keeps the verdict that it had, and the result of this sweep is
-// not shown to anybody.
+// noteShortage records that this agent lacked the resources to ping a node. The node keeps its previous verdict,
+// and the sweep's result is not shown.
 func (s *sweep) noteShortage(err error) {
-	if fault, ok := errors.AsType[*awa.Fault](err); ok { // without the stage of a ping
+	if fault, ok := errors.AsType[*awa.Fault](err); ok { // strip the ping stage
 		err = fault
 	}
 	s.short.CompareAndSwap(nil, &err)

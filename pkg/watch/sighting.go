@@ -8,33 +8,33 @@ import (
 	"are-we-alive/pkg/awa"
 )
 
-// sighting is what is remembered of a node. Its times hold the monotonic
-// clock too, so spans between them don't follow the wall clock's jumps.
+// sighting is the remembered status of a node. Its times include monotonic readings, so wall clock jumps don't
+// affect durations.
 type sighting struct {
 	uid     string
 	verdict awa.Verdict
-	since   time.Time // the first time that it was seen so, or its agent's start; maybe before a restart
-	held    time.Time // the same, but not before this start; zero when not seen since
-	until   time.Time // the last time
-	ping    time.Time // when the ping behind until began
-	own     time.Time // when this agent's own last ping of it began; zero without one
-	missed  time.Time // when the first ping began that it has not answered; zero while it answers, and before this start
-	told    int       // how many others told what until was; 0 of an own ping
+	since   time.Time // start of the verdict, or of its agent; may predate our restart
+	held    time.Time // start of the verdict in this run; zero if not seen in this run
+	until   time.Time // when the verdict was last confirmed
+	ping    time.Time // start of the ping that set until
+	own     time.Time // start of this agent's last own ping; zero if none
+	missed  time.Time // start of the first unanswered ping in this run; zero while it answers
+	told    int       // number of reports behind the verdict; 0 after an own ping
 	stage   awa.Stage // where the last ping failed, and why
 	text    string
-	online  time.Time     // the last time that it was online, because this start
-	self    *awa.Self     // its last answer as itself, to an own ping; nil without one
-	rtt     time.Duration // of that
-	opinion opinion       // of others, the last time that it was away
+	online  time.Time     // when it last answered in this run
+	self    *awa.Self     // its last answer to this agent; nil if none
+	rtt     time.Duration // of that answer
+	opinion opinion       // second opinions from the last update
 
-	instance, boot string       // of its last answer, maybe before a restart
-	goodbye        *awa.Goodbye // what that instance said when it was stopped
-	withheld       *awa.Event   // that it is away, while its agent may be restarting
+	instance, boot string       // from its last answer; may predate our restart
+	goodbye        *awa.Goodbye // sent by that instance when it stopped
+	withheld       *awa.Event   // the away event, held back while its agent may be restarting
 	flaps          flaps
 	kept           kept // what Memory has
 }
 
-// kept is what of a sighting makes it worth writing again.
+// kept has the sighting fields whose change triggers a write to Memory.
 type kept struct {
 	since    time.Time
 	instance string
@@ -44,7 +44,7 @@ type kept struct {
 
 func (g *sighting) keeps() kept { return kept{g.since, g.instance, g.goodbye, g.withheld != nil} }
 
-// last is the status of the node when it was last looked at.
+// last returns the node's most recent status.
 func (g *sighting) last() awa.NodeStatus {
 	st := awa.NodeStatus{Verdict: g.verdict, Stage: g.stage, Error: g.text, Since: g.since, Told: g.told,
 		Asked: g.opinion.asked, SeenBy: g.opinion.seenBy}
@@ -55,17 +55,16 @@ func (g *sighting) last() awa.NodeStatus {
 // Seen is how long a node has been continuously online or away.
 type Seen struct {
 	Online bool
-	// Elsewhere is set when it answers others, and not this agent.
+	// Elsewhere is set if the node answers other agents but not this agent.
 	Elsewhere bool
-	// For is the time between the first and the last sweep that saw it so. It
-	// is 0 after the first one, and doesn't grow while nobody looks.
+	// For is the time between the first and the last sweep with this verdict. It grows only with each sweep.
 	For time.Duration
-	// RTT is the time of its last answer, from the request; 0 without one.
+	// RTT is the round-trip time of the node's last answer, or 0 if there was none.
 	RTT time.Duration
 }
 
-// Seen returns what sweeps saw of a node that has a uid, or needs no agent. ok is false when no sweep has pinged
-// it yet.
+// Seen returns the sweeps' record of n. ok is false if no sweep has a result for n yet, or if its agent has not
+// registered.
 func (w *Watcher) Seen(n awa.Node) (seen Seen, ok bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -77,8 +76,8 @@ func (w *Watcher) Seen(n awa.Node) (seen Seen, ok bool) {
 	return seen, true
 }
 
-// knownOpinion returns what others said of a node that was away, when that was not
-// long ago. Background sweeps then don't ask again.
+// knownOpinion returns a recent second opinion on a node that was away, so that background sweeps need not ask
+// again.
 func (w *Watcher) knownOpinion(n awa.Node) (opinion, bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -92,8 +91,8 @@ func (w *Watcher) knownOpinion(n awa.Node) (opinion, bool) {
 	return g.opinion, true
 }
 
-// note remembers what a sweep saw, completes it with what was seen before, forgets the nodes
-// that are gone from the list, and reports what changed.
+// note records a sweep's results, completes them from earlier sweeps, forgets removed nodes, and reports the
+// changes.
 func (w *Watcher) note(s *sweep) {
 	var changes []change
 	w.mu.Lock()
@@ -126,7 +125,7 @@ func (w *Watcher) note(s *sweep) {
 	w.report(changes)
 }
 
-// keep queues what is remembered of a node for Memory. The caller holds w.mu.
+// keep queues a node's sighting for Memory. The caller holds w.mu.
 func (w *Watcher) keep(id uint64, g *sighting) {
 	g.kept = g.keeps()
 	w.markUnsaved(id)
@@ -136,7 +135,7 @@ func (w *Watcher) keep(id uint64, g *sighting) {
 func (g *sighting) saved(id uint64) awa.Sighting {
 	s := awa.Sighting{ID: id, UID: g.uid, Verdict: g.verdict, Since: g.since, Instance: g.instance, Boot: g.boot,
 		Goodbye: g.goodbye}
-	if e := g.withheld; e != nil { // what nobody was told of yet is to be found again after a restart
+	if e := g.withheld; e != nil { // save the old verdict, so that a restart doesn't lose the event
 		s.Verdict, s.Since = e.Before, e.At.Add(-time.Duration(e.Lasted))
 	}
 	return s
@@ -155,7 +154,7 @@ func (w *Watcher) Goodbye(uid, instance string, why awa.StopReason) {
 	w.mu.Lock()
 	g := w.sightings[n.ID]
 	if g == nil || g.uid != uid || g.goodbye != nil && (g.goodbye.Instance == instance || g.verdict != awa.Online) {
-		w.mu.Unlock() // it was never pinged, or has said so already
+		w.mu.Unlock() // never pinged, or a duplicate goodbye
 		return
 	}
 	g.goodbye = &awa.Goodbye{At: at, Reason: why, Instance: instance}

@@ -14,15 +14,15 @@ type attempt struct {
 	self *awa.Self // who answered; nil when nobody did
 	rtt  time.Duration
 	end  time.Time
-	at   time.Time // the same by Config.Clock
+	at   time.Time // end, by Config.Clock
 
 	err   error // nil when it was answered; otherwise:
 	stage awa.Stage
-	text  string // the system's own words
+	text  string // the underlying error text
 	late  bool   // it ended because the ping timed out
 }
 
-// explain splits a Pinger's error. Its sentence may hold what a stranger said.
+// explain splits a Pinger's error into stage and text. It cleans the text, which may contain untrusted input.
 func explain(err error) (awa.Stage, string) {
 	if pe, ok := errors.AsType[*awa.PingError](err); ok {
 		return pe.Stage, awa.CleanText(pe.Err.Error())
@@ -30,9 +30,8 @@ func explain(err error) (awa.Stage, string) {
 	return awa.StageReply, awa.CleanText(err.Error())
 }
 
-// verdictOf returns the verdict that follows from a failed ping. An error with a code
-// means that something is there: it failed TLS, or gave an answer that no agent
-// of ours sends to a ping. Anything else is silence.
+// verdictOf returns the verdict for a failed ping. It is Mismatch if the error's code shows that something answered
+// but failed TLS or did not answer like our agents. Otherwise it is Offline.
 func verdictOf(stage awa.Stage, err error) awa.Verdict {
 	code, reason := errors.AsType[awa.Code](err)
 	if reason && (stage == awa.StageTLS || code == awa.ErrNoAgent || code == awa.ErrForbidden) {
@@ -41,11 +40,10 @@ func verdictOf(stage awa.Stage, err error) awa.Verdict {
 	return awa.Offline
 }
 
-// better returns the one of a ping's two attempts that was answered, or otherwise
-// the failure that says more: the one that came further, and at the same stage
-// the one that is not mere silence. After a connection that broke or fell silent, it says more that no new one
-// is accepted. When this agent could not make one of the attempts, the node had only one chance,
-// and its silence proves nothing.
+// better returns the successful attempt, or else the more informative failure: the later stage, or at the same
+// stage an error rather than a timeout. A failure to connect beats a connection that broke or timed out. If this
+// agent lacked the resources for one attempt, the shortage wins unless the other failure is definite, because one
+// unanswered attempt proves nothing.
 func better(first, second attempt) attempt {
 	switch {
 	case first.err == nil:
@@ -62,9 +60,9 @@ func better(first, second attempt) attempt {
 			return first
 		}
 		return second
-	case first.broken() && second.definite(): // its agent ended under the first one
+	case first.broken() && second.definite(): // the agent exited during the first attempt
 		return second
-	case (first.broken() || first.late) && second.stage == awa.StageConnect: // the first one had a kept connection
+	case (first.broken() || first.late) && second.stage == awa.StageConnect: // the first attempt reused a connection
 		return second
 	case depth(second.stage) > depth(first.stage):
 		return second
@@ -74,28 +72,28 @@ func better(first, second attempt) attempt {
 	return first
 }
 
-// definite reports whether a failure is an answer, so that there is no need to try again.
+// definite reports whether a failure is conclusive, so that no retry is needed.
 func (a attempt) definite() bool {
 	_, reason := errors.AsType[awa.Code](a.err)
 	return reason || !a.late && (a.stage == awa.StageResolve || a.stage == awa.StageConnect)
 }
 
-// broken reports whether a failure is that of a connection which was open and ended.
+// broken reports whether the attempt failed because an open connection was closed.
 func (a attempt) broken() bool {
 	_, reason := errors.AsType[awa.Code](a.err)
 	return !reason && !a.late && (a.stage == awa.StageReply || a.stage == awa.StageTLS)
 }
 
-// depth returns the order of the stages.
+// depth returns the position of s in the order of stages.
 func depth(s awa.Stage) int {
 	return slices.Index([]awa.Stage{awa.StageResolve, awa.StageConnect, awa.StageTLS, awa.StageReply}, s)
 }
 
-// stranger says who answered instead of the node, "" when it was the node
-// itself. cluster is ours, "" when we are of none yet.
+// stranger describes the agent that answered instead of the node, or returns "" if the node itself answered.
+// cluster is our cluster id, or "" if we have none yet.
 func stranger(node *awa.Node, self *awa.Self, cluster string) string {
 	who := self.Name
-	if awa.CheckName(who) != nil { // whatever answers there chose it, so it is not shown
+	if awa.CheckName(who) != nil { // untrusted input, so don't show it
 		who = "one without a proper name"
 	}
 	switch {
@@ -114,9 +112,8 @@ func stranger(node *awa.Node, self *awa.Self, cluster string) string {
 	return fmt.Sprintf("another agent answers there: %s of this cluster", who)
 }
 
-// excuseSelf makes this agent online for itself, because it is running. Where it can't
-// reach the address of its own entry, as behind a NAT that does not lead back in, that
-// stays as a note in Stage and Error. An answer of another agent there is no silence.
+// excuseSelf marks this agent's own entry online if it was offline. If the agent can't reach its own address, for
+// example behind a NAT without hairpinning, Stage and Error keep the failure. A mismatch is not excused.
 func (s *sweep) excuseSelf() {
 	for i := range s.out {
 		st := &s.out[i]

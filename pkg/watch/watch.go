@@ -16,22 +16,21 @@ import (
 	"are-we-alive/pkg/health"
 )
 
-// What stands in for the zero values of a Config.
+// Defaults for zero Config fields.
 const (
 	DefaultInFlight = 128
-	// DefaultMaxOpen is enough to ping ten thousand silent nodes in the time of one ping.
+	// DefaultMaxOpen is enough to ping ten thousand silent nodes within one ping timeout.
 	DefaultMaxOpen = 10_240
 )
 
-// Limits that nobody needs to set.
+// Limits that are not configurable.
 const (
-	// pingsPerSecond is the most that background sweeps make, averaged over
-	// a sweep and the pause after it. A sweep itself pings all nodes at once: a
-	// thousand warm pings are 25 ms of work, and were they spread over the whole
-	// interval, a dead node would be found one interval later.
+	// pingsPerSecond limits the rate of background pings, averaged over a sweep and the pause after it. A sweep
+	// still pings all nodes at once: a thousand warm pings are 25 ms of work, and spreading them over the interval
+	// would detect a dead node one interval later.
 	pingsPerSecond = 50
-	// coldPing is how many warm pings one costs that opens a connection: a TLS
-	// handshake is about 0.9 ms of processor time for both sides together.
+	// coldPing is the cost of a ping that opens a connection, in warm pings. A TLS handshake takes about 0.9 ms of
+	// processor time for both sides together.
 	coldPing = 10
 	// permitTime is how long a ping may hold a permit without an answer.
 	permitTime = 50 * time.Millisecond
@@ -42,22 +41,18 @@ const (
 	firstPermits = 32
 	// longSweep is how many ping timeouts a sweep of the longest list takes at most.
 	longSweep = 10
-	// maxProbes is how many requests for a second opinion, or for some nodes alone,
-	// are served at once; each is a sweep with its own goroutines.
+	// maxProbes limits the concurrent sweeps of Probe and Some. Each has its own goroutines.
 	maxProbes = 32
-	// maxTimed is how many sweeps for callers with different times to wait run at once.
+	// maxTimed limits the concurrent sweeps for callers with different time limits.
 	maxTimed = 8
 )
 
-// Pinger makes one attempt at a ping. It is called from many goroutines at
-// once.
+// Pinger makes one ping attempt. It must be safe for concurrent use.
 type Pinger interface {
-	// Ping asks the agent at addr, a host:port, who it is. With fresh it must
-	// not reuse a connection that was kept open, because that may be a dead
-	// one. It returns soon after ctx ends; ctx always has a deadline. The
-	// error is an *awa.PingError: the stage that was reached, and the
-	// system's own words without the address. Any other error counts as one
-	// of awa.StageReply.
+	// Ping asks the agent at addr, a host:port, for its Self. If fresh is set, it must open a new connection,
+	// because an idle one may be dead. It returns soon after ctx ends; ctx always has a deadline. The error is an
+	// *awa.PingError with the stage reached and the underlying error without the address. Any other error counts as
+	// awa.StageReply.
 	Ping(ctx context.Context, addr string, fresh bool) (awa.Self, error)
 }
 
@@ -65,12 +60,11 @@ type Pinger interface {
 // silent nodes take little memory.
 type Starter interface {
 	Pinger
-	// StartPing makes the attempt that Ping makes, and returns at once. done is called with what
-	// Ping returns, once, from another goroutine.
+	// StartPing is like Ping, but returns immediately. It calls done once, from another goroutine, with the result.
 	StartPing(ctx context.Context, addr string, fresh bool, done func(awa.Self, error))
 }
 
-// waiting makes any Pinger a Starter.
+// waiting adapts a Pinger to Starter by using a goroutine per attempt.
 type waiting struct{ Pinger }
 
 // StartPing implements Starter.
@@ -83,69 +77,58 @@ type Config struct {
 	Pinger Pinger
 	// Connect must be set if the list can have nodes without an agent.
 	Connect Connector
-	// Nodes returns the node list by id. It is not modified.
+	// Nodes returns the node list, sorted by id. The Watcher does not modify it.
 	Nodes func() []awa.Node
-	// Self returns who this agent is: its cluster is the one that others must
-	// be of.
+	// Self returns this agent's identity. Other agents must belong to its cluster.
 	Self func() awa.Self
-	// Await returns nil once the node list has that state, and an error when ctx ends before. A sweep
-	// calls it when another agent has a newer list. nil means that the list never gets there.
+	// Await blocks until the node list reaches state, or returns an error when ctx ends. A sweep calls it if
+	// another agent has a newer list. nil means that sweeps don't wait.
 	Await func(ctx context.Context, state uint64) error
-	// Heard, when set, is called for each answer that a node gave as itself, this
-	// agent's own entry included. It is called from many goroutines at once,
-	// and must be quick: the sweep waits for it.
+	// Heard, if set, is called for each answer from a node's own agent, including this agent. It is called
+	// concurrently and must be quick, because the sweep waits for it.
 	Heard func(awa.Node, awa.Self)
-	// Prober asks other agents for second opinions. nil means that nobody is
-	// asked.
+	// Prober asks other agents for second opinions. nil disables them.
 	Prober Prober
-	// Calls reports whether the agent with a uid has called this one since a time, and still does. It is asked about
-	// nodes that don't answer this agent while no other one can be asked. nil means that none does.
+	// Calls reports whether the agent with the given uid has called this agent since a time, and still does. It is
+	// used for failed nodes when no second opinion is available. nil means always false.
 	Calls func(uid string, since time.Time) bool
-	// Always returns the uids of agents that a background sweep of a long list pings
-	// besides its share: those on which edits depend. nil means none.
+	// Always returns the uids of the agents that edits depend on. Background sweeps of a long list ping them in
+	// addition to the share. nil means none.
 	Always func() []string
-	// Memory keeps over restarts since when each node is as it is. nil means
-	// that it counts from the start. Only Run writes to it.
+	// Memory stores each node's status time across restarts. If it is nil, times count from this agent's start.
+	// Only Run writes to it.
 	Memory Memory
-	// Clock is this agent's clock, which skews are measured against and since
-	// when is taken from. nil means time.Now. Only the pulse of a sweep compares
-	// two of its times; nothing is ordered by it.
+	// Clock is the source of status times and the reference for skews. nil means time.Now. No ordering depends on
+	// it.
 	Clock func() time.Time
 
-	// PingTimeout is the time of one ping with both its attempts. 0 means 1 s.
-	// Longer forgives slower networks; a sweep with a dead node in it takes
-	// as long.
+	// PingTimeout limits one ping, including both attempts. 0 means 1 s. A higher value tolerates slower networks,
+	// but a sweep with a dead node takes at least this long.
 	PingTimeout time.Duration
-	// Watch is the time from the start of one background sweep to the next,
-	// ±10 %. 0 means 5 s. A sweep of n nodes is made every n/50 s at most, and more
-	// seldom when connections have to be opened again (Kept).
+	// Watch is the time between the starts of two background sweeps, ±10 %. 0 means 5 s. Sweeps of n nodes are at
+	// least n/50 s apart, and more if connections must be reopened (see Kept).
 	Watch time.Duration
-	// Kept is how many connections the Pinger keeps open from one sweep to the
-	// next. 0 means all. A ping beyond that opens one, with its handshake, and
-	// counts as ten in the rate of background sweeps.
+	// Kept is how many connections the Pinger keeps open between sweeps. 0 means all. Each further ping needs a
+	// handshake, and counts as ten pings toward the background rate limit.
 	Kept int
-	// InFlight is how many pings run at once, over all sweeps. 0 means 128.
-	// Higher is faster where answers take long; it costs connections and
-	// bursts of work. Pings that wait for an answer for more than 50 ms are
-	// not counted, but those are at most 10240.
+	// InFlight is how many pings run at once, over all sweeps. 0 means 128. A higher value is faster with slow
+	// answers, but costs connections and bursts of work. Pings that have waited more than 50 ms count only toward
+	// MaxOpen.
 	InFlight int
-	// MaxOpen is how many pings are under way at once, including those that have waited
-	// long for an answer. 0 means 10240, and so does more. Lower makes sweeps slower, by up to the
-	// time of a ping for each dead node. A sweep that takes too long is given up, see Result.Short.
+	// MaxOpen limits all pending pings, including slow ones. The default and maximum is 10240. A lower value slows
+	// sweeps by up to one ping timeout per dead node. A sweep that takes too long is abandoned, see Result.Short.
 	MaxOpen int
-	// MaxSecond is how many of them have a second connection beside the first. 0 means all.
+	// MaxSecond is how many pending pings may have a parallel second attempt. 0 means all.
 	MaxSecond int
-	// Busy reports whether this process has more to do than its processors can:
-	// then a sweep runs no more pings at once than it does already. nil means
-	// what the Go scheduler says.
+	// Busy reports whether this process is overloaded, in which case a sweep does not increase its concurrency. nil
+	// means that the Go scheduler's metrics decide.
 	Busy func() bool
-	// Events, when set, is called with what a sweep found to have changed, and with each
-	// goodbye. It is called from many goroutines at once, and must not wait.
+	// Events, if set, is called with each sweep's changes and with each goodbye. It is called concurrently and must
+	// not block.
 	Events func([]awa.Event)
-	// Swept, when set, is called after each background sweep that could look at every
-	// node, in their order. The next one waits for it.
+	// Swept, if set, is called after each background sweep that had no shortage. The next sweep waits for it.
 	Swept func(Result)
-	// Log gets each change of a verdict. nil means none.
+	// Log receives each verdict change. nil disables logging.
 	Log *slog.Logger
 }
 
@@ -153,11 +136,11 @@ type Config struct {
 type Watcher struct {
 	cfg     Config
 	pinger  Starter
-	permits chan struct{} // filled by pings that hold a permit
-	open    chan struct{} // filled by all pings under way
-	second  chan struct{} // filled by second attempts beside the first
-	probes  chan struct{} // filled by probes under way
-	timed   chan struct{} // filled by sweeps of Shared that must be over in time
+	permits chan struct{} // semaphore for pings that hold a permit
+	open    chan struct{} // semaphore for all pending pings
+	second  chan struct{} // semaphore for parallel second attempts
+	probes  chan struct{} // semaphore for Probe and Some
+	timed   chan struct{} // semaphore for Shared sweeps with a deadline
 	news    chan struct{} // holds a token when there are unsaved sightings
 
 	shared singleflight.Group // sweeps under way, by state
@@ -169,13 +152,13 @@ type Watcher struct {
 	rumors    Rumors
 	unreached health.NotReached
 	short     error // of the last background sweep, see Result.Short
-	// sharedFrom is the state of the list when Run last pinged every node of it; without such a sweep,
-	// when it first left nodes to other agents. Those may not have pinged yet what was added later.
+	// sharedFrom is the list's state at Run's last full sweep, or else at its first share sweep. Other agents may
+	// not have pinged nodes added after that.
 	sharedFrom uint64
-	due        time.Time // when a background sweep will be over; zero while none is meant to run
+	due        time.Time // when the background sweep should end; zero if Run is not running
 }
 
-// New makes a Watcher and starts nothing.
+// New returns a Watcher. It starts no goroutines.
 func New(cfg Config) *Watcher {
 	cfg.PingTimeout = cmp.Or(cfg.PingTimeout, awa.DefaultPingTimeout)
 	cfg.Watch = cmp.Or(cfg.Watch, awa.DefaultWatch)
@@ -225,19 +208,18 @@ type Result struct {
 	At    time.Time // when it began
 	Took  time.Duration
 	Nodes []awa.NodeStatus // by node id; must not be modified
-	// Pinged is how many agents this one has pinged itself.
+	// Pinged is how many agents this agent pinged itself.
 	Pinged int
-	// Isolated reports whether this agent reached no other one, though there are some.
+	// Isolated reports whether there are other agents and this agent reached none of them.
 	Isolated bool
-	// Interim reports whether Run looks again before Config.Watch is over, as it does at a long
-	// list: half of its sweeps are.
+	// Interim reports whether Run sweeps again within the same Config.Watch period. In a long list, every other
+	// sweep is interim.
 	Interim bool
-	// Short, when not nil, says that nodes could not be looked at since this
-	// agent lacks something (awa.ErrShortage). Of those nothing is known, and
-	// Nodes must not be shown to anybody.
+	// Short, if not nil, is the awa.ErrShortage that kept this agent from pinging some nodes. Their status is
+	// unknown, and Nodes must not be shown.
 	Short error
-	// Lag is not zero when another agent had a newer list, which this agent did not get in time. Then nodes
-	// may be missing from Nodes, or have had another address.
+	// Lag is not zero if another agent had a newer list that did not arrive in time. Nodes may then be incomplete
+	// or have outdated addresses.
 	Lag health.Lag
 
 	missing []uint64 // see sweep.missing
@@ -245,17 +227,15 @@ type Result struct {
 	state   uint64   // of the list
 }
 
-// Sweep pings every node of the list at once, asks other agents about those
-// that failed, and returns one status for each, by id. It takes at most 2.2 times
-// the time of one ping, however many nodes are dead (3.5 times if they have no agent); twice that when the
-// process came to a standstill meanwhile and had to begin again. When ctx ends
-// early, so does the sweep: the nodes that it has learned nothing of are then
-// awa.Unjudged, and nothing of what it saw is remembered or reported.
+// Sweep pings every node at once, asks other agents about those that failed, and returns the statuses sorted by id.
+// It takes at most 2.2 ping timeouts, however many nodes are dead (3.5 if they have no agent), and twice that if
+// the process was paused. If ctx ends early, nodes without a result are awa.Unjudged, and nothing is recorded or
+// reported.
 func (w *Watcher) Sweep(ctx context.Context) []awa.NodeStatus {
 	return w.sweepAndNote(ctx, scope{}).Nodes
 }
 
-// sweepAndNote is one sweep with all that belongs to it.
+// sweepAndNote runs a sweep, catches up with a newer list, and records the results.
 func (w *Watcher) sweepAndNote(ctx context.Context, of scope) Result {
 	at := w.cfg.Clock()
 	began := time.Now()
@@ -275,7 +255,7 @@ func (w *Watcher) sweepAndNote(ctx context.Context, of scope) Result {
 	return l
 }
 
-// look makes a sweep, and another one when the process itself may be to blame for what failed.
+// look runs a sweep, and repeats it if a pause of this process may have caused failures.
 func (w *Watcher) look(ctx context.Context, of scope) *sweep {
 	s, late := w.round(ctx, of, false)
 	if late > 0 {
@@ -286,8 +266,8 @@ func (w *Watcher) look(ctx context.Context, of scope) *sweep {
 	return s
 }
 
-// round makes a sweep. late is not 0 when nodes failed and the process itself
-// may be to blame. Others are not asked about those nodes then, except in the last round.
+// round runs one sweep. late is not 0 if nodes failed and this process was paused. In that case it asks for second
+// opinions only if last is set.
 func (w *Watcher) round(ctx context.Context, of scope, last bool) (s *sweep, late time.Duration) {
 	s = newSweep(ctx, w)
 	s.limit(of)
@@ -319,12 +299,10 @@ func (s *sweep) wellAnswered() bool {
 	return !slices.ContainsFunc(s.out, func(st awa.NodeStatus) bool { return st.Verdict != awa.Online && st.Verdict != "" })
 }
 
-// Shared is Sweep for callers that may come by the thousand: those that ask while such
-// a sweep is under way share its result. state is that of the node list, so that a caller
-// who has just changed the list does not get a sweep of the old one. within is how long
-// the caller waits, 0 for as long as a sweep takes. Nodes that can't be pinged in that time
-// are awa.Unjudged. While maxTimed such sweeps are under way, further callers get one that takes as
-// long as it takes.
+// Shared is like Sweep, but concurrent callers share one sweep, so it can serve thousands. state is the list's
+// current state, so that a caller who just edited the list does not get a sweep of the old list. within is the
+// caller's time limit, or 0 for none. Nodes that can't be pinged in time are awa.Unjudged. While maxTimed sweeps
+// with a limit are running, further callers get a sweep without a limit.
 func (w *Watcher) Shared(state uint64, within time.Duration) Result {
 	within = w.alike(within)
 	key := fmt.Sprint(state, " within ", within)
@@ -337,8 +315,7 @@ func (w *Watcher) Shared(state uint64, within time.Duration) Result {
 				return Result{}, nil
 			}
 		}
-		// Not one caller's context, whose end would cut short the others'. A
-		// sweep ends soon by itself.
+		// Don't use one caller's context: canceling it would affect the other callers. A sweep ends soon anyway.
 		return w.sweepAndNote(context.Background(), scope{due: dueIn(within)}), nil
 	})
 	if r := v.(Result); within == 0 || !r.At.IsZero() {
@@ -347,9 +324,8 @@ func (w *Watcher) Shared(state uint64, within time.Duration) Result {
 	return w.Shared(state, 0)
 }
 
-// Run sweeps in the background until ctx ends, at once and then every
-// Config.Watch, see interval. It returns nil, once everything that it started has
-// ended.
+// Run sweeps immediately and then every Config.Watch (see interval) until ctx ends. It returns nil after all its
+// goroutines have exited.
 func (w *Watcher) Run(ctx context.Context) error {
 	var keeper sync.WaitGroup
 	keeper.Go(func() { w.writePending(ctx) })
@@ -357,7 +333,7 @@ func (w *Watcher) Run(ctx context.Context) error {
 	// None of this is deferred: a panic would wait for ctx, or for w.mu, instead of ending the process.
 	w.expect(time.Time{})
 	keeper.Wait()
-	w.flush() // what has changed since its last write
+	w.flush() // changes since the last write
 	return nil
 }
 
@@ -391,8 +367,7 @@ func (w *Watcher) sweepUntil(ctx context.Context) {
 	}
 }
 
-// keepResult keeps what a background sweep saw, unless it could not look at every node. Then
-// the result of the sweep before it stays.
+// keepResult stores a background sweep's result. After a shortage it keeps the previous result.
 func (w *Watcher) keepResult(l Result) {
 	w.mu.Lock()
 	before := w.short
@@ -411,15 +386,15 @@ func (w *Watcher) keepResult(l Result) {
 	}
 }
 
-// Shortage says that the last background sweep could not look at every node,
-// with awa.ErrShortage; nil when it could, and before the end of the first.
+// Shortage returns the awa.ErrShortage of the last background sweep. It returns nil if there was none, or no sweep
+// yet.
 func (w *Watcher) Shortage() error {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return w.short
 }
 
-// expect notes when a background sweep begins; the zero time is never.
+// expect sets the deadline of a background sweep that starts at began. The zero time clears it.
 func (w *Watcher) expect(began time.Time) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -432,9 +407,8 @@ func (w *Watcher) expect(began time.Time) {
 	}
 }
 
-// Overdue returns for how long a background sweep should have been over, 0 when
-// none is late. A machine that was paused, or is too busy, makes them late;
-// one that stays so has come to a standstill itself.
+// Overdue returns how late the background sweep is, or 0 if it is on time. A paused or overloaded server makes
+// sweeps late. A sweep that stays late means that the agent hangs.
 func (w *Watcher) Overdue() time.Duration {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -444,18 +418,16 @@ func (w *Watcher) Overdue() time.Duration {
 	return max(0, time.Since(w.due))
 }
 
-// Last returns what the last background sweep saw that could look at every node,
-// the zero Result before the end of the first.
+// Last returns the result of the last background sweep without a shortage, or the zero Result if there is none yet.
 func (w *Watcher) Last() Result {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return w.last
 }
 
-// interval is the time from the start of a background sweep of n nodes, to kept
-// of which a connection is open, to the start of the next. random, in [0,1),
-// keeps agents that were started together from sweeping together. An empty list
-// is that of a new cluster, whose first agent is about to be added to it.
+// interval returns the time between the starts of two background sweeps of n nodes, kept of which have an open
+// connection. random, in [0,1), keeps agents that started together from sweeping together. An empty list belongs to
+// a new cluster whose first agent is about to be added, so the interval is short.
 func interval(every time.Duration, n, kept int, random float64) time.Duration {
 	if n == 0 {
 		return min(every, time.Second)
@@ -465,6 +437,6 @@ func interval(every time.Duration, n, kept int, random float64) time.Duration {
 		cost += max(0, n-kept) * (coldPing - 1)
 	}
 	usual := float64(every) * (0.9 + 0.2*random)
-	shortest := float64(time.Second) * float64(cost) / pingsPerSecond * (1 + 0.1*random) // which keeps the rate
+	shortest := float64(time.Second) * float64(cost) / pingsPerSecond * (1 + 0.1*random) // enforces the rate limit
 	return time.Duration(max(usual, shortest))
 }
