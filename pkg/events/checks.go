@@ -26,14 +26,14 @@ func failing(st *awa.NodeStatus, at time.Time) (all []MessageEvent) {
 	return all
 }
 
-// undecided reports whether nobody knows if a code of a node still applies: the node is away, or the check is pending
-// after a restart. st is nil for a node that is not on the list.
+// undecided reports whether it is unknown if a node's code is still active, because the node is away or the check
+// is pending after a restart. st is nil for an unlisted node.
 func undecided(st *awa.NodeStatus, code awa.HealthCode) bool {
 	return st != nil && (st.Verdict != awa.Online ||
 		slices.ContainsFunc(st.Checks, func(c awa.CheckResult) bool { return c.State == awa.CheckPending && c.Code() == code }))
 }
 
-// checkState returns the state of a check by the cause of its event, "" for any other code.
+// checkState extracts a local check's state from its event's Why. It returns "" for other codes.
 func checkState(code awa.HealthCode, why string) (state string) {
 	if _, ok := code.CheckName(); ok {
 		state, _, _ = strings.Cut(why, ":")

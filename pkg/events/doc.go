@@ -1,41 +1,41 @@
-// Package events keeps what happened to the nodes of a cluster as one agent saw it (Log, History), and decides what to
-// notify (Notifier). This package is for the agent only.
+// Package events records what one agent saw happen to the nodes of a cluster (Log, History), and decides which
+// notifications to send (Notifier). This package is for the agent only.
 //
 // It owns when events are written, how many are kept, which problems are open, and which agent notifies. It leaves
-// pings to package watch, and services and their texts to package notify. Nothing of it goes through Raft, and no agent
-// sends its events to others.
+// pings to package watch, and notification services and their texts to package notify. Events do not go through
+// Raft, and agents do not send them to each other.
 //
 // # Notifications
 //
-// Notifications follow a state: the open problems. One is a node that is not online, or a health code, as it was
-// raised: with the name, address and labels of then. How the cluster is now and what people know of it may differ, and
-// a difference that has stood for two sweeps is a change. All changes go into one run, with all that is open after
-// them. It waits one sweep more while further nodes change, so that a rack that dies is one message. A problem under
-// maintenance is over for people, until the maintenance is.
+// A Notifier tracks the open problems, which are the problems that users have been notified of. A problem is a node
+// that is not online or a health code, with the name, address and labels it had when it was raised. A difference
+// between the cluster and the open problems that lasts two sweeps is a change. One run (a call of Receiver.Tell)
+// sends all changes and the problems that remain open. It waits one more sweep if further nodes are changing, so
+// that a dead rack is one message. Maintenance closes a problem until the maintenance ends.
 //
-// # Who tells it
+// # Which agent notifies
 //
-// The agent on duty: the leader, or without one for a while the online agent with the lowest id. No agent asks another
-// one what it has told, because all see the same. An agent takes a change for told once it has stood for a minute while
-// the leader answered, and said that it can notify people (awa.Self.Notifies). Until then people may know of it and may
-// not (problem.Unsure), and the next agent on duty tells it. So people hear twice of the last minute of a leader that
-// died, and nothing is lost with it.
+// The agent on duty notifies. That is the leader or, after a while without a leader, the online agent with the
+// lowest id. Agents do not ask each other what they sent, because all see the same cluster. An agent assumes that a
+// change was sent once it has lasted a minute during which the leader answered and could notify
+// (awa.Self.Notifies). Until then the problem is marked Unsure, and the next agent on duty sends the change. If a
+// leader dies, its last minute is therefore sent twice and nothing is lost.
 //
-// The leader may not know of some problems that people know of, and then another agent tells their end: one that told
-// them while there was no leader, or that alone could see them, and of the absence of the leader itself the first agent
-// that saw it.
+// The leader may not know some open problems, so another agent announces their end. If a problem was sent while
+// there was no leader, or only one agent could see it, the agent that sent it does so. If the problem was the
+// leader's own absence, the first other online agent does.
 //
 // # Invariants
 //
-//   - The sweeps never wait: Swept and Add only take notes.
-//   - Never two runs at once on one agent. A run ends after Timeout, with all its children.
-//   - A run that ended with any error told nothing. Its changes are told again, after pauses of 10 s to 5 min.
-//   - Log.Add never waits: not for a disk, and not for a reader. An event is on the disk a
-//     second later: a crash loses those of its last second.
-//   - What can't be written, because the disk is full, waits in memory for a time when it can.
-//     Of more than MaxPending events the newest are lost, and their number is logged.
-//   - There are at most Most events, and none older than Oldest.
-//   - The ids of events count up without gaps, also over restarts. An event whose writing
-//     ended with an error may get a place behind later ones, and never two.
-//   - Time in which no agent watched is not counted in a share (see Tally).
+//   - Sweeps never block: Swept and Add only update memory.
+//   - A Notifier has one run at a time. A Program and all its children are killed after Timeout.
+//   - A failed run counts as not sent. Its changes are retried after pauses of 10 s to 5 min.
+//   - Log.Add never waits for the disk or a reader. Events are written a second later, so a crash loses the last
+//     second.
+//   - If the disk is full, events wait in memory. Beyond MaxPending the newest are dropped, and their number is
+//     logged.
+//   - At most Most events are kept, and none older than Oldest.
+//   - Event ids increase without gaps, even across restarts. An event whose write failed may be stored after later
+//     events, but never twice.
+//   - Time in which the agent was not watching does not count toward uptime (see Tally).
 package events

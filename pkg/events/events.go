@@ -10,7 +10,7 @@ import (
 	"are-we-alive/pkg/awa"
 )
 
-// The bounds of what is kept.
+// Limits on stored events: their number and age.
 const (
 	Most   = 100_000
 	Oldest = 90 * 24 * time.Hour
@@ -19,26 +19,25 @@ const (
 )
 
 const (
-	// markEvery is how often it is written that this agent still watches.
+	// markEvery is how often the Log records that this agent is still watching.
 	markEvery = time.Minute
-	// gather is how long the first of some events waits for others, so that they share a
-	// write: a list that grows by a thousand nodes is not a thousand of them.
+	// gather is how long an event waits so that later events share its write. Adding a thousand nodes must not
+	// cause a thousand writes.
 	gather = time.Second
 )
 
-// Store keeps events.
+// Store stores events.
 type Store interface {
-	// AppendEvents keeps events with the next ids, at most so many in all, and none from
-	// before a time.
+	// AppendEvents stores events with the next ids. It keeps no more than most events, and none before oldest.
 	AppendEvents(all []awa.Event, most int, oldest time.Time) error
-	// Events returns the events that a query wants, as far as one call looks.
+	// Events returns one page of the events that match a query; see awa.EventSet.Through.
 	Events(awa.EventQuery) (awa.EventSet, error)
-	// KeepWatched keeps until when this agent has watched, Watched returns that.
+	// KeepWatched stores the time until which this agent has watched. Watched returns it.
 	KeepWatched(until time.Time) error
 	Watched() (time.Time, error)
 }
 
-// Log keeps the events of one agent. It is safe for concurrent use.
+// Log records one agent's events. It is safe for concurrent use.
 type Log struct {
 	store Store
 	clock func() time.Time
@@ -47,15 +46,15 @@ type Log struct {
 
 	mu      sync.Mutex
 	pending []awa.Event
-	lost    int // since the last line about it
+	lost    int // events dropped since this was last logged
 }
 
-// New makes a Log, which writes nothing before Run.
+// New returns a Log. It writes nothing until Run is called.
 func New(store Store, clock func() time.Time, log *slog.Logger) *Log {
 	return &Log{store: store, clock: clock, log: log, news: make(chan struct{}, 1)}
 }
 
-// Add keeps events. It returns at once.
+// Add queues events for writing. It does not block.
 func (l *Log) Add(all ...awa.Event) {
 	if len(all) == 0 {
 		return
@@ -71,7 +70,7 @@ func (l *Log) Add(all ...awa.Event) {
 	}
 }
 
-// Begin adds the event that the agent of a node watches again, since when it has not.
+// Begin adds an awa.EventWatching for this agent's node, with the time for which it was not watching.
 func (l *Log) Begin(node awa.Node) {
 	now := l.clock()
 	e := awa.Event{At: now, Kind: awa.EventWatching, NodeID: node.ID, Node: node.Name}
@@ -88,7 +87,7 @@ func (l *Log) Begin(node awa.Node) {
 	l.Add(e)
 }
 
-// Run writes what was added until ctx ends, and then what is left. It returns nil.
+// Run writes queued events until ctx ends, then writes the rest. It returns nil.
 func (l *Log) Run(ctx context.Context) error {
 	tick := time.NewTicker(markEvery)
 	defer tick.Stop()
@@ -122,7 +121,7 @@ func (l *Log) Run(ctx context.Context) error {
 	}
 }
 
-// flush writes all that waits.
+// flush writes all pending events.
 func (l *Log) flush() error {
 	l.mu.Lock()
 	all := l.pending
@@ -152,7 +151,7 @@ func (l *Log) takeLost() int {
 	return n
 }
 
-// Read returns the events that a query wants, as far as one call looks.
+// Read returns one page of the events that match q; see awa.EventSet.Through.
 func (l *Log) Read(q awa.EventQuery) (awa.EventSet, error) { return l.store.Events(q) }
 
 // Each calls f with all events since a time, in their order.
@@ -172,21 +171,21 @@ func (l *Log) Each(since time.Time, f func(awa.Event)) error {
 	}
 }
 
-// Recent is what happened since some time.
+// Recent summarizes the events since some time.
 type Recent struct {
-	Spans map[uint64][]awa.Span // what each node was, by its id; of gaps nothing is known
+	Spans map[uint64][]awa.Span // verdicts over time, by node id; gaps are unknown
 	Last  []awa.Event           // the newest first
 	// Planned are the spans in which each node was under maintenance. They have no verdict.
 	Planned map[uint64][]awa.Span
 }
 
-// Recent returns what happened since a time: what each node was, given how they are now, and
-// at most so many events.
+// Recent returns each node's spans since a time, and up to most of the latest events. current has the nodes'
+// present status.
 func (l *Log) Recent(current []awa.NodeStatus, since time.Time, most int) (Recent, error) {
 	t := NewTally(l.clock())
 	t.recent = since
 	r := Recent{Spans: make(map[uint64][]awa.Span, len(current)), Planned: map[uint64][]awa.Span{}}
-	began := map[uint64]time.Time{} // the maintenance of a node
+	began := map[uint64]time.Time{} // start of each node's maintenance
 	err := l.Each(since, func(e awa.Event) {
 		t.Add(e)
 		switch e.Kind {
@@ -216,7 +215,7 @@ func (l *Log) Recent(current []awa.NodeStatus, since time.Time, most int) (Recen
 	return r, nil
 }
 
-// Shares returns for which share of awa.ShareSpans each node was online.
+// Shares returns each node's uptime for each of awa.ShareSpans.
 func (l *Log) Shares(current []awa.NodeStatus) ([]awa.NodeShare, error) {
 	now := l.clock()
 	t := NewTally(now)

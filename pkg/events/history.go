@@ -10,32 +10,31 @@ import (
 	"are-we-alive/pkg/awa"
 )
 
-// History finds what happens to the list and to the cluster's health, and keeps it beside
-// what the sweeps find. Nothing is read from the disk while mu is held, since sweeps wait for
-// it. It is safe for concurrent use.
+// History detects changes of the list and of the cluster's health, and adds them to a Log. It never reads the disk
+// while holding mu, because sweeps wait for mu. It is safe for concurrent use.
 type History struct {
 	log  *Log
 	list List
 
 	mu         sync.Mutex
-	state      uint64                   // of the list when it was compared last
-	nodes      []awa.Node               // then, by id; shared with the store
-	maintained map[uint64]time.Time     // since when a node was seen under maintenance, by id
+	state      uint64                   // of the list at the last comparison
+	nodes      []awa.Node               // at that state, sorted by id; shared with the store
+	maintained map[uint64]time.Time     // when each maintenance was first seen, by node id
 	raised     map[conditionKey]*raised // nil before recall
 }
 
-// conditionKey is what a health code is of.
+// conditionKey identifies a health code and the agent that it affects.
 type conditionKey struct {
 	code  awa.HealthCode
 	agent string
 }
 
-// raised is a health code that holds, or did a moment ago.
+// raised is a health code that is active or just was.
 type raised struct {
 	since time.Time
-	ended time.Time // since when it does not hold any more; zero while it does
+	ended time.Time // zero while it is active
 	text  string
-	told  bool // it is an event
+	told  bool // an EventRaised was added
 }
 
 // List is the node list.
@@ -44,9 +43,9 @@ type List interface {
 	State() uint64
 	Nodes() []awa.Node
 	Agent(uid string) (awa.Node, bool)
-	// Page returns some of the changes after a state.
+	// Page returns up to limit changes after state since.
 	Page(since uint64, limit int) ([]awa.Change, error)
-	// Wait returns when the list has a state, or ctx ends.
+	// Wait blocks until the list reaches state or ctx ends.
 	Wait(ctx context.Context, state uint64) error
 }
 
@@ -55,9 +54,8 @@ func NewHistory(list List, log *Log) *History {
 	return &History{log: log, list: list, maintained: map[uint64]time.Time{}}
 }
 
-// Begin adds the event that this agent watches again, and takes the list as it is: what
-// happened to it before was not seen. It comes before the first sweep and the first change. name counts while
-// this agent is not on the list.
+// Begin adds an awa.EventWatching and takes the current list as the baseline, so earlier changes yield no events.
+// Call it before the first sweep and the first change. name is used if this agent is not on the list.
 func (h *History) Begin(name string) {
 	h.mu.Lock()
 	h.nodes, h.state = h.list.Nodes(), h.list.State()
@@ -87,8 +85,7 @@ func (h *History) Run(ctx context.Context) error {
 	}
 }
 
-// recall finds the health codes that held when this agent was stopped, so that they are
-// no news.
+// recall loads the health codes that were active when this agent stopped, so that they are not raised again.
 func (h *History) recall() {
 	before := map[conditionKey]*raised{}
 	err := h.log.Each(time.Time{}, func(e awa.Event) {
@@ -108,14 +105,13 @@ func (h *History) recall() {
 	h.raised = before
 }
 
-// found is an event of the list, and the change that made it: 0 for none, or one that has to
-// be searched.
+// found is a list event with the id of the change that caused it, or 0 if there is none or it must be searched for.
 type found struct {
 	awa.Event
 	change uint64
 }
 
-// compare finds what has changed in the list.
+// compare adds events for the list's changes since the last call.
 func (h *History) compare() {
 	all, since := h.differences(h.log.clock())
 	for _, f := range all {
@@ -132,8 +128,8 @@ func (h *History) compare() {
 	}
 }
 
-// editor says who made the first change after a state that is the one, "" when it is not
-// found. It reads the disk, so nobody may wait for it.
+// editor returns the author of the first change after since that matches isIt, or "" if none does. It reads the
+// disk, so the caller must not hold h.mu.
 func (h *History) editor(since uint64, isIt func(awa.Change) bool) string {
 	page, err := h.list.Page(since, pageOfChanges)
 	if err != nil {
@@ -147,11 +143,11 @@ func (h *History) editor(since uint64, isIt func(awa.Change) bool) string {
 	return by
 }
 
-// pageOfChanges is how many changes are searched for who made one.
+// pageOfChanges is how many changes editor searches.
 const pageOfChanges = 1000
 
-// differences returns how the list differs from before, by node, and the state before. Both
-// lists are by id, so that a walk along the two is enough, as often as the list changes.
+// differences returns the list's events since the last call, sorted by node, and the previous state. Both lists are
+// sorted by id, so one linear pass is enough even if the list changes often.
 func (h *History) differences(now time.Time) (all []found, since uint64) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -175,7 +171,7 @@ func (h *History) differences(now time.Time) (all []found, since uint64) {
 	return all, since
 }
 
-// nodeEvent is an event of a node.
+// nodeEvent returns an event about n.
 func nodeEvent(kind awa.EventKind, n awa.Node, now time.Time, why string) awa.Event {
 	return awa.Event{At: now, Kind: kind, NodeID: n.ID, Node: n.Name, Why: why}
 }
@@ -195,7 +191,7 @@ func (h *History) maintenance(now time.Time) (all []found) {
 		case !is && was:
 			delete(h.maintained, n.ID)
 			f := found{nodeEvent(awa.EventMaintenanceEnded, *n, now, "its time is over"), 0}
-			if n.Maintenance == "" { // somebody ended it
+			if n.Maintenance == "" { // ended by an edit
 				f.Why, f.change = "", n.Changed
 			}
 			f.Lasted = awa.Seconds(now.Sub(since))
@@ -205,9 +201,9 @@ func (h *History) maintenance(now time.Time) (all []found) {
 	return all
 }
 
-// Swept takes in a background sweep: maintenance that is over, and health codes that begin
-// or cease to hold. Codes that come and go from one sweep to the next are not listed as events.
-// Those of an agent that is not online are not known to have ceased.
+// Swept processes a background sweep. It adds events for expired maintenance and for raised or cleared health
+// codes. It ignores codes that come and go from one sweep to the next, and does not clear the codes of an agent
+// that is not online.
 func (h *History) Swept(nodes []awa.NodeStatus, conditions []awa.Condition) {
 	byName := map[string]*awa.NodeStatus{}
 	conditions = slices.Clip(conditions)
@@ -223,13 +219,13 @@ func (h *History) Swept(nodes []awa.NodeStatus, conditions []awa.Condition) {
 		return
 	}
 	now := h.log.clock()
-	for _, f := range h.maintenance(now) { // which are over: what is edited is found by compare
+	for _, f := range h.maintenance(now) { // expired maintenance; compare handles edits
 		h.log.Add(f.Event)
 	}
 	holds := map[conditionKey]bool{}
 	for _, c := range conditions {
 		key := conditionKey{c.Code, c.Agent}
-		if holds[key] { // of two agents that are not on the list, say
+		if holds[key] { // for example, two unlisted agents
 			continue
 		}
 		holds[key] = true
@@ -263,7 +259,7 @@ func (h *History) Swept(nodes []awa.NodeStatus, conditions []awa.Condition) {
 	}
 }
 
-// healthEvent is the event of a health code. The caller holds h.mu.
+// healthEvent returns an event about a health code. The caller holds h.mu.
 func (h *History) healthEvent(kind awa.EventKind, key conditionKey, at time.Time, why string) awa.Event {
 	e := awa.Event{At: at, Kind: kind, Code: key.code, Node: key.agent, Why: why}
 	i := slices.IndexFunc(h.nodes, func(n awa.Node) bool { return n.Key() == awa.NameKey(key.agent) })
@@ -273,7 +269,7 @@ func (h *History) healthEvent(kind awa.EventKind, key conditionKey, at time.Time
 	return e
 }
 
-// Stopped keeps that this agent itself is being stopped.
+// Stopped records that this agent is stopping.
 func (h *History) Stopped(why awa.StopReason) {
 	own, ok := h.list.Agent(h.list.Meta().UID)
 	if !ok {

@@ -11,51 +11,48 @@ import (
 	"are-we-alive/pkg/awa"
 )
 
-// Message is what a program reads from its standard input, as JSON. awa-agent(8) describes
-// it, with a schema.
+// Message is the JSON that the on_event program reads from its standard input. awa-agent(8) has the schema.
 type Message struct {
 	Cluster string `json:"cluster"`
-	// ClusterName is how people call it; Text begins with it.
+	// ClusterName is the display name. Text starts with it.
 	ClusterName string `json:"cluster_name,omitempty"`
 	Agent       string `json:"agent"` // the name of the agent that runs the program
-	// Again is set when a part of Events may have been passed on before, in a run that failed or by another agent.
+	// Again is set if some of Events may have been sent before, in a failed run or by another agent.
 	Again bool `json:"again,omitempty"`
-	// Test is set when nothing happened, and somebody tries whether messages arrive.
+	// Test is set in a message that only tests delivery.
 	Test bool `json:"test,omitempty"`
-	// Isolated is set when the agent reaches no other one: the fault may be its own.
+	// Isolated is set if the agent reaches no other agent, so the fault may be its own.
 	Isolated bool `json:"isolated,omitempty"`
-	// Text is what happened in one sentence, fit for a subject.
+	// Text is a one-sentence summary, suitable as a subject line.
 	Text string `json:"text"`
-	// Nodes is how many nodes of the list are not under maintenance, Online how many of these
-	// are online.
+	// Nodes counts the nodes that are not under maintenance. Online counts how many of them are online.
 	Nodes  int `json:"nodes"`
 	Online int `json:"online"`
-	// Events are what happened, MaxEvents at most, and More is how many more the next message has. Those of the severity ok
-	// end a problem, and have the name and labels that it was raised with. There are none in a message that repeats Open.
+	// Events has at most MaxEvents events, and More counts those left for the next message. An event with severity
+	// ok ends a problem, and has the problem's original name and labels. Events is empty in a reminder.
 	Events []MessageEvent `json:"events"`
 	More   int            `json:"more,omitempty"`
-	// Open are the problems that last after Events, each as the event that raised it: MaxEvents at most, and OpenMore
-	// is how many more there are.
+	// Open has the raising event of each problem that remains open, at most MaxEvents. OpenMore counts the rest.
 	Open     []MessageEvent `json:"open"`
 	OpenMore int            `json:"open_more,omitempty"`
-	// Repeat is how long after this message Open is passed on again, while there are any. 0 is never.
+	// Repeat is the time until the next reminder of open problems. 0 means never.
 	Repeat awa.Seconds `json:"repeat_s,omitempty"`
 }
 
-// MaxEvents is how many events a Message holds.
+// MaxEvents limits Message.Events and Message.Open.
 const MaxEvents = 1000
 
-// MessageEvent is an event with what the list said of its node when the problem was raised.
+// MessageEvent is an event with its node's address and labels from the time the problem was raised.
 type MessageEvent struct {
 	awa.Event
 	Host   string            `json:"host,omitempty"`
 	Port   *awa.Port         `json:"port,omitempty"`
 	Labels map[string]string `json:"labels,omitempty"`
-	// Severity is how bad it is: critical, warning or ok. What is over is ok.
+	// Severity is critical, warning or ok. The end of a problem is ok.
 	Severity awa.Severity `json:"severity"`
 }
 
-// newMessage makes a message of what changed and of what is open then.
+// newMessage returns a message with the given events and the problems that remain open.
 func newMessage(s Sweep, events, open []MessageEvent) Message {
 	m := Message{Cluster: s.Cluster, ClusterName: s.ClusterName, Agent: s.Agent, Isolated: s.Isolated,
 		Events: events, Open: open[:min(len(open), MaxEvents)], OpenMore: max(0, len(open)-MaxEvents), Text: textOf(events)}
@@ -77,8 +74,9 @@ func newMessage(s Sweep, events, open []MessageEvent) Message {
 	return m
 }
 
-// TestMessage only shows that messages arrive. Its event says that the agent's node is online, for monitoring systems that
-// take nothing but the state of a node. There is none while the sweep says otherwise, because it would end an alarm.
+// TestMessage returns a message that tests delivery. It has an online event for this agent's node, for monitoring
+// systems that accept only node states. If the node is not healthy, the event is omitted because it would clear an
+// alarm.
 func TestMessage(s Sweep) Message {
 	events := []MessageEvent{}
 	if st := s.agent(s.Agent); st != nil && st.Verdict == awa.Online && st.Flapping == 0 && !st.Node.InMaintenance(s.At) {
@@ -93,12 +91,12 @@ func TestMessage(s Sweep) Message {
 func (m Message) encode() []byte {
 	b, err := json.Marshal(m)
 	if err != nil {
-		panic(err) // it has nothing that JSON can't have
+		panic(err) // all fields are encodable
 	}
 	return append(b, '\n')
 }
 
-// severityOf is how bad an event is.
+// severityOf returns the severity of e.
 func severityOf(e awa.Event) awa.Severity {
 	switch e.Kind {
 	case awa.EventOffline, awa.EventMismatch:
@@ -113,20 +111,20 @@ func severityOf(e awa.Event) awa.Severity {
 	return awa.SeverityOK
 }
 
-// What a text holds at most.
+// Limits on Message.Text.
 const (
-	maxNamed = 5   // names of nodes of one kind
+	maxNamed = 5   // node names per event kind
 	maxWhy   = 200 // bytes of a cause
 )
 
-// textOrder is in which order a text names what happened.
+// textOrder is the order of event kinds in Message.Text.
 var textOrder = [...]awa.EventKind{
 	awa.EventOffline, awa.EventMismatch, awa.EventUnreachable, awa.EventFlapping, awa.EventRaised, awa.EventRebooted,
 	awa.EventRestarted, awa.EventSettled, awa.EventOnline, awa.EventCleared, awa.EventMaintenance, awa.EventRemoved,
 }
 
-// textOf says what happened: "web2 offline: no route to host", or of several "3 offline:
-// web1, web2, web3; 1 online: db1".
+// textOf summarizes one event as "web2 offline: no route to host", and several as "3 offline: web1, web2, web3; 1
+// online: db1".
 func textOf(events []MessageEvent) string {
 	names := map[awa.EventKind][]string{}
 	for _, e := range events {
@@ -159,5 +157,5 @@ func textOf(events []MessageEvent) string {
 	return strings.Join(parts, "; ")
 }
 
-// clip cuts a text that another program wrote.
+// clip truncates text from another program to maxWhy bytes.
 func clip(text string) string { return strings.ToValidUTF8(text[:min(len(text), maxWhy)], "") }

@@ -11,46 +11,46 @@ import (
 )
 
 const (
-	// stands is for how many sweeps a change must hold.
+	// stands is how many sweeps a change must last before it is sent.
 	stands = 2
-	// nearly is how much younger than SetReceiver wants a change may be for another one to wait for it.
+	// nearly is how close to its delay (see SetReceiver) a change must be for other changes to wait for it.
 	nearly = 10 * time.Second
-	// settles is after what time the change that another agent has to tell was told.
+	// settles is the time after which another agent is assumed to have sent a change.
 	settles = time.Minute
-	// firstPause and lastPause are the pauses after runs that failed.
+	// firstPause and lastPause bound the backoff after failed runs.
 	firstPause, lastPause = 10 * time.Second, 5 * time.Minute
-	// failsFor is for how long nobody could be notified before that is a health code.
+	// failsFor is how long notifications must fail before that becomes a health code.
 	failsFor = 20 * time.Second
 )
 
-// Memory keeps over restarts what people know.
+// Memory stores the open problems across restarts.
 type Memory interface {
 	Notified() ([]byte, error)
 	KeepNotified([]byte) error
 }
 
-// Receiver is who is told, such as a Program.
+// Receiver delivers messages. Program is an example.
 type Receiver interface {
-	// Check returns why nobody can be told anything now, if so.
+	// Check returns an error if messages can't be delivered now.
 	Check() error
-	// Tell passes on a message. After an error, all of it is passed on again.
+	// Tell delivers a message. After an error, its whole content is sent again.
 	Tell(context.Context, Message) error
 }
 
 // Sweep is what a background sweep saw.
 type Sweep struct {
 	Cluster, Agent string
-	ClusterName    string // how people call it, "" for no name
-	Isolated       bool   // the agent reaches no other one
-	Duty           bool   // it is the one that notifies
+	ClusterName    string // display name, "" for none
+	Isolated       bool   // this agent reaches no other agent
+	Duty           bool   // this agent is on duty and sends notifications
 	Leader         string // the name of the leader, "" when none answers
-	Notified       bool   // the leader says that it can notify people
+	Notified       bool   // the leader reports that it can send notifications
 	At             time.Time
-	Nodes          []awa.NodeStatus // by id
+	Nodes          []awa.NodeStatus // sorted by id
 	Conditions     []awa.Condition
 }
 
-// Notifier tells a Receiver of the open problems. It is safe for concurrent use.
+// Notifier sends changes of the open problems to a Receiver. It is safe for concurrent use.
 type Notifier struct {
 	store   Memory
 	log     *slog.Logger
@@ -61,20 +61,20 @@ type Notifier struct {
 	to      Receiver
 	repeat  time.Duration
 	after   time.Duration        // see SetReceiver
-	sweep   Sweep                // the last one
-	leader  string               // of sweep
-	since   time.Time            // since when it has been able to notify people
-	events  map[uint64]awa.Event // the last one of each node, until people know of it
+	sweep   Sweep                // the latest sweep
+	leader  string               // the leader in that sweep
+	since   time.Time            // since when that leader has been able to notify
+	events  map[uint64]awa.Event // each node's latest event, until it is sent
 	open    problems
-	changes map[subject]*change // how what is differs from open
-	waited  bool                // for further nodes
-	unkept  bool                // Memory does not know open as it is
-	told    time.Time           // when the last run on duty succeeded; zero when there was none since it came on duty
-	next    time.Time           // no run before that
-	pause   time.Duration       // after the next run that fails
+	changes map[subject]*change // differences between the cluster and open
+	waited  bool                // the run was already delayed once for more nodes
+	unkept  bool                // open has unsaved changes
+	told    time.Time           // last successful run; zero if none since coming on duty
+	next    time.Time           // earliest time of the next run
+	pause   time.Duration       // backoff after the next failed run
 }
 
-// trouble is why nobody can be notified.
+// trouble records why notifications fail, and since when.
 type trouble struct {
 	since time.Time
 	text  string // "" while nothing is known to be wrong
@@ -94,8 +94,8 @@ func NewNotifier(store Memory, log *slog.Logger) *Notifier {
 	return n
 }
 
-// SetReceiver sets who is told from now on. A problem is told once it has lasted for after, and again every repeat,
-// 0 for never.
+// SetReceiver replaces the Receiver. after is how long a problem must last before it is sent. repeat is the
+// interval between reminders, or 0 for none.
 func (n *Notifier) SetReceiver(to Receiver, repeat, after time.Duration) {
 	n.mu.Lock()
 	n.to, n.repeat, n.after, n.next, n.pause = to, repeat, after, time.Time{}, firstPause
@@ -104,7 +104,8 @@ func (n *Notifier) SetReceiver(to Receiver, repeat, after time.Duration) {
 	n.note(to.Check())
 }
 
-// Trouble says why people can't be notified, "" when nothing has been wrong for a while, and whether they can be.
+// Trouble reports whether notifications currently work. why is the error once they have failed for failsFor,
+// otherwise "".
 func (n *Notifier) Trouble() (why string, able bool) {
 	t := n.trouble.Load()
 	if t == nil || time.Since(t.since) < failsFor {
@@ -113,7 +114,7 @@ func (n *Notifier) Trouble() (why string, able bool) {
 	return t.text, t.text == ""
 }
 
-// note notes whether people can be notified.
+// note records the result of a check or a run.
 func (n *Notifier) note(err error) {
 	if err == nil {
 		n.trouble.Store(&trouble{})
@@ -129,19 +130,19 @@ func (n *Notifier) note(err error) {
 	n.trouble.Store(now)
 }
 
-// Add takes in what happened, for the words of a message. It returns at once.
+// Add records events, which supply the details of later messages. It does not block.
 func (n *Notifier) Add(all []awa.Event) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	for _, e := range all {
 		if e.Verdict != "" {
-			e.At = e.At.UTC().Truncate(time.Millisecond) // as in a message
+			e.At = e.At.UTC().Truncate(time.Millisecond) // the precision of a message
 			n.events[e.NodeID] = e
 		}
 	}
 }
 
-// Swept takes in a background sweep. It returns at once.
+// Swept processes a background sweep. It does not block.
 func (n *Notifier) Swept(s Sweep) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -156,7 +157,7 @@ func (n *Notifier) Swept(s Sweep) {
 	}
 }
 
-// Run tells people until ctx ends, when the run under way is ended too. It returns nil.
+// Run sends notifications until ctx ends, which also cancels a run in progress. It returns nil.
 func (n *Notifier) Run(ctx context.Context) error {
 	for {
 		select {
@@ -168,20 +169,20 @@ func (n *Notifier) Run(ctx context.Context) error {
 	}
 }
 
-// tell makes a run if there is something to tell.
+// tell sends a message if one is due.
 func (n *Notifier) tell(ctx context.Context) {
 	n.keep()
 	n.mu.Lock()
 	to := n.to
 	n.mu.Unlock()
-	err := to.Check() // which may wait for a disk
+	err := to.Check() // may block on the disk
 	if err == nil {
 		m, changes, idle := n.begin()
 		switch {
 		case m != nil:
 			n.keep()
 			if err = to.Tell(ctx, *m); ctx.Err() != nil {
-				return // the next agent on duty tells it again
+				return // the next agent on duty sends it again
 			}
 			n.end(changes, err)
 		case !idle:
@@ -191,7 +192,7 @@ func (n *Notifier) tell(ctx context.Context) {
 	n.note(err)
 }
 
-// keep passes to the Memory what people know.
+// keep saves the open problems to Memory if they changed.
 func (n *Notifier) keep() {
 	n.mu.Lock()
 	b, unkept := []byte(nil), n.unkept

@@ -12,36 +12,36 @@ import (
 	"are-we-alive/pkg/awa"
 )
 
-// subject is what a problem is of: a node or a health code. For people it is another one under another name.
+// subject identifies the node or health code that a problem is about. A rename makes it a different subject.
 type subject struct {
-	cluster string // its name
-	node    uint64 // 0 of a health code
+	cluster string // the cluster name
+	node    uint64 // 0 for a health code
 	code    awa.HealthCode
-	name    string // of the node, or of the agent that the code is of
+	name    string // of the node, or of the agent that has the code
 }
 
 func compareSubjects(a, b subject) int {
 	return cmp.Or(cmp.Compare(a.node, b.node), cmp.Compare(a.code, b.code), strings.Compare(a.name, b.name))
 }
 
-// problem is a problem that people know of, as it was raised. One under maintenance has the severity ok. Its JSON is
-// that of the Memory.
+// problem is a problem that users were notified of, as it was raised. Under maintenance its severity is ok. Memory
+// stores it as JSON.
 type problem struct {
 	MessageEvent
 	Cluster string `json:"cluster_name,omitempty"`
-	// Unsure is set while people may know of the problem, or of its end, and may not.
+	// Unsure is set while it is unknown whether users were notified of the problem or its end.
 	Unsure bool `json:"unsure,omitempty"`
-	// Own is set when this agent told it, and the leader may not know of it.
+	// Own is set if this agent sent the problem and the leader may not know it.
 	Own bool `json:"own,omitempty"`
 }
 
-// problems are those that people know of.
+// problems is the set of open problems.
 type problems map[subject]problem
 
 func (all problems) encode() []byte {
 	b, err := json.Marshal(slices.Collect(maps.Values(all)))
 	if err != nil {
-		panic(err) // it has nothing that JSON can't have
+		panic(err) // all fields are encodable
 	}
 	return b
 }
@@ -55,7 +55,7 @@ func (all problems) decode(b []byte) error {
 	return err
 }
 
-// know notes that people know of a change.
+// know records that users were notified of c.
 func (all problems) know(c *change, own bool) {
 	delete(all, c.subject)
 	if !c.over() || c.event.Kind == awa.EventMaintenance {
@@ -63,7 +63,7 @@ func (all problems) know(c *change, own bool) {
 	}
 }
 
-// doubt notes that people may know of a change, and may not. It reports whether that is new.
+// doubt records that users may have been notified of c. It reports whether that changed the set.
 func (all problems) doubt(c *change, own bool) bool {
 	p, ok := all[c.subject]
 	if !ok && c.over() || p.Unsure && (p.Own || !own) {
@@ -77,7 +77,7 @@ func (all problems) doubt(c *change, own bool) bool {
 	return true
 }
 
-// list returns those that last, in a cluster of that name.
+// list returns the ongoing problems of the named cluster.
 func (all problems) list(cluster string) []MessageEvent {
 	events := []MessageEvent{}
 	for _, key := range slices.SortedFunc(maps.Keys(all), compareSubjects) {
@@ -88,18 +88,18 @@ func (all problems) list(cluster string) []MessageEvent {
 	return events
 }
 
-// change is how something differs from what people know of it.
+// change is a difference between a subject's current state and its last notification.
 type change struct {
 	subject
-	event  MessageEvent // that tells them
-	sweeps int          // for which it has held
+	event  MessageEvent // the event to send
+	sweeps int          // how many sweeps it has lasted
 	since  time.Time
-	began  time.Time // since when something has been wrong, whatever it was
+	began  time.Time // start of the problem, across changes of state
 }
 
 func (c *change) over() bool { return c.event.Severity == awa.SeverityOK }
 
-// stateOf is what matters of an event: two with the same state need not both be told.
+// stateOf returns the state that e reports. A second event with the same state need not be sent.
 func stateOf(e MessageEvent) string {
 	if e.Kind == awa.EventFlapping || e.Verdict == "" {
 		return string(e.Kind) + checkState(e.Code, e.Why)
@@ -107,7 +107,7 @@ func stateOf(e MessageEvent) string {
 	return string(e.Verdict)
 }
 
-// follow takes in the states of a sweep. The caller holds n.mu.
+// follow updates n.changes from a sweep. The caller holds n.mu.
 func (n *Notifier) follow(s Sweep) {
 	seen := map[subject]bool{}
 	for i := range s.Nodes {
@@ -124,7 +124,7 @@ func (n *Notifier) follow(s Sweep) {
 			continue
 		}
 		seen[key] = true
-		if !well && st.Goodbye.Restarting(s.At) { // nothing is wrong so far
+		if !well && st.Goodbye.Restarting(s.At) { // not a problem yet
 			delete(n.changes, key)
 			continue
 		}
@@ -139,7 +139,7 @@ func (n *Notifier) follow(s Sweep) {
 	}
 	for _, c := range s.Conditions {
 		key := subject{s.ClusterName, 0, c.Code, c.Agent}
-		if seen[key] || c.Code.Severity() == awa.SeverityOK || // the agent on duty says itself that it can again
+		if seen[key] || c.Code.Severity() == awa.SeverityOK || // the agent on duty can't report its own failure to notify
 			c.Code == awa.NotNotified && (c.Agent == s.Agent || c.Agent == s.Leader) {
 			continue
 		}
@@ -168,7 +168,7 @@ func (n *Notifier) follow(s Sweep) {
 	n.relyOn(s)
 }
 
-// expectBack has people told of the return of a node that went away under a maintenance that lasts until then. The
+// expectBack arranges a notification for the return of a node that is away under an until-online maintenance. The
 // caller holds n.mu.
 func (n *Notifier) expectBack(key subject, now MessageEvent) {
 	if _, known := n.open[key]; known {
@@ -179,7 +179,7 @@ func (n *Notifier) expectBack(key subject, now MessageEvent) {
 	n.open[key], n.unkept = problem{MessageEvent: now, Cluster: key.cluster}, true
 }
 
-// agent returns the node of a name, nil for none.
+// agent returns the node with the given name, or nil.
 func (s *Sweep) agent(name string) *awa.NodeStatus {
 	for i := range s.Nodes {
 		if s.Nodes[i].Node.Name == name {
@@ -189,7 +189,7 @@ func (s *Sweep) agent(name string) *awa.NodeStatus {
 	return nil
 }
 
-// eventOf is the event that says how a node is: the last one, or otherwise what the sweep says itself.
+// eventOf returns an event for the node's current status: e if it still matches, otherwise one built from st.
 func eventOf(st *awa.NodeStatus, e awa.Event, now time.Time) MessageEvent {
 	flapping := st.Flapping > 0
 	if flapping != (e.Kind == awa.EventFlapping) || !flapping && e.Verdict != st.Verdict {
@@ -212,7 +212,8 @@ func eventOf(st *awa.NodeStatus, e awa.Event, now time.Time) MessageEvent {
 	return m
 }
 
-// compare notes whether something differs from what people know of it. now says how it is. The caller holds n.mu.
+// compare updates the change for key by comparing its current state, now, with its open problem. The caller holds
+// n.mu.
 func (n *Notifier) compare(key subject, now MessageEvent, maintained bool) {
 	known, ok := n.open[key]
 	over := now.Severity == awa.SeverityOK
@@ -227,7 +228,7 @@ func (n *Notifier) compare(key subject, now MessageEvent, maintained bool) {
 	c := n.changes[key]
 	if ok {
 		same := stateOf(known.MessageEvent) == stateOf(now)
-		if same && c != nil && c.over() && time.Since(n.since) < 2*settles { // who was on duty before may have told that end
+		if same && c != nil && c.over() && time.Since(n.since) < 2*settles { // the previous leader may have sent its end
 			known.Unsure, n.unkept = true, true
 			n.open[key] = known
 		}
@@ -256,7 +257,7 @@ func (n *Notifier) compare(key subject, now MessageEvent, maintained bool) {
 	c.sweeps++
 }
 
-// relyOn notes what another agent has told people, once it must have done so. The caller holds n.mu.
+// relyOn marks changes as sent once the agent on duty must have sent them. The caller holds n.mu.
 func (n *Notifier) relyOn(s Sweep) {
 	if s.Leader != n.leader || !s.Notified {
 		n.leader, n.since = s.Leader, time.Now()
@@ -281,25 +282,26 @@ func (n *Notifier) relyOn(s Sweep) {
 		case settled && time.Since(since) >= settles && c.sweeps > 2*stands && !alone(c.event):
 			n.know(c, false)
 		case n.lasts(c) && n.open.doubt(c, false):
-			n.unkept = true // all agents may end before the minute does
+			n.unkept = true // all agents may stop before the change settles
 		}
 	}
 }
 
-// alone reports whether other agents may not see a problem: that this one can't reach a node, or a code of no agent.
+// alone reports whether only this agent may see the problem: an unreachable node, or a health code without an
+// agent.
 func alone(e MessageEvent) bool {
 	return e.Verdict == awa.Unreachable || e.Node == "" && e.Kind == awa.EventRaised
 }
 
-// lasts reports whether a change is old enough to be told. What is over always is. The caller holds n.mu.
+// lasts reports whether c is old enough to be sent. The end of a problem always is. The caller holds n.mu.
 func (n *Notifier) lasts(c *change) bool { return c.over() || time.Since(c.began) >= n.after }
 
-// tells reports whether this agent has to tell people of a change: of each while it is on duty, and otherwise of the end of
-// what the leader may not know of. That is what this agent told without it, and, for the first agent besides the leader,
-// what people know of the leader. The caller holds n.mu.
+// tells reports whether this agent must send c. On duty, it sends every change. Otherwise it sends only the end of
+// problems that the leader may not know: its Own problems and, if it is the first online agent other than the
+// leader, problems about the leader. The caller holds n.mu.
 func (n *Notifier) tells(c *change) bool {
 	s := &n.sweep
-	_, isCheck := c.code.CheckName() // the leader knows its own
+	_, isCheck := c.code.CheckName() // the leader knows its own checks
 	switch {
 	case s.Duty || s.Leader == "" || !c.over():
 		return s.Duty
@@ -312,10 +314,10 @@ func (n *Notifier) tells(c *change) bool {
 	return i >= 0 && s.Nodes[i].Node.Name == s.Agent
 }
 
-// owns reports whether the next leader may not know of a change that this agent tells. The caller holds n.mu.
+// owns reports whether the next leader may not know a change that this agent sends. The caller holds n.mu.
 func (n *Notifier) owns(c *change) bool { return n.sweep.Leader != n.sweep.Agent || alone(c.event) }
 
-// know notes that people know of a change. The caller holds n.mu.
+// know records that users were notified of c. The caller holds n.mu.
 func (n *Notifier) know(c *change, own bool) {
 	n.open.know(c, own)
 	n.unkept = true
@@ -327,10 +329,10 @@ func (n *Notifier) know(c *change, own bool) {
 	}
 }
 
-// due returns the changes that this agent has to tell now. idle is set when there are none, not even new ones. The
-// caller holds n.mu.
+// due returns the changes that this agent must send now. idle is set if it has no changes to send, now or later.
+// The caller holds n.mu.
 func (n *Notifier) due() (all []*change, idle bool) {
-	s, more := n.sweep, false // nodes are just changing
+	s, more := n.sweep, false // more: other nodes will be due soon
 	idle = true
 	for _, c := range n.changes {
 		if !n.tells(c) {
@@ -350,14 +352,14 @@ func (n *Notifier) due() (all []*change, idle bool) {
 	n.waited = false
 	slices.SortFunc(all, func(a, b *change) int { return compareSubjects(a.subject, b.subject) })
 	if i := slices.IndexFunc(all, func(c *change) bool { return c.cluster != s.ClusterName }); i >= 0 {
-		old := all[i].cluster // whose problems end first
+		old := all[i].cluster // close the problems under the old name first
 		all = slices.DeleteFunc(all, func(c *change) bool { return c.cluster != old })
 	}
 	return all, idle
 }
 
-// lastOpen returns how long ago the youngest problem that lasts began, -1 for none. The agent on duty before has told it
-// then. The caller holds n.mu.
+// lastOpen returns the age of the newest open problem, or -1 if there is none. The previous agent on duty sent a
+// message at about that time. The caller holds n.mu.
 func (n *Notifier) lastOpen(cluster string, now time.Time) (ago time.Duration) {
 	ago = -1
 	for key, p := range n.open {
@@ -368,8 +370,7 @@ func (n *Notifier) lastOpen(cluster string, now time.Time) (ago time.Duration) {
 	return ago
 }
 
-// begin returns the message of a run that is due, nil for none, and its changes. idle is set when there is nothing to
-// tell at all.
+// begin returns the message that is due, or nil, and its changes. idle is set if nothing is waiting to be sent.
 func (n *Notifier) begin() (m *Message, changes []*change, idle bool) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -401,7 +402,7 @@ func (n *Notifier) begin() (m *Message, changes []*change, idle bool) {
 	return &message, changes, false
 }
 
-// end takes in how a run ended.
+// end records the result of a run.
 func (n *Notifier) end(changes []*change, err error) {
 	n.mu.Lock()
 	defer n.mu.Unlock()

@@ -20,11 +20,11 @@ const Timeout = 30 * time.Second
 type Program struct {
 	Path string
 	Log  *slog.Logger
-	// Print takes each line that the program wrote; nil is the log.
+	// Print receives each line of the program's output. nil means Log.
 	Print func(line string)
-	// Timeout is how long a run may last; 0 is the constant.
+	// Timeout is how long a run may last. 0 means the package's Timeout.
 	Timeout time.Duration
-	// User is who runs the program; nil is the user of this process. Only root can name another one.
+	// User is the user to run the program as. nil means the current user. Only root can choose another user.
 	User *syscall.Credential
 }
 
@@ -36,8 +36,8 @@ func (p Program) Check() error {
 	return command.CheckAs(p.Path, os.Geteuid())
 }
 
-// Tell implements Receiver. It returns when the program and all that it started have ended. The last line that
-// the program wrote goes into the error of a run that failed.
+// Tell implements Receiver. It returns when the program and all its children have exited. If the program fails, the
+// error includes its last line of output.
 func (p Program) Tell(ctx context.Context, m Message) error {
 	if err := p.Check(); err != nil {
 		return err

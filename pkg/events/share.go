@@ -6,29 +6,28 @@ import (
 	"are-we-alive/pkg/awa"
 )
 
-// Tally sums up for how long each node was online, and for how long it was watched, out of
-// events in their order. Times are those at which events were seen, so a clock that was set
-// makes them wrong by as much.
+// Tally computes how long each node was watched and online from events in order. It uses the events' wall clock
+// times, so setting the clock distorts the result by the same amount.
 type Tally struct {
 	now     time.Time
-	recent  time.Time // from when on spans are kept
+	recent  time.Time // spans before this are not kept
 	nodes   map[uint64]*line
-	watched time.Time // since when this agent watches without a break, as far as is known
+	watched time.Time // start of this agent's uninterrupted watch, if known
 }
 
-// line is what is known of one node up to some event.
+// line is one node's timeline up to the last added event.
 type line struct {
 	shares   [len(awa.ShareSpans)]awa.Share
 	spans    []awa.Span  // since Tally.recent
-	verdict  awa.Verdict // "" is not known
-	from     time.Time   // since when it is
-	flapping bool        // the event at its end says for how long it was away
+	verdict  awa.Verdict // "" if unknown
+	from     time.Time   // start of the verdict
+	flapping bool        // the settling event will have the time away
 }
 
-// NewTally makes a Tally that sums up to now.
+// NewTally returns a Tally for the period that ends at now.
 func NewTally(now time.Time) *Tally { return &Tally{now: now, recent: now, nodes: map[uint64]*line{}} }
 
-// Add takes in the next event.
+// Add adds the next event.
 func (t *Tally) Add(e awa.Event) {
 	switch {
 	case e.Kind == awa.EventWatching:
@@ -59,7 +58,7 @@ func (t *Tally) Add(e awa.Event) {
 	l.verdict, l.from, l.flapping = e.Verdict, e.At, e.Kind == awa.EventFlapping
 }
 
-// end adds the time up to a moment, of which the node was away for some.
+// end closes the current span at to. away is how much of it the node was away.
 func (t *Tally) end(l *line, to time.Time, away time.Duration) {
 	if l.verdict == "" || !to.After(l.from) {
 		return
@@ -76,7 +75,7 @@ func (t *Tally) end(l *line, to time.Time, away time.Duration) {
 	t.add(l, awa.Span{From: l.from, To: to, Verdict: verdict})
 }
 
-// add adds a span.
+// add counts s toward the node's shares, and keeps it if it is recent.
 func (t *Tally) add(l *line, s awa.Span) {
 	if s.To.After(t.recent) {
 		l.keep(awa.Span{From: later(s.From, t.recent), To: s.To, Verdict: s.Verdict})
@@ -90,10 +89,10 @@ func (t *Tally) add(l *line, s awa.Span) {
 	}
 }
 
-// maxSpans bounds what is kept of one node. Of more the earliest are dropped.
+// maxSpans limits the spans kept per node. The oldest are dropped.
 const maxSpans = 200
 
-// keep adds a span to those that are kept, or makes the last of them longer.
+// keep appends s, or extends the last span if s continues it.
 func (l *line) keep(s awa.Span) {
 	if last := len(l.spans) - 1; last >= 0 && l.spans[last].Verdict == s.Verdict && l.spans[last].To.Equal(s.From) {
 		l.spans[last].To = s.To
@@ -111,8 +110,8 @@ func later(a, b time.Time) time.Time {
 	return b
 }
 
-// Shares returns the shares of nodes, given how they are now. What a node did while it is
-// flapping counts once it has settled.
+// Shares returns the nodes' uptimes, given their current status. A flapping period counts once the node has
+// settled.
 func (t *Tally) Shares(current []awa.NodeStatus) []awa.NodeShare {
 	all := make([]awa.NodeShare, 0, len(current))
 	for _, n := range current {
@@ -121,7 +120,7 @@ func (t *Tally) Shares(current []awa.NodeStatus) []awa.NodeShare {
 	return all
 }
 
-// closed returns the line of a node up to now, given how it is.
+// closed returns the node's timeline extended to now, given its current status.
 func (t *Tally) closed(n awa.NodeStatus) *line {
 	l := t.nodes[n.Node.ID]
 	if l == nil {
