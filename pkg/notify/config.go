@@ -11,18 +11,18 @@ import (
 	"time"
 )
 
-// Target is an entry of notify in the configuration: whom to notify, and of what.
+// Target is one entry of the notify setting: a URL and its options.
 type Target struct {
 	URL URL
-	// After is how long a problem must last before it is told.
+	// After is how long a problem must last before it is sent.
 	After time.Duration
-	// Repeat is how long after a message the open problems are told again; 0 is never.
+	// Repeat is the interval between reminders of open problems. 0 means never.
 	Repeat time.Duration
-	// Resolved has the end of a problem told too.
+	// Resolved enables a message when a problem ends.
 	Resolved bool
 }
 
-// Config are the targets of a configuration. It implements encoding.TextUnmarshaler for the JSON of notify.
+// Config is the notify setting. It implements encoding.TextUnmarshaler.
 type Config struct{ Targets []Target }
 
 // The bounds of a Config.
@@ -35,15 +35,15 @@ const (
 // String implements fmt.Stringer, without secrets.
 func (c Config) String() string { return fmt.Sprint(c.Targets) }
 
-// UnmarshalText reads a URL, or the JSON of notify: a URL, an object, or an array of these. An error says in one
-// sentence what is wrong with notify, and has no secret.
+// UnmarshalText parses a bare URL or JSON: a URL string, an object, or an array of these. Errors are one sentence
+// about the setting and contain no secrets.
 func (c *Config) UnmarshalText(text []byte) error {
 	c.Targets = nil
 	text = bytes.TrimSpace(text)
 	if len(text) == 0 {
 		return nil
 	}
-	if !strings.ContainsRune(`["{`, rune(text[0])) { // of the command line or the environment
+	if !strings.ContainsRune(`["{`, rune(text[0])) { // a bare URL from the command line or the environment
 		text, _ = json.Marshal(string(text))
 	}
 	var entries []json.RawMessage
@@ -88,7 +88,7 @@ func readTarget(entry json.RawMessage) (t Target, err error) {
 	if err := t.URL.check(); err != nil {
 		return t, err
 	}
-	// A message to these opens an incident, which a second one would not close.
+	// Every message to these services opens an incident, so a second message would not close the first.
 	t.Resolved = !slices.Contains([]string{"opsgenie", "pagerduty"}, t.URL.service())
 	for key, value := range fields {
 		wrong := error(nil)

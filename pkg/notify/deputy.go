@@ -11,26 +11,26 @@ import (
 	"are-we-alive/pkg/events"
 )
 
-// An agent that can't reach a service asks others to tell people, one after the other, with the id of the URL. The URL
-// itself is in the configuration of each. Agents of an older release refuse, and the next one is asked.
+// An agent that can't reach a service asks other agents in turn to send the notification. It passes only the URL's
+// id, because every agent has the URL in its configuration. Older agents refuse, and the next agent is asked.
 //
-// A service that is slow may have told people although the attempt failed. So an attempt ends with the first agent that
-// had to wait for it.
+// A slow service may deliver a message even though the request failed. An attempt therefore stops after the first
+// agent that was slow to fail.
 
 const (
-	// deputies is how many agents are asked at each attempt. The next attempt asks the next ones.
+	// deputies is how many agents one attempt asks. The next attempt continues with the following agents.
 	deputies = 5
-	// slow is how long an agent that can't reach the service takes at least when it had to wait for that.
+	// slow is the time after which a failed request is assumed to have waited for the service.
 	slow = 5 * time.Second
 	// maxNotices is how many messages an agent passes on for others within noticeSpan.
 	maxNotices, noticeSpan = 20, time.Minute
 )
 
-// errNoDeputy is the end of an attempt that nobody else could help with.
+// errNoDeputy is returned when no other agent could send the message.
 var errNoDeputy = errors.New("no other agent can send it either")
 
-// askOthers has another agent tell people, or call the heartbeat URL, and logs that it did. It begins with the one that
-// could last time.
+// askOthers asks other agents to send a notification or call the heartbeat URL, and logs did on success. It starts
+// with the agent that succeeded last.
 func (d *Dispatcher) askOthers(ctx context.Context, id string, text Text, did string) error {
 	d.mu.Lock()
 	nodes := d.nodes
@@ -60,12 +60,12 @@ func (d *Dispatcher) askOthers(ctx context.Context, id string, text Text, did st
 	return errNoDeputy
 }
 
-// silence is for how long a leader may know no URLs before another agent notifies people by them.
+// silence is how long the leader may lack notify URLs before another agent takes over sending to them.
 const silence = 30 * time.Second
 
-// standIn is a sweep for those who are notified by URLs. A leader of an older release knows no URLs, nor does one whose
-// configuration has none. Then the first agent that does is on duty, as all agents see it: in a long list one of the
-// voters, which everybody watches. The caller holds d.mu.
+// standIn returns s adjusted for the URL notifiers. If the leader has no URLs, because of its version or
+// configuration, the first agent that has URLs is on duty. In a long list that must be a voter, because all agents
+// watch the voters and so choose the same agent. The caller holds d.mu.
 func (d *Dispatcher) standIn(s events.Sweep, voters []string) events.Sweep {
 	has := func(n awa.NodeStatus) bool { return n.Verdict == awa.Online && n.Self != nil && n.Self.NotifyURLs }
 	leader := slices.IndexFunc(s.Nodes, func(n awa.NodeStatus) bool { return n.Node.Name == s.Leader })
@@ -89,14 +89,14 @@ func (d *Dispatcher) standIn(s events.Sweep, voters []string) events.Sweep {
 	return s
 }
 
-// notices counts what an agent has passed on for others. It is safe for concurrent use.
+// notices rate-limits the messages sent for other agents. It is safe for concurrent use.
 type notices struct {
 	mu    sync.Mutex
 	since time.Time
 	count int
 }
 
-// allow reports whether one more may be passed on now.
+// allow reports whether another message may be sent now.
 func (n *notices) allow() bool {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -107,7 +107,7 @@ func (n *notices) allow() bool {
 	return n.count <= maxNotices
 }
 
-// PassOn sends a text for another agent, which can't reach the service. own is this agent's name. Its errors are
+// PassOn sends a notice for an agent that can't reach the service. own is this agent's name. All errors are
 // awa.ErrNotReachable.
 func (d *Dispatcher) PassOn(ctx context.Context, own string, n awa.Notice) error {
 	send := d.sender(n.To)

@@ -14,34 +14,34 @@ import (
 	"are-we-alive/pkg/ratelog"
 )
 
-// onEvent is the way to notify people by the on_event program. The others are the ids of URLs.
+// onEvent is the way (notification channel) of the on_event program. All other ways are URL ids.
 const onEvent = ""
 
-// Agent is what a Dispatcher needs of its agent. All fields must be set.
+// Agent is what a Dispatcher needs from its agent. All fields must be set.
 type Agent struct {
 	UID   string
 	Store Store
 	// Voters returns the uids of the voters.
 	Voters func() []string
-	// Ask has the agent at an address send a text.
+	// Ask asks the agent at addr to send a notice.
 	Ask func(ctx context.Context, addr string, n awa.Notice) error
 	Log *slog.Logger
 }
 
-// Store keeps over restarts what people were told in each way.
+// Store stores each way's open problems across restarts.
 type Store interface {
 	Notified(way string) ([]byte, error)
 	KeepNotified(way string, b []byte) error
 }
 
-// Dispatcher runs all ways to notify people. Each has its own Notifier, so that one that fails delays no other.
-// It is safe for concurrent use.
+// Dispatcher runs all notification channels (ways). Each has its own Notifier, so a failing way does not delay the
+// others. It is safe for concurrent use.
 type Dispatcher struct {
 	agent   Agent
 	changed chan struct{}   // holds a token when there is a new way
-	beats   chan URL        // capacity 1: a call is due
+	beats   chan URL        // capacity 1: a heartbeat is due
 	deputy  atomic.Uint32   // which of the other agents is asked first
-	asked   ratelog.Limiter // lines that another agent has notified people
+	asked   ratelog.Limiter // limits log lines about messages sent by other agents
 	notices notices         // sent for other agents
 
 	mu        sync.Mutex
@@ -49,14 +49,14 @@ type Dispatcher struct {
 	senders   map[string]sender    // by the id of the URL
 	heartbeat URL
 	nodes     []awa.NodeStatus // of the last sweep
-	silent    time.Time        // since when the leader has known no URLs
-	beaten    time.Time        // when the heartbeat was due last
+	silent    time.Time        // since when the leader has had no URLs
+	beaten    time.Time        // when the last heartbeat was due
 }
 
 // sender sends a text to a URL.
 type sender func(context.Context, Text) error
 
-// notifier is one of them.
+// notifier is the Notifier of one way.
 type notifier struct {
 	*events.Notifier
 	end context.CancelFunc // nil until it runs
@@ -76,13 +76,13 @@ func (m memory) Notified() ([]byte, error) { return m.store.Notified(m.way) }
 // KeepNotified implements events.Memory.
 func (m memory) KeepNotified(b []byte) error { return m.store.KeepNotified(m.way, b) }
 
-// NewDispatcher returns a Dispatcher without any way to notify people.
+// NewDispatcher returns a Dispatcher with no ways.
 func NewDispatcher(agent Agent) *Dispatcher {
 	return &Dispatcher{agent: agent, changed: make(chan struct{}, 1), beats: make(chan URL, 1), all: map[string]*notifier{}}
 }
 
-// SetOnEvent has another program run when something happens, "" for none, and again after some time while something is
-// wrong, 0 for never.
+// SetOnEvent sets the on_event program, or removes it if program is "". repeat is the interval between reminders of
+// open problems, or 0 for none.
 func (d *Dispatcher) SetOnEvent(program string, repeat time.Duration) {
 	if program == "" {
 		d.remove(onEvent)
@@ -91,8 +91,8 @@ func (d *Dispatcher) SetOnEvent(program string, repeat time.Duration) {
 	d.set(onEvent, events.Program{Path: program, Log: d.agent.Log}, repeat, 0)
 }
 
-// SetNotify has these told from now on, and nobody else except the on_event program. heartbeat is called while this agent
-// leads and works; the zero URL is none.
+// SetNotify replaces the targets. It does not affect the on_event program. heartbeat, unless it is zero, is called
+// while this agent is on duty and works.
 func (d *Dispatcher) SetNotify(targets []Target, heartbeat URL) {
 	senders := map[string]sender{heartbeat.ID(): func(ctx context.Context, _ Text) error { return heartbeat.Call(ctx) }}
 	for _, t := range targets {
@@ -113,14 +113,14 @@ func (d *Dispatcher) SetNotify(targets []Target, heartbeat URL) {
 	d.senders, d.heartbeat = senders, heartbeat
 }
 
-// sender returns how to send to the URL with an id, nil when the configuration has none.
+// sender returns the sender for the URL with the given id, or nil if it is not configured.
 func (d *Dispatcher) sender(id string) sender {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	return d.senders[id]
 }
 
-// set has a Receiver told from now on, in the place of the one that the way had.
+// set adds a way or replaces its Receiver.
 func (d *Dispatcher) set(way string, to events.Receiver, repeat, after time.Duration) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -134,7 +134,7 @@ func (d *Dispatcher) set(way string, to events.Receiver, repeat, after time.Dura
 	}
 }
 
-// remove ends a way, if there is such a one.
+// remove stops and deletes a way, if it exists.
 func (d *Dispatcher) remove(way string) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -150,7 +150,7 @@ func (d *Dispatcher) ways() []string {
 	return slices.Collect(maps.Keys(d.all))
 }
 
-// HasURLs reports whether people are notified by URLs.
+// HasURLs reports whether any notify URL is configured.
 func (d *Dispatcher) HasURLs() bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -167,14 +167,14 @@ func (d *Dispatcher) each() (all []*events.Notifier) {
 	return all
 }
 
-// Add passes on what happened.
+// Add passes events to every Notifier.
 func (d *Dispatcher) Add(all []awa.Event) {
 	for _, one := range d.each() {
 		one.Add(all)
 	}
 }
 
-// Swept passes on a background sweep. It returns at once.
+// Swept passes a background sweep to every Notifier. It does not block.
 func (d *Dispatcher) Swept(s events.Sweep) {
 	defer d.beat(s)
 	voters := d.agent.Voters()
@@ -191,7 +191,7 @@ func (d *Dispatcher) Swept(s events.Sweep) {
 	}
 }
 
-// Trouble says why people can't be notified in one of the ways, and whether they can be in all of them.
+// Trouble returns the error of the first failing way. able reports whether there are ways and all of them work.
 func (d *Dispatcher) Trouble() (why string, able bool) {
 	all := d.each()
 	able = len(all) > 0
@@ -204,7 +204,7 @@ func (d *Dispatcher) Trouble() (why string, able bool) {
 	return why, able
 }
 
-// Run runs them until ctx ends.
+// Run runs the Notifiers and the heartbeat until ctx ends.
 func (d *Dispatcher) Run(ctx context.Context) error {
 	var running sync.WaitGroup
 	defer running.Wait()
@@ -215,7 +215,7 @@ func (d *Dispatcher) Run(ctx context.Context) error {
 			if one.end == nil {
 				ctx, end := context.WithCancel(ctx)
 				one.end = end
-				running.Go(func() { one.Run(ctx) }) // which returns nil
+				running.Go(func() { one.Run(ctx) }) // always returns nil
 			}
 		}
 		d.mu.Unlock()

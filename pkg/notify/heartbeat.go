@@ -14,10 +14,10 @@ import (
 // beatEvery is how often the leader calls the heartbeat URL.
 const beatEvery = time.Minute
 
-// A watcher outside gives the alarm when the calls cease: when nobody leads, when the sweeps stand still, and when people
-// can't be notified.
+// An external monitor raises an alarm when the calls stop: if no agent is on duty, sweeps hang, or notifications
+// fail.
 
-// beat has the next call made when it is due. It returns at once.
+// beat queues a heartbeat call if one is due. It does not block.
 func (d *Dispatcher) beat(s events.Sweep) {
 	why, _ := d.Trouble()
 	d.mu.Lock()
@@ -28,11 +28,11 @@ func (d *Dispatcher) beat(s events.Sweep) {
 	d.beaten = time.Now()
 	select {
 	case d.beats <- d.heartbeat:
-	default: // the last one is still under way
+	default: // the previous call is still pending
 	}
 }
 
-// keepBeating makes the calls until ctx ends. Another agent makes one that this one can't.
+// keepBeating makes the queued calls until ctx ends. If a call fails, it asks another agent to make it.
 func (d *Dispatcher) keepBeating(ctx context.Context) {
 	for failed := false; ; {
 		select {
@@ -52,7 +52,8 @@ func (d *Dispatcher) keepBeating(ctx context.Context) {
 	}
 }
 
-// Call calls an http or https URL, whose answer must be a success. No error has a secret.
+// Call sends a GET request to an http or https URL, and fails on a status of 400 or more. Errors contain no
+// secrets.
 func (u URL) Call(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, sendWithin)
 	defer cancel()

@@ -1,14 +1,14 @@
-// Package notify sends the cluster's problems to phones and chats, by the URLs of notify
-// in the configuration. This package is for the agent only.
+// Package notify sends the cluster's problems to phones and chat services, using the URLs in the notify setting.
+// This package is for the agent only.
 //
-// It owns what a message says, and how it is sent, by this agent or by another (Dispatcher).
-// Package events decides when and what: each Target is its own events.Receiver, so a failing service delays no other.
+// It owns the text of a message and its delivery, by this agent or another (Dispatcher). Package events decides
+// what to send and when. Each Target has its own events.Receiver, so a failing service does not delay the others.
 //
 // # What leaves the server
 //
-// github.com/nicholas-fedor/shoutrrr sends, and is named here alone. Each text is made plain before, since names and causes
-// may come from outside: none of it is markup to a service, or calls its users. An URL shows its secrets to nobody but
-// the service; errors are cleaned of them.
+// Messages are sent with github.com/nicholas-fedor/shoutrrr, which only this package imports. Names and causes may
+// be untrusted, so markup and @-mentions are neutralized first. A URL's secrets go only to its service, and are
+// removed from errors.
 package notify
 
 import (
@@ -17,11 +17,11 @@ import (
 	"are-we-alive/pkg/events"
 )
 
-// Receiver tells the people of a Target. It implements events.Receiver.
+// Receiver sends messages to a Target. It implements events.Receiver.
 type Receiver struct {
 	Target
 	Sender *Sender
-	// Others is asked to send what this server can't; nil is nobody.
+	// Others, if not nil, asks other agents to send a text that this agent can't.
 	Others func(context.Context, Text) error
 }
 
@@ -30,7 +30,7 @@ var _ events.Receiver = Receiver{}
 // NewReceiver returns the Receiver of a Target.
 func NewReceiver(t Target) Receiver { return Receiver{Target: t, Sender: &Sender{URL: t.URL}} }
 
-// Check implements events.Receiver. Whether a service takes messages is only known once it was sent one.
+// Check implements events.Receiver. It returns nil, because a service can only be tested by sending a message.
 func (r Receiver) Check() error { return nil }
 
 // Tell implements events.Receiver.

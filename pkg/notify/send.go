@@ -20,14 +20,14 @@ import (
 const (
 	// sendWithin is how long a service may take.
 	sendWithin = 15 * time.Second
-	// maxWaiting is how many attempts of one Sender may wait for an answer at once. The library can't give one up.
+	// maxWaiting limits a Sender's pending attempts, because the library can't cancel them.
 	maxWaiting = 5
 )
 
-// titled are the services that show a title above a text. To others it is the first line.
+// titled are the services that support a title. For other services the title is the first line.
 var titled = []string{"bark", "gotify", "join", "ntfy", "pushbullet", "pushover", "slack", "smtp"}
 
-// service makes the library's part for a URL. Its value is used once: some keep the title of their first message.
+// newService returns the library's service for u. Use it only once: some services keep their first message's title.
 func (u URL) newService(offline bool) (types.Service, error) {
 	parsed, err := url.Parse(u.open())
 	if err != nil {
@@ -41,7 +41,7 @@ func (u URL) newService(offline bool) (types.Service, error) {
 		return nil, fmt.Errorf("names the unknown service %q: use %s", awa.Clip(awa.CleanText(u.service())),
 			awa.Series(all, "or"))
 	}
-	if offline && u.service() == "matrix" { // which logs in, unless there is only a token
+	if offline && u.service() == "matrix" { // avoid the login, which a bare token skips
 		password, _ := parsed.User.Password()
 		parsed.User = url.UserPassword("", password)
 	}
@@ -62,7 +62,7 @@ func (u URL) newService(offline bool) (types.Service, error) {
 	return service, nil
 }
 
-// check returns what is wrong with a URL of notify, if anything. It asks nobody.
+// check validates a notify URL without using the network.
 func (u URL) check() error {
 	_, err := u.newService(true)
 	return err
@@ -75,7 +75,7 @@ type Sender struct {
 	waiting atomic.Int32 // attempts without an answer so far
 }
 
-// Send sends a text, and returns once the service has taken it. No error has a secret.
+// Send sends a text and waits until the service accepts it. Errors contain no secrets.
 func (s *Sender) Send(ctx context.Context, text Text) error {
 	if s.waiting.Add(1) > maxWaiting {
 		s.waiting.Add(-1)
@@ -98,10 +98,10 @@ func (s *Sender) Send(ctx context.Context, text Text) error {
 	}
 }
 
-// send waits for the service, however long that takes.
+// send is like Sender.Send, but has no timeout.
 func (u URL) send(text Text) (err error) {
 	defer func() {
-		if p := recover(); p != nil { // the library's, on an answer that it did not expect
+		if p := recover(); p != nil { // the library can panic on an unexpected answer
 			err = fmt.Errorf("%s: the answer can't be read", u)
 		}
 	}()
@@ -122,10 +122,10 @@ func (u URL) send(text Text) (err error) {
 	return nil
 }
 
-// request ends what net/http says of a request that failed, without its URL.
+// request is the end of net/http's prefix for a failed request, after hide has replaced the URL.
 const request = `"…": `
 
-// causeOf returns what the library says of an error, without secrets and without the sentences around a network error.
+// causeOf returns a library error's text without secrets and without the wrapping around a network error.
 func (u URL) causeOf(err error) string {
 	text := u.hide(awa.CleanText(err.Error()))
 	if i := strings.LastIndex(text, request); i >= 0 {

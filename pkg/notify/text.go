@@ -12,10 +12,10 @@ import (
 	"are-we-alive/pkg/events"
 )
 
-// Text is what a telephone shows. The Title says what happened, and the Body what to do.
+// Text is a notification. Title is what happened, and Body is what to do.
 type Text struct{ Title, Body string }
 
-// How long the parts of a Text are at most, in bytes. Pushover takes 1024, and a mail lines of 998.
+// Size limits of a Text in bytes. Pushover accepts 1024 bytes, and a mail line 998.
 const (
 	maxTitle = 160
 	maxBody  = 900
@@ -23,22 +23,22 @@ const (
 	maxNamed = 5 // nodes
 )
 
-// Test is a Text that only shows that notifications arrive.
+// Test returns a Text that tests delivery.
 func Test(agent string) Text {
 	return Text{"Test of notifications from " + agent, "This message arrived, so alarms will. Nothing is wrong."}
 }
 
-// Drill marks a Text that tells what did not happen.
+// Drill returns t marked as a drill.
 func (t Text) Drill() Text {
 	return Text{"DRILL: " + t.Title, strings.TrimSpace(t.Body + "\nThis is a drill: nothing is wrong.")}
 }
 
-// markup has what begins markup or calls people in any of the services, and what is in its place. There is no
-// escape that all of them know.
+// markup replaces the characters that start markup or a mention in any service. No escape syntax works in all of
+// them.
 var markup = strings.NewReplacer("<", "(", ">", ")", "@ ", "@ ", "@", "@ ", "`", "'", "](", "] (", "&#", "& #",
 	"*", "∗", "~~", "~ ~", "__", "_ _", "||", "| |")
 
-// plain returns a Text that is the same in a service that knows markup.
+// plain returns t cleaned, clipped and without markup.
 func (t Text) plain() Text {
 	var lines []string
 	for line := range strings.SplitSeq(t.Body, "\n") {
@@ -47,7 +47,7 @@ func (t Text) plain() Text {
 	return Text{clip(markup.Replace(awa.CleanText(t.Title)), maxTitle), clip(strings.Join(lines, "\n"), maxBody)}
 }
 
-// clip cuts a text between two characters.
+// clip truncates text to most bytes, at a character boundary.
 func clip(text string, most int) string {
 	if len(text) <= most {
 		return text
@@ -55,8 +55,8 @@ func clip(text string, most int) string {
 	return strings.ToValidUTF8(text[:most-len("…")], "") + "…"
 }
 
-// TextOf says what a message tells, for a Target that wants to know what is over, or not. It is the zero Text when there
-// is nothing to say.
+// TextOf formats a message. It includes ended problems only if resolved is set. It returns the zero Text if there
+// is nothing to send.
 func TextOf(m events.Message, resolved bool) Text {
 	wrong, over := m.Events, []events.MessageEvent{}
 	still := len(wrong) == 0
@@ -84,14 +84,14 @@ func TextOf(m events.Message, resolved bool) Text {
 		lines = append(lines, m.Agent+" reaches no other server, so its own network may be the cause.")
 	}
 	lines = append(lines, fmt.Sprintf("%d of %d nodes are online.", m.Online, m.Nodes))
-	for i := range lines { // nobody outside adds a line
+	for i := range lines { // keep untrusted text from adding lines
 		lines[i] = awa.CleanText(lines[i])
 	}
 	t.Body = strings.Join(lines, "\n")
 	return t
 }
 
-// namesOf lists names for a sentence, and returns its verb.
+// namesOf joins names for a sentence, and returns the matching verb.
 func namesOf(all []string) (names, verb string) {
 	if len(all) == 1 {
 		return all[0], "is"
@@ -102,7 +102,7 @@ func namesOf(all []string) (names, verb string) {
 	return awa.Series(all, "and"), "are"
 }
 
-// headsOf says what is wrong: one line for the nodes of each kind, and one for each health code.
+// headsOf returns the headlines: one for the nodes of each event kind, and one for each health code.
 func headsOf(wrong []events.MessageEvent, still bool) (lines []string) {
 	var kinds []awa.EventKind
 	names := map[awa.EventKind][]string{}
@@ -132,7 +132,7 @@ func headsOf(wrong []events.MessageEvent, still bool) (lines []string) {
 	return lines[:min(len(lines), maxNamed)]
 }
 
-// codeText is the sentence of a health code: what is wrong, and what to do.
+// codeText returns the message of a health code: what is wrong and what to do.
 func codeText(e events.MessageEvent) string {
 	if name, ok := e.Code.CheckName(); ok {
 		return "check " + name + " on " + e.Node + " is " + e.Why
@@ -143,12 +143,12 @@ func codeText(e events.MessageEvent) string {
 	return e.Code.Of(e.Node)
 }
 
-// rank is where a kind comes: what is worst first.
+// rank returns the sort key of a kind. The worst kind is lowest.
 func rank(kind awa.EventKind) int {
 	return -slices.Index([]awa.EventKind{awa.EventUnreachable, awa.EventMismatch, awa.EventOffline}, kind)
 }
 
-// wordOf is what a node is, after "is".
+// wordOf returns the words that follow "NODE is" for a kind.
 func wordOf(kind awa.EventKind) string {
 	switch kind {
 	case awa.EventMismatch:
@@ -161,7 +161,7 @@ func wordOf(kind awa.EventKind) string {
 	return string(kind)
 }
 
-// adviceOf says why, and what to do.
+// adviceOf returns lines with the causes and remedies.
 func adviceOf(wrong []events.MessageEvent, agent string) (lines []string) {
 	nodes := 0
 	for _, e := range wrong {
@@ -194,7 +194,7 @@ func adviceOf(wrong []events.MessageEvent, agent string) (lines []string) {
 	return lines
 }
 
-// sentence makes one of words that stand behind a colon elsewhere.
+// sentence capitalizes s and ends it with a period.
 func sentence(s string) string {
 	first, size := utf8.DecodeRuneInString(s)
 	if s = string(unicode.ToUpper(first)) + s[size:]; !strings.HasSuffix(s, ".") && !strings.HasSuffix(s, "…") {
@@ -203,7 +203,7 @@ func sentence(s string) string {
 	return s
 }
 
-// remedyOf is what to do first about a node.
+// remedyOf returns the first step to fix a node.
 func remedyOf(e events.MessageEvent, agent string) string {
 	server := e.Node
 	if e.Host != "" && !strings.EqualFold(e.Host, e.Node) {
@@ -223,7 +223,7 @@ func remedyOf(e events.MessageEvent, agent string) string {
 	return "Check the power and the network of " + server + "."
 }
 
-// endsOf says what is over, nodes first: "web5 is back after 12 min".
+// endsOf describes the ended problems, nodes first: "web5 is back after 12 min".
 func endsOf(over []events.MessageEvent) []string {
 	var back, nodes, codes []string
 	for _, e := range over {

@@ -13,11 +13,12 @@ import (
 	"are-we-alive/pkg/awa"
 )
 
-// URL is an address that holds secrets. Whatever prints it shows its service and host alone, also as a part of another
-// value: fmt prints pointers in fields as numbers. The zero URL is none.
+// URL is an address that contains secrets. Printing it shows only its service and host. The text is behind a
+// pointer, which fmt prints as a number, so it also stays hidden in unexported fields. The zero URL means no
+// address.
 type URL struct{ secret *string }
 
-// ParseURL reads an address. No error has a part of it.
+// ParseURL parses an address. Errors never quote it.
 func ParseURL(text string) (URL, error) {
 	u, err := url.Parse(strings.TrimSpace(text))
 	if err != nil || u.Scheme == "" || !strings.Contains(text, "://") {
@@ -38,20 +39,20 @@ func (u URL) open() string {
 // IsZero reports whether there is no address.
 func (u URL) IsZero() bool { return u.secret == nil }
 
-// ID is the same on all agents that have this address, and says nothing of it.
+// ID returns a hash of the address. It is the same on all agents and does not reveal the address.
 func (u URL) ID() string {
 	sum := sha256.Sum256([]byte("are-we-alive notify " + u.open()))
 	return hex.EncodeToString(sum[:16])
 }
 
-// service is the scheme without the one behind it: generic of generic+https.
+// service returns the scheme up to any "+": "generic" for generic+https.
 func (u URL) service() string {
 	scheme, _, _ := strings.Cut(u.open(), "://")
 	scheme, _, _ = strings.Cut(scheme, "+")
 	return strings.ToLower(scheme)
 }
 
-// CheckHTTP returns what is wrong with an address that is to be called by HTTP, if anything.
+// CheckHTTP returns an error unless u is zero or an http or https URL.
 func (u URL) CheckHTTP() error {
 	if parsed, err := url.Parse(u.open()); !u.IsZero() && (err != nil || parsed.Host == "" || u.service() != "http" &&
 		u.service() != "https") {
@@ -60,15 +61,15 @@ func (u URL) CheckHTTP() error {
 	return nil
 }
 
-// hasHost are the services whose URLs name a server. Others have a key in its place.
+// hasHost are the services whose URL host is a server name. For other services it is a secret.
 var hasHost = []string{"http", "https", "generic", "gotify", "matrix", "mattermost", "ntfy", "rocketchat", "signal", "smtp"}
 
-// lists are the keys by which a URL names several receivers, by service.
+// lists has, by service, the query keys that can name several recipients.
 var lists = map[string][]string{"ifttt": {"events"}, "matrix": {"rooms", "room"}, "smtp": {"toaddresses", "to"},
 	"telegram": {"chats", "channels"}}
 
-// each returns a URL for each receiver. The library gives up at one that the service refuses: others would be told
-// nothing, or the same again and again.
+// each splits u into one URL per recipient. The library stops at the first recipient that the service rejects, so
+// the others would get no message, or the same message at every retry.
 func (u URL) each() (all []URL) {
 	parsed, err := url.Parse(u.open())
 	if err != nil {
@@ -116,11 +117,11 @@ func (u *URL) UnmarshalText(text []byte) (err error) {
 	return err
 }
 
-// anyURL finds the addresses that a library wrote into an error, and what follows them.
+// anyURL matches URLs in a library's error text.
 var anyURL = regexp.MustCompile(`[A-Za-z][A-Za-z0-9+.-]*://[^\s"']*`)
 
-// hide takes out of a text what only the address may hold: all other addresses, and each part of this one that can be a
-// key. What is shorter than 4 characters is hidden where it is a password.
+// hide removes secrets from text: every URL, and each part of u that could be a key. Parts shorter than 4
+// characters are removed only if they are the password.
 func (u URL) hide(text string) string {
 	text = anyURL.ReplaceAllString(text, "…")
 	parsed, err := url.Parse(u.open())
