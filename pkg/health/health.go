@@ -1,6 +1,6 @@
-// Package health computes which health codes are active, and what to do about each. It also defines
-// what a majority is. It has no state and makes no calls: pings are left to package watch, lists to package replica, and the
-// weight of a code to package report. This package is for the agent only.
+// Package health computes which health codes are active, and what to do about each. It also defines what a majority
+// is. It has no state and makes no network calls. It leaves pings to package watch, lists to package replica, and a
+// code's effect on the check result to package report. This package is for the agent only.
 package health
 
 import (
@@ -13,16 +13,16 @@ import (
 	"are-we-alive/pkg/awa"
 )
 
-// Agent is what an agent knows at one moment.
+// Agent is a snapshot of what an agent knows.
 type Agent struct {
 	UID, Name string
 	HasKey    bool
-	// Found are the conditions that its parts find without a sweep: of itself, and of agents that are not on its list.
+	// Found are the conditions detected without a sweep, about this agent and about unlisted agents.
 	Found []awa.Condition
 
 	Swept      bool // false before the first sweep
 	Nodes      []awa.NodeStatus
-	Isolated   bool // it reached no other agent, though there are some
+	Isolated   bool // there are other agents, and it reached none
 	Lag        Lag
 	NotReached NotReached
 
@@ -38,34 +38,33 @@ type Peers interface {
 	Compare(awa.Self) awa.HealthCode
 	// CallsSince reports whether an agent has called since a time, and still does.
 	CallsSince(uid string, since time.Time) bool
-	// CallerIP returns where an agent has called from, "" if it has not.
+	// CallerIP returns the source address of an agent's calls, or "" if it has not called.
 	CallerIP(uid string) string
 }
 
-// Lag is how far the list of this agent was behind that of another one when the nodes were judged.
-// The zero Lag means that no agent was ahead.
+// Lag is how far this agent's list was behind another agent's list during a sweep. The zero Lag means that no agent
+// was ahead.
 type Lag struct {
-	Changes uint64 // that it lacked
+	Changes uint64 // number of missing changes
 	Agent   string // name of the node whose agent has them
 	State   uint64 // of that agent's list
 }
 
-// NotReached says that other agents can't reach this one, though it reaches them. The
-// zero NotReached says that they can.
+// NotReached reports that other agents can't reach this agent, although it reaches them. The zero value means they
+// can.
 type NotReached struct {
 	Addr string // of this agent's entry
-	// By are the names of the agents that can't, Of is how many reported what they see.
+	// By names the agents that can't reach it. Of counts the agents that watch it and answered.
 	By []string
 	Of int
-	// Verdict, Stage and Error are those of one of them, which was asked for a ping.
+	// Verdict, Stage and Error are the result of a fresh ping by one of those agents.
 	Verdict awa.Verdict
 	Stage   awa.Stage
 	Error   string
 }
 
-// Conditions returns the health codes that hold, for anyone who asks this agent: the facts, and what to read where
-// voters are lost for good. No text names the command for that, because an agent that is cut off can't know whether
-// the others run.
+// Conditions returns Facts, plus a pointer to the documentation on permanently lost voters. No text names the
+// recovery command, because an agent that is cut off can't know whether the others are running.
 func (a Agent) Conditions() []awa.Condition {
 	all := a.Facts()
 	_, _, otherKey := a.judgeVoters()
@@ -76,13 +75,12 @@ func (a Agent) Conditions() []awa.Condition {
 	return all
 }
 
-// Facts returns the health codes that hold: what this agent finds of itself and
-// of agents that are not on its list, what the lists of those on it have to do
-// with its own, what they say of themselves, and how the voters are.
+// Facts returns the active health codes: those about this agent and unlisted agents, conflicts with other agents'
+// lists, the codes that other agents report about themselves, and the state of the voters.
 func (a Agent) Facts() []awa.Condition {
 	var all []awa.Condition
 	own := a.UID
-	told := map[awa.Condition]bool{} // those about an agent without their texts
+	told := map[awa.Condition]bool{} // keyed without Text if about an agent
 	add := func(c awa.Condition) {
 		key := c
 		if c.Agent != "" {
@@ -124,18 +122,18 @@ func (a Agent) Facts() []awa.Condition {
 		return slices.Index(order, x.Code) - slices.Index(order,
 			y.Code)
 	})
-	if c := a.oldList(); c.Code != "" { // first, since it is about all of the answer
+	if c := a.oldList(); c.Code != "" { // first, because it affects the whole answer
 		all = slices.Insert(all, 0, c)
 	}
-	return all[:min(len(all), awa.MaxConditions)] // the gravest
+	return all[:min(len(all), awa.MaxConditions)] // keep the most severe
 }
 
-// Own returns the conditions that the agent finds of itself.
+// Own returns the conditions about this agent itself.
 func (a Agent) Own() []awa.Condition {
 	return slices.DeleteFunc(append(a.found(), a.oldList()), func(c awa.Condition) bool { return c.Agent != a.Name })
 }
 
-// found returns Found with the agent's name, and whether others reach it.
+// found returns Found, with this agent's uid replaced by its name, plus the result of unreached.
 func (a Agent) found() (all []awa.Condition) {
 	for _, c := range append(slices.Clip(a.Found), a.unreached()) {
 		if c.Agent == a.UID { // it is not on the list
@@ -148,7 +146,7 @@ func (a Agent) found() (all []awa.Condition) {
 	return all
 }
 
-// oldList says that the nodes were judged by an old list.
+// oldList returns the OldList condition if the sweep used an outdated list.
 func (a Agent) oldList() awa.Condition {
 	if a.Lag.Changes == 0 {
 		return awa.Condition{}
@@ -159,7 +157,7 @@ func (a Agent) oldList() awa.Condition {
 		Count(int(a.Lag.Changes), "change"), a.Lag.Agent)}
 }
 
-// quiet are the conditions that a status has as numbers too.
+// quiet returns the conditions that repeat other fields of the status; see awa.HealthCode.Quiet.
 func (a Agent) quiet() []awa.Condition {
 	var all []awa.Condition
 	own := a.Name
@@ -187,7 +185,7 @@ func (a Agent) quiet() []awa.Condition {
 	return all
 }
 
-// SomeOf names the first of some agents, and counts the rest.
+// SomeOf lists the first namedMost names and counts the rest.
 func SomeOf(names []string) string {
 	text := strings.Join(names[:min(len(names), namedMost)], ", ")
 	if more := len(names) - namedMost; more > 0 {
@@ -196,7 +194,7 @@ func SomeOf(names []string) string {
 	return text
 }
 
-// namedMost is how many agents a sentence names.
+// namedMost is the maximum number of agents that a message names.
 const namedMost = 3
 
 // Count returns "1 node" or "2 nodes".

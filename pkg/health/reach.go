@@ -11,8 +11,8 @@ import (
 	"are-we-alive/pkg/awa"
 )
 
-// blocked says that the agent of a node that seems to be dead runs: it calls this one. It
-// can't say so itself, because nobody reaches it.
+// blocked returns a NotReached condition if an offline node's agent still calls this agent. That agent can't report
+// the condition itself, because no other agent reaches it.
 func (a Agent) blocked(n awa.NodeStatus) awa.Condition {
 	if n.Verdict != awa.Offline || n.Goodbye != nil || n.Since.IsZero() || !a.Peers.CallsSince(n.Node.UID, n.Since) {
 		return awa.Condition{}
@@ -20,7 +20,7 @@ func (a Agent) blocked(n awa.NodeStatus) awa.Condition {
 	return awa.Condition{Code: awa.NotReached, Agent: n.Node.Name, Text: cmp.Or(a.moved(n.Node), a.blockedText(n.Node))}
 }
 
-// blockedText says what to do about an agent that calls, and can't be reached.
+// blockedText returns the advice for an agent that calls but can't be reached.
 func (a Agent) blockedText(n awa.Node) string {
 	name := ""
 	if _, err := netip.ParseAddr(n.Host); err != nil && a.callerOf(n).IsValid() {
@@ -31,13 +31,13 @@ func (a Agent) blockedText(n awa.Node) string {
 		"or correct its my_host and my_port", n.Name, n.Addr(), name)
 }
 
-// callerOf returns the address from which the agent of a node has called last, the zero Addr when it has not.
+// callerOf returns the source address of the last call from n's agent, or the zero Addr if it has not called.
 func (a Agent) callerOf(n awa.Node) netip.Addr {
-	ip, _ := netip.ParseAddr(a.Peers.CallerIP(n.UID)) // "" has none
+	ip, _ := netip.ParseAddr(a.Peers.CallerIP(n.UID)) // "" yields the zero Addr
 	return ip.Unmap().WithZone("")
 }
 
-// moved says that the agent of a node calls from another address than the list has for it, "" when it doesn't.
+// moved returns a message if n's agent calls from an address other than its listed address, otherwise "".
 func (a Agent) moved(n awa.Node) string {
 	now := a.callerOf(n)
 	listed, unnamed := netip.ParseAddr(n.Host)
@@ -49,7 +49,8 @@ func (a Agent) moved(n awa.Node) string {
 		n.Name, now, n.Host)
 }
 
-// onlyMoved is moved of the only other agent, which calls this one. Several don't move at once.
+// onlyMoved is like moved if there is only one other agent and it is unreachable. Several agents don't move at
+// once.
 func (a Agent) onlyMoved(nodes []awa.NodeStatus) string {
 	others := slices.DeleteFunc(slices.Clone(nodes), func(n awa.NodeStatus) bool {
 		return n.Node.UID == "" || n.Node.UID == a.UID
@@ -60,8 +61,7 @@ func (a Agent) onlyMoved(nodes []awa.NodeStatus) string {
 	return a.moved(others[0].Node)
 }
 
-// unreached says that others can't reach this agent at the address of its entry, and
-// what to set.
+// unreached returns a NotReached condition if other agents can't reach this agent at its listed address.
 func (a Agent) unreached() awa.Condition {
 	n := a.NotReached
 	if n.Of == 0 {
@@ -76,8 +76,8 @@ func (a Agent) unreached() awa.Condition {
 	return awa.Condition{Code: awa.NotReached, Agent: own, Text: text}
 }
 
-// reachAdvice says what to do about an agent that others can't reach. lost is set when it can't connect to that address
-// either.
+// reachAdvice returns the advice for an agent that others can't reach. lost is set if the agent can't connect to
+// its own address either.
 func reachAdvice(own string, n NotReached, lost bool) string {
 	host, _, _ := net.SplitHostPort(n.Addr)
 	switch {
@@ -97,7 +97,8 @@ func reachAdvice(own string, n NotReached, lost bool) string {
 	return "check the firewalls and the network between them and " + own
 }
 
-// hasAddress reports whether a host is an address of this machine, or a name.
+// hasAddress reports whether host is an address of this server. It returns true for a DNS name, and if it can't
+// tell.
 func hasAddress(host string) bool {
 	addr, err := netip.ParseAddr(host)
 	all, failed := net.InterfaceAddrs()
@@ -107,13 +108,14 @@ func hasAddress(host string) bool {
 	})
 }
 
-// ownFault says what an agent that reaches no other one can't do itself: the others call it, or it can't resolve
-// their names. It is "" when nothing proves that the fault is its own: a cut network keeps the name servers away too.
+// ownFault returns a message if an isolated agent is provably at fault: the other agents call it, or it can't
+// resolve their names although its network works. Otherwise it returns "", because a network outage also breaks
+// DNS.
 func ownFault(own string, nodes []awa.NodeStatus) string {
 	var unresolved, callers []string
 	connected := heardOf(nodes)
 	for _, n := range nodes {
-		nameServer := n.Error == awa.NoSuchHost || strings.HasSuffix(n.Error, awa.Refused) // answers, or its host does
+		nameServer := n.Error == awa.NoSuchHost || strings.HasSuffix(n.Error, awa.Refused) // the name server's host answers
 		connected = connected || nameServer || n.Verdict == awa.Unreachable
 		switch {
 		case n.Node.UID == "" || n.Verdict == awa.Online:
@@ -134,17 +136,17 @@ func ownFault(own string, nodes []awa.NodeStatus) string {
 	return ""
 }
 
-// checkWay is what to do about an agent that can't reach others, whose name is the first argument.
+// checkWay is the advice for an agent that can't reach others. Its first argument is the agent's name.
 const checkWay = "check the firewall and the routes of %[1]s"
 
-// heardOf reports whether anything answers at the address of a node that is not online: then the network of this
-// agent works.
+// heardOf reports whether anything answers at the address of a node that is not online, which proves that this
+// agent's network works.
 func heardOf(nodes []awa.NodeStatus) bool {
 	return slices.ContainsFunc(nodes, func(n awa.NodeStatus) bool { return n.AgentDown() || n.Verdict == awa.Mismatch })
 }
 
-// LastAlive reports whether an agent that reaches no other one may be the last one alive, and not cut off: a host
-// says that its agent is gone, an agent said so itself, or there was only one other, which nobody else could miss.
+// LastAlive reports whether an isolated agent may be the last one alive rather than cut off. That is so if a server
+// answers without its agent, an agent said goodbye, or there is only one other agent.
 func LastAlive(own string, nodes []awa.NodeStatus) bool {
 	others, gone := 0, heardOf(nodes)
 	for _, n := range nodes {
@@ -156,9 +158,8 @@ func LastAlive(own string, nodes []awa.NodeStatus) bool {
 	return ownFault("", nodes) == "" && (gone || others <= 1)
 }
 
-// SaysLoopback reports whether a host is a loopback address, or the name of it. Other
-// names are not looked up: this machine's own name often is such an address for itself
-// alone.
+// SaysLoopback reports whether host is a loopback address or "localhost". It does not resolve names, because a
+// server's own name often resolves to loopback only on that server.
 func SaysLoopback(host string) bool {
 	ip := net.ParseIP(host)
 	return ip != nil && ip.IsLoopback() || strings.EqualFold(strings.TrimSuffix(host, "."), "localhost")

@@ -13,18 +13,17 @@ import (
 // Majority returns how many of all voters must agree on an edit.
 func Majority(voters int) int { return voters/2 + 1 }
 
-// ElectionMost is how long the voters may have no leader for an election alone.
+// ElectionMost is the longest time without a leader that a normal election explains.
 const ElectionMost = 10 * time.Second
 
-// votersCondition reports whether the list can be edited, and whether it still could
-// be after one more loss. Nothing is known before the first sweep, nor by an agent whose own fault it is that it
-// reaches no other one.
+// votersCondition returns a condition if the list can't be edited, or couldn't be after one more lost voter. It
+// returns none before the first sweep, or if this agent is isolated by its own fault.
 func (a Agent) votersCondition() awa.Condition {
 	voters := a.Voters
 	switch {
 	case !a.Swept, a.Isolated && ownFault("", a.Nodes) != "":
 		return awa.Condition{}
-	case len(voters) == 0 && a.noLeader(nil).Code == "": // it may be about to hear of them
+	case len(voters) == 0 && a.noLeader(nil).Code == "": // it may learn of them soon
 		return awa.Condition{}
 	case len(voters) == 0:
 		return awa.Condition{Code: awa.NoMajority, Text: "the node list can't be changed: " + noVoter(a.Nodes)}
@@ -43,7 +42,7 @@ func (a Agent) votersCondition() awa.Condition {
 			"needed, and these have another key: %s: give all the same key file, and run systemctl reload awa-agent",
 			awa.VotersText(need, len(voters)), strings.Join(otherKey, ", "))}
 	case len(alive) < need:
-		here := "" // where the network may be at fault
+		here := "" // set if the network may be at fault
 		if slices.ContainsFunc(a.Nodes, func(n awa.NodeStatus) bool {
 			return slices.Contains(missing, n.Node.Name) && !n.AgentDown() && n.Goodbye == nil
 		}) {
@@ -59,8 +58,8 @@ func (a Agent) votersCondition() awa.Condition {
 	return awa.Condition{Code: awa.LastMajority, Text: lastMajority(alive, missing)}
 }
 
-// judgeVoters returns the names of the voters that are alive and of those that are not, and of
-// those among the latter that run with another key.
+// judgeVoters returns the names of the live voters, the missing voters, and the missing voters that use another
+// key.
 func (a Agent) judgeVoters() (alive, missing, otherKey []string) {
 	for _, uid := range a.Voters {
 		lives, locked := uid == a.UID, false
@@ -85,7 +84,7 @@ func (a Agent) judgeVoters() (alive, missing, otherKey []string) {
 	return alive, missing, otherKey
 }
 
-// lastMajority says what to do when all voters that are alive are needed.
+// lastMajority returns the advice for when every live voter is needed.
 func lastMajority(alive, missing []string) string {
 	text := "the node list can be changed only while " + awa.Series(alive, "and")
 	switch {
@@ -97,8 +96,8 @@ func lastMajority(alive, missing []string) string {
 	return text + " run: bring " + awa.Series(missing, "or") + " back before you stop another agent"
 }
 
-// noLeader says for how long no leader has been known, if that is long, and which voters may know
-// why: those that are alive. An agent that others can't reach hears of no leader either, so it says nothing.
+// noLeader returns a NoLeader condition, which refers to the live voters' logs, after ElectionMost without a
+// leader. It returns none if others can't reach this agent, because it would not hear from a leader anyway.
 func (a Agent) noLeader(alive []string) awa.Condition {
 	without := a.Leaderless
 	if without <= ElectionMost || a.NotReached.Of > 0 {
@@ -108,7 +107,7 @@ func (a Agent) noLeader(alive []string) awa.Condition {
 		"leader for %v: check the logs of %s", without.Round(time.Second), cmp.Or(awa.Series(alive, "and"), "the voters"))}
 }
 
-// noVoter says that no agent which answers knows a voter, and which ones don't answer.
+// noVoter calls NoVoter with the agents that are not online.
 func noVoter(nodes []awa.NodeStatus) string {
 	var missing []string
 	for _, n := range nodes {
@@ -119,7 +118,7 @@ func noVoter(nodes []awa.NodeStatus) string {
 	return NoVoter(missing)
 }
 
-// NoVoter says that no voter is known: those that are alive say so. missing are the agents that don't answer.
+// NoVoter returns the message for when no reachable agent is a voter. missing are the agents that don't answer.
 func NoVoter(missing []string) string {
 	if len(missing) == 0 {
 		return "no agent has a vote"
@@ -135,8 +134,8 @@ func NoVoter(missing []string) string {
 		awa.Series(missing, "and"), them)
 }
 
-// LostMajority says what to do when so many of all voters are missing that the others are not a
-// majority. here is the name of the agent that misses them, "" when they are known to be down.
+// LostMajority returns the message for when too many voters are missing for a majority. here is the name of the
+// agent that can't reach them, or "" if they are known to be down.
 func LostMajority(all int, missing []string, here string) string {
 	need := Majority(all)
 	lack := need - (all - len(missing))
