@@ -14,32 +14,31 @@ import (
 	"are-we-alive/pkg/report"
 )
 
-// How long what a health check saw serves those who come after it.
+// The minimum and maximum time for which a health check's result is cached.
 const (
 	checkFresh     = time.Second
 	checkFreshMost = 5 * time.Second
-	// maxRendered is how many different checks share a sweep; further ones are made
-	// one by one.
+	// maxRendered is how many different queries are cached per sweep. Further queries are rendered each time.
 	maxRendered = 64
-	// maxPatterns is how many patterns a check may have, and maxPattern how many bytes each.
-	// Every node is compared with them, for strangers too, while all others wait.
+	// maxPatterns and maxPattern limit the number and byte length of a check's patterns. Unauthenticated callers
+	// can send them, and every node is matched against them while other requests wait.
 	maxPatterns = 20
 	maxPattern  = 100
 )
 
-// checks answer health checks by live sweeps that all callers share. However many ask, and
-// whatever they ask for, a sweep is made once in a second at most.
+// checks answers health checks from live sweeps that all callers share. It sweeps at most once a second, whatever
+// the number of callers and queries.
 type checks struct {
 	agent Config
 
-	mu       sync.Mutex // held during the sweep, so that those who come meanwhile get its result
+	mu       sync.Mutex // held during the sweep, so that concurrent callers share its result
 	status   awa.ClusterStatus
 	err      error
 	until    time.Time
 	rendered map[string]server.CheckResult // by query
 }
 
-// check judges the nodes as a query says.
+// check evaluates the nodes with the settings in query.
 func (c *checks) check(query []server.Param) (server.CheckResult, error) {
 	settings, key, err := settingsOf(query)
 	if err != nil {
@@ -67,7 +66,7 @@ func (c *checks) check(query []server.Param) (server.CheckResult, error) {
 	return r, err
 }
 
-// render judges what the last sweep saw. The caller holds c.mu.
+// render evaluates the last sweep. The caller holds c.mu.
 func (c *checks) render(rules report.Rules, selection report.Selection) (server.CheckResult, error) {
 	now := c.agent.Clock()
 	var result report.Result
@@ -86,10 +85,10 @@ func (c *checks) render(rules report.Rules, selection report.Selection) (server.
 	return server.CheckResult{Line: line.Bytes(), OK: result.State == report.OK}, nil
 }
 
-// shortNames are the flags of check_awa that have a short name.
+// shortNames maps check_awa's short flags to their long names.
 var shortNames = map[string]string{"w": "warning", "c": "critical"}
 
-// settingsOf reads a query, and returns what names it among others too.
+// settingsOf parses a query into settings and a cache key.
 func settingsOf(query []server.Param) (s report.Settings, key string, err error) {
 	var b strings.Builder
 	patterns := 0
@@ -113,24 +112,24 @@ func settingsOf(query []server.Param) (s report.Settings, key string, err error)
 	return s, b.String(), nil
 }
 
-// healthWithin is how long an agent may take to find that it works.
+// healthWithin is the timeout of the agent's self-check.
 const healthWithin = 2 * time.Second
 
-// wellness finds out whether the agent itself works, once at a time for all who ask.
+// wellness runs the agent's self-check. Concurrent callers share one run.
 type wellness struct {
 	look func(context.Context) error
 
 	mu      sync.Mutex
-	pending chan struct{} // closed when the look under way has ended; nil when there is none
-	err     error         // of the last one
+	pending chan struct{} // closed when the running check ends; nil if none is running
+	err     error         // result of the last check
 	until   time.Time
 }
 
-// errNoLook is of an agent whose disk or port hangs.
+// errNoLook is returned if the self-check times out.
 var errNoLook = errors.New("the self-check took more than " + healthWithin.String() + ": the disk or the " +
 	"port hangs")
 
-// check returns why the agent does not work, or nil.
+// check returns an error if the agent does not work.
 func (w *wellness) check() error {
 	w.mu.Lock()
 	if time.Now().Before(w.until) {

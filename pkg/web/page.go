@@ -19,19 +19,18 @@ const (
 	// pageEvents and pageEdits are how many events and edits the page shows.
 	pageEvents = 12
 	pageEdits  = 5
-	// pageFresh is how long a page is shown again, and recentFresh what happened in the last
-	// day; but pageFactor times as long as it takes to make them, where that is more.
+	// pageFresh is how long a page is cached, and recentFresh how long the last day's events are. Each is cached
+	// for at least pageFactor times the time it took to build.
 	pageFresh   = time.Second
 	recentFresh = 5 * time.Second
 	pageFactor  = 10
 )
 
-// staleAfter is from when on a look in the background is too old, given how often there is
-// one.
+// staleAfter returns the age at which a background sweep is stale, given the sweep interval.
 func staleAfter(every time.Duration) time.Duration { return max(30*time.Second, 4*every) }
 
-// views makes the page that browsers show out of the last look in the background. However many
-// visitors there are, it is made once a second at most for each setting, and makes no sweep.
+// views builds the status page from the last background sweep. It never sweeps, and renders the page at most once a
+// second for each viewSettings, however many visitors there are.
 type views struct {
 	agent Config
 	maker *page.Page
@@ -42,10 +41,10 @@ type views struct {
 	recentUntil time.Time
 }
 
-// viewSettings are what the page leaves to its reader.
+// viewSettings are the page options that the reader can choose.
 type viewSettings struct{ others, noRefresh bool }
 
-// cachedPage is a page that was made.
+// cachedPage is a rendered page and its expiry time.
 type cachedPage struct {
 	page  server.PageResult
 	until time.Time
@@ -55,7 +54,7 @@ func newViews(a Config) views {
 	return views{agent: a, maker: page.New(), made: map[viewSettings]cachedPage{}}
 }
 
-// page returns the page.
+// page returns the page for a query, from the cache if possible.
 func (v *views) page(query []server.Param) (server.PageResult, error) {
 	var s viewSettings
 	for _, p := range query {
@@ -83,7 +82,7 @@ func (v *views) page(query []server.Param) (server.PageResult, error) {
 	return made.page, nil
 }
 
-// data is what the page shows. The caller holds v.mu.
+// data returns the page's content. The caller holds v.mu.
 func (v *views) data(s viewSettings) (page.Data, error) {
 	a := v.agent
 	now := a.Clock()
@@ -108,8 +107,7 @@ func (v *views) data(s viewSettings) (page.Data, error) {
 	return full, err
 }
 
-// readRecent reads what happened in the last day, unless that was done a moment ago. The caller
-// holds v.mu.
+// readRecent reloads the last day's events if the cached copy has expired. The caller holds v.mu.
 func (v *views) readRecent(nodes []awa.NodeStatus) error {
 	began := time.Now()
 	if began.Before(v.recentUntil) {
@@ -123,14 +121,14 @@ func (v *views) readRecent(nodes []awa.NodeStatus) error {
 	return nil
 }
 
-// edits are the last edits of the list, the newest first.
+// edits returns the latest edits of the list, newest first.
 func (v *views) edits() ([]page.Event, error) {
 	state := v.agent.List.State()
 	changes, err := v.changes(state - min(state, pageOfEdits))
 	if err != nil {
 		return nil, fmt.Errorf("read the last changes: %w", err)
 	}
-	nodes := map[uint64]awa.Node{} // as the last changes have made them
+	nodes := map[uint64]awa.Node{} // each node as of the previous change
 	var all []page.Event
 	for _, c := range changes {
 		n, by, at, err := c.Node()
@@ -151,7 +149,7 @@ func (v *views) edits() ([]page.Event, error) {
 		case known && c.Action == awa.Update:
 			e.Text += ": " + awa.DifferencesText(before, n)
 		}
-		e.At, _ = time.Parse(time.RFC3339, at) // none is fine
+		e.At, _ = time.Parse(time.RFC3339, at) // the time is optional
 		all = append(all, e)
 	}
 	all = all[max(0, len(all)-pageEdits):]
@@ -171,5 +169,5 @@ func (v *views) changes(since uint64) (all []awa.Change, err error) {
 	}
 }
 
-// pageOfEdits is how many changes are read, so that what they changed is known.
+// pageOfEdits is how many changes edits reads to find the nodes' previous values.
 const pageOfEdits = 200

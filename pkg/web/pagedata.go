@@ -16,8 +16,7 @@ import (
 	"are-we-alive/pkg/web/page"
 )
 
-// pageData is what the page shows of a look at the nodes, and of what happened to them. stale is set when the look is older
-// than it should be.
+// pageData converts a sweep and the recent events into the page's content. stale is set if the sweep is too old.
 func pageData(status awa.ClusterStatus, recent events.Recent, now time.Time, stale bool) (page.Data, error) {
 	rules, selection, err := (report.Settings{}).Parse()
 	if err != nil {
@@ -26,7 +25,7 @@ func pageData(status awa.ClusterStatus, recent events.Recent, now time.Time, sta
 	r := report.Evaluate(status, selection, rules, now)
 	d := page.Data{Now: now, Severity: severityOf(r.State), Title: r.Title(), Cluster: status.ClusterName,
 		SweptAt: status.SweptAt, Stale: stale}
-	if stale && r.State == report.OK { // it was, and what it is nobody knows
+	if stale && r.State == report.OK { // an old OK says nothing about the present
 		d.Severity, d.Title = page.Unknown, status.Agent+" has not looked at the nodes for "+awa.Ago(now.Sub(status.SweptAt))
 	}
 	for _, c := range r.Causes() {
@@ -34,7 +33,7 @@ func pageData(status awa.ClusterStatus, recent events.Recent, now time.Time, sta
 		if c.For != "" {
 			since += " for " + c.For
 		}
-		if c.Status == "Online" { // red is for the dead
+		if c.Status == "Online" { // red is only for nodes that are down
 			c.State = report.Warning
 		}
 		d.Causes = append(d.Causes, page.Cause{Severity: severityOf(c.State), Nodes: c.Nodes, Why: c.Why, Status: since,
@@ -61,7 +60,7 @@ func pageData(status awa.ClusterStatus, recent events.Recent, now time.Time, sta
 	return d, err
 }
 
-// byName is the order of the page's nodes, so that each keeps its place.
+// byName returns the page's node order, which keeps each node in a fixed place.
 func byName() report.Order {
 	order, err := report.ParseOrder("name")
 	if err != nil {
@@ -70,7 +69,7 @@ func byName() report.Order {
 	return order
 }
 
-// stateOf is how a node with a verdict is drawn.
+// stateOf returns the page state for a verdict.
 func stateOf(v awa.Verdict) page.State {
 	switch v {
 	case awa.Offline, awa.Mismatch:
@@ -81,7 +80,7 @@ func stateOf(v awa.Verdict) page.State {
 	return page.Up
 }
 
-// facts are what else there is to know of a cluster.
+// facts returns the cluster details for the page.
 func facts(st awa.ClusterStatus, r report.Result) ([]page.Fact, error) {
 	all := []page.Fact{{Name: "Leader", Value: cmp.Or(st.Leader, "none")},
 		{Name: "Voters", Value: strings.Join(st.Voters, ", ")},
@@ -104,7 +103,7 @@ func facts(st awa.ClusterStatus, r report.Result) ([]page.Fact, error) {
 	return all, err
 }
 
-// pageNode is a node of the page.
+// pageNode converts a report row into a page node.
 func pageNode(row report.Row, recent events.Recent, now time.Time) page.Node {
 	node := row.NodeStatus.Node
 	online := row.NodeStatus.Verdict == awa.Online
@@ -119,14 +118,14 @@ func pageNode(row report.Row, recent events.Recent, now time.Time) page.Node {
 	case row.State != report.OK:
 		n.State = page.Cut
 	}
-	if row.State == report.OK { // otherwise a cause says it
+	if row.State == report.OK { // otherwise a Cause shows it
 		n.Note = row.Why
 	}
 	if node.InMaintenance(now) {
 		n.State, n.Status, n.Since, n.Note = page.Rest, "Maintenance", "", strings.TrimPrefix(n.Note, "maintenance ")
 	}
 	if self := row.NodeStatus.Self; online && self != nil && self.WebPort != 0 {
-		host, _, _ := strings.Cut(node.Host, "%") // a zone means something on one machine alone
+		host, _, _ := strings.Cut(node.Host, "%") // a zone is only meaningful on one server
 		n.URL = "http://" + awa.Addr(host, self.WebPort) + "/"
 	}
 	return n
@@ -134,7 +133,7 @@ func pageNode(row report.Row, recent events.Recent, now time.Time) page.Node {
 
 func severityOf(s report.State) page.Severity { return page.Severity(s.String()) }
 
-// meshLines says who does not see whom, where that differs.
+// meshLines describes which agents can't reach which nodes, if their views differ.
 func meshLines(r report.Result) ([]string, error) {
 	if !r.Differs() {
 		return nil, nil
@@ -144,5 +143,5 @@ func meshLines(r report.Result) ([]string, error) {
 		return nil, err
 	}
 	lines := strings.Split(strings.TrimSpace(b.String()), "\n")
-	return lines[1:], nil // the first says that they differ
+	return lines[1:], nil // skip the heading
 }

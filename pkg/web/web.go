@@ -1,6 +1,6 @@
-// Package web is what browsers, Prometheus and load balancers read: the page, /metrics, /sd, /check and /healthz. It
-// owns their content and how long that is reused. It leaves HTTP to package server, the HTML to package page, and the
-// text format to package metrics. This package is for the agent only.
+// Package web provides the endpoints for browsers, Prometheus and load balancers: the status page, /metrics, /sd,
+// /check and /healthz. It owns their content and caching. It leaves HTTP to package server, the HTML to package
+// page, and the text format to package metrics. This package is for the agent only.
 package web
 
 import (
@@ -13,22 +13,22 @@ import (
 	"are-we-alive/pkg/web/metrics"
 )
 
-// Config is what the pages need of an agent. All fields but Watch and Nodes must be set.
+// Config is what Pages needs from an agent. All fields except Watch and Nodes must be set.
 type Config struct {
 	Name func() string
-	// Ready returns why the agent has not seen the nodes yet, or nil.
+	// Ready returns an error until the agent has swept the nodes.
 	Ready func() error
 	// Live makes a sweep. Last returns the last background sweep.
 	Live func(awa.StatusQuery) (awa.ClusterStatus, error)
 	Last func() awa.ClusterStatus
-	// Works returns why the agent itself does not work, or nil.
+	// Works returns an error if the agent itself does not work.
 	Works  func(context.Context) error
 	List   List
 	Events *events.Log
 	Clock  func() time.Time
 	// Watch is the time between background sweeps.
 	Watch time.Duration
-	// Nodes says which nodes have their own metrics, see metrics.Of.
+	// Nodes selects the nodes that get per-node metrics, see metrics.Of.
 	Nodes string
 }
 
@@ -38,7 +38,7 @@ type List interface {
 	State() uint64
 	ClusterName() string
 	Nodes() []awa.Node
-	// Page returns some of the changes after a state.
+	// Page returns up to limit changes after state since.
 	Page(since uint64, limit int) ([]awa.Change, error)
 }
 
@@ -74,8 +74,8 @@ func (p *Pages) Metrics() (body []byte, mediaType string, err error) {
 	return body, metrics.ContentType, err
 }
 
-// Targets implements server.Web. Before the first sweep the list may lack what
-// was changed while this agent was down: the sweep finds out who has more.
+// Targets implements server.Web. It fails before the first sweep, because until then the list may lack changes made
+// while this agent was down.
 func (p *Pages) Targets() ([]byte, error) {
 	if err := p.agent.Ready(); err != nil {
 		return nil, err

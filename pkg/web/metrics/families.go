@@ -13,30 +13,30 @@ import (
 type scrape struct {
 	awa.ClusterStatus
 	now     time.Time
-	perNode []awa.NodeStatus // those with metrics of their own
+	perNode []awa.NodeStatus // the nodes that get per-node metrics
 }
 
-// swept reports whether a sweep has ended. What only a sweep can know is left
-// out before, because a 0 would be a false alarm.
+// swept reports whether a sweep has finished. Until then, metrics that need one are omitted, because 0 would be a
+// false alarm.
 func (v scrape) swept() bool { return !v.SweptAt.IsZero() }
 
 // add adds a metric to a family, with the values of the family's labels.
 type add func(value float64, labels ...string)
 
-// family is a metric by name, with all its labels. All are gauges. The names
-// follow https://prometheus.io/docs/practices/naming/: base units, in the name.
+// family is a metric name with its labels. All metrics are gauges. Names include their base unit, following
+// https://prometheus.io/docs/practices/naming/.
 type family struct {
 	name, help string
 	labels     []string
 	collect    func(scrape, add)
 }
 
-// families are all metrics of an agent.
+// families returns all metric families.
 func families() []family {
 	return append(agentFamilies(), append(clusterFamilies(), nodeFamilies()...)...)
 }
 
-// agentFamilies are about the agent and its list, and need no sweep.
+// agentFamilies returns the metrics about the agent and its list. They need no sweep.
 func agentFamilies() []family {
 	return []family{
 		{"awa_build_info", "The agent's version; the value is always 1.", []string{"version"}, func(_ scrape, add add) {
@@ -66,7 +66,7 @@ func agentFamilies() []family {
 	}
 }
 
-// clusterFamilies are what the last sweep saw of the whole cluster.
+// clusterFamilies returns the cluster-wide metrics from the last sweep.
 func clusterFamilies() []family {
 	return []family{
 		{"awa_last_sweep_timestamp_seconds", "Unix time of the last background check, the source of all node metrics.", nil,
@@ -101,7 +101,7 @@ func clusterFamilies() []family {
 			}},
 		{"awa_health", "1 for each active health code, by node; the node is empty for the cluster's codes.", []string{"code",
 			"node"}, func(v scrape, add add) {
-			told := map[[2]string]bool{} // two agents that are not on the list, say, are one code of the cluster
+			told := map[[2]string]bool{} // avoid duplicate series, such as for two unlisted agents
 			for _, c := range v.Health {
 				if key := [2]string{string(c.Code), label(c.Agent)}; !told[key] {
 					told[key] = true
@@ -118,7 +118,7 @@ func clusterFamilies() []family {
 	}
 }
 
-// nodeFamilies are what the last sweep saw of each node.
+// nodeFamilies returns the per-node metrics from the last sweep.
 func nodeFamilies() []family {
 	node := []string{"node"}
 	online := func(value func(awa.NodeStatus) float64) func(scrape, add) {
@@ -184,7 +184,7 @@ func checkStates(v scrape, add add) {
 	}
 }
 
-// ofSelf is what an online node says of itself; 0 is not known.
+// ofSelf returns a value from an online node's ping answer. 0 counts as unknown.
 func ofSelf(n awa.NodeStatus, value func(awa.Self) int64) (x float64, known bool) {
 	if n.Verdict != awa.Online || n.Self == nil {
 		return 0, false
@@ -193,7 +193,7 @@ func ofSelf(n awa.NodeStatus, value func(awa.Self) int64) (x float64, known bool
 	return float64(v), v > 0
 }
 
-// verdicts are all there are.
+// verdicts are the values of the verdict label.
 var verdicts = [...]awa.Verdict{awa.Online, awa.Unreachable, awa.Mismatch, awa.Offline}
 
 // fromSweep collects one value, once a sweep has ended.
@@ -205,7 +205,7 @@ func fromSweep(value func(scrape) float64) func(scrape, add) {
 	}
 }
 
-// perNode collects a value for each node of which it is known.
+// perNode collects a value for each node for which it is known.
 func perNode(value func(awa.NodeStatus, scrape) (x float64, known bool)) func(scrape, add) {
 	return func(v scrape, add add) {
 		for _, n := range v.perNode {
@@ -225,8 +225,7 @@ func (v scrape) count(match func(awa.NodeStatus) bool) (n int) {
 	return n
 }
 
-// votersAlive counts the voters that answered anybody. It is not known when the
-// last sweep did not ping all of them, because the list it read lacked one.
+// votersAlive counts the voters that answered any agent. known is false if a voter is missing from the last sweep.
 func (v scrape) votersAlive() (alive int, known bool) {
 	voters := func(n awa.NodeStatus) bool { return slices.Contains(v.Voters, n.Node.Name) }
 	asked := v.count(voters)
@@ -236,8 +235,8 @@ func (v scrape) votersAlive() (alive int, known bool) {
 	return alive, asked > 0 && asked == len(v.Voters)
 }
 
-// label makes a text fit for a label's value, which must be UTF-8. The names of
-// nodes are ASCII; but a scrape that fails would hide every node.
+// label returns s as valid UTF-8, which label values must be. Node names are ASCII, but one bad value would fail
+// the scrape and hide every node.
 func label(s string) string { return strings.ToValidUTF8(s, "\uFFFD") }
 
 func number(b bool) float64 {
@@ -247,5 +246,5 @@ func number(b bool) float64 {
 	return 0
 }
 
-// seconds is a Unix time, to the microsecond, which is what a float64 holds.
+// seconds returns t in Unix seconds, to the microsecond, which is the precision of a float64.
 func seconds(t time.Time) float64 { return float64(t.UnixMicro()) / 1e6 }

@@ -1,9 +1,8 @@
-// Package metrics shows an agent to Prometheus: what it saw of the cluster as
-// metrics, and the node list as targets for service discovery. This package is for the agent
-// only.
+// Package metrics exports an agent's view of the cluster as Prometheus metrics, and the node list as service
+// discovery targets. This package is for the agent only.
 //
-// It owns the names of metrics and labels, which the alerts and dashboards of users depend on. It asks nobody and
-// listens nowhere: it is handed a status, and returns the bytes of an answer. It alone uses client_golang.
+// It owns the metric and label names, which users' alerts and dashboards depend on. It does not use the network: it
+// takes a status and returns a response body. No other package uses client_golang.
 package metrics
 
 import (
@@ -29,18 +28,17 @@ type Exporter struct {
 	one      sync.Mutex // see Text
 }
 
-// Of says of which nodes an agent has the metrics that are one for each node. A cluster of n
-// agents that has all of all of them is n × n series.
+// Of selects the nodes for which an agent exports per-node metrics. With OfAll, n agents export n × n series.
 type Of string
 
 // The values of Of.
 const (
 	OfAll  Of = "all"
-	OfOwn  Of = "own" // the agent's own
+	OfOwn  Of = "own" // only the agent's own node
 	OfNone Of = "none"
 )
 
-// in returns those of the nodes of a status.
+// in returns the nodes of st that o selects.
 func (o Of) in(st awa.ClusterStatus) []awa.NodeStatus {
 	switch o {
 	case OfNone:
@@ -55,10 +53,9 @@ func (o Of) in(st awa.ClusterStatus) []awa.NodeStatus {
 	return st.Nodes
 }
 
-// New makes an Exporter. status is called once for each Text, and must give
-// what is known without asking anybody: the last background sweep. Its Cluster
-// is "" while the agent has no list, its SweptAt zero before the end of the
-// first sweep. now is the clock that maintenance ends by.
+// New returns an Exporter. Each Text calls status once, which must return the last background sweep without using
+// the network. Its Cluster is "" while the agent has no list, and its SweptAt is zero until the first sweep ends.
+// now is used to decide whether a maintenance has ended.
 func New(status func() awa.ClusterStatus, now func() time.Time, nodes Of) *Exporter {
 	e := &Exporter{registry: prometheus.NewRegistry()}
 	e.registry.MustRegister(
@@ -75,8 +72,8 @@ func New(status func() awa.ClusterStatus, now func() time.Time, nodes Of) *Expor
 // Text returns all metrics in Prometheus' text format: those of this package, and
 // the usual ones of Go and of the process.
 func (e *Exporter) Text() ([]byte, error) {
-	// One at a time: with a thousand nodes it is some ten milliseconds of work,
-	// and however many strangers ask, they get one processor at most.
+	// Serialize scrapes. With a thousand nodes each takes on the order of 10 ms, and unauthenticated callers must
+	// not occupy more than one processor.
 	e.one.Lock()
 	defer e.one.Unlock()
 	families, err := e.registry.Gather()

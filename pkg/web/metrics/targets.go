@@ -12,8 +12,8 @@ import (
 	"are-we-alive/pkg/awa"
 )
 
-// prefix begins the labels of targets. Prometheus drops what begins with __
-// after relabelling, where users pick what they want to keep.
+// prefix is the prefix of target labels. Prometheus drops labels that start with __ after relabeling, so users
+// choose which to keep.
 const prefix = "__meta_awa_"
 
 // group is an element of the array that http_sd reads
@@ -23,8 +23,8 @@ type group struct {
 	Labels  map[string]string `json:"labels"`
 }
 
-// Targets returns a cluster's node list as Prometheus' http_sd reads it, a group
-// for each node. Nodes without an agent have nothing to scrape, and are left out:
+// Targets returns the node list in Prometheus' http_sd format, with one group per node. It omits nodes without an
+// agent, which have nothing to scrape:
 //
 //	[{"targets":["10.0.0.1:25483"],"labels":{
 //	  "__meta_awa_node":"web1",             its name
@@ -32,13 +32,13 @@ type group struct {
 //	  "__meta_awa_host":"10.0.0.1",         an IPv6 address without brackets
 //	  "__meta_awa_port":"25483",
 //	  "__meta_awa_cluster":"7d0c1fe2a95b…", the cluster's id
-//	  "__meta_awa_maintenance":"false",     or "true": at the moment now
+//	  "__meta_awa_cluster_name":"prod",
+//	  "__meta_awa_maintenance":"false",     or "true", as of now
 //	  "__meta_awa_label_role":"database"    one for each label
 //	}}]
 //
-// What may not stand in a label's name becomes _; of the labels that are then
-// the same, the first in alphabetical order counts. A list without nodes is
-// awa.ErrNoNodes, since Prometheus would drop all targets for an empty array.
+// Invalid characters in a label name become _. If names then collide, the first in alphabetical order wins. Without
+// any targets it returns awa.ErrNoNodes, because an empty array would make Prometheus drop all targets.
 func Targets(cluster, clusterName string, nodes []awa.Node, now time.Time) ([]byte, error) {
 	nodes = slices.DeleteFunc(slices.Clone(nodes), func(n awa.Node) bool { return n.TCP() != nil })
 	if len(nodes) == 0 {
@@ -67,7 +67,7 @@ func Targets(cluster, clusterName string, nodes []awa.Node, now time.Time) ([]by
 	return json.Marshal(groups)
 }
 
-// labelRune replaces what may not stand in the name of a label.
+// labelRune maps characters that are invalid in a label name to _.
 func labelRune(r rune) rune {
 	if r == '_' || r >= '0' && r <= '9' || r >= 'A' && r <= 'Z' || r >= 'a' && r <= 'z' {
 		return r

@@ -11,14 +11,14 @@ import (
 	"are-we-alive/pkg/awa"
 )
 
-// State is how a node is: its class, "" of one that is as it should be.
+// State is a node's CSS class. It is "" for a healthy node.
 type State string
 
 // The states, the worst first.
 const (
-	Off  State = "off" // it is dead
-	Cut  State = "cut" // it lives, and has a problem
-	Rest State = "mnt" // it is under maintenance
+	Off  State = "off" // down
+	Cut  State = "cut" // alive, but has a problem
+	Rest State = "mnt" // under maintenance
 	Up   State = ""
 )
 
@@ -28,37 +28,37 @@ type Node struct {
 	State  State
 	Status string // "Offline"
 	Since  string // "4 min"
-	Note   string // what no Cause says, "" for nothing
+	Note   string // details that no Cause covers, or ""
 	RTT    string
 	Addr   string
 	Labels map[string]string
 	URL    string // its own page, "" when there is none
 	Spans  []awa.Span
-	// Planned are the spans of the last Day in which it was under maintenance.
+	// Planned are the node's maintenance spans in the last Day.
 	Planned []awa.Span
 }
 
-// The numbers of nodes at which the page changes.
+// Node counts at which the layout changes.
 const (
-	allShown  = 50   // up to so many all stand in the table
-	mapFrom   = 21   // from so many on there is a map
-	smallFrom = 400  // from so many on its tiles are small
-	problems  = 20   // that the table has of more nodes, unless the reader wants to see all
-	MaxRows   = 1000 // of a table in any case
+	allShown  = 50   // up to this many, the table lists all nodes
+	mapFrom   = 21   // minimum for showing the map
+	smallFrom = 400  // above this, the map's tiles are small
+	problems  = 20   // row limit when only problems are listed
+	MaxRows   = 1000 // row limit in any case
 )
 
-// table is the nodes that stand in rows.
+// table is the node table.
 type table struct {
 	Title  string
 	Rows   []row
 	Rest   int    // how many are not shown
 	Switch string // the text of the link that shows all or few, "" for none
 	Hours  []string
-	// Of columns that no row needs there are none.
+	// RTT and Labels report whether any row needs that column.
 	RTT, Labels bool
 }
 
-// row is a node with what is drawn of it.
+// row is a node with its uptime strip.
 type row struct {
 	Node
 	strip
@@ -73,7 +73,7 @@ func (n Node) LabelText() string {
 	return strings.Join(all, ", ")
 }
 
-// newTable has the problems first, and otherwise the order of the nodes.
+// newTable returns the table with the problems first. Otherwise it keeps the order of d.Nodes.
 func newTable(d Data) table {
 	rank := map[State]int{Off: 0, Cut: 1, Rest: 2, Up: 3}
 	nodes := slices.Clone(d.Nodes)
@@ -97,14 +97,14 @@ func newTable(d Data) table {
 	return t
 }
 
-// grid is all nodes as tiles.
+// grid is the map, which shows every node as a tile.
 type grid struct {
-	By    string // the label that splits them, "" for none
+	By    string // the label that groups the nodes into lines, or ""
 	Small bool
 	Lines []line
 }
 
-// Long reports whether the names of the lines need much room.
+// Long reports whether any line has a long name.
 func (g *grid) Long() bool {
 	return slices.ContainsFunc(g.Lines, func(l line) bool { return len(l.Name) > 5 })
 }
@@ -114,14 +114,14 @@ func (g *grid) Troubled() bool {
 	return slices.ContainsFunc(g.Lines, func(l line) bool { return l.Bad > 0 })
 }
 
-// line is the tiles of the nodes that have one value of the label.
+// line is the group of tiles with the same label value.
 type line struct {
 	Name  string
 	Nodes []Node
 	Bad   int
 }
 
-// Worst is the class of the line.
+// Worst returns the worst problem state in the line, or Up.
 func (l line) Worst() State {
 	worst := Up
 	for _, n := range l.Nodes {
@@ -132,7 +132,7 @@ func (l line) Worst() State {
 	return worst
 }
 
-// Count says how many of the line are a problem: "12 offline".
+// Count summarizes the line's problems, such as "12 offline".
 func (l line) Count() string {
 	what := ""
 	for _, n := range l.Nodes {
@@ -153,8 +153,8 @@ func (l line) Count() string {
 	return fmt.Sprintf("%d problems", l.Bad)
 }
 
-// newMap draws a map of many nodes, unless the reader wants to see the list of all. A node keeps its place, whatever its
-// state is.
+// newMap returns the map, or nil if there are few nodes or the reader chose the full list. A node's position does
+// not depend on its state.
 func newMap(d Data) *grid {
 	if len(d.Nodes) < mapFrom || d.All {
 		return nil
@@ -174,7 +174,7 @@ func newMap(d Data) *grid {
 	for _, name := range slices.SortedFunc(maps.Keys(lines), natural) {
 		g.Lines = append(g.Lines, *lines[name])
 	}
-	if last := len(g.Lines) - 1; last > 0 && g.Lines[0].Name == "" { // those without the label
+	if last := len(g.Lines) - 1; last > 0 && g.Lines[0].Name == "" { // move the nodes without the label to the end
 		g.Lines = append(g.Lines[1:], g.Lines[0])
 		g.Lines[last].Name = "others"
 	}
@@ -190,8 +190,8 @@ func natural(a, b string) int {
 	return cmp.Compare(stemA, stemB)
 }
 
-// splits returns the label that splits nodes best into lines of a readable length, "" for none: nearly all have it, and
-// its lines come closest to the square root of their number.
+// splits returns the best label for grouping nodes into lines, or "". Nearly all nodes must have the label, and its
+// number of values should be close to the square root of the node count.
 func splits(nodes []Node) string {
 	having, values := map[string]int{}, map[string]map[string]bool{}
 	for _, n := range nodes {

@@ -1,12 +1,10 @@
-// Package page makes the page that shows a cluster to a person with a browser: the answer, its
-// causes with what to do, where they are, how it was, and below that the details, each once. This
-// package is for the agent only.
+// Package page renders a cluster's status page: the overall status, the causes and remedies, the affected nodes,
+// recent history, and then the details. This package is for the agent only.
 //
-// It is one HTML document without scripts, pictures or anything else to fetch, so that it
-// works in a text browser, by keyboard, with a screen reader, and where nothing but the agent
-// can be reached. Every text comes from outside and is escaped by html/template; Policy
-// forbids what an escape that was forgotten would need. The package knows no clock and asks
-// nobody: what it shows is Data.
+// The page is one HTML document with no scripts, images or other resources to fetch. It therefore works in a text
+// browser, by keyboard, with a screen reader, and when only the agent is reachable. All text is untrusted and
+// escaped by html/template; Policy blocks scripts in case an escape is missed. The package uses neither the clock
+// nor the network: all input is in Data.
 package page
 
 import (
@@ -31,7 +29,7 @@ var style string
 // ContentType is the media type of the page.
 const ContentType = "text/html; charset=utf-8"
 
-// Severity is how grave something is: its color, and the word for those who see none.
+// Severity is how serious something is. It is shown both as a color and as a word.
 type Severity string
 
 // The severities, in the words of a monitoring system.
@@ -42,21 +40,21 @@ const (
 	Unknown  Severity = "UNKNOWN"
 )
 
-// Data is what the page shows. All texts are for a person, and may hold anything.
+// Data is the page's content. All strings are display text and may contain anything.
 type Data struct {
 	Severity Severity
-	Title    string // the answer in a few words: "web5 is offline"
+	Title    string // the status in a few words: "web5 is offline"
 	Cluster  string // its name, "" for none
-	Agent    string // whose view it is
+	Agent    string // the agent whose view this is
 	Now      time.Time
-	SweptAt  time.Time // zero: it has not looked yet
-	Stale    bool      // the look is older than it should be
+	SweptAt  time.Time // zero before the first sweep
+	Stale    bool      // the last sweep is too old
 
 	Causes  []Cause // why nodes are a problem
 	Alarms  []Advice
-	Notes   []Advice // what needs nobody's hand
-	Nodes   []Node   // by name
-	All     bool     // the reader wants to see all of them
+	Notes   []Advice // advice that needs no action
+	Nodes   []Node   // sorted by name
+	All     bool     // the reader chose to list all nodes
 	Events  []Event  // the newest first
 	Edits   []Event  // likewise
 	Facts   []Fact
@@ -74,10 +72,10 @@ type Cause struct {
 	Do       string // "" for nothing
 }
 
-// Advice is something about the cluster, and what to do.
+// Advice is a cluster-wide condition and its remedy.
 type Advice struct {
 	Severity Severity
-	Code     string // a health code, for who looks it up
+	Code     string // the health code, for looking it up
 	Text     string
 	Do       string // "" for nothing
 }
@@ -85,14 +83,14 @@ type Advice struct {
 // Event is something that happened.
 type Event struct {
 	At    time.Time
-	State State // that it has led to
+	State State // the resulting state
 	Text  string
 }
 
 // Fact is a name and a value.
 type Fact struct{ Name, Value string }
 
-// Page makes pages. It is safe for concurrent use.
+// Page renders pages. It is safe for concurrent use.
 type Page struct {
 	template *template.Template
 	policy   string
@@ -116,21 +114,21 @@ func New() *Page {
 // Policy is the Content-Security-Policy to send with a page.
 func (p *Page) Policy() string { return p.policy }
 
-// policyFor allows the style alone, and a picture in the page itself.
+// policyFor returns a policy that allows only the given style sheet and data: images.
 func policyFor(style string) string {
 	sum := sha256.Sum256([]byte(style))
 	return "default-src 'none'; style-src 'sha256-" + base64.StdEncoding.EncodeToString(sum[:]) + "'; img-src data:; " +
 		"base-uri 'none'; form-action 'none'; frame-ancestors 'none'"
 }
 
-// Render makes a page.
+// Render returns the HTML for d.
 func (p *Page) Render(d Data) ([]byte, error) {
 	var b bytes.Buffer
 	err := p.template.Execute(&b, d)
 	return b.Bytes(), err
 }
 
-// Icon is a dot in the color of the severity, for the browser's tab.
+// Icon returns the favicon, a dot in the severity's color.
 func (s Severity) Icon() template.URL {
 	color := map[Severity]string{OK: "1b6e2e", Warning: "c77700", Critical: "b3121d"}[s]
 	if color == "" {
@@ -140,7 +138,7 @@ func (s Severity) Icon() template.URL {
 		"%3Ccircle cx='8' cy='8' r='7' fill='%23" + color + "'/%3E%3C/svg%3E")
 }
 
-// Class is the class of what is so grave.
+// Class returns the severity's CSS class.
 func (s Severity) Class() string {
 	switch s {
 	case OK, Warning, Critical:
@@ -149,7 +147,7 @@ func (s Severity) Class() string {
 	return "unknown"
 }
 
-// Sign is drawn in the band, for those who don't see its color.
+// Sign returns the banner's symbol, for readers who can't see its color.
 func (s Severity) Sign() string {
 	if sign := (map[Severity]string{OK: "✓", Warning: "!", Critical: "✕"})[s]; sign != "" {
 		return sign
@@ -157,13 +155,13 @@ func (s Severity) Sign() string {
 	return "?"
 }
 
-// moment is a time, and when it is read.
+// moment is a time to display, with the current time.
 type moment struct{ now, at time.Time }
 
-// ISO is the time for a program.
+// ISO returns the machine-readable time.
 func (m moment) ISO() string { return m.at.UTC().Format("2006-01-02T15:04:05Z") }
 
-// Clock is the time of day, or the day where that is more than one ago.
+// Clock returns the time of day, or the date if it is more than a day away.
 func (m moment) Clock() string {
 	at := m.at.In(m.now.Location())
 	if m.now.Sub(at).Abs() > Day {
@@ -172,7 +170,7 @@ func (m moment) Clock() string {
 	return at.Format("15:04")
 }
 
-// The parameters of the page, and the value of each that is not the usual one.
+// The page's query parameters, each with its non-default value.
 const (
 	ParamOthers  = "others"
 	ShowOthers   = "show"
@@ -180,7 +178,7 @@ const (
 	NoRefresh    = "off"
 )
 
-// link is the page with other settings. It is relative, so that it leads to the page behind a proxy too.
+// link returns the page's URL with the given settings. It is relative, so it also works behind a proxy.
 func link(all, refresh bool) string {
 	q := url.Values{}
 	if all {

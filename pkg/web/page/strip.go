@@ -8,29 +8,29 @@ import (
 	"are-we-alive/pkg/awa"
 )
 
-// Day is how long a strip is.
+// Day is the period that a strip covers.
 const Day = 24 * time.Hour
 
-// strip is what a node was in the last day.
+// strip is a node's uptime chart for the last day.
 type strip struct {
-	Share string // for how much of the time that is known it was online: "99.2 %"
-	Of    string // what that time is, where it is shorter than the day: "of 11 min"
-	Full  bool   // all of the day is known: what has no bar was online
+	Share string // online percentage of the known time: "99.2 %"
+	Of    string // the known time, if less than a day: "of 11 min"
+	Full  bool   // the whole day is known, and time without a bar was online
 	Bars  []bar
 }
 
-// bar is a part of a strip, in hundredths of its width from its left end.
+// bar is a segment of a strip. X and Width are percentages of the strip's width.
 type bar struct {
 	X, Width float64
 	State    State
-	Title    string // "" of one that was online
+	Title    string // "" for an online bar
 }
 
-// minBar is the least width of a bar, which one sees and can point at: 14 minutes.
+// minBar is the minimum bar width (14 minutes), so that a bar can be seen and hovered over.
 const minBar = 1
 
-// newStrip draws the spans of a node. The bars of what was not online come last, because the short ones are drawn wider than
-// they are. What was planned doesn't count.
+// newStrip draws a node's spans. Outage bars come last, because short ones are widened and must be on top.
+// Maintenance does not count toward the percentage.
 func newStrip(now time.Time, n Node) strip {
 	var online, known time.Duration
 	var up, down []bar
@@ -61,13 +61,13 @@ func newStrip(now time.Time, n Node) strip {
 	case online == known:
 		drawn.Share = "100 %"
 	default:
-		share := min(100*float64(online)/float64(known), 99.9) // what is not all is not shown as all
+		share := min(100*float64(online)/float64(known), 99.9) // never round up to 100 %
 		drawn.Share = strconv.FormatFloat(share, 'f', 1, 64) + " %"
 	}
 	if known < Day-time.Hour && len(n.Planned) == 0 {
 		drawn.Of = "of " + awa.Ago(known)
 	}
-	if known > Day-time.Minute { // what is not down needs no drawing
+	if known > Day-time.Minute { // online bars need not be drawn
 		drawn.Full, drawn.Bars = true, down
 	}
 	return drawn
@@ -86,7 +86,7 @@ func (b bar) titled(now time.Time, s awa.Span, what string) bar {
 	return b
 }
 
-// without cuts the second spans out of the first ones. Both are in their order.
+// without returns spans with the planned spans cut out. Both must be sorted by time.
 func without(spans, planned []awa.Span) (left []awa.Span) {
 	for _, s := range spans {
 		for _, p := range planned {
@@ -105,7 +105,7 @@ func without(spans, planned []awa.Span) (left []awa.Span) {
 	return left
 }
 
-// hundredths is a part of a day in hundredths, rounded to its thousandth: a minute and a half.
+// hundredths returns d as a percentage of Day, rounded to 0.1 (a minute and a half).
 func hundredths(d time.Duration) float64 {
 	return math.Round(1e3*max(0, min(1, float64(d)/float64(Day)))) / 10
 }

@@ -2,13 +2,14 @@ package page
 
 import "regexp"
 
-// part is a piece of a text. One click selects a command.
+// part is a piece of text. Commands are separate parts, so that one click selects them.
 type part struct {
 	Text    string
 	Command bool
 }
 
-// command finds commands in a text. Only those that edit the list have arguments, and end the sentence or its part.
+// command matches commands in a text. Only commands that edit the list have arguments, which run to the end of the
+// clause.
 var command = regexp.MustCompile(`\b(?:systemctl [a-z-]+ awa-agent|journalctl -u awa-agent|check_awa -v+|` +
 	`awa-agent (?:node (?:add|set|remove|maintain)(?: [\w/:-]+(?:\.[\w/:-]+)*)*|` +
 	`node list|key new|doctor|changes|events|recover))\b`)
