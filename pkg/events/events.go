@@ -114,6 +114,10 @@ func (l *Log) Run(ctx context.Context) error {
 			l.log.Warn("events can't be stored, and wait in memory", "error", err)
 		case err == nil && failing:
 			l.log.Info("events can be stored again", "lost", l.takeLost())
+		case err == nil:
+			if lost := l.takeLost(); lost > 0 {
+				l.log.Warn("too many events at once: some were dropped", "lost", lost)
+			}
 		}
 		if failing = err != nil; end {
 			return nil

@@ -147,6 +147,18 @@ func TestLog(t *testing.T) {
 	})
 }
 
+func TestLog_tooMany(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		log := &testaid.Log{}
+		l, end := running(t, &fakeStore{}, log)
+		l.Add(make([]awa.Event, events.MaxPending+7)...)
+		end()
+		if !strings.Contains(log.String(), "lost=7") {
+			t.Errorf("logged: %s", log)
+		}
+	})
+}
+
 // A full disk keeps nobody waiting. What happened meanwhile is kept once there is room.
 func TestLog_diskFull(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
