@@ -151,8 +151,10 @@ const pageOfChanges = 1000
 func (h *History) differences(now time.Time) (all []found, since uint64) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	old, list, since := h.nodes, h.list.Nodes(), h.state
-	h.nodes, h.state = list, h.list.State()
+	old, since := h.nodes, h.state
+	h.state = h.list.State() // first, so that the next call finds a change made in between
+	list := h.list.Nodes()
+	h.nodes = list
 	for i, j := 0, 0; i < len(old) || j < len(list); {
 		switch {
 		case j == len(list) || i < len(old) && old[i].ID < list[j].ID:
