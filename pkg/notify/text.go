@@ -152,7 +152,7 @@ func rank(kind awa.EventKind) int {
 func wordOf(kind awa.EventKind) string {
 	switch kind {
 	case awa.EventMismatch:
-		return "no agent of this cluster"
+		return "not answering as the expected agent"
 	case awa.EventUnreachable:
 		return "unreachable from the leader"
 	case awa.EventFlapping:
