@@ -67,6 +67,10 @@ func (e *exam) notReached(ctx context.Context, by []awa.Node, v outsideView) []F
 			node.Addr()),
 			"Have it listen on every address"+e.byHand("restart"), e.then("restart", e.Set("listen", ""))...)
 	}
+	if v.Verdict == awa.Mismatch { // something answers, so no firewall is in the way
+		return fault(fmt.Sprintf("%s %s an unexpected answer from %s at %s: %s", who, verb(len(by), "gets", "get"), node.Name,
+			node.Addr(), v.Error), "See what to do", "check_awa -v -H "+by[0].Addr())
+	}
 	return fault(fmt.Sprintf("%s can't reach %s at %s, and its agent runs: a firewall blocks the port", who,
 		node.Name, node.Addr()), "Open TCP port "+node.Port.String()+" here, and in firewalls on the way",
 		letIn(node.Port, at != nil && at.To4() == nil)...)

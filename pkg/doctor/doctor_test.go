@@ -391,6 +391,16 @@ func TestLook_oldName(t *testing.T) {
 	}
 }
 
+// An agent that others reach, but take for another one, needs no hole in a firewall.
+func TestLook_mismatch(t *testing.T) {
+	w := newWorld(3)
+	w.seen = awa.NodeStatus{Verdict: awa.Mismatch, Error: "another agent answers there"}
+	const want = "web2 and web3 get an unexpected answer from web1 at 127.1.0.2:7: another agent answers there ✗"
+	if got := print(Look(t.Context(), w.server(t))); !strings.Contains(got, want) || strings.Contains(got, "firewall") {
+		t.Errorf("want %s in\n%s", want, got)
+	}
+}
+
 // TestCallers connects with a port of this server.
 func TestCallers(t *testing.T) {
 	for listen, host := range map[string]string{"127.0.0.1:0": "127.0.0.1", "[::1]:0": "::1", ":0": "127.0.0.1"} {

@@ -40,7 +40,7 @@ func (e *exam) lookAtKey(ctx context.Context) []Finding {
 	mode := info.Mode().Perm()
 	if mode&0o077 != 0 && !e.Insecure {
 		return fault(fmt.Sprintf("Other users can read the key file %s (mode %04o)", e.KeyFile, mode),
-			"If a stranger may have read it, change the key soon (docs/keys.md). Now let only its owner read it"+
+			"If a stranger may have read it, change the key soon (man awa-agent). Now let only its owner read it"+
 				e.byHand("restart"), e.then("reload-or-restart", "chmod 600 "+file)...)
 	}
 	// At every start, the service makes its user the owner of the default key file.

@@ -253,13 +253,15 @@ func (e *exam) explain(why cause, group []answer, answered int) []Finding {
 	case otherAgent:
 		if first.self.Name == first.node.Name {
 			return fault("The agent has lost its data on "+who+", and the node list still has its old one",
-				"It takes over its node within a minute. If it does not, see why", on(nodes[:1], "journalctl -u awa-agent -n 20"))
+				"It takes over its node once the node list can be changed. See what it waits for",
+				on(nodes[:1], "journalctl -u awa-agent -n 20"))
 		}
 		return fault(fmt.Sprintf("At the address of %s (%s) the agent %s answers", first.node.Name, first.node.Addr(),
 			first.self.Name)+more(n), "Correct the address: replace ADDRESS with the address of "+first.node.Name,
 			"awa-agent node set "+first.node.Name+" --host ADDRESS")
 	case otherCluster:
-		return fault("Another cluster has "+who, "If it belongs here, see docs/troubleshooting.md. Compare the node lists",
+		return fault("Another cluster has "+who, "If it belongs here, start it with join and an empty data directory. "+
+			"First compare the node lists",
 			"awa-agent node list", "awa-agent node list --agent "+first.node.Addr())
 	case hangs:
 		return fault("The "+verb(n, "agent takes", "agents take")+" connections on "+who+" and "+
