@@ -15,6 +15,13 @@ func (n NodeStatus) AgentDown() bool {
 	return n.Verdict == Offline && n.Cause() == CauseRefused
 }
 
+// LostData reports whether an agent with the node's name but another uid answers at its address, as after the server
+// was reinstalled.
+func (n NodeStatus) LostData() bool {
+	return n.Verdict == Mismatch && n.Self != nil && !n.Self.IsOriginal() && n.Node.UID != "" && n.Self.UID != n.Node.UID &&
+		NameKey(n.Self.Name) == n.Node.Key()
+}
+
 // Failure describes why the ping failed, such as "resolve: no such host". If AgentDown, it starts with NotRunning.
 func (n NodeStatus) Failure() string {
 	switch {

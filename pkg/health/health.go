@@ -70,7 +70,7 @@ func (a Agent) Conditions() []awa.Condition {
 	_, _, otherKey := a.judgeVoters()
 	i := slices.IndexFunc(all, func(c awa.Condition) bool { return c.Code == awa.NoMajority && c.Agent == "" })
 	if i >= 0 && len(otherKey) == 0 {
-		all[i].Text += ". If voters are lost for good, see docs/when-servers-are-lost.md"
+		all[i].Text += ". If voters are lost for good, see WHEN SERVERS ARE LOST in man awa-agent"
 	}
 	return all
 }

@@ -161,6 +161,25 @@ func TestNoVoter(t *testing.T) {
 	}
 }
 
+// Voters that run again with empty data directories answer, so the network is not to blame.
+func TestVotersCondition_lostData(t *testing.T) {
+	emptied := func(name string) awa.NodeStatus {
+		n := missed(name, awa.Mismatch, "", "")
+		n.Self = &awa.Self{Name: name, UID: "new", Cluster: "c"}
+		return n
+	}
+	for want, n3 := range map[string]awa.NodeStatus{
+		"2 of 3 voters are needed, but the data of n2 and n3 is lost": emptied("n3"),
+		"If not, bring one of them back":                              missed("n3", awa.Offline, awa.StageConnect, "no answer"),
+	} {
+		a := Agent{UID: "n1", Name: "n1", Swept: true, Voters: []string{"n1", "n2", "n3"}, Nodes: []awa.NodeStatus{emptied("n2"), n3},
+			NameOf: func(uid string) string { return uid }}
+		if got := a.votersCondition(); got.Code != awa.NoMajority || !strings.HasSuffix(got.Text, want) {
+			t.Errorf("it says %v, want %q", got, want)
+		}
+	}
+}
+
 func TestLostMajority(t *testing.T) {
 	for name, test := range map[string]struct {
 		all     int

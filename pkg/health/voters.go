@@ -35,12 +35,15 @@ func (a Agent) votersCondition() awa.Condition {
 			agents++
 		}
 	}
-	leaderless := a.noLeader(alive)
+	leaderless, emptied := a.noLeader(alive), a.emptiedVoters()
 	switch need := Majority(len(voters)); {
 	case len(alive) < need && len(alive)+len(otherKey) >= need:
 		return awa.Condition{Code: awa.NoMajority, Text: fmt.Sprintf("the node list can't be changed here: %s "+
 			"needed, and these have another key: %s: give all the same key file, and run systemctl reload awa-agent",
 			awa.VotersText(need, len(voters)), strings.Join(otherKey, ", "))}
+	case len(voters)-len(emptied) < need:
+		return awa.Condition{Code: awa.NoMajority, Text: fmt.Sprintf("the node list can't be changed: %s needed, but "+
+			"the data of %s is lost", awa.VotersText(need, len(voters)), awa.Series(emptied, "and"))}
 	case len(alive) < need:
 		here := "" // set if the network may be at fault
 		if slices.ContainsFunc(a.Nodes, func(n awa.NodeStatus) bool {
@@ -82,6 +85,16 @@ func (a Agent) judgeVoters() (alive, missing, otherKey []string) {
 	slices.Sort(missing)
 	slices.Sort(otherKey)
 	return alive, missing, otherKey
+}
+
+// emptiedVoters returns the names of the voters whose agents run again without their data, and so without their votes.
+func (a Agent) emptiedVoters() (names []string) {
+	for _, n := range a.Nodes {
+		if n.LostData() && slices.Contains(a.Voters, n.Node.UID) {
+			names = append(names, n.Node.Name)
+		}
+	}
+	return names
 }
 
 // lastMajority returns the advice for when every live voter is needed.
