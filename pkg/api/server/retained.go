@@ -21,58 +21,40 @@ type result struct {
 	weight int // bytes
 }
 
-// retained keeps account of the results that answers under way hold in
-// memory. When there are too many, the answers that are made of the oldest are
-// given up: anyone who is still reading a result after so many newer ones is the
-// slowest, and a new reader gets in however many don't read.
+// retained limits the results that answers under way hold in memory. When there
+// are too many, the answers that are made of the oldest are given up: anyone who
+// is still reading a result after so many newer ones is the slowest, and a new
+// reader gets in however many don't read.
 type retained struct {
 	most int
 
-	mu    sync.Mutex
-	total int
-	all   []*held // the oldest first
+	mu      sync.Mutex
+	answers []*longBody // the oldest first
 }
 
-// held is a result with those who read it.
-type held struct {
-	result
-	readers map[*func()]struct{} // each by what ends it
-}
-
-// enter counts a reader of a result; cut ends it. The returned function says
-// that it has done.
-func (r *retained) enter(of result, cut func()) (leave func()) {
-	if of.key == nil {
-		return func() {}
+// enter counts an answer, and closes the connections of those whose results no longer fit.
+func (r *retained) enter(newest *longBody) {
+	if newest.shared.key == nil {
+		return
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	i := slices.IndexFunc(r.all, func(h *held) bool { return h.key == of.key })
-	if i < 0 {
-		i = len(r.all)
-		r.all = append(r.all, &held{of, map[*func()]struct{}{}})
-		r.total += of.weight
-	}
-	h, self := r.all[i], &cut
-	h.readers[self] = struct{}{}
-	for r.total > r.most && r.all[0] != h {
-		for end := range r.all[0].readers {
-			(*end)()
+	fits, total := map[any]bool{newest.shared.key: true}, newest.shared.weight
+	for _, l := range slices.Backward(r.answers) {
+		if _, counted := fits[l.shared.key]; !counted {
+			total += l.shared.weight
+			fits[l.shared.key] = total <= r.most
 		}
-		r.drop(0)
-	}
-	return func() {
-		r.mu.Lock()
-		defer r.mu.Unlock()
-		delete(h.readers, self)
-		if i := slices.Index(r.all, h); i >= 0 && len(h.readers) == 0 {
-			r.drop(i)
+		if !fits[l.shared.key] {
+			l.conn.Close()
 		}
 	}
+	r.answers = append(r.answers, newest)
 }
 
-// drop forgets a result; the caller holds mu.
-func (r *retained) drop(i int) {
-	r.total -= r.all[i].weight
-	r.all = slices.Delete(r.all, i, i+1)
+// leave stops counting an answer.
+func (r *retained) leave(done *longBody) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.answers = slices.DeleteFunc(r.answers, func(l *longBody) bool { return l == done })
 }

@@ -7,7 +7,6 @@ import (
 	"log/slog"
 	"net"
 	"runtime"
-	"sync/atomic"
 	"time"
 
 	"github.com/valyala/fasthttp"
@@ -34,14 +33,26 @@ const (
 // and reports whether there are more. What it returns is valid until the next call.
 type pages func(b []byte) (page []byte, more bool, err error)
 
+// sender is what long answers have in common.
+type sender struct {
+	held *retained
+	turn turn
+	pace pace
+}
+
+func newSender() sender {
+	processors := max(1, runtime.GOMAXPROCS(0)/2)
+	return sender{&retained{most: maxRetained}, make(turn, processors), pace{stall: writeTimeout, rate: minRate}}
+}
+
 // answerPages sends an answer in pages. start begins it, a second time where
 // its length must be known before. An error in the first page is returned; one
 // in a later page ends the connection before the end of the answer, so that
 // nobody takes a cut answer for a whole one. shared is what the pages are made
 // of, if that stays in memory until they are all sent.
 func (h *handler) answerPages(ctx *fasthttp.RequestCtx, shared result, start func() pages) error {
-	body := h.long(start(), string(ctx.Path()), h.log)
-	if err := body.fill(); err != nil {
+	body := &longBody{next: start(), shared: shared, log: h.log, page: make([]byte, 0, pageBytes+pageBytes/4)}
+	if err := h.fill(body); err != nil {
 		return err
 	}
 	ctx.SetContentType("application/json")
@@ -56,44 +67,35 @@ func (h *handler) answerPages(ctx *fasthttp.RequestCtx, shared result, start fun
 			return err
 		}
 	}
-	h.send(ctx, body, size, shared)
+	h.send(ctx, body, size)
 	return nil
 }
 
 // length is that of a whole answer, in bytes.
-func (h *handler) length(next pages) (size int, err error) {
-	for more := true; more && err == nil; {
-		var page []byte
-		h.turn.do(func() { page, more, err = next(page[:0]) })
-		size += len(page)
+func (s *sender) length(next pages) (size int, err error) {
+	for l := (&longBody{next: next, more: true}); l.more && err == nil; size += len(l.page) {
+		err = s.fill(l)
 	}
 	return size, err
 }
 
-// long makes a body of pages.
-func (s *sender) long(next pages, path string, log *slog.Logger) *longBody {
-	return &longBody{next: next, pace: s.pace, turn: s.turn, log: log, path: path, more: true,
-		buf: make([]byte, 0, pageBytes+pageBytes/4)}
+// fill makes the next page of a body.
+func (s *sender) fill(l *longBody) (err error) {
+	s.turn.do(func() { l.page, l.more, err = l.next(l.page[:0]) })
+	return err
 }
 
 // send makes a long body the answer; size is -1 when its length is not known.
-func (s *sender) send(ctx *fasthttp.RequestCtx, body *longBody, size int, shared result) {
-	body.conn, body.began = ctx.Conn(), time.Now()
-	shrink(body.conn)
-	body.leave = s.held.enter(shared, body.cut)
+func (s *sender) send(ctx *fasthttp.RequestCtx, body *longBody, size int) {
+	body.sender, body.path, body.conn = s, string(ctx.Path()), ctx.Conn()
+	if c := guardedBelow(body.conn); c != nil {
+		body.conn = c.Conn
+	}
+	if tcp, ok := body.conn.(interface{ SetWriteBuffer(int) error }); ok {
+		tcp.SetWriteBuffer(sendBuffer) // a failure leaves the system's own bound
+	}
+	s.held.enter(body)
 	ctx.Response.SetBodyStream(body, size)
-}
-
-// sender is what long answers have in common.
-type sender struct {
-	held *retained
-	turn turn
-	pace pace
-}
-
-func newSender() sender {
-	processors := max(1, runtime.GOMAXPROCS(0)/2)
-	return sender{&retained{most: maxRetained}, make(turn, processors), pace{stall: writeTimeout, rate: minRate}}
 }
 
 // jsonPages returns the pages of body, which is an empty array or ends with one. next returns the array's elements one by
@@ -154,98 +156,44 @@ func bytesPages(all []byte) pages {
 // longBody is an answer that goes out in pages, each of which is written before
 // the next one is made.
 type longBody struct {
-	next  pages
-	turn  turn
-	pace  pace
-	log   *slog.Logger
-	path  string
-	conn  net.Conn
-	leave func() // not nil once it is sent
+	next   pages
+	page   []byte // the one to write next
+	more   bool   // others follow it
+	shared result // what they are made of
+	log    *slog.Logger
 
-	page []byte // what is left of it
-	buf  []byte // the whole page, to be used again
-	more bool
-
-	began time.Time
-	sent  int64
-	ended atomic.Bool // by cut
+	// Set by send:
+	sender *sender
+	path   string
+	conn   net.Conn // below TLS, whose Close would wait for the reader
 }
 
-// errCut ends an answer that is taken from its reader, see retained.
-var errCut = errors.New("the reader is too slow, and its answer was given up")
-
-// Read implements io.Reader, for answers that have a length.
-func (l *longBody) Read(p []byte) (int, error) {
-	page, err := l.ready()
-	n := copy(p, page)
-	l.page = page[n:]
-	l.sent += int64(n)
-	return n, err
+// WriteTo implements io.WriterTo. In an answer in chunks, each page is one.
+func (l *longBody) WriteTo(w io.Writer) (sent int64, err error) {
+	for began := time.Now(); ; {
+		if err := l.conn.SetWriteDeadline(l.sender.pace.deadline(began, time.Now(), sent)); err != nil {
+			return sent, err
+		}
+		n, err := w.Write(l.page)
+		if sent += int64(n); err != nil || !l.more {
+			return sent, err
+		}
+		if err := l.sender.fill(l); err != nil {
+			l.log.Error("a long answer ends in the middle", "path", l.path, "error", err)
+			return sent, err
+		}
+	}
 }
 
-// SupportsBodyWriteTo implements fasthttp.BodyWriterTo.
+// SupportsBodyWriteTo implements fasthttp.BodyWriterTo, so that fasthttp calls WriteTo and never Read.
 func (l *longBody) SupportsBodyWriteTo() bool { return true }
 
-// WriteTo implements io.WriterTo, for answers in chunks: each page is one.
-func (l *longBody) WriteTo(w io.Writer) (int64, error) {
-	for {
-		page, err := l.ready()
-		if err == nil {
-			_, err = w.Write(page)
-		}
-		switch {
-		case errors.Is(err, io.EOF):
-			return l.sent, nil
-		case err != nil:
-			return l.sent, err
-		}
-		l.page = nil
-		l.sent += int64(len(page))
-	}
-}
-
-// ready returns what is left of the page, or the next one, and sets the
-// deadline to write it. The error is io.EOF after the last page.
-func (l *longBody) ready() ([]byte, error) {
-	for len(l.page) == 0 {
-		if !l.more {
-			return nil, io.EOF
-		}
-		if err := l.fill(); err != nil {
-			l.log.Error("a long answer ends in the middle", "path", l.path, "error", err)
-			return nil, err
-		}
-	}
-	return l.page, l.extend(time.Now())
-}
-
-// fill makes the next page.
-func (l *longBody) fill() (err error) {
-	l.turn.do(func() { l.buf, l.more, err = l.next(l.buf[:0]) })
-	l.page = l.buf
-	return err
-}
-
-// extend sets the deadline of the next write.
-func (l *longBody) extend(now time.Time) error {
-	if err := l.conn.SetWriteDeadline(l.pace.deadline(l.began, now, l.sent)); err != nil {
-		return err
-	}
-	if l.ended.Load() { // its deadline was just overwritten
-		return errCut
-	}
-	return nil
-}
-
-// cut ends the answer, whatever its reader does.
-func (l *longBody) cut() {
-	l.ended.Store(true)
-	l.conn.SetWriteDeadline(time.Unix(1, 0))
-}
+// Read implements io.Reader, which fasthttp requires of a body.
+func (l *longBody) Read([]byte) (int, error) { return 0, errors.ErrUnsupported }
 
 // Close implements io.Closer: fasthttp has sent the answer, or given it up.
 func (l *longBody) Close() error {
-	l.leave()
+	l.sender.held.leave(l)
 	return nil
 }
 
@@ -276,13 +224,4 @@ func (t turn) do(f func()) {
 	t <- struct{}{}
 	defer func() { <-t }()
 	f()
-}
-
-// shrink bounds the kernel's memory for what a connection's client doesn't read.
-func shrink(conn net.Conn) {
-	if c := guardedBelow(conn); c != nil {
-		if tcp, ok := c.Conn.(interface{ SetWriteBuffer(int) error }); ok {
-			tcp.SetWriteBuffer(sendBuffer) // a failure leaves the system's own bound
-		}
-	}
 }

@@ -102,7 +102,8 @@ func (w *web) serve(ctx *fasthttp.RequestCtx) {
 		ctx.Response.SetBodyRaw(p.body)
 		return
 	}
-	w.send(ctx, w.long(bytesPages(p.body), string(ctx.Path()), w.log), len(p.body), result{&p.body[0], len(p.body)})
+	body := &longBody{next: bytesPages(p.body), more: true, shared: result{&p.body[0], len(p.body)}, log: w.log}
+	w.send(ctx, body, len(p.body))
 }
 
 // webPage is an answer.

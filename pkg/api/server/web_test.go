@@ -98,6 +98,15 @@ func TestWeb(t *testing.T) {
 	testaid.Golden(t, "testdata/web.golden", all.String(), *update)
 }
 
+// A page of many pieces arrives whole, with its length.
+func TestWeb_longPage(t *testing.T) {
+	page := strings.Repeat("awa_x 123\n", pageBytes)
+	addr, _ := openWeb(t, fakeWeb{metrics: func() []byte { return []byte(page) }})
+	if r := talk(t, addr, get("/metrics")); r.body != page || int(r.ContentLength) != len(page) {
+		t.Errorf("%d bytes with the length %d, want %d: %v", len(r.body), r.ContentLength, len(page), r.err)
+	}
+}
+
 // TestWeb_manyStrangers has strangers hold as many connections as they like, with and
 // without a request on them: Prometheus gets through.
 func TestWeb_manyStrangers(t *testing.T) {
