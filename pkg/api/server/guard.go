@@ -1,11 +1,11 @@
 package server
 
 import (
-	"container/list"
 	"io"
 	"log/slog"
 	"net"
 	"net/netip"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -59,7 +59,7 @@ type guard struct {
 
 	mu     sync.Mutex
 	open   [kinds]int
-	groups [kinds]map[netip.Prefix]*list.List // of *guarded
+	groups [kinds]map[netip.Prefix][]*guarded
 }
 
 // guarded is a connection that a guard counts.
@@ -68,17 +68,13 @@ type guarded struct {
 	of         *guard
 	origin     netip.Prefix
 	authorized atomic.Bool  // its client has shown a role
-	busy       atomic.Bool  // a request is under way
-	since      atomic.Int64 // when it became busy or idle, by of.clock
+	rank       atomic.Int64 // the lowest of a group is evicted first, see setBusy
 	unread     atomic.Bool  // its client may still be sending a body that was refused
-
-	// Guarded by of.mu:
-	kind    kind
-	element *list.Element // in its group; nil when it isn't counted
+	kind       kind         // guarded by of.mu
 }
 
 func newGuard(inner net.Listener, l limits, log *rateLimitedLog) *guard {
-	return &guard{Listener: inner, limits: l, log: log, groups: [kinds]map[netip.Prefix]*list.List{{}, {}, {}}}
+	return &guard{Listener: inner, limits: l, log: log, groups: [kinds]map[netip.Prefix][]*guarded{{}, {}, {}}}
 }
 
 // Accept returns the next connection.
@@ -111,10 +107,13 @@ func (c *guarded) authorize(role awa.Role) {
 	}
 }
 
-// setBusy notes that a request begins or has ended.
+// setBusy notes that a request begins or has ended. Idle connections rank below busy ones, and older below newer ones.
 func (c *guarded) setBusy(busy bool) {
-	c.since.Store(c.of.clock.Add(1))
-	c.busy.Store(busy)
+	rank := c.of.clock.Add(1)
+	if busy {
+		rank += 1 << 62
+	}
+	c.rank.Store(rank)
 }
 
 // count moves a connection to a kind, and closes another one if the kind is full.
@@ -126,10 +125,7 @@ func (g *guard) count(c *guarded, k kind) {
 		evicted = g.toEvict(k)
 		g.remove(evicted)
 	}
-	if g.groups[k][c.origin] == nil {
-		g.groups[k][c.origin] = list.New()
-	}
-	c.kind, c.element = k, g.groups[k][c.origin].PushBack(c)
+	c.kind, g.groups[k][c.origin] = k, append(g.groups[k][c.origin], c)
 	g.open[k]++
 	g.mu.Unlock()
 
@@ -145,36 +141,28 @@ func (g *guard) count(c *guarded, k kind) {
 func (g *guard) toEvict(k kind) (found *guarded) {
 	most := 0
 	for _, group := range g.groups[k] {
-		if group.Len() > most {
-			most, found = group.Len(), nil
+		if len(group) < most {
+			continue
 		}
-		for e := group.Front(); e != nil && group.Len() == most; e = e.Next() {
-			if c := e.Value.(*guarded); found == nil || c.before(found) {
-				found = c
+		for _, c := range group {
+			if len(group) > most || c.rank.Load() < found.rank.Load() {
+				most, found = len(group), c
 			}
 		}
 	}
 	return found
 }
 
-// before reports whether a connection is evicted before another one.
-func (c *guarded) before(other *guarded) bool {
-	if busy := c.busy.Load(); busy != other.busy.Load() {
-		return !busy
-	}
-	return c.since.Load() < other.since.Load()
-}
-
-// remove stops counting a connection. The caller holds mu.
+// remove stops counting a connection, if it is counted. The caller holds mu.
 func (g *guard) remove(c *guarded) {
-	if c.element == nil {
+	groups := g.groups[c.kind]
+	i := slices.Index(groups[c.origin], c)
+	if i < 0 {
 		return
 	}
-	group := g.groups[c.kind][c.origin]
-	if group.Remove(c.element); group.Len() == 0 {
-		delete(g.groups[c.kind], c.origin)
+	if groups[c.origin] = slices.Delete(groups[c.origin], i, i+1); len(groups[c.origin]) == 0 {
+		delete(groups, c.origin)
 	}
-	c.element = nil
 	g.open[c.kind]--
 }
 
@@ -190,8 +178,8 @@ func (g *guard) closeStrangers() {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	for _, group := range g.groups[stranger] {
-		for e := group.Front(); e != nil; e = e.Next() {
-			e.Value.(*guarded).Conn.Close()
+		for _, c := range group {
+			c.Conn.Close()
 		}
 	}
 }
