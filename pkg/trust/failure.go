@@ -168,10 +168,6 @@ func (h *holding) badServer(bad *tls.CertificateVerificationError, err error) er
 	}
 	switch cert.Issuer.CommonName {
 	case memberName:
-		if what, ok := errors.AsType[odd](bad.Err); ok {
-			return &Failure{Code: awa.ErrNoAgent, Err: err, Text: fmt.Sprintf("its certificate names this cluster, but "+
-				"it is not an agent (%s): correct the address", string(what))}
-		}
 		if h.knows(cert) {
 			return &Failure{Code: awa.ErrNoAgent, Err: err, Text: "its certificate names this cluster, but it is not an " +
 				"agent: correct the address"}
@@ -289,10 +285,6 @@ func (h *holding) badClient(cert *x509.Certificate, cause, err error) error {
 	if issuer != memberName && issuer != checkName {
 		return &Failure{Code: awa.ErrNoAgent, Err: err, Text: fmt.Sprintf("a client's certificate is issued by %q "+
 			"and not by this cluster: make one with awa-agent key cert", awa.Clip(issuer))}
-	}
-	if what, ok := errors.AsType[odd](cause); ok {
-		return &Failure{Code: awa.ErrNoAgent, Err: err, Text: fmt.Sprintf("a client's certificate names this "+
-			"cluster, but is not ours (%s): make one with awa-agent key cert", string(what))}
 	}
 	if h.knows(cert) {
 		return &Failure{Code: awa.ErrNoAgent, Err: err, Text: "a client's certificate is forged: find out who calls " +

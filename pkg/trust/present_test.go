@@ -141,10 +141,9 @@ func manyExtensions(n int) func(*x509.Certificate) {
 func (s stage) everything(t testing.TB) map[string]presented {
 	agent := agentLeaf(uidA, "n1", []authorities{s.ours})
 	ours := s.leafOf(t, s.ours.member, agent)
-	refused := func(c tls.Certificate, what string) presented {
+	refused := func(c tls.Certificate) presented {
 		return presented{c, "", awa.ErrNoAgent, awa.ErrNoAgent,
-			"its certificate names this cluster, but it is not an agent (" + what,
-			"a client's certificate names this cluster, but is not ours (" + what}
+			"its certificate names this cluster, but it is not an agent", "a client's certificate is forged"}
 	}
 	stranger := func(c tls.Certificate) presented {
 		return presented{c, "", awa.ErrNoAgent, awa.ErrNoAgent, "what answers there in TLS is not an agent", "is issued by"}
@@ -168,8 +167,12 @@ func (s stage) everything(t testing.TB) map[string]presented {
 		return tls.Certificate{Certificate: [][]byte{must[[]byte](t)(x509.CreateCertificate(rand.Reader, c, c, key.Public(),
 			key))}, PrivateKey: key}
 	}
-	stapled := s.leafOf(t, s.ours.member, agent)
-	stapled.OCSPStaple = []byte("x")
+	forged := func(change func(*x509.Certificate)) tls.Certificate {
+		c := s.leafWith(t, keyOf(ours), s.names, change)
+		der := c.Certificate[0]
+		der[len(der)-40] ^= 1 // in the first half of the signature, where only computing finds it
+		return c
+	}
 	foreign := s.leafOf(t, s.theirs.member, agentLeaf(uidA, "n1", []authorities{s.theirs}))
 	expired := forge{
 		subject: agent.subject, names: s.names, uses: bothUses, parent: s.ours.member.cert, signer: s.ours.member.key,
@@ -182,28 +185,21 @@ func (s stage) everything(t testing.TB) map[string]presented {
 		"one of ours":              {cert: ours, role: awa.RoleMember},
 		"one of ours and its CA":   {cert: under(ours, s.ours.member.cert), role: awa.RoleMember},
 		"its CA as of a check key": {cert: under(ours, s.stolen.member.cert), role: awa.RoleMember},
-		"of the size allowed":      {cert: s.sized(t, maxCertificate), role: awa.RoleMember},
+		"ours, then costly ones": {cert: tls.Certificate{PrivateKey: ours.PrivateKey,
+			Certificate: slices.Concat(ours.Certificate, expensive(t, 4, s.names).Certificate[1:])}, role: awa.RoleMember},
 
-		"two of ours":      refused(under(ours, s.leafOf(t, s.ours.member, agent).Leaf), "it comes with a certificate"),
-		"the same twice":   refused(under(ours, ours.Leaf), "it comes with a certificate"),
-		"the other CA":     refused(under(ours, s.ours.check.cert), "it comes with a certificate"),
-		"three":            refused(under(ours, s.ours.member.cert, s.ours.member.cert), "it comes with 3 certificates"),
-		"a byte too large": refused(s.sized(t, maxCertificate+1), "it has 2049 bytes"),
-		"ours, of RSA":     refused(s.leafWith(t, rsaKey, s.names, nil), "its key is of RSA"),
-		"ours, of ECDSA":   refused(s.leafWith(t, ecdsaKey, s.names, nil), "its key is of ECDSA"),
+		"ours, of RSA":   refused(s.leafWith(t, rsaKey, s.names, nil)),
+		"ours, of ECDSA": refused(s.leafWith(t, ecdsaKey, s.names, nil)),
 		"ours, of X25519": {cert: exchange, client: awa.ErrNoAgent, server: awa.ErrNoAgent, clientSays: "its certificate " +
 			"is of an unknown kind", serverSays: "a client's certificate is of an unknown kind"},
-		"with a stapled reply": refused(stapled, "it comes with a stapled"),
 
-		"RSA":          stranger(self(rsaKey)),
-		"ECDSA":        stranger(self(ecdsaKey)),
-		"a stranger's": stranger(self(keyOf(ours))),
-		"our CA first": {cert: under(tls.Certificate{Certificate: [][]byte{s.ours.member.cert.Raw},
-			PrivateKey: ours.PrivateKey}, ours.Leaf), client: awa.ErrNoAgent, server: awa.ErrNoAgent,
-			clientSays: "names this cluster", serverSays: "names this cluster"},
-		"another cluster's":    otherKey(foreign),
-		"another's, then ours": otherKey(under(foreign, s.ours.member.cert)),
-		"without the CA's id":  otherKey(nameless),
+		"RSA":                               stranger(self(rsaKey)),
+		"ECDSA":                             stranger(self(ecdsaKey)),
+		"a stranger's":                      stranger(self(keyOf(ours))),
+		"ours, with a stranger's signature": refused(forged(nil)),
+		"another cluster's":                 otherKey(foreign),
+		"another's, then ours":              otherKey(under(foreign, s.ours.member.cert)),
+		"without the CA's id":               otherKey(nameless),
 		"expired": {cert: expired, client: ErrExpired, server: ErrExpired, clientSays: "its certificate is valid from",
 			serverSays: "its certificate is valid from"},
 		"expired and its CA": {cert: under(expired, s.ours.member.cert), client: ErrExpired, server: ErrExpired,
@@ -212,8 +208,8 @@ func (s stage) everything(t testing.TB) map[string]presented {
 		"100 costly ones":        cut(expensive(t, 100, s.names)),
 		"12 KiB in one":          cut(s.sized(t, 12<<10)),
 		"100 copies of our CA":   cut(under(ours, slices.Repeat([]*x509.Certificate{s.ours.member.cert}, 100)...)),
-		"7 KiB of names":         refused(s.leafWith(t, keyOf(ours), nil, manyURIs(1400)), "it has 7"),
-		"7 KiB of extensions":    refused(s.leafWith(t, keyOf(ours), nil, manyExtensions(750)), "it has 7"),
+		"7 KiB of names":         refused(forged(manyURIs(1400))),
+		"7 KiB of extensions":    refused(forged(manyExtensions(750))),
 	}
 }
 
@@ -295,8 +291,8 @@ func fewest(measure func() time.Duration) time.Duration {
 }
 
 // What a peer presents is accepted or refused, with a sentence, and who is
-// refused costs no more than any stranger does: no signature is checked for
-// it. (One signature of an intermediate costs as much as ten strangers.)
+// refused costs little more than any stranger does: at most one signature is
+// checked for it. (One signature of an intermediate costs as much as ten strangers.)
 func TestKeyring_presented(t *testing.T) {
 	s := newStage(t)
 	agent, client := newAgent(t, uidB, "n2", s.key), newClient(t, awa.RoleCheck, s.key.Check())

@@ -26,10 +26,9 @@
 //
 // # What a stranger costs
 //
-// Both sides decide about a peer's certificates before any signature is
-// checked, see accept: there is one certificate, behind it the CA's own at
-// most (maxCertificates), each of 2 KiB at most (maxCertificate), with a key
-// and a signature of Ed25519, of a CA that is among ours by name and key id.
+// Both sides look at a peer's certificate before any signature is checked,
+// see accept: its key is of Ed25519, and its CA is among ours by name and key
+// id. Certificates behind it are ignored, so no chain is ever searched.
 // Then its one signature is verified, and only then the peer's proof that it
 // has the key. Until a handshake is complete at most 8 KiB are read of the
 // peer (maxHandshake), with what is read and thrown away after a refusal; so
