@@ -2,7 +2,6 @@ package api
 
 import (
 	"context"
-	"fmt"
 	"time"
 
 	"are-we-alive/pkg/awa"
@@ -38,20 +37,14 @@ const MaxEvents = 500
 type Bound struct {
 	// Bytes it may have. Reading ends there, and the connection is closed.
 	Bytes int
-	// Elements are how many elements of arrays and members of objects there
-	// may be at the first two levels of its JSON, counted before anything is
-	// decoded: an empty element costs three bytes here, and hundreds once it
-	// is decoded. 0 means that nobody decodes it.
-	Elements int
-	// Values are how many there may be at all levels; 0 leaves that to Bytes,
-	// where no element costs much more when it is decoded than it has bytes.
-	Values int
+	// Deprecated: Elements and Values are 0. Only Bytes limits an answer.
+	Elements, Values int
 }
 
 // What the bounds are made of, in bytes.
 const (
-	// someFields are the other members of a JSON object, whatever it is.
-	someFields = 256
+	// baseBytes is for an answer's head and all that doesn't grow with a list.
+	baseBytes = 64 << 10
 	// nodeBytes is what a node costs in a status or a list, on the average of
 	// many: 500 with all that we send of it, and the rest for its labels.
 	nodeBytes = 2 << 10
@@ -66,45 +59,34 @@ const (
 )
 
 // PingBound is that of GET /ping: an agent's answer has some 500 bytes.
-func PingBound() Bound { return Bound{Bytes: 64 << 10, Elements: someFields} }
+func PingBound() Bound { return Bound{Bytes: baseBytes} }
 
 // StatusBound is that of GET /v1/status and GET /v1/view.
-func StatusBound() Bound {
-	return Bound{64<<10 + nodeBytes*awa.MaxRead, someFields + awa.MaxRead, 128 * awa.MaxRead}
-}
+func StatusBound() Bound { return NodesBound() }
 
 // NodesBound is that of GET /v1/nodes.
-func NodesBound() Bound {
-	return Bound{Bytes: 64<<10 + nodeBytes*awa.MaxRead, Elements: someFields + awa.MaxRead}
-}
+func NodesBound() Bound { return Bound{Bytes: baseBytes + nodeBytes*awa.MaxRead} }
 
 // ProbeBound is that of POST /v1/probe for so many nodes.
 func ProbeBound(nodes int) Bound {
-	nodes = min(nodes, awa.MaxNodes)
-	return Bound{Bytes: 64<<10 + opinionBytes*nodes, Elements: someFields + nodes}
+	return Bound{Bytes: baseBytes + opinionBytes*min(nodes, awa.MaxNodes)}
 }
 
 // ChangesBound is that of GET /sync and GET /v1/changes for at most so many
 // changes, of which no call brings more than MaxChanges.
-func ChangesBound(limit int) Bound {
-	return Bound{Bytes: 64<<10 + changeBytes*limit, Elements: someFields + 16*limit}
-}
+func ChangesBound(limit int) Bound { return Bound{Bytes: baseBytes + changeBytes*limit} }
 
 // EditBound is that of POST /v1/changes: one node, each character of it escaped.
-func EditBound() Bound { return Bound{Bytes: 64 << 10, Elements: someFields} }
+func EditBound() Bound { return Bound{Bytes: baseBytes} }
 
 // PushBound is that of POST /push, POST /v1/goodbye and POST /v1/notify, which answer with a few words.
 func PushBound() Bound { return Bound{Bytes: 20 << 10} }
 
 // EventsBound is that of GET /v1/events for at most so many events.
-func EventsBound(limit int) Bound {
-	return Bound{Bytes: 64<<10 + eventBytes*limit, Elements: someFields + limit}
-}
+func EventsBound(limit int) Bound { return Bound{Bytes: baseBytes + eventBytes*limit} }
 
 // AvailabilityBound is that of GET /v1/availability.
-func AvailabilityBound() Bound {
-	return Bound{64<<10 + shareBytes*awa.MaxNodes, someFields + awa.MaxNodes, 32 * awa.MaxNodes}
-}
+func AvailabilityBound() Bound { return Bound{Bytes: baseBytes + shareBytes*awa.MaxNodes} }
 
 // NotifiedBound is the zero Bound.
 //
@@ -129,34 +111,4 @@ func inTime(ctx context.Context) (context.Context, context.CancelFunc) {
 		return ctx, func() {}
 	}
 	return context.WithTimeout(ctx, MaxTime)
-}
-
-// check counts what an answer's JSON holds, valid or not.
-func (b Bound) check(body []byte) error {
-	elements, values, level := 0, 0, 0
-	for i := 0; i < len(body); i++ {
-		switch body[i] {
-		case '"':
-			for i++; i < len(body) && body[i] != '"'; i++ {
-				if body[i] == '\\' {
-					i++
-				}
-			}
-		case '[', '{':
-			level++
-		case ']', '}':
-			level--
-		case ',':
-			if values++; level <= 2 {
-				elements++
-			}
-		}
-	}
-	switch {
-	case elements > b.Elements:
-		return fmt.Errorf("%w (its JSON has more than %d elements)", errNoAgent, b.Elements)
-	case b.Values > 0 && values > b.Values:
-		return fmt.Errorf("%w (its JSON has more than %d values)", errNoAgent, b.Values)
-	}
-	return nil
 }

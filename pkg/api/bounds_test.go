@@ -217,21 +217,13 @@ func TestClient_bounds_refusal(t *testing.T) {
 	}
 }
 
-// Short answers with too many elements are refused before they take memory. Endless nesting doesn't overflow the stack.
-func TestClient_bounds_JSON(t *testing.T) {
+// Endless nesting doesn't overflow the stack.
+func TestClient_bounds_nesting(t *testing.T) {
 	for name, c := range allCalls {
-		if c.bound.Elements == 0 {
+		if c.bound == PushBound() || c.bound == RaftBound() { // nobody decodes them
 			continue
 		}
 		size := min(c.bound.Bytes, 1<<20) - 1<<10
-		for _, element := range []string{"null,", "{},", "[],", "0,"} {
-			raw := c.with(`{"nodes":[` + strings.Repeat(element, min(c.bound.Bytes/8, 200_000)) + "0]}")
-			var err error
-			took := allocated(func() { _, _, err = c.answered(raw) })
-			if !isNoAgent(err, fmt.Sprintf("more than %d elements", c.bound.Elements)) || took > 4*len(raw)+100<<10 {
-				t.Errorf("%s with %s %d bytes took %d of memory: %v", name, element, len(raw), took, err)
-			}
-		}
 		for _, open := range []string{"[", `{"a":`, `{"status":[`, `{"nodes":[`, `{"data":`, `{"node":`} {
 			if _, _, err := c.answered(c.with(strings.Repeat(open, size/len(open)))); !isNoAgent(err, "") {
 				t.Errorf("%s with nested %s: %v", name, open, err)

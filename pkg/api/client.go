@@ -106,10 +106,7 @@ func (c *Client) Close() {
 func (c *Client) CloseIdle() { c.pool.close(false) }
 
 // decode reads an answer's JSON.
-func decode(r *response, most Bound, to any) error {
-	if err := most.check(r.body); err != nil {
-		return err
-	}
+func decode(r *response, to any) error {
 	if err := json.Unmarshal(r.body, to); err != nil {
 		if wrong, ok := errors.AsType[*json.UnmarshalTypeError](err); ok && wrong.Field != "" {
 			return fmt.Errorf("%w (in its JSON %s can't be a %s)", errNoAgent, awa.CleanText(wrong.Field),
@@ -125,7 +122,7 @@ func ask[B, T any](ctx context.Context, c *Client, addr string, req request,
 	read func(B, *response) (T, error)) (result T, err error) {
 	err = c.call(ctx, addr, req, func(r *response) error {
 		var body B
-		if err := decode(r, req.bound, &body); err != nil {
+		if err := decode(r, &body); err != nil {
 			return err
 		}
 		v, wrong := read(body, r)

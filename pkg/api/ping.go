@@ -37,7 +37,7 @@ func (c *Client) StartPing(ctx context.Context, addr string, fresh bool, done fu
 func (c *Client) ping(ctx context.Context, addr string, req request) (awa.Self, error) {
 	var body wire.PingBody
 	err := c.call(ctx, addr, req, func(r *response) error {
-		err := decode(r, PingBound(), &body)
+		err := decode(r, &body)
 		if err != nil || body.Status.UID == "" {
 			self, ok := c.original(r.body)
 			if !ok {
@@ -67,7 +67,7 @@ func (c *Client) original(body []byte) (awa.Self, bool) {
 			UID     *string `json:"uid"`
 		} `json:"status"`
 	}
-	if c.cfg.Secure != nil || PingBound().check(body) != nil || json.Unmarshal(body, &b) != nil {
+	if c.cfg.Secure != nil || json.Unmarshal(body, &b) != nil {
 		return awa.Self{}, false
 	}
 	s := b.Status
