@@ -30,7 +30,7 @@ func (r Result) Advice() (all []Advice) {
 		}
 	}
 	for _, text := range largestFirst(names)[:min(maxAdvice, len(names))] {
-		all = append(all, Advice{joinNames(names[text], maxWhy), clip(plain(text), maxOnlyWhy)})
+		all = append(all, Advice{joinNames(names[text], maxWhy), safe(text)})
 	}
 	return all
 }

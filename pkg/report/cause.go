@@ -50,7 +50,7 @@ func (r Result) cause(n awa.NodeStatus) string {
 	case n.Verdict == awa.Unreachable && len(n.SeenBy) > 1:
 		return fmt.Sprintf("%d others reach it", len(n.SeenBy))
 	case n.Verdict == awa.Unreachable && len(n.SeenBy) == 1:
-		return clip(plain(n.SeenBy[0]), maxShort) + " reaches it"
+		return safe(n.SeenBy[0]) + " reaches it"
 	case n.Verdict == awa.Unreachable && n.Asked+n.Told > 0:
 		return "others reach it"
 	case n.Verdict == awa.Unreachable:
@@ -185,7 +185,7 @@ func (r Result) byLabel(g group, having map[Label]int) []group {
 		return []group{g}
 	}
 	has := func(n awa.NodeStatus) bool { return n.Node.Labels[best.Key] == best.Value }
-	with := group{cause: g.cause, label: clip(plain(best.String()), maxShort), nodes: filter(g.nodes, has)}
+	with := group{cause: g.cause, label: clip(plain(best.String()), maxWhy), nodes: filter(g.nodes, has)}
 	rest := group{cause: g.cause, nodes: slices.DeleteFunc(slices.Clone(g.nodes), has)}
 	if len(rest.nodes) == 0 {
 		return []group{with}

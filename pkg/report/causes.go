@@ -27,7 +27,7 @@ func (r Result) Causes() (all []Cause) {
 	for _, same := range groupBy(r.Rows(DefaultOrder(), true), Row.words) {
 		row := r.joined(same)
 		c := Cause{State: row.State, Nodes: row.Name, Common: r.labelOf(row.of), Status: row.Status, For: row.Since,
-			Since: slices.MinFunc(row.of, bySince).Since, Why: row.Why, Do: clip(plain(r.adviceOn(row.NodeStatus)), maxOnlyWhy)}
+			Since: slices.MinFunc(row.of, bySince).Since, Why: row.Why, Do: safe(r.adviceOn(row.NodeStatus))}
 		all = append(all, c)
 	}
 	return all

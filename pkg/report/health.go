@@ -82,7 +82,7 @@ type Condition struct {
 func (r Result) Conditions() []Condition {
 	var all []Condition
 	for _, c := range r.health {
-		all = append(all, Condition{c.state, c.head(), clip(plain(c.Text), maxOnlyWhy)})
+		all = append(all, Condition{c.state, c.head(), safe(c.Text)})
 	}
 	return all
 }
@@ -149,12 +149,12 @@ func (r Result) phrase(c condition) string {
 var changesOld = regexp.MustCompile(`\b\d+ changes? old\b`)
 
 // text is the condition in one sentence.
-func (c condition) text() string { return c.head() + ": " + clip(plain(c.Text), maxOnlyWhy) }
+func (c condition) text() string { return c.head() + ": " + safe(c.Text) }
 
 // head is the code, with the agent where the text does not name it. "This agent" is what an agent
 // calls itself, and anyone who reads that elsewhere does not know which one it is.
 func (c condition) head() string {
-	code := clip(plain(string(c.Code)), awa.MaxWord)
+	code := safe(string(c.Code))
 	if c.Agent == "" || strings.Contains(c.Text, c.Agent) && !strings.Contains(c.Text, "this agent") {
 		return code
 	}

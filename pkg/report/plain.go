@@ -17,6 +17,10 @@ import (
 // others give way to something that looks alike, and what can't be seen becomes a question mark, as ls does it.
 func plain(s string) string { return strings.TrimSpace(printable(harmless.Replace(s))) }
 
+// safe returns a text of another program as it is shown: plain, and short enough to leave room for the words around it.
+// No valid name or address is cut.
+func safe(s string) string { return clip(plain(s), maxOnlyWhy) }
+
 // harmless replaces those characters, and first the words that would be misread without them.
 var harmless = strings.NewReplacer(
 	"can't", "cannot", "won't", "will not", "n't", " not", "; ", " - ",

@@ -53,7 +53,7 @@ func (r Result) Rows(order Order, problems bool) []Row {
 // row says how a node is, with the health codes that are of its agent.
 func (r Result) row(n awa.NodeStatus, usual string) Row {
 	row := Row{NodeStatus: n, Name: nodeName(n.Node.Name), Status: r.statusOf(n), Labels: labelsText(n.Node.Labels),
-		Addr: clip(plain(n.Node.Addr()), maxAddr), of: []awa.NodeStatus{n}}
+		Addr: safe(n.Node.Addr()), of: []awa.NodeStatus{n}}
 	row.Since = r.ago(n.Since)
 	if n.Verdict == awa.Online && n.Told == 0 {
 		row.RTT = shortSpan(n.RTT)
@@ -227,7 +227,7 @@ func (r Result) maintenanceText(n awa.Node) string {
 	if at, err := time.Parse(time.RFC3339, end); err == nil {
 		_, end, _ = strings.Cut(r.clock(at), " ")
 	}
-	return "maintenance " + clip(plain(n.UntilAndWhy(end)), maxOnlyWhy)
+	return "maintenance " + safe(n.UntilAndWhy(end))
 }
 
 // versionOf is the version of the agent of a node, "" when it is not known.
@@ -253,7 +253,7 @@ func (r Result) versions() (usual, text string) {
 	}
 	var parts []string
 	for _, v := range all {
-		parts = append(parts, clip(plain(v), maxShort)+" ("+joinNames(names[v], maxWhy)+")")
+		parts = append(parts, safe(v)+" ("+joinNames(names[v], maxWhy)+")")
 	}
 	if len(all) > 1 {
 		text = "versions: " + strings.Join(parts[:min(len(parts), maxNamed)], ", ")

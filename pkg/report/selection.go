@@ -28,7 +28,7 @@ func (l Label) String() string { return l.Key + "=" + l.Value }
 func ParseLabel(s string) (Label, error) {
 	key, value, ok := strings.Cut(s, "=")
 	if !ok || value == "" {
-		return Label{}, fmt.Errorf("%q is not a label with a value: write it as role=database", clip(s, maxShort))
+		return Label{}, fmt.Errorf("%q is not a label with a value: write it as role=database", clip(s, maxWhy))
 	}
 	return Label{key, value}, awa.CheckLabels(map[string]string{key: value})
 }
@@ -44,7 +44,7 @@ func (g Glob) String() string { return g.pattern }
 func ParseGlob(s string) (Glob, error) {
 	s = strings.ReplaceAll(s, "[!", "[^") // as a shell has it; no name holds a !
 	if _, err := path.Match(s, ""); err != nil || s == "" || matchesNoName(s) {
-		return Glob{}, fmt.Errorf("%q is not a pattern for names: write one such as web*, db? or n[1-3]", clip(s, maxShort))
+		return Glob{}, fmt.Errorf("%q is not a pattern for names: write one such as web*, db? or n[1-3]", clip(s, maxWhy))
 	}
 	return Glob{s}, nil
 }
@@ -73,7 +73,7 @@ func (g Glob) matches(name string) bool {
 // of returns the selected nodes of a status, or a sentence that says why there
 // is nothing to judge.
 func (s Selection) of(st awa.ClusterStatus) ([]awa.NodeStatus, string) {
-	agent := cmp.Or(clip(plain(st.Agent), maxShort), "the agent asked")
+	agent := cmp.Or(safe(st.Agent), "the agent asked")
 	if len(st.Nodes) == 0 && len(s.Names) == 0 {
 		return nil, "the node list of " + agent + " is empty, so there is nothing to judge: add nodes with awa-agent node add"
 	}
@@ -96,7 +96,7 @@ func (s Selection) of(st awa.ClusterStatus) ([]awa.NodeStatus, string) {
 	var unknown []string
 	for _, name := range s.Names {
 		if !wanted[awa.NameKey(name)] {
-			unknown = append(unknown, clip(plain(name), maxShort))
+			unknown = append(unknown, safe(name))
 		}
 	}
 	switch {
@@ -105,7 +105,7 @@ func (s Selection) of(st awa.ClusterStatus) ([]awa.NodeStatus, string) {
 			": correct --node, or add the node (see awa-agent node list)"
 	case len(selected) == 0:
 		return nil, fmt.Sprintf("none of the %d nodes is selected by %s: see awa-agent node list for names and labels",
-			len(st.Nodes), clip(plain(s.String()), maxOnlyWhy))
+			len(st.Nodes), safe(s.String()))
 	}
 	return selected, ""
 }

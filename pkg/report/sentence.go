@@ -21,13 +21,9 @@ const (
 	// maxNames bounds the names of nodes that have one cause, maxCauses all of several causes.
 	maxNames  = 60
 	maxCauses = 200
-	// maxOnlyWhy bounds the reason when there is just one, maxWhy one among several.
+	// maxOnlyWhy bounds any one name, address or reason (see safe), maxWhy a reason among several.
 	maxOnlyWhy = 400
 	maxWhy     = 100
-	// maxShort bounds the name of a node or an agent, maxAddr an address: a host,
-	// brackets, a port.
-	maxShort = awa.MaxName + 2
-	maxAddr  = awa.MaxHost + len("[]:65535")
 )
 
 // Text returns the result in one sentence of at most 700 bytes, safe for a monitoring
@@ -91,7 +87,7 @@ func (r Result) clusterPrefix() string {
 	if r.Status == nil || r.Status.ClusterName == "" {
 		return ""
 	}
-	return clip(plain(r.Status.ClusterName), maxShort) + ": "
+	return safe(r.Status.ClusterName) + ": "
 }
 
 // howMany says how many nodes are online: "4 of 5 online, 1 in maintenance".
@@ -133,7 +129,7 @@ func (r Result) viewText() string {
 // viewsLeftOut says which agent was asked first, and why its view is not used.
 func (r Result) viewsLeftOut() []string {
 	for _, f := range r.Failures {
-		agent := clip(plain(f.Agent), maxAddr)
+		agent := safe(f.Agent)
 		switch {
 		case errors.Is(f.Err, ErrIsolated) && !r.Status.Isolated:
 			return []string{agent + " reaches no other agent"}
@@ -148,7 +144,7 @@ func (r Result) viewsLeftOut() []string {
 
 // asked is the name of the agent whose view it is.
 func (r Result) asked() string {
-	return cmp.Or(clip(plain(r.Status.Agent), maxShort), "the agent asked")
+	return cmp.Or(safe(r.Status.Agent), "the agent asked")
 }
 
 // ownFault is what the agent asked says of itself when it reaches no other one and the others run, or it can't resolve
@@ -160,7 +156,7 @@ func (r Result) ownFault() string {
 	}) {
 		return ""
 	}
-	return clip(plain(r.Status.Health[i].Text), maxOnlyWhy)
+	return safe(r.Status.Health[i].Text)
 }
 
 // unresolved reports whether a node is offline only because the agent asked can't resolve its name, and nobody else
@@ -182,7 +178,7 @@ func (r Result) failedWith(why error) string {
 	if i < 0 {
 		return ""
 	}
-	return clip(plain(r.Failures[i].Agent), maxAddr)
+	return safe(r.Failures[i].Agent)
 }
 
 // nodeText says how one node is that is not a problem, "web1 online, 0.2 ms", and otherwise "".
@@ -210,7 +206,7 @@ func (r Result) failuresText() string {
 		text = "no agent accepts the key: "
 	}
 	for i, f := range r.Failures[:min(len(r.Failures), maxNamed)] {
-		agent, why := clip(plain(f.Agent), maxAddr), ": "+clip(brief(f.Err.Error()), maxOnlyWhy/len(r.Failures)+maxWhy)
+		agent, why := safe(f.Agent), ": "+clip(brief(f.Err.Error()), maxOnlyWhy/len(r.Failures)+maxWhy)
 		if why == ": "+string(awa.StageConnect)+": "+awa.Refused {
 			why = " refuses connections"
 		}
@@ -228,4 +224,4 @@ func countText[N int | uint64](n N, thing string) string {
 }
 
 // nodeName is a node's name as it is in a text.
-func nodeName(name string) string { return cmp.Or(clip(plain(name), maxShort), "?") }
+func nodeName(name string) string { return cmp.Or(clip(plain(name), awa.MaxName), "?") }

@@ -79,7 +79,7 @@ func (r Result) belowTable(o Options) []string {
 		if errors.Is(f.Err, ErrIsolated) || errors.Is(f.Err, ErrDoubtful) || errors.Is(f.Err, ErrOldList) {
 			why = f.Err.Error()
 		}
-		t.say("", clip(plain(f.Agent), maxAddr)+" "+why)
+		t.say("", safe(f.Agent)+" "+why)
 	}
 	asked := "asked " + r.asked()
 	if r.Took > 0 {
@@ -163,7 +163,7 @@ func (r Result) facts() []string {
 	st := r.Status
 	leader := "no leader"
 	if st.Leader != "" {
-		leader = "leader " + clip(plain(st.Leader), maxShort)
+		leader = "leader " + safe(st.Leader)
 	}
 	facts := []string{leader, countText(len(st.Voters), "voter"), fmt.Sprintf("list %d", st.State)}
 	if all := len(r.all); r.Counts.All() < all {
