@@ -36,44 +36,66 @@ func (r Result) clock(at time.Time) string {
 	return "on " + local.Format("2006-01-02 at 15:04")
 }
 
-// shortNotRunning is awa.NotRunning where there is little room.
-const shortNotRunning = "agent not running"
-
-// callsArrive is said of a node that no agent was seen to reach, and whose agent runs.
-const callsArrive = "its own calls arrive"
-
 // cause is why a node is not online, in a few words that fit several nodes.
-func (r Result) cause(n awa.NodeStatus) string {
-	switch cause := n.Cause(); {
+type cause struct {
+	text     string
+	silent   bool // nothing answers
+	serverUp bool // its server refuses the connection
+}
+
+// causeOf chooses the words for a node by its status and by awa.Cause.
+func causeOf(n awa.NodeStatus) cause {
+	switch code := n.Cause(); {
 	case n.Verdict == awa.Unjudged:
-		return ""
-	case n.Verdict == awa.Unreachable && len(n.SeenBy) > 1:
-		return fmt.Sprintf("%d others reach it", len(n.SeenBy))
-	case n.Verdict == awa.Unreachable && len(n.SeenBy) == 1:
-		return safe(n.SeenBy[0]) + " reaches it"
-	case n.Verdict == awa.Unreachable && n.Asked+n.Told > 0:
-		return "others reach it"
+		return cause{}
 	case n.Verdict == awa.Unreachable:
-		return callsArrive
+		return cause{text: whoReaches(n)}
 	case n.Goodbye != nil && n.Verdict == awa.Offline:
-		return "agent stopped " + whyStopped(n.Goodbye.Reason)
+		return cause{text: "agent stopped " + whyStopped(n.Goodbye.Reason)}
 	case n.AgentDown():
-		return shortNotRunning
-	case cause == awa.CausePortClosed:
-		return awa.PortClosed
-	case cause == awa.CauseNoAnswer, n.Told > 0:
-		return "no answer"
-	case cause == awa.CauseTimeout:
-		return "no answer after connecting"
-	case cause == awa.CauseNoSuchHost:
-		return "name unknown"
+		return cause{text: "agent not running", serverUp: true}
+	case code == awa.CausePortClosed:
+		return cause{text: awa.PortClosed, serverUp: true}
+	case code == awa.CauseNoAnswer, n.Told > 0:
+		return cause{text: "no answer", silent: true}
+	case code == awa.CauseTimeout:
+		return cause{text: "no answer after connecting", silent: true}
+	case code == awa.CauseNoSuchHost:
+		return cause{text: "name unknown"}
 	}
-	why := brief(strings.TrimPrefix(n.Failure(), string(awa.StageReply)+": "))
-	if n.Stage == awa.StageTLS { // what to do follows, and Advice has it
+	why := brief(n.Failure())
+	switch n.Stage {
+	case awa.StageReply:
+		why = brief(n.Error)
+	case awa.StageTLS: // what to do follows, and Advice has it
 		why, _, _ = strings.Cut(brief(n.Error), ": ")
 	}
-	return cmp.Or(clip(why, maxWhy), "no reason given")
+	return cause{text: cmp.Or(clip(why, maxWhy), "no reason given")}
 }
+
+// before puts the cause before the nodes that have it.
+func (c cause) before(nodes string) string {
+	if c.silent {
+		return c.text + " from " + nodes
+	}
+	return c.text + " on " + nodes
+}
+
+// whoReaches says what shows that an unreachable node is alive.
+func whoReaches(n awa.NodeStatus) string {
+	switch {
+	case onlyCalls(n):
+		return "its own calls arrive"
+	case len(n.SeenBy) > 1:
+		return fmt.Sprintf("%d others reach it", len(n.SeenBy))
+	case len(n.SeenBy) == 1:
+		return safe(n.SeenBy[0]) + " reaches it"
+	}
+	return "others reach it"
+}
+
+// onlyCalls reports whether no agent was seen to reach an unreachable node.
+func onlyCalls(n awa.NodeStatus) bool { return n.Asked+n.Told+len(n.SeenBy) == 0 }
 
 // whyStopped is why an agent was stopped.
 func whyStopped(reason awa.StopReason) string {
@@ -93,31 +115,32 @@ func (r Result) nodesText(word string, nodes []awa.NodeStatus) (text string, cou
 		return text, false
 	}
 	groups := r.groupsOf(nodes)
-	first, names := groups[0], namesText(nodes, maxNames)
+	first, names := groups[0], fitNames(namesOf(nodes), maxNames)
 	same, other := r.keys()
 	switch {
 	case other > same && len(filter(nodes, hasOtherKey)) == len(nodes):
-		return r.asked() + " has another key than " + names, false
-	case first.cause == "":
-		return names + " " + word, false
+		return r.asked() + " has another key than " + names.String(), false
+	case first.cause == cause{}:
+		return fmt.Sprintf("%s %s", names, word), false
 	case nodes[0].Verdict == awa.Unreachable:
-		others := first.cause
-		if len(nodes) > 1 && others == callsArrive {
+		others := first.cause.text
+		if len(nodes) > 1 && onlyCalls(first.nodes[0]) {
 			others = "their own calls arrive"
 		} else if len(nodes) > 1 {
 			others = "others reach them"
 		}
-		return cmp.Or(r.labelOf(nodes), names) + " unreachable from " + r.asked() + ", " + others, false
+		return cmp.Or(r.labelOf(nodes), names.String()) + " unreachable from " + r.asked() + ", " + others, false
 	case len(groups) > 1:
 		return fmt.Sprintf("%d of %d %s: %s", len(nodes), r.Counts.Nodes, word, causesText(groups)), true
 	case first.label != "":
-		return fmt.Sprintf("%s %s: %s all %d, %s", first.label, word, onto(first.cause), len(nodes), names), false
-	case strings.HasSuffix(names, " more"):
-		return fmt.Sprintf("%d of %d %s: %s %s", len(nodes), r.Counts.Nodes, word, onto(first.cause), names), true
-	case len(nodes) == 1 && (first.cause == shortNotRunning || first.cause == awa.PortClosed):
-		return names + " " + word + ": server up, " + first.cause, false
+		all := fmt.Sprintf("all %d, %s", len(nodes), names)
+		return first.label + " " + word + ": " + first.cause.before(all), false
+	case names.more > 0:
+		return fmt.Sprintf("%d of %d %s: %s", len(nodes), r.Counts.Nodes, word, first.cause.before(names.String())), true
+	case len(nodes) == 1 && first.cause.serverUp:
+		return fmt.Sprintf("%s %s: server up, %s", names, word, first.cause.text), false
 	}
-	return names + " " + word + ": " + first.cause, false
+	return fmt.Sprintf("%s %s: %s", names, word, first.cause.text), false
 }
 
 // causesText names several causes, each with its nodes, and counts the nodes of the rest.
@@ -130,28 +153,20 @@ func causesText(groups []group) (text string) {
 			}
 			return fmt.Sprintf("%s and %d more", text, rest)
 		}
-		who := cmp.Or(g.label, namesText(g.nodes, maxRowName))
-		if strings.HasSuffix(who, " more") {
-			who = onto(g.cause) + " " + who
-		} else { // with "and", so that the next comma begins another cause
-			who = awa.Series(strings.Split(who, ", "), "and") + " " + g.cause
+		names := fitNames(namesOf(g.nodes), maxRowName)
+		// With "and", so that the next comma begins another cause.
+		part := cmp.Or(g.label, awa.Series(names.spans, "and")) + " " + g.cause.text
+		if g.label == "" && names.more > 0 {
+			part = g.cause.before(names.String())
 		}
-		text += []string{"", ", "}[min(i, 1)] + who
+		text += []string{"", ", "}[min(i, 1)] + part
 	}
 	return text
 }
 
-// onto is a cause before the nodes that have it.
-func onto(cause string) string {
-	if strings.HasPrefix(cause, "no answer") {
-		return cause + " from"
-	}
-	return cause + " on"
-}
-
 // group is some nodes with one cause.
 type group struct {
-	cause string
+	cause cause
 	label string // that all of them have and no other node, "" for none
 	nodes []awa.NodeStatus
 }
@@ -159,8 +174,8 @@ type group struct {
 // groupsOf groups nodes by their causes, the largest group first.
 func (r Result) groupsOf(nodes []awa.NodeStatus) (all []group) {
 	having := labelsOf(r.all)
-	for _, same := range groupBy(nodes, r.cause) {
-		all = append(all, r.byLabel(group{cause: r.cause(same[0]), nodes: same}, having)...)
+	for _, same := range groupBy(nodes, causeOf) {
+		all = append(all, r.byLabel(group{cause: causeOf(same[0]), nodes: same}, having)...)
 	}
 	slices.SortStableFunc(all, func(a, b group) int { return cmp.Compare(len(b.nodes), len(a.nodes)) })
 	return all
@@ -216,17 +231,34 @@ func (r Result) labelOf(nodes []awa.NodeStatus) string {
 }
 
 // namesText names nodes in about room bytes: "n1-n9, n12 and 7 more".
-func namesText(nodes []awa.NodeStatus, room int) string {
-	var names []string
+func namesText(nodes []awa.NodeStatus, room int) string { return joinNames(namesOf(nodes), room) }
+
+// joinNames is namesText for names.
+func joinNames(names []string, room int) string { return fitNames(names, room).String() }
+
+func namesOf(nodes []awa.NodeStatus) (names []string) {
 	for _, n := range nodes {
 		names = append(names, n.Node.Name)
 	}
-	return joinNames(names, room)
+	return names
 }
 
-// joinNames joins as many names as fit into room bytes, and at least one, in their natural order, and counts the rest.
+// nameList is some names or spans of names, and how many more names there are.
+type nameList struct {
+	spans []string
+	more  int
+}
+
+func (l nameList) String() string {
+	if l.more > 0 {
+		return fmt.Sprintf("%s and %d more", strings.Join(l.spans, ", "), l.more)
+	}
+	return strings.Join(l.spans, ", ")
+}
+
+// fitNames lists as many names as fit into room bytes, and at least one, in their natural order, and counts the rest.
 // Three and more of which only a number differs, by one from each to the next, become one span: "n1-n9".
-func joinNames(names []string, room int) string {
+func fitNames(names []string, room int) (list nameList) {
 	type numbered struct {
 		name, stem string
 		number     uint64
@@ -247,8 +279,6 @@ func joinNames(names []string, room int) string {
 		}
 		return len(a.name) == len(b.name) || a.name[len(a.stem)] != '0' && b.name[len(b.stem)] != '0'
 	}
-	var spans []string
-	joined := ""
 	for len(all) > 0 {
 		n := 1
 		for n < len(all) && follows(all[n-1], all[n]) {
@@ -265,15 +295,12 @@ func joinNames(names []string, room int) string {
 			}
 			text += to + nodeName(all[n-1].name)
 		}
-		spans, all = append(spans, text), all[n:]
-		longer := strings.Join(spans, ", ")
-		if len(all) > 0 {
-			longer += fmt.Sprintf(" and %d more", len(all))
-		}
-		if joined != "" && (len(spans) > maxNamed || len(longer) > room) {
+		all = all[n:]
+		longer := nameList{append(list.spans, text), len(all)}
+		if len(list.spans) > 0 && (len(longer.spans) > maxNamed || len(longer.String()) > room) {
 			break
 		}
-		joined = longer
+		list = longer
 	}
-	return joined
+	return list
 }

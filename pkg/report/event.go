@@ -11,21 +11,24 @@ import (
 
 // EventText says what happened, in one line without its time: "db1 is offline after 3 h:
 // connect: no answer within 1s".
-func EventText(e awa.Event) string {
+func EventText(e awa.Event) string { return eventText(e, "is") }
+
+// eventText is EventText with a verb, "is" for one node or "are" for several.
+func eventText(e awa.Event, is string) string {
 	what := strings.ReplaceAll(safe(string(e.Kind)), "_", " ")
 	switch e.Kind {
 	case awa.EventOnline, awa.EventUnreachable, awa.EventOffline, awa.EventFlapping:
-		what = "is " + what
+		what = is + " " + what
 	case awa.EventMismatch:
-		what = "is a mismatch"
+		what = is + " a mismatch"
 	case awa.EventMaintenance:
-		what = "is under maintenance"
+		what = is + " under maintenance"
 	case awa.EventMaintenanceEnded:
-		what = "is not under maintenance any more"
+		what = is + " not under maintenance any more"
 	case awa.EventRaised, awa.EventCleared:
 		what = safe(string(e.Code)) + " " + what
 	case awa.EventSettled:
-		what = "is not flapping any more"
+		what = is + " not flapping any more"
 	}
 	if name, ok := e.Code.CheckName(); ok {
 		what = map[awa.EventKind]string{awa.EventRaised: "failed check ", awa.EventCleared: "stopped failing check "}[e.Kind] +
@@ -97,11 +100,7 @@ func Happenings(all []awa.Event) (some []Happening) {
 			if one.Kind == awa.EventJoined {
 				one.Why = ""
 			}
-			text := EventText(one)
-			if rest, ok := strings.CutPrefix(text, "is "); ok {
-				text = "are " + rest
-			}
-			some[i].Text = joinNames(nodes, maxWhy) + " " + text
+			some[i].Text = joinNames(nodes, maxWhy) + " " + eventText(one, "are")
 		}
 	}
 	return some

@@ -31,6 +31,7 @@ func TestHeadline(t *testing.T) {
 	stranger := web(3).ailing("", awa.OtherCluster, "10.0.0.9:1 belongs to another cluster")
 	mixed := web(9).with(unreachable(1), 2).with(otherKey, 3).with(silent, 4)
 	labelled := func(n *node) { n.Node.Labels = map[string]string{"a": "1", "b": "1", "c": "1", "d": "1"} }
+	inRoom := func(n *node) { n.Node.Labels = map[string]string{"room": "Bonn, 2"} }
 	ownCause := func(n *node) { offline(awa.StageReply, strings.Repeat(n.Node.Name, 15))(n) }
 	const quiet = "critical=~: unreachable-warning=~: skew-warning=~: no-majority-state=ok "
 	for _, c := range []struct {
@@ -50,6 +51,8 @@ func TestHeadline(t *testing.T) {
 		{web(3).with(otherKey, 2, 3), "", "CRITICAL - web1 has another key than web2, web3 (1 of 3 online)"},
 		{app(40).from(13, 24, silent).with(noRoute, 13), "",
 			"CRITICAL - rack=r2 offline: no answer from all 12, app013-app024 (28 of 40 online)"},
+		{web(9).from(2, 4, both(silent, inRoom)).with(refusing, 6), "",
+			"… offline: room=Bonn, 2 no answer, web6 agent not running"},
 		{app(40).from(13, 24, silent), "label=rack=r2", "CRITICAL - app013-app024 offline: no answer (0 of 12 online)"},
 		{web(9).from(2, 4, both(silent, labelled)), "", "CRITICAL - a=1 offline: …"},
 		{app(300).from(13, 23, silent), "", "CRITICAL - app013-app023 offline: no answer (289 of 300 online)"},

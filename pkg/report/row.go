@@ -95,11 +95,11 @@ func (r Result) whatIs(n awa.NodeStatus, usual string) (state State, why string)
 	case n.Verdict == awa.Unjudged:
 		state, all = Unknown, []string{n.Error}
 	case n.Verdict == awa.Unreachable:
-		state, all = Warning, []string{r.cause(n)}
+		state, all = Warning, []string{causeOf(n).text}
 	case r.stopped(n):
-		state, all = *r.rules.Stopped, []string{r.cause(n)}
+		state, all = *r.rules.Stopped, []string{causeOf(n).text}
 	default:
-		state, all = Critical, []string{r.cause(n)}
+		state, all = Critical, []string{causeOf(n).text}
 	}
 	if n.Flapping > 0 {
 		all = append(all, flappingText(n))
