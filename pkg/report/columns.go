@@ -64,7 +64,7 @@ func fit(rows []cells, terminal int) widths {
 // widths are how wide the columns are.
 type widths [len(cells{})]int
 
-// grow returns room that is left, as when a column was left out, to those that gave way.
+// grow widens the columns that shrank, if there is room again because another column was left out.
 func (w widths) grow(natural widths, room int) widths {
 	for _, column := range []int{columnWhy, columnName, columnAddr, columnLabels} {
 		if w[column] > 0 {
