@@ -54,6 +54,8 @@ func (r Result) adviceOn(n awa.NodeStatus) string {
 	case cause == awa.CauseOtherCluster:
 		return "if the server belongs here, stop its agent, move its data directory away and start it with join. If not, " +
 			correctAddress(n)
+	case n.LostData():
+		return "its agent lost its data, and takes over its node once the node list can be changed"
 	case n.Verdict == awa.Mismatch:
 		return correctAddress(n) + ", or stop what answers there"
 	case n.Goodbye.Restarting(r.sweptAt()):

@@ -54,6 +54,10 @@ func causeOf(n awa.NodeStatus) cause {
 		return cause{text: "agent stopped " + whyStopped(n.Goodbye.Reason)}
 	case n.AgentDown():
 		return cause{text: "agent not running", serverUp: true}
+	case code == awa.CauseOtherCluster:
+		return cause{text: awa.FromOtherCluster}
+	case n.LostData():
+		return cause{text: "agent lost its data"}
 	case code == awa.CausePortClosed:
 		return cause{text: awa.PortClosed, serverUp: true}
 	case code == awa.CauseNoAnswer, n.Told > 0:

@@ -85,6 +85,7 @@ func TestAdvice(t *testing.T) {
 		{mismatch(awa.StageReply, awa.FromOtherCluster), "if the server belongs here, stop its agent, move its data directory"},
 		{replacedBy("n3"), "correct the address with awa-agent node set --host"},
 		{both(replacedBy("n3"), registered), "correct my_host in"},
+		{reinstalled, "its agent lost its data, and takes over its node once"},
 		{stopped(awa.StopService, time.Hour), "the agent was stopped: to start it, run systemctl start awa-agent"},
 		{stopped(awa.StopSignal, time.Hour), "the agent was stopped"},
 		{both(stopped(awa.StopShutdown, time.Hour), silent), "the server went down and has not come back"},

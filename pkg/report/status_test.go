@@ -130,6 +130,15 @@ func replacedBy(agent string) func(*node) {
 	return mismatch(awa.StageReply, "another agent answers there: "+agent+" of this cluster")
 }
 
+// reinstalled has an agent with the node's name and a new uid answer.
+func reinstalled(n *node) {
+	both(registered, replacedBy(n.Node.Name+" with another uid"))(n)
+	n.Self = &awa.Self{Name: n.Node.Name, UID: "new"}
+}
+
+// foreign has an agent of another cluster answer.
+func foreign(n *node) { mismatch(awa.StageReply, awa.FromOtherCluster+" ("+n.Node.Name+")")(n) }
+
 func unreachable(asked int, seenBy ...string) func(*node) {
 	return both(silent, func(n *node) { n.Verdict, n.Asked, n.SeenBy = awa.Unreachable, asked, seenBy })
 }
