@@ -172,8 +172,8 @@ func TestVotersCondition_lostData(t *testing.T) {
 		"2 of 3 voters are needed, but the data of n2 and n3 is lost": emptied("n3"),
 		"If not, bring one of them back":                              missed("n3", awa.Offline, awa.StageConnect, "no answer"),
 	} {
-		a := Agent{UID: "n1", Name: "n1", Swept: true, Voters: []string{"n1", "n2", "n3"}, Nodes: []awa.NodeStatus{emptied("n2"), n3},
-			NameOf: func(uid string) string { return uid }}
+		a := Agent{UID: "n1", Name: "n1", Swept: true, Voters: []string{"n1", "n2", "n3"},
+			Nodes: []awa.NodeStatus{emptied("n2"), n3}, NameOf: func(uid string) string { return uid }}
 		if got := a.votersCondition(); got.Code != awa.NoMajority || !strings.HasSuffix(got.Text, want) {
 			t.Errorf("it says %v, want %q", got, want)
 		}
