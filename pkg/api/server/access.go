@@ -9,9 +9,8 @@ import (
 	"are-we-alive/pkg/awa"
 )
 
-// admit is the one place that decides who may call what. Without a role
-// nothing of the request is looked at, so that the refusal is the same for
-// every one; with a role, nothing but its path and method.
+// admit makes all access decisions. If the client has no role, it ignores the request's content, so that every refusal
+// is the same. Otherwise it looks only at the path and method.
 func (h *handler) admit(ctx *fasthttp.RequestCtx) (route, awa.Role, error) {
 	role, err := h.roleOf(ctx)
 	if err != nil {
@@ -44,7 +43,8 @@ func (h *handler) roleOf(ctx *fasthttp.RequestCtx) (awa.Role, error) {
 		"reconnect with the current key file")
 }
 
-// keyedConn is a stream that ends with the key of its peer. No request follows on it at which roleOf could notice that.
+// keyedConn is a stream that fails once its peer's key is removed. A stream has no further requests for roleOf to
+// check.
 type keyedConn struct {
 	net.Conn
 	state tls.ConnectionState

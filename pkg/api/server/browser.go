@@ -13,10 +13,8 @@ import (
 	"are-we-alive/pkg/awa"
 )
 
-// A web page may make its reader's browser send requests to any address, that
-// of an agent on the same machine too. A page whose name its owner makes stand
-// for 127.0.0.1 (DNS rebinding) may even read the answers, but the browser still
-// sends that name as Host.
+// A web page can make a browser send requests to any address, including a local agent's. If the page's name is made to
+// resolve to 127.0.0.1 (DNS rebinding), it can even read the answers, but the browser still sends that name as Host.
 
 // The headers that browsers alone send: https://fetch.spec.whatwg.org/#origin-header
 // and https://www.w3.org/TR/fetch-metadata/.
@@ -26,9 +24,9 @@ const (
 	headerFetchDest = "Sec-Fetch-Dest" // document: a person is shown the answer
 )
 
-// fromBrowser reports whether a request shows signs of a browser. Over plain HTTP to a name
-// browsers send no Sec-Fetch-Site, and with a GET to a page's own name no Origin. Firefox lets a page
-// choose the User-Agent, and empty Accept-Language, but not leave that out.
+// fromBrowser reports whether a request seems to come from a browser. Browsers omit Sec-Fetch-Site over plain HTTP to a
+// host name, and Origin on a same-origin GET. Firefox lets a page set User-Agent and empty Accept-Language, but not
+// omit Accept-Language.
 func fromBrowser(head *fasthttp.RequestHeader) bool {
 	return bytes.HasPrefix(head.UserAgent(), []byte("Mozilla/")) ||
 		slices.ContainsFunc([]string{headerOrigin, headerFetchSite, fasthttp.HeaderAcceptLanguage}, func(name string) bool {
@@ -36,8 +34,8 @@ func fromBrowser(head *fasthttp.RequestHeader) bool {
 		})
 }
 
-// refusePage refuses what a web page may have made a browser send. With links, people may follow a
-// link of another page. isOwn reports whether people call this agent by a name.
+// refusePage refuses requests that a web page may have triggered. If links is set, it allows following a link from
+// another page. isOwn reports whether a host name belongs to this agent.
 func refusePage(ctx *fasthttp.RequestCtx, links bool, isOwn func(name string) bool) error {
 	head := &ctx.Request.Header
 	if !fromBrowser(head) {
@@ -58,7 +56,7 @@ func refusePage(ctx *fasthttp.RequestCtx, links bool, isOwn func(name string) bo
 	}
 	for _, host := range [][]byte{head.Host(), ctx.URI().Host()} { // they differ in GET http://HOST/… alone
 		name := hostname(string(host))
-		// Nobody can make a browser send an address that isn't the one it asks.
+		// An IP address is safe: a page can't make a browser send one other than the address it connects to.
 		if _, err := netip.ParseAddr(name); err != nil && name != "" && name != "localhost" && !isOwn(name) {
 			return awa.Faultf(awa.ErrForbidden, "unknown Host %s, so a web page may have sent the request: use the "+
 				"agent's IP address as Host",
@@ -68,14 +66,15 @@ func refusePage(ctx *fasthttp.RequestCtx, links bool, isOwn func(name string) bo
 	return nil
 }
 
-// isOwn reports whether a name is one of this agent's. With a key any is: a page needs its reader's
-// certificate then, and a name that it made up fails the handshake.
+// isOwn reports whether a host name belongs to this agent. With a key, any name is accepted, because a page would need
+// a client certificate, and a made-up name fails the handshake.
 func (h *handler) isOwn(name string) bool {
 	return h.role != nil || h.hosts == nil ||
 		slices.ContainsFunc(h.hosts(), func(own string) bool { return name == hostname(own) })
 }
 
-// isMachine reports whether a name is this machine's. One without a dot is nobody's in the DNS.
+// isMachine reports whether a name belongs to this machine. Names without a dot count, because no one can register
+// them.
 func isMachine(name string) bool {
 	own, err := os.Hostname()
 	return !strings.Contains(name, ".") || err == nil && name == hostname(own)

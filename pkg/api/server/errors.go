@@ -10,10 +10,10 @@ import (
 	"are-we-alive/pkg/awa"
 )
 
-// errorWriter answers what is not served, with JSON: {"error":"…","code":"…"}.
+// errorWriter writes error answers as JSON: {"error":"…","code":"…"}.
 type errorWriter struct {
 	log     *slog.Logger
-	maxBody int // bytes of a request's body, for the sentence about it
+	maxBody int // the request body limit in bytes, for the error message
 }
 
 // refuse answers with an error.
@@ -32,7 +32,7 @@ func (r errorWriter) refuse(ctx *fasthttp.RequestCtx, err error) {
 	ctx.SetStatusCode(status)
 }
 
-// rescue is deferred round a request, and answers one that panics.
+// rescue recovers from a panic in a handler and answers with an internal error. It must be deferred.
 func (r errorWriter) rescue(ctx *fasthttp.RequestCtx) {
 	if p := recover(); p != nil {
 		r.log.Error("panic in a request", "path", string(ctx.Path()), "panic", p)

@@ -13,7 +13,7 @@ import (
 // maxEvents is how many events one answer holds.
 const maxEvents = 500
 
-// events answers with what happened.
+// events answers with the recorded events.
 func (h *handler) events(ctx *fasthttp.RequestCtx, from awa.Caller) error {
 	if err := sameList(h.agent.Self(), from); err != nil {
 		return err
@@ -77,7 +77,7 @@ func (h *handler) availability(ctx *fasthttp.RequestCtx, from awa.Caller) error 
 	return answerList(h, ctx, body, all, func(s *awa.NodeShare) any { return s })
 }
 
-// goodbye takes in that the caller is being stopped.
+// goodbye records that the caller is being stopped.
 func (h *handler) goodbye(ctx *fasthttp.RequestCtx, from awa.Caller) error {
 	var b wire.GoodbyeBody
 	if err := readBody(ctx, &b, `{"reason":"service"}`); err != nil {
@@ -96,10 +96,10 @@ func (h *handler) goodbye(ctx *fasthttp.RequestCtx, from awa.Caller) error {
 // exampleNotice is the body of POST /v1/notify.
 const exampleNotice = `{"to":"0c6f","title":"web2 is offline"}`
 
-// notifyTimeout is how long people may take to be told for another agent.
+// notifyTimeout limits the time to send a notification for another agent.
 const notifyTimeout = 20 * time.Second
 
-// notify tells people something for another agent.
+// notify sends a notification on behalf of another agent.
 func (h *handler) notify(ctx *fasthttp.RequestCtx, from awa.Caller) error {
 	var n awa.Notice
 	if err := readBody(ctx, &n, exampleNotice); err != nil {
@@ -119,7 +119,7 @@ func (h *handler) notify(ctx *fasthttp.RequestCtx, from awa.Caller) error {
 	return answer(ctx, struct{}{})
 }
 
-// notified answers older agents, which tell each other what people were notified of.
+// notified is a stub for older agents, which exchange records of sent notifications.
 func (h *handler) notified(ctx *fasthttp.RequestCtx, _ awa.Caller) error {
 	if ctx.IsPost() {
 		return answer(ctx, struct{}{})

@@ -25,7 +25,7 @@ const (
 
 func (k kind) String() string { return [kinds]string{"no key yet", "check key", "cluster key"}[k] }
 
-// limits are the most open connections of each kind. No kind takes another kind's room, so members always get in.
+// limits are the connection limits for each kind. They are separate, so other clients can't crowd out members.
 type limits [kinds]int
 
 // An idle connection costs a file descriptor and 26 KiB, or 11 KiB without TLS. So strangers and check keys can each
@@ -196,22 +196,21 @@ func (c *guarded) Close() error {
 // maxUnread is how much of a refused body is read, in bytes, for the client to get the answer.
 const maxUnread = 16 * maxBody
 
-// linger ends this side's half, and reads what the client sends until it has the answer and closes. To
-// close a connection with bytes that nobody has read resets it, which takes the answer from the client.
+// linger closes the write side and drains the connection until the client closes it. Closing with unread data would
+// reset the connection, and the client could lose the answer.
 func (c *guarded) linger() {
 	if c.CloseWrite() == nil && c.SetReadDeadline(time.Now().Add(readTimeout)) == nil {
 		io.CopyN(io.Discard, c.Conn, maxUnread) // however it ends, the connection is closed next
 	}
 }
 
-// guardedBelow finds what a guard counts below a connection; nil when there is
-// none.
+// guardedBelow unwraps conn to its *guarded, or returns nil.
 func guardedBelow(conn net.Conn) *guarded {
 	for conn != nil {
 		switch c := conn.(type) {
 		case *guarded:
 			return c
-		case interface{ NetConn() net.Conn }: // TLS, or what looks out for it
+		case interface{ NetConn() net.Conn }: // TLS, or a wrapper from pkg/trust
 			conn = c.NetConn()
 		default:
 			return nil
@@ -220,7 +219,7 @@ func guardedBelow(conn net.Conn) *guarded {
 	return nil
 }
 
-// CloseWrite ends this side's half, where the connection has halves.
+// CloseWrite closes the write side, if the connection supports that.
 func (c *guarded) CloseWrite() error {
 	if half, ok := c.Conn.(interface{ CloseWrite() error }); ok {
 		return half.CloseWrite()

@@ -17,9 +17,8 @@ import (
 	"are-we-alive/pkg/awa"
 )
 
-// Agent is what the server needs of the agent behind it. All methods are
-// called concurrently. Their errors are *awa.Fault where a client is to read
-// them; anything else is logged and answered as an internal error.
+// Agent is the part of the agent that the server needs. All methods are called concurrently. An *awa.Fault is sent to
+// the client. Other errors are logged and answered as internal errors.
 type Agent interface {
 	// Self answers a ping.
 	Self() awa.Self
@@ -29,30 +28,26 @@ type Agent interface {
 	Heard(from awa.Caller)
 	// Status returns what this agent sees of the nodes.
 	Status(q awa.StatusQuery) (awa.ClusterStatus, error)
-	// Changes returns the first changes after a state, in order: at most limit
-	// of them, and fewer when they are large, but at least one if there is one.
-	// It has nothing of the list any more when it returns.
+	// Changes returns up to limit changes after a state, in order. It returns fewer if they are large, but at least one
+	// if any exist. It holds no lock or transaction after it returns.
 	Changes(since uint64, limit int) ([]awa.Change, error)
-	// DigestAt returns the digest of the list at a state; held is false when the
-	// list has not come that far.
+	// DigestAt returns the list's digest at a state. held is false if the list has not reached that state.
 	DigestAt(state uint64) (d awa.Digest, held bool, err error)
 	// Nodes returns the node list. Its nodes are shared and not modified.
 	Nodes() (awa.NodeSet, error)
-	// Push takes a decided change; applied is false when it was held already.
+	// Push applies a committed change. applied is false if the agent already had it.
 	Push(from awa.Caller, c awa.Change) (applied bool, err error)
-	// Edit submits an edit, and returns when it is decided; hops is how often it was
-	// passed on already.
+	// Edit submits an edit, and returns when it is decided. hops counts the forwards so far.
 	Edit(ctx context.Context, e awa.ParsedEdit, hops int) (uint64, awa.Node, error)
-	// Probe pings nodes by their ids within a time (0: that of one ping), and
-	// leaves out those that are not on the list.
+	// Probe pings nodes by id, skipping unknown ids. within limits the time; 0 means one ping timeout.
 	Probe(ctx context.Context, ids []uint64, within time.Duration) []awa.Opinion
-	// Events returns what happened, as far as one call looks, and who says so.
+	// Events returns one page of events, with this agent's name.
 	Events(q awa.EventQuery) (awa.EventSet, error)
-	// Availability returns for which share of the time each node was online.
+	// Availability returns the fraction of time that each node was online.
 	Availability() ([]awa.NodeShare, error)
-	// Goodbye takes in that an agent is being stopped.
+	// Goodbye records that an agent is being stopped.
 	Goodbye(from awa.Caller, why awa.StopReason)
-	// Notify tells people what another agent could not. The error is awa.ErrNotReachable when this one can't either.
+	// Notify sends a notification that another agent could not. It returns awa.ErrNotReachable if it fails too.
 	Notify(ctx context.Context, from awa.Caller, n awa.Notice) error
 	// AcceptRaft returns why no Raft stream is accepted now, or nil.
 	AcceptRaft() error
@@ -60,7 +55,7 @@ type Agent interface {
 	RaftStream(conn net.Conn)
 }
 
-// handler answers requests out of an Agent.
+// handler serves the API from an Agent.
 type handler struct {
 	errorWriter
 	sender
@@ -77,7 +72,7 @@ type route struct {
 	serve        func(*handler, *fasthttp.RequestCtx, awa.Caller) error
 }
 
-// routes are all calls there are.
+// routes returns all calls of the API.
 func routes() []route {
 	const get, post = fasthttp.MethodGet, fasthttp.MethodPost
 	const check, member = awa.RoleCheck, awa.RoleMember
@@ -106,19 +101,19 @@ func routes() []route {
 func (h *handler) serve(ctx *fasthttp.RequestCtx) {
 	defer h.rescue(ctx)
 	r, role, err := h.admit(ctx)
-	if role != "" { // else nothing of the request is looked at
+	if role != "" { // without a role, the request's content is ignored
 		if page := refusePage(ctx, false, h.isOwn); page != nil {
 			err = page
 		}
 	}
 	var from awa.Caller
-	if err == nil && role == awa.RoleMember { // a client that can only read is not an agent, whatever it says
+	if err == nil && role == awa.RoleMember { // a read-only client can't claim to be an agent
 		from, err = wire.CallerOf(func(name string) string { return string(ctx.Request.Header.Peek(name)) })
 	}
 	if err == nil {
 		err = r.serve(h, ctx, from)
 		from.IP = ctx.RemoteIP().String()
-		if from.UID != "" { // only now: a push may just have brought what the caller is ahead by
+		if from.UID != "" { // after serving, because a push may just have caught this agent up
 			h.agent.Heard(from)
 		}
 	}
@@ -127,8 +122,7 @@ func (h *handler) serve(ctx *fasthttp.RequestCtx) {
 	}
 }
 
-// broken answers a request that could not be read. Anyone who has no role gets
-// that alone.
+// broken answers an unreadable request. A client without a role gets only the usual refusal.
 func (h *handler) broken(ctx *fasthttp.RequestCtx, err error) {
 	if _, nobody := h.roleOf(ctx); nobody != nil {
 		h.refuse(ctx, nobody)
@@ -174,8 +168,7 @@ func (h *handler) ping(ctx *fasthttp.RequestCtx, _ awa.Caller) error {
 	return answer(ctx, wire.PingBody{Status: h.agent.Self()})
 }
 
-// sameList refuses an agent whose list can't be mixed with ours. One that
-// holds no list yet may have ours.
+// sameList refuses a caller with a different cluster or history. It accepts a caller that has no list yet.
 func sameList(self awa.Self, from awa.Caller) error {
 	switch {
 	case self.Cluster == "":
@@ -202,8 +195,7 @@ func agentsOnly(ctx *fasthttp.RequestCtx, self awa.Self, from awa.Caller) error 
 	return sameList(self, from)
 }
 
-// stateArg reads a state: a number from -1, which like 0 means before the
-// first change. A missing one is 0.
+// stateArg parses a state parameter. -1, 0 and a missing parameter all mean before the first change.
 func stateArg(ctx *fasthttp.RequestCtx, name string) (uint64, error) {
 	s := string(ctx.QueryArgs().Peek(name))
 	if !ctx.QueryArgs().Has(name) || s == "-1" {
@@ -269,10 +261,9 @@ func (h *handler) decided(from awa.Caller, b wire.PushBody) (applied bool, err e
 	return h.agent.Push(from, c)
 }
 
-// claim takes a change that nobody has decided yet: the original's servers
-// number their edits themselves, and push them to every agent they know. It is
-// an edit that gets its number or is refused, for two with the same number
-// would make the lists differ for good.
+// claim handles an uncommitted change from the original program, whose servers number their own edits and push them to
+// all agents. claim submits it as an edit that must get exactly that number, because two different changes with one
+// number would make the lists diverge permanently.
 func (h *handler) claim(ctx *fasthttp.RequestCtx, b wire.PushBody) (applied bool, err error) {
 	sum := sha256.Sum256([]byte(string(b.Action) + " " + b.Data))
 	e := awa.Edit{Action: b.Action, Data: []byte(b.Data), ID: b.ID, Key: fmt.Sprintf("push-%d-%x", b.ID, sum)}
@@ -287,11 +278,10 @@ func (h *handler) claim(ctx *fasthttp.RequestCtx, b wire.PushBody) (applied bool
 	return err == nil, err
 }
 
-// editTimeout is how long an edit may take before its outcome is given up.
+// editTimeout is how long to wait for an edit's outcome.
 const editTimeout = 10 * time.Second
 
-// maxHops is how often an edit may be passed on: over two agents to the leader,
-// where only these reach it.
+// maxHops limits how often an edit is forwarded. It allows two relays on the way to the leader.
 const maxHops = 3
 
 func (h *handler) edit(ctx *fasthttp.RequestCtx, from awa.Caller) error {
@@ -327,8 +317,8 @@ func (h *handler) edit(ctx *fasthttp.RequestCtx, from awa.Caller) error {
 	return answer(ctx, a)
 }
 
-// submit submits an edit, and returns when it is decided. The edit says where it came from, beside
-// who made it. One that another agent has passed on says so already.
+// submit submits an edit, and returns when it is decided. It records the client's address next to the author, unless
+// another agent forwarded the edit and has already done so.
 func (h *handler) submit(ctx *fasthttp.RequestCtx, e awa.Edit, hops int, passedOn bool) (wire.EditAnswer, error) {
 	p, err := e.Parse()
 	if err == nil && !passedOn {
@@ -352,7 +342,7 @@ func (h *handler) submit(ctx *fasthttp.RequestCtx, e awa.Edit, hops int, passedO
 	return wire.EditAnswer{ID: id, Node: &node}, nil
 }
 
-// readBody reads a JSON object; like is an example for the error's sentence.
+// readBody decodes the JSON request body. like is an example body for the error message.
 func readBody(ctx *fasthttp.RequestCtx, to any, like string) error {
 	body := ctx.PostBody()
 	if len(body) == 0 {

@@ -35,8 +35,7 @@ func (h *handler) sync(ctx *fasthttp.RequestCtx, from awa.Caller) error {
 	})
 }
 
-// follows refuses changes to a caller that names the digest of its list, and
-// whose list has another one at that state than ours.
+// follows returns awa.ErrDiverged if the caller sent a digest that differs from ours at the same state.
 func (h *handler) follows(ctx *fasthttp.RequestCtx, log changeLog) error {
 	theirs, err := awa.ParseDigest(string(ctx.QueryArgs().Peek("digest")))
 	if err != nil {
@@ -79,7 +78,7 @@ func (h *handler) nodes(ctx *fasthttp.RequestCtx, from awa.Caller) error {
 	return answerList(h, ctx, body, set.Nodes, func(n *awa.Node) any { return n })
 }
 
-// resultOf is the result that a slice is, which all that are made of it share.
+// resultOf returns the result for a slice. All answers made from that slice share it.
 func resultOf[T any](all []T) result {
 	if len(all) == 0 {
 		return result{}
@@ -87,19 +86,17 @@ func resultOf[T any](all []T) result {
 	return result{&all[0], len(all) * nodeBytes}
 }
 
-// changeLog is the part of the change log that a request asks for. It was
-// settled when the request came, and does not grow while it is sent.
+// changeLog is the requested range of changes. The range is fixed when the request arrives.
 type changeLog struct {
 	agent Agent
-	of    awa.Self // whose list it is; its state is that of the list, as the answer says it
-	state uint64   // that of.Digest is of
+	of    awa.Self // the list's owner; State is the state that the answer reports
+	state uint64   // the state that of.Digest belongs to
 	since uint64
 	until uint64 // the last change
 	first []awa.Change
 }
 
-// changesAfter finds the changes that a request asks for, which names the
-// state that they follow in a parameter.
+// changesAfter returns the requested changes. param names the query parameter with the starting state.
 func (h *handler) changesAfter(ctx *fasthttp.RequestCtx, param string, from awa.Caller) (changeLog, error) {
 	since, err := stateArg(ctx, param)
 	if err != nil {
@@ -123,7 +120,7 @@ func (h *handler) changesAfter(ctx *fasthttp.RequestCtx, param string, from awa.
 		return changeLog{}, err
 	}
 	if n := len(l.first); n > 0 {
-		l.of.State = max(l.of.State, l.first[n-1].ID) // made since
+		l.of.State = max(l.of.State, l.first[n-1].ID) // the list may have grown since Self
 	}
 	l.until = l.of.State
 	if limit > 0 && l.until > since {

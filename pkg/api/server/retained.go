@@ -5,26 +5,21 @@ import (
 	"sync"
 )
 
-// maxRetained bounds the results of sweeps, lists and metrics that are in
-// memory only because their readers have not read them yet, in bytes. All who
-// ask at the same moment share one; readers who don't read could hold one each.
+// maxRetained limits the bytes of sweep results, lists and metrics that stay in memory only for slow clients.
+// Concurrent requests share a result, but each client that doesn't read could pin a different one.
 const maxRetained = 32 << 20
 
-// nodeBytes is about what a node costs in the result of a sweep, in bytes: its
-// status, what it said of itself, and the texts in both.
+// nodeBytes is the approximate size of one node in a sweep result: its status, its ping answer and their texts.
 const nodeBytes = 1 << 10
 
-// result is what answers are made of while they are sent. Results with the
-// same key are one; without a key it is not counted.
+// result is the data behind an answer being sent. Results with the same key count once; a nil key is not counted.
 type result struct {
 	key    any
 	weight int // bytes
 }
 
-// retained limits the results that answers under way hold in memory. When there
-// are too many, the answers that are made of the oldest are given up: anyone who
-// is still reading a result after so many newer ones is the slowest, and a new
-// reader gets in however many don't read.
+// retained limits the memory that unfinished answers pin. Over the limit, it aborts the answers with the oldest
+// results, whose clients are the slowest. So clients that don't read can't keep new ones out.
 type retained struct {
 	most int
 

@@ -17,10 +17,9 @@ import (
 	"are-we-alive/pkg/awa"
 )
 
-// Times and sizes that bound what one client can hold.
+// Time and size limits for one client.
 const (
-	// readTimeout is for a whole request, and before the first one for a TLS
-	// handshake, which fasthttp bounds by nothing else.
+	// readTimeout applies to a whole request, and to the TLS handshake, for which fasthttp has no other limit.
 	readTimeout  = 5 * time.Second
 	writeTimeout = 30 * time.Second
 	idleTimeout  = 3 * time.Minute // must exceed the interval of sweeps, otherwise every sweep is cold
@@ -36,9 +35,8 @@ type Config struct {
 	// does, and calls failed for each client that it refuses. nil leaves
 	// the connections as they are.
 	Secure func(inner net.Listener, failed func(remote net.Addr, err error)) net.Listener
-	// Role returns the role that a client's certificate stands for; false for
-	// none. It is asked at every request, because keys may be removed. nil means
-	// that there is no TLS and everybody may do everything.
+	// Role returns the role of a client's certificate, or false if it has none. It is called for every request, because
+	// keys can be removed. If Role is nil, there is no TLS and all clients have full access.
 	Role func(tls.ConnectionState) (awa.Role, bool)
 	// MaxConns is how many connections may be open at a time, 8,192 when 0,
 	// which is also the most. Half of them are for members.
@@ -125,8 +123,8 @@ func (s *Server) Serve(ln net.Listener) error {
 	return nil
 }
 
-// failed logs that a client was not let in. What a person can fix has a code;
-// the rest are connections that broke, or were given up.
+// failed logs a rejected client. Errors that an admin can fix have a code and are warnings. Others are broken or
+// abandoned connections.
 func (s *Server) failed(remote net.Addr, err error) {
 	var code awa.Code
 	if !errors.As(err, &code) {
@@ -137,9 +135,8 @@ func (s *Server) failed(remote net.Addr, err error) {
 	s.limited.line(slog.LevelWarn, string(code), "a client was not let in", "from", remote.String(), "error", err)
 }
 
-// Shutdown closes the listener and waits for the requests under way, until
-// ctx ends. Then it closes the connections on which nobody has asked anything
-// yet. Raft streams are not waited for.
+// Shutdown closes the listener and waits for running requests until ctx ends. Then it closes the connections that have
+// not sent a request. It doesn't wait for Raft streams.
 func (s *Server) Shutdown(ctx context.Context) error {
 	err := s.http.ShutdownWithContext(ctx)
 	s.mu.Lock()
@@ -150,17 +147,14 @@ func (s *Server) Shutdown(ctx context.Context) error {
 	return err
 }
 
-// patient is a listener that outlives a shortage: out of file descriptors is
-// no reason to stop serving for good.
+// patient is a listener that survives temporary shortages, such as running out of file descriptors.
 type patient struct {
 	net.Listener
 	log *slog.Logger
 }
 
-// Accept waits and tries again while the system is short of something, as
-// net/http's server does: to wait is all that helps, since what is missing is
-// given back when a connection ends. The port closing meanwhile is seen at
-// most a second late.
+// Accept retries with backoff during a shortage, as net/http does, because closing connections free the resources. It
+// notices a closed listener at most a second late.
 func (p patient) Accept() (net.Conn, error) {
 	for wait := 5 * time.Millisecond; ; wait = min(2*wait, time.Second) {
 		c, err := p.Listener.Accept()

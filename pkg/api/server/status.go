@@ -76,8 +76,9 @@ func (h *handler) answerStatus(ctx *fasthttp.RequestCtx, s awa.ClusterStatus, ke
 	})
 }
 
-// shown is a node without what would make a status larger than its readers take: the hearsay that its agent passes
-// on, which only agents can use, a second copy of its checks, and in a long list the texts of checks that are OK.
+// shown strips a node's status to keep the answer within the clients' size limit. It removes relayed reports, which
+// only agents use, and the duplicate of the checks. If long is set, it also removes the output of checks that don't
+// fail.
 func shown(n awa.NodeStatus, long bool) awa.NodeStatus {
 	if n.Self != nil && (n.Self.Hears != nil || n.Self.Checks != nil) {
 		self := *n.Self
@@ -94,7 +95,7 @@ func shown(n awa.NodeStatus, long bool) awa.NodeStatus {
 	return n
 }
 
-// longStatus is above how many nodes a status is long.
+// longStatus is the node count above which a status counts as long.
 const longStatus = 1000
 
 // view answers with what was last seen of the nodes that are not online.
@@ -106,14 +107,11 @@ func (h *handler) view(ctx *fasthttp.RequestCtx, _ awa.Caller) error {
 	return h.answerStatus(ctx, s, func(n *awa.NodeStatus) bool { return n.Verdict != awa.Online })
 }
 
-// probeTimeout bounds the time that a caller may ask for. It is that of a whole
-// sweep (2.2 pings) at the longest --ping-timeout, 10 s: a request that is
-// refused is an opinion less, and may turn a node that is cut off into a dead one.
+// probeTimeout limits the time that a caller can request. It fits a whole sweep (2.2 ping timeouts) at the longest
+// --ping-timeout, 10 s. Refusing a request loses an opinion, which can make an unreachable node look dead.
 const probeTimeout = 22 * time.Second
 
-// maxProbe is the most ids of nodes in one request for a second opinion, of
-// which there is one for all the nodes that did not answer: more than any list
-// has, and little to hold.
+// maxProbe limits the node ids in one probe request, which covers all nodes that did not answer.
 const maxProbe = 1 << 14
 
 // probe returns a second opinion: this agent's own pings of some nodes.

@@ -14,18 +14,17 @@ import (
 	"are-we-alive/pkg/api/internal/wire"
 )
 
-// What a long answer may cost. Everything that grows with the list goes out in
-// pages, so that a reader who doesn't read holds one page and not the answer.
+// Limits for long answers. Answers that grow with the list are sent in pages, so a client that doesn't read pins only
+// one page.
 const (
 	// pageBytes is how much of an answer is encoded at once. An answer that
 	// fits goes out whole, with its length. A page may exceed it by one element:
 	// a change or a node, at most some 40 KiB.
 	pageBytes = 16 << 10
-	// minRate is the slowest reading, in bytes a second, that an answer continues
-	// for. Without it a reader of a byte a minute would hold its page for days.
+	// minRate is the slowest read rate allowed, in bytes per second. Without it, a client could pin a page for days.
 	minRate = 16 << 10
-	// sendBuffer bounds what the kernel holds of a long answer that isn't read,
-	// in bytes; Linux takes twice that. By itself it would grow to 4 MiB.
+	// sendBuffer limits the kernel's send buffer for a long answer, in bytes; Linux doubles it. By default it grows to
+	// 4 MiB.
 	sendBuffer = 64 << 10
 )
 
@@ -45,11 +44,9 @@ func newSender() sender {
 	return sender{&retained{most: maxRetained}, make(turn, processors), pace{stall: writeTimeout, rate: minRate}}
 }
 
-// answerPages sends an answer in pages. start begins it, a second time where
-// its length must be known before. An error in the first page is returned; one
-// in a later page ends the connection before the end of the answer, so that
-// nobody takes a cut answer for a whole one. shared is what the pages are made
-// of, if that stays in memory until they are all sent.
+// answerPages sends an answer in pages. It calls start once, or twice if it needs the length first. It returns an error
+// in the first page. An error in a later page closes the connection, so that the client sees that the answer is
+// incomplete. shared is the data, if any, that stays in memory until all pages are sent.
 func (h *handler) answerPages(ctx *fasthttp.RequestCtx, shared result, start func() pages) error {
 	body := &longBody{next: start(), shared: shared, log: h.log, page: make([]byte, 0, pageBytes+pageBytes/4)}
 	if err := h.fill(body); err != nil {
@@ -61,7 +58,7 @@ func (h *handler) answerPages(ctx *fasthttp.RequestCtx, shared result, start fun
 		return nil
 	}
 	size := -1
-	if !ctx.Request.Header.IsHTTP11() { // it knows no chunks, and needs the length to notice a cut answer
+	if !ctx.Request.Header.IsHTTP11() { // HTTP/1.0 has no chunks, so it needs the length to detect truncation
 		var err error
 		if size, err = h.length(start()); err != nil {
 			return err
@@ -71,7 +68,7 @@ func (h *handler) answerPages(ctx *fasthttp.RequestCtx, shared result, start fun
 	return nil
 }
 
-// length is that of a whole answer, in bytes.
+// length returns the size of a whole answer, in bytes.
 func (s *sender) length(next pages) (size int, err error) {
 	for l := (&longBody{next: next, more: true}); l.more && err == nil; size += len(l.page) {
 		err = s.fill(l)
@@ -168,7 +165,7 @@ type longBody struct {
 	conn   net.Conn // below TLS, whose Close would wait for the reader
 }
 
-// WriteTo implements io.WriterTo. In an answer in chunks, each page is one.
+// WriteTo implements io.WriterTo. With chunked encoding, each page is one chunk.
 func (l *longBody) WriteTo(w io.Writer) (sent int64, err error) {
 	for began := time.Now(); ; {
 		if err := l.conn.SetWriteDeadline(l.sender.pace.deadline(began, time.Now(), sent)); err != nil {
@@ -203,9 +200,7 @@ type pace struct {
 	rate  int64         // bytes a second, on average after that time
 }
 
-// deadline is when the next write must be done: soon after now, so that a
-// reader who has stopped is found, and soon enough after the beginning, so
-// that one who almost has is found too.
+// deadline returns the deadline for the next write. It catches both stalled clients and very slow ones.
 func (p pace) deadline(began, now time.Time, sent int64) time.Time {
 	stalled := now.Add(p.stall)
 	slow := began.Add(p.stall + time.Duration(float64(sent)/float64(p.rate)*float64(time.Second)))
@@ -215,11 +210,10 @@ func (p pace) deadline(began, now time.Time, sent int64) time.Time {
 	return stalled
 }
 
-// turn bounds the processors that work on pages: however many readers there
-// are, the rest stays for pings and checks.
+// turn is a semaphore that limits the processors encoding pages, so that the rest stay free for pings and checks.
 type turn chan struct{}
 
-// do runs f when it is its turn. f must not wait for anybody.
+// do runs f while holding the semaphore. f must not block.
 func (t turn) do(f func()) {
 	t <- struct{}{}
 	defer func() { <-t }()

@@ -15,16 +15,15 @@ import (
 	"are-we-alive/pkg/awa"
 )
 
-// Web is what Prometheus, load balancers and browsers read of an agent. Its methods are called
-// concurrently. Their errors are *awa.Fault where a client is to read them.
+// Web provides the pages for Prometheus, load balancers and browsers. Its methods are called concurrently. An
+// *awa.Fault is sent to the client.
 type Web interface {
-	// Page returns the page that shows the cluster to a person. The query is what it leaves
-	// to its reader; what it does not know it ignores.
+	// Page returns the status page. query has the reader's options; unknown ones are ignored.
 	Page(query []Param) (PageResult, error)
 	// Metrics returns the metrics, and their media type.
 	Metrics() (body []byte, mediaType string, err error)
-	// Targets returns the JSON array of Prometheus' http_sd. What is not a list of
-	// all targets is an error, since Prometheus drops those that are missing.
+	// Targets returns the JSON array for Prometheus' http_sd. It returns an error rather than a partial list, because
+	// Prometheus drops missing targets.
 	Targets() ([]byte, error)
 	// Check answers a health check with a plugin's line. The query has the flags of
 	// check_awa that say what is a problem.
@@ -59,18 +58,17 @@ const (
 	pathHealthy = "/healthz"
 )
 
-// webPaths are all of them, for who asks for another one.
+// webPaths lists all pages, for routing and for the not-found message.
 var webPaths = [...]string{pathIndex, pathMetrics, pathTargets, pathCheck, pathHealthy}
 
-// maxWebBody is the most bytes of a body that a web server reads, which has no
-// use for any.
+// maxWebBody limits a request body, in bytes. The web server uses none.
 const maxWebBody = 4 << 10
 
 // maxWebConns is the most connections of a web server. All its clients count as strangers.
 const maxWebConns = 1280
 
-// NewWebServer makes a server of plain HTTP that shows pages to everybody, and
-// holds at most so many connections, maxWebConns when conns is 0; it starts nothing.
+// NewWebServer returns a plain HTTP server that serves pages without authentication. conns limits its connections;
+// maxWebConns is the default and the maximum. It starts nothing.
 func NewWebServer(pages Web, log *slog.Logger, conns int) *Server {
 	w := &web{errorWriter: errorWriter{log, maxWebBody}, sender: newSender(), pages: pages}
 	s := newServer(log, w.serve, w.unreadable, maxWebBody)
@@ -78,7 +76,7 @@ func NewWebServer(pages Web, log *slog.Logger, conns int) *Server {
 	return s
 }
 
-// web answers requests out of a Web.
+// web serves the pages of a Web.
 type web struct {
 	errorWriter
 	sender
@@ -165,8 +163,7 @@ func queryOf(ctx *fasthttp.RequestCtx) ([]Param, error) {
 	return query, nil
 }
 
-// index shows the page for a person. Nobody on the way may keep it, no other page may show
-// it as its own, and nobody is told where its reader came from.
+// index serves the status page. Its headers forbid caching, framing and sending a referrer.
 func (w *web) index(ctx *fasthttp.RequestCtx) (webPage, error) {
 	query, err := queryOf(ctx)
 	if err != nil {
@@ -187,7 +184,7 @@ func (w *web) index(ctx *fasthttp.RequestCtx) (webPage, error) {
 	return webPage{p.Body, p.MediaType, fasthttp.StatusOK}, nil
 }
 
-// check answers a health check. Nobody on the way may keep the answer.
+// check answers a health check, and forbids caching.
 func (w *web) check(ctx *fasthttp.RequestCtx) (webPage, error) {
 	query, err := queryOf(ctx)
 	if err != nil {
@@ -213,15 +210,14 @@ func (w *web) healthy(ctx *fasthttp.RequestCtx) (webPage, error) {
 	return webPage{[]byte("ok\n"), plainText, fasthttp.StatusOK}, nil
 }
 
-// A page that takes long to make is used again for freshFactor times as long,
-// but no longer than freshMost: so strangers who ask again and again get at
-// most a tenth of a processor, and Prometheus nothing that is old.
+// A page is cached for freshFactor times as long as it took to make, up to freshMost. So repeated requests use at most
+// a tenth of a processor, and Prometheus gets no stale data.
 const (
 	freshFactor = 10
 	freshMost   = 2 * time.Second
 )
 
-// shared is a page that all who ask at the same time get.
+// shared caches a page for concurrent requests.
 type shared struct {
 	mu    sync.Mutex
 	body  []byte
@@ -229,8 +225,7 @@ type shared struct {
 	until time.Time
 }
 
-// get returns the page, which get makes when there is none that is fresh. An
-// error is not kept.
+// get returns the cached page, or calls its argument if the page is stale. Errors are not cached.
 func (s *shared) get(get func() ([]byte, string, error)) ([]byte, string, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
