@@ -22,7 +22,7 @@ type PingBody struct {
 	Status awa.Self `json:"status"`
 }
 
-// OldNode is an element of GET /status: the original's keys, then ours.
+// OldNode is an element of GET /status: the original program's keys, then ours.
 type OldNode struct {
 	ID      uint64      `json:"id"`
 	Name    string      `json:"name"`
@@ -35,11 +35,10 @@ type OldNode struct {
 	Since   string      `json:"since,omitempty"` // RFC 3339
 }
 
-// StatusBody is the answer of GET /v1/status and, with those nodes only that
-// are not online, of GET /v1/view.
+// StatusBody is the answer of GET /v1/status and GET /v1/view. The latter omits online nodes.
 type StatusBody struct {
 	Cluster  string          `json:"cluster"`
-	Name     string          `json:"cluster_name,omitempty"` // how people call it
+	Name     string          `json:"cluster_name,omitempty"` // the display name
 	History  awa.History     `json:"history"`
 	Agent    string          `json:"agent"`
 	State    uint64          `json:"state"`
@@ -61,13 +60,13 @@ type NodeStatus struct {
 	Error       string      `json:"error,omitempty"`
 	RTTMS       float64     `json:"rtt_ms,omitempty"`
 	Since       string      `json:"since,omitempty"`         // RFC 3339
-	Told        int         `json:"told,omitempty"`          // agents that told the verdict, where there was no ping
+	Told        int         `json:"told,omitempty"`          // agents that reported the verdict, if not pinged
 	Asked       int         `json:"asked,omitempty"`         // agents that gave a second opinion
-	SeenBy      []string    `json:"seen_by,omitempty"`       // names of those that it answered
+	SeenBy      []string    `json:"seen_by,omitempty"`       // names of the agents that reached it
 	Behind      uint64      `json:"behind,omitempty"`        // changes that it lacks
-	SkewMS      float64     `json:"skew_ms,omitempty"`       // its clock's, against that of the agent that looked
-	SkewErrorMS float64     `json:"skew_error_ms,omitempty"` // of skew_ms, either way; none: it is not known
-	// Goodbye is what the agent of a node that is not online said last, if it did.
+	SkewMS      float64     `json:"skew_ms,omitempty"`       // clock offset from the answering agent
+	SkewErrorMS float64     `json:"skew_error_ms,omitempty"` // error margin of skew_ms; omitted if unknown
+	// Goodbye is the stop announcement of a node that is not online, if it sent one.
 	Goodbye  *awa.Goodbye      `json:"goodbye,omitempty"`
 	Flapping int               `json:"flapping,omitempty"` // changes of the verdict, of a node that is flapping
 	Status   *awa.Self         `json:"status"`
@@ -105,8 +104,8 @@ func NewNodeStatus(n awa.NodeStatus) NodeStatus {
 	}
 }
 
-// Status is what NewStatusBody was given, to the microsecond, with sentences
-// that are fit to be shown. awa.ClusterStatus.Check reports whether it can be true.
+// Status reverses NewStatusBody, to the microsecond, and sanitizes the messages. Validate the result with
+// awa.ClusterStatus.Check.
 func (b StatusBody) Status() awa.ClusterStatus {
 	s := awa.ClusterStatus{
 		Cluster: b.Cluster, ClusterName: b.Name, History: b.History, Agent: b.Agent, State: b.State, Leader: b.Leader,
@@ -144,9 +143,8 @@ func NewOldNode(n awa.NodeStatus) OldNode {
 	return old
 }
 
-// toMS and fromMS go by whole microseconds: 1.001 ms times a million is a bit
-// less than 1,001,000 in floating point, which must not become 1.000 ms. What no
-// time.Duration can hold becomes the longest one.
+// toMS and fromMS work in whole microseconds, because in floating point 1.001 ms times a million is just under
+// 1,001,000, which must not become 1.000 ms. Values beyond the range of time.Duration are clamped.
 func toMS(d time.Duration) float64 { return float64(d.Microseconds()) / 1000 }
 
 func fromMS(ms float64) time.Duration {
@@ -170,8 +168,7 @@ func timeText(t time.Time) string {
 	return t.UTC().Format(time.RFC3339Nano)
 }
 
-// ProbeBody is the body of POST /v1/probe: ids of nodes, and the time that
-// their pings may take, in milliseconds; 0 or none is that of one ping.
+// ProbeBody is the body of POST /v1/probe: node ids and a time limit in milliseconds, by default one ping timeout.
 type ProbeBody struct {
 	Nodes    []uint64 `json:"nodes"`
 	WithinMS int64    `json:"within_ms,omitempty"`
@@ -197,8 +194,7 @@ func NewOpinion(o awa.Opinion) Opinion {
 	return Opinion{o.ID, o.Verdict, o.Stage, o.Error, toMS(o.RTT)}
 }
 
-// Opinions are what NewOpinion was given, to the microsecond, with sentences
-// that are fit to be shown.
+// Opinions reverses NewOpinion, to the microsecond, and sanitizes the messages.
 func (a ProbeAnswer) Opinions() []awa.Opinion {
 	all := make([]awa.Opinion, len(a.Nodes))
 	for i, o := range a.Nodes {
@@ -292,7 +288,7 @@ func NewChangeBody(c awa.Change) (ChangeBody, error) {
 	return ChangeBody{c.ID, c.Action, by, at, json.RawMessage(c.Data)}, err
 }
 
-// EventsBody is the answer of GET /v1/events. Who wants more asks for what is after through.
+// EventsBody is the answer of GET /v1/events. For more events, repeat the request with after set to Through.
 type EventsBody struct {
 	Agent   string      `json:"agent"`
 	Newest  uint64      `json:"newest"`

@@ -1,9 +1,7 @@
-// Package wire is what the agent's server and its clients share: the paths,
-// headers and JSON shapes of the HTTP interface. The first four calls are the
-// original program's, with its JSON.
+// Package wire defines the paths, headers and JSON types that the agent's server and its clients share. The first four
+// calls and their JSON come from the original program.
 //
-// It owns the names and shapes that stand on the wire. How HTTP itself is
-// read and written is left to pkg/api and pkg/api/server.
+// Reading and writing HTTP is left to pkg/api and pkg/api/server.
 package wire
 
 import (
@@ -32,8 +30,7 @@ const (
 	PathNotify       = "/v1/notify"
 )
 
-// The headers in which agents say who they are and what they
-// hold. A request with a uid comes from an agent; other clients send none.
+// Headers that identify the calling agent and its list. Only agents send a uid.
 const (
 	HeaderUID     = "Awa-Uid"
 	HeaderCluster = "Awa-Cluster"
@@ -51,7 +48,7 @@ const (
 	HeaderKey = "Idempotency-Key"
 )
 
-// What POST /push answers with, as the original does.
+// The answers to POST /push, the same as in the original program.
 const (
 	PushApplied = "Change applied"
 	PushHeld    = "Change already applied"
@@ -71,7 +68,7 @@ const (
 // Header is a header's name and value.
 type Header struct{ Name, Value string }
 
-// AppendCaller adds the headers that say who asks; none for a zero Caller.
+// AppendCaller appends the headers that identify c. It appends none for a zero Caller.
 func AppendCaller(h []Header, c awa.Caller) []Header {
 	if c.UID == "" {
 		return h
@@ -92,8 +89,8 @@ func AppendCaller(h []Header, c awa.Caller) []Header {
 	return h
 }
 
-// CallerOf reads who asks; get returns a header's value, or "". It fails with
-// awa.ErrBadInput when the headers can't be what AppendCaller gave.
+// CallerOf parses the headers that AppendCaller writes. get returns a header's value, or "". The error for invalid
+// headers is awa.ErrBadInput.
 func CallerOf(get func(name string) string) (awa.Caller, error) {
 	c := awa.Caller{UID: get(HeaderUID), Instance: get(HeaderInstance), Cluster: get(HeaderCluster), Addr: get(HeaderAddr)}
 	if c.UID == "" {
