@@ -19,10 +19,8 @@ import (
 	"are-we-alive/pkg/awa"
 )
 
-// call sends a request and reads its answer with read, which sees only good
-// ones and whose error means that no agent of ours answered. A kept
-// connection that turns out to be dead is replaced once, when the request is
-// safe to repeat.
+// call sends a request and passes a successful answer to read. An error from read means that the peer is not an agent.
+// If a pooled connection turns out to be dead and the request is safe to repeat, call retries once.
 func (c *Client) call(ctx context.Context, addr string, req request, read func(*response) error) error {
 	ctx, cancel := inTime(ctx)
 	defer cancel()
@@ -31,8 +29,7 @@ func (c *Client) call(ctx context.Context, addr string, req request, read func(*
 		if conn := c.kept(addr, req); conn != nil {
 			err := c.use(ctx, conn, round, addr, req, read)
 			var dead *awa.PingError
-			// Nothing of a forbidden request was looked at: the key that the
-			// connection was made with may have been removed since.
+			// A forbidden request was not processed, so it can be retried. The connection's key may have been removed.
 			forbidden := errors.Is(err, awa.ErrForbidden) && c.cfg.Secure != nil && ctx.Err() == nil
 			if !forbidden && (!errors.As(err, &dead) || ctx.Err() != nil || errors.Is(err, context.DeadlineExceeded) ||
 				req.once) {
@@ -48,9 +45,8 @@ func (c *Client) call(ctx context.Context, addr string, req request, read func(*
 	return c.ownDelay(err, waited, began)
 }
 
-// kept takes a kept connection, or nil. A request that is not to be repeated
-// gets none that the agent has closed already: its answer would be lost, and
-// nobody could say whether it was read.
+// kept takes a connection from the pool, or returns nil. For a request that must not be repeated, it skips connections
+// that the agent has closed, because a failure would leave the outcome unknown.
 func (c *Client) kept(addr string, req request) net.Conn {
 	conn := c.pool.get(addr)
 	for conn != nil && req.once && !stillOpen(conn) {
@@ -60,8 +56,7 @@ func (c *Client) kept(addr string, req request) net.Conn {
 	return conn
 }
 
-// use sends a request over a connection of a pool's round, and keeps it when it
-// stays good.
+// use sends a request over conn, and returns conn to the pool if it is reusable. For round, see pool.now.
 func (c *Client) use(ctx context.Context, conn net.Conn, round int, addr string, req request,
 	read func(*response) error) error {
 	br := c.reader(conn)
@@ -78,8 +73,7 @@ func (c *Client) use(ctx context.Context, conn net.Conn, round int, addr string,
 	return err
 }
 
-// givenUp distinguishes a call that was cancelled from one whose time ran out: see
-// bound, which makes both of them a read that times out.
+// givenUp marks err as a cancellation if ctx was canceled. bound makes cancellations look like read timeouts.
 func givenUp(ctx context.Context, err error) {
 	var ping *awa.PingError
 	if errors.As(err, &ping) && errors.Is(ctx.Err(), context.Canceled) {
@@ -117,8 +111,7 @@ func (c *Client) exchange(w io.Writer, br *bufio.Reader, host string, req reques
 	return whole, nil
 }
 
-// stageOf is the stage of an error of reading or writing: see
-// ClientConfig.Secure.
+// stageOf returns the stage of a read or write error. See ClientConfig.Secure.
 func stageOf(err error) awa.Stage {
 	if _, refused := errors.AsType[awa.Code](err); refused && !errors.Is(err, errNoAgent) {
 		return awa.StageTLS
@@ -126,7 +119,7 @@ func stageOf(err error) awa.Stage {
 	return awa.StageReply
 }
 
-// refusal reads an error's body. Its sentence is made fit to be shown.
+// refusal converts an error answer to an error, and sanitizes its message.
 func refusal(a *response) error {
 	var body wire.ErrorBody
 	if err := json.Unmarshal(a.body, &body); err != nil || body.Error == "" || body.Code.Check() != nil {
@@ -176,7 +169,7 @@ func (c *Client) encode(host string, req request) (raw []byte, err error) {
 	target := strings.TrimSuffix(req.path+"?"+req.query, "?")
 	raw = fmt.Appendf(make([]byte, 0, 512), "%s %s HTTP/1.1\r\n", cmp.Or(req.method, methodGet), target)
 	for _, h := range headers {
-		if strings.ContainsFunc(h.Value, unicode.IsControl) { // one could begin another header
+		if strings.ContainsFunc(h.Value, unicode.IsControl) { // prevents header injection
 			return nil, awa.Faultf(awa.ErrBadInput, "the header %s can't contain the control character in %q", h.Name, h.Value)
 		}
 		for _, part := range []string{h.Name, ": ", h.Value, "\r\n"} {

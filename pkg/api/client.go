@@ -20,54 +20,47 @@ import (
 	"are-we-alive/pkg/awa"
 )
 
-// ClientConfig says who asks and what may be kept open.
+// ClientConfig configures a Client's identity and connection limits.
 type ClientConfig struct {
-	// Caller returns the agent that asks; nil for a monitoring client.
+	// Caller returns the calling agent. It is nil for a monitoring client.
 	Caller func() awa.Caller
-	// MaxIdle is how many connections are kept open in all, 2,000 when 0. One
-	// costs about 6 KiB on each side, with TLS 15 KiB here and 23 KiB there; a
-	// sweep opens again what is not kept.
+	// MaxIdle limits the idle connections; 0 means 2,000. Each costs about 6 KiB on both sides, or with TLS 15 KiB on
+	// the client and 23 KiB on the server. Every sweep reopens the connections that were not kept.
 	MaxIdle int
-	// MaxOpen is how many file descriptors the connections may hold, those too
-	// that are being opened, idle, or Raft streams; 0 means no bound. A call that
-	// needs one more closes the connection that has been idle for the longest
-	// time, and otherwise waits: a time that is over before is awa.ErrShortage.
+	// MaxOpen limits the file descriptors of all connections, including pending ones, idle ones and Raft streams; 0
+	// means no limit. At the limit, a call closes the longest-idle connection, or waits if none is idle. If it times
+	// out while waiting, it fails with awa.ErrShortage.
 	MaxOpen int
-	// MaxHeld is how many idle connections and attempts of StartPing and StartConnect there may be together; 0 means no
-	// bound. Idle connections are closed to keep it, and no attempt waits.
+	// MaxHeld limits the sum of idle connections and pending StartPing and StartConnect attempts; 0 means no limit. It
+	// is enforced by closing idle connections. Attempts never wait.
 	MaxHeld int
 	// KeepIdle is how long an unused connection is kept, 2 minutes when 0. It
 	// must be shorter than the server's idle time (3 minutes).
 	KeepIdle time.Duration
-	// Names is what remembers the addresses of names, which several clients may
-	// share; with nil the client has its own.
+	// Names caches host name lookups, and can be shared by clients. If it is nil, the client has its own cache.
 	Names *Names
 	// Dial opens a connection to an IP address; nil is net.Dialer's.
 	Dial Dial
-	// Secure makes a connection safe after each dial, such as a TLS
-	// handshake; nil leaves it as it is. addr is the host:port that is
-	// called, uid the agent that is meant, or "" for whichever answers there.
-	// It ends with ctx, and closes conn when it fails. Its error is one of
-	// awa.StageTLS, and so is every later one of reading or writing that
-	// holds an awa.Code: in TLS 1.3 a refusal comes with the first answer.
+	// Secure, if not nil, secures each new connection, for example with a TLS handshake. addr is the dialed host:port,
+	// and uid is the expected agent, or "" for any. Secure must return when ctx ends, and close conn if it fails. Its
+	// errors get awa.StageTLS. So do later read and write errors that wrap an awa.Code, because in TLS 1.3 a refusal
+	// arrives with the first answer.
 	Secure func(ctx context.Context, conn net.Conn, addr, uid string) (net.Conn, error)
 }
 
 // Dial opens a connection, as net.Dialer.DialContext does.
 type Dial func(ctx context.Context, network, addr string) (net.Conn, error)
 
-// Client asks agents. Every address is host:port, every call ends with its
-// context, and after MaxTime at the latest. Every error is an *awa.PingError
-// when no agent was reached or it did not answer, and an *awa.Fault when it
-// refused. An *awa.PingError with awa.ErrShortage says nothing of the agent. An
-// answer beyond its Bound, or that holds what no agent says, is one of
-// awa.StageReply with the code awa.ErrNoAgent. It is safe for concurrent use.
+// Client calls agents. Addresses are host:port. A call ends with its context, or after MaxTime at the latest. The error
+// is an *awa.PingError if no agent answered, and an *awa.Fault if the agent refused. An *awa.PingError with
+// awa.ErrShortage is a local problem, not the agent's. An answer that is invalid or exceeds its Bound is an
+// *awa.PingError with awa.StageReply and awa.ErrNoAgent. Client is safe for concurrent use.
 type Client struct {
 	cfg       ClientConfig
 	pool      pool
 	permits   *permits
 	names     *Names
-	connector *connector // nil where each connection needs a goroutine while it is being opened
+	connector *connector // nil if every dial needs its own goroutine
 	readers   sync.Pool  // *bufio.Reader
 }
 
@@ -117,7 +110,7 @@ func decode(r *response, to any) error {
 	return nil
 }
 
-// ask makes a call whose answer is the JSON of a B. read converts and checks it. With an error, the result is zero.
+// ask makes a call and decodes the JSON answer into a B, which read converts and checks. On error, result is zero.
 func ask[B, T any](ctx context.Context, c *Client, addr string, req request,
 	read func(B, *response) (T, error)) (result T, err error) {
 	err = c.call(ctx, addr, req, func(r *response) error {
@@ -134,13 +127,12 @@ func ask[B, T any](ctx context.Context, c *Client, addr string, req request,
 	return result, err
 }
 
-// onTheWay is what of a caller's time is kept for an answer to arrive and to be read.
+// onTheWay is the part of the caller's time that is reserved for receiving and reading the answer.
 const onTheWay = 100 * time.Millisecond
 
-// ClusterStatus asks an agent what it sees of the whole cluster; cached asks
-// for its last background sweep instead of a live one. With names of nodes, only
-// those are pinged and in the answer, as far as the agent's list has them. Nodes that could not be
-// pinged before ctx ends are awa.Unjudged.
+// ClusterStatus returns an agent's view of the cluster. If cached is set, the agent returns its last background sweep
+// instead of running a new one. If nodes are named, it pings and returns only those, omitting unknown names. Nodes that
+// could not be pinged before ctx ends are awa.Unjudged.
 func (c *Client) ClusterStatus(ctx context.Context, addr string, cached bool,
 	nodes ...string) (awa.ClusterStatus, error) {
 	query := url.Values{}
@@ -148,7 +140,7 @@ func (c *Client) ClusterStatus(ctx context.Context, addr string, cached bool,
 		query.Set("cached", "1")
 	}
 	if end, ok := ctx.Deadline(); ok && !cached {
-		// The answer of an agent that has run out of time is worth more than none.
+		// A partial answer in time is better than none.
 		query.Set("within_ms", strconv.FormatInt(max(1, (time.Until(end)-onTheWay).Milliseconds()), 10))
 	}
 	if len(nodes) > 0 {
@@ -157,8 +149,7 @@ func (c *Client) ClusterStatus(ctx context.Context, addr string, cached bool,
 	return ask(ctx, c, addr, request{path: wire.PathStatus1, query: query.Encode(), bound: StatusBound()}, readStatus)
 }
 
-// View asks an agent what it last saw of the nodes that are not online, which
-// are the only ones in the answer.
+// View returns an agent's last view of the cluster, with only the nodes that are not online.
 func (c *Client) View(ctx context.Context, addr string) (awa.ClusterStatus, error) {
 	return ask(ctx, c, addr, request{path: wire.PathView, bound: StatusBound()}, readStatus)
 }
@@ -171,8 +162,8 @@ func readStatus(body wire.StatusBody, _ *response) (awa.ClusterStatus, error) {
 	return s, s.Check()
 }
 
-// Probe asks an agent for its own pings of nodes, by their ids, within a time
-// (0: that of one ping). Nodes that it knows nothing of are left out.
+// Probe asks an agent to ping the nodes with the given ids. within limits the time; 0 means one ping timeout. The
+// result omits nodes that the agent knows nothing about.
 func (c *Client) Probe(ctx context.Context, addr string, ids []uint64, within time.Duration) ([]awa.Opinion, error) {
 	req := request{
 		method: methodPost, path: wire.PathProbe, bound: ProbeBound(len(ids)),
@@ -184,16 +175,15 @@ func (c *Client) Probe(ctx context.Context, addr string, ids []uint64, within ti
 	})
 }
 
-// Sync asks for the changes after a position of the list, at most limit. It
-// brings no more than MaxChanges, also when limit is 0: a caller that wants more asks
-// again. awa.ErrDiverged says that the agent's list has another digest at that
-// state; a zero digest is not compared.
+// Sync returns up to limit changes after a list position. It never returns more than MaxChanges, even if limit is 0;
+// call it again for more. awa.ErrDiverged means that the agent's list has a different digest at that state. A zero
+// digest is not compared.
 func (c *Client) Sync(ctx context.Context, addr string, since awa.Position, limit int) (awa.ChangeSet, error) {
 	return c.sync(ctx, addr, since, limit, false)
 }
 
-// Fetch is Sync by an agent that has no list yet, or is ready to give up its
-// own: whose list the answer is does not matter.
+// Fetch is like Sync, but accepts any cluster and history. It is for an agent that has no list yet, or is about to
+// replace its list.
 func (c *Client) Fetch(ctx context.Context, addr string, since awa.Position, limit int) (awa.ChangeSet, error) {
 	return c.sync(ctx, addr, since, limit, true)
 }
@@ -225,7 +215,7 @@ func (c *Client) sync(ctx context.Context, addr string, since awa.Position, limi
 	})
 }
 
-// Push hands a change to an agent. awa.ErrGap says that it lacks one before.
+// Push sends a change to an agent. awa.ErrGap means that the agent lacks an earlier change.
 func (c *Client) Push(ctx context.Context, addr string, ch awa.Change) error {
 	return c.call(ctx, addr, request{
 		method: methodPost, path: wire.PathPush, bound: PushBound(),
@@ -239,12 +229,9 @@ func (c *Client) Push(ctx context.Context, addr string, ch awa.Change) error {
 	})
 }
 
-// Edit hands an edit to an agent, which passes it to the leader; hops is how
-// often it has been passed on. The node is the zero Node after a DELETE. It is
-// sent once: anyone who repeats it must remember that the first one may have been
-// made, whatever the second gets. That is so when the error is of
-// awa.StageReply, and then the key makes it safe to repeat. An answer that says
-// anything else than what was asked for is such an error too.
+// Edit sends an edit to an agent, which forwards it to the leader. hops counts the forwards so far. After a DELETE the
+// returned node is zero. Edit never retries. After an error with awa.StageReply, which includes an answer that doesn't
+// match the edit, the edit may have been applied, whatever a retry returns. The edit's key makes a retry safe.
 func (c *Client) Edit(ctx context.Context, addr string, e awa.Edit, hops int) (uint64, awa.Node, error) {
 	req := request{
 		method: methodPost, path: wire.PathChanges, bound: EditBound(),
@@ -274,8 +261,8 @@ func (c *Client) Changes(ctx context.Context, addr string, since uint64, limit i
 	})
 }
 
-// DialRaft opens a Raft stream to the agent with a uid; awa.ErrOtherAgent says
-// that another one answers there. Raft would count its vote as the first one's.
+// DialRaft opens a Raft stream to the agent with the given uid. It returns awa.ErrOtherAgent if a different agent
+// answers, because Raft would attribute that agent's vote to uid.
 func (c *Client) DialRaft(ctx context.Context, addr, uid string) (net.Conn, error) {
 	ctx, cancel := inTime(ctx)
 	defer cancel()
@@ -306,13 +293,13 @@ type request struct {
 	hops                int
 	bound               Bound // of its answer
 	fresh               bool
-	once                bool     // not to be repeated here
-	newcomer            bool     // the caller does not say which list it holds
-	raftTo              string   // for a Raft stream: the uid of the agent meant
+	once                bool     // never retried by call
+	newcomer            bool     // omit the caller's cluster, history and state
+	raftTo              string   // for a Raft stream: the expected agent's uid
 	conn                net.Conn // opened for this request; nil when there is none yet
 }
 
-// What the calls use of HTTP's words.
+// The HTTP methods and status codes that the calls use.
 const (
 	methodGet       = "GET"
 	methodPost      = "POST"
@@ -320,7 +307,7 @@ const (
 	statusSwitching = 101
 )
 
-// isRaft reports whether a switch of protocols is to a Raft stream.
+// isRaft returns an error unless the answer upgrades to a Raft stream.
 func isRaft(r *response) error {
 	if !r.has("Upgrade", wire.RaftProtocol) {
 		return notOurs(errors.New("it switches to another protocol"))

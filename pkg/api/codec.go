@@ -14,19 +14,18 @@ import (
 	"are-we-alive/pkg/awa"
 )
 
-// HTTP/1.1 as a client needs it (RFC 9112). A library for it would take
-// check_awa longer to load than its question takes. It is strict: an answer
-// whose end could be understood in two ways is refused.
+// This file implements the client side of HTTP/1.1 (RFC 9112), because loading an HTTP library would take check_awa
+// longer than its request. The parser is strict: it refuses an answer with ambiguous framing.
 
 // Errors of reading an answer, except those of the connection.
 var (
-	// errNoAgent is an answer of another program.
+	// errNoAgent means that a program other than an agent answered.
 	errNoAgent error = awa.Faultf(awa.ErrNoAgent, "something answers there that is not an awa-agent")
 	errClosed        = errors.New("the connection was closed without an answer")
 	errHalf          = errors.New("the connection was closed in the middle of the answer")
 )
 
-// malformed is an answer that is not HTTP/1.1; why is the place to look at.
+// malformed returns the error for invalid HTTP/1.1. why names the invalid part.
 func malformed(why string) error { return fmt.Errorf("%w (HTTP: %s)", errNoAgent, why) }
 
 // notOurs returns the error for an answer whose content no agent sends, or nil if why is nil.
@@ -37,15 +36,14 @@ func notOurs(why error) error {
 	return fmt.Errorf("%w: %s", errNoAgent, awa.CleanText(why.Error()))
 }
 
-// answerReader reads one answer, byte by byte against what it may have. It
-// never takes a byte more from the connection than its buffer is large.
+// answerReader reads one answer and enforces its size limit. It reads at most one buffer beyond the limit.
 type answerReader struct {
 	br   *bufio.Reader
-	most int // bytes of the whole answer, for the sentence
-	left int // bytes that it may still have
+	most int // the limit in bytes, for the error message
+	left int // bytes remaining
 }
 
-// count counts bytes that were read. Of what is too large nothing is left.
+// count deducts n bytes from the limit. If that exceeds the limit, it sets left to 0 and returns an error.
 func (in *answerReader) count(n int) error {
 	if n > in.left {
 		in.left = 0
@@ -58,7 +56,7 @@ func (in *answerReader) count(n int) error {
 // response is an answer that was read whole.
 type response struct {
 	status int
-	fields []byte // the lines of the head after the first
+	fields []byte // the header lines
 	body   []byte
 	http10 bool
 	last   bool // the connection serves no further request
@@ -79,7 +77,7 @@ func (r *response) value(name string) string {
 	return append(r.values(name), "")[0]
 }
 
-// has reports whether a header that lists words lists this one.
+// has reports whether a comma-separated header contains word.
 func (r *response) has(name, word string) bool {
 	for _, v := range r.values(name) {
 		for w := range strings.SplitSeq(v, ",") {
@@ -91,10 +89,8 @@ func (r *response) has(name, word string) bool {
 	return false
 }
 
-// readResponse reads the answer to a request that is not HEAD, of at most so
-// many bytes. Answers 1xx before it are skipped, except 101. The body of an
-// answer with another status than want is left out when it
-// is larger than a refusal may be.
+// readResponse reads an answer of up to most bytes. The request must not be HEAD. It skips 1xx answers, except 101. If
+// the status is not want and the body exceeds MaxRefusal, it drops the body.
 func readResponse(br *bufio.Reader, most, want int) (*response, error) {
 	in := &answerReader{br, most, most}
 	for head := MaxHead; ; {
@@ -117,7 +113,7 @@ func readResponse(br *bufio.Reader, most, want int) (*response, error) {
 		case errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF):
 			return nil, errHalf
 		case err != nil && in.left == 0 && refusal:
-			r.body, r.last = nil, true // a web page, say: the status says more than its size
+			r.body, r.last = nil, true // such as a web page: report the status, not the size
 		case err != nil:
 			return nil, err
 		}
@@ -157,13 +153,13 @@ func (in *answerReader) readFields(left *int) ([]byte, error) {
 	}
 }
 
-// notToken reports whether a header's name can't hold r (RFC 9110, 5.6.2).
+// notToken reports whether r is invalid in a header name (RFC 9110, 5.6.2).
 func notToken(r rune) bool {
 	return r <= ' ' || r > '~' || strings.ContainsRune(`"(),/:;<=>?@[\]{}`, r)
 }
 
-// readLine reads a line of a head, which is valid until the next read, and
-// takes its length off left, which is what the head may still have.
+// readLine reads a header line and subtracts its length from left, the bytes remaining for the headers. The line is
+// valid until the next read.
 func (in *answerReader) readLine(left *int) ([]byte, error) {
 	line, err := in.br.ReadSlice('\n')
 	if errors.Is(err, bufio.ErrBufferFull) {
@@ -255,8 +251,7 @@ func (in *answerReader) readChunks() (body []byte, err error) {
 	}
 }
 
-// readMore reads n bytes more of a body. Memory is taken as they arrive, not
-// because somebody says that they will.
+// readMore appends n more bytes to body. It allocates as they arrive, because the announced length is untrusted.
 func (in *answerReader) readMore(body []byte, n uint64) ([]byte, error) {
 	if err := in.count(int(min(n, math.MaxInt))); err != nil {
 		return nil, err

@@ -20,17 +20,16 @@ import (
 type pool struct {
 	most int           // idle connections in all
 	keep time.Duration // how long one stays idle
-	// wanted reports whether somebody waits for a connection to be closed; nil
-	// is nobody, ever.
+	// wanted reports whether a caller is waiting for a descriptor. It may be nil.
 	wanted func() bool
 
 	mu     sync.Mutex
 	idle   map[string][]idleConn // by address, the newest last
 	count  int
-	room   int // for idle connections, beside the attempts under way
+	room   int // the limit on idle connections, less the pending attempts
 	pruned time.Time
 	closed bool
-	round  int // how often all were closed
+	round  int // counts the calls of close
 }
 
 type idleConn struct {
@@ -72,16 +71,14 @@ func (p *pool) setIdle(addr string, conns []idleConn) {
 	p.idle[addr] = conns
 }
 
-// now returns the round. Anyone who takes or opens a connection asks for it before,
-// and hands it back with the connection.
+// now returns the current round. Call it before taking or opening a connection, and pass the result to put.
 func (p *pool) now() int {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.round
 }
 
-// put keeps a connection, or closes it when the pool is full, or when all were
-// closed since its round.
+// put adds a connection to the pool. It closes it instead if the pool is full or has been closed since round.
 func (p *pool) put(addr string, c net.Conn, round int) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -99,12 +96,12 @@ func (p *pool) put(addr string, c net.Conn, round int) {
 	p.count++
 }
 
-// attempt takes the room of one connection until the returned function is called in place of done.
+// attempt reserves room for one connection. It returns a wrapper for done that releases the room.
 func attempt[T any](p *pool, done func(T, error)) func(T, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.room--; p.count > p.room {
-		for addr := range p.idle { // any: the oldest is the one that a sweep needs next
+		for addr := range p.idle { // not the oldest, which a sweep needs next
 			p.drop(addr)
 			break
 		}
@@ -125,8 +122,7 @@ func (p *pool) drop(addr string) {
 	p.setIdle(addr, conns[1:])
 }
 
-// prune closes what has been idle for too long. Nobody else would close the
-// connections to a node that is gone from the list.
+// prune closes expired idle connections. Without it, connections to removed nodes would stay open.
 func (p *pool) prune() {
 	p.pruned = time.Now()
 	for addr, conns := range p.idle {
@@ -161,8 +157,7 @@ func (p *pool) dropOldest() bool {
 	return true
 }
 
-// close closes all idle connections, and those of this round when they are
-// given back; those of later rounds too when it is for good.
+// close closes the idle connections, and makes put close those now in use. With forGood, put closes later ones too.
 func (p *pool) close(forGood bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -175,9 +170,8 @@ func (p *pool) close(forGood bool) {
 	p.round++
 }
 
-// dial opens a connection to host:port, unless opened is one, and makes it safe; uid is the
-// agent meant, "" for whichever answers. waited is how much of the time went by until this
-// process had a descriptor for it. The error is an *awa.PingError.
+// dial connects to addr, unless opened is not nil, and secures the connection. uid is the expected agent, or "" for
+// any. waited is the time spent waiting for a file descriptor. The error is an *awa.PingError.
 func (c *Client) dial(ctx context.Context, addr, uid string, opened net.Conn) (conn net.Conn, waited time.Duration,
 	err error) {
 	if conn = opened; conn == nil {
@@ -216,8 +210,7 @@ func (c *Client) open(ctx context.Context, addr string) (conn net.Conn, waited t
 	return c.permits.releaseOnClose(conn), waited, nil
 }
 
-// plain takes the addresses out of a network error, which its reader knows
-// already, and leaves the system's words: "connection refused".
+// plain reduces a network error to its cause, such as "connection refused". The caller already knows the addresses.
 func plain(err error) error {
 	var errno syscall.Errno
 	var dns *net.DNSError
@@ -234,7 +227,7 @@ func plain(err error) error {
 		return fmt.Errorf("name server %s: %w", serverOf(dns.Server), dnsWords(dns))
 	case errors.As(err, &errno):
 		return errno
-	case errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF): // in a handshake, or TLS without its closing word
+	case errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF): // during a handshake, or TLS without close_notify
 		return errClosed
 	}
 	return err
@@ -243,8 +236,7 @@ func plain(err error) error {
 // serverOf is a name server's address without the usual port.
 func serverOf(addr string) string { return strings.TrimSuffix(addr, ":53") }
 
-// dnsWords are those of a name server's failure, without the ports that differ each
-// time.
+// dnsWords returns the cause of a DNS error without the port numbers, which differ each time.
 func dnsWords(err *net.DNSError) error {
 	if errno, ok := errors.AsType[syscall.Errno](err); ok {
 		return errno
@@ -258,8 +250,7 @@ func dnsWords(err *net.DNSError) error {
 	return errors.New(err.Err)
 }
 
-// errNoAnswer is a time that ran out; errors.Is finds
-// context.DeadlineExceeded in it.
+// errNoAnswer is a timeout. It matches context.DeadlineExceeded in errors.Is.
 var errNoAnswer error = noAnswer{}
 
 type noAnswer struct{}
@@ -267,9 +258,7 @@ type noAnswer struct{}
 func (noAnswer) Error() string        { return "no answer in time" }
 func (noAnswer) Is(target error) bool { return target == context.DeadlineExceeded }
 
-// bound makes a connection end its reads and writes when ctx does. The
-// returned function undoes that and reports whether the connection is still
-// good.
+// bound makes reads and writes on c fail when ctx ends. release undoes that, and reports whether c is still usable.
 func bound(ctx context.Context, c net.Conn) (release func() bool) {
 	if at, ok := ctx.Deadline(); ok {
 		c.SetDeadline(at)

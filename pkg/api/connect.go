@@ -12,10 +12,10 @@ import (
 )
 
 const (
-	// nextAddress is how long one address of a name is waited for before the next one
-	// is tried beside it: the Connection Attempt Delay of RFC 8305, section 5.
+	// nextAddress is the delay before a host's next address is tried in parallel (RFC 8305, section 5, Connection
+	// Attempt Delay).
 	nextAddress = 250 * time.Millisecond
-	// addressesAtOnce is how many are tried at a time; the permits count on it.
+	// addressesAtOnce limits the parallel attempts. Client.open acquires this many permits.
 	addressesAtOnce = 2
 )
 
@@ -39,14 +39,14 @@ func connectError(err error, addr string) error {
 	return &awa.PingError{Stage: awa.StageConnect, Err: cmp.Or(shortageOf(err, addr), plain(err))}
 }
 
-// attempts are those to connect to the addresses of a name.
+// attempts tracks the connection attempts to a host name's addresses.
 type attempts struct {
 	c    *Client
 	ctx  context.Context
 	host string
 	port awa.Port
 
-	known   map[string]bool // the addresses that were met
+	known   map[string]bool // all addresses seen so far
 	queue   []string        // those that were not tried yet
 	running []running       // the oldest first
 	done    chan dialed
@@ -58,15 +58,14 @@ type running struct {
 	cancel context.CancelFunc
 }
 
-// dialed is what came of one.
+// dialed is the result of an attempt.
 type dialed struct {
 	addr string
 	conn net.Conn
 	err  error
 }
 
-// run waits for the lookup, or for as long as it may take where addresses are
-// remembered, and then for the first address that answers.
+// run returns the first connection that succeeds. If the lookup is slow, it starts with the cached addresses.
 func (a *attempts) run() (net.Conn, error) {
 	looking, remembered, patience := a.c.names.begin(a.host)
 	fallback := time.NewTimer(patience)
@@ -99,7 +98,7 @@ func (a *attempts) run() (net.Conn, error) {
 			if len(a.running) > 0 {
 				return nil, connectError(a.ctx.Err(), "")
 			}
-			// The lookup before may have said which name server is silent.
+			// The previous lookup's error may name the unresponsive name server.
 			if _, err := a.c.names.result(a.host); err != nil {
 				return nil, lookupError(err)
 			}
@@ -151,7 +150,7 @@ func (a *attempts) try() {
 	}()
 }
 
-// drop takes an attempt that has ended off those under way.
+// drop removes a finished attempt from running.
 func (a *attempts) drop(addr string) {
 	for i, r := range a.running {
 		if r.addr == addr {

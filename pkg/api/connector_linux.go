@@ -9,15 +9,15 @@ import (
 	"syscall"
 )
 
-// connector opens TCP connections to IP addresses. One that is not answered yet costs a
-// descriptor and some hundred bytes, where net.Dialer has a goroutine with 8 KiB of stack
-// waiting for it. Its zero value is ready, and a nil one opens none.
+// connector opens TCP connections to IP addresses. A pending connection costs a descriptor and a few hundred bytes,
+// whereas net.Dialer needs a goroutine with an 8 KiB stack. The zero value is ready to use. A nil connector opens
+// nothing.
 type connector struct {
 	mu      sync.Mutex
 	poll    *os.File // an epoll(7) of the sockets that wait; nil before the first one
 	epoll   int      // its descriptor
 	waiting map[int32]*connecting
-	last    int32 // key of the socket that began last
+	last    int32 // the most recent key of waiting
 	closed  bool
 }
 
@@ -25,12 +25,11 @@ type connector struct {
 type connecting struct {
 	fd     int
 	done   func(net.Conn, error)
-	forget func() bool // the end of its context
+	forget func() bool // stops watching the context
 }
 
-// start begins to connect to host:port, and reports whether it did: names, and what fails at
-// once, are left to the client's other way. It calls done once, from another goroutine, when
-// there is an answer or ctx has ended.
+// start starts connecting to addr and reports whether it did. For host names and immediate failures it returns false,
+// and the caller dials normally. Otherwise it calls done once, from another goroutine, when the attempt or ctx ends.
 func (k *connector) start(ctx context.Context, addr string, done func(net.Conn, error)) bool {
 	to, err := netip.ParseAddrPort(addr)
 	if k == nil || err != nil || to.Addr().Zone() != "" {
@@ -43,7 +42,7 @@ func (k *connector) start(ctx context.Context, addr string, done func(net.Conn, 
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	k.last++
-	id := k.last // not the descriptor, which may be another socket's when its event is read
+	id := k.last // not the descriptor, which may be reused before its event is read
 	if k.open() != nil || syscall.EpollCtl(k.epoll, syscall.EPOLL_CTL_ADD, fd,
 		&syscall.EpollEvent{Events: syscall.EPOLLOUT | syscall.EPOLLONESHOT, Fd: id}) != nil {
 		syscall.Close(fd)
@@ -110,8 +109,7 @@ func (k *connector) run(poll *os.File) {
 	}
 }
 
-// take returns a socket that waits, which then is the caller's, or nil when it is already
-// another one's.
+// take removes a pending socket and passes ownership to the caller. It returns nil if the socket was already taken.
 func (k *connector) take(id int32) *connecting {
 	k.mu.Lock()
 	defer k.mu.Unlock()
@@ -123,7 +121,7 @@ func (k *connector) take(id int32) *connecting {
 	return c
 }
 
-// connected makes a connection of a socket that has an answer.
+// connected converts a socket whose connect has finished to a net.Conn.
 func connected(fd int) (net.Conn, error) {
 	errno, err := syscall.GetsockoptInt(fd, syscall.SOL_SOCKET, syscall.SO_ERROR)
 	if err == nil && errno != 0 {
@@ -139,8 +137,7 @@ func connected(fd int) (net.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	// Where nobody listens on this host, the system may have chosen the very port that is called
-	// for the socket itself, which is then connected to itself.
+	// If nothing listens on a local port, the kernel can pick it as the source port and connect the socket to itself.
 	if to := conn.RemoteAddr(); to != nil && to.String() == conn.LocalAddr().String() {
 		conn.Close()
 		return nil, syscall.ECONNREFUSED
@@ -159,7 +156,7 @@ func (k *connector) close() {
 	k.endIfDone()
 }
 
-// endIfDone ends what open began if it is not needed any more; the caller holds mu.
+// endIfDone closes the epoll if the connector is closed and idle. The caller holds mu.
 func (k *connector) endIfDone() {
 	if k.closed && k.poll != nil && len(k.waiting) == 0 {
 		k.poll.Close()

@@ -7,7 +7,7 @@ import (
 	"net"
 )
 
-// connector leaves all connections to the client's other way.
+// connector is a stub on this platform, so the client always dials normally.
 type connector struct{}
 
 func (*connector) start(context.Context, string, func(net.Conn, error)) bool { return false }

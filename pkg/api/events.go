@@ -13,9 +13,8 @@ import (
 	"are-we-alive/pkg/awa"
 )
 
-// Events asks an agent for what happened, as that agent saw it. It brings no more than
-// MaxEvents, also when the query's limit is 0, and perhaps fewer than there are: anyone who
-// wants more asks for what is after EventSet.Through, until that does not grow any more.
+// Events returns the events that an agent recorded. It returns at most MaxEvents, even if q.Limit is 0, and may return
+// fewer. To get all, repeat the call with q.After set to EventSet.Through until that stops growing.
 func (c *Client) Events(ctx context.Context, addr string, q awa.EventQuery) (set awa.EventSet, err error) {
 	if q.Limit <= 0 || q.Limit > MaxEvents {
 		q.Limit = MaxEvents
@@ -39,8 +38,7 @@ func (c *Client) Events(ctx context.Context, addr string, q awa.EventQuery) (set
 	return set, eventsError(addr, err)
 }
 
-// Availability asks an agent for which share of the time each node was online, as that
-// agent saw it.
+// Availability returns the fraction of time that each node was online, as seen by one agent.
 func (c *Client) Availability(ctx context.Context, addr string) (agent string, all []awa.NodeShare, err error) {
 	req := request{path: wire.PathAvailability, bound: AvailabilityBound()}
 	body, err := ask(ctx, c, addr, req, func(b wire.AvailabilityBody, _ *response) (wire.AvailabilityBody, error) {
@@ -63,12 +61,12 @@ func (c *Client) Goodbye(ctx context.Context, addr string, why awa.StopReason) e
 	return c.call(ctx, addr, req, taken)
 }
 
-// Notify has an agent tell people something, and returns once they were told. An agent of an older release refuses.
+// Notify asks an agent to send a notification, and returns once it is sent. Agents of older releases refuse.
 func (c *Client) Notify(ctx context.Context, addr string, n awa.Notice) error {
 	return c.call(ctx, addr, request{method: methodPost, path: wire.PathNotify, body: n, bound: PushBound()}, taken)
 }
 
-// taken reads the answer of an agent that took something in.
+// taken checks that an answer is the empty acknowledgment, {}.
 func taken(r *response) error {
 	if string(bytes.TrimSpace(r.body)) != "{}" {
 		return notOurs(errors.New("unexpected reply"))
@@ -78,7 +76,7 @@ func taken(r *response) error {
 
 // Notified returns nothing.
 //
-// Deprecated: agents don't tell each other any more what people were notified of.
+// Deprecated: agents no longer exchange records of sent notifications.
 func (c *Client) Notified(context.Context, string) ([]awa.Notified, error) { return nil, nil }
 
 // SendNotified does nothing.

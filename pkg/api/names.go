@@ -27,12 +27,12 @@ type Names struct {
 	mu     sync.Mutex
 	hosts  map[string]*hostName
 	outage bool      // lookups have failed, and it was logged
-	warned time.Time // when
+	warned time.Time // when it was logged
 }
 
 // hostName is what is known of a name.
 type hostName struct {
-	addrs []string      // what the last lookup that succeeded gave
+	addrs []string      // from the last successful lookup
 	good  string        // the address to which a connection was opened last, "" for none
 	err   error         // of the last lookup, nil when it succeeded
 	done  chan struct{} // closed when the lookup under way ends; nil when there is none
@@ -49,15 +49,13 @@ const (
 	lookupWait = 100 * time.Millisecond
 	// lookupsAtOnce bounds the sockets that lookups hold.
 	lookupsAtOnce = 64
-	// warnEvery is how seldom an outage is logged, if it comes and goes.
+	// warnEvery is the minimum time between two warnings about a DNS outage.
 	warnEvery = 10 * time.Minute
-	// maxNames is how many names are remembered: as many as a list has nodes, and
-	// more.
+	// maxNames limits the cached names. It is enough for the largest node list.
 	maxNames = 20_000
 )
 
-// NewNames makes one that remembers nothing yet. It logs when earlier addresses are
-// used; log may be nil.
+// NewNames returns an empty cache. It logs when it falls back to cached addresses; log may be nil.
 func NewNames(log *slog.Logger) *Names {
 	if log == nil {
 		log = slog.New(slog.DiscardHandler)
@@ -71,8 +69,7 @@ func NewNames(log *slog.Logger) *Names {
 // Close ends the lookups that are under way, and all later ones.
 func (n *Names) Close() { n.close() }
 
-// Answered is the address of a name to which a connection was opened last, "" for
-// none.
+// Answered returns the address at which host last accepted a connection, or "".
 func (n *Names) Answered(host string) string {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -91,9 +88,8 @@ func (n *Names) Remember(host, addr string) {
 	}
 }
 
-// begin looks a name up, unless that is under way. done is closed when it has ended.
-// remembered are the addresses that it had before, and patience is how long to wait
-// for the lookup before these are tried.
+// begin starts a lookup unless one is running. done is closed when it ends. remembered are the cached addresses, and
+// patience is how long to wait for the lookup before trying them.
 func (n *Names) begin(host string) (done <-chan struct{}, remembered []string, patience time.Duration) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -128,7 +124,7 @@ func (n *Names) run(host string, h *hostName, done chan struct{}) {
 		<-n.slots
 	case <-ctx.Done():
 	}
-	if err == nil && len(addrs) == 0 { // of a name that the resolver keeps from name servers
+	if err == nil && len(addrs) == 0 { // a name that the resolver doesn't send to name servers
 		err = &net.DNSError{Err: awa.NoSuchHost, Name: host, IsNotFound: true}
 	}
 	n.mu.Lock()
@@ -143,8 +139,8 @@ func (n *Names) run(host string, h *hostName, done chan struct{}) {
 	close(done)
 }
 
-// logRemembered logs that earlier addresses of a name are used, and when that is over: once
-// for an outage of the name servers, and once for a name that is gone.
+// logRemembered logs the fallback to cached addresses: once per DNS outage, and once per name that has disappeared. It
+// also logs the end of an outage.
 func (n *Names) logRemembered(host string, h *hostName) {
 	dns, ok := errors.AsType[*net.DNSError](h.err)
 	switch {
@@ -165,8 +161,7 @@ func (n *Names) logRemembered(host string, h *hostName) {
 	}
 }
 
-// result is what the last lookup of a name gave: its addresses in the order in which
-// they are to be tried.
+// result returns a host's addresses, in the order to try them, and the last lookup's error.
 func (n *Names) result(host string) ([]string, error) {
 	n.mu.Lock()
 	defer n.mu.Unlock()

@@ -11,9 +11,8 @@ import (
 	"are-we-alive/pkg/awa"
 )
 
-// Nodes asks an agent for its node list, without a sweep: it costs the same
-// however many changes made the list. An agent of the first release returns no list,
-// but its changes, which make the list too.
+// Nodes returns an agent's node list without running a sweep. Its cost doesn't depend on the number of changes. Agents
+// of the first release lack this call, so for them Nodes replays the changes.
 func (c *Client) Nodes(ctx context.Context, addr string) (awa.NodeSet, error) {
 	set, err := c.nodes(ctx, addr, false)
 	if errors.Is(err, wire.CodeNotFound) {
@@ -22,8 +21,7 @@ func (c *Client) Nodes(ctx context.Context, addr string) (awa.NodeSet, error) {
 	return set, err
 }
 
-// NodesOf is Nodes by an agent that is ready to give up its own list: whose list
-// the answer is does not matter.
+// NodesOf is like Nodes, but accepts any cluster and history. It is for an agent about to replace its list.
 func (c *Client) NodesOf(ctx context.Context, addr string) (awa.NodeSet, error) {
 	return c.nodes(ctx, addr, true)
 }
@@ -70,11 +68,9 @@ func apply(list *awa.List, page awa.ChangeSet) error {
 	return awa.CheckNodes(list.Nodes())
 }
 
-// hostOf is what a request says it is for: the address that was connected to.
-// Agents without a key refuse requests for a name that is not theirs, because a
-// web page could have sent them, and they don't know every name by which they
-// are called here: /etc/hosts and DNS may hold others. addr is for a
-// connection that is not TCP.
+// hostOf returns the Host header for a request: the connection's remote address, or addr if it is not TCP. It avoids
+// names because agents without a key refuse unknown ones, which could come from a web page, and an agent can't know all
+// its aliases in /etc/hosts and DNS.
 func hostOf(conn net.Conn, addr string) string {
 	if at, err := netip.ParseAddrPort(addr); err == nil && at.Addr().Zone() == "" && !at.Addr().Is4In6() {
 		return addr

@@ -11,8 +11,7 @@ import (
 	"are-we-alive/pkg/awa"
 )
 
-// permits bound the file descriptors that the connections of a client hold,
-// those too that are being opened. A nil *permits bounds nothing.
+// permits limits the file descriptors of a client's connections, including pending ones. A nil *permits has no limit.
 type permits struct {
 	most int
 	// makeRoom closes the connection that has been idle for the longest time,
@@ -21,7 +20,7 @@ type permits struct {
 
 	mu      sync.Mutex
 	free    int
-	waiting []*permitWait // the first comes first
+	waiting []*permitWait // in order of arrival
 }
 
 type permitWait struct {
@@ -45,9 +44,8 @@ func newPermits(most int, makeRoom func() bool) *permits {
 	return &permits{most: most, free: most, makeRoom: makeRoom}
 }
 
-// acquire takes n permits: at once when so many are free or idle connections can
-// be closed for it, otherwise as soon as others give theirs back. waited is how
-// long that took. The error, when ctx ends before, is an *awa.PingError.
+// acquire takes n permits, closing idle connections if necessary. If that is not enough, it waits, and returns for how
+// long. If ctx ends first, the error is an *awa.PingError.
 func (p *permits) acquire(ctx context.Context, n int) (waited time.Duration, err error) {
 	if p == nil {
 		return 0, nil
@@ -72,7 +70,7 @@ func (p *permits) acquire(ctx context.Context, n int) (waited time.Duration, err
 	i := slices.Index(p.waiting, w)
 	if i >= 0 {
 		p.waiting = slices.Delete(p.waiting, i, i+1)
-		p.grant() // those behind may need less
+		p.grant() // later waiters may need fewer
 	}
 	p.mu.Unlock()
 	if i < 0 { // granted in the same moment
@@ -104,7 +102,7 @@ func (p *permits) release(n int) {
 	p.grant()
 }
 
-// wanted reports whether somebody waits, so that no connection should be kept.
+// wanted reports whether a caller is waiting for permits. If so, idle connections should not be kept.
 func (p *permits) wanted() bool {
 	if p == nil {
 		return false
@@ -114,7 +112,7 @@ func (p *permits) wanted() bool {
 	return len(p.waiting) > 0
 }
 
-// releaseOnClose makes the end of a connection give its permit back.
+// releaseOnClose wraps c so that closing it releases its permit.
 func (p *permits) releaseOnClose(c net.Conn) net.Conn {
 	if p == nil {
 		return c

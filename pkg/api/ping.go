@@ -12,14 +12,13 @@ import (
 	"are-we-alive/pkg/awa"
 )
 
-// Ping asks an agent for a sign of life. With fresh no kept connection is used.
+// Ping pings an agent. If fresh is set, it opens a new connection.
 func (c *Client) Ping(ctx context.Context, addr string, fresh bool) (awa.Self, error) {
 	return c.ping(ctx, addr, request{path: wire.PathPing, bound: PingBound(), fresh: fresh})
 }
 
-// StartPing is Ping for a caller that pings thousands at once: it returns before the ping has ended,
-// and calls done then, from another goroutine. No goroutine waits while a connection to an IP
-// address is being opened, unless the client has a bound on its descriptors.
+// StartPing is an asynchronous Ping, for callers that ping thousands of agents at once. It calls done from another
+// goroutine. Connecting to an IP address needs no waiting goroutine, unless MaxOpen is set.
 func (c *Client) StartPing(ctx context.Context, addr string, fresh bool, done func(awa.Self, error)) {
 	done = attempt(&c.pool, done)
 	opened := func(conn net.Conn, err error) {
@@ -45,7 +44,7 @@ func (c *Client) ping(ctx context.Context, addr string, req request) (awa.Self, 
 			}
 			body.Status = self
 		}
-		if len(r.body) > ownPing { // its strings would keep all of it
+		if len(r.body) > ownPing { // its strings would keep the whole body in memory
 			body.Status = detached(body.Status)
 		}
 		return notOurs(body.Status.Check())
@@ -56,8 +55,8 @@ func (c *Client) ping(ctx context.Context, addr string, req request) (awa.Self, 
 	return body.Status, nil
 }
 
-// original reads the answer of a server of the original program, which there can only
-// be without a key. It says that it has state -1 while its list is empty.
+// original parses a ping answer from the original program, which works only without a key. That program reports state
+// -1 for an empty list.
 func (c *Client) original(body []byte) (awa.Self, bool) {
 	var b struct {
 		Status struct {
@@ -89,7 +88,7 @@ func pingError(err error) error {
 	return &awa.PingError{Stage: awa.StageReply, Err: &awa.Fault{Code: awa.ErrNoAgent, Text: text}}
 }
 
-// ownPing is far more than a ping's answer of ours has, in bytes.
+// ownPing is a size, in bytes, well above any ping answer from our agents.
 const ownPing = 4 << 10
 
 // detached copies the strings of a ping's answer.

@@ -34,7 +34,7 @@ func (c *Client) StartConnect(ctx context.Context, host string, ports []awa.Port
 	}
 }
 
-// startOpen is open that calls done from another goroutine.
+// startOpen is an asynchronous open. It calls done from another goroutine.
 func (c *Client) startOpen(ctx context.Context, addr string, done func(net.Conn, error)) {
 	done = attempt(&c.pool, done)
 	started := c.connector.start(ctx, addr, func(conn net.Conn, err error) {
@@ -52,8 +52,8 @@ func (c *Client) startOpen(ctx context.Context, addr string, done func(net.Conn,
 	}
 }
 
-// bestResult returns success if there is one. A port that could not be tried leaves the answer open; otherwise the
-// earliest failure says the most.
+// bestResult returns nil if any port accepted. Otherwise it prefers a shortage, because an untried port leaves the
+// result unknown, and then the earliest failure.
 func bestResult(all []error) error {
 	if slices.Contains(all, nil) {
 		return nil

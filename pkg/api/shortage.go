@@ -10,11 +10,9 @@ import (
 	"are-we-alive/pkg/awa"
 )
 
-// What is missing here says nothing about the node. So it is an
-// error of its own, awa.ErrShortage, that nobody takes for a dead node.
+// A lack of local resources has its own error, awa.ErrShortage, so that it is not mistaken for a dead node.
 
-// shortageOf returns the awa.ErrShortage that an error of opening a connection
-// to addr stands for, with how to fix it; nil for any other error.
+// shortageOf returns an awa.ErrShortage with advice if dialing addr failed for lack of resources, and otherwise nil.
 func shortageOf(err error, addr string) error {
 	why := ""
 	switch {
@@ -32,11 +30,9 @@ func shortageOf(err error, addr string) error {
 	return &awa.Fault{Code: awa.ErrShortage, Text: why}
 }
 
-// hasSource reports whether the system has an address to call addr from. The
-// same errno says that it has none, such as for ::1 where IPv6 is off: then
-// the node can't be reached from here for as long as its entry is what it is.
-// A UDP socket needs the same source address, and sends nothing when it is
-// connected.
+// hasSource reports whether the system has a source address for addr. EADDRNOTAVAIL also occurs if it has none, such as
+// for ::1 with IPv6 off, and then the node is permanently unreachable from here. The test connects a UDP socket, which
+// needs the same source address but sends nothing.
 func hasSource(addr string) bool {
 	c, err := net.Dial("udp", addr)
 	if err != nil {
@@ -46,9 +42,7 @@ func hasSource(addr string) bool {
 	return true
 }
 
-// outOfFiles returns the error of opening one more file; nil when that works.
-// A name that can't be looked up may be one that is missing in a hosts file
-// that could not be opened.
+// outOfFiles tries to open a file and returns the error. A lookup can fail because /etc/hosts could not be opened.
 func outOfFiles() error {
 	f, err := os.Open(os.DevNull)
 	if err != nil {
@@ -58,15 +52,14 @@ func outOfFiles() error {
 	return nil
 }
 
-// tooFewPermits is the error of a call whose time was over before it had a
-// descriptor.
+// tooFewPermits returns the error for a call that timed out waiting for a descriptor.
 func tooFewPermits(most int) error {
 	return awa.Faultf(awa.ErrShortage, "no file descriptor became free in time, with %d connections open: raise "+
 		"LimitNOFILE= or ulimit -n", most)
 }
 
-// ownDelay makes a call that found no answer in time an awa.ErrShortage when so
-// much of its time went by waiting for a descriptor that silence proves nothing.
+// ownDelay turns a timeout into awa.ErrShortage if the call spent a quarter or more of its time waiting for a
+// descriptor. Such a timeout proves nothing about the node.
 func (c *Client) ownDelay(err error, waited time.Duration, began time.Time) error {
 	ping, ok := errors.AsType[*awa.PingError](err)
 	if !ok || waited == 0 || !errors.Is(ping.Err, errNoAnswer) || waited < time.Since(began)/4 {
@@ -75,9 +68,8 @@ func (c *Client) ownDelay(err error, waited time.Duration, began time.Time) erro
 	return &awa.PingError{Stage: ping.Stage, Err: tooFewPermits(c.permits.most)}
 }
 
-// stillOpen reports whether a kept connection has neither been closed by the
-// other side nor sent anything, as far as this side's system knows. What can't
-// be looked at counts as open.
+// stillOpen reports whether the peer has neither closed an idle connection nor sent data, as far as the kernel knows. A
+// connection that can't be inspected counts as open.
 func stillOpen(conn net.Conn) bool {
 	for {
 		switch c := conn.(type) {
