@@ -14,16 +14,16 @@ type Advice struct {
 	Text  string // "systemctl start awa-agent starts it, journalctl -u awa-agent says why it ended"
 }
 
-// maxAdvice is for how many reasons there is advice, of those with the most nodes.
+// maxAdvice limits the groups that get advice.
 const maxAdvice = 3
 
-// Advice says what to do about the nodes that are a problem, the largest groups first. There is none
-// when the network of the agent asked may be at fault: then viewText says what to do.
+// Advice returns what to do about the problem nodes, largest group first. It returns nothing if the queried agent's own
+// network may be at fault, because viewText covers that case.
 func (r Result) Advice() (all []Advice) {
 	if r.Status == nil || r.ownFault() != "" || r.unanswered && r.unconfirmed() {
 		return nil
 	}
-	names := map[string][]string{} // of the nodes, by the advice
+	names := map[string][]string{} // node names by advice
 	for _, n := range r.Status.Nodes {
 		if text := r.adviceOn(n); text != "" {
 			names[text] = append(names[text], n.Node.Name)
@@ -35,7 +35,7 @@ func (r Result) Advice() (all []Advice) {
 	return all
 }
 
-// adviceOn says what to do about a node, by what its ping came to, or "".
+// adviceOn returns advice for a node based on its ping result, or "".
 func (r Result) adviceOn(n awa.NodeStatus) string {
 	asked := cmp.Or(r.Status.Agent, "the agent asked")
 	switch cause := n.Cause(); {
@@ -79,8 +79,7 @@ func (r Result) adviceOn(n awa.NodeStatus) string {
 	return "check its log: journalctl -u awa-agent"
 }
 
-// keyAdvice says what to do about a node at whose address something answers that does not accept the
-// agent asked, or the other way round.
+// keyAdvice returns advice for a node whose TLS handshake was refused by either side.
 func (r Result) keyAdvice(n awa.NodeStatus, asked string) string {
 	switch n.Cause() {
 	case awa.CauseOtherKey:
@@ -97,12 +96,12 @@ func (r Result) keyAdvice(n awa.NodeStatus, asked string) string {
 	return correctAddress(n) + ", or stop what answers there"
 }
 
-// hasOtherKey reports whether a node's agent and the one asked have different keys.
+// hasOtherKey reports whether a node's agent and the queried agent have different keys.
 func hasOtherKey(n awa.NodeStatus) bool {
 	return n.Verdict == awa.Mismatch && n.Cause() == awa.CauseOtherKey
 }
 
-// keys counts the agents that have the key of the one asked, with that one, and those that have another.
+// keys counts the agents with the same key as the queried agent, including itself, and those with a different key.
 func (r Result) keys() (same, other int) {
 	for _, n := range r.all {
 		if hasOtherKey(n) {
@@ -114,7 +113,7 @@ func (r Result) keys() (same, other int) {
 	return same, other
 }
 
-// otherKeyAdvice says which key file to replace: most servers have the right one.
+// otherKeyAdvice says which key file to replace, assuming that the majority has the right key.
 func (r Result) otherKeyAdvice(asked string) string {
 	same, other := r.keys()
 	const reload = ", and run systemctl reload awa-agent there"
@@ -143,8 +142,8 @@ func stoppedAdvice(n awa.NodeStatus) string {
 	return "the agent was stopped: to start it, run systemctl start awa-agent"
 }
 
-// correctAddress says how to correct the address of a node. An agent registers the one of its
-// configuration at each start, so there awa-agent node set would not last.
+// correctAddress says how to correct a node's address. An agent registers its configured address at each start, which
+// would undo awa-agent node set.
 func correctAddress(n awa.NodeStatus) string {
 	if n.Node.UID == "" {
 		return "correct the address with awa-agent node set --host"

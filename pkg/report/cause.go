@@ -11,8 +11,7 @@ import (
 	"are-we-alive/pkg/awa"
 )
 
-// words are why a node is not online: "resolve: no such host". What they mean stands
-// before them where that is sure.
+// words returns why a node is not online, such as "resolve: no such host". An explanation comes first if it is certain.
 func (r Result) words(n awa.NodeStatus) string {
 	if n.Goodbye != nil && n.Verdict == awa.Offline {
 		return n.Goodbye.Text(r.clock(n.Goodbye.At))
@@ -20,11 +19,11 @@ func (r Result) words(n awa.NodeStatus) string {
 	return n.Failure()
 }
 
-// today is how long ago a time of the day alone can be taken for.
+// today is the age up to which a time is shown without its date.
 const today = 20 * time.Hour
 
-// clock is a moment as the reader's clock shows it: "at 12:03", or with its day where that
-// is another one. It is "" for the zero time.
+// clock formats a time in the reader's zone: "at 12:03", with the date if it is not recent. It returns "" for the zero
+// time.
 func (r Result) clock(at time.Time) string {
 	local := at.In(r.at.Location())
 	switch {
@@ -85,7 +84,7 @@ func (c cause) before(nodes string) string {
 	return c.text + " on " + nodes
 }
 
-// whoReaches says what shows that an unreachable node is alive.
+// whoReaches describes the evidence that an unreachable node is alive.
 func whoReaches(n awa.NodeStatus) string {
 	switch {
 	case onlyCalls(n):
@@ -110,8 +109,8 @@ func whyStopped(reason awa.StopReason) string {
 	return reason.String()
 }
 
-// nodesText says which nodes are how, and why, and whether it says of how many: "web5 offline: no answer", or, with
-// several causes, "3 of 300 offline: app042 agent not running, app121 no answer".
+// nodesText describes nodes with one status: "web5 offline: no answer" or, with several causes, "3 of 300 offline:
+// app042 agent not running, app121 no answer". counts reports whether the text includes the total.
 func (r Result) nodesText(word string, nodes []awa.NodeStatus) (text string, counts bool) {
 	follows := func(n awa.NodeStatus) bool { return n.Verdict == awa.Unreachable || unresolved(n) }
 	if fault := r.ownFault(); fault != "" && len(filter(nodes, follows)) == len(nodes) {
@@ -171,7 +170,7 @@ func causesText(groups []group) (text string) {
 // group is some nodes with one cause.
 type group struct {
 	cause cause
-	label string // that all of them have and no other node, "" for none
+	label string // a label that exactly these nodes have, or ""
 	nodes []awa.NodeStatus
 }
 
@@ -185,9 +184,9 @@ func (r Result) groupsOf(nodes []awa.NodeStatus) (all []group) {
 	return all
 }
 
-// byLabel splits off the nodes that have a label which no other node has, as long as they are half of the group: a dead
-// rack is one thing. A label that every selected node has says nothing, and with nodes selected by name the others are
-// not known.
+// byLabel splits off each set of nodes that is at least half of the group and has a label that no other node has, so
+// that a dead rack is reported as one failure. It ignores labels that all selected nodes have. It does nothing if nodes
+// were selected by name, because the other nodes are unknown.
 func (r Result) byLabel(g group, having map[Label]int) []group {
 	if r.named {
 		return []group{g}
@@ -223,7 +222,7 @@ func labelsOf(nodes []awa.NodeStatus) map[Label]int {
 	return all
 }
 
-// labelOf returns the label that these nodes have and no other one, "" for none.
+// labelOf returns a label that exactly these nodes have, or "".
 func (r Result) labelOf(nodes []awa.NodeStatus) string {
 	if len(nodes) < fewNodes {
 		return ""
@@ -260,8 +259,8 @@ func (l nameList) String() string {
 	return strings.Join(l.spans, ", ")
 }
 
-// fitNames lists as many names as fit into room bytes, and at least one, in their natural order, and counts the rest.
-// Three and more of which only a number differs, by one from each to the next, become one span: "n1-n9".
+// fitNames lists the names that fit into room bytes, at least one, in natural order, and counts the rest. Three or more
+// consecutively numbered names become a span: "n1-n9".
 func fitNames(names []string, room int) (list nameList) {
 	type numbered struct {
 		name, stem string

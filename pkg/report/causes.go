@@ -7,19 +7,19 @@ import (
 	"time"
 )
 
-// Cause is why some nodes are a problem, in words for a person. All of them are safe, see plain.
+// Cause describes a problem that some nodes share. All its texts are sanitized; see plain.
 type Cause struct {
 	State  State
 	Nodes  string    // "app013-app024"
-	Common string    // a label that all of them have and no other node, "" for none
+	Common string    // a label that exactly these nodes have, or ""
 	Status string    // "Offline"
 	For    string    // "4 min", "52 s to 21 min"
-	Since  time.Time // of the first of them
+	Since  time.Time // the earliest among the nodes
 	Why    string    // "no answer"
 	Do     string    // what to do, "" for no advice
 }
 
-// Causes are why nodes are a problem, the worst first. An agent that has a fault of its own knows none.
+// Causes returns the causes of the node problems, worst first. It returns none if the queried agent is itself at fault.
 func (r Result) Causes() (all []Cause) {
 	if r.Status == nil || r.ownFault() != "" {
 		return nil

@@ -14,7 +14,7 @@ type failedCheck struct {
 	state awa.CheckState
 }
 
-// checkState returns how a state of a local check counts.
+// checkState converts a local check's state to a State, capped at r.Checks.
 func (r Rules) checkState(s awa.CheckState) State {
 	if state := State(s.Number()); worse(state, r.Checks) == r.Checks {
 		return state
@@ -22,10 +22,11 @@ func (r Rules) checkState(s awa.CheckState) State {
 	return r.Checks
 }
 
-// judgeChecks finds which nodes fail which local checks, and returns what to say of the worst few: "web3: disk 4% free".
+// judgeChecks records which nodes fail which local checks, and returns findings for the worst few: "web3: disk 4%
+// free".
 func (r *Result) judgeChecks() (all []finding) {
 	r.failing = map[failedCheck][]awa.NodeStatus{}
-	var first []awa.CheckResult // of each failure
+	var first []awa.CheckResult // the first result of each failure
 	var pending []awa.NodeStatus
 	for _, n := range r.Status.Nodes {
 		if len(n.Checks) == 0 || !r.counts(n) {
@@ -53,7 +54,7 @@ func (r *Result) judgeChecks() (all []finding) {
 		if i == fewNodes {
 			return append(all, finding{state: state, text: countText(len(first)-i, "more check") + " failing"})
 		}
-		detail := len(nodes) == 1 && len(first) < fewNodes && r.problems() == 0 // otherwise the line has enough to say
+		detail := len(nodes) == 1 && len(first) < fewNodes && r.problems() == 0 // otherwise the line gets too long
 		text := namesText(nodes, maxNames) + ": " + clip(checkText(c, detail), maxWhy)
 		all = append(all, finding{state: state, text: text})
 	}
@@ -63,8 +64,8 @@ func (r *Result) judgeChecks() (all []finding) {
 	return all
 }
 
-// checksOf returns how the local checks of a node count, and the words for those that are not OK. Many nodes that fail the
-// same check get the same words, so that they share a row.
+// checksOf returns the worst state of a node's local checks, and a text for each that is not OK. If many nodes fail the
+// same check, they get the same text, so that they share a row.
 func (r Result) checksOf(n awa.NodeStatus) (state State, words []string) {
 	for _, c := range n.Checks {
 		if c.State != awa.CheckOK {
@@ -75,7 +76,8 @@ func (r Result) checksOf(n awa.NodeStatus) (state State, words []string) {
 	return state, words
 }
 
-// checkText is the name of a check and its state, or in detail its output without the "DISK CRITICAL - " of a plugin.
+// checkText returns a check's name and state. With detail, it shows the output instead of the state, without a plugin's
+// "DISK CRITICAL - " prefix.
 func checkText(c awa.CheckResult, detail bool) string {
 	text := c.Text
 	head, rest, found := strings.Cut(text, strings.ToUpper(string(c.State)))

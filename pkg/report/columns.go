@@ -7,7 +7,7 @@ import (
 	"golang.org/x/text/width"
 )
 
-// cells are the columns of a table: what is in them, one text for each.
+// cells is one table row, with a text for each column.
 type cells [7]string
 
 // The columns.
@@ -24,18 +24,18 @@ const (
 // heads are the names of the columns.
 var heads = cells{"Name", "Status", "Since", "RTT", "Host:Port", "Labels", "Why"}
 
-// gap stands between two columns.
+// gap separates two columns.
 const gap = "  "
 
-// shrinking is how columns give way to a terminal that is too narrow, one step after the
-// other until all fit: a column shrinks to so many characters, and 0 leaves it out.
+// shrinking lists the steps, applied in order, that fit a table into a narrow terminal. Each step shrinks a column to a
+// width; 0 removes the column.
 var shrinking = [...]struct{ column, to int }{
 	{columnWhy, 48}, {columnLabels, 16}, {columnAddr, 21}, {columnName, 32}, {columnWhy, 31}, {columnLabels, 0},
 	{columnAddr, 0}, {columnWhy, 24}, {columnRTT, 0}, {columnName, 16}, {columnWhy, 0}, {columnSince, 0}, {columnName, 1},
 }
 
-// fit returns how wide each column is, in characters, so that all of them fit into a terminal:
-// 0 for one that is left out. Without a terminal, of width 0, each is as wide as its widest cell.
+// fit returns column widths that fit into the terminal width; 0 omits a column. If terminal is 0, each column is as
+// wide as its widest cell.
 func fit(rows []cells, terminal int) widths {
 	var natural widths
 	for column := range natural {
@@ -96,10 +96,10 @@ func displayWidth(s string) int {
 	return n
 }
 
-// runeWidth is how many columns of a terminal a character takes: 2 for those that Unicode
-// has as wide (UAX #11), none for what stands above another one.
+// runeWidth returns a character's width in terminal columns: 2 for wide characters (UAX #11), and 0 for combining marks
+// and format characters.
 func runeWidth(r rune) int {
-	if r < 0x300 { // where all take one
+	if r < 0x300 { // below the first combining mark
 		return 1
 	}
 	if unicode.In(r, unicode.Mn, unicode.Me, unicode.Cf) {
@@ -112,7 +112,7 @@ func runeWidth(r rune) int {
 	return 1
 }
 
-// Cut shortens a text to so many columns of a terminal, and shows that it did.
+// Cut truncates s to a width in terminal columns, and marks the cut with "…".
 func Cut(s string, columns int) string {
 	const mark = "…"
 	if displayWidth(s) <= columns {
@@ -130,8 +130,7 @@ func Cut(s string, columns int) string {
 	return s
 }
 
-// fold breaks a text at blanks, so that its lines fit into a terminal; all except the first are
-// indented. Of width 0 it stays one line.
+// fold wraps s at spaces to the terminal width, and indents continuation lines. If terminal is 0, it doesn't wrap.
 func fold(s string, terminal int) string {
 	if terminal == 0 || displayWidth(s) <= terminal {
 		return s
@@ -143,7 +142,7 @@ func fold(s string, terminal int) string {
 	return foldAt(words, " ", gap, terminal)
 }
 
-// split returns a word in parts, each at most so many columns of a terminal wide.
+// split breaks a word into parts that are at most columns wide.
 func split(word string, columns int) (parts []string) {
 	from, at := 0, 0
 	for i, r := range word {

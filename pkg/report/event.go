@@ -38,7 +38,7 @@ func eventText(e awa.Event, is string) string {
 		return watchingText(e)
 	}
 	text := strings.TrimSpace(safe(e.Node) + " " + what)
-	switch { // how long it was away says more than how long it had been online
+	switch { // downtime matters more than the preceding uptime
 	case e.Away > 0:
 		text += " after " + awa.Ago(time.Duration(e.Away)) + " away"
 	case e.Lasted > 0:
@@ -53,7 +53,7 @@ func eventText(e awa.Event, is string) string {
 	return text
 }
 
-// watchingText says since when an agent watches, and for how long it did not.
+// watchingText describes an awa.EventWatching: when an agent started watching, and the gap before.
 func watchingText(e awa.Event) string {
 	text := safe(e.Node) + " watches " + safe(e.Why)
 	if e.Lasted > 0 {
@@ -64,15 +64,15 @@ func watchingText(e awa.Event) string {
 
 // Happening is what happened to one or several nodes at about the same time.
 type Happening struct {
-	awa.Event // the last one of them
+	awa.Event // the newest of the events
 	Text      string
 }
 
-// sameTime is how long after each other the same may happen to several nodes, as one thing.
+// sameTime is the window within which matching events of several nodes are merged.
 const sameTime = time.Minute
 
-// Happenings joins events, the newest first, that tell the same of several nodes. That a node which has just joined is
-// online is left out, and so are the health codes that need nobody's hand.
+// Happenings merges matching events of several nodes. all must be sorted newest first. It omits the online event of a
+// node that has just joined, and health codes that need no action.
 func Happenings(all []awa.Event) (some []Happening) {
 	joined := map[uint64]time.Time{}
 	for _, e := range all {

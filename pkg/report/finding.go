@@ -9,15 +9,15 @@ import (
 	"are-we-alive/pkg/awa"
 )
 
-// finding is one thing to say: how it is judged, and its words.
+// finding is one item of a report, with its state.
 type finding struct {
 	state  State
 	text   string
-	counts bool // it says of how many nodes
+	counts bool // the text includes the node total
 }
 
-// judge finds what there is to report, the worst first, and the state that follows. Within a state the order is that
-// of the package's words: what is dead, what is cut off, what is not as it should be.
+// judge collects the findings, worst first, and sets the overall state. Within a state, dead nodes come first, then
+// unreachable nodes, then other problems.
 func (r *Result) judge() {
 	add := func(state State, text string, counts bool) {
 		r.State = worse(r.State, state)
@@ -43,7 +43,7 @@ func (r *Result) judge() {
 	nodes("Offline", "offline", dead)
 	nodes("Mismatch", "mismatch", dead)
 	nodes("Unreachable", "unreachable", limits("unreachable", r.rules.Unreachable, r.Counts.Unreachable))
-	nodes("Not asked", "not asked in time", Unknown) // what is not known is never OK
+	nodes("Not asked", "not asked in time", Unknown) // an unknown result is never OK
 	if r.rules.Stopped != nil {
 		nodes("Stopped", "offline", *r.rules.Stopped)
 	}
@@ -71,7 +71,7 @@ func (r *Result) judge() {
 	slices.SortStableFunc(r.findings, func(a, b finding) int { return worstFirst(a.state, b.state) })
 }
 
-// filter returns the elements of which something is true.
+// filter returns the elements for which is returns true.
 func filter[T any](all []T, is func(T) bool) (found []T) {
 	for _, v := range all {
 		if is(v) {
@@ -81,7 +81,7 @@ func filter[T any](all []T, is func(T) bool) (found []T) {
 	return found
 }
 
-// groupBy returns the elements that have the same key, in the order in which the keys first appear.
+// groupBy groups elements by key, in order of first appearance.
 func groupBy[T any, K comparable](all []T, key func(T) K) (groups [][]T) {
 	index := map[K]int{}
 	for _, v := range all {
@@ -99,7 +99,7 @@ type measure struct {
 	limits Limits
 	of     func(awa.NodeStatus) (value float64, known bool)
 	head   string                      // before the names
-	text   func(awa.NodeStatus) string // the value, behind a name
+	text   func(awa.NodeStatus) string // the value, shown after the name
 }
 
 func (r Result) measures() []measure {
@@ -122,8 +122,8 @@ func (r Result) measures() []measure {
 	}}
 }
 
-// measured judges the worst value of a measure, and names the nodes whose value alerts as that one does, the worst
-// first. Where most clocks differ from that of the agent asked, its own may be wrong.
+// measured returns a measure's worst state, and names the nodes in that state, worst first. If most clocks differ from
+// the queried agent's, it says that this agent's clock may be wrong.
 func (r Result) measured(m measure) (state State, text string) {
 	type reading struct {
 		node  awa.NodeStatus
@@ -169,8 +169,7 @@ func skewText(n awa.NodeStatus) string {
 	return spanText(n.Skew) + " ahead of"
 }
 
-// spanText writes a duration as a person reads it, and as exactly as perfdata
-// has it where it is short.
+// spanText formats a duration for people. Below a second, it has the same precision as perfdata.
 func spanText(d time.Duration) string {
 	if d < time.Second {
 		return decimal(inSeconds(d)*1000) + " ms"
@@ -178,6 +177,5 @@ func spanText(d time.Duration) string {
 	return decimal(d.Round(time.Millisecond).Seconds()) + " s"
 }
 
-// inSeconds returns a duration in seconds, rounded to what perfdata shows, so
-// that what is compared is what is read.
+// inSeconds returns a duration in seconds, rounded as in perfdata, so that thresholds apply to the value shown.
 func inSeconds(d time.Duration) float64 { return round(d.Seconds()) }

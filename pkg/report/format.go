@@ -13,34 +13,31 @@ import (
 type Format struct {
 	Name  string
 	write func(io.Writer, Result, Options) error
-	// alwaysOK is set where the reader throws away what a failing command printed.
+	// alwaysOK is set if the consumer discards the output of a failing command.
 	alwaysOK bool
-	// strict is set where the reader understands nothing else, so that a wrong command
-	// line is answered in this format too.
+	// strict is set if the consumer understands only this format, so usage errors use it too.
 	strict bool
-	// namesOnly is set where the output is a list of names, so that what else is to be
-	// said does not belong there.
+	// namesOnly is set if the output must contain nothing but node names.
 	namesOnly bool
 	noMesh    bool
-	noRows    bool // it has no place for Options.Order and Options.Problems
+	noRows    bool // ignores Options.Order and Options.Problems
 }
 
 // Options are what may be written besides the result.
 type Options struct {
-	Verbose      int  // 1: the table behind a plugin's line; 2: and the health codes that need nobody's hand
+	Verbose      int  // 1 adds the table to a plugin's line; 2 also adds health codes that need no action
 	NodePerfdata bool // the round trip of each node
 	Mesh         bool // who does not see whom
 
-	// How a table is laid out. Order and Problems hold for names too.
+	// Table layout. Order and Problems also apply to the names format.
 	Color    bool
-	Width    int  // of the terminal, in columns; 0 is not a terminal, and cuts nothing
-	Lines    int  // at most, of the whole output; 0 for all
+	Width    int  // terminal width in columns; 0 means no terminal and no truncation
+	Lines    int  // line limit for the whole output; 0 means no limit
 	Problems bool // only the nodes whose State is not OK
 	Order    Order
-	// Changed are the ids of the nodes whose rows are marked as new; nil has no place for
-	// marks.
+	// Changed has the ids of the nodes whose rows are marked as new. If it is nil, there is no column for marks.
 	Changed map[uint64]bool
-	// behindLine: the sentence of the result stands above the table.
+	// behindLine is set if the table follows a plugin's line.
 	behindLine bool
 }
 
@@ -79,27 +76,25 @@ func ParseFormat(name string) (Format, error) {
 // Alternatives joins words: "a, b or c".
 func Alternatives(words []string) string { return awa.Series(words, "or") }
 
-// ShowsMesh reports whether the format has a place for Options.Mesh.
+// ShowsMesh reports whether the format supports Options.Mesh.
 func (f Format) ShowsMesh() bool { return !f.noMesh }
 
-// ShowsRows reports whether the format has a place for Options.Order and Options.Problems.
+// ShowsRows reports whether the format supports Options.Order and Options.Problems.
 func (f Format) ShowsRows() bool { return !f.noRows }
 
 // NamesOnly reports whether the output is a list of names and nothing else.
 func (f Format) NamesOnly() bool { return f.namesOnly }
 
-// Strict reports whether the reader of the format understands nothing else, not even that
-// the command line is wrong.
+// Strict reports whether the format's consumer understands nothing else, so that usage errors must use the format too.
 func (f Format) Strict() bool { return f.strict }
 
-// DropsFailures reports whether the reader of the format throws away what a failing command printed.
+// DropsFailures reports whether the format's consumer discards the output of a failing command.
 func (f Format) DropsFailures() bool { return f.alwaysOK }
 
 // Write writes a result.
 func (f Format) Write(w io.Writer, r Result, o Options) error { return f.write(w, r, o) }
 
-// ExitCode returns the exit code of a program that wrote the result: its state, or 0 where
-// the reader of the format wants that.
+// ExitCode returns the exit code for a result: its state, or 0 if the format drops failures.
 func (f Format) ExitCode(r Result) int {
 	if f.alwaysOK {
 		return OK.ExitCode()
@@ -112,8 +107,8 @@ func writeNagios(w io.Writer, r Result, o Options) error {
 	return writeAround(w, r, o)
 }
 
-// writeAround writes the table with the parts above and below it, which leave it fewer lines. Behind a plugin's line the
-// table itself is optional.
+// writeAround writes the table and the parts around it, all within o.Lines. After a plugin's line, the table is
+// optional.
 func writeAround(w io.Writer, r Result, o Options) error {
 	var top, bottom strings.Builder // which never fail
 	if o.behindLine {
@@ -138,7 +133,7 @@ func writeAround(w io.Writer, r Result, o Options) error {
 	return err
 }
 
-// minLines is the least that a table is cut to, however much stands around it.
+// minLines is the fewest lines that a table gets, however long the other output is.
 const minLines = 8
 
 // height is how many lines of a terminal a text takes.

@@ -8,7 +8,7 @@ import (
 	"are-we-alive/pkg/awa"
 )
 
-// DefaultHealth is the state of every health code that this program knows.
+// DefaultHealth returns the default state of every known health code.
 func DefaultHealth() map[awa.HealthCode]State {
 	all := map[awa.HealthCode]State{}
 	for _, code := range awa.HealthCodes() {
@@ -27,14 +27,13 @@ func stateOf(s awa.Severity) State {
 	return Warning
 }
 
-// condition is a health code that holds, and the state that follows.
+// condition is an active health code and its state.
 type condition struct {
 	awa.Condition
 	state State
 }
 
-// healthState judges a code. One that only a later version knows counts as it
-// says there by default, which this program can't know: as a warning.
+// healthState returns the state for a code. An unknown code from a newer version counts as a warning.
 func (r Rules) healthState(code awa.HealthCode) State {
 	if r.Health == nil {
 		return OK
@@ -45,10 +44,9 @@ func (r Rules) healthState(code awa.HealthCode) State {
 	return stateOf(code.Severity())
 }
 
-// conditions are the health codes that hold, the worst first. With a selection
-// those count that are about a selected node; of the cluster as a whole nothing is
-// said in a host check, and of a part of it only what counts. An agent under maintenance never is a problem.
-// awa.OldList always counts, because it is about all that the status says.
+// conditions returns the active health codes of the selected nodes, worst first, skipping nodes under maintenance.
+// Cluster-wide codes are omitted if nodes are selected by name, and with any other selection if they are OK.
+// awa.OldList is always included, because it affects the whole status.
 func (r Result) conditions(selected []awa.NodeStatus, all []awa.Condition) []condition {
 	var found []condition
 	for _, c := range all {
@@ -71,14 +69,14 @@ func (r Result) conditions(selected []awa.NodeStatus, all []awa.Condition) []con
 	return found
 }
 
-// Condition is a health code that holds, as a person reads it.
+// Condition is an active health code, formatted for display.
 type Condition struct {
-	State State  // OK of one that does not count
+	State State  // OK if the code doesn't count as a problem
 	Code  string // with the agent where Text does not name it: "DISK_FULL on n4"
 	Text  string
 }
 
-// Conditions returns the health codes that hold, the worst first.
+// Conditions returns the active health codes, worst first.
 func (r Result) Conditions() []Condition {
 	var all []Condition
 	for _, c := range r.health {
@@ -100,7 +98,7 @@ func countProblems(all []condition) int {
 // shown reports whether the condition appears without -vv.
 func (c condition) shown() bool { return c.state != OK || !c.Code.Quiet() }
 
-// phrases say in a few words what the health codes mean of agents, whose names stand for %s.
+// phrases has a short description for each health code. %s is replaced by the agents' names.
 var phrases = map[awa.HealthCode]string{
 	awa.OtherCluster: "%s in another cluster",
 	awa.OtherHistory: "%s follows another node list",
@@ -124,8 +122,8 @@ var phrases = map[awa.HealthCode]string{
 	awa.NoKey:        "%s has no key",
 }
 
-// phrase says in a few words what a code means of all agents that have it. Of one that only a later version knows, or of
-// no agent in particular, that is the beginning of its text.
+// phrase briefly describes a code and names all agents that have it. If the code is unknown, or its phrase needs an
+// agent and there is none, it uses the start of the condition's text.
 func (r Result) phrase(c condition) string {
 	var agents []string
 	for _, other := range r.health {
@@ -145,14 +143,13 @@ func (r Result) phrase(c condition) string {
 	return text
 }
 
-// changesOld is how old a node list is, in the text of awa.OldList.
+// changesOld matches the list's age in the text of awa.OldList.
 var changesOld = regexp.MustCompile(`\b\d+ changes? old\b`)
 
 // text is the condition in one sentence.
 func (c condition) text() string { return c.head() + ": " + safe(c.Text) }
 
-// head is the code, with the agent where the text does not name it. "This agent" is what an agent
-// calls itself, and anyone who reads that elsewhere does not know which one it is.
+// head returns the code, and adds the agent's name if the text omits it or has an ambiguous "this agent".
 func (c condition) head() string {
 	code := safe(string(c.Code))
 	if c.Agent == "" || strings.Contains(c.Text, c.Agent) && !strings.Contains(c.Text, "this agent") {

@@ -13,11 +13,9 @@ import (
 	"are-we-alive/pkg/awa"
 )
 
-// Influx writes the result as Influx line protocol: a line awa_cluster, then a line
-// awa_health for each health code that holds, and a line awa_node for each node, with
-// the time of the check in nanoseconds. That is the clock of this program: an agent
-// whose clock is wrong, or that lies, must not put its lines where nobody looks, nor
-// outside what the format can hold.
+// Influx writes the result as Influx line protocol: one awa_cluster line, an awa_health line for each active health
+// code, and an awa_node line for each node. Timestamps are the check's time in nanoseconds. They come from the local
+// clock, because a wrong or false agent time could hide the lines or overflow the format.
 //
 //	awa_cluster  tags asked (the agents of the command line, as host:port with commas
 //	             between), cluster, cluster_name
@@ -26,7 +24,7 @@ import (
 //	  nodes, online, offline, mismatch, unreachable, maintenance   int   as in Counts
 //	  unjudged     int     likewise; left out when there are none
 //	  stopped      int     likewise, with --stopped-state
-//	  behind_max   int     changes; as the next two left out when it is not known, see Maxima
+//	  behind_max   int     changes; this and the next two are omitted if unknown, see Maxima
 //	  rtt_max      float   seconds
 //	  skew_max     float   seconds, absolute, less the error of the measurement
 //	  took         float   seconds that the sweep took
@@ -45,24 +43,23 @@ import (
 //	  agent        string  as above
 //	  online       int     1 or 0
 //	  verdict      string
-//	  since        int     seconds since 1970 at which it came to be so; where it is known
+//	  since        int     when the verdict last changed, in Unix seconds; if known
 //	  health       int     health codes of the node that count as a problem
 //	  maintenance  int     1 while under maintenance, else 0
 //	  port         int
 //	  rtt          float   seconds; of an online node only
 //	  behind       int     changes that its list lacks; of an online node only
-//	  skew, skew_error   float   seconds its clock is ahead, give or take; where it is known
-//	  error        string  stage and cause; of the others only
+//	  skew, skew_error   float   seconds its clock is ahead, and the error margin; if known
+//	  error        string  stage and cause; only if not online
 //	awa_check    tags check, cluster, cluster_name, node; last, one for each local check that is not pending
 //	  agent        string  as above
 //	  state        int     as above
 //	  text         string  the first line of its output
 //
-// A label whose key is that of a tag or field of awa_node, or time, or that
-// begins with label_, becomes a tag with label_ before its key.
+// A label becomes a tag. Its key gets the prefix label_ if it is a tag or field of awa_node, is "time", or already
+// starts with label_.
 //
-// Without an agent's answer there is one line awa_cluster with the tag asked alone, and
-// the fields state and error.
+// If no agent answered, the only line is awa_cluster, with the tag asked and the fields state and error.
 func Influx(w io.Writer, r Result) error {
 	e := &encoder{status: r.Status}
 	e.start("awa_cluster", map[string]string{"asked": strings.Join(r.Asked, ",")})
@@ -140,7 +137,7 @@ func (r Result) encodeHealth(e *encoder, c condition) {
 func (r Result) encodeNode(e *encoder, n awa.NodeStatus) {
 	tags := map[string]string{"host": n.Node.Host, "node": n.Node.Name}
 	for key, value := range n.Node.Labels {
-		if awa.CheckName(key) == nil { // otherwise no agent of ours gave it
+		if awa.CheckName(key) == nil { // our agents never send an invalid key
 			tags[labelTag(key)] = value
 		}
 	}
@@ -178,11 +175,10 @@ func (r Result) encodeChecks(e *encoder, n awa.NodeStatus) {
 	}
 }
 
-// labelPrefix keeps a label from being taken for something else.
+// labelPrefix keeps labels from colliding with built-in tags and fields.
 const labelPrefix = "label_"
 
-// labelTag is the key of the tag that a label becomes. Different labels have
-// different ones, and none is that of another tag or a field.
+// labelTag returns a label's tag key, which differs from the keys of all other labels, tags and fields.
 func labelTag(key string) string {
 	switch key {
 	case "cluster", "cluster_name", "host", "node", // the tags of awa_node, and its fields

@@ -10,9 +10,8 @@ import (
 	"are-we-alive/pkg/awa"
 )
 
-// object is what JSON writes. Times are RFC 3339 in UTC, durations seconds.
-// The keys from cluster to nodes are there when an agent answered; errors is
-// there when an agent gave no status, be it that another one did.
+// object is the output of JSON. Times are RFC 3339 in UTC, and durations are seconds. The keys from cluster to nodes
+// appear if an agent answered. errors appears if any agent gave no status.
 type object struct {
 	State   int      `json:"state"`            // 0 OK, 1 WARNING, 2 CRITICAL, 3 UNKNOWN
 	Text    string   `json:"text"`             // as in the plugin's line
@@ -22,7 +21,7 @@ type object struct {
 	Agent   string   `json:"agent,omitempty"`  // whose view it is
 	Leader  string   `json:"leader,omitempty"` // "" when none is known
 	Voters  []string `json:"voters,omitempty"`
-	// DeadVoters are those that are not alive, when the others are not a majority.
+	// DeadVoters lists the dead voters if the rest are not a majority.
 	DeadVoters []string       `json:"dead_voters,omitempty"`
 	Isolated   bool           `json:"isolated,omitempty"`   // the agent reaches no other one
 	ListState  *uint64        `json:"list_state,omitempty"` // id of the newest change
@@ -31,7 +30,7 @@ type object struct {
 	BehindMax  *uint64        `json:"behind_max,omitempty"` // these three as in Maxima
 	RTTMaxS    *float64       `json:"rtt_max_s,omitempty"`
 	SkewMaxS   *float64       `json:"skew_max_s,omitempty"` // absolute
-	Health     []objectHealth `json:"health,omitempty"`     // the conditions that hold
+	Health     []objectHealth `json:"health,omitempty"`     // active health codes
 	Counts     *objectCounts  `json:"counts,omitempty"`     // of the selected nodes
 	Mesh       *mesh          `json:"mesh,omitempty"`       // with --mesh
 	Nodes      *[]objectNode  `json:"nodes,omitempty"`      // the selected ones
@@ -57,17 +56,16 @@ type objectNode struct {
 	Stage          awa.Stage   `json:"stage,omitempty"`
 	Error          string      `json:"error,omitempty"`
 	Asked          int         `json:"asked,omitempty"`   // other agents that gave a second opinion
-	SeenBy         []string    `json:"seen_by,omitempty"` // those that it answered
+	SeenBy         []string    `json:"seen_by,omitempty"` // the agents that reached it
 	RTTS           *float64    `json:"rtt_s,omitempty"`
 	Behind         *uint64     `json:"behind,omitempty"` // changes that its list lacks; when online
-	SkewS          *float64    `json:"skew_s,omitempty"` // its clock is ahead; where it is known
+	SkewS          *float64    `json:"skew_s,omitempty"` // how far its clock is ahead, if known
 	SkewErrorS     *float64    `json:"skew_error_s,omitempty"`
 	Since          string      `json:"since,omitempty"`
 	Version        string      `json:"version,omitempty"` // of its agent; "original" for the original program
-	Started        string      `json:"started,omitempty"` // its agent
-	Booted         string      `json:"booted,omitempty"`  // its machine
-	// Goodbye is what its agent said when it was stopped, Flapping how often its verdict changed
-	// lately.
+	Started        string      `json:"started,omitempty"` // when its agent started
+	Booted         string      `json:"booted,omitempty"`  // when its server booted
+	// Goodbye is its agent's stop announcement. Flapping counts its recent verdict changes.
 	Goodbye  *objectGoodbye    `json:"goodbye,omitempty"`
 	Flapping int               `json:"flapping,omitempty"`
 	TCP      []awa.Port        `json:"tcp,omitempty"` // of a node without an agent
@@ -81,8 +79,8 @@ type objectGoodbye struct {
 
 type objectHealth struct {
 	Code  awa.HealthCode `json:"code"`
-	Agent string         `json:"agent,omitempty"` // none: it is about the cluster
-	State int            `json:"state"`           // as that of the check
+	Agent string         `json:"agent,omitempty"` // omitted for a cluster-wide code
+	State int            `json:"state"`           // 0 to 3, as in object.State
 	Text  string         `json:"text"`
 }
 
@@ -101,8 +99,7 @@ type objectError struct {
 //	           "rtt_s":0.0002,"behind":0},
 //	          {"id":3,"name":"n3",…,"verdict":"offline","problem":true,"stage":"connect","error":"connection refused"}]}
 //
-// Without an agent's answer it holds state, text and, when agents were asked,
-// errors:
+// If no agent answered, the object has only state, text and, if agents were asked, errors:
 //
 //	{"state":2,"text":"no status: agent 127.0.0.1:25483 refuses connections",
 //	 "errors":[{"agent":"127.0.0.1:25483","error":"connect: connection refused"}]}

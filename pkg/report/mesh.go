@@ -10,8 +10,7 @@ import (
 	"are-we-alive/pkg/awa"
 )
 
-// mesh is who does not see whom: what every agent that answered reported of the nodes, as
-// against what all of them see alike.
+// mesh describes which agents don't see which nodes, as reported by the agents that answered.
 type mesh struct {
 	Agents int       `json:"agents"`      // agents that reported what they see
 	Nobody []string  `json:"nobody_sees"` // names of the nodes that none of them sees
@@ -30,16 +29,16 @@ type meshView struct {
 	id    uint64
 	not   map[uint64]bool // ids of the nodes that it does not see
 	looks awa.WatchShare  // the nodes that it looks at
-	until uint64          // the last id that it reported; what comes after is not known
+	until uint64          // the last id that its report covers
 }
 
-// sees reports whether the agent is known to see a node. Of itself that is not known, and of a node that it
-// does not look at. Half of a long list asks this of the other half, so what costs most comes last.
+// sees reports whether the agent is known to see a node. It is false for the agent itself and for nodes that it doesn't
+// watch. It can be called a quadratic number of times, so the costliest test comes last.
 func (v *meshView) sees(id uint64) bool {
 	return v.id != id && id <= v.until && v.looks.Has(id) && !v.not[id]
 }
 
-// meshViews are what the agents of a status reported, and what the agent asked saw itself.
+// meshViews returns the views that the agents reported, and the queried agent's own view.
 func (r Result) meshViews() []*meshView {
 	var all []*meshView
 	agents := awa.CountAgents(r.all)
@@ -52,7 +51,7 @@ func (r Result) meshViews() []*meshView {
 		sees := n.Self.Sees
 		switch {
 		case awa.NameKey(n.Node.Name) == awa.NameKey(r.Status.Agent):
-			v.looks = awa.WatchShareOf("", 0) // all: it has just looked
+			v.looks = awa.WatchShareOf("", 0) // all nodes, because it has just swept them
 			for _, other := range r.all {
 				if other.Verdict != awa.Online {
 					v.not[other.Node.ID] = true
@@ -73,13 +72,13 @@ func (r Result) meshViews() []*meshView {
 	return all
 }
 
-// mesh makes the mesh of all nodes, which takes a while when half of a long list is dead: so only who shows
-// it does. A node that is not online and that nobody sees does not count as a difference.
+// mesh computes the mesh of all nodes. That is slow if half of a long list is dead, so it is done on demand. A node
+// that is not online and that no agent sees doesn't count as a difference.
 func (r Result) mesh() mesh {
 	views := r.meshViews()
 	m := mesh{Agents: len(views), Nobody: []string{}, Rows: []meshRow{}}
 	blind := make([][]string, len(views)) // what each does not see, though others do
-	missed := map[uint64][]int{}          // by the id of a node: the views of those that don't see it
+	missed := map[uint64][]int{}          // by node id: indexes of the views that miss it
 	for i, v := range views {
 		for id := range v.not {
 			if id != v.id {
@@ -90,7 +89,7 @@ func (r Result) mesh() mesh {
 	for _, n := range r.all {
 		not := missed[n.Node.ID]
 		if len(not) == 0 {
-			continue // a thousand agents that see it are not worth asking
+			continue // avoids scanning all views
 		}
 		if n.Verdict != awa.Online && !slices.ContainsFunc(views, func(v *meshView) bool { return v.sees(n.Node.ID) }) {
 			m.Nobody = append(m.Nobody, n.Node.Name)
@@ -113,10 +112,9 @@ func (r Result) mesh() mesh {
 // meshWidth is the widest line of the mesh, in bytes.
 const meshWidth = 80
 
-// Mesh writes who does not see whom, in lines of at most 80 characters: a line for the
-// nodes that nobody sees, and one for each group of agents that does not see other
-// nodes than the rest do. What an agent does not see it reported in answer to the ping, at
-// most awa.MaxSees nodes, so this costs no further request.
+// Mesh writes which agents don't see which nodes, in lines of at most 80 characters: one line for the nodes that no
+// agent sees, and one for each group of agents that miss the same other nodes. It needs no extra request, because each
+// ping answer lists up to awa.MaxSees missed nodes.
 //
 //	Views of 3 agents: they do not see all nodes alike
 //	n1 does not see n3
@@ -148,11 +146,11 @@ func Mesh(w io.Writer, r Result, _ Options) error {
 	return err
 }
 
-// Differs reports whether the agents that answered do not see all nodes alike.
+// Differs reports whether the agents that answered disagree about any node.
 func (r Result) Differs() bool { return len(r.mesh().Rows) > 0 }
 
-// cutOff says which nodes see each other, while of the others only the agent asked sees them. Of a long list no agent
-// looks at all nodes.
+// cutOff describes a group of nodes that see each other but that only the queried agent sees from outside. It returns
+// "" for long lists, because no agent watches all their nodes.
 func (r Result) cutOff() string {
 	if len(r.all) > awa.WatchAllMost || len(r.Status.Nodes) < len(r.all) || r.named {
 		return ""
@@ -175,8 +173,8 @@ func (r Result) cutOff() string {
 	return ""
 }
 
-// mayBeCutOff says whose own network may be at fault when nothing answers at the addresses of most nodes: that of the
-// agent asked, or of all nodes that it sees, when those have a label such as a rack in common.
+// mayBeCutOff names who may be cut off when most nodes are silent: the queried agent, or all the nodes that it sees if
+// they share a label, such as a rack.
 func (r Result) mayBeCutOff() string {
 	if r.unanswered {
 		return r.asked() + " may be cut off"

@@ -12,12 +12,10 @@ import (
 	"are-we-alive/pkg/awa"
 )
 
-// maxLine is the longest line of Nagios in bytes with its line break. NRPE v2
-// carries no more than 1,023.
+// maxLine limits the plugin's line, in bytes, including the line break. NRPE v2 carries at most 1,023.
 const maxLine = 1023
 
-// Nagios writes the plugin's one line: service, state, text, and behind a | the
-// performance data,
+// Nagios writes the plugin's line: service, state, text and, after a |, the performance data:
 //
 //	AWA CRITICAL - n3 offline: server up, agent not running (2 of 3 online) | online=2;;;0;3 offline=1;;0;0;3 …
 //
@@ -37,13 +35,12 @@ func Nagios(w io.Writer, r Result) error {
 // Headline returns the result as the plugin's line has it, without performance data.
 func (r Result) Headline() string { return r.lead() + r.Text() }
 
-// lead is what is in front of the text: service and state.
+// lead returns the line's prefix: service and state.
 func (r Result) lead() string { return "AWA " + r.State.String() + " - " }
 
-// perfdata writes the performance data by the Monitoring Plugins Development
-// Guidelines: base units, one space between, labels that need no quotes and
-// differ within 19 characters (RRDtool's limit). A value that is not known is
-// left out, since not every reader knows the guidelines' U.
+// perfdata formats the performance data by the Monitoring Plugins Development Guidelines: base units, single spaces,
+// and labels that need no quotes and are unique within 19 characters (RRDtool's limit). Unknown values are omitted,
+// because not every consumer supports the guidelines' U.
 //
 //	online   nodes that answered
 //	offline  nodes that answered nobody
@@ -56,13 +53,12 @@ func (r Result) lead() string { return "AWA " + r.State.String() + " - " }
 //	behind   the largest number of changes that an online node lacks
 //	rtt_max  longest round trip to an online node, in seconds
 //	skew_max largest clock skew of an online node, in seconds, ahead or behind,
-//	         less what a slow answer leaves open
+//	         minus the measurement error
 //	time     duration of the whole check, in seconds
 //	state    the plugin's state, 0 to 3
 //
-// All are of the selected nodes, and all but online without those under
-// maintenance. The thresholds of Rules.Dead stand at offline and at mismatch:
-// they hold for the two together.
+// All values cover the selected nodes and, except for maintenance, exclude nodes under maintenance. The thresholds of
+// Rules.Dead appear on both offline and mismatch, but apply to their sum.
 func (r Result) perfdata() string {
 	var values []string
 	add := func(label, value string, l Limits, rest string) {
@@ -110,11 +106,9 @@ func seconds(d time.Duration) string { return strconv.FormatFloat(d.Seconds(), '
 //
 //	round trips of 2 nodes | rtt-web1=0.000221s rtt-web2=0.000198s
 //
-// Nothing is written when no node is online. It is one line, since Icinga 2
-// looks for a | in every line, and takes one without for text, while Nagios
-// takes all behind the first | below the plugin's own line for performance
-// data. Of a line beyond 64 KB, some 2,000 nodes, Telegraf reads nothing;
-// Nagios reads the first 8 KB of an output.
+// It writes nothing if no node is online. It writes a single line, because Icinga 2 treats each line without a | as
+// text, while Nagios treats everything after the first | below the plugin's line as performance data. Telegraf ignores
+// lines over 64 KB (about 2,000 nodes), and Nagios reads only the first 8 KB of output.
 func NodePerfdata(w io.Writer, r Result) error {
 	if r.Status == nil {
 		return nil
@@ -142,17 +136,15 @@ const (
 	maxLabel = 19
 	// rttPrefix begins the label of a node. No other label has a dash.
 	rttPrefix = "rtt-"
-	// hashMark comes before the hash in a label. No name holds one, so that
-	// no short name looks like a long one that was cut.
+	// hashMark precedes the hash in a label. Names can't contain it, so a short name never looks like a truncated one.
 	hashMark = "~"
-	// hashLength is that of the hash in characters of 5 bits each: among a
-	// thousand long names two are the same in one of two million clusters.
+	// hashLength is the hash's length in 5-bit characters. With a thousand long names, one cluster in two million has a
+	// collision.
 	hashLength = 8
 )
 
-// rttLabel is the label of a node's round trip. It depends on nothing but the
-// node's name: that name if it is short, otherwise its beginning and a hash of it
-// all, without regard to case.
+// rttLabel returns the perfdata label for a node's round trip. It depends only on the name. A long name is replaced by
+// its prefix and a case-insensitive hash.
 func rttLabel(name string) string {
 	const room = maxLabel - len(rttPrefix)
 	if len(name) <= room && awa.CheckName(name) == nil {
@@ -160,7 +152,7 @@ func rttLabel(name string) string {
 	}
 	sum := sha256.Sum256([]byte(awa.NameKey(name)))
 	hash := strings.ToLower(base32.StdEncoding.EncodeToString(sum[:]))[:hashLength]
-	if awa.CheckName(name) != nil { // then no agent of ours gave it
+	if awa.CheckName(name) != nil { // our agents never send an invalid name
 		return rttPrefix + hashMark + hash
 	}
 	return rttPrefix + name[:room-len(hashMark)-hashLength] + hashMark + hash

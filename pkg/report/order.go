@@ -15,7 +15,7 @@ type Order struct {
 	compare func(a, b Row) int
 }
 
-// orders are all orders, the default first. What they leave open the names decide.
+// orders lists all orders, the default first. Ties are sorted by name.
 var orders = [...]Order{
 	{"problems", func(a, b Row) int { return cmp.Or(worstFirst(a.State, b.State), yesFirst(!a.online(), !b.online())) }},
 	{"name", func(Row, Row) int { return 0 }},
@@ -25,7 +25,7 @@ var orders = [...]Order{
 	{"since", func(a, b Row) int { return b.NodeStatus.Since.Compare(a.NodeStatus.Since) }},
 }
 
-// DefaultOrder has the problems first, the worst before the others.
+// DefaultOrder returns the order that puts problems first, starting with the worst.
 func DefaultOrder() Order { return orders[0] }
 
 // OrderNames returns the names of all orders, the default first.

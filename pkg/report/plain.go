@@ -13,23 +13,23 @@ import (
 //	" ' ` \ $ & ; < >      mean something to a shell; Nagios strips some of
 //	                       them itself (illegal_macro_output_chars)
 //
-// A quote is dropped (a contraction is written out first), a semicolon between two clauses becomes a dash, the
-// others give way to something that looks alike, and what can't be seen becomes a question mark, as ls does it.
+// Quotes are dropped, after contractions are expanded. A semicolon between clauses becomes a dash, and the other
+// characters become lookalikes. Unprintable characters become question marks, as in ls.
 func plain(s string) string { return strings.TrimSpace(printable(harmless.Replace(s))) }
 
-// safe returns a text of another program as it is shown: plain, and short enough to leave room for the words around it.
-// No valid name or address is cut.
+// safe applies plain to untrusted text, and truncates it to leave room for the words around it. It never truncates a
+// valid name or address.
 func safe(s string) string { return clip(plain(s), maxOnlyWhy) }
 
-// harmless replaces those characters, and first the words that would be misread without them.
+// harmless replaces the characters listed at plain. It expands contractions first.
 var harmless = strings.NewReplacer(
 	"can't", "cannot", "won't", "will not", "n't", " not", "; ", " - ",
 	`"`, "", "'", "", "`", "",
 	"|", "/", `\`, "/", ";", ",", "<", "(", ">", ")", "&", "+", "$", "_",
 )
 
-// printable replaces what can't be seen and what is not UTF-8, so that a line
-// stays one line for readers that don't know the escape.
+// printable replaces unprintable characters and invalid UTF-8, so that a line stays one line even for consumers that
+// don't understand escapes.
 func printable(s string) string {
 	return strings.Map(func(r rune) rune {
 		switch {
@@ -42,8 +42,7 @@ func printable(s string) string {
 	}, s)
 }
 
-// clip cuts a text to at most n bytes, between two characters, and shows that
-// it did.
+// clip truncates s to n bytes at a character boundary, and marks the cut with "...".
 func clip(s string, n int) string {
 	const mark = "..."
 	if len(s) <= n {

@@ -2,8 +2,8 @@
 // Nagios plugin's line, a table, Influx line protocol or JSON. Other programs can use this
 // package: its exported names keep working.
 //
-// It owns those formats and the rule that makes a text safe for them. It uses no network, clock or terminal: every
-// function is pure, or writes onto the io.Writer it is given.
+// It defines those formats and how text is sanitized for them. It uses no network, clock or terminal: every function is
+// pure, or writes to the io.Writer it is given.
 package report
 
 import (
@@ -35,7 +35,7 @@ func (s State) String() string {
 	return [...]string{OK: "OK", Warning: "WARNING", Critical: "CRITICAL", Unknown: "UNKNOWN"}[s.ExitCode()]
 }
 
-// ExitCode is 0 to 3, whatever number the state holds.
+// ExitCode returns 0 to 3. An invalid state counts as Unknown.
 func (s State) ExitCode() int {
 	if s < OK || s > Unknown {
 		return int(Unknown)
@@ -43,8 +43,7 @@ func (s State) ExitCode() int {
 	return int(s)
 }
 
-// ParseState reads ok, warning, critical or unknown. The error names what it
-// got.
+// ParseState parses ok, warning, critical or unknown. The error quotes s.
 func ParseState(s string) (State, error) {
 	for state := OK; state <= Unknown; state++ {
 		if strings.EqualFold(s, state.String()) {
@@ -54,8 +53,8 @@ func ParseState(s string) (State, error) {
 	return Unknown, fmt.Errorf("%q is not a state: use ok, warning, critical or unknown", clip(s, MaxRange))
 }
 
-// worse returns the worse of two states: CRITICAL before UNKNOWN before WARNING
-// before OK, since what is known to be dead matters more than what is not known.
+// worse returns the worse of two states. The order is CRITICAL, UNKNOWN, WARNING, OK, because a known failure matters
+// more than an unknown result.
 func worse(a, b State) State { return slices.MinFunc([]State{a, b}, worstFirst) }
 
 // worstFirst compares two states for sorting, the worse one first.
@@ -70,7 +69,7 @@ type Limits struct {
 	Critical Threshold
 }
 
-// of returns the range that a value of that state is outside of.
+// of returns the threshold that causes state.
 func (l Limits) of(state State) Threshold {
 	if state == Critical {
 		return l.Critical
@@ -89,8 +88,7 @@ func (l Limits) state(value float64, whole int) State {
 	return OK
 }
 
-// Rules say what is a problem. The zero Rules find none. Nodes under
-// maintenance never are one.
+// Rules define what counts as a problem. The zero Rules find no problems. Nodes under maintenance are never a problem.
 type Rules struct {
 	Dead        Limits // of the number of nodes that are offline or a mismatch; percentages are of the selected nodes
 	Unreachable Limits // of the number of unreachable nodes; percentages likewise
@@ -100,25 +98,23 @@ type Rules struct {
 	// NoMajority is the state when fewer than a majority of the voters are
 	// alive, so that nobody can edit the list.
 	NoMajority State
-	// Stopped is the state when nodes are offline whose agents said that they were being
-	// stopped. With nil they count as any node that is offline.
+	// Stopped is the state for offline nodes whose agents announced their stop. If it is nil, they count as offline.
 	Stopped *State
-	// Health are the states of the health codes; nil has none of them count.
+	// Health maps health codes to states. If it is nil, all codes are OK.
 	Health map[awa.HealthCode]State
 	// Checks is the worst state that local checks can cause.
 	Checks State
 }
 
-// Counts says how many of the selected nodes are how. The other numbers add up
-// to Nodes.
+// Counts has the number of selected nodes in each status.
 type Counts struct {
 	Nodes       int // the sum of the next six
 	Online      int // it answered
 	Offline     int // it answered nobody
 	Mismatch    int // something answered, and it was not this node's agent
 	Unreachable int // it answered other agents only
-	Unjudged    int // it could not be looked at before the answer was due
-	Stopped     int // it answered nobody, and had said before that it was being stopped; see Rules.Stopped
+	Unjudged    int // there was no time left to ping it
+	Stopped     int // it is offline and announced its stop; see Rules.Stopped
 	Maintenance int // it is under maintenance, and counts nowhere else
 }
 
@@ -128,11 +124,11 @@ func (c Counts) All() int { return c.Nodes + c.Maintenance }
 // Dead is how many nodes are not alive.
 func (c Counts) Dead() int { return c.Offline + c.Mismatch }
 
-// Maxima are the worst values of the selected nodes that are online and not
-// under maintenance; nil where there is none.
+// Maxima are the worst values among the selected nodes that are online and not under maintenance. A field is nil if no
+// node has a value.
 type Maxima struct {
 	Behind *uint64        // changes
-	Skew   *time.Duration // absolute, what is certain of it; of the nodes whose skew is known
+	Skew   *time.Duration // absolute, minus the measurement error; ignores unknown skews
 	RTT    *time.Duration
 }
 
@@ -149,53 +145,48 @@ type Result struct {
 	Status *awa.ClusterStatus // the agent's answer with the selected nodes only; nil when there was none
 	Counts Counts
 	Maxima Maxima
-	// DeadVoters are the names of the voters that are not alive, when the
-	// others are not a majority: then nobody can edit the list. It is found out over
-	// all nodes, whichever are selected, and not when they are selected by name.
+	// DeadVoters names the dead voters if the rest are not a majority, which makes the list read-only. It covers all
+	// nodes, not just the selected ones. It is empty if nodes are selected by name.
 	DeadVoters []string
 	// Failures are the agents that gave no status, also when another one did.
 	Failures []Failure
 	// Took is how long the whole check took; 0 leaves it out.
 	Took time.Duration
-	// ShowMesh has JSON show who does not see whom.
+	// ShowMesh adds the mesh to the JSON output.
 	ShowMesh bool
 
 	Asked   []string  // the agents of the command line, as host:port
 	at      time.Time // when it was judged
 	rules   Rules
 	named   bool             // nodes were selected by name
-	all     []awa.NodeStatus // that the agent answered with, whichever are selected
+	all     []awa.NodeStatus // all nodes in the answer, selected or not
 	health  []condition
 	failing map[failedCheck][]awa.NodeStatus
-	// unanswered: nothing answers the agent asked at the address of any other node, so that its
-	// own network may be at fault.
+	// unanswered is set if the queried agent got no response from any other node, so its own network may be at fault.
 	unanswered bool
 	findings   []finding
-	sentence   string // instead of what Text would say, when not ""
-	// keyRefused: all Failures are of the key.
+	sentence   string // if not "", replaces the usual Text
+	// keyRefused is set if all Failures are key errors.
 	keyRefused bool
 }
 
-// ErrIsolated is the Failure of an agent whose view was not used, because it
-// reaches no other agent and another one that was asked does.
+// ErrIsolated means that an agent's view was not used, because it reaches no other agent while another queried agent
+// does.
 var ErrIsolated = errors.New("reaches no other agent, so its view is not used")
 
-// ErrDoubtful is the Failure of an agent whose view was not used, because it is alone on its
-// list or not on it, or its list is not that of the cluster, and another agent that was
-// asked knows better.
+// ErrDoubtful means that another queried agent's view was preferred, because this agent is alone on its list, is not on
+// it, or has a different list than the cluster.
 var ErrDoubtful = errors.New("is alone on its list, not on it, or has another list than the cluster, so its view is " +
 	"not used")
 
-// ErrOldList is the Failure of an agent whose view was not used, because its node list is old and
-// another agent that was asked has a newer one.
+// ErrOldList means that an agent's view was not used, because another queried agent has a newer node list.
 var ErrOldList = errors.New("has an old node list, so its view is not used")
 
-// Evaluate judges the selected nodes of a status by the rules. Without any
-// node it is Unknown, and so it is when a node selected by name is not on the
-// list. The voters are not judged when nodes are selected by name.
+// Evaluate applies the rules to the selected nodes of a status. The result is Unknown if no node is selected, or if a
+// named node is not on the list. Voters are not judged if nodes are selected by name.
 func Evaluate(st awa.ClusterStatus, sel Selection, rules Rules, now time.Time) Result {
 	r := Result{at: now, rules: rules, named: len(sel.Names) > 0}
-	if !r.named { // otherwise the status may be of those nodes alone
+	if !r.named { // otherwise the status may have only the named nodes
 		r.DeadVoters = deadVoters(st)
 	}
 	r.all = st.Nodes
@@ -212,8 +203,8 @@ func Evaluate(st awa.ClusterStatus, sel Selection, rules Rules, now time.Time) R
 	return r
 }
 
-// answers reports whether something answers at the address of a node that is not online: then the
-// network of the agent that looked works.
+// answers reports whether something responds at the address of a node that is not online, which shows that the queried
+// agent's network works.
 func answers(n awa.NodeStatus) bool {
 	return n.Verdict == awa.Mismatch || n.AgentDown() || n.Cause() == awa.CausePortClosed
 }
@@ -264,7 +255,7 @@ func (r *Result) count() {
 	}
 }
 
-// add takes a node into account that is online.
+// add updates the maxima with an online node.
 func (m *Maxima) add(n awa.NodeStatus) {
 	if m.RTT == nil || n.RTT > *m.RTT {
 		m.RTT = &n.RTT
@@ -277,8 +268,8 @@ func (m *Maxima) add(n awa.NodeStatus) {
 	}
 }
 
-// certainSkew is how far a node's clock differs from that of the agent asked at
-// least, and whether that is known: a slow answer leaves it open by half its time.
+// certainSkew returns a lower bound on a node's clock offset from the queried agent, and whether it is known. The
+// measurement error is half the round trip.
 func certainSkew(n awa.NodeStatus) (d time.Duration, known bool) {
 	return max(0, n.Skew.Abs()-n.SkewError), n.SkewError > 0
 }
@@ -289,14 +280,12 @@ func NoAnswer(failures []Failure, state State, now time.Time) Result {
 	return Result{State: state, Failures: failures, at: now}
 }
 
-// KeyRefused is the result when no agent that was asked accepts the key:
-// Unknown, since nothing is known of the cluster then.
+// KeyRefused returns the Unknown result for a check whose key no agent accepts.
 func KeyRefused(failures []Failure, now time.Time) Result {
 	return Result{State: Unknown, Failures: failures, at: now, keyRefused: true}
 }
 
-// NoKey is the result when the agents that were asked answer only callers with a key, and there is
-// none: Unknown likewise.
+// NoKey returns the Unknown result for a check that has no key although the agents require one.
 func NoKey(failures []Failure, now time.Time) Result {
 	r := NoResult("no agent answers without a key: run awa-agent key check check.key on a server, and copy the "+
 		"file to "+awa.CheckKeyFile+" where check_awa runs", now)
@@ -315,13 +304,13 @@ func (r Result) counts(n awa.NodeStatus) bool {
 	return n.Verdict == awa.Online && !n.Node.InMaintenance(r.at)
 }
 
-// stopped reports whether a node counts as stopped instead of offline. One that was only restarted or
-// rebooted, and is not back in time, does not: nobody wants it to be away.
+// stopped reports whether a node counts as stopped instead of offline. A node that is overdue after a restart or reboot
+// does not, because its absence is unintended.
 func (r Result) stopped(n awa.NodeStatus) bool {
 	return r.rules.Stopped != nil && n.Verdict == awa.Offline && n.Goodbye != nil && !n.Goodbye.Overdue(r.sweptAt())
 }
 
-// problem reports whether a node counts as one.
+// problem reports whether a node is neither online nor under maintenance.
 func (r Result) problem(n awa.NodeStatus) bool {
 	return n.Verdict != awa.Online && !n.Node.InMaintenance(r.at)
 }

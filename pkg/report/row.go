@@ -11,12 +11,10 @@ import (
 	"are-we-alive/pkg/awa"
 )
 
-// Row is a node with the words that a person reads of it. All of them are safe to stand in
-// a plugin's output, see plain; "" is nothing to say.
+// Row is a node formatted for display. All its texts are safe for a plugin's output; see plain. They may be empty.
 type Row struct {
 	NodeStatus awa.NodeStatus
-	// State is how grave the node is by itself, whatever the ranges of the whole say: OK
-	// under maintenance.
+	// State is the node's own severity, regardless of the thresholds on node counts. It is OK under maintenance.
 	State State
 
 	Name   string
@@ -25,15 +23,14 @@ type Row struct {
 	RTT    string // "0.2 ms"
 	Addr   string // host:port
 	Labels string // "rack=r7,role=db"
-	Why    string // why it is not online, and what else is worth saying
+	Why    string // why it is not online, and other notes
 
-	of []awa.NodeStatus // the nodes that it is of
+	of []awa.NodeStatus // the nodes that the row represents
 }
 
 func (row Row) online() bool { return row.NodeStatus.Verdict == awa.Online }
 
-// Rows returns the selected nodes in an order; with problems only those whose State is
-// not OK.
+// Rows returns the selected nodes, sorted by order. If problems is set, it omits nodes whose State is OK.
 func (r Result) Rows(order Order, problems bool) []Row {
 	if r.Status == nil {
 		return nil
@@ -50,7 +47,7 @@ func (r Result) Rows(order Order, problems bool) []Row {
 	return rows
 }
 
-// row says how a node is, with the health codes that are of its agent.
+// row formats a node, including its agent's health codes.
 func (r Result) row(n awa.NodeStatus, usual string) Row {
 	row := Row{NodeStatus: n, Name: nodeName(n.Node.Name), Status: r.statusOf(n), Labels: labelsText(n.Node.Labels),
 		Addr: safe(n.Node.Addr()), of: []awa.NodeStatus{n}}
@@ -83,8 +80,7 @@ func (r Result) statusOf(n awa.NodeStatus) string {
 	return "Offline"
 }
 
-// whatIs returns how grave a node is, maintenance aside, and what there is to say of it.
-// usual is the version that most agents have.
+// whatIs returns a node's severity, ignoring maintenance, and its Why text. usual is the most common agent version.
 func (r Result) whatIs(n awa.NodeStatus, usual string) (state State, why string) {
 	var all []string
 	switch {
@@ -113,13 +109,13 @@ func (r Result) whatIs(n awa.NodeStatus, usual string) (state State, why string)
 	return state, clip(plain(strings.Join(all, ", ")), maxText)
 }
 
-// fewNodes are as many as are listed one by one.
+// fewNodes is the most nodes that are listed individually.
 const fewNodes = 3
 
 // maxRowName bounds the names of nodes that share a row, or one of several causes in a sentence, in bytes.
 const maxRowName = 28
 
-// words are what rows have in common that are of one cause.
+// words is the key that groups rows by cause.
 type words struct{ status, why string }
 
 func (row Row) words() words { return words{row.Status, row.Why} }
@@ -140,7 +136,7 @@ func tally(rows []Row) (counts []string) {
 	return counts
 }
 
-// byCause makes one row of all that say the same, when more than a few do: "web5-web11  Offline  4 min  agent not running".
+// byCause merges rows if more than fewNodes have the same cause: "web5-web11  Offline  4 min  agent not running".
 func (r Result) byCause(rows []Row) (all []Row) {
 	alike := map[words][]Row{}
 	for _, row := range rows {
@@ -183,10 +179,10 @@ func (r Result) ago(at time.Time) string {
 	return awa.Ago(r.sweptAt().Sub(at))
 }
 
-// notableSkew is from when on a clock's skew is worth showing, whatever the ranges are.
+// notableSkew is the smallest clock skew that is shown regardless of thresholds.
 const notableSkew = time.Second
 
-// measuredOf judges the numbers of a node that is online, and says which ones matter.
+// measuredOf applies the thresholds to an online node's measurements, and describes the notable ones.
 func (r Result) measuredOf(n awa.NodeStatus) (state State, notable []string) {
 	skew, known := certainSkew(n)
 	state = worse(r.rules.Behind.state(float64(n.Behind), 0), r.rules.RTT.state(inSeconds(n.RTT), 0))
@@ -206,7 +202,7 @@ func (r Result) measuredOf(n awa.NodeStatus) (state State, notable []string) {
 	return state, notable
 }
 
-// onlineNotes is what else there is to say of a node that is online.
+// onlineNotes returns further notes on an online node.
 func onlineNotes(n awa.NodeStatus, usual string) (all []string) {
 	switch version := versionOf(n); {
 	case n.Self != nil && n.Self.IsOriginal():

@@ -10,12 +10,11 @@ import (
 	"are-we-alive/pkg/awa"
 )
 
-// Selection says which nodes a check is about: those that fit all of it. The
-// zero Selection is about every node.
+// Selection selects the nodes that match all its fields. The zero Selection selects every node.
 type Selection struct {
-	Names   []string // the nodes of these names, compared without regard to case; none: of any
-	Labels  []Label  // that a node must have, all of them
-	Exclude []Glob   // leaves the nodes out that match any
+	Names   []string // case-insensitive; empty matches any name
+	Labels  []Label  // a node must have all of them
+	Exclude []Glob   // a node must match none of them
 }
 
 // Label is a label of a node with its value.
@@ -24,7 +23,7 @@ type Label struct{ Key, Value string }
 // String returns the form that ParseLabel reads.
 func (l Label) String() string { return l.Key + "=" + l.Value }
 
-// ParseLabel reads KEY=VALUE. The error names what it got.
+// ParseLabel parses KEY=VALUE. The error quotes the invalid input.
 func ParseLabel(s string) (Label, error) {
 	key, value, ok := strings.Cut(s, "=")
 	if !ok || value == "" {
@@ -33,24 +32,23 @@ func ParseLabel(s string) (Label, error) {
 	return Label{key, value}, awa.CheckLabels(map[string]string{key: value})
 }
 
-// Glob is a pattern that a whole name matches or not: * stands for any
-// characters, ? for one, [a-c] for one of these.
+// Glob is a pattern for whole names: * matches any characters, ? one character, and [a-c] one of a range.
 type Glob struct{ pattern string }
 
 // String returns the pattern.
 func (g Glob) String() string { return g.pattern }
 
-// ParseGlob reads a pattern. The error names what it got.
+// ParseGlob parses a pattern. The error quotes s.
 func ParseGlob(s string) (Glob, error) {
-	s = strings.ReplaceAll(s, "[!", "[^") // as a shell has it; no name holds a !
+	s = strings.ReplaceAll(s, "[!", "[^") // shell syntax; names can't contain !
 	if _, err := path.Match(s, ""); err != nil || s == "" || matchesNoName(s) {
 		return Glob{}, fmt.Errorf("%q is not a pattern for names: write one such as web*, db? or n[1-3]", clip(s, maxWhy))
 	}
 	return Glob{s}, nil
 }
 
-// matchesNoName reports whether a pattern has what no name has, as two with a comma between, {a,b}, or quotes that
-// no shell has taken away: it would leave nothing out, and nobody would notice.
+// matchesNoName reports whether a pattern has characters that no name has, such as a comma, braces or leftover quotes.
+// Such a pattern would silently exclude nothing.
 func matchesNoName(pattern string) bool {
 	for {
 		before, class, found := strings.Cut(pattern, "[")

@@ -11,14 +11,14 @@ import (
 	"are-we-alive/pkg/awa"
 )
 
-// The limits of a sentence, in bytes where they don't say otherwise.
+// Limits on the summary sentence, in bytes unless noted.
 const (
 	// maxText is the longest sentence. NRPE v2 cuts a plugin's output at 1,023; the rest
 	// is for the prefix and the perfdata.
 	maxText = 700
-	// maxNamed is how many nodes or agents are named at most: who gets it on a telephone reads no more.
+	// maxNamed limits the nodes or agents named, so that an alert is readable on a phone.
 	maxNamed = 10
-	// maxNames bounds the names of nodes that have one cause, maxCauses all of several causes.
+	// maxNames limits the node names for one cause. maxCauses limits a list of several causes.
 	maxNames  = 60
 	maxCauses = 200
 	// maxOnlyWhy bounds any one name, address or reason (see safe), maxWhy a reason among several.
@@ -68,13 +68,13 @@ func (r Result) text(room int) string {
 	return clip(unbracketed.Replace(r.clusterPrefix()+strings.Join(parts, ". ")), room-len(count)) + count
 }
 
-// unbracketed has a text without brackets: the only ones of a sentence are round its last words.
+// unbracketed removes parentheses, which a sentence has only around its final count.
 var unbracketed = strings.NewReplacer(" (", ", ", "(", "", ")", "")
 
-// inBrackets is what an error adds for those who want to know more.
+// inBrackets matches an error's parenthesized details.
 var inBrackets = regexp.MustCompile(` ?\([^()]*\)`)
 
-// brief is an error without what it has in brackets, except at its end: there it is often the cause.
+// brief removes parenthesized details from an error. It keeps a final one, which is often the cause.
 func brief(err string) string {
 	if i := strings.LastIndex(err, " ("); i >= 0 && strings.HasSuffix(err, ")") {
 		err = err[:i] + ": " + err[i+2:len(err)-1]
@@ -82,7 +82,7 @@ func brief(err string) string {
 	return unbracketed.Replace(plain(inBrackets.ReplaceAllString(err, "")))
 }
 
-// clusterPrefix is how the cluster is called, in front of a text, "" for no name.
+// clusterPrefix returns "NAME: ", or "" if the cluster has no name.
 func (r Result) clusterPrefix() string {
 	if r.Status == nil || r.Status.ClusterName == "" {
 		return ""
@@ -106,7 +106,7 @@ func (r Result) howMany() string {
 	return text
 }
 
-// viewText says what to do when the agent asked may see what only it sees.
+// viewText returns advice if the queried agent's view may be wrong, and otherwise "".
 func (r Result) viewText() string {
 	if fault := r.ownFault(); fault != "" {
 		return fault
@@ -142,13 +142,13 @@ func (r Result) viewsLeftOut() []string {
 	return nil
 }
 
-// asked is the name of the agent whose view it is.
+// asked returns the name of the queried agent, whose view the result shows.
 func (r Result) asked() string {
 	return cmp.Or(safe(r.Status.Agent), "the agent asked")
 }
 
-// ownFault is what the agent asked says of itself when it reaches no other one and the others run, or it can't resolve
-// their names: the fault is its own then, and not that of the nodes.
+// ownFault returns the queried agent's awa.Isolated text if the fault is its own: it reaches no other agent although
+// they are running, or it can't resolve their names. Otherwise it returns "".
 func (r Result) ownFault() string {
 	i := slices.IndexFunc(r.Status.Health, func(c awa.Condition) bool { return c.Code == awa.Isolated })
 	if i < 0 || !slices.ContainsFunc(r.all, func(n awa.NodeStatus) bool {
@@ -165,11 +165,11 @@ func unresolved(n awa.NodeStatus) bool {
 	return n.Verdict == awa.Offline && n.Stage == awa.StageResolve && n.Asked+n.Told == 0
 }
 
-// doubtful says of an agent why its view is not used, see ErrDoubtful.
+// doubtful follows an agent's name to explain ErrDoubtful.
 const doubtful = " is alone on its list, not on it, or has a different list"
 
-// unconfirmed reports whether the nodes may be silent to the agent asked alone: no other agent has failed to answer the
-// check, or one answers and is cut off too.
+// unconfirmed reports whether the nodes may be silent only to the queried agent: the check has no failures from other
+// agents, or another agent answered and is cut off too.
 func (r Result) unconfirmed() bool { return len(r.Failures) == 0 || r.failedWith(ErrIsolated) != "" }
 
 // failedWith returns the address of the first agent whose view was not used for that reason, "" for none.
@@ -181,7 +181,7 @@ func (r Result) failedWith(why error) string {
 	return safe(r.Failures[i].Agent)
 }
 
-// nodeText says how one node is that is not a problem, "web1 online, 0.2 ms", and otherwise "".
+// nodeText describes a node, "web1 online, 0.2 ms". It returns "" for a problem node.
 func (r Result) nodeText(n awa.NodeStatus) string {
 	if r.problem(n) {
 		return ""

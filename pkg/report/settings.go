@@ -9,13 +9,12 @@ import (
 	"are-we-alive/pkg/awa"
 )
 
-// Settings are what a check is asked for, as texts: by the flags of check_awa, or by the
-// query of a URL, which has the same names.
+// Settings are a check's unparsed options, from check_awa's flags or from URL parameters with the same names.
 type Settings struct {
-	lists map[string][]string // by name; of a text the last one counts
+	lists map[string][]string // by name; for a single-valued setting the last value wins
 }
 
-// setting is one text of Settings: a range or a state.
+// setting describes a single-valued setting: a range or a state.
 type setting struct {
 	name    string
 	def     string
@@ -24,8 +23,8 @@ type setting struct {
 	state   func(*Rules) *State
 }
 
-// settings are all of them. One with a default may not be empty, so that nobody loses an
-// alarm that way. The others may: a monitoring system fills in macros that are empty.
+// settings lists the single-valued settings. A setting with a default can't be empty, which would silently disable an
+// alert. The others can, because monitoring systems expand unset macros to "".
 var settings = [...]setting{
 	{name: "warning", ofNodes: true, limit: func(r *Rules) *Threshold { return &r.Dead.Warning }},
 	{name: "critical", def: "0", ofNodes: true, limit: func(r *Rules) *Threshold { return &r.Dead.Critical }},
@@ -48,7 +47,7 @@ var settings = [...]setting{
 	{name: "checks", state: func(r *Rules) *State { return &r.Checks }},
 }
 
-// The lists of Settings.
+// The settings that take a list of values.
 const (
 	settingNode    = "node"
 	settingLabel   = "label"
@@ -73,7 +72,7 @@ func DefaultSetting(name string) string {
 	return ""
 }
 
-// Set sets a text, or adds to a list. It reports whether there is a setting of that name.
+// Set sets a value, or appends it to a list. It reports whether the setting exists.
 func (s *Settings) Set(name, value string) bool {
 	if s.lists == nil {
 		s.lists = map[string][]string{}
@@ -94,7 +93,7 @@ func (e *SettingError) Error() string { return e.Name + ": " + e.Err.Error() }
 // Unwrap returns the cause.
 func (e *SettingError) Unwrap() error { return e.Err }
 
-// Parse reads the settings. What is not set has its default. Its error is a *SettingError.
+// Parse parses the settings and applies the defaults. The error is a *SettingError.
 func (s Settings) Parse() (Rules, Selection, error) {
 	r, ofHost := Rules{Checks: Critical}, len(s.lists[settingNode]) == 1
 	if ofHost { // see parseHealth
@@ -140,8 +139,8 @@ func (e setting) parse(r *Rules, value string) error {
 	return nil
 }
 
-// parseHealth reads CODE=STATE, each. In a host check no code is CRITICAL by itself: a monitoring system takes
-// that for a host that is down, and keeps silent about its services, such as the one that watches its disk.
+// parseHealth parses CODE=STATE values. In a host check no code is CRITICAL by default, because the monitoring system
+// would consider the host down and suppress its service alerts, such as the disk check.
 func (r *Rules) parseHealth(texts []string, ofHost bool) error {
 	r.Health = DefaultHealth()
 	for code, state := range r.Health {

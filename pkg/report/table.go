@@ -22,8 +22,7 @@ const (
 	normal  = "\x1b[0m"
 )
 
-// Table writes the result for a person: the sentence, what to do, the nodes (see Result.Rows), and at last what holds
-// for the cluster.
+// Table writes the result for people: the summary, advice, the nodes (see Result.Rows), and facts about the cluster.
 //
 //	AWA CRITICAL - db1 offline: no answer (2 of 3 online)
 //	db1: check its power and network, and whether a firewall blocks port 25483
@@ -33,12 +32,12 @@ const (
 //	web2  Online   3 h    0.3 ms  10.0.0.2:25483  -
 //	leader web1 · 3 voters · list 3 · asked web1, 12 ms ago
 //
-// A result without nodes is its sentence. For the health codes that need nobody's hand see Notes.
+// A result without nodes has only the summary. For health codes that need no action, see Notes.
 //
-// On a terminal (Options.Width and Options.Lines) columns without any text are left out, and what
-// is too wide is cut, but sentences are folded; more than a few nodes of one cause share a row, and of many rows the
-// last ones are counted only. Elsewhere nothing is cut, all columns are there, and an empty cell that is not the last
-// is a dash. No cell holds a |, so that the table may follow a plugin's line.
+// On a terminal (Options.Width and Options.Lines), empty columns are omitted, wide cells are truncated and sentences
+// are wrapped. Many nodes with one cause share a row, and rows that don't fit are only counted. Otherwise nothing is
+// truncated, all columns appear, and empty cells except the last show a dash. No cell contains a |, so the table can
+// follow a plugin's line.
 func Table(w io.Writer, r Result, o Options) error {
 	t := table{o: o}
 	if !o.behindLine {
@@ -93,10 +92,10 @@ func (r Result) belowTable(o Options) []string {
 	return t.lines
 }
 
-// Notes writes a line for each health code that needs nobody's hand.
+// Notes writes a line for each health code that needs no action.
 func Notes(w io.Writer, r Result, o Options) error {
 	for _, c := range r.health {
-		if !c.shown() && c.Code != awa.Isolated { // which the table has said
+		if !c.shown() && c.Code != awa.Isolated { // the table already reports Isolated
 			if _, err := fmt.Fprintln(w, fold(c.text(), o.Width)); err != nil {
 				return err
 			}
@@ -105,7 +104,7 @@ func Notes(w io.Writer, r Result, o Options) error {
 	return nil
 }
 
-// table is what is written of a table.
+// table collects a table's output lines.
 type table struct {
 	o     Options
 	lines []string
@@ -129,7 +128,7 @@ func (t *table) cut(s string, columns int) string {
 	return Cut(s, max(1, columns))
 }
 
-// paint colors a text, where there are colors.
+// paint colors s if Options.Color is set.
 func (t *table) paint(color, s string) string {
 	if !t.o.Color || color == "" {
 		return s
@@ -158,7 +157,7 @@ func (r Result) Summary([]Row) string {
 	return r.clusterPrefix() + strings.Join(append([]string{r.howMany()}, r.facts()...), " · ")
 }
 
-// facts are what holds for the cluster, whichever nodes are selected.
+// facts returns the cluster-wide facts for the footer.
 func (r Result) facts() []string {
 	st := r.Status
 	leader := "no leader"
@@ -172,7 +171,7 @@ func (r Result) facts() []string {
 	return facts
 }
 
-// sinceText is how long ago a look was: to the millisecond while it is young.
+// sinceText formats an age, in milliseconds if it is under a second.
 func sinceText(d time.Duration) string {
 	if d < time.Second {
 		return fmt.Sprintf("%d ms", max(1, d.Milliseconds()))
@@ -180,7 +179,7 @@ func sinceText(d time.Duration) string {
 	return awa.Ago(d)
 }
 
-// room is how many of n rows there is room for, above what comes below them.
+// room returns how many of n rows fit above the lines in below.
 func (t *table) room(n int, below []string) int {
 	room := t.o.Lines - len(t.lines) - 1 - len(below)
 	if t.o.Lines == 0 || n <= room {
@@ -189,8 +188,7 @@ func (t *table) room(n int, below []string) int {
 	return max(0, room-1)
 }
 
-// rows adds the head of the table and its rows, as many as there is room for above what
-// comes below.
+// rows adds the header and as many rows as fit above the lines in below.
 func (t *table) rows(rows []Row, below []string) {
 	if len(rows) == 0 {
 		return
@@ -260,7 +258,7 @@ func (t *table) leftOut(rows []Row) string {
 	if counts := tally(rows); len(counts) > 1 {
 		text = fmt.Sprintf("and %d more: %s", all, strings.Join(counts, ", "))
 	}
-	if t.o.Changed == nil { // otherwise it is shown again and again
+	if t.o.Changed == nil { // otherwise the display is refreshing continuously
 		text += " (-vv shows all)"
 	}
 	return text

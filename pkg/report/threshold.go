@@ -8,8 +8,7 @@ import (
 	"strings"
 )
 
-// MaxRange is the longest range ParseThreshold reads, in bytes: it goes back
-// into the plugin's one line.
+// MaxRange limits the input of ParseThreshold, in bytes, because the range is repeated in the plugin's line.
 const MaxRange = 40
 
 // Threshold is a range in the notation of the Monitoring Plugins Development
@@ -111,8 +110,7 @@ func (t Threshold) Alerts(value float64, whole int) bool {
 // Percent reports whether a bound is a percentage.
 func (t Threshold) Percent() bool { return t.lo.percent || t.hi.percent }
 
-// of returns the bound as a number, rounded to what perfdata shows, so that
-// what is compared is what is read.
+// of returns the bound as a number, rounded as in perfdata, so that the comparison uses the value shown.
 func (b bound) of(whole int) float64 {
 	v := b.value
 	if b.percent {
@@ -132,11 +130,9 @@ func (t Threshold) String() string {
 	})
 }
 
-// Absolute returns the range with its percentages turned into numbers, as
-// perfdata needs it: the unit must be that of the value. A range that a value
-// of 0 or more can only leave at its upper end is given as that plain number,
-// because Icinga drops thresholds that are ranges, and one that it can't leave
-// as "".
+// Absolute returns the range with percentages converted to numbers, because perfdata needs the value's unit. If a
+// non-negative value can only exceed the upper bound, it returns that bound alone, because Icinga drops thresholds that
+// are ranges. If such a value can never alert, it returns "".
 func (t Threshold) Absolute(whole int) string {
 	if !t.inside && t.lo.value <= 0 && t.hi.value >= 0 {
 		if math.IsInf(t.hi.value, 1) {
