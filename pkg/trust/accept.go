@@ -9,12 +9,10 @@ import (
 	"are-we-alive/pkg/awa"
 )
 
-// maxHandshake is how many bytes are read from a peer until its handshake is
-// complete, or refused and the connection closed. One of ours takes less than
-// 4 KiB, one of OpenSSL with a post-quantum key share, a second hello and the
-// CA's certificate about 5 KiB. All that crypto/tls and crypto/x509 parse of a
-// stranger comes out of these bytes, in half a millisecond at worst (a
-// certificate of nothing but URIs or extensions); raising it raises that.
+// maxHandshake limits the bytes read from a peer until its handshake completes or the connection is closed. Our
+// handshakes need less than 4 KiB. OpenSSL needs about 5 KiB with a post-quantum key share, a second hello and the CA
+// certificate. The limit also bounds the time that crypto/tls and crypto/x509 spend parsing a stranger's data: half a
+// millisecond at worst, for a certificate full of URIs or extensions.
 const maxHandshake = 8 << 10
 
 // acceptClient is the server's tls.Config.VerifyConnection.
@@ -22,15 +20,14 @@ func (h *holding) acceptClient(s tls.ConnectionState) error {
 	return h.accept(s, x509.VerifyOptions{KeyUsages: []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth}})
 }
 
-// acceptServer is the client's: the server must be the named one.
+// acceptServer is the client's tls.Config.VerifyConnection. The server's certificate must have the given name.
 func (h *holding) acceptServer(s tls.ConnectionState, name string) error {
 	return h.accept(s, x509.VerifyOptions{DNSName: name, KeyUsages: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth}})
 }
 
-// accept decides about a peer's certificate; crypto/tls has only parsed it so
-// far, and checks behind this that the peer has the key. One that names no CA of
-// ours is refused before any signature is checked. Certificates behind the first
-// are ignored: OpenSSL (and curl with it) sends the CA's by itself.
+// accept verifies a peer's certificate. crypto/tls has only parsed it, and checks afterwards that the peer has the
+// private key. A certificate from an unknown CA is refused before any signature is checked. Certificates after the
+// first are ignored, because OpenSSL (and so curl) adds the CA certificate automatically.
 //
 // Every error is a *tls.CertificateVerificationError.
 func (h *holding) accept(s tls.ConnectionState, opts x509.VerifyOptions) error {
@@ -45,7 +42,7 @@ func (h *holding) accept(s tls.ConnectionState, opts x509.VerifyOptions) error {
 	if issuer == nil || issuer.role != awa.RoleMember && opts.DNSName != "" {
 		return refused(x509.UnknownAuthorityError{Cert: leaf})
 	}
-	// A check key can sign any key, and the proof of a large RSA key costs as much as ten handshakes.
+	// A check key can sign any public key, and verifying a large RSA signature costs as much as ten handshakes.
 	if leaf.PublicKeyAlgorithm != x509.Ed25519 {
 		return refused(x509.ErrUnsupportedAlgorithm)
 	}
@@ -56,9 +53,8 @@ func (h *holding) accept(s tls.ConnectionState, opts x509.VerifyOptions) error {
 	return nil
 }
 
-// issuerOf finds the CA that a certificate says it is issued by, nil when it
-// is none of ours. It compares bytes only: what the certificate says is true
-// once accept has accepted it.
+// issuerOf returns the CA that a certificate names as its issuer, or nil if it is not ours. It only compares bytes, so
+// the result is trustworthy only after accept.
 func (h *holding) issuerOf(leaf *x509.Certificate) *authority {
 	id := issuerID(leaf)
 	for i := range h.all {
@@ -74,7 +70,7 @@ func (h *holding) issuerOf(leaf *x509.Certificate) *authority {
 // issuerID is the subject key id of the CA that a certificate says it is
 // issued by.
 func issuerID(c *x509.Certificate) []byte {
-	if len(c.AuthorityKeyId) == 0 { // as in a CA's own
+	if len(c.AuthorityKeyId) == 0 { // as in a CA's own certificate
 		return c.SubjectKeyId
 	}
 	return c.AuthorityKeyId

@@ -38,8 +38,8 @@ const (
 	nameSuffix = ".name.awa.internal"
 )
 
-// validity is the life of every certificate; see the package comment. The end
-// is RFC 5280's for "no well-defined expiration date" (section 4.1.2.5).
+// validity returns the default validity period of certificates; see the package comment. The end is RFC 5280's value
+// for "no well-defined expiration date" (section 4.1.2.5).
 func validity() (from, to time.Time) {
 	return time.Unix(0, 0).UTC(), time.Date(9999, 12, 31, 23, 59, 59, 0, time.UTC)
 }
@@ -52,15 +52,14 @@ type authority struct {
 	key  ed25519.PrivateKey // nil for the member CA of a check key
 }
 
-// authorities is all that follows from a key.
+// authorities is everything derived from one key.
 type authorities struct {
 	id            string
 	member, check authority
 	nameKey       []byte
 }
 
-// derive makes the CAs of a key. Out of a check key the member CA is a trust
-// anchor that can verify and not sign.
+// derive returns a key's CAs. For a check key, the member CA is only a trust anchor and can't sign.
 func (k Key) derive() (authorities, error) {
 	memberKey := k.memberKey()
 	a := authorities{
@@ -88,17 +87,15 @@ func (k Key) derive() (authorities, error) {
 	return a, nil
 }
 
-// anchorSigner signs the member CA's certificate where only its public key is
-// known. The certificate is the member CA's except the signature, which is no
-// proof of anything: verifiers take a root's name and key and leave its
-// signature alone, and this private key is known to everybody.
+// anchorSigner returns a publicly known key that signs the member CA's certificate when only the CA's public key is
+// available. The result differs from the real certificate only in its signature. That is harmless, because verifiers
+// use a root's name and key and ignore its signature.
 func anchorSigner() ed25519.PrivateKey {
 	return ed25519.NewKeyFromSeed(make([]byte, ed25519.SeedSize))
 }
 
-// authorityCert makes a CA's certificate. It depends on the public keys only,
-// and all of it is spelt out: what crypto/x509 would choose by itself (the
-// subject key id, a random serial) may differ from one version to the next.
+// authorityCert creates a CA's certificate, which depends only on the public keys. All fields are explicit, because the
+// defaults of crypto/x509 (subject key id, random serial) can change between versions.
 func authorityCert(r awa.Role, member, own ed25519.PublicKey, signer ed25519.PrivateKey) (*x509.Certificate, error) {
 	from, to := validity()
 	t := &x509.Certificate{
@@ -150,8 +147,8 @@ func clientLeaf(r awa.Role) leaf {
 	}
 }
 
-// agentLeaf is an agent's own certificate, with which it answers and asks. Its
-// name is there under each key, because a client may use another of them first.
+// agentLeaf describes an agent's certificate, for both server and client use. It has the node name hashed with every
+// key, because a client may prefer a different key.
 func agentLeaf(uid, name string, keys []authorities) leaf {
 	l := leaf{
 		subject: "are-we-alive agent",

@@ -7,16 +7,14 @@ import (
 	"sync/atomic"
 )
 
-// errTooMuch is a peer that sent maxHandshake bytes without a whole handshake.
+// errTooMuch means that a peer sent maxHandshake bytes without completing the handshake.
 var errTooMuch = errors.New("the handshake has too many bytes")
 
-// unbounded is bounded.left without a bound.
+// unbounded is the value of bounded.left after release.
 const unbounded = -1
 
-// bounded is a connection from which no more than some bytes can be read
-// until it is released. It lies below TLS, and what follows a handshake is
-// none of its business: a read that would pass the bound is shortened, so that
-// nothing is lost.
+// bounded is a connection below TLS that limits the bytes read until it is released. A read that would exceed the limit
+// is shortened, so that no data after the handshake is lost.
 type bounded struct {
 	net.Conn
 	left atomic.Int64 // bytes, or unbounded
@@ -36,7 +34,7 @@ func release(c *tls.Conn) {
 	}
 }
 
-// Read reads as long as there is something left. It fails with errTooMuch.
+// Read reads up to the limit, and then returns errTooMuch.
 func (b *bounded) Read(p []byte) (int, error) {
 	left := b.left.Load()
 	switch {
@@ -55,7 +53,7 @@ func (b *bounded) Read(p []byte) (int, error) {
 // NetConn returns the connection below, as tls.Conn.NetConn does.
 func (b *bounded) NetConn() net.Conn { return b.Conn }
 
-// CloseWrite ends this side's half, where the connection has halves.
+// CloseWrite closes the write side, if the connection supports that.
 func (b *bounded) CloseWrite() error {
 	if half, ok := b.Conn.(interface{ CloseWrite() error }); ok {
 		return half.CloseWrite()

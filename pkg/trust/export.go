@@ -15,22 +15,19 @@ import (
 const (
 	CertFile = "cert.pem" // the certificate of the client
 	KeyFile  = "key.pem"  // its private key, PKCS #8, mode 0600
-	CAFile   = "ca.pem"   // the member CA of each key, by which agents are known
+	CAFile   = "ca.pem"   // the member CA of each key, for verifying agents
 )
 
-// Export writes a client's certificate as PEM files into a directory, which it
-// makes if need be, for programs that take no key file: curl, Prometheus,
-// openssl. They name the server AnyAgent ("agent.awa.internal"), because an
-// agent's certificate holds neither its host nor its node's name:
+// Export writes a client certificate as PEM files to dir, which it creates if necessary. The files are for programs
+// that can't read a key file, such as curl, Prometheus and openssl. These must use the server name AnyAgent
+// ("agent.awa.internal"), because an agent's certificate has neither its host name nor its node name:
 //
 //	curl --cacert ca.pem --cert cert.pem --key key.pem \
 //	     --connect-to ::n1.example:25483 https://agent.awa.internal/v1/status
 //
-// Prometheus has tls_config with server_name for it. Browsers can't use the
-// files: none of the common ones speaks Ed25519 in TLS. The certificate ends
-// with the key that it comes from, and not by itself. Who trusts ca.pem trusts
-// every holder of the cluster key for any server name, so it does not belong
-// into a system's store.
+// In Prometheus, set server_name in tls_config. Common browsers can't use the files, because they don't support Ed25519
+// in TLS. The certificate is valid until its key is removed. Don't add ca.pem to a system trust store: any holder of
+// the cluster key could then impersonate any server.
 //
 // Nothing is overwritten: when one of the files exists, none is written and
 // the error is an *awa.Fault of awa.ErrBadInput.

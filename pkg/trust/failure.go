@@ -14,9 +14,8 @@ import (
 	"are-we-alive/pkg/awa"
 )
 
-// Why two sides did not come together: the codes of a Failure, beside awa.ErrNoAgent
-// (the other side's certificate is none of ours at all), awa.ErrOtherAgent and
-// awa.ErrPlainHTTP.
+// The codes of a Failure. It can also have awa.ErrNoAgent (the peer's certificate is not one of ours),
+// awa.ErrOtherAgent or awa.ErrPlainHTTP.
 const (
 	// ErrOtherKey: one side's key is not among the other's. It is another
 	// cluster, or a rotation that left a server out.
@@ -25,9 +24,9 @@ const (
 	ErrExpired awa.Code = "expired"
 	// ErrNoCertificate: the client showed no certificate.
 	ErrNoCertificate awa.Code = "no_certificate"
-	// ErrRefused: the other side did not like our certificate and said no more.
+	// ErrRefused: the peer rejected our certificate without a specific reason.
 	ErrRefused awa.Code = "refused"
-	// ErrNoTLS: what came is neither TLS nor HTTP, or a TLS that is too old.
+	// ErrNoTLS: the peer sent neither TLS nor HTTP, or its TLS version is too old.
 	ErrNoTLS awa.Code = "no_tls"
 )
 
@@ -35,8 +34,7 @@ const (
 // errors.Is finds its code, and errors.As what crypto/tls said.
 type Failure struct {
 	Code awa.Code
-	// Text is one sentence: what is wrong and what to do. It stands well
-	// behind "node n1: " and has no name of a node.
+	// Text is one sentence: what is wrong and what to do. It names no node, so it can follow "node n1: ".
 	Text string
 	// UID is the agent that answered in place of another one (awa.ErrOtherAgent),
 	// "" when unknown.
@@ -50,9 +48,8 @@ func (f *Failure) Error() string { return f.Text }
 // Unwrap returns the code and the cause.
 func (f *Failure) Unwrap() []error { return []error{f.Code, f.Err} }
 
-// ClientError makes a *Failure of an error that a client met in a handshake,
-// or in its first request: with TLS 1.3 a client learns that its certificate
-// was refused only when it reads. Any other error comes back as it is.
+// ClientError converts a client's TLS error to a *Failure, and returns other errors unchanged. The error can come from
+// the handshake or the first request, because in TLS 1.3 a client learns of a refused certificate only when it reads.
 func (k *Keyring) ClientError(err error) error {
 	if err == nil {
 		return nil
@@ -78,7 +75,7 @@ func (k *Keyring) ClientError(err error) error {
 	return err
 }
 
-// notTLS is a server that did not answer with TLS.
+// notTLS returns the Failure for a server that did not answer with TLS.
 func (h *holding) notTLS(header tls.RecordHeaderError, err error) error {
 	if string(header.RecordHeader[:]) == "HTTP/" {
 		return &Failure{Code: awa.ErrPlainHTTP, Err: err, Text: awa.CalledKeyless + ": if it is an agent, give it " +
@@ -102,8 +99,7 @@ const (
 	alertCertificateRequired = 116
 )
 
-// alertIn finds the alert that the other side sent. Its type in crypto/tls is
-// not exported, a number all the same.
+// alertIn returns the alert that the peer sent. crypto/tls doesn't export the alert type, but it is a uint8.
 func alertIn(err error) (uint8, bool) { return alertOf("remote error", err) }
 
 // alertOf finds an alert that either side sent; by says which.
@@ -119,13 +115,12 @@ func alertOf(by string, err error) (uint8, bool) {
 	return uint8(v.Uint()), true
 }
 
-// refusal is a server that ended the connection with an alert.
+// refusal returns the Failure for a server that sent an alert.
 func (h *holding) refusal(alert uint8, err error) error {
 	f := &Failure{Code: ErrRefused, Err: err}
 	switch alert {
-	// Agents send bad_certificate, and older ones unknown_ca. That we are no
-	// more than a holder of another key is certain: our certificate is as all
-	// of ours, and we have verified that it is an agent that says so.
+	// Agents send bad_certificate, and older ones unknown_ca. The cause must be a different key, because our
+	// certificate is well-formed and we have verified that the server is an agent.
 	case alertUnknownCA, alertBadCertificate:
 		f.Code = ErrOtherKey
 		f.Text = fmt.Sprintf(awa.KeyNotAccepted+"%s): add this key to its key file, or use the same key file on both sides",
@@ -148,14 +143,13 @@ func (h *holding) refusal(alert uint8, err error) error {
 	return f
 }
 
-// badServer is a server whose certificate we don't accept.
+// badServer returns the Failure for a server certificate that we rejected.
 func (h *holding) badServer(bad *tls.CertificateVerificationError, err error) error {
 	if len(bad.UnverifiedCertificates) == 0 {
 		return err
 	}
 	cert := bad.UnverifiedCertificates[0]
-	// The name is looked at before the chain: whose certificate it is must be
-	// known before "another agent" can be said.
+	// Verify checks the name before the chain, so check the chain before reporting "another agent".
 	if _, wrongName := errors.AsType[x509.HostnameError](bad.Err); wrongName {
 		_, chain := cert.Verify(x509.VerifyOptions{Roots: h.members})
 		if chain == nil && slices.Contains(cert.DNSNames, AnyAgent) {
@@ -200,7 +194,7 @@ func (h *holding) knows(cert *x509.Certificate) bool {
 // keyOfCert is the id of the key that a certificate says it comes from.
 func keyOfCert(cert *x509.Certificate) string { return idOf(issuerID(cert)) }
 
-// expired is a certificate of ours that is not valid at this moment, or nil.
+// expired returns a Failure if cause says that one of our certificates is outside its validity period, or nil.
 func expired(cert *x509.Certificate, cause, err error) error {
 	invalid, ok := errors.AsType[x509.CertificateInvalidError](cause)
 	if !ok || invalid.Reason != x509.Expired || cert.Issuer.CommonName != memberName &&
@@ -213,17 +207,16 @@ func expired(cert *x509.Certificate, cause, err error) error {
 		cert.NotBefore.Format(minute), cert.NotAfter.Format(minute), time.Now().UTC().Format(minute))}
 }
 
-// What crypto/tls says without a type; a test holds the texts fast.
+// Errors of crypto/tls that have no type. A test pins their texts.
 const (
 	errNobody = "tls: client didn't provide a certificate"
-	// Before anybody is asked about a certificate with such a key, as of DSA.
+	// Returned before VerifyConnection runs, for key types such as DSA.
 	errClientKey = "tls: client certificate contains an unsupported public key"
 	errServerKey = "tls: server's certificate contains an unsupported type of public key"
 )
 
-// ServerError makes a *Failure of an error that an agent met in the handshake
-// with a client. Any other error comes back as it is: a connection that broke,
-// a time that was over, noise.
+// ServerError converts an agent's handshake error to a *Failure. It returns other errors unchanged, such as broken
+// connections and timeouts.
 func (k *Keyring) ServerError(err error) error {
 	if err == nil {
 		return nil
@@ -240,8 +233,7 @@ func (k *Keyring) ServerError(err error) error {
 	if alert, ok := alertIn(err); ok {
 		return h.refusedBy(alert, err)
 	}
-	// OpenSSL, and curl with it, sends its alert without the encryption that
-	// is on by then, so it arrives as a broken record.
+	// OpenSSL (and so curl) sends its alert unencrypted after encryption has started, so it arrives as a bad record.
 	if alert, ok := alertOf("local error", err); ok && alert == alertBadRecord {
 		return h.refusedBy(alertBadCertificate, err)
 	}
@@ -262,7 +254,7 @@ func (k *Keyring) ServerError(err error) error {
 	return err
 }
 
-// refusedBy is a client that ended the handshake with an alert.
+// refusedBy returns the Failure for a client that sent an alert.
 func (h *holding) refusedBy(alert uint8, err error) error {
 	switch alert {
 	case alertUnknownCA, alertBadCertificate, alertCertificateUnknown, alertUnsupported:
@@ -276,7 +268,7 @@ func (h *holding) refusedBy(alert uint8, err error) error {
 		"own message may say why", alert)}
 }
 
-// badClient is a client whose certificate we don't accept.
+// badClient returns the Failure for a client certificate that we rejected.
 func (h *holding) badClient(cert *x509.Certificate, cause, err error) error {
 	if f := expired(cert, cause, err); f != nil {
 		return f

@@ -22,16 +22,13 @@ import (
 // Limits on a key file. A rotation needs two keys.
 const (
 	maxKeyFile = 64 << 10 // bytes
-	maxKeys    = 16       // each costs an authority more to try for every certificate
+	maxKeys    = 16       // each key adds CAs to try for every certificate
 )
 
-// ReadFile reads a key file: one key a line, of one role, "#" begins a
-// comment. The first key is the one to use, all are accepted. A file that the
-// group or others may read is refused unless insecure is set, or it holds check
-// keys for one group and belongs to root. A symbolic link
-// is followed, and what it leads to must keep the rules. What is wrong with
-// the content is an *awa.Fault of awa.ErrBadInput that names the file and the
-// line; no error shows a part of the secret.
+// ReadFile reads a key file. It has one key per line, all of one role, and "#" starts a comment. The first key is used,
+// and all are accepted. Unless insecure is set, ReadFile refuses a file that its group or others can access, except a
+// root-owned check key file that one group can read. It follows symbolic links and checks their target. Invalid content
+// is an *awa.Fault with awa.ErrBadInput that names the file and line. No error reveals any part of a secret.
 func ReadFile(path string, insecure bool) ([]Key, error) {
 	var file fs.FileInfo
 	text, err := awa.ReadFile(path, maxKeyFile, func(info fs.FileInfo) error {
@@ -60,8 +57,8 @@ func ReadFile(path string, insecure bool) ([]Key, error) {
 	return nil, fmt.Errorf("key file: %w", err)
 }
 
-// checkReaders returns why too many users can read a key file, if so. Several programs of a monitoring host may share
-// a check key by their group.
+// checkReaders returns an error if too many users can read a key file. Monitoring programs can share a check key
+// through a group.
 func checkReaders(path string, file fs.FileInfo, role awa.Role) error {
 	mode, owner := file.Mode().Perm(), file.Sys().(*syscall.Stat_t)
 	switch {
@@ -77,7 +74,7 @@ func checkReaders(path string, file fs.FileInfo, role awa.Role) error {
 		"chmod 640 %[5]s", userName(owner.Uid), groupName(owner.Gid), mode, readingGroup(owner), path)
 }
 
-// isEverybody reports whether a group has all users of a machine, or those who belong to no other one.
+// isEverybody reports whether a group is a catch-all, such as users or nogroup.
 func isEverybody(gid uint32) bool {
 	switch groupName(gid) {
 	case "users", "nogroup", "nobody", "everyone":
@@ -88,8 +85,7 @@ func isEverybody(gid uint32) bool {
 	return false
 }
 
-// readingGroup returns the group that should read a check key: that of this process, or otherwise of those who could read
-// the file so far.
+// readingGroup suggests a group for a check key file: the process's, the file's or the file owner's, or "nagios".
 func readingGroup(file *syscall.Stat_t) string {
 	all := []uint32{uint32(os.Getegid()), file.Gid}
 	if u, err := user.LookupId(fmt.Sprint(file.Uid)); err == nil {
@@ -142,8 +138,8 @@ func tooLarge(path string) error {
 	return badFile(path, 0, "it is larger than %d KiB: this is not a key file", maxKeyFile>>10)
 }
 
-// badFile is an error in a key file; line 0 is the whole file. The text must
-// not hold anything out of the file: a line that can't be read may be a key.
+// badFile returns an error for a key file; line 0 means the whole file. The text must not quote the file, because an
+// invalid line may contain a key.
 func badFile(path string, line int, format string, args ...any) error {
 	where := "key file " + path
 	if line > 0 {
@@ -164,7 +160,7 @@ func ParseKeys(path string, text []byte) ([]Key, error) {
 	var keys []Key
 	for i, line := range strings.Split(string(text), "\n") {
 		n := i + 1
-		// Files of Windows may begin with a byte order mark, also where one was added to another.
+		// Windows files can start with a byte order mark, which ends up on a later line if files are concatenated.
 		content, _, _ := strings.Cut(strings.TrimPrefix(line, "\ufeff"), "#")
 		words := strings.Fields(content)
 		if len(words) == 0 {
@@ -194,7 +190,7 @@ func ParseKeys(path string, text []byte) ([]Key, error) {
 	return keys, nil
 }
 
-// parseKey reads the words of a key's line. Its errors repeat none of them.
+// parseKey parses the words of a key line. Its errors never quote them.
 func parseKey(words []string) (Key, error) {
 	if words[0] != keyVersion {
 		if version, ok := strings.CutPrefix(words[0], "awa"); ok && len(words) == 3 && len(version) == 1 &&
@@ -222,10 +218,8 @@ func parseKey(words []string) (Key, error) {
 	return newKey(role, b), nil
 }
 
-// WriteFile writes a new key file, with more keys of the role of the first if
-// there are any, that only its owner can read. It never
-// overwrites: an existing file is an *awa.Fault of awa.ErrBadInput. When it
-// returns without an error the file is on disk.
+// WriteFile writes a new key file that only its owner can read. The keys in more must have k's role. If the file
+// exists, the error is an *awa.Fault with awa.ErrBadInput. On success, the file is synced to disk.
 func WriteFile(path string, k Key, more ...Key) error {
 	dir, name := filepath.Split(path)
 	folder, err := openFolder(dir)
@@ -239,14 +233,12 @@ func WriteFile(path string, k Key, more ...Key) error {
 	return syncFolder(folder)
 }
 
-// openFolder opens a directory, so that all that is written and deleted lies in
-// it, whatever becomes of its path meanwhile.
+// openFolder opens a directory, so that later writes and deletions stay in it even if its path changes.
 func openFolder(path string) (*os.Root, error) {
 	return os.OpenRoot(cmp.Or(path, "."))
 }
 
-// writeNew writes a file that was not there, or leaves none; dir is the
-// directory's name for messages.
+// writeNew creates a new file, and removes it if writing fails. dir is the directory's name for messages.
 func writeNew(folder *os.Root, dir, name string, data []byte, mode fs.FileMode) error {
 	path := filepath.Join(dir, name)
 	f, err := folder.OpenFile(name, os.O_WRONLY|os.O_CREATE|os.O_EXCL, mode)
@@ -270,8 +262,7 @@ func writeNew(folder *os.Root, dir, name string, data []byte, mode fs.FileMode) 
 	return named(err, path)
 }
 
-// named puts the whole path into an error of os.Root, which names the last
-// part alone.
+// named puts the full path into an os.Root error, which has only the base name.
 func named(err error, path string) error {
 	if e, ok := err.(*fs.PathError); ok {
 		return &fs.PathError{Op: "open", Path: path, Err: e.Err}
@@ -279,7 +270,7 @@ func named(err error, path string) error {
 	return err
 }
 
-// syncFolder brings the names in a directory to the disk.
+// syncFolder syncs a directory's entries to disk.
 func syncFolder(folder *os.Root) error {
 	d, err := folder.Open(".")
 	if err != nil {

@@ -14,15 +14,14 @@ import (
 	"are-we-alive/pkg/awa"
 )
 
-// The format of a key: these three words with blanks between them. A program
-// that derives anything in another way counts the version up.
+// A key is three words separated by spaces. Any change to the derivation needs a new version.
 //
 //	awa1 member BASE64   the 32 bytes of a cluster key
 //	awa1 check BASE64    a check key: the check CA's seed (32 bytes), the
 //	                     member CA's public key (32 bytes)
 const keyVersion = "awa1"
 
-// The info strings of HKDF. Another text is another cluster.
+// The HKDF info strings. Changing them breaks compatibility with existing clusters.
 const (
 	infoMember = "are-we-alive awa1 member CA"
 	infoCheck  = "are-we-alive awa1 check CA"
@@ -37,12 +36,10 @@ func sizeOf(r awa.Role) int {
 	return 32
 }
 
-// Key is a cluster key (role awa.RoleMember) or a check key (awa.RoleCheck). Printing and
-// logging one shows its role and id, never the secret; only Line and FileText
-// give that. The zero Key is none.
+// Key is a cluster key (role awa.RoleMember) or a check key (awa.RoleCheck). Printing or logging it shows its role and
+// id. Only Line and FileText reveal the secret. The zero Key means no key.
 type Key struct {
-	// A function, since fmt calls no methods on a struct's unexported fields,
-	// and some of its verbs print what a pointer leads to.
+	// A function hides the secret from fmt, which calls no methods on unexported fields and can follow pointers.
 	open func() secret
 }
 
@@ -68,7 +65,7 @@ func (k Key) Role() awa.Role {
 	return k.open().role
 }
 
-// Check derives the check key; a check key is its own.
+// Check returns the check key derived from k, or k if it is already a check key.
 func (k Key) Check() Key {
 	if k.Role() != awa.RoleMember {
 		return k
@@ -76,7 +73,7 @@ func (k Key) Check() Key {
 	return newKey(awa.RoleCheck, append(expand(k.open().bytes, infoCheck), k.memberKey()...))
 }
 
-// Line returns the line that is in a key file. It holds the secret.
+// Line returns the key's line for a key file. It contains the secret.
 func (k Key) Line() string {
 	if k.open == nil {
 		return ""

@@ -14,9 +14,8 @@ import (
 	"are-we-alive/pkg/awa"
 )
 
-// Keyring holds the keys that one program accepts and its certificate out of
-// the first of them. Its configurations follow a change of either at the next
-// handshake. It is safe for concurrent use.
+// Keyring holds the keys that a program accepts, and its certificate, issued from the first key. Changes take effect at
+// the next handshake. It is safe for concurrent use.
 type Keyring struct {
 	now atomic.Pointer[holding]
 
@@ -32,27 +31,24 @@ type owner struct {
 	until     time.Time // when the certificate expires; zero for never
 }
 
-// holding is what a Keyring holds at a moment; nothing in it changes.
+// holding is an immutable snapshot of a Keyring.
 type holding struct {
 	keys    []Key
-	all     []authorities // of keys
+	all     []authorities // one for each key
 	own     tls.Certificate
 	members *x509.CertPool // whom a client accepts
 	callers *x509.CertPool // whom a server accepts
 	server  *tls.Config    // nil for a client
 }
 
-// NewAgent makes an agent's keyring. The keys must be cluster keys, all of
-// which it accepts; the uid and the node's name go into its certificate, where
-// clients look for them. An error is an *awa.Fault when the keys are no
-// cluster keys.
+// NewAgent returns an agent's keyring, which accepts all the keys. The uid and node name go into its certificate for
+// clients to verify. The error is an *awa.Fault if the keys are not cluster keys.
 func NewAgent(keys []Key, uid, name string) (*Keyring, error) {
 	return newKeyring(keys, owner{role: awa.RoleMember, agent: true, uid: uid, name: name})
 }
 
-// NewClient makes the keyring of a program that asks agents, in a role. A
-// cluster key can take both roles, a check key Check only. An error is an
-// *awa.Fault when the keys can't do it.
+// NewClient returns a client's keyring for a role. A cluster key allows both roles, a check key only awa.RoleCheck. The
+// error is an *awa.Fault if the keys don't allow the role.
 func NewClient(keys []Key, role awa.Role) (*Keyring, error) {
 	return newKeyring(keys, owner{role: role})
 }
@@ -65,20 +61,19 @@ func newKeyring(keys []Key, o owner) (*Keyring, error) {
 	return k, nil
 }
 
-// SetKeys takes other keys from now on, as after a key file was read again.
-// Handshakes under way end with the old ones. An error leaves all as it was.
+// SetKeys replaces the keys, for example after a reload. Running handshakes finish with the old keys. On error, nothing
+// changes.
 //
-// A rotation passes no moment at which two programs refuse each other when
-// every program takes each of these steps before any takes the next one:
-// old; old, new; new, old; new.
+// To rotate keys without refused connections, complete each step on all programs before starting the next: [old], [old,
+// new], [new, old], [new].
 func (k *Keyring) SetKeys(keys []Key) error {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	return k.change(keys, k.owner)
 }
 
-// SetIdentity takes another uid and node name into an agent's certificate, as
-// after its node was renamed. An error leaves all as it was.
+// SetIdentity changes the uid and node name in an agent's certificate, for example after a rename. On error, nothing
+// changes.
 func (k *Keyring) SetIdentity(uid, name string) error {
 	k.mu.Lock()
 	defer k.mu.Unlock()
@@ -155,21 +150,19 @@ func base() *tls.Config {
 	}
 }
 
-// serverConfig is the configuration for one handshake of an agent. crypto/tls
-// must not verify the client's certificate itself: it would check the signatures of
-// whatever chain a stranger shows, a hundred of the costliest kind.
+// serverConfig returns an agent's configuration for a handshake. crypto/tls must not verify the client's certificate
+// itself, because a stranger's chain could make it check a hundred expensive signatures.
 func (h *holding) serverConfig() *tls.Config {
 	c := base()
 	c.Certificates = []tls.Certificate{h.own}
 	c.ClientAuth = tls.RequireAnyClientCert
-	c.ClientCAs = h.callers // whose names the client gets
+	c.ClientCAs = h.callers // only to send the CA names to the client
 	c.VerifyConnection = h.acceptClient
 	return c
 }
 
-// Server returns an agent's configuration for its listeners. It stays good over
-// every change of the keyring. It panics for a client's keyring. Listener, which uses it,
-// can also say why a handshake failed.
+// Server returns an agent's listener configuration, which follows changes to the keyring. It panics for a client's
+// keyring. Listener uses it, and also reports why handshakes fail.
 func (k *Keyring) Server() *tls.Config {
 	if k.now.Load().server == nil {
 		panic("trust: a client's keyring can't serve")
@@ -183,18 +176,16 @@ func (k *Keyring) Server() *tls.Config {
 
 // Target says which agent a client means to reach.
 type Target struct {
-	// UID is the agent's; its certificate must hold it. When it is "", Name
-	// counts, the node's name; when that is "" too, any agent of the cluster
-	// will do.
+	// UID is the uid that the agent's certificate must have. If it is "", the certificate must have the node name Name.
+	// If both are "", any agent of the cluster is accepted.
 	UID, Name string
 	// Addr is ignored.
 	Addr string
 }
 
-// Client returns the configuration for one connection to a target: make it again
-// for each, it is cheap, and an old one does not follow a change of the
-// keyring. The agent's certificate is verified against the member CAs and the
-// name that stands for the target; ClientError returns what a failure means.
+// Client returns the configuration for one connection to a target. Call it for each connection: it is cheap, and the
+// result doesn't follow changes to the keyring. The agent's certificate is verified against the member CAs and the
+// target's name. ClientError explains failures.
 //
 // A target without uid and name is for a client that knows an address only,
 // such as check_awa or a joining agent: anyone who answers is a member of the
@@ -207,8 +198,8 @@ func (k *Keyring) Client(t Target) *tls.Config {
 	// As for a server: the certificate is verified by VerifyConnection.
 	c.InsecureSkipVerify = true
 	c.VerifyConnection = func(s tls.ConnectionState) error { return h.acceptServer(s, c.ServerName) }
-	// Not Certificates: an agent that names no CA of ours must learn who
-	// asks, so that it can say what is wrong.
+	// Unlike Certificates, this sends our certificate even if the agent lists none of our CAs, so that the agent can
+	// report what is wrong.
 	c.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) {
 		return &h.own, nil
 	}
@@ -225,15 +216,14 @@ func (h *holding) serverName(t Target) string {
 	return AnyAgent
 }
 
-// Secure is Connect with the agent at an address, which has a uid if that is known: it makes
-// the connections of an api.Client speak TLS.
+// Secure calls Connect for the agent with the given uid, or for any agent if uid is "". It fits
+// api.ClientConfig.Secure.
 func (k *Keyring) Secure(ctx context.Context, conn net.Conn, addr, uid string) (net.Conn, error) {
 	return k.Connect(ctx, conn, Target{UID: uid})
 }
 
-// Connect makes a client's handshake with a target over an open connection,
-// within ctx. Its errors, and those of reading and writing later, are what
-// ClientError makes of them. When it fails, conn is closed.
+// Connect runs the client handshake with a target over conn, within ctx. Its errors, and later read and write errors,
+// pass through ClientError. If it fails, it closes conn.
 func (k *Keyring) Connect(ctx context.Context, conn net.Conn, t Target) (net.Conn, error) {
 	c := tls.Client(bound(conn), k.Client(t))
 	if err := c.HandshakeContext(ctx); err != nil {
@@ -244,14 +234,13 @@ func (k *Keyring) Connect(ctx context.Context, conn net.Conn, t Target) (net.Con
 	return &clientConn{c, k}, nil
 }
 
-// clientConn is a *tls.Conn whose errors are made plain.
+// clientConn is a *tls.Conn whose errors pass through ClientError.
 type clientConn struct {
 	*tls.Conn
 	keys *Keyring
 }
 
-// Read reads as tls.Conn does. A first one may bring the news that the agent
-// did not like our certificate.
+// Read reads as tls.Conn does. The first Read can report that the agent rejected our certificate.
 func (c *clientConn) Read(p []byte) (int, error) {
 	n, err := c.Conn.Read(p)
 	return n, c.keys.ClientError(err)
@@ -263,11 +252,9 @@ func (c *clientConn) Write(p []byte) (int, error) {
 	return n, c.keys.ClientError(err)
 }
 
-// RoleOf returns the role of the peer on a connection that was made with a
-// configuration of this keyring: which CA its certificate is of. It is asked
-// for each request, not once for a connection: when the peer's key was removed
-// since, or its certificate has expired, there is no role any more. It compares bytes: the handshake is
-// complete only after the certificate was verified, see accept.
+// RoleOf returns the peer's role, which depends on the CA that issued its certificate. The connection must use a
+// configuration from this keyring. Call it for each request, because a peer loses its role when its key is removed or
+// its certificate expires. It only compares bytes, because accept has verified the certificate during the handshake.
 func (k *Keyring) RoleOf(s tls.ConnectionState) (awa.Role, bool) {
 	if !s.HandshakeComplete || len(s.PeerCertificates) == 0 {
 		return "", false

@@ -13,14 +13,11 @@ import (
 	"are-we-alive/pkg/awa"
 )
 
-// Listener makes the connections of another listener speak TLS with the
-// keyring's Server configuration. A handshake that fails is passed to failed,
-// once for each connection, with what ServerError makes of it; failed may be
-// called from many goroutines at once, as often as strangers like. A client
-// that speaks plain HTTP gets an answer that says so.
+// Listener wraps inner with TLS, using the keyring's Server configuration. It calls failed once for each failed
+// handshake, with the error from ServerError. The calls can be concurrent and are not rate-limited. A plain HTTP client
+// gets an answer that explains the problem.
 //
-// A connection bounds no time by itself: its user sets deadlines before the
-// handshake, which the first Read or Write does unless Handshake was called.
+// Connections have no timeouts, so set deadlines before the handshake. It runs at the first Read, Write or Handshake.
 func (k *Keyring) Listener(inner net.Listener, failed func(remote net.Addr, err error)) net.Listener {
 	return tlsListener{inner, k, k.Server(), failed}
 }
@@ -105,11 +102,9 @@ func answerPlain(c net.Conn) {
 // lingerTime bounds linger.
 const lingerTime = 500 * time.Millisecond
 
-// linger reads on for a moment before a connection is closed. Closing with
-// unread bytes resets it, and the other side's system may then drop what we
-// said last: the alert or the answer that says to its user what is wrong. When
-// maxHandshake bytes were read, it waits without reading: what a client still
-// sends stays in the system's buffer, and it has the time to read.
+// linger drains a connection briefly before it is closed. Closing with unread data resets it, and the peer's kernel may
+// then drop our alert or answer. After maxHandshake bytes, linger only waits, which still gives the client time to
+// read.
 func linger(c net.Conn) {
 	until := time.Now().Add(lingerTime)
 	c.SetReadDeadline(until)
@@ -121,10 +116,8 @@ func linger(c net.Conn) {
 	}
 }
 
-// PlainListener is for an agent without a key: it leaves the connections of
-// another listener as they are, and calls failed, as Listener does, when a
-// client begins to speak TLS. What that client gets is the HTTP server's
-// answer to something that is not HTTP.
+// PlainListener wraps inner for an agent without a key. It passes data through unchanged, and calls failed if a client
+// starts a TLS handshake. That client gets the HTTP server's answer to a malformed request.
 func PlainListener(inner net.Listener, failed func(remote net.Addr, err error)) net.Listener {
 	return plainListener{inner, failed}
 }

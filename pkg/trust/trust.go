@@ -1,10 +1,9 @@
-// Package trust turns a cluster's one secret into mutual TLS: keys and their
-// files, the certificate authorities that follow from a key, the certificates
-// that agents and clients mint from them, roles, and TLS configurations. Other programs can
-// use this package: its exported names keep working.
+// Package trust derives mutual TLS from a cluster's single secret. It provides keys and key files, the certificate
+// authorities derived from a key, agent and client certificates, roles, and TLS configurations. Other programs can use
+// this package: its exported names keep working.
 //
-// It owns who is let in; what a role may call is the API's business. It knows
-// no HTTP but one answer, for a client that speaks no TLS.
+// It decides who can connect; the API decides what each role can call. Its only HTTP is the answer to a client that
+// doesn't use TLS.
 //
 // # From a key to certificates
 //
@@ -21,48 +20,36 @@
 // enough to mint certificates of the check role and to recognise members, and
 // nothing else can be derived from it.
 //
-// A server accepts certificates of both CAs, a client those of the member CA
-// only. Which CA issued the peer's certificate is its role.
+// A server accepts certificates from both CAs, and a client only from the member CA. The issuing CA determines the
+// peer's role.
 //
-// # What a stranger costs
+// # Cost of unauthenticated peers
 //
-// Both sides look at a peer's certificate before any signature is checked,
-// see accept: its key is of Ed25519, and its CA is among ours by name and key
-// id. Certificates behind it are ignored, so no chain is ever searched.
-// Then its one signature is verified, and only then the peer's proof that it
-// has the key. Until a handshake is complete at most 8 KiB are read of the
-// peer (maxHandshake), with what is read and thrown away after a refusal; so
-// what its hello and its certificates take to parse is bounded too, to well
-// below a millisecond. An ordinary stranger costs an agent a key exchange
-// and a signature of its own, about a quarter of a millisecond.
+// Before checking any signature, both sides check that the peer's certificate has an Ed25519 key and names one of our
+// CAs by name and key id (see accept). Further certificates are ignored, so there is no chain search. Next they verify
+// the certificate's signature, and last the peer's proof that it has the key. At most 8 KiB (maxHandshake) are read
+// before the handshake completes, including data discarded after a refusal, so parsing takes well under a millisecond.
+// A typical stranger costs an agent one key exchange and one signature, about a quarter of a millisecond.
 //
-// What nothing here bounds: the time of a handshake, which is for the user of
-// a Listener or of Connect, and how many there are at a time. After the
-// handshake crypto/tls ends a connection after 16 records without data in a
-// row: key updates, tickets, empty ones.
+// The user of Listener or Connect must limit the duration and number of handshakes. After the handshake, crypto/tls
+// closes a connection after 16 consecutive records without data (key updates, tickets, empty records).
 //
 // # Names
 //
-// An agent's certificate holds names under awa.internal. ICANN keeps .internal
-// for private use for ever: nobody can own such a name in public, no public
-// authority may sign one, and an administrator may still point agent.awa.internal
-// at an agent in their own DNS or in /etc/hosts. Any stranger can make an agent
-// show its certificate, before it knows who asks. So it has no node name,
-// no host and no cluster id: a node's name is there as a keyed hash that only
-// holders of a key can compute. The uid is in the clear, 128 random bits.
+// An agent's certificate has names under awa.internal. ICANN reserves .internal for private use, so no one can own such
+// a name and no public CA can sign it, but an administrator can point agent.awa.internal at an agent in private DNS or
+// /etc/hosts. An agent shows its certificate before it authenticates the client, so the certificate has no host name or
+// cluster id. The node name appears only as a keyed hash that needs a key to compute. The uid, 128 random bits, is in
+// the clear.
 //
-// The check of names is for truth, not for security: an address that B took
-// over must not say that A is alive. Every member could mint any name.
+// Names are checked for correctness, not security: if B takes over A's address, A must not appear alive. Any member can
+// mint any name.
 //
 // # Time
 //
-// Nothing expires but what ExportUntil writes: certificates are valid from 1970 to 9999, the
-// agents' own ones too, and so none has to be renewed while an agent runs. A
-// liveness checker that goes blind because a clock is wrong would be wrong
-// itself; 1970 is where a board without a battery starts to count. A shorter
-// life of a certificate would protect nothing, since anyone who can read it in
-// memory can read the key beside it, and mint another one. What ends a
-// certificate's life is the rotation of the key: a Keyring that no longer
-// holds the key refuses it, on open connections too. Each change of a Keyring
-// mints a new certificate.
+// Certificates, including the agents' own, are valid from 1970 to 9999 and need no renewal. Only those from ExportUntil
+// expire. A wrong clock must not break a liveness checker, and a board without a battery starts at 1970. A shorter
+// lifetime would protect nothing, because anyone who can read a certificate in memory can also read the key and mint
+// another. To revoke a certificate, rotate its key: a Keyring without the key refuses it, even on open connections.
+// Each change to a Keyring mints a new certificate.
 package trust
