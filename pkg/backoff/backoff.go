@@ -28,10 +28,10 @@ func (b *Backoff) Next() time.Duration {
 	return pause*3/4 + rand.N(pause/2+1)
 }
 
-// Wait waits for the next pause, or until ctx ends, and returns the error of ctx then.
+// Wait sleeps for the next pause. If ctx ends first, it returns ctx.Err().
 func (b *Backoff) Wait(ctx context.Context) error { return Wait(ctx, b.Next()) }
 
-// Wait waits for a pause, or until ctx ends, and returns the error of ctx then.
+// Wait sleeps for pause. If ctx ends first, it returns ctx.Err().
 func Wait(ctx context.Context, pause time.Duration) error {
 	t := time.NewTimer(pause)
 	defer t.Stop()
@@ -43,8 +43,8 @@ func Wait(ctx context.Context, pause time.Duration) error {
 	}
 }
 
-// Poll waits until a condition holds, looking again after pauses from first up to most. It
-// returns the error of ctx when that ends before.
+// Poll waits until condition returns true, with pauses that grow from first to most. If ctx ends first, it returns
+// ctx.Err().
 func Poll(ctx context.Context, first, most time.Duration, condition func() bool) error {
 	for b := New(first, most); !condition(); {
 		if err := b.Wait(ctx); err != nil {
