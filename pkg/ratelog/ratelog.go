@@ -7,10 +7,10 @@ import (
 	"time"
 )
 
-// Every is how often a line of one kind may be written.
+// Every is the minimum interval between two lines of one kind.
 const Every = time.Minute
 
-// maxKinds bounds what a Limiter remembers.
+// maxKinds limits the kinds that a Limiter tracks.
 const maxKinds = 1000
 
 // Limiter lets one line of each kind through per minute. The zero Limiter is ready. It is
@@ -20,10 +20,10 @@ type Limiter struct {
 	kinds map[string]*kind
 }
 
-// kind is what was written of one kind.
+// kind is the state for one kind of line.
 type kind struct {
 	at      time.Time // of the last line
-	leftOut int       // since then
+	leftOut int       // lines suppressed since then
 }
 
 // Allow reports whether a line of a kind may be written now, and how many were left out
