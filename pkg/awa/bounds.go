@@ -10,29 +10,27 @@ import (
 	"unicode/utf8"
 )
 
-// Limits that an agent keeps to in what it sends.
+// Limits on the values that an agent sends.
 const (
 	// MaxWord is how many characters an id, a version or a code may have.
 	MaxWord = 64
 	// MaxText is how many bytes a sentence may have. A longer one is cut.
 	MaxText = 1000
-	// MaxNumber is the largest state, change, node id, Raft index or term. It
-	// is the largest number of bbolt's and Raft's readers and of Influx.
+	// MaxNumber is the largest state, change, node id, Raft index or term. It is the most that Influx and the code that
+	// reads bbolt and Raft data can handle.
 	MaxNumber = math.MaxInt64
-	// MaxEpoch is the largest epoch of a history. Each recovery adds one, and
-	// none must ever pass the end of the numbers.
+	// MaxEpoch is the largest epoch of a history. Each recovery adds one, which must never overflow.
 	MaxEpoch = math.MaxUint32
 	// MaxNodes is how many nodes a list may have, see List.Fits.
 	MaxNodes = 20_000
-	// MaxRead is how many nodes of an answer are read. Older programs let a list become longer than
-	// MaxNodes, and it must be read to be made shorter.
+	// MaxRead is the most nodes accepted in an answer. Older releases let a list exceed MaxNodes, and such a list must
+	// be readable so that it can be shortened.
 	MaxRead = 2 * MaxNodes
-	// MaxVoters is how many voters an answer may name. There are at most five,
-	// and more only while one takes another's place.
+	// MaxVoters is the most voters in an answer. A cluster has more than five only while a voter is being replaced.
 	MaxVoters = 16
-	// MaxSeenBy is how many agents may be named that gave a second opinion.
+	// MaxSeenBy is the most agents that a second opinion can name.
 	MaxSeenBy = 64
-	// MaxSees is how many nodes a ping may name that its sender does not see.
+	// MaxSees is the most nodes that a ping answer can report as not seen.
 	MaxSees = 512
 	// MaxFlapping is the most changes of a verdict that are counted.
 	MaxFlapping = 1000
@@ -44,9 +42,8 @@ const (
 	MaxUnix = 253_402_300_799
 )
 
-// CleanText makes a sentence of another program fit to be shown: at most
-// MaxText bytes on one line of valid UTF-8, in which nothing is invisible or
-// speaks to a terminal.
+// CleanText sanitizes untrusted text for display. It truncates s to MaxText bytes, and returns one line of valid UTF-8
+// without invisible or control characters.
 func CleanText(s string) string {
 	if len(s) > MaxText {
 		const mark = "…"
@@ -67,8 +64,7 @@ func CleanText(s string) string {
 	}, s)
 }
 
-// checkWord checks an id or another short word.
-// "" is one only when it may be missing.
+// checkWord checks an id or another short word. It accepts "" only if missing is set.
 func checkWord(field, s string, missing bool) error {
 	if s == "" && missing {
 		return nil
@@ -121,7 +117,7 @@ func checkNameIn(field, name string, optional bool) error {
 	return inField(field, CheckName(name))
 }
 
-// checkTime says what is wrong with a moment. The zero time is none.
+// checkTime returns an error unless t is zero or in the years 1970 to 9999.
 func checkTime(field string, t time.Time) error {
 	if !t.IsZero() && (t.Unix() < 0 || t.Unix() > MaxUnix) {
 		return fmt.Errorf("%s is in the year %d: it must be from 1970 to 9999", field, t.UTC().Year())
@@ -133,5 +129,5 @@ func checkHistory(h History) error {
 	return cmp.Or(checkRange("the history's epoch", h.Epoch, MaxEpoch), checkWord("the history's id", h.ID, h == History{}))
 }
 
-// Check reports whether this can be the code of an error.
+// Check returns an error if c is not a well-formed error code.
 func (c Code) Check() error { return checkWord("code", string(c), false) }
