@@ -166,7 +166,7 @@ func (p *pool) close(forGood bool) {
 			c.Close()
 		}
 	}
-	p.idle, p.count, p.closed = nil, 0, forGood
+	p.idle, p.count, p.closed = nil, 0, p.closed || forGood
 	p.round++
 }
 

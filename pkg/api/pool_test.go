@@ -80,10 +80,10 @@ func TestPool(t *testing.T) {
 			}
 		},
 		"closes all, for now or for good": func(t *testing.T, p *pool) {
-			for _, forGood := range []bool{false, true} {
+			for i, forGood := range []bool{false, true, false} {
 				before := give(p, "a")
 				p.close(forGood)
-				if after := give(p, "a"); !before.closed || after.closed != forGood {
+				if after := give(p, "a"); !before.closed || after.closed != (i > 0) {
 					t.Errorf("for good %v: closed are %v and %v", forGood, before.closed, after.closed)
 				}
 			}
