@@ -111,8 +111,8 @@ func (h *handler) view(ctx *fasthttp.RequestCtx, _ awa.Caller) error {
 // --ping-timeout, 10 s. Refusing a request loses an opinion, which can make an unreachable node look dead.
 const probeTimeout = 22 * time.Second
 
-// maxProbe limits the node ids in one probe request, which covers all nodes that did not answer.
-const maxProbe = 1 << 14
+// maxProbe is the most node ids in a request for second opinions. One request has all nodes that did not answer.
+const maxProbe = awa.MaxNodes
 
 // probe returns a second opinion: this agent's own pings of some nodes.
 func (h *handler) probe(ctx *fasthttp.RequestCtx, from awa.Caller) error {
