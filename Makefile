@@ -157,7 +157,7 @@ lint: ## gofmt, go vet, staticcheck.
 manual: ## The man pages, the shells' completions and the help texts of the tests, again from the flags of the programs.
 	$(GO) test -count 1 -run '^(TestManual|TestHelp_golden|TestGolden)$$/(help|usage)' ./agent ./check -update
 
-bench: build ## Times of edits, sweeps and check_awa beside yardsticks; some minutes.
+bench: build ## Times of edits, sweeps and check_awa beside yardsticks; twenty minutes.
 	$(GO) run ./test/bench
 
 clean: ## Remove what was built.

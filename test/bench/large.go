@@ -30,7 +30,6 @@ func large(ctx context.Context, b *bench) error {
 			return fmt.Errorf("%d nodes: %w", n, err)
 		}
 	}
-	b.atMost("GET /v1/status of ten times the nodes, times as long", ms(b.statusTook[1])/ms(b.statusTook[0]), 11, "%.1f")
 	return nil
 }
 
@@ -175,7 +174,6 @@ func (b *bench) statusOf(ctx context.Context, n int, of nodesOf, f *fakes) (err 
 	if of.name != "answer" {
 		return nil
 	}
-	b.statusTook = append(b.statusTook, median(took[1:]))
 	return b.viewsOf(ctx, n, a, web, median(took[1:]))
 }
 

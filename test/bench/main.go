@@ -2,7 +2,7 @@
 // same run wherever there is one. It is what `make bench` runs, after the
 // programs were built into bin:
 //
-//	go run ./test/bench              everything, about six minutes
+//	go run ./test/bench              everything, about twenty minutes
 //	go run ./test/bench -only edits  one part
 //
 // A figure that misses its aim is printed as missed and is not a failure, since
@@ -57,6 +57,7 @@ func parts() []part {
 		{"tls", "TLS: handshakes, a sweep, and idle connections beside those without TLS", tlsCosts},
 		{"connections", "memory of kept connections: fasthttp beside net/http", connections},
 		{"large", "long lists, an awa-agent process and nodes on loopback", large},
+		{"growth", "GET /v1/status of 10,000 nodes and of 1,000, in turns", growth},
 		{"detection", "deaths among awa-agent processes", detection},
 		{"background", "the background sweeps of an awa-agent process with TLS, default timing", background},
 		{"page", "the page of an awa-agent process, all nodes on it", page},
@@ -125,7 +126,6 @@ type bench struct {
 	*report
 	dir string // for the part that runs; empty when it begins
 
-	statusTook []time.Duration // by the part large, for each size of the list
 }
 
 // run measures the parts that are asked for.
