@@ -403,9 +403,10 @@ func TestLook_mismatch(t *testing.T) {
 
 // TestCallers connects with a port of this server.
 func TestCallers(t *testing.T) {
-	for listen, host := range map[string]string{"127.0.0.1:0": "127.0.0.1", "[::1]:0": "::1", ":0": "127.0.0.1"} {
+	for listen, host := range map[string]string{"127.0.0.1": "127.0.0.1", "::1": "::1", "": "127.0.0.1"} {
 		t.Run(listen, func(t *testing.T) {
-			l, err := net.Listen("tcp", listen)
+			_, port, _ := net.SplitHostPort(testaid.FreeAddr(t)) // which no other program has at another address
+			l, err := net.Listen("tcp", net.JoinHostPort(listen, port))
 			if err != nil {
 				testaid.Skip(t, err)
 			}
@@ -413,7 +414,6 @@ func TestCallers(t *testing.T) {
 			if got := Callers(l.Addr().String()); len(got) > 0 {
 				t.Errorf("before anybody calls, %v do", got)
 			}
-			_, port, _ := net.SplitHostPort(l.Addr().String())
 			conn, err := net.Dial("tcp", net.JoinHostPort(host, port))
 			testaid.NoError(t, err)
 			defer conn.Close()
