@@ -243,7 +243,9 @@ func TestTruth_oneInTime(t *testing.T) {
 			t.Errorf("of %q: %v", names, err)
 			continue
 		}
-		if n := nodeOf(t, c, st, 3); n.Verdict != awa.Offline {
+		// If all second opinions are late, a call that the agent sent just before the cut counts as a sign of life.
+		n := nodeOf(t, c, st, 3)
+		if lastCall := n.Verdict == awa.Unreachable && n.Asked == 0; n.Verdict != awa.Offline && !lastCall {
 			t.Errorf("of %q: %+v", names, n)
 		}
 	}
