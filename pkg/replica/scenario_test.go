@@ -394,7 +394,7 @@ func TestLab_UntilOnline(t *testing.T) {
 			t.Fatal("it ended before the node went away")
 		}
 		l.until("it has ended without the node having been away", func() bool { return node().Maintenance == "" })
-		if took := time.Since(began); took < time.Hour {
+		if took := time.Since(began); took < time.Hour-2*time.Second { // the list has its start in whole seconds
 			t.Errorf("that took %v", took)
 		}
 	})
