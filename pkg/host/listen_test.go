@@ -19,9 +19,13 @@ func TestUserOf(t *testing.T) {
 	ln, err := net.Listen("tcp", "127.0.0.1:0")
 	testaid.NoError(t, err)
 	defer ln.Close()
-	conn, err := net.Dial("tcp", ln.Addr().String())
+	// A source port that the kernel picks can be shared with another program's connection.
+	from, err := net.ResolveTCPAddr("tcp", testaid.FreeAddr(t))
+	testaid.NoError(t, err)
+	conn, err := (&net.Dialer{LocalAddr: from}).Dial("tcp", ln.Addr().String())
 	testaid.NoError(t, err)
 	defer conn.Close()
+	conn.(*net.TCPConn).SetLinger(0) // so that the port is free for the next run
 	_, taken := net.Listen("tcp", conn.LocalAddr().String())
 	if !IsTaken(taken) {
 		t.Errorf("the port of a connection: %v", taken)
