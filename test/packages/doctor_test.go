@@ -43,7 +43,8 @@ setting() { sed -i "s|^{|{$1, |" $C; }
 script() { printf "$1" >$N; chmod 755 $N; setting "\"on_event\": \"$N\""; }
 stranger() { systemctl stop awa-agent; systemd-run -q --unit=stranger perl -MIO::Socket::INET -e '
 	$$s = IO::Socket::INET->new(Listen => 9, LocalPort => 25483, ReuseAddr => 1);
-	while ($$c = $$s->accept) { print $$c "HTTP/1.0 404 No\r\n\r\n"; close $$c }'; }
+	while ($$c = $$s->accept) { print $$c "HTTP/1.0 404 No\r\n\r\n"; close $$c }'
+	timeout 60 sh -c 'until grep -q ":638B 00000000:0000 0A" /proc/net/tcp; do sleep 0.05; done'; } # listens at 25483
 block() { nft add rule inet filter input iif != lo $1 drop; }
 open() { nft flush chain inet filter input; }
 away() { systemctl stop awa-agent; rm -rf /root/away; mkdir /root/away; mv $D/* /root/away; }
