@@ -261,7 +261,7 @@ func unknownSettings(s doctor.Server) (found []doctor.Finding) {
 	return found
 }
 
-// readingWithin limits the wait for validating a configuration, which needs DNS lookups if there is no key.
+// readingWithin is the timeout for validating a configuration. Without a key, validation makes DNS lookups.
 const readingWithin = 400 * time.Millisecond
 
 // configured is the result of reading a configuration as awa-agent run does.

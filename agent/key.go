@@ -54,7 +54,7 @@ func (f keyFlag) keys() ([]trust.Key, error) {
 	return keys, nil
 }
 
-// someKeys is like keys, but fails if there is no key file.
+// someKeys is like keys, but returns an error if the key file is missing.
 func (f keyFlag) someKeys() ([]trust.Key, error) {
 	keys, err := f.keys()
 	if err == nil && keys == nil {

@@ -83,7 +83,7 @@ func (e usageError) Unwrap() error { return e.error }
 // steps that are already done are refused.
 var errEnded = errors.New("interrupted: it is safe to run the command again")
 
-// ending tells run how to handle a signal.
+// ending records whether run must wait for the command after a signal.
 type ending struct {
 	// serving is set once the agent serves. run then waits for it to shut down, which takes a few seconds at most.
 	serving atomic.Bool

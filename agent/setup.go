@@ -38,9 +38,9 @@ type setup struct {
 	check  func(ctx context.Context, std streams, args ...string) error
 	doctor func(ctx context.Context, std streams) error
 
-	config []byte // nil if there is no file yet
+	config []byte // nil if the configuration file doesn't exist
 	fields map[string]json.RawMessage
-	keys   []trust.Key // nil if there is no key file yet
+	keys   []trust.Key // nil if the key file doesn't exist
 	host   string      // name or address at which other servers reach this server
 	port   awa.Port
 	own    string // local address of the agent, HOST:PORT

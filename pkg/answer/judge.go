@@ -78,7 +78,7 @@ func (a *Agent) health(sweep watch.Result) health.Agent {
 	}
 }
 
-// nameOf returns the name of the agent with uid, or the uid and a note if it is no longer listed.
+// nameOf returns the name of the agent with the given uid. For an unlisted agent, it returns the uid and a note.
 func (a *Agent) nameOf(uid string) string {
 	if n, ok := a.Store.Agent(uid); ok {
 		return n.Name

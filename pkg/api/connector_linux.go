@@ -156,7 +156,7 @@ func (k *connector) close() {
 	k.endIfDone()
 }
 
-// endIfDone closes the epoll if the connector is closed and idle. The caller holds mu.
+// endIfDone closes the epoll instance once the connector is closed and idle. The caller must hold mu.
 func (k *connector) endIfDone() {
 	if k.closed && k.poll != nil && len(k.waiting) == 0 {
 		k.poll.Close()
