@@ -178,6 +178,11 @@ func (a *Agent) HasSwept() error {
 // LastStatus returns what the last background sweep saw.
 func (a *Agent) LastStatus() awa.ClusterStatus { return a.status(a.Watcher.Last()) }
 
+// WhyNoLeader returns why the list can't be changed according to the last background sweep, or "".
+func (a *Agent) WhyNoLeader() string {
+	return a.health(a.Watcher.Last().Current(a.Store.Nodes())).WhyNoLeader()
+}
+
 // status combines a sweep's result with this agent's own state. It omits nodes that were removed since the sweep.
 func (a *Agent) status(result watch.Result) awa.ClusterStatus {
 	m := a.Store.Meta()

@@ -217,5 +217,8 @@ type Meta struct {
 	// Index and Term are the last Raft log position that this agent's own Raft applied to the list, and State is
 	// the list's state at that position. They are 0 while the list is copied from other agents.
 	Index, Term, State uint64
-	Voters             VoterSet // the newest set that this agent's Raft committed
+	Voters             VoterSet // the newest committed set that this agent knows
 }
+
+// OnlyVoter reports whether this agent is the only voter, as far as it knows.
+func (m Meta) OnlyVoter() bool { return len(m.Voters.UIDs) == 1 && m.Voters.UIDs[0] == m.UID }

@@ -69,7 +69,7 @@ func TestPromise_Partition(t *testing.T) {
 				all.Go(func() {
 					err := refused(c, i)
 					for _, j := range many {
-						if !errors.Is(err, awa.ErrNoMajority) || !strings.Contains(err.Error(), c.Name(j)+" (") {
+						if !errors.Is(err, awa.ErrNoMajority) || !strings.Contains(err.Error(), c.Name(j)) {
 							t.Errorf("agent %d does not say that voter %s is missing: %v", i, c.Name(j), err)
 						}
 					}

@@ -46,22 +46,19 @@ func inCluster(t *testing.T, n int, test func(*testing.T, *cluster)) {
 			for _, a := range c.agents {
 				a.Disk.Close()
 				stop(t, a)
-				select {
-				case err := <-a.Failed():
-					t.Errorf("%s had to stop: %v", a.uid, err)
-				default:
+				if len(a.Disk.fatal) > 0 {
+					t.Errorf("%s had to stop: %v", a.uid, <-a.Disk.fatal)
 				}
 			}
 		})
 		for i, st := range c.lists {
-			dir, set := t.TempDir(), awa.ChangeSet{Cluster: testlist.Cluster, History: testlist.History}
-			found := func(st List, _ string, set awa.ChangeSet) error { return st.Init(set) }
+			found := List.Init
 			if i == 0 {
 				found = BootstrapFrom
 			}
-			testaid.NoError(t, found(st, dir, set))
+			testaid.NoError(t, found(st, awa.ChangeSet{Cluster: testlist.Cluster, History: testlist.History}))
 			a := New(Config{
-				List: st, Peers: peers{c, st.Meta().UID}, Dir: dir, Name: func(uid string) string { return uid },
+				List: st, Peers: peers{c, st.Meta().UID}, Name: func(uid string) string { return uid },
 				Log: slog.New(slog.NewTextHandler(&c.logs, nil)), Timing: Timing{Entries: 8},
 			})
 			c.agents = append(c.agents, a)
@@ -95,7 +92,7 @@ func (c *cluster) reach(from, to string) (*Consensus, bool) {
 // Dial implements Peers.
 func (p peers) Dial(ctx context.Context, uid string) (net.Conn, error) {
 	a, ok := p.reach(p.uid, uid)
-	if !ok || a.Accepts() != nil || ctx.Err() != nil {
+	if !ok || !a.Running() || ctx.Err() != nil {
 		return nil, net.ErrClosed
 	}
 	here, there := net.Pipe()
@@ -118,7 +115,7 @@ func (p peers) Ask(_ context.Context, _ bool, uids ...string) (all []awa.Self) {
 		}
 		self := awa.Self{UID: uid}
 		self.LogTerm, self.LogIndex = a.Last()
-		self.Leader, _ = a.Leader()
+		self.Leader, _, _ = a.Leader()
 		if v := a.list.Meta().Voters; v.Index > 0 {
 			self.Voters = &v
 		}
@@ -154,16 +151,17 @@ func (c *cluster) comeBack(i int) {
 }
 
 // seen returns what the agents know of each other.
-func (c *cluster) seen() (all []Agent) {
+func (c *cluster) seen() map[string]Agent {
+	all := map[string]Agent{}
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for _, a := range c.agents {
 		since, away := c.away[a.uid]
-		seen := Agent{UID: a.uid, Online: !away, For: time.Hour, Listed: true}
+		seen := Agent{Online: !away, For: time.Hour, Listed: true}
 		if away {
 			seen.For = time.Since(since)
 		}
-		all = append(all, seen)
+		all[a.uid] = seen
 	}
 	return all
 }
@@ -198,7 +196,7 @@ func (c *cluster) until(what string, holds func() bool) {
 func (c *cluster) votersAre(want ...int) func() bool {
 	return func() bool {
 		for i, a := range c.agents {
-			if slices.Contains(want, i) != a.votes(a.running()) {
+			if slices.Contains(want, i) != a.votes() {
 				return false
 			}
 		}
@@ -252,7 +250,7 @@ func (c *cluster) voters() (all []int) {
 }
 
 // TestCluster_RefusedEntries has a voter's disk fill up while entries are on their way to it, again and again. Each
-// time it gets what it missed: see maxInFlight.
+// time it gets what it missed: see MaxRPCsInFlight.
 func TestCluster_RefusedEntries(t *testing.T) {
 	inCluster(t, 3, func(t *testing.T, c *cluster) {
 		c.until("all vote", c.votersAre(0, 1, 2))
@@ -277,7 +275,7 @@ func TestCluster_SnapshotEndsOldLog(t *testing.T) {
 		c.until("all vote", c.votersAre(0, 1, 2, 3, 4))
 		for _, a := range c.agents {
 			a.cfg.Timing.Entries = 400 // a quarter stays
-			testaid.NoError(t, a.restart(func() error { return nil }))
+			testaid.NoError(t, a.Restart(func() error { return nil }))
 			time.Sleep(5 * time.Second)
 		}
 		c.until("one leads", func() bool { return c.leader() != nil })
@@ -307,7 +305,7 @@ func TestCluster_SnapshotEndsOldLog(t *testing.T) {
 		time.Sleep(time.Second)
 		for i, a := range c.agents {
 			if i != behind && a != old {
-				testaid.NoError(t, a.running().Snapshot().Error())
+				testaid.NoError(t, a.run.Load().Snapshot().Error())
 			}
 		}
 		c.comeBack(slices.Index(c.agents, old))
@@ -315,7 +313,7 @@ func TestCluster_SnapshotEndsOldLog(t *testing.T) {
 		testaid.Eventually(t, "it has the snapshot", func() bool { return old.list.State() == want })
 		time.Sleep(time.Second)
 		id := raft.ServerID(old.uid)
-		testaid.NoError(t, c.leader().running().LeadershipTransferToServer(id, raft.ServerAddress(id)).Error())
+		testaid.NoError(t, c.leader().run.Load().LeadershipTransferToServer(id, raft.ServerAddress(id)).Error())
 		time.Sleep(time.Second)
 		if !old.IsLeader() {
 			t.Fatal("the one with the old log does not lead")

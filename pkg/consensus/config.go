@@ -28,19 +28,18 @@ type List interface {
 	Decide([]awa.Entry) ([]awa.Outcome, error)
 	// Restore replaces the list with a snapshot taken at index and term of Raft's log.
 	Restore(changes []awa.Change, index, term uint64) error
-	// SetPlace records the last Raft entry applied to the list. 0, 0 means that Raft does not write the list.
-	SetPlace(index, term uint64) error
-	// Rebase drops the changes after state and moves the rest to history h. The cluster can change
-	// only at state 0.
-	Rebase(from, state uint64, cluster string, h awa.History, fork awa.Position) error
+	// SetPlace stores the last Raft entry applied to the list, and the voters. 0, 0 means that Raft does
+	// not write the list.
+	SetPlace(index, term uint64, voters awa.VoterSet) error
+	// Rebase cuts the list from one state back to another, and gives it the cluster, history, fork and
+	// voters of to. Raft then does not write the list.
+	Rebase(from, state uint64, to awa.Meta) error
 	// Room makes a test write and returns its error.
 	Room() error
 	// Writing returns how long the current write has been running, or 0 if there is none.
 	Writing() time.Duration
 	// SetVoters stores the set unless a newer one is stored.
 	SetVoters(awa.VoterSet) error
-	// ResetVoters stores the set unconditionally.
-	ResetVoters(awa.VoterSet) error
 }
 
 // Log is a voter's storage: opaque entries by index, and a few key-value pairs.
@@ -100,8 +99,6 @@ func (t Timing) WithDefaults() Timing {
 type Config struct {
 	List  List
 	Peers Peers
-	// Dir is the directory of Raft's snapshots.
-	Dir string
 	// Name returns the name of an agent by its uid, for the log.
 	Name   func(uid string) string
 	Timing Timing

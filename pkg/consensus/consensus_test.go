@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"net"
+	"slices"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -17,17 +18,13 @@ import (
 // TestConsensus_Stopped answers for a Raft that does not run, before its start, after its end and while it is held.
 func TestConsensus_Stopped(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		st, dir := founded(t)
-		c := newTestConsensus(t, st, dir)
+		c := newTestConsensus(t, founded(t))
 		idle := func(when string) {
 			t.Helper()
-			uid, part := c.Leader()
+			uid, current, part := c.Leader()
 			term, index := c.Last()
-			if c.Running() || c.IsLeader() || c.Stalled() || uid != "" || part || c.Term()+term+index != 0 {
+			if c.Running() || c.IsLeader() || c.Stalled() || uid != "" || part || current+term+index != 0 {
 				t.Errorf("%s it takes part in Raft", when)
-			}
-			if err := c.Accepts(); !errors.Is(err, awa.ErrStopping) {
-				t.Errorf("%s it accepts streams: %v", when, err)
 			}
 			here, there := net.Pipe()
 			if c.Accept(here); !closed(there) {
@@ -45,15 +42,15 @@ func TestConsensus_Stopped(t *testing.T) {
 		idle("before its start")
 		start(t, c)
 		testaid.Eventually(t, "it leads", c.IsLeader)
-		if uid, part := c.Leader(); uid != c.uid || !part || !c.Running() || c.Accepts() != nil || !c.Replicates() {
+		if uid, _, part := c.Leader(); uid != c.uid || !part || !c.Running() || c.list.Meta().Index == 0 {
 			t.Errorf("the leader is %q", uid)
 		}
-		testaid.NoError(t, c.Hold())
+		testaid.NoError(t, c.Hold(true))
 		start(t, c) // does nothing
 		if idle("while it is held"); !c.Held() {
 			t.Error("it is not held")
 		}
-		if err := c.Release(); err != nil || c.Held() {
+		if err := c.Hold(false); err != nil || c.Held() {
 			t.Fatal(err)
 		}
 		testaid.Eventually(t, "it leads again", c.IsLeader)
@@ -77,7 +74,7 @@ func (h heldDisk) AppendLog(first uint64, entries [][]byte) error {
 // holdDisk makes the only voter's log wait until release is called.
 func (c *cluster) holdDisk() (leader *Consensus, release func()) {
 	a, disk := c.agents[0], heldDisk{c.lists[0], make(chan struct{}, 1)}
-	testaid.NoError(c.t, a.restart(func() error { a.list = disk; return nil }))
+	testaid.NoError(c.t, a.Restart(func() error { a.list = disk; return nil }))
 	c.until("it leads", a.IsLeader)
 	disk.hold <- struct{}{}
 	return a, func() { <-disk.hold }
@@ -111,7 +108,7 @@ func TestPropose_late(t *testing.T) {
 		a, release := c.holdDisk()
 		defer release()
 		for range 200 { // it reads 64 at once, and keeps as many
-			a.running().Apply([]byte("{}"), time.Millisecond)
+			a.run.Load().Apply([]byte("{}"), time.Millisecond)
 		}
 		ctx, cancel := context.WithDeadline(t.Context(), time.Now().Add(-time.Second))
 		defer cancel()
@@ -131,14 +128,11 @@ func TestPropose_late(t *testing.T) {
 	})
 }
 
-// sleepTo lets a follower hear nothing for exactly so long.
-func sleepTo(c *Consensus, silence time.Duration) {
-	time.Sleep(silence - c.silence(c.running()))
-}
-
 func (c *Consensus) lastIndex() uint64 {
-	if r := c.running(); r != nil {
+	if r := c.run.Load(); r != nil {
 		return r.LastIndex()
 	}
 	return 0
 }
+
+func (c *Consensus) votes() bool { return slices.Contains(c.run.Load().voters(), c.uid) }

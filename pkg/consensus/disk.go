@@ -1,6 +1,7 @@
 package consensus
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -21,11 +22,11 @@ type Disk struct {
 	log     *slog.Logger
 	stop    chan struct{} // closed by Close
 	once    sync.Once
+	fatal   chan error // capacity 1: the first reason why the agent must stop
 
-	mu    sync.Mutex
-	code  awa.HealthCode // "" while the disk is writable
-	err   error
-	stuck chan struct{} // closed while the disk is unwritable
+	mu   sync.Mutex
+	code awa.HealthCode // "" while the disk is writable
+	err  error
 }
 
 // diskPause is the delay before a failed write is retried.
@@ -36,7 +37,7 @@ const diskPause = 250 * time.Millisecond
 const hangsAfter = 20 * time.Second
 
 func newDisk(room func() error, writing func() time.Duration, log *slog.Logger) *Disk {
-	return &Disk{room: room, writing: writing, log: log, stop: make(chan struct{}), stuck: make(chan struct{})}
+	return &Disk{room: room, writing: writing, log: log, stop: make(chan struct{}), fatal: make(chan error, 1)}
 }
 
 // Close makes Retry stop waiting. Call it when the agent stops.
@@ -53,17 +54,15 @@ func diskCode(err error) awa.HealthCode {
 	return ""
 }
 
-// Failed records a write error and reports whether it may be temporary. A nil Disk records nothing and
-// returns false.
+// Failed records a write error and reports whether it may be temporary.
 func (d *Disk) Failed(err error) bool {
 	code := diskCode(err)
-	if code == "" || d == nil {
+	if code == "" {
 		return false
 	}
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if d.code == "" {
-		close(d.stuck)
 		d.log.Error("the disk takes no writes: the node list can't be updated", "health",
 			string(code), "error", err)
 	}
@@ -89,13 +88,6 @@ func (d *Disk) Condition() awa.Condition {
 	return awa.Condition{}
 }
 
-// Stuck returns a channel that is closed while the disk is unwritable.
-func (d *Disk) Stuck() <-chan struct{} {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	return d.stuck
-}
-
 // probe makes a test write after a failure, and reports whether the disk has just recovered.
 func (d *Disk) probe() (again bool) {
 	d.mu.Lock()
@@ -106,7 +98,7 @@ func (d *Disk) probe() (again bool) {
 	}
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	d.code, d.err, d.stuck = "", nil, make(chan struct{})
+	d.code, d.err = "", nil
 	d.log.Info("the disk takes writes again")
 	return true
 }
@@ -127,5 +119,27 @@ func (d *Disk) Retry(write func() error) error {
 		case <-d.stop:
 			return ErrEnding
 		}
+	}
+}
+
+// must is Retry for a write that the agent can't go on without. Fatal returns its error too.
+func (d *Disk) must(what string, write func() error) error {
+	err := d.Retry(write)
+	if err != nil && !errors.Is(err, ErrEnding) {
+		select {
+		case d.fatal <- fmt.Errorf("%s: %w", what, err):
+		default:
+		}
+	}
+	return err
+}
+
+// Fatal waits for an error after which the agent must stop. It returns nil if ctx ends first.
+func (d *Disk) Fatal(ctx context.Context) error {
+	select {
+	case err := <-d.fatal:
+		return err
+	case <-ctx.Done():
+		return nil
 	}
 }

@@ -5,8 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"os"
-	"path/filepath"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -78,8 +76,8 @@ func (l *fullList) SetStable(key string, value []byte) error {
 
 // An agent that is started on a full disk answers meanwhile: each ping asks for what is below.
 func TestStart_FullDisk(t *testing.T) {
-	st, dir := founded(t)
-	c := newTestConsensus(t, st, dir)
+	st := founded(t)
+	c := newTestConsensus(t, st)
 	start(t, c)
 	stop(t, c)
 	disk := &fullList{Store: st, tried: make(chan struct{}, 1)}
@@ -136,11 +134,6 @@ func (b *badDisk) Stable(key string) (value []byte, ok bool, err error) {
 	return value, ok, err
 }
 
-func (b *badDisk) DigestAt(state uint64) (d awa.Digest, held bool, err error) {
-	err = b.try(func() error { d, held, err = b.Store.DigestAt(state); return err })
-	return d, held, err
-}
-
 func (b *badDisk) Changes(since uint64, limit int) (all []awa.Change, err error) {
 	err = b.try(func() error { all, err = b.Store.Changes(since, limit); return err })
 	return all, err
@@ -151,124 +144,49 @@ func (b *badDisk) Decide(entries []awa.Entry) (all []awa.Outcome, err error) {
 	return all, err
 }
 
-func (b *badDisk) Rebase(from, state uint64, cluster string, h awa.History, fork awa.Position) error {
-	return b.try(func() error { return b.Store.Rebase(from, state, cluster, h, fork) })
-}
-
 func (b *badDisk) SetStable(key string, value []byte) error {
 	return b.try(func() error { return b.Store.SetStable(key, value) })
 }
 
-func (b *badDisk) Init(set awa.ChangeSet) error {
-	return b.try(func() error { return b.Store.Init(set) })
-}
 func (b *badDisk) ClearLog() error { return b.try(b.Store.ClearLog) }
 
-func (b *badDisk) SetPlace(index, term uint64) error {
-	return b.try(func() error { return b.Store.SetPlace(index, term) })
+func (b *badDisk) SetPlace(index, term uint64, voters awa.VoterSet) error {
+	return b.try(func() error { return b.Store.SetPlace(index, term, voters) })
 }
 
-func (b *badDisk) ResetVoters(v awa.VoterSet) error {
-	return b.try(func() error { return b.Store.ResetVoters(v) })
-}
-
-// TestDiskFails_AtAnyStep has the disk fail at each step of what must not be left half done. The error is
-// returned, and the next try comes to the same end as one without errors.
-func TestDiskFails_AtAnyStep(t *testing.T) {
-	later := awa.History{Epoch: 2, ID: "0123456789abcdef"}
-	// found leaves a list with a change of Raft's, and two more in its log alone.
-	found := func(t *testing.T, st *store.Store, dir string) {
-		set := awa.ChangeSet{Cluster: testlist.Cluster, History: testlist.History, Changes: testlist.Changes(t, 1)}
-		testaid.NoError(t, BootstrapFrom(st, dir, set))
-		testaid.NoError(t, st.SetVoters(awa.VoterSet{Index: 3, UIDs: []string{st.Meta().UID}}))
-		testaid.NoError(t, st.SetPlace(3, 2)) // as Raft does with its snapshot
-		appendEdits(t, st, 4, 2)
-	}
-	adopt := func(other bool) func(*Consensus) error {
-		return func(c *Consensus) error {
-			if err := c.Finish(); err != nil || c.list.Meta().History == later {
-				return err
-			}
-			done, err := c.Adopt(Adoption{From: 1, Cluster: testlist.Cluster, History: later, Switch: other})
-			if err == nil && !done {
-				err = errors.New("it was not done")
-			}
-			return err
-		}
-	}
-	prepare := func(c *Consensus) error {
-		if err := c.Finish(); err != nil {
-			return err
-		}
-		_, _, err := c.prepare()
-		return err
-	}
+// TestPrepare_interrupted has the disk fail at each step of a start. The error is returned, and the next start comes
+// to the same end as one without errors.
+func TestPrepare_interrupted(t *testing.T) {
+	others := awa.VoterSet{Index: 9, UIDs: []string{"other"}}
 	for name, test := range map[string]struct {
-		before func(t *testing.T, st *store.Store, dir string)
-		do     func(*Consensus) error
-		state  uint64
-		leads  bool
+		before  func(*store.Store) error // on a sole voter with two edits in its log alone
+		state   uint64
+		votes   bool
+		dropped place // at least
 	}{
-		"found a cluster": {
-			before: func(*testing.T, *store.Store, string) {},
-			do: func(c *Consensus) error {
-				return BootstrapFrom(c.list, c.cfg.Dir, awa.ChangeSet{Cluster: "c", History: later, Changes: testlist.Changes(t, 2)})
-			},
-			state: 2, leads: true,
-		},
-		"follow another history": {before: found, do: adopt(true)},
-		"follow the same one":    {before: found, do: adopt(false)},
-		"start an only voter without a snapshot": {
-			before: func(t *testing.T, st *store.Store, dir string) {
-				found(t, st, dir)
-				testaid.NoError(t, os.RemoveAll(filepath.Join(dir, "snapshots")))
-			},
-			do: prepare, state: 3, leads: true,
-		},
-		"start an agent without a log": {
-			before: func(t *testing.T, st *store.Store, _ string) {
-				set := awa.ChangeSet{Cluster: testlist.Cluster, History: testlist.History, Changes: testlist.Changes(t, 1)}
-				testaid.NoError(t, st.Init(set))
-			},
-			do: prepare, state: 1,
-		},
+		"it goes on":           {func(*store.Store) error { return nil }, 0, true, place{}},
+		"it was held":          {func(st *store.Store) error { return Leave(st) }, 2, true, place{3, 4}},
+		"it has lost its base": {func(st *store.Store) error { return st.SetStable(baseKey, []byte("{}")) }, 2, true, place{3, 4}},
+		"it has lost its vote": {func(st *store.Store) error { return st.SetPlace(0, 0, others) }, 0, false, place{3, 4}},
+		"it was recovered":     {func(st *store.Store) error { _, err := Recover(st, 2, false); return err }, 2, true, place{}},
 	} {
-		t.Run(name, func(t *testing.T) {
-			begin := t.TempDir()
-			st, err := store.Open(filepath.Join(begin, "awa.db"))
-			testaid.NoError(t, err)
-			test.before(t, st, filepath.Join(begin, "raft"))
-			testaid.NoError(t, st.Close())
-			for step := 0; ; step++ {
-				at := t.TempDir()
-				testaid.NoError(t, os.CopyFS(at, os.DirFS(begin)))
-				st, err := store.Open(filepath.Join(at, "awa.db"))
-				testaid.NoError(t, err)
-				defer st.Close()
-				dir := filepath.Join(at, "raft")
-				c := newTestConsensus(t, st, dir)
-				bad := &badDisk{st, step}
-				c.list = bad
-				err = test.do(c)
-				if bad.left < 0 && !errors.Is(err, errDisk) {
-					t.Errorf("step %d failed, and the error is %v", step, err)
-				}
-				again := newTestConsensus(t, st, dir)
-				if bad.left < 0 {
-					err = test.do(again)
-				}
-				if err != nil {
-					t.Fatalf("step %d: %v", step, err)
-				}
-				config, err := again.configIndex()
-				if st.State() != test.state || config > 0 != test.leads {
-					t.Errorf("step %d: the list is at change %d, the voters are those of entry %d (%v)", step, st.State(), config, err)
-				}
-				if bad.left >= 0 {
-					return
-				}
+		for step, failed := 0, true; failed; step++ {
+			st := founded(t)
+			testaid.NoError(t, prepare(st))
+			appendEdits(t, st, 3, 2)
+			testaid.NoError(t, test.before(st))
+			bad := &badDisk{st, step}
+			err := prepare(bad)
+			if failed = bad.left < 0; failed != errors.Is(err, errDisk) {
+				t.Errorf("%s: at step %d the error is %v", name, step, err)
 			}
-		})
+			testaid.NoError(t, prepare(st))
+			b, end, err := logEnd(st)
+			if m := st.Meta(); err != nil || st.State() != test.state || m.Index > 0 != test.votes || m.OnlyVoter() != test.votes ||
+				end.Index > 0 != test.votes || test.dropped.after(b.Dropped) || test.votes && !end.after(b.Dropped) {
+				t.Errorf("%s: after step %d it has %+v and %+v up to %v (%v)", name, step, m, b, end, err)
+			}
+		}
 	}
 }
 
@@ -276,12 +194,11 @@ func TestDiskFails_AtAnyStep(t *testing.T) {
 // ends, and the agent stops.
 func TestRaftLog_DiskFails(t *testing.T) {
 	st := testlist.Open(t)
-	failed := make(chan error, 1)
-	l := raftLog{disk: st, fail: func(err error) { failed <- err }}
+	l := raftLog{st, newDisk(nil, nil, nil)}
 	testaid.NoError(t, st.Close())
 	var all sync.WaitGroup
 	all.Go(func() { t.Error("it went on:", l.Set([]byte("CurrentTerm"), bigEndian(1))) })
-	if all.Wait(); len(failed) == 0 {
+	if all.Wait(); len(l.disk.fatal) == 0 {
 		t.Error("the agent was not told to stop")
 	}
 }

@@ -27,22 +27,15 @@
 //     drops its log. At other times the agent writes the changes that it fetches.
 //   - A change, its node and Raft's applied index are written in one transaction, so replaying the
 //     log only adds missing changes.
-//   - The log that ends later may have more committed entries. An agent never votes for a candidate
-//     that lacks an entry that the agent has applied or dropped. After a start, it compares its log
-//     with the other voters' logs before it votes, because its disk may have been rolled back (see
-//     voteGuard).
+//   - An agent never votes for a candidate, not even for itself, that lacks an entry that the agent
+//     has dropped (see mayVote and mayLead).
 //   - Every voter change leaves a majority online, and the next change waits until all voters know
 //     the previous one.
-//   - An agent that stops being a voter drops its log but keeps its term and last vote. It does not
-//     start an election until its new log has caught up (see mayLead).
 //   - An agent trusts a voter set only if the set is in its own log or snapshot, or if a majority
 //     of the voters it knows confirms it.
 //
 // # What a crash leaves behind
 //
-// An operation with several steps is first recorded in the stable store, and Finish completes it at
-// the next start. The keys are awa.dropping (dropping the log and snapshots), awa.adopting (switching
-// to another list) and awa.rebootstrap (rebuilding the log from the list). An unfinished snapshot is a
-// *.tmp directory, which the next start removes. If the log lacks entries or a snapshot is unreadable,
-// a sole voter rebuilds both from the list. Any other voter drops them, and the leader resends them.
+// Everything is in awa.db. To leave Raft, switch lists or found a cluster takes one transaction, after
+// which Meta.Index is 0. The next Start does the rest, and can be interrupted anywhere (see prepare).
 package consensus

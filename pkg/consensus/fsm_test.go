@@ -3,14 +3,11 @@ package consensus
 import (
 	"bytes"
 	"errors"
-	"fmt"
 	"io"
 	"reflect"
-	"slices"
 	"strings"
 	"testing"
 
-	"github.com/goccy/go-json"
 	"github.com/hashicorp/raft"
 
 	"are-we-alive/pkg/awa"
@@ -24,130 +21,94 @@ func newTestFSM(t *testing.T, held []awa.Change) (*fsm, *store.Store) {
 	t.Helper()
 	st := testlist.New(t, held)
 	if n := len(held); n > 0 {
-		testaid.NoError(t, st.SetPlace(held[n-1].Index, held[n-1].Term))
+		testaid.NoError(t, st.SetPlace(held[n-1].Index, held[n-1].Term, awa.VoterSet{}))
 	}
-	return &fsm{
-		list: st, fail: func(err error) { t.Error(err) }, voters: func(awa.VoterSet) {},
-		opened: func() *raft.SnapshotMeta { return &raft.SnapshotMeta{} },
-	}, st
+	return &fsm{list: st, disk: newDisk(nil, nil, nil)}, st
 }
 
-// entry returns an entry of the voters' log.
-func entry(t *testing.T, index uint64, e awa.Edit) *raft.Log {
+// entry returns an entry of the voters' log that creates a node.
+func entry(t *testing.T, index uint64, name string) *raft.Log {
 	t.Helper()
-	b, err := encodeCommand(e)
+	b, err := encodeCommand(awa.Edit{Action: awa.Create, Data: []byte(`{"name":"` + name + `","host":"h","port":1}`)})
 	testaid.NoError(t, err)
 	return &raft.Log{Index: index, Term: 3, Type: raft.LogCommand, Data: b}
 }
 
+// configOf returns an entry of the voters' log that names the voters.
+func configOf(index uint64, uids ...string) *raft.Log {
+	var config raft.Configuration
+	for _, uid := range uids {
+		config.Servers = append(config.Servers, raft.Server{ID: raft.ServerID(uid), Address: raft.ServerAddress(uid)})
+	}
+	return &raft.Log{Index: index, Term: 3, Type: raft.LogConfiguration, Data: raft.EncodeConfiguration(config)}
+}
+
+// Each entry gets its own answer, and the snapshot has the newest voters.
+func TestFSM_ApplyBatch(t *testing.T) {
+	m, st := newTestFSM(t, nil)
+	answers := m.ApplyBatch([]*raft.Log{
+		entry(t, 1, "x"), configOf(2, "a"), {Index: 3, Data: []byte("?")}, configOf(4, "b"), entry(t, 5, "y"),
+	})
+	if answers[0].(awa.Outcome).Node.Name != "x" || !errors.Is(answers[2].(awa.Outcome).Err, awa.ErrBadInput) ||
+		answers[4].(awa.Outcome).Node.Name != "y" {
+		t.Errorf("the answers are %+v", answers)
+	}
+	m.Apply(configOf(2, "a")) // a replay
+	all, err := m.List()
+	want := awa.VoterSet{Index: 4, UIDs: []string{"b"}}
+	if err != nil || all[0].Index != 4 || !reflect.DeepEqual(st.Meta().Voters, want) ||
+		!reflect.DeepEqual(voterSet(all[0].ConfigurationIndex, all[0].Configuration.Servers), want) {
+		t.Errorf("the snapshot is %+v, the voters are %+v (%v)", all[0], st.Meta().Voters, err)
+	}
+}
+
 func TestFSM_DiskFails(t *testing.T) {
 	m, st := newTestFSM(t, nil)
-	var reason error
-	m.fail = func(err error) { reason = err }
 	testaid.NoError(t, st.Close())
 	for range 2 {
-		o := m.Apply(entry(t, 5, awa.Edit{Action: awa.Create, Data: []byte(`{"name":"x","host":"h","port":"1"}`)}))
-		if !errors.Is(o.(awa.Outcome).Err, awa.ErrUnknownOutcome) {
+		if o := m.Apply(entry(t, 5, "x")); !errors.Is(o.(awa.Outcome).Err, awa.ErrUnknownOutcome) {
 			t.Errorf("an edit without a disk gave %+v", o)
 		}
 	}
-	if reason == nil {
+	if len(m.disk.fatal) == 0 {
 		t.Error("the agent was not told to stop")
 	}
-	if _, err := m.Snapshot(); err == nil {
-		t.Error("a snapshot was taken of what is not on disk")
+	if err := (&sink{fsm: m}).Close(); !errors.Is(err, awa.ErrUnknownOutcome) {
+		t.Errorf("the log may be compacted, though the list lacks its entries: %v", err)
 	}
 }
 
-// takeSnapshot returns a snapshot as the agent keeps it.
-func takeSnapshot(t *testing.T, m *fsm) string {
-	t.Helper()
-	snap, err := m.Snapshot()
-	testaid.NoError(t, err)
-	b, err := json.Marshal(snap.(*snapshot).head)
-	testaid.NoError(t, err)
-	return string(b)
-}
-
-func TestFSM_RestoreChangesNothing(t *testing.T) {
+// A snapshot replaces a list that is behind it, whole or not at all.
+func TestSink(t *testing.T) {
 	all := testlist.Changes(t, 9)
-	few, _ := newTestFSM(t, all[:4])
+	from, _ := newTestFSM(t, all[:4])
 	var sent strings.Builder
-	head, err := headOf(few.list)
-	testaid.NoError(t, errors.Join(err, writeWhole(&sent, few.list, head)))
-	snap := sent.String()
-	for name, test := range map[string]struct{ snap, err string }{
-		"an older one":       {snap: snap},
-		"cut short":          {strings.Replace(snap, `"state":4`, `"state":12`, 1), "read change 5 of the snapshot: EOF"},
-		"another cluster":    {strings.Replace(snap, `"cluster":"c"`, `"cluster":"d"`, 1), "is not of this list"},
-		"another history":    {strings.Replace(snap, `"history":"1-`, `"history":"2-`, 1), "is not of this list"},
-		"another version":    {strings.Replace(snap, `"version":1`, `"version":3`, 1), "is not of this list"},
-		"no snapshot at all": {"", "read snapshot: EOF"},
-		"something else":     {"<html>", "read snapshot"},
-		"a change is missing": {strings.Replace(strings.Replace(snap, `"state":4`, `"state":10`, 1), `"ID":4`, `"ID":10`,
-			1), "change 4 of the snapshot says that it is change 10"},
-	} {
-		t.Run(name, func(t *testing.T) {
-			held := all[:2]
-			if test.err == "" {
-				held = all
-			}
-			m, st := newTestFSM(t, held)
-			err := m.Restore(io.NopCloser(strings.NewReader(test.snap)))
-			if (err == nil) != (test.err == "") || err != nil && !strings.Contains(err.Error(), test.err) {
-				t.Errorf("the restore ended with %v", err)
-			}
-			if got, err := st.Changes(0, 0); err != nil || !reflect.DeepEqual(got, held) {
-				t.Errorf("the list is now %+v (%v)", got, err)
-			}
-		})
-	}
-}
-
-// What an agent keeps as a snapshot is where its list was, and the list has
-// the changes: it is proven up to there, or the snapshot is refused.
-func TestFSM_RestorePosition(t *testing.T) {
-	all := testlist.Changes(t, 9)
-	from, _ := newTestFSM(t, all)
-	snap := takeSnapshot(t, from)
-	other := slices.Clone(all)
-	other[5].Data = strings.Replace(other[5].Data, "10.0.0.1", "10.0.0.2", 1)
+	testaid.NoError(t, writeSnapshot(&sent, from.list))
+	with := func(old, new string) string { return strings.Replace(sent.String(), old, new, 1) }
 	for name, test := range map[string]struct {
-		held []awa.Change
-		err  string
+		snap, err string
+		held, now int
 	}{
-		"the same list":  {all, ""},
-		"a longer list":  {testlist.Changes(t, 19), "has come to change 19"},
-		"an older list":  {all[:5], "has come to change 5"},
-		"an empty list":  {nil, "has come to change 0"},
-		"another change": {other, "digest"},
+		"a newer one":         {sent.String(), "", 2, 4},
+		"an older one":        {sent.String(), "", 9, 9},
+		"cut short":           {with(`"state":4`, `"state":12`), "read change 5 of the snapshot: EOF", 2, 2},
+		"another cluster":     {with(`"cluster":"c"`, `"cluster":"d"`), "is not of this list", 2, 2},
+		"another history":     {with(`"history":"1-`, `"history":"2-`), "is not of this list", 2, 2},
+		"another version":     {with(`"version":1`, `"version":3`), "is not of this list", 2, 2},
+		"something else":      {"<html>", "read the snapshot", 2, 2},
+		"a change is missing": {with(`"ID":4`, `"ID":10`), "change 10", 2, 2},
 	} {
-		t.Run(name, func(t *testing.T) {
-			m, _ := newTestFSM(t, nil)
-			st := testlist.New(t, test.held) // learned from others
-			m.list = st
-			err := m.Restore(io.NopCloser(strings.NewReader(snap)))
-			if (err == nil) != (test.err == "") || err != nil && !strings.Contains(err.Error(), test.err) {
-				t.Fatalf("the restore ended with %v", err)
-			}
-			want := uint64(len(all))
-			if test.err != "" {
-				want = 0
-			}
-			if st.Meta().State != want || int(st.State()) != len(test.held) {
-				t.Errorf("the list is proven up to change %d of %d", st.Meta().State, st.State())
-			}
-		})
-	}
-}
-
-// TestFSM_SnapshotOfRefusals names the last entry that was decided, though it made no change.
-func TestFSM_SnapshotOfRefusals(t *testing.T) {
-	m, st := newTestFSM(t, testlist.Changes(t, 2))
-	m.Apply(entry(t, 9, awa.Edit{Action: awa.Delete, Data: []byte(`{"id":7}`)}))
-	place := fmt.Sprintf(`"state":2,"digest":%q,"index":9,"term":3`, st.Position().Digest)
-	if snap := takeSnapshot(t, m); !strings.Contains(snap, place) {
-		t.Errorf("the snapshot is %s", snap)
+		m, st := newTestFSM(t, all[:test.held])
+		to, _ := m.Create(1, 1, 1, raft.Configuration{}, 1, nil)
+		io.WriteString(to, test.snap)
+		err := to.Close()
+		if based, _ := m.List(); (err == nil) != (test.err == "") || (err == nil) != (len(based) == 1) ||
+			err != nil && !strings.Contains(err.Error(), test.err) {
+			t.Errorf("%s: it ended with %v and %d snapshots", name, err, len(based))
+		}
+		if got, err := st.Changes(0, 0); err != nil || !reflect.DeepEqual(got, all[:test.now]) {
+			t.Errorf("%s: the list is now %+v (%v)", name, got, err)
+		}
 	}
 }
 
@@ -156,12 +117,11 @@ type pagedList struct{ List }
 
 func (pagedList) Changes(_ uint64, n int) ([]awa.Change, error) { return make([]awa.Change, n), nil }
 
-// TestWriteWhole_pages ends with the last change of the snapshot, on whichever page that is.
-func TestWriteWhole_pages(t *testing.T) {
-	const state = page + 15
+// TestEachChange_pages ends with the last change, on whichever page that is.
+func TestEachChange_pages(t *testing.T) {
 	var all bytes.Buffer
-	err := writeWhole(&all, pagedList{}, snapshotHead{State: state})
-	if lines := bytes.Count(all.Bytes(), []byte("\n")); err != nil || lines != 1+state {
-		t.Errorf("a snapshot of %d changes has %d lines (%v)", state, lines, err)
+	err := EachChange(pagedList{}, 5000, func(awa.Change) error { return all.WriteByte('.') })
+	if err != nil || all.Len() != 5000 {
+		t.Errorf("it read %d of 5000 changes (%v)", all.Len(), err)
 	}
 }

@@ -12,29 +12,31 @@ import (
 
 // raftLog adapts a Log to raft.LogStore and raft.StableStore.
 type raftLog struct {
-	disk  Log
-	fail  func(error) // stops the agent
-	guard *Disk       // if nil, failed writes are not retried
+	list Log
+	disk *Disk // only writes need it
 }
+
+// The keys under which raft stores its term and whom it voted for.
+const termKey, voteKey = "CurrentTerm", "LastVoteCand"
 
 // errNotFound must have exactly this text, because raft compares it (api.go).
 var errNotFound = errors.New("not found")
 
 // FirstIndex implements raft.LogStore.
 func (l raftLog) FirstIndex() (uint64, error) {
-	first, _, err := l.disk.LogBounds()
+	first, _, err := l.list.LogBounds()
 	return first, err
 }
 
 // LastIndex implements raft.LogStore.
 func (l raftLog) LastIndex() (uint64, error) {
-	_, last, err := l.disk.LogBounds()
+	_, last, err := l.list.LogBounds()
 	return last, err
 }
 
 // GetLog implements raft.LogStore.
 func (l raftLog) GetLog(index uint64, to *raft.Log) error {
-	b, ok, err := l.disk.LogEntry(index)
+	b, ok, err := l.list.LogEntry(index)
 	if err != nil {
 		return err
 	}
@@ -42,6 +44,14 @@ func (l raftLog) GetLog(index uint64, to *raft.Log) error {
 		return raft.ErrLogNotFound
 	}
 	return decodeLog(index, b, to)
+}
+
+// readEntry returns an entry of the log. ok is false if there is none at index.
+func readEntry(list Log, index uint64) (l raft.Log, ok bool, err error) {
+	if err = (raftLog{list: list}).GetLog(index, &l); errors.Is(err, raft.ErrLogNotFound) {
+		return l, false, nil
+	}
+	return l, err == nil, err
 }
 
 // StoreLog implements raft.LogStore.
@@ -56,8 +66,8 @@ func (l raftLog) StoreLogs(logs []*raft.Log) error {
 	for i, one := range logs {
 		entries[i] = encodeLog(one)
 	}
-	err := l.disk.AppendLog(logs[0].Index, entries)
-	l.guard.Failed(err) // raft retries the entries
+	err := l.list.AppendLog(logs[0].Index, entries)
+	l.disk.Failed(err) // raft retries the entries
 	return err
 }
 
@@ -66,7 +76,7 @@ func (l raftLog) StoreLogs(logs []*raft.Log) error {
 func (l raftLog) IsMonotonic() bool { return true }
 
 // DeleteRange implements raft.LogStore.
-func (l raftLog) DeleteRange(min, max uint64) error { return l.disk.DeleteLog(min, max) }
+func (l raftLog) DeleteRange(min, max uint64) error { return l.list.DeleteLog(min, max) }
 
 // A log entry on disk, version 1: term, time of appending in Unix
 // nanoseconds (both 8 bytes big-endian), type (1 byte), length of the
@@ -103,14 +113,9 @@ func decodeLog(index uint64, b []byte, to *raft.Log) error {
 
 // Set implements raft.StableStore.
 func (l raftLog) Set(key, value []byte) error {
-	err := l.guard.Retry(func() error { return l.disk.SetStable(string(key), value) })
-	if errors.Is(err, ErrEnding) {
-		runtime.Goexit()
-	}
-	if err != nil {
+	if l.disk.must("keep the vote on disk", func() error { return l.list.SetStable(string(key), value) }) != nil {
 		// raft panics if it can't save its term or vote, and continuing would make elections unsafe.
-		// So end this raft goroutine and stop the agent with the reason.
-		l.fail(fmt.Errorf("keep the vote on disk: %w", err))
+		// So end this raft goroutine; the agent stops.
 		runtime.Goexit()
 	}
 	return nil
@@ -118,7 +123,7 @@ func (l raftLog) Set(key, value []byte) error {
 
 // Get implements raft.StableStore.
 func (l raftLog) Get(key []byte) ([]byte, error) {
-	value, ok, err := l.disk.Stable(string(key))
+	value, ok, err := l.list.Stable(string(key))
 	if err == nil && !ok {
 		return nil, errNotFound
 	}

@@ -6,8 +6,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/hashicorp/raft"
-
 	"are-we-alive/pkg/awatest/testaid"
 )
 
@@ -53,16 +51,16 @@ func TestMaintain_forgetOldEnd(t *testing.T) {
 		old := c.agents[0]
 		c.leave(0)
 		for i := range 30 {
-			old.running().Apply([]byte{byte(i)}, 0)
+			old.run.Load().Apply([]byte{byte(i)}, 0)
 		}
 		c.until("another one leads", func() bool { return c.leader() != nil })
 		now := c.leader()
 		for i := range 3 {
 			c.edit(string(rune('a' + i)))
 		}
-		rc := now.running().ReloadableConfig()
+		rc := now.run.Load().ReloadableConfig()
 		rc.TrailingLogs = 0
-		testaid.NoError(t, errors.Join(now.running().ReloadConfig(rc), now.running().Snapshot().Error()))
+		testaid.NoError(t, errors.Join(now.run.Load().ReloadConfig(rc), now.run.Load().Snapshot().Error()))
 		c.comeBack(0)
 		c.until("all have the list", c.statesAre(4))
 		c.edit("after")
@@ -74,19 +72,16 @@ func TestMaintain_forgetOldEnd(t *testing.T) {
 	})
 }
 
-// TestMaintain_dropBeginning has no log begin with entry 1, as those of clusters do that an older program founded: an
-// agent that gets a part in Raft would begin its list again.
-func TestMaintain_dropBeginning(t *testing.T) {
+// A voter whose log was compacted continues after a restart.
+func TestMaintain_compacted(t *testing.T) {
 	inCluster(t, 1, func(t *testing.T, c *cluster) {
-		c.edit("x")
-		a, list := c.agents[0], c.lists[0]
-		testaid.NoError(t, list.AppendLog(1, [][]byte{encodeLog(&raft.Log{Index: 1, Term: 1, Type: raft.LogNoop})}))
-		testaid.NoError(t, a.Maintain(t.Context(), []string{a.uid}))
-		if first, _, err := list.LogBounds(); err != nil || first == 1 {
-			t.Errorf("the log begins with entry %d (%v)", first, err)
+		for i := range 20 {
+			c.edit(string(rune('a' + i)))
 		}
-		if trailing := a.running().ReloadableConfig().TrailingLogs; trailing == 0 {
-			t.Error("later snapshots leave no entries for agents that were away for a moment")
-		}
+		c.until("the log is short", func() bool { first, _, _ := c.lists[0].LogBounds(); return first > 15 })
+		testaid.NoError(t, c.agents[0].Restart(func() error { return nil }))
+		c.until("it leads", c.agents[0].IsLeader)
+		c.edit("last")
+		c.until("it has all edits", c.statesAre(21))
 	})
 }

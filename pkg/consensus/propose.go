@@ -9,13 +9,14 @@ import (
 	"github.com/hashicorp/raft"
 
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/backoff"
 )
 
 // Propose submits an edit to the voters and returns the outcome. The error is awa.ErrNoMajority if
 // this agent does not lead (nothing was done), awa.ErrUnknownOutcome if the edit may have been made,
 // and otherwise the reason why the edit was refused.
 func (c *Consensus) Propose(ctx context.Context, e awa.Edit) (awa.Outcome, error) {
-	r := c.running()
+	r := c.run.Load()
 	if r == nil {
 		return awa.Outcome{}, awa.Faultf(awa.ErrStopping, "the agent is stopping: ask another agent")
 	}
@@ -41,7 +42,14 @@ func (c *Consensus) Propose(ctx context.Context, e awa.Edit) (awa.Outcome, error
 		})
 		return err
 	}
-	switch err := wait(ctx, apply, c.Disk.Stuck()); {
+	waiting, giveUp := context.WithCancel(ctx)
+	defer giveUp()
+	go func() { // an edit does not wait for a disk that takes no writes
+		for backoff.Wait(waiting, diskPause) == nil && c.Disk.Condition().Code == "" {
+		}
+		giveUp()
+	}()
+	switch err := wait(waiting, apply); {
 	case err == nil:
 	case errors.Is(err, raft.ErrNotLeader), errors.Is(err, raft.ErrLeadershipTransferInProgress),
 		errors.Is(err, raft.ErrEnqueueTimeout):

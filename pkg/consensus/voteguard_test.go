@@ -8,6 +8,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/awatest/testaid"
 )
 
@@ -15,33 +16,32 @@ import (
 func TestVoteGuard_mayVote(t *testing.T) {
 	inCluster(t, 2, func(t *testing.T, c *cluster) {
 		c.edit("x")
-		g, m := c.agents[0].guard, c.lists[0].Meta()
+		a, m := c.agents[0], c.lists[0].Meta()
 		here := place{m.Term, m.Index}
-		check := func(what string, g *voteGuard, candidate place, want bool) {
+		check := func(what string, a *Consensus, candidate place, want bool) {
 			t.Helper()
-			if may := g.mayVote("", candidate.term, candidate.index); may != want {
+			if may := a.mayVote("", candidate); may != want {
 				t.Errorf("%s: it may have a vote: %v", what, may)
 			}
 		}
-		further := place{here.term, here.index + 5}
-		g.level.Store(false)
-		g.furthest = func(string) place { return further }
-		check("behind another voter, right after the start", g, here, false)
-		check("level with the other voters", g, further, true)
-		g.level.Store(true)
-		check("as far as this agent", g, here, true)
-		check("one entry behind", g, place{here.term, here.index - 1}, false)
-		check("longer, of an earlier term", g, place{here.term - 1, here.index + 9}, false)
-		testaid.NoError(t, c.lists[0].SetStable(floorKey, append(bigEndian(further.term), bigEndian(further.index)...)))
-		check("behind the log that this agent dropped", g, here, false)
-		check("as far as the log that this agent dropped", g, further, true)
+		further := place{here.Term, here.Index + 5}
+		c.say(a, awa.Self{LogTerm: further.Term, LogIndex: further.Index})
+		check("behind another voter, right after the start", a, here, false)
+		check("level with the other voters", a, further, true)
+		a.run.Load().level.Store(true)
+		check("as far as this agent", a, here, true)
+		check("one entry behind", a, place{here.Term, here.Index - 1}, false)
+		check("longer, of an earlier term", a, place{here.Term - 1, here.Index + 9}, false)
 
-		none := c.agents[1].guard
-		none.level.Store(true)
+		none := c.agents[1]
 		check("at an agent without a log", none, place{1, 1}, true)
-		testaid.NoError(t, c.lists[1].SetStable(retiredKey, []byte(`{"index":3}`)))
+		testaid.NoError(t, base{Dropped: further}.save(none.list))
+		check("behind the log that this agent dropped", none, here, false)
+		check("as far as the log that this agent dropped", none, further, true)
+		testaid.NoError(t, none.list.SetVoters(awa.VoterSet{Index: 3}))
 		check("at an agent that lost its vote", none, further, false)
-		check("before Raft runs", &voteGuard{}, further, false)
+		stop(t, a)
+		check("while Raft is stopped", a, further, false)
 	})
 }
 
@@ -52,7 +52,7 @@ func TestVoteGuard_refuse(t *testing.T) {
 		c.edit("x")
 		term, last := a.Last()
 		entries := []*raft.Log{{Index: last + 1}}
-		snapshot := a.guard.snapshot()
+		b, _, _ := logEnd(a.list)
 		for name, test := range map[string]struct {
 			command any
 			full    bool
@@ -74,7 +74,7 @@ func TestVoteGuard_refuse(t *testing.T) {
 				a.Disk.Failed(syscall.ENOSPC)
 			}
 			answer := make(chan raft.RPCResponse, 1)
-			refused := a.guard.refuse(raft.RPC{Command: test.command, RespChan: answer})
+			refused := a.run.Load().transport.refuse(raft.RPC{Command: test.command, RespChan: answer})
 			if refused != (test.refused != "") || refused != (len(answer) == 1) {
 				t.Errorf("%s: refused %v, with %d answers", name, refused, len(answer))
 				continue
@@ -90,13 +90,12 @@ func TestVoteGuard_refuse(t *testing.T) {
 		a.Disk.probe()
 
 		for prev, begins := range map[place]bool{
-			snapshot:                            true, // the leader has gone back to what the snapshot ends with
-			{snapshot.term + 1, snapshot.index}: false,
-			{snapshot.term, snapshot.index + 1}: false,
-			{term, last}:                        false,
+			b.At:                        true, // the leader has gone back to where the log begins
+			{b.At.Term, b.At.Index + 1}: false,
+			{term, last}:                false,
 		} {
-			req := &raft.AppendEntriesRequest{Entries: entries, PrevLogTerm: prev.term, PrevLogEntry: prev.index}
-			if a.guard.refuse(raft.RPC{Command: req}) || (req.PrevLogEntry == 0 && req.PrevLogTerm == 0) != begins {
+			req := &raft.AppendEntriesRequest{Entries: entries, PrevLogTerm: prev.Term, PrevLogEntry: prev.Index}
+			if a.run.Load().transport.refuse(raft.RPC{Command: req}) || (req.PrevLogEntry == 0 && req.PrevLogTerm == 0) != begins {
 				t.Errorf("entries after %v are compared with those after %d", prev, req.PrevLogEntry)
 			}
 		}
@@ -113,11 +112,11 @@ func TestVoteGuard_Heartbeat(t *testing.T) {
 		beat := &raft.AppendEntriesRequest{RPCHeader: raft.RPCHeader{
 			ProtocolVersion: raft.ProtocolVersionMax, ID: []byte(next.uid), Addr: []byte(next.uid),
 		}, Term: term + 1}
-		err := next.guard.AppendEntries(raft.ServerID(a.uid), raft.ServerAddress(a.uid), beat, new(raft.AppendEntriesResponse))
+		err := next.run.Load().transport.AppendEntries(raft.ServerID(a.uid), raft.ServerAddress(a.uid), beat, new(raft.AppendEntriesResponse))
 		if err != nil {
 			t.Error(err)
 		}
-		if err := a.running().Apply([]byte("{}"), 0).Error(); !errors.Is(err, raft.ErrNotLeader) {
+		if err := a.run.Load().Apply([]byte("{}"), 0).Error(); !errors.Is(err, raft.ErrNotLeader) {
 			t.Errorf("the edit: %v", err)
 		}
 		if _, now := a.Last(); now != last {

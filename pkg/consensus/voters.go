@@ -8,16 +8,20 @@ import (
 	"are-we-alive/pkg/health"
 )
 
-// server describes an agent for nextStep.
+// Agent describes an agent for the purpose of choosing voters.
+type Agent struct {
+	Online bool          // and able to write to its disk
+	For    time.Duration // how long it has been online or offline
+	Listed bool          // it is on the node list and eligible to vote
+}
+
+// server is an agent and its part in Raft.
 type server struct {
+	Agent
 	uid    string
 	member bool // it is in Raft's configuration
 	voter  bool // … with a vote
-	online bool
-	since  time.Duration // how long it has been online or offline
-	listed bool          // it is on the node list and eligible to vote
-	ready  bool          // its log has nearly caught up with the leader's
-	of     string        // the voter whose node it is about to take over
+	ready  bool // its log has nearly caught up with the leader's
 }
 
 // step is one change of Raft's configuration.
@@ -64,10 +68,10 @@ func nextStep(self string, all []server, settle, replace time.Duration) step {
 	for _, s := range all {
 		if s.voter {
 			voters++
-			if s.online {
+			if s.Online {
 				live++
 			}
-			if s.online && s.listed && s.uid != self {
+			if s.Online && s.Listed && s.uid != self {
 				heirs++
 			}
 		}
@@ -78,25 +82,22 @@ func nextStep(self string, all []server, settle, replace time.Duration) step {
 	if live < health.Majority(voters) {
 		return step{} // nothing can be committed
 	}
-	if next := addSuccessor(all, voters, live); next.kind != stay {
-		return next
-	}
 	for _, s := range all {
 		switch {
-		case s.uid == self && !s.listed && heirs > 0:
+		case s.uid == self && !s.Listed && heirs > 0:
 			return step{resign, s.uid}
 		case s.uid == self || !s.member:
-		case s.voter && gone(s, replace) && majorityAfter(voters-1, live, s.online):
-			if spare := substitute(all, settle); spare.kind != stay && !s.online && s.since < 2*replace {
+		case s.voter && gone(s, replace) && majorityAfter(voters-1, live, s.Online):
+			if spare := substitute(all, settle); spare.kind != stay && !s.Online && s.For < 2*replace {
 				return spare
 			}
 			return step{remove, s.uid}
-		case !s.voter && (!s.listed || !s.online && s.since >= settle):
+		case !s.voter && (!s.Listed || !s.Online && s.For >= settle):
 			return step{remove, s.uid}
 		}
 	}
 	target := TargetVoters(present)
-	if i := slices.IndexFunc(all, func(s server) bool { return s.uid == self }); !all[i].listed {
+	if i := slices.IndexFunc(all, func(s server) bool { return s.uid == self }); !all[i].Listed {
 		voters-- // it needs a successor before it can resign
 	}
 	if voters > target {
@@ -105,31 +106,9 @@ func nextStep(self string, all []server, settle, replace time.Duration) step {
 	return grow(all, target-voters, settle)
 }
 
-// addSuccessor moves the vote of a reinstalled server from its old uid to its new uid, so that the
-// list stays editable while servers are reinstalled in turn. It removes the old vote first; otherwise
-// losing the server again would leave two of four votes dead.
-func addSuccessor(all []server, voters, live int) step {
-	for _, s := range all {
-		switch {
-		case s.of == "" || s.voter:
-		case !s.member:
-			return step{enlist, s.uid}
-		case !s.ready:
-			return step{await, s.uid}
-		default: // adding an online voter keeps the majority
-			dead := func(old server) bool { return old.uid == s.of && old.voter && !old.online }
-			if slices.ContainsFunc(all, dead) && majorityAfter(voters-1, live, false) {
-				return step{remove, s.of}
-			}
-			return step{promote, s.uid}
-		}
-	}
-	return step{}
-}
-
 // gone reports whether a voter is to lose its vote.
 func gone(s server, replace time.Duration) bool {
-	return !s.listed || !s.online && s.since >= replace
+	return !s.Listed || !s.Online && s.For >= replace
 }
 
 // substitute prepares a replacement for a dead voter. It returns an enlist or await step, or no step
@@ -152,7 +131,7 @@ func substitute(all []server, settle time.Duration) step {
 
 // settled reports whether an agent may become a voter.
 func settled(s server, settle time.Duration) bool {
-	return s.listed && s.online && s.since >= settle
+	return s.Listed && s.Online && s.For >= settle
 }
 
 // majorityAfter reports whether a majority is online after one voter leaves. voters is the count after
@@ -168,7 +147,7 @@ func majorityAfter(voters, live int, leaverOnline bool) bool {
 func shrink(self string, all []server, voters, live int) step {
 	for _, online := range []bool{false, true} {
 		for _, s := range slices.Backward(all) {
-			if s.voter && s.uid != self && s.online == online && majorityAfter(voters-1, live, online) {
+			if s.voter && s.uid != self && s.Online == online && majorityAfter(voters-1, live, online) {
 				return step{demote, s.uid}
 			}
 		}
@@ -183,7 +162,7 @@ func grow(all []server, need int, settle time.Duration) step {
 	for _, s := range all {
 		if s.member && !s.voter {
 			waiting++
-			if s.ready && s.online {
+			if s.ready && s.Online {
 				ready++
 			}
 		}
@@ -193,7 +172,7 @@ func grow(all []server, need int, settle time.Duration) step {
 		case s.voter:
 		case s.member && waiting > need:
 			return step{remove, s.uid}
-		case s.member && s.ready && s.online && ready >= need:
+		case s.member && s.ready && s.Online && ready >= need:
 			return step{promote, s.uid}
 		case !s.member && waiting < need && settled(s, settle):
 			return step{enlist, s.uid}

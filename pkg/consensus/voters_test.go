@@ -21,12 +21,12 @@ const (
 // its place: A the leader, V a voter, M a member without a vote, R one whose
 // log is level, O any other. An agent has been online for long, unless a sign
 // follows: + online just now, - away just now, x away for long enough to be
-// replaced, ? away for twice that, u off the list, h about to take the place of the
-// first voter that is away, = online for just long enough to become one, ~ away for as long.
+// replaced, ? away for twice that, u off the list,
+// = online for just long enough to become one, ~ away for as long.
 func parse(t *testing.T, text string) (self string, all []server) {
 	t.Helper()
 	for i, word := range strings.Fields(text) {
-		s := server{uid: fmt.Sprintf("%d", i), listed: true, online: true, since: time.Hour}
+		s := server{uid: fmt.Sprintf("%d", i), Agent: Agent{Listed: true, Online: true, For: time.Hour}}
 		switch word[0] {
 		case 'A':
 			s.member, s.voter, self = true, true, s.uid
@@ -43,24 +43,19 @@ func parse(t *testing.T, text string) (self string, all []server) {
 		for _, sign := range word[1:] {
 			switch sign {
 			case '+':
-				s.since = 0
+				s.For = 0
 			case '-':
-				s.online, s.since = false, time.Second
+				s.Online, s.For = false, time.Second
 			case 'x':
-				s.online, s.since = false, replace
+				s.Online, s.For = false, replace
 			case '?':
-				s.online, s.since = false, 2*replace
+				s.Online, s.For = false, 2*replace
 			case '=':
-				s.since = settle
+				s.For = settle
 			case '~':
-				s.online, s.since = false, settle
-			case 'h':
-				s.of = "none"
-				if i := slices.IndexFunc(all, func(s server) bool { return s.voter && !s.online }); i >= 0 {
-					s.of = all[i].uid
-				}
+				s.Online, s.For = false, settle
 			case 'u':
-				s.listed = false
+				s.Listed = false
 			default:
 				t.Fatalf("%s is not a sign", word)
 			}
@@ -113,12 +108,11 @@ func TestNextStep(t *testing.T) {
 		"a leader off the list alone":                  {"Au", ""},
 		"all voters off the list: not in turn":         {"Au Vu Vu O", "remove 1"},
 		"the last voter off the list finds another":    {"Au O", "enlist 1"},
-		"a reinstalled voter is enlisted":              {"A V Vx Oh", "enlist 3"},
-		"a reinstalled voter catches up":               {"A V Vx Mh", "await 3"},
-		"a reinstalled voter: the old vote goes":       {"A V Vx Rh", "remove 2"},
-		"then it gets its vote":                        {"A V Rh", "promote 2"},
-		"a reinstalled voter, and two are alive":       {"A V- V- V V Rh", "remove 1"},
-		"a reinstalled voter of two":                   {"A V- Rh", ""},
+		"a reinstalled voter is enlisted":              {"A V V-u O", "enlist 3"},
+		"a reinstalled voter catches up":               {"A V V-u M", "await 3"},
+		"a reinstalled voter: the old vote goes":       {"A V V-u R", "remove 2"},
+		"a reinstalled voter, and two are alive":       {"A V-u V- V V R", "remove 1"},
+		"a reinstalled voter of two":                   {"A V-u R", ""},
 	} {
 		t.Run(name, func(t *testing.T) {
 			self, all := parse(t, test.cluster)
@@ -144,7 +138,7 @@ func TestNextStep_AnyWorld(t *testing.T) {
 	for seed := range uint64(1000) {
 		w := &world{t: t, rand: rand.New(rand.NewPCG(seed, 0)), self: -1}
 		for i := range 1 + w.rand.IntN(9) {
-			w.all = append(w.all, server{uid: string(rune('a' + i)), listed: true, online: w.rand.IntN(3) > 0})
+			w.all = append(w.all, server{uid: string(rune('a' + i)), Agent: Agent{Listed: true, Online: w.rand.IntN(3) > 0}})
 		}
 		w.all[0].member, w.all[0].voter = true, true
 		for range 300 {
@@ -167,12 +161,12 @@ func TestNextStep_AnyWorld(t *testing.T) {
 func (w *world) happen() {
 	s := &w.all[w.rand.IntN(len(w.all))]
 	if w.rand.IntN(10) == 0 {
-		s.listed = !s.listed
-		w.note("%s listed %v", s.uid, s.listed)
+		s.Listed = !s.Listed
+		w.note("%s listed %v", s.uid, s.Listed)
 		return
 	}
-	s.online, s.since = !s.online, 0
-	w.note("%s online %v", s.uid, s.online)
+	s.Online, s.For = !s.Online, 0
+	w.note("%s online %v", s.uid, s.Online)
 }
 
 func (w *world) note(format string, args ...any) {
@@ -183,8 +177,8 @@ func (w *world) note(format string, args ...any) {
 func (w *world) tick() {
 	for i := range w.all {
 		s := &w.all[i]
-		s.since += time.Second
-		s.ready = s.member && (s.ready || s.online && w.rand.IntN(3) == 0)
+		s.For += time.Second
+		s.ready = s.member && (s.ready || s.Online && w.rand.IntN(3) == 0)
 	}
 	w.elect()
 	if w.self < 0 {
@@ -200,12 +194,12 @@ func (w *world) tick() {
 // elect finds a leader when there is none that is alive.
 func (w *world) elect() {
 	voters, live := w.votes()
-	if w.self >= 0 && w.all[w.self].online && w.all[w.self].voter && live > voters/2 {
+	if w.self >= 0 && w.all[w.self].Online && w.all[w.self].voter && live > voters/2 {
 		return
 	}
 	w.self = -1
 	if live > voters/2 {
-		w.self = slices.IndexFunc(w.all, func(s server) bool { return s.voter && s.online })
+		w.self = slices.IndexFunc(w.all, func(s server) bool { return s.voter && s.Online })
 	}
 }
 
@@ -214,7 +208,7 @@ func (w *world) votes() (voters, live int) {
 		if s.voter {
 			voters++
 		}
-		if s.voter && s.online {
+		if s.voter && s.Online {
 			live++
 		}
 	}
@@ -236,13 +230,13 @@ func (w *world) take(step step) {
 	case promote:
 		ready := 0
 		for _, other := range w.all {
-			if !other.voter && other.member && other.ready && other.online {
+			if !other.voter && other.member && other.ready && other.Online {
 				ready++
 			}
 		}
-		if !s.member || s.voter || !s.ready || !s.online {
+		if !s.member || s.voter || !s.ready || !s.Online {
 			wrong = "it can't vote yet"
-		} else if voters == 1 && ready < 2 && w.all[w.self].listed {
+		} else if voters == 1 && ready < 2 && w.all[w.self].Listed {
 			wrong = "two voters are worse than one"
 		}
 		s.voter = true
@@ -257,10 +251,10 @@ func (w *world) take(step step) {
 		}
 		s.member, s.voter, s.ready = false, false, false
 	case resign:
-		if i != w.self || s.listed {
+		if i != w.self || s.Listed {
 			wrong = "only a leader off the list resigns"
 		}
-		w.self = slices.IndexFunc(w.all, func(o server) bool { return o.voter && o.online && o.uid != s.uid })
+		w.self = slices.IndexFunc(w.all, func(o server) bool { return o.voter && o.Online && o.uid != s.uid })
 	}
 	if voters, live := w.votes(); live <= voters/2 {
 		wrong = fmt.Sprintf("%d of %d voters are left", live, voters)
@@ -279,7 +273,7 @@ func (w *world) check() {
 	}
 	online, voters := 0, 0
 	for _, s := range w.all {
-		if s.listed && s.online {
+		if s.Listed && s.Online {
 			online++
 		}
 		if s.voter {
@@ -293,16 +287,19 @@ func (w *world) check() {
 		w.t.Errorf("%d agents have %d voters", online, voters)
 	}
 	for _, s := range w.all {
-		if s.voter && !(s.online && s.listed) || s.member && !s.voter {
+		if s.voter && !(s.Online && s.Listed) || s.member && !s.voter {
 			w.t.Errorf("in the end there is %+v", s)
 		}
 	}
 }
 
 // threeVote makes voters of the first three agents, of which the first leads, and returns what is known of them.
-func (c *cluster) threeVote() []Agent {
+func (c *cluster) threeVote() map[string]Agent {
 	c.t.Helper()
-	few := c.seen()[:3]
+	few := c.seen()
+	for _, a := range c.agents[3:] {
+		delete(few, a.uid)
+	}
 	testaid.Eventually(c.t, "three agents vote", func() bool {
 		if _, err := c.agents[0].ChangeVoters(c.t.Context(), few); err != nil {
 			c.t.Fatal(err)
@@ -316,16 +313,16 @@ func (c *cluster) threeVote() []Agent {
 func TestChangeVoters_refused(t *testing.T) {
 	inCluster(t, 5, func(t *testing.T, c *cluster) {
 		leader := c.agents[0]
-		change := func(agents []Agent) (bool, error) { return leader.ChangeVoters(t.Context(), agents) }
+		change := func(agents map[string]Agent) (bool, error) { return leader.ChangeVoters(t.Context(), agents) }
 		few := c.threeVote()
 		if took, err := change(few); took || err != nil {
 			t.Errorf("with three voters of three it went on: %v, %v", took, err)
 		}
 
-		few[2].Listed = false
+		few[c.agents[2].uid] = Agent{Online: true}
 		c.say(leader)
 		if took, err := change(few); took || err == nil ||
-			err.Error() != "remove "+few[2].UID+": most of the voters that it leaves do not answer" {
+			err.Error() != "remove "+c.agents[2].uid+": most of the other voters do not answer" {
 			t.Errorf("with one voter that answers: %v, %v", took, err)
 		}
 		_, last := leader.Last()

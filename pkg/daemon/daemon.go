@@ -195,7 +195,7 @@ func (d *Daemon) replicaConfig() replica.Config {
 	}
 	return replica.Config{
 		List: d.store, Peers: d.client, Dir: filepath.Join(d.cfg.DataDir, "raft"), Instance: d.agent.Instance,
-		Seen: d.seen, SeenNode: d.seenNode, Contacts: contacts, ClusterName: d.cfg.ClusterName,
+		Node: d.Node(), Seen: d.seen, WhyNoLeader: d.agent.WhyNoLeader, Contacts: contacts, ClusterName: d.cfg.ClusterName,
 		Rejoin: d.cfg.Rejoin, TakeOver: d.cfg.TakeOver, Timing: d.cfg.Timing, Log: d.log,
 	}
 }
@@ -205,18 +205,10 @@ func (d *Daemon) deciders() []string {
 	return append(slices.Clone(d.replica.Voters()), d.replica.Leader())
 }
 
-// seen returns what the background sweeps saw of an agent, for the replica. ok is false if they have no data on it.
-func (d *Daemon) seen(uid string) (seen replica.Seen, ok bool) {
-	n, listed := d.store.Agent(uid)
-	if !listed {
-		return replica.Seen{}, false
-	}
-	return d.seenNode(n)
-}
-
-func (d *Daemon) seenNode(n awa.Node) (replica.Seen, bool) {
+// seen returns what the background sweeps saw of a node, for the replica.
+func (d *Daemon) seen(n awa.Node) (replica.Seen, bool) {
 	s, ok := d.watch.Seen(n)
-	return replica.Seen(s), ok
+	return replica.Seen{Online: s.Online, Elsewhere: s.Elsewhere, For: s.For}, ok
 }
 
 // Reconfigure applies the Checks, OnEvent, OnEventRepeat, Notify and Heartbeat of cfg, and ignores its other fields. If

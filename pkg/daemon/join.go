@@ -28,7 +28,7 @@ func (d *Daemon) obtainList(ctx context.Context) error {
 			return err
 		}
 	}
-	if err := consensus.Bootstrap(d.store, d.replicaConfig().Dir); err != nil {
+	if err := consensus.Bootstrap(d.store); err != nil {
 		return fmt.Errorf("start a new cluster: %w", err)
 	}
 	d.log.Info("started a new cluster", "cluster", d.store.Meta().Cluster)

@@ -95,7 +95,7 @@ func (d *Daemon) member(quit, ctx context.Context) error {
 	group.Go(func() error { return d.replica.Run(ctx) })
 	for _, run := range []func(context.Context) error{
 		d.watch.Run, d.agent.History.Run, d.awaitListed, d.followName, d.replica.Meet,
-		func(ctx context.Context) error { return d.replica.StayRegistered(ctx, d.Node()) },
+		d.replica.StayRegistered,
 	} {
 		group.Go(func() error { return ignoreCancel(run(starting)) })
 	}

@@ -155,7 +155,11 @@ func TestNoVoter(t *testing.T) {
 		vote + "n1 is cut. If not, bring it back":                      {"n1"},
 		vote + "n1, n2, n3 and 2 more is cut. If not, bring them back": {"n1", "n2", "n3", "n4", "n5"},
 	} {
-		if got := NoVoter(missing); got != want {
+		var nodes []awa.NodeStatus
+		for _, name := range missing {
+			nodes = append(nodes, awa.NodeStatus{Node: awa.Node{Name: name, UID: name}})
+		}
+		if got := noVoter(nodes); got != want {
 			t.Errorf("it says %q, not %q", got, want)
 		}
 	}
@@ -196,7 +200,7 @@ func TestLostMajority(t *testing.T) {
 		"four of five": {5, []string{"n1", "n2", "n3", "n4"}, "", "3 of 5 voters are needed, but no answer from n1, n2, n3, n4. " +
 			"Bring 2 of them back"},
 	} {
-		if got := LostMajority(test.all, test.missing, test.here); got != test.want {
+		if got := lostMajority(test.all, test.missing, test.here); got != test.want {
 			t.Errorf("%s: it says %q", name, got)
 		}
 	}

@@ -16,6 +16,21 @@ func Majority(voters int) int { return voters/2 + 1 }
 // ElectionMost is the longest time without a leader that a normal election explains.
 const ElectionMost = 10 * time.Second
 
+// WhyNoLeader returns why the voters can't decide an edit and what to do, or "" if nothing seems wrong.
+func (a Agent) WhyNoLeader() string {
+	if fault := ownFault(a.Name, a.Nodes); a.Isolated && fault != "" {
+		return fault
+	}
+	if a.Swept && len(a.Voters) == 0 {
+		return noVoter(a.Nodes)
+	}
+	if c := a.votersCondition(); c.Code == awa.NoMajority {
+		_, why, _ := strings.Cut(c.Text, ": ")
+		return why
+	}
+	return ""
+}
+
 // votersCondition returns a condition if the list can't be edited, or couldn't be after one more lost voter. It
 // returns none before the first sweep, or if this agent is isolated by its own fault.
 func (a Agent) votersCondition() awa.Condition {
@@ -52,7 +67,7 @@ func (a Agent) votersCondition() awa.Condition {
 			here = a.Name
 		}
 		return awa.Condition{Code: awa.NoMajority, Text: "the node list can't be changed: " +
-			LostMajority(len(voters), missing, here)}
+			lostMajority(len(voters), missing, here)}
 	case leaderless.Code != "":
 		return leaderless
 	case len(alive) > need || agents < 3:
@@ -120,7 +135,7 @@ func (a Agent) noLeader(alive []string) awa.Condition {
 		"leader for %v: check the logs of %s", without.Round(time.Second), cmp.Or(awa.Series(alive, "and"), "the voters"))}
 }
 
-// noVoter calls NoVoter with the agents that are not online.
+// noVoter returns the message for when no reachable agent is a voter.
 func noVoter(nodes []awa.NodeStatus) string {
 	var missing []string
 	for _, n := range nodes {
@@ -128,11 +143,6 @@ func noVoter(nodes []awa.NodeStatus) string {
 			missing = append(missing, n.Node.Name)
 		}
 	}
-	return NoVoter(missing)
-}
-
-// NoVoter returns the message for when no reachable agent is a voter. missing are the agents that don't answer.
-func NoVoter(missing []string) string {
 	if len(missing) == 0 {
 		return "no agent has a vote"
 	}
@@ -147,9 +157,9 @@ func NoVoter(missing []string) string {
 		awa.Series(missing, "and"), them)
 }
 
-// LostMajority returns the message for when too many voters are missing for a majority. here is the name of the
+// lostMajority returns the message for when too many voters are missing for a majority. here is the name of the
 // agent that can't reach them, or "" if they are known to be down.
-func LostMajority(all int, missing []string, here string) string {
+func lostMajority(all int, missing []string, here string) string {
 	need := Majority(all)
 	lack := need - (all - len(missing))
 	them, back := "them", fmt.Sprintf("%d of them", lack)

@@ -85,7 +85,10 @@ func Recover(ctx context.Context, dataDir string, ask func(ctx context.Context, 
 			return done, fmt.Errorf("%w; nothing was changed (--force recovers anyway, if they are lost for good)", err)
 		}
 	}
-	done.History, err = consensus.Recover(st, filepath.Join(dataDir, "raft"), epoch+1, true)
+	if err := consensus.Upgrade(st, filepath.Join(dataDir, "raft")); err != nil {
+		return done, err
+	}
+	done.History, err = consensus.Recover(st, epoch+1, true)
 	done.State = st.State() // includes edits that a crash left only in Raft's log
 	return done, err
 }

@@ -27,13 +27,11 @@ func Restore(dataDir string, set awa.ChangeSet) (h awa.History, err error) {
 		return h, errors.Join(err, st.Close())
 	}
 	set.History, set.Fork = awa.NewHistory(set.History), awa.Position{State: set.State, Digest: set.Digest}
-	raft := filepath.Join(dataDir, "raft")
-	err = errors.Join(consensus.BootstrapFrom(st, raft, set), st.Close())
+	err = errors.Join(consensus.BootstrapFrom(st, set), st.Close())
 	if err != nil {
 		// The directory had no list, so removing the partial result loses nothing. Leaving it could
 		// mislead an agent that later joins with this directory.
-		err = errors.Join(fmt.Errorf("restore into %s: %w", dataDir, err), os.RemoveAll(raft),
-			os.Remove(filepath.Join(dataDir, "awa.db")))
+		err = errors.Join(fmt.Errorf("restore into %s: %w", dataDir, err), os.Remove(filepath.Join(dataDir, "awa.db")))
 	}
 	return set.History, err
 }

@@ -3,126 +3,101 @@ package replica
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"time"
 
 	"are-we-alive/pkg/awa"
 )
 
-// Servers get cloned, rolled back and restored, so two lists with the same state can differ. Each
-// agent therefore compares its list with the position in every ping and request. A difference is
-// stored in the peer until that agent's list matches or the agent goes silent. reconcile acts on it.
-
-// difference records that another agent's list conflicted with ours when we last heard from it.
-type difference struct {
-	code    awa.HealthCode
-	addr    string // the agent's address, or "" if unknown
-	history awa.History
-	at      time.Time
-}
+// Servers get cloned, rolled back and restored, so two lists with the same state can differ. Every
+// ping and request therefore has the position of its sender's list.
 
 // Compare returns the health code for a conflict between another agent's list and ours. It returns ""
 // if one list is, or may be, a prefix of the other.
-func (r *Replica) Compare(self awa.Self) awa.HealthCode {
-	code, _ := r.compareLists(self.Cluster, self.History, self.Position())
-	return code
+func (r *Replica) Compare(self awa.Self) awa.HealthCode { return r.compareLists(listIn(self, "")) }
+
+// compareLists implements Compare. The digests can't be compared if the other list is longer or comes
+// from a release without digests.
+func (r *Replica) compareLists(l peerList) awa.HealthCode {
+	switch m := r.list.Meta(); {
+	case l.cluster == "" || m.Cluster == "":
+		return ""
+	case l.cluster != m.Cluster:
+		return awa.OtherCluster
+	case l.history != m.History:
+		return awa.OtherHistory
+	}
+	if ours, held, _ := r.list.DigestAt(l.State); held && l.Digest != (awa.Digest{}) && ours != l.Digest {
+		return awa.Diverged
+	}
+	return ""
 }
 
-// compareLists implements Compare. known is false if the digests can't be compared, because the other
-// list is longer or comes from a release without digests.
-func (r *Replica) compareLists(cluster string, h awa.History, at awa.Position) (code awa.HealthCode, known bool) {
-	m := r.list.Meta()
-	switch {
-	case cluster == "" || m.Cluster == "":
-		return "", false
-	case cluster != m.Cluster:
-		return awa.OtherCluster, true
-	case h != m.History:
-		return awa.OtherHistory, true
-	case at.Digest == awa.Digest{}:
-		return "", false
-	}
-	ours, held, err := r.list.DigestAt(at.State)
-	switch {
-	case err != nil || !held:
-		return "", false
-	case ours != at.Digest:
-		return awa.Diverged, true
-	}
-	return "", true
-}
-
-// observe records how the list of the agent at addr compares with ours.
-func (r *Replica) observe(uid, addr, cluster string, h awa.History, at awa.Position) {
-	code, known := r.compareLists(cluster, h, at)
-	if !known {
-		return
-	}
-	r.note(uid, func(p *peer) {
-		if code == awa.OtherHistory && p.differs.history != h {
-			r.metHistory.Store(true)
-		}
-		p.differs = difference{code, addr, h, time.Now()}
-	})
-}
-
-func (r *Replica) currentDifferences() map[string]difference {
+// otherLists returns the lists that other agents have had recently and that are not exactly ours.
+func (r *Replica) otherLists() []peerList {
+	own := ownList(r.list)
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return r.peers.differences(time.Now())
+	return r.peers.unlike(own, time.Now())
 }
 
 // Conditions returns the problems of this agent and of unlisted agents. For listed agents, use Compare.
 func (r *Replica) Conditions() []awa.Condition {
 	all := r.ownConditions()
 	for _, k := range r.callers() {
-		if k.found.Code != "" {
-			all = append(all, k.found)
-		}
+		all = append(all, k.found)
 	}
-	for uid, d := range r.currentDifferences() {
-		if _, listed := r.list.Agent(uid); listed {
+	for _, l := range r.otherLists() {
+		if l.uid == "" || r.listed(l.uid) != "" {
 			continue
 		}
-		name := cmp.Or(d.addr, "the agent "+uid)
-		switch d.code {
+		c, name := awa.Condition{Code: r.compareLists(l)}, cmp.Or(l.addr, "the agent "+l.uid)
+		switch c.Code {
 		case awa.OtherHistory:
-			all = append(all, awa.Condition{Code: d.code, Text: fmt.Sprintf("%s uses another copy of the node list (%s "+
-				"instead of %s): %s", name, d.history, r.list.Meta().History, r.historyAdvice(d.history))})
+			c.Text = fmt.Sprintf("%s uses another copy of the node list (%s instead of %s): %s", name, l.history,
+				r.list.Meta().History, r.historyAdvice(l.history))
 		case awa.OtherCluster:
-			all = append(all, awa.Condition{Code: d.code, Text: fmt.Sprintf("%s belongs to another cluster: compare "+
-				"awa-agent node list on both sides. Stop the wrong agent, move its data directory away and start it with "+
-				"join, or remove the address from its list", name)})
+			c.Text = name + " belongs to another cluster: compare awa-agent node list on both sides. Stop the wrong " +
+				"agent, move its data directory away and start it with join, or remove the address from its list"
 		case awa.Diverged:
-			all = append(all, awa.Condition{Code: d.code, Text: d.code.Of(name)})
+			c.Text = c.Code.Of(name)
 		}
+		all = append(all, c)
 	}
-	return all
+	return slices.DeleteFunc(all, func(c awa.Condition) bool { return c.Code == "" })
 }
 
 // ownConditions returns the problems of this agent.
-func (r *Replica) ownConditions() []awa.Condition {
+func (r *Replica) ownConditions() (all []awa.Condition) {
 	r.mu.Lock()
-	own, claim, addr, file := r.own, r.unregistered, r.ownAddr, r.setAsideIn
+	conflict, claim, saved := r.conflict, r.unregistered, r.saved
 	r.mu.Unlock()
-	var all []awa.Condition
 	if entry, ok := r.list.Agent(r.uid); ok && r.raft.Held() {
-		claim = r.copyOf(entry, addr)
+		claim = r.copyOf(entry)
 	}
-	damaged := awa.Condition{}
+	var damaged awa.Condition
 	if err := r.list.Damaged(); err != nil {
 		damaged = awa.Condition{Code: awa.DataDamaged, Text: err.Error()}
 	}
-	saved := awa.Condition{}
-	if file != "" {
-		saved = awa.Condition{Code: awa.SetAside, Text: r.name(r.uid) + " " + file}
-	}
-	for _, c := range []awa.Condition{own, claim, damaged, r.raft.Disk.Condition(), saved} {
+	for _, c := range []awa.Condition{conflict, claim, damaged, r.raft.Disk.Condition(), saved} {
 		if c.Code != "" {
 			c.Agent = r.name(r.uid)
 			all = append(all, c)
 		}
 	}
 	return all
+}
+
+// set stores a condition of this agent and returns the previous one.
+func (r *Replica) set(field *awa.Condition, c awa.Condition) (before awa.Condition) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	before, *field = *field, c
+	return before
+}
+
+func conditionf(code awa.HealthCode, format string, args ...any) awa.Condition {
+	return awa.Condition{Code: code, Text: fmt.Sprintf(format, args...)}
 }
 
 // historyAdvice returns the advice to show for an agent with another history.
@@ -138,14 +113,4 @@ func (r *Replica) historyAdvice(theirs awa.History) string {
 	}
 	return "you must choose a list: stop the agents with the other list, empty their data directories and let " +
 		"them join"
-}
-
-// setOwn records a problem with this agent's own list. An empty code clears it.
-func (r *Replica) setOwn(code awa.HealthCode, format string, args ...any) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.own = awa.Condition{}
-	if code != "" {
-		r.own = awa.Condition{Code: code, Text: fmt.Sprintf(format, args...)}
-	}
 }

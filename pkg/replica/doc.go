@@ -24,7 +24,7 @@
 //   - Every list is a prefix of the leader's. If the digests differ, the follower drops its
 //     conflicting changes, after saving them to a file.
 //   - An agent returns to an earlier history only if its own was unnecessary or has no leader (see
-//     returnTo). It switches clusters only if it is the only node on its list.
+//     whyFollow). It switches clusters only if it is the only node on its list.
 //   - An edit keeps one idempotency key, so it is made only once even if it is sent to several
 //     agents.
 //   - An edit is refused only if no agent can have made it. Otherwise the error is
@@ -37,7 +37,7 @@
 //
 // # What a crash leaves behind
 //
-// This package writes to disk only through List and consensus. Pings refill the peer table. Consensus
-// completes an interrupted adoption at the next start. An interrupted join leaves a prefix of the
-// list, and the agent fetches the rest as usual.
+// This package writes to disk only through List and consensus, and switches lists in one transaction.
+// Pings refill the peer table. An interrupted join leaves a prefix of the list, and the agent fetches
+// the rest as usual.
 package replica

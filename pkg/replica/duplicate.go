@@ -2,9 +2,9 @@ package replica
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"net"
+	"slices"
 	"sync"
 	"time"
 
@@ -43,28 +43,22 @@ func (r *Replica) callers() []caller {
 
 // watchCallers verifies the remembered callers every few seconds until ctx ends.
 func (r *Replica) watchCallers(ctx context.Context) error {
-	tick := time.NewTicker(min(verifyEvery, 5*r.cfg.Timing.Tick))
-	defer tick.Stop()
-	for {
-		select {
-		case <-ctx.Done():
-			return nil
-		case <-tick.C:
-		}
+	for backoff.Wait(ctx, min(verifyEvery, 5*r.cfg.Timing.Tick)) == nil {
 		r.verifyCallers(ctx)
-		if r.copied.Load() || r.suspect() {
+		r.mu.Lock()
+		claimed := r.unregistered.Code == awa.Duplicate
+		r.mu.Unlock()
+		if r.copied.Load() || claimed || len(r.peer(r.uid).callers) > 0 {
 			r.copied.Store(r.isCopy(ctx, holderWithin))
 		}
 	}
+	return nil
 }
 
 // verifyCallers forgets silent callers and pings a random sample of the rest.
 func (r *Replica) verifyCallers(ctx context.Context) {
 	r.mu.Lock()
-	r.peers.prune(time.Now(), func(uid string) bool {
-		_, ok := r.list.Agent(uid)
-		return ok
-	})
+	r.peers.prune(time.Now(), func(uid string) bool { return r.listed(uid) != "" })
 	callers := r.peers.callers()
 	r.mu.Unlock()
 	var all sync.WaitGroup
@@ -87,50 +81,43 @@ func (r *Replica) verifyCallers(ctx context.Context) {
 
 // verify pings a caller, and the node that it claims to be.
 func (r *Replica) verify(ctx context.Context, k caller) awa.Condition {
-	self, at, err := r.reach(ctx, k.from)
-	if err == nil {
+	self, at, there := r.reach(ctx, k.from)
+	if there {
 		r.Answered(at, self)
 	}
 	node, listed := r.list.Agent(k.from.UID)
-	var namesake awa.Node // another node with its name, whose agent does not answer
 	switch {
-	case listed && err != nil: // the node or the caller has moved
+	case !listed:
+	case !there: // the node or the caller has moved
 		return awa.Condition{}
-	case listed && k.from.UID == r.uid && at == node.Addr(): // this agent is the one that is not on the list
-		r.mu.Lock()
-		own := r.ownAddr
-		r.mu.Unlock()
-		return awa.Condition{Code: awa.Duplicate, Agent: node.Name, Text: r.copyOf(node, own).Text}
-	case listed && k.from.UID == r.uid:
-		return awa.Condition{Code: awa.Duplicate, Agent: node.Name, Text: copies(node.Name, node.Addr(), at)}
-	case listed:
-		if !r.heldAgainst(ctx, node, self) {
+	case k.from.UID == r.uid && at == node.Addr(): // this agent is the one that is not on the list
+		return r.copyOf(node)
+	case !r.heldAgainst(ctx, node, self):
+		return awa.Condition{}
+	default:
+		if _, _, still := r.reach(ctx, k.from); !still { // it may have been restarted in between
 			return awa.Condition{}
 		}
-		if _, _, err := r.reach(ctx, k.from); err != nil { // it may have been restarted in between
-			return awa.Condition{}
-		}
-		return awa.Condition{Code: awa.Duplicate, Agent: node.Name, Text: copies(node.Name, node.Addr(), at)}
-	case err == nil && self.Cluster == r.list.Meta().Cluster:
-		for _, n := range r.list.Nodes() {
-			if n.Key() != awa.NameKey(self.Name) || n.UID == self.UID {
-				continue
-			}
-			if namesake = n; r.heldAgainst(ctx, n, self) {
-				return awa.Condition{Code: awa.Duplicate, Agent: n.Name, Text: fmt.Sprintf("two agents claim node %s: %s "+
-					"(on the list) and %s: stop one, or change its my_name and my_host", n.Name, n.Addr(), at)}
-			}
+		return copies(node, at)
+	}
+	nodes := r.list.Nodes()
+	if i := slices.IndexFunc(nodes, func(n awa.Node) bool { return n.Key() == awa.NameKey(self.Name) }); i >= 0 &&
+		self.Cluster == r.list.Meta().Cluster {
+		if node = nodes[i]; r.heldAgainst(ctx, node, self) {
+			return awa.Condition{Code: awa.Duplicate, Agent: node.Name, Text: fmt.Sprintf("two agents claim node %s: %s "+
+				"(on the list) and %s: stop one, or change its my_name and my_host", node.Name, node.Addr(), at)}
 		}
 	}
 	// A caller that can't be pinged is reported for as long as it keeps calling.
 	fresh, silent := time.Since(k.first) < min(unlistedAfter, 15*r.cfg.Timing.Tick), time.Since(k.last) > stillCalls
-	if fresh || err != nil && silent {
+	if fresh || !there && silent {
 		return awa.Condition{}
 	}
-	return awa.Condition{Code: awa.Unlisted, Text: r.unlisted(self.Name, at, namesake)}
+	return awa.Condition{Code: awa.Unlisted, Text: r.unlisted(self.Name, at, node)}
 }
 
-// unlisted returns advice about an agent that has the cluster key but is not on the list.
+// unlisted returns advice about an agent that has the cluster key but is not on the list. namesake is the
+// node with its name, if any.
 func (r *Replica) unlisted(name, at string, namesake awa.Node) string {
 	switch n := namesake; {
 	case n.UID != "" && n.Addr() == at:
@@ -157,30 +144,26 @@ func (r *Replica) heldAgainst(ctx context.Context, n awa.Node, caller awa.Self) 
 	return n.UID == r.uid || who == itsAgent && instance != caller.Instance
 }
 
-// copies returns the message for two agents with one uid.
-func copies(name, listed, other string) string {
-	return fmt.Sprintf("two agents claim node %s: %s (on the list) and %s: one runs on a copied data directory. "+
-		"Stop the copy, change its host name and empty its data directory", name, listed, other)
+// copies returns the condition for two agents with one uid: that of node n, and another one.
+func copies(n awa.Node, other string) awa.Condition {
+	return awa.Condition{Code: awa.Duplicate, Agent: n.Name, Text: fmt.Sprintf("two agents claim node %s: %s (on the list) "+
+		"and %s: one runs on a copied data directory. Stop the copy, change its host name and empty its data directory",
+		n.Name, n.Addr(), other)}
 }
 
 // reach pings a caller at the address that it states, and then at the IP address that it called from.
-func (r *Replica) reach(ctx context.Context, from awa.Caller) (self awa.Self, at string, err error) {
-	at = from.Addr
-	if self, err = r.ping(ctx, at); err == nil && self.UID == from.UID && self.Instance == from.Instance {
-		return self, at, nil
+func (r *Replica) reach(ctx context.Context, from awa.Caller) (self awa.Self, at string, there bool) {
+	addrs := []string{from.Addr}
+	if _, port, err := net.SplitHostPort(from.Addr); err == nil && from.IP != "" {
+		addrs = append(addrs, net.JoinHostPort(from.IP, port))
 	}
-	_, port, splitErr := net.SplitHostPort(from.Addr)
-	if splitErr != nil || from.IP == "" {
-		return awa.Self{}, at, errNotThere
+	for _, at := range addrs {
+		if self, err := r.ping(ctx, at); err == nil && self.UID == from.UID && self.Instance == from.Instance {
+			return self, at, true
+		}
 	}
-	there := net.JoinHostPort(from.IP, port)
-	if self, err = r.ping(ctx, there); err == nil && self.UID == from.UID && self.Instance == from.Instance {
-		return self, there, nil
-	}
-	return awa.Self{}, at, errNotThere
+	return awa.Self{}, from.Addr, false
 }
-
-var errNotThere = errors.New("the agent that called is not there")
 
 // holdIfCopy keeps Raft stopped while another agent with the same uid answers at this agent's listed
 // address, because two voters with one uid could vote twice. It checks twice, because a held agent
@@ -195,34 +178,17 @@ func (r *Replica) holdIfCopy(ctx context.Context) error {
 
 // holdOrRelease stops Raft if another agent uses this agent's uid. It restarts Raft only when that
 // agent is gone and the list has this agent's address, because during a partition the other agent may
-// just be unreachable.
+// just be unreachable. A sole voter does not wait for its address, because it can't edit the list before it leads.
 func (r *Replica) holdOrRelease() error {
 	switch copied, held := r.copied.Load(), r.raft.Held(); {
 	case copied && !held:
 		r.log.Error("another agent uses a copy of this data directory: not voting")
-		return r.raft.Hold()
-	case !copied && held && r.holdsEntry():
+		return r.raft.Hold(true)
+	case !copied && held && (r.listed(r.uid) == r.cfg.Node.Addr() || r.list.Meta().OnlyVoter()):
 		r.log.Info("the agent with a copy of this data directory is gone: voting again")
-		return r.raft.Release()
+		return r.raft.Hold(false)
 	}
 	return nil
-}
-
-// holdsEntry reports whether the list has this agent's address. It is always true for a sole voter,
-// which can't edit the list before it leads.
-func (r *Replica) holdsEntry() bool {
-	entry, ok := r.list.Agent(r.uid)
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return ok && entry.Addr() == r.ownAddr || r.onlyVoter()
-}
-
-// suspect reports whether another agent may be running with this agent's uid.
-func (r *Replica) suspect() bool {
-	r.mu.Lock()
-	claimed := r.unregistered.Code == awa.Duplicate
-	r.mu.Unlock()
-	return claimed || len(r.peer(r.uid).callers) > 0
 }
 
 // isCopy reports whether another agent with the same uid answers at this agent's listed address,
@@ -236,14 +202,6 @@ func (r *Replica) isCopy(ctx context.Context, within time.Duration) bool {
 	ctx, cancel := context.WithTimeout(ctx, within)
 	defer cancel()
 	results := r.probeHolder(ctx, entry)
-	alive := 0
-	for _, s := range results {
-		switch {
-		case s.alive && s.own:
-			return true
-		case s.alive:
-			alive++
-		}
-	}
-	return 2*alive > len(results)
+	gone := slices.DeleteFunc(slices.Clone(results), func(s probeResult) bool { return s.alive })
+	return 2*len(gone) < len(results)
 }

@@ -4,14 +4,11 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/backoff"
-	"are-we-alive/pkg/health"
 )
 
 // Edit submits an edit to the leader, and returns when a majority of the voters has it on disk and the
@@ -47,12 +44,11 @@ func (r *Replica) Edit(ctx context.Context, e awa.ParsedEdit, hops int) (uint64,
 		if pauses.Wait(patience) == nil {
 			continue
 		}
-		reason := r.noMajority()
+		why := cmp.Or(r.cfg.WhyNoLeader(), "the voters have no leader yet; try again in a few seconds")
 		if unknown != nil {
-			reason = awa.Faultf(awa.ErrUnknownOutcome, "%v. Since then: %s", unknown, strings.TrimPrefix(reason.Error(),
-				refusedPrefix))
+			return 0, awa.Node{}, awa.Faultf(awa.ErrUnknownOutcome, "%v. Since then: %s", unknown, why)
 		}
-		return 0, awa.Node{}, reason
+		return 0, awa.Node{}, awa.Faultf(awa.ErrNoMajority, "the change was refused: %s", why)
 	}
 }
 
@@ -61,7 +57,7 @@ func (r *Replica) editOnce(ctx, patience context.Context, e awa.ParsedEdit, hops
 	switch {
 	case r.IsLeader():
 		return r.decide(ctx, e)
-	case r.onlyVoter() && !r.raft.Running() && !r.raft.Held():
+	case r.list.Meta().OnlyVoter() && !r.raft.Running() && !r.raft.Held():
 		return 0, awa.Node{}, awa.Faultf(awa.ErrStarting, "the only voter is starting: try again")
 	}
 	return r.passOn(patience, e, hops)
@@ -69,8 +65,7 @@ func (r *Replica) editOnce(ctx, patience context.Context, e awa.ParsedEdit, hops
 
 // decide proposes an edit to the voters. This agent must be their leader.
 func (r *Replica) decide(ctx context.Context, e awa.ParsedEdit) (uint64, awa.Node, error) {
-	r.awaitSuccessor(ctx, e)
-	if err := r.awaitLeaver(ctx, e); err != nil {
+	if err := r.prepareVoters(e); err != nil {
 		return 0, awa.Node{}, err
 	}
 	out, err := r.raft.Propose(ctx, e.Edit())
@@ -107,46 +102,4 @@ func (r *Replica) catchUp(ctx context.Context, id uint64) {
 	ctx, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
 	r.list.Wait(ctx, id)
-}
-
-// refusedPrefix starts every noMajority message.
-const refusedPrefix = "the change was refused: "
-
-// noMajority pings all voters and returns an error that names the missing voters.
-func (r *Replica) noMajority() error {
-	voters := r.Voters()
-	own, _ := r.list.Agent(r.uid)
-	here := cmp.Or(own.Name, "this server")
-	if len(voters) == 0 {
-		return awa.Faultf(awa.ErrNoMajority, refusedPrefix+"%s", health.NoVoter(r.silent()))
-	}
-	missing := askAll(voters, func(uid string) (why string, missing bool) {
-		addr, ok := r.addr(uid)
-		if !ok || uid == r.uid {
-			return uid + " (not on the list)", uid != r.uid
-		}
-		self, err := r.ping(context.Background(), addr)
-		if err != nil {
-			return fmt.Sprintf("%s (%s: %v)", r.name(uid), addr, err), true
-		}
-		return fmt.Sprintf("%s (%s: another agent answers there)", r.name(uid), addr), self.UID != uid
-	})
-	switch {
-	case len(voters)-len(missing) < health.Majority(len(voters)):
-		return awa.Faultf(awa.ErrNoMajority, refusedPrefix+"%s", health.LostMajority(len(voters), missing, here))
-	case len(missing) > 0:
-		return awa.Faultf(awa.ErrNoMajority, refusedPrefix+"the voters have no leader yet, and these do not answer: %s; "+
-			"try again in a few seconds", strings.Join(missing, ", "))
-	}
-	return awa.Faultf(awa.ErrNoMajority, refusedPrefix+"the voters have no leader yet; try again in a few seconds")
-}
-
-// silent returns the names of the agents that were not online in the last sweep.
-func (r *Replica) silent() (names []string) {
-	for _, n := range r.list.Nodes() {
-		if n.UID != "" && n.UID != r.uid && !r.online(n.UID) {
-			names = append(names, n.Name)
-		}
-	}
-	return names
 }

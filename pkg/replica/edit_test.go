@@ -27,17 +27,16 @@ func TestEdit_HungLeader(t *testing.T) {
 	for name, test := range map[string]struct {
 		replies map[string][]reply
 		offline bool // so the leader was seen
+		chosen  bool // the voter says soon that it leads
 		hops    int
 		to      []string
 		takes   time.Duration
 		err     awa.Code
 	}{
-		"it hangs": {replies: hangs, to: []string{leader, voter}, takes: hedgeAfter},
-		"another is chosen": {replies: map[string][]reply{leader: {{hang: true}},
-			voter: {{err: awa.Faultf(awa.ErrNoMajority, "no")},
-				{id: 7}}}, to: []string{leader, voter, voter}, takes: 2 * hedgeAfter},
-		"it is offline": {replies: hangs, offline: true, to: []string{voter}},
-		"it is back":    {replies: takes, to: []string{leader}},
+		"it hangs":          {replies: hangs, to: []string{leader, voter}, takes: 8 * time.Second / 3},
+		"another is chosen": {replies: hangs, chosen: true, to: []string{leader, voter}, takes: 2 * leaderPoll},
+		"it is offline":     {replies: hangs, offline: true, to: []string{voter}},
+		"it is back":        {replies: takes, to: []string{leader}},
 		"passed on, it hangs": {replies: hangs, hops: 1, to: []string{leader}, takes: 8 * time.Second / 3,
 			err: awa.ErrUnknownOutcome},
 		"passed on, offline":    {replies: hangs, hops: 1, offline: true, to: []string{voter}},
@@ -51,6 +50,11 @@ func TestEdit_HungLeader(t *testing.T) {
 				if test.offline {
 					r.cfg.Seen = seenAs(map[string]Seen{r.Leader(): {}})
 				}
+				if test.chosen {
+					next := says(2, 2, 1, 2)
+					next.Voters.Term++
+					time.AfterFunc(leaderPoll+1, func() { r.learn(next) })
+				}
 				began := time.Now()
 				_, _, err := r.Edit(t.Context(), removal(t), test.hops)
 				if test.err == "" && err != nil || test.err != "" && !errors.Is(err, test.err) {
@@ -60,7 +64,7 @@ func TestEdit_HungLeader(t *testing.T) {
 				if err == nil {
 					want += time.Second // so long the edit waits for this list, which never shows it
 				}
-				if took := time.Since(began); took != want {
+				if took := time.Since(began); took < want || took > want+20*time.Millisecond { // a pause between two rounds
 					t.Errorf("it took %v", took)
 				}
 				synctest.Wait() // for the attempts that were given up
@@ -88,7 +92,7 @@ func TestEdit_ManyWaitForOneLeader(t *testing.T) {
 		}
 		<-time.After(time.Second)
 		net.mu.Lock()
-		if len(net.to) != edits+maxSeekers {
+		if len(net.to) != edits {
 			t.Errorf("%d edits were sent %d times", edits, len(net.to))
 		}
 		net.replies[voter] = []reply{{id: 7}}

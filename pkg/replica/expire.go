@@ -28,29 +28,21 @@ func (r *Replica) expire(ctx context.Context) error {
 		if err := backoff.Wait(ctx, minExpireRound); err != nil {
 			return nil
 		}
-		if r.IsLeader() {
-			for _, n := range r.returned(began) {
-				r.endMaintenance(ctx, n)
-			}
-		}
-		switch {
-		case !r.IsLeader():
+		if !r.IsLeader() {
 			last = time.Now()
-		case time.Since(last) >= expireRound(r.list.Nodes()):
+			continue
+		}
+		for _, n := range r.returned(began) {
+			r.editNode(ctx, n, "ended the maintenance of a node, which is back online", awa.Update, map[string]any{
+				"id": n.ID, "name": n.Name, "host": n.Host, "port": n.Port, "maintenance": "", "reason": "", "by": awa.ByReturn})
+		}
+		if time.Since(last) >= expireRound(r.list.Nodes()) {
 			last = time.Now()
 			for _, n := range r.expired(ctx) {
-				r.removeExpired(ctx, n)
+				r.editNode(ctx, n, "removed an expired temporary node", awa.Delete, map[string]any{"id": n.ID, "by": awa.ByExpiry})
 			}
 		}
 	}
-}
-
-// seen returns the last sighting of a node, with or without an agent.
-func (r *Replica) seen(n awa.Node) (Seen, bool) {
-	if n.TCP() != nil {
-		return r.cfg.SeenNode(n)
-	}
-	return r.cfg.Seen(n.UID)
 }
 
 // expireRound is the time between two rounds.
@@ -70,7 +62,7 @@ func (r *Replica) expired(ctx context.Context) []awa.Node {
 	most := max(1, len(nodes)/10)
 	var all []awa.Node
 	for _, n := range nodes {
-		s, known := r.seen(n)
+		s, known := r.cfg.Seen(n)
 		switch {
 		case n.Expiry() == 0, n.InMaintenance(time.Now()), slices.Contains(voters, n.UID):
 			continue
@@ -87,8 +79,6 @@ func (r *Replica) expired(ctx context.Context) []awa.Node {
 // othersMiss reports whether a majority of the agents asked, counting this agent, has seen n offline
 // for its Expiry, and none sees it alive.
 func (r *Replica) othersMiss(ctx context.Context, n awa.Node) bool {
-	ctx, cancel := context.WithTimeout(ctx, holderWithin)
-	defer cancel()
 	asked, gone := 1, 1
 	for _, s := range r.probeFromOthers(ctx, n) {
 		if s.alive {
@@ -119,7 +109,7 @@ func (r *Replica) returned(began time.Time) (all []awa.Node) {
 		if !ok {
 			continue
 		}
-		s, known := r.seen(n)
+		s, known := r.cfg.Seen(n)
 		since := time.Now().Add(-s.For)
 		if known && s.Online && s.For >= steady && (time.Since(from) >= leavesWithin ||
 			since.After(from) && since.After(began.Add(steady))) {
@@ -129,31 +119,15 @@ func (r *Replica) returned(began time.Time) (all []awa.Node) {
 	return all
 }
 
-// endMaintenance ends the maintenance of a node that is back.
-func (r *Replica) endMaintenance(ctx context.Context, n awa.Node) {
-	err := r.editNode(ctx, n, awa.Update, map[string]any{"id": n.ID, "name": n.Name, "host": n.Host, "port": n.Port,
-		"maintenance": "", "reason": "", "by": awa.ByReturn})
-	if err != nil {
-		r.log.Warn("a node is back online, and its maintenance is not ended yet", "node", n.Name, "error", err)
-		return
-	}
-	r.log.Info("ended the maintenance of a node, which is back online", "node", n.Name)
-}
-
-// editNode edits a node, unless its entry has changed since n was read.
-func (r *Replica) editNode(ctx context.Context, n awa.Node, action awa.Action, fields map[string]any) error {
+// editNode edits a node, unless its entry has changed since n was read, and logs done.
+func (r *Replica) editNode(ctx context.Context, n awa.Node, done string, action awa.Action, fields map[string]any) {
 	e, err := ownEdit(action, n, fields)
 	if err == nil {
 		_, _, err = r.Edit(ctx, e, 0)
 	}
-	return err
-}
-
-func (r *Replica) removeExpired(ctx context.Context, n awa.Node) {
-	if err := r.editNode(ctx, n, awa.Delete, map[string]any{"id": n.ID, "by": awa.ByExpiry}); err != nil {
-		r.log.Warn("can't remove an expired temporary node, trying again", "node", n.Name, "error", err)
+	if err != nil {
+		r.log.Warn("can't edit a node, trying again", "node", n.Name, "by", fields["by"], "error", err)
 		return
 	}
-	r.log.Info("removed an expired temporary node", "node", n.Name, "addr", n.Addr(), "ephemeral",
-		n.Ephemeral)
+	r.log.Info(done, "node", n.Name, "addr", n.Addr())
 }

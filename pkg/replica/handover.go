@@ -17,7 +17,7 @@ func (r *Replica) handOverWhenCut(ctx context.Context) {
 	reached := 0
 	var cut []string
 	for _, uid := range voters {
-		if seen, _ := r.cfg.Seen(uid); seen.Online || uid == r.uid {
+		if seen, _ := r.seen(uid); seen.Online || uid == r.uid {
 			reached++
 		} else if seen.Elsewhere {
 			cut = append(cut, uid)
@@ -43,11 +43,10 @@ func (r *Replica) reachesMore(ctx context.Context, voters []string, than int) (b
 		names = append(names, r.name(uid))
 	}
 	counts := askAll(voters, func(uid string) (int, bool) {
-		addr, ok := r.addr(uid)
-		if uid == r.uid || !ok || !r.online(uid) {
+		if uid == r.uid || !r.online(uid) {
 			return 0, true
 		}
-		there, err := r.cfg.Peers.ClusterStatus(ctx, addr, false, names...)
+		there, err := r.cfg.Peers.ClusterStatus(ctx, r.addr(uid), false, names...)
 		if err != nil {
 			return 0, true
 		}

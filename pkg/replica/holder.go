@@ -1,10 +1,8 @@
 package replica
 
 import (
-	"cmp"
 	"context"
-	"fmt"
-	"math/rand/v2"
+	"slices"
 	"time"
 
 	"are-we-alive/pkg/awa"
@@ -33,82 +31,78 @@ type probeResult struct {
 }
 
 // claimBlocked returns why this agent must not take over an entry yet, or the zero Condition.
-func (r *Replica) claimBlocked(ctx context.Context, entry, want awa.Node) awa.Condition {
-	move, need := entry.UID == r.uid, r.cfg.Timing.Vacate
+func (r *registrar) claimBlocked(ctx context.Context, entry awa.Node) awa.Condition {
+	move, need, want := entry.UID == r.uid, r.cfg.Timing.Vacate, r.cfg.Node
 	if move {
 		need = r.cfg.Timing.Move
 	}
 	results := r.probeHolder(ctx, entry)
+	if slices.ContainsFunc(results, func(s probeResult) bool { return s.alive || s.mine }) {
+		r.silentAddr = ""
+	} else if r.silentAddr != entry.Addr() {
+		r.silentAddr, r.silentSince = entry.Addr(), time.Now()
+	}
 	mine, gone := 0, 0
 	for _, s := range results {
 		switch {
 		case s.alive && move:
-			return r.copyOf(entry, want.Addr())
+			return r.copyOf(entry)
 		case s.alive:
-			return awa.Condition{Code: awa.Duplicate, Text: fmt.Sprintf("two agents claim node %s: %s (on the list) and "+
-				"%s: stop one, give the second another my_name and my_host, or start it with --take-over",
-				entry.Name, entry.Addr(), want.Addr())}
+			return conditionf(awa.Duplicate, "two agents claim node %s: %s (on the list) and %s: stop one, give the second "+
+				"another my_name and my_host, or start it with --take-over", entry.Name, entry.Addr(), want.Addr())
 		case s.mine:
 			mine++
-		case s.gone >= need:
+		case s.gone >= need, s.own && time.Since(r.silentSince) >= need:
 			gone++
 		}
 	}
 	switch {
-	case 2*mine > len(results), 2*gone > len(results), entry.UID == "", !move && r.onlyVoter():
+	case 2*mine > len(results), 2*gone > len(results), entry.UID == "", !move && r.list.Meta().OnlyVoter():
 		return awa.Condition{} // a sole voter without an entry got its list from a restore
 	case move:
-		return awa.Condition{Code: awa.NotReached, Text: fmt.Sprintf("the list has this agent at %s, but it is at "+
-			"%s: it moves after the old address has been silent for %v",
-			entry.Addr(), want.Addr(), need)}
+		return conditionf(awa.NotReached, "the list has this agent at %s, but it is at %s: it moves after the old "+
+			"address has been silent for %v", entry.Addr(), want.Addr(), need)
 	}
-	return awa.Condition{Code: awa.Unlisted, Text: fmt.Sprintf("the agent at %s has the name of node %s, which is "+
-		"silent at %s: it replaces the node after %v, or now with --take-over or after awa-agent node remove %s", want.Addr(),
-		entry.Name, entry.Addr(), need, entry.Name)}
-}
-
-// onlyVoter reports whether this agent is the only voter, as far as it knows.
-func (r *Replica) onlyVoter() bool {
-	voters := r.list.Meta().Voters.UIDs
-	return len(voters) == 1 && voters[0] == r.uid
+	return conditionf(awa.Unlisted, "the agent at %s has the name of node %s, which is silent at %s: it replaces the "+
+		"node after %v, or now with --take-over or after awa-agent node remove %[2]s", want.Addr(), entry.Name, entry.Addr(), need)
 }
 
 // copyOf returns the condition to report when this agent shares its uid with another agent.
-func (r *Replica) copyOf(entry awa.Node, at string) awa.Condition {
-	return awa.Condition{Code: awa.Duplicate, Text: copies(entry.Name, entry.Addr(), "this one, "+at)}
+func (r *Replica) copyOf(entry awa.Node) awa.Condition {
+	return copies(entry, "this one, "+r.cfg.Node.Addr())
 }
 
-// probeHolder asks agents to ping the holder of an entry.
+// probeHolder asks agents to ping the holder of an entry. This agent's own result counts only if the
+// holder answers it or no other agent does. It pings twice, so that a lost packet can't make a living
+// agent look dead.
 func (r *Replica) probeHolder(ctx context.Context, entry awa.Node) []probeResult {
-	ctx, cancel := context.WithTimeout(ctx, holderWithin)
-	defer cancel()
-	own := make(chan probeResult, 1)
-	go func() { own <- r.probeFromHere(ctx, entry) }()
-	results := r.probeFromOthers(ctx, entry)
-	s := <-own
-	if len(results) == 0 || s.alive {
-		results = append(results, s)
+	others := make(chan []probeResult, 1)
+	go func() { others <- r.probeFromOthers(ctx, entry) }()
+	who, _ := r.whoAnswers(ctx, entry)
+	if who == nobody {
+		who, _ = r.whoAnswers(ctx, entry)
 	}
-	return results
+	if results := <-others; len(results) > 0 && who != itsAgent {
+		return results
+	}
+	return []probeResult{{own: true, mine: who == thisProcess, alive: who == itsAgent}}
 }
 
 // probeFromOthers asks a few other agents concurrently, preferring those that are online.
 func (r *Replica) probeFromOthers(ctx context.Context, entry awa.Node) []probeResult {
-	var online, rest []awa.Node
-	nodes := r.list.Nodes()
-	for _, i := range rand.Perm(len(nodes)) {
-		switch n := nodes[i]; {
-		case n.UID == "" || n.UID == r.uid || n.ID == entry.ID:
-		case r.online(n.UID):
-			online = append(online, n)
-		default:
-			rest = append(rest, n)
+	ctx, cancel := context.WithTimeout(ctx, holderWithin)
+	defer cancel()
+	var online, rest []string
+	for _, n := range r.otherAgents() {
+		if n.ID != entry.ID && r.online(n.UID) {
+			online = append(online, n.UID)
+		} else if n.ID != entry.ID {
+			rest = append(rest, n.UID)
 		}
 	}
-	candidates := append(online, rest...)
-	return askAll(candidates[:min(len(candidates), holderAsked)], func(n awa.Node) (probeResult, bool) {
-		addr, _ := r.addr(n.UID)
-		st, err := r.cfg.Peers.ClusterStatus(ctx, cmp.Or(addr, n.Addr()), false, entry.Name)
+	uids := append(online, rest...)
+	return askAll(uids[:min(len(uids), holderAsked)], func(uid string) (probeResult, bool) {
+		st, err := r.cfg.Peers.ClusterStatus(ctx, r.addr(uid), false, entry.Name)
 		s, ok := r.probeResultOf(st, entry)
 		return s, ok && err == nil
 	})
@@ -169,23 +163,4 @@ func (r *Replica) whoAnswers(ctx context.Context, n awa.Node) (who occupant, ins
 		return itsAgent, self.Instance
 	}
 	return otherAgent, self.Instance
-}
-
-// probeFromHere pings the holder of an entry, twice when the first ping fails: a lost packet
-// must not make a living agent look dead.
-func (r *Replica) probeFromHere(ctx context.Context, entry awa.Node) probeResult {
-	who, _ := r.whoAnswers(ctx, entry)
-	if who == nobody {
-		who, _ = r.whoAnswers(ctx, entry)
-	}
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if who == thisProcess || who == itsAgent {
-		r.silentAddr = ""
-		return probeResult{own: true, mine: who == thisProcess, alive: who == itsAgent}
-	}
-	if r.silentAddr != entry.Addr() {
-		r.silentAddr, r.silentSince = entry.Addr(), time.Now()
-	}
-	return probeResult{own: true, gone: time.Since(r.silentSince)}
 }

@@ -35,7 +35,7 @@ func TestClaimBlocked(t *testing.T) {
 			if test.own {
 				r.uid = testlist.UID(1)
 			}
-			if got := r.claimBlocked(t.Context(), r.list.Nodes()[0], awa.Node{Host: "b", Port: 1}); got.Code != test.code {
+			if got := (&registrar{Replica: r}).claimBlocked(t.Context(), r.list.Nodes()[0]); got.Code != test.code {
 				t.Errorf("it says %+v", got)
 			}
 		})
@@ -46,13 +46,13 @@ func TestClaimBlocked(t *testing.T) {
 func TestClaimBlocked_alone(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		net := &network{}
-		r := net.replica(t, listOf(t, 1))
+		r := &registrar{Replica: net.replica(t, listOf(t, 1))}
 		entry := r.list.Nodes()[0]
 		for i, want := range []awa.HealthCode{awa.Unlisted, awa.Duplicate, awa.Unlisted, ""} {
 			if net.selfs = nil; want == awa.Duplicate {
 				net.selfs = map[string]awa.Self{entry.Addr(): {UID: entry.UID, Name: entry.Name}}
 			}
-			if got := r.claimBlocked(t.Context(), entry, awa.Node{}); got.Code != want {
+			if got := r.claimBlocked(t.Context(), entry); got.Code != want {
 				t.Errorf("at look %d it says %+v", i, got)
 			}
 			time.Sleep(r.cfg.Timing.Vacate) // simulated

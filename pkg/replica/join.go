@@ -2,14 +2,15 @@ package replica
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"math/rand/v2"
+	"os"
 	"strings"
 	"time"
 
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/backoff"
-	"are-we-alive/pkg/consensus"
 )
 
 // Tried records why a contact did not send its list.
@@ -26,9 +27,13 @@ func (t Tried) String() string { return fmt.Sprintf("%s (%v)", t.Addr, t.Err) }
 func Join(ctx context.Context, cfg Config, patience time.Duration,
 	failed func(tried []Tried, pause time.Duration) (again bool)) (joined bool, err error) {
 	for pauses := newJoinPauses(); ; patience = syncTimeout {
-		joined, tried := joinAny(ctx, cfg, patience)
-		if joined || ctx.Err() != nil {
-			return joined, ctx.Err()
+		var tried []Tried
+		for _, i := range rand.Perm(len(cfg.Contacts)) {
+			err := joinFrom(ctx, cfg, cfg.Contacts[i], patience)
+			if err == nil || ctx.Err() != nil {
+				return err == nil, ctx.Err()
+			}
+			tried = append(tried, Tried{cfg.Contacts[i], err})
 		}
 		pause := pauses.Next()
 		if !failed(tried, pause) {
@@ -38,19 +43,6 @@ func Join(ctx context.Context, cfg Config, patience time.Duration,
 			return false, err
 		}
 	}
-}
-
-// joinAny tries the contacts in random order until one sends the list. patience is the timeout per contact.
-func joinAny(ctx context.Context, cfg Config, patience time.Duration) (joined bool, tried []Tried) {
-	for _, i := range rand.Perm(len(cfg.Contacts)) {
-		addr := cfg.Contacts[i]
-		err := joinFrom(ctx, cfg, addr, patience)
-		if err == nil || ctx.Err() != nil {
-			return err == nil, tried
-		}
-		tried = append(tried, Tried{addr, err})
-	}
-	return false, tried
 }
 
 // newJoinPauses returns the pauses before the contacts are asked again.
@@ -66,7 +58,8 @@ func joinFrom(ctx context.Context, cfg Config, addr string, patience time.Durati
 	if set.Cluster == "" {
 		return awa.NotJoined("")
 	}
-	if err := consensus.Forget(cfg.List, cfg.Dir); err != nil {
+	// The remains of an interrupted bootstrap must not make this agent lead the list that it joins.
+	if err := errors.Join(os.RemoveAll(cfg.Dir), cfg.List.SetPlace(0, 0, awa.VoterSet{})); err != nil {
 		return err
 	}
 	if err := cfg.List.Init(translated(cfg.List, set)); err != nil {
@@ -93,10 +86,7 @@ func (r *Replica) Meet(ctx context.Context) error {
 			case err != nil:
 				failed = append(failed, fmt.Sprintf("%s (%v)", addr, err))
 			case self.UID == r.uid && self.Instance == r.cfg.Instance: // the contacts may include this agent
-			case self.Cluster != "" && self.Cluster != m.Cluster && self.Digest != (awa.Digest{}) && r.alone():
-				met++
-				r.Answered(addr, self) // reconcile decides which cluster stays
-			case self.Cluster != "" && self.Cluster != m.Cluster:
+			case self.Cluster != "" && self.Cluster != m.Cluster && (self.Digest == awa.Digest{} || !r.alone()): // else see whyFollow
 				return awa.Faultf(awa.ErrOtherCluster, "agent %s at %s belongs to cluster %s, this server to %s: to move "+
 					"it, start it with an empty data directory", self.Name, addr, self.Cluster, m.Cluster)
 			default:
@@ -114,10 +104,4 @@ func (r *Replica) Meet(ctx context.Context) error {
 			return nil
 		}
 	}
-}
-
-func (r *Replica) ping(ctx context.Context, addr string) (awa.Self, error) {
-	ctx, cancel := context.WithTimeout(ctx, time.Second)
-	defer cancel()
-	return r.cfg.Peers.Ping(ctx, addr, true)
 }

@@ -17,6 +17,7 @@ import (
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/awatest/testaid"
 	"are-we-alive/pkg/consensus"
+	"are-we-alive/pkg/health"
 	"are-we-alive/pkg/store"
 )
 
@@ -80,11 +81,12 @@ func (l *lab) start(name, addr, dir string, change func(*Config, *awa.Node), con
 	fmt.Sscan(port, &want.Port)
 	cfg := Config{
 		List: st, Peers: labPeers{a}, Dir: filepath.Join(dir, "raft"), Instance: awa.NewUID(), Seen: a.look, Contacts: contacts,
-		Timing: Timing{Vacate: 2 * time.Minute}, Log: slog.New(slog.NewTextHandler(a.log, nil)),
+		WhyNoLeader: a.whyNoLeader, Timing: Timing{Vacate: 2 * time.Minute}, Log: slog.New(slog.NewTextHandler(a.log, nil)),
 	}
 	if change != nil {
 		change(&cfg, &want)
 	}
+	cfg.Node = want
 	a.Replica, a.stated = New(cfg), want.Addr()
 	l.mu.Lock()
 	l.agents[addr] = a
@@ -93,7 +95,7 @@ func (l *lab) start(name, addr, dir string, change func(*Config, *awa.Node), con
 	var all sync.WaitGroup
 	all.Go(func() {
 		if st.Meta().Cluster == "" && len(contacts) == 0 {
-			err = consensus.Bootstrap(st, cfg.Dir)
+			err = consensus.Bootstrap(st)
 		} else if st.Meta().Cluster == "" {
 			_, err = Join(ctx, cfg, syncTimeout, func([]Tried, time.Duration) bool { return true })
 		}
@@ -101,7 +103,7 @@ func (l *lab) start(name, addr, dir string, change func(*Config, *awa.Node), con
 			return
 		}
 		all.Go(func() { a.sweep(ctx) })
-		all.Go(func() { a.StayRegistered(ctx, want) })
+		all.Go(func() { a.StayRegistered(ctx) })
 		all.Go(func() { a.Meet(ctx) })
 		if err := a.Run(ctx); err != nil {
 			l.t.Errorf("%s: %v", name, err)
@@ -226,6 +228,9 @@ func (a *labAgent) edit(action awa.Action, data string) uint64 {
 		id, _, err = a.Edit(context.Background(), e, 0)
 	}
 	if err != nil {
+		for _, other := range a.lab.agents {
+			a.lab.t.Logf("%s has %+v\n%s", other.name, other.st.Meta(), other.log)
+		}
 		a.lab.t.Fatalf("%s: %s %s: %v", a.name, action, data, err)
 	}
 	return id
@@ -313,11 +318,12 @@ func (a *labAgent) sweep(ctx context.Context) {
 }
 
 // look is Config.Seen.
-func (a *labAgent) look(uid string) (Seen, bool) {
+func (a *labAgent) look(node awa.Node) (Seen, bool) {
+	uid := node.UID
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	s, ok := a.seen[uid]
-	seen := Seen{Online: s.online, For: time.Since(s.since), RTT: time.Millisecond}
+	seen := Seen{Online: s.online, For: time.Since(s.since)}
 	for _, n := range a.st.Nodes() {
 		a.lab.mu.Lock()
 		there := a.lab.agents[n.Addr()]
@@ -325,6 +331,18 @@ func (a *labAgent) look(uid string) (Seen, bool) {
 		a.lab.mu.Unlock()
 	}
 	return seen, ok
+}
+
+// whyNoLeader is Config.WhyNoLeader.
+func (a *labAgent) whyNoLeader() string {
+	h := health.Agent{UID: a.uid, Name: a.name, Swept: true, Voters: a.Voters(), NameOf: a.Replica.name}
+	for _, n := range a.st.Nodes() {
+		h.Nodes = append(h.Nodes, awa.NodeStatus{Node: n, Verdict: awa.Offline})
+		if a.online(n.UID) {
+			h.Nodes[len(h.Nodes)-1].Verdict = awa.Online
+		}
+	}
+	return h.WhyNoLeader()
 }
 
 // labPeers implements Peers for an agent.

@@ -10,10 +10,9 @@ import (
 // A voter learns the leader and the voters from Raft. Other agents rely on ping answers, and try other
 // agents if an edit shows that those answers were stale.
 
-// Leader returns the leader's uid, or "" if none is known. An offline leader counts only while an
-// online voter still names it.
+// Leader returns the leader's uid, or "" if none is known.
 func (r *Replica) Leader() string {
-	if uid, voting := r.raft.Leader(); voting {
+	if uid, _, voting := r.raft.Leader(); voting {
 		return uid
 	}
 	if c, backed := r.claim(); backed {
@@ -26,55 +25,38 @@ func (r *Replica) Leader() string {
 // Without a leader it returns the newest set that any agent has reported, because the voters may have
 // changed while this agent was down.
 func (r *Replica) Voters() []string {
-	own := r.list.Meta().Voters
+	m := r.list.Meta()
 	if r.Leader() == "" {
 		r.mu.Lock()
 		defer r.mu.Unlock()
-		return r.peers.newestVoters(own)
+		return r.peers.newestVoters(m.Voters)
 	}
-	if slices.Contains(own.UIDs, r.uid) {
-		return own.UIDs
-	}
-	if c, _ := r.claim(); c.leader != "" {
+	if c, _ := r.claim(); c.leader != "" && (m.Index == 0 || !slices.Contains(m.Voters.UIDs, r.uid)) {
 		return c.voters.UIDs
 	}
-	return own.UIDs
+	return m.Voters.UIDs
 }
 
-func (r *Replica) claims() []claim {
+// claim returns the answer of the newest agent that says it leads. An offline agent counts only while
+// one of its voters that is not offline still names it. Without such a claim, it returns the newest of
+// all, if any, and false.
+func (r *Replica) claim() (c answer, backed bool) {
 	r.mu.Lock()
-	defer r.mu.Unlock()
-	return r.peers.claims()
-}
-
-// claim returns the newest claim with a backer that is not offline. Without one it returns the newest of all, if any.
-func (r *Replica) claim() (c claim, backed bool) {
-	all := r.claims()
+	all := r.peers.claims()
+	r.mu.Unlock()
 	for _, c := range all {
-		if slices.ContainsFunc(c.backers, func(uid string) bool { return !r.offline(uid) }) {
+		backs := func(uid string) bool { return r.peer(uid).answer.leader == c.leader && !r.offline(uid) }
+		if backs(c.leader) || slices.ContainsFunc(c.voters.UIDs, backs) {
 			return c, true
 		}
 	}
-	if len(all) > 0 {
-		c = all[0]
-	}
-	return c, false
-}
-
-// leaderUID returns the leader, or the agent that claims to be it.
-func (r *Replica) leaderUID() string {
-	if uid, _ := r.raft.Leader(); uid != "" {
-		return uid
-	}
-	c, _ := r.claim()
-	return c.leader
+	return append(all, answer{})[0], false
 }
 
 // leaderAddr returns the leader's address, or "" if it is unknown or this agent leads.
 func (r *Replica) leaderAddr() string {
-	uid := r.leaderUID()
-	if addr, ok := r.addr(uid); ok && uid != r.uid {
-		return addr
+	if uid := r.Leader(); uid != r.uid {
+		return r.addr(uid)
 	}
 	return ""
 }
@@ -85,15 +67,19 @@ func (r *Replica) Leaderless() time.Duration {
 	if r.Leader() != "" {
 		return 0
 	}
-	return time.Since(*r.led.Load())
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return time.Since(r.ledUntil)
 }
 
 // noteLeader notes that a leader is known.
 func (r *Replica) noteLeader() {
-	if time.Since(*r.led.Load()) > health.ElectionMost {
-		r.ledSince.Store(new(time.Now()))
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if time.Since(r.ledUntil) > health.ElectionMost {
+		r.ledSince = time.Now()
 	}
-	r.led.Store(new(time.Now()))
+	r.ledUntil = time.Now()
 }
 
 // ledFor returns how long this agent has known a leader of its history.
@@ -101,5 +87,7 @@ func (r *Replica) ledFor() time.Duration {
 	if r.Leaderless() > health.ElectionMost {
 		return 0
 	}
-	return time.Since(*r.ledSince.Load())
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return time.Since(r.ledSince)
 }

@@ -1,12 +1,15 @@
 package replica
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
 
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/consensus"
 )
 
 // A cluster of one or two agents has one voter, and so does a larger cluster in its first seconds. If
@@ -31,7 +34,7 @@ import (
 // majority of three.
 //
 // The predecessor's disk may come back, for example if a volume was not mounted. That agent then has
-// the earlier history, so it saves its conflicting changes to a file and follows (see followFirst).
+// the earlier history, so it saves its conflicting changes to a file and follows (see catchUpFirst).
 
 // lostFor is longer than the background sweep interval. By then, an agent that is missing from a stale
 // list has sent a request, which triggers a sync.
@@ -41,37 +44,34 @@ const lostFor = 6 * time.Second
 func (r *Replica) takeLostVote(ctx context.Context) error {
 	before, ok := r.predecessor()
 	if !ok || !r.voteLost(ctx, before) {
-		r.voteLostSince = time.Time{}
+		r.voteLostAt = time.Time{}
 		return nil
 	}
-	if r.voteLostSince.IsZero() {
-		r.voteLostSince = time.Now()
-	}
-	if time.Since(r.voteLostSince) < lostFor {
+	if r.voteLostAt = cmp.Or(r.voteLostAt, time.Now()); time.Since(r.voteLostAt) < lostFor {
 		return nil
 	}
-	done, err := r.raft.Recover()
-	if err != nil {
-		return fmt.Errorf("become the only voter: %w", err)
-	}
-	if done {
-		r.log.Warn("this server had the only vote, and took it again after a reinstall",
-			"node", before.Name, "old_uid", before.UID, "history", r.list.Meta().History, "state", r.list.State())
-	}
-	return nil
+	return r.raft.Restart(func() error {
+		history, err := consensus.Recover(r.list, 0, false)
+		switch {
+		case errors.Is(err, awa.ErrConflict): // the list has just changed
+		case err != nil:
+			return fmt.Errorf("become the only voter: %w", err)
+		default:
+			r.log.Warn("this server had the only vote, and took it again after a reinstall",
+				"node", before.Name, "old_uid", before.UID, "history", history, "state", r.list.State())
+		}
+		return nil
+	})
 }
 
 // predecessor returns the node with this agent's name and another uid, if this agent is unlisted and
 // there is no leader.
 func (r *Replica) predecessor() (n awa.Node, ok bool) {
-	r.mu.Lock()
-	name := awa.NameKey(r.ownName)
-	r.mu.Unlock()
 	if _, listed := r.list.Agent(r.uid); listed || r.Leader() != "" || len(r.Voters()) > 1 {
 		return n, false
 	}
 	nodes := r.list.Nodes()
-	i := slices.IndexFunc(nodes, func(n awa.Node) bool { return n.UID != "" && n.Key() == name })
+	i := slices.IndexFunc(nodes, func(n awa.Node) bool { return n.UID != "" && n.Key() == r.cfg.Node.Key() })
 	if i < 0 {
 		return n, false
 	}
@@ -80,7 +80,7 @@ func (r *Replica) predecessor() (n awa.Node, ok bool) {
 
 // voteLost reports whether this agent currently appears to have replaced the sole voter.
 func (r *Replica) voteLost(ctx context.Context, before awa.Node) bool {
-	if _, calls := r.peer(before.UID).callsFrom(time.Now()); calls || r.CallsSince(before.UID, time.Time{}) {
+	if r.peer(before.UID).callsFrom(time.Now()) != "" || r.CallsSince(before.UID, time.Time{}) {
 		return false
 	}
 	var others []string

@@ -2,12 +2,9 @@ package replica
 
 import (
 	"context"
-	"maps"
-	"slices"
 	"time"
 
 	"are-we-alive/pkg/awa"
-	"are-we-alive/pkg/consensus"
 )
 
 // manage does the periodic Raft housekeeping until ctx ends. While this agent leads, it also adjusts
@@ -15,7 +12,7 @@ import (
 func (r *Replica) manage(ctx context.Context) error {
 	tick := time.NewTicker(r.cfg.Timing.Tick)
 	defer tick.Stop()
-	for last := ""; ; {
+	for known := ""; ; {
 		select {
 		case <-ctx.Done():
 			return nil
@@ -25,30 +22,30 @@ func (r *Replica) manage(ctx context.Context) error {
 		if err := r.tend(ctx); err != nil && !r.raft.Disk.Failed(err) {
 			return err
 		}
-		now := r.Leader()
-		if now != "" {
+		leader := r.Leader()
+		if leader != "" {
 			r.noteLeader()
 		}
-		if now != last {
-			last = now
-			r.logLeader(now)
+		switch {
+		case leader == known:
+		case leader == "":
+			r.log.Warn("there is no leader: the node list can't be changed")
+		default:
+			r.log.Info("the leader is known", "node", r.name(leader), "uid", leader)
 		}
+		known = leader
 		r.handOverWhenCut(ctx)
-		for ctx.Err() == nil && r.IsLeader() && r.changeVoters(ctx) {
+		for more := true; more && ctx.Err() == nil && r.IsLeader(); {
+			took, err := r.raft.ChangeVoters(ctx, r.agents())
+			if more = took && err == nil; err != nil && ctx.Err() == nil {
+				r.log.Info("can't change the voters yet", "error", err)
+			}
 		}
 	}
 }
 
-// changeVoters takes one step toward the desired voters and reports whether the next may follow at once.
-func (r *Replica) changeVoters(ctx context.Context) bool {
-	took, err := r.raft.ChangeVoters(ctx, r.agents())
-	if err != nil && ctx.Err() == nil {
-		r.log.Info("can't change the voters yet", "error", err)
-	}
-	return took && err == nil
-}
-
-// tend does one round of housekeeping for this agent's own Raft and list.
+// tend does one round of housekeeping for this agent's own Raft and list. Each step may restart Raft,
+// so they must not run concurrently.
 func (r *Replica) tend(ctx context.Context) error {
 	claimed, _ := r.claim()
 	if err := r.raft.Maintain(ctx, claimed.voters.UIDs); err != nil {
@@ -60,55 +57,10 @@ func (r *Replica) tend(ctx context.Context) error {
 	if err := r.takeLostVote(ctx); err != nil {
 		return err
 	}
-	path := r.list.HasSetAside()
-	r.mu.Lock()
-	r.setAsideIn = path
-	r.mu.Unlock()
+	var saved awa.Condition
+	if file := r.list.HasSetAside(); file != "" {
+		saved = awa.Condition{Code: awa.SetAside, Text: r.name(r.uid) + " " + file}
+	}
+	r.set(&r.saved, saved)
 	return r.holdOrRelease()
-}
-
-func (r *Replica) logLeader(uid string) {
-	if uid == "" {
-		r.log.Warn("there is no leader: the node list can't be changed")
-		return
-	}
-	r.log.Info("the leader is known", "node", r.name(uid), "uid", uid)
-}
-
-// agents describes all current and possible voters.
-func (r *Replica) agents() []consensus.Agent {
-	all := map[string]consensus.Agent{}
-	nodes, leaver := r.list.Nodes(), r.currentLeaver()
-	// A majority should not depend on ephemeral nodes, so they vote only if no other agent can.
-	others := slices.ContainsFunc(nodes, func(n awa.Node) bool {
-		return n.Ephemeral == "" && n.UID != "" && n.UID != leaver && (n.UID == r.uid || r.online(n.UID))
-	})
-	for _, n := range nodes {
-		if n.UID == "" {
-			continue
-		}
-		a := consensus.Agent{UID: n.UID, Listed: n.UID != leaver && (n.Ephemeral == "" || !others)}
-		if s, ok := r.cfg.Seen(n.UID); ok {
-			a.Online, a.For = s.Online, s.For
-			if since := r.peer(n.UID).unfit; s.Online && !since.IsZero() { // it can't store log entries
-				a.Online, a.For = false, time.Since(since)
-			}
-		}
-		all[n.UID] = a
-	}
-	voters := r.list.Meta().Voters.UIDs
-	for _, uid := range voters {
-		if _, listed := all[uid]; !listed {
-			_, calls := r.peer(uid).callsFrom(time.Now())
-			all[uid] = consensus.Agent{UID: uid, Online: calls}
-		}
-	}
-	for uid, s := range r.currentSuccessors() {
-		a := consensus.Agent{UID: uid, Listed: true, Online: true, For: max(all[uid].For, r.cfg.Timing.Settle)}
-		if slices.Contains(voters, s.of) {
-			a.Of = s.of
-		}
-		all[uid] = a
-	}
-	return slices.Collect(maps.Values(all))
 }

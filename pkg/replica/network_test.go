@@ -43,7 +43,7 @@ type reply struct {
 func (n *network) replica(t *testing.T, list List) *Replica {
 	n.list = list
 	return New(Config{List: list, Peers: n, Dir: t.TempDir(), Instance: "this", Seen: seenAs(nil),
-		Log: slog.New(slog.DiscardHandler)})
+		WhyNoLeader: func() string { return "" }, Log: slog.New(slog.DiscardHandler)})
 }
 
 // listOf returns a list of other agents.
@@ -127,9 +127,9 @@ func (n *network) ClusterStatus(context.Context, string, bool, ...string) (st aw
 }
 
 // seenAs returns a Config.Seen that knows these agents.
-func seenAs(all map[string]Seen) func(string) (Seen, bool) {
-	return func(uid string) (Seen, bool) {
-		seen, ok := all[uid]
+func seenAs(all map[string]Seen) func(awa.Node) (Seen, bool) {
+	return func(n awa.Node) (Seen, bool) {
+		seen, ok := all[n.UID]
 		return seen, ok
 	}
 }
@@ -146,6 +146,10 @@ func removal(t *testing.T) awa.ParsedEdit {
 func (r *Replica) learn(self awa.Self) {
 	m := r.list.Meta()
 	self.Cluster, self.History = m.Cluster, m.History
-	addr, _ := r.listed(self.UID)
-	r.Answered(addr, self)
+	r.Answered(r.listed(self.UID), self)
+}
+
+// observe has an agent call that has a list.
+func (r *Replica) observe(uid, addr, cluster string, h awa.History, at awa.Position) {
+	r.Heard(awa.Caller{UID: uid, Addr: addr, Cluster: cluster, History: h, State: at.State, Digest: at.Digest})
 }

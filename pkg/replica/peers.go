@@ -11,27 +11,30 @@ import (
 
 // peer is this agent's record of another agent. The zero value means an unknown agent.
 type peer struct {
-	answer answer // its last answer to a ping
+	list   peerList // according to its last answer or request
+	answer answer   // its last answer to a ping
 	// called is the time of the last request from the process that matches its node. ip is the source
 	// address of the last request.
 	called time.Time
 	ip     string
 	// elsewhere is the address at which it was seen, if that differs from its listed address.
 	elsewhere string
-	differs   difference        // has no code while its list matches ours
 	callers   map[string]caller // by instance: processes with its uid that don't match the list
-	succeeds  successor         // zero unless it is about to take over a node
+	plan      plan              // what a pending edit does to it
 	unfit     time.Time         // since when it has reported an unusable disk
-	ahead     source            // where to fetch its newer changes; cleared when tried
+	due       uint64            // the next change to push to it, or 0
 	pushing   bool              // a push to it is under way
-	wants     uint64            // the next change that a server of the original program needs; 0 for an agent
 	touched   time.Time         // when this record was last written
 }
 
-// source is the address of an agent and the state of its list.
-type source struct {
-	addr  string
-	state uint64
+// peerList is the list that an agent had at some time.
+type peerList struct {
+	awa.Position
+	cluster string
+	history awa.History
+	uid     string
+	addr    string // "" if it is unknown
+	at      time.Time
 }
 
 // answer is the relevant part of a ping answer. leader and voters are set only for agents of our history.
@@ -47,7 +50,7 @@ type answer struct {
 type peerTable map[string]*peer
 
 const (
-	// remembered is how long a difference or a caller is kept after it was last seen.
+	// remembered is how long a list or a caller counts after it was last seen.
 	remembered = 30 * time.Second
 	// stillCalls is how long after its last request an agent counts as running.
 	stillCalls = remembered / 2
@@ -89,27 +92,14 @@ func (t peerTable) prune(now time.Time, listed func(uid string) bool) {
 	}
 }
 
-// claim is an agent that says it leads.
-type claim struct {
-	answer
-	backers []string // the agent itself, and its voters that agree
-}
-
-// claims returns the agents that say they lead: the newest voters first, then the newest term.
-func (t peerTable) claims() (all []claim) {
+// claims returns the answers of the agents that say they lead: the newest voters first, then the newest term.
+func (t peerTable) claims() (all []answer) {
 	for uid, p := range t {
-		if p.answer.leader != uid || len(p.answer.voters.UIDs) == 0 {
-			continue
+		if p.answer.leader == uid && len(p.answer.voters.UIDs) > 0 {
+			all = append(all, p.answer)
 		}
-		c := claim{p.answer, []string{uid}}
-		for _, voter := range c.voters.UIDs {
-			if v := t[voter]; v != nil && voter != uid && v.answer.leader == uid {
-				c.backers = append(c.backers, voter)
-			}
-		}
-		all = append(all, c)
 	}
-	slices.SortFunc(all, func(a, b claim) int {
+	slices.SortFunc(all, func(a, b answer) int {
 		return cmp.Or(cmp.Compare(b.voters.Index, a.voters.Index), cmp.Compare(b.voters.Term, a.voters.Term), b.at.Compare(a.at))
 	})
 	return all
@@ -125,82 +115,60 @@ func (t peerTable) newestVoters(own awa.VoterSet) []string {
 	return own.UIDs
 }
 
-// differences returns how the lists of agents differ from ours, by uid. An agent does not count once another one
-// answers at its address.
-func (t peerTable) differences(now time.Time) map[string]difference {
-	all, byAddr := map[string]difference{}, map[string][]string{}
-	for uid, p := range t {
-		if d := p.differs; d.code != "" && now.Sub(d.at) <= remembered {
-			all[uid], byAddr[d.addr] = d, append(byAddr[d.addr], uid)
+// unlike returns the recently seen lists that are not exactly own, newest first. An agent does not count
+// once another one answers at its address.
+func (t peerTable) unlike(own peerList, now time.Time) (all []peerList) {
+	for _, p := range t {
+		if l := p.list; now.Sub(l.at) <= remembered && (!l.shares(own) || l.Position != own.Position) {
+			all = append(all, l)
 		}
 	}
 	if len(all) == 0 {
-		return all
+		return nil
 	}
-	for uid, p := range t {
-		for _, before := range byAddr[p.answer.addr] {
-			if before != uid && !p.answer.at.Before(t[before].differs.at) {
-				delete(all, before)
-			}
+	answered := map[string]time.Time{}
+	for _, p := range t {
+		if a := p.answer; a.at.After(answered[a.addr]) {
+			answered[a.addr] = a.at
 		}
 	}
-	return all
+	slices.SortFunc(all, func(a, b peerList) int { return b.at.Compare(a.at) })
+	return slices.DeleteFunc(all, func(l peerList) bool { return l.addr != "" && answered[l.addr].After(l.at) })
 }
 
-// takeAhead returns the addresses of the agents that are ahead of state, in random order, and forgets them.
-func (t peerTable) takeAhead(state uint64) (addrs []string) {
-	for _, p := range t {
-		if p.ahead.state > state {
-			addrs = append(addrs, p.ahead.addr)
-		}
-		p.ahead = source{}
-	}
-	return addrs
+// shares reports whether two lists have the same cluster and history.
+func (l peerList) shares(other peerList) bool {
+	return l.cluster == other.cluster && l.history == other.history
 }
 
 // callers returns the processes whose requests don't match the list.
 func (t peerTable) callers() (all []caller) {
 	for _, p := range t {
-		for _, k := range p.callers {
-			all = append(all, k)
-		}
+		all = slices.AppendSeq(all, maps.Values(p.callers))
 	}
 	return all
 }
 
-// successors returns the agents that are about to take over a node, by uid.
-func (t peerTable) successors(now time.Time) map[string]successor {
-	all := map[string]successor{}
-	for uid, p := range t {
-		if now.Before(p.succeeds.until) {
-			all[uid] = p.succeeds
-		}
-	}
-	return all
-}
-
-// callsFrom returns the address stated by a recent caller that does not match the list. This is how a
-// voter is reached after its removal from the list: taking its vote away may need that vote.
-func (p peer) callsFrom(now time.Time) (addr string, calls bool) {
+// callsFrom returns the address stated by a recent caller that does not match the list, or "". This is
+// how a voter is reached after its removal from the list: taking its vote away may need that vote.
+func (p peer) callsFrom(now time.Time) string {
 	for _, k := range p.callers {
 		if now.Sub(k.last) < stillCalls {
-			return k.from.Addr, true
+			return k.from.Addr
 		}
 	}
-	return "", false
+	return ""
 }
 
-// addr returns the address at which to reach an agent. listed is its listed address, or "". Another
-// address is used only while the agent is not online at the listed address: if all voters have moved,
-// they must find each other before they can update the list.
-func (p peer) addr(listed string, online bool, now time.Time) (string, bool) {
+// addr returns the address at which to reach an agent, or "". listed is its listed address, or "".
+// Another address is used only while the agent is not online at the listed address: if all voters have
+// moved, they must find each other before they can update the list.
+func (p peer) addr(listed string, online bool, now time.Time) string {
 	switch {
 	case p.elsewhere != "" && !online:
-		return p.elsewhere, true
-	case listed != "":
-		return listed, true
-	case now.Before(p.succeeds.until):
-		return p.succeeds.addr, true
+		return p.elsewhere
+	case listed == "" && now.Before(p.plan.until):
+		listed = p.plan.addr
 	}
-	return p.callsFrom(now)
+	return cmp.Or(listed, p.callsFrom(now))
 }

@@ -145,13 +145,13 @@ func TestPeer_addr(t *testing.T) {
 		"unknown":            {peer{}, "", false, ""},
 		"moved":              {peer{elsewhere: "b:1"}, "a:1", false, "b:1"},
 		"copied":             {peer{elsewhere: "b:1"}, "a:1", true, "a:1"},
-		"about to take over": {peer{succeeds: successor{addr: "b:1", until: now.Add(1)}}, "", false, "b:1"},
-		"did not take over":  {peer{succeeds: successor{addr: "b:1", until: now}}, "", false, ""},
+		"about to take over": {peer{plan: plan{addr: "b:1", until: now.Add(1)}}, "", false, "b:1"},
+		"did not take over":  {peer{plan: plan{addr: "b:1", until: now}}, "", false, ""},
 		"removed and calls":  {called(0), "", false, "b:1"},
 		"removed and silent": {called(stillCalls), "", false, ""},
 	} {
-		if got, ok := test.peer.addr(test.listed, test.online, now); got != test.want || ok != (got != "") {
-			t.Errorf("%s: it is at %q, %t", name, got, ok)
+		if got := test.peer.addr(test.listed, test.online, now); got != test.want {
+			t.Errorf("%s: it is at %q", name, got)
 		}
 	}
 }
@@ -180,21 +180,6 @@ func TestVoters_Ask(t *testing.T) {
 	}
 }
 
-// A server of the original program gets each change that it lacks in its turn, once.
-func TestOriginals(t *testing.T) {
-	for refuse, want := range map[error][]uint64{nil: {2, 3, 4}, refused: {2, 2}} {
-		net := &network{refuse: refuse}
-		r := net.replica(t, listOf(t, 4))
-		r.Answered("a:1", awa.Self{Version: awa.VersionOriginal, State: 1})
-		for _, addr := range []string{"a:1", "a:1", "silent:1"} {
-			r.pushEach(t.Context(), addr)
-		}
-		if !slices.Equal(net.pushed, want) {
-			t.Errorf("it answers %v, and got %v", refuse, net.pushed)
-		}
-	}
-}
-
 // An agent that can't write its log counts as away from its first answer that says so.
 func TestAgents_FullDisk(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
@@ -205,11 +190,11 @@ func TestAgents_FullDisk(t *testing.T) {
 			r.learn(awa.Self{UID: uid, Health: []awa.HealthCode{awa.DiskFull}})
 			time.Sleep(time.Minute) // of the bubble's clock
 		}
-		if a := r.agents()[0]; a.Online || a.For != 2*time.Minute {
+		if a := r.agents()[uid]; a.Online || a.For != 2*time.Minute {
 			t.Errorf("with a full disk it is %+v", a)
 		}
 		r.learn(awa.Self{UID: uid})
-		if a := r.agents()[0]; !a.Online {
+		if a := r.agents()[uid]; !a.Online {
 			t.Errorf("with room again it is %+v", a)
 		}
 	})

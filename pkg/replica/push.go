@@ -13,8 +13,8 @@ import (
 
 // Push handles a change that another agent announces. applied is false if the list already had it.
 // awa.ErrGap means that this agent will fetch the missing changes itself. A push is only a hint: a
-// leader refuses it, a voter waits for its own log, and other agents fetch from the leader.
-func (r *Replica) Push(from awa.Caller, c awa.Change) (applied bool, err error) {
+// leader refuses it, a voter waits for its own log, and other agents fetch from the leader (see Heard).
+func (r *Replica) Push(_ awa.Caller, c awa.Change) (applied bool, err error) {
 	switch {
 	case r.list.Meta().Cluster == "":
 		return false, awa.NotJoined("")
@@ -24,7 +24,6 @@ func (r *Replica) Push(from awa.Caller, c awa.Change) (applied bool, err error) 
 		return false, r.list.Apply([]awa.Change{c}) // fails if the stored change differs
 	}
 	next := r.list.State() + 1
-	r.behindCaller(from, c.ID)
 	if c.ID == next {
 		ctx, cancel := context.WithTimeout(context.Background(), newsWithin)
 		defer cancel()
@@ -40,37 +39,50 @@ func (r *Replica) Push(from awa.Caller, c awa.Change) (applied bool, err error) 
 // newsWithin is how long Push waits for the change to arrive from the leader. It must be below Timing.Push.
 const newsWithin = 400 * time.Millisecond
 
-// pushNews sends the newest change to every agent whenever the list has grown and this agent leads. An agent that lacks
-// earlier ones asks for them, so nothing needs to be queued.
+// pushNews pushes changes while this agent leads, until ctx ends. An agent gets only the newest change,
+// and asks for earlier ones. A server of the original program has no uid and never asks, so it gets
+// each change that it lacks, in order, starting with the state in its last answer.
 func (r *Replica) pushNews(ctx context.Context) error {
 	var all errgroup.Group
 	all.SetLimit(asksInFlight)
-	for at := r.list.State(); r.list.Wait(ctx, at+1) == nil && ctx.Err() == nil; {
+	for at := r.list.State(); ctx.Err() == nil; {
+		waiting, cancel := context.WithTimeout(ctx, r.cfg.Timing.Tick)
+		grown := r.list.Wait(waiting, at+1) == nil
+		cancel()
 		if at = r.list.State(); !r.IsLeader() {
 			continue
 		}
-		wake(r.wakeOriginals)
 		for _, n := range r.list.Nodes() {
-			if n.UID == r.uid || n.UID == "" || r.offline(n.UID) { // it will ask when it is back
+			// An offline agent asks when it is back.
+			if n.UID != "" && (!grown || n.UID == r.uid || r.offline(n.UID)) || n.TCP() != nil {
 				continue
 			}
-			var busy bool
-			if r.note(n.UID, func(p *peer) { busy, p.pushing = p.pushing, true }); !busy {
-				all.Go(func() error { r.pushNewest(ctx, n); return nil })
+			key, start := cmp.Or(n.UID, n.Addr()), false
+			r.note(key, func(p *peer) {
+				if n.UID != "" {
+					p.due = at
+				}
+				start = !p.pushing && p.due > 0 && p.due <= at
+				p.pushing = p.pushing || start
+			})
+			if start {
+				all.Go(func() error { r.pushDue(ctx, key, n.Addr()); return nil })
 			}
 		}
 	}
 	return all.Wait()
 }
 
-// pushNewest pushes the newest change to an agent, again while newer ones come in.
-func (r *Replica) pushNewest(ctx context.Context, n awa.Node) {
+// pushDue pushes to one server until no change is due or a push fails.
+func (r *Replica) pushDue(ctx context.Context, key, addr string) {
 	for again := true; again; {
-		sent := r.list.State()
-		err := r.push(ctx, n.Addr(), sent)
-		again = (err == nil || errors.Is(err, awa.ErrGap)) && r.IsLeader()
-		r.note(n.UID, func(p *peer) { // under the lock, or pushNews could skip the agent for a new change
-			again = again && sent < r.list.State()
+		id := r.peer(key).due
+		err := r.push(ctx, addr, id)
+		r.note(key, func(p *peer) { // under the lock, or pushNews could skip the server for a new change
+			if p.due = max(p.due, id+1); err != nil && (key == addr || !errors.Is(err, awa.ErrGap)) {
+				p.due = 0
+			}
+			again = p.due > 0 && p.due <= r.list.State() && r.IsLeader()
 			p.pushing = again
 		})
 	}

@@ -1,14 +1,11 @@
 package replica
 
 import (
-	"bytes"
-	"log/slog"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"are-we-alive/pkg/awa"
-	"are-we-alive/pkg/awatest/testaid"
 	"are-we-alive/pkg/awatest/testlist"
 	"are-we-alive/pkg/store"
 )
@@ -29,10 +26,9 @@ func TestReconcile_NoLeader(t *testing.T) {
 		}
 		other := awa.History{Epoch: testlist.History.Epoch, ID: "x"}
 		r.observe("x", "x:1", testlist.Cluster, other, awa.Position{})
-		r.mayDiverge.Store(true)
+		r.observe("y", "y:1", testlist.Cluster, testlist.History, awa.Position{State: 1, Digest: awa.FirstDigest("y")})
 		says(true)
-		says(true) // it has looked just now
-		time.Sleep(5 * r.cfg.Timing.Tick)
+		time.Sleep(remembered + 1) // simulated
 		says(false)
 	})
 }
@@ -45,31 +41,6 @@ func TestReconcile_Epochs(t *testing.T) {
 	r.observe("z", "", "d", awa.History{Epoch: 99, ID: "z"}, awa.Position{})
 	if err := r.reconcile(t.Context()); err != nil || r.list.Meta().Epoch != 9 {
 		t.Errorf("it remembers %d (%v)", r.list.Meta().Epoch, err)
-	}
-}
-
-// An agent that gives up changes keeps its votes as long as it stays in its history: it must not vote twice.
-func TestSetAside_Votes(t *testing.T) {
-	later := awa.History{Epoch: 2, ID: "0123456789abcdef"}
-	for name, test := range map[string]struct {
-		to   awa.Self
-		kept bool
-	}{
-		"the same history": {awa.Self{Cluster: testlist.Cluster, History: testlist.History}, true},
-		"a later history":  {awa.Self{Cluster: testlist.Cluster, History: later}, false},
-	} {
-		t.Run(name, func(t *testing.T) {
-			st := testlist.New(t, testlist.Changes(t, 3))
-			r := New(Config{List: st, Dir: t.TempDir(), Seen: seenAs(nil), Log: slog.New(slog.DiscardHandler)})
-			vote := []byte("12345678")
-			testaid.NoError(t, st.SetStable("LastVoteTerm", vote))
-			if done, err := r.setAside(2, test.to, "a test"); !done || err != nil || st.State() != 2 {
-				t.Errorf("it is at state %d: %t, %v", st.State(), done, err)
-			}
-			if got, _, err := st.Stable("LastVoteTerm"); bytes.Equal(got, vote) != test.kept || err != nil {
-				t.Errorf("it voted last in term %x (%v)", got, err)
-			}
-		})
 	}
 }
 

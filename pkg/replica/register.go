@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math/rand/v2"
 	"slices"
 	"strings"
 	"time"
@@ -14,6 +13,7 @@ import (
 
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/backoff"
+	"are-we-alive/pkg/consensus"
 )
 
 const (
@@ -23,16 +23,25 @@ const (
 	maxRegisterPause = 5 * time.Second
 )
 
-// StayRegistered registers this agent with want's host and port, and with want's name unless the list
-// has another name for this uid. It retries while there is no majority, and waits while another agent
-// has the entry or after this agent was removed (see holder.go). It then watches the entry, and
+// registrar keeps this agent on the list.
+type registrar struct {
+	*Replica
+	rejoin, takeOver bool      // see Config; cleared once this agent is registered
+	silentAddr       string    // the address of the entry that this agent waits for
+	silentSince      time.Time // since when no agent has reached its holder
+}
+
+// StayRegistered registers this agent with the host and port of Config.Node, and with its name unless
+// the list has another name for this uid. It retries while there is no majority, and waits while another
+// agent has the entry or after this agent was removed (see holder.go). It then watches the entry, and
 // registers again if the agent switches lists. It returns when ctx ends.
-func (r *Replica) StayRegistered(ctx context.Context, want awa.Node) error {
-	r.mu.Lock()
-	r.ownName, r.ownAddr = want.Name, want.Addr()
-	r.mu.Unlock()
+func (r *Replica) StayRegistered(ctx context.Context) error {
+	return (&registrar{Replica: r, rejoin: r.cfg.Rejoin, takeOver: r.cfg.TakeOver}).run(ctx)
+}
+
+func (r *registrar) run(ctx context.Context) error {
 	for pauses := backoff.New(registerPause, maxRegisterPause); ; {
-		edit, why, err := r.registration(ctx, want)
+		edit, why, err := r.registration(ctx)
 		switch {
 		case err != nil:
 			return err
@@ -41,7 +50,7 @@ func (r *Replica) StayRegistered(ctx context.Context, want awa.Node) error {
 		case why.Code != "":
 			r.setUnregistered(why)
 		case edit != nil:
-			registered, err := r.register(ctx, want, *edit)
+			registered, err := r.register(ctx, *edit)
 			if err != nil {
 				return err
 			}
@@ -51,7 +60,7 @@ func (r *Replica) StayRegistered(ctx context.Context, want awa.Node) error {
 		case !r.upToDate(ctx):
 			continue
 		default:
-			if err := r.watchEntry(ctx, want); err != nil {
+			if err := r.watchEntry(ctx); err != nil {
 				return err
 			}
 			pauses.Reset()
@@ -65,11 +74,11 @@ func (r *Replica) StayRegistered(ctx context.Context, want awa.Node) error {
 
 // register submits this agent's edit and reports whether it was made. It returns an error only if
 // retrying won't help.
-func (r *Replica) register(ctx context.Context, want awa.Node, edit awa.ParsedEdit) (bool, error) {
+func (r *Replica) register(ctx context.Context, edit awa.ParsedEdit) (bool, error) {
 	id, node, err := r.Edit(ctx, edit, 0)
 	switch {
 	case err == nil:
-		r.log.Info("registered", "name", node.Name, "addr", want.Addr(), "action", string(edit.Edit().Action))
+		r.log.Info("registered", "name", node.Name, "addr", node.Addr(), "action", string(edit.Edit().Action))
 		waiting, cancel := context.WithTimeout(ctx, levelWait)
 		defer cancel()
 		r.list.Wait(waiting, id)
@@ -106,7 +115,8 @@ const (
 
 // watchEntry watches this agent's entry until the entry is removed or the agent switches lists. It
 // does not undo a manual address change, because the new address may be an alias of this server.
-func (r *Replica) watchEntry(ctx context.Context, want awa.Node) error {
+func (r *registrar) watchEntry(ctx context.Context) error {
+	want, began := r.cfg.Node, ownList(r.list)
 	renamed, err := r.serverRenamed(want)
 	if err != nil {
 		return err
@@ -123,14 +133,9 @@ func (r *Replica) watchEntry(ctx context.Context, want awa.Node) error {
 			"remedy", "to change it, run awa-agent cluster name")
 	}
 	for looked := (time.Time{}); ; {
-		select {
-		case <-r.rebased:
-			return nil
-		default:
-		}
 		n, ok := r.list.Agent(r.uid)
 		switch {
-		case !ok:
+		case !ok, r.list.State() < began.State, r.compareLists(began) != "":
 			return nil
 		case n.Addr() == want.Addr():
 			if n.Key() == want.Key() {
@@ -141,9 +146,8 @@ func (r *Replica) watchEntry(ctx context.Context, want awa.Node) error {
 			r.setUnregistered(r.entryElsewhere(ctx, n, want))
 			looked = time.Now()
 		}
-		if (r.rejoin.Load() || r.takeOver.Load()) && !r.raft.HoldsMore() { // otherwise the entry may be removed already
-			r.rejoin.Store(false)
-			r.takeOver.Store(false)
+		if (r.rejoin || r.takeOver) && !r.raft.HoldsMore() { // otherwise the entry may be removed already
+			r.rejoin, r.takeOver = false, false
 		}
 		if err := r.awaitList(ctx, entryPoll); err != nil {
 			return err
@@ -177,7 +181,7 @@ func (r *Replica) entryElsewhere(ctx context.Context, entry, want awa.Node) awa.
 	case thisProcess:
 		return awa.Condition{}
 	case itsAgent:
-		return r.copyOf(entry, want.Addr())
+		return r.copyOf(entry)
 	}
 	return awa.Condition{Code: awa.NotReached, Text: fmt.Sprintf("the list has this agent at %s, but it is at %s: "+
 		"restart it, or run awa-agent node set %s --host %s --port %s",
@@ -186,11 +190,7 @@ func (r *Replica) entryElsewhere(ctx context.Context, entry, want awa.Node) awa.
 
 // setUnregistered records why this agent is not registered as configured. The zero Condition clears the reason.
 func (r *Replica) setUnregistered(why awa.Condition) {
-	r.mu.Lock()
-	before := r.unregistered
-	r.unregistered = why
-	r.mu.Unlock()
-	switch {
+	switch before := r.set(&r.unregistered, why); {
 	case why.Code != "" && (why.Code != before.Code || why.Text != before.Text):
 		r.log.Warn("not registered as configured", "code", string(why.Code), "why", why.Text)
 	case why.Code == "" && before.Code != "":
@@ -208,29 +208,24 @@ const (
 // upToDate asks a few agents and reports whether none is ahead. An agent that was stopped just after
 // it registered a new address may lack that edit, and must not trust its old entry.
 func (r *Replica) upToDate(ctx context.Context) bool {
-	had, newest := r.list.State(), uint64(0)
-	others := slices.DeleteFunc(slices.Clone(r.list.Nodes()), func(n awa.Node) bool { return n.UID == "" || n.UID == r.uid })
-	rand.Shuffle(len(others), func(i, j int) { others[i], others[j] = others[j], others[i] })
-	for _, n := range others[:min(len(others), levelAsked)] {
-		self, err := r.ping(ctx, n.Addr())
-		if err == nil && self.UID == n.UID && r.ours(self.Cluster, self.History) {
-			r.Answered(n.Addr(), self)
-			newest = max(newest, self.State)
-		}
+	var addrs []string
+	for _, n := range r.otherAgents() {
+		addrs = append(addrs, n.Addr())
 	}
-	if newest <= had {
+	had, answers := r.list.State(), r.pingAll(ctx, addrs[:min(len(addrs), levelAsked)])
+	if !slices.ContainsFunc(answers, func(a pinged) bool { return a.State > had && r.ours(a.Cluster, a.History) }) {
 		return true
 	}
 	ctx, cancel := context.WithTimeout(ctx, levelWait)
 	defer cancel()
-	r.list.Wait(ctx, had+1) // not newest, which could be wrong
+	r.list.Wait(ctx, had+1) // not their state, which could be wrong
 	return r.list.State() == had
 }
 
 // registration returns the edit that registers this agent, or why the agent must wait, or neither if
 // it is registered.
-func (r *Replica) registration(ctx context.Context, want awa.Node) (e *awa.ParsedEdit, why awa.Condition, err error) {
-	nodes := r.list.Nodes()
+func (r *registrar) registration(ctx context.Context) (e *awa.ParsedEdit, why awa.Condition, err error) {
+	nodes, want := r.list.Nodes(), r.cfg.Node
 	byUID := slices.IndexFunc(nodes, func(n awa.Node) bool { return n.UID == r.uid })
 	byName := slices.IndexFunc(nodes, func(n awa.Node) bool { return n.Key() == want.Key() })
 	if byUID >= 0 {
@@ -244,7 +239,7 @@ func (r *Replica) registration(ctx context.Context, want awa.Node) (e *awa.Parse
 		return e, awa.Condition{}, err
 	}
 	planned := byName >= 0 && nodes[byName].UID == ""
-	if byUID < 0 && !planned && !r.rejoin.Load() && !r.takeOver.Load() {
+	if byUID < 0 && !planned && !r.rejoin && !r.takeOver {
 		if why, err := r.removed(want); why.Code != "" || err != nil {
 			return nil, why, err
 		}
@@ -254,8 +249,8 @@ func (r *Replica) registration(ctx context.Context, want awa.Node) (e *awa.Parse
 		return e, awa.Condition{}, err
 	}
 	old := nodes[byName]
-	if !r.takeOver.Load() && old.TCP() == nil {
-		if why := r.claimBlocked(ctx, old, want); why.Code != "" {
+	if !r.takeOver && old.TCP() == nil {
+		if why := r.claimBlocked(ctx, old); why.Code != "" {
 			return nil, why, nil
 		}
 	}
@@ -307,19 +302,7 @@ func (r *Replica) removed(want awa.Node) (awa.Condition, error) {
 
 // eachChange calls f with all changes of the list, in their order.
 func (r *Replica) eachChange(f func(awa.Change)) error {
-	for since := uint64(0); ; {
-		changes, err := r.list.Changes(since, page)
-		if err != nil {
-			return fmt.Errorf("read the changes: %w", err)
-		}
-		if len(changes) == 0 {
-			return nil
-		}
-		for _, c := range changes {
-			f(c)
-			since = c.ID
-		}
-	}
+	return consensus.EachChange(r.list, r.list.State(), func(c awa.Change) error { f(c); return nil })
 }
 
 // registrationEdit returns the edit that changes entry old to want, with this agent's uid. old is zero

@@ -4,14 +4,16 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"log/slog"
+	"math/rand/v2"
 	"net"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"golang.org/x/sync/errgroup"
-	"golang.org/x/sync/semaphore"
 
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/consensus"
@@ -61,22 +63,22 @@ type Seen struct {
 	// Elsewhere is set if it answers other agents but not this agent.
 	Elsewhere bool
 	For       time.Duration // how long it has been online or offline
-	RTT       time.Duration // of its last answer; 0 without one
 }
 
 // Config is what a Replica needs. All fields but Contacts and ClusterName must be set.
 type Config struct {
 	List  List
 	Peers Peers
-	// Dir is the directory of Raft's snapshots.
+	// Dir is the directory in which releases kept Raft's snapshots.
 	Dir string
+	// Node is this agent's node as configured.
+	Node awa.Node
 	// Instance identifies this process in its ping answers.
 	Instance string
-	// Seen returns the last sighting of the agent with uid. ok is false if the agent is unlisted or
-	// has not been checked yet.
-	Seen func(uid string) (seen Seen, ok bool)
-	// SeenNode is Seen for a node without an agent.
-	SeenNode func(awa.Node) (seen Seen, ok bool)
+	// Seen returns the last sighting of a node. ok is false if it has not been checked yet.
+	Seen func(awa.Node) (seen Seen, ok bool)
+	// WhyNoLeader returns what keeps the voters from deciding edits and what to do, or "" if it is unknown.
+	WhyNoLeader func() string
 	// Contacts are addresses of agents that may know the cluster.
 	Contacts []string
 	// ClusterName is the name to give the cluster if it has none. "" leaves it unnamed.
@@ -124,52 +126,28 @@ type Replica struct {
 	uid  string
 	raft *consensus.Consensus
 
-	seekers *semaphore.Weighted // limits edits sent to agents other than the leader
+	wakeManager chan struct{} // capacity 1: check the voters now
+	wakeSync    chan struct{} // capacity 1: another agent is ahead
+	copied      atomic.Bool   // another agent with the same uid answers for this agent's entry
+	voteLostAt  time.Time     // since when the conditions of takeLostVote hold; only manage uses it
 
 	mu           sync.Mutex
 	peers        peerTable
-	leaver       leaver        // the most recent leaver
-	own          awa.Condition // problem with this agent's own list, or zero
-	setAsideIn   string        // cached result of List.HasSetAside
-	unregistered awa.Condition // why this agent is not registered as configured; zero when it is
-	ownName      string        // of this agent, as configured
-	ownAddr      string        // this agent's address, as it should be listed
-	silentAddr   string        // listed address that did not answer probeFromHere
-	silentSince  time.Time     // when silentAddr first failed to answer
-
-	rejoin   atomic.Bool // see Config; cleared once this agent is registered
-	takeOver atomic.Bool // likewise
-
-	mayDiverge    atomic.Bool   // the list may contradict the leader's
-	metHistory    atomic.Bool   // another agent was newly seen with another history
-	rebased       chan struct{} // capacity 1: the agent has switched lists
-	wakeManager   chan struct{} // capacity 1: check the voters now
-	wakeSync      chan struct{} // capacity 1: another agent is ahead
-	wakeOriginals chan struct{} // capacity 1: a server of the original program may lack a change
-	reconciled    time.Time     // when reconcile last ran
-	// voteLostSince is when the conditions for takeLostVote became true.
-	voteLostSince time.Time
-	copied        atomic.Bool // another agent with the same uid answers for this agent's entry
-
-	// led is when a leader was last known, or when the Replica was made. It is a time.Time to keep the
-	// monotonic reading, because the wall clock can be set back.
-	led atomic.Pointer[time.Time]
-	// ledSince is when this agent's history got a leader, ignoring short gaps for elections.
-	ledSince atomic.Pointer[time.Time]
+	conflict     awa.Condition // why this agent's list is not the right one
+	unregistered awa.Condition // why this agent is not registered as configured
+	saved        awa.Condition // the file of conflicting changes
+	// From ledSince to ledUntil this agent has known a leader of its history, ignoring short gaps for
+	// elections. Both begin as the time of New.
+	ledSince, ledUntil time.Time
 }
 
 // New makes a Replica; it starts nothing.
 func New(cfg Config) *Replica {
 	cfg.Timing = cfg.Timing.WithDefaults()
 	r := &Replica{cfg: cfg, list: cfg.List, log: cfg.Log, uid: cfg.List.Meta().UID, peers: peerTable{},
-		seekers: semaphore.NewWeighted(maxSeekers), rebased: make(chan struct{}, 1), wakeManager: make(chan struct{}, 1),
-		wakeSync: make(chan struct{}, 1), wakeOriginals: make(chan struct{}, 1)}
-	r.led.Store(new(time.Now()))
-	r.ledSince.Store(new(time.Now()))
-	r.rejoin.Store(cfg.Rejoin)
-	r.takeOver.Store(cfg.TakeOver)
+		wakeManager: make(chan struct{}, 1), wakeSync: make(chan struct{}, 1), ledSince: time.Now(), ledUntil: time.Now()}
 	r.raft = consensus.New(consensus.Config{
-		List: cfg.List, Peers: voters{r}, Dir: cfg.Dir, Name: r.name, Timing: cfg.Timing.Timing, Log: cfg.Log,
+		List: cfg.List, Peers: voters{r}, Name: r.name, Timing: cfg.Timing.Timing, Log: cfg.Log,
 	})
 	return r
 }
@@ -178,52 +156,39 @@ func New(cfg Config) *Replica {
 // disk fails or Raft can't start. The data directory must have a list (see consensus.Bootstrap and
 // Join).
 func (r *Replica) Run(ctx context.Context) error {
-	switch err := r.start(ctx); {
-	case errors.Is(err, consensus.ErrEnding): // ctx has ended
-		return nil
-	case err != nil:
-		return err
-	}
-	group, inner := errgroup.WithContext(ctx)
-	group.Go(func() error {
-		select {
-		case err := <-r.raft.Failed():
-			return err
-		case <-inner.Done():
-			return nil
+	defer context.AfterFunc(ctx, r.raft.Disk.Close)()
+	err := r.raft.Disk.Retry(func() error { return r.start(ctx) })
+	if err == nil {
+		group, ctx := errgroup.WithContext(ctx)
+		for _, loop := range []func(context.Context) error{
+			r.raft.Disk.Fatal, r.keepUp, r.pushNews, r.manage, r.watchCallers, r.expire,
+		} {
+			group.Go(func() error { return loop(ctx) })
 		}
-	})
-	group.Go(func() error { return r.keepUp(inner) })
-	group.Go(func() error { return r.pushNews(inner) })
-	group.Go(func() error { return r.pushToOriginals(inner) })
-	group.Go(func() error { return r.manage(inner) })
-	group.Go(func() error { return r.watchCallers(inner) })
-	group.Go(func() error { return r.expire(inner) })
-	err := group.Wait()
-	r.raft.Disk.Close()
-	slow := r.raft.Stop(700 * time.Millisecond)
-	if errors.Is(slow, consensus.ErrSlow) { // acknowledged edits are already on disk
-		r.log.Info("the replication did not end in time", "error", slow)
-		slow = nil
+		err = group.Wait()
 	}
-	return errors.Join(err, slow)
+	r.raft.Disk.Close()
+	if slow := r.raft.Stop(700 * time.Millisecond); slow != nil { // acknowledged edits are already on disk
+		r.log.Info("the replication did not end in time", "error", slow)
+	}
+	if errors.Is(err, consensus.ErrEnding) { // ctx has ended
+		return nil
+	}
+	return err
 }
 
-// start starts Raft as soon as the disk is writable.
+// start starts Raft, once it is clear that this agent's data is neither outdated nor a copy.
 func (r *Replica) start(ctx context.Context) error {
-	defer context.AfterFunc(ctx, r.raft.Disk.Close)()
-	return r.raft.Disk.Retry(func() error {
-		if err := r.raft.Finish(); err != nil {
-			return err
-		}
-		if err := r.catchUpFirst(ctx); err != nil {
-			return err
-		}
-		if err := r.holdIfCopy(ctx); err != nil || r.raft.Running() { // switching lists has already started Raft
-			return err
-		}
-		return r.raft.Start()
-	})
+	if err := consensus.Upgrade(r.list, r.cfg.Dir); err != nil {
+		return fmt.Errorf("upgrade Raft's data in %s: %w", r.cfg.Dir, err)
+	}
+	if err := r.catchUpFirst(ctx); err != nil {
+		return err
+	}
+	if err := r.holdIfCopy(ctx); err != nil {
+		return err
+	}
+	return r.raft.Start()
 }
 
 // HandOver hands the leadership over to another voter, if this agent leads and there is
@@ -235,12 +200,8 @@ func (r *Replica) IsLeader() bool { return r.raft.IsLeader() }
 
 // Describe fills in the replication fields of a ping answer.
 func (r *Replica) Describe(self *awa.Self) {
-	m := r.list.Meta()
-	self.UID, self.Cluster, self.History = m.UID, m.Cluster, m.History
-	if self.Cluster != "" {
-		at := r.list.Position()
-		self.State, self.Digest = at.State, at.Digest
-	}
+	m, own := r.list.Meta(), ownList(r.list)
+	self.UID, self.Cluster, self.History, self.State, self.Digest = own.uid, own.cluster, own.history, own.State, own.Digest
 	if m.Fork != (awa.Position{}) {
 		self.Fork = &m.Fork
 	}
@@ -250,16 +211,20 @@ func (r *Replica) Describe(self *awa.Self) {
 	self.Leader, self.Led = r.Leader(), uint64(r.ledFor().Seconds())
 	self.LogTerm, self.LogIndex = r.raft.Last()
 	if v := m.Voters; v.Index > 0 {
-		v.Term = 0
 		if r.IsLeader() {
-			v.Term = r.raft.Term()
+			_, v.Term, _ = r.raft.Leader()
 		}
 		self.Voters = &v
 	}
 }
 
 // AcceptRaft returns nil if Raft streams are accepted now, and otherwise the reason.
-func (r *Replica) AcceptRaft() error { return r.raft.Accepts() }
+func (r *Replica) AcceptRaft() error {
+	if !r.raft.Running() {
+		return awa.Faultf(awa.ErrStopping, "the agent is starting or stopping: try again")
+	}
+	return nil
+}
 
 // RaftStream takes over a Raft stream.
 func (r *Replica) RaftStream(conn net.Conn) { r.raft.Accept(conn) }
@@ -267,31 +232,45 @@ func (r *Replica) RaftStream(conn net.Conn) { r.raft.Accept(conn) }
 // DropStreams closes all Raft streams and returns how many were open. Raft reopens them with the current keys.
 func (r *Replica) DropStreams() int { return r.raft.DropStreams() }
 
-// addr returns the address of an agent by its uid.
-func (r *Replica) addr(uid string) (string, bool) {
-	listed, _ := r.listed(uid)
-	return r.peer(uid).addr(listed, r.online(uid), time.Now())
+// addr returns the address of an agent by its uid, or "".
+func (r *Replica) addr(uid string) string {
+	return r.peer(uid).addr(r.listed(uid), r.online(uid), time.Now())
+}
+
+// seen returns the last sighting of an agent. ok is false if it is unlisted or unchecked.
+func (r *Replica) seen(uid string) (seen Seen, ok bool) {
+	if n, listed := r.list.Agent(uid); listed {
+		return r.cfg.Seen(n)
+	}
+	return Seen{}, false
 }
 
 // online reports whether another agent was online in the last sweep.
 func (r *Replica) online(uid string) bool {
-	seen, _ := r.cfg.Seen(uid)
+	seen, _ := r.seen(uid)
 	return seen.Online
 }
 
 // offline reports whether another agent was checked and found not online. An unchecked agent is
 // neither online nor offline.
 func (r *Replica) offline(uid string) bool {
-	seen, ok := r.cfg.Seen(uid)
+	seen, ok := r.seen(uid)
 	return ok && !seen.Online
 }
 
 // listed returns the address that the list has for an agent, "" for none.
-func (r *Replica) listed(uid string) (string, bool) {
+func (r *Replica) listed(uid string) string {
 	if n, ok := r.list.Agent(uid); ok {
-		return n.Addr(), true
+		return n.Addr()
 	}
-	return "", false
+	return ""
+}
+
+// otherAgents returns the nodes of all other agents, in random order.
+func (r *Replica) otherAgents() []awa.Node {
+	all := slices.DeleteFunc(slices.Clone(r.list.Nodes()), func(n awa.Node) bool { return n.UID == "" || n.UID == r.uid })
+	rand.Shuffle(len(all), func(i, j int) { all[i], all[j] = all[j], all[i] })
+	return all
 }
 
 // name returns a node's name by its agent's uid, or the uid itself.

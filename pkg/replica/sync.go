@@ -25,10 +25,9 @@ const (
 	maxSources = 16
 )
 
-// behind notes the state of another agent if it is ahead. uid is "" if it is not known. It never blocks.
-func (r *Replica) behind(uid, addr string, state uint64) {
-	if state > r.list.State() && !r.raft.Replicates() {
-		r.note(cmp.Or(uid, addr), func(p *peer) { p.ahead = source{addr, state} })
+// syncIfBehind starts a sync if a list is ahead of ours and Raft does not write ours. It never blocks.
+func (r *Replica) syncIfBehind(l peerList) {
+	if own := ownList(r.list); l.shares(own) && l.State > own.State && r.list.Meta().Index == 0 {
 		wake(r.wakeSync)
 	}
 }
@@ -45,18 +44,26 @@ func (r *Replica) keepUp(ctx context.Context) error {
 	}
 }
 
-// sources returns the addresses to ask. The leader comes first, because no agent can be ahead of it,
-// or last if it is offline.
-func (r *Replica) sources() []string {
-	leader, state := r.leaderAddr(), r.list.State()
-	r.mu.Lock()
-	all := r.peers.takeAhead(state)
-	r.mu.Unlock()
-	if all = all[:min(len(all), maxSources)]; len(all) == 0 || leader == "" {
-		return all
+// sources returns the addresses of agents that are ahead. The leader comes first, because no agent can
+// be ahead of it, or last if it is offline.
+func (r *Replica) sources() (all []string) {
+	own, leader := ownList(r.list), r.leaderAddr()
+	for _, l := range r.otherLists() {
+		if l.shares(own) && l.State > own.State && len(all) < maxSources {
+			all = append(all, cmp.Or(r.addr(l.uid), l.addr))
+		}
 	}
-	all = slices.DeleteFunc(all, func(addr string) bool { return addr == leader })
-	if r.offline(r.leaderUID()) {
+	if slices.Contains(all, "") { // a new agent of the first release, which states no address
+		all = append(all, r.cfg.Contacts...)
+	}
+	if len(all) == 0 {
+		return nil
+	}
+	all = slices.DeleteFunc(all, func(addr string) bool { return addr == leader || addr == "" })
+	switch {
+	case leader == "":
+		return all
+	case r.offline(r.Leader()):
 		return append(all, leader)
 	}
 	return slices.Insert(all, 0, leader)
@@ -91,9 +98,6 @@ func (r *Replica) syncAny(ctx context.Context, sources []string) {
 func (r *Replica) sync(ctx context.Context, addr string) bool {
 	before := r.list.State()
 	err := pull(ctx, r.cfg, addr)
-	if errors.Is(err, awa.ErrDiverged) {
-		r.mayDiverge.Store(true)
-	}
 	if err != nil && !r.raft.Disk.Failed(err) && ctx.Err() == nil { // the disk logs its own trouble
 		r.log.Warn("sync failed, the next ping tries again", "from", addr, "error", err)
 	}

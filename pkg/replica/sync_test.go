@@ -13,6 +13,7 @@ import (
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/awatest/testaid"
 	"are-we-alive/pkg/awatest/testlist"
+	"are-we-alive/pkg/consensus"
 )
 
 // Agents are asked until one has brought something. Nobody is ahead of the leader.
@@ -120,7 +121,8 @@ func TestRegister_Behind(t *testing.T) {
 		go r.keepUp(t.Context())
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
-		r.StayRegistered(ctx, r.list.Nodes()[0])
+		r.cfg.Node = r.list.Nodes()[0]
+		r.StayRegistered(ctx)
 		if len(net.edits) != 1 || net.edits[0].Action != awa.Update || net.edits[0].IfChanged != 3 {
 			t.Errorf("it registered with %+v", net.edits)
 		}
@@ -155,6 +157,25 @@ func TestJoin(t *testing.T) {
 			joined, err := Join(t.Context(), cfg, syncTimeout, func([]Tried, time.Duration) bool { return false })
 			if joined != test.joined || err != nil || st.State() != test.state {
 				t.Errorf("joined: %t (%v), at state %d", joined, err, st.State())
+			}
+		})
+	}
+}
+
+// A server of the original program gets each change that it lacks in its turn, once. After a failure, the leader
+// waits for its next answer.
+func TestOriginals(t *testing.T) {
+	for refuse, want := range map[error][]uint64{nil: {2, 3, 4}, refused: {2}} {
+		synctest.Test(t, func(t *testing.T) {
+			st, net := testlist.Open(t), &network{refuse: refuse}
+			all := append(testlist.Changes(t, 3), awa.Change{ID: 4, Action: awa.Create, Data: `{"id":4,"name":"a","host":"a","port":1}`})
+			testaid.NoError(t, consensus.BootstrapFrom(st, setOf(all)))
+			r := net.replica(t, st)
+			r.Answered("a:1", awa.Self{Version: awa.VersionOriginal, State: 1})
+			ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
+			defer cancel()
+			if err := r.Run(ctx); err != nil || !slices.Equal(net.pushed, want) {
+				t.Errorf("it answers %v, and got %v (%v)", refuse, net.pushed, err)
 			}
 		})
 	}

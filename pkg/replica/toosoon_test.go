@@ -16,9 +16,9 @@ import (
 type slowList struct{ *store.Store }
 
 // Rebase implements List.
-func (l slowList) Rebase(from, to uint64, cluster string, h awa.History, fork awa.Position) error {
+func (l slowList) Rebase(from, state uint64, to awa.Meta) error {
 	time.Sleep(3 * time.Second) // simulated: what a list of 60,000 changes takes
-	return l.Store.Rebase(from, to, cluster, h, fork)
+	return l.Store.Rebase(from, state, to)
 }
 
 // Three of five servers fail, somebody runs awa-agent recover on one of the others, and the three come back. Whenever each

@@ -18,8 +18,8 @@ const asksInFlight = 64
 
 // Dial implements consensus.Peers.
 func (v voters) Dial(ctx context.Context, uid string) (net.Conn, error) {
-	addr, ok := v.r.addr(uid)
-	if !ok {
+	addr := v.r.addr(uid)
+	if addr == "" {
 		return nil, awa.Faultf(awa.ErrUnknownNode, "no node of the list has the uid %s", uid)
 	}
 	return v.r.cfg.Peers.DialRaft(ctx, addr, uid)
@@ -28,8 +28,8 @@ func (v voters) Dial(ctx context.Context, uid string) (net.Conn, error) {
 // Ask implements consensus.Peers.
 func (v voters) Ask(ctx context.Context, fresh bool, uids ...string) []awa.Self {
 	return askAll(uids, func(uid string) (awa.Self, bool) {
-		addr, ok := v.r.addr(uid)
-		if uid == v.r.uid || !ok || ctx.Err() != nil {
+		addr := v.r.addr(uid)
+		if uid == v.r.uid || addr == "" || ctx.Err() != nil {
 			return awa.Self{}, false
 		}
 		self, err := v.r.cfg.Peers.Ping(ctx, addr, fresh)
@@ -42,6 +42,30 @@ func (r *Replica) ask(ctx context.Context, uids ...string) []awa.Self {
 	ctx, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
 	return voters{r}.Ask(ctx, true, uids...)
+}
+
+// ping pings an address over a new connection.
+func (r *Replica) ping(ctx context.Context, addr string) (awa.Self, error) {
+	ctx, cancel := context.WithTimeout(ctx, time.Second)
+	defer cancel()
+	return r.cfg.Peers.Ping(ctx, addr, true)
+}
+
+// pinged is the answer to a ping at addr.
+type pinged struct {
+	awa.Self
+	addr string
+}
+
+// pingAll pings addresses concurrently, and records and returns the answers.
+func (r *Replica) pingAll(ctx context.Context, addrs []string) []pinged {
+	return askAll(addrs, func(addr string) (pinged, bool) {
+		self, err := r.ping(ctx, addr)
+		if err == nil {
+			r.Answered(addr, self)
+		}
+		return pinged{self, addr}, err == nil
+	})
 }
 
 // askAll calls ask for the agents concurrently and returns the ok answers, in the order of agents.

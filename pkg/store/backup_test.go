@@ -152,7 +152,7 @@ func TestStore_SetAside(t *testing.T) {
 	var file backupFile
 	ok(t, json.Unmarshal([]byte(contents(t, path)), &file))
 	equal(t, "position", *file.After, awa.Position{State: 3, Digest: listOf(3).Digest})
-	ok(t, s.Rebase(set.State, pageSize+1, "c1", testHistory, awa.Position{}))
+	ok(t, s.Rebase(set.State, pageSize+1, awa.Meta{Cluster: "c1", History: testHistory}))
 	equal(t, "state", s.State(), pageSize+1)
 	_, err = ReadBackup(path)
 	refuses(t, err, awa.ErrBadInput, "it has changes that an agent saved")

@@ -138,9 +138,9 @@ func TestStore_Decide_forgets_keys_after_the_window(t *testing.T) {
 		changes[i] = awa.Change{ID: s.State() + 1 + uint64(i), Action: awa.Update,
 			Data: `{"id":1,"name":"n1","host":"h","port":"1"}`}
 	}
-	ok(t, s.SetPlace(0, 0))
+	ok(t, s.SetPlace(0, 0, awa.VoterSet{}))
 	ok(t, s.Apply(changes))
-	ok(t, s.SetPlace(3, 3))
+	ok(t, s.SetPlace(3, 3, awa.VoterSet{}))
 	repeated := func(key string) uint64 {
 		t.Helper()
 		return decide(t, s, update(key))[0].Change.ID
@@ -170,7 +170,7 @@ func TestStore_Apply(t *testing.T) {
 			equal(t, "highest place", s.high, place{3, uint64(i + 1)})
 		}
 		equal(t, "nodes", s.Nodes(), from.Nodes())
-		ok(t, s.SetPlace(4, 3))
+		ok(t, s.SetPlace(4, 3, awa.VoterSet{}))
 		equal(t, "a key that came with a change", decide(t, s, `DELETE d {"id":2}`)[0].Change.ID, 4)
 	})
 	t.Run("all in one transaction, some twice", func(t *testing.T) {

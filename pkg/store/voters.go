@@ -26,15 +26,6 @@ func (s *Store) SetVoters(v awa.VoterSet) error {
 	})
 }
 
-// ResetVoters stores v unconditionally.
-func (s *Store) ResetVoters(v awa.VoterSet) error {
-	v.UIDs = slices.Clone(v.UIDs)
-	return s.setMeta(func(m *awa.Meta) bool {
-		m.Voters = v
-		return true
-	})
-}
-
 // setMeta calls f and writes the meta if f returns true.
 func (s *Store) setMeta(f func(m *awa.Meta) bool) error {
 	s.deciding.Lock()

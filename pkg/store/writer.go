@@ -16,12 +16,11 @@ import (
 // pageSize is how many changes are read at a time.
 const pageSize = 1024
 
-// SetPlace writes the last applied Raft position to disk. Decide keeps it only in memory for entries
-// that change nothing. 0, 0 means that this agent has no log.
-func (s *Store) SetPlace(index, term uint64) error {
+// SetPlace stores the last applied Raft position and the voters. 0, 0 means that this agent has no log.
+func (s *Store) SetPlace(index, term uint64, voters awa.VoterSet) error {
 	return s.setMeta(func(m *awa.Meta) bool {
-		had := m.Index > 0
-		m.Index, m.Term, m.State = index, term, 0
+		had := m.Index > 0 || m.Voters.Index != voters.Index
+		m.Index, m.Term, m.State, m.Voters = index, term, 0, voters
 		if index > 0 {
 			m.State = s.list.State()
 		}
@@ -72,13 +71,13 @@ func (s *Store) beyond(changes []awa.Change) (awa.Change, error) {
 }
 
 // Rebase drops all changes after state, which the list must have reached, and assigns the rest to
-// history h of cluster. state need not be the fork. Raft then no longer writes the list. The cluster
-// can change only at state 0. Rebase returns awa.ErrConflict unless the list is at from, so that it
-// drops no change that the caller has not seen.
-func (s *Store) Rebase(from, state uint64, cluster string, h awa.History, fork awa.Position) error {
+// the cluster, history, fork and voters of to. state need not be the fork. Raft then no longer writes
+// the list. The cluster can change only at state 0. Rebase returns awa.ErrConflict unless the list is
+// at from, so that it drops no change that the caller has not seen.
+func (s *Store) Rebase(from, state uint64, to awa.Meta) error {
 	s.deciding.Lock()
 	defer s.deciding.Unlock()
-	m := s.meta
+	m, cluster, h := s.meta, to.Cluster, to.History
 	switch {
 	case m.Cluster == "":
 		return s.notJoined()
@@ -92,8 +91,8 @@ func (s *Store) Rebase(from, state uint64, cluster string, h awa.History, fork a
 	if cluster != m.Cluster {
 		m.Epoch = 0
 	}
-	m.Cluster, m.History, m.Fork, m.Epoch = cluster, h, fork, max(m.Epoch, h.Epoch)
-	m.Index, m.Term, m.State, m.Voters = 0, 0, 0, awa.VoterSet{}
+	m.Cluster, m.History, m.Fork, m.Epoch = cluster, h, to.Fork, max(m.Epoch, h.Epoch)
+	m.Index, m.Term, m.State, m.Voters = 0, 0, 0, to.Voters
 	return s.cut(state, m)
 }
 

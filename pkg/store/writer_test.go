@@ -33,7 +33,7 @@ func TestStore_Restore(t *testing.T) {
 			refuses(t, s.Apply([]awa.Change{next}), awa.ErrGap, "a voter gets")
 			refuses(t, s.Restore([]awa.Change{next}, 50, 3), awa.ErrGap)
 			equal(t, "state", s.State(), 3)
-			ok(t, s.SetPlace(0, 0))
+			ok(t, s.SetPlace(0, 0, awa.VoterSet{}))
 			ok(t, s.Apply([]awa.Change{next}))
 		})
 	}
@@ -52,7 +52,7 @@ func TestStore_Restore_older(t *testing.T) {
 		equal(t, "place", [3]uint64{s.Meta().Index, s.Meta().Term, s.Meta().State}, [3]uint64{all[2].Index, all[2].Term, 3})
 		s = reopen(t, s)
 	}
-	ok(t, s.SetPlace(0, 0))
+	ok(t, s.SetPlace(0, 0, awa.VoterSet{}))
 	other := []awa.Change{all[0], {ID: 2, Action: awa.Delete, Data: `{"id":1}`, Index: 9, Term: 2}}
 	ok(t, s.Restore(other, 9, 2))
 	equal(t, "state of another list", s.State(), 2)
@@ -67,7 +67,7 @@ func TestStore_SetPlace(t *testing.T) {
 	s = reopen(t, s)
 	equal(t, "place after a restart", s.Meta().Index, 1)
 	outcomesOf(t, s, edits(s, `DELETE - {"id":7}`))
-	ok(t, s.SetPlace(s.Meta().Index, s.Meta().Term))
+	ok(t, s.SetPlace(s.Meta().Index, s.Meta().Term, awa.VoterSet{}))
 	equal(t, "place that was written", reopen(t, s).Meta().Index, 2)
 }
 
@@ -133,7 +133,7 @@ func TestStore_SetPlace_handsOver(t *testing.T) {
 	decide(t, s, createNode(1))
 	held := changesOf(t, s)
 	ok(t, s.Apply(held)) // a voter accepts a push of a change that it has
-	ok(t, s.SetPlace(0, 0))
+	ok(t, s.SetPlace(0, 0, awa.VoterSet{}))
 	equal(t, "state decided by Raft", s.Meta().State, 0)
-	equal(t, "writes the second time", transactions(t, s, func() { ok(t, s.SetPlace(0, 0)) }), 0)
+	equal(t, "writes the second time", transactions(t, s, func() { ok(t, s.SetPlace(0, 0, awa.VoterSet{})) }), 0)
 }

@@ -111,7 +111,7 @@ func TestEnlist_newConnectionsDropped(t *testing.T) {
 }
 
 // A voter's disk is full, and has room again. It says so meanwhile, follows and
-// votes within ten seconds afterwards, and leaves nothing behind; also when it is
+// votes within ten seconds afterwards; also when it is
 // restarted in between.
 func TestDiskFull(t *testing.T) {
 	t.Parallel()
@@ -156,10 +156,6 @@ func fillUp(t *testing.T, meanwhile func(*agent)) {
 	if took := time.Since(began); took > testaid.Stretch(10*time.Second) {
 		t.Errorf("it was level after %v", took)
 	}
-	folders, err := filepath.Glob(filepath.Join(full.data(), "raft", "snapshots", "*"))
-	if err != nil || len(folders) > 1 {
-		t.Errorf("left are %v (%v)", folders, err)
-	}
 	// It votes: with one of the others it is a majority.
 	other := c.n(3)
 	if c.ask(c.n(1)).Leader == other.name {
@@ -193,10 +189,6 @@ func TestDiskFull_snapshot(t *testing.T) {
 	})
 	testaid.NoError(t, os.Remove(filler))
 	c.awaitVoters(3, voterMost)
-	folders, err := filepath.Glob(filepath.Join(full.data(), "raft", "snapshots", "*"))
-	if err != nil || len(folders) > 1 {
-		t.Errorf("left are %v (%v)", folders, err)
-	}
 }
 
 // onTmpfs makes an agent's data directory a disk of its own, with room for so many

@@ -42,7 +42,7 @@ func folderWith(t *testing.T, changes []awa.Change) string {
 	defer st.Close()
 	set := awa.ChangeSet{Cluster: awa.NewUID(), History: awa.NewHistory(awa.History{}), State: uint64(len(changes)),
 		Changes: changes}
-	testaid.NoError(t, consensus.BootstrapFrom(st, filepath.Join(dir, "raft"), set))
+	testaid.NoError(t, consensus.BootstrapFrom(st, set))
 	return dir
 }
 

@@ -1,0 +1,198 @@
+package consensus
+
+import (
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/goccy/go-json"
+	"github.com/hashicorp/raft"
+
+	"are-we-alive/pkg/awa"
+)
+
+// baseKey stores the base in JSON, in the stable store, which this package shares with raft.
+const baseKey = "awa.base"
+
+// base is what Raft's log continues from. The list is on the same disk, so the base takes the place of
+// a snapshot file.
+type base struct {
+	History awa.History `json:"history"`
+	// At is an entry that the list has applied. It is zero on a dormant agent.
+	At place `json:"at"`
+	// Servers is the configuration at At, and ServersIndex is the entry that made it.
+	Servers      []raft.Server `json:"servers"`
+	ServersIndex uint64        `json:"servers_index"`
+	// Dropped is the end of the log that this agent last dropped.
+	Dropped place `json:"dropped"`
+}
+
+// place is a position in Raft's log. The log that ends at the later place may have more committed
+// entries (Raft, section 5.4.1).
+type place struct {
+	Term  uint64 `json:"term"`
+	Index uint64 `json:"index"`
+}
+
+func (p place) after(q place) bool { return p.Term > q.Term || p.Term == q.Term && p.Index > q.Index }
+
+// load reads a stable value in JSON. It returns the zero value if there is none.
+func load[T any](disk Log, key string) (v T, err error) {
+	text, ok, err := disk.Stable(key)
+	if err == nil && ok {
+		err = json.Unmarshal(text, &v)
+	}
+	return v, err
+}
+
+func (b base) save(disk Log) error {
+	text, err := json.Marshal(b)
+	if err != nil {
+		return err
+	}
+	return disk.SetStable(baseKey, text)
+}
+
+// logEnd returns the base, and the last entry of the log or, without a later one, the base's place.
+func logEnd(disk Log) (b base, end place, err error) {
+	b, err = load[base](disk, baseKey)
+	_, last, failed := disk.LogBounds()
+	if err := errors.Join(err, failed); err != nil || last <= b.At.Index {
+		return b, b.At, err
+	}
+	l, _, err := readEntry(disk, last)
+	return b, place{l.Term, l.Index}, err
+}
+
+// prepare makes Raft's data on disk fit the list. If Raft does not write the list, the log is dropped.
+// A sole voter then starts a new one, and any other agent waits for a leader's snapshot.
+func prepare(list List) error {
+	m := list.Meta()
+	b, end, err := logEnd(list)
+	if err != nil {
+		return err
+	}
+	if m.Index > 0 && b.At.Index > 0 && b.History == m.History {
+		// Clusters founded by d12ac39 have an entry 1. Without it, new voters get a snapshot.
+		return errors.Join(list.DeleteLog(1, 1), list.SetVoters(voterSet(b.ServersIndex, b.Servers)))
+	}
+	next := base{History: m.History, Dropped: b.Dropped}
+	switch {
+	case b.History != m.History && b.History != awa.History{}:
+		next.Dropped = place{} // places of two histories can't be compared
+	case end.after(b.Dropped):
+		next.Dropped = end
+	}
+	for _, step := range []func() error{func() error { return Leave(list) }, func() error { return next.save(list) },
+		list.ClearLog} {
+		if err := step(); err != nil {
+			return err
+		}
+	}
+	if !m.OnlyVoter() {
+		return nil
+	}
+	return startLog(list, next)
+}
+
+// startLog makes this agent the sole voter of an empty log, whose entries come after all that the list
+// or other agents may know.
+func startLog(list List, b base) error {
+	m := list.Meta()
+	term, err := raftLog{list: list}.GetUint64([]byte(termKey))
+	if err != nil && !errors.Is(err, errNotFound) {
+		return err
+	}
+	last := place{max(term, b.Dropped.Term), max(m.Voters.Index, b.Dropped.Index)}
+	if err := EachChange(list, list.State(), func(c awa.Change) error {
+		last = place{max(last.Term, c.Term), max(last.Index, c.Index)}
+		return nil
+	}); err != nil {
+		return err
+	}
+	b.At = place{last.Term + 1, last.Index + 1}
+	b.Servers, b.ServersIndex = []raft.Server{{ID: raft.ServerID(m.UID), Address: raft.ServerAddress(m.UID)}}, b.At.Index
+	if err := list.SetStable(termKey, bigEndian(b.At.Term)); err != nil {
+		return err
+	}
+	if err := b.save(list); err != nil {
+		return err
+	}
+	return list.SetPlace(b.At.Index, b.At.Term, voterSet(b.ServersIndex, b.Servers))
+}
+
+// Leave ends Raft's writing of the list, so that the next Start drops the log. Raft must be stopped.
+func Leave(list List) error {
+	m := list.Meta()
+	if m.OnlyVoter() {
+		if err := TakeIn(list); err != nil {
+			return err
+		}
+	}
+	return list.SetPlace(0, 0, m.Voters)
+}
+
+// TakeIn applies the entries of Raft's log that the list lacks: an edit acknowledged just before a
+// crash is only in the log. Raft must be stopped, and this agent must be or become the sole voter. If
+// the list lacks nothing, TakeIn writes nothing, so that an agent can start on a full disk.
+func TakeIn(list List) error {
+	b, end, err := logEnd(list)
+	applied := list.Meta().Index
+	if err != nil || applied == 0 {
+		return err
+	}
+	var entries []awa.Entry
+	for index := max(applied, b.At.Index) + 1; index <= end.Index; index++ {
+		l, ok, err := readEntry(list, index)
+		if err != nil {
+			return err
+		} else if !ok {
+			break
+		}
+		if l.Type == raft.LogCommand {
+			entries = append(entries, decodeEntry(&l))
+		}
+	}
+	_, err = list.Decide(entries)
+	return err
+}
+
+// Bootstrap creates a cluster with an empty list and this agent as the sole voter. The data directory
+// must not have a list.
+func Bootstrap(list List) error {
+	return BootstrapFrom(list, awa.ChangeSet{Cluster: awa.NewUID(), History: awa.NewHistory(awa.History{})})
+}
+
+// BootstrapFrom writes a list to an empty data directory and makes this agent the sole voter. It
+// writes the list last, so that after a power failure the directory still counts as empty.
+func BootstrapFrom(list List, set awa.ChangeSet) error {
+	m := list.Meta()
+	if m.Cluster != "" {
+		return fmt.Errorf("the data directory already has the node list of cluster %s", m.Cluster)
+	}
+	if err := list.SetPlace(0, 0, alone(m)); err != nil {
+		return err
+	}
+	return list.Init(set)
+}
+
+// Recover makes this agent the sole voter of a new history, which keeps the list and records the fork.
+// Raft must be stopped. epoch must be higher than every known epoch of this cluster. Set doubtful if
+// other voters may still be running (see awa.History.Doubtful). If the list changes concurrently,
+// Recover does nothing and returns awa.ErrConflict.
+func Recover(list List, epoch uint64, doubtful bool) (awa.History, error) {
+	if err := TakeIn(list); err != nil {
+		return awa.History{}, err
+	}
+	m := list.Meta()
+	m.History, m.Fork, m.Voters = awa.NewHistory(awa.History{Epoch: max(epoch, m.Epoch+1) - 1}), list.Position(), alone(m)
+	if doubtful {
+		m.History = m.History.Doubtful(time.Now())
+	}
+	return m.History, list.Rebase(m.Fork.State, m.Fork.State, m)
+}
+
+// alone returns a voter set that has only this agent.
+func alone(m awa.Meta) awa.VoterSet {
+	return awa.VoterSet{Index: m.Voters.Index + 1, UIDs: []string{m.UID}}
+}

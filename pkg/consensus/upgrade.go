@@ -1,0 +1,92 @@
+package consensus
+
+import (
+	"encoding/binary"
+	"errors"
+	"io"
+	"io/fs"
+	"os"
+	"slices"
+
+	"github.com/goccy/go-json"
+	"github.com/hashicorp/raft"
+
+	"are-we-alive/pkg/awa"
+)
+
+// Upgrade converts what d12ac39 and ce9a265 stored of Raft: snapshots in the directory dir, which it
+// then removes, and keys of their own in the stable store. It does nothing if there is no such
+// directory. Call it before all other functions; it is safe to repeat after a crash.
+func Upgrade(list List, dir string) error {
+	if _, err := os.Stat(dir); errors.Is(err, fs.ErrNotExist) || list.Meta().Cluster == "" {
+		return nil
+	}
+	m := list.Meta()
+	b, state := releasedBase(list, dir)
+	floor, _, err1 := list.Stable("awa.floor")       // term and index, 8 bytes each
+	dropping, _, err2 := list.Stable("awa.dropping") // 1 while the log is being dropped
+	retired, err3 := load[awa.VoterSet](list, "awa.retired")
+	recovered, err4 := load[snapshotHead](list, "awa.rebootstrap") // a recovery that was interrupted
+	entry, _, err5 := readEntry(list, m.Voters.Index)
+	if err := errors.Join(err1, err2, err3, err4, err5); err != nil {
+		return err
+	}
+	_, last, err := list.LogBounds()
+	switch {
+	case err != nil:
+		return err
+	case recovered.History == m.History:
+		m.Voters, b = alone(m), base{}
+	case slices.Equal(dropping, []byte{1}), b.At.Index == 0 && last == 0 && !m.OnlyVoter():
+		m.Voters, b = retired, base{}
+	case b.At.Index == 0, m.Index == 0 && list.State() > state: // prepare drops the log
+		b = base{}
+	case entry.Type != raft.LogConfiguration || m.Voters.Index < b.ServersIndex ||
+		!sameVoters(m.Voters, voterSet(0, raft.DecodeConfiguration(entry.Data).Servers)):
+		m.Voters = voterSet(b.ServersIndex, b.Servers) // d12ac39 also stored voters that it had only heard of
+	}
+	if m.Index == 0 {
+		m.Index, m.Term = b.At.Index, b.At.Term
+	}
+	if b.History = m.History; len(floor) == 16 {
+		b.Dropped = place{binary.BigEndian.Uint64(floor), binary.BigEndian.Uint64(floor[8:])}
+	}
+	if err := errors.Join(list.SetPlace(m.Index, m.Term, m.Voters), b.save(list)); err != nil {
+		return err
+	}
+	if err := errors.Join(os.RemoveAll(dir+".old"), os.Rename(dir, dir+".old")); err != nil { // all of it or nothing
+		return err
+	}
+	return os.RemoveAll(dir + ".old")
+}
+
+// releasedBase returns where a release's log continues from, and the list's state there: the newest
+// snapshot, or else entry 1. It returns the zero base if the list or the log does not reach that place.
+func releasedBase(list List, dir string) (b base, state uint64) {
+	first, _, err := list.LogBounds()
+	files, failed := raft.NewFileSnapshotStore(dir, 1, io.Discard)
+	if err != nil || failed != nil {
+		return base{}, 0
+	}
+	all, _ := files.List()
+	if len(all) == 0 {
+		if l, _, _ := readEntry(list, 1); l.Type == raft.LogConfiguration {
+			b = base{At: place{l.Term, 1}, Servers: raft.DecodeConfiguration(l.Data).Servers, ServersIndex: 1}
+		}
+		return b, 0
+	}
+	meta, from, err := files.Open(all[0].ID) // verifies the checksum
+	if err != nil {
+		return base{}, 0
+	}
+	defer from.Close()
+	var head snapshotHead
+	err = json.NewDecoder(from).Decode(&head)
+	digest, held, _ := list.DigestAt(head.State)
+	if err != nil || !held || head.History != list.Meta().History || first > meta.Index+1 ||
+		digest != head.Digest && head.Digest != (awa.Digest{}) {
+		return base{}, 0
+	}
+	return base{At: place{meta.Term, meta.Index}, Servers: meta.Configuration.Servers,
+		ServersIndex: meta.ConfigurationIndex}, head.State
+}
