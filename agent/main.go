@@ -16,6 +16,7 @@ import (
 	"github.com/alecthomas/kong"
 
 	"are-we-alive/pkg/conf"
+	"are-we-alive/pkg/store"
 )
 
 // Exit codes of awa-agent.
@@ -38,6 +39,9 @@ const (
 )
 
 func main() {
+	if store.IsPageCheck(os.Args[1:]) {
+		return
+	}
 	conf.UnsetEmpty()
 	// Keep memory, and so the key, out of core dumps. A size limit is not enough: Linux ignores it when it pipes a dump
 	// to a program (core(5)). On other systems the write just fails.

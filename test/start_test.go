@@ -82,6 +82,23 @@ now
 	tr.compare(t, "refused", strings.TrimSpace(usual), "awa-agent run …")
 }
 
+// TestStart_damagedPages starts an agent whose file crashes bbolt: only the two meta pages are intact.
+func TestStart_damagedPages(t *testing.T) {
+	t.Parallel()
+	a := alone(t)
+	a.terminates()
+	file := filepath.Join(a.Data(), "awa.db")
+	good, head := fileText(t, file), 2*os.Getpagesize()
+	for _, text := range []string{good[:head], good[:head] + strings.Repeat("\x01", len(good)-head)} {
+		write(t, file, text)
+		r := a.run("awa-agent run --my-host 127.0.0.1 --listen 127.0.0.1:0 --data-dir data")
+		if r.Code != 1 || !strings.HasPrefix(r.Errors, "awa-agent: data/awa.db is damaged") ||
+			strings.Count(r.Errors, "\n") != 1 || fileText(t, file) != text {
+			t.Errorf("%+v, want one sentence and an unchanged file", r)
+		}
+	}
+}
+
 // TestStart_configuration starts an agent whose configuration is unusual, and usable: a byte order mark, a comment,
 // unknown keys, and empty variables.
 func TestStart_configuration(t *testing.T) {

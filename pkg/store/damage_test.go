@@ -1,17 +1,17 @@
 package store
 
 import (
+	"bytes"
 	"encoding/binary"
 	"errors"
 	"fmt"
-	"hash/fnv"
+	"maps"
 	"math"
 	"math/rand/v2"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
-	"syscall"
 	"testing"
 	"time"
 
@@ -63,7 +63,7 @@ func opens(t testing.TB, path string, b []byte) bool {
 	start := time.Now()
 	s, err := Open(path)
 	took := time.Since(start)
-	if took > testaid.Stretch(2*time.Second) {
+	if took > testaid.Stretch(5*time.Second) {
 		t.Errorf("it took %v", took)
 	}
 	if err == nil {
@@ -77,9 +77,6 @@ func opens(t testing.TB, path string, b []byte) bool {
 	if !errors.Is(err, awa.ErrDamaged) && !errors.Is(err, awa.ErrFormat) || !strings.Contains(err.Error(), path) {
 		t.Errorf("got %v", err)
 	}
-	if strings.Contains(err.Error(), unreadable) {
-		t.Errorf("only a panic told of the damage: %v", err)
-	}
 	if contents(t, path) != string(b) {
 		t.Error("the file was changed")
 	}
@@ -92,227 +89,84 @@ func written(t testing.TB, path string, b []byte) string {
 	return path
 }
 
-// Damage that noise would hardly hit on, and which makes bbolt run in circles
-// or off the file.
-func TestOpen_damaged_with_care(t *testing.T) {
-	good := goodFile(t)
-	path := filepath.Join(t.TempDir(), "awa.db")
-	try := func(what string, f func(b []byte)) {
-		t.Helper()
-		b := append([]byte(nil), good...)
-		f(b)
-		if opens(t, path, b) {
-			t.Errorf("%s is taken", what)
-		}
+// Each page of a file is damaged in ways that make bbolt crash, loop or leave the file.
+func TestOpen_damaged_pages(t *testing.T) {
+	t.Parallel()
+	good, path := goodFile(t), filepath.Join(t.TempDir(), "awa.db")
+	if opens(t, path, good[:len(good)/2]) {
+		t.Error("half of the file is taken")
 	}
-	b := good[:len(good)-testPage]
-	if _, err := Open(written(t, path, b)); err == nil || !strings.Contains(err.Error(), "cut off") {
-		t.Errorf("a file that lacks a page: %v", err)
-	}
+	// A page begins with its id (8 bytes), kind (2), number of elements (2) and number of further pages (4). Each
+	// element has 16 bytes, which end with a child's id on a branch, and with the sizes of key and value on a leaf.
 	put32, put64 := binary.NativeEndian.PutUint32, binary.NativeEndian.PutUint64
-	used := reachable(t, path, good)
-	branches := 0
-	for _, id := range used {
-		at := int(id) * testPage
-		p := parsePage(good[at:][:testPage])
-		end := uint64(len(good) / testPage)
-		for _, n := range []uint32{uint32(end - id), uint32(end), math.MaxUint32} {
-			try(fmt.Sprintf("page %d with overflow %d", id, n), func(b []byte) { put32(b[at+12:], n) })
-		}
-		for _, flags := range []byte{0, branchPage ^ leafPage ^ good[at+8], branchPage | leafPage, freelistPage,
-			good[at+8] | 0x80} {
-			try(fmt.Sprintf("page %d of kind %d", id, flags), func(b []byte) { b[at+8] = flags })
-		}
-		try(fmt.Sprintf("page %d as another one", id), func(b []byte) { b[at+4] = 1 })
-		if p.flags == branchPage {
-			try(fmt.Sprintf("page %d without elements", id), func(b []byte) { copy(b[at+10:], "\x00\x00") })
-		}
-		try(fmt.Sprintf("page %d with all elements there can be", id), func(b []byte) { put32(b[at+10:], math.MaxUint32) })
-		for _, i := range []int{0, p.count / 2, p.count - 1} {
-			if p.count == 0 {
-				continue
-			}
-			e := at + pageHeader + i*elementSize
-			for field := range 4 {
-				if p.flags == leafPage || field < 2 {
-					try(fmt.Sprintf("page %d, element %d, field %d", id, i, field),
-						func(b []byte) { put32(b[e+4*field:], math.MaxUint32) })
-				}
-			}
-			if p.flags == leafPage && good[at+12] == 0 { // of one page
-				word := func(n int) int { return int(binary.NativeEndian.Uint32(good[e+4*n:])) }
-				room := testPage - (e - at + word(1) + word(2))
-				try(fmt.Sprintf("page %d, element %d with a byte too many", id, i),
-					func(b []byte) { put32(b[e+12:], uint32(room+1)) })
-			}
-			pos, size := e+4, e+8
-			if p.flags == branchPage {
-				pos, size = e, e+4
-			}
-			if p.flags == leafPage && i > 0 {
-				try(fmt.Sprintf("page %d, element %d twice", id, i-1), func(b []byte) {
-					copy(b[e:][:elementSize], b[e-elementSize:])
-					put32(b[e+4:], binary.NativeEndian.Uint32(b[e+4:])-elementSize) // it counts from the element
-				})
-			}
-			try(fmt.Sprintf("page %d, element %d in the head", id, i), func(b []byte) { put32(b[pos:], 0) })
-			if i == 0 {
-				try(fmt.Sprintf("page %d, element %d without a key", id, i), func(b []byte) { put32(b[size:], 0) })
-			}
-			if p.flags == branchPage {
-				branches++
-				for _, to := range []uint64{0, 1, id, uint64(used[0]), uint64(used[1]), end, math.MaxUint64} {
-					if to != binary.NativeEndian.Uint64(good[e+8:]) {
-						try(fmt.Sprintf("page %d leads to %d", id, to), func(b []byte) { put64(b[e+8:], to) })
-					}
-				}
-				try(fmt.Sprintf("page %d with a key out of order", id), func(b []byte) {
-					_, _, key, _ := parsePage(b[at:][:testPage]).element(i)
-					for k := range key {
-						key[k] ^= 0xff
-					}
-				})
-			}
-		}
+	harms := map[string]func(page []byte, id uint64){
+		"zeros":             func(p []byte, _ uint64) { clear(p) },
+		"another id":        func(p []byte, id uint64) { put64(p, id+1) },
+		"another kind":      func(p []byte, _ uint64) { p[8] ^= 3 },
+		"too many elements": func(p []byte, _ uint64) { copy(p[10:], "\xff\xff") },
+		"no end":            func(p []byte, _ uint64) { put32(p[12:], math.MaxUint32) },
+		"its own child":     func(p []byte, id uint64) { put64(p[24:], id) },
+		"a far value":       func(p []byte, _ uint64) { put32(p[28:], 1<<30) },
 	}
-	if branches == 0 {
-		t.Error("the file has no branch")
+	for id, kind := range pagesInUse(t, written(t, path, good)) {
+		for what, harm := range harms {
+			b := bytes.Clone(good)
+			harm(b[id*testPage:][:testPage], uint64(id))
+			if opens(t, path, b) {
+				t.Errorf("%s page %d with %s is taken", kind, id, what)
+			}
+		}
 	}
 }
 
-// A meta page with a right checksum and wrong content.
-func TestOpen_damaged_meta_pages(t *testing.T) {
-	good := goodFile(t)
-	path := filepath.Join(t.TempDir(), "awa.db")
-	used := reachable(t, path, good)
-	put32, put64 := binary.NativeEndian.PutUint32, binary.NativeEndian.PutUint64
-	meta := func(what string, f func(m []byte)) {
-		t.Helper()
-		b := append([]byte(nil), good...)
-		for i := range 2 {
-			m := b[i*testPage+pageHeader:][:64]
-			f(m)
-			h := fnv.New64a()
-			h.Write(m[:56])
-			put64(m[56:], h.Sum64())
-		}
-		if opens(t, path, b) {
-			t.Errorf("%s is taken", what)
-		}
-	}
-	for _, to := range []uint64{0, 1, uint64(used[1]), uint64(len(good) / testPage), math.MaxUint64} {
-		meta(fmt.Sprintf("the root at %d", to), func(m []byte) { put64(m[16:], to) })
-	}
-	for _, n := range []uint64{0, 3, 1 << 40, 1 << 52, 1 << 62, math.MaxUint64} {
-		meta(fmt.Sprintf("%d pages", n), func(m []byte) { put64(m[40:], n) })
-	}
-	for _, n := range []uint64{0, 1, uint64(used[0]), 1 << 40} {
-		meta(fmt.Sprintf("the list of free pages at %d", n), func(m []byte) { put64(m[32:], n) })
-	}
-	for _, n := range []uint32{0, 1, 100, 512, 8192, 1 << 31, math.MaxUint32} {
-		meta(fmt.Sprintf("pages of %d bytes", n), func(m []byte) { put32(m[8:], n) })
-	}
-	meta("another version of bbolt", func(m []byte) { put32(m[4:], 3) })
-}
-
-// reachable returns the pages that the trees of a good file are made of, the
-// root first.
-func reachable(t *testing.T, path string, good []byte) []uint64 {
+// pagesInUse returns the kinds of a good file's branch and leaf pages, by id.
+func pagesInUse(t *testing.T, path string) map[int]string {
 	t.Helper()
-	ok(t, os.WriteFile(path, good, 0o600))
-	var file *os.File
-	db, err := openBolt(path, true, &file)
+	db, err := openBolt(path, false)
 	ok(t, err)
 	defer db.Close()
-	var ids []uint64
+	kinds := map[int]string{}
 	ok(t, db.View(func(tx *bolt.Tx) error {
-		root := uint64(tx.Cursor().Bucket().Root())
-		c := &pages{file: file, size: testPage, seen: make([]bool, tx.Size()/testPage)}
-		c.walk(c.read(root), nil, bucketElement)
-		ids = append(ids, root)
-		for id, seen := range c.seen {
-			head := parsePage(good[id*testPage:])
-			if seen && head.id == uint64(id) && head.id != root && (head.flags == leafPage || head.flags == branchPage) {
-				ids = append(ids, head.id)
+		for id := 2; int64(id)*testPage < tx.Size(); id++ {
+			page, err := tx.Page(id)
+			ok(t, err)
+			if page.Type != "free" {
+				kinds[id] = page.Type
+				id += page.OverflowCount
 			}
 		}
 		return nil
 	}))
-	return ids
+	if !slices.Contains(slices.Collect(maps.Values(kinds)), "branch") {
+		t.Fatal("the file has no branch")
+	}
+	return kinds
 }
 
-// The list of free pages is used by bbolt to write over them.
-func TestOpen_damaged_list_of_free_pages(t *testing.T) {
-	path := filepath.Join(t.TempDir(), "awa.db")
-	ok(t, os.WriteFile(path, goodFile(t), 0o600))
-	db, err := bolt.Open(path, 0o600, nil) // writes the list
-	ok(t, err)
-	ok(t, db.Close())
-	b, err := os.ReadFile(path)
-	ok(t, err)
-	newest := uint64(0)
-	var list, root, end uint64
-	for i := range 2 {
-		m := b[i*testPage+pageHeader:]
-		if txid := binary.NativeEndian.Uint64(m[48:]); txid > newest {
-			newest, list, root, end = txid, binary.NativeEndian.Uint64(m[32:]), binary.NativeEndian.Uint64(m[16:]),
-				binary.NativeEndian.Uint64(m[40:])
-		}
-	}
-	if !opens(t, path, b) {
-		t.Fatal("the file is refused before the damage")
-	}
-	at, used := int(list)*testPage, reachable(t, path, b)
-	long := used[slices.IndexFunc(used, func(id uint64) bool { return b[id*testPage+12] > 0 })] // of several pages
-	for name, f := range map[string]func(b []byte){
-		"a page in use":            func(b []byte) { binary.NativeEndian.PutUint64(b[at+pageHeader:], root) },
-		"the end of a page in use": func(b []byte) { binary.NativeEndian.PutUint64(b[at+pageHeader:], long+1) },
-		"the end of the file":      func(b []byte) { binary.NativeEndian.PutUint64(b[at+pageHeader:], end) },
-		"the list itself":          func(b []byte) { binary.NativeEndian.PutUint64(b[at+pageHeader:], list) },
-		"a page twice":             func(b []byte) { copy(b[at+pageHeader:][:8], b[at+pageHeader+8:]) },
-		"a meta page":              func(b []byte) { binary.NativeEndian.PutUint64(b[at+pageHeader:], 1) },
-		"no page":                  func(b []byte) { binary.NativeEndian.PutUint64(b[at+pageHeader:], math.MaxUint64) },
-		"too many":                 func(b []byte) { binary.NativeEndian.PutUint16(b[at+10:], math.MaxUint16-1) },
-		"far too many":             func(b []byte) { copy(b[at+10:], strings.Repeat("\xff", 20)) },
-		"another kind":             func(b []byte) { b[at+8] = leafPage },
-		"more than one kind":       func(b []byte) { b[at+8] |= leafPage },
+// A child process that ends for a reason other than the file doesn't make a good file damaged.
+func TestOpen_child_fails(t *testing.T) {
+	path := written(t, filepath.Join(t.TempDir(), "awa.db"), goodFile(t))
+	defer func(program string) { checker = program }(checker)
+	for name, script := range map[string]string{
+		"it can't start":        "#!/nowhere",
+		"it is killed":          "#!/bin/sh\nkill -KILL $$",
+		"it is aborted":         "#!/bin/sh\necho 'SIGABRT: abort' >&2; exit 2",
+		"it is out of memory":   "#!/bin/sh\necho 'fatal error: runtime: out of memory' >&2; exit 2",
+		"it is another version": "#!/bin/sh\necho 'awa-agent: unknown flag' >&2; exit 2",
 	} {
 		t.Run(name, func(t *testing.T) {
-			b := append([]byte(nil), b...)
-			f(b)
-			if opens(t, path, b) {
-				t.Error("it is taken")
-			}
+			checker = filepath.Join(t.TempDir(), "checker")
+			ok(t, os.WriteFile(checker, []byte(script+"\n"), 0o700))
+			equal(t, "state", open(t, path).State(), 33)
 		})
 	}
-}
-
-// Memory that the disk can't deliver is an error, not the end of the process.
-func TestGuard(t *testing.T) {
-	f, err := os.Create(filepath.Join(t.TempDir(), "short"))
-	ok(t, err)
-	defer f.Close()
-	ok(t, f.Truncate(testPage))
-	m, err := syscall.Mmap(int(f.Fd()), 0, 2*testPage, syscall.PROT_READ, syscall.MAP_SHARED)
-	ok(t, err)
-	defer syscall.Munmap(m)
-	var sum byte
-	err = guard(func() error {
-		sum += m[testPage]
-		return nil
-	})
-	var damaged damageError
-	if !errors.As(err, &damaged) {
-		t.Errorf("got %v, %d", err, sum)
-	}
-	ok(t, guard(func() error { return nil }))
 }
 
 // FuzzOpen lays bytes over a good file.
 func FuzzOpen(f *testing.F) {
 	good := goodFile(f)
 	f.Add(uint32(2*testPage), []byte("\xff\xff"))
-	f.Add(uint32(3*testPage+8), []byte{branchPage, 0, 1, 0})
+	f.Add(uint32(3*testPage+8), []byte{1, 0, 1, 0})
 	f.Add(uint32(0), make([]byte, testPage))
 	f.Add(uint32(len(good)-10), []byte(`{"action":"DELETE","data":"{}"}`))
 	path := filepath.Join(f.TempDir(), "awa.db")

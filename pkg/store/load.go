@@ -15,7 +15,6 @@ type content struct {
 	list   *awa.List
 	digest awa.Digest // of the list
 	high   place      // highest place in the Raft log
-	txid   int        // of the newest transaction
 	plain  bool       // the file has formatPlain
 }
 
@@ -80,7 +79,7 @@ func load(tx *bolt.Tx) (content, error) {
 	if m.State == unproven {
 		m.State = seen.state
 	}
-	return content{meta: m, list: list, digest: seen.digest, high: high, txid: tx.ID(), plain: version == formatPlain}, nil
+	return content{meta: m, list: list, digest: seen.digest, high: high, plain: version == formatPlain}, nil
 }
 
 // checkSums verifies the checksums in bucketLog and bucketStable.

@@ -6,7 +6,6 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"runtime/debug"
 	"syscall"
 	"time"
 
@@ -17,8 +16,7 @@ import (
 )
 
 const (
-	// lockTimeout is how long Open waits for each of its two file locks. An agent that is stopping may
-	// still have the lock.
+	// lockTimeout is how long Open waits for the file lock. An agent that is stopping may still have it.
 	lockTimeout = 800 * time.Millisecond
 	// firstMap is the initial mmap size, to which the sparse file grows with its first changes. bbolt
 	// doubles the mapping when it is full, and must wait for all readers to do so.
@@ -35,35 +33,18 @@ func Open(path string) (*Store, error) {
 			return nil, err
 		}
 	}
-	held, err := examine(path)
+	s, plain, err := openFile(path, false)
 	if err != nil {
 		return nil, openError(path, err)
 	}
-	var db *bolt.DB
-	err = guard(func() error {
-		db, err = openBolt(path, false, nil)
-		return err
-	})
-	if err != nil {
-		return nil, openError(path, err)
-	}
-	s := &Store{path: path, db: db, list: held.list, digest: held.digest, meta: held.meta, high: held.high,
-		moved: make(chan struct{})}
-	// Another process may have written the file between the two locks.
-	err = s.view(func(tx *bolt.Tx) error {
-		if tx.ID() != held.txid {
-			return inUse(path)
-		}
-		return nil
-	})
-	if err == nil && held.plain {
+	if plain {
 		err = s.upgrade()
 	}
 	if m := s.meta; err == nil && m.Index > 0 && m.State < s.list.State() { // ce9a265 let voters fetch changes
 		err = s.cut(m.State, m)
 	}
 	if err != nil {
-		return nil, errors.Join(err, db.Close())
+		return nil, errors.Join(err, s.Close())
 	}
 	s.release() // bbolt has read every page
 	return s, nil
@@ -72,11 +53,11 @@ func Open(path string) (*Store, error) {
 // ReadNodes returns the node list from a file that no agent has open, without modifying it. It fails
 // like Open, or with the system error if the file does not exist.
 func ReadNodes(path string) ([]awa.Node, error) {
-	held, err := examine(path)
+	s, _, err := openFile(path, true)
 	if err != nil {
 		return nil, openError(path, err)
 	}
-	return held.list.Nodes(), nil
+	return s.Nodes(), s.Close()
 }
 
 // create makes an empty file with a new uid. The file gets its name only when it is complete and on
@@ -92,7 +73,7 @@ func create(path string) error {
 	if err := temp.Close(); err != nil {
 		return createError(path, err)
 	}
-	db, err := openBolt(temp.Name(), false, nil)
+	db, err := openBolt(temp.Name(), false)
 	if err != nil {
 		return createError(path, err)
 	}
@@ -128,74 +109,46 @@ func syncFolder(folder *os.File, err error) error {
 	return awa.SyncFolder(folder)
 }
 
-// examine reads and checks a file without writing to it. It locks out writers while it reads.
-func examine(path string) (held content, err error) {
+// openFile opens and checks an existing file without writing to it. plain is set if it has formatPlain.
+func openFile(path string, readOnly bool) (s *Store, plain bool, err error) {
 	info, err := os.Stat(path)
 	switch {
 	case err != nil:
-		return content{}, err
+		return nil, false, err
 	case !info.Mode().IsRegular():
-		return content{}, awa.Faultf(awa.ErrDamaged, "%s is a directory or a device: the node list needs a file "+
+		return nil, false, awa.Faultf(awa.ErrDamaged, "%s is a directory or a device: the node list needs a file "+
 			"there, or a free name", path)
 	case info.Size() == 0:
-		return content{}, damage("it is empty")
+		return nil, false, damage("it is empty")
 	}
-	err = guard(func() error {
-		var file *os.File
-		db, err := openBolt(path, true, &file)
-		if err != nil {
-			return err
-		}
-		defer db.Close()
-		return db.View(func(tx *bolt.Tx) error {
-			if err := checkPages(tx, file); err != nil {
-				return err
-			}
-			held, err = load(tx)
-			return err
-		})
+	if err := checkPages(path); err != nil {
+		return nil, false, err
+	}
+	db, err := openBolt(path, readOnly)
+	if err != nil {
+		return nil, false, err
+	}
+	var held content
+	err = db.View(func(tx *bolt.Tx) (err error) {
+		held, err = load(tx)
+		return err
 	})
-	return held, err
+	if err != nil {
+		db.Close()
+		return nil, false, err
+	}
+	return &Store{path: path, db: db, list: held.list, digest: held.digest, meta: held.meta, high: held.high,
+		moved: make(chan struct{})}, held.plain, nil
 }
 
-// openBolt opens an existing file. If file is not nil, it is set to the open file. The file is closed
-// if bbolt panics on its contents.
-func openBolt(path string, readOnly bool, file **os.File) (db *bolt.DB, err error) {
-	if file == nil {
-		file = new(*os.File)
-	}
-	defer func() {
-		if db == nil {
-			(*file).Close() // bbolt has already closed it, unless it panicked
-		}
-	}()
+func openBolt(path string, readOnly bool) (*bolt.DB, error) {
 	return bolt.Open(path, 0o600, &bolt.Options{
 		ReadOnly:        readOnly,
 		Timeout:         lockTimeout,
 		NoFreelistSync:  true, // saves a page per transaction; Open reads the whole file anyway
 		FreelistType:    bolt.FreelistMapType,
 		InitialMmapSize: firstMap,
-		OpenFile: func(name string, flag int, mode fs.FileMode) (*os.File, error) {
-			f, err := os.OpenFile(name, flag&^os.O_CREATE, mode)
-			*file = f
-			return f, err
-		},
 	})
-}
-
-// unreadable is the message for a panic that guard catches.
-const unreadable = "it can't be read"
-
-// guard turns a panic or memory fault in f into an error. Reading mapped memory faults if the disk
-// can't deliver the page.
-func guard(f func() error) (err error) {
-	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true))
-	defer func() {
-		if r := recover(); r != nil {
-			err = damage("%s: %v", unreadable, r)
-		}
-	}()
-	return f()
 }
 
 // damageError describes damage inside the file. openError adds the file name.

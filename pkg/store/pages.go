@@ -2,178 +2,87 @@ package store
 
 import (
 	"bytes"
-	"encoding/binary"
+	"hash/crc32"
 	"io"
 	"os"
+	"os/exec"
+	"runtime"
+	"time"
 
 	bolt "go.etcd.io/bbolt"
 )
 
-// bbolt trusts its pages. A damaged page can send it outside the file or into a loop, in its own
-// goroutine, where neither debug.SetPanicOnFault nor recover can prevent a crash. So this file walks
-// the trees first, with plain reads. The layout follows bbolt's internal/common, in native byte order:
-//
-//	page          id u64, flags u16, count u16, overflow u32 (number of extra pages), then its elements
-//	branch        count × { pos u32, key size u32, page u64 }, then the keys
-//	leaf          count × { flags u32, pos u32, key size u32, value size u32 }, then keys and values
-//	freelist      count × page u64; a count of 65535 means that the first u64 is the count
-//	bucket value  root u64, sequence u64; when root is 0, a leaf page follows
-//
-// pos is relative to the start of its element.
-const (
-	pageHeader   = 16
-	elementSize  = 16
-	bucketHeader = 16
+// bbolt trusts its pages. A damaged page can send it outside the file or into a loop, in a goroutine
+// of its own, where recover can't prevent a crash. So a child process reads the file first.
 
-	branchPage   = 0x01
-	leafPage     = 0x02
-	freelistPage = 0x10
+// checkFlag is the first argument of the child process. The second is the file.
+const checkFlag = "--check-pages-of"
 
-	bucketElement = 0x01 // flag of a leaf's element
+// checker is the program that checks pages, or "" if there is none. Only IsPageCheck sets it.
+var checker string
 
-	metaFreelist = pageHeader + 32 // offset of the freelist's page id in a meta page
-	noPage       = ^uint64(0)
-)
-
-// pages checks the pages of one file. Its methods panic on damage, usually with an index out of range.
-type pages struct {
-	file io.ReaderAt
-	size int    // of a page, bytes
-	seen []bool // by page id: already referenced
+// IsPageCheck must be called first in main, with the program's arguments. If Open started this
+// process, IsPageCheck reads the file and returns true, and main must return. In a program that
+// doesn't call IsPageCheck, a file with damaged pages can crash Open.
+func IsPageCheck(args []string) bool {
+	if len(args) == 2 && args[0] == checkFlag {
+		readPages(args[1])
+		return true
+	}
+	checker, _ = os.Executable()
+	return false
 }
 
-// page is a page with its overflow pages, or an inline bucket.
-type page struct {
-	id    uint64
-	flags uint16
-	count int
-	bytes []byte // header included
-}
-
-// checkPages checks every page that a transaction can reach. bbolt has verified the meta page's
-// checksum. Like bbolt, checkPages accepts a file with one bad meta page: most likely a power failure
-// interrupted that write, so its transaction was never acknowledged.
-func checkPages(tx *bolt.Tx, file *os.File) (err error) {
-	info, err := file.Stat()
+// checkPages returns an error if the child process panics or faults. A child that can't start, is
+// killed or runs out of memory proves nothing about the file.
+func checkPages(path string) error {
+	child := exec.Command(checker, checkFlag, path)
+	child.Env = []string{} // GOTRACEBACK=crash would dump core
+	out, _ := child.CombinedOutput()
+	if !bytes.Contains(out, []byte("panic: ")) && !bytes.Contains(out, []byte("unexpected fault address")) {
+		return nil
+	}
+	// A disk that fails to deliver a page causes a fault too. Only a plain read reports its error.
+	f, err := os.Open(path)
 	if err != nil {
 		return err
 	}
-	if tx.Size() > info.Size() {
-		return damage("it is cut off: %d bytes are in use", tx.Size())
+	defer f.Close()
+	if _, err := io.Copy(io.Discard, f); err != nil {
+		return err
 	}
-	defer func() {
-		r := recover()
-		if failed, ok := r.(error); ok && isSystem(failed) {
-			err = failed
-		} else if r != nil {
-			err = damage("its pages don't fit together")
-		}
-	}()
-	size := tx.DB().Info().PageSize
-	c := &pages{file: file, size: size, seen: make([]bool, tx.Size()/int64(size))}
-	c.seen[0], c.seen[1] = true, true // the two meta pages
-	c.walk(c.read(uint64(tx.Cursor().Bucket().Root())), nil, bucketElement)
-	if id := binary.NativeEndian.Uint64(c.bytes(uint64(tx.ID()%2), size)[metaFreelist:]); id != noPage {
-		c.freelist(c.read(id)) // bbolt's own tools write one
-	}
-	return nil
+	return damage("its pages don't fit together")
 }
 
-// walk checks the tree below p and returns its last key. Keys must ascend and not be below last. kind
-// is the expected flags of leaf elements: bucketElement in the root tree, 0 inside a bucket.
-func (c *pages) walk(p page, last []byte, kind uint32) []byte {
-	demand(p.flags == leafPage || p.flags == branchPage && p.count > 0)
-	for i := range p.count {
-		flags, child, key, value := p.element(i)
-		order := bytes.Compare(last, key)
-		demand(order < 0 || order == 0 && i == 0)
-		last = key
-		if p.flags == branchPage {
-			last = c.walk(c.read(child), key, kind)
-			continue
-		}
-		demand(flags == kind)
-		if kind != bucketElement {
-			continue
-		}
-		if root := binary.NativeEndian.Uint64(value); root != 0 {
-			c.walk(c.read(root), nil, 0)
-		} else {
-			inline := parsePage(value[bucketHeader:])
-			demand(inline.flags == leafPage)
-			c.walk(inline, nil, 0)
-		}
+// readPages has bbolt check the file, and then reads every key and value. It panics on damage.
+func readPages(path string) {
+	db, err := bolt.Open(path, 0, &bolt.Options{ReadOnly: true, Timeout: time.Millisecond})
+	if err != nil {
+		return // Open gets the same error, or waits for an agent that has checked the file
 	}
-	return last
-}
-
-// freelist checks that no free page is in use, because bbolt overwrites free pages.
-func (c *pages) freelist(p page) {
-	demand(p.flags == freelistPage)
-	count, ids := uint64(p.count), p.bytes[pageHeader:]
-	if count == 0xffff {
-		count, ids = binary.NativeEndian.Uint64(ids), ids[8:]
+	tx, err := db.Begin(false)
+	if err != nil {
+		return
 	}
-	for i := range count {
-		c.take(binary.NativeEndian.Uint64(ids[8*i:]))
-	}
-}
-
-// read reads a page and marks it as seen.
-func (c *pages) read(id uint64) page {
-	c.take(id)
-	p := parsePage(c.bytes(id, c.size))
-	if more := uint64(binary.NativeEndian.Uint32(p.bytes[12:])); more > 0 {
-		for i := range more {
-			c.take(id + 1 + i)
-		}
-		p.bytes = c.bytes(id, int(1+more)*c.size)
-	}
-	demand(p.id == id)
-	return p
-}
-
-func (c *pages) take(id uint64) {
-	demand(!c.seen[id])
-	c.seen[id] = true
-}
-
-// bytes reads n bytes from the start of a page.
-func (c *pages) bytes(id uint64, n int) []byte {
-	b := make([]byte, n)
-	if _, err := c.file.ReadAt(b, int64(id)*int64(c.size)); err != nil {
+	go limitHeap(64<<20 + uint64(tx.Size())) // a good file needs a few percent of its size
+	for err := range tx.Check() {
 		panic(err)
 	}
-	return b
+	tx.ForEach(func(_ []byte, b *bolt.Bucket) error {
+		return b.ForEach(func(key, value []byte) error {
+			if len(key) == 0 || value == nil {
+				panic("an entry can't be written again")
+			}
+			crc32.Update(crc32.ChecksumIEEE(key), crc32.IEEETable, value)
+			return nil
+		})
+	})
 }
 
-func parsePage(b []byte) page {
-	return page{
-		id:    binary.NativeEndian.Uint64(b),
-		flags: binary.NativeEndian.Uint16(b[8:]),
-		count: int(binary.NativeEndian.Uint16(b[10:])),
-		bytes: b,
+// limitHeap panics once the heap exceeds most bytes. bbolt's endless loops all fill the memory.
+func limitHeap(most uint64) {
+	for stats := new(runtime.MemStats); stats.HeapAlloc <= most; runtime.ReadMemStats(stats) {
+		time.Sleep(10 * time.Millisecond)
 	}
-}
-
-// element returns the page's element i: a branch has a child, a leaf flags and a value.
-func (p page) element(i int) (flags uint32, child uint64, key, value []byte) {
-	start := pageHeader + elementSize*i
-	word := func(n int) uint32 { return binary.NativeEndian.Uint32(p.bytes[start+4*n:]) }
-	pos, keySize, valueSize := word(0), word(1), uint32(0)
-	if p.flags == branchPage {
-		child = binary.NativeEndian.Uint64(p.bytes[start+8:])
-	} else {
-		flags, pos, keySize, valueSize = word(0), word(1), word(2), word(3)
-	}
-	at := start + int(pos)
-	demand(keySize > 0 && at >= pageHeader+elementSize*p.count)
-	rest := p.bytes[at:]
-	return flags, child, rest[:keySize], rest[keySize:][:valueSize:valueSize]
-}
-
-func demand(ok bool) {
-	if !ok {
-		panic("damaged")
-	}
+	panic("the pages have no end")
 }
