@@ -58,7 +58,7 @@ var allowed = map[string][]string{
 var owner = map[string][]string{
 	"github.com/alecthomas/kong":       {"agent", "check", "packaging/manual"},
 	"github.com/coreos/go-systemd/v22": {"agent"},
-	"github.com/goccy/go-json": {"pkg/store", "pkg/api", "pkg/api/internal/wire", "pkg/api/server", "pkg/consensus",
+	"github.com/goccy/go-json": {"pkg/api", "pkg/api/internal/wire", "pkg/api/server", "pkg/consensus",
 		"pkg/replica", "pkg/report", "pkg/web/metrics", "pkg/events", "agent", "check"},
 	"github.com/hashicorp/go-hclog":          {"pkg/consensus"},
 	"github.com/hashicorp/raft":              {"pkg/consensus"},

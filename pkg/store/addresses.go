@@ -15,16 +15,12 @@ const bucketAddresses = "addresses"
 func (s *Store) Addresses() (map[string]string, error) {
 	all := map[string]string{}
 	err := s.view(func(tx *bolt.Tx) error {
-		b := in(tx, bucketAddresses)
-		if b == nil {
-			return nil
-		}
-		return b.ForEach(func(name, addr []byte) error {
+		for name, addr := range entries(in(tx, bucketAddresses), nil) {
 			if _, err := netip.ParseAddr(string(addr)); err == nil {
 				all[string(name)] = string(addr)
 			}
-			return nil
-		})
+		}
+		return nil
 	})
 	return all, err
 }

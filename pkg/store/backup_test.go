@@ -6,7 +6,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io/fs"
 	"os"
 	"path/filepath"
 	"strings"
@@ -52,15 +51,10 @@ func TestReadBackup_hostile(t *testing.T) {
 			}
 		})
 	}
-	t.Run("many empty changes, or keys", func(t *testing.T) {
-		for _, text := range []string{
-			`{"format":1,"changes":[` + strings.Repeat("{},", 2<<20),
-			"{" + strings.Repeat(`"x":1,`, 2<<20),
-		} {
-			f := strings.NewReader(text)
-			if _, err := ReadBackupFrom(f, "f"); err == nil || len(text)-f.Len() > maxBackupValue {
-				t.Errorf("%d bytes of %.20s… were read, %v", len(text)-f.Len(), text, err)
-			}
+	t.Run("many empty changes", func(t *testing.T) {
+		f := strings.NewReader(`{"format":1,"changes":[` + strings.Repeat("{},", 2<<20))
+		if _, err := ReadBackupFrom(f, "f"); err == nil || f.Size()-int64(f.Len()) > maxBackupValue {
+			t.Errorf("%d bytes are left, %v", f.Len(), err)
 		}
 	})
 	ok(t, syscall.Mkfifo(at("pipe"), 0o600))
@@ -98,7 +92,10 @@ func TestCreateBackup(t *testing.T) {
 			info, err := os.Stat(path)
 			ok(t, err)
 			equal(t, "mode", info.Mode(), 0o600)
-			var file backupFile
+			var file struct {
+				backupHead
+				Changes []backupChange `json:"changes"`
+			}
 			ok(t, json.Unmarshal([]byte(contents(t, path)), &file))
 			text, err := json.MarshalIndent(file, "", " ")
 			ok(t, err)
@@ -122,7 +119,7 @@ func TestCreateBackup_missing(t *testing.T) {
 		want    string
 	}{
 		"the last":  {set.Changes[:2], nil, "write backup: change 3 of 3 is missing"},
-		"the first": {set.Changes[1:], nil, "write backup: change 1 is missing: change 2 came"},
+		"the first": {set.Changes[1:], nil, "write backup: change 1 of 3 is missing"},
 		"all":       {nil, failed, "write backup: the disk fails"},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -144,16 +141,16 @@ func TestCreateBackup_missing(t *testing.T) {
 
 // What is set aside has all that is given up, and is not taken for a backup.
 func TestStore_SetAside(t *testing.T) {
-	s, set := founded(t), listOf(3+pageSize+1)
+	s, set := founded(t), listOf(3+101)
 	ok(t, s.Apply(set.Changes))
 	path, err := s.SetAside(3, "its history ended", time.Date(2026, 11, 25, 12, 0, 0, 0, time.UTC))
 	ok(t, err)
 	equal(t, "path", path, filepath.Join(filepath.Dir(s.path), "set-aside-20261125T120000.000Z.json"))
-	var file backupFile
+	var file backupHead
 	ok(t, json.Unmarshal([]byte(contents(t, path)), &file))
 	equal(t, "position", *file.After, awa.Position{State: 3, Digest: listOf(3).Digest})
-	ok(t, s.Rebase(set.State, pageSize+1, awa.Meta{Cluster: "c1", History: testHistory}))
-	equal(t, "state", s.State(), pageSize+1)
+	ok(t, s.Rebase(set.State, 101, awa.Meta{Cluster: "c1", History: testHistory}))
+	equal(t, "state", s.State(), 101)
 	_, err = ReadBackup(path)
 	refuses(t, err, awa.ErrBadInput, "it has changes that an agent saved")
 	saved, err := ReadSaved(path)
@@ -177,29 +174,6 @@ func TestReadBackup_digest(t *testing.T) {
 	ok(t, err)
 	_, err = read(awa.FirstDigest("another").String())
 	refuses(t, err, awa.ErrDamaged, "its digest is")
-}
-
-// TestRenameNew takes the place of a link where there are none.
-func TestRenameNew(t *testing.T) {
-	folder, err := os.OpenRoot(t.TempDir())
-	ok(t, err)
-	defer folder.Close()
-	if err := errors.Join(folder.WriteFile("a", []byte("a"), 0o600), folder.WriteFile("b", []byte("b"), 0o600),
-		renameNew(folder, "a", "new")); err != nil {
-		t.Fatal(err)
-	}
-	if err := renameNew(folder, "b", "new"); !errors.Is(err, fs.ErrExist) {
-		t.Errorf("onto a file that exists: %v", err)
-	}
-	if err := renameNew(folder, "nothing", "other"); !errors.Is(err, fs.ErrNotExist) {
-		t.Errorf("what is not there: %v", err)
-	}
-	if b, err := folder.ReadFile("new"); err != nil || string(b) != "a" {
-		t.Errorf("it holds %q, %v", b, err)
-	}
-	if _, err := folder.Stat("other"); !errors.Is(err, fs.ErrNotExist) {
-		t.Errorf("an attempt that failed leaves a file (%v)", err)
-	}
 }
 
 func TestStore_HasSetAside(t *testing.T) {

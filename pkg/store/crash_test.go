@@ -245,11 +245,10 @@ func TestStore_doubtful_write_is_the_last(t *testing.T) {
 		id = tx.ID()
 		return in(tx, bucketStable).Put([]byte("k"), withSum([]byte("k"), nil))
 	}))
-	ok(t, s.undone(id+1, syscall.EIO)) // as if transaction id+1 had left no trace
-	doubt := s.undone(id, syscall.EIO)
-	s.failed.Store(&doubt)
-	if _, err := s.Decide(edits(s, createNode(2))); err == nil || !strings.Contains(err.Error(), "restart the agent") ||
-		!strings.Contains(err.Error(), syscall.EIO.Error()) {
+	equal(t, "a transaction that left no trace is visible", s.visible(id+1), false)
+	equal(t, "a transaction with a meta page is visible", s.visible(id), true)
+	s.failed = syscall.EIO
+	if _, err := s.Decide(edits(s, createNode(2))); err != s.failed {
 		t.Errorf("a write after a doubtful one gives %v", err)
 	}
 	equal(t, "state", s.State(), 1)

@@ -137,7 +137,7 @@ func TestOpen_altered(t *testing.T) {
 		"the cluster":               {bucketMeta, []byte(keyCluster), "c1", "c2", "bucket meta"},
 		"the history":               {bucketMeta, []byte(keyHistory), "1-", "2-", "bucket meta"},
 		"the applied index":         {bucketMeta, []byte(keyProven), `"index":4`, `"index":5`, "bucket meta"},
-		"an entry of the log":       {bucketLog, idKey(7), "entry", "Entry", "entry 7"},
+		"an entry of the log":       {bucketLog, idKey(7), "entry", "Entry", bucketLog},
 		"a vote":                    {bucketStable, []byte("vote"), "n1", "n2", "vote"},
 		"the sum before a vote":     {bucketStable, []byte("vote"), "n1", "", "vote"},
 		"a node, as before":         {bucketNodes, idKey(2), "10.0.0.1", "10.0.0.9", "node 2"},
@@ -177,7 +177,7 @@ func TestOpen_flipped(t *testing.T) {
 }
 
 // A file of the version before is made one of this version, also when that was
-// cut short at any of its writes.
+// cut short.
 func TestOpen_upgrades(t *testing.T) {
 	build := func(t *testing.T, n int) (path string, want []awa.Change) {
 		s := founded(t)
@@ -201,18 +201,16 @@ func TestOpen_upgrades(t *testing.T) {
 		ok(t, err)
 		equal(t, "term", string(term), "5")
 	}
-	for _, n := range []int{0, 1, pageSize} {
+	for _, n := range []int{0, 1, 1000} {
 		t.Run(fmt.Sprint(n), func(t *testing.T) {
 			path, want := build(t, n)
 			check(t, path, want)
 		})
 	}
 	t.Run("cut short", func(t *testing.T) {
-		path, want := build(t, pageSize+1)
-		ok(t, rewrite(path, func(tx *bolt.Tx) error { // the first batch of upgrade
-			changes, err := readPlain(tx, 0)
-			ok(t, err)
-			_, err = putAfter(tx, awa.FirstDigest("c1"), changes)
+		path, want := build(t, 10)
+		ok(t, rewrite(path, func(tx *bolt.Tx) error { // ce9a265 upgrades in several transactions
+			_, err := putChanges(tx, awa.FirstDigest("c1"), want[:5])
 			return err
 		}))
 		check(t, path, want)

@@ -18,8 +18,8 @@
 //     which a batch of changes may share.
 //   - A method that writes returns once the data is on disk. If it fails, it has written nothing.
 //   - Changes, the meta bucket, and Raft's entries and values have a checksum or digest, which is
-//     verified at Open and on each read. Open refuses a damaged file; Damaged reports damage found
-//     later.
+//     verified at Open and on each read. Open refuses a damaged file (see IsPageCheck); Damaged
+//     reports damage found later.
 //   - A log entry with an index up to Meta.Index is already applied. Deciding it again changes
 //     nothing.
 //

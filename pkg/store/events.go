@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"encoding/json"
 	"fmt"
-	"slices"
 	"time"
 
 	"are-we-alive/pkg/awa"
@@ -25,18 +24,15 @@ const (
 // readEvents limits how many events one transaction reads, matching or not. Events that are too old don't count.
 const readEvents = 5000
 
-// dropEvents is how many more events one transaction may drop than it adds.
-const dropEvents = 1000
-
 // AppendEvents stores events under the next ids. It then drops the oldest events, so that no more than
-// most remain and none is from before oldest. Each call drops a limited number (see dropEvents).
+// most remain and the first is not from before oldest.
 func (s *Store) AppendEvents(all []awa.Event, most int, oldest time.Time) error {
 	return s.update(func(tx *bolt.Tx) error {
 		b, err := tx.CreateBucketIfNotExists([]byte(bucketEvents))
 		if err != nil {
 			return err
 		}
-		b.FillPercent = 0.9 // ids count up
+		b.FillPercent = appendFill
 		for _, e := range all {
 			if e.ID, err = b.NextSequence(); err != nil {
 				return err
@@ -50,42 +46,19 @@ func (s *Store) AppendEvents(all []awa.Event, most int, oldest time.Time) error 
 				return err
 			}
 		}
-		return trimEvents(b, most, oldest, dropEvents+len(all))
+		last := uint64(0) // the newest id to drop
+		for key, value := range entries(b, nil) {
+			if b.Sequence()-idOf(key) < uint64(most) && !timeOf(value).Before(oldest) {
+				break
+			}
+			last = max(last, idOf(key))
+		}
+		return deleteIDs(b, 0, last)
 	})
 }
 
-// trimEvents deletes up to drop of the oldest events that exceed the limits.
-func trimEvents(b *bolt.Bucket, most int, oldest time.Time, drop int) error {
-	last := b.Sequence()
-	c := b.Cursor()
-	var old [][]byte
-	for k, v := c.First(); k != nil && len(old) < drop; k, v = c.Next() {
-		id, err := parseIDKey(k)
-		if err == nil && last-id < uint64(most) && !eventOf(id, v).At.Before(oldest) {
-			break
-		}
-		old = append(old, slices.Clone(k))
-	}
-	for _, k := range old {
-		if err := b.Delete(k); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// eventOf decodes an event. For an unreadable event it returns only the id, so that the agent can still start.
-func eventOf(id uint64, value []byte) awa.Event {
-	var e awa.Event
-	if json.Unmarshal(value, &e) != nil {
-		e = awa.Event{}
-	}
-	e.ID = id
-	return e
-}
-
-// Events returns the events that match q. One call examines at most readEvents events and sets Through
-// to the last id examined. To get more, query again after that id.
+// Events returns the events that match q, and skips unreadable ones. One call examines at most
+// readEvents events and sets Through to the last id examined. To get more, query again after that id.
 func (s *Store) Events(q awa.EventQuery) (set awa.EventSet, err error) {
 	set.Through = q.After
 	err = s.view(func(tx *bolt.Tx) error {
@@ -94,23 +67,21 @@ func (s *Store) Events(q awa.EventQuery) (set awa.EventSet, err error) {
 			return nil
 		}
 		set.Newest = b.Sequence()
-		c := b.Cursor()
 		looked := 0
-		for k, v := c.Seek(idKey(q.After + 1)); k != nil && looked < readEvents; k, v = c.Next() {
-			id, err := parseIDKey(k)
-			if err != nil {
-				return damage("the key of an event is not an id: %v", err)
+		for key, value := range entries(b, idKey(q.After+1)) {
+			if looked == readEvents || q.Limit > 0 && len(set.Events) == q.Limit {
+				break
 			}
-			set.Through = id
+			set.Through = max(set.Through, idOf(key))
 			// Clocks can be set back, so times need not be in id order. Check every event.
-			if at, ok := timeOf(v); ok && at.Before(q.Since) {
+			if timeOf(value).Before(q.Since) {
 				continue
 			}
 			looked++
-			if e := eventOf(id, v); e.Kind != "" && q.Wants(e) {
-				if set.Events = append(set.Events, e); len(set.Events) == q.Limit {
-					break
-				}
+			var e awa.Event
+			err := json.Unmarshal(value, &e)
+			if e.ID = idOf(key); err == nil && e.Kind != "" && q.Wants(e) {
+				set.Events = append(set.Events, e)
 			}
 		}
 		return nil
@@ -119,16 +90,12 @@ func (s *Store) Events(q awa.EventQuery) (set awa.EventSet, err error) {
 }
 
 // timeOf returns an event's time without parsing the rest of its JSON, so that skipping 100,000 old
-// events takes milliseconds. ok is false if the time is not where AppendEvents puts it.
-func timeOf(value []byte) (at time.Time, ok bool) {
-	const key = `,"at":"`
-	_, rest, found := bytes.Cut(value[:min(len(value), 64)], []byte(key))
-	text, _, closed := bytes.Cut(rest, []byte{'"'})
-	if !found || !closed {
-		return time.Time{}, false
-	}
-	at, err := time.Parse(time.RFC3339, string(text))
-	return at, err == nil
+// events takes milliseconds. It returns the zero time for an unreadable event.
+func timeOf(value []byte) time.Time {
+	_, rest, _ := bytes.Cut(value, []byte(`"at":"`))
+	text, _, _ := bytes.Cut(rest, []byte(`"`))
+	at, _ := time.Parse(time.RFC3339, string(text))
+	return at
 }
 
 // KeepWatched stores the time until which this agent has watched the other nodes.

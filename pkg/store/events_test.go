@@ -113,13 +113,9 @@ func TestStore_AppendEvents_bounded(t *testing.T) {
 	if size() > full || full > 640*most {
 		t.Errorf("with %d events the file has %d kB, and later %d", most, full>>10, size()>>10)
 	}
-	// Those that are too old go a thousand at a time, so that no transaction takes long.
 	late := began.Add(365 * 24 * time.Hour)
-	for old, young := most, 1; old > 0; young++ {
-		ok(t, st.AppendEvents(eventsAt(late, 1), most, late.Add(-time.Hour)))
-		old = max(0, old-dropEvents-1)
-		equal(t, "events", held(), uint64(old+young))
-	}
+	ok(t, st.AppendEvents(eventsAt(late, 1), most, late.Add(-time.Hour)))
+	equal(t, "events a year later", held(), 1)
 }
 
 // Events go when there are too many, and when they are too old.

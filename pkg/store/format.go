@@ -1,12 +1,14 @@
 package store
 
 import (
+	"bytes"
 	"cmp"
 	"encoding/binary"
 	"encoding/json"
 	"fmt"
 	"hash/crc32"
 	"math"
+	"reflect"
 	"strconv"
 
 	"are-we-alive/pkg/awa"
@@ -21,8 +23,7 @@ const (
 	formatPlain = "1"
 )
 
-// The buckets. Ids and indexes are keys of 8 bytes, big-endian, so that bbolt
-// keeps them in their order.
+// The buckets that every file has. Ids and indexes are written by idKey.
 const (
 	bucketNodes     = "nodes"         // node id → the node, as awa.Node writes it in JSON
 	bucketChanges   = "nodes_changes" // change id → changeValue in JSON; ids are 1, 2, 3, … without gaps
@@ -31,6 +32,10 @@ const (
 	bucketStable    = "raft_stable"   // opaque key → checksum, then an opaque value
 	bucketSightings = "sightings"     // node id → verdict and since when
 )
+
+func allBuckets() []string {
+	return []string{bucketNodes, bucketChanges, bucketMeta, bucketLog, bucketStable, bucketSightings}
+}
 
 // The keys of bucketMeta. An absent key and an empty value mean the same.
 const (
@@ -96,25 +101,60 @@ const sumSize = 4
 
 // withSum returns value prefixed with the checksum of key and value.
 func withSum(key, value []byte) []byte {
-	b := make([]byte, sumSize, sumSize+len(value))
-	binary.BigEndian.PutUint32(b, crc32.Update(crc32.Checksum(key, castagnoli), castagnoli, value))
-	return append(b, value...)
+	sum := crc32.Update(crc32.Checksum(key, castagnoli), castagnoli, value)
+	return append(binary.BigEndian.AppendUint32(nil, sum), value...)
 }
 
-// withoutSum reverses withSum. ok is false if the checksum does not match.
-func withoutSum(key, stored []byte) (value []byte, ok bool) {
-	if len(stored) < sumSize {
-		return nil, false
+// withoutSum reverses withSum. bucket is for the error message.
+func withoutSum(bucket string, key, stored []byte) ([]byte, error) {
+	if len(stored) < sumSize || !bytes.Equal(stored, withSum(key, stored[sumSize:])) {
+		return nil, damage("the value of %q in %s is not what was written: its sum differs", key, bucket)
 	}
-	value = stored[sumSize:]
-	return value, binary.BigEndian.Uint32(stored) == crc32.Update(crc32.Checksum(key, castagnoli), castagnoli, value)
+	return stored[sumSize:], nil
 }
+
+// putChanges writes changes that follow the list with the given digest, and returns the new digest.
+func putChanges(tx *bolt.Tx, digest awa.Digest, changes []awa.Change) (awa.Digest, error) {
+	b := in(tx, bucketChanges)
+	b.FillPercent = appendFill
+	for _, c := range changes {
+		digest = digest.Next(c)
+		v := changeValue{c.Action, c.Data, c.Index, c.Term, c.Key, c.Asked, digest, 0}
+		v.Sum = v.sum()
+		value, err := json.Marshal(v)
+		// A list that replaces another mostly has the same changes. Rewriting them would double the file.
+		if err == nil && !bytes.Equal(value, b.Get(idKey(c.ID))) {
+			err = b.Put(idKey(c.ID), value)
+		}
+		if err != nil {
+			return digest, err
+		}
+	}
+	return digest, nil
+}
+
+// decodeChange returns a stored change and the digest of the list up to it. In formatPlain the digest
+// is zero and no checksum covers the Raft position.
+func decodeChange(id uint64, value []byte) (c awa.Change, d awa.Digest, err error) {
+	var v changeValue
+	if err := json.Unmarshal(value, &v); err != nil {
+		return c, d, damage("change %d can't be read: %v", id, err)
+	}
+	if v.Digest != (awa.Digest{}) && v.Sum != v.sum() {
+		return c, d, damage("change %d is not what was written: its sum differs", id)
+	}
+	return awa.Change{ID: id, Action: v.Action, Data: v.Data, Index: v.Index, Term: v.Term, Key: v.Key,
+		Asked: v.Asked}, v.Digest, nil
+}
+
+func metaValue(tx *bolt.Tx, key string) string { return string(in(tx, bucketMeta).Get([]byte(key))) }
+
+func isPlain(tx *bolt.Tx) bool { return metaValue(tx, keyFormat) == formatPlain }
 
 // metaSum returns the checksum of bucketMeta, excluding keySum.
 func metaSum(tx *bolt.Tx) string {
 	sum := uint32(0)
-	c := in(tx, bucketMeta).Cursor()
-	for k, v := c.First(); k != nil; k, v = c.Next() { // in key order
+	for k, v := range entries(in(tx, bucketMeta), nil) {
 		if string(k) != keySum {
 			sum = crc32.Update(sum, castagnoli, fmt.Appendf(nil, "%q %q\n", k, v))
 		}
@@ -122,163 +162,72 @@ func metaSum(tx *bolt.Tx) string {
 	return strconv.FormatUint(uint64(sum), 16)
 }
 
-func allBuckets() []string {
-	return []string{bucketNodes, bucketChanges, bucketMeta, bucketLog, bucketStable, bucketSightings}
-}
-
-// in returns a bucket, or nil if it does not exist. Open has checked that allBuckets exist.
-func in(tx *bolt.Tx, bucket string) *bolt.Bucket { return tx.Bucket([]byte(bucket)) }
-
-// emptied returns a new, empty bucket, replacing any existing bucket of that name.
-func emptied(tx *bolt.Tx, bucket string) (*bolt.Bucket, error) {
-	if in(tx, bucket) != nil {
-		if err := tx.DeleteBucket([]byte(bucket)); err != nil {
-			return nil, err
+// putMeta writes the keys of bucketMeta that have changed. high is the highest Raft position of any change.
+func putMeta(tx *bolt.Tx, m awa.Meta, head awa.Head, high place) error {
+	high = high.max(m.Index, m.Term)
+	if m.Voters.Index == 0 {
+		m.Voters = awa.VoterSet{}
+	}
+	changed := map[string][]byte{}
+	for key, value := range map[string]string{
+		keyFormat:  format,
+		keyUID:     m.UID,
+		keyCluster: m.Cluster,
+		keyHistory: m.History.String(),
+		keyFork:    metaJSON(m.Fork),
+		keyEpoch:   metaJSON(m.Epoch),
+		keyIndex:   metaJSON(high.index),
+		keyTerm:    metaJSON(high.term),
+		keyProven:  metaJSON(&provenValue{high.index, m.Index, m.Term, m.State}),
+		keyNext:    metaJSON(head.NextID),
+		keyName:    head.ClusterName,
+		keyVoters:  metaJSON(m.Voters),
+	} {
+		if value != metaValue(tx, key) {
+			changed[key] = []byte(value)
 		}
 	}
-	return tx.CreateBucket([]byte(bucket))
-}
-
-func idKey(id uint64) []byte { return binary.BigEndian.AppendUint64(nil, id) }
-
-func parseIDKey(key []byte) (uint64, error) {
-	if len(key) != 8 {
-		return 0, fmt.Errorf("%x is not an id", key)
-	}
-	return binary.BigEndian.Uint64(key), nil
-}
-
-// encodeChange writes a change, and the digest of the list up to it.
-func encodeChange(c awa.Change, d awa.Digest) ([]byte, error) {
-	v := changeValue{c.Action, c.Data, c.Index, c.Term, c.Key, c.Asked, d, 0}
-	v.Sum = v.sum()
-	return json.Marshal(v)
-}
-
-// decodeChange reverses encodeChange. In formatPlain the digest is zero and no checksum covers the
-// Raft position.
-func decodeChange(id uint64, value []byte) (awa.Change, awa.Digest, error) {
-	var v changeValue
-	if err := json.Unmarshal(value, &v); err != nil {
-		return awa.Change{}, awa.Digest{}, damage("change %d can't be read: %v", id, err)
-	}
-	if v.Digest != (awa.Digest{}) && v.Sum != v.sum() {
-		return awa.Change{}, awa.Digest{}, damage("change %d is not what was written: its sum differs", id)
-	}
-	return awa.Change{ID: id, Action: v.Action, Data: v.Data, Index: v.Index, Term: v.Term, Key: v.Key,
-		Asked: v.Asked}, v.Digest, nil
-}
-
-// digestAt returns the list's digest at a state, which must exist.
-func digestAt(tx *bolt.Tx, cluster string, state uint64) (awa.Digest, error) {
-	if state == 0 {
-		return awa.FirstDigest(cluster), nil
-	}
-	_, d, err := decodeChange(state, in(tx, bucketChanges).Get(idKey(state)))
-	if err == nil && d == (awa.Digest{}) {
-		err = damage("change %d has no digest", state)
-	}
-	return d, err
-}
-
-// clusterOf returns the id of the file's cluster, or "" if the file has no list.
-func clusterOf(tx *bolt.Tx) string { return string(in(tx, bucketMeta).Get([]byte(keyCluster))) }
-
-// putMeta writes the keys of bucketMeta that have changed. highest is the highest Raft position of any change.
-func putMeta(tx *bolt.Tx, m awa.Meta, head awa.Head, highest place) error {
-	highest = highest.max(m.Index, m.Term)
-	proven, err := json.Marshal(provenValue{highest.index, m.Index, m.Term, m.State})
-	if err != nil {
+	if err := putAll(in(tx, bucketMeta), changed); err != nil {
 		return err
 	}
-	voters, fork := "", ""
-	if m.Voters.Index != 0 {
-		if voters, err = jsonText(m.Voters); err != nil {
-			return err
-		}
-	}
-	if m.Fork != (awa.Position{}) {
-		if fork, err = jsonText(m.Fork); err != nil {
-			return err
-		}
-	}
-	b := in(tx, bucketMeta)
-	for _, p := range [][2]string{
-		{keyFormat, format},
-		{keyUID, m.UID},
-		{keyCluster, m.Cluster},
-		{keyHistory, m.History.String()},
-		{keyFork, fork},
-		{keyEpoch, number(m.Epoch)},
-		{keyIndex, number(highest.index)},
-		{keyTerm, number(highest.term)},
-		{keyProven, string(proven)},
-		{keyNext, number(head.NextID)},
-		{keyName, head.ClusterName},
-		{keyVoters, voters},
-	} {
-		if p[1] == string(b.Get([]byte(p[0]))) {
-			continue
-		}
-		if err := b.Put([]byte(p[0]), []byte(p[1])); err != nil {
-			return err
-		}
-	}
-	return b.Put([]byte(keySum), []byte(metaSum(tx)))
+	return in(tx, bucketMeta).Put([]byte(keySum), []byte(metaSum(tx)))
 }
 
-func jsonText(v any) (string, error) {
-	b, err := json.Marshal(v)
-	return string(b), err
+// metaJSON returns v in JSON, or "" for a zero value.
+func metaJSON(v any) string {
+	if reflect.ValueOf(v).IsZero() {
+		return ""
+	}
+	b, _ := json.Marshal(v) // numbers and strings can't fail
+	return string(b)
 }
 
-// getMeta reads what putMeta wrote. For a file from an older release, m.State is unproven.
-func getMeta(tx *bolt.Tx) (m awa.Meta, head awa.Head, highest place, err error) {
-	b := in(tx, bucketMeta)
-	get := func(key string) string { return string(b.Get([]byte(key))) }
-	if get(keyFormat) == format && get(keySum) != metaSum(tx) {
-		return awa.Meta{}, awa.Head{}, place{}, damage("the bucket %s is not what was written: its sum differs", bucketMeta)
-	}
-	m.UID, m.Cluster = get(keyUID), get(keyCluster)
-	if m.UID == "" {
-		return awa.Meta{}, awa.Head{}, place{}, fmt.Errorf("it has no uid")
-	}
-	if m.History, err = awa.ParseHistory(get(keyHistory)); err != nil {
-		return awa.Meta{}, awa.Head{}, place{}, err
-	}
-	if (m.Cluster == "") != (m.History == awa.History{}) {
-		return awa.Meta{}, awa.Head{}, place{}, fmt.Errorf("it has a cluster or a history, and not both")
-	}
-	for key, to := range map[string]*uint64{keyIndex: &highest.index, keyTerm: &highest.term, keyNext: &head.NextID,
-		keyEpoch: &m.Epoch} {
-		if text := get(key); text != "" {
-			if *to, err = strconv.ParseUint(text, 10, 64); err != nil {
-				return awa.Meta{}, awa.Head{}, place{}, fmt.Errorf("the value of %s is not a number: %w", key, err)
-			}
-		}
+// unproven is the state that getMeta returns if the file, from an older release, does not record it.
+const unproven = math.MaxUint64
+
+// getMeta reads what putMeta wrote.
+func getMeta(tx *bolt.Tx) (m awa.Meta, nextID uint64, high place, err error) {
+	m.UID, m.Cluster = metaValue(tx, keyUID), metaValue(tx, keyCluster)
+	m.History, err = awa.ParseHistory(metaValue(tx, keyHistory))
+	switch {
+	case err != nil:
+		return m, 0, high, damage("%v", err)
+	case m.UID == "":
+		return m, 0, high, damage("it has no uid")
+	case (m.Cluster == "") != (m.History == awa.History{}):
+		return m, 0, high, damage("it has a cluster or a history, and not both")
 	}
 	var proven *provenValue
-	for key, to := range map[string]any{keyVoters: &m.Voters, keyFork: &m.Fork, keyProven: &proven} {
-		if err := json.Unmarshal([]byte(cmp.Or(get(key), "null")), to); err != nil {
-			return awa.Meta{}, awa.Head{}, place{}, fmt.Errorf("the value of %s can't be read: %w", key, err)
+	for key, to := range map[string]any{keyFork: &m.Fork, keyEpoch: &m.Epoch, keyIndex: &high.index,
+		keyTerm: &high.term, keyProven: &proven, keyNext: &nextID, keyVoters: &m.Voters} {
+		if err := json.Unmarshal([]byte(cmp.Or(metaValue(tx, key), "null")), to); err != nil {
+			return m, 0, high, damage("the value of %s can't be read: %v", key, err)
 		}
 	}
-	if proven == nil || proven.Of != highest.index {
-		proven = &provenValue{State: unproven, Index: highest.index, Term: highest.term}
+	if proven == nil || proven.Of != high.index {
+		proven = &provenValue{State: unproven, Index: high.index, Term: high.term}
 	}
 	m.Epoch = max(m.Epoch, m.History.Epoch)
 	m.Index, m.Term, m.State = proven.Index, proven.Term, proven.State
-	head.ClusterName = get(keyName)
-	return m, head, highest, nil
-}
-
-// unproven is the state that getMeta returns if the file does not record it.
-const unproven = math.MaxUint64
-
-// number formats a number for bucketMeta. 0 becomes "".
-func number(n uint64) string {
-	if n == 0 {
-		return ""
-	}
-	return strconv.FormatUint(n, 10)
+	return m, nextID, high, nil
 }

@@ -124,9 +124,7 @@ func makePlain(t testing.TB, path string) {
 			}))
 			for key, value := range values {
 				if name == bucketChanges {
-					id, err := parseIDKey([]byte(key))
-					ok(t, err)
-					c, _, err := decodeChange(id, value)
+					c, _, err := decodeChange(idOf([]byte(key)), value)
 					ok(t, err)
 					value, err = json.Marshal(changeValue{Action: c.Action, Data: c.Data, Index: c.Index, Term: c.Term, Key: c.Key,
 						Asked: c.Asked})
@@ -151,8 +149,8 @@ func sound(t testing.TB, s *Store) {
 		for err := range tx.Check() {
 			t.Errorf("bbolt: %v", err)
 		}
-		held, err := load(tx)
-		if err != nil {
+		held := &Store{}
+		if err := held.load(tx); err != nil {
 			return err
 		}
 		equal(t, "nodes on disk", inJSON(t, held.list.Nodes()), inJSON(t, s.Nodes()))

@@ -9,193 +9,153 @@ import (
 	bolt "go.etcd.io/bbolt"
 )
 
-// content is the result of loading a valid file.
-type content struct {
-	meta   awa.Meta
-	list   *awa.List
-	digest awa.Digest // of the list
-	high   place      // highest place in the Raft log
-	plain  bool       // the file has formatPlain
-}
-
-// load reads the file and checks its consistency: the ids have no gaps, each node matches its last
-// change, and the node count matches the changes.
-func load(tx *bolt.Tx) (content, error) {
-	b := tx.Bucket([]byte(bucketMeta))
-	if b == nil {
-		return content{}, damage("it has no node list")
+// load reads the file into s and checks its consistency: the sums and digests are right, each node
+// matches its last change, and the node count matches the changes.
+func (s *Store) load(tx *bolt.Tx) error {
+	if err := checkFormat(tx); err != nil {
+		return err
 	}
-	version := string(b.Get([]byte(keyFormat)))
-	switch version {
-	case format, formatPlain:
-	case "":
-		return content{}, damage("it has no format version")
-	default:
-		return content{}, awa.Faultf(awa.ErrFormat, "%s has the format version %q, this program knows version %s: use "+
-			"the program that wrote it", tx.DB().Path(), version, format)
+	if err := checkSums(tx); err != nil {
+		return err
 	}
-	if version == formatPlain && b.Get([]byte(keySum)) != nil {
-		return content{}, damage("its format version is not what was written")
+	m, nextID, high, err := getMeta(tx)
+	if err != nil {
+		return err
 	}
-	for _, name := range allBuckets() {
-		if tx.Bucket([]byte(name)) == nil {
-			return content{}, damage("the bucket %s is missing", name)
+	state, head := lastID(in(tx, bucketChanges)), awa.Head{NextID: nextID}
+	count := map[awa.Action]uint64{}
+	keys := map[string]uint64{} // idempotency keys of the last awa.KeyWindow changes
+	for c, err := range changesAfter(tx, 0) {
+		switch {
+		case err != nil:
+			return err
+		case c.Index > high.index:
+			return damage("it is said to end at log index %d, before change %d", high.index, c.ID)
+		case !json.Valid([]byte(c.Data)): // formatPlain has no digest that shows it
+			return damage("the data of change %d can't be read", c.ID)
 		}
-	}
-	if err := eachID(tx, bucketSightings, func(uint64, []byte) error { return nil }); err != nil {
-		return content{}, err
-	}
-	if err := checkSums(tx, version == format); err != nil {
-		return content{}, err
-	}
-	m, head, high, err := getMeta(tx)
-	if err != nil {
-		return content{}, damage("%v", err)
-	}
-	seen, err := loadChanges(tx, m.Cluster, version == format)
-	if err != nil {
-		return content{}, err
+		count[c.Action]++
+		head.ClusterName = cmp.Or(c.ClusterName(), head.ClusterName) // d12ac39 doesn't write keyName
+		if c.Key != "" && state-c.ID < awa.KeyWindow {
+			keys[c.Key] = c.ID
+		}
 	}
 	nodes, err := loadNodes(tx)
 	if err != nil {
-		return content{}, err
-	}
-	switch {
-	case head.NextID != seen.created+1 || uint64(len(nodes)) != seen.created-seen.deleted:
-		return content{}, damage("%d nodes and %d as the next id don't fit %d created and %d deleted ones", len(nodes),
-			head.NextID, seen.created, seen.deleted)
-	case high.index < seen.index:
-		return content{}, damage("it is said to end at log index %d and has changes up to %d", high.index, seen.index)
-	case m.State != unproven && m.State > seen.state:
-		return content{}, damage("it is said to be decided up to change %d and has %d", m.State, seen.state)
-	case m.Cluster == "" && seen.state != 0:
-		return content{}, damage("it has changes of no cluster")
-	}
-	head.ClusterName = seen.clusterName // older releases don't write keyName
-	list, err := awa.LoadList(seen.state, head, nodes, seen.keys)
-	if err != nil {
-		return content{}, damage("%v", err)
-	}
-	if m.State == unproven {
-		m.State = seen.state
-	}
-	return content{meta: m, list: list, digest: seen.digest, high: high, plain: version == formatPlain}, nil
-}
-
-// checkSums verifies the checksums in bucketLog and bucketStable.
-func checkSums(tx *bolt.Tx, summed bool) error {
-	err := eachID(tx, bucketLog, func(index uint64, value []byte) error {
-		if _, ok := withoutSum(idKey(index), value); summed && !ok {
-			return damage("entry %d of the voters' log is not what was written: its sum differs", index)
-		}
-		return nil
-	})
-	if err != nil || !summed {
 		return err
 	}
-	return in(tx, bucketStable).ForEach(func(key, value []byte) error {
-		if _, ok := withoutSum(key, value); !ok {
-			return damage("the value of %q in %s is not what was written: its sum differs", key, bucketStable)
-		}
-		return nil
-	})
-}
-
-// summary is the cumulative result of all changes.
-type summary struct {
-	state, created, deleted uint64
-	index                   uint64 // highest place in the voters' log
-	clusterName             string
-	digest                  awa.Digest
-	keys                    map[string]uint64 // idempotency keys of the last awa.KeyWindow changes
-}
-
-// loadChanges reads all changes. digested is set if each change stores its digest, as in every format
-// except formatPlain.
-func loadChanges(tx *bolt.Tx, cluster string, digested bool) (summary, error) {
-	s := summary{keys: map[string]uint64{}, digest: awa.FirstDigest(cluster)}
-	newest := uint64(0)
-	if k, _ := in(tx, bucketChanges).Cursor().Last(); k != nil {
-		newest, _ = parseIDKey(k)
+	if m.State == unproven {
+		m.State = state
 	}
-	err := eachID(tx, bucketChanges, func(id uint64, value []byte) error {
-		if id != s.state+1 {
-			return damage("change %d is missing", s.state+1)
-		}
-		c, digest, err := decodeChange(id, value)
-		if err != nil {
-			return err
-		}
-		if s.digest = s.digest.Next(c); digested && digest != s.digest {
-			return damage("change %d is not what was written: its digest differs", id)
-		}
-		switch {
-		case c.Action == awa.Create:
-			s.created++
-		case c.Action == awa.Delete && s.deleted < s.created:
-			s.deleted++
-		case c.Action != awa.Update:
-			return damage("change %d can't have the action %q", id, c.Action)
-		}
-		if !json.Valid([]byte(c.Data)) {
-			return damage("the data of change %d can't be read", id)
-		}
-		s.state, s.index = id, max(s.index, c.Index)
-		s.clusterName = cmp.Or(c.ClusterName(), s.clusterName)
-		if c.Key != "" && newest-id < awa.KeyWindow {
-			s.keys[c.Key] = id
-		}
-		return nil
-	})
-	return s, err
-}
-
-// loadNodes reads each node from its last change and checks the stored node against it.
-func loadNodes(tx *bolt.Tx) ([]awa.Node, error) {
-	var nodes []awa.Node
-	changes := in(tx, bucketChanges)
-	err := eachID(tx, bucketNodes, func(id uint64, value []byte) error {
-		var fields map[string]json.RawMessage
-		var changed uint64
-		if json.Unmarshal(value, &fields) != nil || json.Unmarshal(fields["changed"], &changed) != nil {
-			return damage("node %d can't be read", id)
-		}
-		c, _, err := decodeChange(changed, changes.Get(idKey(changed)))
-		if err != nil {
-			return damage("node %d: %v", id, err)
-		}
-		n, _, _, err := c.Node()
-		if err != nil || n.ID != id || c.Action == awa.Delete || !holds(value, n) {
-			return damage("node %d is not what change %d made of it", id, changed)
-		}
-		nodes = append(nodes, n)
-		return nil
-	})
-	return nodes, err
-}
-
-// holds reports whether a value of bucketNodes matches n. It ignores cluster_name, which older
-// releases store as an unknown key.
-func holds(value []byte, n awa.Node) bool {
-	var stored awa.Node
-	if json.Unmarshal(value, &stored) != nil {
-		return false
+	switch created, deleted := count[awa.Create], count[awa.Delete]; {
+	case nextID != created+1 || uint64(len(nodes))+deleted != created || created+count[awa.Update]+deleted != state:
+		return damage("%d nodes and %d as the next id don't fit %d changes", len(nodes), nextID, state)
+	case m.State > state:
+		return damage("it is said to be decided up to change %d and has %d", m.State, state)
+	case m.Cluster == "" && state != 0:
+		return damage("it has changes of no cluster")
 	}
-	delete(stored.Extra, "cluster_name")
-	return len(awa.Differences(stored, n)) == 0
+	s.meta, s.high = m, high
+	if s.list, err = awa.LoadList(state, head, nodes, keys); err != nil {
+		return damage("%v", err)
+	}
+	if !isPlain(tx) {
+		s.digest, err = digestAt(tx, state)
+	}
+	return err
 }
 
-// eachID calls f for each entry of a bucket whose keys are ids, in order.
-func eachID(tx *bolt.Tx, bucket string, f func(id uint64, value []byte) error) error {
-	c := in(tx, bucket).Cursor()
-	for k, v := c.First(); k != nil; k, v = c.Next() {
-		id, err := parseIDKey(k)
-		if err != nil {
-			return damage("the bucket %s: %v", bucket, err)
-		}
-		if err := f(id, v); err != nil {
-			return err
+// checkFormat checks that the file has a known format, and all buckets.
+func checkFormat(tx *bolt.Tx) error {
+	if in(tx, bucketMeta) == nil {
+		return damage("it has no node list")
+	}
+	switch version := metaValue(tx, keyFormat); {
+	case version == "":
+		return damage("it has no format version")
+	case version == formatPlain && metaValue(tx, keySum) != "":
+		return damage("its format version is not what was written")
+	case version != format && version != formatPlain:
+		return awa.Faultf(awa.ErrFormat, "%s has the format version %q, this program knows version %s: use "+
+			"the program that wrote it", tx.DB().Path(), version, format)
+	}
+	for _, name := range allBuckets() {
+		if in(tx, name) == nil {
+			return damage("the bucket %s is missing", name)
 		}
 	}
 	return nil
+}
+
+// checkSums verifies the checksums of bucketMeta, bucketLog and bucketStable.
+func checkSums(tx *bolt.Tx) error {
+	if isPlain(tx) { // which has none
+		for key := range entries(in(tx, bucketLog), nil) {
+			if len(key) != len(idKey(0)) {
+				return damage("the key %x in %s is not an index", key, bucketLog)
+			}
+		}
+		return nil
+	}
+	if metaValue(tx, keySum) != metaSum(tx) {
+		return damage("the bucket %s is not what was written: its sum differs", bucketMeta)
+	}
+	for _, bucket := range []string{bucketLog, bucketStable} {
+		for key, stored := range entries(in(tx, bucket), nil) {
+			if _, err := withoutSum(bucket, key, stored); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// loadNodes reads each node from its last change and checks the stored node against it.
+func loadNodes(tx *bolt.Tx) (nodes []awa.Node, err error) {
+	for key, value := range entries(in(tx, bucketNodes), nil) {
+		var stored awa.Node
+		id := idOf(key)
+		if json.Unmarshal(value, &stored) != nil {
+			return nil, damage("node %d can't be read", id)
+		}
+		delete(stored.Extra, "cluster_name") // d12ac39 stores it as an unknown key
+		c, _, err := decodeChange(stored.Changed, in(tx, bucketChanges).Get(idKey(stored.Changed)))
+		if err != nil {
+			return nil, damage("node %d: %v", id, err)
+		}
+		n, _, _, err := c.Node()
+		if err != nil || n.ID != id || c.Action == awa.Delete || len(awa.Differences(stored, n)) > 0 {
+			return nil, damage("node %d is not what change %d made of it", id, c.ID)
+		}
+		nodes = append(nodes, n)
+	}
+	return nodes, nil
+}
+
+// upgrade converts a formatPlain file to format, in one transaction: it translates each change and
+// adds its digest, and adds checksums to Raft's entries and values.
+func (s *Store) upgrade() error {
+	changes, err := s.Changes(0, 0)
+	if err != nil {
+		return err
+	}
+	var t awa.Translator
+	for i, c := range changes {
+		changes[i] = t.Translate(c)
+	}
+	return s.update(func(tx *bolt.Tx) (err error) {
+		if s.digest, err = putChanges(tx, awa.FirstDigest(s.meta.Cluster), changes); err != nil {
+			return err
+		}
+		for _, bucket := range []string{bucketLog, bucketStable} {
+			summed := map[string][]byte{} // because Put invalidates a cursor
+			for key, value := range entries(in(tx, bucket), nil) {
+				summed[string(key)] = withSum(key, value)
+			}
+			if err := putAll(in(tx, bucket), summed); err != nil {
+				return err
+			}
+		}
+		return putMeta(tx, s.meta, s.list.Head(), s.high)
+	})
 }

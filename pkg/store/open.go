@@ -1,6 +1,7 @@
 package store
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -33,11 +34,11 @@ func Open(path string) (*Store, error) {
 			return nil, err
 		}
 	}
-	s, plain, err := openFile(path, false)
+	s, err := openFile(path, false)
 	if err != nil {
 		return nil, openError(path, err)
 	}
-	if plain {
+	if s.digest == (awa.Digest{}) { // formatPlain
 		err = s.upgrade()
 	}
 	if m := s.meta; err == nil && m.Index > 0 && m.State < s.list.State() { // ce9a265 let voters fetch changes
@@ -53,92 +54,102 @@ func Open(path string) (*Store, error) {
 // ReadNodes returns the node list from a file that no agent has open, without modifying it. It fails
 // like Open, or with the system error if the file does not exist.
 func ReadNodes(path string) ([]awa.Node, error) {
-	s, _, err := openFile(path, true)
+	s, err := openFile(path, true)
 	if err != nil {
 		return nil, openError(path, err)
 	}
 	return s.Nodes(), s.Close()
 }
 
-// create makes an empty file with a new uid. The file gets its name only when it is complete and on
-// disk, so a crash leaves no partial file at path. If two processes race, the loser uses the winner's
-// file.
+// create makes an empty file with a new uid. If two processes race, the loser uses the winner's file.
 func create(path string) error {
-	folder := filepath.Dir(path)
-	temp, err := os.CreateTemp(folder, filepath.Base(path)+".new-*") // mode 0600
-	if err != nil {
-		return createError(path, err)
-	}
-	defer os.Remove(temp.Name())
-	if err := temp.Close(); err != nil {
-		return createError(path, err)
-	}
-	db, err := openBolt(temp.Name(), false)
-	if err != nil {
-		return createError(path, err)
-	}
-	err = db.Update(func(tx *bolt.Tx) error {
-		for _, name := range allBuckets() {
-			if _, err := tx.CreateBucket([]byte(name)); err != nil {
-				return err
+	err := createFile(path, func(f *os.File) error {
+		db, err := openBolt(f.Name(), false)
+		if err != nil {
+			return err
+		}
+		err = db.Update(func(tx *bolt.Tx) error {
+			for _, name := range allBuckets() {
+				if _, err := tx.CreateBucket([]byte(name)); err != nil {
+					return err
+				}
 			}
-		}
-		return putMeta(tx, awa.Meta{UID: awa.NewUID()}, awa.Head{NextID: 1}, place{})
+			return putMeta(tx, awa.Meta{UID: awa.NewUID()}, awa.Head{NextID: 1}, place{})
+		})
+		return errors.Join(err, db.Close())
 	})
-	if err := errors.Join(err, db.Close()); err != nil {
-		return createError(path, err)
-	}
-	switch err := os.Link(temp.Name(), path); {
-	case errors.Is(err, fs.ErrExist):
+	switch folder := filepath.Dir(path); {
+	case err == nil || errors.Is(err, fs.ErrExist):
 		return nil
-	case err != nil: // a file system without hard links
-		if err := os.Rename(temp.Name(), path); err != nil {
-			return createError(path, err)
-		}
+	case errors.Is(err, fs.ErrNotExist):
+		return fmt.Errorf("create %s: the directory %s does not exist, make it first: %w", path, folder, err)
+	case errors.Is(err, fs.ErrPermission):
+		return fmt.Errorf("create %s: this user (uid %d) may not write to the directory %s: %w", path, os.Geteuid(),
+			folder, err)
 	}
-	return syncFolder(os.Open(folder))
+	return fmt.Errorf("create %s: %w", path, err)
 }
 
-// syncFolder syncs and closes a directory, so that a new name in it survives a power failure. Its
-// arguments are the results of an Open call.
-func syncFolder(folder *os.File, err error) error {
+// createFile makes a file with mode 0600, which fill writes. The file gets its name only when it is
+// complete and on disk. If the name is taken, the error is fs.ErrExist.
+func createFile(path string, fill func(*os.File) error) error {
+	// Keep the directory open, so that a concurrent change of its path has no effect.
+	folder, err := os.OpenRoot(filepath.Dir(path))
 	if err != nil {
 		return err
 	}
 	defer folder.Close()
-	return awa.SyncFolder(folder)
+	name, temp := filepath.Base(path), ".awa-new-"+awa.NewUID()
+	f, err := folder.OpenFile(temp, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
+	if err != nil {
+		return &fs.PathError{Op: "open", Path: path, Err: errors.Unwrap(err)} // err has the temporary name
+	}
+	defer folder.Remove(temp) // after Link, the file keeps its final name
+	if err := errors.Join(fill(f), f.Sync(), f.Close()); err != nil {
+		return err
+	}
+	// A link, unlike a rename, never replaces a file. But a USB stick may have no hard links.
+	if err := folder.Link(temp, name); err != nil {
+		if _, err := folder.Lstat(name); !errors.Is(err, fs.ErrNotExist) {
+			return cmp.Or(err, fs.ErrExist)
+		}
+		if err := folder.Rename(temp, name); err != nil {
+			return err
+		}
+	}
+	dir, err := folder.Open(".")
+	if err != nil {
+		return err
+	}
+	defer dir.Close()
+	return awa.SyncFolder(dir)
 }
 
-// openFile opens and checks an existing file without writing to it. plain is set if it has formatPlain.
-func openFile(path string, readOnly bool) (s *Store, plain bool, err error) {
+// openFile opens and checks an existing file without writing to it.
+func openFile(path string, readOnly bool) (*Store, error) {
 	info, err := os.Stat(path)
 	switch {
 	case err != nil:
-		return nil, false, err
+		return nil, err
 	case !info.Mode().IsRegular():
-		return nil, false, awa.Faultf(awa.ErrDamaged, "%s is a directory or a device: the node list needs a file "+
+		return nil, awa.Faultf(awa.ErrDamaged, "%s is a directory or a device: the node list needs a file "+
 			"there, or a free name", path)
 	case info.Size() == 0:
-		return nil, false, damage("it is empty")
+		return nil, damage("it is empty")
 	}
 	if err := checkPages(path); err != nil {
-		return nil, false, err
+		return nil, err
 	}
 	db, err := openBolt(path, readOnly)
 	if err != nil {
-		return nil, false, err
+		return nil, err
 	}
-	var held content
-	err = db.View(func(tx *bolt.Tx) (err error) {
-		held, err = load(tx)
-		return err
-	})
-	if err != nil {
+	s := &Store{path: path, db: db, moved: make(chan struct{})}
+	if err := db.View(s.load); err != nil {
 		db.Close()
-		return nil, false, err
+		return nil, err
 	}
-	return &Store{path: path, db: db, list: held.list, digest: held.digest, meta: held.meta, high: held.high,
-		moved: make(chan struct{})}, held.plain, nil
+	return s, nil
 }
 
 func openBolt(path string, readOnly bool) (*bolt.DB, error) {
@@ -160,52 +171,27 @@ func damage(format string, args ...any) error { return damageError{fmt.Sprintf(f
 
 // openError turns err into a message for the user.
 func openError(path string, err error) error {
-	var fault *awa.Fault
-	var damaged damageError
-	damagedText := func(what string) error {
-		return awa.Faultf(awa.ErrDamaged, "%s is damaged, or is not a node list (%s): move the data directory away "+
-			"and start the agent with join. If no other agent has the list, restore a backup", path, what)
-	}
 	switch {
-	case errors.As(err, &fault):
+	case errors.As(err, new(*awa.Fault)):
 		return err
-	case errors.As(err, &damaged):
-		return damagedText(damaged.text)
 	case errors.Is(err, bolterrors.ErrTimeout):
-		return inUse(path)
+		return awa.Faultf(awa.ErrInUse, "%s is in use by another process: stop the other agent, or use another data "+
+			"directory", path)
 	case errors.Is(err, bolterrors.ErrVersionMismatch):
 		return awa.Faultf(awa.ErrFormat, "%s is a bbolt file of a version that this program doesn't know: use the "+
 			"program that wrote it", path)
 	case errors.Is(err, fs.ErrPermission):
-		return fmt.Errorf("open %s: uid %d may not read and write it: %w: run chown -R %[2]d %[4]s", path, os.Geteuid(), err,
-			filepath.Dir(path))
+		return fmt.Errorf("open %s: uid %d may not read and write it: %w: run chown -R %[2]d %[4]s", path, os.Geteuid(),
+			err, filepath.Dir(path))
 	case isSystem(err):
 		return fmt.Errorf("open %s: %w", path, err)
-	default: // bbolt refuses it
-		return damagedText(err.Error())
 	}
-}
-
-func createError(path string, err error) error {
-	folder := filepath.Dir(path)
-	switch {
-	case errors.Is(err, fs.ErrNotExist):
-		return fmt.Errorf("create %s: the directory %s does not exist, make it first: %w", path, folder, err)
-	case errors.Is(err, fs.ErrPermission):
-		return fmt.Errorf("create %s: this user (uid %d) may not write to the directory %s: %w", path, os.Geteuid(), folder, err)
-	default:
-		return fmt.Errorf("create %s: %w", path, err)
-	}
-}
-
-func inUse(path string) error {
-	return awa.Faultf(awa.ErrInUse, "%s is in use by another process: stop the other agent, or use another data "+
-		"directory", path)
+	// A damageError, or bbolt refuses the file.
+	return awa.Faultf(awa.ErrDamaged, "%s is damaged, or is not a node list (%v): move the data directory away "+
+		"and start the agent with join. If no other agent has the list, restore a backup", path, err)
 }
 
 // isSystem reports whether err comes from the operating system rather than from bbolt's checks.
 func isSystem(err error) bool {
-	var inPath *fs.PathError
-	var number syscall.Errno
-	return errors.As(err, &inPath) || errors.As(err, &number)
+	return errors.As(err, new(*fs.PathError)) || errors.As(err, new(syscall.Errno))
 }

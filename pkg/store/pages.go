@@ -36,6 +36,11 @@ func IsPageCheck(args []string) bool {
 // checkPages returns an error if the child process panics or faults. A child that can't start, is
 // killed or runs out of memory proves nothing about the file.
 func checkPages(path string) error {
+	f, err := os.Open(path) // first, so that no child is left behind if the file system hangs
+	if err != nil {
+		return err
+	}
+	defer f.Close()
 	child := exec.Command(checker, checkFlag, path)
 	child.Env = []string{} // GOTRACEBACK=crash would dump core
 	out, _ := child.CombinedOutput()
@@ -43,11 +48,6 @@ func checkPages(path string) error {
 		return nil
 	}
 	// A disk that fails to deliver a page causes a fault too. Only a plain read reports its error.
-	f, err := os.Open(path)
-	if err != nil {
-		return err
-	}
-	defer f.Close()
 	if _, err := io.Copy(io.Discard, f); err != nil {
 		return err
 	}

@@ -1,16 +1,18 @@
 package store
 
 import (
-	"bytes"
+	"iter"
+	"runtime"
+	"syscall"
 
 	"are-we-alive/pkg/awa"
 
 	bolt "go.etcd.io/bbolt"
 )
 
-// PageBytes is the approximate limit on the bytes that Page returns. The last change may exceed the
+// pageBytes is the approximate limit on the bytes that Page returns. The last change may exceed the
 // limit; it has at most about 2 * awa.MaxData bytes.
-const PageBytes = 4 << 10
+const pageBytes = 4 << 10
 
 // changeBytes is the size of a change without its strings: the numbers and the digest.
 const changeBytes = 32
@@ -25,43 +27,25 @@ func (s *Store) Changes(since uint64, limit int) ([]awa.Change, error) {
 }
 
 // Page returns the first changes with an id above since, in order, up to limit changes or about
-// PageBytes. The result is empty only if there are none or limit is 0. The read transaction ends
+// pageBytes. The result is empty only if there are none or limit is 0. The read transaction ends
 // before Page returns, so a slow consumer blocks no writes.
 func (s *Store) Page(since uint64, limit int) ([]awa.Change, error) {
-	return s.read(since, func(read, size int) bool { return read < limit && size < PageBytes })
+	return s.read(since, func(read, size int) bool { return read < limit && size < pageBytes })
 }
 
 // read returns changes for as long as more, called with the count and size so far, returns true. It
-// verifies each digest, and returns a Fault with awa.ErrDamaged if the disk has altered a change since
-// Open.
-func (s *Store) read(since uint64, more func(read, size int) bool) ([]awa.Change, error) {
-	var changes []awa.Change
-	if since+1 == 0 {
-		return nil, nil
-	}
-	var at awa.Digest
+// returns a Fault with awa.ErrDamaged if the disk has altered a change since Open.
+func (s *Store) read(since uint64, more func(read, size int) bool) (changes []awa.Change, err error) {
 	size := 0
-	err := s.view(func(tx *bolt.Tx) error {
-		c := in(tx, bucketChanges).Cursor()
-		for k, v := c.Seek(idKey(since + 1)); k != nil && more(len(changes), size); k, v = c.Next() {
-			id, err := parseIDKey(k)
-			if err != nil {
+	err = s.view(func(tx *bolt.Tx) error {
+		for c, err := range changesAfter(tx, since) {
+			if !more(len(changes), size) {
+				break
+			} else if err != nil {
 				return err
 			}
-			if len(changes) == 0 {
-				if at, err = digestAt(tx, clusterOf(tx), id-1); err != nil {
-					return err
-				}
-			}
-			change, digest, err := decodeChange(id, v)
-			if err != nil {
-				return err
-			}
-			if at = at.Next(change); digest != at {
-				return damage("change %d is not what was written: its digest differs", id)
-			}
-			changes = append(changes, change)
-			size += sizeOf(change)
+			changes = append(changes, c)
+			size += len(c.Data) + len(c.Key) + len(c.Asked) + changeBytes
 		}
 		return nil
 	})
@@ -75,8 +59,47 @@ func (s *Store) read(since uint64, more func(read, size int) bool) ([]awa.Change
 	return changes, nil
 }
 
-// sizeOf returns about how many bytes a change takes.
-func sizeOf(c awa.Change) int { return len(c.Data) + len(c.Key) + len(c.Asked) + changeBytes }
+// release returns the memory of the mapped file to Linux. Every page that was read counts as this
+// process's memory until then. Pages that are needed again usually come from the page cache. If
+// madvise fails, they stay in memory, which does no harm.
+func (s *Store) release() {
+	s.db.View(func(tx *bolt.Tx) error { // bbolt remaps the file only when no transaction is open
+		if runtime.GOOS == "linux" {
+			syscall.Syscall(syscall.SYS_MADVISE, s.db.Info().Data, uintptr(tx.Size()), syscall.MADV_DONTNEED)
+		}
+		return nil
+	})
+}
+
+// changesAfter returns the changes with an id above since, in order, each with the damage found in it.
+// The caller must stop at the first error.
+func changesAfter(tx *bolt.Tx, since uint64) iter.Seq2[awa.Change, error] {
+	return func(yield func(awa.Change, error) bool) {
+		b := in(tx, bucketChanges)
+		if since >= lastID(b) {
+			return
+		}
+		at, err := digestAt(tx, since)
+		if err != nil {
+			yield(awa.Change{}, err)
+			return
+		}
+		id, plain := since, isPlain(tx)
+		for key, value := range entries(b, idKey(since+1)) {
+			id++
+			c, digest, err := decodeChange(id, value)
+			switch at = at.Next(c); {
+			case idOf(key) != id:
+				err = damage("change %d is missing", id)
+			case err == nil && !plain && digest != at:
+				err = damage("change %d is not what was written: its digest differs", id)
+			}
+			if !yield(c, err) {
+				return
+			}
+		}
+	}
+}
 
 // DigestAt returns the list's digest at a state, and whether the list has reached that state.
 func (s *Store) DigestAt(state uint64) (d awa.Digest, held bool, err error) {
@@ -84,14 +107,25 @@ func (s *Store) DigestAt(state uint64) (d awa.Digest, held bool, err error) {
 		return now.Digest, true, nil
 	}
 	err = s.view(func(tx *bolt.Tx) (err error) {
-		if last, _ := in(tx, bucketChanges).Cursor().Last(); state > 0 && bytes.Compare(last, idKey(state)) < 0 {
-			return nil
+		if state <= lastID(in(tx, bucketChanges)) {
+			d, err = digestAt(tx, state)
+			held = err == nil
 		}
-		d, err = digestAt(tx, clusterOf(tx), state)
-		held = err == nil
 		return err
 	})
 	return d, held, err
+}
+
+// digestAt returns the list's digest at a state, which must exist.
+func digestAt(tx *bolt.Tx, state uint64) (awa.Digest, error) {
+	if state == 0 {
+		return awa.FirstDigest(metaValue(tx, keyCluster)), nil
+	}
+	_, d, err := decodeChange(state, in(tx, bucketChanges).Get(idKey(state)))
+	if err == nil && d == (awa.Digest{}) {
+		err = damage("change %d has no digest", state)
+	}
+	return d, err
 }
 
 // NodeSet returns a consistent in-memory view of the nodes, cluster, history and state. As with Nodes,

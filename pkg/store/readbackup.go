@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math"
 
 	"golang.org/x/text/encoding/unicode"
 	"golang.org/x/text/transform"
@@ -15,19 +16,13 @@ import (
 	"are-we-alive/pkg/awa"
 )
 
-const (
-	// maxBackup is the maximum size of a backup in bytes, about ten million changes.
-	maxBackup = 4 << 30
-	// maxBackupValue is the maximum size of one change in a backup. Its data has at most awa.MaxData
-	// bytes, and JSON may escape each byte as six.
-	maxBackupValue = 256 << 10
-	// maxBackupKeys limits the top-level keys of a backup. Later releases may add unknown keys.
-	maxBackupKeys = 100
-)
+// maxBackupValue is the maximum size of one change in a backup. Its data has at most awa.MaxData
+// bytes, and JSON may escape each byte as six.
+const maxBackupValue = 256 << 10
 
 // ReadBackup is like ReadBackupFrom, but reads the file at path.
 func ReadBackup(path string) (awa.ChangeSet, error) {
-	f, _, err := awa.OpenFile(path, maxBackup)
+	f, _, err := awa.OpenFile(path, math.MaxInt64)
 	if err != nil {
 		return awa.ChangeSet{}, fmt.Errorf("read backup: %w", err)
 	}
@@ -39,66 +34,89 @@ func ReadBackup(path string) (awa.ChangeSet, error) {
 // in messages. It returns awa.ErrFormat for an unknown format, and awa.ErrDamaged if the changes don't
 // form a valid list.
 func ReadBackupFrom(from io.Reader, path string) (awa.ChangeSet, error) {
-	r := newBackupReader(io.LimitReader(plainText(from), maxBackup))
-	file, err := r.read()
-	if file.Format != 0 && file.Format != backupFormat {
+	list := awa.NewList().Draft()
+	var wrong error // why the changes are not the list that the head describes
+	head, err := readChanges(from, func(c awa.Change) error {
+		if err := list.Apply(c); err != nil {
+			wrong = fmt.Errorf("change %d: %w", c.ID, err)
+		}
+		return wrong
+	})
+	set := awa.ChangeSet{Cluster: head.Cluster, History: head.History, State: head.State, Changes: list.Changes(),
+		Digest: awa.DigestOf(head.Cluster, list.Changes())}
+	switch {
+	case head.Format != 0 && head.Format != backupFormat:
 		return awa.ChangeSet{}, awa.Faultf(awa.ErrFormat, "%s is a backup of format %d, and this program knows format "+
-			"%d: use a newer awa-agent", path, file.Format, backupFormat)
-	}
-	if isSystem(err) {
+			"%d: use a newer awa-agent", path, head.Format, backupFormat)
+	case isSystem(err):
 		return awa.ChangeSet{}, fmt.Errorf("read backup: %w", err)
-	}
-	if err != nil || file.Format == 0 {
+	case head.Format == 0 || err != nil && wrong == nil:
 		return awa.ChangeSet{}, awa.Faultf(awa.ErrDamaged, "%s is not a backup of a node list, or is damaged: "+
 			"nothing was changed", path)
-	}
-	if file.After != nil {
+	case head.After != nil:
 		return awa.ChangeSet{}, awa.Faultf(awa.ErrBadInput, "%s is not a backup: it has changes that an agent saved: "+
 			"see awa-agent changes --file %[1]s", path)
+	case wrong != nil:
+	case head.Digest != "" && head.Digest != set.Digest.String():
+		wrong = fmt.Errorf("its digest is %s, but its changes have %s", head.Digest, set.Digest)
+	case list.State() != set.State || set.Cluster == "" || set.History == awa.History{}:
+		wrong = fmt.Errorf("it should have %d changes, but has %d", set.State, len(set.Changes))
+	default:
+		return set, nil
 	}
-	set := awa.ChangeSet{Cluster: file.Cluster, History: file.History, State: file.State, Changes: r.list.Changes()}
-	if err = r.wrong; err == nil {
-		set.Digest = awa.DigestOf(set.Cluster, set.Changes)
-		if file.Digest != "" && file.Digest != set.Digest.String() {
-			err = fmt.Errorf("its digest is %s, but its changes have %s", file.Digest, set.Digest)
+	return awa.ChangeSet{}, awa.Faultf(awa.ErrDamaged, "%s is a damaged backup (%v): nothing was changed", path, wrong)
+}
+
+var errNoBackup = errors.New("not a backup")
+
+// readChanges parses a backup and calls add for each change. It buffers one value at a time and stops
+// at the first error, so that other kinds of file are refused early. Even then, it returns the part of
+// the head that it has read.
+func readChanges(from io.Reader, add func(awa.Change) error) (head backupHead, err error) {
+	limit := &io.LimitedReader{R: plainText(from), N: maxBackupValue}
+	values := json.NewDecoder(limit)
+	// each calls f for each element of the object or array that begins with open.
+	each := func(open json.Delim, f func() error) error {
+		if token, err := values.Token(); token != open {
+			return errors.Join(err, errNoBackup)
 		}
+		for values.More() {
+			if err := f(); err != nil {
+				return err
+			}
+			limit.N = maxBackupValue
+		}
+		_, err := values.Token()
+		return err
 	}
-	if err == nil && (r.list.State() != set.State || set.Cluster == "" || set.History == awa.History{}) {
-		err = fmt.Errorf("it should have %d changes, but has %d", set.State, len(set.Changes))
+	change := func() error {
+		var c backupChange
+		if err := values.Decode(&c); err != nil {
+			return err
+		}
+		return add(awa.Change{ID: c.ID, Action: c.Action, Data: c.Data, Index: c.Index, Term: c.Term, Key: c.Key})
 	}
+	fields := map[json.Token]any{
+		"format": &head.Format, "cluster": &head.Cluster, "history": &head.History, "state": &head.State,
+		"digest": &head.Digest, "why": &head.Why, "after": &head.After,
+	}
+	err = each('{', func() error {
+		key, err := values.Token()
+		switch {
+		case err != nil:
+			return err
+		case key == "changes":
+			return each('[', change)
+		}
+		return values.Decode(cmp.Or[any](fields[key], &json.RawMessage{})) // later releases may add keys
+	})
 	if err != nil {
-		return awa.ChangeSet{}, awa.Faultf(awa.ErrDamaged, "%s is a damaged backup (%v): nothing was changed", path, err)
+		return head, err
 	}
-	return set, nil
-}
-
-// Saved is the content of a file written by SetAside.
-type Saved struct {
-	Cluster string
-	After   uint64 // the state of the list that the changes follow
-	Why     string
-	Changes []awa.Change
-}
-
-// ReadSaved reads a file written by SetAside.
-func ReadSaved(path string) (Saved, error) {
-	f, _, err := awa.OpenFile(path, maxBackup)
-	if err != nil {
-		return Saved{}, fmt.Errorf("read saved changes: %w", err)
+	if _, err := values.Token(); err != io.EOF {
+		return head, errors.Join(err, errNoBackup)
 	}
-	defer f.Close()
-	r := newBackupReader(io.LimitReader(plainText(f), maxBackup))
-	r.aside = true
-	file, err := r.read()
-	switch {
-	case isSystem(err):
-		return Saved{}, fmt.Errorf("read saved changes: %w", err)
-	case err == nil && file.Format == backupFormat && file.After == nil:
-		return Saved{}, awa.Faultf(awa.ErrBadInput, "%s is a backup of a whole list: awa-agent restore reads it", path)
-	case err != nil || r.wrong != nil || file.Format != backupFormat:
-		return Saved{}, awa.Faultf(awa.ErrDamaged, "%s does not have changes that an agent saved, or is damaged", path)
-	}
-	return Saved{file.Cluster, file.After.State, file.Why, r.changes}, nil
+	return head, nil
 }
 
 // plainText undoes common conversions of a backup: gzip, and the UTF-16 or byte order mark that
@@ -118,115 +136,4 @@ func plainText(from io.Reader) io.Reader {
 		text = unicode.UTF16(unicode.BigEndian, unicode.IgnoreBOM).NewDecoder()
 	}
 	return transform.NewReader(r, text)
-}
-
-// backupReader parses a backup and buffers only one value at a time. It stops at the first invalid
-// change, so that other kinds of file are refused early.
-type backupReader struct {
-	values *json.Decoder
-	meter  *meter
-	list   *awa.Draft // the list built from the changes
-	wrong  error      // why the last change read is invalid
-
-	aside   bool         // the file was written by SetAside
-	changes []awa.Change // the changes, if aside is set
-}
-
-func newBackupReader(from io.Reader) *backupReader {
-	m := &meter{from: from, left: maxBackupValue}
-	return &backupReader{values: json.NewDecoder(m), meter: m, list: awa.NewList().Draft()}
-}
-
-var errNoBackup = errors.New("not a backup")
-
-// read reads to the end of the file, or until it is clear that the file can't be restored. It returns
-// the fields read so far, without the changes, even after an error.
-func (r *backupReader) read() (file backupFile, err error) {
-	if err := r.delim('{'); err != nil {
-		return file, err
-	}
-	fields := map[json.Token]any{
-		"format": &file.Format, "cluster": &file.Cluster, "history": &file.History, "state": &file.State,
-		"digest": &file.Digest, "why": &file.Why, "after": &file.After,
-	}
-	for keys := 1; r.values.More(); keys++ {
-		key, err := r.values.Token()
-		if err != nil {
-			return file, err
-		}
-		if keys > maxBackupKeys {
-			return file, errNoBackup
-		}
-		if key == "changes" {
-			err = r.readChanges()
-		} else {
-			err = r.value(cmp.Or[any](fields[key], &json.RawMessage{}))
-		}
-		if err != nil || r.wrong != nil || file.After != nil && !r.aside {
-			return file, err
-		}
-	}
-	if err := r.delim('}'); err != nil {
-		return file, err
-	}
-	if _, err := r.values.Token(); err != io.EOF {
-		return file, errors.Join(err, errNoBackup)
-	}
-	return file, nil
-}
-
-func (r *backupReader) readChanges() error {
-	if err := r.delim('['); err != nil {
-		return err
-	}
-	for r.values.More() {
-		var c backupChange
-		if err := r.value(&c); err != nil {
-			return err
-		}
-		change := awa.Change{ID: c.ID, Action: c.Action, Data: c.Data, Index: c.Index, Term: c.Term, Key: c.Key}
-		if r.aside {
-			_, _, _, r.wrong = change.Node()
-			r.changes = append(r.changes, change)
-		} else {
-			r.wrong = r.list.Apply(change)
-		}
-		if r.wrong != nil {
-			r.wrong = fmt.Errorf("change %d: %w", c.ID, r.wrong)
-			return nil
-		}
-	}
-	return r.delim(']')
-}
-
-// value decodes one value and resets the size limit for the next.
-func (r *backupReader) value(to any) error {
-	err := r.values.Decode(to)
-	r.meter.left = maxBackupValue
-	return err
-}
-
-// delim reads the JSON delimiter want.
-func (r *backupReader) delim(want json.Delim) error {
-	if token, err := r.values.Token(); err != nil || token != want {
-		return errors.Join(err, errNoBackup)
-	}
-	r.meter.left = maxBackupValue
-	return nil
-}
-
-// meter passes on at most left bytes.
-type meter struct {
-	from io.Reader
-	left int
-}
-
-// Read implements io.Reader.
-func (m *meter) Read(p []byte) (int, error) {
-	if m.left == 0 {
-		return 0, errNoBackup
-	}
-	n, err := m.from.Read(p[:min(len(p), m.left)])
-	m.left -= n
-	return n, err
 }

@@ -24,8 +24,6 @@ type Store struct {
 	path string
 	db   *bolt.DB
 
-	high place // highest place in the Raft log of any change; guarded by deciding
-
 	// deciding is held from reading the list until the outcome is published. The fields under mu
 	// change only while deciding is held too, so its holder may read list and meta without mu.
 	deciding sync.Mutex
@@ -34,13 +32,14 @@ type Store struct {
 	list   *awa.List
 	digest awa.Digest // of the list
 	meta   awa.Meta
+	high   place         // highest place in the Raft log of any change
 	nodes  []awa.Node    // by id; nil when the list has changed since
-	moved  chan struct{} // closed when the state moves, and by Close
+	moved  chan struct{} // see wake
 	closed bool
 
 	writing sync.Mutex
 	began   atomic.Pointer[time.Time] // start of the current write, or nil
-	failed  atomic.Pointer[error]     // why all writes now fail; set while writing is held
+	failed  error                     // why all writes now fail
 
 	aside   atomic.Pointer[asideFile]
 	damaged atomic.Pointer[error] // the first damage found since Open
@@ -51,12 +50,8 @@ type Store struct {
 // does nothing.
 func (s *Store) Close() error {
 	s.mu.Lock()
-	if s.closed {
-		s.mu.Unlock()
-		return nil
-	}
 	s.closed = true
-	close(s.moved)
+	s.wake()
 	s.mu.Unlock()
 	if err := s.db.Close(); err != nil {
 		return fmt.Errorf("close %s: %w", s.path, err)
@@ -134,25 +129,10 @@ func (s *Store) Wait(ctx context.Context, state uint64) error {
 	}
 }
 
-// publish updates the in-memory state after a commit. d may be nil; otherwise digest is the list's
-// digest after d. The caller holds deciding.
-func (s *Store) publish(d *awa.Draft, m awa.Meta, digest awa.Digest) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.meta = m
-	if d == nil {
-		return
-	}
-	s.digest = digest
-	if len(d.Changes()) == 0 {
-		return
-	}
-	d.Commit()
-	s.nodes = nil
-	if !s.closed {
-		close(s.moved)
-		s.moved = make(chan struct{})
-	}
+// wake makes all calls of Wait look again. The caller holds mu.
+func (s *Store) wake() {
+	close(s.moved)
+	s.moved = make(chan struct{})
 }
 
 // roomBytes is the size of Room's test write.
@@ -199,8 +179,8 @@ func (s *Store) view(f func(tx *bolt.Tx) error) error {
 func (s *Store) update(f func(tx *bolt.Tx) error) error {
 	s.writing.Lock()
 	defer s.writing.Unlock()
-	if err := s.failed.Load(); err != nil {
-		return *err
+	if s.failed != nil {
+		return s.failed
 	}
 	s.began.Store(new(time.Now()))
 	defer s.began.Store(nil)
@@ -209,27 +189,22 @@ func (s *Store) update(f func(tx *bolt.Tx) error) error {
 		id = tx.ID()
 		return f(tx)
 	})
-	if err != nil && id != 0 {
-		if err := s.undone(id, err); err != nil {
-			s.failed.Store(&err)
-		}
+	if err != nil && id != 0 && s.visible(id) {
+		// Don't wrap err: freeing disk space doesn't fix this, so it must not be retried.
+		s.failed = fmt.Errorf("write %s: %v: the last write may not be on the disk: restart the agent", s.path, err)
 	}
 	return s.wrap("write", err)
 }
 
-// undone returns an error if the failed transaction id is visible. bbolt commits by writing its meta
-// page, and the sync can fail after that. The page cache then shows data that the disk may lack.
-func (s *Store) undone(id int, cause error) error {
-	seen := 0
-	err := s.db.View(func(tx *bolt.Tx) error {
-		seen = tx.ID()
-		return nil
-	})
-	if err == nil && seen < id {
-		return nil
+// visible reports whether readers may see the failed transaction id. bbolt commits by writing its
+// meta page, and the sync can fail after that. The page cache then shows data that the disk may lack.
+func (s *Store) visible(id int) bool {
+	tx, err := s.db.Begin(false)
+	if err != nil {
+		return true
 	}
-	// Don't wrap cause: freeing disk space doesn't fix this, so it must not be retried.
-	return fmt.Errorf("write %s: %v: the last write may not be on the disk: restart the agent", s.path, cause)
+	defer tx.Rollback()
+	return tx.ID() >= id
 }
 
 func (s *Store) wrap(operation string, err error) error {

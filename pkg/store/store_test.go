@@ -246,10 +246,10 @@ func TestStore_Page(t *testing.T) {
 				equal(t, "change", c, all[at])
 				at++
 			}
-			if bytes >= PageBytes || len(page) > limit {
+			if bytes >= pageBytes || len(page) > limit {
 				t.Fatalf("after change %d, limit %d: %d changes, %d bytes without the last", at, limit, len(page), bytes)
 			}
-			if at < 290 && len(page) < limit && bytes < PageBytes/2 {
+			if at < 290 && len(page) < limit && bytes < pageBytes/2 {
 				t.Errorf("after change %d, limit %d: a page of %d changes is too small", at, limit, len(page))
 			}
 		}

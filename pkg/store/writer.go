@@ -1,8 +1,11 @@
 package store
 
 import (
+	"encoding/json"
 	"errors"
 	"fmt"
+	"math"
+	"slices"
 
 	"are-we-alive/pkg/awa"
 
@@ -13,8 +16,22 @@ import (
 // Decide continues from there. On other agents Meta.Index is 0, and Apply writes the changes that they
 // fetch. Restore and SetPlace switch between the two writers.
 
-// pageSize is how many changes are read at a time.
-const pageSize = 1024
+// Init writes a cluster's list to an empty file: no changes for a bootstrap, or the changes from id 1
+// for a join or restore. It fails if the file already has a cluster, and otherwise like Apply.
+func (s *Store) Init(set awa.ChangeSet) error {
+	s.deciding.Lock()
+	defer s.deciding.Unlock()
+	m := s.meta
+	switch {
+	case m.Cluster != "":
+		return awa.Faultf(awa.ErrOtherCluster, "%s already has the node list of cluster %s: move it away first", s.path,
+			m.Cluster)
+	case set.Cluster == "" || set.History == awa.History{}:
+		return awa.Faultf(awa.ErrBadInput, "a node list needs the id of its cluster and a history")
+	}
+	m.Cluster, m.History, m.Fork, m.Epoch = set.Cluster, set.History, set.Fork, set.History.Epoch
+	return s.replace(set.Changes, m)
+}
 
 // SetPlace stores the last applied Raft position and the voters. 0, 0 means that this agent has no log.
 func (s *Store) SetPlace(index, term uint64, voters awa.VoterSet) error {
@@ -37,37 +54,20 @@ func (s *Store) Restore(changes []awa.Change, index, term uint64) error {
 	if s.meta.Cluster == "" {
 		return s.notJoined()
 	}
-	list := awa.NewList()
-	d := list.Draft()
-	for _, c := range changes {
-		if err := d.Apply(c); err != nil {
-			return fmt.Errorf("apply change %d: %w", c.ID, err)
+	m := s.meta
+	m.Index, m.Term, m.State = index, term, uint64(len(changes))
+	if state := s.list.State(); state > m.State {
+		held, err := s.held(0, state)
+		switch {
+		case errors.Is(err, awa.ErrDamaged): // the snapshot repairs the list
+		case err != nil:
+			return err
+		case held[state-1].Index > index && slices.EqualFunc(held[:m.State], changes, awa.Change.Same):
+			m.Index, m.Term, m.State = held[state-1].Index, held[state-1].Term, state
+			return s.commit(s.list, s.list.Draft(), m)
 		}
 	}
-	m := s.meta
-	if last, err := s.beyond(changes); err != nil {
-		return err
-	} else if last.Index > index {
-		m.Index, m.Term, m.State = last.Index, last.Term, last.ID
-		return s.saveMeta(m)
-	}
-	m.Index, m.Term, m.State = index, term, d.State()
-	return s.replace(list, d, m)
-}
-
-// beyond returns the list's last change if changes is a proper prefix of the list, and otherwise the
-// zero Change.
-func (s *Store) beyond(changes []awa.Change) (awa.Change, error) {
-	d := s.list.Draft()
-	if d.State() <= uint64(len(changes)) {
-		return awa.Change{}, nil
-	}
-	if err := s.apply(d, changes); errors.Is(err, awa.ErrDamaged) {
-		return awa.Change{}, nil // the lists differ
-	} else if err != nil {
-		return awa.Change{}, err
-	}
-	return s.change(d, d.State())
+	return s.replace(changes, m)
 }
 
 // Rebase drops all changes after state, which the list must have reached, and assigns the rest to
@@ -96,48 +96,79 @@ func (s *Store) Rebase(from, state uint64, to awa.Meta) error {
 	return s.cut(state, m)
 }
 
-// cut drops all changes after a state. The caller holds deciding.
-func (s *Store) cut(state uint64, m awa.Meta) error {
-	list := awa.NewList()
-	for list.State() < state {
-		changes, err := s.held(list.State(), int(min(pageSize, state-list.State())))
-		if err != nil {
-			return err
-		}
-		d := list.Draft()
-		for _, c := range changes {
-			if err := d.Apply(c); err != nil {
-				return err
-			}
-		}
-		d.Commit()
-	}
-	return s.replace(list, list.Draft(), m)
+// SetEpoch stores epoch if it is the highest seen so far.
+func (s *Store) SetEpoch(epoch uint64) error {
+	return s.setMeta(func(m *awa.Meta) bool {
+		higher := epoch > m.Epoch
+		m.Epoch = epoch
+		return higher
+	})
 }
 
-// replace makes list, plus its draft d, the file's list, and drops the stored changes after list. The
-// caller holds deciding.
-func (s *Store) replace(list *awa.List, d *awa.Draft, m awa.Meta) error {
-	high, digest := s.high, awa.Digest{}
+// SetVoters stores v if its index is higher than the stored set's. v must be committed, according to
+// this agent's log or a majority of the voters.
+func (s *Store) SetVoters(v awa.VoterSet) error {
+	v.UIDs = slices.Clone(v.UIDs)
+	return s.setMeta(func(m *awa.Meta) bool {
+		newer := v.Index > m.Voters.Index
+		m.Voters = v
+		return newer
+	})
+}
+
+// setMeta calls f with a copy of the meta, and writes the copy if f returns true.
+func (s *Store) setMeta(f func(m *awa.Meta) bool) error {
+	s.deciding.Lock()
+	defer s.deciding.Unlock()
+	m := s.meta
+	if !f(&m) {
+		return nil
+	}
+	return s.commit(s.list, s.list.Draft(), m)
+}
+
+// cut drops all changes after a state. The caller holds deciding.
+func (s *Store) cut(state uint64, m awa.Meta) error {
+	kept, err := s.held(0, state)
+	if err != nil {
+		return err
+	}
+	return s.replace(kept, m)
+}
+
+// replace makes changes, from id 1, the file's list. The caller holds deciding.
+func (s *Store) replace(changes []awa.Change, m awa.Meta) error {
+	list := awa.NewList()
+	d := list.Draft()
+	for _, c := range changes {
+		if err := d.Apply(c); err != nil {
+			return fmt.Errorf("apply change %d: %w", c.ID, err)
+		}
+	}
+	return s.commit(list, d, m)
+}
+
+// commit writes a draft and m in one transaction, and then publishes them. list is the list under d:
+// either s.list, or an empty list that replaces it. The caller holds deciding.
+func (s *Store) commit(list *awa.List, d *awa.Draft, m awa.Meta) error {
+	replaces, digest, high := list != s.list, s.digest, s.high
+	for _, c := range d.Changes() {
+		high = high.max(c.Index, c.Term)
+	}
 	err := s.update(func(tx *bolt.Tx) (err error) {
-		changes := in(tx, bucketChanges)
-		for id := list.State() + 1; id <= s.list.State(); id++ {
-			if err := changes.Delete(idKey(id)); err != nil {
+		if replaces {
+			digest = awa.FirstDigest(m.Cluster)
+			if err := deleteIDs(in(tx, bucketChanges), d.State()+1, math.MaxUint64); err != nil {
+				return err
+			}
+			if _, err := emptied(tx, bucketNodes); err != nil {
 				return err
 			}
 		}
-		if digest, err = putChanges(tx, m.Cluster, d.State(), d.Changes(), &high); err != nil {
+		if digest, err = putChanges(tx, digest, d.Changes()); err != nil {
 			return err
 		}
-		if _, err := emptied(tx, bucketNodes); err != nil {
-			return err
-		}
-		for _, n := range list.Nodes() {
-			if err := putNode(tx, n); err != nil {
-				return err
-			}
-		}
-		if err := putTouched(tx, d); err != nil {
+		if err := putNodes(in(tx, bucketNodes), d); err != nil {
 			return err
 		}
 		return putMeta(tx, m, d.Head(), high)
@@ -145,23 +176,27 @@ func (s *Store) replace(list *awa.List, d *awa.Draft, m awa.Meta) error {
 	if err != nil {
 		return err
 	}
-	d.Commit()
-	s.high = high
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.meta, s.list, s.digest, s.nodes = m, list, digest, nil
-	if !s.closed {
-		close(s.moved)
-		s.moved = make(chan struct{})
+	d.Commit()
+	s.list, s.meta, s.digest, s.high = list, m, digest, high
+	if replaces || len(d.Changes()) > 0 {
+		s.nodes = nil
+		s.wake()
 	}
 	return nil
 }
 
-// SetEpoch stores epoch if it is the highest seen so far.
-func (s *Store) SetEpoch(epoch uint64) error {
-	return s.setMeta(func(m *awa.Meta) bool {
-		higher := epoch > m.Epoch
-		m.Epoch = max(m.Epoch, epoch)
-		return higher
+// putNodes writes the nodes that a draft touches.
+func putNodes(b *bolt.Bucket, d *awa.Draft) error {
+	return d.Touched(func(id uint64, n *awa.Node) error {
+		if n == nil {
+			return b.Delete(idKey(id))
+		}
+		value, err := json.Marshal(n)
+		if err != nil {
+			return err
+		}
+		return b.Put(idKey(id), value)
 	})
 }

@@ -1,6 +1,0 @@
-//go:build !linux
-
-package store
-
-// release does nothing on systems other than Linux.
-func (s *Store) release() {}
