@@ -32,6 +32,9 @@ type Recovered struct {
 	Silent   []string    // names of the agents that did not answer
 }
 
+// Ping asks the agent at addr who it is.
+type Ping func(ctx context.Context, addr string) (awa.Self, error)
+
 // recoverWithin is how long each agent may take to answer.
 const recoverWithin = 2 * time.Second
 
@@ -41,8 +44,7 @@ const recoverWithin = 2 * time.Second
 // agent has a longer list or a later history, or if agents may be running with another key or out of
 // this server's reach. Even a forced history is abandoned if the old voters turn out to have had a
 // leader all along.
-func Recover(ctx context.Context, dataDir string, ask func(ctx context.Context, addr string) (awa.Self, error),
-	force bool) (done Recovered, err error) {
+func Recover(ctx context.Context, dataDir string, ask Ping, force bool) (done Recovered, err error) {
 	path := filepath.Join(dataDir, "awa.db")
 	empty := fmt.Errorf("%s has no node list, so nothing was changed: check --data-dir, try another server, or "+
 		"restore a backup", dataDir)
@@ -63,32 +65,16 @@ func Recover(ctx context.Context, dataDir string, ask func(ctx context.Context, 
 		return done, empty
 	}
 	found := survey(ctx, m, st.Nodes(), ask)
-	done.Silent = found.silent
-	epoch := m.Epoch
-	for _, self := range found.answers {
-		done.Answered = append(done.Answered, self.Name)
-		epoch = max(epoch, self.History.Epoch)
-	}
+	done.Answered, done.Silent = found.answered, found.silent
 	if !force {
-		if refused := found.refused; len(refused) > 0 {
-			run := "run, but do"
-			if len(refused) == 1 {
-				run = "runs, but does"
-			}
-			return done, fmt.Errorf("%s %s not answer without the right key, so nothing was changed: name its file with "+
-				"--key-file (--force recovers anyway)", awa.Series(refused, "and"), run)
-		}
-		if err := mayRecover(st, found.answers); err != nil {
+		if err := found.mayRecover(st); err != nil {
 			return done, err
-		}
-		if err := found.unseen(st); err != nil {
-			return done, fmt.Errorf("%w; nothing was changed (--force recovers anyway, if they are lost for good)", err)
 		}
 	}
 	if err := consensus.Upgrade(st, filepath.Join(dataDir, "raft")); err != nil {
 		return done, err
 	}
-	done.History, err = consensus.Recover(st, epoch+1, true)
+	done.History, err = consensus.Recover(st, max(m.Epoch, found.epoch)+1, true)
 	done.State = st.State() // includes edits that a crash left only in Raft's log
 	return done, err
 }
@@ -96,33 +82,65 @@ func Recover(ctx context.Context, dataDir string, ask func(ctx context.Context, 
 // Running pings the agents listed in a backup. It returns the names of the running agents, and the
 // highest epoch among them and the backup; a restore must use a higher epoch. Unless force is set, it
 // fails if it finds no running agent and this server can't rule one out.
-func Running(ctx context.Context, set awa.ChangeSet, ask func(ctx context.Context, addr string) (awa.Self, error),
-	force bool) (names []string, epoch uint64, err error) {
+func Running(ctx context.Context, set awa.ChangeSet, ask Ping, force bool) (names []string, epoch uint64, err error) {
 	list, err := awa.Replay(set.Changes)
 	if err != nil {
 		return nil, 0, err
 	}
-	epoch = set.History.Epoch
 	found := survey(ctx, awa.Meta{Cluster: set.Cluster}, list.Nodes(), ask)
-	for _, self := range found.answers {
-		names, epoch = append(names, self.Name), max(epoch, self.History.Epoch)
-	}
-	names = append(names, found.refused...)
+	names = append(found.answered, found.refused...)
 	if err := found.beyondReach("this server"); err != nil && len(names) == 0 && !force {
 		return nil, 0, fmt.Errorf("%w; nothing was changed (--force restores the backup anyway, if they are lost for good)", err)
 	}
-	return names, epoch, nil
+	return names, max(set.History.Epoch, found.epoch), nil
 }
 
 // surveyed is the result of pinging the agents of a list.
 type surveyed struct {
-	answers []awa.Self // from agents of the same cluster
+	answers  []awa.Self // from agents of the same cluster
+	answered []string   // their names
+	epoch    uint64     // their highest epoch
 	// silent names the agents that did not answer. The other fields are subsets of it.
 	silent     []string
 	refused    []string // running, but refused the key
 	unresolved []string // host name does not resolve
 	unrouted   []string // network is unreachable
 	hanging    []string // accepted the connection, then timed out
+}
+
+// survey concurrently pings all listed agents except the agent with m.UID. It sorts the results by name.
+func survey(ctx context.Context, m awa.Meta, nodes []awa.Node, ask Ping) (s surveyed) {
+	ctx, cancel := context.WithTimeout(ctx, recoverWithin)
+	defer cancel()
+	nodes = slices.DeleteFunc(slices.Clone(nodes), func(n awa.Node) bool { return n.UID == "" || n.UID == m.UID })
+	slices.SortFunc(nodes, func(a, b awa.Node) int { return strings.Compare(a.Name, b.Name) })
+	answers, errs := make([]awa.Self, len(nodes)), make([]error, len(nodes))
+	var all sync.WaitGroup
+	for i, n := range nodes {
+		all.Go(func() { answers[i], errs[i] = ask(ctx, n.Addr()) })
+	}
+	all.Wait()
+	for i, n := range nodes {
+		self, err := answers[i], errs[i]
+		if err == nil && self.Cluster == m.Cluster {
+			s.answers, s.answered = append(s.answers, self), append(s.answered, self.Name)
+			s.epoch = max(s.epoch, self.History.Epoch)
+			continue
+		}
+		s.silent = append(s.silent, n.Name)
+		switch failed, _ := errors.AsType[*awa.PingError](err); {
+		case trust.IsKeyRefused(err):
+			s.refused = append(s.refused, n.Name)
+		case failed == nil:
+		case failed.Stage == awa.StageResolve:
+			s.unresolved = append(s.unresolved, n.Name)
+		case errors.Is(err, syscall.ENETUNREACH):
+			s.unrouted = append(s.unrouted, n.Name)
+		case failed.Stage != awa.StageConnect && awa.IsTimeout(err):
+			s.hanging = append(s.hanging, n.Name)
+		}
+	}
+	return s
 }
 
 // beyondReach returns an error if this server can't know whether the silent agents are running. own is
@@ -170,60 +188,19 @@ func (s surveyed) unseen(st *store.Store) error {
 		health.SomeOf(ran), name)
 }
 
-// survey concurrently pings all listed agents except the agent with m.UID.
-func survey(ctx context.Context, m awa.Meta, nodes []awa.Node,
-	ask func(ctx context.Context, addr string) (awa.Self, error)) (found surveyed) {
-	ctx, cancel := context.WithTimeout(ctx, recoverWithin)
-	defer cancel()
-	var all sync.WaitGroup
-	var mu sync.Mutex
-	for _, n := range nodes {
-		if n.UID == "" || n.UID == m.UID {
-			continue
-		}
-		all.Go(func() {
-			self, err := ask(ctx, n.Addr())
-			mu.Lock()
-			defer mu.Unlock()
-			if err != nil || self.Cluster != m.Cluster {
-				found.missed(n.Name, err)
-				return
-			}
-			found.answers = append(found.answers, self)
-		})
-	}
-	all.Wait()
-	slices.SortFunc(found.answers, func(a, b awa.Self) int { return strings.Compare(a.Name, b.Name) })
-	for _, names := range [][]string{found.silent, found.refused, found.unresolved, found.unrouted, found.hanging} {
-		slices.Sort(names)
-	}
-	return found
-}
-
-// missed records an agent that did not answer, or answered for another cluster.
-func (s *surveyed) missed(name string, err error) {
-	s.silent = append(s.silent, name)
-	var failed *awa.PingError
-	errors.As(err, &failed)
-	switch {
-	case trust.IsKeyRefused(err):
-		s.refused = append(s.refused, name)
-	case failed == nil:
-	case failed.Stage == awa.StageResolve:
-		s.unresolved = append(s.unresolved, name)
-	case errors.Is(err, syscall.ENETUNREACH):
-		s.unrouted = append(s.unrouted, name)
-	case failed.Stage != awa.StageConnect && awa.IsTimeout(err):
-		s.hanging = append(s.hanging, name)
-	}
-}
-
 // mayRecover returns an error if the answers show that this agent should not start a new history.
-func mayRecover(st *store.Store, answers []awa.Self) error {
-	m := st.Meta()
-	state := st.State()
+func (s surveyed) mayRecover(st *store.Store) error {
+	if len(s.refused) > 0 {
+		run := "run, but do"
+		if len(s.refused) == 1 {
+			run = "runs, but does"
+		}
+		return fmt.Errorf("%s %s not answer without the right key, so nothing was changed: name its file with "+
+			"--key-file (--force recovers anyway)", awa.Series(s.refused, "and"), run)
+	}
+	m, state := st.Meta(), st.State()
 	voters := m.Voters
-	for _, self := range answers {
+	for _, self := range s.answers {
 		if self.History.Epoch > m.History.Epoch {
 			return fmt.Errorf("agent %s already has a recovered list (%s), so nothing was changed: start the agent here "+
 				"(--force recovers anyway)", self.Name, self.History)
@@ -232,9 +209,8 @@ func mayRecover(st *store.Store, answers []awa.Self) error {
 			voters = *v
 		}
 	}
-	here := slices.Contains(voters.UIDs, m.UID)
 	var names []string
-	for _, self := range answers {
+	for _, self := range s.answers {
 		if self.History == m.History && slices.Contains(voters.UIDs, self.UID) {
 			names = append(names, self.Name)
 		}
@@ -247,16 +223,19 @@ func mayRecover(st *store.Store, answers []awa.Self) error {
 	case len(voters.UIDs) > 0 && alive >= need:
 		return fmt.Errorf("%d of %d voters answer (%s), which is a majority: start the agent here; %s", alive,
 			len(voters.UIDs), strings.Join(names, ", "), unchanged)
-	case len(voters.UIDs) > 1 && here && alive+1 >= need:
+	case len(voters.UIDs) > 1 && slices.Contains(voters.UIDs, m.UID) && alive+1 >= need:
 		return fmt.Errorf("this server and the agents that answer (%s) are %d of %d voters, which is a majority: "+
 			"start the agent here; %s",
 			strings.Join(names, ", "), alive+1, len(voters.UIDs), unchanged)
 	}
-	for _, self := range answers {
+	for _, self := range s.answers {
 		if self.History == m.History && self.State > state {
 			return fmt.Errorf("agent %s has change %d, and this server only change %d, so nothing was changed: run "+
 				"awa-agent recover on %[1]s (--force uses this list, and later changes go to a file)", self.Name, self.State, state)
 		}
+	}
+	if err := s.unseen(st); err != nil {
+		return fmt.Errorf("%w; nothing was changed (--force recovers anyway, if they are lost for good)", err)
 	}
 	return nil
 }
