@@ -70,8 +70,9 @@ func readPages(path string) {
 	}
 	tx.ForEach(func(_ []byte, b *bolt.Bucket) error {
 		return b.ForEach(func(key, value []byte) error {
-			if len(key) == 0 || value == nil {
-				panic("an entry can't be written again")
+			// bbolt copies a bucket without pages of its own to the heap, where reading too far doesn't fault.
+			if len(key) == 0 || value == nil || b.Root() == 0 && len(key)+len(value) > db.Info().PageSize {
+				panic("an entry has a wrong size or kind")
 			}
 			crc32.Update(crc32.ChecksumIEEE(key), crc32.IEEETable, value)
 			return nil
