@@ -124,25 +124,3 @@ func (s *Store) KeepNotified(way string, value []byte) error {
 	}
 	return s.keep(bucketNotified, keyOpen+way, value)
 }
-
-// kept returns the value that keep wrote, or nil.
-func (s *Store) kept(bucket, key string) (value []byte, err error) {
-	err = s.view(func(tx *bolt.Tx) error {
-		if b := in(tx, bucket); b != nil {
-			value = bytes.Clone(b.Get([]byte(key)))
-		}
-		return nil
-	})
-	return value, err
-}
-
-// keep writes a value to a bucket that may not exist yet.
-func (s *Store) keep(bucket, key string, value []byte) error {
-	return s.update(func(tx *bolt.Tx) error {
-		b, err := tx.CreateBucketIfNotExists([]byte(bucket))
-		if err != nil {
-			return err
-		}
-		return b.Put([]byte(key), value)
-	})
-}
