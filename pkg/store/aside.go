@@ -3,7 +3,9 @@ package store
 import (
 	"cmp"
 	"fmt"
+	"io/fs"
 	"math"
+	"os"
 	"path/filepath"
 	"slices"
 	"time"
@@ -63,11 +65,12 @@ type asideFile struct{ path, text string }
 // HasSetAside describes the newest file that SetAside wrote and what to do with it. The text is meant
 // to follow the agent's name. It returns "" if no such file exists.
 func (s *Store) HasSetAside() string {
-	all, _ := filepath.Glob(filepath.Join(filepath.Dir(s.path), "set-aside-*.json")) // the pattern is valid
+	folder := filepath.Dir(s.path)
+	all, _ := fs.Glob(os.DirFS(folder), "set-aside-*.json") // the pattern is valid
 	if len(all) == 0 {
 		return ""
 	}
-	path := all[len(all)-1] // Glob sorts, and the names contain the time
+	path := filepath.Join(folder, all[len(all)-1]) // Glob sorts, and the names contain the time
 	known := s.aside.Load()
 	if known == nil || known.path != path {
 		saved, _ := ReadSaved(path) // the command reports why it can't be read

@@ -177,7 +177,10 @@ func TestReadBackup_digest(t *testing.T) {
 }
 
 func TestStore_HasSetAside(t *testing.T) {
-	s := founded(t)
+	folder := filepath.Join(t.TempDir(), "[data]") // which is a pattern too
+	ok(t, os.Mkdir(folder, 0o700))
+	s := open(t, filepath.Join(folder, "awa.db"))
+	ok(t, s.Init(awa.ChangeSet{Cluster: "c1", History: testHistory}))
 	decide(t, s, createNode(1), createNode(2), createNode(3), createNode(4), `DELETE - {"id":4}`)
 	equal(t, "without a file", s.HasSetAside(), "")
 	for after, want := range []string{
