@@ -17,7 +17,7 @@ func (h *handler) admit(ctx *fasthttp.RequestCtx) (route, awa.Role, error) {
 		return route{}, "", err
 	}
 	if c := guardedBelow(ctx.Conn()); c != nil {
-		c.authorize(role)
+		c.countAs(role)
 	}
 	r, err := h.find(string(ctx.Path()), string(ctx.Method()), ctx)
 	if err == nil && !role.May(r.role) {

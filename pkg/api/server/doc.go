@@ -7,17 +7,17 @@
 // A stranger has shown no accepted key; check and member are the roles of keys. Without a key, every client is a member.
 // Members are trusted. For all others, these are limited:
 //
-//   - open connections, separately for each role (guard.go)
+//   - open connections, separately for each role, and the memory that their answers retain (guard.go)
 //   - the time for a handshake and a request, and the size of a request (server.go)
-//   - memory and processor time for long answers, also if the client doesn't read (stream.go, retained.go)
+//   - processor time for long answers, and how slowly they may be read (stream.go)
 //   - processor time for the pages of the second port, which has only strangers (web.go)
 //
 // A stranger gets the same refusal for every call. The role is checked at each request, because keys can be removed.
 // Requests that a web page makes a browser send are refused (browser.go).
 //
-// Long answers are sent in pages, so a client that doesn't read costs one page. Changes are read in one transaction for
-// each page, so it can't delay an edit either. An answer that can't be finished ends with its connection, so that no
-// client takes it for complete.
+// Answers are encoded whole, except arrays of more than a page (16 KiB). Those are encoded as the client reads them, a
+// few pages at a time, so a client that doesn't read costs one page and delays nobody. An answer that can't be finished
+// ends with its connection, so that no client takes it for complete.
 //
 // # Callers
 //

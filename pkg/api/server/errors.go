@@ -2,7 +2,9 @@ package server
 
 import (
 	"errors"
-	"log/slog"
+	"fmt"
+	"io"
+	"time"
 
 	"github.com/valyala/fasthttp"
 
@@ -10,54 +12,62 @@ import (
 	"are-we-alive/pkg/awa"
 )
 
-// errorWriter writes error answers as JSON: {"error":"…","code":"…"}.
-type errorWriter struct {
-	log     *slog.Logger
-	maxBody int // the request body limit in bytes, for the error message
+// handle makes a handler that answers an error, or a panic, with a refusal.
+func (s *Server) handle(serve func(*fasthttp.RequestCtx) error) fasthttp.RequestHandler {
+	return func(ctx *fasthttp.RequestCtx) {
+		defer func() {
+			if p := recover(); p != nil {
+				s.refuse(ctx, fmt.Errorf("panic: %v", p))
+			}
+		}()
+		if err := serve(ctx); err != nil {
+			s.refuse(ctx, err)
+		}
+	}
 }
 
-// refuse answers with an error.
-func (r errorWriter) refuse(ctx *fasthttp.RequestCtx, err error) {
+// refuse answers with an error as JSON: {"error":"…","code":"…"}.
+func (s *Server) refuse(ctx *fasthttp.RequestCtx, err error) {
 	status := statusOf(err)
 	body := wire.ErrorBody{Error: err.Error(), Code: wire.CodeInternal}
 	if !errors.As(err, &body.Code) { // not for a client to read
 		body.Error = "the agent failed at this request: see its log"
 	}
 	if status == fasthttp.StatusInternalServerError {
-		r.log.Error("request failed", "method", string(ctx.Method()), "path", string(ctx.Path()), "error", err)
+		s.log.Error("request failed", "method", string(ctx.Method()), "path", string(ctx.Path()), "error", err)
 	}
-	b, _ := wire.Encode(body)
-	ctx.Response.SetBodyRaw(b)
-	ctx.SetContentType("application/json")
+	answer(ctx, body) // strings never fail
 	ctx.SetStatusCode(status)
 }
 
-// rescue recovers from a panic in a handler and answers with an internal error. It must be deferred.
-func (r errorWriter) rescue(ctx *fasthttp.RequestCtx) {
-	if p := recover(); p != nil {
-		r.log.Error("panic in a request", "path", string(ctx.Path()), "panic", p)
-		r.refuse(ctx, awa.Faultf(wire.CodeInternal, "the agent failed at this request: see its log"))
-	}
-}
-
 // unreadable answers a request that could not be read.
-func (r errorWriter) unreadable(ctx *fasthttp.RequestCtx, err error) {
+func (s *Server) unreadable(ctx *fasthttp.RequestCtx, err error) {
 	var small *fasthttp.ErrSmallBuffer
 	switch {
 	case errors.Is(err, fasthttp.ErrBodyTooLarge):
-		if c := guardedBelow(ctx.Conn()); c != nil {
-			c.unread.Store(true)
-		}
-		r.refuse(ctx, awa.Faultf(wire.CodeTooLarge, "the body is larger than %d bytes: nothing was changed", r.maxBody))
+		s.refuse(ctx, awa.Faultf(wire.CodeTooLarge, "the body is larger than %d bytes: nothing was changed",
+			s.http.MaxRequestBodySize))
+		linger(ctx)
 	case errors.As(err, &small):
-		r.refuse(ctx, awa.Faultf(wire.CodeTooLarge, "the request's head is larger than %d bytes", maxHeader))
+		s.refuse(ctx, awa.Faultf(wire.CodeTooLarge, "the request's head is larger than %d bytes", maxHeader))
 		ctx.SetStatusCode(fasthttp.StatusRequestHeaderFieldsTooLarge)
 	case awa.IsTimeout(err):
-		r.refuse(ctx, awa.Faultf(awa.ErrBadInput, "the request did not arrive whole within %s", readTimeout))
+		s.refuse(ctx, awa.Faultf(awa.ErrBadInput, "the request did not arrive whole within %s", readTimeout))
 		ctx.SetStatusCode(fasthttp.StatusRequestTimeout)
 	default:
-		r.refuse(ctx, awa.Faultf(awa.ErrBadInput, "this is not an HTTP request that can be read: nothing was changed"))
+		s.refuse(ctx, awa.Faultf(awa.ErrBadInput, "this is not an HTTP request that can be read: nothing was changed"))
 	}
+}
+
+// linger sends the answer and drains the connection until the client closes it. Closing with unread data would reset
+// the connection, and the client could lose the answer.
+func linger(ctx *fasthttp.RequestCtx) {
+	conn := ctx.Conn()
+	defer conn.Close()
+	conn.SetDeadline(time.Now().Add(readTimeout))
+	ctx.SetConnectionClose()
+	ctx.Response.WriteTo(conn)
+	io.CopyN(io.Discard, conn, 16*maxBody)
 }
 
 // statusOf maps an error's code to the HTTP status that fits it.

@@ -23,13 +23,13 @@ func (h *handler) events(ctx *fasthttp.RequestCtx, from awa.Caller) error {
 		return err
 	}
 	var set awa.EventSet
-	h.turn.do(func() { set, err = h.agent.Events(q) })
+	h.inTurn(func() { set, err = h.agent.Events(q) })
 	if err != nil {
 		return err
 	}
 	body := wire.EventsBody{Agent: set.Agent, Newest: set.Newest, Through: set.Through,
 		Events: []awa.Event{}}
-	return answerList(h, ctx, body, set.Events, func(e *awa.Event) any { return e })
+	return h.answerArray(ctx, arrayOf(body, set.Events, func(e *awa.Event) any { return e }))
 }
 
 // eventQuery reads which events a request wants.
@@ -69,12 +69,12 @@ func (h *handler) availability(ctx *fasthttp.RequestCtx, from awa.Caller) error 
 	}
 	var all []awa.NodeShare
 	var err error
-	h.turn.do(func() { all, err = h.agent.Availability() })
+	h.inTurn(func() { all, err = h.agent.Availability() })
 	if err != nil {
 		return err
 	}
 	body := wire.AvailabilityBody{Agent: self.Name, Nodes: []awa.NodeShare{}}
-	return answerList(h, ctx, body, all, func(s *awa.NodeShare) any { return s })
+	return h.answerArray(ctx, arrayOf(body, all, func(s *awa.NodeShare) any { return s }))
 }
 
 // goodbye records that the caller is being stopped.

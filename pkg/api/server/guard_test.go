@@ -43,36 +43,36 @@ func TestGuard_evicts(t *testing.T) {
 		"with mapped IPv4 as one address":      {"2s 4s 1s 3s", []int{1}},
 		"with an IPv6 network as one address":  {"2s 5s 6s 3s", []int{1}},
 	} {
-		g := newGuard(nil, limits{3, 3, 3}, &rateLimitedLog{log: slog.New(slog.DiscardHandler)})
+		g := newServer(slog.New(slog.DiscardHandler), map[awa.Role]int{stranger: 3, awa.RoleCheck: 3, awa.RoleMember: 3}, 0).guard
 		var all []*guarded
 		for client := range strings.FieldsSeq(c.clients) {
 			conn := g.admit(&fakeConn{from: netip.MustParseAddr(addrs[client[0]])})
 			all = append(all, conn)
 			switch client[1] {
 			case 'c', 'b':
-				conn.authorize(awa.RoleCheck)
+				conn.countAs(awa.RoleCheck)
 			case 'm', 'r':
-				conn.authorize(awa.RoleMember)
+				conn.countAs(awa.RoleMember)
 			}
 			onState(conn, map[byte]fasthttp.ConnState{'c': fasthttp.StateIdle, 'm': fasthttp.StateIdle,
-				'r': fasthttp.StateHijacked}[client[1]])
+				'b': fasthttp.StateActive, 'r': fasthttp.StateHijacked}[client[1]])
 		}
 		var closed []int
 		for i, conn := range all {
 			if conn.Conn.(*fakeConn).closed {
 				closed = append(closed, i)
 			}
-			conn.Close()
+			onState(conn, fasthttp.StateClosed)
 		}
-		if !slices.Equal(closed, c.closed) || g.open != [kinds]int{} || len(g.groups[stranger]) > 0 {
+		if !slices.Equal(closed, c.closed) || len(g.open) > 0 {
 			t.Errorf("%s: closed %v, want %v; still counted: %v", name, closed, c.closed, g.open)
 		}
 	}
 }
 
 func TestLimitsFor(t *testing.T) {
-	for n, want := range map[int]limits{1: {1, 1, 1}, 1000: {250, 250, 436}, 100_000: {1024, 1024, 6080}} {
-		if got := limitsFor(n); got != want {
+	for n, want := range map[int][3]int{1: {1, 1, 1}, 1000: {250, 250, 436}, 100_000: {1024, 1024, 6080}} {
+		if got := limitsFor(n); [3]int{got[stranger], got[awa.RoleCheck], got[awa.RoleMember]} != want {
 			t.Errorf("%d connections: %v, want %v", n, got, want)
 		}
 	}
@@ -87,7 +87,7 @@ func TestServer_times(t *testing.T) {
 	awaitClose(t, send(t, addr, get("/ping")))
 
 	var server *Server
-	addr, _ = serve(t, agent, func(s *Server) { s.sender.pace.stall, server = short, s })
+	addr, _ = serve(t, agent, func(s *Server) { s.http.WriteTimeout, server = short, s })
 	send(t, addr, get("/v1/status")).Read(make([]byte, 1)) // the answer has begun
 	testaid.Eventually(t, "the connection is closed", func() bool { return server.http.GetCurrentConcurrency() == 0 })
 }

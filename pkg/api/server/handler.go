@@ -57,8 +57,7 @@ type Agent interface {
 
 // handler serves the API from an Agent.
 type handler struct {
-	errorWriter
-	sender
+	*Server
 	calls []route
 	agent Agent
 	role  func(tls.ConnectionState) (awa.Role, bool) // nil: everybody may do everything
@@ -98,8 +97,7 @@ func routes() []route {
 }
 
 // serve finds the call and answers it.
-func (h *handler) serve(ctx *fasthttp.RequestCtx) {
-	defer h.rescue(ctx)
+func (h *handler) serve(ctx *fasthttp.RequestCtx) error {
 	r, role, err := h.admit(ctx)
 	if role != "" { // without a role, the request's content is ignored
 		if page := refusePage(ctx, false, h.isOwn); page != nil {
@@ -117,9 +115,7 @@ func (h *handler) serve(ctx *fasthttp.RequestCtx) {
 			h.agent.Heard(from)
 		}
 	}
-	if err != nil {
-		h.refuse(ctx, err)
-	}
+	return err
 }
 
 // broken answers an unreadable request. A client without a role gets only the usual refusal.
@@ -153,13 +149,19 @@ func (h *handler) find(path, method string, ctx *fasthttp.RequestCtx) (route, er
 	return route{}, awa.Faultf(wire.CodeMethod, "%s does not take %s: use %s", path, awa.Clip(method), allow)
 }
 
+// The media types of answers.
+const (
+	jsonType  = "application/json"
+	plainText = "text/plain; charset=utf-8"
+)
+
 // answer sends v as JSON.
 func answer(ctx *fasthttp.RequestCtx, v any) error {
 	b, err := wire.Encode(v)
 	if err != nil {
 		return err
 	}
-	ctx.SetContentType("application/json")
+	ctx.SetContentType(jsonType)
 	ctx.Response.SetBodyRaw(b)
 	return nil
 }

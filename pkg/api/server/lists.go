@@ -27,12 +27,8 @@ func (h *handler) sync(ctx *fasthttp.RequestCtx, from awa.Caller) error {
 	ctx.Response.Header.Set(wire.HeaderCluster, log.of.Cluster)
 	ctx.Response.Header.Set(wire.HeaderHistory, log.of.History.String())
 	ctx.Response.Header.Set(wire.HeaderState, strconv.FormatUint(log.of.State, 10))
-	if log.of.State == log.state { // otherwise the digest is of the state before
-		ctx.Response.Header.Set(wire.HeaderDigest, log.of.Digest.String())
-	}
-	return h.answerPages(ctx, result{}, func() pages {
-		return log.pages([]any{}, func(c awa.Change) (any, error) { return wire.Change(c), nil })
-	})
+	ctx.Response.Header.Set(wire.HeaderDigest, log.of.Digest.String())
+	return h.answerArray(ctx, log.array([]any{}, func(c awa.Change) (any, error) { return wire.Change(c), nil }))
 }
 
 // follows returns awa.ErrDiverged if the caller sent a digest that differs from ours at the same state.
@@ -59,9 +55,7 @@ func (h *handler) changes(ctx *fasthttp.RequestCtx, from awa.Caller) error {
 	}
 	body := wire.ChangesBody{Cluster: log.of.Cluster, History: log.of.History, State: log.of.State,
 		Changes: []wire.ChangeBody{}}
-	return h.answerPages(ctx, result{}, func() pages {
-		return log.pages(body, func(c awa.Change) (any, error) { return wire.NewChangeBody(c) })
-	})
+	return h.answerArray(ctx, log.array(body, func(c awa.Change) (any, error) { return wire.NewChangeBody(c) }))
 }
 
 // nodes answers with the node list.
@@ -75,25 +69,15 @@ func (h *handler) nodes(ctx *fasthttp.RequestCtx, from awa.Caller) error {
 	}
 	body := wire.NodesBody{Cluster: set.Cluster, History: set.History, State: set.State,
 		Nodes: []awa.Node{}}
-	return answerList(h, ctx, body, set.Nodes, func(n *awa.Node) any { return n })
-}
-
-// resultOf returns the result for a slice. All answers made from that slice share it.
-func resultOf[T any](all []T) result {
-	if len(all) == 0 {
-		return result{}
-	}
-	return result{&all[0], len(all) * nodeBytes}
+	return h.answerArray(ctx, arrayOf(body, set.Nodes, func(n *awa.Node) any { return n }))
 }
 
 // changeLog is the requested range of changes. The range is fixed when the request arrives.
 type changeLog struct {
 	agent Agent
-	of    awa.Self // the list's owner; State is the state that the answer reports
-	state uint64   // the state that of.Digest belongs to
+	of    awa.Self // the list's owner, when the request arrived
 	since uint64
 	until uint64 // the last change
-	first []awa.Change
 }
 
 // changesAfter returns the requested changes. param names the query parameter with the starting state.
@@ -107,43 +91,26 @@ func (h *handler) changesAfter(ctx *fasthttp.RequestCtx, param string, from awa.
 		return changeLog{}, err
 	}
 	l := changeLog{agent: h.agent, of: h.agent.Self(), since: since}
-	l.state = l.of.State
-	if err := sameList(l.of, from); err != nil {
-		return changeLog{}, err
-	}
-	most := pageChanges
+	l.until = max(since, l.of.State)
 	if limit > 0 {
-		most = min(most, limit)
+		l.until = min(l.until, since+uint64(limit))
 	}
-	h.turn.do(func() { l.first, err = h.agent.Changes(since, most) })
-	if err != nil {
-		return changeLog{}, err
-	}
-	if n := len(l.first); n > 0 {
-		l.of.State = max(l.of.State, l.first[n-1].ID) // the list may have grown since Self
-	}
-	l.until = l.of.State
-	if limit > 0 && l.until > since {
-		l.until = min(l.until, since+min(uint64(limit), l.until-since))
-	}
-	return l, nil
+	return l, sameList(l.of, from)
 }
 
-// pages returns the pages of body with the changes, each as element converts it.
-func (l changeLog) pages(body any, element func(awa.Change) (any, error)) pages {
-	at, batch := l.since, l.first
-	l.first = nil // a client that doesn't read keeps one batch in memory
-	return jsonPages(body, func() (_ any, err error) {
-		if len(batch) == 0 && at < l.until {
-			batch, err = l.read(at)
-		}
-		if len(batch) == 0 {
-			return nil, err
+// array returns body with the changes, each as convert returns it. It keeps one batch in memory.
+func (l changeLog) array(body any, convert func(awa.Change) (any, error)) array {
+	var batch []awa.Change
+	return array{body: body, length: int(l.until - l.since), element: func(i int) (_ any, err error) {
+		if at := l.since + uint64(i); len(batch) == 0 || batch[0].ID != at+1 {
+			if batch, err = l.read(at); err != nil {
+				return nil, err
+			}
 		}
 		c := batch[0]
-		at, batch = c.ID, batch[1:]
-		return element(c)
-	})
+		batch = batch[1:]
+		return convert(c)
+	}}
 }
 
 // read reads the next changes of the same list.

@@ -2,6 +2,7 @@ package server
 
 import (
 	"context"
+	"fmt"
 	"log/slog"
 
 	"are-we-alive/pkg/ratelog"
@@ -19,4 +20,9 @@ func (l *rateLimitedLog) line(level slog.Level, kind, message string, args ...an
 	if leftOut, ok := l.limiter.Allow(kind); ok {
 		l.log.Log(context.Background(), level, message, append(args, "left_out", leftOut)...)
 	}
+}
+
+// Printf implements fasthttp.Logger, whose lines are about misbehaving clients: nothing that an administrator must see.
+func (l *rateLimitedLog) Printf(format string, args ...any) {
+	l.line(slog.LevelDebug, format, "http server", "message", fmt.Sprintf(format, args...))
 }

@@ -8,7 +8,7 @@ import (
 	"fmt"
 	"log/slog"
 	"net"
-	"sync"
+	"runtime"
 	"syscall"
 	"time"
 
@@ -26,6 +26,23 @@ const (
 	maxHeader    = 8 << 10
 	maxBody      = 1 << 20 // of a request
 )
+
+// Limits for all clients together. An idle connection costs a file descriptor and 26 KiB, or 11 KiB without TLS.
+const (
+	maxConns     = 8192 // fits some thousand agents, each with one or two connections
+	maxStrangers = 1024 // must be hundreds: after a restart, all other agents connect at once
+	maxChecks    = 1024
+	raftStreams  = 64       // room for Raft, whose streams are not counted: four voters open up to four each
+	maxRetained  = 32 << 20 // bytes of results that unfinished answers keep in memory
+)
+
+// limitsFor divides n connections among the roles.
+func limitsFor(n int) map[awa.Role]int {
+	n = max(4, min(n, maxConns))
+	strangers, checks := min(maxStrangers, n/4), min(maxChecks, n/4)
+	members := n - strangers - checks - min(raftStreams, n/4)
+	return map[awa.Role]int{stranger: strangers, awa.RoleCheck: checks, awa.RoleMember: members}
+}
 
 // Config is what a Server needs. Agent and Log must be set.
 type Config struct {
@@ -54,70 +71,75 @@ type Server struct {
 	log     *slog.Logger
 	secure  func(net.Listener, func(net.Addr, error)) net.Listener
 	limited *rateLimitedLog
-	limits  limits
-	sender  *sender // what its long answers have in common
-
-	mu    sync.Mutex
-	guard *guard // nil before Serve
+	guard   *guard
+	turns   chan struct{} // see inTurn
 }
 
 // NewServer makes a server for an agent; it starts nothing.
 func NewServer(cfg Config) *Server {
-	h := &handler{errorWriter: errorWriter{cfg.Log, maxBody}, sender: newSender(), calls: routes(), agent: cfg.Agent,
-		role: cfg.Role, hosts: cfg.Hosts}
-	s := newServer(cfg.Log, h.serve, h.broken, maxBody)
-	s.secure, s.limits, s.sender = cfg.Secure, limitsFor(cmp.Or(cfg.MaxConns, maxConns)), &h.sender
+	s := newServer(cfg.Log, limitsFor(cmp.Or(cfg.MaxConns, maxConns)), maxBody)
+	h := &handler{Server: s, calls: routes(), agent: cfg.Agent, role: cfg.Role, hosts: cfg.Hosts}
+	s.secure, s.http.Handler, s.http.ErrorHandler = cfg.Secure, s.handle(h.serve), h.broken
 	return s
 }
 
-// newServer makes a server of one kind, without its limits on connections.
-func newServer(log *slog.Logger, serve fasthttp.RequestHandler, broken func(*fasthttp.RequestCtx, error),
-	maxBody int) *Server {
-	r := &rateLimitedLog{log: log}
-	return &Server{log: log, limited: r, http: &fasthttp.Server{
-		Handler:               serve,
-		ErrorHandler:          broken,
-		ReadTimeout:           readTimeout,
-		WriteTimeout:          writeTimeout,
-		IdleTimeout:           idleTimeout,
-		ReadBufferSize:        maxHeader,
-		ConnState:             onState,
-		MaxRequestBodySize:    maxBody,
-		KeepHijackedConns:     true, // otherwise Close doesn't wake a blocked Read of a Raft stream
-		ReduceMemoryUsage:     true,
-		CloseOnShutdown:       true,
-		NoDefaultServerHeader: true,
-		Logger:                debugLog{r},
-	}}
+// newServer makes a server without handlers.
+func newServer(log *slog.Logger, limits map[awa.Role]int, maxBody int) *Server {
+	limited := &rateLimitedLog{log: log}
+	return &Server{log: log, limited: limited, turns: make(chan struct{}, max(1, runtime.GOMAXPROCS(0)/2)),
+		guard: &guard{limits: limits, retained: maxRetained, log: limited},
+		http: &fasthttp.Server{
+			ReadTimeout:           readTimeout,
+			WriteTimeout:          writeTimeout,
+			IdleTimeout:           idleTimeout,
+			ReadBufferSize:        maxHeader,
+			WriteBufferSize:       8 << 10, // fits a chunk of 4 KiB with its framing
+			ConnState:             onState,
+			MaxRequestBodySize:    maxBody,
+			KeepHijackedConns:     true, // otherwise Close doesn't wake a blocked Read of a Raft stream
+			ReduceMemoryUsage:     true,
+			CloseOnShutdown:       true,
+			NoDefaultServerHeader: true,
+			Logger:                limited,
+		}}
 }
 
-// onState marks the connection below as busy while it has a request, and as idle after it. A Raft stream
-// is never evicted.
+// onState tells the guard what a connection does. It doesn't count Raft streams, so it never closes them.
 func onState(conn net.Conn, state fasthttp.ConnState) {
-	c := guardedBelow(conn)
-	if c == nil || !c.authorized.Load() {
-		return
-	}
-	switch state {
-	case fasthttp.StateActive, fasthttp.StateIdle:
-		c.setBusy(state == fasthttp.StateActive)
-	case fasthttp.StateHijacked:
+	switch c := guardedBelow(conn); {
+	case c == nil:
+	case state == fasthttp.StateHijacked, state == fasthttp.StateClosed:
 		c.release()
+	default:
+		c.setBusy(state == fasthttp.StateActive)
 	}
+}
+
+// guardedBelow unwraps conn to its *guarded, or returns nil.
+func guardedBelow(conn net.Conn) *guarded {
+	if above, ok := conn.(interface{ NetConn() net.Conn }); ok { // TLS, or a wrapper from pkg/trust
+		return guardedBelow(above.NetConn())
+	}
+	c, _ := conn.(*guarded)
+	return c
+}
+
+// inTurn limits the processors that work on long answers, so that the rest stay free for pings. work must not wait for
+// a client.
+func (s *Server) inTurn(work func()) {
+	s.turns <- struct{}{}
+	defer func() { <-s.turns }()
+	work()
 }
 
 // Serve answers until Shutdown or until the listener fails; it closes the
 // listener.
 func (s *Server) Serve(ln net.Listener) error {
-	g := newGuard(patient{ln, s.log}, s.limits, s.limited)
-	s.mu.Lock()
-	s.guard = g
-	s.mu.Unlock()
-	var outer net.Listener = g
+	ln = listener{ln, s}
 	if s.secure != nil {
-		outer = s.secure(g, s.failed)
+		ln = s.secure(ln, s.failed)
 	}
-	if err := s.http.Serve(outer); err != nil {
+	if err := s.http.Serve(ln); err != nil {
 		return fmt.Errorf("serve %s: %w", ln.Addr(), err)
 	}
 	return nil
@@ -138,48 +160,30 @@ func (s *Server) failed(remote net.Addr, err error) {
 // Shutdown closes the listener and waits for running requests until ctx ends. Then it closes the connections that have
 // not sent a request. It doesn't wait for Raft streams.
 func (s *Server) Shutdown(ctx context.Context) error {
-	err := s.http.ShutdownWithContext(ctx)
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.guard != nil {
-		s.guard.closeStrangers()
-	}
-	return err
+	defer s.guard.closeStrangers()
+	return s.http.ShutdownWithContext(ctx)
 }
 
-// patient is a listener that survives temporary shortages, such as running out of file descriptors.
-type patient struct {
+// listener hands its connections to the guard, and survives shortages such as running out of file descriptors.
+type listener struct {
 	net.Listener
-	log *slog.Logger
+	of *Server
 }
 
 // Accept retries with backoff during a shortage, as net/http does, because closing connections free the resources. It
 // notices a closed listener at most a second late.
-func (p patient) Accept() (net.Conn, error) {
+func (l listener) Accept() (net.Conn, error) {
 	for wait := 5 * time.Millisecond; ; wait = min(2*wait, time.Second) {
-		c, err := p.Listener.Accept()
-		if err == nil || !isShortage(err) {
-			return c, err
+		c, err := l.Listener.Accept()
+		if err == nil {
+			return l.of.guard.admit(c), nil
 		}
-		p.log.Warn("can't accept a connection, trying again", "error", err, "wait", wait)
-		time.Sleep(wait)
-	}
-}
-
-func isShortage(err error) bool {
-	for _, e := range []error{syscall.EMFILE, syscall.ENFILE, syscall.ENOBUFS, syscall.ENOMEM, syscall.ECONNABORTED} {
-		if errors.Is(err, e) {
-			return true
+		switch errno, _ := errors.AsType[syscall.Errno](err); errno {
+		case syscall.EMFILE, syscall.ENFILE, syscall.ENOBUFS, syscall.ENOMEM, syscall.ECONNABORTED:
+			l.of.log.Warn("can't accept a connection, trying again", "error", err, "wait", wait)
+			time.Sleep(wait)
+		default:
+			return nil, err
 		}
 	}
-	return false
-}
-
-// debugLog takes the server's own log lines, which are about misbehaving
-// clients: nothing that an administrator must see.
-type debugLog struct{ *rateLimitedLog }
-
-// Printf implements fasthttp.Logger. Its lines are distinguished by their format.
-func (l debugLog) Printf(format string, args ...any) {
-	l.line(slog.LevelDebug, format, "http server", "message", fmt.Sprintf(format, args...))
 }

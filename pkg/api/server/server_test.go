@@ -49,8 +49,8 @@ func (s *scarce) Accept() (net.Conn, error) {
 func TestServer_shortage(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		log := &testaid.Log{}
-		p := patient{&scarce{errs: []error{syscall.EMFILE, syscall.ENFILE, syscall.ECONNABORTED, nil}},
-			slog.New(slog.NewTextHandler(log, nil))}
+		p := listener{&scarce{errs: []error{syscall.EMFILE, syscall.ENFILE, syscall.ECONNABORTED, nil}},
+			NewServer(Config{Log: slog.New(slog.NewTextHandler(log, nil))})}
 		begin := time.Now()
 		conn, err := p.Accept()
 		testaid.NoError(t, err)

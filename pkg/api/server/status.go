@@ -17,7 +17,7 @@ func (h *handler) oldStatus(ctx *fasthttp.RequestCtx, _ awa.Caller) error {
 	if err != nil {
 		return err
 	}
-	return answerList(h, ctx, []any{}, s.Nodes, func(n *awa.NodeStatus) any { return wire.NewOldNode(*n) })
+	return h.answerArray(ctx, arrayOf([]any{}, s.Nodes, func(n *awa.NodeStatus) any { return wire.NewOldNode(*n) }))
 }
 
 func (h *handler) status(ctx *fasthttp.RequestCtx, _ awa.Caller) error {
@@ -68,12 +68,12 @@ func (h *handler) answerStatus(ctx *fasthttp.RequestCtx, s awa.ClusterStatus, ke
 	without := s
 	without.Nodes = nil
 	body := wire.NewStatusBody(without)
-	return answerList(h, ctx, body, s.Nodes, func(n *awa.NodeStatus) any {
+	return h.answerArray(ctx, arrayOf(body, s.Nodes, func(n *awa.NodeStatus) any {
 		if keep != nil && !keep(n) {
 			return nil
 		}
 		return wire.NewNodeStatus(shown(*n, len(s.Nodes) > longStatus))
-	})
+	}))
 }
 
 // shown strips a node's status to keep the answer within the clients' size limit. It removes relayed reports, which
@@ -140,5 +140,5 @@ func (h *handler) probe(ctx *fasthttp.RequestCtx, from awa.Caller) error {
 	ids := slices.Compact(b.Nodes)
 	opinions := h.agent.Probe(bounded, ids, time.Duration(b.WithinMS)*time.Millisecond)
 	body := wire.ProbeAnswer{Nodes: []wire.Opinion{}}
-	return answerList(h, ctx, body, opinions, func(o *awa.Opinion) any { return wire.NewOpinion(*o) })
+	return h.answerArray(ctx, arrayOf(body, opinions, func(o *awa.Opinion) any { return wire.NewOpinion(*o) }))
 }

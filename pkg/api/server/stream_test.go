@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"net"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -136,25 +137,41 @@ func TestLongAnswers_firstPage(t *testing.T) {
 	}
 }
 
-func TestPace(t *testing.T) {
-	p := pace{stall: 30 * time.Second, rate: 1000}
-	began := time.Unix(1000, 0)
+// A client is given up when it has fallen behind minRate by the stall time, whatever it has read before.
+func TestPaced(t *testing.T) {
+	const stall, piece = 30 * time.Second, minRate // a piece is due each second
 	for name, c := range map[string]struct {
-		after time.Duration
-		sent  int64
-		want  time.Duration // since the beginning
+		fast  int           // pieces that are read at once
+		pause time.Duration // before each further piece
+		want  time.Duration // when the answer ends
 	}{
-		"at the beginning":             {0, 0, 30 * time.Second},
-		"a fast reader that stops":     {time.Second, 1 << 30, 31 * time.Second},
-		"a slow and steady one":        {100 * time.Second, 100_000, 130 * time.Second},
-		"one at half of the rate":      {40 * time.Second, 20_000, 50 * time.Second},
-		"one that was given up":        {60 * time.Second, 0, 30 * time.Second},
-		"a little below the rate":      {60 * time.Second, 59_999, 89*time.Second + 999*time.Millisecond},
-		"one that reads for two weeks": {300 * time.Hour, 300 * 3600 * 1000, 300*time.Hour + 30*time.Second},
+		"one that reads nothing":   {0, time.Hour, stall + time.Second},
+		"a fast reader that stops": {90, time.Hour, stall + time.Second},
+		"a slow and steady one":    {0, time.Second, 100 * time.Second},
+		"one at a quarter":         {0, 4 * time.Second, 41 * time.Second},
 	} {
-		if got := p.deadline(began, began.Add(c.after), c.sent).Sub(began).Round(time.Millisecond); got != c.want {
-			t.Errorf("%s: after %v, want %v", name, got, c.want)
-		}
+		synctest.Test(t, func(t *testing.T) {
+			near, far := net.Pipe()
+			defer near.Close()
+			go func() {
+				for i := 0; ; i++ {
+					if i >= c.fast {
+						select {
+						case <-time.After(c.pause):
+						case <-t.Context().Done():
+							return
+						}
+					}
+					io.CopyN(io.Discard, far, piece)
+				}
+			}()
+			began := time.Now()
+			body := &paced{Reader: strings.NewReader(strings.Repeat("x", 100*piece)), conn: near, stall: stall}
+			io.CopyBuffer(near, body, make([]byte, piece))
+			if took := time.Since(began); took != c.want {
+				t.Errorf("%s: it ends after %v, want %v", name, took, c.want)
+			}
+		})
 	}
 }
 
@@ -163,7 +180,7 @@ func TestPace(t *testing.T) {
 func TestLongAnswers_manyReaders(t *testing.T) {
 	agent := long(t, 3000)
 	nodes := len(agent.status.Nodes)
-	addr, _ := serve(t, agent, func(s *Server) { s.sender.held.most = 5 * nodes * nodeBytes })
+	addr, _ := serve(t, agent, func(s *Server) { s.guard.retained = 5 * nodes * nodeBytes })
 	var many []*bufio.Reader
 	for range 12 {
 		agent.mu.Lock()

@@ -1,6 +1,7 @@
 package server
 
 import (
+	"bytes"
 	"cmp"
 	"log/slog"
 	"slices"
@@ -70,38 +71,34 @@ const maxWebConns = 1280
 // NewWebServer returns a plain HTTP server that serves pages without authentication. conns limits its connections;
 // maxWebConns is the default and the maximum. It starts nothing.
 func NewWebServer(pages Web, log *slog.Logger, conns int) *Server {
-	w := &web{errorWriter: errorWriter{log, maxWebBody}, sender: newSender(), pages: pages}
-	s := newServer(log, w.serve, w.unreadable, maxWebBody)
-	s.limits, s.sender = limits{stranger: min(cmp.Or(conns, maxWebConns), maxWebConns)}, &w.sender
+	s := newServer(log, map[awa.Role]int{stranger: min(cmp.Or(conns, maxWebConns), maxWebConns)}, maxWebBody)
+	w := &web{Server: s, pages: pages}
+	s.http.Handler, s.http.ErrorHandler = s.handle(w.serve), s.unreadable
 	return s
 }
 
 // web serves the pages of a Web.
 type web struct {
-	errorWriter
-	sender
+	*Server
 	pages            Web
 	metrics, targets shared
 }
 
-func (w *web) serve(ctx *fasthttp.RequestCtx) {
-	defer w.rescue(ctx)
+func (w *web) serve(ctx *fasthttp.RequestCtx) error {
 	p, err := w.page(ctx)
 	if err != nil {
-		w.refuse(ctx, err)
-		return
+		return err
 	}
 	ctx.SetContentType(p.media)
 	ctx.SetStatusCode(p.status)
-	if ctx.IsOptions() {
-		return // without a body, as HEAD
-	}
-	if len(p.body) <= pageBytes {
+	switch {
+	case ctx.IsOptions(): // without a body, as HEAD
+	case len(p.body) <= pageBytes:
 		ctx.Response.SetBodyRaw(p.body)
-		return
+	default:
+		w.send(ctx, bytes.NewReader(p.body), len(p.body), result{&p.body[0], len(p.body)})
 	}
-	body := &longBody{next: bytesPages(p.body), more: true, shared: result{&p.body[0], len(p.body)}, log: w.log}
-	w.send(ctx, body, len(p.body))
+	return nil
 }
 
 // webPage is an answer.
@@ -110,8 +107,6 @@ type webPage struct {
 	media  string
 	status int
 }
-
-const plainText = "text/plain; charset=utf-8"
 
 // page finds the page and makes it.
 func (w *web) page(ctx *fasthttp.RequestCtx) (webPage, error) {
@@ -137,7 +132,7 @@ func (w *web) page(ctx *fasthttp.RequestCtx) (webPage, error) {
 	case pathTargets:
 		body, media, err := w.targets.get(func() ([]byte, string, error) {
 			body, err := w.pages.Targets()
-			return body, "application/json", err
+			return body, jsonType, err
 		})
 		return webPage{body, media, fasthttp.StatusOK}, err
 	case pathCheck:

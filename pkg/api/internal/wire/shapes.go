@@ -1,7 +1,6 @@
 package wire
 
 import (
-	"bytes"
 	"fmt"
 	"math"
 	"time"
@@ -307,11 +306,5 @@ type GoodbyeBody struct {
 	Reason awa.StopReason `json:"reason"`
 }
 
-// Encode writes v without escaping what only matters inside HTML.
-func Encode(v any) ([]byte, error) {
-	var b bytes.Buffer
-	e := json.NewEncoder(&b)
-	e.SetEscapeHTML(false)
-	err := e.Encode(v)
-	return bytes.TrimSuffix(b.Bytes(), []byte("\n")), err
-}
+// Encode returns the JSON of v, without escaping what only matters inside HTML.
+func Encode(v any) ([]byte, error) { return json.MarshalWithOption(v, json.DisableHTMLEscape()) }
