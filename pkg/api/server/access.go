@@ -9,22 +9,13 @@ import (
 	"are-we-alive/pkg/awa"
 )
 
-// admit makes all access decisions. If the client has no role, it ignores the request's content, so that every refusal
-// is the same. Otherwise it looks only at the path and method.
-func (h *handler) admit(ctx *fasthttp.RequestCtx) (route, awa.Role, error) {
-	role, err := h.roleOf(ctx)
-	if err != nil {
-		return route{}, "", err
+// broken answers an unreadable request. A client without a role gets only the usual refusal.
+func (h *handler) broken(ctx *fasthttp.RequestCtx, err error) {
+	if _, nobody := h.roleOf(ctx); nobody != nil {
+		h.refuse(ctx, nobody)
+		return
 	}
-	if c := guardedBelow(ctx.Conn()); c != nil {
-		c.countAs(role)
-	}
-	r, err := h.find(string(ctx.Path()), string(ctx.Method()), ctx)
-	if err == nil && !role.May(r.role) {
-		err = awa.Faultf(awa.ErrForbidden, "%s %s needs the cluster key, and a check key can only read: use a "+
-			"server's key file", r.method, r.path)
-	}
-	return r, role, err
+	h.unreadable(ctx, err)
 }
 
 // roleOf asks for the caller's role again at each request, because its key may

@@ -73,7 +73,11 @@ func badBodies() (all []string) {
 			largest(`{"data":`, `{"a":`), largest(`{"action":`, "["), largest(`{"nodes":[0`, ",{}"),
 			largest(`{"id":1`, `,"id":1`), largest(`{"id":`, "9")})
 	for _, target := range []string{"/v1/changes", "/push", "/v1/probe", "/v1/goodbye", "/v1/notify"} {
-		all = append(all, posts(target, bodies)...)
+		var headers []string
+		if target == "/v1/goodbye" || target == "/v1/notify" {
+			headers = []string{ourAgent}
+		}
+		all = append(all, posts(target, bodies, headers...)...)
 		all = append(all, chunked("POST", target, blank, " "),
 			"POST "+target+" HTTP/1.1\r\nHost: n1\r\nContent-Length: 99999999999\r\n\r\n{")
 	}
@@ -164,7 +168,8 @@ func badCallers() []string {
 		fill(post("/push", pushNext, "@"), callers...),
 		fill(post("/v1/changes", deleteN2, "@"), callers...),
 		fill(post("/v1/raft", "", "@", upgrade), callers...),
-		fill(post("/v1/raft", "", "@"), "Upgrade: websocket", upgrade, "Awa-To: "+other+"\r\n"+upgrade+"\r\n"+ourAgent),
+		fill(post("/v1/raft", "", "@"), "Upgrade: websocket\r\n"+ourAgent, upgrade,
+			"Awa-To: "+other+"\r\n"+upgrade+"\r\n"+ourAgent),
 		fill(post("/v1/changes", deleteN2, "Idempotency-Key: @"), strings.Repeat("k", 129), "a b", "ä"),
 		fill(post("/v1/changes", deleteN2, "Awa-Hops: @"), "many", "-1", "256", "4"),
 		[]string{post("/v1/raft", ""), post("/v1/goodbye", `{"reason":"service"}`), post("/v1/notify", `{"to":"a","title":"b"}`)})

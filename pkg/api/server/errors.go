@@ -52,10 +52,10 @@ func (s *Server) unreadable(ctx *fasthttp.RequestCtx, err error) {
 		s.refuse(ctx, awa.Faultf(wire.CodeTooLarge, "the request's head is larger than %d bytes", maxHeader))
 		ctx.SetStatusCode(fasthttp.StatusRequestHeaderFieldsTooLarge)
 	case awa.IsTimeout(err):
-		s.refuse(ctx, awa.Faultf(awa.ErrBadInput, "the request did not arrive whole within %s", readTimeout))
+		s.refuse(ctx, badInput("the request did not arrive whole within %s", readTimeout))
 		ctx.SetStatusCode(fasthttp.StatusRequestTimeout)
 	default:
-		s.refuse(ctx, awa.Faultf(awa.ErrBadInput, "this is not an HTTP request that can be read: nothing was changed"))
+		s.refuse(ctx, badInput("this is not an HTTP request that can be read: nothing was changed"))
 	}
 }
 

@@ -1,10 +1,9 @@
 package server
 
 import (
+	"cmp"
 	"context"
 	"time"
-
-	"github.com/valyala/fasthttp"
 
 	"are-we-alive/pkg/api/internal/wire"
 	"are-we-alive/pkg/awa"
@@ -14,83 +13,59 @@ import (
 const maxEvents = 500
 
 // events answers with the recorded events.
-func (h *handler) events(ctx *fasthttp.RequestCtx, from awa.Caller) error {
-	if err := sameList(h.agent.Self(), from); err != nil {
-		return err
-	}
-	q, err := eventQuery(ctx, time.Now())
-	if err != nil {
-		return err
+func (h *handler) events(r *request) error {
+	q := awa.EventQuery{After: r.state("after"), Limit: min(cmp.Or(r.limit(), maxEvents), maxEvents), Nodes: r.nodes(),
+		Since: r.since()}
+	if r.err != nil {
+		return r.err
 	}
 	var set awa.EventSet
+	var err error
 	h.inTurn(func() { set, err = h.agent.Events(q) })
 	if err != nil {
 		return err
 	}
-	body := wire.EventsBody{Agent: set.Agent, Newest: set.Newest, Through: set.Through,
-		Events: []awa.Event{}}
-	return h.answerArray(ctx, arrayOf(body, set.Events, func(e *awa.Event) any { return e }))
+	body := wire.EventsBody{Agent: set.Agent, Newest: set.Newest, Through: set.Through, Events: []awa.Event{}}
+	return h.answerArray(r.RequestCtx, arrayOf(body, set.Events, func(e *awa.Event) any { return e }))
 }
 
-// eventQuery reads which events a request wants.
-func eventQuery(ctx *fasthttp.RequestCtx, now time.Time) (q awa.EventQuery, err error) {
-	if q.After, err = stateArg(ctx, "after"); err != nil {
-		return q, err
+// since returns the time of the parameter since, which can also be a duration before now.
+func (r *request) since() time.Time {
+	s := r.arg("since")
+	if ago, err := time.ParseDuration(s); err == nil && ago >= 0 {
+		return time.Now().Add(-ago)
 	}
-	if q.Limit, err = limitArg(ctx); err != nil {
-		return q, err
+	at, err := time.Parse(time.RFC3339, s)
+	if s != "" && err != nil {
+		r.err = badInput("since=%s is not a time: use one such as 2026-11-25T18:00:00Z, or how long ago, such as 24h",
+			awa.Clip(s))
 	}
-	if q.Limit == 0 || q.Limit > maxEvents {
-		q.Limit = maxEvents
-	}
-	if q.Nodes, err = nodeArgs(ctx); err != nil {
-		return q, err
-	}
-	if since := string(ctx.QueryArgs().Peek("since")); since != "" {
-		at, err := time.Parse(time.RFC3339, since)
-		if err != nil {
-			d, span := time.ParseDuration(since)
-			if span != nil || d < 0 {
-				return q, awa.Faultf(awa.ErrBadInput, "since=%s is not a time: use one such as 2026-11-25T18:00:00Z, or "+
-					"how long ago, such as 24h", awa.Clip(since))
-			}
-			at = now.Add(-d)
-		}
-		q.Since = at
-	}
-	return q, nil
+	return at
 }
 
 // availability answers with the share of the time that each node was online.
-func (h *handler) availability(ctx *fasthttp.RequestCtx, from awa.Caller) error {
-	self := h.agent.Self()
-	if err := sameList(self, from); err != nil {
-		return err
-	}
+func (h *handler) availability(r *request) error {
 	var all []awa.NodeShare
 	var err error
 	h.inTurn(func() { all, err = h.agent.Availability() })
 	if err != nil {
 		return err
 	}
-	body := wire.AvailabilityBody{Agent: self.Name, Nodes: []awa.NodeShare{}}
-	return h.answerArray(ctx, arrayOf(body, all, func(s *awa.NodeShare) any { return s }))
+	body := wire.AvailabilityBody{Agent: r.self.Name, Nodes: []awa.NodeShare{}}
+	return h.answerArray(r.RequestCtx, arrayOf(body, all, func(s *awa.NodeShare) any { return s }))
 }
 
 // goodbye records that the caller is being stopped.
-func (h *handler) goodbye(ctx *fasthttp.RequestCtx, from awa.Caller) error {
+func (h *handler) goodbye(r *request) error {
 	var b wire.GoodbyeBody
-	if err := readBody(ctx, &b, `{"reason":"service"}`); err != nil {
-		return err
-	}
-	if err := agentsOnly(ctx, h.agent.Self(), from); err != nil {
+	if err := r.readBody(&b, `{"reason":"service"}`); err != nil {
 		return err
 	}
 	if err := (awa.Goodbye{Reason: b.Reason}).Check(); err != nil {
-		return awa.Faultf(awa.ErrBadInput, "%v", err)
+		return badInput("%v", err)
 	}
-	h.agent.Goodbye(from, b.Reason)
-	return answer(ctx, struct{}{})
+	h.agent.Goodbye(r.from, b.Reason)
+	return answer(r.RequestCtx, struct{}{})
 }
 
 // exampleNotice is the body of POST /v1/notify.
@@ -100,29 +75,26 @@ const exampleNotice = `{"to":"0c6f","title":"web2 is offline"}`
 const notifyTimeout = 20 * time.Second
 
 // notify sends a notification on behalf of another agent.
-func (h *handler) notify(ctx *fasthttp.RequestCtx, from awa.Caller) error {
+func (h *handler) notify(r *request) error {
 	var n awa.Notice
-	if err := readBody(ctx, &n, exampleNotice); err != nil {
-		return err
-	}
-	if err := agentsOnly(ctx, h.agent.Self(), from); err != nil {
+	if err := r.readBody(&n, exampleNotice); err != nil {
 		return err
 	}
 	if err := n.Check(); err != nil {
-		return awa.Faultf(awa.ErrBadInput, "%v", err)
+		return badInput("%v", err)
 	}
 	within, cancel := context.WithTimeout(context.Background(), notifyTimeout)
 	defer cancel()
-	if err := h.agent.Notify(within, from, n); err != nil {
+	if err := h.agent.Notify(within, r.from, n); err != nil {
 		return err
 	}
-	return answer(ctx, struct{}{})
+	return answer(r.RequestCtx, struct{}{})
 }
 
 // notified is a stub for older agents, which exchange records of sent notifications.
-func (h *handler) notified(ctx *fasthttp.RequestCtx, _ awa.Caller) error {
-	if ctx.IsPost() {
-		return answer(ctx, struct{}{})
+func (h *handler) notified(r *request) error {
+	if r.IsPost() {
+		return answer(r.RequestCtx, struct{}{})
 	}
-	return answer(ctx, map[string][]int{"notified": {}})
+	return answer(r.RequestCtx, map[string][]int{"notified": {}})
 }

@@ -1,16 +1,17 @@
 package server
 
 import (
+	"bytes"
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"crypto/tls"
 	"fmt"
 	"net"
 	"strconv"
+	"strings"
 	"time"
-	"unicode/utf8"
 
-	"github.com/goccy/go-json"
 	"github.com/valyala/fasthttp"
 
 	"are-we-alive/pkg/api/internal/wire"
@@ -64,110 +65,117 @@ type handler struct {
 	hosts func() []string                            // see Config.Hosts; may be nil
 }
 
-// route is one call of the interface, and the role that it needs.
+// route is one call of the interface, and what it needs of its caller.
 type route struct {
 	path, method string
 	role         awa.Role
-	serve        func(*handler, *fasthttp.RequestCtx, awa.Caller) error
+	needs        need
+	serve        func(*handler, *request) error
 }
+
+// need is what a call requires besides a role. Each one includes those before it.
+type need int
+
+const (
+	nothing need = iota
+	ourList      // this agent has a list, and the caller has the same one or none
+	anAgent      // the caller is an agent
+)
 
 // routes returns all calls of the API.
 func routes() []route {
 	const get, post = fasthttp.MethodGet, fasthttp.MethodPost
 	const check, member = awa.RoleCheck, awa.RoleMember
 	return []route{
-		{wire.PathPing, get, check, (*handler).ping},
-		{wire.PathStatus, get, check, (*handler).oldStatus},
-		{wire.PathSync, get, check, (*handler).sync},
-		{wire.PathPush, post, member, (*handler).push},
-		{wire.PathStatus1, get, check, (*handler).status},
-		{wire.PathNodes, get, check, (*handler).nodes},
-		{wire.PathChanges, get, check, (*handler).changes},
-		{wire.PathChanges, post, member, (*handler).edit},
-		{wire.PathProbe, post, member, (*handler).probe},
-		{wire.PathView, get, check, (*handler).view},
-		{wire.PathRaft, post, member, (*handler).raft},
-		{wire.PathEvents, get, check, (*handler).events},
-		{wire.PathAvailability, get, check, (*handler).availability},
-		{wire.PathGoodbye, post, member, (*handler).goodbye},
-		{wire.PathNotify, post, member, (*handler).notify},
-		{wire.PathNotified, get, member, (*handler).notified},
-		{wire.PathNotified, post, member, (*handler).notified},
+		{wire.PathPing, get, check, nothing, (*handler).ping},
+		{wire.PathStatus, get, check, nothing, (*handler).oldStatus},
+		{wire.PathSync, get, check, ourList, (*handler).sync},
+		{wire.PathPush, post, member, ourList, (*handler).push},
+		{wire.PathStatus1, get, check, nothing, (*handler).status},
+		{wire.PathNodes, get, check, ourList, (*handler).nodes},
+		{wire.PathChanges, get, check, ourList, (*handler).changes},
+		{wire.PathChanges, post, member, nothing, (*handler).edit},
+		{wire.PathProbe, post, member, ourList, (*handler).probe},
+		{wire.PathView, get, check, nothing, (*handler).view},
+		{wire.PathRaft, post, member, anAgent, (*handler).raft},
+		{wire.PathEvents, get, check, ourList, (*handler).events},
+		{wire.PathAvailability, get, check, ourList, (*handler).availability},
+		{wire.PathGoodbye, post, member, anAgent, (*handler).goodbye},
+		{wire.PathNotify, post, member, anAgent, (*handler).notify},
+		{wire.PathNotified, get, member, nothing, (*handler).notified},
+		{wire.PathNotified, post, member, nothing, (*handler).notified},
 	}
 }
 
-// serve finds the call and answers it.
+// serve makes all access decisions, and answers the call. If the client has no role, it ignores the request's content,
+// so that every refusal is the same.
 func (h *handler) serve(ctx *fasthttp.RequestCtx) error {
-	r, role, err := h.admit(ctx)
-	if role != "" { // without a role, the request's content is ignored
-		if page := refusePage(ctx, false, h.isOwn); page != nil {
-			err = page
-		}
-	}
-	var from awa.Caller
-	if err == nil && role == awa.RoleMember { // a read-only client can't claim to be an agent
-		from, err = wire.CallerOf(func(name string) string { return string(ctx.Request.Header.Peek(name)) })
-	}
-	if err == nil {
-		err = r.serve(h, ctx, from)
-		from.IP = ctx.RemoteIP().String()
-		if from.UID != "" { // after serving, because a push may just have caught this agent up
-			h.agent.Heard(from)
-		}
-	}
-	return err
-}
-
-// broken answers an unreadable request. A client without a role gets only the usual refusal.
-func (h *handler) broken(ctx *fasthttp.RequestCtx, err error) {
-	if _, nobody := h.roleOf(ctx); nobody != nil {
-		h.refuse(ctx, nobody)
-		return
-	}
-	h.unreadable(ctx, err)
-}
-
-// find finds a call; a HEAD is a GET.
-func (h *handler) find(path, method string, ctx *fasthttp.RequestCtx) (route, error) {
-	allow := ""
-	for _, r := range h.calls {
-		switch {
-		case r.path != path:
-		case r.method == method, r.method == fasthttp.MethodGet && method == fasthttp.MethodHead:
-			return r, nil
-		case allow == "":
-			allow = r.method
-		default:
-			allow += ", " + r.method
-		}
-	}
-	if allow == "" {
-		return route{}, awa.Faultf(wire.CodeNotFound, "there is no %s here: see the list of calls in the documentation",
-			awa.Clip(path))
-	}
-	ctx.Response.Header.Set(fasthttp.HeaderAllow, allow)
-	return route{}, awa.Faultf(wire.CodeMethod, "%s does not take %s: use %s", path, awa.Clip(method), allow)
-}
-
-// The media types of answers.
-const (
-	jsonType  = "application/json"
-	plainText = "text/plain; charset=utf-8"
-)
-
-// answer sends v as JSON.
-func answer(ctx *fasthttp.RequestCtx, v any) error {
-	b, err := wire.Encode(v)
+	role, err := h.roleOf(ctx)
 	if err != nil {
 		return err
 	}
-	ctx.SetContentType(jsonType)
-	ctx.Response.SetBodyRaw(b)
-	return nil
+	if c := guardedBelow(ctx.Conn()); c != nil {
+		c.countAs(role)
+	}
+	if err := refusePage(ctx, false, h.isOwn); err != nil {
+		return err
+	}
+	call, err := h.find(ctx)
+	if err != nil {
+		return err
+	}
+	if !role.May(call.role) {
+		return awa.Faultf(awa.ErrForbidden, "%s %s needs the cluster key, and a check key can only read: use a "+
+			"server's key file", call.method, call.path)
+	}
+	r := &request{RequestCtx: ctx}
+	if role == awa.RoleMember { // a read-only client can't claim to be an agent
+		if r.from, err = wire.CallerOf(r.header); err != nil {
+			return err
+		}
+	}
+	if r.from.UID != "" {
+		r.from.IP = ctx.RemoteIP().String()
+		defer h.agent.Heard(r.from) // after serving, because a push may catch this agent up
+	} else if call.needs == anAgent {
+		return badInput("%s is for agents among themselves: the header %s is missing", call.path, wire.HeaderUID)
+	}
+	if call.needs >= ourList {
+		r.self = h.agent.Self()
+		if err := sameList(r.self, r.from); err != nil {
+			return err
+		}
+	}
+	return call.serve(h, r)
 }
 
-func (h *handler) ping(ctx *fasthttp.RequestCtx, _ awa.Caller) error {
-	return answer(ctx, wire.PingBody{Status: h.agent.Self()})
+// find finds a call; a HEAD is a GET.
+func (h *handler) find(ctx *fasthttp.RequestCtx) (route, error) {
+	path, method := string(ctx.Path()), string(ctx.Method())
+	var others []string
+	for _, r := range h.calls {
+		switch {
+		case r.path != path:
+		case r.method == method, r.method == fasthttp.MethodGet && ctx.IsHead():
+			return r, nil
+		default:
+			others = append(others, r.method)
+		}
+	}
+	if others == nil {
+		return route{}, awa.Faultf(wire.CodeNotFound, "there is no %s here: see the list of calls in the documentation",
+			awa.Clip(path))
+	}
+	return route{}, wrongMethod(ctx, strings.Join(others, ", "))
+}
+
+func wrongMethod(ctx *fasthttp.RequestCtx, allow string) error {
+	ctx.Response.Header.Set(fasthttp.HeaderAllow, allow)
+	return awa.Faultf(wire.CodeMethod, "%s does not take %s: use %s", ctx.Path(), awa.Clip(string(ctx.Method())), allow)
+}
+
+func (h *handler) ping(r *request) error {
+	return answer(r.RequestCtx, wire.PingBody{Status: h.agent.Self()})
 }
 
 // sameList refuses a caller with a different cluster or history. It accepts a caller that has no list yet.
@@ -188,85 +196,36 @@ func sameList(self awa.Self, from awa.Caller) error {
 	return nil
 }
 
-// agentsOnly is sameList for a call that only agents can make.
-func agentsOnly(ctx *fasthttp.RequestCtx, self awa.Self, from awa.Caller) error {
-	if from.UID == "" {
-		return awa.Faultf(awa.ErrBadInput, "%s is for agents among themselves: the header %s is missing", ctx.Path(),
-			wire.HeaderUID)
-	}
-	return sameList(self, from)
-}
-
-// stateArg parses a state parameter. -1, 0 and a missing parameter all mean before the first change.
-func stateArg(ctx *fasthttp.RequestCtx, name string) (uint64, error) {
-	s := string(ctx.QueryArgs().Peek(name))
-	if !ctx.QueryArgs().Has(name) || s == "-1" {
-		return 0, nil
-	}
-	n, err := strconv.ParseUint(s, 10, 63)
-	if err != nil {
-		return 0, awa.Faultf(awa.ErrBadInput, "%s=%s is not a state: use a whole number from -1 to %d", name, awa.Clip(s),
-			int64(1<<63-1))
-	}
-	return n, nil
-}
-
-func limitArg(ctx *fasthttp.RequestCtx) (int, error) {
-	if !ctx.QueryArgs().Has("limit") {
-		return 0, nil
-	}
-	s := string(ctx.QueryArgs().Peek("limit"))
-	n, err := strconv.ParseUint(s, 10, 31)
-	if err != nil || n == 0 {
-		return 0, awa.Faultf(awa.ErrBadInput, "limit=%s is not a limit: use a whole number from 1", awa.Clip(s))
-	}
-	return int(n), nil
-}
-
-func (h *handler) push(ctx *fasthttp.RequestCtx, from awa.Caller) error {
+// push takes a change that the voters have decided, or one that the original program claims.
+func (h *handler) push(r *request) error {
+	const like = `{"id":13,"action":"CREATE","data":"{…}"}`
 	var b wire.PushBody
-	if err := readBody(ctx, &b, `{"id":13,"action":"CREATE","data":"{…}"}`); err != nil {
+	if err := r.readBody(&b, like); err != nil {
 		return err
 	}
-	if b.ID == 0 {
-		return awa.Faultf(awa.ErrBadInput, "the body has no id of a change: send one such as "+
-			"{\"id\":13,\"action\":\"CREATE\",\"data\":\"{…}\"}")
-	}
-	if err := sameList(h.agent.Self(), from); err != nil {
-		return err
+	c := awa.Change{ID: b.ID, Action: b.Action, Data: b.Data, Index: b.Index, Term: b.Term, Key: b.Key}
+	if c.ID == 0 {
+		return badInput("the body has no id of a change: send one such as %s", like)
 	}
 	var applied bool
 	var err error
-	if from.Cluster == "" {
-		applied, err = h.claim(ctx, b)
-	} else {
-		applied, err = h.decided(from, b)
-	}
-	if err != nil {
-		return err
+	if r.from.Cluster == "" {
+		applied, err = h.claim(r, b)
+	} else if _, _, _, err = c.Node(); err == nil {
+		applied, err = h.agent.Push(r.from, c)
 	}
 	text := wire.PushHeld
 	if applied {
 		text = wire.PushApplied
 	}
-	ctx.SetContentType(plainText)
-	ctx.SetBodyString(text)
-	return nil
-}
-
-// decided takes a change from an agent of this list.
-func (h *handler) decided(from awa.Caller, b wire.PushBody) (applied bool, err error) {
-	c := awa.Change{ID: b.ID, Action: b.Action, Data: b.Data, Index: b.Index, Term: b.Term, Key: b.Key}
-	if _, _, _, err := c.Node(); err != nil {
-		return false, err
-	}
-	return h.agent.Push(from, c)
+	r.SuccessString(plainText, text) // a refusal replaces it
+	return err
 }
 
 // claim handles an uncommitted change from the original program, whose servers number their own edits and push them to
 // all agents. claim submits it as an edit that must get exactly that number, because two different changes with one
 // number would make the lists diverge permanently.
-func (h *handler) claim(ctx *fasthttp.RequestCtx, b wire.PushBody) (applied bool, err error) {
+func (h *handler) claim(r *request, b wire.PushBody) (applied bool, err error) {
 	sum := sha256.Sum256([]byte(string(b.Action) + " " + b.Data))
 	e := awa.Edit{Action: b.Action, Data: []byte(b.Data), ID: b.ID, Key: fmt.Sprintf("push-%d-%x", b.ID, sum)}
 	held, err := h.agent.Changes(b.ID-1, 1)
@@ -276,7 +235,7 @@ func (h *handler) claim(ctx *fasthttp.RequestCtx, b wire.PushBody) (applied bool
 	if len(held) > 0 && (held[0].Key == e.Key || held[0].Action == b.Action && held[0].Data == b.Data) {
 		return false, nil
 	}
-	_, err = h.submit(ctx, e, 0, false)
+	_, err = h.submit(r, e, 0, false)
 	return err == nil, err
 }
 
@@ -286,48 +245,43 @@ const editTimeout = 10 * time.Second
 // maxHops limits how often an edit is forwarded. It allows two relays on the way to the leader.
 const maxHops = 3
 
-func (h *handler) edit(ctx *fasthttp.RequestCtx, from awa.Caller) error {
+func (h *handler) edit(r *request) error {
 	var b wire.EditBody
-	if err := readBody(ctx, &b, `{"action":"CREATE","data":{"name":"n1","host":"10.0.0.1","port":"25483"}}`); err != nil {
+	if err := r.readBody(&b, `{"action":"CREATE","data":{"name":"n1","host":"10.0.0.1","port":"25483"}}`); err != nil {
 		return err
 	}
-	hops := 0
-	if s := string(ctx.Request.Header.Peek(wire.HeaderHops)); s != "" {
-		n, err := strconv.ParseUint(s, 10, 8)
-		if err != nil {
-			return awa.Faultf(awa.ErrBadInput, "the header %s must be a number", wire.HeaderHops)
-		}
-		hops = int(n)
+	hops, err := strconv.ParseUint(cmp.Or(r.header(wire.HeaderHops), "0"), 10, 8)
+	if err != nil {
+		return badInput("the header %s must be a number", wire.HeaderHops)
 	}
 	if hops > maxHops {
 		return awa.Faultf(awa.ErrNoMajority, "the change was passed on %d times and found no leader: try again", hops)
 	}
-	if from.Cluster != "" {
+	if r.from.Cluster != "" {
 		if self := h.agent.Self(); self.Cluster != "" {
-			if err := sameList(self, from); err != nil {
+			if err := sameList(self, r.from); err != nil {
 				return err
 			}
 		}
 	}
-	a, err := h.submit(ctx, awa.Edit{
-		Action: b.Action, Data: append([]byte(nil),
-			b.Data...), Key: string(ctx.Request.Header.Peek(wire.HeaderKey)), ID: b.ID, IfChanged: b.IfChanged,
-	}, hops, from.UID != "")
+	e := awa.Edit{Action: b.Action, Data: bytes.Clone(b.Data), Key: r.header(wire.HeaderKey), ID: b.ID,
+		IfChanged: b.IfChanged}
+	a, err := h.submit(r, e, int(hops), r.from.UID != "")
 	if err != nil {
 		return err
 	}
-	return answer(ctx, a)
+	return answer(r.RequestCtx, a)
 }
 
 // submit submits an edit, and returns when it is decided. It records the client's address next to the author, unless
 // another agent forwarded the edit and has already done so.
-func (h *handler) submit(ctx *fasthttp.RequestCtx, e awa.Edit, hops int, passedOn bool) (wire.EditAnswer, error) {
+func (h *handler) submit(r *request, e awa.Edit, hops int, passedOn bool) (wire.EditAnswer, error) {
 	p, err := e.Parse()
 	if err == nil && !passedOn {
-		p = p.From(ctx.RemoteIP().String())
+		p = p.From(r.RemoteIP().String())
 	}
 	if err == nil {
-		p, err = p.Stamped(ctx.RemoteIP().String(), time.Now())
+		p, err = p.Stamped(r.RemoteIP().String(), time.Now())
 	}
 	if err == nil {
 		err = h.agent.Fits(p)
@@ -344,39 +298,23 @@ func (h *handler) submit(ctx *fasthttp.RequestCtx, e awa.Edit, hops int, passedO
 	return wire.EditAnswer{ID: id, Node: &node}, nil
 }
 
-// readBody decodes the JSON request body. like is an example body for the error message.
-func readBody(ctx *fasthttp.RequestCtx, to any, like string) error {
-	body := ctx.PostBody()
-	if len(body) == 0 {
-		return awa.Faultf(awa.ErrBadInput, "the body is empty: send one such as %s", like)
-	}
-	if !utf8.Valid(body) || json.Unmarshal(body, to) != nil {
-		return awa.Faultf(awa.ErrBadInput, "the body is not the JSON that is expected: send one such as %s", like)
-	}
-	return nil
-}
-
-func (h *handler) raft(ctx *fasthttp.RequestCtx, from awa.Caller) error {
-	if string(ctx.Request.Header.Peek(fasthttp.HeaderUpgrade)) != wire.RaftProtocol {
-		return awa.Faultf(awa.ErrBadInput, "%s is for agents among themselves: it needs the header Upgrade: %s",
+func (h *handler) raft(r *request) error {
+	if r.header(fasthttp.HeaderUpgrade) != wire.RaftProtocol {
+		return badInput("%s is for agents among themselves: it needs the header Upgrade: %s",
 			wire.PathRaft, wire.RaftProtocol)
 	}
-	self := h.agent.Self()
-	if err := agentsOnly(ctx, self, from); err != nil {
-		return err
-	}
-	if to := string(ctx.Request.Header.Peek(wire.HeaderTo)); to != self.UID {
+	if to := r.header(wire.HeaderTo); to != r.self.UID {
 		return awa.Faultf(awa.ErrOtherAgent, "node %s answers with the uid %s instead of %s: the node list has a "+
-			"wrong address", self.Name, self.UID, awa.Clip(to))
+			"wrong address", r.self.Name, r.self.UID, awa.Clip(to))
 	}
 	if err := h.agent.AcceptRaft(); err != nil {
 		return err
 	}
-	ctx.SetStatusCode(fasthttp.StatusSwitchingProtocols)
-	ctx.Response.Header.Set(fasthttp.HeaderConnection, "Upgrade")
-	ctx.Response.Header.Set(fasthttp.HeaderUpgrade, wire.RaftProtocol)
-	state := ctx.TLSConnectionState()
-	ctx.Hijack(func(conn net.Conn) {
+	r.SetStatusCode(fasthttp.StatusSwitchingProtocols)
+	r.Response.Header.Set(fasthttp.HeaderConnection, "Upgrade")
+	r.Response.Header.Set(fasthttp.HeaderUpgrade, wire.RaftProtocol)
+	state := r.TLSConnectionState()
+	r.Hijack(func(conn net.Conn) {
 		if h.role != nil {
 			conn = keyedConn{conn, *state, h.role}
 		}

@@ -2,77 +2,55 @@ package server
 
 import (
 	"context"
+	"math"
 	"slices"
-	"strconv"
 	"time"
-
-	"github.com/valyala/fasthttp"
 
 	"are-we-alive/pkg/api/internal/wire"
 	"are-we-alive/pkg/awa"
 )
 
-func (h *handler) oldStatus(ctx *fasthttp.RequestCtx, _ awa.Caller) error {
+func (h *handler) oldStatus(r *request) error {
 	s, err := h.agent.Status(awa.StatusQuery{})
 	if err != nil {
 		return err
 	}
-	return h.answerArray(ctx, arrayOf([]any{}, s.Nodes, func(n *awa.NodeStatus) any { return wire.NewOldNode(*n) }))
+	return h.answerArray(r.RequestCtx, arrayOf([]any{}, s.Nodes, func(n *awa.NodeStatus) any { return wire.NewOldNode(*n) }))
 }
 
-func (h *handler) status(ctx *fasthttp.RequestCtx, _ awa.Caller) error {
-	var q awa.StatusQuery
-	if v := ctx.QueryArgs().Peek("cached"); len(v) > 0 {
-		switch string(v) {
-		case "1":
-			q.Cached = true
-		case "0":
-		default:
-			return awa.Faultf(awa.ErrBadInput, "cached=%s is not understood: use cached=1 or leave it out", awa.Clip(string(v)))
-		}
+func (h *handler) status(r *request) error {
+	cached := r.arg("cached")
+	if cached != "" && cached != "0" && cached != "1" {
+		return badInput("cached=%s is not understood: use cached=1 or leave it out", awa.Clip(cached))
 	}
-	if v := ctx.QueryArgs().Peek("within_ms"); len(v) > 0 {
-		ms, err := strconv.ParseUint(string(v), 10, 31)
-		if err != nil || ms == 0 {
-			return awa.Faultf(awa.ErrBadInput, "within_ms=%s is not a time to answer in: use a number of milliseconds, or "+
-				"leave it out", awa.Clip(string(v)))
-		}
-		q.Within = time.Duration(ms) * time.Millisecond
+	q := awa.StatusQuery{Cached: cached == "1", Nodes: r.nodes()}
+	if r.arg("within_ms") != "" {
+		q.Within = time.Duration(r.number("within_ms", "a time in milliseconds", 1, math.MaxInt32)) * time.Millisecond
 	}
-	var err error
-	if q.Nodes, err = nodeArgs(ctx); err != nil {
-		return err
+	if r.err != nil {
+		return r.err
 	}
+	return h.answerStatus(r, q, "")
+}
+
+// view answers with what was last seen of the nodes that are not online.
+func (h *handler) view(r *request) error {
+	return h.answerStatus(r, awa.StatusQuery{Cached: true}, awa.Online)
+}
+
+// answerStatus answers with a status, without the nodes that have the verdict omit.
+func (h *handler) answerStatus(r *request, q awa.StatusQuery, omit awa.Verdict) error {
 	s, err := h.agent.Status(q)
 	if err != nil {
 		return err
 	}
-	return h.answerStatus(ctx, s, nil)
-}
-
-// nodeArgs reads the names of nodes that a request is about.
-func nodeArgs(ctx *fasthttp.RequestCtx) ([]string, error) {
-	var names []string
-	for _, name := range ctx.QueryArgs().PeekMulti("node") {
-		if err := awa.CheckName(string(name)); err != nil {
-			return nil, awa.Faultf(awa.ErrBadInput, "node: %v", err)
-		}
-		names = append(names, string(name))
-	}
-	return names, nil
-}
-
-// answerStatus answers with a status, and those of its nodes that keep accepts
-// (nil: all).
-func (h *handler) answerStatus(ctx *fasthttp.RequestCtx, s awa.ClusterStatus, keep func(*awa.NodeStatus) bool) error {
-	without := s
-	without.Nodes = nil
-	body := wire.NewStatusBody(without)
-	return h.answerArray(ctx, arrayOf(body, s.Nodes, func(n *awa.NodeStatus) any {
-		if keep != nil && !keep(n) {
+	nodes := s.Nodes
+	s.Nodes = nil
+	return h.answerArray(r.RequestCtx, arrayOf(wire.NewStatusBody(s), nodes, func(n *awa.NodeStatus) any {
+		if omit != "" && n.Verdict == omit {
 			return nil
 		}
-		return wire.NewNodeStatus(shown(*n, len(s.Nodes) > longStatus))
+		return wire.NewNodeStatus(shown(*n, len(nodes) > longStatus))
 	}))
 }
 
@@ -98,15 +76,6 @@ func shown(n awa.NodeStatus, long bool) awa.NodeStatus {
 // longStatus is the node count above which a status counts as long.
 const longStatus = 1000
 
-// view answers with what was last seen of the nodes that are not online.
-func (h *handler) view(ctx *fasthttp.RequestCtx, _ awa.Caller) error {
-	s, err := h.agent.Status(awa.StatusQuery{Cached: true})
-	if err != nil {
-		return err
-	}
-	return h.answerStatus(ctx, s, func(n *awa.NodeStatus) bool { return n.Verdict != awa.Online })
-}
-
 // probeTimeout limits the time that a caller can request. It fits a whole sweep (2.2 ping timeouts) at the longest
 // --ping-timeout, 10 s. Refusing a request loses an opinion, which can make an unreachable node look dead.
 const probeTimeout = 22 * time.Second
@@ -115,24 +84,17 @@ const probeTimeout = 22 * time.Second
 const maxProbe = awa.MaxNodes
 
 // probe returns a second opinion: this agent's own pings of some nodes.
-func (h *handler) probe(ctx *fasthttp.RequestCtx, from awa.Caller) error {
+func (h *handler) probe(r *request) error {
 	var b wire.ProbeBody
-	if err := readBody(ctx, &b, `{"nodes":[3,7]}`); err != nil {
+	if err := r.readBody(&b, `{"nodes":[3,7]}`); err != nil {
 		return err
 	}
-	if len(b.Nodes) == 0 {
-		return awa.Faultf(awa.ErrBadInput, `the body names no node: send the ids of some, such as {"nodes":[3,7]}`)
-	}
-	if len(b.Nodes) > maxProbe {
-		return awa.Faultf(awa.ErrBadInput, "the body names %d nodes: at most %d are pinged for one request", len(b.Nodes),
-			maxProbe)
+	if len(b.Nodes) == 0 || len(b.Nodes) > maxProbe {
+		return badInput(`the body names %d nodes: send the ids of 1 to %d, such as {"nodes":[3,7]}`, len(b.Nodes), maxProbe)
 	}
 	if b.WithinMS < 0 || b.WithinMS > probeTimeout.Milliseconds() {
-		return awa.Faultf(awa.ErrBadInput, "within_ms=%d is not a time to ping in: use a number of milliseconds up to %d",
+		return badInput("within_ms=%d is not a time to ping in: use a number of milliseconds up to %d",
 			b.WithinMS, probeTimeout.Milliseconds())
-	}
-	if err := sameList(h.agent.Self(), from); err != nil { // ids mean something else on another list
-		return err
 	}
 	bounded, cancel := context.WithTimeout(context.Background(), probeTimeout)
 	defer cancel()
@@ -140,5 +102,5 @@ func (h *handler) probe(ctx *fasthttp.RequestCtx, from awa.Caller) error {
 	ids := slices.Compact(b.Nodes)
 	opinions := h.agent.Probe(bounded, ids, time.Duration(b.WithinMS)*time.Millisecond)
 	body := wire.ProbeAnswer{Nodes: []wire.Opinion{}}
-	return h.answerArray(ctx, arrayOf(body, opinions, func(o *awa.Opinion) any { return wire.NewOpinion(*o) }))
+	return h.answerArray(r.RequestCtx, arrayOf(body, opinions, func(o *awa.Opinion) any { return wire.NewOpinion(*o) }))
 }

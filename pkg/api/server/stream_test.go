@@ -106,10 +106,10 @@ func (a *turning) Changes(since uint64, limit int) ([]awa.Change, error) {
 func TestLongAnswers_meanwhile(t *testing.T) {
 	for _, target := range []string{"/sync?state=0", "/v1/changes"} {
 		for logged, turn := range map[string]func(*fakeAgent){
-			"":                   func(f *fakeAgent) { f.edit(t, awa.Delete, `{"id":2}`) }, // the answer stays whole
-			"input/output error": func(f *fakeAgent) { f.err = syscall.EIO },
-			"the list was cut":   func(f *fakeAgent) { f.changes = f.changes[:200] },
-			"list was replaced":  func(f *fakeAgent) { f.self.History = awa.NewHistory(f.self.History) },
+			"":                                   func(f *fakeAgent) { f.edit(t, awa.Delete, `{"id":2}`) }, // the answer stays whole
+			"input/output error":                 func(f *fakeAgent) { f.err = syscall.EIO },
+			"list was replaced while change 257": func(f *fakeAgent) { f.changes = f.changes[:200] },
+			"list was replaced":                  func(f *fakeAgent) { f.self.History = awa.NewHistory(f.self.History) },
 		} {
 			addr, log := serve(t, &turning{fakeAgent: long(t, 700), turn: turn}, nil)
 			r := readReply(t, bufio.NewReader(send(t, addr, get(target))), "GET")

@@ -84,125 +84,84 @@ type web struct {
 	metrics, targets shared
 }
 
+// serve finds the page and sends it.
 func (w *web) serve(ctx *fasthttp.RequestCtx) error {
-	p, err := w.page(ctx)
-	if err != nil {
-		return err
-	}
-	ctx.SetContentType(p.media)
-	ctx.SetStatusCode(p.status)
-	switch {
-	case ctx.IsOptions(): // without a body, as HEAD
-	case len(p.body) <= pageBytes:
-		ctx.Response.SetBodyRaw(p.body)
-	default:
-		w.send(ctx, bytes.NewReader(p.body), len(p.body), result{&p.body[0], len(p.body)})
-	}
-	return nil
-}
-
-// webPage is an answer.
-type webPage struct {
-	body   []byte
-	media  string
-	status int
-}
-
-// page finds the page and makes it.
-func (w *web) page(ctx *fasthttp.RequestCtx) (webPage, error) {
 	isOwn := func(name string) bool { return !ctx.LocalIP().IsLoopback() || isMachine(name) }
 	if err := refusePage(ctx, true, isOwn); err != nil {
-		return webPage{}, err
+		return err
 	}
 	path := string(ctx.Path())
 	if !slices.Contains(webPaths[:], path) {
-		last := len(webPaths) - 1
-		return webPage{}, awa.Faultf(wire.CodeNotFound, "there is no %s here: this port has %s and %s", awa.Clip(path),
-			strings.Join(webPaths[:last], ", "), webPaths[last])
+		return awa.Faultf(wire.CodeNotFound, "there is no %s here: this port has %s", awa.Clip(path),
+			strings.Join(webPaths[:], ", "))
 	}
-	methods := []string{fasthttp.MethodGet, fasthttp.MethodHead, fasthttp.MethodOptions} // the last is HAProxy's usual one
-	if !slices.Contains(methods, string(ctx.Method())) {
-		ctx.Response.Header.Set(fasthttp.HeaderAllow, strings.Join(methods, ", "))
-		return webPage{}, awa.Faultf(wire.CodeMethod, "%s does not take %s: use GET", path, awa.Clip(string(ctx.Method())))
+	if !ctx.IsGet() && !ctx.IsHead() && !ctx.IsOptions() { // the last is HAProxy's usual one
+		return wrongMethod(ctx, "GET, HEAD, OPTIONS")
 	}
-	switch path {
-	case pathMetrics:
-		body, media, err := w.metrics.get(w.pages.Metrics)
-		return webPage{body, media, fasthttp.StatusOK}, err
-	case pathTargets:
-		body, media, err := w.targets.get(func() ([]byte, string, error) {
-			body, err := w.pages.Targets()
-			return body, jsonType, err
-		})
-		return webPage{body, media, fasthttp.StatusOK}, err
-	case pathCheck:
-		return w.check(ctx)
-	case pathHealthy:
-		return w.healthy(ctx)
+	body, media, err := w.page(ctx, path)
+	ctx.SetContentType(media)
+	switch {
+	case err != nil, ctx.IsOptions(): // without a body, as HEAD
+	case len(body) <= pageBytes:
+		ctx.Response.SetBodyRaw(body)
+	default:
+		w.send(ctx, bytes.NewReader(body), len(body), result{&body[0], len(body)})
 	}
-	return w.index(ctx)
+	return err
 }
 
 // maxParams is how many parameters a query may have.
 const maxParams = 1000
 
-// queryOf reads the query.
-func queryOf(ctx *fasthttp.RequestCtx) ([]Param, error) {
+// page makes a page, and sets its status and headers.
+func (w *web) page(ctx *fasthttp.RequestCtx, path string) (body []byte, media string, err error) {
+	switch path {
+	case pathMetrics:
+		return w.metrics.get(w.pages.Metrics)
+	case pathTargets:
+		return w.targets.get(func() ([]byte, string, error) {
+			body, err := w.pages.Targets()
+			return body, jsonType, err
+		})
+	}
 	var query []Param
 	for name, value := range ctx.QueryArgs().All() {
 		query = append(query, Param{string(name), string(value)})
 	}
 	if len(query) > maxParams {
-		return nil, awa.Faultf(awa.ErrBadInput, "the query has %d parameters: at most %d are allowed", len(query), maxParams)
+		return nil, "", badInput("the query has %d parameters: at most %d are allowed", len(query), maxParams)
 	}
-	return query, nil
+	ctx.Response.Header.Set(fasthttp.HeaderCacheControl, "no-store")
+	found := CheckResult{Line: []byte("ok\n"), OK: true}
+	switch path {
+	case pathIndex:
+		return w.index(&ctx.Response.Header, query)
+	case pathCheck:
+		found, err = w.pages.Check(query)
+	case pathHealthy:
+		if why := w.pages.Healthy(); why != nil {
+			found = CheckResult{Line: []byte(awa.CleanText(why.Error()) + "\n")}
+		}
+	}
+	if !found.OK {
+		ctx.SetStatusCode(fasthttp.StatusServiceUnavailable)
+	}
+	return found.Line, plainText, err
 }
 
-// index serves the status page. Its headers forbid caching, framing and sending a referrer.
-func (w *web) index(ctx *fasthttp.RequestCtx) (webPage, error) {
-	query, err := queryOf(ctx)
-	if err != nil {
-		return webPage{}, err
-	}
+// index makes the status page. Its headers forbid framing and sending a referrer.
+func (w *web) index(head *fasthttp.ResponseHeader, query []Param) (body []byte, media string, err error) {
 	p, err := w.pages.Page(query)
 	if err != nil {
-		return webPage{}, err
+		return nil, "", err
 	}
-	head := &ctx.Response.Header
-	head.Set(fasthttp.HeaderCacheControl, "no-store")
 	head.Set(fasthttp.HeaderContentSecurityPolicy, p.Policy)
 	head.Set(fasthttp.HeaderXContentTypeOptions, "nosniff")
 	head.Set(fasthttp.HeaderReferrerPolicy, "no-referrer")
 	if p.Refresh > 0 {
 		head.Set("Refresh", strconv.Itoa(int(p.Refresh.Seconds())))
 	}
-	return webPage{p.Body, p.MediaType, fasthttp.StatusOK}, nil
-}
-
-// check answers a health check, and forbids caching.
-func (w *web) check(ctx *fasthttp.RequestCtx) (webPage, error) {
-	query, err := queryOf(ctx)
-	if err != nil {
-		return webPage{}, err
-	}
-	r, err := w.pages.Check(query)
-	if err != nil {
-		return webPage{}, err
-	}
-	ctx.Response.Header.Set(fasthttp.HeaderCacheControl, "no-store")
-	if !r.OK {
-		return webPage{r.Line, plainText, fasthttp.StatusServiceUnavailable}, nil
-	}
-	return webPage{r.Line, plainText, fasthttp.StatusOK}, nil
-}
-
-// healthy reports whether this agent itself works.
-func (w *web) healthy(ctx *fasthttp.RequestCtx) (webPage, error) {
-	ctx.Response.Header.Set(fasthttp.HeaderCacheControl, "no-store")
-	if err := w.pages.Healthy(); err != nil {
-		return webPage{[]byte(awa.CleanText(err.Error()) + "\n"), plainText, fasthttp.StatusServiceUnavailable}, nil
-	}
-	return webPage{[]byte("ok\n"), plainText, fasthttp.StatusOK}, nil
+	return p.Body, p.MediaType, nil
 }
 
 // A page is cached for freshFactor times as long as it took to make, up to freshMost. So repeated requests use at most
