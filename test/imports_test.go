@@ -70,7 +70,7 @@ var owner = map[string][]string{
 	"github.com/valyala/fasthttp":            {"pkg/api/server"},
 	"github.com/yuin/goldmark":               {"packaging/manual"},
 	"go.etcd.io/bbolt":                       {"pkg/store"},
-	"golang.org/x/sync":                      {"pkg/consensus", "pkg/replica", "pkg/daemon", "pkg/watch"},
+	"golang.org/x/sync":                      {"pkg/api", "pkg/consensus", "pkg/replica", "pkg/daemon", "pkg/watch"},
 	"golang.org/x/term":                      {"agent", "check"},
 	"golang.org/x/text":                      {"pkg/inventory", "pkg/report", "pkg/store"},
 	"go.yaml.in/yaml/v3":                     {"pkg/inventory"},

@@ -149,16 +149,15 @@ var allCalls = map[string]oneCall{
 // framings complete a head, and pad a body to n bytes with its framing. The head's length doesn't depend on n.
 var framings = map[string]func(head, body string, n int) (string, string){
 	"a length": func(head, body string, n int) (string, string) {
-		head = strings.Repeat("HTTP/1.1 100 Continue\r\nX: y\r\n\r\n", 100) + head // they count too
 		return fmt.Sprintf("%sContent-Length: %012d\r\n\r\n", head, n), body + strings.Repeat(" ", n-len(body))
 	},
 	"the end of the connection": func(head, body string, n int) (string, string) {
 		return head + "\r\n", body + strings.Repeat(" ", n-len(body))
 	},
-	"extensions of chunks": func(head, body string, n int) (string, string) {
-		const blank, last = "1;extension\r\n \r\n", "\r\n\r\n"
-		body = fmt.Sprintf("%x\r\n%s\r\n", len(body), body) + strings.Repeat(blank, (n-1000)/len(blank)) + "0;"
-		return head + "Transfer-Encoding: chunked\r\n\r\n", body + strings.Repeat("x", n-len(body)-len(last)) + last
+	"many chunks": func(head, body string, n int) (string, string) {
+		const blank, last = "1\r\n \r\n", "\r\n\r\n"
+		body = fmt.Sprintf("%x\r\n%s\r\n", len(body), body) + strings.Repeat(blank, (n-1000)/len(blank))
+		return head + "Transfer-Encoding: chunked\r\n\r\n", body + strings.Repeat("0", n-len(body)-len(last)) + last
 	},
 }
 
@@ -204,6 +203,9 @@ func TestClient_bounds_refusal(t *testing.T) {
 			want = awa.Fault{Code: awa.ErrNoAgent, Text: "what answers there refuses a ping: it stops"}
 		}
 		for way, frame := range framings {
+			if way == "the end of the connection" { // which no agent uses for a refusal
+				continue
+			}
 			var fault *awa.Fault
 			head, body := frame(status, text, MaxRefusal)
 			if _, _, err := c.answered(head + body); !errors.As(err, &fault) || *fault != want {

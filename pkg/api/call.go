@@ -6,8 +6,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"net"
+	"net/netip"
 	"strconv"
 	"strings"
 	"time"
@@ -19,35 +19,69 @@ import (
 	"are-we-alive/pkg/awa"
 )
 
+// request is what call sends.
+type request struct {
+	method, path, query string // method GET when ""
+	body                any    // encoded as JSON when not nil
+	key                 string
+	hops                int
+	bound               Bound // of its answer
+	fresh               bool
+	once                bool     // never retried by call
+	newcomer            bool     // omit the caller's cluster, history and state
+	raftTo              string   // for a Raft stream: the expected agent's uid
+	conn                net.Conn // opened for this request; nil when there is none yet
+}
+
+// The HTTP methods and status codes that the calls use.
+const (
+	methodGet       = "GET"
+	methodPost      = "POST"
+	statusOK        = 200
+	statusSwitching = 101
+)
+
 // call sends a request and passes a successful answer to read. An error from read means that the peer is not an agent.
 // If a pooled connection turns out to be dead and the request is safe to repeat, call retries once.
 func (c *Client) call(ctx context.Context, addr string, req request, read func(*response) error) error {
-	ctx, cancel := inTime(ctx)
+	ctx, cancel := context.WithTimeout(ctx, MaxTime)
 	defer cancel()
-	round := c.pool.now()
-	if !req.fresh {
-		if conn := c.kept(addr, req); conn != nil {
-			err := c.use(ctx, conn, round, addr, req, read)
-			var dead *awa.PingError
-			// A forbidden request was not processed, so it can be retried. The connection's key may have been removed.
-			forbidden := errors.Is(err, awa.ErrForbidden) && c.cfg.Secure != nil && ctx.Err() == nil
-			if !forbidden && (!errors.As(err, &dead) || ctx.Err() != nil || errors.Is(err, context.DeadlineExceeded) ||
-				req.once) {
-				return err
-			}
+	round := c.pool.round.Load()
+	use := func(conn net.Conn) error {
+		br := c.readers.Get().(*bufio.Reader)
+		defer c.readers.Put(br)
+		br.Reset(conn)
+		usable, err := c.exchange(ctx, conn, br, addr, req, read)
+		if usable && br.Buffered() == 0 {
+			c.pool.put(addr, conn, round)
+		} else {
+			conn.Close()
+		}
+		return err
+	}
+	if conn := c.kept(addr, req); conn != nil {
+		err := use(conn)
+		_, dead := errors.AsType[*awa.PingError](err)
+		// A forbidden request was not processed, so it can be retried. The connection's key may have been removed.
+		forbidden := errors.Is(err, awa.ErrForbidden) && c.cfg.Secure != nil
+		if again := dead && !req.once || forbidden; !again || ctx.Err() != nil || errors.Is(err, errNoAnswer) {
+			return err
 		}
 	}
 	began := time.Now()
 	conn, waited, err := c.dial(ctx, addr, "", req.conn)
 	if err == nil {
-		err = c.use(ctx, conn, round, addr, req, read)
+		err = use(conn)
 	}
-	return c.ownDelay(err, waited, began)
+	return ownDelay(err, waited, began)
 }
 
 // kept takes a connection from the pool, or returns nil. For a request that must not be repeated, it skips connections
 // that the agent has closed, because a failure would leave the outcome unknown.
 func (c *Client) kept(addr string, req request) net.Conn {
+	if req.fresh {
+		return nil
+	}
 	conn := c.pool.get(addr)
 	for conn != nil && req.once && !stillOpen(conn) {
 		conn.Close()
@@ -56,36 +90,10 @@ func (c *Client) kept(addr string, req request) net.Conn {
 	return conn
 }
 
-// use sends a request over conn, and returns conn to the pool if it is reusable. For round, see pool.now.
-func (c *Client) use(ctx context.Context, conn net.Conn, round int, addr string, req request,
-	read func(*response) error) error {
-	br := c.reader(conn)
-	release := bound(ctx, conn)
-	whole, err := c.exchange(conn, br, hostOf(conn, addr), req, read)
-	givenUp(ctx, err)
-	good := release() && whole && br.Buffered() == 0
-	c.readers.Put(br)
-	if good {
-		c.pool.put(addr, conn, round)
-	} else {
-		conn.Close()
-	}
-	return err
-}
-
-// givenUp marks err as a cancellation if ctx was canceled. bound makes cancellations look like read timeouts.
-func givenUp(ctx context.Context, err error) {
-	var ping *awa.PingError
-	if errors.As(err, &ping) && errors.Is(ctx.Err(), context.Canceled) {
-		ping.Err = context.Canceled
-	}
-}
-
-// exchange writes a request and reads its answer. It reports whether the answer
-// was read whole and the connection may serve another request.
-func (c *Client) exchange(w io.Writer, br *bufio.Reader, host string, req request,
-	read func(*response) error) (whole bool, err error) {
-	raw, err := c.encode(host, req)
+// exchange writes a request and reads its answer from br, within ctx. It reports whether conn can be used further.
+func (c *Client) exchange(ctx context.Context, conn net.Conn, br *bufio.Reader, addr string, req request,
+	read func(*response) error) (usable bool, err error) {
+	raw, err := c.encode(hostOf(conn, addr), req)
 	if err != nil {
 		return false, err
 	}
@@ -93,30 +101,27 @@ func (c *Client) exchange(w io.Writer, br *bufio.Reader, host string, req reques
 	if req.raftTo != "" {
 		want = statusSwitching
 	}
-	_, err = w.Write(raw)
+	release := bound(ctx, conn)
 	var a *response
-	if err == nil {
+	if _, err = conn.Write(raw); err == nil {
 		a, err = readResponse(br, req.bound.Bytes, want)
 	}
-	if err != nil {
-		return false, &awa.PingError{Stage: stageOf(err), Err: plain(err)}
-	}
-	whole = !a.last
-	if a.status != want {
-		return whole, refusal(a)
+	usable = release() && err == nil && !a.last
+	_, coded := errors.AsType[awa.Code](err)
+	switch {
+	case err != nil && ctx.Err() == context.Canceled: // bound makes it look like a timeout
+		return false, &awa.PingError{Stage: awa.StageReply, Err: context.Canceled}
+	case coded && !errors.Is(err, errNoAgent): // see ClientConfig.Secure
+		return false, &awa.PingError{Stage: awa.StageTLS, Err: plain(err)}
+	case err != nil:
+		return false, &awa.PingError{Stage: awa.StageReply, Err: plain(err)}
+	case a.status != want:
+		return usable, refusal(a)
 	}
 	if err := read(a); err != nil {
-		return false, &awa.PingError{Stage: awa.StageReply, Err: err}
+		return false, &awa.PingError{Stage: awa.StageReply, Err: notOurs(err)}
 	}
-	return whole, nil
-}
-
-// stageOf returns the stage of a read or write error. See ClientConfig.Secure.
-func stageOf(err error) awa.Stage {
-	if _, refused := errors.AsType[awa.Code](err); refused && !errors.Is(err, errNoAgent) {
-		return awa.StageTLS
-	}
-	return awa.StageReply
+	return usable, nil
 }
 
 // refusal converts an error answer to an error, and sanitizes its message.
@@ -134,8 +139,16 @@ func refusal(a *response) error {
 
 // encode returns a request as it is sent.
 func (c *Client) encode(host string, req request) (raw []byte, err error) {
-	headers := make([]wire.Header, 0, 10)
-	add := func(name, value string) { headers = append(headers, wire.Header{Name: name, Value: value}) }
+	target := strings.TrimSuffix(req.path+"?"+req.query, "?")
+	raw = fmt.Appendf(make([]byte, 0, 512), "%s %s HTTP/1.1\r\n", cmp.Or(req.method, methodGet), target)
+	var wrong error
+	add := func(name, value string) { // unless the value is empty
+		if strings.ContainsFunc(value, unicode.IsControl) { // prevents header injection
+			wrong = awa.Faultf(awa.ErrBadInput, "the header %s can't contain the control character in %q", name, value)
+		} else if value != "" {
+			raw = append(raw, name+": "+value+"\r\n"...)
+		}
+	}
 	add("Host", host)
 	add("User-Agent", "are-we-alive/"+awa.Version)
 	if c.cfg.Caller != nil {
@@ -143,14 +156,12 @@ func (c *Client) encode(host string, req request) (raw []byte, err error) {
 		if req.newcomer {
 			caller = awa.Caller{UID: caller.UID, Instance: caller.Instance, Addr: caller.Addr}
 		}
-		headers = wire.AppendCaller(headers, caller)
+		wire.AddCaller(caller, add)
 	}
 	if req.hops > 0 {
 		add(wire.HeaderHops, strconv.Itoa(req.hops))
 	}
-	if req.key != "" {
-		add(wire.HeaderKey, req.key)
-	}
+	add(wire.HeaderKey, req.key)
 	if req.raftTo != "" {
 		add(wire.HeaderTo, req.raftTo)
 		add("Connection", "Upgrade")
@@ -166,23 +177,20 @@ func (c *Client) encode(host string, req request) (raw []byte, err error) {
 	if req.method == methodPost {
 		add("Content-Length", strconv.Itoa(len(body)))
 	}
-	target := strings.TrimSuffix(req.path+"?"+req.query, "?")
-	raw = fmt.Appendf(make([]byte, 0, 512), "%s %s HTTP/1.1\r\n", cmp.Or(req.method, methodGet), target)
-	for _, h := range headers {
-		if strings.ContainsFunc(h.Value, unicode.IsControl) { // prevents header injection
-			return nil, awa.Faultf(awa.ErrBadInput, "the header %s can't contain the control character in %q", h.Name, h.Value)
-		}
-		for _, part := range []string{h.Name, ": ", h.Value, "\r\n"} {
-			raw = append(raw, part...)
-		}
-	}
-	return append(append(raw, "\r\n"...), body...), nil
+	return append(append(raw, "\r\n"...), body...), wrong
 }
 
-func (c *Client) reader(conn net.Conn) *bufio.Reader {
-	if r, ok := c.readers.Get().(*bufio.Reader); ok {
-		r.Reset(conn)
-		return r
+// hostOf returns the Host header for a request: an IP address, or addr if the connection is not TCP. It avoids names
+// because older agents without a key refuse unknown ones, and an agent can't know all its aliases.
+func hostOf(conn net.Conn, addr string) string {
+	at, err := netip.ParseAddrPort(addr)
+	if err != nil {
+		tcp, ok := conn.RemoteAddr().(*net.TCPAddr)
+		if !ok || !tcp.AddrPort().IsValid() {
+			return addr
+		}
+		at = tcp.AddrPort()
 	}
-	return bufio.NewReader(conn)
+	// The zone means something on this machine alone (RFC 6874, section 4).
+	return netip.AddrPortFrom(at.Addr().Unmap().WithZone(""), at.Port()).String()
 }

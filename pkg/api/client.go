@@ -9,12 +9,14 @@ import (
 	"math"
 	"net"
 	"net/url"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
 	"time"
 
 	"github.com/goccy/go-json"
+	"golang.org/x/sync/semaphore"
 
 	"are-we-alive/pkg/api/internal/wire"
 	"are-we-alive/pkg/awa"
@@ -28,7 +30,7 @@ type ClientConfig struct {
 	// the client and 23 KiB on the server. Every sweep reopens the connections that were not kept.
 	MaxIdle int
 	// MaxOpen limits the file descriptors of all connections, including pending ones, idle ones and Raft streams; 0
-	// means no limit. At the limit, a call closes the longest-idle connection, or waits if none is idle. If it times
+	// means no limit. At the limit, a call closes an idle connection, or waits if none is idle. If it times
 	// out while waiting, it fails with awa.ErrShortage.
 	MaxOpen int
 	// MaxHeld limits the sum of idle connections and pending StartPing and StartConnect attempts; 0 means no limit. It
@@ -58,7 +60,6 @@ type Dial func(ctx context.Context, network, addr string) (net.Conn, error)
 type Client struct {
 	cfg       ClientConfig
 	pool      pool
-	permits   *permits
 	names     *Names
 	connector *connector // nil if every dial needs its own goroutine
 	readers   sync.Pool  // *bufio.Reader
@@ -66,22 +67,20 @@ type Client struct {
 
 // NewClient makes a client; it opens nothing yet.
 func NewClient(cfg ClientConfig) *Client {
-	cfg.MaxIdle = cmp.Or(cfg.MaxIdle, 2000)
-	cfg.KeepIdle = cmp.Or(cfg.KeepIdle, 2*time.Minute)
-	var own *connector
-	if cfg.Dial == nil && cfg.MaxOpen == 0 {
-		own = new(connector)
+	c := &Client{cfg: cfg, names: cfg.Names, pool: pool{idle: map[string][]*idleConn{}, most: cmp.Or(cfg.MaxIdle, 2000),
+		room: cmp.Or(cfg.MaxHeld, math.MaxInt), keep: cmp.Or(cfg.KeepIdle, 2*time.Minute)}}
+	c.readers.New = func() any { return bufio.NewReader(nil) }
+	if cfg.MaxOpen > 0 {
+		c.pool.permits = semaphore.NewWeighted(int64(cfg.MaxOpen))
+	} else if cfg.Dial == nil {
+		c.connector = new(connector)
 	}
 	if cfg.Dial == nil {
-		cfg.Dial = new(net.Dialer).DialContext
+		c.cfg.Dial = new(net.Dialer).DialContext
 	}
-	c := &Client{cfg: cfg, connector: own, names: cfg.Names,
-		pool: pool{most: cfg.MaxIdle, keep: cfg.KeepIdle, room: cmp.Or(cfg.MaxHeld, math.MaxInt)}}
 	if c.names == nil {
 		c.names = NewNames(nil)
 	}
-	c.permits = newPermits(cfg.MaxOpen, c.pool.dropOldest)
-	c.pool.wanted = c.permits.wanted
 	return c
 }
 
@@ -122,7 +121,7 @@ func ask[B, T any](ctx context.Context, c *Client, addr string, req request,
 		if wrong == nil {
 			result = v
 		}
-		return notOurs(wrong)
+		return wrong
 	})
 	return result, err
 }
@@ -175,6 +174,9 @@ func (c *Client) Probe(ctx context.Context, addr string, ids []uint64, within ti
 	})
 }
 
+// page caps limit at most, which is also the default for 0.
+func page(limit, most int) int { return min(cmp.Or(max(limit, 0), most), most) }
+
 // Sync returns up to limit changes after a list position. It never returns more than MaxChanges, even if limit is 0;
 // call it again for more. awa.ErrDiverged means that the agent's list has a different digest at that state. A zero
 // digest is not compared.
@@ -190,28 +192,19 @@ func (c *Client) Fetch(ctx context.Context, addr string, since awa.Position, lim
 
 func (c *Client) sync(ctx context.Context, addr string, since awa.Position, limit int,
 	newcomer bool) (awa.ChangeSet, error) {
-	limit = page(limit)
+	limit = page(limit, MaxChanges)
 	req := request{path: wire.PathSync, query: fmt.Sprintf("state=%d&limit=%d", since.State, limit),
 		bound: ChangesBound(limit), newcomer: newcomer}
 	if since.Digest != (awa.Digest{}) {
 		req.query += "&digest=" + since.Digest.String()
 	}
-	return ask(ctx, c, addr, req, func(all []wire.Change, r *response) (a awa.ChangeSet, err error) {
-		a.Cluster = r.value(wire.HeaderCluster)
-		if a.History, err = awa.ParseHistory(r.value(wire.HeaderHistory)); err != nil {
-			return a, err
-		}
-		if a.State, err = strconv.ParseUint(r.value(wire.HeaderState), 10, 64); err != nil {
-			return a, fmt.Errorf("the header %s must be a number", wire.HeaderState)
-		}
-		if a.Digest, err = awa.ParseDigest(r.value(wire.HeaderDigest)); err != nil {
-			return a, err
-		}
+	return ask(ctx, c, addr, req, func(all []wire.Change, r *response) (awa.ChangeSet, error) {
+		a, err := wire.ListOf(r.value)
 		a.Changes = make([]awa.Change, len(all))
 		for i := range all {
 			a.Changes[i] = awa.Change(all[i])
 		}
-		return a, a.Check(since.State, limit)
+		return a, cmp.Or(err, a.Check(since.State, limit))
 	})
 }
 
@@ -220,13 +213,17 @@ func (c *Client) Push(ctx context.Context, addr string, ch awa.Change) error {
 	return c.call(ctx, addr, request{
 		method: methodPost, path: wire.PathPush, bound: PushBound(),
 		body: wire.PushBody{ID: ch.ID, Action: ch.Action, Data: ch.Data, Index: ch.Index, Term: ch.Term, Key: ch.Key},
-	}, func(r *response) error {
-		switch strings.TrimSpace(string(r.body)) {
-		case wire.PushApplied, wire.PushHeld:
-			return nil
+	}, oneOf(wire.PushApplied, wire.PushHeld))
+}
+
+// oneOf returns a reader for call that accepts only the given bodies.
+func oneOf(bodies ...string) func(*response) error {
+	return func(r *response) error {
+		if !slices.Contains(bodies, strings.TrimSpace(string(r.body))) {
+			return errors.New("unexpected reply")
 		}
-		return notOurs(errors.New("unexpected reply to a change"))
-	})
+		return nil
+	}
 }
 
 // Edit sends an edit to an agent, which forwards it to the leader. hops counts the forwards so far. After a DELETE the
@@ -250,7 +247,7 @@ func (c *Client) Edit(ctx context.Context, addr string, e awa.Edit, hops int) (u
 // Changes asks for the change log after a state, at most limit, as Sync does.
 // Its changes come without Raft index, term and key.
 func (c *Client) Changes(ctx context.Context, addr string, since uint64, limit int) (awa.ChangeSet, error) {
-	limit = page(limit)
+	limit = page(limit, MaxChanges)
 	req := request{path: wire.PathChanges, query: fmt.Sprintf("since=%d&limit=%d", since, limit), bound: ChangesBound(limit)}
 	return ask(ctx, c, addr, req, func(body wire.ChangesBody, _ *response) (awa.ChangeSet, error) {
 		a := awa.ChangeSet{Cluster: body.Cluster, History: body.History, State: body.State}
@@ -264,18 +261,21 @@ func (c *Client) Changes(ctx context.Context, addr string, since uint64, limit i
 // DialRaft opens a Raft stream to the agent with the given uid. It returns awa.ErrOtherAgent if a different agent
 // answers, because Raft would attribute that agent's vote to uid.
 func (c *Client) DialRaft(ctx context.Context, addr, uid string) (net.Conn, error) {
-	ctx, cancel := inTime(ctx)
+	ctx, cancel := context.WithTimeout(ctx, MaxTime)
 	defer cancel()
 	conn, _, err := c.dial(ctx, addr, uid, nil)
 	if err != nil {
 		return nil, err
 	}
 	stream := &streamConn{conn, bufio.NewReader(conn)}
-	release := bound(ctx, conn)
 	req := request{path: wire.PathRaft, method: methodPost, raftTo: uid, bound: RaftBound()}
-	_, err = c.exchange(conn, stream.r, hostOf(conn, addr), req, isRaft)
-	givenUp(ctx, err)
-	if !release() && err == nil {
+	usable, err := c.exchange(ctx, conn, stream.r, addr, req, func(r *response) error {
+		if !strings.EqualFold(r.value("Upgrade"), wire.RaftProtocol) {
+			return errors.New("it switches to another protocol")
+		}
+		return nil
+	})
+	if !usable && err == nil {
 		err = &awa.PingError{Stage: awa.StageReply, Err: cmp.Or(plain(ctx.Err()), errClosed)}
 	}
 	if err != nil {
@@ -283,34 +283,4 @@ func (c *Client) DialRaft(ctx context.Context, addr, uid string) (net.Conn, erro
 		return nil, err
 	}
 	return stream, nil
-}
-
-// request is what call sends.
-type request struct {
-	method, path, query string // method GET when ""
-	body                any    // encoded as JSON when not nil
-	key                 string
-	hops                int
-	bound               Bound // of its answer
-	fresh               bool
-	once                bool     // never retried by call
-	newcomer            bool     // omit the caller's cluster, history and state
-	raftTo              string   // for a Raft stream: the expected agent's uid
-	conn                net.Conn // opened for this request; nil when there is none yet
-}
-
-// The HTTP methods and status codes that the calls use.
-const (
-	methodGet       = "GET"
-	methodPost      = "POST"
-	statusOK        = 200
-	statusSwitching = 101
-)
-
-// isRaft returns an error unless the answer upgrades to a Raft stream.
-func isRaft(r *response) error {
-	if !r.has("Upgrade", wire.RaftProtocol) {
-		return notOurs(errors.New("it switches to another protocol"))
-	}
-	return nil
 }

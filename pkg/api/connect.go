@@ -6,6 +6,7 @@ import (
 	"errors"
 	"net"
 	"net/netip"
+	"slices"
 	"time"
 
 	"are-we-alive/pkg/awa"
@@ -31,7 +32,7 @@ func (c *Client) connect(ctx context.Context, host string, port awa.Port) (net.C
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	a := &attempts{c: c, ctx: ctx, host: host, port: port, known: map[string]bool{}, done: make(chan dialed)}
+	a := &attempts{c: c, ctx: ctx, host: host, port: port, done: make(chan *attempt)}
 	return a.run()
 }
 
@@ -46,23 +47,18 @@ type attempts struct {
 	host string
 	port awa.Port
 
-	known   map[string]bool // all addresses seen so far
-	queue   []string        // those that were not tried yet
-	running []running       // the oldest first
-	done    chan dialed
+	addrs   []string   // all that are known so far
+	tried   int        // how many of them
+	running []*attempt // the oldest first
+	done    chan *attempt
 }
 
-// running is an attempt that is under way.
-type running struct {
+// attempt is the connecting to one address.
+type attempt struct {
 	addr   string
 	cancel context.CancelFunc
-}
-
-// dialed is the result of an attempt.
-type dialed struct {
-	addr string
-	conn net.Conn
-	err  error
+	conn   net.Conn
+	err    error
 }
 
 // run returns the first connection that succeeds. If the lookup is slow, it starts with the cached addresses.
@@ -78,7 +74,7 @@ func (a *attempts) run() (net.Conn, error) {
 		case <-looking:
 			looking = nil
 			addrs, err := a.c.names.result(a.host)
-			if err != nil && len(a.known) == 0 {
+			if err != nil && len(a.addrs) == 0 {
 				failure = lookupError(err)
 			}
 			a.add(addrs)
@@ -87,7 +83,7 @@ func (a *attempts) run() (net.Conn, error) {
 		case <-next.C:
 			a.try()
 		case d := <-a.done:
-			a.drop(d.addr)
+			a.running = slices.DeleteFunc(a.running, func(r *attempt) bool { return r == d })
 			if d.err == nil {
 				a.c.names.answered(a.host, d.addr)
 				return d.conn, nil
@@ -111,9 +107,8 @@ func (a *attempts) run() (net.Conn, error) {
 // add queues the addresses that are new, and tries one unless one is being tried.
 func (a *attempts) add(addrs []string) {
 	for _, addr := range addrs {
-		if !a.known[addr] {
-			a.known[addr] = true
-			a.queue = append(a.queue, addr)
+		if !slices.Contains(a.addrs, addr) {
+			a.addrs = append(a.addrs, addr)
 		}
 	}
 	if len(a.running) == 0 {
@@ -124,41 +119,30 @@ func (a *attempts) add(addrs []string) {
 // try tries the next address. If too many attempts are under way, it cancels the
 // oldest one.
 func (a *attempts) try() {
-	if len(a.queue) == 0 {
+	if a.tried == len(a.addrs) {
 		return
 	}
 	if len(a.running) == addressesAtOnce {
 		a.running[0].cancel()
 		a.running = a.running[1:]
 	}
-	addr := a.queue[0]
-	a.queue = a.queue[1:]
 	ctx, cancel := context.WithCancel(a.ctx)
-	a.running = append(a.running, running{addr, cancel})
+	d := &attempt{addr: a.addrs[a.tried], cancel: cancel}
+	a.running = append(a.running, d)
+	a.tried++
 	go func() {
-		conn, err := a.c.cfg.Dial(ctx, "tcp", awa.Addr(addr, a.port))
+		d.conn, d.err = a.c.cfg.Dial(ctx, "tcp", awa.Addr(d.addr, a.port))
 		if ctx.Err() == nil {
 			select {
-			case a.done <- dialed{addr, conn, err}:
+			case a.done <- d:
 				return
 			case <-ctx.Done():
 			}
 		}
-		if err == nil {
-			conn.Close()
+		if d.err == nil {
+			d.conn.Close()
 		}
 	}()
-}
-
-// drop removes a finished attempt from running.
-func (a *attempts) drop(addr string) {
-	for i, r := range a.running {
-		if r.addr == addr {
-			r.cancel()
-			a.running = append(a.running[:i:i], a.running[i+1:]...)
-			return
-		}
-	}
 }
 
 // lookupError is the error of a name that can't be looked up.

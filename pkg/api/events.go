@@ -1,7 +1,6 @@
 package api
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -16,9 +15,7 @@ import (
 // Events returns the events that an agent recorded. It returns at most MaxEvents, even if q.Limit is 0, and may return
 // fewer. To get all, repeat the call with q.After set to EventSet.Through until that stops growing.
 func (c *Client) Events(ctx context.Context, addr string, q awa.EventQuery) (set awa.EventSet, err error) {
-	if q.Limit <= 0 || q.Limit > MaxEvents {
-		q.Limit = MaxEvents
-	}
+	q.Limit = page(q.Limit, MaxEvents)
 	query := url.Values{"limit": {strconv.Itoa(q.Limit)}, "after": {strconv.FormatUint(q.After, 10)}}
 	if len(q.Nodes) > 0 {
 		query["node"] = q.Nodes
@@ -58,20 +55,13 @@ func eventsError(addr string, err error) error {
 // Goodbye tells an agent that the caller is being stopped.
 func (c *Client) Goodbye(ctx context.Context, addr string, why awa.StopReason) error {
 	req := request{method: methodPost, path: wire.PathGoodbye, body: wire.GoodbyeBody{Reason: why}, bound: PushBound()}
-	return c.call(ctx, addr, req, taken)
+	return c.call(ctx, addr, req, oneOf("{}"))
 }
 
 // Notify asks an agent to send a notification, and returns once it is sent. Agents of older releases refuse.
 func (c *Client) Notify(ctx context.Context, addr string, n awa.Notice) error {
-	return c.call(ctx, addr, request{method: methodPost, path: wire.PathNotify, body: n, bound: PushBound()}, taken)
-}
-
-// taken checks that an answer is the empty acknowledgment, {}.
-func taken(r *response) error {
-	if string(bytes.TrimSpace(r.body)) != "{}" {
-		return notOurs(errors.New("unexpected reply"))
-	}
-	return nil
+	req := request{method: methodPost, path: wire.PathNotify, body: n, bound: PushBound()}
+	return c.call(ctx, addr, req, oneOf("{}"))
 }
 
 // Notified returns nothing.

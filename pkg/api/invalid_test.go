@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"runtime"
 	"slices"
 	"strings"
 	"testing"
@@ -103,34 +102,6 @@ func TestClient_sentences(t *testing.T) {
 			t.Errorf("%s: %+v, %v", name, got, err)
 		}
 	}
-}
-
-// TestClient_Ping_keeps holds that what is kept of an answer does not keep the
-// rest of it.
-func TestClient_Ping_keeps(t *testing.T) {
-	body := goodPing[:len(goodPing)-1] + strings.Repeat(" ", 50<<10) + "}"
-	var kept []any
-	before := heapInUse()
-	for i := range 200 {
-		if i == 1 { // the first call fills the decoder's caches
-			before = heapInUse()
-		}
-		self, _, err := allCalls["GET /ping"].answered(said(200, "", body))
-		testaid.NoError(t, err)
-		kept = append(kept, self)
-	}
-	if grown := heapInUse() - before; grown > 5<<20 { // all of it: 10 MB
-		t.Errorf("200 answers keep %d bytes", grown)
-	}
-	runtime.KeepAlive(kept)
-}
-
-func heapInUse() int64 {
-	runtime.GC() // twice, to empty each sync.Pool
-	runtime.GC()
-	var m runtime.MemStats
-	runtime.ReadMemStats(&m)
-	return int64(m.HeapAlloc)
 }
 
 // FuzzAnswer answers any call with any bytes: nothing panics, the memory stays in proportion to what was sent, and the

@@ -5,8 +5,8 @@ import (
 	"errors"
 	"log/slog"
 	"net"
-	"net/netip"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -184,29 +184,15 @@ func (n *Names) answered(host, addr string) {
 // inOrder sorts addresses as RFC 8305, section 4, says: the address families alternate.
 // The address that answered last comes first.
 func inOrder(addrs []string, good string) []string {
-	var families [2][]string
-	for _, addr := range addrs {
-		family := 0
-		if isV6(addr) != isV6(addrs[0]) {
-			family = 1
-		}
-		families[family] = append(families[family], addr)
+	addrs = slices.Clone(addrs)
+	if i := slices.Index(addrs, good); i > 0 {
+		addrs[0], addrs[i] = good, addrs[0]
 	}
-	all := make([]string, 0, len(addrs))
-	if slices.Contains(addrs, good) {
-		all = append(all, good)
-	}
-	for i := range max(len(families[0]), len(families[1])) {
-		for _, family := range families {
-			if i < len(family) && family[i] != good {
-				all = append(all, family[i])
-			}
+	for i := 1; i < len(addrs); i++ {
+		differs := func(addr string) bool { return strings.Contains(addr, ":") != strings.Contains(addrs[i-1], ":") }
+		if j := slices.IndexFunc(addrs[i:], differs); j > 0 {
+			addrs[i], addrs[i+j] = addrs[i+j], addrs[i]
 		}
 	}
-	return all
-}
-
-func isV6(addr string) bool {
-	ip, err := netip.ParseAddr(addr)
-	return err == nil && ip.Is6()
+	return addrs
 }

@@ -4,8 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net"
-	"net/netip"
 
 	"are-we-alive/pkg/api/internal/wire"
 	"are-we-alive/pkg/awa"
@@ -36,7 +34,7 @@ func (c *Client) nodes(ctx context.Context, addr string, newcomer bool) (awa.Nod
 
 // replay makes an agent's node list from its changes.
 func (c *Client) replay(ctx context.Context, addr string) (awa.NodeSet, error) {
-	ctx, cancel := inTime(ctx)
+	ctx, cancel := context.WithTimeout(ctx, MaxTime)
 	defer cancel()
 	list := awa.NewList()
 	for {
@@ -66,20 +64,4 @@ func apply(list *awa.List, page awa.ChangeSet) error {
 	}
 	draft.Commit()
 	return awa.CheckNodes(list.Nodes())
-}
-
-// hostOf returns the Host header for a request: the connection's remote address, or addr if it is not TCP. It avoids
-// names because agents without a key refuse unknown ones, which could come from a web page, and an agent can't know all
-// its aliases in /etc/hosts and DNS.
-func hostOf(conn net.Conn, addr string) string {
-	if at, err := netip.ParseAddrPort(addr); err == nil && at.Addr().Zone() == "" && !at.Addr().Is4In6() {
-		return addr
-	}
-	tcp, ok := conn.RemoteAddr().(*net.TCPAddr)
-	if !ok || !tcp.AddrPort().IsValid() {
-		return addr
-	}
-	at := tcp.AddrPort()
-	// The zone means something on this machine alone (RFC 6874, section 4).
-	return netip.AddrPortFrom(at.Addr().Unmap().WithZone(""), at.Port()).String()
 }

@@ -50,6 +50,14 @@ func (c *countedConn) Close() error {
 	return c.Conn.Close()
 }
 
+func freePermits(c *Client) (n int) {
+	for c.pool.permits.TryAcquire(1) {
+		n++
+	}
+	c.pool.permits.Release(int64(n))
+	return n
+}
+
 // TestClient_MaxOpen asks more agents at once than connections may be open:
 // all of them answer, some a little later. Few connections are kept.
 func TestClient_MaxOpen(t *testing.T) {
@@ -77,8 +85,8 @@ func TestClient_MaxOpen(t *testing.T) {
 		t.Errorf("%d connections were open, want at most %d and no fewer", count.peak, most)
 	}
 	c.CloseIdle()
-	if count.open != 0 || c.permits.free != most {
-		t.Errorf("%d connections are open, and %d permits are free", count.open, c.permits.free)
+	if count.open != 0 || freePermits(c) != most {
+		t.Errorf("%d connections are open, and %d permits are free", count.open, freePermits(c))
 	}
 }
 
@@ -104,9 +112,9 @@ func TestClient_shortage_of_permits(t *testing.T) {
 			_, err := c.Ping(ctx, scriptedAddr, false)
 			stop()
 			synctest.Wait()
-			if !errors.Is(err, test.want) || !failedAt(err, test.stage) || c.permits.free != 1 ||
+			if !errors.Is(err, test.want) || !failedAt(err, test.stage) || freePermits(c) != 1 ||
 				strings.Contains(err.Error(), "LimitNOFILE") != (test.want == awa.ErrShortage) {
-				t.Errorf("%s: %v, and %d permits are free", name, err, c.permits.free)
+				t.Errorf("%s: %v, and %d permits are free", name, err, freePermits(c))
 			}
 		})
 	}
@@ -142,8 +150,8 @@ func TestClient_shortage(t *testing.T) {
 			if errors.Is(err, awa.ErrShortage) != (c.short != "") || !strings.Contains(err.Error(), c.short) {
 				t.Errorf("%v", err)
 			}
-			if client.permits.free != 2 {
-				t.Errorf("%d permits are free", client.permits.free)
+			if freePermits(client) != 2 {
+				t.Errorf("%d permits are free", freePermits(client))
 			}
 		})
 	}
@@ -155,8 +163,8 @@ func TestClient_MaxOpen_name(t *testing.T) {
 		c := NewClient(ClientConfig{MaxOpen: most})
 		defer c.Close()
 		c.names.lookup = func(ctx context.Context, _ string) ([]string, error) { return unknown(ctx) }
-		if _, err := c.Ping(t.Context(), "web1:1", false); err == nil || c.permits.free != most {
-			t.Errorf("%d of %d permits are free: %v", c.permits.free, most, err)
+		if _, err := c.Ping(t.Context(), "web1:1", false); err == nil || freePermits(c) != most {
+			t.Errorf("%d of %d permits are free: %v", freePermits(c), most, err)
 		}
 	}
 }

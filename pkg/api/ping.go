@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"net"
-	"strings"
 
 	"github.com/goccy/go-json"
 
@@ -14,26 +13,31 @@ import (
 
 // Ping pings an agent. If fresh is set, it opens a new connection.
 func (c *Client) Ping(ctx context.Context, addr string, fresh bool) (awa.Self, error) {
-	return c.ping(ctx, addr, request{path: wire.PathPing, bound: PingBound(), fresh: fresh})
+	return c.ping(ctx, addr, fresh, nil)
 }
 
 // StartPing is an asynchronous Ping, for callers that ping thousands of agents at once. It calls done from another
 // goroutine. Connecting to an IP address needs no waiting goroutine, unless MaxOpen is set.
 func (c *Client) StartPing(ctx context.Context, addr string, fresh bool, done func(awa.Self, error)) {
-	done = attempt(&c.pool, done)
-	opened := func(conn net.Conn, err error) {
-		if err != nil {
-			done(awa.Self{}, connectError(err, addr))
-			return
+	c.pool.reserve(1)
+	ping := func(conn net.Conn, err error) {
+		var self awa.Self
+		if err == nil {
+			self, err = c.ping(ctx, addr, fresh || conn != nil, conn)
+		} else {
+			err = connectError(err, addr)
 		}
-		done(c.ping(ctx, addr, request{path: wire.PathPing, bound: PingBound(), fresh: true, conn: conn}))
+		c.pool.reserve(-1)
+		done(self, err)
 	}
-	if !fresh && c.pool.has(addr) || !c.connector.start(ctx, addr, opened) {
-		go func() { done(c.Ping(ctx, addr, fresh)) }()
+	if !fresh && c.pool.has(addr) || !c.connector.start(ctx, addr, ping) {
+		go ping(nil, nil)
 	}
 }
 
-func (c *Client) ping(ctx context.Context, addr string, req request) (awa.Self, error) {
+// ping pings over conn, unless that is nil.
+func (c *Client) ping(ctx context.Context, addr string, fresh bool, conn net.Conn) (awa.Self, error) {
+	req := request{path: wire.PathPing, bound: PingBound(), fresh: fresh, conn: conn}
 	var body wire.PingBody
 	err := c.call(ctx, addr, req, func(r *response) error {
 		err := decode(r, &body)
@@ -44,10 +48,7 @@ func (c *Client) ping(ctx context.Context, addr string, req request) (awa.Self, 
 			}
 			body.Status = self
 		}
-		if len(r.body) > ownPing { // its strings would keep the whole body in memory
-			body.Status = detached(body.Status)
-		}
-		return notOurs(body.Status.Check())
+		return body.Status.Check()
 	})
 	if err != nil {
 		return awa.Self{}, pingError(err)
@@ -86,21 +87,4 @@ func pingError(err error) error {
 	}
 	text := "what answers there refuses a ping: " + refusal.Text
 	return &awa.PingError{Stage: awa.StageReply, Err: &awa.Fault{Code: awa.ErrNoAgent, Text: text}}
-}
-
-// ownPing is a size, in bytes, well above any ping answer from our agents.
-const ownPing = 4 << 10
-
-// detached copies the strings of a ping's answer.
-func detached(s awa.Self) awa.Self {
-	for _, field := range []*string{&s.MacAddr, &s.Name, &s.UID, &s.Instance, &s.Boot,
-		&s.Cluster, &s.History.ID, &s.Leader, &s.Version} {
-		*field = strings.Clone(*field)
-	}
-	if s.Voters != nil {
-		for i, uid := range s.Voters.UIDs {
-			s.Voters.UIDs[i] = strings.Clone(uid)
-		}
-	}
-	return s
 }

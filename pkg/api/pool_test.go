@@ -23,7 +23,7 @@ func TestPool(t *testing.T) {
 	const keep = 2 * time.Minute
 	give := func(p *pool, addr string) *idler {
 		c := &idler{}
-		p.put(addr, c, p.round)
+		p.put(addr, c, p.round.Load())
 		return c
 	}
 	for name, test := range map[string]func(t *testing.T, p *pool){
@@ -50,7 +50,7 @@ func TestPool(t *testing.T) {
 			if c := give(p, "x"); c.closed {
 				t.Error("there was room for one more")
 			}
-			time.Sleep(keep) // of the bubble's clock, here and below
+			time.Sleep(keep + 1) // of the bubble's clock, here and below
 			if c := give(p, "y"); c.closed || !all[3].closed {
 				t.Error("the expired ones were preferred")
 			}
@@ -62,8 +62,8 @@ func TestPool(t *testing.T) {
 			if p.get("a") != fresh || p.get("a") != old {
 				t.Error("one went too early")
 			}
-			p.put("a", old, p.round)
-			time.Sleep(keep)
+			p.put("a", old, p.round.Load())
+			time.Sleep(keep + 1)
 			if c := p.get("a"); c != nil || !old.closed {
 				t.Errorf("%v was kept for too long", c)
 			}
@@ -90,7 +90,7 @@ func TestPool(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) { test(t, &pool{most: 4, room: 5, keep: keep}) })
+			synctest.Test(t, func(t *testing.T) { test(t, &NewClient(ClientConfig{MaxIdle: 4}).pool) })
 		})
 	}
 }

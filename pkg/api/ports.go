@@ -15,6 +15,7 @@ import (
 // goroutine: with nil if a port has accepted, otherwise with an *awa.PingError. There must be a port.
 func (c *Client) StartConnect(ctx context.Context, host string, ports []awa.Port, done func(error)) {
 	ctx, cancel := context.WithCancel(ctx)
+	c.pool.reserve(len(ports))
 	var mu sync.Mutex
 	var results []error
 	opened := func(conn net.Conn, err error) {
@@ -22,6 +23,7 @@ func (c *Client) StartConnect(ctx context.Context, host string, ports []awa.Port
 			conn.Close()
 			cancel()
 		}
+		c.pool.reserve(-1)
 		mu.Lock()
 		defer mu.Unlock()
 		if results = append(results, err); len(results) == len(ports) {
@@ -36,7 +38,6 @@ func (c *Client) StartConnect(ctx context.Context, host string, ports []awa.Port
 
 // startOpen is an asynchronous open. It calls done from another goroutine.
 func (c *Client) startOpen(ctx context.Context, addr string, done func(net.Conn, error)) {
-	done = attempt(&c.pool, done)
 	started := c.connector.start(ctx, addr, func(conn net.Conn, err error) {
 		if err != nil {
 			err = connectError(err, addr)
@@ -47,7 +48,7 @@ func (c *Client) startOpen(ctx context.Context, addr string, done func(net.Conn,
 		go func() {
 			began := time.Now()
 			conn, waited, err := c.open(ctx, addr)
-			done(conn, c.ownDelay(err, waited, began))
+			done(conn, ownDelay(err, waited, began))
 		}()
 	}
 }

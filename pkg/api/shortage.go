@@ -52,38 +52,29 @@ func outOfFiles() error {
 	return nil
 }
 
-// tooFewPermits returns the error for a call that timed out waiting for a descriptor.
-func tooFewPermits(most int) error {
-	return awa.Faultf(awa.ErrShortage, "no file descriptor became free in time, with %d connections open: raise "+
-		"LimitNOFILE= or ulimit -n", most)
-}
+// errNoPermit is the error of a call that timed out waiting for a descriptor.
+var errNoPermit = awa.Faultf(awa.ErrShortage, "no file descriptor became free in time: raise LimitNOFILE= or ulimit -n")
 
 // ownDelay turns a timeout into awa.ErrShortage if the call spent a quarter or more of its time waiting for a
 // descriptor. Such a timeout proves nothing about the node.
-func (c *Client) ownDelay(err error, waited time.Duration, began time.Time) error {
+func ownDelay(err error, waited time.Duration, began time.Time) error {
 	ping, ok := errors.AsType[*awa.PingError](err)
 	if !ok || waited == 0 || !errors.Is(ping.Err, errNoAnswer) || waited < time.Since(began)/4 {
 		return err
 	}
-	return &awa.PingError{Stage: ping.Stage, Err: tooFewPermits(c.permits.most)}
+	return &awa.PingError{Stage: ping.Stage, Err: errNoPermit}
 }
 
 // stillOpen reports whether the peer has neither closed an idle connection nor sent data, as far as the kernel knows. A
 // connection that can't be inspected counts as open.
 func stillOpen(conn net.Conn) bool {
-	for {
-		switch c := conn.(type) {
-		case syscall.Conn:
-			return nothingToRead(c)
-		case interface{ NetConn() net.Conn }:
-			conn = c.NetConn()
-		default:
-			return true
-		}
+	if above, ok := conn.(interface{ NetConn() net.Conn }); ok {
+		return stillOpen(above.NetConn())
 	}
-}
-
-func nothingToRead(c syscall.Conn) bool {
+	c, ok := conn.(syscall.Conn)
+	if !ok {
+		return true
+	}
 	raw, err := c.SyscallConn()
 	if err != nil {
 		return false

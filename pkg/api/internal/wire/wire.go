@@ -5,6 +5,7 @@
 package wire
 
 import (
+	"fmt"
 	"strconv"
 
 	"are-we-alive/pkg/awa"
@@ -65,55 +66,53 @@ const (
 	CodeInternal awa.Code = "internal"
 )
 
-// Header is a header's name and value.
-type Header struct{ Name, Value string }
-
-// AppendCaller appends the headers that identify c. It appends none for a zero Caller.
-func AppendCaller(h []Header, c awa.Caller) []Header {
+// AddCaller calls add for each header that identifies c, and for none if c is zero. add must skip empty values.
+func AddCaller(c awa.Caller, add func(name, value string)) {
 	if c.UID == "" {
-		return h
+		return
 	}
-	h = append(h, Header{HeaderUID, c.UID}, Header{HeaderState, strconv.FormatUint(c.State, 10)})
+	add(HeaderUID, c.UID)
+	add(HeaderState, strconv.FormatUint(c.State, 10))
 	if c.Cluster != "" {
-		h = append(h, Header{HeaderCluster, c.Cluster}, Header{HeaderHistory, c.History.String()})
+		add(HeaderCluster, c.Cluster)
+		add(HeaderHistory, c.History.String())
 	}
 	if c.Digest != (awa.Digest{}) {
-		h = append(h, Header{HeaderDigest, c.Digest.String()})
+		add(HeaderDigest, c.Digest.String())
 	}
-	if c.Addr != "" {
-		h = append(h, Header{HeaderAddr, c.Addr})
-	}
-	if c.Instance != "" {
-		h = append(h, Header{HeaderInstance, c.Instance})
-	}
-	return h
+	add(HeaderAddr, c.Addr)
+	add(HeaderInstance, c.Instance)
 }
 
-// CallerOf parses the headers that AppendCaller writes. get returns a header's value, or "". The error for invalid
+// CallerOf parses the headers that AddCaller writes. get returns a header's value, or "". The error for invalid
 // headers is awa.ErrBadInput.
 func CallerOf(get func(name string) string) (awa.Caller, error) {
-	c := awa.Caller{UID: get(HeaderUID), Instance: get(HeaderInstance), Cluster: get(HeaderCluster), Addr: get(HeaderAddr)}
-	if c.UID == "" {
+	if get(HeaderUID) == "" {
 		return awa.Caller{}, nil
 	}
-	var err error
-	if len(c.UID) > 64 || len(c.Cluster) > 64 || len(c.Instance) > 64 {
-		return awa.Caller{}, awa.Faultf(awa.ErrBadInput, "the headers %s, %s and %s must be at most 64 characters",
-			HeaderUID, HeaderCluster, HeaderInstance)
+	list, err := ListOf(get)
+	c := awa.Caller{UID: get(HeaderUID), Instance: get(HeaderInstance), Addr: get(HeaderAddr), Cluster: list.Cluster,
+		History: list.History, State: list.State, Digest: list.Digest}
+	if err == nil && max(len(c.UID), len(c.Cluster), len(c.Instance)) > awa.MaxWord {
+		err = fmt.Errorf("an id has more than %d characters", awa.MaxWord)
 	}
-	if c.History, err = awa.ParseHistory(get(HeaderHistory)); err != nil {
-		return awa.Caller{}, awa.Faultf(awa.ErrBadInput, "the header %s: %v", HeaderHistory, err)
+	if err == nil && c.Addr != "" {
+		_, _, err = awa.ParseAddr(c.Addr, awa.DefaultPort)
 	}
-	if c.State, err = strconv.ParseUint(get(HeaderState), 10, 64); err != nil {
-		return awa.Caller{}, awa.Faultf(awa.ErrBadInput, "the header %s must be a number", HeaderState)
-	}
-	if c.Digest, err = awa.ParseDigest(get(HeaderDigest)); err != nil {
-		return awa.Caller{}, awa.Faultf(awa.ErrBadInput, "the header %s: %v", HeaderDigest, err)
-	}
-	if c.Addr != "" {
-		if _, _, err := awa.ParseAddr(c.Addr, awa.DefaultPort); err != nil {
-			return awa.Caller{}, awa.Faultf(awa.ErrBadInput, "the header %s: %v", HeaderAddr, err)
-		}
+	if err != nil {
+		return awa.Caller{}, awa.Faultf(awa.ErrBadInput, "the headers of the calling agent: %v", err)
 	}
 	return c, nil
+}
+
+// ListOf parses the headers that describe a list, in a request or in the answer of GET /sync.
+func ListOf(get func(name string) string) (list awa.ChangeSet, err error) {
+	list.Cluster = get(HeaderCluster)
+	if list.State, err = strconv.ParseUint(get(HeaderState), 10, 64); err != nil {
+		return list, fmt.Errorf("%s must be a number", HeaderState)
+	}
+	if list.History, err = awa.ParseHistory(get(HeaderHistory)); err == nil {
+		list.Digest, err = awa.ParseDigest(get(HeaderDigest))
+	}
+	return list, err
 }
