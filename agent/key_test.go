@@ -94,14 +94,14 @@ func TestKey_wrong(t *testing.T) {
 		code int
 		text string
 	}{
-		"key new DIR/cluster": {1, "DIR/cluster" + never + "name another file, or move it away first"},
+		"key new DIR/cluster": {1, "DIR/cluster" + never + "name another path, or move it away first"},
 		"key new DIR/none/k":  {1, "open DIR/none/k: " + noFolder},
 		"key new DIR/a DIR/b": {2, "unexpected argument DIR/b (see awa-agent --help)"},
 		"key check --key-file= DIR/new": {2, "there is no /etc/are-we-alive/cluster.key: name the key file with " +
 			"--key-file, or make a cluster's key with awa-agent key new"},
 		"key check --key-file DIR/none DIR/new": {2, "key file: open DIR/none: no such file or directory: copy it " +
 			"from another server, or make a cluster key with awa-agent key new"},
-		"key check --key-file DIR/cluster DIR/empty":  {1, "DIR/empty" + never + "name another file, or move it away first"},
+		"key check --key-file DIR/cluster DIR/empty":  {1, "DIR/empty" + never + "name another path, or move it away first"},
 		"key check --key-file DIR/cluster DIR/none/k": {1, "open DIR/none/k: " + noFolder},
 		"key check --key-file DIR/check DIR/new": {2, "key file DIR/check: it is a check key already: copy it, or " +
 			"name the cluster key with --key-file"},
@@ -109,7 +109,7 @@ func TestKey_wrong(t *testing.T) {
 			"or make one with awa-agent key new"},
 		"key check --key-file DIR/open": {2, "key file DIR/open: other users may read it (its mode is 0640): run " +
 			"chmod 600 on it, and change the key if they have"},
-		"key check --key-file DIR": {2, "key file DIR: it is a directory: name the file in it"},
+		"key check --key-file DIR": {2, "key file DIR is a directory: name a file in it"},
 		"key cert --key-file DIR/cluster --out DIR/new": {2, "missing flags: --role=ROLE (see awa-agent " +
 			"--help)"},
 		"key cert --key-file DIR/cluster --role check": {2, "missing flags: --out=DIR (see awa-agent " +

@@ -89,7 +89,7 @@ func TestProcess_key(t *testing.T) {
 		"neither has one":         {"--key-file= -H " + plain, 0, "AWA OK - 3 nodes online |"},
 		"no such file": {args: "-k DIR/none -H " + addr, code: 3, out: "AWA UNKNOWN - key file DIR/none: file does not " +
 			"exist: derive a check key on a server (awa-agent key check) and copy it here\n"},
-		"a directory":   {"-k DIR -H " + addr, 3, "AWA UNKNOWN - key file DIR: it is a directory: name the file in it"},
+		"a directory":   {"-k DIR -H " + addr, 3, "AWA UNKNOWN - key file DIR is a directory: name a file in it"},
 		"an empty file": {"-k DIR/empty -H " + addr, 3, "AWA UNKNOWN - key file DIR/empty: it has no key: "},
 		"a file that others read": {args: "-k DIR/open -H " + addr, code: 3, out: "AWA UNKNOWN - key file DIR/open: " +
 			"other users may read it (its mode is 0644): run chmod 600 on it"},

@@ -15,22 +15,13 @@ import (
 // millisecond at worst, for a certificate full of URIs or extensions.
 const maxHandshake = 8 << 10
 
-// acceptClient is the server's tls.Config.VerifyConnection.
-func (h *holding) acceptClient(s tls.ConnectionState) error {
-	return h.accept(s, x509.VerifyOptions{KeyUsages: []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth}})
-}
-
-// acceptServer is the client's tls.Config.VerifyConnection. The server's certificate must have the given name.
-func (h *holding) acceptServer(s tls.ConnectionState, name string) error {
-	return h.accept(s, x509.VerifyOptions{DNSName: name, KeyUsages: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth}})
-}
-
 // accept verifies a peer's certificate. crypto/tls has only parsed it, and checks afterwards that the peer has the
 // private key. A certificate from an unknown CA is refused before any signature is checked. Certificates after the
-// first are ignored, because OpenSSL (and so curl) adds the CA certificate automatically.
+// first are ignored, because OpenSSL (and so curl) adds the CA certificate automatically. serverName is the name
+// that a server must have, and "" if the peer is a client.
 //
 // Every error is a *tls.CertificateVerificationError.
-func (h *holding) accept(s tls.ConnectionState, opts x509.VerifyOptions) error {
+func (h *holding) accept(s tls.ConnectionState, serverName string) error {
 	refused := func(err error) error {
 		return &tls.CertificateVerificationError{UnverifiedCertificates: s.PeerCertificates, Err: err}
 	}
@@ -39,15 +30,22 @@ func (h *holding) accept(s tls.ConnectionState, opts x509.VerifyOptions) error {
 	}
 	leaf := s.PeerCertificates[0]
 	issuer := h.issuerOf(leaf)
-	if issuer == nil || issuer.role != awa.RoleMember && opts.DNSName != "" {
+	if issuer == nil || issuer.role != awa.RoleMember && serverName != "" {
 		return refused(x509.UnknownAuthorityError{Cert: leaf})
 	}
 	// A check key can sign any public key, and verifying a large RSA signature costs as much as ten handshakes.
 	if leaf.PublicKeyAlgorithm != x509.Ed25519 {
 		return refused(x509.ErrUnsupportedAlgorithm)
 	}
-	opts.Roots = issuer.root
-	if _, err := leaf.Verify(opts); err != nil {
+	use := x509.ExtKeyUsageClientAuth
+	if serverName != "" {
+		use = x509.ExtKeyUsageServerAuth
+	}
+	_, err := leaf.Verify(x509.VerifyOptions{Roots: issuer.root, KeyUsages: []x509.ExtKeyUsage{use}})
+	if err == nil && serverName != "" { // last, so that a wrong name means another agent of this cluster
+		err = leaf.VerifyHostname(serverName)
+	}
+	if err != nil {
 		return refused(err)
 	}
 	return nil

@@ -1,23 +1,23 @@
 package trust
 
 import (
-	"crypto/tls"
-	"errors"
+	"fmt"
+	"math"
 	"net"
 	"sync/atomic"
 )
 
 // errTooMuch means that a peer sent maxHandshake bytes without completing the handshake.
-var errTooMuch = errors.New("the handshake has too many bytes")
+var errTooMuch = fmt.Errorf("TLS handshake has more than %d KiB", maxHandshake>>10)
 
-// unbounded is the value of bounded.left after release.
-const unbounded = -1
+// unbounded is the value of bounded.left after the handshake.
+const unbounded = math.MaxInt64
 
-// bounded is a connection below TLS that limits the bytes read until it is released. A read that would exceed the limit
+// bounded is a connection below TLS that limits the bytes read until the handshake ends. A read that would exceed the limit
 // is shortened, so that no data after the handshake is lost.
 type bounded struct {
 	net.Conn
-	left atomic.Int64 // bytes, or unbounded
+	left atomic.Int64 // bytes
 }
 
 // bound bounds what is read of a connection before its handshake is complete.
@@ -27,36 +27,16 @@ func bound(c net.Conn) *bounded {
 	return b
 }
 
-// release ends the bound of a connection whose handshake is complete.
-func release(c *tls.Conn) {
-	if b, ok := c.NetConn().(*bounded); ok && b.left.Load() != unbounded {
-		b.left.Store(unbounded)
-	}
-}
-
 // Read reads up to the limit, and then returns errTooMuch.
 func (b *bounded) Read(p []byte) (int, error) {
 	left := b.left.Load()
-	switch {
-	case left == unbounded:
-		return b.Conn.Read(p)
-	case left == 0:
+	if left == 0 {
 		return 0, errTooMuch
-	case int64(len(p)) > left:
-		p = p[:left]
 	}
-	n, err := b.Conn.Read(p)
+	n, err := b.Conn.Read(p[:min(int64(len(p)), left)])
 	b.left.Add(-int64(n))
 	return n, err
 }
 
 // NetConn returns the connection below, as tls.Conn.NetConn does.
 func (b *bounded) NetConn() net.Conn { return b.Conn }
-
-// CloseWrite closes the write side, if the connection supports that.
-func (b *bounded) CloseWrite() error {
-	if half, ok := b.Conn.(interface{ CloseWrite() error }); ok {
-		return half.CloseWrite()
-	}
-	return nil
-}

@@ -5,7 +5,6 @@ import (
 	"encoding/pem"
 	"fmt"
 	"os"
-	"path/filepath"
 	"time"
 
 	"are-we-alive/pkg/awa"
@@ -52,35 +51,10 @@ func ExportUntil(dir string, keys []Key, role awa.Role, until time.Time) error {
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return err
 	}
-	folder, err := openFolder(dir)
-	if err != nil {
-		return err
-	}
-	defer folder.Close()
-	files := []struct {
-		name string
-		text []byte
-		mode os.FileMode
-	}{
-		{KeyFile, block("PRIVATE KEY", key), 0o600},
-		{CertFile, block("CERTIFICATE", h.own.Certificate[0]), 0o644},
-		{CAFile, cas, 0o644},
-	}
-	for _, f := range files {
-		if _, err := folder.Lstat(f.name); err == nil {
-			return awa.Faultf(awa.ErrBadInput, "%s exists already and is never overwritten: name another directory, or "+
-				"move it away first", filepath.Join(dir, f.name))
-		}
-	}
-	for i, f := range files {
-		if err := writeNew(folder, dir, f.name, f.text, f.mode); err != nil {
-			for _, written := range files[:i] {
-				folder.Remove(written.name)
-			}
-			return err
-		}
-	}
-	return syncFolder(folder)
+	return writeNew(dir,
+		newFile{KeyFile, block("PRIVATE KEY", key), 0o600},
+		newFile{CertFile, block("CERTIFICATE", h.own.Certificate[0]), 0o644},
+		newFile{CAFile, cas, 0o644})
 }
 
 func block(kind string, der []byte) []byte {

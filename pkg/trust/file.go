@@ -35,26 +35,26 @@ func ReadFile(path string, insecure bool) ([]Key, error) {
 		file = info
 		return nil
 	})
-	var kind *awa.FileError
+	_, wrongKind := errors.AsType[*awa.FileError](err)
 	switch {
-	case err == nil:
-		keys, err := ParseKeys(path, text)
-		if err == nil && !insecure {
-			err = checkReaders(path, file, keys[0].Role())
-		}
-		if err != nil {
-			return nil, err
-		}
-		return keys, nil
-	case errors.As(err, &kind):
-		return nil, badKind(path, kind)
+	case wrongKind:
+		return nil, awa.Faultf(awa.ErrBadInput, "key file %v", err)
 	case errors.Is(err, fs.ErrNotExist):
 		return nil, fmt.Errorf("key file: %w: copy it from another server, or make a cluster key with awa-agent key new", err)
 	case errors.Is(err, fs.ErrPermission):
 		return nil, fmt.Errorf("key file: %w: this runs as %s, so chown the file to that user, or run this as root", err,
-			ownUser())
+			userName(uint32(os.Geteuid())))
+	case err != nil:
+		return nil, fmt.Errorf("key file: %w", err)
 	}
-	return nil, fmt.Errorf("key file: %w", err)
+	keys, err := ParseKeys(path, text)
+	if err == nil && !insecure {
+		err = checkReaders(path, file, keys[0].Role())
+	}
+	if err != nil {
+		return nil, err
+	}
+	return keys, nil
 }
 
 // checkReaders returns an error if too many users can read a key file. Monitoring programs can share a check key
@@ -114,30 +114,6 @@ func groupName(gid uint32) string {
 	return fmt.Sprint(gid)
 }
 
-// ownUser names the user that this process runs as.
-func ownUser() string {
-	uid := strconv.Itoa(os.Geteuid())
-	if u, err := user.LookupId(uid); err == nil {
-		return u.Username
-	}
-	return "user " + uid
-}
-
-// badKind says why a file is not read.
-func badKind(path string, e *awa.FileError) error {
-	switch {
-	case e.Kind == "":
-		return tooLarge(path)
-	case e.IsFolder():
-		return badFile(path, 0, "it is a directory: name the file in it")
-	}
-	return badFile(path, 0, "it is %s: a key is read from a regular file only", e.Kind)
-}
-
-func tooLarge(path string) error {
-	return badFile(path, 0, "it is larger than %d KiB: this is not a key file", maxKeyFile>>10)
-}
-
 // badFile returns an error for a key file; line 0 means the whole file. The text must not quote the file, because an
 // invalid line may contain a key.
 func badFile(path string, line int, format string, args ...any) error {
@@ -152,7 +128,7 @@ func badFile(path string, line int, format string, args ...any) error {
 // messages. A key that comes twice counts once.
 func ParseKeys(path string, text []byte) ([]Key, error) {
 	if len(text) > maxKeyFile {
-		return nil, tooLarge(path)
+		return nil, badFile(path, 0, "it is larger than %d KiB: this is not a key file", maxKeyFile>>10)
 	}
 	if bytes.HasPrefix(text, []byte{0xff, 0xfe}) || bytes.HasPrefix(text, []byte{0xfe, 0xff}) {
 		return nil, badFile(path, 0, "it is UTF-16, and must be UTF-8: copy the file itself, and not what a terminal shows of it")
@@ -178,8 +154,7 @@ func ParseKeys(path string, text []byte) ([]Key, error) {
 			continue
 		}
 		if len(keys) == maxKeys {
-			return nil, badFile(path, n, "this is one key too many, %d are allowed: remove unused keys",
-				maxKeys)
+			return nil, badFile(path, n, "this is one key too many, %d are allowed: remove unused keys", maxKeys)
 		}
 		keys = append(keys, k)
 	}
@@ -192,28 +167,21 @@ func ParseKeys(path string, text []byte) ([]Key, error) {
 
 // parseKey parses the words of a key line. Its errors never quote them.
 func parseKey(words []string) (Key, error) {
-	if words[0] != keyVersion {
-		if version, ok := strings.CutPrefix(words[0], "awa"); ok && len(words) == 3 && len(version) == 1 &&
-			version[0] >= '2' && version[0] <= '9' {
-			return Key{}, errors.New("this key was made by a newer version of are-we-alive: upgrade, or make a new key")
-		}
-		return Key{}, fmt.Errorf("it does not start with %s: a key looks like %s member BASE64, and # starts a comment",
-			keyVersion, keyVersion)
+	if v := words[0]; len(words) == 3 && len(v) == len(keyVersion) && v > keyVersion && v <= "awa9" {
+		return Key{}, errors.New("this key was made by a newer version of are-we-alive: upgrade, or make a new key")
 	}
-	if len(words) != 3 {
-		return Key{}, fmt.Errorf("it has %d words instead of 3: a key looks like %s member BASE64", len(words), keyVersion)
+	if words[0] != keyVersion {
+		return Key{}, fmt.Errorf("it does not start with %s: a key looks like %[1]s member BASE64, and # starts a comment",
+			keyVersion)
+	}
+	if len(words) != 3 || awa.Role(words[1]) != awa.RoleMember && awa.Role(words[1]) != awa.RoleCheck {
+		return Key{}, fmt.Errorf("it is not a key: a key looks like %s member BASE64 or %[1]s check BASE64", keyVersion)
 	}
 	role := awa.Role(words[1])
-	if role != awa.RoleMember && role != awa.RoleCheck {
-		return Key{}, errors.New("the second word is not a role: write member or check")
-	}
 	b, err := base64.StdEncoding.Strict().DecodeString(words[2])
-	if err != nil {
-		return Key{}, errors.New("the third word is not base64: copy the whole line again, nothing more and nothing less")
-	}
-	if len(b) != sizeOf(role) {
-		return Key{}, fmt.Errorf("the key has %d bytes, and a %s key has %d: copy the whole line again, nothing more and "+
-			"nothing less", len(b), role, sizeOf(role))
+	if err != nil || len(b) != sizeOf(role) {
+		return Key{}, fmt.Errorf("the third word is not the %d bytes of a %s key in base64: copy the whole line again, "+
+			"nothing more and nothing less", sizeOf(role), role)
 	}
 	return newKey(role, b), nil
 }
@@ -222,60 +190,51 @@ func parseKey(words []string) (Key, error) {
 // exists, the error is an *awa.Fault with awa.ErrBadInput. On success, the file is synced to disk.
 func WriteFile(path string, k Key, more ...Key) error {
 	dir, name := filepath.Split(path)
-	folder, err := openFolder(dir)
+	return writeNew(dir, newFile{name, []byte(k.FileText(more...)), 0o600})
+}
+
+type newFile struct {
+	name string
+	text []byte
+	mode fs.FileMode
+}
+
+// writeNew creates all files in a directory and syncs them, or leaves none. It opens the directory once, so that writes
+// and deletions stay in it even if its path changes.
+func writeNew(dir string, files ...newFile) error {
+	folder, err := os.OpenRoot(cmp.Or(dir, "."))
 	if err != nil {
-		return named(err, path)
+		return notWritten(filepath.Join(dir, files[0].name), err)
 	}
 	defer folder.Close()
-	if err := writeNew(folder, dir, name, []byte(k.FileText(more...)), 0o600); err != nil {
-		return err
+	for i, file := range files {
+		f, err := folder.OpenFile(file.name, os.O_WRONLY|os.O_CREATE|os.O_EXCL, file.mode)
+		created := files[:i]
+		if err == nil {
+			created = files[:i+1]
+			_, err = f.Write(file.text)
+			err = cmp.Or(err, f.Sync(), f.Close())
+		}
+		if err != nil {
+			for _, file := range created {
+				folder.Remove(file.name)
+			}
+			return notWritten(filepath.Join(dir, file.name), err)
+		}
 	}
-	return syncFolder(folder)
-}
-
-// openFolder opens a directory, so that later writes and deletions stay in it even if its path changes.
-func openFolder(path string) (*os.Root, error) {
-	return os.OpenRoot(cmp.Or(path, "."))
-}
-
-// writeNew creates a new file, and removes it if writing fails. dir is the directory's name for messages.
-func writeNew(folder *os.Root, dir, name string, data []byte, mode fs.FileMode) error {
-	path := filepath.Join(dir, name)
-	f, err := folder.OpenFile(name, os.O_WRONLY|os.O_CREATE|os.O_EXCL, mode)
-	if errors.Is(err, fs.ErrExist) {
-		return awa.Faultf(awa.ErrBadInput, "%s exists already and is never overwritten: name another file, or move "+
-			"it away first", path)
-	}
-	if err != nil {
-		return named(err, path)
-	}
-	_, err = f.Write(data)
-	if err == nil {
-		err = f.Sync()
-	}
-	if closed := f.Close(); err == nil {
-		err = closed
-	}
-	if err != nil {
-		folder.Remove(name)
-	}
-	return named(err, path)
-}
-
-// named puts the full path into an os.Root error, which has only the base name.
-func named(err error, path string) error {
-	if e, ok := err.(*fs.PathError); ok {
-		return &fs.PathError{Op: "open", Path: path, Err: e.Err}
-	}
-	return err
-}
-
-// syncFolder syncs a directory's entries to disk.
-func syncFolder(folder *os.Root) error {
 	d, err := folder.Open(".")
 	if err != nil {
 		return err
 	}
 	defer d.Close()
 	return awa.SyncFolder(d)
+}
+
+// notWritten puts the full path into an os.Root error, which has only the base name.
+func notWritten(path string, err error) error {
+	if errors.Is(err, fs.ErrExist) {
+		return awa.Faultf(awa.ErrBadInput, "%s exists already and is never overwritten: name another path, or move "+
+			"it away first", path)
+	}
+	return &fs.PathError{Op: "open", Path: path, Err: cmp.Or(errors.Unwrap(err), err)}
 }

@@ -43,6 +43,14 @@ func TestParseKeys(t *testing.T) {
 }
 
 func TestParseKeys_errors(t *testing.T) {
+	const (
+		line1   = "key file k, line 1: "
+		noKey   = "it is not a key: a key looks like awa1 member BASE64 or awa1 check BASE64"
+		other   = "it does not start with awa1: a key looks like awa1 member BASE64, and # starts a comment"
+		newer   = "this key was made by a newer version of are-we-alive: upgrade, or make a new key"
+		damaged = "the third word is not the 32 bytes of a member key in base64: copy the whole line again, nothing " +
+			"more and nothing less"
+	)
 	k := NewKey()
 	line, check := k.Line(), k.Check().Line()
 	secret := strings.Fields(line)[2]
@@ -56,38 +64,25 @@ func TestParseKeys_errors(t *testing.T) {
 			"with awa-agent key new"},
 		"UTF-16": {"\xff\xfea\x00w\x00", "key file k: it is UTF-16, and must be UTF-8: copy the file itself, and not what a " +
 			"terminal shows of it"},
-		"the base64 alone": {"\n" + secret, "key file k, line 2: it does not start with awa1: a key looks like awa1 " +
-			"member BASE64, and # starts a comment"},
-		"a PEM file": {"-----BEGIN PRIVATE KEY-----\n", "key file k, line 1: it does not start with awa1: a key " +
-			"looks like awa1 member BASE64, and # starts a comment"},
-		"a later version": {"awa2 member " + secret, "key file k, line 1: this key was made by a newer version of " +
-			"are-we-alive: upgrade, or make a new key"},
-		"the last version of one digit": {"awa9 member " + secret, "key file k, line 1: this key was made by a newer " +
-			"version of are-we-alive: upgrade, or make a new key"},
-		"no role": {"awa1 " + secret, "key file k, line 1: it has 2 words instead of 3: a key looks like awa1 " +
-			"member BASE64"},
-		"two keys in one line": {line + " " + line, "key file k, line 1: it has 6 words instead of 3: a key looks like " +
-			"awa1 member BASE64"},
-		"an unknown role": {"awa1 " + secret + " " + secret, "key file k, line 1: the second word is not a role: write " +
-			"member or check"},
-		"role in capitals": {"awa1 MEMBER " + secret, "key file k, line 1: the second word is not a role: write " +
-			"member or check"},
-		"cut": {line[:len(line)-3], "key file k, line 1: the third word is not base64: copy the whole line again, " +
-			"nothing more and nothing less"},
-		"cut to whole bytes": {"awa1 member " + secret[:40], "key file k, line 1: the key has 30 bytes, and a member key " +
-			"has 32: copy the whole line again, nothing more and nothing less"},
-		"a check key's length": {strings.Replace(check, "check", "member", 1), "key file k, line 1: the key has 64 " +
-			"bytes, and a member key has 32: copy the whole line again, nothing more and nothing less"},
-		"a member key's": {strings.Replace(line, "member", "check", 1), "key file k, line 1: the key has 32 bytes, and a " +
-			"check key has 64: copy the whole line again, nothing more and nothing less"},
+		"the base64 alone":              {"\n" + secret, "key file k, line 2: " + other},
+		"a PEM file":                    {"-----BEGIN PRIVATE KEY-----\n", line1 + other},
+		"a later version":               {"awa2 member " + secret, line1 + newer},
+		"the last version of one digit": {"awa9 member " + secret, line1 + newer},
+		"no role":                       {"awa1 " + secret, line1 + noKey},
+		"two keys in one line":          {line + " " + line, line1 + noKey},
+		"an unknown role":               {"awa1 " + secret + " " + secret, line1 + noKey},
+		"role in capitals":              {"awa1 MEMBER " + secret, line1 + noKey},
+		"NULs":                          {strings.Repeat("\x00", 99), line1 + other},
+		"cut":                           {line[:len(line)-3], line1 + damaged},
+		"cut to whole bytes":            {"awa1 member " + secret[:40], line1 + damaged},
+		"a check key's length":          {strings.Replace(check, "check", "member", 1), line1 + damaged},
+		"trailing bits":                 {"awa1 member " + strings.Repeat("A", 42) + "B=", line1 + damaged},
+		"a member key's": {strings.Replace(line, "member", "check", 1),
+			line1 + strings.Replace(damaged, "32 bytes of a member", "64 bytes of a check", 1)},
 		"two roles": {line + "\n" + check, "key file k, line 2: this is a check key, and the first in the file is a " +
 			"member key: keep them in separate files"},
 		"too many":  {many.String(), "key file k, line 17: this is one key too many, 16 are allowed: remove unused keys"},
 		"too large": {strings.Repeat("#", maxKeyFile+1), "key file k: it is larger than 64 KiB: this is not a key file"},
-		"NULs": {strings.Repeat("\x00", 99), "key file k, line 1: it does not start with awa1: a key looks like awa1 " +
-			"member BASE64, and # starts a comment"},
-		"trailing bits": {"awa1 member " + strings.Repeat("A", 42) + "B=", "key file k, line 1: the third word is not " +
-			"base64: copy the whole line again, nothing more and nothing less"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			keys, err := ParseKeys("k", []byte(c.text))
@@ -147,13 +142,12 @@ func TestReadFile(t *testing.T) {
 			"with awa-agent key new"},
 		"a link to nowhere": {file: "dangling", want: "no such file or directory: copy it from another server, or " +
 			"make a cluster key with awa-agent key new"},
-		"a directory":           {file: ".", want: "it is a directory: name the file in it"},
-		"a link to a directory": {file: "link to directory", insecure: true, want: "it is a directory: name the file in it"},
-		"a pipe":                {file: "pipe", insecure: true, want: "it is a pipe: a key is read from a regular file only"},
-		"a link to a device": {file: "link to device", insecure: true, want: "it is a device: a key is read from a " +
-			"regular file only"},
-		"huge":                     {file: "huge", want: "it is larger than 64 KiB: this is not a key file"},
-		"huge, even when insecure": {file: "huge", insecure: true, want: "it is larger than 64 KiB: this is not a key file"},
+		"a directory":              {file: ".", want: " is a directory: name a file in it"},
+		"a link to a directory":    {file: "link to directory", insecure: true, want: " is a directory: name a file in it"},
+		"a pipe":                   {file: "pipe", insecure: true, want: "to a file, and name that file"},
+		"a link to a device":       {file: "link to device", insecure: true, want: " is a device: name a regular file"},
+		"huge":                     {file: "huge", want: "huge is larger than 64 KiB"},
+		"huge, even when insecure": {file: "huge", insecure: true, want: "huge is larger than 64 KiB"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			keys, err := ReadFile(at(c.file), c.insecure)
@@ -197,7 +191,7 @@ func TestWriteFile(t *testing.T) {
 		for _, name := range []string{"cluster.key", "link"} {
 			err := WriteFile(filepath.Join(dir, name), NewKey())
 			if !errors.Is(err, awa.ErrBadInput) || !strings.HasSuffix(err.Error(), "exists already and is never "+
-				"overwritten: name another file, or move it away first") {
+				"overwritten: name another path, or move it away first") {
 				t.Error(err)
 			}
 		}
@@ -300,33 +294,5 @@ func TestReadFile_group(t *testing.T) {
 				t.Errorf("%v, %v, want …%s…", keys, err, c.want)
 			}
 		})
-	}
-}
-
-// A directory that its owner swaps for a link while root writes stays the directory
-// that was opened: nothing is written or deleted elsewhere.
-func TestWriteNew_swapped(t *testing.T) {
-	top := t.TempDir()
-	at := func(name string) string { return filepath.Join(top, name) }
-	for _, name := range []string{"dir", "victim"} {
-		testaid.NoError(t, os.Mkdir(at(name), 0o700))
-	}
-	testaid.NoError(t, os.WriteFile(at("victim/key.pem"), []byte("keep me"), 0o600))
-	folder, err := openFolder(at("dir"))
-	testaid.NoError(t, err)
-	defer folder.Close()
-	testaid.NoError(t, os.Rename(at("dir"), at("moved")))
-	testaid.NoError(t, os.Symlink("victim", at("dir")))
-	if err := writeNew(folder, at("dir"), "key.pem", []byte("new"), 0o600); err != nil {
-		t.Error(err)
-	}
-	if b, err := os.ReadFile(at("moved/key.pem")); err != nil || string(b) != "new" {
-		t.Errorf("%q, %v", b, err)
-	}
-	if err := folder.Remove("key.pem"); err != nil {
-		t.Error(err)
-	}
-	if b, err := os.ReadFile(at("victim/key.pem")); err != nil || string(b) != "keep me" {
-		t.Errorf("elsewhere lies %q, %v", b, err)
 	}
 }

@@ -74,7 +74,7 @@ func FuzzBytes(f *testing.F) {
 		data = data[:min(len(data), 16<<10)]
 		a, b := pair(t)
 		said := newTold()
-		conn := &serverConn{Conn: tls.Server(a, agent.Server()), of: &tlsListener{keys: agent, failed: said.tell}}
+		conn := agent.serve(a, agent.Server(), said.tell)
 		b.Write(data)
 		b.(*net.UnixConn).CloseWrite()
 		if _, err := conn.Read(make([]byte, 1)); err == nil {

@@ -1,6 +1,7 @@
 package trust
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"crypto/x509"
@@ -17,10 +18,8 @@ import (
 // Keyring holds the keys that a program accepts, and its certificate, issued from the first key. Changes take effect at
 // the next handshake. It is safe for concurrent use.
 type Keyring struct {
+	mu  sync.Mutex // one change at a time
 	now atomic.Pointer[holding]
-
-	mu    sync.Mutex // one change at a time
-	owner owner
 }
 
 // owner says whose certificate a Keyring mints.
@@ -33,12 +32,11 @@ type owner struct {
 
 // holding is an immutable snapshot of a Keyring.
 type holding struct {
-	keys    []Key
-	all     []authorities // one for each key
-	own     tls.Certificate
-	members *x509.CertPool // whom a client accepts
-	callers *x509.CertPool // whom a server accepts
-	server  *tls.Config    // nil for a client
+	owner  owner
+	keys   []Key
+	all    []authorities // one for each key
+	own    tls.Certificate
+	server *tls.Config // nil for a client
 }
 
 // NewAgent returns an agent's keyring, which accepts all the keys. The uid and node name go into its certificate for
@@ -69,7 +67,7 @@ func newKeyring(keys []Key, o owner) (*Keyring, error) {
 func (k *Keyring) SetKeys(keys []Key) error {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	return k.change(keys, k.owner)
+	return k.change(keys, k.now.Load().owner)
 }
 
 // SetIdentity changes the uid and node name in an agent's certificate, for example after a rename. On error, nothing
@@ -77,7 +75,7 @@ func (k *Keyring) SetKeys(keys []Key) error {
 func (k *Keyring) SetIdentity(uid, name string) error {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	o := k.owner
+	o := k.now.Load().owner
 	o.uid, o.name = uid, name
 	return k.change(k.now.Load().keys, o)
 }
@@ -90,7 +88,6 @@ func (k *Keyring) change(keys []Key, o owner) error {
 	if o.agent {
 		h.server = h.serverConfig()
 	}
-	k.owner = o
 	k.now.Store(h)
 	return nil
 }
@@ -106,7 +103,7 @@ func newHolding(keys []Key, o owner) (*holding, error) {
 	if o.uid != "" && awa.CheckUID(o.uid) != nil {
 		return nil, errors.New("trust: an agent's uid is 32 hex digits")
 	}
-	h := &holding{keys: slices.Clone(keys), members: x509.NewCertPool(), callers: x509.NewCertPool()}
+	h := &holding{owner: o, keys: slices.Clone(keys)}
 	for _, key := range keys {
 		if key.open == nil {
 			return nil, errors.New("trust: the zero Key was handed in")
@@ -120,9 +117,6 @@ func newHolding(keys []Key, o owner) (*holding, error) {
 			return nil, err
 		}
 		h.all = append(h.all, a)
-		h.members.AddCert(a.member.cert)
-		h.callers.AddCert(a.member.cert)
-		h.callers.AddCert(a.check.cert)
 	}
 	issuer, l := h.all[0].check, clientLeaf(o.role)
 	if o.role == awa.RoleMember {
@@ -156,8 +150,12 @@ func (h *holding) serverConfig() *tls.Config {
 	c := base()
 	c.Certificates = []tls.Certificate{h.own}
 	c.ClientAuth = tls.RequireAnyClientCert
-	c.ClientCAs = h.callers // only to send the CA names to the client
-	c.VerifyConnection = h.acceptClient
+	c.ClientCAs = x509.NewCertPool() // only to send the CA names to the client
+	for _, a := range h.all {
+		c.ClientCAs.AddCert(a.member.cert)
+		c.ClientCAs.AddCert(a.check.cert)
+	}
+	c.VerifyConnection = func(s tls.ConnectionState) error { return h.accept(s, "") }
 	return c
 }
 
@@ -193,11 +191,10 @@ type Target struct {
 func (k *Keyring) Client(t Target) *tls.Config {
 	h := k.now.Load()
 	c := base()
-	c.RootCAs = h.members
 	c.ServerName = h.serverName(t)
 	// As for a server: the certificate is verified by VerifyConnection.
 	c.InsecureSkipVerify = true
-	c.VerifyConnection = func(s tls.ConnectionState) error { return h.acceptServer(s, c.ServerName) }
+	c.VerifyConnection = func(s tls.ConnectionState) error { return h.accept(s, cmp.Or(c.ServerName, AnyAgent)) }
 	// Unlike Certificates, this sends our certificate even if the agent lists none of our CAs, so that the agent can
 	// report what is wrong.
 	c.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) {
@@ -225,12 +222,13 @@ func (k *Keyring) Secure(ctx context.Context, conn net.Conn, addr, uid string) (
 // Connect runs the client handshake with a target over conn, within ctx. Its errors, and later read and write errors,
 // pass through ClientError. If it fails, it closes conn.
 func (k *Keyring) Connect(ctx context.Context, conn net.Conn, t Target) (net.Conn, error) {
-	c := tls.Client(bound(conn), k.Client(t))
+	below := bound(conn)
+	c := tls.Client(below, k.Client(t))
 	if err := c.HandshakeContext(ctx); err != nil {
 		conn.Close()
 		return nil, k.ClientError(err)
 	}
-	release(c)
+	below.left.Store(unbounded)
 	return &clientConn{c, k}, nil
 }
 
@@ -267,11 +265,8 @@ func (k *Keyring) RoleOf(s tls.ConnectionState) (awa.Role, bool) {
 }
 
 // IDs returns the ids of the keys, the one in use first.
-func (k *Keyring) IDs() []string { return k.now.Load().ids() }
-
-func (h *holding) ids() []string {
-	var ids []string
-	for _, a := range h.all {
+func (k *Keyring) IDs() (ids []string) {
+	for _, a := range k.now.Load().all {
 		ids = append(ids, a.id)
 	}
 	return ids

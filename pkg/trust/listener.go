@@ -2,7 +2,6 @@ package trust
 
 import (
 	"crypto/tls"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -19,43 +18,53 @@ import (
 //
 // Connections have no timeouts, so set deadlines before the handshake. It runs at the first Read, Write or Handshake.
 func (k *Keyring) Listener(inner net.Listener, failed func(remote net.Addr, err error)) net.Listener {
-	return tlsListener{inner, k, k.Server(), failed}
+	config := k.Server()
+	return wrapper{inner, func(c net.Conn) net.Conn { return k.serve(c, config, failed) }}
 }
 
-type tlsListener struct {
+// serve returns the server's side of a connection.
+func (k *Keyring) serve(c net.Conn, config *tls.Config, failed func(net.Addr, error)) *serverConn {
+	below := bound(c)
+	secure := tls.Server(below, config)
+	return &serverConn{secure, sync.OnceValue(func() error {
+		err := secure.Handshake()
+		if err == nil {
+			below.left.Store(unbounded)
+			return nil
+		}
+		why := k.ServerError(err)
+		failed(c.RemoteAddr(), why)
+		if _, explained := why.(*Failure); explained && !errors.Is(err, errTooMuch) {
+			turnAway(below, why)
+		}
+		return err
+	})}
+}
+
+// wrapper is a listener that wraps each connection.
+type wrapper struct {
 	net.Listener
-	keys   *Keyring
-	config *tls.Config
-	failed func(net.Addr, error)
+	wrap func(net.Conn) net.Conn
 }
 
-// Accept returns a connection whose handshake is still to be made.
-func (l tlsListener) Accept() (net.Conn, error) {
+// Accept returns a connection from which nothing was read yet.
+func (l wrapper) Accept() (net.Conn, error) {
 	c, err := l.Listener.Accept()
 	if err != nil {
 		return nil, err
 	}
-	return &serverConn{Conn: tls.Server(bound(c), l.config), of: &l}, nil
+	return l.wrap(c), nil
 }
 
 // serverConn is a *tls.Conn that says why its handshake failed.
 type serverConn struct {
 	*tls.Conn
-	of   *tlsListener
-	once sync.Once
+	handshake func() error
 }
 
 // Handshake makes the handshake if that is still to be done. fasthttp looks
 // for this method.
-func (c *serverConn) Handshake() error {
-	err := c.Conn.Handshake()
-	if err != nil {
-		c.once.Do(func() { c.report(err) })
-		return err
-	}
-	release(c.Conn)
-	return nil
-}
+func (c *serverConn) Handshake() error { return c.handshake() }
 
 // Read makes the handshake first.
 func (c *serverConn) Read(p []byte) (int, error) {
@@ -73,43 +82,19 @@ func (c *serverConn) Write(p []byte) (int, error) {
 	return c.Conn.Write(p)
 }
 
-func (c *serverConn) report(err error) {
-	tooMuch := errors.Is(err, errTooMuch)
-	err = c.of.keys.ServerError(err)
-	c.of.failed(c.RemoteAddr(), err)
-	var why *Failure
-	if !errors.As(err, &why) || tooMuch {
-		return
-	}
-	if why.Code == awa.ErrPlainHTTP {
-		answerPlain(c.NetConn())
-	}
-	linger(c.NetConn())
-}
-
-// answerPlain answers a client that must speak TLS.
-func answerPlain(c net.Conn) {
-	body, _ := json.Marshal(map[string]string{ // strings never fail
-		"error": awa.CallerKeyless + ": give the caller a key file (--key-file), or use https with a certificate " +
-			"(awa-agent key cert)",
-		"code": string(awa.ErrPlainHTTP),
-	})
-	c.SetWriteDeadline(time.Now().Add(lingerTime))
-	fmt.Fprintf(c, "HTTP/1.1 400 Bad Request\r\nContent-Type: application/json\r\nContent-Length: %d\r\nConnection: "+
-		"close\r\n\r\n%s", len(body), body)
-}
-
-// lingerTime bounds linger.
+// lingerTime bounds turnAway.
 const lingerTime = 500 * time.Millisecond
 
-// linger drains a connection briefly before it is closed. Closing with unread data resets it, and the peer's kernel may
-// then drop our alert or answer. After maxHandshake bytes, linger only waits, which still gives the client time to
-// read.
-func linger(c net.Conn) {
+// turnAway answers a plain HTTP client, and drains the connection briefly. Closing with unread data resets it, and the
+// peer's kernel may then drop our alert or answer. After maxHandshake bytes, it only waits.
+func turnAway(c net.Conn, why error) {
 	until := time.Now().Add(lingerTime)
-	c.SetReadDeadline(until)
-	if half, ok := c.(interface{ CloseWrite() error }); ok {
-		half.CloseWrite()
+	c.SetDeadline(until)
+	if errors.Is(why, awa.ErrPlainHTTP) {
+		const body = `{"code":"` + string(awa.ErrPlainHTTP) + `","error":"` + awa.CallerKeyless + `: give the caller ` +
+			`a key file (--key-file), or use https with a certificate (awa-agent key cert)"}`
+		fmt.Fprintf(c, "HTTP/1.1 400 Bad Request\r\nContent-Type: application/json\r\nContent-Length: %d\r\n"+
+			"Connection: close\r\n\r\n%s", len(body), body)
 	}
 	if _, err := io.Copy(io.Discard, c); errors.Is(err, errTooMuch) {
 		<-time.After(time.Until(until))
@@ -119,21 +104,7 @@ func linger(c net.Conn) {
 // PlainListener wraps inner for an agent without a key. It passes data through unchanged, and calls failed if a client
 // starts a TLS handshake. That client gets the HTTP server's answer to a malformed request.
 func PlainListener(inner net.Listener, failed func(remote net.Addr, err error)) net.Listener {
-	return plainListener{inner, failed}
-}
-
-type plainListener struct {
-	net.Listener
-	failed func(net.Addr, error)
-}
-
-// Accept returns a connection whose first bytes will be looked at.
-func (l plainListener) Accept() (net.Conn, error) {
-	c, err := l.Listener.Accept()
-	if err != nil {
-		return nil, err
-	}
-	return &plainConn{Conn: c, failed: l.failed}, nil
+	return wrapper{inner, func(c net.Conn) net.Conn { return &plainConn{c, failed} }}
 }
 
 type plainConn struct {
@@ -151,8 +122,8 @@ func (c *plainConn) Read(p []byte) (int, error) {
 		// A handshake record has type 22. No HTTP request begins with a control
 		// character.
 		if p[0] == 22 {
-			c.failed(c.RemoteAddr(), &Failure{Code: awa.ErrPlainHTTP, Err: awa.ErrBadInput, Text: "a client speaks TLS, " +
-				"but the agent has no key: give the agent the cluster key and restart it"})
+			c.failed(c.RemoteAddr(), failure(awa.ErrPlainHTTP, awa.ErrBadInput, "a client speaks TLS, but the agent has "+
+				"no key: give the agent the cluster key and restart it"))
 		}
 		c.failed = nil
 	}

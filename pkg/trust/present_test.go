@@ -143,10 +143,7 @@ func (s stage) everything(t testing.TB) map[string]presented {
 	ours := s.leafOf(t, s.ours.member, agent)
 	refused := func(c tls.Certificate) presented {
 		return presented{c, "", awa.ErrNoAgent, awa.ErrNoAgent,
-			"its certificate names this cluster, but it is not an agent", "a client's certificate is forged"}
-	}
-	stranger := func(c tls.Certificate) presented {
-		return presented{c, "", awa.ErrNoAgent, awa.ErrNoAgent, "what answers there in TLS is not an agent", "is issued by"}
+			"what answers there in TLS is not an agent", "a client's certificate is not from this cluster"}
 	}
 	otherKey := func(c tls.Certificate) presented {
 		return presented{c, "", ErrOtherKey, ErrOtherKey, "the agent there has another key (", "a client has another key ("}
@@ -188,14 +185,13 @@ func (s stage) everything(t testing.TB) map[string]presented {
 		"ours, then costly ones": {cert: tls.Certificate{PrivateKey: ours.PrivateKey,
 			Certificate: slices.Concat(ours.Certificate, expensive(t, 4, s.names).Certificate[1:])}, role: awa.RoleMember},
 
-		"ours, of RSA":   refused(s.leafWith(t, rsaKey, s.names, nil)),
-		"ours, of ECDSA": refused(s.leafWith(t, ecdsaKey, s.names, nil)),
-		"ours, of X25519": {cert: exchange, client: awa.ErrNoAgent, server: awa.ErrNoAgent, clientSays: "its certificate " +
-			"is of an unknown kind", serverSays: "a client's certificate is of an unknown kind"},
+		"ours, of RSA":    refused(s.leafWith(t, rsaKey, s.names, nil)),
+		"ours, of ECDSA":  refused(s.leafWith(t, ecdsaKey, s.names, nil)),
+		"ours, of X25519": {exchange, "", "?", "?", "unsupported", "unsupported"},
 
-		"RSA":                               stranger(self(rsaKey)),
-		"ECDSA":                             stranger(self(ecdsaKey)),
-		"a stranger's":                      stranger(self(keyOf(ours))),
+		"RSA":                               refused(self(rsaKey)),
+		"ECDSA":                             refused(self(ecdsaKey)),
+		"a stranger's":                      refused(self(keyOf(ours))),
 		"ours, with a stranger's signature": refused(forged(nil)),
 		"another cluster's":                 otherKey(foreign),
 		"another's, then ours":              otherKey(under(foreign, s.ours.member.cert)),
