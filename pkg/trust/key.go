@@ -39,13 +39,9 @@ func sizeOf(r awa.Role) int {
 // Key is a cluster key (role awa.RoleMember) or a check key (awa.RoleCheck). Printing or logging it shows its role and
 // id. Only Line and FileText reveal the secret. The zero Key means no key.
 type Key struct {
+	role awa.Role
 	// A function hides the secret from fmt, which calls no methods on unexported fields and can follow pointers.
-	open func() secret
-}
-
-type secret struct {
-	role  awa.Role
-	bytes []byte
+	open func() []byte
 }
 
 // NewKey makes a new cluster key.
@@ -55,22 +51,17 @@ func NewKey() Key {
 	return newKey(awa.RoleMember, b)
 }
 
-func newKey(r awa.Role, b []byte) Key { return Key{func() secret { return secret{r, b} }} }
+func newKey(r awa.Role, b []byte) Key { return Key{r, func() []byte { return b }} }
 
 // Role returns what the key's holder may do.
-func (k Key) Role() awa.Role {
-	if k.open == nil {
-		return ""
-	}
-	return k.open().role
-}
+func (k Key) Role() awa.Role { return k.role }
 
 // Check returns the check key derived from k, or k if it is already a check key.
 func (k Key) Check() Key {
 	if k.Role() != awa.RoleMember {
 		return k
 	}
-	return newKey(awa.RoleCheck, append(expand(k.open().bytes, infoCheck), k.memberKey()...))
+	return newKey(awa.RoleCheck, append(expand(k.open(), infoCheck), k.memberKey()...))
 }
 
 // Line returns the key's line for a key file. It contains the secret.
@@ -78,7 +69,7 @@ func (k Key) Line() string {
 	if k.open == nil {
 		return ""
 	}
-	return keyVersion + " " + string(k.open().role) + " " + base64.StdEncoding.EncodeToString(k.open().bytes)
+	return keyVersion + " " + string(k.role) + " " + base64.StdEncoding.EncodeToString(k.open())
 }
 
 // FileText returns a whole key file: comments that say what it is, the key, and
@@ -108,10 +99,7 @@ func (k Key) ID() string {
 
 // Equal reports whether two keys are the same.
 func (k Key) Equal(other Key) bool {
-	if k.open == nil || other.open == nil {
-		return k.open == nil && other.open == nil
-	}
-	return k.Role() == other.Role() && bytes.Equal(k.open().bytes, other.open().bytes)
+	return k.role == other.role && (k.open == nil || bytes.Equal(k.open(), other.open()))
 }
 
 // Format implements fmt.Formatter: no verb shows the secret.
@@ -120,7 +108,7 @@ func (k Key) Format(f fmt.State, _ rune) {
 		fmt.Fprint(f, "no key")
 		return
 	}
-	fmt.Fprintf(f, "%s key %s", k.open().role, k.ID())
+	fmt.Fprintf(f, "%s key %s", k.role, k.ID())
 }
 
 // LogValue implements slog.LogValuer.
@@ -128,23 +116,23 @@ func (k Key) LogValue() slog.Value { return slog.StringValue(fmt.Sprint(k)) }
 
 // memberKey is the public key of the member CA.
 func (k Key) memberKey() ed25519.PublicKey {
-	if k.open().role == awa.RoleCheck {
-		return ed25519.PublicKey(k.open().bytes[ed25519.SeedSize:])
+	if k.role == awa.RoleCheck {
+		return ed25519.PublicKey(k.open()[ed25519.SeedSize:])
 	}
 	return public(k.memberSeed())
 }
 
 // memberSeed is the member CA's private key; only a cluster key has it.
 func (k Key) memberSeed() ed25519.PrivateKey {
-	return ed25519.NewKeyFromSeed(expand(k.open().bytes, infoMember))
+	return ed25519.NewKeyFromSeed(expand(k.open(), infoMember))
 }
 
 // checkSeed is the seed of the check CA's private key.
 func (k Key) checkSeed() []byte {
-	if k.open().role == awa.RoleCheck {
-		return k.open().bytes[:ed25519.SeedSize]
+	if k.role == awa.RoleCheck {
+		return k.open()[:ed25519.SeedSize]
 	}
-	return expand(k.open().bytes, infoCheck)
+	return expand(k.open(), infoCheck)
 }
 
 // expand derives 32 bytes from a secret.
