@@ -248,7 +248,8 @@ func (c *Client) Edit(ctx context.Context, addr string, e awa.Edit, hops int) (u
 // Its changes come without Raft index, term and key.
 func (c *Client) Changes(ctx context.Context, addr string, since uint64, limit int) (awa.ChangeSet, error) {
 	limit = page(limit, MaxChanges)
-	req := request{path: wire.PathChanges, query: fmt.Sprintf("since=%d&limit=%d", since, limit), bound: ChangesBound(limit)}
+	req := request{path: wire.PathChanges, query: fmt.Sprintf("since=%d&limit=%d", since, limit),
+		bound: ChangesBound(limit)}
 	return ask(ctx, c, addr, req, func(body wire.ChangesBody, _ *response) (awa.ChangeSet, error) {
 		a := awa.ChangeSet{Cluster: body.Cluster, History: body.History, State: body.State}
 		for _, ch := range body.Changes {

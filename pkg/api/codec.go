@@ -182,7 +182,8 @@ func (in *answerReader) readChunks() error {
 	}
 }
 
-// readBytes adds as many bytes to the body as a number says. It allocates as they arrive, because the number is untrusted.
+// readBytes adds as many bytes to the body as a number says. It allocates as they arrive, because the number is
+// untrusted.
 func (in *answerReader) readBytes(number string, base int) error {
 	n, err := strconv.ParseUint(number, base, 63)
 	if err != nil {

@@ -81,8 +81,8 @@ func (p *pool) put(addr string, conn net.Conn, round int64) {
 	p.count++
 }
 
-// dropOne closes any idle connection, and reports whether there was one. It doesn't pick the oldest, which a sweep needs
-// next. The caller holds mu.
+// dropOne closes any idle connection, and reports whether there was one. It doesn't pick the oldest, which a sweep
+// needs next. The caller holds mu.
 func (p *pool) dropOne() bool {
 	for addr := range p.idle {
 		p.take(addr, 0).Close()

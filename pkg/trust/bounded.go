@@ -13,8 +13,8 @@ var errTooMuch = fmt.Errorf("TLS handshake has more than %d KiB", maxHandshake>>
 // unbounded is the value of bounded.left after the handshake.
 const unbounded = math.MaxInt64
 
-// bounded is a connection below TLS that limits the bytes read until the handshake ends. A read that would exceed the limit
-// is shortened, so that no data after the handshake is lost.
+// bounded is a connection below TLS that limits the bytes read until the handshake ends. A read that would exceed the
+// limit is shortened, so that no data after the handshake is lost.
 type bounded struct {
 	net.Conn
 	left atomic.Int64 // bytes

@@ -155,7 +155,8 @@ func (k *Keyring) ServerError(err error) error {
 		return err
 	case isExpired(err):
 		return expired(cert, err)
-	case slices.Contains([]string{memberName, checkName}, cert.Issuer.CommonName) && !slices.Contains(ids, keyOfCert(cert)):
+	case slices.Contains([]string{memberName, checkName}, cert.Issuer.CommonName) &&
+		!slices.Contains(ids, keyOfCert(cert)):
 		return failure(ErrOtherKey, err, "a client has another key (%s, ours: %s): use the same key file on both "+
 			"sides, or stop its calls", keyOfCert(cert), strings.Join(ids, ", "))
 	}

@@ -131,7 +131,8 @@ func ParseKeys(path string, text []byte) ([]Key, error) {
 		return nil, badFile(path, 0, "it is larger than %d KiB: this is not a key file", maxKeyFile>>10)
 	}
 	if bytes.HasPrefix(text, []byte{0xff, 0xfe}) || bytes.HasPrefix(text, []byte{0xfe, 0xff}) {
-		return nil, badFile(path, 0, "it is UTF-16, and must be UTF-8: copy the file itself, and not what a terminal shows of it")
+		return nil, badFile(path, 0, "it is UTF-16, and must be UTF-8: copy the file itself, and not what a "+
+			"terminal shows of it")
 	}
 	var keys []Key
 	for i, line := range strings.Split(string(text), "\n") {

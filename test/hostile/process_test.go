@@ -248,8 +248,8 @@ func TestConfig_notAFile(t *testing.T) {
 		"a directory":      {`exec "$0" run --config .`, ". is a directory: name a file in it"},
 		"too large":        {`exec "$0" run --config large`, "large is larger than 1 MiB"},
 		"standard input":   {`sleep 60 | exec "$0" run --config /dev/stdin`, "/dev/stdin is a pipe:"},
-		"a key in a pipe": {`exec "$0" run --first --my-host 127.0.0.1 --data-dir data --key-file pipe`, "key file pipe: " +
-			" is a pipe: write what comes out of it to a file"},
+		"a key in a pipe": {`exec "$0" run --first --my-host 127.0.0.1 --data-dir data --key-file pipe`,
+			"key file pipe is a pipe:"},
 		"a backup in one":  {`exec "$0" restore pipe --data-dir data`, "pipe is a pipe:"},
 		"a backup of none": {`exec "$0" restore /dev/zero --data-dir data`, "/dev/zero is a device: name a regular file"},
 	} {

@@ -43,7 +43,8 @@ func TestGuard_evicts(t *testing.T) {
 		"with mapped IPv4 as one address":      {"2s 4s 1s 3s", []int{1}},
 		"with an IPv6 network as one address":  {"2s 5s 6s 3s", []int{1}},
 	} {
-		g := newServer(slog.New(slog.DiscardHandler), map[awa.Role]int{stranger: 3, awa.RoleCheck: 3, awa.RoleMember: 3}, 0).guard
+		limits := map[awa.Role]int{stranger: 3, awa.RoleCheck: 3, awa.RoleMember: 3}
+		g := newServer(slog.New(slog.DiscardHandler), limits, 0).guard
 		var all []*guarded
 		for client := range strings.FieldsSeq(c.clients) {
 			conn := g.admit(&fakeConn{from: netip.MustParseAddr(addrs[client[0]])})

@@ -15,7 +15,8 @@ func (h *handler) oldStatus(r *request) error {
 	if err != nil {
 		return err
 	}
-	return h.answerArray(r.RequestCtx, arrayOf([]any{}, s.Nodes, func(n *awa.NodeStatus) any { return wire.NewOldNode(*n) }))
+	convert := func(n *awa.NodeStatus) any { return wire.NewOldNode(*n) }
+	return h.answerArray(r.RequestCtx, arrayOf([]any{}, s.Nodes, convert))
 }
 
 func (h *handler) status(r *request) error {
