@@ -148,7 +148,7 @@ func TestPaced(t *testing.T) {
 		"one that reads nothing":   {0, time.Hour, stall + time.Second},
 		"a fast reader that stops": {90, time.Hour, stall + time.Second},
 		"a slow and steady one":    {0, time.Second, 100 * time.Second},
-		"one at a quarter":         {0, 4 * time.Second, 41 * time.Second},
+		"one that is too slow":     {0, 4500 * time.Millisecond, 39 * time.Second},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			near, far := net.Pipe()
