@@ -18,11 +18,13 @@ func TestWatcher_Sweep(t *testing.T) {
 	const (
 		refused  = "offline connect: connection refused"
 		noAnswer = "offline connect: no answer within 1s"
+		noReply  = "offline reply: no answer within 1s"
 		broken   = "offline reply: connection reset by peer"
 		none     = -1
 	)
 	fails := func(stage awa.Stage, err error) reply { return reply{stage: stage, err: err} }
 	silent, brokenTLS := reply{hangs: true, stage: awa.StageReply}, fails(awa.StageTLS, reset.err)
+	silentTLS := reply{hangs: true, stage: awa.StageTLS}
 	otherKey := fails(awa.StageTLS, &awa.Fault{Code: "other_key", Text: "it has another key"})
 	nameServer := reply{hangs: true, stage: awa.StageResolve, err: errors.New("name server 10.0.0.53: no answer")}
 	for name, c := range map[string]struct {
@@ -40,7 +42,7 @@ func TestWatcher_Sweep(t *testing.T) {
 		"the first fails beside the second":   {[]reply{reset.in(400 * ms), answers.in(150 * ms)}, "online", 450, 150, 300},
 
 		"black hole":                {[]reply{blackHole}, noAnswer, 1000, 0, 300},
-		"connects but says nothing": {[]reply{blackHole, silent}, "offline reply: no answer within 1s", 1000, 0, 300},
+		"connects but says nothing": {[]reply{blackHole, silent}, noReply, 1000, 0, 300},
 		"refused":                   {[]reply{refuses.in(ms)}, refused, 1, 0, none},
 		"refused late":              {[]reply{refuses.in(400 * ms), blackHole}, refused, 1000, 0, 300},
 		"silence, then refused":     {[]reply{blackHole, refuses}, refused, 1000, 0, 300},
@@ -52,13 +54,14 @@ func TestWatcher_Sweep(t *testing.T) {
 			"offline resolve: no such host", 0, 0, none},
 
 		"a kept connection, and the cable is pulled": {[]reply{silent, blackHole}, noAnswer, 1000, 0, 300},
+		"a kept connection, and the agent hangs":     {[]reply{silent, silentTLS}, noReply, 1000, 0, 300},
 		"a dead kept connection":                     {[]reply{reset.in(10 * ms), answers.in(5 * ms)}, "online", 15, 5, 10},
-		"a dead kept connection, then silence":       {[]reply{reset.in(10 * ms), silent}, broken, 1000, 0, 10},
+		"a dead kept connection, then silence":       {[]reply{reset.in(10 * ms), silent}, noReply, 1000, 0, 10},
 		"a dead kept connection, then no new one":    {[]reply{reset.in(10 * ms), blackHole}, noAnswer, 1000, 0, 10},
 		"a dead kept connection, then refused":       {[]reply{reset.in(10 * ms), refuses}, refused, 10, 0, 10},
 		"a dead kept connection, second slow":        {[]reply{reset.in(100 * ms), answers.in(400 * ms)}, "online", 500, 400, 100},
 
-		"two failures of one stage": {[]reply{reset, fails(awa.StageReply, errors.New("not HTTP"))}, broken, 0, 0, 0},
+		"two failures of one stage": {[]reply{{err: errors.New("odd")}, reset}, broken, 0, 0, 0},
 		"an error without a stage":  {[]reply{{err: errors.New("odd")}}, "offline reply: odd", 0, 0, 0},
 		"another program answers":   {[]reply{fails(awa.StageReply, awa.ErrNoAgent)}, "mismatch reply: no_agent", 0, 0, 0},
 		"it takes our key no more":  {[]reply{fails(awa.StageReply, awa.ErrForbidden)}, "mismatch reply: forbidden", 0, 0, 0},

@@ -3,7 +3,6 @@ package watch
 import (
 	"errors"
 	"fmt"
-	"slices"
 	"time"
 
 	"are-we-alive/pkg/awa"
@@ -40,53 +39,28 @@ func verdictOf(stage awa.Stage, err error) awa.Verdict {
 	return awa.Offline
 }
 
-// better returns the successful attempt, or else the more informative failure: the later stage, or at the same
-// stage an error rather than a timeout. A failure to connect beats a connection that broke or timed out. If this
-// agent lacked the resources for one attempt, the shortage wins unless the other failure is definite, because one
-// unanswered attempt proves nothing.
+// better returns the attempt that decides a ping: an answer, or else a definite failure. Without either, a shortage
+// wins, because one unanswered attempt proves nothing. Otherwise the second attempt wins, because the first may have
+// used a dead connection, unless it only hung on its way to the stage that the first reached.
 func better(first, second attempt) attempt {
 	switch {
-	case first.err == nil:
+	case first.err == nil, second.err != nil && first.definite():
 		return first
-	case second.err == nil:
+	case second.err == nil, second.definite(), errors.Is(second.err, awa.ErrShortage):
 		return second
-	case errors.Is(first.err, awa.ErrShortage):
-		if second.definite() {
-			return second
-		}
+	case errors.Is(first.err, awa.ErrShortage), second.stage == awa.StageResolve,
+		second.stage == awa.StageTLS && first.stage == awa.StageReply:
 		return first
-	case errors.Is(second.err, awa.ErrShortage):
-		if first.definite() {
-			return first
-		}
-		return second
-	case first.broken() && second.definite(): // the agent exited during the first attempt
-		return second
-	case (first.broken() || first.late) && second.stage == awa.StageConnect: // the first attempt reused a connection
-		return second
-	case depth(second.stage) > depth(first.stage):
-		return second
-	case second.stage == first.stage && first.late && !second.late:
-		return second
 	}
-	return first
+	return second
 }
 
-// definite reports whether a failure is conclusive, so that no retry is needed.
+// definite reports whether a failure is conclusive.
 func (a attempt) definite() bool {
-	_, reason := errors.AsType[awa.Code](a.err)
-	return reason || !a.late && (a.stage == awa.StageResolve || a.stage == awa.StageConnect)
-}
-
-// broken reports whether the attempt failed because an open connection was closed.
-func (a attempt) broken() bool {
-	_, reason := errors.AsType[awa.Code](a.err)
-	return !reason && !a.late && (a.stage == awa.StageReply || a.stage == awa.StageTLS)
-}
-
-// depth returns the position of s in the order of stages.
-func depth(s awa.Stage) int {
-	return slices.Index([]awa.Stage{awa.StageResolve, awa.StageConnect, awa.StageTLS, awa.StageReply}, s)
+	if code, ok := errors.AsType[awa.Code](a.err); ok {
+		return code != awa.ErrShortage
+	}
+	return !a.late && (a.stage == awa.StageResolve || a.stage == awa.StageConnect)
 }
 
 // stranger describes the agent that answered instead of the node, or returns "" if the node itself answered.
