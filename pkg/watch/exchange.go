@@ -1,7 +1,6 @@
 package watch
 
 import (
-	"maps"
 	"slices"
 	"time"
 
@@ -23,13 +22,13 @@ func skewOf(self awa.Self, at time.Time, rtt time.Duration) (skew, most time.Dur
 // setBehind sets how many changes each online node lacks, relative to the newestState of all. It skips nodes of
 // another history, whose changes are not comparable.
 func setBehind(nodes, all []awa.NodeStatus, ours awa.Self) {
-	states := map[string]uint64{} // by uid, so that an agent listed twice counts once
+	var states []uint64
 	for i := range all {
 		if st := &all[i]; sameHistory(st, &ours) && st.Self.UID != ours.UID {
-			states[st.Self.UID] = st.Self.State
+			states = append(states, st.Self.State)
 		}
 	}
-	newest := newestState(ours.State, slices.Collect(maps.Values(states)))
+	newest := newestState(ours.State, states)
 	for i := range nodes {
 		if st := &nodes[i]; sameHistory(st, &ours) {
 			state := st.Self.State

@@ -62,13 +62,6 @@ func TestWatcher_Sweep_newest(t *testing.T) {
 			}
 		})
 	}
-	run(t, "one agent listed twice has one voice", 3, func(s *scene) {
-		for i := 1; i < 3; i++ {
-			s.list[i].UID = ""
-			s.says(s.list[i], func(a *awa.Self) { a.UID, a.State = "u", 99 })
-		}
-		s.want("behind", s.sweep()[0].Behind, 0)
-	})
 }
 
 func TestWatcher_isolated(t *testing.T) {

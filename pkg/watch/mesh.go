@@ -130,11 +130,5 @@ func (w *Watcher) opinionsOf(ctx context.Context, agents []awa.Node, id uint64) 
 	ctx, cancel := context.WithTimeout(ctx, within+within/2)
 	defer cancel()
 	answers, _ := w.ask(ctx, agents, []uint64{id}, within)
-	var opinions []awa.Opinion
-	for _, answer := range answers {
-		if i := slices.IndexFunc(answer, func(o awa.Opinion) bool { return o.ID == id }); i >= 0 {
-			opinions = append(opinions, answer[i])
-		}
-	}
-	return opinions
+	return slices.Concat(answers...)
 }

@@ -25,7 +25,7 @@ const (
 // Prober asks other agents to ping nodes. It must be safe for concurrent use.
 type Prober interface {
 	// Probe asks the agent at addr, a host:port, to ping the nodes with the given ids within the given time. It
-	// returns soon after ctx ends. Nodes without a result are omitted.
+	// returns soon after ctx ends. The opinions pass awa.CheckOpinions.
 	Probe(ctx context.Context, addr string, ids []uint64, within time.Duration) ([]awa.Opinion, error)
 }
 
@@ -124,15 +124,8 @@ func (s *sweep) gather(ids []uint64, to map[uint64]opinion) {
 	answers, errs := s.w.ask(ctx, others, ids, within)
 	s.unasked(ids, errs)
 	for i, answer := range answers {
-		wanted := make(map[uint64]bool, len(ids))
-		for _, id := range ids {
-			wanted[id] = true
-		}
 		for _, o := range answer {
-			if wanted[o.ID] {
-				delete(wanted, o.ID) // one opinion per agent and node
-				to[o.ID] = to[o.ID].with(others[i].Name, o.Verdict == awa.Online)
-			}
+			to[o.ID] = to[o.ID].with(others[i].Name, o.Verdict == awa.Online)
 		}
 	}
 }

@@ -39,9 +39,9 @@ func (p *prober) Probe(ctx context.Context, addr string, ids []uint64, within ti
 		if slices.ContainsFunc(p.see, isAsked) && cmp.Or(p.only, id) == id {
 			o = awa.Opinion{ID: id, Verdict: awa.Online}
 		}
-		all = append(all, o, o) // one agent has one voice
+		all = append(all, o)
 	}
-	return append(all, awa.Opinion{ID: 4711, Verdict: awa.Online}), nil // which nobody asked for
+	return all, nil
 }
 
 // asks has the Watcher ask p for second opinions.

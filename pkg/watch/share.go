@@ -22,7 +22,7 @@ const (
 
 // Thresholds for accepting reports about a node that this agent did not ping.
 const (
-	// believed is how many agents must report a node missing. A single agent may be wrong or lie.
+	// believed is how many agents must report a node missing. A single agent may be faulty or cut off.
 	believed = 2
 	// voices is how many agents must answer before a node that none reports missing counts as online.
 	voices = 20
@@ -144,16 +144,14 @@ type reports struct {
 	agents int      // number of agents that reported
 }
 
-// reports tallies the answers so far. Each agent counts once, even if it is listed twice or repeats an id.
+// reports tallies the other agents' answers so far.
 func (s *sweep) reports() reports {
 	all := reports{of: make([]report, len(s.nodes))}
-	counted := map[string]bool{s.ours.UID: true}
 	for p := range s.out {
 		st := &s.out[p]
-		if !sameHistory(st, &s.ours) || st.Self.Sees == nil || counted[st.Self.UID] {
+		if !sameHistory(st, &s.ours) || st.Self.Sees == nil || st.Self.UID == s.ours.UID {
 			continue
 		}
-		counted[st.Self.UID] = true
 		all.agents++
 		s.each(slices.Values(st.Self.Sees), func(i int) { all.of[i].misses++ })
 		s.each(st.Self.Hears.All(), func(i int) { all.of[i].hears++ })

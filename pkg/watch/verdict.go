@@ -67,9 +67,6 @@ func (a attempt) definite() bool {
 // cluster is our cluster id, or "" if we have none yet.
 func stranger(node *awa.Node, self *awa.Self, cluster string) string {
 	who := self.Name
-	if awa.CheckName(who) != nil { // untrusted input, so don't show it
-		who = "one without a proper name"
-	}
 	switch {
 	case self.Cluster != cluster && self.Cluster != "" && cluster != "":
 		return fmt.Sprintf("%s (%s)", awa.FromOtherCluster, who)

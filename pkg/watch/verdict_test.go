@@ -2,7 +2,6 @@ package watch_test
 
 import (
 	"fmt"
-	"strings"
 	"testing"
 
 	"are-we-alive/pkg/awa"
@@ -39,9 +38,6 @@ func TestWatcher_Sweep_who_answers(t *testing.T) {
 		"the original program": {"", "c1", awa.Self{MacAddr: "x", Version: awa.VersionOriginal}, ""},
 		"the original program, not ours": {uid, "c1", awa.Self{MacAddr: "x", Version: awa.VersionOriginal},
 			"the original program answers there"},
-		"no name": {"", "c1", self("", "", ""), "another agent answers there: one without a proper name"},
-		"a hostile name": {"", "c1", self("\x1b[2J"+strings.Repeat("x", 1000), "", ""),
-			"another agent answers there: one without a proper name"},
 	} {
 		run(t, name, 1, func(s *scene) {
 			s.list[0].UID, s.self.Cluster = c.uid, c.ours

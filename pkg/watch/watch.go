@@ -49,10 +49,10 @@ const (
 
 // Pinger makes one ping attempt. It must be safe for concurrent use.
 type Pinger interface {
-	// Ping asks the agent at addr, a host:port, for its Self. If fresh is set, it must open a new connection,
-	// because an idle one may be dead. It returns soon after ctx ends; ctx always has a deadline. The error is an
-	// *awa.PingError with the stage reached and the underlying error without the address. Any other error counts as
-	// awa.StageReply.
+	// Ping asks the agent at addr, a host:port, for a Self that passes its Check. If fresh is set, it must open a new
+	// connection, because an idle one may be dead. It returns soon after ctx ends; ctx always has a deadline. The
+	// error is an *awa.PingError with the stage reached and the underlying error without the address. Any other error
+	// counts as awa.StageReply.
 	Ping(ctx context.Context, addr string, fresh bool) (awa.Self, error)
 }
 
