@@ -222,8 +222,12 @@ func (g *sighting) why(st *awa.NodeStatus, again awa.EventKind) string {
 	return st.Reason(failure)
 }
 
-// report logs changes and passes their events to Config.Events.
+// report has the sightings saved, logs changes, and passes their events to Config.Events.
 func (w *Watcher) report(changes []change) {
+	select {
+	case w.news <- struct{}{}:
+	default:
+	}
 	w.log(changes)
 	var events []awa.Event
 	for _, c := range changes {

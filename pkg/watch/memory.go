@@ -2,8 +2,6 @@ package watch
 
 import (
 	"context"
-	"maps"
-	"slices"
 
 	"are-we-alive/pkg/awa"
 )
@@ -25,15 +23,6 @@ func (noMemory) Sightings() ([]awa.Sighting, error) { return nil, nil }
 // Remember implements Memory.
 func (noMemory) Remember([]awa.Sighting, []uint64) error { return nil }
 
-// markUnsaved schedules a node's sighting to be written to Memory, or deleted if it is gone. The caller holds w.mu.
-func (w *Watcher) markUnsaved(id uint64) {
-	w.unsaved[id] = true
-	select {
-	case w.news <- struct{}{}:
-	default:
-	}
-}
-
 // recall loads the sightings from the agent's previous run. A time in the future means that the clock changed, and
 // is replaced by now.
 func (w *Watcher) recall() {
@@ -43,46 +32,48 @@ func (w *Watcher) recall() {
 	}
 	now := w.cfg.Clock()
 	for _, g := range all {
-		since := g.Since
-		if since.After(now) {
-			since = now
+		w.saved[g.ID] = g
+		if g.Since.After(now) {
+			g.Since = now
 		}
-		w.sightings[g.ID] = &sighting{uid: g.UID, verdict: g.Verdict, since: since, instance: g.Instance, boot: g.Boot,
-			goodbye: g.Goodbye, kept: kept{g.Since, g.Instance, g.Goodbye, false}}
+		w.sightings[g.ID] = &sighting{uid: g.UID, verdict: g.Verdict, since: g.Since, instance: g.Instance,
+			boot: g.Boot, goodbye: g.Goodbye}
 	}
 }
 
-// writePending writes changes to Memory until ctx ends, so that sweeps need not wait for the disk.
-func (w *Watcher) writePending(ctx context.Context) {
+// keepSaving saves after each sweep and goodbye until ctx ends, so that these need not wait for the disk.
+func (w *Watcher) keepSaving(ctx context.Context) {
 	for {
 		select {
 		case <-w.news:
-			w.flush()
+			w.save()
 		case <-ctx.Done():
 			return
 		}
 	}
 }
 
-// flush writes all unsaved sightings to Memory in one call.
-func (w *Watcher) flush() {
+// save writes the differences between the sightings and Memory in one call.
+func (w *Watcher) save() {
 	var seen []awa.Sighting
 	var gone []uint64
 	w.mu.Lock()
-	for _, id := range slices.Sorted(maps.Keys(w.unsaved)) {
-		if g := w.sightings[id]; g != nil {
-			seen = append(seen, g.saved(id))
-		} else {
-			gone = append(gone, id)
+	for id, g := range w.sightings {
+		if now := g.lasting(id); now != w.saved[id] {
+			seen, w.saved[id] = append(seen, now), now
 		}
 	}
-	clear(w.unsaved)
+	for id := range w.saved {
+		if w.sightings[id] == nil {
+			gone = append(gone, id)
+			delete(w.saved, id)
+		}
+	}
 	w.mu.Unlock()
 	if len(seen)+len(gone) == 0 {
 		return
 	}
 	if err := w.cfg.Memory.Remember(seen, gone); err != nil {
-		w.cfg.Log.Warn("can't save status times", "nodes",
-			len(seen), "error", err)
+		w.cfg.Log.Warn("can't save status times", "nodes", len(seen), "error", err)
 	}
 }

@@ -31,18 +31,7 @@ type sighting struct {
 	goodbye        *awa.Goodbye // sent by that instance when it stopped
 	withheld       *awa.Event   // the away event, held back while its agent may be restarting
 	flaps          flaps
-	kept           kept // what Memory has
 }
-
-// kept has the sighting fields whose change triggers a write to Memory.
-type kept struct {
-	since    time.Time
-	instance string
-	goodbye  *awa.Goodbye
-	withheld bool
-}
-
-func (g *sighting) keeps() kept { return kept{g.since, g.instance, g.goodbye, g.withheld != nil} }
 
 // last returns the node's most recent status.
 func (g *sighting) last() awa.NodeStatus {
@@ -107,32 +96,19 @@ func (w *Watcher) note(s *sweep) {
 			w.sightings[st.Node.ID] = g
 		}
 		changes = append(changes, g.update(st, s.pings[i], s.opinions[i])...)
-		if g.keeps() != g.kept {
-			w.keep(st.Node.ID, g)
-		}
 	}
 	if s.of.names == nil && len(w.sightings) > len(s.nodes) {
 		maps.DeleteFunc(w.sightings, func(id uint64, g *sighting) bool {
 			_, listed := s.index(id)
-			gone := !listed && g.ping.Before(s.began) // otherwise it is on a newer list
-			if gone {
-				w.markUnsaved(id)
-			}
-			return gone
+			return !listed && g.ping.Before(s.began) // otherwise it is on a newer list
 		})
 	}
 	w.mu.Unlock()
 	w.report(changes)
 }
 
-// keep queues a node's sighting for Memory. The caller holds w.mu.
-func (w *Watcher) keep(id uint64, g *sighting) {
-	g.kept = g.keeps()
-	w.markUnsaved(id)
-}
-
-// saved returns the part of a node's sighting that survives a restart.
-func (g *sighting) saved(id uint64) awa.Sighting {
+// lasting returns the part of a node's sighting that survives a restart.
+func (g *sighting) lasting(id uint64) awa.Sighting {
 	s := awa.Sighting{ID: id, UID: g.uid, Verdict: g.verdict, Since: g.since, Instance: g.instance, Boot: g.boot,
 		Goodbye: g.goodbye}
 	if e := g.withheld; e != nil { // save the old verdict, so that a restart doesn't lose the event
@@ -158,7 +134,6 @@ func (w *Watcher) Goodbye(uid, instance string, why awa.StopReason) {
 		return
 	}
 	g.goodbye = &awa.Goodbye{At: at, Reason: why, Instance: instance}
-	w.keep(n.ID, g)
 	w.mu.Unlock()
 	w.report([]change{{status: &awa.NodeStatus{Node: n}, event: awa.Event{
 		At: at, Kind: awa.EventStopped, NodeID: n.ID, Node: n.Name, Why: why.String(),

@@ -141,13 +141,13 @@ type Watcher struct {
 	second  chan struct{} // semaphore for parallel second attempts
 	probes  chan struct{} // semaphore for Probe and Some
 	timed   chan struct{} // semaphore for Shared sweeps with a deadline
-	news    chan struct{} // holds a token when there are unsaved sightings
+	news    chan struct{} // holds a token when the sightings may have changed
 
 	shared singleflight.Group // sweeps under way, by state
 
 	mu        sync.Mutex
-	sightings map[uint64]*sighting // by node id
-	unsaved   map[uint64]bool      // ids of the nodes whose sightings Memory does not have yet
+	sightings map[uint64]*sighting    // by node id
+	saved     map[uint64]awa.Sighting // what Memory has
 	last      Result
 	rumors    Rumors
 	unreached health.NotReached
@@ -196,7 +196,7 @@ func New(cfg Config) *Watcher {
 		probes:    make(chan struct{}, maxProbes),
 		timed:     make(chan struct{}, maxTimed),
 		sightings: map[uint64]*sighting{},
-		unsaved:   map[uint64]bool{},
+		saved:     map[uint64]awa.Sighting{},
 		news:      make(chan struct{}, 1),
 	}
 	w.recall()
@@ -328,12 +328,12 @@ func (w *Watcher) Shared(state uint64, within time.Duration) Result {
 // goroutines have exited.
 func (w *Watcher) Run(ctx context.Context) error {
 	var keeper sync.WaitGroup
-	keeper.Go(func() { w.writePending(ctx) })
+	keeper.Go(func() { w.keepSaving(ctx) })
 	w.sweepUntil(ctx)
 	// None of this is deferred: a panic would wait for ctx, or for w.mu, instead of ending the process.
 	w.expect(time.Time{})
 	keeper.Wait()
-	w.flush() // changes since the last write
+	w.save() // changes since the last write
 	return nil
 }
 
