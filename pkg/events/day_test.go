@@ -34,7 +34,15 @@ type being struct {
 	started time.Time
 }
 
-func (w *world) Ping(_ context.Context, addr string, _ bool) (awa.Self, error) {
+func (w *world) StartPing(_ context.Context, addr string, _ bool, done func(awa.Self, error)) {
+	go func() { done(w.ping(addr)) }()
+}
+
+func (w *world) Probe(context.Context, string, []uint64, time.Duration) ([]awa.Opinion, error) {
+	return nil, nil
+}
+
+func (w *world) ping(addr string) (awa.Self, error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	b := w.nodes[addr]
@@ -93,6 +101,8 @@ func TestDay(t *testing.T) {
 		watcher := watch.New(watch.Config{
 			Pinger: w, Nodes: func() []awa.Node { return list }, Self: func() awa.Self { return awa.Self{Cluster: "c"} },
 			Events: func(all []awa.Event) { log.Add(all...) }, Busy: func() bool { return false },
+			Prober: w, Memory: st, Clock: time.Now, Log: slog.New(slog.DiscardHandler),
+			Heard: func(awa.Node, awa.Self) {}, Calls: func(string, time.Time) bool { return false },
 		})
 		ctx, cancel := context.WithCancel(t.Context())
 		var running sync.WaitGroup

@@ -235,7 +235,7 @@ func (w *Watcher) report(changes []change) {
 			events = append(events, c.event)
 		}
 	}
-	if len(events) > 0 && w.cfg.Events != nil {
+	if len(events) > 0 {
 		w.cfg.Events(events)
 	}
 }

@@ -49,7 +49,6 @@ func (s *scene) restarted(instance, boot string, up int64) reply {
 // story runs a test with two nodes, which were online at first sight.
 func story(t *testing.T, test func(s *scene)) {
 	in(t, 2, func(s *scene) {
-		s.cfg.Memory = newMemory()
 		s.after(0, s.restarted("a", "boot1", 3600))
 		test(s)
 	})

@@ -1,8 +1,8 @@
 // Package watch pings the nodes of a cluster and decides which are alive. This package is for the agent only.
 //
 // It owns ping timeouts, retries and concurrency, the verdict for each answer or failure, and the record of what
-// happened to each node and when. The caller supplies the network call (Pinger), handles the list state in each
-// answer (Config.Heard), and stores what must survive a restart (Memory).
+// happened to each node and when. The caller supplies the network call (Config.Pinger), handles the list state in
+// each answer (Config.Heard), and stores what must survive a restart (Memory).
 //
 // # Sweeps
 //

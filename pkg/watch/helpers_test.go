@@ -70,7 +70,7 @@ func online(statuses []awa.NodeStatus) int {
 func pass(d time.Duration) { <-time.After(d) }
 
 // scene is a Watcher among fake nodes, on a simulated clock. Unless a test says otherwise, all nodes answer at once, the
-// Watcher is the observer's, and it asks nobody for second opinions.
+// Watcher is the observer's, and nobody gives it second opinions.
 type scene struct {
 	*testing.T
 	list  []awa.Node
@@ -93,6 +93,20 @@ type call struct {
 	fresh bool
 }
 
+// alone returns the Config of a Watcher that gets no help from other agents or parts, and tells nobody.
+func alone() watch.Config {
+	return watch.Config{
+		Prober: &prober{absent: true}, Memory: newMemory(), Clock: time.Now, Log: slog.New(slog.DiscardHandler),
+		Await:  func(context.Context, uint64) error { return context.DeadlineExceeded },
+		Heard:  func(awa.Node, awa.Self) {},
+		Calls:  func(string, time.Time) bool { return false },
+		Always: func() []string { return nil },
+		Busy:   func() bool { return false },
+		Events: func([]awa.Event) {},
+		Swept:  func(watch.Result) {},
+	}
+}
+
 // in runs a test with n nodes. In the end no attempt may be under way.
 func in(t *testing.T, n int, test func(s *scene)) {
 	synctest.Test(t, func(t *testing.T) {
@@ -101,12 +115,10 @@ func in(t *testing.T, n int, test func(s *scene)) {
 		for _, node := range s.list {
 			s.selfs[node.Addr()] = selfOf(node)
 		}
-		s.cfg = watch.Config{
-			Pinger: s, Events: s.happened, Log: slog.New(slog.NewTextHandler(&s.log, nil)),
-			Nodes: func() []awa.Node { return s.list },
-			Self:  func() awa.Self { return s.self },
-			Busy:  func() bool { return false },
-		}
+		s.cfg = alone()
+		s.cfg.Pinger, s.cfg.Events, s.cfg.Log = s, s.happened, slog.New(slog.NewTextHandler(&s.log, nil))
+		s.cfg.Nodes = func() []awa.Node { return s.list }
+		s.cfg.Self = func() awa.Self { return s.self }
 		t.Cleanup(func() { s.want("attempts under way", s.inside, 0) })
 		test(s)
 	})
@@ -210,6 +222,10 @@ func (s *scene) pings(nodes ...awa.Node) (all int) {
 		all += len(s.attempts[n.Addr()])
 	}
 	return all
+}
+
+func (s *scene) StartPing(ctx context.Context, addr string, fresh bool, done func(awa.Self, error)) {
+	go func() { done(s.Ping(ctx, addr, fresh)) }()
 }
 
 func (s *scene) Ping(ctx context.Context, addr string, fresh bool) (awa.Self, error) {

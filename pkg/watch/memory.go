@@ -14,15 +14,6 @@ type Memory interface {
 	Remember(seen []awa.Sighting, gone []uint64) error
 }
 
-// noMemory is a Memory that keeps nothing.
-type noMemory struct{}
-
-// Sightings implements Memory.
-func (noMemory) Sightings() ([]awa.Sighting, error) { return nil, nil }
-
-// Remember implements Memory.
-func (noMemory) Remember([]awa.Sighting, []uint64) error { return nil }
-
 // recall loads the sightings from the agent's previous run. A time in the future means that the clock changed, and
 // is replaced by now.
 func (w *Watcher) recall() {

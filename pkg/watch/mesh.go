@@ -92,7 +92,7 @@ func (w *Watcher) checkReached(ctx context.Context, l Result) {
 func (w *Watcher) notReached(ctx context.Context, l Result) health.NotReached {
 	ours := w.cfg.Self()
 	own := slices.IndexFunc(l.Nodes, func(n awa.NodeStatus) bool { return n.Node.UID == ours.UID })
-	if own < 0 || ours.UID == "" || w.cfg.Prober == nil {
+	if own < 0 || ours.UID == "" {
 		return health.NotReached{}
 	}
 	entry := l.Nodes[own].Node

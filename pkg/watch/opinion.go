@@ -182,9 +182,6 @@ func (s *sweep) timeLeft() time.Duration {
 
 // others picks random agents to ask among those that just answered and have our history.
 func (s *sweep) others() []awa.Node {
-	if s.w.cfg.Prober == nil {
-		return nil
-	}
 	var all []awa.Node
 	for _, st := range s.everyone() {
 		if sameHistory(&st, &s.ours) && st.Self.UID != s.ours.UID {

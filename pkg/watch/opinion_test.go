@@ -22,6 +22,8 @@ type prober struct {
 	err   error      // with this, or with no answer
 	after time.Duration
 
+	absent bool // all agents fail
+
 	asked  atomic.Int64 // how many requests there were
 	within atomic.Int64 // of the last one
 }
@@ -30,7 +32,7 @@ func (p *prober) Probe(ctx context.Context, addr string, ids []uint64, within ti
 	p.asked.Add(1)
 	p.within.Store(int64(within))
 	isAsked := func(n awa.Node) bool { return n.Addr() == addr }
-	if p.after > 0 && wait(ctx, p.after) != nil || slices.ContainsFunc(p.mute, isAsked) {
+	if p.absent || p.after > 0 && wait(ctx, p.after) != nil || slices.ContainsFunc(p.mute, isAsked) {
 		return nil, cmp.Or(p.err, errors.New("no answer"))
 	}
 	var all []awa.Opinion

@@ -201,7 +201,7 @@ func (p *ping) try() {
 		p.s.w.cfg.Connect(p.ctx, p.s.nodes[p.i].Host, ports, func(err error) { p.end(n, p.attempt(start, awa.Self{}, err)) })
 		return
 	}
-	p.s.w.pinger.StartPing(p.ctx, p.s.nodes[p.i].Addr(), n > 0, func(self awa.Self, err error) {
+	p.s.w.cfg.Pinger.StartPing(p.ctx, p.s.nodes[p.i].Addr(), n > 0, func(self awa.Self, err error) {
 		p.end(n, p.attempt(start, self, err))
 	})
 }
@@ -321,9 +321,7 @@ func (p *ping) answered(st *awa.NodeStatus, a attempt) {
 	}
 	st.Verdict, st.Self, st.RTT, st.Checks = awa.Online, a.self, a.rtt, a.self.Checks
 	st.Skew, st.SkewError = skewOf(*a.self, a.at, a.rtt)
-	if heard := p.s.w.cfg.Heard; heard != nil {
-		heard(st.Node, *a.self)
-	}
+	p.s.w.cfg.Heard(st.Node, *a.self)
 }
 
 // cutShort reports whether the sweep was canceled or its deadline had passed at the given time.

@@ -40,7 +40,7 @@ func (s *sweep) letRest() {
 	}
 	w := s.w
 	every := time.Duration(len(s.ports)) * time.Second / connectsPerSecond
-	if w.cfg.Always == nil || !slices.Contains(w.cfg.Always(), s.ours.UID) { // voters ping more often, to notify sooner
+	if !slices.Contains(w.cfg.Always(), s.ours.UID) { // voters ping more often, to notify sooner
 		every = max(every, min(time.Duration(s.agents())*restPerAgent, maxRest))
 	}
 	w.mu.Lock()

@@ -43,16 +43,11 @@ func indexOf(nodes []awa.Node, id uint64) (i int, ok bool) {
 // runShare pings this agent's share of a long list, plus nodes that were away or that another agent reports as
 // missing or ailing. For each node in its share that was away, it pings a substitute to get enough reports.
 func (s *sweep) runShare(p *pulse) {
-	always := map[string]bool{s.ours.UID: true}
-	if s.w.cfg.Always != nil {
-		for _, uid := range s.w.cfg.Always() {
-			always[uid] = true
-		}
-	}
+	always := append([]string{s.ours.UID}, s.w.cfg.Always()...)
 	s.of.views = s.w.lastViews(s.nodes, s.ours.State)
 	share := awa.WatchShareOf(s.ours.UID, s.agents())
 	for i, n := range s.nodes {
-		s.of.views[i].mine = share.Has(n.ID) || n.UID != "" && always[n.UID]
+		s.of.views[i].mine = share.Has(n.ID) || n.UID != "" && slices.Contains(always, n.UID)
 		if s.ports[i] != nil {
 			s.of.views[i].mine = s.out[i].Verdict == ""
 		}

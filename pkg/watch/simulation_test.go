@@ -72,14 +72,10 @@ func (w *world) newMember(i int, model bool) *member {
 	if model {
 		return m
 	}
-	m.watcher = watch.New(watch.Config{
-		Pinger: m, Prober: m,
-		Nodes: func() []awa.Node { return w.list },
-		Self:  m.self,
-		Busy:  func() bool { return false },
-		Swept: m.note,
-		Watch: every(),
-	})
+	cfg := alone()
+	cfg.Pinger, cfg.Prober, cfg.Self, cfg.Swept, cfg.Watch = m, m, m.self, m.note, every()
+	cfg.Nodes = func() []awa.Node { return w.list }
+	m.watcher = watch.New(cfg)
 	return m
 }
 
@@ -276,12 +272,14 @@ func (m *member) reach(ctx context.Context, addr string) (*member, error) {
 	return to, nil
 }
 
-func (m *member) Ping(ctx context.Context, addr string, _ bool) (awa.Self, error) {
-	to, err := m.reach(ctx, addr)
-	if err != nil {
-		return awa.Self{}, err
-	}
-	return to.self(), nil
+func (m *member) StartPing(ctx context.Context, addr string, _ bool, done func(awa.Self, error)) {
+	go func() {
+		if to, err := m.reach(ctx, addr); err != nil {
+			done(awa.Self{}, err)
+		} else {
+			done(to.self(), nil)
+		}
+	}()
 }
 
 func (m *member) Probe(ctx context.Context, addr string, ids []uint64, within time.Duration) ([]awa.Opinion, error) {

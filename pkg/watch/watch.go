@@ -47,59 +47,44 @@ const (
 	maxTimed = 8
 )
 
-// Pinger makes one ping attempt. It must be safe for concurrent use.
-type Pinger interface {
-	// Ping asks the agent at addr, a host:port, for a Self that passes its Check. If fresh is set, it must open a new
-	// connection, because an idle one may be dead. It returns soon after ctx ends; ctx always has a deadline. The
-	// error is an *awa.PingError with the stage reached and the underlying error without the address. Any other error
-	// counts as awa.StageReply.
-	Ping(ctx context.Context, addr string, fresh bool) (awa.Self, error)
-}
-
-// Starter is a Pinger that needs no goroutine for each attempt that waits, so that thousands of
-// silent nodes take little memory.
+// Starter starts ping attempts. It must be safe for concurrent use.
 type Starter interface {
-	Pinger
-	// StartPing is like Ping, but returns immediately. It calls done once, from another goroutine, with the result.
+	// StartPing asks the agent at addr, a host:port, for a Self that passes its Check. It returns immediately, so
+	// that thousands of silent nodes need no goroutine each. If fresh is set, it must open a new connection, because
+	// an idle one may be dead.
+	//
+	// It calls done once, from another goroutine, at the latest soon after ctx ends; ctx always has a deadline. The
+	// error is an *awa.PingError with the stage reached and the underlying error without the address. Any other
+	// error counts as awa.StageReply.
 	StartPing(ctx context.Context, addr string, fresh bool, done func(awa.Self, error))
 }
 
-// waiting adapts a Pinger to Starter by using a goroutine per attempt.
-type waiting struct{ Pinger }
-
-// StartPing implements Starter.
-func (p waiting) StartPing(ctx context.Context, addr string, fresh bool, done func(awa.Self, error)) {
-	go func() { done(p.Ping(ctx, addr, fresh)) }()
-}
-
-// Config is what a Watcher needs. Pinger, Nodes and Self must be set.
+// Config is what a Watcher needs. A field must be set unless it has a default.
 type Config struct {
-	Pinger Pinger
-	// Connect must be set if the list can have nodes without an agent.
+	Pinger Starter
+	// Connect pings the nodes without an agent.
 	Connect Connector
 	// Nodes returns the node list, sorted by id. The Watcher does not modify it.
 	Nodes func() []awa.Node
 	// Self returns this agent's identity. Other agents must belong to its cluster.
 	Self func() awa.Self
 	// Await blocks until the node list reaches state, or returns an error when ctx ends. A sweep calls it if
-	// another agent has a newer list. nil means that sweeps don't wait.
+	// another agent has a newer list.
 	Await func(ctx context.Context, state uint64) error
-	// Heard, if set, is called for each answer from a node's own agent, including this agent. It is called
+	// Heard is called for each answer from a node's own agent, including this agent. It is called
 	// concurrently and must be quick, because the sweep waits for it.
 	Heard func(awa.Node, awa.Self)
-	// Prober asks other agents for second opinions. nil disables them.
+	// Prober asks other agents for second opinions.
 	Prober Prober
 	// Calls reports whether the agent with the given uid has called this agent since a time, and still does. It is
-	// used for failed nodes when no second opinion is available. nil means always false.
+	// used for failed nodes when no second opinion is available.
 	Calls func(uid string, since time.Time) bool
 	// Always returns the uids of the agents that edits depend on. Background sweeps of a long list ping them in
-	// addition to the share. nil means none.
+	// addition to the share.
 	Always func() []string
-	// Memory stores each node's status time across restarts. If it is nil, times count from this agent's start.
-	// Only Run writes to it.
+	// Memory stores each node's status time across restarts. Only Run writes to it.
 	Memory Memory
-	// Clock is the source of status times and the reference for skews. nil means time.Now. No ordering depends on
-	// it.
+	// Clock is the source of status times and the reference for skews. No ordering depends on it.
 	Clock func() time.Time
 
 	// PingTimeout limits one ping, including both attempts. 0 means 1 s. A higher value tolerates slower networks,
@@ -123,19 +108,18 @@ type Config struct {
 	// Busy reports whether this process is overloaded, in which case a sweep does not increase its concurrency. nil
 	// means that the Go scheduler's metrics decide.
 	Busy func() bool
-	// Events, if set, is called with each sweep's changes and with each goodbye. It is called concurrently and must
+	// Events is called with each sweep's changes and with each goodbye. It is called concurrently and must
 	// not block.
 	Events func([]awa.Event)
-	// Swept, if set, is called after each background sweep that had no shortage. The next sweep waits for it.
+	// Swept is called after each background sweep that had no shortage. The next sweep waits for it.
 	Swept func(Result)
-	// Log receives each verdict change. nil disables logging.
+	// Log receives each verdict change.
 	Log *slog.Logger
 }
 
 // Watcher pings nodes. It is safe for concurrent use.
 type Watcher struct {
 	cfg     Config
-	pinger  Starter
 	permits chan struct{} // semaphore for pings that hold a permit
 	open    chan struct{} // semaphore for all pending pings
 	second  chan struct{} // semaphore for parallel second attempts
@@ -165,31 +149,11 @@ func New(cfg Config) *Watcher {
 	cfg.MaxOpen = min(cmp.Or(cfg.MaxOpen, DefaultMaxOpen), DefaultMaxOpen)
 	cfg.MaxSecond = min(cmp.Or(cfg.MaxSecond, cfg.MaxOpen), cfg.MaxOpen)
 	cfg.InFlight = min(cmp.Or(cfg.InFlight, DefaultInFlight), cfg.MaxOpen)
-	if cfg.Clock == nil {
-		cfg.Clock = time.Now
-	}
 	if cfg.Busy == nil {
 		cfg.Busy = processors.busy
 	}
-	if cfg.Await == nil {
-		cfg.Await = func(context.Context, uint64) error { return context.DeadlineExceeded }
-	}
-	if cfg.Calls == nil {
-		cfg.Calls = func(string, time.Time) bool { return false }
-	}
-	if cfg.Memory == nil {
-		cfg.Memory = noMemory{}
-	}
-	if cfg.Log == nil {
-		cfg.Log = slog.New(slog.DiscardHandler)
-	}
-	pinger, ok := cfg.Pinger.(Starter)
-	if !ok {
-		pinger = waiting{cfg.Pinger}
-	}
 	w := &Watcher{
 		cfg:       cfg,
-		pinger:    pinger,
 		permits:   make(chan struct{}, cfg.InFlight),
 		open:      make(chan struct{}, cfg.MaxOpen),
 		second:    make(chan struct{}, cfg.MaxSecond),
@@ -353,7 +317,7 @@ func (w *Watcher) sweepUntil(ctx context.Context) {
 		}
 		w.keepResult(l)
 		w.checkReached(ctx, l)
-		if w.cfg.Swept != nil && l.Short == nil {
+		if l.Short == nil {
 			w.cfg.Swept(l)
 		}
 

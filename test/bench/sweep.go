@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"path/filepath"
 	"runtime/debug"
 	"time"
@@ -76,10 +77,23 @@ func newSweeper(c *cluster) (*sweeper, error) {
 	s := &sweeper{client: client}
 	s.watch = watch.New(watch.Config{
 		Pinger: s.client, Nodes: func() []awa.Node { return c.nodes },
-		Self: func() awa.Self { return awa.Self{UID: c.caller.UID, Cluster: c.caller.Cluster} },
+		Self:   func() awa.Self { return awa.Self{UID: c.caller.UID, Cluster: c.caller.Cluster} },
+		Prober: nobody{}, Memory: nobody{}, Clock: time.Now, Log: slog.New(slog.DiscardHandler),
+		Await: func(context.Context, uint64) error { return context.DeadlineExceeded },
+		Heard: func(awa.Node, awa.Self) {}, Calls: func(string, time.Time) bool { return false },
+		Events: func([]awa.Event) {},
 	})
 	return s, nil
 }
+
+// nobody gives no second opinions and remembers nothing, so that only the pings are measured.
+type nobody struct{}
+
+func (nobody) Probe(context.Context, string, []uint64, time.Duration) ([]awa.Opinion, error) {
+	return nil, nil
+}
+func (nobody) Sightings() ([]awa.Sighting, error)      { return nil, nil }
+func (nobody) Remember([]awa.Sighting, []uint64) error { return nil }
 
 // sweep measures one sweep that must see so many agents online.
 func (s *sweeper) sweep(ctx context.Context, online int) (time.Duration, error) {
