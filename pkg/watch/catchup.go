@@ -2,7 +2,6 @@ package watch
 
 import (
 	"context"
-	"slices"
 	"time"
 
 	"are-we-alive/pkg/awa"
@@ -65,20 +64,4 @@ func (w *Watcher) awaitTime(due time.Time) time.Duration {
 	}
 	left := max(0, time.Until(due))
 	return min(left, max(left/3, minAwait))
-}
-
-// lookAgain pings the named nodes using the newer list, and merges the results into seen.
-func (w *Watcher) lookAgain(first *sweep, names map[string]bool, seen Result) Result {
-	s := w.look(first.ctx, scope{knownOpinion: first.of.knownOpinion, names: names, before: first.everyone(),
-		due: first.of.due})
-	setBehind(s.out, s.everyone(), s.ours)
-	if s.ctx.Err() == nil {
-		w.note(s)
-	}
-	seen.Nodes, seen.Pinged, seen.Short = Merge(seen.Nodes, s.out), seen.Pinged+s.pinged(), s.shortage()
-	seen.missing = append(seen.missing, s.missing()...)
-	slices.Sort(seen.missing)
-	seen.missing = slices.Compact(seen.missing)
-	seen.missing = seen.missing[:min(len(seen.missing), awa.MaxSees)]
-	return seen
 }

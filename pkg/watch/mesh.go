@@ -14,7 +14,7 @@ func (s *sweep) missing() []uint64 {
 	ids := []uint64{}
 	for i := range s.out {
 		st := &s.out[i]
-		looked := !s.pings[i].IsZero() || s.of.views != nil && s.of.views[i].mine
+		looked := !s.pings[i].IsZero() || s.views != nil && s.views[i].mine
 		if looked && st.Verdict != awa.Online && st.Verdict != "" && st.Told == 0 {
 			ids = append(ids, st.Node.ID)
 		}
@@ -54,11 +54,16 @@ func (w *Watcher) publish(missing []uint64, hears awa.IDSet) {
 	defer w.mu.Unlock()
 	w.rumors.Hears = hears
 	if w.rumors.Sees != nil { // nil until this agent has pinged its whole share
-		all := slices.Concat(w.rumors.Sees, missing)
-		slices.Sort(all)
-		all = slices.Compact(all)
-		w.rumors.Sees = all[:min(len(all), awa.MaxSees)]
+		w.rumors.Sees = union(w.rumors.Sees, missing)
 	}
+}
+
+// union returns the lowest awa.MaxSees ids of a and b in order. It never returns nil.
+func union(a, b []uint64) []uint64 {
+	all := append([]uint64{}, slices.Concat(a, b)...)
+	slices.Sort(all)
+	all = slices.Compact(all)
+	return all[:min(len(all), awa.MaxSees)]
 }
 
 // NotReached returns Run's latest finding on whether other agents can reach this agent.

@@ -69,31 +69,27 @@ func (w *Watcher) Probe(ctx context.Context, ids []uint64, within time.Duration)
 	return all
 }
 
+// failed returns the indices of the nodes whose pings failed.
+func (s *sweep) failed() []int {
+	return s.indices(func(i int) bool { return s.out[i].Verdict != awa.Online && !s.out[i].Since.IsZero() })
+}
+
 // askOthers gets second opinions on the nodes that failed, and updates their verdicts.
 func (s *sweep) askOthers() {
 	var ids []uint64 // nodes that need a new opinion
-	opinions := map[uint64]opinion{}
-	for _, st := range s.out {
-		if st.Verdict == awa.Online || st.Since.IsZero() {
-			continue
+	for _, i := range s.failed() {
+		if s.of.background && s.opinions[i].asked == 0 {
+			s.opinions[i] = s.w.knownOpinion(s.nodes[i])
 		}
-		if s.of.knownOpinion != nil {
-			if o, ok := s.of.knownOpinion(st.Node); ok {
-				opinions[st.Node.ID] = o
-				continue
-			}
+		if s.opinions[i].asked == 0 {
+			ids = append(ids, s.nodes[i].ID)
 		}
-		ids = append(ids, st.Node.ID)
 	}
-	s.gather(ids, opinions)
-	for i := range s.out {
-		st := &s.out[i]
-		if o, ok := opinions[st.Node.ID]; ok {
-			st.Asked, st.SeenBy, s.opinions[i] = o.asked, o.seenBy, o
-			if len(o.seenBy) > 0 {
-				st.Verdict = awa.Unreachable
-			}
-		} else if st.Verdict == awa.Offline && !st.Since.IsZero() && s.w.calls(st.Node, s.pings[i]) {
+	s.gather(ids)
+	for _, i := range s.failed() {
+		st, o := &s.out[i], s.opinions[i]
+		st.Asked, st.SeenBy = o.asked, o.seenBy
+		if len(o.seenBy) > 0 || o.asked == 0 && st.Verdict == awa.Offline && s.w.calls(st.Node, s.pings[i]) {
 			st.Verdict = awa.Unreachable // only the path from this agent is broken
 		}
 	}
@@ -111,21 +107,20 @@ func (w *Watcher) calls(n awa.Node, ping time.Time) bool {
 }
 
 // gather asks some agents for their opinions of nodes, all at once.
-func (s *sweep) gather(ids []uint64, to map[uint64]opinion) {
+func (s *sweep) gather(ids []uint64) {
 	others := s.others()
 	if len(ids) == 0 || len(others) == 0 {
 		return
 	}
-	// Leave some time for the round trip.
 	within := s.timeLeft()
 	ctx, cancel := context.WithTimeout(s.ctx, within)
 	defer cancel()
-	within -= within / 12
-	answers, errs := s.w.ask(ctx, others, ids, within)
+	answers, errs := s.w.ask(ctx, others, ids, within-within/12) // the rest is for the round trip
 	s.unasked(ids, errs)
-	for i, answer := range answers {
+	for a, answer := range answers {
 		for _, o := range answer {
-			to[o.ID] = to[o.ID].with(others[i].Name, o.Verdict == awa.Online)
+			i, _ := s.index(o.ID)
+			s.opinions[i].add(others[a].Name, o.Verdict == awa.Online)
 		}
 	}
 }
@@ -157,15 +152,14 @@ func (s *sweep) unasked(ids []uint64, errs []error) {
 	}
 }
 
-// with adds one agent's opinion.
-func (o opinion) with(name string, online bool) opinion {
+// add adds one agent's opinion.
+func (o *opinion) add(name string, online bool) {
 	o.asked++
 	o.at = time.Now()
 	if online {
 		o.seenBy = append(o.seenBy, name)
 		slices.Sort(o.seenBy)
 	}
-	return o
 }
 
 // timeLeft returns the time left for second opinions, given that a sweep takes 2.2 ping timeouts. Unless the

@@ -23,6 +23,7 @@ type sweep struct {
 	of    scope
 	nodes []awa.Node
 	ports map[int][]awa.Port // ports of the nodes without an agent, by index
+	views []view             // what this agent knew about each node before; only runShare sets it
 
 	short atomic.Pointer[error] // why some nodes could not be pinged
 

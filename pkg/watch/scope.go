@@ -11,18 +11,15 @@ import (
 
 // scope has the options of a sweep. The zero scope pings every node and reuses no opinions.
 type scope struct {
-	// knownOpinion, if not nil, returns a cached opinion that need not be requested again.
-	knownOpinion func(awa.Node) (opinion, bool)
+	// background makes the sweep reuse recent second opinions. Unless names is set, it also leaves most nodes of a
+	// long list to other agents, see runShare.
+	background bool
 	// names has the awa.NameKey of each node to ping. nil means all nodes.
 	names map[string]bool
 	// before is the previous status of all nodes. It is used if names is set.
 	before []awa.NodeStatus
 	// due, if not zero, is the sweep's deadline. Pings are shortened or skipped to meet it.
 	due time.Time
-	// share makes the sweep leave most nodes of a long list to other agents, see runShare.
-	share bool
-	// views is what this agent knew about each node before the sweep. Only runShare sets it.
-	views []view
 }
 
 // limit restricts the sweep to a scope.

@@ -31,7 +31,9 @@ const (
 )
 
 // isShare reports whether the sweep leaves nodes to other agents.
-func (s *sweep) isShare() bool { return s.of.share && s.agents() > awa.WatchAllMost }
+func (s *sweep) isShare() bool {
+	return s.of.background && s.of.names == nil && s.agents() > awa.WatchAllMost
+}
 
 // index returns the index of the node with the given id.
 func (s *sweep) index(id uint64) (i int, ok bool) { return indexOf(s.nodes, id) }
@@ -44,17 +46,17 @@ func indexOf(nodes []awa.Node, id uint64) (i int, ok bool) {
 // missing or ailing. For each node in its share that was away, it pings a substitute to get enough reports.
 func (s *sweep) runShare(p *pulse) {
 	always := append([]string{s.ours.UID}, s.w.cfg.Always()...)
-	s.of.views = s.w.lastViews(s.nodes, s.ours.State)
+	s.views = s.w.lastViews(s.nodes, s.ours.State)
 	share := awa.WatchShareOf(s.ours.UID, s.agents())
 	for i, n := range s.nodes {
-		s.of.views[i].mine = share.Has(n.ID) || n.UID != "" && slices.Contains(always, n.UID)
+		s.views[i].mine = share.Has(n.ID) || n.UID != "" && slices.Contains(always, n.UID)
 		if s.ports[i] != nil {
-			s.of.views[i].mine = s.out[i].Verdict == ""
+			s.views[i].mine = s.out[i].Verdict == ""
 		}
 	}
 	// Ping the nodes that were away later, so that they don't delay news about the others.
-	first := s.indices(func(i int) bool { return s.of.views[i].mine && !s.of.views[i].away })
-	away := s.indices(func(i int) bool { return s.of.views[i].mine && s.of.views[i].away })
+	first := s.indices(func(i int) bool { return s.views[i].mine && !s.views[i].away })
+	away := s.indices(func(i int) bool { return s.views[i].mine && s.views[i].away })
 	s.ping(append(first, s.substitutes(len(away))...))
 	heard := s.reports()
 	s.excuseSelf()
@@ -65,17 +67,15 @@ func (s *sweep) runShare(p *pulse) {
 	s.spareOthers(s.reports())
 }
 
-// spareOthers skips second opinions on nodes that enough agents already report missing, if bearsOut is true.
+// spareOthers takes the reports as second opinions on nodes that enough agents miss, if bearsOut is true.
 func (s *sweep) spareOthers(heard reports) {
-	known := s.of.knownOpinion
-	if known == nil || !s.bearsOut(heard) {
+	if !s.bearsOut(heard) {
 		return
 	}
-	s.of.knownOpinion = func(n awa.Node) (opinion, bool) {
-		if i, ok := s.index(n.ID); ok && heard.of[i].proven() {
-			return opinion{asked: min(heard.of[i].witnesses(), awa.MaxSeenBy), at: time.Now()}, true
+	for _, i := range s.failed() {
+		if r := heard.of[i]; r.proven() {
+			s.opinions[i] = opinion{asked: min(r.witnesses(), awa.MaxSeenBy), at: time.Now()}
 		}
-		return known(n)
 	}
 }
 
@@ -115,7 +115,7 @@ func (w *Watcher) viewOf(n awa.Node) view {
 
 // substitutes returns up to n agents outside the share, chosen at random.
 func (s *sweep) substitutes(n int) []int {
-	others := s.indices(func(i int) bool { return !s.of.views[i].mine && !s.of.views[i].away && s.nodes[i].UID != "" })
+	others := s.indices(func(i int) bool { return !s.views[i].mine && !s.views[i].away && s.nodes[i].UID != "" })
 	n = min(n, len(others))
 	for i := range n {
 		j := i + rand.IntN(len(others)-i)
@@ -159,10 +159,10 @@ func (s *sweep) reports() reports {
 func (s *sweep) each(ids iter.Seq[uint64], f func(i int)) {
 	i := 0
 	for id := range ids {
-		for i < len(s.of.views) && s.of.views[i].id < id {
+		for i < len(s.views) && s.views[i].id < id {
 			i++
 		}
-		if i < len(s.of.views) && s.of.views[i].id == id {
+		if i < len(s.views) && s.views[i].id == id {
 			f(i)
 			i++
 		}
@@ -199,7 +199,7 @@ const (
 // takes just enough of them to confirm the reports (see told), then the nodes with too few reports to be believed.
 func (s *sweep) extra(heard reports) []int {
 	var nodes [reasons][]int
-	for i, v := range s.of.views {
+	for i, v := range s.views {
 		because := func(reason int) { nodes[reason] = append(nodes[reason], i) }
 		switch r := heard.of[i]; {
 		case !s.pings[i].IsZero():
@@ -217,7 +217,7 @@ func (s *sweep) extra(heard reports) []int {
 	}
 	for _, of := range nodes {
 		rand.Shuffle(len(of), func(i, j int) { of[i], of[j] = of[j], of[i] })
-		slices.SortStableFunc(of, func(i, j int) int { return s.of.views[i].own.Compare(s.of.views[j].own) })
+		slices.SortStableFunc(of, func(i, j int) int { return s.views[i].own.Compare(s.views[j].own) })
 	}
 	many, later := nodes[missedByMany], []int(nil)
 	if len(many) > extraPings { // reports decide the rest, see told
@@ -240,7 +240,7 @@ func (s *sweep) tell() {
 		if !s.pings[i].IsZero() || s.out[i].Verdict == awa.Online { // pinged, or filled in by letRest
 			continue
 		}
-		// Don't use s.of.views: a concurrent live sweep may have pinged the node.
+		// Don't use s.views: a concurrent live sweep may have pinged the node.
 		v := s.w.viewOf(s.nodes[i])
 		st, r := &s.out[i], heard.of[i]
 		switch verdict := s.told(v, r, heard.agents, borneOut); {

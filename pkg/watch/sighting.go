@@ -66,18 +66,16 @@ func (w *Watcher) Seen(n awa.Node) (seen Seen, ok bool) {
 }
 
 // knownOpinion returns a recent second opinion on a node that was away, so that background sweeps need not ask
-// again.
-func (w *Watcher) knownOpinion(n awa.Node) (opinion, bool) {
+// again. It returns the zero opinion if there is none.
+func (w *Watcher) knownOpinion(n awa.Node) opinion {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	g := w.sightings[n.ID]
-	if g == nil || g.uid != n.UID || g.opinion.asked == 0 || time.Since(g.opinion.at) > opinionLasts {
-		return opinion{}, false
+	if g == nil || g.uid != n.UID || time.Since(g.opinion.at) > opinionLasts ||
+		len(g.opinion.seenBy) > 0 && g.opinion.at.Sub(g.missed) < justDied {
+		return opinion{}
 	}
-	if len(g.opinion.seenBy) > 0 && g.opinion.at.Sub(g.missed) < justDied {
-		return opinion{}, false
-	}
-	return g.opinion, true
+	return g.opinion
 }
 
 // note records a sweep's results, completes them from earlier sweeps, forgets removed nodes, and reports the

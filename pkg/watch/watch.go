@@ -201,22 +201,29 @@ func (w *Watcher) Sweep(ctx context.Context) []awa.NodeStatus {
 
 // sweepAndNote runs a sweep, catches up with a newer list, and records the results.
 func (w *Watcher) sweepAndNote(ctx context.Context, of scope) Result {
-	at := w.cfg.Clock()
-	began := time.Now()
+	at, began := w.cfg.Clock(), time.Now()
 	s := w.look(ctx, of)
 	again, lag := w.catchUp(s)
+	l := w.conclude(s)
+	if len(again) > 0 {
+		of.names, of.before = again, s.everyone()
+		more := w.conclude(w.look(ctx, of))
+		l.Nodes, l.missing = Merge(l.Nodes, more.Nodes), union(l.missing, more.missing)
+		l.Pinged, l.Short = l.Pinged+more.Pinged, more.Short
+	}
+	l.At, l.Took, l.Lag = at, time.Since(began), lag
+	return l
+}
+
+// conclude records a sweep's results and returns them.
+func (w *Watcher) conclude(s *sweep) Result {
 	all := s.everyone()
 	setBehind(s.out, all, s.ours)
-	if ctx.Err() == nil { // otherwise there was no time for second opinions
+	if s.ctx.Err() == nil { // otherwise there was no time for second opinions
 		w.note(s)
 	}
-	l := Result{At: at, Nodes: s.known(), Pinged: s.pinged(), Isolated: isolated(all, s.ours),
-		Short: s.shortage(), missing: s.missing(), share: s.isShare(), state: s.ours.State, Lag: lag}
-	if len(again) > 0 {
-		l = w.lookAgain(s, again, l)
-	}
-	l.Took = time.Since(began)
-	return l
+	return Result{Nodes: s.known(), Pinged: s.pinged(), Isolated: isolated(all, s.ours), Short: s.shortage(),
+		missing: s.missing(), share: s.isShare(), state: s.ours.State}
 }
 
 // look runs a sweep, and repeats it if a pause of this process may have caused failures.
@@ -306,7 +313,7 @@ func (w *Watcher) sweepUntil(ctx context.Context) {
 	for n := 1; ; n++ {
 		began := time.Now()
 		w.expect(began)
-		l := w.sweepAndNote(ctx, scope{knownOpinion: w.knownOpinion, share: true})
+		l := w.sweepAndNote(ctx, scope{background: true})
 		if ctx.Err() != nil {
 			return
 		}
