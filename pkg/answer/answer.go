@@ -123,7 +123,6 @@ func (a *Agent) Status(q awa.StatusQuery) (awa.ClusterStatus, error) {
 	var result watch.Result
 	if q.Cached {
 		result = a.Watcher.Last()
-		result.Short = a.Watcher.Shortage()
 	}
 	switch {
 	case !result.At.IsZero() || result.Short != nil:

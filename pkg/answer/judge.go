@@ -128,8 +128,8 @@ func (a *Agent) summary() string {
 	if result.Isolated {
 		text += ", no other agent reached"
 	}
-	if short := a.Watcher.Shortage(); short != nil {
-		text += ", and later checks failed: " + short.Error()
+	if result.Short != nil {
+		text += ", and later checks failed: " + result.Short.Error()
 	}
 	if uid := a.Leader(); uid == "" {
 		text += ", no leader: the node list can't be changed"

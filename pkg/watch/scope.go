@@ -1,7 +1,6 @@
 package watch
 
 import (
-	"context"
 	"fmt"
 	"slices"
 	"time"
@@ -74,18 +73,9 @@ func (w *Watcher) Some(state uint64, names []string, within time.Duration) Resul
 		wanted[awa.NameKey(name)] = true
 	}
 	if last := w.Last(); !last.At.IsZero() {
-		key := fmt.Sprint(state, " only ", names, " within ", within)
-		v, _, _ := w.shared.Do(key, func() (any, error) {
-			select {
-			case w.probes <- struct{}{}:
-				defer func() { <-w.probes }()
-			default: // a shared full sweep is cheaper than this many small ones
-				return Result{}, nil
-			}
-			return w.sweepAndNote(context.Background(), scope{names: wanted, before: last.Nodes, due: dueIn(within)}), nil
-		})
+		l, ok := w.join(fmt.Sprint(state, " only ", names), within, scope{names: wanted, before: last.Nodes}, w.probes)
 		left := within - time.Since(began)
-		if l := v.(Result); !l.At.IsZero() && (!l.lonely() || within > 0 && left < w.cfg.PingTimeout) {
+		if ok && (!l.lonely() || within > 0 && left < w.cfg.PingTimeout) {
 			return l
 		}
 		if within > 0 {
@@ -102,14 +92,6 @@ func (w *Watcher) alike(within time.Duration) time.Duration {
 		return 0
 	}
 	return max(within.Truncate(step), min(within, step))
-}
-
-// dueIn returns the deadline for a caller that waits for within, or the zero time if within is 0.
-func dueIn(within time.Duration) time.Time {
-	if within <= 0 {
-		return time.Time{}
-	}
-	return time.Now().Add(within)
 }
 
 // lonely reports whether a node failed and got no second opinion.

@@ -51,8 +51,8 @@ func TestWatcher_Run_shortage(t *testing.T) {
 		s.wantLog(1, "node is offline")
 		seen, _ := s.w.Seen(s.list[2])
 		s.setAll(s.list[1:], short)
+		before.Short = short.err
 		s.want("last result", s.live(18*time.Second), before)
-		s.want("shortage", s.w.Shortage(), short.err)
 		still, _ := s.w.Seen(s.list[2])
 		s.want("remembered", still, seen)
 		s.wantLog(1, "some nodes not checked")
@@ -60,7 +60,7 @@ func TestWatcher_Run_shortage(t *testing.T) {
 		s.set(s.list[2], refuses)
 		s.want("offline since", s.live(6 * time.Second).Nodes[2].Since, s.began)
 		s.want("a new result", s.w.Last().At.After(before.At), true)
-		s.want("shortage afterwards", s.w.Shortage(), nil)
+		s.want("shortage afterwards", s.w.Last().Short, nil)
 		s.wantLog(1, "all nodes are checked again")
 	})
 }

@@ -135,7 +135,6 @@ type Watcher struct {
 	last      Result
 	rumors    Rumors
 	unreached health.NotReached
-	short     error // of the last background sweep, see Result.Short
 	// sharedFrom is the list's state at Run's last full sweep, or else at its first share sweep. Other agents may
 	// not have pinged nodes added after that.
 	sharedFrom uint64
@@ -275,24 +274,33 @@ func (s *sweep) wellAnswered() bool {
 // caller's time limit, or 0 for none. Nodes that can't be pinged in time are awa.Unjudged. While maxTimed sweeps
 // with a limit are running, further callers get a sweep without a limit.
 func (w *Watcher) Shared(state uint64, within time.Duration) Result {
-	within = w.alike(within)
-	key := fmt.Sprint(state, " within ", within)
-	v, _, _ := w.shared.Do(key, func() (any, error) {
+	if within = w.alike(within); within > 0 {
+		if l, ok := w.join(fmt.Sprint(state), within, scope{}, w.timed); ok {
+			return l
+		}
+	}
+	l, _ := w.join(fmt.Sprint(state), 0, scope{}, make(chan struct{}, 1))
+	return l
+}
+
+// join returns the result of the running sweep with this key and time limit, or starts one. A new sweep needs a
+// place in the semaphore slots. ok is false if there is none.
+func (w *Watcher) join(key string, within time.Duration, of scope, slots chan struct{}) (l Result, ok bool) {
+	v, _, _ := w.shared.Do(fmt.Sprint(key, " within ", within), func() (any, error) {
+		select {
+		case slots <- struct{}{}:
+			defer func() { <-slots }()
+		default:
+			return nil, nil
+		}
 		if within > 0 {
-			select {
-			case w.timed <- struct{}{}:
-				defer func() { <-w.timed }()
-			default:
-				return Result{}, nil
-			}
+			of.due = time.Now().Add(within)
 		}
 		// Don't use one caller's context: canceling it would affect the other callers. A sweep ends soon anyway.
-		return w.sweepAndNote(context.Background(), scope{due: dueIn(within)}), nil
+		return w.sweepAndNote(context.Background(), of), nil
 	})
-	if r := v.(Result); within == 0 || !r.At.IsZero() {
-		return r
-	}
-	return w.Shared(state, 0)
+	l, ok = v.(Result)
+	return l, ok
 }
 
 // Run sweeps immediately and then every Config.Watch (see interval) until ctx ends. It returns nil after all its
@@ -341,8 +349,8 @@ func (w *Watcher) sweepUntil(ctx context.Context) {
 // keepResult stores a background sweep's result. After a shortage it keeps the previous result.
 func (w *Watcher) keepResult(l Result) {
 	w.mu.Lock()
-	before := w.short
-	if w.short = l.Short; l.Short == nil {
+	before := w.last.Short
+	if w.last.Short = l.Short; l.Short == nil {
 		w.last, w.rumors.Sees, w.rumors.Ailing = l, l.missing, ailing(l.Nodes)
 		if !l.share {
 			w.rumors.Hears, w.sharedFrom = nil, l.state
@@ -357,13 +365,8 @@ func (w *Watcher) keepResult(l Result) {
 	}
 }
 
-// Shortage returns the awa.ErrShortage of the last background sweep. It returns nil if there was none, or no sweep
-// yet.
-func (w *Watcher) Shortage() error {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	return w.short
-}
+// Shortage returns the awa.ErrShortage of the last background sweep, or nil.
+func (w *Watcher) Shortage() error { return w.Last().Short }
 
 // expect sets the deadline of a background sweep that starts at began. The zero time clears it.
 func (w *Watcher) expect(began time.Time) {
@@ -389,7 +392,8 @@ func (w *Watcher) Overdue() time.Duration {
 	return max(0, time.Since(w.due))
 }
 
-// Last returns the result of the last background sweep without a shortage, or the zero Result if there is none yet.
+// Last returns the result of the last background sweep without a shortage, with a zero At if there is none yet.
+// Short is set if the sweeps since then had a shortage.
 func (w *Watcher) Last() Result {
 	w.mu.Lock()
 	defer w.mu.Unlock()
