@@ -3,7 +3,6 @@ package watch
 import (
 	"context"
 	"log/slog"
-	"slices"
 	"strings"
 	"time"
 
@@ -14,86 +13,60 @@ import (
 // moves the individual lines to the debug level.
 const linesMost = 10
 
-// log logs changes, except for a previously unknown node that is online.
-func (w *Watcher) log(changes []change) {
-	changes = slices.DeleteFunc(slices.Clone(changes), func(c change) bool {
-		return c.event.Kind == awa.EventOnline && c.event.Before == ""
-	})
-	alike := map[string][]string{} // node names by message
-	for _, c := range changes {
-		_, message, _ := messages(c.event.Kind)
-		alike[message] = append(alike[message], c.status.Node.Name)
-	}
-	for _, c := range changes {
-		level, message, many := messages(c.event.Kind)
-		if names := alike[message]; len(names) > linesMost {
-			if names[0] == c.status.Node.Name {
-				w.cfg.Log.Log(context.Background(), level, many, "count", len(names), "first",
-					strings.Join(names[:linesMost], ", "))
-			}
-			level = slog.LevelDebug
-		}
-		if w.cfg.Log.Enabled(context.Background(), level) {
-			w.cfg.Log.LogAttrs(context.Background(), level, message, c.attrs()...)
-		}
-	}
+// logLines has the log level and message for each kind of change.
+var logLines = map[awa.EventKind]struct {
+	level slog.Level
+	text  string
+}{
+	"":                   {slog.LevelInfo, "the agent of a node is being restarted"},
+	awa.EventOnline:      {slog.LevelInfo, "node is back online"},
+	awa.EventRestarted:   {slog.LevelInfo, "the agent of a node was restarted"},
+	awa.EventRebooted:    {slog.LevelInfo, "a node's server was rebooted"},
+	awa.EventStopped:     {slog.LevelInfo, "the agent of a node says that it is being stopped"},
+	awa.EventSettled:     {slog.LevelInfo, "node has settled"},
+	awa.EventFlapping:    {slog.LevelWarn, "node is flapping: its changes are in this log alone until it has settled"},
+	awa.EventMismatch:    {slog.LevelWarn, "what answers at the node's address is not accepted as its agent"},
+	awa.EventUnreachable: {slog.LevelWarn, "node answers only other agents"},
+	awa.EventOffline:     {slog.LevelWarn, "node is offline"},
 }
 
-// messages returns the log level of an event kind, and its messages for one node and for many.
-func messages(kind awa.EventKind) (level slog.Level, one, many string) {
-	switch kind {
-	case "":
-		return slog.LevelInfo, "the agent of a node is being restarted", "the agents of many nodes are being restarted"
-	case awa.EventOnline:
-		return slog.LevelInfo, "node is back online", "many nodes are back online"
-	case awa.EventRestarted:
-		return slog.LevelInfo, "the agent of a node was restarted", "the agents of many nodes were restarted"
-	case awa.EventRebooted:
-		return slog.LevelInfo, "a node's server was rebooted", "many servers were rebooted"
-	case awa.EventStopped:
-		return slog.LevelInfo, "the agent of a node says that it is being stopped",
-			"the agents of many nodes say that they are being stopped"
-	case awa.EventFlapping:
-		return slog.LevelWarn, "node is flapping: its changes are in this log alone until it has settled",
-			"many nodes are flapping: their changes are in this log alone until they have settled"
-	case awa.EventSettled:
-		return slog.LevelInfo, "node has settled", "many nodes have settled"
-	case awa.EventMismatch:
-		return slog.LevelWarn, "what answers at the node's address is not accepted as its agent",
-			"what answers at the addresses of many nodes is not accepted as their agents"
-	case awa.EventUnreachable:
-		return slog.LevelWarn, "node answers only other agents", "many nodes answer only other agents"
+// log logs changes, except for a previously unknown node that is online.
+func (w *Watcher) log(changes []change) {
+	names := map[awa.EventKind][]string{}
+	var news []change
+	for _, c := range changes {
+		if e := c.event; e.Kind != awa.EventOnline || e.Before != "" {
+			news, names[e.Kind] = append(news, c), append(names[e.Kind], c.status.Node.Name)
+		}
 	}
-	return slog.LevelWarn, "node is offline", "many nodes are offline"
+	for _, c := range news {
+		line := logLines[c.event.Kind]
+		if alike := names[c.event.Kind]; len(alike) > linesMost {
+			if alike[0] == c.status.Node.Name {
+				w.cfg.Log.Log(context.Background(), line.level, "many nodes changed at once", "change", line.text,
+					"count", len(alike), "first", strings.Join(alike[:linesMost], ", "))
+			}
+			line.level = slog.LevelDebug
+		}
+		w.cfg.Log.Log(context.Background(), line.level, line.text, c.attrs()...)
+	}
 }
 
 // attrs returns the log attributes of the change.
-func (c change) attrs() []slog.Attr {
+func (c change) attrs() []any {
 	st, e := c.status, c.event
-	attrs := []slog.Attr{slog.String("node", st.Node.Name), slog.String("addr", st.Node.Addr())}
-	switch {
-	case e.Kind == awa.EventStopped, e.Kind == awa.EventFlapping, e.Kind == awa.EventSettled:
-		attrs = append(attrs, slog.String("why", e.Why))
-	case st.Verdict != awa.Online:
-		attrs = append(attrs, slog.String("stage", string(st.Stage)), slog.String("error", st.Error))
+	attrs := []any{"node", st.Node.Name, "addr", st.Node.Addr()}
+	if st.Verdict != awa.Online && st.Error != "" {
+		attrs = append(attrs, "stage", string(st.Stage), "error", st.Error)
 	}
-	if st.Goodbye != nil {
-		attrs = append(attrs, slog.String("stopped", st.Goodbye.Reason.String()))
-	}
-	if st.Told > 0 {
-		attrs = append(attrs, slog.Int("others_told", st.Told))
-	}
-	if st.Asked > 0 {
-		attrs = append(attrs, slog.Int("others_asked", st.Asked))
-	}
-	if len(st.SeenBy) > 0 {
-		attrs = append(attrs, slog.String("seen_by", strings.Join(st.SeenBy, ", ")))
+	if e.Why != "" {
+		attrs = append(attrs, "why", e.Why)
 	}
 	switch {
 	case e.Away > 0:
-		attrs = append(attrs, slog.Duration("away", time.Duration(e.Away).Round(time.Millisecond)))
+		attrs = append(attrs, "away", time.Duration(e.Away).Round(time.Millisecond))
 	case e.Lasted > 0:
-		attrs = append(attrs, slog.Duration("after", time.Duration(e.Lasted).Round(time.Millisecond)))
+		attrs = append(attrs, "after", time.Duration(e.Lasted).Round(time.Millisecond))
 	}
 	return attrs
 }
