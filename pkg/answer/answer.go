@@ -233,7 +233,7 @@ func (a *Agent) Events(q awa.EventQuery) (awa.EventSet, error) {
 	if err := a.hasList(); err != nil {
 		return awa.EventSet{}, err
 	}
-	set, err := a.EventLog.Read(q)
+	set, err := a.Store.Events(q)
 	set.Agent = a.ListedName()
 	return set, err
 }

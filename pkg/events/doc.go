@@ -35,7 +35,6 @@
 //   - If the disk is full, events wait in memory. Beyond MaxPending the newest are dropped, and their number is
 //     logged.
 //   - At most Most events are kept, and none older than Oldest.
-//   - Event ids increase without gaps, even across restarts. An event whose write failed may be stored after later
-//     events, but never twice.
+//   - Event ids increase without gaps, even across restarts. No event is stored twice.
 //   - Time in which the agent was not watching does not count toward uptime (see Tally).
 package events

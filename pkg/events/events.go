@@ -56,9 +56,6 @@ func New(store Store, clock func() time.Time, log *slog.Logger) *Log {
 
 // Add queues events for writing. It does not block.
 func (l *Log) Add(all ...awa.Event) {
-	if len(all) == 0 {
-		return
-	}
 	l.mu.Lock()
 	room := min(len(all), MaxPending-len(l.pending))
 	l.pending = append(l.pending, all[:room]...)
@@ -105,19 +102,18 @@ func (l *Log) Run(ctx context.Context) error {
 		case <-ctx.Done():
 		}
 		end := ctx.Err() != nil
-		err := l.flush()
+		lost, err := l.flush()
 		if err == nil && (mark || end) {
 			err = l.store.KeepWatched(l.clock())
+		}
+		if lost > 0 {
+			l.log.Warn("too many events waited for the disk: some were dropped", "lost", lost)
 		}
 		switch {
 		case err != nil && !failing:
 			l.log.Warn("events can't be stored, and wait in memory", "error", err)
 		case err == nil && failing:
-			l.log.Info("events can be stored again", "lost", l.takeLost())
-		case err == nil:
-			if lost := l.takeLost(); lost > 0 {
-				l.log.Warn("too many events at once: some were dropped", "lost", lost)
-			}
+			l.log.Info("events can be stored again")
 		}
 		if failing = err != nil; end {
 			return nil
@@ -125,38 +121,23 @@ func (l *Log) Run(ctx context.Context) error {
 	}
 }
 
-// flush writes all pending events.
-func (l *Log) flush() error {
+// flush writes the pending events, which stay pending if that fails. After a write it returns how many events were
+// dropped since the previous one.
+func (l *Log) flush() (lost int, err error) {
 	l.mu.Lock()
 	all := l.pending
-	l.pending = nil
 	l.mu.Unlock()
 	if len(all) == 0 {
-		return nil
+		return 0, nil
 	}
-	err := l.store.AppendEvents(all, Most, l.clock().Add(-Oldest))
-	if err != nil {
-		l.mu.Lock()
-		defer l.mu.Unlock()
-		l.pending = append(all, l.pending...)
-		if over := len(l.pending) - MaxPending; over > 0 {
-			l.pending = l.pending[:MaxPending]
-			l.lost += over
-		}
+	if err := l.store.AppendEvents(all, Most, l.clock().Add(-Oldest)); err != nil {
+		return 0, err
 	}
-	return err
-}
-
-func (l *Log) takeLost() int {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	n := l.lost
-	l.lost = 0
-	return n
+	lost, l.lost, l.pending = l.lost, 0, slices.Clone(l.pending[len(all):])
+	return lost, nil
 }
-
-// Read returns one page of the events that match q; see awa.EventSet.Through.
-func (l *Log) Read(q awa.EventQuery) (awa.EventSet, error) { return l.store.Events(q) }
 
 // Each calls f with all events since a time, in their order.
 func (l *Log) Each(since time.Time, f func(awa.Event)) error {
