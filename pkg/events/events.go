@@ -56,6 +56,9 @@ func New(store Store, clock func() time.Time, log *slog.Logger) *Log {
 
 // Add queues events for writing. It does not block.
 func (l *Log) Add(all ...awa.Event) {
+	if len(all) == 0 {
+		return
+	}
 	l.mu.Lock()
 	room := min(len(all), MaxPending-len(l.pending))
 	l.pending = append(l.pending, all[:room]...)

@@ -105,50 +105,41 @@ func (h *History) recall() {
 	h.raised = before
 }
 
-// found is a list event with the id of the change that caused it, or 0 if there is none or it must be searched for.
-type found struct {
-	awa.Event
-	change uint64
-}
-
 // compare adds events for the list's changes since the last call.
 func (h *History) compare() {
 	all, since := h.differences(h.log.clock())
-	for _, f := range all {
-		switch {
-		case f.change > 0:
-			f.By = h.editor(f.change-1, func(awa.Change) bool { return true })
-		case f.Kind == awa.EventRemoved:
-			f.By = h.editor(since, func(c awa.Change) bool {
-				n, _, _, err := c.Node()
-				return err == nil && c.Action == awa.Delete && n.ID == f.NodeID
-			})
+	if len(all) == 0 {
+		return
+	}
+	authors := h.authors(since)
+	for i, e := range all {
+		if e.Why != expired {
+			all[i].By = authors[e.NodeID]
 		}
-		h.log.Add(f.Event)
 	}
+	h.log.Add(all...)
 }
 
-// editor returns the author of the first change after since that matches isIt, or "" if none does. It reads the
-// disk, so the caller must not hold h.mu.
-func (h *History) editor(since uint64, isIt func(awa.Change) bool) string {
-	page, err := h.list.Page(since, pageOfChanges)
-	if err != nil {
-		return ""
+// authors returns who last changed each node after state since, by node id, as far as that can be read. It reads
+// the disk, so the caller must not hold h.mu.
+func (h *History) authors(since uint64) map[uint64]string {
+	all := map[uint64]string{}
+	for state := h.list.State(); since < state; {
+		page, err := h.list.Page(since, int(state-since))
+		if err != nil || len(page) == 0 {
+			break
+		}
+		for _, c := range page {
+			n, by, _, _ := c.Node() // the list has checked it
+			all[n.ID], since = by, c.ID
+		}
 	}
-	i := slices.IndexFunc(page, isIt)
-	if i < 0 {
-		return ""
-	}
-	_, by, _, _ := page[i].Node()
-	return by
+	return all
 }
-
-// pageOfChanges is how many changes editor searches.
-const pageOfChanges = 1000
 
 // differences returns the list's events since the last call, sorted by node, and the previous state. Both lists are
 // sorted by id, so one linear pass is enough even if the list changes often.
-func (h *History) differences(now time.Time) (all []found, since uint64) {
+func (h *History) differences(now time.Time) (all []awa.Event, since uint64) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	old, since := h.nodes, h.state
@@ -158,18 +149,18 @@ func (h *History) differences(now time.Time) (all []found, since uint64) {
 	for i, j := 0, 0; i < len(old) || j < len(list); {
 		switch {
 		case j == len(list) || i < len(old) && old[i].ID < list[j].ID:
-			all = append(all, found{nodeEvent(awa.EventRemoved, old[i], now, ""), 0})
+			all = append(all, nodeEvent(awa.EventRemoved, old[i], now, ""))
 			delete(h.maintained, old[i].ID)
 			i++
 		case i == len(old) || list[j].ID < old[i].ID:
-			all = append(all, found{nodeEvent(awa.EventJoined, list[j], now, "at "+list[j].Addr()), list[j].Changed})
+			all = append(all, nodeEvent(awa.EventJoined, list[j], now, "at "+list[j].Addr()))
 			j++
 		default:
 			i, j = i+1, j+1
 		}
 	}
 	all = append(all, h.maintenance(now)...)
-	slices.SortStableFunc(all, func(a, b found) int { return cmp.Compare(a.NodeID, b.NodeID) })
+	slices.SortStableFunc(all, func(a, b awa.Event) int { return cmp.Compare(a.NodeID, b.NodeID) })
 	return all, since
 }
 
@@ -178,8 +169,11 @@ func nodeEvent(kind awa.EventKind, n awa.Node, now time.Time, why string) awa.Ev
 	return awa.Event{At: now, Kind: kind, NodeID: n.ID, Node: n.Name, Why: why}
 }
 
+// expired is the cause of a maintenance that ended without an edit.
+const expired = "its time is over"
+
 // maintenance finds the nodes whose maintenance began or ended. The caller holds h.mu.
-func (h *History) maintenance(now time.Time) (all []found) {
+func (h *History) maintenance(now time.Time) (all []awa.Event) {
 	for i := range h.nodes {
 		n := &h.nodes[i]
 		since, was := h.maintained[n.ID]
@@ -189,15 +183,15 @@ func (h *History) maintenance(now time.Time) (all []found) {
 		switch is := n.InMaintenance(now); {
 		case is && !was:
 			h.maintained[n.ID] = now
-			all = append(all, found{nodeEvent(awa.EventMaintenance, *n, now, n.UntilAndWhy(n.Maintenance)), n.Changed})
+			all = append(all, nodeEvent(awa.EventMaintenance, *n, now, n.UntilAndWhy(n.Maintenance)))
 		case !is && was:
 			delete(h.maintained, n.ID)
-			f := found{nodeEvent(awa.EventMaintenanceEnded, *n, now, "its time is over"), 0}
+			e := nodeEvent(awa.EventMaintenanceEnded, *n, now, expired)
 			if n.Maintenance == "" { // ended by an edit
-				f.Why, f.change = "", n.Changed
+				e.Why = ""
 			}
-			f.Lasted = awa.Seconds(now.Sub(since))
-			all = append(all, f)
+			e.Lasted = awa.Seconds(now.Sub(since))
+			all = append(all, e)
 		}
 	}
 	return all
@@ -221,9 +215,7 @@ func (h *History) Swept(nodes []awa.NodeStatus, conditions []awa.Condition) {
 		return
 	}
 	now := h.log.clock()
-	for _, f := range h.maintenance(now) { // expired maintenance; compare handles edits
-		h.log.Add(f.Event)
-	}
+	h.log.Add(h.maintenance(now)...) // expired maintenance; compare handles edits
 	holds := map[conditionKey]bool{}
 	for _, c := range conditions {
 		key := conditionKey{c.Code, c.Agent}
