@@ -130,9 +130,8 @@ func TestDay(t *testing.T) {
 		running.Wait()
 		total := time.Since(began)
 
-		tally := events.NewTally(time.Now())
 		kinds := map[awa.EventKind]int{}
-		if err := log.Each(time.Time{}, func(e awa.Event) { tally.Add(e); kinds[e.Kind]++ }); err != nil {
+		if err := log.Each(time.Time{}, func(e awa.Event) { kinds[e.Kind]++ }); err != nil {
 			t.Fatal(err)
 		}
 		t.Logf("the events of the day: %v", kinds)
@@ -143,7 +142,9 @@ func TestDay(t *testing.T) {
 			}
 		}
 		const week = 1 // of awa.ShareSpans, which has all of it
-		for _, s := range tally.Shares(last) {
+		shares, err := log.Shares(last)
+		testaid.NoError(t, err)
+		for _, s := range shares {
 			watched, online := time.Duration(s.Shares[week].Watched), time.Duration(s.Shares[week].Online)
 			if (watched-total).Abs() > time.Second || (online-w.online[s.ID]).Abs() > time.Second {
 				t.Errorf("%s was online for %v of %v, and it says %v of %v", s.Name, w.online[s.ID], total, online, watched)

@@ -36,5 +36,5 @@
 //     logged.
 //   - At most Most events are kept, and none older than Oldest.
 //   - Event ids increase without gaps, even across restarts. No event is stored twice.
-//   - Time in which the agent was not watching does not count toward uptime (see Tally).
+//   - Time in which the agent was not watching does not count toward uptime.
 package events

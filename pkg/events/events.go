@@ -170,12 +170,11 @@ type Recent struct {
 // Recent returns each node's spans since a time, and up to most of the latest events. current has the nodes'
 // present status.
 func (l *Log) Recent(current []awa.NodeStatus, since time.Time, most int) (Recent, error) {
-	t := NewTally(l.clock())
-	t.recent = since
+	t := tally{now: l.clock(), recent: since, nodes: map[uint64]*line{}}
 	r := Recent{Spans: make(map[uint64][]awa.Span, len(current)), Planned: map[uint64][]awa.Span{}}
 	began := map[uint64]time.Time{} // start of each node's maintenance
 	err := l.Each(since, func(e awa.Event) {
-		t.Add(e)
+		t.add(e)
 		switch e.Kind {
 		case awa.EventMaintenance:
 			began[e.NodeID] = e.At
@@ -184,14 +183,12 @@ func (l *Log) Recent(current []awa.NodeStatus, since time.Time, most int) (Recen
 			r.Planned[e.NodeID] = append(r.Planned[e.NodeID], awa.Span{From: from, To: e.At})
 			delete(began, e.NodeID)
 		}
-		if r.Last = append(r.Last, e); len(r.Last) > 2*most {
-			r.Last = append(r.Last[:0], r.Last[len(r.Last)-most:]...)
-		}
+		r.Last = append(r.Last, e)
+		r.Last = r.Last[max(0, len(r.Last)-most):]
 	})
 	if err != nil {
 		return Recent{}, err
 	}
-	r.Last = r.Last[max(0, len(r.Last)-most):]
 	slices.Reverse(r.Last)
 	slices.SortStableFunc(r.Last, func(a, b awa.Event) int { return b.At.Compare(a.At) })
 	for _, n := range current {
@@ -206,10 +203,14 @@ func (l *Log) Recent(current []awa.NodeStatus, since time.Time, most int) (Recen
 // Shares returns each node's uptime for each of awa.ShareSpans.
 func (l *Log) Shares(current []awa.NodeStatus) ([]awa.NodeShare, error) {
 	now := l.clock()
-	t := NewTally(now)
+	t := tally{now: now, recent: now, nodes: map[uint64]*line{}}
 	longest := awa.ShareSpans[len(awa.ShareSpans)-1]
-	if err := l.Each(now.Add(-longest), t.Add); err != nil {
+	if err := l.Each(now.Add(-longest), t.add); err != nil {
 		return nil, err
 	}
-	return t.Shares(current), nil
+	all := make([]awa.NodeShare, len(current))
+	for i, n := range current {
+		all[i] = awa.NodeShare{ID: n.Node.ID, Name: n.Node.Name, Shares: t.closed(n).shares}
+	}
+	return all, nil
 }

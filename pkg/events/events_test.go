@@ -255,7 +255,7 @@ func TestLog_Recent_planned(t *testing.T) {
 	}
 }
 
-func TestTally(t *testing.T) {
+func TestLog_Shares(t *testing.T) {
 	now := time.Date(2026, 11, 25, 12, 0, 0, 0, time.UTC)
 	ago := func(d time.Duration) time.Time { return now.Add(-d) }
 	seconds := func(d time.Duration) awa.Seconds { return awa.Seconds(d) }
@@ -327,11 +327,14 @@ func TestTally(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			tally := events.NewTally(now)
-			for _, e := range c.events {
-				tally.Add(e)
+			kept := &fakeStore{all: slices.Clone(c.events)}
+			for i := range kept.all {
+				kept.all[i].ID = uint64(i + 1)
 			}
-			shares := tally.Shares([]awa.NodeStatus{c.now})[0]
+			log := events.New(kept, func() time.Time { return now }, nil)
+			all, err := log.Shares([]awa.NodeStatus{c.now})
+			testaid.NoError(t, err)
+			shares := all[0]
 			for i, s := range shares.Shares {
 				if time.Duration(s.Online) != c.online[i] || time.Duration(s.Watched) != c.watched[i] {
 					t.Errorf("over %v: online for %v of %v, want %v of %v", awa.ShareSpans[i], time.Duration(s.Online),
@@ -342,14 +345,6 @@ func TestTally(t *testing.T) {
 				t.Error(err)
 			}
 			since := ago(awa.ShareSpans[0])
-			kept := &fakeStore{all: slices.Clone(c.events)}
-			for i := range kept.all {
-				kept.all[i].ID = uint64(i + 1)
-			}
-			log := events.New(kept, func() time.Time { return now }, nil)
-			if all, err := log.Shares([]awa.NodeStatus{c.now}); err != nil || !slices.Equal(all, []awa.NodeShare{shares}) {
-				t.Errorf("from the disk: %v, %v, want %v", all, err, shares)
-			}
 			recent, err := log.Recent([]awa.NodeStatus{c.now}, since, 1)
 			testaid.NoError(t, err)
 			if n := len(kept.all); n > 0 && (len(recent.Last) != 1 || recent.Last[0].ID != uint64(n)) {

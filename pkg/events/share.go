@@ -6,10 +6,10 @@ import (
 	"are-we-alive/pkg/awa"
 )
 
-// Tally computes how long each node was watched and online from events in order. It uses the events' wall clock
+// tally computes how long each node was watched and online from events in order. It uses the events' wall clock
 // times, so setting the clock distorts the result by the same amount.
-type Tally struct {
-	now     time.Time
+type tally struct {
+	now     time.Time // end of the period
 	recent  time.Time // spans before this are not kept
 	nodes   map[uint64]*line
 	watched time.Time // start of this agent's uninterrupted watch, if known
@@ -18,17 +18,14 @@ type Tally struct {
 // line is one node's timeline up to the last added event.
 type line struct {
 	shares   [len(awa.ShareSpans)]awa.Share
-	spans    []awa.Span  // since Tally.recent
+	spans    []awa.Span  // since tally.recent
 	verdict  awa.Verdict // "" if unknown
 	from     time.Time   // start of the verdict
 	flapping bool        // the settling event will have the time away
 }
 
-// NewTally returns a Tally for the period that ends at now.
-func NewTally(now time.Time) *Tally { return &Tally{now: now, recent: now, nodes: map[uint64]*line{}} }
-
-// Add adds the next event.
-func (t *Tally) Add(e awa.Event) {
+// add adds the next event.
+func (t *tally) add(e awa.Event) {
 	switch {
 	case e.Kind == awa.EventWatching:
 		for _, l := range t.nodes {
@@ -59,7 +56,7 @@ func (t *Tally) Add(e awa.Event) {
 }
 
 // end closes the current span at to. away is how much of it the node was away.
-func (t *Tally) end(l *line, to time.Time, away time.Duration) {
+func (t *tally) end(l *line, to time.Time, away time.Duration) {
 	if l.verdict == "" || !to.After(l.from) {
 		return
 	}
@@ -68,15 +65,15 @@ func (t *Tally) end(l *line, to time.Time, away time.Duration) {
 		verdict = awa.Online
 	}
 	if away = min(away, to.Sub(l.from)); verdict == awa.Online && away > 0 {
-		t.add(l, awa.Span{From: l.from, To: to.Add(-away), Verdict: awa.Online})
-		t.add(l, awa.Span{From: to.Add(-away), To: to, Verdict: awa.Offline})
+		t.count(l, awa.Span{From: l.from, To: to.Add(-away), Verdict: awa.Online})
+		t.count(l, awa.Span{From: to.Add(-away), To: to, Verdict: awa.Offline})
 		return
 	}
-	t.add(l, awa.Span{From: l.from, To: to, Verdict: verdict})
+	t.count(l, awa.Span{From: l.from, To: to, Verdict: verdict})
 }
 
-// add counts s toward the node's shares, and keeps it if it is recent.
-func (t *Tally) add(l *line, s awa.Span) {
+// count counts s toward the node's shares, and keeps it if it is recent.
+func (t *tally) count(l *line, s awa.Span) {
 	if s.To.After(t.recent) {
 		l.keep(awa.Span{From: later(s.From, t.recent), To: s.To, Verdict: s.Verdict})
 	}
@@ -110,18 +107,9 @@ func later(a, b time.Time) time.Time {
 	return b
 }
 
-// Shares returns the nodes' uptimes, given their current status. A flapping period counts once the node has
-// settled.
-func (t *Tally) Shares(current []awa.NodeStatus) []awa.NodeShare {
-	all := make([]awa.NodeShare, 0, len(current))
-	for _, n := range current {
-		all = append(all, awa.NodeShare{ID: n.Node.ID, Name: n.Node.Name, Shares: t.closed(n).shares})
-	}
-	return all
-}
-
-// closed returns the node's timeline extended to now, given its current status.
-func (t *Tally) closed(n awa.NodeStatus) *line {
+// closed returns the node's timeline extended to now, given its current status. A flapping period counts once the
+// node has settled.
+func (t *tally) closed(n awa.NodeStatus) *line {
 	l := t.nodes[n.Node.ID]
 	if l == nil {
 		l = &line{}
