@@ -22,13 +22,13 @@ type shelf struct {
 	b  []byte
 }
 
-func (s *shelf) Notified() ([]byte, error) {
+func (s *shelf) Notified(string) ([]byte, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.b, nil
 }
 
-func (s *shelf) KeepNotified(b []byte) error {
+func (s *shelf) KeepNotified(_ string, b []byte) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.b = b
@@ -59,8 +59,9 @@ type member struct {
 	duty   bool
 	store  *shelf
 	n      *events.Notifier
+	ctx    context.Context
 	cancel context.CancelFunc
-	ended  chan error
+	sends  sync.WaitGroup
 }
 
 func newCluster(t *testing.T, agents, nodes int) *cluster {
@@ -89,17 +90,16 @@ func newCluster(t *testing.T, agents, nodes int) *cluster {
 }
 
 func (m *member) start() {
-	m.n = events.NewNotifier(m.store, slog.New(slog.NewTextHandler(&m.c.log, nil)))
+	m.n = events.NewNotifier(m.store, "", slog.New(slog.NewTextHandler(&m.c.log, nil)))
 	m.n.SetReceiver(m, m.c.repeat, 0)
-	ctx, cancel := context.WithCancel(context.Background())
-	m.cancel, m.ended, m.dead = cancel, make(chan error, 1), false
-	go func() { m.ended <- m.n.Run(ctx) }()
+	m.ctx, m.cancel = context.WithCancel(context.Background())
+	m.dead = false
 }
 
 func (m *member) stop() {
 	m.dead = true
 	m.cancel()
-	<-m.ended
+	m.sends.Wait()
 }
 
 // Check implements events.Receiver.
@@ -125,6 +125,7 @@ func (m *member) swept(nodes []awa.NodeStatus) {
 		}
 	}
 	m.n.Swept(s)
+	m.sends.Go(func() { m.n.Send(m.ctx) })
 	synctest.Wait()
 }
 

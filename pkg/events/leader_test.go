@@ -115,8 +115,7 @@ func TestNotifier_diesInARun(t *testing.T) {
 		c.sweep(3)
 		c.want("n2: 2 offline: n1, n4; 1 online: n5 (again)")
 		close(hang)
-		c.agents[0].cancel()
-		<-c.agents[0].ended
+		c.agents[0].stop()
 	})
 }
 

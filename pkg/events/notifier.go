@@ -23,10 +23,10 @@ const (
 	failsFor = 20 * time.Second
 )
 
-// Memory stores the open problems across restarts.
+// Memory stores each way's open problems across restarts. A way is a notification channel.
 type Memory interface {
-	Notified() ([]byte, error)
-	KeepNotified([]byte) error
+	Notified(way string) ([]byte, error)
+	KeepNotified(way string, b []byte) error
 }
 
 // Receiver delivers messages. Program is an example.
@@ -53,8 +53,9 @@ type Sweep struct {
 // Notifier sends changes of the open problems to a Receiver. It is safe for concurrent use.
 type Notifier struct {
 	store   Memory
+	way     string
 	log     *slog.Logger
-	news    chan struct{}           // holds a token when there was a sweep
+	running sync.Mutex              // held by Send
 	trouble atomic.Pointer[trouble] // nil until the Receiver was checked
 
 	mu      sync.Mutex
@@ -80,11 +81,11 @@ type trouble struct {
 	text  string // "" while nothing is known to be wrong
 }
 
-// NewNotifier makes a Notifier. Call SetReceiver before Run.
-func NewNotifier(store Memory, log *slog.Logger) *Notifier {
-	n := &Notifier{store: store, log: log, news: make(chan struct{}, 1), events: map[uint64]awa.Event{},
-		open: problems{}, changes: map[subject]*change{}}
-	b, err := store.Notified()
+// NewNotifier returns the Notifier of a way. Call SetReceiver before Send.
+func NewNotifier(store Memory, way string, log *slog.Logger) *Notifier {
+	n := &Notifier{store: store, way: way, log: log, events: map[uint64]awa.Event{}, open: problems{},
+		changes: map[subject]*change{}}
+	b, err := store.Notified(way)
 	if err == nil && len(b) > 0 {
 		err = n.open.decode(b)
 	}
@@ -151,26 +152,15 @@ func (n *Notifier) Swept(s Sweep) {
 	}
 	n.sweep = s
 	n.follow(s)
-	select {
-	case n.news <- struct{}{}:
-	default:
-	}
 }
 
-// Run sends notifications until ctx ends, which also cancels a run in progress. It returns nil.
-func (n *Notifier) Run(ctx context.Context) error {
-	for {
-		select {
-		case <-n.news:
-			n.tell(ctx)
-		case <-ctx.Done():
-			return nil
-		}
+// Send sends a message if one is due. Call it after each Swept. It returns at once if another call is running.
+// Ending ctx cancels the run.
+func (n *Notifier) Send(ctx context.Context) {
+	if !n.running.TryLock() {
+		return
 	}
-}
-
-// tell sends a message if one is due.
-func (n *Notifier) tell(ctx context.Context) {
+	defer n.running.Unlock()
 	n.keep()
 	n.mu.Lock()
 	to := n.to
@@ -204,7 +194,7 @@ func (n *Notifier) keep() {
 	if !unkept {
 		return
 	}
-	if err := n.store.KeepNotified(b); err != nil {
+	if err := n.store.KeepNotified(n.way, b); err != nil {
 		n.log.Warn("can't store which notifications were sent, and may repeat some", "error", err)
 	}
 }

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"slices"
-	"sync"
 	"time"
 
 	"are-we-alive/pkg/awa"
@@ -33,7 +32,7 @@ var errNoDeputy = errors.New("no other agent can send it either")
 // with the agent that succeeded last.
 func (d *Dispatcher) askOthers(ctx context.Context, id string, text Text, did string) error {
 	d.mu.Lock()
-	nodes := d.nodes
+	nodes := d.sweep.Nodes
 	d.mu.Unlock()
 	var online []awa.Node
 	for _, st := range nodes {
@@ -89,33 +88,29 @@ func (d *Dispatcher) standIn(s events.Sweep, voters []string) events.Sweep {
 	return s
 }
 
-// notices rate-limits the messages sent for other agents. It is safe for concurrent use.
-type notices struct {
-	mu    sync.Mutex
-	since time.Time
-	count int
-}
-
-// allow reports whether another message may be sent now.
-func (n *notices) allow() bool {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	if time.Since(n.since) >= noticeSpan {
-		n.since, n.count = time.Now(), 0
+// admit counts a message for another agent. It returns the sender for the URL with the given id, or nil if that is
+// not configured, and reports whether the message is within the rate limit.
+func (d *Dispatcher) admit(id string) (send sender, ok bool) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if time.Since(d.noticed) >= noticeSpan {
+		d.noticed, d.notices = time.Now(), 0
 	}
-	n.count++
-	return n.count <= maxNotices
+	if send = d.senders[id]; send != nil {
+		d.notices++
+	}
+	return send, d.notices <= maxNotices
 }
 
 // PassOn sends a notice for an agent that can't reach the service. own is this agent's name. All errors are
 // awa.ErrNotReachable.
 func (d *Dispatcher) PassOn(ctx context.Context, own string, n awa.Notice) error {
-	send := d.sender(n.To)
+	send, ok := d.admit(n.To)
 	switch {
 	case send == nil:
 		return awa.Faultf(awa.ErrNotReachable, "the configuration of %s has no such entry in notify: give all agents the same",
 			own)
-	case !d.notices.allow():
+	case !ok:
 		return awa.Faultf(awa.ErrNotReachable, "%s has passed on %d messages within %s: wait", own, maxNotices, noticeSpan)
 	}
 	if err := send(ctx, Text{Title: n.Title, Body: n.Body}); err != nil {

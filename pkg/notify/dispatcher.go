@@ -20,7 +20,7 @@ const onEvent = ""
 // Agent is what a Dispatcher needs from its agent. All fields must be set.
 type Agent struct {
 	UID   string
-	Store Store
+	Store events.Memory
 	// Voters returns the uids of the voters.
 	Voters func() []string
 	// Ask asks the agent at addr to send a notice.
@@ -28,141 +28,85 @@ type Agent struct {
 	Log *slog.Logger
 }
 
-// Store stores each way's open problems across restarts.
-type Store interface {
-	Notified(way string) ([]byte, error)
-	KeepNotified(way string, b []byte) error
-}
-
 // Dispatcher runs all notification channels (ways). Each has its own Notifier, so a failing way does not delay the
 // others. It is safe for concurrent use.
 type Dispatcher struct {
-	agent   Agent
-	changed chan struct{}   // holds a token when there is a new way
-	beats   chan URL        // capacity 1: a heartbeat is due
-	deputy  atomic.Uint32   // which of the other agents is asked first
-	asked   ratelog.Limiter // limits log lines about messages sent by other agents
-	notices notices         // sent for other agents
+	agent     Agent
+	swept     chan struct{}   // holds a token when there was a sweep
+	deputy    atomic.Uint32   // which of the other agents is asked first
+	asked     ratelog.Limiter // limits log lines about messages sent by other agents
+	beatFails atomic.Bool     // the last heartbeat failed
 
 	mu        sync.Mutex
-	all       map[string]*notifier // by way
-	senders   map[string]sender    // by the id of the URL
+	ways      map[string]*events.Notifier
+	senders   map[string]sender // by the id of the URL
 	heartbeat URL
-	nodes     []awa.NodeStatus // of the last sweep
-	silent    time.Time        // since when the leader has had no URLs
-	beaten    time.Time        // when the last heartbeat was due
+	sweep     events.Sweep // the latest
+	silent    time.Time    // since when the leader has had no URLs
+	beaten    time.Time    // when the last heartbeat was due
+	notices   int          // sent for other agents since noticed
+	noticed   time.Time
 }
 
 // sender sends a text to a URL.
 type sender func(context.Context, Text) error
 
-// notifier is the Notifier of one way.
-type notifier struct {
-	*events.Notifier
-	end context.CancelFunc // nil until it runs
-}
-
-// memory is the events.Memory of one way.
-type memory struct {
-	store Store
-	way   string
-}
-
-var _ events.Memory = memory{}
-
-// Notified implements events.Memory.
-func (m memory) Notified() ([]byte, error) { return m.store.Notified(m.way) }
-
-// KeepNotified implements events.Memory.
-func (m memory) KeepNotified(b []byte) error { return m.store.KeepNotified(m.way, b) }
-
 // NewDispatcher returns a Dispatcher with no ways.
 func NewDispatcher(agent Agent) *Dispatcher {
-	return &Dispatcher{agent: agent, changed: make(chan struct{}, 1), beats: make(chan URL, 1), all: map[string]*notifier{}}
+	return &Dispatcher{agent: agent, swept: make(chan struct{}, 1), ways: map[string]*events.Notifier{}}
 }
 
 // SetOnEvent sets the on_event program, or removes it if program is "". repeat is the interval between reminders of
 // open problems, or 0 for none.
 func (d *Dispatcher) SetOnEvent(program string, repeat time.Duration) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
 	if program == "" {
-		d.remove(onEvent)
+		delete(d.ways, onEvent)
 		return
 	}
-	d.set(onEvent, events.Program{Path: program, Log: d.agent.Log}, repeat, 0)
+	d.way(onEvent).SetReceiver(events.Program{Path: program, Log: d.agent.Log}, repeat, 0)
 }
 
 // SetNotify replaces the targets. It does not affect the on_event program. heartbeat, unless it is zero, is called
 // while this agent is on duty and works.
 func (d *Dispatcher) SetNotify(targets []Target, heartbeat URL) {
-	senders := map[string]sender{heartbeat.ID(): func(ctx context.Context, _ Text) error { return heartbeat.Call(ctx) }}
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.heartbeat = heartbeat
+	d.senders = map[string]sender{heartbeat.ID(): func(ctx context.Context, _ Text) error { return heartbeat.Call(ctx) }}
 	for _, t := range targets {
 		id, to := t.URL.ID(), NewReceiver(t)
 		to.Others = func(ctx context.Context, text Text) error {
 			return d.askOthers(ctx, id, text, "can't reach the service: another agent sent the notification")
 		}
-		senders[id] = to.Sender.Send
-		d.set(id, to, t.Repeat, t.After)
+		d.senders[id] = to.Sender.Send
+		d.way(id).SetReceiver(to, t.Repeat, t.After)
 	}
-	for _, way := range d.ways() {
-		if way != onEvent && senders[way] == nil {
-			d.remove(way)
-		}
-	}
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	d.senders, d.heartbeat = senders, heartbeat
+	maps.DeleteFunc(d.ways, func(way string, _ *events.Notifier) bool { return way != onEvent && d.senders[way] == nil })
 }
 
-// sender returns the sender for the URL with the given id, or nil if it is not configured.
-func (d *Dispatcher) sender(id string) sender {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	return d.senders[id]
-}
-
-// set adds a way or replaces its Receiver.
-func (d *Dispatcher) set(way string, to events.Receiver, repeat, after time.Duration) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	if d.all[way] == nil {
-		d.all[way] = &notifier{Notifier: events.NewNotifier(memory{d.agent.Store, way}, d.agent.Log)}
+// way returns the Notifier of a way, and adds it if it is new. The caller holds d.mu.
+func (d *Dispatcher) way(way string) *events.Notifier {
+	if d.ways[way] == nil {
+		d.ways[way] = events.NewNotifier(d.agent.Store, way, d.agent.Log)
 	}
-	d.all[way].SetReceiver(to, repeat, after)
-	select {
-	case d.changed <- struct{}{}:
-	default:
-	}
-}
-
-// remove stops and deletes a way, if it exists.
-func (d *Dispatcher) remove(way string) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	if old := d.all[way]; old != nil && old.end != nil {
-		old.end()
-	}
-	delete(d.all, way)
-}
-
-func (d *Dispatcher) ways() []string {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	return slices.Collect(maps.Keys(d.all))
+	return d.ways[way]
 }
 
 // HasURLs reports whether any notify URL is configured.
 func (d *Dispatcher) HasURLs() bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	return len(d.all) > 1 || len(d.all) == 1 && d.all[onEvent] == nil
+	return len(d.ways) > 1 || len(d.ways) == 1 && d.ways[onEvent] == nil
 }
 
 // each returns all Notifiers, the on_event program first.
 func (d *Dispatcher) each() (all []*events.Notifier) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	for _, way := range slices.Sorted(maps.Keys(d.all)) {
-		all = append(all, d.all[way].Notifier)
+	for _, way := range slices.Sorted(maps.Keys(d.ways)) {
+		all = append(all, d.ways[way])
 	}
 	return all
 }
@@ -176,18 +120,21 @@ func (d *Dispatcher) Add(all []awa.Event) {
 
 // Swept passes a background sweep to every Notifier. It does not block.
 func (d *Dispatcher) Swept(s events.Sweep) {
-	defer d.beat(s)
 	voters := d.agent.Voters()
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	d.nodes = s.Nodes
+	d.sweep = s
 	urls := d.standIn(s, voters)
-	for way, one := range d.all {
+	for way, one := range d.ways {
 		if way == onEvent {
 			one.Swept(s)
 		} else {
 			one.Swept(urls)
 		}
+	}
+	select {
+	case d.swept <- struct{}{}:
+	default:
 	}
 }
 
@@ -204,25 +151,22 @@ func (d *Dispatcher) Trouble() (why string, able bool) {
 	return why, able
 }
 
-// Run runs the Notifiers and the heartbeat until ctx ends.
+// Run sends the notifications and the heartbeat that are due after each sweep. When ctx ends, it cancels them,
+// waits for them and returns nil.
 func (d *Dispatcher) Run(ctx context.Context) error {
 	var running sync.WaitGroup
 	defer running.Wait()
-	running.Go(func() { d.keepBeating(ctx) })
 	for {
-		d.mu.Lock()
-		for _, one := range d.all {
-			if one.end == nil {
-				ctx, end := context.WithCancel(ctx)
-				one.end = end
-				running.Go(func() { one.Run(ctx) }) // always returns nil
-			}
-		}
-		d.mu.Unlock()
 		select {
-		case <-d.changed:
+		case <-d.swept:
 		case <-ctx.Done():
 			return nil
+		}
+		for _, one := range d.each() {
+			running.Go(func() { one.Send(ctx) })
+		}
+		if url, due := d.beatDue(); due {
+			running.Go(func() { d.beat(ctx, url) })
 		}
 	}
 }

@@ -5,10 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"net/url"
 	"time"
-
-	"are-we-alive/pkg/events"
 )
 
 // beatEvery is how often the leader calls the heartbeat URL.
@@ -17,38 +14,24 @@ const beatEvery = time.Minute
 // An external monitor raises an alarm when the calls stop: if no agent is on duty, sweeps hang, or notifications
 // fail.
 
-// beat queues a heartbeat call if one is due. It does not block.
-func (d *Dispatcher) beat(s events.Sweep) {
+// beatDue returns the heartbeat URL, and reports whether to call it now.
+func (d *Dispatcher) beatDue() (url URL, due bool) {
 	why, _ := d.Trouble()
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if why != "" || d.heartbeat.IsZero() || !s.Duty || time.Since(d.beaten) < beatEvery {
-		return
+	if due = why == "" && !d.heartbeat.IsZero() && d.sweep.Duty && time.Since(d.beaten) >= beatEvery; due {
+		d.beaten = time.Now()
 	}
-	d.beaten = time.Now()
-	select {
-	case d.beats <- d.heartbeat:
-	default: // the previous call is still pending
-	}
+	return d.heartbeat, due
 }
 
-// keepBeating makes the queued calls until ctx ends. If a call fails, it asks another agent to make it.
-func (d *Dispatcher) keepBeating(ctx context.Context) {
-	for failed := false; ; {
-		select {
-		case url := <-d.beats:
-			err := url.Call(ctx)
-			if err != nil && ctx.Err() == nil && d.askOthers(ctx, url.ID(), Text{Title: "heartbeat"},
-				"can't reach the heartbeat_url: another agent called it") == nil {
-				err = nil
-			}
-			if err != nil && !failed {
-				d.agent.Log.Warn("the heartbeat_url can't be called", "error", err)
-			}
-			failed = err != nil
-		case <-ctx.Done():
-			return
-		}
+// beat calls the heartbeat URL. If that fails, it asks another agent to call it.
+func (d *Dispatcher) beat(ctx context.Context, url URL) {
+	const did = "can't reach the heartbeat_url: another agent called it"
+	err := url.Call(ctx)
+	fails := err != nil && ctx.Err() == nil && d.askOthers(ctx, url.ID(), Text{Title: "heartbeat"}, did) != nil
+	if before := d.beatFails.Swap(fails); fails && !before {
+		d.agent.Log.Warn("the heartbeat_url can't be called", "error", err)
 	}
 }
 
@@ -57,19 +40,13 @@ func (d *Dispatcher) keepBeating(ctx context.Context) {
 func (u URL) Call(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, sendWithin)
 	defer cancel()
-	if u.IsZero() {
-		return errors.New("there is no URL")
-	}
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, u.open(), nil)
 	if err != nil {
 		return errors.New("it is not a URL")
 	}
 	res, err := http.DefaultClient.Do(req)
-	if failed, ok := errors.AsType[*url.Error](err); ok {
-		return fmt.Errorf("%s: %s", u, u.causeOf(failed.Err))
-	}
 	if err != nil {
-		return fmt.Errorf("%s: %s", u, u.causeOf(err))
+		return fmt.Errorf("%s: %s", u, u.causeOf(errors.Unwrap(err))) // the *url.Error quotes the URL
 	}
 	res.Body.Close()
 	if res.StatusCode >= http.StatusBadRequest {

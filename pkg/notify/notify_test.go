@@ -230,6 +230,23 @@ func TestReceiver_errors(t *testing.T) {
 	}
 }
 
+func TestURL_Call(t *testing.T) {
+	refusing, _ := serve(t, 503, "")
+	closed, err := net.Listen("tcp", "127.0.0.1:0")
+	testaid.NoError(t, err)
+	closed.Close()
+	for host, want := range map[string]string{
+		refusing:               "/… answers 503 Service Unavailable",
+		closed.Addr().String(): "/…: dial tcp " + closed.Addr().String() + ": connect: connection refused",
+	} {
+		u, err := notify.ParseURL("http://" + host + "/geheim?key=geheim")
+		testaid.NoError(t, err)
+		if err := u.Call(t.Context()); err == nil || err.Error() != "http://"+host+want {
+			t.Errorf("the call fails with %v, want %s", err, want)
+		}
+	}
+}
+
 // smtp is a mail server for one mail.
 func smtp(t *testing.T) (addr string, mails <-chan string) {
 	ln, err := net.Listen("tcp", "127.0.0.1:0")
