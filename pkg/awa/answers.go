@@ -198,9 +198,9 @@ func (e Edit) CheckOutcome(id uint64, n *Node) error {
 // checkNode returns an error if n differs from a field that the edit sets.
 func (d data) checkNode(n *Node) error {
 	for _, f := range nodeFields {
-		same := f.same(n, &d.node) || f.key == "name" && n.Key() == d.node.Key()
-		if d.has(f.key) && !same {
-			return fmt.Errorf("the node was to have the %s %v, and is answered with %v", f.key, f.text(&d.node), f.text(n))
+		want, got := f.text(&d.node), f.text(n)
+		if d.has(f.key) && got != want && (f.key != "name" || n.Key() != d.node.Key()) {
+			return fmt.Errorf("the node was to have the %s %s, and is answered with %s", f.key, Clip(want), Clip(got))
 		}
 	}
 	return nil

@@ -245,7 +245,7 @@ func (d *data) drop(key string) bool {
 	case key == "cluster_name":
 		d.ClusterName = ""
 	case f != nil && f.later:
-		f.copy(&d.node, &Node{})
+		f.in(&d.node).SetZero()
 	default:
 		return false
 	}

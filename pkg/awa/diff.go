@@ -24,7 +24,7 @@ func Differences(before, after Node) []Difference {
 	}
 	for _, f := range nodeFields {
 		if f.key != "labels" {
-			add(f.key, f.textIn(&before), f.textIn(&after))
+			add(f.key, f.text(&before), f.text(&after))
 		}
 	}
 	for _, key := range bothKeys(before.Labels, after.Labels) {
@@ -43,14 +43,6 @@ func DifferencesText(before, after Node) string {
 		parts = append(parts, fmt.Sprintf("%s %s → %s", d.Field, cmp.Or(d.From, "none"), cmp.Or(d.To, "none")))
 	}
 	return cmp.Or(strings.Join(parts, ", "), "nothing was changed")
-}
-
-// textIn returns the field's value in n as text, or "" if it is unset.
-func (f *nodeField) textIn(n *Node) string {
-	if f.isZero(n) {
-		return ""
-	}
-	return f.text(n)
 }
 
 // bothKeys returns the keys of both maps, sorted.

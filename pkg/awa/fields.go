@@ -4,8 +4,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"maps"
-	"slices"
+	"reflect"
 	"strings"
 	"time"
 )
@@ -18,10 +17,6 @@ type nodeField struct {
 	kind     string // the expected type, for error messages
 	at       func(n *Node) any
 	check    func(n *Node) error
-	copy     func(to, from *Node)
-	isZero   func(n *Node) bool
-	same     func(a, b *Node) bool
-	text     func(n *Node) string // formats the value for messages
 }
 
 // nodeFields lists all Node fields except Extra and Changed, which only the list sets. This read-only table drives
@@ -32,24 +27,22 @@ var nodeFields = [...]nodeField{
 	field("host", "a string", func(n *Node) *string { return &n.Host }, CheckHost),
 	field("port", "", func(n *Node) *Port { return &n.Port }, Port.check),
 	optional(field("uid", "a string", func(n *Node) *string { return &n.UID }, CheckUID)),
-	optional(labelsField()),
+	optional(field("labels", "an object of strings", func(n *Node) *map[string]string { return &n.Labels },
+		CheckLabels)),
 	optional(field("maintenance", "a string", func(n *Node) *string { return &n.Maintenance }, checkMaintenance)),
 	later(field("reason", "a string", func(n *Node) *string { return &n.Reason }, checkReason)),
 	later(field("ephemeral", "a string", func(n *Node) *string { return &n.Ephemeral }, CheckEphemeral)),
-	later(configuredField()),
+	later(field("configured", "an array of strings", func(n *Node) *[]string { return &n.Configured },
+		checkConfigured)),
 }
 
 // field returns the nodeField for the Node field that at points to. check is not called for the zero value of an
 // optional field. kind is "" if the value's own UnmarshalJSON returns a good enough error.
-func field[T comparable](key, kind string, at func(*Node) *T, check func(T) error) nodeField {
+func field[T any](key, kind string, at func(*Node) *T, check func(T) error) nodeField {
 	return nodeField{
 		key: key, kind: kind,
-		at:     func(n *Node) any { return at(n) },
-		check:  func(n *Node) error { return check(*at(n)) },
-		copy:   func(to, from *Node) { *at(to) = *at(from) },
-		isZero: func(n *Node) bool { var zero T; return *at(n) == zero },
-		same:   func(a, b *Node) bool { return *at(a) == *at(b) },
-		text:   func(n *Node) string { return fmt.Sprint(*at(n)) },
+		at:    func(n *Node) any { return at(n) },
+		check: func(n *Node) error { return check(*at(n)) },
 	}
 }
 
@@ -64,30 +57,6 @@ func later(f nodeField) nodeField {
 	return optional(f)
 }
 
-func labelsField() nodeField {
-	return nodeField{
-		key: "labels", kind: "an object of strings",
-		at:     func(n *Node) any { return &n.Labels },
-		check:  func(n *Node) error { return CheckLabels(n.Labels) },
-		copy:   func(to, from *Node) { to.Labels = from.Labels },
-		isZero: func(n *Node) bool { return len(n.Labels) == 0 },
-		same:   func(a, b *Node) bool { return maps.Equal(a.Labels, b.Labels) },
-		text:   func(n *Node) string { return fmt.Sprint(slices.Sorted(maps.Keys(n.Labels))) },
-	}
-}
-
-func configuredField() nodeField {
-	return nodeField{
-		key: "configured", kind: "an array of strings",
-		at:     func(n *Node) any { return &n.Configured },
-		check:  func(n *Node) error { return checkConfigured(n.Configured) },
-		copy:   func(to, from *Node) { to.Configured = from.Configured },
-		isZero: func(n *Node) bool { return len(n.Configured) == 0 },
-		same:   func(a, b *Node) bool { return slices.Equal(a.Configured, b.Configured) },
-		text:   func(n *Node) string { return strings.Join(n.Configured, " ") },
-	}
-}
-
 // fieldOf returns the field with a key, or nil.
 func fieldOf(key string) *nodeField {
 	for i := range nodeFields {
@@ -96,6 +65,26 @@ func fieldOf(key string) *nodeField {
 		}
 	}
 	return nil
+}
+
+// in returns the field of n.
+func (f *nodeField) in(n *Node) reflect.Value { return reflect.ValueOf(f.at(n)).Elem() }
+
+// isZero reports whether the field of n is unset or empty.
+func (f *nodeField) isZero(n *Node) bool {
+	v := f.in(n)
+	return v.IsZero() || (v.Kind() == reflect.Map || v.Kind() == reflect.Slice) && v.Len() == 0
+}
+
+// text returns the field of n as text, or "" if it is unset.
+func (f *nodeField) text(n *Node) string {
+	if f.isZero(n) {
+		return ""
+	}
+	if words, ok := f.at(n).(*[]string); ok {
+		return strings.Join(*words, " ")
+	}
+	return fmt.Sprint(f.in(n))
 }
 
 // read reads and checks the field's value into a node.
@@ -187,7 +176,7 @@ func (n *Node) UnmarshalJSON(b []byte) error {
 		delete(fields, f.key)
 		if f.later {
 			if f.read(&read, value) != nil {
-				f.copy(&read, &Node{})
+				f.in(&read).SetZero()
 			}
 		} else if err := json.Unmarshal(value, f.at(&read)); err != nil {
 			return fmt.Errorf("%s: %w", f.key, err)

@@ -335,9 +335,9 @@ func merge(old Node, in data) Node {
 	n := old
 	for _, f := range nodeFields {
 		if in.has(f.key) && f.key != "id" {
-			f.copy(&n, &in.node)
+			f.in(&n).Set(f.in(&in.node))
 			if f.isZero(&n) { // normalize empty to nil, as a reload would
-				f.copy(&n, &Node{})
+				f.in(&n).SetZero()
 			}
 		}
 	}
