@@ -121,18 +121,13 @@ func (p ParsedEdit) From(addr string) ParsedEdit {
 func (p ParsedEdit) Stamped(by string, at time.Time) (ParsedEdit, error) {
 	p.data.By = cmp.Or(p.data.By, by)
 	p.data.At = cmp.Or(p.data.At, at.UTC().Format(time.RFC3339))
-	stamp, err := json.Marshal(p.data.stamps)
-	if err != nil {
-		return ParsedEdit{}, err
-	}
 	asked := maps.Clone(p.data.fields)
 	for _, key := range []string{"by", "at", "cluster_name"} {
 		delete(asked, key)
 	}
-	if p.edit.Data, err = appendFields(stamp, asked); err == nil {
-		err = checkSize(p.edit.Data)
-	}
-	return p, err
+	var err error
+	p.edit.Data, err = joinObjects(p.data.stamps, asked)
+	return p, cmp.Or(err, checkSize(p.edit.Data))
 }
 
 // Node returns the node after the change, and the change's author and time. For a DELETE only the node's id is set.

@@ -152,13 +152,7 @@ func checkReason(s string) error {
 }
 
 // MarshalJSON writes the known keys, then the unknown ones.
-func (n Node) MarshalJSON() ([]byte, error) {
-	b, err := json.Marshal(NodeFields(n))
-	if err != nil {
-		return nil, err
-	}
-	return appendFields(b, n.Extra)
-}
+func (n Node) MarshalJSON() ([]byte, error) { return joinObjects(NodeFields(n), n.Extra) }
 
 // UnmarshalJSON is the inverse of MarshalJSON. Keys are case-sensitive, as in a change's data. An invalid value of
 // a field marked later is dropped, because it may come from a version that doesn't know the field.
@@ -195,14 +189,15 @@ func (n *Node) UnmarshalJSON(b []byte) error {
 	return nil
 }
 
-// appendFields adds fields, sorted by key, to the non-empty JSON object b.
-func appendFields(b []byte, fields map[string]json.RawMessage) ([]byte, error) {
-	if len(fields) == 0 {
-		return b, nil
-	}
-	more, err := json.Marshal(fields)
+// joinObjects encodes the keys of first, which must have some, and those of second as one JSON object.
+func joinObjects(first, second any) ([]byte, error) {
+	b, err := json.Marshal(first)
 	if err != nil {
 		return nil, err
+	}
+	more, err := json.Marshal(second)
+	if err != nil || string(more) == "{}" || string(more) == "null" {
+		return b, err
 	}
 	more[0] = ','
 	return append(b[:len(b)-1], more...), nil

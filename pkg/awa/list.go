@@ -368,19 +368,8 @@ func encodeData(a Action, n Node, s stamps) (string, error) {
 	if a == Delete {
 		node = map[string]uint64{"id": n.ID}
 	}
-	b, err := json.Marshal(node)
-	if err != nil {
-		return "", err
-	}
-	stamp, err := json.Marshal(s)
-	if err != nil {
-		return "", err
-	}
-	if len(stamp) > 2 {
-		stamp[0] = ','
-		b = append(b[:len(b)-1], stamp...)
-	}
-	return string(b), nil
+	b, err := joinObjects(node, s)
+	return string(b), err
 }
 
 // Replay builds a list by applying changes 1, 2, 3, ….
