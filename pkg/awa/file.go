@@ -57,18 +57,16 @@ func sizeText(n int64) string {
 // file is larger than most bytes or of another type: opening a pipe would wait for a writer, and a device has no
 // end. The file may still grow while it is read.
 func OpenFile(path string, most int64) (*os.File, fs.FileInfo, error) {
-	info, err := os.Stat(path) // first, because opening some devices has side effects
-	if err == nil {
-		err = CheckFile(path, info, most)
-	}
-	if err != nil {
-		return nil, nil, openError(path, err)
+	if info, err := os.Stat(path); err == nil { // first, because opening some devices has side effects
+		if err := CheckFile(path, info, most); err != nil {
+			return nil, nil, err
+		}
 	}
 	f, err := os.OpenFile(path, os.O_RDONLY|syscall.O_NONBLOCK, 0)
 	if err != nil {
 		return nil, nil, err
 	}
-	info, err = f.Stat() // again, because the path may have changed
+	info, err := f.Stat() // again, because the path may have changed
 	if err == nil {
 		err = CheckFile(path, info, most)
 	}
@@ -77,14 +75,6 @@ func OpenFile(path string, most int64) (*os.File, fs.FileInfo, error) {
 		return nil, nil, err
 	}
 	return f, info, nil
-}
-
-// openError rewrites a stat error as an open error.
-func openError(path string, err error) error {
-	if e, ok := err.(*fs.PathError); ok {
-		return &fs.PathError{Op: "open", Path: path, Err: e.Err}
-	}
-	return err
 }
 
 // CheckFile returns a *FileError unless info describes a regular file no larger than most bytes.
