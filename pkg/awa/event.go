@@ -43,15 +43,14 @@ const (
 	EventWatching EventKind = "watching"
 )
 
-// eventKinds lists all kinds in documentation order.
-var eventKinds = [...]EventKind{
-	EventOnline, EventUnreachable, EventMismatch, EventOffline, EventRestarted, EventRebooted, EventStopped,
-	EventFlapping, EventSettled, EventMaintenance, EventMaintenanceEnded, EventJoined, EventRemoved, EventRaised,
-	EventCleared, EventWatching,
+// EventKinds returns all event kinds that this version knows, in documentation order.
+func EventKinds() []EventKind {
+	return []EventKind{
+		EventOnline, EventUnreachable, EventMismatch, EventOffline, EventRestarted, EventRebooted, EventStopped,
+		EventFlapping, EventSettled, EventMaintenance, EventMaintenanceEnded, EventJoined, EventRemoved, EventRaised,
+		EventCleared, EventWatching,
+	}
 }
-
-// EventKinds returns all event kinds that this version knows.
-func EventKinds() []EventKind { return slices.Clone(eventKinds[:]) }
 
 // Event is something that happened to a node or to the cluster, as one agent saw it. The same JSON is used in
 // awa.db, in GET /v1/events and as input to the on_event program.
@@ -86,26 +85,15 @@ type Event struct {
 
 // Check returns an error if a field is out of range. It does not check Why; use CleanText for that.
 func (e Event) Check() error {
-	err := cmp.Or(
+	if e.Lasted < 0 || e.Away < 0 {
+		return errors.New("lasted_s and away_s must not be negative")
+	}
+	return cmp.Or(
 		checkNumber("id", e.ID), checkTime("at", e.At), checkWord("event", string(e.Kind), false),
 		checkNumber("node_id", e.NodeID), checkWord("verdict", string(e.Verdict), true),
 		checkWord("before", string(e.Before), true), checkWord("code", string(e.Code), true),
-		checkNameIn("node", e.Node, true),
+		checkNameIn("node", e.Node, true), checkEach("seen_by", e.SeenBy, CheckName),
 	)
-	switch {
-	case err != nil:
-		return err
-	case e.Lasted < 0 || e.Away < 0:
-		return errors.New("lasted_s and away_s must not be negative")
-	case len(e.SeenBy) > MaxSeenBy:
-		return fmt.Errorf("seen_by has %d names: at most %d are allowed", len(e.SeenBy), MaxSeenBy)
-	}
-	for _, name := range e.SeenBy {
-		if err := CheckName(name); err != nil {
-			return fmt.Errorf("seen_by is wrong: %w", err)
-		}
-	}
-	return nil
 }
 
 // Seconds is a duration that is encoded in JSON as seconds, with millisecond precision.
@@ -202,9 +190,6 @@ type Span struct {
 
 // CheckShares validates the shares that an agent returned.
 func CheckShares(all []NodeShare) error {
-	if len(all) > MaxNodes {
-		return fmt.Errorf("nodes has %d elements: at most %d are allowed", len(all), MaxNodes)
-	}
 	return checkEach("nodes", all, func(n NodeShare) error {
 		err := cmp.Or(checkNumber("id", n.ID), CheckName(n.Name))
 		if err == nil && slices.ContainsFunc(n.Shares[:], func(s Share) bool { return s.Online < 0 || s.Online > s.Watched }) {

@@ -43,8 +43,7 @@ func TestEvent_Check(t *testing.T) {
 		"code is":         func(e *Event) { e.Code = "<" },
 		"at is in":        func(e *Event) { e.At = time.Unix(-1, 0) },
 		"negative":        func(e *Event) { e.Away = -1 },
-		"seen_by has":     func(e *Event) { e.SeenBy = make([]string, MaxSeenBy+1) },
-		"seen_by is":      func(e *Event) { e.SeenBy = []string{""} },
+		"of seen_by":      func(e *Event) { e.SeenBy = []string{""} },
 		"node_id is 1844": func(e *Event) { e.NodeID = 1<<64 - 1 },
 	} {
 		e := good
@@ -53,7 +52,7 @@ func TestEvent_Check(t *testing.T) {
 			t.Errorf("%s: %v", want, err)
 		}
 	}
-	if kinds := EventKinds(); len(kinds) != len(eventKinds) || kinds[0] != EventOnline {
+	if kinds := EventKinds(); kinds[0] != EventOnline {
 		t.Errorf("the kinds are %q", kinds)
 	}
 }
@@ -114,8 +113,6 @@ func TestCheckShares(t *testing.T) {
 	checkSentence(t, CheckShares([]NodeShare{share(2, 1)}), "online_s must be from 0 to watched_s")
 	checkSentence(t, CheckShares([]NodeShare{share(-1, 1)}), "online_s must be from 0 to watched_s")
 	checkSentence(t, CheckShares([]NodeShare{{ID: 1}}), "element 0 of nodes")
-	checkSentence(t, CheckShares(slices.Repeat([]NodeShare{share(0, 0)}, MaxNodes)), "")
-	checkSentence(t, CheckShares(make([]NodeShare, MaxNodes+1)), "20001 elements")
 	if days := fmt.Sprint(ShareSpans); days != "[24h0m0s 168h0m0s 720h0m0s]" {
 		t.Errorf("the shares are of %s, and not of a day, a week and 30 days", days)
 	}

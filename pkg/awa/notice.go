@@ -20,12 +20,10 @@ const MaxNotice = 2000
 // Check returns an error if a field is invalid.
 func (n Notice) Check() error {
 	switch {
-	case checkWord("to", n.To, false) != nil:
-		return checkWord("to", n.To, false)
 	case n.Title == "":
 		return errors.New("title must not be empty")
 	case len(n.Title)+len(n.Body) > MaxNotice:
 		return fmt.Errorf("title and body have %d bytes: at most %d are allowed", len(n.Title)+len(n.Body), MaxNotice)
 	}
-	return nil
+	return checkWord("to", n.To, false)
 }
