@@ -46,6 +46,8 @@ func lasting(e events.MessageEvent, d time.Duration) events.MessageEvent {
 func TestTextOf(t *testing.T) {
 	type all = []events.MessageEvent
 	full := awa.Event{Kind: awa.EventRaised, Code: awa.DiskFull, Node: "web1", Why: awa.DiskFull.Of("web1")}
+	settled := event(awa.EventOffline, "web2", "offline for 5m0s")
+	settled.Kind, settled.Verdict = awa.EventSettled, awa.Offline
 	for name, c := range map[string]struct {
 		m          events.Message
 		unresolved bool
@@ -56,6 +58,8 @@ func TestTextOf(t *testing.T) {
 		"an agent that is not running": {m: events.Message{Events: all{event(awa.EventOffline, "web2", awa.NotRunning)}},
 			want: "web2 is offline\nThe host answers, its agent is not running.\n" +
 				"Start its agent: run systemctl start awa-agent on web2 (10.0.0.2)."},
+		"flapping ends in death": {m: events.Message{Events: all{settled}},
+			want: "web2 is offline\nOffline for 5m0s.\nCheck the power and the network of web2 (10.0.0.2)."},
 		"a return": {m: events.Message{ClusterName: "prod",
 			Events: all{lasting(event(awa.EventOnline, "web5", ""), 12*time.Minute)}}, want: "prod: web5 is back after 12 min"},
 		"a return that is not wanted": {m: events.Message{Events: all{event(awa.EventOnline, "web5", "")}}, unresolved: true},

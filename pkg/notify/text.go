@@ -58,20 +58,22 @@ func clip(text string, most int) string {
 // TextOf formats a message. It includes ended problems only if resolved is set. It returns the zero Text if there
 // is nothing to send.
 func TextOf(m events.Message, resolved bool) Text {
-	wrong, over := m.Events, []events.MessageEvent{}
-	still := len(wrong) == 0
+	told, still := m.Events, len(m.Events) == 0
 	if still {
-		wrong = m.Open
-	} else {
-		isOver := func(e events.MessageEvent) bool { return e.Severity == awa.SeverityOK }
-		if resolved {
-			over = slices.DeleteFunc(slices.Clone(wrong), func(e events.MessageEvent) bool { return !isOver(e) })
-		}
-		wrong = slices.DeleteFunc(slices.Clone(wrong), isOver)
+		told = m.Open
 	}
-	heads, advice := headsOf(wrong, still), adviceOf(wrong, m.Agent)
-	ends := endsOf(over)
-	all := slices.Concat(heads, ends)
+	var wrong, over []events.MessageEvent
+	for _, e := range told {
+		if e.Kind == awa.EventSettled { // only the verdict matters now
+			e.Kind = awa.EventKind(e.Verdict)
+		}
+		if e.Severity != awa.SeverityOK {
+			wrong = append(wrong, e)
+		} else if resolved {
+			over = append(over, e)
+		}
+	}
+	all := slices.Concat(headsOf(wrong, still), endsOf(over))
 	if len(all) == 0 {
 		return Text{}
 	}
@@ -79,7 +81,7 @@ func TextOf(m events.Message, resolved bool) Text {
 	if m.ClusterName != "" {
 		t.Title = m.ClusterName + ": " + t.Title
 	}
-	lines := slices.Concat(all[1:], advice)
+	lines := slices.Concat(all[1:], adviceOf(wrong, m.Agent))
 	if m.Isolated && len(wrong) > 0 {
 		lines = append(lines, m.Agent+" reaches no other server, so its own network may be the cause.")
 	}
@@ -102,33 +104,43 @@ func namesOf(all []string) (names, verb string) {
 	return awa.Series(all, "and"), "are"
 }
 
+// headline has the words that follow "NODE is" for a kind of problem.
+type headline struct {
+	kind  awa.EventKind
+	words string
+}
+
+// headlines are sorted worst first.
+var headlines = []headline{
+	{awa.EventOffline, "offline"},
+	{awa.EventMismatch, "not answering as the expected agent"},
+	{awa.EventUnreachable, "unreachable from the leader"},
+	{awa.EventFlapping, "going up and down"},
+}
+
 // headsOf returns the headlines: one for the nodes of each event kind, and one for each health code.
 func headsOf(wrong []events.MessageEvent, still bool) (lines []string) {
-	var kinds []awa.EventKind
+	var codes []string
 	names := map[awa.EventKind][]string{}
 	for _, e := range wrong {
-		if e.Code != "" {
+		if slices.ContainsFunc(headlines, func(h headline) bool { return h.kind == e.Kind }) {
+			names[e.Kind] = append(names[e.Kind], e.Node)
 			continue
 		}
-		if names[e.Kind] == nil {
-			kinds = append(kinds, e.Kind)
-		}
-		names[e.Kind] = append(names[e.Kind], e.Node)
+		head, _, _ := strings.Cut(codeText(e), ": ")
+		codes = append(codes, head)
 	}
-	slices.SortStableFunc(kinds, func(a, b awa.EventKind) int { return rank(a) - rank(b) })
-	for _, kind := range kinds {
-		who, verb := namesOf(names[kind])
+	for _, h := range headlines {
+		if names[h.kind] == nil {
+			continue
+		}
+		who, verb := namesOf(names[h.kind])
 		if still {
 			verb += " still"
 		}
-		lines = append(lines, who+" "+verb+" "+wordOf(kind))
+		lines = append(lines, who+" "+verb+" "+h.words)
 	}
-	for _, e := range wrong {
-		if e.Code != "" {
-			head, _, _ := strings.Cut(codeText(e), ": ")
-			lines = append(lines, head)
-		}
-	}
+	lines = append(lines, codes...)
 	return lines[:min(len(lines), maxNamed)]
 }
 
@@ -141,24 +153,6 @@ func codeText(e events.MessageEvent) string {
 		return e.Why
 	}
 	return e.Code.Of(e.Node)
-}
-
-// rank returns the sort key of a kind. The worst kind is lowest.
-func rank(kind awa.EventKind) int {
-	return -slices.Index([]awa.EventKind{awa.EventUnreachable, awa.EventMismatch, awa.EventOffline}, kind)
-}
-
-// wordOf returns the words that follow "NODE is" for a kind.
-func wordOf(kind awa.EventKind) string {
-	switch kind {
-	case awa.EventMismatch:
-		return "not answering as the expected agent"
-	case awa.EventUnreachable:
-		return "unreachable from the leader"
-	case awa.EventFlapping:
-		return "going up and down"
-	}
-	return string(kind)
 }
 
 // adviceOf returns lines with the causes and remedies.
@@ -232,13 +226,13 @@ func endsOf(over []events.MessageEvent) []string {
 			lasted = " after " + awa.Ago(d)
 		}
 		switch check, isCheck := e.Code.CheckName(); {
-		case isCheck && e.Kind != awa.EventMaintenance:
-			codes = append(codes, "over"+lasted+": check "+check+" on "+e.Node+" failed")
-		case e.Code != "" && e.Kind != awa.EventMaintenance:
-			was, _, _ := strings.Cut(e.Code.Of(e.Node), ": ")
-			codes = append(codes, "over"+lasted+": "+was)
 		case e.Kind == awa.EventMaintenance:
 			nodes = append(nodes, e.Node+" is under maintenance")
+		case isCheck:
+			codes = append(codes, "over"+lasted+": check "+check+" on "+e.Node+" failed")
+		case e.Code != "":
+			was, _, _ := strings.Cut(e.Code.Of(e.Node), ": ")
+			codes = append(codes, "over"+lasted+": "+was)
 		case e.Kind == awa.EventRemoved:
 			nodes = append(nodes, e.Node+" is off the node list")
 		case e.Kind == awa.EventRebooted:
