@@ -148,22 +148,22 @@ func (g *sighting) changes(before sighting, st *awa.NodeStatus, at time.Time, ag
 		g.withheld = nil
 	case before.withheld != nil: // it was away, but did not restart
 		g.withheld = nil
-		return append([]change{{status: st, event: *before.withheld}}, g.count(before, st, e)...)
+		return append([]change{{status: st, event: *before.withheld}}, g.count(st, e)...)
 	case again != "" && !changed && !before.online.IsZero():
 		e.Away = awa.Seconds(max(0, g.since.Sub(before.online)))
 	case changed && before.verdict == awa.Online && g.goodbye.Restarting(at):
 		g.withheld = &e
 		return []change{{status: st}}
 	}
-	return g.count(before, st, e)
+	return g.count(st, e)
 }
 
 // count counts e toward flapping and returns the changes to report. While the node is flapping, e is only logged.
-func (g *sighting) count(before sighting, st *awa.NodeStatus, e awa.Event) []change {
+func (g *sighting) count(st *awa.NodeStatus, e awa.Event) []change {
 	n := g.flaps.add(e.At)
 	if g.flaps.flapping() {
 		g.flaps.away += time.Duration(e.Away)
-		if before.verdict != awa.Online {
+		if e.Before != awa.Online {
 			g.flaps.away += time.Duration(e.Lasted)
 		}
 		return []change{{st, e, true}}
@@ -189,7 +189,7 @@ func (g *sighting) unchanged(st *awa.NodeStatus, at time.Time) []change {
 	case g.withheld != nil && !g.goodbye.Restarting(at):
 		e := *g.withheld
 		g.withheld = nil
-		return g.count(sighting{verdict: e.Before}, st, e)
+		return g.count(st, e)
 	case g.flaps.settled(at):
 		e := awa.Event{At: at, Kind: awa.EventSettled, NodeID: st.Node.ID, Node: st.Node.Name, Verdict: st.Verdict,
 			Lasted: awa.Seconds(at.Sub(g.flaps.since)), Away: awa.Seconds(g.flaps.away)}

@@ -153,6 +153,22 @@ func TestWatcher_Flapping_restarts(t *testing.T) {
 	})
 }
 
+// While a node is flapping, an announced restart counts as away only for as long as it takes.
+func TestWatcher_Flapping_goodbye(t *testing.T) {
+	story(t, func(s *scene) {
+		for i := range 6 {
+			s.set(s.list[1], []reply{refuses, answers}[i%2])
+			s.sweep()
+		}
+		pass(time.Minute)
+		s.w.Goodbye(s.list[1].UID, "a", awa.StopRestart)
+		s.events = nil
+		s.after(0, refuses)
+		s.after(5, s.restarted("b", "boot1", 1))
+		s.after(300, answers, "6m5s n2 settled after 6m5s away 5s: online for 5m0s")
+	})
+}
+
 // What a Watcher knew is known after its restart. A node that does not come back from its restart is reported once, also
 // when this agent was restarted meanwhile, as at an upgrade of all.
 func TestWatcher_Events_after_a_restart(t *testing.T) {
