@@ -5,7 +5,6 @@ package answer
 
 import (
 	"context"
-	"fmt"
 	"log/slog"
 	"os"
 	"slices"
@@ -98,21 +97,15 @@ func (a *Agent) Hosts() []string {
 	return all
 }
 
-// Heard implements server.Agent.
+// Heard implements server.Agent. It logs calls from agents of other clusters, at most once a minute per agent.
 func (a *Agent) Heard(from awa.Caller) {
 	if own := a.Store.Meta().Cluster; from.Cluster != "" && own != "" && from.Cluster != own {
-		a.stranger(from, own)
+		if _, ok := a.strangers.Allow(from.UID); ok {
+			a.Log.Warn("an agent of another cluster calls", "uid", from.UID, "its_cluster", from.Cluster,
+				"our_cluster", own, "remedy", "remove its node here, or start it with an empty data directory and join")
+		}
 	}
 	a.Replica.Heard(from)
-}
-
-// stranger logs a call from an agent of another cluster, at most once a minute per agent.
-func (a *Agent) stranger(from awa.Caller, own string) {
-	if _, ok := a.strangers.Allow(from.UID); ok {
-		a.Log.Warn("an agent of another cluster calls", "uid", from.UID, "its_cluster",
-			from.Cluster, "our_cluster", own,
-			"remedy", "remove its node here, or start it with an empty data directory and join")
-	}
 }
 
 // Status implements server.Agent.
@@ -185,23 +178,18 @@ func (a *Agent) WhyNoLeader() string {
 // status combines a sweep's result with this agent's own state. It omits nodes that were removed since the sweep.
 func (a *Agent) status(result watch.Result) awa.ClusterStatus {
 	m := a.Store.Meta()
-	list := a.Store.Nodes()
-	result = result.Current(list)
+	result = result.Current(a.Store.Nodes())
 	s := awa.ClusterStatus{
 		Cluster: m.Cluster, ClusterName: a.Store.ClusterName(), History: m.History, Agent: a.ListedName(),
 		State: a.Store.State(), Insecure: a.Insecure, Isolated: result.Isolated, SweptAt: result.At,
 		Took: result.Took, Health: a.health(result).Conditions(), Nodes: result.Nodes,
 	}
-	names := map[string]string{}
-	for _, n := range list {
-		if n.UID != "" { // skip nodes without an agent
-			names[n.UID] = n.Name
-		}
+	if n, ok := a.Store.Agent(a.Leader()); ok {
+		s.Leader = n.Name
 	}
-	s.Leader = names[a.Leader()]
 	for _, uid := range a.Voters() {
-		if name, ok := names[uid]; ok {
-			s.Voters = append(s.Voters, name)
+		if n, ok := a.Store.Agent(uid); ok {
+			s.Voters = append(s.Voters, n.Name)
 		}
 	}
 	return s
@@ -243,11 +231,7 @@ func (a *Agent) Availability() ([]awa.NodeShare, error) {
 	if err := a.HasSwept(); err != nil {
 		return nil, err
 	}
-	shares, err := a.EventLog.Shares(a.LastStatus().Nodes)
-	if err != nil {
-		return nil, fmt.Errorf("sum up the events: %w", err)
-	}
-	return shares, nil
+	return a.EventLog.Shares(a.LastStatus().Nodes)
 }
 
 // Fits implements server.Agent.

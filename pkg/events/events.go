@@ -2,6 +2,7 @@ package events
 
 import (
 	"context"
+	"fmt"
 	"log/slog"
 	"slices"
 	"sync"
@@ -147,7 +148,7 @@ func (l *Log) Each(since time.Time, f func(awa.Event)) error {
 	for q := (awa.EventQuery{Since: since}); ; {
 		set, err := l.store.Events(q)
 		if err != nil {
-			return err
+			return fmt.Errorf("read the events: %w", err)
 		}
 		for _, e := range set.Events {
 			f(e)
