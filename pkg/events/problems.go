@@ -120,7 +120,8 @@ func (n *Notifier) follow(s Sweep) {
 		key := subject{s.ClusterName, st.Node.ID, "", st.Node.Name}
 		well := st.Verdict == awa.Online && st.Flapping == 0
 		e, news := n.events[key.node]
-		if _, known := n.open[key]; well && !known && !news {
+		_, known := n.open[key]
+		if well && !known && !news {
 			continue
 		}
 		seen[key] = true
@@ -129,8 +130,8 @@ func (n *Notifier) follow(s Sweep) {
 			continue
 		}
 		now := eventOf(st, e, s.At)
-		if _, ok := st.Node.UntilOnline(); ok && !well {
-			n.expectBack(key, now)
+		if _, ok := st.Node.UntilOnline(); ok && !well && !known { // so that its return is sent
+			n.open[key], n.unkept = problem{MessageEvent: excused(now), Cluster: key.cluster}, true
 		}
 		n.compare(key, now, st.Node.InMaintenance(s.At))
 		if well && n.changes[key] == nil && e.Verdict == awa.Online {
@@ -168,15 +169,11 @@ func (n *Notifier) follow(s Sweep) {
 	n.relyOn(s)
 }
 
-// expectBack arranges a notification for the return of a node that is away under an until-online maintenance. The
-// caller holds n.mu.
-func (n *Notifier) expectBack(key subject, now MessageEvent) {
-	if _, known := n.open[key]; known {
-		return
-	}
-	now.Event = awa.Event{At: now.At, Kind: awa.EventMaintenance, NodeID: now.NodeID, Node: now.Node}
-	now.Severity = awa.SeverityOK
-	n.open[key], n.unkept = problem{MessageEvent: now, Cluster: key.cluster}, true
+// excused returns the event that closes e's problem for the time of a maintenance.
+func excused(e MessageEvent) MessageEvent {
+	e.Event = awa.Event{At: e.At, Kind: awa.EventMaintenance, NodeID: e.NodeID, Node: e.Node, Code: e.Code}
+	e.Severity = awa.SeverityOK
+	return e
 }
 
 // agent returns the node with the given name, or nil.
@@ -222,8 +219,7 @@ func (n *Notifier) compare(key subject, now MessageEvent, maintained bool) {
 		return
 	}
 	if maintained && !over {
-		now.Event = awa.Event{At: now.At, Kind: awa.EventMaintenance, NodeID: now.NodeID, Node: now.Node, Code: now.Code}
-		now.Severity, over = awa.SeverityOK, true
+		now, over = excused(now), true
 	}
 	c := n.changes[key]
 	if ok {
@@ -358,16 +354,14 @@ func (n *Notifier) due() (all []*change, idle bool) {
 	return all, idle
 }
 
-// lastOpen returns the age of the newest open problem, or -1 if there is none. The previous agent on duty sent a
-// message at about that time. The caller holds n.mu.
-func (n *Notifier) lastOpen(cluster string, now time.Time) (ago time.Duration) {
-	ago = -1
-	for key, p := range n.open {
-		if since := now.Sub(p.At); key.cluster == cluster && p.Severity != awa.SeverityOK && (ago < 0 || since < ago) {
-			ago = max(0, since)
-		}
+// repeats reports whether a reminder is due. The previous agent on duty sent a message at about the time of the
+// newest open problem, so that counts as a run too. The caller holds n.mu.
+func (n *Notifier) repeats(now time.Time) bool {
+	if !n.sweep.Duty || n.repeat == 0 || now.Sub(n.told) < n.repeat {
+		return false
 	}
-	return ago
+	open := n.open.list(n.sweep.ClusterName)
+	return len(open) > 0 && !slices.ContainsFunc(open, func(e MessageEvent) bool { return now.Sub(e.At) < n.repeat })
 }
 
 // begin returns the message that is due, or nil, and its changes. idle is set if nothing is waiting to be sent.
@@ -379,9 +373,8 @@ func (n *Notifier) begin() (m *Message, changes []*change, idle bool) {
 		n.told = time.Time{}
 	}
 	changes, idle = n.due()
-	repeats := s.Duty && n.repeat > 0 && now.Sub(n.told) >= n.repeat && n.lastOpen(s.ClusterName, now) >= n.repeat
 	switch {
-	case len(changes) == 0 && !repeats:
+	case len(changes) == 0 && !n.repeats(now):
 		return nil, nil, idle
 	case now.Before(n.next):
 		return nil, nil, false
