@@ -136,10 +136,13 @@ func writeAround(w io.Writer, r Result, o Options) error {
 // minLines is the fewest lines that a table gets, however long the other output is.
 const minLines = 8
 
-// height is how many lines of a terminal a text takes.
+// height is how many lines of a terminal a text takes. If terminal is 0, no line wraps.
 func height(s string, terminal int) (n int) {
 	for line := range strings.Lines(s) {
-		n += max(1, (displayWidth(strings.TrimSuffix(line, "\n"))+terminal-1)/max(1, terminal))
+		n++
+		if terminal > 0 {
+			n += max(0, displayWidth(strings.TrimSuffix(line, "\n"))-1) / terminal
+		}
 	}
 	return n
 }

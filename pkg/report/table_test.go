@@ -114,6 +114,14 @@ func TestFormat_Write_linesOfTerminal(t *testing.T) {
 	}
 }
 
+// Without a width no line is wrapped, so each counts as one.
+func TestFormat_Write_linesWithoutWidth(t *testing.T) {
+	got := written(t, "nagios", judge(t, cluster(40), ""), report.Options{Verbose: 1, Lines: 30})
+	if n := strings.Count(got, "\n"); n != 30 {
+		t.Errorf("it takes %d lines of 30:\n%s", n, got)
+	}
+}
+
 func TestTable_age(t *testing.T) {
 	for took, want := range map[time.Duration]string{999 * time.Millisecond: "999 ms ago", time.Second: "1 s ago"} {
 		r := judge(t, cluster(3), "")
