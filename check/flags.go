@@ -1,7 +1,6 @@
 package main
 
 import (
-	"bytes"
 	"cmp"
 	"errors"
 	"fmt"
@@ -32,11 +31,11 @@ const (
 )
 
 // flags is the command line as kong reads it. Kong's own -h isn't used, because it exits with 0. The help texts are in
-// explain, because parsing them as tags at every start would cost a tenth of the run time.
+// explain. A flag that has the name of one of report.SettingNames is that setting, and has its default.
 type flags struct {
 	Host     []string `short:"H" name:"hostname" env:"AWA_AGENT"`
 	Port     *string  `short:"p"`
-	Timeout  string   `short:"t"`
+	Timeout  string   `short:"t" default:"${timeout}"`
 	KeyFile  *string  `short:"k" env:"AWA_KEY_FILE"`
 	Warning  string   `short:"w"`
 	Critical string   `short:"c"`
@@ -64,7 +63,7 @@ type flags struct {
 	Output   string `short:"o"`
 	Perfdata string `default:"cluster"`
 	Problems bool
-	Sort     string
+	Sort     string `default:"${sort}"`
 	Color    string `default:"auto"`
 	Mesh     bool
 	Watch    string `type:"optional" default:""`
@@ -103,7 +102,7 @@ type config struct {
 // instead of a config.
 func parse(args []string) (cfg config, help string, err error) {
 	var f flags
-	var out bytes.Buffer
+	var out strings.Builder
 	kctx, err := newParser(&f, kong.Writers(&out, &out)).Parse(args)
 	switch {
 	case err != nil:
@@ -120,28 +119,17 @@ func parse(args []string) (cfg config, help string, err error) {
 	if given && len(f.Host) == 0 { // the default agent could belong to another cluster
 		return config{}, "", errors.New("bad -H: it is empty: name an agent, or omit -H to ask the local agent")
 	}
-	cfg, err = f.config()
+	f.Node = splitNames(f.Node)
+	cfg, err = f.config(settingsOf(kctx.Flags()))
 	return cfg, "", err
 }
 
 // newParser returns the command-line parser, without help texts. explain adds them.
 func newParser(f *flags, options ...kong.Option) *kong.Kong {
-	k, err := kong.New(f, append(options, kong.Name("check_awa"), kong.NoDefaultHelp(), kong.Exit(func(int) {}),
+	return kong.Must(f, append(options, kong.Name("check_awa"), kong.NoDefaultHelp(), kong.Exit(func(int) {}),
+		kong.Vars{"timeout": seconds(defaultTimeout), "sort": report.DefaultOrder().Name},
 		kong.KindMapper(reflect.String, kong.MapperFunc(readValue)), kong.KindMapper(reflect.Slice, kong.MapperFunc(addValue)),
 		kong.NamedMapper("optional", optionalValue{}))...)
-	if err != nil {
-		panic(err) // the tags of flags are wrong
-	}
-	// Not as kong.Vars: kong interpolates each variable again for each flag, which takes a tenth of a run.
-	defaults := map[string]string{
-		"timeout": seconds(defaultTimeout), "sort": report.DefaultOrder().Name,
-	}
-	for _, flag := range k.Model.Flags {
-		if value := cmp.Or(defaults[flag.Name], report.DefaultSetting(flag.Name)); value != "" {
-			flag.Default, flag.HasDefault = value, true
-		}
-	}
-	return k
 }
 
 // readValue is like kong's string mapper, with a clearer error for a missing value.
@@ -179,78 +167,64 @@ func (optionalValue) Decode(ctx *kong.DecodeContext, target reflect.Value) error
 	return nil
 }
 
+// mistake is the first mistake on a command line.
+type mistake struct{ err error }
+
+// in records err, if it is not nil, as a mistake in a flag.
+func (m *mistake) in(flag string, err error) {
+	if m.err == nil && err != nil {
+		m.err = fmt.Errorf("bad %s: %w", flag, err)
+	}
+}
+
+// value parses the text of a flag, and records a mistake in m.
+func value[T any](m *mistake, flag, text string, parse func(string) (T, error)) T {
+	v, err := parse(text)
+	m.in(flag, err)
+	return v
+}
+
 // config validates the flags and returns the config.
-func (f flags) config() (config, error) {
-	c := config{options: report.Options{Verbose: f.Verbose, Mesh: f.Mesh, Problems: f.Problems}}
-	c.format, c.forPerson = report.DefaultFormat(), f.Output == "" && f.Perfdata == perfdataCluster
-	var err error
-	if f.Output != "" {
-		if c.format, err = report.ParseFormat(f.Output); err != nil {
-			return config{}, fmt.Errorf("bad -o: %w", err)
-		}
+func (f flags) config(settings report.Settings) (c config, err error) {
+	bad := new(mistake)
+	f.output(&c, bad)
+	if err := f.ask(&c, bad); err != nil {
+		return config{}, cmp.Or(bad.err, err)
 	}
-	switch f.Perfdata {
-	case perfdataCluster:
-	case perfdataNodes:
-		c.options.NodePerfdata = true
-	default:
-		return config{}, fmt.Errorf("bad --perfdata: %q is neither cluster nor nodes", f.Perfdata)
+	c.timeout = value(bad, "-t", f.Timeout, timeBetween(minTimeout, maxTimeout))
+	c.rules, c.selection, err = settings.Parse()
+	if wrong, ok := errors.AsType[*report.SettingError](err); ok {
+		short := map[string]string{"warning": "-w", "critical": "-c"}
+		bad.in(cmp.Or(short[wrong.Name], "--"+wrong.Name), wrong.Err)
 	}
-	if err = f.ask(&c); err != nil {
-		return config{}, err
-	}
-	if c.timeout, err = parseTime(f.Timeout, minTimeout, maxTimeout); err != nil {
-		return config{}, fmt.Errorf("bad -t: %w", err)
-	}
-	if c.rules, c.selection, err = f.settings().Parse(); err != nil {
-		return config{}, badFlag(err)
-	}
-	if err := f.states(&c); err != nil {
-		return config{}, err
-	}
-	if err := f.layout(&c); err != nil {
-		return config{}, err
-	}
-	return c, f.repeat(&c)
-}
-
-// states parses the states to report when no agent answers.
-func (f flags) states(c *config) (err error) {
-	if c.tooLate, err = report.ParseState(f.TimeoutState); err != nil {
-		return fmt.Errorf("bad --timeout-state: %w", err)
-	}
+	c.tooLate = value(bad, "--timeout-state", f.TimeoutState, report.ParseState)
 	c.noAnswer, c.wrongKey = report.Critical, report.Unknown
-	if f.NoAnswerState == nil {
-		return nil
+	if f.NoAnswerState != nil {
+		c.noAnswer = value(bad, "--no-answer-state", *f.NoAnswerState, report.ParseState)
+		c.wrongKey = c.noAnswer
 	}
-	if c.noAnswer, err = report.ParseState(*f.NoAnswerState); err != nil {
-		return fmt.Errorf("bad --no-answer-state: %w", err)
-	}
-	c.wrongKey = c.noAnswer
-	return nil
+	f.repeat(&c, bad)
+	return c, cmp.Or(bad.err, err)
 }
 
-// layout checks the flags that say how the nodes are shown.
-func (f flags) layout(c *config) (err error) {
-	if c.options.Order, err = report.ParseOrder(f.Sort); err != nil {
-		return fmt.Errorf("bad --sort: %w", err)
+// output parses the flags that say how the result is shown.
+func (f flags) output(c *config, bad *mistake) {
+	c.forPerson = f.Output == "" && f.Perfdata == perfdataCluster
+	c.format = value(bad, "-o", cmp.Or(f.Output, report.DefaultFormat().Name), report.ParseFormat)
+	c.color = value(bad, "--color", f.Color, parseColor)
+	c.options = report.Options{Verbose: f.Verbose, Mesh: f.Mesh, Problems: f.Problems,
+		NodePerfdata: f.Perfdata == perfdataNodes, Order: value(bad, "--sort", f.Sort, report.ParseOrder)}
+	unsupported := fmt.Errorf("the format %s does not have it, so leave out one of the two", c.format.Name)
+	switch {
+	case f.Perfdata != perfdataCluster && f.Perfdata != perfdataNodes:
+		bad.in("--perfdata", fmt.Errorf("%q is neither cluster nor nodes", f.Perfdata))
+	case f.Mesh && !c.format.ShowsMesh():
+		bad.in("--mesh", unsupported)
+	case f.Problems && !c.format.ShowsRows():
+		bad.in("--problems", unsupported)
+	case f.Sort != report.DefaultOrder().Name && !c.format.ShowsRows():
+		bad.in("--sort", unsupported)
 	}
-	if c.color, err = parseColor(f.Color); err != nil {
-		return fmt.Errorf("bad --color: %w", err)
-	}
-	for _, flag := range []struct {
-		name       string
-		given, has bool
-	}{
-		{"--mesh", f.Mesh, c.format.ShowsMesh()},
-		{"--problems", f.Problems, c.format.ShowsRows()},
-		{"--sort", f.Sort != report.DefaultOrder().Name, c.format.ShowsRows()},
-	} {
-		if flag.given && !flag.has {
-			return fmt.Errorf("bad %s: the format %s does not have it, so leave out one of the two", flag.name, c.format.Name)
-		}
-	}
-	return nil
 }
 
 // The default of --watch, and its bounds.
@@ -261,26 +235,20 @@ const (
 )
 
 // repeat parses --watch and --wait.
-func (f flags) repeat(c *config) (err error) {
+func (f flags) repeat(c *config, bad *mistake) {
 	if f.Watch != "" {
-		if c.watch, err = parseTime(f.Watch, minWatch, maxWatch); err != nil {
-			return fmt.Errorf("bad --watch: %w", err)
-		}
+		c.watch = value(bad, "--watch", f.Watch, timeBetween(minWatch, maxWatch))
 		switch {
 		case f.Wait != "":
-			return errors.New("bad --watch: it shows the cluster until you quit, so leave out --wait")
-		case c.format.Name == report.DefaultFormat().Name:
-			c.format = tableFormat()
-		case c.format.Name != tableFormat().Name:
-			return fmt.Errorf("bad --watch: it shows the table, so leave out -o %s", c.format.Name)
+			bad.in("--watch", errors.New("it shows the cluster until you quit, so leave out --wait"))
+		case c.format.Name != report.DefaultFormat().Name && c.format.Name != tableFormat().Name:
+			bad.in("--watch", fmt.Errorf("it shows the table, so leave out -o %s", c.format.Name))
 		}
+		c.format = tableFormat()
 	}
 	if f.Wait != "" {
-		if c.wait, err = parseTime(f.Wait, minTimeout, maxTimeout); err != nil {
-			return fmt.Errorf("bad --wait: %w", err)
-		}
+		c.wait = value(bad, "--wait", f.Wait, timeBetween(minTimeout, maxTimeout))
 	}
-	return nil
 }
 
 // tableFormat returns the human-readable format.
@@ -292,14 +260,11 @@ func tableFormat() report.Format {
 	return table
 }
 
-// ask parses the flags that select the agents and the key.
-func (f flags) ask(c *config) error {
+// ask parses the flags that select the agents and the key. It returns an error if check.json is needed and is bad.
+func (f flags) ask(c *config, bad *mistake) error {
 	port := awa.DefaultPort
 	if f.Port != nil {
-		var err error
-		if port, err = awa.ParsePort(*f.Port); err != nil {
-			return fmt.Errorf("bad -p: %w", err)
-		}
+		port = value(bad, "-p", *f.Port, awa.ParsePort)
 	}
 	hosts := f.Host
 	if c.keyFile = f.KeyFile; len(hosts) == 0 || c.keyFile == nil {
@@ -313,35 +278,27 @@ func (f flags) ask(c *config) error {
 				hosts = []string{awa.Addr(host, port)} // -p selects another agent on this server
 			}
 		}
-		if c.keyFile == nil {
-			c.keyFile = usual.KeyFile
-		}
+		c.keyFile = cmp.Or(c.keyFile, usual.KeyFile)
 		c.keyFiles = append(conf.CheckKeyFiles(), usual.AgentKeyFile)
 	}
-	var err error
-	if c.agents, err = conf.ParseAgents(hosts, port); err != nil {
-		return fmt.Errorf("bad -H: %w", err)
-	}
+	agents, err := conf.ParseAgents(hosts, port)
+	bad.in("-H", err)
+	c.agents = agents
 	return nil
 }
 
-// settings returns the flags that select nodes and define what is a problem.
-func (f flags) settings() report.Settings {
-	var s report.Settings
-	for name, value := range map[string]string{
-		"warning": f.Warning, "critical": f.Critical,
-		"unreachable-warning": f.UnreachableWarning, "unreachable-critical": f.UnreachableCritical,
-		"behind-warning": f.BehindWarning, "behind-critical": f.BehindCritical,
-		"skew-warning": f.SkewWarning, "skew-critical": f.SkewCritical,
-		"rtt-warning": f.RTTWarning, "rtt-critical": f.RTTCritical,
-		"no-majority-state": f.NoMajorityState, "stopped-state": f.StoppedState, "checks": f.Checks,
-	} {
-		s.Set(name, value)
-	}
-	for name, values := range map[string][]string{"node": splitNames(f.Node), "label": f.Label, "exclude": f.Exclude,
-		"health": f.Health} {
+// settingsOf returns the given flags that select nodes and define what is a problem.
+func settingsOf(all []*kong.Flag) (s report.Settings) {
+	for _, flag := range all {
+		if !flag.Set || !slices.Contains(report.SettingNames(), flag.Name) {
+			continue
+		}
+		values, repeatable := flag.Target.Interface().([]string)
+		if !repeatable {
+			values = []string{flag.Target.String()}
+		}
 		for _, value := range values {
-			s.Set(name, value)
+			s.Set(flag.Name, value)
 		}
 	}
 	return s
@@ -355,33 +312,22 @@ func splitNames(words []string) (names []string) {
 	return names
 }
 
-// badFlag rewrites a *report.SettingError to name the flag.
-func badFlag(err error) error {
-	wrong, ok := errors.AsType[*report.SettingError](err)
-	if !ok {
-		return err
+// timeBetween returns a parser of seconds (4, 0.5) or a Go duration (4s, 500ms, 5m) between least and most.
+func timeBetween(least, most time.Duration) func(string) (time.Duration, error) {
+	return func(s string) (time.Duration, error) {
+		d, err := time.ParseDuration(s)
+		if seconds, e := strconv.ParseFloat(s, 64); e == nil && !math.IsNaN(seconds) {
+			seconds = min(max(seconds, -1), 2*most.Seconds()) // avoid overflowing a Duration
+			d, err = time.Duration(seconds*float64(time.Second)), nil
+		}
+		switch {
+		case err != nil:
+			return 0, fmt.Errorf("%q is not a time: give seconds such as 4 or 0.5", s)
+		case d < least || d > most:
+			return 0, fmt.Errorf("%s is not from %s to %s seconds", s, seconds(least), seconds(most))
+		}
+		return d, nil
 	}
-	flag := "--" + wrong.Name
-	if short := map[string]string{"warning": "-w", "critical": "-c"}[wrong.Name]; short != "" {
-		flag = short
-	}
-	return fmt.Errorf("bad %s: %w", flag, wrong.Err)
-}
-
-// parseTime parses seconds (4, 0.5) or a Go duration (4s, 500ms, 5m) between least and most.
-func parseTime(s string, least, most time.Duration) (time.Duration, error) {
-	d, err := time.ParseDuration(s)
-	if seconds, e := strconv.ParseFloat(s, 64); e == nil && !math.IsNaN(seconds) {
-		seconds = min(max(seconds, -1), 2*most.Seconds()) // avoid overflowing a Duration
-		d, err = time.Duration(seconds*float64(time.Second)), nil
-	}
-	switch {
-	case err != nil:
-		return 0, fmt.Errorf("%q is not a time: give seconds such as 4 or 0.5", s)
-	case d < least || d > most:
-		return 0, fmt.Errorf("%s is not from %s to %s seconds", s, seconds(least), seconds(most))
-	}
-	return d, nil
 }
 
 // formatOf returns the output format that args ask for, even if they are otherwise invalid.

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"path/filepath"
 
 	"github.com/alecthomas/kong"
@@ -37,24 +38,19 @@ func explain(program *kong.Application) {
 		"key-file": {"FILE", "Check key or cluster key; an empty name is none. Default: " + awa.CheckKeyFile +
 			", then " + filepath.Base(awa.ClusterKeyFile) + ", where they exist"},
 		"warning": {"RANGE", "WARNING when the number of offline or mismatched nodes is outside this range, such as " +
-			"1 or 10%. Default: none"},
-		"critical": {"RANGE", "CRITICAL when that number is outside this range; ~: turns it off. Default: " +
-			report.DefaultSetting("critical")},
-		"unreachable-warning": {"RANGE", "WARNING for the number of nodes that only other agents reach. Default: " +
-			report.DefaultSetting("unreachable-warning")},
-		"unreachable-critical": {"RANGE", "CRITICAL for the same number. Default: none"},
-		"behind-warning": {"RANGE", "WARNING for the largest number of changes that the list of an online node " +
-			"lacks. Default: none"},
-		"behind-critical": {"RANGE", "CRITICAL for the same number. Default: none"},
-		"skew-warning": {"RANGE", "WARNING for the largest clock skew of an online node, in seconds. Default: " +
-			report.DefaultSetting("skew-warning")},
-		"skew-critical": {"RANGE", "CRITICAL for the same skew. Default: none"},
-		"rtt-warning":   {"RANGE", "WARNING for the longest round trip to an online node, in seconds. Default: none"},
-		"rtt-critical":  {"RANGE", "CRITICAL for the same time. Default: none"},
+			"1 or 10%."},
+		"critical":             {"RANGE", "CRITICAL when that number is outside this range; ~: turns it off."},
+		"unreachable-warning":  {"RANGE", "WARNING for the number of nodes that only other agents reach."},
+		"unreachable-critical": {"RANGE", "CRITICAL for the same number."},
+		"behind-warning":       {"RANGE", "WARNING for the largest number of changes that the list of an online node lacks."},
+		"behind-critical":      {"RANGE", "CRITICAL for the same number."},
+		"skew-warning":         {"RANGE", "WARNING for the largest clock skew of an online node, in seconds."},
+		"skew-critical":        {"RANGE", "CRITICAL for the same skew."},
+		"rtt-warning":          {"RANGE", "WARNING for the longest round trip to an online node, in seconds."},
+		"rtt-critical":         {"RANGE", "CRITICAL for the same time."},
 		"no-majority-state": {"STATE", "State when too few voters are alive to change the node list: ok, warning, " +
-			"critical or unknown. Default: " + report.DefaultSetting("no-majority-state")},
-		"stopped-state": {"STATE", "State for nodes whose agent was shut down cleanly: ok, warning, critical or " +
-			"unknown. Default: " + report.DefaultSetting("stopped-state")},
+			"critical or unknown."},
+		"stopped-state": {"STATE", "State for nodes whose agent was shut down cleanly: ok, warning, critical or unknown."},
 		"checks": {"STATE", "Worst state that local checks can cause: ok, warning, unknown or critical. Default: " +
 			"critical; warning for a single --node"},
 		"health": {"CODE=STATE", "State for an active health code, such as LAST_MAJORITY=warning; can be repeated."},
@@ -83,5 +79,8 @@ func explain(program *kong.Application) {
 	}
 	for _, f := range program.Flags {
 		f.PlaceHolder, f.Help = help[f.Name].takes, help[f.Name].means
+		if value := report.DefaultSetting(f.Name); value != "" || f.PlaceHolder == "RANGE" {
+			f.Help += " Default: " + cmp.Or(value, "none")
+		}
 	}
 }

@@ -160,7 +160,7 @@ func TestParseTimeout(t *testing.T) {
 		"forever": {err: `"forever" is not a time: give seconds such as 4 or 0.5`},
 	}
 	for s, test := range tests {
-		got, err := parseTime(s, minTimeout, maxTimeout)
+		got, err := timeBetween(minTimeout, maxTimeout)(s)
 		if got != test.want || (err == nil) != (test.err == "") || err != nil && err.Error() != test.err {
 			t.Errorf("%q is %v, %v; want %v, %s", s, got, err, test.want, test.err)
 		}
