@@ -18,10 +18,9 @@ const patience = 500 * time.Millisecond
 
 // answer is the result of asking one agent, identified by its index in config.agents.
 type answer struct {
-	agent    int
-	status   awa.ClusterStatus
-	err      error
-	panicked any
+	agent  int
+	status awa.ClusterStatus
+	err    error
 }
 
 // without returns the result when all agents have failed. errs has one error per agent.
@@ -49,11 +48,8 @@ func (c config) without(errs []error) (r report.Result) {
 // ask returns the first good answer, or nil, and one error per agent (nil if it has not failed). It asks the agents in
 // order, and starts on the next as soon as one fails or is slow.
 //
-// A view is poor if its agent reaches no other agent, is alone on its list or missing from it, has an old list, or
-// contradicts the cluster. After a poor view, ask tries the next agent. If all views are poor, it returns the best of
-// them, which does not count as a failure.
-//
-// ask does not wait for calls that hang. The process must exit in time, and exiting ends them.
+// After a poor view (see whyPoor), ask tries the next agent. If all views are poor, it returns the best of them, which
+// does not count as a failure. It does not wait for calls that hang.
 func ask(ctx context.Context, agents fetcher, cfg config, start time.Time) (*answer, []error) {
 	// Reserve half of the margin for calls that notice their deadline late, and half for printing.
 	margin := min(cfg.timeout/5, 200*time.Millisecond)
@@ -66,27 +62,25 @@ func ask(ctx context.Context, agents fetcher, cfg config, start time.Time) (*ans
 	next := time.NewTimer(0)
 	defer next.Stop()
 
-	answers := make(chan answer, len(cfg.agents))
+	answers := make(chan func() answer, len(cfg.agents))
 	errs := make([]error, len(cfg.agents))
 	var poor []answer // fallbacks, in case no agent has a better view
 	for asked, failed := 0, 0; failed < len(cfg.agents); {
 		select {
 		case <-next.C:
 			if asked < len(cfg.agents) {
-				go fetch(callCtx, agents, cfg, asked, answers)
+				i := asked
+				background(answers, func() answer { return fetch(callCtx, agents, cfg, i) })
 				asked++
 				next.Reset(turn)
 			}
-		case a := <-answers:
-			if a.panicked != nil {
-				panic(a.panicked)
-			}
-			if a.err == nil && !poorView(a.status, cfg) {
-				return &a, errs
-			}
+		case result := <-answers:
+			a := result()
 			if errs[a.agent] = a.err; a.err == nil {
+				if errs[a.agent] = whyPoor(a.status, cfg); errs[a.agent] == nil {
+					return &a, errs
+				}
 				poor = append(poor, a)
-				errs[a.agent] = whyPoor(a.status)
 			}
 			failed++
 			next.Reset(0)
@@ -94,9 +88,7 @@ func ask(ctx context.Context, agents fetcher, cfg config, start time.Time) (*ans
 			return nil, nil
 		case <-over.C:
 			for i := range errs {
-				if errs[i] == nil {
-					errs[i] = context.DeadlineExceeded
-				}
+				errs[i] = cmp.Or(errs[i], context.DeadlineExceeded)
 			}
 			failed = len(errs)
 		}
@@ -109,43 +101,34 @@ func ask(ctx context.Context, agents fetcher, cfg config, start time.Time) (*ans
 	return nil, errs
 }
 
-// whyPoor returns the error to report for an agent whose poor view is not used.
-func whyPoor(s awa.ClusterStatus) error {
-	switch {
-	case s.Isolated:
-		return report.ErrIsolated
-	case hasOldList(s):
-		return report.ErrOldList
-	}
-	return report.ErrDoubtful
-}
-
-// hasOldList reports whether another agent has a newer node list than the agent that answered.
-func hasOldList(s awa.ClusterStatus) bool {
-	return slices.ContainsFunc(s.Health, func(c awa.Condition) bool { return c.Code == awa.OldList })
-}
-
-// poorView reports whether another agent may have a better view than s. For example, a founder that lost its disk has
-// its own cluster until other agents contact it. If nodes are selected by name, s has only those, so the view is poor
-// if a name is missing rather than if it has a single node.
-func poorView(s awa.ClusterStatus, cfg config) bool {
+// whyPoor returns why another agent may have a better view than s, or nil. For example, a founder that lost its disk has
+// its own cluster until other agents contact it.
+func whyPoor(s awa.ClusterStatus, cfg config) error {
 	few := len(s.Nodes) <= 1
-	if len(cfg.selection.Names) > 0 {
+	if len(cfg.selection.Names) > 0 { // s has only those nodes
 		few = slices.ContainsFunc(cfg.selection.Names, func(name string) bool {
 			return !slices.ContainsFunc(s.Nodes, func(n awa.NodeStatus) bool { return n.Node.Key() == awa.NameKey(name) })
 		})
 	}
-	return s.Isolated || hasOldList(s) || len(cfg.agents) > 1 && few ||
-		slices.ContainsFunc(s.Health, func(c awa.Condition) bool {
-			own := c.Agent == "" || awa.NameKey(c.Agent) == awa.NameKey(s.Agent)
-			switch c.Code {
-			case awa.OtherCluster, awa.Diverged, awa.OtherHistory:
-				return own
-			case awa.Unlisted:
-				return own && c.Agent != "" // otherwise it is about another agent
-			}
-			return false
-		})
+	astray := slices.ContainsFunc(s.Health, func(c awa.Condition) bool {
+		own := c.Agent == "" || awa.NameKey(c.Agent) == awa.NameKey(s.Agent)
+		switch c.Code {
+		case awa.OtherCluster, awa.Diverged, awa.OtherHistory:
+			return own
+		case awa.Unlisted:
+			return own && c.Agent != "" // otherwise it is about another agent
+		}
+		return false
+	})
+	switch {
+	case s.Isolated:
+		return report.ErrIsolated
+	case slices.ContainsFunc(s.Health, func(c awa.Condition) bool { return c.Code == awa.OldList }):
+		return report.ErrOldList
+	case astray, few && len(cfg.agents) > 1:
+		return report.ErrDoubtful
+	}
+	return nil
 }
 
 // bestOf returns the view with the most nodes online. The longer list wins a tie, because an agent that is alone on its
@@ -175,18 +158,14 @@ func bestOf(poor []answer, cfg config) answer {
 // maxAsked is how many node names fit in a request. With more names, fetch asks for all nodes.
 const maxAsked = 50
 
-// fetch asks one agent. It forwards a panic to ask, which raises it again where it can be recovered.
-func fetch(ctx context.Context, agents fetcher, cfg config, i int, to chan<- answer) {
-	a := answer{agent: i}
-	defer func() {
-		a.panicked = recover()
-		to <- a
-	}()
+// fetch asks one agent.
+func fetch(ctx context.Context, agents fetcher, cfg config, i int) answer {
 	names := cfg.selection.Names
 	if len(names) > maxAsked || cfg.options.Mesh { // the mesh needs all nodes
 		names = nil
 	}
-	a.status, a.err = agents.ClusterStatus(ctx, cfg.agents[i], false, names...)
+	status, err := agents.ClusterStatus(ctx, cfg.agents[i], false, names...)
+	return answer{i, status, err}
 }
 
 // failures returns the agents that failed, and why. Timeouts are reported with the value of -t.
@@ -198,8 +177,7 @@ func failures(cfg config, errs []error) []report.Failure {
 		}
 		if awa.IsTimeout(err) {
 			late := fmt.Errorf("no answer within %v", cfg.timeout)
-			var ping *awa.PingError
-			if errors.As(err, &ping) {
+			if ping, ok := errors.AsType[*awa.PingError](err); ok {
 				late = &awa.PingError{Stage: ping.Stage, Err: late}
 			}
 			err = late

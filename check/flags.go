@@ -128,8 +128,8 @@ func parse(args []string) (cfg config, help string, err error) {
 func newParser(f *flags, options ...kong.Option) *kong.Kong {
 	return kong.Must(f, append(options, kong.Name("check_awa"), kong.NoDefaultHelp(), kong.Exit(func(int) {}),
 		kong.Vars{"timeout": seconds(defaultTimeout), "sort": report.DefaultOrder().Name},
-		kong.KindMapper(reflect.String, kong.MapperFunc(readValue)), kong.KindMapper(reflect.Slice, kong.MapperFunc(addValue)),
-		kong.NamedMapper("optional", optionalValue{}))...)
+		kong.KindMapper(reflect.String, kong.MapperFunc(readValue)),
+		kong.KindMapper(reflect.Slice, kong.MapperFunc(addValue)), kong.NamedMapper("optional", optionalValue{}))...)
 }
 
 // readValue is like kong's string mapper, with a clearer error for a missing value.

@@ -16,5 +16,5 @@ func main() {
 	signal.Ignore(syscall.SIGPIPE)
 	ctx, _ := signal.NotifyContext(context.Background(), syscall.SIGTERM, syscall.SIGINT, syscall.SIGHUP, syscall.SIGQUIT)
 	conf.UnsetEmpty()
-	os.Exit(run(ctx, os.Args[1:], os.Stdin, os.Stdout, os.Stderr))
+	os.Exit(check(ctx, connect, os.Args[1:], os.Stdin, os.Stdout, os.Stderr))
 }

@@ -167,17 +167,14 @@ func TestProcess_signal(t *testing.T) {
 		t.Run(sig.String(), func(t *testing.T) {
 			t.Parallel()
 			addr, came := silent(t)
-			cmd := command(t, "-t", "60", "-H", addr, "-H", addr)
+			cmd := command(t, "-t", "60", "-H", addr)
 			var out bytes.Buffer
 			cmd.Stdout = &out
 			testaid.NoError(t, cmd.Start())
-			<-came // SIGTERM is handled long before
-			if sig != syscall.SIGTERM {
-				<-came // when the second is asked, all are
-			}
+			<-came
 			testaid.NoError(t, cmd.Process.Signal(sig))
 			code := exitCode(t, cmd.Wait())
-			if want := "AWA UNKNOWN - stopped by a signal before an agent answered\n"; code != 3 || out.String() != want {
+			if want := "AWA UNKNOWN - stopped by a signal before the check ended\n"; code != 3 || out.String() != want {
 				t.Errorf("exit code %d with %q, want 3 with %q", code, &out, want)
 			}
 		})

@@ -12,7 +12,6 @@ import (
 	"time"
 	"unicode"
 
-	"are-we-alive/pkg/api"
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/report"
 )
@@ -24,15 +23,8 @@ type fetcher interface {
 	Close()
 }
 
-var _ fetcher = (*api.Client)(nil)
-
-// run is the whole program except for signal handling. It returns the exit code, always 0 to 3. If ctx ends, it reports
-// that and stops.
-func run(ctx context.Context, args []string, stdin io.Reader, stdout, stderr io.Writer) int {
-	return check(ctx, connect, args, stdin, stdout, stderr)
-}
-
-// check is like run, but the caller supplies the connect function.
+// check is the whole program except for signal handling. It returns the exit code, always 0 to 3. If ctx ends, it
+// reports that and stops.
 func check(ctx context.Context, connect func(config) (fetcher, error), args []string, stdin io.Reader, stdout,
 	stderr io.Writer) (code int) {
 	start := time.Now()
@@ -61,25 +53,41 @@ func check(ctx context.Context, connect func(config) (fetcher, error), args []st
 	if _, _, isTerminal := sizeOf(stdout); isTerminal && cfg.forPerson {
 		cfg.format = tableFormat()
 	}
-	p.format, p.options, p.deadline = cfg.format, cfg.options, start.Add(cfg.timeout)
-	p.color, p.uncut = cfg.color, cfg.options.Verbose > 1
+	p.format, p.options, p.color, p.deadline = cfg.format, cfg.options, cfg.color, start.Add(cfg.timeout)
 
 	agents, err := connect(cfg)
 	if err != nil {
 		return p.refuse(err.Error())
 	}
 	defer agents.Close()
-	switch {
-	case cfg.watch > 0:
+	if cfg.watch > 0 {
 		return watch(ctx, agents, cfg, p, stdin)
-	case cfg.wait > 0:
-		return wait(ctx, agents, cfg, p, start)
 	}
-	done, err := checkOnce(ctx, agents, cfg, start)
-	if err != nil {
-		return p.fail("stopped by a signal before an agent answered")
+	return untilOK(ctx, agents, cfg, p, start)
+}
+
+// waitEvery is how long --wait waits before it asks again.
+const waitEvery = time.Second
+
+// untilOK repeats the check until it is OK or cfg.wait has passed, and prints the last result. Without --wait, that is
+// the first result.
+func untilOK(ctx context.Context, agents fetcher, cfg config, p printer, start time.Time) int {
+	for began := start; ; began = time.Now() {
+		r := checkOnce(ctx, agents, cfg, began).result
+		left := time.Until(start.Add(cfg.wait))
+		p.deadline = began.Add(cfg.timeout)
+		switch {
+		case ctx.Err() != nil:
+			return p.fail("stopped by a signal before the check ended")
+		case r.State == report.OK || left <= 0:
+			return p.print(r)
+		}
+		p.progress(fmt.Sprintf("waiting, %s left: %s", awa.Ago(left), r.Headline()))
+		select {
+		case <-time.After(min(waitEvery, left)):
+		case <-ctx.Done():
+		}
 	}
-	return p.print(done.result)
 }
 
 // outcome is the result of asking the agents once.
@@ -89,21 +97,17 @@ type outcome struct {
 	agent  string    // address of the agent whose view was used, or ""
 }
 
-// checkOnce asks the agents once, and judges the answer. It fails only when ctx ends.
-func checkOnce(ctx context.Context, agents fetcher, cfg config, start time.Time) (outcome, error) {
-	a, errs := ask(ctx, agents, cfg, start)
+// checkOnce asks the agents once, and judges the answer. If ctx has ended, the outcome means nothing.
+func checkOnce(ctx context.Context, agents fetcher, cfg config, start time.Time) outcome {
 	o := outcome{asked: start}
-	switch {
-	case ctx.Err() != nil:
-		return o, ctx.Err()
-	case a == nil:
+	if a, errs := ask(ctx, agents, cfg, start); a == nil {
 		o.result = cfg.without(errs)
-	default:
+	} else {
 		o.result = report.Evaluate(a.status, cfg.selection, cfg.rules, time.Now())
 		o.result.Failures, o.result.ShowMesh, o.agent = failures(cfg, errs), cfg.options.Mesh, cfg.agents[a.agent]
 	}
 	o.result.Took, o.result.Asked = time.Since(start), cfg.agents
-	return o, nil
+	return o
 }
 
 // printer writes a result and returns its exit code.
@@ -117,7 +121,15 @@ type printer struct {
 	deadline time.Time // by which everything must be written
 	bare     bool      // Go's timers can't be used, see enoughFiles
 	color    colorMode
-	uncut    bool // never truncate, even on a terminal
+	waiting  bool // stderr shows a progress line
+}
+
+// progress replaces the progress line on stderr, if that is a terminal.
+func (p *printer) progress(text string) {
+	if columns, _, isTerminal := sizeOf(p.stderr); isTerminal {
+		p.waiting = true
+		fmt.Fprint(p.stderr, "\r"+report.Cut(text, columns-1)+clearLine)
+	}
 }
 
 // refuse reports wrong usage or a bad file, and returns the exit code. A plugin line has its quotes removed, which
@@ -149,10 +161,13 @@ func (p printer) fail(text string) int {
 // print writes the result in the chosen format and returns the exit code: the result's state, UNKNOWN if the write
 // fails, or 0 for Influx lines, because Telegraf discards the output of a failing command.
 func (p printer) print(r report.Result) int {
+	if p.waiting {
+		p.progress("")
+	}
 	var b bytes.Buffer
 	columns, lines, isTerminal := sizeOf(p.stdout)
 	p.options.Color = p.color.on(isTerminal)
-	if isTerminal && !p.uncut {
+	if isTerminal && p.options.Verbose < 2 { // -vv shortens nothing
 		p.options.Width, p.options.Lines = columns, lines-1 // leave a line for the prompt
 	}
 	if p.format.NamesOnly() && r.Counts.All() == 0 {
@@ -179,31 +194,16 @@ const minWrite = time.Second
 // write writes b to stdout. It gives up at the deadline or when ctx ends, so that a full pipe can't keep the process
 // alive.
 func (p printer) write(b []byte) error {
+	write := func() error {
+		_, err := p.stdout.Write(b)
+		return err
+	}
 	if p.bare {
-		_, err := p.stdout.Write(b)
-		return err
+		return write()
 	}
-	done := make(chan error, 1)
-	go func() {
-		_, err := p.stdout.Write(b)
-		done <- err
-	}()
-	wait, stopped := max(minWrite, time.Until(p.deadline)), p.ctx.Done()
-	if p.ctx.Err() != nil { // b reports the interruption, so still try to write it
-		wait, stopped = min(wait, time.Second), nil
+	ctx, timeout := p.ctx, max(minWrite, time.Until(p.deadline))
+	if ctx.Err() != nil { // b reports the interruption, so still try to write it
+		ctx, timeout = context.Background(), minWrite
 	}
-	timer := time.NewTimer(wait)
-	defer timer.Stop()
-	select {
-	case err := <-done:
-		return err
-	case <-timer.C:
-	case <-stopped:
-	}
-	select {
-	case err := <-done: // finished just in time
-		return err
-	default:
-		return errors.New("timed out writing to standard output")
-	}
+	return within(ctx, timeout, errors.New("timed out writing to standard output"), write)
 }

@@ -113,15 +113,9 @@ func (s *screen) close() {
 	s.restore()
 }
 
-// size returns the size of the terminal, in characters.
-func (s *screen) size() (columns, lines int) {
-	columns, lines, _ = sizeOf(s.out)
-	return columns, lines
-}
-
 // draw shows as many lines as fit, starting at the top.
 func (s *screen) draw(lines []string) error {
-	_, most := s.size()
+	_, most, _ := sizeOf(s.out)
 	lines = lines[:min(len(lines), most)]
 	// Each line is cleared first, because one that fills the terminal leaves the cursor on its last character.
 	text := home + clearLine + strings.Join(lines, "\r\n"+clearLine)

@@ -36,7 +36,7 @@ func TestWait(t *testing.T) {
 		"the time is not whole": {"--wait 1.5s", time.Hour, 0, 2, 1500 * time.Millisecond, "AWA CRITICAL - n2 offline"},
 		"no agent answers":      {"--wait 3s -H 10.0.0.2", time.Hour, 0, 2, 3 * time.Second, "AWA CRITICAL - " + onlyAsked},
 		"a signal": {"--wait 5m", time.Hour, 10500 * time.Millisecond, 3, 10500 * time.Millisecond,
-			"AWA UNKNOWN - stopped by a signal while it waited"},
+			"AWA UNKNOWN - stopped by a signal before the check ended"},
 		"other formats": {"--wait 5m -o names", 2 * time.Second, 0, 0, 2 * time.Second, "n1\nn2\nn3\n"},
 	} {
 		t.Run(name, func(t *testing.T) {

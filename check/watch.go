@@ -31,11 +31,9 @@ type watcher struct {
 	agents fetcher
 	cfg    config
 	screen *screen
-	color  bool
 
 	latest  outcome
-	nodes   outcome // the latest outcome that has nodes
-	status  map[uint64]string
+	nodes   outcome              // the latest outcome that has nodes
 	changed map[uint64]time.Time // when each node's status last changed, by id
 	tail    eventTail
 }
@@ -49,23 +47,21 @@ type eventTail struct {
 
 // pollResult is the result of one poll.
 type pollResult struct {
-	outcome  outcome
-	tail     eventTail
-	panicked any
+	outcome outcome
+	tail    eventTail
 }
 
 // watch asks every cfg.watch, and shows the table until q, Ctrl-C or the end of ctx. The exit
 // code is that of the latest result.
 func watch(ctx context.Context, agents fetcher, cfg config, p printer, stdin io.Reader) int {
-	_, _, isTerminal := sizeOf(p.stdout)
-	if !isTerminal {
+	if _, _, isTerminal := sizeOf(p.stdout); !isTerminal {
 		return p.fail("bad --watch: the output must be a terminal (see check_awa -h)")
 	}
 	screen, err := openScreen(stdin, p.stdout.(*os.File))
 	if err != nil {
 		return p.fail(err.Error())
 	}
-	w := watcher{agents: agents, cfg: cfg, screen: screen, color: cfg.color.on(true), changed: map[uint64]time.Time{}}
+	w := watcher{agents: agents, cfg: cfg, screen: screen, changed: map[uint64]time.Time{}}
 	if err := w.run(ctx); err != nil {
 		fmt.Fprintf(p.stderr, "check_awa: %v\n", err)
 		return report.Unknown.ExitCode()
@@ -79,35 +75,26 @@ func watch(ctx context.Context, agents fetcher, cfg config, p printer, stdin io.
 // run shows the table until the user quits or ctx ends. It fails if it can't write to the terminal.
 func (w *watcher) run(ctx context.Context) error {
 	defer w.screen.close()
-	ctx, cancel := context.WithCancel(ctx)
-	updates := make(chan pollResult)
-	ended := make(chan struct{})
-	go func() {
-		defer close(ended)
-		w.poll(ctx, updates)
-	}()
-	defer func() {
-		cancel()
-		<-ended
-	}()
-	redraw := time.NewTicker(redrawEvery)
-	defer redraw.Stop()
+	polled, next, redraw := make(chan func() pollResult, 1), time.After(0), time.Tick(redrawEvery)
 	for {
 		if err := w.screen.draw(w.frame(time.Now())); err != nil {
 			return err
 		}
 		select {
-		case u := <-updates:
-			if u.panicked != nil {
-				panic(u.panicked)
+		case <-next:
+			tail := w.tail
+			background(polled, func() pollResult { return w.poll(ctx, tail) })
+		case result := <-polled:
+			if ctx.Err() == nil {
+				w.apply(result(), time.Now())
+				next = time.After(time.Until(w.latest.asked.Add(w.cfg.watch)))
 			}
-			w.apply(u, time.Now())
 		case key := <-w.screen.keys:
 			if key == 'q' || key == 'Q' || key == ctrlC {
 				return nil
 			}
 		case <-w.screen.resized:
-		case <-redraw.C:
+		case <-redraw:
 		case <-ctx.Done():
 			return nil
 		}
@@ -117,37 +104,13 @@ func (w *watcher) run(ctx context.Context) error {
 // ctrlC is the byte that Ctrl-C sends in raw mode.
 const ctrlC = 3
 
-// poll asks the agents every cfg.watch until ctx ends.
-func (w *watcher) poll(ctx context.Context, to chan<- pollResult) {
-	defer func() {
-		if v := recover(); v != nil { // let run restore the terminal before it panics
-			select {
-			case to <- pollResult{panicked: v}:
-			case <-ctx.Done():
-			}
-		}
-	}()
-	var tail eventTail
-	for {
-		began := time.Now()
-		o, err := checkOnce(ctx, w.agents, w.cfg, began)
-		if err != nil {
-			return
-		}
-		if o.agent != "" {
-			tail = w.follow(ctx, tail, o.agent)
-		}
-		select {
-		case to <- pollResult{outcome: o, tail: tail}:
-		case <-ctx.Done():
-			return
-		}
-		select {
-		case <-time.After(time.Until(began.Add(w.cfg.watch))):
-		case <-ctx.Done():
-			return
-		}
+// poll asks the agents once, for the status and for the events after tail.
+func (w *watcher) poll(ctx context.Context, tail eventTail) pollResult {
+	o := checkOnce(ctx, w.agents, w.cfg, time.Now())
+	if o.agent != "" {
+		tail = w.follow(ctx, tail, o.agent)
 	}
+	return pollResult{o, tail}
 }
 
 // follow returns tail updated with the agent's new events. It ignores errors, because old agents, such as release
@@ -179,45 +142,46 @@ func (w *watcher) apply(u pollResult, now time.Time) {
 	if u.outcome.result.Counts.All() == 0 {
 		return
 	}
-	w.nodes = u.outcome
-	status := map[uint64]string{}
-	for _, row := range u.outcome.result.Rows(report.DefaultOrder(), false) {
-		id := row.NodeStatus.Node.ID
-		status[id] = row.Status
-		if before, known := w.status[id]; w.status != nil && (!known || before != row.Status) {
+	before := statuses(w.nodes.result)
+	for id, status := range statuses(u.outcome.result) {
+		if len(before) > 0 && status != before[id] {
 			w.changed[id] = now
 		}
 	}
-	w.status = status
+	w.nodes = u.outcome
+}
+
+// statuses returns the status of each node, by id.
+func statuses(r report.Result) map[uint64]string {
+	all := map[uint64]string{}
+	for _, row := range r.Rows(report.DefaultOrder(), false) {
+		all[row.NodeStatus.Node.ID] = row.Status
+	}
+	return all
 }
 
 // frame returns the lines to show: the result, the last events, and a footer with the time and the keys.
 func (w *watcher) frame(now time.Time) []string {
-	columns, lines := w.screen.size()
+	columns, lines, _ := sizeOf(w.screen.out)
+	o := w.cfg.options
+	o.Color, o.Width, o.Changed = w.cfg.color.on(true), columns, map[uint64]bool{}
 	var top, middle, bottom []string
-	switch asked := !w.latest.asked.IsZero(); {
-	case !asked:
-		top = []string{"check_awa asks " + strings.Join(w.cfg.agents, ", ")}
-	case w.latest.result.Counts.All() == 0:
-		top = []string{w.latest.result.Headline()}
+	add := func(part *[]string, line string) { *part = append(*part, report.Cut(line, columns)) }
+	switch r := w.latest.result; {
+	case w.latest.asked.IsZero():
+		add(&top, "check_awa asks "+strings.Join(w.cfg.agents, ", "))
+	case r.Counts.All() == 0:
+		if add(&top, r.Headline()); o.Color {
+			top[0] = report.Paint(r.State, top[0])
+		}
 		if w.nodes.result.Counts.All() > 0 {
-			top = append(top, "the last answer:")
+			add(&top, "the last answer:")
 		}
 	}
 	for _, e := range w.tail.events {
-		bottom = append(bottom, e.At.Local().Format(time.TimeOnly)+" "+report.EventText(e))
+		add(&bottom, e.At.Local().Format(time.TimeOnly)+" "+report.EventText(e))
 	}
-	bottom = append(bottom, fmt.Sprintf("%s, every %v, q quits", now.Format(time.TimeOnly), w.cfg.watch))
-	for _, part := range [][]string{top, bottom} {
-		for i := range part {
-			part[i] = report.Cut(part[i], columns)
-		}
-	}
-	if len(top) > 0 && w.color && !w.latest.asked.IsZero() {
-		top[0] = report.Paint(w.latest.result.State, top[0])
-	}
-	o := w.cfg.options
-	o.Color, o.Width, o.Changed = w.color, columns, map[uint64]bool{}
+	add(&bottom, fmt.Sprintf("%s, every %v, q quits", now.Format(time.TimeOnly), w.cfg.watch))
 	o.Lines = max(1, lines-len(top)-len(bottom))
 	for id, at := range w.changed {
 		if now.Sub(at) < markFor {
