@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -26,7 +27,7 @@ func (r remembering) Close() {
 
 // connect makes the client that cfg asks for.
 func connect(cfg config) (fetcher, error) {
-	keys, err := findKeys(cfg.keyFile, cfg.keyFiles, readFile)
+	keys, err := findKeys(cfg.keyFile, cfg.keyFiles, trust.ReadFile)
 	if err != nil {
 		return nil, err
 	}
@@ -45,44 +46,35 @@ func connect(cfg config) (fetcher, error) {
 // findKeys reads the named key file, or otherwise the first usual file that exists. It returns no keys if the name is
 // "" or no file exists. It skips an unreadable file if a later one is readable, because a monitoring host that is also
 // a server has both. If none is readable it fails, because agents with a key only answer clients with a key.
-func findKeys(named *string, usual []string, read reader) ([]trust.Key, error) {
+func findKeys(named *string, usual []string, read func(string, bool) ([]trust.Key, error)) ([]trust.Key, error) {
 	if named != nil {
 		if *named == "" {
 			return nil, nil
 		}
-		return read.keys(*named)
+		keys, err := read(*named, false)
+		return keys, withRemedy(*named, err)
 	}
 	var denied error
 	for _, path := range usual {
-		keys, err := read.keys(path)
-		switch {
-		case errors.Is(err, fs.ErrNotExist):
+		switch keys, err := read(path, false); {
 		case errors.Is(err, fs.ErrPermission):
-			if denied == nil {
-				denied = fmt.Errorf("key file %s: %w: %s", path, fs.ErrPermission, conf.GetKey())
-			}
-		default:
+			denied = cmp.Or(denied, fmt.Errorf("key file %s: %w: %s", path, fs.ErrPermission, conf.GetKey()))
+		case !errors.Is(err, fs.ErrNotExist):
 			return keys, err
 		}
 	}
 	return nil, denied
 }
 
-// reader reads a key file, as trust.ReadFile does.
-type reader func(path string) ([]trust.Key, error)
-
-func readFile(path string) ([]trust.Key, error) { return trust.ReadFile(path, false) }
-
-// keys reads a key file, and adds a remedy for check_awa users to the error.
-func (read reader) keys(path string) ([]trust.Key, error) {
-	keys, err := read(path)
+// withRemedy adds a remedy for check_awa users to the error of a named key file.
+func withRemedy(path string, err error) error {
 	switch {
 	case errors.Is(err, fs.ErrPermission):
-		return nil, fmt.Errorf("key file %s: %w: give the user of check_awa a check key that it owns (awa-agent key check)",
+		return fmt.Errorf("key file %s: %w: give the user of check_awa a check key that it owns (awa-agent key check)",
 			path, fs.ErrPermission)
 	case errors.Is(err, fs.ErrNotExist):
-		return nil, fmt.Errorf("key file %s: %w: derive a check key on a server (awa-agent key check) and copy it here",
+		return fmt.Errorf("key file %s: %w: derive a check key on a server (awa-agent key check) and copy it here",
 			path, fs.ErrNotExist)
 	}
-	return keys, err
+	return err
 }

@@ -140,11 +140,11 @@ func TestFindKeys(t *testing.T) {
 	bad, none := write(t, dir, "bad", "hello", 0o600), filepath.Join(dir, "none")
 	// Root, who may run the tests, can read every file.
 	denied := filepath.Join(dir, "denied")
-	read := func(path string) ([]trust.Key, error) {
+	read := func(path string, insecure bool) ([]trust.Key, error) {
 		if path == denied {
 			return nil, fmt.Errorf("key file: %w", &fs.PathError{Op: "open", Path: path, Err: syscall.EACCES})
 		}
-		return readFile(path)
+		return trust.ReadFile(path, insecure)
 	}
 	for name, test := range map[string]struct {
 		named *string

@@ -1,6 +1,8 @@
 package main
 
 import (
+	"context"
+	"errors"
 	"net/netip"
 	"os"
 	"path/filepath"
@@ -30,7 +32,7 @@ type memory struct {
 	names *api.Names
 	path  string
 	hosts []string          // agents' hosts that are DNS names
-	known map[string]string // addresses by name, as read from the file
+	known map[string]string // addresses by name, as read from the file; nil if the file is not used
 }
 
 // recall loads the cached addresses of the agents that are given by name. If there are none, it reads no file.
@@ -42,23 +44,9 @@ func recall(agents []string) *memory {
 			m.hosts = append(m.hosts, host)
 		}
 	}
-	folder, err := os.UserCacheDir()
-	if len(m.hosts) == 0 || err != nil {
-		return m
-	}
-	m.path = filepath.Join(folder, rememberedFile)
-	read := make(chan map[string]string, 1)
-	go func() {
-		known := map[string]string{}
-		if b, err := awa.ReadFile(m.path, maxRemembered, nil); err == nil && json.Unmarshal(b, &known) != nil {
-			known = nil
-		}
-		read <- known
-	}()
-	select {
-	case m.known = <-read:
-	case <-time.After(rememberWithin):
-		m.path = ""
+	if folder, err := os.UserCacheDir(); err == nil && len(m.hosts) > 0 {
+		m.path = filepath.Join(folder, rememberedFile)
+		m.known = within(context.Background(), rememberWithin, nil, m.read)
 	}
 	for _, host := range m.hosts {
 		if addr, err := netip.ParseAddr(m.known[host]); err == nil {
@@ -68,49 +56,39 @@ func recall(agents []string) *memory {
 	return m
 }
 
-// keep saves the addresses that answered, if any has changed.
+// read returns the addresses in the file. A file that can't be used counts as empty.
+func (m *memory) read() (known map[string]string) {
+	b, err := awa.ReadFile(m.path, maxRemembered, nil)
+	if err != nil || json.Unmarshal(b, &known) != nil || known == nil {
+		return map[string]string{}
+	}
+	return known
+}
+
+// keep saves the addresses that answered, if any has changed. It ignores errors: the next check looks the name up.
 func (m *memory) keep() {
 	changed := false
 	for _, host := range m.hosts {
-		if addr := m.names.Answered(host); addr != "" && addr != m.known[host] {
-			if m.known == nil {
-				m.known = map[string]string{}
-			}
+		if addr := m.names.Answered(host); m.known != nil && addr != "" && addr != m.known[host] {
 			m.known[host], changed = addr, true
 		}
 	}
-	if !changed || m.path == "" {
-		return
-	}
-	b, err := json.Marshal(m.known)
-	if err != nil || len(b) > maxRemembered {
-		return
-	}
-	written := make(chan struct{})
-	go func() {
-		defer close(written)
-		replaceFile(m.path, b)
-	}()
-	select {
-	case <-written:
-	case <-time.After(rememberWithin):
+	if b, err := json.Marshal(m.known); changed && err == nil && len(b) <= maxRemembered {
+		within(context.Background(), rememberWithin, nil, func() error { return replaceFile(m.path, b) })
 	}
 }
 
-// replaceFile replaces a file. It ignores errors: the next check looks the name up.
-func replaceFile(path string, b []byte) {
-	if os.MkdirAll(filepath.Dir(path), 0o700) != nil {
-		return
-	}
+// replaceFile replaces a file in one step, because other checks may be reading it.
+func replaceFile(path string, b []byte) error {
+	os.MkdirAll(filepath.Dir(path), 0o700) // if it fails, so does CreateTemp
 	f, err := os.CreateTemp(filepath.Dir(path), "addresses-*")
 	if err != nil {
-		return
+		return err
 	}
+	defer os.Remove(f.Name())
 	_, err = f.Write(b)
-	if closed := f.Close(); err == nil {
-		err = closed
+	if err := errors.Join(err, f.Close()); err != nil {
+		return err
 	}
-	if err != nil || os.Rename(f.Name(), path) != nil {
-		os.Remove(f.Name())
-	}
+	return os.Rename(f.Name(), path)
 }
