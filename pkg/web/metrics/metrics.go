@@ -9,6 +9,7 @@ import (
 	"bytes"
 	"fmt"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -59,10 +60,7 @@ func (o Of) in(st awa.ClusterStatus) []awa.NodeStatus {
 func New(status func() awa.ClusterStatus, now func() time.Time, nodes Of) *Exporter {
 	e := &Exporter{registry: prometheus.NewRegistry()}
 	e.registry.MustRegister(
-		newCollector(func() scrape {
-			st := status()
-			return scrape{st, now(), nodes.in(st)}
-		}),
+		collector{status, now, nodes},
 		collectors.NewGoCollector(),
 		collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}),
 	)
@@ -92,36 +90,49 @@ func (e *Exporter) Text() ([]byte, error) {
 // collector makes all metrics of a scrape from one view, so that they agree
 // with each other, and a node that left the list leaves the metrics too.
 type collector struct {
-	scrape   func() scrape
-	families []family
-	descs    []*prometheus.Desc // one for each family
+	status func() awa.ClusterStatus
+	now    func() time.Time
+	nodes  Of
 }
 
-func newCollector(see func() scrape) *collector {
-	c := &collector{scrape: see, families: families()}
-	for _, f := range c.families {
-		c.descs = append(c.descs, prometheus.NewDesc(f.name, f.help, f.labels, nil))
-	}
-	return c
-}
-
-// Describe implements prometheus.Collector.
-func (c *collector) Describe(descs chan<- *prometheus.Desc) {
-	for _, d := range c.descs {
-		descs <- d
-	}
-}
+// Describe implements prometheus.Collector. It describes nothing, because the view decides which metrics exist.
+func (collector) Describe(chan<- *prometheus.Desc) {}
 
 // Collect implements prometheus.Collector.
-func (c *collector) Collect(metrics chan<- prometheus.Metric) {
-	v := c.scrape()
-	for i, f := range c.families {
-		f.collect(v, func(value float64, labels ...string) {
-			m, err := prometheus.NewConstMetric(c.descs[i], prometheus.GaugeValue, value, labels...)
-			if err != nil {
-				m = prometheus.NewInvalidMetric(c.descs[i], err)
-			}
-			metrics <- m
-		})
+func (c collector) Collect(to chan<- prometheus.Metric) {
+	s := scrape{c.status(), c.now(), to}
+	s.agent()
+	s.cluster()
+	s.statuses(c.nodes.in(s.ClusterStatus))
+	s.answers(c.nodes.in(s.ClusterStatus))
+}
+
+// scrape is a status, the time at which it is shown, and where its metrics go.
+type scrape struct {
+	awa.ClusterStatus
+	now time.Time
+	to  chan<- prometheus.Metric
+}
+
+// gauge is a metric family. It appears only if it gets a value.
+type gauge struct {
+	desc *prometheus.Desc
+	to   chan<- prometheus.Metric
+}
+
+// gauge returns a family. Names include their base unit, following https://prometheus.io/docs/practices/naming/.
+func (s scrape) gauge(name, help string, labels ...string) gauge {
+	return gauge{prometheus.NewDesc(name, help, labels, nil), s.to}
+}
+
+// set adds a metric with the values of the family's labels.
+func (g gauge) set(value float64, labels ...string) {
+	for i := range labels { // node names are ASCII, but one bad value would fail the scrape and hide every node
+		labels[i] = strings.ToValidUTF8(labels[i], "\uFFFD")
 	}
+	m, err := prometheus.NewConstMetric(g.desc, prometheus.GaugeValue, value, labels...)
+	if err != nil {
+		m = prometheus.NewInvalidMetric(g.desc, err)
+	}
+	g.to <- m
 }
