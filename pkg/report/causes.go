@@ -5,7 +5,41 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"are-we-alive/pkg/awa"
 )
+
+// Advice is what to do about nodes that are not online for the same reason.
+type Advice struct {
+	Nodes string // "web5-web8"
+	Text  string // "systemctl start awa-agent starts it, journalctl -u awa-agent says why it ended"
+}
+
+// Advice returns what to do about the few largest groups of problem nodes. It returns nothing if the queried agent's own
+// network may be at fault, because viewText covers that case.
+func (r Result) Advice() []Advice {
+	if r.Status == nil || r.ownFault() != "" || r.unanswered && r.unconfirmed() {
+		return nil
+	}
+	advised := filter(r.Status.Nodes, func(n awa.NodeStatus) bool { return r.adviceOn(n) != "" })
+	slices.SortStableFunc(advised, func(a, b awa.NodeStatus) int { // of equal groups, dead nodes come first
+		return yesFirst(a.Verdict != awa.Unreachable, b.Verdict != awa.Unreachable)
+	})
+	groups := largestFirst(groupBy(advised, r.adviceOn))
+	return each(groups[:min(few, len(groups))], func(same []awa.NodeStatus) Advice {
+		return Advice{namesText(same, maxNames), safe(r.adviceOn(same[0]))}
+	})
+}
+
+// adviceOn returns what to do about a node, or "". If the node's agent reports awa.NotReached, it runs, and the health
+// code says what to do.
+func (r Result) adviceOn(n awa.NodeStatus) string {
+	if !r.problem(n) || slices.ContainsFunc(r.healthOf(n), func(c condition) bool { return c.Code == awa.NotReached }) {
+		return ""
+	}
+	_, advice := r.diagnose(n)
+	return advice
+}
 
 // Cause describes a problem that some nodes share. All its texts are sanitized; see plain.
 type Cause struct {
@@ -39,8 +73,7 @@ func (r Result) Title() string {
 		return r.Text()
 	}
 	if fault := r.ownFault(); fault != "" {
-		what, _, _ := strings.Cut(fault, ": ")
-		return what
+		return withoutAdvice(fault)
 	}
 	if away := slices.DeleteFunc(r.Rows(DefaultOrder(), true), Row.online); len(away) > 0 {
 		return r.awayTitle(away)

@@ -51,10 +51,10 @@ func (r *Result) judgeChecks() (all []finding) {
 	})
 	for i, c := range first {
 		nodes, state := r.failing[failedCheck{c.Name, c.State}], r.rules.checkState(c.State)
-		if i == fewNodes {
+		if i == few {
 			return append(all, finding{state: state, text: countText(len(first)-i, "more check") + " failing"})
 		}
-		detail := len(nodes) == 1 && len(first) < fewNodes && r.problems() == 0 // otherwise the line gets too long
+		detail := len(nodes) == 1 && len(first) < few && r.problems() == 0 // otherwise the line gets too long
 		text := namesText(nodes, maxNames) + ": " + clip(checkText(c, detail), maxWhy)
 		all = append(all, finding{state: state, text: text})
 	}
@@ -70,7 +70,7 @@ func (r Result) checksOf(n awa.NodeStatus) (state State, words []string) {
 	for _, c := range n.Checks {
 		if c.State != awa.CheckOK {
 			state = worse(state, r.rules.checkState(c.State))
-			words = append(words, checkText(c, len(r.failing[failedCheck{c.Name, c.State}]) <= fewNodes))
+			words = append(words, checkText(c, len(r.failing[failedCheck{c.Name, c.State}]) <= few))
 		}
 	}
 	return state, words

@@ -71,27 +71,53 @@ func (r *Result) judge() {
 	slices.SortStableFunc(r.findings, func(a, b finding) int { return worstFirst(a.state, b.state) })
 }
 
-// filter returns the elements for which is returns true.
-func filter[T any](all []T, is func(T) bool) (found []T) {
-	for _, v := range all {
-		if is(v) {
-			found = append(found, v)
+// nodesText describes nodes with one status: "web5 offline: no answer" or, with several causes, "3 of 300 offline:
+// app042 agent not running, app121 no answer". counts reports whether the text includes the total.
+func (r Result) nodesText(word string, nodes []awa.NodeStatus) (text string, counts bool) {
+	spans, more := fitNames(namesOf(nodes), maxNames)
+	names, label := listText(spans, more), r.labelOf(nodes)
+	groups := largestFirst(groupBy(nodes, r.causeOf))
+	first, share := groups[0][0], fmt.Sprintf("%d of %d %s: ", len(nodes), r.Counts.Nodes, word)
+	switch why, fault := r.causeOf(first), r.ownFault(); {
+	case fault != "" && count(nodes, missedAlone) == len(nodes):
+		return withoutAdvice(fault), false
+	case r.keyLead < 0 && count(nodes, hasOtherKey) == len(nodes):
+		return r.asked() + " has another key than " + names, false
+	case first.Verdict == awa.Unjudged:
+		return names + " " + word, false
+	case first.Verdict == awa.Unreachable:
+		if len(nodes) > 1 && onlyCalls(first) {
+			why.text = "their own calls arrive"
+		} else if len(nodes) > 1 {
+			why.text = "others reach them"
 		}
+		return cmp.Or(label, names) + " unreachable from " + r.asked() + ", " + why.text, false
+	case len(groups) > 1:
+		return share + r.causesText(groups), true
+	case label != "":
+		return label + " " + word + ": " + why.before(fmt.Sprintf("all %d, %s", len(nodes), names)), false
+	case more > 0:
+		return share + why.before(names), true
+	case len(nodes) == 1 && why.serverUp:
+		return names + " " + word + ": server up, " + why.text, false
+	default:
+		return names + " " + word + ": " + why.text, false
 	}
-	return found
 }
 
-// groupBy groups elements by key, in order of first appearance.
-func groupBy[T any, K comparable](all []T, key func(T) K) (groups [][]T) {
-	index := map[K]int{}
-	for _, v := range all {
-		k := key(v)
-		if _, known := index[k]; !known {
-			index[k], groups = len(groups), append(groups, nil)
+// causesText names a few causes, each with its nodes, and counts the nodes of the rest.
+func (r Result) causesText(groups [][]awa.NodeStatus) string {
+	shown := min(few, len(groups))
+	parts := each(groups[:shown], func(nodes []awa.NodeStatus) string {
+		why, label := r.causeOf(nodes[0]), r.labelOf(nodes)
+		spans, more := fitNames(namesOf(nodes), maxRowName)
+		if label == "" && more > 0 {
+			return why.before(listText(spans, more))
 		}
-		groups[index[k]] = append(groups[index[k]], v)
-	}
-	return groups
+		// With "and", so that the next comma begins another cause.
+		return cmp.Or(label, awa.Series(spans, "and")) + " " + why.text
+	})
+	return listText(parts, len(slices.Concat(groups[shown:]...)))
 }
 
 // measure is a number that online nodes have, in the unit of its limits.
@@ -154,7 +180,7 @@ func (r Result) measured(m measure) (state State, text string) {
 		text = m.head + r.asked() + " may be wrong: "
 	}
 	for i, a := range all {
-		if i == fewNodes {
+		if i == few {
 			return state, fmt.Sprintf("%s and %d more", text, len(all)-i)
 		}
 		text += []string{"", ", "}[min(i, 1)] + nodeName(a.node.Node.Name) + " " + m.text(a.node)

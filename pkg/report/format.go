@@ -56,13 +56,7 @@ var formats = [...]Format{
 func DefaultFormat() Format { return formats[0] }
 
 // FormatNames returns the names of all formats, the default first.
-func FormatNames() []string {
-	var names []string
-	for _, f := range formats {
-		names = append(names, f.Name)
-	}
-	return names
-}
+func FormatNames() []string { return each(formats[:], func(f Format) string { return f.Name }) }
 
 // ParseFormat finds a format by its name.
 func ParseFormat(name string) (Format, error) {

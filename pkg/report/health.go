@@ -78,11 +78,7 @@ type Condition struct {
 
 // Conditions returns the active health codes, worst first.
 func (r Result) Conditions() []Condition {
-	var all []Condition
-	for _, c := range r.health {
-		all = append(all, Condition{c.state, c.head(), safe(c.Text)})
-	}
-	return all
+	return each(r.health, func(c condition) Condition { return Condition{c.state, c.head(), safe(c.Text)} })
 }
 
 // healthOf returns the conditions of a node's agent.
@@ -92,7 +88,7 @@ func (r Result) healthOf(n awa.NodeStatus) []condition {
 
 // countProblems returns how many of the conditions count as a problem.
 func countProblems(all []condition) int {
-	return len(filter(all, func(c condition) bool { return c.state != OK }))
+	return count(all, func(c condition) bool { return c.state != OK })
 }
 
 // shown reports whether the condition appears without -vv.
@@ -133,8 +129,7 @@ func (r Result) phrase(c condition) string {
 	}
 	text, known := phrases[c.Code]
 	if !known || len(agents) == 0 && strings.Contains(text, "%s") {
-		text, _, _ = strings.Cut(c.Text, ": ")
-		return clip(plain(strings.ReplaceAll(text, string(c.Code), "a problem")), maxWhy)
+		return clip(plain(strings.ReplaceAll(withoutAdvice(c.Text), string(c.Code), "a problem")), maxWhy)
 	}
 	text = strings.Replace(plain(text), "%s", joinNames(agents, maxNames), 1)
 	if found := changesOld.FindString(c.Text); c.Code == awa.OldList && len(agents) == 1 && found != "" {

@@ -1,6 +1,7 @@
 package report
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"maps"
@@ -163,6 +164,19 @@ func (r Result) encodeNode(e *encoder, n awa.NodeStatus) {
 	e.EndLine(r.at)
 }
 
+// reason says why a node is not online, and what others say of it.
+func (r Result) reason(n awa.NodeStatus) string {
+	why := n.Failure()
+	if n.Goodbye != nil && n.Verdict == awa.Offline {
+		why = n.Goodbye.Text(r.clock(n.Goodbye.At))
+	}
+	why = n.ReasonOf(cmp.Or(r.Status.Agent, "the agent asked"), why)
+	if n.Flapping > 0 {
+		why += ", " + flappingText(n)
+	}
+	return why
+}
+
 func (r Result) encodeChecks(e *encoder, n awa.NodeStatus) {
 	for _, c := range n.Checks {
 		if c.State == awa.CheckPending {
@@ -182,7 +196,8 @@ const labelPrefix = "label_"
 func labelTag(key string) string {
 	switch key {
 	case "cluster", "cluster_name", "host", "node", // the tags of awa_node, and its fields
-		"agent", "online", "verdict", "since", "health", "maintenance", "port", "rtt", "behind", "skew", "skew_error", "error",
+		"agent", "online", "verdict", "since", "health", "maintenance", "port", "rtt", "behind", "skew",
+		"skew_error", "error",
 		"time": // InfluxDB's own
 		return labelPrefix + key
 	}

@@ -4,9 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"strings"
-
-	"are-we-alive/pkg/awa"
 )
 
 // Order is an order of the rows of a table: check_awa --sort.
@@ -29,13 +26,7 @@ var orders = [...]Order{
 func DefaultOrder() Order { return orders[0] }
 
 // OrderNames returns the names of all orders, the default first.
-func OrderNames() []string {
-	var names []string
-	for _, o := range orders {
-		names = append(names, o.Name)
-	}
-	return names
-}
+func OrderNames() []string { return each(orders[:], func(o Order) string { return o.Name }) }
 
 // ParseOrder finds an order by its name.
 func ParseOrder(name string) (Order, error) {
@@ -51,7 +42,7 @@ func (o Order) sort(rows []Row) {
 	if o.compare == nil {
 		o = DefaultOrder()
 	}
-	slices.SortStableFunc(rows, func(a, b Row) int { return cmp.Or(o.compare(a, b), compareNames(a.Name, b.Name)) })
+	slices.SortStableFunc(rows, func(a, b Row) int { return cmp.Or(o.compare(a, b), CompareNames(a.Name, b.Name)) })
 }
 
 func yesFirst(a, b bool) int {
@@ -63,28 +54,3 @@ func yesFirst(a, b bool) int {
 	}
 	return 1
 }
-
-// compareNames compares names as a person sorts them: web2 before web10, without regard
-// to case.
-func compareNames(a, b string) int {
-	x, y := awa.NameKey(a), awa.NameKey(b)
-	for x != "" && y != "" {
-		m, n := digits(x), digits(y)
-		if m == 0 || n == 0 {
-			if x[0] != y[0] {
-				return cmp.Compare(x[0], y[0])
-			}
-			x, y = x[1:], y[1:]
-			continue
-		}
-		p, q := strings.TrimLeft(x[:m], "0"), strings.TrimLeft(y[:n], "0")
-		if c := cmp.Or(cmp.Compare(len(p), len(q)), cmp.Compare(p, q)); c != 0 {
-			return c
-		}
-		x, y = x[m:], y[n:]
-	}
-	return cmp.Or(cmp.Compare(len(x), len(y)), cmp.Compare(a, b))
-}
-
-// digits is how many digits a text begins with.
-func digits(s string) int { return len(s) - len(strings.TrimLeft(s, "0123456789")) }

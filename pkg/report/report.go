@@ -7,7 +7,6 @@
 package report
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -164,8 +163,10 @@ type Result struct {
 	failing map[failedCheck][]awa.NodeStatus
 	// unanswered is set if the queried agent got no response from any other node, so its own network may be at fault.
 	unanswered bool
-	findings   []finding
-	sentence   string // if not "", replaces the usual Text
+	// keyLead is how many more agents have the queried agent's key than another key.
+	keyLead  int
+	findings []finding
+	sentence string // if not "", replaces the usual Text
 	// keyRefused is set if all Failures are key errors.
 	keyRefused bool
 }
@@ -189,7 +190,7 @@ func Evaluate(st awa.ClusterStatus, sel Selection, rules Rules, now time.Time) R
 	if !r.named { // otherwise the status may have only the named nodes
 		r.DeadVoters = deadVoters(st)
 	}
-	r.all = st.Nodes
+	r.all, r.keyLead = st.Nodes, count(st.Nodes, hasSameKey)-count(st.Nodes, hasOtherKey)
 	r.unanswered = st.Isolated && !slices.ContainsFunc(st.Nodes, answers)
 	st.Nodes, r.sentence = sel.of(st)
 	r.Status = &st
@@ -198,7 +199,7 @@ func Evaluate(st awa.ClusterStatus, sel Selection, rules Rules, now time.Time) R
 		return r
 	}
 	r.health = r.conditions(st.Nodes, st.Health)
-	r.count()
+	r.countNodes()
 	r.judge()
 	return r
 }
@@ -229,8 +230,8 @@ func indexOf(nodes []awa.NodeStatus, name string) int {
 	return slices.IndexFunc(nodes, func(n awa.NodeStatus) bool { return strings.EqualFold(n.Node.Name, name) })
 }
 
-// count fills in Counts and Maxima.
-func (r *Result) count() {
+// countNodes fills in Counts and Maxima.
+func (r *Result) countNodes() {
 	for _, n := range r.Status.Nodes {
 		if n.Node.InMaintenance(r.at) {
 			r.Counts.Maintenance++
@@ -313,15 +314,6 @@ func (r Result) stopped(n awa.NodeStatus) bool {
 // problem reports whether a node is neither online nor under maintenance.
 func (r Result) problem(n awa.NodeStatus) bool {
 	return n.Verdict != awa.Online && !n.Node.InMaintenance(r.at)
-}
-
-// reason says why a node is not online, and what others say of it.
-func (r Result) reason(n awa.NodeStatus) string {
-	why := n.ReasonOf(cmp.Or(r.Status.Agent, "the agent asked"), r.words(n))
-	if n.Flapping > 0 {
-		why += ", " + flappingText(n)
-	}
-	return why
 }
 
 // flappingText says how often a node changed lately.

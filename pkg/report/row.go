@@ -1,7 +1,6 @@
 package report
 
 import (
-	"cmp"
 	"maps"
 	"slices"
 	"strconv"
@@ -35,7 +34,10 @@ func (r Result) Rows(order Order, problems bool) []Row {
 	if r.Status == nil {
 		return nil
 	}
-	usual, _ := r.versions()
+	var usual string
+	if versions := r.Versions(); len(versions) > 0 {
+		usual = versions[0].Name
+	}
 	rows := make([]Row, 0, len(r.Status.Nodes))
 	for _, n := range r.Status.Nodes {
 		row := r.row(n, usual)
@@ -91,11 +93,11 @@ func (r Result) whatIs(n awa.NodeStatus, usual string) (state State, why string)
 	case n.Verdict == awa.Unjudged:
 		state, all = Unknown, []string{n.Error}
 	case n.Verdict == awa.Unreachable:
-		state, all = Warning, []string{causeOf(n).text}
+		state, all = Warning, []string{r.causeOf(n).text}
 	case r.stopped(n):
-		state, all = *r.rules.Stopped, []string{causeOf(n).text}
+		state, all = *r.rules.Stopped, []string{r.causeOf(n).text}
 	default:
-		state, all = Critical, []string{causeOf(n).text}
+		state, all = Critical, []string{r.causeOf(n).text}
 	}
 	if n.Flapping > 0 {
 		all = append(all, flappingText(n))
@@ -108,12 +110,6 @@ func (r Result) whatIs(n awa.NodeStatus, usual string) (state State, why string)
 	}
 	return state, clip(plain(strings.Join(all, ", ")), maxText)
 }
-
-// fewNodes is the most nodes that are listed individually.
-const fewNodes = 3
-
-// maxRowName bounds the names of nodes that share a row, or one of several causes in a sentence, in bytes.
-const maxRowName = 28
 
 // words is the key that groups rows by cause.
 type words struct{ status, why string }
@@ -136,7 +132,7 @@ func tally(rows []Row) (counts []string) {
 	return counts
 }
 
-// byCause merges rows if more than fewNodes have the same cause: "web5-web11  Offline  4 min  agent not running".
+// byCause merges rows if more than few have the same cause: "web5-web11  Offline  4 min  agent not running".
 func (r Result) byCause(rows []Row) (all []Row) {
 	alike := map[words][]Row{}
 	for _, row := range rows {
@@ -144,7 +140,7 @@ func (r Result) byCause(rows []Row) (all []Row) {
 	}
 	for _, row := range rows {
 		switch same := alike[row.words()]; {
-		case row.Why == "" || len(same) <= fewNodes:
+		case row.Why == "" || len(same) <= few:
 			all = append(all, row)
 		case same[0].NodeStatus.Node.ID == row.NodeStatus.Node.ID:
 			all = append(all, r.joined(same))
@@ -177,6 +173,22 @@ func (r Result) ago(at time.Time) string {
 		return ""
 	}
 	return awa.Ago(r.sweptAt().Sub(at))
+}
+
+// today is the age up to which a time is shown without its date.
+const today = 20 * time.Hour
+
+// clock formats a time in the reader's zone: "at 12:03", with the date if it is not recent. It returns "" for the zero
+// time.
+func (r Result) clock(at time.Time) string {
+	local := at.In(r.at.Location())
+	switch {
+	case at.IsZero():
+		return ""
+	case r.at.Sub(at).Abs() < today:
+		return "at " + local.Format("15:04")
+	}
+	return "on " + local.Format("2006-01-02 at 15:04")
 }
 
 // notableSkew is the smallest clock skew that is shown regardless of thresholds.
@@ -231,36 +243,23 @@ func versionOf(n awa.NodeStatus) string {
 	if n.Verdict != awa.Online || n.Self == nil || n.Self.IsOriginal() {
 		return ""
 	}
-	return n.Self.Version
+	return safe(n.Self.Version)
 }
 
-// versions returns the version that most agents have and, where they differ, which nodes
-// have which: "versions: 0.2.0 (n1-n9), 0.1.0 (n10)".
-func (r Result) versions() (usual, text string) {
-	names := map[string][]string{}
-	for _, n := range r.Status.Nodes {
-		if v := versionOf(n); v != "" {
-			names[v] = append(names[v], n.Node.Name)
-		}
-	}
-	all := largestFirst(names)
-	if len(all) == 0 {
-		return "", ""
-	}
-	var parts []string
-	for _, v := range all {
-		parts = append(parts, safe(v)+" ("+joinNames(names[v], maxWhy)+")")
-	}
-	if len(all) > 1 {
-		text = "versions: " + strings.Join(parts[:min(len(parts), maxNamed)], ", ")
-	}
-	return all[0], text
+// Version is a version of the agent, and the online nodes that run it.
+type Version struct {
+	Name  string // "0.2.0"
+	Nodes string // "n1-n9"
 }
 
-// largestFirst returns the keys, those with the most names first.
-func largestFirst(names map[string][]string) []string {
-	return slices.SortedFunc(maps.Keys(names), func(a, b string) int {
-		return cmp.Or(cmp.Compare(len(names[b]), len(names[a])), cmp.Compare(b, a))
+// Versions returns the versions of the agents, the most common one first.
+func (r Result) Versions() []Version {
+	if r.Status == nil {
+		return nil
+	}
+	known := filter(r.Status.Nodes, func(n awa.NodeStatus) bool { return versionOf(n) != "" })
+	return each(largestFirst(groupBy(known, versionOf)), func(same []awa.NodeStatus) Version {
+		return Version{versionOf(same[0]), namesText(same, maxWhy)}
 	})
 }
 

@@ -69,6 +69,7 @@ func TestAdvice(t *testing.T) {
 		{refusing, "run journalctl -u awa-agent"},
 		{silent, "check its power and network, and whether a firewall blocks port 25483"},
 		{noRoute, "check its power"},
+		{both(is(awa.Offline), func(n *node) { n.Told = 2 }), "check its power"},
 		{is(awa.Unjudged), "n1 cannot ask all nodes in time"},
 		{unknown, "check the name servers of n1, or correct the address with"},
 		{both(unknown, registered), "check the name servers of n1, or correct my_host in its configuration"},

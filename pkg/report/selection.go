@@ -23,6 +23,12 @@ type Label struct{ Key, Value string }
 // String returns the form that ParseLabel reads.
 func (l Label) String() string { return l.Key + "=" + l.Value }
 
+// isOn reports whether a node has the label.
+func (l Label) isOn(n awa.NodeStatus) bool {
+	value, ok := n.Node.Labels[l.Key]
+	return ok && value == l.Value
+}
+
 // ParseLabel parses KEY=VALUE. The error quotes the invalid input.
 func ParseLabel(s string) (Label, error) {
 	key, value, ok := strings.Cut(s, "=")
@@ -73,33 +79,28 @@ func (g Glob) matches(name string) bool {
 func (s Selection) of(st awa.ClusterStatus) ([]awa.NodeStatus, string) {
 	agent := cmp.Or(safe(st.Agent), "the agent asked")
 	if len(st.Nodes) == 0 && len(s.Names) == 0 {
-		return nil, "the node list of " + agent + " is empty, so there is nothing to judge: add nodes with awa-agent node add"
+		return nil, "the node list of " + agent + " is empty, so there is nothing to judge: add nodes with " +
+			"awa-agent node add"
 	}
-	wanted := make(map[string]bool, len(s.Names)) // by key; true once it was found
+	wanted, listed := map[string]bool{}, map[string]bool{} // by key
 	for _, name := range s.Names {
-		wanted[awa.NameKey(name)] = false
+		wanted[awa.NameKey(name)] = true
 	}
 	selected := make([]awa.NodeStatus, 0, len(st.Nodes))
 	for _, n := range st.Nodes {
-		if len(s.Names) > 0 {
-			if _, ok := wanted[n.Node.Key()]; !ok {
-				continue
-			}
-			wanted[n.Node.Key()] = true
+		if key := n.Node.Key(); wanted[key] {
+			listed[key] = true
+		} else if len(wanted) > 0 {
+			continue
 		}
-		if s.keeps(n.Node) {
+		if count(s.Labels, func(l Label) bool { return l.isOn(n) }) == len(s.Labels) && !s.excludes(n.Node.Name) {
 			selected = append(selected, n)
 		}
 	}
-	var unknown []string
-	for _, name := range s.Names {
-		if !wanted[awa.NameKey(name)] {
-			unknown = append(unknown, safe(name))
-		}
-	}
+	unknown := filter(s.Names, func(name string) bool { return !listed[awa.NameKey(name)] })
 	switch {
 	case len(unknown) > 0:
-		return nil, "the node list of " + agent + " has no node " + joinNames(unknown, maxOnlyWhy) +
+		return nil, "the node list of " + agent + " has no node " + joinNames(unknown, maxWhy) +
 			": correct --node, or add the node (see awa-agent node list)"
 	case len(selected) == 0:
 		return nil, fmt.Sprintf("none of the %d nodes is selected by %s: see awa-agent node list for names and labels",
@@ -108,14 +109,9 @@ func (s Selection) of(st awa.ClusterStatus) ([]awa.NodeStatus, string) {
 	return selected, ""
 }
 
-// keeps reports whether a node has the labels and is not left out.
-func (s Selection) keeps(n awa.Node) bool {
-	for _, l := range s.Labels {
-		if value, ok := n.Labels[l.Key]; !ok || value != l.Value {
-			return false
-		}
-	}
-	return !slices.ContainsFunc(s.Exclude, func(g Glob) bool { return g.matches(n.Name) })
+// excludes reports whether a name fits one of the patterns.
+func (s Selection) excludes(name string) bool {
+	return slices.ContainsFunc(s.Exclude, func(g Glob) bool { return g.matches(name) })
 }
 
 // String returns the selection as flags: "--label role=database --exclude web*".

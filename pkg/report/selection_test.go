@@ -34,7 +34,7 @@ func TestSelection(t *testing.T) {
 		"node=n1 node=n2 node=n13 label=rack=r1 exclude=n2": "N1 ",
 		"node=n1 exclude=n?":                                none + "--node n1 --exclude n?: …",
 		"node=n1 node=n19":                                  "AWA UNKNOWN - the node list of N1 has no node n19: …",
-		strings.Repeat("node=x ", 99):                       "… has no node x, x, x, x, x, x, x, x, x, x and 89 more: …",
+		strings.Repeat("node=x ", 99):                       "… has no node x, x, …, x and 69 more: …",
 	} {
 		r := judge(t, st, settings)
 		matches(t, cmp.Or(strings.ReplaceAll(written(t, "names", r, report.Options{}), "\n", " "), r.Headline()), want)

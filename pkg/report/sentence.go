@@ -11,20 +11,22 @@ import (
 	"are-we-alive/pkg/awa"
 )
 
-// Limits on the summary sentence, in bytes unless noted.
+// Limits on texts for people, in bytes.
 const (
 	// maxText is the longest sentence. NRPE v2 cuts a plugin's output at 1,023; the rest
 	// is for the prefix and the perfdata.
 	maxText = 700
-	// maxNamed limits the nodes or agents named, so that an alert is readable on a phone.
-	maxNamed = 10
-	// maxNames limits the node names for one cause. maxCauses limits a list of several causes.
-	maxNames  = 60
-	maxCauses = 200
 	// maxOnlyWhy bounds any one name, address or reason (see safe), maxWhy a reason among several.
 	maxOnlyWhy = 400
 	maxWhy     = 100
+	// maxNames limits the node names for one problem, so that an alert is readable on a phone. maxRowName limits them
+	// in a row of the table, and for one of several causes.
+	maxNames   = 60
+	maxRowName = 28
 )
+
+// few is how many nodes, causes or checks are listed individually.
+const few = 3
 
 // Text returns the result in one sentence of at most 700 bytes, safe for a monitoring
 // system's line (see plain): what is wrong first, and how many nodes are online last.
@@ -44,16 +46,16 @@ func (r Result) text(room int) string {
 		return clip(r.failuresText(), room)
 	}
 	var parts []string
-	count := r.howMany()
+	total := r.howMany()
 	if r.named && len(r.Status.Nodes) == 1 { // a host check
-		count = r.nodeText(r.Status.Nodes[0])
+		total = r.nodeText(r.Status.Nodes[0])
 	}
 	if r.State == OK && r.problems() == 0 {
-		count, parts = "", append(parts, count)
+		total, parts = "", append(parts, total)
 	}
 	for _, f := range r.findings {
 		if parts = append(parts, f.text); f.counts {
-			count = ""
+			total = ""
 		}
 	}
 	parts = append(parts, r.viewsLeftOut()...)
@@ -62,10 +64,10 @@ func (r Result) text(room int) string {
 			parts = append(parts, text)
 		}
 	}
-	if count != "" {
-		count = " (" + unbracketed.Replace(count) + ")"
+	if total != "" {
+		total = " (" + unbracketed.Replace(total) + ")"
 	}
-	return clip(unbracketed.Replace(r.clusterPrefix()+strings.Join(parts, ". ")), room-len(count)) + count
+	return clip(unbracketed.Replace(r.clusterPrefix()+strings.Join(parts, ". ")), room-len(total)) + total
 }
 
 // unbracketed removes parentheses, which a sentence has only around its final count.
@@ -80,6 +82,12 @@ func brief(err string) string {
 		err = err[:i] + ": " + err[i+2:len(err)-1]
 	}
 	return unbracketed.Replace(plain(inBrackets.ReplaceAllString(err, "")))
+}
+
+// withoutAdvice returns the first part of a message of the form "what is wrong: what to do".
+func withoutAdvice(message string) string {
+	what, _, _ := strings.Cut(message, ": ")
+	return what
 }
 
 // clusterPrefix returns "NAME: ", or "" if the cluster has no name.
@@ -151,13 +159,14 @@ func (r Result) asked() string {
 // they are running, or it can't resolve their names. Otherwise it returns "".
 func (r Result) ownFault() string {
 	i := slices.IndexFunc(r.Status.Health, func(c awa.Condition) bool { return c.Code == awa.Isolated })
-	if i < 0 || !slices.ContainsFunc(r.all, func(n awa.NodeStatus) bool {
-		return n.Node.UID != "" && (n.Verdict == awa.Unreachable || unresolved(n))
-	}) {
+	if i < 0 || !slices.ContainsFunc(r.all, func(n awa.NodeStatus) bool { return n.Node.UID != "" && missedAlone(n) }) {
 		return ""
 	}
 	return safe(r.Status.Health[i].Text)
 }
+
+// missedAlone reports whether only the queried agent is known to miss a node.
+func missedAlone(n awa.NodeStatus) bool { return n.Verdict == awa.Unreachable || unresolved(n) }
 
 // unresolved reports whether a node is offline only because the agent asked can't resolve its name, and nobody else
 // was asked.
@@ -205,7 +214,7 @@ func (r Result) failuresText() string {
 	case r.keyRefused:
 		text = "no agent accepts the key: "
 	}
-	for i, f := range r.Failures[:min(len(r.Failures), maxNamed)] {
+	for i, f := range r.Failures {
 		agent, why := safe(f.Agent), ": "+clip(brief(f.Err.Error()), maxOnlyWhy/len(r.Failures)+maxWhy)
 		if why == ": "+string(awa.StageConnect)+": "+awa.Refused {
 			why = " refuses connections"
@@ -222,6 +231,3 @@ func countText[N int | uint64](n N, thing string) string {
 	}
 	return fmt.Sprintf("%d %ss", n, thing)
 }
-
-// nodeName is a node's name as it is in a text.
-func nodeName(name string) string { return cmp.Or(clip(plain(name), awa.MaxName), "?") }

@@ -57,10 +57,7 @@ const (
 
 // SettingNames are the names of all settings, in the order of the manual.
 func SettingNames() []string {
-	var all []string
-	for _, s := range settings {
-		all = append(all, s.name)
-	}
+	all := each(settings[:], func(s setting) string { return s.name })
 	return append(all, settingNode, settingLabel, settingExclude, settingHealth)
 }
 
@@ -156,7 +153,8 @@ func (r *Rules) parseHealth(texts []string, ofHost bool) error {
 			return fmt.Errorf("%q has no state: give CODE=STATE, such as LAST_MAJORITY=warning", text)
 		}
 		if _, known := r.Health[code]; !known {
-			return fmt.Errorf("%q is not a health code: use one of %s", name, codeList())
+			codes := each(awa.HealthCodes(), func(code awa.HealthCode) string { return string(code) })
+			return fmt.Errorf("%q is not a health code: use one of %s", name, strings.Join(codes, ", "))
 		}
 		state, err := ParseState(value)
 		if err != nil {
@@ -166,15 +164,6 @@ func (r *Rules) parseHealth(texts []string, ofHost bool) error {
 	}
 	r.NoMajority = r.Health[awa.NoMajority]
 	return nil
-}
-
-// codeList names the health codes.
-func codeList() string {
-	var all []string
-	for _, code := range awa.HealthCodes() {
-		all = append(all, string(code))
-	}
-	return strings.Join(all, ", ")
 }
 
 // selection reads the lists that select nodes.

@@ -70,8 +70,8 @@ func (r Result) problems() int { return r.Counts.Nodes - r.Counts.Online }
 // belowTable are the lines below the rows.
 func (r Result) belowTable(o Options) []string {
 	t := table{o: o}
-	if _, versions := r.versions(); versions != "" {
-		t.say("", versions)
+	if versions := each(r.Versions(), func(v Version) string { return v.Name + " (" + v.Nodes + ")" }); len(versions) > 1 {
+		t.say("", "versions: "+clip(strings.Join(versions, ", "), maxText))
 	}
 	for _, f := range r.Failures {
 		why := "gave no status: " + clip(plain(f.Err.Error()), maxText)
