@@ -64,18 +64,6 @@ func (r *Result) judgeChecks() (all []finding) {
 	return all
 }
 
-// checksOf returns the worst state of a node's local checks, and a text for each that is not OK. If many nodes fail the
-// same check, they get the same text, so that they share a row.
-func (r Result) checksOf(n awa.NodeStatus) (state State, words []string) {
-	for _, c := range n.Checks {
-		if c.State != awa.CheckOK {
-			state = worse(state, r.rules.checkState(c.State))
-			words = append(words, checkText(c, len(r.failing[failedCheck{c.Name, c.State}]) <= few))
-		}
-	}
-	return state, words
-}
-
 // checkText returns a check's name and state. With detail, it shows the output instead of the state, without a plugin's
 // "DISK CRITICAL - " prefix.
 func checkText(c awa.CheckResult, detail bool) string {

@@ -47,13 +47,8 @@ func (r *Result) judge() {
 	if r.rules.Stopped != nil {
 		nodes("Stopped", "offline", *r.rules.Stopped)
 	}
-	for _, f := range r.judgeChecks() {
+	for _, f := range append(r.judgeChecks(), r.judgeReadings()...) {
 		add(f.state, f.text, false)
-	}
-	for _, m := range r.measures() {
-		if state, text := r.measured(m); state != OK {
-			add(state, text, false)
-		}
 	}
 	if len(r.DeadVoters) > 0 && r.rules.NoMajority != OK {
 		add(r.rules.NoMajority, phrases[awa.NoMajority], false)
@@ -120,72 +115,69 @@ func (r Result) causesText(groups [][]awa.NodeStatus) string {
 	return listText(parts, len(slices.Concat(groups[shown:]...)))
 }
 
-// measure is a number that online nodes have, in the unit of its limits.
-type measure struct {
-	limits Limits
-	of     func(awa.NodeStatus) (value float64, known bool)
-	head   string                      // before the names
-	text   func(awa.NodeStatus) string // the value, shown after the name
+// reading is a measurement of an online node, judged by its limits.
+type reading struct {
+	node  string
+	kind  int
+	state State
+	value float64
+	text  string // shown after the node's name
 }
 
-func (r Result) measures() []measure {
-	return []measure{{
-		limits: r.rules.Behind,
-		of:     func(n awa.NodeStatus) (float64, bool) { return float64(n.Behind), true },
-		text:   func(n awa.NodeStatus) string { return "lacks " + countText(n.Behind, "change") },
-	}, {
-		limits: r.rules.Skew,
-		of: func(n awa.NodeStatus) (float64, bool) {
-			d, known := certainSkew(n)
-			return inSeconds(d), known
-		},
-		head: "Clock of ",
-		text: func(n awa.NodeStatus) string { return skewText(n) + " " + r.asked() },
-	}, {
-		limits: r.rules.RTT,
-		of:     func(n awa.NodeStatus) (float64, bool) { return inSeconds(n.RTT), true },
-		text:   func(n awa.NodeStatus) string { return "answers after " + spanText(n.RTT) },
-	}}
-}
+// The kinds of readings, in the order in which they are shown.
+const (
+	readBehind = iota
+	readSkew
+	readRTT
+)
 
-// measured returns a measure's worst state, and names the nodes in that state, worst first. If most clocks differ from
-// the queried agent's, it says that this agent's clock may be wrong.
-func (r Result) measured(m measure) (state State, text string) {
-	type reading struct {
-		node  awa.NodeStatus
-		value float64
+// notableSkew is the smallest clock skew that a row shows regardless of thresholds.
+const notableSkew = time.Second
+
+// readings returns the measurements of an online node that are a problem, or are worth a note in its row.
+func (r Result) readings(n awa.NodeStatus) (all []reading) {
+	name, behind, rtt := n.Node.Name, float64(n.Behind), inSeconds(n.RTT)
+	if state := r.rules.Behind.state(behind, 0); state != OK || behind > 0 {
+		all = append(all, reading{name, readBehind, state, behind, "lacks " + countText(n.Behind, "change")})
 	}
-	var all []reading
-	compared := 0 // nodes that have a value, except the agent asked
+	skew, known := certainSkew(n)
+	if state := r.rules.Skew.state(inSeconds(skew), 0); known && (state != OK || skew >= notableSkew) {
+		all = append(all, reading{name, readSkew, state, inSeconds(skew), skewText(n) + " " + r.asked()})
+	}
+	if state := r.rules.RTT.state(rtt, 0); state != OK {
+		all = append(all, reading{name, readRTT, state, rtt, "answers after " + spanText(n.RTT)})
+	}
+	return all
+}
+
+// judgeReadings returns a finding for each kind of reading that is a problem, with the worst few nodes. If most clocks
+// differ from the queried agent's, it says that this agent's clock may be wrong.
+func (r Result) judgeReadings() []finding {
+	var bad []reading
+	clocks := 0 // those that were compared with the queried agent's
 	for _, n := range r.Status.Nodes {
-		value, known := m.of(n)
-		if !known || !r.counts(n) {
+		if !r.counts(n) {
 			continue
 		}
-		if n.Node.Name != r.Status.Agent {
-			compared++
+		bad = append(bad, filter(r.readings(n), func(a reading) bool { return a.state != OK })...)
+		if _, known := certainSkew(n); known && n.Node.Name != r.Status.Agent {
+			clocks++
 		}
-		if s := m.limits.state(value, 0); s != OK {
-			if s != state && worse(s, state) == s {
-				state, all = s, nil
+	}
+	slices.SortStableFunc(bad, func(a, b reading) int {
+		return cmp.Or(cmp.Compare(a.kind, b.kind), worstFirst(a.state, b.state), cmp.Compare(b.value, a.value))
+	})
+	return each(groupBy(bad, func(a reading) int { return a.kind }), func(same []reading) finding {
+		worst := each(same[:min(few, len(same))], func(a reading) string { return nodeName(a.node) + " " + a.text })
+		text := listText(worst, len(same)-len(worst))
+		if same[0].kind == readSkew {
+			if len(same) > 1 && 2*len(same) > clocks {
+				text = r.asked() + " may be wrong: " + text
 			}
-			if s == state {
-				all = append(all, reading{n, value})
-			}
+			text = "Clock of " + text
 		}
-	}
-	slices.SortStableFunc(all, func(a, b reading) int { return cmp.Compare(b.value, a.value) })
-	text = m.head
-	if m.head != "" && len(all) > 1 && 2*len(all) > compared {
-		text = m.head + r.asked() + " may be wrong: "
-	}
-	for i, a := range all {
-		if i == few {
-			return state, fmt.Sprintf("%s and %d more", text, len(all)-i)
-		}
-		text += []string{"", ", "}[min(i, 1)] + nodeName(a.node.Node.Name) + " " + m.text(a.node)
-	}
-	return state, text
+		return finding{state: same[0].state, text: text}
+	})
 }
 
 func skewText(n awa.NodeStatus) string {

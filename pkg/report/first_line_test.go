@@ -121,7 +121,7 @@ func TestHeadline(t *testing.T) {
 		{mixed, "critical=2", "WARNING - web2 unreachable…"},
 		{troubled(), quiet + "behind-warning=7 skew-warning=3600 rtt-warning=0.7 warning=", "OK - n2 offline…"},
 		{troubled(), quiet + "behind-warning=6 behind-critical=7", "WARNING - n5 lacks 7 changes. n2 offline…"},
-		{troubled(), quiet + "behind-warning=0 behind-critical=5", "CRITICAL - n5 lacks 7 changes. n2 offline…"},
+		{troubled(), quiet + "behind-warning=0 behind-critical=5", "CRITICAL - n5 lacks 7 changes, n6 lacks 2 changes. n2…"},
 		{troubled(), quiet + "skew-warning=5", "WARNING - Clock of n8 3600 s behind n1, n7 7.2 s ahead of n1. n2 offline…"},
 		{troubled(), quiet + "rtt-critical=0.699999", "CRITICAL - n9 answers after 700 ms. n2 offline…"},
 		{troubled(), quiet + "no-majority-state=unknown warning=0", "UNKNOWN - Node list read-only. n2 offline…"},

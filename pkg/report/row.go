@@ -87,9 +87,7 @@ func (r Result) whatIs(n awa.NodeStatus, usual string) (state State, why string)
 	var all []string
 	switch {
 	case n.Verdict == awa.Online:
-		state, all = r.measuredOf(n)
-		checked, failed := r.checksOf(n)
-		state, all = worse(state, checked), slices.Concat(failed, all, onlineNotes(n, usual))
+		state, all = r.notesOn(n, usual)
 	case n.Verdict == awa.Unjudged:
 		state, all = Unknown, []string{n.Error}
 	case n.Verdict == awa.Unreachable:
@@ -109,6 +107,33 @@ func (r Result) whatIs(n awa.NodeStatus, usual string) (state State, why string)
 		state = worse(state, c.state)
 	}
 	return state, clip(plain(strings.Join(all, ", ")), maxText)
+}
+
+// notesOn returns the state of an online node by its local checks and readings, and what is notable about it. If many
+// nodes fail the same check, they get the same note, so that they share a row.
+func (r Result) notesOn(n awa.NodeStatus, usual string) (state State, notes []string) {
+	for _, c := range n.Checks {
+		if c.State != awa.CheckOK {
+			state = worse(state, r.rules.checkState(c.State))
+			notes = append(notes, checkText(c, len(r.failing[failedCheck{c.Name, c.State}]) <= few))
+		}
+	}
+	for _, a := range r.readings(n) {
+		if a.kind == readSkew {
+			a.text = "clock " + a.text
+		}
+		state, notes = worse(state, a.state), append(notes, a.text)
+	}
+	switch version := versionOf(n); {
+	case n.Self != nil && n.Self.IsOriginal():
+		notes = append(notes, "original program")
+	case version != "" && version != usual:
+		notes = append(notes, "version "+version)
+	}
+	if n.Error != "" {
+		notes = append(notes, "it is the agent asked, and can't reach its own address: "+n.Failure())
+	}
+	return state, notes
 }
 
 // words is the key that groups rows by cause.
@@ -189,43 +214,6 @@ func (r Result) clock(at time.Time) string {
 		return "at " + local.Format("15:04")
 	}
 	return "on " + local.Format("2006-01-02 at 15:04")
-}
-
-// notableSkew is the smallest clock skew that is shown regardless of thresholds.
-const notableSkew = time.Second
-
-// measuredOf applies the thresholds to an online node's measurements, and describes the notable ones.
-func (r Result) measuredOf(n awa.NodeStatus) (state State, notable []string) {
-	skew, known := certainSkew(n)
-	state = worse(r.rules.Behind.state(float64(n.Behind), 0), r.rules.RTT.state(inSeconds(n.RTT), 0))
-	if n.Behind > 0 {
-		notable = append(notable, countText(n.Behind, "change")+" behind")
-	}
-	if known {
-		alarm := r.rules.Skew.state(inSeconds(skew), 0)
-		state = worse(state, alarm)
-		if alarm != OK || skew >= notableSkew {
-			notable = append(notable, "clock "+skewText(n)+" "+r.asked())
-		}
-	}
-	if r.rules.RTT.state(inSeconds(n.RTT), 0) != OK {
-		notable = append(notable, "answers late")
-	}
-	return state, notable
-}
-
-// onlineNotes returns further notes on an online node.
-func onlineNotes(n awa.NodeStatus, usual string) (all []string) {
-	switch version := versionOf(n); {
-	case n.Self != nil && n.Self.IsOriginal():
-		all = append(all, "original program")
-	case version != "" && version != usual:
-		all = append(all, "version "+version)
-	}
-	if n.Error != "" {
-		all = append(all, "it is the agent asked, and can't reach its own address: "+n.Failure())
-	}
-	return all
 }
 
 // maintenanceText says until when a node is under maintenance, and why: "maintenance until 19:00: new
