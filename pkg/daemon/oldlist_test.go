@@ -58,7 +58,7 @@ func TestOldList(t *testing.T) {
 		Data: fmt.Appendf(nil, `{"name":"x","host":"127.0.0.1","port":%q}`, port)})
 	self, err := c.Ping(0)
 	testaid.NoError(t, err)
-	const line = "AWA WARNING - Node list of n0 2 changes old (3 nodes online)"
+	const old = "the node list of n0 is 2 changes old, and x has a newer list"
 	check := func(path, want string) {
 		t.Helper()
 		c.Wait(path, func() error {
@@ -70,9 +70,9 @@ func TestOldList(t *testing.T) {
 	}
 	check("/check", "AWA OK - ")
 	ahead.Store(&awa.Self{Name: "x", UID: "x", Cluster: self.Cluster, History: self.History, State: id + 2})
-	check("/check", line)
-	check("/check?node=n1", "AWA WARNING - Node list of n0 2 changes old (n1 online, ")
-	awaitPage(t, c, 0, "/", "<h1>Node list of n0 2 changes old</h1>", "is 2 changes old, and x has")
+	check("/check", "AWA WARNING - "+old+" (3 nodes online)")
+	check("/check?node=n1", "AWA WARNING - "+old+" (n1 online, ")
+	awaitPage(t, c, 0, "/", "<h1>"+old+"</h1>", "is 2 changes old, and x has")
 	awaitPage(t, c, 0, "/metrics", `code="OLD_LIST"`)
 	if !strings.Contains(c.Summary(0), "; OLD_LIST: the node list of n0 is 2 changes old") {
 		t.Errorf("it says to systemd: %s", c.Summary(0))

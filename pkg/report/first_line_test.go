@@ -26,7 +26,7 @@ func TestHeadline(t *testing.T) {
 	full, disk := checked("disk", "critical", "DISK CRITICAL - 4% free"), web(3).ailing("web2", awa.DiskFull)
 	three := web(1).with(checked("a", "warning", "x"), 1).with(checked("b", "warning", ""), 1).
 		with(checked("c", "warning", "x"), 1)
-	old := web(3).ailing("web1", awa.OldList, "the node list of web1 is 2 changes old")
+	old := web(3).ailing("web1", awa.OldList, "the node list of web1 is 2 changes old: ask another agent")
 	aside := web(3).ailing("", awa.SetAside, "changes were saved")
 	stranger := web(3).ailing("", awa.OtherCluster, "10.0.0.9:1 belongs to another cluster")
 	mixed := web(9).with(unreachable(1), 2).with(otherKey, 3).with(silent, 4)
@@ -157,8 +157,8 @@ func TestHeadline(t *testing.T) {
 		{aside.ailing("web2", awa.DiskFull), "", "CRITICAL - Disk of web2 full. changes were saved (3 nodes online)"},
 		{stranger, "exclude=web3", "CRITICAL - 10.0.0.9:1 belongs to another cluster (2 nodes online)"},
 		{stranger, "node=web1", "OK - web1 online, 0.2 ms"},
-		{old, "node=web3", "WARNING - Node list of web1 2 changes old (web3 online…"},
-		{old.with(maintained, 1), "", "WARNING - Node list of web1 2 changes old (2 nodes online, 1 in maintenance)"},
+		{old, "node=web3", "WARNING - the node list of web1 is 2 changes old (web3 online…"},
+		{old.with(maintained, 1), "", "WARNING - the node list of web1 is 2 changes old (2 nodes online, 1 in maintenance)"},
 
 		// Local checks.
 		{web(2).with(checked("disk", "ok", "fine"), 1).with(full, 2), "", "CRITICAL - web2: disk 4% free (2 nodes online)"},

@@ -1,7 +1,6 @@
 package report
 
 import (
-	"regexp"
 	"slices"
 	"strings"
 
@@ -94,7 +93,8 @@ func countProblems(all []condition) int {
 // shown reports whether the condition appears without -vv.
 func (c condition) shown() bool { return c.state != OK || !c.Code.Quiet() }
 
-// phrases has a short description for each health code. %s is replaced by the agents' names.
+// phrases has a short description for each health code. %s is replaced by the agents' names. awa.OldList has none,
+// because only its own text says how old the list is.
 var phrases = map[awa.HealthCode]string{
 	awa.OtherCluster: "%s in another cluster",
 	awa.OtherHistory: "%s follows another node list",
@@ -108,7 +108,6 @@ var phrases = map[awa.HealthCode]string{
 	awa.NotReached:   "Others can't reach %s",
 	awa.NotNotified:  "%s can't send notifications",
 	awa.Unlisted:     "%s not on the node list",
-	awa.OldList:      "Node list of %s old",
 	awa.SetAside:     "Changes of %s saved to a file",
 	awa.OtherName:    "Server of %s renamed",
 	awa.LastMajority: "One more lost voter makes the node list read-only",
@@ -118,28 +117,17 @@ var phrases = map[awa.HealthCode]string{
 	awa.NoKey:        "%s has no key",
 }
 
-// phrase briefly describes a code and names all agents that have it. If the code is unknown, or its phrase needs an
+// phrase briefly describes a code and names all agents that have it. If the code has no phrase, or its phrase needs an
 // agent and there is none, it uses the start of the condition's text.
 func (r Result) phrase(c condition) string {
-	var agents []string
-	for _, other := range r.health {
-		if other.Code == c.Code && other.Agent != "" {
-			agents = append(agents, other.Agent)
-		}
-	}
+	same := filter(r.health, func(other condition) bool { return other.Code == c.Code && other.Agent != "" })
+	agents := each(same, func(other condition) string { return other.Agent })
 	text, known := phrases[c.Code]
 	if !known || len(agents) == 0 && strings.Contains(text, "%s") {
 		return clip(plain(strings.ReplaceAll(withoutAdvice(c.Text), string(c.Code), "a problem")), maxWhy)
 	}
-	text = strings.Replace(plain(text), "%s", joinNames(agents, maxNames), 1)
-	if found := changesOld.FindString(c.Text); c.Code == awa.OldList && len(agents) == 1 && found != "" {
-		text = strings.TrimSuffix(text, "old") + found
-	}
-	return text
+	return strings.Replace(plain(text), "%s", joinNames(agents, maxNames), 1)
 }
-
-// changesOld matches the list's age in the text of awa.OldList.
-var changesOld = regexp.MustCompile(`\b\d+ changes? old\b`)
 
 // text is the condition in one sentence.
 func (c condition) text() string { return c.head() + ": " + safe(c.Text) }

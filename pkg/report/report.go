@@ -7,7 +7,6 @@
 package report
 
 import (
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -167,21 +166,23 @@ type Result struct {
 	keyLead  int
 	findings []finding
 	sentence string // if not "", replaces the usual Text
-	// keyRefused is set if all Failures are key errors.
-	keyRefused bool
 }
+
+// unusedView is the error of an agent that answered, but whose view is not used. It follows the agent's name.
+type unusedView string
+
+func (why unusedView) Error() string { return string(why) + ", so its view is not used" }
 
 // ErrIsolated means that an agent's view was not used, because it reaches no other agent while another queried agent
 // does.
-var ErrIsolated = errors.New("reaches no other agent, so its view is not used")
+var ErrIsolated error = unusedView("reaches no other agent")
 
 // ErrDoubtful means that another queried agent's view was preferred, because this agent is alone on its list, is not on
 // it, or has a different list than the cluster.
-var ErrDoubtful = errors.New("is alone on its list, not on it, or has another list than the cluster, so its view is " +
-	"not used")
+var ErrDoubtful error = unusedView("is alone on its list, not on it, or has another list than the cluster")
 
 // ErrOldList means that an agent's view was not used, because another queried agent has a newer node list.
-var ErrOldList = errors.New("has an old node list, so its view is not used")
+var ErrOldList error = unusedView("has an old node list")
 
 // Evaluate applies the rules to the selected nodes of a status. The result is Unknown if no node is selected, or if a
 // named node is not on the list. Voters are not judged if nodes are selected by name.
@@ -283,7 +284,8 @@ func NoAnswer(failures []Failure, state State, now time.Time) Result {
 
 // KeyRefused returns the Unknown result for a check whose key no agent accepts.
 func KeyRefused(failures []Failure, now time.Time) Result {
-	return Result{State: Unknown, Failures: failures, at: now, keyRefused: true}
+	return Result{State: Unknown, Failures: failures, at: now,
+		sentence: "no agent accepts the key: " + failuresText(failures)}
 }
 
 // NoKey returns the Unknown result for a check that has no key although the agents require one.

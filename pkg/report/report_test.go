@@ -110,6 +110,7 @@ func TestResult_isolated(t *testing.T) {
 		{after(report.ErrIsolated, alone), cutOff + ", and neither does 10.0.0.9:25483: check the network of both"},
 		{after(late, alone), note + ", and the others that were asked do not answer" + advice},
 		{after(report.ErrDoubtful, alone), note + ", and 10.0.0.9:25483 is alone on its list…" + advice},
+		{after(report.ErrOldList, alone), note + ", and 10.0.0.9:25483 has an old node list" + advice},
 		{refused, noNote},
 		{after(late, refused), noNote},
 		{after(report.ErrIsolated, refused), noNote},

@@ -42,8 +42,10 @@ func (r Result) text(room int) string {
 	switch {
 	case r.sentence != "":
 		return clip(r.clusterPrefix()+plain(r.sentence), room)
+	case r.Status == nil && len(r.Failures) == 0:
+		return "no agent was asked"
 	case r.Status == nil:
-		return clip(r.failuresText(), room)
+		return clip("no status: agent "+failuresText(r.Failures), room)
 	}
 	var parts []string
 	total := r.howMany()
@@ -58,11 +60,11 @@ func (r Result) text(room int) string {
 			total = ""
 		}
 	}
-	parts = append(parts, r.viewsLeftOut()...)
-	if r.unconfirmed() {
-		if text := r.mayBeCutOff(); text != "" && r.ownFault() == "" {
-			parts = append(parts, text)
-		}
+	if text := r.viewLeftOut(); text != "" && !r.Status.Isolated { // an isolated agent's view was not preferred
+		parts = append(parts, text)
+	}
+	if text := r.mayBeCutOff(); text != "" && r.unconfirmed() && r.ownFault() == "" {
+		parts = append(parts, text)
 	}
 	if total != "" {
 		total = " (" + unbracketed.Replace(total) + ")"
@@ -119,35 +121,28 @@ func (r Result) viewText() string {
 	if fault := r.ownFault(); fault != "" {
 		return fault
 	}
-	agent := r.asked()
-	switch also := r.failedWith(ErrIsolated); {
+	alone := r.asked() + " reaches no other agent"
+	switch also, other := r.alsoIsolated(), r.viewLeftOut(); {
 	case !r.unanswered:
 		return ""
 	case also != "":
-		return agent + " reaches no other agent, and neither does " + also + ": check the network of both"
-	case r.failedWith(ErrDoubtful) != "":
-		return agent + " reaches no other agent, and " + r.failedWith(ErrDoubtful) + doubtful
+		return alone + ", and neither does " + also + ": check the network of both"
+	case other != "":
+		return alone + ", and " + other
 	case len(r.Failures) > 0:
-		return agent + " reaches no other agent, and the others that were asked do not answer"
+		return alone + ", and the others that were asked do not answer"
 	}
-	return agent + " reaches no other agent: ask a second agent (-H), and if that answers, check the network of " +
-		agent
+	return alone + ": ask a second agent (-H), and if that answers, check the network of " + r.asked()
 }
 
-// viewsLeftOut says which agent was asked first, and why its view is not used.
-func (r Result) viewsLeftOut() []string {
+// viewLeftOut names the first agent whose view is not used, and says why. It returns "" if there is none.
+func (r Result) viewLeftOut() string {
 	for _, f := range r.Failures {
-		agent := safe(f.Agent)
-		switch {
-		case errors.Is(f.Err, ErrIsolated) && !r.Status.Isolated:
-			return []string{agent + " reaches no other agent"}
-		case errors.Is(f.Err, ErrDoubtful) && !r.unanswered:
-			return []string{agent + doubtful}
-		case errors.Is(f.Err, ErrOldList):
-			return []string{agent + " has an old node list"}
+		if why, ok := errors.AsType[unusedView](f.Err); ok {
+			return safe(f.Agent) + " " + string(why)
 		}
 	}
-	return nil
+	return ""
 }
 
 // asked returns the name of the queried agent, whose view the result shows.
@@ -174,16 +169,13 @@ func unresolved(n awa.NodeStatus) bool {
 	return n.Verdict == awa.Offline && n.Stage == awa.StageResolve && n.Asked+n.Told == 0
 }
 
-// doubtful follows an agent's name to explain ErrDoubtful.
-const doubtful = " is alone on its list, not on it, or has a different list"
-
 // unconfirmed reports whether the nodes may be silent only to the queried agent: the check has no failures from other
 // agents, or another agent answered and is cut off too.
-func (r Result) unconfirmed() bool { return len(r.Failures) == 0 || r.failedWith(ErrIsolated) != "" }
+func (r Result) unconfirmed() bool { return len(r.Failures) == 0 || r.alsoIsolated() != "" }
 
-// failedWith returns the address of the first agent whose view was not used for that reason, "" for none.
-func (r Result) failedWith(why error) string {
-	i := slices.IndexFunc(r.Failures, func(f Failure) bool { return errors.Is(f.Err, why) })
+// alsoIsolated returns the address of another queried agent that reaches no other agent, or "".
+func (r Result) alsoIsolated() string {
+	i := slices.IndexFunc(r.Failures, func(f Failure) bool { return errors.Is(f.Err, ErrIsolated) })
 	if i < 0 {
 		return ""
 	}
@@ -205,23 +197,14 @@ func (r Result) nodeText(n awa.NodeStatus) string {
 	return text
 }
 
-// failuresText names the agents that gave no status: "no status: agent web1:25483 refuses connections".
-func (r Result) failuresText() string {
-	text := "no status: agent "
-	switch {
-	case len(r.Failures) == 0:
-		return "no agent was asked"
-	case r.keyRefused:
-		text = "no agent accepts the key: "
-	}
-	for i, f := range r.Failures {
-		agent, why := safe(f.Agent), ": "+clip(brief(f.Err.Error()), maxOnlyWhy/len(r.Failures)+maxWhy)
-		if why == ": "+string(awa.StageConnect)+": "+awa.Refused {
-			why = " refuses connections"
+// failuresText names the agents that gave no status: "web1:25483 refuses connections".
+func failuresText(all []Failure) string {
+	return strings.Join(each(all, func(f Failure) string {
+		if f.Err.Error() == string(awa.StageConnect)+": "+awa.Refused {
+			return safe(f.Agent) + " refuses connections"
 		}
-		text += []string{"", ", "}[min(i, 1)] + agent + why
-	}
-	return text
+		return safe(f.Agent) + ": " + clip(brief(f.Err.Error()), maxOnlyWhy/len(all)+maxWhy)
+	}), ", ")
 }
 
 // countText returns "1 node" or "3 nodes".

@@ -98,7 +98,8 @@ func TestJoinNames(t *testing.T) {
 // A code that has no phrase would have its whole text in the sentence.
 func TestPhrases(t *testing.T) {
 	for _, code := range awa.HealthCodes() {
-		if text := code.Of("n2"); phrases[code] == "" || !strings.Contains(text, "n2") || strings.Contains(text, "%!") {
+		if text := code.Of("n2"); (phrases[code] == "") != (code == awa.OldList) ||
+			!strings.Contains(text, "n2") || strings.Contains(text, "%!") {
 			t.Errorf("%s has the phrase %q and the text %q", code, phrases[code], text)
 		}
 	}

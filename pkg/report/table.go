@@ -75,7 +75,7 @@ func (r Result) belowTable(o Options) []string {
 	}
 	for _, f := range r.Failures {
 		why := "gave no status: " + clip(plain(f.Err.Error()), maxText)
-		if errors.Is(f.Err, ErrIsolated) || errors.Is(f.Err, ErrDoubtful) || errors.Is(f.Err, ErrOldList) {
+		if _, answered := errors.AsType[unusedView](f.Err); answered {
 			why = f.Err.Error()
 		}
 		t.say("", safe(f.Agent)+" "+why)
