@@ -3,6 +3,7 @@ package report
 import (
 	"strings"
 	"unicode"
+	"unicode/utf8"
 
 	"golang.org/x/text/width"
 )
@@ -121,58 +122,34 @@ func Cut(s string, columns int) string {
 	if columns < 1 {
 		return ""
 	}
-	n := 0
+	return strings.TrimRight(s[:fitting(s, columns-1)], " ,(") + mark
+}
+
+// fitting returns the length in bytes of the longest start of s that fits into columns.
+func fitting(s string, columns int) int {
 	for i, r := range s {
-		if n += runeWidth(r); n > columns-1 {
-			return strings.TrimRight(s[:i], " ,(") + mark
+		if columns -= runeWidth(r); columns < 0 {
+			return i
 		}
 	}
-	return s
+	return len(s)
 }
 
-// fold wraps s at spaces to the terminal width, and indents continuation lines. If terminal is 0, it doesn't wrap.
-func fold(s string, terminal int) string {
-	if terminal == 0 || displayWidth(s) <= terminal {
-		return s
-	}
-	var words []string
-	for _, word := range strings.Split(s, " ") {
-		words = append(words, split(word, max(1, terminal-len(gap)))...)
-	}
-	return foldAt(words, " ", gap, terminal)
-}
-
-// split breaks a word into parts that are at most columns wide.
-func split(word string, columns int) (parts []string) {
-	from, at := 0, 0
-	for i, r := range word {
-		if w := runeWidth(r); at+w > columns && i > from {
-			parts = append(parts, word[from:i])
-			from, at = i, w
-		} else {
-			at += w
+// fold wraps s at spaces to the terminal width, and indents continuation lines. It breaks only words that are wider
+// than a line. If terminal is 0, it doesn't wrap.
+func fold(s string, terminal int) (lines []string) {
+	for indent := ""; s != ""; indent = gap {
+		end := len(s)
+		if terminal > 0 {
+			_, first := utf8.DecodeRuneInString(s)
+			end = max(first, fitting(s, terminal-len(indent)))
 		}
-	}
-	return append(parts, word[from:])
-}
-
-// foldAt joins parts into lines that fit into a terminal.
-func foldAt(parts []string, joint, indent string, terminal int) string {
-	var b strings.Builder
-	at := 0
-	for i, part := range parts {
-		w := displayWidth(part)
-		switch {
-		case i == 0:
-		case terminal > 0 && at+len(joint)+w > terminal:
-			b.WriteString("\n" + indent)
-			at = len(indent)
-		default:
-			b.WriteString(joint)
-			at += displayWidth(joint)
+		if end < len(s) {
+			if blank := strings.LastIndex(s[:end+1], " "); blank > 0 {
+				end = blank
+			}
 		}
-		b.WriteString(part)
-		at += w
+		lines, s = append(lines, indent+s[:end]), strings.TrimLeft(s[end:], " ")
 	}
-	return b.String()
+	return lines
 }

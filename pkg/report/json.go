@@ -1,7 +1,6 @@
 package report
 
 import (
-	"bytes"
 	"io"
 	"time"
 
@@ -129,14 +128,9 @@ func JSON(w io.Writer, r Result) error {
 			o.SkewMaxS = new(r.Maxima.Skew.Seconds())
 		}
 	}
-	var b bytes.Buffer
-	e := json.NewEncoder(&b)
+	e := json.NewEncoder(w)
 	e.SetEscapeHTML(false)
-	if err := e.Encode(o); err != nil {
-		return err
-	}
-	_, err := w.Write(b.Bytes())
-	return err
+	return e.Encode(o)
 }
 
 func (r Result) objectNodes() []objectNode {

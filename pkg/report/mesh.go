@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"io"
 	"slices"
-	"strings"
 
 	"are-we-alive/pkg/awa"
 )
@@ -124,15 +123,14 @@ func Mesh(w io.Writer, r Result, _ Options) error {
 		return nil
 	}
 	m := r.mesh()
-	var b strings.Builder
 	how := "they see all nodes alike"
 	if len(m.Rows) > 0 {
 		how = "they do not see all nodes alike"
 	}
-	fmt.Fprintf(&b, "Views of %s: %s\n", countText(m.Agents, "agent"), how)
+	lines := []string{"Views of " + countText(m.Agents, "agent") + ": " + how}
 	if len(m.Nobody) > 0 {
 		const head = "no agent sees "
-		b.WriteString(head + joinNames(m.Nobody, meshWidth-len(head)) + "\n")
+		lines = append(lines, head+joinNames(m.Nobody, meshWidth-len(head)))
 	}
 	for _, row := range m.Rows {
 		verb := " does not see "
@@ -140,10 +138,9 @@ func Mesh(w io.Writer, r Result, _ Options) error {
 			verb = " do not see "
 		}
 		agents := joinNames(row.Agents, meshWidth/2-len(verb))
-		b.WriteString(agents + verb + joinNames(row.Blind, meshWidth-len(agents)-len(verb)) + "\n")
+		lines = append(lines, agents+verb+joinNames(row.Blind, meshWidth-len(agents)-len(verb)))
 	}
-	_, err := io.WriteString(w, b.String())
-	return err
+	return writeLines(w, lines)
 }
 
 // Differs reports whether the agents that answered disagree about any node.
@@ -156,12 +153,12 @@ func (r Result) cutOff() string {
 		return ""
 	}
 	m := r.mesh()
-	for _, few := range m.Rows {
-		nodes := filter(r.all, func(n awa.NodeStatus) bool { return slices.Contains(few.Agents, n.Node.Name) })
+	for _, group := range m.Rows {
+		nodes := filter(r.all, func(n awa.NodeStatus) bool { return slices.Contains(group.Agents, n.Node.Name) })
 		who := cmp.Or(r.labelOf(nodes), namesText(nodes, maxNames))
-		switch many := m.Agents - 1 - len(few.Agents); {
-		case many <= len(few.Agents) || !slices.ContainsFunc(m.Rows, func(row meshRow) bool {
-			return len(row.Agents) == many && slices.Equal(row.Blind, few.Agents) && slices.Equal(row.Agents, few.Blind)
+		switch many := m.Agents - 1 - len(group.Agents); {
+		case many <= len(group.Agents) || !slices.ContainsFunc(m.Rows, func(row meshRow) bool {
+			return len(row.Agents) == many && slices.Equal(row.Blind, group.Agents) && slices.Equal(row.Agents, group.Blind)
 		}):
 		case len(nodes) == 1:
 			return who + " is cut off: only " + r.asked() + " sees it"
@@ -179,11 +176,8 @@ func (r Result) mayBeCutOff() string {
 	if r.unanswered {
 		return r.asked() + " may be cut off"
 	}
-	if slices.ContainsFunc(r.all, answers) {
-		return ""
-	}
-	silent := filter(r.all, func(n awa.NodeStatus) bool { return r.problem(n) && n.Verdict == awa.Offline })
-	if 2*len(silent) <= len(r.all) {
+	silent := count(r.all, func(n awa.NodeStatus) bool { return r.problem(n) && n.Verdict == awa.Offline })
+	if 2*silent <= len(r.all) || slices.ContainsFunc(r.all, answers) {
 		return ""
 	}
 	online := filter(r.all, func(n awa.NodeStatus) bool { return n.Verdict == awa.Online })

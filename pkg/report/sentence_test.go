@@ -115,12 +115,12 @@ func TestFold(t *testing.T) {
 		"no terminal":                  {"aaa bbb", 0, "aaa bbb"},
 		"at a blank":                   {"aaa bbb", 6, "aaa\n  bbb"},
 		"a word as wide as a line":     {"abcdefgh", 8, "abcdefgh"},
-		"a wider word":                 {"abcdefghi", 8, "abcdef\n  ghi"},
+		"a wider word":                 {"abcdefghi", 8, "abcdefgh\n  i"},
 		"characters wider than a line": {"データ", 2, "デ\n  ー\n  タ"},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
-			if got := fold(test.in, test.terminal); got != test.want {
+			if got := strings.Join(fold(test.in, test.terminal), "\n"); got != test.want {
 				t.Errorf("%q in %d columns is %q, want %q", test.in, test.terminal, got, test.want)
 			}
 		})

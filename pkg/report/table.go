@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math"
 	"slices"
 	"strings"
 	"time"
@@ -60,8 +61,7 @@ func Table(w io.Writer, r Result, o Options) error {
 		t.rows(rows, below)
 		t.lines = append(t.lines, below...)
 	}
-	_, err := io.WriteString(w, strings.Join(t.lines, "\n")+"\n")
-	return err
+	return writeLines(w, t.lines)
 }
 
 // problems is how many nodes are not online, and not under maintenance.
@@ -84,24 +84,27 @@ func (r Result) belowTable(o Options) []string {
 	if r.Took > 0 {
 		asked += ", " + sinceText(r.Took) + " ago"
 	}
-	facts := append(r.facts(), asked)
-	for i := range facts {
-		facts[i] = t.cut(facts[i], o.Width-len(gap))
-	}
-	t.line(foldAt(facts, " · ", gap, o.Width))
+	t.say("", strings.Join(append(r.facts(), asked), " · "))
 	return t.lines
 }
 
 // Notes writes a line for each health code that needs no action.
 func Notes(w io.Writer, r Result, o Options) error {
+	t := table{o: o}
 	for _, c := range r.health {
 		if !c.shown() && c.Code != awa.Isolated { // the table already reports Isolated
-			if _, err := fmt.Fprintln(w, fold(c.text(), o.Width)); err != nil {
-				return err
-			}
+			t.say("", c.text())
 		}
 	}
-	return nil
+	return writeLines(w, t.lines)
+}
+
+// writeLines writes lines, each with its line break, in one call.
+func writeLines(w io.Writer, lines []string) (err error) {
+	if len(lines) > 0 {
+		_, err = io.WriteString(w, strings.Join(lines, "\n")+"\n")
+	}
+	return err
 }
 
 // table collects a table's output lines.
@@ -110,22 +113,14 @@ type table struct {
 	lines []string
 }
 
-// line adds lines as they are.
-func (t *table) line(s string) { t.lines = append(t.lines, strings.Split(s, "\n")...) }
+// line adds a line as it is.
+func (t *table) line(s string) { t.lines = append(t.lines, s) }
 
 // say adds a sentence.
 func (t *table) say(color, s string) {
-	for _, line := range strings.Split(fold(s, t.o.Width), "\n") {
+	for _, line := range fold(s, t.o.Width) {
 		t.line(t.paint(color, line))
 	}
-}
-
-// cut shortens a text on a terminal.
-func (t *table) cut(s string, columns int) string {
-	if t.o.Width == 0 {
-		return s
-	}
-	return Cut(s, max(1, columns))
 }
 
 // paint colors s if Options.Color is set.
@@ -194,10 +189,9 @@ func (t *table) rows(rows []Row, below []string) {
 		return
 	}
 	shown := rows[:t.room(len(rows), below)]
-	var all []cells
-	for _, row := range shown {
-		all = append(all, cells{row.Name, row.Status, row.Since, row.RTT, row.Addr, row.Labels, row.Why})
-	}
+	all := each(shown, func(row Row) cells {
+		return cells{row.Name, row.Status, row.Since, row.RTT, row.Addr, row.Labels, row.Why}
+	})
 	gutter, width := "", t.o.Width
 	if t.o.Changed != nil {
 		gutter, width = gap, max(1, width-len(gap))
@@ -214,7 +208,7 @@ func (t *table) rows(rows []Row, below []string) {
 		t.line(mark + t.cells(all[i], w, statusColor(row)))
 	}
 	if len(shown) < len(rows) {
-		t.lines = append(t.lines, t.paint(bright, t.cut(t.leftOut(rows[len(shown):]), t.o.Width)))
+		t.line(t.paint(bright, Cut(t.leftOut(rows[len(shown):]), cmp.Or(t.o.Width, math.MaxInt))))
 	}
 }
 
@@ -267,10 +261,5 @@ func (t *table) leftOut(rows []Row) string {
 // Names writes the names of the nodes, one a line, as Result.Rows has them. A result without
 // nodes writes nothing.
 func Names(w io.Writer, r Result, o Options) error {
-	var b strings.Builder
-	for _, row := range r.Rows(o.Order, o.Problems) {
-		b.WriteString(row.Name + "\n")
-	}
-	_, err := io.WriteString(w, b.String())
-	return err
+	return writeLines(w, each(r.Rows(o.Order, o.Problems), func(row Row) string { return row.Name }))
 }
