@@ -78,13 +78,8 @@ func (r Result) Title() string {
 	if away := slices.DeleteFunc(r.Rows(DefaultOrder(), true), Row.online); len(away) > 0 {
 		return r.awayTitle(away)
 	}
-	if i := slices.IndexFunc(r.health, func(c condition) bool { return c.state != OK }); i >= 0 {
-		return r.phrase(r.health[i])
-	}
-	for _, f := range r.findings {
-		if f.state != OK {
-			return f.text
-		}
+	if len(r.findings) > 0 && r.findings[0].state != OK {
+		return r.findings[0].text
 	}
 	switch c := r.Counts; {
 	case c.Online < c.All():

@@ -17,17 +17,16 @@ type finding struct {
 }
 
 // judge collects the findings, worst first, and sets the overall state. Within a state, dead nodes come first, then
-// unreachable nodes, then other problems.
-func (r *Result) judge() {
+// unreachable nodes, then other problems. problems has the problem nodes by their status.
+func (r *Result) judge(problems map[string][]awa.NodeStatus) {
 	add := func(state State, text string, counts bool) {
 		r.State = worse(r.State, state)
 		if !slices.ContainsFunc(r.findings, func(f finding) bool { return f.text == text }) {
 			r.findings = append(r.findings, finding{state, text, counts})
 		}
 	}
-	problems := filter(r.Status.Nodes, r.problem)
 	nodes := func(status, word string, state State) {
-		if found := filter(problems, func(n awa.NodeStatus) bool { return r.statusOf(n) == status }); len(found) > 0 {
+		if found := problems[status]; len(found) > 0 {
 			text, counts := r.nodesText(word, found)
 			add(state, text, counts)
 		}

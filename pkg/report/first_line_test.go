@@ -191,7 +191,7 @@ func TestResult_Title(t *testing.T) {
 		"2 nodes in maintenance":              web(2).with(maintained, 1, 2),
 		"2 of 3 online":                       web(3).with(stopped(awa.StopService, 0), 2),
 		"web1: a critical":                    web(1).with(checked("a", "critical", ""), 1),
-		"Disk of web1 full":                   web(1).with(checked("a", "critical", ""), 1).ailing("web1", awa.DiskFull),
+		"Disk of web1 full":                   web(1).with(checked("a", "warning", ""), 1).ailing("web1", awa.DiskFull),
 	} {
 		matches(t, judge(t, st, "stopped-state=ok").Title(), want)
 	}

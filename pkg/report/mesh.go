@@ -154,18 +154,20 @@ func (r Result) cutOff() string {
 	}
 	m := r.mesh()
 	for _, group := range m.Rows {
+		others := m.Agents - 1 - len(group.Agents)
+		mirrors := func(row meshRow) bool {
+			return len(row.Agents) == others && slices.Equal(row.Blind, group.Agents) && slices.Equal(row.Agents, group.Blind)
+		}
+		if others <= len(group.Agents) || !slices.ContainsFunc(m.Rows, mirrors) {
+			continue
+		}
 		nodes := filter(r.all, func(n awa.NodeStatus) bool { return slices.Contains(group.Agents, n.Node.Name) })
 		who := cmp.Or(r.labelOf(nodes), namesText(nodes, maxNames))
-		switch many := m.Agents - 1 - len(group.Agents); {
-		case many <= len(group.Agents) || !slices.ContainsFunc(m.Rows, func(row meshRow) bool {
-			return len(row.Agents) == many && slices.Equal(row.Blind, group.Agents) && slices.Equal(row.Agents, group.Blind)
-		}):
-		case len(nodes) == 1:
+		if len(nodes) == 1 {
 			return who + " is cut off: only " + r.asked() + " sees it"
-		default:
-			return fmt.Sprintf("%s is cut off: its %d nodes see each other, of the others only %s sees them", who, len(nodes),
-				r.asked())
 		}
+		return fmt.Sprintf("%s is cut off: its %d nodes see each other, of the others only %s sees them", who, len(nodes),
+			r.asked())
 	}
 	return ""
 }

@@ -200,8 +200,7 @@ func Evaluate(st awa.ClusterStatus, sel Selection, rules Rules, now time.Time) R
 		return r
 	}
 	r.health = r.conditions(st.Nodes, st.Health)
-	r.countNodes()
-	r.judge()
+	r.judge(r.countNodes())
 	return r
 }
 
@@ -231,30 +230,42 @@ func indexOf(nodes []awa.NodeStatus, name string) int {
 	return slices.IndexFunc(nodes, func(n awa.NodeStatus) bool { return strings.EqualFold(n.Node.Name, name) })
 }
 
-// countNodes fills in Counts and Maxima.
-func (r *Result) countNodes() {
+// statusOf returns a node's status in one word, and how serious that status is by itself. A node that is overdue after a
+// restart or reboot is not "Stopped", because its absence is unintended.
+func (r Result) statusOf(n awa.NodeStatus) (string, State) {
+	switch {
+	case n.Verdict == awa.Online:
+		return "Online", OK
+	case n.Verdict == awa.Unreachable:
+		return "Unreachable", Warning
+	case n.Verdict == awa.Mismatch:
+		return "Mismatch", Critical
+	case n.Verdict == awa.Unjudged:
+		return "Not asked", Unknown
+	case r.rules.Stopped != nil && n.Verdict == awa.Offline && n.Goodbye != nil && !n.Goodbye.Overdue(r.sweptAt()):
+		return "Stopped", *r.rules.Stopped
+	}
+	return "Offline", Critical
+}
+
+// countNodes fills in Counts and Maxima. It returns the problem nodes by their status.
+func (r *Result) countNodes() map[string][]awa.NodeStatus {
+	c, problems := &r.Counts, map[string][]awa.NodeStatus{}
 	for _, n := range r.Status.Nodes {
-		if n.Node.InMaintenance(r.at) {
-			r.Counts.Maintenance++
-			continue
-		}
-		r.Counts.Nodes++
-		switch {
-		case n.Verdict == awa.Online:
-			r.Counts.Online++
+		switch status, _ := r.statusOf(n); {
+		case r.problem(n):
+			problems[status] = append(problems[status], n)
+		case r.counts(n):
+			c.Online++
 			r.Maxima.add(n)
-		case r.stopped(n):
-			r.Counts.Stopped++
-		case n.Verdict == awa.Unreachable:
-			r.Counts.Unreachable++
-		case n.Verdict == awa.Mismatch:
-			r.Counts.Mismatch++
-		case n.Verdict == awa.Unjudged:
-			r.Counts.Unjudged++
 		default:
-			r.Counts.Offline++
+			c.Maintenance++
 		}
 	}
+	c.Nodes = len(r.Status.Nodes) - c.Maintenance
+	c.Offline, c.Mismatch, c.Stopped = len(problems["Offline"]), len(problems["Mismatch"]), len(problems["Stopped"])
+	c.Unreachable, c.Unjudged = len(problems["Unreachable"]), len(problems["Not asked"])
+	return problems
 }
 
 // add updates the maxima with an online node.
@@ -305,12 +316,6 @@ func NoResult(sentence string, now time.Time) Result {
 // counts reports whether a node's numbers count in Maxima.
 func (r Result) counts(n awa.NodeStatus) bool {
 	return n.Verdict == awa.Online && !n.Node.InMaintenance(r.at)
-}
-
-// stopped reports whether a node counts as stopped instead of offline. A node that is overdue after a restart or reboot
-// does not, because its absence is unintended.
-func (r Result) stopped(n awa.NodeStatus) bool {
-	return r.rules.Stopped != nil && n.Verdict == awa.Offline && n.Goodbye != nil && !n.Goodbye.Overdue(r.sweptAt())
 }
 
 // problem reports whether a node is neither online nor under maintenance.

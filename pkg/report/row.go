@@ -49,64 +49,37 @@ func (r Result) Rows(order Order, problems bool) []Row {
 	return rows
 }
 
-// row formats a node, including its agent's health codes.
+// row formats a node, including its agent's health codes. usual is the most common agent version.
 func (r Result) row(n awa.NodeStatus, usual string) Row {
-	row := Row{NodeStatus: n, Name: nodeName(n.Node.Name), Status: r.statusOf(n), Labels: labelsText(n.Node.Labels),
+	row := Row{NodeStatus: n, Name: nodeName(n.Node.Name), Since: r.ago(n.Since), Labels: labelsText(n.Node.Labels),
 		Addr: safe(n.Node.Addr()), of: []awa.NodeStatus{n}}
-	row.Since = r.ago(n.Since)
-	if n.Verdict == awa.Online && n.Told == 0 {
-		row.RTT = shortSpan(n.RTT)
-	}
-	row.State, row.Why = r.whatIs(n, usual)
-	if n.Node.InMaintenance(r.at) {
-		row.State = OK
-		row.Why = strings.TrimSuffix(r.maintenanceText(n.Node)+", "+row.Why, ", ")
-	}
-	return row
-}
-
-// statusOf is a verdict in one word.
-func (r Result) statusOf(n awa.NodeStatus) string {
-	switch {
-	case n.Verdict == awa.Online:
-		return "Online"
-	case n.Verdict == awa.Unreachable:
-		return "Unreachable"
-	case n.Verdict == awa.Mismatch:
-		return "Mismatch"
-	case n.Verdict == awa.Unjudged:
-		return "Not asked"
-	case r.stopped(n):
-		return "Stopped"
-	}
-	return "Offline"
-}
-
-// whatIs returns a node's severity, ignoring maintenance, and its Why text. usual is the most common agent version.
-func (r Result) whatIs(n awa.NodeStatus, usual string) (state State, why string) {
-	var all []string
-	switch {
-	case n.Verdict == awa.Online:
-		state, all = r.notesOn(n, usual)
-	case n.Verdict == awa.Unjudged:
-		state, all = Unknown, []string{n.Error}
-	case n.Verdict == awa.Unreachable:
-		state, all = Warning, []string{r.causeOf(n).text}
-	case r.stopped(n):
-		state, all = *r.rules.Stopped, []string{r.causeOf(n).text}
+	row.Status, row.State = r.statusOf(n)
+	var why []string
+	switch n.Verdict {
+	case awa.Online:
+		row.State, why = r.notesOn(n, usual)
+		if n.Told == 0 {
+			row.RTT = shortSpan(n.RTT)
+		}
+	case awa.Unjudged:
+		why = []string{n.Error}
 	default:
-		state, all = Critical, []string{r.causeOf(n).text}
+		why = []string{r.causeOf(n).text}
 	}
 	if n.Flapping > 0 {
-		all = append(all, flappingText(n))
+		why = append(why, flappingText(n))
 	}
 	for _, c := range r.healthOf(n) {
 		if c.shown() {
-			all = append(all, string(c.Code))
+			why = append(why, string(c.Code))
 		}
-		state = worse(state, c.state)
+		row.State = worse(row.State, c.state)
 	}
-	return state, clip(plain(strings.Join(all, ", ")), maxText)
+	row.Why = clip(plain(strings.Join(why, ", ")), maxText)
+	if n.Node.InMaintenance(r.at) {
+		row.State, row.Why = OK, strings.TrimSuffix(r.maintenanceText(n.Node)+", "+row.Why, ", ")
+	}
+	return row
 }
 
 // notesOn returns the state of an online node by its local checks and readings, and what is notable about it. If many

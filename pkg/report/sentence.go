@@ -187,7 +187,8 @@ func (r Result) nodeText(n awa.NodeStatus) string {
 	if r.problem(n) {
 		return ""
 	}
-	text := nodeName(n.Node.Name) + " " + strings.ToLower(r.statusOf(n))
+	status, _ := r.statusOf(n)
+	text := nodeName(n.Node.Name) + " " + strings.ToLower(status)
 	if n.Verdict == awa.Online {
 		text += ", " + spanText(n.RTT)
 	}
