@@ -43,7 +43,7 @@ func (r Result) adviceOn(n awa.NodeStatus) string {
 
 // Cause describes a problem that some nodes share. All its texts are sanitized; see plain.
 type Cause struct {
-	State  State
+	State  State     // Critical only if the nodes are down
 	Nodes  string    // "app013-app024"
 	Common string    // a label that exactly these nodes have, or ""
 	Status string    // "Offline"
@@ -60,9 +60,12 @@ func (r Result) Causes() (all []Cause) {
 	}
 	for _, same := range groupBy(r.Rows(DefaultOrder(), true), Row.words) {
 		row := r.joined(same)
-		c := Cause{State: row.State, Nodes: row.Name, Common: r.labelOf(row.of), Status: row.Status, For: row.Since,
-			Since: slices.MinFunc(row.of, bySince).Since, Why: row.Why, Do: safe(r.adviceOn(row.NodeStatus))}
-		all = append(all, c)
+		if row.online() {
+			row.State = Warning
+		}
+		all = append(all, Cause{State: row.State, Nodes: row.Name, Common: r.labelOf(row.of), Status: row.Status,
+			For: row.Since, Since: slices.MinFunc(row.of, bySince).Since, Why: row.Why,
+			Do: safe(r.adviceOn(row.NodeStatus))})
 	}
 	return all
 }

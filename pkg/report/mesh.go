@@ -156,7 +156,8 @@ func (r Result) cutOff() string {
 	for _, group := range m.Rows {
 		others := m.Agents - 1 - len(group.Agents)
 		mirrors := func(row meshRow) bool {
-			return len(row.Agents) == others && slices.Equal(row.Blind, group.Agents) && slices.Equal(row.Agents, group.Blind)
+			return len(row.Agents) == others && slices.Equal(row.Blind, group.Agents) &&
+				slices.Equal(row.Agents, group.Blind)
 		}
 		if others <= len(group.Agents) || !slices.ContainsFunc(m.Rows, mirrors) {
 			continue

@@ -10,6 +10,7 @@ import (
 	"are-we-alive/pkg/api/server"
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/events"
+	"are-we-alive/pkg/report"
 	"are-we-alive/pkg/web/page"
 )
 
@@ -91,7 +92,7 @@ func (v *views) data(s viewSettings) (page.Data, error) {
 		d.Refresh = 0
 	}
 	if err := a.Ready(); err != nil {
-		d.Severity, d.Title = page.Unknown, err.Error()
+		d.Severity, d.Title = report.Unknown, err.Error()
 		return d, nil
 	}
 	status := a.Last()
@@ -102,9 +103,9 @@ func (v *views) data(s viewSettings) (page.Data, error) {
 	if err != nil {
 		return d, err
 	}
-	full, err := pageData(status, v.recent, now, now.Sub(status.SweptAt) > staleAfter(a.Watch))
+	full := pageData(status, v.recent, now, now.Sub(status.SweptAt) > staleAfter(a.Watch))
 	full.Agent, full.All, full.Refresh, full.Edits = d.Agent, d.All, d.Refresh, edits
-	return full, err
+	return full, nil
 }
 
 // readRecent reloads the last day's events if the cached copy has expired. The caller holds v.mu.

@@ -1,54 +1,36 @@
 package web
 
 import (
-	"bytes"
 	"cmp"
 	"fmt"
-	"maps"
-	"slices"
 	"strings"
 	"time"
 
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/events"
-	"are-we-alive/pkg/health"
 	"are-we-alive/pkg/report"
 	"are-we-alive/pkg/web/page"
 )
 
 // pageData converts a sweep and the recent events into the page's content. stale is set if the sweep is too old.
-func pageData(status awa.ClusterStatus, recent events.Recent, now time.Time, stale bool) (page.Data, error) {
-	rules, selection, err := (report.Settings{}).Parse()
-	if err != nil {
-		return page.Data{}, err
-	}
+func pageData(status awa.ClusterStatus, recent events.Recent, now time.Time, stale bool) page.Data {
+	rules, selection, _ := report.Settings{}.Parse() // the defaults are valid
 	r := report.Evaluate(status, selection, rules, now)
-	d := page.Data{Now: now, Severity: severityOf(r.State), Title: r.Title(), Cluster: status.ClusterName,
-		SweptAt: status.SweptAt, Stale: stale}
+	d := page.Data{Now: now, Severity: r.State, Title: r.Title(), Cluster: status.ClusterName, SweptAt: status.SweptAt,
+		Stale: stale, Causes: r.Causes(), Facts: facts(status, r)}
 	if stale && r.State == report.OK { // an old OK says nothing about the present
-		d.Severity, d.Title = page.Unknown, status.Agent+" has not looked at the nodes for "+awa.Ago(now.Sub(status.SweptAt))
+		d.Severity = report.Unknown
+		d.Title = status.Agent + " has not looked at the nodes for " + awa.Ago(now.Sub(status.SweptAt))
 	}
-	for _, c := range r.Causes() {
-		since := strings.ToLower(c.Status)
-		if c.For != "" {
-			since += " for " + c.For
-		}
-		if c.Status == "Online" { // red is only for nodes that are down
-			c.State = report.Warning
-		}
-		d.Causes = append(d.Causes, page.Cause{Severity: severityOf(c.State), Nodes: c.Nodes, Why: c.Why, Status: since,
-			Since: c.Since, Common: c.Common, Do: c.Do})
-	}
-	for _, row := range r.Rows(byName(), false) {
+	byName, _ := report.ParseOrder("name") // so that each node has a fixed place
+	for _, row := range r.Rows(byName, false) {
 		d.Nodes = append(d.Nodes, pageNode(row, recent, now))
 	}
 	for _, c := range r.Conditions() {
-		what, do, _ := strings.Cut(c.Text, ": ")
-		advice := page.Advice{Severity: severityOf(c.State), Code: c.Code, Text: what, Do: do}
 		if c.State == report.OK {
-			d.Notes = append(d.Notes, advice)
+			d.Notes = append(d.Notes, c)
 		} else {
-			d.Alarms = append(d.Alarms, advice)
+			d.Alarms = append(d.Alarms, c)
 		}
 	}
 	for _, h := range report.Happenings(recent.Last) {
@@ -56,17 +38,7 @@ func pageData(status awa.ClusterStatus, recent events.Recent, now time.Time, sta
 			d.Events = append(d.Events, page.Event{At: h.At, State: stateOf(h.Verdict), Text: h.Text})
 		}
 	}
-	d.Facts, err = facts(status, r)
-	return d, err
-}
-
-// byName returns the page's node order, which keeps each node in a fixed place.
-func byName() report.Order {
-	order, err := report.ParseOrder("name")
-	if err != nil {
-		panic(err)
-	}
-	return order
+	return d
 }
 
 // stateOf returns the page state for a verdict.
@@ -81,26 +53,23 @@ func stateOf(v awa.Verdict) page.State {
 }
 
 // facts returns the cluster details for the page.
-func facts(st awa.ClusterStatus, r report.Result) ([]page.Fact, error) {
+func facts(st awa.ClusterStatus, r report.Result) []page.Fact {
 	all := []page.Fact{{Name: "Leader", Value: cmp.Or(st.Leader, "none")},
 		{Name: "Voters", Value: strings.Join(st.Voters, ", ")},
 		{Name: "List", Value: fmt.Sprintf("change %d", st.State)}, {Name: "Cluster ID", Value: st.Cluster}}
-	versions := map[string][]string{}
-	for _, n := range st.Nodes {
-		if n.Verdict == awa.Online && n.Self != nil && n.Self.Version != "" {
-			versions[n.Self.Version] = append(versions[n.Self.Version], n.Node.Name)
+	if versions := r.Versions(); len(versions) > 1 {
+		for _, v := range versions {
+			all = append(all, page.Fact{Name: "Version " + v.Name, Value: v.Nodes})
 		}
 	}
-	if len(versions) > 1 {
-		for _, version := range slices.Sorted(maps.Keys(versions)) {
-			all = append(all, page.Fact{Name: "Version " + version, Value: health.SomeOf(versions[version])})
+	if r.Differs() {
+		var mesh strings.Builder // which never fails
+		report.Mesh(&mesh, r, report.Options{})
+		for _, line := range strings.Split(strings.TrimSpace(mesh.String()), "\n")[1:] { // without the heading
+			all = append(all, page.Fact{Name: "Views differ", Value: line})
 		}
 	}
-	mesh, err := meshLines(r)
-	for _, line := range mesh {
-		all = append(all, page.Fact{Name: "Views differ", Value: line})
-	}
-	return all, err
+	return all
 }
 
 // pageNode converts a report row into a page node.
@@ -129,19 +98,4 @@ func pageNode(row report.Row, recent events.Recent, now time.Time) page.Node {
 		n.URL = "http://" + awa.Addr(host, self.WebPort) + "/"
 	}
 	return n
-}
-
-func severityOf(s report.State) page.Severity { return page.Severity(s.String()) }
-
-// meshLines describes which agents can't reach which nodes, if their views differ.
-func meshLines(r report.Result) ([]string, error) {
-	if !r.Differs() {
-		return nil, nil
-	}
-	var b bytes.Buffer
-	if err := report.Mesh(&b, r, report.Options{}); err != nil {
-		return nil, err
-	}
-	lines := strings.Split(strings.TrimSpace(b.String()), "\n")
-	return lines[1:], nil // skip the heading
 }

@@ -106,8 +106,7 @@ func TestPageData(t *testing.T) {
 	maker, folder := page.New(), os.Getenv("AWA_TEST_SCENES")
 	for name, s := range scenes() {
 		t.Run(name, func(t *testing.T) {
-			d, err := pageData(s.ClusterStatus, s.recent, s.now, false)
-			testaid.NoError(t, err)
+			d := pageData(s.ClusterStatus, s.recent, s.now, false)
 			d.Agent, d.Refresh = s.Agent, pageRefresh
 			b, err := maker.Render(d)
 			testaid.NoError(t, err)

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/report"
 )
 
 // State is a node's CSS class. It is "" for a healthy node.
@@ -111,46 +112,36 @@ func (g *grid) Long() bool {
 
 // Troubled reports whether a line has a problem.
 func (g *grid) Troubled() bool {
-	return slices.ContainsFunc(g.Lines, func(l line) bool { return l.Bad > 0 })
+	return slices.ContainsFunc(g.Lines, func(l line) bool { return len(l.bad) > 0 })
 }
 
 // line is the group of tiles with the same label value.
 type line struct {
 	Name  string
 	Nodes []Node
-	Bad   int
+	bad   []Node // those that are Off or Cut
 }
 
 // Worst returns the worst problem state in the line, or Up.
 func (l line) Worst() State {
-	worst := Up
-	for _, n := range l.Nodes {
-		if n.State == Off || n.State == Cut && worst != Off {
-			worst = n.State
-		}
+	switch {
+	case len(l.bad) == 0:
+		return Up
+	case slices.ContainsFunc(l.bad, func(n Node) bool { return n.State == Off }):
+		return Off
 	}
-	return worst
+	return Cut
 }
 
-// Count summarizes the line's problems, such as "12 offline".
+// Count summarizes the problems of a line that has some, such as "12 offline".
 func (l line) Count() string {
-	what := ""
-	for _, n := range l.Nodes {
-		switch {
-		case n.State != Off && n.State != Cut:
-		case what == "":
-			what = strings.ToLower(n.Status)
-		case what != strings.ToLower(n.Status):
-			what = "online"
-		}
-	}
-	switch {
-	case what != "online":
-		return fmt.Sprintf("%d %s", l.Bad, what)
-	case l.Bad == 1:
+	switch status := l.bad[0].Status; {
+	case status != "Online" && !slices.ContainsFunc(l.bad, func(n Node) bool { return n.Status != status }):
+		return fmt.Sprintf("%d %s", len(l.bad), strings.ToLower(status))
+	case len(l.bad) == 1:
 		return "1 problem"
 	}
-	return fmt.Sprintf("%d problems", l.Bad)
+	return fmt.Sprintf("%d problems", len(l.bad))
 }
 
 // newMap returns the map, or nil if there are few nodes or the reader chose the full list. A node's position does
@@ -160,34 +151,19 @@ func newMap(d Data) *grid {
 		return nil
 	}
 	g := &grid{By: splits(d.Nodes), Small: len(d.Nodes) > smallFrom}
-	lines := map[string]*line{}
+	lines := map[string][]Node{}
 	for _, n := range d.Nodes {
-		name := n.Labels[g.By]
-		if lines[name] == nil {
-			lines[name] = &line{Name: name}
-		}
-		l := lines[name]
-		if l.Nodes = append(l.Nodes, n); n.State == Off || n.State == Cut {
-			l.Bad++
-		}
+		lines[n.Labels[g.By]] = append(lines[n.Labels[g.By]], n)
 	}
-	for _, name := range slices.SortedFunc(maps.Keys(lines), natural) {
-		g.Lines = append(g.Lines, *lines[name])
+	for _, name := range slices.SortedFunc(maps.Keys(lines), report.CompareNames) {
+		bad := slices.DeleteFunc(slices.Clone(lines[name]), func(n Node) bool { return n.State != Off && n.State != Cut })
+		g.Lines = append(g.Lines, line{name, lines[name], bad})
 	}
 	if last := len(g.Lines) - 1; last > 0 && g.Lines[0].Name == "" { // move the nodes without the label to the end
 		g.Lines = append(g.Lines[1:], g.Lines[0])
 		g.Lines[last].Name = "others"
 	}
 	return g
-}
-
-// natural compares words so that r2 comes before r10.
-func natural(a, b string) int {
-	stemA, stemB := strings.TrimRight(a, "0123456789"), strings.TrimRight(b, "0123456789")
-	if stemA == stemB {
-		return cmp.Or(cmp.Compare(len(a), len(b)), cmp.Compare(a, b))
-	}
-	return cmp.Compare(stemA, stemB)
 }
 
 // splits returns the best label for grouping nodes into lines, or "". Nearly all nodes must have the label, and its

@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/report"
 )
 
 //go:embed page.html
@@ -29,20 +30,9 @@ var style string
 // ContentType is the media type of the page.
 const ContentType = "text/html; charset=utf-8"
 
-// Severity is how serious something is. It is shown both as a color and as a word.
-type Severity string
-
-// The severities, in the words of a monitoring system.
-const (
-	OK       Severity = "OK"
-	Warning  Severity = "WARNING"
-	Critical Severity = "CRITICAL"
-	Unknown  Severity = "UNKNOWN"
-)
-
 // Data is the page's content. All strings are display text and may contain anything.
 type Data struct {
-	Severity Severity
+	Severity report.State
 	Title    string // the status in a few words: "web5 is offline"
 	Cluster  string // its name, "" for none
 	Agent    string // the agent whose view this is
@@ -50,34 +40,15 @@ type Data struct {
 	SweptAt  time.Time // zero before the first sweep
 	Stale    bool      // the last sweep is too old
 
-	Causes  []Cause // why nodes are a problem
-	Alarms  []Advice
-	Notes   []Advice // advice that needs no action
-	Nodes   []Node   // sorted by name
-	All     bool     // the reader chose to list all nodes
-	Events  []Event  // the newest first
-	Edits   []Event  // likewise
+	Causes  []report.Cause // why nodes are a problem
+	Alarms  []report.Condition
+	Notes   []report.Condition // those that need no action
+	Nodes   []Node             // sorted by name
+	All     bool               // the reader chose to list all nodes
+	Events  []Event            // the newest first
+	Edits   []Event            // likewise
 	Facts   []Fact
 	Refresh time.Duration
-}
-
-// Cause is why some nodes are a problem.
-type Cause struct {
-	Severity Severity
-	Nodes    string // "app013-app024"
-	Why      string // "no answer"
-	Status   string // "offline for 6 min"
-	Since    time.Time
-	Common   string // "all 12 of rack=r2", "" for nothing
-	Do       string // "" for nothing
-}
-
-// Advice is a cluster-wide condition and its remedy.
-type Advice struct {
-	Severity Severity
-	Code     string // the health code, for looking it up
-	Text     string
-	Do       string // "" for nothing
 }
 
 // Event is something that happened.
@@ -103,6 +74,9 @@ func New() *Page {
 		"style": func() template.CSS { return template.CSS(style) },
 		"ago":   func(now, at time.Time) string { return awa.Ago(now.Sub(at)) },
 		"at":    func(now, at time.Time) moment { return moment{now, at} },
+		"look":  lookOf,
+		"lower": strings.ToLower,
+		"split": split,
 		"link":  link,
 		"parts": parts,
 		"map":   newMap,
@@ -128,31 +102,24 @@ func (p *Page) Render(d Data) ([]byte, error) {
 	return b.Bytes(), err
 }
 
-// Icon returns the favicon, a dot in the severity's color.
-func (s Severity) Icon() template.URL {
-	color := map[Severity]string{OK: "1b6e2e", Warning: "c77700", Critical: "b3121d"}[s]
-	if color == "" {
-		color = "5b2a86"
-	}
+// look is how a state is shown.
+type look struct {
+	Class string // in the style sheet
+	Sign  string // the banner's symbol, for readers who can't see its color
+	color string
+}
+
+func lookOf(s report.State) look {
+	return [...]look{
+		report.OK: {"ok", "✓", "1b6e2e"}, report.Warning: {"warning", "!", "c77700"},
+		report.Critical: {"critical", "✕", "b3121d"}, report.Unknown: {"unknown", "?", "5b2a86"},
+	}[s.ExitCode()]
+}
+
+// Icon returns the favicon, a dot in the state's color.
+func (l look) Icon() template.URL {
 	return template.URL("data:image/svg+xml,%3Csvg xmlns='http://www.w3.org/2000/svg' viewBox='0 0 16 16'%3E" +
-		"%3Ccircle cx='8' cy='8' r='7' fill='%23" + color + "'/%3E%3C/svg%3E")
-}
-
-// Class returns the severity's CSS class.
-func (s Severity) Class() string {
-	switch s {
-	case OK, Warning, Critical:
-		return strings.ToLower(string(s))
-	}
-	return "unknown"
-}
-
-// Sign returns the banner's symbol, for readers who can't see its color.
-func (s Severity) Sign() string {
-	if sign := (map[Severity]string{OK: "✓", Warning: "!", Critical: "✕"})[s]; sign != "" {
-		return sign
-	}
-	return "?"
+		"%3Ccircle cx='8' cy='8' r='7' fill='%23" + l.color + "'/%3E%3C/svg%3E")
 }
 
 // moment is a time to display, with the current time.

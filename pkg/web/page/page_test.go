@@ -10,6 +10,7 @@ import (
 
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/awatest/testaid"
+	"are-we-alive/pkg/report"
 	"are-we-alive/pkg/web/page"
 )
 
@@ -32,7 +33,7 @@ func node(i int) page.Node {
 
 func cluster(n int) page.Data {
 	d := page.Data{
-		Severity: page.OK, Title: fmt.Sprintf("All %d nodes are online", n), Cluster: "prod", Agent: "web2", Now: now,
+		Severity: report.OK, Title: fmt.Sprintf("All %d nodes are online", n), Cluster: "prod", Agent: "web2", Now: now,
 		SweptAt: ago(2 * time.Second), Refresh: 10 * time.Second,
 		Facts: []page.Fact{{Name: "Leader", Value: "web1"}, {Name: "Voters", Value: "web1, web2, web3"}},
 	}
@@ -45,7 +46,7 @@ func cluster(n int) page.Data {
 // troubled has everything that a page may hold.
 func troubled(n int) page.Data {
 	d := cluster(n)
-	d.Severity, d.Title = page.Critical, fmt.Sprintf("2 of %d nodes have a problem", n)
+	d.Severity, d.Title = report.Critical, fmt.Sprintf("2 of %d nodes have a problem", n)
 	db, cut, rest, late := &d.Nodes[0], &d.Nodes[1], &d.Nodes[2], &d.Nodes[3]
 	db.Name, db.Status, db.State, db.RTT, db.URL, db.Since = "db1", "Offline", page.Off, "", "", "4 min"
 	db.Spans = []awa.Span{
@@ -59,11 +60,11 @@ func troubled(n int) page.Data {
 	rest.Status, rest.State, rest.Note, rest.Since = "Maintenance", page.Rest, "offline, new disk", "until 19:00"
 	rest.Planned = []awa.Span{{From: ago(time.Hour), To: now}}
 	late.State, late.Note = page.Cut, "clock 2 s ahead of web2"
-	d.Causes = []page.Cause{{Severity: page.Critical, Nodes: "db1", Why: "no answer", Status: "offline for 4 min",
+	d.Causes = []report.Cause{{State: report.Critical, Nodes: "db1", Why: "no answer", Status: "Offline", For: "4 min",
 		Since: ago(4 * time.Minute), Common: "all 1 of role=db", Do: "systemctl start awa-agent starts the agent"}}
-	d.Alarms = []page.Advice{{Severity: page.Critical, Code: "DISK_FULL on web3", Text: "The disk of web3 is full",
-		Do: "free some space in its data directory"}}
-	d.Notes = []page.Advice{{Severity: page.OK, Code: "LAST_MAJORITY", Text: "One more lost voter stops edits"}}
+	d.Alarms = []report.Condition{{State: report.Critical, Code: "DISK_FULL on web3",
+		Text: "The disk of web3 is full: free some space in its data directory"}}
+	d.Notes = []report.Condition{{State: report.OK, Code: "LAST_MAJORITY", Text: "One more lost voter stops edits"}}
 	d.Events = []page.Event{{At: ago(4 * time.Minute), State: page.Off, Text: "db1 is offline after 5 h online"},
 		{At: ago(30 * time.Hour), Text: "web3 restarted after 2 s away"}}
 	d.Edits = []page.Event{{At: ago(time.Hour), Text: "web1 was changed by root@web1"}, {Text: "node 9 was removed"}}
@@ -74,13 +75,14 @@ func troubled(n int) page.Data {
 func hostile(n int) page.Data {
 	const evil = `"><script>alert(1)</script><img src=x onerror=alert(2)>'{{.}}` + "\x00\u202e</title></style>"
 	d := troubled(n)
-	d.Title, d.Cluster, d.Agent, d.Severity, d.All = evil, evil, evil, evil, true
+	d.Title, d.Cluster, d.Agent, d.Severity, d.All = evil, evil, evil, 99, true
 	for i := range d.Nodes {
 		d.Nodes[i] = page.Node{Name: evil, State: evil, Status: evil, Since: evil, Note: evil, RTT: evil, Addr: evil,
 			Labels: map[string]string{evil: fmt.Sprint(evil, i%5)}, URL: "javascript:alert(3)", Spans: d.Nodes[i].Spans}
 	}
-	d.Causes = []page.Cause{{evil, evil, evil, evil, now, evil, evil + " systemctl start awa-agent " + evil}}
-	a := []page.Advice{{evil, evil, evil, evil}}
+	d.Causes = []report.Cause{{State: 99, Nodes: evil, Common: evil, Status: evil, For: evil, Since: now, Why: evil,
+		Do: evil + " systemctl start awa-agent " + evil}}
+	a := []report.Condition{{State: 99, Code: evil, Text: evil + ": " + evil}}
 	d.Alarms, d.Notes, d.Facts = a, a, []page.Fact{{evil, evil}}
 	d.Events, d.Edits = []page.Event{{now, evil, evil}}, []page.Event{{Text: evil}}
 	return d
@@ -93,7 +95,7 @@ func pages() map[string]page.Data {
 	still.Refresh = 0
 	return map[string]page.Data{
 		"well": cluster(3), "one": cluster(1), "troubled": troubled(5), "map": still, "hostile": hostile(4), "stale": stale,
-		"starting": {Severity: page.Unknown, Title: "Agent web1 has no node list yet", Agent: "web1", Now: now},
+		"starting": {Severity: report.Unknown, Title: "Agent web1 has no node list yet", Agent: "web1", Now: now},
 	}
 }
 

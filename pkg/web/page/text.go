@@ -1,6 +1,15 @@
 package page
 
-import "regexp"
+import (
+	"regexp"
+	"strings"
+)
+
+// split splits the text of a health code into what is wrong and what to do.
+func split(text string) (s struct{ What, Do string }) {
+	s.What, s.Do, _ = strings.Cut(text, ": ")
+	return s
+}
 
 // part is a piece of text. Commands are separate parts, so that one click selects them.
 type part struct {
