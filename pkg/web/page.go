@@ -4,12 +4,10 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"sync"
 	"time"
 
 	"are-we-alive/pkg/api/server"
 	"are-we-alive/pkg/awa"
-	"are-we-alive/pkg/events"
 	"are-we-alive/pkg/report"
 	"are-we-alive/pkg/web/page"
 )
@@ -20,112 +18,72 @@ const (
 	// pageEvents and pageEdits are how many events and edits the page shows.
 	pageEvents = 12
 	pageEdits  = 5
-	// pageFresh is how long a page is cached, and recentFresh how long the last day's events are. Each is cached
-	// for at least pageFactor times the time it took to build.
-	pageFresh   = time.Second
-	recentFresh = 5 * time.Second
-	pageFactor  = 10
+	// A page is cached for pageFresh, and for at least pageFactor times the time it took to build.
+	pageFresh  = time.Second
+	pageFactor = 10
 )
 
 // staleAfter returns the age at which a background sweep is stale, given the sweep interval.
 func staleAfter(every time.Duration) time.Duration { return max(30*time.Second, 4*every) }
 
-// views builds the status page from the last background sweep. It never sweeps, and renders the page at most once a
-// second for each viewSettings, however many visitors there are.
-type views struct {
-	agent Config
-	maker *page.Page
-
-	mu          sync.Mutex
-	made        map[viewSettings]cachedPage
-	recent      events.Recent
-	recentUntil time.Time
-}
-
 // viewSettings are the page options that the reader can choose.
 type viewSettings struct{ others, noRefresh bool }
 
-// cachedPage is a rendered page and its expiry time.
-type cachedPage struct {
-	page  server.PageResult
-	until time.Time
+// Page implements server.Web. It shows the last background sweep, and renders the page at most once a second for each
+// viewSettings, however many visitors there are.
+func (p *Pages) Page(query []server.Param) (server.PageResult, error) {
+	s := viewSettings{
+		others:    slices.Contains(query, server.Param{Name: page.ParamOthers, Value: page.ShowOthers}),
+		noRefresh: slices.Contains(query, server.Param{Name: page.ParamRefresh, Value: page.NoRefresh}),
+	}
+	p.pageMu.Lock()
+	defer p.pageMu.Unlock()
+	made := p.made[s]
+	if began := time.Now(); !began.Before(made.until) {
+		made.value, made.err = p.render(s)
+		made.until = time.Now().Add(max(pageFresh, pageFactor*time.Since(began)))
+		p.made[s] = made
+	}
+	return made.value, made.err
 }
 
-func newViews(a Config) views {
-	return views{agent: a, maker: page.New(), made: map[viewSettings]cachedPage{}}
-}
-
-// page returns the page for a query, from the cache if possible.
-func (v *views) page(query []server.Param) (server.PageResult, error) {
-	var s viewSettings
-	for _, p := range query {
-		s.others = s.others || p.Name == page.ParamOthers && p.Value == page.ShowOthers
-		s.noRefresh = s.noRefresh || p.Name == page.ParamRefresh && p.Value == page.NoRefresh
-	}
-	v.mu.Lock()
-	defer v.mu.Unlock()
-	began := time.Now()
-	if made, ok := v.made[s]; ok && began.Before(made.until) {
-		return made.page, nil
-	}
-	data, err := v.data(s)
+// render builds the page.
+func (p *Pages) render(s viewSettings) (server.PageResult, error) {
+	d, err := p.content()
 	if err != nil {
 		return server.PageResult{}, err
 	}
-	body, err := v.maker.Render(data)
+	d.Agent, d.All = p.agent.Name(), s.others
+	if !s.noRefresh {
+		d.Refresh = pageRefresh
+	}
+	body, err := p.maker.Render(d)
 	if err != nil {
 		return server.PageResult{}, fmt.Errorf("make the page: %w", err)
 	}
-	made := cachedPage{page: server.PageResult{Body: body, MediaType: page.ContentType, Policy: v.maker.Policy(),
-		Refresh: data.Refresh}}
-	made.until = time.Now().Add(max(pageFresh, pageFactor*time.Since(began)))
-	v.made[s] = made
-	return made.page, nil
+	return server.PageResult{Body: body, MediaType: page.ContentType, Policy: p.maker.Policy(), Refresh: d.Refresh}, nil
 }
 
-// data returns the page's content. The caller holds v.mu.
-func (v *views) data(s viewSettings) (page.Data, error) {
-	a := v.agent
-	now := a.Clock()
-	d := page.Data{Now: now, Agent: a.Name(), All: s.others, Refresh: pageRefresh}
-	if s.noRefresh {
-		d.Refresh = 0
-	}
+// content returns what the page shows of the cluster.
+func (p *Pages) content() (page.Data, error) {
+	a, now := p.agent, p.agent.Clock()
 	if err := a.Ready(); err != nil {
-		d.Severity, d.Title = report.Unknown, err.Error()
-		return d, nil
+		return page.Data{Now: now, Severity: report.Unknown, Title: err.Error()}, nil
 	}
 	status := a.Last()
-	if err := v.readRecent(status.Nodes); err != nil {
-		return d, err
-	}
-	edits, err := v.edits()
+	recent, err := a.Events.Recent(status.Nodes, now.Add(-page.Day), 10*pageEvents)
 	if err != nil {
-		return d, err
+		return page.Data{}, fmt.Errorf("read the events: %w", err)
 	}
-	full := pageData(status, v.recent, now, now.Sub(status.SweptAt) > staleAfter(a.Watch))
-	full.Agent, full.All, full.Refresh, full.Edits = d.Agent, d.All, d.Refresh, edits
-	return full, nil
+	d := pageData(status, recent, now, now.Sub(status.SweptAt) > staleAfter(a.Watch))
+	d.Edits, err = lastEdits(a.List)
+	return d, err
 }
 
-// readRecent reloads the last day's events if the cached copy has expired. The caller holds v.mu.
-func (v *views) readRecent(nodes []awa.NodeStatus) error {
-	began := time.Now()
-	if began.Before(v.recentUntil) {
-		return nil
-	}
-	recent, err := v.agent.Events.Recent(nodes, v.agent.Clock().Add(-page.Day), 10*pageEvents)
-	if err != nil {
-		return fmt.Errorf("read the events: %w", err)
-	}
-	v.recent, v.recentUntil = recent, time.Now().Add(max(recentFresh, pageFactor*time.Since(began)))
-	return nil
-}
-
-// edits returns the latest edits of the list, newest first.
-func (v *views) edits() ([]page.Event, error) {
-	state := v.agent.List.State()
-	changes, err := v.changes(state - min(state, pageOfEdits))
+// lastEdits returns the latest edits of the list, newest first.
+func lastEdits(list List) ([]page.Event, error) {
+	state := list.State()
+	changes, err := changesAfter(list, state-min(state, pageOfEdits))
 	if err != nil {
 		return nil, fmt.Errorf("read the last changes: %w", err)
 	}
@@ -158,10 +116,10 @@ func (v *views) edits() ([]page.Event, error) {
 	return all, nil
 }
 
-// changes returns all changes after a state.
-func (v *views) changes(since uint64) (all []awa.Change, err error) {
+// changesAfter returns all changes after a state.
+func changesAfter(list List, since uint64) (all []awa.Change, err error) {
 	for {
-		some, err := v.agent.List.Page(since, pageOfEdits)
+		some, err := list.Page(since, pageOfEdits)
 		if err != nil || len(some) == 0 {
 			return all, err
 		}
@@ -170,5 +128,5 @@ func (v *views) changes(since uint64) (all []awa.Change, err error) {
 	}
 }
 
-// pageOfEdits is how many changes edits reads to find the nodes' previous values.
+// pageOfEdits is how many changes lastEdits reads to find the nodes' previous values.
 const pageOfEdits = 200

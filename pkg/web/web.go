@@ -5,12 +5,14 @@ package web
 
 import (
 	"context"
+	"sync"
 	"time"
 
 	"are-we-alive/pkg/api/server"
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/events"
 	"are-we-alive/pkg/web/metrics"
+	"are-we-alive/pkg/web/page"
 )
 
 // Config is what Pages needs from an agent. All fields except Watch and Nodes must be set.
@@ -48,22 +50,28 @@ var _ server.Web = (*Pages)(nil)
 type Pages struct {
 	agent    Config
 	exporter *metrics.Exporter
-	checks   checks
+	maker    *page.Page
 	wellness wellness
-	views    views
+
+	checkMu sync.Mutex // held while /check sweeps and judges, so that all its callers together use one processor
+	sweep   cached[awa.ClusterStatus]
+
+	pageMu sync.Mutex // likewise for the status page
+	made   map[viewSettings]cached[server.PageResult]
+}
+
+// cached is a result and its expiry time.
+type cached[T any] struct {
+	value T
+	err   error
+	until time.Time
 }
 
 // New returns the Pages of an agent.
 func New(a Config) *Pages {
-	return &Pages{agent: a, exporter: metrics.New(a.Last, a.Clock, metrics.Of(a.Nodes)),
-		checks: checks{agent: a}, wellness: wellness{look: a.Works}, views: newViews(a)}
+	return &Pages{agent: a, exporter: metrics.New(a.Last, a.Clock, metrics.Of(a.Nodes)), maker: page.New(),
+		wellness: wellness{look: a.Works}, made: map[viewSettings]cached[server.PageResult]{}}
 }
-
-// Page implements server.Web.
-func (p *Pages) Page(query []server.Param) (server.PageResult, error) { return p.views.page(query) }
-
-// Check implements server.Web.
-func (p *Pages) Check(query []server.Param) (server.CheckResult, error) { return p.checks.check(query) }
 
 // Healthy implements server.Web.
 func (p *Pages) Healthy() error { return p.wellness.check() }
