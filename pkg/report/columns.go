@@ -47,34 +47,31 @@ func fit(rows []cells, terminal int) widths {
 			natural[column] = max(natural[column], len(heads[column]))
 		}
 	}
-	fitted := natural
-	for _, s := range shrinking {
-		over := fitted.line() - terminal
-		switch {
-		case terminal == 0 || over <= 0:
-			return fitted.grow(natural, max(0, -over))
-		case s.to == 0:
-			fitted[s.column] = 0
-		default:
-			fitted[s.column] -= min(over, max(0, fitted[s.column]-s.to))
-		}
+	if terminal == 0 {
+		return natural
 	}
-	return fitted
+	return natural.shrink(terminal)
 }
 
 // widths are how wide the columns are.
 type widths [len(cells{})]int
 
-// grow widens the columns that shrank, if there is room again because another column was left out.
-func (w widths) grow(natural widths, room int) widths {
-	for _, column := range []int{columnWhy, columnName, columnAddr, columnLabels} {
-		if w[column] > 0 {
-			more := min(room, natural[column]-w[column])
-			w[column] += more
-			room -= more
+// shrink applies the steps of shrinking until the columns fit. After it has removed a column it starts again, so that
+// the others get the room.
+func (w widths) shrink(terminal int) widths {
+	narrow := w
+	for _, s := range shrinking {
+		switch over := narrow.line() - terminal; {
+		case over <= 0:
+			return narrow
+		case s.to == 0 && w[s.column] > 0:
+			w[s.column] = 0
+			return w.shrink(terminal)
+		case narrow[s.column] > s.to:
+			narrow[s.column] = max(s.to, narrow[s.column]-over)
 		}
 	}
-	return w
+	return narrow
 }
 
 // line is how wide all columns are together.
