@@ -68,7 +68,7 @@ func (r Result) diagnose(n awa.NodeStatus) (why cause, advice string) {
 
 // failureOf returns how a node's ping failed. A failure without words of its own is quoted.
 func failureOf(n awa.NodeStatus) cause {
-	why := brief(n.Failure())
+	var why string
 	switch code := n.Cause(); {
 	case code == awa.CauseNoAnswer, n.Told > 0:
 		return cause{text: "no answer", silent: true}
@@ -80,6 +80,8 @@ func failureOf(n awa.NodeStatus) cause {
 		why = brief(n.Error)
 	case n.Stage == awa.StageTLS:
 		why = withoutAdvice(brief(n.Error))
+	default:
+		why = brief(n.Failure())
 	}
 	return cause{text: cmp.Or(clip(why, maxWhy), "no reason given")}
 }
