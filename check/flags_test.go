@@ -73,6 +73,15 @@ func TestParse_bad(t *testing.T) {
 	}
 }
 
+// A flag becomes a setting by its name alone.
+func TestParse_everySetting(t *testing.T) {
+	for _, name := range report.SettingNames() {
+		if _, _, err := parse([]string{"--" + name, "["}); err == nil || !strings.HasPrefix(err.Error(), "bad -") {
+			t.Errorf("--%s with a bad value: %v", name, err)
+		}
+	}
+}
+
 // TestParse_empty has values that a macro of a monitoring system left empty.
 func TestParse_empty(t *testing.T) {
 	want, _, err := parse(nil)
