@@ -101,8 +101,8 @@ func ask(ctx context.Context, agents fetcher, cfg config, start time.Time) (*ans
 	return nil, errs
 }
 
-// whyPoor returns why another agent may have a better view than s, or nil. For example, a founder that lost its disk has
-// its own cluster until other agents contact it.
+// whyPoor returns why another agent may have a better view than s, or nil. For example, a founder that lost its disk
+// has its own cluster until other agents contact it.
 func whyPoor(s awa.ClusterStatus, cfg config) error {
 	few := len(s.Nodes) <= 1
 	if len(cfg.selection.Names) > 0 { // s has only those nodes

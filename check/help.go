@@ -51,7 +51,8 @@ func explain(program *kong.Application) {
 		"rtt-critical":    {"RANGE", "CRITICAL for the same time."},
 		"no-majority-state": {"STATE", "State when too few voters are alive to change the node list: ok, warning, " +
 			"critical or unknown."},
-		"stopped-state": {"STATE", "State for nodes whose agent was shut down cleanly: ok, warning, critical or unknown."},
+		"stopped-state": {"STATE", "State for nodes whose agent was shut down cleanly: ok, warning, critical or " +
+			"unknown."},
 		"checks": {"STATE", "Worst state that local checks can cause: ok, warning, unknown or critical. Default: " +
 			"critical; warning for a single --node"},
 		"health": {"CODE=STATE", "State for an active health code, such as LAST_MAJORITY=warning; can be repeated."},

@@ -14,7 +14,8 @@ import (
 func main() {
 	// Ignore SIGPIPE, so that a closed stdout makes Write fail instead of killing the process.
 	signal.Ignore(syscall.SIGPIPE)
-	ctx, _ := signal.NotifyContext(context.Background(), syscall.SIGTERM, syscall.SIGINT, syscall.SIGHUP, syscall.SIGQUIT)
+	ctx, _ := signal.NotifyContext(context.Background(),
+		syscall.SIGTERM, syscall.SIGINT, syscall.SIGHUP, syscall.SIGQUIT)
 	conf.UnsetEmpty()
 	os.Exit(check(ctx, connect, os.Args[1:], os.Stdin, os.Stdout, os.Stderr))
 }

@@ -167,8 +167,8 @@ func (r Result) cutOff() string {
 		if len(nodes) == 1 {
 			return who + " is cut off: only " + r.asked() + " sees it"
 		}
-		return fmt.Sprintf("%s is cut off: its %d nodes see each other, of the others only %s sees them", who, len(nodes),
-			r.asked())
+		return fmt.Sprintf("%s is cut off: its %d nodes see each other, of the others only %s sees them",
+			who, len(nodes), r.asked())
 	}
 	return ""
 }

@@ -68,8 +68,8 @@ func nextName(name string) string {
 	return fmt.Sprintf("%s%0*d", stem, len(name)-len(stem), number+1)
 }
 
-// labelOf returns a label that exactly these nodes have, or "". With it, a dead rack is reported as one failure. A label
-// of all selected nodes says nothing, and if nodes were selected by name, the labels of the other nodes are unknown.
+// labelOf returns a label that exactly these nodes have, or "". With it, a dead rack is reported as one failure.
+// A label of all selected nodes says nothing. If nodes were selected by name, the other nodes' labels are unknown.
 func (r Result) labelOf(nodes []awa.NodeStatus) string {
 	if r.named || len(nodes) < few || len(nodes) >= len(r.Status.Nodes) {
 		return ""

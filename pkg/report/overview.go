@@ -15,8 +15,8 @@ type Advice struct {
 	Text  string // "systemctl start awa-agent starts it, journalctl -u awa-agent says why it ended"
 }
 
-// Advice returns what to do about the few largest groups of problem nodes. It returns nothing if the queried agent's own
-// network may be at fault, because viewText covers that case.
+// Advice returns what to do about the few largest groups of problem nodes. It returns nothing if the queried agent's
+// own network may be at fault, because viewText covers that case.
 func (r Result) Advice() []Advice {
 	if r.Status == nil || r.ownFault() != "" || r.unanswered && r.unconfirmed() {
 		return nil

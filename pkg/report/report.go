@@ -230,8 +230,8 @@ func indexOf(nodes []awa.NodeStatus, name string) int {
 	return slices.IndexFunc(nodes, func(n awa.NodeStatus) bool { return strings.EqualFold(n.Node.Name, name) })
 }
 
-// statusOf returns a node's status in one word, and how serious that status is by itself. A node that is overdue after a
-// restart or reboot is not "Stopped", because its absence is unintended.
+// statusOf returns a node's status in one word, and how serious that status is by itself. A node that is overdue after
+// a restart or reboot is not "Stopped", because its absence is unintended.
 func (r Result) statusOf(n awa.NodeStatus) (string, State) {
 	switch {
 	case n.Verdict == awa.Online:

@@ -70,8 +70,9 @@ func (r Result) problems() int { return r.Counts.Nodes - r.Counts.Online }
 // belowTable are the lines below the rows.
 func (r Result) belowTable(o Options) []string {
 	t := table{o: o}
-	if versions := each(r.Versions(), func(v Version) string { return v.Name + " (" + v.Nodes + ")" }); len(versions) > 1 {
-		t.say("", "versions: "+clip(strings.Join(versions, ", "), maxText))
+	if versions := r.Versions(); len(versions) > 1 {
+		all := each(versions, func(v Version) string { return v.Name + " (" + v.Nodes + ")" })
+		t.say("", "versions: "+clip(strings.Join(all, ", "), maxText))
 	}
 	for _, f := range r.Failures {
 		why := "gave no status: " + clip(plain(f.Err.Error()), maxText)

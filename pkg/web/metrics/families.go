@@ -21,8 +21,8 @@ func (s scrape) agent() {
 	s.gauge("awa_is_leader", "1 if the agent is the leader, otherwise 0.").
 		set(number(s.Leader != "" && s.Leader == s.Agent))
 	s.gauge("awa_voters", "Voters that the agent knows; a change needs a majority of them.").set(float64(len(s.Voters)))
-	active := s.gauge("awa_health", "1 for each active health code, by node; the node is empty for the cluster's codes.",
-		"code", "node")
+	active := s.gauge("awa_health",
+		"1 for each active health code, by node; the node is empty for the cluster's codes.", "code", "node")
 	told := map[awa.Condition]bool{} // avoid duplicate series, such as for two unlisted agents
 	for _, c := range s.Health {
 		if c.Text = ""; !told[c] {
@@ -41,8 +41,8 @@ func (s scrape) cluster() {
 	if s.SweptAt.IsZero() {
 		return
 	}
-	s.gauge("awa_last_sweep_timestamp_seconds", "Unix time of the last background check, the source of all node metrics.").
-		set(seconds(s.SweptAt))
+	s.gauge("awa_last_sweep_timestamp_seconds",
+		"Unix time of the last background check, the source of all node metrics.").set(seconds(s.SweptAt))
 	s.gauge("awa_last_sweep_duration_seconds", "How long the last background check took.").set(s.Took.Seconds())
 	s.gauge("awa_isolated", "1 if the agent is cut off from all other agents, otherwise 0.").set(number(s.Isolated))
 
@@ -74,9 +74,10 @@ func (s scrape) cluster() {
 
 // statuses adds the metrics that every node has.
 func (s scrape) statuses(nodes []awa.NodeStatus) {
-	online := s.gauge("awa_node_online", "1 if the node answered the last ping, otherwise 0: see awa_node_verdict.", "node")
-	verdict := s.gauge("awa_node_verdict", "1 for the node's status (online, unreachable, mismatch, offline), otherwise 0.",
-		"node", "verdict")
+	online := s.gauge("awa_node_online",
+		"1 if the node answered the last ping, otherwise 0: see awa_node_verdict.", "node")
+	verdict := s.gauge("awa_node_verdict",
+		"1 for the node's status (online, unreachable, mismatch, offline), otherwise 0.", "node", "verdict")
 	since := s.gauge("awa_node_since_timestamp_seconds",
 		"Unix time of the node's last status change, or its agent's start if that is later.", "node")
 	maintenance := s.gauge("awa_node_maintenance", "1 while the node is under maintenance, otherwise 0.", "node")
@@ -99,12 +100,13 @@ func (s scrape) answers(nodes []awa.NodeStatus) {
 		"Unix time at which the node's agent was started, by the node's clock; of online nodes only.", "node")
 	booted := s.gauge("awa_node_booted_timestamp_seconds",
 		"Unix time at which the node's server booted, by its own clock; online nodes only.", "node")
-	rtt := s.gauge("awa_node_rtt_seconds", "How long the node took to answer the last ping; of online nodes only.", "node")
+	rtt := s.gauge("awa_node_rtt_seconds",
+		"How long the node took to answer the last ping; of online nodes only.", "node")
 	behind := s.gauge("awa_node_behind_changes", "Changes that the node's list lacks; online nodes only.", "node")
 	skew := s.gauge("awa_node_clock_skew_seconds",
 		"How far the node's clock is ahead, give or take half of awa_node_rtt_seconds; online nodes only.", "node")
-	check := s.gauge("awa_check_state", "State of a local check of an online node: 0 OK, 1 WARNING, 2 CRITICAL, 3 UNKNOWN.",
-		"node", "check")
+	check := s.gauge("awa_check_state",
+		"State of a local check of an online node: 0 OK, 1 WARNING, 2 CRITICAL, 3 UNKNOWN.", "node", "check")
 	for _, n := range nodes {
 		if n.Verdict != awa.Online {
 			continue

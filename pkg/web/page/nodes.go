@@ -156,8 +156,8 @@ func newMap(d Data) *grid {
 		lines[n.Labels[g.By]] = append(lines[n.Labels[g.By]], n)
 	}
 	for _, name := range slices.SortedFunc(maps.Keys(lines), report.CompareNames) {
-		bad := slices.DeleteFunc(slices.Clone(lines[name]), func(n Node) bool { return n.State != Off && n.State != Cut })
-		g.Lines = append(g.Lines, line{name, lines[name], bad})
+		well := func(n Node) bool { return n.State != Off && n.State != Cut }
+		g.Lines = append(g.Lines, line{name, lines[name], slices.DeleteFunc(slices.Clone(lines[name]), well)})
 	}
 	if last := len(g.Lines) - 1; last > 0 && g.Lines[0].Name == "" { // move the nodes without the label to the end
 		g.Lines = append(g.Lines[1:], g.Lines[0])
