@@ -158,3 +158,14 @@ func TestDoctor_notify(t *testing.T) {
 		}
 	}
 }
+
+// TestDoctor_majority loses two of three voters. Doctor names the cause first, and then what it means.
+func TestDoctor_majority(t *testing.T) {
+	t.Parallel()
+	all := newServers(t)
+	all[0].sees("check_awa -o json", `"voters":\s*\[(\s*"web\d",?){3}`)
+	all[1].Kill()
+	all[2].Kill()
+	all[0].sees("awa-agent doctor", `(?s)The agents are not running on web2 and web3.*`+
+		`The node list can't be changed \(NO_MAJORITY\)\s+2 of 3 voters.*one\s+of\s+them\s+back.*ARE\s+LOST`, "exit 1")
+}

@@ -1,6 +1,7 @@
 package doctor
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -123,7 +124,7 @@ func (e *exam) pingAll(ctx context.Context) []answer {
 }
 
 // nodeList checks the local agent's node list and health codes.
-func nodeList(ctx context.Context, e *exam) []Finding {
+func nodeList(_ context.Context, e *exam) []Finding {
 	if !e.local().runs() || e.Ask == nil {
 		return nil
 	}
@@ -138,23 +139,15 @@ func nodeList(ctx context.Context, e *exam) []Finding {
 		return fault("The agent has not joined the cluster yet", "It joins once it reaches one of "+
 			strings.Join(e.Join, ", ")+". See why it does not", "journalctl -u awa-agent -n 20")
 	}
-	ctx, cancel := context.WithTimeout(ctx, 2*oneCall)
-	defer cancel()
-	status, err := e.Ask.ClusterStatus(ctx, e.Addr, true)
-	if err != nil {
+	status := e.status()
+	if status.Agent == "" {
 		return nil
 	}
 	var found []Finding
 	for _, c := range status.Health {
-		if c.Agent != "" && c.Agent != status.Agent || c.Code.Severity() == awa.SeverityOK || e.named(c.Code) {
-			continue
+		if (c.Agent == "" || c.Agent == status.Agent) && c.Code.Severity() != awa.SeverityOK && !e.named(c.Code) {
+			found = append(found, passOn(c, "check_awa -v")...)
 		}
-		text, remedy, _ := strings.Cut(c.Text, ": ")
-		if remedy == "" {
-			remedy = "See what to do"
-		}
-		found = append(found, fault(fmt.Sprintf("%s (%s)", upper(text), c.Code), strings.TrimSuffix(upper(remedy), "."),
-			"check_awa -v")...)
 	}
 	if found != nil {
 		return found
@@ -166,17 +159,46 @@ func nodeList(ctx context.Context, e *exam) []Finding {
 	return fine(text)
 }
 
-// named reports whether another look already reports the cause of a health code.
+// askStatus returns the local agent's last sweep, or the zero status if the agent does not send it.
+func (e *exam) askStatus(ctx context.Context) awa.ClusterStatus {
+	if !e.local().runs() || e.Ask == nil {
+		return awa.ClusterStatus{}
+	}
+	ctx, cancel := context.WithTimeout(ctx, 2*oneCall)
+	defer cancel()
+	status, _ := e.Ask.ClusterStatus(ctx, e.Addr, true) // agentHere and nodeList report why it fails
+	return status
+}
+
+// passOn returns a condition as a fault, in the agent's own words.
+func passOn(c awa.Condition, commands ...string) []Finding {
+	text, remedy, _ := strings.Cut(c.Text, ": ")
+	remedy = strings.TrimSuffix(cmp.Or(remedy, "see what to do"), ".")
+	return fault(fmt.Sprintf("%s (%s)", upper(text), c.Code), upper(remedy), commands...)
+}
+
+// majority reports that the majority of the voters is lost. Voters with another key are not lost, and others has the
+// remedy for them.
+func majority(_ context.Context, e *exam) []Finding {
+	all := e.status().Health
+	i := slices.IndexFunc(all, func(c awa.Condition) bool { return c.Code == awa.NoMajority && c.Agent == "" })
+	if i < 0 || slices.ContainsFunc(e.answers(), func(a answer) bool { return e.causeOf(a) == otherKey }) {
+		return nil
+	}
+	return passOn(all[i])
+}
+
+// named reports whether another look already reports a health code or its cause.
 func (e *exam) named(code awa.HealthCode) bool {
 	switch code {
-	case awa.NotReached, awa.Isolated, awa.ClockSkew, awa.NoKey:
+	case awa.NotReached, awa.Isolated, awa.ClockSkew, awa.NoKey, awa.NoMajority:
 		return true
 	case awa.DiskFull, awa.DiskReadOnly:
 		return isFault(e.diskIs())
 	case awa.OldList, awa.Behind:
 		unseen := func(v outsideView) bool { return v.found && v.Verdict != awa.Online }
 		return isFault(e.diskIs()) || slices.ContainsFunc(e.views(), unseen)
-	case awa.NoLeader, awa.NoMajority: // caused by agents that don't answer
+	case awa.NoLeader: // caused by agents that don't answer
 		return slices.ContainsFunc(e.answers(), func(a answer) bool { return a.err != nil })
 	}
 	return false

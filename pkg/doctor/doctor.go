@@ -100,8 +100,8 @@ func filesOnly() []look {
 func looks() []look {
 	return []look{
 		{"configuration", configFile}, {"key file", keyFile}, {"disk", disk}, {"agent", agentHere}, {"service", service},
-		{"node list", nodeList}, {"other agents", others}, {"address", fromOutside}, {"clocks", clocks},
-		{"versions", versions}, {"on_event", onEvent}, {"checks", localChecks},
+		{"node list", nodeList}, {"other agents", others}, {"address", fromOutside}, {"majority", majority},
+		{"clocks", clocks}, {"versions", versions}, {"on_event", onEvent}, {"checks", localChecks},
 	}
 }
 
@@ -146,6 +146,7 @@ type exam struct {
 	Server
 	local    func() local             // this server's agent
 	list     func() list              // the node list
+	status   func() awa.ClusterStatus // see askStatus
 	answers  func() []answer          // of all agents, this one too
 	places   func() map[string]string // see findPlaces
 	unit     func() unit              // the service
@@ -158,6 +159,7 @@ func newExam(ctx context.Context, s Server) *exam {
 	e := &exam{Server: s}
 	e.local = sync.OnceValue(func() local { return e.askLocal(ctx) })
 	e.list = sync.OnceValue(func() list { return e.findList(ctx) })
+	e.status = sync.OnceValue(func() awa.ClusterStatus { return e.askStatus(ctx) })
 	e.answers = sync.OnceValue(func() []answer { return e.pingAll(ctx) })
 	e.places = sync.OnceValue(func() map[string]string { return e.findPlaces(ctx) })
 	e.unit = sync.OnceValue(func() unit { return e.askSystemd(ctx) })
