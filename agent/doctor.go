@@ -27,6 +27,7 @@ import (
 
 	"are-we-alive/pkg/api"
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/command"
 	"are-we-alive/pkg/conf"
 	"are-we-alive/pkg/daemon"
 	"are-we-alive/pkg/doctor"
@@ -105,7 +106,7 @@ func (c *doctorCmd) configuration(ctx context.Context) ([]doctor.Finding, doctor
 	}
 	path, fields, err := readConfig(named)
 	s := doctor.Server{Notify: c.Notify, ConfigFile: path, Settings: fields, Run: runSystemd(), PortUser: host.PortUser,
-		Callers: doctor.Callers}
+		Callers: host.Callers}
 	if path == "" && s.Run != nil && exists(unitFile()) {
 		return notSetUp(), s
 	}
@@ -130,9 +131,9 @@ func (c *doctorCmd) configuration(ctx context.Context) ([]doctor.Finding, doctor
 		c.targets = cfg.Notify
 	}
 	s.Notify = c.Notify && (cfg.OnEvent != "" || len(cfg.Notify) == 0)
-	if command := openSecrets(path, cfg.Notify, cfg.Heartbeat); command != "" {
+	if fix := openSecrets(path, cfg.Notify, cfg.Heartbeat); fix != "" {
 		found = append(found, doctor.Finding{Fault: true, Text: "All users can read the URLs of notify in " + path,
-			Remedy: "Let only root and the agent read it", Commands: []string{command}})
+			Remedy: "Let only root and the agent read it", Commands: []string{fix}})
 	}
 	if len(found) == 0 && late == nil {
 		found = append(found, accepted(path))
@@ -167,7 +168,7 @@ func accepted(path string) doctor.Finding {
 // refuses returns the finding for a configuration that the agent rejects.
 func refuses(path string, err error) doctor.Finding {
 	return doctor.Finding{Fault: true, Text: "The agent refuses its configuration: " + err.Error(), Remedy: "Correct it",
-		Commands: []string{"vi " + doctor.Quote(cmp.Or(path, awa.ConfigFile))}}
+		Commands: []string{"vi " + command.Quote(cmp.Or(path, awa.ConfigFile))}}
 }
 
 // notSetUp is the finding for a service without a configuration.
@@ -199,7 +200,7 @@ func exists(path string) bool {
 
 // unreadable is the finding for a configuration that can't be read.
 func unreadable(path string, err error) []doctor.Finding {
-	file := doctor.Quote(path)
+	file := command.Quote(path)
 	f := doctor.Finding{Fault: true, Text: upperFirst(err.Error()), Remedy: "Correct its name"}
 	if syntax, ok := errors.AsType[*conf.SyntaxError](err); ok {
 		f.Text = fmt.Sprintf("Line %d of %s is not JSON: %s", syntax.Line, path, syntax.Cause)
@@ -252,9 +253,9 @@ func unknownSettings(s doctor.Server) (found []doctor.Finding) {
 		if _, set := s.Settings[k.nearest]; k.nearest != "" && !set {
 			f.Remedy, to = "Write "+k.nearest+", then restart the agent", k.nearest
 		}
-		f.Commands = []string{"vi " + doctor.Quote(k.file)}
+		f.Commands = []string{"vi " + command.Quote(k.file)}
 		if awa.CheckName(k.key) == nil {
-			f.Commands = []string{fmt.Sprintf(`sed -i 's/"%s" *:/"%s":/' %s`, k.key, to, doctor.Quote(k.file))}
+			f.Commands = []string{fmt.Sprintf(`sed -i 's/"%s" *:/"%s":/' %s`, k.key, to, command.Quote(k.file))}
 		}
 		found = append(found, f)
 	}

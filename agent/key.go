@@ -9,10 +9,10 @@ import (
 	"os/user"
 	"path/filepath"
 	"strconv"
-	"strings"
 	"time"
 
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/command"
 	"are-we-alive/pkg/conf"
 	"are-we-alive/pkg/trust"
 )
@@ -200,7 +200,7 @@ func (c *keyCertCmd) Run(std streams) error {
 	if err := writing(trust.ExportUntil(c.Out, keys, role, until)); err != nil {
 		return err
 	}
-	in := func(name string) string { return shellWord(filepath.Join(c.Out, name)) }
+	in := func(name string) string { return command.Quote(filepath.Join(c.Out, name)) }
 	_, err = fmt.Fprintf(std.out, `Wrote a %s certificate of key %s to %s: %s, %s and %s.
 Next: try it with an agent's address for HOST. The TLS server name is always %s:
 curl --cacert %s --cert %s --key %s --connect-to ::HOST:%s https://%s/v1/status
@@ -218,15 +218,4 @@ func writing(err error) error {
 		return fmt.Errorf("%w: make the directory first, or name another place", err)
 	}
 	return err
-}
-
-// shellWord quotes s for a shell, if necessary.
-func shellWord(s string) string {
-	plain := func(r rune) bool {
-		return r >= 'a' && r <= 'z' || r >= 'A' && r <= 'Z' || r >= '0' && r <= '9' || strings.ContainsRune("/._-+", r)
-	}
-	if s != "" && !strings.ContainsFunc(s, func(r rune) bool { return !plain(r) }) {
-		return s
-	}
-	return "'" + strings.ReplaceAll(s, "'", `'\''`) + "'"
 }

@@ -14,6 +14,7 @@ import (
 
 	"are-we-alive/pkg/api"
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/command"
 	"are-we-alive/pkg/doctor"
 	"are-we-alive/pkg/events"
 	"are-we-alive/pkg/notify"
@@ -67,7 +68,7 @@ func openSecrets(path string, targets []notify.Target, heartbeat notify.URL) str
 	if path == "" || err != nil || len(targets) == 0 && heartbeat.IsZero() || info.Mode().Perm()&0o004 == 0 {
 		return ""
 	}
-	group, file := "", doctor.Quote(path)
+	group, file := "", command.Quote(path)
 	if _, err := user.LookupGroup(serviceUser); err == nil {
 		group = "chgrp " + serviceUser + " " + file + " && "
 	}

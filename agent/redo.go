@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/command"
 	"are-we-alive/pkg/store"
 )
 
@@ -47,7 +48,7 @@ func (c *changesCmd) redo(ctx context.Context, std streams) error {
 		}
 	}
 	if c.Output != "json" {
-		_, err = fmt.Fprintf(std.out, "\n# Then remove the file:\n# sudo rm %s\n", printable(shellWord(c.File)))
+		_, err = fmt.Fprintf(std.out, "\n# Then remove the file:\n# sudo rm %s\n", printable(command.Quote(c.File)))
 	}
 	return err
 }
@@ -84,23 +85,23 @@ func (d doneChange) commands(now time.Time) string {
 	var all strings.Builder
 	line := func(words ...string) { all.WriteString("awa-agent " + strings.Join(words, " ") + "\n") }
 	if d.ClusterName != "" {
-		line("cluster", "name", shellWord(d.ClusterName))
+		line("cluster", "name", command.Quote(d.ClusterName))
 	}
 	switch {
 	case d.After == nil && d.Before == nil:
 		fmt.Fprintf(&all, "# The name of node %d is not known.\n", d.Node)
 	case d.After == nil:
-		line("node", "remove", shellWord(d.Before.Name))
+		line("node", "remove", command.Quote(d.Before.Name))
 	case d.Before == nil:
 		n := *d.After
-		line(append([]string{"node", "add", shellWord(n.Name), shellWord(n.Host), portsOf(n)},
+		line(append([]string{"node", "add", command.Quote(n.Name), command.Quote(n.Host), portsOf(n)},
 			sharedFlags(awa.Node{}, n)...)...)
 		if n.Ephemeral != "" && !n.EphemeralConfigured() {
-			line("node", "set", shellWord(n.Name), "--ephemeral", shellWord(n.Ephemeral))
+			line("node", "set", command.Quote(n.Name), "--ephemeral", command.Quote(n.Ephemeral))
 		}
 	default:
 		if flags := setFlags(*d.Before, *d.After); len(flags) > 0 {
-			line(append([]string{"node", "set", shellWord(d.Before.Name)}, flags...)...)
+			line(append([]string{"node", "set", command.Quote(d.Before.Name)}, flags...)...)
 		}
 	}
 	if d.After != nil {
@@ -122,7 +123,7 @@ func setFlags(before, after awa.Node) (flags []string) {
 		case f.to == "":
 			flags = append(flags, f.flag, "never")
 		default:
-			flags = append(flags, f.flag, shellWord(f.to))
+			flags = append(flags, f.flag, command.Quote(f.to))
 		}
 	}
 	return append(flags, sharedFlags(before, after)...)
@@ -135,7 +136,7 @@ func sharedFlags(before, after awa.Node) (flags []string) {
 	}
 	for _, key := range slices.Sorted(maps.Keys(after.Labels)) {
 		if value, had := before.Labels[key]; !after.LabelConfigured(key) && (!had || value != after.Labels[key]) {
-			flags = append(flags, "--label", key+"="+shellWord(after.Labels[key]))
+			flags = append(flags, "--label", key+"="+command.Quote(after.Labels[key]))
 		}
 	}
 	for _, key := range slices.Sorted(maps.Keys(before.Labels)) {
@@ -155,19 +156,19 @@ func maintainWords(before *awa.Node, after awa.Node, now time.Time) []string {
 		return nil
 	}
 	if after.Maintenance == "" {
-		return []string{"node", "maintain", shellWord(after.Name), "--off"}
+		return []string{"node", "maintain", command.Quote(after.Name), "--off"}
 	}
 	end, err := time.Parse(time.RFC3339, after.Maintenance)
 	if err != nil || !after.InMaintenance(now) {
 		return nil
 	}
-	words := []string{"node", "maintain", shellWord(after.Name), "--until-online"}
+	words := []string{"node", "maintain", command.Quote(after.Name), "--until-online"}
 	if _, open := after.UntilOnline(); !open {
 		left := (end.Sub(now) + time.Second).Truncate(time.Second)
 		words = append(words[:3], "--for", left.String())
 	}
 	if after.Reason != "" {
-		words = append(words, "--reason", shellWord(after.Reason))
+		words = append(words, "--reason", command.Quote(after.Reason))
 	}
 	return words
 }

@@ -116,8 +116,8 @@ func (c *runCmd) serve(ctx context.Context, restart context.CancelCauseFunc, end
 		return usageError{err}
 	}
 	path, _, _ := readConfig(c.Config) // errors were already reported
-	if command := openSecrets(path, cfg.Notify, cfg.Heartbeat); command != "" {
-		log.Warn("all users can read the URLs of notify in the configuration", "file", path, "remedy", command)
+	if fix := openSecrets(path, cfg.Notify, cfg.Heartbeat); fix != "" {
+		log.Warn("all users can read the URLs of notify in the configuration", "file", path, "remedy", fix)
 	}
 	if in, ok := std.in.(*os.File); ok && term.IsTerminal(int(in.Fd())) {
 		cfg.Ask = func() (bool, string, error) { return askUntil(ctx, std.in, std.out) }

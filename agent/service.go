@@ -14,6 +14,7 @@ import (
 
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/backoff"
+	"are-we-alive/pkg/command"
 )
 
 const (
@@ -41,7 +42,7 @@ func (s *setup) bringUp(ctx context.Context, std streams, changed bool, addr str
 		fmt.Fprintln(std.out, say)
 	} else if _, err := s.ping(ctx); err != nil {
 		fmt.Fprintf(std.out, "No systemd runs here, so start the agent yourself: awa-agent run --config %s\n",
-			shellWord(s.configFile))
+			command.Quote(s.configFile))
 		return done()
 	}
 	var last error

@@ -19,6 +19,7 @@ import (
 	"github.com/goccy/go-json"
 
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/command"
 	"are-we-alive/pkg/conf"
 	"are-we-alive/pkg/store"
 	"are-we-alive/pkg/trust"
@@ -171,7 +172,7 @@ func pingOnce(ctx context.Context, keys []trust.Key, addr string, within time.Du
 
 // leaving returns instructions for taking this server out of its cluster.
 func (s *setup) leaving() string {
-	key, data := shellWord(s.keyFile), shellWord(strings.TrimRight(s.dataDir, "/"))
+	key, data := command.Quote(s.keyFile), command.Quote(strings.TrimRight(s.dataDir, "/"))
 	return fmt.Sprintf("To move it, first run: systemctl stop awa-agent; mv %s %[1]s.old; mv %s %[2]s.old", key, data)
 }
 

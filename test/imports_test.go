@@ -46,7 +46,7 @@ var allowed = map[string][]string{
 		"pkg/ratelog", "pkg/events", "pkg/notify", "pkg/host"},
 	"pkg/web":      {"pkg/awa", "pkg/api/server", "pkg/events", "pkg/report", "pkg/web/metrics", "pkg/web/page"},
 	"pkg/recovery": {"pkg/awa", "pkg/consensus", "pkg/health", "pkg/store", "pkg/trust"},
-	"pkg/doctor":   {"pkg/awa", "pkg/checks", "pkg/command", "pkg/events", "pkg/trust"},
+	"pkg/doctor":   {"pkg/awa", "pkg/checks", "pkg/command", "pkg/events", "pkg/health", "pkg/trust"},
 	"agent": {"pkg/awa", "pkg/store", "pkg/api", "pkg/backoff", "pkg/conf", "pkg/daemon", "pkg/doctor", "pkg/host",
 		"pkg/events", "pkg/checks", "pkg/command", "pkg/health", "pkg/inventory", "pkg/notify", "pkg/recovery", "pkg/trust"},
 	"check":            {"pkg/awa", "pkg/api", "pkg/conf", "pkg/report", "pkg/trust"},

@@ -8,6 +8,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"syscall"
 )
@@ -124,4 +125,12 @@ func Installer() string {
 		return "dnf install"
 	}
 	return "apt install"
+}
+
+// Quote quotes s for a shell, if necessary.
+func Quote(s string) string {
+	if regexp.MustCompile(`^[A-Za-z0-9/._:@%+-]+$`).MatchString(s) {
+		return s
+	}
+	return "'" + strings.ReplaceAll(s, "'", `'\''`) + "'"
 }

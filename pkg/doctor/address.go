@@ -14,33 +14,27 @@ import (
 
 // fromOutside checks that other agents reach the local agent at its listed address.
 func fromOutside(ctx context.Context, e *exam) []Finding {
-	if !e.local().runs() || e.Ask == nil {
+	var reach, fail []awa.Node
+	var seen awa.NodeStatus // by an agent that fails, if there is one
+	for _, v := range e.views() {
+		if v.Verdict != awa.Online {
+			fail, seen = append(fail, v.by), v.NodeStatus
+		} else if reach = append(reach, v.by); fail == nil {
+			seen = v.NodeStatus
+		}
+	}
+	switch {
+	case fail != nil:
+		return e.notReached(ctx, fail, seen)
+	case reach == nil:
 		return nil
 	}
-	var reach, fail []awa.Node
-	var failed outsideView
-	for _, v := range e.views() {
-		switch {
-		case !v.found:
-		case v.Verdict == awa.Online:
-			reach = append(reach, v.by)
-			failed.Node = v.Node
-		default:
-			fail, failed = append(fail, v.by), v
-		}
-	}
-	if len(fail) == 0 {
-		if len(reach) == 0 {
-			return nil
-		}
-		return fine(fmt.Sprintf("%s %s %s at %s", names(reach), verb(len(reach), "reaches", "reach"), failed.Node.Name,
-			failed.Node.Addr()))
-	}
-	return e.notReached(ctx, fail, failed)
+	return fine(fmt.Sprintf("%s %s %s at %s", names(reach), verb(len(reach), "reaches", "reach"), seen.Node.Name,
+		seen.Node.Addr()))
 }
 
 // notReached explains why other agents can't reach the local agent.
-func (e *exam) notReached(ctx context.Context, by []awa.Node, v outsideView) []Finding {
+func (e *exam) notReached(ctx context.Context, by []awa.Node, v awa.NodeStatus) []Finding {
 	who := names(by)
 	node, own := v.Node, ownAddresses()
 	now := cmp.Or(addressFor(ctx, by[0]), e.Host)
@@ -52,27 +46,27 @@ func (e *exam) notReached(ctx context.Context, by []awa.Node, v outsideView) []F
 			fmt.Sprintf("awa-agent node set %s --host %s --port %s", node.Name, e.Host, e.Port))
 	}
 	if v.Stage == awa.StageResolve {
-		return fault(fmt.Sprintf("%s can't look up %s: %s", who, node.Host, v.Error),
-			"Register the address of "+node.Name+" instead"+e.byHand("restart"), e.then("restart", e.Set("my_host", now))...)
+		return e.then("restart", fault(fmt.Sprintf("%s can't look up %s: %s", who, node.Host, v.Error),
+			"Register the address of "+node.Name+" instead", e.Set("my_host", now)))
 	}
+	cannot := fmt.Sprintf("%s can't reach %s at ", who, node.Name)
 	if !here {
-		return fault(fmt.Sprintf("%s can't reach %s at %s, which is not its address", who, node.Name, at),
-			"Register its new address"+e.byHand("restart"), e.then("restart", e.Set("my_host", now))...)
+		return e.then("restart", fault(cannot+at.String()+", which is not its address", "Register its new address",
+			e.Set("my_host", now)))
 	}
 	if self, err := e.Ask.Ping(ctx, node.Addr(), true); err != nil || self.UID != e.local().self.UID {
 		if e.KeyFile == "" && !e.Insecure {
 			return nil // keyFile reports this
 		}
-		return fault(fmt.Sprintf("%s can't reach %s at %s, where its agent does not listen", who, node.Name,
-			node.Addr()),
-			"Have it listen on every address"+e.byHand("restart"), e.then("restart", e.Set("listen", ""))...)
+		return e.then("restart", fault(cannot+node.Addr()+", where its agent does not listen",
+			"Have it listen on every address", e.Set("listen", "")))
 	}
 	if v.Verdict == awa.Mismatch { // something answers, so no firewall is in the way
 		return fault(fmt.Sprintf("%s %s an unexpected answer from %s at %s: %s", who, verb(len(by), "gets", "get"), node.Name,
 			node.Addr(), v.Error), "See what to do", "check_awa -v -H "+by[0].Addr())
 	}
-	return fault(fmt.Sprintf("%s can't reach %s at %s, and its agent runs: a firewall blocks the port", who,
-		node.Name, node.Addr()), "Open TCP port "+node.Port.String()+" here, and in firewalls on the way",
+	return fault(cannot+node.Addr()+", and its agent runs: a firewall blocks the port",
+		"Open TCP port "+node.Port.String()+" here, and in firewalls on the way",
 		letIn(node.Port, at != nil && at.To4() == nil)...)
 }
 

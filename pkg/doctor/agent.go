@@ -12,6 +12,7 @@ import (
 	"syscall"
 
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/command"
 	"are-we-alive/pkg/trust"
 )
 
@@ -19,8 +20,6 @@ import (
 type local struct {
 	self awa.Self
 	err  error
-	// keyless is set if the agent should have a key but answers without one.
-	keyless bool
 }
 
 // errNotHere means that the agent's listen address does not belong to this server.
@@ -44,13 +43,22 @@ func (e *exam) askLocal(ctx context.Context) local {
 		}
 		return local{err: err}
 	}
-	self, err := e.Ask.Ping(ctx, e.Addr, true)
-	if err != nil && e.Keyless != nil && errors.Is(err, awa.ErrPlainHTTP) {
-		if self, err := e.Keyless.Ping(ctx, e.Addr, true); err == nil {
-			return local{self: self, err: awa.ErrPlainHTTP, keyless: true}
+	self, err := e.ping(ctx, e.Addr)
+	return local{self, err}
+}
+
+// errKeyless means that an agent answers without a key, although this server has one.
+var errKeyless = errors.New("the agent has no key")
+
+// ping pings an agent. If the answer is in plain HTTP, it finds out whether that is an agent or another program.
+func (e *exam) ping(ctx context.Context, addr string) (awa.Self, error) {
+	self, err := e.Ask.Ping(ctx, addr, true)
+	if e.KeyFile != "" && errors.Is(err, awa.ErrPlainHTTP) {
+		if self, err = e.Keyless.Ping(ctx, addr, true); err == nil {
+			err = errKeyless
 		}
 	}
-	return local{self: self, err: err}
+	return self, err
 }
 
 // agentHere checks the local agent and its port.
@@ -69,15 +77,15 @@ func agentHere(ctx context.Context, e *exam) []Finding {
 	case l.err == nil && e.Ask == nil:
 		return fine("A program listens on port " + port)
 	case l.err == nil && l.self.Version != awa.Version:
-		return fault(fmt.Sprintf("The agent still runs version %s, and %s is installed", l.self.Version, awa.Version),
-			"Restart it", e.then("restart")...)
+		return e.then("restart", fault("The agent still runs version "+l.self.Version+", and "+awa.Version+" is installed",
+			restartIt))
 	case l.err == nil:
 		return fine("The agent " + l.self.Name + " answers on port " + port)
 	case errors.Is(l.err, syscall.ECONNREFUSED):
 		return e.down(ctx)
-	case l.keyless:
-		return fault("The agent was started without a key, so other agents refuse it",
-			"Have it read the key file"+e.byHand("restart"), e.then("reload")...)
+	case errors.Is(l.err, errKeyless):
+		return e.then("reload", fault("The agent was started without a key, so other agents refuse it",
+			"Have it read the key file"))
 	case isAgent && l.otherKey():
 		return e.changedKey()
 	case isAgent && e.KeyFile == "" && errors.Is(l.err, awa.ErrPlainHTTP): // noKey reports the fault
@@ -87,10 +95,9 @@ func agentHere(ctx context.Context, e *exam) []Finding {
 			"Stop "+program+" if "+e.Name+" doesn't need it, or choose another port with my_port. This shows what started it",
 			fmt.Sprintf("systemctl status %d", pid))
 	case awa.IsTimeout(l.err):
-		return fault("The agent has port "+port+" and does not answer", "Restart it", e.then("restart")...)
-	}
-	if program != "" {
-		return fault(fmt.Sprintf("The agent does not answer as it should: %v", l.err), "Restart it", e.then("restart")...)
+		return e.then("restart", fault("The agent has port "+port+" and does not answer", restartIt))
+	case program != "":
+		return e.then("restart", fault("The agent does not answer as it should: "+l.err.Error(), restartIt))
 	}
 	return fault("Another program has port "+port+", so the agent can't use it",
 		"Stop that program. Root sees which it is", "ss -ltnp 'sport = :"+port+"'")
@@ -106,13 +113,11 @@ func (l local) otherKey() bool {
 func (e *exam) changedKey() []Finding {
 	right, wrong := 0, 0
 	for _, a := range e.answers() {
-		switch e.causeOf(a) {
-		case well:
+		switch why := e.causeOf(a); {
+		case why == well:
 			right++
-		case otherKey:
-			if !a.own {
-				wrong++
-			}
+		case why == otherKey && !a.own:
+			wrong++
 		}
 	}
 	text := "The agent still uses another key than the one in " + e.KeyFile
@@ -120,10 +125,9 @@ func (e *exam) changedKey() []Finding {
 	case wrong > right:
 		return e.copyKey("The key in " + e.KeyFile + " is wrong: the agents use a different key")
 	case right > 0:
-		return fault(text, "Have it read the key file again"+e.byHand("restart"), e.then("reload")...)
+		return e.then("reload", fault(text, "Have it read the key file again"))
 	}
-	return fault(text, "If the other servers have the key of this file, have the agent read it"+e.byHand("restart"),
-		e.then("reload")...)
+	return e.then("reload", fault(text, "If the other servers have the key of this file, have the agent read it"))
 }
 
 // port returns the local agent's port.
@@ -134,7 +138,7 @@ func (e *exam) port() string {
 
 // down explains why the agent is not running.
 func (e *exam) down(ctx context.Context) []Finding {
-	stored := e.list().stored
+	stored := e.list().err
 	blocked := isFault(e.keyFault()) || isFault(e.diskIs()) || isFault(configFile(ctx, e))
 	switch u := e.unit(); {
 	case e.Broken, blocked && !u.ours:
@@ -152,7 +156,7 @@ func (e *exam) down(ctx context.Context) []Finding {
 		return fault("An agent uses "+e.DataDir+", but not port "+e.port(),
 			"It runs with a different configuration. Restart it", e.start()...)
 	case errors.Is(stored, awa.ErrDamaged):
-		commands := []string{fmt.Sprintf("mv %s %[1]s.damaged", Quote(e.DataDir))}
+		commands := []string{fmt.Sprintf("mv %s %[1]s.damaged", command.Quote(e.DataDir))}
 		remedy := "Move the data directory away. The agent then gets the list from an agent in join"
 		if len(e.Join) == 0 {
 			commands = append(commands, e.Set("join", "web1"))
@@ -180,7 +184,7 @@ func (e *exam) start(commands ...string) []string {
 	case e.unit().ours:
 		return append(commands, "systemctl restart awa-agent")
 	case e.ConfigFile != "":
-		return append(commands, "awa-agent run --config "+Quote(e.ConfigFile))
+		return append(commands, "awa-agent run --config "+command.Quote(e.ConfigFile))
 	}
 	return append(commands, "awa-agent run")
 }

@@ -2,12 +2,10 @@ package doctor
 
 import (
 	"context"
-	"errors"
 	"slices"
 
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/checks"
-	"are-we-alive/pkg/command"
 )
 
 // localChecks reports the agent's latest check results. It does not run the checks.
@@ -25,8 +23,7 @@ func localChecks(_ context.Context, e *exam) (found []Finding) {
 func (e *exam) checkResult(c checks.Check, all []awa.CheckResult) []Finding {
 	i := slices.IndexFunc(all, func(r awa.CheckResult) bool { return r.Name == c.Name })
 	if i < 0 {
-		return fault("The agent does not know the check "+c.Name, "Have it read its configuration"+e.byHand("restart"),
-			e.then("reload")...)
+		return e.then("reload", fault("The agent does not know the check "+c.Name, "Have it read its configuration"))
 	}
 	text, remedy := "The check "+c.Name+" is "+string(all[i].State), "Fix what it reports, or correct its command"
 	if !all[i].State.Fails() {
@@ -47,14 +44,9 @@ func checkPrograms(_ context.Context, e *exam) (found []Finding) {
 }
 
 func (e *exam) checkProgram(c checks.Check) []Finding {
-	text := "The agent can't run the check " + c.Name + ": "
 	path, err := c.Program(e.User.UID)
-	if err == nil {
-		return fine("The program of the check " + c.Name + " is " + path)
+	if err != nil {
+		return e.unfit("The agent can't run the check "+c.Name, "checks", err)
 	}
-	f := &command.Fault{Cause: err.Error()}
-	if errors.As(err, &f); f.On != "" {
-		return fault(text+f.Cause, "Correct that", f.Remedy+" "+Quote(f.On))
-	}
-	return fault(text+f.Cause, "Install the program, or correct its path", e.Edit("checks"))
+	return fine("The program of the check " + c.Name + " is " + path)
 }

@@ -12,48 +12,28 @@ import (
 
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/command"
+	"are-we-alive/pkg/health"
 )
 
-// list is the node list, as far as it can be found.
+// list is this server's node list.
 type list struct {
-	nodes  []awa.Node
-	stored error // error from reading the list from disk, if the local agent is down
-	joined error // error from asking the local agent for it
+	nodes []awa.Node
+	err   error
 }
 
-// findList asks the local agent for the list, or reads it from disk if the agent is down. If that yields no list, it
-// asks the agents to join.
-func (e *exam) findList(ctx context.Context) (l list) {
-	ask := func(addr string) ([]awa.Node, error) {
-		ctx, cancel := context.WithTimeout(ctx, oneCall)
-		defer cancel()
-		set, err := e.Ask.Nodes(ctx, addr)
-		return set.Nodes, err
+// findList asks the local agent for the list, or reads it from disk if the agent is down.
+func (e *exam) findList(ctx context.Context) list {
+	switch {
+	case !e.local().runs():
+		nodes, err := e.Stored()
+		return list{nodes, err}
+	case e.Ask == nil:
+		return list{}
 	}
-	if e.local().runs() && e.Ask != nil {
-		if l.nodes, l.joined = ask(e.Addr); l.joined == nil {
-			return l
-		}
-	}
-	if !e.local().runs() {
-		l.nodes, l.stored = e.Stored()
-	}
-	if len(l.nodes) > 0 || e.Ask == nil {
-		return l
-	}
-	found := make(chan []awa.Node, len(e.Join))
-	for _, addr := range e.Join {
-		go func() {
-			nodes, _ := ask(addr) // pingAll reports the error
-			found <- nodes
-		}()
-	}
-	for range e.Join {
-		if l.nodes = <-found; len(l.nodes) > 0 {
-			return l
-		}
-	}
-	return l
+	ctx, cancel := context.WithTimeout(ctx, oneCall)
+	defer cancel()
+	set, err := e.Ask.Nodes(ctx, e.Addr)
+	return list{set.Nodes, err}
 }
 
 // answer is an agent's answer to a ping.
@@ -68,12 +48,8 @@ type answer struct {
 	unsure  time.Duration
 }
 
-// pingAll concurrently pings the agents on the list and in join.
-func (e *exam) pingAll(ctx context.Context) []answer {
-	if e.Ask == nil {
-		return nil
-	}
-	var all []answer
+// agents returns the agents on the list and in join, not yet pinged.
+func (e *exam) agents() (all []answer) {
 	known := map[string]bool{e.Addr: true, awa.Addr(e.Host, e.Port): true}
 	own := e.local().self.UID
 	for _, n := range e.list().nodes {
@@ -91,6 +67,15 @@ func (e *exam) pingAll(ctx context.Context) []answer {
 			all = append(all, answer{node: awa.Node{Name: host, Host: host, Port: port}, joining: true})
 		}
 	}
+	return all
+}
+
+// pingAll concurrently pings the agents on the list and in join.
+func (e *exam) pingAll(ctx context.Context) []answer {
+	if e.Ask == nil {
+		return nil
+	}
+	all := e.agents()
 	ctx, cancel := context.WithTimeout(ctx, onePing)
 	defer cancel()
 	var pings sync.WaitGroup
@@ -102,13 +87,7 @@ func (e *exam) pingAll(ctx context.Context) []answer {
 		}
 		pings.Go(func() {
 			began := time.Now()
-			a.self, a.err = e.Ask.Ping(ctx, a.node.Addr(), true)
-			if e.KeyFile != "" && e.Keyless != nil && errors.Is(a.err, awa.ErrPlainHTTP) {
-				// It is an agent without a key, or another program.
-				if _, err := e.Keyless.Ping(ctx, a.node.Addr(), true); err != nil {
-					a.err = err
-				}
-			}
+			a.self, a.err = e.ping(ctx, a.node.Addr())
 			took := time.Since(began)
 			if a.self.TimeMS != 0 {
 				a.ahead, a.unsure = time.UnixMilli(a.self.TimeMS).Sub(began.Add(took/2)), took/2
@@ -125,13 +104,10 @@ func (e *exam) pingAll(ctx context.Context) []answer {
 
 // nodeList checks the local agent's node list and health codes.
 func nodeList(_ context.Context, e *exam) []Finding {
-	if !e.local().runs() || e.Ask == nil {
-		return nil
-	}
-	if err := e.list().joined; errors.Is(err, awa.ErrNotJoined) {
+	if errors.Is(e.list().err, awa.ErrNotJoined) && e.local().runs() {
 		if len(e.Join) == 0 {
-			return fault("The agent has no node list, and no agent to join is set", "Name a server of the cluster instead of web1"+
-				e.byHand("restart"), e.then("restart", e.Set("join", "web1"))...)
+			return e.then("restart", fault("The agent has no node list, and no agent to join is set",
+				"Name a server of the cluster instead of web1", e.Set("join", "web1")))
 		}
 		if slices.ContainsFunc(e.answers(), func(a answer) bool { return !a.own && a.err != nil }) { // see func others
 			return nil
@@ -152,7 +128,7 @@ func nodeList(_ context.Context, e *exam) []Finding {
 	if found != nil {
 		return found
 	}
-	text := "The node list has " + count(len(e.list().nodes), "node")
+	text := "The node list has " + health.Count(len(e.list().nodes), "node")
 	if status.Leader != "" {
 		text += " and the leader " + status.Leader
 	}
@@ -196,7 +172,7 @@ func (e *exam) named(code awa.HealthCode) bool {
 	case awa.DiskFull, awa.DiskReadOnly:
 		return isFault(e.diskIs())
 	case awa.OldList, awa.Behind:
-		unseen := func(v outsideView) bool { return v.found && v.Verdict != awa.Online }
+		unseen := func(v outsideView) bool { return v.Verdict != awa.Online }
 		return isFault(e.diskIs()) || slices.ContainsFunc(e.views(), unseen)
 	case awa.NoLeader: // caused by agents that don't answer
 		return slices.ContainsFunc(e.answers(), func(a answer) bool { return a.err != nil })
@@ -204,16 +180,8 @@ func (e *exam) named(code awa.HealthCode) bool {
 	return false
 }
 
-// count formats a number with its noun.
-func count(n int, noun string) string { return fmt.Sprintf("%d %s", n, verb(n, noun, noun+"s")) }
-
 // upper capitalizes the first letter of s.
-func upper(s string) string {
-	if s == "" {
-		return ""
-	}
-	return strings.ToUpper(s[:1]) + s[1:]
-}
+func upper(s string) string { return strings.ToUpper(s[:min(1, len(s))]) + s[min(1, len(s)):] }
 
 // clocks compares this server's clock with the other agents' clocks.
 func clocks(ctx context.Context, e *exam) []Finding {
@@ -237,7 +205,7 @@ func clocks(ctx context.Context, e *exam) []Finding {
 	case looked == 0:
 		return nil
 	case len(wrong) == 0:
-		return fine("The clock agrees with " + verb(looked, "that", "those") + " of " + count(looked, "other agent"))
+		return fine("The clock agrees with " + verb(looked, "that", "those") + " of " + health.Count(looked, "other agent"))
 	case len(wrong) == 1 && looked == 1:
 		return fault(fmt.Sprintf("The clocks of %s and %s differ by %s", e.Name, wrong[0].node.Name, span(wrong[0].ahead)),
 			"Turn on time synchronization on both", here, on(nodesOf(wrong), sync))

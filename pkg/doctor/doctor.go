@@ -79,7 +79,7 @@ type Server struct {
 	// PortUser returns the name and pid of the process that has the port of addr, or "" and 0 if this user can't see
 	// it.
 	PortUser func(addr string) (program string, pid int)
-	// Callers returns the hosts that are connected to the port of addr; see the function Callers.
+	// Callers returns the hosts that are connected to the port of addr.
 	Callers func(addr string) []string
 	// Run runs a systemd tool and returns its output. It is nil without systemd.
 	Run func(ctx context.Context, name string, args ...string) string

@@ -108,7 +108,8 @@ func (w *world) server(t *testing.T) Server {
 	n := w.nodes[0]
 	key := filepath.Join(t.TempDir(), "cluster.key")
 	testaid.NoError(t, trust.WriteFile(key, trust.NewKey()))
-	return Server{Name: n.Name, Host: n.Host, Port: n.Port, Addr: n.Addr(), Ask: w, KeyFile: key, DataDir: t.TempDir(),
+	return Server{Name: n.Name, Host: n.Host, Port: n.Port, Addr: n.Addr(), Ask: w, Keyless: w, KeyFile: key,
+		DataDir:  t.TempDir(),
 		Stored:   func() ([]awa.Node, error) { return w.nodes, nil },
 		PortUser: func(string) (string, int) { return "", 0 },
 		Callers: func(string) (all []string) {
@@ -170,7 +171,7 @@ func TestLook(t *testing.T) {
 		"a server that is cut off from its name servers too": {3, func(w *world, _ *Server) {
 			w.fails["web2"], w.fails["web3"] = nameless, nameless
 			w.agent = map[string]awa.NodeStatus{"web2": away, "web3": away}
-		}, []string{"None of the 2 other agents answers web1 ✗ "}, "look up"},
+		}, []string{"No name server and no other agent answers web1 ✗ "}, "look up"},
 		"the same, and its agent was started since": {3, func(w *world, _ *Server) {
 			w.fails["web2"], w.fails["web3"] = nameless, silent
 			w.agent = map[string]awa.NodeStatus{"web1": {Verdict: awa.Online},
@@ -398,29 +399,6 @@ func TestLook_mismatch(t *testing.T) {
 	const want = "web2 and web3 get an unexpected answer from web1 at 127.1.0.2:7: another agent answers there ✗"
 	if got := print(Look(t.Context(), w.server(t))); !strings.Contains(got, want) || strings.Contains(got, "firewall") {
 		t.Errorf("want %s in\n%s", want, got)
-	}
-}
-
-// TestCallers connects with a port of this server.
-func TestCallers(t *testing.T) {
-	for listen, host := range map[string]string{"127.0.0.1": "127.0.0.1", "::1": "::1", "": "127.0.0.1"} {
-		t.Run(listen, func(t *testing.T) {
-			_, port, _ := net.SplitHostPort(testaid.FreeAddr(t)) // which no other program has at another address
-			l, err := net.Listen("tcp", net.JoinHostPort(listen, port))
-			if err != nil {
-				testaid.Skip(t, err)
-			}
-			defer l.Close()
-			if got := Callers(l.Addr().String()); len(got) > 0 {
-				t.Errorf("before anybody calls, %v do", got)
-			}
-			conn, err := net.Dial("tcp", net.JoinHostPort(host, port))
-			testaid.NoError(t, err)
-			defer conn.Close()
-			if got := Callers(l.Addr().String()); len(got) != 1 || got[0] != host {
-				t.Errorf("%v call, want %s", got, host)
-			}
-		})
 	}
 }
 

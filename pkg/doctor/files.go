@@ -16,8 +16,12 @@ import (
 	"syscall"
 
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/command"
 	"are-we-alive/pkg/trust"
 )
+
+// readKey is the verb of systemctl after which the agent uses its key file, whether it was running or not.
+const readKey = "reload-or-restart"
 
 // keyFile checks the key file and its permissions.
 func keyFile(_ context.Context, e *exam) []Finding { return e.keyFault() }
@@ -26,7 +30,7 @@ func (e *exam) lookAtKey(ctx context.Context) []Finding {
 	if e.KeyFile == "" {
 		return e.noKey()
 	}
-	file, name := Quote(e.KeyFile), e.User.Name
+	file, name := command.Quote(e.KeyFile), e.User.Name
 	info, err := os.Stat(e.KeyFile)
 	if errors.Is(err, fs.ErrNotExist) {
 		return e.copyKey("There is no key file " + e.KeyFile)
@@ -39,16 +43,17 @@ func (e *exam) lookAtKey(ctx context.Context) []Finding {
 	}
 	mode := info.Mode().Perm()
 	if mode&0o077 != 0 && !e.Insecure {
-		return fault(fmt.Sprintf("Other users can read the key file %s (mode %04o)", e.KeyFile, mode),
-			"If a stranger may have read it, change the key soon (man awa-agent). Now let only its owner read it"+
-				e.byHand("restart"), e.then("reload-or-restart", "chmod 600 "+file)...)
+		text := fmt.Sprintf("Other users can read the key file %s (mode %04o)", e.KeyFile, mode)
+		return e.then(readKey, fault(text,
+			"If a stranger may have read it, change the key soon (man awa-agent). Now let only its owner read it",
+			"chmod 600 "+file))
 	}
 	// At every start, the service makes its user the owner of the default key file.
 	given := e.unit().ours && e.KeyFile == awa.ClusterKeyFile
 	if given && mode&0o400 == 0 || !given && !e.User.may(ctx, "-r", e.KeyFile) {
-		return fault(fmt.Sprintf("%s, who runs the agent, can't read the key file %s (mode %04o, owner %s)", name, e.KeyFile,
-			mode, ownerOf(info)), "Give it to "+name+e.byHand("restart"),
-			e.then("reload-or-restart", "chown "+Quote(name)+" "+file+" && chmod 600 "+file)...)
+		text := fmt.Sprintf("%s, who runs the agent, can't read the key file %s (mode %04o, owner %s)", name, e.KeyFile,
+			mode, ownerOf(info))
+		return e.then(readKey, fault(text, "Give it to "+name, "chown "+command.Quote(name)+" "+file+" && chmod 600 "+file))
 	}
 	keys, err := trust.ReadFile(e.KeyFile, true)
 	switch {
@@ -73,8 +78,8 @@ func configFile(ctx context.Context, e *exam) []Finding {
 	if !e.unit().ours || !exists(e.ConfigFile) || e.User.may(ctx, "-r", e.ConfigFile) {
 		return nil
 	}
-	return fault(e.User.Name+", who runs the agent, can't read the configuration "+e.ConfigFile, "Let all users read it",
-		e.then("restart", "chmod 644 "+Quote(e.ConfigFile))...)
+	return e.then("restart", fault(e.User.Name+", who runs the agent, can't read the configuration "+e.ConfigFile,
+		"Let all users read it", "chmod 644 "+command.Quote(e.ConfigFile)))
 }
 
 // noKey returns the findings for an agent without a key file.
@@ -95,41 +100,20 @@ func (e *exam) noKey() []Finding {
 // copyKey returns a fault whose remedy is to copy the cluster key, or to create it for a new cluster. commands come
 // first in the remedy.
 func (e *exam) copyKey(text string, commands ...string) []Finding {
-	path := cmp.Or(e.KeyFile, awa.ClusterKeyFile)
-	from := e.other()
-	if from == "" && e.isNew() {
-		return fault(text, "Make the key of this new cluster"+e.byHand("restart"),
-			e.then("reload-or-restart", append(commands, "awa-agent key new "+Quote(path))...)...)
-	}
-	remedy := "Copy the key of the cluster from another server"
-	if from == "" {
-		from = "web1"
+	path := command.Quote(cmp.Or(e.KeyFile, awa.ClusterKeyFile))
+	remedy, from := "Copy the key of the cluster from another server", "web1"
+	all := e.agents()
+	i := slices.IndexFunc(all, func(a answer) bool { return !a.own && a.node.Name != e.Name })
+	switch {
+	case i >= 0:
+		from = sshHost(all[i].node.Host)
+	case e.First && (len(e.list().nodes) == 1 || errors.Is(e.list().err, fs.ErrNotExist)): // a new key harms no agent
+		return e.then(readKey, fault(text, "Make the key of this new cluster",
+			append(commands, "awa-agent key new "+path)...))
+	default:
 		remedy += ", whose name you write instead of web1"
 	}
-	return fault(text, remedy+e.byHand("restart"),
-		e.then("reload-or-restart", append(commands, fmt.Sprintf("scp %s:%s %[2]s", from, Quote(path)))...)...)
-}
-
-// isNew reports whether this server is the first and only one of its cluster. Only in that case is a new key harmless.
-func (e *exam) isNew() bool {
-	l := e.list()
-	return e.First && len(l.nodes) <= 1 && (len(l.nodes) == 1 || errors.Is(l.stored, fs.ErrNotExist))
-}
-
-// other returns the host of another agent of the cluster, "" for none.
-func (e *exam) other() string {
-	own := []string{e.Addr, awa.Addr(e.Host, e.Port)}
-	for _, n := range e.list().nodes {
-		if n.TCP() == nil && n.Name != e.Name && !slices.Contains(own, n.Addr()) {
-			return sshHost(n.Host)
-		}
-	}
-	for _, addr := range e.Join {
-		if host, port, err := awa.ParseAddr(addr, awa.DefaultPort); err == nil && !slices.Contains(own, awa.Addr(host, port)) {
-			return sshHost(host)
-		}
-	}
-	return ""
+	return e.then(readKey, fault(text, remedy, append(commands, "scp "+from+":"+path+" "+path)...))
 }
 
 // sshHost puts an IPv6 address in brackets, for scp.
@@ -165,7 +149,7 @@ func (e *exam) lookAtDisk() []Finding {
 		return fault("The disk of "+e.DataDir+" can't be read: "+err.Error(), "Look at its disk", "dmesg | tail -n 20")
 	}
 	free := uint64(max(0, at.Bavail)) * uint64(at.Bsize)
-	mount := Quote(mountOf(dir))
+	mount := command.Quote(mountOf(dir))
 	switch {
 	case errors.Is(syscall.Access(dir, 2), syscall.EROFS):
 		return fault("The disk of "+e.DataDir+" is read-only", "If dmesg shows no error of this disk, allow writing again",
@@ -180,9 +164,8 @@ func (e *exam) lookAtDisk() []Finding {
 			"du -x --inodes "+mount+" | sort -n | tail -n 20")
 	}
 	if strange := e.strangeFile(); strange != "" {
-		return fault(strange+" belongs to another user than its directory, so the agent can't use it",
-			"Give all files of the agent to its user"+e.byHand("start"),
-			e.then("restart", "chown -R "+Quote(e.User.Name)+": "+Quote(e.DataDir))...)
+		return e.then("restart", fault(strange+" belongs to another user than its directory, so the agent can't use it",
+			"Give all files of the agent to its user", "chown -R "+command.Quote(e.User.Name)+": "+command.Quote(e.DataDir)))
 	}
 	return fine(e.DataDir + " has " + size(free) + " of free space")
 }
@@ -223,14 +206,10 @@ func mountOf(dir string) string {
 }
 
 // size formats a number of bytes with a decimal unit.
-func size(n uint64) string {
-	for _, unit := range []struct {
-		name  string
-		bytes uint64
-	}{{"TB", 1e12}, {"GB", 1e9}, {"MB", 1e6}, {"kB", 1e3}} {
-		if n >= unit.bytes {
-			return fmt.Sprintf("%.3g %s", float64(n)/float64(unit.bytes), unit.name)
-		}
+func size(bytes uint64) string {
+	n, units := float64(bytes), []string{"bytes", "kB", "MB", "GB", "TB", "PB", "EB"}
+	for n >= 999.5 {
+		n, units = n/1000, units[1:]
 	}
-	return fmt.Sprintf("%d bytes", n)
+	return fmt.Sprintf("%.3g %s", n, units[0])
 }

@@ -20,19 +20,20 @@ func onEvent(ctx context.Context, e *exam) []Finding {
 	program := e.OnEvent
 	switch {
 	case program == "" && e.Notify:
-		return fault("on_event is not set, so there is no script to try", "Name your script instead of /usr/local/bin/notify"+
-			e.byHand("restart"), e.then("reload", e.Set("on_event", "/usr/local/bin/notify"))...)
+		return e.then("reload", fault("on_event is not set, so there is no script to try",
+			"Name your script instead of /usr/local/bin/notify", e.Set("on_event", "/usr/local/bin/notify")))
 	case program == "":
 		return nil
 	}
-	file := Quote(program)
+	file := command.Quote(program)
 	if hidden := e.hidden(program); hidden != "" {
 		to := "/usr/local/bin/" + filepath.Base(program)
-		return fault("The service can't see "+program+" (on_event), because "+hidden+" is hidden from it",
-			"Install the script elsewhere", e.then("reload", "install -m 755 "+file+" "+Quote(to), e.Set("on_event", to))...)
+		text := "The service can't see " + program + " (on_event), because " + hidden + " is hidden from it"
+		return e.then("reload", fault(text, "Install the script elsewhere", "install -m 755 "+file+" "+command.Quote(to),
+			e.Set("on_event", to)))
 	}
 	if err := command.CheckAs(program, e.User.UID); err != nil {
-		return e.unfit(err)
+		return e.unfit("The agent does not run on_event", "on_event", err)
 	}
 	if !e.User.may(ctx, "-x", program) {
 		return fault(e.User.Name+", who runs the agent, may not run "+program+" (on_event)", "Allow it to all users",
@@ -54,15 +55,13 @@ func (e *exam) hidden(program string) string {
 	return ""
 }
 
-// unfit says why the agent refuses a program.
-func (e *exam) unfit(err error) []Finding {
+// unfit says why the agent refuses the program that key names in the configuration.
+func (e *exam) unfit(text, key string, err error) []Finding {
 	f := &command.Fault{Cause: err.Error()}
 	if errors.As(err, &f); f.On != "" {
-		return fault("The agent does not run on_event: "+f.Cause, "Correct that", f.Remedy+" "+Quote(f.On))
+		return fault(text+": "+f.Cause, "Correct that", f.Remedy+" "+command.Quote(f.On))
 	}
-	return fault("The agent does not run on_event: "+f.Cause, "Install the script, or name a different script"+
-		e.byHand("restart"),
-		e.then("reload", e.Edit("on_event"))...)
+	return e.then("reload", fault(text+": "+f.Cause, "Install the program, or correct its path", e.Edit(key)))
 }
 
 // notify runs the script with a test message, as the agent's user.

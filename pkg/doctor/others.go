@@ -13,6 +13,8 @@ import (
 	"time"
 
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/command"
+	"are-we-alive/pkg/health"
 	"are-we-alive/pkg/trust"
 )
 
@@ -58,7 +60,7 @@ func (e *exam) causeOf(a answer) cause {
 		return otherKey
 	case errors.Is(a.err, trust.ErrExpired):
 		return wrongTime
-	case errors.Is(a.err, awa.ErrPlainHTTP) && e.KeyFile != "":
+	case errors.Is(a.err, errKeyless):
 		return noKey
 	case errors.Is(a.err, awa.ErrPlainHTTP): // this side has none
 		return otherKey
@@ -83,16 +85,15 @@ func (e *exam) causeOf(a answer) cause {
 // others reports how many agents answer, and why the rest don't.
 func others(ctx context.Context, e *exam) []Finding {
 	go e.places() // start early, because it is slow; ends with ctx
-	all, cutOff := e.known(ctx)
+	all := e.answers()
 	now := time.Now()
 	groups := map[cause][]answer{}
 	answered, looked, resting := 0, 0, 0
-	joined := slices.ContainsFunc(all, func(a answer) bool { return !a.joining || a.err == nil })
 	for _, a := range all {
 		why := e.causeOf(a)
 		switch {
 		case why == well:
-		case a.joining && joined:
+		case a.joining && len(e.list().nodes) > 0:
 			why = unlisted
 		case a.node.InMaintenance(now):
 			resting++
@@ -107,28 +108,20 @@ func others(ctx context.Context, e *exam) []Finding {
 			groups[why] = append(groups[why], a)
 		}
 	}
-	if looked == 0 {
-		return nil
-	}
-	e.split(ctx, groups)
-	text := fmt.Sprintf("%d of %s", answered, count(looked, "agent")+" "+verb(looked, "answers", "answer"))
+	text := fmt.Sprintf("%d of %s", answered, health.Count(looked, "agent")+" "+verb(looked, "answers", "answer"))
 	if resting > 0 {
 		text += fmt.Sprintf(" (%d more under maintenance)", resting)
 	}
-	found := fine(text)
-	if answered == 0 {
-		found = nil
+	var found []Finding
+	if answered > 0 {
+		found = fine(text)
 	}
-	if alone := groups[silent]; len(alone) > 1 && len(alone) == len(all)-1 {
-		return append(found, fault(fmt.Sprintf("None of the %d other agents answers %s", len(alone), e.Name),
-			"The network of "+e.Name+" is probably at fault. Compare its addresses and routes with another server",
-			"ip -brief address", "ip route")...)
+	if len(groups[silent])+len(groups[nameServers]) > 0 {
+		if network := e.cutOff(ctx); network != nil {
+			return append(found, network...)
+		}
 	}
-	if cutOff && len(e.places()) == 0 {
-		return append(found, fault("No name server and no other agent answers "+e.Name, "The network of "+e.Name+
-			" is probably at fault. Compare its addresses, routes and DNS with another server", "ip -brief address", "ip route",
-			"cat /etc/resolv.conf")...)
-	}
+	e.split(ctx, groups)
 	for why := moved; why <= unclear; why++ {
 		if group := groups[why]; len(group) > 0 {
 			found = append(found, e.explain(why, group, answered)...)
@@ -137,35 +130,47 @@ func others(ctx context.Context, e *exam) []Finding {
 	return found
 }
 
-// known returns the answers of all agents. If DNS is down, as it is when the network is cut off, it uses the local
-// agent's result for a node, because the agent caches addresses. cutOff is set if neither a name server nor another
-// agent responded.
-func (e *exam) known(ctx context.Context) (all []answer, cutOff bool) {
-	all = slices.Clone(e.answers())
-	isNameless := func(a answer) bool { return !a.own && e.causeOf(a) == nameServers }
-	if !slices.ContainsFunc(all, isNameless) {
-		return all, false
-	}
-	cutOff = !slices.ContainsFunc(all, func(a answer) bool {
-		isSilent := e.causeOf(a) == silent || isNameless(a) && !strings.HasSuffix(a.err.Error(), awa.Refused)
-		return !a.own && !isSilent
-	})
-	if !e.local().runs() {
-		return all, cutOff
-	}
-	ctx, cancel := context.WithTimeout(ctx, lookOfOthers)
-	defer cancel()
-	status, _ := e.Ask.ClusterStatus(ctx, e.Addr, false) // on error, the DNS errors remain
-	for _, n := range status.Nodes {
-		lives := n.Verdict == awa.Online || n.Verdict == awa.Unreachable
-		cutOff = cutOff && (!lives || n.Node.UID == e.local().self.UID)
-		for i, a := range all {
-			if isNameless(a) && a.node.ID == n.Node.ID && n.Verdict != awa.Online && n.Stage == awa.StageConnect {
-				all[i].err = &awa.PingError{Stage: n.Stage, Err: errors.New(n.Error)}
-			}
+// cutOff returns a fault if no other agent shows any sign of life, which suggests that this server's network is down.
+func (e *exam) cutOff(ctx context.Context) []Finding {
+	mute, nameless := 0, 0
+	for _, a := range e.answers() {
+		switch why := e.causeOf(a); {
+		case a.own:
+		case why == silent:
+			mute++
+		case why == nameServers && !strings.HasSuffix(a.err.Error(), awa.Refused): // a refusal is a sign of life
+			nameless++
+		default:
+			return nil
 		}
 	}
-	return all, cutOff
+	remedy := "The network of " + e.Name + " is probably at fault. Compare its addresses"
+	switch {
+	case len(e.places()) > 0:
+	case nameless == 0 && mute > 1:
+		return fault(fmt.Sprintf("None of the %d other agents answers %s", mute, e.Name),
+			remedy+" and routes with another server", "ip -brief address", "ip route")
+	case nameless > 0 && !e.agentHearsOthers(ctx):
+		return fault("No name server and no other agent answers "+e.Name, remedy+", routes and DNS with another server",
+			"ip -brief address", "ip route", "cat /etc/resolv.conf")
+	}
+	return nil
+}
+
+// agentHearsOthers reports whether the local agent knows another node to be alive. It needs no name server for that,
+// because it remembers addresses.
+func (e *exam) agentHearsOthers(ctx context.Context) bool {
+	return e.local().runs() && slices.ContainsFunc(e.sweep(ctx, e.Addr), func(n awa.NodeStatus) bool {
+		return n.Node.UID != e.local().self.UID && (n.Verdict == awa.Online || n.Verdict == awa.Unreachable)
+	})
+}
+
+// sweep asks the agent at addr to ping the named nodes, or all nodes. It returns nil if the agent does not reply.
+func (e *exam) sweep(ctx context.Context, addr string, names ...string) []awa.NodeStatus {
+	ctx, cancel := context.WithTimeout(ctx, lookOfOthers)
+	defer cancel()
+	status, _ := e.Ask.ClusterStatus(ctx, addr, false, names...)
+	return status.Nodes
 }
 
 // split regroups the failed agents that answer other agents, or answer at a different address.
@@ -174,8 +179,16 @@ func (e *exam) split(ctx context.Context, groups map[cause][]answer) {
 	if len(groups[silent]) == 0 && len(places) == 0 {
 		return
 	}
-	online := e.onlineElsewhere(ctx)
-	if online == nil && len(e.witnesses()) > 0 { // no witness replied, so the listed addresses may still work for them
+	online := map[uint64]bool{} // as the first witness that replies sees it
+	for _, by := range e.witnesses() {
+		for _, n := range e.sweep(ctx, by.Addr()) {
+			online[n.Node.ID] = n.Verdict == awa.Online
+		}
+		if len(online) > 0 {
+			break
+		}
+	}
+	if len(online) == 0 && len(e.witnesses()) > 0 { // the listed addresses may still work for the witnesses
 		places = nil
 	}
 	for why := otherKey; why <= silent; why++ {
@@ -200,24 +213,6 @@ func (e *exam) split(ctx context.Context, groups map[cause][]answer) {
 	}
 }
 
-// onlineElsewhere returns which nodes another agent reaches, by id, or nil if no agent replies.
-func (e *exam) onlineElsewhere(ctx context.Context) map[uint64]bool {
-	ctx, cancel := context.WithTimeout(ctx, lookOfOthers)
-	defer cancel()
-	for _, by := range e.witnesses() {
-		status, err := e.Ask.ClusterStatus(ctx, by.Addr(), false)
-		if err != nil {
-			continue
-		}
-		online := map[uint64]bool{}
-		for _, n := range status.Nodes {
-			online[n.Node.ID] = n.Verdict == awa.Online
-		}
-		return online
-	}
-	return nil
-}
-
 // explain returns the findings for a group of agents with the same cause. answered is how many agents answer.
 func (e *exam) explain(why cause, group []answer, answered int) []Finding {
 	nodes := nodesOf(group)
@@ -234,13 +229,16 @@ func (e *exam) explain(why cause, group []answer, answered int) []Finding {
 			return nil
 		}
 		return e.explainKey(nodes, answered)
-	case nameServers:
-		return fault(fmt.Sprintf("%s can't look up %s: %v", e.Name, who, first.err.(*awa.PingError).Err),
-			"Correct its name servers, or write the "+verb(n, "address", "addresses")+" into /etc/hosts"+e.fillIn(nodes),
-			e.hosts(nodes)...)
-	case noName:
-		return fault(e.Name+" can't look up "+who+": "+awa.NoSuchHost, "Add the "+verb(n, "name", "names")+
-			" to DNS, or write "+verb(n, "its address", "the addresses")+" into /etc/hosts"+e.fillIn(nodes), e.hosts(nodes)...)
+	case nameServers, noName:
+		remedy := "Correct its name servers, or write the " + verb(n, "address", "addresses")
+		if why == noName {
+			remedy = "Add the " + verb(n, "name to DNS, or write its address", "names to DNS, or write the addresses")
+		}
+		remedy += " into /etc/hosts"
+		if slices.ContainsFunc(nodes, func(n awa.Node) bool { return e.places()[n.UID] == "" }) {
+			remedy += ", in place of ADDRESS"
+		}
+		return fault(fmt.Sprintf("%s can't look up %s: %v", e.Name, who, errors.Unwrap(first.err)), remedy, e.hosts(nodes)...)
 	case notRunning:
 		return fault("The "+verb(n, "agent is", "agents are")+" not running on "+who, "Start "+verb(n, "it", "them"),
 			on(nodes, "systemctl start awa-agent"))
@@ -273,12 +271,12 @@ func (e *exam) explain(why cause, group []answer, answered int) []Finding {
 		return fault("Other agents reach "+who+", and "+e.Name+" does not", "If a ping is answered, a firewall drops TCP port "+
 			first.node.Port.String()+" between the two. If not, correct the route", "ping -c 3 "+first.node.Host)
 	case silent:
-		return fault(fmt.Sprintf("%s %s not answer: %v", who, verb(n, "does", "do"), first.err.(*awa.PingError).Err),
+		return fault(fmt.Sprintf("%s %s not answer: %v", who, verb(n, "does", "do"), errors.Unwrap(first.err)),
 			"See whether "+verb(n, "the server is", "the servers are")+" on. If a ping is answered, a firewall drops TCP port "+
 				first.node.Port.String(), "ping -c 3 "+first.node.Host)
 	case unlisted:
 		return fault(who+" "+verb(n, "is", "are")+" in join, not on the node list, and "+verb(n, "does", "do")+" not answer",
-			"Name agents in join that run", "vi "+Quote(e.ConfigFile))
+			"Name agents in join that run", "vi "+command.Quote(e.ConfigFile))
 	case tooMany:
 		return fault("This process can't ask "+who+": "+first.err.Error(), "Allow it more open files, and try again",
 			"ulimit -n 65536; awa-agent doctor")
@@ -310,14 +308,6 @@ func (e *exam) hosts(nodes []awa.Node) (commands []string) {
 	return commands
 }
 
-// fillIn returns the end of the remedy if the commands from hosts contain ADDRESS, and otherwise "".
-func (e *exam) fillIn(nodes []awa.Node) string {
-	if slices.ContainsFunc(nodes, func(n awa.Node) bool { return e.places()[n.UID] == "" }) {
-		return ", in place of ADDRESS"
-	}
-	return ""
-}
-
 // explainPlace returns the finding for agents that answer, but not at their listed address.
 func (e *exam) explainPlace(nodes []awa.Node) []Finding {
 	var commands []string
@@ -346,14 +336,14 @@ func (e *exam) explainKey(nodes []awa.Node, answered int) []Finding {
 	}
 	path := cmp.Or(e.KeyFile, awa.ClusterKeyFile)
 	from := sshHost(nodes[0].Host)
-	return fault(e.Name+" has another key than "+who, "Copy the key of the cluster"+e.byHand("restart"),
-		e.then("reload-or-restart", fmt.Sprintf("scp %s:%s %[2]s", from, Quote(path)))...)
+	return e.then(readKey, fault(e.Name+" has another key than "+who, "Copy the key of the cluster",
+		fmt.Sprintf("scp %s:%s %[2]s", from, command.Quote(path))))
 }
 
 // sendKey returns the commands that copy this server's key to others.
 func (e *exam) sendKey(nodes []awa.Node) (commands []string) {
 	for _, n := range nodes[:min(len(nodes), maxCommands)] {
-		commands = append(commands, fmt.Sprintf("scp %s %s:%s", Quote(e.KeyFile), sshHost(n.Host), awa.ClusterKeyFile))
+		commands = append(commands, "scp "+command.Quote(e.KeyFile)+" "+sshHost(n.Host)+":"+awa.ClusterKeyFile)
 	}
 	return append(commands, on(nodes, "systemctl reload-or-restart awa-agent"))
 }
@@ -362,7 +352,6 @@ func (e *exam) sendKey(nodes []awa.Node) (commands []string) {
 type outsideView struct {
 	by awa.Node
 	awa.NodeStatus
-	found bool // the local agent is on that agent's list, and has a verdict
 }
 
 const (
@@ -382,35 +371,28 @@ func (e *exam) witnesses() (all []awa.Node) {
 	return all
 }
 
-// askOthers asks the witnesses to ping the local agent.
+// askOthers asks the witnesses to ping the local agent, if it runs. It returns the views that have a verdict.
 func (e *exam) askOthers(ctx context.Context) []outsideView {
-	ctx, cancel := context.WithTimeout(ctx, lookOfOthers)
-	defer cancel()
+	if !e.local().runs() {
+		return nil
+	}
 	own := e.Name
-	for _, a := range e.answers() {
-		if a.own {
-			own = a.node.Name
-		}
+	if i := slices.IndexFunc(e.answers(), func(a answer) bool { return a.own }); i >= 0 {
+		own = e.answers()[i].node.Name
 	}
-	all := make([]outsideView, 0, askedOthers)
-	for _, by := range e.witnesses() {
-		all = append(all, outsideView{by: by})
-	}
+	all := make([]outsideView, len(e.witnesses()))
 	var asked sync.WaitGroup
-	for i := range all {
+	for i, by := range e.witnesses() {
 		asked.Go(func() {
-			v := &all[i]
-			for range 2 { // the first answer may share a sweep from before the local agent started
-				status, err := e.Ask.ClusterStatus(ctx, v.by.Addr(), false, own)
-				if err == nil && len(status.Nodes) == 1 {
-					v.NodeStatus, v.found = status.Nodes[0], status.Nodes[0].Verdict != awa.Unjudged
-				}
-				if v.Error != awa.Refused {
-					return
-				}
+			seen := e.sweep(ctx, by.Addr(), own)
+			if len(seen) == 1 && seen[0].Error == awa.Refused { // it may share a sweep from before the agent started
+				seen = e.sweep(ctx, by.Addr(), own)
+			}
+			if len(seen) == 1 && seen[0].Verdict != awa.Unjudged {
+				all[i] = outsideView{by, seen[0]}
 			}
 		})
 	}
 	asked.Wait()
-	return all
+	return slices.DeleteFunc(all, func(v outsideView) bool { return v.by.Name == "" })
 }

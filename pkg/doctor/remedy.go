@@ -1,40 +1,33 @@
 package doctor
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"regexp"
 	"strings"
 
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/command"
 )
 
-// then appends a systemctl command to commands if the agent is a service.
-func (e *exam) then(verb string, commands ...string) []string {
-	if e.unit().ours {
-		return append(commands, "systemctl "+verb+" awa-agent")
+// then completes the remedy of a fault with the step that applies it: systemctl with verb if the agent is a service,
+// and otherwise a restart by hand.
+func (e *exam) then(verb string, found []Finding) []Finding {
+	switch f := &found[0]; {
+	case e.unit().ours:
+		f.Commands = append(f.Commands, "systemctl "+verb+" awa-agent")
+	case f.Remedy != restartIt:
+		f.Remedy += ", then restart the agent"
 	}
-	return commands
+	return found
 }
 
-// byHand returns the manual step to append to a remedy if the agent is not a service. It complements exam.then.
-func (e *exam) byHand(what string) string {
-	if e.unit().ours {
-		return ""
-	}
-	return ", then " + what + " the agent"
-}
+// restartIt is the remedy that is complete without a further step.
+const restartIt = "Restart it"
 
-// Quote quotes s for a shell, if necessary.
-func Quote(s string) string {
-	if regexp.MustCompile(`^[A-Za-z0-9/._:@%+-]+$`).MatchString(s) {
-		return s
-	}
-	return "'" + strings.ReplaceAll(s, "'", `'\''`) + "'"
-}
-
-// on returns a shell command that runs command on nodes through ssh.
-func on(nodes []awa.Node, command string) string {
+// on returns a shell command that runs line on nodes through ssh.
+func on(nodes []awa.Node, line string) string {
 	var hosts []string
 	for _, n := range nodes[:min(len(nodes), maxNames)] {
 		if awa.CheckHost(n.Host) == nil && !strings.HasPrefix(n.Host, "-") {
@@ -43,11 +36,11 @@ func on(nodes []awa.Node, command string) string {
 	}
 	switch len(hosts) {
 	case 0:
-		return command
+		return line
 	case 1:
-		return "ssh " + hosts[0] + " " + command
+		return "ssh " + hosts[0] + " " + line
 	}
-	return "for h in " + strings.Join(hosts, " ") + "; do ssh $h " + command + "; done"
+	return "for h in " + strings.Join(hosts, " ") + "; do ssh $h " + line + "; done"
 }
 
 // maxNames is how many nodes a finding names.
@@ -75,12 +68,10 @@ func verb(count int, one, several string) string {
 
 // Set returns the command that sets a configuration key to a string.
 func (s Server) Set(key, value string) string {
-	file := Quote(s.ConfigFile)
+	file := command.Quote(cmp.Or(s.ConfigFile, awa.ConfigFile))
 	old, is := s.Settings[key]
 	var text string
 	switch {
-	case s.ConfigFile == "":
-		return fmt.Sprintf(`echo '{"%s": "%s"}' >%s`, key, value, awa.ConfigFile)
 	case len(s.Settings) == 0:
 		return fmt.Sprintf(`echo '{"%s": "%s"}' >%s`, key, value, file)
 	case !is:
@@ -92,7 +83,7 @@ func (s Server) Set(key, value string) string {
 }
 
 // Edit returns the command that opens the configuration at a key.
-func (s Server) Edit(key string) string { return "vi +/" + Quote(key) + " " + Quote(s.ConfigFile) }
+func (s Server) Edit(key string) string { return "vi +/" + key + " " + command.Quote(s.ConfigFile) }
 
 // letIn returns the commands that open a port in the firewall of this server.
 func letIn(port awa.Port, v6 bool) []string {

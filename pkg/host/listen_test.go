@@ -81,3 +81,26 @@ func TestListeners(t *testing.T) {
 		}
 	}
 }
+
+// TestCallers connects with a port of this server.
+func TestCallers(t *testing.T) {
+	for listen, host := range map[string]string{"127.0.0.1": "127.0.0.1", "::1": "::1", "": "127.0.0.1"} {
+		t.Run(listen, func(t *testing.T) {
+			_, port, _ := net.SplitHostPort(testaid.FreeAddr(t)) // which no other program has at another address
+			l, err := net.Listen("tcp", net.JoinHostPort(listen, port))
+			if err != nil {
+				testaid.Skip(t, err)
+			}
+			defer l.Close()
+			if got := Callers(l.Addr().String()); len(got) > 0 {
+				t.Errorf("before anybody calls, %v do", got)
+			}
+			conn, err := net.Dial("tcp", net.JoinHostPort(host, port))
+			testaid.NoError(t, err)
+			defer conn.Close()
+			if got := Callers(l.Addr().String()); len(got) != 1 || got[0] != host {
+				t.Errorf("%v call, want %s", got, host)
+			}
+		})
+	}
+}

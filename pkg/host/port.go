@@ -1,11 +1,13 @@
 package host
 
 import (
+	"encoding/hex"
 	"errors"
 	"fmt"
 	"net"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"syscall"
@@ -28,11 +30,18 @@ func UserOf(addr string) string {
 // PortUser returns the name and pid of the process that listens on the port of addr, or otherwise uses it as a source
 // port. It returns "" and 0 if that process is not visible.
 func PortUser(addr string) (program string, pid int) {
-	sockets := socketsAt(addr)
+	host, _, _ := net.SplitHostPort(addr)
+	ip := net.ParseIP(host)
+	sockets := slices.DeleteFunc(socketsAt(addr), func(s socket) bool { // those that don't conflict with binding to ip
+		return s.inode == "0" || ip.To4() != nil && !ip.IsUnspecified() && !s.local.IsUnspecified() && !s.local.Equal(ip)
+	})
+	if i := slices.IndexFunc(sockets, func(s socket) bool { return s.state == listening }); i > 0 {
+		sockets[0], sockets[i] = sockets[i], sockets[0]
+	}
 	all, _ := filepath.Glob("/proc/[0-9]*/fd/*") // the pattern is valid
-	for _, socket := range sockets {
+	for _, s := range sockets {
 		for _, fd := range all {
-			if to, err := os.Readlink(fd); err == nil && to == socket {
+			if to, err := os.Readlink(fd); err == nil && to == "socket:["+s.inode+"]" {
 				process := filepath.Dir(filepath.Dir(fd))
 				name, _ := os.ReadFile(process + "/comm")
 				fmt.Sscan(filepath.Base(process), &pid)
@@ -43,36 +52,48 @@ func PortUser(addr string) (program string, pid int) {
 	return "", 0
 }
 
-// socketsAt returns the local sockets that use the port of addr, listeners first, as /proc link targets:
-// socket:[INODE].
-func socketsAt(addr string) []string {
-	host, port, _ := net.SplitHostPort(addr)
+// Callers returns the hosts that are connected to the port of addr. Agents keep their connections open, so they appear
+// here.
+func Callers(addr string) (hosts []string) {
+	for _, s := range socketsAt(addr) {
+		if host := s.remote.String(); s.state == established && !slices.Contains(hosts, host) {
+			hosts = append(hosts, host)
+		}
+	}
+	return hosts
+}
+
+// socket is a line of /proc/net/tcp, which any user can read.
+type socket struct {
+	local, remote net.IP
+	state, inode  string
+}
+
+// States of a socket.
+const established, listening = "01", "0A"
+
+// socketsAt returns the local sockets that use the port of addr.
+func socketsAt(addr string) (all []socket) {
+	_, port, _ := net.SplitHostPort(addr)
 	number, _ := strconv.ParseUint(port, 10, 16)
-	suffix, ip := fmt.Sprintf(":%04X", number), net.ParseIP(host)
-	var listen, rest []string
 	for _, table := range []string{"/proc/net/tcp", "/proc/net/tcp6"} {
 		text, _ := os.ReadFile(table) // Linux only
 		for line := range strings.Lines(string(text)) {
 			// sl, local address, remote address, state, queues, timer, retransmits, uid, timeout, inode
-			words := strings.Fields(line)
-			if len(words) < 10 || words[9] == "0" || !strings.HasSuffix(words[1], suffix) ||
-				!meets(strings.TrimSuffix(words[1], suffix), ip) {
-				continue
-			}
-			const listening = "0A"
-			if socket := "socket:[" + words[9] + "]"; words[3] == listening {
-				listen = append(listen, socket)
-			} else {
-				rest = append(rest, socket)
+			if w := strings.Fields(line); len(w) >= 10 && strings.HasSuffix(w[1], fmt.Sprintf(":%04X", number)) {
+				all = append(all, socket{ipOf(w[1]), ipOf(w[2]), w[3], w[9]})
 			}
 		}
 	}
-	return append(listen, rest...)
+	return all
 }
 
-// meets reports whether a socket bound to local, in the format of /proc/net/tcp, conflicts with binding to ip.
-func meets(local string, ip net.IP) bool {
-	v4 := ip.To4()
-	return strings.Trim(local, "0") == "" || ip == nil || ip.IsUnspecified() || v4 == nil ||
-		local == fmt.Sprintf("%02X%02X%02X%02X", v4[3], v4[2], v4[1], v4[0])
+// ipOf parses ADDRESS:PORT in /proc/net/tcp, where the address consists of little-endian words.
+func ipOf(text string) net.IP {
+	text, _, _ = strings.Cut(text, ":")
+	ip, _ := hex.DecodeString(text)
+	for word := range slices.Chunk(ip, 4) {
+		slices.Reverse(word)
+	}
+	return ip
 }

@@ -248,7 +248,7 @@ func TestDoctor(t *testing.T) {
 	}}, {"a server that is cut off", func(t *testing.T) {
 		const network = "The network of web2 is probably at fault. Compare its addresses"
 		web2.host.cutOff()
-		web2.awaitFault(t, false, "✗ None of the 2 other agents answers web2 "+network)
+		web2.awaitFault(t, false, "✗ No name server and no other agent answers web2 "+network)
 		web2.awaitAlarm(t, "web2 may be cut off", "check the network of web2")
 		web2.begin() // it knows the others by name alone then
 		web2.awaitFault(t, false, "✗ No name server and no other agent answers web2 "+network)

@@ -2,45 +2,12 @@ package doctor
 
 import (
 	"context"
-	"encoding/hex"
-	"fmt"
 	"net"
-	"net/netip"
-	"os"
 	"slices"
-	"strconv"
-	"strings"
 	"sync"
 
 	"are-we-alive/pkg/awa"
 )
-
-// Callers returns the hosts that are connected to the port of addr, from /proc/net, which any user can read. Agents
-// keep their connections open, so they appear here.
-func Callers(addr string) (hosts []string) {
-	_, port, _ := net.SplitHostPort(addr)
-	number, _ := strconv.ParseUint(port, 10, 16)
-	for _, table := range []string{"/proc/net/tcp", "/proc/net/tcp6"} {
-		text, _ := os.ReadFile(table) // Linux only
-		for line := range strings.Lines(string(text)) {
-			words := strings.Fields(line) // sl, local address, remote address, state
-			const established = "01"
-			if len(words) < 4 || words[3] != established || !strings.HasSuffix(words[1], fmt.Sprintf(":%04X", number)) {
-				continue
-			}
-			remote, _, _ := strings.Cut(words[2], ":")
-			raw, _ := hex.DecodeString(remote)
-			for word := range slices.Chunk(raw, 4) {
-				slices.Reverse(word)
-			}
-			ip, ok := netip.AddrFromSlice(raw)
-			if host := ip.Unmap().String(); ok && !slices.Contains(hosts, host) {
-				hosts = append(hosts, host)
-			}
-		}
-	}
-	return hosts
-}
 
 // maxCallers is how many hosts findPlaces asks.
 const maxCallers = 50
