@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"log/slog"
 	"maps"
 	"os"
 	"path/filepath"
@@ -32,6 +31,7 @@ func (c *runCmd) BeforeResolve(ctx *kong.Context) error {
 	if err != nil {
 		return err
 	}
+	c.file = path
 	if c.unknown, err = resolve(ctx, path, fields); err != nil || fields["checks"] == nil {
 		return err
 	}
@@ -81,13 +81,30 @@ func resolve(ctx *kong.Context, path string, fields map[string]json.RawMessage) 
 	return unknownKeys(path, fields, byKey(ctx.Flags())), nil
 }
 
-func inEnvironment(f *kong.Flag) bool {
-	for _, name := range f.Envs {
-		if _, ok := os.LookupEnv(name); ok {
-			return true
+// usable returns the settings that awa-agent run would take from fields and the environment, without the wrong ones.
+func usable(fields map[string]json.RawMessage) *runCmd {
+	parser := newParser()
+	for key, f := range byKey(runFlags(parser)) {
+		f.Reset() // to the variable or the default
+		if value, err := configValue(f, fields[key]); err == nil && !inEnvironment(f) {
+			f.Parse(kong.Scan().PushTyped(value, kong.FlagValueToken), f.Target)
 		}
 	}
-	return false
+	cmd := parser.Model.Target.Interface().(cli).Run
+	return &cmd
+}
+
+// runFlags returns the flags of awa-agent run.
+func runFlags(parser *kong.Kong) []*kong.Flag {
+	commands := parser.Model.Children
+	return commands[slices.IndexFunc(commands, func(c *kong.Node) bool { return c.Name == "run" })].Flags
+}
+
+func inEnvironment(f *kong.Flag) bool {
+	return slices.ContainsFunc(f.Envs, func(name string) bool {
+		_, set := os.LookupEnv(name)
+		return set
+	})
 }
 
 // configKey returns a flag's key in the configuration file, or "" if the file can't set it.
@@ -128,15 +145,6 @@ func unknownKeys(file string, fields map[string]json.RawMessage, known map[strin
 	return all
 }
 
-// warn logs that the key is ignored.
-func (k unknownKey) warn(log *slog.Logger) {
-	log = log.With("file", k.file, "key", k.key)
-	if k.nearest != "" {
-		log = log.With("nearest", k.nearest)
-	}
-	log.Warn("a key of the configuration is not known, and is ignored")
-}
-
 // configExample is the sample configuration shown in syntax errors.
 const configExample = `{"my_name": "web1", "my_host": "10.0.0.1", "my_port": "25483"}`
 
@@ -173,13 +181,15 @@ func configValue(f *kong.Flag, value json.RawMessage) (any, error) {
 		}
 		return text, secret.UnmarshalText([]byte(text)) // its errors never quote the value, which may be secret
 	}
+	kind := f.Target.Kind()
+	notText := func(e any) bool { return reflect.ValueOf(e).Kind() != reflect.String }
 	switch v := v.(type) {
 	case bool:
-		if f.Target.Kind() == reflect.Bool {
+		if kind == reflect.Bool {
 			return fmt.Sprint(v), nil
 		}
 	case string:
-		if f.Target.Kind() != reflect.Bool {
+		if kind != reflect.Bool {
 			return v, nil
 		}
 	case float64:
@@ -187,22 +197,12 @@ func configValue(f *kong.Flag, value json.RawMessage) (any, error) {
 			return string(value), nil
 		}
 	case map[string]any:
-		all := f.Target.Kind() == reflect.Map
-		for _, e := range v {
-			_, ok := e.(string)
-			all = all && ok
-		}
-		if all {
+		if kind == reflect.Map && !slices.ContainsFunc(slices.Collect(maps.Values(v)), notText) {
 			return v, nil
 		}
 	case []any:
-		parts := make([]string, len(v))
-		all := f.Target.Kind() == reflect.Slice
-		for i, e := range v {
-			s, ok := e.(string)
-			parts[i], all = s, all && ok
-		}
-		if all {
+		var parts []string
+		if kind == reflect.Slice && !slices.ContainsFunc(v, notText) && json.Unmarshal(value, &parts) == nil {
 			return strings.Join(parts, ","), nil
 		}
 	}

@@ -13,8 +13,6 @@ import (
 	"slices"
 	"strings"
 
-	"golang.org/x/term"
-
 	"are-we-alive/pkg/api"
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/health"
@@ -184,7 +182,7 @@ func (c *nodeImportCmd) confirm(std streams, changes string) error {
 	if c.Yes {
 		return nil
 	}
-	if in, ok := std.in.(*os.File); !ok || !term.IsTerminal(int(in.Fd())) {
+	if !isTerminal(std.in) {
 		return usageError{fmt.Errorf("nothing was changed: add --yes to make %s", changes)}
 	}
 	fmt.Fprintf(std.err, "Make %s? [y/N] ", changes)

@@ -1,21 +1,15 @@
 package main
 
 import (
-	"bytes"
 	"fmt"
 	"io"
-	"log/slog"
 	"os"
+	"strings"
 	"syscall"
 )
 
-// Line prefixes that set the priority in the journal (sd-daemon(3)).
-const (
-	priorityErr     = "<3>"
-	priorityWarning = "<4>"
-	priorityInfo    = "<6>"
-	priorityDebug   = "<7>"
-)
+// priorityErr is the line prefix for an error in the journal (sd-daemon(3)).
+const priorityErr = "<3>"
 
 // isJournal reports whether w is connected to systemd's journal. See JOURNAL_STREAM in systemd.exec(5).
 func isJournal(w io.Writer) bool {
@@ -31,34 +25,14 @@ func isJournal(w io.Writer) bool {
 	return ok && os.Getenv("JOURNAL_STREAM") == fmt.Sprintf("%d:%d", stat.Dev, stat.Ino)
 }
 
-// journalHandler returns a text handler for the journal. Lines start with a priority and omit the time, which the
-// journal adds.
-func journalHandler(w io.Writer, level slog.Level) slog.Handler {
-	return slog.NewTextHandler(journalLines{w}, &slog.HandlerOptions{
-		Level: level,
-		ReplaceAttr: func(groups []string, a slog.Attr) slog.Attr {
-			if len(groups) == 0 && a.Key == slog.TimeKey {
-				return slog.Attr{}
-			}
-			return a
-		},
-	})
-}
-
-// journalLines prefixes each line with its priority. Each Write must be one line from a slog.TextHandler, starting with
-// the level.
+// journalLines replaces the time of each line, which the journal adds, with its priority. Each Write must be one line
+// from a slog.TextHandler.
 type journalLines struct{ io.Writer }
 
 func (j journalLines) Write(line []byte) (int, error) {
-	priority := priorityInfo
-	switch {
-	case bytes.HasPrefix(line, []byte("level=DEBUG")):
-		priority = priorityDebug
-	case bytes.HasPrefix(line, []byte("level=WARN")):
-		priority = priorityWarning
-	case bytes.HasPrefix(line, []byte("level=ERROR")):
-		priority = priorityErr
-	}
-	n, err := j.Writer.Write(append([]byte(priority), line...))
-	return max(0, n-len(priority)), err
+	_, rest, _ := strings.Cut(string(line), "level=")
+	level, _, _ := strings.Cut(rest, " ")
+	priority := map[string]string{"ERROR": priorityErr, "WARN": "<4>", "INFO": "<6>", "DEBUG": "<7>"}[level]
+	_, err := io.WriteString(j.Writer, priority+"level="+rest)
+	return len(line), err
 }

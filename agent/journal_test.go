@@ -17,7 +17,7 @@ import (
 
 func TestJournalHandler(t *testing.T) {
 	var out bytes.Buffer
-	log := slog.New(journalHandler(&out, slog.LevelDebug))
+	log := slog.New((&runCmd{LogLevel: "debug"}).logHandler(&out, true))
 	log.Debug("a")
 	log.Info("b")
 	log.Warn("level=DEBUG\nc")

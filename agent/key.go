@@ -219,3 +219,10 @@ func writing(err error) error {
 	}
 	return err
 }
+
+// idsOf returns the ids of a user, which are numeric on all supported systems.
+func idsOf(u *user.User) (uid, gid int) {
+	uid, _ = strconv.Atoi(u.Uid)
+	gid, _ = strconv.Atoi(u.Gid)
+	return uid, gid
+}

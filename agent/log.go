@@ -2,15 +2,16 @@ package main
 
 import (
 	"bytes"
+	"context"
 	"io"
-	"sync"
+	"sync/atomic"
 	"time"
 )
 
 const (
-	// maxLogQueue limits the bytes queued for the log's reader. That is thousands of lines, more than an agent logs in
-	// hours. Further lines are dropped and counted.
-	maxLogQueue = 1 << 20
+	// maxLogQueue limits the lines queued for the log's reader. That is more than an agent logs in hours. Further lines
+	// are dropped and counted.
+	maxLogQueue = 4096
 	// logFlush limits the wait for queued lines at exit. A working reader needs far less.
 	logFlush = time.Second
 )
@@ -18,91 +19,58 @@ const (
 // logLines writes lines in order from its own goroutine, so callers never block on a reader that is slow, stuck or
 // gone. If a write fails, that line is lost and the next is tried.
 type logLines struct {
-	out io.Writer
-	// note writes a notice about lost lines to out, before the next line. It may be nil.
-	note func(out io.Writer, lost int) error
-
+	queue chan logLine
+	lost  atomic.Int64 // lines dropped after the newest queued line
 	ended chan struct{}
-
-	mu     sync.Mutex
-	more   sync.Cond // signals a new line, or close
-	queue  []logLine
-	size   int // bytes queued or being written
-	lost   int // lines dropped after the newest queued line
-	closed bool
 }
 
 type logLine struct {
 	text []byte // nil for the end of the log
-	lost int    // lines that were lost before this one
+	lost int64  // lines that were dropped before this one
 }
 
+// newLogLines starts writing to out. note writes a notice about lost lines, before the next line. It may be nil.
 func newLogLines(out io.Writer, note func(out io.Writer, lost int) error) *logLines {
-	l := &logLines{out: out, note: note, ended: make(chan struct{})}
-	l.more.L = &l.mu
-	go l.run()
+	l := &logLines{queue: make(chan logLine, maxLogQueue), ended: make(chan struct{})}
+	go func() {
+		defer close(l.ended)
+		lost := 0
+		for line := range l.queue {
+			if lost += int(line.lost); lost > 0 && note != nil && note(out, lost) == nil {
+				lost = 0
+			}
+			if line.text == nil {
+				return
+			}
+			if _, err := out.Write(line.text); err != nil {
+				lost++
+			}
+		}
+	}()
 	return l
 }
 
 // Write queues one line. It never fails and never waits.
-func (l *logLines) Write(line []byte) (int, error) {
-	l.mu.Lock()
-	if l.closed || l.size+len(line) > maxLogQueue {
-		l.lost++
-	} else {
-		l.queue = append(l.queue, logLine{bytes.Clone(line), l.lost})
-		l.size += len(line)
-		l.lost = 0
+func (l *logLines) Write(text []byte) (int, error) {
+	line := logLine{bytes.Clone(text), l.lost.Swap(0)}
+	select {
+	case l.queue <- line:
+	default:
+		l.lost.Add(line.lost + 1)
 	}
-	l.mu.Unlock()
-	l.more.Signal()
-	return len(line), nil
+	return len(text), nil
 }
 
 // close waits up to logFlush for all lines to be written. Later lines are dropped.
 func (l *logLines) close() {
-	l.mu.Lock()
-	l.closed = true
-	l.mu.Unlock()
-	l.more.Signal()
+	late, stop := context.WithTimeout(context.Background(), logFlush)
+	defer stop()
+	select {
+	case l.queue <- logLine{lost: l.lost.Swap(0)}:
+	case <-late.Done():
+	}
 	select {
 	case <-l.ended:
-	case <-time.After(logFlush):
+	case <-late.Done():
 	}
-}
-
-// run writes what is queued until the log is closed.
-func (l *logLines) run() {
-	defer close(l.ended)
-	for lost := 0; ; {
-		line := l.next()
-		lost += line.lost
-		if lost > 0 && l.note != nil && l.note(l.out, lost) == nil {
-			lost = 0
-		}
-		if line.text == nil {
-			return
-		}
-		if _, err := l.out.Write(line.text); err != nil {
-			lost++
-		}
-		l.mu.Lock()
-		l.size -= len(line.text)
-		l.mu.Unlock()
-	}
-}
-
-// next waits for the next line.
-func (l *logLines) next() logLine {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	for len(l.queue) == 0 {
-		if l.closed {
-			return logLine{lost: l.lost}
-		}
-		l.more.Wait()
-	}
-	line := l.queue[0]
-	l.queue = l.queue[1:]
-	return line
 }

@@ -15,6 +15,7 @@ import (
 	"are-we-alive/pkg/api"
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/command"
+	"are-we-alive/pkg/daemon"
 	"are-we-alive/pkg/doctor"
 	"are-we-alive/pkg/events"
 	"are-we-alive/pkg/notify"
@@ -58,14 +59,14 @@ func readTargets(file string) ([]notify.Target, string, error) {
 		return nil, "", usageError{fmt.Errorf(`notify is not set in %s: add "notify": "ntfy://ntfy.sh/TOPIC", for example`,
 			cmp.Or(path, awa.ConfigFile))}
 	}
-	return c.Targets, usable(fields).Name, nil
+	return c.Targets, usable(fields).config(nil).Name, nil
 }
 
 // openSecrets returns a command that protects the configuration file if it is world-readable and contains notify or
 // heartbeat URLs. Otherwise it returns "".
-func openSecrets(path string, targets []notify.Target, heartbeat notify.URL) string {
+func openSecrets(path string, c daemon.Config) string {
 	info, err := os.Stat(path)
-	if path == "" || err != nil || len(targets) == 0 && heartbeat.IsZero() || info.Mode().Perm()&0o004 == 0 {
+	if err != nil || len(c.Notify) == 0 && c.Heartbeat.IsZero() || info.Mode().Perm()&0o004 == 0 {
 		return ""
 	}
 	group, file := "", command.Quote(path)
@@ -75,27 +76,8 @@ func openSecrets(path string, targets []notify.Target, heartbeat notify.URL) str
 	return group + "chmod 640 " + file
 }
 
-// tryTargets sends a test message to each target, within doctor.Within.
-func tryTargets(ctx context.Context, targets []notify.Target, name string) []doctor.Finding {
-	ctx, cancel := context.WithTimeout(ctx, doctor.Within)
-	defer cancel()
-	found := make([]doctor.Finding, len(targets))
-	var all sync.WaitGroup
-	for i, t := range targets {
-		all.Go(func() {
-			found[i] = doctor.Finding{Text: t.URL.String() + " (notify) has taken a test message: see whether it arrived"}
-			if err := notify.NewReceiver(t).Sender.Send(ctx, notify.Test(name)); err != nil {
-				found[i] = doctor.Finding{Fault: true, Text: "A test message through notify failed: " + err.Error(),
-					Remedy: "Correct the URL, or the way to the service, and try again", Commands: []string{"awa-agent notify test"}}
-			}
-		})
-	}
-	all.Wait()
-	return found
-}
-
-// sendAll sends a text to each target and prints the results. It skips empty texts.
-func sendAll(ctx context.Context, std streams, targets []notify.Target, textFor func(notify.Target) notify.Text) error {
+// send sends each target its text, concurrently, and returns the errors by target. It skips empty texts.
+func send(ctx context.Context, targets []notify.Target, textFor func(notify.Target) notify.Text) []error {
 	answers := make([]error, len(targets))
 	var all sync.WaitGroup
 	for i, t := range targets {
@@ -104,15 +86,33 @@ func sendAll(ctx context.Context, std streams, targets []notify.Target, textFor 
 		}
 	}
 	all.Wait()
-	failed := 0
-	for i, t := range targets {
-		line := fmt.Sprintf("%s has taken %q", t.URL, textFor(t).Title)
-		if textFor(t) == (notify.Text{}) {
-			line = fmt.Sprintf("%s gets no message when a problem ends", t.URL)
+	return answers
+}
+
+// tryTargets sends a test message from the named server to each target, for awa-agent doctor.
+func tryTargets(ctx context.Context, targets []notify.Target, name string) (found []doctor.Finding) {
+	for i, err := range send(ctx, targets, func(notify.Target) notify.Text { return notify.Test(name) }) {
+		f := doctor.Fine(targets[i].URL.String() + " (notify) has taken a test message: see whether it arrived")
+		if err != nil {
+			f = doctor.Fault("A test message through notify failed: "+err.Error(),
+				"Correct the URL, or the way to the service, and try again", "awa-agent notify test")
 		}
-		if answers[i] != nil {
+		found = append(found, f...)
+	}
+	return found
+}
+
+// sendAll is like send, and prints the results.
+func sendAll(ctx context.Context, std streams, targets []notify.Target, textFor func(notify.Target) notify.Text) error {
+	failed := 0
+	for i, err := range send(ctx, targets, textFor) {
+		t := targets[i]
+		line := fmt.Sprintf("%s has taken %q", t.URL, textFor(t).Title)
+		if err != nil {
 			failed++
-			line = "FAILED: " + answers[i].Error()
+			line = "FAILED: " + err.Error()
+		} else if textFor(t) == (notify.Text{}) {
+			line = fmt.Sprintf("%s gets no message when a problem ends", t.URL)
 		}
 		if _, err := fmt.Fprintln(std.out, printable(line)); err != nil {
 			return err

@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"github.com/alecthomas/kong"
+	systemd "github.com/coreos/go-systemd/v22/daemon"
 	"golang.org/x/term"
 
 	"are-we-alive/pkg/awa"
@@ -62,7 +63,8 @@ type runCmd struct {
 	args   []string
 	// settings has the value of every flag that the configuration file can set, by key.
 	settings map[string]string
-	unknown  []unknownKey // keys in the configuration file
+	file     string       // path of the configuration file, or ""
+	unknown  []unknownKey // keys in that file
 	noKey    bool         // no key file was found at the default path
 }
 
@@ -94,188 +96,182 @@ func (c *runCmd) serve(ctx context.Context, restart context.CancelCauseFunc, end
 	hangups := make(chan os.Signal, 1)
 	signal.Notify(hangups, syscall.SIGHUP) // early, or SIGHUP would kill an agent that is still opening
 	defer signal.Stop(hangups)
-	handler := c.logHandler(isJournal(std.err))
 	lines := newLogLines(std.err, func(out io.Writer, lost int) error {
 		r := slog.NewRecord(time.Now(), slog.LevelWarn, "lost log lines: the log's reader was slow or gone", 0)
 		r.AddAttrs(slog.Int("lines", lost))
-		return handler(out).Handle(context.Background(), r)
+		return c.logHandler(out, isJournal(std.err)).Handle(context.Background(), r)
 	})
 	defer lines.close()
-	log := slog.New(handler(lines))
-	for _, key := range c.unknown {
-		key.warn(log)
-	}
-	cfg, err := c.config(log)
-	if errors.Is(err, errNoName) {
-		if !awaitName(ctx, log) {
-			return nil
+	log := slog.New(c.logHandler(lines, isJournal(std.err)))
+	for _, k := range c.unknown {
+		attrs := []any{"file", k.file, "key", k.key}
+		if k.nearest != "" {
+			attrs = append(attrs, "nearest", k.nearest)
 		}
-		cfg, err = c.config(log)
+		log.Warn("a key of the configuration is not known, and is ignored", attrs...)
 	}
-	if err != nil {
-		return usageError{err}
+	if fix := openSecrets(c.file, c.config(log)); fix != "" {
+		log.Warn("all users can read the URLs of notify in the configuration", "file", c.file, "remedy", fix)
 	}
-	path, _, _ := readConfig(c.Config) // errors were already reported
-	if fix := openSecrets(path, cfg.Notify, cfg.Heartbeat); fix != "" {
-		log.Warn("all users can read the URLs of notify in the configuration", "file", path, "remedy", fix)
-	}
-	if in, ok := std.in.(*os.File); ok && term.IsTerminal(int(in.Fd())) {
-		cfg.Ask = func() (bool, string, error) { return askUntil(ctx, std.in, std.out) }
-	}
-	d, err := openAgent(ctx, cfg, log)
-	if errors.Is(err, awa.ErrBadInput) {
-		return usageError{err}
-	}
+	d, err := c.awaitOpen(ctx, std, log)
 	if d == nil || err != nil {
 		return err
 	}
 	end.serving.Store(true)
-	c.noKey = cfg.KeySought != ""
 	defer supervise(ctx, reloading{d, c, log, restart}, log, hangups)()
 	return errors.Join(d.Run(ctx), d.Close())
 }
 
-// openAgent opens the agent, retrying while its port is in use, perhaps by a short-lived connection or an agent started
-// by hand. It returns nil, nil if ctx ends first.
-func openAgent(ctx context.Context, cfg daemon.Config, log *slog.Logger) (*daemon.Daemon, error) {
+// awaitOpen opens the agent. It waits while the server has no host name, or the port is in use, perhaps by a
+// short-lived connection or an agent started by hand. Meanwhile it reports the agent as started, so that systemd does
+// not kill it. It returns nil, nil if ctx ends first.
+func (c *runCmd) awaitOpen(ctx context.Context, std streams, log *slog.Logger) (*daemon.Daemon, error) {
 	for said, pauses := "", backoff.New(time.Second, 10*time.Second); ; {
-		d, err := daemon.Open(cfg)
-		if !errors.Is(err, syscall.EADDRINUSE) {
+		d, err := c.open(ctx, std, log)
+		switch {
+		case !errors.Is(err, errNoName) && !errors.Is(err, syscall.EADDRINUSE):
 			return d, err
-		}
-		if err.Error() != said {
-			said = err.Error()
+		case err.Error() == said:
+		case errors.Is(err, errNoName):
+			log.Warn("this server has no host name yet, and joins when it has one", "remedy", setName)
+		default:
 			log.Warn("the agent's port is taken, trying again", "error", err)
 		}
-		notifyWaiting(said)
+		said = err.Error()
+		systemd.SdNotify(false, systemd.SdNotifyReady+"\n"+systemd.SdNotifyWatchdog+"\nSTATUS="+said)
 		if pauses.Wait(ctx) != nil {
 			return nil, nil
 		}
 	}
 }
 
-// logHandler returns a constructor for the log handler.
-func (c *runCmd) logHandler(journal bool) func(io.Writer) slog.Handler {
-	var level slog.Level
-	level.UnmarshalText([]byte(c.LogLevel)) // kong has validated the level
-	opts := &slog.HandlerOptions{Level: level}
-	return func(w io.Writer) slog.Handler {
-		switch {
-		case c.LogFormat == "json":
-			return slog.NewJSONHandler(w, opts)
-		case journal:
-			return journalHandler(w, level)
-		}
-		return slog.NewTextHandler(w, opts)
+// open makes one attempt to open the agent.
+func (c *runCmd) open(ctx context.Context, std streams, log *slog.Logger) (*daemon.Daemon, error) {
+	cfg := c.config(log)
+	if err := c.validate(cfg); err != nil {
+		return nil, usageError{err}
 	}
+	if isTerminal(std.in) {
+		cfg.Ask = func() (bool, string, error) { return askFirst(ctx, std) }
+	}
+	c.noKey = cfg.KeySought != ""
+	d, err := daemon.Open(cfg)
+	if errors.Is(err, awa.ErrBadInput) {
+		err = usageError{err}
+	}
+	return d, err
 }
 
-// config turns the flags into the agent's configuration.
-func (c *runCmd) config(log *slog.Logger) (daemon.Config, error) {
+// isTerminal reports whether in is a terminal.
+func isTerminal(in io.Reader) bool {
+	file, ok := in.(*os.File)
+	return ok && term.IsTerminal(int(file.Fd()))
+}
+
+// logHandler returns the handler that writes the log to w. journal means that w leads to systemd's journal.
+func (c *runCmd) logHandler(w io.Writer, journal bool) slog.Handler {
+	var level slog.Level
+	level.UnmarshalText([]byte(c.LogLevel)) // kong has validated the level
+	switch {
+	case c.LogFormat == "json":
+		return slog.NewJSONHandler(w, &slog.HandlerOptions{Level: level})
+	case journal:
+		w = journalLines{w}
+	}
+	return slog.NewTextHandler(w, &slog.HandlerOptions{Level: level})
+}
+
+// config turns the flags into the agent's configuration, which validate must accept before an agent uses it.
+func (c *runCmd) config(log *slog.Logger) daemon.Config {
 	began := time.Now()
+	host, _ := os.Hostname() // on error, validate refuses the empty name
 	cfg := daemon.Config{
-		Name: c.MyName, Host: c.MyHost, Labels: c.Label, Listen: c.Listen, DataDir: c.DataDir,
-		First: c.First, ClusterName: c.ClusterName, Join: c.Join, Rejoin: c.rejoin, TakeOver: c.TakeOver,
-		KeyFile: c.path(), Insecure: c.Insecure,
+		Name: cmp.Or(c.MyName, host), Host: cmp.Or(c.MyHost, host), Labels: c.Label, Listen: c.Listen,
+		First: c.First, ClusterName: c.ClusterName, Rejoin: c.rejoin, TakeOver: c.TakeOver,
+		DataDir: c.DataDir, KeyFile: c.path(), Insecure: c.Insecure,
 		Watch: c.Watch, PingTimeout: c.PingTimeout, Web: c.Web, WebNodes: c.WebNodes, OnEvent: c.OnEvent,
 		OnEventRepeat: c.OnEventRepeat, Notify: c.Notify.Targets, Heartbeat: c.HeartbeatURL, BootID: os.Getenv(envBootID),
 		StopReason: func() awa.StopReason { return stopReason(began) }, Checks: c.Checks.Checks, Log: log,
 	}
+	cfg.Port, _ = awa.ParsePort(c.MyPort) // 0 for the default
 	if cfg.KeyFile == "" && c.KeyFile == nil {
 		cfg.KeySought = awa.ClusterKeyFile
 	}
-	for i, addr := range cfg.Join { // "web1, web2"
-		cfg.Join[i] = strings.TrimSpace(addr)
+	for _, addr := range c.Join { // "web1, web2"
+		cfg.Join = append(cfg.Join, strings.TrimSpace(addr))
 	}
 	if c.Ephemeral != 0 {
 		cfg.Ephemeral = c.Ephemeral.String()
 	}
-	host, err := os.Hostname()
-	if err != nil && (cfg.Name == "" || cfg.Host == "") {
-		return cfg, fmt.Errorf("the host's name can't be read (%w): set my_name and my_host", err)
-	}
-	if (cfg.Name == "" || cfg.Host == "") && !isName(host) && cfg.JoinsOthers() {
-		return cfg, errNoName
-	}
-	cfg.Name, cfg.Host = cmp.Or(cfg.Name, host), cmp.Or(cfg.Host, host)
-	if c.MyPort != "" {
-		cfg.Port, err = awa.ParsePort(c.MyPort)
-		if err != nil {
-			return cfg, fmt.Errorf("my_port: %w", err)
-		}
-	}
-	if c.Watch == 0 || c.PingTimeout == 0 { // daemon.Config would silently treat 0 as the default
-		return cfg, errors.New("watch and ping_timeout must not be 0: leave them out for the defaults")
-	}
-	return cfg, cfg.Validate()
+	return cfg
 }
 
-// errNoAnswer means that the question of ask got no answer.
+// setName is the command that gives a server a host name.
+const setName = "hostnamectl set-hostname NAME"
+
+// errNoName means that this server has no usable host name yet. Cloud images and servers that get their name from DHCP
+// may boot as localhost.
+var errNoName = errors.New("this server has no host name yet: run " + setName)
+
+// isName reports whether host is a real host name rather than a placeholder such as localhost.
+func isName(host string) bool {
+	first, _, _ := strings.Cut(host, ".")
+	return host != "" && host != "(none)" && !strings.EqualFold(first, "localhost")
+}
+
+// validate returns the first mistake in the flags, and in the configuration that was made of them.
+func (c *runCmd) validate(cfg daemon.Config) error {
+	switch _, err := awa.ParsePort(c.MyPort); {
+	case (c.MyName == "" && !isName(cfg.Name) || c.MyHost == "" && !isName(cfg.Host)) && cfg.JoinsOthers():
+		return errNoName
+	case c.MyPort != "" && err != nil:
+		return fmt.Errorf("my_port: %w", err)
+	case c.Watch == 0 || c.PingTimeout == 0: // daemon.Config would silently treat 0 as the default
+		return errors.New("watch and ping_timeout must not be 0: leave them out for the defaults")
+	}
+	return cfg.Validate()
+}
+
+// errNoAnswer means that the question of askFirst got no answer.
 var errNoAnswer = usageError{errors.New("no answer: use --first, or --join HOST[:PORT]")}
 
-// askUntil is like ask, but gives up when ctx ends. A terminal read can't be interrupted, so the reading goroutine
-// remains until the process exits.
-func askUntil(ctx context.Context, in io.Reader, out io.Writer) (first bool, join string, err error) {
-	type answer struct {
-		first bool
-		join  string
-		err   error
-	}
-	answered := make(chan answer, 1)
-	go func() {
-		first, join, err := ask(in, out)
-		answered <- answer{first, join, err}
-	}()
-	select {
-	case a := <-answered:
-		return a.first, a.join, a.err
-	case <-ctx.Done():
-		return false, "", errNoAnswer
-	}
-}
-
-// ask asks the original program's question: whether this is the first node,
-// and otherwise where to find another one.
-func ask(in io.Reader, out io.Writer) (first bool, join string, err error) {
-	lines := bufio.NewScanner(in)
-	next := func(question string) (string, error) {
-		fmt.Fprint(out, question+" ")
-		if !lines.Scan() {
-			return "", errors.Join(lines.Err(), errNoAnswer)
+// askFirst asks the original program's question: whether this is the first node, and otherwise where to find another
+// one. It gives up when ctx ends. A terminal read can't be interrupted, so its goroutine then remains.
+func askFirst(ctx context.Context, std streams) (first bool, join string, err error) {
+	lines := bufio.NewScanner(std.in)
+	ask := func(question string) string { // sets err, after which it asks nothing
+		if err != nil {
+			return ""
 		}
-		return strings.TrimSpace(lines.Text()), nil
+		fmt.Fprint(std.out, question+" ")
+		read := make(chan bool, 1)
+		go func() { read <- lines.Scan() }()
+		select {
+		case ok := <-read:
+			if ok {
+				return strings.TrimSpace(lines.Text())
+			}
+		case <-ctx.Done():
+		}
+		err = errNoAnswer
+		return ""
 	}
 	for {
-		answer, err := next("Is this the first node in the cluster? (yes/no)")
-		if err != nil {
-			return false, "", err
+		answer := strings.ToLower(ask("Is this the first node in the cluster? (yes/no)"))
+		if first = answer == "y" || answer == "yes"; first || err != nil {
+			return first, "", err
 		}
-		switch strings.ToLower(answer) {
-		case "y", "yes":
-			return true, "", nil
-		case "n", "no":
-		default:
-			fmt.Fprintln(out, "Please answer yes or no.")
-			continue
+		if answer == "n" || answer == "no" {
+			break
 		}
-		break
+		fmt.Fprintln(std.out, "Please answer yes or no.")
 	}
 	for {
-		host, err := next("Host name or address of a node that runs:")
-		if err != nil {
-			return false, "", err
+		host := ask("Host name or address of a node that runs:")
+		port, wrong := awa.ParsePort(cmp.Or(ask(fmt.Sprintf("Its port (%s):", awa.DefaultPort)), awa.DefaultPort.String()))
+		if wrong = cmp.Or(wrong, awa.CheckHost(host)); wrong == nil || err != nil {
+			return false, awa.Addr(host, port), err
 		}
-		port, err := next(fmt.Sprintf("Its port (%s):", awa.DefaultPort))
-		if err != nil {
-			return false, "", err
-		}
-		p, err := awa.ParsePort(cmp.Or(port, awa.DefaultPort.String()))
-		if err == nil {
-			err = awa.CheckHost(host)
-		}
-		if err == nil {
-			return false, awa.Addr(host, p), nil
-		}
-		fmt.Fprintf(out, "%v.\n", err)
+		fmt.Fprintf(std.out, "%v.\n", wrong)
 	}
 }

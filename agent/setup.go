@@ -58,7 +58,7 @@ type setting struct {
 func thisServer() *setup {
 	s := &setup{configFile: awa.ConfigFile, keyFile: awa.ClusterKeyFile, dataDir: awa.DataDir, root: os.Geteuid() == 0,
 		hostname: os.Hostname, check: runCheck, doctor: (&doctorCmd{}).Run}
-	if _, err := os.Stat("/run/systemd/system"); err == nil { // as sd_booted(3) does
+	if hasSystemd() {
 		s.start, s.status = startUnit, unitStatus
 	}
 	return s
@@ -118,7 +118,7 @@ func (s *setup) readHost(myHost string) (err error) {
 			return fmt.Errorf("the host name can't be read: %w", err)
 		}
 		if !isName(host) {
-			return fmt.Errorf("the host name is %s, which other servers can't reach: run hostnamectl set-hostname NAME", host)
+			return fmt.Errorf("the host name is %s, which other servers can't reach: run %s", host, setName)
 		}
 	}
 	s.host = host

@@ -29,7 +29,7 @@ func fromOutside(ctx context.Context, e *exam) []Finding {
 	case reach == nil:
 		return nil
 	}
-	return fine(fmt.Sprintf("%s %s %s at %s", names(reach), verb(len(reach), "reaches", "reach"), seen.Node.Name,
+	return Fine(fmt.Sprintf("%s %s %s at %s", names(reach), verb(len(reach), "reaches", "reach"), seen.Node.Name,
 		seen.Node.Addr()))
 }
 
@@ -41,31 +41,31 @@ func (e *exam) notReached(ctx context.Context, by []awa.Node, v awa.NodeStatus) 
 	configured, right := e.leadsHere(ctx, e.Host, own)
 	at, here := e.leadsHere(ctx, node.Host, own)
 	if right && configured != nil && (at == nil || !here || e.Port != node.Port) { // the agent has just restarted
-		return fault(fmt.Sprintf("The node list still has %s at %s, not at %s", node.Name, node.Addr(), awa.Addr(e.Host, e.Port)),
+		return Fault(fmt.Sprintf("The node list still has %s at %s, not at %s", node.Name, node.Addr(), awa.Addr(e.Host, e.Port)),
 			"The agent corrects that within a minute. This does it at once",
 			fmt.Sprintf("awa-agent node set %s --host %s --port %s", node.Name, e.Host, e.Port))
 	}
 	if v.Stage == awa.StageResolve {
-		return e.then("restart", fault(fmt.Sprintf("%s can't look up %s: %s", who, node.Host, v.Error),
+		return e.then("restart", Fault(fmt.Sprintf("%s can't look up %s: %s", who, node.Host, v.Error),
 			"Register the address of "+node.Name+" instead", e.Set("my_host", now)))
 	}
 	cannot := fmt.Sprintf("%s can't reach %s at ", who, node.Name)
 	if !here {
-		return e.then("restart", fault(cannot+at.String()+", which is not its address", "Register its new address",
+		return e.then("restart", Fault(cannot+at.String()+", which is not its address", "Register its new address",
 			e.Set("my_host", now)))
 	}
 	if self, err := e.Ask.Ping(ctx, node.Addr(), true); err != nil || self.UID != e.local().self.UID {
 		if e.KeyFile == "" && !e.Insecure {
 			return nil // keyFile reports this
 		}
-		return e.then("restart", fault(cannot+node.Addr()+", where its agent does not listen",
+		return e.then("restart", Fault(cannot+node.Addr()+", where its agent does not listen",
 			"Have it listen on every address", e.Set("listen", "")))
 	}
 	if v.Verdict == awa.Mismatch { // something answers, so no firewall is in the way
-		return fault(fmt.Sprintf("%s %s an unexpected answer from %s at %s: %s", who, verb(len(by), "gets", "get"), node.Name,
+		return Fault(fmt.Sprintf("%s %s an unexpected answer from %s at %s: %s", who, verb(len(by), "gets", "get"), node.Name,
 			node.Addr(), v.Error), "See what to do", "check_awa -v -H "+by[0].Addr())
 	}
-	return fault(cannot+node.Addr()+", and its agent runs: a firewall blocks the port",
+	return Fault(cannot+node.Addr()+", and its agent runs: a firewall blocks the port",
 		"Open TCP port "+node.Port.String()+" here, and in firewalls on the way",
 		letIn(node.Port, at != nil && at.To4() == nil)...)
 }

@@ -72,34 +72,34 @@ func agentHere(ctx context.Context, e *exam) []Finding {
 	isAgent := program == "" || program == "awa-agent"
 	switch {
 	case errors.Is(l.err, errNotHere):
-		return fault("The agent can't listen on "+e.Addr+", which is not an address of "+e.Name,
+		return Fault("The agent can't listen on "+e.Addr+", which is not an address of "+e.Name,
 			"Have it listen on every address", e.start(e.Set("listen", ""))...)
 	case l.err == nil && e.Ask == nil:
-		return fine("A program listens on port " + port)
+		return Fine("A program listens on port " + port)
 	case l.err == nil && l.self.Version != awa.Version:
-		return e.then("restart", fault("The agent still runs version "+l.self.Version+", and "+awa.Version+" is installed",
+		return e.then("restart", Fault("The agent still runs version "+l.self.Version+", and "+awa.Version+" is installed",
 			restartIt))
 	case l.err == nil:
-		return fine("The agent " + l.self.Name + " answers on port " + port)
+		return Fine("The agent " + l.self.Name + " answers on port " + port)
 	case errors.Is(l.err, syscall.ECONNREFUSED):
 		return e.down(ctx)
 	case errors.Is(l.err, errKeyless):
-		return e.then("reload", fault("The agent was started without a key, so other agents refuse it",
+		return e.then("reload", Fault("The agent was started without a key, so other agents refuse it",
 			"Have it read the key file"))
 	case isAgent && l.otherKey():
 		return e.changedKey()
 	case isAgent && e.KeyFile == "" && errors.Is(l.err, awa.ErrPlainHTTP): // noKey reports the fault
-		return fine("An agent with a key answers on port " + port)
+		return Fine("An agent with a key answers on port " + port)
 	case !isAgent:
-		return fault(fmt.Sprintf("Another program has port %s, so the agent can't use it: %s (process %d)", port, program, pid),
+		return Fault(fmt.Sprintf("Another program has port %s, so the agent can't use it: %s (process %d)", port, program, pid),
 			"Stop "+program+" if "+e.Name+" doesn't need it, or choose another port with my_port. This shows what started it",
 			fmt.Sprintf("systemctl status %d", pid))
 	case awa.IsTimeout(l.err):
-		return e.then("restart", fault("The agent has port "+port+" and does not answer", restartIt))
+		return e.then("restart", Fault("The agent has port "+port+" and does not answer", restartIt))
 	case program != "":
-		return e.then("restart", fault("The agent does not answer as it should: "+l.err.Error(), restartIt))
+		return e.then("restart", Fault("The agent does not answer as it should: "+l.err.Error(), restartIt))
 	}
-	return fault("Another program has port "+port+", so the agent can't use it",
+	return Fault("Another program has port "+port+", so the agent can't use it",
 		"Stop that program. Root sees which it is", "ss -ltnp 'sport = :"+port+"'")
 }
 
@@ -125,9 +125,9 @@ func (e *exam) changedKey() []Finding {
 	case wrong > right:
 		return e.copyKey("The key in " + e.KeyFile + " is wrong: the agents use a different key")
 	case right > 0:
-		return e.then("reload", fault(text, "Have it read the key file again"))
+		return e.then("reload", Fault(text, "Have it read the key file again"))
 	}
-	return e.then("reload", fault(text, "If the other servers have the key of this file, have the agent read it"))
+	return e.then("reload", Fault(text, "If the other servers have the key of this file, have the agent read it"))
 }
 
 // port returns the local agent's port.
@@ -142,18 +142,18 @@ func (e *exam) down(ctx context.Context) []Finding {
 	blocked := isFault(e.keyFault()) || isFault(e.diskIs()) || isFault(configFile(ctx, e))
 	switch u := e.unit(); {
 	case e.Broken, blocked && !u.ours:
-		return fault("The agent is not running", "Fix the faults above, then start it", e.start()...)
+		return Fault("The agent is not running", "Fix the faults above, then start it", e.start()...)
 	case blocked: // that fault's remedy restarts the service
 		return nil
 	case u.enabled == "masked":
-		return fault("The agent is not running: its service is masked, which keeps it from starting", "Allow it, then start it",
+		return Fault("The agent is not running: its service is masked, which keeps it from starting", "Allow it, then start it",
 			"systemctl unmask awa-agent", "systemctl enable --now awa-agent")
 	case len(e.list().nodes) == 0 && (stored == nil || errors.Is(stored, fs.ErrNotExist)) && !e.First && len(e.Join) == 0:
-		return fault("The agent is not running: it has no node list, and no agent to join is set",
+		return Fault("The agent is not running: it has no node list, and no agent to join is set",
 			"Name a server of the cluster instead of web1, then start the agent",
 			e.start(e.Set("join", "web1"))...)
 	case errors.Is(stored, awa.ErrInUse):
-		return fault("An agent uses "+e.DataDir+", but not port "+e.port(),
+		return Fault("An agent uses "+e.DataDir+", but not port "+e.port(),
 			"It runs with a different configuration. Restart it", e.start()...)
 	case errors.Is(stored, awa.ErrDamaged):
 		commands := []string{fmt.Sprintf("mv %s %[1]s.damaged", command.Quote(e.DataDir))}
@@ -162,10 +162,10 @@ func (e *exam) down(ctx context.Context) []Finding {
 			commands = append(commands, e.Set("join", "web1"))
 			remedy = "Move the data directory away, and name another server instead of web1, which has the list"
 		}
-		return fault("The agent is not running: its node list "+filepath.Join(e.DataDir, "awa.db")+" is damaged", remedy,
+		return Fault("The agent is not running: its node list "+filepath.Join(e.DataDir, "awa.db")+" is damaged", remedy,
 			e.start(commands...)...)
 	case errors.Is(stored, fs.ErrNotExist) && e.First && len(e.Join) == 0:
-		return fault("The agent is not running, and has no node list",
+		return Fault("The agent is not running, and has no node list",
 			"Start it to create a new cluster (first). If there is a cluster already, set join instead", e.start()...)
 	}
 	text := "The agent is not running"
@@ -173,9 +173,9 @@ func (e *exam) down(ctx context.Context) []Finding {
 		text += ". It said: " + why
 	}
 	if e.unit().ours {
-		return fault(text, "Start it. If it ends again, journalctl -u awa-agent says why", e.start()...)
+		return Fault(text, "Start it. If it ends again, journalctl -u awa-agent says why", e.start()...)
 	}
-	return fault(text, "Start it", e.start()...)
+	return Fault(text, "Start it", e.start()...)
 }
 
 // start adds the command that starts the agent.
@@ -233,12 +233,12 @@ func service(_ context.Context, e *exam) []Finding {
 		const text, remedy = "The agent was started by hand, and not as a service", "End that agent, then start the service"
 		_, pid := e.PortUser(e.Addr)
 		if pid == 0 {
-			return fault(text, remedy+". Root sees its process", "sudo awa-agent doctor")
+			return Fault(text, remedy+". Root sees its process", "sudo awa-agent doctor")
 		}
-		return fault(text, remedy, fmt.Sprintf("kill %d && tail --pid %[1]d -f /dev/null", pid),
+		return Fault(text, remedy, fmt.Sprintf("kill %d && tail --pid %[1]d -f /dev/null", pid),
 			"systemctl enable --now awa-agent")
 	case u.enabled == "disabled":
-		return fault("The service awa-agent does not start at boot", "Enable it", "systemctl enable awa-agent")
+		return Fault("The service awa-agent does not start at boot", "Enable it", "systemctl enable awa-agent")
 	}
-	return fine("The service awa-agent starts at boot")
+	return Fine("The service awa-agent starts at boot")
 }

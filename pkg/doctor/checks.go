@@ -23,16 +23,16 @@ func localChecks(_ context.Context, e *exam) (found []Finding) {
 func (e *exam) checkResult(c checks.Check, all []awa.CheckResult) []Finding {
 	i := slices.IndexFunc(all, func(r awa.CheckResult) bool { return r.Name == c.Name })
 	if i < 0 {
-		return e.then("reload", fault("The agent does not know the check "+c.Name, "Have it read its configuration"))
+		return e.then("reload", Fault("The agent does not know the check "+c.Name, "Have it read its configuration"))
 	}
 	text, remedy := "The check "+c.Name+" is "+string(all[i].State), "Fix what it reports, or correct its command"
 	if !all[i].State.Fails() {
-		return fine(text)
+		return Fine(text)
 	}
 	if hidden := e.hidden(c.Args[0]); hidden != "" {
 		remedy = "The service doesn't see " + hidden + ": install the program in /usr/local/bin"
 	}
-	return fault(text+": "+awa.CleanText(all[i].Text), remedy)
+	return Fault(text+": "+awa.CleanText(all[i].Text), remedy)
 }
 
 // checkPrograms reports whether the agent can run the programs of its checks.
@@ -48,5 +48,5 @@ func (e *exam) checkProgram(c checks.Check) []Finding {
 	if err != nil {
 		return e.unfit("The agent can't run the check "+c.Name, "checks", err)
 	}
-	return fine("The program of the check " + c.Name + " is " + path)
+	return Fine("The program of the check " + c.Name + " is " + path)
 }

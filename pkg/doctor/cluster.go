@@ -106,13 +106,13 @@ func (e *exam) pingAll(ctx context.Context) []answer {
 func nodeList(_ context.Context, e *exam) []Finding {
 	if errors.Is(e.list().err, awa.ErrNotJoined) && e.local().runs() {
 		if len(e.Join) == 0 {
-			return e.then("restart", fault("The agent has no node list, and no agent to join is set",
+			return e.then("restart", Fault("The agent has no node list, and no agent to join is set",
 				"Name a server of the cluster instead of web1", e.Set("join", "web1")))
 		}
 		if slices.ContainsFunc(e.answers(), func(a answer) bool { return !a.own && a.err != nil }) { // see func others
 			return nil
 		}
-		return fault("The agent has not joined the cluster yet", "It joins once it reaches one of "+
+		return Fault("The agent has not joined the cluster yet", "It joins once it reaches one of "+
 			strings.Join(e.Join, ", ")+". See why it does not", "journalctl -u awa-agent -n 20")
 	}
 	status := e.status()
@@ -132,7 +132,7 @@ func nodeList(_ context.Context, e *exam) []Finding {
 	if status.Leader != "" {
 		text += " and the leader " + status.Leader
 	}
-	return fine(text)
+	return Fine(text)
 }
 
 // askStatus returns the local agent's last sweep, or the zero status if the agent does not send it.
@@ -150,7 +150,7 @@ func (e *exam) askStatus(ctx context.Context) awa.ClusterStatus {
 func passOn(c awa.Condition, commands ...string) []Finding {
 	text, remedy, _ := strings.Cut(c.Text, ": ")
 	remedy = strings.TrimSuffix(cmp.Or(remedy, "see what to do"), ".")
-	return fault(fmt.Sprintf("%s (%s)", upper(text), c.Code), upper(remedy), commands...)
+	return Fault(fmt.Sprintf("%s (%s)", upper(text), c.Code), upper(remedy), commands...)
 }
 
 // majority reports that the majority of the voters is lost. Voters with another key are not lost, and others has the
@@ -205,9 +205,9 @@ func clocks(ctx context.Context, e *exam) []Finding {
 	case looked == 0:
 		return nil
 	case len(wrong) == 0:
-		return fine("The clock agrees with " + verb(looked, "that", "those") + " of " + health.Count(looked, "other agent"))
+		return Fine("The clock agrees with " + verb(looked, "that", "those") + " of " + health.Count(looked, "other agent"))
 	case len(wrong) == 1 && looked == 1:
-		return fault(fmt.Sprintf("The clocks of %s and %s differ by %s", e.Name, wrong[0].node.Name, span(wrong[0].ahead)),
+		return Fault(fmt.Sprintf("The clocks of %s and %s differ by %s", e.Name, wrong[0].node.Name, span(wrong[0].ahead)),
 			"Turn on time synchronization on both", here, on(nodesOf(wrong), sync))
 	case 2*len(wrong) > looked:
 		slices.SortFunc(wrong, func(a, b answer) int { return int((a.ahead - b.ahead) / time.Millisecond) })
@@ -216,7 +216,7 @@ func clocks(ctx context.Context, e *exam) []Finding {
 		if middle < 0 {
 			than = "ahead of"
 		}
-		return fault(fmt.Sprintf("The clock of %s is %s %s %d of %d other agents", e.Name, span(middle),
+		return Fault(fmt.Sprintf("The clock of %s is %s %s %d of %d other agents", e.Name, span(middle),
 			than, len(wrong), looked), "Turn on time synchronization", here)
 	}
 	texts := make([]string, len(wrong))
@@ -227,7 +227,7 @@ func clocks(ctx context.Context, e *exam) []Finding {
 		}
 		texts[i] = fmt.Sprintf("%s (%s %s)", a.node.Name, span(a.ahead), side)
 	}
-	return fault("The "+verb(len(wrong), "clock is", "clocks are")+" wrong on "+awa.Series(texts, "and"),
+	return Fault("The "+verb(len(wrong), "clock is", "clocks are")+" wrong on "+awa.Series(texts, "and"),
 		"Turn on time synchronization on "+names(nodesOf(wrong)), on(nodesOf(wrong), sync))
 }
 
@@ -247,12 +247,12 @@ func versions(_ context.Context, e *exam) []Finding {
 	var texts []string
 	for version, nodes := range by {
 		if len(by) == 1 {
-			return fine("All agents that answer run version " + version)
+			return Fine("All agents that answer run version " + version)
 		}
 		texts = append(texts, version+" ("+names(nodes)+")")
 	}
 	slices.Sort(texts)
-	return fine("Several versions run: " + strings.Join(texts, ", "))
+	return Fine("Several versions run: " + strings.Join(texts, ", "))
 }
 
 func nodesOf(all []answer) []awa.Node {

@@ -36,11 +36,11 @@ type Finding struct {
 	Output   []string // lines that a program has printed
 }
 
-// fine returns a finding that is not a fault.
-func fine(text string) []Finding { return []Finding{{Text: text}} }
+// Fine returns a finding that is not a fault.
+func Fine(text string) []Finding { return []Finding{{Text: text}} }
 
-// fault returns a fault with its remedy.
-func fault(text, remedy string, commands ...string) []Finding {
+// Fault returns a fault with its remedy.
+func Fault(text, remedy string, commands ...string) []Finding {
 	return []Finding{{Fault: true, Text: text, Remedy: remedy, Commands: commands}}
 }
 
@@ -122,7 +122,8 @@ func run(ctx context.Context, s Server, all []look, within time.Duration) []Find
 		go func() { found[i] <- l.do(ctx, e) }()
 	}
 	// Give looks that are canceled by ctx a little more time to return their findings.
-	late, stop := context.WithTimeout(context.Background(), within+within/20)
+	end, _ := ctx.Deadline()
+	late, stop := context.WithDeadline(context.Background(), end.Add(within/20))
 	defer stop()
 	var findings []Finding
 	for i, l := range all {
@@ -130,7 +131,7 @@ func run(ctx context.Context, s Server, all []look, within time.Duration) []Find
 		select {
 		case these = <-found[i]:
 		case <-late.Done():
-			these = fault("The "+l.name+" check has not ended after "+within.String(),
+			these = Fault("The "+l.name+" check has not ended after "+within.String(),
 				"A disk or a program hangs. See what the kernel says", "dmesg | tail -n 20")
 			if len(found[i]) > 0 { // this look did finish; an earlier look used up the time
 				these = <-found[i]

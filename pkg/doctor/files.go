@@ -39,12 +39,12 @@ func (e *exam) lookAtKey(ctx context.Context) []Finding {
 		return nil
 	}
 	if err != nil {
-		return fault("The key file can't be read: "+err.Error(), "Look at its disk", "dmesg | tail -n 20")
+		return Fault("The key file can't be read: "+err.Error(), "Look at its disk", "dmesg | tail -n 20")
 	}
 	mode := info.Mode().Perm()
 	if mode&0o077 != 0 && !e.Insecure {
 		text := fmt.Sprintf("Other users can read the key file %s (mode %04o)", e.KeyFile, mode)
-		return e.then(readKey, fault(text,
+		return e.then(readKey, Fault(text,
 			"If a stranger may have read it, change the key soon (man awa-agent). Now let only its owner read it",
 			"chmod 600 "+file))
 	}
@@ -53,7 +53,7 @@ func (e *exam) lookAtKey(ctx context.Context) []Finding {
 	if given && mode&0o400 == 0 || !given && !e.User.may(ctx, "-r", e.KeyFile) {
 		text := fmt.Sprintf("%s, who runs the agent, can't read the key file %s (mode %04o, owner %s)", name, e.KeyFile,
 			mode, ownerOf(info))
-		return e.then(readKey, fault(text, "Give it to "+name, "chown "+command.Quote(name)+" "+file+" && chmod 600 "+file))
+		return e.then(readKey, Fault(text, "Give it to "+name, "chown "+command.Quote(name)+" "+file+" && chmod 600 "+file))
 	}
 	keys, err := trust.ReadFile(e.KeyFile, true)
 	switch {
@@ -68,9 +68,9 @@ func (e *exam) lookAtKey(ctx context.Context) []Finding {
 		return e.copyKey(e.KeyFile+" has a check key, and an agent needs the cluster key", "mv "+file+" "+file+".old")
 	}
 	if mode&0o077 != 0 {
-		return fine("Other users can read the key file " + e.KeyFile + ", which the configuration allows (insecure)")
+		return Fine("Other users can read the key file " + e.KeyFile + ", which the configuration allows (insecure)")
 	}
-	return fine("Only " + ownerOf(info) + " can read the key file " + e.KeyFile)
+	return Fine("Only " + ownerOf(info) + " can read the key file " + e.KeyFile)
 }
 
 // configFile checks that the service can read its configuration. A running agent may have read it while it still could.
@@ -78,7 +78,7 @@ func configFile(ctx context.Context, e *exam) []Finding {
 	if !e.unit().ours || !exists(e.ConfigFile) || e.User.may(ctx, "-r", e.ConfigFile) {
 		return nil
 	}
-	return e.then("restart", fault(e.User.Name+", who runs the agent, can't read the configuration "+e.ConfigFile,
+	return e.then("restart", Fault(e.User.Name+", who runs the agent, can't read the configuration "+e.ConfigFile,
 		"Let all users read it", "chmod 644 "+command.Quote(e.ConfigFile)))
 }
 
@@ -88,11 +88,11 @@ func (e *exam) noKey() []Finding {
 	case e.Broken && e.Settings == nil: // the configuration is unreadable, so the key file is unknown
 		return nil
 	case e.Insecure:
-		return fine("There is no key, so anyone who reaches the agent can change the node list (insecure)")
+		return Fine("There is no key, so anyone who reaches the agent can change the node list (insecure)")
 	case ip != nil && ip.IsLoopback():
-		return fine("There is no key, so only programs on " + e.Name + " reach its agent")
+		return Fine("There is no key, so only programs on " + e.Name + " reach its agent")
 	case slices.ContainsFunc(e.answers(), func(a answer) bool { return !a.own && a.err == nil }):
-		return fine("There is no key, and other agents have none either")
+		return Fine("There is no key, and other agents have none either")
 	}
 	return e.copyKey("There is no key file, so no other server reaches " + e.Name)
 }
@@ -108,12 +108,12 @@ func (e *exam) copyKey(text string, commands ...string) []Finding {
 	case i >= 0:
 		from = sshHost(all[i].node.Host)
 	case e.First && (len(e.list().nodes) == 1 || errors.Is(e.list().err, fs.ErrNotExist)): // a new key harms no agent
-		return e.then(readKey, fault(text, "Make the key of this new cluster",
+		return e.then(readKey, Fault(text, "Make the key of this new cluster",
 			append(commands, "awa-agent key new "+path)...))
 	default:
 		remedy += ", whose name you write instead of web1"
 	}
-	return e.then(readKey, fault(text, remedy, append(commands, "scp "+from+":"+path+" "+path)...))
+	return e.then(readKey, Fault(text, remedy, append(commands, "scp "+from+":"+path+" "+path)...))
 }
 
 // sshHost puts an IPv6 address in brackets, for scp.
@@ -146,28 +146,28 @@ func (e *exam) lookAtDisk() []Finding {
 	}
 	var at syscall.Statfs_t
 	if err := syscall.Statfs(dir, &at); err != nil {
-		return fault("The disk of "+e.DataDir+" can't be read: "+err.Error(), "Look at its disk", "dmesg | tail -n 20")
+		return Fault("The disk of "+e.DataDir+" can't be read: "+err.Error(), "Look at its disk", "dmesg | tail -n 20")
 	}
 	free := uint64(max(0, at.Bavail)) * uint64(at.Bsize)
 	mount := command.Quote(mountOf(dir))
 	switch {
 	case errors.Is(syscall.Access(dir, 2), syscall.EROFS):
-		return fault("The disk of "+e.DataDir+" is read-only", "If dmesg shows no error of this disk, allow writing again",
+		return Fault("The disk of "+e.DataDir+" is read-only", "If dmesg shows no error of this disk, allow writing again",
 			"mount -o remount,rw "+mount)
 	case free < fullBelow:
-		return fault(fmt.Sprintf("The disk of %s is full (%s free)", e.DataDir, size(free)),
+		return Fault(fmt.Sprintf("The disk of %s is full (%s free)", e.DataDir, size(free)),
 			"Delete what you don't need. The agent then recovers. This lists the largest directories",
 			"du -xh "+mount+" | sort -h | tail -n 20")
 	case at.Files > 0 && at.Ffree == 0:
-		return fault("The disk of "+e.DataDir+" can't take more files (no free inodes)",
+		return Fault("The disk of "+e.DataDir+" can't take more files (no free inodes)",
 			"Delete files that you don't need. The agent then recovers. This lists the directories with the most",
 			"du -x --inodes "+mount+" | sort -n | tail -n 20")
 	}
 	if strange := e.strangeFile(); strange != "" {
-		return e.then("restart", fault(strange+" belongs to another user than its directory, so the agent can't use it",
+		return e.then("restart", Fault(strange+" belongs to another user than its directory, so the agent can't use it",
 			"Give all files of the agent to its user", "chown -R "+command.Quote(e.User.Name)+": "+command.Quote(e.DataDir)))
 	}
-	return fine(e.DataDir + " has " + size(free) + " of free space")
+	return Fine(e.DataDir + " has " + size(free) + " of free space")
 }
 
 // strangeFile returns the path of awa.db if its owner differs from the data directory's, and otherwise "". That happens

@@ -20,7 +20,7 @@ func onEvent(ctx context.Context, e *exam) []Finding {
 	program := e.OnEvent
 	switch {
 	case program == "" && e.Notify:
-		return e.then("reload", fault("on_event is not set, so there is no script to try",
+		return e.then("reload", Fault("on_event is not set, so there is no script to try",
 			"Name your script instead of /usr/local/bin/notify", e.Set("on_event", "/usr/local/bin/notify")))
 	case program == "":
 		return nil
@@ -29,20 +29,20 @@ func onEvent(ctx context.Context, e *exam) []Finding {
 	if hidden := e.hidden(program); hidden != "" {
 		to := "/usr/local/bin/" + filepath.Base(program)
 		text := "The service can't see " + program + " (on_event), because " + hidden + " is hidden from it"
-		return e.then("reload", fault(text, "Install the script elsewhere", "install -m 755 "+file+" "+command.Quote(to),
+		return e.then("reload", Fault(text, "Install the script elsewhere", "install -m 755 "+file+" "+command.Quote(to),
 			e.Set("on_event", to)))
 	}
 	if err := command.CheckAs(program, e.User.UID); err != nil {
 		return e.unfit("The agent does not run on_event", "on_event", err)
 	}
 	if !e.User.may(ctx, "-x", program) {
-		return fault(e.User.Name+", who runs the agent, may not run "+program+" (on_event)", "Allow it to all users",
+		return Fault(e.User.Name+", who runs the agent, may not run "+program+" (on_event)", "Allow it to all users",
 			"chmod 755 "+file)
 	}
 	if e.Notify {
 		return e.notify(ctx)
 	}
-	return fine("The agent can run " + program + " (on_event)")
+	return Fine("The agent can run " + program + " (on_event)")
 }
 
 // hidden returns the directory that contains program if it is hidden from the service, and otherwise "".
@@ -59,9 +59,9 @@ func (e *exam) hidden(program string) string {
 func (e *exam) unfit(text, key string, err error) []Finding {
 	f := &command.Fault{Cause: err.Error()}
 	if errors.As(err, &f); f.On != "" {
-		return fault(text+": "+f.Cause, "Correct that", f.Remedy+" "+command.Quote(f.On))
+		return Fault(text+": "+f.Cause, "Correct that", f.Remedy+" "+command.Quote(f.On))
 	}
-	return e.then("reload", fault(text+": "+f.Cause, "Install the program, or correct its path", e.Edit(key)))
+	return e.then("reload", Fault(text+": "+f.Cause, "Install the program, or correct its path", e.Edit(key)))
 }
 
 // notify runs the script with a test message, as the agent's user.
@@ -71,9 +71,9 @@ func (e *exam) notify(ctx context.Context) []Finding {
 		User: e.User.credential(), Print: func(line string) { printed = append(printed, line) }}
 	m := events.TestMessage(e.lastSweep(ctx))
 	err := program.Tell(ctx, m)
-	found := fine(e.OnEvent + " (on_event) has taken a test message: see whether it arrived")
+	found := Fine(e.OnEvent + " (on_event) has taken a test message: see whether it arrived")
 	if len(m.Events) == 0 {
-		found = fine(e.OnEvent + " (on_event) got no node status, which Icinga and Nagios need: the leader does " +
+		found = Fine(e.OnEvent + " (on_event) got no node status, which Icinga and Nagios need: the leader does " +
 			"not see " + e.Name + " online")
 	}
 	if err != nil {
@@ -81,7 +81,7 @@ func (e *exam) notify(ctx context.Context) []Finding {
 		if len(printed) > 0 { // the error ends with the last line, which Output already shows
 			text = strings.TrimSuffix(text, ": "+printed[len(printed)-1])
 		}
-		found = fault("A test message through on_event failed: "+text,
+		found = Fault("A test message through on_event failed: "+text,
 			"Correct what it says, and try again", "awa-agent doctor --notify")
 	}
 	found[0].Output = printed

@@ -114,7 +114,7 @@ func others(ctx context.Context, e *exam) []Finding {
 	}
 	var found []Finding
 	if answered > 0 {
-		found = fine(text)
+		found = Fine(text)
 	}
 	if len(groups[silent])+len(groups[nameServers]) > 0 {
 		if network := e.cutOff(ctx); network != nil {
@@ -148,10 +148,10 @@ func (e *exam) cutOff(ctx context.Context) []Finding {
 	switch {
 	case len(e.places()) > 0:
 	case nameless == 0 && mute > 1:
-		return fault(fmt.Sprintf("None of the %d other agents answers %s", mute, e.Name),
+		return Fault(fmt.Sprintf("None of the %d other agents answers %s", mute, e.Name),
 			remedy+" and routes with another server", "ip -brief address", "ip route")
 	case nameless > 0 && !e.agentHearsOthers(ctx):
-		return fault("No name server and no other agent answers "+e.Name, remedy+", routes and DNS with another server",
+		return Fault("No name server and no other agent answers "+e.Name, remedy+", routes and DNS with another server",
 			"ip -brief address", "ip route", "cat /etc/resolv.conf")
 	}
 	return nil
@@ -221,7 +221,7 @@ func (e *exam) explain(why cause, group []answer, answered int) []Finding {
 	case moved:
 		return e.explainPlace(nodes)
 	case misled:
-		return fault(fmt.Sprintf("The agent of %s answers at %s, and the name %s leads %s elsewhere", first.node.Name,
+		return Fault(fmt.Sprintf("The agent of %s answers at %s, and the name %s leads %s elsewhere", first.node.Name,
 			e.places()[first.node.UID], first.node.Host, e.Name)+more(n), "Correct the name in DNS, or write "+
 			verb(n, "its address", "the addresses")+" into /etc/hosts", e.hosts(nodes)...)
 	case otherKey:
@@ -238,50 +238,50 @@ func (e *exam) explain(why cause, group []answer, answered int) []Finding {
 		if slices.ContainsFunc(nodes, func(n awa.Node) bool { return e.places()[n.UID] == "" }) {
 			remedy += ", in place of ADDRESS"
 		}
-		return fault(fmt.Sprintf("%s can't look up %s: %v", e.Name, who, errors.Unwrap(first.err)), remedy, e.hosts(nodes)...)
+		return Fault(fmt.Sprintf("%s can't look up %s: %v", e.Name, who, errors.Unwrap(first.err)), remedy, e.hosts(nodes)...)
 	case notRunning:
-		return fault("The "+verb(n, "agent is", "agents are")+" not running on "+who, "Start "+verb(n, "it", "them"),
+		return Fault("The "+verb(n, "agent is", "agents are")+" not running on "+who, "Start "+verb(n, "it", "them"),
 			on(nodes, "systemctl start awa-agent"))
 	case noKey:
-		return fault("The "+verb(n, "agent has", "agents have")+" no key on "+who, "Copy the key to "+who,
+		return Fault("The "+verb(n, "agent has", "agents have")+" no key on "+who, "Copy the key to "+who,
 			e.sendKey(nodes)...)
 	case otherProgram:
-		return fault("Another program has the port of the agent on "+who, "See which it is, and stop it",
+		return Fault("Another program has the port of the agent on "+who, "See which it is, and stop it",
 			on(nodes, "ss -ltnp"))
 	case otherAgent:
 		if first.self.Name == first.node.Name {
-			return fault("The agent has lost its data on "+who+", and the node list still has its old one",
+			return Fault("The agent has lost its data on "+who+", and the node list still has its old one",
 				"It takes over its node once the node list can be changed. See what it waits for",
 				on(nodes[:1], "journalctl -u awa-agent -n 20"))
 		}
-		return fault(fmt.Sprintf("At the address of %s (%s) the agent %s answers", first.node.Name, first.node.Addr(),
+		return Fault(fmt.Sprintf("At the address of %s (%s) the agent %s answers", first.node.Name, first.node.Addr(),
 			first.self.Name)+more(n), "Correct the address: replace ADDRESS with the address of "+first.node.Name,
 			"awa-agent node set "+first.node.Name+" --host ADDRESS")
 	case otherCluster:
-		return fault("Another cluster has "+who, "If it belongs here, start it with join and an empty data directory. "+
+		return Fault("Another cluster has "+who, "If it belongs here, start it with join and an empty data directory. "+
 			"First compare the node lists",
 			"awa-agent node list", "awa-agent node list --agent "+first.node.Addr())
 	case hangs:
-		return fault("The "+verb(n, "agent takes", "agents take")+" connections on "+who+" and "+
+		return Fault("The "+verb(n, "agent takes", "agents take")+" connections on "+who+" and "+
 			verb(n, "does", "do")+" not answer", "Restart "+verb(n, "it", "them"), on(nodes, "systemctl restart awa-agent"))
 	case wrongTime:
-		return fault("The clocks of "+e.Name+" and "+who+" are too far apart for a connection",
+		return Fault("The clocks of "+e.Name+" and "+who+" are too far apart for a connection",
 			"Turn on time synchronization on all", "timedatectl set-ntp true", on(nodes, "timedatectl set-ntp true"))
 	case closedWay:
-		return fault("Other agents reach "+who+", and "+e.Name+" does not", "If a ping is answered, a firewall drops TCP port "+
+		return Fault("Other agents reach "+who+", and "+e.Name+" does not", "If a ping is answered, a firewall drops TCP port "+
 			first.node.Port.String()+" between the two. If not, correct the route", "ping -c 3 "+first.node.Host)
 	case silent:
-		return fault(fmt.Sprintf("%s %s not answer: %v", who, verb(n, "does", "do"), errors.Unwrap(first.err)),
+		return Fault(fmt.Sprintf("%s %s not answer: %v", who, verb(n, "does", "do"), errors.Unwrap(first.err)),
 			"See whether "+verb(n, "the server is", "the servers are")+" on. If a ping is answered, a firewall drops TCP port "+
 				first.node.Port.String(), "ping -c 3 "+first.node.Host)
 	case unlisted:
-		return fault(who+" "+verb(n, "is", "are")+" in join, not on the node list, and "+verb(n, "does", "do")+" not answer",
+		return Fault(who+" "+verb(n, "is", "are")+" in join, not on the node list, and "+verb(n, "does", "do")+" not answer",
 			"Name agents in join that run", "vi "+command.Quote(e.ConfigFile))
 	case tooMany:
-		return fault("This process can't ask "+who+": "+first.err.Error(), "Allow it more open files, and try again",
+		return Fault("This process can't ask "+who+": "+first.err.Error(), "Allow it more open files, and try again",
 			"ulimit -n 65536; awa-agent doctor")
 	}
-	return fault(fmt.Sprintf("%s %s not answer as agents do: %v", who, verb(n, "does", "do"), first.err),
+	return Fault(fmt.Sprintf("%s %s not answer as agents do: %v", who, verb(n, "does", "do"), first.err),
 		"See what the agent says", on(nodes[:1], "systemctl status awa-agent"))
 }
 
@@ -317,9 +317,9 @@ func (e *exam) explainPlace(nodes []awa.Node) []Finding {
 	first := nodes[0]
 	text := fmt.Sprintf("The agent of %s answers at %s, and the ", first.Name, e.places()[first.UID])
 	if net.ParseIP(first.Host) != nil {
-		return fault(text+"node list has "+first.Host+more(len(nodes)), "Correct the node list", commands...)
+		return Fault(text+"node list has "+first.Host+more(len(nodes)), "Correct the node list", commands...)
 	}
-	return fault(text+"name "+first.Host+" leads elsewhere"+more(len(nodes)), "Correct the name in DNS or /etc/hosts. Until "+
+	return Fault(text+"name "+first.Host+" leads elsewhere"+more(len(nodes)), "Correct the name in DNS or /etc/hosts. Until "+
 		"then, use the address on the node list", commands...)
 }
 
@@ -331,12 +331,12 @@ func (e *exam) explainKey(nodes []awa.Node, answered int) []Finding {
 	}
 	who := names(nodes)
 	if answered >= len(nodes) {
-		return fault("The "+verb(len(nodes), "agent has", "agents have")+" another key on "+who, "Copy the key to "+who,
+		return Fault("The "+verb(len(nodes), "agent has", "agents have")+" another key on "+who, "Copy the key to "+who,
 			e.sendKey(nodes)...)
 	}
 	path := cmp.Or(e.KeyFile, awa.ClusterKeyFile)
 	from := sshHost(nodes[0].Host)
-	return e.then(readKey, fault(e.Name+" has another key than "+who, "Copy the key of the cluster",
+	return e.then(readKey, Fault(e.Name+" has another key than "+who, "Copy the key of the cluster",
 		fmt.Sprintf("scp %s:%s %[2]s", from, command.Quote(path))))
 }
 
