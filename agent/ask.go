@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -37,32 +38,24 @@ func (f askFlags) open(role awa.Role) (*api.Client, []string, error) {
 	if err != nil && (len(f.Agent) == 0 || f.KeyFile == nil) {
 		return nil, nil, usageError{err}
 	}
+	if len(f.Agent) == 0 {
+		f.Agent = usual.Agents
+	}
 	addrs, err := conf.ParseAgents(f.Agent, awa.DefaultPort)
 	if err != nil {
 		return nil, nil, usageError{fmt.Errorf("--agent: %w", err)}
 	}
-	if len(addrs) == 0 {
-		if addrs, err = conf.ParseAgents(usual.Agents, awa.DefaultPort); err != nil {
-			return nil, nil, usageError{err}
-		}
-	}
+	f.KeyFile = cmp.Or(f.KeyFile, usual.KeyFile)
+	anyKey := f.KeyFile == nil && role == awa.RoleCheck
 	if f.KeyFile == nil {
-		f.KeyFile = usual.KeyFile
+		f.KeyFile = new(keyPath(nil, usual.AgentKeyFile))
 	}
-	if f.KeyFile != nil {
-		client, err := f.client(role)
-		return client, addrs, err
+	if i := slices.IndexFunc(conf.CheckKeyFiles(), canRead); anyKey && i >= 0 && !canRead(*f.KeyFile) {
+		f.KeyFile = &conf.CheckKeyFiles()[i]
 	}
-	path := keyPath(nil, usual.AgentKeyFile)
-	if role == awa.RoleCheck && !canRead(path) {
-		if i := slices.IndexFunc(conf.CheckKeyFiles(), canRead); i >= 0 {
-			path = conf.CheckKeyFiles()[i]
-		}
-	}
-	f.KeyFile = &path
 	client, err := f.client(role)
-	if role == awa.RoleCheck && errors.Is(err, fs.ErrPermission) {
-		err = usageError{fmt.Errorf("key file %s: %w: %s", path, fs.ErrPermission, conf.GetKey())}
+	if anyKey && errors.Is(err, fs.ErrPermission) {
+		err = usageError{fmt.Errorf("key file %s: %w: %s", *f.KeyFile, fs.ErrPermission, conf.GetKey())}
 	}
 	return client, addrs, err
 }
@@ -107,8 +100,8 @@ type asking func(ctx context.Context, c *api.Client, addr string) error
 // read is like call, for requests that need only the check role. A cluster key works too.
 func (f askFlags) read(ctx context.Context, do asking) error { return f.call(ctx, awa.RoleCheck, do) }
 
-// call runs do, with a deadline, against the first reachable agent. An edit moves on to the next agent only if it was
-// certainly not sent. The error names the agents that failed.
+// call runs do against the first reachable agent, and gives each agent callTimeout. An edit is never sent to a second
+// agent after its answer was lost, because sendEdit then returns no *awa.PingError.
 func (f askFlags) call(ctx context.Context, role awa.Role, do asking) error {
 	c, addrs, err := f.open(role)
 	if err != nil {
@@ -117,56 +110,52 @@ func (f askFlags) call(ctx context.Context, role awa.Role, do asking) error {
 	defer c.Close()
 	var failed []string
 	for _, addr := range addrs {
-		err = callOne(ctx, c, role, addr, do)
-		var unreached unreachedError
-		if !errors.As(err, &unreached) || role != awa.RoleCheck && !unreached.unsent {
+		bounded, cancel := context.WithTimeout(ctx, callTimeout)
+		err := do(bounded, c, addr)
+		cancel()
+		switch ping, unreached := errors.AsType[*awa.PingError](err); {
+		case err != nil && ctx.Err() != nil:
+			return interrupted(role, err)
+		case !unreached:
 			return err
+		case len(addrs) > 1:
+			failed = append(failed, fmt.Sprintf("%s (%v)", addr, err))
+		case ping.Stage == awa.StageTLS: // a TLS error already includes a remedy
+			return fmt.Errorf("the agent at %s was not reached (%w)", addr, err)
+		default:
+			return fmt.Errorf("the agent at %s was not reached (%w): is it running, and is --agent right?", addr, err)
 		}
-		failed = append(failed, fmt.Sprintf("%s (%v)", addr, unreached.cause))
-	}
-	if len(addrs) == 1 {
-		return err
 	}
 	return fmt.Errorf("none of the agents was reached: %s: are they running, and are their addresses right?",
 		strings.Join(failed, ", "))
 }
 
-// unreachedError reports that an agent could not be reached.
-type unreachedError struct {
-	addr   string
-	cause  error
-	unsent bool // certainly nothing was changed
-}
-
-// Error implements error.
-func (e unreachedError) Error() string {
-	var ping *awa.PingError
-	text := fmt.Sprintf("the agent at %s was not reached (%v)", e.addr, e.cause)
-	if errors.As(e.cause, &ping) && ping.Stage == awa.StageTLS { // a TLS error already includes a remedy
-		return text
-	}
-	return text + ": is it running, and is --agent right?"
-}
-
-// Unwrap returns the cause.
-func (e unreachedError) Unwrap() error { return e.cause }
-
-// callOne runs do against one agent, within callTimeout.
-func callOne(ctx context.Context, c *api.Client, role awa.Role, addr string, do asking) error {
-	bounded, cancel := context.WithTimeout(ctx, callTimeout)
-	defer cancel()
-	err := do(bounded, c, addr)
-	var ping *awa.PingError
-	var unsent unsentError
-	switch isUnsent := errors.As(err, &unsent); {
-	case err != nil && ctx.Err() != nil && isUnsent:
-		return errors.New("interrupted before the change was sent: nothing was changed")
-	case err != nil && ctx.Err() != nil && role == awa.RoleCheck:
+// interrupted returns the error to show for a call that a signal has ended with err.
+func interrupted(role awa.Role, err error) error {
+	switch {
+	case role == awa.RoleCheck:
 		return errors.New("interrupted before the agent answered")
-	case err != nil && ctx.Err() != nil:
+	case errors.Is(err, awa.ErrUnknownOutcome):
 		return errors.New("interrupted before the agent answered: the change may have been made")
-	case errors.As(err, &ping):
-		return unreachedError{addr, err, isUnsent}
 	}
-	return err
+	return errors.New("interrupted before the change was sent: nothing was changed")
+}
+
+// nodes returns the node list. A command that goes on to edit it asks with awa.RoleMember, to fail early.
+func (f askFlags) nodes(ctx context.Context, role awa.Role) ([]awa.Node, error) {
+	var set awa.NodeSet
+	err := f.call(ctx, role, func(ctx context.Context, client *api.Client, addr string) (err error) {
+		set, err = client.Nodes(ctx, addr)
+		return err
+	})
+	return set.Nodes, err
+}
+
+// status returns the result of a new sweep, or with cached of the last one.
+func (f askFlags) status(ctx context.Context, cached bool) (st awa.ClusterStatus, err error) {
+	err = f.read(ctx, func(ctx context.Context, client *api.Client, addr string) (err error) {
+		st, err = client.ClusterStatus(ctx, addr, cached)
+		return err
+	})
+	return st, err
 }

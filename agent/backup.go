@@ -69,8 +69,7 @@ func (c *backupCmd) Run(ctx context.Context, std streams) error {
 	if name != "" {
 		cluster = name + " (" + cluster + ")"
 	}
-	_, err = fmt.Fprintf(says, "Saved the list of cluster %s at state %d to %s.\n", printable(cluster), of.State, to)
-	return err
+	return printf(says, "Saved the list of cluster %s at state %d to %s.\n", cluster, of.State, to)
 }
 
 // page fetches the next page of changes after change at. Each page has its own timeout, so a list of any length can be

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"time"
 
 	"are-we-alive/pkg/api"
@@ -23,21 +24,29 @@ type changesCmd struct {
 // followEvery is the polling interval of --follow.
 const followEvery = time.Second
 
-// following tracks whether the agent answers a command with --follow.
-type following struct{ answered, away bool }
-
-// again records the result of a request and reports whether to ignore err and retry. An agent that has answered before
-// may just be restarting, for example for an upgrade. again prints one notice per outage.
-func (f *following) again(std streams, err error) bool {
-	if err == nil {
-		f.answered, f.away = true, false
-		return false
+// poll calls fetch and then show, until there is no more. With follow it continues until ctx ends, and outlasts an
+// agent that has answered before: it may just be restarting, for example for an upgrade.
+func poll(ctx context.Context, std streams, follow bool, fetch func() error, show func() (more bool, err error)) error {
+	for answered, away := false, false; ; {
+		more, err := false, fetch()
+		switch {
+		case follow && ctx.Err() != nil:
+			return nil
+		case err == nil:
+			answered, away = true, false
+			if more, err = show(); err != nil {
+				return err
+			}
+		case !follow || !answered:
+			return err
+		case !away:
+			away = true
+			printf(std.err, "%s. Asking again until it answers.\n", err.Error())
+		}
+		if !more && (!follow || backoff.Wait(ctx, followEvery) != nil) {
+			return nil
+		}
 	}
-	if f.answered && !f.away {
-		f.away = true
-		fmt.Fprintf(std.err, "%s. Asking again until it answers.\n", printable(err.Error()))
-	}
-	return f.answered
 }
 
 // Run prints the change log. It always reads from the start, because showing what a change did requires the node's
@@ -52,43 +61,41 @@ func (c *changesCmd) Run(ctx context.Context, std streams) error {
 		}
 		return c.redo(ctx, std)
 	}
-	list := replayed{nodes: map[uint64]awa.Node{}}
-	var f following
-	for at := uint64(0); ; {
-		set, err := c.page(ctx, at)
-		switch {
-		case c.Follow && ctx.Err() != nil:
-			return nil
-		case c.Follow && f.again(std, err):
-		case err != nil:
-			return err
-		}
-		for _, ch := range set.Changes {
-			d, err := list.apply(ch)
-			if err == nil && int64(ch.ID) > c.Since {
-				err = c.print(std, d)
-			}
-			if err != nil {
-				return err
-			}
-			at = ch.ID
-		}
-		if len(set.Changes) > 0 { // there may be more
-			continue
-		}
-		if !c.Follow || backoff.Wait(ctx, followEvery) != nil {
+	_, err := c.replay(ctx, std, math.MaxUint64, func(d doneChange) error {
+		if int64(d.ID) <= c.Since {
 			return nil
 		}
-	}
+		return c.print(std, d)
+	})
+	return err
 }
 
-// page fetches the next page of changes after change at. The timeout excludes printing, which can block on a pager.
-func (c *changesCmd) page(ctx context.Context, at uint64) (set awa.ChangeSet, err error) {
-	err = c.read(ctx, func(ctx context.Context, client *api.Client, addr string) error {
-		set, err = client.Changes(ctx, addr, at, 0)
-		return err
+// replay fetches the changes up to the one with the id last, applies them to an empty list, and calls each for them.
+// Timeouts exclude each, which can block on a pager.
+func (c *changesCmd) replay(ctx context.Context, std streams, last uint64,
+	each func(doneChange) error) (replayed, error) {
+	list := replayed{nodes: map[uint64]awa.Node{}}
+	var set awa.ChangeSet
+	fetch := func() error {
+		return c.read(ctx, func(ctx context.Context, client *api.Client, addr string) (err error) {
+			set, err = client.Changes(ctx, addr, list.state, 0)
+			return err
+		})
+	}
+	err := poll(ctx, std, c.Follow, fetch, func() (more bool, err error) {
+		list.cluster = set.Cluster
+		for _, ch := range set.Changes[:min(uint64(len(set.Changes)), last-list.state)] {
+			d, err := list.apply(ch)
+			if err == nil {
+				err = each(d)
+			}
+			if err != nil {
+				return false, err
+			}
+		}
+		return len(set.Changes) > 0 && list.state < last, nil
 	})
-	return set, err
+	return list, err
 }
 
 // doneChange is a change with the node before and after it. -o json prints one per line.
@@ -110,8 +117,9 @@ type doneChange struct {
 
 // replayed is the node list after the changes applied so far.
 type replayed struct {
-	nodes       map[uint64]awa.Node
-	clusterName string
+	cluster, clusterName string
+	state                uint64 // id of the last change
+	nodes                map[uint64]awa.Node
 }
 
 // apply applies ch to the list.
@@ -122,7 +130,7 @@ func (l *replayed) apply(ch awa.Change) (doneChange, error) {
 	}
 	d := doneChange{ID: ch.ID, Action: ch.Action, Node: n.ID, By: by, At: at, ClusterName: ch.ClusterName(),
 		nameBefore: l.clusterName}
-	l.clusterName = cmp.Or(d.ClusterName, l.clusterName)
+	l.state, l.clusterName = ch.ID, cmp.Or(d.ClusterName, l.clusterName)
 	if before, ok := l.nodes[n.ID]; ok {
 		d.Before = &before
 		d.Name, d.Addr = before.Name, before.Addr()
@@ -167,7 +175,5 @@ func (c *changesCmd) print(std streams, d doneChange) error {
 	if c.Output == "json" {
 		return printJSONLine(std.out, d)
 	}
-	_, err := fmt.Fprintf(std.out, "%6d  %-23s  %-6s  %s  (%s)\n", d.ID, printable(localTime(d.At)),
-		printable(string(d.Action)), printable(d.text()), printable(d.By))
-	return err
+	return printf(std.out, "%6d  %-23s  %-6s  %s  (%s)\n", d.ID, localTime(d.At), string(d.Action), d.text(), d.By)
 }

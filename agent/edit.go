@@ -56,8 +56,16 @@ func (e nodeEdit) edit(ctx context.Context, client *api.Client, addr string) (ma
 	if err != nil {
 		return made{}, err
 	}
-	id, node, err := sendEdit(ctx, client, addr, p.Edit())
-	return made{id, node}, err
+	return sendEdit(ctx, client, addr, p.Edit())
+}
+
+// send sends the edit to the first reachable agent.
+func (f askFlags) send(ctx context.Context, e nodeEdit) (m made, err error) {
+	err = f.call(ctx, awa.RoleMember, func(ctx context.Context, client *api.Client, addr string) (err error) {
+		m, err = e.edit(ctx, client, addr)
+		return err
+	})
+	return m, err
 }
 
 // print prints m as a sentence or as JSON. The JSON has no id if nothing changed.
@@ -73,11 +81,9 @@ func (t target) print(std streams, m made, sentence string) error {
 		return printJSON(std.out, answer)
 	}
 	if m.change == 0 {
-		_, err := fmt.Fprintf(std.out, "%s is like that already: nothing was changed.\n", printable(m.node.Name))
-		return err
+		return printf(std.out, "%s is like that already: nothing was changed.\n", m.node.Name)
 	}
-	_, err := fmt.Fprintf(std.out, "%s (change %d).\n", printable(sentence), m.change)
-	return err
+	return printf(std.out, "%s (change %d).\n", sentence, m.change)
 }
 
 // isAt describes a node that was added or changed.
@@ -87,31 +93,21 @@ func isAt(n awa.Node) string { return fmt.Sprintf("%s is node %d at %s", n.Name,
 // does not prove that the edit failed: it may come from another agent, even of another cluster, or the first try may
 // still be in flight. Only success and awa.ErrBadInput, which every agent returns alike, are conclusive. Any other
 // result becomes awa.ErrUnknownOutcome.
-func sendEdit(ctx context.Context, client *api.Client, addr string, e awa.Edit) (uint64, awa.Node, error) {
+func sendEdit(ctx context.Context, client *api.Client, addr string, e awa.Edit) (made, error) {
 	var lost error // from the first try whose answer was lost
 	for try, pauses := 1, newPauses(); ; try++ {
 		id, node, err := client.Edit(ctx, addr, e, 0)
 		switch {
-		case err == nil:
-			return id, node, nil
-		case errors.Is(err, awa.ErrBadInput):
-			return 0, awa.Node{}, err
-		case lost == nil && !isLost(err):
-			return 0, awa.Node{}, unsentError{err}
+		case err == nil, errors.Is(err, awa.ErrBadInput), lost == nil && !isLost(err):
+			return made{id, node}, err
 		case lost == nil:
 			lost = err
 		}
 		if definite(err) || try == editTries || pauses.Wait(ctx) != nil {
-			return 0, awa.Node{}, unknownOutcome(addr, lost)
+			return made{}, unknownOutcome(addr, lost)
 		}
 	}
 }
-
-// unsentError wraps an error after which certainly nothing was changed.
-type unsentError struct{ error }
-
-// Unwrap returns the cause.
-func (e unsentError) Unwrap() error { return e.error }
 
 // isLost reports whether an edit was sent but its outcome is unknown.
 func isLost(err error) bool {

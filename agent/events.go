@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -11,7 +12,6 @@ import (
 
 	"are-we-alive/pkg/api"
 	"are-we-alive/pkg/awa"
-	"are-we-alive/pkg/backoff"
 )
 
 // eventsCmd is awa-agent events.
@@ -75,69 +75,38 @@ func wholeDays(s string) (n int, ok bool) {
 // in the order in which it learned of them.
 func (c *eventsCmd) events(ctx context.Context, std streams, q awa.EventQuery) error {
 	var found []awa.Event // not printed yet
-	var f following
-	for none, first := true, true; ; {
-		var set awa.EventSet
-		err := c.read(ctx, func(ctx context.Context, client *api.Client, addr string) (err error) {
+	var set awa.EventSet
+	fetch := func() error {
+		return c.read(ctx, func(ctx context.Context, client *api.Client, addr string) (err error) {
 			set, err = client.Events(ctx, addr, q)
 			return err
 		})
-		switch {
-		case c.Follow && ctx.Err() != nil:
-			return nil
-		case c.Follow && f.again(std, err):
-		case err != nil:
-			return err
-		}
-		found = append(found, set.Events...)
-		if set.Through > q.After {
+	}
+	none, head := true, c.Output != "json"
+	err := poll(ctx, std, c.Follow, fetch, func() (more bool, err error) {
+		if found = append(found, set.Events...); set.Through > q.After {
 			q.After = set.Through
-			continue
+			return true, nil
 		}
-		if first && c.Output != "json" {
-			if _, err := fmt.Fprintf(std.out, eventRow, "When", "Node", "Event", "After", "Why"); err != nil {
-				return err
-			}
+		if head {
+			err = printf(std.out, eventRow, "When", "Node", "Event", "After", "Why")
 		}
 		slices.SortStableFunc(found, func(a, b awa.Event) int { return a.At.Compare(b.At) })
 		for _, e := range found {
-			if err := c.print(std, e); err != nil {
-				return err
-			}
+			err = cmp.Or(err, c.print(std, e))
 		}
-		none, first, found = none && len(found) == 0, false, nil
-		switch {
-		case none && !c.Follow:
-			return c.listed(ctx)
-		case !c.Follow || backoff.Wait(ctx, followEvery) != nil:
-			return nil
-		}
-	}
-}
-
-// listed returns an error if a --node is not on the list. Otherwise a misspelled name would look like a node without
-// events.
-func (c *eventsCmd) listed(ctx context.Context) error {
-	if len(c.Node) == 0 {
-		return nil
-	}
-	return c.read(ctx, func(ctx context.Context, client *api.Client, addr string) error {
-		set, err := client.Nodes(ctx, addr)
-		if err != nil {
-			return err
-		}
-		for _, name := range c.Node {
-			if !slices.ContainsFunc(set.Nodes, func(n awa.Node) bool { return n.Key() == awa.NameKey(name) }) {
-				return notListed(name)
-			}
-		}
-		return nil
+		none, head, found = len(found) == 0, false, nil
+		return false, err
 	})
-}
-
-// notListed returns the error for a name that is not on the list.
-func notListed(name string) error {
-	return fmt.Errorf("the list has no node %s: awa-agent node list shows the names", name)
+	if err != nil || !none || c.Follow || len(c.Node) == 0 {
+		return err
+	}
+	// A misspelled name must not look like a node without events.
+	list, err := c.nodes(ctx, awa.RoleCheck)
+	if _, unknown := named(list, c.Node, func(n awa.Node) string { return n.Name }); err == nil && unknown != "" {
+		return notListed(unknown)
+	}
+	return err
 }
 
 // eventRow is the format of a table row: time, node, event, duration, reason.
@@ -159,9 +128,8 @@ func (c *eventsCmd) print(std streams, e awa.Event) error {
 	if e.By != "" {
 		why = strings.TrimSpace(why + " (by " + e.By + ")")
 	}
-	_, err := fmt.Fprintf(std.out, "%s", strings.TrimRight(fmt.Sprintf(eventRow, e.At.Local().Format(time.DateTime),
-		printable(e.Node), printable(what), spanText(time.Duration(lasted)), printable(why)), " \n")+"\n")
-	return err
+	line := fmt.Sprintf(eventRow, e.At.Local().Format(time.DateTime), e.Node, what, spanText(time.Duration(lasted)), why)
+	return printf(std.out, "%s\n", strings.TrimRight(line, " \n"))
 }
 
 // spanText formats d in at most two units: "2d3h", "4m12s", "0.3s". It returns "" if d is unknown (0).
@@ -200,52 +168,28 @@ func (c *eventsCmd) availability(ctx context.Context, std streams) error {
 	if err != nil {
 		return err
 	}
-	all, err = c.wanted(all)
-	if err != nil {
-		return err
+	all, unknown := named(all, c.Node, func(n awa.NodeShare) string { return n.Name })
+	if unknown != "" {
+		return notListed(unknown)
 	}
+	spans := [len(awa.ShareSpans)]string{"24h", "7d", "30d"}
 	if c.Output == "json" {
 		nodes := make([]shareJSON, len(all))
 		for i, n := range all {
 			nodes[i] = shareJSON{n.ID, n.Name, map[string]awa.Share{}}
-			for j, span := range awa.ShareSpans {
-				nodes[i].Shares[spanName(span)] = n.Shares[j]
+			for j, span := range spans {
+				nodes[i].Shares[span] = n.Shares[j]
 			}
 		}
 		return printJSON(std.out, map[string]any{"agent": agent, "nodes": nodes})
 	}
-	return table(std.out, "Name\t24h\t7d\t30d\tSeen for", func(row func(...any)) {
-		for _, n := range all {
-			cells := []any{n.Name}
-			for _, share := range n.Shares {
-				cells = append(cells, percent(share))
-			}
-			row(append(cells, spanText(time.Duration(n.Shares[len(n.Shares)-1].Watched)))...)
+	return table(std.out, "Name\t"+strings.Join(spans[:], "\t")+"\tSeen for", all, func(n awa.NodeShare) []string {
+		cells := []string{n.Name}
+		for _, share := range n.Shares {
+			cells = append(cells, percent(share))
 		}
+		return append(cells, spanText(time.Duration(n.Shares[len(n.Shares)-1].Watched)))
 	})
-}
-
-// wanted returns the shares of the nodes that --node selects.
-func (c *eventsCmd) wanted(all []awa.NodeShare) ([]awa.NodeShare, error) {
-	if len(c.Node) == 0 {
-		return all, nil
-	}
-	var found []awa.NodeShare
-	for _, name := range c.Node {
-		i := slices.IndexFunc(all, func(n awa.NodeShare) bool { return awa.NameKey(n.Name) == awa.NameKey(name) })
-		if i < 0 {
-			return nil, notListed(name)
-		}
-		found = append(found, all[i])
-	}
-	return found, nil
-}
-
-func spanName(d time.Duration) string {
-	if d <= 24*time.Hour {
-		return fmt.Sprintf("%dh", int(d.Hours()))
-	}
-	return fmt.Sprintf("%dd", int(d/(24*time.Hour)))
 }
 
 // percent formats s as a percentage. It never rounds up to 100 %.

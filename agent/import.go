@@ -13,7 +13,6 @@ import (
 	"slices"
 	"strings"
 
-	"are-we-alive/pkg/api"
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/health"
 	"are-we-alive/pkg/inventory"
@@ -42,17 +41,14 @@ func (c *nodeImportCmd) Run(ctx context.Context, std streams) error {
 	if err != nil {
 		return usageError{err}
 	}
-	var set awa.NodeSet
-	err = c.read(ctx, func(ctx context.Context, client *api.Client, addr string) (err error) {
-		if err = requireTCP(ctx, client, addr); err == nil { // its sweep also brings the list up to date
-			set, err = client.Nodes(ctx, addr)
-		}
+	if err := c.read(ctx, requireTCP); err != nil { // its sweep also brings the list up to date
 		return err
-	})
+	}
+	nodes, err := c.nodes(ctx, awa.RoleCheck)
 	if err != nil {
 		return err
 	}
-	steps, err := c.plan(list.Servers, set.Nodes)
+	steps, err := c.plan(list.Servers, nodes)
 	if err != nil {
 		return usageError{err}
 	}
@@ -60,24 +56,18 @@ func (c *nodeImportCmd) Run(ctx context.Context, std streams) error {
 		return err
 	}
 	if steps = slices.DeleteFunc(steps, func(s importStep) bool { return s.edit.action == "" }); len(steps) == 0 {
-		_, err := fmt.Fprintln(std.out, "The node list is like that already: nothing was changed.")
-		return err
+		return printf(std.out, "The node list is like that already: nothing was changed.\n")
 	}
 	changes := health.Count(len(steps), "change")
 	if err := c.confirm(std, changes); err != nil {
 		return err
 	}
 	for i, s := range steps {
-		err := c.call(ctx, awa.RoleMember, func(ctx context.Context, client *api.Client, addr string) error {
-			_, err := s.edit.edit(ctx, client, addr)
-			return err
-		})
-		if err != nil {
+		if _, err := c.send(ctx, s.edit); err != nil {
 			return fmt.Errorf("%s: %w (%d of %s made: the same command makes the rest)", s.node.Name, err, i, changes)
 		}
 	}
-	_, err = fmt.Fprintf(std.out, "Made %s. Next: check_awa\n", changes)
-	return err
+	return printf(std.out, "Made %s. Next: check_awa\n", changes)
 }
 
 // readFile reads the list, and prints the lines that can't be read.
@@ -166,14 +156,12 @@ func (c *nodeImportCmd) stepFor(s inventory.Server, old awa.Node) (importStep, e
 }
 
 func (c *nodeImportCmd) show(out io.Writer, list *inventory.List, steps []importStep) error {
-	fmt.Fprintf(out, "Read %s as %s: %s.\n", printable(c.Source), list.Format, health.Count(len(list.Servers), "server"))
+	printf(out, "Read %s as %s: %s.\n", c.Source, list.Format, health.Count(len(list.Servers), "server"))
 	for _, what := range list.Ignored {
-		fmt.Fprintf(out, "Ignored %s.\n", printable(what))
+		printf(out, "Ignored %s.\n", what)
 	}
-	return table(out, "Action\tName\tHost\tPort\tLabels", func(row func(...any)) {
-		for _, s := range steps {
-			row(s.what, s.node.Name, s.node.Host, portsOf(s.node), labelText(s.node.Labels))
-		}
+	return table(out, "Action\tName\tHost\tPort\tLabels", steps, func(s importStep) []string {
+		return []string{s.what, s.node.Name, s.node.Host, portsOf(s.node), labelText(s.node.Labels)}
 	})
 }
 

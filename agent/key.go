@@ -86,11 +86,10 @@ func (c *keyNewCmd) Run(std streams) error {
 	if err := writing(trust.WriteFile(c.File, key)); err != nil {
 		return err
 	}
-	_, err := fmt.Fprintf(std.out, `Made cluster key %s in %s, which only its owner can read.
+	return printf(std.out, `Made cluster key %s in %s, which only its owner can read.
 Next: copy the file to the same path on all other servers.
 It gives full access. Monitoring hosts need only a check key (awa-agent key check).
 `, key.ID(), c.File)
-	return err
 }
 
 // keyCheckCmd is awa-agent key check.
@@ -130,11 +129,10 @@ func (c *keyCheckCmd) Run(std streams) error {
 	if err := writing(trust.WriteFile(c.File, keys[0], keys[1:]...)); err != nil {
 		return err
 	}
-	_, err = fmt.Fprintf(std.out, `Wrote the check key of cluster key %s to %s, which only its owner can read.
+	return printf(std.out, `Wrote the check key of cluster key %s to %s, which only its owner can read.
 Next: copy the file to the monitoring hosts as %s, and let their monitoring group read it:
 chown root:nagios %[3]s && chmod 640 %[3]s
 `, keys[0].ID(), c.File, awa.CheckKeyFile)
-	return err
 }
 
 // writeFor writes the check keys to the key file of the --for user, replacing any old file.
@@ -158,9 +156,8 @@ func (c *keyCheckCmd) writeFor(std streams, keys []trust.Key) error {
 	if err != nil {
 		return writing(err)
 	}
-	_, err = fmt.Fprintf(std.out, "Wrote the check key of cluster key %s to %s, for %s alone. check_awa finds it there.\n",
+	return printf(std.out, "Wrote the check key of cluster key %s to %s, for %s alone. check_awa finds it there.\n",
 		keys[0].ID(), path, u.Username)
-	return err
 }
 
 // keyCertCmd is awa-agent key cert.
@@ -201,12 +198,11 @@ func (c *keyCertCmd) Run(std streams) error {
 		return err
 	}
 	in := func(name string) string { return command.Quote(filepath.Join(c.Out, name)) }
-	_, err = fmt.Fprintf(std.out, `Wrote a %s certificate of key %s to %s: %s, %s and %s.
+	return printf(std.out, `Wrote a %s certificate of key %s to %s: %s, %s and %s.
 Next: try it with an agent's address for HOST. The TLS server name is always %s:
 curl --cacert %s --cert %s --key %s --connect-to ::HOST:%s https://%s/v1/status
 `, role, keys[0].ID(), c.Out, trust.CertFile, trust.KeyFile, trust.CAFile, trust.AnyAgent,
 		in(trust.CAFile), in(trust.CertFile), in(trust.KeyFile), awa.DefaultPort, trust.AnyAgent)
-	return err
 }
 
 // writing adds a remedy to an error from writing a file.

@@ -66,8 +66,9 @@ func (c *nodeMaintainCmd) Run(ctx context.Context, std streams) error {
 	if err != nil {
 		return err
 	}
-	set := func(n awa.Node) (map[string]any, error) {
-		return map[string]any{"name": n.Name, "host": n.Host, "port": n.Port, "maintenance": end, "reason": c.Reason}, nil
+	set := func(_ awa.Node, fields map[string]any) error {
+		fields["maintenance"], fields["reason"] = end, c.Reason
+		return nil
 	}
 	return c.editNodes(ctx, c.selection, awa.Update, set, func(m made) error {
 		sentence := "The maintenance of " + m.node.Name + " has ended"

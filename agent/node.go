@@ -32,26 +32,21 @@ type nodeListCmd struct{ target }
 
 // Run prints the list.
 func (c *nodeListCmd) Run(ctx context.Context, std streams) error {
-	return c.read(ctx, func(ctx context.Context, client *api.Client, addr string) error {
-		set, err := client.Nodes(ctx, addr)
-		if err != nil {
-			return err
-		}
-		all := set.Nodes
-		if c.Output == "json" {
-			return printJSON(std.out, all)
-		}
-		now := time.Now()
-		err = table(std.out, "Id\tName\tHost\tPort\tLabels", func(row func(...any)) {
-			for _, n := range all {
-				row(n.ID, n.Name, n.Host, portsOf(n), noteOf(n, now))
-			}
-		})
-		if err == nil && slices.ContainsFunc(all, func(n awa.Node) bool { return len(n.Configured) > 0 }) {
-			_, err = fmt.Fprintln(std.out, "* set in the configuration of the node's agent")
-		}
+	all, err := c.nodes(ctx, awa.RoleCheck)
+	if err != nil {
 		return err
+	}
+	if c.Output == "json" {
+		return printJSON(std.out, all)
+	}
+	now := time.Now()
+	err = table(std.out, "Id\tName\tHost\tPort\tLabels", all, func(n awa.Node) []string {
+		return []string{fmt.Sprint(n.ID), n.Name, n.Host, portsOf(n), noteOf(n, now)}
 	})
+	if err != nil || !slices.ContainsFunc(all, func(n awa.Node) bool { return len(n.Configured) > 0 }) {
+		return err
+	}
+	return printf(std.out, "* set in the configuration of the node's agent\n")
 }
 
 // noteOf returns the Labels column of n: labels and remarks. An asterisk marks values from its agent's configuration.
@@ -117,28 +112,25 @@ func (c *nodeAddCmd) Run(ctx context.Context, std streams) error {
 			return err
 		}
 	}
+	if len(c.Label) > 0 {
+		fields["labels"] = c.Label
+	}
 	isThere := func(n awa.Node) bool {
 		ports, _ := fields[awa.KeyTCP].([]awa.Port)
 		return selection{Name: []string{c.Name}, Label: c.Label}.has(n) && n.Host == c.Host &&
 			n.Port.String() == fmt.Sprint(fields["port"]) && slices.Equal(n.TCP(), ports)
 	}
-	if len(c.Label) > 0 {
-		fields["labels"] = c.Label
+	m, err := c.send(ctx, nodeEdit{action: awa.Create, fields: fields})
+	if errors.Is(err, awa.ErrNameTaken) {
+		all, _ := c.nodes(ctx, awa.RoleMember) // on error, the refusal remains
+		if i := slices.IndexFunc(all, isThere); i >= 0 {
+			m, err = made{node: all[i]}, nil
+		}
 	}
-	return c.call(ctx, awa.RoleMember, func(ctx context.Context, client *api.Client, addr string) error {
-		m, err := nodeEdit{action: awa.Create, fields: fields}.edit(ctx, client, addr)
-		if errors.Is(err, awa.ErrNameTaken) {
-			if set, e := client.Nodes(ctx, addr); e == nil {
-				if i := slices.IndexFunc(set.Nodes, isThere); i >= 0 {
-					m, err = made{node: set.Nodes[i]}, nil
-				}
-			}
-		}
-		if err != nil {
-			return err
-		}
-		return c.print(std, m, isAt(m.node))
-	})
+	if err != nil {
+		return err
+	}
+	return c.print(std, m, isAt(m.node))
 }
 
 // nodeSetCmd is awa-agent node set.
@@ -156,7 +148,7 @@ type nodeSetCmd struct {
 
 // Run changes the node.
 func (c *nodeSetCmd) Run(ctx context.Context, std streams) error {
-	if len(c.texts()) == 0 && len(c.Label) == 0 && !c.TCP.set {
+	if cmp.Or(c.Name, c.Host, c.Port, c.Ephemeral) == "" && len(c.Label) == 0 && !c.TCP.set {
 		return usageError{errors.New("nothing to change: give --name, --host, --port, --label or --ephemeral")}
 	}
 	if err := awa.CheckReachable(c.Host); err != nil {
@@ -183,50 +175,38 @@ func (c *nodeSetCmd) Run(ctx context.Context, std streams) error {
 	})
 }
 
-// texts returns the string fields that are set on the command line.
-func (c *nodeSetCmd) texts() map[string]any {
-	all := map[string]any{"name": c.Name, "host": c.Host, "port": c.Port, "ephemeral": c.Ephemeral}
-	maps.DeleteFunc(all, func(_ string, value any) bool { return value == "" })
-	return all
-}
-
-// fields returns the fields of the edit for n. It refuses to change values from the configuration of n's agent, because
-// the agent would restore them at its next start.
-func (c *nodeSetCmd) fields(n awa.Node) (map[string]any, error) {
+// fields is a fieldsOf. It refuses to change values from the configuration of n's agent, because the agent would
+// restore them at its next start.
+func (c *nodeSetCmd) fields(n awa.Node, fields map[string]any) error {
 	const configured = "%s of %s is set in the configuration of its agent (%s): change it there, and restart the agent"
-	fields := map[string]any{"name": n.Name, "host": n.Host, "port": n.Port}
-	maps.Copy(fields, c.texts())
-	if c.TCP.set && n.UID != "" {
-		return nil, fmt.Errorf("%s has an agent: remove the node and stop its agent, then add it with --tcp", n.Name)
-	}
-	if c.TCP.set || n.TCP() != nil {
-		if err := setPorts(fields, cmp.Or(c.TCP.ports, c.Port, portsOf(n))); err != nil {
-			return nil, err
+	for key, value := range map[string]string{"name": c.Name, "host": c.Host, "port": c.Port, "ephemeral": c.Ephemeral} {
+		if value != "" {
+			fields[key] = value
 		}
 	}
 	switch {
+	case c.TCP.set && n.UID != "":
+		return fmt.Errorf("%s has an agent: remove the node and stop its agent, then add it with --tcp", n.Name)
 	case c.Ephemeral != "" && n.EphemeralConfigured():
-		return nil, fmt.Errorf(configured, "ephemeral", n.Name, "ephemeral")
+		return fmt.Errorf(configured, "ephemeral", n.Name, "ephemeral")
 	case c.Ephemeral == "never":
 		fields["ephemeral"] = ""
 	}
-	if len(c.Label) == 0 {
-		return fields, nil
-	}
-	labels := maps.Clone(n.Labels)
-	if labels == nil {
-		labels = map[string]string{}
-	}
+	labels := map[string]string{}
+	maps.Copy(labels, n.Labels)
 	for k, v := range c.Label {
 		if n.LabelConfigured(k) {
-			return nil, fmt.Errorf(configured, "the label "+k, n.Name, "labels")
+			return fmt.Errorf(configured, "the label "+k, n.Name, "labels")
 		}
 		if labels[k] = v; v == "" {
 			delete(labels, k)
 		}
+		fields["labels"] = labels
 	}
-	fields["labels"] = labels
-	return fields, nil
+	if c.TCP.set || n.TCP() != nil {
+		return setPorts(fields, cmp.Or(c.TCP.ports, c.Port, portsOf(n)))
+	}
+	return nil
 }
 
 // nodeRemoveCmd is awa-agent node remove.
@@ -237,7 +217,7 @@ type nodeRemoveCmd struct {
 
 // Run removes the nodes.
 func (c *nodeRemoveCmd) Run(ctx context.Context, std streams) error {
-	nothing := func(awa.Node) (map[string]any, error) { return map[string]any{}, nil }
+	nothing := func(awa.Node, map[string]any) error { return nil }
 	return c.editNodes(ctx, c.selection, awa.Delete, nothing, func(m made) error {
 		if err := c.print(std, m, "Removed "+m.node.Name); err != nil || m.node.UID == "" {
 			return err
@@ -246,8 +226,8 @@ func (c *nodeRemoveCmd) Run(ctx context.Context, std streams) error {
 			ctx, cancel := context.WithTimeout(ctx, aliveWait)
 			defer cancel()
 			if self, err := client.Ping(ctx, m.node.Addr(), true); err == nil && self.UID == m.node.UID {
-				fmt.Fprintf(std.err, "%s still answers at %s: stop its agent. To put it back, use awa-agent node add.\n",
-					printable(m.node.Name), printable(m.node.Addr()))
+				printf(std.err, "%s still answers at %s: stop its agent. To put it back, use awa-agent node add.\n",
+					m.node.Name, m.node.Addr())
 			}
 			return nil
 		})

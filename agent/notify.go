@@ -12,7 +12,6 @@ import (
 	"sync"
 	"time"
 
-	"are-we-alive/pkg/api"
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/command"
 	"are-we-alive/pkg/daemon"
@@ -114,7 +113,7 @@ func sendAll(ctx context.Context, std streams, targets []notify.Target, textFor 
 		} else if textFor(t) == (notify.Text{}) {
 			line = fmt.Sprintf("%s gets no message when a problem ends", t.URL)
 		}
-		if _, err := fmt.Fprintln(std.out, printable(line)); err != nil {
+		if err := printf(std.out, "%s\n", line); err != nil {
 			return err
 		}
 	}
@@ -138,17 +137,13 @@ func (c *notifyDrillCmd) Run(ctx context.Context, std streams) error {
 	if err != nil {
 		return err
 	}
-	var st awa.ClusterStatus
-	err = c.read(ctx, func(ctx context.Context, client *api.Client, addr string) (err error) {
-		st, err = client.ClusterStatus(ctx, addr, false)
-		return err
-	})
+	st, err := c.status(ctx, false)
 	if err != nil {
 		return err
 	}
 	i := slices.IndexFunc(st.Nodes, func(n awa.NodeStatus) bool { return n.Node.Key() == awa.NameKey(c.Node) })
 	if i < 0 {
-		return fmt.Errorf("the list has no node %s: see awa-agent node list", printable(awa.Clip(c.Node)))
+		return notListed(c.Node)
 	}
 	m := events.Message{Cluster: st.Cluster, ClusterName: st.ClusterName, Agent: name, Nodes: len(st.Nodes)}
 	for j, n := range st.Nodes {

@@ -11,6 +11,17 @@ import (
 	"github.com/goccy/go-json"
 )
 
+// printf prints to w, with each string among args made printable.
+func printf(w io.Writer, format string, args ...any) error {
+	for i, arg := range args {
+		if text, ok := arg.(string); ok {
+			args[i] = printable(text)
+		}
+	}
+	_, err := fmt.Fprintf(w, format, args...)
+	return err
+}
+
 // printable makes untrusted text safe for a terminal. It escapes, as \u001b and so on, characters that could move the
 // cursor, change the title or reverse the text. Agents keep those out of the list, but an impostor can send anything.
 func printable(s string) string { return escape(s, "") }
@@ -34,17 +45,17 @@ func isSteering(r rune) bool {
 	return unicode.IsControl(r) || unicode.Is(unicode.Bidi_Control, r) || r == '\u2028' || r == '\u2029'
 }
 
-// table prints aligned columns. head contains the titles, separated by tabs.
-func table(w io.Writer, head string, rows func(row func(cells ...any))) error {
+// table prints aligned columns. head contains the titles, separated by tabs. cells returns the line of a row.
+func table[Row any](w io.Writer, head string, rows []Row, cells func(Row) []string) error {
 	t := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(t, head)
-	rows(func(cells ...any) {
-		texts := make([]string, len(cells))
-		for i, c := range cells {
-			texts[i] = printable(fmt.Sprint(c))
+	for _, row := range rows {
+		texts := cells(row)
+		for i := range texts {
+			texts[i] = printable(texts[i])
 		}
 		fmt.Fprintln(t, strings.Join(texts, "\t"))
-	})
+	}
 	return t.Flush()
 }
 

@@ -1,6 +1,8 @@
 package main
 
 import (
+	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -24,92 +26,72 @@ func (c *changesCmd) redo(ctx context.Context, std streams) error {
 	if err != nil {
 		return err
 	}
-	list, err := c.listBefore(ctx, saved)
-	if err != nil {
-		return err
+	list := replayed{nodes: map[uint64]awa.Node{}} // as it was before the saved changes, to supply the nodes' names
+	if saved.After > 0 {
+		before, err := c.replay(ctx, std, saved.After, func(doneChange) error { return nil })
+		if err != nil {
+			return err
+		}
+		if before.cluster == saved.Cluster && before.state == saved.After {
+			list = before
+		}
 	}
-	if c.Output != "json" {
-		fmt.Fprintf(std.out, "# Changes that only one agent had (%s). Run the commands that you still want.\n",
-			printable(saved.Why))
-	}
+	var text bytes.Buffer
 	for _, ch := range saved.Changes {
 		d, err := list.apply(ch)
 		if err != nil {
 			return err
 		}
 		if c.Output == "json" {
-			err = c.print(std, d)
-		} else {
-			_, err = fmt.Fprintf(std.out, "\n# %s %s: %s (%s)\n%s", printable(localTime(d.At)), d.Action, printable(d.text()),
-				printable(d.By), escape(d.commands(time.Now()), "\n"))
+			printJSONLine(&text, d)
+			continue
 		}
-		if err != nil {
-			return err
+		printf(&text, "\n# %s %s: %s (%s)\n", localTime(d.At), string(d.Action), d.text(), d.By)
+		for _, line := range d.commands(time.Now()) {
+			printf(&text, "%s\n", line)
 		}
 	}
-	if c.Output != "json" {
-		_, err = fmt.Fprintf(std.out, "\n# Then remove the file:\n# sudo rm %s\n", printable(command.Quote(c.File)))
+	if c.Output == "json" {
+		_, err = text.WriteTo(std.out)
+		return err
 	}
-	return err
+	return printf(std.out, "# Changes that only one agent had (%s). Run the commands that you still want.\n%s"+
+		"\n# Then remove the file:\n# sudo rm %s\n", saved.Why, &text, command.Quote(c.File))
 }
 
-// listBefore fetches the node list as it was before the saved changes, to supply the names of the changed nodes. It
-// returns an empty list if the agent belongs to another cluster or lacks those earlier changes.
-func (c *changesCmd) listBefore(ctx context.Context, saved store.Saved) (replayed, error) {
-	list := replayed{nodes: map[uint64]awa.Node{}}
-	for at := uint64(0); at < saved.After; {
-		set, err := c.page(ctx, at)
-		if err != nil {
-			return list, err
+// commands returns the commands that repeat the change, or a comment that says why there are none.
+func (d doneChange) commands(now time.Time) (lines []string) {
+	add := func(words ...string) {
+		for i := range words {
+			words[i] = command.Quote(words[i])
 		}
-		if set.Cluster != saved.Cluster || len(set.Changes) == 0 {
-			return replayed{nodes: map[uint64]awa.Node{}}, nil
-		}
-		for _, ch := range set.Changes {
-			if at = ch.ID; at > saved.After {
-				break
-			}
-			if _, err := list.apply(ch); err != nil {
-				return list, err
-			}
-		}
+		lines = append(lines, "awa-agent "+strings.Join(words, " "))
 	}
-	return list, nil
-}
-
-// commands returns the commands that repeat the change, one per line.
-func (d doneChange) commands(now time.Time) string {
 	if strings.HasPrefix(d.By, "agent ") {
-		return "# Its agent does that by itself.\n"
+		return []string{"# Its agent does that by itself."}
 	}
-	var all strings.Builder
-	line := func(words ...string) { all.WriteString("awa-agent " + strings.Join(words, " ") + "\n") }
 	if d.ClusterName != "" {
-		line("cluster", "name", command.Quote(d.ClusterName))
+		add("cluster", "name", d.ClusterName)
 	}
 	switch {
 	case d.After == nil && d.Before == nil:
-		fmt.Fprintf(&all, "# The name of node %d is not known.\n", d.Node)
+		return append(lines, fmt.Sprintf("# The name of node %d is not known.", d.Node))
 	case d.After == nil:
-		line("node", "remove", command.Quote(d.Before.Name))
+		add("node", "remove", d.Before.Name)
+		return lines
 	case d.Before == nil:
 		n := *d.After
-		line(append([]string{"node", "add", command.Quote(n.Name), command.Quote(n.Host), portsOf(n)},
-			sharedFlags(awa.Node{}, n)...)...)
-		if n.Ephemeral != "" && !n.EphemeralConfigured() {
-			line("node", "set", command.Quote(n.Name), "--ephemeral", command.Quote(n.Ephemeral))
-		}
-	default:
-		if flags := setFlags(*d.Before, *d.After); len(flags) > 0 {
-			line(append([]string{"node", "set", command.Quote(d.Before.Name)}, flags...)...)
-		}
+		add(append([]string{"node", "add", n.Name, n.Host, portsOf(n)}, sharedFlags(awa.Node{}, n)...)...)
+		n.Ephemeral, n.Maintenance, n.Reason = "", "", "" // node add can't set these
+		d.Before = &n
 	}
-	if d.After != nil {
-		if words := maintainWords(d.Before, *d.After, now); words != nil {
-			line(words...)
-		}
+	if flags := setFlags(*d.Before, *d.After); flags != nil {
+		add(append([]string{"node", "set", d.Before.Name}, flags...)...)
 	}
-	return all.String()
+	if flags := maintainFlags(*d.Before, *d.After, now); flags != nil {
+		add(append([]string{"node", "maintain", d.After.Name}, flags...)...)
+	}
+	return lines
 }
 
 // setFlags returns the flags of awa-agent node set that turn before into after.
@@ -118,12 +100,8 @@ func setFlags(before, after awa.Node) (flags []string) {
 		{"--name", before.Name, after.Name}, {"--host", before.Host, after.Host},
 		{"--port", portsOf(before), portsOf(after)}, {"--ephemeral", before.Ephemeral, after.Ephemeral},
 	} {
-		switch {
-		case f.from == f.to || f.flag == "--ephemeral" && after.EphemeralConfigured():
-		case f.to == "":
-			flags = append(flags, f.flag, "never")
-		default:
-			flags = append(flags, f.flag, command.Quote(f.to))
+		if f.from != f.to && (f.flag != "--ephemeral" || !after.EphemeralConfigured()) {
+			flags = append(flags, f.flag, cmp.Or(f.to, "never"))
 		}
 	}
 	return append(flags, sharedFlags(before, after)...)
@@ -136,7 +114,7 @@ func sharedFlags(before, after awa.Node) (flags []string) {
 	}
 	for _, key := range slices.Sorted(maps.Keys(after.Labels)) {
 		if value, had := before.Labels[key]; !after.LabelConfigured(key) && (!had || value != after.Labels[key]) {
-			flags = append(flags, "--label", key+"="+command.Quote(after.Labels[key]))
+			flags = append(flags, "--label", key+"="+after.Labels[key])
 		}
 	}
 	for _, key := range slices.Sorted(maps.Keys(before.Labels)) {
@@ -147,28 +125,24 @@ func sharedFlags(before, after awa.Node) (flags []string) {
 	return flags
 }
 
-// maintainWords returns the command that repeats a maintenance change, or nil if there is none or it has expired.
-func maintainWords(before *awa.Node, after awa.Node, now time.Time) []string {
-	if before == nil {
-		before = &awa.Node{}
-	}
-	if before.Maintenance == after.Maintenance && before.Reason == after.Reason {
-		return nil
-	}
-	if after.Maintenance == "" {
-		return []string{"node", "maintain", command.Quote(after.Name), "--off"}
-	}
+// maintainFlags returns the flags of awa-agent node maintain that turn before into after, or nil if the maintenance is
+// the same or has expired.
+func maintainFlags(before, after awa.Node, now time.Time) []string {
 	end, err := time.Parse(time.RFC3339, after.Maintenance)
-	if err != nil || !after.InMaintenance(now) {
+	switch {
+	case before.Maintenance == after.Maintenance && before.Reason == after.Reason:
+		return nil
+	case after.Maintenance == "":
+		return []string{"--off"}
+	case err != nil || !after.InMaintenance(now):
 		return nil
 	}
-	words := []string{"node", "maintain", command.Quote(after.Name), "--until-online"}
+	flags := []string{"--until-online"}
 	if _, open := after.UntilOnline(); !open {
-		left := (end.Sub(now) + time.Second).Truncate(time.Second)
-		words = append(words[:3], "--for", left.String())
+		flags = []string{"--for", (end.Sub(now) + time.Second).Truncate(time.Second).String()}
 	}
 	if after.Reason != "" {
-		words = append(words, "--reason", command.Quote(after.Reason))
+		flags = append(flags, "--reason", after.Reason)
 	}
-	return words
+	return flags
 }

@@ -61,7 +61,7 @@ func TestChanges_file(t *testing.T) {
 		}
 	}
 	got := strings.Replace(strings.Join(commands, "\n"), "--for 1h59m59s", "--for 2h0m0s", 1)
-	if want := `awa-agent node add db1 10.0.0.3 1 --label a=b --label role='it'\''s'
+	if want := `awa-agent node add db1 10.0.0.3 1 --label a=b --label 'role=it'\''s'
 awa-agent node set n1 --name n9 --host fd00::2 --ephemeral 72h
 awa-agent node set db1 --label role=db --label a=
 awa-agent node maintain db1 --for 2h0m0s --reason 'new disk'

@@ -51,7 +51,6 @@ func (c *restoreCmd) Run(ctx context.Context, std streams) error {
 	if err != nil {
 		return err
 	}
-	_, err = fmt.Fprintf(std.out, "Restored the node list in %s up to change %d (%s). This server is the only "+
+	return printf(std.out, "Restored the node list in %s up to change %d (%s). This server is the only "+
 		"voter.\nNext: start its agent, then the other agents, with their old data or with --join.\n", c.DataDir, set.State, h)
-	return err
 }

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -28,42 +29,42 @@ func (s selection) check() error {
 	return nil
 }
 
-// of returns the selected nodes in list, without duplicates. It fails if a name is not on the list.
+// of returns the selected nodes in list, without duplicates. It fails if there are none, or a name is not on the list.
 func (s selection) of(list []awa.Node) ([]awa.Node, error) {
-	if len(s.Label) > 0 {
-		return s.labelled(list)
-	}
-	var nodes []awa.Node
-	var unknown []string
-	for _, name := range s.Name {
-		i := slices.IndexFunc(list, func(n awa.Node) bool { return n.Key() == awa.NameKey(name) })
-		switch {
-		case i < 0:
-			unknown = append(unknown, name)
-		case !slices.ContainsFunc(nodes, func(n awa.Node) bool { return n.ID == list[i].ID }):
-			nodes = append(nodes, list[i])
-		}
-	}
-	if len(unknown) > 0 {
-		return nil, fmt.Errorf("the list has no node %s, so nothing was changed: awa-agent node list shows the names",
-			strings.Join(unknown, ", "))
-	}
-	return nodes, nil
-}
-
-// labelled returns the nodes that have all the labels.
-func (s selection) labelled(list []awa.Node) ([]awa.Node, error) {
-	var nodes []awa.Node
-	for _, n := range list {
-		if s.has(n) {
-			nodes = append(nodes, n)
-		}
-	}
-	if nodes == nil {
+	list = slices.DeleteFunc(list, func(n awa.Node) bool { return !s.has(n) })
+	if len(s.Label) > 0 && len(list) == 0 {
 		return nil, fmt.Errorf("no node has the label %s, so nothing was changed: awa-agent node list shows the labels",
 			labelText(s.Label))
 	}
-	return nodes, nil
+	list, unknown := named(list, s.Name, func(n awa.Node) string { return n.Name })
+	if unknown != "" {
+		return nil, notListed(unknown + ", so nothing was changed")
+	}
+	return list, nil
+}
+
+// named returns the items that have the names, each once and in that order, or all items if there are no names. unknown
+// lists the names that no item has.
+func named[T any](all []T, names []string, nameOf func(T) string) (found []T, unknown string) {
+	if len(names) == 0 {
+		return all, ""
+	}
+	var lacking []string
+	taken := map[int]bool{}
+	for _, name := range names {
+		i := slices.IndexFunc(all, func(item T) bool { return awa.NameKey(nameOf(item)) == awa.NameKey(name) })
+		if i < 0 {
+			lacking = append(lacking, cmp.Or(name, `""`))
+		} else if !taken[i] {
+			found, taken[i] = append(found, all[i]), true
+		}
+	}
+	return found, strings.Join(lacking, ", ")
+}
+
+// notListed returns the error for names that are not on the list.
+func notListed(names string) error {
+	return fmt.Errorf("the list has no node %s: awa-agent node list shows the names", names)
 }
 
 // has reports whether a node is selected.
@@ -76,8 +77,8 @@ func (s selection) has(n awa.Node) bool {
 	return len(s.Name) == 0 || slices.ContainsFunc(s.Name, func(name string) bool { return n.Key() == awa.NameKey(name) })
 }
 
-// fieldsOf returns the fields of a node's edit.
-type fieldsOf func(awa.Node) (map[string]any, error)
+// fieldsOf sets what an edit changes in n. fields already has the id of n and, for an update, its name and address.
+type fieldsOf func(n awa.Node, fields map[string]any) error
 
 // editNodes edits each selected node and calls done with the result. If a name is unknown, it edits nothing. If it
 // fails partway, the error says how many nodes were changed.
@@ -85,25 +86,19 @@ func (t target) editNodes(ctx context.Context, s selection, a awa.Action, fields
 	if err := s.check(); err != nil {
 		return usageError{err}
 	}
-	var nodes []awa.Node
-	err := t.call(ctx, awa.RoleMember, func(ctx context.Context, client *api.Client, addr string) error {
-		set, err := client.Nodes(ctx, addr)
-		if err != nil {
-			return unsentError{err}
-		}
-		nodes, err = s.of(set.Nodes)
-		return err
-	})
+	nodes, err := t.nodes(ctx, awa.RoleMember)
+	if err == nil {
+		nodes, err = s.of(nodes)
+	}
 	if err != nil {
 		return err
 	}
 	for i, n := range nodes {
-		fields := func(now awa.Node) (map[string]any, error) {
+		fields := func(now awa.Node, f map[string]any) error {
 			if !s.has(now) {
-				return nil, fmt.Errorf("%s was just changed and doesn't match any more: see awa-agent changes",
-					n.Name)
+				return fmt.Errorf("%s was just changed and doesn't match any more: see awa-agent changes", n.Name)
 			}
-			return fields(now)
+			return fields(now, f)
 		}
 		var m made
 		err := t.call(ctx, awa.RoleMember, func(ctx context.Context, client *api.Client, addr string) (err error) {
@@ -128,11 +123,13 @@ func (t target) editNodes(ctx context.Context, s selection, a awa.Action, fields
 func editNode(ctx context.Context, client *api.Client, addr string, n awa.Node, a awa.Action,
 	fields fieldsOf) (made, error) {
 	for try, pauses := 1, newPauses(); ; try++ {
-		f, err := fields(n)
-		if err != nil {
+		f := map[string]any{"id": n.ID}
+		if a == awa.Update {
+			f["name"], f["host"], f["port"] = n.Name, n.Host, n.Port
+		}
+		if err := fields(n, f); err != nil {
 			return made{}, err
 		}
-		f["id"] = n.ID
 		edit := nodeEdit{action: a, fields: f, ifChanged: n.Changed}
 		if p, err := edit.parse(); err == nil && a == awa.Update && !p.Changes(n) && isNewest(ctx, client, addr, n) {
 			return made{node: n}, nil
@@ -146,7 +143,7 @@ func editNode(ctx context.Context, client *api.Client, addr string, n awa.Node, 
 		}
 		set, err := client.Nodes(ctx, addr)
 		if err != nil {
-			return made{}, unsentError{err}
+			return made{}, err
 		}
 		i := slices.IndexFunc(set.Nodes, func(other awa.Node) bool { return other.ID == n.ID })
 		if i < 0 {

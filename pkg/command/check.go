@@ -129,7 +129,7 @@ func Installer() string {
 
 // Quote quotes s for a shell, if necessary.
 func Quote(s string) string {
-	if regexp.MustCompile(`^[A-Za-z0-9/._:@%+-]+$`).MatchString(s) {
+	if regexp.MustCompile(`^[\w/.:@%+-][\w/.:@%+,=-]*$`).MatchString(s) {
 		return s
 	}
 	return "'" + strings.ReplaceAll(s, "'", `'\''`) + "'"
