@@ -145,27 +145,13 @@ func unknownKeys(file string, fields map[string]json.RawMessage, known map[strin
 	return all
 }
 
-// configExample is the sample configuration shown in syntax errors.
-const configExample = `{"my_name": "web1", "my_host": "10.0.0.1", "my_port": "25483"}`
-
-// readConfig reads the named file, or the first default file that exists. A missing file is an error only if it was
-// named.
+// readConfig is conf.ReadAgent, with advice for a file that has passwords.
 func readConfig(named string) (path string, fields map[string]json.RawMessage, err error) {
-	paths := conf.AgentFiles()
-	if named != "" {
-		paths = []string{named}
+	path, fields, err = conf.ReadAgent(named)
+	if errors.Is(err, fs.ErrPermission) {
+		err = fmt.Errorf("%w, or only the agent if it has passwords (chgrp %s, chmod 640)", err, serviceUser)
 	}
-	for _, path = range paths {
-		fields, err = conf.Read(path, configExample)
-		if errors.Is(err, fs.ErrNotExist) && named == "" {
-			continue
-		}
-		if errors.Is(err, fs.ErrPermission) {
-			err = fmt.Errorf("%w, or only the agent if it has passwords (chgrp %s, chmod 640)", err, serviceUser)
-		}
-		return path, fields, err
-	}
-	return "", nil, nil
+	return path, fields, err
 }
 
 // configValue converts a JSON value to the flag's command-line form.

@@ -37,8 +37,7 @@ func (c *initCmd) run(ctx context.Context, std streams, s *setup) error {
 		if s.keys == nil {
 			return usageError{fmt.Errorf("%s has no cluster key yet: set it up with awa-agent init", s.host)}
 		}
-		_, err := fmt.Fprintln(std.out, s.joinLine())
-		return err
+		return printf(std.out, "%s\n", s.joinLine())
 	}
 	cluster, err := s.cluster(ctx)
 	if err != nil {
@@ -48,23 +47,19 @@ func (c *initCmd) run(ctx context.Context, std streams, s *setup) error {
 	if keys == nil {
 		keys = []trust.Key{trust.NewKey()}
 	}
-	var start []setting
 	if cluster == "" { // an agent with a node list needs neither "first" nor "join"
-		start = append(start, setting{"first", true})
-		_, isFirst := s.fields["first"]
-		if _, joins := s.fields["join"]; joins && !isFirst { // would start a second cluster if those agents are down
+		if s.fields["join"] != nil && s.fields["first"] == nil { // would start a second cluster if those agents are down
 			return usageError{fmt.Errorf("%s makes this server join a cluster: to start a new cluster, remove join from it",
 				s.configFile)}
 		}
+		s.wanted = append(s.wanted, setting{"first", "true"})
 	}
-	changed, err := s.write(std.out, keys, start)
+	changed, err := s.write(std.out, keys)
 	if err != nil {
 		return err
 	}
-	return s.bringUp(ctx, std, changed, "", func() error {
-		_, err := fmt.Fprintf(std.out, "\nOn every other server, install the package and run as root:\n%s\n\n", s.joinLine())
-		return err
-	})
+	return s.bringUp(ctx, std, changed, s.own,
+		"\nOn every other server, install the package and run as root:\n"+s.joinLine()+"\n")
 }
 
 // joinLine returns the command that other servers run to join. It contains the cluster key.

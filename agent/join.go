@@ -7,6 +7,7 @@ import (
 	"io"
 	"os"
 	"slices"
+	"strconv"
 	"strings"
 	"syscall"
 	"time"
@@ -67,20 +68,16 @@ func (c *joinCmd) run(ctx context.Context, std streams, s *setup) error {
 	case err == nil && own != "" && own != there:
 		return fmt.Errorf("%s has a node list of another cluster than %s. %s", s.host, c.Host, s.leaving())
 	case err != nil:
-		addr = ""
+		addr = s.own
 	}
-	var start []setting
 	if own == "" {
-		start = append(start, setting{"join", []string{c.Host}})
+		s.wanted = append(s.wanted, setting{"join", "[" + strconv.Quote(c.Host) + "]"})
 	}
-	changed, err := s.write(std.out, keys, start)
+	changed, err := s.write(std.out, keys)
 	if err != nil {
 		return err
 	}
-	return s.bringUp(ctx, std, changed, addr, func() error {
-		_, err := fmt.Fprintln(std.out)
-		return err
-	})
+	return s.bringUp(ctx, std, changed, addr, "")
 }
 
 // parse returns the address to join and the token's keys. Its errors never quote the token.
@@ -151,20 +148,13 @@ func (s *setup) clusterAt(ctx context.Context, keys []trust.Key, addr, host stri
 		return "", fmt.Errorf("the token doesn't match the cluster of %s: on %[1]s, run awa-agent init --show-join", host)
 	case !errors.As(err, &ping):
 	case ping.Stage == awa.StageResolve:
-		return "", nameless(s.host, host, err)
+		return "", fmt.Errorf("%s has no address for the name %s (%w): add it to your DNS, or to /etc/hosts on %[1]s",
+			s.host, host, err)
 	case errors.Is(err, syscall.ECONNREFUSED):
 		return "", fmt.Errorf("no agent runs at %s (%w): start it there with systemctl start awa-agent", host, err)
 	case ping.Stage == awa.StageConnect:
-		return "", firewalled(s.host, host, port, err)
+		return "", fmt.Errorf("%s can't connect to %s (%w): let TCP port %s through the firewall of %[2]s",
+			s.host, host, err, port)
 	}
 	return "", fmt.Errorf("the agent at %s was not reached: %w", host, err)
-}
-
-// nameless and firewalled explain why one agent can't reach another, with a remedy.
-func nameless(from, to string, cause error) error {
-	return fmt.Errorf("%s has no address for the name %s (%w): add it to your DNS, or to /etc/hosts on %[1]s", from, to, cause)
-}
-
-func firewalled(from, to string, port awa.Port, cause error) error {
-	return fmt.Errorf("%s can't connect to %s (%w): let TCP port %s through the firewall of %[2]s", from, to, cause, port)
 }

@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/awatest/testaid"
 	"are-we-alive/pkg/trust"
 )
@@ -72,7 +73,6 @@ type settingUp interface {
 func (b *box) setup() *setup {
 	s := &setup{configFile: b.dir + "/cluster_info.json", keyFile: b.dir + "/cluster.key", dataDir: b.dir + "/data",
 		root: !b.user, hostname: func() (string, error) { return b.host, nil }, start: b.start,
-		status: func(context.Context) string { return "as it is" },
 		doctor: func(_ context.Context, std streams) error {
 			_, err := fmt.Fprintln(std.out, "(awa-agent doctor)")
 			return err
@@ -82,7 +82,7 @@ func (b *box) setup() *setup {
 			return err
 		}}
 	if b.bare {
-		s.start, s.status = nil, nil
+		s.start = nil
 	}
 	return s
 }
@@ -158,8 +158,7 @@ func TestSetup_seenFrom(t *testing.T) {
 	b.start(t.Context(), true)
 	s := b.setup()
 	testaid.NoError(t, s.read(""))
-	const want = "web1 has no address for the name " + unknownHost + " (resolve: no such host): add it to your DNS, or " +
-		"to /etc/hosts on web1"
+	want := "web1 can't reach it at " + awa.Addr(unknownHost, s.port) + " (resolve: no such host)"
 	testaid.Await(t, 20*time.Second, func() error {
 		if err := s.seenFrom(t.Context(), first.addr); err == nil || err.Error() != want {
 			return fmt.Errorf("it says\n%v\nwant\n%s", err, want)

@@ -144,16 +144,9 @@ func (c *keyCheckCmd) writeFor(std streams, keys []trust.Key) error {
 	if err != nil {
 		return usageError{fmt.Errorf("--for: this server has no user %s", c.For)}
 	}
-	uid, _ := strconv.Atoi(u.Uid)
-	gid, _ := strconv.Atoi(u.Gid)
+	uid, _ := idsOf(u)
 	path := conf.UserKeyFile(uid)
-	temp := path + ".new" // safe: only root can write to this directory
-	os.Remove(temp)
-	err = trust.WriteFile(temp, keys[0], keys[1:]...)
-	if err == nil {
-		err = errors.Join(os.Chown(temp, uid, gid), os.Rename(temp, path))
-	}
-	if err != nil {
+	if err := installKey(path, keys, u, os.Rename); err != nil {
 		return writing(err)
 	}
 	return printf(std.out, "Wrote the check key of cluster key %s to %s, for %s alone. check_awa finds it there.\n",

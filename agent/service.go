@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -24,56 +25,60 @@ const (
 	quietFor = 3 * time.Second
 )
 
-// bringUp starts the agent and waits until the agent at addr (the local agent if "") sees it online. It then calls done
-// and prints the cluster table.
-func (s *setup) bringUp(ctx context.Context, std streams, changed bool, addr string, done func() error) error {
-	addr = cmp.Or(addr, s.own)
-	limited, cancel := context.WithTimeout(ctx, upWithin)
-	defer cancel()
-	if s.start != nil {
-		started, err := s.start(limited, changed)
-		if err != nil {
-			return s.notUp(ctx, std, err)
+// bringUp starts the agent and waits until the agent at addr sees it online. It then prints next and the cluster's
+// table. If the agent does not come up, it prints the findings of awa-agent doctor instead.
+func (s *setup) bringUp(ctx context.Context, std streams, changed bool, addr, next string) error {
+	if s.start == nil {
+		if _, err := s.ping(ctx); err != nil {
+			_, err = fmt.Fprintf(std.out, "No systemd runs here, so start the agent yourself: awa-agent run --config %s\n%s\n",
+				command.Quote(s.configFile), next)
+			return err
 		}
-		say := "Started the service: awa-agent"
-		if !started {
-			say = "The service runs already: awa-agent"
-		}
-		fmt.Fprintln(std.out, say)
-	} else if _, err := s.ping(ctx); err != nil {
-		fmt.Fprintf(std.out, "No systemd runs here, so start the agent yourself: awa-agent run --config %s\n",
-			command.Quote(s.configFile))
-		return done()
 	}
-	var last error
-	began, said := time.Now(), false
-	if backoff.Poll(limited, 50*time.Millisecond, 500*time.Millisecond, func() bool {
-		err := s.seenFrom(limited, addr)
-		if err == nil || last == nil || limited.Err() == nil {
-			last = err
-		}
-		if err != nil && !said && time.Since(began) > quietFor {
-			said = true
-			fmt.Fprintf(std.out, "Waiting for %s to be online: %v\n", s.host, err)
-		}
-		return err == nil
-	}) != nil {
-		return s.notUp(ctx, std, fmt.Errorf("%s isn't online after %s: %w", s.host, upWithin, last))
+	err := s.awaitOnline(ctx, std.out, changed, addr)
+	if err != nil {
+		fmt.Fprintln(std.out)
+		s.doctor(ctx, std) // its error only counts the faults that it printed
+		return err
 	}
-	if err := done(); err != nil {
+	if _, err := fmt.Fprintln(std.out, next); err != nil {
 		return err
 	}
 	return s.check(ctx, std, "-o", "table", "-H", addr, "-k", s.keyFile)
 }
 
-// notUp prints the findings of awa-agent doctor for an agent that failed to come up, and returns err.
-func (s *setup) notUp(ctx context.Context, std streams, err error) error {
-	fmt.Fprintln(std.out)
-	s.doctor(ctx, std) // its error only counts the faults that it printed
-	return err
+// awaitOnline starts the service, if there is one, and waits until the agent at addr sees the local agent online.
+func (s *setup) awaitOnline(ctx context.Context, out io.Writer, changed bool, addr string) error {
+	ctx, cancel := context.WithTimeout(ctx, upWithin)
+	defer cancel()
+	if s.start != nil {
+		switch started, err := s.start(ctx, changed); {
+		case err != nil:
+			return err
+		case started:
+			fmt.Fprintln(out, "Started the service: awa-agent")
+		default:
+			fmt.Fprintln(out, "The service runs already: awa-agent")
+		}
+	}
+	var last error
+	began, said := time.Now(), false
+	for pauses := backoff.New(50*time.Millisecond, 500*time.Millisecond); ; {
+		err := s.seenFrom(ctx, addr)
+		if err == nil {
+			return nil
+		}
+		if pauses.Wait(ctx) != nil { // err may only say that the time is up
+			return fmt.Errorf("%s isn't online after %s: %w", s.host, upWithin, cmp.Or(last, err))
+		}
+		if last = err; !said && time.Since(began) > quietFor {
+			said = true
+			printf(out, "Waiting for %s to be online: %s\n", s.host, err.Error())
+		}
+	}
 }
 
-// seenFrom returns nil if the agent at addr sees the local agent online, and otherwise the reason.
+// seenFrom returns nil if the agent at addr sees the local agent online, and otherwise what it sees.
 func (s *setup) seenFrom(ctx context.Context, addr string) error {
 	self, err := s.ping(ctx)
 	if err != nil {
@@ -89,51 +94,27 @@ func (s *setup) seenFrom(ctx context.Context, addr string) error {
 		return err
 	}
 	i := slices.IndexFunc(seen.Nodes, func(n awa.NodeStatus) bool { return n.Node.UID == self.UID })
-	switch {
-	case i < 0 && s.status != nil:
-		return fmt.Errorf("it isn't on the node list (%s)", s.status(ctx))
-	case i < 0:
+	if i < 0 {
 		return errors.New("it isn't on the node list")
-	case seen.Nodes[i].Verdict != awa.Online:
-		n := seen.Nodes[i]
-		cause := fmt.Errorf("%s: %s", n.Stage, n.Error)
-		if n.Stage == awa.StageResolve {
-			return nameless(seen.Agent, n.Node.Host, cause)
-		}
-		return firewalled(seen.Agent, n.Node.Host, n.Node.Port, cause)
+	}
+	if n := seen.Nodes[i]; n.Verdict != awa.Online {
+		return fmt.Errorf("%s can't reach it at %s (%s: %s)", seen.Agent, n.Node.Addr(), n.Stage, n.Error)
 	}
 	return nil
 }
 
 // startUnit enables and starts the service.
 func startUnit(ctx context.Context, changed bool) (started bool, err error) {
-	began := time.Now()
 	if out, err := exec.CommandContext(ctx, "systemctl", "enable", "awa-agent").CombinedOutput(); err != nil {
 		return false, fmt.Errorf("the service can't be enabled: %s", bytes.TrimSpace(out))
 	}
 	if !changed && exec.CommandContext(ctx, "systemctl", "is-active", "--quiet", "awa-agent").Run() == nil {
 		return false, nil
 	}
-	out, err := exec.CommandContext(ctx, "systemctl", "restart", "awa-agent").CombinedOutput()
-	switch {
-	case err == nil:
-		return true, nil
-	case ctx.Err() != nil:
-		return false, fmt.Errorf("the service hasn't started after %s", time.Since(began).Round(time.Second))
+	if exec.CommandContext(ctx, "systemctl", "restart", "awa-agent").Run() != nil {
+		return false, errors.New("the service doesn't start: fix the faults above, or see journalctl -u awa-agent")
 	}
-	exec.CommandContext(ctx, "journalctl", "--sync").Run()
-	cause, _ := exec.CommandContext(ctx, "journalctl", "--unit=awa-agent", "--priority=err", "--output=cat",
-		"--lines=1", "--quiet", fmt.Sprintf("--since=@%d", began.Unix())).Output()
-	if len(cause) > 0 {
-		out = bytes.TrimPrefix(cause, []byte("awa-agent: "))
-	}
-	return false, fmt.Errorf("the service doesn't start: %s", bytes.TrimSpace(out))
-}
-
-// unitStatus returns the service's status line in systemctl status.
-func unitStatus(ctx context.Context) string {
-	out, _ := exec.CommandContext(ctx, "systemctl", "show", "--value", "--property=StatusText", "awa-agent").Output()
-	return string(bytes.TrimSpace(out))
+	return true, nil
 }
 
 // runCheck runs check_awa from this program's directory, or otherwise from PATH. It ignores the exit code, which

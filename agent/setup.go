@@ -11,6 +11,7 @@ import (
 	"os"
 	"os/user"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"syscall"
@@ -31,46 +32,37 @@ type setup struct {
 
 	root     bool
 	hostname func() (string, error)
-	// start starts the service, or restarts it if its files changed, and reports whether it did either. status returns
-	// the service's status line, or "". Both are nil without systemd.
-	start  func(ctx context.Context, changed bool) (started bool, err error)
-	status func(context.Context) string
+	// start starts the service, or restarts it if its files changed, and reports whether it did either. It is nil
+	// without systemd.
+	start func(ctx context.Context, changed bool) (started bool, err error)
 	// check runs check_awa; doctor runs awa-agent doctor.
 	check  func(ctx context.Context, std streams, args ...string) error
 	doctor func(ctx context.Context, std streams) error
 
-	config []byte // nil if the configuration file doesn't exist
-	fields map[string]json.RawMessage
-	keys   []trust.Key // nil if the key file doesn't exist
-	host   string      // name or address at which other servers reach this server
+	fields map[string]json.RawMessage // nil if the configuration file doesn't exist
+	keys   []trust.Key                // nil if the key file doesn't exist
+	host   string                     // name or address at which other servers reach this server
 	port   awa.Port
-	own    string // local address of the agent, HOST:PORT
-	extra  []setting
+	own    string    // local address of the agent, HOST:PORT
+	wanted []setting // what write adds, unless the configuration has the key
 }
 
-// setting is a configuration key and value to write.
-type setting struct {
-	key   string
-	value any
-}
+// setting is a configuration key with its value in JSON.
+type setting struct{ key, value string }
 
 // thisServer is the server that this process runs on.
 func thisServer() *setup {
 	s := &setup{configFile: awa.ConfigFile, keyFile: awa.ClusterKeyFile, dataDir: awa.DataDir, root: os.Geteuid() == 0,
 		hostname: os.Hostname, check: runCheck, doctor: (&doctorCmd{}).Run}
 	if hasSystemd() {
-		s.start, s.status = startUnit, unitStatus
+		s.start = startUnit
 	}
 	return s
 }
 
 // read reads the existing configuration and key files. myHost is the value of --my-host, or "".
-func (s *setup) read(myHost string) error {
-	fields, err := conf.Read(s.configFile, configExample)
-	if err == nil {
-		s.fields = fields
-		s.config, err = os.ReadFile(s.configFile)
-	}
+func (s *setup) read(myHost string) (err error) {
+	_, s.fields, err = readConfig(s.configFile)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
@@ -110,9 +102,7 @@ func (s *setup) readHost(myHost string) (err error) {
 		if err := errors.Join(awa.CheckHost(myHost), awa.CheckReachable(myHost)); err != nil {
 			return fmt.Errorf("--my-host: %w", err)
 		}
-		if host = myHost; !named {
-			s.extra = []setting{{"my_host", myHost}}
-		}
+		host, s.wanted = myHost, []setting{{"my_host", strconv.Quote(myHost)}}
 	case !named:
 		if host, err = s.hostname(); err != nil {
 			return fmt.Errorf("the host name can't be read: %w", err)
@@ -176,52 +166,39 @@ func (s *setup) leaving() string {
 	return fmt.Sprintf("To move it, first run: systemctl stop awa-agent; mv %s %[1]s.old; mv %s %[2]s.old", key, data)
 }
 
-// write adds the missing key file and settings, prints what it did, and reports whether anything changed. If either
-// file can't be written, both stay as they were.
-func (s *setup) write(out io.Writer, keys []trust.Key, start []setting) (changed bool, err error) {
-	text, saidKey, saidConfig := s.config, "Kept", "Kept"
-	if text == nil {
-		text, saidConfig = []byte("{}\n"), "Wrote"
-	}
-	for _, want := range append(s.extra, start...) {
-		if _, ok := s.fields[want.key]; !ok {
-			value, err := json.Marshal(want.value)
-			if err != nil {
-				return false, err
-			}
-			text = insert(text, fmt.Sprintf("%q: %s", want.key, value))
-			if s.config != nil {
-				saidConfig = fmt.Sprintf("Added %s to", want.key)
-			}
-		}
-	}
+// write adds the missing key file and settings, prints what it did, and reports whether anything changed. If it fails
+// halfway, the same command does the rest.
+func (s *setup) write(out io.Writer, keys []trust.Key) (changed bool, err error) {
 	if err := os.MkdirAll(filepath.Dir(s.configFile), 0o755); err != nil {
 		return false, err
 	}
-	newKey, newConfig := s.keys == nil, !bytes.Equal(text, s.config)
-	if newKey {
-		saidKey = "Wrote"
-		if err := writeKey(s.keyFile, keys); err != nil {
+	didKey, didConfig := "Kept", "Kept"
+	if s.keys == nil {
+		owner, _ := user.Lookup(serviceUser) // nil without the package
+		// Unlike Rename, Link never overwrites.
+		if err := installKey(s.keyFile, keys, owner, os.Link); err != nil {
 			return false, err
 		}
+		s.keys, didKey, changed = keys, "Wrote", true
 	}
-	if newConfig {
-		if err := replaceConfig(s.configFile, text); err != nil {
-			if newKey {
-				err = errors.Join(err, os.Remove(s.keyFile))
-			}
-			return false, err
+	text, err := os.ReadFile(s.configFile)
+	missing := slices.DeleteFunc(s.wanted, func(want setting) bool { return s.fields[want.key] != nil })
+	if s.fields == nil {
+		text, didConfig, err = []byte("{}\n"), "Wrote", nil
+	} else if len(missing) > 0 {
+		didConfig = "Added " + missing[len(missing)-1].key + " to"
+	}
+	if err == nil && didConfig != "Kept" {
+		for _, want := range missing {
+			text = insert(text, fmt.Sprintf("%q: %s", want.key, want.value))
 		}
+		changed, err = true, replaceConfig(s.configFile, text)
 	}
-	if newKey {
-		s.keys = keys
+	if err != nil {
+		return changed, err
 	}
-	if err := errors.Join(syncFolderOf(s.keyFile), syncFolderOf(s.configFile)); err != nil {
-		return true, err
-	}
-	_, err = fmt.Fprintf(out, "%s the cluster key: %s\n%s the configuration: %s\n", saidKey, s.keyFile, saidConfig,
+	return changed, printf(out, "%s the cluster key: %s\n%s the configuration: %s\n", didKey, s.keyFile, didConfig,
 		s.configFile)
-	return newKey || newConfig, err
 }
 
 // syncFolderOf syncs the directory of path, so that the file's name survives a power failure.
@@ -248,22 +225,22 @@ func insert(object []byte, line string) []byte {
 // serviceUser is the user of the service, which owns the cluster key.
 const serviceUser = "_awa-agent"
 
-// writeKey writes a key file. It appears at path only when it is complete and owned by the service user.
-func writeKey(path string, keys []trust.Key) error {
+// installKey writes a key file for owner, or for this user if owner is nil. place moves the file to path once it is
+// complete. That is safe in a directory that only root can write to.
+func installKey(path string, keys []trust.Key, owner *user.User, place func(from, to string) error) error {
 	temp := path + ".new"
 	os.Remove(temp) // left over from a killed run
 	if err := trust.WriteFile(temp, keys[0], keys[1:]...); err != nil {
 		return err
 	}
 	defer os.Remove(temp)
-	if u, err := user.Lookup(serviceUser); err == nil {
-		uid, _ := strconv.Atoi(u.Uid)
-		gid, _ := strconv.Atoi(u.Gid)
+	if owner != nil {
+		uid, gid := idsOf(owner)
 		if err := os.Chown(temp, uid, gid); err != nil {
 			return err
 		}
 	}
-	return os.Link(temp, path) // unlike Rename, Link never overwrites
+	return errors.Join(place(temp, path), syncFolderOf(path))
 }
 
 // replaceConfig atomically replaces a configuration file, keeping its owner and mode.
@@ -288,5 +265,5 @@ func replaceConfig(path string, text []byte) error {
 	if err = errors.Join(err, temp.Chmod(mode), temp.Sync(), temp.Close()); err != nil {
 		return err
 	}
-	return os.Rename(temp.Name(), path)
+	return errors.Join(os.Rename(temp.Name(), path), syncFolderOf(path))
 }

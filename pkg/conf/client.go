@@ -1,6 +1,7 @@
 package conf
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -101,35 +102,39 @@ func ParseAgents(words []string, port awa.Port) ([]string, error) {
 // localAgent returns the Client for the local agent. It ignores errors in the configuration: the agent reports them,
 // and may still be running with an older file.
 func localAgent() Client {
-	c := Client{Agents: []string{awa.DefaultAgent}, Local: true, AgentKeyFile: awa.ClusterKeyFile}
-	for _, path := range AgentFiles() {
-		fields, err := Read(path, "")
-		if errors.Is(err, fs.ErrNotExist) {
-			continue
-		}
-		text := func(key string) (value string) {
-			json.Unmarshal(fields[key], &value)
-			return value
-		}
-		addr := ListenAddr(text("listen"), strings.Trim(string(fields["my_port"]), `"`))
-		if _, err := ParseAgents([]string{addr}, awa.DefaultPort); err == nil {
-			c.Agents = []string{addr}
-		}
-		if file := text("key_file"); file != "" {
-			c.AgentKeyFile = file
-		}
-		break
+	c := Client{Agents: []string{awa.DefaultAgent}, Local: true}
+	_, fields, _ := ReadAgent("")
+	text := func(key string) (value string) {
+		json.Unmarshal(fields[key], &value)
+		return value
 	}
+	addr := ListenAddr(text("listen"), strings.Trim(string(fields["my_port"]), `"`))
+	if _, err := ParseAgents([]string{addr}, awa.DefaultPort); err == nil {
+		c.Agents = []string{addr}
+	}
+	c.AgentKeyFile = cmp.Or(text("key_file"), awa.ClusterKeyFile)
 	return c
 }
 
-// AgentFiles returns the paths of the agent's configuration, in search order. It omits the file in the working
-// directory if another user could have planted it.
-func AgentFiles() []string {
-	if isPlanted(awa.ConfigName) {
-		return []string{awa.ConfigFile}
+// agentExample is the sample configuration shown in syntax errors.
+const agentExample = `{"my_name": "web1", "my_host": "10.0.0.1", "my_port": "25483"}`
+
+// ReadAgent reads the agent's configuration from the named file, or from the first default file that exists. It returns
+// the path "" if none does. It ignores the file in the working directory if another user could have planted it.
+func ReadAgent(named string) (path string, fields map[string]json.RawMessage, err error) {
+	if named != "" {
+		fields, err = Read(named, agentExample)
+		return named, fields, err
 	}
-	return []string{awa.ConfigName, awa.ConfigFile}
+	for _, path := range []string{awa.ConfigName, awa.ConfigFile} {
+		if path == awa.ConfigName && isPlanted(path) {
+			continue
+		}
+		if fields, err := Read(path, agentExample); !errors.Is(err, fs.ErrNotExist) {
+			return path, fields, err
+		}
+	}
+	return "", nil, nil
 }
 
 // isPlanted reports whether path is in a world-writable directory and is owned by neither root nor this user.

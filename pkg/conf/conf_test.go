@@ -23,8 +23,8 @@ func TestNearest(t *testing.T) {
 	}
 }
 
-// TestAgentFiles has root work in a directory like /tmp, where another user has left a configuration.
-func TestAgentFiles(t *testing.T) {
+// TestReadAgent has root work in a directory like /tmp, where another user has left a configuration.
+func TestReadAgent(t *testing.T) {
 	if os.Geteuid() != 0 {
 		testaid.Skip(t, "only root can give a file to another user")
 	}
@@ -32,15 +32,15 @@ func TestAgentFiles(t *testing.T) {
 	for _, test := range []struct {
 		mode  os.FileMode
 		owner int
-		files int
-	}{{0o777 | os.ModeSticky, nobody, 1}, {0o777 | os.ModeSticky, 0, 2}, {0o755, nobody, 2}} {
+		read  bool
+	}{{0o777 | os.ModeSticky, nobody, false}, {0o777 | os.ModeSticky, 0, true}, {0o755, nobody, true}} {
 		t.Chdir(t.TempDir())
 		if err := errors.Join(os.Chmod(".", test.mode), os.WriteFile("cluster_info.json", []byte("{}"), 0o644),
 			os.Chown("cluster_info.json", test.owner, 0)); err != nil {
 			t.Fatal(err)
 		}
-		if all := AgentFiles(); len(all) != test.files {
-			t.Errorf("%+v: %q", test, all)
+		if path, _, _ := ReadAgent(""); (path == "cluster_info.json") != test.read {
+			t.Errorf("%+v: it reads %q", test, path)
 		}
 	}
 }
