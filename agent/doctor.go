@@ -260,7 +260,7 @@ func checkClient(keyFile string) (c *api.Client, blind bool) {
 	if usual, err := conf.DefaultClient(); err == nil && usual.KeyFile != nil {
 		files = append(files, *usual.KeyFile)
 	}
-	for i, file := range append(files, conf.CheckKeyFiles()...) {
+	for i, file := range append(files, awa.CheckKeyFile) {
 		keys, err := trust.ReadFile(file, true) // loose permissions are a separate fault
 		if err == nil {
 			c, _ = clientOf(keys, awa.RoleCheck) // every key has that role

@@ -169,3 +169,16 @@ func TestDoctor_majority(t *testing.T) {
 	all[0].sees("awa-agent doctor", `(?s)The agents are not running on web2 and web3.*`+
 		`The node list can't be changed \(NO_MAJORITY\)\s+2 of 3 voters.*one\s+of\s+them\s+back.*ARE\s+LOST`, "exit 1")
 }
+
+// TestDoctor_wrongValues examines the right agent although the configuration has a mistake, and obeys a variable.
+func TestDoctor_wrongValues(t *testing.T) {
+	t.Parallel()
+	p := newServer(t, "web1", map[string]any{"first": true})
+	p.begin()
+	for value, want := range map[any]string{5: "watch in cluster_info.json must be a string", "5": `"5" is not a time`,
+		"1ms": "watch: use 100ms to 1h"} {
+		p.settings["watch"] = value
+		p.configure()
+		p.sees("AWA_MY_NAME=db7 awa-agent doctor", want, "only programs on db7", "web1 answers on port "+p.Port(), "exit 1")
+	}
+}

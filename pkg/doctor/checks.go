@@ -8,14 +8,18 @@ import (
 	"are-we-alive/pkg/checks"
 )
 
-// localChecks reports the agent's latest check results. It does not run the checks.
+// localChecks reports whether the agent can run its checks and, if it can be asked, their latest results. It does not
+// run the checks.
 func localChecks(_ context.Context, e *exam) (found []Finding) {
 	for _, c := range e.Checks {
-		f := e.checkProgram(c)
-		if self := e.local().self; !isFault(f) && self.UID != "" {
-			f = e.checkResult(c, self.Checks)
+		switch path, err := c.Program(e.User.UID); {
+		case err != nil:
+			found = append(found, e.unfit("The agent can't run the check "+c.Name, "checks", err)...)
+		case e.Ask == nil || e.local().self.UID == "":
+			found = append(found, Fine("The program of the check "+c.Name+" is "+path)...)
+		default:
+			found = append(found, e.checkResult(c, e.local().self.Checks)...)
 		}
-		found = append(found, f...)
 	}
 	return found
 }
@@ -33,20 +37,4 @@ func (e *exam) checkResult(c checks.Check, all []awa.CheckResult) []Finding {
 		remedy = "The service doesn't see " + hidden + ": install the program in /usr/local/bin"
 	}
 	return Fault(text+": "+awa.CleanText(all[i].Text), remedy)
-}
-
-// checkPrograms reports whether the agent can run the programs of its checks.
-func checkPrograms(_ context.Context, e *exam) (found []Finding) {
-	for _, c := range e.Checks {
-		found = append(found, e.checkProgram(c)...)
-	}
-	return found
-}
-
-func (e *exam) checkProgram(c checks.Check) []Finding {
-	path, err := c.Program(e.User.UID)
-	if err != nil {
-		return e.unfit("The agent can't run the check "+c.Name, "checks", err)
-	}
-	return Fine("The program of the check " + c.Name + " is " + path)
 }

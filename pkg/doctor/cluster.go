@@ -153,8 +153,8 @@ func passOn(c awa.Condition, commands ...string) []Finding {
 	return Fault(fmt.Sprintf("%s (%s)", upper(text), c.Code), upper(remedy), commands...)
 }
 
-// majority reports that the majority of the voters is lost. Voters with another key are not lost, and others has the
-// remedy for them.
+// majority reports that the majority of the voters is lost. It stays silent while agents have another key: they are not
+// lost, and func others has the remedy.
 func majority(_ context.Context, e *exam) []Finding {
 	all := e.status().Health
 	i := slices.IndexFunc(all, func(c awa.Condition) bool { return c.Code == awa.NoMajority && c.Agent == "" })

@@ -93,7 +93,7 @@ type look struct {
 
 // filesOnly returns the looks that examine files, ordered so that causes come before their effects.
 func filesOnly() []look {
-	return []look{{"configuration", configFile}, {"key file", keyFile}, {"on_event", onEvent}, {"checks", checkPrograms}}
+	return []look{{"configuration", configFile}, {"key file", keyFile}, {"on_event", onEvent}, {"checks", localChecks}}
 }
 
 // looks returns all looks, ordered so that causes come before their effects.

@@ -265,6 +265,14 @@ func TestLook(t *testing.T) {
 			w.health = []awa.Condition{{Code: awa.Duplicate, Agent: "web1", Text: "another agent claims it: stop that one"},
 				{Code: awa.Duplicate, Agent: "web2", Text: "web2 is not here"}}
 		}, []string{"Another agent claims it (DUPLICATE) ✗ Stop that one: check_awa -v\n"}, "not here"},
+		"no node list, and an agent in join that is down": {3, func(w *world, s *Server) {
+			s.Join, s.Stored = []string{w.nodes[1].Addr(), w.nodes[2].Addr()}, func() ([]awa.Node, error) { return nil, nil }
+			w.fails["web1"], w.fails["web3"] = refused, refused
+		}, []string{"1 of 2 agents answer\n", "The agent is not running on 127.1.0.4 ✗ "}, "not on the node list"},
+		"voters with another key are not lost": {3, func(w *world, _ *Server) {
+			w.fails["web2"], w.fails["web3"] = otherKey, otherKey
+			w.health = []awa.Condition{{Code: awa.NoMajority, Text: "the node list can't be changed here: …"}}
+		}, []string{"web1 has another key than web2 and web3 ✗ "}, "NO_MAJORITY"},
 		"an address in join that is gone": {3, func(w *world, s *Server) {
 			s.Join = []string{"127.9.9.9:7"}
 			w.fails[""] = silent
