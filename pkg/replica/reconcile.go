@@ -46,8 +46,8 @@ func (r *Replica) reconcile(ctx context.Context) error {
 func (r *Replica) followHistory(ctx context.Context, others []peerList) (tried bool, err error) {
 	own, asked := ownList(r.list), map[awa.History]bool{}
 	for _, l := range others {
-		if l.cluster == own.cluster {
-			if err := r.list.SetEpoch(l.history.Epoch); err != nil { // writes only if the epoch is higher
+		if l.cluster == own.cluster && l.history.Epoch > r.list.Meta().Epoch {
+			if err := r.list.SetEpoch(l.history.Epoch); err != nil {
 				return false, err
 			}
 		}
