@@ -11,7 +11,7 @@ import (
 // Every connection and open file takes a file descriptor. The process's limit is divided up once, at startup, so that
 // no part can starve another. Above all, outgoing connections must not starve the agent's port or its disk.
 const (
-	// ownFiles is reserved for everything but connections: the log, the list database, Raft's snapshots, the listeners,
+	// ownFiles is reserved for everything but connections: the log, the list database, the listeners,
 	// the key file, the resolver and the poller. An idle agent uses ten.
 	ownFiles = 18
 	// minFiles is the lowest limit at which an agent starts. Fewer would not allow one ping and one connection for each
