@@ -3,6 +3,7 @@ package consensus
 import (
 	"errors"
 	"fmt"
+	"log/slog"
 	"time"
 
 	"github.com/goccy/go-json"
@@ -64,33 +65,63 @@ func logEnd(disk Log) (b base, end place, err error) {
 	return b, place{l.Term, l.Index}, err
 }
 
+// newestServers returns the newest configuration in the log after a base, or else the base's, and its index.
+func newestServers(list Log, b base) (servers []raft.Server, index uint64, err error) {
+	_, last, err := list.LogBounds()
+	for ; err == nil && last > b.At.Index; last-- {
+		var l raft.Log
+		if l, _, err = readEntry(list, last); l.Type == raft.LogConfiguration {
+			return raft.DecodeConfiguration(l.Data).Servers, last, nil
+		}
+	}
+	return b.Servers, b.ServersIndex, err
+}
+
+// DecidesAlone reports whether this agent is the sole voter, and its log has no entry that adds another.
+func DecidesAlone(list List) bool {
+	b, err := load[base](list, baseKey)
+	servers, _, failed := newestServers(list, b)
+	return list.Meta().OnlyVoter() && errors.Join(err, failed) == nil && len(voterSet(0, servers).UIDs) <= 1
+}
+
 // prepare makes Raft's data on disk fit the list. If Raft does not write the list, the log is dropped.
 // A sole voter then starts a new one, and any other agent waits for a leader's snapshot.
-func prepare(list List) error {
+func prepare(list List, log *slog.Logger) error {
 	m := list.Meta()
 	b, end, err := logEnd(list)
-	if err != nil {
+	switch {
+	case err != nil:
+		return err
+	case m.Index > 0 && b.At.Index > 0 && b.History == m.History:
+		stale := uint64(1) // clusters founded by d12ac39 have an entry 1; without it, new voters get a snapshot
+		if _, ok, err := list.LogEntry(b.At.Index); err != nil {
+			return err
+		} else if !ok {
+			stale = b.At.Index // a crash after a snapshot left the log that it replaced
+		}
+		return errors.Join(list.DeleteLog(1, stale), list.SetVoters(voterSet(b.ServersIndex, b.Servers)))
+	case m.Index > 0 && end.Index > 0:
+		log.Error("Raft's log can't be continued and is dropped; the node list stays", "state", list.State())
+	}
+	if err := Leave(list); err != nil {
 		return err
 	}
-	if m.Index > 0 && b.At.Index > 0 && b.History == m.History {
-		// Clusters founded by d12ac39 have an entry 1. Without it, new voters get a snapshot.
-		return errors.Join(list.DeleteLog(1, 1), list.SetVoters(voterSet(b.ServersIndex, b.Servers)))
-	}
 	next := base{History: m.History, Dropped: b.Dropped}
-	switch {
-	case b.History != m.History && b.History != awa.History{}:
-		next.Dropped = place{} // places of two histories can't be compared
-	case end.after(b.Dropped):
+	if end.after(b.Dropped) {
 		next.Dropped = end
 	}
-	for _, step := range []func() error{func() error { return Leave(list) }, func() error { return next.save(list) },
-		list.ClearLog} {
-		if err := step(); err != nil {
+	if b.History != m.History && b.History != (awa.History{}) { // places and terms of two histories can't be compared
+		next.Dropped = place{}
+		if err := errors.Join(list.ClearLog(), list.SetStable(termKey, bigEndian(0)),
+			list.SetStable(voteTermKey, bigEndian(0))); err != nil {
 			return err
 		}
 	}
-	if !m.OnlyVoter() {
-		return nil
+	if err := next.save(list); err != nil {
+		return err
+	}
+	if err := list.ClearLog(); err != nil || !m.OnlyVoter() {
+		return err
 	}
 	return startLog(list, next)
 }

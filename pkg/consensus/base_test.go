@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"log/slog"
 	"os"
 	"path/filepath"
 	"reflect"
@@ -22,6 +23,8 @@ import (
 // editPatience is how long an edit may take in a test.
 const editPatience = 20 * time.Second
 
+var quiet = slog.New(slog.DiscardHandler)
+
 // appendLog writes consecutive entries to Raft's log.
 func appendLog(t *testing.T, st *store.Store, logs ...*raft.Log) {
 	t.Helper()
@@ -36,18 +39,18 @@ func appendEdits(t *testing.T, st *store.Store, first, n uint64) {
 	}
 }
 
-// The end of a dropped log holds votes back only within its history. The term and the vote always stay.
+// The end of a dropped log holds votes back only within its history, and so does the last vote.
 func TestPrepare_switch(t *testing.T) {
 	for epoch, want := range map[uint64]place{1: {3, 4}, 2: {}} {
 		st := founded(t)
-		testaid.NoError(t, errors.Join(prepare(st), st.SetStable(voteKey, []byte("x"))))
+		testaid.NoError(t, errors.Join(prepare(st, quiet), st.SetStable(voteTermKey, []byte("x"))))
 		appendEdits(t, st, 3, 2)
 		to := awa.Meta{Cluster: st.Meta().Cluster, History: st.Meta().History}
 		to.History.Epoch = epoch
-		testaid.NoError(t, errors.Join(st.Rebase(0, 0, to), prepare(st)))
-		vote, _, _ := st.Stable(voteKey)
-		if b, end, err := logEnd(st); b.Dropped != want || end.Index != 0 || string(vote) != "x" || err != nil {
-			t.Errorf("in epoch %d it has %+v up to %v, and voted for %q (%v)", epoch, b, end, vote, err)
+		testaid.NoError(t, errors.Join(st.Rebase(0, 0, to), prepare(st, quiet)))
+		vote, _, _ := st.Stable(voteTermKey)
+		if b, end, err := logEnd(st); b.Dropped != want || end.Index != 0 || string(vote) == "x" != (epoch == 1) || err != nil {
+			t.Errorf("in epoch %d it has %+v up to %v, and voted in term %q (%v)", epoch, b, end, vote, err)
 		}
 	}
 }
@@ -68,7 +71,8 @@ func newReleased(t *testing.T, head snapshotHead) released {
 	to, err := files.Create(1, 5, 3, raft.DecodeConfiguration(configOf(4, "a", "b").Data), 4, trans)
 	testaid.NoError(t, err)
 	testaid.NoError(t, errors.Join(json.NewEncoder(to).Encode(head), to.Close(), d.SetPlace(6, 3, d.set(7, "a", "b", "c"))))
-	appendLog(t, d.Store, configOf(4, "a", "b"), entry(t, 5, "x"), entry(t, 6, "y"), configOf(7, "a", "b", "c"), entry(t, 8, "z"))
+	appendLog(t, d.Store, configOf(4, "a", "b"), entry(t, 5, "x"), entry(t, 6, "y"),
+		configOf(7, "a", "b", "c"), entry(t, 8, "z"))
 	return d
 }
 
@@ -100,9 +104,10 @@ func TestUpgrade(t *testing.T) {
 	}{
 		"a voter":                     {good, none, 5, 7},
 		"a voter of d12ac39":          {first, none, 5, 7},
-		"voters that it had heard of": {first, func(d released) error { return d.SetPlace(6, 3, d.set(7, "x")) }, 5, 4},
-		"voters beyond its log":       {first, func(d released) error { return d.SetPlace(6, 3, d.set(99, "x")) }, 5, 4},
-		"nothing was applied yet":     {good, func(d released) error { return d.SetPlace(0, 0, awa.VoterSet{}) }, 5, 4},
+		"voters that it had heard of": {first, func(d released) error { return d.SetPlace(6, 3, d.set(7, "x")) }, 5, 7},
+		"voters beyond its log":       {first, func(d released) error { return d.SetPlace(6, 3, d.set(99, "x")) }, 5, 7},
+		"nothing was applied yet":     {good, func(d released) error { return d.SetPlace(0, 0, awa.VoterSet{}) }, 5, 7},
+		"its log has later voters":    {good, func(d released) error { return d.SetPlace(6, 3, d.set(4, "a", "b")) }, 5, 4},
 		"a log from entry 1": {good, func(d released) error {
 			appendLog(d.t, d.Store, configOf(1, "a"), entry(d.t, 2, "v"), entry(d.t, 3, "w"))
 			return d.lose("*")
@@ -121,7 +126,7 @@ func TestUpgrade(t *testing.T) {
 			d := newReleased(t, test.head)
 			testaid.NoError(t, test.change(d))
 			for range 2 {
-				testaid.NoError(t, errors.Join(Upgrade(d, d.dir), prepare(d)))
+				testaid.NoError(t, errors.Join(Upgrade(d, d.dir), prepare(d, quiet)))
 			}
 			b, end, err := logEnd(d)
 			m := d.Meta()
@@ -143,8 +148,38 @@ func TestUpgrade(t *testing.T) {
 func TestUpgrade_retired(t *testing.T) {
 	d := released{testlist.New(t, nil), t, t.TempDir()}
 	testaid.NoError(t, errors.Join(d.SetStable("awa.floor", append(bigEndian(3), bigEndian(8)...)),
-		d.SetStable("awa.retired", []byte(`{"index":9,"uids":["a"]}`)), Upgrade(d, d.dir), prepare(d)))
+		d.SetStable("awa.retired", []byte(`{"index":9,"uids":["a"]}`)), Upgrade(d, d.dir), prepare(d, quiet)))
 	if b, _, err := logEnd(d); b.Dropped != (place{3, 8}) || !reflect.DeepEqual(d.Meta().Voters, d.set(9, "a")) || err != nil {
 		t.Errorf("it has %+v and %+v (%v)", b, d.Meta().Voters, err)
+	}
+}
+
+// A directory that can't be read says nothing about the log.
+func TestUpgrade_fails(t *testing.T) {
+	d := newReleased(t, snapshotHead{})
+	testaid.NoError(t, os.Mkdir(filepath.Join(d.dir, "snapshots", "permTest"), 0o700)) // raft's test file
+	if err := Upgrade(d, d.dir); err == nil || d.Meta().Index != 6 {
+		t.Errorf("it ends with %v and %+v", err, d.Meta())
+	}
+}
+
+// A sole voter may crash before it has stored that it gave another agent a vote.
+func TestDecidesAlone(t *testing.T) {
+	st := founded(t)
+	testaid.NoError(t, prepare(st, quiet))
+	before := DecidesAlone(st)
+	if appendLog(t, st, configOf(3, st.Meta().UID, "b"), entry(t, 4, "x")); !before || DecidesAlone(st) {
+		t.Errorf("it decides alone: %v, and with a second voter: %v", before, DecidesAlone(st))
+	}
+}
+
+// A crash may come between a snapshot and the end of the log that it replaces, whose entries nobody agreed on.
+func TestPrepare_staleLog(t *testing.T) {
+	st := testlist.New(t, nil)
+	appendEdits(t, st, 3, 2)
+	testaid.NoError(t, errors.Join(st.SetPlace(9, 4, awa.VoterSet{}), base{History: testlist.History, At: place{4, 9}}.save(st),
+		prepare(st, quiet)))
+	if _, last, err := st.LogBounds(); last != 0 || err != nil {
+		t.Errorf("its log ends at %d (%v)", last, err)
 	}
 }

@@ -56,7 +56,7 @@ func (c *Consensus) Start() error {
 	if c.Running() || c.Held() {
 		return nil
 	}
-	if err := c.Disk.Retry(func() error { return prepare(c.list) }); err != nil {
+	if err := c.Disk.Retry(func() error { return prepare(c.list, c.log) }); err != nil {
 		return fmt.Errorf("prepare Raft's log: %w", err)
 	}
 	log, disk, m := newRaftLogger(c.log, c.cfg.Name), raftLog{c.list, c.Disk}, &fsm{list: c.list, disk: c.Disk}
@@ -70,9 +70,8 @@ func (c *Consensus) Start() error {
 		return errors.Join(fmt.Errorf("start Raft: %w", err), r.transport.Close())
 	}
 	c.run.Store(r)
-	if slices.Equal(r.voters(), []string{c.uid}) { // why wait for a heartbeat? This is what a leader sends to its successor.
-		elect := &raft.TimeoutNowRequest{RPCHeader: raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax}}
-		r.transport.deliver(raft.RPC{Command: elect, RespChan: make(chan raft.RPCResponse, 1)})
+	if slices.Equal(r.voters(), []string{c.uid}) { // a sole voter need not wait for a heartbeat timeout
+		r.transport.tell(&raft.TimeoutNowRequest{RPCHeader: header})
 	}
 	return nil
 }

@@ -172,15 +172,15 @@ func TestPrepare_interrupted(t *testing.T) {
 	} {
 		for step, failed := 0, true; failed; step++ {
 			st := founded(t)
-			testaid.NoError(t, prepare(st))
+			testaid.NoError(t, prepare(st, quiet))
 			appendEdits(t, st, 3, 2)
 			testaid.NoError(t, test.before(st))
 			bad := &badDisk{st, step}
-			err := prepare(bad)
+			err := prepare(bad, quiet)
 			if failed = bad.left < 0; failed != errors.Is(err, errDisk) {
 				t.Errorf("%s: at step %d the error is %v", name, step, err)
 			}
-			testaid.NoError(t, prepare(st))
+			testaid.NoError(t, prepare(st, quiet))
 			b, end, err := logEnd(st)
 			if m := st.Meta(); err != nil || st.State() != test.state || m.Index > 0 != test.votes || m.OnlyVoter() != test.votes ||
 				end.Index > 0 != test.votes || test.dropped.after(b.Dropped) || test.votes && !end.after(b.Dropped) {

@@ -16,8 +16,8 @@ type raftLog struct {
 	disk *Disk // only writes need it
 }
 
-// The keys under which raft stores its term and whom it voted for.
-const termKey, voteKey = "CurrentTerm", "LastVoteCand"
+// The keys under which raft stores its term, and in which term and for whom it voted last.
+const termKey, voteTermKey, voteKey = "CurrentTerm", "LastVoteTerm", "LastVoteCand"
 
 // errNotFound must have exactly this text, because raft compares it (api.go).
 var errNotFound = errors.New("not found")

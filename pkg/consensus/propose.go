@@ -54,6 +54,8 @@ func (c *Consensus) Propose(ctx context.Context, e awa.Edit) (awa.Outcome, error
 	case errors.Is(err, raft.ErrNotLeader), errors.Is(err, raft.ErrLeadershipTransferInProgress),
 		errors.Is(err, raft.ErrEnqueueTimeout):
 		return awa.Outcome{}, ErrNotLeader
+	case c.Disk.Condition().Code != "":
+		return awa.Outcome{}, UnknownOutcome(errors.New("the disk of the leader takes no writes"))
 	default: // leadership lost, shutdown, time ran out
 		return awa.Outcome{}, UnknownOutcome(err)
 	}

@@ -2,10 +2,9 @@ package consensus
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"time"
-
-	"github.com/hashicorp/raft"
 
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/health"
@@ -69,16 +68,10 @@ func removedBy(answers []awa.Self, need int, uid string, index uint64) (v awa.Vo
 // it. If that configuration omits this agent, the result is one less, so that voters with the same
 // configuration can confirm the removal.
 func (c *Consensus) configIndex() (uint64, error) {
-	b, end, err := logEnd(c.list)
-	for i := end.Index; err == nil && i > b.At.Index; i-- {
-		var l raft.Log
-		if l, _, err = readEntry(c.list, i); l.Type == raft.LogConfiguration {
-			b.Servers, b.ServersIndex = raft.DecodeConfiguration(l.Data).Servers, i
-			break
-		}
+	b, err := load[base](c.list, baseKey)
+	servers, index, failed := newestServers(c.list, b)
+	if index > 0 && !member(servers, c.uid) {
+		index--
 	}
-	if b.ServersIndex > 0 && !member(b.Servers, c.uid) {
-		b.ServersIndex--
-	}
-	return b.ServersIndex, err
+	return index, errors.Join(err, failed)
 }

@@ -50,7 +50,7 @@ func TestRetire_Demoted(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		st := founded(t)
 		c := newTestConsensus(t, st)
-		testaid.NoError(t, prepare(st))
+		testaid.NoError(t, prepare(st, quiet))
 		appendLog(t, st, &raft.Log{Index: 3, Term: 3, Type: raft.LogConfiguration, Data: raft.EncodeConfiguration(
 			raft.Configuration{Servers: []raft.Server{{ID: "other"}, {Suffrage: raft.Nonvoter, ID: raft.ServerID(c.uid)}}})})
 		start(t, c)

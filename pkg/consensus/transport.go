@@ -57,6 +57,14 @@ func (t *transport) deliver(call raft.RPC) {
 	}
 }
 
+// tell hands Raft a request of this agent's own, whose answer nobody needs.
+func (t *transport) tell(request any) {
+	t.deliver(raft.RPC{Command: request, RespChan: make(chan raft.RPCResponse, 1)})
+}
+
+// header starts each message that raft itself does not write. Nobody modifies it.
+var header = raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax}
+
 // Close implements raft.WithClose. It closes the streams too.
 func (t *transport) Close() error {
 	defer t.over.Wait()
@@ -71,6 +79,11 @@ func (t *transport) AppendEntries(id raft.ServerID, target raft.ServerAddress, r
 	heartbeat := req.PrevLogEntry == 0 && req.LeaderCommitIndex == 0 && len(req.Entries) == 0
 	for {
 		err := t.NetworkTransport.AppendEntries(id, target, req, resp)
+		if err == nil && resp.Term > req.Term {
+			// Raft steps down without taking the term, and asks no nonvoter for a vote. A nonvoter with a
+			// later term would depose one leader after the other.
+			t.tell(&raft.AppendEntriesRequest{RPCHeader: header, Term: resp.Term})
+		}
 		if r := t.c.run.Load(); err == nil || heartbeat || !r.leads() || r.CurrentTerm() != req.Term ||
 			!member(r.servers(), string(id)) || backoff.Wait(t.ctx, 300*time.Millisecond) != nil {
 			return err
@@ -101,7 +114,6 @@ func (t *transport) SetHeartbeatHandler(handle func(raft.RPC)) {
 
 // refuse answers a call that Raft must not see, and reports whether it did.
 func (t *transport) refuse(call raft.RPC) bool {
-	header := raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax}
 	var no any
 	var err error
 	switch req := call.Command.(type) {

@@ -6,6 +6,7 @@ import (
 	"io"
 	"io/fs"
 	"os"
+	"path/filepath"
 	"slices"
 
 	"github.com/goccy/go-json"
@@ -22,16 +23,13 @@ func Upgrade(list List, dir string) error {
 		return nil
 	}
 	m := list.Meta()
-	b, state := releasedBase(list, dir)
-	floor, _, err1 := list.Stable("awa.floor")       // term and index, 8 bytes each
-	dropping, _, err2 := list.Stable("awa.dropping") // 1 while the log is being dropped
-	retired, err3 := load[awa.VoterSet](list, "awa.retired")
-	recovered, err4 := load[snapshotHead](list, "awa.rebootstrap") // a recovery that was interrupted
-	entry, _, err5 := readEntry(list, m.Voters.Index)
-	if err := errors.Join(err1, err2, err3, err4, err5); err != nil {
-		return err
-	}
-	_, last, err := list.LogBounds()
+	b, state, err1 := releasedBase(list, dir)
+	floor, _, err2 := list.Stable("awa.floor")       // term and index, 8 bytes each
+	dropping, _, err3 := list.Stable("awa.dropping") // 1 while the log is being dropped
+	retired, err4 := load[awa.VoterSet](list, "awa.retired")
+	recovered, err5 := load[snapshotHead](list, "awa.rebootstrap") // a recovery that was interrupted
+	_, last, err6 := list.LogBounds()
+	err := errors.Join(err1, err2, err3, err4, err5, err6)
 	switch {
 	case err != nil:
 		return err
@@ -41,9 +39,10 @@ func Upgrade(list List, dir string) error {
 		m.Voters, b = retired, base{}
 	case b.At.Index == 0, m.Index == 0 && list.State() > state: // prepare drops the log
 		b = base{}
-	case entry.Type != raft.LogConfiguration || m.Voters.Index < b.ServersIndex ||
-		!sameVoters(m.Voters, voterSet(0, raft.DecodeConfiguration(entry.Data).Servers)):
-		m.Voters = voterSet(b.ServersIndex, b.Servers) // d12ac39 also stored voters that it had only heard of
+	default:
+		if m.Voters, err = provenVoters(list, b); err != nil {
+			return err
+		}
 	}
 	if m.Index == 0 {
 		m.Index, m.Term = b.At.Index, b.At.Term
@@ -57,36 +56,60 @@ func Upgrade(list List, dir string) error {
 	if err := errors.Join(os.RemoveAll(dir+".old"), os.Rename(dir, dir+".old")); err != nil { // all of it or nothing
 		return err
 	}
-	return os.RemoveAll(dir + ".old")
+	parent, err := os.Open(filepath.Dir(dir))
+	if err != nil {
+		return err
+	}
+	defer parent.Close()
+	// After a power failure the directory must not be back, because Raft goes on without it.
+	return errors.Join(awa.SyncFolder(parent), os.RemoveAll(dir+".old"))
+}
+
+// provenVoters returns the stored voters if the base or the log has them, and otherwise the newest ones
+// there. d12ac39 also stored voters that it had only heard of.
+func provenVoters(list List, b base) (awa.VoterSet, error) {
+	held, servers, index := list.Meta().Voters, b.Servers, b.ServersIndex
+	l, _, err := readEntry(list, held.Index)
+	if l.Type == raft.LogConfiguration && l.Index > index {
+		servers, index = raft.DecodeConfiguration(l.Data).Servers, l.Index
+	}
+	if err != nil || held.Index == index && sameVoters(held, voterSet(index, servers)) {
+		return held, err
+	}
+	servers, index, err = newestServers(list, b)
+	return voterSet(index, servers), err
 }
 
 // releasedBase returns where a release's log continues from, and the list's state there: the newest
 // snapshot, or else entry 1. It returns the zero base if the list or the log does not reach that place.
-func releasedBase(list List, dir string) (b base, state uint64) {
+func releasedBase(list List, dir string) (b base, state uint64, err error) {
 	first, _, err := list.LogBounds()
 	files, failed := raft.NewFileSnapshotStore(dir, 1, io.Discard)
-	if err != nil || failed != nil {
-		return base{}, 0
+	if err := errors.Join(err, failed); err != nil {
+		return base{}, 0, err
 	}
-	all, _ := files.List()
+	all, err := files.List()
 	if len(all) == 0 {
-		if l, _, _ := readEntry(list, 1); l.Type == raft.LogConfiguration {
+		l, _, failed := readEntry(list, 1)
+		if l.Type == raft.LogConfiguration {
 			b = base{At: place{l.Term, 1}, Servers: raft.DecodeConfiguration(l.Data).Servers, ServersIndex: 1}
 		}
-		return b, 0
+		return b, 0, errors.Join(err, failed)
 	}
 	meta, from, err := files.Open(all[0].ID) // verifies the checksum
-	if err != nil {
-		return base{}, 0
+	if errors.Is(err, fs.ErrPermission) {
+		return base{}, 0, err
+	} else if err != nil { // it is damaged
+		return base{}, 0, nil
 	}
 	defer from.Close()
 	var head snapshotHead
-	err = json.NewDecoder(from).Decode(&head)
-	digest, held, _ := list.DigestAt(head.State)
-	if err != nil || !held || head.History != list.Meta().History || first > meta.Index+1 ||
+	unreadable := json.NewDecoder(from).Decode(&head)
+	digest, held, err := list.DigestAt(head.State)
+	if unreadable != nil || !held || head.History != list.Meta().History || first > meta.Index+1 ||
 		digest != head.Digest && head.Digest != (awa.Digest{}) {
-		return base{}, 0
+		return base{}, 0, err
 	}
 	return base{At: place{meta.Term, meta.Index}, Servers: meta.Configuration.Servers,
-		ServersIndex: meta.ConfigurationIndex}, head.State
+		ServersIndex: meta.ConfigurationIndex}, head.State, nil
 }

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/hashicorp/raft"
 
@@ -112,7 +113,8 @@ func TestVoteGuard_Heartbeat(t *testing.T) {
 		beat := &raft.AppendEntriesRequest{RPCHeader: raft.RPCHeader{
 			ProtocolVersion: raft.ProtocolVersionMax, ID: []byte(next.uid), Addr: []byte(next.uid),
 		}, Term: term + 1}
-		err := next.run.Load().transport.AppendEntries(raft.ServerID(a.uid), raft.ServerAddress(a.uid), beat, new(raft.AppendEntriesResponse))
+		err := next.run.Load().transport.AppendEntries(raft.ServerID(a.uid), raft.ServerAddress(a.uid), beat,
+			new(raft.AppendEntriesResponse))
 		if err != nil {
 			t.Error(err)
 		}
@@ -121,6 +123,17 @@ func TestVoteGuard_Heartbeat(t *testing.T) {
 		}
 		if _, now := a.Last(); now != last {
 			t.Errorf("the log has grown from entry %d to %d", last, now)
+		}
+	})
+}
+
+// An agent with a much later term deposes the leader once when it is enlisted, and not once for each term.
+func TestTransport_laterTerm(t *testing.T) {
+	inCluster(t, 3, func(t *testing.T, c *cluster) {
+		a, began := c.agents[2], time.Now()
+		testaid.NoError(t, a.Restart(func() error { return a.list.SetStable(termKey, bigEndian(100)) }))
+		if c.until("all vote", c.votersAre(0, 1, 2)); time.Since(began) > 20*time.Second {
+			t.Errorf("that took %v", time.Since(began))
 		}
 	})
 }

@@ -16,7 +16,7 @@ import (
 // accepts would be set aside. So before it leads, it asks all agents on its list and the contacts.
 func (r *Replica) catchUpFirst(ctx context.Context) error {
 	m := r.list.Meta()
-	if !m.OnlyVoter() {
+	if !consensus.DecidesAlone(r.list) {
 		return nil
 	}
 	if err := consensus.TakeIn(r.list); err != nil {

@@ -95,7 +95,8 @@ func (r *Replica) agents() map[string]consensus.Agent {
 	}
 	r.mu.Unlock()
 	// A majority should not depend on ephemeral nodes, so they vote only if no other agent can.
-	if slices.ContainsFunc(nodes, func(n awa.Node) bool { return n.Ephemeral == "" && all[n.UID].Listed && all[n.UID].Online }) {
+	lasting := func(n awa.Node) bool { return n.Ephemeral == "" && all[n.UID].Listed && all[n.UID].Online }
+	if slices.ContainsFunc(nodes, lasting) {
 		for _, n := range nodes {
 			if a := all[n.UID]; a.Listed && n.Ephemeral != "" {
 				a.Listed = false
