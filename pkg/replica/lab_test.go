@@ -458,7 +458,7 @@ func (p labPeers) NodesOf(_ context.Context, addr string) (awa.NodeSet, error) {
 func (p labPeers) Push(_ context.Context, addr string, c awa.Change) error {
 	to, err := p.member(addr)
 	if err == nil {
-		_, err = to.Push(Caller(p.st, p.addr, p.cfg.Instance), c)
+		_, err = to.Push(c)
 	}
 	return err
 }

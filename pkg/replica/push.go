@@ -14,7 +14,7 @@ import (
 // Push handles a change that another agent announces. applied is false if the list already had it.
 // awa.ErrGap means that this agent will fetch the missing changes itself. A push is only a hint: a
 // leader refuses it, a voter waits for its own log, and other agents fetch from the leader (see Heard).
-func (r *Replica) Push(_ awa.Caller, c awa.Change) (applied bool, err error) {
+func (r *Replica) Push(c awa.Change) (applied bool, err error) {
 	switch {
 	case r.list.Meta().Cluster == "":
 		return false, awa.NotJoined("")

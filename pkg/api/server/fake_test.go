@@ -113,7 +113,7 @@ func (f *fakeAgent) Nodes() (awa.NodeSet, error) {
 		Nodes: f.list.Nodes()}, f.err
 }
 
-func (f *fakeAgent) Push(_ awa.Caller, c awa.Change) (bool, error) {
+func (f *fakeAgent) Push(c awa.Change) (bool, error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if f.err != nil || c.ID <= f.list.State() {

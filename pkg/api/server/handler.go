@@ -37,7 +37,7 @@ type Agent interface {
 	// Nodes returns the node list. Its nodes are shared and not modified.
 	Nodes() (awa.NodeSet, error)
 	// Push applies a committed change. applied is false if the agent already had it.
-	Push(from awa.Caller, c awa.Change) (applied bool, err error)
+	Push(c awa.Change) (applied bool, err error)
 	// Edit submits an edit, and returns when it is decided. hops counts the forwards so far.
 	Edit(ctx context.Context, e awa.ParsedEdit, hops int) (uint64, awa.Node, error)
 	// Probe pings nodes by id, skipping unknown ids. within limits the time; 0 means one ping timeout.
@@ -212,7 +212,7 @@ func (h *handler) push(r *request) error {
 	if r.from.Cluster == "" {
 		applied, err = h.claim(r, b)
 	} else if _, _, _, err = c.Node(); err == nil {
-		applied, err = h.agent.Push(r.from, c)
+		applied, err = h.agent.Push(c)
 	}
 	text := wire.PushHeld
 	if applied {
