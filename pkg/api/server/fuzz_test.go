@@ -82,7 +82,7 @@ func fuzzServe(t *testing.T, raw string) {
 	for _, s := range []*Server{NewServer(Config{Agent: agent, Log: log}), NewWebServer(fakeWeb{}, log, 0)} {
 		before, began := agent.state(), time.Now()
 		conn := &script{Reader: strings.NewReader(raw)}
-		s.http.ServeConn(conn) // its error is that of the connection
+		s.http.ServeConn(s.guard.admit(conn)) // its error is that of the connection
 		size, took := conn.said.Len(), time.Since(began)
 		answers, done := fuzzAnswers(t, &conn.said, strings.Contains(raw, "HEAD"))
 		if size > (answers+1)*fuzzAnswer || took > testaid.Stretch(fuzzTime) || logged.String() != "" {

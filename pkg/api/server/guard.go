@@ -7,6 +7,8 @@ import (
 	"slices"
 	"sync"
 
+	"github.com/valyala/fasthttp"
+
 	"are-we-alive/pkg/awa"
 )
 
@@ -21,7 +23,7 @@ type guard struct {
 	log      *rateLimitedLog
 
 	mu   sync.Mutex
-	open []*guarded // the most recently used last
+	open []*guarded // in the order of their last requests
 }
 
 // guarded is a connection that a guard counts.
@@ -53,65 +55,69 @@ func (g *guard) admit(conn net.Conn) *guarded {
 	return c
 }
 
-// countAs sets the client's role, and closes another connection if that role has too many.
+// guardedBelow unwraps a connection that a guard has admitted.
+func guardedBelow(conn net.Conn) *guarded {
+	if above, ok := conn.(interface{ NetConn() net.Conn }); ok { // TLS, or a wrapper from pkg/trust
+		return guardedBelow(above.NetConn())
+	}
+	return conn.(*guarded)
+}
+
+// countAs notes a request in a role. If the role is new to c and has no room, it closes another connection.
 func (c *guarded) countAs(role awa.Role) {
 	g := c.of
 	var evicted *guarded
 	g.mu.Lock()
-	if c.role != role {
-		g.remove(c)
-		evicted = g.toEvict(role)
-		g.remove(evicted)
-		c.role, c.busy, g.open = role, role != stranger, append(g.open, c)
+	g.remove(c)
+	if c.role != role && len(g.open) >= g.limits[role] {
+		evicted = g.evict(role)
 	}
+	c.role, c.busy, g.open = role, role != stranger, append(g.open, c)
 	g.mu.Unlock()
 	if evicted != nil {
 		g.log.line(slog.LevelWarn, string(role), "too many connections: closing the oldest idle ones", "clients", role,
 			"of", evicted.origin.String())
-		evicted.Conn.Close()
+		evicted.Close()
 	}
 }
 
-// toEvict returns the oldest idle connection of the origin that has the most, or nil if the role has room. If all of
-// them are busy, it returns the one with the oldest request. The caller holds mu.
-func (g *guard) toEvict(role awa.Role) (found *guarded) {
-	if len(g.open) < g.limits[role] {
-		return nil
-	}
+// evict removes and returns the oldest idle connection of the origin that has the most, or nil if the role has room. If
+// all of them are busy, it takes the one with the oldest request. The caller holds mu.
+func (g *guard) evict(role awa.Role) *guarded {
 	all := slices.DeleteFunc(slices.Clone(g.open), func(c *guarded) bool { return c.role != role })
 	if len(all) < g.limits[role] {
 		return nil
 	}
-	size := map[netip.Prefix]int{}
+	size, found := map[netip.Prefix]int{}, all[0]
 	for _, c := range all {
 		size[c.origin]++
 	}
 	for _, c := range all {
-		if found == nil || size[c.origin] > size[found.origin] ||
-			size[c.origin] == size[found.origin] && found.busy && !c.busy {
+		if more := size[c.origin] - size[found.origin]; more > 0 || more == 0 && found.busy && !c.busy {
 			found = c
 		}
 	}
+	g.remove(found)
 	return found
 }
 
-// remove stops counting a connection, and reports whether it was counted. The caller holds mu.
-func (g *guard) remove(c *guarded) bool {
-	i := slices.Index(g.open, c)
-	if i >= 0 {
+// remove stops counting a connection. The caller holds mu.
+func (g *guard) remove(c *guarded) {
+	if i := slices.Index(g.open, c); i >= 0 {
 		g.open = slices.Delete(g.open, i, i+1)
 	}
-	return i >= 0
 }
 
-// setBusy notes that a request begins or has ended.
-func (c *guarded) setBusy(busy bool) {
-	g := c.of
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	c.pins = result{}
-	if c.role != stranger && g.remove(c) {
-		c.busy, g.open = busy, append(g.open, c)
+// onState notes the end of a request or of a connection. Raft streams are not counted, so they are never closed.
+func onState(conn net.Conn, state fasthttp.ConnState) {
+	c := guardedBelow(conn)
+	c.of.mu.Lock()
+	defer c.of.mu.Unlock()
+	switch state {
+	case fasthttp.StateIdle:
+		c.busy, c.pins = false, result{}
+	case fasthttp.StateHijacked, fasthttp.StateClosed:
+		c.of.remove(c)
 	}
 }
 
@@ -120,9 +126,8 @@ func (c *guarded) pin(r result) {
 	g := c.of
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if g.remove(c) {
-		c.pins, g.open = r, append(g.open, c)
-	}
+	g.remove(c)
+	c.pins, g.open = r, append(g.open, c)
 	fits, total := map[any]bool{nil: true, r.key: true}, r.weight
 	for _, other := range slices.Backward(g.open) {
 		if _, counted := fits[other.pins.key]; !counted {
@@ -130,16 +135,9 @@ func (c *guarded) pin(r result) {
 			fits[other.pins.key] = total <= g.retained
 		}
 		if !fits[other.pins.key] {
-			other.Conn.Close()
+			other.Close()
 		}
 	}
-}
-
-// release stops counting the connection.
-func (c *guarded) release() {
-	c.of.mu.Lock()
-	defer c.of.mu.Unlock()
-	c.of.remove(c)
 }
 
 // closeStrangers closes all connections that have not carried a request.
@@ -148,7 +146,7 @@ func (g *guard) closeStrangers() {
 	defer g.mu.Unlock()
 	for _, c := range g.open {
 		if c.role == stranger {
-			c.Conn.Close()
+			c.Close()
 		}
 	}
 }

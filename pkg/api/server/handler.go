@@ -114,9 +114,7 @@ func (h *handler) serve(ctx *fasthttp.RequestCtx) error {
 	if err != nil {
 		return err
 	}
-	if c := guardedBelow(ctx.Conn()); c != nil {
-		c.countAs(role)
-	}
+	guardedBelow(ctx.Conn()).countAs(role)
 	if err := refusePage(ctx, false, h.isOwn); err != nil {
 		return err
 	}

@@ -104,34 +104,6 @@ func newServer(log *slog.Logger, limits map[awa.Role]int, maxBody int) *Server {
 		}}
 }
 
-// onState tells the guard what a connection does. It doesn't count Raft streams, so it never closes them.
-func onState(conn net.Conn, state fasthttp.ConnState) {
-	switch c := guardedBelow(conn); {
-	case c == nil:
-	case state == fasthttp.StateHijacked, state == fasthttp.StateClosed:
-		c.release()
-	default:
-		c.setBusy(state == fasthttp.StateActive)
-	}
-}
-
-// guardedBelow unwraps conn to its *guarded, or returns nil.
-func guardedBelow(conn net.Conn) *guarded {
-	if above, ok := conn.(interface{ NetConn() net.Conn }); ok { // TLS, or a wrapper from pkg/trust
-		return guardedBelow(above.NetConn())
-	}
-	c, _ := conn.(*guarded)
-	return c
-}
-
-// inTurn limits the processors that work on long answers, so that the rest stay free for pings. work must not wait for
-// a client.
-func (s *Server) inTurn(work func()) {
-	s.turns <- struct{}{}
-	defer func() { <-s.turns }()
-	work()
-}
-
 // Serve answers until Shutdown or until the listener fails; it closes the
 // listener.
 func (s *Server) Serve(ln net.Listener) error {

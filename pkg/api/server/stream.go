@@ -17,7 +17,6 @@ const (
 	// encoded whole. A page may exceed it by one element, at most some 40 KiB.
 	pageBytes  = 16 << 10
 	nodeBytes  = 1 << 10  // the approximate size of one node in a result
-	minRate    = 16 << 10 // the slowest reading allowed, per second
 	sendBuffer = 64 << 10 // the kernel's, which doubles it; by default it grows to 4 MiB
 )
 
@@ -107,32 +106,31 @@ func (e *encoder) fill() {
 	}
 }
 
+// inTurn limits the processors that work on long answers, so that the rest stay free for pings. work must not wait for
+// a client.
+func (s *Server) inTurn(work func()) {
+	s.turns <- struct{}{}
+	defer func() { <-s.turns }()
+	work()
+}
+
 // send makes a long body the answer; size is -1 if it is not known.
 func (s *Server) send(ctx *fasthttp.RequestCtx, body io.Reader, size int, pins result) {
-	if c := guardedBelow(ctx.Conn()); c != nil {
-		c.pin(pins)
-		if tcp, ok := c.Conn.(interface{ SetWriteBuffer(int) error }); ok {
-			tcp.SetWriteBuffer(sendBuffer) // a failure leaves the system's own bound
-		}
+	c := guardedBelow(ctx.Conn())
+	c.pin(pins)
+	if tcp, ok := c.Conn.(interface{ SetWriteBuffer(int) error }); ok {
+		tcp.SetWriteBuffer(sendBuffer) // a failure leaves the system's own bound
 	}
-	ctx.Response.SetBodyStream(&paced{Reader: body, conn: ctx.Conn(), stall: s.http.WriteTimeout}, size)
+	ctx.Response.SetBodyStream(io.TeeReader(body, progress{ctx.Conn(), s.http.WriteTimeout}), size)
 }
 
-// paced is a body whose client may fall behind minRate by stall at most.
-type paced struct {
-	io.Reader
+// progress renews the write deadline for each piece of a body. A slow client is harmless: the guard limits its cost.
+type progress struct {
 	conn  net.Conn
 	stall time.Duration
-	due   time.Time // when a client at minRate has read everything so far
 }
 
-// Read sets the deadline for writing what it returns.
-func (p *paced) Read(b []byte) (int, error) {
-	n, err := p.Reader.Read(b)
-	if now := time.Now(); p.due.IsZero() || p.due.After(now) { // reading ahead earns no credit
-		p.due = now
-	}
-	p.due = p.due.Add(time.Duration(n) * time.Second / minRate)
-	p.conn.SetWriteDeadline(p.due.Add(p.stall))
-	return n, err
+// Write moves the deadline.
+func (p progress) Write(piece []byte) (int, error) {
+	return len(piece), p.conn.SetWriteDeadline(time.Now().Add(p.stall))
 }
