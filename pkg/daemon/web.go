@@ -7,6 +7,7 @@ import (
 	"net"
 	"strings"
 
+	"are-we-alive/pkg/api/server"
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/health"
 	"are-we-alive/pkg/host"
@@ -79,7 +80,7 @@ func (d *Daemon) WebAddr() string {
 }
 
 // pages returns the pages that the web port serves.
-func (d *Daemon) pages() *web.Pages {
+func (d *Daemon) pages() map[string]server.Page {
 	a := d.agent
 	return web.New(web.Config{
 		Name: a.ListedName, Ready: a.HasSwept, Live: a.Status, Last: a.LastStatus,

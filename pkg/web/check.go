@@ -5,8 +5,8 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"strings"
-	"sync"
 	"time"
 
 	"are-we-alive/pkg/api/server"
@@ -14,46 +14,40 @@ import (
 	"are-we-alive/pkg/report"
 )
 
-// The minimum and maximum time for which a health check's result is cached.
+// maxPatterns and maxPattern limit the number and byte length of a check's patterns. Unauthenticated callers can send
+// them, and every node is matched against them while other requests wait.
 const (
-	checkFresh     = time.Second
-	checkFreshMost = 5 * time.Second
-	// maxPatterns and maxPattern limit the number and byte length of a check's patterns. Unauthenticated callers
-	// can send them, and every node is matched against them while other requests wait.
 	maxPatterns = 20
 	maxPattern  = 100
 )
 
-// Check implements server.Web. It judges a live sweep that all callers share, so it sweeps at most once a second,
-// whatever the number of callers and queries.
-func (p *Pages) Check(query []server.Param) (server.CheckResult, error) {
+// checkFresh returns how long the result of a health check is kept.
+func checkFresh(took time.Duration) time.Duration { return min(max(time.Second, took), 5*time.Second) }
+
+// check answers with a plugin's line. The query has the flags of check_awa that say what is a problem. All callers
+// share a live sweep, so there is at most one a second.
+func (p *pages) check(query []server.Param) (server.Content, error) {
 	settings, err := settingsOf(query)
 	if err != nil {
-		return server.CheckResult{}, err
+		return server.Content{}, err
 	}
 	rules, selection, err := settings.Parse()
 	if err != nil {
-		return server.CheckResult{}, awa.Faultf(awa.ErrBadInput, "%v", err)
+		return server.Content{}, awa.Faultf(awa.ErrBadInput, "%v", err)
 	}
-	p.checkMu.Lock()
-	defer p.checkMu.Unlock()
-	if began := time.Now(); !began.Before(p.sweep.until) {
-		p.sweep.value, p.sweep.err = p.agent.Live(awa.StatusQuery{})
-		p.sweep.until = time.Now().Add(min(max(checkFresh, time.Since(began)), checkFreshMost))
-	}
-	now := p.agent.Clock()
+	status, err := p.sweep.get(checkFresh, func() (awa.ClusterStatus, error) { return p.agent.Live(awa.StatusQuery{}) })
 	var result report.Result
-	switch _, known := errors.AsType[awa.Code](p.sweep.err); {
-	case p.sweep.err == nil:
-		result = report.Evaluate(p.sweep.value, selection, rules, now)
+	switch _, known := errors.AsType[awa.Code](err); {
+	case err == nil:
+		result = report.Evaluate(status, selection, rules, p.agent.Clock())
 	case known:
-		result = report.NoResult(p.sweep.err.Error(), now)
+		result = report.NoResult(err.Error(), p.agent.Clock())
 	default:
-		return server.CheckResult{}, p.sweep.err
+		return server.Content{}, err
 	}
 	var line bytes.Buffer
 	err = report.Nagios(&line, result)
-	return server.CheckResult{Line: line.Bytes(), OK: result.State == report.OK}, err
+	return server.Content{Body: line.Bytes(), Unwell: result.State != report.OK}, err
 }
 
 // shortNames maps check_awa's short flags to their long names.
@@ -81,50 +75,30 @@ func settingsOf(query []server.Param) (s report.Settings, err error) {
 // healthWithin is the timeout of the agent's self-check.
 const healthWithin = 2 * time.Second
 
-// wellness runs the agent's self-check. Concurrent callers share one run.
-type wellness struct {
-	look func(context.Context) error
-
-	mu      sync.Mutex
-	pending chan struct{} // closed when the running check ends; nil if none is running
-	err     error         // result of the last check
-	until   time.Time
+// healthz answers whether the agent itself works.
+func (p *pages) healthz([]server.Param) (server.Content, error) {
+	return p.health.get(checkFresh, func() (server.Content, error) {
+		if err := p.selfCheck(); err != nil {
+			return server.Content{Body: []byte(awa.CleanText(err.Error()) + "\n"), Unwell: true}, nil
+		}
+		return server.Content{Body: []byte("ok\n")}, nil
+	})
 }
 
-// errNoLook is returned if the self-check times out.
-var errNoLook = errors.New("the self-check took more than " + healthWithin.String() + ": the disk or the " +
-	"port hangs")
-
-// check returns an error if the agent does not work.
-func (w *wellness) check() error {
-	w.mu.Lock()
-	if time.Now().Before(w.until) {
-		defer w.mu.Unlock()
-		return w.err
-	}
-	pending := w.pending
-	if pending == nil {
-		pending = make(chan struct{})
-		w.pending = pending
-		go w.run(pending)
-	}
-	w.mu.Unlock()
-	select {
-	case <-pending:
-		w.mu.Lock()
-		defer w.mu.Unlock()
-		return w.err
-	case <-time.After(healthWithin):
-		return errNoLook
-	}
-}
-
-func (w *wellness) run(ended chan struct{}) {
+// selfCheck returns an error if the agent does not work. While an earlier check hangs, it waits for that one.
+func (p *pages) selfCheck() error {
 	ctx, cancel := context.WithTimeout(context.Background(), healthWithin)
 	defer cancel()
-	err := w.look(ctx)
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	w.err, w.until, w.pending = err, time.Now().Add(checkFresh), nil
-	close(ended)
+	if p.look == nil || len(p.look) > 0 { // a result that came too late is old by now
+		look := make(chan error, 1)
+		go func() { look <- p.agent.Works(ctx) }()
+		p.look = look
+	}
+	select {
+	case err := <-p.look:
+		p.look = nil
+		return err
+	case <-ctx.Done():
+		return fmt.Errorf("the self-check took more than %v: the disk or the port hangs", healthWithin)
+	}
 }

@@ -18,9 +18,8 @@ const (
 	// pageEvents and pageEdits are how many events and edits the page shows.
 	pageEvents = 12
 	pageEdits  = 5
-	// A page is cached for pageFresh, and for at least pageFactor times the time it took to build.
-	pageFresh  = time.Second
-	pageFactor = 10
+	// pageOfEdits is how many changes lastEdits reads to find the nodes' previous values.
+	pageOfEdits = 200
 )
 
 // staleAfter returns the age at which a background sweep is stale, given the sweep interval.
@@ -29,43 +28,39 @@ func staleAfter(every time.Duration) time.Duration { return max(30*time.Second, 
 // viewSettings are the page options that the reader can choose.
 type viewSettings struct{ others, noRefresh bool }
 
-// Page implements server.Web. It shows the last background sweep, and renders the page at most once a second for each
-// viewSettings, however many visitors there are.
-func (p *Pages) Page(query []server.Param) (server.PageResult, error) {
+// pageFresh keeps a page for a second, and lets its visitors use a tenth of a processor at most.
+func pageFresh(took time.Duration) time.Duration { return max(time.Second, 10*took) }
+
+// index is the status page, which shows the last background sweep. It ignores unknown parameters.
+func (p *pages) index(query []server.Param) (server.Content, error) {
 	s := viewSettings{
 		others:    slices.Contains(query, server.Param{Name: page.ParamOthers, Value: page.ShowOthers}),
 		noRefresh: slices.Contains(query, server.Param{Name: page.ParamRefresh, Value: page.NoRefresh}),
 	}
-	p.pageMu.Lock()
-	defer p.pageMu.Unlock()
-	made := p.made[s]
-	if began := time.Now(); !began.Before(made.until) {
-		made.value, made.err = p.render(s)
-		made.until = time.Now().Add(max(pageFresh, pageFactor*time.Since(began)))
-		p.made[s] = made
+	if p.views[s] == nil {
+		p.views[s] = &cached[server.Content]{}
 	}
-	return made.value, made.err
+	return p.views[s].get(pageFresh, func() (server.Content, error) { return p.render(s) })
 }
 
-// render builds the page.
-func (p *Pages) render(s viewSettings) (server.PageResult, error) {
+// render builds the page. Its headers forbid framing and sending a referrer.
+func (p *pages) render(s viewSettings) (server.Content, error) {
 	d, err := p.content()
 	if err != nil {
-		return server.PageResult{}, err
+		return server.Content{}, err
 	}
 	d.Agent, d.All = p.agent.Name(), s.others
+	header := map[string]string{"Content-Security-Policy": page.Policy(), "X-Content-Type-Options": "nosniff",
+		"Referrer-Policy": "no-referrer"}
 	if !s.noRefresh {
-		d.Refresh = pageRefresh
+		d.Refresh, header["Refresh"] = pageRefresh, fmt.Sprint(pageRefresh.Seconds())
 	}
-	body, err := p.maker.Render(d)
-	if err != nil {
-		return server.PageResult{}, fmt.Errorf("make the page: %w", err)
-	}
-	return server.PageResult{Body: body, MediaType: page.ContentType, Policy: p.maker.Policy(), Refresh: d.Refresh}, nil
+	body, err := page.Render(d)
+	return server.Content{Body: body, Type: page.ContentType, Header: header}, err
 }
 
 // content returns what the page shows of the cluster.
-func (p *Pages) content() (page.Data, error) {
+func (p *pages) content() (page.Data, error) {
 	a, now := p.agent, p.agent.Clock()
 	if err := a.Ready(); err != nil {
 		return page.Data{Now: now, Severity: report.Unknown, Title: err.Error()}, nil
@@ -83,7 +78,7 @@ func (p *Pages) content() (page.Data, error) {
 // lastEdits returns the latest edits of the list, newest first.
 func lastEdits(list List) ([]page.Event, error) {
 	state := list.State()
-	changes, err := changesAfter(list, state-min(state, pageOfEdits))
+	changes, err := list.Changes(state-min(state, pageOfEdits), pageOfEdits)
 	if err != nil {
 		return nil, fmt.Errorf("read the last changes: %w", err)
 	}
@@ -115,18 +110,3 @@ func lastEdits(list List) ([]page.Event, error) {
 	slices.Reverse(all)
 	return all, nil
 }
-
-// changesAfter returns all changes after a state.
-func changesAfter(list List, since uint64) (all []awa.Change, err error) {
-	for {
-		some, err := list.Page(since, pageOfEdits)
-		if err != nil || len(some) == 0 {
-			return all, err
-		}
-		all = append(all, some...)
-		since = some[len(some)-1].ID
-	}
-}
-
-// pageOfEdits is how many changes lastEdits reads to find the nodes' previous values.
-const pageOfEdits = 200

@@ -103,12 +103,12 @@ func TestPageData(t *testing.T) {
 		"all well": {"<h1>All 60 nodes are online</h1>", "No node has a problem", "list all 60",
 			"<dt>Version 0.0.9<dd>app002<"},
 	}
-	maker, folder := page.New(), os.Getenv("AWA_TEST_SCENES")
+	folder := os.Getenv("AWA_TEST_SCENES")
 	for name, s := range scenes() {
 		t.Run(name, func(t *testing.T) {
 			d := pageData(s.ClusterStatus, s.recent, s.now, false)
 			d.Agent, d.Refresh = s.Agent, pageRefresh
-			b, err := maker.Render(d)
+			b, err := page.Render(d)
 			testaid.NoError(t, err)
 			for _, want := range wants[name] {
 				if !strings.Contains(string(b), want) {

@@ -12,10 +12,9 @@ import (
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/events"
 	"are-we-alive/pkg/web/metrics"
-	"are-we-alive/pkg/web/page"
 )
 
-// Config is what Pages needs from an agent. All fields except Watch and Nodes must be set.
+// Config is what the pages need from an agent. All fields except Watch and Nodes must be set.
 type Config struct {
 	Name func() string
 	// Ready returns an error until the agent has swept the nodes.
@@ -40,24 +39,36 @@ type List interface {
 	State() uint64
 	ClusterName() string
 	Nodes() []awa.Node
-	// Page returns up to limit changes after state since.
-	Page(since uint64, limit int) ([]awa.Change, error)
+	// Changes returns up to limit changes after state since.
+	Changes(since uint64, limit int) ([]awa.Change, error)
 }
 
-var _ server.Web = (*Pages)(nil)
+// pages has the state of the pages. Each field belongs to one page.
+type pages struct {
+	agent Config
 
-// Pages answers the requests of the web port. Only /check causes a sweep. It is safe for concurrent use.
-type Pages struct {
-	agent    Config
-	exporter *metrics.Exporter
-	maker    *page.Page
-	wellness wellness
+	views           map[viewSettings]*cached[server.Content]
+	scrape, targets cached[server.Content]
+	sweep           cached[awa.ClusterStatus]
+	health          cached[server.Content]
+	look            chan error // gets the result of a self-check that has timed out; otherwise nil
+}
 
-	checkMu sync.Mutex // held while /check sweeps and judges, so that all its callers together use one processor
-	sweep   cached[awa.ClusterStatus]
-
-	pageMu sync.Mutex // likewise for the status page
-	made   map[viewSettings]cached[server.PageResult]
+// New returns the pages of an agent by their paths. Only /check causes a sweep. Each page serves one request at a time,
+// so that all its callers together use one processor.
+func New(a Config) map[string]server.Page {
+	p := &pages{agent: a, views: map[viewSettings]*cached[server.Content]{}}
+	all := map[string]server.Page{"/": p.index, "/metrics": p.metrics, "/sd": p.sd, "/check": p.check,
+		"/healthz": p.healthz}
+	for path, serve := range all {
+		var mu sync.Mutex
+		all[path] = func(query []server.Param) (server.Content, error) {
+			mu.Lock()
+			defer mu.Unlock()
+			return serve(query)
+		}
+	}
+	return all
 }
 
 // cached is a result and its expiry time.
@@ -67,27 +78,36 @@ type cached[T any] struct {
 	until time.Time
 }
 
-// New returns the Pages of an agent.
-func New(a Config) *Pages {
-	return &Pages{agent: a, exporter: metrics.New(a.Last, a.Clock, metrics.Of(a.Nodes)), maker: page.New(),
-		wellness: wellness{look: a.Works}, made: map[viewSettings]cached[server.PageResult]{}}
-}
-
-// Healthy implements server.Web.
-func (p *Pages) Healthy() error { return p.wellness.check() }
-
-// Metrics implements server.Web.
-func (p *Pages) Metrics() (body []byte, mediaType string, err error) {
-	body, err = p.exporter.Text()
-	return body, metrics.ContentType, err
-}
-
-// Targets implements server.Web. It fails before the first sweep, because until then the list may lack changes made
-// while this agent was down.
-func (p *Pages) Targets() ([]byte, error) {
-	if err := p.agent.Ready(); err != nil {
-		return nil, err
+// get returns the result, and makes a new one if it has expired. fresh returns how long to keep a result, given the
+// time that it took to make.
+func (c *cached[T]) get(fresh func(took time.Duration) time.Duration, create func() (T, error)) (T, error) {
+	if began := time.Now(); !began.Before(c.until) {
+		*c = cached[T]{} // frees the old result first
+		c.value, c.err = create()
+		c.until = time.Now().Add(fresh(time.Since(began)))
 	}
-	list := p.agent.List
-	return metrics.Targets(list.Meta().Cluster, list.ClusterName(), list.Nodes(), p.agent.Clock())
+	return c.value, c.err
+}
+
+// scrapeFresh lets repeated requests use a tenth of a processor, as long as Prometheus gets no stale data.
+func scrapeFresh(took time.Duration) time.Duration { return min(10*took, 2*time.Second) }
+
+func (p *pages) metrics([]server.Param) (server.Content, error) {
+	return p.scrape.get(scrapeFresh, func() (server.Content, error) {
+		body, err := metrics.Text(p.agent.Last(), p.agent.Clock(), metrics.Of(p.agent.Nodes))
+		return server.Content{Body: body, Type: metrics.ContentType}, err
+	})
+}
+
+// sd lists the targets for Prometheus, which drops those that are missing. So it fails before the first sweep, when the
+// list may lack changes made while this agent was down.
+func (p *pages) sd([]server.Param) (server.Content, error) {
+	if err := p.agent.Ready(); err != nil {
+		return server.Content{}, err
+	}
+	return p.targets.get(scrapeFresh, func() (server.Content, error) {
+		list := p.agent.List
+		body, err := metrics.Targets(list.Meta().Cluster, list.ClusterName(), list.Nodes(), p.agent.Clock())
+		return server.Content{Body: body, Type: "application/json"}, err
+	})
 }

@@ -79,7 +79,7 @@ const (
 func fuzzServe(t *testing.T, raw string) {
 	agent, logged := newFake(t), &testaid.Log{}
 	log := slog.New(slog.NewTextHandler(logged, nil))
-	for _, s := range []*Server{NewServer(Config{Agent: agent, Log: log}), NewWebServer(fakeWeb{}, log, 0)} {
+	for _, s := range []*Server{NewServer(Config{Agent: agent, Log: log}), NewWebServer(fakeWeb{}.pages(), log, 0)} {
 		before, began := agent.state(), time.Now()
 		conn := &script{Reader: strings.NewReader(raw)}
 		s.http.ServeConn(s.guard.admit(conn)) // its error is that of the connection

@@ -191,34 +191,6 @@ func TestLongAnswers_manyReaders(t *testing.T) {
 	}
 }
 
-// TestShared makes a page once for all who ask while it is fresh, by the bubble's clock.
-func TestShared(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		var s shared
-		made := 0
-		slow := func() ([]byte, string, error) {
-			made++
-			<-time.After(100 * time.Millisecond)
-			return []byte{byte(made)}, "m", nil
-		}
-		for range 3 {
-			if b, media, err := s.get(slow); err != nil || b[0] != 1 || media != "m" {
-				t.Errorf("%v %s %v", b, media, err)
-			}
-		}
-		s.until = time.Time{}
-		if _, _, err := s.get(func() ([]byte, string, error) { return nil, "", io.EOF }); err != io.EOF {
-			t.Error(err)
-		}
-		if b, _, err := s.get(slow); err != nil || b[0] != 2 {
-			t.Errorf("after an error: %v %v", b, err)
-		}
-		if left := time.Until(s.until); left > freshMost {
-			t.Errorf("it is fresh for %v", left)
-		}
-	})
-}
-
 // TestProbe_many pings each node once, however often its id is there.
 func TestProbe_many(t *testing.T) {
 	agent := newFake(t)

@@ -14,36 +14,36 @@ import (
 	"are-we-alive/pkg/awatest/testaid"
 )
 
+var webPaths = [...]string{"/", "/metrics", "/sd", "/check", "/healthz"}
+
 // fakeWeb is what a web server shows. A check with a query is not OK.
 type fakeWeb struct {
 	err     error         // of every page
 	metrics func() []byte // nil for a short text
 }
 
-func (f fakeWeb) Check(query []Param) (CheckResult, error) {
-	return CheckResult{fmt.Appendln(nil, query), len(query) == 0}, f.err
-}
-
-func (f fakeWeb) Page(query []Param) (PageResult, error) {
-	return PageResult{[]byte("<p>"), "text/html", "default-src 'none'", time.Duration(len(query)) * 10 * time.Second}, f.err
-}
-
-func (f fakeWeb) Healthy() error { return f.err }
-
-func (f fakeWeb) Metrics() ([]byte, string, error) {
-	if f.metrics != nil {
-		return f.metrics(), "text/metrics", nil
+func (f fakeWeb) pages() map[string]Page {
+	always := func(c Content) Page { return func([]Param) (Content, error) { return c, f.err } }
+	all := map[string]Page{
+		"/":        always(Content{Body: []byte("<p>"), Type: "text/html", Header: map[string]string{"Refresh": "10"}}),
+		"/metrics": always(Content{Body: []byte("awa_x 1\n"), Type: "text/metrics"}),
+		"/sd":      always(Content{Body: []byte("[]"), Type: jsonType}),
+		"/healthz": always(Content{Body: []byte("ok\n")}),
+		"/check": func(query []Param) (Content, error) {
+			return Content{Body: fmt.Appendln(nil, query), Unwell: len(query) > 0}, f.err
+		},
 	}
-	return []byte("awa_x 1\n"), "text/metrics", f.err
+	if f.metrics != nil {
+		all["/metrics"] = func([]Param) (Content, error) { return Content{Body: f.metrics()}, nil }
+	}
+	return all
 }
 
-func (f fakeWeb) Targets() ([]byte, error) { return []byte("[]"), f.err }
-
-// openWeb answers for a Web on a free port until the test ends.
-func openWeb(t *testing.T, pages Web) (addr string, log *testaid.Log) {
+// openWeb answers for some pages on a free port until the test ends.
+func openWeb(t *testing.T, web fakeWeb) (addr string, log *testaid.Log) {
 	t.Helper()
 	log = &testaid.Log{}
-	return testaid.Serve(t, NewWebServer(pages, slog.New(slog.NewTextHandler(log, nil)), 0)), log
+	return testaid.Serve(t, NewWebServer(web.pages(), slog.New(slog.NewTextHandler(log, nil)), 0)), log
 }
 
 // A page whose name was made to stand for 127.0.0.1 reads nothing. People do by any name of this machine, and
@@ -92,7 +92,6 @@ func TestWeb(t *testing.T) {
 	for _, code := range []awa.Code{awa.ErrNoNodes, awa.ErrStarting, awa.ErrNotJoined, awa.ErrBadInput} {
 		ask(fakeWeb{err: awa.Faultf(code, "so it is")}, get("/sd"), get("/check"))
 	}
-	ask(fakeWeb{err: errors.New("the disk\nhangs")}, get("/healthz"), message("OPTIONS", "/healthz", ""))
 	ask(fakeWeb{err: errors.New("secret")}, get("/metrics"), get("/"))
 	ask(fakeWeb{metrics: func() []byte { panic("secret") }}, get("/metrics"))
 	testaid.Golden(t, "testdata/web.golden", all.String(), *update)
@@ -130,7 +129,8 @@ func TestWeb_manyStrangers(t *testing.T) {
 func TestWeb_Shutdown(t *testing.T) {
 	ln, err := net.Listen("tcp", "127.0.0.1:0")
 	testaid.NoError(t, err)
-	s := NewWebServer(fakeWeb{metrics: func() []byte { return make([]byte, 64<<20) }}, slog.New(slog.DiscardHandler), 0)
+	web := fakeWeb{metrics: func() []byte { return make([]byte, 64<<20) }}
+	s := NewWebServer(web.pages(), slog.New(slog.DiscardHandler), 0)
 	ended := make(chan error, 1)
 	go func() { ended <- s.Serve(ln) }()
 	conn := send(t, ln.Addr().String(), get("/metrics"))

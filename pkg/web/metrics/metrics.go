@@ -10,7 +10,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -20,14 +19,8 @@ import (
 	"are-we-alive/pkg/awa"
 )
 
-// ContentType is the media type of what Exporter.Text returns.
+// ContentType is the media type of what Text returns.
 const ContentType = "text/plain; version=0.0.4; charset=utf-8"
-
-// Exporter returns an agent's metrics. It is safe for concurrent use.
-type Exporter struct {
-	registry *prometheus.Registry
-	one      sync.Mutex // see Text
-}
 
 // Of selects the nodes for which an agent exports per-node metrics. With OfAll, n agents export n × n series.
 type Of string
@@ -54,27 +47,17 @@ func (o Of) in(st awa.ClusterStatus) []awa.NodeStatus {
 	return st.Nodes
 }
 
-// New returns an Exporter. Each Text calls status once, which must return the last background sweep without using
-// the network. Its Cluster is "" while the agent has no list, and its SweptAt is zero until the first sweep ends.
-// now is used to decide whether a maintenance has ended.
-func New(status func() awa.ClusterStatus, now func() time.Time, nodes Of) *Exporter {
-	e := &Exporter{registry: prometheus.NewRegistry()}
-	e.registry.MustRegister(
-		collector{status, now, nodes},
+// Text returns all metrics in Prometheus' text format: those of the last background sweep, and the usual ones of Go
+// and of the process. The Cluster of status is "" while the agent has no list, and its SweptAt is zero until the first
+// sweep ends. now decides whether a maintenance has ended.
+func Text(status awa.ClusterStatus, now time.Time, nodes Of) ([]byte, error) {
+	registry := prometheus.NewRegistry()
+	registry.MustRegister(
+		scrape{ClusterStatus: status, now: now, of: nodes},
 		collectors.NewGoCollector(),
 		collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}),
 	)
-	return e
-}
-
-// Text returns all metrics in Prometheus' text format: those of this package, and
-// the usual ones of Go and of the process.
-func (e *Exporter) Text() ([]byte, error) {
-	// Serialize scrapes. With a thousand nodes each takes on the order of 10 ms, and unauthenticated callers must
-	// not occupy more than one processor.
-	e.one.Lock()
-	defer e.one.Unlock()
-	families, err := e.registry.Gather()
+	families, err := registry.Gather()
 	if err != nil {
 		return nil, fmt.Errorf("gather metrics: %w", err)
 	}
@@ -87,31 +70,24 @@ func (e *Exporter) Text() ([]byte, error) {
 	return b.Bytes(), nil
 }
 
-// collector makes all metrics of a scrape from one view, so that they agree
-// with each other, and a node that left the list leaves the metrics too.
-type collector struct {
-	status func() awa.ClusterStatus
-	now    func() time.Time
-	nodes  Of
-}
-
-// Describe implements prometheus.Collector. It describes nothing, because the view decides which metrics exist.
-func (collector) Describe(chan<- *prometheus.Desc) {}
-
-// Collect implements prometheus.Collector.
-func (c collector) Collect(to chan<- prometheus.Metric) {
-	s := scrape{c.status(), c.now(), to}
-	s.agent()
-	s.cluster()
-	s.statuses(c.nodes.in(s.ClusterStatus))
-	s.answers(c.nodes.in(s.ClusterStatus))
-}
-
 // scrape is a status, the time at which it is shown, and where its metrics go.
 type scrape struct {
 	awa.ClusterStatus
 	now time.Time
+	of  Of
 	to  chan<- prometheus.Metric
+}
+
+// Describe implements prometheus.Collector. It describes nothing, because the status decides which metrics exist.
+func (scrape) Describe(chan<- *prometheus.Desc) {}
+
+// Collect implements prometheus.Collector.
+func (s scrape) Collect(to chan<- prometheus.Metric) {
+	s.to = to
+	s.agent()
+	s.cluster()
+	s.statuses(s.of.in(s.ClusterStatus))
+	s.answers(s.of.in(s.ClusterStatus))
 }
 
 // gauge is a metric family. It appears only if it gets a value.

@@ -7,7 +7,6 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
@@ -107,7 +106,7 @@ func views() map[string]awa.ClusterStatus {
 // the process.
 func ours(t *testing.T, st awa.ClusterStatus) string {
 	t.Helper()
-	text, err := metrics.New(func() awa.ClusterStatus { return st }, func() time.Time { return now }, metrics.OfAll).Text()
+	text, err := metrics.Text(st, now, metrics.OfAll)
 	testaid.NoError(t, err)
 	var b strings.Builder
 	for line := range strings.Lines(string(text)) {
@@ -118,7 +117,7 @@ func ours(t *testing.T, st awa.ClusterStatus) string {
 	return b.String()
 }
 
-func TestExporter_golden(t *testing.T) {
+func TestText_golden(t *testing.T) {
 	for name, st := range views() {
 		t.Run(name, func(t *testing.T) {
 			testaid.Golden(t, filepath.Join("testdata", name+".metrics"), ours(t, st), *update)
@@ -130,12 +129,12 @@ func TestExporter_golden(t *testing.T) {
 	}
 }
 
-// TestExporter_lint holds the metrics against Prometheus' own rules, the usual
+// TestText_lint holds the metrics against Prometheus' own rules, the usual
 // ones of Go and of the process among them.
-func TestExporter_lint(t *testing.T) {
+func TestText_lint(t *testing.T) {
 	for name, st := range views() {
 		t.Run(name, func(t *testing.T) {
-			text, err := metrics.New(func() awa.ClusterStatus { return st }, time.Now, metrics.OfAll).Text()
+			text, err := metrics.Text(st, now, metrics.OfAll)
 			testaid.NoError(t, err)
 			problems, err := promlint.New(bytes.NewReader(text)).Lint()
 			if err != nil || len(problems) > 0 {
@@ -151,58 +150,22 @@ func TestExporter_lint(t *testing.T) {
 	}
 }
 
-// TestExporter_scrape asks for one view a scrape, and shows nothing of the one
-// before.
-func TestExporter_scrape(t *testing.T) {
-	var mu sync.Mutex
-	asked, st := 0, cluster(3)
-	e := metrics.New(func() awa.ClusterStatus {
-		mu.Lock()
-		defer mu.Unlock()
-		asked++
-		return st
-	}, func() time.Time { return now }, metrics.OfAll)
-	first, err := e.Text()
-	if err != nil || asked != 1 || !strings.Contains(string(first), `awa_node_online{node="n3"} 1`) {
-		t.Fatalf("%v, asked %d times:\n%s", err, asked, first)
-	}
-	st = cluster(2)
-	second, err := e.Text()
-	if err != nil || strings.Contains(string(second), `"n3"`) || !strings.Contains(string(second),
-		`awa_node_online{node="n2"} 1`) {
-		t.Errorf("%v; a node that left the list:\n%s", err, second)
-	}
-	var all sync.WaitGroup
-	for range 8 {
-		all.Go(func() {
-			if _, err := e.Text(); err != nil {
-				t.Error(err)
-			}
-		})
-	}
-	all.Wait()
-	if asked != 10 {
-		t.Errorf("asked %d times in 10 scrapes", asked)
-	}
-}
-
-// TestExporter_twice has two nodes of one name, which no list holds: the scrape
+// TestText_twice has two nodes of one name, which no list holds: the scrape
 // fails whole, and says so.
-func TestExporter_twice(t *testing.T) {
+func TestText_twice(t *testing.T) {
 	st := cluster(2)
 	st.Nodes[1].Node.Name = "n1"
-	if text, err := metrics.New(func() awa.ClusterStatus { return st }, time.Now, metrics.OfAll).Text(); err == nil {
+	if text, err := metrics.Text(st, now, metrics.OfAll); err == nil {
 		t.Errorf("no error, but\n%s", text)
 	}
 }
 
-func BenchmarkExporter_Text(b *testing.B) {
+func BenchmarkText(b *testing.B) {
 	st := cluster(1000)
-	e := metrics.New(func() awa.ClusterStatus { return st }, time.Now, metrics.OfAll)
 	b.ReportAllocs()
 	size := 0
 	for b.Loop() {
-		text, err := e.Text()
+		text, err := metrics.Text(st, now, metrics.OfAll)
 		testaid.NoError(b, err)
 		size = len(text)
 	}
@@ -214,7 +177,7 @@ func BenchmarkExporter_Text(b *testing.B) {
 func TestText_of(t *testing.T) {
 	for of, want := range map[metrics.Of]int{metrics.OfAll: 3, metrics.OfOwn: 1, metrics.OfNone: 0} {
 		st := cluster(3)
-		text, err := metrics.New(func() awa.ClusterStatus { return st }, time.Now, of).Text()
+		text, err := metrics.Text(st, now, of)
 		testaid.NoError(t, err)
 		if n := bytes.Count(text, []byte("\nawa_node_online{")); n != want {
 			t.Errorf("%s: %d nodes\n%s", of, n, text)
@@ -229,13 +192,13 @@ func TestText_of(t *testing.T) {
 }
 
 // Two agents that are not on the list are one code of the cluster twice, with other words.
-func TestExporter_Text_one_code_twice(t *testing.T) {
+func TestText_one_code_twice(t *testing.T) {
 	st := cluster(3)
 	st.Health = []awa.Condition{
 		{Code: awa.Unlisted, Text: "n8 at 10.0.0.8:25483 is not on the list"},
 		{Code: awa.Unlisted, Text: "n9 at 10.0.0.9:25483 is not on the list"},
 	}
-	b, err := metrics.New(func() awa.ClusterStatus { return st }, func() time.Time { return now }, metrics.OfAll).Text()
+	b, err := metrics.Text(st, now, metrics.OfAll)
 	if err != nil || strings.Count(string(b), `awa_health{code="UNLISTED",node=""} 1`) != 1 {
 		t.Errorf("%v\n%.300s", err, b)
 	}

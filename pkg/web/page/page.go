@@ -61,16 +61,9 @@ type Event struct {
 // Fact is a name and a value.
 type Fact struct{ Name, Value string }
 
-// Page renders pages. It is safe for concurrent use.
-type Page struct {
-	template *template.Template
-	policy   string
-}
-
-// New makes a Page.
-func New() *Page {
-	p := &Page{policy: policyFor(style)}
-	p.template = template.Must(template.New("page").Funcs(template.FuncMap{
+// Render returns the HTML for d.
+func Render(d Data) ([]byte, error) {
+	page := template.Must(template.New("page").Funcs(template.FuncMap{
 		"style": func() template.CSS { return template.CSS(style) },
 		"ago":   func(now, at time.Time) string { return awa.Ago(now.Sub(at)) },
 		"at":    func(now, at time.Time) moment { return moment{now, at} },
@@ -82,24 +75,16 @@ func New() *Page {
 		"map":   newMap,
 		"table": newTable,
 	}).Parse(source))
-	return p
+	var b bytes.Buffer
+	err := page.Execute(&b, d)
+	return b.Bytes(), err
 }
 
-// Policy is the Content-Security-Policy to send with a page.
-func (p *Page) Policy() string { return p.policy }
-
-// policyFor returns a policy that allows only the given style sheet and data: images.
-func policyFor(style string) string {
+// Policy returns the Content-Security-Policy to send with a page. It allows only the style sheet and data: images.
+func Policy() string {
 	sum := sha256.Sum256([]byte(style))
 	return "default-src 'none'; style-src 'sha256-" + base64.StdEncoding.EncodeToString(sum[:]) + "'; img-src data:; " +
 		"base-uri 'none'; form-action 'none'; frame-ancestors 'none'"
-}
-
-// Render returns the HTML for d.
-func (p *Page) Render(d Data) ([]byte, error) {
-	var b bytes.Buffer
-	err := p.template.Execute(&b, d)
-	return b.Bytes(), err
 }
 
 // look is how a state is shown.

@@ -101,10 +101,9 @@ func pages() map[string]page.Data {
 
 // TestRender compares pages except for their style, which all of them have.
 func TestRender(t *testing.T) {
-	maker := page.New()
 	for name, d := range pages() {
 		t.Run(name, func(t *testing.T) {
-			b, err := maker.Render(d)
+			b, err := page.Render(d)
 			testaid.NoError(t, err)
 			head, rest, _ := strings.Cut(string(b), "<style>")
 			style, rest, _ := strings.Cut(rest, "</style>")
@@ -121,7 +120,7 @@ func TestRender_hostile(t *testing.T) {
 	for _, n := range []int{4, 70} { // with a map too
 		d := hostile(n)
 		d.All = n < 50
-		b, err := page.New().Render(d)
+		b, err := page.Render(d)
 		testaid.NoError(t, err)
 		for _, bad := range []string{"<script", "<img", "javascript:", "\x00"} {
 			if strings.Contains(string(b), bad) {
@@ -138,7 +137,7 @@ func TestRender_hostile(t *testing.T) {
 
 // The policy allows the style of the page, and no script.
 func TestPolicy(t *testing.T) {
-	policy := page.New().Policy()
+	policy := page.Policy()
 	if !strings.HasPrefix(policy, "default-src 'none'; style-src 'sha256-") || strings.Contains(policy, "script") ||
 		strings.Contains(policy, "unsafe") {
 		t.Error(policy)
@@ -165,29 +164,28 @@ func TestRender_size(t *testing.T) {
 				d.Nodes[i].State, d.Nodes[i].Status, d.Nodes[i].URL, d.Nodes[i].RTT = page.Off, "Offline", "", ""
 			}
 		}
-		b, err := page.New().Render(d)
+		b, err := page.Render(d)
 		if err != nil || len(b) > maxSize {
 			t.Errorf("%s: %d bytes (%v)", name, len(b), err)
 		}
 	}
 	d := cluster(page.MaxRows + 7)
 	d.All = true
-	if b, err := page.New().Render(d); err != nil || !strings.Contains(string(b), "and 7 more: ") {
+	if b, err := page.Render(d); err != nil || !strings.Contains(string(b), "and 7 more: ") {
 		t.Errorf("of too many rows it has all (%v)", err)
 	}
 }
 
 func BenchmarkRender(b *testing.B) {
-	maker := page.New()
 	for _, n := range []int{3, 1000} {
 		b.Run(fmt.Sprintf("%d nodes", n), func(b *testing.B) {
 			d := cluster(n)
 			d.All = true
 			b.ReportAllocs()
 			for b.Loop() {
-				page, err := maker.Render(d)
+				html, err := page.Render(d)
 				testaid.NoError(b, err)
-				b.SetBytes(int64(len(page)))
+				b.SetBytes(int64(len(html)))
 			}
 		})
 	}

@@ -1,0 +1,71 @@
+package web
+
+import (
+	"context"
+	"errors"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"are-we-alive/pkg/api/server"
+	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/awatest/testaid"
+)
+
+func TestIndex_headers(t *testing.T) {
+	index := New(Config{Name: func() string { return "n1" }, Ready: func() error { return awa.ErrStarting },
+		Clock: time.Now})["/"]
+	for value, refresh := range map[string]string{"on": "10", "off": ""} {
+		c, err := index([]server.Param{{Name: "refresh", Value: value}})
+		testaid.NoError(t, err)
+		if h := c.Header; !strings.HasPrefix(h["Content-Security-Policy"], "default-src 'none'") ||
+			h["X-Content-Type-Options"] != "nosniff" || h["Referrer-Policy"] != "no-referrer" || h["Refresh"] != refresh {
+			t.Errorf("refresh=%s: %v", value, h)
+		}
+	}
+}
+
+// A scrape is kept for ten times as long as it took, and two seconds at most.
+func TestMetrics_cached(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		made := 0
+		metrics := New(Config{Clock: time.Now, Last: func() awa.ClusterStatus {
+			made++
+			<-time.After(time.Second)
+			return awa.ClusterStatus{}
+		}})["/metrics"]
+		for _, want := range []int{1, 1, 2} {
+			if _, err := metrics(nil); err != nil || made != want {
+				t.Errorf("made %d times, want %d: %v", made, want, err)
+			}
+			<-time.After(time.Second)
+		}
+	})
+}
+
+// A self-check that hangs is not started again, and its late result is not shown.
+func TestHealthz_hangs(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var looks atomic.Int32
+		results := make(chan error, 1)
+		healthz := New(Config{Works: func(context.Context) error { looks.Add(1); return <-results }})["/healthz"]
+		expect := func(text string, want int32) {
+			t.Helper()
+			c, err := healthz(nil)
+			if err != nil || !strings.Contains(string(c.Body), text) || c.Unwell == (text == "ok\n") || looks.Load() != want {
+				t.Errorf("%q, %v after %d checks, want %q after %d", c.Body, err, looks.Load(), text, want)
+			}
+			<-time.After(time.Minute)
+		}
+		expect("hangs", 1)
+		expect("hangs", 1)
+		results <- nil
+		synctest.Wait()
+		results <- errors.New("the disk\nis full")
+		expect("the disk is full\n", 2)
+		results <- nil
+		expect("ok\n", 3)
+	})
+}
