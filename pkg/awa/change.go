@@ -1,7 +1,6 @@
 package awa
 
 import (
-	"bytes"
 	"cmp"
 	"encoding/json"
 	"fmt"
@@ -148,10 +147,8 @@ func (c Change) ClusterName() string {
 
 // parse reads and checks the change's data.
 func (c Change) parse() (data, error) {
-	d, err := parseData([]byte(c.Data), true)
-	if err == nil {
-		err = d.check(c.Action)
-	}
+	p, err := Edit{Action: c.Action, Data: []byte(c.Data)}.parse(true)
+	d := p.data
 	if err == nil && d.node.ID == 0 {
 		err = Faultf(ErrBadInput, "the data of change %d names no node id", c.ID)
 	}
@@ -188,7 +185,7 @@ func parseData(raw []byte, decided bool) (data, error) {
 		return data{}, Faultf(ErrBadInput, "the data is not UTF-8")
 	}
 	var d data
-	if t := bytes.TrimSpace(raw); len(t) == 0 || t[0] != '{' || json.Unmarshal(raw, &d.fields) != nil {
+	if json.Unmarshal(raw, &d.fields) != nil || d.fields == nil {
 		return data{}, Faultf(ErrBadInput, "the data is not a JSON object: send one such as "+
 			"{\"name\":\"n1\",\"host\":\"10.0.0.1\",\"port\":\"25483\"}")
 	}
@@ -257,15 +254,6 @@ func readStamp(key string, value json.RawMessage, to *string) error {
 	return nil
 }
 
-// CheckClusterName returns an error if name is not a valid cluster name.
-func CheckClusterName(name string) error {
-	if CheckName(name) != nil {
-		return fmt.Errorf("%q is not a name for a cluster: use 1 to 63 letters, digits, . - and _, a letter or digit "+
-			"first", Clip(name))
-	}
-	return nil
-}
-
 // CheckUID returns an error unless uid is 32 lowercase hex digits.
 func CheckUID(uid string) error {
 	if len(uid) != 32 || strings.Trim(uid, "0123456789abcdef") != "" {
@@ -276,20 +264,11 @@ func CheckUID(uid string) error {
 
 // check returns an error if the data lacks a key that the action needs.
 func (d data) check(a Action) error {
-	var need []string
-	switch a {
-	case Create, Update:
-		for _, f := range nodeFields {
-			if !f.optional && (a == Update || f.key != "id") {
-				need = append(need, f.key)
-			}
-		}
-	case Delete:
-		need = []string{"id"}
-	default:
+	needs := map[Action][]string{Create: {"name", "host", "port"}, Update: {"id", "name", "host", "port"}, Delete: {"id"}}
+	if needs[a] == nil {
 		return Faultf(ErrBadInput, "%q is not an action: use CREATE, UPDATE or DELETE", Clip(string(a)))
 	}
-	for _, key := range need {
+	for _, key := range needs[a] {
 		if v, ok := d.fields[key]; !ok || string(v) == "null" {
 			return Faultf(ErrBadInput, "the data of %s must contain %s", a, key)
 		}

@@ -141,15 +141,7 @@ func checkMaintenance(until string) error {
 	return nil
 }
 
-func checkReason(s string) error {
-	switch {
-	case len(s) > MaxReason:
-		return fmt.Errorf("the reason has %d characters: at most %d are allowed", len(s), MaxReason)
-	case !isLine(s):
-		return errors.New("the reason must be one line without control characters, in UTF-8")
-	}
-	return nil
-}
+func checkReason(s string) error { return checkLine("the reason", s, MaxReason) }
 
 // MarshalJSON writes the known keys, then the unknown ones.
 func (n Node) MarshalJSON() ([]byte, error) { return joinObjects(NodeFields(n), n.Extra) }

@@ -42,15 +42,11 @@ const (
 )
 
 func sizeText(n int64) string {
-	for _, unit := range []struct {
-		name  string
-		shift int
-	}{{"GiB", 30}, {"MiB", 20}, {"KiB", 10}} {
-		if n >= 1<<unit.shift && n%(1<<unit.shift) == 0 {
-			return fmt.Sprintf("%d %s", n>>unit.shift, unit.name)
-		}
+	units := []string{"bytes", "KiB", "MiB", "GiB"}
+	for ; n > 0 && n%1024 == 0 && len(units) > 1; n /= 1024 {
+		units = units[1:]
 	}
-	return fmt.Sprintf("%d bytes", n)
+	return fmt.Sprintf("%d %s", n, units[0])
 }
 
 // OpenFile opens a regular file, or a link to one, for reading. It returns a *FileError without blocking if the

@@ -6,11 +6,13 @@ import (
 	"encoding/json"
 	"fmt"
 	"maps"
+	"net"
 	"net/netip"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
+	"unicode/utf8"
 )
 
 // Size limits for a node. They keep one node from filling every agent's disk, and are far above normal use.
@@ -55,41 +57,27 @@ func NameKey(name string) string { return strings.ToLower(name) }
 func (n Node) Addr() string { return Addr(n.Host, n.Port) }
 
 // Addr joins a host and a port, with brackets around an IPv6 address.
-func Addr(host string, port Port) string {
-	if strings.Contains(host, ":") {
-		return "[" + host + "]:" + port.String()
-	}
-	return host + ":" + port.String()
-}
+func Addr(host string, port Port) string { return net.JoinHostPort(host, port.String()) }
 
 // ParseAddr reads HOST, HOST:PORT, an IPv6 address with or without brackets,
 // or [V6]:PORT. A missing port is def.
 func ParseAddr(s string, def Port) (string, Port, error) {
-	host, port := s, ""
 	if err := checkNoURL(s); err != nil {
 		return "", 0, err
 	}
-	if strings.ContainsAny(s, " \t") {
-		return "", 0, fmt.Errorf("%q has a blank in it: put a comma between two hosts", Clip(s))
-	}
+	host, port, err := net.SplitHostPort(s)
 	switch {
-	case strings.HasPrefix(s, "["):
-		inside, rest, closed := strings.Cut(s[1:], "]")
-		if !closed {
-			return "", 0, fmt.Errorf("%q is not an address: the bracket is not closed", Clip(s))
-		}
-		if rest != "" && !strings.HasPrefix(rest, ":") {
-			return "", 0, fmt.Errorf("%q is not an address: only :PORT may follow the bracket", Clip(s))
-		}
-		host, port = inside, strings.TrimPrefix(rest, ":")
-		if rest == ":" {
-			return "", 0, fmt.Errorf("%q is not an address: the port after the colon is missing", Clip(s))
-		}
-	case strings.Count(s, ":") == 1:
-		host, port, _ = strings.Cut(s, ":")
-		if port == "" {
-			return "", 0, fmt.Errorf("%q is not an address: the port after the colon is missing", Clip(s))
-		}
+	case strings.ContainsAny(s, " \t"):
+		return "", 0, fmt.Errorf("%q has a blank in it: put a comma between two hosts", Clip(s))
+	case err == nil && port == "":
+		return "", 0, fmt.Errorf("%q is not an address: the port after the colon is missing", Clip(s))
+	case err == nil:
+	case !strings.HasPrefix(s, "["):
+		host = s
+	case strings.HasSuffix(s, "]"):
+		host = s[1 : len(s)-1]
+	default:
+		return "", 0, fmt.Errorf("%q is not an address: with brackets, write [ADDRESS] or [ADDRESS]:PORT", Clip(s))
 	}
 	if err := CheckHost(host); err != nil {
 		return "", 0, err
@@ -115,10 +103,15 @@ func checkNoURL(s string) error {
 
 // CheckName checks a node's name:
 // [A-Za-z0-9][A-Za-z0-9._-]{0,62}.
-func CheckName(name string) error {
+func CheckName(name string) error { return checkNameFor("node", name) }
+
+// CheckClusterName returns an error if name is not a valid cluster name.
+func CheckClusterName(name string) error { return checkNameFor("cluster", name) }
+
+func checkNameFor(what, name string) error {
 	if name == "" || len(name) > MaxName || strings.ContainsAny(name[:1], "._-") || !madeOf(name, nameBytes) {
-		return fmt.Errorf("%q is not a name for a node: use 1 to 63 letters, digits, . - and _, a letter or digit first",
-			Clip(name))
+		return fmt.Errorf("%q is not a name for a %s: use 1 to 63 letters, digits, . - and _, a letter or digit first",
+			Clip(name), what)
 	}
 	return nil
 }
@@ -219,16 +212,8 @@ func CheckLabels(labels map[string]string) error {
 		return fmt.Errorf("%d labels are too many: at most %d are allowed", len(labels), MaxLabels)
 	}
 	for _, k := range slices.Sorted(maps.Keys(labels)) {
-		if CheckName(k) != nil {
-			return fmt.Errorf("%q is not a name for a label: use 1 to 63 letters, digits, . - and _, a letter or digit first",
-				Clip(k))
-		}
-		v := labels[k]
-		if len(v) > MaxLabelValue {
-			return fmt.Errorf("the label %s has %d characters: at most %d are allowed", k, len(v), MaxLabelValue)
-		}
-		if !isLine(v) {
-			return fmt.Errorf("the label %s has a control character or a byte that is not UTF-8", k)
+		if err := cmp.Or(checkNameFor("label", k), checkLine("the label "+k, labels[k], MaxLabelValue)); err != nil {
+			return err
 		}
 	}
 	return nil
@@ -265,9 +250,15 @@ func (n Node) UntilOnline() (from time.Time, ok bool) {
 	return end.AddDate(-openYears, 0, 0), true
 }
 
-// isLine reports whether a text is one line of UTF-8 without control characters.
-func isLine(s string) bool {
-	return !strings.ContainsFunc(s, func(r rune) bool { return r < ' ' || r == 0x7f || r == '�' })
+// checkLine returns an error unless s is one line of UTF-8 without control characters, and has at most most bytes.
+func checkLine(what, s string, most int) error {
+	if len(s) > most {
+		return fmt.Errorf("%s has %d characters: at most %d are allowed", what, len(s), most)
+	}
+	if strings.ContainsFunc(s, func(r rune) bool { return r < ' ' || r == 0x7f || r == utf8.RuneError }) {
+		return fmt.Errorf("%s has a control character or a byte that is not UTF-8", what)
+	}
+	return nil
 }
 
 // InMaintenance reports whether the node is under maintenance at the given time.

@@ -73,13 +73,12 @@ func TestParseAddr(t *testing.T) {
 	for text, words := range map[string]string{
 		"": "the host is empty", ":80": "the host is empty", "[]": "the host is empty", "a:": "the port after the " +
 			"colon is missing",
-		"[::1]:": "the port after the colon is missing", "[::1": "the bracket is not closed", "[::1]80": "only :PORT may " +
-			"follow the bracket",
+		"[::1]:": "the port after the colon is missing", "[::1": "write [ADDRESS] or", "[::1]80": "[ADDRESS]:PORT",
 		"a:0": `"0" is not a port`, "a:65536": `"65536" is not a port`, "a:http": `"http" is not a port`,
 		"a:+1": `"+1" is not a port`, "a:-1": `"-1" is not a port`,
 		"a:1:2": "an IPv6 address is written without", "a b": "put a comma between two hosts", "http://a:1": "is a URL: write a:1",
 		"https://a:1/x?y": "is a URL: write a:1", "http://": "is a URL", "http://a http://b": "is a URL: write a",
-		"a:1 b:2": "put a comma", "a\tb": "put a comma", "[a]:1:2": `"1:2" is not a port`,
+		"a:1 b:2": "put a comma", "a\tb": "put a comma", "[a]:1:2": "[ADDRESS]:PORT",
 	} {
 		if _, _, err := ParseAddr(text, 7); err == nil || !strings.Contains(err.Error(), words) {
 			t.Errorf("%q: got %v, want %q", text, err, words)
