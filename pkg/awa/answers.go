@@ -28,7 +28,7 @@ func (s Self) Check() error {
 		checkRange("time_ms", s.TimeMS, MaxUnix*1000+999),
 		checkRange("started", s.Started, MaxUnix),
 		checkRange("booted", s.Booted, MaxUnix),
-		inField("hears", s.Hears.check()),
+		checkRange("the size of hears", len(s.Hears), MaxIDSet),
 	)
 }
 
@@ -84,7 +84,7 @@ func (n NodeStatus) check() error {
 		err = n.Goodbye.Check()
 	}
 	if err == nil && n.Self != nil {
-		err = inField("status", n.Self.Check())
+		err = n.Self.Check()
 	}
 	return err
 }

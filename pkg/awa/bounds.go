@@ -101,20 +101,12 @@ func checkEach[T any](field string, all []T, check func(T) error) error {
 	return nil
 }
 
-// inField adds a field's name to an error, if there is one.
-func inField(field string, err error) error {
-	if err != nil {
+// checkNameIn checks a node's name. It may be "" if it is optional.
+func checkNameIn(field, name string, optional bool) error {
+	if err := CheckName(name); err != nil && (name != "" || !optional) {
 		return fmt.Errorf("%s is wrong: %w", field, err)
 	}
 	return nil
-}
-
-// checkNameIn checks a node's name. It may be "" if it is optional.
-func checkNameIn(field, name string, optional bool) error {
-	if name == "" && optional {
-		return nil
-	}
-	return inField(field, CheckName(name))
 }
 
 // checkTime returns an error unless t is zero or in the years 1970 to 9999.

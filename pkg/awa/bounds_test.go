@@ -2,7 +2,6 @@ package awa
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -57,7 +56,6 @@ func TestSelf_Check(t *testing.T) {
 			s.State, s.History.Epoch, s.Time, s.TimeMS = MaxNumber, MaxEpoch, MaxUnix, MaxUnix*1000+999
 		}},
 		{"", func(s *Self) { s.Version, s.Hears = strings.Repeat("a", MaxWord), make(IDSet, MaxIDSet) }},
-		{"", func(s *Self) { s.Hears = slices.Repeat(IDSet{0, 0xff}, MaxNodes/8) }},
 		{"uid", func(s *Self) { s.UID = "" }},
 		{"name", func(s *Self) { s.Name = "" }},
 		{"name", func(s *Self) { *s = Self{Version: VersionOriginal, Name: "a b"} }},
@@ -66,7 +64,6 @@ func TestSelf_Check(t *testing.T) {
 		{"time_ms", func(s *Self) { s.TimeMS = (MaxUnix + 1) * 1000 }},
 		{"started", func(s *Self) { s.Started = MaxUnix + 1 }},
 		{"booted", func(s *Self) { s.Booted = -1 }},
-		{"hears", func(s *Self) { s.Hears = append(slices.Repeat(IDSet{0, 0xff}, MaxNodes/8), 0, 1) }},
 		{"hears", func(s *Self) { s.Hears = make(IDSet, MaxIDSet+1) }},
 		{"health", func(s *Self) { s.Health = []HealthCode{""} }},
 		{"epoch", func(s *Self) { s.History.Epoch = MaxEpoch + 1 }},

@@ -2,7 +2,6 @@ package awa
 
 import (
 	"encoding/binary"
-	"fmt"
 	"iter"
 	"math/bits"
 )
@@ -50,18 +49,4 @@ func (s IDSet) All() iter.Seq[uint64] {
 			s = s[n+1:]
 		}
 	}
-}
-
-// check validates a set received from another agent.
-func (s IDSet) check() error {
-	if len(s) > MaxIDSet {
-		return fmt.Errorf("it has %d bytes: at most %d are allowed", len(s), MaxIDSet)
-	}
-	ids := 0
-	for range s.All() {
-		if ids++; ids > MaxNodes {
-			return fmt.Errorf("it has more than %d ids", MaxNodes)
-		}
-	}
-	return nil
 }
