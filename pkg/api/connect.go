@@ -32,8 +32,8 @@ func (c *Client) connect(ctx context.Context, host string, port awa.Port) (net.C
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	a := &attempts{c: c, ctx: ctx, host: host, port: port, done: make(chan *attempt)}
-	return a.run()
+	a := &attempts{dial: c.cfg.Dial, port: port, done: make(chan *attempt)}
+	return a.run(ctx, c.names, host)
 }
 
 func connectError(err error, addr string) error {
@@ -42,11 +42,8 @@ func connectError(err error, addr string) error {
 
 // attempts tracks the connection attempts to a host name's addresses.
 type attempts struct {
-	c    *Client
-	ctx  context.Context
-	host string
-	port awa.Port
-
+	dial    Dial
+	port    awa.Port
 	addrs   []string   // all that are known so far
 	tried   int        // how many of them
 	running []*attempt // the oldest first
@@ -62,10 +59,10 @@ type attempt struct {
 }
 
 // run returns the first connection that succeeds. If the lookup is slow, it starts with the cached addresses.
-func (a *attempts) run() (net.Conn, error) {
-	looking, remembered, patience := a.c.names.begin(a.host)
-	fallback := time.NewTimer(patience)
-	defer fallback.Stop()
+func (a *attempts) run(ctx context.Context, names *Names, host string) (net.Conn, error) {
+	name, looking, patience := names.begin(host)
+	remembered, _ := names.result(name)
+	fallback := time.After(patience)
 	next := time.NewTicker(nextAddress)
 	defer next.Stop()
 	failure := error(&awa.PingError{Stage: awa.StageResolve, Err: errNoAnswer})
@@ -73,29 +70,29 @@ func (a *attempts) run() (net.Conn, error) {
 		select {
 		case <-looking:
 			looking = nil
-			addrs, err := a.c.names.result(a.host)
+			addrs, err := names.result(name)
 			if err != nil && len(a.addrs) == 0 {
 				failure = lookupError(err)
 			}
-			a.add(addrs)
-		case <-fallback.C:
-			a.add(remembered)
+			a.add(ctx, addrs)
+		case <-fallback:
+			a.add(ctx, remembered)
 		case <-next.C:
-			a.try()
+			a.try(ctx)
 		case d := <-a.done:
 			a.running = slices.DeleteFunc(a.running, func(r *attempt) bool { return r == d })
 			if d.err == nil {
-				a.c.names.answered(a.host, d.addr)
+				names.answered(name, d.addr)
 				return d.conn, nil
 			}
 			failure = connectError(d.err, awa.Addr(d.addr, a.port))
-			a.try()
-		case <-a.ctx.Done():
+			a.try(ctx)
+		case <-ctx.Done():
 			if len(a.running) > 0 {
-				return nil, connectError(a.ctx.Err(), "")
+				return nil, connectError(ctx.Err(), "")
 			}
 			// The previous lookup's error may name the unresponsive name server.
-			if _, err := a.c.names.result(a.host); err != nil {
+			if _, err := names.result(name); err != nil {
 				return nil, lookupError(err)
 			}
 			return nil, failure
@@ -105,20 +102,20 @@ func (a *attempts) run() (net.Conn, error) {
 }
 
 // add queues the addresses that are new, and tries one unless one is being tried.
-func (a *attempts) add(addrs []string) {
+func (a *attempts) add(ctx context.Context, addrs []string) {
 	for _, addr := range addrs {
 		if !slices.Contains(a.addrs, addr) {
 			a.addrs = append(a.addrs, addr)
 		}
 	}
 	if len(a.running) == 0 {
-		a.try()
+		a.try(ctx)
 	}
 }
 
 // try tries the next address. If too many attempts are under way, it cancels the
 // oldest one.
-func (a *attempts) try() {
+func (a *attempts) try(ctx context.Context) {
 	if a.tried == len(a.addrs) {
 		return
 	}
@@ -126,12 +123,12 @@ func (a *attempts) try() {
 		a.running[0].cancel()
 		a.running = a.running[1:]
 	}
-	ctx, cancel := context.WithCancel(a.ctx)
+	ctx, cancel := context.WithCancel(ctx)
 	d := &attempt{addr: a.addrs[a.tried], cancel: cancel}
 	a.running = append(a.running, d)
 	a.tried++
 	go func() {
-		d.conn, d.err = a.c.cfg.Dial(ctx, "tcp", awa.Addr(d.addr, a.port))
+		d.conn, d.err = a.dial(ctx, "tcp", awa.Addr(d.addr, a.port))
 		if ctx.Err() == nil {
 			select {
 			case a.done <- d:

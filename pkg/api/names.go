@@ -88,32 +88,30 @@ func (n *Names) Remember(host, addr string) {
 	}
 }
 
-// begin starts a lookup unless one is running. done is closed when it ends. remembered are the cached addresses, and
-// patience is how long to wait for the lookup before trying them.
-func (n *Names) begin(host string) (done <-chan struct{}, remembered []string, patience time.Duration) {
+// begin starts a lookup unless one is running. done is closed when it ends. patience is how long to wait for it before
+// trying the cached addresses.
+func (n *Names) begin(host string) (h *hostName, done <-chan struct{}, patience time.Duration) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	h := n.hosts[host]
-	if h == nil {
+	if h = n.hosts[host]; h == nil {
 		if len(n.hosts) >= maxNames {
 			clear(n.hosts)
 		}
 		h = &hostName{}
 		n.hosts[host] = h
 	}
-	failed := h.err != nil
 	if h.done == nil {
 		h.done, h.began = make(chan struct{}), time.Now()
-		go n.run(host, h, h.done)
+		go n.run(host, h)
 	}
-	if !failed {
+	if h.err == nil {
 		patience = max(0, lookupWait-time.Since(h.began))
 	}
-	return h.done, inOrder(h.addrs, h.good), patience
+	return h, h.done, patience
 }
 
 // run looks a name up.
-func (n *Names) run(host string, h *hostName, done chan struct{}) {
+func (n *Names) run(host string, h *hostName) {
 	ctx, cancel := context.WithTimeout(n.ctx, lookupMost)
 	defer cancel()
 	var addrs []string
@@ -135,8 +133,8 @@ func (n *Names) run(host string, h *hostName, done chan struct{}) {
 	if n.ctx.Err() == nil && len(h.addrs) > 0 {
 		n.logRemembered(host, h)
 	}
+	close(h.done)
 	h.done = nil
-	close(done)
 }
 
 // logRemembered logs the fallback to cached addresses: once per DNS outage, and once per name that has disappeared. It
@@ -162,23 +160,17 @@ func (n *Names) logRemembered(host string, h *hostName) {
 }
 
 // result returns a host's addresses, in the order to try them, and the last lookup's error.
-func (n *Names) result(host string) ([]string, error) {
+func (n *Names) result(h *hostName) ([]string, error) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	h := n.hosts[host]
-	if h == nil {
-		return nil, errNoAnswer
-	}
 	return inOrder(h.addrs, h.good), h.err
 }
 
 // answered notes the address of a name to which a connection was opened.
-func (n *Names) answered(host, addr string) {
+func (n *Names) answered(h *hostName, addr string) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	if h := n.hosts[host]; h != nil {
-		h.good = addr
-	}
+	h.good = addr
 }
 
 // inOrder sorts addresses as RFC 8305, section 4, says: the address families alternate.

@@ -165,7 +165,7 @@ func TestConnect_lookupGoesOn(t *testing.T) {
 				t.Errorf("within %v: %v", took, err)
 			}
 		}
-		done, _, _ := c.names.begin("web1") // the one that is under way
+		_, done, _ := c.names.begin("web1") // the one that is under way
 		<-done
 		if w.lookedUp != 1 {
 			t.Errorf("there were %d lookups", w.lookedUp)
@@ -191,9 +191,9 @@ func TestNames_log(t *testing.T) {
 		n.lookup = func(context.Context, string) ([]string, error) { return []string{"10.0.0.1"}, answers }
 		look := func(hosts ...string) {
 			for _, host := range hosts {
-				done, _, _ := n.begin(host)
+				h, done, _ := n.begin(host)
 				<-done
-				n.answered(host, "10.0.0.1")
+				n.answered(h, "10.0.0.1")
 			}
 		}
 		look("web1", "web2", "web3")
