@@ -126,9 +126,8 @@ func (s stage) all(t testing.TB) map[string]shown {
 	} {
 		a := derived(t, newKey(awa.RoleMember, b))
 		add("the "+name+" as a cluster key", s.leafOf(t, a.member, agent), otherKey)
-		a.member.key = ed25519.NewKeyFromSeed(b)
-		a.member.cert = must[*x509.Certificate](t)(authorityCert(awa.RoleMember, s.key.memberKey(), public(a.member.key),
-			a.member.key))
+		seed := ed25519.NewKeyFromSeed(b)
+		a.member = must[authority](t)(newAuthority(awa.RoleMember, s.key.memberKey(), public(seed), seed))
 		add("the "+name+" as the member CA's seed", s.leafOf(t, a.member, agent), madeUp)
 	}
 

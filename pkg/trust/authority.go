@@ -54,37 +54,20 @@ type authority struct {
 
 // authorities is everything derived from one key.
 type authorities struct {
-	id            string
 	member, check authority
 	nameKey       []byte
 }
 
 // derive returns a key's CAs. For a check key, the member CA is only a trust anchor and can't sign.
 func (k Key) derive() (authorities, error) {
-	memberKey := k.memberKey()
-	a := authorities{
-		id:      idOf(authorityID(awa.RoleMember, memberKey)),
-		member:  authority{role: awa.RoleMember},
-		check:   authority{role: awa.RoleCheck, key: ed25519.NewKeyFromSeed(k.checkSeed())},
-		nameKey: expand(k.checkSeed(), infoNames),
-	}
+	memberKey, checkKey := k.memberKey(), ed25519.NewKeyFromSeed(k.checkSeed())
 	signer := anchorSigner()
 	if k.Role() == awa.RoleMember {
-		a.member.key = k.memberSeed()
-		signer = a.member.key
+		signer = k.memberSeed()
 	}
-	var err error
-	if a.member.cert, err = authorityCert(awa.RoleMember, memberKey, memberKey, signer); err != nil {
-		return authorities{}, err
-	}
-	if a.check.cert, err = authorityCert(awa.RoleCheck, memberKey, public(a.check.key), a.check.key); err != nil {
-		return authorities{}, err
-	}
-	for _, ca := range []*authority{&a.member, &a.check} {
-		ca.root = x509.NewCertPool()
-		ca.root.AddCert(ca.cert)
-	}
-	return a, nil
+	member, errMember := newAuthority(awa.RoleMember, memberKey, memberKey, signer)
+	check, errCheck := newAuthority(awa.RoleCheck, memberKey, public(checkKey), checkKey)
+	return authorities{member, check, expand(k.checkSeed(), infoNames)}, cmp.Or(errMember, errCheck)
 }
 
 // anchorSigner returns a publicly known key that signs the member CA's certificate when only the CA's public key is
@@ -94,9 +77,9 @@ func anchorSigner() ed25519.PrivateKey {
 	return ed25519.NewKeyFromSeed(make([]byte, ed25519.SeedSize))
 }
 
-// authorityCert creates a CA's certificate, which depends only on the public keys. All fields are explicit, because the
+// newAuthority creates a CA, whose certificate depends only on the public keys. All fields are explicit, because the
 // defaults of crypto/x509 (subject key id, random serial) can change between versions.
-func authorityCert(r awa.Role, member, own ed25519.PublicKey, signer ed25519.PrivateKey) (*x509.Certificate, error) {
+func newAuthority(r awa.Role, member, own ed25519.PublicKey, signer ed25519.PrivateKey) (authority, error) {
 	from, to := validity()
 	t := &x509.Certificate{
 		// Not the same for all clusters: programs with one store of
@@ -116,9 +99,23 @@ func authorityCert(r awa.Role, member, own ed25519.PublicKey, signer ed25519.Pri
 		t.Subject.CommonName = checkName
 		t.ExtKeyUsage = []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth} // never a server, wherever it is trusted
 	}
-	der, err := x509.CreateCertificate(rand.Reader, t, t, own, signer)
+	cert, err := sign(t, t, own, signer)
 	if err != nil {
-		return nil, fmt.Errorf("make the certificate of the %s CA: %w", r, err)
+		return authority{}, err
+	}
+	a := authority{role: r, cert: cert, root: x509.NewCertPool()}
+	a.root.AddCert(cert)
+	if own.Equal(public(signer)) {
+		a.key = signer
+	}
+	return a, nil
+}
+
+// sign makes a certificate from a template.
+func sign(t, issuer *x509.Certificate, own ed25519.PublicKey, signer ed25519.PrivateKey) (*x509.Certificate, error) {
+	der, err := x509.CreateCertificate(rand.Reader, t, issuer, own, signer)
+	if err != nil {
+		return nil, fmt.Errorf("make the certificate %q: %w", t.Subject.CommonName, err)
 	}
 	return x509.ParseCertificate(der)
 }
@@ -199,13 +196,9 @@ func (a authority) mint(l leaf) (tls.Certificate, error) {
 		BasicConstraintsValid: true,
 		DNSNames:              slices.Clone(l.names),
 	}
-	der, err := x509.CreateCertificate(rand.Reader, t, a.cert, pub, a.key)
+	cert, err := sign(t, a.cert, pub, a.key)
 	if err != nil {
-		return tls.Certificate{}, fmt.Errorf("make a %s certificate: %w", a.role, err)
+		return tls.Certificate{}, err
 	}
-	parsed, err := x509.ParseCertificate(der)
-	if err != nil {
-		return tls.Certificate{}, fmt.Errorf("make a %s certificate: %w", a.role, err)
-	}
-	return tls.Certificate{Certificate: [][]byte{der}, PrivateKey: priv, Leaf: parsed}, nil
+	return tls.Certificate{Certificate: [][]byte{cert.Raw}, PrivateKey: priv, Leaf: cert}, nil
 }

@@ -32,11 +32,10 @@ type owner struct {
 
 // holding is an immutable snapshot of a Keyring.
 type holding struct {
-	owner  owner
-	keys   []Key
-	all    []authorities // one for each key
-	own    tls.Certificate
-	server *tls.Config // nil for a client
+	owner owner
+	keys  []Key
+	all   []authorities // one for each key
+	own   tls.Certificate
 }
 
 // NewAgent returns an agent's keyring, which accepts all the keys. The uid and node name go into its certificate for
@@ -82,14 +81,10 @@ func (k *Keyring) SetIdentity(uid, name string) error {
 
 func (k *Keyring) change(keys []Key, o owner) error {
 	h, err := newHolding(keys, o)
-	if err != nil {
-		return err
+	if err == nil {
+		k.now.Store(h)
 	}
-	if o.agent {
-		h.server = h.serverConfig()
-	}
-	k.now.Store(h)
-	return nil
+	return err
 }
 
 // newHolding derives all that a Keyring hands out.
@@ -162,12 +157,12 @@ func (h *holding) serverConfig() *tls.Config {
 // Server returns an agent's listener configuration, which follows changes to the keyring. It panics for a client's
 // keyring. Listener uses it, and also reports why handshakes fail.
 func (k *Keyring) Server() *tls.Config {
-	if k.now.Load().server == nil {
+	if !k.now.Load().owner.agent {
 		panic("trust: a client's keyring can't serve")
 	}
 	c := base()
 	c.GetConfigForClient = func(*tls.ClientHelloInfo) (*tls.Config, error) {
-		return k.now.Load().server, nil
+		return k.now.Load().serverConfig(), nil
 	}
 	return c
 }
@@ -267,7 +262,7 @@ func (k *Keyring) RoleOf(s tls.ConnectionState) (awa.Role, bool) {
 // IDs returns the ids of the keys, the one in use first.
 func (k *Keyring) IDs() (ids []string) {
 	for _, a := range k.now.Load().all {
-		ids = append(ids, a.id)
+		ids = append(ids, keyOfCert(a.member.cert))
 	}
 	return ids
 }
