@@ -208,6 +208,10 @@ func writeNew(dir string, files ...newFile) error {
 		return notWritten(filepath.Join(dir, files[0].name), err)
 	}
 	defer folder.Close()
+	return writeIn(folder, files...)
+}
+
+func writeIn(folder *os.Root, files ...newFile) error {
 	for i, file := range files {
 		f, err := folder.OpenFile(file.name, os.O_WRONLY|os.O_CREATE|os.O_EXCL, file.mode)
 		created := files[:i]
@@ -220,7 +224,7 @@ func writeNew(dir string, files ...newFile) error {
 			for _, file := range created {
 				folder.Remove(file.name)
 			}
-			return notWritten(filepath.Join(dir, file.name), err)
+			return notWritten(filepath.Join(folder.Name(), file.name), err)
 		}
 	}
 	d, err := folder.Open(".")

@@ -215,6 +215,30 @@ func TestWriteFile(t *testing.T) {
 	})
 }
 
+// A directory that its owner swaps for a link while root writes stays the directory that was opened: nothing is written
+// or deleted elsewhere.
+func TestWriteIn_swapped(t *testing.T) {
+	top := t.TempDir()
+	at := func(name string) string { return filepath.Join(top, name) }
+	testaid.NoError(t, errors.Join(os.Mkdir(at("dir"), 0o700), os.Mkdir(at("other"), 0o700),
+		os.WriteFile(at("other/b"), []byte("keep me"), 0o600)))
+	folder, err := os.OpenRoot(at("dir"))
+	testaid.NoError(t, err)
+	defer folder.Close()
+	testaid.NoError(t, errors.Join(os.Rename(at("dir"), at("moved")), os.Symlink("other", at("dir"))))
+
+	a, b := newFile{"a", []byte("new"), 0o600}, newFile{"b", []byte("new"), 0o600}
+	testaid.NoError(t, writeIn(folder, a))
+	if err := writeIn(folder, b, a); !errors.Is(err, awa.ErrBadInput) { // a exists, so b is deleted again
+		t.Error(err)
+	}
+	for name, want := range map[string]string{"moved/a": "new", "moved/b": "", "other/a": "", "other/b": "keep me"} {
+		if got, _ := os.ReadFile(at(name)); string(got) != want {
+			t.Errorf("%s has %q, want %q", name, got, want)
+		}
+	}
+}
+
 func FuzzParseKeys(f *testing.F) {
 	k := fixed()
 	for _, s := range []string{
