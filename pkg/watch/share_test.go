@@ -186,3 +186,21 @@ func TestWatcher_Run_share_meanwhile(t *testing.T) {
 		s.want("in the background", s.live(2 * time.Second).Nodes[n.ID-1].Verdict, awa.Offline)
 	})
 }
+
+// An agent that misses no node says so at all times. Others take a nil Sees for an agent that has not looked yet.
+func TestWatcher_Rumors_healthy(t *testing.T) {
+	in(t, 2000, func(s *scene) {
+		mine, outside := s.long()
+		s.miss(mine[:1], outside[:1])
+		s.set(outside[0], answers.in(200*ms)) // so each sweep lasts beyond its first pings
+		w := s.watcher()
+		for at := time.Second; at < 6*time.Second; at += 50 * ms {
+			time.AfterFunc(at, func() {
+				if sees := w.Rumors().Sees; sees == nil || len(sees) > 0 {
+					s.Errorf("after %s it sees %#v", at, sees)
+				}
+			})
+		}
+		s.live(6 * time.Second)
+	})
+}
