@@ -19,6 +19,8 @@ import (
 const (
 	// deputies is how many agents one attempt asks. The next attempt continues with the following agents.
 	deputies = 5
+	// askWithin is how long an agent may take to send a message for this one, including the wait for the service.
+	askWithin = sendWithin + 3*time.Second
 	// slow is the time after which a failed request is assumed to have waited for the service.
 	slow = 5 * time.Second
 	// maxNotices is how many messages an agent passes on for others within noticeSpan.
@@ -43,7 +45,9 @@ func (d *Dispatcher) askOthers(ctx context.Context, id string, text Text, did st
 	for range min(deputies, len(online)) {
 		n := online[int(d.deputy.Load())%len(online)]
 		began := time.Now()
-		err := d.agent.Ask(ctx, n.Addr(), awa.Notice{To: id, Title: text.Title, Body: text.Body})
+		asking, cancel := context.WithTimeout(ctx, askWithin)
+		err := d.agent.Ask(asking, n.Addr(), awa.Notice{To: id, Title: text.Title, Body: text.Body})
+		cancel()
 		if err == nil {
 			if _, ok := d.asked.Allow(did); ok {
 				d.agent.Log.Info(did, "agent", n.Name)

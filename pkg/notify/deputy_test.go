@@ -1,7 +1,9 @@
 package notify
 
 import (
+	"context"
 	"fmt"
+	"log/slog"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -41,4 +43,32 @@ func TestStandIn(t *testing.T) {
 			})
 		})
 	}
+}
+
+// An agent that hangs delays a message little more than a silent service does, and the next attempt asks another agent.
+func TestAskOthers_hangs(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var s events.Sweep
+		for _, name := range []string{"hangs", "works"} {
+			s.Nodes = append(s.Nodes, awa.NodeStatus{Node: awa.Node{Host: name, UID: name}, Verdict: awa.Online})
+		}
+		d := NewDispatcher(Agent{Log: slog.New(slog.DiscardHandler), Voters: func() []string { return nil },
+			Ask: func(ctx context.Context, addr string, _ awa.Notice) error {
+				if addr == s.Nodes[0].Node.Addr() {
+					<-ctx.Done()
+				}
+				return ctx.Err()
+			}})
+		d.Swept(s)
+		ctx, cancel := context.WithTimeout(t.Context(), time.Hour)
+		defer cancel()
+		began := time.Now()
+		err := d.askOthers(ctx, "id", Text{}, "sent")
+		if took := time.Since(began); err == nil || took <= sendWithin || took > 20*time.Second {
+			t.Errorf("the first attempt ends after %s with %v", took, err)
+		}
+		if err := d.askOthers(ctx, "id", Text{}, "sent"); err != nil {
+			t.Errorf("the second attempt: %v", err)
+		}
+	})
 }
