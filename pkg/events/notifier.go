@@ -55,7 +55,8 @@ type Notifier struct {
 	store   Memory
 	way     string
 	log     *slog.Logger
-	running sync.Mutex              // held by Send
+	waiting atomic.Bool             // a Send waits for running
+	running chan struct{}           // holds a token during Send
 	trouble atomic.Pointer[trouble] // nil until the Receiver was checked
 
 	mu      sync.Mutex
@@ -84,7 +85,7 @@ type trouble struct {
 // NewNotifier returns the Notifier of a way. Call SetReceiver before Send.
 func NewNotifier(store Memory, way string, log *slog.Logger) *Notifier {
 	n := &Notifier{store: store, way: way, log: log, events: map[uint64]awa.Event{}, open: problems{},
-		changes: map[subject]*change{}}
+		changes: map[subject]*change{}, running: make(chan struct{}, 1)}
 	b, err := store.Notified(way)
 	if err == nil && len(b) > 0 {
 		err = n.open.decode(b)
@@ -154,14 +155,19 @@ func (n *Notifier) Swept(s Sweep) {
 	n.follow(s)
 }
 
-// Send sends a message if one is due. Call it after each Swept. It returns at once if another call is running.
-// Ending ctx cancels the run.
+// Send sends a message if one is due, and saves the open problems. Call it after each Swept. It waits for a call
+// that is running, unless another call already waits and so will see the same sweep. Ending ctx cancels the run.
 func (n *Notifier) Send(ctx context.Context) {
-	if !n.running.TryLock() {
+	if n.waiting.Swap(true) {
 		return
 	}
-	defer n.running.Unlock()
-	n.keep()
+	n.running <- struct{}{}
+	defer func() { <-n.running }()
+	n.waiting.Store(false)
+	defer n.keep()
+	if ctx.Err() != nil {
+		return
+	}
 	n.mu.Lock()
 	to := n.to
 	n.mu.Unlock()
