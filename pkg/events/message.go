@@ -88,8 +88,9 @@ func TestMessage(s Sweep) Message {
 	return m
 }
 
-func (m Message) encode() []byte {
-	b, err := json.Marshal(m)
+// encode returns a Message or a list of problems as a line of JSON.
+func encode(v any) []byte {
+	b, err := json.Marshal(v)
 	if err != nil {
 		panic(err) // all fields are encodable
 	}

@@ -3,6 +3,9 @@ package events
 import (
 	"context"
 	"log/slog"
+	"maps"
+	"reflect"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -70,7 +73,7 @@ type Notifier struct {
 	open    problems
 	changes map[subject]*change // differences between the cluster and open
 	waited  bool                // the run was already delayed once for more nodes
-	unkept  bool                // open has unsaved changes
+	kept    problems            // what Memory has
 	told    time.Time           // last successful run; zero if none since coming on duty
 	next    time.Time           // earliest time of the next run
 	pause   time.Duration       // backoff after the next failed run
@@ -93,6 +96,7 @@ func NewNotifier(store Memory, way string, log *slog.Logger) *Notifier {
 	if err != nil {
 		log.Warn("can't read which notifications were sent, and may repeat some", "error", err)
 	}
+	n.kept = maps.Clone(n.open)
 	return n
 }
 
@@ -191,16 +195,13 @@ func (n *Notifier) Send(ctx context.Context) {
 // keep saves the open problems to Memory if they changed.
 func (n *Notifier) keep() {
 	n.mu.Lock()
-	b, unkept := []byte(nil), n.unkept
-	if unkept {
-		b = n.open.encode()
-	}
-	n.unkept = false
+	open, same := maps.Clone(n.open), reflect.DeepEqual(n.open, n.kept)
+	n.kept = open
 	n.mu.Unlock()
-	if !unkept {
+	if same {
 		return
 	}
-	if err := n.store.KeepNotified(n.way, b); err != nil {
+	if err := n.store.KeepNotified(n.way, encode(slices.Collect(maps.Values(open)))); err != nil {
 		n.log.Warn("can't store which notifications were sent, and may repeat some", "error", err)
 	}
 }

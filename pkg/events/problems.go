@@ -38,14 +38,6 @@ type problem struct {
 // problems is the set of open problems.
 type problems map[subject]problem
 
-func (all problems) encode() []byte {
-	b, err := json.Marshal(slices.Collect(maps.Values(all)))
-	if err != nil {
-		panic(err) // all fields are encodable
-	}
-	return b
-}
-
 func (all problems) decode(b []byte) error {
 	var list []problem
 	err := json.Unmarshal(b, &list)
@@ -63,18 +55,17 @@ func (all problems) know(c *change, own bool) {
 	}
 }
 
-// doubt records that users may have been notified of c. It reports whether that changed the set.
-func (all problems) doubt(c *change, own bool) bool {
+// doubt records that users may have been notified of c.
+func (all problems) doubt(c *change, own bool) {
 	p, ok := all[c.subject]
-	if !ok && c.over() || p.Unsure && (p.Own || !own) {
-		return false
+	if !ok && c.over() {
+		return
 	}
 	if !ok {
 		p = problem{MessageEvent: c.event, Cluster: c.cluster}
 	}
 	p.Unsure, p.Own = true, p.Own || own
 	all[c.subject] = p
-	return true
 }
 
 // list returns the ongoing problems of the named cluster.
@@ -131,7 +122,7 @@ func (n *Notifier) follow(s Sweep) {
 		}
 		now := eventOf(st, e, s.At)
 		if _, ok := st.Node.UntilOnline(); ok && !well && !known { // so that its return is sent
-			n.open[key], n.unkept = problem{MessageEvent: excused(now), Cluster: key.cluster}, true
+			n.open[key] = problem{MessageEvent: excused(now), Cluster: key.cluster}
 		}
 		n.compare(key, now, st.Node.InMaintenance(s.At))
 		if well && n.changes[key] == nil && e.Verdict == awa.Online {
@@ -225,7 +216,7 @@ func (n *Notifier) compare(key subject, now MessageEvent, maintained bool) {
 	if ok {
 		same := stateOf(known.MessageEvent) == stateOf(now)
 		if same && c != nil && c.over() && time.Since(n.since) < 2*settles { // the previous leader may have sent its end
-			known.Unsure, n.unkept = true, true
+			known.Unsure = true
 			n.open[key] = known
 		}
 		switch {
@@ -264,7 +255,7 @@ func (n *Notifier) relyOn(s Sweep) {
 	settled := time.Since(n.since) >= settles
 	for key, p := range n.open {
 		if p.Own && settled && n.changes[key] == nil && !alone(p.MessageEvent) {
-			p.Own, n.unkept = false, true
+			p.Own = false
 			n.open[key] = p
 		}
 	}
@@ -277,8 +268,8 @@ func (n *Notifier) relyOn(s Sweep) {
 		case n.tells(c):
 		case settled && time.Since(since) >= settles && c.sweeps > 2*stands && !alone(c.event):
 			n.know(c, false)
-		case n.lasts(c) && n.open.doubt(c, false):
-			n.unkept = true // all agents may stop before the change settles
+		case n.lasts(c):
+			n.open.doubt(c, false) // all agents may stop before the change settles
 		}
 	}
 }
@@ -316,7 +307,6 @@ func (n *Notifier) owns(c *change) bool { return n.sweep.Leader != n.sweep.Agent
 // know records that users were notified of c. The caller holds n.mu.
 func (n *Notifier) know(c *change, own bool) {
 	n.open.know(c, own)
-	n.unkept = true
 	if n.changes[c.subject] == c {
 		delete(n.changes, c.subject)
 	}
@@ -388,7 +378,6 @@ func (n *Notifier) begin() (m *Message, changes []*change, idle bool) {
 		again = again || n.open[c.subject].Unsure
 		after.know(c, false)
 		n.open.doubt(c, n.owns(c))
-		n.unkept = true
 	}
 	message := newMessage(s, events, after.list(s.ClusterName))
 	message.More, message.Again, message.Repeat = more, again, awa.Seconds(n.repeat)

@@ -43,7 +43,7 @@ func (p Program) Tell(ctx context.Context, m Message) error {
 		return err
 	}
 	p.Log.Info("running the on_event program", "program", p.Path, "events", len(m.Events), "text", m.Text)
-	run := command.Command{Args: []string{p.Path}, Input: m.encode(), Timeout: cmp.Or(p.Timeout, Timeout), User: p.User}
+	run := command.Command{Args: []string{p.Path}, Input: encode(m), Timeout: cmp.Or(p.Timeout, Timeout), User: p.User}
 	lines, err := run.Run(ctx)
 	if p.Print == nil {
 		p.Print = func(line string) { p.Log.Info("output of the on_event program", "program", p.Path, "line", line) }
