@@ -30,7 +30,7 @@
 //   - Sweeps never block: Swept and Add only update memory.
 //   - A Notifier has one run at a time. A Program and all its children are killed after Timeout.
 //   - A failed run counts as not sent. Its changes are retried after pauses of 10 s to 5 min.
-//   - Log.Add never waits for the disk or a reader. Events are written a second later, so a crash loses the last
+//   - Log.Add never waits for the disk or a reader. Events are written once a second, so a crash loses the last
 //     second.
 //   - If the disk is full, events wait in memory. Beyond MaxPending the newest are dropped, and their number is
 //     logged.

@@ -22,9 +22,10 @@ const (
 const (
 	// markEvery is how often the Log records that this agent is still watching.
 	markEvery = time.Minute
-	// gather is how long an event waits so that later events share its write. Adding a thousand nodes must not
-	// cause a thousand writes.
+	// gather is the time between writes. Adding a thousand nodes must not cause a thousand writes.
 	gather = time.Second
+	// retryAfter replaces gather after a failed write.
+	retryAfter = 5 * time.Second
 )
 
 // Store stores events.
@@ -43,7 +44,6 @@ type Log struct {
 	store Store
 	clock func() time.Time
 	log   *slog.Logger
-	news  chan struct{} // holds a token when there are events to write
 
 	mu      sync.Mutex
 	pending []awa.Event
@@ -52,23 +52,16 @@ type Log struct {
 
 // New returns a Log. It writes nothing until Run is called.
 func New(store Store, clock func() time.Time, log *slog.Logger) *Log {
-	return &Log{store: store, clock: clock, log: log, news: make(chan struct{}, 1)}
+	return &Log{store: store, clock: clock, log: log}
 }
 
 // Add queues events for writing. It does not block.
 func (l *Log) Add(all ...awa.Event) {
-	if len(all) == 0 {
-		return
-	}
 	l.mu.Lock()
+	defer l.mu.Unlock()
 	room := min(len(all), MaxPending-len(l.pending))
 	l.pending = append(l.pending, all[:room]...)
 	l.lost += len(all) - room
-	l.mu.Unlock()
-	select {
-	case l.news <- struct{}{}:
-	default:
-	}
 }
 
 // Begin adds an awa.EventWatching for this agent's node, with the time for which it was not watching.
@@ -90,57 +83,50 @@ func (l *Log) Begin(node awa.Node) {
 
 // Run writes queued events until ctx ends, then writes the rest. It returns nil.
 func (l *Log) Run(ctx context.Context) error {
-	tick := time.NewTicker(markEvery)
-	defer tick.Stop()
-	failing := false
-	for {
-		mark := false
+	marked, pause := time.Now(), gather
+	for end := false; !end; {
 		select {
-		case <-l.news:
-			select {
-			case <-time.After(gather):
-			case <-ctx.Done():
-			}
-		case <-tick.C:
-			mark = true
+		case <-time.After(pause):
 		case <-ctx.Done():
+			end = true
 		}
-		end := ctx.Err() != nil
-		lost, err := l.flush()
-		if err == nil && (mark || end) {
-			err = l.store.KeepWatched(l.clock())
-		}
-		if lost > 0 {
-			l.log.Warn("too many events waited for the disk: some were dropped", "lost", lost)
+		err := l.flush()
+		if err == nil && (end || time.Since(marked) >= markEvery) {
+			if err = l.store.KeepWatched(l.clock()); err == nil {
+				marked = time.Now()
+			}
 		}
 		switch {
-		case err != nil && !failing:
+		case err != nil && pause == gather:
+			pause = retryAfter
 			l.log.Warn("events can't be stored, and wait in memory", "error", err)
-		case err == nil && failing:
+		case err == nil && pause == retryAfter:
+			pause = gather
 			l.log.Info("events can be stored again")
 		}
-		if failing = err != nil; end {
-			return nil
-		}
 	}
+	return nil
 }
 
-// flush writes the pending events, which stay pending if that fails. After a write it returns how many events were
-// dropped since the previous one.
-func (l *Log) flush() (lost int, err error) {
+// flush writes the pending events, which stay pending if that fails.
+func (l *Log) flush() error {
 	l.mu.Lock()
 	all := l.pending
 	l.mu.Unlock()
 	if len(all) == 0 {
-		return 0, nil
+		return nil
 	}
 	if err := l.store.AppendEvents(all, Most, l.clock().Add(-Oldest)); err != nil {
-		return 0, err
+		return err
 	}
 	l.mu.Lock()
-	defer l.mu.Unlock()
-	lost, l.lost, l.pending = l.lost, 0, slices.Clone(l.pending[len(all):])
-	return lost, nil
+	lost := l.lost
+	l.lost, l.pending = 0, slices.Clone(l.pending[len(all):])
+	l.mu.Unlock()
+	if lost > 0 {
+		l.log.Warn("too many events waited for the disk: some were dropped", "lost", lost)
+	}
+	return nil
 }
 
 // Each calls f with all events since a time, in their order.
