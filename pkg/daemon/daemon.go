@@ -168,7 +168,7 @@ func (d *Daemon) wire() {
 		Pinger: d.pings, Nodes: d.store.Nodes, Self: d.agent.Self, Await: d.store.Wait,
 		Heard:   func(n awa.Node, self awa.Self) { d.replica.Answered(n.Addr(), self) },
 		Connect: d.pings.StartConnect,
-		Prober:  d.pings, Always: d.deciders, Memory: d.store, Clock: d.cfg.Clock, Kept: d.files.kept,
+		Prober:  d.pings, Always: d.deciders, Memory: d.store, Clock: d.cfg.Clock,
 		Calls:   func(uid string, since time.Time) bool { return d.replica.CallsSince(uid, since) }, // d.replica is set below
 		MaxOpen: d.files.pings, MaxSecond: d.files.second,
 		PingTimeout: d.cfg.PingTimeout, Watch: d.cfg.Watch, Log: d.log,

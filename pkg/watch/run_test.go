@@ -11,19 +11,18 @@ import (
 
 func TestWatcher_Run_pauses(t *testing.T) {
 	for name, c := range map[string]struct {
-		nodes, kept int
+		nodes       int
 		every       time.Duration
 		least, most time.Duration
 	}{
-		"the default":        {3, 0, 0, 4500 * ms, 5500 * ms},
-		"as told":            {3, 0, time.Minute, 54 * time.Second, 66 * time.Second},
-		"50 nodes at 1 s":    {50, 50, time.Second, time.Second, 1100 * ms},
-		"30 nodes, 5 kept":   {30, 5, time.Second, 5100 * ms, 5610 * ms},
-		"300 nodes, a share": {300, 0, 0, 3100 * ms, 3410 * ms}, // of 115, with 40 of which nobody says anything
-		"300 nodes, 1 min":   {300, 0, time.Minute, 27 * time.Second, 33 * time.Second},
+		"the default":        {3, 0, 4500 * ms, 5500 * ms},
+		"as told":            {3, time.Minute, 54 * time.Second, 66 * time.Second},
+		"50 nodes at 1 s":    {50, time.Second, time.Second, 1100 * ms},
+		"300 nodes, a share": {300, 0, 3100 * ms, 3410 * ms}, // of 115, with 40 of which nobody says anything
+		"300 nodes, 1 min":   {300, time.Minute, 27 * time.Second, 33 * time.Second},
 	} {
 		run(t, name, c.nodes, func(s *scene) {
-			s.cfg.Watch, s.cfg.Kept = c.every, c.kept
+			s.cfg.Watch = c.every
 			s.cfg.Always = func() []string { return []string{s.list[0].UID} }
 			all := s.sweeps(32)
 			s.want("first sweep", all[0].At, s.began)

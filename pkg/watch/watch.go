@@ -29,9 +29,6 @@ const (
 	// still pings all nodes at once: a thousand warm pings are 25 ms of work, and spreading them over the interval
 	// would detect a dead node one interval later.
 	pingsPerSecond = 50
-	// coldPing is the cost of a ping that opens a connection, in warm pings. A TLS handshake takes about 0.9 ms of
-	// processor time for both sides together.
-	coldPing = 10
 	// permitTime is how long a ping may hold a permit without an answer.
 	permitTime = 50 * time.Millisecond
 	// retryAfter is the time without an answer after which a second attempt starts beside the first. Lower finds lost
@@ -91,11 +88,8 @@ type Config struct {
 	// but a sweep with a dead node takes at least this long.
 	PingTimeout time.Duration
 	// Watch is the time between the starts of two background sweeps, ±10 %. 0 means 5 s. Sweeps of n nodes are at
-	// least n/50 s apart, and more if connections must be reopened (see Kept).
+	// least n/50 s apart.
 	Watch time.Duration
-	// Kept is how many connections the Pinger keeps open between sweeps. 0 means all. Each further ping needs a
-	// handshake, and counts as ten pings toward the background rate limit.
-	Kept int
 	// InFlight is how many pings run at once, over all sweeps. 0 means 128. A higher value is faster with slow
 	// answers, but costs connections and bursts of work. Pings that have waited more than 50 ms count only toward
 	// MaxOpen.
@@ -336,7 +330,7 @@ func (w *Watcher) sweepUntil(ctx context.Context) {
 			w.cfg.Swept(l)
 		}
 
-		next := began.Add(interval(every, max(l.Pinged, min(len(l.Nodes), 1)), w.cfg.Kept, rand.Float64()))
+		next := began.Add(interval(every, max(l.Pinged, min(len(l.Nodes), 1)), rand.Float64()))
 		w.expect(next)
 		select {
 		case <-ctx.Done():
@@ -400,18 +394,14 @@ func (w *Watcher) Last() Result {
 	return w.last
 }
 
-// interval returns the time between the starts of two background sweeps of n nodes, kept of which have an open
-// connection. random, in [0,1), keeps agents that started together from sweeping together. An empty list belongs to
-// a new cluster whose first agent is about to be added, so the interval is short.
-func interval(every time.Duration, n, kept int, random float64) time.Duration {
+// interval returns the time between the starts of two background sweeps of n nodes. random, in [0,1), keeps agents
+// that started together from sweeping together. An empty list belongs to a new cluster whose first agent is about to
+// be added, so the interval is short.
+func interval(every time.Duration, n int, random float64) time.Duration {
 	if n == 0 {
 		return min(every, time.Second)
 	}
-	cost := n
-	if kept > 0 {
-		cost += max(0, n-kept) * (coldPing - 1)
-	}
 	usual := float64(every) * (0.9 + 0.2*random)
-	shortest := float64(time.Second) * float64(cost) / pingsPerSecond * (1 + 0.1*random) // enforces the rate limit
+	shortest := float64(time.Second) * float64(n) / pingsPerSecond * (1 + 0.1*random) // enforces the rate limit
 	return time.Duration(max(usual, shortest))
 }
