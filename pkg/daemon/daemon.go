@@ -208,7 +208,7 @@ func (d *Daemon) deciders() []string {
 // seen returns what the background sweeps saw of a node, for the replica.
 func (d *Daemon) seen(n awa.Node) (replica.Seen, bool) {
 	s, ok := d.watch.Seen(n)
-	return replica.Seen{Online: s.Online, Elsewhere: s.Elsewhere, For: s.For}, ok
+	return replica.Seen(s), ok
 }
 
 // Reconfigure applies the Checks, OnEvent, OnEventRepeat, Notify and Heartbeat of cfg, and ignores its other fields. If

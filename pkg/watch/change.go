@@ -50,7 +50,7 @@ type change struct {
 func (g *sighting) update(st *awa.NodeStatus, ping time.Time, o opinion) []change {
 	defer g.complete(st)
 	if ping.Before(g.ping) { // a newer sweep has already updated it
-		if st.Since = g.since; st.Verdict != g.verdict {
+		if st.Since = g.Since; st.Verdict != g.Verdict {
 			st.Since = time.Time{}
 		}
 		return nil
@@ -70,8 +70,8 @@ func (g *sighting) update(st *awa.NodeStatus, ping time.Time, o opinion) []chang
 	if g.held.IsZero() {
 		g.held = at
 	}
-	if g.told > 0 && st.Verdict == awa.Online && g.goodbye != nil && at.Sub(g.goodbye.At).Abs() > 2*awa.RestartGrace {
-		g.goodbye = nil // other agents report that it is back
+	if g.told > 0 && st.Verdict == awa.Online && g.Goodbye != nil && at.Sub(g.Goodbye.At).Abs() > 2*awa.RestartGrace {
+		g.Goodbye = nil // other agents report that it is back
 	}
 	began, again := at, awa.EventKind("")
 	if st.Verdict == awa.Online && st.Told == 0 {
@@ -81,12 +81,12 @@ func (g *sighting) update(st *awa.NodeStatus, ping time.Time, o opinion) []chang
 		began, again = g.answered(st.Self, at)
 	}
 	switch {
-	case st.Verdict != g.verdict:
-		g.verdict, g.since, g.held = st.Verdict, at, at
+	case st.Verdict != g.Verdict:
+		g.Verdict, g.Since, g.held = st.Verdict, at, at
 	case again != "":
-		g.since = began
+		g.Since = began
 	}
-	st.Since = g.since
+	st.Since = g.Since
 	return g.changes(before, st, at, again)
 }
 
@@ -96,7 +96,7 @@ func (g *sighting) complete(st *awa.NodeStatus) {
 		st.Flapping = len(g.flaps.changes)
 	}
 	if st.Verdict == awa.Offline || st.Verdict == awa.Unreachable {
-		st.Goodbye = g.goodbye
+		st.Goodbye = g.Goodbye
 	}
 }
 
@@ -104,9 +104,9 @@ func (g *sighting) complete(st *awa.NodeStatus) {
 // event kind and the start time, which is never before that answer. Otherwise it returns at and "".
 func (g *sighting) answered(self *awa.Self, at time.Time) (began time.Time, again awa.EventKind) {
 	began = at
-	if g.instance != "" && self.Instance != "" && self.Instance != g.instance {
+	if g.Instance != "" && self.Instance != "" && self.Instance != g.Instance {
 		again = awa.EventRestarted
-		if g.boot != "" && self.Boot != "" && self.Boot != g.boot {
+		if g.Boot != "" && self.Boot != "" && self.Boot != g.Boot {
 			again = awa.EventRebooted
 		}
 	}
@@ -119,28 +119,28 @@ func (g *sighting) answered(self *awa.Self, at time.Time) (began time.Time, agai
 			began = g.online
 		}
 	}
-	if g.goodbye != nil && g.goodbye.Instance != self.Instance {
-		g.goodbye = nil
+	if g.Goodbye != nil && g.Goodbye.Instance != self.Instance {
+		g.Goodbye = nil
 	}
-	g.self, g.instance, g.boot, g.online = self, self.Instance, self.Boot, at
+	g.self, g.Instance, g.Boot, g.online = self, self.Instance, self.Boot, at
 	return began, again
 }
 
 // changes returns the changes to report after an update. before is the sighting before the update.
 func (g *sighting) changes(before sighting, st *awa.NodeStatus, at time.Time, again awa.EventKind) []change {
 	e := awa.Event{At: at, Kind: awa.EventKind(st.Verdict), NodeID: st.Node.ID, Node: st.Node.Name, Verdict: st.Verdict,
-		Before: before.verdict, Why: g.why(st, again), SeenBy: st.SeenBy}
-	if before.verdict != "" {
-		e.Lasted = awa.Seconds(max(0, at.Sub(before.since)))
+		Before: before.Verdict, Why: g.why(st, again), SeenBy: st.SeenBy}
+	if before.Verdict != "" {
+		e.Lasted = awa.Seconds(max(0, at.Sub(before.Since)))
 	}
 	if again != "" {
 		e.Kind = again
 	}
-	changed := before.verdict != st.Verdict
+	changed := before.Verdict != st.Verdict
 	switch {
 	case !changed && again == "":
 		return g.unchanged(st, at)
-	case before.verdict == "":
+	case before.Verdict == "":
 		return []change{{status: st, event: e}}
 	case before.withheld != nil && again != "":
 		e.Before, e.Away = awa.Online, awa.Seconds(at.Sub(before.withheld.At))
@@ -150,8 +150,8 @@ func (g *sighting) changes(before sighting, st *awa.NodeStatus, at time.Time, ag
 		g.withheld = nil
 		return append([]change{{status: st, event: *before.withheld}}, g.count(st, e)...)
 	case again != "" && !changed && !before.online.IsZero():
-		e.Away = awa.Seconds(max(0, g.since.Sub(before.online)))
-	case changed && before.verdict == awa.Online && g.goodbye.Restarting(at):
+		e.Away = awa.Seconds(max(0, g.Since.Sub(before.online)))
+	case changed && before.Verdict == awa.Online && g.Goodbye.Restarting(at):
 		g.withheld = &e
 		return []change{{status: st}}
 	}
@@ -186,7 +186,7 @@ func (g *sighting) count(st *awa.NodeStatus, e awa.Event) []change {
 // flapping.
 func (g *sighting) unchanged(st *awa.NodeStatus, at time.Time) []change {
 	switch {
-	case g.withheld != nil && !g.goodbye.Restarting(at):
+	case g.withheld != nil && !g.Goodbye.Restarting(at):
 		e := *g.withheld
 		g.withheld = nil
 		return g.count(st, e)
@@ -216,8 +216,8 @@ func (g *sighting) why(st *awa.NodeStatus, again awa.EventKind) string {
 		return ""
 	}
 	failure := st.Failure()
-	if g.goodbye != nil && st.Verdict == awa.Offline {
-		failure = g.goodbye.Text("")
+	if g.Goodbye != nil && st.Verdict == awa.Offline {
+		failure = g.Goodbye.Text("")
 	}
 	return st.Reason(failure)
 }

@@ -27,8 +27,7 @@ func (w *Watcher) recall() {
 		if g.Since.After(now) {
 			g.Since = now
 		}
-		w.sightings[g.ID] = &sighting{uid: g.UID, verdict: g.Verdict, since: g.Since, instance: g.Instance,
-			boot: g.Boot, goodbye: g.Goodbye}
+		w.sightings[g.ID] = &sighting{Sighting: g}
 	}
 }
 
@@ -50,7 +49,7 @@ func (w *Watcher) save() {
 	var gone []uint64
 	w.mu.Lock()
 	for id, g := range w.sightings {
-		if now := g.lasting(id); now != w.saved[id] {
+		if now := g.lasting(); now != w.saved[id] {
 			seen, w.saved[id] = append(seen, now), now
 		}
 	}

@@ -99,7 +99,7 @@ func (s *sweep) askOthers() {
 // runs.
 func (w *Watcher) calls(n awa.Node, ping time.Time) bool {
 	w.mu.Lock()
-	if g := w.sightings[n.ID]; g != nil && g.uid == n.UID && !g.missed.IsZero() {
+	if g := w.sightingOf(n); g != nil && !g.missed.IsZero() {
 		ping = g.missed
 	}
 	w.mu.Unlock()

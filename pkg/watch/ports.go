@@ -48,7 +48,7 @@ func (s *sweep) letRest() {
 	for i := range s.ports {
 		n := s.nodes[i]
 		g := w.sightings[n.ID]
-		if g != nil && g.verdict == awa.Online && n.Changed <= w.last.state && time.Since(g.own) < every-w.cfg.Watch {
+		if g != nil && g.Verdict == awa.Online && n.Changed <= w.last.state && time.Since(g.own) < every-w.cfg.Watch {
 			st := g.last()
 			st.Node, st.RTT = n, g.rtt
 			s.out[i] = st

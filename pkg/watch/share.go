@@ -104,11 +104,11 @@ func (w *Watcher) lastViews(nodes []awa.Node, state uint64) []view {
 
 // viewOf returns what is known of a node. The caller holds w.mu.
 func (w *Watcher) viewOf(n awa.Node) view {
-	g := w.sightings[n.ID]
-	if g == nil || g.uid != n.UID || g.verdict == "" {
+	g := w.sightingOf(n)
+	if g == nil || g.Verdict == "" {
 		return view{id: n.ID, new: n.Changed > w.sharedFrom}
 	}
-	v := view{id: n.ID, known: true, away: g.verdict != awa.Online, own: g.own}
+	v := view{id: n.ID, known: true, away: g.Verdict != awa.Online, own: g.own}
 	v.lately = time.Since(g.own) < ownLasts || v.away && time.Since(g.until) < ownLasts
 	return v
 }

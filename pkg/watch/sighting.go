@@ -11,31 +11,37 @@ import (
 // sighting is the remembered status of a node. Its times include monotonic readings, so wall clock jumps don't
 // affect durations.
 type sighting struct {
-	uid     string
-	verdict awa.Verdict
-	since   time.Time // start of the verdict, or of its agent; may predate our restart
-	held    time.Time // start of the verdict in this run; zero if not seen in this run
-	until   time.Time // when the verdict was last confirmed
-	ping    time.Time // start of the ping that set until
-	own     time.Time // start of this agent's last own ping; zero if none
-	missed  time.Time // start of the first unanswered ping in this run; zero while it answers
-	told    int       // number of reports behind the verdict; 0 after an own ping
-	stage   awa.Stage // where the last ping failed, and why
-	text    string
-	online  time.Time     // when it last answered in this run
-	self    *awa.Self     // its last answer to this agent; nil if none
-	rtt     time.Duration // of that answer
-	opinion opinion       // second opinions from the last update
+	// Sighting survives a restart. Its Since is the start of the verdict or of the node's agent, and its Goodbye was
+	// sent by its Instance.
+	awa.Sighting
 
-	instance, boot string       // from its last answer; may predate our restart
-	goodbye        *awa.Goodbye // sent by that instance when it stopped
-	withheld       *awa.Event   // the away event, held back while its agent may be restarting
-	flaps          flaps
+	held     time.Time // start of the verdict in this run; zero if not seen in this run
+	until    time.Time // when the verdict was last confirmed
+	ping     time.Time // start of the ping that set until
+	own      time.Time // start of this agent's last own ping; zero if none
+	missed   time.Time // start of the first unanswered ping in this run; zero while it answers
+	told     int       // number of reports behind the verdict; 0 after an own ping
+	stage    awa.Stage // where the last ping failed, and why
+	text     string
+	online   time.Time     // when it last answered in this run
+	self     *awa.Self     // its last answer to this agent; nil if none
+	rtt      time.Duration // of that answer
+	opinion  opinion       // second opinions from the last update
+	withheld *awa.Event    // the away event, held back while its agent may be restarting
+	flaps    flaps
+}
+
+// sightingOf returns the sighting of n, or nil if there is none with its uid. The caller holds w.mu.
+func (w *Watcher) sightingOf(n awa.Node) *sighting {
+	if g := w.sightings[n.ID]; g != nil && g.UID == n.UID {
+		return g
+	}
+	return nil
 }
 
 // last returns the node's most recent status.
 func (g *sighting) last() awa.NodeStatus {
-	st := awa.NodeStatus{Verdict: g.verdict, Stage: g.stage, Error: g.text, Since: g.since, Told: g.told,
+	st := awa.NodeStatus{Verdict: g.Verdict, Stage: g.stage, Error: g.text, Since: g.Since, Told: g.told,
 		Asked: g.opinion.asked, SeenBy: g.opinion.seenBy}
 	g.complete(&st)
 	return st
@@ -48,8 +54,6 @@ type Seen struct {
 	Elsewhere bool
 	// For is the time between the first and the last sweep with this verdict. It grows only with each sweep.
 	For time.Duration
-	// RTT is the round-trip time of the node's last answer, or 0 if there was none.
-	RTT time.Duration
 }
 
 // Seen returns the sweeps' record of n. ok is false if no sweep has a result for n yet, or if its agent has not
@@ -57,12 +61,11 @@ type Seen struct {
 func (w *Watcher) Seen(n awa.Node) (seen Seen, ok bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	g := w.sightings[n.ID]
-	if g == nil || g.uid != n.UID || g.uid == "" && n.TCP() == nil || g.held.IsZero() {
+	g := w.sightingOf(n)
+	if g == nil || g.UID == "" && n.TCP() == nil || g.held.IsZero() {
 		return Seen{}, false
 	}
-	seen = Seen{Online: g.verdict == awa.Online, Elsewhere: g.verdict == awa.Unreachable, For: g.until.Sub(g.held), RTT: g.rtt}
-	return seen, true
+	return Seen{Online: g.Verdict == awa.Online, Elsewhere: g.Verdict == awa.Unreachable, For: g.until.Sub(g.held)}, true
 }
 
 // knownOpinion returns a recent second opinion on a node that was away, so that background sweeps need not ask
@@ -70,8 +73,8 @@ func (w *Watcher) Seen(n awa.Node) (seen Seen, ok bool) {
 func (w *Watcher) knownOpinion(n awa.Node) opinion {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	g := w.sightings[n.ID]
-	if g == nil || g.uid != n.UID || time.Since(g.opinion.at) > opinionLasts ||
+	g := w.sightingOf(n)
+	if g == nil || time.Since(g.opinion.at) > opinionLasts ||
 		len(g.opinion.seenBy) > 0 && g.opinion.at.Sub(g.missed) < justDied {
 		return opinion{}
 	}
@@ -88,9 +91,9 @@ func (w *Watcher) note(s *sweep) {
 		if st.Since.IsZero() || s.pings[i].IsZero() { // nothing was learned
 			continue
 		}
-		g := w.sightings[st.Node.ID]
-		if g == nil || g.uid != st.Node.UID {
-			g = &sighting{uid: st.Node.UID}
+		g := w.sightingOf(st.Node)
+		if g == nil {
+			g = &sighting{Sighting: awa.Sighting{ID: st.Node.ID, UID: st.Node.UID}}
 			w.sightings[st.Node.ID] = g
 		}
 		changes = append(changes, g.update(st, s.pings[i], s.opinions[i])...)
@@ -106,9 +109,8 @@ func (w *Watcher) note(s *sweep) {
 }
 
 // lasting returns the part of a node's sighting that survives a restart.
-func (g *sighting) lasting(id uint64) awa.Sighting {
-	s := awa.Sighting{ID: id, UID: g.uid, Verdict: g.verdict, Since: g.since, Instance: g.instance, Boot: g.boot,
-		Goodbye: g.goodbye}
+func (g *sighting) lasting() awa.Sighting {
+	s := g.Sighting
 	if e := g.withheld; e != nil { // save the old verdict, so that a restart doesn't lose the event
 		s.Verdict, s.Since = e.Before, e.At.Add(-time.Duration(e.Lasted))
 	}
@@ -126,12 +128,12 @@ func (w *Watcher) Goodbye(uid, instance string, why awa.StopReason) {
 	}
 	n := nodes[i]
 	w.mu.Lock()
-	g := w.sightings[n.ID]
-	if g == nil || g.uid != uid || g.goodbye != nil && (g.goodbye.Instance == instance || g.verdict != awa.Online) {
+	g := w.sightingOf(n)
+	if g == nil || g.Goodbye != nil && (g.Goodbye.Instance == instance || g.Verdict != awa.Online) {
 		w.mu.Unlock() // never pinged, or a duplicate goodbye
 		return
 	}
-	g.goodbye = &awa.Goodbye{At: at, Reason: why, Instance: instance}
+	g.Goodbye = &awa.Goodbye{At: at, Reason: why, Instance: instance}
 	w.mu.Unlock()
 	w.report([]change{{status: &awa.NodeStatus{Node: n}, event: awa.Event{
 		At: at, Kind: awa.EventStopped, NodeID: n.ID, Node: n.Name, Why: why.String(),
