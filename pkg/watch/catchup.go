@@ -28,9 +28,9 @@ func lagOf(nodes []awa.NodeStatus, ours awa.Self) (lag health.Lag) {
 }
 
 // catchUp keeps a sweep from using an outdated list. If another agent has a newer list, catchUp waits for it,
-// discards the results of the new or changed nodes, and returns their names so that they are pinged again. If the
+// discards the results of the new or changed nodes, and returns their ids so that they are pinged again. If the
 // list does not arrive, it returns how far ours is behind.
-func (w *Watcher) catchUp(s *sweep) (again map[string]bool, lag health.Lag) {
+func (w *Watcher) catchUp(s *sweep) (again map[uint64]bool, lag health.Lag) {
 	lag = lagOf(s.everyone(), s.ours)
 	if lag.Changes == 0 || s.shortage() != nil {
 		return nil, health.Lag{}
@@ -40,12 +40,12 @@ func (w *Watcher) catchUp(s *sweep) (again map[string]bool, lag health.Lag) {
 	if w.cfg.Await(ctx, lag.State) != nil {
 		return nil, lag
 	}
-	again = map[string]bool{}
+	again = map[uint64]bool{}
 	for _, n := range w.cfg.Nodes() {
-		if n.Changed <= s.ours.State || s.of.names != nil && !s.of.names[n.Key()] {
+		if n.Changed <= s.ours.State || !s.of.has(n) {
 			continue
 		}
-		again[n.Key()] = true
+		again[n.ID] = true
 		if i, ok := s.index(n.ID); ok {
 			s.pings[i] = time.Time{}
 		}

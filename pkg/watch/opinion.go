@@ -52,13 +52,12 @@ func (w *Watcher) Probe(ctx context.Context, ids []uint64, within time.Duration)
 	case <-wait.Done():
 		return []awa.Opinion{}
 	}
-	s := newSweep(ctx, w)
-	s.ends = ends
 	ids = slices.Sorted(slices.Values(ids))
-	s.only(func(n awa.Node) bool {
+	s := newSweep(ctx, w, scope{only: func(n awa.Node) bool {
 		_, wanted := slices.BinarySearch(ids, n.ID)
 		return wanted
-	})
+	}})
+	s.ends = ends
 	s.run()
 	all := make([]awa.Opinion, 0, len(s.out))
 	for _, st := range s.out {

@@ -3,6 +3,7 @@ package watch
 import (
 	"context"
 	"errors"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -33,22 +34,26 @@ type sweep struct {
 	opinions []opinion        // second opinions; zero if none was requested
 }
 
-func newSweep(ctx context.Context, w *Watcher) *sweep {
-	s := &sweep{w: w, ctx: ctx, began: time.Now(), ours: w.cfg.Self()}
-	s.setNodes(w.cfg.Nodes()) // after Self, so that no node of that state is missing
-	return s
-}
-
-// setNodes makes these nodes the ones to ping.
-func (s *sweep) setNodes(nodes []awa.Node) {
-	n := len(nodes)
-	s.nodes, s.ports = nodes, map[int][]awa.Port{}
-	for i := range nodes {
-		if ports := nodes[i].TCP(); ports != nil {
+func newSweep(ctx context.Context, w *Watcher, of scope) *sweep {
+	s := &sweep{w: w, ctx: ctx, began: time.Now(), ours: w.cfg.Self(), of: of, ports: map[int][]awa.Port{}}
+	s.nodes = w.cfg.Nodes() // after Self, so that no node of that state is missing
+	if of.only != nil {
+		s.nodes = slices.DeleteFunc(slices.Clone(s.nodes), func(n awa.Node) bool { return !of.only(n) })
+	}
+	for i := range s.nodes {
+		if ports := s.nodes[i].TCP(); ports != nil {
 			s.ports[i] = ports
 		}
 	}
+	n := len(s.nodes)
 	s.out, s.pings, s.opinions = make([]awa.NodeStatus, n), make([]time.Time, n), make([]opinion, n)
+	if !of.due.IsZero() {
+		timeout, within := w.cfg.PingTimeout, of.due.Sub(s.began)
+		forPings := within - min(timeout/2, within/4) // the rest is for second opinions
+		s.ends = s.began.Add(forPings)
+		s.last = s.began.Add(max(forPings/4, forPings-timeout))
+	}
+	return s
 }
 
 // indices returns the indices of the nodes for which f is true.

@@ -35,7 +35,7 @@ func (s *sweep) timeOf(i int) time.Duration {
 
 // letRest reuses the last status of the nodes without an agent that this background sweep skips.
 func (s *sweep) letRest() {
-	if !s.of.background || s.of.names != nil || len(s.ports) == 0 {
+	if !s.of.background || s.of.only != nil || len(s.ports) == 0 {
 		return
 	}
 	w := s.w

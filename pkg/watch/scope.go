@@ -10,38 +10,23 @@ import (
 
 // scope has the options of a sweep. The zero scope pings every node and reuses no opinions.
 type scope struct {
-	// background makes the sweep reuse recent second opinions. Unless names is set, it also leaves most nodes of a
+	// background makes the sweep reuse recent second opinions. Unless only is set, it also leaves most nodes of a
 	// long list to other agents, see runShare.
 	background bool
-	// names has the awa.NameKey of each node to ping. nil means all nodes.
-	names map[string]bool
-	// before is the previous status of all nodes. It is used if names is set.
+	// only selects the nodes to ping. nil means all nodes.
+	only func(awa.Node) bool
+	// before is the previous status of all nodes. It is used if only is set.
 	before []awa.NodeStatus
 	// due, if not zero, is the sweep's deadline. Pings are shortened or skipped to meet it.
 	due time.Time
 }
 
-// limit restricts the sweep to a scope.
-func (s *sweep) limit(of scope) {
-	if !of.due.IsZero() {
-		timeout, within := s.w.cfg.PingTimeout, of.due.Sub(s.began)
-		forPings := within - min(timeout/2, within/4) // the rest is for second opinions
-		s.ends = s.began.Add(forPings)
-		s.last = s.began.Add(max(forPings/4, forPings-timeout))
-	}
-	if s.of = of; of.names != nil {
-		s.only(func(n awa.Node) bool { return of.names[n.Key()] })
-	}
-}
-
-// only restricts the sweep to the nodes that are wanted.
-func (s *sweep) only(wanted func(awa.Node) bool) {
-	s.setNodes(slices.DeleteFunc(slices.Clone(s.nodes), func(n awa.Node) bool { return !wanted(n) }))
-}
+// has reports whether n is in the scope.
+func (of scope) has(n awa.Node) bool { return of.only == nil || of.only(n) }
 
 // everyone returns the sweep's results, plus the previous status of the nodes outside its scope.
 func (s *sweep) everyone() []awa.NodeStatus {
-	if s.of.names == nil {
+	if s.of.only == nil {
 		return s.out
 	}
 	return Merge(s.of.before, s.out)
@@ -73,7 +58,8 @@ func (w *Watcher) Some(state uint64, names []string, within time.Duration) Resul
 		wanted[awa.NameKey(name)] = true
 	}
 	if last := w.Last(); !last.At.IsZero() {
-		l, ok := w.join(fmt.Sprint(state, " only ", names), within, scope{names: wanted, before: last.Nodes}, w.probes)
+		of := scope{only: func(n awa.Node) bool { return wanted[n.Key()] }, before: last.Nodes}
+		l, ok := w.join(fmt.Sprint(state, " only ", names), within, of, w.probes)
 		left := within - time.Since(began)
 		if ok && (!l.lonely() || within > 0 && left < w.cfg.PingTimeout) {
 			return l

@@ -32,7 +32,7 @@ const (
 
 // isShare reports whether the sweep leaves nodes to other agents.
 func (s *sweep) isShare() bool {
-	return s.of.background && s.of.names == nil && s.agents() > awa.WatchAllMost
+	return s.of.background && s.of.only == nil && s.agents() > awa.WatchAllMost
 }
 
 // index returns the index of the node with the given id.

@@ -98,7 +98,7 @@ func (w *Watcher) note(s *sweep) {
 		}
 		changes = append(changes, g.update(st, s.pings[i], s.opinions[i])...)
 	}
-	if s.of.names == nil && len(w.sightings) > len(s.nodes) {
+	if s.of.only == nil && len(w.sightings) > len(s.nodes) {
 		maps.DeleteFunc(w.sightings, func(id uint64, g *sighting) bool {
 			_, listed := s.index(id)
 			return !listed && g.ping.Before(s.began) // otherwise it is on a newer list

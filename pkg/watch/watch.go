@@ -199,7 +199,7 @@ func (w *Watcher) sweepAndNote(ctx context.Context, of scope) Result {
 	again, lag := w.catchUp(s)
 	l := w.conclude(s)
 	if len(again) > 0 {
-		of.names, of.before = again, s.everyone()
+		of.only, of.before = func(n awa.Node) bool { return again[n.ID] }, s.everyone()
 		more := w.conclude(w.look(ctx, of))
 		l.Nodes, l.missing = Merge(l.Nodes, more.Nodes), union(l.missing, more.missing)
 		l.Pinged, l.Short = l.Pinged+more.Pinged, more.Short
@@ -233,8 +233,7 @@ func (w *Watcher) look(ctx context.Context, of scope) *sweep {
 // round runs one sweep. late is not 0 if nodes failed and this process was paused. In that case it asks for second
 // opinions only if last is set.
 func (w *Watcher) round(ctx context.Context, of scope, last bool) (s *sweep, late time.Duration) {
-	s = newSweep(ctx, w)
-	s.limit(of)
+	s = newSweep(ctx, w, of)
 	s.letRest()
 	p := w.startPulse()
 	defer p.stop()
