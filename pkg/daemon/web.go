@@ -84,7 +84,7 @@ func (d *Daemon) pages() map[string]server.Page {
 	a := d.agent
 	return web.New(web.Config{
 		Name: a.ListedName, Ready: a.HasSwept, Live: a.Status, Last: a.LastStatus,
-		Works: func(ctx context.Context) error { return cmp.Or(d.Check(ctx), a.Watcher.Shortage()) },
+		Works: func(ctx context.Context) error { return cmp.Or(d.Check(ctx), a.Watcher.Last().Short) },
 		List:  d.store, Events: a.EventLog, Clock: a.Clock, Watch: d.cfg.Watch, Nodes: d.cfg.WebNodes,
 	})
 }

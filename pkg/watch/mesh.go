@@ -120,20 +120,14 @@ func (w *Watcher) notReached(ctx context.Context, l Result) health.NotReached {
 	if 2*len(blind) <= found.Of {
 		return health.NotReached{}
 	}
-	opinions := w.opinionsOf(ctx, blind[:min(len(blind), asked)], entry.ID)
+	ctx, cancel := context.WithTimeout(ctx, w.cfg.PingTimeout*3/2)
+	defer cancel()
+	answers, _ := w.ask(ctx, blind[:min(len(blind), asked)], []uint64{entry.ID}, w.cfg.PingTimeout)
+	opinions := slices.Concat(answers...)
 	away := slices.DeleteFunc(slices.Clone(opinions), func(o awa.Opinion) bool { return o.Verdict == awa.Online })
 	if 2*len(away) <= len(opinions) {
 		return health.NotReached{}
 	}
 	found.Verdict, found.Stage, found.Error = away[0].Verdict, away[0].Stage, away[0].Error
 	return found
-}
-
-// opinionsOf asks agents for their pings of one node.
-func (w *Watcher) opinionsOf(ctx context.Context, agents []awa.Node, id uint64) []awa.Opinion {
-	within := w.cfg.PingTimeout
-	ctx, cancel := context.WithTimeout(ctx, within+within/2)
-	defer cancel()
-	answers, _ := w.ask(ctx, agents, []uint64{id}, within)
-	return slices.Concat(answers...)
 }

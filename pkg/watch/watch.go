@@ -358,9 +358,6 @@ func (w *Watcher) keepResult(l Result) {
 	}
 }
 
-// Shortage returns the awa.ErrShortage of the last background sweep, or nil.
-func (w *Watcher) Shortage() error { return w.Last().Short }
-
 // expect sets the deadline of a background sweep that starts at began. The zero time clears it.
 func (w *Watcher) expect(began time.Time) {
 	w.mu.Lock()
