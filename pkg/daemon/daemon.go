@@ -223,8 +223,7 @@ func (d *Daemon) Reconfigure(cfg Config) error {
 
 func (d *Daemon) configure(cfg Config) {
 	d.agent.Checks.Set(cfg.Checks)
-	d.agent.Dispatcher.SetOnEvent(cfg.OnEvent, cfg.OnEventRepeat)
-	d.agent.Dispatcher.SetNotify(cfg.Notify, cfg.Heartbeat)
+	d.agent.Dispatcher.Set(cfg.OnEvent, cfg.OnEventRepeat, cfg.Notify, cfg.Heartbeat)
 }
 
 // Addr is the address that the agent listens on.

@@ -53,27 +53,24 @@ type sender func(context.Context, Text) error
 
 // NewDispatcher returns a Dispatcher with no ways.
 func NewDispatcher(agent Agent) *Dispatcher {
-	return &Dispatcher{agent: agent, swept: make(chan struct{}, 1), ways: map[string]*events.Notifier{}}
+	return &Dispatcher{agent: agent, swept: make(chan struct{}, 1)}
 }
 
-// SetOnEvent sets the on_event program, or removes it if program is "". repeat is the interval between reminders of
-// open problems, or 0 for none.
-func (d *Dispatcher) SetOnEvent(program string, repeat time.Duration) {
+// Set replaces all ways. program is the on_event program, or "" for none, and repeat the interval between its reminders
+// of open problems, or 0 for none. heartbeat, unless it is zero, is called while this agent is on duty and works.
+func (d *Dispatcher) Set(program string, repeat time.Duration, targets []Target, heartbeat URL) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if program == "" {
-		delete(d.ways, onEvent)
-		return
+	ways := map[string]*events.Notifier{}
+	add := func(way string, to events.Receiver, repeat, after time.Duration) {
+		if ways[way] = d.ways[way]; ways[way] == nil {
+			ways[way] = events.NewNotifier(d.agent.Store, way, d.agent.Log)
+		}
+		ways[way].SetReceiver(to, repeat, after)
 	}
-	d.way(onEvent).SetReceiver(events.Program{Path: program, Log: d.agent.Log}, repeat, 0)
-}
-
-// SetNotify replaces the targets. It does not affect the on_event program. heartbeat, unless it is zero, is called
-// while this agent is on duty and works.
-func (d *Dispatcher) SetNotify(targets []Target, heartbeat URL) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	d.heartbeat = heartbeat
+	if program != "" {
+		add(onEvent, events.Program{Path: program, Log: d.agent.Log}, repeat, 0)
+	}
 	d.senders = map[string]sender{heartbeat.ID(): func(ctx context.Context, _ Text) error { return heartbeat.Call(ctx) }}
 	for _, t := range targets {
 		id, to := t.URL.ID(), NewReceiver(t)
@@ -81,17 +78,9 @@ func (d *Dispatcher) SetNotify(targets []Target, heartbeat URL) {
 			return d.askOthers(ctx, id, text, "can't reach the service: another agent sent the notification")
 		}
 		d.senders[id] = to.Sender.Send
-		d.way(id).SetReceiver(to, t.Repeat, t.After)
+		add(id, to, t.Repeat, t.After)
 	}
-	maps.DeleteFunc(d.ways, func(way string, _ *events.Notifier) bool { return way != onEvent && d.senders[way] == nil })
-}
-
-// way returns the Notifier of a way, and adds it if it is new. The caller holds d.mu.
-func (d *Dispatcher) way(way string) *events.Notifier {
-	if d.ways[way] == nil {
-		d.ways[way] = events.NewNotifier(d.agent.Store, way, d.agent.Log)
-	}
-	return d.ways[way]
+	d.ways, d.heartbeat = ways, heartbeat
 }
 
 // HasURLs reports whether any notify URL is configured.
