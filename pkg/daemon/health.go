@@ -20,20 +20,6 @@ func (d *Daemon) notJoined(failed string) {
 	}
 }
 
-// awaitListed closes the Ready channel once this agent is on the list. It returns early if ctx ends.
-func (d *Daemon) awaitListed(ctx context.Context) error {
-	for {
-		state := d.store.State()
-		if _, ok := d.store.Agent(d.store.Meta().UID); ok {
-			close(d.listed)
-			return nil
-		}
-		if err := d.store.Wait(ctx, state+1); err != nil {
-			return err
-		}
-	}
-}
-
 // overdue is how late a background sweep may be. It is long, to detect a stuck agent rather than a busy server.
 const overdue = 10 * time.Second
 

@@ -3,7 +3,6 @@ package daemon
 import (
 	"bytes"
 	"cmp"
-	"context"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -136,23 +135,4 @@ func (d *Daemon) serverConfig() server.Config {
 			MaxConns: d.files.port}
 	}
 	return server.Config{Agent: d.agent, Log: d.log, Secure: d.keys.Listener, Role: d.keys.RoleOf, MaxConns: d.files.port}
-}
-
-// followName keeps the name in the certificate equal to this node's name on the list, until ctx ends.
-func (d *Daemon) followName(ctx context.Context) error {
-	if d.keys == nil {
-		return nil
-	}
-	for in := ""; ; {
-		state, uid := d.store.State(), d.store.Meta().UID
-		if name := d.agent.ListedName(); name != in {
-			if err := d.keys.SetIdentity(uid, name); err != nil {
-				return err
-			}
-			in = name
-		}
-		if err := d.store.Wait(ctx, state+1); err != nil {
-			return err
-		}
-	}
 }

@@ -93,13 +93,36 @@ func (d *Daemon) member(quit, ctx context.Context) error {
 	group, ctx := errgroup.WithContext(ctx)
 	defer context.AfterFunc(ctx, stop)()
 	group.Go(func() error { return d.replica.Run(ctx) })
-	for _, run := range []func(context.Context) error{
-		d.watch.Run, d.agent.History.Run, d.awaitListed, d.followName, d.replica.Meet,
-		d.replica.StayRegistered,
-	} {
+	group.Go(func() error {
+		d.agent.History.Recall() // can take a second, so nothing waits for it
+		return nil
+	})
+	for _, run := range []func(context.Context) error{d.watch.Run, d.followList, d.replica.Meet, d.replica.StayRegistered} {
 		group.Go(func() error { return ignoreCancel(run(starting)) })
 	}
 	return group.Wait()
+}
+
+// followList reacts to each change of the list until ctx ends. It keeps the name in the certificate equal to this
+// agent's name on the list, closes the Ready channel once the agent is on the list, and records events.
+func (d *Daemon) followList(ctx context.Context) error {
+	ready := sync.OnceFunc(func() { close(d.listed) })
+	for certified := ""; ; {
+		state, uid := d.store.State(), d.store.Meta().UID
+		if name := d.agent.ListedName(); d.keys != nil && name != certified {
+			if err := d.keys.SetIdentity(uid, name); err != nil {
+				return err
+			}
+			certified = name
+		}
+		if _, ok := d.store.Agent(uid); ok {
+			ready()
+		}
+		d.agent.History.Compare()
+		if err := d.store.Wait(ctx, state+1); err != nil {
+			return err
+		}
+	}
 }
 
 func ignoreCancel(err error) error {

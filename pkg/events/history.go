@@ -2,7 +2,6 @@ package events
 
 import (
 	"cmp"
-	"context"
 	"slices"
 	"sync"
 	"time"
@@ -20,7 +19,7 @@ type History struct {
 	state      uint64                   // of the list at the last comparison
 	nodes      []awa.Node               // at that state, sorted by id; shared with the store
 	maintained map[uint64]time.Time     // when each maintenance was first seen, by node id
-	raised     map[conditionKey]*raised // nil before recall
+	raised     map[conditionKey]*raised // nil before Recall
 }
 
 // conditionKey identifies a health code and the agent that it affects.
@@ -45,8 +44,6 @@ type List interface {
 	Agent(uid string) (awa.Node, bool)
 	// Page returns up to limit changes after state since.
 	Page(since uint64, limit int) ([]awa.Change, error)
-	// Wait blocks until the list reaches state or ctx ends.
-	Wait(ctx context.Context, state uint64) error
 }
 
 // NewHistory returns a History that adds its events to a Log.
@@ -73,20 +70,9 @@ func (h *History) Begin(name string) {
 	h.log.Begin(own)
 }
 
-// Run follows the list until ctx ends.
-func (h *History) Run(ctx context.Context) error {
-	h.recall()
-	for {
-		state := h.list.State()
-		h.compare()
-		if err := h.list.Wait(ctx, state+1); err != nil {
-			return err
-		}
-	}
-}
-
-// recall loads the health codes that were active when this agent stopped, so that they are not raised again.
-func (h *History) recall() {
+// Recall loads the health codes that were active when this agent stopped, so that they are not raised again. Swept
+// does nothing before that.
+func (h *History) Recall() {
 	before := map[conditionKey]*raised{}
 	err := h.log.Each(time.Time{}, func(e awa.Event) {
 		key := conditionKey{e.Code, e.Node}
@@ -105,8 +91,8 @@ func (h *History) recall() {
 	h.raised = before
 }
 
-// compare adds events for the list's changes since the last call.
-func (h *History) compare() {
+// Compare adds events for the list's changes since the last call.
+func (h *History) Compare() {
 	all, since := h.differences(h.log.clock())
 	if len(all) == 0 {
 		return
@@ -215,7 +201,7 @@ func (h *History) Swept(nodes []awa.NodeStatus, conditions []awa.Condition) {
 		return
 	}
 	now := h.log.clock()
-	h.log.Add(h.maintenance(now)...) // expired maintenance; compare handles edits
+	h.log.Add(h.maintenance(now)...) // expired maintenance; Compare handles edits
 	holds := map[conditionKey]bool{}
 	for _, c := range conditions {
 		key := conditionKey{c.Code, c.Agent}

@@ -20,8 +20,7 @@ type list struct {
 	changes []awa.Change
 }
 
-func (l *list) Meta() awa.Meta                     { return awa.Meta{} }
-func (l *list) Wait(context.Context, uint64) error { return context.Canceled }
+func (l *list) Meta() awa.Meta { return awa.Meta{} }
 
 func (l *list) Page(since uint64, _ int) ([]awa.Change, error) {
 	return l.changes[since:min(int(since)+2, len(l.changes))], nil
@@ -53,7 +52,7 @@ func TestHistory_authors(t *testing.T) {
 		edit(awa.Create, "eve", `"name":"n4"`)
 		ctx, cancel := context.WithCancel(t.Context())
 		cancel()
-		h.Run(ctx)
+		h.Compare()
 		testaid.NoError(t, log.Run(ctx))
 		var got []string
 		for _, e := range s.all[1:] {
