@@ -82,27 +82,19 @@ func (d descriptors) pingDescriptors() int { return d.pings*pingFiles + opinions
 // needs returns the open-file limit needed for n nodes, with one connection to and one from each.
 func needs(n int) int { return ownFiles + spareFiles + 2*n }
 
-// shareDescriptors reads the open-file limit and divides it up.
+// shareDescriptors reads the open-file limit and divides it up. Go has already raised the soft limit to the hard limit.
 func (d *Daemon) shareDescriptors() error {
-	limit, err := fileLimit()
-	if err != nil {
+	var files syscall.Rlimit
+	if err := syscall.Getrlimit(syscall.RLIMIT_NOFILE, &files); err != nil {
 		return fmt.Errorf("read the limit of open files: %w", err)
 	}
+	limit := int(min(files.Cur, 1<<30))
 	if limit < minFiles {
 		return awa.Faultf(awa.ErrBadInput, "the open-file limit is %d, and an agent needs at least %d, better %d: "+
 			"raise LimitNOFILE= or ulimit -n", limit, minFiles, needs(100))
 	}
 	d.files = share(limit, d.cfg.Web != "")
 	return nil
-}
-
-// fileLimit returns the open-file limit. Go has already raised the soft limit to the hard limit.
-func fileLimit() (int, error) {
-	var limit syscall.Rlimit
-	if err := syscall.Getrlimit(syscall.RLIMIT_NOFILE, &limit); err != nil {
-		return 0, err
-	}
-	return int(min(limit.Cur, 1<<30)), nil
 }
 
 // warnFiles logs when the limit is too low for the list.

@@ -26,7 +26,7 @@ func (d *Daemon) openKeys() error {
 	}
 	keys, err := trust.ReadFile(d.cfg.KeyFile, d.cfg.Insecure)
 	if err != nil {
-		return keyFileError{err}
+		return awa.Faultf(awa.ErrBadInput, "%v", err) // restarting is useless until the file is fixed
 	}
 	uid := d.store.Meta().UID
 	if d.keys, err = trust.NewAgent(keys, uid, d.agent.ListedName()); err != nil {
@@ -77,13 +77,6 @@ func isFile(path string, text []byte) bool {
 	has, err := awa.ReadFile(path, maxKeyNote, nil)
 	return err == nil && bytes.Equal(has, text)
 }
-
-// keyFileError wraps an error from reading the key file. It also matches awa.ErrBadInput, because restarting is useless
-// until the file is fixed.
-type keyFileError struct{ error }
-
-// Unwrap returns the cause and the code.
-func (e keyFileError) Unwrap() []error { return []error{e.error, awa.ErrBadInput} }
 
 // Reload rereads the key file, if there is one. On error it logs the error and keeps the old keys. Requests in progress
 // are not interrupted. Reload closes only idle connections and, if a key was removed, Raft streams. Both reopen with

@@ -1,6 +1,7 @@
 package daemon
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"net"
@@ -25,16 +26,9 @@ func (c Config) JoinsOthers() bool {
 
 // listenAddr is the address to listen on.
 func (c Config) listenAddr() (string, error) {
-	name, port := strings.Trim(c.Listen, "[]"), c.Port
-	if port == 0 {
-		port = awa.DefaultPort
-	}
-	number := port.String()
-	if h, p, err := net.SplitHostPort(c.Listen); err == nil {
-		name, number = h, p
-		if _, err := awa.ParsePort(p); err != nil && p != "0" {
-			return "", err
-		}
+	name, number, err := splitListen(c.Listen, cmp.Or(c.Port, awa.DefaultPort))
+	if err != nil {
+		return "", err
 	}
 	if c.KeyFile != "" || c.Insecure {
 		return net.JoinHostPort(name, number), nil
@@ -49,7 +43,7 @@ func (c Config) listenAddr() (string, error) {
 		}
 		return "", fmt.Errorf("there is no key, so anyone who reaches %s could change the node list: %s, use "+
 			"127.0.0.1 for a trial (--my-host 127.0.0.1), or --insecure on a trusted network",
-			describe(name), get)
+			cmp.Or(name, "every address of this server"), get)
 	}
 	return net.JoinHostPort(name, number), nil
 }
@@ -57,11 +51,16 @@ func (c Config) listenAddr() (string, error) {
 // insecure reports whether the agent runs without a key and can listen on any address.
 func (c Config) insecure() bool { return c.Insecure && c.KeyFile == "" }
 
-func describe(name string) string {
-	if name == "" {
-		return "every address of this server"
+// splitListen splits ADDR, ADDR:PORT or :PORT. The port can be 0, and defaults to usual.
+func splitListen(addr string, usual awa.Port) (name, port string, err error) {
+	name, port, err = net.SplitHostPort(addr)
+	if err != nil {
+		return strings.Trim(addr, "[]"), usual.String(), nil
 	}
-	return name
+	if port != "0" {
+		_, err = awa.ParsePort(port)
+	}
+	return name, port, err
 }
 
 // isLoopback reports whether a host can only be reached from this machine.

@@ -23,16 +23,12 @@ func (c Config) webAddr() (string, error) {
 		return "", fmt.Errorf("%s is a port without an address: use 127.0.0.1:%[1]s for this server only, or :%[1]s "+
 			"for all", c.Web)
 	}
-	name, port, err := net.SplitHostPort(c.Web)
-	if err != nil {
-		name, port = strings.Trim(c.Web, "[]"), awa.DefaultWebPort.String()
-	} else if _, err := awa.ParsePort(port); err != nil && port != "0" {
-		return "", err
+	name, port, err := splitListen(c.Web, awa.DefaultWebPort)
+	if err == nil && !strings.HasPrefix(c.Web, ":") {
+		err = awa.CheckHost(name)
 	}
-	if !strings.HasPrefix(c.Web, ":") {
-		if err := awa.CheckHost(name); err != nil {
-			return "", err
-		}
+	if err != nil {
+		return "", err
 	}
 	return net.JoinHostPort(name, port), nil
 }
