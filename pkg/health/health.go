@@ -78,54 +78,62 @@ func (a Agent) Conditions() []awa.Condition {
 // Facts returns the active health codes: those about this agent and unlisted agents, conflicts with other agents'
 // lists, the codes that other agents report about themselves, and the state of the voters.
 func (a Agent) Facts() []awa.Condition {
-	var all []awa.Condition
-	own := a.UID
-	told := map[awa.Condition]bool{} // keyed without Text if about an agent
-	add := func(c awa.Condition) {
-		key := c
-		if c.Agent != "" {
-			key.Text = ""
-		}
-		if !told[key] {
-			told[key] = true
-			all = append(all, c)
-		}
-	}
-	for _, c := range a.found() {
-		add(c)
-	}
+	all := a.found()
 	for _, n := range a.Nodes {
 		if c := a.blocked(n); c.Code != "" {
-			add(c)
+			all = append(all, c)
 		}
-		for _, code := range n.Ails {
-			add(awa.Condition{Code: code, Agent: n.Node.Name, Text: code.Of(n.Node.Name)})
-		}
-		if n.Self == nil || n.Verdict != awa.Online || n.Self.UID == own {
-			continue
-		}
-		if code := a.Peers.Compare(*n.Self); code != "" {
-			add(awa.Condition{Code: code, Agent: n.Node.Name, Text: code.Of(n.Node.Name)})
-		}
-		for _, code := range n.Self.Health {
-			add(awa.Condition{Code: code, Agent: n.Node.Name, Text: code.Of(n.Node.Name)})
+		for _, code := range a.codesOf(n) {
+			all = append(all, conditionOf(code, n.Node.Name))
 		}
 	}
-	if c := a.votersCondition(); c.Code != "" {
-		add(c)
+	all = append(all, a.votersCondition(), a.isolated())
+	if !a.HasKey {
+		all = append(all, conditionOf(awa.NoKey, a.Name))
 	}
-	for _, c := range a.quiet() {
-		add(c)
-	}
+	told := map[awa.Condition]bool{} // keyed without Text if about an agent
+	all = slices.DeleteFunc(all, func(c awa.Condition) bool {
+		if c.Agent != "" {
+			c.Text = ""
+		}
+		again := told[c]
+		told[c] = true
+		return again || c.Code == ""
+	})
 	order := awa.HealthCodes()
 	slices.SortStableFunc(all, func(x, y awa.Condition) int {
-		return slices.Index(order, x.Code) - slices.Index(order,
-			y.Code)
+		return slices.Index(order, x.Code) - slices.Index(order, y.Code)
 	})
 	if c := a.oldList(); c.Code != "" { // first, because it affects the whole answer
 		all = slices.Insert(all, 0, c)
 	}
 	return all[:min(len(all), awa.MaxConditions)] // keep the most severe
+}
+
+// codesOf returns the health codes of a node: those that its agent reports, and those that its answer shows.
+func (a Agent) codesOf(n awa.NodeStatus) []awa.HealthCode {
+	codes := slices.Clone(n.Ails)
+	if n.Verdict != awa.Online {
+		return codes
+	}
+	if n.Self != nil && n.Self.UID != a.UID {
+		if code := a.Peers.Compare(*n.Self); code != "" {
+			codes = append(codes, code)
+		}
+		codes = append(codes, n.Self.Health...)
+	}
+	if n.SkewError > 0 && n.Skew.Abs()-n.SkewError > awa.DefaultMaxSkew {
+		codes = append(codes, awa.ClockSkew)
+	}
+	if n.Behind > 0 {
+		codes = append(codes, awa.Behind)
+	}
+	return codes
+}
+
+// conditionOf returns a condition of the named agent with the code's usual text.
+func conditionOf(code awa.HealthCode, agent string) awa.Condition {
+	return awa.Condition{Code: code, Agent: agent, Text: code.Of(agent)}
 }
 
 // Own returns the conditions about this agent itself.
@@ -157,32 +165,13 @@ func (a Agent) oldList() awa.Condition {
 		Count(int(a.Lag.Changes), "change"), a.Lag.Agent)}
 }
 
-// quiet returns the conditions that repeat other fields of the status; see awa.HealthCode.Quiet.
-func (a Agent) quiet() []awa.Condition {
-	var all []awa.Condition
-	own := a.Name
-	tell := func(code awa.HealthCode, name string) {
-		all = append(all, awa.Condition{Code: code, Agent: name, Text: code.Of(name)})
+// isolated returns the Isolated condition if this agent reached no other.
+func (a Agent) isolated() awa.Condition {
+	if !a.Isolated {
+		return awa.Condition{}
 	}
-	if a.Isolated {
-		why := cmp.Or(a.onlyMoved(a.Nodes), ownFault(own, a.Nodes), awa.Isolated.Of(own))
-		all = append(all, awa.Condition{Code: awa.Isolated, Agent: own, Text: why})
-	}
-	if !a.HasKey {
-		tell(awa.NoKey, own)
-	}
-	for _, n := range a.Nodes {
-		if n.Verdict != awa.Online {
-			continue
-		}
-		if n.SkewError > 0 && n.Skew.Abs()-n.SkewError > awa.DefaultMaxSkew {
-			tell(awa.ClockSkew, n.Node.Name)
-		}
-		if n.Behind > 0 {
-			tell(awa.Behind, n.Node.Name)
-		}
-	}
-	return all
+	why := cmp.Or(a.onlyMoved(a.Nodes), ownFault(a.Name, a.Nodes), awa.Isolated.Of(a.Name))
+	return awa.Condition{Code: awa.Isolated, Agent: a.Name, Text: why}
 }
 
 // SomeOf lists the first namedMost names and counts the rest.
