@@ -146,15 +146,12 @@ func noVoter(nodes []awa.NodeStatus) string {
 	if len(missing) == 0 {
 		return "no agent has a vote"
 	}
-	if more := len(missing) - namedMost; more > 0 {
-		missing = append(missing[:namedMost:namedMost], fmt.Sprintf("%d more", more))
-	}
 	them := "them"
 	if len(missing) == 1 {
 		them = "it"
 	}
 	return fmt.Sprintf("no agent that answers has a vote. First check whether the network to %s is cut. If not, bring %s back",
-		awa.Series(missing, "and"), them)
+		SomeOf(missing), them)
 }
 
 // lostMajority returns the message for when too many voters are missing for a majority. here is the name of the
