@@ -60,6 +60,7 @@ type Notifier struct {
 	log     *slog.Logger
 	waiting atomic.Bool             // a Send waits for running
 	running chan struct{}           // holds a token during Send
+	kept    problems                // what Memory has; guarded by running
 	trouble atomic.Pointer[trouble] // nil until the Receiver was checked
 
 	mu      sync.Mutex
@@ -73,7 +74,6 @@ type Notifier struct {
 	open    problems
 	changes map[subject]*change // differences between the cluster and open
 	waited  bool                // the run was already delayed once for more nodes
-	kept    problems            // what Memory has
 	told    time.Time           // last successful run; zero if none since coming on duty
 	next    time.Time           // earliest time of the next run
 	pause   time.Duration       // backoff after the next failed run
@@ -195,12 +195,12 @@ func (n *Notifier) Send(ctx context.Context) {
 // keep saves the open problems to Memory if they changed.
 func (n *Notifier) keep() {
 	n.mu.Lock()
-	open, same := maps.Clone(n.open), reflect.DeepEqual(n.open, n.kept)
-	n.kept = open
+	open := maps.Clone(n.open)
 	n.mu.Unlock()
-	if same {
+	if reflect.DeepEqual(open, n.kept) {
 		return
 	}
+	n.kept = open
 	if err := n.store.KeepNotified(n.way, encode(slices.Collect(maps.Values(open)))); err != nil {
 		n.log.Warn("can't store which notifications were sent, and may repeat some", "error", err)
 	}

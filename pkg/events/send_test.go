@@ -41,7 +41,9 @@ func (w *slowWay) live(t *testing.T, span time.Duration, offline ...int) {
 	var sends sync.WaitGroup
 	for _, dead := range offline {
 		s := events.Sweep{Agent: "leader", Leader: "leader", Duty: true, At: time.Now(), Nodes: []awa.NodeStatus{
-			{Node: awa.Node{ID: 1, Name: "n1"}, Verdict: awa.Online}, {Node: awa.Node{ID: 2, Name: "n2"}, Verdict: awa.Online}}}
+			{Node: awa.Node{ID: 1, Name: "n1"}, Verdict: awa.Online},
+			{Node: awa.Node{ID: 2, Name: "n2"}, Verdict: awa.Online},
+		}}
 		for i := range dead {
 			s.Nodes[i].Verdict = awa.Offline
 		}
