@@ -97,7 +97,9 @@ func (d *Daemon) member(quit, ctx context.Context) error {
 		d.agent.History.Recall() // can take a second, so nothing waits for it
 		return nil
 	})
-	for _, run := range []func(context.Context) error{d.watch.Run, d.followList, d.replica.Meet, d.replica.StayRegistered} {
+	for _, run := range []func(context.Context) error{
+		d.watch.Run, d.followList, d.replica.Meet, d.replica.StayRegistered,
+	} {
 		group.Go(func() error { return ignoreCancel(run(starting)) })
 	}
 	return group.Wait()
