@@ -241,6 +241,10 @@ func TestLook(t *testing.T) {
 			testaid.NoError(t, json.Unmarshal([]byte(`{"id":2,"name":"switch","host":"127.1.0.3","port":"22","tcp":["22"]}`),
 				&w.nodes[1]))
 		}, []string{"There is no key file "}, "scp 127.1.0.3:"},
+		"insecure, and one agent has a key": {4, func(w *world, s *Server) {
+			s.KeyFile, s.Insecure, w.fails["web3"] = "", true, awa.ErrPlainHTTP
+		}, []string{"There is a key on web3 and none on web1 ✗ Copy the key to this server and to all others " +
+			"without one, then restart the agent: scp 127.1.0.4:" + awa.ClusterKeyFile + " /etc/"}, "''"},
 		"no key anywhere": {3, func(w *world, s *Server) { s.KeyFile, s.Host = "", "web1" },
 			[]string{"There is no key, and other agents have none either\n"}, "✗"},
 		"the first server": {1, func(_ *world, s *Server) { s.KeyFile, s.Host, s.First = "", "web1", true },

@@ -330,14 +330,17 @@ func (e *exam) explainKey(nodes []awa.Node, answered int) []Finding {
 		answered-- // don't count the local agent
 	}
 	who := names(nodes)
-	if answered >= len(nodes) {
+	text, remedy := e.Name+" has another key than "+who, "Copy the key of the cluster"
+	switch {
+	case e.KeyFile == "":
+		text = "There is a key on " + who + " and none on " + e.Name
+		remedy = "Copy the key to this server and to all others without one"
+	case answered >= len(nodes):
 		return Fault("The "+verb(len(nodes), "agent has", "agents have")+" another key on "+who, "Copy the key to "+who,
 			e.sendKey(nodes)...)
 	}
-	path := cmp.Or(e.KeyFile, awa.ClusterKeyFile)
-	from := sshHost(nodes[0].Host)
-	return e.then(readKey, Fault(e.Name+" has another key than "+who, "Copy the key of the cluster",
-		fmt.Sprintf("scp %s:%s %[2]s", from, command.Quote(path))))
+	path := command.Quote(cmp.Or(e.KeyFile, awa.ClusterKeyFile))
+	return e.then(readKey, Fault(text, remedy, "scp "+sshHost(nodes[0].Host)+":"+path+" "+path))
 }
 
 // sendKey returns the commands that copy this server's key to others.
