@@ -88,12 +88,14 @@ func (c *doctorCmd) examine(ctx context.Context) (found []doctor.Finding, blind 
 	s.Notify = c.Notify && (cfg.OnEvent != "" || len(cfg.Notify) == 0)
 	switch {
 	case c.Config == "":
-		keyless, client := api.NewClient(api.ClientConfig{}), (*api.Client)(nil)
+		keyless := api.NewClient(api.ClientConfig{})
 		defer keyless.Close()
-		if client, blind = checkClient(s.KeyFile); client != nil {
+		client, file, err := checkClient(s.KeyFile)
+		if err == nil {
 			defer client.Close()
-			s.Ask, s.Keyless = client, keyless
+			s.Ask, s.Keyless, s.CheckKeyFile = client, keyless, file
 		}
+		blind = errors.Is(err, fs.ErrPermission)
 		found = append(found, doctor.Look(ctx, s)...)
 	case err == nil:
 		found = append(found, doctor.LookAtFiles(ctx, s)...)
@@ -250,27 +252,33 @@ func agentUser(s doctor.Server) doctor.User {
 	return doctor.User{Name: u.Username, UID: uid, GID: gid}
 }
 
-// checkClient returns a client with the key in keyFile, or nil if that file is unusable. If only its permissions are in
-// the way, it tries the check keys. blind reports that this user can read none of those either.
-func checkClient(keyFile string) (c *api.Client, blind bool) {
-	if keyFile == "" {
-		return api.NewClient(api.ClientConfig{}), false
+// checkClient returns a client with the key in keyFile. If this user may not read that file, it uses the first usable
+// check key, and returns its file too. The error is always about keyFile.
+func checkClient(keyFile string) (c *api.Client, checkKeyFile string, err error) {
+	var keys []trust.Key
+	if keyFile != "" {
+		keys, err = trust.ReadFile(keyFile, true) // loose permissions are a separate fault
 	}
-	files := []string{keyFile}
+	for _, file := range checkKeyFiles() {
+		if !errors.Is(err, fs.ErrPermission) {
+			break
+		}
+		if found, unusable := trust.ReadFile(file, true); unusable == nil {
+			keys, checkKeyFile, err = found, file, nil
+		}
+	}
+	if err == nil {
+		c, err = clientOf(keys, awa.RoleCheck)
+	}
+	return c, checkKeyFile, err
+}
+
+// checkKeyFiles returns the files that may have a check key for this user, in search order.
+func checkKeyFiles() (files []string) {
 	if usual, err := conf.DefaultClient(); err == nil && usual.KeyFile != nil {
 		files = append(files, *usual.KeyFile)
 	}
-	for i, file := range append(files, awa.CheckKeyFile) {
-		keys, err := trust.ReadFile(file, true) // loose permissions are a separate fault
-		if err == nil {
-			c, _ = clientOf(keys, awa.RoleCheck) // every key has that role
-			return c, false
-		}
-		if i == 0 && !errors.Is(err, fs.ErrPermission) {
-			return nil, false
-		}
-	}
-	return nil, true
+	return append(files, awa.CheckKeyFile)
 }
 
 // runTool runs one of systemd's tools and returns its output.

@@ -111,6 +111,9 @@ func (l local) otherKey() bool {
 // changedKey explains a key file that changed after the agent read it. The other agents show which key is right.
 // Reloading a wrong key would cut the agent off from them.
 func (e *exam) changedKey() []Finding {
+	if e.CheckKeyFile != "" {
+		return e.checkKeyRefused(e.Name)
+	}
 	right, wrong := 0, 0
 	for _, a := range e.answers() {
 		switch why := e.causeOf(a); {
@@ -128,6 +131,12 @@ func (e *exam) changedKey() []Finding {
 		return e.then("reload", Fault(text, "Have it read the key file again"))
 	}
 	return e.then("reload", Fault(text, "If the other servers have the key of this file, have the agent read it"))
+}
+
+// checkKeyRefused is the finding for agents that refuse this user's check key. The cluster key may still be right.
+func (e *exam) checkKeyRefused(who string) []Finding {
+	return Fault("The check key in "+e.CheckKeyFile+" does not work for "+who+", and may be out of date",
+		"Root can check the cluster key", "sudo awa-agent doctor")
 }
 
 // port returns the local agent's port.

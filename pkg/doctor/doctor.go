@@ -74,6 +74,8 @@ type Server struct {
 
 	// Ask uses the cluster key or a check key, and is nil if this user can read neither. Keyless uses no key.
 	Ask, Keyless Asker
+	// CheckKeyFile has the key of Ask if this user can't read KeyFile, and is "" otherwise.
+	CheckKeyFile string
 	// Stored reads the node list on the disk, while no agent runs.
 	Stored func() ([]awa.Node, error)
 	// PortUser returns the name and pid of the process that has the port of addr, or "" and 0 if this user can't see

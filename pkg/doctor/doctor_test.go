@@ -231,6 +231,15 @@ func TestLook(t *testing.T) {
 			}
 			s.Join = []string{w.nodes[1].Addr()}
 		}, []string{"The key in "}, "reload"},
+		"a stale check key": {3, func(w *world, s *Server) {
+			s.CheckKeyFile, s.Join = "check.key", []string{w.nodes[1].Addr()}
+			w.fails["web1"], w.fails["web2"], w.fails["web3"] = otherKey, otherKey, otherKey
+		}, []string{"The check key in check.key does not work for web1, and may be out of date ✗ Root can check the " +
+			"cluster key: sudo awa-agent doctor\n"}, "scp"},
+		"a stale check key, and a stopped agent": {3, func(w *world, s *Server) {
+			s.CheckKeyFile = "check.key"
+			w.fails["web1"], w.fails["web2"], w.fails["web3"] = refused, otherKey, otherKey
+		}, []string{"The check key in check.key does not work for web2 and web3, "}, "scp"},
 		"no key": {3, func(w *world, s *Server) {
 			s.KeyFile, s.Host, s.Addr = "", "web1", w.nodes[0].Addr()
 			w.fails["web2"], w.fails["web3"] = awa.ErrPlainHTTP, awa.ErrPlainHTTP

@@ -332,6 +332,8 @@ func (e *exam) explainKey(nodes []awa.Node, answered int) []Finding {
 	who := names(nodes)
 	text, remedy := e.Name+" has another key than "+who, "Copy the key of the cluster"
 	switch {
+	case e.CheckKeyFile != "":
+		return e.checkKeyRefused(who)
 	case e.KeyFile == "":
 		text = "There is a key on " + who + " and none on " + e.Name
 		remedy = "Copy the key to this server and to all others without one"
