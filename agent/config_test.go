@@ -71,3 +71,12 @@ func TestAgentFiles(t *testing.T) {
 		t.Errorf("exit code %d with %q and %q, want %q", code, out, errs, want)
 	}
 }
+
+// TestCheckKeyFiles has doctor try the key that awa-agent key check --for writes, before the shared one.
+func TestCheckKeyFiles(t *testing.T) {
+	t.Setenv("XDG_CONFIG_HOME", t.TempDir())
+	want := conf.UserKeyFile(os.Geteuid()) + " " + awa.CheckKeyFile
+	if got := strings.Join(checkKeyFiles(), " "); !strings.HasSuffix(got, want) {
+		t.Errorf("doctor tries %s, want %s", got, want)
+	}
+}

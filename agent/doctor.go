@@ -278,7 +278,7 @@ func checkKeyFiles() (files []string) {
 	if usual, err := conf.DefaultClient(); err == nil && usual.KeyFile != nil {
 		files = append(files, *usual.KeyFile)
 	}
-	return append(files, awa.CheckKeyFile)
+	return append(files, conf.CheckKeyFiles()...)
 }
 
 // runTool runs one of systemd's tools and returns its output.

@@ -43,6 +43,7 @@ func TestUser(t *testing.T) {
 	}
 	wantText(t, by("daemon", "check_awa"), "AWA OK - 1 node online", "exit 0")
 	wantText(t, by("daemon", "awa-agent node list"), "n1", "exit 0")
+	wantText(t, by("daemon", "awa-agent doctor"), "The agent n1 answers on port")
 	os.Rename(key, dir+"/elsewhere.key") // as on a monitoring host
 	os.Rename(dir+"/check-1.key", dir+"/check.key")
 	wantText(t, by("root", "awa-agent key check --for mail"), "exit 0")
