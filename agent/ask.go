@@ -1,13 +1,9 @@
 package main
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"io/fs"
-	"os"
-	"slices"
 	"strings"
 	"time"
 
@@ -34,39 +30,23 @@ const callTimeout = 15 * time.Second
 
 // open returns a client with the given role, and the addresses of the agents to ask.
 func (f askFlags) open(role awa.Role) (*api.Client, []string, error) {
-	usual, err := conf.DefaultClient()
-	if err != nil && (len(f.Agent) == 0 || f.KeyFile == nil) {
+	usual, err := conf.FindClient(f.Agent, f.KeyFile)
+	if err != nil {
 		return nil, nil, usageError{err}
 	}
-	if len(f.Agent) == 0 {
-		f.Agent = usual.Agents
-	}
-	addrs, err := conf.ParseAgents(f.Agent, awa.DefaultPort)
+	addrs, err := conf.ParseAgents(usual.Agents, awa.DefaultPort)
 	if err != nil {
 		return nil, nil, usageError{fmt.Errorf("--agent: %w", err)}
 	}
-	f.KeyFile = cmp.Or(f.KeyFile, usual.KeyFile)
-	anyKey := f.KeyFile == nil && role == awa.RoleCheck
-	if f.KeyFile == nil {
-		f.KeyFile = new(keyPath(nil, usual.AgentKeyFile))
+	path := keyPath(usual.KeyFile, usual.AgentKeyFile)
+	if role == awa.RoleCheck {
+		path, err = conf.FindKey(usual.KeyFile, append([]string{usual.AgentKeyFile}, conf.CheckKeyFiles()...)...)
+		if err != nil {
+			return nil, nil, usageError{err}
+		}
 	}
-	if i := slices.IndexFunc(conf.CheckKeyFiles(), canRead); anyKey && i >= 0 && !canRead(*f.KeyFile) {
-		f.KeyFile = &conf.CheckKeyFiles()[i]
-	}
-	client, err := f.client(role)
-	if anyKey && errors.Is(err, fs.ErrPermission) {
-		err = usageError{fmt.Errorf("key file %s: %w: %s", *f.KeyFile, fs.ErrPermission, conf.GetKey())}
-	}
+	client, err := keyFlag{&path}.client(role)
 	return client, addrs, err
-}
-
-// canRead reports whether this user can read a file.
-func canRead(path string) bool {
-	file, err := os.Open(path)
-	if err == nil {
-		file.Close()
-	}
-	return err == nil
 }
 
 // client returns a client with the given role. It uses the key file, if there is one.

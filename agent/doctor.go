@@ -275,7 +275,7 @@ func checkClient(keyFile string) (c *api.Client, checkKeyFile string, err error)
 
 // checkKeyFiles returns the files that may have a check key for this user, in search order.
 func checkKeyFiles() (files []string) {
-	if usual, err := conf.DefaultClient(); err == nil && usual.KeyFile != nil {
+	if usual, err := conf.FindClient(nil, nil); err == nil && usual.KeyFile != nil {
 		files = append(files, *usual.KeyFile)
 	}
 	return append(files, conf.CheckKeyFiles()...)

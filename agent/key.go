@@ -105,7 +105,7 @@ func (c *keyCheckCmd) Run(std streams) error {
 	if c.For != "" && c.File != "" {
 		return usageError{errors.New("--for names the file by itself: leave out " + c.File)}
 	}
-	if file := awa.CheckKeyFile; c.For != "" && c.path() == "" && canRead(file) { // a monitoring host
+	if file := awa.CheckKeyFile; c.For != "" && c.path() == "" && exists(file) { // a monitoring host
 		c.KeyFile = &file
 	}
 	keys, err := c.someKeys()

@@ -65,7 +65,7 @@ func TestManual_examples(t *testing.T) {
 				file := filepath.Join(home, "are-we-alive", "check.json")
 				err := errors.Join(os.Mkdir(filepath.Dir(file), 0o700), os.WriteFile(file, []byte(example), 0o600))
 				testaid.NoError(t, err)
-				if c, err := conf.DefaultClient(); err != nil || len(c.Agents) != 2 || c.KeyFile == nil {
+				if c, err := conf.FindClient(nil, nil); err != nil || len(c.Agents) != 2 || c.KeyFile == nil {
 					t.Errorf("%s: %+v, %v", name, c, err)
 				}
 			default:

@@ -266,24 +266,16 @@ func (f flags) ask(c *config, bad *mistake) error {
 	if f.Port != nil {
 		port = value(bad, "-p", *f.Port, awa.ParsePort)
 	}
-	hosts := f.Host
-	if c.keyFile = f.KeyFile; len(hosts) == 0 || c.keyFile == nil {
-		usual, err := conf.DefaultClient()
-		if err != nil {
-			return err
-		}
-		if len(hosts) == 0 {
-			hosts = usual.Agents
-			if host, _, err := awa.ParseAddr(hosts[0], port); err == nil && usual.Local && f.Port != nil {
-				hosts = []string{awa.Addr(host, port)} // -p selects another agent on this server
-			}
-		}
-		c.keyFile = cmp.Or(c.keyFile, usual.KeyFile)
-		c.keyFiles = append(conf.CheckKeyFiles(), usual.AgentKeyFile)
+	usual, err := conf.FindClient(f.Host, f.KeyFile)
+	if err != nil {
+		return err
 	}
-	agents, err := conf.ParseAgents(hosts, port)
+	if host, _, err := awa.ParseAddr(usual.Agents[0], port); err == nil && usual.Local && f.Port != nil {
+		usual.Agents = []string{awa.Addr(host, port)} // -p selects another agent on this server
+	}
+	c.keyFile, c.keyFiles = usual.KeyFile, append(conf.CheckKeyFiles(), usual.AgentKeyFile)
+	c.agents, err = conf.ParseAgents(usual.Agents, port)
 	bad.in("-H", err)
-	c.agents = agents
 	return nil
 }
 

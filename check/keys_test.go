@@ -3,8 +3,6 @@ package main
 import (
 	"bytes"
 	"errors"
-	"fmt"
-	"io/fs"
 	"log/slog"
 	"os"
 	"path/filepath"
@@ -14,7 +12,6 @@ import (
 
 	"are-we-alive/pkg/api/server"
 	"are-we-alive/pkg/awatest/testaid"
-	"are-we-alive/pkg/conf"
 	"are-we-alive/pkg/trust"
 )
 
@@ -131,53 +128,5 @@ func TestProcess_key_alone(t *testing.T) {
 	cmd.Env = append(cmd.Env, "SSL_CERT_FILE="+pipe, "SSL_CERT_DIR="+dir)
 	if out, err := cmd.Output(); err != nil || !strings.HasPrefix(string(out), "AWA OK") {
 		t.Errorf("%v: %s", err, out)
-	}
-}
-
-func TestFindKeys(t *testing.T) {
-	check, key, dir := trust.NewKey().Check(), trust.NewKey(), t.TempDir()
-	good, second := write(t, dir, "good", check.FileText(), 0o600), write(t, dir, "second", key.FileText(), 0o600)
-	bad, none := write(t, dir, "bad", "hello", 0o600), filepath.Join(dir, "none")
-	// Root, who may run the tests, can read every file.
-	denied := filepath.Join(dir, "denied")
-	read := func(path string, insecure bool) ([]trust.Key, error) {
-		if path == denied {
-			return nil, fmt.Errorf("key file: %w", &fs.PathError{Op: "open", Path: path, Err: syscall.EACCES})
-		}
-		return trust.ReadFile(path, insecure)
-	}
-	for name, test := range map[string]struct {
-		named *string
-		usual []string
-		want  *trust.Key
-		err   string
-	}{
-		"the first":                          {usual: []string{good, second}, want: &check},
-		"the second":                         {usual: []string{none, second}, want: &key},
-		"none":                               {usual: []string{none, none}},
-		"the named one":                      {named: &second, usual: []string{good}, want: &key},
-		"an empty name":                      {named: new(string), usual: []string{good}},
-		"the named one is not there":         {named: &none, usual: []string{good}, err: "file does not exist"},
-		"a bad first one is not passed over": {usual: []string{bad, second}, err: "it does not start with awa1"},
-		"the second is not looked at":        {usual: []string{good, bad}, want: &check},
-		"one that can't be read is ignored":  {usual: []string{denied, second}, want: &key},
-		"the second can't be read":           {usual: []string{good, denied}, want: &check},
-		"the only one can't be read": {usual: []string{none, denied}, err: "key file " + denied + ": permission denied: " +
-			conf.GetKey()},
-		"the named one can't be read": {named: &denied, err: "key file " + denied + ": permission denied: give the user of " +
-			"check_awa a check key that it owns (awa-agent key check)"},
-	} {
-		t.Run(name, func(t *testing.T) {
-			keys, err := findKeys(test.named, test.usual, read)
-			switch {
-			case test.err != "":
-				if err == nil || !strings.Contains(err.Error(), test.err) || keys != nil {
-					t.Errorf("%v, %v", keys, err)
-				}
-			case err != nil || test.want == nil && keys != nil || test.want != nil &&
-				(len(keys) != 1 || !keys[0].Equal(*test.want)):
-				t.Errorf("%v, %v; want %v", keys, err, test.want)
-			}
-		})
 	}
 }

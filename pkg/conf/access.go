@@ -1,7 +1,10 @@
 package conf
 
 import (
+	"cmp"
+	"errors"
 	"fmt"
+	"io/fs"
 	"os"
 	"os/user"
 	"path/filepath"
@@ -19,11 +22,32 @@ func UserKeyFile(uid int) string {
 // CheckKeyFiles returns the default check key paths: this user's file, then the system-wide file.
 func CheckKeyFiles() []string { return []string{UserKeyFile(os.Geteuid()), awa.CheckKeyFile} }
 
-// GetKey returns advice for a user who wants to query the cluster but can't read any key file.
-func GetKey() string {
-	name := strconv.Itoa(os.Geteuid())
-	if u, err := user.LookupId(name); err == nil {
-		name = u.Username
+// FindKey returns *named if that is set, and otherwise the first usual key file that exists. It returns "" for no key.
+// It skips a file that this user may not read, because a monitoring host that is also a server has both kinds of key.
+// If no other file is left it fails, because agents with a key only answer clients with a key.
+func FindKey(named *string, usual ...string) (path string, denied error) {
+	if named != nil {
+		return *named, nil
 	}
-	return fmt.Sprintf("run it with sudo, or make a check key for %s: sudo awa-agent key check --for %[1]s", name)
+	for _, path := range usual {
+		file, _, err := awa.OpenFile(path, MaxSize)
+		file.Close() // does nothing for nil
+		switch {
+		case errors.Is(err, fs.ErrPermission):
+			denied = cmp.Or(denied, fmt.Errorf("key file %s: %w: run it with sudo, or make a check key for %s: "+
+				"sudo awa-agent key check --for %[3]s", path, fs.ErrPermission, ownName()))
+		case !errors.Is(err, fs.ErrNotExist):
+			return path, nil // the caller reads it, and reports what else is wrong
+		}
+	}
+	return "", denied
+}
+
+// ownName returns this user's name, or its uid.
+func ownName() string {
+	uid := strconv.Itoa(os.Geteuid())
+	if u, err := user.LookupId(uid); err == nil {
+		return u.Username
+	}
+	return uid
 }

@@ -21,30 +21,37 @@ import (
 type Client struct {
 	Agents  []string // HOST[:PORT] each, at least one
 	Local   bool     // Agents is the local agent, at the address from its configuration
-	KeyFile *string  // nil if check.json sets none
+	KeyFile *string  // nil if none is named; "" means no key
 	// AgentKeyFile is the key file of this machine's agent.
 	AgentKeyFile string
 }
 
-// DefaultClient returns the settings from the user's check.json, or otherwise the system-wide one. The default is the
-// local agent, as configured. Only a bad check.json causes an error.
-func DefaultClient() (Client, error) {
-	c := localAgent()
-	for _, path := range clientFiles() {
-		if _, err := os.Stat(path); err == nil {
-			return c, c.read(path)
+// FindClient returns the agents and the key file from the command line. What is missing there comes from the user's
+// check.json, or otherwise the system-wide one. The default is the local agent, as configured. Only a bad check.json
+// causes an error.
+func FindClient(agents []string, keyFile *string) (c Client, err error) {
+	if len(agents) == 0 || keyFile == nil {
+		path := awa.CheckConfigFile
+		if dir, err := os.UserConfigDir(); err == nil && exists(filepath.Join(dir, userClientFile)) {
+			path = filepath.Join(dir, userClientFile)
+		}
+		if c = localAgent(); exists(path) {
+			err = c.read(path)
 		}
 	}
-	return c, nil
+	if len(agents) > 0 {
+		c.Agents, c.Local = agents, false
+	}
+	c.KeyFile = cmp.Or(keyFile, c.KeyFile)
+	return c, err
 }
 
-// clientFiles returns the paths of check.json, in search order.
-func clientFiles() []string {
-	var all []string
-	if dir, err := os.UserConfigDir(); err == nil {
-		all = append(all, filepath.Join(dir, "are-we-alive", filepath.Base(awa.CheckConfigFile)))
-	}
-	return append(all, awa.CheckConfigFile)
+// userClientFile is check.json in the user's configuration directory.
+const userClientFile = "are-we-alive/check.json"
+
+func exists(path string) bool {
+	_, err := os.Stat(path)
+	return err == nil
 }
 
 // clientExample is the sample check.json shown in syntax errors.

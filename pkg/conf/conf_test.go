@@ -45,8 +45,8 @@ func TestReadAgent(t *testing.T) {
 	}
 }
 
-// TestDefaultClient has the files of a user, in a directory with an agent's configuration.
-func TestDefaultClient(t *testing.T) {
+// TestFindClient has the files of a user, in a directory with an agent's configuration.
+func TestFindClient(t *testing.T) {
 	file := "/keys/check.key"
 	for name, test := range map[string]struct {
 		agent, check string // files, none when ""
@@ -99,7 +99,7 @@ func TestDefaultClient(t *testing.T) {
 				test.want.AgentKeyFile = "/etc/are-we-alive/cluster.key"
 			}
 			test.want.Local = !strings.Contains(test.check, `"agents"`)
-			got, err := DefaultClient()
+			got, err := FindClient(nil, nil)
 			switch {
 			case test.fault != "":
 				if err == nil || strings.ReplaceAll(strings.TrimPrefix(err.Error(), "the configuration "), path, "FILE") != test.fault {
