@@ -74,40 +74,46 @@ func clientOf(keys []trust.Key, role awa.Role) (*api.Client, error) {
 	return api.NewClient(api.ClientConfig{Secure: ring.Secure}), nil
 }
 
-// asking is the work that a command does against one agent.
-type asking func(ctx context.Context, c *api.Client, addr string) error
+// request is the work that a command does against one agent.
+type request[T any] = func(ctx context.Context, c *api.Client, addr string) (T, error)
 
-// read is like call, for requests that need only the check role. A cluster key works too.
-func (f askFlags) read(ctx context.Context, do asking) error { return f.call(ctx, awa.RoleCheck, do) }
-
-// call runs do against the first reachable agent, and gives each agent callTimeout. An edit is never sent to a second
-// agent after its answer was lost, because sendEdit then returns no *awa.PingError.
-func (f askFlags) call(ctx context.Context, role awa.Role, do asking) error {
+// ask runs do against the first reachable agent, and gives each agent callTimeout. An edit is never sent to a second
+// agent after its answer was lost, because nodeEdit.send then returns no *awa.PingError.
+func ask[T any](ctx context.Context, f askFlags, role awa.Role, do request[T]) (none T, err error) {
 	c, addrs, err := f.open(role)
 	if err != nil {
-		return err
+		return none, err
 	}
 	defer c.Close()
 	var failed []string
 	for _, addr := range addrs {
 		bounded, cancel := context.WithTimeout(ctx, callTimeout)
-		err := do(bounded, c, addr)
+		answer, err := do(bounded, c, addr)
 		cancel()
 		switch ping, unreached := errors.AsType[*awa.PingError](err); {
 		case err != nil && ctx.Err() != nil:
-			return interrupted(role, err)
+			return none, interrupted(role, err)
 		case !unreached:
-			return err
+			return answer, err
 		case len(addrs) > 1:
 			failed = append(failed, fmt.Sprintf("%s (%v)", addr, err))
 		case ping.Stage == awa.StageTLS: // a TLS error already includes a remedy
-			return fmt.Errorf("the agent at %s was not reached (%w)", addr, err)
+			return none, fmt.Errorf("the agent at %s was not reached (%w)", addr, err)
 		default:
-			return fmt.Errorf("the agent at %s was not reached (%w): is it running, and is --agent right?", addr, err)
+			return none, fmt.Errorf("the agent at %s was not reached (%w): is it running, and is --agent right?",
+				addr, err)
 		}
 	}
-	return fmt.Errorf("none of the agents was reached: %s: are they running, and are their addresses right?",
+	return none, fmt.Errorf("none of the agents was reached: %s: are they running, and are their addresses right?",
 		strings.Join(failed, ", "))
+}
+
+// read is like ask, for requests that need only the check role and have no result.
+func (f askFlags) read(ctx context.Context, do func(context.Context, *api.Client, string) error) error {
+	_, err := ask(ctx, f, awa.RoleCheck, func(ctx context.Context, c *api.Client, addr string) (any, error) {
+		return nil, do(ctx, c, addr)
+	})
+	return err
 }
 
 // interrupted returns the error to show for a call that a signal has ended with err.
@@ -123,19 +129,15 @@ func interrupted(role awa.Role, err error) error {
 
 // nodes returns the node list. A command that goes on to edit it asks with awa.RoleMember, to fail early.
 func (f askFlags) nodes(ctx context.Context, role awa.Role) ([]awa.Node, error) {
-	var set awa.NodeSet
-	err := f.call(ctx, role, func(ctx context.Context, client *api.Client, addr string) (err error) {
-		set, err = client.Nodes(ctx, addr)
-		return err
+	return ask(ctx, f, role, func(ctx context.Context, c *api.Client, addr string) ([]awa.Node, error) {
+		set, err := c.Nodes(ctx, addr)
+		return set.Nodes, err
 	})
-	return set.Nodes, err
 }
 
 // status returns the result of a new sweep, or with cached of the last one.
-func (f askFlags) status(ctx context.Context, cached bool) (st awa.ClusterStatus, err error) {
-	err = f.read(ctx, func(ctx context.Context, client *api.Client, addr string) (err error) {
-		st, err = client.ClusterStatus(ctx, addr, cached)
-		return err
+func (f askFlags) status(ctx context.Context, cached bool) (awa.ClusterStatus, error) {
+	return ask(ctx, f, awa.RoleCheck, func(ctx context.Context, c *api.Client, addr string) (awa.ClusterStatus, error) {
+		return c.ClusterStatus(ctx, addr, cached)
 	})
-	return st, err
 }

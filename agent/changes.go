@@ -26,15 +26,17 @@ const followEvery = time.Second
 
 // poll calls fetch and then show, until there is no more. With follow it continues until ctx ends, and outlasts an
 // agent that has answered before: it may just be restarting, for example for an upgrade.
-func poll(ctx context.Context, std streams, follow bool, fetch func() error, show func() (more bool, err error)) error {
+func poll[T any](ctx context.Context, f askFlags, std streams, follow bool, fetch request[T],
+	show func(T) (more bool, err error)) error {
 	for answered, away := false, false; ; {
-		more, err := false, fetch()
+		more := false
+		page, err := ask(ctx, f, awa.RoleCheck, fetch)
 		switch {
 		case follow && ctx.Err() != nil:
 			return nil
 		case err == nil:
 			answered, away = true, false
-			if more, err = show(); err != nil {
+			if more, err = show(page); err != nil {
 				return err
 			}
 		case !follow || !answered:
@@ -75,14 +77,10 @@ func (c *changesCmd) Run(ctx context.Context, std streams) error {
 func (c *changesCmd) replay(ctx context.Context, std streams, last uint64,
 	each func(doneChange) error) (replayed, error) {
 	list := replayed{nodes: map[uint64]awa.Node{}}
-	var set awa.ChangeSet
-	fetch := func() error {
-		return c.read(ctx, func(ctx context.Context, client *api.Client, addr string) (err error) {
-			set, err = client.Changes(ctx, addr, list.state, 0)
-			return err
-		})
+	fetch := func(ctx context.Context, client *api.Client, addr string) (awa.ChangeSet, error) {
+		return client.Changes(ctx, addr, list.state, 0)
 	}
-	err := poll(ctx, std, c.Follow, fetch, func() (more bool, err error) {
+	err := poll(ctx, c.askFlags, std, c.Follow, fetch, func(set awa.ChangeSet) (more bool, err error) {
 		list.cluster = set.Cluster
 		for _, ch := range set.Changes[:min(uint64(len(set.Changes)), last-list.state)] {
 			d, err := list.apply(ch)

@@ -27,28 +27,7 @@ func (c *clusterNameCmd) Run(ctx context.Context, std streams) error {
 	if err := awa.CheckClusterName(c.NewName); err != nil {
 		return usageError{err}
 	}
-	var m made
-	err := c.call(ctx, awa.RoleMember, func(ctx context.Context, client *api.Client, addr string) error {
-		if err := client.CheckFeature(ctx, addr, "cluster names"); err != nil {
-			return err
-		}
-		set, err := client.Nodes(ctx, addr)
-		if err != nil {
-			return err
-		}
-		if len(set.Nodes) == 0 {
-			return errors.New("the list has no node yet: start the first agent, then name the cluster")
-		}
-		if st, err := client.ClusterStatus(ctx, addr, true); err == nil && st.ClusterName == c.NewName {
-			return nil
-		}
-		// The cluster name travels in a node update, so update any node without changing it.
-		m, err = editNode(ctx, client, addr, set.Nodes[0], awa.Update, func(_ awa.Node, fields map[string]any) error {
-			fields["cluster_name"] = c.NewName
-			return nil
-		})
-		return err
-	})
+	m, err := ask(ctx, c.askFlags, awa.RoleMember, c.rename)
 	switch {
 	case err != nil:
 		return err
@@ -60,6 +39,28 @@ func (c *clusterNameCmd) Run(ctx context.Context, std streams) error {
 		return printJSON(std.out, map[string]any{"id": m.change, "cluster_name": c.NewName})
 	}
 	return c.print(std, m, "The name of the cluster is "+c.NewName)
+}
+
+// rename sets the name, unless the cluster has it already.
+func (c *clusterNameCmd) rename(ctx context.Context, client *api.Client, addr string) (made, error) {
+	if err := client.CheckFeature(ctx, addr, "cluster names"); err != nil {
+		return made{}, err
+	}
+	set, err := client.Nodes(ctx, addr)
+	if err != nil {
+		return made{}, err
+	}
+	if len(set.Nodes) == 0 {
+		return made{}, errors.New("the list has no node yet: start the first agent, then name the cluster")
+	}
+	if st, err := client.ClusterStatus(ctx, addr, true); err == nil && st.ClusterName == c.NewName {
+		return made{}, nil
+	}
+	// The cluster name travels in a node update, so update any node without changing it.
+	return editNode(ctx, client, addr, set.Nodes[0], awa.Update, func(_ awa.Node, fields map[string]any) error {
+		fields["cluster_name"] = c.NewName
+		return nil
+	})
 }
 
 // show prints the name and the id.

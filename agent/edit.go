@@ -50,24 +50,6 @@ func (e nodeEdit) parse() (awa.ParsedEdit, error) {
 	return p, nil
 }
 
-// edit sends the edit to the agent at addr.
-func (e nodeEdit) edit(ctx context.Context, client *api.Client, addr string) (made, error) {
-	p, err := e.parse()
-	if err != nil {
-		return made{}, err
-	}
-	return sendEdit(ctx, client, addr, p.Edit())
-}
-
-// send sends the edit to the first reachable agent.
-func (f askFlags) send(ctx context.Context, e nodeEdit) (m made, err error) {
-	err = f.call(ctx, awa.RoleMember, func(ctx context.Context, client *api.Client, addr string) (err error) {
-		m, err = e.edit(ctx, client, addr)
-		return err
-	})
-	return m, err
-}
-
 // print prints m as a sentence or as JSON. The JSON has no id if nothing changed.
 func (t target) print(std streams, m made, sentence string) error {
 	if t.Output == "json" {
@@ -89,14 +71,18 @@ func (t target) print(std streams, m made, sentence string) error {
 // isAt describes a node that was added or changed.
 func isAt(n awa.Node) string { return fmt.Sprintf("%s is node %d at %s", n.Name, n.ID, n.Addr()) }
 
-// sendEdit sends an edit until its outcome is known, at most editTries times. After an answer is lost, a later error
+// send sends the edit until its outcome is known, at most editTries times. After an answer is lost, a later error
 // does not prove that the edit failed: it may come from another agent, even of another cluster, or the first try may
 // still be in flight. Only success and awa.ErrBadInput, which every agent returns alike, are conclusive. Any other
 // result becomes awa.ErrUnknownOutcome.
-func sendEdit(ctx context.Context, client *api.Client, addr string, e awa.Edit) (made, error) {
+func (e nodeEdit) send(ctx context.Context, client *api.Client, addr string) (made, error) {
+	p, err := e.parse()
+	if err != nil {
+		return made{}, err
+	}
 	var lost error // from the first try whose answer was lost
 	for try, pauses := 1, newPauses(); ; try++ {
-		id, node, err := client.Edit(ctx, addr, e, 0)
+		id, node, err := client.Edit(ctx, addr, p.Edit(), 0)
 		switch {
 		case err == nil, errors.Is(err, awa.ErrBadInput), lost == nil && !isLost(err):
 			return made{id, node}, err

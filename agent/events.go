@@ -75,15 +75,11 @@ func wholeDays(s string) (n int, ok bool) {
 // in the order in which it learned of them.
 func (c *eventsCmd) events(ctx context.Context, std streams, q awa.EventQuery) error {
 	var found []awa.Event // not printed yet
-	var set awa.EventSet
-	fetch := func() error {
-		return c.read(ctx, func(ctx context.Context, client *api.Client, addr string) (err error) {
-			set, err = client.Events(ctx, addr, q)
-			return err
-		})
+	fetch := func(ctx context.Context, client *api.Client, addr string) (awa.EventSet, error) {
+		return client.Events(ctx, addr, q)
 	}
 	none, head := true, c.Output != "json"
-	err := poll(ctx, std, c.Follow, fetch, func() (more bool, err error) {
+	err := poll(ctx, c.askFlags, std, c.Follow, fetch, func(set awa.EventSet) (more bool, err error) {
 		if found = append(found, set.Events...); set.Through > q.After {
 			q.After = set.Through
 			return true, nil

@@ -63,7 +63,7 @@ func (c *nodeImportCmd) Run(ctx context.Context, std streams) error {
 		return err
 	}
 	for i, s := range steps {
-		if _, err := c.send(ctx, s.edit); err != nil {
+		if _, err := ask(ctx, c.askFlags, awa.RoleMember, s.edit.send); err != nil {
 			return fmt.Errorf("%s: %w (%d of %s made: the same command makes the rest)", s.node.Name, err, i, changes)
 		}
 	}

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -47,24 +48,20 @@ func readSpan(ctx *kong.DecodeContext, target reflect.Value) error {
 // Run sets or removes the time at which the nodes' maintenance ends.
 func (c *nodeMaintainCmd) Run(ctx context.Context, std streams) error {
 	end, err := c.end(time.Now())
-	if err == nil {
-		err = c.check()
-	}
-	if err != nil {
+	if err = cmp.Or(err, c.check()); err != nil {
 		return usageError{err}
 	}
-	if !c.Off { // use the agent's clock: a laptop's may be hours off after a pause
-		err = c.read(ctx, func(ctx context.Context, client *api.Client, addr string) error {
-			self, err := client.Ping(ctx, addr, true)
-			if err != nil {
-				return err
-			}
-			end, err = c.end(time.UnixMilli(self.TimeMS))
-			return err
-		})
+	endThere := func(ctx context.Context, client *api.Client, addr string) (string, error) {
+		self, err := client.Ping(ctx, addr, true)
+		if err != nil {
+			return "", err
+		}
+		return c.end(time.UnixMilli(self.TimeMS))
 	}
-	if err != nil {
-		return err
+	if !c.Off { // use the agent's clock: a laptop's may be hours off after a pause
+		if end, err = ask(ctx, c.askFlags, awa.RoleCheck, endThere); err != nil {
+			return err
+		}
 	}
 	set := func(_ awa.Node, fields map[string]any) error {
 		fields["maintenance"], fields["reason"] = end, c.Reason

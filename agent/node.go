@@ -120,7 +120,7 @@ func (c *nodeAddCmd) Run(ctx context.Context, std streams) error {
 		return selection{Name: []string{c.Name}, Label: c.Label}.has(n) && n.Host == c.Host &&
 			n.Port.String() == fmt.Sprint(fields["port"]) && slices.Equal(n.TCP(), ports)
 	}
-	m, err := c.send(ctx, nodeEdit{action: awa.Create, fields: fields})
+	m, err := ask(ctx, c.askFlags, awa.RoleMember, nodeEdit{action: awa.Create, fields: fields}.send)
 	if errors.Is(err, awa.ErrNameTaken) {
 		all, _ := c.nodes(ctx, awa.RoleMember) // on error, the refusal remains
 		if i := slices.IndexFunc(all, isThere); i >= 0 {
@@ -222,7 +222,7 @@ func (c *nodeRemoveCmd) Run(ctx context.Context, std streams) error {
 		if err := c.print(std, m, "Removed "+m.node.Name); err != nil || m.node.UID == "" {
 			return err
 		}
-		return c.call(ctx, awa.RoleMember, func(ctx context.Context, client *api.Client, _ string) error {
+		return c.read(ctx, func(ctx context.Context, client *api.Client, _ string) error {
 			ctx, cancel := context.WithTimeout(ctx, aliveWait)
 			defer cancel()
 			if self, err := client.Ping(ctx, m.node.Addr(), true); err == nil && self.UID == m.node.UID {

@@ -4,11 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"strings"
 
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/recovery"
+	"are-we-alive/pkg/store"
 )
 
 // restoreCmd is awa-agent restore.
@@ -53,4 +55,12 @@ func (c *restoreCmd) Run(ctx context.Context, std streams) error {
 	}
 	return printf(std.out, "Restored the node list in %s up to change %d (%s). This server is the only "+
 		"voter.\nNext: start its agent, then the other agents, with their old data or with --join.\n", c.DataDir, set.State, h)
+}
+
+// readBackup reads a backup from file, or from stdin if file is "-".
+func readBackup(file string, stdin io.Reader) (awa.ChangeSet, error) {
+	if file == standard {
+		return store.ReadBackupFrom(stdin, "standard input")
+	}
+	return store.ReadBackup(file)
 }

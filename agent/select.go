@@ -100,11 +100,10 @@ func (t target) editNodes(ctx context.Context, s selection, a awa.Action, fields
 			}
 			return fields(now, f)
 		}
-		var m made
-		err := t.call(ctx, awa.RoleMember, func(ctx context.Context, client *api.Client, addr string) (err error) {
-			m, err = editNode(ctx, client, addr, n, a, fields)
-			return err
-		})
+		edit := func(ctx context.Context, client *api.Client, addr string) (made, error) {
+			return editNode(ctx, client, addr, n, a, fields)
+		}
+		m, err := ask(ctx, t.askFlags, awa.RoleMember, edit)
 		if err == nil {
 			err = done(m)
 		}
@@ -134,7 +133,7 @@ func editNode(ctx context.Context, client *api.Client, addr string, n awa.Node, 
 		if p, err := edit.parse(); err == nil && a == awa.Update && !p.Changes(n) && isNewest(ctx, client, addr, n) {
 			return made{node: n}, nil
 		}
-		m, err := edit.edit(ctx, client, addr)
+		m, err := edit.send(ctx, client, addr)
 		if a == awa.Delete {
 			m.node = n
 		}
