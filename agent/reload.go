@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"log/slog"
 	"maps"
@@ -30,7 +31,8 @@ type reloading struct {
 var errRestart = errors.New("restarting")
 
 // Reload rereads the key file and the configuration. If either can't be read, its old values remain. If an agent
-// without a key now finds a key file, it restarts, and Reload returns errRestart.
+// without a key now finds a key file, it restarts, and Reload returns errRestart. Other errors are worded for
+// the status line.
 func (r reloading) Reload() error {
 	reloadKeys := r.Daemon.Reload
 	if r.cmd.noKey {
@@ -47,23 +49,17 @@ func (r reloading) Reload() error {
 	}
 	if wrong != nil {
 		r.log.Error("the configuration can't be read again, and stays as it was", "error", wrong)
-		return errors.Join(err, wrong)
+		return fmt.Errorf("not reloaded: %w", errors.Join(err, wrong))
 	}
-	if changed := r.cmd.changedIn(now); changed != nil {
-		r.log.Warn("the configuration has changed and needs a restart", "changed",
-			strings.Join(changed, ", "),
+	if err != nil {
+		err = fmt.Errorf("not reloaded: %w", err)
+	}
+	if changed := r.cmd.changedIn(now); changed != "" {
+		r.log.Warn("the configuration has changed and needs a restart", "changed", changed,
 			"remedy", "systemctl restart awa-agent")
-		err = errors.Join(err, needsRestart(changed))
+		err = errors.Join(err, errors.New("changed, needs a restart: "+changed))
 	}
 	return err
-}
-
-// needsRestart lists the configuration keys that have changed since the agent started.
-type needsRestart []string
-
-// Error implements error.
-func (keys needsRestart) Error() string {
-	return "changed, needs a restart: " + strings.Join(keys, ", ")
 }
 
 // parseRun parses a command line of awa-agent run, with the current configuration file.
@@ -76,15 +72,16 @@ func parseRun(args []string) (*runCmd, error) {
 	return &now, nil
 }
 
-// changedIn returns the keys whose values differ, except those that Reload reads again.
-func (c *runCmd) changedIn(now *runCmd) (keys []string) {
+// changedIn lists the keys whose values differ, except those that Reload reads again.
+func (c *runCmd) changedIn(now *runCmd) string {
+	var keys []string
 	reloaded := []string{"on_event", "on_event_repeat", "notify", "heartbeat_url", "checks"}
 	for _, key := range slices.Sorted(maps.Keys(c.settings)) {
 		if !slices.Contains(reloaded, key) && now.settings[key] != c.settings[key] {
 			keys = append(keys, key)
 		}
 	}
-	return keys
+	return strings.Join(keys, ", ")
 }
 
 // findKeys restarts an agent without a key if a key file has appeared.

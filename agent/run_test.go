@@ -72,15 +72,14 @@ func TestReload_changed(t *testing.T) {
 	first, err := parseRun([]string{"run", "--ping-timeout", "1s"})
 	testaid.NoError(t, err)
 	for file, want := range map[string]string{
-		`{"labels": {"role": "db"}, "watch": "5s", "on_event": "/b", "join": "b,c"}`: "",
-		`{"labels": {"role": "web"}, "web": "127.0.0.1", "join": ["b", "c"], "ping_timeout": "2s"}`: "changed, needs a restart: " +
-			"labels, web",
-		`{"watch": "1s", "join": "b"}`: "changed, needs a restart: join, labels, watch",
+		`{"labels": {"role": "db"}, "watch": "5s", "on_event": "/b", "join": "b,c"}`:                "",
+		`{"labels": {"role": "web"}, "web": "127.0.0.1", "join": ["b", "c"], "ping_timeout": "2s"}`: "labels, web",
+		`{"watch": "1s", "join": "b"}`: "join, labels, watch",
 	} {
 		write(t, ".", awa.ConfigName, file, 0o600)
 		now, err := parseRun(first.args)
 		testaid.NoError(t, err)
-		if keys := first.changedIn(now); keys == nil && want != "" || keys != nil && needsRestart(keys).Error() != want {
+		if keys := first.changedIn(now); keys != want {
 			t.Errorf("%s: %v, want %q", file, keys, want)
 		}
 	}

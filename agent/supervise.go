@@ -47,7 +47,7 @@ type supervisor struct {
 	started bool   // READY=1 was sent
 	status  string // last status sent
 	trouble string // error of the last self-check
-	reload  string // error of the last reload
+	reload  error  // of the last reload
 }
 
 // supervise runs a supervisor until ctx ends or stop is called. It reports the shutdown to systemd.
@@ -89,14 +89,14 @@ func (s *supervisor) run(ctx context.Context) {
 		select {
 		case <-ctx.Done():
 			if s.send != nil && !errors.Is(context.Cause(ctx), errRestart) {
-				s.notify([]string{systemd.SdNotifyStopping})
+				s.notify(systemd.SdNotifyStopping)
 			}
 			return
 		case <-s.hangups:
-			s.reloadKeys()
+			s.hangUp()
 			continue
 		case <-status:
-			s.notify(nil)
+			s.notify()
 			continue
 		case <-ready:
 			ready, patience, mayStart = nil, nil, true
@@ -118,54 +118,42 @@ func (s *supervisor) check(ctx context.Context, mayStart bool) {
 	}
 	within, cancel := context.WithTimeout(ctx, s.every)
 	defer cancel()
-	var state []string
-	trouble := ""
-	if err := s.agent.Check(within); ctx.Err() != nil {
-		return
-	} else if err != nil {
-		trouble = err.Error()
-	} else {
-		state = append(state, systemd.SdNotifyWatchdog)
-		if mayStart && !s.started {
-			s.started = true
-			state = append(state, systemd.SdNotifyReady)
+	switch err := s.agent.Check(within); {
+	case ctx.Err() != nil:
+	case err != nil:
+		if err.Error() != s.trouble {
+			s.log.Warn("self-check failed: systemd restarts the agent if this lasts", "error", err.Error())
 		}
+		s.trouble = err.Error()
+		s.notify()
+	case mayStart && !s.started:
+		s.trouble, s.started = "", true
+		s.notify(systemd.SdNotifyWatchdog, systemd.SdNotifyReady)
+	default:
+		s.trouble = ""
+		s.notify(systemd.SdNotifyWatchdog)
 	}
-	if trouble != s.trouble && trouble != "" {
-		s.log.Warn("self-check failed: systemd restarts the agent if this lasts", "error", trouble)
-	}
-	s.trouble = trouble
-	s.notify(state)
 }
 
-// reloadKeys reloads the agent and shows any error in the status. Reload itself logs the result.
-func (s *supervisor) reloadKeys() {
+// hangUp reloads the agent, and shows any error in the status. Reload itself logs the result.
+func (s *supervisor) hangUp() {
 	if s.started {
-		s.notify([]string{systemd.SdNotifyReloading})
+		s.notify(systemd.SdNotifyReloading)
 	}
-	s.reload = ""
-	err := s.agent.Reload()
-	if errors.Is(err, errRestart) { // the restarted agent will report that it is ready
-		return
-	}
-	if keys, ok := errors.AsType[needsRestart](err); ok && err.Error() == keys.Error() {
-		s.reload = err.Error()
-	} else if err != nil {
-		s.reload = "not reloaded: " + err.Error()
-	}
-	if s.started {
-		s.notify([]string{systemd.SdNotifyReady})
+	// After errRestart, the new agent reports that it is ready.
+	if s.reload = s.agent.Reload(); s.started && !errors.Is(s.reload, errRestart) {
+		s.notify(systemd.SdNotifyReady)
 	}
 }
 
 // notify sends state to systemd, and the status line if it has changed.
-func (s *supervisor) notify(state []string) {
+func (s *supervisor) notify(state ...string) {
 	status := s.agent.Summary()
 	if s.trouble != "" {
 		status = "not well: " + s.trouble
 	}
-	if s.reload != "" {
-		status += "; " + s.reload
+	if s.reload != nil {
+		status += "; " + s.reload.Error()
 	}
 	if status != s.status {
 		s.status = status

@@ -165,13 +165,9 @@ func TestSupervisor_reload(t *testing.T) {
 		told()
 		hangups <- syscall.SIGHUP
 		wantTold(t, "reload", told(), "RELOADING=1", "READY=1")
-		f.set(func() { f.reload = errors.New("line 2 is not a key") })
+		f.set(func() { f.reload = errors.New("not reloaded: line 2 is not a key") })
 		hangups <- syscall.SIGHUP
 		wantTold(t, "a reload that fails", told(), "RELOADING=1", "READY=1", "STATUS=1 of 1; not reloaded: line 2 is not a key")
-		f.set(func() { f.reload = needsRestart{"labels", "watch"} })
-		hangups <- syscall.SIGHUP
-		wantTold(t, "a change that needs more", told(), "RELOADING=1", "READY=1", "STATUS=1 of 1; changed, needs a restart: "+
-			"labels, watch")
 		f.set(func() { f.reload = nil })
 		hangups <- syscall.SIGHUP
 		wantTold(t, "a reload that works", told(), "RELOADING=1", "READY=1", "STATUS=1 of 1")
