@@ -93,38 +93,26 @@ func UnsetEmpty() {
 
 // Nearest returns the word in known of which key is probably a misspelling, or "".
 func Nearest(key string, known []string) string {
-	const most = 3 // at this distance it is a different word
-	found, least := "", most
-	for _, word := range known {
-		if d := distance(strings.ToLower(key), word); d < least {
-			found, least = word, d
+	const most = 2 // with more typos it is a different word
+	for typos := range most + 1 {
+		for _, word := range known {
+			if isNear(strings.ToLower(key), word, typos) {
+				return word
+			}
 		}
 	}
-	return found
+	return ""
 }
 
-// distance returns the number of insertions, deletions, substitutions and adjacent swaps that turn a into b (Damerau,
-// optimal string alignment).
-func distance(a, b string) int {
-	d := make([][]int, len(a)+1)
-	for i := range d {
-		d[i] = make([]int, len(b)+1)
-		d[i][0] = i
+// isNear reports whether at most typos insertions, deletions, substitutions and adjacent swaps turn a into b.
+func isNear(a, b string, typos int) bool {
+	switch {
+	case typos < 0 || a == "" || b == "":
+		return len(a)+len(b) <= typos
+	case a[0] == b[0]:
+		return isNear(a[1:], b[1:], typos)
 	}
-	for j := range b {
-		d[0][j+1] = j + 1
-	}
-	for i := 1; i <= len(a); i++ {
-		for j := 1; j <= len(b); j++ {
-			differ := 1
-			if a[i-1] == b[j-1] {
-				differ = 0
-			}
-			d[i][j] = min(d[i-1][j]+1, d[i][j-1]+1, d[i-1][j-1]+differ)
-			if i > 1 && j > 1 && a[i-1] == b[j-2] && a[i-2] == b[j-1] {
-				d[i][j] = min(d[i][j], d[i-2][j-2]+1)
-			}
-		}
-	}
-	return d[len(a)][len(b)]
+	swapped := len(a) > 1 && len(b) > 1 && a[0] == b[1] && a[1] == b[0]
+	return isNear(a[1:], b, typos-1) || isNear(a, b[1:], typos-1) || isNear(a[1:], b[1:], typos-1) ||
+		swapped && isNear(a[2:], b[2:], typos-1)
 }
