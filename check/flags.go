@@ -93,7 +93,7 @@ type config struct {
 	format    report.Format
 	forPerson bool // no format was requested, so a terminal gets the table
 	options   report.Options
-	color     colorMode
+	color     string        // auto, always or never
 	watch     time.Duration // refresh interval of --watch; 0 checks once
 	wait      time.Duration // how long --wait retries until OK; 0 checks once
 }
@@ -211,11 +211,13 @@ func (f flags) config(settings report.Settings) (c config, err error) {
 func (f flags) output(c *config, bad *mistake) {
 	c.forPerson = f.Output == "" && f.Perfdata == perfdataCluster
 	c.format = value(bad, "-o", cmp.Or(f.Output, report.DefaultFormat().Name), report.ParseFormat)
-	c.color = value(bad, "--color", f.Color, parseColor)
+	c.color = f.Color
 	c.options = report.Options{Verbose: f.Verbose, Mesh: f.Mesh, Problems: f.Problems,
 		NodePerfdata: f.Perfdata == perfdataNodes, Order: value(bad, "--sort", f.Sort, report.ParseOrder)}
 	unsupported := fmt.Errorf("the format %s does not have it, so leave out one of the two", c.format.Name)
 	switch {
+	case f.Color != "auto" && f.Color != "always" && f.Color != "never":
+		bad.in("--color", fmt.Errorf("%q is not one of auto, always or never", f.Color))
 	case f.Perfdata != perfdataCluster && f.Perfdata != perfdataNodes:
 		bad.in("--perfdata", fmt.Errorf("%q is neither cluster nor nodes", f.Perfdata))
 	case f.Mesh && !c.format.ShowsMesh():

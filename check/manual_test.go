@@ -19,7 +19,7 @@ func choices() map[string][]string {
 		"output":            report.FormatNames(),
 		"perfdata":          {perfdataCluster, perfdataNodes},
 		"sort":              report.OrderNames(),
-		"color":             {string(colorAuto), string(colorAlways), string(colorNever)},
+		"color":             {"auto", "always", "never"},
 		"no-majority-state": states,
 		"no-answer-state":   states,
 		"timeout-state":     states,

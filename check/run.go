@@ -95,6 +95,7 @@ type outcome struct {
 	result report.Result
 	asked  time.Time // when the check started
 	agent  string    // address of the agent whose view was used, or ""
+	tail   eventTail // only with --watch
 }
 
 // checkOnce asks the agents once, and judges the answer. If ctx has ended, the outcome means nothing.
@@ -120,8 +121,8 @@ type printer struct {
 	dropped  bool
 	deadline time.Time // by which everything must be written
 	bare     bool      // Go's timers can't be used, see enoughFiles
-	color    colorMode
-	waiting  bool // stderr shows a progress line
+	color    string    // the value of --color
+	waiting  bool      // stderr shows a progress line
 }
 
 // progress replaces the progress line on stderr, if that is a terminal.
@@ -166,7 +167,7 @@ func (p printer) print(r report.Result) int {
 	}
 	var b bytes.Buffer
 	columns, lines, isTerminal := sizeOf(p.stdout)
-	p.options.Color = p.color.on(isTerminal)
+	p.options.Color = useColor(p.color, isTerminal)
 	if isTerminal && p.options.Verbose < 2 { // -vv shortens nothing
 		p.options.Width, p.options.Lines = columns, lines-1 // leave a line for the prompt
 	}

@@ -11,29 +11,11 @@ import (
 	"golang.org/x/term"
 )
 
-// colorMode is the value of --color.
-type colorMode string
-
-// The values of --color.
-const (
-	colorAuto   colorMode = "auto" // on a terminal that shows them
-	colorAlways colorMode = "always"
-	colorNever  colorMode = "never"
-)
-
-func parseColor(s string) (colorMode, error) {
-	switch mode := colorMode(s); mode {
-	case colorAuto, colorAlways, colorNever:
-		return mode, nil
-	}
-	return "", fmt.Errorf("%q is not one of auto, always or never", s)
-}
-
-// on reports whether to use colors (no-color.org, bixense.com/clicolors).
-func (m colorMode) on(isTerminal bool) bool {
+// useColor reports whether to use colors, with when as the value of --color (no-color.org, bixense.com/clicolors).
+func useColor(when string, isTerminal bool) bool {
 	switch force := os.Getenv("CLICOLOR_FORCE"); {
-	case m != colorAuto:
-		return m == colorAlways
+	case when != "auto":
+		return when == "always"
 	case os.Getenv("NO_COLOR") != "":
 		return false
 	case force != "" && force != "0":
@@ -72,38 +54,35 @@ const (
 type screen struct {
 	out     *os.File
 	restore func()
-	keys    chan byte      // typed keys; never closed
+	quit    chan struct{}  // closed when the user types q or Ctrl-C
 	resized chan os.Signal // signals a change of the window size
 }
 
-// openScreen takes over the terminal until close. If in is not a terminal, no keys arrive.
+// openScreen takes over the terminal until close. If in is not a terminal, only a signal ends the watch.
 func openScreen(in io.Reader, out *os.File) (*screen, error) {
-	s := &screen{out: out, restore: func() {}, keys: make(chan byte, 16), resized: make(chan os.Signal, 1)}
+	s := &screen{out: out, restore: func() {}, quit: make(chan struct{}), resized: make(chan os.Signal, 1)}
 	if typed, ok := in.(*os.File); ok && term.IsTerminal(int(typed.Fd())) {
 		before, err := term.MakeRaw(int(typed.Fd()))
 		if err != nil {
 			return nil, fmt.Errorf("take over the terminal: %w", err)
 		}
 		s.restore = func() { term.Restore(int(typed.Fd()), before) }
-		go s.read(typed) // a terminal read can't be canceled, so this runs until exit
+		go s.read(typed) // a terminal read can't be canceled, so this may run until exit
 	}
 	signal.Notify(s.resized, syscall.SIGWINCH)
 	_, err := s.out.WriteString(alternateScreen + hideCursor + cutLines)
 	return s, err
 }
 
-// read sends typed keys to s.keys, and drops them if it is full.
+// read reads typed keys until one of them means quit.
 func (s *screen) read(typed io.Reader) {
-	key := make([]byte, 1)
-	for {
+	const quitKeys = "qQ\x03" // in raw mode, Ctrl-C is a byte
+	for key := make([]byte, 1); !strings.Contains(quitKeys, string(key)); {
 		if _, err := typed.Read(key); err != nil {
 			return
 		}
-		select {
-		case s.keys <- key[0]:
-		default:
-		}
 	}
+	close(s.quit)
 }
 
 // close restores the terminal.

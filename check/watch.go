@@ -35,7 +35,6 @@ type watcher struct {
 	latest  outcome
 	nodes   outcome              // the latest outcome that has nodes
 	changed map[uint64]time.Time // when each node's status last changed, by id
-	tail    eventTail
 }
 
 // eventTail is the last events of the agent that answered.
@@ -43,12 +42,6 @@ type eventTail struct {
 	agent  string // its address
 	after  uint64
 	events []awa.Event
-}
-
-// pollResult is the result of one poll.
-type pollResult struct {
-	outcome outcome
-	tail    eventTail
 }
 
 // watch asks every cfg.watch, and shows the table until q, Ctrl-C or the end of ctx. The exit
@@ -75,24 +68,22 @@ func watch(ctx context.Context, agents fetcher, cfg config, p printer, stdin io.
 // run shows the table until the user quits or ctx ends. It fails if it can't write to the terminal.
 func (w *watcher) run(ctx context.Context) error {
 	defer w.screen.close()
-	polled, next, redraw := make(chan func() pollResult, 1), time.After(0), time.Tick(redrawEvery)
+	polled, next, redraw := make(chan func() outcome, 1), time.After(0), time.Tick(redrawEvery)
 	for {
 		if err := w.screen.draw(w.frame(time.Now())); err != nil {
 			return err
 		}
 		select {
 		case <-next:
-			tail := w.tail
-			background(polled, func() pollResult { return w.poll(ctx, tail) })
+			tail := w.latest.tail
+			background(polled, func() outcome { return w.poll(ctx, tail) })
 		case result := <-polled:
 			if ctx.Err() == nil {
 				w.apply(result(), time.Now())
 				next = time.After(time.Until(w.latest.asked.Add(w.cfg.watch)))
 			}
-		case key := <-w.screen.keys:
-			if key == 'q' || key == 'Q' || key == ctrlC {
-				return nil
-			}
+		case <-w.screen.quit:
+			return nil
 		case <-w.screen.resized:
 		case <-redraw:
 		case <-ctx.Done():
@@ -101,29 +92,22 @@ func (w *watcher) run(ctx context.Context) error {
 	}
 }
 
-// ctrlC is the byte that Ctrl-C sends in raw mode.
-const ctrlC = 3
-
-// poll asks the agents once, for the status and for the events after tail.
-func (w *watcher) poll(ctx context.Context, tail eventTail) pollResult {
+// poll asks the agents once, for the status and for the events after tail. It ignores errors about events, because old
+// agents, such as release d12ac39, don't serve them.
+func (w *watcher) poll(ctx context.Context, tail eventTail) outcome {
 	o := checkOnce(ctx, w.agents, w.cfg, time.Now())
-	if o.agent != "" {
-		tail = w.follow(ctx, tail, o.agent)
+	if o.agent == "" {
+		o.tail = tail
+		return o
 	}
-	return pollResult{o, tail}
-}
-
-// follow returns tail updated with the agent's new events. It ignores errors, because old agents, such as release
-// d12ac39, don't serve events.
-func (w *watcher) follow(ctx context.Context, tail eventTail, agent string) eventTail {
-	if tail.agent != agent {
-		tail = eventTail{agent: agent}
+	if tail.agent != o.agent {
+		tail = eventTail{agent: o.agent}
 	}
 	ctx, cancel := context.WithTimeout(ctx, w.cfg.timeout)
 	defer cancel()
 	last := slices.Clone(tail.events)
 	for range maxEventPages {
-		set, err := w.agents.Events(ctx, agent, awa.EventQuery{After: tail.after, Since: time.Now().Add(-recentEvents)})
+		set, err := w.agents.Events(ctx, o.agent, awa.EventQuery{After: tail.after, Since: o.asked.Add(-recentEvents)})
 		if err != nil || set.Through <= tail.after {
 			break
 		}
@@ -132,23 +116,22 @@ func (w *watcher) follow(ctx context.Context, tail eventTail, agent string) even
 		last = last[max(0, len(last)-maxEvents):]
 	}
 	slices.SortStableFunc(last, func(a, b awa.Event) int { return a.At.Compare(b.At) })
-	tail.events = last
-	return tail
+	o.tail = eventTail{o.agent, tail.after, last}
+	return o
 }
 
-// apply stores u and records which nodes changed status.
-func (w *watcher) apply(u pollResult, now time.Time) {
-	w.latest, w.tail = u.outcome, u.tail
-	if u.outcome.result.Counts.All() == 0 {
+// apply stores o and records which nodes changed status.
+func (w *watcher) apply(o outcome, now time.Time) {
+	if w.latest = o; o.result.Counts.All() == 0 {
 		return
 	}
 	before := statuses(w.nodes.result)
-	for id, status := range statuses(u.outcome.result) {
+	for id, status := range statuses(o.result) {
 		if len(before) > 0 && status != before[id] {
 			w.changed[id] = now
 		}
 	}
-	w.nodes = u.outcome
+	w.nodes = o
 }
 
 // statuses returns the status of each node, by id.
@@ -164,7 +147,7 @@ func statuses(r report.Result) map[uint64]string {
 func (w *watcher) frame(now time.Time) []string {
 	columns, lines, _ := sizeOf(w.screen.out)
 	o := w.cfg.options
-	o.Color, o.Width, o.Changed = w.cfg.color.on(true), columns, map[uint64]bool{}
+	o.Color, o.Width, o.Changed = useColor(w.cfg.color, true), columns, map[uint64]bool{}
 	var top, middle, bottom []string
 	add := func(part *[]string, line string) { *part = append(*part, report.Cut(line, columns)) }
 	switch r := w.latest.result; {
@@ -178,17 +161,13 @@ func (w *watcher) frame(now time.Time) []string {
 			add(&top, "the last answer:")
 		}
 	}
-	for _, e := range w.tail.events {
+	for _, e := range w.latest.tail.events {
 		add(&bottom, e.At.Local().Format(time.TimeOnly)+" "+report.EventText(e))
 	}
 	add(&bottom, fmt.Sprintf("%s, every %v, q quits", now.Format(time.TimeOnly), w.cfg.watch))
 	o.Lines = max(1, lines-len(top)-len(bottom))
 	for id, at := range w.changed {
-		if now.Sub(at) < markFor {
-			o.Changed[id] = true
-		} else {
-			delete(w.changed, id)
-		}
+		o.Changed[id] = now.Sub(at) < markFor
 	}
 	if w.nodes.result.Counts.All() > 0 {
 		var b bytes.Buffer
