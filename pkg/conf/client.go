@@ -19,7 +19,7 @@ import (
 
 // Client lists the agents that a program asks, and its key file.
 type Client struct {
-	Agents  []string // HOST[:PORT] each, at least one
+	Agents  []string // for ParseAgents, at least one
 	Local   bool     // Agents is the local agent, at the address from its configuration
 	KeyFile *string  // nil if none is named; "" means no key
 	// AgentKeyFile is the key file of this machine's agent.
@@ -67,13 +67,9 @@ func (c *Client) read(path string) error {
 		value := fields[key]
 		switch key {
 		case "agents":
-			c.Agents, c.Local = nil, false
-			var one string
-			if json.Unmarshal(value, &one) == nil && one != "" { // comma-separated, like join
-				for agent := range strings.SplitSeq(one, ",") {
-					c.Agents = append(c.Agents, strings.TrimSpace(agent))
-				}
-			} else if json.Unmarshal(value, &c.Agents) != nil || len(c.Agents) == 0 {
+			c.Agents, c.Local = []string{""}, false
+			isText := json.Unmarshal(value, &c.Agents[0]) == nil && c.Agents[0] != "" // comma-separated, like join
+			if !isText && (json.Unmarshal(value, &c.Agents) != nil || len(c.Agents) == 0) {
 				return fmt.Errorf("%s: agents must be a string or an array of strings, such as "+
 					"[\"web1\", \"web2:25483\"], not %s", path, value)
 			}

@@ -72,7 +72,7 @@ func TestFindClient(t *testing.T) {
 			clientExample},
 		"an unknown key in it": {check: `{"agent": ["a"]}`,
 			fault: `FILE: "agent" is not a key of this file: use agents and key_file`},
-		"agents as a string": {check: `{"agents": "a, b:7"}`, want: Client{Agents: []string{"a", "b:7"}}},
+		"agents as a string": {check: `{"agents": "a, b:7"}`, want: Client{Agents: []string{"a, b:7"}}},
 		"agents of a wrong type": {check: `{"agents": 7}`,
 			fault: `FILE: agents must be a string or an array of strings, such as ["web1", "web2:25483"], not 7`},
 		"no agent": {check: `{"agents": []}`,
