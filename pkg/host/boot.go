@@ -5,9 +5,9 @@ package host
 
 import (
 	"bytes"
+	"cmp"
 	"net"
 	"os"
-	"strconv"
 	"strings"
 	"time"
 )
@@ -24,48 +24,30 @@ const bootDigits = 16
 // ReadBoot reads the boot id and boot time from /proc. A nonempty boot overrides the kernel's id. A container counts as
 // its own server if it has its own boot id or uptime, or if its first process is visible.
 func ReadBoot(now time.Time, boot string) Boot {
-	if b, err := os.ReadFile("/proc/sys/kernel/random/boot_id"); err == nil && boot == "" {
-		boot = string(bytes.TrimSpace(b))
+	read := func(name string) string {
+		b, _ := os.ReadFile("/proc/" + name) // Linux only, and 1/stat may be hidden from users other than root
+		return strings.TrimSpace(string(b))
 	}
-	boot = strings.ReplaceAll(boot, "-", "")
-	m := Boot{ID: boot[:min(len(boot), bootDigits)]}
-	b, err := os.ReadFile("/proc/uptime")
-	if err != nil {
-		return m
+	boot = strings.ReplaceAll(cmp.Or(boot, read("sys/kernel/random/boot_id")), "-", "")
+	return Boot{ID: boot[:min(len(boot), bootDigits)], At: bootTime(now, read("uptime"), read("1/stat"))}
+}
+
+// bootTime returns when the first process started, or otherwise the kernel, or the zero time. uptime starts with the
+// kernel's age in seconds (proc_uptime(5)). Field 22 of stat is that age when the process started, in hundredths of a
+// second (proc_pid_stat(5)).
+func bootTime(now time.Time, uptime, stat string) time.Time {
+	seconds, _, _ := strings.Cut(uptime, " ")
+	up, err := time.ParseDuration(seconds + "s")
+	if err != nil || up < 0 {
+		return time.Time{}
 	}
-	up, ok := parseUptime(string(b))
-	if !ok {
-		return m
-	}
-	m.At = now.Add(-up)
-	if b, err := os.ReadFile("/proc/1/stat"); err == nil { // may be hidden from users other than root
-		if first, ok := parseStart(string(b)); ok && first < up {
-			m.At = now.Add(first - up)
+	fields := strings.Fields(stat[strings.LastIndexByte(stat, ')')+1:]) // the process name can contain any character
+	if len(fields) >= 20 {
+		if first, err := time.ParseDuration(fields[19] + "0ms"); err == nil && first < up {
+			up -= first
 		}
 	}
-	return m
-}
-
-// parseUptime reads /proc/uptime (proc_uptime(5)): seconds since the start.
-func parseUptime(s string) (time.Duration, bool) {
-	first, _, _ := strings.Cut(s, " ")
-	return parseSeconds(first)
-}
-
-// parseStart parses a process's start time from its stat file (proc_pid_stat(5)): field 22, in hundredths of a second
-// since boot.
-func parseStart(s string) (time.Duration, bool) {
-	fields := strings.Fields(s[strings.LastIndexByte(s, ')')+1:]) // the process name can contain any character
-	if len(fields) < 20 {
-		return 0, false
-	}
-	return parseSeconds(fields[19] + "e-2")
-}
-
-func parseSeconds(s string) (time.Duration, bool) {
-	f, err := strconv.ParseFloat(s, 64)
-	const most = 1e9 // some thirty years
-	return time.Duration(f * float64(time.Second)), err == nil && f >= 0 && f < most
+	return now.Add(-up)
 }
 
 // UnixAt returns t in Unix seconds on a clock that currently shows now, or 0 for the zero time. It measures t's age

@@ -6,29 +6,27 @@ import (
 	"time"
 )
 
-func TestParseStart(t *testing.T) {
+func TestBootTime(t *testing.T) {
 	t.Parallel()
-	stat := "1 (a) b (c) S 0 1 1 0 -1 4194560 15 0 0 0 1 2 3 4 20 0 1 0 12345 170 2 3"
-	if d, ok := parseStart(stat); !ok || d != 123450*time.Millisecond {
-		t.Errorf("it was started at %v, %v", d, ok)
-	}
-	for _, bad := range []string{"", "1 (init) S 0", stat[:40], strings.Replace(stat, "12345", "x", 1)} {
-		if d, ok := parseStart(bad); ok {
-			t.Errorf("%q was read as %v", bad, d)
-		}
-	}
-}
-
-func TestParseUptime(t *testing.T) {
-	t.Parallel()
-	for text, want := range map[string]time.Duration{"12.50 3.10\n": 12500 * time.Millisecond, "0.00 0.00": 0} {
-		if d, ok := parseUptime(text); !ok || d != want {
-			t.Errorf("%q is %v, %v", text, d, ok)
+	now := time.Now()
+	const stat = "1 (a) b (c) S 0 1 1 0 -1 4194560 15 0 0 0 1 2 3 4 20 0 1 0 12345 170 2 3"
+	for _, test := range []struct {
+		uptime, stat string
+		age          time.Duration
+	}{
+		{"200.50 3.10", stat, 77050 * time.Millisecond},
+		{"12.50 3.10", stat, 12500 * time.Millisecond}, // a container's own uptime
+		{"200.00 3.10", "", 200 * time.Second},
+		{"200.00 3.10", stat[:40], 200 * time.Second},
+		{"200.00 3.10", strings.Replace(stat, "12345", "x", 1), 200 * time.Second},
+	} {
+		if age := now.Sub(bootTime(now, test.uptime, test.stat)); age != test.age {
+			t.Errorf("%+v: it booted %v ago", test, age)
 		}
 	}
 	for _, bad := range []string{"", "-1 2", "NaN 1", "1e300 1"} {
-		if d, ok := parseUptime(bad); ok {
-			t.Errorf("%q was read as %v", bad, d)
+		if at := bootTime(now, bad, stat); !at.IsZero() {
+			t.Errorf("%q was read as %v", bad, at)
 		}
 	}
 }
