@@ -116,29 +116,18 @@ func Find(name string) (path string, found bool) {
 func killGroup(group int, mark string) {
 	for range 10 { // repeat, because a process may fork before it is killed
 		found := syscall.Kill(-group, syscall.SIGKILL) == nil
-		for _, pid := range marked(mark) {
-			found = syscall.Kill(pid, syscall.SIGKILL) == nil || found
+		all, _ := filepath.Glob("/proc/[0-9]*/environ")
+		for _, path := range all {
+			pid, notProcess := strconv.Atoi(filepath.Base(filepath.Dir(path)))
+			b, _ := os.ReadFile(path) // fails for other users' processes
+			if notProcess == nil && bytes.Contains(b, []byte(mark)) && syscall.Kill(pid, syscall.SIGKILL) == nil {
+				found = true
+			}
 		}
 		if !found {
 			return
 		}
 	}
-}
-
-// marked returns the visible processes that have mark in their environment.
-func marked(mark string) []int {
-	all, _ := filepath.Glob("/proc/[0-9]*/environ")
-	var pids []int
-	for _, path := range all {
-		b, err := os.ReadFile(path) // fails for other users' processes
-		if err != nil || !bytes.Contains(b, []byte(mark)) {
-			continue
-		}
-		if pid, err := strconv.Atoi(strings.Split(path, "/")[2]); err == nil {
-			pids = append(pids, pid)
-		}
-	}
-	return pids
 }
 
 // output collects a program's output.
