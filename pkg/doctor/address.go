@@ -67,7 +67,7 @@ func (e *exam) notReached(ctx context.Context, by []awa.Node, v awa.NodeStatus) 
 	}
 	return Fault(cannot+node.Addr()+", and its agent runs: a firewall blocks the port",
 		"Open TCP port "+node.Port.String()+" here, and in firewalls on the way",
-		letIn(node.Port, at != nil && at.To4() == nil)...)
+		letIn(node.Port, at != nil && at.To4() == nil))
 }
 
 // addressFor returns the source address that this server uses to reach n.

@@ -32,13 +32,12 @@ func (e *exam) lookAtKey(ctx context.Context) []Finding {
 	}
 	file, name := command.Quote(e.KeyFile), e.User.Name
 	info, err := os.Stat(e.KeyFile)
-	if errors.Is(err, fs.ErrNotExist) {
+	switch {
+	case errors.Is(err, fs.ErrNotExist):
 		return e.copyKey("There is no key file " + e.KeyFile)
-	}
-	if errors.Is(err, fs.ErrPermission) { // this user can't enter its directory
+	case errors.Is(err, fs.ErrPermission): // this user can't enter its directory
 		return nil
-	}
-	if err != nil {
+	case err != nil:
 		return Fault("The key file can't be read: "+err.Error(), "Look at its disk", "dmesg | tail -n 20")
 	}
 	mode := info.Mode().Perm()
@@ -163,43 +162,25 @@ func (e *exam) lookAtDisk() []Finding {
 			"Delete files that you don't need. The agent then recovers. This lists the directories with the most",
 			"du -x --inodes "+mount+" | sort -n | tail -n 20")
 	}
-	if strange := e.strangeFile(); strange != "" {
-		return e.then("restart", Fault(strange+" belongs to another user than its directory, so the agent can't use it",
+	// Root may have run an agent by hand in another user's directory.
+	path := filepath.Join(e.DataDir, "awa.db")
+	if file, folder := statOf(path), statOf(e.DataDir); exists(path) && folder.Uid != 0 && file.Uid != folder.Uid {
+		return e.then("restart", Fault(path+" belongs to another user than its directory, so the agent can't use it",
 			"Give all files of the agent to its user", "chown -R "+command.Quote(e.User.Name)+": "+command.Quote(e.DataDir)))
 	}
 	return Fine(e.DataDir + " has " + size(free) + " of free space")
 }
 
-// strangeFile returns the path of awa.db if its owner differs from the data directory's, and otherwise "". That happens
-// when root runs an agent by hand in another user's directory.
-func (e *exam) strangeFile() string {
-	path := filepath.Join(e.DataDir, "awa.db")
-	file, err := os.Stat(path)
-	folder, err2 := os.Stat(e.DataDir)
-	if err != nil || err2 != nil {
-		return ""
-	}
-	owner := folder.Sys().(*syscall.Stat_t).Uid
-	if owner == 0 || file.Sys().(*syscall.Stat_t).Uid == owner {
-		return ""
-	}
-	return path
+// statOf returns the status of a file, or zeros if it can't be read.
+func statOf(path string) (stat syscall.Stat_t) {
+	syscall.Stat(path, &stat)
+	return stat
 }
 
 // mountOf returns the mount point of dir's file system.
 func mountOf(dir string) string {
-	device := func(path string) uint64 {
-		info, err := os.Stat(path)
-		if err != nil {
-			return 0
-		}
-		return uint64(info.Sys().(*syscall.Stat_t).Dev)
-	}
-	dir, err := filepath.Abs(dir)
-	if err != nil {
-		return dir
-	}
-	for on := device(dir); dir != "/" && device(filepath.Dir(dir)) == on; {
+	dir, _ = filepath.Abs(dir) // Statfs has found it, so the working directory exists
+	for dir != filepath.Dir(dir) && statOf(filepath.Dir(dir)).Dev == statOf(dir).Dev {
 		dir = filepath.Dir(dir)
 	}
 	return dir

@@ -85,23 +85,18 @@ func (s Server) Set(key, value string) string {
 // Edit returns the command that opens the configuration at a key.
 func (s Server) Edit(key string) string { return "vi +/" + key + " " + command.Quote(s.ConfigFile) }
 
-// letIn returns the commands that open a port in the firewall of this server.
-func letIn(port awa.Port, v6 bool) []string {
+// letIn returns the command that opens a port in the firewall of this server.
+func letIn(port awa.Port, v6 bool) string {
+	ufw, _ := awa.ReadFile("/etc/ufw/ufw.conf", 64<<10, nil) // Ubuntu's firewall; missing on most servers
 	switch {
 	case exists("/run/firewalld"):
-		return []string{fmt.Sprintf("firewall-cmd --permanent --add-port=%s/tcp && firewall-cmd --reload", port)}
-	case isUFW():
-		return []string{fmt.Sprintf("ufw allow %s/tcp", port)}
+		return fmt.Sprintf("firewall-cmd --permanent --add-port=%s/tcp && firewall-cmd --reload", port)
+	case regexp.MustCompile(`(?m)^ENABLED=yes`).Match(ufw):
+		return fmt.Sprintf("ufw allow %s/tcp", port)
 	case exists("/usr/sbin/nft") && !exists("/usr/sbin/iptables"):
-		return []string{fmt.Sprintf("nft insert rule inet filter input tcp dport %s accept", port)}
+		return fmt.Sprintf("nft insert rule inet filter input tcp dport %s accept", port)
 	case v6:
-		return []string{fmt.Sprintf("ip6tables -I INPUT -p tcp --dport %s -j ACCEPT", port)}
+		return fmt.Sprintf("ip6tables -I INPUT -p tcp --dport %s -j ACCEPT", port)
 	}
-	return []string{fmt.Sprintf("iptables -I INPUT -p tcp --dport %s -j ACCEPT", port)}
-}
-
-// isUFW reports whether Ubuntu's firewall is on.
-func isUFW() bool {
-	text, _ := awa.ReadFile("/etc/ufw/ufw.conf", 64<<10, nil) // missing on most servers
-	return regexp.MustCompile(`(?m)^ENABLED=yes`).Match(text)
+	return fmt.Sprintf("iptables -I INPUT -p tcp --dport %s -j ACCEPT", port)
 }
