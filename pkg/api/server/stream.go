@@ -18,6 +18,7 @@ const (
 	pageBytes  = 16 << 10
 	nodeBytes  = 1 << 10  // the approximate size of one node in a result
 	sendBuffer = 64 << 10 // the kernel's, which doubles it; by default it grows to 4 MiB
+	minRate    = 16 << 10 // the slowest reading allowed, per second
 )
 
 // array is a JSON answer that is an array or ends with one.
@@ -121,16 +122,24 @@ func (s *Server) send(ctx *fasthttp.RequestCtx, body io.Reader, size int, pins r
 	if tcp, ok := c.Conn.(interface{ SetWriteBuffer(int) error }); ok {
 		tcp.SetWriteBuffer(sendBuffer) // a failure leaves the system's own bound
 	}
-	ctx.Response.SetBodyStream(io.TeeReader(body, progress{ctx.Conn(), s.http.WriteTimeout}), size)
+	ctx.Response.SetBodyStream(&paced{Reader: body, conn: ctx.Conn(), stall: s.http.WriteTimeout}, size)
 }
 
-// progress renews the write deadline for each piece of a body. A slow client is harmless: the guard limits its cost.
-type progress struct {
+// paced is a body whose client may fall behind minRate by stall at most.
+type paced struct {
+	io.Reader
 	conn  net.Conn
 	stall time.Duration
+	due   time.Time // when a client at minRate has read everything so far
 }
 
-// Write moves the deadline.
-func (p progress) Write(piece []byte) (int, error) {
-	return len(piece), p.conn.SetWriteDeadline(time.Now().Add(p.stall))
+// Read sets the deadline for writing what it returns.
+func (p *paced) Read(b []byte) (int, error) {
+	n, err := p.Reader.Read(b)
+	if now := time.Now(); p.due.IsZero() || p.due.After(now) { // reading ahead earns no credit
+		p.due = now
+	}
+	p.due = p.due.Add(time.Duration(n) * time.Second / minRate)
+	p.conn.SetWriteDeadline(p.due.Add(p.stall))
+	return n, err
 }

@@ -137,28 +137,39 @@ func TestLongAnswers_firstPage(t *testing.T) {
 	}
 }
 
-// A client is given up when it has read nothing for the stall time, and not while it reads.
-func TestProgress(t *testing.T) {
-	const stall, pieces = 30 * time.Second, 10
-	for pause, want := range map[time.Duration]time.Duration{stall / 2: pieces * stall / 2, time.Hour: stall} {
+// A client is given up when it has fallen behind minRate by the stall time, whatever it has read before.
+func TestPaced(t *testing.T) {
+	const stall, piece = 30 * time.Second, minRate // a piece is due each second
+	for name, c := range map[string]struct {
+		fast  int           // pieces that are read at once
+		pause time.Duration // before each further piece
+		want  time.Duration // when the answer ends
+	}{
+		"one that reads nothing":   {0, time.Hour, stall + time.Second},
+		"a fast reader that stops": {90, time.Hour, stall + time.Second},
+		"a slow and steady one":    {0, time.Second, 100 * time.Second},
+		"one that is too slow":     {0, 4500 * time.Millisecond, 39 * time.Second},
+	} {
 		synctest.Test(t, func(t *testing.T) {
 			near, far := net.Pipe()
 			defer near.Close()
 			go func() {
-				for {
-					select {
-					case <-time.After(pause):
-						far.Read(make([]byte, 1))
-					case <-t.Context().Done():
-						return
+				for i := 0; ; i++ {
+					if i >= c.fast {
+						select {
+						case <-time.After(c.pause):
+						case <-t.Context().Done():
+							return
+						}
 					}
+					io.CopyN(io.Discard, far, piece)
 				}
 			}()
 			began := time.Now()
-			body := io.TeeReader(strings.NewReader(strings.Repeat("x", pieces)), progress{near, stall})
-			io.CopyBuffer(near, body, make([]byte, 1))
-			if took := time.Since(began); took != want {
-				t.Errorf("with pauses of %v it ends after %v, want %v", pause, took, want)
+			body := &paced{Reader: strings.NewReader(strings.Repeat("x", 100*piece)), conn: near, stall: stall}
+			io.CopyBuffer(near, body, make([]byte, piece))
+			if took := time.Since(began); took != c.want {
+				t.Errorf("%s: it ends after %v, want %v", name, took, c.want)
 			}
 		})
 	}
