@@ -134,7 +134,7 @@ func (h *handler) serve(ctx *fasthttp.RequestCtx) error {
 	}
 	if r.from.UID != "" {
 		r.from.IP = ctx.RemoteIP().String()
-		defer h.agent.Heard(r.from) // after serving, because a push may catch this agent up
+		h.agent.Heard(r.from) // before serving, because a push waits for the sync that this starts
 	} else if call.needs == anAgent {
 		return badInput("%s is for agents among themselves: the header %s is missing", call.path, wire.HeaderUID)
 	}

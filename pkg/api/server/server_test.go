@@ -126,12 +126,12 @@ func drip(ctx context.Context, w io.Writer, text string, pause time.Duration) {
 	}
 }
 
-// Otherwise every push would make the agent ask for what it is just being given.
-func TestServer_tells_of_the_caller_after_its_push(t *testing.T) {
+// A push waits until the agent has fetched the change, which it does when it hears that the caller is ahead.
+func TestServer_tells_of_the_caller_before_its_push(t *testing.T) {
 	agent := newFake(t)
 	addr, _ := serve(t, agent, nil)
-	if r := talk(t, addr, post("/push", pushNext, ourAgent)); agent.Self().State != 3 || agent.heardAt != 3 {
-		t.Errorf("it held state %d, not the pushed 3: %s", agent.heardAt, r)
+	if r := talk(t, addr, post("/push", pushNext, ourAgent)); agent.Self().State != 3 || agent.heardAt != 2 {
+		t.Errorf("it heard of the caller at state %d: %s", agent.heardAt, r)
 	}
 }
 
