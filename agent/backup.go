@@ -6,7 +6,7 @@ import (
 
 	"are-we-alive/pkg/api"
 	"are-we-alive/pkg/awa"
-	"are-we-alive/pkg/store"
+	"are-we-alive/pkg/backup"
 )
 
 // backupCmd is awa-agent backup.
@@ -52,9 +52,9 @@ func (c *backupCmd) Run(ctx context.Context, std streams) error {
 	}
 	says, to := std.out, c.File
 	if c.File == standard {
-		says, to, err = std.err, "standard output", store.StreamBackup(std.out, of, next)
+		says, to, err = std.err, "standard output", backup.Stream(std.out, of, next)
 	} else {
-		err = store.CreateBackup(c.File, of, next)
+		err = backup.Create(c.File, of, next)
 	}
 	if err != nil {
 		return err

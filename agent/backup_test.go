@@ -19,7 +19,7 @@ import (
 	"are-we-alive/pkg/api/server"
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/awatest/testaid"
-	"are-we-alive/pkg/store"
+	"are-we-alive/pkg/backup"
 	"are-we-alive/pkg/trust"
 )
 
@@ -78,7 +78,7 @@ func TestBackup(t *testing.T) {
 			if code := run(t.Context(), []string{"backup", file, "--agent", addr}, nil, out, errs); code != 0 {
 				t.Fatalf("%d %s%s", code, out, errs)
 			}
-			set, err := store.ReadBackup(file)
+			set, err := backup.Read(file)
 			if err != nil || set.State < uint64(n) || set.State != uint64(len(set.Changes)) {
 				t.Errorf("%v: %d changes of state %d", err, len(set.Changes), set.State)
 			}

@@ -13,13 +13,13 @@ import (
 	"time"
 
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/backup"
 	"are-we-alive/pkg/command"
-	"are-we-alive/pkg/store"
 )
 
 // redo prints the commands that repeat the changes in a file. An agent saves changes there that only it had.
 func (c *changesCmd) redo(ctx context.Context, std streams) error {
-	saved, err := store.ReadSaved(c.File)
+	saved, err := backup.ReadSaved(c.File)
 	if errors.Is(err, fs.ErrPermission) {
 		err = fmt.Errorf("%w: run the command with sudo", err)
 	}

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"fmt"
 	"log/slog"
 	"strings"
 	"testing"
@@ -10,15 +9,12 @@ import (
 	"are-we-alive/pkg/api/server"
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/awatest/testaid"
-	"are-we-alive/pkg/store"
+	"are-we-alive/pkg/backup"
 )
 
 // TestChanges_file has an agent save changes that the cluster lacks, and prints how to make them again.
 func TestChanges_file(t *testing.T) {
 	dir := t.TempDir()
-	st, err := store.Open(dir + "/awa.db")
-	testaid.NoError(t, err)
-	defer st.Close()
 	agent := &growing{}
 	agent.grow(3)
 	history := awa.History{Epoch: 1, ID: "5f3a0c21b7e94d10"}
@@ -40,13 +36,11 @@ func TestChanges_file(t *testing.T) {
 		id := uint64(len(changes)) + 1
 		changes = append(changes, awa.Change{ID: id, Action: awa.Action(c.action), Data: "{" + c.data + "}"})
 	}
-	set := awa.ChangeSet{Cluster: "c", History: history, State: uint64(len(changes)), Changes: changes}
-	testaid.NoError(t, st.Init(set))
-	file, err := st.SetAside(2, "a test", time.Now())
+	set := awa.ChangeSet{Cluster: "c", History: history, State: uint64(len(changes)), Changes: changes[2:]}
+	file, err := backup.SetAside(t.TempDir(), set, awa.Position{State: 2}, "a test", time.Now())
 	testaid.NoError(t, err)
-	want := fmt.Sprintf("saved 6 changes that only it had (of db1, n9, node 2 and 1 more): sudo awa-agent changes "+
-		"--file %s shows how to repeat them. Then run sudo rm %[1]s", file)
-	if got := st.HasSetAside(); got != want {
+	const want = "6 changes that only it had (of db1, n9, node 2 and 1 more)"
+	if got := backup.Describe(file, nil); got != want {
 		t.Errorf("got  %s\nwant %s", got, want)
 	}
 	addr := testaid.Serve(t, server.NewServer(server.Config{Agent: agent, Log: slog.New(slog.DiscardHandler)}))

@@ -9,8 +9,8 @@ import (
 	"strings"
 
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/backup"
 	"are-we-alive/pkg/recovery"
-	"are-we-alive/pkg/store"
 )
 
 // restoreCmd is awa-agent restore.
@@ -60,7 +60,7 @@ func (c *restoreCmd) Run(ctx context.Context, std streams) error {
 // readBackup reads a backup from file, or from stdin if file is "-".
 func readBackup(file string, stdin io.Reader) (awa.ChangeSet, error) {
 	if file == standard {
-		return store.ReadBackupFrom(stdin, "standard input")
+		return backup.ReadFrom(stdin, "standard input")
 	}
-	return store.ReadBackup(file)
+	return backup.Read(file)
 }

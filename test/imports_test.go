@@ -25,10 +25,11 @@ var allowed = map[string][]string{
 	"pkg/ratelog":           {},
 	"pkg/consensus":         {"pkg/awa", "pkg/health", "pkg/backoff", "pkg/ratelog"},
 	"pkg/store":             {"pkg/awa"},
+	"pkg/backup":            {"pkg/awa"},
 	"pkg/api":               {"pkg/awa", "pkg/api/internal/wire"},
 	"pkg/api/internal/wire": {"pkg/awa"},
 	"pkg/api/server":        {"pkg/awa", "pkg/api/internal/wire", "pkg/ratelog"},
-	"pkg/replica":           {"pkg/awa", "pkg/health", "pkg/backoff", "pkg/consensus"},
+	"pkg/replica":           {"pkg/awa", "pkg/health", "pkg/backoff", "pkg/backup", "pkg/consensus"},
 	"pkg/watch":             {"pkg/awa", "pkg/health"},
 	"pkg/report":            {"pkg/awa", "pkg/health"},
 	"pkg/web/metrics":       {"pkg/awa", "pkg/health"},
@@ -48,7 +49,8 @@ var allowed = map[string][]string{
 	"pkg/recovery": {"pkg/awa", "pkg/consensus", "pkg/health", "pkg/store", "pkg/trust"},
 	"pkg/doctor":   {"pkg/awa", "pkg/checks", "pkg/command", "pkg/events", "pkg/health", "pkg/trust"},
 	"agent": {"pkg/awa", "pkg/store", "pkg/api", "pkg/backoff", "pkg/conf", "pkg/daemon", "pkg/doctor", "pkg/host",
-		"pkg/events", "pkg/checks", "pkg/command", "pkg/health", "pkg/inventory", "pkg/notify", "pkg/recovery", "pkg/trust"},
+		"pkg/events", "pkg/checks", "pkg/command", "pkg/health", "pkg/inventory", "pkg/notify", "pkg/recovery", "pkg/trust",
+		"pkg/backup"},
 	"check":            {"pkg/awa", "pkg/api", "pkg/conf", "pkg/report", "pkg/trust"},
 	"packaging/manual": {}, // imported by tests alone
 }
@@ -72,7 +74,7 @@ var owner = map[string][]string{
 	"go.etcd.io/bbolt":                       {"pkg/store"},
 	"golang.org/x/sync":                      {"pkg/api", "pkg/consensus", "pkg/replica", "pkg/daemon", "pkg/watch"},
 	"golang.org/x/term":                      {"agent", "check"},
-	"golang.org/x/text":                      {"pkg/inventory", "pkg/report", "pkg/store"},
+	"golang.org/x/text":                      {"pkg/inventory", "pkg/report", "pkg/backup"},
 	"go.yaml.in/yaml/v3":                     {"pkg/inventory"},
 }
 

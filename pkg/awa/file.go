@@ -1,11 +1,13 @@
 package awa
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
 	"io/fs"
 	"os"
+	"path/filepath"
 	"syscall"
 )
 
@@ -120,4 +122,39 @@ func SyncFolder(folder *os.File) error {
 		return nil
 	}
 	return fmt.Errorf("sync the directory: %w", err)
+}
+
+// CreateFile makes a file with mode 0600, which fill writes. The file gets its name only when it is
+// complete and on disk. If the name is taken, the error is fs.ErrExist.
+func CreateFile(path string, fill func(*os.File) error) error {
+	// Keep the directory open, so that a concurrent change of its path has no effect.
+	folder, err := os.OpenRoot(filepath.Dir(path))
+	if err != nil {
+		return err
+	}
+	defer folder.Close()
+	name, temp := filepath.Base(path), ".awa-new-"+NewUID()
+	f, err := folder.OpenFile(temp, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
+	if err != nil {
+		return &fs.PathError{Op: "open", Path: path, Err: errors.Unwrap(err)} // err has the temporary name
+	}
+	defer folder.Remove(temp) // after Link, the file keeps its final name
+	if err := errors.Join(fill(f), f.Sync(), f.Close()); err != nil {
+		return err
+	}
+	// A link, unlike a rename, never replaces a file. But a USB stick may have no hard links.
+	if err := folder.Link(temp, name); err != nil {
+		if _, err := folder.Lstat(name); !errors.Is(err, fs.ErrNotExist) {
+			return cmp.Or(err, fs.ErrExist)
+		}
+		if err := folder.Rename(temp, name); err != nil {
+			return err
+		}
+	}
+	dir, err := folder.Open(".")
+	if err != nil {
+		return err
+	}
+	defer dir.Close()
+	return SyncFolder(dir)
 }

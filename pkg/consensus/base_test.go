@@ -126,7 +126,7 @@ func TestUpgrade(t *testing.T) {
 			d := newReleased(t, test.head)
 			testaid.NoError(t, test.change(d))
 			for range 2 {
-				testaid.NoError(t, errors.Join(Upgrade(d, d.dir), prepare(d, quiet)))
+				testaid.NoError(t, errors.Join(Upgrade(d, filepath.Dir(d.dir)), prepare(d, quiet)))
 			}
 			b, end, err := logEnd(d)
 			m := d.Meta()
@@ -146,9 +146,10 @@ func TestUpgrade(t *testing.T) {
 
 // A former voter of a release still knows which votes it must not give.
 func TestUpgrade_retired(t *testing.T) {
-	d := released{testlist.New(t, nil), t, t.TempDir()}
+	d := released{testlist.New(t, nil), t, filepath.Join(t.TempDir(), "raft")}
+	testaid.NoError(t, os.Mkdir(d.dir, 0o700))
 	testaid.NoError(t, errors.Join(d.SetStable("awa.floor", append(bigEndian(3), bigEndian(8)...)),
-		d.SetStable("awa.retired", []byte(`{"index":9,"uids":["a"]}`)), Upgrade(d, d.dir), prepare(d, quiet)))
+		d.SetStable("awa.retired", []byte(`{"index":9,"uids":["a"]}`)), Upgrade(d, filepath.Dir(d.dir)), prepare(d, quiet)))
 	if b, _, err := logEnd(d); b.Dropped != (place{3, 8}) || !reflect.DeepEqual(d.Meta().Voters, d.set(9, "a")) || err != nil {
 		t.Errorf("it has %+v and %+v (%v)", b, d.Meta().Voters, err)
 	}
@@ -158,7 +159,7 @@ func TestUpgrade_retired(t *testing.T) {
 func TestUpgrade_fails(t *testing.T) {
 	d := newReleased(t, snapshotHead{})
 	testaid.NoError(t, os.Mkdir(filepath.Join(d.dir, "snapshots", "permTest"), 0o700)) // raft's test file
-	if err := Upgrade(d, d.dir); err == nil || d.Meta().Index != 6 {
+	if err := Upgrade(d, filepath.Dir(d.dir)); err == nil || d.Meta().Index != 6 {
 		t.Errorf("it ends with %v and %+v", err, d.Meta())
 	}
 }

@@ -15,14 +15,16 @@ import (
 	"are-we-alive/pkg/awa"
 )
 
-// Upgrade converts what d12ac39 and ce9a265 stored of Raft: snapshots in the directory dir, which it
+// Upgrade converts what d12ac39 and ce9a265 stored of Raft: snapshots in dataDir/raft, which it
 // then removes, and keys of their own in the stable store. It does nothing if there is no such
 // directory. Call it before all other functions; it is safe to repeat after a crash.
-func Upgrade(list List, dir string) error {
-	if _, err := os.Stat(dir); errors.Is(err, fs.ErrNotExist) || list.Meta().Cluster == "" {
+func Upgrade(list List, dataDir string) error {
+	m, dir := list.Meta(), filepath.Join(dataDir, "raft")
+	if _, err := os.Stat(dir); errors.Is(err, fs.ErrNotExist) {
 		return nil
+	} else if m.Cluster == "" { // it was left from another list
+		return os.RemoveAll(dir)
 	}
-	m := list.Meta()
 	b, state, err1 := releasedBase(list, dir)
 	floor, _, err2 := list.Stable("awa.floor")       // term and index, 8 bytes each
 	dropping, _, err3 := list.Stable("awa.dropping") // 1 while the log is being dropped
@@ -56,7 +58,7 @@ func Upgrade(list List, dir string) error {
 	if err := errors.Join(os.RemoveAll(dir+".old"), os.Rename(dir, dir+".old")); err != nil { // all of it or nothing
 		return err
 	}
-	parent, err := os.Open(filepath.Dir(dir))
+	parent, err := os.Open(dataDir)
 	if err != nil {
 		return err
 	}

@@ -194,7 +194,7 @@ func (d *Daemon) replicaConfig() replica.Config {
 		contacts[i] = awa.Addr(host, port)
 	}
 	return replica.Config{
-		List: d.store, Peers: d.client, Dir: filepath.Join(d.cfg.DataDir, "raft"), Instance: d.agent.Instance,
+		List: d.store, Peers: d.client, Dir: d.cfg.DataDir, Instance: d.agent.Instance,
 		Node: d.Node(), Seen: d.seen, WhyNoLeader: d.agent.WhyNoLeader, Contacts: contacts, ClusterName: d.cfg.ClusterName,
 		Rejoin: d.cfg.Rejoin, TakeOver: d.cfg.TakeOver, Timing: d.cfg.Timing, Log: d.log,
 	}

@@ -71,7 +71,7 @@ func Recover(ctx context.Context, dataDir string, ask Ping, force bool) (done Re
 			return done, err
 		}
 	}
-	if err := consensus.Upgrade(st, filepath.Join(dataDir, "raft")); err != nil {
+	if err := consensus.Upgrade(st, dataDir); err != nil {
 		return done, err
 	}
 	done.History, err = consensus.Recover(st, max(m.Epoch, found.epoch)+1, true)

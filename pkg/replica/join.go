@@ -5,12 +5,12 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
-	"os"
 	"strings"
 	"time"
 
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/backoff"
+	"are-we-alive/pkg/consensus"
 )
 
 // Tried records why a contact did not send its list.
@@ -59,7 +59,7 @@ func joinFrom(ctx context.Context, cfg Config, addr string, patience time.Durati
 		return awa.NotJoined("")
 	}
 	// The remains of an interrupted bootstrap must not make this agent lead the list that it joins.
-	if err := errors.Join(os.RemoveAll(cfg.Dir), cfg.List.SetPlace(0, 0, awa.VoterSet{})); err != nil {
+	if err := errors.Join(consensus.Upgrade(cfg.List, cfg.Dir), cfg.List.SetPlace(0, 0, awa.VoterSet{})); err != nil {
 		return err
 	}
 	if err := cfg.List.Init(translated(cfg.List, set)); err != nil {

@@ -80,7 +80,7 @@ func (l *lab) start(name, addr, dir string, change func(*Config, *awa.Node), con
 	want := awa.Node{Name: name, Host: host}
 	fmt.Sscan(port, &want.Port)
 	cfg := Config{
-		List: st, Peers: labPeers{a}, Dir: filepath.Join(dir, "raft"), Instance: awa.NewUID(), Seen: a.look, Contacts: contacts,
+		List: st, Peers: labPeers{a}, Dir: dir, Instance: awa.NewUID(), Seen: a.look, Contacts: contacts,
 		WhyNoLeader: a.whyNoLeader, Timing: Timing{Vacate: 2 * time.Minute}, Log: slog.New(slog.NewTextHandler(a.log, nil)),
 	}
 	if change != nil {

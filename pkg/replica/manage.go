@@ -3,8 +3,6 @@ package replica
 import (
 	"context"
 	"time"
-
-	"are-we-alive/pkg/awa"
 )
 
 // manage does the periodic Raft housekeeping until ctx ends. While this agent leads, it also adjusts
@@ -57,10 +55,6 @@ func (r *Replica) tend(ctx context.Context) error {
 	if err := r.takeLostVote(ctx); err != nil {
 		return err
 	}
-	var saved awa.Condition
-	if file := r.list.HasSetAside(); file != "" {
-		saved = awa.Condition{Code: awa.SetAside, Text: r.name(r.uid) + " " + file}
-	}
-	r.set(&r.saved, saved)
+	r.noteSaved()
 	return r.holdOrRelease()
 }

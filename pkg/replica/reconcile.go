@@ -11,6 +11,7 @@ import (
 
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/backoff"
+	"are-we-alive/pkg/backup"
 	"are-we-alive/pkg/health"
 )
 
@@ -167,9 +168,18 @@ func (r *Replica) rebase(ctx context.Context, addr string, to awa.Self, why awa.
 
 // setAside writes the changes after a state to a file, and drops them. Raft must be stopped.
 func (r *Replica) setAside(at uint64, to awa.Self, why string) (err error) {
-	state, path := r.list.State(), ""
+	own, path := ownList(r.list), ""
+	state := own.State
 	if state > at && !r.onlyItself() {
-		if path, err = r.list.SetAside(at, why, time.Now()); err != nil {
+		set := awa.ChangeSet{Cluster: own.cluster, History: own.history, State: state, Digest: own.Digest}
+		digest, _, err := r.list.DigestAt(at)
+		if err == nil {
+			set.Changes, err = r.list.Changes(at, 0)
+		}
+		if err == nil {
+			path, err = backup.SetAside(r.cfg.Dir, set, awa.Position{State: at, Digest: digest}, why, time.Now())
+		}
+		if err != nil {
 			return fmt.Errorf("the conflicting changes can't be saved: %w", err)
 		}
 	}
@@ -183,6 +193,17 @@ func (r *Replica) setAside(at uint64, to awa.Self, why string) (err error) {
 	}
 	r.log.Info("switched to another node list", "why", why, "cluster", to.Cluster, "history", to.History, "state", at)
 	return nil
+}
+
+// noteSaved makes the newest file of setAside a condition, until somebody removes it. It reads each file once.
+func (r *Replica) noteSaved() {
+	path, known := backup.NewestSaved(r.cfg.Dir), r.saved // only this goroutine writes it
+	if path == "" {
+		r.set(&r.saved, awa.Condition{})
+	} else if name := r.name(r.uid); !strings.HasPrefix(known.Text, name+" ") || !strings.HasSuffix(known.Text, path) {
+		r.set(&r.saved, conditionf(awa.SetAside, "%s saved %s: sudo awa-agent changes --file %s shows how to repeat them. "+
+			"Then run sudo rm %[3]s", name, backup.Describe(path, r.list.Nodes()), path))
+	}
 }
 
 // onlyItself reports whether the list's only changes are this agent's own registrations, which are not

@@ -28,10 +28,6 @@ type List interface {
 	Agent(uid string) (awa.Node, bool)
 	// Apply adds changes that other agents sent, skipping those that the list already has.
 	Apply([]awa.Change) error
-	// SetAside writes the changes after a state to a new file.
-	SetAside(after uint64, why string, now time.Time) (path string, err error)
-	// HasSetAside describes the newest such file and what to do with it, or returns "" if there is none.
-	HasSetAside() string
 	// Damaged returns the first file damage that a read has found.
 	Damaged() error
 	// SetEpoch records the highest epoch seen.
@@ -69,7 +65,7 @@ type Seen struct {
 type Config struct {
 	List  List
 	Peers Peers
-	// Dir is the directory in which releases kept Raft's snapshots.
+	// Dir is the data directory, for changes that are set aside.
 	Dir string
 	// Node is this agent's node as configured.
 	Node awa.Node
@@ -135,7 +131,7 @@ type Replica struct {
 	peers        peerTable
 	conflict     awa.Condition // why this agent's list is not the right one
 	unregistered awa.Condition // why this agent is not registered as configured
-	saved        awa.Condition // the file of conflicting changes
+	saved        awa.Condition // the newest file of changes that were set aside
 	// From ledSince to ledUntil this agent has known a leader of its history, ignoring short gaps for
 	// elections. Both begin as the time of New.
 	ledSince, ledUntil time.Time

@@ -255,3 +255,14 @@ func TestOpen_olderKeys(t *testing.T) {
 		})
 	}
 }
+
+// listOf is the list of a cluster after some changes.
+func listOf(n int) awa.ChangeSet {
+	set := awa.ChangeSet{Cluster: "c1", History: testHistory, State: uint64(n)}
+	for i := range uint64(n) {
+		set.Changes = append(set.Changes, awa.Change{ID: i + 1, Action: awa.Create, Index: i + 7, Term: 3, Key: fmt.Sprint("k", i),
+			Data: fmt.Sprintf(`{"id":%d,"name":"n%d","host":"h","port":"1"}`, i+1, i+1)})
+	}
+	set.Digest = awa.DigestOf(set.Cluster, set.Changes)
+	return set
+}

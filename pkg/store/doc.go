@@ -26,6 +26,6 @@
 // # What a crash leaves behind
 //
 // The last transaction is either complete or absent, because bbolt alternates between two meta pages.
-// The checks detect a disk that lost or altered acknowledged writes. A new file (awa.db, a backup,
-// set-aside changes) has a temporary name until it is complete.
+// The checks detect a disk that lost or altered acknowledged writes. A new file has a temporary name
+// until it is complete.
 package store

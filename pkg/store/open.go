@@ -1,7 +1,6 @@
 package store
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -63,7 +62,7 @@ func ReadNodes(path string) ([]awa.Node, error) {
 
 // create makes an empty file with a new uid. If two processes race, the loser uses the winner's file.
 func create(path string) error {
-	err := createFile(path, func(f *os.File) error {
+	err := awa.CreateFile(path, func(f *os.File) error {
 		db, err := openBolt(f.Name(), false)
 		if err != nil {
 			return err
@@ -88,41 +87,6 @@ func create(path string) error {
 			folder, err)
 	}
 	return fmt.Errorf("create %s: %w", path, err)
-}
-
-// createFile makes a file with mode 0600, which fill writes. The file gets its name only when it is
-// complete and on disk. If the name is taken, the error is fs.ErrExist.
-func createFile(path string, fill func(*os.File) error) error {
-	// Keep the directory open, so that a concurrent change of its path has no effect.
-	folder, err := os.OpenRoot(filepath.Dir(path))
-	if err != nil {
-		return err
-	}
-	defer folder.Close()
-	name, temp := filepath.Base(path), ".awa-new-"+awa.NewUID()
-	f, err := folder.OpenFile(temp, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
-	if err != nil {
-		return &fs.PathError{Op: "open", Path: path, Err: errors.Unwrap(err)} // err has the temporary name
-	}
-	defer folder.Remove(temp) // after Link, the file keeps its final name
-	if err := errors.Join(fill(f), f.Sync(), f.Close()); err != nil {
-		return err
-	}
-	// A link, unlike a rename, never replaces a file. But a USB stick may have no hard links.
-	if err := folder.Link(temp, name); err != nil {
-		if _, err := folder.Lstat(name); !errors.Is(err, fs.ErrNotExist) {
-			return cmp.Or(err, fs.ErrExist)
-		}
-		if err := folder.Rename(temp, name); err != nil {
-			return err
-		}
-	}
-	dir, err := folder.Open(".")
-	if err != nil {
-		return err
-	}
-	defer dir.Close()
-	return awa.SyncFolder(dir)
 }
 
 // openFile opens and checks an existing file without writing to it.

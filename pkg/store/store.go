@@ -41,7 +41,6 @@ type Store struct {
 	began   atomic.Pointer[time.Time] // start of the current write, or nil
 	failed  error                     // why all writes now fail
 
-	aside   atomic.Pointer[asideFile]
 	damaged atomic.Pointer[error] // the first damage found since Open
 	reads   atomic.Int64          // bytes of changes that were read since the last release
 }

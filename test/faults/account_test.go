@@ -14,7 +14,7 @@ import (
 
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/awatest/testaid"
-	"are-we-alive/pkg/store"
+	"are-we-alive/pkg/backup"
 	"are-we-alive/test/program"
 )
 
@@ -103,7 +103,7 @@ func (c *chaos) awaitSame() (final awa.ChangeSet) {
 		return nil
 	})
 	for i, a := range c.agents {
-		set, err := store.ReadBackup(c.backup(a))
+		set, err := backup.Read(c.backup(a))
 		testaid.NoError(c.t, err)
 		if i > 0 && (final.Digest != set.Digest || final.History != set.History) {
 			c.t.Errorf("the list of %s is another one than that of %s", a.name, c.agents[0].name)

@@ -1,4 +1,6 @@
-package store
+// Package backup reads and writes files of changes: backups of a whole node list, and the changes that an
+// agent sets aside before it drops them. Both have one format. This package is for the agent only.
+package backup
 
 import (
 	"bufio"
@@ -14,11 +16,11 @@ import (
 	"are-we-alive/pkg/awa"
 )
 
-// backupFormat is the version of the backup format: one JSON object with all changes in order.
-const backupFormat = 1
+// format is the version of the backup format: one JSON object with all changes in order.
+const format = 1
 
-// backupHead has the keys of a backup that precede "changes", an array of backupChange.
-type backupHead struct {
+// fileHead has the keys of a backup that precede "changes", an array of fileChange.
+type fileHead struct {
 	Format  int         `json:"format"`
 	Cluster string      `json:"cluster"`
 	History awa.History `json:"history"`
@@ -30,7 +32,7 @@ type backupHead struct {
 	After *awa.Position `json:"after,omitempty"`
 }
 
-type backupChange struct {
+type fileChange struct {
 	ID     uint64     `json:"id"`
 	Action awa.Action `json:"action"`
 	Data   string     `json:"data"`
@@ -39,16 +41,16 @@ type backupChange struct {
 	Key    string     `json:"key,omitempty"`
 }
 
-// CreateBackup writes a whole list to a new file that only its owner can read. The file appears only
+// Create writes a whole list to a new file that only its owner can read. The file appears only
 // when it is complete and on disk. An existing file is left unchanged and is an error. of identifies
 // the list and its state. next returns the next batch of changes, at least one, and is called until
 // that state is reached. Only one batch is in memory at a time.
-func CreateBackup(path string, of awa.ChangeSet, next func() ([]awa.Change, error)) error {
-	return createBackup(path, headOf(of), next)
+func Create(path string, of awa.ChangeSet, next func() ([]awa.Change, error)) error {
+	return create(path, headOf(of), next)
 }
 
-func createBackup(path string, head backupHead, next func() ([]awa.Change, error)) error {
-	err := createFile(path, func(f *os.File) error { return writeChanges(f, head, next) })
+func create(path string, head fileHead, next func() ([]awa.Change, error)) error {
+	err := awa.CreateFile(path, func(f *os.File) error { return writeChanges(f, head, next) })
 	if errors.Is(err, fs.ErrExist) {
 		return fmt.Errorf("%s exists already: name a new file, nothing was changed", path)
 	} else if err != nil {
@@ -57,9 +59,9 @@ func createBackup(path string, head backupHead, next func() ([]awa.Change, error
 	return nil
 }
 
-// StreamBackup is like CreateBackup, but writes to an io.Writer. After an error the output is
-// truncated, and ReadBackup refuses it.
-func StreamBackup(to io.Writer, of awa.ChangeSet, next func() ([]awa.Change, error)) error {
+// Stream is like Create, but writes to an io.Writer. After an error the output is
+// truncated, and Read refuses it.
+func Stream(to io.Writer, of awa.ChangeSet, next func() ([]awa.Change, error)) error {
 	if err := writeChanges(to, headOf(of), next); err != nil {
 		return fmt.Errorf("write backup: %w", err)
 	}
@@ -67,14 +69,14 @@ func StreamBackup(to io.Writer, of awa.ChangeSet, next func() ([]awa.Change, err
 }
 
 // headOf returns the fields of a full backup, without the changes.
-func headOf(of awa.ChangeSet) backupHead {
-	return backupHead{Format: backupFormat, Cluster: of.Cluster, History: of.History, State: of.State,
+func headOf(of awa.ChangeSet) fileHead {
+	return fileHead{Format: format, Cluster: of.Cluster, History: of.History, State: of.State,
 		Digest: of.Digest.String()}
 }
 
 // writeChanges writes the JSON of a backup, as json.MarshalIndent would. next returns its changes,
 // those after head.After.
-func writeChanges(to io.Writer, head backupHead, next func() ([]awa.Change, error)) error {
+func writeChanges(to io.Writer, head fileHead, next func() ([]awa.Change, error)) error {
 	b, err := json.MarshalIndent(head, "", " ")
 	if err != nil {
 		return err
@@ -93,7 +95,7 @@ func writeChanges(to io.Writer, head backupHead, next func() ([]awa.Change, erro
 			return fmt.Errorf("change %d of %d is missing", id, head.State)
 		}
 		c := batch[0]
-		if b, err = json.MarshalIndent(backupChange{c.ID, c.Action, c.Data, c.Index, c.Term, c.Key}, "  ", " "); err != nil {
+		if b, err = json.MarshalIndent(fileChange{c.ID, c.Action, c.Data, c.Index, c.Term, c.Key}, "  ", " "); err != nil {
 			return err
 		}
 		fmt.Fprintf(w, "%s\n  %s", comma, b)

@@ -1,4 +1,4 @@
-package store
+package backup
 
 import (
 	"bufio"
@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"io"
 	"math"
+	"syscall"
 
 	"golang.org/x/text/encoding/unicode"
 	"golang.org/x/text/transform"
@@ -16,24 +17,24 @@ import (
 	"are-we-alive/pkg/awa"
 )
 
-// maxBackupValue is the maximum size of one change in a backup. Its data has at most awa.MaxData
+// maxValue is the maximum size of one change in a backup. Its data has at most awa.MaxData
 // bytes, and JSON may escape each byte as six.
-const maxBackupValue = 256 << 10
+const maxValue = 256 << 10
 
-// ReadBackup is like ReadBackupFrom, but reads the file at path.
-func ReadBackup(path string) (awa.ChangeSet, error) {
+// Read is like ReadFrom, but reads the file at path.
+func Read(path string) (awa.ChangeSet, error) {
 	f, _, err := awa.OpenFile(path, math.MaxInt64)
 	if err != nil {
 		return awa.ChangeSet{}, fmt.Errorf("read backup: %w", err)
 	}
 	defer f.Close()
-	return ReadBackupFrom(f, path)
+	return ReadFrom(f, path)
 }
 
-// ReadBackupFrom reads the output of CreateBackup or StreamBackup, one change at a time. path is used
+// ReadFrom reads the output of Create or Stream, one change at a time. path is used
 // in messages. It returns awa.ErrFormat for an unknown format, and awa.ErrDamaged if the changes don't
 // form a valid list.
-func ReadBackupFrom(from io.Reader, path string) (awa.ChangeSet, error) {
+func ReadFrom(from io.Reader, path string) (awa.ChangeSet, error) {
 	list := awa.NewList().Draft()
 	var wrong error // why the changes are not the list that the head describes
 	head, err := readChanges(from, func(c awa.Change) error {
@@ -45,9 +46,9 @@ func ReadBackupFrom(from io.Reader, path string) (awa.ChangeSet, error) {
 	set := awa.ChangeSet{Cluster: head.Cluster, History: head.History, State: head.State, Changes: list.Changes(),
 		Digest: awa.DigestOf(head.Cluster, list.Changes())}
 	switch {
-	case head.Format != 0 && head.Format != backupFormat:
+	case head.Format != 0 && head.Format != format:
 		return awa.ChangeSet{}, awa.Faultf(awa.ErrFormat, "%s is a backup of format %d, and this program knows format "+
-			"%d: use a newer awa-agent", path, head.Format, backupFormat)
+			"%d: use a newer awa-agent", path, head.Format, format)
 	case isSystem(err):
 		return awa.ChangeSet{}, fmt.Errorf("read backup: %w", err)
 	case head.Format == 0 || err != nil && wrong == nil:
@@ -72,8 +73,8 @@ var errNoBackup = errors.New("not a backup")
 // readChanges parses a backup and calls add for each change. It buffers one value at a time and stops
 // at the first error, so that other kinds of file are refused early. Even then, it returns the part of
 // the head that it has read.
-func readChanges(from io.Reader, add func(awa.Change) error) (head backupHead, err error) {
-	limit := &io.LimitedReader{R: plainText(from), N: maxBackupValue}
+func readChanges(from io.Reader, add func(awa.Change) error) (head fileHead, err error) {
+	limit := &io.LimitedReader{R: plainText(from), N: maxValue}
 	values := json.NewDecoder(limit)
 	// each calls f for each element of the object or array that begins with open.
 	each := func(open json.Delim, f func() error) error {
@@ -84,13 +85,13 @@ func readChanges(from io.Reader, add func(awa.Change) error) (head backupHead, e
 			if err := f(); err != nil {
 				return err
 			}
-			limit.N = maxBackupValue
+			limit.N = maxValue
 		}
 		_, err := values.Token()
 		return err
 	}
 	change := func() error {
-		var c backupChange
+		var c fileChange
 		if err := values.Decode(&c); err != nil {
 			return err
 		}
@@ -137,3 +138,6 @@ func plainText(from io.Reader) io.Reader {
 	}
 	return transform.NewReader(r, text)
 }
+
+// isSystem reports whether err comes from the operating system rather than from a file's content.
+func isSystem(err error) bool { return errors.As(err, new(syscall.Errno)) }

@@ -1,4 +1,4 @@
-package store
+package backup
 
 import (
 	"bytes"
@@ -8,12 +8,14 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"reflect"
 	"strings"
 	"syscall"
 	"testing"
 	"time"
 
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/awatest/testaid"
 )
 
 // backupOf is the text of a backup without changes, with more keys in it.
@@ -22,7 +24,7 @@ func backupOf(more string) string {
 		awa.NewUID())
 }
 
-func TestReadBackup_hostile(t *testing.T) {
+func TestRead_hostile(t *testing.T) {
 	dir := t.TempDir()
 	at := func(name string) string { return filepath.Join(dir, name) }
 	const damaged = " is not a backup of a node list, or is damaged: nothing was changed"
@@ -34,10 +36,10 @@ func TestReadBackup_hostile(t *testing.T) {
 		"cut":                {`{"format":1,"changes":[{"id":1`, damaged},
 		"something after it": {backupOf("") + "{}", damaged},
 		"deep":               {`{"x":` + strings.Repeat("[", 1<<20), damaged},
-		"long":               {`{"x":"` + strings.Repeat("x", 2*maxBackupValue), damaged},
-		"spaces":             {"{" + strings.Repeat(" ", 2*maxBackupValue), damaged},
+		"long":               {`{"x":"` + strings.Repeat("x", 2*maxValue), damaged},
+		"spaces":             {"{" + strings.Repeat(" ", 2*maxValue), damaged},
 		"a change too long": {`{"format":1,"changes":[{"id":1,"action":"CREATE","data":"` + strings.Repeat("x",
-			2*maxBackupValue), damaged},
+			2*maxValue), damaged},
 		"changes of a kind": {`{"format":1,"changes":{"id":1}}`, damaged},
 		"a later format": {`{"format":2,"changes":7}`, " is a backup of format 2, and this program knows format 1: use a " +
 			"newer awa-agent"},
@@ -46,21 +48,21 @@ func TestReadBackup_hostile(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			ok(t, os.WriteFile(at("f"), []byte(test.text), 0o600))
-			if _, err := ReadBackup(at("f")); err == nil || err.Error() != at("f")+test.want {
+			if _, err := Read(at("f")); err == nil || err.Error() != at("f")+test.want {
 				t.Errorf("%v, want …%s", err, test.want)
 			}
 		})
 	}
 	t.Run("many empty changes", func(t *testing.T) {
 		f := strings.NewReader(`{"format":1,"changes":[` + strings.Repeat("{},", 2<<20))
-		if _, err := ReadBackupFrom(f, "f"); err == nil || f.Size()-int64(f.Len()) > maxBackupValue {
+		if _, err := ReadFrom(f, "f"); err == nil || f.Size()-int64(f.Len()) > maxValue {
 			t.Errorf("%d bytes are left, %v", f.Len(), err)
 		}
 	})
 	ok(t, syscall.Mkfifo(at("pipe"), 0o600))
 	t.Run("a pipe", func(t *testing.T) {
 		var kind *awa.FileError
-		if _, err := ReadBackup(at("pipe")); !errors.As(err, &kind) || kind.Kind == "" {
+		if _, err := Read(at("pipe")); !errors.As(err, &kind) || kind.Kind == "" {
 			t.Error(err)
 		}
 	})
@@ -78,23 +80,23 @@ func listOf(n int) awa.ChangeSet {
 }
 
 func writeBackup(path string, set awa.ChangeSet) error {
-	return CreateBackup(path, set, func() ([]awa.Change, error) { return set.Changes, nil })
+	return Create(path, set, func() ([]awa.Change, error) { return set.Changes, nil })
 }
 
-func TestCreateBackup(t *testing.T) {
+func TestCreate(t *testing.T) {
 	for _, n := range []int{0, 1, 3} {
 		t.Run(fmt.Sprint(n, " changes"), func(t *testing.T) {
 			path, set := filepath.Join(t.TempDir(), "f"), listOf(n)
 			ok(t, writeBackup(path, set))
-			got, err := ReadBackup(path)
+			got, err := Read(path)
 			ok(t, err)
 			equal(t, "backup", got, set)
 			info, err := os.Stat(path)
 			ok(t, err)
 			equal(t, "mode", info.Mode(), 0o600)
 			var file struct {
-				backupHead
-				Changes []backupChange `json:"changes"`
+				fileHead
+				Changes []fileChange `json:"changes"`
 			}
 			ok(t, json.Unmarshal([]byte(contents(t, path)), &file))
 			text, err := json.MarshalIndent(file, "", " ")
@@ -111,7 +113,7 @@ func TestCreateBackup(t *testing.T) {
 }
 
 // Without all of its changes a backup is not written, and no part of it stays.
-func TestCreateBackup_missing(t *testing.T) {
+func TestCreate_missing(t *testing.T) {
 	set, failed := listOf(3), errors.New("the disk fails")
 	for name, test := range map[string]struct {
 		changes []awa.Change
@@ -124,7 +126,7 @@ func TestCreateBackup_missing(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			dir, next := t.TempDir(), test.changes
-			err := CreateBackup(filepath.Join(dir, "f"), set, func() ([]awa.Change, error) {
+			err := Create(filepath.Join(dir, "f"), set, func() ([]awa.Change, error) {
 				changes := next
 				next = nil
 				return changes, test.err
@@ -140,32 +142,31 @@ func TestCreateBackup_missing(t *testing.T) {
 }
 
 // What is set aside has all that is given up, and is not taken for a backup.
-func TestStore_SetAside(t *testing.T) {
-	s, set := founded(t), listOf(3+101)
-	ok(t, s.Apply(set.Changes))
-	path, err := s.SetAside(3, "its history ended", time.Date(2026, 11, 25, 12, 0, 0, 0, time.UTC))
+func TestSetAside(t *testing.T) {
+	dir, set := t.TempDir(), listOf(104)
+	set.Changes = set.Changes[3:]
+	after := awa.Position{State: 3, Digest: listOf(3).Digest}
+	path, err := SetAside(dir, set, after, "its history ended", time.Date(2026, 11, 25, 12, 0, 0, 0, time.UTC))
 	ok(t, err)
-	equal(t, "path", path, filepath.Join(filepath.Dir(s.path), "set-aside-20261125T120000.000Z.json"))
-	var file backupHead
+	equal(t, "path", path, filepath.Join(dir, "set-aside-20261125T120000.000Z.json"))
+	var file fileHead
 	ok(t, json.Unmarshal([]byte(contents(t, path)), &file))
-	equal(t, "position", *file.After, awa.Position{State: 3, Digest: listOf(3).Digest})
-	ok(t, s.Rebase(set.State, 101, awa.Meta{Cluster: "c1", History: testHistory}))
-	equal(t, "state", s.State(), 101)
-	_, err = ReadBackup(path)
+	equal(t, "position", *file.After, after)
+	_, err = Read(path)
 	refuses(t, err, awa.ErrBadInput, "it has changes that an agent saved")
 	saved, err := ReadSaved(path)
 	ok(t, err)
-	equal(t, "saved changes", saved.Changes, set.Changes[3:])
+	equal(t, "saved changes", saved.Changes, set.Changes)
 	equal(t, "what they follow", saved.After, 3)
 	equal(t, "why", saved.Why, "its history ended")
 }
 
 // A backup may name the digest of its list, which must be right then.
-func TestReadBackup_digest(t *testing.T) {
+func TestRead_digest(t *testing.T) {
 	path, text := filepath.Join(t.TempDir(), "f"), backupOf("")
 	read := func(digest string) (awa.ChangeSet, error) {
 		ok(t, os.WriteFile(path, []byte(fmt.Sprintf(`{"digest":%q,%s`, digest, text[1:])), 0o600))
-		return ReadBackup(path)
+		return Read(path)
 	}
 	set, err := read("")
 	ok(t, err)
@@ -176,35 +177,65 @@ func TestReadBackup_digest(t *testing.T) {
 	refuses(t, err, awa.ErrDamaged, "its digest is")
 }
 
-func TestStore_HasSetAside(t *testing.T) {
-	folder := filepath.Join(t.TempDir(), "[data]") // which is a pattern too
-	ok(t, os.Mkdir(folder, 0o700))
-	s := open(t, filepath.Join(folder, "awa.db"))
-	ok(t, s.Init(awa.ChangeSet{Cluster: "c1", History: testHistory}))
-	decide(t, s, createNode(1), createNode(2), createNode(3), createNode(4), `DELETE - {"id":4}`)
-	equal(t, "without a file", s.HasSetAside(), "")
+func TestDescribe(t *testing.T) {
+	dir := filepath.Join(t.TempDir(), "[data]") // which is a pattern too
+	ok(t, os.Mkdir(dir, 0o700))
+	all := append(listOf(4).Changes, awa.Change{ID: 5, Action: awa.Delete, Data: `{"id":4}`})
+	equal(t, "without a file", NewestSaved(dir), "")
 	for after, want := range []string{
 		"5 changes that only it had (of n1, n2, n3 and 1 more)", "4 changes that only it had (of n2, n3 and n4)",
 		"3 changes", "2 changes", "a change that only it had (of node 4)",
 	} {
-		path, err := s.SetAside(uint64(after), "a test", time.Unix(int64(after), 0))
+		set := awa.ChangeSet{Cluster: "c1", History: testHistory, State: 5, Changes: all[after:]}
+		path, err := SetAside(dir, set, awa.Position{State: uint64(after)}, "a test", time.Unix(int64(after), 0))
 		ok(t, err)
-		if got := s.HasSetAside(); !strings.Contains(got, want) || !strings.HasSuffix(got, path) {
+		if got := Describe(NewestSaved(dir), nil); !strings.Contains(got, want) || NewestSaved(dir) != path {
 			t.Errorf("got %q, want %q and %s", got, want, path)
 		}
 	}
 }
 
-func TestStreamBackup_compressed(t *testing.T) {
+func TestStream_compressed(t *testing.T) {
 	set, path := listOf(3), filepath.Join(t.TempDir(), "list.gz")
 	var b bytes.Buffer
 	w := gzip.NewWriter(&b)
-	ok(t, StreamBackup(w, set, func() ([]awa.Change, error) { return set.Changes, nil }))
+	ok(t, Stream(w, set, func() ([]awa.Change, error) { return set.Changes, nil }))
 	ok(t, w.Close())
 	ok(t, os.WriteFile(path, b.Bytes(), 0o600))
-	got, err := ReadBackup(path)
+	got, err := Read(path)
 	ok(t, err)
 	equal(t, "digest", got.Digest, set.Digest)
 	_, err = ReadSaved(path)
 	refuses(t, err, awa.ErrBadInput, "is a backup of a whole list")
+}
+
+var (
+	testHistory = awa.History{Epoch: 1, ID: "0123456789abcdef"}
+	ok          = testaid.NoError
+)
+
+func refuses(t testing.TB, err error, code awa.Code, words ...string) {
+	t.Helper()
+	if !errors.Is(err, code) {
+		t.Fatalf("got error %v, want one with code %s", err, code)
+	}
+	for _, w := range words {
+		if !strings.Contains(err.Error(), w) {
+			t.Errorf("%q does not say %q", err, w)
+		}
+	}
+}
+
+func equal[T any](t testing.TB, what string, got, want T) {
+	t.Helper()
+	if !reflect.DeepEqual(got, want) {
+		t.Fatalf("%s: got %+v, want %+v", what, got, want)
+	}
+}
+
+func contents(t testing.TB, path string) string {
+	t.Helper()
+	b, err := os.ReadFile(path)
+	ok(t, err)
+	return string(b)
 }

@@ -1,0 +1,94 @@
+package backup
+
+import (
+	"cmp"
+	"fmt"
+	"io/fs"
+	"math"
+	"os"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"are-we-alive/pkg/awa"
+)
+
+// SetAside saves the changes of a list that follow a position, and are about to be dropped, to a new
+// file in dir. It returns the path. why is one sentence.
+func SetAside(dir string, of awa.ChangeSet, after awa.Position, why string, now time.Time) (path string, err error) {
+	head := headOf(of)
+	head.Why, head.After = why, &after
+	path = filepath.Join(dir, "set-aside-"+now.UTC().Format("20060102T150405.000Z")+".json")
+	return path, create(path, head, func() ([]awa.Change, error) { return of.Changes, nil })
+}
+
+// Saved is the content of a file written by SetAside.
+type Saved struct {
+	Cluster string
+	After   uint64 // the state of the list that the changes follow
+	Why     string
+	Changes []awa.Change
+}
+
+// ReadSaved reads a file written by SetAside.
+func ReadSaved(path string) (Saved, error) {
+	f, _, err := awa.OpenFile(path, math.MaxInt64)
+	if err != nil {
+		return Saved{}, fmt.Errorf("read saved changes: %w", err)
+	}
+	defer f.Close()
+	var changes []awa.Change
+	head, err := readChanges(f, func(c awa.Change) error {
+		changes = append(changes, c)
+		_, _, _, err := c.Node()
+		return err
+	})
+	switch {
+	case isSystem(err):
+		return Saved{}, fmt.Errorf("read saved changes: %w", err)
+	case err != nil || head.Format != format:
+		return Saved{}, awa.Faultf(awa.ErrDamaged, "%s does not have changes that an agent saved, or is damaged", path)
+	case head.After == nil:
+		return Saved{}, awa.Faultf(awa.ErrBadInput, "%s is a backup of a whole list: awa-agent restore reads it", path)
+	}
+	return Saved{head.Cluster, head.After.State, head.Why, changes}, nil
+}
+
+// NewestSaved returns the path of the newest file that SetAside wrote in dir, or "".
+func NewestSaved(dir string) string {
+	all, _ := fs.Glob(os.DirFS(dir), "set-aside-*.json") // the pattern is valid
+	if len(all) == 0 {
+		return ""
+	}
+	return filepath.Join(dir, all[len(all)-1]) // Glob sorts, and the names contain the time
+}
+
+// Describe returns the number of changes in a file of SetAside and the names of their nodes. A file that
+// can't be read gets words that fit any.
+func Describe(path string, listed []awa.Node) string {
+	saved, _ := ReadSaved(path)
+	changes := saved.Changes
+	names := map[uint64]string{}
+	for _, n := range listed { // a Delete change has no name
+		names[n.ID] = n.Name
+	}
+	var of []string
+	for _, c := range changes {
+		n, _, _, _ := c.Node() // ReadSaved has checked it
+		names[n.ID] = cmp.Or(n.Name, names[n.ID], fmt.Sprint("node ", n.ID))
+		if !slices.Contains(of, names[n.ID]) {
+			of = append(of, names[n.ID])
+		}
+	}
+	const most = 3
+	if more := len(of) - most; more > 0 {
+		of = append(of[:most], fmt.Sprintf("%d more", more))
+	}
+	switch len(changes) {
+	case 0:
+		return "changes that only it had"
+	case 1:
+		return "a change that only it had (of " + of[0] + ")"
+	}
+	return fmt.Sprintf("%d changes that only it had (of %s)", len(changes), awa.Series(of, "and"))
+}
