@@ -1,6 +1,7 @@
 package doctor
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -378,6 +379,20 @@ func TestLook_service(t *testing.T) {
 				t.Errorf("want %s in\n%s", test.want, got)
 			}
 		})
+	}
+}
+
+// A configuration with passwords is not opened to all users.
+func TestLook_secretConfiguration(t *testing.T) {
+	s := newWorld(2).server(t)
+	s.ConfigFile, s.User = filepath.Join(t.TempDir(), "c.json"), User{"agent", cmp.Or(os.Geteuid(), 1), 7}
+	s.Settings = map[string]json.RawMessage{"notify": []byte(`["ntfy://secret"]`)}
+	if err := os.WriteFile(s.ConfigFile, nil, 0); err != nil {
+		t.Fatal(err)
+	}
+	e := &exam{Server: s, unit: func() unit { return unit{ours: true} }}
+	if got := print(configFile(t.Context(), e)); !strings.Contains(got, "chgrp 7 ") || strings.Contains(got, "chmod 644") {
+		t.Errorf("it says\n%s", got)
 	}
 }
 

@@ -77,8 +77,12 @@ func configFile(ctx context.Context, e *exam) []Finding {
 	if !e.unit().ours || !exists(e.ConfigFile) || e.User.may(ctx, "-r", e.ConfigFile) {
 		return nil
 	}
-	return e.then("restart", Fault(e.User.Name+", who runs the agent, can't read the configuration "+e.ConfigFile,
-		"Let all users read it", "chmod 644 "+command.Quote(e.ConfigFile)))
+	text, file := e.User.Name+", who runs the agent, can't read the configuration "+e.ConfigFile, command.Quote(e.ConfigFile)
+	if e.Settings["notify"] != nil || e.Settings["heartbeat"] != nil { // their URLs have passwords
+		return e.then("restart", Fault(text, "Let only its group read it", fmt.Sprintf("chgrp %d %s", e.User.GID, file),
+			"chmod 640 "+file))
+	}
+	return e.then("restart", Fault(text, "Let all users read it", "chmod 644 "+file))
 }
 
 // noKey returns the findings for an agent without a key file.
