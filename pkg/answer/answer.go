@@ -170,13 +170,14 @@ func (a *Agent) HasSwept() error {
 // LastStatus returns what the last background sweep saw.
 func (a *Agent) LastStatus() awa.ClusterStatus { return a.status(a.Watcher.Last()) }
 
-// WhyNoLeader returns why the list can't be changed, or "". It checks the nodes if the last background sweep shows no
-// reason, because that sweep may be older than the fault.
+// WhyNoLeader returns why the list can't be changed. It checks the nodes if the last background sweep shows no
+// lost majority, because that sweep may be older than the fault.
 func (a *Agent) WhyNoLeader() string {
-	if why := a.health(a.Watcher.Last().Current(a.Store.Nodes())).WhyNoLeader(); why != "" {
-		return why
+	why, lost := a.health(a.Watcher.Last().Current(a.Store.Nodes())).WhyNoLeader()
+	if !lost {
+		why, _ = a.health(a.Watcher.Shared(a.Store.State(), 3*time.Second).Current(a.Store.Nodes())).WhyNoLeader()
 	}
-	return a.health(a.Watcher.Shared(a.Store.State(), 3*time.Second).Current(a.Store.Nodes())).WhyNoLeader()
+	return why
 }
 
 // status combines a sweep's result with this agent's own state. It omits nodes that were removed since the sweep.

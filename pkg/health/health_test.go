@@ -205,3 +205,20 @@ func TestLostMajority(t *testing.T) {
 		}
 	}
 }
+
+// A refused edit blames the network only if it may be at fault.
+func TestWhyNoLeader(t *testing.T) {
+	for want, other := range map[string]awa.NodeStatus{
+		"no leader yet; try again":              {Verdict: awa.Online},
+		"no leader yet, and a does not reach b": {Verdict: awa.Unreachable},
+		"First check whether the network":       {Verdict: awa.Offline},
+		"but the data of b is lost":             {Verdict: awa.Mismatch, Self: &awa.Self{UID: "new", Name: "b"}},
+	} {
+		other.Node = awa.Node{Name: "b", UID: "b"}
+		a := Agent{UID: "a", Name: "a", Swept: true, Voters: []string{"a", "b"}, Nodes: []awa.NodeStatus{other},
+			NameOf: func(uid string) string { return uid }}
+		if why, lost := a.WhyNoLeader(); !strings.Contains(why, want) || lost == strings.Contains(want, "no leader") {
+			t.Errorf("want %q: %s, %v", want, why, lost)
+		}
+	}
+}

@@ -16,19 +16,26 @@ func Majority(voters int) int { return voters/2 + 1 }
 // ElectionMost is the longest time without a leader that a normal election explains.
 const ElectionMost = 10 * time.Second
 
-// WhyNoLeader returns why the voters can't decide an edit and what to do, or "" if nothing seems wrong.
-func (a Agent) WhyNoLeader() string {
-	if fault := ownFault(a.Name, a.Nodes); a.Isolated && fault != "" {
-		return fault
+// WhyNoLeader returns why the voters don't decide an edit, and what to do. lost is false if enough of them seem alive.
+func (a Agent) WhyNoLeader() (why string, lost bool) {
+	var silent []string
+	for _, n := range a.Nodes {
+		if n.Verdict != awa.Online && slices.Contains(a.Voters, n.Node.UID) {
+			silent = append(silent, n.Node.Name)
+		}
 	}
-	if a.Swept && len(a.Voters) == 0 {
-		return noVoter(a.Nodes)
+	switch fault, c := ownFault(a.Name, a.Nodes), a.votersCondition(); {
+	case a.Isolated && fault != "":
+		return fault, true
+	case a.Swept && len(a.Voters) == 0:
+		return noVoter(a.Nodes), true
+	case c.Code == awa.NoMajority:
+		_, why, _ = strings.Cut(c.Text, ": ")
+		return why, true
+	case len(silent) > 0:
+		why = ", and " + a.Name + " does not reach " + awa.Series(silent, "or")
 	}
-	if c := a.votersCondition(); c.Code == awa.NoMajority {
-		_, why, _ := strings.Cut(c.Text, ": ")
-		return why
-	}
-	return ""
+	return "the voters have no leader yet" + why + "; try again in a few seconds", false
 }
 
 // votersCondition returns a condition if the list can't be edited, or couldn't be after one more lost voter. It

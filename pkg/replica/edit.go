@@ -1,7 +1,6 @@
 package replica
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -44,7 +43,7 @@ func (r *Replica) Edit(ctx context.Context, e awa.ParsedEdit, hops int) (uint64,
 		if pauses.Wait(patience) == nil {
 			continue
 		}
-		why := cmp.Or(r.cfg.WhyNoLeader(), "the voters have no leader yet; try again in a few seconds")
+		why := r.cfg.WhyNoLeader()
 		if unknown != nil {
 			return 0, awa.Node{}, awa.Faultf(awa.ErrUnknownOutcome, "%v. Since then: %s", unknown, why)
 		}

@@ -342,7 +342,8 @@ func (a *labAgent) whyNoLeader() string {
 			h.Nodes[len(h.Nodes)-1].Verdict = awa.Online
 		}
 	}
-	return h.WhyNoLeader()
+	why, _ := h.WhyNoLeader()
+	return why
 }
 
 // labPeers implements Peers for an agent.

@@ -73,7 +73,7 @@ type Config struct {
 	Instance string
 	// Seen returns the last sighting of a node. ok is false if it has not been checked yet.
 	Seen func(awa.Node) (seen Seen, ok bool)
-	// WhyNoLeader returns what keeps the voters from deciding edits and what to do, or "" if it is unknown.
+	// WhyNoLeader returns what keeps the voters from deciding edits, and what to do.
 	WhyNoLeader func() string
 	// Contacts are addresses of agents that may know the cluster.
 	Contacts []string
