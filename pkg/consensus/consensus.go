@@ -214,12 +214,6 @@ func (c *Consensus) HoldsMore() bool {
 	return err != nil
 }
 
-// Stalled reports whether this agent depends on Raft for changes but has lost contact with the leader.
-func (c *Consensus) Stalled() bool {
-	r := c.run.Load()
-	return r != nil && !r.leads() && c.list.Meta().Index > 0 && r.silence() > c.cfg.Timing.Heartbeat
-}
-
 // Overwritten reports whether the last entry applied to the list is missing from Raft's log or was
 // replaced. This happens if a voter's disk was rolled back and the voters then reused the index.
 func (c *Consensus) Overwritten() bool {

@@ -23,7 +23,7 @@ func TestConsensus_Stopped(t *testing.T) {
 			t.Helper()
 			uid, current, part := c.Leader()
 			term, index := c.Last()
-			if c.Running() || c.IsLeader() || c.Stalled() || uid != "" || part || current+term+index != 0 {
+			if c.Running() || c.IsLeader() || uid != "" || part || current+term+index != 0 {
 				t.Errorf("%s it takes part in Raft", when)
 			}
 			here, there := net.Pipe()

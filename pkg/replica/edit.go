@@ -30,7 +30,7 @@ func (r *Replica) Edit(ctx context.Context, e awa.ParsedEdit, hops int) (uint64,
 		id, node, err := r.editOnce(ctx, patience, e, hops)
 		switch {
 		case err == nil:
-			r.catchUp(ctx, id)
+			r.await(ctx, id, time.Second) // so that a client can read its own edit; it is committed either way
 			return id, node, nil
 		case errors.Is(err, awa.ErrUnknownOutcome):
 			unknown = err
@@ -90,15 +90,4 @@ func isRefusal(err error) bool {
 
 func isAny(err error, codes ...awa.Code) bool {
 	return slices.ContainsFunc(codes, func(c awa.Code) bool { return errors.Is(err, c) })
-}
-
-// catchUp waits briefly until the local list has change id, so that a client can read its own edit.
-// The change is committed either way. A voter without leader contact does not wait.
-func (r *Replica) catchUp(ctx context.Context, id uint64) {
-	if r.raft.Stalled() {
-		return
-	}
-	ctx, cancel := context.WithTimeout(ctx, time.Second)
-	defer cancel()
-	r.list.Wait(ctx, id)
 }

@@ -24,13 +24,9 @@ func (r *Replica) Push(c awa.Change) (applied bool, err error) {
 		return false, r.list.Apply([]awa.Change{c}) // fails if the stored change differs
 	}
 	next := r.list.State() + 1
-	if c.ID == next {
-		ctx, cancel := context.WithTimeout(context.Background(), newsWithin)
-		defer cancel()
-		if r.list.Wait(ctx, c.ID) == nil {
-			err := r.list.Apply([]awa.Change{c}) // fails if the change that arrived differs
-			return err == nil, err
-		}
+	if c.ID == next && r.await(context.Background(), c.ID, newsWithin) == nil {
+		err := r.list.Apply([]awa.Change{c}) // fails if the change that arrived differs
+		return err == nil, err
 	}
 	return false, awa.Faultf(awa.ErrGap, "change %d can't follow change %d yet: the agent fetches it from the leader",
 		c.ID, next-1)
@@ -46,9 +42,7 @@ func (r *Replica) pushNews(ctx context.Context) error {
 	var all errgroup.Group
 	all.SetLimit(asksInFlight)
 	for at := r.list.State(); ctx.Err() == nil; {
-		waiting, cancel := context.WithTimeout(ctx, r.cfg.Timing.Tick)
-		grown := r.list.Wait(waiting, at+1) == nil
-		cancel()
+		grown := r.await(ctx, at+1, r.cfg.Timing.Tick) == nil
 		if at = r.list.State(); !r.IsLeader() {
 			continue
 		}

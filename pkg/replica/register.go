@@ -79,9 +79,7 @@ func (r *Replica) register(ctx context.Context, edit awa.ParsedEdit) (bool, erro
 	switch {
 	case err == nil:
 		r.log.Info("registered", "name", node.Name, "addr", node.Addr(), "action", string(edit.Edit().Action))
-		waiting, cancel := context.WithTimeout(ctx, levelWait)
-		defer cancel()
-		r.list.Wait(waiting, id)
+		r.await(ctx, id, levelWait)
 		return true, nil
 	case ctx.Err() != nil:
 		return false, ctx.Err()
@@ -98,9 +96,7 @@ func (r *Replica) register(ctx context.Context, edit awa.ParsedEdit) (bool, erro
 
 // awaitList waits for a change of the list, but no longer than a pause.
 func (r *Replica) awaitList(ctx context.Context, pause time.Duration) error {
-	waiting, cancel := context.WithTimeout(ctx, pause)
-	defer cancel()
-	if err := r.list.Wait(waiting, r.list.State()+1); errors.Is(err, awa.ErrStopping) {
+	if err := r.await(ctx, r.list.State()+1, pause); errors.Is(err, awa.ErrStopping) {
 		return err
 	}
 	return ctx.Err()
@@ -216,9 +212,7 @@ func (r *Replica) upToDate(ctx context.Context) bool {
 	if !slices.ContainsFunc(answers, func(a pinged) bool { return a.State > had && r.ours(a.Cluster, a.History) }) {
 		return true
 	}
-	ctx, cancel := context.WithTimeout(ctx, levelWait)
-	defer cancel()
-	r.list.Wait(ctx, had+1) // not their state, which could be wrong
+	r.await(ctx, had+1, levelWait) // not their state, which could be wrong
 	return r.list.State() == had
 }
 

@@ -283,6 +283,13 @@ func (r *Replica) ours(cluster string, h awa.History) bool {
 	return cluster == m.Cluster && h == m.History
 }
 
+// await waits until the list has reached a state, but no longer than within. It returns List.Wait's error.
+func (r *Replica) await(ctx context.Context, state uint64, within time.Duration) error {
+	ctx, cancel := context.WithTimeout(ctx, within)
+	defer cancel()
+	return r.list.Wait(ctx, state)
+}
+
 // wake signals a channel of capacity 1. It never blocks.
 func wake(c chan<- struct{}) {
 	select {
