@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"math"
 	"time"
 
 	"github.com/goccy/go-json"
@@ -112,7 +113,7 @@ func prepare(list List, log *slog.Logger) error {
 	}
 	if b.History != m.History && b.History != (awa.History{}) { // places and terms of two histories can't be compared
 		next.Dropped = place{}
-		if err := errors.Join(list.ClearLog(), list.SetStable(termKey, bigEndian(0)),
+		if err := errors.Join(list.DeleteLog(0, math.MaxUint64), list.SetStable(termKey, bigEndian(0)),
 			list.SetStable(voteTermKey, bigEndian(0))); err != nil {
 			return err
 		}
@@ -120,7 +121,7 @@ func prepare(list List, log *slog.Logger) error {
 	if err := next.save(list); err != nil {
 		return err
 	}
-	if err := list.ClearLog(); err != nil || !m.OnlyVoter() {
+	if err := list.DeleteLog(0, math.MaxUint64); err != nil || !m.OnlyVoter() {
 		return err
 	}
 	return startLog(list, next)
@@ -135,10 +136,8 @@ func startLog(list List, b base) error {
 		return err
 	}
 	last := place{max(term, b.Dropped.Term), max(m.Voters.Index, b.Dropped.Index)}
-	if err := EachChange(list, list.State(), func(c awa.Change) error {
-		last = place{max(last.Term, c.Term), max(last.Index, c.Index)}
-		return nil
-	}); err != nil {
+	newest := func(c awa.Change) { last = place{max(last.Term, c.Term), max(last.Index, c.Index)} }
+	if err := EachChange(list, list.State(), newest); err != nil {
 		return err
 	}
 	b.At = place{last.Term + 1, last.Index + 1}

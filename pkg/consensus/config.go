@@ -48,7 +48,6 @@ type Log interface {
 	LogEntry(index uint64) ([]byte, bool, error)
 	AppendLog(first uint64, entries [][]byte) error
 	DeleteLog(min, max uint64) error // inclusive
-	ClearLog() error
 	Stable(key string) ([]byte, bool, error)
 	SetStable(key string, value []byte) error
 }

@@ -148,7 +148,9 @@ func (b *badDisk) SetStable(key string, value []byte) error {
 	return b.try(func() error { return b.Store.SetStable(key, value) })
 }
 
-func (b *badDisk) ClearLog() error { return b.try(b.Store.ClearLog) }
+func (b *badDisk) DeleteLog(min, max uint64) error {
+	return b.try(func() error { return b.Store.DeleteLog(min, max) })
+}
 
 func (b *badDisk) SetPlace(index, term uint64, voters awa.VoterSet) error {
 	return b.try(func() error { return b.Store.SetPlace(index, term, voters) })

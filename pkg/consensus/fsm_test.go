@@ -82,7 +82,7 @@ func TestFSM_DiskFails(t *testing.T) {
 func TestSink(t *testing.T) {
 	all := testlist.Changes(t, 9)
 	from, _ := newTestFSM(t, all[:4])
-	var sent strings.Builder
+	var sent bytes.Buffer
 	testaid.NoError(t, writeSnapshot(&sent, from.list))
 	with := func(old, new string) string { return strings.Replace(sent.String(), old, new, 1) }
 	for name, test := range map[string]struct {
@@ -120,7 +120,7 @@ func (pagedList) Changes(_ uint64, n int) ([]awa.Change, error) { return make([]
 // TestEachChange_pages ends with the last change, on whichever page that is.
 func TestEachChange_pages(t *testing.T) {
 	var all bytes.Buffer
-	err := EachChange(pagedList{}, 5000, func(awa.Change) error { return all.WriteByte('.') })
+	err := EachChange(pagedList{}, 5000, func(awa.Change) { all.WriteByte('.') })
 	if err != nil || all.Len() != 5000 {
 		t.Errorf("it read %d of 5000 changes (%v)", all.Len(), err)
 	}

@@ -1,6 +1,7 @@
 package consensus
 
 import (
+	"cmp"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -36,22 +37,20 @@ func (l raftLog) LastIndex() (uint64, error) {
 
 // GetLog implements raft.LogStore.
 func (l raftLog) GetLog(index uint64, to *raft.Log) error {
-	b, ok, err := l.list.LogEntry(index)
-	if err != nil {
-		return err
+	entry, ok, err := readEntry(l.list, index)
+	if *to = entry; !ok {
+		return cmp.Or(err, raft.ErrLogNotFound)
 	}
-	if !ok {
-		return raft.ErrLogNotFound
-	}
-	return decodeLog(index, b, to)
+	return nil
 }
 
 // readEntry returns an entry of the log. ok is false if there is none at index.
 func readEntry(list Log, index uint64) (l raft.Log, ok bool, err error) {
-	if err = (raftLog{list: list}).GetLog(index, &l); errors.Is(err, raft.ErrLogNotFound) {
-		return l, false, nil
+	b, ok, err := list.LogEntry(index)
+	if ok {
+		err = decodeLog(index, b, &l)
 	}
-	return l, err == nil, err
+	return l, ok && err == nil, err
 }
 
 // StoreLog implements raft.LogStore.

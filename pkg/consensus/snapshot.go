@@ -3,6 +3,7 @@ package consensus
 import (
 	"bytes"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 
@@ -53,30 +54,23 @@ func (m *fsm) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, error) {
 }
 
 // writeSnapshot writes the list as far as Raft has applied it.
-func writeSnapshot(to io.Writer, list List) error {
-	m, e := list.Meta(), json.NewEncoder(to)
+func writeSnapshot(to *bytes.Buffer, list List) error {
+	m, e := list.Meta(), json.NewEncoder(to) // numbers and strings can't fail
 	digest, _, err := list.DigestAt(m.State)
-	if err == nil {
-		err = e.Encode(snapshotHead{1, m.Cluster, m.History, m.State, digest, m.Index, m.Term})
-	}
-	if err != nil {
-		return err
-	}
-	return EachChange(list, m.State, func(c awa.Change) error { return e.Encode(c) })
+	e.Encode(snapshotHead{1, m.Cluster, m.History, m.State, digest, m.Index, m.Term})
+	return errors.Join(err, EachChange(list, m.State, func(c awa.Change) { e.Encode(c) }))
 }
 
 // EachChange calls f with the list's changes up to state, in their order. It ends early if the list is
 // cut meanwhile.
-func EachChange(list List, state uint64, f func(awa.Change) error) error {
+func EachChange(list List, state uint64, f func(awa.Change)) error {
 	for at := uint64(0); at < state; {
 		changes, err := list.Changes(at, int(min(4096, state-at)))
 		if len(changes) == 0 {
 			return err
 		}
 		for _, c := range changes {
-			if err := f(c); err != nil {
-				return err
-			}
+			f(c)
 		}
 		at += uint64(len(changes))
 	}

@@ -159,7 +159,7 @@ func (r *Replica) serverRenamed(want awa.Node) (awa.Condition, error) {
 		return awa.Condition{}, nil
 	}
 	names := map[string]bool{}
-	err := r.eachChange(func(c awa.Change) {
+	err := consensus.EachChange(r.list, r.list.State(), func(c awa.Change) {
 		if n, _, _, err := c.Node(); err == nil && n.ID == entry.ID && c.Action != awa.Delete {
 			names[n.Key()] = true
 		}
@@ -265,7 +265,7 @@ func (r *Replica) newClusterName() string {
 func (r *Replica) removed(want awa.Node) (awa.Condition, error) {
 	var entry uint64 // the node that had this agent's uid last
 	var last awa.Change
-	err := r.eachChange(func(c awa.Change) {
+	err := consensus.EachChange(r.list, r.list.State(), func(c awa.Change) {
 		if entry == 0 && !strings.Contains(c.Data, r.uid) {
 			return
 		}
@@ -292,11 +292,6 @@ func (r *Replica) removed(want awa.Node) (awa.Condition, error) {
 	return awa.Condition{Code: awa.Unlisted, Text: fmt.Sprintf("this agent was removed from the list by %s at %s: "+
 		"stop it, or run awa-agent node add %s %s %s",
 		cmp.Or(by, "somebody"), cmp.Or(at, "a time that is not known"), want.Name, want.Host, want.Port)}, nil
-}
-
-// eachChange calls f with all changes of the list, in their order.
-func (r *Replica) eachChange(f func(awa.Change)) error {
-	return consensus.EachChange(r.list, r.list.State(), func(c awa.Change) error { f(c); return nil })
 }
 
 // registrationEdit returns the edit that changes entry old to want, with this agent's uid. old is zero

@@ -36,11 +36,10 @@ func (s *Store) KeepAddresses(all map[string]string) error {
 		if err != nil {
 			return err
 		}
+		values := map[string][]byte{}
 		for name, addr := range all {
-			if err := b.Put([]byte(name), []byte(addr)); err != nil {
-				return err
-			}
+			values[name] = []byte(addr)
 		}
-		return nil
+		return putAll(b, values)
 	})
 }

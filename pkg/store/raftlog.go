@@ -1,10 +1,6 @@
 package store
 
-import (
-	"math"
-
-	bolt "go.etcd.io/bbolt"
-)
+import bolt "go.etcd.io/bbolt"
 
 // LogBounds returns the first and the last index of the voters' log; 0 and 0
 // when it is empty.
@@ -46,10 +42,6 @@ func (s *Store) AppendLog(first uint64, entries [][]byte) error {
 func (s *Store) DeleteLog(min, max uint64) error {
 	return s.update(func(tx *bolt.Tx) error { return deleteIDs(in(tx, bucketLog), min, max) })
 }
-
-// ClearLog removes all log entries. The stable values stay, because a vote
-// that was given must be remembered.
-func (s *Store) ClearLog() error { return s.DeleteLog(0, math.MaxUint64) }
 
 // Stable returns a value that was set, and whether there is one.
 func (s *Store) Stable(key string) ([]byte, bool, error) {

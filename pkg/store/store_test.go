@@ -190,7 +190,7 @@ func TestStore_Log(t *testing.T) {
 	}
 
 	ok(t, s.SetStable("vote", []byte("n1")))
-	ok(t, s.ClearLog())
+	ok(t, s.DeleteLog(0, 1<<64-1))
 	bounds(0, 0)
 	s = reopen(t, s)
 	v, there, err := s.Stable("vote")
