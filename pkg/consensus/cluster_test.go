@@ -58,8 +58,9 @@ func inCluster(t *testing.T, n int, test func(*testing.T, *cluster)) {
 			}
 			testaid.NoError(t, found(st, awa.ChangeSet{Cluster: testlist.Cluster, History: testlist.History}))
 			a := New(Config{
-				List: st, Peers: peers{c, st.Meta().UID}, Name: func(uid string) string { return uid },
-				Log: slog.New(slog.NewTextHandler(&c.logs, nil)), Timing: Timing{Entries: 8},
+				List: st, Dial: peers{c, st.Meta().UID}.Dial, Ask: peers{c, st.Meta().UID}.Ask,
+				Name: func(uid string) string { return uid },
+				Log:  slog.New(slog.NewTextHandler(&c.logs, nil)), Timing: Timing{Entries: 8},
 			})
 			c.agents = append(c.agents, a)
 		}
@@ -89,7 +90,7 @@ func (c *cluster) reach(from, to string) (*Consensus, bool) {
 	return c.agents[i], true
 }
 
-// Dial implements Peers.
+// Dial implements Config.Dial.
 func (p peers) Dial(ctx context.Context, uid string) (net.Conn, error) {
 	a, ok := p.reach(p.uid, uid)
 	if !ok || !a.Running() || ctx.Err() != nil {
@@ -100,7 +101,7 @@ func (p peers) Dial(ctx context.Context, uid string) (net.Conn, error) {
 	return here, nil
 }
 
-// Ask implements Peers.
+// Ask implements Config.Ask.
 func (p peers) Ask(_ context.Context, _ bool, uids ...string) (all []awa.Self) {
 	p.mu.Lock()
 	all, said := p.answers[p.uid]
@@ -110,7 +111,7 @@ func (p peers) Ask(_ context.Context, _ bool, uids ...string) (all []awa.Self) {
 	}
 	for _, uid := range uids {
 		a, ok := p.reach(p.uid, uid)
-		if !ok {
+		if !ok || uid == p.uid {
 			continue
 		}
 		self := awa.Self{UID: uid}

@@ -52,15 +52,6 @@ type Log interface {
 	SetStable(key string, value []byte) error
 }
 
-// Peers reaches other agents by their uids.
-type Peers interface {
-	// Dial opens a Raft stream.
-	Dial(ctx context.Context, uid string) (net.Conn, error)
-	// Ask pings agents concurrently, over new connections if fresh is set. It returns the answers that
-	// arrive before ctx ends and have the expected uid and this agent's history.
-	Ask(ctx context.Context, fresh bool, uids ...string) []awa.Self
-}
-
 // Timing sets the timeouts and intervals of consensus. Zero fields mean the default.
 type Timing struct {
 	// Heartbeat is how long a voter waits for the leader before it starts an election, 1 s by default.
@@ -96,8 +87,12 @@ func (t Timing) WithDefaults() Timing {
 
 // Config is what a Consensus needs. All fields must be set.
 type Config struct {
-	List  List
-	Peers Peers
+	List List
+	// Dial opens a Raft stream to an agent.
+	Dial func(ctx context.Context, uid string) (net.Conn, error)
+	// Ask pings the agents other than this one, over new connections if fresh is set. It returns the
+	// answers that arrive within a second, and have the expected uid and this agent's history.
+	Ask func(ctx context.Context, fresh bool, uids ...string) []awa.Self
 	// Name returns the name of an agent by its uid, for the log.
 	Name   func(uid string) string
 	Timing Timing

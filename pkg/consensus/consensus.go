@@ -13,8 +13,6 @@ import (
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
 	"golang.org/x/sync/singleflight"
-
-	"are-we-alive/pkg/awa"
 )
 
 // Consensus is this agent's part in Raft. Its methods are safe for concurrent use, except that Start,
@@ -64,7 +62,7 @@ func (c *Consensus) Start() error {
 	if err != nil {
 		return err
 	}
-	r := &run{streams: newStreamLayer(c.uid, c.cfg.Peers.Dial), started: time.Now()}
+	r := &run{streams: newStreamLayer(c.uid, c.cfg.Dial), started: time.Now()}
 	r.transport = newTransport(c, r.streams, log)
 	if r.Raft, err = raft.NewRaft(raftConfig(c.uid, c.cfg.Timing, log), m, cache, ballot{disk, c}, m, r.transport); err != nil {
 		return errors.Join(fmt.Errorf("start Raft: %w", err), r.transport.Close())
@@ -250,14 +248,3 @@ func (r *run) voters() []string { return voterSet(0, r.servers()).UIDs }
 
 // silence returns the time since the last contact with a leader, or since Raft started.
 func (r *run) silence() time.Duration { return min(time.Since(r.LastContact()), time.Since(r.started)) }
-
-// ask pings the agents other than this one, and returns the answers that arrive in time.
-func (c *Consensus) ask(ctx context.Context, within time.Duration, uids ...string) []awa.Self {
-	ctx, cancel := context.WithTimeout(ctx, within)
-	defer cancel()
-	return c.cfg.Peers.Ask(ctx, true, without(uids, c.uid)...)
-}
-
-func without(uids []string, uid string) []string {
-	return slices.DeleteFunc(slices.Clone(uids), func(other string) bool { return other == uid })
-}

@@ -1,6 +1,6 @@
 // Package consensus orders edits with Raft. It owns Raft's transport, log, snapshots and state
 // machine, and it chooses the voters. Other code defines what an edit means (awa), stores the list and
-// the log (List), connects the agents (Peers), and delivers committed changes to agents that do not
+// the log (List), connects the agents (Config), and delivers committed changes to agents that do not
 // vote (replica). This package is for the agent only.
 //
 // No other package uses hashicorp/raft.

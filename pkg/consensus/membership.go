@@ -13,13 +13,9 @@ import (
 	"are-we-alive/pkg/health"
 )
 
-const (
-	// levelWithin is how many entries an agent may lag behind the leader and still get a vote. One
-	// message closes that gap.
-	levelWithin = 64
-	// askWithin is how long an agent may take to report its log position.
-	askWithin = time.Second
-)
+// levelWithin is how many entries an agent may lag behind the leader and still get a vote. One message
+// closes that gap.
+const levelWithin = 64
 
 // ChangeVoters takes one step toward the desired voter set and waits until all voters know it. took
 // reports whether there was a step; the next may follow at once. agents has all current and possible
@@ -43,7 +39,7 @@ func (c *Consensus) ChangeVoters(ctx context.Context, agents map[string]Agent) (
 	}
 	// The last sweep may be stale, and Raft commits a removal without counting the removed voter. If the
 	// commit needed an offline voter, the cluster would lose its leader although most voters are online.
-	if left := without(agreed.UIDs, next.uid); len(c.ask(ctx, askWithin, left...))+1 < health.Majority(len(left)) {
+	if left := without(agreed.UIDs, next.uid); len(c.cfg.Ask(ctx, true, left...))+1 < health.Majority(len(left)) {
 		return false, fmt.Errorf("%s %s: most of the other voters do not answer", next.kind, name)
 	}
 	index, err := applyStep(r.Raft, next, agreed.Index, t.Heartbeat)
@@ -52,6 +48,10 @@ func (c *Consensus) ChangeVoters(ctx context.Context, agents map[string]Agent) (
 	}
 	online := slices.DeleteFunc(without(r.voters(), c.uid), func(uid string) bool { return !agents[uid].Online })
 	return true, c.awaitVoters(ctx, online, index)
+}
+
+func without(uids []string, uid string) []string {
+	return slices.DeleteFunc(slices.Clone(uids), func(other string) bool { return other == uid })
 }
 
 func sameVoters(a, b awa.VoterSet) bool {
@@ -67,7 +67,7 @@ func (c *Consensus) candidates(ctx context.Context, r *run, agents map[string]Ag
 		uid := string(s.ID)
 		known := server{Agent: agents[uid], uid: uid, member: true, voter: s.Suffrage == raft.Voter}
 		known.Online = known.Online || uid == c.uid
-		known.ready = !known.voter && slices.ContainsFunc(c.ask(ctx, askWithin, uid), func(self awa.Self) bool {
+		known.ready = !known.voter && slices.ContainsFunc(c.cfg.Ask(ctx, true, uid), func(self awa.Self) bool {
 			return self.Voters != nil && min(self.Voters.Index, self.LogIndex) >= index &&
 				self.LogIndex+levelWithin >= r.LastIndex()
 		})
@@ -109,7 +109,7 @@ func (c *Consensus) awaitVoters(ctx context.Context, voters []string, index uint
 	defer cancel()
 	for _, uid := range voters {
 		has := func() bool {
-			return slices.ContainsFunc(c.cfg.Peers.Ask(ctx, false, uid), func(s awa.Self) bool { return s.LogIndex >= index })
+			return slices.ContainsFunc(c.cfg.Ask(ctx, false, uid), func(s awa.Self) bool { return s.LogIndex >= index })
 		}
 		if err := backoff.Poll(ctx, 5*time.Millisecond, 200*time.Millisecond, has); err != nil {
 			return fmt.Errorf("voter %s has not got the new configuration yet: %w", c.cfg.Name(uid), err)

@@ -31,7 +31,7 @@ func (c *Consensus) retireIfRemoved(ctx context.Context, r *run, claimed []strin
 	if err != nil {
 		return err
 	}
-	v, ok := removedBy(c.ask(ctx, askWithin, voters...), need, c.uid, index)
+	v, ok := removedBy(c.cfg.Ask(ctx, true, voters...), need, c.uid, index)
 	if !ok {
 		return nil
 	}

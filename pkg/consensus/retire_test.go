@@ -29,7 +29,8 @@ func founded(t *testing.T) *store.Store {
 func newTestConsensus(t *testing.T, st *store.Store) *Consensus {
 	t.Helper()
 	return New(Config{
-		List: st, Peers: answers{}, Name: func(uid string) string { return uid }, Log: slog.New(slog.DiscardHandler),
+		List: st, Dial: answers{}.Dial, Ask: answers{}.Ask,
+		Name: func(uid string) string { return uid }, Log: slog.New(slog.DiscardHandler),
 		Timing: Timing{Heartbeat: 100 * time.Millisecond, Commit: 10 * time.Millisecond},
 	})
 }
@@ -56,7 +57,7 @@ func TestRetire_Demoted(t *testing.T) {
 		start(t, c)
 		defer stop(t, c)
 		for _, index := range []uint64{3, 4} { // the demotion may not be agreed on
-			c.cfg.Peers = answers{[]awa.Self{{Voters: &awa.VoterSet{Index: index, UIDs: []string{"other"}}}}}
+			c.cfg.Ask = answers{[]awa.Self{{Voters: &awa.VoterSet{Index: index, UIDs: []string{"other"}}}}}.Ask
 			time.Sleep(time.Minute) // simulated
 			testaid.NoError(t, c.Maintain(t.Context(), nil))
 			if m, retired := st.Meta(), index == 4; m.OnlyVoter() == retired || (m.Index+c.lastIndex() == 0) != retired {
@@ -99,12 +100,12 @@ func TestRetire_EnlistedAgain(t *testing.T) {
 // answers is a network in which pings have these answers, and Raft reaches nobody.
 type answers struct{ all []awa.Self }
 
-// Dial implements Peers.
+// Dial implements Config.Dial.
 func (answers) Dial(context.Context, string) (net.Conn, error) {
 	return nil, &awa.PingError{Stage: awa.StageConnect, Err: net.ErrClosed}
 }
 
-// Ask implements Peers.
+// Ask implements Config.Ask.
 func (a answers) Ask(context.Context, bool, ...string) []awa.Self { return a.all }
 
 // A voter retires when a majority of the configuration that it holds has a newer one

@@ -29,16 +29,15 @@ func (c *Consensus) mayVote(candidate string, end place) bool {
 // furthest asks the other voters where their logs end and returns the latest place. An agent without a
 // configuration may have lost it, so it asks the voters that the candidate names.
 func (c *Consensus) furthest(r *run, candidate string) (most place) {
-	const within = 300 * time.Millisecond // far below the election timeout
-	ctx, cancel := context.WithTimeout(context.Background(), within)
+	ctx, cancel := context.WithTimeout(context.Background(), 300*time.Millisecond) // far below the election timeout
 	defer cancel()
 	voters := r.voters()
 	if len(voters) == 0 {
-		if answers := c.ask(ctx, within, candidate); len(answers) > 0 && answers[0].Voters != nil {
+		if answers := c.cfg.Ask(ctx, true, candidate); len(answers) > 0 && answers[0].Voters != nil {
 			voters = answers[0].Voters.UIDs
 		}
 	}
-	for _, self := range c.ask(ctx, within, voters...) {
+	for _, self := range c.cfg.Ask(ctx, true, voters...) {
 		if end := (place{self.LogTerm, self.LogIndex}); end.Term > 0 && end.after(most) { // d12ac39 sends no term
 			most = end
 		}

@@ -27,7 +27,7 @@ func (r *Replica) handOverWhenCut(ctx context.Context) {
 		return
 	}
 	// Ping first: a voter that came back after the last sweep looks the same as a cut link.
-	if to := r.reachesMore(ctx, voters, reached); to != "" && len(r.ask(ctx, cut...)) == 0 {
+	if to := r.reachesMore(ctx, voters, reached); to != "" && len(r.ask(ctx, true, cut...)) == 0 {
 		r.log.Info("another voter reaches more voters than this leader", "node", r.name(to), "reached_here", reached)
 		r.raft.HandOver(to)
 	}

@@ -89,7 +89,7 @@ func (r *Replica) voteLost(ctx context.Context, before awa.Node) bool {
 			others = append(others, n.UID)
 		}
 	}
-	answers := r.ask(ctx, others...)
+	answers := r.ask(ctx, true, others...)
 	if len(others) == 0 || len(answers) < len(others) || slices.ContainsFunc(answers, r.mayVote) {
 		return false
 	}

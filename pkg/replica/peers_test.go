@@ -172,7 +172,7 @@ func TestVoters_Ask(t *testing.T) {
 		asked = append(asked, testlist.UID(i+1))
 	}
 	var answered []string
-	for _, self := range (voters{r}).Ask(t.Context(), true, asked...) {
+	for _, self := range r.ask(t.Context(), true, asked...) {
 		answered = append(answered, self.UID)
 	}
 	if !slices.Equal(answered, []string{testlist.UID(1), testlist.UID(5)}) {

@@ -106,7 +106,7 @@ func (r *Replica) whyFollow(ctx context.Context, to awa.Self, addr string) awa.C
 // according to this agent or a voter.
 func (r *Replica) outlasts(ctx context.Context, later awa.History) bool {
 	return later.GivesWay(r.ledFor(), time.Now()) || slices.ContainsFunc(
-		r.ask(ctx, r.list.Meta().Voters.UIDs...), func(self awa.Self) bool { return gaveWay(later, self) })
+		r.ask(ctx, true, r.list.Meta().Voters.UIDs...), func(self awa.Self) bool { return gaveWay(later, self) })
 }
 
 // gaveWay reports whether history later was unnecessary, according to an agent of an earlier history.

@@ -143,7 +143,7 @@ func New(cfg Config) *Replica {
 	r := &Replica{cfg: cfg, list: cfg.List, log: cfg.Log, uid: cfg.List.Meta().UID, peers: peerTable{},
 		wakeManager: make(chan struct{}, 1), wakeSync: make(chan struct{}, 1), ledSince: time.Now(), ledUntil: time.Now()}
 	r.raft = consensus.New(consensus.Config{
-		List: cfg.List, Peers: voters{r}, Name: r.name, Timing: cfg.Timing.Timing, Log: cfg.Log,
+		List: cfg.List, Dial: r.dial, Ask: r.ask, Name: r.name, Timing: cfg.Timing.Timing, Log: cfg.Log,
 	})
 	return r
 }

@@ -10,38 +10,30 @@ import (
 	"are-we-alive/pkg/awa"
 )
 
-// voters implements consensus.Peers, which addresses agents by uid.
-type voters struct{ r *Replica }
-
 // asksInFlight bounds how many agents are asked at a time.
 const asksInFlight = 64
 
-// Dial implements consensus.Peers.
-func (v voters) Dial(ctx context.Context, uid string) (net.Conn, error) {
-	addr := v.r.addr(uid)
+// dial implements consensus.Config.Dial.
+func (r *Replica) dial(ctx context.Context, uid string) (net.Conn, error) {
+	addr := r.addr(uid)
 	if addr == "" {
 		return nil, awa.Faultf(awa.ErrUnknownNode, "no node of the list has the uid %s", uid)
 	}
-	return v.r.cfg.Peers.DialRaft(ctx, addr, uid)
+	return r.cfg.Peers.DialRaft(ctx, addr, uid)
 }
 
-// Ask implements consensus.Peers.
-func (v voters) Ask(ctx context.Context, fresh bool, uids ...string) []awa.Self {
-	return askAll(uids, func(uid string) (awa.Self, bool) {
-		addr := v.r.addr(uid)
-		if uid == v.r.uid || addr == "" || ctx.Err() != nil {
-			return awa.Self{}, false
-		}
-		self, err := v.r.cfg.Peers.Ping(ctx, addr, fresh)
-		return self, err == nil && self.UID == uid && v.r.ours(self.Cluster, self.History)
-	})
-}
-
-// ask pings agents over new connections and returns the answers that arrive within a second.
-func (r *Replica) ask(ctx context.Context, uids ...string) []awa.Self {
+// ask implements consensus.Config.Ask, within a second at most.
+func (r *Replica) ask(ctx context.Context, fresh bool, uids ...string) []awa.Self {
 	ctx, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
-	return voters{r}.Ask(ctx, true, uids...)
+	return askAll(uids, func(uid string) (awa.Self, bool) {
+		addr := r.addr(uid)
+		if uid == r.uid || addr == "" || ctx.Err() != nil {
+			return awa.Self{}, false
+		}
+		self, err := r.cfg.Peers.Ping(ctx, addr, fresh)
+		return self, err == nil && self.UID == uid && r.ours(self.Cluster, self.History)
+	})
 }
 
 // ping pings an address over a new connection.
