@@ -142,10 +142,7 @@ func startLog(list List, b base) error {
 	}
 	b.At = place{last.Term + 1, last.Index + 1}
 	b.Servers, b.ServersIndex = []raft.Server{{ID: raft.ServerID(m.UID), Address: raft.ServerAddress(m.UID)}}, b.At.Index
-	if err := list.SetStable(termKey, bigEndian(b.At.Term)); err != nil {
-		return err
-	}
-	if err := b.save(list); err != nil {
+	if err := errors.Join(list.SetStable(termKey, bigEndian(b.At.Term)), b.save(list)); err != nil {
 		return err
 	}
 	return list.SetPlace(b.At.Index, b.At.Term, voterSet(b.ServersIndex, b.Servers))

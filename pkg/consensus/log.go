@@ -56,11 +56,8 @@ func readEntry(list Log, index uint64) (l raft.Log, ok bool, err error) {
 // StoreLog implements raft.LogStore.
 func (l raftLog) StoreLog(one *raft.Log) error { return l.StoreLogs([]*raft.Log{one}) }
 
-// StoreLogs implements raft.LogStore; raft hands in consecutive entries.
+// StoreLogs implements raft.LogStore; raft hands in consecutive entries, at least one.
 func (l raftLog) StoreLogs(logs []*raft.Log) error {
-	if len(logs) == 0 {
-		return nil
-	}
 	entries := make([][]byte, len(logs))
 	for i, one := range logs {
 		entries[i] = encodeLog(one)

@@ -3,6 +3,7 @@ package consensus
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"log/slog"
 	"slices"
@@ -53,17 +54,13 @@ func (l *raftLogger) Accept(_ string, severity hclog.Level, msg string, args ...
 
 // named returns the arguments of a message with the names of agents in place of their uids.
 func (l *raftLogger) named(args []any) []any {
-	all := make([]any, len(args))
+	all := slices.Clone(args)
 	for i, arg := range args {
 		switch uid := arg.(type) {
 		case raft.Server:
 			all[i] = l.name(string(uid.ID))
-		case raft.ServerID:
-			all[i] = l.name(string(uid))
-		case raft.ServerAddress:
-			all[i] = l.name(string(uid))
-		default:
-			all[i] = arg
+		case raft.ServerID, raft.ServerAddress:
+			all[i] = l.name(fmt.Sprint(uid))
 		}
 	}
 	return all

@@ -17,16 +17,9 @@ import (
 // copy of its data directory. A request alone proves nothing, so both the caller and the node are
 // pinged.
 
-const (
-	// unlistedAfter is how long an agent may call before it is reported as unlisted. It gives a new
-	// agent time to register.
-	unlistedAfter = 15 * time.Second
-	// verifyEvery is how often the callers are pinged.
-	verifyEvery = 5 * time.Second
-	// copyAgain is how long an agent that seems to be a copy waits before it checks again. By then,
-	// other agents' sightings of its previous process have expired.
-	copyAgain = 3 * time.Second
-)
+// copyAgain is how long an agent that seems to be a copy waits before it checks again. By then, other
+// agents' sightings of its previous process have expired.
+const copyAgain = 3 * time.Second
 
 // caller is an agent whose requests do not match the list.
 type caller struct {
@@ -43,7 +36,7 @@ func (r *Replica) callers() []caller {
 
 // watchCallers verifies the remembered callers every few seconds until ctx ends.
 func (r *Replica) watchCallers(ctx context.Context) error {
-	for backoff.Wait(ctx, min(verifyEvery, 5*r.cfg.Timing.Tick)) == nil {
+	for backoff.Wait(ctx, 5*r.cfg.Timing.Tick) == nil {
 		r.verifyCallers(ctx)
 		r.mu.Lock()
 		claimed := r.unregistered.Code == awa.Duplicate
@@ -108,8 +101,8 @@ func (r *Replica) verify(ctx context.Context, k caller) awa.Condition {
 				"(on the list) and %s: stop one, or change its my_name and my_host", node.Name, node.Addr(), at)}
 		}
 	}
-	// A caller that can't be pinged is reported for as long as it keeps calling.
-	fresh, silent := time.Since(k.first) < min(unlistedAfter, 15*r.cfg.Timing.Tick), time.Since(k.last) > stillCalls
+	// A new agent gets time to register. A caller that can't be pinged is reported for as long as it keeps calling.
+	fresh, silent := time.Since(k.first) < 15*r.cfg.Timing.Tick, time.Since(k.last) > stillCalls
 	if fresh || !there && silent {
 		return awa.Condition{}
 	}

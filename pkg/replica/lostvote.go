@@ -84,8 +84,8 @@ func (r *Replica) voteLost(ctx context.Context, before awa.Node) bool {
 		return false
 	}
 	var others []string
-	for _, n := range r.list.Nodes() {
-		if n.UID != "" && n.UID != before.UID {
+	for _, n := range r.otherAgents() {
+		if n.UID != before.UID {
 			others = append(others, n.UID)
 		}
 	}

@@ -32,7 +32,7 @@ func (r *Replica) Push(c awa.Change) (applied bool, err error) {
 		c.ID, next-1)
 }
 
-// newsWithin is how long Push waits for the change to arrive from the leader. It must be below Timing.Push.
+// newsWithin is how long Push waits for the change to arrive from the leader. It must be below push's timeout.
 const newsWithin = 400 * time.Millisecond
 
 // pushNews pushes changes while this agent leads, until ctx ends. An agent gets only the newest change,
@@ -88,7 +88,7 @@ func (r *Replica) push(ctx context.Context, addr string, id uint64) error {
 	if len(changes) == 0 {
 		return cmp.Or(err, errors.New("the change was dropped meanwhile"))
 	}
-	ctx, cancel := context.WithTimeout(ctx, r.cfg.Timing.Push)
+	ctx, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
 	if err = r.cfg.Peers.Push(ctx, addr, changes[0]); err != nil {
 		r.log.Debug("a push failed", "to", addr, "change", id, "error", err)

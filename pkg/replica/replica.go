@@ -98,15 +98,13 @@ type Timing struct {
 	// 8 s by default. It must be longer than an election takes, which is up to
 	// about three times Heartbeat after a leader was killed.
 	Patience time.Duration
-	// Push is how long one push may take, 1 s.
-	Push time.Duration
 }
 
 // WithDefaults returns the timing with a default in place of each zero field.
 func (t Timing) WithDefaults() Timing {
 	return Timing{
 		Timing: t.Timing.WithDefaults(), Move: cmp.Or(t.Move, 30*time.Second), Vacate: cmp.Or(t.Vacate, 5*time.Minute),
-		Patience: cmp.Or(t.Patience, 8*time.Second), Push: cmp.Or(t.Push, time.Second),
+		Patience: cmp.Or(t.Patience, 8*time.Second),
 	}
 }
 

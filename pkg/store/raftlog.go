@@ -21,9 +21,6 @@ func (s *Store) LogEntry(index uint64) ([]byte, bool, error) {
 // AppendLog writes entries with the indexes first, first+1, …, in one
 // transaction. It replaces those that are there.
 func (s *Store) AppendLog(first uint64, entries [][]byte) error {
-	if len(entries) == 0 {
-		return nil
-	}
 	return s.update(func(tx *bolt.Tx) error {
 		b := in(tx, bucketLog)
 		b.FillPercent = appendFill
