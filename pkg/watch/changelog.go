@@ -13,21 +13,25 @@ import (
 // moves the individual lines to the debug level.
 const linesMost = 10
 
-// logLines has the log level and message for each kind of change.
+// logLines has the log level of each kind of change, and its messages for one node and for many.
 var logLines = map[awa.EventKind]struct {
-	level slog.Level
-	text  string
+	level      slog.Level
+	text, many string
 }{
-	"":                   {slog.LevelInfo, "the agent of a node is being restarted"},
-	awa.EventOnline:      {slog.LevelInfo, "node is back online"},
-	awa.EventRestarted:   {slog.LevelInfo, "the agent of a node was restarted"},
-	awa.EventRebooted:    {slog.LevelInfo, "a node's server was rebooted"},
-	awa.EventStopped:     {slog.LevelInfo, "the agent of a node says that it is being stopped"},
-	awa.EventSettled:     {slog.LevelInfo, "node has settled"},
-	awa.EventFlapping:    {slog.LevelWarn, "node is flapping: its changes are in this log alone until it has settled"},
-	awa.EventMismatch:    {slog.LevelWarn, "what answers at the node's address is not accepted as its agent"},
-	awa.EventUnreachable: {slog.LevelWarn, "node answers only other agents"},
-	awa.EventOffline:     {slog.LevelWarn, "node is offline"},
+	"": {slog.LevelInfo, "the agent of a node is being restarted",
+		"the agents of many nodes are being restarted"},
+	awa.EventOnline:    {slog.LevelInfo, "node is back online", "many nodes are back online"},
+	awa.EventRestarted: {slog.LevelInfo, "the agent of a node was restarted", "the agents of many nodes were restarted"},
+	awa.EventRebooted:  {slog.LevelInfo, "a node's server was rebooted", "many servers were rebooted"},
+	awa.EventStopped: {slog.LevelInfo, "the agent of a node says that it is being stopped",
+		"the agents of many nodes say that they are being stopped"},
+	awa.EventSettled: {slog.LevelInfo, "node has settled", "many nodes have settled"},
+	awa.EventFlapping: {slog.LevelWarn, "node is flapping: its changes are in this log alone until it has settled",
+		"many nodes are flapping: their changes are in this log alone until they have settled"},
+	awa.EventMismatch: {slog.LevelWarn, "what answers at the node's address is not accepted as its agent",
+		"what answers at the addresses of many nodes is not accepted as their agents"},
+	awa.EventUnreachable: {slog.LevelWarn, "node answers only other agents", "many nodes answer only other agents"},
+	awa.EventOffline:     {slog.LevelWarn, "node is offline", "many nodes are offline"},
 }
 
 // log logs changes, except for a previously unknown node that is online.
@@ -43,8 +47,8 @@ func (w *Watcher) log(changes []change) {
 		line := logLines[c.event.Kind]
 		if alike := names[c.event.Kind]; len(alike) > linesMost {
 			if alike[0] == c.status.Node.Name {
-				w.cfg.Log.Log(context.Background(), line.level, "many nodes changed at once", "change", line.text,
-					"count", len(alike), "first", strings.Join(alike[:linesMost], ", "))
+				w.cfg.Log.Log(context.Background(), line.level, line.many, "count", len(alike), "first",
+					strings.Join(alike[:linesMost], ", "))
 			}
 			line.level = slog.LevelDebug
 		}
@@ -61,6 +65,18 @@ func (c change) attrs() []any {
 	}
 	if e.Why != "" {
 		attrs = append(attrs, "why", e.Why)
+	}
+	if st.Goodbye != nil {
+		attrs = append(attrs, "stopped", st.Goodbye.Reason.String())
+	}
+	if st.Told > 0 {
+		attrs = append(attrs, "others_told", st.Told)
+	}
+	if st.Asked > 0 {
+		attrs = append(attrs, "others_asked", st.Asked)
+	}
+	if len(st.SeenBy) > 0 {
+		attrs = append(attrs, "seen_by", strings.Join(st.SeenBy, ", "))
 	}
 	switch {
 	case e.Away > 0:

@@ -48,7 +48,7 @@ func TestWatcher_Sweep_log(t *testing.T) {
 		logs(s.list[1:2], answers, 1, `WARN msg="what answers at the node's address is not accepted as its agent" node=n2 `+
 			`addr=10.0.0.2:25483 stage=reply error="`+other+`" why="reply: `+other+`" after=15s`)
 		logs(s.list[10:20], refuses, 10, refused+" after=20s")
-		logs(s.list[20:31], refuses, 1, `WARN msg="many nodes changed at once" change="node is offline" `+
+		logs(s.list[20:31], refuses, 1, `WARN msg="many nodes are offline" `+
 			`count=11 first="n21, n22, n23, n24, n25, n26, n27, n28, n29, n30"`)
 	})
 }
