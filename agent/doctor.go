@@ -201,7 +201,7 @@ func unreadable(path string, err error) []doctor.Finding {
 	if info, err := os.Stat(path); err == nil && info.Mode().Perm()&0o040 != 0 { // restricted for its notify URLs
 		return doctor.Fault(text, "Root can", "sudo awa-agent doctor")
 	}
-	return doctor.Fault(text, "Let all users read it", "chmod 644 "+command.Quote(path))
+	return doctor.Fault(text, "If it has no passwords, let all users read it", "chmod 644 "+command.Quote(path))
 }
 
 // finding returns the fault of a key that the agent ignores.

@@ -386,7 +386,7 @@ func TestLook_service(t *testing.T) {
 func TestLook_secretConfiguration(t *testing.T) {
 	s := newWorld(2).server(t)
 	s.ConfigFile, s.User = filepath.Join(t.TempDir(), "c.json"), User{"agent", cmp.Or(os.Geteuid(), 1), 7}
-	s.Settings = map[string]json.RawMessage{"notify": []byte(`["ntfy://secret"]`)}
+	s.Settings = map[string]json.RawMessage{"heartbeat_url": []byte(`"https://example.org/secret"`)}
 	if err := os.WriteFile(s.ConfigFile, nil, 0); err != nil {
 		t.Fatal(err)
 	}

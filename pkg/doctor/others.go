@@ -136,6 +136,7 @@ func (e *exam) cutOff(ctx context.Context) []Finding {
 	for _, a := range e.answers() {
 		switch why := e.causeOf(a); {
 		case a.own:
+		case why == silent && (a.node.InMaintenance(time.Now()) || a.joining && len(e.list().nodes) > 0): // it may be off
 		case why == silent:
 			mute++
 		case why == nameServers && !strings.HasSuffix(a.err.Error(), awa.Refused): // a refusal is a sign of life
@@ -391,7 +392,9 @@ func (e *exam) askOthers(ctx context.Context) []outsideView {
 		asked.Go(func() {
 			seen := e.sweep(ctx, by.Addr(), own)
 			if len(seen) == 1 && seen[0].Error == awa.Refused { // it may share a sweep from before the agent started
-				seen = e.sweep(ctx, by.Addr(), own)
+				if again := e.sweep(ctx, by.Addr(), own); len(again) == 1 {
+					seen = again
+				}
 			}
 			if len(seen) == 1 && seen[0].Verdict != awa.Unjudged {
 				all[i] = outsideView{by, seen[0]}
