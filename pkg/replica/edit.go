@@ -43,7 +43,10 @@ func (r *Replica) Edit(ctx context.Context, e awa.ParsedEdit, hops int) (uint64,
 		if pauses.Wait(patience) == nil {
 			continue
 		}
-		why := r.cfg.WhyNoLeader()
+		why := "nobody waits for it any more"
+		if ctx.Err() == nil { // finding the reason can take seconds
+			why = r.cfg.WhyNoLeader()
+		}
 		if unknown != nil {
 			return 0, awa.Node{}, awa.Faultf(awa.ErrUnknownOutcome, "%v. Since then: %s", unknown, why)
 		}
