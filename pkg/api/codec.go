@@ -51,6 +51,9 @@ func (r *response) value(name string) string { return r.headers[strings.ToLower(
 func readResponse(br *bufio.Reader, most, want int) (*response, error) {
 	in := &answerReader{br: br, left: MaxHead}
 	r, err := in.readHead()
+	for err == nil && r.status < statusOK && r.status != statusSwitching { // a proxy may send such answers first
+		r, err = in.readHead()
+	}
 	switch {
 	case errors.Is(err, io.EOF):
 		return nil, errClosed
@@ -162,15 +165,16 @@ func (in *answerReader) readBody(r *response) error {
 	return err
 }
 
-// readChunks reads a chunked body that has neither extensions nor a trailer.
+// readChunks reads a chunked body. It skips extensions and the trailer, which a proxy may add.
 func (in *answerReader) readChunks() error {
 	for {
 		before := in.body.Len()
 		line, err := in.readLine()
 		if err == nil {
-			err = in.readBytes(line, 16)
+			size, _, _ := strings.Cut(line, ";")
+			err = in.readBytes(size, 16)
 		}
-		if err == nil {
+		for more := err == nil; more; more = err == nil && line != "" && in.body.Len() == before {
 			line, err = in.readLine()
 		}
 		if err == nil && line != "" {

@@ -39,10 +39,12 @@ var wellFormed = map[string]struct {
 	"it will close":           {ok200 + "Connection: close\r\nContent-Length: 2\r\n\r\nhi", 200, "hi", true, ""},
 	"it will close, in words": {ok200 + "Connection: x , Close\r\nContent-Length: 2\r\n\r\nhi", 200, "hi", true, ""},
 	"HTTP/1.0":                {"HTTP/1.0 200 OK\r\nContent-Length: 2\r\n\r\nhi", 200, "hi", true, ""},
-	"100":                     {"HTTP/1.1 100 Continue\r\n\r\nx", 100, "", true, "x"},
-	"101":                     {"HTTP/1.1 101 Switching Protocols\r\nUpgrade: x\r\n\r\nraft", 101, "", false, "raft"},
-	"101 with a length":       {"HTTP/1.1 101 Switching Protocols\r\nContent-Length: 4\r\n\r\nraft", 101, "", false, "raft"},
-	"204":                     {"HTTP/1.1 204 No Content\r\n\r\nx", 204, "", true, "x"},
+	"100":                     {"HTTP/1.1 100 Continue\r\n\r\n" + ok200 + "\r\nhi", 200, "hi", true, ""},
+	"an extension and a trailer": {raw: ok200 + "Transfer-Encoding: chunked\r\n\r\n2;a=b\r\nhi\r\n0\r\nX: y\r\n\r\nx",
+		status: 200, body: "hi", rest: "x"},
+	"101":               {"HTTP/1.1 101 Switching Protocols\r\nUpgrade: x\r\n\r\nraft", 101, "", false, "raft"},
+	"101 with a length": {"HTTP/1.1 101 Switching Protocols\r\nContent-Length: 4\r\n\r\nraft", 101, "", false, "raft"},
+	"204":               {"HTTP/1.1 204 No Content\r\n\r\nx", 204, "", true, "x"},
 	"the longest line": {raw: ok200 + "X: " + strings.Repeat("y", MaxLine-5) + "\r\nContent-Length: 2\r\n\r\nhi",
 		status: 200, body: "hi"},
 }
@@ -87,7 +89,6 @@ func TestReadResponse_malformed(t *testing.T) {
 		"half a chunk":             {chunks + "5\r\nab", half},
 		"no chunk":                 {chunks, half},
 		"no last chunk":            {chunks + "2\r\nab\r\n", half},
-		"a trailer":                {chunks + "0\r\nX: y\r\n\r\n", chunk},
 		"SSH":                      {"SSH-2.0-OpenSSH_9.2\r\n", first},
 		"HTTP/2":                   {"HTTP/2.0 200 OK\r\n\r\n", first},
 		"HTTP/1.10":                {"HTTP/1.10 200 OK\r\n\r\n", first},
@@ -209,6 +210,9 @@ func FuzzReadResponse(f *testing.F) {
 		rest, _ := io.ReadAll(br)
 		theirs := bufio.NewReader(bytes.NewReader(raw))
 		want, err := http.ReadResponse(theirs, nil)
+		for err == nil && want.StatusCode < statusOK {
+			want, err = http.ReadResponse(theirs, nil)
+		}
 		if err != nil {
 			t.Fatalf("%q is read, though it is %v", raw, err)
 		}

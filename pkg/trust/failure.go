@@ -108,6 +108,8 @@ func (k *Keyring) ClientError(err error) error {
 			"is not an agent", err)
 	case errors.Is(err, errTooMuch):
 		return failure(awa.ErrNoAgent, err, "its %v, so it is not an agent: correct the address", errTooMuch)
+	case strings.HasPrefix(err.Error(), "tls: server's certificate contains an unsupported type of public key"):
+		return failure(awa.ErrNoAgent, err, "its certificate is of an unknown kind, so it is not an agent: correct the address")
 	case cert == nil:
 		return err
 	case wrongName && slices.Contains(cert.DNSNames, AnyAgent):

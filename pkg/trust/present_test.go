@@ -187,7 +187,7 @@ func (s stage) everything(t testing.TB) map[string]presented {
 
 		"ours, of RSA":    refused(s.leafWith(t, rsaKey, s.names, nil)),
 		"ours, of ECDSA":  refused(s.leafWith(t, ecdsaKey, s.names, nil)),
-		"ours, of X25519": {exchange, "", "?", "?", "unsupported", "unsupported"},
+		"ours, of X25519": {exchange, "", awa.ErrNoAgent, "?", "is of an unknown kind", "unsupported"},
 
 		"RSA":                               refused(self(rsaKey)),
 		"ECDSA":                             refused(self(ecdsaKey)),
