@@ -128,8 +128,11 @@ func (c *guarded) pin(r result) {
 	defer g.mu.Unlock()
 	g.remove(c)
 	c.pins, g.open = r, append(g.open, c)
-	fits, total := map[any]bool{nil: true, r.key: true}, r.weight
+	fits, total := map[any]bool{r.key: true}, r.weight
 	for _, other := range slices.Backward(g.open) {
+		if other.pins.key == nil { // most connections, and every ping waits for mu
+			continue
+		}
 		if _, counted := fits[other.pins.key]; !counted {
 			total += other.pins.weight
 			fits[other.pins.key] = total <= g.retained
