@@ -44,8 +44,11 @@ const (
 // call sends a request and passes a successful answer to read. An error from read means that the peer is not an agent.
 // If a pooled connection turns out to be dead and the request is safe to repeat, call retries once.
 func (c *Client) call(ctx context.Context, addr string, req request, read func(*response) error) error {
-	ctx, cancel := context.WithTimeout(ctx, MaxTime)
-	defer cancel()
+	if end, ok := ctx.Deadline(); !ok || time.Until(end) > MaxTime { // spares each ping of a sweep a context
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, MaxTime)
+		defer cancel()
+	}
 	round := c.pool.round.Load()
 	use := func(conn net.Conn) error {
 		br := c.readers.Get().(*bufio.Reader)

@@ -197,6 +197,12 @@ func (in *answerReader) readBytes(number string, base int) error {
 		return errTooLarge
 	}
 	in.left -= int(n)
-	_, err = io.CopyN(&in.body, in.br, int64(n))
+	for left := int(n); left > 0 && err == nil; {
+		var part []byte
+		part, err = in.br.Peek(min(left, in.br.Size()))
+		in.body.Write(part) // io.CopyN would allocate several times the size of a ping's answer
+		in.br.Discard(len(part))
+		left -= len(part)
+	}
 	return err
 }

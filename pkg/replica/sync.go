@@ -27,7 +27,7 @@ const (
 
 // syncIfBehind starts a sync if a list is ahead of ours and Raft does not write ours. It never blocks.
 func (r *Replica) syncIfBehind(l peerList) {
-	if own := ownList(r.list); l.shares(own) && l.State > own.State && r.list.Meta().Index == 0 {
+	if l.State > r.list.State() && r.ours(l.cluster, l.history) && r.list.Meta().Index == 0 {
 		wake(r.wakeSync)
 	}
 }
