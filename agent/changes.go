@@ -24,8 +24,8 @@ type changesCmd struct {
 // followEvery is the polling interval of --follow.
 const followEvery = time.Second
 
-// poll calls fetch and then show, until there is no more. With follow it continues until ctx ends, and outlasts an
-// agent that has answered before: it may just be restarting, for example for an upgrade.
+// poll fetches and shows pages up to the last one. With follow, it keeps polling until ctx ends. It then also retries
+// errors from an agent that has answered before, because that agent may just be restarting.
 func poll[T any](ctx context.Context, f askFlags, std streams, follow bool, fetch request[T],
 	show func(T) (more bool, err error)) error {
 	for answered, away := false, false; ; {

@@ -72,7 +72,7 @@ func parseRun(args []string) (*runCmd, error) {
 	return &now, nil
 }
 
-// changedIn lists the keys whose values differ, except those that Reload reads again.
+// changedIn returns the changed configuration keys that need a restart.
 func (c *runCmd) changedIn(now *runCmd) string {
 	var keys []string
 	reloaded := []string{"on_event", "on_event_repeat", "notify", "heartbeat_url", "checks"}

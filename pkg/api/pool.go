@@ -49,7 +49,7 @@ func (p *pool) get(addr string) net.Conn {
 	return nil
 }
 
-// take removes an idle connection. The caller holds mu.
+// take removes an idle connection. p.mu must be held.
 func (p *pool) take(addr string, i int) net.Conn {
 	c := p.idle[addr][i]
 	c.expiry.Stop()
@@ -81,8 +81,8 @@ func (p *pool) put(addr string, conn net.Conn, round int64) {
 	p.count++
 }
 
-// dropOne closes any idle connection, and reports whether there was one. It doesn't pick the oldest, which a sweep
-// needs next. The caller holds mu.
+// dropOne closes any idle connection, and reports whether there was one. It avoids picking by age, because a sweep
+// needs the oldest next. p.mu must be held.
 func (p *pool) dropOne() bool {
 	for addr := range p.idle {
 		p.take(addr, 0).Close()

@@ -50,7 +50,7 @@ func TestPool(t *testing.T) {
 			if c := give(p, "x"); c.closed {
 				t.Error("there was room for one more")
 			}
-			time.Sleep(keep + 1) // of the bubble's clock, here and below
+			time.Sleep(keep + 1) // fake time: the idle connections expire
 			if c := give(p, "y"); c.closed || !all[3].closed {
 				t.Error("the expired ones were preferred")
 			}
@@ -63,7 +63,7 @@ func TestPool(t *testing.T) {
 				t.Error("one went too early")
 			}
 			p.put("a", old, p.round.Load())
-			time.Sleep(keep + 1)
+			time.Sleep(keep + 1) // fake time: the connection expires
 			if c := p.get("a"); c != nil || !old.closed {
 				t.Errorf("%v was kept for too long", c)
 			}

@@ -36,6 +36,6 @@
 //
 // # What a crash leaves behind
 //
-// Everything is in awa.db. To leave Raft, switch lists or found a cluster takes one transaction, after
-// which Meta.Index is 0. The next Start does the rest, and can be interrupted anywhere (see prepare).
+// Everything is in awa.db. Leaving Raft, switching lists and recovering each take one transaction,
+// after which Meta.Index is 0. The next Start does the rest, and is safe to interrupt (see prepare).
 package consensus

@@ -58,7 +58,7 @@ func TestRetire_Demoted(t *testing.T) {
 		defer stop(t, c)
 		for _, index := range []uint64{3, 4} { // the demotion may not be agreed on
 			c.cfg.Ask = answers{[]awa.Self{{Voters: &awa.VoterSet{Index: index, UIDs: []string{"other"}}}}}.Ask
-			time.Sleep(time.Minute) // simulated
+			time.Sleep(time.Minute) // fake time: the leader is silent long enough for the agent to ask
 			testaid.NoError(t, c.Maintain(t.Context(), nil))
 			if m, retired := st.Meta(), index == 4; m.OnlyVoter() == retired || (m.Index+c.lastIndex() == 0) != retired {
 				t.Errorf("after configuration %d it has %+v", index, m)
@@ -90,7 +90,8 @@ func TestRetire_EnlistedAgain(t *testing.T) {
 				st.SetPlace(5, 3, awa.VoterSet{Index: test.voters, UIDs: []string{"other"}})))
 			start(t, c)
 			defer stop(t, c)
-			if time.Sleep(time.Minute); c.IsLeader() != test.leads { // simulated
+			time.Sleep(time.Minute) // fake time: enough for many elections, which must all fail unless it may lead
+			if c.IsLeader() != test.leads {
 				t.Errorf("%s: it leads: %v", name, c.IsLeader())
 			}
 		})

@@ -22,7 +22,8 @@ type snapshotHead struct {
 	History awa.History `json:"history"`
 	State   uint64      `json:"state"`
 	Digest  awa.Digest  `json:"digest"`
-	// Index and Term are the last entry applied to the list, which may be after the base. d12ac39 sends neither, nor a digest.
+	// Index and Term are the last entry applied to the list, which may be after the base. d12ac39 sends
+	// neither of them, and no digest.
 	Index uint64 `json:"index"`
 	Term  uint64 `json:"term"`
 }

@@ -13,7 +13,7 @@ import (
 	"are-we-alive/pkg/backoff"
 )
 
-// transport wraps raft's, to refuse votes (see voteguard.go) and entries that this agent must not
+// transport wraps raft's transport to refuse votes (see voteguard.go) and entries that this agent must not
 // accept, and to work around faults of raft.
 type transport struct {
 	*raft.NetworkTransport

@@ -28,7 +28,7 @@ func TestReconcile_NoLeader(t *testing.T) {
 		r.observe("x", "x:1", testlist.Cluster, other, awa.Position{})
 		r.observe("y", "y:1", testlist.Cluster, testlist.History, awa.Position{State: 1, Digest: awa.FirstDigest("y")})
 		says(true)
-		time.Sleep(remembered + 1) // simulated
+		time.Sleep(remembered + 1) // fake time: the conflicting list is forgotten
 		says(false)
 	})
 }

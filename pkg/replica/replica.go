@@ -65,7 +65,7 @@ type Seen struct {
 type Config struct {
 	List  List
 	Peers Peers
-	// Dir is the data directory, for changes that are set aside.
+	// Dir is the data directory, for set-aside changes and a release's Raft snapshots.
 	Dir string
 	// Node is this agent's node as configured.
 	Node awa.Node
@@ -131,7 +131,7 @@ type Replica struct {
 	unregistered awa.Condition // why this agent is not registered as configured
 	saved        awa.Condition // the newest file of changes that were set aside
 	// From ledSince to ledUntil this agent has known a leader of its history, ignoring short gaps for
-	// elections. Both begin as the time of New.
+	// elections. New sets both to the current time.
 	ledSince, ledUntil time.Time
 }
 

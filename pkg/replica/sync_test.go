@@ -168,7 +168,8 @@ func TestOriginals(t *testing.T) {
 	for refuse, want := range map[error][]uint64{nil: {2, 3, 4}, refused: {2}} {
 		synctest.Test(t, func(t *testing.T) {
 			st, net := testlist.Open(t), &network{refuse: refuse}
-			all := append(testlist.Changes(t, 3), awa.Change{ID: 4, Action: awa.Create, Data: `{"id":4,"name":"a","host":"a","port":1}`})
+			original := awa.Change{ID: 4, Action: awa.Create, Data: `{"id":4,"name":"a","host":"a","port":1}`}
+			all := append(testlist.Changes(t, 3), original)
 			testaid.NoError(t, consensus.BootstrapFrom(st, setOf(all)))
 			r := net.replica(t, st)
 			r.Answered("a:1", awa.Self{Version: awa.VersionOriginal, State: 1})

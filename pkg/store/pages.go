@@ -83,7 +83,7 @@ func readPages(path string) {
 // limitHeap panics once the heap exceeds most bytes. bbolt's endless loops all fill the memory.
 func limitHeap(most uint64) {
 	for stats := new(runtime.MemStats); stats.HeapAlloc <= most; runtime.ReadMemStats(stats) {
-		time.Sleep(10 * time.Millisecond)
+		time.Sleep(10 * time.Millisecond) // poll, because the runtime has no hard heap limit
 	}
 	panic("the pages have no end")
 }

@@ -196,7 +196,8 @@ func (c *clinic) doctor(user, args string) (code int, faults string) {
 }
 
 // shows are commands that mend nothing, or not in a container.
-var shows = regexp.MustCompile(`^(vi|cat|apt|du|journalctl|ping|ss|ip|systemctl status|awa-agent doctor|check_awa|timedatectl) ?`)
+var shows = regexp.MustCompile(`^(vi|cat|apt|du|journalctl|ping|ss|ip|` +
+	`systemctl status|awa-agent doctor|check_awa|timedatectl) ?`)
 
 // mend does what doctor says: it runs the commands below the faults.
 func (c *clinic) mend(faults string, a *ail) {

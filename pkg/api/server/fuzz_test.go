@@ -82,7 +82,7 @@ func fuzzServe(t *testing.T, raw string) {
 	for _, s := range []*Server{NewServer(Config{Agent: agent, Log: log}), NewWebServer(fakeWeb{}.pages(), log, 0)} {
 		before, began := agent.state(), time.Now()
 		conn := &script{Reader: strings.NewReader(raw)}
-		s.http.ServeConn(s.guard.admit(conn)) // its error is that of the connection
+		s.http.ServeConn(s.guard.admit(conn)) // only the answers matter, not how the connection ends
 		size, took := conn.said.Len(), time.Since(began)
 		answers, done := fuzzAnswers(t, &conn.said, strings.Contains(raw, "HEAD"))
 		if size > (answers+1)*fuzzAnswer || took > testaid.Stretch(fuzzTime) || logged.String() != "" {

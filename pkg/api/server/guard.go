@@ -82,7 +82,7 @@ func (c *guarded) countAs(role awa.Role) {
 }
 
 // evict removes and returns the oldest idle connection of the origin that has the most, or nil if the role has room. If
-// all of them are busy, it takes the one with the oldest request. The caller holds mu.
+// all are busy, it picks the connection with the oldest request. g.mu must be held.
 func (g *guard) evict(role awa.Role) *guarded {
 	all := slices.DeleteFunc(slices.Clone(g.open), func(c *guarded) bool { return c.role != role })
 	if len(all) < g.limits[role] {
@@ -101,7 +101,7 @@ func (g *guard) evict(role awa.Role) *guarded {
 	return found
 }
 
-// remove stops counting a connection. The caller holds mu.
+// remove stops counting a connection. g.mu must be held.
 func (g *guard) remove(c *guarded) {
 	if i := slices.Index(g.open, c); i >= 0 {
 		g.open = slices.Delete(g.open, i, i+1)

@@ -153,7 +153,7 @@ func (l listener) Accept() (net.Conn, error) {
 		switch errno, _ := errors.AsType[syscall.Errno](err); errno {
 		case syscall.EMFILE, syscall.ENFILE, syscall.ENOBUFS, syscall.ENOMEM, syscall.ECONNABORTED:
 			l.of.log.Warn("can't accept a connection, trying again", "error", err, "wait", wait)
-			time.Sleep(wait)
+			time.Sleep(wait) // nothing signals that descriptors or memory are free again
 		default:
 			return nil, err
 		}
