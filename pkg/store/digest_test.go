@@ -181,7 +181,11 @@ func TestOpen_flipped(t *testing.T) {
 func TestOpen_upgrades(t *testing.T) {
 	build := func(t *testing.T, n int) (path string, want []awa.Change) {
 		s := founded(t)
-		ok(t, s.Apply(listOf(n).Changes))
+		var creates []string
+		for i := range n {
+			creates = append(creates, createNode(i+1))
+		}
+		decide(t, s, creates...)
 		ok(t, s.AppendLog(7, [][]byte{[]byte("entry"), nil}))
 		ok(t, s.SetStable("term", []byte("5")))
 		want = changesOf(t, s)
@@ -254,15 +258,4 @@ func TestOpen_olderKeys(t *testing.T) {
 			}
 		})
 	}
-}
-
-// listOf is the list of a cluster after some changes.
-func listOf(n int) awa.ChangeSet {
-	set := awa.ChangeSet{Cluster: "c1", History: testHistory, State: uint64(n)}
-	for i := range uint64(n) {
-		set.Changes = append(set.Changes, awa.Change{ID: i + 1, Action: awa.Create, Index: i + 7, Term: 3, Key: fmt.Sprint("k", i),
-			Data: fmt.Sprintf(`{"id":%d,"name":"n%d","host":"h","port":"1"}`, i+1, i+1)})
-	}
-	set.Digest = awa.DigestOf(set.Cluster, set.Changes)
-	return set
 }
