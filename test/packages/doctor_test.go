@@ -294,7 +294,8 @@ func testDoctor(t *testing.T, all []*machine, token string) {
 }
 
 // settleMost is how long doctor may take to find what the golden file has: the other agents notice some ails late.
-const settleMost = 20 * time.Second
+// A node that has just called counts as alive for 15 s, and the next background sweep takes up to 7 s more.
+const settleMost = 35 * time.Second
 
 // section returns what doctor says of an ail to root and to a user, as the golden file has it, and the faults that it
 // shows root.
