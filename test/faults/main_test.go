@@ -2,7 +2,7 @@
 
 // Package faults runs whole agents on hosts of their own, network namespaces
 // on one bridge, breaks what breaks at three in the morning, and compares what
-// check_awa says from another host with the truth.
+// check_awa says from another host, and the notifications that arrive, with the truth.
 //
 // It needs root, and serf and iptables from Debian: `make fault-test`. Nothing
 // of the machine's own network is touched.
@@ -34,6 +34,9 @@ func TestMain(m *testing.M) {
 	}
 	if name := os.Getenv(envWriter); name != "" {
 		os.Exit(runWriter(name, os.Args[1:]))
+	}
+	if url := os.Getenv(envScript); url != "" {
+		os.Exit(runScript(url))
 	}
 	os.Exit(runTests(m))
 }
