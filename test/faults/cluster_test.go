@@ -9,6 +9,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -109,6 +110,11 @@ func (c *cluster) n(number int) *agent {
 	return c.agents[number-1]
 }
 
+// except returns all agents except one.
+func (c *cluster) except(one *agent) []*agent {
+	return slices.DeleteFunc(slices.Clone(c.agents), func(a *agent) bool { return a == one })
+}
+
 // hosts returns all hosts, the monitor too.
 func (c *cluster) hosts() []*host {
 	all := []*host{c.monitor}
@@ -153,9 +159,10 @@ func (a *agent) command(args ...string) *exec.Cmd {
 	return cmd
 }
 
-// start starts the agent and waits until it listens.
+// start turns on the server if it is off, starts the agent and waits until it listens.
 func (a *agent) start(args ...string) {
 	a.c.t.Helper()
+	a.host.powerOn()
 	from := a.log.len()
 	cmd := a.command(args...)
 	cmd.Dir, cmd.Stderr = a.dir, a.log
@@ -172,6 +179,7 @@ func (a *agent) start(args ...string) {
 		}
 		return nil
 	})
+	a.host.truth.end(agentDown, a.host)
 }
 
 func (a *agent) signal(sig syscall.Signal) {
@@ -179,13 +187,21 @@ func (a *agent) signal(sig syscall.Signal) {
 	if err := a.cmd.Process.Signal(sig); err != nil {
 		a.c.t.Fatalf("%v to agent %s: %v", sig, a.name, err)
 	}
+	switch sig {
+	case syscall.SIGSTOP, syscall.SIGTERM:
+		a.host.truth.begin(agentDown, a.host, nil)
+	case syscall.SIGCONT:
+		a.host.truth.end(agentDown, a.host)
+	}
 }
 
 // kill kills the process, also a stopped one, and waits until it is gone.
 func (a *agent) kill() {
 	if a.cmd != nil {
+		a.host.truth.begin(agentDown, a.host, nil)
 		a.cmd.Process.Kill() // fails when it has ended
 		<-a.ended
+		a.killScripts()
 	}
 }
 

@@ -45,6 +45,7 @@ type network struct {
 	t      *testing.T
 	prefix string // of its namespaces
 	bridge *host
+	truth  *truth
 }
 
 // networks counts those of this run.
@@ -56,6 +57,10 @@ type host struct {
 	name string
 	ns   string // its namespace
 	addr string
+	off  bool // it has lost power
+
+	bridge *host  // of its network
+	truth  *truth // of its network
 }
 
 // newNetwork makes a bridge. When the test ends, nothing may be left on it but
@@ -65,7 +70,7 @@ func newNetwork(t *testing.T) *network {
 	if os.Geteuid() != 0 {
 		testaid.Skip(t, "network namespaces take root: run  sudo make fault-test")
 	}
-	n := &network{t: t, prefix: fmt.Sprintf("%s%d-%d-", prefix, os.Getpid(), networks.Add(1))}
+	n := &network{t: t, prefix: fmt.Sprintf("%s%d-%d-", prefix, os.Getpid(), networks.Add(1)), truth: &truth{}}
 	n.bridge = n.newHost("bridge", dnsAddr)
 	t.Cleanup(func() {
 		if err := remove(n.prefix); err != nil {
@@ -96,7 +101,7 @@ func lock() (*os.File, error) {
 }
 
 func (n *network) newHost(name, addr string) *host {
-	return &host{t: n.t, name: name, ns: n.prefix + name, addr: addr}
+	return &host{t: n.t, name: name, ns: n.prefix + name, addr: addr, bridge: n.bridge, truth: n.truth}
 }
 
 // addHost adds a host whose address ends in the number given.
@@ -213,6 +218,7 @@ func within(netns string, f func() error) error {
 
 // cutOff drops all packets from and to the host.
 func (h *host) cutOff() {
+	h.truth.begin(linkCut, h, nil)
 	h.iptables("-A", "INPUT", "!", "-i", "lo", "-j", "DROP")
 	h.iptables("-A", "OUTPUT", "!", "-o", "lo", "-j", "DROP")
 }
@@ -220,12 +226,16 @@ func (h *host) cutOff() {
 // deafTo drops the packets that come from others.
 func (h *host) deafTo(others ...*host) {
 	for _, o := range others {
+		h.truth.begin(linkCut, h, o)
 		h.iptables("-A", "INPUT", "-s", o.addr, "-j", "DROP")
 	}
 }
 
 // open lets all packets pass again.
-func (h *host) open() { h.iptables("-F") }
+func (h *host) open() {
+	h.iptables("-F")
+	h.truth.end(linkCut, h)
+}
 
 // readdress returns the host another address, and lets all forget the old one.
 func (h *host) readdress(addr string, others ...*host) {
