@@ -36,6 +36,17 @@ func TestDetection(t *testing.T) {
 	}{{
 		"kill -9", func() { c.n(3).kill(); s.kill(3) }, func() { c.n(3).start(); s.start(3) }, atOnce,
 	}, {
+		"power loss",
+		func() {
+			c.n(3).powerOff()
+			s.kill(3)
+		},
+		func() {
+			c.n(3).start()
+			s.start(3)
+		},
+		inAll,
+	}, {
 		"cut off", func() { c.n(3).host.cutOff() }, func() { c.n(3).host.open() }, inAll,
 	}} {
 		var onDemand, background, serf []time.Duration

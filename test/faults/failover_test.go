@@ -38,6 +38,7 @@ func TestFailover(t *testing.T) {
 		most   time.Duration
 	}{
 		{"the leader is killed", (*agent).kill, func(a *agent) { a.start() }, 2500 * time.Millisecond},
+		{"the leader loses power", (*agent).powerOff, func(a *agent) { a.start() }, 3 * time.Second},
 		{"the leader hangs", func(a *agent) { a.signal(syscall.SIGSTOP) }, func(a *agent) { a.signal(syscall.SIGCONT) },
 			3 * time.Second},
 		{"the leader is cut off", func(a *agent) { a.host.cutOff() }, func(a *agent) { a.host.open() }, 3 * time.Second},
@@ -79,12 +80,12 @@ func TestFailover(t *testing.T) {
 		"until one is decided", "at most", out.String())
 }
 
-// electionIsNoAlarm kills the leader, and asks for the health until there is another.
+// electionIsNoAlarm cuts the power of the leader, and asks for the health until there is another.
 func (c *cluster) electionIsNoAlarm() {
 	c.t.Helper()
 	old := c.awaitLeader()
-	old.kill()
-	others := slices.DeleteFunc(slices.Clone(c.agents), func(a *agent) bool { return a == old })
+	old.powerOff()
+	others := c.except(old)
 	testaid.Await(c.t, waitMost, func() error {
 		got := c.ask(others...)
 		if got.says("NO_LEADER", "") || got.says("NO_LEADER", others[0].name) {

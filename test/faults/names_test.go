@@ -86,7 +86,7 @@ func claims() []row {
 	}, {
 		name: "a server rebuilt at its address",
 		breaks: func(c *cluster) {
-			c.n(3).kill()
+			c.n(3).powerOff()
 			c.n(3).empty()
 			c.n(3).start("--join", c.n(1).host.addr)
 		},

@@ -27,7 +27,7 @@ func TestReinstall_onlyVoter(t *testing.T) {
 			if !strings.Contains(before, "role=db") || !strings.Contains(before, "new disk") {
 				t.Fatalf("the list is\n%s", before)
 			}
-			first.kill()
+			first.powerOff()
 			first.empty()
 			began := time.Now()
 			first.start("--first", "--join", second.host.addr)

@@ -38,9 +38,15 @@ func mismatch(name, reason string) node {
 	return node{name: name, verdict: "mismatch", error: reason}
 }
 
-// deaths are rows of processes that end or stand still.
+// deaths are rows of servers and processes that die or stand still.
 func deaths() []row {
 	refused := node{name: "n3", verdict: "offline", stage: "connect", error: "connection refused"}
+	silent := node{name: "n3", verdict: "offline", stage: "connect", more: func(n nodeAnswer) error {
+		if strings.Contains(n.Error, "refused") {
+			return errors.New("it refuses connections")
+		}
+		return nil
+	}}
 	killed := asked(1, 2, refused)
 	killed.says = "n3 offline: server up, agent not running"
 	return []row{{
@@ -48,6 +54,12 @@ func deaths() []row {
 		breaks: func(c *cluster) { c.n(3).kill() },
 		expect: []expect{killed},
 		within: atOnce,
+		mend:   func(c *cluster) { c.n(3).revive() },
+	}, {
+		name:   "server loses power",
+		breaks: func(c *cluster) { c.n(3).powerOff() },
+		expect: []expect{asked(1, 2, silent), asked(2, 2, silent)},
+		within: inAll,
 		mend:   func(c *cluster) { c.n(3).revive() },
 	}, {
 		name:   "process stopped (SIGSTOP)",
@@ -351,10 +363,10 @@ func edits() []row {
 		within: 50 * time.Second, // the old address must be silent for 30 s, as the others see it
 		mend:   func(c *cluster) { move(c, subnet+"3", "--take-over") },
 	}, {
-		name: "under maintenance, and killed",
+		name: "under maintenance, and without power",
 		breaks: func(c *cluster) {
 			c.edit(c.n(2), "node", "maintain", "n3", "--for", "5m")
-			c.n(3).kill()
+			c.n(3).powerOff()
 		},
 		expect: []expect{asked(1, 0, node{name: "n3", verdict: "offline", more: func(n nodeAnswer) error {
 			if n.Problem || n.Maintenance == "" {

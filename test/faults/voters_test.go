@@ -105,7 +105,7 @@ func TestEnlist_newConnectionsDropped(t *testing.T) {
 		t.Errorf("the list could be edited after %v", took)
 	}
 	c.awaitVoters(3, voterMost)
-	c.n(1).kill()
+	c.n(1).powerOff()
 	c.awaitEdit(c.n(2), "with-two-of-three") // so the others do vote
 	c.n(1).revive()
 }
@@ -161,7 +161,7 @@ func fillUp(t *testing.T, meanwhile func(*agent)) {
 	if c.ask(c.n(1)).Leader == other.name {
 		other = c.n(1)
 	}
-	other.kill()
+	other.powerOff()
 	c.awaitEdit(full, "with-its-vote")
 	other.revive()
 }
