@@ -1,0 +1,132 @@
+//go:build system
+
+package faults
+
+import (
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+)
+
+// claim is what a message says about one node.
+type claim struct {
+	node   string
+	state  nodeState
+	viewer string // the agent whose view it is; "" for the sender
+	// least and most bound the stated duration of the outage. Both are 0 if the message states none.
+	least, most time.Duration
+}
+
+type nodeState int
+
+const (
+	isAway  nodeState = iota // offline or unreachable
+	isBack                   // online after an outage
+	wasAway                  // the outage is over; the present state is not mentioned
+)
+
+// claims returns what the events or the title of a message say about nodes.
+func (m message) claims() []claim {
+	if m.title != "" {
+		return titleClaims(m.title)
+	}
+	var all []claim
+	for _, e := range m.events {
+		if c, ok := e.claim(); ok {
+			all = append(all, c)
+		}
+	}
+	return all
+}
+
+// claim returns what the event says about a node. It reports false for other events, such as health codes.
+func (e messageEvent) claim() (claim, bool) {
+	if e.Code != "" || e.Event == "flapping" || e.Verdict == "" || e.Verdict == "mismatch" {
+		return claim{}, false
+	}
+	if e.Verdict != "online" {
+		return claim{node: e.Node, state: isAway}, true
+	}
+	seconds := e.Away
+	if e.Event != "settled" && e.Before != "online" { // otherwise lasted_s is not the length of an outage
+		seconds = max(seconds, e.Lasted)
+	}
+	lasted := time.Duration(seconds * float64(time.Second))
+	return claim{node: e.Node, state: isBack, least: lasted, most: lasted}, true
+}
+
+// nodePattern matches the names of agents, and of the nodes that writers add.
+const nodePattern = `\bn\d+(?:-\d+)?\b`
+
+// titleClaims returns what a title says about nodes.
+func titleClaims(title string) []claim {
+	title, _, _ = strings.Cut(title, ": ")
+	names := regexp.MustCompile(nodePattern).FindAllString(title, -1)
+	says := func(pattern string) bool { return regexp.MustCompile(pattern).MatchString(title) }
+	var said claim
+	switch {
+	case says(`^` + nodePattern + ` can't reach `):
+		said = claim{state: isAway, viewer: names[0]}
+		names = names[1:]
+	case says(`^` + nodePattern + ` can reach `):
+		said = claim{state: isBack, viewer: names[0]}
+		names = names[1:]
+	case says(` (is|are) (still )?offline`):
+		said.state = isAway
+	case says(` (is|are) back`):
+		said.state = isBack
+	case says(` (was|were) offline`):
+		said.state = wasAway
+	case says(`^` + nodePattern + ` was cut off`):
+		said = claim{state: wasAway, viewer: names[0]}
+	default:
+		return nil
+	}
+	if said.state != isAway && len(names) == 1 { // the nodes of a group can have different durations
+		said.least, said.most = titleDuration(title)
+	}
+	var all []claim
+	for _, name := range names {
+		said.node = name
+		all = append(all, said)
+	}
+	return all
+}
+
+// titleDuration returns the range of durations that a title's "after 4 min" stands for.
+func titleDuration(title string) (least, most time.Duration) {
+	found := regexp.MustCompile(` (?:after|for) (\d+) (s|min)\b`).FindStringSubmatch(title)
+	if found == nil {
+		return 0, 0
+	}
+	unit := time.Second
+	if found[2] == "min" {
+		unit = time.Minute
+	}
+	count, _ := strconv.Atoi(found[1]) // the pattern admits only digits
+	least = time.Duration(count) * unit
+	return least, least + unit
+}
+
+// A title that is not understood would never be called false.
+func TestTitleClaims(t *testing.T) {
+	for title, want := range map[string][]claim{
+		"n1 and n2 are offline":   {{node: "n1", state: isAway}, {node: "n2", state: isAway}},
+		"n1-20 is still offline":  {{node: "n1-20", state: isAway}},
+		"n1 is back after 4 min":  {{node: "n1", state: isBack, least: 4 * time.Minute, most: 5 * time.Minute}},
+		"n1 was offline for 40 s": {{node: "n1", state: wasAway, least: 40 * time.Second, most: 41 * time.Second}},
+		"n1 can't reach n2":       {{node: "n2", state: isAway, viewer: "n1"}},
+		"n1 can reach n2 again":   {{node: "n2", state: isBack, viewer: "n1"}},
+		"n3 was cut off for 1 min": {
+			{node: "n3", state: wasAway, viewer: "n3", least: time.Minute, most: 2 * time.Minute},
+		},
+		"n1 keeps going offline": nil,
+	} {
+		if got := titleClaims(title); !slices.Equal(got, want) {
+			t.Errorf("%q claims %+v, want %+v", title, got, want)
+		}
+	}
+}
