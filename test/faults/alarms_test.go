@@ -1,0 +1,132 @@
+//go:build system
+
+package faults
+
+import (
+	"slices"
+	"strings"
+	"testing"
+	"time"
+)
+
+// newAlarmCluster starts agents that all notify a receiver, by webhook and by script.
+func newAlarmCluster(t *testing.T, size int) (*cluster, *receiver) {
+	t.Helper()
+	c := newSmallCluster(t, size)
+	r := newReceiver(c)
+	r.subscribe(c.agents...)
+	c.startAll()
+	return c, r
+}
+
+// The leader of two agents dies. The other agent is the last one alive, and sends the alarm and its end.
+func TestAlarm_lastAlive(t *testing.T) {
+	t.Parallel()
+	for name, die := range map[string]func(*agent){"kill -9": (*agent).kill, "power loss": (*agent).powerOff} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			c, r := newAlarmCluster(t, 2)
+			die(c.n(1))
+			r.awaitAlarm(c.n(1))
+			r.awaitTitle("n1 ")
+			c.n(1).start()
+			r.awaitAllClear()
+			r.compare()
+			r.neverSaid("recover", "for good")
+		})
+	}
+}
+
+// Two of three servers lose power. To the survivor this looks like a loss of its own link, but it reaches the
+// receiver, and names both servers.
+func TestAlarm_twoOfThreeLosePower(t *testing.T) {
+	t.Parallel()
+	c, r := newAlarmCluster(t, 3)
+	c.awaitVoters(3, voterMost)
+	c.followers(3)
+	c.n(1).powerOff()
+	c.n(2).powerOff()
+	r.awaitAlarm(c.n(1), c.n(2))
+	r.awaitTitle("n1 and n2 are offline")
+	c.n(1).start()
+	c.n(2).start()
+	r.awaitAllClear()
+	r.compare()
+	r.neverSaid("recover", "for good")
+}
+
+const (
+	// uplinkLoss is long enough for any agent, on duty or not, to try to send what it sees.
+	uplinkLoss = time.Minute
+	// afterUplink is how long a stale message has to show up: an agent that is not on duty waits up to 45 s.
+	afterUplink = 50 * time.Second
+)
+
+// An agent loses its uplink, and reaches neither nodes nor the receiver. The others report it as offline and back.
+// After its return it says once that it was cut off, and nothing about the nodes that ran all along.
+func TestAlarm_uplinkLost(t *testing.T) {
+	t.Parallel()
+	for name, leads := range map[string]bool{"leader": true, "follower": false} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			c, r := newAlarmCluster(t, 3)
+			c.awaitVoters(3, voterMost)
+			leader := c.named(c.ask(c.n(1)).Leader)
+			others := c.except(leader)
+			cut, witness := others[0], others[1]
+			if leads {
+				cut = leader
+			}
+			from := witness.log.len()
+
+			cut.host.cutOff()
+			over := time.After(uplinkLoss)
+			r.awaitAlarm(cut)
+			<-over
+			cut.host.open()
+			over = time.After(afterUplink)
+			r.awaitAllClear()
+			<-over
+
+			r.compare()
+			r.onlyCutOff(cut)
+			// Its connections fall silent first, which must not be taken for an agent that hangs.
+			r.neverSaid("recover", "reply: ", "doesn't reply")
+			if seen := witness.log.sightings(from); len(seen) == 0 || seen[0].Stage != "connect" {
+				t.Errorf("%s logs %+v", witness.name, seen)
+			}
+		})
+	}
+}
+
+// onlyCutOff checks that the webhook was told once that an agent was cut off, and of no other agent's outage.
+func (r *receiver) onlyCutOff(cut *agent) {
+	r.t.Helper()
+	want := cut.name + " was cut off for "
+	titles := r.titles()
+	count := 0
+	for _, title := range titles {
+		if strings.HasPrefix(title, want) {
+			count++
+		}
+		aboutOthers := slices.ContainsFunc(titleClaims(title), func(c claim) bool { return c.node != cut.name })
+		if aboutOthers || strings.HasPrefix(title, cut.name+" can't reach") {
+			r.t.Errorf("only %s was away, but the webhook got %q", cut.name, title)
+		}
+	}
+	if count != 1 {
+		r.t.Errorf("%d titles start with %q, want 1: %q", count, want, titles)
+	}
+}
+
+// neverSaid checks that no message contains any of the phrases.
+func (r *receiver) neverSaid(phrases ...string) {
+	r.t.Helper()
+	for _, m := range r.all() {
+		for _, phrase := range phrases {
+			if strings.Contains(m.title+m.body, phrase) {
+				r.t.Errorf("a message says %q: %s %s", phrase, m.title, m.body)
+			}
+		}
+	}
+}
