@@ -188,6 +188,23 @@ func (c *chaos) judge(answers []witnessed, final awa.ChangeSet, listed map[strin
 	fmt.Printf("%d answers of check_awa were compared with %d times in which something was dead.\n", len(answers), len(dead))
 }
 
+// judgeAlarms compares the notifications with the truth. Call it when all agents are healthy again.
+func (c *chaos) judgeAlarms(r *receiver) {
+	c.t.Helper()
+	defer func() { // also if an alarm never ends
+		if outages, least := r.compare(), c.happens["long outage"]; outages < least {
+			c.t.Errorf("%d outages were compared, want at least %d", outages, least)
+		}
+	}()
+	var dead []string // the nodes without an agent that are left on the list
+	for _, n := range c.ask(c.n(1)).Nodes {
+		if !slices.ContainsFunc(c.agents, func(a *agent) bool { return a.name == n.Name }) {
+			dead = append(dead, n.Name)
+		}
+	}
+	r.awaitAllClear(dead...)
+}
+
 // happened reports whether anything happened to an agent, or to the one that was asked, during an answer.
 func (c *chaos) happened(w witnessed, name string) bool {
 	return slices.ContainsFunc(c.events, func(e event) bool {

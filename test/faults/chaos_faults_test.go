@@ -18,19 +18,44 @@ import (
 // What happens in TestChaos. Each function returns when it is over; an agent may
 // still have to catch up then.
 
-func (c *chaos) killOne(a *agent) {
-	a.kill()
+// die ends an agent by a power loss or by kill -9. Power losses are never the minority.
+func (c *chaos) die(a *agent) {
+	if c.kills < c.powerLosses && c.rand.IntN(3) > 0 {
+		c.kills++
+		a.kill()
+		return
+	}
+	c.powerLosses++
+	a.powerOff()
+}
+
+func (c *chaos) oneDies(a *agent) {
+	c.die(a)
 	c.lieDead(4 * time.Second)
 	a.start()
 }
 
-func (c *chaos) killTwo(a *agent) {
-	b := c.agents[c.rand.IntN(len(c.agents))]
-	a.kill()
-	b.kill()
+func (c *chaos) twoDie(a *agent) {
+	b := c.except(a)[c.rand.IntN(len(c.agents)-1)]
+	c.die(a)
+	c.die(b)
 	c.lieDead(4 * time.Second)
-	a.revive()
-	b.revive()
+	a.start()
+	b.start()
+}
+
+// longOutage keeps up to three agents dead until their alarms are overdue.
+func (c *chaos) longOutage(*agent) {
+	victims := c.rand.Perm(len(c.agents))[:1+c.rand.IntN(3)]
+	for _, i := range victims {
+		c.die(c.agents[i])
+	}
+	from := time.Now()
+	c.watch(alarmWithin + 10*time.Second)
+	c.dead = append(c.dead, span{from, time.Now()})
+	for _, i := range victims {
+		c.agents[i].start()
+	}
 }
 
 func (c *chaos) freeze(a *agent) {
@@ -55,7 +80,7 @@ func (c *chaos) part(*agent) {
 // rollBack puts an agent's directory back to a copy from some time ago, or makes the
 // copy. One of five is not a majority, so nothing may be lost.
 func (c *chaos) rollBack(a *agent) {
-	a.kill()
+	c.die(a)
 	if copied, ok := c.kept[a]; ok {
 		a.empty()
 		must(c.t, "cp", "-a", copied+"/.", a.data())
@@ -71,7 +96,7 @@ func (c *chaos) rollBack(a *agent) {
 // whom to join before that: edits come in at once, and on a list of its own they
 // would be in its way back.
 func (c *chaos) reinstall(a *agent) {
-	a.kill()
+	c.die(a)
 	delete(c.kept, a) // it has another uid
 	a.empty()
 	other := c.agents[(slices.Index(c.agents, a)+1)%len(c.agents)]
@@ -83,13 +108,13 @@ func (c *chaos) reinstall(a *agent) {
 	c.settled()
 }
 
-// fillDisk leaves an agent without room for a while, in which it may be killed.
+// fillDisk leaves an agent without room for a while, in which it may die.
 func (c *chaos) fillDisk(a *agent) {
 	filler := filepath.Join(a.data(), "filler")
 	fill(c.t, filler)
 	c.pause(8 * time.Second)
 	if c.rand.IntN(2) == 0 {
-		a.kill()
+		c.die(a)
 		a.start()
 		c.pause(4 * time.Second)
 	}
@@ -104,11 +129,13 @@ func (c *chaos) restore(a *agent) {
 		return
 	}
 	for _, a := range c.agents {
-		a.kill()
+		c.die(a)
 	}
+	a.host.powerOn()
 	a.empty()
-	must(c.t, "ip", "netns", "exec", a.host.ns, program.Path("awa-agent"), "restore", c.saved, "--data-dir", a.data(),
-		"--key-file", a.key)
+	if out, err := a.insist("restore", c.saved); err != nil {
+		c.t.Fatalf("restore on %s: %v: %s", a.name, err, out)
+	}
 	c.saved = "" // of a history that is over
 	delete(c.kept, a)
 	for _, i := range c.rand.Perm(len(c.agents)) {
@@ -129,7 +156,7 @@ func (c *chaos) recover(*agent) {
 		c.pause(3 * time.Second)
 	}
 	for _, i := range order[:3] {
-		c.agents[i].kill()
+		c.die(c.agents[i])
 	}
 	if behind {
 		c.agents[order[3]].signal(syscall.SIGCONT)
@@ -139,11 +166,7 @@ func (c *chaos) recover(*agent) {
 	for _, i := range order[3:] {
 		a := c.agents[i]
 		a.stop()
-		recover := []string{"recover", "--data-dir", a.data(), "--key-file", a.key}
-		out, err := a.host.command(program.Path("awa-agent"), recover...).CombinedOutput()
-		if strings.Contains(string(out), "ran when "+a.name+" was stopped") { // seen just before they were killed
-			out, err = a.host.command(program.Path("awa-agent"), append(recover, "--force")...).CombinedOutput()
-		}
+		out, err := a.insist("recover")
 		a.start()
 		if err == nil {
 			fmt.Printf("After recover %s takes an edit in %v.\n", a.name,
@@ -160,6 +183,17 @@ func (c *chaos) recover(*agent) {
 		c.agents[i].start()
 	}
 	c.settled()
+}
+
+// insist runs restore or recover on the agent's data. If the command can't tell whether the other agents are lost,
+// insist repeats it with --force, as an administrator who knows that they are.
+func (a *agent) insist(args ...string) ([]byte, error) {
+	args = append(args, "--data-dir", a.data(), "--key-file", a.key)
+	out, err := a.host.command(program.Path("awa-agent"), args...).CombinedOutput()
+	if err == nil || !strings.Contains(string(out), "if they are lost for good") {
+		return out, err
+	}
+	return a.host.command(program.Path("awa-agent"), append(args, "--force")...).CombinedOutput()
 }
 
 // settled waits until all five agents vote, as check_awa tells: that is when an

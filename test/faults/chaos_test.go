@@ -24,6 +24,8 @@ type chaos struct {
 	differ  int                 // how often lists that contradict each other were seen
 	dead    []span              // when an agent was dead, or could not run
 	events  []event
+
+	powerLosses, kills int // how agents died
 }
 
 // event is something that happened.
@@ -38,7 +40,8 @@ type event struct {
 // up by restore or recover: these stand in a file that was set aside. Every list
 // that an agent had meanwhile is the beginning of the one in the end, or of one
 // that was set aside. check_awa never says OK while lists contradict each other or a node is
-// dead, nor that an agent is offline to which nothing happens.
+// dead, nor that an agent is offline to which nothing happens. No notification is
+// false, each outage of a minute has an alarm, and all alarms end.
 func TestChaos(t *testing.T) {
 	lasts := lasting(t, envChaos, 4*time.Minute)
 	seed := uint64(time.Now().UnixNano())
@@ -55,6 +58,8 @@ func TestChaos(t *testing.T) {
 		a.log.expected = true                            // it says so loudly when it gives way
 		a.onTmpfs(16<<20 + int(lasts/time.Minute)*4<<20) // 2,000 changes a minute
 	}
+	receiver := newReceiver(c.cluster)
+	receiver.subscribe(c.except(c.agents[c.rand.IntN(len(c.agents))])...) // so the leader can lack the script
 	c.startAll()
 	c.settled()
 	var writers []*writer
@@ -81,6 +86,8 @@ func TestChaos(t *testing.T) {
 	same := time.Since(healed)
 	c.account(final, acked)
 	c.judge(answers, final, listed)
+	fmt.Printf("Agents died %d times by a power loss, and %d times by kill -9.\n", c.powerLosses, c.kills)
+	c.judgeAlarms(receiver)
 	fmt.Printf("It happened: %v. %d edits were sent, %d acknowledged; the list has %d changes. %d lists were seen; lists "+
 		"contradicted each other %d times. All were the same %.1f s after all was well.\n", c.happens, sent, len(acked),
 		len(final.Changes), len(c.seen), c.differ, same.Seconds())
@@ -89,20 +96,27 @@ func TestChaos(t *testing.T) {
 	}
 }
 
+// Long outages are not left to chance: one follows the first longFirst events, and then one in every longEvery.
+const longFirst, longEvery = 6, 25
+
 // happen has one thing happen to the cluster, and waits until it is over.
 func (c *chaos) happen() {
 	victim := c.agents[c.rand.IntN(len(c.agents))]
-	events := []struct {
+	type action struct {
 		name string
 		do   func(*agent)
 		all  bool // it happens to others too
-	}{
-		{"kill -9", c.killOne, false}, {"kill -9", c.killOne, false}, {"kill -9 of two", c.killTwo, true},
+	}
+	events := []action{
+		{"death", c.oneDies, false}, {"death", c.oneDies, false}, {"death of two", c.twoDie, true},
 		{"SIGSTOP", c.freeze, false}, {"partition", c.part, true}, {"partition", c.part, true},
 		{"rolled back", c.rollBack, false}, {"reinstalled", c.reinstall, false}, {"its disk is full", c.fillDisk, false},
 		{"restored", c.restore, true}, {"recovered", c.recover, true},
 	}
 	e := events[c.rand.IntN(len(events))]
+	if len(c.events)%longEvery == longFirst {
+		e = action{"long outage", c.longOutage, true}
+	}
 	c.happens[e.name]++
 	c.t.Logf("%s: %s %s", time.Now().Format(time.TimeOnly), e.name, victim.name)
 	began := time.Now()
@@ -114,10 +128,12 @@ func (c *chaos) happen() {
 	c.pause(3 * time.Second)
 }
 
-// pause lets what has happened last for up to so long, and compares the lists
-// meanwhile.
-func (c *chaos) pause(most time.Duration) {
-	over := time.NewTimer(time.Duration(c.rand.Int64N(int64(most))))
+// pause lets what has happened last for a random time, up to most.
+func (c *chaos) pause(most time.Duration) { c.watch(time.Duration(c.rand.Int64N(int64(most)))) }
+
+// watch compares the lists for a time.
+func (c *chaos) watch(lasts time.Duration) {
+	over := time.NewTimer(lasts)
 	defer over.Stop()
 	for {
 		c.neverOKWhileDifferent()
