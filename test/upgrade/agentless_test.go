@@ -13,11 +13,12 @@ import (
 
 	"are-we-alive/pkg/awatest/testaid"
 	"are-we-alive/test/program"
+	"are-we-alive/test/upgrade/releases"
 )
 
-// Released agents ignore local checks, and call no living node without an agent dead.
+// Releases without local checks and --tcp ignore the checks, and never report a living node without an agent as dead.
 func TestAgentless(t *testing.T) {
-	everyCommit(t, func(t *testing.T, commit string) {
+	forCommits(t, releases.Before("bbdfedb"), func(t *testing.T, commit string) {
 		c := newCluster(t, commit, "", 2)
 		c.start(1)
 		upgraded, old := c.agents[0], c.agents[1]

@@ -12,6 +12,7 @@ import (
 
 	"are-we-alive/pkg/awatest/testaid"
 	"are-we-alive/test/program"
+	"are-we-alive/test/upgrade/releases"
 )
 
 // today is the version of this source, beside the released commits.
@@ -53,7 +54,7 @@ func TestClients_edits(t *testing.T) {
 	for name, keys := range map[string]string{"plain": "", "with a key": program.NewKey(t)} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			a := begin(t, format1, keys)
+			a := begin(t, "d12ac39", keys)
 			ask := func(command string) program.Result {
 				return program.Run(t, "awa-agent", append(strings.Fields(command), "--agent", a.Addr(), "--key-file", keys)...)
 			}
@@ -128,15 +129,18 @@ func TestClients_checks(t *testing.T) {
 	if r := program.Run(t, "awa-agent", "key", "check", checkKey, "--key-file", keys); r.Code != 0 {
 		t.Fatalf("%+v", r)
 	}
-	for _, pair := range []struct{ check, agent string }{
-		{today, format1}, {today, format2}, {format1, today}, {format2, today},
-	} {
+	type versions struct{ check, agent string }
+	var pairs []versions
+	for _, commit := range releases.All() {
+		pairs = append(pairs, versions{check: today, agent: commit}, versions{check: commit, agent: today})
+	}
+	for _, pair := range pairs {
 		t.Run(pair.check+" asks "+pair.agent, func(t *testing.T) {
 			t.Parallel()
 			_, check := programs(t, pair.check)
 			plain, secure := begin(t, pair.agent, ""), begin(t, pair.agent, keys)
 			refused := 3 // what is wrong is known to be the key
-			if pair.check == format1 {
+			if pair.check == "d12ac39" {
 				refused = 2
 			}
 			judge := func(a *program.Agent, keys string, code int, says string) {

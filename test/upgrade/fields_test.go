@@ -63,7 +63,7 @@ func TestData_misfits(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			c := newCluster(t, format1, "", 1)
+			c := newCluster(t, "d12ac39", "", 1)
 			c.ignored = append(c.ignored, misfit.key)
 			c.store(fmt.Sprintf("%q:%s", misfit.key, misfit.value))
 		})

@@ -26,7 +26,7 @@ func TestClusterName(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			c := newCluster(t, format1, "", 2)
+			c := newCluster(t, "d12ac39", "", 2)
 			older, newer := c.agents[0], c.agents[1]
 			newer.Change = nil
 			c.start(1)

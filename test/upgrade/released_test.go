@@ -13,17 +13,17 @@ import (
 	"testing"
 
 	"are-we-alive/pkg/awatest/testaid"
-)
-
-// The released commits, whose data and clusters every later version takes over.
-const (
-	format1 = "d12ac39" // awa.db in format 1
-	format2 = "ce9a265" // awa.db in format 2
+	"are-we-alive/test/upgrade/releases"
 )
 
 // everyCommit runs a test for each of the released commits.
 func everyCommit(t *testing.T, test func(t *testing.T, commit string)) {
-	for _, commit := range []string{format1, format2} {
+	forCommits(t, releases.All(), test)
+}
+
+// forCommits runs a test for each of the given commits, in parallel.
+func forCommits(t *testing.T, commits []string, test func(t *testing.T, commit string)) {
+	for _, commit := range commits {
 		t.Run(commit, func(t *testing.T) {
 			t.Parallel()
 			test(t, commit)
@@ -110,7 +110,7 @@ func execute(dir, name string, args ...string) error {
 }
 
 func TestReleased(t *testing.T) {
-	for _, commit := range []string{format1, format2} {
+	for _, commit := range releases.All() {
 		agent, check := released(t, commit)
 		for _, program := range []string{agent, check} {
 			if _, err := exec.LookPath(program); err != nil {
