@@ -11,37 +11,47 @@ import (
 	"golang.org/x/tools/go/packages"
 
 	"are-we-alive/pkg/awatest/testaid"
+	"are-we-alive/test/upgrade/releases"
 )
-
-// released is the commit that programs of others were written against.
-const released = "ce9a265"
 
 // public are the packages for programs of others.
 var public = []string{"./pkg/api", "./pkg/awa", "./pkg/report", "./pkg/trust"}
 
 // TestExports compares the exported names of the public packages with the released ones.
+// The packages are public since ce9a265.
 func TestExports(t *testing.T) {
 	root, err := filepath.Abs("../..")
 	testaid.NoError(t, err)
-	if out, err := exec.Command("git", "-C", root, "cat-file", "-e", released+"^{commit}").CombinedOutput(); err != nil {
-		testaid.Skip(t, "the history has no ", released, " to compare the exported names with, run git fetch --unshallow: ",
-			err, " ", string(out))
+	now := load(t, root)
+	for _, commit := range releases.Since("ce9a265") {
+		t.Run(commit, func(t *testing.T) {
+			for i, old := range load(t, unpack(t, root, commit)) {
+				for _, change := range apidiff.Changes(old.Types, now[i].Types).Changes {
+					if !change.Compatible {
+						t.Errorf(`%s: %s: programs of others use it, so keep it as a thin "Deprecated:" one`,
+							public[i], change.Message)
+					}
+				}
+			}
+		})
 	}
-	before := t.TempDir()
+}
+
+// unpack returns a directory with the packages of a commit of the repository at root.
+func unpack(t *testing.T, root, commit string) string {
+	t.Helper()
+	if out, err := exec.Command("git", "-C", root, "cat-file", "-e", commit+"^{commit}").CombinedOutput(); err != nil {
+		testaid.Skip(t, "the history has no ", commit, " to compare the exported names with, ",
+			"run git fetch --unshallow: ", err, " ", string(out))
+	}
+	dir := t.TempDir()
 	// With the libraries of now, so that no old version of one has to be fetched.
 	if out, err := exec.Command("sh", "-ec", `git -C "$0" archive -o "$1/pkg.tar" "$2" pkg
 		cp "$0/go.mod" "$0/go.sum" "$1"
-		tar -xf "$1/pkg.tar" -C "$1"`, root, before, released).CombinedOutput(); err != nil {
-		t.Fatalf("unpack %s: %v: %s", released, err, out)
+		tar -xf "$1/pkg.tar" -C "$1"`, root, dir, commit).CombinedOutput(); err != nil {
+		t.Fatalf("unpack %s: %v: %s", commit, err, out)
 	}
-	old, now := load(t, before), load(t, root)
-	for i, p := range old {
-		for _, change := range apidiff.Changes(p.Types, now[i].Types).Changes {
-			if !change.Compatible {
-				t.Errorf("%s: %s: programs of others use it, so keep it as a thin \"Deprecated:\" one", public[i], change.Message)
-			}
-		}
-	}
+	return dir
 }
 
 // load returns the public packages of a source tree, in order.
