@@ -136,7 +136,8 @@ package-test: tools ## The packages in the hands of Debian, systemd, lintian, rp
 release-test: export AWA_TEST_RELEASE = 1
 release-test: ## After .ci/run, before a release: arm64, reproducible builds, repositories, Ansible, long runs; an hour (root).
 	test/install-debian.sh qemu-user-static reprepro createrepo-c gnupg ansible-core
-	$(MAKE) race hostile-test package-test system-test cross-build simulation fault-bench fault-test chaos-test CHAOS=30m
+	$(MAKE) race upgrade-test hostile-test package-test system-test cross-build simulation fault-bench fault-test \
+		chaos-test CHAOS=30m
 
 fuzz: ## Every fuzz test for FUZZTIME (1m).
 	@set -e; for package in $$($(GO) list ./...); do \

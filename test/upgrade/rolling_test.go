@@ -12,7 +12,9 @@ import (
 	"testing"
 	"time"
 
+	"are-we-alive/pkg/awatest/testaid"
 	"are-we-alive/test/program"
+	"are-we-alive/test/upgrade/releases"
 )
 
 // What the tests are told by their environment.
@@ -24,13 +26,20 @@ const (
 	envSeed = "AWA_TEST_SEED"
 )
 
-// TestRolling upgrades three running agents one after the other.
+// TestRolling upgrades three running agents one after the other. To save time, only make release-test starts from
+// d12ac39.
 func TestRolling(t *testing.T) {
 	t.Parallel()
+	commits := releases.Since("ce9a265")
+	if testaid.Release() {
+		commits = releases.All()
+	}
 	for place, name := range []string{"leader first", "leader between", "leader last"} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			everyCommit(t, func(t *testing.T, commit string) { roll(t, commit, place, rand.New(rand.NewPCG(0, 0)), 0) })
+			forCommits(t, commits, func(t *testing.T, commit string) {
+				roll(t, commit, place, rand.New(rand.NewPCG(0, 0)), 0)
+			})
 		})
 	}
 }
