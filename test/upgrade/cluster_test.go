@@ -38,10 +38,16 @@ func newCluster(t testing.TB, commit, key string, size int) *cluster {
 		if i == 0 {
 			a.Args = append(a.Args, "--first")
 		}
-		a.Change = func(cmd *exec.Cmd) { cmd.Path, cmd.Args[0] = c.agent, c.agent }
+		a.Change = c.useRelease
 		c.agents = append(c.agents, a)
 	}
 	return c
+}
+
+// useRelease makes a command run the released awa-agent.
+func (c *cluster) useRelease(cmd *exec.Cmd) {
+	cmd.Path = c.agent
+	cmd.Args[0] = c.agent
 }
 
 // start starts the agents that don't run, and waits until check_awa says OK at each of them
@@ -132,14 +138,29 @@ func (c *cluster) try(agent string, a *program.Agent, args ...string) (string, e
 // upgrade stops an agent and starts today's program on its data.
 func (c *cluster) upgrade(a *program.Agent) {
 	c.t.Helper()
-	if a.Alive() {
-		a.Signal(syscall.SIGTERM)
-		if code := a.Wait(30 * time.Second); code != 0 {
-			c.t.Errorf("agent %s ended with %d:\n%s", a.Name, code, a.Log)
-		}
-	}
+	c.stop(a)
 	a.Change = nil
 	a.Start()
+}
+
+// downgrade stops an agent and starts the released program on its data.
+func (c *cluster) downgrade(a *program.Agent) {
+	c.t.Helper()
+	c.stop(a)
+	a.Change = c.useRelease
+	a.Start()
+}
+
+// stop stops an agent if it runs, and fails the test unless it exits with 0.
+func (c *cluster) stop(a *program.Agent) {
+	c.t.Helper()
+	if !a.Alive() {
+		return
+	}
+	a.Signal(syscall.SIGTERM)
+	if code := a.Wait(30 * time.Second); code != 0 {
+		c.t.Errorf("agent %s ended with %d:\n%s", a.Name, code, a.Log)
+	}
 }
 
 // upgraded reports whether an agent runs today's program.
