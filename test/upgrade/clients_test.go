@@ -48,7 +48,8 @@ func awaitList(t *testing.T, list func() program.Result) {
 	})
 }
 
-// TestClients_edits has every command of today that asks an agent do so at one of the first release.
+// TestClients_edits has every command of today that asks an agent do so at one of the first release, which
+// lacks some of the features.
 func TestClients_edits(t *testing.T) {
 	t.Parallel()
 	for name, keys := range map[string]string{"plain": "", "with a key": program.NewKey(t)} {
@@ -118,6 +119,60 @@ func TestClients_old_edits(t *testing.T) {
 		if old.Out != now.Out || !strings.Contains(now.Out, `"role": "db"`) || strings.Contains(now.Out, "x2") {
 			t.Errorf("the list is\n%s\nand to the old program\n%s", now.Out, old.Out)
 		}
+	})
+}
+
+// TestClients_commands runs the commands of each version at an agent of the other version. TestClients_edits and
+// TestClients_old_edits cover d12ac39, which has fewer commands.
+func TestClients_commands(t *testing.T) {
+	t.Parallel()
+	forCommits(t, releases.Since("ce9a265"), func(t *testing.T, commit string) {
+		t.Run("today asks", func(t *testing.T) { runCommands(t, today, commit) })
+		t.Run("today answers", func(t *testing.T) { runCommands(t, commit, today) })
+	})
+}
+
+// runCommands starts an agent of the server version, and edits and reads its list with the client version.
+func runCommands(t *testing.T, client, server string) {
+	keys := program.NewKey(t)
+	agent, _ := programs(t, client)
+	a := begin(t, server, keys)
+	ask := func(command string) program.Result {
+		return run(t, agent, append(strings.Fields(command), "--agent", a.Addr(), "--key-file", keys)...)
+	}
+	awaitList(t, func() program.Result { return ask("node list") })
+	host, port := nobody(t)
+	type step struct{ command, says string }
+	steps := []step{
+		{"node add x1 " + host + " " + port, "x1"},
+		{"node set x1 --label role=db --ephemeral 1h", "x1"},
+		{"node maintain --label role=db --for 1h --reason disk", "disk"},
+		{"node list", "role=db"},
+		{"node list -o json", `"ephemeral": "1h`},
+		{"node maintain x1 --off", "x1"},
+		{"cluster name north", "north"},
+		{"cluster name", "north"},
+		{"changes", "x1"},
+		{"events --availability", "x1"},
+		{"backup list.json", "list.json"},
+		{"node remove x1", "x1"},
+	}
+	if client != "ce9a265" && server != "ce9a265" {
+		steps = append(steps,
+			step{"node add switch1 " + host + " " + port + " --tcp", "switch1"},
+			step{"node maintain switch1 --until-online", "switch1"},
+		)
+	}
+	for _, s := range steps {
+		if r := ask(s.command); r.Code != 0 || !strings.Contains(r.Out, s.says) {
+			t.Errorf("%s: %+v, want 0 and %s", s.command, r, s.says)
+		}
+	}
+	testaid.Await(t, 30*time.Second, func() error { // events are stored with a delay
+		if r := ask("events"); r.Code != 0 || !strings.Contains(r.Out, "x1") {
+			return fmt.Errorf("events: %+v, want 0 and x1", r)
+		}
+		return nil
 	})
 }
 
