@@ -1,0 +1,78 @@
+package words
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"are-we-alive/pkg/awa"
+)
+
+// Names lists node names in natural order, in about room bytes: "n1-n9, n12 and 7 more". Three or more consecutively
+// numbered names become a span. It never cuts a name, and shows at least one.
+func Names(names []string, room int) string {
+	var spans []string
+	rest := slices.SortedFunc(slices.Values(names), CompareNames)
+	for len(rest) > 0 {
+		span, length := firstSpan(rest)
+		if len(spans) > 0 && len(List(append(spans, span), len(rest)-length)) > room {
+			break
+		}
+		spans = append(spans, span)
+		rest = rest[length:]
+	}
+	return List(spans, len(rest))
+}
+
+// firstSpan returns the span that sorted names begin with, and how many names it has.
+func firstSpan(names []string) (span string, length int) {
+	length = 1
+	for length < len(names) && names[length] == nextName(names[length-1]) {
+		length++
+	}
+	first, last := names[0], names[length-1]
+	switch {
+	case length < 3:
+		return first, 1
+	case strings.Contains(first, "-"):
+		return first + " to " + last, length
+	}
+	return first + "-" + last, length
+}
+
+// nextName returns the name with the next number, such as n10 for n09. It returns "" if name doesn't end in a number.
+func nextName(name string) string {
+	stem := strings.TrimRight(name, "0123456789")
+	number, err := strconv.ParseUint(name[len(stem):], 10, 63)
+	if err != nil {
+		return ""
+	}
+	return fmt.Sprintf("%s%0*d", stem, len(name)-len(stem), number+1)
+}
+
+// CompareNames compares names as a person sorts them: web2 before web10, without regard
+// to case.
+func CompareNames(a, b string) int {
+	x, y := awa.NameKey(a), awa.NameKey(b)
+	for x != "" && y != "" {
+		m, n := digits(x), digits(y)
+		if m == 0 || n == 0 {
+			if x[0] != y[0] {
+				return cmp.Compare(x[0], y[0])
+			}
+			x, y = x[1:], y[1:]
+			continue
+		}
+		p, q := strings.TrimLeft(x[:m], "0"), strings.TrimLeft(y[:n], "0")
+		if c := cmp.Or(cmp.Compare(len(p), len(q)), cmp.Compare(p, q)); c != 0 {
+			return c
+		}
+		x, y = x[m:], y[n:]
+	}
+	return cmp.Or(cmp.Compare(len(x), len(y)), cmp.Compare(a, b))
+}
+
+// digits is how many digits a text begins with.
+func digits(s string) int { return len(s) - len(strings.TrimLeft(s, "0123456789")) }

@@ -1,0 +1,86 @@
+// Package words counts, lists and shortens things for sentences that people read. Every output that leaves something
+// out says "and N more" through this package.
+package words
+
+import (
+	"fmt"
+	"strings"
+	"unicode/utf8"
+
+	"are-we-alive/pkg/awa"
+)
+
+// Few is how many things a sentence names before it counts the rest.
+const Few = 3
+
+// Count returns "1 node" or "2 nodes".
+func Count[N int | uint64](n N, thing string) string {
+	if n == 1 {
+		return "1 " + thing
+	}
+	return fmt.Sprintf("%d %ss", n, thing)
+}
+
+// List joins parts, and counts those that were left out: "a, b and c", or "a, b and 7 more".
+func List(parts []string, leftOut int) string {
+	if leftOut == 0 {
+		return awa.Series(parts, "and")
+	}
+	return strings.TrimSpace(strings.Join(parts, ", ") + " " + More(leftOut))
+}
+
+// More counts things that were left out: "and 7 more".
+func More(leftOut int) string { return fmt.Sprintf("and %d more", leftOut) }
+
+// First lists up to most parts, and counts the rest.
+func First(parts []string, most int) string {
+	shown := min(len(parts), most)
+	return List(parts[:shown], len(parts)-shown)
+}
+
+// Some lists the first Few parts, and counts the rest.
+func Some(parts []string) string { return First(parts, Few) }
+
+// Capitalize starts a text with a capital letter, unless its first word has more than letters, as "web1" and
+// "ntfy://host" have. Don't pass it a text that can start with a name.
+func Capitalize(text string) string {
+	word, _, _ := strings.Cut(text, " ")
+	word = strings.TrimRight(word, ",:.")
+	if word == "" || strings.Trim(word, "abcdefghijklmnopqrstuvwxyz'") != "" || strings.ContainsAny(word, "-._0123456789") {
+		return text
+	}
+	return strings.ToUpper(text[:1]) + text[1:]
+}
+
+// Shorten cuts a text to at most room bytes, and marks the cut with "...". It cuts between words and outside of
+// brackets, unless that would leave less than half of the room.
+func Shorten(text string, room int) string {
+	const mark = "..."
+	if len(text) <= room {
+		return text
+	}
+	end := max(0, room-len(mark))
+	for end > 0 && !utf8.RuneStart(text[end]) {
+		end--
+	}
+	if gap := lastGap(text[:end+1]); gap >= end/2 {
+		return strings.TrimRight(text[:gap], " ,;:.") + mark
+	}
+	return text[:end] + mark
+}
+
+// lastGap returns the index of the last space outside of brackets, or -1.
+func lastGap(text string) int {
+	gap, depth := -1, 0
+	for i, r := range text {
+		switch {
+		case r == '(' || r == '[':
+			depth++
+		case r == ')' || r == ']':
+			depth = max(0, depth-1)
+		case r == ' ' && depth == 0:
+			gap = i
+		}
+	}
+	return gap
+}
