@@ -4,7 +4,6 @@ import (
 	"bufio"
 	"context"
 	"errors"
-	"fmt"
 	"io"
 	"net"
 	"net/netip"
@@ -67,9 +66,9 @@ func plain(err error) error {
 	case errors.Is(err, context.Canceled):
 		return context.Canceled
 	case isDNS && dns.IsNotFound:
-		return errors.New(awa.NoSuchHost)
+		return awa.ErrNoSuchHost
 	case isDNS && dns.Server != "":
-		return fmt.Errorf("name server %s: %w", strings.TrimSuffix(dns.Server, ":53"), dnsWords(dns))
+		return &awa.NameServerError{Server: strings.TrimSuffix(dns.Server, ":53"), Err: dnsWords(dns)}
 	case errors.Is(err, context.DeadlineExceeded), awa.IsTimeout(err):
 		return errNoAnswer
 	case isErrno:

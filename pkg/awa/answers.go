@@ -23,6 +23,8 @@ func (s Self) Check() error {
 		checkWords("voters", voters.UIDs),
 		checkHistory(s.History),
 		checkResults(s.Checks),
+		checkRange("the size of channels", len(s.Channels), MaxChannels),
+		checkEach("channels", s.Channels, Channel.check),
 		checkNumber("db_state", s.State),
 		checkRange("time", s.Time, MaxUnix),
 		checkRange("time_ms", s.TimeMS, MaxUnix*1000+999),
@@ -75,6 +77,7 @@ func (n NodeStatus) check() error {
 		checkWord("verdict", string(n.Verdict), false), // newer versions may have more verdicts
 		checkWord("stage", string(n.Stage), true),
 		checkEach("seen_by", n.SeenBy, CheckName),
+		checkWord("calls_from", n.CallsFrom, true),
 		checkResults(n.Checks),
 		checkRange("rtt_ms", n.RTT, MaxRTT),
 		checkTime("since", n.Since),

@@ -1,63 +1,138 @@
 package awa
 
-import "strings"
+import (
+	"errors"
+	"slices"
+	"syscall"
+)
 
-// Cause classifies why a ping failed. Outputs use it to choose their wording and advice.
+// Cause classifies why a ping failed. It is one of the facts from which outputs get their words and advice.
 type Cause int
 
 // The causes. The caller is the agent that pinged.
 const (
-	CauseOther         Cause = iota // none of these, or no failure
-	CauseNoSuchHost                 // the name server doesn't know the name
-	CauseNoAnswer                   // the server doesn't answer the connection attempt
-	CauseRefused                    // the server is up, and nothing listens on the agent's port
-	CausePortClosed                 // like CauseRefused, for a node without an agent
-	CauseTimeout                    // timeout at a stage other than connect
-	CauseOtherKey                   // the two agents have different keys
-	CauseCallerKeyless              // only the node has a key
-	CauseCalledKeyless              // only the caller has a key
-	CauseClock                      // one side's clock is outside a certificate's validity
-	CauseOtherCluster               // an agent of another cluster answers
+	CauseOther          Cause = iota // none of these, or no failure
+	CauseNoSuchHost                  // the name server doesn't know the name
+	CauseNoAnswer                    // the server doesn't answer the connection attempt
+	CauseRefused                     // the server is up, and nothing listens on the agent's port
+	CausePortClosed                  // like CauseRefused, for a node without an agent
+	CauseTimeout                     // the connection is accepted, and no answer follows in time
+	CauseOtherKey                    // the two agents have different keys
+	CauseCallerKeyless               // only the node has a key
+	CauseCalledKeyless               // only the caller has a key
+	CauseClock                       // one side's clock is outside a certificate's validity
+	CauseOtherCluster                // an agent of another cluster answers
+	CauseOtherAgent                  // another agent answers
+	CauseNotAgent                    // a program that is not an agent answers
+	CauseNoNetwork                   // the caller has no route to the node's network
+	CauseNameServer                  // the name server doesn't answer, or can't look the name up
+	CauseNameServerDown              // the name server's host refuses the request
 )
 
-// Cause returns why the ping failed. Released agents send only Stage and Error, so the texts below are part of the
-// protocol.
+// causeNames has the name of each Cause in JSON.
+var causeNames = [...]string{
+	CauseOther: "", CauseNoSuchHost: "no_such_host", CauseNoAnswer: "no_answer", CauseRefused: "refused",
+	CausePortClosed: "port_closed", CauseTimeout: "timeout", CauseOtherKey: "other_key",
+	CauseCallerKeyless: "caller_keyless", CauseCalledKeyless: "called_keyless", CauseClock: "clock",
+	CauseOtherCluster: "other_cluster", CauseOtherAgent: "other_agent", CauseNotAgent: "not_agent",
+	CauseNoNetwork: "no_network", CauseNameServer: "name_server", CauseNameServerDown: "name_server_down",
+}
+
+// Name returns the cause as it is in JSON, or "" for CauseOther.
+func (c Cause) Name() string {
+	if c < 0 || int(c) >= len(causeNames) {
+		return ""
+	}
+	return causeNames[c]
+}
+
+// CauseNamed reverses Cause.Name. A name from a newer version is CauseOther.
+func CauseNamed(name string) Cause { return Cause(max(0, slices.Index(causeNames[:], name))) }
+
+// Cause returns why the ping failed.
 func (n NodeStatus) Cause() Cause {
-	begins := func(text string) bool { return strings.HasPrefix(n.Error, text) }
+	if n.Symptom != CauseOther {
+		return n.Symptom
+	}
+	return causeInText(n.Stage, n.Error)
+}
+
+// ErrNoSuchHost is the error of a ping whose name the name server doesn't know.
+var ErrNoSuchHost = errors.New(NoSuchHost)
+
+// NameServerError is the failure of a name server.
+type NameServerError struct {
+	Server string // its address
+	Err    error
+}
+
+// Error names the server and the failure.
+func (e *NameServerError) Error() string { return "name server " + e.Server + ": " + e.Err.Error() }
+
+// Unwrap returns the failure.
+func (e *NameServerError) Unwrap() error { return e.Err }
+
+// StageOf returns the stage at which a call to an agent failed. An error that is not a *PingError counts as StageReply.
+func StageOf(err error) Stage {
+	if ping, ok := errors.AsType[*PingError](err); ok {
+		return ping.Stage
+	}
+	return StageReply
+}
+
+// CauseOf classifies the error of a call to an agent.
+func CauseOf(err error) Cause {
+	switch stage := StageOf(err); {
+	case err == nil, errors.Is(err, ErrShortage):
+		return CauseOther
+	case stage == StageResolve:
+		return causeOfLookup(err)
+	case stage == StageConnect:
+		return causeOfConnect(err)
+	}
+	return causeOfExchange(err)
+}
+
+func causeOfLookup(err error) Cause {
 	switch {
-	case n.Stage == StageResolve && n.Error == NoSuchHost:
+	case errors.Is(err, ErrNoSuchHost):
 		return CauseNoSuchHost
-	case n.Stage == StageConnect && (begins(NoAnswerWithin) || n.Error == noRoute):
-		return CauseNoAnswer
-	case n.Stage == StageConnect && n.Error == Refused:
+	case errors.Is(err, syscall.ECONNREFUSED):
+		return CauseNameServerDown
+	}
+	return CauseNameServer
+}
+
+func causeOfConnect(err error) Cause {
+	switch {
+	case errors.Is(err, syscall.ECONNREFUSED):
 		return CauseRefused
-	case n.Error == PortClosed:
-		return CausePortClosed
-	case begins(NoAnswerWithin):
-		return CauseTimeout
-	case begins(OtherKey), begins(KeyNotAccepted):
-		return CauseOtherKey
-	case begins(CallerKeyless):
-		return CauseCallerKeyless
-	case begins(CalledKeyless):
-		return CauseCalledKeyless
-	case n.Stage == StageTLS && strings.Contains(n.Error, "clock"):
-		return CauseClock
-	case begins(FromOtherCluster):
-		return CauseOtherCluster
+	case errors.Is(err, syscall.ENETUNREACH):
+		return CauseNoNetwork
+	case IsTimeout(err), errors.Is(err, syscall.EHOSTUNREACH): // a server in the same network doesn't answer ARP
+		return CauseNoAnswer
 	}
 	return CauseOther
 }
 
-// The prefixes of NodeStatus.Error for each cause.
-const (
-	NoSuchHost       = "no such host"
-	NoAnswerWithin   = "no answer within "
-	noRoute          = "no route to host" // a server in the same network doesn't answer
-	Refused          = "connection refused"
-	OtherKey         = "the agent there has another key ("
-	KeyNotAccepted   = "it does not accept the key of its caller ("
-	CallerKeyless    = "the agent there speaks TLS only, and was called without a key"
-	CalledKeyless    = "it answers in plain HTTP and not in TLS"
-	FromOtherCluster = "an agent of another cluster answers there"
-)
+// causeOfExchange classifies a failure after the connection was accepted.
+func causeOfExchange(err error) Cause {
+	_, agentSaidSo := errors.AsType[*Fault](err)
+	switch {
+	case IsTimeout(err):
+		return CauseTimeout
+	case errors.Is(err, ErrOtherKey), errors.Is(err, ErrForbidden):
+		return CauseOtherKey
+	case errors.Is(err, ErrPlainHTTP) && agentSaidSo:
+		return CauseCallerKeyless
+	case errors.Is(err, ErrPlainHTTP):
+		return CauseCalledKeyless
+	case errors.Is(err, ErrExpired):
+		return CauseClock
+	case errors.Is(err, ErrOtherAgent):
+		return CauseOtherAgent
+	case errors.Is(err, ErrNoAgent), errors.Is(err, ErrNoTLS):
+		return CauseNotAgent
+	}
+	return CauseOther
+}

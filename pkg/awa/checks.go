@@ -45,6 +45,10 @@ type CheckResult struct {
 	Name  string     `json:"name"`
 	State CheckState `json:"state"`
 	Text  string     `json:"text,omitempty"` // first output line, without perfdata; pass it through CleanText
+	// Since and Flapping are what the queried agent saw, so they are set only in a NodeStatus. Since is when the check
+	// began or ceased to fail, in Unix seconds, or 0 if unknown. Flapping is as in NodeStatus.
+	Since    int64 `json:"since,omitempty"`
+	Flapping int   `json:"flapping,omitempty"`
 }
 
 // checkPrefix is the prefix of a local check's code in events.
@@ -64,7 +68,7 @@ func checkResults(all []CheckResult) error {
 	}
 	for i, c := range all {
 		if CheckName(c.Name) != nil || len(c.Name) > MaxCheckName || i > 0 && c.Name <= all[i-1].Name ||
-			len(c.Text) > MaxCheckText || checkWord("state", string(c.State), false) != nil {
+			len(c.Text) > MaxCheckText || checkRange("since", c.Since, MaxUnix) != nil || checkWord("state", string(c.State), false) != nil {
 			return fmt.Errorf("element %d of checks is out of its limits, or not sorted by name", i)
 		}
 	}

@@ -54,6 +54,12 @@ const (
 	ErrFormat Code = "unknown_format"
 	// ErrPlainHTTP: only one of the two sides uses TLS.
 	ErrPlainHTTP Code = "plain_http"
+	// ErrOtherKey: one side's key is not among the other side's keys.
+	ErrOtherKey Code = "other_key"
+	// ErrExpired: by this side's clock a certificate has expired or is not yet valid.
+	ErrExpired Code = "expired"
+	// ErrNoTLS: the peer sent neither TLS nor HTTP, or its TLS version is too old.
+	ErrNoTLS Code = "no_tls"
 	// ErrForbidden: the caller's key does not permit the call, or is no longer accepted.
 	ErrForbidden Code = "forbidden"
 	// ErrNoNodes: the list has no node.

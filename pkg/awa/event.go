@@ -75,6 +75,12 @@ type Event struct {
 	Away Seconds `json:"away_s,omitempty"`
 	// Why is a one-line description of the cause.
 	Why string `json:"why,omitempty"`
+	// Cause identifies the cause of a problem, such as "agent_down". Detail describes it in the words of check_awa and of
+	// notifications. Both are "" in the events of released versions.
+	Cause  string `json:"cause,omitempty"`
+	Detail string `json:"detail,omitempty"`
+	// State is the state of a local check that is raised. Released versions don't set it, so read it through CheckState.
+	State CheckState `json:"check_state,omitempty"`
 	// SeenBy are the names of agents that an unreachable node answered.
 	SeenBy []string `json:"seen_by,omitempty"`
 	// Code is set for EventRaised and EventCleared.
@@ -83,7 +89,7 @@ type Event struct {
 	By string `json:"by,omitempty"`
 }
 
-// Check returns an error if a field is out of range. It does not check Why; use CleanText for that.
+// Check returns an error if a field is out of range. It does not check Why and Detail; use CleanText for those.
 func (e Event) Check() error {
 	if e.Lasted < 0 || e.Away < 0 {
 		return errors.New("lasted_s and away_s must not be negative")
@@ -92,6 +98,7 @@ func (e Event) Check() error {
 		checkNumber("id", e.ID), checkTime("at", e.At), checkWord("event", string(e.Kind), false),
 		checkNumber("node_id", e.NodeID), checkWord("verdict", string(e.Verdict), true),
 		checkWord("before", string(e.Before), true), checkWord("code", string(e.Code), true),
+		checkWord("cause", e.Cause, true), checkWord("check_state", string(e.State), true),
 		checkNameIn("node", e.Node, true), checkEach("seen_by", e.SeenBy, CheckName),
 	)
 }

@@ -64,41 +64,46 @@ const (
 	SeverityCritical Severity = "critical"
 )
 
-// healthCode is a code with its default severity and message.
+// healthCode is a code with its default severity and its usual words.
 type healthCode struct {
 	code     HealthCode
 	severity Severity
-	text     string // format of the message; %s is the agent's name
+	detail   string // see Condition.Detail; %s is the agent's name
+	do       string // see Condition.Do
 }
+
+// resetAgent is how to make an agent forget its node list.
+const resetAgent = "move its data directory away and start it with join"
 
 // healthCodes are all codes, in the order in which they are reported.
 var healthCodes = []healthCode{
-	{OtherCluster, SeverityCritical, "%s belongs to another cluster. If this lasts a minute, compare awa-agent " +
-		"node list on both sides. Stop the wrong agent, move its data directory away and start it with join"},
-	{OtherHistory, SeverityCritical, "%s uses a different copy of the node list. If this lasts a minute, stop the " +
-		"wrong agent, move its data directory away and start it with join"},
-	{Diverged, SeverityCritical, "the node list of %s conflicts with the cluster: it saves its own changes to a " +
-		"file and then recovers"},
-	{DataDamaged, SeverityCritical, "a file of %s is damaged: stop its agent, move its data directory away and " +
-		"start it with join"},
-	{Duplicate, SeverityCritical, "%s says that another agent claims its node: stop the one that is wrong"},
-	{DiskFull, SeverityCritical, "the disk of %s is full, so it misses changes: free disk space"},
-	{DiskReadOnly, SeverityCritical, "%s can't write to its disk, so it misses changes: check the disk and its mounts"},
-	{NoMajority, SeverityWarning, "%s reaches no majority of the voters: the node list can't be changed"},
-	{NoLeader, SeverityWarning, "%s knows no leader: the node list can't be changed"},
-	{NotReached, SeverityWarning, "other agents can't reach %s at its listed address: correct its my_host, " +
-		"my_port or firewall"},
-	{Unlisted, SeverityWarning, "%s says that it is not on the list: stop it, or add its node with awa-agent node add"},
-	{NotNotified, SeverityWarning, "%[1]s can't send notifications: run awa-agent doctor --notify on %[1]s"},
-	{OldList, SeverityWarning, "the node list of %s is old: if this lasts, check its log"},
-	{SetAside, SeverityOK, "%s saved changes that only it had to a file: its own check_awa names the file"},
-	{OtherName, SeverityOK, "the server of %s has another name now: check_awa there says how to change the list"},
-	{LastMajority, SeverityOK, "%s reports that one more lost voter blocks changes"},
-	{Isolated, SeverityOK, "%s reaches no other agent: if they are running, check its network"},
-	{ClockSkew, SeverityOK, "the clocks of %s and the agent asked differ: check NTP on both"},
-	{Behind, SeverityOK, "the node list of %s lacks changes: if this lasts, check its log"},
-	{NoKey, SeverityOK, "%s has no key, so anyone can change the node list: run awa-agent key new, copy the file " +
-		"to all servers and run systemctl reload awa-agent on each"},
+	{OtherCluster, SeverityCritical, "%s belongs to another cluster",
+		"if this lasts a minute, compare `awa-agent node list` with the list of another server. Stop the wrong agent, " +
+			resetAgent},
+	{OtherHistory, SeverityCritical, "%s uses a different copy of the node list",
+		"if this lasts a minute, stop the wrong agent, " + resetAgent},
+	{Diverged, SeverityCritical, "the node list of %s conflicts with the cluster",
+		"wait: the agent saves its own changes to a file and then recovers"},
+	{DataDamaged, SeverityCritical, "a file of %s is damaged", "stop the agent, " + resetAgent},
+	{Duplicate, SeverityCritical, "%s says that another agent claims its node",
+		"run `check_awa -v` to see both addresses, then stop the wrong agent"},
+	{DiskFull, SeverityCritical, "the disk of %s is full, so it misses changes", "free disk space"},
+	{DiskReadOnly, SeverityCritical, "%s can't write to its disk, so it misses changes", "check the disk and its mounts"},
+	{NoMajority, SeverityWarning, "%s reaches no majority of the voters", "run `check_awa -v` to see the missing voters"},
+	{NoLeader, SeverityWarning, "%s knows no leader", "run `journalctl -u awa-agent -e`"},
+	{NotReached, SeverityWarning, "other agents can't reach %s at its listed address",
+		"check my_host, my_port and the firewall with `awa-agent doctor`"},
+	{Unlisted, SeverityWarning, "%s says that it is not on the list", "stop the agent, or see why with `awa-agent doctor`"},
+	{NotNotified, SeverityWarning, "%s can't send notifications", "run `awa-agent doctor --notify`"},
+	{OldList, SeverityWarning, "the node list of %s is old", "if this lasts, run `journalctl -u awa-agent -e`"},
+	{SetAside, SeverityOK, "%s saved changes that only it had to a file", "run `check_awa -v` to see the file"},
+	{OtherName, SeverityOK, "the server of %s has another name now", "run `check_awa -v` to see how to rename its node"},
+	{LastMajority, SeverityOK, "%s reports that one more lost voter blocks changes", ""},
+	{Isolated, SeverityOK, "%s reaches no other agent", "if they are running, check its network"},
+	{ClockSkew, SeverityOK, "the clocks of %s and the agent asked differ", "check NTP on both"},
+	{Behind, SeverityOK, "the node list of %s lacks changes", "if this lasts, run `journalctl -u awa-agent -e`"},
+	{NoKey, SeverityOK, "%s has no key, so anyone can change the node list",
+		"run `awa-agent key new`, copy the file to all servers and run `systemctl reload awa-agent` on each"},
 }
 
 // HealthCodes returns all codes that this version knows, the most severe first.
@@ -126,11 +131,14 @@ func (c HealthCode) Severity() Severity {
 }
 
 // Of returns the message for an agent that reports this code about itself.
-func (c HealthCode) Of(agent string) string {
+func (c HealthCode) Of(agent string) string { return c.Condition(agent).Text }
+
+// Condition returns the condition, in its usual words, of an agent that reports this code about itself.
+func (c HealthCode) Condition(agent string) Condition {
 	if i := c.index(); i >= 0 {
-		return fmt.Sprintf(healthCodes[i].text, agent)
+		return NewCondition(c, agent, fmt.Sprintf(healthCodes[i].detail, agent), healthCodes[i].do)
 	}
-	return fmt.Sprintf("%s reports %s: see the manual of its version", agent, c)
+	return NewCondition(c, agent, agent+" reports "+string(c), "see the manual of its version")
 }
 
 func (c HealthCode) index() int {
@@ -144,9 +152,27 @@ type Condition struct {
 	Agent string `json:"agent,omitempty"`
 	// Text is one sentence: what is wrong, and what to do.
 	Text string `json:"text"`
+	// Detail is what is wrong. Do is what to do, as in Advice; its commands run on Agent, or on the queried agent if
+	// there is none. Released agents set neither, so read them through Parts.
+	Detail string `json:"detail,omitempty"`
+	Do     string `json:"do,omitempty"`
 }
 
-// MaxConditions limits the conditions in a status and the health codes in a ping answer.
+// NewCondition returns a Condition with all its texts. agent and do may be "".
+func NewCondition(code HealthCode, agent, detail, do string) Condition {
+	c := Condition{Code: code, Agent: agent, Text: detail, Detail: detail, Do: do}
+	switch {
+	case agent != "" && Advice{Do: do}.HasCommand():
+		c.Text += ": on " + agent + ", " + withoutMarks(do)
+	case do != "":
+		c.Text += ": " + withoutMarks(do)
+	}
+	return c
+}
+
+// MaxConditions is the most conditions in the status of a released agent.
+//
+// Deprecated: a status has all conditions.
 const MaxConditions = 64
 
 func (c Condition) check() error {

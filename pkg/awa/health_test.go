@@ -8,13 +8,12 @@ func TestHealthCode(t *testing.T) {
 		severity Severity
 		of       string
 	}{
-		OtherCluster: {false, SeverityCritical, "n1 belongs to another cluster. If this lasts a minute, compare " +
-			"awa-agent node list on both sides. Stop the wrong agent, move its data directory away and start it with join"},
+		DiskFull:     {false, SeverityCritical, "the disk of n1 is full, so it misses changes: free disk space"},
 		LastMajority: {true, SeverityOK, "n1 reports that one more lost voter blocks changes"},
 		Isolated:     {true, SeverityOK, "n1 reaches no other agent: if they are running, check its network"},
 		ClockSkew:    {true, SeverityOK, "the clocks of n1 and the agent asked differ: check NTP on both"},
-		Behind:       {true, SeverityOK, "the node list of n1 lacks changes: if this lasts, check its log"},
-		NoKey: {true, SeverityOK, "n1 has no key, so anyone can change the node list: run awa-agent key new, copy " +
+		Behind:       {true, SeverityOK, "the node list of n1 lacks changes: on n1, if this lasts, run journalctl -u awa-agent -e"},
+		NoKey: {true, SeverityOK, "n1 has no key, so anyone can change the node list: on n1, run awa-agent key new, copy " +
 			"the file to all servers and run systemctl reload awa-agent on each"},
 		"LATER": {false, SeverityWarning, "n1 reports LATER: see the manual of its version"},
 	} {

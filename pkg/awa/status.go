@@ -85,6 +85,8 @@ type Self struct {
 	Notifies bool `json:"notifies,omitempty"`
 	// NotifyURLs is set if the agent's configuration has notify URLs.
 	NotifyURLs bool `json:"notify_urls,omitempty"`
+	// Channels are the agent's notification channels. Released versions omit them.
+	Channels []Channel `json:"channels,omitempty"`
 	// Sees are, despite the name, the ids of the nodes that were not online in the agent's last sweep, at most
 	// MaxSees. It is nil before the first sweep.
 	Sees []uint64 `json:"sees"`
@@ -134,7 +136,9 @@ type NodeStatus struct {
 	// Error is the underlying error text. An online node has a Stage and an Error only if it is the queried agent
 	// and can't reach its own address.
 	Error string
-	RTT   time.Duration // of the answer; 0 when there was none
+	// Symptom classifies Error. Released agents don't set it, so read it through Cause.
+	Symptom Cause
+	RTT     time.Duration // of the answer; 0 when there was none
 	// Since is when the verdict was first seen, or when the node's agent started if that is later. Zero means
 	// unknown.
 	Since time.Time
@@ -154,6 +158,10 @@ type NodeStatus struct {
 	// For a node that is not online: how many other agents gave a second opinion, and which of them reached it.
 	Asked  int
 	SeenBy []string
+	// Calls is set if the agent of a node that doesn't answer still calls the queried agent, and so is running.
+	// CallsFrom is the IP address that its last call came from, if that is known.
+	Calls     bool
+	CallsFrom string
 
 	// For an online node: how many changes it lacks, and how far its clock is ahead of the queried agent's clock
 	// (negative if behind), give or take SkewError. If SkewError is 0, the skew is unknown.
@@ -200,6 +208,9 @@ type ClusterStatus struct {
 	// Isolated reports whether the agent reached none of the other listed agents. The fault is then probably its
 	// own.
 	Isolated bool
+	// Answered reports whether anything outside the agent's server answered it, which shows that its network works. It
+	// covers all nodes, even if Nodes has only some. Released agents don't set it.
+	Answered bool
 	SweptAt  time.Time
 	Took     time.Duration
 	Health   []Condition  // most severe first

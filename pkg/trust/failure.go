@@ -19,15 +19,15 @@ import (
 const (
 	// ErrOtherKey: one side's key is not among the other's. It is another
 	// cluster, or a rotation that left a server out.
-	ErrOtherKey awa.Code = "other_key"
+	ErrOtherKey = awa.ErrOtherKey
 	// ErrExpired: by this side's clock a certificate has expired or is not yet valid.
-	ErrExpired awa.Code = "expired"
+	ErrExpired = awa.ErrExpired
 	// ErrNoCertificate: the client showed no certificate.
 	ErrNoCertificate awa.Code = "no_certificate"
 	// ErrRefused: the peer rejected our certificate without a specific reason.
 	ErrRefused awa.Code = "refused"
 	// ErrNoTLS: the peer sent neither TLS nor HTTP, or its TLS version is too old.
-	ErrNoTLS awa.Code = "no_tls"
+	ErrNoTLS = awa.ErrNoTLS
 )
 
 // Failure is a connection that failed for a reason that a person can fix.

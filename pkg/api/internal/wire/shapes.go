@@ -45,6 +45,7 @@ type StatusBody struct {
 	Voters   []string        `json:"voters"`
 	Insecure bool            `json:"insecure,omitempty"` // everybody may edit the list
 	Isolated bool            `json:"isolated,omitempty"` // it reached no other agent
+	Answered bool            `json:"answered,omitempty"` // something outside its server answered
 	SweptAt  time.Time       `json:"swept_at"`
 	TookMS   float64         `json:"took_ms"`
 	Health   []awa.Condition `json:"health"`
@@ -57,11 +58,14 @@ type NodeStatus struct {
 	Verdict     awa.Verdict `json:"verdict"`
 	Stage       awa.Stage   `json:"stage,omitempty"`
 	Error       string      `json:"error,omitempty"`
+	Symptom     string      `json:"symptom,omitempty"` // see awa.Cause.Name
 	RTTMS       float64     `json:"rtt_ms,omitempty"`
 	Since       string      `json:"since,omitempty"`         // RFC 3339
 	Told        int         `json:"told,omitempty"`          // agents that reported the verdict, if not pinged
 	Asked       int         `json:"asked,omitempty"`         // agents that gave a second opinion
 	SeenBy      []string    `json:"seen_by,omitempty"`       // names of the agents that reached it
+	Calls       bool        `json:"calls,omitempty"`         // its agent calls, but doesn't answer
+	CallsFrom   string      `json:"calls_from,omitempty"`    // the IP address of those calls
 	Behind      uint64      `json:"behind,omitempty"`        // changes that it lacks
 	SkewMS      float64     `json:"skew_ms,omitempty"`       // clock offset from the answering agent
 	SkewErrorMS float64     `json:"skew_error_ms,omitempty"` // error margin of skew_ms; omitted if unknown
@@ -79,7 +83,7 @@ func NewStatusBody(s awa.ClusterStatus) StatusBody {
 		Cluster: s.Cluster, Name: s.ClusterName, History: s.History, Agent: s.Agent, State: s.State, Leader: s.Leader,
 		Voters:   s.Voters,
 		Insecure: s.Insecure, Isolated: s.Isolated, SweptAt: s.SweptAt.UTC(), TookMS: toMS(s.Took), Health: s.Health,
-		Nodes: make([]NodeStatus, len(s.Nodes)),
+		Answered: s.Answered, Nodes: make([]NodeStatus, len(s.Nodes)),
 	}
 	if b.Voters == nil {
 		b.Voters = []string{}
@@ -99,7 +103,7 @@ func NewNodeStatus(n awa.NodeStatus) NodeStatus {
 		NodeFields: awa.NodeFields(n.Node), Verdict: n.Verdict, Stage: n.Stage, Error: n.Error, RTTMS: toMS(n.RTT),
 		Since: timeText(n.Since), Told: n.Told, Asked: n.Asked, SeenBy: n.SeenBy, Behind: n.Behind, SkewMS: toMS(n.Skew),
 		SkewErrorMS: toMS(n.SkewError), Goodbye: inUTC(n.Goodbye), Flapping: n.Flapping, Status: n.Self,
-		TCP: n.Node.TCP(), Checks: n.Checks,
+		TCP: n.Node.TCP(), Checks: n.Checks, Symptom: n.Symptom.Name(), Calls: n.Calls, CallsFrom: n.CallsFrom,
 	}
 }
 
@@ -110,10 +114,12 @@ func (b StatusBody) Status() awa.ClusterStatus {
 		Cluster: b.Cluster, ClusterName: b.Name, History: b.History, Agent: b.Agent, State: b.State, Leader: b.Leader,
 		Voters:   b.Voters,
 		Insecure: b.Insecure, Isolated: b.Isolated, SweptAt: b.SweptAt, Took: fromMS(b.TookMS),
-		Nodes: make([]awa.NodeStatus, len(b.Nodes)),
+		Answered: b.Answered, Nodes: make([]awa.NodeStatus, len(b.Nodes)),
 	}
 	for _, c := range b.Health {
 		c.Text = awa.CleanText(c.Text)
+		c.Detail = awa.CleanText(c.Detail)
+		c.Do = awa.CleanText(c.Do)
 		s.Health = append(s.Health, c)
 	}
 	for i, n := range b.Nodes {
@@ -125,6 +131,7 @@ func (b StatusBody) Status() awa.ClusterStatus {
 			Told:  n.Told,
 			Asked: n.Asked, SeenBy: n.SeenBy, Behind: n.Behind, Skew: fromMS(n.SkewMS), SkewError: fromMS(n.SkewErrorMS),
 			Goodbye: n.Goodbye, Flapping: n.Flapping, Checks: n.Checks,
+			Symptom: awa.CauseNamed(n.Symptom), Calls: n.Calls, CallsFrom: n.CallsFrom,
 		}
 	}
 	return s

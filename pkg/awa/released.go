@@ -1,0 +1,75 @@
+package awa
+
+import "strings"
+
+// Released agents send some facts only as English sentences. This is the only file that reads our own sentences, and it
+// does so only where the field that has the fact is empty.
+
+// The prefixes of NodeStatus.Error for each cause. Released programs read them, so they are part of the protocol.
+const (
+	NoSuchHost       = "no such host"
+	NoAnswerWithin   = "no answer within "
+	Refused          = "connection refused"
+	OtherKey         = "the agent there has another key ("
+	KeyNotAccepted   = "it does not accept the key of its caller ("
+	CallerKeyless    = "the agent there speaks TLS only, and was called without a key"
+	CalledKeyless    = "it answers in plain HTTP and not in TLS"
+	FromOtherCluster = "an agent of another cluster answers there"
+)
+
+// causeInText returns the Cause that a NodeStatus.Error describes.
+func causeInText(stage Stage, text string) Cause {
+	begins := func(prefix string) bool { return strings.HasPrefix(text, prefix) }
+	switch {
+	case stage == StageResolve && text == NoSuchHost:
+		return CauseNoSuchHost
+	case stage == StageResolve && strings.HasSuffix(text, Refused):
+		return CauseNameServerDown
+	case stage == StageResolve:
+		return CauseNameServer
+	case stage == StageConnect && (begins(NoAnswerWithin) || text == "no route to host"):
+		return CauseNoAnswer
+	case stage == StageConnect && text == "network is unreachable":
+		return CauseNoNetwork
+	case stage == StageConnect && text == Refused:
+		return CauseRefused
+	case text == PortClosed:
+		return CausePortClosed
+	case begins(NoAnswerWithin):
+		return CauseTimeout
+	case begins(OtherKey), begins(KeyNotAccepted):
+		return CauseOtherKey
+	case begins(CallerKeyless):
+		return CauseCallerKeyless
+	case begins(CalledKeyless):
+		return CauseCalledKeyless
+	case stage == StageTLS && strings.Contains(text, "clock"):
+		return CauseClock
+	case begins(FromOtherCluster):
+		return CauseOtherCluster
+	case begins("another agent "), begins("the original program "):
+		return CauseOtherAgent
+	case begins("something answers there that is not"):
+		return CauseNotAgent
+	}
+	return CauseOther
+}
+
+// Parts returns what is wrong and what to do; see Condition.Detail and Condition.Do.
+func (c Condition) Parts() (detail, do string) {
+	if c.Detail != "" {
+		return c.Detail, c.Do
+	}
+	detail, do, _ = strings.Cut(c.Text, ": ")
+	return detail, strings.ReplaceAll(strings.TrimSuffix(do, "."), commandMark, "'")
+}
+
+// CheckState returns the state of the local check that e raises, or "" for another event.
+func (e Event) CheckState() CheckState {
+	_, isCheck := e.Code.CheckName()
+	if e.State != "" || !isCheck || e.Kind != EventRaised {
+		return e.State
+	}
+	state, _, _ := strings.Cut(e.Why, ":")
+	return CheckState(state)
+}
