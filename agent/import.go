@@ -14,8 +14,8 @@ import (
 	"strings"
 
 	"are-we-alive/pkg/awa"
-	"are-we-alive/pkg/health"
 	"are-we-alive/pkg/inventory"
+	"are-we-alive/pkg/words"
 )
 
 // nodeImportCmd is awa-agent node import.
@@ -58,7 +58,7 @@ func (c *nodeImportCmd) Run(ctx context.Context, std streams) error {
 	if steps = slices.DeleteFunc(steps, func(s importStep) bool { return s.edit.action == "" }); len(steps) == 0 {
 		return printf(std.out, "The node list is like that already: nothing was changed.\n")
 	}
-	changes := health.Count(len(steps), "change")
+	changes := words.Count(len(steps), "change")
 	if err := c.confirm(std, changes); err != nil {
 		return err
 	}
@@ -156,7 +156,7 @@ func (c *nodeImportCmd) stepFor(s inventory.Server, old awa.Node) (importStep, e
 }
 
 func (c *nodeImportCmd) show(out io.Writer, list *inventory.List, steps []importStep) error {
-	printf(out, "Read %s as %s: %s.\n", c.Source, list.Format, health.Count(len(list.Servers), "server"))
+	printf(out, "Read %s as %s: %s.\n", c.Source, list.Format, words.Count(len(list.Servers), "server"))
 	for _, what := range list.Ignored {
 		printf(out, "Ignored %s.\n", what)
 	}

@@ -9,7 +9,7 @@ import (
 
 	"are-we-alive/pkg/api"
 	"are-we-alive/pkg/awa"
-	"are-we-alive/pkg/health"
+	"are-we-alive/pkg/words"
 )
 
 // defaultTCPPort is the default port of a node without an agent: most servers and switches run SSH.
@@ -73,7 +73,7 @@ func requireTCP(ctx context.Context, client *api.Client, addr string) error {
 	if len(old) > 0 {
 		return fmt.Errorf("%s would report a node without an agent as dead, so nothing was changed: upgrade "+
 			"awa-agent first",
-			health.SomeOf(old))
+			words.Some(old))
 	}
 	return err
 }

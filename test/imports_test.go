@@ -19,20 +19,21 @@ const module = "are-we-alive"
 var allowed = map[string][]string{
 	"pkg/awa":               {},
 	"pkg/awatest/testaid":   {},
-	"pkg/health":            {"pkg/awa"},
+	"pkg/words":             {"pkg/awa"},
+	"pkg/diagnosis":         {"pkg/awa"},
 	"pkg/host":              {"pkg/awa"},
 	"pkg/backoff":           {},
 	"pkg/ratelog":           {},
-	"pkg/consensus":         {"pkg/awa", "pkg/health", "pkg/backoff", "pkg/ratelog"},
+	"pkg/consensus":         {"pkg/awa", "pkg/diagnosis", "pkg/backoff", "pkg/ratelog"},
 	"pkg/store":             {"pkg/awa"},
 	"pkg/backup":            {"pkg/awa"},
 	"pkg/api":               {"pkg/awa", "pkg/api/internal/wire"},
 	"pkg/api/internal/wire": {"pkg/awa"},
 	"pkg/api/server":        {"pkg/awa", "pkg/api/internal/wire", "pkg/ratelog"},
-	"pkg/replica":           {"pkg/awa", "pkg/health", "pkg/backoff", "pkg/backup", "pkg/consensus"},
-	"pkg/watch":             {"pkg/awa", "pkg/health"},
-	"pkg/report":            {"pkg/awa", "pkg/health"},
-	"pkg/web/metrics":       {"pkg/awa", "pkg/health"},
+	"pkg/replica":           {"pkg/awa", "pkg/diagnosis", "pkg/backoff", "pkg/backup", "pkg/consensus"},
+	"pkg/watch":             {"pkg/awa", "pkg/diagnosis"},
+	"pkg/report":            {"pkg/awa", "pkg/diagnosis"},
+	"pkg/web/metrics":       {"pkg/awa", "pkg/diagnosis"},
 	"pkg/events":            {"pkg/awa", "pkg/command"},
 	"pkg/notify":            {"pkg/awa", "pkg/events", "pkg/ratelog"},
 	"pkg/web/page":          {"pkg/awa", "pkg/report"},
@@ -41,19 +42,22 @@ var allowed = map[string][]string{
 	"pkg/command":           {"pkg/awa"},
 	"pkg/checks":            {"pkg/awa", "pkg/command"},
 	"pkg/conf":              {"pkg/awa"},
-	"pkg/daemon": {"pkg/awa", "pkg/health", "pkg/store", "pkg/api", "pkg/api/server", "pkg/consensus", "pkg/replica",
+	"pkg/daemon": {"pkg/awa", "pkg/diagnosis", "pkg/store", "pkg/api", "pkg/api/server", "pkg/consensus", "pkg/replica",
 		"pkg/watch", "pkg/checks", "pkg/trust", "pkg/web", "pkg/answer", "pkg/events", "pkg/notify", "pkg/host"},
-	"pkg/answer": {"pkg/awa", "pkg/health", "pkg/store", "pkg/api/server", "pkg/replica", "pkg/watch", "pkg/checks",
+	"pkg/answer": {"pkg/awa", "pkg/diagnosis", "pkg/store", "pkg/api/server", "pkg/replica", "pkg/watch", "pkg/checks",
 		"pkg/ratelog", "pkg/events", "pkg/notify", "pkg/host"},
 	"pkg/web":      {"pkg/awa", "pkg/api/server", "pkg/events", "pkg/report", "pkg/web/metrics", "pkg/web/page"},
-	"pkg/recovery": {"pkg/awa", "pkg/consensus", "pkg/health", "pkg/store", "pkg/trust"},
-	"pkg/doctor":   {"pkg/awa", "pkg/checks", "pkg/command", "pkg/events", "pkg/health", "pkg/trust"},
+	"pkg/recovery": {"pkg/awa", "pkg/consensus", "pkg/diagnosis", "pkg/store", "pkg/trust"},
+	"pkg/doctor":   {"pkg/awa", "pkg/checks", "pkg/command", "pkg/events", "pkg/diagnosis", "pkg/trust"},
 	"agent": {"pkg/awa", "pkg/store", "pkg/api", "pkg/backoff", "pkg/conf", "pkg/daemon", "pkg/doctor", "pkg/host",
-		"pkg/events", "pkg/checks", "pkg/command", "pkg/health", "pkg/inventory", "pkg/notify", "pkg/recovery", "pkg/trust",
+		"pkg/events", "pkg/checks", "pkg/command", "pkg/diagnosis", "pkg/inventory", "pkg/notify", "pkg/recovery", "pkg/trust",
 		"pkg/backup"},
 	"check":            {"pkg/awa", "pkg/api", "pkg/conf", "pkg/report", "pkg/trust"},
 	"packaging/manual": {}, // imported by tests alone
 }
+
+// forAll may be imported by every package that imports pkg/awa.
+const forAll = "pkg/words"
 
 // owner is the one package that may name a library, or several where the
 // library is a language of its own: command lines and JSON.
@@ -123,7 +127,7 @@ func TestImports(t *testing.T) {
 		ours++
 		for _, i := range p.Imports {
 			if dep, own := strings.CutPrefix(i, module+"/"); own {
-				if !slices.Contains(may, dep) {
+				if dep != forAll && !slices.Contains(may, dep) {
 					t.Errorf("%s imports %s, which the table doesn't allow", name, dep)
 				}
 			} else if lib := all[i].Module; lib != nil && !slices.Contains(owner[lib.Path], name) {

@@ -99,7 +99,11 @@ func (a *Agent) Hosts() []string {
 
 // Heard implements server.Agent. It logs calls from agents of other clusters, at most once a minute per agent.
 func (a *Agent) Heard(from awa.Caller) {
-	if own := a.Store.Meta().Cluster; from.Cluster != "" && own != "" && from.Cluster != own {
+	switch own := a.Store.Meta().Cluster; {
+	case from.Cluster == "" || own == "":
+	case from.Cluster == own:
+		a.Watcher.Called(from)
+	default:
 		if _, ok := a.strangers.Allow(from.UID); ok {
 			a.Log.Warn("an agent of another cluster calls", "uid", from.UID, "its_cluster", from.Cluster,
 				"our_cluster", own, "remedy", "remove its node here, or start it with an empty data directory and join")
@@ -182,21 +186,10 @@ func (a *Agent) WhyNoLeader() string {
 
 // status combines a sweep's result with this agent's own state. It omits nodes that were removed since the sweep.
 func (a *Agent) status(result watch.Result) awa.ClusterStatus {
-	m := a.Store.Meta()
-	result = result.Current(a.Store.Nodes())
-	s := awa.ClusterStatus{
-		Cluster: m.Cluster, ClusterName: a.Store.ClusterName(), History: m.History, Agent: a.ListedName(),
-		State: a.Store.State(), Insecure: a.Insecure, Isolated: result.Isolated, SweptAt: result.At,
-		Took: result.Took, Health: a.health(result).Conditions(), Nodes: result.Nodes,
-	}
-	if n, ok := a.Store.Agent(a.Leader()); ok {
-		s.Leader = n.Name
-	}
-	for _, uid := range a.Voters() {
-		if n, ok := a.Store.Agent(uid); ok {
-			s.Voters = append(s.Voters, n.Name)
-		}
-	}
+	known := a.health(result.Current(a.Store.Nodes()))
+	s := known.Status
+	s.Health = known.Conditions()
+	s.Voters = slices.DeleteFunc(s.Voters, func(name string) bool { return awa.CheckName(name) != nil }) // see nameOf
 	return s
 }
 

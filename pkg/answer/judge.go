@@ -6,9 +6,11 @@ import (
 	"time"
 
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/diagnosis"
 	"are-we-alive/pkg/events"
-	"are-we-alive/pkg/health"
+	"are-we-alive/pkg/host"
 	"are-we-alive/pkg/watch"
+	"are-we-alive/pkg/words"
 )
 
 // Happened passes the sweeps' events to the event log and the dispatcher.
@@ -42,14 +44,11 @@ func (a *Agent) Swept(result watch.Result) {
 }
 
 // onDuty reports whether this agent sends the notifications. That is the leader or, after a while without a leader, the
-// online agent with the lowest id. An isolated agent takes over only if it may be the last one alive.
+// online agent with the lowest id.
 func (a *Agent) onDuty(result watch.Result) bool {
 	own := a.Store.Meta().UID
-	if leader := a.Leader(); leader != "" || a.Leaderless() <= health.ElectionMost {
+	if leader := a.Leader(); leader != "" || a.Leaderless() <= diagnosis.ElectionMost {
 		return leader == own
-	}
-	if result.Isolated && !health.LastAlive(own, result.Nodes) {
-		return false
 	}
 	for _, n := range result.Nodes {
 		if n.Verdict == awa.Online && n.Node.UID != "" {
@@ -66,15 +65,29 @@ func (a *Agent) notNotified() awa.Condition {
 		return awa.Condition{}
 	}
 	own := a.ListedName()
-	return awa.Condition{Code: awa.NotNotified, Agent: own, Text: own + " can't send notifications: " + trouble}
+	return awa.NewCondition(awa.NotNotified, own, own+" can't send notifications: "+trouble, awa.NotNotified.Condition(own).Do)
 }
 
-// health returns the input for package health after a sweep.
-func (a *Agent) health(sweep watch.Result) health.Agent {
-	return health.Agent{
-		UID: a.Store.Meta().UID, Name: a.ListedName(), HasKey: a.HasKey, Found: append(a.Conditions(), a.notNotified()),
-		Swept: !sweep.At.IsZero(), Nodes: sweep.Nodes, Isolated: sweep.Isolated, Lag: sweep.Lag,
-		Voters: a.Voters(), Leaderless: a.Leaderless(), NameOf: a.nameOf, Peers: a.Replica, NotReached: a.Watcher.NotReached(),
+// health returns the input for package diagnosis after a sweep.
+func (a *Agent) health(sweep watch.Result) diagnosis.Agent {
+	m := a.Store.Meta()
+	s := awa.ClusterStatus{
+		Cluster: m.Cluster, ClusterName: a.Store.ClusterName(), History: m.History, Agent: a.ListedName(),
+		State: a.Store.State(), Insecure: a.Insecure, Isolated: sweep.Isolated, SweptAt: sweep.At,
+		Took: sweep.Took, Nodes: sweep.Nodes,
+	}
+	s.Answered = diagnosis.Answered(s)
+	if n, ok := a.Store.Agent(a.Leader()); ok {
+		s.Leader = n.Name
+	}
+	for _, uid := range a.Voters() {
+		s.Voters = append(s.Voters, a.nameOf(uid))
+	}
+	notReached := a.Watcher.NotReached()
+	notReached.Foreign = host.IsForeign(notReached.Addr)
+	return diagnosis.Agent{
+		Status: s, UID: m.UID, HasKey: a.HasKey, Found: append(a.Conditions(), a.notNotified()), Lag: sweep.Lag,
+		NotReached: notReached, Leaderless: a.Leaderless(), Compare: a.Compare,
 	}
 }
 
@@ -106,7 +119,7 @@ func (a *Agent) summary() string {
 	}
 	result := a.Watcher.Last().Current(a.Store.Nodes())
 	if len(result.Nodes) == 0 {
-		return health.Count(len(a.Store.Nodes()), "node") + " on the list, not pinged yet"
+		return words.Count(len(a.Store.Nodes()), "node") + " on the list, not pinged yet"
 	}
 	online, counted, now := 0, 0, time.Now()
 	for _, n := range result.Nodes {
@@ -118,7 +131,7 @@ func (a *Agent) summary() string {
 			online++
 		}
 	}
-	text := fmt.Sprintf("%d of %s online", online, health.Count(counted, "node"))
+	text := fmt.Sprintf("%d of %s online", online, words.Count(counted, "node"))
 	if name := a.Store.ClusterName(); name != "" {
 		text = name + ": " + text
 	}

@@ -10,7 +10,7 @@ import (
 
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/backoff"
-	"are-we-alive/pkg/health"
+	"are-we-alive/pkg/diagnosis"
 )
 
 // levelWithin is how many entries an agent may lag behind the leader and still get a vote. One message
@@ -39,7 +39,7 @@ func (c *Consensus) ChangeVoters(ctx context.Context, agents map[string]Agent) (
 	}
 	// The last sweep may be stale, and Raft commits a removal without counting the removed voter. If the
 	// commit needed an offline voter, the cluster would lose its leader although most voters are online.
-	if left := without(agreed.UIDs, next.uid); len(c.cfg.Ask(ctx, true, left...))+1 < health.Majority(len(left)) {
+	if left := without(agreed.UIDs, next.uid); len(c.cfg.Ask(ctx, true, left...))+1 < diagnosis.Majority(len(left)) {
 		return false, fmt.Errorf("%s %s: most of the other voters do not answer", next.kind, name)
 	}
 	index, err := applyStep(r.Raft, next, agreed.Index, t.Heartbeat)

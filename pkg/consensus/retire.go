@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"are-we-alive/pkg/awa"
-	"are-we-alive/pkg/health"
+	"are-we-alive/pkg/diagnosis"
 )
 
 // retireIfRemoved takes this agent out of Raft if it is no longer a voter; Raft does not notify
@@ -23,9 +23,9 @@ func (c *Consensus) retireIfRemoved(ctx context.Context, r *run, claimed []strin
 		return nil
 	}
 	r.asked = time.Now()
-	need := min(health.Majority(len(voters)+1), len(voters)) // with two voters, the other voter is enough
+	need := min(diagnosis.Majority(len(voters)+1), len(voters)) // with two voters, the other voter is enough
 	if len(claimed) > 0 && omitted && r.silence() >= t.Replace {
-		voters, need = claimed, health.Majority(len(claimed))
+		voters, need = claimed, diagnosis.Majority(len(claimed))
 	}
 	index, err := c.configIndex()
 	if err != nil {

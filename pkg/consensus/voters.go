@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"are-we-alive/pkg/health"
+	"are-we-alive/pkg/diagnosis"
 )
 
 // Agent describes an agent for the purpose of choosing voters.
@@ -79,7 +79,7 @@ func nextStep(self string, all []server, settle, replace time.Duration) step {
 			present++
 		}
 	}
-	if live < health.Majority(voters) {
+	if live < diagnosis.Majority(voters) {
 		return step{} // nothing can be committed
 	}
 	for _, s := range all {
@@ -140,7 +140,7 @@ func majorityAfter(voters, live int, leaverOnline bool) bool {
 	if leaverOnline {
 		live--
 	}
-	return live >= health.Majority(voters)
+	return live >= diagnosis.Majority(voters)
 }
 
 // shrink demotes one voter, preferably an offline voter.

@@ -9,7 +9,7 @@ import (
 	"are-we-alive/pkg/api"
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/checks"
-	"are-we-alive/pkg/health"
+	"are-we-alive/pkg/diagnosis"
 	"are-we-alive/pkg/notify"
 	"are-we-alive/pkg/replica"
 )
@@ -118,7 +118,7 @@ func (c Config) Validate() error {
 			return bad("join: %v", err)
 		}
 	}
-	if health.SaysLoopback(c.Host) && c.JoinsOthers() {
+	if diagnosis.SaysLoopback(c.Host) && c.JoinsOthers() {
 		return bad("my_host: %s is a loopback address, which the agents at %s can't reach: set a DNS name or IP address",
 			c.Host, strings.Join(c.Join, ", "))
 	}

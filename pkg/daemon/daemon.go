@@ -169,7 +169,6 @@ func (d *Daemon) wire() {
 		Heard:   func(n awa.Node, self awa.Self) { d.replica.Answered(n.Addr(), self) },
 		Connect: d.pings.StartConnect,
 		Prober:  d.pings, Always: d.deciders, Memory: d.store, Clock: d.cfg.Clock,
-		Calls:   func(uid string, since time.Time) bool { return d.replica.CallsSince(uid, since) }, // d.replica is set below
 		MaxOpen: d.files.pings, MaxSecond: d.files.second,
 		PingTimeout: d.cfg.PingTimeout, Watch: d.cfg.Watch, Log: d.log,
 		Events: d.agent.Happened, Swept: d.agent.Swept,

@@ -9,7 +9,7 @@ import (
 
 	"are-we-alive/pkg/api/server"
 	"are-we-alive/pkg/awa"
-	"are-we-alive/pkg/health"
+	"are-we-alive/pkg/diagnosis"
 	"are-we-alive/pkg/host"
 	"are-we-alive/pkg/web"
 )
@@ -61,7 +61,7 @@ func (d *Daemon) pagePort() awa.Port {
 		return 0
 	}
 	at := d.web.Addr().(*net.TCPAddr)
-	if at.IP.IsLoopback() && !health.SaysLoopback(d.cfg.Host) {
+	if at.IP.IsLoopback() && !diagnosis.SaysLoopback(d.cfg.Host) {
 		return 0
 	}
 	return awa.Port(at.Port)

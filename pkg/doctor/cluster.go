@@ -12,7 +12,7 @@ import (
 
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/command"
-	"are-we-alive/pkg/health"
+	"are-we-alive/pkg/words"
 )
 
 // list is this server's node list.
@@ -128,7 +128,7 @@ func nodeList(_ context.Context, e *exam) []Finding {
 	if found != nil {
 		return found
 	}
-	text := "The node list has " + health.Count(len(e.list().nodes), "node")
+	text := "The node list has " + words.Count(len(e.list().nodes), "node")
 	if status.Leader != "" {
 		text += " and the leader " + status.Leader
 	}
@@ -205,7 +205,7 @@ func clocks(ctx context.Context, e *exam) []Finding {
 	case looked == 0:
 		return nil
 	case len(wrong) == 0:
-		return Fine("The clock agrees with " + verb(looked, "that", "those") + " of " + health.Count(looked, "other agent"))
+		return Fine("The clock agrees with " + verb(looked, "that", "those") + " of " + words.Count(looked, "other agent"))
 	case len(wrong) == 1 && looked == 1:
 		return Fault(fmt.Sprintf("The clocks of %s and %s differ by %s", e.Name, wrong[0].node.Name, span(wrong[0].ahead)),
 			"Turn on time synchronization on both", here, on(nodesOf(wrong), sync))

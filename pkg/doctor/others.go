@@ -14,8 +14,8 @@ import (
 
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/command"
-	"are-we-alive/pkg/health"
 	"are-we-alive/pkg/trust"
+	"are-we-alive/pkg/words"
 )
 
 // cause is why an agent does not answer as it should.
@@ -108,7 +108,7 @@ func others(ctx context.Context, e *exam) []Finding {
 			groups[why] = append(groups[why], a)
 		}
 	}
-	text := fmt.Sprintf("%d of %s", answered, health.Count(looked, "agent")+" "+verb(looked, "answers", "answer"))
+	text := fmt.Sprintf("%d of %s", answered, words.Count(looked, "agent")+" "+verb(looked, "answers", "answer"))
 	if resting > 0 {
 		text += fmt.Sprintf(" (%d more under maintenance)", resting)
 	}

@@ -45,6 +45,9 @@ func (u URL) ID() string {
 	return hex.EncodeToString(sum[:16])
 }
 
+// ScriptID returns the id of an on_event script as a channel. Scripts with different paths are different channels.
+func ScriptID(path string) string { return URL{&path}.ID() }
+
 // service returns the scheme up to any "+": "generic" for generic+https.
 func (u URL) service() string {
 	scheme, _, _ := strings.Cut(u.open(), "://")

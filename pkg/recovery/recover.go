@@ -19,9 +19,10 @@ import (
 
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/consensus"
-	"are-we-alive/pkg/health"
+	"are-we-alive/pkg/diagnosis"
 	"are-we-alive/pkg/store"
 	"are-we-alive/pkg/trust"
+	"are-we-alive/pkg/words"
 )
 
 // Recovered is the result of Recover.
@@ -149,13 +150,13 @@ func (s surveyed) beyondReach(own string) error {
 	switch {
 	case len(s.unresolved) > 0:
 		return fmt.Errorf("%s can't resolve %s, so their agents may run: fix its network, DNS or /etc/hosts, and try again", own,
-			health.SomeOf(s.unresolved))
+			words.Some(s.unresolved))
 	case len(s.unrouted) > 0:
 		return fmt.Errorf("%s has no network to %s, so their agents may run: fix that, and try again", own,
-			health.SomeOf(s.unrouted))
+			words.Some(s.unrouted))
 	case len(s.hanging) > 0:
 		return fmt.Errorf("%s accept connections and do not answer, so their agents may run: check their logs",
-			health.SomeOf(s.hanging))
+			words.Some(s.hanging))
 	}
 	return nil
 }
@@ -185,7 +186,7 @@ func (s surveyed) unseen(st *store.Store) error {
 	}
 	return fmt.Errorf("%s ran when %s was stopped, which could not reach them: check the firewall and the routes "+
 		"of %[2]s, and start its agent. If they have died since, let it run for a minute, stop it and try again",
-		health.SomeOf(ran), name)
+		words.Some(ran), name)
 }
 
 // mayRecover returns an error if the answers show that this agent should not start a new history.
@@ -215,7 +216,7 @@ func (s surveyed) mayRecover(st *store.Store) error {
 			names = append(names, self.Name)
 		}
 	}
-	alive, need := len(names), health.Majority(len(voters.UIDs))
+	alive, need := len(names), diagnosis.Majority(len(voters.UIDs))
 	const unchanged = "nothing was changed (if there is no leader for minutes, --force recovers anyway)"
 	switch {
 	case len(voters.UIDs) == 1 && alive == 1:

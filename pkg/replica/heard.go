@@ -77,7 +77,7 @@ func (r *Replica) Heard(from awa.Caller) {
 	// While an agent answers at its listed address, a caller from another address is a copy.
 	moved := stated && other && listed != "" && from.Addr != listed && r.offline(from.UID)
 	r.note(from.UID, func(p *peer) {
-		if p.ip = from.IP; other {
+		if other {
 			p.list = theirs
 		}
 		if moved {
@@ -98,12 +98,5 @@ func (r *Replica) Heard(from awa.Caller) {
 	r.syncIfBehind(theirs)
 }
 
-// CallsSince reports whether an agent has sent a request after since, and recently. If so, it is
-// running even if pings fail.
-func (r *Replica) CallsSince(uid string, since time.Time) bool {
-	last := r.peer(uid).called
-	return last.After(since) && time.Since(last) < stillCalls
-}
-
-// CallerIP returns the source IP address of an agent's last request, or "" if there was none.
-func (r *Replica) CallerIP(uid string) string { return r.peer(uid).ip }
+// isCalling reports whether an agent has sent a request recently. If so, it is running even if pings fail.
+func (r *Replica) isCalling(uid string) bool { return time.Since(r.peer(uid).called) < stillCalls }

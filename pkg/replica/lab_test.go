@@ -17,7 +17,7 @@ import (
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/awatest/testaid"
 	"are-we-alive/pkg/consensus"
-	"are-we-alive/pkg/health"
+	"are-we-alive/pkg/diagnosis"
 	"are-we-alive/pkg/store"
 )
 
@@ -335,11 +335,14 @@ func (a *labAgent) look(node awa.Node) (Seen, bool) {
 
 // whyNoLeader is Config.WhyNoLeader.
 func (a *labAgent) whyNoLeader() string {
-	h := health.Agent{UID: a.uid, Name: a.name, Swept: true, Voters: a.Voters(), NameOf: a.Replica.name}
+	h := diagnosis.Agent{UID: a.uid, Status: awa.ClusterStatus{Agent: a.name, SweptAt: time.Now()}}
+	for _, uid := range a.Voters() {
+		h.Status.Voters = append(h.Status.Voters, a.Replica.name(uid))
+	}
 	for _, n := range a.st.Nodes() {
-		h.Nodes = append(h.Nodes, awa.NodeStatus{Node: n, Verdict: awa.Offline})
+		h.Status.Nodes = append(h.Status.Nodes, awa.NodeStatus{Node: n, Verdict: awa.Offline})
 		if a.online(n.UID) {
-			h.Nodes[len(h.Nodes)-1].Verdict = awa.Online
+			h.Status.Nodes[len(h.Status.Nodes)-1].Verdict = awa.Online
 		}
 	}
 	why, _ := h.WhyNoLeader()

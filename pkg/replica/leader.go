@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"are-we-alive/pkg/health"
+	"are-we-alive/pkg/diagnosis"
 )
 
 // A voter learns the leader and the voters from Raft. Other agents rely on ping answers, and try other
@@ -76,7 +76,7 @@ func (r *Replica) Leaderless() time.Duration {
 func (r *Replica) noteLeader() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if time.Since(r.ledUntil) > health.ElectionMost {
+	if time.Since(r.ledUntil) > diagnosis.ElectionMost {
 		r.ledSince = time.Now()
 	}
 	r.ledUntil = time.Now()
@@ -84,7 +84,7 @@ func (r *Replica) noteLeader() {
 
 // ledFor returns how long this agent has known a leader of its history.
 func (r *Replica) ledFor() time.Duration {
-	if r.Leaderless() > health.ElectionMost {
+	if r.Leaderless() > diagnosis.ElectionMost {
 		return 0
 	}
 	r.mu.Lock()

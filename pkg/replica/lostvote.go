@@ -80,7 +80,7 @@ func (r *Replica) predecessor() (n awa.Node, ok bool) {
 
 // voteLost reports whether this agent currently appears to have replaced the sole voter.
 func (r *Replica) voteLost(ctx context.Context, before awa.Node) bool {
-	if r.peer(before.UID).callsFrom(time.Now()) != "" || r.CallsSince(before.UID, time.Time{}) {
+	if r.peer(before.UID).callsFrom(time.Now()) != "" || r.isCalling(before.UID) {
 		return false
 	}
 	var others []string

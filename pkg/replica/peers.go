@@ -13,10 +13,8 @@ import (
 type peer struct {
 	list   peerList // according to its last answer or request
 	answer answer   // its last answer to a ping
-	// called is the time of the last request from the process that matches its node. ip is the source
-	// address of the last request.
+	// called is the time of the last request from the process that matches its node.
 	called time.Time
-	ip     string
 	// elsewhere is the address at which it was seen, if that differs from its listed address.
 	elsewhere string
 	callers   map[string]caller // by instance: processes with its uid that don't match the list

@@ -12,7 +12,7 @@ import (
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/backoff"
 	"are-we-alive/pkg/backup"
-	"are-we-alive/pkg/health"
+	"are-we-alive/pkg/diagnosis"
 )
 
 // reconcile switches lists if another agent's list conflicts with ours and is the right one.
@@ -91,7 +91,7 @@ func (r *Replica) whyFollow(ctx context.Context, to awa.Self, addr string) awa.C
 				"cluster %s", to.Name, addr, to.Cluster)
 		}
 	case to.History.Epoch < m.History.Epoch:
-		if to.Leader != "" && (gaveWay(m.History, to) || r.Leaderless() > health.ElectionMost) {
+		if to.Leader != "" && (gaveWay(m.History, to) || r.Leaderless() > diagnosis.ElectionMost) {
 			return conditionf(awa.OtherHistory, "awa-agent recover made list %s without need: list %s has a leader, "+
 				"according to agent %s at %s", m.History, to.History, to.Name, addr)
 		}

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"are-we-alive/pkg/awa"
-	"are-we-alive/pkg/health"
+	"are-we-alive/pkg/diagnosis"
 )
 
 // State is a plugin's verdict on a whole check. Its number is the plugin's
@@ -219,7 +219,7 @@ func deadVoters(st awa.ClusterStatus) []string {
 		unknown := n.Verdict == awa.Unjudged || st.Isolated && unresolved(n)
 		return n.Verdict != awa.Online && n.Verdict != awa.Unreachable && !unknown
 	})
-	if len(voters)-len(dead) >= health.Majority(len(voters)) {
+	if len(voters)-len(dead) >= diagnosis.Majority(len(voters)) {
 		return nil
 	}
 	return dead

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"are-we-alive/pkg/awa"
-	"are-we-alive/pkg/health"
+	"are-we-alive/pkg/diagnosis"
 )
 
 // minAwait is the minimum time that a sweep waits for missing changes, unless its caller has less time. After an
@@ -14,14 +14,14 @@ const minAwait = 300 * time.Millisecond
 
 // lagOf returns how far our list is behind the newest list of our history that any node reported. Unlike
 // newestState, it trusts a single agent, because the other agents may lack the same change.
-func lagOf(nodes []awa.NodeStatus, ours awa.Self) (lag health.Lag) {
+func lagOf(nodes []awa.NodeStatus, ours awa.Self) (lag diagnosis.Lag) {
 	for i := range nodes {
 		st := &nodes[i]
 		if !sameHistory(st, &ours) || st.Self.UID == ours.UID {
 			continue
 		}
 		if state := st.Self.State; state > ours.State+lag.Changes {
-			lag = health.Lag{Changes: state - ours.State, Agent: st.Node.Name, State: state}
+			lag = diagnosis.Lag{Changes: state - ours.State, Agent: st.Node.Name, State: state}
 		}
 	}
 	return lag
@@ -30,10 +30,10 @@ func lagOf(nodes []awa.NodeStatus, ours awa.Self) (lag health.Lag) {
 // catchUp keeps a sweep from using an outdated list. If another agent has a newer list, catchUp waits for it,
 // discards the results of the new or changed nodes, and returns their ids so that they are pinged again. If the
 // list does not arrive, it returns how far ours is behind.
-func (w *Watcher) catchUp(s *sweep) (again map[uint64]bool, lag health.Lag) {
+func (w *Watcher) catchUp(s *sweep) (again map[uint64]bool, lag diagnosis.Lag) {
 	lag = lagOf(s.everyone(), s.ours)
 	if lag.Changes == 0 || s.shortage() != nil {
-		return nil, health.Lag{}
+		return nil, diagnosis.Lag{}
 	}
 	ctx, cancel := context.WithTimeout(s.ctx, w.awaitTime(s.of.due))
 	defer cancel()
@@ -54,7 +54,7 @@ func (w *Watcher) catchUp(s *sweep) (again map[uint64]bool, lag health.Lag) {
 		}
 	}
 	s.ours.State = lag.State
-	return again, health.Lag{}
+	return again, diagnosis.Lag{}
 }
 
 // awaitTime returns how long a sweep with deadline due waits for a newer list: a third of the time left.

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"are-we-alive/pkg/awa"
-	"are-we-alive/pkg/health"
+	"are-we-alive/pkg/diagnosis"
 )
 
 // A sweep that hears of a newer list judges by that one, or says that its own is old.
@@ -48,7 +48,7 @@ func TestWatcher_oldList(t *testing.T) {
 			after, s.events = c.after, nil
 			r := s.watcher().Some(10, c.only, c.within)
 			if c.want == "" {
-				s.want("lag", r.Lag, health.Lag{Changes: 2, Agent: "n2", State: 12})
+				s.want("lag", r.Lag, diagnosis.Lag{Changes: 2, Agent: "n2", State: 12})
 				s.want("nodes", len(r.Nodes), 3)
 				return
 			}

@@ -6,43 +6,15 @@ import (
 	"time"
 
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/diagnosis"
 )
-
-// What counts as flapping.
-const (
-	// A node is flapping if it changes more than flapMost times within flapWindow.
-	flapWindow = 10 * time.Minute
-	flapMost   = 5
-	// flapSettled is how long a verdict must stay the same for flapping to end.
-	flapSettled = 5 * time.Minute
-)
-
-// flaps are the last changes of a node.
-type flaps struct {
-	changes []time.Time // within flapWindow of the latest, at most awa.MaxFlapping
-	since   time.Time   // start of the flapping; zero if not flapping
-	away    time.Duration
-}
-
-// add counts a change, and returns how many there were in the window.
-func (f *flaps) add(at time.Time) int {
-	f.changes = slices.DeleteFunc(append(f.changes, at), func(c time.Time) bool { return at.Sub(c) > flapWindow })
-	f.changes = f.changes[max(0, len(f.changes)-awa.MaxFlapping):]
-	return len(f.changes)
-}
-
-func (f *flaps) flapping() bool { return !f.since.IsZero() }
-
-// settled reports whether the node is flapping and has not changed for flapSettled.
-func (f *flaps) settled(at time.Time) bool {
-	return f.flapping() && at.Sub(f.changes[len(f.changes)-1]) >= flapSettled
-}
 
 // change is a difference between a sweep's result and the previous status.
 type change struct {
 	status *awa.NodeStatus
-	event  awa.Event // Kind is "" if the agent is restarting, which raises no alarm
-	logged bool      // only log it, because the node is flapping
+	event  awa.Event  // Kind is "" if the agent is restarting, which raises no alarm
+	logged bool       // only log it, because the node is flapping
+	advice awa.Advice // for the log
 }
 
 // update records st, whose ping started at the time ping, and fills in its fields from earlier sweeps. It returns
@@ -58,7 +30,8 @@ func (g *sighting) update(st *awa.NodeStatus, ping time.Time, o opinion) []chang
 	at := st.Since
 	before := *g
 	g.ping, g.until, g.opinion, g.told = ping, at, o, st.Told
-	g.stage, g.text = st.Stage, st.Error
+	g.stage, g.text, g.symptom = st.Stage, st.Error, st.Symptom
+	g.calls, g.callsFrom = st.Calls, st.CallsFrom
 	if st.Verdict == awa.Online {
 		g.missed = time.Time{}
 	} else if g.missed.IsZero() {
@@ -78,6 +51,7 @@ func (g *sighting) update(st *awa.NodeStatus, ping time.Time, o opinion) []chang
 		g.rtt = st.RTT
 	}
 	if st.Verdict == awa.Online && st.Self != nil {
+		g.checks.update(st.Checks, at, g.self != nil)
 		began, again = g.answered(st.Self, at)
 	}
 	switch {
@@ -98,6 +72,7 @@ func (g *sighting) complete(st *awa.NodeStatus) {
 	if st.Verdict == awa.Offline || st.Verdict == awa.Unreachable {
 		st.Goodbye = g.Goodbye
 	}
+	st.Checks = g.checks.complete(st.Checks)
 }
 
 // answered records a node's answer. If the agent or its server restarted since the previous answer, it returns the
@@ -155,23 +130,36 @@ func (g *sighting) changes(before sighting, st *awa.NodeStatus, at time.Time, ag
 		g.withheld = &e
 		return []change{{status: st}}
 	}
+	if announcesReturn(before.Goodbye) && (again != "" || before.Verdict == awa.Online) { // planned, so not counted
+		return []change{g.damped(st, e)}
+	}
 	return g.count(st, e)
 }
 
-// count counts e toward flapping and returns the changes to report. While the node is flapping, e is only logged.
+// announcesReturn reports whether an agent said that it, or its server, is restarting.
+func announcesReturn(g *awa.Goodbye) bool {
+	return g != nil && (g.Reason == awa.StopRestart || g.Reason == awa.StopReboot)
+}
+
+// damped returns the change for e, which is only logged while the node is flapping.
+func (g *sighting) damped(st *awa.NodeStatus, e awa.Event) change {
+	if !g.flaps.flapping() {
+		return change{status: st, event: e}
+	}
+	g.flaps.away += time.Duration(e.Away)
+	if e.Before != awa.Online {
+		g.flaps.away += time.Duration(e.Lasted)
+	}
+	return change{status: st, event: e, logged: true}
+}
+
+// count counts e toward flapping and returns the changes to report.
 func (g *sighting) count(st *awa.NodeStatus, e awa.Event) []change {
 	n := g.flaps.add(e.At)
-	if g.flaps.flapping() {
-		g.flaps.away += time.Duration(e.Away)
-		if e.Before != awa.Online {
-			g.flaps.away += time.Duration(e.Lasted)
-		}
-		return []change{{st, e, true}}
+	if g.flaps.flapping() || n <= flapMost {
+		return []change{g.damped(st, e)}
 	}
-	if n <= flapMost {
-		return []change{{status: st, event: e}}
-	}
-	all := []change{{st, e, true}}
+	all := []change{{status: st, event: e, logged: true}}
 	g.flaps.since = e.At
 	e.Kind = awa.EventFlapping
 	last := string(e.Verdict)
@@ -220,6 +208,28 @@ func (g *sighting) why(st *awa.NodeStatus, again awa.EventKind) string {
 		failure = g.Goodbye.Text("")
 	}
 	return st.Reason(failure)
+}
+
+// explain adds the cause and the advice to the changes that are problems.
+func (s *sweep) explain(changes []change) {
+	isProblem := func(c change) bool { return c.status.Verdict != awa.Online }
+	if !slices.ContainsFunc(changes, isProblem) {
+		return
+	}
+	nodes := slices.DeleteFunc(slices.Clone(s.everyone()), func(st awa.NodeStatus) bool { return st.Verdict == "" })
+	status := awa.ClusterStatus{Agent: s.ours.Name, Nodes: nodes, Isolated: isolated(nodes, s.ours)}
+	findings := map[uint64]diagnosis.Finding{}
+	for _, f := range diagnosis.Diagnose(status, s.w.cfg.Clock()) {
+		if f.Verdict != "" {
+			findings[f.Nodes[0].ID] = f
+		}
+	}
+	for i := range changes {
+		c := &changes[i]
+		if f, found := findings[c.status.Node.ID]; found && c.event.Verdict == f.Verdict {
+			c.event.Cause, c.event.Detail, c.advice = string(f.Cause), f.Why(), f.Advice()
+		}
+	}
 }
 
 // report has the sightings saved, logs changes, and passes their events to Config.Events.

@@ -165,7 +165,49 @@ func TestWatcher_Flapping_goodbye(t *testing.T) {
 		s.events = nil
 		s.after(0, refuses)
 		s.after(5, s.restarted("b", "boot1", 1))
-		s.after(300, answers, "6m5s n2 settled after 6m5s away 5s: online for 5m0s")
+		s.after(300, answers, "6m5s n2 settled after 6m5s away 5s: online for 6m5s")
+	})
+}
+
+// An administrator who restarts an agent or reboots its server again and again doesn't make it flap.
+func TestWatcher_Flapping_announced(t *testing.T) {
+	for _, reason := range []awa.StopReason{awa.StopRestart, awa.StopReboot} {
+		story(t, func(s *scene) {
+			for i := range 10 {
+				s.w.Goodbye(s.list[1].UID, s.selfs[s.list[1].Addr()].Instance, reason)
+				if i%2 == 0 { // otherwise it is back before the next sweep
+					s.set(s.list[1], refuses)
+					s.sweep()
+				}
+				s.set(s.list[1], s.restarted(fmt.Sprint("instance", i), "boot1", 1))
+				pass(5 * time.Second)
+				s.want("changes that count", s.sweep()[1].Flapping, 0)
+			}
+		})
+	}
+}
+
+// A local check flaps, and settles, by the rule for nodes.
+func TestWatcher_Flapping_check(t *testing.T) {
+	in(t, 1, func(s *scene) {
+		reports := func(state awa.CheckState) awa.CheckResult {
+			self := selfOf(s.list[0])
+			self.Checks = []awa.CheckResult{{Name: "disk", State: state}}
+			s.answerAs(s.list[0], self)
+			pass(5 * time.Second)
+			return s.sweep()[0].Checks[0]
+		}
+		reports(awa.CheckOK)
+		began := reports(awa.CheckWarning).Since
+		s.want("the start of the failure", began, time.Now().Unix())
+		s.want("the start after it got worse", reports(awa.CheckCritical).Since, began)
+		for _, state := range []awa.CheckState{awa.CheckPending, awa.CheckOK, awa.CheckCritical, awa.CheckOK} {
+			s.want("changes before it flaps", reports(state).Flapping, 0)
+		}
+		s.want("changes", reports(awa.CheckCritical).Flapping, 6)
+		s.want("changes", reports(awa.CheckOK).Flapping, 7)
+		pass(5 * time.Minute)
+		s.want("changes after it has settled", reports(awa.CheckOK).Flapping, 0)
 	})
 }
 

@@ -84,5 +84,8 @@ func (c change) attrs() []any {
 	case e.Lasted > 0:
 		attrs = append(attrs, "after", time.Duration(e.Lasted).Round(time.Millisecond))
 	}
+	if e.Cause != "" {
+		attrs = append(attrs, "cause", e.Cause, "remedy", c.advice.String())
+	}
 	return attrs
 }

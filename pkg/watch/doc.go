@@ -46,7 +46,8 @@
 //     this agent.
 //   - A change is reported once (Config.Events), by the first sweep that sees it. Changes of a flapping node are
 //     not reported until it settles.
-//   - A stopping agent's Goodbye explains its silence, but never determines a verdict.
+//   - A stopping agent's Goodbye explains its silence, but never determines a verdict. It ends when a new
+//     process of that agent answers or calls. An announced restart or reboot doesn't count as flapping.
 //
 // # Crashes
 //

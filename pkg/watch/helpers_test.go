@@ -99,7 +99,6 @@ func alone() watch.Config {
 		Prober: &prober{absent: true}, Memory: newMemory(), Clock: time.Now, Log: slog.New(slog.DiscardHandler),
 		Await:  func(context.Context, uint64) error { return context.DeadlineExceeded },
 		Heard:  func(awa.Node, awa.Self) {},
-		Calls:  func(string, time.Time) bool { return false },
 		Always: func() []string { return nil },
 		Busy:   func() bool { return false },
 		Events: func([]awa.Event) {},

@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"are-we-alive/pkg/awa"
-	"are-we-alive/pkg/health"
+	"are-we-alive/pkg/diagnosis"
 )
 
 // missing returns the ids of at most awa.MaxSees nodes that did not answer this agent, either in this sweep or, for
@@ -22,10 +22,10 @@ func (s *sweep) missing() []uint64 {
 	return ids[:min(len(ids), awa.MaxSees)]
 }
 
-// ailing returns the ids of at most awa.MaxSees nodes that answered with a health code or a non-OK check.
+// ailing returns the ids of at most awa.MaxSees nodes that answered with a health code or a check that is not OK or flaps.
 func ailing(nodes []awa.NodeStatus) []uint64 {
 	var ids []uint64
-	notOK := func(c awa.CheckResult) bool { return c.State != awa.CheckOK }
+	notOK := func(c awa.CheckResult) bool { return c.State != awa.CheckOK || c.Flapping > 0 }
 	for _, n := range nodes {
 		if n.Verdict == awa.Online && n.Self != nil && (len(n.Self.Health) > 0 || slices.ContainsFunc(n.Checks, notOK)) {
 			ids = append(ids, n.Node.ID)
@@ -67,7 +67,7 @@ func union(a, b []uint64) []uint64 {
 }
 
 // NotReached returns Run's latest finding on whether other agents can reach this agent.
-func (w *Watcher) NotReached() health.NotReached {
+func (w *Watcher) NotReached() diagnosis.NotReached {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return w.unreached
@@ -94,14 +94,14 @@ func (w *Watcher) checkReached(ctx context.Context, l Result) {
 	}
 }
 
-func (w *Watcher) notReached(ctx context.Context, l Result) health.NotReached {
+func (w *Watcher) notReached(ctx context.Context, l Result) diagnosis.NotReached {
 	ours := w.cfg.Self()
 	own := slices.IndexFunc(l.Nodes, func(n awa.NodeStatus) bool { return n.Node.UID == ours.UID })
 	if own < 0 || ours.UID == "" {
-		return health.NotReached{}
+		return diagnosis.NotReached{}
 	}
 	entry := l.Nodes[own].Node
-	found := health.NotReached{Addr: entry.Addr()}
+	found := diagnosis.NotReached{Addr: entry.Addr()}
 	agents := awa.CountAgents(l.Nodes)
 	var blind []awa.Node
 	for _, n := range l.Nodes {
@@ -118,7 +118,7 @@ func (w *Watcher) notReached(ctx context.Context, l Result) health.NotReached {
 		}
 	}
 	if 2*len(blind) <= found.Of {
-		return health.NotReached{}
+		return diagnosis.NotReached{}
 	}
 	ctx, cancel := context.WithTimeout(ctx, w.cfg.PingTimeout*3/2)
 	defer cancel()
@@ -126,7 +126,7 @@ func (w *Watcher) notReached(ctx context.Context, l Result) health.NotReached {
 	opinions := slices.Concat(answers...)
 	away := slices.DeleteFunc(slices.Clone(opinions), func(o awa.Opinion) bool { return o.Verdict == awa.Online })
 	if 2*len(away) <= len(opinions) {
-		return health.NotReached{}
+		return diagnosis.NotReached{}
 	}
 	found.Verdict, found.Stage, found.Error = away[0].Verdict, away[0].Stage, away[0].Error
 	return found

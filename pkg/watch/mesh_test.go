@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"are-we-alive/pkg/awa"
-	"are-we-alive/pkg/health"
+	"are-we-alive/pkg/diagnosis"
 	"are-we-alive/pkg/watch"
 )
 
@@ -89,7 +89,7 @@ func TestWatcher_NotReached(t *testing.T) {
 			s.want("agents asked", p.asked.Load(), c.asks)
 			s.long()
 			s.live(time.Second)
-			s.want("once all see it", s.w.NotReached(), health.NotReached{})
+			s.want("once all see it", s.w.NotReached(), diagnosis.NotReached{})
 		})
 	}
 }

@@ -88,21 +88,13 @@ func (s *sweep) askOthers() {
 	for _, i := range s.failed() {
 		st, o := &s.out[i], s.opinions[i]
 		st.Asked, st.SeenBy = o.asked, o.seenBy
-		if len(o.seenBy) > 0 || o.asked == 0 && st.Verdict == awa.Offline && s.w.calls(st.Node, s.pings[i]) {
+		if st.Verdict == awa.Offline && !s.pings[i].IsZero() {
+			s.w.noteCalls(st, s.pings[i])
+		}
+		if len(o.seenBy) > 0 || o.asked == 0 && st.Calls {
 			st.Verdict = awa.Unreachable // only the path from this agent is broken
 		}
 	}
-}
-
-// calls reports whether the node's agent has called this agent since its first missed ping, which proves that it
-// runs.
-func (w *Watcher) calls(n awa.Node, ping time.Time) bool {
-	w.mu.Lock()
-	if g := w.sightingOf(n); g != nil && !g.missed.IsZero() {
-		ping = g.missed
-	}
-	w.mu.Unlock()
-	return n.UID != "" && w.cfg.Calls(n.UID, ping)
 }
 
 // gather asks some agents for their opinions of nodes, all at once.

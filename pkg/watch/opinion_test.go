@@ -170,27 +170,52 @@ func TestWatcher_Probe(t *testing.T) {
 	}
 }
 
-// Who reaches no other agent hears from the others all the same: then they run, and the way from here is cut.
+// An agent that calls is running. If no other agent can be asked, only the path from here is known to be cut.
 func TestWatcher_Sweep_callers(t *testing.T) {
 	in(t, 2, func(s *scene) {
 		s.asks(&prober{})
-		called := time.Now() // by n1
-		s.cfg.Calls = func(uid string, since time.Time) bool { return uid == s.list[0].UID && called.After(since) }
-		want := func(when string, verdicts ...awa.Verdict) {
+		call := func(addr string) {
+			s.watcher().Called(awa.Caller{UID: s.list[0].UID, Addr: addr, Instance: "i", IP: "::ffff:10.0.0.9"})
+			pass(time.Second)
+		}
+		want := func(when string, verdicts ...awa.Verdict) awa.NodeStatus {
 			all := s.sweep()
 			s.want(when, []awa.Verdict{all[0].Verdict, all[1].Verdict}, verdicts)
 			pass(time.Second)
+			return all[0]
 		}
 		want("all answer", awa.Online, awa.Online)
+		call(s.list[0].Addr())
 		s.setAll(s.list, refuses)
-		want("n1 has called before", awa.Offline, awa.Offline)
-		called = time.Now()
-		want("n1 calls since", awa.Unreachable, awa.Offline)
+		want("n1 called before it failed", awa.Offline, awa.Offline)
+		want("and not since", awa.Offline, awa.Offline)
+		call("10.0.0.9:1")
+		want("a copy of n1 calls", awa.Offline, awa.Offline)
+		call(s.list[0].Addr())
+		s.want("the source", want("n1 calls", awa.Unreachable, awa.Offline).CallsFrom, "10.0.0.9")
 		want("that was a moment ago", awa.Unreachable, awa.Offline)
-		called = time.Time{}
-		want("it calls no more", awa.Offline, awa.Offline)
-		called = time.Now()
+		pass(15 * time.Second)
+		want("it has stopped calling", awa.Offline, awa.Offline)
+		call(s.list[0].Addr())
 		s.set(s.list[1], answers)
-		want("n2 does not see it either", awa.Offline, awa.Online)
+		s.want("it calls", want("n2 doesn't reach it either", awa.Offline, awa.Online).Calls, true)
+	})
+}
+
+// A server that returns from its reboot with a closed port is not rebooting any more.
+func TestWatcher_Sweep_callEndsGoodbye(t *testing.T) {
+	in(t, 2, func(s *scene) {
+		n1 := s.list[0]
+		s.sweep()
+		s.watcher().Goodbye(n1.UID, "old", awa.StopReboot)
+		s.set(n1, blackHole)
+		s.sweep()
+		for instance, wantGoodbye := range []bool{true, false} {
+			s.watcher().Called(awa.Caller{UID: n1.UID, Addr: n1.Addr(), Instance: []string{"old", "new"}[instance]})
+			pass(time.Second)
+			st := s.sweep()[0]
+			s.want("the goodbye lasts", st.Goodbye != nil, wantGoodbye)
+			s.want("it counts as running", st.Calls, !wantGoodbye)
+		}
 	})
 }

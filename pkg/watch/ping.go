@@ -4,12 +4,12 @@ import (
 	"context"
 	"errors"
 	"slices"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/diagnosis"
 )
 
 // sweep pings every node once. Each ping needs a permit to start. A slow ping returns its permit and keeps waiting
@@ -286,19 +286,23 @@ func (p *ping) attempt(start time.Time, self awa.Self, err error) attempt {
 		a.self = &self
 		return a
 	}
-	a.stage, a.text = explain(err)
+	a.stage = awa.StageOf(err)
 	a.late = end.Sub(p.began) >= p.time
 	return a
 }
 
 // conclude turns an attempt into the node's status.
 func (p *ping) conclude(a attempt) {
-	st := awa.NodeStatus{Node: p.s.nodes[p.i], Since: a.at, Stage: a.stage, Error: a.text}
-	switch agentless := p.s.ports[p.i] != nil; {
+	node, agentless := p.s.nodes[p.i], p.s.ports[p.i] != nil
+	st := awa.NodeStatus{Node: node}
+	if a.err != nil {
+		st = diagnosis.Failed(node, a.err)
+	}
+	switch {
 	case agentless && a.err == nil:
 		st.Verdict, st.RTT = awa.Online, a.rtt
-	case agentless && a.stage == awa.StageConnect && a.text == awa.Refused:
-		st.Verdict, st.Error = awa.Offline, awa.PortClosed
+	case agentless && st.Cause() == awa.CauseRefused:
+		st.Error, st.Symptom = awa.PortClosed, awa.CausePortClosed
 	case a.err == nil:
 		p.answered(&st, a)
 	case errors.Is(a.err, awa.ErrShortage):
@@ -307,21 +311,28 @@ func (p *ping) conclude(a attempt) {
 	case a.late && p.time < p.s.w.cfg.PingTimeout/4:
 		return // the timeout was too short for silence to prove anything
 	case a.late:
-		st.Verdict = awa.Offline
-		if !strings.HasPrefix(a.text, "name server ") { // keep an error that names the name server
-			st.Error = awa.NoAnswerWithin + p.time.Round(time.Millisecond).String()
-		}
+		st = p.timedOut(st, a)
 	case p.s.cutShort(a.end):
 		return // the caller gave up
-	default:
-		st.Verdict = verdictOf(a.stage, a.err)
 	}
+	st.Since = a.at
 	p.s.out[p.i] = st
+}
+
+// timedOut returns the status of a node whose ping ran out of time, whichever error ended it.
+func (p *ping) timedOut(st awa.NodeStatus, a attempt) awa.NodeStatus {
+	if _, namesServer := errors.AsType[*awa.NameServerError](a.err); !namesServer {
+		st.Symptom = awa.CauseOf(&awa.PingError{Stage: a.stage, Err: context.DeadlineExceeded})
+		st.Error = awa.NoAnswerWithin + p.time.Round(time.Millisecond).String()
+	}
+	st.Verdict = awa.Offline
+	return st
 }
 
 // answered fills in the status of a node at whose address an agent answered.
 func (p *ping) answered(st *awa.NodeStatus, a attempt) {
-	if st.Error = stranger(&st.Node, a.self, p.s.ours.Cluster); st.Error != "" {
+	st.Error, st.Symptom = stranger(&st.Node, a.self, p.s.ours.Cluster)
+	if st.Error != "" {
 		st.Verdict, st.Stage, st.Self = awa.Mismatch, awa.StageReply, a.self
 		return
 	}

@@ -15,20 +15,24 @@ type sighting struct {
 	// sent by its Instance.
 	awa.Sighting
 
-	held     time.Time // start of the verdict in this run; zero if not seen in this run
-	until    time.Time // when the verdict was last confirmed
-	ping     time.Time // start of the ping that set until
-	own      time.Time // start of this agent's last own ping; zero if none
-	missed   time.Time // start of the first unanswered ping in this run; zero while it answers
-	told     int       // number of reports behind the verdict; 0 after an own ping
-	stage    awa.Stage // where the last ping failed, and why
-	text     string
-	online   time.Time     // when it last answered in this run
-	self     *awa.Self     // its last answer to this agent; nil if none
-	rtt      time.Duration // of that answer
-	opinion  opinion       // second opinions from the last update
-	withheld *awa.Event    // the away event, held back while its agent may be restarting
-	flaps    flaps
+	held      time.Time // start of the verdict in this run; zero if not seen in this run
+	until     time.Time // when the verdict was last confirmed
+	ping      time.Time // start of the ping that set until
+	own       time.Time // start of this agent's last own ping; zero if none
+	missed    time.Time // start of the first unanswered ping in this run; zero while it answers
+	told      int       // number of reports behind the verdict; 0 after an own ping
+	stage     awa.Stage // where the last ping failed, and why
+	text      string
+	symptom   awa.Cause
+	calls     bool // see awa.NodeStatus, as for callsFrom
+	callsFrom string
+	online    time.Time     // when it last answered in this run
+	self      *awa.Self     // its last answer to this agent; nil if none
+	rtt       time.Duration // of that answer
+	opinion   opinion       // second opinions from the last update
+	withheld  *awa.Event    // the away event, held back while its agent may be restarting
+	flaps     flaps
+	checks    checkHistories
 }
 
 // sightingOf returns the sighting of n, or nil if there is none with its uid. The caller holds w.mu.
@@ -42,7 +46,7 @@ func (w *Watcher) sightingOf(n awa.Node) *sighting {
 // last returns the node's most recent status.
 func (g *sighting) last() awa.NodeStatus {
 	st := awa.NodeStatus{Verdict: g.Verdict, Stage: g.stage, Error: g.text, Since: g.Since, Told: g.told,
-		Asked: g.opinion.asked, SeenBy: g.opinion.seenBy}
+		Asked: g.opinion.asked, SeenBy: g.opinion.seenBy, Symptom: g.symptom, Calls: g.calls, CallsFrom: g.callsFrom}
 	g.complete(&st)
 	return st
 }
@@ -105,6 +109,8 @@ func (w *Watcher) note(s *sweep) {
 		})
 	}
 	w.mu.Unlock()
+	w.callLog.prune()
+	s.explain(changes)
 	w.report(changes)
 }
 

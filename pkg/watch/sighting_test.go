@@ -41,13 +41,16 @@ func TestWatcher_Sweep_log(t *testing.T) {
 		}
 		const other = "another agent answers there: n1 of this cluster"
 		const refused = `stage=connect error="connection refused" why="` + down + `"`
-		logs(s.list[2:3], refuses, 1, `WARN msg="node is offline" node=n3 addr=10.0.0.3:25483 `+refused)
+		const start = `, run journalctl -u awa-agent -e, then systemctl start awa-agent"`
+		logs(s.list[2:3], refuses, 1, `WARN msg="node is offline" node=n3 addr=10.0.0.3:25483 `+refused+
+			` cause=agent_down remedy="On n3`+start)
 		logs(s.list[2:3], refuses, 0, "")
 		logs(s.list[2:3], answers, 1, `INFO msg="node is back online" node=n3 addr=10.0.0.3:25483 after=10s`)
 		s.answerAs(s.list[1], selfOf(s.list[0]))
 		logs(s.list[1:2], answers, 1, `WARN msg="what answers at the node's address is not accepted as its agent" node=n2 `+
-			`addr=10.0.0.2:25483 stage=reply error="`+other+`" why="reply: `+other+`" after=15s`)
-		logs(s.list[10:20], refuses, 10, refused+" after=20s")
+			`addr=10.0.0.2:25483 stage=reply error="`+other+`" why="reply: `+other+`" after=15s cause=other_agent `+
+			`remedy="Correct my_host on n2 and restart the agent."`)
+		logs(s.list[10:20], refuses, 10, start)
 		logs(s.list[20:31], refuses, 1, `WARN msg="many nodes are offline" `+
 			`count=11 first="n21, n22, n23, n24, n25, n26, n27, n28, n29, n30"`)
 	})

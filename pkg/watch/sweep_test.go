@@ -26,7 +26,8 @@ func TestWatcher_Sweep(t *testing.T) {
 	silent, brokenTLS := reply{hangs: true, stage: awa.StageReply}, fails(awa.StageTLS, reset.err)
 	silentTLS := reply{hangs: true, stage: awa.StageTLS}
 	otherKey := fails(awa.StageTLS, &awa.Fault{Code: "other_key", Text: "it has another key"})
-	nameServer := reply{hangs: true, stage: awa.StageResolve, err: errors.New("name server 10.0.0.53: no answer")}
+	nameServer := reply{hangs: true, stage: awa.StageResolve,
+		err: &awa.NameServerError{Server: "10.0.0.53", Err: errors.New("no answer")}}
 	for name, c := range map[string]struct {
 		replies           []reply
 		want              string

@@ -17,26 +17,7 @@ type attempt struct {
 
 	err   error // nil when it was answered; otherwise:
 	stage awa.Stage
-	text  string // the underlying error text
-	late  bool   // it ended because the ping timed out
-}
-
-// explain splits a Pinger's error into stage and text. It cleans the text, which may contain untrusted input.
-func explain(err error) (awa.Stage, string) {
-	if pe, ok := errors.AsType[*awa.PingError](err); ok {
-		return pe.Stage, awa.CleanText(pe.Err.Error())
-	}
-	return awa.StageReply, awa.CleanText(err.Error())
-}
-
-// verdictOf returns the verdict for a failed ping. It is Mismatch if the error's code shows that something answered
-// but failed TLS or did not answer like our agents. Otherwise it is Offline.
-func verdictOf(stage awa.Stage, err error) awa.Verdict {
-	code, reason := errors.AsType[awa.Code](err)
-	if reason && (stage == awa.StageTLS || code == awa.ErrNoAgent || code == awa.ErrForbidden) {
-		return awa.Mismatch
-	}
-	return awa.Offline
+	late  bool // it ended because the ping timed out
 }
 
 // better returns the attempt that decides a ping: an answer, or else a definite failure. Without either, a shortage
@@ -65,22 +46,22 @@ func (a attempt) definite() bool {
 
 // stranger describes the agent that answered instead of the node, or returns "" if the node itself answered.
 // cluster is our cluster id, or "" if we have none yet.
-func stranger(node *awa.Node, self *awa.Self, cluster string) string {
+func stranger(node *awa.Node, self *awa.Self, cluster string) (string, awa.Cause) {
 	who := self.Name
 	switch {
 	case self.Cluster != cluster && self.Cluster != "" && cluster != "":
-		return fmt.Sprintf("%s (%s)", awa.FromOtherCluster, who)
+		return fmt.Sprintf("%s (%s)", awa.FromOtherCluster, who), awa.CauseOtherCluster
 	case node.IsAgent(self):
-		return ""
+		return "", awa.CauseOther
 	case self.IsOriginal():
-		return "the original program answers there"
+		return "the original program answers there", awa.CauseOtherAgent
 	case awa.NameKey(self.Name) == node.Key():
 		who += " with another uid"
 	}
-	if self.Cluster == "" || cluster == "" {
-		return "another agent answers there: " + who
+	if self.Cluster != "" && cluster != "" {
+		who += " of this cluster"
 	}
-	return fmt.Sprintf("another agent answers there: %s of this cluster", who)
+	return "another agent answers there: " + who, awa.CauseOtherAgent
 }
 
 // excuseSelf marks this agent's own entry online if it was offline. If the agent can't reach its own address, for

@@ -13,7 +13,7 @@ import (
 	"golang.org/x/sync/singleflight"
 
 	"are-we-alive/pkg/awa"
-	"are-we-alive/pkg/health"
+	"are-we-alive/pkg/diagnosis"
 )
 
 // Defaults for zero Config fields.
@@ -73,9 +73,6 @@ type Config struct {
 	Heard func(awa.Node, awa.Self)
 	// Prober asks other agents for second opinions.
 	Prober Prober
-	// Calls reports whether the agent with the given uid has called this agent since a time, and still does. It is
-	// used for failed nodes when no second opinion is available.
-	Calls func(uid string, since time.Time) bool
 	// Always returns the uids of the agents that edits depend on. Background sweeps of a long list ping them in
 	// addition to the share.
 	Always func() []string
@@ -121,14 +118,15 @@ type Watcher struct {
 	timed   chan struct{} // semaphore for Shared sweeps with a deadline
 	news    chan struct{} // holds a token when the sightings may have changed
 
-	shared singleflight.Group // sweeps under way, by state
+	shared  singleflight.Group // sweeps under way, by state
+	callLog callLog
 
 	mu        sync.Mutex
 	sightings map[uint64]*sighting    // by node id
 	saved     map[uint64]awa.Sighting // what Memory has
 	last      Result
 	rumors    Rumors
-	unreached health.NotReached
+	unreached diagnosis.NotReached
 	// sharedFrom is the list's state at Run's last full sweep, or else at its first share sweep. Other agents may
 	// not have pinged nodes added after that.
 	sharedFrom uint64
@@ -155,6 +153,7 @@ func New(cfg Config) *Watcher {
 		sightings: map[uint64]*sighting{},
 		saved:     map[uint64]awa.Sighting{},
 		news:      make(chan struct{}, 1),
+		callLog:   callLog{calls: map[caller]calls{}},
 	}
 	w.recall()
 	return w
@@ -177,7 +176,7 @@ type Result struct {
 	Short error
 	// Lag is not zero if another agent had a newer list that did not arrive in time. Nodes may then be incomplete
 	// or have outdated addresses.
-	Lag health.Lag
+	Lag diagnosis.Lag
 
 	missing []uint64 // see sweep.missing
 	share   bool     // see sweep.isShare

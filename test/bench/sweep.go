@@ -79,8 +79,8 @@ func newSweeper(c *cluster) (*sweeper, error) {
 		Pinger: s.client, Nodes: func() []awa.Node { return c.nodes },
 		Self:   func() awa.Self { return awa.Self{UID: c.caller.UID, Cluster: c.caller.Cluster} },
 		Prober: nobody{}, Memory: nobody{}, Clock: time.Now, Log: slog.New(slog.DiscardHandler),
-		Await: func(context.Context, uint64) error { return context.DeadlineExceeded },
-		Heard: func(awa.Node, awa.Self) {}, Calls: func(string, time.Time) bool { return false },
+		Await:  func(context.Context, uint64) error { return context.DeadlineExceeded },
+		Heard:  func(awa.Node, awa.Self) {},
 		Events: func([]awa.Event) {},
 	})
 	return s, nil

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"are-we-alive/pkg/awa"
-	"are-we-alive/pkg/health"
+	"are-we-alive/pkg/diagnosis"
 )
 
 // agent adds the metrics about the agent and its list. They need no sweep.
@@ -68,7 +68,7 @@ func (s scrape) cluster() {
 	if voters > 0 && voters == len(s.Voters) {
 		s.gauge("awa_voters_alive", "Voters that answer any agent; omitted until all were checked.").set(float64(alive))
 		s.gauge("awa_majority", "1 if a majority of the voters is alive, otherwise 0; omitted with awa_voters_alive.").
-			set(number(alive >= health.Majority(voters)))
+			set(number(alive >= diagnosis.Majority(voters)))
 	}
 }
 

@@ -1,0 +1,212 @@
+package diagnosis
+
+import (
+	"maps"
+	"slices"
+
+	"are-we-alive/pkg/awa"
+)
+
+// Cause identifies what is wrong. It appears in JSON, so its values don't change. The cause of a health code is the
+// code itself.
+type Cause string
+
+// The causes of an offline node.
+const (
+	NoAnswer      Cause = "no_answer"
+	NoNetwork     Cause = "no_network"
+	AgentDown     Cause = "agent_down"
+	PortClosed    Cause = "port_closed"
+	Hung          Cause = "hung"
+	NameUnknown   Cause = "name_unknown"
+	NoNameServer  Cause = "no_name_server"
+	CantConnect   Cause = "cant_connect"
+	PingFails     Cause = "ping_fails"
+	Blocked       Cause = "blocked"
+	Restarting    Cause = "restarting"
+	RestartFailed Cause = "restart_failed"
+	Rebooting     Cause = "rebooting"
+	RebootOverdue Cause = "reboot_overdue"
+	ShutDown      Cause = "shut_down"
+	Stopped       Cause = "stopped"
+	StoppedSilent Cause = "stopped_silent"
+)
+
+// The causes of an unreachable node. Unresolved and Moved can also be those of an offline node.
+const (
+	Unreachable     Cause = "unreachable"
+	Unresolved      Cause = "unresolved"
+	OneWay          Cause = "one_way"
+	OutboundBlocked Cause = "outbound_blocked"
+	Moved           Cause = "moved"
+)
+
+// The causes of a mismatch.
+const (
+	OtherCluster    Cause = "other_cluster"
+	LostData        Cause = "lost_data"
+	OtherAgent      Cause = "other_agent"
+	NotAgent        Cause = "not_agent"
+	WrongKey        Cause = "wrong_key"
+	OwnKeyWrong     Cause = "own_key_wrong"
+	KeysDiffer      Cause = "keys_differ"
+	OwnKeyMissing   Cause = "own_key_missing"
+	KeyMissing      Cause = "key_missing"
+	CertificateTime Cause = "certificate_time"
+	Unexpected      Cause = "unexpected"
+)
+
+// The other causes.
+const (
+	NotAsked      Cause = "not_asked"
+	Flapping      Cause = "flapping"
+	CheckFails    Cause = "check_fails"
+	CheckFlapping Cause = "check_flapping"
+	ClockDiffers  Cause = "clock_differs"
+	OwnClockWrong Cause = "own_clock_wrong"
+)
+
+// Causes returns all causes that this version knows, including the health codes, in alphabetical order.
+func Causes() []Cause { return slices.Sorted(maps.Keys(wordings)) }
+
+// wording has the words for a cause, as templates; see Finding.expand. They have no possessives, because a plugin's
+// output can't have apostrophes.
+type wording struct {
+	title title
+	why   string
+	on    string // the server of the advice
+	do    string
+}
+
+// title has the headlines of a problem: while it lasts, when it ends, and in retrospect. past may be "".
+type title struct{ present, ended, past string }
+
+var (
+	offline     = title{"{Nodes} [is|are] {still}offline", "{Nodes} [is|are] back", "{Nodes} [was|were] offline"}
+	unreachable = title{"{observer} {still}can't reach {nodes}", "{observer} can reach {nodes} again",
+		"{observer} couldn't reach {nodes}"}
+	blocked = title{"{Nodes} [is|are] up but {still}unreachable", "{Nodes} [is|are] reachable again",
+		"{Nodes} [was|were] unreachable"}
+	mismatch = title{"{Nodes} [is|are] {still}not answering as expected", "{Nodes} [is|are] answering again",
+		"{Nodes} [was|were] not answering as expected"}
+	readOnly = title{"Node list is {still}read-only", "Node list can be edited again", "Node list was read-only"}
+)
+
+// Advice that several causes share.
+const (
+	startAgent  = "run `journalctl -u awa-agent -e`, then `systemctl start awa-agent`"
+	reloadAgent = "then run `systemctl reload awa-agent`"
+	checkPower  = "check the power and network of {nodes}"
+	setNTP      = "run `timedatectl set-ntp true`"
+)
+
+var wordings = map[Cause]wording{
+	NoAnswer:  {title: offline, why: "no answer", do: checkPower},
+	NoNetwork: {title: offline, why: "no route to [its|their] network", do: "check the routes between {observer} and {nodes}"},
+	AgentDown: {title: offline, why: "server up, agent not running", on: "{nodes}", do: startAgent},
+	PortClosed: {title: offline, why: "server up, port closed", on: "{nodes}",
+		do: "start the service on {port}. If it has another port now, correct the node list"},
+	Hung: {title: offline, why: "agent accepts connections but doesn't reply", on: "{nodes}",
+		do: "check the load, then run `systemctl restart awa-agent`"},
+	NameUnknown: {title: offline, why: "name unknown",
+		do: "add {host} to DNS or to /etc/hosts on all servers, or {correct}"},
+	NoNameServer: {title: offline, why: "name lookup fails", do: "check the name servers of {observer}, or {correct}"},
+	CantConnect: {title: offline, why: "{detail}",
+		do: "check the firewalls and routes of {observer} and of {nodes}"},
+	PingFails: {title: offline, why: "{detail}", on: "{nodes}", do: "run `journalctl -u awa-agent -e`"},
+	Blocked: {title: blocked, why: "{port} is blocked", on: "{nodes}",
+		do: "run `awa-agent doctor`, open the port in the firewall and save the rule{caller}"},
+	Restarting: {title: title{"{Nodes} [is|are] {still}restarting [its agent|their agents]", offline.ended, offline.past},
+		why: "announced {announced}", do: "wait: an agent has 30 s to start again"},
+	RestartFailed: {title: offline, why: "agent didn't come back from its restart", on: "{nodes}", do: startAgent},
+	Rebooting: {title: title{"{Nodes} [is|are] {still}rebooting", offline.ended, offline.past},
+		why: "announced {announced}", do: "nothing to do before {grace}"},
+	RebootOverdue: {
+		title: title{"{Nodes} {still}[hasn't|haven't] come back from [its|their] reboot", offline.ended, offline.past},
+		why:   "no answer for {away}", do: "check the console of {nodes}"},
+	ShutDown:      {title: offline, why: "shut down {announced}", do: "if that wasn't planned, check the console of {nodes}"},
+	Stopped:       {title: offline, why: "agent stopped {detail}", on: "{nodes}", do: "run `systemctl start awa-agent`"},
+	StoppedSilent: {title: offline, why: "agent stopped {detail}, and the server doesn't answer", do: checkPower},
+
+	Unreachable: {title: unreachable, why: "{seenBy}", do: "check routes and firewalls between {observer} and {nodes}"},
+	Unresolved: {title: title{"{observer} {still}can't resolve {nodes}", unreachable.ended, "{observer} couldn't resolve {nodes}"},
+		why: "name lookup fails on {observer}", on: "{observer}", do: "fix DNS, or add {host} to /etc/hosts"},
+	OneWay: {title: unreachable, why: "{nodes} [is|are] up, but {port} is blocked",
+		do: "check the inbound firewall rules of {nodes}, then the outbound rules of {observer}{caller}"},
+	OutboundBlocked: {title: unreachable, why: "{nodes} [is|are] up, but {port} is blocked",
+		do: "check the routes and outbound firewall rules of {observer}, then the inbound rules of {nodes}"},
+	Moved: {title: blocked, why: "it calls from {from}, and the list has {host}", on: "{nodes}",
+		do: "run `awa-agent doctor`: set my_host to {from} if its address has changed, or open {port} in the firewall"},
+
+	OtherCluster: {title: mismatch, why: "an agent of another cluster answers there",
+		do: "if the server belongs here, stop its agent, move its data directory away and start it with join. " +
+			"If not, {correct}"},
+	LostData: {title: mismatch, why: "agent lost its data",
+		do: "wait: the agent takes over its node once the node list can be changed"},
+	OtherAgent: {title: mismatch, why: "{detail} answers there", do: "{correct}"},
+	NotAgent: {title: mismatch, why: "something answers there that is not an awa-agent",
+		do: "stop the program that has {port} on {nodes}, or {correct}"},
+	WrongKey: {title: mismatch, why: "agent has the wrong key", on: "{nodes}",
+		do: "copy " + awa.ClusterKeyFile + " from {observer}, " + reloadAgent},
+	OwnKeyWrong: {title: title{"{observer} {still}has another key than {nodes}", unreachable.ended, unreachable.past},
+		why: "most agents have that other key", on: "{observer}",
+		do: "copy " + awa.ClusterKeyFile + " from {first}, " + reloadAgent},
+	KeysDiffer: {title: mismatch, why: "agent has another key than {observer}", on: "{observer} and {nodes}",
+		do: "compare " + awa.ClusterKeyFile + ", replace the wrong file, " + reloadAgent},
+	OwnKeyMissing: {title: unreachable, why: "{observer} has no key", on: "{observer}",
+		do: "copy " + awa.ClusterKeyFile + " from {first}, " + reloadAgent},
+	KeyMissing: {title: mismatch, why: "it answers without a key", on: "{nodes}",
+		do: "copy " + awa.ClusterKeyFile + " from {observer}, " + reloadAgent + ". If no agent runs there, {correct}"},
+	CertificateTime: {title: mismatch, why: "clocks too far apart for a connection", on: "{observer} and {nodes}", do: setNTP},
+	Unexpected:      {title: mismatch, why: "{detail}", do: "{correct}, or stop what answers there"},
+
+	NotAsked: {title: title{"{Nodes} [was|were] not asked in time", "{Nodes} [is|are] online", ""},
+		why: "{observer} can't ask all nodes in time", do: "give the check more time with -t"},
+	Flapping: {title: title{"{Nodes} {still}[keeps|keep] going offline", "{Nodes} [has|have] been stable for 5 min", ""},
+		why: "{changes}, online now", do: "check the power and cable of {nodes}"},
+	CheckFails: {title: title{"The {check} check on {nodes} is {still}{state}", "The {check} check on {nodes} is OK again",
+		"The {check} check on {nodes} was failing"}, why: "{detail}"},
+	CheckFlapping: {title: title{"The {check} check on {nodes} {still}keeps failing",
+		"The {check} check on {nodes} has been OK for 5 min", ""}, why: "{changes}, OK now"},
+	ClockDiffers: {title: title{"The clocks of {observer} and of {nodes} {still}differ",
+		"The clock of {nodes} agrees with {observer} again", ""}, why: "{detail}", on: "{observer} and {nodes}", do: setNTP},
+	OwnClockWrong: {title: title{"The clock of {nodes} is {still}wrong", "The clock of {nodes} is right again", ""},
+		why: "it differs from most agents, by about {detail}", on: "{nodes}", do: setNTP},
+
+	// The details and advice of a health code come with its awa.Condition.
+	Cause(awa.OtherCluster): code("{Nodes} {still}[belongs|belong] to another cluster",
+		"{Nodes} no longer [belongs|belong] to another cluster"),
+	Cause(awa.OtherHistory): code("{Nodes} {still}[follows|follow] another node list",
+		"{Nodes} no longer [follows|follow] another node list"),
+	Cause(awa.Diverged): code("Node list of {nodes} {still}conflicts with the cluster",
+		"Node list of {nodes} agrees with the cluster again"),
+	Cause(awa.DataDamaged): code("Files of {nodes} are {still}damaged", "Files of {nodes} are intact again"),
+	Cause(awa.Duplicate):   code("Two agents {still}claim to be {nodes}", "Only one agent claims to be {nodes} now"),
+	Cause(awa.DiskFull): code("[Disk|Disks] of {nodes} [is|are] {still}full",
+		"[Disk|Disks] of {nodes} [has|have] space again"),
+	Cause(awa.DiskReadOnly): code("[Disk|Disks] of {nodes} [is|are] {still}read-only",
+		"[Disk|Disks] of {nodes} [is|are] writable again"),
+	Cause(awa.NoMajority): {title: readOnly, why: "{detail}"},
+	Cause(awa.NoLeader):   {title: readOnly, why: "{detail}"},
+	Cause(awa.NotReached): code("Other agents {still}can't reach {nodes}", "Other agents reach {nodes} again"),
+	Cause(awa.Unlisted): code("{Nodes} [is|are] {still}not on the node list",
+		"{Nodes} [is|are] no longer missing from the node list"),
+	Cause(awa.NotNotified): code("{Nodes} {still}can't send notifications", "{Nodes} can send notifications again"),
+	Cause(awa.OldList):     code("Node list of {nodes} is {still}old", "Node list of {nodes} is up to date again"),
+	Cause(awa.SetAside):    code("Changes of {nodes} were saved to a file", "The saved changes of {nodes} are dealt with"),
+	Cause(awa.OtherName):   code("Server of {nodes} has another name", "Server of {nodes} has the name of its node again"),
+	Cause(awa.LastMajority): code("One more lost voter makes the node list read-only",
+		"The node list can spare a voter again"),
+	Cause(awa.Isolated):  code("{Nodes} {still}[reaches|reach] no other agent", "{Nodes} [reaches|reach] other agents again"),
+	Cause(awa.ClockSkew): code("Clock of {nodes} {still}differs", "Clock of {nodes} agrees again"),
+	Cause(awa.Behind):    code("Node list of {nodes} {still}lacks changes", "Node list of {nodes} is up to date again"),
+	Cause(awa.NoKey):     code("{Nodes} {still}[has|have] no key", "{Nodes} [has|have] a key now"),
+}
+
+// code returns the wording of a health code.
+func code(present, ended string) wording {
+	return wording{title: title{present: present, ended: ended}, why: "{detail}"}
+}
+
+// unknownCause is the wording for a cause from a newer version.
+var unknownCause = code("{Nodes} {still}[reports|report] a problem", "{Nodes} no longer [reports|report] a problem")

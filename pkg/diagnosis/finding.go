@@ -1,0 +1,203 @@
+package diagnosis
+
+import (
+	"slices"
+	"time"
+
+	"are-we-alive/pkg/awa"
+)
+
+// Finding is one problem of some nodes, of their agents or local checks, or of the node list.
+type Finding struct {
+	Cause Cause
+	// Severity is how serious the problem is for people. check_awa has thresholds of its own for its exit code.
+	Severity awa.Severity
+	// Nodes are the subjects: at most one before Group. A problem of the node list or of an unknown agent has none. An
+	// agent that is not on the list has only its Name.
+	Nodes []awa.Node
+	// Label is set by Group if Nodes are exactly the nodes with one label: "rack=r7".
+	Label string
+	// Verdict is the status of Nodes if they are the problem themselves. Otherwise Code is the health code, or the code
+	// of the local check.
+	Verdict awa.Verdict
+	Code    awa.HealthCode
+	// Since is when the problem began, or zero if that is unknown.
+	Since time.Time
+	// Grace is the time until which the problem is expected, because it was announced. It is zero for other problems.
+	Grace time.Time
+	// Maintained is set if the subject is under maintenance.
+	Maintained bool
+	// Redundant is set for a health code that only restates the finding about a node. Sentences leave it out.
+	Redundant bool
+
+	// Observer is the agent whose view this is. At is the time of that view, in the zone of the reader.
+	Observer string
+	At       time.Time
+	// CutOff is set if the subjects may be fine, because nothing answers from outside of the observer's server or
+	// rack. It is the name of the observer, or the label of its rack.
+	CutOff string
+	// Everyone is set by Group if Nodes are all nodes except the observer.
+	Everyone bool
+
+	// Witnesses is how many other agents confirm that an offline node doesn't answer.
+	Witnesses int
+	// SeenBy are the agents that reach an unreachable node.
+	SeenBy []string
+	// CallsFrom is the IP address from which the agent of a silent node calls, if that is known.
+	CallsFrom string
+	// Announced is when the node's agent announced that it is stopping, if that explains the problem.
+	Announced time.Time
+	// Changes is how often the subject changed lately if it is flapping, and otherwise 0.
+	Changes int
+	// CheckState is the state of a local check.
+	CheckState awa.CheckState
+
+	// Detail is quoted as it is: an error, the output of a local check, or what an agent says about a health code.
+	Detail string
+	// Do is what the agent advises for a health code; see awa.Condition.
+	Do string
+	// Text is the whole sentence of a health code, as released programs know it.
+	Text string
+	// Note is further advice for a person who looks at the cluster right now. Notifications leave it out, because it
+	// may be out of date when they are read.
+	Note string
+}
+
+// Name returns the name of the finding's first subject, or "" if it has none.
+func (f Finding) Name() string {
+	if len(f.Nodes) == 0 {
+		return ""
+	}
+	return f.Nodes[0].Name
+}
+
+// Diagnose returns a finding for each problem in a status, including those under maintenance and health codes that need
+// no action: first the nodes and their local checks in the order of the list, then the clocks, then the health codes.
+// now supplies the reader's time zone, and decides whether a maintenance lasts.
+func Diagnose(st awa.ClusterStatus, now time.Time) []Finding {
+	v := newView(st, now)
+	var all []Finding
+	for i := range st.Nodes {
+		n := &st.Nodes[i]
+		if f, ok := v.ofNode(n); ok {
+			all = append(all, f)
+		}
+		all = append(all, v.ofChecks(n)...)
+	}
+	all = append(all, v.ofClocks()...)
+	for _, c := range st.Health {
+		all = append(all, v.ofCondition(c))
+	}
+	return all
+}
+
+// view is a status, with the facts that several findings need.
+type view struct {
+	awa.ClusterStatus
+	now, sweptAt time.Time
+	network      Network
+	// keyLead is how many more agents have the observer's key than another key.
+	keyLead int
+	// otherAgents counts the registered agents apart from the observer.
+	otherAgents int
+	// affected has the nodes that have a health code, by awa.NameKey.
+	affected map[string]*awa.NodeStatus
+	// notReached has the nodes with the code awa.NotReached, likewise.
+	notReached map[string]bool
+}
+
+func newView(st awa.ClusterStatus, now time.Time) *view {
+	v := &view{ClusterStatus: st, now: now, sweptAt: now, network: NetworkOf(st, now),
+		affected: map[string]*awa.NodeStatus{}, notReached: map[string]bool{}}
+	if !st.SweptAt.IsZero() {
+		v.sweptAt = st.SweptAt.In(now.Location())
+	}
+	for _, c := range st.Health {
+		v.affected[awa.NameKey(c.Agent)] = nil
+		if c.Code == awa.NotReached {
+			v.notReached[awa.NameKey(c.Agent)] = true
+		}
+	}
+	for i := range st.Nodes {
+		n := &st.Nodes[i]
+		if _, wanted := v.affected[n.Node.Key()]; wanted {
+			v.affected[n.Node.Key()] = n
+		}
+		if n.Node.UID != "" && n.Node.Name != st.Agent {
+			v.otherAgents++
+		}
+		switch {
+		case n.Verdict == awa.Mismatch && n.Cause() == awa.CauseOtherKey:
+			v.keyLead--
+		case n.Verdict == awa.Online && n.Node.TCP() == nil:
+			v.keyLead++
+		}
+	}
+	return v
+}
+
+// about returns a warning about a node.
+func (v *view) about(n awa.Node, cause Cause) Finding {
+	return Finding{Cause: cause, Severity: awa.SeverityWarning, Nodes: []awa.Node{n}, Maintained: n.InMaintenance(v.now),
+		Observer: v.Agent, At: v.sweptAt}
+}
+
+// ofChecks returns a finding for each local check of a node that fails or is flapping.
+func (v *view) ofChecks(n *awa.NodeStatus) (all []Finding) {
+	for _, c := range n.Checks {
+		flapping := c.State == awa.CheckOK && c.Flapping > 0
+		if !c.State.Fails() && !flapping {
+			continue
+		}
+		f := v.about(n.Node, CheckFails)
+		f.Code, f.CheckState, f.Changes = c.Code(), c.State, c.Flapping
+		f.Detail = awa.CleanText(c.Text)
+		if c.Since != 0 {
+			f.Since = time.Unix(c.Since, 0)
+		}
+		switch {
+		case flapping:
+			f.Cause = CheckFlapping
+		case c.State == awa.CheckCritical:
+			f.Severity = awa.SeverityCritical
+		}
+		all = append(all, f)
+	}
+	return all
+}
+
+// ofCondition returns the finding for a health code.
+func (v *view) ofCondition(c awa.Condition) Finding {
+	f := Finding{Cause: Cause(c.Code), Code: c.Code, Severity: c.Code.Severity(), Observer: v.Agent, At: v.sweptAt,
+		Text: c.Text}
+	f.Detail, f.Do = c.Parts()
+	switch n := v.affected[awa.NameKey(c.Agent)]; {
+	case c.Agent == "":
+	case n == nil:
+		f.Nodes = []awa.Node{{Name: c.Agent}}
+	default:
+		f.Nodes = []awa.Node{n.Node}
+		f.Maintained = n.Node.InMaintenance(v.now)
+		f.Redundant = c.Code == awa.NotReached && n.Verdict == awa.Offline
+	}
+	if slices.Contains([]awa.HealthCode{awa.NoMajority, awa.NoLeader}, c.Code) {
+		f.CutOff = v.network.CutOff
+	}
+	if c.Detail != "" && suggestsLostVoters(c, v.ClusterStatus) { // a released agent has put the note into its text
+		f.Note = lostVotersNote
+	}
+	return f
+}
+
+// Undecided reports whether a status can't show if a node's health code or local check is still a problem, because the
+// node doesn't answer, the check has no result yet, or the node's clock was not compared.
+func Undecided(n *awa.NodeStatus, code awa.HealthCode) bool {
+	pending := func(c awa.CheckResult) bool { return c.State == awa.CheckPending && c.Code() == code }
+	switch {
+	case n.Verdict != awa.Online:
+		return true
+	case code == awa.ClockSkew:
+		return n.SkewError == 0
+	}
+	return slices.ContainsFunc(n.Checks, pending)
+}

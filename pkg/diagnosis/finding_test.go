@@ -1,0 +1,184 @@
+package diagnosis
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"are-we-alive/pkg/awa"
+)
+
+var now = time.Date(2026, 3, 1, 22, 10, 0, 0, time.UTC)
+
+func online(name string) awa.NodeStatus {
+	return awa.NodeStatus{Node: awa.Node{Name: name, UID: name, Host: name + ".test", Port: awa.DefaultPort},
+		Verdict: awa.Online}
+}
+
+func failed(name string, verdict awa.Verdict, stage awa.Stage, symptom awa.Cause) awa.NodeStatus {
+	n := online(name)
+	n.Verdict, n.Stage, n.Symptom = verdict, stage, symptom
+	return n
+}
+
+func silent(name string) awa.NodeStatus {
+	return failed(name, awa.Offline, awa.StageConnect, awa.CauseNoAnswer)
+}
+
+func refusing(name string) awa.NodeStatus {
+	return failed(name, awa.Offline, awa.StageConnect, awa.CauseRefused)
+}
+
+// statusOf returns the status that n1 has if these are the other nodes.
+func statusOf(others ...awa.NodeStatus) awa.ClusterStatus {
+	isOnlineAgent := func(n awa.NodeStatus) bool { return n.Verdict == awa.Online && n.Node.UID != "" }
+	return awa.ClusterStatus{Agent: "n1", SweptAt: now, Nodes: append([]awa.NodeStatus{online("n1")}, others...),
+		Isolated: !slices.ContainsFunc(others, isOnlineAgent)}
+}
+
+// told returns the line and the advice of each group.
+func told(st awa.ClusterStatus) string {
+	var lines []string
+	for _, f := range Group(Diagnose(st, now), st.Nodes) {
+		lines = append(lines, f.Line()+" | "+f.Advice().String())
+	}
+	return strings.Join(lines, "\n")
+}
+
+func TestNetworkOf(t *testing.T) {
+	unresolved := func(symptom awa.Cause) awa.NodeStatus { return failed("n2", awa.Offline, awa.StageResolve, symptom) }
+	router, local, stopped, maintained := online("router"), online("db"), silent("n2"), silent("n2")
+	router.Node.UID, local.Node.UID, local.Node.Host = "", "", "127.0.0.1"
+	stopped.Goodbye = &awa.Goodbye{Reason: awa.StopShutdown}
+	maintained.Node.Maintenance = now.Add(time.Hour).Format(time.RFC3339)
+	cutOff := Network{CutOff: "n1"}
+	for name, test := range map[string]struct {
+		others []awa.NodeStatus
+		want   Network
+	}{
+		"silence":                     {[]awa.NodeStatus{silent("n2"), silent("n3")}, cutOff},
+		"the only other agent":        {[]awa.NodeStatus{silent("n2")}, cutOff},
+		"only its own server answers": {[]awa.NodeStatus{silent("n2"), local}, cutOff},
+		"silent name servers":         {[]awa.NodeStatus{unresolved(awa.CauseNameServer), silent("n3")}, cutOff},
+		"a router answers":            {[]awa.NodeStatus{silent("n2"), router}, Network{}},
+		"a server refuses":            {[]awa.NodeStatus{silent("n2"), refusing("n3")}, Network{}},
+		"an agent hangs":              {[]awa.NodeStatus{failed("n2", awa.Offline, awa.StageTLS, awa.CauseTimeout)}, Network{}},
+		"it said goodbye":             {[]awa.NodeStatus{stopped}, Network{}},
+		"maintenance":                 {[]awa.NodeStatus{maintained}, Network{}},
+		"an unknown name":             {[]awa.NodeStatus{unresolved(awa.CauseNoSuchHost)}, Network{CantResolve: true}},
+		"silent name servers, and a server refuses": {[]awa.NodeStatus{unresolved(awa.CauseNameServer), refusing("n3")},
+			Network{CantResolve: true}},
+		"an agent calls": {[]awa.NodeStatus{failed("n2", awa.Unreachable, awa.StageConnect, awa.CauseNoAnswer), silent("n3")},
+			Network{CantCall: true}},
+	} {
+		if got := NetworkOf(statusOf(test.others...), now); got != test.want {
+			t.Errorf("%s: got %+v, want %+v", name, got, test.want)
+		}
+	}
+}
+
+// A goodbye explains a failure only while the ping fits it.
+func TestDiagnose_goodbye(t *testing.T) {
+	hung := failed("n2", awa.Offline, awa.StageReply, awa.CauseTimeout)
+	for _, test := range []struct {
+		node   awa.NodeStatus
+		reason awa.StopReason
+		ago    time.Duration
+		want   Cause
+	}{
+		{refusing("n2"), awa.StopRestart, 29 * time.Second, Restarting},
+		{refusing("n2"), awa.StopRestart, 30 * time.Second, RestartFailed},
+		{silent("n2"), awa.StopRestart, time.Minute, NoAnswer},
+		{refusing("n2"), awa.StopReboot, 14 * time.Minute, Rebooting},
+		{silent("n2"), awa.StopReboot, 15 * time.Minute, RebootOverdue},
+		{refusing("n2"), awa.StopReboot, 15 * time.Minute, AgentDown},
+		{refusing("n2"), awa.StopShutdown, time.Second, ShutDown},
+		{silent("n2"), awa.StopShutdown, time.Hour, ShutDown},
+		{refusing("n2"), awa.StopShutdown, time.Hour, AgentDown},
+		{refusing("n2"), awa.StopService, time.Hour, Stopped},
+		{silent("n2"), awa.StopService, time.Hour, StoppedSilent},
+		{hung, awa.StopService, time.Hour, Hung},
+	} {
+		test.node.Goodbye = &awa.Goodbye{At: now.Add(-test.ago), Reason: test.reason}
+		if got := Diagnose(statusOf(test.node, online("n3")), now)[0].Cause; got != test.want {
+			t.Errorf("%s after a %s %v ago: got %s, want %s", test.node.Symptom.Name(), test.reason, test.ago, got, test.want)
+		}
+	}
+}
+
+func TestHasMoved(t *testing.T) {
+	for addresses, want := range map[string]bool{
+		"10.0.0.3 10.0.0.33": true, "10.0.0.3 10.0.0.3": false, "10.0.0.3 fd00::3": false, "10.0.0.3 127.0.0.1": false,
+		"10.0.0.3 ": false, "db1.test 10.0.0.33": false, "fe80::3%eth0 fe80::3": false,
+	} {
+		n := silent("n2")
+		n.Node.Host, n.CallsFrom, _ = strings.Cut(addresses, " ")
+		if hasMoved(&n) != want {
+			t.Errorf("listed and calling at %q: want %v", addresses, want)
+		}
+	}
+}
+
+func TestGroup(t *testing.T) {
+	servers := func(first, last int, rack string, state func(string) awa.NodeStatus) (all []awa.NodeStatus) {
+		for i := first; i <= last; i++ {
+			n := state(fmt.Sprint("n", i))
+			n.Node.Labels = map[string]string{"rack": rack}
+			all = append(all, n)
+		}
+		return all
+	}
+	island := statusOf(append(servers(2, 3, "a", online), servers(4, 9, "b", silent)...)...)
+	island.Nodes[0].Node.Labels = map[string]string{"rack": "a"}
+	checked := online("n2")
+	checked.Checks = []awa.CheckResult{{Name: "apt", State: awa.CheckWarning, Text: "curl: (7) no"},
+		{Name: "raid", State: awa.CheckCritical, Text: "md0 degraded"}}
+	skewed := func(name string) awa.NodeStatus {
+		n := online(name)
+		n.Skew, n.SkewError = time.Minute, time.Millisecond
+		return n
+	}
+	for want, st := range map[string]awa.ClusterStatus{
+		"All 40 nodes of rack=r7 are offline: no answer | Check what they share: power, switch, uplink.": statusOf(
+			append(servers(2, 41, "r7", silent), online("n42"))...),
+		"n2-n40 are offline: no answer | Check what they share: power, switch, uplink.": statusOf(
+			append(servers(2, 40, "r7", silent), servers(41, 41, "r7", online)...)...),
+		"n2 and n3 are offline: no answer, though n1 itself may be cut off | Check the network of n1, then the power of " +
+			"n2 and n3.": statusOf(silent("n2"), silent("n3")),
+		"n1 can't reach any of the other 30 nodes: it may be cut off | Check the network of n1 first.": statusOf(
+			servers(2, 31, "r7", silent)...),
+		"All 6 nodes of rack=b are offline: no answer, though rack=a itself may be cut off | Check the network of rack=a, " +
+			"then the power of all 6 nodes of rack=b.": island,
+		"The raid check on n2 is critical: md0 degraded | \nThe apt check on n2 is in warning: curl: (7) no | ": statusOf(checked),
+		"The clock of n1 is wrong: it differs from most agents, by about 1 min | On n1, run timedatectl set-ntp true": statusOf(
+			skewed("n2"), skewed("n3")),
+	} {
+		if got := told(st); got != want {
+			t.Errorf("got  %s\nwant %s", got, want)
+		}
+	}
+}
+
+// Every template expands, for one subject and for several, and an advice with a command names its server.
+func TestWordings(t *testing.T) {
+	for _, cause := range Causes() {
+		for _, nodes := range [][]awa.Node{{online("n2").Node}, {online("n2").Node, online("n3").Node}} {
+			f := Finding{Cause: cause, Nodes: nodes, Observer: "n1", At: now}
+			all := []string{f.Headline(), f.StillHeadline(), f.EndHeadline(time.Minute), f.PastHeadline(0), f.Why(),
+				f.Advice().String()}
+			if text := strings.Join(all, "\n"); strings.ContainsAny(text, "{}[]|`") || slices.Contains(all[:4], "") {
+				t.Errorf("%s:\n%s", cause, text)
+			}
+			if advice := f.Advice(); advice.HasCommand() && advice.On == "" {
+				t.Errorf("%s: no server for %q", cause, advice)
+			}
+		}
+	}
+	for _, code := range awa.HealthCodes() {
+		if !slices.Contains(Causes(), Cause(code)) {
+			t.Errorf("%s has no words", code)
+		}
+	}
+}

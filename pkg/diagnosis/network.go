@@ -1,0 +1,112 @@
+package diagnosis
+
+import (
+	"net"
+	"strings"
+	"time"
+
+	"are-we-alive/pkg/awa"
+)
+
+// Network is what a status shows about the network of the agent whose view it is. The zero Network works.
+type Network struct {
+	// CutOff is the agent's name if nodes are silent and nothing answers from outside its server. If the agent reaches
+	// only the nodes with one label, such as its rack, and most nodes are silent, CutOff is that label.
+	CutOff string
+	// CantResolve is set if the agent reaches no other agent and can't look up their names, although its network works.
+	CantResolve bool
+	// CantCall is set if the agent reaches no other agent, although some of them call it.
+	CantCall bool
+}
+
+// AtFault reports whether the agent's own server is known to be the reason why it reaches no other agent.
+func (n Network) AtFault() bool { return n.CantResolve || n.CantCall }
+
+// NetworkOf judges the network of the agent whose view a status is. now decides whether a maintenance lasts.
+func NetworkOf(st awa.ClusterStatus, now time.Time) Network {
+	var network Network
+	answered := st.Answered || Answered(st)
+	silent := 0
+	for i := range st.Nodes {
+		n := &st.Nodes[i]
+		if n.Verdict == awa.Offline && n.Goodbye == nil && !n.Node.InMaintenance(now) {
+			silent++
+		}
+		if !st.Isolated || n.Node.UID == "" || n.Verdict == awa.Online {
+			continue
+		}
+		if n.Stage == awa.StageResolve && answered { // a network outage also breaks DNS
+			network.CantResolve = true
+		} else if n.Verdict == awa.Unreachable {
+			network.CantCall = true
+		}
+	}
+	switch {
+	case silent > 0 && !answered:
+		network.CutOff = st.Agent
+	case 2*silent > len(st.Nodes):
+		network.CutOff = islandOf(st.Nodes)
+	}
+	return network
+}
+
+// Answered reports whether the nodes of a status show that something outside the agent's server answered it.
+func Answered(st awa.ClusterStatus) bool {
+	ownHost := ""
+	for i := range st.Nodes {
+		if st.Nodes[i].Node.Name == st.Agent {
+			ownHost = st.Nodes[i].Node.Host
+		}
+	}
+	onOneServer := ownHost == "" || SaysLoopback(ownHost) // such as a demo, which needs no network
+	for i := range st.Nodes {
+		n := &st.Nodes[i]
+		local := !onOneServer && (n.Node.Host == ownHost || SaysLoopback(n.Node.Host))
+		if n.Node.Name != st.Agent && !local && (responds(n) || n.Asked+n.Told > 0 || nameServerAnswered(n)) {
+			return true
+		}
+	}
+	return false
+}
+
+// responds reports whether anything came from a node's server.
+func responds(n *awa.NodeStatus) bool {
+	switch {
+	case n.Verdict == awa.Unjudged:
+		return false
+	case n.Verdict != awa.Offline, n.Calls, n.Stage == awa.StageTLS, n.Stage == awa.StageReply:
+		return true
+	}
+	return n.Cause() == awa.CauseRefused || n.Cause() == awa.CausePortClosed
+}
+
+func nameServerAnswered(n *awa.NodeStatus) bool {
+	return n.Cause() == awa.CauseNoSuchHost || n.Cause() == awa.CauseNameServerDown
+}
+
+// islandOf returns a label that exactly the online nodes have, if nothing comes from any other node.
+func islandOf(nodes []awa.NodeStatus) string {
+	var online []awa.Node
+	for i := range nodes {
+		n := &nodes[i]
+		if n.Verdict == awa.Online {
+			online = append(online, n.Node)
+		} else if responds(n) {
+			return ""
+		}
+	}
+	return CommonLabel(online, nodes)
+}
+
+// isUnresolved reports whether a node is offline only because the observer can't look up its name and could ask no
+// other agent.
+func isUnresolved(n *awa.NodeStatus) bool {
+	return n.Verdict == awa.Offline && n.Stage == awa.StageResolve && n.Asked+n.Told == 0
+}
+
+// SaysLoopback reports whether host is a loopback address or "localhost". It does not resolve names, because a
+// server's own name often resolves to loopback only on that server.
+func SaysLoopback(host string) bool {
+	ip := net.ParseIP(host)
+	return ip != nil && ip.IsLoopback() || strings.EqualFold(strings.TrimSuffix(host, "."), "localhost")
+}

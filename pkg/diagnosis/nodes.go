@@ -1,0 +1,217 @@
+package diagnosis
+
+import (
+	"cmp"
+	"errors"
+	"net/netip"
+	"time"
+
+	"are-we-alive/pkg/awa"
+)
+
+// shutdownTakes is how long a server that is shutting down may still refuse connections. systemd gives a service 90 s.
+const shutdownTakes = 2 * time.Minute
+
+// ofNode returns the finding about a node itself. ok is false if the node is online and stable.
+func (v *view) ofNode(n *awa.NodeStatus) (f Finding, ok bool) {
+	if n.Verdict == awa.Online && n.Flapping == 0 {
+		return Finding{}, false
+	}
+	f = v.about(n.Node, v.causeOf(n))
+	f.Verdict, f.Since, f.Changes = n.Verdict, n.Since, n.Flapping
+	f.SeenBy, f.CallsFrom = n.SeenBy, n.CallsFrom
+	if IsDead(n.Verdict) {
+		f.Severity = awa.SeverityCritical
+	}
+	switch f.Cause {
+	case NoAnswer, NoNetwork, NoNameServer:
+		f.Witnesses, f.CutOff = max(n.Asked, n.Told), v.network.CutOff
+	case Restarting:
+		f.Severity, f.Announced, f.Grace = awa.SeverityWarning, n.Goodbye.At, n.Goodbye.At.Add(awa.RestartGrace)
+	case Rebooting:
+		f.Severity, f.Announced, f.Grace = awa.SeverityWarning, n.Goodbye.At, n.Goodbye.At.Add(awa.RebootGrace)
+	case RebootOverdue, ShutDown:
+		f.Announced = n.Goodbye.At
+	case Stopped, StoppedSilent:
+		f.Announced, f.Detail = n.Goodbye.At, n.Goodbye.Reason.String()
+	case OtherAgent:
+		f.Detail = strangerAt(n)
+	case CantConnect, PingFails, Unexpected:
+		f.Detail = cmp.Or(n.Failure(), "no reason given")
+	}
+	return f, true
+}
+
+// IsDead reports whether a verdict means that no agent reaches the node. An unknown verdict does.
+func IsDead(v awa.Verdict) bool { return v != awa.Online && v != awa.Unreachable && v != awa.Unjudged }
+
+// causeOf decides why a node is a problem.
+func (v *view) causeOf(n *awa.NodeStatus) Cause {
+	switch {
+	case n.Verdict == awa.Online:
+		return Flapping
+	case n.Verdict == awa.Unjudged:
+		return NotAsked
+	case n.Verdict == awa.Unreachable:
+		return v.whyUnreachable(n)
+	case n.Verdict == awa.Mismatch:
+		return v.whyMismatch(n)
+	case v.network.CantResolve && isUnresolved(n):
+		return Unresolved
+	case v.isRunning(n) && hasMoved(n):
+		return Moved
+	case v.isRunning(n) && n.Stage == awa.StageConnect:
+		return Blocked
+	}
+	failure := whyOffline(n)
+	if n.Goodbye != nil {
+		return whyStopped(*n.Goodbye, failure, v.sweptAt)
+	}
+	return failure
+}
+
+// isRunning reports whether the agent of an offline node is known to run. A released agent says so with a health code.
+func (v *view) isRunning(n *awa.NodeStatus) bool { return n.Calls || v.notReached[n.Node.Key()] }
+
+// whyOffline returns the cause that the failed ping alone shows.
+func whyOffline(n *awa.NodeStatus) Cause {
+	if n.Told > 0 {
+		return NoAnswer
+	}
+	switch n.Cause() {
+	case awa.CauseNoAnswer:
+		return NoAnswer
+	case awa.CauseNoNetwork:
+		return NoNetwork
+	case awa.CauseRefused:
+		return AgentDown
+	case awa.CausePortClosed:
+		return PortClosed
+	case awa.CauseTimeout:
+		return Hung
+	case awa.CauseNoSuchHost:
+		return NameUnknown
+	case awa.CauseNameServer, awa.CauseNameServerDown:
+		return NoNameServer
+	}
+	if n.Stage == awa.StageConnect {
+		return CantConnect
+	}
+	return PingFails
+}
+
+// whyStopped returns the cause for a node whose agent said goodbye. failure is what the ping shows now, which decides
+// if the goodbye doesn't explain it.
+func whyStopped(g awa.Goodbye, failure Cause, now time.Time) Cause {
+	silent := failure == NoAnswer || failure == NoNetwork
+	stillShuttingDown := failure == AgentDown && now.Sub(g.At) < shutdownTakes
+	switch g.Reason {
+	case awa.StopRestart:
+		switch {
+		case !g.Overdue(now):
+			return Restarting
+		case failure == AgentDown:
+			return RestartFailed
+		}
+	case awa.StopReboot:
+		switch {
+		case !g.Overdue(now):
+			return Rebooting
+		case silent:
+			return RebootOverdue
+		}
+	case awa.StopShutdown:
+		if silent || stillShuttingDown {
+			return ShutDown
+		}
+	default:
+		switch {
+		case failure == AgentDown:
+			return Stopped
+		case silent:
+			return StoppedSilent
+		}
+	}
+	return failure
+}
+
+// whyUnreachable returns the cause for a node that is running, but doesn't answer the observer.
+func (v *view) whyUnreachable(n *awa.NodeStatus) Cause {
+	switch {
+	case n.Stage == awa.StageResolve:
+		return Unresolved
+	case n.Asked+n.Told+len(n.SeenBy) > 0:
+		return Unreachable
+	case v.otherAgents > 1: // several agents don't move, or close their ports, at once
+		return OutboundBlocked
+	case hasMoved(n):
+		return Moved
+	}
+	return OneWay
+}
+
+// whyMismatch returns the cause for a node at whose address something else answers. Of two keys, it assumes that the
+// key of more agents is right.
+func (v *view) whyMismatch(n *awa.NodeStatus) Cause {
+	switch cause := n.Cause(); {
+	case cause == awa.CauseOtherCluster:
+		return OtherCluster
+	case n.LostData():
+		return LostData
+	case cause == awa.CauseOtherAgent:
+		return OtherAgent
+	case cause == awa.CauseNotAgent:
+		return NotAgent
+	case cause == awa.CauseOtherKey && v.keyLead > 0:
+		return WrongKey
+	case cause == awa.CauseOtherKey && v.keyLead < 0:
+		return OwnKeyWrong
+	case cause == awa.CauseOtherKey:
+		return KeysDiffer
+	case cause == awa.CauseCallerKeyless:
+		return OwnKeyMissing
+	case cause == awa.CauseCalledKeyless:
+		return KeyMissing
+	case cause == awa.CauseClock:
+		return CertificateTime
+	}
+	return Unexpected
+}
+
+// strangerAt names the agent that answers in place of a node.
+func strangerAt(n *awa.NodeStatus) string {
+	switch {
+	case n.Self == nil:
+		return "another agent"
+	case n.Self.IsOriginal():
+		return "the original program"
+	}
+	return "the agent of " + n.Self.Name
+}
+
+// hasMoved reports whether a node's agent calls from another IP address than the list has.
+func hasMoved(n *awa.NodeStatus) bool {
+	from, unknown := netip.ParseAddr(n.CallsFrom)
+	listed, isName := netip.ParseAddr(n.Node.Host)
+	if unknown != nil || isName != nil || from.IsLoopback() {
+		return false
+	}
+	listed = listed.Unmap().WithZone("")
+	return from != listed && from.BitLen() == listed.BitLen() // a server can have an address of each family
+}
+
+// Failed returns the status of a node whose ping ended with an error, as far as that one ping shows it. The verdict is
+// awa.Mismatch if something answered that failed TLS or is not one of our agents, and otherwise awa.Offline.
+func Failed(n awa.Node, err error) awa.NodeStatus {
+	st := awa.NodeStatus{Node: n, Verdict: awa.Offline, Stage: awa.StageOf(err), Symptom: awa.CauseOf(err)}
+	cause := err
+	if ping, ok := errors.AsType[*awa.PingError](err); ok {
+		cause = ping.Err
+	}
+	st.Error = awa.CleanText(cause.Error())
+	code, hasCode := errors.AsType[awa.Code](err)
+	if hasCode && (st.Stage == awa.StageTLS || code == awa.ErrNoAgent || code == awa.ErrForbidden) {
+		st.Verdict = awa.Mismatch
+	}
+	return st
+}

@@ -1,0 +1,64 @@
+package diagnosis
+
+import (
+	"fmt"
+	"net"
+	"slices"
+
+	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/words"
+)
+
+// NotReached reports that other agents can't reach this agent, although it reaches them. The zero value means they
+// can.
+type NotReached struct {
+	Addr string // of this agent's entry
+	// Foreign is set if Addr has an IP address that doesn't belong to this server.
+	Foreign bool
+	// By names the agents that can't reach it. Of counts the agents that watch it and answered.
+	By []string
+	Of int
+	// Verdict, Stage and Error are the result of a fresh ping by one of those agents.
+	Verdict awa.Verdict
+	Stage   awa.Stage
+	Error   string
+}
+
+// unreached returns a NotReached condition if other agents can't reach this agent at its listed address.
+func (a Agent) unreached() awa.Condition {
+	n := a.NotReached
+	if n.Of == 0 {
+		return awa.Condition{}
+	}
+	own := a.Status.Agent
+	missesItself := slices.ContainsFunc(a.Status.Nodes, func(s awa.NodeStatus) bool {
+		return s.Node.UID == a.UID && s.Stage == awa.StageConnect
+	})
+	detail := fmt.Sprintf("%s can't reach %s at %s (%s: %s)", words.Some(n.By), own, n.Addr, n.Stage, n.Error)
+	return awa.NewCondition(awa.NotReached, own, detail, reachAdvice(own, n, missesItself))
+}
+
+// reachAdvice returns the advice for an agent that others can't reach. missesItself is set if the agent can't connect
+// to its own address either.
+func reachAdvice(own string, n NotReached, missesItself bool) string {
+	host, _, _ := net.SplitHostPort(n.Addr)
+	switch {
+	case SaysLoopback(host):
+		return "that is a loopback address, so set my_host to the name or address of the server"
+	case n.Verdict == awa.Mismatch:
+		return "something else answers there, so correct my_host and my_port"
+	case n.Stage == awa.StageResolve:
+		return "set my_host to a name that their name servers know, or to an address"
+	case n.Stage == awa.StageConnect && n.Foreign:
+		return "set my_host and my_port to an address that they can reach, because " + own + " doesn't have that address"
+	case n.Stage == awa.StageConnect && missesItself:
+		return fmt.Sprintf("correct %s in DNS, or set my_host: %s can't reach itself either, so it probably has another "+
+			"address now", host, own)
+	case n.Stage == awa.StageConnect && n.Of == 1: // with only two agents, either can be at fault
+		return "run `awa-agent doctor` and open the port in the firewall. If it is open, check the outbound rules of " +
+			n.By[0]
+	case n.Stage == awa.StageConnect:
+		return "run `awa-agent doctor` and open the port in the firewall, or correct my_host and my_port"
+	}
+	return "check the firewalls and the network between them and " + own
+}

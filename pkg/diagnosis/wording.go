@@ -1,0 +1,320 @@
+package diagnosis
+
+import (
+	"cmp"
+	"fmt"
+	"net/netip"
+	"slices"
+	"strings"
+	"time"
+
+	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/words"
+)
+
+// namesRoom limits the node names in one phrase, in bytes, so that an alarm is readable on a phone.
+const namesRoom = 60
+
+// Headline says what is wrong: "db1 is offline".
+func (f Finding) Headline() string { return f.expand(f.title().present, "") }
+
+// StillHeadline is the Headline of a problem that is known already: "db1 is still offline".
+func (f Finding) StillHeadline() string { return f.expand(f.title().present, "still ") }
+
+// EndHeadline says that the problem is over: "db1 is back after 4 min". lasted is 0 if it is unknown.
+func (f Finding) EndHeadline(lasted time.Duration) string {
+	text := f.expand(f.title().ended, "")
+	if lasted <= 0 || f.IsFlapping() {
+		return text
+	}
+	return text + " after " + awa.Ago(lasted)
+}
+
+// PastHeadline is the EndHeadline for a reader who may not have heard of the problem: "db1 was offline for 4 min".
+func (f Finding) PastHeadline(lasted time.Duration) string {
+	if f.title().past == "" {
+		return f.EndHeadline(lasted)
+	}
+	text := f.expand(f.title().past, "")
+	if lasted <= 0 {
+		return text + " for a while"
+	}
+	return text + " for " + awa.Ago(lasted)
+}
+
+// IsFlapping reports whether the subjects are fine now, and the problem is that they keep failing.
+func (f Finding) IsFlapping() bool { return f.Cause == Flapping || f.Cause == CheckFlapping }
+
+// Brief is the cause in a few words: "no answer". It may be "" for a local check or a health code.
+func (f Finding) Brief() string { return f.expand(f.wording().why, "") }
+
+// Why is the cause with its evidence: "no answer, confirmed by 3 other agents".
+func (f Finding) Why() string {
+	if f.isWholeOutage() {
+		return "it may be cut off"
+	}
+	why := f.Brief()
+	if f.Verdict == "" {
+		return why
+	}
+	switch {
+	case f.CutOff != "":
+		why += ", though " + f.CutOff + " itself may be cut off"
+	case f.Witnesses > 0:
+		why += ", confirmed by " + words.Count(f.Witnesses, "other agent")
+	}
+	if f.Changes > 0 && !f.IsFlapping() {
+		why += ", after " + f.changes()
+	}
+	return why
+}
+
+// WhySentence is Why as a sentence of its own, or "". It leaves names and the output of a local check as they are.
+func (f Finding) WhySentence() string {
+	why := f.Why()
+	if why == "" || f.Cause == CheckFails {
+		return why
+	}
+	first, _, _ := strings.Cut(why, " ")
+	isName := first == f.Observer || slices.ContainsFunc(f.Nodes, func(n awa.Node) bool { return n.Name == first })
+	if !isName && len(f.Nodes) > 0 {
+		why = words.Capitalize(why)
+	}
+	return strings.TrimSuffix(why, ".") + "."
+}
+
+// Line is the problem in one short line: "db1 is offline: no answer". Of a health code it has only the headline, unless
+// that can't say which agent or how much.
+func (f Finding) Line() string {
+	isHealthCode := f.Cause == Cause(f.Code)
+	needsDetail := f.Code == awa.OldList || len(f.Nodes) == 0 && f.title() != readOnly && f.Code != awa.LastMajority
+	switch why := f.Why(); {
+	case why == "", isHealthCode && !needsDetail:
+		return f.Headline()
+	case isHealthCode:
+		return why
+	default:
+		return f.Headline() + ": " + why
+	}
+}
+
+// Advice says what to do first, and where.
+func (f Finding) Advice() awa.Advice {
+	if f.Cause == Cause(f.Code) {
+		advice := awa.Advice{Do: f.Do}
+		if advice.HasCommand() {
+			advice.On = cmp.Or(f.Names(), f.Observer)
+		}
+		return advice
+	}
+	w := f.wording()
+	switch {
+	case f.isWholeOutage():
+		w.do = "check the network of {observer} first"
+	case f.CutOff != "":
+		w.do = "check the network of {cutOff}, then the power of {nodes}"
+	case f.Cause == NoAnswer && (f.Label != "" || len(f.Nodes) > words.Few):
+		w.do = "check what they share: power, switch, uplink"
+	case f.Cause == NoAnswer && !f.allRegistered(): // no agent there would call if only its port were blocked
+		w.do += ", and whether a firewall blocks {port}"
+	}
+	return awa.Advice{On: f.expand(w.on, ""), Do: f.expand(w.do, "")}
+}
+
+// Silence says how to silence the alarm about a single dead node. It is zero for other findings.
+func (f Finding) Silence() awa.Advice {
+	if len(f.Nodes) != 1 || f.Verdict == "" || !IsDead(f.Verdict) || f.CutOff != "" {
+		return awa.Advice{}
+	}
+	return awa.Advice{On: f.Observer, Do: "silence it with `awa-agent node maintain " + f.Name() + " --until-online`"}
+}
+
+// Names lists the subjects by name, and counts those that don't fit: "n1-n9, n12 and 7 more".
+func (f Finding) Names() string {
+	names := make([]string, len(f.Nodes))
+	for i, n := range f.Nodes {
+		names[i] = n.Name
+	}
+	return words.Names(names, namesRoom)
+}
+
+func (f Finding) wording() wording {
+	if w, known := wordings[f.Cause]; known {
+		return w
+	}
+	return unknownCause
+}
+
+func (f Finding) title() title {
+	if f.isWholeOutage() {
+		return title{"{observer} {still}can't reach any of the other {count} nodes",
+			"{observer} can reach all {count} other nodes again", "{observer} couldn't reach any other node"}
+	}
+	return f.wording().title
+}
+
+// isWholeOutage reports whether so many nodes are silent, and nothing else answers, that the observer is the suspect.
+func (f Finding) isWholeOutage() bool { return f.Everyone && len(f.Nodes) > words.Few }
+
+func (f Finding) allRegistered() bool {
+	return !slices.ContainsFunc(f.Nodes, func(n awa.Node) bool { return n.UID == "" })
+}
+
+// expand fills in a template. [one|several] depends on the number of subjects, {still} is still, and each other {name}
+// is explained by field.
+func (f Finding) expand(template, still string) string {
+	var text strings.Builder
+	for {
+		start := strings.IndexAny(template, "{[")
+		if start < 0 {
+			return text.String() + template
+		}
+		text.WriteString(template[:start])
+		end := start + strings.IndexAny(template[start:], "}]")
+		inside := template[start+1 : end]
+		one, several, isChoice := strings.Cut(inside, "|")
+		switch {
+		case isChoice && len(f.Nodes) > 1:
+			text.WriteString(several)
+		case isChoice:
+			text.WriteString(one)
+		case inside == "still":
+			text.WriteString(still)
+		default:
+			text.WriteString(f.field(inside))
+		}
+		template = template[end+1:]
+	}
+}
+
+// field returns the text for a {name} in a template.
+func (f Finding) field(name string) string {
+	switch name {
+	case "Nodes": // at the start of a sentence
+		return f.subjects("All", "An")
+	case "nodes":
+		return f.subjects("all", "an")
+	case "first":
+		return f.Name()
+	case "count":
+		return fmt.Sprint(len(f.Nodes))
+	case "observer":
+		return cmp.Or(f.Observer, "the agent asked")
+	case "cutOff":
+		return f.CutOff
+	case "detail":
+		return f.Detail
+	case "host":
+		return f.host()
+	case "port":
+		return f.port()
+	case "from":
+		return f.CallsFrom
+	case "caller":
+		return f.callerHint()
+	case "correct":
+		return f.correctAddress()
+	case "seenBy":
+		return f.seenBy()
+	case "announced":
+		return At(f.Announced, f.At)
+	case "grace":
+		return f.Grace.In(f.At.Location()).Format(timeOfDay)
+	case "away":
+		return awa.Ago(f.At.Sub(f.Announced))
+	case "changes":
+		return f.changes()
+	case "check":
+		check, _ := f.Code.CheckName()
+		return check
+	case "state":
+		return f.checkState()
+	}
+	panic("diagnosis: unknown field in a template: " + name)
+}
+
+func (f Finding) subjects(all, an string) string {
+	switch {
+	case len(f.Nodes) == 0:
+		return an + " agent"
+	case f.Label != "":
+		return fmt.Sprintf("%s %d nodes of %s", all, len(f.Nodes), f.Label)
+	}
+	return f.Names()
+}
+
+func (f Finding) host() string {
+	if len(f.Nodes) != 1 {
+		return "their names"
+	}
+	return f.Nodes[0].Host
+}
+
+func (f Finding) port() string {
+	differs := func(n awa.Node) bool { return n.Port != f.Nodes[0].Port }
+	if len(f.Nodes) == 0 || slices.ContainsFunc(f.Nodes, differs) {
+		return "the port"
+	}
+	return "port " + f.Nodes[0].Port.String()
+}
+
+// callerHint is added to the advice for a node that calls but doesn't answer, whose name may lead elsewhere.
+func (f Finding) callerHint() string {
+	if _, err := netip.ParseAddr(f.host()); err == nil || f.CallsFrom == "" {
+		return ""
+	}
+	return ". If " + f.host() + " has another address than " + f.CallsFrom + ", from which it calls, correct that name"
+}
+
+// correctAddress says how to correct an address. An agent registers its configured address at each start, which would
+// undo a change of the list.
+func (f Finding) correctAddress() string {
+	if f.allRegistered() {
+		return "correct my_host on " + f.Names() + " and restart the agent"
+	}
+	return "correct the address of " + f.Names() + " in the node list"
+}
+
+// seenBy describes the evidence that unreachable nodes are running.
+func (f Finding) seenBy() string {
+	switch {
+	case len(f.Nodes) > 1:
+		return "other agents reach them"
+	case len(f.SeenBy) == 1:
+		return f.SeenBy[0] + " reaches it"
+	case len(f.SeenBy) > 1:
+		return fmt.Sprintf("%d other agents reach it", len(f.SeenBy))
+	}
+	return "other agents reach it"
+}
+
+func (f Finding) changes() string { return fmt.Sprintf("%d changes in 10 min", f.Changes) }
+
+func (f Finding) checkState() string {
+	if f.CheckState == awa.CheckWarning {
+		return "in warning"
+	}
+	return string(f.CheckState)
+}
+
+const (
+	timeOfDay = "15:04"
+	// today is the age up to which a time is shown without its date.
+	today = 20 * time.Hour
+)
+
+// Clock formats a time in the zone of now: "12:03", with the date if it is not recent.
+func Clock(at, now time.Time) string {
+	if now.Sub(at).Abs() < today {
+		return at.In(now.Location()).Format(timeOfDay)
+	}
+	return at.In(now.Location()).Format("2006-01-02 at " + timeOfDay)
+}
+
+// At is Clock with its preposition: "at 12:03", or "on 2026-03-01 at 12:03".
+func At(at, now time.Time) string {
+	if now.Sub(at).Abs() < today {
+		return "at " + Clock(at, now)
+	}
+	return "on " + Clock(at, now)
+}

@@ -1,0 +1,92 @@
+package watch
+
+import (
+	"maps"
+	"net/netip"
+	"sync"
+	"time"
+
+	"are-we-alive/pkg/awa"
+)
+
+// stillCalls is how long after its last request an agent counts as running.
+const stillCalls = 15 * time.Second
+
+// callLog has the recent requests of other agents. An agent that calls is running, even if it can't be pinged.
+type callLog struct {
+	mu    sync.Mutex
+	calls map[caller]calls
+}
+
+// caller identifies an agent at its address. A copy of the agent that states another address is another caller.
+type caller struct{ uid, addr string }
+
+// calls are the requests of one process, without a gap of stillCalls or a ping that it answered in between.
+type calls struct {
+	first, last  time.Time
+	instance, ip string
+}
+
+// Called records a request from another agent of this cluster.
+func (w *Watcher) Called(from awa.Caller) {
+	l, now := &w.callLog, time.Now()
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	who := caller{from.UID, from.Addr}
+	c := l.calls[who]
+	if c.instance != from.Instance || now.Sub(c.last) >= stillCalls {
+		c.first = now
+	}
+	c.last, c.instance, c.ip = now, from.Instance, from.IP
+	l.calls[who] = c
+}
+
+// before returns the calls of a node's agent if it called before a failed ping began, and still calls. A call that
+// came later proves nothing, because the node may just have returned.
+func (l *callLog) before(n awa.Node, ping time.Time) (c calls, ok bool) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	c, ok = l.calls[caller{n.UID, n.Addr()}]
+	return c, ok && c.first.Before(ping) && time.Since(c.last) < stillCalls
+}
+
+// forgetUntil forgets the calls of a node's agent up to its first missed ping, because it may have died after them.
+func (l *callLog) forgetUntil(n awa.Node, ping time.Time) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	who := caller{n.UID, n.Addr()}
+	c := l.calls[who]
+	if c.last.After(ping) {
+		c.first = c.last
+		l.calls[who] = c
+	} else {
+		delete(l.calls, who)
+	}
+}
+
+// prune forgets the agents that have stopped calling.
+func (l *callLog) prune() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	maps.DeleteFunc(l.calls, func(_ caller, c calls) bool { return time.Since(c.last) >= stillCalls })
+}
+
+// noteCalls sets st.Calls if the agent of a node that missed the ping has called since it first missed one. A call
+// from a new process also ends the goodbye of the old process.
+func (w *Watcher) noteCalls(st *awa.NodeStatus, ping time.Time) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	g := w.sightingOf(st.Node)
+	if g == nil || g.missed.IsZero() {
+		w.callLog.forgetUntil(st.Node, ping)
+		return
+	}
+	c, ok := w.callLog.before(st.Node, ping)
+	if !ok || g.Goodbye != nil && g.Goodbye.Instance == c.instance { // an agent makes calls while it stops
+		return
+	}
+	g.Goodbye, st.Calls = nil, true
+	if ip, err := netip.ParseAddr(c.ip); err == nil {
+		st.CallsFrom = ip.Unmap().WithZone("").String()
+	}
+}

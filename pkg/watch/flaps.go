@@ -1,0 +1,109 @@
+package watch
+
+import (
+	"maps"
+	"slices"
+	"time"
+
+	"are-we-alive/pkg/awa"
+)
+
+// What counts as flapping.
+const (
+	// A node is flapping if it changes more than flapMost times within flapWindow.
+	flapWindow = 10 * time.Minute
+	flapMost   = 5
+	// flapSettled is how long a verdict must stay the same for flapping to end.
+	flapSettled = 5 * time.Minute
+)
+
+// flaps are the last changes of a node.
+type flaps struct {
+	changes []time.Time // within flapWindow of the latest, at most awa.MaxFlapping
+	since   time.Time   // start of the flapping; zero if not flapping
+	away    time.Duration
+}
+
+// add counts a change, and returns how many there were in the window.
+func (f *flaps) add(at time.Time) int {
+	f.changes = slices.DeleteFunc(append(f.changes, at), func(c time.Time) bool { return at.Sub(c) > flapWindow })
+	f.changes = f.changes[max(0, len(f.changes)-awa.MaxFlapping):]
+	return len(f.changes)
+}
+
+func (f *flaps) flapping() bool { return !f.since.IsZero() }
+
+// settled reports whether the node is flapping and has not changed for flapSettled.
+func (f *flaps) settled(at time.Time) bool {
+	return f.flapping() && at.Sub(f.changes[len(f.changes)-1]) >= flapSettled
+}
+
+// checkHistory is the recent past of a local check that has failed. A check flaps by the same rule as a node.
+type checkHistory struct {
+	state awa.CheckState // the last one other than pending
+	since time.Time      // when it began or ceased to fail; zero if that was before this agent watched
+	flaps flaps
+}
+
+// checkHistories has the histories of a node's local checks, by name.
+type checkHistories map[string]*checkHistory
+
+// update records the results of a node's checks. watched is set if this agent has seen results of the node before.
+func (all *checkHistories) update(results []awa.CheckResult, at time.Time, watched bool) {
+	for _, c := range results {
+		h := (*all)[c.Name]
+		switch {
+		case h == nil && c.State.Fails():
+			h = &checkHistory{state: c.State}
+			if watched {
+				h.since = at
+				h.flaps.add(at)
+			}
+			if *all == nil {
+				*all = checkHistories{}
+			}
+			(*all)[c.Name] = h
+		case h != nil && c.State != awa.CheckPending:
+			h.update(c.State, at)
+		}
+	}
+	maps.DeleteFunc(*all, func(name string, h *checkHistory) bool {
+		exists := slices.ContainsFunc(results, func(c awa.CheckResult) bool { return c.Name == name })
+		return !exists || h.state == awa.CheckOK && at.Sub(h.since) > flapWindow
+	})
+}
+
+func (h *checkHistory) update(state awa.CheckState, at time.Time) {
+	if state == h.state {
+		if h.flaps.settled(at) {
+			h.flaps = flaps{}
+		}
+		return
+	}
+	if state.Fails() != h.state.Fails() {
+		h.since = at
+	}
+	h.state = state
+	if h.flaps.add(at) > flapMost && !h.flaps.flapping() {
+		h.flaps.since = at
+	}
+}
+
+// complete returns results with the fields that come from their histories. It does not modify results.
+func (all checkHistories) complete(results []awa.CheckResult) []awa.CheckResult {
+	if len(all) == 0 {
+		return results
+	}
+	results = slices.Clone(results)
+	for i := range results {
+		c := &results[i]
+		h := all[c.Name]
+		if h != nil && !h.since.IsZero() {
+			c.Since = h.since.Unix()
+		}
+		if h != nil && h.flaps.flapping() {
+			c.Flapping = len(h.flaps.changes)
+		}
+	}
+	return results
+}
