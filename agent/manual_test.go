@@ -19,7 +19,7 @@ import (
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/awatest/testaid"
 	"are-we-alive/pkg/conf"
-	"are-we-alive/pkg/events"
+	"are-we-alive/pkg/notify"
 )
 
 var update = flag.Bool("update", false, "write the man pages and completions again")
@@ -109,8 +109,8 @@ func TestManual_schema(t *testing.T) {
 		}
 	}
 	port := awa.DefaultPort
-	m := events.Message{Cluster: "c", ClusterName: "n", Agent: "n1", Again: true, Test: true, Isolated: true, Text: "t",
-		Nodes: 1, Online: 1, More: 1, OpenMore: 1, Repeat: 1e9, Events: []events.MessageEvent{{Host: "h", Port: &port,
+	m := notify.Message{Cluster: "c", ClusterName: "n", Agent: "n1", Again: true, Test: true, Isolated: true, Text: "t",
+		Nodes: 1, Online: 1, More: 1, OpenMore: 1, Repeat: 1e9, Events: []notify.Event{{Host: "h", Port: &port,
 			Labels: map[string]string{"a": "b"}, Severity: "ok",
 			Event: awa.Event{ID: 0, At: time.Unix(1, 0), Kind: awa.EventOnline, NodeID: 1, Node: "n1", Verdict: awa.Online,
 				Before: awa.Offline, Lasted: 1e9, Away: 1e9, Why: "w", SeenBy: []string{"n1"}, Code: awa.DiskFull}}}}

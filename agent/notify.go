@@ -16,7 +16,6 @@ import (
 	"are-we-alive/pkg/command"
 	"are-we-alive/pkg/daemon"
 	"are-we-alive/pkg/doctor"
-	"are-we-alive/pkg/events"
 	"are-we-alive/pkg/notify"
 )
 
@@ -145,26 +144,15 @@ func (c *notifyDrillCmd) Run(ctx context.Context, std streams) error {
 	if i < 0 {
 		return notListed(c.Node)
 	}
-	m := events.Message{Cluster: st.Cluster, ClusterName: st.ClusterName, Agent: name, Nodes: len(st.Nodes)}
-	for j, n := range st.Nodes {
-		if j != i && n.Verdict == awa.Online {
-			m.Online++
-		}
-	}
-	n, began := st.Nodes[i].Node, time.Now()
-	play := func(e awa.Event, severity awa.Severity) error {
-		e.At, e.NodeID, e.Node = time.Now(), n.ID, n.Name
-		m.Events = []events.MessageEvent{{Event: e, Host: n.Host, Labels: n.Labels, Severity: severity}}
+	st.Agent = name
+	play := func(m notify.Message) error {
 		return sendAll(ctx, std, targets, func(t notify.Target) notify.Text {
-			if text := notify.TextOf(m, t.Resolved); text != (notify.Text{}) {
+			if text := m.TextFor(t.Resolved); text != (notify.Text{}) {
 				return text.Drill()
 			}
 			return notify.Text{}
 		})
 	}
-	err = play(awa.Event{Kind: awa.EventOffline, Verdict: awa.Offline, Why: "this is only a test"},
-		awa.SeverityCritical)
-	m.Online++
-	return cmp.Or(err, play(awa.Event{Kind: awa.EventOnline, Verdict: awa.Online, Before: awa.Offline,
-		Lasted: awa.Seconds(max(time.Second, time.Since(began)))}, awa.SeverityOK))
+	alarm, recovery := notify.Drill(st, i, time.Now())
+	return cmp.Or(play(alarm), play(recovery))
 }

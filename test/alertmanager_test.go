@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"are-we-alive/pkg/awatest/testaid"
-	"are-we-alive/pkg/events"
+	"are-we-alive/pkg/notify"
 )
 
 // alert is what Alertmanager knows of one.
@@ -168,6 +168,6 @@ func TestHandlers_alertmanager_many(t *testing.T) {
 	}
 	installHandlers(t, "")
 	fakeProgram(t, "curl", "exec jq length")
-	all := deaths(events.MaxEvents, "connect: no answer within 1s")
-	wantText(t, handle(t, "root", "alertmanager", told(all, all...)), fmt.Sprint("^", events.MaxEvents, "\nexit 0"))
+	all := deaths(notify.MaxEvents, "connect: no answer within 1s")
+	wantText(t, handle(t, "root", "alertmanager", told(all, all...)), fmt.Sprint("^", notify.MaxEvents, "\nexit 0"))
 }

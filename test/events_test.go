@@ -18,7 +18,7 @@ import (
 
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/awatest/testaid"
-	"are-we-alive/pkg/events"
+	"are-we-alive/pkg/notify"
 	"are-we-alive/test/program"
 )
 
@@ -71,13 +71,13 @@ func (n *notices) write(text string) {
 }
 
 // all returns what was told in all runs, in their order.
-func (n *notices) all() (messages []events.Message) {
+func (n *notices) all() (messages []notify.Message) {
 	n.t.Helper()
 	files, err := filepath.Glob(n.dir + "/[0-9]*")
 	testaid.NoError(n.t, err)
 	slices.Sort(files)
 	for _, file := range files {
-		var m events.Message
+		var m notify.Message
 		testaid.NoError(n.t, json.Unmarshal([]byte(fileText(n.t, file)), &m))
 		messages = append(messages, m)
 	}

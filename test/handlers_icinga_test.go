@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"are-we-alive/pkg/awatest/testaid"
-	"are-we-alive/pkg/events"
+	"are-we-alive/pkg/notify"
 )
 
 // icingaMany is how many hosts die at once, of which a run must tell Icinga in its 30 s.
@@ -82,7 +82,7 @@ for (n in range(%d)) {
 	handled(t, "icinga2", told(all, all...))
 	took := time.Since(began)
 	t.Logf("%d results took %s", icingaMany, took)
-	if took > testaid.Stretch(events.Timeout/2) {
+	if took > testaid.Stretch(notify.ProgramTimeout/2) {
 		t.Errorf("%d results took %s", icingaMany, took)
 	}
 	i.awaitPassive(fmt.Sprint("many", icingaMany-1), 1, `AWA CRITICAL - .*`)

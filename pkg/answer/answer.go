@@ -68,11 +68,7 @@ func (a *Agent) Self() awa.Self {
 	if a.Watcher.NotReached().Of > 0 && !slices.Contains(self.Health, awa.NotReached) {
 		self.Health = append(self.Health, awa.NotReached)
 	}
-	trouble, notifies := a.Dispatcher.Trouble()
-	self.NotifyURLs = a.Dispatcher.HasURLs()
-	if self.Notifies = notifies; trouble != "" {
-		self.Health = append(self.Health, awa.NotNotified)
-	}
+	a.Dispatcher.Describe(&self)
 	return self
 }
 
@@ -246,4 +242,14 @@ func (a *Agent) Notify(ctx context.Context, from awa.Caller, n awa.Notice) error
 		return awa.Faultf(awa.ErrBadInput, "only agents on the node list can send notifications")
 	}
 	return a.Dispatcher.PassOn(ctx, a.ListedName(), n)
+}
+
+// Sent implements server.Agent.
+func (a *Agent) Sent(channel string) ([]byte, error) {
+	ledger, ok := a.Dispatcher.Sent(channel)
+	if !ok {
+		return nil, awa.Faultf(awa.ErrBadInput, "agent %s has no channel with this id: take one from its answer to GET /ping",
+			a.ListedName())
+	}
+	return ledger, nil
 }

@@ -7,8 +7,8 @@ import (
 
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/diagnosis"
-	"are-we-alive/pkg/events"
 	"are-we-alive/pkg/host"
+	"are-we-alive/pkg/notify"
 	"are-we-alive/pkg/watch"
 	"are-we-alive/pkg/words"
 )
@@ -26,41 +26,17 @@ func (a *Agent) Swept(result watch.Result) {
 		return
 	}
 	result = result.Current(a.Store.Nodes())
-	conditions := a.health(result).Facts() // Facts omits the advice on lost voters, which may be stale when it is read
-	a.History.Swept(result.Nodes, conditions)
-	s := events.Sweep{
-		Cluster: a.Store.Meta().Cluster, ClusterName: a.Store.ClusterName(),
-		Agent: a.ListedName(), Isolated: result.Isolated, Duty: a.onDuty(result),
-		At: a.Clock(), Nodes: result.Nodes, Conditions: conditions,
-	}
-	if leader := a.Leader(); leader != "" {
-		for _, n := range result.Nodes {
-			if n.Node.UID == leader && n.Verdict == awa.Online && n.Self != nil {
-				s.Leader, s.Notified = n.Node.Name, n.Self.Notifies
-			}
-		}
-	}
-	a.Dispatcher.Swept(s)
-}
-
-// onDuty reports whether this agent sends the notifications. That is the leader or, after a while without a leader, the
-// online agent with the lowest id.
-func (a *Agent) onDuty(result watch.Result) bool {
-	own := a.Store.Meta().UID
-	if leader := a.Leader(); leader != "" || a.Leaderless() <= diagnosis.ElectionMost {
-		return leader == own
-	}
-	for _, n := range result.Nodes {
-		if n.Verdict == awa.Online && n.Node.UID != "" {
-			return n.Node.UID == own
-		}
-	}
-	return false
+	known := a.health(result)
+	status := known.Status
+	status.Health = known.Facts() // without the advice on lost voters, which may be stale when it is read
+	findings := diagnosis.Diagnose(status, a.Clock())
+	a.History.Swept(status.Nodes, findings)
+	a.Dispatcher.Swept(notify.Sweep{Status: status, Findings: findings, Interval: a.Watcher.Interval()})
 }
 
 // notNotified returns the awa.NotNotified condition if this agent can't send notifications, and otherwise zero.
 func (a *Agent) notNotified() awa.Condition {
-	trouble, _ := a.Dispatcher.Trouble()
+	trouble := a.Dispatcher.Trouble()
 	if trouble == "" {
 		return awa.Condition{}
 	}

@@ -57,6 +57,9 @@ func EventsBound(limit int) Bound { return boundOf(limit, textBytes) }
 // AvailabilityBound returns the limit for GET /v1/availability.
 func AvailabilityBound() Bound { return boundOf(awa.MaxNodes, 512) }
 
+// SentBound returns the limit for GET /v1/sent, which fits an alarm for each node of the longest list.
+func SentBound() Bound { return NodesBound() }
+
 // NotifiedBound is the zero Bound.
 //
 // Deprecated: no call needs it, see Client.Notified.

@@ -3,6 +3,7 @@ package api
 import (
 	"cmp"
 	"context"
+	"encoding/json"
 	"errors"
 	"net/url"
 	"strconv"
@@ -63,6 +64,12 @@ func (c *Client) Goodbye(ctx context.Context, addr string, why awa.StopReason) e
 func (c *Client) Notify(ctx context.Context, addr string, n awa.Notice) error {
 	req := request{method: methodPost, path: wire.PathNotify, body: n, bound: PushBound()}
 	return c.call(ctx, addr, req, oneOf("{}"))
+}
+
+// Sent returns an agent's record of what the channel with an awa.Channel.ID was sent. It is JSON that only agents read.
+func (c *Client) Sent(ctx context.Context, addr, channel string) ([]byte, error) {
+	req := request{path: wire.PathSent, query: url.Values{"channel": {channel}}.Encode(), bound: SentBound()}
+	return ask(ctx, c, addr, req, func(body json.RawMessage, _ *response) ([]byte, error) { return body, nil })
 }
 
 // Notified returns nothing.

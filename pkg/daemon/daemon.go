@@ -177,7 +177,8 @@ func (d *Daemon) wire() {
 	d.agent.Watcher, d.agent.Replica = d.watch, d.replica
 	d.agent.History = events.NewHistory(d.store, d.agent.EventLog)
 	d.agent.Dispatcher = notify.NewDispatcher(notify.Agent{
-		UID: d.store.Meta().UID, Store: d.store, Voters: d.replica.Voters, Ask: d.client.Notify, Log: d.log,
+		UID: d.store.Meta().UID, Store: d.store, Ask: d.client.Notify, Fetch: d.client.Sent, Clock: d.cfg.Clock,
+		Log: d.log,
 	})
 	d.configure(d.cfg)
 	d.ports = []port{{d.ln, server.NewServer(d.serverConfig())}}

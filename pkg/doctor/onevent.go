@@ -8,8 +8,9 @@ import (
 	"strings"
 	"time"
 
+	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/command"
-	"are-we-alive/pkg/events"
+	"are-we-alive/pkg/notify"
 )
 
 // notifyWithin is how long a program may take for a test message.
@@ -67,9 +68,9 @@ func (e *exam) unfit(text, key string, err error) []Finding {
 // notify runs the script with a test message, as the agent's user.
 func (e *exam) notify(ctx context.Context) []Finding {
 	var printed []string
-	program := events.Program{Path: e.OnEvent, Log: slog.New(slog.DiscardHandler), Timeout: notifyWithin,
+	program := notify.Program{Path: e.OnEvent, Log: slog.New(slog.DiscardHandler), Timeout: notifyWithin,
 		User: e.User.credential(), Print: func(line string) { printed = append(printed, line) }}
-	m := events.TestMessage(e.lastSweep(ctx))
+	m := notify.TestMessage(e.lastSweep(ctx), time.Now())
 	err := program.Tell(ctx, m)
 	found := Fine(e.OnEvent + " (on_event) has taken a test message: see whether it arrived")
 	if len(m.Events) == 0 {
@@ -89,9 +90,9 @@ func (e *exam) notify(ctx context.Context) []Finding {
 }
 
 // lastSweep returns the leader's last sweep, on which notifications are based. Without a leader it has no nodes.
-func (e *exam) lastSweep(ctx context.Context) events.Sweep {
+func (e *exam) lastSweep(ctx context.Context) awa.ClusterStatus {
 	self := e.local().self
-	s := events.Sweep{Cluster: self.Cluster, Agent: e.Name, At: time.Now()}
+	s := awa.ClusterStatus{Cluster: self.Cluster, Agent: e.Name}
 	if e.Ask == nil || self.Leader == "" {
 		return s
 	}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/diagnosis"
 )
 
 // History detects changes of the list and of the cluster's health, and adds them to a Log. It never reads the disk
@@ -31,9 +32,9 @@ type conditionKey struct {
 // raised is a health code that is active or just was.
 type raised struct {
 	since time.Time
-	ended time.Time // zero while it is active
-	text  string
-	told  bool // an EventRaised was added
+	ended time.Time      // zero while it is active
+	state awa.CheckState // of a local check
+	told  bool           // an EventRaised was added
 }
 
 // List is the node list.
@@ -78,7 +79,7 @@ func (h *History) Recall() {
 		key := conditionKey{e.Code, e.Node}
 		switch e.Kind {
 		case awa.EventRaised:
-			before[key] = &raised{since: e.At, text: e.Why, told: true}
+			before[key] = &raised{since: e.At, state: e.CheckState(), told: true}
 		case awa.EventCleared:
 			delete(before, key)
 		}
@@ -183,17 +184,24 @@ func (h *History) maintenance(now time.Time) (all []awa.Event) {
 	return all
 }
 
-// Swept processes a background sweep. It adds events for expired maintenance and for raised or cleared health
-// codes. It ignores codes that come and go from one sweep to the next, and does not clear the codes of an agent
-// that is not online.
-func (h *History) Swept(nodes []awa.NodeStatus, conditions []awa.Condition) {
+// Raised returns the event for the finding about a health code or a local check. A check is raised and cleared like a
+// health code.
+func Raised(f diagnosis.Finding, at time.Time) awa.Event {
+	e := awa.Event{At: at, Kind: awa.EventRaised, Code: f.Code, Node: f.Name(), Why: cmp.Or(f.Text, f.Line()),
+		Cause: string(f.Cause), Detail: f.Why(), State: f.CheckState}
+	if f.Cause == diagnosis.CheckFails {
+		e.Why = string(f.CheckState) + ": " + f.Detail
+	}
+	return e
+}
+
+// Swept processes a background sweep with its findings. It adds events for expired maintenance and for raised or
+// cleared health codes. It ignores codes that come and go from one sweep to the next, and does not clear the codes of an
+// agent that is not online.
+func (h *History) Swept(nodes []awa.NodeStatus, findings []diagnosis.Finding) {
 	byName := map[string]*awa.NodeStatus{}
-	conditions = slices.Clip(conditions)
 	for i := range nodes {
 		byName[nodes[i].Node.Key()] = &nodes[i]
-		for _, e := range failing(&nodes[i], time.Time{}) {
-			conditions = append(conditions, awa.Condition{Code: e.Code, Agent: e.Node, Text: e.Why})
-		}
 	}
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -202,51 +210,56 @@ func (h *History) Swept(nodes []awa.NodeStatus, conditions []awa.Condition) {
 	}
 	now := h.log.clock()
 	h.log.Add(h.maintenance(now)...) // expired maintenance; Compare handles edits
-	holds := map[conditionKey]bool{}
-	for _, c := range conditions {
-		key := conditionKey{c.Code, c.Agent}
-		if holds[key] { // for example, two unlisted agents
-			continue
+	active := map[conditionKey]bool{}
+	for _, f := range findings {
+		key := conditionKey{f.Code, f.Name()}
+		isCode := f.Cause == diagnosis.Cause(f.Code) || f.Cause == diagnosis.CheckFails
+		if isCode && !active[key] { // two unlisted agents have one key
+			active[key] = true
+			h.raise(key, f, byName[awa.NameKey(key.agent)], now)
 		}
-		holds[key] = true
-		r := h.raised[key]
-		if r == nil {
-			h.raised[key] = &raised{since: now, text: c.Text}
-			continue
-		}
-		r.ended = time.Time{}
-		if !r.told {
-			r.told = true
-			h.log.Add(h.healthEvent(awa.EventRaised, key, r.since, c.Text))
-		} else if checkState(c.Code, c.Text) != checkState(c.Code, r.text) {
-			h.log.Add(h.healthEvent(awa.EventRaised, key, now, c.Text))
-		}
-		r.text = c.Text
 	}
 	for key, r := range h.raised {
-		switch {
-		case holds[key], undecided(byName[awa.NameKey(key.agent)], key.code):
+		switch n := byName[awa.NameKey(key.agent)]; {
+		case active[key], n != nil && diagnosis.Undecided(n, key.code):
 		case !r.told:
 			delete(h.raised, key)
 		case r.ended.IsZero():
 			r.ended = now
 		default:
 			delete(h.raised, key)
-			e := h.healthEvent(awa.EventCleared, key, r.ended, "")
+			e := awa.Event{At: r.ended, Kind: awa.EventCleared, Code: key.code, Node: key.agent, NodeID: idOf(n)}
 			e.Lasted = awa.Seconds(max(0, r.ended.Sub(r.since)))
 			h.log.Add(e)
 		}
 	}
 }
 
-// healthEvent returns an event about a health code. The caller holds h.mu.
-func (h *History) healthEvent(kind awa.EventKind, key conditionKey, at time.Time, why string) awa.Event {
-	e := awa.Event{At: at, Kind: kind, Code: key.code, Node: key.agent, Why: why}
-	i := slices.IndexFunc(h.nodes, func(n awa.Node) bool { return n.Key() == awa.NameKey(key.agent) })
-	if key.agent != "" && i >= 0 {
-		e.NodeID = h.nodes[i].ID
+// raise notes an active code, and adds an event if it has lasted two sweeps or its check has another state. n is the
+// node that has the code, or nil. The caller holds h.mu.
+func (h *History) raise(key conditionKey, f diagnosis.Finding, n *awa.NodeStatus, now time.Time) {
+	r := h.raised[key]
+	if r == nil {
+		h.raised[key] = &raised{since: now, state: f.CheckState}
+		return
 	}
-	return e
+	if !r.told || r.state != f.CheckState {
+		e := Raised(f, now)
+		e.NodeID = idOf(n)
+		if !r.told {
+			e.At = r.since
+		}
+		h.log.Add(e)
+	}
+	r.ended, r.told, r.state = time.Time{}, true, f.CheckState
+}
+
+// idOf returns the id of a node, or 0 for nil.
+func idOf(n *awa.NodeStatus) uint64 {
+	if n == nil {
+		return 0
+	}
+	return n.Node.ID
 }
 
 // Stopped records that this agent is stopping.

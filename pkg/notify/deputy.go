@@ -3,15 +3,13 @@ package notify
 import (
 	"context"
 	"errors"
-	"slices"
 	"time"
 
 	"are-we-alive/pkg/awa"
-	"are-we-alive/pkg/events"
 )
 
 // An agent that can't reach a service asks other agents in turn to send the notification. It passes only the URL's
-// id, because every agent has the URL in its configuration. Older agents refuse, and the next agent is asked.
+// id, so only agents with the URL in their configuration can help. Others refuse, and the next agent is asked.
 //
 // A slow service may deliver a message even though the request failed. An attempt therefore stops after the first
 // agent that was slow to fail.
@@ -33,15 +31,7 @@ var errNoDeputy = errors.New("no other agent can send it either")
 // askOthers asks other agents to send a notification or call the heartbeat URL, and logs did on success. It starts
 // with the agent that succeeded last.
 func (d *Dispatcher) askOthers(ctx context.Context, id string, text Text, did string) error {
-	d.mu.Lock()
-	nodes := d.sweep.Nodes
-	d.mu.Unlock()
-	var online []awa.Node
-	for _, st := range nodes {
-		if st.Verdict == awa.Online && st.Node.UID != "" && st.Node.UID != d.agent.UID {
-			online = append(online, st.Node)
-		}
-	}
+	online := d.deputiesFor(id)
 	for range min(deputies, len(online)) {
 		n := online[int(d.deputy.Load())%len(online)]
 		began := time.Now()
@@ -63,33 +53,20 @@ func (d *Dispatcher) askOthers(ctx context.Context, id string, text Text, did st
 	return errNoDeputy
 }
 
-// silence is how long the leader may lack notify URLs before another agent takes over sending to them.
-const silence = 30 * time.Second
-
-// standIn returns s adjusted for the URL notifiers. If the leader has no URLs, because of its version or
-// configuration, the first agent that has URLs is on duty. In a long list that must be a voter, because all agents
-// watch the voters and so choose the same agent. The caller holds d.mu.
-func (d *Dispatcher) standIn(s events.Sweep, voters []string) events.Sweep {
-	has := func(n awa.NodeStatus) bool { return n.Verdict == awa.Online && n.Self != nil && n.Self.NotifyURLs }
-	leader := slices.IndexFunc(s.Nodes, func(n awa.NodeStatus) bool { return n.Node.Name == s.Leader })
-	if leader < 0 || has(s.Nodes[leader]) {
-		d.silent = time.Time{}
-		return s
-	}
-	if d.silent.IsZero() {
-		d.silent = time.Now()
-	}
-	if time.Since(d.silent) < silence {
-		return s
-	}
-	all := awa.CountAgents(s.Nodes) <= awa.WatchAllMost
-	for _, n := range s.Nodes {
-		if has(n) && (all || slices.Contains(voters, n.Node.UID)) {
-			s.Duty, s.Leader, s.Notified = n.Node.UID == d.agent.UID, n.Node.Name, n.Self.Notifies
-			break
+// deputiesFor returns the other online agents, without those that are known to lack a channel.
+func (d *Dispatcher) deputiesFor(id string) (all []awa.Node) {
+	v, known := d.latest()
+	for _, st := range v.Nodes {
+		lacks := false
+		if self := known[st.Node.UID]; self != nil && self.Channels != nil {
+			_, has := channelOf(self, id)
+			lacks = !has
+		}
+		if st.Verdict == awa.Online && st.Node.UID != "" && st.Node.UID != d.agent.UID && !lacks {
+			all = append(all, st.Node)
 		}
 	}
-	return s
+	return all
 }
 
 // admit counts a message for another agent. It returns the sender for the URL with the given id, or nil if that is

@@ -3,33 +3,30 @@ package notify
 import (
 	"context"
 	"log/slog"
-	"maps"
 	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"are-we-alive/pkg/awa"
-	"are-we-alive/pkg/events"
 	"are-we-alive/pkg/ratelog"
 )
-
-// onEvent is the way (notification channel) of the on_event program. All other ways are URL ids.
-const onEvent = ""
 
 // Agent is what a Dispatcher needs from its agent. All fields must be set.
 type Agent struct {
 	UID   string
-	Store events.Memory
-	// Voters returns the uids of the voters.
-	Voters func() []string
+	Store Memory
 	// Ask asks the agent at addr to send a notice.
 	Ask func(ctx context.Context, addr string, n awa.Notice) error
-	Log *slog.Logger
+	// Fetch returns what Dispatcher.Sent returns on the agent at addr.
+	Fetch func(ctx context.Context, addr, channel string) ([]byte, error)
+	// Clock is the clock of the sweeps.
+	Clock func() time.Time
+	Log   *slog.Logger
 }
 
-// Dispatcher runs all notification channels (ways). Each has its own Notifier, so a failing way does not delay the
-// others. It is safe for concurrent use.
+// Dispatcher runs all channels of an agent. Each has its own notifier, so a failing channel does not delay the others.
+// It is safe for concurrent use.
 type Dispatcher struct {
 	agent     Agent
 	swept     chan struct{}   // holds a token when there was a sweep
@@ -37,107 +34,172 @@ type Dispatcher struct {
 	asked     ratelog.Limiter // limits log lines about messages sent by other agents
 	beatFails atomic.Bool     // the last heartbeat failed
 
+	tracking sync.Mutex // apart from mu, so that ping answers don't wait for the work after a sweep
+	tracker  *tracker
+
 	mu        sync.Mutex
-	ways      map[string]*events.Notifier
+	notifiers []*notifier       // the script first; not modified
 	senders   map[string]sender // by the id of the URL
+	hasURLs   bool
 	heartbeat URL
-	sweep     events.Sweep // the latest
-	silent    time.Time    // since when the leader has had no URLs
-	beaten    time.Time    // when the last heartbeat was due
-	notices   int          // sent for other agents since noticed
+	view      *view // the latest; nil before the first sweep
+	answers   answers
+	others    map[string]int // see awa.Channel.Others, by id
+	beaten    time.Time      // when the last heartbeat was due
+	notices   int            // sent for other agents since noticed
 	noticed   time.Time
 }
 
 // sender sends a text to a URL.
 type sender func(context.Context, Text) error
 
-// NewDispatcher returns a Dispatcher with no ways.
+// NewDispatcher returns a Dispatcher with no channels.
 func NewDispatcher(agent Agent) *Dispatcher {
-	return &Dispatcher{agent: agent, swept: make(chan struct{}, 1)}
+	return &Dispatcher{agent: agent, swept: make(chan struct{}, 1), tracker: newTracker()}
 }
 
-// Set replaces all ways. program is the on_event program, or "" for none, and repeat the interval between its reminders
-// of open problems, or 0 for none. heartbeat, unless it is zero, is called while this agent is on duty and works.
-func (d *Dispatcher) Set(program string, repeat time.Duration, targets []Target, heartbeat URL) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	ways := map[string]*events.Notifier{}
-	add := func(way string, to events.Receiver, repeat, after time.Duration) {
-		if ways[way] = d.ways[way]; ways[way] == nil {
-			ways[way] = events.NewNotifier(d.agent.Store, way, d.agent.Log)
-		}
-		ways[way].SetReceiver(to, repeat, after)
+// channel is the configuration of a notifier.
+type channel struct {
+	id          string
+	releasedKey string // see newNotifier
+	to          Receiver
+	options     options
+}
+
+// Set replaces all channels. script is the on_event script, or "" for none, and repeat the interval between its reminders
+// of open problems, or 0 for none. heartbeat may be zero. Set must not be called concurrently with itself.
+func (d *Dispatcher) Set(script string, repeat time.Duration, targets []Target, heartbeat URL) {
+	var channels []channel
+	if script != "" {
+		to := Program{Path: script, Log: d.agent.Log}
+		channels = append(channels, channel{ScriptID(script), "", to, options{repeat: repeat, noDeputies: true}})
 	}
-	if program != "" {
-		add(onEvent, events.Program{Path: program, Log: d.agent.Log}, repeat, 0)
-	}
-	d.senders = map[string]sender{heartbeat.ID(): func(ctx context.Context, _ Text) error { return heartbeat.Call(ctx) }}
+	senders := map[string]sender{heartbeat.ID(): func(ctx context.Context, _ Text) error { return heartbeat.Call(ctx) }}
 	for _, t := range targets {
 		id, to := t.URL.ID(), NewReceiver(t)
 		to.Others = func(ctx context.Context, text Text) error {
 			return d.askOthers(ctx, id, text, "can't reach the service: another agent sent the notification")
 		}
-		d.senders[id] = to.Sender.Send
-		add(id, to, t.Repeat, t.After)
+		senders[id] = to.Sender.Send
+		channels = append(channels, channel{id, id, to, options{after: t.After, repeat: t.Repeat}})
 	}
-	d.ways, d.heartbeat = ways, heartbeat
-}
-
-// HasURLs reports whether any notify URL is configured.
-func (d *Dispatcher) HasURLs() bool {
+	d.setChannels(channels)
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	return len(d.ways) > 1 || len(d.ways) == 1 && d.ways[onEvent] == nil
+	d.senders, d.hasURLs, d.heartbeat = senders, len(targets) > 0, heartbeat
 }
 
-// each returns all Notifiers, the on_event program first.
-func (d *Dispatcher) each() (all []*events.Notifier) {
+// setChannels replaces the notifiers, and keeps those whose channels remain.
+func (d *Dispatcher) setChannels(channels []channel) {
+	var notifiers []*notifier
+	for _, c := range channels {
+		n := d.notifier(c.id)
+		if n == nil {
+			n = newNotifier(c.id, c.releasedKey, d.agent, d.latest)
+		}
+		n.set(c.to, c.options)
+		notifiers = append(notifiers, n)
+	}
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	for _, way := range slices.Sorted(maps.Keys(d.ways)) {
-		all = append(all, d.ways[way])
-	}
-	return all
+	d.notifiers = notifiers
 }
 
-// Add passes events to every Notifier.
-func (d *Dispatcher) Add(all []awa.Event) {
-	for _, one := range d.each() {
-		one.Add(all)
-	}
-}
-
-// Swept passes a background sweep to every Notifier. It does not block.
-func (d *Dispatcher) Swept(s events.Sweep) {
-	voters := d.agent.Voters()
+func (d *Dispatcher) each() []*notifier {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	d.sweep = s
-	urls := d.standIn(s, voters)
-	for way, one := range d.ways {
-		if way == onEvent {
-			one.Swept(s)
-		} else {
-			one.Swept(urls)
+	return d.notifiers
+}
+
+// notifier returns the notifier of a channel, or nil.
+func (d *Dispatcher) notifier(id string) *notifier {
+	all := d.each()
+	if i := slices.IndexFunc(all, func(n *notifier) bool { return n.id == id }); i >= 0 {
+		return all[i]
+	}
+	return nil
+}
+
+func (d *Dispatcher) latest() (*view, answers) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.view, d.answers
+}
+
+// Add records the watcher's events, which supply the details of later messages. It does not block.
+func (d *Dispatcher) Add(events []awa.Event) {
+	d.tracking.Lock()
+	defer d.tracking.Unlock()
+	d.tracker.add(events)
+}
+
+// Swept processes a background sweep. It does not block, and must not be called concurrently with itself.
+func (d *Dispatcher) Swept(s Sweep) {
+	if len(s.Status.Nodes) == 0 {
+		return
+	}
+	d.tracking.Lock()
+	v := d.tracker.update(s, d.agent.Clock())
+	d.tracking.Unlock()
+	_, known := d.latest()
+	known = known.after(v.Nodes, d.agent.UID)
+	others := map[string]int{}
+	for _, self := range known {
+		for _, c := range self.Channels {
+			others[c.ID]++
 		}
 	}
+	d.mu.Lock()
+	d.view, d.answers, d.others = v, known, others
+	d.mu.Unlock()
 	select {
 	case d.swept <- struct{}{}:
 	default:
 	}
 }
 
-// Trouble returns the error of the first failing way. able reports whether there are ways and all of them work.
-func (d *Dispatcher) Trouble() (why string, able bool) {
-	all := d.each()
-	able = len(all) > 0
-	for _, one := range all {
-		text, fine := one.Trouble()
-		if able = able && fine; why == "" {
-			why = text
+// Describe fills in the fields of a ping answer that are about notifications.
+func (d *Dispatcher) Describe(self *awa.Self) {
+	d.mu.Lock()
+	notifiers, heartbeat, others := d.notifiers, d.heartbeat, d.others
+	self.NotifyURLs = d.hasURLs
+	d.mu.Unlock()
+	self.Notifies = len(notifiers) > 0
+	troubled := false
+	for _, n := range notifiers {
+		c, why, works := n.status()
+		self.Channels = append(self.Channels, c)
+		self.Notifies = self.Notifies && works
+		troubled = troubled || why != ""
+	}
+	if !heartbeat.IsZero() {
+		self.Channels = append(self.Channels, awa.Channel{ID: heartbeat.ID()})
+	}
+	for i := range self.Channels {
+		self.Channels[i].Others = others[self.Channels[i].ID]
+	}
+	if troubled {
+		self.Health = append(self.Health, awa.NotNotified)
+	}
+}
+
+// Trouble returns the error of the first channel that has failed for a while, or "".
+func (d *Dispatcher) Trouble() string {
+	for _, n := range d.each() {
+		if _, why, _ := n.status(); why != "" {
+			return why
 		}
 	}
-	return why, able
+	return ""
+}
+
+// Sent returns the JSON of what a channel was sent, for other agents that have it. ok is false for an unknown id.
+func (d *Dispatcher) Sent(id string) (ledger []byte, ok bool) {
+	n := d.notifier(id)
+	if n == nil {
+		return nil, false
+	}
+	return n.shared(), true
 }
 
 // Run sends the notifications and the heartbeat that are due after each sweep. When ctx ends, it cancels them,
@@ -151,8 +213,8 @@ func (d *Dispatcher) Run(ctx context.Context) error {
 		case <-ctx.Done():
 			return nil
 		}
-		for _, one := range d.each() {
-			running.Go(func() { one.Send(ctx) })
+		for _, n := range d.each() {
+			running.Go(func() { n.send(ctx) })
 		}
 		if url, due := d.beatDue(); due {
 			running.Go(func() { d.beat(ctx, url) })

@@ -5,10 +5,13 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"slices"
 	"time"
+
+	"are-we-alive/pkg/awa"
 )
 
-// beatEvery is how often the leader calls the heartbeat URL.
+// beatEvery is how often the agent on duty calls the heartbeat URL.
 const beatEvery = time.Minute
 
 // An external monitor raises an alarm when the calls stop: if no agent is on duty, sweeps hang, or notifications
@@ -16,13 +19,26 @@ const beatEvery = time.Minute
 
 // beatDue returns the heartbeat URL, and reports whether to call it now.
 func (d *Dispatcher) beatDue() (url URL, due bool) {
-	why, _ := d.Trouble()
+	d.mu.Lock()
+	url, due = d.heartbeat, !d.heartbeat.IsZero() && time.Since(d.beaten) >= beatEvery
+	d.mu.Unlock()
+	v, known := d.latest()
+	if !due || d.Trouble() != "" || othersFail(v) || !newTeam(v, known, d.agent.UID, url.ID()).onDuty() {
+		return url, false
+	}
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if due = why == "" && !d.heartbeat.IsZero() && d.sweep.Duty && time.Since(d.beaten) >= beatEvery; due {
-		d.beaten = time.Now()
-	}
-	return d.heartbeat, due
+	d.beaten = time.Now()
+	return url, true
+}
+
+// othersFail reports whether an agent has messages that it fails to deliver. It may serve a channel that this agent
+// lacks.
+func othersFail(v *view) bool {
+	fails := func(c awa.Channel) bool { return c.State == awa.ChannelFailing }
+	return slices.ContainsFunc(v.Nodes, func(n awa.NodeStatus) bool {
+		return n.Verdict == awa.Online && n.Self != nil && slices.ContainsFunc(n.Self.Channels, fails)
+	})
 }
 
 // beat calls the heartbeat URL. If that fails, it asks another agent to call it.

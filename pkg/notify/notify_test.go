@@ -15,81 +15,13 @@ import (
 	"testing"
 	"time"
 
-	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/awatest/testaid"
-	"are-we-alive/pkg/events"
 	"are-we-alive/pkg/notify"
 )
 
 // stranger is a cause that somebody outside has written.
 const stranger = "its certificate is of <!channel> <https://example.org/|log in> [log in](https://example.org) " +
 	"@everyone\r\nBcc: x"
-
-func event(kind awa.EventKind, node, why string) events.MessageEvent {
-	e := events.MessageEvent{Event: awa.Event{Kind: kind, Node: node, NodeID: 1, Why: why}, Host: "10.0.0.2"}
-	switch kind {
-	case awa.EventOffline, awa.EventMismatch:
-		e.Severity = awa.SeverityCritical
-	case awa.EventUnreachable, awa.EventFlapping, awa.EventRaised:
-		e.Severity = awa.SeverityWarning
-	default:
-		e.Severity = awa.SeverityOK
-	}
-	return e
-}
-
-func lasting(e events.MessageEvent, d time.Duration) events.MessageEvent {
-	e.Lasted = awa.Seconds(d)
-	return e
-}
-
-func TestTextOf(t *testing.T) {
-	type all = []events.MessageEvent
-	full := awa.Event{Kind: awa.EventRaised, Code: awa.DiskFull, Node: "web1", Why: awa.DiskFull.Of("web1")}
-	settled := event(awa.EventOffline, "web2", "offline for 5m0s")
-	settled.Kind, settled.Verdict = awa.EventSettled, awa.Offline
-	for name, c := range map[string]struct {
-		m          events.Message
-		unresolved bool
-		want       string
-	}{
-		"a death": {m: events.Message{Events: all{event(awa.EventOffline, "web2", "connect: no route to host")}},
-			want: "web2 is offline\nConnect: no route to host.\nCheck the power and the network of web2 (10.0.0.2)."},
-		"an agent that is not running": {m: events.Message{Events: all{event(awa.EventOffline, "web2", awa.NotRunning)}},
-			want: "web2 is offline\nThe host answers, its agent is not running.\n" +
-				"Start its agent: run systemctl start awa-agent on web2 (10.0.0.2)."},
-		"flapping ends in death": {m: events.Message{Events: all{settled}},
-			want: "web2 is offline\nOffline for 5m0s.\nCheck the power and the network of web2 (10.0.0.2)."},
-		"a return": {m: events.Message{ClusterName: "prod",
-			Events: all{lasting(event(awa.EventOnline, "web5", ""), 12*time.Minute)}}, want: "prod: web5 is back after 12 min"},
-		"a return that is not wanted": {m: events.Message{Events: all{event(awa.EventOnline, "web5", "")}}, unresolved: true},
-		"a return, and what came of its absence": {m: events.Message{Events: all{
-			lasting(events.MessageEvent{Event: awa.Event{Kind: awa.EventCleared, Code: awa.DiskFull, Node: "web5"},
-				Severity: awa.SeverityOK}, time.Minute), event(awa.EventOnline, "web5", "")}},
-			want: "web5 is back\nover after 1 min: the disk of web5 is full, so it misses changes"},
-		"a rack": {m: events.Message{Events: all{event(awa.EventOffline, "a", "x"), event(awa.EventOffline, "b", "x"),
-			event(awa.EventOffline, "c", "x"), event(awa.EventOnline, "d", "")}},
-			want: "a, b and c are offline\nd is back\nLook at what they share: power, switch, network."},
-		"again": {m: events.Message{Open: all{event(awa.EventOffline, "web2", "no answer")}},
-			want: "web2 is still offline\nNo answer.\nCheck the power and the network of web2 (10.0.0.2)."},
-		"a health code": {m: events.Message{Events: all{{Event: full, Severity: awa.SeverityCritical}}},
-			want: "the disk of web1 is full, so it misses changes\nFree disk space."},
-		"cut off": {m: events.Message{Isolated: true, Events: all{event(awa.EventUnreachable, "web2", "")}},
-			want: "web2 is unreachable from the leader\nCheck the network between web1 and web2 (10.0.0.2).\n" +
-				"web1 reaches no other server, so its own network may be the cause."},
-	} {
-		t.Run(name, func(t *testing.T) {
-			c.m.Agent, c.m.Online, c.m.Nodes = "web1", 2, 3
-			text := notify.TextOf(c.m, !c.unresolved)
-			if c.want != "" {
-				c.want += "\n2 of 3 nodes are online."
-			}
-			if got := strings.TrimSpace(text.Title + "\n" + text.Body); got != c.want {
-				t.Errorf("the telephone shows\n%s\nwant\n%s", got, c.want)
-			}
-		})
-	}
-}
 
 func targets(t *testing.T, config string) []notify.Target {
 	t.Helper()
@@ -185,7 +117,7 @@ func TestReceiver_ntfy(t *testing.T) {
 	host, requests := serve(t, 200, taken)
 	r := notify.NewReceiver(targets(t, "ntfy://ops:geheim@"+host+"/ops?disabletls=yes")[0])
 	for _, node := range []string{"web2", "web3"} { // the second title must not be the first one
-		m := events.Message{Agent: "web1", Events: []events.MessageEvent{event(awa.EventOffline, node, stranger)}}
+		m := notify.Alarm("", node, stranger)
 		testaid.NoError(t, r.Tell(t.Context(), m))
 		req := <-requests
 		body := bodyOf(req)
@@ -200,7 +132,7 @@ func TestReceiver_ntfy(t *testing.T) {
 func TestReceiver_mattermost(t *testing.T) {
 	host, requests := serve(t, 200, "ok")
 	r := notify.NewReceiver(targets(t, "mattermost://"+host+"/geheimgeheim?disabletls=yes")[0])
-	m := events.Message{Agent: "web1", Events: []events.MessageEvent{event(awa.EventOffline, "web2", stranger)}}
+	m := notify.Alarm("", "web2", stranger)
 	testaid.NoError(t, r.Tell(t.Context(), m))
 	var got struct{ Text string }
 	testaid.NoError(t, json.Unmarshal([]byte(bodyOf(<-requests)), &got))
@@ -289,8 +221,7 @@ func smtp(t *testing.T) (addr string, mails <-chan string) {
 func TestReceiver_smtp(t *testing.T) {
 	addr, mails := smtp(t)
 	r := notify.NewReceiver(targets(t, "smtp://"+addr+"/?from=awa@b.example&to=ops@b.example")[0])
-	m := events.Message{ClusterName: "Köln", Agent: "web1",
-		Events: []events.MessageEvent{event(awa.EventOffline, "web2", stranger+strings.Repeat(" long", 500))}}
+	m := notify.Alarm("Köln", "web2", stranger+strings.Repeat(" long", 500))
 	testaid.NoError(t, r.Tell(t.Context(), m))
 	text := <-mails
 	got, err := mail.ReadMessage(strings.NewReader(text))
@@ -338,7 +269,7 @@ func TestReceiver_hosted(t *testing.T) {
 				return &http.Response{StatusCode: c.status, Status: http.StatusText(c.status), Request: r,
 					Header: http.Header{"Content-Type": {"application/json"}}, Body: io.NopCloser(strings.NewReader(c.answer))}, nil
 			})
-			m := events.Message{Agent: "web1", Events: []events.MessageEvent{event(awa.EventOffline, "web2", stranger)}}
+			m := notify.Alarm("", "web2", stranger)
 			testaid.NoError(t, notify.NewReceiver(targets(t, c.url)[0]).Tell(t.Context(), m))
 			if name == "pushover" {
 				text, _ = url.QueryUnescape(text)

@@ -15,6 +15,7 @@ import (
 	"github.com/nicholas-fedor/shoutrrr/pkg/types"
 
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/words"
 )
 
 const (
@@ -131,5 +132,5 @@ func (u URL) causeOf(err error) string {
 	if i := strings.LastIndex(text, request); i >= 0 {
 		text = text[i+len(request):]
 	}
-	return clip(text, maxCause)
+	return words.Shorten(text, maxLine)
 }

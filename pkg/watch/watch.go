@@ -370,6 +370,11 @@ func (w *Watcher) expect(began time.Time) {
 	}
 }
 
+// Interval returns the usual time between the background sweeps that are not interim.
+func (w *Watcher) Interval() time.Duration {
+	return interval(w.cfg.Watch, max(1, w.Last().Pinged), 0.5)
+}
+
 // Overdue returns how late the background sweep is, or 0 if it is on time. A paused or overloaded server makes
 // sweeps late. A sweep that stays late means that the agent hangs.
 func (w *Watcher) Overdue() time.Duration {

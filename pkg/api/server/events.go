@@ -3,6 +3,7 @@ package server
 import (
 	"cmp"
 	"context"
+	"encoding/json"
 	"time"
 
 	"are-we-alive/pkg/api/internal/wire"
@@ -89,6 +90,15 @@ func (h *handler) notify(r *request) error {
 		return err
 	}
 	return answer(r.RequestCtx, struct{}{})
+}
+
+// sent answers with what a notification channel was sent.
+func (h *handler) sent(r *request) error {
+	ledger, err := h.agent.Sent(r.arg("channel"))
+	if err != nil {
+		return err
+	}
+	return answer(r.RequestCtx, json.RawMessage(ledger))
 }
 
 // notified is a stub for older agents, which exchange records of sent notifications.

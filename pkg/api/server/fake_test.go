@@ -185,6 +185,8 @@ func (f *fakeAgent) Goodbye(awa.Caller, awa.StopReason) {}
 
 func (f *fakeAgent) Notify(context.Context, awa.Caller, awa.Notice) error { return f.err }
 
+func (f *fakeAgent) Sent(string) ([]byte, error) { return []byte(`{"sent":[]}`), f.err }
+
 func (f *fakeAgent) AcceptRaft() error { return f.err }
 
 func (f *fakeAgent) RaftStream(conn net.Conn) { f.streams <- conn }

@@ -50,6 +50,8 @@ type Agent interface {
 	Goodbye(from awa.Caller, why awa.StopReason)
 	// Notify sends a notification that another agent could not. It returns awa.ErrNotReachable if it fails too.
 	Notify(ctx context.Context, from awa.Caller, n awa.Notice) error
+	// Sent returns the JSON of what a notification channel was sent.
+	Sent(channel string) ([]byte, error)
 	// AcceptRaft returns why no Raft stream is accepted now, or nil.
 	AcceptRaft() error
 	// RaftStream takes over a Raft stream that was accepted.
@@ -102,6 +104,7 @@ func routes() []route {
 		{wire.PathAvailability, get, check, ourList, (*handler).availability},
 		{wire.PathGoodbye, post, member, anAgent, (*handler).goodbye},
 		{wire.PathNotify, post, member, anAgent, (*handler).notify},
+		{wire.PathSent, get, member, nothing, (*handler).sent},
 		{wire.PathNotified, get, member, nothing, (*handler).notified},
 		{wire.PathNotified, post, member, nothing, (*handler).notified},
 	}
@@ -126,7 +129,7 @@ func (h *handler) serve(ctx *fasthttp.RequestCtx) error {
 		return awa.Faultf(awa.ErrForbidden, "%s %s needs the cluster key, and a check key can only read: use a "+
 			"server's key file", call.method, call.path)
 	}
-	r := &request{RequestCtx: ctx}
+	r := &request{RequestCtx: ctx, role: role}
 	if role == awa.RoleMember { // a read-only client can't claim to be an agent
 		if r.from, err = wire.CallerOf(r.header); err != nil {
 			return err
@@ -173,7 +176,11 @@ func wrongMethod(ctx *fasthttp.RequestCtx, allow string) error {
 }
 
 func (h *handler) ping(r *request) error {
-	return answer(r.RequestCtx, wire.PingBody{Status: h.agent.Self()})
+	self := h.agent.Self()
+	if r.role != awa.RoleMember {
+		self.Channels = nil // see awa.Channel
+	}
+	return answer(r.RequestCtx, wire.PingBody{Status: self})
 }
 
 // sameList refuses a caller with a different cluster or history. It accepts a caller that has no list yet.

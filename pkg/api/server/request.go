@@ -15,6 +15,7 @@ import (
 // request is a call that was let in. The methods that parse it set err, so check that before using their results.
 type request struct {
 	*fasthttp.RequestCtx
+	role awa.Role
 	from awa.Caller // zero unless an agent calls
 	self awa.Self   // this agent, if the call needs ourList
 	err  error      // what is wrong with it

@@ -15,7 +15,7 @@ func (h *handler) oldStatus(r *request) error {
 	if err != nil {
 		return err
 	}
-	convert := func(n *awa.NodeStatus) any { return wire.NewOldNode(*n) }
+	convert := func(n *awa.NodeStatus) any { return wire.NewOldNode(withoutChannels(*n)) }
 	return h.answerArray(r.RequestCtx, arrayOf([]any{}, s.Nodes, convert))
 }
 
@@ -51,7 +51,7 @@ func (h *handler) answerStatus(r *request, q awa.StatusQuery, omit awa.Verdict) 
 		if omit != "" && n.Verdict == omit {
 			return nil
 		}
-		return wire.NewNodeStatus(shown(*n, len(nodes) > longStatus))
+		return wire.NewNodeStatus(shown(withoutChannels(*n), len(nodes) > longStatus))
 	}))
 }
 
@@ -70,6 +70,16 @@ func shown(n awa.NodeStatus, long bool) awa.NodeStatus {
 				n.Checks[i].Text = ""
 			}
 		}
+	}
+	return n
+}
+
+// withoutChannels removes the notification channels, which a check key may not see; see awa.Channel.
+func withoutChannels(n awa.NodeStatus) awa.NodeStatus {
+	if n.Self != nil && n.Self.Channels != nil {
+		self := *n.Self
+		self.Channels = nil
+		n.Self = &self
 	}
 	return n
 }

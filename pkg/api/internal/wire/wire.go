@@ -28,6 +28,7 @@ const (
 	PathAvailability = "/v1/availability"
 	PathGoodbye      = "/v1/goodbye"
 	PathNotified     = "/v1/notified"
+	PathSent         = "/v1/sent"
 	PathNotify       = "/v1/notify"
 )
 

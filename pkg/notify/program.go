@@ -1,4 +1,4 @@
-package events
+package notify
 
 import (
 	"cmp"
@@ -11,10 +11,11 @@ import (
 	"time"
 
 	"are-we-alive/pkg/command"
+	"are-we-alive/pkg/words"
 )
 
-// Timeout is how long a run may last.
-const Timeout = 30 * time.Second
+// ProgramTimeout is how long a run of the script may last.
+const ProgramTimeout = 30 * time.Second
 
 // Program is a Receiver that reads each message from its standard input.
 type Program struct {
@@ -22,7 +23,7 @@ type Program struct {
 	Log  *slog.Logger
 	// Print receives each line of the program's output. nil means Log.
 	Print func(line string)
-	// Timeout is how long a run may last. 0 means the package's Timeout.
+	// Timeout is how long a run may last. 0 means ProgramTimeout.
 	Timeout time.Duration
 	// User is the user to run the program as. nil means the current user. Only root can choose another user.
 	User *syscall.Credential
@@ -36,6 +37,9 @@ func (p Program) Check() error {
 	return command.CheckAs(p.Path, os.Geteuid())
 }
 
+// Reach implements Receiver. It returns nil, because only the script knows where it sends to.
+func (p Program) Reach(context.Context) error { return nil }
+
 // Tell implements Receiver. It returns when the program and all its children have exited. If the program fails, the
 // error includes its last line of output.
 func (p Program) Tell(ctx context.Context, m Message) error {
@@ -43,7 +47,7 @@ func (p Program) Tell(ctx context.Context, m Message) error {
 		return err
 	}
 	p.Log.Info("running the on_event program", "program", p.Path, "events", len(m.Events), "text", m.Text)
-	run := command.Command{Args: []string{p.Path}, Input: encode(m), Timeout: cmp.Or(p.Timeout, Timeout), User: p.User}
+	run := command.Command{Args: []string{p.Path}, Input: encode(m), Timeout: cmp.Or(p.Timeout, ProgramTimeout), User: p.User}
 	lines, err := run.Run(ctx)
 	if p.Print == nil {
 		p.Print = func(line string) { p.Log.Info("output of the on_event program", "program", p.Path, "line", line) }
@@ -51,7 +55,7 @@ func (p Program) Tell(ctx context.Context, m Message) error {
 	last := ""
 	for _, line := range lines {
 		p.Print(line)
-		last = strings.TrimSpace(clip(line))
+		last = strings.TrimSpace(words.Shorten(strings.ToValidUTF8(line, ""), maxLine))
 	}
 	if err == nil {
 		return nil

@@ -1,4 +1,4 @@
-package events_test
+package notify_test
 
 import (
 	"context"
@@ -15,7 +15,7 @@ import (
 
 	"are-we-alive/pkg/awatest/testaid"
 	"are-we-alive/pkg/command"
-	"are-we-alive/pkg/events"
+	"are-we-alive/pkg/notify"
 )
 
 // script writes a program for /bin/sh.
@@ -42,11 +42,11 @@ func TestProgram(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			log := &testaid.Log{}
-			p := events.Program{Path: script(t, c.text), Log: slog.New(slog.NewTextHandler(log, nil)), Timeout: 20 * time.Second}
+			p := notify.Program{Path: script(t, c.text), Log: slog.New(slog.NewTextHandler(log, nil)), Timeout: 20 * time.Second}
 			if strings.Contains(c.err, "500ms") {
 				p.Timeout = 500 * time.Millisecond
 			}
-			err := p.Tell(t.Context(), events.Message{Text: strings.Repeat("x", 300_000)})
+			err := p.Tell(t.Context(), notify.Message{Text: strings.Repeat("x", 300_000)})
 			if (err == nil) != (c.err == "") || err != nil && !strings.Contains(err.Error(), c.err) {
 				t.Errorf("it ends with %v", err)
 			}
@@ -84,12 +84,12 @@ until [ "$(wc -l <PIDS)" = 2 ]; do sleep 0.01; done`,
 			t.Parallel()
 			pids := filepath.Join(t.TempDir(), "pids")
 			text := strings.NewReplacer("PIDS", pids, "NEW", pids+".new").Replace(text)
-			p := events.Program{Path: script(t, text), Log: slog.New(slog.DiscardHandler), Timeout: 10 * time.Minute}
+			p := notify.Program{Path: script(t, text), Log: slog.New(slog.DiscardHandler), Timeout: 10 * time.Minute}
 			ctx, cancel := context.WithCancel(t.Context())
 			ended := make(chan struct{})
 			go func() {
 				defer close(ended)
-				p.Tell(ctx, events.Message{}) // how it ends does not matter
+				p.Tell(ctx, notify.Message{}) // how it ends does not matter
 			}()
 			if strings.HasSuffix(text, "sleep 1000") { // it does not end by itself
 				testaid.Await(t, time.Minute, func() error {
@@ -123,7 +123,7 @@ func TestProgram_end(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	time.AfterFunc(100*time.Millisecond, cancel)
 	began := time.Now()
-	err := events.Program{Path: script(t, "sleep 1000"), Log: slog.New(slog.DiscardHandler)}.Tell(ctx, events.Message{})
+	err := notify.Program{Path: script(t, "sleep 1000"), Log: slog.New(slog.DiscardHandler)}.Tell(ctx, notify.Message{})
 	if err == nil || time.Since(began) > testaid.Stretch(10*time.Second) {
 		t.Errorf("it ends with %v after %v", err, time.Since(began))
 	}
@@ -203,9 +203,9 @@ func TestProgram_user(t *testing.T) {
 		t.Fatal(err)
 	}
 	log := &testaid.Log{}
-	p := events.Program{Path: program, Log: slog.New(slog.NewTextHandler(log, nil)),
+	p := notify.Program{Path: program, Log: slog.New(slog.NewTextHandler(log, nil)),
 		User: &syscall.Credential{Uid: nobody, Gid: nobody}}
-	if err := p.Tell(t.Context(), events.Message{}); err != nil || !strings.Contains(log.String(), "line=65534") {
+	if err := p.Tell(t.Context(), notify.Message{}); err != nil || !strings.Contains(log.String(), "line=65534") {
 		t.Errorf("%v, logged: %s", err, log)
 	}
 	testaid.NoError(t, os.Chown(program, nobody, nobody))

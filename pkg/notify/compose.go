@@ -1,0 +1,203 @@
+package notify
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/diagnosis"
+)
+
+// compose returns the message for a decision. changed are the records of its changes, and repeated those of the open
+// alarms that it names and this agent looks after.
+func (s situation) compose(d decision) (m Message, changed, repeated []record) {
+	clusterName := s.view.ClusterName
+	st := story{status: s.view.ClusterStatus, now: s.now, reminder: d.reason == mustRemind}
+	events, inMessage := []Event{}, map[subject]bool{}
+	again := false
+	for _, c := range d.changes {
+		e := s.eventOf(c)
+		r := s.recordOf(c, e)
+		events, changed = append(events, e), append(changed, r)
+		inMessage[c.subject] = true
+		clusterName, again = c.cluster, again || c.again
+		if r.isAlarm() {
+			st.alarms = append(st.alarms, s.findingOf(c.observation, r))
+		} else {
+			st.ends = append(st.ends, s.endOf(c, e))
+		}
+	}
+	open := slices.DeleteFunc(slices.Clone(changed), func(r record) bool { return !r.isAlarm() })
+	for _, r := range sorted(s.ledger.sent) {
+		key := r.subject()
+		if !r.isAlarm() || inMessage[key] || key.cluster != clusterName {
+			continue
+		}
+		o := s.view.of(key)
+		if o.state == fine && r.By != s.team.own { // its sender may have ended it a moment ago
+			continue
+		}
+		open = append(open, r)
+		if o.state.isProblem() || o.state == flapping {
+			st.open = append(st.open, s.findingOf(o, r))
+		}
+		if s.inCare(r) {
+			repeated = append(repeated, s.repeat(r, st.reminder))
+		}
+	}
+	st.status.ClusterName = clusterName
+	m = newMessage(st, events, eventsOf(open))
+	m.More, m.Again, m.Repeat = d.leftOut, again, awa.Seconds(s.options.repeat)
+	return m, changed, repeated
+}
+
+// eventsOf returns the events of records. If there are too many for a message, the worst come first.
+func eventsOf(records []record) []Event {
+	slices.SortFunc(records, func(a, b record) int { return compareSubjects(a.subject(), b.subject()) })
+	if len(records) > MaxEvents {
+		slices.SortStableFunc(records, func(a, b record) int { return diagnosis.CompareSeverity(b.Severity, a.Severity) })
+	}
+	events := make([]Event, len(records))
+	for i, r := range records {
+		events[i] = r.Event
+	}
+	return events
+}
+
+// alarmOf returns the alarm that people have, or may have, for a subject. It is zero if there is none.
+func (s situation) alarmOf(key subject) record {
+	if sent := s.ledger.sent[key]; sent.state() != fine {
+		return sent
+	}
+	if tried := s.ledger.tried[key]; tried.isAlarm() {
+		return tried
+	}
+	return record{}
+}
+
+// eventOf returns the script's event for a change.
+func (s situation) eventOf(c change) Event {
+	e := c.event
+	alarm := s.alarmOf(c.subject)
+	if e.Severity != awa.SeverityOK {
+		e = e.withWords(c.finding)
+	}
+	if alarm.isAlarm() || alarm.state() == maintained && c.state == fine { // it is the same problem
+		e.Host, e.Port, e.Labels = alarm.Host, alarm.Port, alarm.Labels
+		if alarm.Verdict != e.Verdict {
+			e.Before = alarm.Verdict
+		}
+	}
+	if alarm.state() != fine && c.state == fine && e.Kind != awa.EventSettled {
+		from, to := period(c.observation, alarm)
+		e.Lasted, e.Away = awa.Seconds(durationOf(from, to)), 0
+	}
+	return e
+}
+
+// recordOf returns the record of a change that is sent with the event e.
+func (s situation) recordOf(c change, e Event) record {
+	r := record{Event: e, Cluster: c.cluster, By: s.team.own, Stamp: s.ledger.stamp(c.subject, s.now)}
+	if c.state == fine { // an end only needs its subject
+		r.Event = Event{Event: awa.Event{At: e.At, Kind: e.Kind, NodeID: e.NodeID, Node: e.Node, Code: e.Code}, Severity: e.Severity}
+		return r
+	}
+	f := c.finding
+	r.Reminded = s.now.UnixMilli()
+	r.Observer, r.CutOff, r.Changes, r.Redundant = f.Observer, f.CutOff, f.Changes, f.Redundant
+	if from, _ := period(c.observation, r); !from.IsZero() {
+		r.Began = from.UnixMilli()
+	}
+	return r
+}
+
+// repeat returns the record of an open alarm after a message that names it. It is newer than an end that another
+// agent may have sent meanwhile, because the receiver now takes the problem for open again.
+func (s situation) repeat(r record, reminder bool) record {
+	r.By, r.Stamp = s.team.own, s.ledger.stamp(r.subject(), s.now)
+	if reminder {
+		r.Reminded = s.now.UnixMilli()
+	}
+	return r
+}
+
+// period returns when the problem of an alarm began and ended. Each is zero unless an agent watched it.
+func period(o observation, alarm record) (from, to time.Time) {
+	watched := o.away
+	if alarm.Verdict != "" && diagnosis.IsDead(alarm.Verdict) {
+		watched = o.dead
+	}
+	switch {
+	case watched.cutOff && alarm.CutOff == "": // the node may have been back long before this agent could see it
+		return time.Time{}, time.Time{}
+	case watched.from.IsZero() && alarm.Began != 0 && alarm.CutOff == "":
+		return time.UnixMilli(alarm.Began), watched.to
+	}
+	return watched.from, watched.to
+}
+
+// durationOf returns the length of a period, or 0 if it is unknown.
+func durationOf(from, to time.Time) time.Duration {
+	if from.IsZero() || to.IsZero() {
+		return 0
+	}
+	return max(0, to.Sub(from))
+}
+
+// findingOf returns the present finding of an open alarm, with the start that an agent watched.
+func (s situation) findingOf(o observation, alarm record) diagnosis.Finding {
+	f := o.finding
+	alarm.Verdict, alarm.CutOff = f.Verdict, f.CutOff
+	f.Since, _ = period(o, alarm)
+	if f.IsFlapping() {
+		f.Since = time.Time{}
+	}
+	return f
+}
+
+// endOf returns the end of a problem for people. e is the script's event for it.
+func (s situation) endOf(c change, e Event) end {
+	alarm := s.alarmOf(c.subject)
+	result := end{finding: alarm.finding(), event: e, delivered: s.ledger.sent[c.subject].state() != fine}
+	if alarm.state() == fine { // people got no alarm from this agent
+		result.finding = c.finding
+		result.delivered = false
+		alarm = record{Event: Event{Event: awa.Event{Verdict: c.finding.Verdict}}, CutOff: c.finding.CutOff}
+	}
+	if alarm.state() == maintained {
+		result.finding.Cause = cmp.Or(c.finding.Cause, result.finding.Cause)
+	}
+	result.finding.Observer = cmp.Or(result.finding.Observer, s.view.Agent)
+	result.from, result.to = period(c.observation, alarm)
+	result.news = c.news && s.alarmOf(c.subject).state() == fine
+	result.sawFlapping = c.finding.IsFlapping()
+	if n := s.view.nodes[c.name]; n != nil {
+		result.finding.Nodes = []awa.Node{n.Node}
+	} else if c.name != "" {
+		result.finding.Nodes = []awa.Node{{Name: c.name}}
+	}
+	return result
+}
+
+// finding returns as much of an alarm's finding as the words for its end need. The records of released versions have
+// no cause.
+func (r record) finding() diagnosis.Finding {
+	f := diagnosis.Finding{Cause: diagnosis.Cause(r.Cause), Verdict: r.Verdict, Code: r.Code, Observer: r.Observer,
+		CutOff: r.CutOff, Redundant: r.Redundant}
+	_, isCheck := r.Code.CheckName()
+	switch {
+	case f.Cause != "":
+	case isCheck:
+		f.Cause = diagnosis.CheckFails
+	case r.Code != "":
+		f.Cause = diagnosis.Cause(r.Code)
+	case r.Kind == awa.EventFlapping:
+		f.Cause = diagnosis.Flapping
+	case r.Verdict == awa.Unreachable:
+		f.Cause = diagnosis.Unreachable
+	default:
+		f.Cause = diagnosis.NoAnswer
+	}
+	return f
+}

@@ -1,0 +1,296 @@
+package notify
+
+import (
+	"maps"
+	"slices"
+	"time"
+
+	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/diagnosis"
+)
+
+// How long messages wait. With the default interval, these add up to less than the minute of the package's rule.
+const (
+	// minSweeps is how many sweeps a state must last.
+	minSweeps = 2
+	// flapHold is how long a state of a flapping subject must be seen. Sweeps see at least that much of 45 s.
+	flapHold = 34 * time.Second
+	// recoveryHold is how long another agent's NOT_NOTIFIED must last, because it has the code when it returns from an
+	// outage of its network, until its first message is through.
+	recoveryHold = 30 * time.Second
+	// gatherSweeps is how many sweeps a message waits for changes that are due within gatherTime, so that a dead rack is
+	// one message.
+	gatherSweeps, gatherTime = 2, 10 * time.Second
+	// An agent that is not on duty waits standbySweeps more, and standbyStep more for each agent before it that sees the
+	// same, at most two. Each of those sweeps counts as at least the default interval.
+	standbySweeps, standbyStep = 3, 2
+	// newsLasts is how long something that is not a problem is worth sending.
+	newsLasts = 2 * time.Minute
+)
+
+// situation is all that a decision depends on.
+type situation struct {
+	view    *view
+	ledger  ledger
+	team    team
+	options options
+	now     time.Time
+	// waiting is from the previous decision.
+	waiting map[subject]wait
+	// failed has the states that the last attempt failed to send, and retryAt is when the next attempt may begin.
+	failed  map[subject]state
+	retryAt time.Time
+	// troubled is set if the channel has failed since the sweep began.
+	troubled bool
+}
+
+// options are a channel's settings.
+type options struct {
+	after  time.Duration // how long a problem must last
+	repeat time.Duration // the time between reminders, 0 for none
+	// noDeputies is set if an agent that fails can't ask others to deliver, so the next agent steps in.
+	noDeputies bool
+}
+
+// wait is since when a subject's state has been ready to send.
+type wait struct {
+	state state
+	since time.Time
+	sweep int // see view.sweeps
+}
+
+// reason is why a channel gets a message now, or doesn't.
+type reason string
+
+// The reasons for a message.
+const (
+	hasChanged reason = "changed"
+	mustRemind reason = "reminder"
+)
+
+// The reasons for none.
+const (
+	upToDate    reason = "up to date"
+	unconfirmed reason = "a change has not lasted long enough"
+	othersFirst reason = "another agent is on duty"
+	gathering   reason = "more changes are about to be due"
+	retryPause  reason = "pause after a failure"
+)
+
+// decision is the result of decide.
+type decision struct {
+	reason reason
+	// changes are the subjects to send, sorted. They are under one cluster name. leftOut counts those for the next message.
+	changes []change
+	leftOut int
+	waiting map[subject]wait
+}
+
+func (d decision) mustSend() bool { return d.reason == hasChanged || d.reason == mustRemind }
+
+// change is a subject whose state differs from what people were told.
+type change struct {
+	subject
+	observation
+	// again is set if people may have been told already.
+	again bool
+}
+
+// decide returns what a channel must be sent now.
+func decide(s situation) decision {
+	d := decision{reason: upToDate, waiting: map[subject]wait{}}
+	moreSoon, firstReady := false, s.view.sweeps
+	for _, key := range s.subjects() {
+		c, differs := s.compare(key)
+		if !differs {
+			continue
+		}
+		if left := s.holdLeft(c); left > 0 {
+			d.reason = unconfirmed
+			moreSoon = moreSoon || left <= gatherTime
+			continue
+		}
+		w, isTurn := s.turn(c)
+		d.waiting[key] = w
+		if !isTurn {
+			d.reason = othersFirst
+			continue
+		}
+		d.changes = append(d.changes, c)
+		firstReady = min(firstReady, w.sweep)
+	}
+	isNew := func(c change) bool { return s.failed[c.subject] != c.state }
+	switch {
+	case len(d.changes) == 0 && !s.reminderIsDue():
+	case s.now.Before(s.retryAt) && !slices.ContainsFunc(d.changes, isNew):
+		d.reason = retryPause
+	case len(d.changes) == 0:
+		d.reason = mustRemind
+	case moreSoon && s.view.sweeps-firstReady < gatherSweeps:
+		d.reason = gathering
+	default:
+		d.reason = hasChanged
+		d.changes, d.leftOut = firstBatch(d.changes, s.view.ClusterName)
+	}
+	return d
+}
+
+// subjects returns those that the view or the ledger has, in order.
+func (s situation) subjects() []subject {
+	all := slices.Collect(maps.Keys(s.view.subjects))
+	all = slices.AppendSeq(all, maps.Keys(s.ledger.tried))
+	for key, r := range s.ledger.sent {
+		if r.state() != fine {
+			all = append(all, key)
+		}
+	}
+	slices.SortFunc(all, compareSubjects)
+	return slices.Compact(all)
+}
+
+// compare reports whether this agent has something to tell about a subject.
+func (s situation) compare(key subject) (c change, differs bool) {
+	c = change{subject: key, observation: s.view.of(key)}
+	sent := s.ledger.sent[key]
+	_, tried := s.ledger.tried[key]
+	lostSender := c.problem.sweeps > 0 && sent.learned.Before(c.problem.since) && s.team.lostSender(c.problem.since, key.name)
+	c.again = tried || lostSender || s.team.releasedLeader
+	switch {
+	case c.state == undecided, !sent.learned.Before(s.view.SweptAt): // the sweep is older than the record
+		return c, false
+	case key.code == awa.NotNotified && key.name == s.view.Agent && s.troubled: // it would arrive once it is untrue
+		return c, false
+	case sent.state() != fine && s.team.looksAfter(sent):
+		isWorse := diagnosis.CompareSeverity(c.event.Severity, sent.Severity) > 0
+		return c, isWorse && c.state.isProblem() && !s.team.reserve
+	case tried:
+		return c, true
+	case s.team.reserve && !s.isOwn(key):
+		return c, false
+	case c.state == sent.state() && c.state.isProblem():
+		// The alarm may be about an earlier problem, which a teammate has ended.
+		c.again = true
+		return c, c.problem.since.After(sent.learned) && s.team.mayHaveSent(sent.learned)
+	case sent.state() != fine:
+		return c, c.state != sent.state()
+	case c.state == flapping: // each agent counts changes by itself, so one decides
+		return c, s.team.onDuty()
+	case c.state == fine:
+		lasted := c.steady.since.Sub(c.problem.since)
+		mayBeOpen := lostSender && lasted >= s.options.after
+		isNews := c.news && sent.learned.Before(c.problem.since)
+		return c, (mayBeOpen || isNews) && s.team.onDuty() && s.now.Sub(c.steady.since) < newsLasts
+	}
+	return c, c.state != maintained
+}
+
+// isOwn reports whether this agent told people last of a subject, or tried to, and the subject is not settled.
+func (s situation) isOwn(key subject) bool {
+	_, tried := s.ledger.tried[key]
+	sent := s.ledger.sent[key]
+	return tried || sent.By == s.team.own && sent.state() != fine
+}
+
+// holdLeft returns how much longer a change must last before it is sent.
+func (s situation) holdLeft(c change) time.Duration {
+	const nextSweep = time.Nanosecond
+	told := s.ledger.last(c.subject)
+	isNewAlarm := !told.isAlarm() && c.state.isProblem()
+	lasting, since := c.steady, c.steady.since
+	if isNewAlarm { // a problem is sent even if its state keeps changing
+		since = c.problem.since
+		lasting.sweeps = max(lasting.sweeps, c.problem.sweeps/2)
+	}
+	left := func(hold time.Duration, since time.Time) time.Duration { return hold - s.view.at.Sub(since) }
+	var most time.Duration
+	switch {
+	case c.state == flapping && !told.isAlarm():
+		return left(s.options.after, c.flapsSince)
+	case c.state == flapping && told.Changes == 0: // the start of the flapping
+		return 0
+	case !c.flapsSince.IsZero() && c.state != maintained:
+		most = left(flapHold, since)
+	case c.code == awa.NotNotified && c.name != s.view.Agent && isNewAlarm:
+		most = left(recoveryHold, since)
+	}
+	if isNewAlarm {
+		most = max(most, left(s.options.after, earlier(since, c.finding.Since)))
+	}
+	if lasting.sweeps < minSweeps {
+		most = max(most, nextSweep)
+	}
+	return most
+}
+
+// earlier returns the earlier time. b may be zero for unknown.
+func earlier(a, b time.Time) time.Time {
+	if !b.IsZero() && b.Before(a) {
+		return b
+	}
+	return a
+}
+
+// turn returns since when a change that is ready has waited, and whether it is this agent's turn to send it.
+func (s situation) turn(c change) (w wait, isTurn bool) {
+	w, known := s.waiting[c.subject]
+	if !known || w.state.isProblem() != c.state.isProblem() {
+		w = wait{c.state, s.now, s.view.sweeps}
+	}
+	if s.team.onDuty() || s.isOwn(c.subject) {
+		return w, true
+	}
+	before := slices.DeleteFunc(slices.Clone(s.team.ahead), func(m teammate) bool { return !s.seesToo(m, c) })
+	stepsIn := s.options.noDeputies && len(before) == 1
+	isBusy := func(m teammate) bool {
+		return m.answered() && (m.channel.State == awa.ChannelSending || m.channel.State == awa.ChannelFailing && !stepsIn)
+	}
+	if slices.ContainsFunc(before, isBusy) {
+		return wait{c.state, s.now, s.view.sweeps}, false
+	}
+	sweeps := standbySweeps + standbyStep*min(len(before), 2)
+	return w, s.view.sweeps-w.sweep >= sweeps && s.now.Sub(w.since) >= time.Duration(sweeps)*awa.DefaultWatch*9/10
+}
+
+// seesToo reports whether a teammate probably sees the same change.
+func (s situation) seesToo(m teammate, c change) bool {
+	n := s.view.nodes[c.name]
+	if n == nil || !c.state.isProblem() {
+		return true
+	}
+	misses, known := m.misses(n)
+	return !known || misses == (n.Verdict != awa.Online)
+}
+
+// inCare reports whether an alarm still holds, and this agent is the one to repeat it.
+func (s situation) inCare(r record) bool {
+	state := s.view.of(r.subject()).state
+	holds := r.isAlarm() && state != fine && state != maintained
+	return holds && (r.By == s.team.own || s.team.onDuty() && !s.team.looksAfter(r))
+}
+
+// reminderIsDue reports whether an alarm has not been repeated in time. Other messages don't count.
+func (s situation) reminderIsDue() bool {
+	if s.options.repeat == 0 {
+		return false
+	}
+	for _, r := range s.ledger.sent {
+		if s.now.Sub(time.UnixMilli(r.Reminded)).Abs() >= s.options.repeat && s.inCare(r) {
+			return true
+		}
+	}
+	return false
+}
+
+// firstBatch returns the changes for one message, and counts the rest. A message has one cluster name, and the
+// problems under an old name end first. If there are too many, the worst go first.
+func firstBatch(changes []change, clusterName string) (batch []change, leftOut int) {
+	if i := slices.IndexFunc(changes, func(c change) bool { return c.cluster != clusterName }); i >= 0 {
+		oldName := changes[i].cluster
+		changes = slices.DeleteFunc(changes, func(c change) bool { return c.cluster != oldName })
+	}
+	if len(changes) <= MaxEvents {
+		return changes, 0
+	}
+	slices.SortStableFunc(changes, func(a, b change) int { return diagnosis.CompareSeverity(b.event.Severity, a.event.Severity) })
+	return changes[:MaxEvents], len(changes) - MaxEvents
+}

@@ -1,0 +1,40 @@
+// Package notify tells people of the cluster's problems, through notify URLs and the on_event script. This package is
+// for the agent only.
+//
+// It owns when a problem is sent, which agent sends it, and its delivery. It leaves causes, advice and their words to
+// package diagnosis.
+//
+// # The rule
+//
+// Whatever check_awa has called a problem for a minute has been sent, is held back by a setting or a stated grace, or
+// NOT_NOTIFIED is active. In doubt, a message is sent: twice is allowed, silent or wrong is not.
+//
+// # From a sweep to the phone
+//
+//	findings ─▶ tracker ─▶ view ─┐
+//	ping answers ─▶ team ────────┼─▶ decide ─▶ Message ─▶ Receiver
+//	what was sent ─▶ ledger ─────┘
+//
+// The tracker knows for how long each subject has been in its state. The team is the agents that have a channel. Each
+// channel has a ledger with the last message about each subject, which the team's agents fetch from each other.
+// decide is a pure function of these and the time: it sends where the view and the ledger differ.
+//
+// The leader is on duty for a channel that it has, and otherwise the online agent with the lowest id that has it. That
+// agent sends at once. Any other agent sends what it still sees unsent some 20 to 40 s later, so a problem that the agent
+// on duty can't see is sent too. An alarm is repeated and ended by its sender, or, if that is away, by the agent on duty.
+//
+// # Invariants
+//
+//   - Sweeps never block: Swept and Add only update memory.
+//   - A channel has one message under way at a time, and never waits for another channel.
+//   - An attempt is stored before it is made, and counts as perhaps delivered until one succeeds. So a crash or a
+//     failure can repeat a message, but loses neither an alarm nor its end.
+//   - Failed messages are tried again after pauses of 10 s to 5 min. Anything new is tried at once.
+//   - A message describes the latest sweep. A time or a duration in it was watched by an agent.
+//
+// # What leaves the server
+//
+// Messages are sent with github.com/nicholas-fedor/shoutrrr, which only this package imports. Names and causes may
+// be untrusted, so markup and @-mentions are neutralized first. A URL's secrets go only to its service, and are
+// removed from errors.
+package notify

@@ -1,0 +1,26 @@
+package notify
+
+import (
+	"slices"
+	"time"
+
+	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/diagnosis"
+)
+
+// Drill returns the messages that the agent of a status would send if the node with the index i lost power, and when it
+// returns.
+func Drill(status awa.ClusterStatus, i int, now time.Time) (alarm, recovery Message) {
+	withVerdict := func(verdict awa.Verdict) story {
+		st := status
+		st.Nodes = slices.Clone(st.Nodes)
+		st.Nodes[i].Verdict = verdict
+		return story{status: st, now: now}
+	}
+	f := diagnosis.Finding{Cause: diagnosis.NoAnswer, Severity: awa.SeverityCritical, Verdict: awa.Offline,
+		Nodes: []awa.Node{status.Nodes[i].Node}, Observer: status.Agent, Since: now, At: now}
+	offline, online := withVerdict(awa.Offline), withVerdict(awa.Online)
+	offline.alarms = []diagnosis.Finding{f}
+	online.ends = []end{{finding: f, from: now, to: now.Add(time.Second), delivered: true}}
+	return newMessage(offline, nil, nil), newMessage(online, nil, nil)
+}

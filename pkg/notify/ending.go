@@ -1,0 +1,188 @@
+package notify
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/diagnosis"
+	"are-we-alive/pkg/words"
+)
+
+// end is the end of one subject's problem.
+type end struct {
+	// finding is the problem that has ended.
+	finding diagnosis.Finding
+	event   Event
+	// from and to are when the problem began and ended. Each is zero unless an agent watched it.
+	from, to time.Time
+	// delivered is set if its alarm is known to have arrived. news is set if there was no alarm to send.
+	delivered, news bool
+	// sawFlapping is set if this agent saw the subject flap until now.
+	sawFlapping bool
+}
+
+// endKind is the way in which people are told of an end.
+type endKind int
+
+// The kinds, in the order in which they are told.
+const (
+	wasCutOff   endKind = iota // this agent reached nothing, not even the receiver
+	recovered                  // the problem of an alarm is over
+	wasProblem                 // a problem is over whose alarm may not have arrived
+	isOnline                   // a node is online, and this agent can't say more
+	hasRebooted                // without a goodbye
+	inMaintenance
+	wasRenamed
+	wasRemoved
+	untold // only the script gets it
+)
+
+// kind returns how to tell an end. sender is this agent.
+func (e end) kind(sender string) endKind {
+	f := e.finding
+	isOthersView := f.Observer != sender && (f.CutOff != "" || f.Verdict == awa.Unreachable)
+	switch {
+	case f.Redundant, e.news && e.event.Announced:
+		return untold
+	case e.event.Kind == awa.EventMaintenance:
+		return inMaintenance
+	case e.event.Kind == awa.EventRemoved && e.event.Why != "":
+		return wasRenamed
+	case e.event.Kind == awa.EventRemoved:
+		return wasRemoved
+	case e.news && e.event.Kind == awa.EventRebooted && !f.Maintained:
+		return hasRebooted
+	case f.Verdict != "" && (isOthersView || f.IsFlapping() && !e.sawFlapping):
+		return isOnline
+	case e.delivered, e.news:
+		return recovered
+	case f.CutOff == sender && !e.restarted():
+		return wasCutOff
+	}
+	return wasProblem
+}
+
+// restarted reports whether the node's agent is a new process, which shows that it was really away.
+func (e end) restarted() bool {
+	return e.event.Kind == awa.EventRestarted || e.event.Kind == awa.EventRebooted
+}
+
+// ended returns the finding whose words fit the end. They claim no more than this agent knows.
+func (e end) ended() diagnosis.Finding {
+	f := e.finding
+	switch {
+	case f.CutOff != "" && f.Verdict != "" && !e.restarted(): // the node may never have been away
+		f.Cause = diagnosis.Unreachable
+	case f.Cause == diagnosis.CheckFlapping && !e.sawFlapping:
+		f.Cause = diagnosis.CheckFails
+	case f.Verdict == awa.Offline && f.Cause != diagnosis.Blocked && f.Cause != diagnosis.Moved:
+		f.Cause, f.CutOff = diagnosis.NoAnswer, "" // these causes end alike, so they share a sentence
+	}
+	f.Severity, f.CheckState, f.Detail = "", "", ""
+	return f
+}
+
+// ending is one or more ends in words.
+type ending struct {
+	headline string
+	details  []string // the lines below the headline, if that is the title
+	line     string   // all in one line
+	subjects int
+}
+
+// endings returns the story's ends in words, with those that end alike merged.
+func (s story) endings() (all []ending) {
+	byKind := map[endKind][]end{}
+	for _, e := range s.ends {
+		kind := e.kind(s.status.Agent)
+		byKind[kind] = append(byKind[kind], e)
+	}
+	for kind := wasCutOff; kind < untold; kind++ {
+		switch ends := byKind[kind]; {
+		case len(ends) == 0:
+		case kind == wasCutOff:
+			all = append(all, s.cutOffEnding(ends))
+		case kind == recovered, kind == wasProblem:
+			all = append(all, s.recoveries(ends, kind)...)
+		default:
+			all = append(all, nodesEnding(ends, kind))
+		}
+	}
+	return all
+}
+
+// cutOffEnding tells of an outage of this agent's network, in place of all that it could not reach.
+func (s story) cutOffEnding(ends []end) ending {
+	agent := s.status.Agent
+	ofNodes := slices.DeleteFunc(slices.Clone(ends), func(e end) bool { return e.finding.Verdict == "" })
+	if len(ofNodes) > 0 { // a health code is raised some time after the outage began
+		ends = ofNodes
+	}
+	last := slices.MaxFunc(ends, func(a, b end) int { return a.from.Compare(b.from) }) // others may have died before
+	result := ending{headline: agent + " was cut off for a while", subjects: 1}
+	what := "it reached nothing"
+	if lasted := durationOf(last.from, last.to); lasted > 0 {
+		result.headline = agent + " was cut off for " + awa.Ago(lasted)
+		what += " from " + diagnosis.Clock(last.from, s.now) + " to " + diagnosis.Clock(last.to, s.now)
+	}
+	result.line = result.headline + ": " + what
+	result.details = []string{words.Capitalize(what) + ".", "Check the network of " + agent + " if this happens again."}
+	return result
+}
+
+// recoveries returns a sentence for each group of problems that end alike.
+func (s story) recoveries(ends []end, kind endKind) (all []ending) {
+	type id struct {
+		code awa.HealthCode
+		name string
+	}
+	findings, lasted := make([]diagnosis.Finding, len(ends)), map[id]time.Duration{}
+	for i, e := range ends {
+		findings[i] = e.ended()
+		lasted[id{e.finding.Code, e.finding.Name()}] = durationOf(e.from, e.to)
+	}
+	for _, f := range diagnosis.Group(findings, s.status.Nodes) {
+		durations := []time.Duration{lasted[id{f.Code, f.Name()}]}
+		for _, n := range f.Nodes {
+			durations = append(durations, lasted[id{f.Code, n.Name}])
+		}
+		text := f.EndHeadline(commonDuration(durations))
+		if kind == wasProblem {
+			text = f.PastHeadline(commonDuration(durations))
+		}
+		all = append(all, ending{headline: text, line: text, subjects: max(1, len(f.Nodes))})
+	}
+	return all
+}
+
+// commonDuration returns a duration that describes all, or 0 if one is unknown or they differ too much.
+func commonDuration(all []time.Duration) time.Duration {
+	shortest, longest := slices.Min(all), slices.Max(all)
+	if shortest == 0 || longest-shortest > max(shortest/10, 2*awa.DefaultWatch) {
+		return 0
+	}
+	return (shortest + longest) / 2
+}
+
+// nodeEndings has the words for one node and for several, by the kind of end.
+var nodeEndings = map[endKind][2]string{
+	isOnline:      {"is online", "are online"},
+	hasRebooted:   {"has rebooted, and is online", "have rebooted, and are online"},
+	inMaintenance: {"is under maintenance", "are under maintenance"},
+	wasRenamed:    {"has another name now", "have other names now"},
+	wasRemoved:    {"was removed from the node list", "were removed from the node list"},
+}
+
+// nodesEnding returns the sentence for ends that are the same whatever the problem was.
+func nodesEnding(ends []end, kind endKind) ending {
+	var nodes []awa.Node
+	for _, e := range ends {
+		nodes = append(nodes, awa.Node{Name: e.event.Node})
+	}
+	slices.SortFunc(nodes, func(a, b awa.Node) int { return cmp.Compare(a.Name, b.Name) })
+	nodes = slices.CompactFunc(nodes, func(a, b awa.Node) bool { return a.Name == b.Name })
+	text := diagnosis.Finding{Nodes: nodes}.Names() + " " + nodeEndings[kind][min(len(nodes), 2)-1]
+	return ending{headline: text, line: text, subjects: len(nodes)}
+}

@@ -1,0 +1,476 @@
+package notify
+
+import (
+	"fmt"
+	"maps"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/diagnosis"
+)
+
+// judge compares what the services of a world get with the truth. Its methods run with world.mu held.
+type judge struct {
+	*world
+	history []moment // one for each second
+	counts  counts
+	told    map[topic]*told
+	// problems has since when check_awa has shown each agent's problems.
+	problems  map[sight]time.Time
+	goodbyes  map[path]goodbye
+	complaint bool // only the first one is reported, because the rest follow from it
+}
+
+// counts has how often things were seen.
+type counts map[string]int
+
+const (
+	allEvents      = "events compared with the truth"
+	repeatedEvents = "events that told people nothing new"
+)
+
+// moment is the truth in one second.
+type moment struct {
+	servers map[*server]server
+	blocked map[path]bool
+}
+
+func (m moment) reaches(from, to *server) bool {
+	a, b := m.servers[from], m.servers[to]
+	return from == to || a.linked && b.powered && b.linked && !m.blocked[path{from, to}]
+}
+
+func (m moment) works(s *server) bool {
+	copied := m.servers[s]
+	return copied.works()
+}
+
+func (m moment) answers(from, to *server) bool { return m.reaches(from, to) && m.works(to) }
+
+// topic is a subject on one service.
+type topic struct {
+	service *service
+	name    string
+	code    awa.HealthCode
+}
+
+// told is what people have heard of a topic.
+type told struct {
+	last     Event
+	by       *server
+	at       time.Time
+	alarmAt  time.Time // of the last alarm
+	alarmBy  *server
+	repeated time.Time // the last alarm or reminder
+}
+
+// sight is a problem that check_awa shows on an agent.
+type sight struct {
+	agent    *server
+	name     string
+	code     awa.HealthCode
+	critical bool
+}
+
+type goodbye struct {
+	at    time.Time
+	grace time.Duration
+}
+
+func newJudge(w *world) *judge {
+	j := &judge{world: w, counts: counts{}, told: map[topic]*told{}, problems: map[sight]time.Time{},
+		goodbyes: map[path]goodbye{}}
+	excused := map[*service]time.Time{}
+	w.everySecond = func() {
+		j.record()
+		j.followProblems()
+		for _, s := range w.services {
+			if j.isExcused(s) {
+				excused[s] = time.Now()
+			}
+			j.checkSent(s, excused[s])
+		}
+	}
+	for _, s := range w.services {
+		s.delivered = func(d delivery) { j.checkMessage(s, d) }
+	}
+	return j
+}
+
+func (j *judge) complain(format string, args ...any) {
+	if !j.complaint {
+		j.complaint = true
+		j.note("WRONG: "+format, args...)
+		j.t.Errorf("after %v: %s", time.Since(j.began), fmt.Sprintf(format, args...))
+	}
+}
+
+func (j *judge) record() {
+	m := moment{servers: map[*server]server{}, blocked: maps.Clone(j.blocked)}
+	for _, s := range j.servers {
+		m.servers[s] = *s
+	}
+	j.history = append(j.history, m)
+}
+
+// during returns the moments of a period.
+func (j *judge) during(from, to time.Time) []moment {
+	index := func(t time.Time) int { return max(0, min(int(t.Sub(j.began).Seconds()), len(j.history))) }
+	return j.history[index(from):max(index(from), index(to.Add(time.Second)))]
+}
+
+// expect notes the agents that got a goodbye.
+func (j *judge) expect(s *server, why awa.StopReason, told []*server) {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	graces := map[awa.StopReason]time.Duration{awa.StopRestart: awa.RestartGrace, awa.StopReboot: awa.RebootGrace}
+	for _, o := range told {
+		j.goodbyes[path{s, o}] = goodbye{time.Now(), graces[why]}
+	}
+}
+
+// followProblems updates since when each running agent has had each problem that check_awa doesn't call OK.
+func (j *judge) followProblems() {
+	now := map[sight]time.Time{}
+	for _, s := range j.agents() {
+		if !s.works() {
+			continue
+		}
+		for _, f := range s.agent.findings {
+			if f.Severity == awa.SeverityOK || f.Maintained || f.IsFlapping() || !f.Grace.IsZero() || f.Code == awa.NotNotified {
+				continue
+			}
+			for _, critical := range []bool{false, f.Severity == awa.SeverityCritical} {
+				key := sight{s, f.Name(), f.Code, critical}
+				now[key] = time.Now()
+				if since, ok := j.problems[key]; ok {
+					now[key] = since
+				}
+			}
+		}
+	}
+	j.problems = now
+}
+
+// isExcused reports whether an agent has NOT_NOTIFIED because of a service.
+func (j *judge) isExcused(s *service) bool {
+	return slices.ContainsFunc(j.agents(), func(a *server) bool {
+		if !a.works() || !slices.Contains(a.channels, s) {
+			return false
+		}
+		_, why, _ := a.agent.dispatcher.notifier(s.name).status()
+		return why != ""
+	})
+}
+
+// sweepLag is how much later than check_awa a background sweep can see a problem.
+const sweepLag = 6 * time.Second
+
+// checkSent checks the rule: what check_awa has called a problem for a minute has been sent. excused is when NOT_NOTIFIED
+// was last active.
+func (j *judge) checkSent(s *service, excused time.Time) {
+	for p, since := range j.problems {
+		if !slices.Contains(p.agent.channels, s) {
+			continue
+		}
+		due := since.Add(time.Minute - sweepLag + s.options.after)
+		if time.Now().Before(due) {
+			continue
+		}
+		if time.Since(due) < time.Second {
+			j.counts["problems that lasted a minute on an agent with the channel"]++
+		}
+		t := j.told[topic{s, p.name, p.code}]
+		if t == nil {
+			t = &told{}
+		}
+		isOpen := t.last.Severity == awa.SeverityCritical || t.last.Severity == awa.SeverityWarning && !p.critical
+		switch {
+		case time.Since(excused) < time.Minute:
+		case isOpen:
+			j.checkReminded(s, p, since, t)
+		case j.hadTrouble(s, p.agent):
+		case t.at.After(since.Add(-time.Minute)) && t.by != p.agent && j.wasOutOfTouch(p.agent, t): // another view
+		case t.at.After(since) && t.by != p.agent && time.Since(t.at) < time.Minute:
+		default:
+			j.complain("%s has had the problem %s %s for %v (critical: %v), and %s was not told", p.agent.node.Name, p.name,
+				p.code, time.Since(since), p.critical, s.name)
+		}
+	}
+	j.checkDeathsSent(s, excused)
+}
+
+// hadTrouble reports whether attempts have failed in the last minute, and so NOT_NOTIFIED may be about to be raised.
+func (j *judge) hadTrouble(s *service, agent *server) bool {
+	return slices.ContainsFunc(j.agents(), func(a *server) bool {
+		if !a.works() || !slices.Contains(a.channels, s) {
+			return false
+		}
+		c, _, _ := a.agent.dispatcher.notifier(s.name).status()
+		return c.State == awa.ChannelSending || a == agent && !a.linked
+	})
+}
+
+// wasOutOfTouch reports whether an agent can't have learned of another agent's message, which followed an alarm.
+func (j *judge) wasOutOfTouch(agent *server, t *told) bool {
+	inTouch := 0
+	for _, m := range j.during(t.at, time.Now().Add(-45*time.Second)) {
+		if inTouch++; !m.answers(agent, t.by) || !m.works(agent) {
+			inTouch = 0
+		}
+		if inTouch > 20 {
+			return false
+		}
+	}
+	return !t.alarmAt.IsZero()
+}
+
+func (j *judge) checkReminded(s *service, p sight, since time.Time, t *told) {
+	late := s.options.repeat + time.Minute
+	if s.options.repeat > 0 && time.Since(t.repeated) > late && time.Since(since) > late && !j.hadTrouble(s, p.agent) &&
+		j.history[len(j.history)-1].answers(p.agent, t.by) && j.wasSteady(late) {
+		j.complain("%s was not reminded of %s %s for %v", s.name, p.name, p.code, time.Since(t.repeated))
+	}
+}
+
+// wasSteady reports whether no agent has failed or returned lately, so that one agent looked after an alarm all the time.
+func (j *judge) wasSteady(d time.Duration) bool {
+	now := j.history[len(j.history)-1]
+	return !slices.ContainsFunc(j.during(time.Now().Add(-d), time.Now()), func(m moment) bool {
+		return slices.ContainsFunc(j.agents(), func(a *server) bool {
+			return m.works(a) != now.works(a) || m.servers[a].linked != now.servers[a].linked
+		})
+	})
+}
+
+// checkDeathsSent checks the rule without relying on the watcher or the diagnosis: a node that has been dead for a
+// minute has an alarm, if an agent with the channel ran all that time and no grace applies.
+func (j *judge) checkDeathsSent(s *service, excused time.Time) {
+	minute := j.during(time.Now().Add(-time.Minute-s.options.after), time.Now())
+	if time.Since(excused) < time.Minute || time.Since(j.began) < 2*time.Minute {
+		return
+	}
+	for _, dead := range j.servers {
+		t := j.told[topic{s, dead.node.Name, ""}]
+		if dead.works() || t != nil && t.last.Severity != awa.SeverityOK {
+			continue
+		}
+		for _, a := range j.agents() {
+			g := j.goodbyes[path{dead, a}]
+			isHeld := func(m moment) bool {
+				maintained := m.servers[dead].node.InMaintenance(time.Now().Add(-time.Minute - s.options.after))
+				return m.works(dead) || !m.works(a) || !m.servers[a].linked || maintained
+			}
+			inGrace := time.Since(g.at) < g.grace+time.Minute+s.options.after
+			if slices.Contains(a.channels, s) && !inGrace && !slices.ContainsFunc(minute, isHeld) && !j.hadTrouble(s, a) &&
+				(t == nil || t.by == a || !j.wasOutOfTouch(a, t)) {
+				j.complain("%s has been dead for a minute, and %s has not told %s", dead.node.Name, a.node.Name, s.name)
+			}
+		}
+	}
+}
+
+// checkMessage checks that a message is true, and notes what people have heard.
+func (j *judge) checkMessage(s *service, d delivery) {
+	j.counts["messages"]++
+	j.checkWords(s, d)
+	for _, e := range d.Events {
+		key := topic{s, e.Node, e.Code}
+		if j.told[key] == nil {
+			j.told[key] = &told{last: Event{Severity: awa.SeverityOK}}
+		}
+		t := j.told[key]
+		j.counts[allEvents]++
+		j.counts["events of the kind "+string(e.Kind)]++
+		if t.last.Kind == e.Kind && t.last.Cause == e.Cause && t.last.State == e.State && e.Kind != awa.EventRebooted {
+			j.counts[repeatedEvents]++
+		}
+		if wrong := j.whatIsFalse(d, e, t); wrong != "" {
+			j.complain("%s told %s %q, but %s", d.Agent, s.name, eventsText([]Event{e}), wrong)
+		}
+		t.last, t.by, t.at = e, d.from, d.arrived
+		if e.Severity != awa.SeverityOK {
+			t.alarmAt, t.alarmBy, t.repeated = d.arrived, d.from, d.arrived
+		}
+	}
+	for _, e := range d.Open {
+		if t := j.told[topic{s, e.Node, e.Code}]; t != nil && len(d.Events) == 0 {
+			t.repeated = d.arrived
+			j.counts["problems in reminders"]++
+		}
+	}
+}
+
+// viewAge is how old the pings behind a message can be when its sender composes it.
+const viewAge = freshFor + 5*time.Second
+
+// whatIsFalse returns how an event differs from the truth, or "".
+func (j *judge) whatIsFalse(d delivery, e Event, before *told) string {
+	if e.Node == "" {
+		return j.falseOfList(d, e)
+	}
+	s := j.named(e.Node)
+	lately := j.during(d.composed.Add(-viewAge), d.composed)
+	was := func(true func(moment) bool) bool { return slices.ContainsFunc(lately, true) }
+	maintained := s.node.InMaintenance(d.composed) && !was(func(m moment) bool { return !m.servers[s].node.InMaintenance(d.composed) })
+	switch {
+	case e.Kind == awa.EventMaintenance:
+		return unless(was(func(m moment) bool { return m.servers[s].node.InMaintenance(d.composed.Add(-viewAge)) }), "it is not")
+	case e.Severity != awa.SeverityOK && maintained:
+		return "it is under maintenance"
+	case e.Code == awa.DiskFull:
+		return unless(was(func(m moment) bool { return m.servers[s].diskFull == (e.Kind == awa.EventRaised) }), "its disk differs")
+	case e.Code == "CHECK:raid":
+		want := awa.CheckOK
+		if e.Kind == awa.EventRaised {
+			want = e.State
+		}
+		return unless(was(func(m moment) bool { return m.servers[s].check == want }), "its check has another state")
+	case e.Code != "":
+		return ""
+	case e.Verdict == awa.Online && !was(func(m moment) bool { return m.answers(d.from, s) }):
+		return "it doesn't answer"
+	case e.Verdict == awa.Online:
+		return j.falseOfDuration(d, e, before)
+	}
+	g := j.goodbyes[path{s, d.from}]
+	staysAway := !slices.ContainsFunc(j.during(g.at.Add(time.Second), d.composed), func(m moment) bool { return m.works(s) })
+	if d.composed.Sub(g.at) < g.grace && d.composed.Sub(g.at) > viewAge && staysAway && d.from.agent.started.Before(g.at) &&
+		g.at.Sub(d.from.agent.started) > viewAge && before.last.Severity == awa.SeverityOK && j.heardGoodbye(d.from, s, g) {
+		return "it announced that, and its grace lasts"
+	}
+	return unless(was(func(m moment) bool { return fitsCause(m, d.from, s, diagnosis.Cause(e.Cause)) }), "its cause is not "+e.Cause)
+}
+
+// heardGoodbye reports whether an agent saw a node online when it said goodbye, and so took note of that.
+func (j *judge) heardGoodbye(agent, s *server, g goodbye) bool {
+	return !slices.ContainsFunc(j.during(g.at.Add(-viewAge), g.at.Add(-time.Second)), func(m moment) bool {
+		return !m.answers(agent, s) || !m.works(agent)
+	})
+}
+
+// fitsCause reports whether a node fails in the way that a cause describes.
+func fitsCause(m moment, from, s *server, cause diagnosis.Cause) bool {
+	switch cause {
+	case diagnosis.AgentDown, diagnosis.PortClosed, diagnosis.Stopped, diagnosis.RestartFailed:
+		return m.reaches(from, s) && !m.servers[s].running
+	case diagnosis.Hung:
+		return m.reaches(from, s) && m.servers[s].hung
+	case diagnosis.NoAnswer, diagnosis.RebootOverdue, diagnosis.StoppedSilent:
+		return !m.reaches(from, s)
+	}
+	return !m.answers(from, s)
+}
+
+func (j *judge) falseOfList(d delivery, e Event) string {
+	lacksMajority := func(m moment) bool {
+		alive := slices.DeleteFunc(j.voters(), func(v *server) bool { return !m.answers(d.from, v) })
+		return len(alive) < diagnosis.Majority(len(j.voters()))
+	}
+	isTrue := e.Kind != awa.EventRaised || slices.ContainsFunc(j.during(d.composed.Add(-viewAge), d.composed), lacksMajority)
+	return unless(isTrue, "a majority answers")
+}
+
+// falseOfDuration checks how long an ended outage is said to have lasted.
+func (j *judge) falseOfDuration(d delivery, e Event, before *told) string {
+	const slack, unseen = 30 * time.Second, 15 // a short return can fall between two sweeps, or into a restart of the agent
+	if e.Lasted == 0 || e.Kind == awa.EventSettled || e.Kind == awa.EventFlapping || before.last.Severity == awa.SeverityOK {
+		return ""
+	}
+	j.counts["durations compared with the truth"]++
+	s, end := j.named(e.Node), d.story.endOf(e)
+	isAway := func(m moment) bool { return !m.answers(d.from, s) || !m.answers(before.alarmBy, s) }
+	back := 0
+	for _, m := range j.during(end.from.Add(slack), end.to.Add(-slack)) {
+		if back++; isAway(m) || !m.works(d.from) {
+			back = 0
+		}
+		if back > unseen {
+			return fmt.Sprintf("it was back during those %v", time.Duration(e.Lasted))
+		}
+	}
+	seenByAny := func(m moment) bool {
+		return slices.ContainsFunc(j.agents(), func(a *server) bool { return m.answers(a, s) })
+	}
+	switch {
+	case !slices.ContainsFunc(j.during(end.from.Add(-slack-viewAge), end.from), seenByAny):
+		return fmt.Sprintf("it was away for longer than %v", time.Duration(e.Lasted))
+	case !slices.ContainsFunc(j.during(end.to.Add(-slack), end.to), isAway):
+		return fmt.Sprintf("it was back before those %v ended", time.Duration(e.Lasted))
+	}
+	return ""
+}
+
+// endOf returns the end that belongs to an event.
+func (s story) endOf(e Event) end {
+	return s.ends[slices.IndexFunc(s.ends, func(end end) bool { return end.event.Node == e.Node && end.event.Code == e.Code })]
+}
+
+func unless(isTrue bool, wrong string) string {
+	if isTrue {
+		return ""
+	}
+	return wrong
+}
+
+var (
+	saysBack    = regexp.MustCompile(`^(\w+) is back`)
+	saysCutOff  = regexp.MustCompile(`^(\w+) was cut off for (\d+) min`)
+	badSentence = regexp.MustCompile(`  |^[ .,;:]|(?m)^[NT]\d|[{}]|recover|\.\.\.|…`)
+)
+
+// checkWords checks the text for people.
+func (j *judge) checkWords(s *service, d delivery) {
+	text := d.Title + "\n" + d.Body
+	if d.Title != "" && badSentence.MatchString(text) || len(d.Body) > maxBody || len(d.Title) > maxTitle {
+		j.complain("the text is malformed or too long: %q", text)
+	}
+	if back := saysBack.FindStringSubmatch(d.Title); back != nil {
+		if t := j.told[topic{s, back[1], ""}]; t == nil || t.alarmAt.IsZero() {
+			j.complain("%s was told %q without an alarm", s.name, d.Title)
+		}
+	}
+	if cut := saysCutOff.FindStringSubmatch(d.Title); cut != nil {
+		minutes, _ := strconv.Atoi(cut[2])
+		alone := 0
+		for _, m := range j.history {
+			if !slices.ContainsFunc(j.servers, func(o *server) bool { return o != d.from && m.reaches(d.from, o) }) {
+				alone++
+			}
+		}
+		if alone < (minutes-1)*60 {
+			j.complain("%q is false: it reached nothing for %d s", d.Title, alone)
+		}
+	}
+	namesOrCounts := func(e Event) bool {
+		return strings.Contains(text, e.Node) || regexp.MustCompile(`\d more|nodes|[nt]\d-[nt]\d`).MatchString(text)
+	}
+	for _, e := range d.Events {
+		if e.Severity != awa.SeverityOK && e.Code != awa.NotReached && !namesOrCounts(e) {
+			j.complain("the text neither names nor counts %s: %q", eventsText([]Event{e}), text)
+		}
+	}
+}
+
+// finish waits for the longest pause and for the end of flapping, after all faults were repaired. Then every alarm must
+// have ended.
+func (j *judge) finish() {
+	j.advance(lastPause + 2*time.Minute)
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	for key, t := range j.told {
+		if t.last.Severity != awa.SeverityOK {
+			j.complain("the alarm %q has not ended on %s", eventsText([]Event{t.last}), key.service.name)
+		}
+	}
+	for _, s := range j.services {
+		if j.isExcused(s) {
+			j.complain("NOT_NOTIFIED is still active for %s", s.name)
+		}
+	}
+	j.counts["simulated minutes"] += int(time.Since(j.began).Minutes())
+}

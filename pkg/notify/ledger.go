@@ -1,0 +1,198 @@
+package notify
+
+import (
+	"cmp"
+	"fmt"
+	"hash/fnv"
+	"maps"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/goccy/go-json"
+
+	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/diagnosis"
+)
+
+// record is the last thing that a channel was told about a subject. Agents store and exchange it as JSON.
+type record struct {
+	Event
+	Cluster string `json:"cluster_name,omitempty"`
+	// By is the uid of the agent that sent it.
+	By string `json:"by_uid,omitempty"`
+	// Stamp orders the records of a subject. It is the Unix time in milliseconds, but always above the stamp of the
+	// record that the sender knew before, so a wrong clock matters only between agents that were out of touch.
+	Stamp int64 `json:"stamp,omitempty"`
+
+	// The rest is set for an alarm. Reminded is when it was sent or last repeated, and Began when the problem began, or
+	// 0 if no agent saw that; both are like Stamp. The others are from its diagnosis.Finding.
+	Reminded  int64  `json:"reminded,omitempty"`
+	Began     int64  `json:"began,omitempty"`
+	Observer  string `json:"observer,omitempty"`
+	CutOff    string `json:"cut_off,omitempty"`
+	Changes   int    `json:"changes,omitempty"`
+	Redundant bool   `json:"redundant,omitempty"`
+
+	// learned is when this agent sent or fetched the record.
+	learned time.Time
+}
+
+func (r record) subject() subject {
+	if r.Code != "" {
+		return subject{r.Cluster, 0, r.Code, r.Node}
+	}
+	return subject{r.Cluster, r.NodeID, "", r.Node}
+}
+
+// isAlarm reports whether r raised a problem. The zero record did not.
+func (r record) isAlarm() bool { return r.Severity != "" && r.Severity != awa.SeverityOK }
+
+// state returns what people believe after r. For the zero record that is fine.
+func (r record) state() state {
+	switch {
+	case r.Kind == awa.EventMaintenance:
+		return maintained
+	case !r.isAlarm():
+		return fine
+	case r.Kind == awa.EventFlapping:
+		return flapping
+	}
+	return stateOfCause(diagnosis.Cause(r.Cause), r.Verdict, r.CheckState())
+}
+
+// isNewerThan orders the records of a subject in the same way on all agents.
+func (r record) isNewerThan(other record) bool {
+	return cmp.Or(cmp.Compare(r.Stamp, other.Stamp), cmp.Compare(r.By, other.By)) > 0
+}
+
+// ledger is what a channel was told. Its maps are not modified; its methods return a new ledger.
+type ledger struct {
+	// sent has what was delivered, by any agent.
+	sent map[subject]record
+	// tried has this agent's later attempts that are under way or have failed. They may have been delivered.
+	tried map[subject]record
+}
+
+// endsKept is how long the end of a problem stays in a ledger. An agent that was away for longer repeats that end.
+const endsKept = 24 * time.Hour
+
+// last returns what people were perhaps told last about a subject.
+func (l ledger) last(key subject) record {
+	if r, ok := l.tried[key]; ok {
+		return r
+	}
+	return l.sent[key]
+}
+
+// stamp returns the Stamp for a new record of a subject.
+func (l ledger) stamp(key subject, now time.Time) int64 {
+	return max(now.UnixMilli(), l.sent[key].Stamp+1, l.tried[key].Stamp+1)
+}
+
+// withTried returns the ledger before an attempt to send records. The end of an alarm that only an attempt has raised
+// leaves that attempt in place, because its details are needed until the end is delivered.
+func (l ledger) withTried(records []record) ledger {
+	l.tried = cloned(l.tried)
+	for _, r := range records {
+		if key := r.subject(); r.isAlarm() || !l.tried[key].isAlarm() {
+			l.tried[key] = r
+		}
+	}
+	return l
+}
+
+// withSent returns the ledger after records were delivered, by this agent or another. It drops old ends.
+func (l ledger) withSent(records []record, now time.Time) ledger {
+	l.sent, l.tried = cloned(l.sent), cloned(l.tried)
+	for _, r := range records {
+		key := r.subject()
+		if known, ok := l.sent[key]; !ok || r.isNewerThan(known) {
+			r.learned = now
+			l.sent[key] = r
+		}
+		if !l.tried[key].isNewerThan(r) {
+			delete(l.tried, key)
+		}
+	}
+	maps.DeleteFunc(l.sent, func(_ subject, r record) bool {
+		return r.state() == fine && now.Sub(time.UnixMilli(r.Stamp)) > endsKept
+	})
+	return l
+}
+
+func cloned(records map[subject]record) map[subject]record {
+	clone := make(map[subject]record, len(records))
+	maps.Copy(clone, records)
+	return clone
+}
+
+// digest returns awa.Channel.Sent. It doesn't depend on the order of the records.
+func (l ledger) digest() string {
+	if len(l.sent) == 0 {
+		return ""
+	}
+	var sum uint64
+	for key, r := range l.sent {
+		h := fnv.New64a()
+		fmt.Fprintln(h, key.cluster, key.node, key.code, key.name, r.Stamp, r.By)
+		sum += h.Sum64()
+	}
+	return strconv.FormatUint(sum, 16)
+}
+
+// storedLedger is the JSON of a ledger. Other agents get it without Tried.
+type storedLedger struct {
+	Sent  []record `json:"sent"`
+	Tried []record `json:"tried,omitempty"`
+}
+
+func (l ledger) encode() []byte { return encode(storedLedger{sorted(l.sent), sorted(l.tried)}) }
+
+func sorted(records map[subject]record) []record {
+	all := make([]record, 0, len(records))
+	for _, key := range slices.SortedFunc(maps.Keys(records), compareSubjects) {
+		all = append(all, records[key])
+	}
+	return all
+}
+
+// decodeLedger reverses encode.
+func decodeLedger(b []byte) (ledger, error) {
+	var stored storedLedger
+	if err := json.Unmarshal(b, &stored); err != nil {
+		return ledger{}, err
+	}
+	return ledger{sent: bySubject(stored.Sent), tried: bySubject(stored.Tried)}, nil
+}
+
+func bySubject(records []record) map[subject]record {
+	all := make(map[subject]record, len(records))
+	for _, r := range records {
+		r.learned = time.UnixMilli(r.Stamp)
+		all[r.subject()] = r
+	}
+	return all
+}
+
+// decodeReleased reads the open problems as released versions store them. They name no sender, so the agent on duty
+// ends them.
+func decodeReleased(b []byte) (ledger, error) {
+	var problems []struct {
+		Event
+		Cluster string `json:"cluster_name"`
+		Unsure  bool   `json:"unsure"`
+	}
+	if err := json.Unmarshal(b, &problems); err != nil {
+		return ledger{}, err
+	}
+	var sent, tried []record
+	for _, p := range problems {
+		r := record{Event: p.Event, Cluster: p.Cluster, Stamp: p.At.UnixMilli(), Reminded: p.At.UnixMilli()}
+		sent = append(sent, r)
+		if p.Unsure {
+			tried = append(tried, r)
+		}
+	}
+	return ledger{sent: bySubject(sent), tried: bySubject(tried)}, nil
+}

@@ -1,0 +1,85 @@
+package notify
+
+import (
+	"time"
+
+	"github.com/goccy/go-json"
+
+	"are-we-alive/pkg/awa"
+)
+
+// Message is what a channel is sent. The on_event script reads it as JSON from its standard input; awa-agent(8) has the
+// schema.
+type Message struct {
+	Cluster string `json:"cluster"`
+	// ClusterName is the display name. Text and Title start with it.
+	ClusterName string `json:"cluster_name,omitempty"`
+	Agent       string `json:"agent"` // the name of the agent that sends it
+	// Again is set if some of Events may have been sent before, in a failed attempt or by another agent.
+	Again bool `json:"again,omitempty"`
+	// Test is set in a message that only tests delivery.
+	Test bool `json:"test,omitempty"`
+	// Isolated is set if the agent reaches no other agent, so the fault may be its own.
+	Isolated bool `json:"isolated,omitempty"`
+	// Text is a one-line summary, suitable as a subject line.
+	Text string `json:"text"`
+	// Title and Body are the notification as a notify URL gets it, but with markup characters left in.
+	Title string `json:"title,omitempty"`
+	Body  string `json:"body,omitempty"`
+	// Nodes counts the nodes that are not under maintenance. Online counts how many of them are online.
+	Nodes  int `json:"nodes"`
+	Online int `json:"online"`
+	// Events has at most MaxEvents events, and More counts those left for the next message. An event with severity
+	// ok ends a problem, and has the problem's original name and labels. Events is empty in a reminder.
+	Events []Event `json:"events"`
+	More   int     `json:"more,omitempty"`
+	// Open has the raising event of each problem that remains open, at most MaxEvents. OpenMore counts the rest.
+	Open     []Event `json:"open"`
+	OpenMore int     `json:"open_more,omitempty"`
+	// Repeat is the time until the next reminder of open problems. 0 means never.
+	Repeat awa.Seconds `json:"repeat_s,omitempty"`
+
+	story story
+}
+
+// MaxEvents limits Message.Events and Message.Open.
+const MaxEvents = 1000
+
+// newMessage returns the message that tells a story, with its events and the problems that remain open.
+func newMessage(st story, events, open []Event) Message {
+	status := st.status
+	m := Message{Cluster: status.Cluster, ClusterName: status.ClusterName, Agent: status.Agent, Isolated: status.Isolated,
+		Events: events, Open: open[:min(len(open), MaxEvents)], OpenMore: max(0, len(open)-MaxEvents), story: st}
+	m.Online, m.Nodes = st.count()
+	m.Text = st.summary(events, open)
+	text := st.text(true)
+	m.Title, m.Body = text.Title, text.Body
+	return m
+}
+
+// TestMessage returns a message that tests delivery. It has an online event for the node of status.Agent, for
+// monitoring systems that accept only node states. If the node is not healthy, the event is omitted because it would
+// clear an alarm.
+func TestMessage(status awa.ClusterStatus, now time.Time) Message {
+	events := []Event{}
+	for i := range status.Nodes {
+		n := &status.Nodes[i]
+		if n.Node.Name == status.Agent && n.Verdict == awa.Online && n.Flapping == 0 && !n.Node.InMaintenance(now) {
+			e := nodeEvent(n, awa.Event{}, now)
+			e.At, e.Why = inMilliseconds(now), "test message"
+			events = append(events, e)
+		}
+	}
+	m := newMessage(story{status: status, now: now}, events, []Event{})
+	m.Text, m.Test = "test message of awa-agent doctor on "+status.Agent, true
+	return m
+}
+
+// encode returns a Message or a ledger as a line of JSON.
+func encode(v any) []byte {
+	b, err := json.Marshal(v)
+	if err != nil {
+		panic(err) // all fields are encodable
+	}
+	return append(b, '\n')
+}

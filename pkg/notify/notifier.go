@@ -1,0 +1,261 @@
+package notify
+
+import (
+	"context"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"are-we-alive/pkg/awa"
+)
+
+const (
+	// firstPause and lastPause bound the backoff after failed attempts.
+	firstPause, lastPause = 10 * time.Second, 5 * time.Minute
+	// failsFor is how long a channel must fail before that becomes a health code.
+	failsFor = 20 * time.Second
+	// freshFor is how long after a sweep a message may describe it.
+	freshFor = 10 * time.Second
+)
+
+// notifier serves one channel: it keeps its ledger, and sends what decide says. It is safe for concurrent use.
+type notifier struct {
+	id    string
+	agent Agent
+	// latest returns the latest view, and the answers of the other agents up to then.
+	latest func() (*view, answers)
+
+	queued atomic.Bool // a call of send waits for running
+
+	running chan struct{} // holds a token during send, and guards the next fields
+	waiting map[subject]wait
+	merged  map[string]bool // the digests of other agents' ledgers that were merged
+	probe   probe
+
+	mu       sync.Mutex
+	to       Receiver
+	options  options
+	ledger   ledger
+	digest   string // of ledger
+	sending  bool
+	unusable trouble // by Receiver.Check
+	failing  trouble // by Receiver.Tell
+	failedAt time.Time
+	failed   map[subject]state // see situation
+	retryAt  time.Time
+	pause    time.Duration // after the next failure
+}
+
+// trouble is an error, and since when there has been one. It is zero while all is well.
+type trouble struct {
+	since time.Time
+	text  string
+}
+
+// probe is the result of Receiver.Reach while this agent may be cut off.
+type probe struct {
+	began   time.Time // the first failed attempt
+	err     error
+	reached time.Time
+}
+
+// precedes reports whether the probe has failed, or succeeded before the sweep of a view began. Otherwise the network may
+// have returned since that sweep.
+func (p probe) precedes(v *view) bool { return p.err != nil || !p.reached.IsZero() && p.reached.Before(v.SweptAt) }
+
+// newNotifier returns the notifier of a channel. Call set before send. releasedKey is where released versions store
+// the channel's open problems.
+func newNotifier(id, releasedKey string, agent Agent, latest func() (*view, answers)) *notifier {
+	n := &notifier{id: id, agent: agent, latest: latest, running: make(chan struct{}, 1)}
+	if err := n.load(releasedKey); err != nil {
+		agent.Log.Warn("can't read which notifications were sent, and may repeat some", "error", err)
+	}
+	n.digest = n.ledger.digest()
+	return n
+}
+
+// set replaces the Receiver and the options. The next attempt is made without a pause.
+func (n *notifier) set(to Receiver, o options) {
+	err := to.Check()
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.to, n.options = to, o
+	n.unusable, n.failing, n.retryAt, n.pause = trouble{}, trouble{}, time.Time{}, firstPause
+	n.note(&n.unusable, err, n.agent.Clock())
+}
+
+// note records the result of a check or an attempt that began at a time. The caller holds n.mu.
+func (n *notifier) note(t *trouble, err error, began time.Time) {
+	if err == nil {
+		*t = trouble{}
+		return
+	}
+	if t.text != err.Error() {
+		n.agent.Log.Warn("can't send notifications", "error", err)
+	}
+	if t.text == "" {
+		t.since = began
+	}
+	t.text = err.Error()
+}
+
+// status returns the channel for ping answers. why is its error once that has lasted failsFor, and otherwise "".
+func (n *notifier) status() (c awa.Channel, why string, works bool) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	c = awa.Channel{ID: n.id, Sent: n.digest}
+	problem := n.failing
+	if n.unusable.text != "" {
+		problem = n.unusable
+	}
+	if problem.text != "" && n.agent.Clock().Sub(problem.since) >= failsFor {
+		why = problem.text
+	}
+	switch {
+	case n.unusable.text != "":
+		c.State = awa.ChannelUnusable
+	case why != "":
+		c.State = awa.ChannelFailing
+	case n.sending || problem.text != "":
+		c.State = awa.ChannelSending
+	}
+	return c, why, problem.text == ""
+}
+
+// send sends the messages that are due. Call it after each sweep. It waits for a call that is running, unless another
+// call already waits and so will see the same sweep. Ending ctx cancels the attempt.
+func (n *notifier) send(ctx context.Context) {
+	if n.queued.Swap(true) {
+		return
+	}
+	n.running <- struct{}{}
+	defer func() { <-n.running }()
+	n.queued.Store(false)
+	if ctx.Err() != nil || !n.isUsable() {
+		return
+	}
+	n.probeIfCutOff(ctx)
+	n.fetchLedgers(ctx)
+	for ctx.Err() == nil && n.sendNext(ctx) {
+	}
+}
+
+func (n *notifier) receiver() Receiver {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return n.to
+}
+
+func (n *notifier) isUsable() bool {
+	err := n.receiver().Check()
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.note(&n.unusable, err, n.agent.Clock())
+	return err == nil
+}
+
+// probeIfCutOff finds out whether the receiver can be reached while nothing else answers. A message itself would wait
+// for the network, and arrive at the moment at which it becomes untrue.
+func (n *notifier) probeIfCutOff(ctx context.Context) {
+	v, _ := n.latest()
+	switch {
+	case !v.cutOff:
+		n.probe = probe{}
+	case n.probe.reached.IsZero():
+		began := n.agent.Clock()
+		err := n.receiver().Reach(ctx)
+		switch {
+		case err == nil:
+			n.probe = probe{reached: n.agent.Clock()}
+		case n.probe.err == nil:
+			n.probe = probe{began: began, err: err}
+		}
+	}
+}
+
+// sendNext sends one message if one is due, and reports whether that succeeded.
+func (n *notifier) sendNext(ctx context.Context) bool {
+	s := n.situation()
+	if s.view.cutOff && !n.probe.precedes(s.view) || s.now.Sub(s.view.at) > freshFor {
+		return false
+	}
+	d := decide(s)
+	n.waiting = d.waiting
+	if !d.mustSend() {
+		n.noteIdle(d.reason)
+		return false
+	}
+	m, changed, repeated := s.compose(d)
+	n.agent.Log.Debug("sending a notification", "reason", string(d.reason), "text", m.Text)
+	n.begin(changed)
+	began, err := n.probe.began, n.probe.err
+	if !s.view.cutOff || err == nil {
+		began, err = s.now, n.receiver().Tell(ctx, m)
+	}
+	if ctx.Err() != nil {
+		return false // the attempt is stored, so it is made again after the restart
+	}
+	n.finish(d, err, began)
+	if err == nil {
+		n.update(func(l ledger) ledger { return l.withSent(slices.Concat(changed, repeated), n.agent.Clock()) })
+	}
+	n.setSending(false) // only now, so that other agents see either this or the new ledger
+	return err == nil
+}
+
+func (n *notifier) situation() situation {
+	v, known := n.latest()
+	t := newTeam(v, known, n.agent.UID, n.id)
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return situation{view: v, ledger: n.ledger, team: t, options: n.options, now: n.agent.Clock(), waiting: n.waiting,
+		failed: n.failed, retryAt: n.retryAt, troubled: n.failing.text != "" || !n.failedAt.Before(v.SweptAt)}
+}
+
+// noteIdle ends the channel's trouble if nothing is left for this agent to send, because another agent has sent it.
+func (n *notifier) noteIdle(why reason) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if why == upToDate || why == othersFirst && len(n.ledger.tried) == 0 {
+		n.failing, n.failed, n.retryAt, n.pause = trouble{}, nil, time.Time{}, firstPause
+	}
+}
+
+// begin stores an attempt.
+func (n *notifier) begin(changed []record) {
+	n.setSending(true)
+	if len(changed) > 0 {
+		n.update(func(l ledger) ledger { return l.withTried(changed) })
+	}
+}
+
+func (n *notifier) setSending(sending bool) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.sending = sending
+}
+
+// finish records the result of an attempt that began at a time.
+func (n *notifier) finish(d decision, err error, began time.Time) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	now := n.agent.Clock()
+	if n.failing.text != "" {
+		n.failedAt = now
+	}
+	n.note(&n.failing, err, began)
+	if err == nil {
+		n.failed, n.retryAt, n.pause = nil, time.Time{}, firstPause
+		return
+	}
+	n.failed = map[subject]state{}
+	for key, w := range d.waiting {
+		n.failed[key] = w.state
+	}
+	for _, c := range d.changes {
+		n.failed[c.subject] = c.state
+	}
+	n.retryAt = now.Add(n.pause)
+	n.pause = min(2*n.pause, lastPause)
+}

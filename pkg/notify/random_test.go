@@ -1,0 +1,306 @@
+package notify
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"math/rand/v2"
+	"os"
+	"slices"
+	"strconv"
+	"sync"
+	"testing"
+	"time"
+
+	"are-we-alive/pkg/awa"
+)
+
+// Whatever happens to a cluster, in whatever order: what check_awa has called a problem for a minute has been sent, no
+// message is false, and every alarm ends. AWA_TEST_SEEDS is the number of stories. A seed decides the faults; the moments
+// of the sweeps differ from run to run.
+func TestRandom(t *testing.T) {
+	seeds, err := strconv.Atoi(cmp.Or(os.Getenv("AWA_TEST_SEEDS"), "50"))
+	if err != nil {
+		t.Fatal("AWA_TEST_SEEDS:", err)
+	}
+	var mu sync.Mutex
+	total := counts{}
+	t.Cleanup(func() {
+		for _, what := range slices.Sorted(maps.Keys(total)) {
+			t.Logf("%8d %s", total[what], what)
+		}
+		if twice, all := total[repeatedEvents], total[allEvents]; seeds >= 50 && twice*5 > all {
+			t.Errorf("%d of %d events told people nothing new", twice, all)
+		}
+	})
+	for seed := range seeds {
+		t.Run(fmt.Sprint("seed", seed), func(t *testing.T) {
+			t.Parallel()
+			random := rand.New(rand.NewPCG(uint64(seed), 50))
+			inWorld(t, 1+random.IntN(7), random.IntN(6), func(w *world) {
+				f := newFate(w, random)
+				f.play(25 * time.Minute)
+				f.judge.finish()
+				mu.Lock()
+				defer mu.Unlock()
+				for what, n := range f.judge.counts {
+					total[what] += n
+				}
+			})
+		})
+	}
+}
+
+// fate causes faults in a world, and repairs them.
+type fate struct {
+	*world
+	*rand.Rand
+	judge  *judge
+	second int
+	agenda map[int][]func() // by second
+	// busyUntil has the second until which a server, or its link, check or service, has a fault.
+	busyUntil map[any]int
+}
+
+func newFate(w *world, random *rand.Rand) *fate {
+	f := &fate{world: w, Rand: random, agenda: map[int][]func(){}, busyUntil: map[any]int{}}
+	for i, s := range w.servers {
+		s.node.Labels = map[string]string{"rack": fmt.Sprint("r", i%2)}
+		if s.hasAgent && f.IntN(2) == 0 {
+			s.check = awa.CheckOK
+		}
+	}
+	w.addService(&service{name: "script", isScript: true, options: options{repeat: f.oneOf(0, 2*time.Minute)}}, f.holders()...)
+	w.addService(&service{name: "chat"}, f.holders()...)
+	w.addService(&service{name: "pager", options: options{after: f.oneOf(0, 90*time.Second)}}, f.holders()...)
+	f.judge = newJudge(w)
+	w.begin()
+	return f
+}
+
+// holders returns all agents, or some.
+func (f *fate) holders() []*server {
+	all := f.agents()
+	if f.IntN(2) == 0 {
+		return all
+	}
+	f.Shuffle(len(all), func(i, j int) { all[i], all[j] = all[j], all[i] })
+	return all[:1+f.IntN(len(all))]
+}
+
+func (f *fate) oneOf(all ...time.Duration) time.Duration { return all[f.IntN(len(all))] }
+
+// play causes faults for a time, and then waits until the last one is repaired.
+func (f *fate) play(d time.Duration) {
+	faults := []func(){f.powerLoss, f.powerLoss, f.rackLoss, f.crash, f.hangUp, f.uplinkLoss, f.brokenPath, f.closedPort,
+		f.flapping, f.reboot, f.restarts, f.maintenance, f.restartOfAll, f.failingCheck, f.flappingCheck, f.fullDisk,
+		f.failingService}
+	pace := 20 + f.IntN(100) // the mean number of seconds between faults
+	for ; f.second < int(d.Seconds()) || len(f.agenda) > 0; f.second++ {
+		if f.second < int(d.Seconds()) && f.IntN(pace) == 0 {
+			faults[f.IntN(len(faults))]()
+		}
+		for _, step := range f.agenda[f.second] {
+			step()
+		}
+		delete(f.agenda, f.second)
+		f.advance(time.Second)
+	}
+}
+
+// in plans a step.
+func (f *fate) in(seconds int, step func()) {
+	f.agenda[f.second+seconds] = append(f.agenda[f.second+seconds], step)
+}
+
+// duration returns the seconds of a fault: a blink, about as long as a message waits, or minutes.
+func (f *fate) duration() int {
+	return []int{1 + f.IntN(12), 10 + f.IntN(60), 70 + f.IntN(300)}[f.IntN(3)]
+}
+
+// claim reserves a thing for a fault, and reports whether it had none.
+func (f *fate) claim(thing any, seconds int) bool {
+	if f.busyUntil[thing] >= f.second && f.busyUntil[thing] > 0 {
+		return false
+	}
+	f.busyUntil[thing] = f.second + seconds
+	return true
+}
+
+// episode has a fault now, and its repair after a time, unless the thing has a fault already.
+func (f *fate) episode(thing any, seconds int, fault, repair func()) {
+	if f.claim(thing, seconds) {
+		f.in(0, fault)
+		f.in(seconds, repair)
+	}
+}
+
+// part names a part of a server that can fail by itself.
+type part struct {
+	of   *server
+	name string
+}
+
+func (f *fate) anyServer() *server { return f.servers[f.IntN(len(f.servers))] }
+func (f *fate) anyAgent() *server  { return f.servers[f.IntN(len(f.agents()))] }
+
+func (f *fate) losePower(s *server, seconds int) {
+	f.episode(s, seconds, func() { f.powerOff(s) }, func() { f.powerOn(s) })
+}
+
+func (f *fate) powerLoss() { f.losePower(f.anyServer(), f.duration()) }
+
+func (f *fate) rackLoss() {
+	rack, seconds := f.anyServer().node.Labels["rack"], f.duration()
+	for _, s := range f.servers {
+		if s.node.Labels["rack"] == rack {
+			f.losePower(s, seconds+f.IntN(10))
+		}
+	}
+}
+
+func (f *fate) crash() {
+	s := f.anyServer()
+	f.episode(s, f.duration(), func() { f.kill(s) }, func() { f.start(s) })
+}
+
+func (f *fate) hangUp() {
+	s := f.anyAgent()
+	f.episode(s, f.duration(), func() { f.hang(s) }, func() { f.resume(s) })
+}
+
+func (f *fate) uplinkLoss() {
+	s := f.anyServer()
+	f.episode(part{s, "link"}, f.duration(), func() { f.setLink(s, false) }, func() { f.setLink(s, true) })
+}
+
+func (f *fate) cut(from, to *server, seconds int) {
+	if from != to {
+		f.episode(path{from, to}, seconds, func() { f.block(from, to, true) }, func() { f.block(from, to, false) })
+	}
+}
+
+// brokenPath cuts one agent off from one node, or from all while it still reaches the services.
+func (f *fate) brokenPath() {
+	a, others, seconds := f.anyAgent(), f.servers, f.duration()
+	if f.IntN(2) == 0 {
+		others = []*server{f.anyServer()}
+	}
+	for _, s := range others {
+		f.cut(a, s, seconds)
+		f.cut(s, a, seconds)
+	}
+}
+
+// closedPort lets a firewall drop all connections to a server.
+func (f *fate) closedPort() {
+	s, seconds := f.anyServer(), f.duration()
+	for _, a := range f.agents() {
+		f.cut(a, s, seconds)
+	}
+}
+
+// alternate has several short faults, and then perhaps a long one.
+func (f *fate) alternate(thing any, fault, repair func()) {
+	var moments []int
+	end := 0
+	for range 2 * (3 + f.IntN(4)) {
+		moments = append(moments, end)
+		end += 6 + f.IntN(20)
+	}
+	moments = append(moments, end, end+f.duration())
+	if !f.claim(thing, moments[len(moments)-1]) {
+		return
+	}
+	for i, second := range moments {
+		f.in(second, []func(){fault, repair}[i%2])
+	}
+}
+
+func (f *fate) flapping() {
+	s := f.anyServer()
+	f.alternate(part{s, "link"}, func() { f.setLink(s, false) }, func() { f.setLink(s, true) })
+}
+
+// announce stops an agent with a goodbye, and starts it again after a time.
+func (f *fate) announce(s *server, why awa.StopReason, in, seconds int) {
+	f.in(in, func() {
+		f.judge.expect(s, why, f.stop(s, why))
+		if why == awa.StopReboot {
+			f.powerOff(s)
+		}
+	})
+	f.in(in+seconds, func() {
+		if why == awa.StopReboot {
+			f.powerOn(s)
+		} else {
+			f.start(s)
+		}
+	})
+}
+
+func (f *fate) reboot() {
+	s, seconds := f.anyAgent(), []int{f.duration(), f.duration(), 17 * 60}[f.IntN(3)]
+	if f.claim(s, seconds) {
+		f.announce(s, awa.StopReboot, 0, seconds)
+	}
+}
+
+// restarts restarts an agent several times, as an administrator who changes its configuration does.
+func (f *fate) restarts() {
+	const every = 20
+	s, times := f.anyAgent(), 1+f.IntN(7)
+	if !f.claim(s, times*every) {
+		return
+	}
+	for i := range times {
+		f.announce(s, awa.StopRestart, i*every, 1+f.IntN(8))
+	}
+}
+
+func (f *fate) restartOfAll() {
+	seconds := f.duration()
+	for _, s := range f.agents() {
+		if own := seconds + f.IntN(5); f.claim(s, own) {
+			f.announce(s, awa.StopService, 0, own)
+		}
+	}
+}
+
+func (f *fate) maintenance() {
+	s, seconds := f.anyServer(), f.duration()
+	f.episode(part{s, "maintenance"}, seconds, func() { f.maintain(s, time.Duration(seconds)*time.Second) }, func() {})
+	if f.IntN(2) == 0 {
+		f.losePower(s, f.duration())
+	}
+}
+
+func (f *fate) breakCheck(s *server) {
+	f.setCheck(s, []awa.CheckState{awa.CheckWarning, awa.CheckCritical}[f.IntN(2)])
+}
+
+func (f *fate) failingCheck() {
+	s := f.anyAgent()
+	f.episode(part{s, "check"}, f.duration(), func() { f.breakCheck(s) }, func() { f.setCheck(s, awa.CheckOK) })
+}
+
+func (f *fate) flappingCheck() {
+	s := f.anyAgent()
+	f.alternate(part{s, "check"}, func() { f.breakCheck(s) }, func() { f.setCheck(s, awa.CheckOK) })
+}
+
+func (f *fate) fullDisk() {
+	s := f.anyAgent()
+	fill := func(full bool) func() {
+		return func() {
+			f.change(fmt.Sprint("the disk of ", s.node.Name, " is full: ", full), func() { s.diskFull = full })
+		}
+	}
+	f.episode(part{s, "disk"}, f.duration(), fill(true), fill(false))
+}
+
+func (f *fate) failingService() {
+	s := f.services[f.IntN(len(f.services))]
+	m := []mood{isSlow, refuses, hangs, failsAfterIt}[f.IntN(4)]
+	f.episode(s, f.duration(), func() { f.setMood(s, m) }, func() { f.setMood(s, accepts) })
+}

@@ -1,0 +1,172 @@
+package notify
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"are-we-alive/pkg/awa"
+)
+
+// answers has the last ping answer of each other agent on the list, by uid. It is not modified.
+type answers map[string]*awa.Self
+
+// after returns the answers after a sweep of the agent with the uid own.
+func (old answers) after(nodes []awa.NodeStatus, own string) answers {
+	all := answers{}
+	for i := range nodes {
+		n := &nodes[i]
+		self := old[n.Node.UID]
+		if n.Verdict == awa.Online && n.Self != nil {
+			self = n.Self
+		}
+		if self != nil && n.Node.UID != "" && n.Node.UID != own {
+			all[n.Node.UID] = self
+		}
+	}
+	return all
+}
+
+// channelOf returns the channel with an id in a ping answer.
+func channelOf(self *awa.Self, id string) (awa.Channel, bool) {
+	i := slices.IndexFunc(self.Channels, func(c awa.Channel) bool { return c.ID == id })
+	if i < 0 {
+		return awa.Channel{}, false
+	}
+	return self.Channels[i], true
+}
+
+// teammate is another agent that can send to a channel, or has not answered yet and so may.
+type teammate struct {
+	status  *awa.NodeStatus
+	self    *awa.Self // its last answer, or nil
+	channel awa.Channel
+	// ahead is set if it is on duty before this agent, or was when it last answered.
+	ahead bool
+}
+
+// answered reports whether the teammate's answer is from the latest sweep.
+func (m teammate) answered() bool { return m.status.Verdict == awa.Online && m.status.Self != nil }
+
+// isReached reports whether any agent reaches the teammate.
+func (m teammate) isReached() bool {
+	return m.status.Verdict == awa.Online || m.status.Verdict == awa.Unreachable
+}
+
+// isRunning reports whether the teammate looks after the alarms that it sent.
+func (m teammate) isRunning() bool { return m.isReached() || m.status.Calls }
+
+// misses reports whether the teammate sees a node as not online. known is false if its answer doesn't say.
+func (m teammate) misses(n *awa.NodeStatus) (misses, known bool) {
+	if n == m.status {
+		return false, true
+	}
+	if !m.answered() || len(m.self.Sees) >= awa.MaxSees {
+		return false, false
+	}
+	return slices.Contains(m.self.Sees, n.Node.ID), true
+}
+
+// team is the agents that have a channel, as one of them sees them.
+type team struct {
+	own   string              // the uid of this agent
+	mates map[string]teammate // by uid
+	// ahead are the reachable teammates that are on duty before this agent, the first one first.
+	ahead []teammate
+	// gone are the teammates that no agent reaches.
+	gone []teammate
+	// reserve is set if this agent looks only after the alarms that it sent. In a long list the voters do the rest,
+	// because thousands of agents would report each broken path. An agent that is not on the list leaves it to the others.
+	reserve bool
+	// alone is set if no teammate answered, so that this agent can't learn what others have sent.
+	alone bool
+	// releasedLeader is set if the leader is of a released version and notifies without sharing what it has sent.
+	releasedLeader bool
+}
+
+// onDuty reports whether this agent is the first to send.
+func (t team) onDuty() bool { return len(t.ahead) == 0 && !t.reserve }
+
+// rank orders the agents for duty: the leader, then by id. Each agent's own word says whether it leads, so all agree.
+type rank struct {
+	leads bool
+	id    uint64
+}
+
+func (a rank) compare(b rank) int {
+	switch {
+	case a.leads == b.leads:
+		return cmp.Compare(a.id, b.id)
+	case a.leads:
+		return -1
+	}
+	return 1
+}
+
+func (m teammate) rank() rank {
+	return rank{m.self != nil && m.self.Leader == m.self.UID, m.status.Node.ID}
+}
+
+// newTeam returns the team of a channel, for the agent with the uid own.
+func newTeam(v *view, known answers, own, channel string) team {
+	t := team{own: own, mates: map[string]teammate{}, alone: true}
+	me := v.nodes[v.Agent]
+	listed := me != nil && me.Node.UID == own
+	long := awa.CountAgents(v.Nodes) > awa.WatchAllMost
+	isRegular := func(name string) bool { return !long || slices.Contains(v.Voters, name) }
+	for i := range v.Nodes {
+		n := &v.Nodes[i]
+		m := teammate{status: n, self: known[n.Node.UID]}
+		if n.Node.UID == "" || n.Node.UID == own {
+			continue
+		}
+		if m.self != nil {
+			var has bool
+			m.channel, has = channelOf(m.self, channel)
+			t.releasedLeader = t.releasedLeader || m.answered() && m.rank().leads && m.self.Notifies && m.self.Channels == nil
+			if !has || m.channel.State == awa.ChannelUnusable {
+				continue
+			}
+			switch regular := isRegular(n.Node.Name); {
+			case !listed, regular && !isRegular(v.Agent):
+				m.ahead = true
+				t.reserve = t.reserve || m.isReached()
+			case regular == isRegular(v.Agent):
+				m.ahead = m.rank().compare(rank{v.Leader == v.Agent, me.Node.ID}) < 0
+			}
+		}
+		t.add(m)
+	}
+	slices.SortFunc(t.ahead, func(a, b teammate) int { return a.rank().compare(b.rank()) })
+	return t
+}
+
+func (t *team) add(m teammate) {
+	t.mates[m.status.Node.UID] = m
+	t.alone = t.alone && !m.answered()
+	switch {
+	case !m.isReached():
+		t.gone = append(t.gone, m)
+	case m.ahead:
+		t.ahead = append(t.ahead, m)
+	}
+}
+
+// looksAfter reports whether another agent, which is running, sent a record.
+func (t team) looksAfter(r record) bool {
+	m, ok := t.mates[r.By]
+	return ok && m.isRunning()
+}
+
+// mayHaveSent reports whether a teammate may have sent a message after a time, of which this agent has not learned.
+func (t team) mayHaveSent(after time.Time) bool {
+	return slices.ContainsFunc(t.gone, func(m teammate) bool { return t.alone || m.status.Since.After(after) })
+}
+
+// lostSender reports whether an agent that was on duty before this one, other than the named node, went away after a
+// time. Its last message may be unknown.
+func (t team) lostSender(after time.Time, except string) bool {
+	return slices.ContainsFunc(t.gone, func(m teammate) bool {
+		return m.ahead && m.status.Node.Name != except && !m.status.Since.Before(after)
+	})
+}
