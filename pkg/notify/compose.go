@@ -39,7 +39,10 @@ func (s situation) compose(d decision) (m Message, changed, repeated []record) {
 			continue
 		}
 		open = append(open, r)
-		if o.state.isProblem() || o.state == flapping {
+		switch {
+		case st.reminder && o.state == r.state():
+			st.alarms = append(st.alarms, s.findingOf(o, r))
+		case o.state.isProblem(), o.state == flapping:
 			st.open = append(st.open, s.findingOf(o, r))
 		}
 		if s.inCare(r) {
@@ -89,8 +92,9 @@ func (s situation) eventOf(c change) Event {
 			e.Before = alarm.Verdict
 		}
 	}
-	if alarm.state() != fine && c.state == fine && e.Kind != awa.EventSettled {
-		from, to := period(c.observation, alarm)
+	endsOutage := alarm.state() != fine || e.Before != awa.Online
+	if c.state == fine && endsOutage && e.Kind != awa.EventSettled { // the watcher also counts the time that it missed
+		from, to := s.period(c.observation, alarm)
 		e.Lasted, e.Away = awa.Seconds(durationOf(from, to)), 0
 	}
 	return e
@@ -106,7 +110,7 @@ func (s situation) recordOf(c change, e Event) record {
 	f := c.finding
 	r.Reminded = s.now.UnixMilli()
 	r.Observer, r.CutOff, r.Changes, r.Redundant = f.Observer, f.CutOff, f.Changes, f.Redundant
-	if from, _ := period(c.observation, r); !from.IsZero() {
+	if from, _ := s.period(c.observation, r); !from.IsZero() && c.state != flapping {
 		r.Began = from.UnixMilli()
 	}
 	return r
@@ -123,7 +127,10 @@ func (s situation) repeat(r record, reminder bool) record {
 }
 
 // period returns when the problem of an alarm began and ended. Each is zero unless an agent watched it.
-func period(o observation, alarm record) (from, to time.Time) {
+func (s situation) period(o observation, alarm record) (from, to time.Time) {
+	if alarm.Kind == "" { // there was none
+		alarm.Verdict, alarm.CutOff = o.worst.Verdict, o.worst.CutOff
+	}
 	watched := o.away
 	if alarm.Verdict != "" && diagnosis.IsDead(alarm.Verdict) {
 		watched = o.dead
@@ -131,7 +138,7 @@ func period(o observation, alarm record) (from, to time.Time) {
 	switch {
 	case watched.cutOff && alarm.CutOff == "": // the node may have been back long before this agent could see it
 		return time.Time{}, time.Time{}
-	case watched.from.IsZero() && alarm.Began != 0 && alarm.CutOff == "":
+	case watched.from.IsZero() && alarm.Began != 0 && alarm.CutOff == "" && !s.team.mayHaveSent(alarm.learned):
 		return time.UnixMilli(alarm.Began), watched.to
 	}
 	return watched.from, watched.to
@@ -148,8 +155,11 @@ func durationOf(from, to time.Time) time.Duration {
 // findingOf returns the present finding of an open alarm, with the start that an agent watched.
 func (s situation) findingOf(o observation, alarm record) diagnosis.Finding {
 	f := o.finding
+	if o.state != alarm.state() {
+		alarm.Began = 0
+	}
 	alarm.Verdict, alarm.CutOff = f.Verdict, f.CutOff
-	f.Since, _ = period(o, alarm)
+	f.Since, _ = s.period(o, alarm)
 	if f.IsFlapping() {
 		f.Since = time.Time{}
 	}
@@ -159,18 +169,13 @@ func (s situation) findingOf(o observation, alarm record) diagnosis.Finding {
 // endOf returns the end of a problem for people. e is the script's event for it.
 func (s situation) endOf(c change, e Event) end {
 	alarm := s.alarmOf(c.subject)
-	result := end{finding: alarm.finding(), event: e, delivered: s.ledger.sent[c.subject].state() != fine}
+	result := end{finding: alarm.finding(), event: e, expected: s.ledger.sent[c.subject].state() != fine || c.awaited}
 	if alarm.state() == fine { // people got no alarm from this agent
-		result.finding = c.finding
-		result.delivered = false
-		alarm = record{Event: Event{Event: awa.Event{Verdict: c.finding.Verdict}}, CutOff: c.finding.CutOff}
-	}
-	if alarm.state() == maintained {
-		result.finding.Cause = cmp.Or(c.finding.Cause, result.finding.Cause)
+		result.finding = c.worst
 	}
 	result.finding.Observer = cmp.Or(result.finding.Observer, s.view.Agent)
-	result.from, result.to = period(c.observation, alarm)
-	result.news = c.news && s.alarmOf(c.subject).state() == fine
+	result.from, result.to = s.period(c.observation, alarm)
+	result.rebootOnly = c.rebooted && !c.awaited && alarm.state() == fine
 	result.sawFlapping = c.finding.IsFlapping()
 	if n := s.view.nodes[c.name]; n != nil {
 		result.finding.Nodes = []awa.Node{n.Node}

@@ -178,7 +178,7 @@ func (s situation) compare(key subject) (c change, differs bool) {
 	case c.state == fine:
 		lasted := c.steady.since.Sub(c.problem.since)
 		mayBeOpen := lostSender && lasted >= s.options.after
-		isNews := c.news && sent.learned.Before(c.problem.since)
+		isNews := (c.rebooted || c.awaited) && sent.learned.Before(c.problem.since)
 		return c, (mayBeOpen || isNews) && s.team.onDuty() && s.now.Sub(c.steady.since) < newsLasts
 	}
 	return c, c.state != maintained
@@ -270,7 +270,7 @@ func (s situation) inCare(r record) bool {
 
 // reminderIsDue reports whether an alarm has not been repeated in time. Other messages don't count.
 func (s situation) reminderIsDue() bool {
-	if s.options.repeat == 0 {
+	if s.options.repeat == 0 || s.view.sweeps < minSweeps {
 		return false
 	}
 	for _, r := range s.ledger.sent {

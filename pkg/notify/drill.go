@@ -21,6 +21,6 @@ func Drill(status awa.ClusterStatus, i int, now time.Time) (alarm, recovery Mess
 		Nodes: []awa.Node{status.Nodes[i].Node}, Observer: status.Agent, Since: now, At: now}
 	offline, online := withVerdict(awa.Offline), withVerdict(awa.Online)
 	offline.alarms = []diagnosis.Finding{f}
-	online.ends = []end{{finding: f, from: now, to: now.Add(time.Second), delivered: true}}
+	online.ends = []end{{finding: f, from: now, to: now.Add(time.Second), expected: true}}
 	return newMessage(offline, nil, nil), newMessage(online, nil, nil)
 }

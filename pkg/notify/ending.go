@@ -17,8 +17,8 @@ type end struct {
 	event   Event
 	// from and to are when the problem began and ended. Each is zero unless an agent watched it.
 	from, to time.Time
-	// delivered is set if its alarm is known to have arrived. news is set if there was no alarm to send.
-	delivered, news bool
+	// expected is set if people got its alarm, or wait for the node. rebootOnly is set if a reboot is all there is to tell.
+	expected, rebootOnly bool
 	// sawFlapping is set if this agent saw the subject flap until now.
 	sawFlapping bool
 }
@@ -44,7 +44,7 @@ func (e end) kind(sender string) endKind {
 	f := e.finding
 	isOthersView := f.Observer != sender && (f.CutOff != "" || f.Verdict == awa.Unreachable)
 	switch {
-	case f.Redundant, e.news && e.event.Announced:
+	case f.Redundant, e.rebootOnly && e.event.Announced:
 		return untold
 	case e.event.Kind == awa.EventMaintenance:
 		return inMaintenance
@@ -52,11 +52,11 @@ func (e end) kind(sender string) endKind {
 		return wasRenamed
 	case e.event.Kind == awa.EventRemoved:
 		return wasRemoved
-	case e.news && e.event.Kind == awa.EventRebooted && !f.Maintained:
+	case e.rebootOnly:
 		return hasRebooted
 	case f.Verdict != "" && (isOthersView || f.IsFlapping() && !e.sawFlapping):
 		return isOnline
-	case e.delivered, e.news:
+	case e.expected:
 		return recovered
 	case f.CutOff == sender && !e.restarted():
 		return wasCutOff

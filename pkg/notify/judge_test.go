@@ -378,7 +378,7 @@ func (j *judge) falseOfList(d delivery, e Event) string {
 // falseOfDuration checks how long an ended outage is said to have lasted.
 func (j *judge) falseOfDuration(d delivery, e Event, before *told) string {
 	const slack, unseen = 30 * time.Second, 15 // a short return can fall between two sweeps, or into a restart of the agent
-	if e.Lasted == 0 || e.Kind == awa.EventSettled || e.Kind == awa.EventFlapping || before.last.Severity == awa.SeverityOK {
+	if e.Lasted == 0 || e.Kind == awa.EventSettled || e.Before == awa.Online || before.last.Severity == awa.SeverityOK {
 		return ""
 	}
 	j.counts["durations compared with the truth"]++

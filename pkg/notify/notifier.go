@@ -62,7 +62,9 @@ type probe struct {
 
 // precedes reports whether the probe has failed, or succeeded before the sweep of a view began. Otherwise the network may
 // have returned since that sweep.
-func (p probe) precedes(v *view) bool { return p.err != nil || !p.reached.IsZero() && p.reached.Before(v.SweptAt) }
+func (p probe) precedes(v *view) bool {
+	return p.err != nil || !p.reached.IsZero() && p.reached.Before(v.SweptAt)
+}
 
 // newNotifier returns the notifier of a channel. Call set before send. releasedKey is where released versions store
 // the channel's open problems.

@@ -377,12 +377,13 @@ func TestFailure_scriptOfTheLeader(t *testing.T) {
 	})
 }
 
-// The sender dies at each moment after a node, and that node returns meanwhile. Any alarm about it ends.
+// The sender dies a few seconds after a node, which returns meanwhile. Any alarm about that node ends, if the outage
+// was long enough for another agent to see it.
 func TestTakeover(t *testing.T) {
-	for seconds := range time.Duration(16) {
+	for seconds := 6; seconds < 16; seconds++ {
 		withPhone(t, 5, 1, func(w *world, p phone) {
 			w.kill(w.named("t1"))
-			w.advance(seconds * time.Second)
+			w.advance(time.Duration(seconds) * time.Second)
 			w.powerOff(w.named("n1"))
 			w.start(w.named("t1"))
 			last := map[string]awa.Severity{}
@@ -396,6 +397,24 @@ func TestTakeover(t *testing.T) {
 			}
 		})
 	}
+}
+
+// An agent whose own link flaps doesn't blame the others.
+func TestAlarm_ownLinkFlaps(t *testing.T) {
+	withPhone(t, 3, 2, func(w *world, p phone) {
+		for range 8 {
+			w.setLink(w.named("n1"), false)
+			w.advance(15 * time.Second)
+			w.setLink(w.named("n1"), true)
+			w.advance(15 * time.Second)
+		}
+		for _, d := range p.inboxAfter(time.Minute) {
+			blamesOther := func(e Event) bool { return e.Kind == awa.EventFlapping && e.Node != "n1" }
+			if slices.ContainsFunc(d.Events, blamesOther) {
+				t.Errorf("%s says %q", d.Agent, d.Text)
+			}
+		}
+	})
 }
 
 // An agent that didn't watch a node return states no duration.

@@ -16,7 +16,7 @@ type story struct {
 	status   awa.ClusterStatus
 	now      time.Time
 	reminder bool
-	alarms   []diagnosis.Finding // the problems that are new, or have changed
+	alarms   []diagnosis.Finding // the problems that are new or have changed, or those that a reminder is about
 	ends     []end
 	open     []diagnosis.Finding // the other problems that remain
 }
@@ -39,9 +39,6 @@ const (
 //	11 of 12 online.
 func (s story) text(resolved bool) Text {
 	problems, open := s.group(s.alarms), s.group(s.open)
-	if s.reminder {
-		problems, open = open, nil
-	}
 	var ends []ending
 	if resolved {
 		ends = s.endings()
@@ -74,7 +71,7 @@ func (s story) text(resolved bool) Text {
 func (s story) summary(events, open []Event) string {
 	problems := s.group(s.alarms)
 	if s.reminder {
-		problems, events = s.group(s.open), open
+		events = open
 	}
 	var parts []string
 	if len(problems) > 0 {

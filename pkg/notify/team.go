@@ -112,8 +112,7 @@ func newTeam(v *view, known answers, own, channel string) team {
 	t := team{own: own, mates: map[string]teammate{}, alone: true}
 	me := v.nodes[v.Agent]
 	listed := me != nil && me.Node.UID == own
-	long := awa.CountAgents(v.Nodes) > awa.WatchAllMost
-	isRegular := func(name string) bool { return !long || slices.Contains(v.Voters, name) }
+	isRegular := func(name string) bool { return !v.long || slices.Contains(v.Voters, name) }
 	for i := range v.Nodes {
 		n := &v.Nodes[i]
 		m := teammate{status: n, self: known[n.Node.UID]}

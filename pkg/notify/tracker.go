@@ -62,6 +62,8 @@ type observation struct {
 	state state
 	// finding is the present finding. If there is none, it is the last one, and zero if this agent saw none.
 	finding diagnosis.Finding
+	// worst is the most severe finding of the latest problem.
+	worst diagnosis.Finding
 	// event describes the state for the script.
 	event Event
 
@@ -72,8 +74,9 @@ type observation struct {
 	away, dead span
 	// flapsSince is when the subject began to flap, or zero.
 	flapsSince time.Time
-	// news is set if the subject is fine, and people are told so even if they got no alarm.
-	news bool
+	// People are told that a node is fine even if they got no alarm, if it has rebooted, or was awaited: under a
+	// maintenance that lasts until it is online.
+	rebooted, awaited bool
 }
 
 // run is a number of sweeps in a row.
@@ -113,6 +116,7 @@ type view struct {
 	sweeps int       // since this agent began to watch
 	since  time.Time // when it began to watch
 	cutOff bool      // nothing answered this agent
+	long   bool      // no agent pings the whole list
 	// subjects has those with a finding, now or lately.
 	subjects map[subject]observation
 	nodes    map[string]*awa.NodeStatus // by name
@@ -165,6 +169,7 @@ func (t *tracker) update(s Sweep, now time.Time) *view {
 	v := &view{ClusterStatus: s.Status, at: now, sweeps: before.sweeps + 1, since: before.since,
 		cutOff:   diagnosis.NetworkOf(s.Status, now).CutOff == s.Status.Agent,
 		subjects: map[subject]observation{}, nodes: make(map[string]*awa.NodeStatus, len(s.Status.Nodes))}
+	v.long = len(v.Nodes) > awa.WatchAllMost && awa.CountAgents(v.Nodes) > awa.WatchAllMost
 	for i := range v.Nodes {
 		v.nodes[v.Nodes[i].Node.Name] = &v.Nodes[i]
 	}
@@ -214,7 +219,7 @@ func (t *tracker) withoutFinding(before, v *view, key subject) observation {
 	o.event = v.endEvent(key, t.events[key.node], o.steady.since)
 	o.event.Announced = old.event.Announced
 	if old.state == maintained && key.node != 0 {
-		_, o.news = old.finding.Nodes[0].UntilOnline() // the user waits for it
+		_, o.awaited = old.finding.Nodes[0].UntilOnline()
 	}
 	return o
 }
@@ -230,14 +235,14 @@ func (t *tracker) noteReboots(before, v *view) {
 		delete(t.rebooted, n.Node.ID)
 		key := subject{v.ClusterName, n.Node.ID, "", n.Node.Name}
 		o := v.of(key)
-		if o.state != fine || o.news || n.Node.InMaintenance(v.at) {
+		if o.state != fine || n.Node.InMaintenance(v.at) {
 			continue
 		}
-		o.steady, o.news = run{v.at, 1}, true
+		o.steady, o.rebooted = run{v.at, 1}, true
 		o.event = v.endEvent(key, t.events[key.node], v.at)
 		o.event.Announced = announced
 		if !before.subjects[key].away.active {
-			o.problem = run{since: v.at}
+			o.problem, o.worst, o.awaited = run{since: v.at}, diagnosis.Finding{}, false
 		}
 		v.subjects[key] = o
 	}
@@ -282,7 +287,7 @@ func (o observation) next(s state, f *diagnosis.Finding, watched bool, at time.T
 	cutOff := away && f.CutOff != ""
 	// A node that is still silent when the network returns must be confirmed again: it may only be a moment later.
 	if s != o.state || f != nil && f.CutOff != o.finding.CutOff {
-		o.steady, o.news = run{since: at}, false
+		o.steady, o.rebooted, o.awaited = run{since: at}, false, false
 	}
 	o.steady.sweeps++
 	networkReturned := away && !cutOff && o.finding.CutOff != ""
@@ -295,6 +300,9 @@ func (o observation) next(s state, f *diagnosis.Finding, watched bool, at time.T
 		o.problem.sweeps++
 	case away && !o.away.active:
 		o.problem = run{since: at}
+	}
+	if away && (!o.away.active || diagnosis.CompareSeverity(f.Severity, o.worst.Severity) >= 0) {
+		o.worst = *f
 	}
 	o.away = o.away.next(away, cutOff, watched, at)
 	o.dead = o.dead.next(away && f.Verdict != "" && diagnosis.IsDead(f.Verdict), cutOff, watched, at)

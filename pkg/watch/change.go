@@ -18,8 +18,8 @@ type change struct {
 }
 
 // update records st, whose ping started at the time ping, and fills in its fields from earlier sweeps. It returns
-// the changes.
-func (g *sighting) update(st *awa.NodeStatus, ping time.Time, o opinion) []change {
+// the changes. ownOutage is set if this agent itself was probably cut off.
+func (g *sighting) update(st *awa.NodeStatus, ping time.Time, o opinion, ownOutage bool) []change {
 	defer g.complete(st)
 	if ping.Before(g.ping) { // a newer sweep has already updated it
 		if st.Since = g.Since; st.Verdict != g.Verdict {
@@ -56,7 +56,7 @@ func (g *sighting) update(st *awa.NodeStatus, ping time.Time, o opinion) []chang
 	}
 	switch {
 	case st.Verdict != g.Verdict:
-		g.Verdict, g.Since, g.held = st.Verdict, at, at
+		g.Verdict, g.Since, g.held, g.ownOutage = st.Verdict, at, at, ownOutage
 	case again != "":
 		g.Since = began
 	}
@@ -130,7 +130,8 @@ func (g *sighting) changes(before sighting, st *awa.NodeStatus, at time.Time, ag
 		g.withheld = &e
 		return []change{{status: st}}
 	}
-	if announcesReturn(before.Goodbye) && (again != "" || before.Verdict == awa.Online) { // planned, so not counted
+	planned := announcesReturn(before.Goodbye) && (again != "" || before.Verdict == awa.Online)
+	if planned || changed && (g.ownOutage || before.ownOutage) { // not a fault of the node, so not counted
 		return []change{g.damped(st, e)}
 	}
 	return g.count(st, e)
@@ -210,16 +211,25 @@ func (g *sighting) why(st *awa.NodeStatus, again awa.EventKind) string {
 	return st.Reason(failure)
 }
 
+// status returns the sweep's results for package diagnosis.
+func (s *sweep) status() awa.ClusterStatus {
+	nodes := slices.DeleteFunc(slices.Clone(s.everyone()), func(st awa.NodeStatus) bool { return st.Verdict == "" })
+	return awa.ClusterStatus{Agent: s.ours.Name, Nodes: nodes, Isolated: isolated(nodes, s.ours)}
+}
+
+// isOwnOutage reports whether several nodes failed and nothing answered, so that this agent's network is the suspect.
+func (s *sweep) isOwnOutage() bool {
+	return len(s.failed()) > 1 && diagnosis.NetworkOf(s.status(), s.w.cfg.Clock()).CutOff == s.ours.Name
+}
+
 // explain adds the cause and the advice to the changes that are problems.
 func (s *sweep) explain(changes []change) {
 	isProblem := func(c change) bool { return c.status.Verdict != awa.Online }
 	if !slices.ContainsFunc(changes, isProblem) {
 		return
 	}
-	nodes := slices.DeleteFunc(slices.Clone(s.everyone()), func(st awa.NodeStatus) bool { return st.Verdict == "" })
-	status := awa.ClusterStatus{Agent: s.ours.Name, Nodes: nodes, Isolated: isolated(nodes, s.ours)}
 	findings := map[uint64]diagnosis.Finding{}
-	for _, f := range diagnosis.Diagnose(status, s.w.cfg.Clock()) {
+	for _, f := range diagnosis.Diagnose(s.status(), s.w.cfg.Clock()) {
 		if f.Verdict != "" {
 			findings[f.Nodes[0].ID] = f
 		}

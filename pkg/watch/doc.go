@@ -47,7 +47,8 @@
 //   - A change is reported once (Config.Events), by the first sweep that sees it. Changes of a flapping node are
 //     not reported until it settles.
 //   - A stopping agent's Goodbye explains its silence, but never determines a verdict. It ends when a new
-//     process of that agent answers or calls. An announced restart or reboot doesn't count as flapping.
+//     process of that agent answers or calls. Neither an announced restart or reboot nor an outage of this agent's
+//     own network counts as flapping.
 //
 // # Crashes
 //

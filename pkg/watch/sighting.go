@@ -31,6 +31,7 @@ type sighting struct {
 	rtt       time.Duration // of that answer
 	opinion   opinion       // second opinions from the last update
 	withheld  *awa.Event    // the away event, held back while its agent may be restarting
+	ownOutage bool          // the verdict began while this agent was probably cut off
 	flaps     flaps
 	checks    checkHistories
 }
@@ -89,6 +90,7 @@ func (w *Watcher) knownOpinion(n awa.Node) opinion {
 // changes.
 func (w *Watcher) note(s *sweep) {
 	var changes []change
+	ownOutage := s.isOwnOutage()
 	w.mu.Lock()
 	for i := range s.out {
 		st := &s.out[i]
@@ -100,7 +102,7 @@ func (w *Watcher) note(s *sweep) {
 			g = &sighting{Sighting: awa.Sighting{ID: st.Node.ID, UID: st.Node.UID}}
 			w.sightings[st.Node.ID] = g
 		}
-		changes = append(changes, g.update(st, s.pings[i], s.opinions[i])...)
+		changes = append(changes, g.update(st, s.pings[i], s.opinions[i], ownOutage)...)
 	}
 	if s.of.only == nil && len(w.sightings) > len(s.nodes) {
 		maps.DeleteFunc(w.sightings, func(id uint64, g *sighting) bool {
