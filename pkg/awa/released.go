@@ -73,3 +73,15 @@ func (e Event) CheckState() CheckState {
 	state, _, _ := strings.Cut(e.Why, ":")
 	return CheckState(state)
 }
+
+// Explanation returns the cause of an event for people: Detail if it is set, and otherwise Why. It omits the state of a
+// local check; see CheckState.
+func (e Event) Explanation() string {
+	if e.Detail != "" {
+		return e.Detail
+	}
+	if state := e.CheckState(); state != "" {
+		return strings.TrimSpace(strings.TrimPrefix(e.Why, string(state)+":"))
+	}
+	return e.Why
+}

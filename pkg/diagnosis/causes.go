@@ -72,10 +72,11 @@ func Causes() []Cause { return slices.Sorted(maps.Keys(wordings)) }
 // wording has the words for a cause, as templates; see Finding.expand. They have no possessives, because a plugin's
 // output can't have apostrophes.
 type wording struct {
-	title title
-	why   string
-	on    string // the server of the advice
-	do    string
+	title  title
+	why    string
+	reason string // replaces why if the title is not shown; may be ""
+	on     string // the server of the advice
+	do     string
 }
 
 // title has the headlines of a problem: while it lasts, when it ends, and in retrospect. past may be "".
@@ -83,8 +84,8 @@ type title struct{ present, ended, past string }
 
 var (
 	offline     = title{"{Nodes} [is|are] {still}offline", "{Nodes} [is|are] back", "{Nodes} [was|were] offline"}
-	unreachable = title{"{observer} {still}can't reach {nodes}", "{observer} can reach {nodes} again",
-		"{observer} couldn't reach {nodes}"}
+	unreachable = title{"{observer} {still}can't reach {anyOf}", "{observer} can reach {nodes} again",
+		"{observer} couldn't reach {anyOf}"}
 	blocked = title{"{Nodes} [is|are] up but {still}unreachable", "{Nodes} [is|are] reachable again",
 		"{Nodes} [was|were] unreachable"}
 	mismatch = title{"{Nodes} [is|are] {still}not answering as expected", "{Nodes} [is|are] answering again",
@@ -100,6 +101,8 @@ const (
 	setNTP      = "run `timedatectl set-ntp true`"
 )
 
+const upButBlocked = "up, but {port} is blocked"
+
 var wordings = map[Cause]wording{
 	NoAnswer:  {title: offline, why: "no answer", do: checkPower},
 	NoNetwork: {title: offline, why: "no route to [its|their] network", do: "check the routes between {observer} and {nodes}"},
@@ -114,29 +117,30 @@ var wordings = map[Cause]wording{
 	CantConnect: {title: offline, why: "{detail}",
 		do: "check the firewalls and routes of {observer} and of {nodes}"},
 	PingFails: {title: offline, why: "{detail}", on: "{nodes}", do: "run `journalctl -u awa-agent -e`"},
-	Blocked: {title: blocked, why: "{port} is blocked", on: "{nodes}",
+	Blocked: {title: blocked, why: "{port} is blocked", reason: upButBlocked, on: "{nodes}",
 		do: "run `awa-agent doctor`, open the port in the firewall and save the rule{caller}"},
 	Restarting: {title: title{"{Nodes} [is|are] {still}restarting [its agent|their agents]", offline.ended, offline.past},
-		why: "announced {announced}", do: "wait: an agent has 30 s to start again"},
+		why: "announced {announced}", reason: "agent restarting", do: "wait: an agent has 30 s to start again"},
 	RestartFailed: {title: offline, why: "agent didn't come back from its restart", on: "{nodes}", do: startAgent},
 	Rebooting: {title: title{"{Nodes} [is|are] {still}rebooting", offline.ended, offline.past},
-		why: "announced {announced}", do: "nothing to do before {grace}"},
+		why: "announced {announced}", reason: "reboot announced {announced}", do: "nothing to do before {grace}"},
 	RebootOverdue: {
 		title: title{"{Nodes} {still}[hasn't|haven't] come back from [its|their] reboot", offline.ended, offline.past},
-		why:   "no answer for {away}", do: "check the console of {nodes}"},
+		why:   "no answer for {away}", reason: "not back from its reboot", do: "check the console of {nodes}"},
 	ShutDown:      {title: offline, why: "shut down {announced}", do: "if that wasn't planned, check the console of {nodes}"},
 	Stopped:       {title: offline, why: "agent stopped {detail}", on: "{nodes}", do: "run `systemctl start awa-agent`"},
 	StoppedSilent: {title: offline, why: "agent stopped {detail}, and the server doesn't answer", do: checkPower},
 
 	Unreachable: {title: unreachable, why: "{seenBy}", do: "check routes and firewalls between {observer} and {nodes}"},
-	Unresolved: {title: title{"{observer} {still}can't resolve {nodes}", unreachable.ended, "{observer} couldn't resolve {nodes}"},
+	Unresolved: {title: title{"{observer} {still}can't resolve {anyOf}", unreachable.ended, "{observer} couldn't resolve {anyOf}"},
 		why: "name lookup fails on {observer}", on: "{observer}", do: "fix DNS, or add {host} to /etc/hosts"},
-	OneWay: {title: unreachable, why: "{nodes} [is|are] up, but {port} is blocked",
+	OneWay: {title: unreachable, why: "{nodes} [is|are] up, but {port} is blocked", reason: upButBlocked,
 		do: "check the inbound firewall rules of {nodes}, then the outbound rules of {observer}{caller}"},
-	OutboundBlocked: {title: unreachable, why: "{nodes} [is|are] up, but {port} is blocked",
+	OutboundBlocked: {title: unreachable, why: "{nodes} [is|are] up, but {port} is blocked", reason: upButBlocked,
 		do: "check the routes and outbound firewall rules of {observer}, then the inbound rules of {nodes}"},
 	Moved: {title: blocked, why: "it calls from {from}, and the list has {host}", on: "{nodes}",
-		do: "run `awa-agent doctor`: set my_host to {from} if its address has changed, or open {port} in the firewall"},
+		do: "set my_host to {from} if its address has changed, or open {port} in the firewall. " +
+			"To check both, run `awa-agent doctor`"},
 
 	OtherCluster: {title: mismatch, why: "an agent of another cluster answers there",
 		do: "if the server belongs here, stop its agent, move its data directory away and start it with join. " +
@@ -149,19 +153,19 @@ var wordings = map[Cause]wording{
 	WrongKey: {title: mismatch, why: "agent has the wrong key", on: "{nodes}",
 		do: "copy " + awa.ClusterKeyFile + " from {observer}, " + reloadAgent},
 	OwnKeyWrong: {title: title{"{observer} {still}has another key than {nodes}", unreachable.ended, unreachable.past},
-		why: "most agents have that other key", on: "{observer}",
+		why: "most agents have that other key", reason: "{observer} has another key", on: "{observer}",
 		do: "copy " + awa.ClusterKeyFile + " from {first}, " + reloadAgent},
-	KeysDiffer: {title: mismatch, why: "agent has another key than {observer}", on: "{observer} and {nodes}",
+	KeysDiffer: {title: mismatch, why: "agent has another key than {observer}", on: "{both}",
 		do: "compare " + awa.ClusterKeyFile + ", replace the wrong file, " + reloadAgent},
 	OwnKeyMissing: {title: unreachable, why: "{observer} has no key", on: "{observer}",
 		do: "copy " + awa.ClusterKeyFile + " from {first}, " + reloadAgent},
 	KeyMissing: {title: mismatch, why: "it answers without a key", on: "{nodes}",
-		do: "copy " + awa.ClusterKeyFile + " from {observer}, " + reloadAgent + ". If no agent runs there, {correct}"},
-	CertificateTime: {title: mismatch, why: "clocks too far apart for a connection", on: "{observer} and {nodes}", do: setNTP},
+		do: "copy " + awa.ClusterKeyFile + " from {observer}, " + reloadAgent + " (if no agent runs there, {correct})"},
+	CertificateTime: {title: mismatch, why: "clocks too far apart for a connection", on: "{both}", do: setNTP},
 	Unexpected:      {title: mismatch, why: "{detail}", do: "{correct}, or stop what answers there"},
 
 	NotAsked: {title: title{"{Nodes} [was|were] not asked in time", "{Nodes} [is|are] online", ""},
-		why: "{observer} can't ask all nodes in time", do: "give the check more time with -t"},
+		why: "{observer} ran out of time", do: "give the check more time with -t"},
 	Flapping: {title: title{"{Nodes} {still}[keeps|keep] going offline", "{Nodes} [has|have] been stable for 5 min", ""},
 		why: "{changes}, online now", do: "check the power and cable of {nodes}"},
 	CheckFails: {title: title{"The {check} check on {nodes} is {still}{state}", "The {check} check on {nodes} is OK again",
@@ -169,7 +173,7 @@ var wordings = map[Cause]wording{
 	CheckFlapping: {title: title{"The {check} check on {nodes} {still}keeps failing",
 		"The {check} check on {nodes} has been OK for 5 min", ""}, why: "{changes}, OK now"},
 	ClockDiffers: {title: title{"The clocks of {observer} and of {nodes} {still}differ",
-		"The clock of {nodes} agrees with {observer} again", ""}, why: "{detail}", on: "{observer} and {nodes}", do: setNTP},
+		"The clock of {nodes} agrees with {observer} again", ""}, why: "{detail}", on: "{both}", do: setNTP},
 	OwnClockWrong: {title: title{"The clock of {nodes} is {still}wrong", "The clock of {nodes} is right again", ""},
 		why: "it differs from most agents, by about {detail}", on: "{nodes}", do: setNTP},
 

@@ -71,12 +71,18 @@ func (f Finding) Name() string {
 	return f.Nodes[0].Name
 }
 
+// IsHealthCode reports whether the finding is a health code.
+func (f Finding) IsHealthCode() bool { return f.Cause == Cause(f.Code) }
+
+// IsAboutNodes reports whether the subjects themselves are the problem: they are not online, or are flapping.
+func (f Finding) IsAboutNodes() bool { return f.Verdict != "" }
+
 // Diagnose returns a finding for each problem in a status, including those under maintenance and health codes that need
 // no action: first the nodes and their local checks in the order of the list, then the clocks, then the health codes.
 // now supplies the reader's time zone, and decides whether a maintenance lasts.
 func Diagnose(st awa.ClusterStatus, now time.Time) []Finding {
 	v := newView(st, now)
-	var all []Finding
+	all := make([]Finding, 0, len(st.Health))
 	for i := range st.Nodes {
 		n := &st.Nodes[i]
 		if f, ok := v.ofNode(n); ok {
@@ -96,7 +102,8 @@ type view struct {
 	awa.ClusterStatus
 	now, sweptAt time.Time
 	network      Network
-	// keyLead is how many more agents have the observer's key than another key.
+	// keyLead is how many more agents have the observer's key than another key. The observer counts even if the status
+	// has only other nodes.
 	keyLead int
 	// otherAgents counts the registered agents apart from the observer.
 	otherAgents int
@@ -107,7 +114,7 @@ type view struct {
 }
 
 func newView(st awa.ClusterStatus, now time.Time) *view {
-	v := &view{ClusterStatus: st, now: now, sweptAt: now, network: NetworkOf(st, now),
+	v := &view{ClusterStatus: st, now: now, sweptAt: now, network: NetworkOf(st, now), keyLead: 1,
 		affected: map[string]*awa.NodeStatus{}, notReached: map[string]bool{}}
 	if !st.SweptAt.IsZero() {
 		v.sweptAt = st.SweptAt.In(now.Location())
@@ -129,7 +136,7 @@ func newView(st awa.ClusterStatus, now time.Time) *view {
 		switch {
 		case n.Verdict == awa.Mismatch && n.Cause() == awa.CauseOtherKey:
 			v.keyLead--
-		case n.Verdict == awa.Online && n.Node.TCP() == nil:
+		case n.Verdict == awa.Online && n.Node.Name != st.Agent && n.Node.TCP() == nil:
 			v.keyLead++
 		}
 	}

@@ -29,7 +29,7 @@ func Group(findings []Finding, list []awa.NodeStatus) []Finding {
 	for i := range groups {
 		g := &groups[i]
 		g.Label = labels.common(g.Nodes)
-		g.Everyone = g.CutOff == g.Observer && len(g.Nodes) == len(list)-1
+		g.Everyone = g.IsAboutNodes() && g.CutOff != "" && g.CutOff == g.Observer && len(g.Nodes) == len(list)-1
 	}
 	slices.SortStableFunc(groups, WorstFirst)
 	return groups

@@ -18,7 +18,8 @@ func (v *view) ofNode(n *awa.NodeStatus) (f Finding, ok bool) {
 		return Finding{}, false
 	}
 	f = v.about(n.Node, v.causeOf(n))
-	f.Verdict, f.Since, f.Changes = n.Verdict, n.Since, n.Flapping
+	f.Verdict = cmp.Or(n.Verdict, awa.Offline)
+	f.Since, f.Changes = n.Since, n.Flapping
 	f.SeenBy, f.CallsFrom = n.SeenBy, n.CallsFrom
 	if IsDead(n.Verdict) {
 		f.Severity = awa.SeverityCritical
@@ -181,10 +182,10 @@ func (v *view) whyMismatch(n *awa.NodeStatus) Cause {
 // strangerAt names the agent that answers in place of a node.
 func strangerAt(n *awa.NodeStatus) string {
 	switch {
-	case n.Self == nil:
-		return "another agent"
-	case n.Self.IsOriginal():
+	case n.Self != nil && n.Self.IsOriginal():
 		return "the original program"
+	case n.Self == nil || n.Self.Name == "":
+		return "another agent"
 	}
 	return "the agent of " + n.Self.Name
 }

@@ -44,13 +44,18 @@ func VotersOf(st awa.ClusterStatus) Voters {
 		case i < 0:
 			v.Missing = append(v.Missing, name)
 			v.Absent = append(v.Absent, name)
-		case st.Nodes[i].Verdict == awa.Unjudged, st.Isolated && isUnresolved(&st.Nodes[i]) && Answered(st):
+		case st.Nodes[i].Verdict == awa.Unjudged, cantResolve(st, &st.Nodes[i]):
 			v.Unknown = append(v.Unknown, name)
 		default:
 			v.addMissing(name, &st.Nodes[i])
 		}
 	}
 	return v
+}
+
+// cantResolve reports whether a node is offline only because the observer, whose network works, can't look up names.
+func cantResolve(st awa.ClusterStatus, n *awa.NodeStatus) bool {
+	return st.Isolated && isUnresolved(n) && (st.Answered || Answered(st))
 }
 
 func (v *Voters) addMissing(name string, n *awa.NodeStatus) {

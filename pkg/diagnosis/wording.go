@@ -48,6 +48,9 @@ func (f Finding) IsFlapping() bool { return f.Cause == Flapping || f.Cause == Ch
 // Brief is the cause in a few words: "no answer". It may be "" for a local check or a health code.
 func (f Finding) Brief() string { return f.expand(f.wording().why, "") }
 
+// Reason is Brief for a reader who sees the node's status but no headline, as in a table: "reboot announced at 22:04".
+func (f Finding) Reason() string { return f.expand(cmp.Or(f.wording().reason, f.wording().why), "") }
+
 // Why is the cause with its evidence: "no answer, confirmed by 3 other agents".
 func (f Finding) Why() string {
 	if f.isWholeOutage() {
@@ -86,7 +89,7 @@ func (f Finding) WhySentence() string {
 // Line is the problem in one short line: "db1 is offline: no answer". Of a health code it has only the headline, unless
 // that can't say which agent or how much.
 func (f Finding) Line() string {
-	isHealthCode := f.Cause == Cause(f.Code)
+	isHealthCode := f.IsHealthCode()
 	needsDetail := f.Code == awa.OldList || len(f.Nodes) == 0 && f.title() != readOnly && f.Code != awa.LastMajority
 	switch why := f.Why(); {
 	case why == "", isHealthCode && !needsDetail:
@@ -100,7 +103,7 @@ func (f Finding) Line() string {
 
 // Advice says what to do first, and where.
 func (f Finding) Advice() awa.Advice {
-	if f.Cause == Cause(f.Code) {
+	if f.IsHealthCode() {
 		advice := awa.Advice{Do: f.Do}
 		if advice.HasCommand() {
 			advice.On = cmp.Or(f.Names(), f.Observer)
@@ -160,8 +163,8 @@ func (f Finding) allRegistered() bool {
 	return !slices.ContainsFunc(f.Nodes, func(n awa.Node) bool { return n.UID == "" })
 }
 
-// expand fills in a template. [one|several] depends on the number of subjects, {still} is still, and each other {name}
-// is explained by field.
+// expand fills in a template. [one|several] depends on the number of subjects, {still} is still, {detail} is
+// Detail, and each other {name} is explained by field.
 func (f Finding) expand(template, still string) string {
 	var text strings.Builder
 	for {
@@ -180,8 +183,10 @@ func (f Finding) expand(template, still string) string {
 			text.WriteString(one)
 		case inside == "still":
 			text.WriteString(still)
-		default:
-			text.WriteString(f.field(inside))
+		case inside == "detail":
+			text.WriteString(f.Detail)
+		default: // an invalid name must not start a command
+			text.WriteString(strings.ReplaceAll(f.field(inside), "`", ""))
 		}
 		template = template[end+1:]
 	}
@@ -194,6 +199,10 @@ func (f Finding) field(name string) string {
 		return f.subjects("All", "An")
 	case "nodes":
 		return f.subjects("all", "an")
+	case "anyOf": // after a negation
+		return f.subjects("any of the", "an")
+	case "both":
+		return f.observerAndSubjects()
 	case "first":
 		return f.Name()
 	case "count":
@@ -202,8 +211,6 @@ func (f Finding) field(name string) string {
 		return cmp.Or(f.Observer, "the agent asked")
 	case "cutOff":
 		return f.CutOff
-	case "detail":
-		return f.Detail
 	case "host":
 		return f.host()
 	case "port":
@@ -241,6 +248,15 @@ func (f Finding) subjects(all, an string) string {
 		return fmt.Sprintf("%s %d nodes of %s", all, len(f.Nodes), f.Label)
 	}
 	return f.Names()
+}
+
+// observerAndSubjects lists the observer and the subjects as one series: "web1, db1 and db2".
+func (f Finding) observerAndSubjects() string {
+	if len(f.Nodes) > 1 && f.Label == "" {
+		f.Nodes = append([]awa.Node{{Name: f.field("observer")}}, f.Nodes...)
+		return f.Names()
+	}
+	return f.field("observer") + " and " + f.field("nodes")
 }
 
 func (f Finding) host() string {
