@@ -5,10 +5,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net"
 	"slices"
 	"time"
 
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/diagnosis"
 	"are-we-alive/pkg/report"
 	"are-we-alive/pkg/trust"
 )
@@ -148,11 +150,24 @@ func bestOf(poor []answer, cfg config) answer {
 	})
 	for _, a := range poor {
 		if ours, other := best.status.Cluster, a.status.Cluster; other != ours && other != "" && ours != "" {
-			best.status.Health = append(slices.Clip(best.status.Health), awa.Condition{Code: awa.OtherCluster,
-				Text: awa.OtherCluster.Of(cfg.agents[a.agent])})
+			stranger := awa.OtherCluster.Condition(cfg.agents[a.agent])
+			stranger.Agent = "" // an address is not the name of a node
+			best.status.Health = append(slices.Clip(best.status.Health), stranger)
 		}
 	}
 	return best
+}
+
+// confirmsSilence reports whether the check itself shows that an agent's network works: it reached the agent at addr
+// over the network, and got no answer from another agent either. errs has one error per agent.
+func confirmsSilence(addr string, errs []error) bool {
+	host, _, _ := net.SplitHostPort(addr)
+	if diagnosis.SaysLoopback(host) || slices.Contains(errs, report.ErrIsolated) {
+		return false
+	}
+	return slices.ContainsFunc(errs, func(err error) bool {
+		return awa.IsTimeout(err) || awa.CauseOf(err) == awa.CauseNoAnswer
+	})
 }
 
 // maxAsked is how many node names fit in a request. With more names, fetch asks for all nodes.

@@ -35,8 +35,13 @@ func TestCheck_severalAgents(t *testing.T) {
 	stranger.Health = []awa.Condition{{Code: awa.Unlisted, Text: "n9 is not on the list"}}
 	old := cluster(2)
 	old.Health = []awa.Condition{{Code: awa.OldList, Agent: "n1", Text: "the node list of n1 is 2 changes old"}}
-	const n3 = "CRITICAL - n3 offline: server up, agent not running"
-	const readOnly = "CRITICAL - n2, n3 offline: agent not running. Node list read-only (1 of 3 online) |"
+	const n3 = "CRITICAL - n3 is offline: server up, agent not running"
+	const readOnly = "CRITICAL - n2 and n3 are offline: server up, agent not running. " +
+		"Node list is read-only (1 of 3 online) |"
+	dark := cluster(3, 2, 3)
+	dark.Isolated = true
+	dark.Nodes[1].Error, dark.Nodes[2].Error = "no answer within 1s", "no answer within 1s"
+	const silent = "CRITICAL - n2 and n3 are offline: no answer"
 	at := func(ms time.Duration, st awa.ClusterStatus) agent { return after(ms*time.Millisecond, st) }
 	late, stopping := never(0), refuse(&awa.Fault{Code: awa.ErrStopping, Text: "it is shutting down"})
 	shortage := &awa.Fault{Code: awa.ErrShortage, Text: "too many open files"}
@@ -78,8 +83,13 @@ func TestCheck_severalAgents(t *testing.T) {
 		{[]agent{at(0, lonely), late}, "-t 4", "[0s 0s] 3.8s", readOnly},
 		{[]agent{at(0, lonely), at(0, other)}, "", "[0s 0s] 0s", readOnly},
 		{[]agent{at(0, founder), at(0, cluster(1))}, "", "[0s 0s] 0s", "CRITICAL - 10.0.0.2:25483 belongs to another cluster"},
-		{[]agent{at(0, founder), at(0, other)}, "", "[0s 0s] 0s", "CRITICAL - n1, n3 offline: agent not running."},
+		{[]agent{at(0, founder), at(0, other)}, "", "[0s 0s] 0s", "CRITICAL - n1 and n3 are offline: "},
 		{[]agent{at(0, lonely), at(0, stray)}, "", "[0s 0s] 0s", "CRITICAL - n1 follows another node list."},
+
+		// If the check gets no answer from another agent either, the first agent's network is not in doubt.
+		{[]agent{at(0, dark)}, "", "[0s] 0s", silent + ", though n1 itself may be cut off. "},
+		{[]agent{at(0, dark), at(0, dark), late}, "-t 4", "[0s 0s 0s] 3.8s", silent + ", though n1 itself"},
+		{[]agent{at(0, dark), late}, "-t 4", "[0s 0s] 3.8s", silent + ". Node list is read-only"},
 
 		// No agent has a status.
 		{[]agent{nil}, "-p 99 -H [::1]:7", "[0s 0s] 0s",

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"sync"
+	"syscall"
 	"testing"
 	"time"
 
@@ -40,7 +41,7 @@ func (f *fake) ClusterStatus(ctx context.Context, addr string, cached bool,
 }
 
 func refused() error {
-	return &awa.PingError{Stage: awa.StageConnect, Err: errors.New("connection refused")}
+	return &awa.PingError{Stage: awa.StageConnect, Err: syscall.ECONNREFUSED}
 }
 
 // cluster makes a status of n nodes, of which the given ones are dead.

@@ -63,9 +63,9 @@ func TestProcess_key(t *testing.T) {
 		"no key, and nobody": {args: "--key-file= -H " + addr + " -H " + closed, code: 2, out: "AWA CRITICAL - " +
 			onlyAsked + addr + ": tls: "},
 		"another key": {args: "-k DIR/other -H " + addr, code: 3, out: "AWA UNKNOWN - no agent accepts the key: " + addr +
-			": tls: the agent there has another key than its caller: use the same key file on both sides"},
+			": tls: the agent there has another key ("},
 		"a key it does not accept": {args: "-k DIR/both -H " + addr, code: 3, out: "AWA UNKNOWN - no agent " +
-			"accepts the key: " + addr + ": tls: it does not accept the key of its caller: add this key to its key file"},
+			"accepts the key: " + addr + ": tls: it does not accept the key of its caller ("},
 		"two of another key": {args: "-k DIR/other -H " + addr + " -H " + third, code: 3, out: "AWA UNKNOWN - no agent " +
 			"accepts the key: " + addr + ": tls: the agent there has another key "},
 		"another key, and a state": {args: "--no-answer-state critical -k DIR/other -H " + addr, code: 2,

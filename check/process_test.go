@@ -106,23 +106,23 @@ func TestProcess(t *testing.T) {
 		"all well": {"-H " + well, 0, "AWA OK - 10 nodes online | online=10;;;0;10 " +
 			"offline=0;;0;0;10 unreachable=0;0;;0;10 mismatch=0;;0;0;10 maintenance=0;;;0 health=0;;;0 behind=0;;;0 " +
 			"rtt_max=0.000200s;;;0 time=0."},
-		"one offline": {"-H " + dead, 2, "AWA CRITICAL - n2 offline: server up, agent not running " +
+		"one offline": {"-H " + dead, 2, "AWA CRITICAL - n2 is offline: server up, agent not running " +
 			"(2 of 3 online) |"},
-		"warning": {"-H " + dead + " -w 0 -c 1", 1, "AWA WARNING - n2 offline: server up, agent not " +
+		"warning": {"-H " + dead + " -w 0 -c 1", 1, "AWA WARNING - n2 is offline: server up, agent not " +
 			"running (2 of 3 online) |"},
-		"verbose": {"-v -H " + dead, 2, "AWA CRITICAL - n2 offline"},
-		"table": {"-o table -H " + dead, 2, "AWA CRITICAL - n2 offline: server up, agent not running (2 of 3 " +
-			"online)\nn2: run journalctl -u awa-agent"},
+		"verbose": {"-v -H " + dead, 2, "AWA CRITICAL - n2 is offline"},
+		"table": {"-o table -H " + dead, 2, "AWA CRITICAL - n2 is offline: server up, agent not running (2 of 3 " +
+			"online)\nOn n2, run journalctl -u awa-agent"},
 		"names": {"-o names --problems -H " + dead, 2, "n2\n"},
 		"no watch without a terminal": {"--watch -H " + dead, 3, "AWA UNKNOWN - bad --watch: the output must be " +
 			"a terminal"},
 		"influx": {"-o influx -H " + dead, 0, "awa_cluster,asked=" + dead + ",cluster="},
-		"json": {"-o json -H " + dead, 2, `{"state":2,"text":"n2 offline: server up, agent not running ` +
+		"json": {"-o json -H " + dead, 2, `{"state":2,"text":"n2 is offline: server up, agent not running ` +
 			`(2 of 3 online)",`},
 		"the second one": {"-H 127.0.0.1:1 -H " + well, 0, "AWA OK"},
 		"no list": {args: "-H " + unjoined, code: 2, out: "AWA CRITICAL - " + onlyAsked + unjoined + ": this agent " +
 			"holds no list yet |"},
-		"no list, the second": {"-H " + unjoined + " -H " + dead, 2, "AWA CRITICAL - n2 offline"},
+		"no list, the second": {"-H " + unjoined + " -H " + dead, 2, "AWA CRITICAL - n2 is offline"},
 		"nobody":              {"-p 1", 2, "AWA CRITICAL - " + onlyAsked + "127.0.0.1:1 refuses connections |"},
 		"help":                {"-h", 3, "Usage: check_awa [flags]\n"},
 		"version":             {"-V", 3, "check_awa v" + awa.Version + " (are-we-alive)\n"},

@@ -104,6 +104,7 @@ func checkOnce(ctx context.Context, agents fetcher, cfg config, start time.Time)
 	if a, errs := ask(ctx, agents, cfg, start); a == nil {
 		o.result = cfg.without(errs)
 	} else {
+		a.status.Answered = a.status.Answered || confirmsSilence(cfg.agents[a.agent], errs)
 		o.result = report.Evaluate(a.status, cfg.selection, cfg.rules, time.Now())
 		o.result.Failures, o.result.ShowMesh, o.agent = failures(cfg, errs), cfg.options.Mesh, cfg.agents[a.agent]
 	}

@@ -52,7 +52,7 @@ var allowed = map[string][]string{
 	"agent": {"pkg/awa", "pkg/store", "pkg/api", "pkg/backoff", "pkg/conf", "pkg/daemon", "pkg/doctor", "pkg/host",
 		"pkg/events", "pkg/checks", "pkg/command", "pkg/diagnosis", "pkg/inventory", "pkg/notify", "pkg/recovery", "pkg/trust",
 		"pkg/backup"},
-	"check":            {"pkg/awa", "pkg/api", "pkg/conf", "pkg/report", "pkg/trust"},
+	"check":            {"pkg/awa", "pkg/api", "pkg/conf", "pkg/diagnosis", "pkg/report", "pkg/trust"},
 	"packaging/manual": {}, // imported by tests alone
 }
 

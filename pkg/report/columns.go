@@ -132,8 +132,11 @@ func fitting(s string, columns int) int {
 	return len(s)
 }
 
+// noBreak replaces the spaces of a command while it is wrapped. No other text has it; see printable.
+const noBreak = "\u00a0"
+
 // fold wraps s at spaces to the terminal width, and indents continuation lines. It breaks only words that are wider
-// than a line. If terminal is 0, it doesn't wrap.
+// than a line, and never a command. If terminal is 0, it doesn't wrap.
 func fold(s string, terminal int) (lines []string) {
 	for indent := ""; s != ""; indent = gap {
 		end := len(s)
@@ -142,8 +145,11 @@ func fold(s string, terminal int) (lines []string) {
 			end = max(first, fitting(s, terminal-len(indent)))
 		}
 		if end < len(s) {
+			word, _, _ := strings.Cut(s, " ")
 			if blank := strings.LastIndex(s[:end+1], " "); blank > 0 {
 				end = blank
+			} else if strings.Contains(word, noBreak) {
+				end = len(word)
 			}
 		}
 		lines, s = append(lines, indent+s[:end]), strings.TrimLeft(s[end:], " ")

@@ -1,51 +1,30 @@
 package report
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
 	"time"
 
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/diagnosis"
 )
 
-// EventText says what happened, in one line without its time: "db1 is offline after 3 h:
-// connect: no answer within 1s".
-func EventText(e awa.Event) string { return eventText(e, "is") }
+// EventText says what happened, in one line without its time: "db1 is offline after 3 h online: no answer".
+func EventText(e awa.Event) string { return eventText(e, []string{e.Node}) }
 
-// eventText is EventText with a verb, "is" for one node or "are" for several.
-func eventText(e awa.Event, is string) string {
-	what := strings.ReplaceAll(safe(string(e.Kind)), "_", " ")
-	switch e.Kind {
-	case awa.EventOnline, awa.EventUnreachable, awa.EventOffline, awa.EventFlapping:
-		what = is + " " + what
-	case awa.EventMismatch:
-		what = is + " a mismatch"
-	case awa.EventMaintenance:
-		what = is + " under maintenance"
-	case awa.EventMaintenanceEnded:
-		what = is + " not under maintenance any more"
-	case awa.EventRaised, awa.EventCleared:
-		what = safe(string(e.Code)) + " " + what
-	case awa.EventSettled:
-		what = is + " not flapping any more"
-	}
-	if name, ok := e.Code.CheckName(); ok {
-		what = map[awa.EventKind]string{awa.EventRaised: "failed check ", awa.EventCleared: "stopped failing check "}[e.Kind] +
-			safe(name)
-	}
+// eventText is EventText for an event that happened to some nodes.
+func eventText(e awa.Event, names []string) string {
 	if e.Kind == awa.EventWatching {
 		return watchingText(e)
 	}
-	text := strings.TrimSpace(safe(e.Node) + " " + what)
-	switch { // downtime matters more than the preceding uptime
-	case e.Away > 0:
-		text += " after " + awa.Ago(time.Duration(e.Away)) + " away"
-	case e.Lasted > 0:
-		text += " " + strings.TrimSpace("after "+awa.Ago(time.Duration(e.Lasted))+" "+safe(string(e.Before)))
+	text := nodeEventText(e, names)
+	if e.Code != "" {
+		text = codeEventText(e, names)
 	}
-	if e.Why != "" {
-		text += ": " + safe(e.Why)
+	if why := e.Explanation(); why != "" {
+		text += ": " + safe(why)
 	}
 	if e.By != "" {
 		text += fmt.Sprintf(" (by %s)", safe(e.By))
@@ -53,9 +32,63 @@ func eventText(e awa.Event, is string) string {
 	return text
 }
 
+// eventVerbs says what happened to one node, and to several. The other kinds of events are verbs themselves.
+var eventVerbs = map[awa.EventKind]struct{ one, several string }{
+	awa.EventOnline:           {"is online", "are online"},
+	awa.EventUnreachable:      {"is unreachable", "are unreachable"},
+	awa.EventOffline:          {"is offline", "are offline"},
+	awa.EventMismatch:         {"is not answering as expected", "are not answering as expected"},
+	awa.EventFlapping:         {"keeps going offline", "keep going offline"},
+	awa.EventSettled:          {"is no longer flapping", "are no longer flapping"},
+	awa.EventMaintenance:      {"is under maintenance", "are under maintenance"},
+	awa.EventMaintenanceEnded: {"is out of maintenance", "are out of maintenance"},
+	awa.EventRemoved:          {"was removed", "were removed"},
+}
+
+// nodeEventText describes an event of the nodes themselves.
+func nodeEventText(e awa.Event, names []string) string {
+	verbs := eventVerbs[e.Kind]
+	subject, verb := safe(names[0]), verbs.one
+	if len(names) > 1 {
+		subject, verb = joinNames(names, maxWhy), verbs.several
+	}
+	verb = cmp.Or(verb, strings.ReplaceAll(safe(string(e.Kind)), "_", " "))
+	text := strings.TrimSpace(subject + " " + verb)
+	switch { // downtime matters more than the preceding uptime
+	case e.Away > 0:
+		text += " after " + awa.Ago(time.Duration(e.Away)) + " away"
+	case e.Lasted > 0:
+		text += " " + strings.TrimSpace("after "+awa.Ago(time.Duration(e.Lasted))+" "+safe(string(e.Before)))
+	}
+	return text
+}
+
+// codeEventText describes an event of a health code or of a local check, in the words of its finding.
+func codeEventText(e awa.Event, names []string) string {
+	f := diagnosis.Finding{Cause: diagnosis.Cause(e.Code), Code: e.Code, CheckState: cmp.Or(e.CheckState(), "failing")}
+	if e.Node != "" {
+		f.Nodes = each(names, func(name string) awa.Node { return awa.Node{Name: name} })
+	}
+	_, isCheck := e.Code.CheckName()
+	switch {
+	case isCheck && (e.Kind == awa.EventFlapping || e.Kind == awa.EventSettled):
+		f.Cause = diagnosis.CheckFlapping
+	case isCheck:
+		f.Cause = diagnosis.CheckFails
+	}
+	text := f.Headline()
+	if e.Kind == awa.EventCleared || e.Kind == awa.EventSettled {
+		text = f.EndHeadline(time.Duration(e.Lasted))
+	}
+	if !isCheck {
+		text += " (" + string(e.Code) + ")"
+	}
+	return safe(text)
+}
+
 // watchingText describes an awa.EventWatching: when an agent started watching, and the gap before.
 func watchingText(e awa.Event) string {
-	text := safe(e.Node) + " watches " + safe(e.Why)
+	text := strings.TrimSpace(safe(e.Node) + " started monitoring " + safe(e.Explanation()))
 	if e.Lasted > 0 {
 		text += " (for " + awa.Ago(time.Duration(e.Lasted)) + ")"
 	}
@@ -86,8 +119,7 @@ func Happenings(all []awa.Event) (some []Happening) {
 			continue
 		}
 		last := len(some) - 1
-		if last >= 0 && e.Node != "" && e.Kind == some[last].Kind && e.Code == some[last].Code && (e.Kind == awa.EventJoined ||
-			e.Why == some[last].Why) && some[last].At.Sub(e.At) < sameTime && !slices.Contains(names[last], e.Node) {
+		if last >= 0 && areAlike(some[last].Event, e) && !slices.Contains(names[last], e.Node) {
 			names[last] = append(names[last], e.Node)
 			continue
 		}
@@ -96,12 +128,23 @@ func Happenings(all []awa.Event) (some []Happening) {
 	for i, nodes := range names {
 		if len(nodes) > 1 {
 			one := some[i].Event
-			one.Node, one.Away, one.Lasted, one.By = "", 0, 0, ""
+			one.Away, one.Lasted, one.By = 0, 0, ""
 			if one.Kind == awa.EventJoined {
-				one.Why = ""
+				one.Why, one.Detail = "", ""
 			}
-			some[i].Text = joinNames(nodes, maxWhy) + " " + eventText(one, "are")
+			some[i].Text = eventText(one, nodes)
 		}
 	}
 	return some
+}
+
+// areAlike reports whether two events of nodes are the same thing at about the same time.
+func areAlike(newer, older awa.Event) bool {
+	switch {
+	case newer.Node == "", older.Node == "", newer.At.Sub(older.At) >= sameTime:
+		return false
+	case newer.Kind != older.Kind, newer.Code != older.Code, newer.CheckState() != older.CheckState():
+		return false
+	}
+	return older.Kind == awa.EventJoined || newer.Explanation() == older.Explanation()
 }

@@ -11,28 +11,35 @@ import (
 
 // Every kind of event reads as a sentence.
 func TestEventText(t *testing.T) {
+	disk := awa.CheckResult{Name: "disk"}.Code()
 	hour := awa.Seconds(time.Hour)
 	for want, e := range map[string]awa.Event{
 		"db1 is offline after 1 h online: connect: no answer within 1s": {Kind: awa.EventOffline, Lasted: hour,
 			Before: awa.Online, Verdict: awa.Offline, Why: "connect: no answer within 1s"},
 		"db1 is online after 1 h offline":     {Kind: awa.EventOnline, Lasted: hour, Before: awa.Offline},
 		"db1 is unreachable after 1 h online": {Kind: awa.EventUnreachable, Lasted: hour, Before: awa.Online},
-		"db1 is a mismatch":                   {Kind: awa.EventMismatch},
+		"db1 is not answering as expected":    {Kind: awa.EventMismatch},
 		"db1 restarted after 12 s away: the agent": {Kind: awa.EventRestarted, Away: awa.Seconds(12 * time.Second), Lasted: hour,
 			Why: "the agent"},
 		"db1 rebooted after 1 h away":                  {Kind: awa.EventRebooted, Away: hour},
 		"db1 stopped: by systemd":                      {Kind: awa.EventStopped, Why: "by systemd"},
-		"db1 is flapping":                              {Kind: awa.EventFlapping},
-		"db1 is not flapping any more":                 {Kind: awa.EventSettled},
+		"db1 keeps going offline":                      {Kind: awa.EventFlapping},
+		"db1 is no longer flapping":                    {Kind: awa.EventSettled},
 		"db1 is under maintenance: until 19:00 (by x)": {Kind: awa.EventMaintenance, Why: "until 19:00", By: "x"},
-		"db1 is not under maintenance any more":        {Kind: awa.EventMaintenanceEnded},
+		"db1 is out of maintenance":                    {Kind: awa.EventMaintenanceEnded},
 		"db1 joined: at 10.0.0.1:25483 (by agent db1)": {Kind: awa.EventJoined, Why: "at 10.0.0.1:25483", By: "agent db1"},
-		"db1 removed (by root@web1)":                   {Kind: awa.EventRemoved, By: "root@web1"},
-		"db1 DISK_FULL raised: the disk is full":       {Kind: awa.EventRaised, Code: awa.DiskFull, Why: "the disk is full"},
-		"db1 DISK_FULL cleared after 1 h":              {Kind: awa.EventCleared, Code: awa.DiskFull, Lasted: hour},
-		"db1 watches for the first time":               {Kind: awa.EventWatching, Why: "for the first time"},
-		"db1 watches again (for 1 h)":                  {Kind: awa.EventWatching, Why: "again", Lasted: hour},
+		"db1 was removed (by root@web1)":               {Kind: awa.EventRemoved, By: "root@web1"},
+		"Disk of db1 is full (DISK_FULL): 0 B":         {Kind: awa.EventRaised, Code: awa.DiskFull, Why: "0 B"},
+		"Disk of db1 has space again (DISK_FULL)":      {Kind: awa.EventCleared, Code: awa.DiskFull},
+		"db1 started monitoring for the first time":    {Kind: awa.EventWatching, Why: "for the first time"},
+		"db1 started monitoring again (for 1 h)":       {Kind: awa.EventWatching, Why: "again", Lasted: hour},
 		"db1 new in 0.9":                               {Kind: "new_in_0.9"},
+
+		"db1 is offline: no answer":                    {Kind: awa.EventOffline, Why: "connect: no answer within 1s", Detail: "no answer"},
+		"The disk check on db1 is critical: curl: (7)": {Kind: awa.EventRaised, Code: disk, Why: "critical: curl: (7)"},
+		"The disk check on db1 is unknown": {Kind: awa.EventRaised, Code: disk, State: awa.CheckUnknown,
+			Why: "unknown: "},
+		"The disk check on db1 is OK again after 1 h": {Kind: awa.EventCleared, Code: disk, Lasted: hour},
 	} {
 		e.Node = "db1"
 		if got := report.EventText(e); got != want {
@@ -63,8 +70,9 @@ func TestHappenings(t *testing.T) {
 	}) {
 		got = append(got, h.Text)
 	}
-	want := []string{"n3, n4 are offline", "n5 is offline", "n1 DISK_FULL raised", "n1, n2 are offline: no answer",
-		"n1 is online", "n1, n2 joined"}
+	want := []string{"n3 and n4 are offline", "n5 is offline", "Disk of n1 is full (DISK_FULL)",
+		"n1 and n2 are offline: no answer",
+		"n1 is online", "n1 and n2 joined"}
 	if !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)
 	}

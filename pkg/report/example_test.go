@@ -27,7 +27,7 @@ func ExampleEvaluate() {
 	fmt.Println(result.Text())
 	// Output:
 	// CRITICAL 2
-	// db1 offline: no answer (1 of 2 online)
+	// db1 is offline: no answer, though web1 itself may be cut off (1 of 2 online)
 }
 
 func ExampleTable() {
@@ -37,8 +37,8 @@ func ExampleTable() {
 		fmt.Println(err)
 	}
 	// Output:
-	// AWA CRITICAL - db1 offline: no answer (1 of 2 online)
-	// db1: check its power and network, and whether a firewall blocks port 25483
+	// AWA CRITICAL - db1 is offline: no answer, though web1 itself may be cut off (1 of 2 online)
+	// Check the network of web1, then the power of db1
 	// Name  Status   Since  RTT     Host:Port       Labels  Why
 	// db1   Offline  4 min  -       10.0.0.3:25483  -       no answer
 	// web1  Online   -      1.0 ms  10.0.0.1:25483  -

@@ -8,6 +8,7 @@ import (
 	"io"
 	"path/filepath"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -31,6 +32,7 @@ func results(t *testing.T) map[string]report.Result {
 	failure := func(agent string, stage awa.Stage, why string) report.Failure {
 		return report.Failure{Agent: agent, Err: &awa.PingError{Stage: stage, Err: errors.New(why)}}
 	}
+	refused := &awa.PingError{Stage: awa.StageConnect, Err: syscall.ECONNREFUSED}
 	ahead := func(n *node) { n.Skew = time.Duration(n.Node.ID+6999) * time.Millisecond }
 	lagging := func(n *node) { n.Behind, n.Skew, n.SkewError = 2, -time.Hour, 600*time.Microsecond }
 	excused := cluster(5).with(noRoute, 2).with(maintained, 2, 3)
@@ -65,7 +67,7 @@ func results(t *testing.T) map[string]report.Result {
 		"better_view":  after(report.ErrIsolated, judge(t, cluster(3), "")),
 		"second_agent": after(errors.New("connect: connection refused"), judge(t, cluster(3), "")),
 
-		"no_answer": report.NoAnswer([]report.Failure{failure("127.0.0.1:25483", awa.StageConnect, awa.Refused),
+		"no_answer": report.NoAnswer([]report.Failure{{Agent: "127.0.0.1:25483", Err: refused},
 			{Agent: "[2001:db8::7]:25483", Err: errors.New("this agent holds no list yet")}}, report.Critical, now),
 		"key_refused": report.KeyRefused([]report.Failure{
 			failure("127.0.0.1:25483", awa.StageTLS, awa.OtherKey+"0123abcd) than its caller (4567cdef)")}, now),

@@ -117,7 +117,7 @@ func (r Result) encodeCluster(e *encoder) {
 	e.field("no_majority", len(r.DeadVoters) > 0 || slices.ContainsFunc(st.Health, func(c awa.Condition) bool {
 		return c.Code == awa.NoMajority
 	}))
-	e.field("health", countProblems(r.health))
+	e.field("health", r.countHealthProblems())
 	if st.Leader != "" {
 		e.field("leader", st.Leader)
 	}
@@ -128,8 +128,8 @@ func (r Result) encodeCluster(e *encoder) {
 	e.EndLine(r.at)
 }
 
-func (r Result) encodeHealth(e *encoder, c condition) {
-	e.start("awa_health", map[string]string{"code": string(c.Code), "node": c.Agent})
+func (r Result) encodeHealth(e *encoder, c finding) {
+	e.start("awa_health", map[string]string{"code": string(c.Code), "node": c.Name()})
 	e.field("state", c.state.ExitCode())
 	e.field("text", c.Text)
 	e.EndLine(r.at)
@@ -148,7 +148,7 @@ func (r Result) encodeNode(e *encoder, n awa.NodeStatus) {
 	if !n.Since.IsZero() {
 		e.field("since", n.Since.Unix())
 	}
-	e.field("health", countProblems(r.healthOf(n)))
+	e.field("health", count(r.codes[keyOf(n.Node)], func(c nodeCode) bool { return c.state != OK }))
 	e.field("maintenance", n.Node.InMaintenance(r.at))
 	e.field("port", int(n.Node.Port))
 	if n.Verdict == awa.Online {

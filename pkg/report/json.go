@@ -21,19 +21,20 @@ type object struct {
 	Leader  string   `json:"leader,omitempty"` // "" when none is known
 	Voters  []string `json:"voters,omitempty"`
 	// DeadVoters lists the dead voters if the rest are not a majority.
-	DeadVoters []string       `json:"dead_voters,omitempty"`
-	Isolated   bool           `json:"isolated,omitempty"`   // the agent reaches no other one
-	ListState  *uint64        `json:"list_state,omitempty"` // id of the newest change
-	SweptAt    string         `json:"swept_at,omitempty"`
-	TookS      *float64       `json:"took_s,omitempty"`     // the sweep
-	BehindMax  *uint64        `json:"behind_max,omitempty"` // these three as in Maxima
-	RTTMaxS    *float64       `json:"rtt_max_s,omitempty"`
-	SkewMaxS   *float64       `json:"skew_max_s,omitempty"` // absolute
-	Health     []objectHealth `json:"health,omitempty"`     // active health codes
-	Counts     *objectCounts  `json:"counts,omitempty"`     // of the selected nodes
-	Mesh       *mesh          `json:"mesh,omitempty"`       // with --mesh
-	Nodes      *[]objectNode  `json:"nodes,omitempty"`      // the selected ones
-	Errors     []objectError  `json:"errors,omitempty"`
+	DeadVoters []string        `json:"dead_voters,omitempty"`
+	Isolated   bool            `json:"isolated,omitempty"`   // the agent reaches no other one
+	ListState  *uint64         `json:"list_state,omitempty"` // id of the newest change
+	SweptAt    string          `json:"swept_at,omitempty"`
+	TookS      *float64        `json:"took_s,omitempty"`     // the sweep
+	BehindMax  *uint64         `json:"behind_max,omitempty"` // these three as in Maxima
+	RTTMaxS    *float64        `json:"rtt_max_s,omitempty"`
+	SkewMaxS   *float64        `json:"skew_max_s,omitempty"` // absolute
+	Health     []objectHealth  `json:"health,omitempty"`     // active health codes
+	Findings   []objectFinding `json:"findings,omitempty"`   // worst first
+	Counts     *objectCounts   `json:"counts,omitempty"`     // of the selected nodes
+	Mesh       *mesh           `json:"mesh,omitempty"`       // with --mesh
+	Nodes      *[]objectNode   `json:"nodes,omitempty"`      // the selected ones
+	Errors     []objectError   `json:"errors,omitempty"`
 }
 
 type objectCounts struct {
@@ -51,6 +52,7 @@ type objectNode struct {
 	awa.NodeFields             // without uid and changed
 	Verdict        awa.Verdict `json:"verdict"`
 	Problem        bool        `json:"problem"`               // it counts as offline, mismatch or unreachable
+	Cause          string      `json:"cause,omitempty"`       // why it is not online, or "flapping"
 	Maintenance    string      `json:"maintenance,omitempty"` // its end, while it lasts
 	Stage          awa.Stage   `json:"stage,omitempty"`
 	Error          string      `json:"error,omitempty"`
@@ -83,6 +85,28 @@ type objectHealth struct {
 	Text  string         `json:"text"`
 }
 
+// objectFinding is a Finding.
+type objectFinding struct {
+	Cause    string      `json:"cause"`
+	State    int         `json:"state"` // 0 to 3, as in object.State
+	Nodes    []string    `json:"nodes,omitempty"`
+	Label    string      `json:"label,omitempty"`
+	Since    string      `json:"since,omitempty"`
+	Headline string      `json:"headline"`
+	Why      string      `json:"why,omitempty"`
+	Advice   *awa.Advice `json:"advice,omitempty"`
+	Note     string      `json:"note,omitempty"`
+}
+
+func newObjectFinding(f Finding) objectFinding {
+	o := objectFinding{Cause: f.Cause, State: f.State.ExitCode(), Nodes: f.Nodes, Label: f.Label,
+		Since: timeText(f.Since), Headline: f.Headline, Why: f.Why, Note: f.Note}
+	if f.Advice.Do != "" {
+		o.Advice = new(f.Advice)
+	}
+	return o
+}
+
 type objectError struct {
 	Agent string `json:"agent"` // host:port
 	Error string `json:"error"`
@@ -90,9 +114,11 @@ type objectError struct {
 
 // JSON writes the result as one JSON object on one line:
 //
-//	{"state":2,"text":"n3 offline: server up, agent not running (2 of 3 online)","time_s":0.0123,
+//	{"state":2,"text":"n3 is offline: server up, agent not running (2 of 3 online)","time_s":0.0123,
 //	 "cluster":"…","agent":"n1","leader":"n1","voters":["n1","n2","n3"],"list_state":3,
 //	 "swept_at":"2026-11-23T18:00:00Z","took_s":0.004,"behind_max":0,"rtt_max_s":0.0012,"skew_max_s":0.0004,
+//	 "findings":[{"cause":"agent_down","state":2,"nodes":["n3"],"headline":"n3 is offline",
+//	              "why":"server up, agent not running","advice":{"on":"n3","do":"run `journalctl …`, then …"}}],
 //	 "counts":{"nodes":3,"online":2,"offline":1,"mismatch":0,"unreachable":0,"maintenance":0},
 //	 "nodes":[{"id":1,"name":"n1","host":"10.0.0.1","port":"25483","verdict":"online","problem":false,
 //	           "rtt_s":0.0002,"behind":0},
@@ -118,8 +144,9 @@ func JSON(w io.Writer, r Result) error {
 			o.Mesh = new(r.mesh())
 		}
 		for _, c := range r.health {
-			o.Health = append(o.Health, objectHealth{c.Code, c.Agent, c.state.ExitCode(), c.Text})
+			o.Health = append(o.Health, objectHealth{c.Code, c.Name(), c.state.ExitCode(), c.Text})
 		}
+		o.Findings = each(r.Findings(), newObjectFinding)
 		o.BehindMax = r.Maxima.Behind
 		if r.Maxima.RTT != nil {
 			o.RTTMaxS = new(r.Maxima.RTT.Seconds())
@@ -142,6 +169,9 @@ func (r Result) objectNodes() []objectNode {
 			NodeFields: fields, Verdict: n.Verdict, Problem: r.problem(n), Stage: n.Stage, Error: n.Error,
 			Since: timeText(n.Since),
 			Asked: n.Asked, SeenBy: n.SeenBy, Flapping: n.Flapping, TCP: n.Node.TCP(), Checks: n.Checks,
+		}
+		if f := r.absences[keyOf(n.Node)]; f != nil {
+			o.Cause = string(f.Cause)
 		}
 		if n.Goodbye != nil {
 			o.Goodbye = &objectGoodbye{timeText(n.Goodbye.At), n.Goodbye.Reason}

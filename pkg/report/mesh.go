@@ -7,6 +7,8 @@ import (
 	"slices"
 
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/diagnosis"
+	"are-we-alive/pkg/words"
 )
 
 // mesh describes which agents don't see which nodes, as reported by the agents that answered.
@@ -127,7 +129,7 @@ func Mesh(w io.Writer, r Result, _ Options) error {
 	if len(m.Rows) > 0 {
 		how = "they do not see all nodes alike"
 	}
-	lines := []string{"Views of " + countText(m.Agents, "agent") + ": " + how}
+	lines := []string{"Views of " + words.Count(m.Agents, "agent") + ": " + how}
 	if len(m.Nobody) > 0 {
 		const head = "no agent sees "
 		lines = append(lines, head+joinNames(m.Nobody, meshWidth-len(head)))
@@ -146,11 +148,11 @@ func Mesh(w io.Writer, r Result, _ Options) error {
 // Differs reports whether the agents that answered disagree about any node.
 func (r Result) Differs() bool { return len(r.mesh().Rows) > 0 }
 
-// cutOff describes a group of nodes that see each other but that only the queried agent sees from outside. It returns
-// "" for long lists, because no agent watches all their nodes.
-func (r Result) cutOff() string {
+// splitMesh returns a remark if some nodes see each other, but only the queried agent sees them from outside. It returns
+// none for long lists, because no agent watches all their nodes.
+func (r Result) splitMesh() []string {
 	if len(r.all) > awa.WatchAllMost || len(r.Status.Nodes) < len(r.all) || r.named {
-		return ""
+		return nil
 	}
 	m := r.mesh()
 	for _, group := range m.Rows {
@@ -163,29 +165,13 @@ func (r Result) cutOff() string {
 			continue
 		}
 		nodes := filter(r.all, func(n awa.NodeStatus) bool { return slices.Contains(group.Agents, n.Node.Name) })
-		who := cmp.Or(r.labelOf(nodes), namesText(nodes, maxNames))
+		label := diagnosis.CommonLabel(each(nodes, func(n awa.NodeStatus) awa.Node { return n.Node }), r.all)
+		who := cmp.Or(label, namesText(nodes, maxNames))
 		if len(nodes) == 1 {
-			return who + " is cut off: only " + r.asked() + " sees it"
+			return []string{who + " is cut off: only " + r.asked() + " sees it"}
 		}
-		return fmt.Sprintf("%s is cut off: its %d nodes see each other, of the others only %s sees them",
-			who, len(nodes), r.asked())
+		return []string{fmt.Sprintf("%s is cut off: its %d nodes see each other, of the others only %s sees them",
+			who, len(nodes), r.asked())}
 	}
-	return ""
-}
-
-// mayBeCutOff names who may be cut off when most nodes are silent: the queried agent, or all the nodes that it sees if
-// they share a label, such as a rack.
-func (r Result) mayBeCutOff() string {
-	if r.unanswered {
-		return r.asked() + " may be cut off"
-	}
-	silent := count(r.all, func(n awa.NodeStatus) bool { return r.problem(n) && n.Verdict == awa.Offline })
-	if 2*silent <= len(r.all) || slices.ContainsFunc(r.all, answers) {
-		return ""
-	}
-	online := filter(r.all, func(n awa.NodeStatus) bool { return n.Verdict == awa.Online })
-	if label := r.labelOf(online); label != "" {
-		return fmt.Sprintf("%s may be cut off: its %d nodes see only each other", label, len(online))
-	}
-	return ""
+	return nil
 }

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/words"
 )
 
 // maxLine limits the plugin's line, in bytes, including the line break. NRPE v2 carries at most 1,023.
@@ -17,7 +18,7 @@ const maxLine = 1023
 
 // Nagios writes the plugin's line: service, state, text and, after a |, the performance data:
 //
-//	AWA CRITICAL - n3 offline: server up, agent not running (2 of 3 online) | online=2;;;0;3 offline=1;;0;0;3 …
+//	AWA CRITICAL - n3 is offline: server up, agent not running (2 of 3 online) | online=2;;;0;3 offline=1;;0;0;3 …
 //
 // It is shorter than 1,024 bytes with its line break, however many nodes there
 // are.
@@ -78,7 +79,7 @@ func (r Result) perfdata() string {
 		}
 		add("mismatch", strconv.Itoa(r.Counts.Mismatch), r.rules.Dead, of)
 		add("maintenance", strconv.Itoa(r.Counts.Maintenance), Limits{}, "")
-		add("health", strconv.Itoa(countProblems(r.health)), Limits{}, "")
+		add("health", strconv.Itoa(r.countHealthProblems()), Limits{}, "")
 	}
 	if m := r.Maxima.Behind; m != nil {
 		add("behind", strconv.FormatUint(*m, 10), r.rules.Behind, "")
@@ -126,7 +127,7 @@ func NodePerfdata(w io.Writer, r Result) error {
 	if len(values) == 0 {
 		return nil
 	}
-	_, err := fmt.Fprintf(w, "round trips of %s | %s\n", countText(len(values), "node"), strings.Join(values, " "))
+	_, err := fmt.Fprintf(w, "round trips of %s | %s\n", words.Count(len(values), "node"), strings.Join(values, " "))
 	return err
 }
 

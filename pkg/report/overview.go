@@ -7,38 +7,20 @@ import (
 	"time"
 
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/diagnosis"
 )
 
 // Advice is what to do about nodes that are not online for the same reason.
 type Advice struct {
 	Nodes string // "web5-web8"
-	Text  string // "systemctl start awa-agent starts it, journalctl -u awa-agent says why it ended"
+	Text  string // "On web5-web8, run systemctl start awa-agent"
 }
 
-// Advice returns what to do about the few largest groups of problem nodes. It returns nothing if the queried agent's
-// own network may be at fault, because viewText covers that case.
+// Advice returns what to do about the nodes that are not online, worst first. Result.Findings has all advice.
 func (r Result) Advice() []Advice {
-	if r.Status == nil || r.ownFault() != "" || r.unanswered && r.unconfirmed() {
-		return nil
-	}
-	advised := filter(r.Status.Nodes, func(n awa.NodeStatus) bool { return r.adviceOn(n) != "" })
-	slices.SortStableFunc(advised, func(a, b awa.NodeStatus) int { // of equal groups, dead nodes come first
-		return yesFirst(a.Verdict != awa.Unreachable, b.Verdict != awa.Unreachable)
+	return each(filter(r.findings, finding.isAbsence), func(f finding) Advice {
+		return Advice{safe(f.Names()), safe(f.Advice().String())}
 	})
-	groups := largestFirst(groupBy(advised, r.adviceOn))
-	return each(groups[:min(few, len(groups))], func(same []awa.NodeStatus) Advice {
-		return Advice{namesText(same, maxNames), safe(r.adviceOn(same[0]))}
-	})
-}
-
-// adviceOn returns what to do about a node, or "". If the node's agent reports awa.NotReached, it runs, and the health
-// code says what to do.
-func (r Result) adviceOn(n awa.NodeStatus) string {
-	if !r.problem(n) || slices.ContainsFunc(r.healthOf(n), func(c condition) bool { return c.Code == awa.NotReached }) {
-		return ""
-	}
-	_, advice := r.diagnose(n)
-	return advice
 }
 
 // Cause describes a problem that some nodes share. All its texts are sanitized; see plain.
@@ -53,19 +35,21 @@ type Cause struct {
 	Do     string    // what to do, "" for no advice
 }
 
-// Causes returns the causes of the node problems, worst first. It returns none if the queried agent is itself at fault.
+// Causes returns the causes of the node problems, worst first. Result.Findings has all problems.
 func (r Result) Causes() (all []Cause) {
-	if r.Status == nil || r.ownFault() != "" {
-		return nil
-	}
-	for _, same := range groupBy(r.Rows(DefaultOrder(), true), Row.words) {
+	for _, same := range groupBy(r.Rows(DefaultOrder(), true), Row.key) {
 		row := r.joined(same)
+		cause := Cause{State: row.State, Nodes: row.Name, Status: row.Status, For: row.Since,
+			Since: slices.MinFunc(row.of, bySince).Since, Why: row.Why}
+		nodes := each(row.of, func(n awa.NodeStatus) awa.Node { return n.Node })
+		cause.Common = safe(diagnosis.CommonLabel(nodes, r.wholeList()))
 		if row.online() {
-			row.State = Warning
+			cause.State = Warning
+		} else {
+			absences := each(nodes, func(n awa.Node) diagnosis.Finding { return *r.absences[keyOf(n)] })
+			cause.Do = safe(diagnosis.Group(absences, nil)[0].Advice().String())
 		}
-		all = append(all, Cause{State: row.State, Nodes: row.Name, Common: r.labelOf(row.of), Status: row.Status,
-			For: row.Since, Since: slices.MinFunc(row.of, bySince).Since, Why: row.Why,
-			Do: safe(r.adviceOn(row.NodeStatus))})
+		all = append(all, cause)
 	}
 	return all
 }
@@ -75,14 +59,12 @@ func (r Result) Title() string {
 	if r.Status == nil || r.sentence != "" {
 		return r.Text()
 	}
-	if fault := r.ownFault(); fault != "" {
-		return withoutAdvice(fault)
-	}
-	if away := slices.DeleteFunc(r.Rows(DefaultOrder(), true), Row.online); len(away) > 0 {
-		return r.awayTitle(away)
-	}
 	if len(r.findings) > 0 && r.findings[0].state != OK {
-		return r.findings[0].text
+		worst := r.findings[0]
+		if worst.isAbsence() && len(worst.Nodes) < r.problems() {
+			return r.absenceTitle()
+		}
+		return safe(worst.headline())
 	}
 	switch c := r.Counts; {
 	case c.Online < c.All():
@@ -95,19 +77,25 @@ func (r Result) Title() string {
 	return fmt.Sprintf("All %d nodes are online", r.Counts.Nodes)
 }
 
-// awayTitle is the title when the nodes of some rows are not online.
-func (r Result) awayTitle(rows []Row) string {
-	status := strings.ToLower(rows[0].Status)
-	if status == "unreachable" {
-		status += " from " + r.asked()
+// absenceTitle is the title when nodes are not online for several reasons.
+func (r Result) absenceTitle() string {
+	var counts []string
+	for _, c := range []struct {
+		nodes  int
+		status string
+	}{
+		{r.Counts.Offline, "offline"},
+		{r.Counts.Mismatch, "not answering as expected"},
+		{r.Counts.Unjudged, "not asked"},
+		{r.Counts.Unreachable, "unreachable"},
+		{r.Counts.Stopped, "stopped"},
+	} {
+		if c.nodes == r.problems() {
+			return fmt.Sprintf("%d of %d nodes are %s", c.nodes, r.Counts.Nodes, c.status)
+		}
+		if c.nodes > 0 {
+			counts = append(counts, fmt.Sprintf("%d %s", c.nodes, c.status))
+		}
 	}
-	switch counts, label := tally(rows), r.labelOf(nodesOf(rows)); {
-	case len(counts) > 1:
-		return fmt.Sprintf("%s of %d nodes", strings.ToLower(strings.Join(counts, ", ")), r.Counts.Nodes)
-	case len(rows) == 1:
-		return rows[0].Name + " is " + status
-	case label != "" && len(groupBy(rows, Row.words)) == 1:
-		return fmt.Sprintf("All %d nodes of %s are %s", len(rows), strings.Replace(label, "=", " ", 1), status)
-	}
-	return fmt.Sprintf("%d of %d nodes are %s", len(rows), r.Counts.Nodes, status)
+	return fmt.Sprintf("%s of %d nodes", strings.Join(counts, ", "), r.Counts.Nodes)
 }

@@ -4,6 +4,8 @@ import (
 	"strings"
 	"unicode"
 	"unicode/utf8"
+
+	"are-we-alive/pkg/words"
 )
 
 // plain makes a text safe for every monitoring system and for the shells that
@@ -19,7 +21,7 @@ func plain(s string) string { return strings.TrimSpace(printable(harmless.Replac
 
 // safe applies plain to untrusted text, and truncates it to leave room for the words around it. It never truncates a
 // valid name or address.
-func safe(s string) string { return clip(plain(s), maxOnlyWhy) }
+func safe(s string) string { return words.Shorten(plain(s), maxOnlyWhy) }
 
 // harmless replaces the characters listed at plain. It expands contractions first.
 var harmless = strings.NewReplacer(

@@ -2,8 +2,9 @@
 // Nagios plugin's line, a table, Influx line protocol or JSON. Other programs can use this
 // package: its exported names keep working.
 //
-// It defines those formats and how text is sanitized for them. It uses no network, clock or terminal: every function is
-// pure, or writes to the io.Writer it is given.
+// It defines those formats and how text is sanitized for them. Causes and advice come from package diagnosis: this
+// package selects its findings, gives them states, and prints them. It uses no network, clock or terminal: every
+// function is pure, or writes to the io.Writer it is given.
 package report
 
 import (
@@ -153,19 +154,19 @@ type Result struct {
 	// ShowMesh adds the mesh to the JSON output.
 	ShowMesh bool
 
-	Asked   []string  // the agents of the command line, as host:port
-	at      time.Time // when it was judged
-	rules   Rules
-	named   bool             // nodes were selected by name
-	all     []awa.NodeStatus // all nodes in the answer, selected or not
-	health  []condition
-	failing map[failedCheck][]awa.NodeStatus
-	// unanswered is set if the queried agent got no response from any other node, so its own network may be at fault.
-	unanswered bool
-	// keyLead is how many more agents have the queried agent's key than another key.
-	keyLead  int
-	findings []finding
-	sentence string // if not "", replaces the usual Text
+	Asked []string  // the agents of the command line, as host:port
+	at    time.Time // when it was judged
+	rules Rules
+	named bool             // nodes were selected by name
+	all   []awa.NodeStatus // all nodes in the answer, selected or not
+	// findings are grouped, and sorted worst first. health has one finding for each health code of each agent.
+	findings, health []finding
+	// absences has the finding about each selected node that is not online or is flapping, even under maintenance.
+	absences map[nodeKey]*diagnosis.Finding
+	codes    map[nodeKey][]nodeCode // health, by node
+	failing  map[failedCheck]int    // the number of nodes
+	remarks  []string               // sentences that follow the findings, and have no state
+	sentence string                 // if not "", replaces the usual Text
 }
 
 // unusedView is the error of an agent that answered, but whose view is not used. It follows the agent's name.
@@ -191,70 +192,56 @@ func Evaluate(st awa.ClusterStatus, sel Selection, rules Rules, now time.Time) R
 	if !r.named { // otherwise the status may have only the named nodes
 		r.DeadVoters = deadVoters(st)
 	}
-	r.all, r.keyLead = st.Nodes, count(st.Nodes, hasSameKey)-count(st.Nodes, hasOtherKey)
-	r.unanswered = st.Isolated && !slices.ContainsFunc(st.Nodes, answers)
+	r.all = st.Nodes
+	whole := st
 	st.Nodes, r.sentence = sel.of(st)
 	r.Status = &st
 	if r.sentence != "" {
 		r.State = Unknown
 		return r
 	}
-	r.health = r.conditions(st.Nodes, st.Health)
-	r.judge(r.countNodes())
+	r.countNodes()
+	r.judge(diagnosis.Diagnose(whole, now))
+	r.remarks = slices.Concat(r.pendingChecks(), r.splitMesh())
 	return r
 }
 
-// answers reports whether something responds at the address of a node that is not online, which shows that the queried
-// agent's network works.
-func answers(n awa.NodeStatus) bool {
-	return n.Verdict == awa.Mismatch || n.AgentDown() || n.Cause() == awa.CausePortClosed
-}
-
-// deadVoters returns the voters that are not alive, if the others are not a majority. A voter
-// that is not on the list, because it was just removed, counts no more.
-func deadVoters(st awa.ClusterStatus) []string {
-	voters := filter(st.Voters, func(name string) bool { return indexOf(st.Nodes, name) >= 0 })
-	dead := filter(voters, func(name string) bool {
-		n := st.Nodes[indexOf(st.Nodes, name)]
-		unknown := n.Verdict == awa.Unjudged || st.Isolated && unresolved(n)
-		return n.Verdict != awa.Online && n.Verdict != awa.Unreachable && !unknown
-	})
-	if len(voters)-len(dead) >= diagnosis.Majority(len(voters)) {
-		return nil
-	}
-	return dead
-}
-
-// indexOf returns the index of the node with a name, or -1.
-func indexOf(nodes []awa.NodeStatus, name string) int {
-	return slices.IndexFunc(nodes, func(n awa.NodeStatus) bool { return strings.EqualFold(n.Node.Name, name) })
-}
+// The statuses of a node.
+const (
+	statusOnline      = "Online"
+	statusUnreachable = "Unreachable"
+	statusMismatch    = "Mismatch"
+	statusNotAsked    = "Not asked"
+	statusStopped     = "Stopped"
+	statusOffline     = "Offline"
+)
 
 // statusOf returns a node's status in one word, and how serious that status is by itself. A node that is overdue after
 // a restart or reboot is not "Stopped", because its absence is unintended.
 func (r Result) statusOf(n awa.NodeStatus) (string, State) {
 	switch {
 	case n.Verdict == awa.Online:
-		return "Online", OK
+		return statusOnline, OK
 	case n.Verdict == awa.Unreachable:
-		return "Unreachable", Warning
+		return statusUnreachable, Warning
 	case n.Verdict == awa.Mismatch:
-		return "Mismatch", Critical
+		return statusMismatch, Critical
 	case n.Verdict == awa.Unjudged:
-		return "Not asked", Unknown
+		return statusNotAsked, Unknown
 	case r.rules.Stopped != nil && n.Verdict == awa.Offline && n.Goodbye != nil && !n.Goodbye.Overdue(r.sweptAt()):
-		return "Stopped", *r.rules.Stopped
+		return statusStopped, *r.rules.Stopped
 	}
-	return "Offline", Critical
+	return statusOffline, Critical
 }
 
-// countNodes fills in Counts and Maxima. It returns the problem nodes by their status.
-func (r *Result) countNodes() map[string][]awa.NodeStatus {
-	c, problems := &r.Counts, map[string][]awa.NodeStatus{}
+// countNodes fills in Counts and Maxima.
+func (r *Result) countNodes() {
+	problems := map[string]int{} // by status
+	c := &r.Counts
 	for _, n := range r.Status.Nodes {
 		switch status, _ := r.statusOf(n); {
 		case r.problem(n):
-			problems[status] = append(problems[status], n)
+			problems[status]++
 		case r.counts(n):
 			c.Online++
 			r.Maxima.add(n)
@@ -263,28 +250,24 @@ func (r *Result) countNodes() map[string][]awa.NodeStatus {
 		}
 	}
 	c.Nodes = len(r.Status.Nodes) - c.Maintenance
-	c.Offline, c.Mismatch, c.Stopped = len(problems["Offline"]), len(problems["Mismatch"]), len(problems["Stopped"])
-	c.Unreachable, c.Unjudged = len(problems["Unreachable"]), len(problems["Not asked"])
-	return problems
+	c.Offline = problems[statusOffline]
+	c.Mismatch = problems[statusMismatch]
+	c.Stopped = problems[statusStopped]
+	c.Unreachable = problems[statusUnreachable]
+	c.Unjudged = problems[statusNotAsked]
 }
 
 // add updates the maxima with an online node.
 func (m *Maxima) add(n awa.NodeStatus) {
 	if m.RTT == nil || n.RTT > *m.RTT {
-		m.RTT = &n.RTT
+		m.RTT = new(n.RTT)
 	}
 	if m.Behind == nil || n.Behind > *m.Behind {
-		m.Behind = &n.Behind
+		m.Behind = new(n.Behind)
 	}
-	if skew, known := certainSkew(n); known && (m.Skew == nil || skew > *m.Skew) {
-		m.Skew = &skew
+	if skew, known := diagnosis.CertainSkew(n); known && (m.Skew == nil || skew > *m.Skew) {
+		m.Skew = new(skew)
 	}
-}
-
-// certainSkew returns a lower bound on a node's clock offset from the queried agent, and whether it is known. The
-// measurement error is half the round trip.
-func certainSkew(n awa.NodeStatus) (d time.Duration, known bool) {
-	return max(0, n.Skew.Abs()-n.SkewError), n.SkewError > 0
 }
 
 // NoAnswer is the result when none of the agents that were asked gave a

@@ -15,6 +15,7 @@ import (
 
 func TestEvaluate_majority(t *testing.T) {
 	st := cluster(6).with(silent, 1).with(otherKey, 2).with(unreachable(1), 3)
+	st.Agent = "n6"
 	st.Leader = "" // an election is not a reason to alarm
 	for _, c := range []struct{ voters, settings, want string }{
 		{"n1 n4 n5", "", "OK []"},
@@ -35,7 +36,7 @@ func TestEvaluate_majority(t *testing.T) {
 
 func TestRules_zeroFindNoProblem(t *testing.T) {
 	st := awa.ClusterStatus(troubled().ailing("n1", awa.DiskFull))
-	matches(t, report.Evaluate(st, report.Selection{}, report.Rules{}, now).Headline(), "AWA OK - n2 offline…")
+	matches(t, report.Evaluate(st, report.Selection{}, report.Rules{}, now).Headline(), "AWA OK - n2 is offline…")
 }
 
 func TestSettings(t *testing.T) {
@@ -91,31 +92,29 @@ func TestNagios_size(t *testing.T) {
 	for _, n := range []int{0, 1, 2, 500} {
 		checkLine(t, written(t, "nagios", report.NoAnswer(slices.Repeat(failed, n), report.Critical, now), report.Options{}))
 	}
-	// A long error leaves room for the next agent.
-	matches(t, report.NoAnswer(slices.Repeat(failed, 2), report.Critical, now).Text(), "…eee..., hhh…")
+	// An agent that doesn't fit is counted.
+	matches(t, report.NoAnswer(slices.Repeat(failed, 2), report.Critical, now).Text(), "…eee..., and 1 more")
 }
 
-// The network of an agent that reaches no other one is named only where it may be at fault. Anyone who
-// has asked all agents already need not be told to ask another one.
+// The network of an agent that reaches no other one is named only where it may be at fault.
 func TestResult_isolated(t *testing.T) {
-	st, late := cluster(3).voting("").isolated().with(silent, 2, 3), errors.New("no answer within 4s")
-	alone, refused := judge(t, st, ""), judge(t, st.with(refusing, 2), "")
-	const note, advice = " (1 of 3 online)\nn1 reaches no other agent", "\nn2, n3: check its power…"
-	const cutOff, noNote = ". n1 may be cut off" + note, "\nn2: run …\nn3: check …"
-	for _, c := range []struct {
-		r    report.Result
-		want string // between the nodes and the head of the table
+	alone := cluster(3).voting("").isolated().with(both(silent, registered), 2, 3)
+	answered := alone
+	answered.Answered = true
+	for name, c := range map[string]struct {
+		st   status
+		want string // between the state and the head of the table
 	}{
-		{alone, cutOff + ": ask a second agent (-H), and if that answers, check the network of n1"},
-		{after(report.ErrIsolated, alone), cutOff + ", and neither does 10.0.0.9:25483: check the network of both"},
-		{after(late, alone), note + ", and the others that were asked do not answer" + advice},
-		{after(report.ErrDoubtful, alone), note + ", and 10.0.0.9:25483 is alone on its list…" + advice},
-		{after(report.ErrOldList, alone), note + ", and 10.0.0.9:25483 has an old node list" + advice},
-		{refused, noNote},
-		{after(late, refused), noNote},
-		{after(report.ErrIsolated, refused), noNote},
+		"nothing answers": {alone, "n2 and n3 are offline: no answer, though n1 itself may be cut off (1 of 3 online)\n" +
+			"Check the network of n1, then the power of n2 and n3"},
+		"its network works": {answered, "n2 and n3 are offline: no answer (1 of 3 online)\n" +
+			"Check the power and network of n2 and n3"},
+		"a server refuses": {alone.with(refusing, 2), "n2 is offline: …. n3 is offline: no answer (1 of 3 online)\n" +
+			"On n2, run …\nn3: Check the power and network of n3"},
 	} {
-		matches(t, written(t, "table", c.r, report.Options{}), "AWA CRITICAL - … no answer"+c.want+"\nName …")
+		t.Run(name, func(t *testing.T) {
+			matches(t, written(t, "table", judge(t, c.st, ""), report.Options{}), "AWA CRITICAL - "+c.want+"\nName …")
+		})
 	}
 }
 
@@ -141,6 +140,12 @@ func TestFormat_Write_fields(t *testing.T) {
 		{"influx", web(1).with(checked("a", "warning", "9"), 1), "", `awa_check,check=a,…agent="web1",state=1i,text="9" `},
 		{"influx", web(1).with(self, 1), "", ",behind=0i 1"},
 		{"json", web(1).with(self, 1), "", `"behind":0,"version":"1.2.0","started":"2026-11-23T18:00:00Z"}`},
+		{"json", web(2).with(refusing, 2), "", `"findings":[{"cause":"agent_down","state":2,"nodes":["web2"],"since":"…",` +
+			`"headline":"web2 is offline","why":"server up, agent not running","advice":{"on":"web2","do":"run …"}}],` +
+			`…"verdict":"offline","problem":true,"cause":"agent_down",`},
+		// A redundant health code counts, but has no finding of its own.
+		{"json", web(2).with(silent, 2).ailing("web2", awa.NotReached), "critical=1",
+			`{"state":1,…"health":[{"code":"NOT_REACHED",…}],"findings":[{"cause":"blocked",…save the rule"}}],"counts"`},
 		{"json", web(2).from(1, 2, missing(1)), "",
 			`"mesh":{"agents":2,"nobody_sees":[],"rows":[{"agents":["web2"],"do_not_see":["web1"]}]}`},
 	} {

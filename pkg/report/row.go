@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/diagnosis"
+	"are-we-alive/pkg/words"
 )
 
 // Row is a node formatted for display. All its texts are safe for a plugin's output; see plain. They may be empty.
@@ -61,34 +63,31 @@ func (r Result) row(n awa.NodeStatus, usual string) Row {
 		if n.Told == 0 {
 			row.RTT = shortSpan(n.RTT)
 		}
-	case awa.Unjudged:
-		why = []string{n.Error}
 	default:
-		why = []string{r.causeOf(n).text}
+		why = []string{r.absences[keyOf(n.Node)].Reason()}
 	}
 	if n.Flapping > 0 {
 		why = append(why, flappingText(n))
 	}
-	for _, c := range r.healthOf(n) {
-		if c.shown() {
-			why = append(why, string(c.Code))
+	for _, c := range r.codes[keyOf(n.Node)] {
+		if c.shown {
+			why = append(why, string(c.code))
 		}
 		row.State = worse(row.State, c.state)
 	}
-	row.Why = clip(plain(strings.Join(why, ", ")), maxText)
+	row.Why = words.Shorten(plain(strings.Join(why, ", ")), maxText)
 	if n.Node.InMaintenance(r.at) {
 		row.State, row.Why = OK, strings.TrimSuffix(r.maintenanceText(n.Node)+", "+row.Why, ", ")
 	}
 	return row
 }
 
-// notesOn returns the state of an online node by its local checks and readings, and what is notable about it. If many
-// nodes fail the same check, they get the same note, so that they share a row.
+// notesOn returns the state of an online node by its local checks and readings, and what is notable about it.
 func (r Result) notesOn(n awa.NodeStatus, usual string) (state State, notes []string) {
 	for _, c := range n.Checks {
 		if c.State != awa.CheckOK {
 			state = worse(state, r.rules.checkState(c.State))
-			notes = append(notes, checkText(c, len(r.failing[failedCheck{c.Name, c.State}]) <= few))
+			notes = append(notes, r.checkNote(c))
 		}
 	}
 	for _, a := range r.readings(n) {
@@ -109,10 +108,10 @@ func (r Result) notesOn(n awa.NodeStatus, usual string) (state State, notes []st
 	return state, notes
 }
 
-// words is the key that groups rows by cause.
-type words struct{ status, why string }
+// rowKey is the key that groups rows by cause.
+type rowKey struct{ status, why string }
 
-func (row Row) words() words { return words{row.Status, row.Why} }
+func (row Row) key() rowKey { return rowKey{row.Status, row.Why} }
 
 // nodesOf returns the nodes of rows.
 func nodesOf(rows []Row) (nodes []awa.NodeStatus) {
@@ -132,12 +131,12 @@ func tally(rows []Row) (counts []string) {
 
 // byCause merges rows if more than few have the same cause: "web5-web11  Offline  4 min  agent not running".
 func (r Result) byCause(rows []Row) (all []Row) {
-	alike := map[words][]Row{}
+	alike := map[rowKey][]Row{}
 	for _, row := range rows {
-		alike[row.words()] = append(alike[row.words()], row)
+		alike[row.key()] = append(alike[row.key()], row)
 	}
 	for _, row := range rows {
-		switch same := alike[row.words()]; {
+		switch same := alike[row.key()]; {
 		case row.Why == "" || len(same) <= few:
 			all = append(all, row)
 		case same[0].NodeStatus.Node.ID == row.NodeStatus.Node.ID:
@@ -173,20 +172,13 @@ func (r Result) ago(at time.Time) string {
 	return awa.Ago(r.sweptAt().Sub(at))
 }
 
-// today is the age up to which a time is shown without its date.
-const today = 20 * time.Hour
-
 // clock formats a time in the reader's zone: "at 12:03", with the date if it is not recent. It returns "" for the zero
 // time.
 func (r Result) clock(at time.Time) string {
-	local := at.In(r.at.Location())
-	switch {
-	case at.IsZero():
+	if at.IsZero() {
 		return ""
-	case r.at.Sub(at).Abs() < today:
-		return "at " + local.Format("15:04")
 	}
-	return "on " + local.Format("2006-01-02 at 15:04")
+	return diagnosis.At(at, r.at)
 }
 
 // maintenanceText says until when a node is under maintenance, and why: "maintenance until 19:00: new
@@ -194,7 +186,7 @@ func (r Result) clock(at time.Time) string {
 func (r Result) maintenanceText(n awa.Node) string {
 	end := n.Maintenance
 	if at, err := time.Parse(time.RFC3339, end); err == nil {
-		_, end, _ = strings.Cut(r.clock(at), " ")
+		end = diagnosis.Clock(at, r.at)
 	}
 	return "maintenance " + safe(n.UntilAndWhy(end))
 }

@@ -4,8 +4,6 @@ import (
 	"strings"
 	"testing"
 	"unicode/utf8"
-
-	"are-we-alive/pkg/awa"
 )
 
 func TestPlain(t *testing.T) {
@@ -56,55 +54,6 @@ func TestClip(t *testing.T) {
 	}
 }
 
-func TestJoinNames(t *testing.T) {
-	tests := map[string]struct {
-		names string
-		room  int
-		want  string
-	}{
-		"room for all":          {"a1 a3 web-north", 17, "a1, a3, web-north"},
-		"no room for the last":  {"a1 a3 web-north1", 17, "a1, a3 and 1 more"},
-		"room for the count":    {"a1 a3 a5 a7 a9 b1 b3 b5 b7 b9 c1", 17, "a1, a3 and 9 more"},
-		"no room for the count": {"a1 a3 a5 a7 a9 b1 b3 b5 b7 b9 c1", 16, "a1 and 10 more"},
-		"the first always":      {"a1 a2 a3 b1", 0, "a1-a3 and 1 more"},
-	}
-	// Names in a row are one span, when no other name lies between them.
-	for names, want := range map[string]string{
-		"n1 n2 n3":               "n1-n3",
-		"n3 n1 n2":               "n1-n3",
-		"n1 n2":                  "n1, n2",
-		"web-01 web-02 web-03 x": "web-01 to web-03, x",
-		"n8 n9 n10 n11":          "n8-n11",
-		"n08 n09 n10":            "n08-n10",
-		"n9 n010 n011":           "n9, n010, n011",
-		"n1 n3 n5":               "n1, n3, n5",
-		"db web1 web2 web3 web5": "db, web1-web3, web5",
-		"a1 b2 c3":               "a1, b2, c3",
-		"18446744073709551615 18446744073709551616 x": "18446744073709551615, 18446744073709551616, x",
-	} {
-		if got := joinNames(strings.Fields(names), 99); got != want {
-			t.Errorf("%s: %s, want %s", names, got, want)
-		}
-	}
-	for name, test := range tests {
-		t.Run(name, func(t *testing.T) {
-			if got := joinNames(strings.Fields(test.names), test.room); got != test.want {
-				t.Errorf("got %q, want %q", got, test.want)
-			}
-		})
-	}
-}
-
-// A code that has no phrase would have its whole text in the sentence.
-func TestPhrases(t *testing.T) {
-	for _, code := range awa.HealthCodes() {
-		if text := code.Of("n2"); (phrases[code] == "") != (code == awa.OldList) ||
-			!strings.Contains(text, "n2") || strings.Contains(text, "%!") {
-			t.Errorf("%s has the phrase %q and the text %q", code, phrases[code], text)
-		}
-	}
-}
-
 // A sentence is broken at its blanks, and a word only where it is wider than a line.
 func TestFold(t *testing.T) {
 	tests := map[string]struct {
@@ -115,6 +64,7 @@ func TestFold(t *testing.T) {
 		"no terminal":                  {"aaa bbb", 0, "aaa bbb"},
 		"at a blank":                   {"aaa bbb", 6, "aaa\n  bbb"},
 		"a word as wide as a line":     {"abcdefgh", 8, "abcdefgh"},
+		"a wider command":              {"run a" + noBreak + "bcdefgh now", 8, "run\n  a" + noBreak + "bcdefgh\n  now"},
 		"a wider word":                 {"abcdefghi", 8, "abcdefgh\n  i"},
 		"characters wider than a line": {"データ", 2, "デ\n  ー\n  タ"},
 	}

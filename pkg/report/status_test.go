@@ -78,7 +78,10 @@ func every(step, first, last uint64) (ids []uint64) {
 
 // ailing adds a health code, with its usual text unless one is given.
 func (st status) ailing(agent string, code awa.HealthCode, text ...string) status {
-	c := awa.Condition{Code: code, Agent: agent, Text: append(text, code.Of(agent))[0]}
+	c := code.Condition(agent)
+	if len(text) > 0 { // as a released agent sends it
+		c = awa.Condition{Code: code, Agent: agent, Text: text[0]}
+	}
 	st.Health = append(slices.Clip(st.Health), c)
 	return st
 }

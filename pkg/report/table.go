@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/words"
 )
 
 // The colors of a terminal (ECMA-48, "Select Graphic Rendition").
@@ -25,8 +26,8 @@ const (
 
 // Table writes the result for people: the summary, advice, the nodes (see Result.Rows), and facts about the cluster.
 //
-//	AWA CRITICAL - db1 offline: no answer (2 of 3 online)
-//	db1: check its power and network, and whether a firewall blocks port 25483
+//	AWA CRITICAL - db1 is offline: no answer (2 of 3 online)
+//	Check the power and network of db1
 //	Name  Status   Since  RTT     Host:Port       Labels   Why
 //	db1   Offline  4 min  -       10.0.0.3:25483  role=db  no answer
 //	web1  Online   3 h    0.2 ms  10.0.0.1:25483  -
@@ -45,15 +46,8 @@ func Table(w io.Writer, r Result, o Options) error {
 		t.say(stateColor(r.State), r.Headline())
 	}
 	if r.Counts.All() > 0 {
-		if note := r.viewText(); note != "" {
-			t.say(yellow, note)
-		}
-		for _, a := range r.Advice() {
-			t.say("", a.Nodes+": "+a.Text)
-		}
-		for _, c := range filter(r.health, condition.shown) {
-			t.say("", c.text())
-		}
+		t.advise(r)
+		t.conditions(r, finding.isShown)
 		rows, below := r.Rows(o.Order, o.Problems), r.belowTable(o)
 		if o.Width > 0 {
 			rows = r.byCause(rows)
@@ -92,11 +86,7 @@ func (r Result) belowTable(o Options) []string {
 // Notes writes a line for each health code that needs no action.
 func Notes(w io.Writer, r Result, o Options) error {
 	t := table{o: o}
-	for _, c := range r.health {
-		if !c.shown() && c.Code != awa.Isolated { // the table already reports Isolated
-			t.say("", c.text())
-		}
-	}
+	t.conditions(r, finding.isQuiet)
 	return writeLines(w, t.lines)
 }
 
@@ -120,7 +110,7 @@ func (t *table) line(s string) { t.lines = append(t.lines, s) }
 // say adds a sentence.
 func (t *table) say(color, s string) {
 	for _, line := range fold(s, t.o.Width) {
-		t.line(t.paint(color, line))
+		t.line(t.paint(color, strings.ReplaceAll(line, noBreak, " ")))
 	}
 }
 
@@ -160,7 +150,7 @@ func (r Result) facts() []string {
 	if st.Leader != "" {
 		leader = "leader " + safe(st.Leader)
 	}
-	facts := []string{leader, countText(len(st.Voters), "voter"), fmt.Sprintf("list %d", st.State)}
+	facts := []string{leader, words.Count(len(st.Voters), "voter"), fmt.Sprintf("list %d", st.State)}
 	if all := len(r.all); r.Counts.All() < all {
 		facts = append(facts, fmt.Sprintf("%d of %d nodes selected", r.Counts.All(), all))
 	}
@@ -249,14 +239,19 @@ func statusColor(row Row) string {
 // all)".
 func (t *table) leftOut(rows []Row) string {
 	all := len(nodesOf(rows))
-	text := fmt.Sprintf("and %d more %s", all, rows[0].Status)
+	text := words.More(all) + " " + rows[0].Status
 	if counts := tally(rows); len(counts) > 1 {
-		text = fmt.Sprintf("and %d more: %s", all, strings.Join(counts, ", "))
+		text = words.More(all) + ": " + strings.Join(counts, ", ")
 	}
-	if t.o.Changed == nil { // otherwise the display is refreshing continuously
-		text += " (-vv shows all)"
+	return text + t.howToSeeAll()
+}
+
+// howToSeeAll returns the hint that follows a count of what is not shown.
+func (t *table) howToSeeAll() string {
+	if t.o.Changed != nil { // the display is refreshing continuously
+		return ""
 	}
-	return text
+	return " (-vv shows all)"
 }
 
 // Names writes the names of the nodes, one a line, as Result.Rows has them. A result without

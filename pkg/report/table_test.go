@@ -129,3 +129,30 @@ func TestTable_age(t *testing.T) {
 		matches(t, written(t, "table", r, report.Options{}), "…asked n1, "+want+"\n")
 	}
 }
+
+func TestTable_commandsStayWhole(t *testing.T) {
+	r := judge(t, web(3).with(refusing, 3), "")
+	for width := 20; width < 100; width++ {
+		got := written(t, "table", r, report.Options{Width: width})
+		matches(t, got, "…journalctl -u awa-agent -e…systemctl start awa-agent\n…")
+	}
+}
+
+func TestTable_countsAdviceThatIsLeftOut(t *testing.T) {
+	st := web(9).with(refusing, 2).with(silent, 3).with(unknown, 4).with(otherKey, 5).with(unreachable(1), 6)
+	r := judge(t, st, "")
+	matches(t, written(t, "table", r, report.Options{}), "…\nand advice for 2 more problems (-vv shows all)\nName …")
+	matches(t, written(t, "table", r, report.Options{Verbose: 2}), "…\nweb6: Check routes and firewalls …\nName …")
+}
+
+// Many agents with one health code share a line, except for the queried agent, whose text has details.
+func TestTable_healthCodes(t *testing.T) {
+	matches(t, written(t, "table", judge(t, fullDisks(80), ""), report.Options{}), "…(80 nodes online)\n"+
+		"DISK_FULL on app001: the disk of app001 is full, so it misses changes. Free disk space\n"+
+		"DISK_FULL on app002-app080: Disks of app002-app080 are full. Free disk space\nName …")
+
+	lost := web(3).voting("web1 web2 web3").with(refusing, 2, 3)
+	lost.Health = []awa.Condition{awa.NewCondition(awa.NoMajority, "", "2 of 3 voters are needed", "bring one back")}
+	matches(t, written(t, "table", judge(t, lost, ""), report.Options{}),
+		"…\nNO_MAJORITY: 2 of 3 voters are needed. Bring one back\nIf voters are lost for good, …\nName …")
+}

@@ -17,20 +17,20 @@ func pageData(status awa.ClusterStatus, recent events.Recent, now time.Time, sta
 	rules, selection, _ := report.Settings{}.Parse() // the defaults are valid
 	r := report.Evaluate(status, selection, rules, now)
 	d := page.Data{Now: now, Severity: r.State, Title: r.Title(), Cluster: status.ClusterName, SweptAt: status.SweptAt,
-		Stale: stale, Causes: r.Causes(), Facts: facts(status, r)}
+		Stale: stale, Facts: facts(status, r)}
 	if stale && r.State == report.OK { // an old OK says nothing about the present
 		d.Severity = report.Unknown
-		d.Title = status.Agent + " has not looked at the nodes for " + awa.Ago(now.Sub(status.SweptAt))
+		d.Title = status.Agent + " hasn't checked the nodes for " + awa.Ago(now.Sub(status.SweptAt))
 	}
 	byName, _ := report.ParseOrder("name") // so that each node has a fixed place
 	for _, row := range r.Rows(byName, false) {
 		d.Nodes = append(d.Nodes, pageNode(row, recent, now))
 	}
-	for _, c := range r.Conditions() {
-		if c.State == report.OK {
-			d.Notes = append(d.Notes, c)
+	for _, f := range append(r.Findings(), r.Notes()...) {
+		if f.State == report.OK {
+			d.Notes = append(d.Notes, f)
 		} else {
-			d.Alarms = append(d.Alarms, c)
+			d.Problems = append(d.Problems, f)
 		}
 	}
 	for _, h := range report.Happenings(recent.Last) {
@@ -87,7 +87,7 @@ func pageNode(row report.Row, recent events.Recent, now time.Time) page.Node {
 	case row.State != report.OK:
 		n.State = page.Cut
 	}
-	if row.State == report.OK { // otherwise a Cause shows it
+	if online || row.State == report.OK { // otherwise a card says it all
 		n.Note = row.Why
 	}
 	if node.InMaintenance(now) {

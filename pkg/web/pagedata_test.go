@@ -11,6 +11,7 @@ import (
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/awatest/testaid"
 	"are-we-alive/pkg/events"
+	"are-we-alive/pkg/web/metrics"
 	"are-we-alive/pkg/web/page"
 )
 
@@ -52,6 +53,14 @@ func (s *scene) is(v awa.Verdict, stage awa.Stage, cause string, lasts time.Dura
 	return s
 }
 
+// withFullDisks has every agent report a full disk.
+func (s *scene) withFullDisks() *scene {
+	for _, n := range s.Nodes {
+		s.Health = append(s.Health, awa.DiskFull.Condition(n.Node.Name))
+	}
+	return s
+}
+
 func scenes() map[string]*scene {
 	const late = "no answer within 1s"
 	rack := func(from int) (ids []int) {
@@ -76,7 +85,12 @@ func scenes() map[string]*scene {
 		is(awa.Offline, awa.StageResolve, "no such host", 5*time.Hour, 234)
 	well := sceneOf(60, 12)
 	well.Nodes[1].Self.Version = "0.0.9"
+	manyCauses := sceneOf(30, 10)
+	for id := 2; id <= 21; id++ {
+		manyCauses.is(awa.Offline, awa.StageReply, fmt.Sprint("error ", id), time.Minute, id)
+	}
 	return map[string]*scene{
+		"all ailing": sceneOf(300, 25).withFullDisks(), "many causes": manyCauses,
 		"one dead":      sceneOf(5, 5).is(awa.Offline, awa.StageConnect, awa.Refused, 4*time.Minute, 5),
 		"rack of 40":    sceneOf(40, 12).is(awa.Offline, awa.StageConnect, late, 6*time.Minute, rack(13)...),
 		"3 of 300":      three,
@@ -89,20 +103,23 @@ func scenes() map[string]*scene {
 // pages to that directory.
 func TestPageData(t *testing.T) {
 	wants := map[string][]string{
-		"one dead": {"<h1>app005 is offline</h1>", "agent not running", "offline for 4 min", ">03:08</time>",
-			"<code>systemctl start awa-agent</code>"},
-		"rack of 40": {"<h1>All 12 nodes of rack r2 are offline</h1>", "<h2>app013-app024: <span>no answer</span></h2>",
-			"offline for 6 min", "rack=r2", "<em>12 offline</em>", "check its power and network"},
-		"3 of 300": {"<h1>3 of 300 nodes are offline</h1>", "app042: <span>agent not running", "app121: <span>no answer",
-			"app234: <span>name unknown", "offline for 5 h, since <time datetime=\"2026-12-21T22:12:00Z\">22:12</time>"},
-		"rack of 1,000": {"<h1>All 12 nodes of rack r11 are offline</h1>", "<em>12 offline</em>"},
-		"a cut": {"<h1>app004 is unreachable from app001</h1>", "3 others reach it", "unreachable for 10 min",
-			"check routes and firewalls between app001 and this node"},
+		"one dead": {"<h1>app005 is offline</h1>", "agent not running", "for 4 min", ">03:08</time>",
+			"On app005, run <code>", "<code>systemctl start awa-agent</code></p>"},
+		"rack of 40": {"<h1>All 12 nodes of rack=r2 are offline</h1>", "<p>no answer, confirmed by 3 other agents</p>",
+			"app013-app024 · for 6 min", "<em>12 offline</em>", "Check what they share"},
+		"3 of 300": {"<h1>3 of 300 nodes are offline</h1>", "<h2>app042 is offline</h2><p>server up, agent not running",
+			"<h2>app121 is offline</h2><p>no answer", "<h2>app234 is offline</h2><p>name unknown",
+			"for 5 h, since <time datetime=\"2026-12-21T22:12:00Z\">22:12</time>"},
+		"rack of 1,000": {"<h1>All 12 nodes of rack=r11 are offline</h1>", "<em>12 offline</em>"},
+		"a cut": {"<h1>app001 cannot reach app004</h1>", "3 other agents reach it", "for 10 min",
+			"Check routes and firewalls between app001 and app004"},
 		"maintenance": {"<h1>3 nodes online, 1 in maintenance</h1>", "Maintenance", "new disk", `<rect class=mnt`},
 		"fresh pair":  {"<h1>Both nodes are online</h1>", "of 11 min"},
 		"all well": {"<h1>All 60 nodes are online</h1>", "No node has a problem", "list all 60",
 			"<dt>Version 0.0.9<dd>app002<"},
 	}
+	wants["all ailing"] = []string{"<h1>Disks of app001-app300 are full</h1>", "DISK_FULL", "Free disk space."}
+	wants["many causes"] = []string{"<h2>app013 is offline</h2>", "<p>and 9 more: "}
 	folder := os.Getenv("AWA_TEST_SCENES")
 	for name, s := range scenes() {
 		t.Run(name, func(t *testing.T) {
@@ -120,4 +137,23 @@ func TestPageData(t *testing.T) {
 			}
 		})
 	}
+}
+
+// BenchmarkPages makes the page and the metrics of 10,000 nodes that each have a health code.
+func BenchmarkPages(b *testing.B) {
+	s := sceneOf(10_000, 40).withFullDisks()
+	b.Run("page", func(b *testing.B) {
+		b.ReportAllocs()
+		for b.Loop() {
+			_, err := page.Render(pageData(s.ClusterStatus, s.recent, s.now, false))
+			testaid.NoError(b, err)
+		}
+	})
+	b.Run("metrics", func(b *testing.B) {
+		b.ReportAllocs()
+		for b.Loop() {
+			_, err := metrics.Text(s.ClusterStatus, s.now, metrics.OfAll)
+			testaid.NoError(b, err)
+		}
+	})
 }

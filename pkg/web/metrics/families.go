@@ -1,7 +1,6 @@
 package metrics
 
 import (
-	"slices"
 	"time"
 
 	"are-we-alive/pkg/awa"
@@ -25,8 +24,9 @@ func (s scrape) agent() {
 		"1 for each active health code, by node; the node is empty for the cluster's codes.", "code", "node")
 	told := map[awa.Condition]bool{} // avoid duplicate series, such as for two unlisted agents
 	for _, c := range s.Health {
-		if c.Text = ""; !told[c] {
-			told[c] = true
+		series := awa.Condition{Code: c.Code, Agent: c.Agent}
+		if !told[series] {
+			told[series] = true
 			active.set(1, string(c.Code), c.Agent)
 		}
 	}
@@ -46,17 +46,12 @@ func (s scrape) cluster() {
 	s.gauge("awa_last_sweep_duration_seconds", "How long the last background check took.").set(s.Took.Seconds())
 	s.gauge("awa_isolated", "1 if the agent is cut off from all other agents, otherwise 0.").set(number(s.Isolated))
 
-	nodes, problems, voters, alive := map[awa.Verdict]float64{}, 0, 0, 0
+	nodes := map[awa.Verdict]float64{}
+	problems := 0
 	for _, n := range s.Nodes {
 		nodes[n.Verdict]++
 		if n.Verdict != awa.Online && !n.Node.InMaintenance(s.now) {
 			problems++
-		}
-		if slices.Contains(s.Voters, n.Node.Name) {
-			voters++
-			if n.Verdict == awa.Online || n.Verdict == awa.Unreachable {
-				alive++
-			}
 		}
 	}
 	byVerdict := s.gauge("awa_nodes",
@@ -65,10 +60,12 @@ func (s scrape) cluster() {
 		byVerdict.set(nodes[v], string(v))
 	}
 	s.gauge("awa_problem_nodes", "Nodes that are not online and not under maintenance.").set(float64(problems))
-	if voters > 0 && voters == len(s.Voters) {
+	voters := diagnosis.VotersOf(s.ClusterStatus)
+	if voters.Count() > 0 && len(voters.Absent) == 0 {
+		alive := len(voters.Alive)
 		s.gauge("awa_voters_alive", "Voters that answer any agent; omitted until all were checked.").set(float64(alive))
 		s.gauge("awa_majority", "1 if a majority of the voters is alive, otherwise 0; omitted with awa_voters_alive.").
-			set(number(alive >= diagnosis.Majority(voters)))
+			set(number(alive >= diagnosis.Majority(voters.Count())))
 	}
 }
 

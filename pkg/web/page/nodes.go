@@ -29,7 +29,7 @@ type Node struct {
 	State  State
 	Status string // "Offline"
 	Since  string // "4 min"
-	Note   string // details that no Cause covers, or ""
+	Note   string // details that no card covers, or ""
 	RTT    string
 	Addr   string
 	Labels map[string]string

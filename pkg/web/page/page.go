@@ -14,7 +14,6 @@ import (
 	"encoding/base64"
 	"html/template"
 	"net/url"
-	"strings"
 	"time"
 
 	"are-we-alive/pkg/awa"
@@ -40,15 +39,14 @@ type Data struct {
 	SweptAt  time.Time // zero before the first sweep
 	Stale    bool      // the last sweep is too old
 
-	Causes  []report.Cause // why nodes are a problem
-	Alarms  []report.Condition
-	Notes   []report.Condition // those that need no action
-	Nodes   []Node             // sorted by name
-	All     bool               // the reader chose to list all nodes
-	Events  []Event            // the newest first
-	Edits   []Event            // likewise
-	Facts   []Fact
-	Refresh time.Duration
+	Problems []report.Finding // worst first
+	Notes    []report.Finding // findings that need no action
+	Nodes    []Node           // sorted by name
+	All      bool             // the reader chose to list all nodes
+	Events   []Event          // the newest first
+	Edits    []Event          // likewise
+	Facts    []Fact
+	Refresh  time.Duration
 }
 
 // Event is something that happened.
@@ -68,10 +66,9 @@ func Render(d Data) ([]byte, error) {
 		"ago":   func(now, at time.Time) string { return awa.Ago(now.Sub(at)) },
 		"at":    func(now, at time.Time) moment { return moment{now, at} },
 		"look":  lookOf,
-		"lower": strings.ToLower,
-		"split": split,
+		"cards": newCards,
+		"stale": staleAdvice,
 		"link":  link,
-		"parts": parts,
 		"map":   newMap,
 		"table": newTable,
 	}).Parse(source))

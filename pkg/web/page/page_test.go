@@ -60,11 +60,13 @@ func troubled(n int) page.Data {
 	rest.Status, rest.State, rest.Note, rest.Since = "Maintenance", page.Rest, "offline, new disk", "until 19:00"
 	rest.Planned = []awa.Span{{From: ago(time.Hour), To: now}}
 	late.State, late.Note = page.Cut, "clock 2 s ahead of web2"
-	d.Causes = []report.Cause{{State: report.Critical, Nodes: "db1", Why: "no answer", Status: "Offline", For: "4 min",
-		Since: ago(4 * time.Minute), Common: "all 1 of role=db", Do: "systemctl start awa-agent starts the agent"}}
-	d.Alarms = []report.Condition{{State: report.Critical, Code: "DISK_FULL on web3",
-		Text: "The disk of web3 is full: free some space in its data directory"}}
-	d.Notes = []report.Condition{{State: report.OK, Code: "LAST_MAJORITY", Text: "One more lost voter stops edits"}}
+	d.Problems = []report.Finding{
+		{State: report.Critical, Nodes: []string{"db1"}, Label: "role=db", Headline: "db1 is offline", Why: "no answer",
+			Since: ago(4 * time.Minute), Advice: awa.Advice{On: "db1", Do: "run `systemctl start awa-agent`"}},
+		{State: report.Critical, Code: awa.DiskFull, Headline: "Disk of web3 is full",
+			Advice: awa.Advice{Do: "free disk space"}, Note: "See the manual"},
+	}
+	d.Notes = []report.Finding{{State: report.OK, Code: awa.LastMajority, Headline: "One more lost voter stops edits"}}
 	d.Events = []page.Event{{At: ago(4 * time.Minute), State: page.Off, Text: "db1 is offline after 5 h online"},
 		{At: ago(30 * time.Hour), Text: "web3 restarted after 2 s away"}}
 	d.Edits = []page.Event{{At: ago(time.Hour), Text: "web1 was changed by root@web1"}, {Text: "node 9 was removed"}}
@@ -80,10 +82,9 @@ func hostile(n int) page.Data {
 		d.Nodes[i] = page.Node{Name: evil, State: evil, Status: evil, Since: evil, Note: evil, RTT: evil, Addr: evil,
 			Labels: map[string]string{evil: fmt.Sprint(evil, i%5)}, URL: "javascript:alert(3)", Spans: d.Nodes[i].Spans}
 	}
-	d.Causes = []report.Cause{{State: 99, Nodes: evil, Common: evil, Status: evil, For: evil, Since: now, Why: evil,
-		Do: evil + " systemctl start awa-agent " + evil}}
-	a := []report.Condition{{State: 99, Code: evil, Text: evil + ": " + evil}}
-	d.Alarms, d.Notes, d.Facts = a, a, []page.Fact{{evil, evil}}
+	d.Problems = []report.Finding{{State: 99, Code: evil, Nodes: []string{evil}, Label: evil, Since: now, Headline: evil,
+		Why: evil, Advice: awa.Advice{On: evil, Do: evil + "`" + evil + "`"}, Note: evil}}
+	d.Notes, d.Facts = d.Problems, []page.Fact{{evil, evil}}
 	d.Events, d.Edits = []page.Event{{now, evil, evil}}, []page.Event{{Text: evil}}
 	return d
 }

@@ -1,0 +1,71 @@
+package report
+
+import (
+	"cmp"
+	"strings"
+
+	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/words"
+)
+
+// advise adds the advice for the worst few findings that are not health codes, and counts the rest.
+func (t *table) advise(r Result) {
+	all := filter(r.findings, func(f finding) bool { return !f.isCondition() && f.Advice().Do != "" })
+	shown := all
+	if t.o.Verbose < 2 {
+		shown = all[:min(few, len(all))]
+	}
+	for _, f := range shown {
+		advice := f.Advice()
+		subjects := ""
+		if len(r.findings) > 1 && advice.On == "" {
+			subjects = safe(cmp.Or(f.Label, f.Names())) + ": "
+		}
+		t.say("", subjects+adviceText(advice))
+	}
+	if len(shown) < len(all) {
+		t.say("", "and advice for "+words.Count(len(all)-len(shown), "more problem")+t.howToSeeAll())
+	}
+}
+
+// conditions adds the wanted health codes, each with its advice. Without -vv, many agents with one code share a line.
+// The queried agent keeps its own line, because only that has details.
+func (t *table) conditions(r Result, wanted func(finding) bool) {
+	isOwn := func(f finding) bool { return f.Name() == r.Status.Agent }
+	isOther := func(f finding) bool { return !isOwn(f) }
+	for _, same := range groupBy(filter(r.health, wanted), func(f finding) awa.HealthCode { return f.Code }) {
+		if len(same) > few && t.o.Verbose < 2 {
+			same = append(filter(same, isOwn), r.group(filter(same, isOther))...)
+		}
+		for _, f := range same {
+			t.condition(f)
+		}
+	}
+}
+
+// condition adds one health code: "DISK_FULL on n4: the disk of n4 is full. Free disk space".
+func (t *table) condition(f finding) {
+	text := f.codeAndAgents() + ": " + safe(cmp.Or(f.Why(), f.Headline()))
+	if advice := f.Advice(); advice.Do != "" {
+		text += ". " + adviceText(advice)
+	}
+	t.say("", text)
+	if f.Note != "" {
+		t.say("", safe(f.Note))
+	}
+}
+
+// adviceText returns an advice for table.say, which keeps each command on one line. It has no final period, because the
+// advice of a released agent may end with a command that is not marked.
+func adviceText(advice awa.Advice) string {
+	advice.On = plain(advice.On)
+	var text strings.Builder
+	for _, part := range advice.Parts() {
+		harmlessText := printable(harmless.Replace(part.Text))
+		if part.Command {
+			harmlessText = strings.ReplaceAll(harmlessText, " ", noBreak)
+		}
+		text.WriteString(harmlessText)
+	}
+	return words.Shorten(strings.TrimRight(text.String(), ". "), maxText)
+}
