@@ -113,7 +113,10 @@ func (c *eventsCmd) print(std streams, e awa.Event) error {
 	if c.Output == "json" {
 		return printJSONLine(std.out, e)
 	}
-	what, why := strings.ReplaceAll(string(e.Kind), "_", " "), e.Why
+	what, why := strings.ReplaceAll(string(e.Kind), "_", " "), e.Explanation()
+	if state := e.CheckState(); state != "" {
+		why = strings.TrimSuffix(string(state)+": "+why, ": ")
+	}
 	if e.Code != "" {
 		why = strings.TrimSuffix(string(e.Code)+": "+why, ": ")
 	}
