@@ -3,7 +3,7 @@
 //
 // The package is pure: it has no state, and uses neither the clock nor the network.
 //
-//	sweep ─▶ Agent.Conditions ─▶ awa.ClusterStatus ─▶ Diagnose ─▶ select ─▶ Group ─▶ Headline, Why, Advice
+//	sweep -> Agent.Conditions -> awa.ClusterStatus -> Diagnose -> select -> Group -> Headline, Why, Advice
 //	         (on the agent)                                       (by the output)
 //
 // [Agent.Conditions] computes the health codes from what only an agent knows. [Diagnose] turns a status into one
