@@ -82,8 +82,8 @@ func hostile(n int) page.Data {
 		d.Nodes[i] = page.Node{Name: evil, State: evil, Status: evil, Since: evil, Note: evil, RTT: evil, Addr: evil,
 			Labels: map[string]string{evil: fmt.Sprint(evil, i%5)}, URL: "javascript:alert(3)", Spans: d.Nodes[i].Spans}
 	}
-	d.Problems = []report.Finding{{State: 99, Code: evil, Nodes: []string{evil}, Label: evil, Since: now, Headline: evil,
-		Why: evil, Advice: awa.Advice{On: evil, Do: evil + "`" + evil + "`"}, Note: evil}}
+	d.Problems = []report.Finding{{State: 99, Code: evil, Nodes: []string{evil}, Label: evil, Since: now,
+		Headline: evil, Why: evil, Advice: awa.Advice{On: evil, Do: evil + "`" + evil + "`"}, Note: evil}}
 	d.Notes, d.Facts = d.Problems, []page.Fact{{evil, evil}}
 	d.Events, d.Edits = []page.Event{{now, evil, evil}}, []page.Event{{Text: evil}}
 	return d
