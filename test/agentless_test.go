@@ -39,15 +39,16 @@ func TestAgentless(t *testing.T) {
 	a.sees(fmt.Sprintf("awa-agent node add switch1 127.0.0.1 %s --tcp=%d,%d", closed, silent, open), "is node 31")
 	a.sees(fmt.Sprintf("awa-agent node add switch1 127.0.0.1 --tcp %s,%d,%d", closed, silent, open), "like that already")
 
-	const line = "AWA CRITICAL - 3 of 31 offline: silent no answer, closed port closed, lost name unknown \\|"
-	a.sees("check_awa -v", line, "closed: start the service", "!systemctl", "exit 2")
+	const line = `AWA CRITICAL - silent is offline: no answer. closed is offline: server up, port closed. ` +
+		`lost is offline: name unknown \(28 of 31 online\) \|`
+	a.sees("check_awa -v", line, "On closed, start the service", "!systemctl", "exit 2")
 	a.sees("check_awa --node switch1 -o json", `"verdict":"online"`, `"tcp":\["`+closed, `!"version"|skew_s`)
 	a.sees("check_awa --node web01 -o influx", `awa_node,.*group=web.*node=web01 .*online=1i`)
 	a.sees("/check", line)
 	a.sees("/", "3 of 31 nodes are offline")
 	a.sees("/metrics", `awa_node_online{node="web26"} 1`, `awa_node_online{node="silent"} 0`, "awa_isolated 0", "awa_voters 1")
 	a.sees("/sd", "a1", "!web01")
-	a.sees("awa-agent events --node silent", "offline.*no answer within 3s")
+	a.sees("awa-agent events --node silent", "offline .*no answer")
 	told.awaitDead("closed", "lost", "silent")
 
 	a.sees("awa-agent node maintain closed --until-online", "exit 0")

@@ -40,14 +40,14 @@ func TestCheck(t *testing.T) {
 		"-o", "table", "-H", a2.Addr())
 
 	a3.Kill()
-	const one = `AWA CRITICAL - a3 offline: server up, agent not running \(2 of 3 online\)`
+	const one = `AWA CRITICAL - a3 is offline: server up, agent not running \(2 of 3 online\)`
 	check(2, one+perfdata, "-H", a1.Addr())
 	check(2, one+perfdata, "-H", a3.Addr(), "-H", a2.Addr())
 	check(2, one+perfdata, "-H", a3.Addr()+","+a1.Addr())
-	check(1, `AWA WARNING - a3 offline: .*`+"\n", "-H", a1.Addr(), "-w", "0", "-c", "1")
+	check(1, `AWA WARNING - a3 is offline: .*`+"\n", "-H", a1.Addr(), "-w", "0", "-c", "1")
 	check(0, `AWA OK - .*`+"\n", "-H", a1.Addr(), "-c", "34%")
-	check(2, one+perfdata+startIt("a3")+tableHead+row(a3, "Offline", "agent not running")+row(a1, "Online", "")+
-		row(a2, "Online", "")+tableFacts, "-v", "-H", a1.Addr())
+	check(2, one+perfdata+startIt("a3")+tableHead+row(a3, "Offline", "server up, agent not running")+
+		row(a1, "Online", "")+row(a2, "Online", "")+tableFacts, "-v", "-H", a1.Addr())
 	check(2, "a3\n", "-o", "names", "--problems", "-H", a1.Addr())
 	var shown struct {
 		State int
@@ -65,8 +65,8 @@ func TestCheck(t *testing.T) {
 
 	// A lone survivor answers, with the leader gone or not.
 	const (
-		lone   = `AWA CRITICAL - a1, a3 offline: agent not running`
-		lost   = `\. Node list read-only`
+		lone   = `AWA CRITICAL - a1 and a3 are offline: server up, agent not running`
+		lost   = `\. Node list is read-only`
 		online = ` \(1 of 3 online\)`
 	)
 	a1.Kill()
@@ -94,7 +94,7 @@ func TestCheck(t *testing.T) {
 
 // startIt is what the table says to do about a node whose agent is not running.
 func startIt(name string) string {
-	return name + ": run journalctl -u awa-agent to see why the agent stopped, then systemctl start awa-agent\n"
+	return "On " + name + ", run journalctl -u awa-agent -e, then systemctl start awa-agent\n"
 }
 
 // What stands above and below the rows of the table, as regular expressions.

@@ -27,7 +27,7 @@ func TestCheckmk(t *testing.T) {
 		`maintenance=0;;;0\|health=0;;;0\|behind=\d+;;;0\|rtt_max=0\.\d+;3;;0\|skew_max=0\.\d+;5;;0\|time=\d\.\d+;;;0\|` +
 		`state=%[1]d;;;0;3 %[3]s\n$`
 	const unknown = `^3 "are-we-alive" - AWA UNKNOWN - `
-	const dead = `AWA WARNING - a3 offline: server up, agent not running \(2 of 3 online\)`
+	const dead = `AWA WARNING - a3 is offline: server up, agent not running \(2 of 3 online\)`
 	wantText(t, runCheckmk(t, path, asked), fmt.Sprintf(line, 0, 3, "AWA OK - 3 nodes online"))
 	c.agents[2].Kill()
 	wantText(t, runCheckmk(t, path, asked), fmt.Sprintf(line, 1, 2, dead))

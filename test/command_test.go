@@ -96,7 +96,7 @@ func TestNode_maintain(t *testing.T) {
 	a.does("node maintain db1 --for 2h --reason kernel")
 	a.says("check_awa -v", "^AWA OK - 1 node online, 1 in maintenance", `db1 .*Offline .*maintenance until \d\d:\d\d: kernel, `)
 	a.does("node maintain db1 --off")
-	a.says("check_awa", "^AWA CRITICAL - db1 offline: ")
+	a.says("check_awa", "^AWA CRITICAL - db1 is offline: ")
 	a.does("node maintain db1 --for 1s")
 	a.sees("check_awa", "exit 2")
 }

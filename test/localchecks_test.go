@@ -41,25 +41,28 @@ func TestLocalChecks(t *testing.T) {
 	}
 	set(1)
 	a.Start()
-	a1.sees("check_awa", `^AWA WARNING - web3: disk 4 % free \(2 nodes online\) \|`, "!a=1", "exit 1")
+	a1.sees("check_awa", `^AWA WARNING - The disk check on web3 is in warning: .*4 % free \(2 nodes online\) \|`,
+		"!a=1", "exit 1")
 	awaitTold("warning")
 
 	set(2)
 	a.Signal(syscall.SIGHUP)
-	a1.sees("check_awa -v", "CRITICAL - web3: disk", `web3 +Online .*disk 4 % free`, "exit 2")
+	a1.sees("check_awa -v", "CRITICAL - The disk check on web3", `web3 +Online .*disk: CRITICAL: 4 % free`, "exit 2")
 	for args, code := range map[string]string{"--checks ok": "0", "--checks warning": "1", "--node web3": "1", "--node a1": "0",
 		"--node web3 --checks critical": "2", "--checks never": "3"} {
 		a1.sees("check_awa "+args, "exit "+code)
 	}
-	a1.sees("check_awa -o json", `"checks":\[{"name":"disk","state":"critical","text":"CRITICAL: 4 % free"},{"name":"fine"`)
+	a1.sees("check_awa -o json",
+		`"checks":\[{"name":"disk","state":"critical","text":"CRITICAL: 4 % free"[^}]*},{"name":"fine"`)
 	a1.sees("check_awa -o influx", `awa_check,check=disk,.*node=web3 agent="a1",state=2i`)
 	a1.sees("/metrics", `awa_check_state{check="disk",node="web3"} 2`, `awa_check_state{check="fine",node="web3"} 0`)
-	a1.sees("/", "web3: disk 4 % free", "web3 failed check disk", `<tr[^>]* class="cut"`, `!<tr[^>]* class="off"`)
+	a1.sees("/", "<h2>The disk check on web3 is critical</h2><p>CRITICAL: 4 % free",
+		"<span>The disk check on web3 is ", `<tr[^>]* class="cut"`, `!<tr[^>]* class="off"`)
 	awaitTold("warning critical")
 
 	a.Kill()
 	a.Start()
-	a1.sees("check_awa", "CRITICAL - web3: disk")
+	a1.sees("check_awa", "CRITICAL - The disk check on web3")
 	a1.sees("awa-agent events --node web3", "raised.*CHECK:disk.*warning", "raised.*CHECK:disk.*critical", "!cleared.*CHECK")
 	a1.sees("awa-agent node maintain web3 --for 1h", "exit 0")
 	a1.sees("check_awa", "exit 0")

@@ -51,7 +51,7 @@ func TestNagios(t *testing.T) {
 	well()
 
 	s["web2"].Kill()
-	const offline = `web2 offline: server up, agent not running`
+	const offline = `web2 is offline: server up, agent not running`
 	const critical = `AWA CRITICAL - ` + offline + ` \(2 of 3 online\)`
 	awaitNagios(t, "web-cluster", "Nodes", "2", critical, nagiosValues(2, 1, ";0", 2),
 		table(startIt("web2"), tableRow("web2", "Offline", "10.0.0.2:25483", "agent not running"), db1, web1))

@@ -27,7 +27,7 @@ func TestNRPE(t *testing.T) {
 
 	awaitNRPE(t, s, 0, `AWA OK - 3 nodes online`)
 	s["db1"].Kill()
-	awaitNRPE(t, s, 2, `AWA CRITICAL - db1 offline: server up, agent not running \(2 of 3 online\)`)
+	awaitNRPE(t, s, 2, `AWA CRITICAL - db1 is offline: server up, agent not running \(2 of 3 online\)`)
 	s["db1"].Start()
 	awaitNRPE(t, s, 0, `AWA OK - 3 nodes online`)
 
@@ -35,7 +35,7 @@ func TestNRPE(t *testing.T) {
 	for i := range 40 {
 		s["web1"].does(fmt.Sprintf("node add a-server-with-a-long-name-that-does-not-answer-%03d 127.0.0.1 1", 2*i))
 	}
-	awaitNRPE(t, s, 2, `AWA CRITICAL - 40 of 43 offline: agent not running on a-server-with-a-long-name.* and \d+ more`)
+	awaitNRPE(t, s, 2, `AWA CRITICAL - a-server-with-a-long-name.* and \d+ more are offline: .* \(3 of 43 online\)`)
 
 	for _, a := range s {
 		a.Kill()

@@ -57,5 +57,5 @@ func TestOriginal_server(t *testing.T) {
 		a.does(fmt.Sprint("node set old1 --label seen=", state))
 	}
 	stop()
-	a.says("check_awa", "old1 offline: server up, agent not running", "exit 2")
+	a.says("check_awa", "old1 is offline: server up, agent not running", "exit 2")
 }

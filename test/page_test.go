@@ -166,7 +166,7 @@ func TestPage_browser(t *testing.T) {
 	b.shows("2 nodes online, 1 in maintenance", "Changes of the list", "owner=")
 
 	a3.Kill()
-	b.shows("a3 is offline", "a3: agent not running", "a3 is offline after")
+	b.shows("a3 is offline", "server up, agent not running", "a3 is offline after")
 	if title := evaluate[string](b, "document.title"); title != "a3 is offline" {
 		t.Errorf("the title is %s", title)
 	}
@@ -235,7 +235,7 @@ func TestPage_text(t *testing.T) {
 	a.sees("/", "a2 is offline")
 	write(t, a.Dir+"/page.html", a.read("/"))
 	valid(t, a.Dir+"/page.html")
-	wantText(t, must(t, testaid.Tool(t, "w3m"), "-dump", "-cols", "80", a.web()), "a2 is offline", "a2: agent not running",
+	wantText(t, must(t, testaid.Tool(t, "w3m"), "-dump", "-cols", "80", a.web()), "a2 is offline", "agent not running",
 		"journalctl -u awa-agent", "All nodes", "What happened")
 }
 

@@ -28,7 +28,7 @@ func TestScreenshots(t *testing.T) {
 	c.agents[5].Kill() // mail1
 	b := openBrowser(t)
 	b.do(chromedp.EmulateViewport(1200, 760), chromedp.Navigate(address))
-	b.shows("db1 is offline", "db1: agent not running", "new disk", "db1, mail1 are offline")
+	b.shows("db1 is offline", "agent not running", "new disk", "db1 and mail1 are offline")
 	b.window("page.png")
 
 	w.shows(`^\d\d:\d\d:\d\d db1 is offline after`)

@@ -139,7 +139,7 @@ func TestStart_inUse(t *testing.T) {
 	}
 	b.logs(": to move it, start it with an empty data directory\n")
 	a.logs("an agent of another cluster calls")
-	a.says("check_awa", `more offline.*\(1 of 2 online\)`)
+	a.says("check_awa", `more is offline.*\(1 of 2 online\)`)
 }
 
 // TestStart_portTaken has an agent wait for its port, and then work while it waits for its --web port.

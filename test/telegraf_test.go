@@ -50,7 +50,8 @@ func TestRelease_telegraf(t *testing.T) {
 			tg.await(t, site, 0, `AWA OK - 3 nodes online`)
 			// The first that is asked: the record shows the next one's view.
 			agents[0].Kill()
-			tg.await(t, site, 2, `AWA CRITICAL - a1 offline: server up, agent not running(\. Node list read-only)? \(2 of 3 online\)`)
+			tg.await(t, site, 2,
+				`AWA CRITICAL - a1 is offline: server up, agent not running(\. Node list is read-only)? \(2 of 3 online\)`)
 			agents[0].Start()
 			tg.await(t, site, 0, `AWA OK - 3 nodes online`)
 			tg.checkTimes(t)

@@ -83,9 +83,9 @@ func TestWatch(t *testing.T) {
 
 	a3.Kill()
 	screen = w.shows(`^\* a3 +Offline +\d+ s +- +127`)
-	w.shows(`^AWA CRITICAL - a3 offline: .*2 of 3`)
-	w.shows(`^\d\d:\d\d:\d\d a3 is offline after \d+ (?:s|min) online: the host answers`) // the event of the agent asked
-	w.shows(`^  a3 +Offline `)                                                            // the mark is gone after a while
+	w.shows(`^AWA CRITICAL - a3 is offline: .*2 of 3`)
+	w.shows(`^\d\d:\d\d:\d\d a3 is offline after \d+ (?:s|min) online: server up`) // the event of the agent asked
+	w.shows(`^  a3 +Offline `)                                                     // the mark is gone after a while
 	w.narrow(screen, 80, 24)
 
 	w.tmux("resize-window", "-x", "120", "-y", "12")
@@ -102,14 +102,14 @@ func TestWatch(t *testing.T) {
 	a1.Signal(syscall.SIGCONT)
 	w.shows(`leader .* asked a1(?:, \d+ s ago)?$`)
 	a1.Kill() // likewise, at once
-	w.shows(`^AWA CRITICAL - a1, a3 offline: `)
+	w.shows(`^AWA CRITICAL - a1 and a3 are offline: `)
 	w.shows(` asked a2(?:, \d+ s ago)?$`)
 	a2.Kill() // nobody is left: what was seen stays, with its age
 	w.shows(`^AWA CRITICAL - no status: agent `)
 	w.shows(`^the last answer:$`)
 	w.shows(` asked a2, \d+ s ago$`)
 	a2.Start()
-	w.shows(`^AWA CRITICAL - a1, a3 offline: `)
+	w.shows(`^AWA CRITICAL - a1 and a3 are offline: `)
 	a1.Start()
 	a3.Start()
 	w.shows(`^\* a[13] +Online`)
@@ -146,7 +146,7 @@ func TestWait(t *testing.T) {
 	a3.Kill()
 	w := newWindow(t, 80, 24)
 	w.types(fmt.Sprintf("clear; %s --wait 5m -H %s; echo exit code $?", program.Path("check_awa"), a1.Addr()), "Enter")
-	w.narrow(w.shows(`^waiting, [45] min left: AWA CRITICAL - a3 offline: `), 80, 24)
+	w.narrow(w.shows(`^waiting, [45] min left: AWA CRITICAL - a3 is offline: `), 80, 24)
 	a3.Start()
 	wantText(t, w.shows(`^exit code 0$`), "AWA OK - 3 nodes online", "!waiting")
 }

@@ -120,7 +120,7 @@ func TestCheck(t *testing.T) {
 	}
 	want("/healthz", 200, "ok\n")
 	c.Kill(1)
-	want("/check", 503, "AWA CRITICAL - n1 offline: ")
+	want("/check", 503, "AWA CRITICAL - n1 is offline: ")
 	want("/check?exclude=n1", 200, "AWA OK - 1 node online")
 	want("/healthz", 200, "ok\n")
 }

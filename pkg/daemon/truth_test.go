@@ -186,10 +186,10 @@ func TestTruth_edited(t *testing.T) {
 	}
 }
 
-// Many warnings do not hide what is worse.
+// A status has all health codes, the worst first.
 func TestTruth_gravestFirst(t *testing.T) {
 	t.Parallel()
-	const many = awa.MaxConditions + 1
+	const many = 70 // released agents send at most 64
 	node := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		host, _, _ := net.SplitHostPort(r.Host)
 		name := "x" + host[strings.LastIndexByte(host, '.')+1:]
@@ -216,8 +216,12 @@ func TestTruth_gravestFirst(t *testing.T) {
 			Data: fmt.Appendf(nil, `{"name":"x%d","host":"127.0.9.%[1]d","port":%q}`, i, port)})
 	}
 	st := see(t, c, 0)
-	if !slices.ContainsFunc(st.Health, func(c awa.Condition) bool { return c.Code == awa.DiskFull }) {
-		t.Errorf("%d conditions, the first is %+v; %+v", len(st.Health), st.Health[0], st.Nodes[1])
+	agents := map[awa.HealthCode]int{}
+	for _, c := range st.Health {
+		agents[c.Code]++
+	}
+	if agents[awa.DiskFull] != 1 || agents[awa.NotReached] != many-1 || st.Health[0].Code != awa.DiskFull {
+		t.Errorf("the status has the codes %v, and the first is %+v", agents, st.Health[0])
 	}
 }
 

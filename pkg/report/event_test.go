@@ -35,7 +35,9 @@ func TestEventText(t *testing.T) {
 		"db1 started monitoring again (for 1 h)":       {Kind: awa.EventWatching, Why: "again", Lasted: hour},
 		"db1 new in 0.9":                               {Kind: "new_in_0.9"},
 
-		"db1 is offline: no answer":                    {Kind: awa.EventOffline, Why: "connect: no answer within 1s", Detail: "no answer"},
+		"db1 is offline: no answer": {Kind: awa.EventOffline, Why: "connect: no answer within 1s",
+			Detail: "no answer"},
+
 		"The disk check on db1 is critical: curl: (7)": {Kind: awa.EventRaised, Code: disk, Why: "critical: curl: (7)"},
 		"The disk check on db1 is unknown": {Kind: awa.EventRaised, Code: disk, State: awa.CheckUnknown,
 			Why: "unknown: "},

@@ -27,8 +27,8 @@ type Finding struct {
 	Note     string // further advice; may be ""
 }
 
-// Findings returns the problems of the selected nodes, worst first. Nodes with one cause share a finding. It omits nodes
-// under maintenance, and health codes that need no action; see Result.Notes.
+// Findings returns the problems of the selected nodes, worst first. Nodes with one cause share a finding. It omits
+// nodes under maintenance, and health codes that need no action; see Result.Notes.
 func (r Result) Findings() []Finding { return each(r.findings, finding.export) }
 
 // Notes returns the health codes that need no action.

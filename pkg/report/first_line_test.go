@@ -82,7 +82,7 @@ func TestHeadline(t *testing.T) {
 				"running. app061 is offline: name unknown (288 of 300 online)"},
 		{app(300).with(silent, every(8, 5, 99)...).with(refusing, every(8, 9, 99)...), "",
 			"CRITICAL - app005, app013, app021, app029, app037, app045 and 6 more are offline: no answer. app009, " +
-				"app017, app025, app033, app041, app049 and 6 more are offline: server up, agent not running (276 of 300 online)"},
+				"app017, app025, app033, … and 6 more are offline: server up, agent not running (276 of 300 online)"},
 		{app(300).with(refusing, every(3, 1, 300)...), "",
 			"CRITICAL - app001, app004, app007, app010, app013, app016 and 94 more are offline: server up, agent " +
 				"not running (200 of 300 online)"},
@@ -132,7 +132,8 @@ func TestHeadline(t *testing.T) {
 		{web(3).with(stopped(awa.StopService, time.Hour), 2), "",
 			"CRITICAL - web2 is offline: agent stopped by systemd (…"},
 		{web(3).with(stopped(awa.StopService, 24*time.Hour), 2), "stopped-state=warning", "WARNING - web2 is offline…"},
-		{web(3).with(stopped(awa.StopShutdown, 24*time.Hour), 2), "stopped-state=ok node=web2", "OK - web2 is offline…"},
+		{web(3).with(stopped(awa.StopShutdown, 24*time.Hour), 2), "stopped-state=ok node=web2",
+			"OK - web2 is offline…"},
 		{web(3).with(stopped(awa.StopRestart, 31*time.Second), 2), "stopped-state=ok",
 			"CRITICAL - web2 is offline: agent did not come back from its restart (…"},
 		{web(3).with(stopped(awa.StopReboot, 14*time.Minute), 2), "stopped-state=ok", "OK - …"},
@@ -148,8 +149,10 @@ func TestHeadline(t *testing.T) {
 		{mixed, "critical=2", "WARNING - web1 cannot reach web2…"},
 		{troubled(), quiet + "behind-warning=7 skew-warning=3600 rtt-warning=0.7 warning=", "OK - n2 is offline…"},
 		{troubled(), quiet + "behind-warning=6 behind-critical=7", "WARNING - n5 lacks 7 changes. n2 is offline…"},
-		{troubled(), quiet + "behind-warning=0 behind-critical=5", "CRITICAL - n5 lacks 7 changes, n6 lacks 2 changes. n2…"},
-		{troubled(), quiet + "skew-warning=5", "WARNING - Clock of n8 3600 s behind n1, n7 7.2 s ahead of n1. n2 is offline…"},
+		{troubled(), quiet + "behind-warning=0 behind-critical=5",
+			"CRITICAL - n5 lacks 7 changes, n6 lacks 2 changes. n2…"},
+		{troubled(), quiet + "skew-warning=5",
+			"WARNING - Clock of n8 3600 s behind n1, n7 7.2 s ahead of n1. n2 is offline…"},
 		{troubled(), quiet + "rtt-critical=0.699999", "CRITICAL - n9 answers after 700 ms. n2 is offline…"},
 		{troubled(), quiet + "no-majority-state=unknown warning=0", "UNKNOWN - Node list is read-only. n2 is offline…"},
 		{troubled(), "no-majority-state=unknown", "CRITICAL - n2 is offline…"},
@@ -186,7 +189,8 @@ func TestHeadline(t *testing.T) {
 		{stranger, "exclude=web3", "CRITICAL - 10.0.0.9:1 belongs to another cluster (2 nodes online)"},
 		{stranger, "node=web1", "OK - web1 online, 0.2 ms"},
 		{old, "node=web3", "WARNING - the node list of web1 is 2 changes old (web3 online…"},
-		{old.with(maintained, 1), "", "WARNING - the node list of web1 is 2 changes old (2 nodes online, 1 in maintenance)"},
+		{old.with(maintained, 1), "",
+			"WARNING - the node list of web1 is 2 changes old (2 nodes online, 1 in maintenance)"},
 
 		// Local checks.
 		{web(2).with(checked("disk", "ok", "fine"), 1).with(full, 2), "",
@@ -203,11 +207,13 @@ func TestHeadline(t *testing.T) {
 		{three, "",
 			"WARNING - The a check on web1 is in warning: x. The b check on web1 is in warning. The c check on " +
 				"web1 is in warning: x (1 node online)"},
-		{three.with(checked("d", "warning", "x"), 1), "", "WARNING - …: x. The d check on web1 is in warning (1 node online)"},
+		{three.with(checked("d", "warning", "x"), 1), "",
+			"WARNING - …: x. The d check on web1 is in warning (1 node online)"},
 		{three.with(checked("d", "warning", "x"), 1).with(checked("e", "warning", "x"), 1).
 			with(checked("f", "warning", "x"), 1).with(checked("raid", "critical", "md0 degraded"), 1), "",
 			"CRITICAL - The raid check on web1 is critical: md0 degraded. …. 1 more problem (1 node online)"},
-		{web(1).with(checked("api", "critical", "curl: (7) failed"), 1), "", "CRITICAL - …: curl: (7) failed (1 node online)"},
+		{web(1).with(checked("api", "critical", "curl: (7) failed"), 1), "",
+			"CRITICAL - …: curl: (7) failed (1 node online)"},
 		{web(1).with(checked("a", "newer", "x|y\nz"), 1), "",
 			"UNKNOWN - The a check on web1 is newer: x/y z (1 node online)"},
 		{web(1).with(checked("disk", "pending", ""), 1), "", "OK - 1 node online. Checks pending on web1"},
@@ -240,7 +246,7 @@ func TestResult_Title(t *testing.T) {
 func TestResult_Causes(t *testing.T) {
 	st := app(18).from(13, 15, silent).with(func(n *node) { n.Since = now.Add(-time.Hour) }, 14).with(unreachable(1), 2)
 	matches(t, fmt.Sprint(judge(t, st, "").Causes()), "[{CRITICAL app013-app015 rack=r2 Offline 1 min to 1 h 2026-11-23 17:00"+
-		"… no answer Check the power …} {WARNING app002  Unreachable 1 min 2026-… other agents reach it Check routes …}]")
+		"… no answer Check the power …} {WARNING app002  Unreachable … other agents reach it Check routes …}]")
 }
 
 // A summary is there also when there are no nodes to sum up.

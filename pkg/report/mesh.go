@@ -148,8 +148,8 @@ func Mesh(w io.Writer, r Result, _ Options) error {
 // Differs reports whether the agents that answered disagree about any node.
 func (r Result) Differs() bool { return len(r.mesh().Rows) > 0 }
 
-// splitMesh returns a remark if some nodes see each other, but only the queried agent sees them from outside. It returns
-// none for long lists, because no agent watches all their nodes.
+// splitMesh returns a remark if some nodes see each other, but only the queried agent sees them from outside. It
+// returns none for long lists, because no agent watches all their nodes.
 func (r Result) splitMesh() []string {
 	if len(r.all) > awa.WatchAllMost || len(r.Status.Nodes) < len(r.all) || r.named {
 		return nil

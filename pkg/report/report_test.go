@@ -105,8 +105,9 @@ func TestResult_isolated(t *testing.T) {
 		st   status
 		want string // between the state and the head of the table
 	}{
-		"nothing answers": {alone, "n2 and n3 are offline: no answer, though n1 itself may be cut off (1 of 3 online)\n" +
-			"Check the network of n1, then the power of n2 and n3"},
+		"nothing answers": {alone,
+			"n2 and n3 are offline: no answer, though n1 itself may be cut off (1 of 3 online)\n" +
+				"Check the network of n1, then the power of n2 and n3"},
 		"its network works": {answered, "n2 and n3 are offline: no answer (1 of 3 online)\n" +
 			"Check the power and network of n2 and n3"},
 		"a server refuses": {alone.with(refusing, 2), "n2 is offline: …. n3 is offline: no answer (1 of 3 online)\n" +
@@ -140,12 +141,14 @@ func TestFormat_Write_fields(t *testing.T) {
 		{"influx", web(1).with(checked("a", "warning", "9"), 1), "", `awa_check,check=a,…agent="web1",state=1i,text="9" `},
 		{"influx", web(1).with(self, 1), "", ",behind=0i 1"},
 		{"json", web(1).with(self, 1), "", `"behind":0,"version":"1.2.0","started":"2026-11-23T18:00:00Z"}`},
-		{"json", web(2).with(refusing, 2), "", `"findings":[{"cause":"agent_down","state":2,"nodes":["web2"],"since":"…",` +
-			`"headline":"web2 is offline","why":"server up, agent not running","advice":{"on":"web2","do":"run …"}}],` +
+		{"json", web(2).with(refusing, 2), "", `"findings":[{"cause":"agent_down","state":2,"nodes":["web2"],` +
+			`"since":"…","headline":"web2 is offline","why":"server up, agent not running",` +
+			`"advice":{"on":"web2","do":"run …"}}],` +
 			`…"verdict":"offline","problem":true,"cause":"agent_down",`},
 		// A redundant health code counts, but has no finding of its own.
 		{"json", web(2).with(silent, 2).ailing("web2", awa.NotReached), "critical=1",
-			`{"state":1,…"health":[{"code":"NOT_REACHED",…}],"findings":[{"cause":"blocked",…save the rule"}}],"counts"`},
+			`{"state":1,…"health":[{"code":"NOT_REACHED",…}],` +
+				`"findings":[{"cause":"blocked",…save the rule"}}],"counts"`},
 		{"json", web(2).from(1, 2, missing(1)), "",
 			`"mesh":{"agents":2,"nobody_sees":[],"rows":[{"agents":["web2"],"do_not_see":["web1"]}]}`},
 	} {

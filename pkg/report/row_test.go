@@ -70,7 +70,8 @@ func TestResult_Advice(t *testing.T) {
 		{cluster(3).with(otherKey, 3), "[{n3 On n3" + copyKey + "n1, then run systemctl reload awa-agent}]"},
 		{cluster(3).with(otherKey, 2, 3), "[{n2 and n3 On n1" + copyKey + "n2, then run …}]"},
 		{cluster(20).from(2, 3, silent).from(4, 13, refusing), "[{n4-n13 On n4-n13, run …} {n2 and n3 Check …}]"},
-		{cluster(5).with(silent, 2, 3).ailing("n2", awa.NotReached), "[{n2 On n2, run awa-agent doctor…} {n3 Check …}]"},
+		{cluster(5).with(silent, 2, 3).ailing("n2", awa.NotReached),
+			"[{n2 On n2, run awa-agent doctor…} {n3 Check …}]"},
 		{cluster(2).with(both(refusing, maintained), 2), "[]"},
 		{noDNS(3), "[{web2 and web3 On web1, fix DNS…}]"},
 	} {

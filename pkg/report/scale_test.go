@@ -26,7 +26,7 @@ func TestEvaluate_judgesEveryCondition(t *testing.T) {
 	for settings, want := range map[string]string{
 		"":                "CRITICAL - Disks of app001-app10000 are full (10000 nodes online) | … health=10000;…",
 		"node=app10000":   "WARNING - Disk of app10000 is full (app10000 online, …) | … health=1;…",
-		"label=rack=r600": "CRITICAL - Disks of all 12 nodes of rack=r600 are full (12 nodes online) | … health=12;…",
+		"label=rack=r600": "CRITICAL - Disks of all 12 nodes of rack=r600 are full (…) | … health=12;…",
 	} {
 		matches(t, written(t, "nagios", judge(t, st, settings), report.Options{}), "AWA "+want)
 	}

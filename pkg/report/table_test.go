@@ -141,8 +141,10 @@ func TestTable_commandsStayWhole(t *testing.T) {
 func TestTable_countsAdviceThatIsLeftOut(t *testing.T) {
 	st := web(9).with(refusing, 2).with(silent, 3).with(unknown, 4).with(otherKey, 5).with(unreachable(1), 6)
 	r := judge(t, st, "")
-	matches(t, written(t, "table", r, report.Options{}), "…\nand advice for 2 more problems (-vv shows all)\nName …")
-	matches(t, written(t, "table", r, report.Options{Verbose: 2}), "…\nweb6: Check routes and firewalls …\nName …")
+	matches(t, written(t, "table", r, report.Options{}),
+		"…\nand advice for 2 more problems (-vv shows all)\nName …")
+	matches(t, written(t, "table", r, report.Options{Verbose: 2}),
+		"…\nweb6: Check routes and firewalls …\nName …")
 }
 
 // Many agents with one health code share a line, except for the queried agent, whose text has details.

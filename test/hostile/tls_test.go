@@ -298,7 +298,7 @@ func TestTLS_strangeServer(t *testing.T) {
 		t.Errorf("a visit costs %v of processor time, and to an ordinary server %v", got, yard)
 	}
 	r := a.Check(keys)
-	if r.Code != 2 || !strings.Contains(r.Out, "ghost mismatch: ") {
+	if r.Code != 2 || !strings.Contains(r.Out, "ghost is not answering as expected: ") {
 		t.Errorf("%d %s%s", r.Code, r.Out, r.Errors)
 	}
 }
