@@ -61,7 +61,7 @@ func (s scrape) cluster() {
 	}
 	s.gauge("awa_problem_nodes", "Nodes that are not online and not under maintenance.").set(float64(problems))
 	voters := diagnosis.VotersOf(s.ClusterStatus)
-	if voters.Count() > 0 && len(voters.Absent) == 0 {
+	if len(s.Nodes) > 0 && voters.Count() > 0 && len(voters.Absent) == 0 {
 		alive := len(voters.Alive)
 		s.gauge("awa_voters_alive", "Voters that answer any agent; omitted until all were checked.").set(float64(alive))
 		s.gauge("awa_majority", "1 if a majority of the voters is alive, otherwise 0; omitted with awa_voters_alive.").
