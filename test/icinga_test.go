@@ -64,7 +64,7 @@ func TestIcinga(t *testing.T) {
 	i.checkEveryOption()
 	s["db1"].Kill()
 	const offline = `AWA CRITICAL - db1 is offline: server up, agent not running`
-	const why = `agent not running`
+	const why = `server up, agent not running`
 	down := icingaValues("0", "1", "null", "0", "1")
 	i.await([]icingaWant{
 		{

@@ -172,7 +172,8 @@ func TestStart_join(t *testing.T) {
 	b.logs(waits)
 	b.says("awa-agent node list",
 		exactly("awa-agent: agent n2 has no node list yet: ask another agent, or wait until it has joined\nexit 1"))
-	b.says("check_awa", "n2 has no node list yet, because it cannot join: 127.0.0.1:1: connect: connection refused", "exit 2")
+	b.says("check_awa", "n2 has no node list yet, because it cannot join: 127.0.0.1:1 "+
+		`\(connect: connection refused\)`, "exit 2")
 	b.terminates()
 
 	late := testaid.FreeAddr(t)

@@ -72,7 +72,7 @@ func TestOldList(t *testing.T) {
 	ahead.Store(&awa.Self{Name: "x", UID: "x", Cluster: self.Cluster, History: self.History, State: id + 2})
 	check("/check", "AWA WARNING - "+old+" (3 nodes online)")
 	check("/check?node=n1", "AWA WARNING - "+old+" (n1 online, ")
-	awaitPage(t, c, 0, "/", "<h1>"+old+"</h1>", "is 2 changes old, and x has")
+	awaitPage(t, c, 0, "/", "<h1>Node list of n0 is old</h1>", old)
 	awaitPage(t, c, 0, "/metrics", `code="OLD_LIST"`)
 	if !strings.Contains(c.Summary(0), "; OLD_LIST: the node list of n0 is 2 changes old") {
 		t.Errorf("it says to systemd: %s", c.Summary(0))

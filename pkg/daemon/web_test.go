@@ -212,7 +212,7 @@ func TestPage(t *testing.T) {
 	awaitPage(t, c, 0, "/", "gone was removed")
 	c.Kill(1)
 	awaitPage(t, c, 0, "/", "<h1>n1 is offline</h1>", `<tr class="off"><th>n1<td class=s>Offline`, "n1 is offline after ",
-		"<h2>n1: <span>agent not running")
+		"<h2>n1 is offline</h2><p>server up, agent not running")
 }
 
 // An agent that can't look any more does not say that all is well because it was.
@@ -237,7 +237,7 @@ func TestPage_stale(t *testing.T) {
 	short.Store(true)
 	c.Kill(1)
 	ahead.Store(int64(10 * time.Minute)) // only now: until here, a check can succeed over a kept connection
-	awaitPage(t, c, 0, "/", "What is below is ", "<h1>n0 has not looked at the nodes for ")
+	awaitPage(t, c, 0, "/", "What is below is ", "<h1>n0 hasn&#39;t checked the nodes for ")
 	if status, body := page(t, c, 0, "/healthz"); status != 503 {
 		t.Errorf("/healthz of an agent that can't look at any node: %d %s", status, body)
 	}
