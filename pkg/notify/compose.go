@@ -138,10 +138,16 @@ func (s situation) period(o observation, alarm record) (from, to time.Time) {
 	switch {
 	case watched.cutOff && alarm.CutOff == "": // the node may have been back long before this agent could see it
 		return time.Time{}, time.Time{}
-	case watched.from.IsZero() && alarm.Began != 0 && alarm.CutOff == "" && !s.team.mayHaveSent(alarm.learned):
+	case watched.from.IsZero() && alarm.Began != 0 && alarm.CutOff == "" && !s.mayHaveEnded(alarm):
 		return time.UnixMilli(alarm.Began), watched.to
 	}
 	return watched.from, watched.to
+}
+
+// mayHaveEnded reports whether the problem of an alarm may have ended and begun again while this agent didn't watch.
+func (s situation) mayHaveEnded(alarm record) bool {
+	tried, ok := s.ledger.tried[alarm.subject()]
+	return ok && !tried.isAlarm() || s.team.mayHaveSent(alarm.learned)
 }
 
 // durationOf returns the length of a period, or 0 if it is unknown.

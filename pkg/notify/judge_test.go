@@ -298,7 +298,15 @@ func (j *judge) checkMessage(s *service, d delivery) {
 		}
 	}
 	for _, e := range d.Open {
-		if t := j.told[topic{s, e.Node, e.Code}]; t != nil && len(d.Events) == 0 {
+		t := j.told[topic{s, e.Node, e.Code}]
+		if t == nil {
+			j.complain("%s is open on %s without an alarm", eventsText([]Event{e}), s.name)
+			continue
+		}
+		if t.last.Severity != e.Severity { // a receiver raises what is open
+			t.last, t.by, t.at = e, d.from, d.arrived
+		}
+		if len(d.Events) == 0 {
 			t.repeated = d.arrived
 			j.counts["problems in reminders"]++
 		}

@@ -90,6 +90,18 @@ func (l ledger) stamp(key subject, now time.Time) int64 {
 	return max(now.UnixMilli(), l.sent[key].Stamp+1, l.tried[key].Stamp+1)
 }
 
+// restamped returns records with the alarms stamped at the end of their attempt, because they may have arrived only
+// then. An end keeps the stamp from the start. So in doubt an alarm counts as the later one, and is ended again.
+func restamped(records []record, now time.Time) []record {
+	records = slices.Clone(records)
+	for i, r := range records {
+		if r.isAlarm() {
+			records[i].Stamp = max(r.Stamp, now.UnixMilli())
+		}
+	}
+	return records
+}
+
 // withTried returns the ledger before an attempt to send records. The end of an alarm that only an attempt has raised
 // leaves that attempt in place, because its details are needed until the end is delivered.
 func (l ledger) withTried(records []record) ledger {

@@ -199,9 +199,13 @@ func (n *notifier) sendNext(ctx context.Context) bool {
 		return false // the attempt is stored, so it is made again after the restart
 	}
 	n.finish(d, err, began)
-	if err == nil {
-		n.update(func(l ledger) ledger { return l.withSent(slices.Concat(changed, repeated), n.agent.Clock()) })
-	}
+	n.update(func(l ledger) ledger {
+		now := n.agent.Clock()
+		if err != nil {
+			return l.withTried(restamped(changed, now))
+		}
+		return l.withSent(restamped(slices.Concat(changed, repeated), now), now)
+	})
 	n.setSending(false) // only now, so that other agents see either this or the new ledger
 	return err == nil
 }

@@ -48,6 +48,9 @@ type teammate struct {
 // answered reports whether the teammate's answer is from the latest sweep.
 func (m teammate) answered() bool { return m.status.Verdict == awa.Online && m.status.Self != nil }
 
+// isSettled reports whether the teammate answered, and has run long enough to have caught up with the others.
+func (m teammate) isSettled() bool { return m.answered() && m.self.Time-m.self.Started >= 60 }
+
 // isReached reports whether any agent reaches the teammate.
 func (m teammate) isReached() bool {
 	return m.status.Verdict == awa.Online || m.status.Verdict == awa.Unreachable
@@ -78,7 +81,7 @@ type team struct {
 	// reserve is set if this agent looks only after the alarms that it sent. In a long list the voters do the rest,
 	// because thousands of agents would report each broken path. An agent that is not on the list leaves it to the others.
 	reserve bool
-	// alone is set if no teammate answered, so that this agent can't learn what others have sent.
+	// alone is set if no teammate answered that has run for a while, so that none knows what the others have sent.
 	alone bool
 	// releasedLeader is set if the leader is of a released version and notifies without sharing what it has sent.
 	releasedLeader bool
@@ -142,7 +145,7 @@ func newTeam(v *view, known answers, own, channel string) team {
 
 func (t *team) add(m teammate) {
 	t.mates[m.status.Node.UID] = m
-	t.alone = t.alone && !m.answered()
+	t.alone = t.alone && !m.isSettled()
 	switch {
 	case !m.isReached():
 		t.gone = append(t.gone, m)

@@ -72,6 +72,11 @@ type observation struct {
 	// away is the latest time with a finding other than flapping, and dead its latest part in which no agent reached
 	// the node. Announced reboots and maintenance count.
 	away, dead span
+	// interrupted is the state, with its run, from before the sweeps that can't show the subject.
+	interrupted struct {
+		state state
+		run   run
+	}
 	// flapsSince is when the subject began to flap, or zero.
 	flapsSince time.Time
 	// People are told that a node is fine even if they got no alarm, if it has rebooted, or was awaited: under a
@@ -207,6 +212,9 @@ func (t *tracker) withoutFinding(before, v *view, key subject) observation {
 	old := before.subjects[key]
 	s := v.stateWithoutFinding(key)
 	if s != fine { // nothing new is known
+		if old.interrupted.state == "" {
+			old.interrupted.state, old.interrupted.run = old.state, old.steady
+		}
 		if s != old.state {
 			old.steady = run{since: v.at}
 		}
@@ -283,6 +291,10 @@ func stateOfCause(cause diagnosis.Cause, verdict awa.Verdict, check awa.CheckSta
 // next returns the observation after a sweep at the time at. f is nil without a finding. watched is set if this agent
 // knew the subject's state in the sweep before.
 func (o observation) next(s state, f *diagnosis.Finding, watched bool, at time.Time) observation {
+	if o.interrupted.state != "" && o.state == undecided { // the state may have lasted all that time
+		o.state, o.steady = o.interrupted.state, o.interrupted.run
+	}
+	o.interrupted.state = ""
 	away := f != nil && !f.IsFlapping()
 	cutOff := away && f.CutOff != ""
 	// A node that is still silent when the network returns must be confirmed again: it may only be a moment later.

@@ -76,15 +76,17 @@ func (s *sweep) failed() []int {
 // askOthers gets second opinions on the nodes that failed, and updates their verdicts.
 func (s *sweep) askOthers() {
 	var ids []uint64 // nodes that need a new opinion
+	others := s.others()
 	for _, i := range s.failed() {
-		if s.of.background && s.opinions[i].asked == 0 {
+		// If no agent answers now, an old opinion would hide that this agent may be cut off.
+		if s.of.background && s.opinions[i].asked == 0 && len(others) > 0 {
 			s.opinions[i] = s.w.knownOpinion(s.nodes[i])
 		}
 		if s.opinions[i].asked == 0 {
 			ids = append(ids, s.nodes[i].ID)
 		}
 	}
-	s.gather(ids)
+	s.gather(ids, others)
 	for _, i := range s.failed() {
 		st, o := &s.out[i], s.opinions[i]
 		st.Asked, st.SeenBy = o.asked, o.seenBy
@@ -98,8 +100,7 @@ func (s *sweep) askOthers() {
 }
 
 // gather asks some agents for their opinions of nodes, all at once.
-func (s *sweep) gather(ids []uint64) {
-	others := s.others()
+func (s *sweep) gather(ids []uint64, others []awa.Node) {
 	if len(ids) == 0 || len(others) == 0 {
 		return
 	}
