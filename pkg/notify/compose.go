@@ -10,7 +10,7 @@ import (
 )
 
 // compose returns the message for a decision. changed are the records of its changes, and repeated those of the open
-// alarms that it names and this agent looks after.
+// alarms that it names.
 func (s situation) compose(d decision) (m Message, changed, repeated []record) {
 	clusterName := s.view.ClusterName
 	st := story{status: s.view.ClusterStatus, now: s.now, reminder: d.reason == mustRemind}
@@ -45,9 +45,7 @@ func (s situation) compose(d decision) (m Message, changed, repeated []record) {
 		case o.state.isProblem(), o.state == flapping:
 			st.open = append(st.open, s.findingOf(o, r))
 		}
-		if s.inCare(r) {
-			repeated = append(repeated, s.repeat(r, st.reminder))
-		}
+		repeated = append(repeated, s.repeat(r, st.reminder))
 	}
 	st.status.ClusterName = clusterName
 	m = newMessage(st, events, eventsOf(open))
@@ -119,7 +117,10 @@ func (s situation) recordOf(c change, e Event) record {
 // repeat returns the record of an open alarm after a message that names it. It is newer than an end that another
 // agent may have sent meanwhile, because the receiver now takes the problem for open again.
 func (s situation) repeat(r record, reminder bool) record {
-	r.By, r.Stamp = s.team.own, s.ledger.stamp(r.subject(), s.now)
+	r.Stamp = s.ledger.stamp(r.subject(), s.now)
+	if s.inCare(r) {
+		r.By = s.team.own
+	}
 	if reminder {
 		r.Reminded = s.now.UnixMilli()
 	}

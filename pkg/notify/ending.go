@@ -134,32 +134,36 @@ func (s story) cutOffEnding(ends []end) ending {
 
 // recoveries returns a sentence for each group of problems that end alike.
 func (s story) recoveries(ends []end, kind endKind) (all []ending) {
-	type id struct {
-		code awa.HealthCode
-		name string
-	}
-	findings, lasted := make([]diagnosis.Finding, len(ends)), map[id]time.Duration{}
+	findings, lasted := make([]diagnosis.Finding, len(ends)), durations{}
 	for i, e := range ends {
 		findings[i] = e.ended()
-		lasted[id{e.finding.Code, e.finding.Name()}] = durationOf(e.from, e.to)
+		lasted.set(findings[i], durationOf(e.from, e.to))
 	}
 	for _, f := range diagnosis.Group(findings, s.status.Nodes) {
-		durations := []time.Duration{lasted[id{f.Code, f.Name()}]}
-		for _, n := range f.Nodes {
-			durations = append(durations, lasted[id{f.Code, n.Name}])
-		}
-		text := f.EndHeadline(commonDuration(durations))
+		text := f.EndHeadline(lasted.common(f))
 		if kind == wasProblem {
-			text = f.PastHeadline(commonDuration(durations))
+			text = f.PastHeadline(lasted.common(f))
 		}
 		all = append(all, ending{headline: text, line: text, subjects: max(1, len(f.Nodes))})
 	}
 	return all
 }
 
-// commonDuration returns a duration that describes all, or 0 if one is unknown or they differ too much.
-func commonDuration(all []time.Duration) time.Duration {
-	shortest, longest := slices.Min(all), slices.Max(all)
+// durations has how long the problems of single findings lasted, or 0 if that is unknown.
+type durations map[subject]time.Duration
+
+func (d durations) set(f diagnosis.Finding, lasted time.Duration) {
+	d[subject{code: f.Code, name: f.Name()}] = lasted
+}
+
+// common returns a duration that describes a whole group, or 0 if one is unknown or they differ too much.
+func (d durations) common(group diagnosis.Finding) time.Duration {
+	shortest := d[subject{code: group.Code, name: group.Name()}]
+	longest := shortest
+	for _, n := range group.Nodes {
+		lasted := d[subject{code: group.Code, name: n.Name}]
+		shortest, longest = min(shortest, lasted), max(longest, lasted)
+	}
 	if shortest == 0 || longest-shortest > max(shortest/10, 2*awa.DefaultWatch) {
 		return 0
 	}

@@ -63,6 +63,7 @@ type told struct {
 	last     Event
 	by       *server
 	at       time.Time
+	wasLate  bool      // the message waited for the link, and other messages overtook it
 	alarmAt  time.Time // of the last alarm
 	alarmBy  *server
 	repeated time.Time // the last alarm or reminder
@@ -195,7 +196,7 @@ func (j *judge) checkSent(s *service, excused time.Time) {
 			j.checkReminded(s, p, since, t)
 		case j.hadTrouble(s, p.agent):
 		case t.at.After(since.Add(-time.Minute)) && t.by != p.agent && j.wasOutOfTouch(p.agent, t): // another view
-		case t.at.After(since) && t.by != p.agent && time.Since(t.at) < time.Minute:
+		case t.at.After(since) && (t.by != p.agent || t.wasLate) && time.Since(t.at) < time.Minute:
 		default:
 			j.complain("%s has had the problem %s %s for %v (critical: %v), and %s was not told", p.agent.node.Name, p.name,
 				p.code, time.Since(since), p.critical, s.name)
@@ -292,7 +293,7 @@ func (j *judge) checkMessage(s *service, d delivery) {
 		if wrong := j.whatIsFalse(d, e, t); wrong != "" {
 			j.complain("%s told %s %q, but %s", d.Agent, s.name, eventsText([]Event{e}), wrong)
 		}
-		t.last, t.by, t.at = e, d.from, d.arrived
+		t.last, t.by, t.at, t.wasLate = e, d.from, d.arrived, d.arrived.After(d.composed)
 		if e.Severity != awa.SeverityOK {
 			t.alarmAt, t.alarmBy, t.repeated = d.arrived, d.from, d.arrived
 		}
@@ -304,7 +305,7 @@ func (j *judge) checkMessage(s *service, d delivery) {
 			continue
 		}
 		if t.last.Severity != e.Severity { // a receiver raises what is open
-			t.last, t.by, t.at = e, d.from, d.arrived
+			t.last, t.by, t.at, t.wasLate = e, d.from, d.arrived, d.arrived.After(d.composed)
 		}
 		if len(d.Events) == 0 {
 			t.repeated = d.arrived

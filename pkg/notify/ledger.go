@@ -19,7 +19,7 @@ import (
 type record struct {
 	Event
 	Cluster string `json:"cluster_name,omitempty"`
-	// By is the uid of the agent that sent it.
+	// By is the uid of the agent that sent it, and so repeats and ends an alarm.
 	By string `json:"by_uid,omitempty"`
 	// Stamp orders the records of a subject. It is the Unix time in milliseconds, but always above the stamp of the
 	// record that the sender knew before, so a wrong clock matters only between agents that were out of touch.

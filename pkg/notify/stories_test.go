@@ -295,8 +295,9 @@ func TestReminder(t *testing.T) {
 		if len(reminder.Events) != 0 || len(reminder.Open) != 2 || time.Duration(reminder.Repeat) != 4*time.Minute {
 			t.Errorf("the script would get %+v", reminder.Message)
 		}
+		w.advance(time.Minute) // so that the others know of the reminder
 		w.powerOff(w.named("n1"))
-		p.gets(4*time.Minute, "n3: n1 is offline / *", "n3: n1 and t1 are still offline *")
+		p.gets(4*time.Minute, "n3: n1 is offline / *", "n3: n1 and t1 are still offline / *")
 	})
 }
 

@@ -100,10 +100,20 @@ func (s story) prefix() string {
 	return s.status.ClusterName + ": "
 }
 
-// group merges findings as the first line of check_awa does.
+// group merges findings as the first line of check_awa does. A group has a start only if that is true of all its nodes.
 func (s story) group(findings []diagnosis.Finding) []diagnosis.Finding {
 	findings = slices.DeleteFunc(slices.Clone(findings), func(f diagnosis.Finding) bool { return f.Redundant })
-	return diagnosis.Group(findings, s.status.Nodes)
+	ages := durations{}
+	for _, f := range findings {
+		ages.set(f, durationOf(f.Since, s.now.Add(time.Millisecond))) // never 0 if it is known
+	}
+	groups := diagnosis.Group(findings, s.status.Nodes)
+	for i, f := range groups {
+		if ages.common(f) == 0 {
+			groups[i].Since = time.Time{}
+		}
+	}
+	return groups
 }
 
 func (s story) headline(f diagnosis.Finding) string {
