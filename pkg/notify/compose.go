@@ -35,17 +35,17 @@ func (s situation) compose(d decision) (m Message, changed, repeated []record) {
 			continue
 		}
 		o := s.view.of(key)
-		if o.state == fine && r.By != s.team.own { // its sender may have ended it a moment ago
-			continue
-		}
-		open = append(open, r)
 		switch {
 		case st.reminder && o.state == r.state():
 			st.alarms = append(st.alarms, s.findingOf(o, r))
 		case o.state.isProblem(), o.state == flapping:
 			st.open = append(st.open, s.findingOf(o, r))
 		}
-		repeated = append(repeated, s.repeat(r, st.reminder))
+		// Another agent may have changed or ended its alarm a moment ago, so this agent must see the same.
+		if o.state == r.state() || r.By == s.team.own || s.inCare(r) {
+			open = append(open, r)
+			repeated = append(repeated, s.repeat(r, st.reminder))
+		}
 	}
 	st.status.ClusterName = clusterName
 	m = newMessage(st, events, eventsOf(open))

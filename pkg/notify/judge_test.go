@@ -205,14 +205,19 @@ func (j *judge) checkSent(s *service, excused time.Time) {
 	j.checkDeathsSent(s, excused)
 }
 
-// hadTrouble reports whether attempts have failed in the last minute, and so NOT_NOTIFIED may be about to be raised.
+// hadTrouble reports whether an agent was without a link in the last minute, or an attempt is under way or has just
+// failed. NOT_NOTIFIED follows if that lasts.
 func (j *judge) hadTrouble(s *service, agent *server) bool {
+	unlinked := func(m moment) bool { return !m.servers[agent].linked }
+	if slices.ContainsFunc(j.during(time.Now().Add(-time.Minute), time.Now()), unlinked) {
+		return true
+	}
 	return slices.ContainsFunc(j.agents(), func(a *server) bool {
 		if !a.works() || !slices.Contains(a.channels, s) {
 			return false
 		}
 		c, _, _ := a.agent.dispatcher.notifier(s.name).status()
-		return c.State == awa.ChannelSending || a == agent && !a.linked
+		return c.State == awa.ChannelSending
 	})
 }
 
@@ -439,7 +444,7 @@ func (j *judge) checkWords(s *service, d delivery) {
 		j.complain("the text is malformed or too long: %q", text)
 	}
 	if back := saysBack.FindStringSubmatch(d.Title); back != nil {
-		if t := j.told[topic{s, back[1], ""}]; t == nil || t.alarmAt.IsZero() {
+		if t := j.told[topic{s, back[1], ""}]; t == nil || t.alarmAt.IsZero() && t.last.Kind != awa.EventMaintenance {
 			j.complain("%s was told %q without an alarm", s.name, d.Title)
 		}
 	}
