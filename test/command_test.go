@@ -65,7 +65,7 @@ func TestNode_removeAlive(t *testing.T) {
 	t.Parallel()
 	a := alone(t)
 	a.does("node remove a1")
-	removed := "this agent was removed from the list by " + editorHere(t) + " from 127.0.0.1 at 20"
+	removed := " was removed from the list by " + editorHere(t) + " from 127.0.0.1 at 20"
 	a.logs(removed)
 	a.Kill()
 	a.Start() // with a new log

@@ -30,7 +30,7 @@ var allowed = map[string][]string{
 	"pkg/api":               {"pkg/awa", "pkg/api/internal/wire"},
 	"pkg/api/internal/wire": {"pkg/awa"},
 	"pkg/api/server":        {"pkg/awa", "pkg/api/internal/wire", "pkg/ratelog"},
-	"pkg/replica":           {"pkg/awa", "pkg/diagnosis", "pkg/backoff", "pkg/backup", "pkg/consensus"},
+	"pkg/replica":           {"pkg/awa", "pkg/diagnosis", "pkg/backoff", "pkg/backup", "pkg/command", "pkg/consensus"},
 	"pkg/watch":             {"pkg/awa", "pkg/diagnosis"},
 	"pkg/report":            {"pkg/awa", "pkg/diagnosis"},
 	"pkg/web/metrics":       {"pkg/awa", "pkg/diagnosis"},

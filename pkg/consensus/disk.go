@@ -70,22 +70,25 @@ func (d *Disk) Failed(err error) bool {
 	return true
 }
 
-// Condition returns the current disk problem, or the zero Condition.
+// Condition returns the current disk problem, or the zero Condition. The caller fills in its Agent.
 func (d *Disk) Condition() awa.Condition {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	switch lasted := d.writing(); {
 	case d.code == awa.DiskFull:
-		return awa.Condition{Code: d.code, Text: fmt.Sprintf("the disk is full, so the agent misses changes: free "+
-			"disk space (%v)", d.err)}
+		return awa.NewCondition(d.code, "", fmt.Sprintf("the disk is full, so the agent misses changes (%v)", d.err),
+			"free disk space")
 	case d.code == awa.DiskReadOnly:
-		return awa.Condition{Code: d.code, Text: fmt.Sprintf("the disk takes no writes, so the agent misses changes: "+
-			"check the disk and its mounts (%v)", d.err)}
+		return unwritable(fmt.Sprintf("the disk takes no writes, so the agent misses changes (%v)", d.err))
 	case lasted > hangsAfter: // the write may still finish, so there is nothing to retry
-		return awa.Condition{Code: awa.DiskReadOnly, Text: fmt.Sprintf("the disk hangs, so the agent misses changes: "+
-			"check the disk and its mounts (a write has lasted %v)", lasted.Round(time.Second))}
+		return unwritable(fmt.Sprintf("the disk hangs, so the agent misses changes (a write has lasted %v)",
+			lasted.Round(time.Second)))
 	}
 	return awa.Condition{}
+}
+
+func unwritable(detail string) awa.Condition {
+	return awa.NewCondition(awa.DiskReadOnly, "", detail, "check the disk and its mounts")
 }
 
 // probe makes a test write after a failure, and reports whether the disk has just recovered.

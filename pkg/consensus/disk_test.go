@@ -40,7 +40,7 @@ func TestDisk(t *testing.T) {
 		if may := d.Failed(test.err); !may {
 			t.Errorf("%v does not pass", test.err)
 		}
-		if c := d.Condition(); c.Code != test.code || !strings.Contains(c.Text, test.text) {
+		if c := d.Condition(); c.Code != test.code || !strings.Contains(c.Detail, test.text) || c.Do == "" {
 			t.Errorf("%v became %+v", test.err, c)
 		}
 	}

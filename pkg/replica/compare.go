@@ -1,8 +1,6 @@
 package replica
 
 import (
-	"cmp"
-	"fmt"
 	"slices"
 	"time"
 
@@ -51,18 +49,7 @@ func (r *Replica) Conditions() []awa.Condition {
 		if l.uid == "" || r.listed(l.uid) != "" {
 			continue
 		}
-		c, name := awa.Condition{Code: r.compareLists(l)}, cmp.Or(l.addr, "the agent "+l.uid)
-		switch c.Code {
-		case awa.OtherHistory:
-			c.Text = fmt.Sprintf("%s uses another copy of the node list (%s instead of %s): %s", name, l.history,
-				r.list.Meta().History, r.historyAdvice(l.history))
-		case awa.OtherCluster:
-			c.Text = name + " belongs to another cluster: compare awa-agent node list on both sides. Stop the wrong " +
-				"agent, move its data directory away and start it with join, or remove the address from its list"
-		case awa.Diverged:
-			c.Text = c.Code.Of(name)
-		}
-		all = append(all, c)
+		all = append(all, r.ofOtherList(l))
 	}
 	return slices.DeleteFunc(all, func(c awa.Condition) bool { return c.Code == "" })
 }
@@ -77,7 +64,7 @@ func (r *Replica) ownConditions() (all []awa.Condition) {
 	}
 	var damaged awa.Condition
 	if err := r.list.Damaged(); err != nil {
-		damaged = awa.Condition{Code: awa.DataDamaged, Text: err.Error()}
+		damaged = r.damaged(err)
 	}
 	for _, c := range []awa.Condition{conflict, claim, damaged, r.raft.Disk.Condition(), saved} {
 		if c.Code != "" {
@@ -94,23 +81,4 @@ func (r *Replica) set(field *awa.Condition, c awa.Condition) (before awa.Conditi
 	defer r.mu.Unlock()
 	before, *field = *field, c
 	return before
-}
-
-func conditionf(code awa.HealthCode, format string, args ...any) awa.Condition {
-	return awa.Condition{Code: code, Text: fmt.Sprintf(format, args...)}
-}
-
-// historyAdvice returns the advice to show for an agent with another history.
-func (r *Replica) historyAdvice(theirs awa.History) string {
-	ours := r.list.Meta().History
-	switch {
-	case theirs.Epoch > ours.Epoch && theirs.GivesWay(r.ledFor(), time.Now()):
-		return "awa-agent recover was not needed, so it switches back automatically"
-	case theirs.Epoch > ours.Epoch:
-		return "the cluster switches to it automatically"
-	case theirs.Epoch < ours.Epoch:
-		return "it switches automatically"
-	}
-	return "you must choose a list: stop the agents with the other list, empty their data directories and let " +
-		"them join"
 }

@@ -2,7 +2,6 @@ package replica
 
 import (
 	"context"
-	"fmt"
 	"net"
 	"slices"
 	"sync"
@@ -97,8 +96,7 @@ func (r *Replica) verify(ctx context.Context, k caller) awa.Condition {
 	if i := slices.IndexFunc(nodes, func(n awa.Node) bool { return n.Key() == awa.NameKey(self.Name) }); i >= 0 &&
 		self.Cluster == r.list.Meta().Cluster {
 		if node = nodes[i]; r.heldAgainst(ctx, node, self) {
-			return awa.Condition{Code: awa.Duplicate, Agent: node.Name, Text: fmt.Sprintf("two agents claim node %s: %s "+
-				"(on the list) and %s: stop one, or change its my_name and my_host", node.Name, node.Addr(), at)}
+			return namesakes(node, at)
 		}
 	}
 	// A new agent gets time to register. A caller that can't be pinged is reported for as long as it keeps calling.
@@ -106,42 +104,13 @@ func (r *Replica) verify(ctx context.Context, k caller) awa.Condition {
 	if fresh || !there && silent {
 		return awa.Condition{}
 	}
-	return awa.Condition{Code: awa.Unlisted, Text: r.unlisted(self.Name, at, node)}
-}
-
-// unlisted returns advice about an agent that has the cluster key but is not on the list. namesake is the
-// node with its name, if any.
-func (r *Replica) unlisted(name, at string, namesake awa.Node) string {
-	switch n := namesake; {
-	case n.UID != "" && n.Addr() == at:
-		return fmt.Sprintf("%s at %s replaces node %s as soon as the node list can be changed", name, at, n.Name)
-	case n.UID != "":
-		return fmt.Sprintf("%s at %s has the name of node %s, which is silent at %s: it replaces the node after %v, "+
-			"or at once after awa-agent node remove %s", name, at, n.Name, n.Addr(), r.cfg.Timing.Vacate,
-			n.Name)
-	case n.Name != "": // its node was added before
-		return fmt.Sprintf("%s at %s has not registered as node %s yet: its log says why", name, at, n.Name)
-	}
-	who := name
-	if awa.CheckName(name) != nil { // the user may paste the command
-		who, name = "an agent", "NAME"
-	}
-	host, port, _ := net.SplitHostPort(at)
-	return fmt.Sprintf("%s at %s has the cluster key but is not on the list: stop it, or run awa-agent node add "+
-		"%s %s %s", who, at, name, host, port)
+	return r.unlisted(self.Name, at, node)
 }
 
 // heldAgainst reports whether a process other than caller answers as the node's agent at its address.
 func (r *Replica) heldAgainst(ctx context.Context, n awa.Node, caller awa.Self) bool {
 	who, instance := r.whoAnswers(ctx, n)
 	return n.UID == r.uid || who == itsAgent && instance != caller.Instance
-}
-
-// copies returns the condition for two agents with one uid: that of node n, and another one.
-func copies(n awa.Node, other string) awa.Condition {
-	return awa.Condition{Code: awa.Duplicate, Agent: n.Name, Text: fmt.Sprintf("two agents claim node %s: %s (on the list) "+
-		"and %s: one runs on a copied data directory. Stop the copy, change its host name and empty its data directory",
-		n.Name, n.Addr(), other)}
 }
 
 // reach pings a caller at the address that it states, and then at the IP address that it called from.

@@ -48,8 +48,7 @@ func (r *registrar) claimBlocked(ctx context.Context, entry awa.Node) awa.Condit
 		case s.alive && move:
 			return r.copyOf(entry)
 		case s.alive:
-			return conditionf(awa.Duplicate, "two agents claim node %s: %s (on the list) and %s: stop one, give the second "+
-				"another my_name and my_host, or start it with --take-over", entry.Name, entry.Addr(), want.Addr())
+			return namesakes(entry, want.Addr())
 		case s.mine:
 			mine++
 		case s.gone >= need, s.own && time.Since(r.silentSince) >= need:
@@ -60,16 +59,9 @@ func (r *registrar) claimBlocked(ctx context.Context, entry awa.Node) awa.Condit
 	case 2*mine > len(results), 2*gone > len(results), entry.UID == "", !move && r.list.Meta().OnlyVoter():
 		return awa.Condition{} // a sole voter without an entry got its list from a restore
 	case move:
-		return conditionf(awa.NotReached, "the list has this agent at %s, but it is at %s: it moves after the old "+
-			"address has been silent for %v", entry.Addr(), want.Addr(), need)
+		return r.awaitsMove(entry)
 	}
-	return conditionf(awa.Unlisted, "the agent at %s has the name of node %s, which is silent at %s: it replaces the "+
-		"node after %v, or now with --take-over or after awa-agent node remove %[2]s", want.Addr(), entry.Name, entry.Addr(), need)
-}
-
-// copyOf returns the condition to report when this agent shares its uid with another agent.
-func (r *Replica) copyOf(entry awa.Node) awa.Condition {
-	return copies(entry, "this one, "+r.cfg.Node.Addr())
+	return r.awaitsNode(entry)
 }
 
 // probeHolder asks agents to ping the holder of an entry. This agent's own result counts only if the

@@ -257,10 +257,11 @@ func (a *labAgent) copied() (dir string) {
 	return dir
 }
 
-// says reports whether an agent finds a condition, with these words.
+// says reports whether an agent finds a condition, with these words, and with its detail and advice as fields.
 func (r *Replica) says(code awa.HealthCode, words string) bool {
 	return slices.ContainsFunc(r.Conditions(), func(c awa.Condition) bool {
-		return c.Code == code && strings.Contains(c.Text, words)
+		hasParts := c.Detail != "" && c.Do != "" && !strings.Contains(c.Detail, "this agent")
+		return c.Code == code && strings.Contains(c.Text, words) && hasParts
 	})
 }
 
@@ -278,7 +279,7 @@ func (a *labAgent) has(name string) bool { return a.node(name).ID != 0 }
 
 func (a *labAgent) remove(name string) { a.edit(awa.Delete, fmt.Sprintf(`{"id":%d}`, a.node(name).ID)) }
 
-// untilSays waits until an agent finds a condition, with these words.
+// untilSays waits until an agent finds a condition, with these words, and with its detail and advice as fields.
 func (a *labAgent) untilSays(code awa.HealthCode, words string) {
 	a.lab.t.Helper()
 	a.lab.until(fmt.Sprintf("%s says %s %q", a.name, code, words), func() bool { return a.says(code, words) })

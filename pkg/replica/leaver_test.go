@@ -16,7 +16,7 @@ func TestLab_Removed(t *testing.T) {
 	inLab(t, func(l *lab) {
 		all := l.three()
 		all[0].remove("n3")
-		all[2].untilSays(awa.Unlisted, "this agent was removed from the list by a test")
+		all[2].untilSays(awa.Unlisted, "n3 was removed from the list by a test")
 		all[2].stop()
 		all[2] = l.start("n3", all[2].addr, all[2].dir, nil)
 		all[2].untilSays(awa.Unlisted, "awa-agent node add n3 10.0.0.3 1")
@@ -28,7 +28,7 @@ func TestLab_Removed(t *testing.T) {
 		l.untilListed(all[2])
 		l.same()
 		all[0].remove("n3")
-		all[2].untilSays(awa.Unlisted, "this agent was removed")
+		all[2].untilSays(awa.Unlisted, "n3 was removed")
 		all[2].stop()
 		l.untilListed(l.start("n3", all[2].addr, all[2].dir, func(c *Config, _ *awa.Node) { c.Rejoin = true }))
 	})

@@ -238,7 +238,7 @@ func TestLab_VoterReinstalled(t *testing.T) {
 		all[2].stop()
 		l.until("n1 is missed", func() bool { return n2.offline(n1.uid) })
 		n1 = l.start("n1", n1.addr, "", nil, n2.addr)
-		n1.untilSays(awa.Unlisted, "this agent is not on the list yet: the change was refused: no agent that "+
+		n1.untilSays(awa.Unlisted, "n1 is not on the list yet: the change was refused: no agent that "+
 			"answers has a vote")
 		n2.untilSays(awa.Unlisted, "n1 at 10.0.0.1:1 replaces node n1 as soon as the node list can be changed")
 	})

@@ -38,7 +38,7 @@ func TestLab_Copy(t *testing.T) {
 		for _, a := range []*labAgent{second, all[2], all[0]} {
 			a.untilSays(awa.Duplicate, "two agents claim node n3")
 		}
-		second.untilSays(awa.Duplicate, "and this one, 10.0.0.33:1")
+		second.untilSays(awa.Duplicate, "and 10.0.0.33:1, and one runs on a copied data directory")
 		l.until("only the copy does not vote", func() bool { return second.raft.Held() && !all[2].raft.Held() })
 		all[2].stop()
 		l.untilListed(second)

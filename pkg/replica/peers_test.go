@@ -31,7 +31,7 @@ func TestConditions_OtherLists(t *testing.T) {
 		"an earlier history": {m.Cluster, m.History.Epoch - 1, awa.Position{}, awa.OtherHistory,
 			"it switches automatically"},
 		"another one of the same time": {m.Cluster, m.History.Epoch, awa.Position{}, awa.OtherHistory,
-			"you must choose"},
+			"choose"},
 		"another cluster": {"d", 1, awa.Position{}, awa.OtherCluster, "there:1 belongs to another cluster"},
 	} {
 		t.Run(name, func(t *testing.T) {

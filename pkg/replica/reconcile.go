@@ -12,6 +12,7 @@ import (
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/backoff"
 	"are-we-alive/pkg/backup"
+	"are-we-alive/pkg/command"
 	"are-we-alive/pkg/diagnosis"
 )
 
@@ -26,7 +27,7 @@ func (r *Replica) reconcile(ctx context.Context) error {
 	switch i := slices.IndexFunc(others, func(l peerList) bool { return l.uid == leader }); {
 	case leader == "":
 		if slices.ContainsFunc(others, diverged) {
-			conflict = conditionf(awa.Diverged, "the node list conflicts with another agent, and there is no leader to decide")
+			conflict = r.undecidedConflict()
 		}
 	case leader == r.uid:
 		if r.raft.Overwritten() && slices.ContainsFunc(others, diverged) {
@@ -87,17 +88,17 @@ func (r *Replica) whyFollow(ctx context.Context, to awa.Self, addr string) awa.C
 		defer cancel()
 		set, err := r.cfg.Peers.NodesOf(ctx, addr)
 		if err == nil && set.Cluster == to.Cluster && (to.Cluster < m.Cluster || !holdsOnly(set.Nodes, to.UID)) {
-			return conditionf(awa.OtherCluster, "the server had started its own cluster, and agent %s at %s called it from "+
-				"cluster %s", to.Name, addr, to.Cluster)
+			return r.switching(awa.OtherCluster, "%s had started its own cluster, and agent %s at %s called it from "+
+				"cluster %s", r.ownName(), to.Name, addr, to.Cluster)
 		}
 	case to.History.Epoch < m.History.Epoch:
 		if to.Leader != "" && (gaveWay(m.History, to) || r.Leaderless() > diagnosis.ElectionMost) {
-			return conditionf(awa.OtherHistory, "awa-agent recover made list %s without need: list %s has a leader, "+
+			return r.switching(awa.OtherHistory, "a recovery made list %s without need: list %s has a leader, "+
 				"according to agent %s at %s", m.History, to.History, to.Name, addr)
 		}
 	case !to.History.IsDoubtful() || to.Leader != "" && !r.outlasts(ctx, to.History): // its founder may have switched back
-		return conditionf(awa.OtherHistory, "agent %s at %s has the recovered node list %s: switching to it from %s",
-			to.Name, addr, to.History, m.History)
+		return r.switching(awa.OtherHistory, "agent %s at %s has the recovered node list %s, and %s has %s",
+			to.Name, addr, to.History, r.ownName(), m.History)
 	}
 	return awa.Condition{}
 }
@@ -125,8 +126,9 @@ func (r *Replica) followLeader(ctx context.Context, uid, addr string) (tried boo
 			return false, nil
 		}
 	}
-	return true, r.rebase(ctx, addr, self, conditionf(awa.Diverged, "the node list contradicts the leader's (%s at %s)",
-		self.Name, addr))
+	why := r.switching(awa.Diverged, "the node list of %s contradicts that of the leader (%s at %s)", r.ownName(),
+		self.Name, addr)
+	return true, r.rebase(ctx, addr, self, why)
 }
 
 // alone reports whether this agent's list has no other node, as in a new cluster.
@@ -145,13 +147,13 @@ func (r *Replica) rebase(ctx context.Context, addr string, to awa.Self, why awa.
 	at, failed := r.common(ctx, addr, to)
 	if failed == nil {
 		// Raft is stopped, so that no edit is committed during the switch.
-		if err := r.raft.Restart(func() error { failed = r.setAside(at, to, why.Text); return nil }); err != nil {
+		if err := r.raft.Restart(func() error { failed = r.setAside(at, to, why.Detail); return nil }); err != nil {
 			return err
 		}
 	}
 	if failed != nil {
 		r.raft.Disk.Failed(failed)
-		r.set(&r.conflict, conditionf(why.Code, "%s, and the switch failed: %v", why.Text, failed))
+		r.set(&r.conflict, switchFailed(why, failed))
 		r.log.Error("can't switch to another node list, trying again", "from", addr, "error", failed)
 		backoff.Wait(ctx, 4*r.cfg.Timing.Tick)
 		return nil
@@ -189,7 +191,7 @@ func (r *Replica) setAside(at uint64, to awa.Self, why string) (err error) {
 	}
 	if path != "" {
 		r.log.Error("saved conflicting changes to a file", "file", path, "changes", state-at,
-			"remedy", "repeat the changes that you need (awa-agent changes --file), then remove the file")
+			"remedy", "repeat the changes that you need, then remove the file: awa-agent changes --file "+command.Quote(path))
 	}
 	r.log.Info("switched to another node list", "why", why, "cluster", to.Cluster, "history", to.History, "state", at)
 	return nil
@@ -197,14 +199,18 @@ func (r *Replica) setAside(at uint64, to awa.Self, why string) (err error) {
 
 // noteSaved makes the newest file of setAside a condition, until somebody removes it. It reads each file once.
 func (r *Replica) noteSaved() {
-	path, known := backup.NewestSaved(r.cfg.Dir), r.saved // only this goroutine writes it
-	if path == "" {
+	file := savedFile{path: backup.NewestSaved(r.cfg.Dir), agent: r.ownName()}
+	switch {
+	case file.path == "":
 		r.set(&r.saved, awa.Condition{})
-	} else if name := r.name(r.uid); !strings.HasPrefix(known.Text, name+" ") || !strings.HasSuffix(known.Text, path) {
-		r.set(&r.saved, conditionf(awa.SetAside, "%s saved %s: sudo awa-agent changes --file %s shows how to repeat them. "+
-			"Then run sudo rm %[3]s", name, backup.Describe(path, r.list.Nodes()), path))
+	case file != r.noted:
+		r.set(&r.saved, savedChanges(file.agent, backup.Describe(file.path, r.list.Nodes()), file.path))
 	}
+	r.noted = file
 }
+
+// savedFile is a file of setAside, and the name that this agent had when it read the file.
+type savedFile struct{ path, agent string }
 
 // onlyItself reports whether the list's only changes are this agent's own registrations, which are not
 // worth saving.

@@ -1,10 +1,8 @@
 package replica
 
 import (
-	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -13,6 +11,7 @@ import (
 
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/backoff"
+	"are-we-alive/pkg/command"
 	"are-we-alive/pkg/consensus"
 )
 
@@ -89,7 +88,7 @@ func (r *Replica) register(ctx context.Context, edit awa.ParsedEdit) (bool, erro
 	// The edit was not decided, or was refused because the local list is stale.
 	r.log.Warn("not registered yet, trying again", "error", err)
 	if _, listed := r.list.Agent(r.uid); !listed { // replaces any earlier reason
-		r.setUnregistered(awa.Condition{Code: awa.Unlisted, Text: "this agent is not on the list yet: " + err.Error()})
+		r.setUnregistered(r.notRegistered(err))
 	}
 	return false, nil
 }
@@ -121,12 +120,12 @@ func (r *registrar) watchEntry(ctx context.Context) error {
 	if n, ok := r.list.Agent(r.uid); ok && n.Key() != want.Key() {
 		r.log.Warn("the list has another name for this node",
 			"name", n.Name, "my_name", want.Name,
-			"remedy", "to change it, run awa-agent node set")
+			"remedy", "to change it, run awa-agent node set "+n.Name+" --name "+want.Name)
 	}
 	if name := r.list.ClusterName(); r.cfg.ClusterName != "" && name != r.cfg.ClusterName {
 		r.log.Warn("the cluster has another name", "name", name,
 			"cluster_name", r.cfg.ClusterName,
-			"remedy", "to change it, run awa-agent cluster name")
+			"remedy", "to change it, run awa-agent cluster name "+command.Quote(r.cfg.ClusterName))
 	}
 	for looked := (time.Time{}); ; {
 		n, ok := r.list.Agent(r.uid)
@@ -167,8 +166,7 @@ func (r *Replica) serverRenamed(want awa.Node) (awa.Condition, error) {
 	if err != nil || len(names) > 1 { // agents never rename nodes, so a user did
 		return awa.Condition{}, err
 	}
-	return awa.Condition{Code: awa.OtherName, Text: fmt.Sprintf("the server of node %s is called %s now: awa-agent node set "+
-		"%[1]s --name %[2]s", entry.Name, want.Name)}, nil
+	return wasRenamed(entry, want), nil
 }
 
 // entryElsewhere returns the problem, if any, with an entry whose address differs from this agent's.
@@ -179,9 +177,7 @@ func (r *Replica) entryElsewhere(ctx context.Context, entry, want awa.Node) awa.
 	case itsAgent:
 		return r.copyOf(entry)
 	}
-	return awa.Condition{Code: awa.NotReached, Text: fmt.Sprintf("the list has this agent at %s, but it is at %s: "+
-		"restart it, or run awa-agent node set %s --host %s --port %s",
-		entry.Addr(), want.Addr(), entry.Name, want.Host, want.Port)}
+	return listedElsewhere(entry, want)
 }
 
 // setUnregistered records why this agent is not registered as configured. The zero Condition clears the reason.
@@ -289,9 +285,7 @@ func (r *Replica) removed(want awa.Node) (awa.Condition, error) {
 	if err != nil || by == awa.ByExpiry { // an expired node may come back
 		return awa.Condition{}, nil
 	}
-	return awa.Condition{Code: awa.Unlisted, Text: fmt.Sprintf("this agent was removed from the list by %s at %s: "+
-		"stop it, or run awa-agent node add %s %s %s",
-		cmp.Or(by, "somebody"), cmp.Or(at, "a time that is not known"), want.Name, want.Host, want.Port)}, nil
+	return wasRemoved(want, by, at), nil
 }
 
 // registrationEdit returns the edit that changes entry old to want, with this agent's uid. old is zero

@@ -133,6 +133,8 @@ type Replica struct {
 	// From ledSince to ledUntil this agent has known a leader of its history, ignoring short gaps for
 	// elections. New sets both to the current time.
 	ledSince, ledUntil time.Time
+
+	noted savedFile // the file that saved describes; only noteSaved uses it, so it needs no lock
 }
 
 // New makes a Replica; it starts nothing.

@@ -61,7 +61,7 @@ func claims() []row {
 	stop := func(c *cluster) { c.extra.kill() }
 	removed := expect{alarm: 1, count: 4, health: []string{"UNLISTED"}}
 	gone := removed
-	gone.also, gone.view = []string{"this agent was removed from the list by "}, "n3"
+	gone.also, gone.view = []string{" was removed from the list by "}, "n3"
 	removed.also = []string{"n3 at " + subnet + "3:25483"}
 	better := removed
 	better.ask, better.view = []int{3, 1}, "n1"

@@ -1,0 +1,186 @@
+package replica
+
+import (
+	"cmp"
+	"fmt"
+	"net"
+	"time"
+
+	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/command"
+)
+
+// This file has the words of the conditions that a replica finds. They are read on a phone as well as on the server, so
+// they name each agent. Their commands run on the condition's agent, or on any agent if they only edit the node list.
+
+// ownName returns this agent's name on the list, or its configured name if it is not on the list.
+func (r *Replica) ownName() string {
+	if n, ok := r.list.Agent(r.uid); ok {
+		return n.Name
+	}
+	return r.cfg.Node.Name
+}
+
+// notRegistered is the condition of this agent while its registration fails.
+func (r *Replica) notRegistered(err error) awa.Condition {
+	name := r.ownName()
+	return awa.NewCondition(awa.Unlisted, name, fmt.Sprintf("%s is not on the list yet: %v", name, err),
+		"if this lasts, run `journalctl -u awa-agent -e`")
+}
+
+// wasRemoved is the condition of an agent whose node somebody has removed. by and at may be "".
+func wasRemoved(want awa.Node, by, at string) awa.Condition {
+	detail := fmt.Sprintf("%s was removed from the list by %s at %s", want.Name, cmp.Or(by, "somebody"),
+		cmp.Or(at, "a time that is not known"))
+	do := fmt.Sprintf("stop the agent, or run `awa-agent node add %s %s %s`", want.Name, want.Host, want.Port)
+	return awa.NewCondition(awa.Unlisted, want.Name, detail, do)
+}
+
+// wasRenamed is the condition of an agent whose entry has the previous name of its server.
+func wasRenamed(entry, want awa.Node) awa.Condition {
+	return awa.NewCondition(awa.OtherName, entry.Name,
+		fmt.Sprintf("the server of node %s is called %s now", entry.Name, want.Name),
+		fmt.Sprintf("run `awa-agent node set %s --name %s`", entry.Name, want.Name))
+}
+
+// listedElsewhere is the condition of an agent whose entry was changed to an address at which it doesn't answer.
+func listedElsewhere(entry, want awa.Node) awa.Condition {
+	do := fmt.Sprintf("restart the agent, or run `awa-agent node set %s --host %s --port %s`", entry.Name, want.Host,
+		want.Port)
+	return awa.NewCondition(awa.NotReached, entry.Name, otherAddress(entry, want), do)
+}
+
+// awaitsMove is the condition of an agent that may not register its new address yet.
+func (r *Replica) awaitsMove(entry awa.Node) awa.Condition {
+	return awa.NewCondition(awa.NotReached, entry.Name, otherAddress(entry, r.cfg.Node),
+		fmt.Sprintf("wait: it moves after the old address has been silent for %v", r.cfg.Timing.Move))
+}
+
+func otherAddress(entry, want awa.Node) string {
+	return fmt.Sprintf("the list has %s at %s, but it is at %s", entry.Name, entry.Addr(), want.Addr())
+}
+
+// awaitsNode is the condition of this agent while it may not replace a silent node that has its name.
+func (r *Replica) awaitsNode(entry awa.Node) awa.Condition {
+	at := r.cfg.Node.Addr()
+	detail := fmt.Sprintf("the agent at %s has the name of node %s, which is silent at %s", at, entry.Name, entry.Addr())
+	do := fmt.Sprintf("wait: it replaces the node after %v. To do that now, start it with --take-over, or run "+
+		"`awa-agent node remove %s`", r.cfg.Timing.Vacate, entry.Name)
+	return awa.NewCondition(awa.Unlisted, entry.Name, detail, do)
+}
+
+// namesakes is the condition of two agents with one name: that of node n, and the one at another address.
+func namesakes(n awa.Node, other string) awa.Condition {
+	return awa.NewCondition(awa.Duplicate, n.Name, twoClaims(n, other),
+		"stop one, give the second another my_name and my_host, or start it with --take-over")
+}
+
+// copies is the condition of two agents with one uid: that of node n, and the one at another address.
+func copies(n awa.Node, other string) awa.Condition {
+	return awa.NewCondition(awa.Duplicate, n.Name, twoClaims(n, other)+", and one runs on a copied data directory",
+		"stop the copy, change its host name and empty its data directory")
+}
+
+// copyOf is the condition of this agent if it shares its uid with another agent.
+func (r *Replica) copyOf(entry awa.Node) awa.Condition { return copies(entry, r.cfg.Node.Addr()) }
+
+func twoClaims(n awa.Node, other string) string {
+	return fmt.Sprintf("two agents claim node %s: %s (on the list) and %s", n.Name, n.Addr(), other)
+}
+
+// unlisted is the condition of an agent that has the cluster key but is not on the list. name is what it calls itself,
+// and may be anything. namesake is the node with that name, if any.
+func (r *Replica) unlisted(name, at string, namesake awa.Node) awa.Condition {
+	const notListed = " has the cluster key but is not on the list"
+	var detail, do string
+	switch who := name + " at " + at; {
+	case namesake.UID != "" && namesake.Addr() == at:
+		detail = who + " replaces node " + namesake.Name + " as soon as the node list can be changed"
+		do = "if this lasts, run `check_awa -v` to see why it can't be changed"
+	case namesake.UID != "":
+		detail = fmt.Sprintf("%s has the name of node %s, which is silent at %s", who, namesake.Name, namesake.Addr())
+		do = fmt.Sprintf("wait: it replaces the node after %v. To do that now, run `awa-agent node remove %s`",
+			r.cfg.Timing.Vacate, namesake.Name)
+	case namesake.Name != "": // its node was added before
+		detail = who + " has not registered as node " + namesake.Name + " yet"
+		do = "see why in the log of " + name
+	case awa.CheckName(name) != nil:
+		detail = "an agent at " + at + notListed
+		do = "stop it, or see why in its log"
+	default:
+		host, port, _ := net.SplitHostPort(at)
+		detail = who + notListed
+		do = fmt.Sprintf("stop the agent of %s, or run `awa-agent node add %[1]s %s %s`", name, host, port)
+	}
+	return awa.NewCondition(awa.Unlisted, "", detail, do)
+}
+
+// ofOtherList is the condition of an unlisted agent whose list conflicts with ours, or the zero Condition.
+func (r *Replica) ofOtherList(l peerList) awa.Condition {
+	name := cmp.Or(l.addr, "the agent "+l.uid)
+	switch code := r.compareLists(l); code {
+	case awa.OtherHistory:
+		detail := fmt.Sprintf("%s uses another copy of the node list (%s instead of %s)", name, l.history,
+			r.list.Meta().History)
+		return awa.NewCondition(code, "", detail, r.historyAdvice(l.history))
+	case awa.OtherCluster:
+		return awa.NewCondition(code, "", name+" belongs to another cluster",
+			"compare `awa-agent node list` with the list of "+name+". Stop the wrong agent, move its data directory "+
+				"away and start it with join, or remove the address from its list")
+	case awa.Diverged:
+		detail, do := code.Condition(name).Parts()
+		return awa.NewCondition(code, "", detail, do)
+	}
+	return awa.Condition{}
+}
+
+// historyAdvice returns what to do about an agent with another history.
+func (r *Replica) historyAdvice(theirs awa.History) string {
+	ours := r.list.Meta().History
+	switch {
+	case theirs.Epoch > ours.Epoch && theirs.GivesWay(r.ledFor(), time.Now()):
+		return "wait: the recovery was not needed, so it switches back automatically"
+	case theirs.Epoch > ours.Epoch:
+		return "wait: the cluster switches to it automatically"
+	case theirs.Epoch < ours.Epoch:
+		return "wait: it switches automatically"
+	}
+	return "choose a list: stop the agents with the other list, empty their data directories and let them join"
+}
+
+// undecidedConflict is the condition of this agent while no leader decides which of two lists is right.
+func (r *Replica) undecidedConflict() awa.Condition {
+	name := r.ownName()
+	return awa.NewCondition(awa.Diverged, name,
+		"the node list of "+name+" conflicts with another agent, and there is no leader to decide",
+		"run `check_awa -v` to see the missing voters")
+}
+
+// switching is the condition of this agent while it switches to another list, for the reason that format gives.
+func (r *Replica) switching(code awa.HealthCode, format string, args ...any) awa.Condition {
+	name := r.ownName()
+	return awa.NewCondition(code, name, fmt.Sprintf(format, args...), "wait: "+name+" switches automatically")
+}
+
+// switchFailed is the condition of this agent after the switch that why describes has failed.
+func switchFailed(why awa.Condition, err error) awa.Condition {
+	return awa.NewCondition(why.Code, why.Agent, fmt.Sprintf("%s, and the switch failed: %v", why.Detail, err),
+		"if this lasts, run `journalctl -u awa-agent -e`")
+}
+
+// damaged is the condition of this agent after a read of its list has found damage.
+func (r *Replica) damaged(err error) awa.Condition {
+	name := r.ownName()
+	c := awa.NewCondition(awa.DataDamaged, name, fmt.Sprintf("the node list of %s in %s is damaged", name, r.cfg.Dir),
+		"stop the agent, move its data directory away and start it with join. If no other agent has the list, "+
+			"restore a backup")
+	c.Text = err.Error() // which also says what is wrong with the file
+	return c
+}
+
+// savedChanges is the condition of an agent that has saved the changes that what describes to a file.
+func savedChanges(name, what, path string) awa.Condition {
+	file := command.Quote(path)
+	return awa.NewCondition(awa.SetAside, name, name+" saved "+what,
+		fmt.Sprintf("run `sudo awa-agent changes --file %s` to see how to repeat them. Then run `sudo rm %[1]s`", file))
+}
