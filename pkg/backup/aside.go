@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/words"
 )
 
 // SetAside saves the changes of a list that follow a position, and are about to be dropped, to a new
@@ -80,15 +81,11 @@ func Describe(path string, listed []awa.Node) string {
 			of = append(of, names[n.ID])
 		}
 	}
-	const most = 3
-	if more := len(of) - most; more > 0 {
-		of = append(of[:most], fmt.Sprintf("%d more", more))
-	}
 	switch len(changes) {
 	case 0:
 		return "changes that only it had"
 	case 1:
 		return "a change that only it had (of " + of[0] + ")"
 	}
-	return fmt.Sprintf("%d changes that only it had (of %s)", len(changes), awa.Series(of, "and"))
+	return fmt.Sprintf("%d changes that only it had (of %s)", len(changes), words.Some(of))
 }
