@@ -14,7 +14,6 @@ import (
 	"slices"
 	"strings"
 	"sync"
-	"syscall"
 	"time"
 
 	"are-we-alive/pkg/awa"
@@ -129,15 +128,14 @@ func survey(ctx context.Context, m awa.Meta, nodes []awa.Node, ask Ping) (s surv
 			continue
 		}
 		s.silent = append(s.silent, n.Name)
-		switch failed, _ := errors.AsType[*awa.PingError](err); {
+		switch cause := awa.CauseOf(err); {
 		case trust.IsKeyRefused(err):
 			s.refused = append(s.refused, n.Name)
-		case failed == nil:
-		case failed.Stage == awa.StageResolve:
+		case awa.StageOf(err) == awa.StageResolve:
 			s.unresolved = append(s.unresolved, n.Name)
-		case errors.Is(err, syscall.ENETUNREACH):
+		case cause == awa.CauseNoNetwork:
 			s.unrouted = append(s.unrouted, n.Name)
-		case failed.Stage != awa.StageConnect && awa.IsTimeout(err):
+		case cause == awa.CauseTimeout:
 			s.hanging = append(s.hanging, n.Name)
 		}
 	}
