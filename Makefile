@@ -98,7 +98,7 @@ screenshots: ## The pictures of the README, again, from a real cluster (root).
 	AWA_TEST_PICTURES=$(CURDIR)/docs/pictures $(GO) test -vet=off -tags system -count 1 -run '^TestScreenshots$$' ./test
 
 fault-test: ## Agents on five hosts of their own, which are broken in every way; then a soak of SOAK (2m) (root).
-	test/install-debian.sh iproute2 iptables
+	test/install-debian.sh iproute2 iptables nftables
 	AWA_TEST_SOAK=$(SOAK) $(GO) test -vet=off -tags system -timeout 60m -count 1 -parallel 8 -v -skip '^Test(Chaos|Detection|Failover)$$' ./test/faults
 
 fault-bench: ## How soon a death is noticed, beside Serf, and how soon a leader is replaced (root).

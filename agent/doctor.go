@@ -88,13 +88,8 @@ func (c *doctorCmd) examine(ctx context.Context) (found []doctor.Finding, blind 
 	s.Notify = c.Notify && (cfg.OnEvent != "" || len(cfg.Notify) == 0)
 	switch {
 	case c.Config == "":
-		keyless := api.NewClient(api.ClientConfig{})
-		defer keyless.Close()
-		client, file, err := checkClient(s.KeyFile)
-		if err == nil {
-			defer client.Close()
-			s.Ask, s.Keyless, s.CheckKeyFile = client, keyless, file
-		}
+		disconnect, err := connect(&s)
+		defer disconnect()
 		blind = errors.Is(err, fs.ErrPermission)
 		found = append(found, doctor.Look(ctx, s)...)
 	case err == nil:
@@ -169,8 +164,8 @@ func notSetUp() []doctor.Finding {
 			"awa-agent init")
 	}
 	return doctor.Fault("This server is not set up yet",
-		"On the first server, run init. On all others, run the line that init prints", "awa-agent init",
-		"awa-agent join HOST TOKEN")
+		"To join a cluster, run the line that awa-agent init --show-join prints on one of its servers. To start a new one",
+		"awa-agent init")
 }
 
 // hasUnit reports whether the systemd unit is installed.
@@ -222,7 +217,8 @@ func (k unknownKey) finding(s doctor.Server) []doctor.Finding {
 func describe(path string, fields map[string]json.RawMessage, c daemon.Config) doctor.Server {
 	s := doctor.Server{Name: c.Name, Host: c.Host, Port: cmp.Or(c.Port, awa.DefaultPort), ConfigFile: path,
 		Settings: fields, KeyFile: c.KeyFile, Insecure: c.Insecure, DataDir: c.DataDir, First: c.First,
-		OnEvent: c.OnEvent, Checks: c.Checks, PortUser: host.PortUser, Callers: host.Callers}
+		OnEvent: c.OnEvent, Channels: channelsOf(c), Checks: c.Checks, PortUser: host.PortUser, Callers: host.Callers,
+		Firewall: runTool}
 	s.Stored = func() ([]awa.Node, error) { return store.ReadNodes(filepath.Join(c.DataDir, "awa.db")) }
 	s.Join, _ = conf.ParseAgents(c.Join, awa.DefaultPort) // refusal reports errors
 	if c.Listen == "" && c.KeyFile == "" && !c.Insecure && net.ParseIP(c.Host).IsLoopback() {
@@ -252,10 +248,36 @@ func agentUser(s doctor.Server) doctor.User {
 	return doctor.User{Name: u.Username, UID: uid, GID: gid}
 }
 
-// checkClient returns a client with the key in keyFile. If this user may not read that file, it uses the first usable
-// check key, and returns its file too. The error is always about keyFile.
-func checkClient(keyFile string) (c *api.Client, checkKeyFile string, err error) {
-	var keys []trust.Key
+// connect gives s the clients that this user's keys allow, and returns the function that closes them. The error says why
+// there are none.
+func connect(s *doctor.Server) (disconnect func(), err error) {
+	var clients []*api.Client
+	disconnect = func() {
+		for _, c := range clients {
+			c.Close()
+		}
+	}
+	keys, checkKeyFile, err := usableKeys(s.KeyFile)
+	if err != nil {
+		return disconnect, err
+	}
+	client, err := clientOf(keys, awa.RoleCheck)
+	if err != nil {
+		return disconnect, err
+	}
+	keyless := api.NewClient(api.ClientConfig{})
+	clients = append(clients, client, keyless)
+	s.Ask, s.Keyless, s.CheckKeyFile = client, keyless, checkKeyFile
+	if member, err := clientOf(keys, awa.RoleMember); err == nil { // a check key doesn't have that role
+		clients = append(clients, member)
+		s.Member = member
+	}
+	return disconnect, nil
+}
+
+// usableKeys returns the keys in keyFile. If this user may not read that file, it returns the first usable check key,
+// and its file too. The error is always about keyFile.
+func usableKeys(keyFile string) (keys []trust.Key, checkKeyFile string, err error) {
 	if keyFile != "" {
 		keys, err = trust.ReadFile(keyFile, true) // loose permissions are a separate fault
 	}
@@ -267,10 +289,7 @@ func checkClient(keyFile string) (c *api.Client, checkKeyFile string, err error)
 			keys, checkKeyFile, err = found, file, nil
 		}
 	}
-	if err == nil {
-		c, err = clientOf(keys, awa.RoleCheck)
-	}
-	return c, checkKeyFile, err
+	return keys, checkKeyFile, err
 }
 
 // checkKeyFiles returns the files that may have a check key for this user, in search order.
@@ -281,12 +300,12 @@ func checkKeyFiles() (files []string) {
 	return append(files, conf.CheckKeyFiles()...)
 }
 
-// runTool runs one of systemd's tools and returns its output.
+// runTool runs one of the system's tools and returns its output.
 func runTool(ctx context.Context, name string, args ...string) string {
 	cmd := exec.CommandContext(ctx, name, args...)
 	cmd.Env = append(os.Environ(), "LC_ALL=C")
 	cmd.WaitDelay = 100 * time.Millisecond
-	out, _ := cmd.Output() // on error, the service's state is unknown
+	out, _ := cmd.Output() // on error, what the tool shows is unknown
 	return string(out)
 }
 
@@ -295,19 +314,25 @@ func runTool(ctx context.Context, name string, args ...string) string {
 func findingsText(found []doctor.Finding, blind bool) string {
 	locale := strings.ToLower(cmp.Or(os.Getenv("LC_ALL"), os.Getenv("LC_CTYPE"), os.Getenv("LANG")))
 	plain := !strings.Contains(locale, "utf-8") && !strings.Contains(locale, "utf8")
-	marks, indent := map[bool]string{false: "✓ ", true: "✗ "}, "  "
+	fine, warning, fault, indent := "✓ ", "! ", "✗ ", "  "
 	if plain {
-		marks, indent = map[bool]string{false: "ok   ", true: "FAIL "}, "     "
+		fine, warning, fault, indent = "ok   ", "WARN ", "FAIL ", "     "
 	}
 	var lines []string
 	for _, f := range found {
-		lines = append(lines, wrap(marks[f.Fault], indent, f.Text)...)
+		mark := fine
+		if f.Fault {
+			mark = fault
+		} else if f.Warning {
+			mark = warning
+		}
+		lines = append(lines, wrap(mark, indent, f.Text)...)
 		for _, line := range f.Output {
 			lines = append(lines, indent+"| "+line)
 		}
 		if len(f.Commands) > 0 {
 			lines = append(lines, wrap(indent, indent, f.Remedy+":")...)
-		} else if f.Fault {
+		} else if f.Remedy != "" {
 			lines = append(lines, wrap(indent, indent, f.Remedy+".")...)
 		}
 		for _, line := range f.Commands {

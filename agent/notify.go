@@ -5,9 +5,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"os"
 	"os/user"
+	"slices"
 	"sync"
 
 	"are-we-alive/pkg/awa"
@@ -34,7 +36,28 @@ func (c *notifyTestCmd) Run(ctx context.Context, std streams) error {
 	if err != nil {
 		return err
 	}
-	return sendAll(ctx, std, targets, func(notify.Target) notify.Text { return notify.Test(name) })
+	failed := sendAll(ctx, std, targets, func(notify.Target) notify.Text { return notify.Test(name) })
+	return cmp.Or(failed, c.compare(ctx, std))
+}
+
+// compare prints what would keep alarms from taking the way of the test message. It returns an error if the running
+// agent has other channels than the configuration.
+func (c *notifyTestCmd) compare(ctx context.Context, std streams) error {
+	path, fields, err := readConfig(cmp.Or(c.Config, os.Getenv("AWA_CONFIG")))
+	if err != nil {
+		return err
+	}
+	s := describe(path, fields, usable(fields).config(nil))
+	disconnect, _ := connect(&s) // without a key, the findings say that the agent can't be asked
+	defer disconnect()
+	found := doctor.LookAtChannels(ctx, s)
+	if _, err := io.WriteString(std.out, findingsText(found, false)); err != nil {
+		return err
+	}
+	if slices.ContainsFunc(found, func(f doctor.Finding) bool { return f.Fault }) {
+		return errors.New("the running agent sends its alarms to other channels than the configuration has")
+	}
+	return nil
 }
 
 // readTargets returns the notification targets and this server's name from a configuration file.

@@ -80,7 +80,11 @@ func TestNotify_test_and_drill(t *testing.T) {
 	defer server.Close()
 	url := "ntfy://" + server.Listener.Addr().String()
 	shown := url + "/…"
-	write(t, dir, awa.ConfigName, `{"my_name": "web1", "notify": "`+url+`/geheim?disabletls=yes"}`, 0o600)
+	t.Setenv("LC_ALL", "C.UTF-8")
+	idle := `"key_file": "", "listen": "` + testaid.FreeAddr(t) + `"`
+	const noAgent = "! No agent runs on web1, so no alarm will come from this server until it runs\n  Start it:\n" +
+		"    awa-agent run --config " + awa.ConfigName + "\n"
+	write(t, dir, awa.ConfigName, `{"my_name": "web1", `+idle+`, "notify": "`+url+`/geheim?disabletls=yes"}`, 0o600)
 	want := func(code int, args, out, errs string, messages ...string) {
 		t.Helper()
 		gotCode, gotOut, gotErrs := runCommand(t, dir, strings.Fields(args)...)
@@ -92,7 +96,7 @@ func TestNotify_test_and_drill(t *testing.T) {
 		}
 		got = nil
 	}
-	want(0, "notify test", shown+` has taken "Test of notifications from web1"`+"\n", "",
+	want(0, "notify test", shown+` has taken "Test of notifications from web1"`+"\n"+noAgent, "",
 		"Test of notifications from web1|This message arrived, so alarms will. Nothing is wrong.")
 	agent := " --key-file= --agent " + d.Addr()
 	want(0, "notify drill WEB1"+agent, shown+` has taken "DRILL: prod: web1 is offline"`+"\n"+
@@ -102,8 +106,9 @@ func TestNotify_test_and_drill(t *testing.T) {
 			"0 of 1 nodes are online.\nThis is a drill: nothing is wrong.",
 		"DRILL: prod: web1 is back after 1 s|1 of 1 nodes are online.\nThis is a drill: nothing is wrong.")
 	want(1, "notify drill web7"+agent, "", "awa-agent: the list has no node web7: awa-agent node list shows the names\n")
-	write(t, dir, awa.ConfigName, `{"my_name": "web1", "notify": "`+url+`/refused?disabletls=yes"}`, 0o600)
-	want(1, "notify test", "FAILED: "+shown+": failed to send ntfy notification: server response: forbidden (40301)\n",
+	write(t, dir, awa.ConfigName, `{"my_name": "web1", `+idle+`, "notify": "`+url+`/refused?disabletls=yes"}`, 0o600)
+	want(1, "notify test", "FAILED: "+shown+": failed to send ntfy notification: server response: forbidden (40301)\n"+
+		noAgent,
 		"awa-agent: 1 of 1 messages failed: correct the URL, or the way from this server to the service\n")
 	write(t, dir, awa.ConfigName, `{"first": true, "my_host": "127.0.0.1", "notify": "`+url+`/refused?disabletls=yes"}`, 0o644)
 	for _, text := range []string{"A test message through notify failed: " + shown, "All users can read the URLs of notify in ",

@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -49,6 +50,9 @@ func (p server) begin() {
 	p.Spawn([]string{"run"}, nil)
 	p.listening()
 }
+
+// reload has the agent read its file again.
+func (p server) reload() { p.Signal(syscall.SIGHUP) }
 
 // newServers starts web1 to web3, which share a key, and waits until all are well.
 func newServers(t *testing.T) []server {
@@ -92,6 +96,7 @@ func TestDoctor_golden(t *testing.T) {
 	write(t, filepath.Join(p.Dir, "cluster.key"), fileText(t, p.settings["key_file"].(string)))
 	p.settings["key_file"], p.settings["data_dir"], p.settings["on_event"] = "cluster.key", "data", "/bin/true"
 	p.configure()
+	p.reload()
 	healthy := awaitText(t, func() string { return p.read("awa-agent doctor") }, "exit 0")
 	testaid.Golden(t, "testdata/doctor-healthy.golden", general(strings.TrimSuffix(healthy, "exit 0"), all...), *update)
 
@@ -125,7 +130,11 @@ func TestDoctor_notify(t *testing.T) {
 	hangs := silent.Addr().String()
 	prog := filepath.Join(p.Dir, "notify")
 	p.settings["on_event"] = prog
+	write(t, prog, "#!/bin/sh\n")
+	testaid.NoError(t, os.Chmod(prog, 0o755))
 	p.configure()
+	p.reload()
+	p.sees("awa-agent doctor", "exit 0")
 	for _, test := range []struct {
 		script string
 		code   int
@@ -166,8 +175,8 @@ func TestDoctor_majority(t *testing.T) {
 	all[0].sees("check_awa -o json", `"voters":\s*\[(\s*"web\d",?){3}`)
 	all[1].Kill()
 	all[2].Kill()
-	all[0].sees("awa-agent doctor", `(?s)The agents are not running on web2 and web3.*`+
-		`The node list can't be changed \(NO_MAJORITY\)\s+2 of 3 voters.*one\s+of\s+them\s+back.*ARE\s+LOST`, "exit 1")
+	all[0].sees("awa-agent doctor", `(?s)web2 and web3 are offline: server up, agent not running.*`+
+		`Node list is read-only \(NO_MAJORITY\): 2 of 3 voters.*one\s+of\s+them\s+back.*ARE\s+LOST`, "exit 1")
 }
 
 // TestDoctor_wrongValues examines the right agent although the configuration has a mistake, and obeys a variable.

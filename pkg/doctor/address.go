@@ -8,6 +8,7 @@ import (
 	"os/exec"
 	"slices"
 	"strings"
+	"sync"
 
 	"are-we-alive/pkg/awa"
 )
@@ -65,9 +66,8 @@ func (e *exam) notReached(ctx context.Context, by []awa.Node, v awa.NodeStatus) 
 		return Fault(fmt.Sprintf("%s %s an unexpected answer from %s at %s: %s", who, verb(len(by), "gets", "get"), node.Name,
 			node.Addr(), v.Error), "See what to do", "check_awa -v -H "+by[0].Addr())
 	}
-	return Fault(cannot+node.Addr()+", and its agent runs: a firewall blocks the port",
-		"Open TCP port "+node.Port.String()+" here, and in firewalls on the way",
-		letIn(node.Port, at != nil && at.To4() == nil))
+	remedy, commands := e.openPort(ctx, node.Port, at != nil && at.To4() == nil, who)
+	return Fault(cannot+node.Addr()+", and its agent runs: a firewall blocks the port", remedy, commands...)
 }
 
 // addressFor returns the source address that this server uses to reach n.
@@ -127,4 +127,36 @@ func (e *exam) leadsHere(ctx context.Context, host string, own []net.IP) (at net
 		}
 	}
 	return at, at == nil
+}
+
+// outsideView is another agent's view of the local agent.
+type outsideView struct {
+	by awa.Node
+	awa.NodeStatus
+}
+
+// askOthers asks the witnesses to ping the local agent, if it runs. It returns the views that have a verdict.
+func (e *exam) askOthers(ctx context.Context) []outsideView {
+	if !e.local().runs() {
+		return nil
+	}
+	own := e.ownNode().Name
+	all := make([]outsideView, len(e.witnesses()))
+	var asked sync.WaitGroup
+	for i, by := range e.witnesses() {
+		asked.Go(func() {
+			seen := e.sweep(ctx, by.Addr(), own).Nodes
+			// The witness may share a sweep from before the agent started.
+			if len(seen) == 1 && seen[0].Cause() == awa.CauseRefused {
+				if again := e.sweep(ctx, by.Addr(), own).Nodes; len(again) == 1 {
+					seen = again
+				}
+			}
+			if len(seen) == 1 && seen[0].Verdict != awa.Unjudged {
+				all[i] = outsideView{by, seen[0]}
+			}
+		})
+	}
+	asked.Wait()
+	return slices.DeleteFunc(all, func(v outsideView) bool { return v.by.Name == "" })
 }

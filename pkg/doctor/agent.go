@@ -116,10 +116,10 @@ func (e *exam) changedKey() []Finding {
 	}
 	right, wrong := 0, 0
 	for _, a := range e.answers() {
-		switch why := e.causeOf(a); {
-		case why == well:
+		switch {
+		case e.isWell(a):
 			right++
-		case why == otherKey && !a.own:
+		case e.hasOtherKey(a) && !a.own:
 			wrong++
 		}
 	}
@@ -145,6 +145,9 @@ func (e *exam) port() string {
 	return port
 }
 
+// setJoin is the remedy for an agent that knows of no other agent. Only the administrator knows a name to put there.
+const setJoin = `Set "join" to the name of another server of the cluster`
+
 // down explains why the agent is not running.
 func (e *exam) down(ctx context.Context) []Finding {
 	stored := e.list().err
@@ -159,8 +162,7 @@ func (e *exam) down(ctx context.Context) []Finding {
 			"systemctl unmask awa-agent", "systemctl enable --now awa-agent")
 	case len(e.list().nodes) == 0 && (stored == nil || errors.Is(stored, fs.ErrNotExist)) && !e.First && len(e.Join) == 0:
 		return Fault("The agent is not running: it has no node list, and no agent to join is set",
-			"Name a server of the cluster instead of web1, then start the agent",
-			e.start(e.Set("join", "web1"))...)
+			setJoin+", then start the agent", e.start(e.Open())...)
 	case errors.Is(stored, awa.ErrInUse):
 		return Fault("An agent uses "+e.DataDir+", but not port "+e.port(),
 			"It runs with a different configuration. Restart it", e.start()...)
@@ -168,8 +170,8 @@ func (e *exam) down(ctx context.Context) []Finding {
 		commands := []string{fmt.Sprintf("mv %s %[1]s.damaged", command.Quote(e.DataDir))}
 		remedy := "Move the data directory away. The agent then gets the list from an agent in join"
 		if len(e.Join) == 0 {
-			commands = append(commands, e.Set("join", "web1"))
-			remedy = "Move the data directory away, and name another server instead of web1, which has the list"
+			commands = append(commands, e.Open())
+			remedy = "Move the data directory away. " + setJoin
 		}
 		return Fault("The agent is not running: its node list "+filepath.Join(e.DataDir, "awa.db")+" is damaged", remedy,
 			e.start(commands...)...)

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"are-we-alive/pkg/awa"
-	"are-we-alive/pkg/command"
+	"are-we-alive/pkg/diagnosis"
 	"are-we-alive/pkg/words"
 )
 
@@ -107,7 +107,7 @@ func nodeList(_ context.Context, e *exam) []Finding {
 	if errors.Is(e.list().err, awa.ErrNotJoined) && e.local().runs() {
 		if len(e.Join) == 0 {
 			return e.then("restart", Fault("The agent has no node list, and no agent to join is set",
-				"Name a server of the cluster instead of web1", e.Set("join", "web1")))
+				setJoin, e.Open()))
 		}
 		if slices.ContainsFunc(e.answers(), func(a answer) bool { return !a.own && a.err != nil }) { // see func others
 			return nil
@@ -122,7 +122,7 @@ func nodeList(_ context.Context, e *exam) []Finding {
 	var found []Finding
 	for _, c := range status.Health {
 		if (c.Agent == "" || c.Agent == status.Agent) && c.Code.Severity() != awa.SeverityOK && !e.named(c.Code) {
-			found = append(found, passOn(c, "check_awa -v")...)
+			found = append(found, e.passOn(c)...)
 		}
 	}
 	if found != nil {
@@ -146,11 +146,20 @@ func (e *exam) askStatus(ctx context.Context) awa.ClusterStatus {
 	return status
 }
 
-// passOn returns a condition as a fault, in the agent's own words.
-func passOn(c awa.Condition, commands ...string) []Finding {
-	text, remedy, _ := strings.Cut(c.Text, ": ")
-	remedy = strings.TrimSuffix(cmp.Or(remedy, "see what to do"), ".")
-	return Fault(fmt.Sprintf("%s (%s)", upper(text), c.Code), upper(remedy), commands...)
+// passOn returns a condition that the local agent has found as a fault. Its commands run on this server.
+func (e *exam) passOn(c awa.Condition) []Finding {
+	st := e.status()
+	st.Health = []awa.Condition{c}
+	all := diagnosis.Diagnose(st, time.Now())
+	f := all[len(all)-1] // health codes come last
+	remedy, commands := cmp.Or(remedyOf(f.Advice()), "See what to do"), commandsOf(f)
+	if f.Note != "" {
+		remedy += ". " + f.Note
+	}
+	if len(commands) == 0 && c.Code != awa.NoMajority {
+		commands = []string{"check_awa -v"}
+	}
+	return Fault(fmt.Sprintf("%s (%s): %s", f.Headline(), c.Code, f.Why()), remedy, commands...)
 }
 
 // majority reports that the majority of the voters is lost. It stays silent while agents have another key: they are not
@@ -158,10 +167,10 @@ func passOn(c awa.Condition, commands ...string) []Finding {
 func majority(_ context.Context, e *exam) []Finding {
 	all := e.status().Health
 	i := slices.IndexFunc(all, func(c awa.Condition) bool { return c.Code == awa.NoMajority && c.Agent == "" })
-	if i < 0 || slices.ContainsFunc(e.answers(), func(a answer) bool { return e.causeOf(a) == otherKey }) {
+	if i < 0 || slices.ContainsFunc(e.answers(), e.hasOtherKey) {
 		return nil
 	}
-	return passOn(all[i])
+	return e.passOn(all[i])
 }
 
 // named reports whether another look already reports a health code or its cause.
@@ -179,59 +188,6 @@ func (e *exam) named(code awa.HealthCode) bool {
 	}
 	return false
 }
-
-// upper capitalizes the first letter of s.
-func upper(s string) string { return strings.ToUpper(s[:min(1, len(s))]) + s[min(1, len(s)):] }
-
-// clocks compares this server's clock with the other agents' clocks.
-func clocks(ctx context.Context, e *exam) []Finding {
-	var wrong []answer
-	looked := 0
-	for _, a := range e.answers() {
-		if a.own || a.err != nil || a.unsure == 0 {
-			continue
-		}
-		looked++
-		if a.ahead.Abs()-a.unsure > awa.DefaultMaxSkew {
-			wrong = append(wrong, a)
-		}
-	}
-	const sync = "timedatectl set-ntp true"
-	here := sync
-	if e.Run != nil && strings.TrimSpace(e.Run(ctx, "timedatectl", "show", "--value", "--property", "CanNTP")) == "no" {
-		here = command.Installer() + " chrony"
-	}
-	switch {
-	case looked == 0:
-		return nil
-	case len(wrong) == 0:
-		return Fine("The clock agrees with " + verb(looked, "that", "those") + " of " + words.Count(looked, "other agent"))
-	case len(wrong) == 1 && looked == 1:
-		return Fault(fmt.Sprintf("The clocks of %s and %s differ by %s", e.Name, wrong[0].node.Name, span(wrong[0].ahead)),
-			"Turn on time synchronization on both", here, on(nodesOf(wrong), sync))
-	case 2*len(wrong) > looked:
-		slices.SortFunc(wrong, func(a, b answer) int { return int((a.ahead - b.ahead) / time.Millisecond) })
-		middle := wrong[len(wrong)/2].ahead
-		than := "behind"
-		if middle < 0 {
-			than = "ahead of"
-		}
-		return Fault(fmt.Sprintf("The clock of %s is %s %s %d of %d other agents", e.Name, span(middle),
-			than, len(wrong), looked), "Turn on time synchronization", here)
-	}
-	texts := make([]string, len(wrong))
-	for i, a := range wrong {
-		side := "ahead"
-		if a.ahead < 0 {
-			side = "behind"
-		}
-		texts[i] = fmt.Sprintf("%s (%s %s)", a.node.Name, span(a.ahead), side)
-	}
-	return Fault("The "+verb(len(wrong), "clock is", "clocks are")+" wrong on "+awa.Series(texts, "and"),
-		"Turn on time synchronization on "+names(nodesOf(wrong)), on(nodesOf(wrong), sync))
-}
-
-func span(d time.Duration) string { return d.Abs().Round(time.Second).String() }
 
 // versions says which versions run. They may differ during an upgrade, so that is not a fault.
 func versions(_ context.Context, e *exam) []Finding {

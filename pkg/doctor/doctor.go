@@ -1,9 +1,12 @@
 // Package doctor says why an agent doesn't work on its server, and how to fix that. This package
-// is for awa-agent doctor only.
+// is for the commands of awa-agent only.
 //
 // A look is one diagnostic check: a function that returns findings, with one remedy for each fault. All looks run
 // concurrently and share the local agent's answer, the node list, and the other agents' answers. A look stays silent if
 // another look reports the cause, so each fault appears once: a stopped agent is not also reported as unreachable.
+// Package diagnosis decides why another agent fails, and what to do first. Doctor adds the evidence that only it has, and
+// commands that run on this server as they are printed.
+//
 // Doctor changes nothing, but runs the on_event script if asked to test it.
 package doctor
 
@@ -30,8 +33,9 @@ const (
 // Finding is one result of a look.
 type Finding struct {
 	Fault    bool
+	Warning  bool     // a risk that is not a fault
 	Text     string   // what was found, as a sentence without a full stop
-	Remedy   string   // what to do about a fault, likewise
+	Remedy   string   // what to do about a fault or a warning, likewise
 	Commands []string // commands for the remedy, ready to paste
 	Output   []string // lines that a program has printed
 }
@@ -42,6 +46,11 @@ func Fine(text string) []Finding { return []Finding{{Text: text}} }
 // Fault returns a fault with its remedy.
 func Fault(text, remedy string, commands ...string) []Finding {
 	return []Finding{{Fault: true, Text: text, Remedy: remedy, Commands: commands}}
+}
+
+// Warning returns a warning with its remedy.
+func Warning(text, remedy string, commands ...string) []Finding {
+	return []Finding{{Warning: true, Text: text, Remedy: remedy, Commands: commands}}
 }
 
 // Asker asks agents, as *api.Client does.
@@ -69,11 +78,14 @@ type Server struct {
 	Join     []string // host:port each
 	OnEvent  string   // "" for none
 	Notify   bool     // send a test message through OnEvent
+	Channels []Channel
 	Checks   []checks.Check
 	User     User // the user that runs the agent
 
 	// Ask uses the cluster key or a check key, and is nil if this user can read neither. Keyless uses no key.
 	Ask, Keyless Asker
+	// Member asks in the role that may see an agent's channels. It is nil if this user has only a check key.
+	Member Asker
 	// CheckKeyFile has the key of Ask if this user can't read KeyFile, and is "" otherwise.
 	CheckKeyFile string
 	// Stored reads the node list on the disk, while no agent runs.
@@ -85,6 +97,8 @@ type Server struct {
 	Callers func(addr string) []string
 	// Run runs a systemd tool and returns its output. It is nil without systemd.
 	Run func(ctx context.Context, name string, args ...string) string
+	// Firewall is like Run, for nft and iptables. It returns "" if the tool is missing, or this user may not use it.
+	Firewall func(ctx context.Context, name string, args ...string) string
 }
 
 // look is one diagnostic check.
@@ -103,7 +117,8 @@ func looks() []look {
 	return []look{
 		{"configuration", configFile}, {"key file", keyFile}, {"disk", disk}, {"agent", agentHere}, {"service", service},
 		{"node list", nodeList}, {"other agents", others}, {"address", fromOutside}, {"majority", majority},
-		{"clocks", clocks}, {"versions", versions}, {"on_event", onEvent}, {"checks", localChecks},
+		{"clocks", clocks}, {"versions", versions}, {"on_event", onEvent}, {"channels", channels},
+		{"checks", localChecks},
 	}
 }
 

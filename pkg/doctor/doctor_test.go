@@ -131,6 +131,9 @@ func print(found []Finding) string {
 		if f.Fault {
 			fmt.Fprintf(&b, " ✗ %s: %s", f.Remedy, strings.Join(f.Commands, "; "))
 		}
+		if f.Warning {
+			fmt.Fprintf(&b, " ! %s: %s", f.Remedy, strings.Join(f.Commands, "; "))
+		}
 		b.WriteString("\n")
 	}
 	return b.String()
@@ -147,7 +150,7 @@ func (late) Timeout() bool { return true }
 func TestLook(t *testing.T) {
 	refused, silent := connect(syscall.ECONNREFUSED), connect(late{})
 	nameless := &awa.PingError{Stage: awa.StageResolve, Err: late{}}
-	away := awa.NodeStatus{Verdict: awa.Offline, Stage: awa.StageConnect, Error: "no answer in time"}
+	away := awa.NodeStatus{Verdict: awa.Offline, Stage: awa.StageConnect, Symptom: awa.CauseNoAnswer}
 	otherKey := &awa.PingError{Stage: awa.StageTLS, Err: &trust.Failure{Code: trust.ErrOtherKey, Text: "another key"}}
 	for name, test := range map[string]struct {
 		nodes  int
@@ -161,69 +164,95 @@ func TestLook(t *testing.T) {
 		"three of 300": {300, func(w *world, _ *Server) {
 			w.fails["web7"], w.fails["web9"], w.fails["web8"] = refused, refused, silent
 		}, []string{"297 of 300 agents answer\n",
-			"The agents are not running on web7 and web9 ✗ Start them: for h in 127.1.0.8 127.1.0.10; do ssh $h " +
-				"systemctl start awa-agent; done\n", "web8 does not answer: no answer within 1.5s ✗ "}, ""},
+			"web7 and web9 are offline: server up, agent not running ✗ On web7 and web9, " +
+				"run journalctl -u awa-agent -e, then systemctl start awa-agent: for h in 127.1.0.8 127.1.0.10; do " +
+				"ssh $h journalctl -u awa-agent -e; done; for h in 127.1.0.8 127.1.0.10; do ssh $h systemctl start " +
+				"awa-agent; done\n",
+			"web8 is offline: no answer, confirmed by 1 other agent ✗ Check the power " +
+				"and network of web8"}, ""},
 		"others reach it": {3, func(w *world, _ *Server) {
 			w.fails["web2"], w.online["web2"] = silent, true
-		}, []string{"Other agents reach web2, and web1 does not ✗ "}, "elsewhere"},
+		}, []string{"web1 can't reach web2: web3 reaches it ✗ "}, "elsewhere"},
 		"a server that is cut off": {4, func(w *world, _ *Server) {
 			w.fails["web2"], w.fails["web3"], w.fails["web4"] = silent, silent, silent
-		}, []string{"None of the 3 other agents answers web1 ✗ "}, "see whether"},
+		}, []string{"web2-web4 are offline: no answer, though web1 itself may be cut off ✗ Check " +
+			"the network of web1, "}, "ping"},
 		"a server that is cut off from its name servers too": {3, func(w *world, _ *Server) {
 			w.fails["web2"], w.fails["web3"] = nameless, nameless
 			w.agent = map[string]awa.NodeStatus{"web2": away, "web3": away}
-		}, []string{"No name server and no other agent answers web1 ✗ "}, "look up"},
+		}, []string{"web2 and web3 are offline: name lookup fails, though web1 itself may be cut " +
+			"off ✗ "}, "resolve"},
 		"the same, and its agent was started since": {3, func(w *world, _ *Server) {
 			w.fails["web2"], w.fails["web3"] = nameless, silent
 			w.agent = map[string]awa.NodeStatus{"web1": {Verdict: awa.Online},
 				"web2": {Verdict: awa.Offline, Stage: awa.StageResolve, Error: "name server 10.0.0.53: no answer in time"}, "web3": away}
-		}, []string{"No name server and no other agent answers web1 ✗ The network of web1 is probably at fault. "},
-			"look up"},
+		}, []string{"web2 is offline: name lookup fails, though web1 itself may be cut off ✗ " +
+			"Check the network of web1, "}, "resolve"},
 		"a name server that was stopped": {2, func(w *world, _ *Server) {
-			w.fails["web2"] = &awa.PingError{Stage: awa.StageResolve, Err: errors.New("name server 127.0.0.1: connection refused")}
-		}, []string{"web1 can't look up web2: "}, "network"},
+			w.fails["web2"] = &awa.PingError{Stage: awa.StageResolve,
+				Err: &awa.NameServerError{Server: "127.0.0.1", Err: syscall.ECONNREFUSED}}
+		}, []string{"web1 can't resolve web2: name lookup fails on web1 (name server 127.0.0.1: " +
+			"connection refused) ✗ "}, "network"},
 		"name servers, and others call": {3, func(w *world, _ *Server) {
 			w.fails["web2"], w.fails["web3"] = nameless, nameless
 			w.agent = map[string]awa.NodeStatus{"web2": {Verdict: awa.Unreachable, Stage: awa.StageResolve}}
-		}, []string{"web1 can't look up web2 and web3: "}, "network"},
+		}, []string{"web1 can't resolve web2"}, "network"},
 		"name servers alone": {3, func(w *world, _ *Server) {
 			w.fails["web2"], w.fails["web3"] = nameless, nameless
 			w.agent = map[string]awa.NodeStatus{"web2": {Verdict: awa.Online}, "web3": {Verdict: awa.Online}}
 			w.elsewhere = map[string]string{"web2": "10.0.0.2:7"}
-		}, []string{"web1 can't look up web2 and web3: no answer within 1.5s ✗ Correct its name servers, or " +
-			"write the addresses into /etc/hosts, in place of ADDRESS: echo '10.0.0.2 127.1.0.3' >>/etc/hosts; " +
-			"echo 'ADDRESS 127.1.0.4' >>/etc/hosts\n"}, "None"},
+		}, []string{"web1 can't resolve web2 and web3: name lookup fails on web1 (no answer " +
+			"within 1.5s) ✗ On web1, fix DNS, or add their names to /etc/hosts. Test the lookup with getent: " +
+			"echo '10.0.0.2 127.1.0.3' >>/etc/hosts; getent hosts 127.1.0.4\n"}, "cut off"},
 		"an address that has changed": {3, func(w *world, _ *Server) {
 			w.fails["web3"], w.elsewhere = silent, map[string]string{"web3": "10.0.0.3:7"}
-		}, []string{"The agent of web3 answers at 10.0.0.3, and the node list has 127.1.0.4 ✗ Correct the node " +
-			"list: awa-agent node set web3 --host 10.0.0.3\n"}, "firewall"},
+		}, []string{"web3 is up but unreachable: it calls from 10.0.0.3, and the list has " +
+			"127.1.0.4 ✗ On web3, run awa-agent doctor: set my_host to 10.0.0.3 if its address has changed, or " +
+			"open port 7 in the firewall. Meanwhile, node set corrects the node list until that agent restarts: " +
+			"ssh 10.0.0.3 awa-agent doctor; awa-agent node set web3 --host 10.0.0.3\n"}, "ping"},
 		"an address that has changed behind a name": {3, func(w *world, _ *Server) {
 			w.nodes[2].Host = "localhost"
 			w.fails["web3"], w.elsewhere = silent, map[string]string{"web3": "10.0.0.3:7"}
-		}, []string{"The agent of web3 answers at 10.0.0.3, and the name localhost leads elsewhere ✗ Correct " +
-			"the name in DNS or /etc/hosts. Until then, use the address on the node list: awa-agent node set web3 --host " +
-			"10.0.0.3\n"}, "firewall"},
+		}, []string{"web3 is up but unreachable. The agent of web3 answers at 10.0.0.3, and the " +
+			"name localhost leads elsewhere ✗ Correct the name in DNS or /etc/hosts. Meanwhile, node set " +
+			"corrects the node list until that agent restarts: awa-agent node set web3 --host 10.0.0.3\n"}, "firewall"},
 		"a name that leads this server alone to an old address": {3, func(w *world, _ *Server) {
 			w.nodes[2].Host, w.online["web3"] = "localhost", true
 			w.fails["web3"], w.elsewhere = silent, map[string]string{"web3": "10.0.0.3:7"}
-		}, []string{"The agent of web3 answers at 10.0.0.3, and the name localhost leads web1 elsewhere ✗ " +
-			"Correct the name in DNS, or write its address into /etc/hosts: "}, "node set"},
+		}, []string{"web1 can't reach web3: web2 reaches it. The agent of web3 answers at " +
+			"10.0.0.3, and the name localhost leads web1 elsewhere ✗ Correct the name in DNS, or write its " +
+			"address into /etc/hosts: "}, "node set"},
 		"another way to an address": {3, func(w *world, _ *Server) {
 			w.online["web3"] = true
 			w.fails["web3"], w.elsewhere = silent, map[string]string{"web3": "10.0.0.3:7"}
-		}, []string{"Other agents reach web3, and web1 does not ✗ "}, "node set"},
+		}, []string{"web1 can't reach web3: web2 reaches it ✗ "}, "node set"},
 		"a name that leads to the caller": {3, func(w *world, _ *Server) {
 			w.nodes[2].Host = "localhost"
 			w.fails["web3"], w.elsewhere = refused, map[string]string{"web3": "127.0.0.1:7"}
-		}, []string{"The agent is not running on web3 ✗ "}, "elsewhere"},
+		}, []string{"web3 is offline: server up, agent not running ✗ "}, "elsewhere"},
+		"an announced reboot": {3, func(w *world, _ *Server) {
+			rebooting := away
+			rebooting.Goodbye = &awa.Goodbye{Reason: awa.StopReboot, At: time.Now()}
+			w.fails["web2"], w.agent = silent, map[string]awa.NodeStatus{"web2": rebooting}
+		}, []string{"web2 is rebooting: announced at "}, "power"},
+		"an agent that calls and doesn't answer": {3, func(w *world, _ *Server) {
+			calling := away
+			calling.Calls = true
+			w.fails["web2"], w.agent = silent, map[string]awa.NodeStatus{"web2": calling}
+		}, []string{"web2 is up but unreachable: port 7 is blocked ✗ On web2, run awa-agent doctor, open the port in " +
+			"the firewall and save the rule: ssh 127.1.0.3 awa-agent doctor\n"}, "power"},
+		"a condition with a command, which starts with a name": {3, func(w *world, _ *Server) {
+			w.health = []awa.Condition{awa.NewCondition(awa.Unlisted, "web1", "web1 was removed: by root", "run `true`")}
+		}, []string{"web1 is not on the node list (UNLISTED): web1 was removed: by root ✗ On web1, run true: true\n"}, "Web1"},
 		"under maintenance": {3, func(w *world, _ *Server) {
 			w.fails["web2"], w.nodes[1].Maintenance = silent, time.Now().Add(time.Hour).UTC().Format(time.RFC3339)
 		}, []string{"2 of 2 agents answer (1 more under maintenance)\n"}, "✗"},
 		"one has another key": {4, func(w *world, _ *Server) { w.fails["web3"] = otherKey },
-			[]string{"The agent has another key on web3 ✗ Copy the key to web3: scp "}, ""},
+			[]string{"web3 is not answering as expected: agent has the wrong key ✗ On web3, copy " +
+				"/etc/are-we-alive/cluster.key from web1, then run systemctl reload awa-agent: scp "}, ""},
 		"this one has another key": {4, func(w *world, _ *Server) {
 			w.fails["web2"], w.fails["web3"], w.fails["web4"] = otherKey, otherKey, otherKey
-		}, []string{"web1 has another key than web2, web3 and web4 ✗ "}, "there"},
+		}, []string{"web1 has another key than web2-web4: most agents have that other key ✗ "}, "ssh"},
 		"a key file that was changed rightly": {4, func(w *world, _ *Server) { w.fails["web1"] = otherKey },
 			[]string{"The agent still uses another key than the one in "}, "wrong"},
 		"a key file that was changed wrongly": {4, func(w *world, s *Server) {
@@ -253,40 +282,46 @@ func TestLook(t *testing.T) {
 		}, []string{"There is no key file "}, "scp 127.1.0.3:"},
 		"insecure, and one agent has a key": {4, func(w *world, s *Server) {
 			s.KeyFile, s.Insecure, w.fails["web3"] = "", true, awa.ErrPlainHTTP
-		}, []string{"There is a key on web3 and none on web1 ✗ Copy the key to this server and to all others " +
-			"without one, then restart the agent: scp 127.1.0.4:" + awa.ClusterKeyFile + " /etc/"}, "''"},
+		}, []string{"web1 can't reach web3: web1 has no key ✗ On web1, copy " +
+			"/etc/are-we-alive/cluster.key from web3, then run systemctl reload awa-agent (without the service, " +
+			"send the agent SIGHUP): scp 127.1.0.4:/etc/are-we-alive/cluster.key /etc/"}, "''"},
 		"no key anywhere": {3, func(w *world, s *Server) { s.KeyFile, s.Host = "", "web1" },
 			[]string{"There is no key, and other agents have none either\n"}, "✗"},
 		"the first server": {1, func(_ *world, s *Server) { s.KeyFile, s.Host, s.First = "", "web1", true },
 			[]string{"There is no key file, so no other server reaches web1 ✗ Make the key of this new cluster"}, ""},
 		"another agent at an address": {3, func(w *world, _ *Server) { w.uids["web3"] = "x" },
-			[]string{"At the address of web3 (127.1.0.4:7) the agent other answers ✗ Correct the address: " +
-				"replace ADDRESS with the address of web3: awa-agent node set web3 --host ADDRESS\n"}, ""},
+			[]string{"web3 is not answering as expected: the agent of other answers there ✗ " +
+				"Correct my_host on web3 and restart the agent"}, "node set"},
 		"another agent at an address that has changed": {3, func(w *world, _ *Server) {
 			w.uids["web3"], w.elsewhere = "x", map[string]string{"web3": "10.0.0.3:7"}
-		}, []string{"The agent of web3 answers at 10.0.0.3, and the node list has 127.1.0.4 ✗ "}, "ADDRESS"},
+		}, []string{"web3 is up but unreachable: it calls from 10.0.0.3, "}, "as expected"},
 		"one clock": {4, func(w *world, _ *Server) { w.ahead["web3"] = -time.Minute },
-			[]string{"The clock is wrong on web3 (1m0s behind) ✗ Turn on time synchronization on web3: ssh "}, ""},
+			[]string{"The clocks of web1 and of web3 differ: web3 is 1m0s behind ✗ On web1 and " +
+				"web3, run timedatectl set-ntp true: timedatectl set-ntp true; ssh 127.1.0.4 timedatectl set-ntp " +
+				"true\n"}, ""},
 		"the clock here": {4, func(w *world, _ *Server) {
 			w.ahead["web2"], w.ahead["web3"], w.ahead["web4"] = -time.Minute, -time.Minute, -time.Minute
-		}, []string{"The clock of web1 is 1m0s ahead of 3 of 3 other agents ✗ "}, "there"},
+		}, []string{"The clock of web1 is wrong: it differs from 3 of 3 other agents. web2 is " +
+			"1m0s behind, "}, "ssh"},
 		"two clocks": {2, func(w *world, _ *Server) { w.ahead["web2"] = time.Hour },
-			[]string{"The clocks of web1 and web2 differ by 1h0m0s ✗ "}, ""},
+			[]string{"The clocks of web1 and of web2 differ: web2 is 1h0m0s ahead ✗ "}, ""},
 		"others can't look it up": {3, func(w *world, _ *Server) {
 			w.seen = awa.NodeStatus{Verdict: awa.Offline, Stage: awa.StageResolve, Error: awa.NoSuchHost}
 		}, []string{"web2 and web3 can't look up 127.1.0.2: no such host ✗ "}, "ADDRESS"},
 		"a condition": {3, func(w *world, _ *Server) {
 			w.health = []awa.Condition{{Code: awa.Duplicate, Agent: "web1", Text: "another agent claims it: stop that one"},
 				{Code: awa.Duplicate, Agent: "web2", Text: "web2 is not here"}}
-		}, []string{"Another agent claims it (DUPLICATE) ✗ Stop that one: check_awa -v\n"}, "not here"},
+		}, []string{"Two agents claim to be web1 (DUPLICATE): another agent claims it ✗ Stop " +
+			"that one: check_awa -v\n"}, "not here"},
 		"no node list, and an agent in join that is down": {3, func(w *world, s *Server) {
 			s.Join, s.Stored = []string{w.nodes[1].Addr(), w.nodes[2].Addr()}, func() ([]awa.Node, error) { return nil, nil }
 			w.fails["web1"], w.fails["web3"] = refused, refused
-		}, []string{"1 of 2 agents answer\n", "The agent is not running on 127.1.0.4 ✗ "}, "not on the node list"},
+		}, []string{"1 of 2 agents answer\n",
+			"127.1.0.4 is offline: server up, agent not running ✗ "}, "not on the node list"},
 		"voters with another key are not lost": {3, func(w *world, _ *Server) {
 			w.fails["web2"], w.fails["web3"] = otherKey, otherKey
 			w.health = []awa.Condition{{Code: awa.NoMajority, Text: "the node list can't be changed here: …"}}
-		}, []string{"web1 has another key than web2 and web3 ✗ "}, "NO_MAJORITY"},
+		}, []string{"web1 has another key than web2 and web3: "}, "NO_MAJORITY"},
 		"an address in join that is gone": {3, func(w *world, s *Server) {
 			s.Join = []string{"127.9.9.9:7"}
 			w.fails[""] = silent

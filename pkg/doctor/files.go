@@ -104,19 +104,17 @@ func (e *exam) noKey() []Finding {
 // first in the remedy.
 func (e *exam) copyKey(text string, commands ...string) []Finding {
 	path := command.Quote(cmp.Or(e.KeyFile, awa.ClusterKeyFile))
-	remedy, from := "Copy the key of the cluster from another server", "web1"
 	all := e.agents()
 	i := slices.IndexFunc(all, func(a answer) bool { return !a.own && a.node.Name != e.Name })
 	switch {
 	case i >= 0:
-		from = sshHost(all[i].node.Host)
+		return e.then(readKey, Fault(text, "Copy the key of the cluster from another server",
+			append(commands, "scp "+sshHost(all[i].node.Host)+":"+path+" "+path)...))
 	case e.First && (len(e.list().nodes) == 1 || errors.Is(e.list().err, fs.ErrNotExist)): // a new key harms no agent
 		return e.then(readKey, Fault(text, "Make the key of this new cluster",
 			append(commands, "awa-agent key new "+path)...))
-	default:
-		remedy += ", whose name you write instead of web1"
 	}
-	return e.then(readKey, Fault(text, remedy, append(commands, "scp "+from+":"+path+" "+path)...))
+	return e.then(readKey, Fault(text, "First copy "+path+" from another server of the cluster"))
 }
 
 // sshHost puts an IPv6 address in brackets, for scp.

@@ -22,7 +22,7 @@ func onEvent(ctx context.Context, e *exam) []Finding {
 	switch {
 	case program == "" && e.Notify:
 		return e.then("reload", Fault("on_event is not set, so there is no script to try",
-			"Name your script instead of /usr/local/bin/notify", e.Set("on_event", "/usr/local/bin/notify")))
+			`Set "on_event" to the path of your script`, e.Open()))
 	case program == "":
 		return nil
 	}

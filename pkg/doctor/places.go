@@ -19,7 +19,7 @@ func (e *exam) findPlaces(ctx context.Context) map[string]string {
 	missing := map[string]awa.Node{}
 	for _, a := range e.answers() {
 		// Try only this agent's port number, which almost all agents share, so that no host is port-scanned.
-		if !a.own && a.node.UID != "" && a.node.Port == e.Port && e.causeOf(a) != well {
+		if !a.own && a.node.UID != "" && a.node.Port == e.Port && !e.isWell(a) {
 			missing[a.node.UID] = a.node
 		}
 	}

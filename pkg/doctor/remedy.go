@@ -4,11 +4,12 @@ import (
 	"cmp"
 	"encoding/json"
 	"fmt"
-	"regexp"
 	"strings"
 
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/command"
+	"are-we-alive/pkg/diagnosis"
+	"are-we-alive/pkg/words"
 )
 
 // then completes the remedy of a fault with the step that applies it: systemctl with verb if the agent is a service,
@@ -25,6 +26,25 @@ func (e *exam) then(verb string, found []Finding) []Finding {
 
 // restartIt is the remedy that is complete without a further step.
 const restartIt = "Restart it"
+
+// remedyOf returns an advice as the remedy of a fault, which has no full stop.
+func remedyOf(advice awa.Advice) string { return strings.TrimSuffix(advice.String(), ".") }
+
+// commandsOf returns the commands of a finding's advice, as they are pasted on this server.
+func commandsOf(f diagnosis.Finding) (commands []string) {
+	advice := f.Advice()
+	onlyHere := advice.On == f.Observer
+	onBothSides := f.Cause == diagnosis.ClockDiffers || f.Cause == diagnosis.CertificateTime
+	for _, part := range advice.Parts() {
+		if part.Command && (onlyHere || onBothSides) {
+			commands = append(commands, part.Text)
+		}
+		if part.Command && !onlyHere {
+			commands = append(commands, on(f.Nodes, part.Text))
+		}
+	}
+	return commands
+}
 
 // on returns a shell command that runs line on nodes through ssh.
 func on(nodes []awa.Node, line string) string {
@@ -48,14 +68,11 @@ const maxNames = 20
 
 // names joins the names of up to maxNames nodes, and counts the rest.
 func names(nodes []awa.Node) string {
-	var all []string
-	for _, n := range nodes[:min(len(nodes), maxNames)] {
-		all = append(all, n.Name)
+	all := make([]string, len(nodes))
+	for i, n := range nodes {
+		all[i] = n.Name
 	}
-	if more := len(nodes) - maxNames; more > 0 {
-		all = append(all, fmt.Sprintf("%d more", more))
-	}
-	return awa.Series(all, "and")
+	return words.First(all, maxNames)
 }
 
 // verb returns the singular or plural form, depending on count.
@@ -85,18 +102,5 @@ func (s Server) Set(key, value string) string {
 // Edit returns the command that opens the configuration at a key.
 func (s Server) Edit(key string) string { return "vi +/" + key + " " + command.Quote(s.ConfigFile) }
 
-// letIn returns the command that opens a port in the firewall of this server.
-func letIn(port awa.Port, v6 bool) string {
-	ufw, _ := awa.ReadFile("/etc/ufw/ufw.conf", 64<<10, nil) // Ubuntu's firewall; missing on most servers
-	switch {
-	case exists("/run/firewalld"):
-		return fmt.Sprintf("firewall-cmd --permanent --add-port=%s/tcp && firewall-cmd --reload", port)
-	case regexp.MustCompile(`(?m)^ENABLED=yes`).Match(ufw):
-		return fmt.Sprintf("ufw allow %s/tcp", port)
-	case exists("/usr/sbin/nft") && !exists("/usr/sbin/iptables"):
-		return fmt.Sprintf("nft insert rule inet filter input tcp dport %s accept", port)
-	case v6:
-		return fmt.Sprintf("ip6tables -I INPUT -p tcp --dport %s -j ACCEPT", port)
-	}
-	return fmt.Sprintf("iptables -I INPUT -p tcp --dport %s -j ACCEPT", port)
-}
+// Open returns the command that opens the configuration.
+func (s Server) Open() string { return "vi " + command.Quote(cmp.Or(s.ConfigFile, awa.ConfigFile)) }

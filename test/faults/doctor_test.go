@@ -155,6 +155,16 @@ func (s server) run(t *testing.T, args ...string) {
 	}
 }
 
+// nft gives rules to nftables on the host.
+func (s server) nft(t *testing.T, rules string) {
+	t.Helper()
+	cmd := s.host.command("nft", "-f", "-")
+	cmd.Stdin = strings.NewReader(rules + "\n")
+	if out, err := cmd.CombinedOutput(); err != nil {
+		t.Fatalf("nft: %v: %s", err, out)
+	}
+}
+
 // awaitFault waits until doctor names a fault, and runs the commands that it prints if mend is set.
 func (s server) awaitFault(t *testing.T, mend bool, want string) {
 	t.Helper()
@@ -171,12 +181,12 @@ func (s server) awaitFault(t *testing.T, mend bool, want string) {
 		if !ok || !mend {
 			continue
 		}
-		if host, of := strings.CutPrefix(command, "echo 'ADDRESS "); of { // into the hosts file of the host
-			host, _, _ = strings.Cut(host, "'")
-			command = strings.Replace(command, "ADDRESS", s.c.names.addr(host), 1)
+		if host, isLookup := strings.CutPrefix(command, "getent hosts "); isLookup { // doctor doesn't know the address
+			host = strings.TrimSpace(host)
+			command = "echo '" + s.c.names.addr(host) + " " + host + "' >>/etc/hosts"
 		}
 		name, _, _ := strings.Cut(command, " ")
-		if !slices.Contains([]string{"iptables", "sed", "awa-agent", "echo", "scp"}, name) ||
+		if !slices.Contains([]string{"iptables", "nft", "sed", "awa-agent", "echo", "scp"}, name) ||
 			strings.HasPrefix(command, "awa-agent run") {
 			t.Fatalf("this test does not run %s", command)
 		}
@@ -208,7 +218,8 @@ func TestDoctor(t *testing.T) {
 		web2.awaitAlarm(t, "Others cannot reach web2", "open that port in the firewall (awa-agent doctor prints the "+
 			"command)")
 		web2.awaitFault(t, true, "✗ web1 and web3 can't reach web2 at web2.awa.test:25483, and its agent runs: a "+
-			"firewall blocks the port Open TCP port 25483 here, and in firewalls on the way: iptables -I INPUT")
+			"firewall blocks the port Open TCP port 25483 here, and in firewalls on the way. To keep it open after a "+
+			"reboot, add ")
 		web2.awaitHealthy()
 		web2.host.open()
 	}}, {"a port that is refused", func(t *testing.T) {
@@ -216,13 +227,27 @@ func TestDoctor(t *testing.T) {
 		web2.awaitFault(t, true, "a firewall blocks the port")
 		web2.awaitHealthy()
 		web2.host.open()
+	}}, {"two tables of nftables with other names", func(t *testing.T) {
+		web2.nft(t, `table inet wall { chain incoming { type filter hook input priority 0; policy drop;
+				iif lo accept; ct state established accept; }; }
+			table ip extra { chain late { type filter hook input priority 9; iif != lo tcp dport `+port+` reject; }; }`)
+		web2.awaitFault(t, true, `the first rule of chain late (table extra) in the file or script that loads it: `+
+			"nft insert rule inet wall incoming tcp dport 25483 accept nft insert rule ip extra late tcp dport 25483 accept")
+		web2.awaitHealthy()
+		web2.nft(t, "delete table inet wall; delete table ip extra")
+	}}, {"a firewall on the other side", func(t *testing.T) {
+		web1.host.iptables("-A", "OUTPUT", "-d", web2.host.addr, "-p", "tcp", "--dport", port, "-j", "REJECT")
+		web2.awaitFault(t, false, "No rule on web2 blocks TCP port 25483. Open it in firewalls on the way, and in the "+
+			"outbound rules of web1.")
+		web1.host.open()
+		web2.awaitHealthy()
 	}}, {"no DNS for the others' names", func(t *testing.T) {
 		c.names.forget("web3.awa.test")
-		web2.awaitFault(t, false, "✗ web2 can't look up web3: no such host Add the name to DNS, or write its address "+
-			"into /etc/hosts: echo '"+web3.host.addr+" web3.awa.test' >>/etc/hosts")
+		web2.awaitFault(t, false, "✗ web2 can't resolve web3: name lookup fails on web2 (no such host) On web2, fix "+
+			"DNS, or add web3.awa.test to /etc/hosts: echo '"+web3.host.addr+" web3.awa.test' >>/etc/hosts")
 		c.names.set("web3.awa.test", web3.host.addr)
 		c.names.silence(true)
-		web2.awaitFault(t, false, "✗ web2 can't look up web1 and web3: ")
+		web2.awaitFault(t, false, "✗ web2 can't resolve web1 and web3: ")
 		c.names.silence(false)
 		web2.awaitHealthy()
 	}}, {"no DNS on a new server", func(t *testing.T) {
@@ -231,7 +256,7 @@ func TestDoctor(t *testing.T) {
 		db1.begin()
 		const remedy = "fix its DNS or /etc/hosts"
 		db1.awaitAlarm(t, "AWA WARNING - db1 cannot resolve web1, web2, web3 (", remedy)
-		db1.awaitFault(t, true, "✗ db1 can't look up web1, web2 and web3: ")
+		db1.awaitFault(t, true, "✗ db1 can't resolve web1-web3: ")
 		db1.awaitAlarm(t, "AWA OK - 4 nodes online", "")
 		db1.stop()
 		web1.run(t, "node", "remove", "db1")
@@ -241,23 +266,23 @@ func TestDoctor(t *testing.T) {
 		web2.begin()
 		web2.awaitAlarm(t, "AWA CRITICAL - web2 has another key than web1, web3", "web1, web3: web2 has the wrong "+
 			"key: copy /etc/are-we-alive/cluster.key from one of these to web2, and run systemctl reload awa-agent there")
-		web2.awaitFault(t, true, "✗ web2 has another key than web1 and web3 Copy the key of the cluster, then restart the "+
-			"agent: scp")
+		web2.awaitFault(t, true, "✗ web2 has another key than web1 and web3: most agents have that other key On web2, "+
+			"copy ")
 		web2.signal(syscall.SIGHUP) // a reload is enough, as check_awa says
 		web2.awaitHealthy()
 	}}, {"a server that is cut off", func(t *testing.T) {
-		const network = "The network of web2 is probably at fault. Compare its addresses"
+		const network = ", though web2 itself may be cut off Check the network of web2, then the power of web1 and web3"
 		web2.host.cutOff()
-		web2.awaitFault(t, false, "✗ No name server and no other agent answers web2 "+network)
+		web2.awaitFault(t, false, network)
 		web2.awaitAlarm(t, "web2 may be cut off", "check the network of web2")
 		web2.begin() // it knows the others by name alone then
-		web2.awaitFault(t, false, "✗ No name server and no other agent answers web2 "+network)
+		web2.awaitFault(t, false, network)
 		web2.awaitAlarm(t, "web2 reaches no other agent", "if they are running, check its network")
 		web2.host.open()
 		web2.awaitHealthy()
 	}}, {"a way that is closed", func(t *testing.T) {
 		web2.host.deafTo(web3.host)
-		web2.awaitFault(t, false, "✗ Other agents reach web3, and web2 does not")
+		web2.awaitFault(t, false, "✗ web2 can't reach web3: web1 reaches it")
 		web2.host.open()
 		web2.awaitHealthy()
 	}}, {"a changed address", func(t *testing.T) {
@@ -280,11 +305,11 @@ func TestDoctor(t *testing.T) {
 			s.start()
 		}
 		ahead(web1)
-		web2.awaitFault(t, false, "✗ The clock is wrong on web1 (2m0s ahead) Turn on time synchronization on web1: ssh "+
-			"web1.awa.test timedatectl set-ntp true")
+		web2.awaitFault(t, false, "✗ The clocks of web2 and of web1 differ: web1 is 2m0s ahead On web2 and web1, run "+
+			"timedatectl set-ntp true")
 		ahead(web3)
-		web2.awaitFault(t, false, "✗ The clock of web2 is 2m0s behind 2 of 2 other agents Turn on time "+
-			"synchronization: timedatectl set-ntp true")
+		web2.awaitFault(t, false, "✗ The clock of web2 is wrong: it differs from 2 of 2 other agents. web1 is 2m0s ahead "+
+			"and web3 is 2m0s ahead On web2, run timedatectl set-ntp true")
 		for _, s := range []server{web1, web3} {
 			s.ahead = 0
 			s.begin()

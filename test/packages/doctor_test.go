@@ -94,7 +94,7 @@ var ails = []ail{
 	{name: "an agent that hangs", breaks: "kill -STOP $(pid)"},
 	{name: "an agent that was stopped", breaks: "systemctl stop awa-agent"},
 	{name: "a service that is masked", breaks: "systemctl mask --now awa-agent"},
-	{name: "no node list, and nobody to ask", breaks: "away; echo '{}' >$C; restart", undo: "usual"},
+	{name: "no node list, and nobody to ask", breaks: "away; echo '{}' >$C; restart", person: "usual"},
 	{name: "no node list, and a wrong name to ask", breaks: `away; echo '{"join": "web9"}' >$C; restart`,
 		person: "usual; restart"},
 	{name: "a port that was changed", breaks: `setting '"my_port": "25999"'`, undo: "found"},
@@ -154,7 +154,6 @@ var differs = regexp.MustCompile(`(process |systemctl status |kill |pid |is full
 type clinic struct {
 	*testing.T
 	servers map[string]*machine
-	token   string
 }
 
 // do runs the lines of an ail.
@@ -196,7 +195,7 @@ func (c *clinic) doctor(user, args string) (code int, faults string) {
 }
 
 // shows are commands that mend nothing, or not in a container.
-var shows = regexp.MustCompile(`^(vi|cat|apt|du|journalctl|ping|ss|ip|` +
+var shows = regexp.MustCompile(`^(vi|cat|apt|du|journalctl|ping|ss|ip|getent|` +
 	`systemctl status|awa-agent doctor|check_awa|timedatectl) ?`)
 
 // mend does what doctor says: it runs the commands below the faults.
@@ -211,7 +210,6 @@ func (c *clinic) mend(faults string, a *ail) {
 		if !ok {
 			continue
 		}
-		command = strings.Replace(command, "HOST TOKEN", "web1 "+c.token, 1)
 		at := c.servers["web2"]
 		path := func(name string) string {
 			if host, path, remote := strings.Cut(name, ":"); remote {
@@ -237,8 +235,8 @@ func (c *clinic) mend(faults string, a *ail) {
 
 // testDoctor has awa-agent doctor look at a healthy server, then breaks it in every way. Doctor must name the cause first,
 // and what it says must fix it.
-func testDoctor(t *testing.T, all []*machine, token string) {
-	c := &clinic{t, map[string]*machine{}, token}
+func testDoctor(t *testing.T, all []*machine) {
+	c := &clinic{t, map[string]*machine{}}
 	own, err := os.Executable()
 	testaid.NoError(t, err)
 	for _, m := range all {

@@ -165,7 +165,7 @@ func stopped(t *testing.T, watcher, victim *machine) {
 	want("stopped: by systemd", "offline: its agent was stopped (by systemd)"+down)
 	at := time.Now()
 	r := watcher.run("check_awa", "-H", watcher.name)
-	if text := regexp.MustCompile(`web2 offline: agent stopped by systemd`); r.code != 2 ||
+	if text := regexp.MustCompile(`web2 is offline: agent stopped by systemd`); r.code != 2 ||
 		!text.MatchString(r.out) {
 		t.Errorf("at %v check_awa says %s", at, r.all())
 	}

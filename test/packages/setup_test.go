@@ -93,7 +93,7 @@ func TestDebian_setUp(t *testing.T) {
 			t.Errorf("the logs of %s have the token", m.name)
 		}
 	}
-	t.Run("doctor", func(t *testing.T) { testDoctor(t, all, token) })
+	t.Run("doctor", func(t *testing.T) { testDoctor(t, all) })
 }
 
 // connect puts machines that have networks of their own on one switch, and has them know each other's names.

@@ -1,0 +1,155 @@
+package doctor
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"syscall"
+
+	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/words"
+)
+
+// Channel is a notification channel in the configuration.
+type Channel struct {
+	ID   string // as in awa.Channel
+	Key  ChannelKey
+	Name string // the script's path, or the URL without its secrets
+}
+
+// ChannelKey is the configuration key of a channel.
+type ChannelKey string
+
+// The keys.
+const (
+	NotifyKey    ChannelKey = "notify"
+	OnEventKey   ChannelKey = "on_event"
+	HeartbeatKey ChannelKey = "heartbeat_url"
+)
+
+// LookAtChannels compares the channels of the configuration with those of the running agent. Unlike Look, it also warns
+// if no agent answers.
+func LookAtChannels(ctx context.Context, s Server) []Finding {
+	return run(ctx, s, []look{{"agent", agentForAlarms}, {"channels", channels}}, Within)
+}
+
+// agentForAlarms warns if the local agent can't be asked for its channels.
+func agentForAlarms(_ context.Context, e *exam) []Finding {
+	switch err := e.local().err; {
+	case errors.Is(err, syscall.ECONNREFUSED):
+		return Warning("No agent runs on "+e.Name+", so no alarm will come from this server until it runs", "Start it",
+			e.start()...)
+	case err != nil || e.Ask == nil:
+		return Warning("The agent of "+e.Name+" can't be asked whether it has these URLs", "See why",
+			"sudo awa-agent doctor")
+	}
+	return nil
+}
+
+// channels checks that the local agent has the channels of the configuration, and that other agents have them too.
+func channels(ctx context.Context, e *exam) []Finding {
+	if e.Broken || e.Ask == nil || !e.local().runs() {
+		return nil
+	}
+	self := e.local().self
+	if e.Member != nil {
+		ctx, cancel := context.WithTimeout(ctx, oneCall)
+		defer cancel()
+		var err error
+		if self, err = e.Member.Ping(ctx, e.Addr, true); err != nil {
+			return Warning("The agent of "+e.Name+" can't be asked for its channels: "+err.Error(), "Try again")
+		}
+	}
+	if len(self.Channels) == 0 {
+		return e.compareFlags(self)
+	}
+	var missing, unshared []Channel
+	for _, c := range e.Channels {
+		i := slices.IndexFunc(self.Channels, func(has awa.Channel) bool { return has.ID == c.ID })
+		switch {
+		case i < 0:
+			missing = append(missing, c)
+		case self.Channels[i].Others == 0 && c.Key != HeartbeatKey: // the silence of a heartbeat is its alarm
+			unshared = append(unshared, c)
+		}
+	}
+	removed := slices.DeleteFunc(slices.Clone(self.Channels), func(has awa.Channel) bool {
+		return slices.ContainsFunc(e.Channels, func(c Channel) bool { return c.ID == has.ID })
+	})
+	found := e.notLoaded(missing)
+	if len(removed) > 0 && found == nil { // one reload fixes both
+		found = e.notUnloaded(words.Count(len(removed), "notification channel"))
+	}
+	return append(found, e.onlyHere(unshared)...)
+}
+
+// compareFlags checks an agent that names no channels. It has none, is of a released version, or was asked with a check
+// key. So it reports only what the flags of its answer prove.
+func (e *exam) compareFlags(self awa.Self) []Finding {
+	urls, script, heartbeat := e.channelsOf(NotifyKey), e.channelsOf(OnEventKey), e.channelsOf(HeartbeatKey)
+	sends := self.Notifies || self.NotifyURLs || slices.Contains(self.Health, awa.NotNotified)
+	hasNone := !sends && self.TCP // releases from before that flag may run a script without saying so
+	switch {
+	case self.NotifyURLs && len(urls) == 0:
+		return e.notUnloaded("URLs of notify")
+	case hasNone && len(urls)+len(script) > 0:
+		return e.notLoaded(slices.Concat(urls, script))
+	case !self.NotifyURLs && len(urls) > 0:
+		return e.notLoaded(urls)
+	case hasNone && e.Member != nil && len(heartbeat) > 0:
+		return e.reload(Warning("The agent of "+e.Name+" doesn't report "+channelNames(heartbeat),
+			"If the URL is new, have the agent read "+e.configName()))
+	}
+	return nil
+}
+
+func (e *exam) channelsOf(key ChannelKey) []Channel {
+	return slices.DeleteFunc(slices.Clone(e.Channels), func(c Channel) bool { return c.Key != key })
+}
+
+// notLoaded returns the fault of channels that only the file has, or nil if there are none.
+func (e *exam) notLoaded(missing []Channel) []Finding {
+	if len(missing) == 0 {
+		return nil
+	}
+	return e.reload(Fault("The running agent of "+e.Name+" doesn't have "+channelNames(missing),
+		"Have it read "+e.configName()))
+}
+
+// notUnloaded returns the fault of channels that only the agent has.
+func (e *exam) notUnloaded(what string) []Finding {
+	return e.reload(Fault(fmt.Sprintf("The running agent of %s has %s that %s doesn't have", e.Name, what, e.configName()),
+		"Move what it gets from flags or variables into the file, and have it read the file"))
+}
+
+// onlyHere warns of channels that no other agent has, if there are other agents.
+func (e *exam) onlyHere(unshared []Channel) []Finding {
+	isOtherAgent := func(n awa.Node) bool { return n.UID != "" && n.UID != e.local().self.UID }
+	if len(unshared) == 0 || !slices.ContainsFunc(e.list().nodes, isOtherAgent) {
+		return nil
+	}
+	return Warning(fmt.Sprintf("No other agent is known to have %s, so the death of %s may go untold there",
+		channelNames(unshared), e.Name),
+		"Give "+verb(len(unshared), "it", "them")+" to a second server, and reload its agent")
+}
+
+// reload completes a remedy with the step that makes the agent read its configuration.
+func (e *exam) reload(found []Finding) []Finding {
+	if e.unit().ours {
+		return e.then("reload", found)
+	}
+	found[0].Remedy += ": send it SIGHUP, as systemctl reload awa-agent does for the service"
+	return found
+}
+
+func (e *exam) configName() string { return cmp.Or(e.ConfigFile, awa.ConfigFile) }
+
+func channelNames(all []Channel) string {
+	texts := make([]string, len(all))
+	for i, c := range all {
+		texts[i] = c.Name + " (" + string(c.Key) + ")"
+	}
+	return words.First(texts, maxNames)
+}

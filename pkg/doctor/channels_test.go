@@ -1,0 +1,104 @@
+package doctor
+
+import (
+	"context"
+	"strings"
+	"syscall"
+	"testing"
+
+	"are-we-alive/pkg/awa"
+)
+
+// notifier is a world whose first agent answers pings with self.
+type notifier struct {
+	*world
+	self awa.Self
+}
+
+// Ping implements Asker.
+func (n notifier) Ping(_ context.Context, _ string, _ bool) (awa.Self, error) {
+	n.self.UID = n.nodes[0].UID
+	return n.self, nil
+}
+
+func TestLookAtChannels(t *testing.T) {
+	chat := Channel{"1", NotifyKey, "ntfy://chat/…"}
+	pager := Channel{"2", NotifyKey, "pagerduty://…"}
+	script := Channel{"3", OnEventKey, "/bin/tell"}
+	heartbeat := Channel{"4", HeartbeatKey, "https://beat/…"}
+	has := func(others int, all ...Channel) awa.Self {
+		self := awa.Self{TCP: true}
+		for _, c := range all {
+			self.Channels = append(self.Channels, awa.Channel{ID: c.ID, Others: others})
+		}
+		return self
+	}
+	const reload = " ✗ Have it read " + awa.ConfigFile + ": systemctl reload awa-agent\n"
+	const unload = " that " + awa.ConfigFile + " doesn't have ✗ Move what it gets from flags or variables into the " +
+		"file, and have it read the file: systemctl reload awa-agent\n"
+	for name, test := range map[string]struct {
+		nodes int
+		file  []Channel
+		agent awa.Self
+		want  string
+	}{
+		"the same channels": {3, []Channel{chat, script}, has(1, chat, script), ""},
+		"no channels":       {3, nil, has(0), ""},
+		"a URL was added": {3, []Channel{chat, pager}, has(2, chat),
+			"The running agent of web1 doesn't have pagerduty://… (notify)" + reload},
+		"the first channel was added": {3, []Channel{script}, has(0),
+			"The running agent of web1 doesn't have /bin/tell (on_event)" + reload},
+		"a URL was removed": {3, []Channel{chat}, has(2, chat, pager),
+			"The running agent of web1 has 1 notification channel" + unload},
+		"no other agent has it": {2, []Channel{pager}, has(0, pager),
+			"No other agent is known to have pagerduty://… (notify), so the death of web1 may go untold there ! Give " +
+				"it to a second server, and reload its agent: \n"},
+		"there is no other agent":        {1, []Channel{pager}, has(0, pager), ""},
+		"no other agent has a heartbeat": {3, []Channel{heartbeat}, has(0, heartbeat), ""},
+		"a released agent with URLs": {3, []Channel{chat, script, heartbeat},
+			awa.Self{TCP: true, Notifies: true, NotifyURLs: true}, ""},
+		"a released agent whose script fails": {3, []Channel{script},
+			awa.Self{TCP: true, Health: []awa.HealthCode{awa.NotNotified}}, ""},
+		"a release that says nothing of its script": {3, []Channel{script}, awa.Self{}, ""},
+		"a released agent without URLs": {3, []Channel{chat, script}, awa.Self{TCP: true, Notifies: true},
+			"The running agent of web1 doesn't have ntfy://chat/… (notify)" + reload},
+		"a released agent whose URLs were removed": {3, nil, awa.Self{TCP: true, NotifyURLs: true},
+			"The running agent of web1 has URLs of notify" + unload},
+		"only a heartbeat, which a released agent may have": {3, []Channel{heartbeat}, has(0),
+			"The agent of web1 doesn't report https://beat/… (heartbeat_url) ! If the URL is new, have the agent read " +
+				awa.ConfigFile + ": systemctl reload awa-agent\n"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			w := newWorld(test.nodes)
+			s := w.server(t)
+			s.Channels, s.Member = test.file, notifier{w, test.agent}
+			s.Run = func(context.Context, string, ...string) string { return "LoadState=loaded\n" }
+			if got := print(LookAtChannels(t.Context(), s)); got != test.want {
+				t.Errorf("it says\n%swant\n%s", got, test.want)
+			}
+			if got := print(Look(t.Context(), s)); !strings.Contains(got, test.want) {
+				t.Errorf("doctor says\n%swant\n%s", got, test.want)
+			}
+		})
+	}
+}
+
+// A check key sees no channels, which must not look as if the agent had none.
+func TestLookAtChannels_checkKey(t *testing.T) {
+	w := newWorld(3)
+	s := w.server(t)
+	s.Channels = []Channel{{"1", NotifyKey, "ntfy://chat/…"}, {"2", HeartbeatKey, "https://beat/…"}}
+	s.Ask = notifier{w, awa.Self{TCP: true, Notifies: true, NotifyURLs: true}}
+	if found := LookAtChannels(t.Context(), s); found != nil {
+		t.Errorf("it says\n%s", print(found))
+	}
+}
+
+func TestLookAtChannels_noAgent(t *testing.T) {
+	w := newWorld(1)
+	w.fails["web1"] = connect(syscall.ECONNREFUSED)
+	const want = "No agent runs on web1, so no alarm will come from this server until it runs ! Start it: awa-agent run\n"
+	if got := print(LookAtChannels(t.Context(), w.server(t))); got != want {
+		t.Errorf("it says\n%swant\n%s", got, want)
+	}
+}

@@ -1,0 +1,201 @@
+package doctor
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"sync"
+	"time"
+
+	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/diagnosis"
+)
+
+// Doctor decides no cause itself. This file turns its pings into the status that package diagnosis reads.
+
+// FailedContact returns the status of an address whose ping has failed, for an agent that is known only by that address,
+// as in join. No other agent has an opinion on it, so a failed lookup is the fault of the server that asked.
+func FailedContact(n awa.Node, err error) awa.NodeStatus {
+	st := diagnosis.Failed(n, err)
+	if st.Stage == awa.StageResolve {
+		st.Verdict = awa.Unreachable
+	}
+	return st
+}
+
+// statusOf returns what doctor's own ping shows of an agent.
+func (e *exam) statusOf(a answer) awa.NodeStatus {
+	mismatch := func(cause awa.Cause) awa.NodeStatus {
+		return awa.NodeStatus{Node: a.node, Verdict: awa.Mismatch, Stage: awa.StageReply, Symptom: cause, Self: &a.self}
+	}
+	cluster := e.local().self.Cluster
+	switch {
+	case errors.Is(a.err, errKeyless):
+		return mismatch(awa.CauseCalledKeyless)
+	case errors.Is(a.err, awa.ErrPlainHTTP) && e.KeyFile == "":
+		return mismatch(awa.CauseCallerKeyless)
+	case errors.Is(a.err, awa.ErrShortage):
+		return awa.NodeStatus{Node: a.node, Verdict: awa.Unjudged}
+	case a.err != nil && a.joining:
+		return FailedContact(a.node, a.err)
+	case a.err != nil:
+		return diagnosis.Failed(a.node, a.err)
+	case cluster != "" && a.self.Cluster != "" && a.self.Cluster != cluster:
+		return mismatch(awa.CauseOtherCluster)
+	case a.node.UID != "" && a.self.UID != "" && a.self.UID != a.node.UID:
+		return mismatch(awa.CauseOtherAgent)
+	}
+	return awa.NodeStatus{Node: a.node, Verdict: awa.Online, Self: &a.self, Skew: a.ahead, SkewError: a.unsure}
+}
+
+// isWell reports whether an agent answers as it should.
+func (e *exam) isWell(a answer) bool { return e.statusOf(a).Verdict == awa.Online }
+
+// hasOtherKey reports whether an agent doesn't answer because it has another key than doctor, or doctor has none.
+func (e *exam) hasOtherKey(a answer) bool {
+	cause := e.statusOf(a).Cause()
+	return cause == awa.CauseOtherKey || cause == awa.CauseCallerKeyless
+}
+
+// isSpare reports whether a is an address in join that the agent doesn't need, because it has a node list.
+func (e *exam) isSpare(a answer) bool { return a.joining && len(e.list().nodes) > 0 }
+
+// ownNode returns this server's node on the list, or as it is configured if the list doesn't have it.
+func (e *exam) ownNode() awa.Node {
+	if i := slices.IndexFunc(e.answers(), func(a answer) bool { return a.own }); i >= 0 {
+		return e.answers()[i].node
+	}
+	return awa.Node{Name: e.Name, Host: e.Host, Port: e.Port}
+}
+
+// pinged returns the cluster as doctor's own pings show it. The local agent counts as online, because agentHere reports
+// its faults. Nodes without an agent are not judged.
+func (e *exam) pinged() awa.ClusterStatus {
+	own := e.ownNode()
+	st := awa.ClusterStatus{Agent: own.Name, Nodes: []awa.NodeStatus{{Node: own, Verdict: awa.Online}}, Isolated: true}
+	for _, a := range e.answers() {
+		if a.own || e.isSpare(a) && !e.isWell(a) {
+			continue
+		}
+		st.Nodes = append(st.Nodes, e.statusOf(a))
+		if e.isWell(a) {
+			st.Isolated = false
+		}
+	}
+	for _, n := range e.list().nodes {
+		if n.TCP() != nil {
+			st.Nodes = append(st.Nodes, awa.NodeStatus{Node: n, Verdict: awa.Unjudged})
+		}
+	}
+	return st
+}
+
+// confirmed returns pinged, with what the local agent and a witness know about the agents whose pings failed. heard
+// reports whether the status has a witness's opinion, or there is no witness to ask.
+func (e *exam) confirmed(ctx context.Context) (st awa.ClusterStatus, heard bool) {
+	st = e.pinged()
+	if !slices.ContainsFunc(st.Nodes, hasFailed) {
+		return st, true
+	}
+	var agent, witness awa.ClusterStatus
+	var asked sync.WaitGroup
+	asked.Go(func() { agent = e.agentView(ctx) })
+	asked.Go(func() { witness = e.witnessView(ctx) })
+	foundElsewhere := len(e.places()) > 0
+	asked.Wait()
+
+	st.Answered = agent.Answered || diagnosis.Answered(agent) || foundElsewhere
+	byAgent, byWitness := byID(agent), byID(witness)
+	for i := range st.Nodes {
+		if n := &st.Nodes[i]; hasFailed(*n) && n.Node.ID != 0 {
+			addOpinion(n, witness.Agent, byWitness[n.Node.ID])
+			addKnowledge(n, byAgent[n.Node.ID])
+		}
+	}
+	return st, len(witness.Nodes) > 0 || len(e.witnesses()) == 0
+}
+
+func hasFailed(n awa.NodeStatus) bool { return n.Verdict != awa.Online && n.Verdict != awa.Unjudged }
+
+func byID(st awa.ClusterStatus) map[uint64]awa.NodeStatus {
+	nodes := make(map[uint64]awa.NodeStatus, len(st.Nodes))
+	for _, n := range st.Nodes {
+		nodes[n.Node.ID] = n
+	}
+	return nodes
+}
+
+// addOpinion adds what a witness sees of a node to the result of a failed ping.
+func addOpinion(n *awa.NodeStatus, witness string, seen awa.NodeStatus) {
+	if seen.Verdict == "" || seen.Verdict == awa.Unjudged {
+		return
+	}
+	n.Asked = 1
+	if seen.Verdict != awa.Online {
+		return
+	}
+	n.SeenBy = []string{witness}
+	if n.Verdict == awa.Offline {
+		n.Verdict = awa.Unreachable
+	}
+}
+
+// addKnowledge adds what the local agent knows of a node to the result of a failed ping. If the node is silent to both in
+// the same way, the agent's status is better: it has goodbyes, calls and more second opinions.
+func addKnowledge(n *awa.NodeStatus, known awa.NodeStatus) {
+	switch {
+	case known.Verdict == "" || n.Verdict == awa.Mismatch:
+	case hasFailed(known) && known.Stage == n.Stage && known.Cause() == n.Cause():
+		*n = known
+	case n.Stage == awa.StageResolve && !diagnosis.IsDead(known.Verdict): // the agent remembers addresses
+		n.Verdict = awa.Unreachable
+	default:
+		n.Goodbye = known.Goodbye
+	}
+}
+
+// agentView returns what the local agent sees now, or its last sweep if it doesn't reply in time.
+func (e *exam) agentView(ctx context.Context) awa.ClusterStatus {
+	if !e.local().runs() {
+		return awa.ClusterStatus{}
+	}
+	if st := e.sweep(ctx, e.Addr); len(st.Nodes) > 0 {
+		return st
+	}
+	return e.status()
+}
+
+// witnessView returns what the first witness that replies sees now.
+func (e *exam) witnessView(ctx context.Context) awa.ClusterStatus {
+	for _, by := range e.witnesses() {
+		if st := e.sweep(ctx, by.Addr()); len(st.Nodes) > 0 {
+			return st
+		}
+	}
+	return awa.ClusterStatus{}
+}
+
+const (
+	// askedOthers is how many other agents are asked for what they see.
+	askedOthers = 3
+	// lookOfOthers is the timeout for their answers. They ping twice and ask for second opinions.
+	lookOfOthers = 2500 * time.Millisecond
+)
+
+// witnesses returns up to askedOthers other agents that answer.
+func (e *exam) witnesses() (all []awa.Node) {
+	for _, a := range e.answers() {
+		if !a.own && e.isWell(a) && !a.self.IsOriginal() && len(all) < askedOthers {
+			all = append(all, a.node)
+		}
+	}
+	return all
+}
+
+// sweep asks the agent at addr to ping the named nodes, or all nodes. The status has no nodes if it does not reply.
+func (e *exam) sweep(ctx context.Context, addr string, names ...string) awa.ClusterStatus {
+	ctx, cancel := context.WithTimeout(ctx, lookOfOthers)
+	defer cancel()
+	status, _ := e.Ask.ClusterStatus(ctx, addr, false, names...)
+	return status
+}
