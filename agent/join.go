@@ -9,13 +9,14 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"syscall"
 	"time"
 
 	"github.com/alecthomas/kong"
 	"golang.org/x/term"
 
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/diagnosis"
+	"are-we-alive/pkg/doctor"
 	"are-we-alive/pkg/trust"
 )
 
@@ -137,24 +138,25 @@ const contactTimeout = 5 * time.Second
 // clusterAt returns the cluster id of the agent at addr. host is the agent's name in errors.
 func (s *setup) clusterAt(ctx context.Context, keys []trust.Key, addr, host string) (string, error) {
 	self, err := pingOnce(ctx, keys, addr, contactTimeout)
-	var ping *awa.PingError
-	_, port, _ := awa.ParseAddr(addr, awa.DefaultPort)
 	switch {
-	case err == nil && self.Cluster == "":
-		return "", fmt.Errorf("%s has no node list yet: set it up there, with awa-agent init", host)
-	case err == nil:
-		return self.Cluster, nil
-	case errors.Is(err, trust.ErrOtherKey):
+	case awa.CauseOf(err) == awa.CauseOtherKey:
 		return "", fmt.Errorf("the token doesn't match the cluster of %s: on %[1]s, run awa-agent init --show-join", host)
-	case !errors.As(err, &ping):
-	case ping.Stage == awa.StageResolve:
-		return "", fmt.Errorf("%s has no address for the name %s (%w): add it to your DNS, or to /etc/hosts on %[1]s",
-			s.host, host, err)
-	case errors.Is(err, syscall.ECONNREFUSED):
-		return "", fmt.Errorf("no agent runs at %s (%w): start it there with systemctl start awa-agent", host, err)
-	case ping.Stage == awa.StageConnect:
-		return "", fmt.Errorf("%s can't connect to %s (%w): let TCP port %s through the firewall of %[2]s",
-			s.host, host, err, port)
+	case err != nil:
+		return "", s.unreached(addr, err)
+	case self.Cluster == "":
+		return "", fmt.Errorf("%s has no node list yet: on %[1]s, run awa-agent init", host)
 	}
-	return "", fmt.Errorf("the agent at %s was not reached: %w", host, err)
+	return self.Cluster, nil
+}
+
+// unreached returns the diagnosis of a failed ping of the agent at addr, as an error.
+func (s *setup) unreached(addr string, err error) error {
+	host, port, _ := awa.ParseAddr(addr, awa.DefaultPort) // parse has checked it
+	st := awa.ClusterStatus{
+		Agent:    s.host,
+		Answered: true, // somebody is logged in to this server, so it is not cut off
+		Nodes:    []awa.NodeStatus{doctor.FailedContact(awa.Node{Name: host, Host: host, Port: port}, err)},
+	}
+	f := diagnosis.Diagnose(st, time.Now())[0]
+	return fmt.Errorf("%s (%w). %s", f.Line(), err, f.Advice())
 }

@@ -158,7 +158,7 @@ func TestSetup_seenFrom(t *testing.T) {
 	b.start(t.Context(), true)
 	s := b.setup()
 	testaid.NoError(t, s.read(""))
-	want := "web1 can't reach it at " + awa.Addr(unknownHost, s.port) + " (resolve: no such host)"
+	want := "web1 can't resolve web2: name lookup fails on web1 (at " + awa.Addr(unknownHost, s.port) + ")"
 	testaid.Await(t, 20*time.Second, func() error {
 		if err := s.seenFrom(t.Context(), first.addr); err == nil || err.Error() != want {
 			return fmt.Errorf("it says\n%v\nwant\n%s", err, want)
@@ -194,17 +194,18 @@ func TestJoin_refused(t *testing.T) {
 		"no server":         {host: token, want: "the server is missing before the token: use awa-agent join HOST TOKEN"},
 		"two servers":       {host: "web1,web2", token: token, want: oneServer},
 		"two, with a blank": {host: "web1 web2", token: token, want: oneServer},
-		"a name without an address": {host: unknownHost, token: token, want: "127.0.0.1 has no address for the name " +
-			unknownHost + " (resolve: no such host): add it to your DNS, or to /etc/hosts on 127.0.0.1"},
-		"a closed port": {host: closed, token: token, want: "no agent runs at " + closed + " (connect: connection refused): " +
-			"start it there with systemctl start awa-agent"},
+		"a name without an address": {host: unknownHost, token: token, want: "127.0.0.1 can't resolve " + unknownHost +
+			": name lookup fails on 127.0.0.1 (resolve: no such host). On 127.0.0.1, fix DNS, or add " + unknownHost +
+			" to /etc/hosts."},
+		"a closed port": {host: closed, token: token, want: "127.0.0.1 is offline: server up, agent not running " +
+			"(connect: connection refused). On 127.0.0.1, run journalctl -u awa-agent -e, then systemctl start awa-agent"},
 		"a normal user": {token: token, change: func(b *box) { b.user = true }, want: "awa-agent join needs root: " +
 			"run this and enter the token: sudo awa-agent join FIRST -"},
 		"localhost": {token: token, change: func(b *box) {
 			b.host = "localhost.localdomain"
 			write(t, b.dir, "cluster_info.json", "{}", 0o644)
-		}, want: "the host name is localhost.localdomain, which other servers can't reach: run hostnamectl " +
-			"set-hostname NAME"},
+		}, want: "the host name is localhost.localdomain, which other servers can't reach: choose a name, " +
+			"and set it with hostnamectl"},
 		"another key": {token: token, change: func(b *box) {
 			write(t, b.dir, "cluster.key", parseToken(otherToken)[0].FileText(), 0o600)
 		}, want: "127.0.0.1 belongs to another cluster: its key is " + parseToken(otherToken)[0].ID() +

@@ -206,12 +206,12 @@ func (c *runCmd) config(log *slog.Logger) daemon.Config {
 	return cfg
 }
 
-// setName is the command that gives a server a host name.
-const setName = "hostnamectl set-hostname NAME"
+// setName says how to give a server a host name. It is no whole command, because only the reader knows the name.
+const setName = "choose a name, and set it with hostnamectl"
 
 // errNoName means that this server has no usable host name yet. Cloud images and servers that get their name from DHCP
 // may boot as localhost.
-var errNoName = errors.New("this server has no host name yet: run " + setName)
+var errNoName = errors.New("this server has no host name yet: " + setName)
 
 // isName reports whether host is a real host name rather than a placeholder such as localhost.
 func isName(host string) bool {

@@ -16,6 +16,7 @@ import (
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/backoff"
 	"are-we-alive/pkg/command"
+	"are-we-alive/pkg/diagnosis"
 )
 
 const (
@@ -97,10 +98,12 @@ func (s *setup) seenFrom(ctx context.Context, addr string) error {
 	if i < 0 {
 		return errors.New("it isn't on the node list")
 	}
-	if n := seen.Nodes[i]; n.Verdict != awa.Online {
-		return fmt.Errorf("%s can't reach it at %s (%s: %s)", seen.Agent, n.Node.Addr(), n.Stage, n.Error)
+	if seen.Nodes[i].Verdict == awa.Online {
+		return nil
 	}
-	return nil
+	all := diagnosis.Diagnose(seen, time.Now())
+	own := slices.IndexFunc(all, func(f diagnosis.Finding) bool { return f.Verdict != "" && f.Nodes[0].UID == self.UID })
+	return fmt.Errorf("%s (at %s)", all[own].Line(), seen.Nodes[i].Node.Addr())
 }
 
 // startUnit enables and starts the service.

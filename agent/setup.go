@@ -108,7 +108,7 @@ func (s *setup) readHost(myHost string) (err error) {
 			return fmt.Errorf("the host name can't be read: %w", err)
 		}
 		if !isName(host) {
-			return fmt.Errorf("the host name is %s, which other servers can't reach: run %s", host, setName)
+			return fmt.Errorf("the host name is %s, which other servers can't reach: %s", host, setName)
 		}
 	}
 	s.host = host
