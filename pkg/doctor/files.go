@@ -58,11 +58,7 @@ func (e *exam) lookAtKey(ctx context.Context) []Finding {
 	switch {
 	case errors.Is(err, fs.ErrPermission): // only this user can't read it, which is fine
 	case err != nil:
-		cause := strings.TrimPrefix(err.Error(), "key file ")
-		if at := strings.LastIndex(cause, ": "); at > 0 { // drop the error's own remedy
-			cause = cause[:at]
-		}
-		return e.copyKey("The key file can't be used: "+cause, "mv "+file+" "+file+".old")
+		return e.copyKey("The key file can't be used: "+err.Error(), "mv "+file+" "+file+".old")
 	case keys[0].Role() == awa.RoleCheck:
 		return e.copyKey(e.KeyFile+" has a check key, and an agent needs the cluster key", "mv "+file+" "+file+".old")
 	}
