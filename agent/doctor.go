@@ -248,8 +248,8 @@ func agentUser(s doctor.Server) doctor.User {
 	return doctor.User{Name: u.Username, UID: uid, GID: gid}
 }
 
-// connect gives s the clients that this user's keys allow, and returns the function that closes them. The error says why
-// there are none.
+// connect gives s the clients that this user's keys allow, and returns the function that closes them. The error
+// says why there are none.
 func connect(s *doctor.Server) (disconnect func(), err error) {
 	var clients []*api.Client
 	disconnect = func() {

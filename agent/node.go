@@ -226,8 +226,8 @@ func (c *nodeRemoveCmd) Run(ctx context.Context, std streams) error {
 			ctx, cancel := context.WithTimeout(ctx, aliveWait)
 			defer cancel()
 			if self, err := client.Ping(ctx, m.node.Addr(), true); err == nil && self.UID == m.node.UID {
-				printf(std.err, "%s still answers at %s: stop its agent. To put it back, run awa-agent node add %[1]s %[3]s %[4]s\n",
-					m.node.Name, m.node.Addr(), m.node.Host, m.node.Port)
+				printf(std.err, "%s still answers at %s: stop its agent. To put it back, run awa-agent node add "+
+					"%[1]s %[3]s %[4]s\n", m.node.Name, m.node.Addr(), m.node.Host, m.node.Port)
 			}
 			return nil
 		})

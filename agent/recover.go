@@ -56,7 +56,8 @@ func (c *recoverCmd) Run(ctx context.Context, std streams) error {
 		next = "If they are all lost"
 	}
 	_, err = fmt.Fprintf(std.out, "Recovered the node list (%s) up to change %d. This server is now the only "+
-		"voter.\n%s%s: systemctl start awa-agent\nThen reinstall the lost servers, or run awa-agent node remove NAME.\n",
+		"voter.\n%s%s: systemctl start awa-agent\n"+
+		"Then reinstall the lost servers, or remove their nodes: see awa-agent node remove --help\n",
 		done.History, done.State, others, next)
 	return err
 }

@@ -4,8 +4,8 @@
 // A look is one diagnostic check: a function that returns findings, with one remedy for each fault. All looks run
 // concurrently and share the local agent's answer, the node list, and the other agents' answers. A look stays silent if
 // another look reports the cause, so each fault appears once: a stopped agent is not also reported as unreachable.
-// Package diagnosis decides why another agent fails, and what to do first. Doctor adds the evidence that only it has, and
-// commands that run on this server as they are printed.
+// Package diagnosis decides why another agent fails, and what to do first. Doctor adds the evidence that only it has,
+// and commands that run on this server as they are printed.
 //
 // Doctor changes nothing, but runs the on_event script if asked to test it.
 package doctor

@@ -243,7 +243,8 @@ func TestLook(t *testing.T) {
 			"the firewall and save the rule: ssh 127.1.0.3 awa-agent doctor\n"}, "power"},
 		"a condition with a command, which starts with a name": {3, func(w *world, _ *Server) {
 			w.health = []awa.Condition{awa.NewCondition(awa.Unlisted, "web1", "web1 was removed: by root", "run `true`")}
-		}, []string{"web1 is not on the node list (UNLISTED): web1 was removed: by root ✗ On web1, run true: true\n"}, "Web1"},
+		}, []string{"web1 is not on the node list (UNLISTED): web1 was removed: by root ✗ On web1, run true: true\n"},
+			"Web1"},
 		"under maintenance": {3, func(w *world, _ *Server) {
 			w.fails["web2"], w.nodes[1].Maintenance = silent, time.Now().Add(time.Hour).UTC().Format(time.RFC3339)
 		}, []string{"2 of 2 agents answer (1 more under maintenance)\n"}, "✗"},

@@ -183,7 +183,8 @@ func (rule statements) accept(port awa.Port) bool {
 	}
 	_, accepts := rule[1]["accept"]
 	match := strings.Join(strings.Fields(string(rule[0]["match"])), "")
-	return accepts && match == fmt.Sprintf(`{"op":"==","left":{"payload":{"protocol":"tcp","field":"dport"}},"right":%s}`, port)
+	const portMatch = `{"op":"==","left":{"payload":{"protocol":"tcp","field":"dport"}},"right":%s}`
+	return accepts && match == fmt.Sprintf(portMatch, port)
 }
 
 // nftablesFile returns the file from which Debian or Red Hat loads nftables at boot, or "".

@@ -13,8 +13,8 @@ import (
 
 // Doctor decides no cause itself. This file turns its pings into the status that package diagnosis reads.
 
-// FailedContact returns the status of an address whose ping has failed, for an agent that is known only by that address,
-// as in join. No other agent has an opinion on it, so a failed lookup is the fault of the server that asked.
+// FailedContact returns the status of an address whose ping has failed, for an agent that is known only by that
+// address, as in join. No other agent has an opinion on it, so a failed lookup is the fault of the server that asked.
 func FailedContact(n awa.Node, err error) awa.NodeStatus {
 	st := diagnosis.Failed(n, err)
 	if st.Stage == awa.StageResolve {
@@ -140,8 +140,8 @@ func addOpinion(n *awa.NodeStatus, witness string, seen awa.NodeStatus) {
 	}
 }
 
-// addKnowledge adds what the local agent knows of a node to the result of a failed ping. If the node is silent to both in
-// the same way, the agent's status is better: it has goodbyes, calls and more second opinions.
+// addKnowledge adds what the local agent knows of a node to the result of a failed ping. If the node is silent to both
+// in the same way, the agent's status is better: it has goodbyes, calls and more second opinions.
 func addKnowledge(n *awa.NodeStatus, known awa.NodeStatus) {
 	switch {
 	case known.Verdict == "" || n.Verdict == awa.Mismatch:
