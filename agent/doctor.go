@@ -348,7 +348,8 @@ func findingsText(found []doctor.Finding, blind bool) string {
 		text.WriteString(printable(line) + "\n")
 	}
 	if plain {
-		return regexp.MustCompile(`[^[:ascii:]]`).ReplaceAllString(text.String(), "?")
+		ascii := strings.ReplaceAll(text.String(), "…", "...") // in place of the secrets of a URL
+		return regexp.MustCompile(`[^[:ascii:]]`).ReplaceAllString(ascii, "?")
 	}
 	return text.String()
 }

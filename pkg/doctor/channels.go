@@ -37,15 +37,25 @@ func LookAtChannels(ctx context.Context, s Server) []Finding {
 
 // agentForAlarms warns if the local agent can't be asked for its channels.
 func agentForAlarms(_ context.Context, e *exam) []Finding {
+	unasked := "The agent of " + e.Name + " can't be asked for its channels: "
 	switch err := e.local().err; {
 	case errors.Is(err, syscall.ECONNREFUSED):
 		return Warning("No agent runs on "+e.Name+", so no alarm will come from this server until it runs", "Start it",
 			e.start()...)
-	case err != nil || e.Ask == nil:
-		return Warning("The agent of "+e.Name+" can't be asked whether it has these URLs", "See why",
-			"sudo awa-agent doctor")
+	case err != nil:
+		return Warning(unasked+err.Error(), "See why", "sudo awa-agent doctor")
+	case e.Ask == nil:
+		return Warning(unasked+"this user can't read a key", "Try it as root", "sudo awa-agent notify test")
 	}
 	return nil
+}
+
+// usableChannels is like channels, but stays silent while the script has a fault that a reload would not fix.
+func usableChannels(ctx context.Context, e *exam) []Finding {
+	if e.OnEvent != "" && e.scriptFault(ctx) != nil {
+		return nil
+	}
+	return channels(ctx, e)
 }
 
 // channels checks that the local agent has the channels of the configuration, and that other agents have them too.

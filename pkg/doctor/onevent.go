@@ -26,7 +26,18 @@ func onEvent(ctx context.Context, e *exam) []Finding {
 	case program == "":
 		return nil
 	}
-	file := command.Quote(program)
+	if found := e.scriptFault(ctx); found != nil {
+		return found
+	}
+	if e.Notify {
+		return e.notify(ctx)
+	}
+	return Fine("The agent can run " + program + " (on_event)")
+}
+
+// scriptFault returns why the agent can't run the on_event script, or nil.
+func (e *exam) scriptFault(ctx context.Context) []Finding {
+	program, file := e.OnEvent, command.Quote(e.OnEvent)
 	if hidden := e.hidden(program); hidden != "" {
 		to := "/usr/local/bin/" + filepath.Base(program)
 		text := "The service can't see " + program + " (on_event), because " + hidden + " is hidden from it"
@@ -40,10 +51,7 @@ func onEvent(ctx context.Context, e *exam) []Finding {
 		return Fault(e.User.Name+", who runs the agent, may not run "+program+" (on_event)", "Allow it to all users",
 			"chmod 755 "+file)
 	}
-	if e.Notify {
-		return e.notify(ctx)
-	}
-	return Fine("The agent can run " + program + " (on_event)")
+	return nil
 }
 
 // hidden returns the directory that contains program if it is hidden from the service, and otherwise "".

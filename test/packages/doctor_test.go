@@ -129,7 +129,7 @@ var ails = []ail{
 	{name: "an old address", breaks: `setting '"my_host": "10.25.0.22"'; restart`, undo: "found"},
 	{name: "an agent that listens to itself", breaks: `setting '"listen": "127.0.0.1"'; restart`, undo: "usual"},
 
-	{name: "no on_event to try", args: " --notify", breaks: "true", person: "script '#!/bin/sh\n'; usual"},
+	{name: "no on_event to try", args: " --notify", breaks: "true", person: "script '#!/bin/sh\n'"},
 	{name: "a script that fails", args: " --notify", breaks: `script '#!/bin/sh\necho no mail server; exit 1\n'`,
 		person: `usual; script '#!/bin/sh\n'`},
 	{name: "a script that the service can't see", breaks: `script '#!/bin/sh\n'; cp $N /root; sed -i "s|$N|/root/notify|" $C`},
