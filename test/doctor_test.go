@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"maps"
 	"net"
+	"net/http"
+	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -87,7 +89,7 @@ func general(text string, all ...server) string {
 	return regexp.MustCompile(`version \d\S*`).ReplaceAllString(text, "version 0.1.0")
 }
 
-// TestDoctor_golden keeps all that is printed for a healthy server, and for one where much is broken.
+// TestDoctor_golden keeps all that is printed for a healthy server with one warning, and for one where much is broken.
 func TestDoctor_golden(t *testing.T) {
 	t.Parallel()
 	all := newServers(t)
@@ -166,6 +168,42 @@ func TestDoctor_notify(t *testing.T) {
 			t.Errorf("%s: it took %v", test.script, r.Took)
 		}
 	}
+}
+
+// TestDoctor_channels adds a URL to one server's file, reloads its agent, gives the URL to a second server, and removes
+// it again.
+func TestDoctor_channels(t *testing.T) {
+	t.Parallel()
+	service := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
+	t.Cleanup(service.Close)
+	all := newServers(t)
+	web2, web3 := all[1], all[2]
+	addURL := func(p server) {
+		p.settings["notify"] = "generic+" + service.URL + "/secret"
+		p.configure()
+		testaid.NoError(t, os.Chmod(filepath.Join(p.Dir, "cluster_info.json"), 0o600))
+	}
+	commands := []string{"awa-agent notify test", "awa-agent doctor"}
+
+	addURL(web2)
+	for _, command := range commands {
+		web2.sees(command, `The running agent of web2 doesn't have generic://`, `systemctl\s+reload\s+awa-agent`, "exit 1")
+	}
+	web2.reload()
+	for _, command := range commands {
+		web2.sees(command, `(!|WARN) No other agent is known to have generic://`, `second\s+server`, "exit 0")
+	}
+	addURL(web3)
+	web3.reload()
+	testaid.Await(t, time.Minute, func() error {
+		if r := web2.run("awa-agent notify test"); r.Code != 0 || strings.Contains(r.Out, "No other agent") {
+			return fmt.Errorf("with the URL on two servers: exit code %d\n%s", r.Code, r.Out)
+		}
+		return nil
+	})
+	delete(web2.settings, "notify")
+	web2.configure()
+	web2.sees("awa-agent doctor", "The running agent of web2 has 1 notification channel", "exit 1")
 }
 
 // TestDoctor_majority loses two of three voters. Doctor names the cause first, and then what it means.

@@ -100,7 +100,8 @@ func channels(ctx context.Context, e *exam) []Finding {
 func (e *exam) compareFlags(self awa.Self) []Finding {
 	urls, script, heartbeat := e.channelsOf(NotifyKey), e.channelsOf(OnEventKey), e.channelsOf(HeartbeatKey)
 	sends := self.Notifies || self.NotifyURLs || slices.Contains(self.Health, awa.NotNotified)
-	hasNone := !sends && self.TCP // releases from before that flag may run a script without saying so
+	// Releases from before the flag TCP may run a script without saying so.
+	hasNone := !sends && self.TCP && e.Member != nil
 	switch {
 	case self.NotifyURLs && len(urls) == 0:
 		return e.notUnloaded("URLs of notify")
@@ -108,7 +109,7 @@ func (e *exam) compareFlags(self awa.Self) []Finding {
 		return e.notLoaded(slices.Concat(urls, script))
 	case !self.NotifyURLs && len(urls) > 0:
 		return e.notLoaded(urls)
-	case hasNone && e.Member != nil && len(heartbeat) > 0:
+	case hasNone && len(heartbeat) > 0:
 		return e.reload(Warning("The agent of "+e.Name+" doesn't report "+channelNames(heartbeat),
 			"If the URL is new, have the agent read "+e.configName()))
 	}
