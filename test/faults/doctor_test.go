@@ -211,12 +211,10 @@ func TestDoctor(t *testing.T) {
 		do   func(t *testing.T)
 	}{{"a blocked port", func(t *testing.T) {
 		web2.host.iptables("-A", "INPUT", "!", "-i", "lo", "-p", "tcp", "--dport", port, "-j", "DROP")
-		web2.awaitAlarm(t, "AWA WARNING - Others cannot reach web2 (3 nodes online)", "NOT_REACHED on web2: 2 of 2 "+
-			"agents cannot reach this agent at web2.awa.test:25483 (connect: no answer")
+		web2.awaitAlarm(t, "AWA WARNING - Other agents cannot reach web2", "web2 at web2.awa.test:25483 (connect: no answer")
 		web2.begin()                  // it does not take itself for a copy
 		<-time.After(5 * time.Second) // in which it looks twice whether it is
-		web2.awaitAlarm(t, "Others cannot reach web2", "open that port in the firewall (awa-agent doctor prints the "+
-			"command)")
+		web2.awaitAlarm(t, "Other agents cannot reach web2", "run awa-agent doctor and open the port in the firewall")
 		web2.awaitFault(t, true, "✗ web1 and web3 can't reach web2 at web2.awa.test:25483, and its agent runs: a "+
 			"firewall blocks the port Open TCP port 25483 here, and in firewalls on the way. To keep it open after a "+
 			"reboot, add ")
@@ -254,8 +252,8 @@ func TestDoctor(t *testing.T) {
 		db1 := c.newServer("db1", 4, web1.host.addr)
 		db1.host.resolveBy(subnet + "99")
 		db1.begin()
-		const remedy = "fix its DNS or /etc/hosts"
-		db1.awaitAlarm(t, "AWA WARNING - db1 cannot resolve web1, web2, web3 (", remedy)
+		const remedy = "On db1, fix DNS, or add their names to /etc/hosts"
+		db1.awaitAlarm(t, "AWA WARNING - db1 cannot resolve web1-web3", remedy)
 		db1.awaitFault(t, true, "✗ db1 can't resolve web1-web3: ")
 		db1.awaitAlarm(t, "AWA OK - 4 nodes online", "")
 		db1.stop()
@@ -264,8 +262,8 @@ func TestDoctor(t *testing.T) {
 		web2.settings["key_file"] = c.newKey("web2.key")
 		web2.configure()
 		web2.begin()
-		web2.awaitAlarm(t, "AWA CRITICAL - web2 has another key than web1, web3", "web1, web3: web2 has the wrong "+
-			"key: copy /etc/are-we-alive/cluster.key from one of these to web2, and run systemctl reload awa-agent there")
+		web2.awaitAlarm(t, "AWA CRITICAL - web2 has another key than web1 and web3",
+			"On web2, copy /etc/are-we-alive/cluster.key from web1, then run systemctl reload awa-agent")
 		web2.awaitFault(t, true, "✗ web2 has another key than web1 and web3: most agents have that other key On web2, "+
 			"copy ")
 		web2.signal(syscall.SIGHUP) // a reload is enough, as check_awa says
@@ -274,10 +272,10 @@ func TestDoctor(t *testing.T) {
 		const network = ", though web2 itself may be cut off Check the network of web2, then the power of web1 and web3"
 		web2.host.cutOff()
 		web2.awaitFault(t, false, network)
-		web2.awaitAlarm(t, "web2 may be cut off", "check the network of web2")
+		web2.awaitAlarm(t, "web2 itself may be cut off", "Check the network of web2")
 		web2.begin() // it knows the others by name alone then
 		web2.awaitFault(t, false, network)
-		web2.awaitAlarm(t, "web2 reaches no other agent", "if they are running, check its network")
+		web2.awaitAlarm(t, "web2 itself may be cut off", "Check the network of web2")
 		web2.host.open()
 		web2.awaitHealthy()
 	}}, {"a way that is closed", func(t *testing.T) {
@@ -289,10 +287,8 @@ func TestDoctor(t *testing.T) {
 		web2.host.readdress(subnet+"12", web1.host, web3.host)
 		leaderless := time.After(15 * time.Second) // it hears of no leader then, which is not the cause
 		<-leaderless
-		web2.awaitAlarm(t, "Others cannot reach web2 (3 nodes online)", "web2 cannot either, so it probably has another address "+
-			"now: correct web2.awa.test in DNS, or set my_host")
-		web1.awaitAlarm(t, "Others cannot reach web2", "if web2.awa.test has another address than "+subnet+"12, from which it "+
-			"calls, correct that name. If not, open that port in its firewall")
+		web2.awaitAlarm(t, "Other agents cannot reach web2", "web2.awa.test in DNS, or set my_host")
+		web1.awaitAlarm(t, "web2 is up but unreachable", "If web2.awa.test has another address than "+subnet+"12")
 		web2.awaitFault(t, true, "✗ web1 and web3 can't reach web2 at "+subnet+"2, which is not its address "+
 			"Register its new address, then restart the agent: sed -i")
 		web2.begin()
@@ -328,7 +324,7 @@ func TestDoctor(t *testing.T) {
 		for i := range 40 { // the file still has free pages for a while
 			web1.run(t, "node", "set", "web1", "--label", fmt.Sprint("x=", i, strings.Repeat("x", 50)))
 		}
-		web3.awaitAlarm(t, "Disk of web3 full", "free disk space")
+		web3.awaitAlarm(t, "Disk of web3 is full", "disk space")
 		testaid.NoError(t, os.Remove(filler))
 		web3.awaitHealthy()
 		web3.kill() // which writes there
