@@ -91,7 +91,7 @@ func agentHere(ctx context.Context, e *exam) []Finding {
 	case isAgent && e.KeyFile == "" && errors.Is(l.err, awa.ErrPlainHTTP): // noKey reports the fault
 		return Fine("An agent with a key answers on port " + port)
 	case !isAgent:
-		return Fault(fmt.Sprintf("Another program has port %s, so the agent can't use it: %s (process %d)", port, program, pid),
+		return Fault(fmt.Sprintf("Another program has port %s, so the agent can't use it: %s (pid %d)", port, program, pid),
 			"Stop "+program+" if "+e.Name+" doesn't need it, or choose another port with my_port. This shows what started it",
 			fmt.Sprintf("systemctl status %d", pid))
 	case awa.IsTimeout(l.err):

@@ -147,6 +147,7 @@ func addKnowledge(n *awa.NodeStatus, known awa.NodeStatus) {
 	case known.Verdict == "" || n.Verdict == awa.Mismatch:
 	case hasFailed(known) && known.Stage == n.Stage && known.Cause() == n.Cause():
 		*n = known
+		n.Flapping = 0 // doctor reports the present state
 	case n.Stage == awa.StageResolve && !diagnosis.IsDead(known.Verdict): // the agent remembers addresses
 		n.Verdict = awa.Unreachable
 	default:

@@ -148,7 +148,7 @@ web1: kill -STOP $(pid)`, person: `usual; script '#!/bin/sh\n'`},
 }
 
 // differs is what differs from run to run, behind the words that it follows: processes, room on a disk, versions.
-var differs = regexp.MustCompile(`(process |systemctl status |kill |pid |is full \(|version 9+, and )[\d.]+( kB| bytes)?`)
+var differs = regexp.MustCompile(`(systemctl status |kill |pid |is full \(|version 9+, and )[\d.]+( kB| bytes)?`)
 
 // clinic are servers that are broken on purpose.
 type clinic struct {
