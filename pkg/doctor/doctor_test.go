@@ -206,10 +206,10 @@ func TestLook(t *testing.T) {
 			"echo '10.0.0.2 127.1.0.3' >>/etc/hosts; getent hosts 127.1.0.4\n"}, "cut off"},
 		"an address that has changed": {3, func(w *world, _ *Server) {
 			w.fails["web3"], w.elsewhere = silent, map[string]string{"web3": "10.0.0.3:7"}
-		}, []string{"web3 is up but unreachable: it calls from 10.0.0.3, and the list has " +
-			"127.1.0.4 ✗ On web3, run awa-agent doctor: set my_host to 10.0.0.3 if its address has changed, or " +
-			"open port 7 in the firewall. Meanwhile, node set corrects the node list until that agent restarts: " +
-			"ssh 10.0.0.3 awa-agent doctor; awa-agent node set web3 --host 10.0.0.3\n"}, "ping"},
+		}, []string{"web3 is up but unreachable: it calls from 10.0.0.3, and the list has 127.1.0.4 ✗ On web3, set " +
+			"my_host to 10.0.0.3 if its address has changed, or open port 7 in the firewall. To check both, run " +
+			"awa-agent doctor. Meanwhile, node set corrects the node list until that agent restarts: ssh 10.0.0.3 " +
+			"awa-agent doctor; awa-agent node set web3 --host 10.0.0.3\n"}, "ping"},
 		"an address that has changed behind a name": {3, func(w *world, _ *Server) {
 			w.nodes[2].Host = "localhost"
 			w.fails["web3"], w.elsewhere = silent, map[string]string{"web3": "10.0.0.3:7"}
