@@ -41,8 +41,9 @@ func (s situation) compose(d decision) (m Message, changed, repeated []record) {
 		case o.state.isProblem(), o.state == flapping:
 			st.open = append(st.open, s.findingOf(o, r))
 		}
-		// Another agent may have changed or ended its alarm a moment ago, so this agent must see the same.
-		if o.state == r.state() || r.By == s.team.own || s.inCare(r) {
+		// Another agent may have ended an alarm without this agent knowing, unless this one looks after it and is in touch.
+		inCharge := (r.By == s.team.own || s.inCare(r)) && !s.view.cutOff
+		if inCharge || o.state == r.state() {
 			open = append(open, r)
 			repeated = append(repeated, s.repeat(r, st.reminder))
 		}
@@ -148,7 +149,7 @@ func (s situation) period(o observation, alarm record) (from, to time.Time) {
 // mayHaveEnded reports whether the problem of an alarm may have ended and begun again while this agent didn't watch.
 func (s situation) mayHaveEnded(alarm record) bool {
 	tried, ok := s.ledger.tried[alarm.subject()]
-	return ok && !tried.isAlarm() || s.team.mayHaveSent(alarm.learned)
+	return ok && !tried.isAlarm() || alarm.Changes > 0 || s.team.mayHaveSent(alarm.learned)
 }
 
 // durationOf returns the length of a period, or 0 if it is unknown.
