@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"time"
 )
 
 // Check returns an error if the ping answer has a word that is unsafe to print or a number that is out of range.
@@ -109,6 +110,9 @@ func (s ClusterStatus) Check() error {
 	)
 }
 
+// maxGoodbyeAge keeps the time of a goodbye after the year 1970.
+const maxGoodbyeAge = 20 * 365 * 24 * time.Hour
+
 // CheckOpinions checks an agent's opinions against the node ids it was asked about. The agent may omit nodes.
 func CheckOpinions(all []Opinion, asked []uint64) error {
 	open := make(map[uint64]bool, len(asked))
@@ -126,6 +130,12 @@ func CheckOpinions(all []Opinion, asked []uint64) error {
 			return fmt.Errorf("%q is not a verdict", Clip(string(o.Verdict)))
 		}
 		if err := cmp.Or(checkWord("stage", string(o.Stage), true), checkRange("rtt_ms", o.RTT, MaxRTT)); err != nil {
+			return err
+		}
+		if o.Goodbye == nil {
+			continue
+		}
+		if err := cmp.Or(o.Goodbye.Check(), checkRange("ago_ms", o.GoodbyeAgo, maxGoodbyeAge)); err != nil {
 			return err
 		}
 	}

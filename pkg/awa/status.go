@@ -180,6 +180,9 @@ type Opinion struct {
 	Stage   Stage         // as in NodeStatus
 	Error   string        // as in NodeStatus
 	RTT     time.Duration // of the answer; 0 when there was none
+	// Goodbye is as in NodeStatus, without its time. GoodbyeAgo is its age, which doesn't depend on either clock.
+	Goodbye    *Goodbye
+	GoodbyeAgo time.Duration
 }
 
 // Sighting is the status of a node that an agent stores across its own restarts.

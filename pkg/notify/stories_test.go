@@ -195,6 +195,20 @@ func TestAlarm_announced(t *testing.T) {
 	})
 }
 
+// On a patch night a server returns while another one is rebooting, whose goodbye it has missed.
+func TestAlarm_rebootsOverlap(t *testing.T) {
+	withPhone(t, 5, 0, func(w *world, p phone) {
+		for _, name := range []string{"n1", "n2"} {
+			w.stop(w.named(name), awa.StopReboot)
+			w.powerOff(w.named(name))
+			p.gets(time.Minute)
+		}
+		w.powerOn(w.named("n1"))
+		p.gets(13*time.Minute + 50*time.Second)
+		p.gets(time.Minute, "n*: n2 hasn't come back from its reboot / *")
+	})
+}
+
 func TestAlarm_backBehindFirewall(t *testing.T) {
 	withPhone(t, 3, 0, func(w *world, p phone) {
 		n3 := w.named("n3")

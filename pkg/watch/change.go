@@ -46,6 +46,9 @@ func (g *sighting) update(st *awa.NodeStatus, ping time.Time, o opinion, ownOuta
 	if g.told > 0 && st.Verdict == awa.Online && g.Goodbye != nil && at.Sub(g.Goodbye.At).Abs() > 2*awa.RestartGrace {
 		g.Goodbye = nil // other agents report that it is back
 	}
+	if st.Verdict == awa.Offline && !st.Calls {
+		g.adoptGoodbye(o.goodbye)
+	}
 	began, again := at, awa.EventKind("")
 	if st.Verdict == awa.Online && st.Told == 0 {
 		g.rtt = st.RTT
@@ -62,6 +65,20 @@ func (g *sighting) update(st *awa.NodeStatus, ping time.Time, o opinion, ownOuta
 	}
 	st.Since = g.Since
 	return g.changes(before, st, at, again)
+}
+
+// stopTakes is how long an agent can still answer after its goodbye.
+const stopTakes = 5 * time.Second
+
+// adoptGoodbye takes a goodbye that another agent got, unless this agent has its own or has seen the node since.
+func (g *sighting) adoptGoodbye(theirs *awa.Goodbye) {
+	if theirs == nil || g.online.After(theirs.At.Add(stopTakes)) {
+		return
+	}
+	answeredAsAnother := g.online.After(theirs.At) && g.Instance != theirs.Instance
+	if !answeredAsAnother && (g.Goodbye == nil || g.Goodbye.Instance != theirs.Instance && theirs.At.After(g.Goodbye.At)) {
+		g.Goodbye = theirs
+	}
 }
 
 // complete fills in the fields of st that come from earlier sweeps.

@@ -46,7 +46,8 @@
 //     this agent.
 //   - A change is reported once (Config.Events), by the first sweep that sees it. Changes of a flapping node are
 //     not reported until it settles.
-//   - A stopping agent's Goodbye explains its silence, but never determines a verdict. It ends when a new
+//   - A stopping agent's Goodbye explains its silence, but never determines a verdict. An agent that missed it
+//     learns of it with a second opinion. It ends when a new
 //     process of that agent answers or calls. Neither an announced restart or reboot nor an outage of this agent's
 //     own network counts as flapping.
 //

@@ -34,6 +34,8 @@ type opinion struct {
 	asked  int      // number of agents that gave an opinion
 	seenBy []string // sorted names of the agents that reached it
 	at     time.Time
+	// goodbye is the newest that one of the agents got. This agent misses it if it was rebooting too.
+	goodbye *awa.Goodbye
 }
 
 // Probe pings nodes on behalf of another agent that got no answer from them. It returns within the given time (0
@@ -62,10 +64,22 @@ func (w *Watcher) Probe(ctx context.Context, ids []uint64, within time.Duration)
 	all := make([]awa.Opinion, 0, len(s.out))
 	for _, st := range s.out {
 		if !st.Since.IsZero() {
-			all = append(all, awa.Opinion{ID: st.Node.ID, Verdict: st.Verdict, Stage: st.Stage, Error: st.Error, RTT: st.RTT})
+			all = append(all, w.opinionOf(st))
 		}
 	}
 	return all
+}
+
+// opinionOf returns the result of a ping for another agent, with the goodbye that explains it.
+func (w *Watcher) opinionOf(st awa.NodeStatus) awa.Opinion {
+	o := awa.Opinion{ID: st.Node.ID, Verdict: st.Verdict, Stage: st.Stage, Error: st.Error, RTT: st.RTT}
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if g := w.sightingOf(st.Node); g != nil && g.Goodbye != nil && st.Verdict == awa.Offline {
+		o.Goodbye = &awa.Goodbye{Reason: g.Goodbye.Reason, Instance: g.Goodbye.Instance}
+		o.GoodbyeAgo = max(0, w.cfg.Clock().Sub(g.Goodbye.At))
+	}
+	return o
 }
 
 // failed returns the indices of the nodes whose pings failed.
@@ -112,7 +126,7 @@ func (s *sweep) gather(ids []uint64, others []awa.Node) {
 	for a, answer := range answers {
 		for _, o := range answer {
 			i, _ := s.index(o.ID)
-			s.opinions[i].add(others[a].Name, o.Verdict == awa.Online)
+			s.opinions[i].add(others[a].Name, o, s.w.cfg.Clock())
 		}
 	}
 }
@@ -144,13 +158,16 @@ func (s *sweep) unasked(ids []uint64, errs []error) {
 	}
 }
 
-// add adds one agent's opinion.
-func (o *opinion) add(name string, online bool) {
+// add adds the opinion of the named agent, which arrived at the time now.
+func (o *opinion) add(name string, theirs awa.Opinion, now time.Time) {
 	o.asked++
 	o.at = time.Now()
-	if online {
+	if theirs.Verdict == awa.Online {
 		o.seenBy = append(o.seenBy, name)
 		slices.Sort(o.seenBy)
+	}
+	if g, at := theirs.Goodbye, now.Add(-theirs.GoodbyeAgo); g != nil && (o.goodbye == nil || at.After(o.goodbye.At)) {
+		o.goodbye = &awa.Goodbye{At: at, Reason: g.Reason, Instance: g.Instance}
 	}
 }
 

@@ -188,16 +188,28 @@ type ProbeAnswer struct {
 
 // Opinion is an element of ProbeAnswer.Nodes.
 type Opinion struct {
-	ID      uint64      `json:"id"`
-	Verdict awa.Verdict `json:"verdict"`
-	Stage   awa.Stage   `json:"stage,omitempty"`
-	Error   string      `json:"error,omitempty"`
-	RTTMS   float64     `json:"rtt_ms,omitempty"`
+	ID      uint64          `json:"id"`
+	Verdict awa.Verdict     `json:"verdict"`
+	Stage   awa.Stage       `json:"stage,omitempty"`
+	Error   string          `json:"error,omitempty"`
+	RTTMS   float64         `json:"rtt_ms,omitempty"`
+	Goodbye *OpinionGoodbye `json:"goodbye,omitempty"`
+}
+
+// OpinionGoodbye is the stop announcement of a node that doesn't answer.
+type OpinionGoodbye struct {
+	Reason   awa.StopReason `json:"reason"`
+	Instance string         `json:"instance,omitempty"`
+	AgoMS    float64        `json:"ago_ms"`
 }
 
 // NewOpinion returns an opinion as it is in a ProbeAnswer.
 func NewOpinion(o awa.Opinion) Opinion {
-	return Opinion{o.ID, o.Verdict, o.Stage, o.Error, toMS(o.RTT)}
+	body := Opinion{ID: o.ID, Verdict: o.Verdict, Stage: o.Stage, Error: o.Error, RTTMS: toMS(o.RTT)}
+	if g := o.Goodbye; g != nil {
+		body.Goodbye = &OpinionGoodbye{Reason: g.Reason, Instance: g.Instance, AgoMS: toMS(o.GoodbyeAgo)}
+	}
+	return body
 }
 
 // Opinions reverses NewOpinion, to the microsecond, and sanitizes the messages.
@@ -206,6 +218,10 @@ func (a ProbeAnswer) Opinions() []awa.Opinion {
 	for i, o := range a.Nodes {
 		all[i] = awa.Opinion{ID: o.ID, Verdict: o.Verdict, Stage: o.Stage, Error: awa.CleanText(o.Error),
 			RTT: fromMS(o.RTTMS)}
+		if g := o.Goodbye; g != nil {
+			all[i].Goodbye = &awa.Goodbye{Reason: g.Reason, Instance: g.Instance}
+			all[i].GoodbyeAgo = fromMS(g.AgoMS)
+		}
 	}
 	return all
 }
