@@ -4,7 +4,8 @@ FUZZTIME ?= 1m
 SOAK ?= 2m
 CHAOS ?= 4m
 AGENTS ?= 251
-PACKAGES ?= pkg/awa pkg/report pkg/events pkg/trust pkg/store pkg/watch pkg/replica pkg/consensus
+SEEDS ?= 500
+PACKAGES ?= pkg/awa pkg/diagnosis pkg/report pkg/events pkg/notify pkg/trust pkg/store pkg/watch pkg/replica pkg/consensus
 
 # All is compiled as the packages are, so that a new machine compiles each library once, and without what only debuggers
 # read, which takes a sixth of the time. The race detector needs cgo, a C compiler, and everything compiled again.
@@ -69,8 +70,8 @@ test: ## The quick tests: two minutes on a new machine, which compiles all libra
 race: ## Whole agents and the most concurrent packages, with the race detector.
 	@[ -n "$(RACE)" ] || echo "== NO C COMPILER: the tests run without the race detector"
 	@[ -n "$(RACE)" ] || [ -z "$$AWA_TEST_NO_SKIP" ]
-	$(RACE_TEST) -vet=off -timeout 30m -p 3 -parallel 1 -skip '^($(HEAVY)|TestEdit_longList)$$' \
-		$(if $(AWA_TEST_RELEASE),./...,$(addprefix ./pkg/,daemon awatest consensus watch events checks))
+	AWA_TEST_SEEDS=2 $(RACE_TEST) -vet=off -timeout 30m -p 3 -parallel 1 -skip '^($(HEAVY)|TestEdit_longList)$$' \
+		$(if $(AWA_TEST_RELEASE),./...,$(addprefix ./pkg/,daemon awatest consensus watch events notify checks))
 
 # The tests that only make release-test runs.
 RELEASE_ONLY = $(if $(AWA_TEST_RELEASE),,TestRelease_.*)
@@ -121,7 +122,8 @@ cross-build: ## Both programs compile for macOS and FreeBSD too.
 	GOOS=darwin $(GO) build ./agent ./check
 	GOOS=freebsd $(GO) build ./agent ./check
 
-simulation: ## The watchers of AGENTS agents on a simulated clock; about 1 GB for 200, of which WATCHERS are whole.
+simulation: ## On a simulated clock: the watchers of AGENTS agents (1 GB for 200; WATCHERS are whole), and SEEDS outages.
+	AWA_TEST_SEEDS=$(SEEDS) $(GO) test -timeout 0 -count 1 -run '^TestRandom$$' ./pkg/notify
 	AWA_TEST_AGENTS=$(AGENTS) AWA_TEST_WATCHERS=$(WATCHERS) $(GO) test -tags simulation -timeout 0 -count 1 -v -run '^TestSimulation$$' ./pkg/watch
 
 package: ## A .deb and an .rpm each for amd64 and arm64, in dist/.

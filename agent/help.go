@@ -42,12 +42,12 @@ func vars() kong.Vars {
 		"help_web": "Serve the status page, metrics and health checks without a key: on 127.0.0.1, or :" +
 			awa.DefaultWebPort.String() + " for all addresses. Default: off.",
 		"help_web_nodes": "Nodes in /metrics: all, own or none (" + webNodes + ").",
-		"help_on_event":  "Script that the leader runs with events as JSON on standard input. Set it on all agents.",
+		"help_on_event":  "Script that one agent runs with events as JSON on standard input. Set it on all agents.",
 		"help_on_event_repeat": "While a problem lasts, run the on_event script again after this time, such as 5m. " +
 			"Default: never.",
 		"help_notify": "Where to send notifications, such as ntfy://ntfy.sh/TOPIC. Set it in each agent's " +
 			"configuration file: other users can see a command line.",
-		"help_heartbeat_url": "URL that the leader calls every minute, for an outside watchdog. Set it on all agents.",
+		"help_heartbeat_url": "URL that one agent calls every minute, for an outside watchdog. Set it on all agents.",
 		"help_checks":        `Commands that check this server, by name: {"sshd": "systemctl is-active ssh"}.`,
 		"help_since":         "Only events since this time: 24h, 7d or 2026-11-25T18:00:00Z.",
 		"help_availability":  "Show for which share of the time each node was online over 24 hours, 7 days and 30 days.",

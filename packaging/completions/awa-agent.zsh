@@ -84,12 +84,12 @@ _awa-agent_run() {
         '--ping-timeout=[How long a node may take to answer (1s)]:TIME: ' \
         '--web=[Serve the status page, metrics and health checks without a key]:ADDR[\:PORT]: ' \
         '--web-nodes=[Nodes in /metrics]:all|own|none:(all own none)' \
-        '--on-event=[Script that the leader runs with events as JSON on standard input]:PROGRAM: ' \
+        '--on-event=[Script that one agent runs with events as JSON on standard input]:PROGRAM: ' \
         '--log-format=[Format of the log on stderr]:text|json:(text json)' \
         '--log-level=[What is logged]:debug|info|warn|error:(debug info warn error)' \
         '--on-event-repeat=[While a problem lasts, run the on_event script again after this time, such as 5m]:TIME: ' \
         '--notify-url=[Where to send notifications, such as ntfy://ntfy.sh/TOPIC]:URL: ' \
-        '--heartbeat-url=[URL that the leader calls every minute, for an outside watchdog]:URL: ' \
+        '--heartbeat-url=[URL that one agent calls every minute, for an outside watchdog]:URL: ' \
         '--checks=[Commands that check this server, by name]:JSON: ' \
         '*--label=[Label for this node]:K=V: '
 }

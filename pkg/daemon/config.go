@@ -64,12 +64,12 @@ type Config struct {
 	// Ask is called if DataDir has no list and neither First nor Join is set. It returns whether this is the first
 	// node, and otherwise an address to join. If Ask is nil, Open fails instead.
 	Ask func() (first bool, join string, err error)
-	// OnEvent is the script to run on events (see package events), or "" for none. While a problem lasts, it runs again
+	// OnEvent is the script to run on events (see package notify), or "" for none. While a problem lasts, it runs again
 	// every OnEventRepeat; 0 disables that.
 	OnEvent       string
 	OnEventRepeat time.Duration
 	// Notify lists the URLs to notify of problems (see package notify). Heartbeat is an optional http or https URL that
-	// this agent calls every minute while it is the leader and healthy.
+	// this agent calls every minute while it is on duty and healthy.
 	Notify    []notify.Target
 	Heartbeat notify.URL
 	// Checks are the local checks of this server, sorted by name.
