@@ -41,9 +41,7 @@ func (s situation) compose(d decision) (m Message, changed, repeated []record) {
 		case o.state.isProblem(), o.state == flapping:
 			st.open = append(st.open, s.findingOf(o, r))
 		}
-		// Another agent may have ended an alarm without this agent knowing, unless this one looks after it and is in touch.
-		inCharge := (r.By == s.team.own || s.inCare(r)) && !s.view.cutOff
-		if inCharge || o.state == r.state() {
+		if s.vouchesFor(r) {
 			open = append(open, r)
 			repeated = append(repeated, s.repeat(r, st.reminder))
 		}

@@ -261,11 +261,15 @@ func (s situation) seesToo(m teammate, c change) bool {
 	return !known || misses == (n.Verdict != awa.Online)
 }
 
-// inCare reports whether an alarm still holds, and this agent is the one to repeat it.
+// inCare reports whether this agent is the one to repeat and end an alarm.
 func (s situation) inCare(r record) bool {
-	state := s.view.of(r.subject()).state
-	holds := r.isAlarm() && state != fine && state != maintained
-	return holds && (r.By == s.team.own || s.team.onDuty() && !s.team.looksAfter(r))
+	return r.By == s.team.own || s.team.onDuty() && !s.team.looksAfter(r)
+}
+
+// vouchesFor reports whether this agent lists an alarm as open. Another agent may have ended it without this one knowing,
+// so it must see the same, or look after the alarm and be in touch.
+func (s situation) vouchesFor(r record) bool {
+	return s.view.of(r.subject()).state == r.state() || s.inCare(r) && !s.view.cutOff
 }
 
 // reminderIsDue reports whether an alarm has not been repeated in time. Other messages don't count.
@@ -274,7 +278,11 @@ func (s situation) reminderIsDue() bool {
 		return false
 	}
 	for _, r := range s.ledger.sent {
-		if s.now.Sub(time.UnixMilli(r.Reminded)).Abs() >= s.options.repeat && s.inCare(r) {
+		if !r.isAlarm() || s.now.Sub(time.UnixMilli(r.Reminded)).Abs() < s.options.repeat {
+			continue
+		}
+		state := s.view.of(r.subject()).state
+		if state != fine && state != maintained && s.inCare(r) && s.vouchesFor(r) {
 			return true
 		}
 	}

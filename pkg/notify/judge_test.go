@@ -284,6 +284,12 @@ func (j *judge) checkDeathsSent(s *service, excused time.Time) {
 func (j *judge) checkMessage(s *service, d delivery) {
 	j.counts["messages"]++
 	j.checkWords(s, d)
+	if last := len(s.inbox) - 2; last >= 0 && len(d.Events) == 0 {
+		before := s.inbox[last]
+		if len(before.Events) == 0 && before.from == d.from && before.arrived.Equal(d.arrived) {
+			j.complain("%s sent two reminders at once to %s", d.Agent, s.name)
+		}
+	}
 	for _, e := range d.Events {
 		key := topic{s, e.Node, e.Code}
 		if j.told[key] == nil {

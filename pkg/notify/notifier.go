@@ -17,6 +17,8 @@ const (
 	failsFor = 20 * time.Second
 	// freshFor is how long after a sweep a message may describe it.
 	freshFor = 10 * time.Second
+	// maxMessages limits the messages after one sweep. The rest follow after the next sweep.
+	maxMessages = 3
 )
 
 // notifier serves one channel: it keeps its ledger, and sends what decide says. It is safe for concurrent use.
@@ -139,7 +141,10 @@ func (n *notifier) send(ctx context.Context) {
 	}
 	n.probeIfCutOff(ctx)
 	n.fetchLedgers(ctx)
-	for ctx.Err() == nil && n.sendNext(ctx) {
+	for range maxMessages {
+		if !n.sendNext(ctx) {
+			return
+		}
 	}
 }
 
