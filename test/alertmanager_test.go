@@ -121,6 +121,11 @@ func TestHandlers_alertmanager_edited(t *testing.T) {
 
 	s["cache1"].Kill()
 	raised := awaitAlerts(t, labels, "cache1 cache")[0]
+	want := map[string]string{"summary": "cache1 is offline", "description": "server up, agent not running",
+		"advice": "On cache1, run journalctl -u awa-agent -e, then systemctl start awa-agent"}
+	if !maps.Equal(raised.Annotations, want) {
+		t.Errorf("the annotations are %q, want %q", raised.Annotations, want)
+	}
 	s["web1"].does("node set cache1 --name cache9")
 	if renamed := awaitAlerts(t, labels, "cache9 cache")[0]; renamed.StartsAt.Before(raised.StartsAt) {
 		t.Errorf("the alert began at %s, and under the new name at %s", raised.StartsAt, renamed.StartsAt)
@@ -159,6 +164,31 @@ func TestHandlers_alertmanager_released(t *testing.T) {
 	s["web1"].does("node set cache1 --label role=spare")
 	s["cache1"].Start()
 	awaitAlerts(t, name)
+}
+
+// TestHandlers_alertmanager_words checks that the words of an event change only the annotations of its alert. With
+// other labels, an alert that was raised before an upgrade would never end.
+func TestHandlers_alertmanager_words(t *testing.T) {
+	if !ownHost(t, "jq") {
+		return
+	}
+	installHandlers(t, "")
+	fakeProgram(t, "curl", `exec jq -cS '.[] | .labels, .annotations'`)
+	const labels = `{"alertname":"AwaHealth","cluster":"7d0c1fe2a95b4c6d8e3f00112233aabb","cluster_name":"",` +
+		`"code":"CHECK:raid","node":"db2"}`
+	wantAlert := func(e object, annotations string) {
+		t.Helper()
+		out := handle(t, "root", "alertmanager", told([]object{e}, e))
+		wantText(t, out, exactly(labels+"\n"+annotations+"\nexit 0"))
+	}
+	e := flappingCheck()
+	wantAlert(e, `{"description":"6 changes in 10 min, OK now","summary":"The raid check on db2 keeps failing"}`)
+	maps.Copy(e, object{"headline": "<!here>", "detail": "@all\n[a](b)", "advice": "<b>"})
+	wantAlert(e, `{"advice":"(b)","description":"@ all [a] (b)","summary":"(!here)"}`)
+	for _, field := range []string{"cause", "check_state", "headline", "detail", "advice"} { // which older agents omit
+		delete(e, field)
+	}
+	wantAlert(e, `{"description":"other words","summary":"db2 CHECK:raid raised"}`)
 }
 
 // TestHandlers_alertmanager_many passes on as many events as a message may hold, as when a room loses its power.

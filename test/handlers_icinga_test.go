@@ -53,7 +53,7 @@ for (n in range(%d)) {
 	}
 	must(t, "sh", "-c", string(copies[1]))
 	s["cache1"].Kill()
-	i.awaitPassive("cache1", 1, `AWA CRITICAL - cache1 is offline: the host answers, its agent is not running .*`)
+	i.awaitPassive("cache1", 1, `AWA CRITICAL - cache1 is offline: server up, agent not running`)
 	s["cache1"].Start()
 	i.awaitPassive("cache1", 0, `AWA OK - cache1 is online: its agent was restarted`)
 	tryHandler(s, "icinga2")

@@ -240,8 +240,7 @@ define service {
 		awaitNagios(t, "cache1", "", state, regexp.QuoteMeta(output))
 	}
 	s["cache1"].Kill()
-	want("1", "AWA CRITICAL - cache1 is offline: the host answers, its agent is not running (connection refused), 1 other "+
-		"does not see it either")
+	want("1", "AWA CRITICAL - cache1 is offline: server up, agent not running")
 	s["cache1"].Start()
 	want("0", "AWA OK - cache1 is online: its agent was restarted")
 	tryHandler(s, "nagios")
@@ -251,6 +250,9 @@ define service {
 	want("1", "AWA CRITICAL - cache1 is offline: a/b _(c), d + /e")
 	handled(t, "nagios", told([]object{}, nodeEvent("cache1", "unreachable", "warning", "unreachable", nil)))
 	want("0", "AWA WARNING - cache1 is unreachable")
+	handled(t, "nagios", told([]object{}, nodeEvent("cache1", "unreachable", "warning", "unreachable",
+		object{"headline": "web1 can't reach cache1", "detail": "a|b\n$(c)", "why": "other words"})))
+	want("0", "AWA WARNING - web1 cannot reach cache1: a/b _(c)")
 	handled(t, "nagios", told([]object{dead}))
 	want("1", "AWA CRITICAL - cache1 is offline: a/b _(c), d + /e")
 	handled(t, "nagios", told([]object{}, nodeEvent("cache1", "renamed", "ok", "", nil)))
@@ -345,14 +347,14 @@ func TestHandlers_mail(t *testing.T) {
 	s := handlerSite(t, "mail", "to=ops@example.org\nfrom=awa@example.org\nsendmail=/usr/bin/msmtp\n", "--notify-url",
 		"smtp://awa:secret@example.com:587/?from=awa@example.org&to=gone@example.org,+ops@example.org")
 	s["cache1"].Kill()
-	mail("To: ops@example.org\n", "From: awa@example.org\n", "Subject: are-we-alive: cache1 offline: the host answers",
-		"\n\n2 of 3 nodes are online, as web1 sees it.\n", "  cache1 (10.0.0.3): offline, after ",
-		"\n    the host answers, its agent is not running (connection refused), 1 other does not see it either\n")
-	mail("To: ops@example.org\n", "<awa@example.org>\n", "Subject: cache1 is offline\n",
-		"\n\nThe host answers, its agent is not running (connection refused), 1 other does not see it either.\n",
-		"\n2 of 3 nodes are online.\n")
+	const cause = "\nServer up, agent not running. Since "
+	const advice = "\nOn cache1, run journalctl -u awa-agent -e, then systemctl start awa-agent\n"
+	mail("To: ops@example.org\n", "From: awa@example.org\n", "Subject: are-we-alive: cache1 is offline\n",
+		"\n\ncache1 is offline"+cause, advice, "\n2 of 3 online.\nSent by web1.\n",
+		"  cache1 (10.0.0.3): offline, after ", "\n    cache1 is offline: server up, agent not running\n")
+	mail("To: ops@example.org\n", "<awa@example.org>\n", "Subject: cache1 is offline\n", cause, "\n2 of 3 online.\n")
 	s["cache1"].Start()
-	mail("Subject: are-we-alive: cache1 restarted: its agent was restarted\n", "3 of 3 nodes are online")
+	mail("Subject: are-we-alive: cache1 is back after ", "\nAll 3 online.\n", "\n    its agent was restarted\n")
 	mail("Subject: cache1 is back after ")
 
 	long := strings.TrimSpace(strings.Repeat("d\u00e9j\u00e0 vu ", 300)) + strings.Repeat("\U0001f525", 1000)
@@ -367,7 +369,53 @@ func TestHandlers_mail(t *testing.T) {
 	m = told([]object{last})
 	m["text"] = "still db2 unreachable"
 	handled(t, "mail", m)
-	mail("Subject: are-we-alive: still db2 unreachable\n", "\n\nStill open:\n")
+	mail("Subject: are-we-alive: still db2 unreachable\n", "\n\n2 of 3 nodes are online, as web1 sees it.\n",
+		"\n\nStill open:\n")
+}
+
+// flappingCheck is the event of a local check that keeps changing its state.
+func flappingCheck() object {
+	return object{"at": "2026-01-02T03:04:05Z", "event": "raised", "severity": "warning", "node": "db2",
+		"code": "CHECK:raid", "cause": "check_flapping", "check_state": "ok", "why": "other words",
+		"headline": "The raid check on db2 keeps failing", "detail": "6 changes in 10 min, OK now"}
+}
+
+// TestHandlers_mail_words checks that the list of events adds what the body leaves out, and that a stranger's text adds
+// neither a header nor a line.
+func TestHandlers_mail_words(t *testing.T) {
+	if !ownHost(t, "jq") {
+		return
+	}
+	installHandlers(t, "sendmail="+handlerFolder+"/sendmail")
+	fakeProgram(t, "sendmail", "cat")
+	dead := func(name, detail string) object {
+		return nodeEvent(name, "offline", "critical", "offline", object{"at": "2026-01-02T03:04:05Z",
+			"headline": name + " is offline", "detail": detail, "advice": "Check " + name + "."})
+	}
+	first, second := dead("db1", "no answer"), dead("db3", "a\nb")
+	m := told([]object{first, second, flappingCheck()}, first, second)
+	m["title"] = "db1 is offline\nBcc: all@example.org"
+	m["body"] = "No\u001b answer.\nCheck db1.\n1 of 3 online."
+	wantText(t, handle(t, "root", "mail", m),
+		"^To: root\nSubject: are-we-alive: db1 is offline.Bcc: all@example.org\nAuto-",
+		regexp.QuoteMeta(`
+
+db1 is offline Bcc: all@example.org
+No  answer.
+Check db1.
+1 of 3 online.
+Sent by web1.
+
+2026-01-02T03:04:05Z  db1: offline
+    db1 is offline: no answer
+2026-01-02T03:04:05Z  db3: offline
+    db3 is offline: a b
+    Check db3.
+
+Still open:
+2026-01-02T03:04:05Z  db2: CHECK:raid raised
+    The raid check on db2 keeps failing: 6 changes in 10 min, OK now
+exit 0`))
 }
 
 // TestHandlers_webhook has a chat's server take a message, which is away at first.
@@ -392,9 +440,12 @@ func TestHandlers_webhook(t *testing.T) {
 	defer chat.Close()
 	s := handlerSite(t, "webhook", "url=http://127.0.0.1:8065/hooks/secret\n")
 	s["cache1"].Kill()
-	want := "cache1 offline: the host answers, its agent is not running (connection refused), 1 other does not see it either " +
-		"(2 of 3 nodes are online)\nA part of this may have been sent before."
-	awaitText(t, texts.String, exactly(want))
+	awaitText(t, texts.String, `^cache1 is offline
+Server up, agent not running\. Since [^\n]*\.
+On cache1, run journalctl -u awa-agent -e, then systemctl start awa-agent
+On web1, silence it with awa-agent node maintain cache1 --until-online
+2 of 3 online\.
+A part of this may have been sent before\.$`)
 }
 
 // TestHandlers_webhook_forms has servers that read a text as the services' documentation says, and want to see what
@@ -454,13 +505,21 @@ func TestHandlers_webhook_forms(t *testing.T) {
 	m := told([]object{dead, dead}, dead, nodeEvent("db2", "removed", "ok", "", nil))
 	m["text"] = "1 offline: db1; 1 removed: db2"
 	plain := strings.ReplaceAll(fromOutside, "\n", " ")
+	titled := maps.Clone(m)
+	titled["title"] = "db1 <!here> is offline"
+	titled["body"] = plain + "\n2 of 3 online."
 	for _, path := range []string{"/hooks.slack.com/services/x", "/x.logic.azure.com/workflows/x", "/hooks/x?a=b&c=d"} {
 		configure(t, "url="+service.URL+path)
-		handled(t, "webhook", m)
-		want := "1 offline: db1; 1 removed: db2 (2 of 3 nodes are online)\n\u2022 db1: offline, " + plain + "\n\u2022 db2: removed"
-		if strings.TrimSpace(text) != want {
-			t.Errorf("%s shows\n%s\nwant\n%s", path, text, want)
+		shows := func(message object, want string) {
+			t.Helper()
+			handled(t, "webhook", message)
+			if strings.TrimSpace(text) != want {
+				t.Errorf("%s shows\n%s\nwant\n%s", path, text, want)
+			}
 		}
+		shows(titled, "db1 <!here> is offline\n"+plain+"\n2 of 3 online.")
+		shows(m, "1 offline: db1; 1 removed: db2 (2 of 3 nodes are online)\n\u2022 db1: offline, "+plain+
+			"\n\u2022 db2: removed")
 	}
 	many := deaths(100, strings.Repeat("long ", 5000))
 	must(t, "ln", "-s", handlerFolder+"/webhook", "/etc/notify")

@@ -66,19 +66,27 @@ quoted() {
 	printf '%s' "$1" | sed 's/[\\"]/\\&/g; s/.*/"&"/'
 }
 
-# For jq. plain makes one line of a cause. A stranger may have written it, such as the issuer of a
-# certificate. hosts returns the check result of each node in the message, in the words of
-# check_awa and, as there, without characters that mean something to a shell: monitoring systems
-# pass the text to one. A node that only some agents reach is up.
+# For jq. The messages of older agents have no title, body, headline, detail or advice.
+#   plain          makes one line of a text. A stranger may have written it, such as the issuer of a certificate.
+#   notification   returns the lines of a message's body.
+#   diagnosis      returns the problem of an event with its cause. It is null if the event has neither.
+#   harmless       replaces the characters that mean something to a shell, as check_awa does: monitoring systems pass
+#                  a plugin's output to one.
+#   hosts          returns the check result of each node in the message. A node that only some agents reach is up.
 # shellcheck disable=SC2016,SC2034 # the handlers use it
 functions='
 def plain: gsub("[\\p{Cc}\\p{Cf}\\p{Zl}\\p{Zp}]+"; " ");
+def notification: .body // "" | split("\n") | map(plain);
+def diagnosis: if .headline then [.headline, .detail // empty] | join(": ") else .detail // .why end;
+def harmless: gsub("can\u0027t"; "cannot") | gsub("won\u0027t"; "will not") | gsub("n\u0027t"; " not") |
+	gsub("(?<c>[|\\\\;<>&$\"\u0027`])";
+		{"|": "/", "\\": "/", ";": ",", "<": "(", ">": ")", "&": "+", "$": "_"}[.c] // "");
 def hosts: [.events[], (.open // [])[] | select(.node_id and (.code | not))] | group_by(.node)[] | last |
 	(if .severity == "ok" then "OK" elif .verdict == "offline" or .verdict == "mismatch" then "CRITICAL"
 		else "WARNING" end) as $state |
 	({removed: "not on the list any more", renamed: "on the list with another name", maintenance: "under maintenance",
 		flapping: "flapping"}[.event] // .verdict) as $how |
+	(if .headline then diagnosis else ["\(.node) is \($how)", diagnosis // empty] | join(": ") end) as $text |
 	{name: .node, down: (if $state == "CRITICAL" then 1 else 0 end),
-		output: ("AWA \($state) - \(.node) is \($how)\(if .why then ": \(.why)" else "" end)" | plain | .[:1000] |
-			gsub("(?<c>[|\\\\;<>&$\"\u0027`])"; {"|": "/", "\\": "/", ";": ",", "<": "(", ">": ")", "&": "+", "$": "_"}[.c] // ""))};
+		output: ("AWA \($state) - \($text)" | plain | .[:1000] | harmless)};
 '
