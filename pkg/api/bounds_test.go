@@ -138,6 +138,9 @@ var allCalls = map[string]oneCall{
 	"POST /v1/notify": {PushBound(), "", "{}", func(ctx context.Context, c *Client) (any, error) {
 		return nil, c.Notify(ctx, scriptedAddr, awa.Notice{To: "a", Title: "b"})
 	}},
+	"GET /v1/sent": {SentBound(), "", `{"sent":[]}`, func(ctx context.Context, c *Client) (any, error) {
+		return c.Sent(ctx, scriptedAddr, "a")
+	}},
 	"POST /push": {PushBound(), "", wire.PushApplied, func(ctx context.Context, c *Client) (any, error) {
 		return nil, c.Push(ctx, scriptedAddr, awa.Change{ID: 3, Action: awa.Delete, Data: `{"id":7}`})
 	}},

@@ -36,6 +36,7 @@ func TestHandler_wire(t *testing.T) {
 		posts("/push", []string{held, pushNext,
 			`{"id":3,"action":"UPDATE","data":"{\"id\":2,\"name\":\"n2\",\"host\":\"h\",\"port\":7}"}`}),
 		fill(get("/v1/@"), "status", "nodes", "changes?since=1", "view", "availability", "notified"),
+		[]string{get("/v1/sent?channel=a")},
 		fill(get("/v1/events?@"), "since=2026-11-23T18:00:00Z&node=N2&limit=5&after=6", "node=n1"),
 		posts("/v1/probe", []string{`{"nodes":[2,1,4711],"within_ms":900}`, `{"nodes":[4711]}`}),
 		posts("/v1/notify", []string{exampleNotice}, ourAgent),
@@ -85,6 +86,27 @@ func TestHandler_noList(t *testing.T) {
 	}
 	if r := talk(t, addr, get("/ping")); r.StatusCode != 200 || !strings.Contains(r.body, `"cluster":"","history":""`) {
 		t.Errorf("ping: %s", r)
+	}
+}
+
+// No status has the channels of any agent, whether its node is online or not.
+func TestHandler_statusWithoutChannels(t *testing.T) {
+	agent := newFake(t)
+	self := agent.Self()
+	self.Channels = []awa.Channel{{ID: "a"}}
+	for i := range agent.status.Nodes {
+		agent.status.Nodes[i].Self = &self
+	}
+	agent.status.Nodes[1].Verdict = awa.Mismatch
+	addr, _ := serve(t, agent, nil)
+	for _, target := range []string{"/status", "/v1/status", "/v1/view"} {
+		r := talk(t, addr, get(target))
+		if !strings.Contains(r.body, self.Instance) || strings.Contains(r.body, "channels") {
+			t.Errorf("%s must have the ping answers without their channels: %s", target, r)
+		}
+	}
+	if len(self.Channels) != 1 {
+		t.Error("the agent's own status has lost its channels")
 	}
 }
 

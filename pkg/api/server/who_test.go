@@ -21,21 +21,26 @@ import (
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/awatest/testaid"
 	"are-we-alive/pkg/daemon"
+	"are-we-alive/pkg/notify"
 	"are-we-alive/pkg/trust"
 )
 
 // secretName is a node's name that no stranger may learn.
 const secretName = "db-prod-3"
 
-// runWithKey starts an agent with a key, the first of its cluster.
-func runWithKey(t *testing.T, key trust.Key) (d *daemon.Daemon, keyFile string) {
+// runWithKey starts an agent with a key, the first of its cluster. The changes are made to its configuration.
+func runWithKey(t *testing.T, key trust.Key, changes ...func(*daemon.Config)) (d *daemon.Daemon, keyFile string) {
 	t.Helper()
 	keyFile = filepath.Join(t.TempDir(), "cluster.key")
 	testaid.NoError(t, trust.WriteFile(keyFile, key))
-	d, err := daemon.Open(daemon.Config{
+	cfg := daemon.Config{
 		Name: secretName, Host: "127.0.0.1", Listen: "127.0.0.1:0", DataDir: t.TempDir(), First: true,
 		KeyFile: keyFile, Log: slog.New(slog.DiscardHandler),
-	})
+	}
+	for _, change := range changes {
+		change(&cfg)
+	}
+	d, err := daemon.Open(cfg)
 	testaid.NoError(t, err)
 	ctx, cancel := context.WithCancel(context.Background())
 	ended := make(chan error, 1)
@@ -80,7 +85,10 @@ func dial(t *testing.T, d *daemon.Daemon, config *tls.Config) net.Conn {
 
 // ask makes a call, such as "GET /ping", and returns all that comes back.
 func ask(conn net.Conn, call, body string) (status int, answer string, err error) {
-	_, err = fmt.Fprintf(conn, "%s?state=-1 HTTP/1.1\r\nHost: x\r\nContent-Length: %d\r\n\r\n%s", call, len(body), body)
+	if !strings.Contains(call, "?") {
+		call += "?state=-1" // which /sync requires
+	}
+	_, err = fmt.Fprintf(conn, "%s HTTP/1.1\r\nHost: x\r\nContent-Length: %d\r\n\r\n%s", call, len(body), body)
 	if err != nil {
 		return 0, "", err
 	}
@@ -163,6 +171,66 @@ func (c caller) expects(call string, need awa.Role, status int, answer string) b
 		return status == http.StatusOK
 	}
 	return status == http.StatusBadRequest // its body was looked at
+}
+
+// Only the cluster key shows an agent's channels, because an id lets its reader test guesses of a URL.
+func TestAccess_channels(t *testing.T) {
+	script := filepath.Join(t.TempDir(), "script")
+	testaid.NoError(t, testaid.WriteProgram(script, []byte("#!/bin/sh\n"), 0o755))
+	id := notify.ScriptID(script)
+	key := trust.NewKey()
+	d, _ := runWithKey(t, key, func(cfg *daemon.Config) {
+		cfg.OnEvent = script
+		cfg.Web = "127.0.0.1:0"
+	})
+	answerTo := func(conn net.Conn, call string, wantStatus int) string {
+		t.Helper()
+		status, answer, err := ask(conn, call, "")
+		if err != nil || status != wantStatus {
+			t.Fatalf("%s: %d %s, %v, want the status %d", call, status, answer, err, wantStatus)
+		}
+		return answer
+	}
+	hidesChannels := func(conn net.Conn, call string) {
+		t.Helper()
+		answer := answerTo(conn, call, http.StatusOK)
+		leaks := strings.Contains(answer, "channels") || strings.Contains(answer, id)
+		if leaks || !strings.Contains(answer, secretName) {
+			t.Errorf("%s must show the node without its channels: %s", call, answer)
+		}
+	}
+
+	member := dial(t, d, withKey(t, key, awa.RoleMember))
+	testaid.Eventually(t, "the agent has checked its own node", func() bool {
+		_, answer, _ := ask(member, "GET /v1/status?cached=1", "")
+		return strings.Contains(answer, `"verdict":"online"`)
+	})
+	if answer := answerTo(member, "GET /ping", http.StatusOK); !strings.Contains(answer, `"channels":[{"id":"`+id) {
+		t.Errorf("the cluster key doesn't see the channel: %s", answer)
+	}
+	if answer := answerTo(member, "GET /v1/sent?channel="+id, http.StatusOK); !strings.Contains(answer, `{"sent":[`) {
+		t.Errorf("the cluster key doesn't see what was sent: %s", answer)
+	}
+	answerTo(member, "GET /v1/sent?channel=other", http.StatusBadRequest)
+
+	check := dial(t, d, withKey(t, key, awa.RoleCheck))
+	for _, path := range []string{"/v1/status", "/v1/status?cached=1", "/v1/view", "/status", "/ping"} {
+		hidesChannels(check, "GET "+path)
+	}
+	known := answerTo(check, "GET /v1/sent?channel="+id, http.StatusForbidden)
+	if unknown := answerTo(check, "GET /v1/sent?channel=other", http.StatusForbidden); unknown != known {
+		t.Errorf("a check key can tell a channel's id from another one:\n%s\n%s", known, unknown)
+	}
+
+	web, err := net.Dial("tcp", d.WebAddr())
+	testaid.NoError(t, err)
+	defer web.Close()
+	for _, path := range []string{"/sd?", "/?others=show", "/metrics?", "/check?node=" + secretName} {
+		hidesChannels(web, "GET "+path)
+	}
+	for _, path := range []string{"/ping", "/v1/status", "/v1/sent?channel=" + id} {
+		answerTo(web, "GET "+path, http.StatusNotFound)
+	}
 }
 
 // Anyone who has an open connection when the key is removed is nobody from then
