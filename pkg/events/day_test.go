@@ -99,7 +99,8 @@ func TestDay(t *testing.T) {
 		}
 		log := events.New(st, time.Now, slog.New(slog.DiscardHandler))
 		watcher := watch.New(watch.Config{
-			Pinger: w, Nodes: func() []awa.Node { return list }, Self: func() awa.Self { return awa.Self{Cluster: "c"} },
+			Pinger: w, Nodes: func() []awa.Node { return list },
+			Self:   func() awa.Self { return awa.Self{Name: "observer", Cluster: "c"} },
 			Events: func(all []awa.Event) { log.Add(all...) }, Busy: func() bool { return false },
 			Prober: w, Memory: st, Clock: time.Now, Log: slog.New(slog.DiscardHandler),
 			Heard: func(awa.Node, awa.Self) {},
