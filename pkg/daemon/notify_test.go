@@ -6,8 +6,10 @@ import (
 	"io"
 	"net/http"
 	"net/http/httptest"
+	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 
 	"are-we-alive/pkg/awatest"
@@ -60,7 +62,8 @@ func (n *ntfy) got() string {
 	defer n.mu.Unlock()
 	var all []string
 	for _, title := range n.titles {
-		if title, _, _ = strings.Cut(title, " after "); title != "over" && !strings.Contains(title, "others can't reach it") {
+		title, _, _ = strings.Cut(title, " after ")
+		if !strings.HasPrefix(title, "Other agents ") {
 			all = append(all, title)
 		}
 	}
@@ -91,45 +94,79 @@ func TestNotify(t *testing.T) {
 	server.wait(c, "n2 is offline; n2 is back")
 }
 
-// The heartbeat is the leader's alone, and another agent makes the call that the leader can't.
-func TestHeartbeat(t *testing.T) {
-	t.Parallel()
-	var mu sync.Mutex
-	calls, refused := 0, 0
+// monitor is an outside service that expects a heartbeat.
+type monitor struct {
+	url     notify.URL
+	calls   atomic.Int64
+	refused atomic.Int64 // the number of the call that fails
+}
+
+func newMonitor(t *testing.T) *monitor {
+	t.Helper()
+	m := &monitor{}
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-		mu.Lock()
-		defer mu.Unlock()
-		if calls++; calls == refused {
+		if m.calls.Add(1) == m.refused.Load() {
 			http.Error(w, "not now", http.StatusServiceUnavailable)
 		}
 	}))
 	t.Cleanup(server.Close)
-	url, err := notify.ParseURL(server.URL + "/geheim")
+	var err error
+	m.url, err = notify.ParseURL(server.URL + "/geheim")
 	testaid.NoError(t, err)
-	called := func(times int) {
-		t.Helper()
-		testaid.Await(t, awatest.Patience, func() error {
-			mu.Lock()
-			defer mu.Unlock()
-			if calls != times {
-				return fmt.Errorf("%d calls, want %d", calls, times)
-			}
-			return nil
-		})
-	}
-	c := awatest.New(t, 3, awatest.Configure(func(_ int, cfg *daemon.Config) { cfg.Heartbeat = url }))
-	c.WaitSame()
-	c.WaitVoters(3)
-	called(1)
-	mu.Lock()
-	refused = 2
-	mu.Unlock()
-	c.Kill(c.Leader())
-	called(3)
-	c.Wait("the new leader has asked another one", func() error {
-		if !c.Logged(c.Leader(), "another agent called it") {
-			return errors.New("it has not")
+	return m
+}
+
+// wait waits until the monitor has had exactly this many calls.
+func (m *monitor) wait(c *awatest.Cluster, want int64) {
+	c.Wait("the heartbeat is called", func() error {
+		if calls := m.calls.Load(); calls != want {
+			return fmt.Errorf("%d calls, want %d", calls, want)
 		}
 		return nil
 	})
+}
+
+// Only the agent on duty calls the heartbeat URL, and another agent makes the call that it can't.
+func TestHeartbeat(t *testing.T) {
+	t.Parallel()
+	m := newMonitor(t)
+	c := awatest.New(t, 3, awatest.Configure(func(_ int, cfg *daemon.Config) { cfg.Heartbeat = m.url }))
+	c.WaitSame()
+	c.WaitVoters(3)
+	m.wait(c, 1)
+	m.refused.Store(2)
+	c.Kill(c.Leader())
+	// Until there is a new leader, the agent with the lowest id is on duty. So either survivor may call first.
+	c.Wait("the agent on duty has asked another one", func() error {
+		asked := func(i int) bool { return c.Logged(i, "another agent called it") }
+		if !slices.ContainsFunc(c.Running(), asked) {
+			return errors.New("none has")
+		}
+		return nil
+	})
+	if calls := m.calls.Load(); calls != 3 && calls != 4 {
+		t.Errorf("%d calls, want the first leader's, the refused one, its replacement, and at most one more", calls)
+	}
+}
+
+// A notify URL and a heartbeat URL that the leader lacks are served by the agent that has them.
+func TestNotify_leaderLacksChannels(t *testing.T) {
+	t.Parallel()
+	const holder = 2
+	server, m := newNtfy(t), newMonitor(t)
+	c := awatest.New(t, 3, awatest.Configure(func(i int, cfg *daemon.Config) {
+		if i == holder {
+			cfg.Notify = server.target(t, "")
+			cfg.Heartbeat = m.url
+		}
+	}))
+	c.WaitSame()
+	m.wait(c, 1)
+	c.Kill(1)
+	server.wait(c, "n1 is offline")
+	c.Start(1)
+	server.wait(c, "n1 is offline; n1 is back")
+	if c.Leader() == holder {
+		t.Fatal("the agent with the channels leads, so this test shows nothing")
+	}
 }
