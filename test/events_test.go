@@ -115,14 +115,20 @@ func (n *notices) known() (dead []string, twice int) {
 	return dead, twice
 }
 
-// await waits for further runs with these texts, and for no others.
+// await waits for these further runs, and for no others. Each is its text up to the cause or the duration, and the
+// kinds of its events: "a1 is back [restarted]".
 func (n *notices) await(texts ...string) {
 	n.t.Helper()
 	awaitText(n.t, func() string {
 		var all []string
 		for _, m := range n.all()[n.seen:] {
 			text, _, _ := strings.Cut(m.Text, ":")
-			all = append(all, text)
+			text, _, _ = strings.Cut(text, " after ")
+			var kinds []awa.EventKind
+			for _, e := range m.Events {
+				kinds = append(kinds, e.Kind)
+			}
+			all = append(all, fmt.Sprint(text, " ", slices.Compact(kinds)))
 		}
 		return fmt.Sprintf("%q", all)
 	}, exactly(fmt.Sprintf("%q", texts)))
@@ -194,29 +200,29 @@ func TestEvents(t *testing.T) {
 
 	victim.Kill()
 	w.want(refused)
-	told.await(victim.Name + " offline")
+	told.await(victim.Name + " is offline [offline]")
 	victim.Start()
 	w.want("restarted: its agent was restarted")
-	told.await(victim.Name + " restarted")
+	told.await(victim.Name + " is back [restarted]")
 
 	victim.Signal(syscall.SIGTERM)
 	victim.Wait(20 * time.Second)
 	w.want("stopped: by a signal", "offline: its agent was stopped (by a signal), 1 other does not see it either")
-	told.await(victim.Name + " offline")
+	told.await(victim.Name + " is offline [offline]")
 	others[0].says("check_awa --stopped-state ok", victim.Name+" is offline: agent stopped ", "exit 0")
 	others[0].says("check_awa", victim.Name+" is offline: agent stopped ", "exit 2")
 	victim.Start()
 	w.want("restarted: its agent was restarted")
-	told.await(victim.Name + " restarted")
+	told.await(victim.Name + " is back [restarted]")
 
 	victim = others[0] // so that none is flapping
 	w = c.witnesses(victim)
 	victim.Signal(syscall.SIGSTOP)
 	w.want("offline: reply: no answer within 1s, 1 other does not see it either")
-	told.await(victim.Name + " offline")
+	told.await(victim.Name + " is offline [offline]")
 	victim.Signal(syscall.SIGCONT)
 	w.wantBut("unreachable: ", "online") // it may answer one of them before the other
-	told.await(victim.Name + " online")
+	told.await(victim.Name + " is back [online]")
 
 	w.all[0].does("node maintain --for 1h " + victim.Name)
 	w.want("maintenance")
@@ -251,7 +257,7 @@ func TestEvents_massDeath(t *testing.T) {
 	for _, node := range nodes[:40] {
 		node.Close()
 	}
-	told.await("40 offline")
+	told.await("c0-c39 are offline [offline]")
 	told.await()
 
 	for i, script := range []string{"yes", "exit 1", `rm -f "$0"; sleep 2`} { // floods its output, fails, is replaced

@@ -86,7 +86,7 @@ func TestEvents_broken(t *testing.T) {
 	c.awaitVoters(3)
 	_, others := c.awaitLeader()
 	others[0].Kill()
-	others[1].sees("check_awa -vv", "NOT_NOTIFIED", others[0].Name+" offline")
+	others[1].sees("check_awa -vv", "NOT_NOTIFIED", others[0].Name+" is offline")
 	told.await()
 	told.write(strings.TrimPrefix(works, "#!/bin/sh\n"))
 	told.awaitDead(others[0].Name)

@@ -25,7 +25,8 @@ func TestOnEvent_fails(t *testing.T) {
 	c.MustEdit(0, awatest.CreateEdit("dead"))
 	for i := range 3 {
 		c.Wait("agent "+c.Name(i)+" says it", func() error {
-			want, leader := "awa-agent doctor --notify on ", c.Leader()
+			leader := c.Leader()
+			want := "on " + c.Name(leader) + ", run awa-agent doctor --notify"
 			if i == leader {
 				want = "exit status 1: no mail server"
 			}

@@ -190,7 +190,7 @@ func TestNoMajority_otherKey(t *testing.T) {
 			return err
 		}
 		if !slices.ContainsFunc(st.Health, func(h awa.Condition) bool {
-			return h.Code == awa.NoMajority && strings.Contains(h.Text, "have another key: n0, n1: ")
+			return h.Code == awa.NoMajority && strings.Contains(h.Text, "have another key: n0, n1. Give all servers ")
 		}) {
 			return fmt.Errorf("it says %+v", st.Health)
 		}
