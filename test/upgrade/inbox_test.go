@@ -104,9 +104,10 @@ func (in *inbox) expectOpen(node string) {
 	}
 }
 
-// hasText reports whether the URL received a sentence with a node's name, followed by one of the words.
+// hasText reports whether the URL received a sentence with a node's name, followed by one of the words. A part
+// of a flag, as in --until-online, is not a word.
 func (in *inbox) hasText(node, words string) bool {
-	sentence := regexp.MustCompile(`(?i)\b` + regexp.QuoteMeta(node) + `\b[^.\n]*\b(` + words + `)\b`)
+	sentence := regexp.MustCompile(`(?i)\b` + regexp.QuoteMeta(node) + `\b[^.\n]* (` + words + `)\b`)
 	return sentence.MatchString(in.texts.String())
 }
 
