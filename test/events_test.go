@@ -260,7 +260,9 @@ func TestEvents_massDeath(t *testing.T) {
 	told.await("c0-c39 are offline [offline]")
 	told.await()
 
-	for i, script := range []string{"yes", "exit 1", `rm -f "$0"; sleep 2`} { // floods its output, fails, is replaced
+	// The last script waits for its own node, because it may first get the message that the one before it failed at.
+	const floods, fails, vanishes = "yes", "exit 1", `grep -q c42 || exit 0; rm -f "$0"; sleep 2`
+	for i, script := range []string{floods, fails, vanishes} {
 		told.write(script)
 		nodes[40+i].Close()
 		awaitText(t, a.Log.String, fmt.Sprint(`running the on_event program.*"text":"[^"]*c`, 40+i))
