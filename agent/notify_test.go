@@ -97,14 +97,14 @@ func TestNotify_test_and_drill(t *testing.T) {
 		got = nil
 	}
 	want(0, "notify test", shown+` has taken "Test of notifications from web1"`+"\n"+noAgent, "",
-		"Test of notifications from web1|This message arrived, so alarms will. Nothing is wrong.")
+		"Test of notifications from web1|This URL works from web1. Nothing is wrong.")
 	agent := " --key-file= --agent " + d.Addr()
 	want(0, "notify drill WEB1"+agent, shown+` has taken "DRILL: prod: web1 is offline"`+"\n"+
 		shown+` has taken "DRILL: prod: web1 is back after 1 s"`+"\n", "",
-		"DRILL: prod: web1 is offline|This is only a test.\n"+
-			"Check the power and the network of web1 (127.0.0.1).\n"+
-			"0 of 1 nodes are online.\nThis is a drill: nothing is wrong.",
-		"DRILL: prod: web1 is back after 1 s|1 of 1 nodes are online.\nThis is a drill: nothing is wrong.")
+		"DRILL: prod: web1 is offline|No answer.\n"+
+			"Check the power and network of web1.\n"+
+			"0 of 1 online.\nThis is a drill: nothing is wrong.",
+		"DRILL: prod: web1 is back after 1 s|1 of 1 online.\nThis is a drill: nothing is wrong.")
 	want(1, "notify drill web7"+agent, "", "awa-agent: the list has no node web7: awa-agent node list shows the names\n")
 	write(t, dir, awa.ConfigName, `{"my_name": "web1", `+idle+`, "notify": "`+url+`/refused?disabletls=yes"}`, 0o600)
 	want(1, "notify test", "FAILED: "+shown+": failed to send ntfy notification: server response: forbidden (40301)\n"+

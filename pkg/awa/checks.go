@@ -1,6 +1,7 @@
 package awa
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 )
@@ -67,8 +68,10 @@ func checkResults(all []CheckResult) error {
 		return fmt.Errorf("checks has %d elements: at most %d are allowed", len(all), MaxChecks)
 	}
 	for i, c := range all {
-		if CheckName(c.Name) != nil || len(c.Name) > MaxCheckName || i > 0 && c.Name <= all[i-1].Name ||
-			len(c.Text) > MaxCheckText || checkRange("since", c.Since, MaxUnix) != nil || checkWord("state", string(c.State), false) != nil {
+		fits := len(c.Name) <= MaxCheckName && len(c.Text) <= MaxCheckText
+		sorted := i == 0 || c.Name > all[i-1].Name
+		invalid := cmp.Or(CheckName(c.Name), checkWord("state", string(c.State), false), checkRange("since", c.Since, MaxUnix))
+		if !fits || !sorted || invalid != nil {
 			return fmt.Errorf("element %d of checks is out of its limits, or not sorted by name", i)
 		}
 	}

@@ -12,7 +12,8 @@ func TestHealthCode(t *testing.T) {
 		LastMajority: {true, SeverityOK, "n1 reports that one more lost voter blocks changes"},
 		Isolated:     {true, SeverityOK, "n1 reaches no other agent: if they are running, check its network"},
 		ClockSkew:    {true, SeverityOK, "the clocks of n1 and the agent asked differ: check NTP on both"},
-		Behind:       {true, SeverityOK, "the node list of n1 lacks changes: on n1, if this lasts, run journalctl -u awa-agent -e"},
+		Behind: {true, SeverityOK, "the node list of n1 lacks changes: " +
+			"on n1, if this lasts, run journalctl -u awa-agent -e"},
 		NoKey: {true, SeverityOK, "n1 has no key, so anyone can change the node list: on n1, run awa-agent key new, copy " +
 			"the file to all servers and run systemctl reload awa-agent on each"},
 		"LATER": {false, SeverityWarning, "n1 reports LATER: see the manual of its version"},

@@ -53,7 +53,7 @@ func TestNetworkOf(t *testing.T) {
 	router.Node.UID, local.Node.UID, local.Node.Host = "", "", "127.0.0.1"
 	stopped.Goodbye = &awa.Goodbye{Reason: awa.StopShutdown}
 	maintained.Node.Maintenance = now.Add(time.Hour).Format(time.RFC3339)
-	cutOff := Network{CutOff: "n1"}
+	cutOff := Network{CutOff: "n1", Unanswered: true}
 	for name, test := range map[string]struct {
 		others []awa.NodeStatus
 		want   Network

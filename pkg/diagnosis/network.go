@@ -13,6 +13,8 @@ type Network struct {
 	// CutOff is the agent's name if nodes are silent and nothing answers from outside its server. If the agent reaches
 	// only the nodes with one label, such as its rack, and most nodes are silent, CutOff is that label.
 	CutOff string
+	// Unanswered is set if CutOff is the agent itself.
+	Unanswered bool
 	// CantResolve is set if the agent reaches no other agent and can't look up their names, although its network works.
 	CantResolve bool
 	// CantCall is set if the agent reaches no other agent, although some of them call it.
@@ -43,7 +45,7 @@ func NetworkOf(st awa.ClusterStatus, now time.Time) Network {
 	}
 	switch {
 	case silent > 0 && !answered:
-		network.CutOff = st.Agent
+		network.CutOff, network.Unanswered = st.Agent, true
 	case 2*silent > len(st.Nodes):
 		network.CutOff = islandOf(st.Nodes)
 	}

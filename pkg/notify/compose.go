@@ -101,7 +101,8 @@ func (s situation) eventOf(c change) Event {
 func (s situation) recordOf(c change, e Event) record {
 	r := record{Event: e, Cluster: c.cluster, By: s.team.own, Stamp: s.ledger.stamp(c.subject, s.now)}
 	if c.state == fine { // an end only needs its subject
-		r.Event = Event{Event: awa.Event{At: e.At, Kind: e.Kind, NodeID: e.NodeID, Node: e.Node, Code: e.Code}, Severity: e.Severity}
+		bare := awa.Event{At: e.At, Kind: e.Kind, NodeID: e.NodeID, Node: e.Node, Code: e.Code}
+		r.Event = Event{Event: bare, Severity: e.Severity}
 		return r
 	}
 	f := c.finding

@@ -299,6 +299,8 @@ func firstBatch(changes []change, clusterName string) (batch []change, leftOut i
 	if len(changes) <= MaxEvents {
 		return changes, 0
 	}
-	slices.SortStableFunc(changes, func(a, b change) int { return diagnosis.CompareSeverity(b.event.Severity, a.event.Severity) })
+	slices.SortStableFunc(changes, func(a, b change) int {
+		return diagnosis.CompareSeverity(b.event.Severity, a.event.Severity)
+	})
 	return changes[:MaxEvents], len(changes) - MaxEvents
 }

@@ -13,12 +13,13 @@ import (
 func Drill(status awa.ClusterStatus, i int, now time.Time) (alarm, recovery Message) {
 	withVerdict := func(verdict awa.Verdict) story {
 		st := status
+		st.Leader = "" // so that it doesn't advise to silence a healthy node
 		st.Nodes = slices.Clone(st.Nodes)
 		st.Nodes[i].Verdict = verdict
 		return story{status: st, now: now}
 	}
 	f := diagnosis.Finding{Cause: diagnosis.NoAnswer, Severity: awa.SeverityCritical, Verdict: awa.Offline,
-		Nodes: []awa.Node{status.Nodes[i].Node}, Observer: status.Agent, Since: now, At: now}
+		Nodes: []awa.Node{status.Nodes[i].Node}, Observer: status.Agent, At: now}
 	offline, online := withVerdict(awa.Offline), withVerdict(awa.Online)
 	offline.alarms = []diagnosis.Finding{f}
 	online.ends = []end{{finding: f, from: now, to: now.Add(time.Second), expected: true}}

@@ -101,7 +101,8 @@ func (v *view) endEvent(key subject, last awa.Event, since time.Time) Event {
 
 // lists reports whether a node with the id is on the list.
 func (v *view) lists(id uint64) bool {
-	_, found := slices.BinarySearchFunc(v.Nodes, id, func(n awa.NodeStatus, id uint64) int { return cmp.Compare(n.Node.ID, id) })
+	byID := func(n awa.NodeStatus, id uint64) int { return cmp.Compare(n.Node.ID, id) }
+	_, found := slices.BinarySearchFunc(v.Nodes, id, byID)
 	return found
 }
 

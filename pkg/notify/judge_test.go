@@ -266,18 +266,35 @@ func (j *judge) checkDeathsSent(s *service, excused time.Time) {
 			continue
 		}
 		for _, a := range j.agents() {
-			g := j.goodbyes[path{dead, a}]
 			isHeld := func(m moment) bool {
 				maintained := m.servers[dead].node.InMaintenance(time.Now().Add(-time.Minute - s.options.after))
 				return m.works(dead) || !m.works(a) || !m.servers[a].linked || maintained
 			}
-			inGrace := time.Since(g.at) < g.grace+time.Minute+s.options.after
+			inGrace := j.inGrace(dead, time.Minute+s.options.after)
 			if slices.Contains(a.channels, s) && !inGrace && !slices.ContainsFunc(minute, isHeld) && !j.hadTrouble(s, a) &&
 				(t == nil || t.by == a || !j.wasOutOfTouch(a, t)) {
 				j.complain("%s has been dead for a minute, and %s has not told %s", dead.node.Name, a.node.Name, s.name)
 			}
 		}
 	}
+}
+
+// inGrace reports whether the grace of a node's last goodbye ended less than some time ago. Agents pass a goodbye on. It
+// doesn't count if the node has been back for longer than an agent can overlook.
+func (j *judge) inGrace(s *server, ago time.Duration) bool {
+	return slices.ContainsFunc(j.agents(), func(a *server) bool {
+		g := j.goodbyes[path{s, a}]
+		if time.Since(g.at) >= g.grace+ago {
+			return false
+		}
+		seen := 0
+		for _, m := range j.during(g.at, time.Now()) {
+			if m.works(a) && m.answers(a, s) {
+				seen++
+			}
+		}
+		return time.Duration(seen)*time.Second < viewAge
+	})
 }
 
 // checkMessage checks that a message is true, and notes what people have heard.
@@ -335,8 +352,8 @@ func (j *judge) whatIsFalse(d delivery, e Event, before *told) string {
 	}
 	s := j.named(e.Node)
 	lately := j.during(d.composed.Add(-viewAge), d.composed)
-	was := func(true func(moment) bool) bool { return slices.ContainsFunc(lately, true) }
-	maintained := s.node.InMaintenance(d.composed) && !was(func(m moment) bool { return !m.servers[s].node.InMaintenance(d.composed) })
+	was := func(holds func(moment) bool) bool { return slices.ContainsFunc(lately, holds) }
+	maintained := !was(func(m moment) bool { return !m.servers[s].node.InMaintenance(d.composed) })
 	switch {
 	case e.Kind == awa.EventMaintenance:
 		return unless(was(func(m moment) bool { return m.servers[s].node.InMaintenance(d.composed.Add(-viewAge)) }), "it is not")
@@ -363,7 +380,8 @@ func (j *judge) whatIsFalse(d delivery, e Event, before *told) string {
 		g.at.Sub(d.from.agent.started) > viewAge && before.last.Severity == awa.SeverityOK && j.heardGoodbye(d.from, s, g) {
 		return "it announced that, and its grace lasts"
 	}
-	return unless(was(func(m moment) bool { return fitsCause(m, d.from, s, diagnosis.Cause(e.Cause)) }), "its cause is not "+e.Cause)
+	fits := func(m moment) bool { return fitsCause(m, d.from, s, diagnosis.Cause(e.Cause)) }
+	return unless(was(fits), "its cause is not "+e.Cause)
 }
 
 // heardGoodbye reports whether an agent saw a node online when it said goodbye, and so took note of that.

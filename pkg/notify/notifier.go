@@ -2,12 +2,14 @@ package notify
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/command"
 )
 
 const (
@@ -95,13 +97,17 @@ func (n *notifier) note(t *trouble, err error, began time.Time) {
 		*t = trouble{}
 		return
 	}
-	if t.text != err.Error() {
+	text := err.Error()
+	if fault, ok := errors.AsType[*command.Fault](err); ok && fault.On != "" {
+		text = fault.Cause // a plugin's output would mangle the command, which doctor and the log have
+	}
+	if t.text != text {
 		n.agent.Log.Warn("can't send notifications", "error", err)
 	}
 	if t.text == "" {
 		t.since = began
 	}
-	t.text = err.Error()
+	t.text = text
 }
 
 // status returns the channel for ping answers. why is its error once that has lasted failsFor, and otherwise "".

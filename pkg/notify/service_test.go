@@ -42,7 +42,7 @@ type delivery struct {
 	composed, arrived time.Time
 }
 
-// addService gives a channel to some agents, or to all. Call it before begin.
+// addService adds a channel to some agents, or to all. Call it before begin.
 func (w *world) addService(s *service, holders ...*server) *service {
 	if len(holders) == 0 {
 		holders = w.agents()
@@ -133,7 +133,8 @@ func (l link) deliver(d delivery) {
 	l.w.mu.Lock()
 	defer l.w.mu.Unlock()
 	d.arrived = time.Now()
-	l.w.note("    %s to %s: %s | %s | %s", d.Agent, l.to.name, d.Title, strings.ReplaceAll(d.Body, "\n", " / "), eventsText(d.Events))
+	body := strings.ReplaceAll(d.Body, "\n", " / ")
+	l.w.note("    %s to %s: %s | %s | %s", d.Agent, l.to.name, d.Title, body, eventsText(d.Events))
 	l.to.inbox = append(l.to.inbox, d)
 	l.to.delivered(d)
 }

@@ -117,7 +117,8 @@ func TestAlarm_cutOffFromNodes(t *testing.T) {
 			}
 		}
 		cut(true)
-		p.gets(90*time.Second, "n1: n1 can't reach any of the other 30 nodes / It may be cut off. * / Check the network of n1 first. / *")
+		p.gets(90*time.Second, "n1: n1 can't reach any of the other 30 nodes / It may be cut off. * / "+
+			"Check the network of n1 first. / *")
 		cut(false)
 		p.gets(time.Minute, "n1: n1 can reach all 30 other nodes again after 1 min / All 31 online.")
 	})
@@ -156,7 +157,8 @@ func TestAlarm_checkFlaps(t *testing.T) {
 			w.setCheck(n2, awa.CheckOK)
 			w.advance(15 * time.Second)
 		}
-		alarm, end := "n1: The raid check on n2 is critical / md0 is critical / Since *", "n1: The raid check on n2 is OK again after *"
+		alarm, end := "n1: The raid check on n2 is critical / md0 is critical / Since *",
+			"n1: The raid check on n2 is OK again after *"
 		p.gets(0, alarm, end, alarm, end, alarm, "n1: The raid check on n2 keeps failing / 6 changes in 10 min, OK now. / *")
 		w.setCheck(n2, awa.CheckWarning)
 		p.gets(50*time.Second, "n1: The raid check on n2 is in warning / *")
@@ -187,7 +189,8 @@ func TestAlarm_announced(t *testing.T) {
 		if got := script.gets(0, "n1:  / ")[0]; got.Text != "n2 rebooted" || !got.Events[0].Announced {
 			t.Errorf("the script gets %+v", got.Message)
 		}
-		reboot(15*time.Minute+soon, "n1: n2 hasn't come back from its reboot / No answer for 15 min. * / Check the console of n2. / *")
+		reboot(15*time.Minute+soon, "n1: n2 hasn't come back from its reboot / No answer for 15 min. * / "+
+			"Check the console of n2. / *")
 		p.gets(time.Minute, "n1: n2 is back after 15 min / *")
 		w.powerOff(n2) // and is back between two sweeps
 		w.powerOn(n2)
@@ -365,7 +368,8 @@ func TestFailure_workingURLIsTold(t *testing.T) {
 		working, broken := w.newPhone(service{}), w.newPhone(service{mood: refuses})
 		w.begin()
 		w.powerOff(w.named("t1"))
-		working.gets(time.Minute, "n1: t1 is offline / *", "n1: n1 can't send notifications / * / On n1, run awa-agent doctor --notify / *")
+		working.gets(time.Minute, "n1: t1 is offline / *",
+			"n1: n1 can't send notifications / * / On n1, run awa-agent doctor --notify / *")
 		w.powerOn(w.named("t1"))
 		working.gets(time.Minute, "n1: t1 is back after * / Still open: n1 can't send notifications. / *")
 		w.setMood(broken.service, accepts)

@@ -236,7 +236,7 @@ func (s *sweep) status() awa.ClusterStatus {
 
 // isOwnOutage reports whether several nodes failed and nothing answered, so that this agent's network is the suspect.
 func (s *sweep) isOwnOutage() bool {
-	return len(s.failed()) > 1 && diagnosis.NetworkOf(s.status(), s.w.cfg.Clock()).CutOff == s.ours.Name
+	return len(s.failed()) > 1 && diagnosis.NetworkOf(s.status(), s.w.cfg.Clock()).Unanswered
 }
 
 // explain adds the cause and the advice to the changes that are problems.
