@@ -206,7 +206,7 @@ func (c *runCmd) config(log *slog.Logger) daemon.Config {
 	return cfg
 }
 
-// setName says how to give a server a host name. It is no whole command, because only the reader knows the name.
+// setName says how to give a server a host name. It is not a whole command, because only the reader knows the name.
 const setName = "choose a name, and set it with hostnamectl"
 
 // errNoName means that this server has no usable host name yet. Cloud images and servers that get their name from DHCP
