@@ -175,6 +175,7 @@ func (d *Dispatcher) Describe(self *awa.Self) {
 	if !heartbeat.IsZero() {
 		self.Channels = append(self.Channels, awa.Channel{ID: heartbeat.ID()})
 	}
+	self.Channels = self.Channels[:min(len(self.Channels), awa.MaxChannels)] // each agent serves any further ones itself
 	for i := range self.Channels {
 		self.Channels[i].Others = others[self.Channels[i].ID]
 	}

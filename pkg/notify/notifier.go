@@ -64,12 +64,6 @@ type probe struct {
 	reached time.Time
 }
 
-// precedes reports whether the probe has failed, or succeeded before the sweep of a view began. Otherwise the network may
-// have returned since that sweep.
-func (p probe) precedes(v *view) bool {
-	return p.err != nil || !p.reached.IsZero() && p.reached.Before(v.SweptAt)
-}
-
 // newNotifier returns the notifier of a channel. Call set before send. releasedKey is where released versions store
 // the channel's open problems.
 func newNotifier(id, releasedKey string, agent Agent, latest func() (*view, answers)) *notifier {
@@ -190,7 +184,8 @@ func (n *notifier) probeIfCutOff(ctx context.Context) {
 // sendNext sends one message if one is due, and reports whether that succeeded.
 func (n *notifier) sendNext(ctx context.Context) bool {
 	s := n.situation()
-	if s.view.cutOff && !n.probe.precedes(s.view) || s.now.Sub(s.view.at) > freshFor {
+	unreached := s.view.cutOff && n.probe.err != nil // the attempt fails without a message, however old the view is
+	if !unreached && !n.mayDescribe(s.view, s.now) {
 		return false
 	}
 	d := decide(s)
@@ -203,7 +198,7 @@ func (n *notifier) sendNext(ctx context.Context) bool {
 	n.agent.Log.Debug("sending a notification", "reason", string(d.reason), "text", m.Text)
 	n.begin(changed)
 	began, err := n.probe.began, n.probe.err
-	if !s.view.cutOff || err == nil {
+	if !unreached {
 		began, err = s.now, n.receiver().Tell(ctx, m)
 	}
 	if ctx.Err() != nil {
@@ -219,6 +214,13 @@ func (n *notifier) sendNext(ctx context.Context) bool {
 	})
 	n.setSending(false) // only now, so that other agents see either this or the new ledger
 	return err == nil
+}
+
+// mayDescribe reports whether a view is current enough for a message. If nothing answered its sweep, the receiver must
+// have been reached before that sweep, or the network may have returned since.
+func (n *notifier) mayDescribe(v *view, now time.Time) bool {
+	probed := !n.probe.reached.IsZero() && n.probe.reached.Before(v.SweptAt)
+	return now.Sub(v.at) <= freshFor && (!v.cutOff || probed)
 }
 
 func (n *notifier) situation() situation {
