@@ -153,35 +153,57 @@ func (s situation) compare(key subject) (c change, differs bool) {
 	c = change{subject: key, observation: s.view.of(key)}
 	sent := s.ledger.sent[key]
 	_, tried := s.ledger.tried[key]
-	lostSender := c.problem.sweeps > 0 && sent.learned.Before(c.problem.since) && s.team.lostSender(c.problem.since, key.name)
-	c.again = tried || lostSender || s.team.releasedLeader
+	isOpen := sent.state() != fine
+	c.again = tried || c.state == sent.state() && isOpen || s.team.releasedLeader || s.mayBeTold(c)
 	switch {
-	case c.state == undecided, !sent.learned.Before(s.view.SweptAt): // the sweep is older than the record
+	case !s.canJudge(c):
 		return c, false
-	case key.code == awa.NotNotified && key.name == s.view.Agent && s.troubled: // it would arrive once it is untrue
-		return c, false
-	case sent.state() != fine && s.team.looksAfter(sent):
+	case isOpen && s.team.looksAfter(sent): // its sender changes and ends it, unless this agent sees worse
 		isWorse := diagnosis.CompareSeverity(c.event.Severity, sent.Severity) > 0
 		return c, isWorse && c.state.isProblem() && !s.team.reserve
 	case tried:
 		return c, true
 	case s.team.reserve && !s.isOwn(key):
 		return c, false
-	case c.state == sent.state() && c.state.isProblem():
-		// The alarm may be about an earlier problem, which a teammate has ended.
-		c.again = true
-		return c, c.problem.since.After(sent.learned) && s.team.mayHaveSent(sent.learned)
-	case sent.state() != fine:
-		return c, c.state != sent.state()
-	case c.state == flapping: // each agent counts changes by itself, so one decides
-		return c, s.team.onDuty()
-	case c.state == fine:
-		lasted := c.steady.since.Sub(c.problem.since)
-		mayBeOpen := lostSender && lasted >= s.options.after
-		isNews := (c.rebooted || c.awaited) && sent.learned.Before(c.problem.since)
-		return c, (mayBeOpen || isNews) && s.team.onDuty() && s.now.Sub(c.steady.since) < newsLasts
+	case isOpen:
+		return c, c.state != sent.state() || s.mayBeEnded(c)
+	case c.state.isProblem():
+		return c, true
 	}
-	return c, c.state != maintained
+	return c, s.team.onDuty() && s.isNews(c)
+}
+
+// canJudge reports whether the view has anything to say against the ledger.
+func (s situation) canJudge(c change) bool {
+	recordIsNewer := !s.ledger.sent[c.subject].learned.Before(s.view.SweptAt)
+	isOwnTrouble := c.code == awa.NotNotified && c.name == s.view.Agent && s.troubled // it would arrive once it is untrue
+	return c.state != undecided && !recordIsNewer && !isOwnTrouble
+}
+
+// mayBeTold reports whether an agent that has gone away may have sent an alarm for the subject's latest problem.
+func (s situation) mayBeTold(c change) bool {
+	return c.problem.sweeps > 0 && s.isUnrecorded(c) && s.team.lostSender(c.problem.since, c.name)
+}
+
+// mayBeEnded reports whether the open alarm may be about an earlier problem, which an agent that has gone away has ended.
+func (s situation) mayBeEnded(c change) bool {
+	return c.state.isProblem() && s.isUnrecorded(c) && s.team.mayHaveSent(s.ledger.sent[c.subject].learned)
+}
+
+// isUnrecorded reports whether the subject's latest problem began after its record.
+func (s situation) isUnrecorded(c change) bool {
+	return s.ledger.sent[c.subject].learned.Before(c.problem.since)
+}
+
+// isNews reports whether people want to hear of a subject that is neither a problem now nor has an alarm. Each agent
+// sees a different past, so only the one on duty asks.
+func (s situation) isNews(c change) bool {
+	if c.state != fine {
+		return c.state == flapping
+	}
+	mayBeOpen := s.mayBeTold(c) && c.steady.since.Sub(c.problem.since) >= s.options.after
+	hasReturned := (c.rebooted || c.awaited) && s.isUnrecorded(c)
+	return (mayBeOpen || hasReturned) && s.now.Sub(c.steady.since) < newsLasts
 }
 
 // isOwn reports whether this agent told people last of a subject, or tried to, and the subject is not settled.
