@@ -147,16 +147,11 @@ func (g *sighting) changes(before sighting, st *awa.NodeStatus, at time.Time, ag
 		g.withheld = &e
 		return []change{{status: st}}
 	}
-	planned := announcesReturn(before.Goodbye) && (again != "" || before.Verdict == awa.Online)
+	planned := before.Goodbye != nil && (again != "" || before.Verdict == awa.Online)
 	if planned || changed && (g.ownOutage || before.ownOutage) { // not a fault of the node, so not counted
 		return []change{g.damped(st, e)}
 	}
 	return g.count(st, e)
-}
-
-// announcesReturn reports whether an agent said that it, or its server, is restarting.
-func announcesReturn(g *awa.Goodbye) bool {
-	return g != nil && (g.Reason == awa.StopRestart || g.Reason == awa.StopReboot)
 }
 
 // damped returns the change for e, which is only logged while the node is flapping.

@@ -171,7 +171,7 @@ func TestWatcher_Flapping_goodbye(t *testing.T) {
 
 // An administrator who restarts an agent or reboots its server again and again doesn't make it flap.
 func TestWatcher_Flapping_announced(t *testing.T) {
-	for _, reason := range []awa.StopReason{awa.StopRestart, awa.StopReboot} {
+	for _, reason := range []awa.StopReason{awa.StopRestart, awa.StopReboot, awa.StopSignal} {
 		story(t, func(s *scene) {
 			for i := range 10 {
 				s.w.Goodbye(s.list[1].UID, s.selfs[s.list[1].Addr()].Instance, reason)

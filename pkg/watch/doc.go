@@ -48,7 +48,7 @@
 //     not reported until it settles.
 //   - A stopping agent's Goodbye explains its silence, but never determines a verdict. An agent that missed it
 //     learns of it with a second opinion. It ends when a new
-//     process of that agent answers or calls. Neither an announced restart or reboot nor an outage of this agent's
+//     process of that agent answers or calls. Neither an announced stop nor an outage of this agent's
 //     own network counts as flapping.
 //
 // # Crashes
