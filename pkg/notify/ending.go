@@ -125,11 +125,20 @@ func (s story) cutOffEnding(ends []end) ending {
 	what := "it reached nothing"
 	if lasted := durationOf(last.from, last.to); lasted > 0 {
 		result.headline = agent + " was cut off for " + awa.Ago(lasted)
-		what += " from " + diagnosis.Clock(last.from, s.now) + " to " + diagnosis.Clock(last.to, s.now)
+		what += " " + s.periodText(last.from, last.to)
 	}
 	result.line = result.headline + ": " + what
 	result.details = []string{words.Capitalize(what) + ".", "Check the network of " + agent + " if this happens again."}
 	return result
+}
+
+// periodText returns "from 03:12 to 03:18", or "at 03:12" for a period within one minute.
+func (s story) periodText(from, to time.Time) string {
+	start, end := diagnosis.Clock(from, s.now), diagnosis.Clock(to, s.now)
+	if start == end {
+		return diagnosis.At(from, s.now)
+	}
+	return "from " + start + " to " + end
 }
 
 // recoveries returns a sentence for each group of problems that end alike.
