@@ -2,6 +2,7 @@ package diagnosis
 
 import (
 	"slices"
+	"sync"
 	"time"
 
 	"are-we-alive/pkg/awa"
@@ -102,9 +103,8 @@ type view struct {
 	awa.ClusterStatus
 	now, sweptAt time.Time
 	network      Network
-	// keyLead is how many more agents have the observer's key than another key. The observer counts even if the status
-	// has only other nodes.
-	keyLead int
+	// keyLead returns the result of the function keyLead, which few statuses need.
+	keyLead func() int
 	// otherAgents counts the registered agents apart from the observer.
 	otherAgents int
 	// affected has the nodes that have a health code, by awa.NameKey.
@@ -114,8 +114,9 @@ type view struct {
 }
 
 func newView(st awa.ClusterStatus, now time.Time) *view {
-	v := &view{ClusterStatus: st, now: now, sweptAt: now, network: NetworkOf(st, now), keyLead: 1,
+	v := &view{ClusterStatus: st, now: now, sweptAt: now, network: NetworkOf(st, now),
 		affected: map[string]*awa.NodeStatus{}, notReached: map[string]bool{}}
+	v.keyLead = sync.OnceValue(func() int { return keyLead(st) })
 	if !st.SweptAt.IsZero() {
 		v.sweptAt = st.SweptAt.In(now.Location())
 	}
@@ -132,12 +133,6 @@ func newView(st awa.ClusterStatus, now time.Time) *view {
 		}
 		if n.Node.UID != "" && n.Node.Name != st.Agent {
 			v.otherAgents++
-		}
-		switch {
-		case n.Verdict == awa.Mismatch && n.Cause() == awa.CauseOtherKey:
-			v.keyLead--
-		case n.Verdict == awa.Online && n.Node.Name != st.Agent && n.Node.TCP() == nil:
-			v.keyLead++
 		}
 	}
 	return v

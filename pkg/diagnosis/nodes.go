@@ -163,9 +163,9 @@ func (v *view) whyMismatch(n *awa.NodeStatus) Cause {
 		return OtherAgent
 	case cause == awa.CauseNotAgent:
 		return NotAgent
-	case cause == awa.CauseOtherKey && v.keyLead > 0:
+	case cause == awa.CauseOtherKey && v.keyLead() > 0:
 		return WrongKey
-	case cause == awa.CauseOtherKey && v.keyLead < 0:
+	case cause == awa.CauseOtherKey && v.keyLead() < 0:
 		return OwnKeyWrong
 	case cause == awa.CauseOtherKey:
 		return KeysDiffer
@@ -177,6 +177,21 @@ func (v *view) whyMismatch(n *awa.NodeStatus) Cause {
 		return CertificateTime
 	}
 	return Unexpected
+}
+
+// keyLead returns how many more agents have the observer's key than another key. The observer counts even if the status
+// has only other nodes.
+func keyLead(st awa.ClusterStatus) int {
+	lead := 1
+	for i := range st.Nodes {
+		switch n := &st.Nodes[i]; {
+		case n.Verdict == awa.Mismatch && n.Cause() == awa.CauseOtherKey:
+			lead--
+		case n.Verdict == awa.Online && n.Node.Name != st.Agent && n.Node.TCP() == nil:
+			lead++
+		}
+	}
+	return lead
 }
 
 // strangerAt names the agent that answers in place of a node.
