@@ -124,6 +124,19 @@ func (f Finding) Advice() awa.Advice {
 	return awa.Advice{On: f.expand(w.on, ""), Do: f.expand(w.do, "")}
 }
 
+// Servers returns the servers that Advice().On names: whether the observer is one of them, and the others.
+func (f Finding) Servers() (observer bool, others []awa.Node) {
+	on := f.wording().on
+	switch {
+	case f.Advice().On == "":
+		return false, nil
+	case on == "{observer}", len(f.Nodes) == 0:
+		return true, nil
+	}
+	others = slices.DeleteFunc(slices.Clone(f.Nodes), func(n awa.Node) bool { return n.Name == f.Observer })
+	return on == "{both}" || len(others) < len(f.Nodes), others
+}
+
 // Silence says how to silence the alarm about a single dead node. It is zero for other findings.
 func (f Finding) Silence() awa.Advice {
 	if len(f.Nodes) != 1 || f.Verdict == "" || !IsDead(f.Verdict) || f.CutOff != "" {

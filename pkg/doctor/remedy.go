@@ -32,15 +32,13 @@ func remedyOf(advice awa.Advice) string { return strings.TrimSuffix(advice.Strin
 
 // commandsOf returns the commands of a finding's advice, as they are pasted on this server.
 func commandsOf(f diagnosis.Finding) (commands []string) {
-	advice := f.Advice()
-	onlyHere := advice.On == f.Observer
-	onBothSides := f.Cause == diagnosis.ClockDiffers || f.Cause == diagnosis.CertificateTime
-	for _, part := range advice.Parts() {
-		if part.Command && (onlyHere || onBothSides) {
+	here, others := f.Servers()
+	for _, part := range f.Advice().Parts() {
+		if part.Command && here {
 			commands = append(commands, part.Text)
 		}
-		if part.Command && !onlyHere {
-			commands = append(commands, on(f.Nodes, part.Text))
+		if part.Command && len(others) > 0 {
+			commands = append(commands, on(others, part.Text))
 		}
 	}
 	return commands
