@@ -298,8 +298,12 @@ func (f Finding) callerHint() string {
 // correctAddress says how to correct an address. An agent registers its configured address at each start, which would
 // undo a change of the list.
 func (f Finding) correctAddress() string {
-	if f.allRegistered() {
+	isJoinAddress := func(n awa.Node) bool { return n.ID == 0 && n.Name == n.Host }
+	switch {
+	case f.allRegistered():
 		return "correct my_host on " + f.Names() + " and restart the agent"
+	case slices.ContainsFunc(f.Nodes, isJoinAddress):
+		return "correct the address to join"
 	}
 	return "correct the address of " + f.Names() + " in the node list"
 }
