@@ -41,7 +41,7 @@ func TestLocalChecks(t *testing.T) {
 	}
 	set(1)
 	a.Start()
-	a1.sees("check_awa", `^AWA WARNING - The disk check on web3 is in warning: .*4 % free \(2 nodes online\) \|`,
+	a1.sees("check_awa", `^AWA WARNING - The disk check on web3 has a warning: .*4 % free \(2 nodes online\) \|`,
 		"!a=1", "exit 1")
 	awaitTold("warning")
 

@@ -91,7 +91,13 @@ var (
 	mismatch = title{"{Nodes} [is|are] {still}not answering as expected", "{Nodes} [is|are] answering again",
 		"{Nodes} [was|were] not answering as expected"}
 	readOnly = title{"Node list is {still}read-only", "Node list can be edited again", "Node list was read-only"}
+
+	checkFails = title{theCheck + " [is|are] {still}{state}", theCheck + " [is|are] OK again",
+		theCheck + " [was|were] failing"}
+	checkWarns = title{theCheck + " {still}[has a warning|have warnings]", checkFails.ended, checkFails.past}
 )
+
+const theCheck = "The {check} [check|checks] on {nodes}"
 
 // Advice that several causes share.
 const (
@@ -174,10 +180,9 @@ var wordings = map[Cause]wording{
 	Flapping: {title: title{"{Nodes} {still}[keeps|keep] going offline",
 		"{Nodes} [has|have] been stable for 5 min", ""},
 		why: "{changes}, online now", do: "check the power and cable of {nodes}"},
-	CheckFails: {title: title{"The {check} check on {nodes} is {still}{state}",
-		"The {check} check on {nodes} is OK again", "The {check} check on {nodes} was failing"}, why: "{detail}"},
-	CheckFlapping: {title: title{"The {check} check on {nodes} {still}keeps failing",
-		"The {check} check on {nodes} has been OK for 5 min", ""}, why: "{changes}, OK now"},
+	CheckFails: {title: checkFails, why: "{detail}"},
+	CheckFlapping: {title: title{theCheck + " {still}[keeps|keep] failing",
+		theCheck + " [has|have] been OK for 5 min", ""}, why: "{changes}, OK now"},
 	ClockDiffers: {title: title{"The clocks of {observer} and of {nodes} {still}differ",
 		"The clock of {nodes} agrees with {observer} again", ""}, why: "{detail}", on: "{both}", do: setNTP},
 	OwnClockWrong: {title: title{"The clock of {nodes} is {still}wrong", "The clock of {nodes} is right again", ""},

@@ -166,6 +166,9 @@ func (f Finding) title() title {
 		return title{"{observer} {still}can't reach any of the other {count} nodes",
 			"{observer} can reach all {count} other nodes again", "{observer} couldn't reach any other node"}
 	}
+	if f.Cause == CheckFails && f.CheckState == awa.CheckWarning {
+		return checkWarns
+	}
 	return f.wording().title
 }
 
@@ -248,7 +251,7 @@ func (f Finding) field(name string) string {
 		check, _ := f.Code.CheckName()
 		return check
 	case "state":
-		return f.checkState()
+		return string(f.CheckState)
 	}
 	panic("diagnosis: unknown field in a template: " + name)
 }
@@ -322,13 +325,6 @@ func (f Finding) seenBy() string {
 }
 
 func (f Finding) changes() string { return fmt.Sprintf("%d changes in 10 min", f.Changes) }
-
-func (f Finding) checkState() string {
-	if f.CheckState == awa.CheckWarning {
-		return "in warning"
-	}
-	return string(f.CheckState)
-}
 
 const (
 	timeOfDay = "15:04"

@@ -161,7 +161,7 @@ func TestAlarm_checkFlaps(t *testing.T) {
 			"n1: The raid check on n2 is OK again after *"
 		p.gets(0, alarm, end, alarm, end, alarm, "n1: The raid check on n2 keeps failing / 6 changes in 10 min, OK now. / *")
 		w.setCheck(n2, awa.CheckWarning)
-		p.gets(50*time.Second, "n1: The raid check on n2 is in warning / *")
+		p.gets(50*time.Second, "n1: The raid check on n2 has a warning / *")
 		w.setCheck(n2, awa.CheckPending) // as after a restart of its agent
 		p.gets(time.Minute)
 	})
@@ -255,7 +255,7 @@ func TestAlarm_worstFirst(t *testing.T) {
 		w.setCheck(w.named("n7"), awa.CheckCritical)
 		w.change("a disk is full", func() { w.named("n5").diskFull = true })
 		p.gets(time.Minute, "n1: The raid check on n7 is critical / md0 is critical / Since 00:00. / Disk of n5 is full / "+
-			"Free disk space. / The raid check on n3 and n4 is unknown: md0 is unknown / "+
+			"Free disk space. / The raid checks on n3 and n4 are unknown: md0 is unknown / "+
 			"1 more problem. On n1, see all with check_awa -v / All 8 online.")
 	})
 }
@@ -308,7 +308,7 @@ func TestReminder(t *testing.T) {
 		p.gets(3*time.Minute, "n1: t1 is offline / *")
 		w.setCheck(w.named("n2"), awa.CheckWarning)
 		p.gets(soon, "n1: The raid check on n2 * / Still open: t1 is offline: *")
-		reminder := p.gets(time.Minute, "n1: t1 is still offline after 4 min / * / The raid check on n2 is in warning: *")[0]
+		reminder := p.gets(time.Minute, "n1: t1 is still offline after 4 min / * / The raid check on n2 has a warning: *")[0]
 		if len(reminder.Events) != 0 || len(reminder.Open) != 2 || time.Duration(reminder.Repeat) != 4*time.Minute {
 			t.Errorf("the script would get %+v", reminder.Message)
 		}
@@ -529,7 +529,7 @@ func TestReleased(t *testing.T) {
 			`{"at":"1999-12-31T23:00:00Z","event":"raised","node":"n1","code":"CHECK:raid","why":"warning: x","severity":"warning"}]`))
 		w.named("t2").running, n1.check = false, awa.CheckWarning
 		w.begin()
-		p.gets(time.Minute, "n1: t1 is back / Still open: t2 is offline: *; The raid check on n1 is in warning: *")
+		p.gets(time.Minute, "n1: t1 is back / Still open: t2 is offline: *; The raid check on n1 has a warning: *")
 		w.kill(n1)
 		w.start(n1)
 		p.gets(time.Minute)

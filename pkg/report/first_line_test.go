@@ -196,19 +196,19 @@ func TestHeadline(t *testing.T) {
 		{web(2).with(checked("disk", "ok", "fine"), 1).with(full, 2), "",
 			"CRITICAL - The disk check on web2 is critical: DISK CRITICAL - 4% free (2 nodes online)"},
 		{web(4).from(1, 4, full), "",
-			"CRITICAL - The disk check on web1-web4 is critical: DISK CRITICAL - 4% free (4 nodes online)"},
+			"CRITICAL - The disk checks on web1-web4 are critical: DISK CRITICAL - 4% free (4 nodes online)"},
 		{web(1).with(full, 1), "node=web1", "WARNING - The disk check on web1 is critical: DISK CRITICAL - 4% free (…"},
 		{web(1).with(full, 1), "checks=ok", "OK - 1 node online"},
 		{web(2).with(full, 1).with(unknown, 2), "",
 			"CRITICAL - web2 is offline: name unknown. The disk check on web1 is critical: DISK CRITICAL - 4% free (…"},
 		{web(1).with(checked("load", "warning", "9"), 1).with(checked("raid", "unknown", "timeout"), 1), "",
-			"UNKNOWN - The raid check on web1 is unknown: timeout. The load check on web1 is in warning: 9 (1 node " +
+			"UNKNOWN - The raid check on web1 is unknown: timeout. The load check on web1 has a warning: 9 (1 node " +
 				"online)"},
 		{three, "",
-			"WARNING - The a check on web1 is in warning: x. The b check on web1 is in warning. The c check on " +
-				"web1 is in warning: x (1 node online)"},
+			"WARNING - The a check on web1 has a warning: x. The b check on web1 has a warning. The c check on " +
+				"web1 has a warning: x (1 node online)"},
 		{three.with(checked("d", "warning", "x"), 1), "",
-			"WARNING - …: x. The d check on web1 is in warning (1 node online)"},
+			"WARNING - …: x. The d check on web1 has a warning (1 node online)"},
 		{three.with(checked("d", "warning", "x"), 1).with(checked("e", "warning", "x"), 1).
 			with(checked("f", "warning", "x"), 1).with(checked("raid", "critical", "md0 degraded"), 1), "",
 			"CRITICAL - The raid check on web1 is critical: md0 degraded. …. 1 more problem (1 node online)"},
