@@ -72,18 +72,31 @@ func (f Finding) Why() string {
 	return why
 }
 
-// WhySentence is Why as a sentence of its own, or "". It leaves names and the output of a local check as they are.
+// WhySentence is Why as a sentence below the headline, or "" if it adds nothing. It leaves names and the output of a
+// local check as they are.
 func (f Finding) WhySentence() string {
 	why := f.Why()
-	if why == "" || f.Cause == CheckFails {
+	switch {
+	case why == "", f.Cause == CheckFails:
 		return why
+	case f.repeatsHeadline():
+		return ""
+	case f.Cause == CantConnect, f.Cause == PingFails, f.Cause == Unexpected: // it starts with a stage, such as tls
+		why = "error in " + why
 	}
 	first, _, _ := strings.Cut(why, " ")
 	isName := first == f.Observer || slices.ContainsFunc(f.Nodes, func(n awa.Node) bool { return n.Name == first })
-	if !isName && len(f.Nodes) > 0 {
+	mayBeName := len(f.Nodes) == 0 && f.title() != readOnly // of an agent that is not on the list
+	if !isName && !mayBeName {
 		why = words.Capitalize(why)
 	}
 	return strings.TrimSuffix(why, ".") + "."
+}
+
+// repeatsHeadline reports whether a health code has only its usual detail, which says no more than its headline.
+func (f Finding) repeatsHeadline() bool {
+	_, known := wordings[f.Cause]
+	return known && f.IsHealthCode() && f.Detail == f.Code.Condition(f.Name()).Detail
 }
 
 // Line is the problem in one short line: "db1 is offline: no answer". Of a health code it has only the headline, unless
@@ -245,6 +258,8 @@ func (f Finding) field(name string) string {
 		return f.Grace.In(f.At.Location()).Format(timeOfDay)
 	case "away":
 		return awa.Ago(f.At.Sub(f.Announced))
+	case "apart":
+		return f.apart()
 	case "changes":
 		return f.changes()
 	case "check":
@@ -322,6 +337,14 @@ func (f Finding) seenBy() string {
 		return fmt.Sprintf("%d other agents reach it", len(f.SeenBy))
 	}
 	return "other agents reach it"
+}
+
+// apart says how far clocks differ. A group has no Detail if its clocks differ by different amounts.
+func (f Finding) apart() string {
+	if f.Detail == "" {
+		return ""
+	}
+	return "they are about " + f.Detail + " apart"
 }
 
 func (f Finding) changes() string { return fmt.Sprintf("%d changes in 10 min", f.Changes) }

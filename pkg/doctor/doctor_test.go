@@ -253,7 +253,7 @@ func TestLook(t *testing.T) {
 				"/etc/are-we-alive/cluster.key from web1, then run systemctl reload awa-agent: scp "}, ""},
 		"this one has another key": {4, func(w *world, _ *Server) {
 			w.fails["web2"], w.fails["web3"], w.fails["web4"] = otherKey, otherKey, otherKey
-		}, []string{"web1 has another key than web2-web4: most agents have that other key ✗ "}, "ssh"},
+		}, []string{"web1 has another key than web2-web4: most agents refuse the key of web1 ✗ "}, "ssh"},
 		"a key file that was changed rightly": {4, func(w *world, _ *Server) { w.fails["web1"] = otherKey },
 			[]string{"The agent still uses another key than the one in "}, "wrong"},
 		"a key file that was changed wrongly": {4, func(w *world, s *Server) {
@@ -297,7 +297,7 @@ func TestLook(t *testing.T) {
 			w.uids["web3"], w.elsewhere = "x", map[string]string{"web3": "10.0.0.3:7"}
 		}, []string{"web3 is up but unreachable: it calls from 10.0.0.3, "}, "as expected"},
 		"one clock": {4, func(w *world, _ *Server) { w.ahead["web3"] = -time.Minute },
-			[]string{"The clocks of web1 and of web3 differ: web3 is 1m0s behind ✗ On web1 and " +
+			[]string{"The clocks of web1 and web3 differ: web3 is 1m0s behind ✗ On web1 and " +
 				"web3, run timedatectl set-ntp true: timedatectl set-ntp true; ssh 127.1.0.4 timedatectl set-ntp " +
 				"true\n"}, ""},
 		"the clock here": {4, func(w *world, _ *Server) {
@@ -305,7 +305,7 @@ func TestLook(t *testing.T) {
 		}, []string{"The clock of web1 is wrong: it differs from 3 of 3 other agents. web2 is " +
 			"1m0s behind, "}, "ssh"},
 		"two clocks": {2, func(w *world, _ *Server) { w.ahead["web2"] = time.Hour },
-			[]string{"The clocks of web1 and of web2 differ: web2 is 1h0m0s ahead ✗ "}, ""},
+			[]string{"The clocks of web1 and web2 differ: web2 is 1h0m0s ahead ✗ "}, ""},
 		"others can't look it up": {3, func(w *world, _ *Server) {
 			w.seen = awa.NodeStatus{Verdict: awa.Offline, Stage: awa.StageResolve, Error: awa.NoSuchHost}
 		}, []string{"web2 and web3 can't look up 127.1.0.2: no such host ✗ "}, "ADDRESS"},

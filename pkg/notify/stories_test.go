@@ -296,7 +296,7 @@ func TestAlarm_seenByOthers(t *testing.T) {
 func TestAlarm_clock(t *testing.T) {
 	withPhone(t, 3, 0, func(w *world, p phone) {
 		w.change("a clock jumps", func() { w.named("n2").skew = 90 * time.Second })
-		p.gets(2*time.Minute, "n1: The clocks of n1 and of n2 differ / * / On n1 and n2, run timedatectl set-ntp true / *")
+		p.gets(2*time.Minute, "n1: The clocks of n1 and n2 differ / * / On n1 and n2, run timedatectl set-ntp true / *")
 	})
 }
 

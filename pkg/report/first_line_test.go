@@ -59,7 +59,7 @@ func TestHeadline(t *testing.T) {
 		{web(2).with(otherKey, 2), "",
 			"CRITICAL - web2 is not answering as expected: agent has another key than web1 (…"},
 		{web(3).with(otherKey, 2, 3), "",
-			"CRITICAL - web1 has another key than web2 and web3: most agents have that other key (1 of 3 online)"},
+			"CRITICAL - web1 has another key than web2 and web3: most agents refuse the key of web1 (1 of 3 online)"},
 		{app(40).from(13, 24, silent).with(noRoute, 13), "",
 			"CRITICAL - All 12 nodes of rack=r2 are offline: no answer (28 of 40 online)"},
 		{web(9).from(2, 4, both(silent, inRoom)).with(refusing, 6), "",

@@ -264,7 +264,7 @@ func TestDoctor(t *testing.T) {
 		web2.begin()
 		web2.awaitAlarm(t, "AWA CRITICAL - web2 has another key than web1 and web3",
 			"On web2, copy /etc/are-we-alive/cluster.key from web1, then run systemctl reload awa-agent")
-		web2.awaitFault(t, true, "✗ web2 has another key than web1 and web3: most agents have that other key On web2, "+
+		web2.awaitFault(t, true, "✗ web2 has another key than web1 and web3: most agents refuse the key of web2 On web2, "+
 			"copy ")
 		web2.signal(syscall.SIGHUP) // a reload is enough, as check_awa says
 		web2.awaitHealthy()
@@ -301,7 +301,7 @@ func TestDoctor(t *testing.T) {
 			s.start()
 		}
 		ahead(web1)
-		web2.awaitFault(t, false, "✗ The clocks of web2 and of web1 differ: web1 is 2m0s ahead On web2 and web1, run "+
+		web2.awaitFault(t, false, "✗ The clocks of web2 and web1 differ: web1 is 2m0s ahead On web2 and web1, run "+
 			"timedatectl set-ntp true")
 		ahead(web3)
 		web2.awaitFault(t, false, "✗ The clock of web2 is wrong: it differs from 2 of 2 other agents. web1 is 2m0s ahead "+
