@@ -130,3 +130,13 @@ func TestReachAdvice(t *testing.T) {
 		t.Errorf("an agent that misses itself gets %q", got)
 	}
 }
+
+func TestGroup_unresolvedIsOneFault(t *testing.T) {
+	st := statusOf(failed("n2", awa.Unreachable, awa.StageResolve, awa.CauseNoSuchHost),
+		failed("n3", awa.Offline, awa.StageResolve, awa.CauseNoSuchHost))
+	st.Isolated = true
+	groups := Group(Diagnose(st, time.Now()), st.Nodes)
+	if len(groups) != 1 || groups[0].Cause != Unresolved || groups[0].Severity != awa.SeverityCritical {
+		t.Errorf("the groups are %+v", groups)
+	}
+}

@@ -52,15 +52,21 @@ func keyOf(f Finding) groupKey {
 	switch {
 	case f.Cause == Moved: // each has an advice of its own
 		key.detail = f.Name()
+	case f.Cause == Unresolved: // one fault of the observer, whether or not the nodes are known to be up
+		key.severity, key.verdict = "", ""
 	case f.Verdict != "":
 		key.detail = f.Detail
 	}
 	return key
 }
 
-// add merges another finding into a group, which keeps only what is true of all its nodes.
+// add merges another finding into a group, which keeps the worst severity, and otherwise only what is true of all its
+// nodes.
 func (f *Finding) add(other Finding) {
 	f.Nodes = append(f.Nodes, other.Nodes...)
+	if CompareSeverity(other.Severity, f.Severity) > 0 {
+		f.Severity, f.Verdict = other.Severity, other.Verdict
+	}
 	if !other.Since.IsZero() && (f.Since.IsZero() || other.Since.Before(f.Since)) {
 		f.Since = other.Since
 	}
