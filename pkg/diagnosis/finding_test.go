@@ -151,7 +151,8 @@ func TestGroup(t *testing.T) {
 			servers(2, 31, "r7", silent)...),
 		"All 6 nodes of rack=b are offline: no answer, though rack=a itself may be cut off | Check the network of rack=a, " +
 			"then the power of all 6 nodes of rack=b.": island,
-		"The raid check on n2 is critical: md0 degraded | \nThe apt check on n2 has a warning: curl: (7) no | ": statusOf(checked),
+		"The raid check on n2 is critical: md0 degraded | \n" +
+			"The apt check on n2 has a warning: curl: (7) no | ": statusOf(checked),
 		"The clock of n1 is wrong: it differs from most agents, by about 1 min | On n1, run timedatectl set-ntp true": statusOf(
 			skewed("n2"), skewed("n3")),
 	} {

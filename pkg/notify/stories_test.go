@@ -308,7 +308,8 @@ func TestReminder(t *testing.T) {
 		p.gets(3*time.Minute, "n1: t1 is offline / *")
 		w.setCheck(w.named("n2"), awa.CheckWarning)
 		p.gets(soon, "n1: The raid check on n2 * / Still open: t1 is offline: *")
-		reminder := p.gets(time.Minute, "n1: t1 is still offline after 4 min / * / The raid check on n2 has a warning: *")[0]
+		reminder := p.gets(time.Minute, "n1: t1 is still offline after 4 min / * / "+
+			"The raid check on n2 has a warning: *")[0]
 		if len(reminder.Events) != 0 || len(reminder.Open) != 2 || time.Duration(reminder.Repeat) != 4*time.Minute {
 			t.Errorf("the script would get %+v", reminder.Message)
 		}

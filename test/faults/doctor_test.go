@@ -264,7 +264,8 @@ func TestDoctor(t *testing.T) {
 		web2.begin()
 		web2.awaitAlarm(t, "AWA CRITICAL - web2 has another key than web1 and web3",
 			"On web2, copy /etc/are-we-alive/cluster.key from web1, then run systemctl reload awa-agent")
-		web2.awaitFault(t, true, "✗ web2 has another key than web1 and web3: most agents refuse the key of web2 On web2, "+
+		web2.awaitFault(t, true, "✗ web2 has another key than web1 and web3: "+
+			"most agents refuse the key of web2 On web2, "+
 			"copy ")
 		web2.signal(syscall.SIGHUP) // a reload is enough, as check_awa says
 		web2.awaitHealthy()
