@@ -55,7 +55,7 @@ uninstall: ## Remove what make install copied.
 
 # Most tests wait for elections, sweeps and disks, so more of them run at once than there are cores, and the packages that
 # wait longest begin. make lint runs go vet.
-FIRST = ./pkg/daemon ./test
+FIRST = ./pkg/daemon ./test ./test/causes
 # The tests that compute the most are left to make system-test. GOGC makes the compiler quicker.
 HEAVY = TestHTTPDocument|TestPromise_WithKey|TestStore_(anyWay|Decide_forgets.*)|TestDay|TestDraft_Repeated
 

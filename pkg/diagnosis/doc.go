@@ -19,5 +19,6 @@
 //   - No advice names awa-agent recover, because an agent that is cut off can't know whether the others are running.
 //   - Names and the output of local checks are never changed. They are not escaped either: that is up to each output.
 //
-// To add a cause, give it a row in causes.go, and decide it in nodes.go.
+// To add a cause, give it a row in causes.go, and decide it in nodes.go. Then add a failure to test/causes, whose
+// golden file shows it in every output.
 package diagnosis
