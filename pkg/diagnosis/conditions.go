@@ -152,7 +152,11 @@ func (v *view) isolated() awa.Condition {
 		}
 	}
 	if len(own) == 0 {
-		return awa.Isolated.Condition(v.Agent)
+		usual := awa.Isolated.Condition(v.Agent)
+		if !v.network.Unanswered { // its network works, and the findings about the nodes have the advice
+			return awa.NewCondition(awa.Isolated, v.Agent, usual.Detail, "")
+		}
+		return usual
 	}
 	f := Group(own, nil)[0]
 	advice := f.Advice()

@@ -72,6 +72,14 @@ func (f Finding) Why() string {
 	return why
 }
 
+// EventDetail is Why for an event, which has the node's status in place of the headline.
+func (f Finding) EventDetail() string {
+	if f.wording().reason != "" {
+		return f.Reason()
+	}
+	return f.Why()
+}
+
 // WhySentence is Why as a sentence below the headline, or "" if it adds nothing. It leaves names and the output of a
 // local check as they are.
 func (f Finding) WhySentence() string {
@@ -112,6 +120,14 @@ func (f Finding) Line() string {
 	default:
 		return f.Headline() + ": " + why
 	}
+}
+
+// FullLine is Line with the details of a health code, for a reader who gets its advice next.
+func (f Finding) FullLine() string {
+	if line := f.Line(); line != f.Headline() || f.Why() == "" || f.repeatsHeadline() {
+		return line
+	}
+	return f.Headline() + ": " + f.Why()
 }
 
 // Advice says what to do first, and where.

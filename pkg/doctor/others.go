@@ -200,7 +200,7 @@ func (e *exam) explainKey(f diagnosis.Finding) []Finding {
 	case f.Cause == diagnosis.WrongKey:
 		return Fault(text, remedy, e.sendKey(f)...)
 	case f.Cause == diagnosis.KeysDiffer:
-		remedy += ". If the key of " + f.Name() + " is the right one"
+		remedy += ". If the key of " + f.Name() + " is the right one, fetch it"
 	}
 	path := command.Quote(cmp.Or(e.KeyFile, awa.ClusterKeyFile))
 	fetch := "scp " + sshHost(f.Nodes[0].Host) + ":" + path + " " + path

@@ -122,7 +122,7 @@ func TestReceiver_ntfy(t *testing.T) {
 		req := <-requests
 		body := bodyOf(req)
 		if title := req.Header.Get("Title"); title != node+" is offline" || req.URL.Path != "/ops" ||
-			!strings.Contains(body, "Its certificate is of (!channel) (https://example.org/|log in) [log in] (https") ||
+			!strings.Contains(body, "its certificate is of (!channel) (https://example.org/|log in) [log in] (https") ||
 			strings.ContainsAny(body, "<>") || strings.Contains(body, "@everyone") || strings.Count(body, "\n") != 2 {
 			t.Errorf("ntfy got %q: %q", title, body)
 		}

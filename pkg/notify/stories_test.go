@@ -75,7 +75,7 @@ func TestAlarm_twoOfThreeLosePower(t *testing.T) {
 		w.powerOff(w.named("n1"))
 		w.powerOff(w.named("n2"))
 		p.gets(4*time.Minute+20*time.Second, "n3: n1 and n2 are offline / No answer, though n3 itself may be cut off. * / "+
-			"Check the network of n3, then the power of n1 and n2. / Node list is read-only / * / 1 of 3 online.")
+			"Check the network of n3, then the power of n1 and n2. / Node list is read-only: 2 of 3 voters * / 1 of 3 online.")
 		w.powerOn(w.named("n1"))
 		w.powerOn(w.named("n2"))
 		p.gets(2*time.Minute, "n3: n1 and n2 are back after 4 min / Node list can be edited again after 4 min. / All 3 online.")

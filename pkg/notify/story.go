@@ -130,7 +130,7 @@ func (s story) headline(f diagnosis.Finding) string {
 // count of the rest.
 func (s story) describe(problems []diagnosis.Finding, room int) (lines []string) {
 	for i, f := range problems {
-		more := []string{words.Shorten(f.Line(), maxLine)}
+		more := []string{words.Shorten(f.FullLine(), maxLine)}
 		if i == 0 {
 			more = s.details(f)
 		}

@@ -249,7 +249,7 @@ func (s *sweep) explain(changes []change) {
 	for i := range changes {
 		c := &changes[i]
 		if f, found := findings[c.status.Node.ID]; found && c.event.Verdict == f.Verdict {
-			c.event.Cause, c.event.Detail, c.advice = string(f.Cause), f.Why(), f.Advice()
+			c.event.Cause, c.event.Detail, c.advice = string(f.Cause), f.EventDetail(), f.Advice()
 		}
 	}
 }

@@ -91,7 +91,7 @@ func (s *section) addRecords(o *observer) {
 	if e, ok := o.event(f); ok {
 		var wanted []string
 		if e.Cause == string(f.Cause) {
-			wanted = []string{f.Why()}
+			wanted = []string{f.EventDetail()}
 		}
 		s.add("event", report.EventText(e), wanted...)
 	}
