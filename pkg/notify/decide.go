@@ -24,6 +24,8 @@ const (
 	// An agent that is not on duty waits standbySweeps more, and standbyStep more for each agent before it that sees the
 	// same, at most two. Each of those sweeps counts as at least the default interval.
 	standbySweeps, standbyStep = 3, 2
+	// learnTime is how long it can take to learn of another agent's message.
+	learnTime = 15 * time.Second
 	// newsLasts is how long something that is not a problem is worth sending.
 	newsLasts = 2 * time.Minute
 )
@@ -182,7 +184,11 @@ func (s situation) canJudge(c change) bool {
 
 // mayBeTold reports whether an agent that has gone away may have sent an alarm for the subject's latest problem.
 func (s situation) mayBeTold(c change) bool {
-	return c.problem.sweeps > 0 && s.isUnrecorded(c) && s.team.lostSender(c.problem.since, c.name)
+	until := s.now
+	if !c.state.isProblem() {
+		until = c.steady.since.Add(learnTime)
+	}
+	return c.problem.sweeps > 0 && s.isUnrecorded(c) && s.team.lostSender(c.problem.since, until, c.name)
 }
 
 // mayBeEnded reports whether the open alarm may be about an earlier problem, which an agent that has gone away has ended.

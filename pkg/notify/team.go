@@ -165,10 +165,11 @@ func (t team) mayHaveSent(after time.Time) bool {
 	return slices.ContainsFunc(t.gone, func(m teammate) bool { return t.alone || m.status.Since.After(after) })
 }
 
-// lostSender reports whether an agent that was on duty before this one, other than the named node, went away after a
-// time. Its last message may be unknown.
-func (t team) lostSender(after time.Time, except string) bool {
+// lostSender reports whether an agent that was on duty before this one, other than the named node, went away in a
+// period. Its last message may be unknown.
+func (t team) lostSender(from, to time.Time, except string) bool {
 	return slices.ContainsFunc(t.gone, func(m teammate) bool {
-		return m.ahead && m.status.Node.Name != except && !m.status.Since.Before(after)
+		left := m.status.Since
+		return m.ahead && m.status.Node.Name != except && !left.Before(from) && !left.After(to)
 	})
 }

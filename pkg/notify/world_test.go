@@ -102,7 +102,10 @@ func inWorld(t *testing.T, agents, agentless int, test func(w *world)) {
 func (w *world) begin() {
 	w.leader = w.servers[0]
 	for _, s := range w.agents() {
-		w.start(s)
+		w.install(s)
+	}
+	for _, s := range w.agents() {
+		s.agent.run()
 	}
 	w.advance(15 * time.Second)
 }
@@ -186,6 +189,12 @@ func (w *world) start(s *server) {
 		w.change(s.node.Name+" starts", func() { s.running = true })
 		return
 	}
+	w.install(s)
+	s.agent.run()
+}
+
+// install makes a new agent on a server, which answers but doesn't sweep yet.
+func (w *world) install(s *server) {
 	a := &agent{instance: fmt.Sprint("i", time.Now().UnixNano()), started: time.Now()}
 	log, net := slog.New(slog.DiscardHandler), network{w, s, a}
 	a.dispatcher = NewDispatcher(Agent{UID: s.node.UID, Store: s.disk, Fetch: net.fetch, Clock: time.Now, Log: log})
@@ -205,7 +214,6 @@ func (w *world) start(s *server) {
 		Swept:  func(r watch.Result) { w.swept(s, a, r) },
 	})
 	w.change(s.node.Name+" starts", func() { s.running, s.hung, s.agent = true, false, a })
-	a.run()
 }
 
 // run starts the agent's goroutines.
