@@ -68,7 +68,10 @@ func TestChaos(t *testing.T) {
 	}
 	pollers := c.poll(2 * time.Second)
 	for end := time.Now().Add(lasts); time.Now().Before(end) && !t.Failed(); {
-		c.happen()
+		c.happen(len(c.events)%longEvery == longFirst)
+	}
+	if c.happens["long outage"] == 0 && !t.Failed() { // a busy machine has time for few events
+		c.happen(true)
 	}
 	answers := pollers.end()
 	c.heal()
@@ -99,8 +102,8 @@ func TestChaos(t *testing.T) {
 // Long outages are not left to chance: one follows the first longFirst events, and then one in every longEvery.
 const longFirst, longEvery = 6, 25
 
-// happen has one thing happen to the cluster, and waits until it is over.
-func (c *chaos) happen() {
+// happen has one thing happen to the cluster, and waits until it is over. It is a long outage if long is set.
+func (c *chaos) happen(long bool) {
 	victim := c.agents[c.rand.IntN(len(c.agents))]
 	type action struct {
 		name string
@@ -114,7 +117,7 @@ func (c *chaos) happen() {
 		{"restored", c.restore, true}, {"recovered", c.recover, true},
 	}
 	e := events[c.rand.IntN(len(events))]
-	if len(c.events)%longEvery == longFirst {
+	if long {
 		e = action{"long outage", c.longOutage, true}
 	}
 	c.happens[e.name]++
