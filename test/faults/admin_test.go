@@ -92,8 +92,8 @@ func TestAdmin(t *testing.T) {
 		web3.configure()
 		web3.begin()
 		const command = "awa-agent node set web3 --name db9"
-		web3.awaitSays(t, "check_awa -v -k $KEY", "OTHER_NAME: the server of node web3 is called db9 now: on web3, run "+
-			command)
+		web3.awaitSays(t, "check_awa -v -k $KEY",
+			"OTHER_NAME on web3: the server of node web3 is called db9 now. On web3, run "+command)
 		web3.says(t, command, "db9 is node 3 at ")
 		web3.awaitSays(t, "check_awa -k $KEY", "AWA OK - 3 nodes online |")
 	}}, {"a connection has the port", func(t *testing.T) {

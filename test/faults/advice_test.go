@@ -126,7 +126,7 @@ func (a *agent) redoes(file, node string) {
 	a.c.t.Helper()
 	says := func(want bool) {
 		a.c.t.Helper()
-		command := "sudo awa-agent changes --file " + file + " shows how to repeat them. Then run sudo rm " + file
+		command := "sudo awa-agent changes --file " + file + " to see how to repeat them. Then run sudo rm " + file
 		testaid.Await(a.c.t, waitMost, func() error {
 			for _, h := range a.c.ask(a).Health {
 				if h.Code == "SET_ASIDE" && (!want || h.State != 0 || !strings.HasSuffix(h.Text, command)) {
@@ -201,23 +201,26 @@ func TestAdvice_ownFault(t *testing.T) {
 	t.Parallel()
 	for name, test := range map[string]struct {
 		before, after func(db1 *agent) // it joins
-		says          string           // first of all
-		refuses       string           // recover
-		restore       string           // likewise; "" when it succeeds
-		force         bool             // recover all the same
+		headline      string           // of check_awa and the page
+		advice        string
+		refuses       string // recover
+		restore       string // likewise; "" when it succeeds
+		force         bool   // recover all the same
 	}{
 		"it can't resolve their names": {
-			before:  func(db1 *agent) { db1.host.knows(db1) },
-			says:    "db1 cannot resolve web1, web2, web3 (",
-			refuses: "db1 can't resolve web1, web2, web3",
-			restore: "can't resolve web1, web2, web3",
-			force:   true,
+			before:   func(db1 *agent) { db1.host.knows(db1) },
+			headline: "db1 cannot resolve web1-web3",
+			advice:   "fix DNS, or add their names to /etc/hosts",
+			refuses:  "db1 can't resolve web1, web2, web3",
+			restore:  "can't resolve web1, web2, web3",
+			force:    true,
 		},
 		"its firewall drops its calls": {
 			after: func(db1 *agent) {
 				db1.host.iptables("-A", "OUTPUT", "!", "-o", "lo", "-p", "tcp", "--dport", port, "-j", "DROP")
 			},
-			says: "db1 cannot reach web1, web2, web3, whose agents call it (",
+			headline: "db1 cannot reach web1-web3",
+			advice:   "check the routes and outbound firewall rules of db1, then",
 			refuses: "web1, web2, web3 ran when db1 was stopped, which could not reach them: check the firewall and the " +
 				"routes of db1, and start its agent. If they have died since, let it run for a minute, stop it and try again",
 		},
@@ -239,8 +242,11 @@ func TestAdvice_ownFault(t *testing.T) {
 
 			testaid.Await(t, known, func() error {
 				got := c.ask(db1)
-				if !strings.HasPrefix(got.Text, test.says) || got.State != 1 {
+				if !strings.HasPrefix(got.Text, test.headline+": ") || got.State != 1 {
 					return fmt.Errorf("db1 says %d, %s", got.State, got.Text)
+				}
+				if !strings.Contains(got.codes(), test.advice) {
+					return fmt.Errorf("db1 advises %s", got.codes())
 				}
 				for _, n := range got.Nodes {
 					if strings.HasPrefix(n.Name, "web") && n.Verdict != "unreachable" {
@@ -250,15 +256,15 @@ func TestAdvice_ownFault(t *testing.T) {
 				return nil
 			})
 			testaid.Await(t, known, func() error { // the page shows the last look in the background
-				if page := db1.page(); !strings.Contains(page, "<h1>"+strings.TrimSuffix(test.says, " (")) {
+				if page := db1.page(); !strings.Contains(page, "<h1>"+test.headline) {
 					return fmt.Errorf("the page says\n%s", page)
 				}
 				return nil
 			})
 			for _, a := range c.agents {
 				all, log := a.everything()+a.page(), a.log.String()
-				if strings.Contains(all, "t be changed") || strings.Contains(all+log, "recover") ||
-					strings.Contains(all+log, "for good") {
+				readOnly := strings.Contains(all, "t be changed") || strings.Contains(all, "read-only")
+				if readOnly || strings.Contains(all+log, "recover") || strings.Contains(all+log, "for good") {
 					t.Errorf("%s says\n%s\nand logs\n%s", a.name, all, log)
 				}
 			}
@@ -330,18 +336,22 @@ func TestAdvice_moved(t *testing.T) {
 			moved.host.readdress(now, c.hosts()...)
 			moved.host.addr = now
 			for _, a := range c.agents {
-				want := fmt.Sprintf("%s calls from %s, the list has %s: set my_host on %[1]s, or run awa-agent node set %[1]s --host "+
-					"%[2]s", moved.name, now, before)
+				cause := fmt.Sprintf("%s is up but unreachable: it calls from %s, and the list has %s", moved.name, now,
+					before)
+				advice := fmt.Sprintf("on %s, set my_host to %s if its address has changed", moved.name, now)
 				if a == moved {
-					want = moved.name + " has no such address: set my_host"
+					cause = "Other agents cannot reach " + moved.name
+					advice = "set my_host and my_port to an address that they can reach, because " + moved.name +
+						" doesn't have that address"
 				}
 				testaid.Await(t, known, func() error {
-					if got := c.ask(a); got.State == 0 || !strings.Contains(got.codes(), want) {
+					got := c.ask(a)
+					if got.State == 0 || !strings.Contains(got.Text, cause) || !strings.Contains(got.codes(), advice) {
 						return fmt.Errorf("%s says %s, %s", a.name, got.Text, got.codes())
 					}
 					return nil
 				})
-				if all := a.everything(); strings.Contains(all, "its power and network") {
+				if all := a.everything(); strings.Contains(all, "power and network") {
 					t.Errorf("%s says\n%s", a.name, all)
 				}
 			}

@@ -138,7 +138,7 @@ func TestEvents(t *testing.T) {
 	}
 	t.Logf("people were told:\n%s", strings.Join(texts, "\n"))
 	if n := len(slices.DeleteFunc(slices.Clone(texts), func(text string) bool {
-		return !strings.Contains(text, flapping+" flapping")
+		return !strings.Contains(text, flapping+" keeps going offline")
 	})); n > 1 {
 		t.Errorf("people were told %d times that %s is flapping", n, flapping)
 	}

@@ -128,7 +128,7 @@ func unreached() []row {
 	says := func(verdict, stage, addr, advice string) []expect {
 		there := expect{alarm: 2, count: 6, nodes: []node{{name: "n6", verdict: verdict, stage: stage}}}
 		itself := expect{alarm: 1, count: 6, view: "n6", health: []string{"NOT_REACHED"},
-			also: []string{"of 5 agents can't reach this agent at " + addr + " (" + stage + ": ", advice}}
+			also: []string{" can't reach n6 at " + addr + " (" + stage + ": ", advice}}
 		return append(everyone(there, 1, 2, 3, 4, 5), everyone(itself, 6)...)
 	}
 	return []row{{
@@ -142,7 +142,7 @@ func unreached() []row {
 			c.spare.iptables("-A", "INPUT", "!", "-i", "lo", "!", "-s", c.monitor.addr, "-p", "tcp", "--dport", port, "-j",
 				"DROP")
 		}),
-		expect: says("offline", "connect", subnet+"6:25483", "open that port in the firewall"),
+		expect: says("offline", "connect", subnet+"6:25483", "open the port in the firewall"),
 		within: known, mend: mend,
 	}, {
 		name:   "a newcomer whose name stands for 127.0.1.1",
@@ -164,7 +164,7 @@ func addresses() []row {
 	all := func(e expect) []expect { return everyone(e, 1, 2, 3, 4, 5) }
 	planned := func(error string) []expect {
 		return all(expect{alarm: 2, count: 6, nodes: []node{{name: "n9", verdict: "offline", stage: "resolve", error: error}},
-			says: "n9 offline: "})
+			says: "n9 is offline: "})
 	}
 	unplan := func(c *cluster) {
 		c.names.silence(false)
@@ -283,8 +283,8 @@ func views() []row {
 		breaks: func(c *cluster) {
 			rack(c, func(name, addr string) []string { return []string{"node", "add", name, addr, "--label", "rack=r7"} })
 		},
-		expect: everyone(expect{alarm: 2, count: 9, nodes: dead, says: "rack=r7 offline: "}, 1, 2, 3,
-			4, 5),
+		expect: everyone(expect{alarm: 2, count: 9, nodes: dead, says: "All 4 nodes of rack=r7 are offline: no answer"},
+			1, 2, 3, 4, 5),
 		within: inAll,
 		mend: func(c *cluster) {
 			rack(c, func(name, _ string) []string { return []string{"node", "remove", name} })

@@ -48,7 +48,7 @@ func deaths() []row {
 		return nil
 	}}
 	killed := asked(1, 2, refused)
-	killed.says = "n3 offline: server up, agent not running"
+	killed.says = "n3 is offline: server up, agent not running"
 	return []row{{
 		name:   "process killed (-9)",
 		breaks: func(c *cluster) { c.n(3).kill() },
