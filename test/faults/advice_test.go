@@ -211,8 +211,8 @@ func TestAdvice_ownFault(t *testing.T) {
 			before:   func(db1 *agent) { db1.host.knows(db1) },
 			headline: "db1 cannot resolve web1-web3",
 			advice:   "fix DNS, or add their names to /etc/hosts",
-			refuses:  "db1 can't resolve web1, web2, web3",
-			restore:  "can't resolve web1, web2, web3",
+			refuses:  "db1 can't resolve web1, web2 and web3",
+			restore:  "can't resolve web1, web2 and web3",
 			force:    true,
 		},
 		"its firewall drops its calls": {
@@ -221,8 +221,9 @@ func TestAdvice_ownFault(t *testing.T) {
 			},
 			headline: "db1 cannot reach web1-web3",
 			advice:   "check the routes and outbound firewall rules of db1, then",
-			refuses: "web1, web2, web3 ran when db1 was stopped, which could not reach them: check the firewall and the " +
-				"routes of db1, and start its agent. If they have died since, let it run for a minute, stop it and try again",
+			refuses: "web1, web2 and web3 ran when db1 was stopped, which could not reach them: check the firewall " +
+				"and the routes of db1, and start its agent. If they have died since, let it run for a minute, " +
+				"stop it and try again",
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
