@@ -139,16 +139,17 @@ func (s situation) period(o observation, alarm record) (from, to time.Time) {
 	switch {
 	case watched.cutOff && alarm.CutOff == "": // the node may have been back long before this agent could see it
 		return time.Time{}, time.Time{}
-	case watched.from.IsZero() && alarm.Began != 0 && alarm.CutOff == "" && !s.mayHaveEnded(alarm):
+	case watched.from.IsZero() && s.confirmsStart(o, alarm):
 		return time.UnixMilli(alarm.Began), watched.to
 	}
 	return watched.from, watched.to
 }
 
-// mayHaveEnded reports whether the problem of an alarm may have ended and begun again while this agent didn't watch.
-func (s situation) mayHaveEnded(alarm record) bool {
-	tried, ok := s.ledger.tried[alarm.subject()]
-	return ok && !tried.isAlarm() || alarm.Changes > 0 || s.team.mayHaveSent(alarm.learned)
+// confirmsStart reports whether the start in an alarm is that of the present problem, which this process didn't see begin.
+// The watcher must remember the same start from before the restart, and no message from meanwhile may be missing.
+func (s situation) confirmsStart(o observation, alarm record) bool {
+	agrees := time.UnixMilli(alarm.Began).Sub(o.worst.Since).Abs() <= learnTime
+	return alarm.Began != 0 && alarm.CutOff == "" && agrees && !s.team.mayHaveSent(alarm.learned)
 }
 
 // durationOf returns the length of a period, or 0 if it is unknown.

@@ -179,7 +179,10 @@ func (s situation) compare(key subject) (c change, differs bool) {
 func (s situation) canJudge(c change) bool {
 	recordIsNewer := !s.ledger.sent[c.subject].learned.Before(s.view.SweptAt)
 	isOwnTrouble := c.code == awa.NotNotified && c.name == s.view.Agent && s.troubled // it would arrive once it is untrue
-	return c.state != undecided && !recordIsNewer && !isOwnTrouble
+	// An agent always sees itself online, even if no other agent does.
+	notReached := s.view.subjects[subject{c.cluster, 0, awa.NotReached, c.name}].state.isProblem()
+	isOwnAbsence := c.node != 0 && c.name == s.view.Agent && notReached
+	return c.state != undecided && !recordIsNewer && !isOwnTrouble && !isOwnAbsence
 }
 
 // mayBeTold reports whether an agent that has gone away may have sent an alarm for the subject's latest problem.
@@ -223,7 +226,7 @@ func (s situation) isOwn(key subject) bool {
 func (s situation) holdLeft(c change) time.Duration {
 	const nextSweep = time.Nanosecond
 	told := s.ledger.last(c.subject)
-	isNewAlarm := !told.isAlarm() && c.state.isProblem()
+	isNewAlarm := !told.state().isProblem() && c.state.isProblem()
 	lasting, since := c.steady, c.steady.since
 	if isNewAlarm { // a problem is sent even if its state keeps changing
 		since = c.problem.since

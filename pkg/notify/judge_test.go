@@ -195,7 +195,7 @@ func (j *judge) checkSent(s *service, excused time.Time) {
 		case isOpen:
 			j.checkReminded(s, p, since, t)
 		case j.hadTrouble(s, p.agent):
-		case t.at.After(since.Add(-time.Minute)) && t.by != p.agent && j.wasOutOfTouch(p.agent, t): // another view
+		case t.by != nil && t.by != p.agent && j.wasOutOfTouch(p.agent, t): // two views, and the other one was told last
 		case t.at.After(since) && (t.by != p.agent || t.wasLate) && time.Since(t.at) < time.Minute:
 		default:
 			j.complain("%s has had the problem %s %s for %v (critical: %v), and %s was not told", p.agent.node.Name, p.name,

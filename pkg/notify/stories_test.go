@@ -437,6 +437,19 @@ func TestAlarm_ownLinkFlaps(t *testing.T) {
 	})
 }
 
+// The duration of an outage survives a restart of the agent.
+func TestRestart(t *testing.T) {
+	withPhone(t, 1, 2, func(w *world, p phone) {
+		w.kill(w.named("t1"))
+		p.gets(time.Hour, "n1: t1 is offline / *")
+		w.stop(w.named("n1"), awa.StopRestart)
+		w.start(w.named("n1"))
+		p.gets(90 * time.Minute)
+		w.start(w.named("t1"))
+		p.gets(soon, "n1: t1 is back after 2 h / *")
+	})
+}
+
 // An agent that didn't watch a node return states no duration.
 func TestRestartOfAll(t *testing.T) {
 	withPhone(t, 3, 2, func(w *world, p phone) {

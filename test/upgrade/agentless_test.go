@@ -35,7 +35,7 @@ func TestAgentless(t *testing.T) {
 				return nil
 			})
 		}
-		await(check, upgraded, "The sick check on a1 is in warning: exit status 1")
+		await(check, upgraded, "The sick check on a1 has a warning: exit status 1")
 
 		web := httptest.NewServer(http.NotFoundHandler())
 		defer web.Close()
