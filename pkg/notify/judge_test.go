@@ -145,6 +145,9 @@ func (j *judge) followProblems() {
 			if f.Severity == awa.SeverityOK || f.Maintained || f.IsFlapping() || !f.Grace.IsZero() || f.Code == awa.NotNotified {
 				continue
 			}
+			if f.Verdict != "" && j.answers(s, j.named(f.Name())) { // check_awa pings now, and a sweep can miss a blink
+				continue
+			}
 			for _, critical := range []bool{false, f.Severity == awa.SeverityCritical} {
 				key := sight{s, f.Name(), f.Code, critical}
 				now[key] = time.Now()
@@ -206,13 +209,16 @@ func (j *judge) checkSent(s *service, excused time.Time) {
 }
 
 // hadTrouble reports whether an agent was without a link in the last minute, or an attempt is under way or has just
-// failed. NOT_NOTIFIED follows if that lasts.
+// failed. NOT_NOTIFIED follows if that lasts. If the sender died meanwhile, the next agent starts again.
 func (j *judge) hadTrouble(s *service, agent *server) bool {
 	unlinked := func(m moment) bool { return !m.servers[agent].linked }
 	if slices.ContainsFunc(j.during(time.Now().Add(-time.Minute), time.Now()), unlinked) {
 		return true
 	}
 	return slices.ContainsFunc(j.agents(), func(a *server) bool {
+		if time.Since(s.failedAt[a]) < time.Minute && (!a.works() || a.agent.started.After(s.failedAt[a])) {
+			return true
+		}
 		if !a.works() || !slices.Contains(a.channels, s) {
 			return false
 		}

@@ -18,6 +18,7 @@ type service struct {
 	// brokenOn is a server whose attempts always fail, and missingOn one that can't even try.
 	brokenOn, missingOn *server
 	attempts            int
+	failedAt            map[*server]time.Time // the start of each server's last attempt that the service rejected
 	inbox               []delivery
 	// delivered is called for each message, with world.mu held.
 	delivered func(delivery)
@@ -50,7 +51,9 @@ func (w *world) addService(s *service, holders ...*server) *service {
 	for _, h := range holders {
 		h.channels = append(h.channels, s)
 	}
-	s.options.noDeputies, s.delivered = s.isScript, func(delivery) {}
+	s.options.noDeputies = s.isScript
+	s.delivered = func(delivery) {}
+	s.failedAt = map[*server]time.Time{}
 	w.services = append(w.services, s)
 	return s
 }
@@ -111,6 +114,9 @@ func (l link) Tell(ctx context.Context, m Message) error {
 	mood := l.to.mood
 	if l.to.brokenOn == l.from {
 		mood = refuses
+	}
+	if mood == refuses || mood == hangs {
+		l.to.failedAt[l.from] = time.Now()
 	}
 	l.w.mu.Unlock()
 	switch mood {
