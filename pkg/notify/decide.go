@@ -156,7 +156,8 @@ func (s situation) compare(key subject) (c change, differs bool) {
 	sent := s.ledger.sent[key]
 	_, tried := s.ledger.tried[key]
 	isOpen := sent.state() != fine
-	c.again = tried || c.state == sent.state() && isOpen || s.team.releasedLeader || s.mayBeTold(c)
+	isSame := isOpen && c.state == sent.state()
+	c.again = tried || isSame || s.team.releasedLeader || s.mayBeTold(c)
 	switch {
 	case !s.canJudge(c):
 		return c, false
@@ -168,7 +169,7 @@ func (s situation) compare(key subject) (c change, differs bool) {
 	case s.team.reserve && !s.isOwn(key):
 		return c, false
 	case isOpen:
-		return c, c.state != sent.state() || s.mayBeEnded(c)
+		return c, !isSame || s.mayBeEnded(c)
 	case c.state.isProblem():
 		return c, true
 	}
@@ -219,7 +220,8 @@ func (s situation) isNews(c change) bool {
 func (s situation) isOwn(key subject) bool {
 	_, tried := s.ledger.tried[key]
 	sent := s.ledger.sent[key]
-	return tried || sent.By == s.team.own && sent.state() != fine
+	ownsAlarm := sent.By == s.team.own && sent.state() != fine
+	return tried || ownsAlarm
 }
 
 // holdLeft returns how much longer a change must last before it is sent.
@@ -273,7 +275,8 @@ func (s situation) turn(c change) (w wait, isTurn bool) {
 	before := slices.DeleteFunc(slices.Clone(s.team.ahead), func(m teammate) bool { return !s.seesToo(m, c) })
 	stepsIn := s.options.noDeputies && len(before) == 1
 	isBusy := func(m teammate) bool {
-		return m.answered() && (m.channel.State == awa.ChannelSending || m.channel.State == awa.ChannelFailing && !stepsIn)
+		keepsTrying := m.channel.State == awa.ChannelFailing && !stepsIn
+		return m.answered() && (m.channel.State == awa.ChannelSending || keepsTrying)
 	}
 	if slices.ContainsFunc(before, isBusy) {
 		return wait{c.state, s.now, s.view.sweeps}, false
@@ -294,13 +297,15 @@ func (s situation) seesToo(m teammate, c change) bool {
 
 // inCare reports whether this agent is the one to repeat and end an alarm.
 func (s situation) inCare(r record) bool {
-	return r.By == s.team.own || s.team.onDuty() && !s.team.looksAfter(r)
+	inherits := s.team.onDuty() && !s.team.looksAfter(r)
+	return r.By == s.team.own || inherits
 }
 
 // vouchesFor reports whether this agent lists an alarm as open. Another agent may have ended it without this one knowing,
 // so it must see the same, or look after the alarm and be in touch.
 func (s situation) vouchesFor(r record) bool {
-	return s.view.of(r.subject()).state == r.state() || s.inCare(r) && !s.view.cutOff
+	inCharge := s.inCare(r) && !s.view.cutOff
+	return inCharge || s.view.of(r.subject()).state == r.state()
 }
 
 // reminderIsDue reports whether an alarm has not been repeated in time. Other messages don't count.

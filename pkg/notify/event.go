@@ -61,8 +61,9 @@ func (e Event) withWords(f diagnosis.Finding) Event {
 // nodeEvent returns an event for a node's present status: last, the watcher's latest event, if that still describes it.
 func nodeEvent(n *awa.NodeStatus, last awa.Event, since time.Time) Event {
 	online := n.Verdict == awa.Online
-	current := last.Verdict == n.Verdict && !last.At.Before(n.Since) && last.Kind != awa.EventFlapping
-	if !current || last.Kind == awa.EventSettled && !online {
+	isCurrent := last.Verdict == n.Verdict && !last.At.Before(n.Since)
+	settledAway := last.Kind == awa.EventSettled && !online
+	if !isCurrent || settledAway || last.Kind == awa.EventFlapping {
 		last = awa.Event{At: cmp.Or(n.Since, since), Kind: awa.EventKind(n.Verdict), Verdict: n.Verdict}
 		if !online {
 			last.Why, last.SeenBy = n.Reason(n.Failure()), n.SeenBy

@@ -236,7 +236,8 @@ func (n *notifier) situation() situation {
 func (n *notifier) noteIdle(why reason) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	if why == upToDate || why == othersFirst && len(n.ledger.tried) == 0 {
+	leftToOthers := why == othersFirst && len(n.ledger.tried) == 0
+	if why == upToDate || leftToOthers {
 		n.failing, n.failed, n.retryAt, n.pause = trouble{}, nil, time.Time{}, firstPause
 	}
 }

@@ -101,7 +101,9 @@ func (s span) next(active, cutOff, watched bool, at time.Time) span {
 		s.to = at
 	}
 	s.active = active
-	s.cutOff = s.cutOff || active && cutOff
+	if active && cutOff {
+		s.cutOff = true
+	}
 	return s
 }
 
@@ -136,7 +138,8 @@ func (o observation) next(s state, f *diagnosis.Finding, watched bool, at time.T
 	away := f != nil && !f.IsFlapping()
 	cutOff := away && f.CutOff != ""
 	// A node that is still silent when the network returns must be confirmed again: it may only be a moment later.
-	if s != o.state || f != nil && f.CutOff != o.finding.CutOff {
+	doubtChanged := f != nil && f.CutOff != o.finding.CutOff
+	if s != o.state || doubtChanged {
 		o.steady, o.rebooted, o.awaited = run{since: at}, false, false
 	}
 	o.steady.sweeps++

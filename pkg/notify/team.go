@@ -125,7 +125,9 @@ func newTeam(v *view, known answers, own, channel string) team {
 		if m.self != nil {
 			var has bool
 			m.channel, has = channelOf(m.self, channel)
-			t.releasedLeader = t.releasedLeader || m.answered() && m.rank().leads && m.self.Notifies && m.self.Channels == nil
+			if m.answered() && m.rank().leads && m.self.Notifies && m.self.Channels == nil {
+				t.releasedLeader = true
+			}
 			if !has || m.channel.State == awa.ChannelUnusable {
 				continue
 			}

@@ -82,7 +82,8 @@ func (w *Watcher) noteCalls(st *awa.NodeStatus, ping time.Time) {
 		return
 	}
 	c, ok := w.callLog.before(st.Node, ping)
-	if !ok || g.Goodbye != nil && g.Goodbye.Instance == c.instance { // an agent makes calls while it stops
+	isStopping := g.Goodbye != nil && g.Goodbye.Instance == c.instance // an agent makes calls while it stops
+	if !ok || isStopping {
 		return
 	}
 	g.Goodbye, st.Calls = nil, true
