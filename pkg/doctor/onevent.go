@@ -86,11 +86,7 @@ func (e *exam) notify(ctx context.Context) []Finding {
 			"not see " + e.Name + " online")
 	}
 	if err != nil {
-		text := err.Error()
-		if len(printed) > 0 { // the error ends with the last line, which Output already shows
-			text = strings.TrimSuffix(text, ": "+printed[len(printed)-1])
-		}
-		found = Fault("A test message through on_event failed: "+text,
+		found = Fault("A test message through on_event failed: "+err.Error(),
 			"Correct what it says, and try again", "awa-agent doctor --notify")
 	}
 	found[0].Output = printed

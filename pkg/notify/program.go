@@ -41,7 +41,7 @@ func (p Program) Check() error {
 func (p Program) Reach(context.Context) error { return nil }
 
 // Tell implements Receiver. It returns when the program and all its children have exited. If the program fails, the
-// error includes its last line of output.
+// error includes its last line of output, unless Print has got that.
 func (p Program) Tell(ctx context.Context, m Message) error {
 	if err := p.Check(); err != nil {
 		return err
@@ -49,12 +49,13 @@ func (p Program) Tell(ctx context.Context, m Message) error {
 	p.Log.Info("running the on_event program", "program", p.Path, "events", len(m.Events), "text", m.Text)
 	run := command.Command{Args: []string{p.Path}, Input: encode(m), Timeout: cmp.Or(p.Timeout, ProgramTimeout), User: p.User}
 	lines, err := run.Run(ctx)
-	if p.Print == nil {
-		p.Print = func(line string) { p.Log.Info("output of the on_event program", "program", p.Path, "line", line) }
-	}
 	last := ""
 	for _, line := range lines {
-		p.Print(line)
+		if p.Print != nil {
+			p.Print(line)
+			continue
+		}
+		p.Log.Info("output of the on_event program", "program", p.Path, "line", line)
 		last = strings.TrimSpace(words.Shorten(strings.ToValidUTF8(line, ""), maxLine))
 	}
 	if err == nil {
