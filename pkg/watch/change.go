@@ -76,7 +76,8 @@ func (g *sighting) adoptGoodbye(theirs *awa.Goodbye) {
 		return
 	}
 	answeredAsAnother := g.online.After(theirs.At) && g.Instance != theirs.Instance
-	if !answeredAsAnother && (g.Goodbye == nil || g.Goodbye.Instance != theirs.Instance && theirs.At.After(g.Goodbye.At)) {
+	isNewer := g.Goodbye == nil || g.Goodbye.Instance != theirs.Instance && theirs.At.After(g.Goodbye.At)
+	if isNewer && !answeredAsAnother {
 		g.Goodbye = theirs
 	}
 }
@@ -148,7 +149,8 @@ func (g *sighting) changes(before sighting, st *awa.NodeStatus, at time.Time, ag
 		return []change{{status: st}}
 	}
 	planned := before.Goodbye != nil && (again != "" || before.Verdict == awa.Online)
-	if planned || changed && (g.ownOutage || before.ownOutage) { // not a fault of the node, so not counted
+	byOwnOutage := changed && (g.ownOutage || before.ownOutage)
+	if planned || byOwnOutage { // not a fault of the node, so not counted
 		return []change{g.damped(st, e)}
 	}
 	return g.count(st, e)

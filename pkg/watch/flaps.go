@@ -69,7 +69,8 @@ func (all *checkHistories) update(results []awa.CheckResult, at time.Time, watch
 	}
 	maps.DeleteFunc(*all, func(name string, h *checkHistory) bool {
 		exists := slices.ContainsFunc(results, func(c awa.CheckResult) bool { return c.Name == name })
-		return !exists || h.state == awa.CheckOK && at.Sub(h.since) > flapWindow
+		settled := h.state == awa.CheckOK && at.Sub(h.since) > flapWindow
+		return !exists || settled
 	})
 }
 

@@ -107,7 +107,8 @@ func (s *sweep) askOthers() {
 		if st.Verdict == awa.Offline && !s.pings[i].IsZero() {
 			s.w.noteCalls(st, s.pings[i])
 		}
-		if len(o.seenBy) > 0 || o.asked == 0 && st.Calls {
+		onlyCalls := o.asked == 0 && st.Calls
+		if len(o.seenBy) > 0 || onlyCalls {
 			st.Verdict = awa.Unreachable // only the path from this agent is broken
 		}
 	}
