@@ -66,7 +66,7 @@ func (c *Client) Notify(ctx context.Context, addr string, n awa.Notice) error {
 	return c.call(ctx, addr, req, oneOf("{}"))
 }
 
-// Sent returns an agent's record of what the channel with an awa.Channel.ID was sent. It is JSON that only agents read.
+// Sent returns an agent's notification ledger for the given awa.Channel.ID. The JSON is internal to agents.
 func (c *Client) Sent(ctx context.Context, addr, channel string) ([]byte, error) {
 	req := request{path: wire.PathSent, query: url.Values{"channel": {channel}}.Encode(), bound: SentBound()}
 	return ask(ctx, c, addr, req, func(body json.RawMessage, _ *response) ([]byte, error) { return body, nil })

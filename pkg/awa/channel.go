@@ -2,13 +2,13 @@ package awa
 
 import "cmp"
 
-// Channel is a way in which an agent tells people of problems: a notify URL, the on_event script or the heartbeat URL.
+// Channel is a destination for notifications: a notify URL, the on_event script or the heartbeat URL.
 // Only callers with the cluster key see an agent's channels, because an ID lets its reader test guesses of the URL.
 type Channel struct {
 	// ID is a hash of the URL, or of the script's path. It is the same on all agents that have the channel.
 	ID    string       `json:"id"`
 	State ChannelState `json:"state,omitempty"`
-	// Sent is a hash of the agent's record of what the channel was sent, or "" if the record is empty.
+	// Sent is a hash of the agent's ledger for the channel, or "" if the ledger is empty.
 	Sent string `json:"sent,omitempty"`
 	// Others is how many other agents had the channel when they last answered.
 	Others int `json:"others,omitempty"`

@@ -137,7 +137,7 @@ func TestHeartbeat(t *testing.T) {
 	m.refused.Store(2)
 	c.Kill(c.Leader())
 	// Until there is a new leader, the agent with the lowest id is on duty. So either survivor may call first.
-	c.Wait("the agent on duty has asked another one", func() error {
+	c.Wait("the agent on duty has delegated the delivery", func() error {
 		asked := func(i int) bool { return c.Logged(i, "another agent called it") }
 		if !slices.ContainsFunc(c.Running(), asked) {
 			return errors.New("none has")

@@ -32,7 +32,7 @@ const (
 	StoppedSilent Cause = "stopped_silent"
 )
 
-// The causes of an unreachable node. Unresolved and Moved can also be those of an offline node.
+// The causes of an unreachable node. Unresolved and Moved also apply to offline nodes.
 const (
 	Unreachable     Cause = "unreachable"
 	Unresolved      Cause = "unresolved"

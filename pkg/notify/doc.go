@@ -6,7 +6,7 @@
 //
 // # The rule
 //
-// Whatever check_awa has called a problem for a minute has been sent, is held back by a setting or a stated grace, or
+// If check_awa reports a problem for a minute, a notification is sent, unless a setting or a grace period delays it, or
 // NOT_NOTIFIED is active. In doubt, a message is sent: twice is allowed, silent or wrong is not.
 //
 // # From a sweep to the phone

@@ -37,7 +37,8 @@ func (t Text) plain() Text {
 	for line := range strings.SplitSeq(t.Body, "\n") {
 		lines = append(lines, markup.Replace(awa.CleanText(line)))
 	}
-	return Text{words.Shorten(markup.Replace(awa.CleanText(t.Title)), maxTitle), words.Shorten(strings.Join(lines, "\n"), maxBody)}
+	title := markup.Replace(awa.CleanText(t.Title))
+	return Text{words.Shorten(title, maxTitle), words.Shorten(strings.Join(lines, "\n"), maxBody)}
 }
 
 // TextFor returns the notification for a notify URL. It includes ended problems only if resolved is set, and is zero if

@@ -92,7 +92,7 @@ func (h *handler) notify(r *request) error {
 	return answer(r.RequestCtx, struct{}{})
 }
 
-// sent answers with what a notification channel was sent.
+// sent serves the ledger of a notification channel.
 func (h *handler) sent(r *request) error {
 	ledger, err := h.agent.Sent(r.arg("channel"))
 	if err != nil {

@@ -50,7 +50,7 @@ type Agent interface {
 	Goodbye(from awa.Caller, why awa.StopReason)
 	// Notify sends a notification that another agent could not. It returns awa.ErrNotReachable if it fails too.
 	Notify(ctx context.Context, from awa.Caller, n awa.Notice) error
-	// Sent returns the JSON of what a notification channel was sent.
+	// Sent returns the ledger of a notification channel as JSON.
 	Sent(channel string) ([]byte, error)
 	// AcceptRaft returns why no Raft stream is accepted now, or nil.
 	AcceptRaft() error

@@ -219,7 +219,7 @@ func TestAccess_channels(t *testing.T) {
 	}
 	known := answerTo(check, "GET /v1/sent?channel="+id, http.StatusForbidden)
 	if unknown := answerTo(check, "GET /v1/sent?channel=other", http.StatusForbidden); unknown != known {
-		t.Errorf("a check key can tell a channel's id from another one:\n%s\n%s", known, unknown)
+		t.Errorf("with a check key, known and unknown channel ids get different answers:\n%s\n%s", known, unknown)
 	}
 
 	web, err := net.Dial("tcp", d.WebAddr())
