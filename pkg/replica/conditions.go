@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"are-we-alive/pkg/awa"
-	"are-we-alive/pkg/command"
 )
 
 // This file has the words of the conditions that a replica finds. They are read on a phone as well as on the server, so
@@ -176,11 +175,4 @@ func (r *Replica) damaged(err error) awa.Condition {
 			"restore a backup")
 	c.Text = err.Error() // which also says what is wrong with the file
 	return c
-}
-
-// savedChanges is the condition of an agent that has saved the changes that what describes to a file.
-func savedChanges(name, what, path string) awa.Condition {
-	file := command.Quote(path)
-	return awa.NewCondition(awa.SetAside, name, name+" saved "+what,
-		fmt.Sprintf("run `sudo awa-agent changes --file %s` to see how to repeat them. Then run `sudo rm %[1]s`", file))
 }

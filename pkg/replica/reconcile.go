@@ -197,21 +197,6 @@ func (r *Replica) setAside(at uint64, to awa.Self, why string) (err error) {
 	return nil
 }
 
-// noteSaved makes the newest file of setAside a condition, until somebody removes it. It reads each file once.
-func (r *Replica) noteSaved() {
-	file := savedFile{path: backup.NewestSaved(r.cfg.Dir), agent: r.ownName()}
-	switch {
-	case file.path == "":
-		r.set(&r.saved, awa.Condition{})
-	case file != r.noted:
-		r.set(&r.saved, savedChanges(file.agent, backup.Describe(file.path, r.list.Nodes()), file.path))
-	}
-	r.noted = file
-}
-
-// savedFile is a file of setAside, and the name that this agent had when it read the file.
-type savedFile struct{ path, agent string }
-
 // onlyItself reports whether the list's only changes are this agent's own registrations, which are not
 // worth saving.
 func (r *Replica) onlyItself() bool {
