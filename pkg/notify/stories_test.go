@@ -540,7 +540,8 @@ func TestReleased(t *testing.T) {
 		n1.disk.KeepNotified("released "+p.name, []byte(`[`+
 			`{"at":"1999-12-31T23:00:00Z","event":"offline","node_id":2,"node":"t1","verdict":"offline","severity":"critical"},`+
 			`{"at":"1999-12-31T23:00:00Z","event":"offline","node_id":3,"node":"t2","verdict":"offline","severity":"critical"},`+
-			`{"at":"1999-12-31T23:00:00Z","event":"raised","node":"n1","code":"CHECK:raid","why":"warning: x","severity":"warning"}]`))
+			`{"at":"1999-12-31T23:00:00Z","event":"raised","node":"n1","code":"CHECK:raid","why":"warning: x",`+
+			`"severity":"warning"}]`))
 		w.named("t2").running, n1.check = false, awa.CheckWarning
 		w.begin()
 		p.gets(time.Minute, "n1: t1 is back / Still open: t2 is offline: *; The raid check on n1 has a warning: *")

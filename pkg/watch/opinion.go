@@ -1,6 +1,7 @@
 package watch
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"math/rand/v2"
@@ -89,12 +90,18 @@ func (s *sweep) failed() []int {
 
 // askOthers gets second opinions on the nodes that failed, and updates their verdicts.
 func (s *sweep) askOthers() {
+	failed := s.failed()
+	if len(failed) == 0 {
+		return
+	}
 	var ids []uint64 // nodes that need a new opinion
 	others := s.others()
-	for _, i := range s.failed() {
+	for _, i := range failed {
 		// If no agent answers now, an old opinion would hide that this agent may be cut off.
 		if s.of.background && s.opinions[i].asked == 0 && len(others) > 0 {
-			s.opinions[i] = s.w.knownOpinion(s.nodes[i])
+			if known := s.w.knownOpinion(s.nodes[i]); !s.isWithdrawn(known, s.nodes[i]) {
+				s.opinions[i] = known
+			}
 		}
 		if s.opinions[i].asked == 0 {
 			ids = append(ids, s.nodes[i].ID)
@@ -112,6 +119,19 @@ func (s *sweep) askOthers() {
 			st.Verdict = awa.Unreachable // only the path from this agent is broken
 		}
 	}
+}
+
+// isWithdrawn reports whether an agent that had reached a node has gone away, or now misses the node too.
+func (s *sweep) isWithdrawn(o opinion, n awa.Node) bool {
+	if len(o.seenBy) == 0 {
+		return false
+	}
+	return slices.ContainsFunc(s.out, func(witness awa.NodeStatus) bool {
+		if !slices.Contains(o.seenBy, witness.Node.Name) {
+			return false
+		}
+		return witness.Verdict != awa.Online || witness.Self != nil && slices.Contains(witness.Self.Sees, n.ID)
+	})
 }
 
 // gather asks some agents for their opinions of nodes, all at once.
@@ -184,14 +204,34 @@ func (s *sweep) timeLeft() time.Duration {
 	return left
 }
 
-// others picks random agents to ask among those that just answered and have our history.
+// others picks the agents to ask among those that just answered and have our history. It prefers those that miss the
+// fewest of the failed nodes, so that a node which only one agent reaches is not called offline. Ties are random.
 func (s *sweep) others() []awa.Node {
-	var all []awa.Node
+	type candidate struct {
+		node   awa.Node
+		misses int
+	}
+	var all []candidate
 	for _, st := range s.everyone() {
 		if sameHistory(&st, &s.ours) && st.Self.UID != s.ours.UID {
-			all = append(all, st.Node)
+			all = append(all, candidate{st.Node, s.countFailed(st.Self.Sees)})
 		}
 	}
 	rand.Shuffle(len(all), func(i, j int) { all[i], all[j] = all[j], all[i] })
-	return all[:min(len(all), asked)]
+	slices.SortStableFunc(all, func(a, b candidate) int { return cmp.Compare(a.misses, b.misses) })
+	var picked []awa.Node
+	for _, c := range all[:min(len(all), asked)] {
+		picked = append(picked, c.node)
+	}
+	return picked
+}
+
+// countFailed returns how many of the nodes with the given ids are in this sweep and not online.
+func (s *sweep) countFailed(ids []uint64) (failed int) {
+	for _, id := range ids {
+		if i, ok := s.index(id); ok && s.out[i].Verdict != awa.Online {
+			failed++
+		}
+	}
+	return failed
 }

@@ -126,6 +126,36 @@ func TestWatcher_Run_asks_now_and_then(t *testing.T) {
 	})
 }
 
+// An opinion is not reused after its author has said that it misses the node too.
+func TestWatcher_Run_witnessMissesItToo(t *testing.T) {
+	in(t, 2, func(s *scene) {
+		witness, dying := s.list[0], s.list[1]
+		s.set(dying, refuses)
+		p := s.asks(&prober{see: s.list})
+		s.live(1)
+		pass(10 * time.Second)
+		s.want("verdict", s.live(1).Nodes[1].Verdict, awa.Unreachable)
+		p.see = nil
+		s.says(witness, func(a *awa.Self) { a.Sees = []uint64{dying.ID} })
+		s.want("verdict", s.live(1).Nodes[1].Verdict, awa.Offline)
+	})
+}
+
+// If only one of many agents reaches a node, that agent is among those that are asked.
+func TestWatcher_Sweep_onlyWitness(t *testing.T) {
+	in(t, 9, func(s *scene) {
+		witness, hidden := s.list[0], s.list[8]
+		s.set(hidden, refuses)
+		s.asks(&prober{see: []awa.Node{witness}})
+		for _, n := range s.list[1:8] {
+			s.says(n, func(a *awa.Self) { a.Sees = []uint64{hidden.ID} })
+		}
+		for range 20 {
+			s.want("verdict", s.sweep()[8].Verdict, awa.Unreachable)
+		}
+	})
+}
+
 // An agent that is stopped while it asks others says nothing new of a node.
 func TestWatcher_Run_stopped_while_it_asks(t *testing.T) {
 	in(t, 2, func(s *scene) {
