@@ -10,7 +10,6 @@ import (
 
 // Check returns an error if the ping answer has a word that is unsafe to print or a number that is out of range.
 func (s Self) Check() error {
-	voters := cmp.Or(s.Voters, &VoterSet{})
 	return cmp.Or(
 		checkNameIn("name", s.Name, s.IsOriginal()),
 		checkWord("uid", s.UID, s.IsOriginal()),
@@ -21,7 +20,8 @@ func (s Self) Check() error {
 		checkWord("leader", s.Leader, true),
 		checkWord("version", s.Version, true),
 		checkWords("health", s.Health),
-		checkWords("voters", voters.UIDs),
+		checkWords("voters", s.VoterSet().UIDs),
+		checkRange("the size of led_during", len(s.LedDuring), MaxPeriods),
 		checkHistory(s.History),
 		checkResults(s.Checks),
 		checkRange("the size of channels", len(s.Channels), MaxChannels),

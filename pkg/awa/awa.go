@@ -28,6 +28,8 @@ type Caller struct {
 	History  History
 	State    uint64
 	Digest   Digest // of the caller's list; zero if it sent none
+	// Voters are the newest voters that the caller knows, or zero if it sent none.
+	Voters VoterMark
 	// Addr is the address that the caller advertises, or "" if it sent none.
 	Addr string
 	// IP is the source address of the connection. Unlike the other fields, the caller does not supply it.

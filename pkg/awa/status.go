@@ -65,8 +65,11 @@ type Self struct {
 	Leader  string  `json:"leader"` // uid of the leader it knows of, "" for none
 	// Led is how many seconds the agent has known a leader of its history, ignoring gaps no longer than an
 	// election.
-	Led     uint64 `json:"led,omitempty"`
-	Version string `json:"version"`
+	Led uint64 `json:"led,omitempty"`
+	// LedDuring are the periods in which a voter was in touch with a leader of its history, also before it was
+	// restarted, the oldest first. Other agents and released versions omit them.
+	LedDuring []Period `json:"led_during,omitempty"`
+	Version   string   `json:"version"`
 	// WebPort is the port of the status page on the node's host, or 0 if there is none or others can't reach it.
 	WebPort Port `json:"web_port,omitempty"`
 	// LogIndex is the index of the newest Raft log entry on disk, or 0 if there is none.
@@ -77,7 +80,8 @@ type Self struct {
 	Digest Digest `json:"digest"`
 	// Fork is the position at which the history began. It is nil for a cluster's first history.
 	Fork *Position `json:"fork,omitempty"`
-	// Voters is the newest Raft configuration that the agent knows. A leader also includes its term.
+	// Voters is the newest Raft configuration that the agent knows. A leader also includes its term. An agent that
+	// takes no part in Raft omits it for a caller that knows it already.
 	Voters *VoterSet `json:"voters,omitempty"`
 	// Health are the agent's own active health codes.
 	Health []HealthCode `json:"health,omitempty"`
@@ -113,12 +117,22 @@ type Position struct {
 // Position returns the position of the agent's list.
 func (s Self) Position() Position { return Position{s.State, s.Digest} }
 
-// VoterSet is a committed Raft configuration. Within one history, a higher Index is newer.
-type VoterSet struct {
-	Index uint64   `json:"index"`
-	Term  uint64   `json:"term"` // the term of the leader that reported it
-	UIDs  []string `json:"uids"`
+// VoterSet returns the voters that the agent reports, or the zero set.
+func (s Self) VoterSet() VoterSet {
+	if s.Voters == nil {
+		return VoterSet{}
+	}
+	return *s.Voters
 }
+
+// Period is a time span in the past. From and To are milliseconds before the answer that has it, so From is the larger.
+type Period struct {
+	From int64 `json:"from_ms"`
+	To   int64 `json:"to_ms"`
+}
+
+// MaxPeriods is the most periods in Self.LedDuring.
+const MaxPeriods = 12
 
 // StatusQuery has the options of a status request. The zero StatusQuery is a live sweep of all nodes.
 type StatusQuery struct {

@@ -39,6 +39,7 @@ const (
 	HeaderHistory = "Awa-History"
 	HeaderState   = "Awa-State"
 	HeaderDigest  = "Awa-Digest" // of the list at that state; may be missing
+	HeaderVoters  = "Awa-Voters" // the newest that the agent knows, as an awa.VoterMark; may be missing
 	HeaderAddr    = "Awa-Addr"   // host:port of the agent that asks; may be missing
 	// HeaderInstance is the instance of the agent that asks; may be missing.
 	HeaderInstance = "Awa-Instance"
@@ -81,6 +82,7 @@ func AddCaller(c awa.Caller, add func(name, value string)) {
 	if c.Digest != (awa.Digest{}) {
 		add(HeaderDigest, c.Digest.String())
 	}
+	add(HeaderVoters, c.Voters.String())
 	add(HeaderAddr, c.Addr)
 	add(HeaderInstance, c.Instance)
 }
@@ -96,6 +98,9 @@ func CallerOf(get func(name string) string) (awa.Caller, error) {
 		History: list.History, State: list.State, Digest: list.Digest}
 	if err == nil && max(len(c.UID), len(c.Cluster), len(c.Instance)) > awa.MaxWord {
 		err = fmt.Errorf("an id has more than %d characters", awa.MaxWord)
+	}
+	if err == nil {
+		c.Voters, err = awa.ParseVoterMark(get(HeaderVoters))
 	}
 	if err == nil && c.Addr != "" {
 		_, _, err = awa.ParseAddr(c.Addr, awa.DefaultPort)
