@@ -38,8 +38,11 @@ func VotersOf(st awa.ClusterStatus) Voters {
 	var v Voters
 	for _, name := range st.Voters {
 		i := slices.IndexFunc(st.Nodes, func(n awa.NodeStatus) bool { return strings.EqualFold(n.Node.Name, name) })
+		wasReinstalled := i >= 0 && st.Nodes[i].LostData() // then the observer has only the voter's name
 		switch {
-		case name == st.Agent, i >= 0 && st.Nodes[i].Verdict == awa.Online, i >= 0 && st.Nodes[i].Verdict == awa.Unreachable:
+		case name == st.Agent && !wasReinstalled:
+			v.Alive = append(v.Alive, name)
+		case i >= 0 && st.Nodes[i].Verdict == awa.Online, i >= 0 && st.Nodes[i].Verdict == awa.Unreachable:
 			v.Alive = append(v.Alive, name)
 		case i < 0:
 			v.Missing = append(v.Missing, name)
