@@ -25,7 +25,7 @@ var allowed = map[string][]string{
 	"pkg/backoff":           {},
 	"pkg/ratelog":           {},
 	"pkg/consensus":         {"pkg/awa", "pkg/diagnosis", "pkg/backoff", "pkg/ratelog"},
-	"pkg/store":             {"pkg/awa"},
+	"pkg/store":             {"pkg/awa", "pkg/backup"},
 	"pkg/backup":            {"pkg/awa"},
 	"pkg/api":               {"pkg/awa", "pkg/api/internal/wire"},
 	"pkg/api/internal/wire": {"pkg/awa"},

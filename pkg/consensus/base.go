@@ -25,8 +25,17 @@ type base struct {
 	// Servers is the configuration at At, and ServersIndex is the entry that made it.
 	Servers      []raft.Server `json:"servers"`
 	ServersIndex uint64        `json:"servers_index"`
+	// VotersSince is the entry at which the voters among Servers last changed. Released versions leave it 0.
+	VotersSince uint64 `json:"voters_since,omitempty"`
 	// Dropped is the end of the log that this agent last dropped.
 	Dropped place `json:"dropped"`
+}
+
+// voters returns the voters at the base.
+func (b base) voters() awa.VoterSet {
+	v := voterSet(b.ServersIndex, b.Servers)
+	v.Since = b.VotersSince
+	return v
 }
 
 // place is a position in Raft's log. The log that ends at the later place may have more committed
@@ -78,13 +87,6 @@ func newestServers(list Log, b base) (servers []raft.Server, index uint64, err e
 	return b.Servers, b.ServersIndex, err
 }
 
-// DecidesAlone reports whether this agent is the sole voter, and its log has no entry that adds another.
-func DecidesAlone(list List) bool {
-	b, err := load[base](list, baseKey)
-	servers, _, failed := newestServers(list, b)
-	return list.Meta().OnlyVoter() && errors.Join(err, failed) == nil && len(voterSet(0, servers).UIDs) <= 1
-}
-
 // prepare makes Raft's data on disk fit the list. If Raft does not write the list, the log is dropped.
 // A sole voter then starts a new one, and any other agent waits for a leader's snapshot.
 func prepare(list List, log *slog.Logger) error {
@@ -100,7 +102,7 @@ func prepare(list List, log *slog.Logger) error {
 		} else if !ok {
 			stale = b.At.Index // a crash after a snapshot left the log that it replaced
 		}
-		return errors.Join(list.DeleteLog(1, stale), list.SetVoters(voterSet(b.ServersIndex, b.Servers)))
+		return errors.Join(list.DeleteLog(1, stale), list.SetVoters(b.voters()))
 	case m.Index > 0 && end.Index > 0:
 		log.Error("Raft's log can't be continued and is dropped; the node list stays", "state", list.State())
 	}
@@ -142,27 +144,28 @@ func startLog(list List, b base) error {
 	}
 	b.At = place{last.Term + 1, last.Index + 1}
 	b.Servers, b.ServersIndex = []raft.Server{{ID: raft.ServerID(m.UID), Address: raft.ServerAddress(m.UID)}}, b.At.Index
+	b.VotersSince = m.Voters.Mark().Since
 	if err := errors.Join(list.SetStable(termKey, bigEndian(b.At.Term)), b.save(list)); err != nil {
 		return err
 	}
-	return list.SetPlace(b.At.Index, b.At.Term, voterSet(b.ServersIndex, b.Servers))
+	return list.SetPlace(b.At.Index, b.At.Term, b.voters())
 }
 
 // Leave ends Raft's writing of the list, so that the next Start drops the log. Raft must be stopped.
 func Leave(list List) error {
 	m := list.Meta()
 	if m.OnlyVoter() {
-		if err := TakeIn(list); err != nil {
+		if err := takeIn(list); err != nil {
 			return err
 		}
 	}
 	return list.SetPlace(0, 0, m.Voters)
 }
 
-// TakeIn applies the entries of Raft's log that the list lacks: an edit acknowledged just before a
+// takeIn applies the entries of Raft's log that the list lacks: an edit acknowledged just before a
 // crash is only in the log. Raft must be stopped, and this agent must be or become the sole voter. If
-// the list lacks nothing, TakeIn writes nothing, so that an agent can start on a full disk.
-func TakeIn(list List) error {
+// the list lacks nothing, takeIn writes nothing, so that an agent can start on a full disk.
+func takeIn(list List) error {
 	b, end, err := logEnd(list)
 	applied := list.Meta().Index
 	if err != nil || applied == 0 {
@@ -204,22 +207,34 @@ func BootstrapFrom(list List, set awa.ChangeSet) error {
 }
 
 // Recover makes this agent the sole voter of a new history, which keeps the list and records the fork.
-// Raft must be stopped. epoch must be higher than every known epoch of this cluster. Set doubtful if
-// other voters may still be running (see awa.History.Doubtful). If the list changes concurrently,
-// Recover does nothing and returns awa.ErrConflict.
-func Recover(list List, epoch uint64, doubtful bool) (awa.History, error) {
-	if err := TakeIn(list); err != nil {
-		return awa.History{}, err
-	}
-	m := list.Meta()
-	m.History, m.Fork, m.Voters = awa.NewHistory(awa.History{Epoch: max(epoch, m.Epoch+1) - 1}), list.Position(), alone(m)
-	if doubtful {
-		m.History = m.History.Doubtful(time.Now())
-	}
-	return m.History, list.Rebase(m.Fork.State, m.Fork.State, m)
+// Raft must be stopped. epoch must be higher than every known epoch of this cluster. The history is
+// doubtful, because other voters may still be running. If the list changes concurrently, Recover does
+// nothing and returns awa.ErrConflict.
+func Recover(list List, epoch uint64) (awa.History, error) {
+	h := historyAfter(max(epoch-1, list.Meta().Epoch)).Doubtful(time.Now())
+	return h, beginHistory(list, h)
 }
 
-// alone returns a voter set that has only this agent.
+// ReplaceVoters is like Recover, for an agent that has found out by itself that the voters lost are gone for good.
+func ReplaceVoters(list List, lost awa.VoterSet) (awa.History, error) {
+	m := list.Meta()
+	h := historyAfter(m.Epoch).Replacing(m.History, lost.Mark())
+	return h, beginHistory(list, h)
+}
+
+func historyAfter(epoch uint64) awa.History { return awa.NewHistory(awa.History{Epoch: epoch}) }
+
+// beginHistory makes this agent the sole voter of the history h, which continues its list.
+func beginHistory(list List, h awa.History) error {
+	if err := takeIn(list); err != nil {
+		return err
+	}
+	m := list.Meta()
+	m.History, m.Fork, m.Voters = h, list.Position(), alone(m)
+	return list.Rebase(m.Fork.State, m.Fork.State, m, "a new history began")
+}
+
+// alone returns a voter set that has only this agent, and is newer than the voters that it knows.
 func alone(m awa.Meta) awa.VoterSet {
 	return awa.VoterSet{Index: m.Voters.Index + 1, UIDs: []string{m.UID}}
 }

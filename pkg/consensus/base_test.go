@@ -47,7 +47,7 @@ func TestPrepare_switch(t *testing.T) {
 		appendEdits(t, st, 3, 2)
 		to := awa.Meta{Cluster: st.Meta().Cluster, History: st.Meta().History}
 		to.History.Epoch = epoch
-		testaid.NoError(t, errors.Join(st.Rebase(0, 0, to), prepare(st, quiet)))
+		testaid.NoError(t, errors.Join(st.Rebase(0, 0, to, "a test"), prepare(st, quiet)))
 		vote, _, _ := st.Stable(voteTermKey)
 		if b, end, err := logEnd(st); b.Dropped != want || end.Index != 0 || string(vote) == "x" != (epoch == 1) || err != nil {
 			t.Errorf("in epoch %d it has %+v up to %v, and voted in term %q (%v)", epoch, b, end, vote, err)
@@ -161,16 +161,6 @@ func TestUpgrade_fails(t *testing.T) {
 	testaid.NoError(t, os.Mkdir(filepath.Join(d.dir, "snapshots", "permTest"), 0o700)) // raft's test file
 	if err := Upgrade(d, filepath.Dir(d.dir)); err == nil || d.Meta().Index != 6 {
 		t.Errorf("it ends with %v and %+v", err, d.Meta())
-	}
-}
-
-// A sole voter may crash before it has stored that it gave another agent a vote.
-func TestDecidesAlone(t *testing.T) {
-	st := founded(t)
-	testaid.NoError(t, prepare(st, quiet))
-	before := DecidesAlone(st)
-	if appendLog(t, st, configOf(3, st.Meta().UID, "b"), entry(t, 4, "x")); !before || DecidesAlone(st) {
-		t.Errorf("it decides alone: %v, and with a second voter: %v", before, DecidesAlone(st))
 	}
 }
 

@@ -26,14 +26,15 @@ type List interface {
 	Init(awa.ChangeSet) error
 	// Decide turns edits into changes, all or none.
 	Decide([]awa.Entry) ([]awa.Outcome, error)
-	// Restore replaces the list with a snapshot taken at index and term of Raft's log.
+	// Restore replaces the list with a snapshot taken at index and term of Raft's log. Like Rebase, it saves
+	// the changes that it drops.
 	Restore(changes []awa.Change, index, term uint64) error
 	// SetPlace stores the last Raft entry applied to the list, and the voters. 0, 0 means that Raft does
 	// not write the list.
 	SetPlace(index, term uint64, voters awa.VoterSet) error
 	// Rebase cuts the list from one state back to another, and gives it the cluster, history, fork and
 	// voters of to. Raft then does not write the list.
-	Rebase(from, state uint64, to awa.Meta) error
+	Rebase(from, state uint64, to awa.Meta, why string) error
 	// Room makes a test write and returns its error.
 	Room() error
 	// Writing returns how long the current write has been running, or 0 if there is none.

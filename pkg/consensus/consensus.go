@@ -39,6 +39,7 @@ type run struct {
 	started   time.Time
 	level     atomic.Bool // this agent's log has caught up with the other voters
 	asked     time.Time   // when retireIfRemoved last asked the other voters
+	current   time.Time   // when followNewerVoters last found the log up to date
 }
 
 // New makes a Consensus; it starts nothing.
@@ -62,7 +63,7 @@ func (c *Consensus) Start() error {
 	if err != nil {
 		return err
 	}
-	r := &run{streams: newStreamLayer(c.uid, c.cfg.Dial), started: time.Now()}
+	r := &run{streams: newStreamLayer(c.uid, c.cfg.Dial), started: time.Now(), current: time.Now()}
 	r.transport = newTransport(c, r.streams, log)
 	if r.Raft, err = raft.NewRaft(raftConfig(c.uid, c.cfg.Timing, log), m, cache, ballot{disk, c}, m, r.transport); err != nil {
 		return errors.Join(fmt.Errorf("start Raft: %w", err), r.transport.Close())
@@ -187,14 +188,16 @@ func (c *Consensus) Leader() (uid string, term uint64, part bool) {
 }
 
 // Last returns the term and index of the newest entry in this agent's log on disk. It returns 0, 0 if
-// there is none or Raft is stopped.
+// there is none.
 func (c *Consensus) Last() (term, index uint64) {
 	r := c.run.Load()
-	if r == nil || r.LastIndex() == 0 { // most agents have no log, and every ping calls Last
+	switch {
+	case r == nil && c.list.Meta().Index == 0, r != nil && r.LastIndex() == 0: // most agents, at every ping
 		return 0, 0
-	}
-	if l, ok, _ := readEntry(c.list, r.LastIndex()); ok {
-		return l.Term, l.Index
+	case r != nil:
+		if l, ok, _ := readEntry(c.list, r.LastIndex()); ok {
+			return l.Term, l.Index
+		}
 	}
 	_, end, _ := logEnd(c.list)
 	return end.Term, end.Index

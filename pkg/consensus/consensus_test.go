@@ -22,9 +22,11 @@ func TestConsensus_Stopped(t *testing.T) {
 		idle := func(when string) {
 			t.Helper()
 			uid, current, part := c.Leader()
-			term, index := c.Last()
-			if c.Running() || c.IsLeader() || uid != "" || part || current+term+index != 0 {
+			if c.Running() || c.IsLeader() || uid != "" || part || current != 0 {
 				t.Errorf("%s it takes part in Raft", when)
+			}
+			if _, index := c.Last(); (index > 0) != (c.list.Meta().Index > 0) {
+				t.Errorf("%s its log ends at %d", when, index)
 			}
 			here, there := net.Pipe()
 			if c.Accept(here); !closed(there) {

@@ -170,7 +170,7 @@ func TestPrepare_interrupted(t *testing.T) {
 		"it was held":          {func(st *store.Store) error { return Leave(st) }, 2, true, place{3, 4}},
 		"it has lost its base": {func(st *store.Store) error { return st.SetStable(baseKey, []byte("{}")) }, 2, true, place{3, 4}},
 		"it has lost its vote": {func(st *store.Store) error { return st.SetPlace(0, 0, others) }, 0, false, place{3, 4}},
-		"it was recovered":     {func(st *store.Store) error { _, err := Recover(st, 2, false); return err }, 2, true, place{}},
+		"it was recovered":     {func(st *store.Store) error { _, err := Recover(st, 2); return err }, 2, true, place{}},
 	} {
 		for step, failed := 0, true; failed; step++ {
 			st := founded(t)

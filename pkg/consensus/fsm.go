@@ -54,10 +54,11 @@ func (m *fsm) Apply(l *raft.Log) any { return m.ApplyBatch([]*raft.Log{l})[0] }
 // so that a snapshot never names voters that this agent knows to be replaced.
 func (m *fsm) ApplyBatch(logs []*raft.Log) []any {
 	var entries []awa.Entry
-	var next base
+	var configurations []base
 	for _, l := range logs {
 		if l.Type == raft.LogConfiguration {
-			next = base{At: place{l.Term, l.Index}, Servers: raft.DecodeConfiguration(l.Data).Servers, ServersIndex: l.Index}
+			servers := raft.DecodeConfiguration(l.Data).Servers
+			configurations = append(configurations, base{At: place{l.Term, l.Index}, Servers: servers, ServersIndex: l.Index})
 		} else {
 			entries = append(entries, decodeEntry(l))
 		}
@@ -69,8 +70,8 @@ func (m *fsm) ApplyBatch(logs []*raft.Log) []any {
 		outcomes, err = m.list.Decide(entries)
 		return err
 	}) != nil
-	if !m.broken && next.At.Index > 0 {
-		m.broken = m.disk.must("keep the voters on disk", func() error { return m.advance(next) }) != nil
+	for _, next := range configurations {
+		m.broken = m.broken || m.disk.must("keep the voters on disk", func() error { return m.advance(next) }) != nil
 	}
 	answers := make([]any, len(logs))
 	for i, l := range logs {
@@ -87,14 +88,20 @@ func (m *fsm) ApplyBatch(logs []*raft.Log) []any {
 // list must have applied that place. The caller holds mu.
 func (m *fsm) advance(next base) error {
 	b, err := load[base](m.list, baseKey)
-	if err == nil && next.At.Index > b.At.Index {
-		next.History, next.Dropped = b.History, b.Dropped
-		err = next.save(m.list)
-	}
 	if err != nil {
 		return err
 	}
-	return m.list.SetVoters(voterSet(next.ServersIndex, next.Servers))
+	if next.At.Index <= b.At.Index {
+		return m.list.SetVoters(b.voters())
+	}
+	if next.VotersSince == 0 {
+		next.VotersSince = b.voters().Then(next.ServersIndex, next.voters().UIDs).Since
+	}
+	next.History, next.Dropped = b.History, b.Dropped
+	if err := next.save(m.list); err != nil {
+		return err
+	}
+	return m.list.SetVoters(next.voters())
 }
 
 func voterSet(index uint64, all []raft.Server) awa.VoterSet {

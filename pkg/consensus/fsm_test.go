@@ -55,9 +55,9 @@ func TestFSM_ApplyBatch(t *testing.T) {
 	}
 	m.Apply(configOf(2, "a")) // a replay
 	all, err := m.List()
-	want := awa.VoterSet{Index: 4, UIDs: []string{"b"}}
+	want := awa.VoterSet{Index: 4, UIDs: []string{"b"}, Since: 4}
 	if err != nil || all[0].Index != 4 || !reflect.DeepEqual(st.Meta().Voters, want) ||
-		!reflect.DeepEqual(voterSet(all[0].ConfigurationIndex, all[0].Configuration.Servers), want) {
+		!reflect.DeepEqual(voterSet(all[0].ConfigurationIndex, all[0].Configuration.Servers).Mark(), want.Mark()) {
 		t.Errorf("the snapshot is %+v, the voters are %+v (%v)", all[0], st.Meta().Voters, err)
 	}
 }
@@ -83,7 +83,7 @@ func TestSink(t *testing.T) {
 	all := testlist.Changes(t, 9)
 	from, _ := newTestFSM(t, all[:4])
 	var sent bytes.Buffer
-	testaid.NoError(t, writeSnapshot(&sent, from.list))
+	testaid.NoError(t, writeSnapshot(&sent, from.list, base{}, nil))
 	with := func(old, new string) string { return strings.Replace(sent.String(), old, new, 1) }
 	for name, test := range map[string]struct {
 		snap, err string

@@ -9,6 +9,9 @@ func (c *Consensus) Maintain(ctx context.Context, claimed []string) error {
 	if r == nil {
 		return nil
 	}
+	if restarted, err := c.followNewerVoters(r); restarted || err != nil {
+		return err
+	}
 	c.noteLevel(r)
 	c.pace(r)
 	if r.leads() {

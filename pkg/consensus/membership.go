@@ -23,10 +23,15 @@ const levelWithin = 64
 func (c *Consensus) ChangeVoters(ctx context.Context, agents map[string]Agent) (took bool, err error) {
 	// Raft's newest configuration must be committed. Raft checks that by the index too, but checking
 	// here avoids the wait.
-	r, agreed, t := c.run.Load(), c.list.Meta().Voters, c.cfg.Timing
-	if !r.leads() || !sameVoters(voterSet(0, r.servers()), agreed) {
+	r, t := c.run.Load(), c.cfg.Timing
+	if !r.leads() || !c.list.Meta().Voters.HasSameVoters(voterSet(0, r.servers())) {
 		return false, nil
 	}
+	b, err := load[base](c.list, baseKey)
+	if err != nil {
+		return false, err
+	}
+	agreed := b.voters()
 	next := nextStep(c.uid, c.candidates(ctx, r, agents, agreed.Index), t.Settle, t.Replace)
 	if next.kind == stay || next.kind == await {
 		return false, nil
@@ -52,10 +57,6 @@ func (c *Consensus) ChangeVoters(ctx context.Context, agents map[string]Agent) (
 
 func without(uids []string, uid string) []string {
 	return slices.DeleteFunc(slices.Clone(uids), func(other string) bool { return other == uid })
-}
-
-func sameVoters(a, b awa.VoterSet) bool {
-	return slices.Equal(slices.Sorted(slices.Values(a.UIDs)), slices.Sorted(slices.Values(b.UIDs)))
 }
 
 // candidates returns the input for nextStep. A nonvoter is ready if its log has nearly caught up with

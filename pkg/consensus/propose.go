@@ -20,6 +20,9 @@ func (c *Consensus) Propose(ctx context.Context, e awa.Edit) (awa.Outcome, error
 	if r == nil {
 		return awa.Outcome{}, awa.Faultf(awa.ErrStopping, "the agent is stopping: ask another agent")
 	}
+	if outdated, err := c.outdated(r); outdated || err != nil {
+		return awa.Outcome{}, ErrNotLeader
+	}
 	b, err := encodeCommand(e)
 	if err != nil {
 		return awa.Outcome{}, awa.Faultf(awa.ErrBadInput, "the change can't be written as JSON: %v", err)

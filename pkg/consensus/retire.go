@@ -32,7 +32,7 @@ func (c *Consensus) retireIfRemoved(ctx context.Context, r *run, claimed []strin
 		return err
 	}
 	v, ok := removedBy(c.cfg.Ask(ctx, true, voters...), need, c.uid, index)
-	if !ok {
+	if !ok || c.list.Meta().Voters.Mark().After(v.Mark()) { // after a rollback, older voters can have a higher index
 		return nil
 	}
 	// The voters of v have every entry committed with this agent's vote, so the log can be dropped. The
@@ -57,7 +57,7 @@ func removedBy(answers []awa.Self, need int, uid string, index uint64) (v awa.Vo
 		}
 		if set := self.Voters; set != nil && set.Index > index && !slices.Contains(set.UIDs, uid) {
 			if need--; v.Index == 0 || set.Index < v.Index {
-				v = awa.VoterSet{Index: set.Index, UIDs: set.UIDs}
+				v = awa.VoterSet{Index: set.Index, UIDs: set.UIDs, Since: set.Since}
 			}
 		}
 	}

@@ -85,7 +85,8 @@ func TestRetire_EnlistedAgain(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			st := testlist.New(t, nil)
 			c := newTestConsensus(t, st)
-			b := base{testlist.History, place{3, 5}, raft.DecodeConfiguration(configOf(1, c.uid).Data).Servers, 1, test.dropped}
+			servers := raft.DecodeConfiguration(configOf(1, c.uid).Data).Servers
+			b := base{History: testlist.History, At: place{3, 5}, Servers: servers, ServersIndex: 1, Dropped: test.dropped}
 			testaid.NoError(t, errors.Join(b.save(st), st.SetStable(termKey, bigEndian(4)),
 				st.SetPlace(5, 3, awa.VoterSet{Index: test.voters, UIDs: []string{"other"}})))
 			start(t, c)

@@ -2,8 +2,8 @@ package consensus
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"io"
 
@@ -26,6 +26,8 @@ type snapshotHead struct {
 	// neither of them, and no digest.
 	Index uint64 `json:"index"`
 	Term  uint64 `json:"term"`
+	// VotersSince belongs to the snapshot's configuration; see base. Released versions don't send it.
+	VotersSince uint64 `json:"voters_since,omitempty"`
 }
 
 // List implements raft.SnapshotStore.
@@ -34,32 +36,54 @@ func (m *fsm) List() ([]*raft.SnapshotMeta, error) {
 	if err != nil || b.At.Index == 0 {
 		return nil, err
 	}
-	return []*raft.SnapshotMeta{{
+	return []*raft.SnapshotMeta{b.snapshot()}, nil
+}
+
+// snapshot describes the base to raft.
+func (b base) snapshot() *raft.SnapshotMeta {
+	return &raft.SnapshotMeta{
 		Version: raft.SnapshotVersionMax, ID: "base", Index: b.At.Index, Term: b.At.Term,
 		Configuration: raft.Configuration{Servers: b.Servers}, ConfigurationIndex: b.ServersIndex,
-	}}, nil
+	}
 }
 
 // Open implements raft.SnapshotStore. Raft also opens what it has just received, which has no id.
 func (m *fsm) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, error) {
-	all, err := m.List()
-	if len(all) == 0 {
+	b, err := load[base](m.list, baseKey)
+	if err != nil || b.At.Index == 0 {
 		return nil, nil, fmt.Errorf("there is no snapshot (%v)", err)
 	}
 	var content bytes.Buffer
 	if id != "" {
-		err = writeSnapshot(&content, m.list)
+		err = writeSnapshot(&content, m.list, b, nil)
 	}
-	all[0].Size = int64(content.Len())
-	return all[0], io.NopCloser(&content), err
+	meta := b.snapshot()
+	meta.Size = int64(content.Len())
+	return meta, io.NopCloser(&content), err
 }
 
-// writeSnapshot writes the list as far as Raft has applied it.
-func writeSnapshot(to *bytes.Buffer, list List) error {
-	m, e := list.Meta(), json.NewEncoder(to) // numbers and strings can't fail
+// writeSnapshot writes the list as far as Raft has applied it, and then the changes more, which must continue it.
+func writeSnapshot(to *bytes.Buffer, list List, b base, more []awa.Change) error {
+	m := list.Meta()
 	digest, _, err := list.DigestAt(m.State)
-	e.Encode(snapshotHead{1, m.Cluster, m.History, m.State, digest, m.Index, m.Term})
-	return errors.Join(err, EachChange(list, m.State, func(c awa.Change) { e.Encode(c) }))
+	if err != nil {
+		return err
+	}
+	head := snapshotHead{Version: 1, Cluster: m.Cluster, History: m.History, State: m.State, Digest: digest,
+		Index: m.Index, Term: m.Term, VotersSince: b.voters().Mark().Since}
+	for _, c := range more {
+		if c.ID != head.State+1 {
+			return fmt.Errorf("change %d does not follow change %d", c.ID, head.State)
+		}
+		head.State, head.Digest = c.ID, head.Digest.Next(c)
+	}
+	e := json.NewEncoder(to) // numbers and strings can't fail
+	e.Encode(head)
+	err = EachChange(list, m.State, func(c awa.Change) { e.Encode(c) })
+	for _, c := range more {
+		e.Encode(c)
+	}
+	return err
 }
 
 // EachChange calls f with the list's changes up to state, in their order. It ends early if the list is
@@ -104,7 +128,7 @@ func (s *sink) Close() (err error) {
 		return errBroken
 	}
 	if s.Len() > 0 {
-		err = readSnapshot(s, m.list, s.next.At)
+		err = s.restore()
 	}
 	if err == nil {
 		err = m.advance(s.next)
@@ -113,10 +137,10 @@ func (s *sink) Close() (err error) {
 	return err
 }
 
-// readSnapshot replaces the list with a snapshot that is at least at a place, unless Raft has already
-// applied later entries.
-func readSnapshot(from io.Reader, list List, at place) error {
-	m, d := list.Meta(), json.NewDecoder(from)
+// restore replaces the list with the received snapshot, unless Raft has already applied later entries.
+func (s *sink) restore() error {
+	list, at := s.fsm.list, s.next.At
+	m, d := list.Meta(), json.NewDecoder(s)
 	var head snapshotHead
 	if err := d.Decode(&head); err != nil {
 		return fmt.Errorf("read the snapshot: %w", err)
@@ -125,6 +149,7 @@ func readSnapshot(from io.Reader, list List, at place) error {
 		return fmt.Errorf("the snapshot (version %d, cluster %s, history %s) is not of this list (cluster %s, history %s)",
 			head.Version, head.Cluster, head.History, m.Cluster, m.History)
 	}
+	s.next.VotersSince = cmp.Or(head.VotersSince, s.next.ServersIndex)
 	if head.Index > at.Index {
 		at = place{head.Term, head.Index}
 	}

@@ -75,7 +75,7 @@ func provenVoters(list List, b base) (awa.VoterSet, error) {
 	if l.Type == raft.LogConfiguration && l.Index > index {
 		servers, index = raft.DecodeConfiguration(l.Data).Servers, l.Index
 	}
-	if err != nil || held.Index == index && sameVoters(held, voterSet(index, servers)) {
+	if err != nil || held.Index == index && held.HasSameVoters(voterSet(index, servers)) {
 		return held, err
 	}
 	servers, index, err = newestServers(list, b)

@@ -18,6 +18,8 @@ func (c *Consensus) mayVote(candidate string, end place) bool {
 	switch {
 	case r == nil, err != nil, place{m.Term, m.Index}.after(end), b.Dropped.after(end):
 		return false
+	case end.Index < m.Voters.Mark().Since: // it lacks the committed entry that made the voters
+		return false
 	case len(r.servers()) == 0 && m.Voters.Index > 0 && !slices.Contains(m.Voters.UIDs, c.uid):
 		// A few former voters could elect an agent with an outdated voter set. An agent that was made a
 		// voter before it received the log may vote, or a cluster that needs it could never elect a leader.

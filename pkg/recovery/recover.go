@@ -74,7 +74,7 @@ func Recover(ctx context.Context, dataDir string, ask Ping, force bool) (done Re
 	if err := consensus.Upgrade(st, dataDir); err != nil {
 		return done, err
 	}
-	done.History, err = consensus.Recover(st, max(m.Epoch, found.epoch)+1, true)
+	done.History, err = consensus.Recover(st, max(m.Epoch, found.epoch)+1)
 	done.State = st.State() // includes edits that a crash left only in Raft's log
 	return done, err
 }
@@ -204,7 +204,7 @@ func (s surveyed) mayRecover(st *store.Store) error {
 			return fmt.Errorf("agent %s already has a recovered list (%s), so nothing was changed: start the agent here "+
 				"(--force recovers anyway)", self.Name, self.History)
 		}
-		if v := self.Voters; v != nil && self.History == m.History && v.Index > voters.Index {
+		if v := self.Voters; v != nil && self.History == m.History && v.Mark().After(voters.Mark()) {
 			voters = *v
 		}
 	}

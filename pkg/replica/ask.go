@@ -3,6 +3,7 @@ package replica
 import (
 	"context"
 	"net"
+	"slices"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -24,6 +25,12 @@ func (r *Replica) dial(ctx context.Context, uid string) (net.Conn, error) {
 
 // ask implements consensus.Config.Ask, within a second at most.
 func (r *Replica) ask(ctx context.Context, fresh bool, uids ...string) []awa.Self {
+	answers := r.askAnyHistory(ctx, fresh, uids...)
+	return slices.DeleteFunc(answers, func(self awa.Self) bool { return !r.ours(self.Cluster, self.History) })
+}
+
+// askAnyHistory is like ask, but also returns the answers of agents that have another history of this cluster.
+func (r *Replica) askAnyHistory(ctx context.Context, fresh bool, uids ...string) []awa.Self {
 	ctx, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
 	return askAll(uids, func(uid string) (awa.Self, bool) {
@@ -32,7 +39,7 @@ func (r *Replica) ask(ctx context.Context, fresh bool, uids ...string) []awa.Sel
 			return awa.Self{}, false
 		}
 		self, err := r.cfg.Peers.Ping(ctx, addr, fresh)
-		return self, err == nil && self.UID == uid && r.ours(self.Cluster, self.History)
+		return self, err == nil && self.UID == uid && self.Cluster == r.list.Meta().Cluster
 	})
 }
 

@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -8,60 +9,206 @@ import (
 	"time"
 
 	"are-we-alive/pkg/awa"
-	"are-we-alive/pkg/consensus"
 )
 
-// catchUpFirst runs when a sole voter starts. If its disk was rolled back, other agents have later
-// changes, whose ids it would reuse, or newer voters or another history, so that the edits that it
-// accepts would be set aside. So before it leads, it asks all agents on its list and the contacts.
-func (r *Replica) catchUpFirst(ctx context.Context) error {
-	m := r.list.Meta()
-	if !consensus.DecidesAlone(r.list) {
+// Nobody leads while it can hear of something newer. A server that was restored from a snapshot, with or without its
+// memory, does not know that. But every ping answer and every request describes its sender's list and voters, so a
+// leader decides nothing while any agent, listed or not, has
+//
+//   - a longer list: it takes the missing changes (catchUp), unless they conflict with its own;
+//   - newer voters: it stores them (learnVoters), and Raft then follows them;
+//   - a later history: it switches to it (followHistory), unless that history must give way.
+
+// isNewerThan reports whether a list of the same cluster has something that own lacks. A release without digests can't
+// show that its longer list continues ours.
+func (l peerList) isNewerThan(own peerList) bool {
+	if !l.shares(own) {
+		return l.cluster == own.cluster && l.history.Epoch > own.history.Epoch
+	}
+	isLonger := l.State > own.State && l.Digest != awa.Digest{}
+	return isLonger || l.voters.After(own.voters)
+}
+
+// noteList records the list of another agent, and acts at once if it is newer than ours. It never blocks.
+func (r *Replica) noteList(l peerList) {
+	own := ownList(r.list)
+	newer := l.isNewerThan(own)
+	r.note(l.uid, func(p *peer) {
+		p.list = l
+		r.heardNewer = r.heardNewer || newer
+	})
+	if newer && (r.IsLeader() || l.shares(own) && l.voters.After(own.voters)) {
+		wake(r.wakeManager)
+	}
+	r.syncIfBehind(l)
+}
+
+// newerLists returns the lists that keep this agent from deciding, the most recently heard first.
+func (r *Replica) newerLists() []peerList {
+	own := ownList(r.list)
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if !r.heardNewer {
 		return nil
 	}
-	if err := consensus.TakeIn(r.list); err != nil {
-		return fmt.Errorf("take in Raft's log: %w", err)
+	newer := slices.DeleteFunc(r.peers.unlike(own, time.Now()), func(l peerList) bool { return !l.isNewerThan(own) })
+	r.heardNewer = len(newer) > 0
+	return slices.DeleteFunc(newer, func(l peerList) bool {
+		if !l.shares(own) {
+			return r.resisted[l.history]
+		}
+		return !l.voters.After(own.voters) && r.peers[l.uid].conflicting == l.Position
+	})
+}
+
+// mayDecide returns an error that matches awa.ErrNoMajority while another agent has something newer.
+func (r *Replica) mayDecide() error {
+	newer := r.newerLists()
+	if len(newer) == 0 {
+		return nil
 	}
-	addrs := slices.Clone(r.cfg.Contacts)
-	for _, n := range r.otherAgents() {
-		addrs = append(addrs, n.Addr())
+	wake(r.wakeManager)
+	return awa.Faultf(awa.ErrNoMajority, "%s", r.oldList(newer[0], nil).Text)
+}
+
+// askedLasts is how long a sole voter trusts that the agents it has never heard from are still silent.
+const askedLasts = time.Second
+
+// askUnheard pings the agents that this process has not heard from, before it decides its first edit. A sole voter
+// repeats that for later edits: no other voter checks its decisions, and its network may have come up since.
+func (r *Replica) askUnheard(ctx context.Context) {
+	r.asking.Lock()
+	defer r.asking.Unlock()
+	var addrs []string
+	switch {
+	case r.asked.IsZero():
+		addrs = append(r.unheard(), r.cfg.Contacts...)
+	case r.list.Meta().OnlyVoter() && time.Since(r.asked) >= askedLasts:
+		addrs = r.unheard()
+	default:
+		return
 	}
-	asking, cancel := context.WithTimeout(ctx, time.Second)
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), time.Second) // other edits rely on this round
 	defer cancel()
-	voters, most := m.Voters, ownList(r.list)
-	for _, a := range r.pingAll(asking, addrs) {
-		if !r.ours(a.Cluster, a.History) || a.UID == r.uid {
-			continue
-		}
-		if a.State > most.State && a.Digest != (awa.Digest{}) {
-			most = listIn(a.Self, a.addr)
-		}
-		if v := a.Voters; v != nil && v.Index > voters.Index && slices.Contains(v.UIDs, a.UID) {
-			voters = awa.VoterSet{Index: v.Index, UIDs: v.UIDs}
+	r.pingAll(ctx, addrs)
+	r.asked = time.Now()
+}
+
+// askAgain makes the next askUnheard ask, because the list may have agents that it has not asked yet.
+func (r *Replica) askAgain() {
+	r.asking.Lock()
+	defer r.asking.Unlock()
+	r.asked = time.Time{}
+}
+
+// unheard returns the addresses of the listed agents that have neither answered nor called this process.
+func (r *Replica) unheard() (addrs []string) {
+	agents := r.otherAgents()
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for _, n := range agents {
+		if p := r.peers[n.UID]; p == nil || p.list.at.IsZero() {
+			addrs = append(addrs, n.Addr())
 		}
 	}
-	if _, err := r.followHistory(ctx, r.otherLists()); err != nil || r.raft.Running() { // a switch starts Raft
+	return addrs
+}
+
+// learnVoters stores the newest voters that any agent has reported. A request has only their mark, so it pings the caller.
+func (r *Replica) learnVoters(ctx context.Context) error {
+	own := ownList(r.list)
+	for _, l := range r.newerLists() {
+		if l.shares(own) && l.voters.After(r.newestVoters().Mark()) {
+			r.pingOwner(ctx, l)
+			break
+		}
+	}
+	newest := r.newestVoters()
+	if !newest.Mark().After(own.voters) {
+		return nil
+	}
+	newest.Term = 0
+	r.askAgain()
+	return r.list.SetVoters(newest)
+}
+
+// newestVoters returns the newest voters of our history that this agent has stored or heard of.
+func (r *Replica) newestVoters() awa.VoterSet {
+	m := r.list.Meta()
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.peers.newestVoters(m.History, m.Voters)
+}
+
+// pingOwner pings the agent that has a list, where it was heard and where it is listed, and records the answer.
+func (r *Replica) pingOwner(ctx context.Context, l peerList) (pinged, bool) {
+	answers := r.pingAll(ctx, slices.Compact([]string{l.addr, cmp.Or(r.addr(l.uid), l.addr)}))
+	i := slices.IndexFunc(answers, func(a pinged) bool { return a.UID == l.uid })
+	if i < 0 {
+		return pinged{}, false
+	}
+	return answers[i], true
+}
+
+// catchUp makes a leader take the changes that another agent has. While that fails, this agent has OLD_LIST.
+func (r *Replica) catchUp(ctx context.Context) {
+	if !r.IsLeader() || len(r.newerLists()) == 0 || r.raft.Flush(ctx) != nil { // its own log may have the changes
+		r.set(&r.behind, awa.Condition{})
+		return
+	}
+	var behind awa.Condition
+	if newer := r.newerLists(); len(newer) > 0 {
+		if err := r.takeChanges(ctx, newer[0]); err != nil {
+			behind = r.oldList(newer[0], err)
+		}
+	}
+	if before := r.set(&r.behind, behind); behind.Code != "" && before.Code == "" {
+		r.log.Warn("deciding no changes: another agent has a newer node list", "why", behind.Detail)
+	}
+}
+
+// takeChanges fetches the changes by which another agent's list continues the leader's, and has the voters adopt them.
+func (r *Replica) takeChanges(ctx context.Context, l peerList) error {
+	from, answered := r.pingOwner(ctx, l)
+	if !answered {
+		return errors.New("it does not answer")
+	}
+	own, theirs := ownList(r.list), listIn(from.Self, from.addr)
+	if !theirs.shares(own) || theirs.voters.After(own.voters) || theirs.State <= own.State {
+		return nil // nothing to take, or this agent is about to stop leading
+	}
+	changes, err := r.changesAfter(ctx, from.addr, own.Position)
+	if errors.Is(err, awa.ErrDiverged) { // the other agent must follow
+		r.note(l.uid, func(p *peer) { p.conflicting = theirs.Position })
+		return nil
+	}
+	if err != nil || len(changes) == 0 {
 		return err
 	}
-	if voters.Index > m.Voters.Index {
-		r.log.Error("the data directory was rolled back: following the newer voters", "voters", voters.UIDs)
-		return r.list.SetPlace(0, 0, voters)
+	r.askAgain()
+	if err := r.raft.Extend(ctx, changes, max(from.LogIndex, from.VoterSet().Index)); err != nil {
+		return fmt.Errorf("pass its changes to the voters: %w", err)
 	}
-	if most.addr == "" {
-		return nil
-	}
-	before := r.list.State()
-	if err := consensus.Leave(r.list); err != nil { // lets pull write the list
-		return fmt.Errorf("write the node list: %w", err)
-	}
-	// If the lists conflict, the other agent must follow, because this agent is the majority.
-	if err := pull(ctx, r.cfg, most.addr); r.list.State() < most.State && !errors.Is(err, awa.ErrDiverged) {
-		r.log.Warn("can't get all of another agent's newer node list", "from", most.addr, "its_state", most.State,
-			"state", r.list.State(), "error", err)
-	}
-	if state := r.list.State(); state > before {
-		r.log.Error("the data directory was rolled back: fetched the missing changes", "from", most.addr, "state", before,
-			"now", state)
-	}
+	r.log.Warn("the node list was rolled back: fetched the missing changes", "from", from.addr, "state", own.State,
+		"now", r.list.State())
 	return nil
+}
+
+// changesAfter returns all changes that the agent at addr has after a position of our list.
+func (r *Replica) changesAfter(ctx context.Context, addr string, at awa.Position) (all []awa.Change, err error) {
+	for {
+		asking, cancel := context.WithTimeout(ctx, syncTimeout)
+		got, err := r.cfg.Peers.Sync(asking, addr, at, page)
+		cancel()
+		if err != nil {
+			return nil, err
+		}
+		all = append(all, got.Changes...)
+		for _, c := range got.Changes {
+			at = awa.Position{State: c.ID, Digest: at.Digest.Next(c)}
+		}
+		if len(got.Changes) == 0 || at.State >= got.State {
+			return all, nil
+		}
+	}
 }

@@ -57,7 +57,7 @@ func (r *Replica) Conditions() []awa.Condition {
 // ownConditions returns the problems of this agent.
 func (r *Replica) ownConditions() (all []awa.Condition) {
 	r.mu.Lock()
-	conflict, claim, saved := r.conflict, r.unregistered, r.saved
+	conflict, claim, behind, saved := r.conflict, r.unregistered, r.behind, r.saved
 	r.mu.Unlock()
 	if entry, ok := r.list.Agent(r.uid); ok && r.raft.Held() {
 		claim = r.copyOf(entry)
@@ -66,7 +66,7 @@ func (r *Replica) ownConditions() (all []awa.Condition) {
 	if err := r.list.Damaged(); err != nil {
 		damaged = r.damaged(err)
 	}
-	for _, c := range []awa.Condition{conflict, claim, damaged, r.raft.Disk.Condition(), saved} {
+	for _, c := range []awa.Condition{conflict, claim, behind, damaged, r.raft.Disk.Condition(), saved} {
 		if c.Code != "" {
 			c.Agent = r.name(r.uid)
 			all = append(all, c)

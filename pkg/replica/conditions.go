@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"net"
-	"time"
 
 	"are-we-alive/pkg/awa"
 )
@@ -136,15 +135,36 @@ func (r *Replica) ofOtherList(l peerList) awa.Condition {
 // historyAdvice returns what to do about an agent with another history.
 func (r *Replica) historyAdvice(theirs awa.History) string {
 	ours := r.list.Meta().History
+	r.mu.Lock()
+	resisted := r.resisted[theirs]
+	r.mu.Unlock()
 	switch {
-	case theirs.Epoch > ours.Epoch && theirs.GivesWay(r.ledFor(), time.Now()):
+	case resisted && theirs.IsSelfMade():
+		return "start most voters of list " + ours.String() + ", and it switches back automatically"
+	case resisted:
 		return "wait: the recovery was not needed, so it switches back automatically"
+	case theirs.Epoch < ours.Epoch && ours.IsSelfMade():
+		return "if this lasts, it waits for its other voters: start them. If they are lost for good, " +
+			"move its data directory away and start it with join"
 	case theirs.Epoch > ours.Epoch:
 		return "wait: the cluster switches to it automatically"
 	case theirs.Epoch < ours.Epoch:
 		return "wait: it switches automatically"
 	}
 	return "choose a list: stop the agents with the other list, empty their data directories and let them join"
+}
+
+// oldList is the condition of a leader while another agent has a newer list. err is why it can't take that list, or nil.
+func (r *Replica) oldList(newer peerList, err error) awa.Condition {
+	name, other := r.ownName(), "the agent at "+newer.addr
+	if n, listed := r.list.Agent(newer.uid); listed {
+		other = n.Name
+	}
+	detail := fmt.Sprintf("%s decides no changes until it has the newer node list of %s", name, other)
+	if err != nil {
+		detail += fmt.Sprintf(" (%v)", err)
+	}
+	return awa.NewCondition(awa.OldList, name, detail, "if this lasts, check the network from "+name+" to "+other)
 }
 
 // undecidedConflict is the condition of this agent while no leader decides which of two lists is right.

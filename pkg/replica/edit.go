@@ -45,13 +45,21 @@ func (r *Replica) Edit(ctx context.Context, e awa.ParsedEdit, hops int) (uint64,
 		}
 		why := "nobody waits for it any more"
 		if ctx.Err() == nil { // finding the reason can take seconds
-			why = r.cfg.WhyNoLeader()
+			why = r.whyUndecided()
 		}
 		if unknown != nil {
 			return 0, awa.Node{}, awa.Faultf(awa.ErrUnknownOutcome, "%v. Since then: %s", unknown, why)
 		}
 		return 0, awa.Node{}, awa.Faultf(awa.ErrNoMajority, "the change was refused: %s", why)
 	}
+}
+
+// whyUndecided returns why no leader has decided an edit, and what to do.
+func (r *Replica) whyUndecided() string {
+	if newer := r.newerLists(); r.IsLeader() && len(newer) > 0 {
+		return r.oldList(newer[0], nil).Text
+	}
+	return r.cfg.WhyNoLeader()
 }
 
 // editOnce decides an edit if this agent leads. Otherwise it forwards the edit until patience ends.
@@ -67,6 +75,10 @@ func (r *Replica) editOnce(ctx, patience context.Context, e awa.ParsedEdit, hops
 
 // decide proposes an edit to the voters. This agent must be their leader.
 func (r *Replica) decide(ctx context.Context, e awa.ParsedEdit) (uint64, awa.Node, error) {
+	r.askUnheard(ctx)
+	if err := r.mayDecide(); err != nil {
+		return 0, awa.Node{}, err
+	}
 	if err := r.prepareVoters(e); err != nil {
 		return 0, awa.Node{}, err
 	}

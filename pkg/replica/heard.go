@@ -12,13 +12,13 @@ import (
 func Caller(l List, addr, instance string) awa.Caller {
 	own := ownList(l)
 	return awa.Caller{UID: own.uid, Instance: instance, Cluster: own.cluster, History: own.history, Addr: addr,
-		State: own.State, Digest: own.Digest}
+		State: own.State, Digest: own.Digest, Voters: own.voters}
 }
 
 // ownList describes this agent's list.
 func ownList(l List) peerList {
 	m := l.Meta()
-	own := peerList{uid: m.UID, cluster: m.Cluster, history: m.History}
+	own := peerList{uid: m.UID, cluster: m.Cluster, history: m.History, voters: m.Voters.Mark()}
 	if m.Cluster != "" {
 		own.Position = l.Position()
 	}
@@ -27,7 +27,8 @@ func ownList(l List) peerList {
 
 // listIn describes the list of the agent that answered a ping at addr.
 func listIn(self awa.Self, addr string) peerList {
-	return peerList{self.Position(), self.Cluster, self.History, self.UID, addr, time.Now()}
+	return peerList{Position: self.Position(), cluster: self.Cluster, history: self.History, voters: self.VoterSet().Mark(),
+		uid: self.UID, addr: addr, at: time.Now()}
 }
 
 // Answered records an answer to a ping: the leader, the voters, and that agent's list.
@@ -38,16 +39,14 @@ func (r *Replica) Answered(addr string, self awa.Self) {
 	if self.Cluster == "" || self.UID == r.uid {
 		return
 	}
-	m, listed, theirs := r.list.Meta(), r.listed(self.UID), listIn(self, addr)
+	listed, theirs := r.listed(self.UID), listIn(self, addr)
 	ours := r.ours(self.Cluster, self.History)
-	a := answer{at: theirs.at, addr: addr, instance: self.Instance}
-	voters := *cmp.Or(self.Voters, &awa.VoterSet{})
-	// A voter with a stale list also trusts unlisted agents that have become voters since.
-	if ours && (listed != "" || m.Index > 0 && voters.Index > m.Voters.Index && slices.Contains(voters.UIDs, self.UID)) {
-		a.leader, a.voters = self.Leader, voters
+	a := answer{at: theirs.at, addr: addr, instance: self.Instance, history: self.History}
+	if ours { // also if it is unlisted, because our list may be old
+		a.leader, a.voters = self.Leader, self.VoterSet()
 	}
 	r.note(self.UID, func(p *peer) {
-		p.list, p.answer = theirs, a
+		p.answer = a
 		if p.unfit = cmp.Or(p.unfit, a.at); !slices.ContainsFunc(self.Health, diskCode) {
 			p.unfit = time.Time{}
 		}
@@ -57,7 +56,7 @@ func (r *Replica) Answered(addr string, self awa.Self) {
 			p.elsewhere = addr
 		}
 	})
-	r.syncIfBehind(theirs)
+	r.noteList(theirs)
 }
 
 // diskCode reports whether a health code means that an agent can't store a log.
@@ -71,15 +70,12 @@ func (r *Replica) Heard(from awa.Caller) {
 		return
 	}
 	other, listed, now := from.UID != r.uid, r.listed(from.UID), time.Now()
-	theirs := peerList{awa.Position{State: from.State, Digest: from.Digest}, from.Cluster, from.History, from.UID,
-		cmp.Or(from.Addr, listed), now}
+	theirs := peerList{Position: awa.Position{State: from.State, Digest: from.Digest}, cluster: from.Cluster,
+		history: from.History, voters: from.Voters, uid: from.UID, addr: cmp.Or(from.Addr, listed), at: now}
 	stated := from.Addr != "" && r.ours(from.Cluster, from.History)
 	// While an agent answers at its listed address, a caller from another address is a copy.
 	moved := stated && other && listed != "" && from.Addr != listed && r.offline(from.UID)
 	r.note(from.UID, func(p *peer) {
-		if other {
-			p.list = theirs
-		}
 		if moved {
 			p.elsewhere = from.Addr
 		}
@@ -95,7 +91,9 @@ func (r *Replica) Heard(from awa.Caller) {
 			p.callers[from.Instance] = caller{from, cmp.Or(k.first, now), now, k.found}
 		}
 	})
-	r.syncIfBehind(theirs)
+	if other {
+		r.noteList(theirs)
+	}
 }
 
 // isCalling reports whether an agent has sent a request recently. If so, it is running even if pings fail.

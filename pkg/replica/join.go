@@ -86,7 +86,7 @@ func (r *Replica) Meet(ctx context.Context) error {
 			case err != nil:
 				failed = append(failed, fmt.Sprintf("%s (%v)", addr, err))
 			case self.UID == r.uid && self.Instance == r.cfg.Instance: // the contacts may include this agent
-			case self.Cluster != "" && self.Cluster != m.Cluster && (self.Digest == awa.Digest{} || !r.alone()): // else see whyFollow
+			case self.Cluster != "" && self.Cluster != m.Cluster && (self.Digest == awa.Digest{} || !r.alone()): // see whyChangeCluster
 				return awa.Faultf(awa.ErrOtherCluster, "agent %s at %s belongs to cluster %s, this server to %s: to move "+
 					"it, start it with an empty data directory", self.Name, addr, self.Cluster, m.Cluster)
 			default:

@@ -334,6 +334,22 @@ func (a *labAgent) look(node awa.Node) (Seen, bool) {
 	return seen, ok
 }
 
+// statusOf returns what the agent's last sweep saw of a node.
+func (a *labAgent) statusOf(n awa.Node) awa.NodeStatus {
+	a.mu.Lock()
+	seen := a.seen[n.UID]
+	a.mu.Unlock()
+	status := awa.NodeStatus{Node: n, Verdict: awa.Offline, Since: seen.since}
+	if seen.self.UID != "" {
+		status.Self = &seen.self
+		status.Verdict = awa.Mismatch
+	}
+	if seen.online {
+		status.Verdict = awa.Online
+	}
+	return status
+}
+
 // whyNoLeader is Config.WhyNoLeader.
 func (a *labAgent) whyNoLeader() string {
 	h := diagnosis.Agent{UID: a.uid, Status: awa.ClusterStatus{Agent: a.name, SweptAt: time.Now()}}
@@ -341,10 +357,7 @@ func (a *labAgent) whyNoLeader() string {
 		h.Status.Voters = append(h.Status.Voters, a.Replica.name(uid))
 	}
 	for _, n := range a.st.Nodes() {
-		h.Status.Nodes = append(h.Status.Nodes, awa.NodeStatus{Node: n, Verdict: awa.Offline})
-		if a.online(n.UID) {
-			h.Status.Nodes[len(h.Status.Nodes)-1].Verdict = awa.Online
-		}
+		h.Status.Nodes = append(h.Status.Nodes, a.statusOf(n))
 	}
 	why, _ := h.WhyNoLeader()
 	return why
@@ -411,18 +424,7 @@ func (p labPeers) ClusterStatus(_ context.Context, addr string, _ bool, names ..
 		if !slices.Contains(names, n.Name) {
 			continue
 		}
-		to.mu.Lock()
-		seen := to.seen[n.UID]
-		to.mu.Unlock()
-		status := awa.NodeStatus{Node: n, Verdict: awa.Offline, Since: seen.since}
-		if seen.self.UID != "" {
-			status.Self = &seen.self
-			status.Verdict = awa.Mismatch
-		}
-		if seen.online {
-			status.Verdict = awa.Online
-		}
-		s.Nodes = append(s.Nodes, status)
+		s.Nodes = append(s.Nodes, to.statusOf(n))
 	}
 	return s, nil
 }
@@ -492,7 +494,7 @@ func (p labPeers) DialRaft(_ context.Context, addr, uid string) (net.Conn, error
 		err = awa.Faultf(awa.ErrOtherAgent, "the agent there is %s", to.uid)
 	}
 	if err == nil {
-		err = to.AcceptRaft()
+		err = to.AcceptRaft(Caller(p.st, p.stated, p.cfg.Instance))
 	}
 	if err != nil {
 		return nil, err

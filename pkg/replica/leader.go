@@ -27,23 +27,27 @@ func (r *Replica) Leader() string {
 func (r *Replica) Voters() []string {
 	m := r.list.Meta()
 	if r.Leader() == "" {
-		r.mu.Lock()
-		defer r.mu.Unlock()
-		return r.peers.newestVoters(m.Voters)
+		return r.newestVoters().UIDs
 	}
-	if c, _ := r.claim(); c.leader != "" && (m.Index == 0 || !slices.Contains(m.Voters.UIDs, r.uid)) {
+	votes := m.Index > 0 && slices.Contains(m.Voters.UIDs, r.uid)
+	if c, _ := r.claim(); !votes && c.voters.Mark().After(m.Voters.Mark()) {
 		return c.voters.UIDs
 	}
 	return m.Voters.UIDs
 }
 
-// claim returns the answer of the newest agent that says it leads. An offline agent counts only while
-// one of its voters that is not offline still names it. Without such a claim, it returns the newest of
-// all, if any, and false.
+// claim returns the answer of the newest agent that says it leads, unless this agent knows newer voters.
+// An offline agent counts only while one of its voters that is not offline still names it. Without such a
+// claim, it returns the newest of all, if any, and false.
 func (r *Replica) claim() (c answer, backed bool) {
 	r.mu.Lock()
 	all := r.peers.claims()
 	r.mu.Unlock()
+	known := r.list.Meta().Voters
+	// The last answer of a leader can be older than the voters that it has made since.
+	all = slices.DeleteFunc(all, func(c answer) bool {
+		return known.Mark().After(c.voters.Mark()) && !slices.Contains(known.UIDs, c.leader)
+	})
 	for _, c := range all {
 		backs := func(uid string) bool { return r.peer(uid).answer.leader == c.leader && !r.offline(uid) }
 		if backs(c.leader) || slices.ContainsFunc(c.voters.UIDs, backs) {

@@ -10,6 +10,7 @@ import (
 
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/consensus"
+	"are-we-alive/pkg/diagnosis"
 )
 
 // A cluster of one or two agents has one voter, and so does a larger cluster in its first seconds. If
@@ -34,7 +35,10 @@ import (
 // majority of three.
 //
 // The predecessor's disk may come back, for example if a volume was not mounted. That agent then has
-// the earlier history, so it saves its conflicting changes to a file and follows (see catchUpFirst).
+// the earlier history, so it saves its conflicting changes to a file and follows.
+//
+// All agents that answer may have missed that the voters have changed since. So the new history gives way if
+// newer voters return and elect a leader (see history.go).
 
 // lostFor is longer than the background sweep interval. By then, an agent that is missing from a stale
 // list has sent a request, which triggers a sync.
@@ -50,8 +54,9 @@ func (r *Replica) takeLostVote(ctx context.Context) error {
 	if r.voteLostAt = cmp.Or(r.voteLostAt, time.Now()); time.Since(r.voteLostAt) < lostFor {
 		return nil
 	}
+	lost := awa.VoterSet{UIDs: []string{before.UID}, Since: r.newestVoters().Mark().Since}
 	return r.raft.Restart(func() error {
-		history, err := consensus.Recover(r.list, 0, false)
+		history, err := consensus.ReplaceVoters(r.list, lost)
 		switch {
 		case errors.Is(err, awa.ErrConflict): // the list has just changed
 		case err != nil:
@@ -64,15 +69,15 @@ func (r *Replica) takeLostVote(ctx context.Context) error {
 	})
 }
 
-// predecessor returns the node with this agent's name and another uid, if this agent is unlisted and
-// there is no leader.
+// predecessor returns the node with this agent's name and another uid, if this agent is unlisted, there
+// is no leader, and no other agent is known to vote.
 func (r *Replica) predecessor() (n awa.Node, ok bool) {
-	if _, listed := r.list.Agent(r.uid); listed || r.Leader() != "" || len(r.Voters()) > 1 {
+	if _, listed := r.list.Agent(r.uid); listed || r.Leader() != "" {
 		return n, false
 	}
 	nodes := r.list.Nodes()
 	i := slices.IndexFunc(nodes, func(n awa.Node) bool { return n.UID != "" && n.Key() == r.cfg.Node.Key() })
-	if i < 0 {
+	if i < 0 || len(without(r.Voters(), nodes[i].UID)) > 0 {
 		return n, false
 	}
 	return nodes[i], true
@@ -105,4 +110,37 @@ func (r *Replica) mayVote(self awa.Self) bool {
 		votes = slices.Contains(self.Voters.UIDs, self.UID)
 	}
 	return votes || self.State > r.list.State()
+}
+
+// takeVoidVotes makes this agent the sole voter if all voters were restored from snapshots that are older than their
+// votes. They have heard of those votes from another agent, but none has the log to be elected. All of them must answer,
+// so the one with the lowest uid can act alone. It then takes the longest list, like any leader.
+func (r *Replica) takeVoidVotes(ctx context.Context) error {
+	if !r.votesAreVoid(ctx) {
+		r.votesVoidAt = time.Time{}
+		return nil
+	}
+	if r.votesVoidAt = cmp.Or(r.votesVoidAt, time.Now()); time.Since(r.votesVoidAt) < lostFor {
+		return nil
+	}
+	r.log.Warn("all voters were rolled back: becoming the only voter", "state", r.list.State())
+	r.askAgain()
+	return r.raft.TakeAllVotes()
+}
+
+// votesAreVoid reports whether this agent is the first of the voters, and none of them has a log that reaches its vote.
+func (r *Replica) votesAreVoid(ctx context.Context) bool {
+	voters := r.list.Meta().Voters
+	isFirst := len(voters.UIDs) > 1 && slices.Min(voters.UIDs) == r.uid
+	if !isFirst || r.raft.Held() || r.Leaderless() <= diagnosis.ElectionMost {
+		return false
+	}
+	mayBeElected := func(self awa.Self) bool {
+		return self.LogIndex >= voters.Mark().Since || self.VoterSet().Mark().After(voters.Mark())
+	}
+	if mayBeElected(r.describeSelf()) {
+		return false
+	}
+	answers := r.ask(ctx, true, voters.UIDs...)
+	return len(answers) == len(voters.UIDs)-1 && !slices.ContainsFunc(answers, mayBeElected)
 }

@@ -220,7 +220,7 @@ func TestLab_OneOfTwoLost(t *testing.T) {
 		n2.stop()
 		n2 = l.start(n2.name, n2.addr, n2.dir, nil)
 		_, _, err := n2.Edit(l.t.Context(), removal(t), 0)
-		const want = "no agent that answers has a vote. First check whether the network to n1 is cut. If not, bring it back"
+		const want = "the only voter is needed, but no answer from n1. First check whether the network between n2 and it is cut"
 		if !errors.Is(err, awa.ErrNoMajority) || !strings.Contains(err.Error(), want) {
 			t.Errorf("an edit ends with %v", err)
 		}
@@ -238,8 +238,7 @@ func TestLab_VoterReinstalled(t *testing.T) {
 		all[2].stop()
 		l.until("n1 is missed", func() bool { return n2.offline(n1.uid) })
 		n1 = l.start("n1", n1.addr, "", nil, n2.addr)
-		n1.untilSays(awa.Unlisted, "n1 is not on the list yet: the change was refused: no agent that "+
-			"answers has a vote")
+		n1.untilSays(awa.Unlisted, "n1 is not on the list yet: the change was refused: the only voter is needed")
 		n2.untilSays(awa.Unlisted, "n1 at 10.0.0.1:1 replaces node n1 as soon as the node list can be changed")
 	})
 }

@@ -33,7 +33,7 @@ func (r *Replica) manage(ctx context.Context) error {
 		}
 		known = leader
 		r.handOverWhenCut(ctx)
-		for more := true; more && ctx.Err() == nil && r.IsLeader(); {
+		for more := true; more && ctx.Err() == nil && r.IsLeader() && len(r.newerLists()) == 0; {
 			took, err := r.raft.ChangeVoters(ctx, r.agents())
 			if more = took && err == nil; err != nil && ctx.Err() == nil {
 				r.log.Info("can't change the voters yet", "error", err)
@@ -45,6 +45,9 @@ func (r *Replica) manage(ctx context.Context) error {
 // tend does one round of housekeeping for this agent's own Raft and list. Each step may restart Raft,
 // so they must not run concurrently.
 func (r *Replica) tend(ctx context.Context) error {
+	if err := r.learnVoters(ctx); err != nil {
+		return err
+	}
 	claimed, _ := r.claim()
 	if err := r.raft.Maintain(ctx, claimed.voters.UIDs); err != nil {
 		return err
@@ -52,7 +55,11 @@ func (r *Replica) tend(ctx context.Context) error {
 	if err := r.reconcile(ctx); err != nil {
 		return err
 	}
+	r.catchUp(ctx)
 	if err := r.takeLostVote(ctx); err != nil {
+		return err
+	}
+	if err := r.takeVoidVotes(ctx); err != nil {
 		return err
 	}
 	r.noteSaved()

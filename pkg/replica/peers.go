@@ -13,6 +13,8 @@ import (
 type peer struct {
 	list   peerList // according to its last answer or request
 	answer answer   // its last answer to a ping
+	// conflicting is the position of a longer list of this agent that does not continue ours.
+	conflicting awa.Position
 	// called is the time of the last request from the process that matches its node.
 	called time.Time
 	// elsewhere is the address at which it was seen, if that differs from its listed address.
@@ -30,6 +32,7 @@ type peerList struct {
 	awa.Position
 	cluster string
 	history awa.History
+	voters  awa.VoterMark // zero if it did not say
 	uid     string
 	addr    string // "" if it is unknown
 	at      time.Time
@@ -39,6 +42,7 @@ type peerList struct {
 type answer struct {
 	at             time.Time
 	addr, instance string
+	history        awa.History
 	leader         string
 	voters         awa.VoterSet
 }
@@ -81,7 +85,13 @@ func (r *Replica) peer(uid string) (p peer) {
 // prune forgets callers that have fallen silent, and silent agents that are not on the list. Voters stay: they may be
 // newer than this agent's list.
 func (t peerTable) prune(now time.Time, listed func(uid string) bool) {
-	voters := t.newestVoters(awa.VoterSet{})
+	var newest awa.VoterSet
+	for _, p := range t {
+		if v := p.answer.voters; v.Mark().After(newest.Mark()) {
+			newest = v
+		}
+	}
+	voters := newest.UIDs
 	for uid, p := range t {
 		maps.DeleteFunc(p.callers, func(_ string, k caller) bool { return now.Sub(k.last) > remembered })
 		if now.Sub(p.touched) > remembered && !listed(uid) && !slices.Contains(voters, uid) {
@@ -98,26 +108,34 @@ func (t peerTable) claims() (all []answer) {
 		}
 	}
 	slices.SortFunc(all, func(a, b answer) int {
-		return cmp.Or(cmp.Compare(b.voters.Index, a.voters.Index), cmp.Compare(b.voters.Term, a.voters.Term), b.at.Compare(a.at))
+		switch {
+		case a.voters.Mark().After(b.voters.Mark()):
+			return -1
+		case b.voters.Mark().After(a.voters.Mark()):
+			return 1
+		}
+		return cmp.Or(cmp.Compare(b.voters.Term, a.voters.Term), b.at.Compare(a.at))
 	})
 	return all
 }
 
-// newestVoters returns the newest voters that any agent has named, or own if they are as new.
-func (t peerTable) newestVoters(own awa.VoterSet) []string {
+// newestVoters returns the newest voters that any agent of a history has named, or own if they are as new.
+func (t peerTable) newestVoters(h awa.History, own awa.VoterSet) awa.VoterSet {
 	for _, p := range t {
-		if v := p.answer.voters; v.Index > own.Index && len(v.UIDs) > 0 {
-			own = v
+		if a := p.answer; len(a.voters.UIDs) > 0 && a.history == h && a.voters.Mark().After(own.Mark()) {
+			own = a.voters
 		}
 	}
-	return own.UIDs
+	return own
 }
 
 // unlike returns the recently seen lists that are not exactly own, newest first. An agent does not count
 // once another one answers at its address.
 func (t peerTable) unlike(own peerList, now time.Time) (all []peerList) {
 	for _, p := range t {
-		if l := p.list; now.Sub(l.at) <= remembered && (!l.shares(own) || l.Position != own.Position) {
+		l := p.list
+		differs := !l.shares(own) || l.Position != own.Position || l.voters.After(own.voters)
+		if differs && now.Sub(l.at) <= remembered {
 			all = append(all, l)
 		}
 	}

@@ -229,7 +229,7 @@ func TestLeader_AsOthersSay(t *testing.T) {
 		"a later term":                     {[]awa.Self{leads(2, 1, 2, 1, 2, 3), says(1, 1, 1, 2, 3), says(3, 1)}, 2},
 		"a founder that was put back":      {[]awa.Self{leads(2, 7, 2, 1, 2, 3), leads(1, 1, 3, 1)}, 2},
 		"one that has stepped down":        {[]awa.Self{leads(4, 1, 9, 4), says(4, 1), says(1, 1, 1, 2)}, 1},
-		"an agent that is not on the list": {[]awa.Self{says(99, 99, 99)}, 0},
+		"an agent that is not on the list": {[]awa.Self{says(99, 99, 99)}, 99},
 		"a leader without voters": {[]awa.Self{{UID: testlist.UID(1), Leader: testlist.UID(1),
 			Voters: &awa.VoterSet{Index: 9}}}, 0},
 		"what a voter that is not a leader is": {[]awa.Self{says(2, 1, 1, 2, 3)}, 0},

@@ -6,14 +6,10 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/backoff"
-	"are-we-alive/pkg/backup"
-	"are-we-alive/pkg/command"
-	"are-we-alive/pkg/diagnosis"
 )
 
 // reconcile switches lists if another agent's list conflicts with ours and is the right one.
@@ -44,81 +40,13 @@ func (r *Replica) reconcile(ctx context.Context) error {
 	return nil
 }
 
-// followHistory asks an agent of each other history, and switches to its list if there is a reason.
-func (r *Replica) followHistory(ctx context.Context, others []peerList) (tried bool, err error) {
-	own, asked := ownList(r.list), map[awa.History]bool{}
-	for _, l := range others {
-		if l.cluster == own.cluster && l.history.Epoch > r.list.Meta().Epoch {
-			if err := r.list.SetEpoch(l.history.Epoch); err != nil {
-				return false, err
-			}
-		}
-		if l.addr == "" || asked[l.history] || !r.mayFollow(l) {
-			continue
-		}
-		self, err := r.ping(ctx, l.addr)
-		asked[l.history] = err == nil
-		if err != nil || self.Digest == (awa.Digest{}) || !r.mayFollow(listIn(self, l.addr)) {
-			continue // it has switched since, or its release has no digests
-		}
-		if why := r.whyFollow(ctx, self, l.addr); why.Code != "" {
-			return true, r.rebase(ctx, l.addr, self, why)
-		}
-	}
-	return false, nil
-}
-
-// mayFollow reports whether a list is of a later history, of an earlier one while ours is doubtful, or of
-// another cluster while this agent is alone.
-func (r *Replica) mayFollow(l peerList) bool {
-	own := ownList(r.list)
-	if l.cluster != own.cluster {
-		return l.cluster != "" && r.alone()
-	}
-	return l.history.Epoch > own.history.Epoch || l.history.Epoch < own.history.Epoch && own.history.IsDoubtful()
-}
-
-// whyFollow returns the reason to switch to a list that mayFollow accepts, or the zero Condition.
-func (r *Replica) whyFollow(ctx context.Context, to awa.Self, addr string) awa.Condition {
-	switch m := r.list.Meta(); {
-	case to.Cluster != m.Cluster:
-		// A founder that lost its disk creates a second cluster if its configuration still says first. It
-		// rejoins the cluster whose agents call it. If both are new and empty, the lower cluster id wins.
-		ctx, cancel := context.WithTimeout(ctx, syncTimeout)
-		defer cancel()
-		set, err := r.cfg.Peers.NodesOf(ctx, addr)
-		if err == nil && set.Cluster == to.Cluster && (to.Cluster < m.Cluster || !holdsOnly(set.Nodes, to.UID)) {
-			return r.switching(awa.OtherCluster, "%s had started its own cluster, and agent %s at %s called it from "+
-				"cluster %s", r.ownName(), to.Name, addr, to.Cluster)
-		}
-	case to.History.Epoch < m.History.Epoch:
-		if to.Leader != "" && (gaveWay(m.History, to) || r.Leaderless() > diagnosis.ElectionMost) {
-			return r.switching(awa.OtherHistory, "a recovery made list %s without need: list %s has a leader, "+
-				"according to agent %s at %s", m.History, to.History, to.Name, addr)
-		}
-	case !to.History.IsDoubtful() || to.Leader != "" && !r.outlasts(ctx, to.History): // its founder may have switched back
-		return r.switching(awa.OtherHistory, "agent %s at %s has the recovered node list %s, and %s has %s",
-			to.Name, addr, to.History, r.ownName(), m.History)
-	}
-	return awa.Condition{}
-}
-
-// outlasts reports whether a later history was unnecessary because our history never lacked a leader,
-// according to this agent or a voter.
-func (r *Replica) outlasts(ctx context.Context, later awa.History) bool {
-	return later.GivesWay(r.ledFor(), time.Now()) || slices.ContainsFunc(
-		r.ask(ctx, true, r.list.Meta().Voters.UIDs...), func(self awa.Self) bool { return gaveWay(later, self) })
-}
-
-// gaveWay reports whether history later was unnecessary, according to an agent of an earlier history.
-func gaveWay(later awa.History, self awa.Self) bool {
-	return later.GivesWay(time.Duration(self.Led)*time.Second, time.Now())
-}
-
 // followLeader switches to the leader's list if the two lists conflict.
 func (r *Replica) followLeader(ctx context.Context, uid, addr string) (tried bool, err error) {
 	self, err := r.ping(ctx, addr)
 	if err != nil || self.UID != uid || self.Leader != uid || !r.ours(self.Cluster, self.History) {
+		return false, nil
+	}
+	if r.newestVoters().Mark().After(self.VoterSet().Mark()) { // that leader must follow
 		return false, nil
 	}
 	if r.Compare(self) != awa.Diverged { // if the leader is ahead, only it can compare the digests
@@ -147,7 +75,7 @@ func (r *Replica) rebase(ctx context.Context, addr string, to awa.Self, why awa.
 	at, failed := r.common(ctx, addr, to)
 	if failed == nil {
 		// Raft is stopped, so that no edit is committed during the switch.
-		if err := r.raft.Restart(func() error { failed = r.setAside(at, to, why.Detail); return nil }); err != nil {
+		if err := r.raft.Restart(func() error { failed = r.switchTo(at, to, why.Detail); return nil }); err != nil {
 			return err
 		}
 	}
@@ -162,54 +90,22 @@ func (r *Replica) rebase(ctx context.Context, addr string, to awa.Self, why awa.
 	for _, p := range r.peers { // these fields refer to the old list
 		p.answer.leader, p.answer.voters, p.elsewhere = "", awa.VoterSet{}, ""
 	}
-	r.ledSince, r.conflict = time.Now(), awa.Condition{}
+	r.ledSince, r.ledUntil, r.conflict, r.heardNewer = time.Now(), time.Now(), awa.Condition{}, true
 	r.mu.Unlock()
+	r.askAgain()
 	r.Answered(addr, to) // it may be ahead
 	return nil
 }
 
-// setAside writes the changes after a state to a file, and drops them. Raft must be stopped.
-func (r *Replica) setAside(at uint64, to awa.Self, why string) (err error) {
-	own, path := ownList(r.list), ""
-	state := own.State
-	if state > at && !r.onlyItself() {
-		set := awa.ChangeSet{Cluster: own.cluster, History: own.history, State: state, Digest: own.Digest}
-		digest, _, err := r.list.DigestAt(at)
-		if err == nil {
-			set.Changes, err = r.list.Changes(at, 0)
-		}
-		if err == nil {
-			path, err = backup.SetAside(r.cfg.Dir, set, awa.Position{State: at, Digest: digest}, why, time.Now())
-		}
-		if err != nil {
-			return fmt.Errorf("the conflicting changes can't be saved: %w", err)
-		}
-	}
-	err = r.list.Rebase(state, at, awa.Meta{Cluster: to.Cluster, History: to.History, Fork: *cmp.Or(to.Fork, &awa.Position{})})
-	if err != nil {
+// switchTo cuts the list back to a state and assigns it to another agent's history. Raft must be stopped.
+func (r *Replica) switchTo(at uint64, to awa.Self, why string) error {
+	m := awa.Meta{Cluster: to.Cluster, History: to.History, Fork: *cmp.Or(to.Fork, &awa.Position{}), Voters: to.VoterSet()}
+	m.Voters.Term = 0
+	if err := r.list.Rebase(r.list.State(), at, m, why); err != nil {
 		return err
-	}
-	if path != "" {
-		r.log.Error("saved conflicting changes to a file", "file", path, "changes", state-at,
-			"remedy", "repeat the changes that you need, then remove the file: awa-agent changes --file "+command.Quote(path))
 	}
 	r.log.Info("switched to another node list", "why", why, "cluster", to.Cluster, "history", to.History, "state", at)
 	return nil
-}
-
-// onlyItself reports whether the list's only changes are this agent's own registrations, which are not
-// worth saving.
-func (r *Replica) onlyItself() bool {
-	changes, err := r.list.Changes(0, 10)
-	if err != nil || uint64(len(changes)) != r.list.State() || !r.alone() {
-		return false
-	}
-	for _, c := range changes {
-		if n, by, _, err := c.Node(); err != nil || n.UID != r.uid || !strings.HasPrefix(by, "agent ") {
-			return false
-		}
-	}
-	return true
 }
 
 // fetch requests one change after at, to find out whether the other list continues from that position.

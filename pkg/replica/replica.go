@@ -65,7 +65,7 @@ type Seen struct {
 type Config struct {
 	List  List
 	Peers Peers
-	// Dir is the data directory, for set-aside changes and a release's Raft snapshots.
+	// Dir is the data directory, for set-aside changes, the record of led.go, and a release's Raft snapshots.
 	Dir string
 	// Node is this agent's node as configured.
 	Node awa.Node
@@ -123,16 +123,27 @@ type Replica struct {
 	wakeManager chan struct{} // capacity 1: check the voters now
 	wakeSync    chan struct{} // capacity 1: another agent is ahead
 	copied      atomic.Bool   // another agent with the same uid answers for this agent's entry
-	voteLostAt  time.Time     // since when the conditions of takeLostVote hold; only manage uses it
+	// Since when the conditions of takeLostVote and takeVoidVotes hold. Only manage uses them.
+	voteLostAt, votesVoidAt time.Time
 
 	mu           sync.Mutex
 	peers        peerTable
 	conflict     awa.Condition // why this agent's list is not the right one
 	unregistered awa.Condition // why this agent is not registered as configured
+	behind       awa.Condition // why this leader can't take a newer list
 	saved        awa.Condition // the newest file of changes that were set aside
 	// From ledSince to ledUntil this agent has known a leader of its history, ignoring short gaps for
 	// elections. New sets both to the current time.
 	ledSince, ledUntil time.Time
+	// heardNewer is set if peers may have a newer list, so that most edits need not look.
+	heardNewer bool
+	// resisted has the later histories that must give way to ours, as of the last followHistory.
+	resisted map[awa.History]bool
+
+	asking sync.Mutex
+	asked  time.Time // when askUnheard last ended; zero if it must ask
+
+	led ledRecord
 
 	noted savedFile // the file that saved describes; only noteSaved uses it, so it needs no lock
 }
@@ -142,6 +153,7 @@ func New(cfg Config) *Replica {
 	cfg.Timing = cfg.Timing.WithDefaults()
 	r := &Replica{cfg: cfg, list: cfg.List, log: cfg.Log, uid: cfg.List.Meta().UID, peers: peerTable{},
 		wakeManager: make(chan struct{}, 1), wakeSync: make(chan struct{}, 1), ledSince: time.Now(), ledUntil: time.Now()}
+	r.led.load(cfg.Dir)
 	r.raft = consensus.New(consensus.Config{
 		List: cfg.List, Dial: r.dial, Ask: r.ask, Name: r.name, Timing: cfg.Timing.Timing, Log: cfg.Log,
 	})
@@ -157,9 +169,12 @@ func (r *Replica) Run(ctx context.Context) error {
 	if err == nil {
 		group, ctx := errgroup.WithContext(ctx)
 		for _, loop := range []func(context.Context) error{
-			r.raft.Disk.Fatal, r.keepUp, r.pushNews, r.manage, r.watchCallers, r.expire,
+			r.raft.Disk.Fatal, r.keepUp, r.pushNews, r.manage, r.watchCallers, r.expire, r.recordLed,
 		} {
 			group.Go(func() error { return loop(ctx) })
+		}
+		if r.list.Meta().Index > 0 { // a voter asks now, so that its first edit need not wait
+			r.askUnheard(ctx)
 		}
 		err = group.Wait()
 	}
@@ -173,13 +188,10 @@ func (r *Replica) Run(ctx context.Context) error {
 	return err
 }
 
-// start starts Raft, once it is clear that this agent's data is neither outdated nor a copy.
+// start starts Raft, once it is clear that this agent's data is not a copy.
 func (r *Replica) start(ctx context.Context) error {
 	if err := consensus.Upgrade(r.list, r.cfg.Dir); err != nil {
 		return fmt.Errorf("upgrade Raft's data in %s: %w", r.cfg.Dir, err)
-	}
-	if err := r.catchUpFirst(ctx); err != nil {
-		return err
 	}
 	if err := r.holdIfCopy(ctx); err != nil {
 		return err
@@ -212,10 +224,18 @@ func (r *Replica) Describe(self *awa.Self) {
 		}
 		self.Voters = &v
 	}
+	if slices.Contains(m.Voters.UIDs, r.uid) {
+		self.LedDuring = r.led.report(m.History, time.Now())
+	}
 }
 
-// AcceptRaft returns nil if Raft streams are accepted now, and otherwise the reason.
-func (r *Replica) AcceptRaft() error {
+// AcceptRaft returns nil if Raft streams from an agent are accepted now, and otherwise the reason. An agent obeys no
+// leader and votes for no candidate whose voters are older than its own.
+func (r *Replica) AcceptRaft(from awa.Caller) error {
+	if isReleased := from.Voters == (awa.VoterMark{}); !isReleased && r.list.Meta().Voters.Mark().After(from.Voters) {
+		return awa.Faultf(awa.ErrConflict, "%s knows newer voters than %s, which must catch up first", r.ownName(),
+			r.name(from.UID))
+	}
 	if !r.raft.Running() {
 		return awa.Faultf(awa.ErrStopping, "the agent is starting or stopping: try again")
 	}

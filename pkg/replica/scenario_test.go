@@ -204,7 +204,7 @@ func (a *labAgent) recover() awa.History {
 	a.lab.t.Helper()
 	st, err := openStore(a.dir)
 	testaid.NoError(a.lab.t, err)
-	h, err := consensus.Recover(st, st.Meta().Epoch+1, true)
+	h, err := consensus.Recover(st, st.Meta().Epoch+1)
 	testaid.NoError(a.lab.t, errors.Join(err, st.Close()))
 	return h
 }

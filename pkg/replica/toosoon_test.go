@@ -16,9 +16,9 @@ import (
 type slowList struct{ *store.Store }
 
 // Rebase implements List.
-func (l slowList) Rebase(from, state uint64, to awa.Meta) error {
+func (l slowList) Rebase(from, state uint64, to awa.Meta, why string) error {
 	time.Sleep(3 * time.Second) // simulated: what a list of 60,000 changes takes
-	return l.Store.Rebase(from, state, to)
+	return l.Store.Rebase(from, state, to, why)
 }
 
 // Three of five servers fail, somebody runs awa-agent recover on one of the others, and the three come back. Whenever each

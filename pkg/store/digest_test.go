@@ -51,7 +51,7 @@ func TestStore_Rebase_read(t *testing.T) {
 		if i%2 == 0 {
 			cut = 2
 		}
-		ok(t, s.Rebase(4, cut, awa.Meta{Cluster: clusters[(i+1)/2%2], History: testHistory}))
+		ok(t, s.Rebase(4, cut, awa.Meta{Cluster: clusters[(i+1)/2%2], History: testHistory}, "a test"))
 		equal(t, "state", s.State(), cut)
 		ok(t, s.Apply(changes))
 	}
@@ -70,16 +70,16 @@ func TestStore_Rebase(t *testing.T) {
 		}
 	}), 1)
 	h, fork := awa.NewHistory(testHistory), s.Position()
-	refuses(t, s.Rebase(0, 0, awa.Meta{Cluster: "c1", History: h, Fork: fork}), awa.ErrConflict)
-	refuses(t, s.Rebase(1, 1, awa.Meta{Cluster: "c2", History: h, Fork: fork}), awa.ErrBadInput, "can't switch to cluster c2")
+	refuses(t, s.Rebase(0, 0, awa.Meta{Cluster: "c1", History: h, Fork: fork}, "a test"), awa.ErrConflict)
+	refuses(t, s.Rebase(1, 1, awa.Meta{Cluster: "c2", History: h, Fork: fork}, "a test"), awa.ErrBadInput, "can't switch to cluster c2")
 
-	ok(t, s.Rebase(1, 1, awa.Meta{Cluster: "c1", History: h, Fork: fork}))
+	ok(t, s.Rebase(1, 1, awa.Meta{Cluster: "c1", History: h, Fork: fork}, "a test"))
 	s = reopen(t, s)
 	equal(t, "history", s.Meta().History, h)
 	equal(t, "fork", s.Meta().Fork, fork)
 	equal(t, "highest epoch", s.Meta().Epoch, 9)
 
-	ok(t, s.Rebase(1, 0, awa.Meta{Cluster: "c2", History: h}))
+	ok(t, s.Rebase(1, 0, awa.Meta{Cluster: "c2", History: h}, "a test"))
 	s = reopen(t, s)
 	equal(t, "cluster", s.Meta().Cluster, "c2")
 	equal(t, "epoch in another cluster", s.Meta().Epoch, h.Epoch)

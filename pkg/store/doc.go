@@ -13,7 +13,7 @@
 // # Invariants
 //
 //   - Changes have the ids 1, 2, 3, … without gaps. Only Rebase and Restore replace or drop a
-//     change.
+//     change, and both save it to a file first, unless the list is damaged (see replace).
 //   - A change, its node, the new digest and the Raft position are written in one transaction,
 //     which a batch of changes may share.
 //   - A method that writes returns once the data is on disk. If it fails, it has written nothing.

@@ -143,7 +143,7 @@ func TestStore_SetVoters(t *testing.T) {
 	}
 	ok(t, s.SetVoters(set(5, "a", "b")))
 	ok(t, s.SetVoters(set(4, "x")))
-	ok(t, s.SetVoters(set(5, "y")))
+	ok(t, s.SetVoters(awa.VoterSet{Index: 9, Since: 2, UIDs: []string{"rolled back, and has lengthened its log"}}))
 	equal(t, "voters", s.Meta().Voters, set(5, "a", "b"))
 	newer := set(6, "c")
 	ok(t, s.SetVoters(newer))

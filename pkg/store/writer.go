@@ -30,7 +30,7 @@ func (s *Store) Init(set awa.ChangeSet) error {
 		return awa.Faultf(awa.ErrBadInput, "a node list needs the id of its cluster and a history")
 	}
 	m.Cluster, m.History, m.Fork, m.Epoch = set.Cluster, set.History, set.Fork, set.History.Epoch
-	return s.replace(set.Changes, m)
+	return s.rewrite(set.Changes, m)
 }
 
 // SetPlace stores the last applied Raft position and the voters. 0, 0 means that this agent has no log.
@@ -45,9 +45,9 @@ func (s *Store) SetPlace(index, term uint64, voters awa.VoterSet) error {
 	})
 }
 
-// Restore atomically replaces the list with a snapshot taken at index and term. If the list already
-// continues the snapshot with later changes from other agents, it is kept, so that it never moves
-// backward. After an error the list is unchanged.
+// Restore atomically replaces the list with a snapshot taken at index and term, and saves the changes that
+// this drops to a file. If the list already continues the snapshot with later changes from other agents,
+// it is kept, so that it never moves backward. After an error the list is unchanged.
 func (s *Store) Restore(changes []awa.Change, index, term uint64) error {
 	s.deciding.Lock()
 	defer s.deciding.Unlock()
@@ -67,14 +67,14 @@ func (s *Store) Restore(changes []awa.Change, index, term uint64) error {
 			return s.commit(s.list, s.list.Draft(), m)
 		}
 	}
-	return s.replace(changes, m)
+	return s.replace(changes, m, "the leader sent a node list that lacks these changes")
 }
 
-// Rebase drops all changes after state, which the list must have reached, and assigns the rest to
-// the cluster, history, fork and voters of to. state need not be the fork. Raft then no longer writes
-// the list. The cluster can change only at state 0. Rebase returns awa.ErrConflict unless the list is
-// at from, so that it drops no change that the caller has not seen.
-func (s *Store) Rebase(from, state uint64, to awa.Meta) error {
+// Rebase drops all changes after state, which the list must have reached, and saves them to a file with
+// the reason why. It assigns the rest to the cluster, history, fork and voters of to. state need not be
+// the fork. Raft then no longer writes the list. The cluster can change only at state 0. Rebase returns
+// awa.ErrConflict unless the list is at from, so that it drops no change that the caller has not seen.
+func (s *Store) Rebase(from, state uint64, to awa.Meta, why string) error {
 	s.deciding.Lock()
 	defer s.deciding.Unlock()
 	m, cluster, h := s.meta, to.Cluster, to.History
@@ -93,7 +93,11 @@ func (s *Store) Rebase(from, state uint64, to awa.Meta) error {
 	}
 	m.Cluster, m.History, m.Fork, m.Epoch = cluster, h, to.Fork, max(m.Epoch, h.Epoch)
 	m.Index, m.Term, m.State, m.Voters = 0, 0, 0, to.Voters
-	return s.cut(state, m)
+	kept, err := s.held(0, state)
+	if err != nil {
+		return err
+	}
+	return s.replace(kept, m, why)
 }
 
 // SetEpoch stores epoch if it is the highest seen so far.
@@ -105,14 +109,16 @@ func (s *Store) SetEpoch(epoch uint64) error {
 	})
 }
 
-// SetVoters stores v if its index is higher than the stored set's. v must be committed, according to
-// this agent's log or a majority of the voters.
+// SetVoters stores v, which must be committed, if it is newer than the stored set.
 func (s *Store) SetVoters(v awa.VoterSet) error {
 	v.UIDs = slices.Clone(v.UIDs)
 	return s.setMeta(func(m *awa.Meta) bool {
-		newer := v.Index > m.Voters.Index
+		stored := m.Voters
 		m.Voters = v
-		return newer
+		if stored.Mark().After(v.Mark()) {
+			return false
+		}
+		return v.Mark().After(stored.Mark()) || v.Index > stored.Index
 	})
 }
 
@@ -127,17 +133,17 @@ func (s *Store) setMeta(f func(m *awa.Meta) bool) error {
 	return s.commit(s.list, s.list.Draft(), m)
 }
 
-// cut drops all changes after a state. The caller holds deciding.
+// cut drops the changes after a state without saving them, because Raft makes them again. The caller holds deciding.
 func (s *Store) cut(state uint64, m awa.Meta) error {
 	kept, err := s.held(0, state)
 	if err != nil {
 		return err
 	}
-	return s.replace(kept, m)
+	return s.rewrite(kept, m)
 }
 
-// replace makes changes, from id 1, the file's list. The caller holds deciding.
-func (s *Store) replace(changes []awa.Change, m awa.Meta) error {
+// rewrite makes changes, from id 1, the file's list. If that may lose a change, use replace. The caller holds deciding.
+func (s *Store) rewrite(changes []awa.Change, m awa.Meta) error {
 	list := awa.NewList()
 	d := list.Draft()
 	for _, c := range changes {

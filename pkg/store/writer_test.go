@@ -3,11 +3,14 @@ package store
 import (
 	"fmt"
 	"math/rand/v2"
+	"path/filepath"
+	"slices"
 	"testing"
 
 	bolt "go.etcd.io/bbolt"
 
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/backup"
 )
 
 // A snapshot of Raft's takes the place of what others have sent, all at once, and Raft alone writes from then on.
@@ -56,6 +59,37 @@ func TestStore_Restore_older(t *testing.T) {
 	other := []awa.Change{all[0], {ID: 2, Action: awa.Delete, Data: `{"id":1}`, Index: 9, Term: 2}}
 	ok(t, s.Restore(other, 9, 2))
 	equal(t, "state of another list", s.State(), 2)
+}
+
+// Whatever replaces the list saves the changes that it drops, and only those. If it can't, it drops nothing.
+func TestStore_replace(t *testing.T) {
+	for name, replace := range map[string]func(s *Store, kept []awa.Change) error{
+		"a snapshot": func(s *Store, kept []awa.Change) error { return s.Restore(kept, 50, 3) },
+		"a switch": func(s *Store, kept []awa.Change) error {
+			return s.Rebase(s.State(), uint64(len(kept)), s.Meta(), "a test")
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := founded(t)
+			decide(t, s, createNode(1), createNode(2), createNode(3))
+			all, path := changesOf(t, s), s.path
+			ok(t, replace(s, all))
+			equal(t, "file of nothing", backup.NewestSaved(filepath.Dir(path)), "")
+
+			s.path = filepath.Join(path, "not a directory", "awa.db")
+			if err := replace(s, all[:1]); err == nil || s.State() != 3 {
+				t.Errorf("without a file it ends with %v at change %d", err, s.State())
+			}
+			s.path = path
+
+			ok(t, replace(s, all[:1]))
+			saved, err := backup.ReadSaved(backup.NewestSaved(filepath.Dir(path)))
+			ok(t, err)
+			if s.State() != 1 || saved.After != 1 || !slices.EqualFunc(saved.Changes, all[1:], awa.Change.Same) {
+				t.Errorf("at change %d it has saved %+v", s.State(), saved)
+			}
+		})
+	}
 }
 
 // An edit that is refused moves the place in memory alone, until it is to be written.

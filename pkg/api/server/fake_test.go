@@ -187,7 +187,7 @@ func (f *fakeAgent) Notify(context.Context, awa.Caller, awa.Notice) error { retu
 
 func (f *fakeAgent) Sent(string) ([]byte, error) { return []byte(`{"sent":[]}`), f.err }
 
-func (f *fakeAgent) AcceptRaft() error { return f.err }
+func (f *fakeAgent) AcceptRaft(awa.Caller) error { return f.err }
 
 func (f *fakeAgent) RaftStream(conn net.Conn) { f.streams <- conn }
 

@@ -8,6 +8,7 @@ import (
 	"crypto/tls"
 	"fmt"
 	"net"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -52,8 +53,8 @@ type Agent interface {
 	Notify(ctx context.Context, from awa.Caller, n awa.Notice) error
 	// Sent returns the ledger of a notification channel as JSON.
 	Sent(channel string) ([]byte, error)
-	// AcceptRaft returns why no Raft stream is accepted now, or nil.
-	AcceptRaft() error
+	// AcceptRaft returns why no Raft stream from an agent is accepted now, or nil.
+	AcceptRaft(from awa.Caller) error
 	// RaftStream takes over a Raft stream that was accepted.
 	RaftStream(conn net.Conn)
 }
@@ -180,7 +181,18 @@ func (h *handler) ping(r *request) error {
 	if r.role != awa.RoleMember {
 		self.Channels = nil // see awa.Channel
 	}
+	if !needsVoters(r.from, self) { // they are a third of the answer, and a check gets one from every agent
+		self.Voters = nil
+	}
 	return answer(r.RequestCtx, wire.PingBody{Status: self})
+}
+
+// needsVoters reports whether the voters in a ping answer tell the caller anything: they are newer than its own, or
+// they are first-hand.
+func needsVoters(from awa.Caller, self awa.Self) bool {
+	voters := self.VoterSet()
+	firstHand := self.LogIndex > 0 || slices.Contains(voters.UIDs, self.UID)
+	return firstHand || from.History != self.History || voters.Mark().After(from.Voters)
 }
 
 // sameList refuses a caller with a different cluster or history. It accepts a caller that has no list yet.
@@ -312,7 +324,7 @@ func (h *handler) raft(r *request) error {
 		return awa.Faultf(awa.ErrOtherAgent, "node %s answers with the uid %s instead of %s: the node list has a "+
 			"wrong address", r.self.Name, r.self.UID, awa.Clip(to))
 	}
-	if err := h.agent.AcceptRaft(); err != nil {
+	if err := h.agent.AcceptRaft(r.from); err != nil {
 		return err
 	}
 	r.SetStatusCode(fasthttp.StatusSwitchingProtocols)

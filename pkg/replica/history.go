@@ -1,0 +1,181 @@
+package replica
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/diagnosis"
+)
+
+// The later of two histories wins, unless it began on a wrong assumption:
+//
+//   - awa-agent recover assumes that the voters are lost. If they had a leader at that moment, its history was needless.
+//   - A reinstalled agent assumes that it had the only vote (see takeLostVote). If there were newer voters, it
+//     overlooked them.
+//
+// Both are facts about the past, and both sides ask the same agents for them. So the agents of the earlier history
+// stay, and those of the later one switch once, as soon as the earlier history has a leader.
+
+// stance is what an agent does about a later history.
+type stance int
+
+const (
+	follow stance = iota
+	resist
+	undecided // it will know in a few seconds, and decides no edits until then
+)
+
+// followHistory asks an agent of each other history, and switches to its list if there is a reason.
+func (r *Replica) followHistory(ctx context.Context, others []peerList) (tried bool, err error) {
+	own, asked, resisted := ownList(r.list), map[awa.History]bool{}, map[awa.History]bool{}
+	for _, l := range others {
+		if l.cluster == own.cluster && l.history.Epoch > r.list.Meta().Epoch {
+			if err := r.list.SetEpoch(l.history.Epoch); err != nil {
+				return false, err
+			}
+		}
+		if asked[l.history] || !r.mayFollow(l) {
+			continue
+		}
+		self, answered := r.pingHistory(ctx, l)
+		asked[l.history] = answered
+		var why awa.Condition
+		switch later := l.isNewerThan(own); {
+		case later:
+			stance := r.stanceOn(ctx, l.history, self)
+			resisted[l.history] = stance == resist
+			if answered && stance == follow {
+				why = r.switching(awa.OtherHistory, "agent %s at %s has the recovered node list %s, and %s has %s",
+					self.Name, l.addr, self.History, r.ownName(), own.history)
+			}
+		case !answered:
+		case l.cluster != own.cluster:
+			why = r.whyChangeCluster(ctx, self, l.addr)
+		default:
+			why = r.whyReturn(ctx, self, l.addr)
+		}
+		if why.Code != "" {
+			return true, r.rebase(ctx, l.addr, self, why)
+		}
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.resisted = resisted
+	return false, nil
+}
+
+// mayFollow reports whether a list is of a later history, of an earlier one while ours may have to give way, or of
+// another cluster while this agent is alone.
+func (r *Replica) mayFollow(l peerList) bool {
+	own := ownList(r.list)
+	if l.cluster != own.cluster {
+		return l.cluster != "" && r.alone()
+	}
+	mayGiveWay := own.history.IsDoubtful() || own.history.IsSelfMade()
+	return l.history.Epoch > own.history.Epoch || l.history.Epoch < own.history.Epoch && mayGiveWay
+}
+
+// pingHistory pings the agent that has a list of another history. It reports false, with the zero Self, unless the
+// answer has that history and a digest, which the first release lacks.
+func (r *Replica) pingHistory(ctx context.Context, l peerList) (awa.Self, bool) {
+	if l.addr == "" {
+		return awa.Self{}, false
+	}
+	self, err := r.ping(ctx, l.addr)
+	if err != nil {
+		return awa.Self{}, false
+	}
+	if !listIn(self, l.addr).shares(l) { // it has switched since
+		r.Answered(l.addr, self)
+		return awa.Self{}, false
+	}
+	return self, self.Digest != awa.Digest{}
+}
+
+// whyChangeCluster returns the reason for an agent that is alone on its list to join another cluster, or the zero
+// Condition. A founder that lost its disk creates a second cluster if its configuration still says first. It rejoins
+// the cluster whose agents call it. If both are new and empty, the lower cluster id wins.
+func (r *Replica) whyChangeCluster(ctx context.Context, to awa.Self, addr string) awa.Condition {
+	ctx, cancel := context.WithTimeout(ctx, syncTimeout)
+	defer cancel()
+	set, err := r.cfg.Peers.NodesOf(ctx, addr)
+	if err != nil || set.Cluster != to.Cluster || to.Cluster > r.list.Meta().Cluster && holdsOnly(set.Nodes, to.UID) {
+		return awa.Condition{}
+	}
+	return r.switching(awa.OtherCluster, "%s had started its own cluster, and agent %s at %s called it from cluster %s",
+		r.ownName(), to.Name, addr, to.Cluster)
+}
+
+// stanceOn decides what to do about a later history. its is the answer of one of its agents, or zero.
+func (r *Replica) stanceOn(ctx context.Context, later awa.History, its awa.Self) stance {
+	m := r.list.Meta()
+	if later.Overlooked(m.History, m.Voters.Mark()) {
+		return resist
+	}
+	if !later.IsDoubtful() {
+		return follow
+	}
+	if its.UID != "" && its.Leader == "" { // its founder may have switched back
+		return resist
+	}
+	voters := r.newestVoters()
+	answers := r.askAnyHistory(ctx, true, voters.UIDs...)
+	if own := r.describeSelf(); len(voters.UIDs) == 0 || slices.Contains(voters.UIDs, r.uid) {
+		answers = append(answers, own)
+	}
+	leaderless, found := r.Leaderless(), testimonyOn(later, clockOf(its), m.History, answers)
+	switch {
+	case found == hadLeader && leaderless < r.cfg.Timing.Vacate: // after that, the voters count as lost since
+		return resist
+	case found == tooEarly, len(answers) < diagnosis.Majority(len(voters.UIDs)) && leaderless <= diagnosis.ElectionMost:
+		return undecided
+	}
+	return follow
+}
+
+// whyReturn returns the reason to go back to the earlier history of the agent at addr, or the zero Condition.
+func (r *Replica) whyReturn(ctx context.Context, to awa.Self, addr string) awa.Condition {
+	m, voters := r.list.Meta(), to.VoterSet()
+	// Our history is abandoned if it has no leader, and one of its voters has gone back or the earlier one works.
+	abandoned := r.Leaderless() > diagnosis.ElectionMost && (to.Leader != "" || slices.Contains(m.Voters.UIDs, to.UID))
+	switch {
+	case to.Leader != "" && m.History.Overlooked(to.History, voters.Mark()):
+		return r.switching(awa.OtherHistory, "a reinstalled agent made list %s, but list %s has newer voters and a "+
+			"leader, according to agent %s at %s", m.History, to.History, to.Name, addr)
+	case !m.History.IsDoubtful():
+	case abandoned, to.Leader != "" && r.wasNeedless(ctx, to):
+		return r.switching(awa.OtherHistory, "a recovery made list %s without need: the voters of list %s run, "+
+			"according to agent %s at %s", m.History, to.History, to.Name, addr)
+	}
+	return awa.Condition{}
+}
+
+// wasNeedless asks the voters of another agent's earlier history whether they had a leader when ours began.
+func (r *Replica) wasNeedless(ctx context.Context, to awa.Self) bool {
+	voters := to.VoterSet().UIDs
+	answers := r.askAnyHistory(ctx, true, without(voters, to.UID)...)
+	if len(voters) == 0 || slices.Contains(voters, to.UID) {
+		answers = append(answers, to)
+	}
+	return testimonyOn(r.list.Meta().History, time.Now(), to.History, answers) == hadLeader
+}
+
+// clockOf returns the time by the clock of an agent that has just answered, or by our own if its answer has none.
+func clockOf(self awa.Self) time.Time {
+	if self.TimeMS == 0 {
+		return time.Now()
+	}
+	return time.UnixMilli(self.TimeMS)
+}
+
+// describeSelf returns the replication fields of this agent's own ping answer.
+func (r *Replica) describeSelf() (self awa.Self) {
+	r.Describe(&self)
+	return self
+}
+
+func without(uids []string, uid string) []string {
+	return slices.DeleteFunc(slices.Clone(uids), func(other string) bool { return other == uid })
+}
