@@ -94,13 +94,13 @@ func (h History) Replacing(before History, lost VoterMark) History {
 // IsSelfMade reports whether the history was made by Replacing.
 func (h History) IsSelfMade() bool { return strings.Contains(h.ID, replacing) }
 
-// Overlooked reports whether h is self-made and its founder was wrong, because the history before it has newer
-// voters than the ones that it took for lost.
+// Overlooked reports whether h is self-made and its founder was wrong, because the history before it has other
+// and newer voters than the ones that it took for lost.
 func (h History) Overlooked(before History, voters VoterMark) bool {
 	parts := strings.Split(h.ID, replacing)
 	if len(parts) != 3 || parts[1] != strconv.FormatUint(before.Epoch, 10) {
 		return false
 	}
 	lost, err := ParseVoterMark(parts[2])
-	return err == nil && voters.After(lost)
+	return err == nil && voters.Sum != lost.Sum && voters.After(lost)
 }

@@ -29,6 +29,17 @@ func (v VoterSet) Then(index uint64, uids []string) VoterSet {
 	return next
 }
 
+// Merge returns the newer of two sets. If they have the same voters, it has the later Index and the later Since.
+func (v VoterSet) Merge(other VoterSet) VoterSet {
+	switch {
+	case v.HasSameVoters(other):
+		v.Index, v.Since = max(v.Index, other.Index), max(v.Mark().Since, other.Mark().Since)
+	case other.Mark().After(v.Mark()):
+		return other
+	}
+	return v
+}
+
 // HasSameVoters reports whether both sets have the same agents.
 func (v VoterSet) HasSameVoters(other VoterSet) bool {
 	return slices.Equal(slices.Sorted(slices.Values(v.UIDs)), slices.Sorted(slices.Values(other.UIDs)))
@@ -57,10 +68,10 @@ type VoterMark struct {
 	Sum   uint32 // of the hashes of the uids
 }
 
-// After reports whether m has other voters than old, and newer ones. Two sets can have the same Since only after a
-// rollback; the sum then decides, so that all agents choose the same.
+// After reports whether m is newer than old. Different voters can have the same Since only after a rollback; the sum
+// then decides, so that all agents choose the same.
 func (m VoterMark) After(old VoterMark) bool {
-	return m.Sum != old.Sum && cmp.Or(cmp.Compare(m.Since, old.Since), cmp.Compare(m.Sum, old.Sum)) > 0
+	return cmp.Or(cmp.Compare(m.Since, old.Since), cmp.Compare(m.Sum, old.Sum)) > 0
 }
 
 // String returns the form used on the wire, such as "12.5f3a0c21". The zero VoterMark returns "".

@@ -27,12 +27,12 @@
 //     drops its log. At other times the agent writes the changes that it fetches.
 //   - A change, its node and Raft's applied index are written in one transaction, so replaying the
 //     log only adds missing changes.
-//   - An agent never votes for a candidate, not even for itself, that lacks an entry that the agent
-//     has dropped (see mayVote and mayLead).
+//   - An agent never votes for a candidate, not even for itself, whose log ends before the newest voters
+//     that the agent knows, or before a log that it has dropped as a voter (see mayVote and mayLead).
 //   - Every voter change leaves a majority online, and the next change waits until all voters know
 //     the previous one.
-//   - An agent trusts a voter set only if the set is in its own log or snapshot, or if a majority
-//     of the voters it knows confirms it.
+//   - Meta.Voters is always a committed set, from the agent's own log or from another agent. If it is
+//     newer than any set in the log, the agent proposes nothing and drops the log (see rollback.go).
 //
 // # What a crash leaves behind
 //

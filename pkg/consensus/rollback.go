@@ -20,11 +20,16 @@ import (
 // outdated reports whether this agent has heard of committed voters that are newer than any in its log.
 func (c *Consensus) outdated(r *run) (bool, error) {
 	m := c.list.Meta()
-	if m.Index == 0 || m.Voters.HasSameVoters(voterSet(0, r.servers())) {
+	switch {
+	case m.Index == 0:
+		return false, nil
+	case r.LastIndex() < m.Voters.Mark().Since:
+		return true, nil
+	case m.Voters.HasSameVoters(voterSet(0, r.servers())):
 		return false, nil
 	}
 	b, err := load[base](c.list, baseKey)
-	if err != nil || !m.Voters.Mark().After(b.voters().Mark()) {
+	if err != nil || m.Voters.HasSameVoters(b.voters()) || b.voters().Mark().After(m.Voters.Mark()) {
 		return false, err
 	}
 	entry, _, err := readEntry(c.list, m.Voters.Index)

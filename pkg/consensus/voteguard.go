@@ -62,7 +62,7 @@ func (c *Consensus) noteLevel(r *run) {
 // voter, or even as the sole voter, and it could fork the list.
 func (c *Consensus) mayLead() bool {
 	b, end, err := logEnd(c.list)
-	return err == nil && !b.Dropped.after(end) && end.Index >= c.list.Meta().Voters.Index
+	return err == nil && !b.Dropped.after(end) && end.Index >= c.list.Meta().Voters.Mark().Since
 }
 
 // ballot is Raft's stable store. It refuses to record this agent's vote for itself unless mayLead, and

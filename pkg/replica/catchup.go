@@ -19,25 +19,29 @@ import (
 //   - newer voters: it stores them (learnVoters), and Raft then follows them;
 //   - a later history: it switches to it (followHistory), unless that history must give way.
 
-// isNewerThan reports whether a list of the same cluster has something that own lacks. A release without digests can't
-// show that its longer list continues ours.
+// isNewerThan reports whether a list of the same cluster has something that own lacks. A list without a digest, from the
+// first release, can't be compared.
 func (l peerList) isNewerThan(own peerList) bool {
-	if !l.shares(own) {
-		return l.cluster == own.cluster && l.history.Epoch > own.history.Epoch
+	switch {
+	case l.cluster != own.cluster, l.Digest == awa.Digest{}:
+		return false
+	case l.history != own.history:
+		return l.history.Epoch > own.history.Epoch
 	}
-	isLonger := l.State > own.State && l.Digest != awa.Digest{}
-	return isLonger || l.voters.After(own.voters)
+	return l.State > own.State || l.voters.After(own.voters)
 }
 
 // noteList records the list of another agent, and acts at once if it is newer than ours. It never blocks.
 func (r *Replica) noteList(l peerList) {
 	own := ownList(r.list)
 	newer := l.isNewerThan(own)
+	var before peerList
 	r.note(l.uid, func(p *peer) {
-		p.list = l
+		before, p.list = p.list, l
 		r.heardNewer = r.heardNewer || newer
 	})
-	if newer && (r.IsLeader() || l.shares(own) && l.voters.After(own.voters)) {
+	isNews := !l.shares(before) || l.Position != before.Position || l.voters != before.voters
+	if newer && isNews && (r.IsLeader() || l.voters.After(own.voters)) {
 		wake(r.wakeManager)
 	}
 	r.syncIfBehind(l)
@@ -67,68 +71,28 @@ func (r *Replica) mayDecide() error {
 	if len(newer) == 0 {
 		return nil
 	}
-	wake(r.wakeManager)
 	return awa.Faultf(awa.ErrNoMajority, "%s", r.oldList(newer[0], nil).Text)
 }
 
-// askedLasts is how long a sole voter trusts that the agents it has never heard from are still silent.
-const askedLasts = time.Second
-
-// askUnheard pings the agents that this process has not heard from, before it decides its first edit. A sole voter
-// repeats that for later edits: no other voter checks its decisions, and its network may have come up since.
-func (r *Replica) askUnheard(ctx context.Context) {
-	r.asking.Lock()
-	defer r.asking.Unlock()
-	var addrs []string
-	switch {
-	case r.asked.IsZero():
-		addrs = append(r.unheard(), r.cfg.Contacts...)
-	case r.list.Meta().OnlyVoter() && time.Since(r.asked) >= askedLasts:
-		addrs = r.unheard()
-	default:
-		return
-	}
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), time.Second) // other edits rely on this round
-	defer cancel()
-	r.pingAll(ctx, addrs)
-	r.asked = time.Now()
-}
-
-// askAgain makes the next askUnheard ask, because the list may have agents that it has not asked yet.
-func (r *Replica) askAgain() {
-	r.asking.Lock()
-	defer r.asking.Unlock()
-	r.asked = time.Time{}
-}
-
-// unheard returns the addresses of the listed agents that have neither answered nor called this process.
-func (r *Replica) unheard() (addrs []string) {
-	agents := r.otherAgents()
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	for _, n := range agents {
-		if p := r.peers[n.UID]; p == nil || p.list.at.IsZero() {
-			addrs = append(addrs, n.Addr())
-		}
-	}
-	return addrs
-}
-
-// learnVoters stores the newest voters that any agent has reported. A request has only their mark, so it pings the caller.
+// learnVoters stores the newest voters that any agent has reported.
 func (r *Replica) learnVoters(ctx context.Context) error {
-	own := ownList(r.list)
-	for _, l := range r.newerLists() {
-		if l.shares(own) && l.voters.After(r.newestVoters().Mark()) {
-			r.pingOwner(ctx, l)
-			break
+	own, newest := ownList(r.list), r.newestVoters()
+	for _, l := range r.newerLists() { // a request has only the mark of its voters
+		if !l.shares(own) || !l.voters.After(newest.Mark()) {
+			continue
 		}
+		if l.voters.Sum == newest.Mark().Sum {
+			newest = newest.Merge(awa.VoterSet{Index: l.voters.Since, UIDs: newest.UIDs})
+		} else {
+			r.pingOwner(ctx, l)
+			newest = newest.Merge(r.newestVoters())
+		}
+		break
 	}
-	newest := r.newestVoters()
 	if !newest.Mark().After(own.voters) {
 		return nil
 	}
 	newest.Term = 0
-	r.askAgain()
 	return r.list.SetVoters(newest)
 }
 

@@ -21,23 +21,35 @@
 //
 // # Invariants
 //
-//   - Every list is a prefix of the leader's. If the digests differ, the follower drops its
-//     conflicting changes, after saving them to a file.
-//   - An agent returns to an earlier history only if its own was unnecessary or has no leader (see
-//     whyFollow). It switches clusters only if it is the only node on its list.
+//   - A leader decides nothing while it hears of a longer list, newer voters or a later history from
+//     any agent, unless that list conflicts with its own or that history must give way (see catchup.go).
+//   - An agent accepts no Raft stream from an agent whose voters are older than its own.
+//   - Every list becomes a prefix of the list of the newest voters' leader. If the digests differ, the
+//     other agent drops its conflicting changes, after saving them to a file.
+//   - An agent returns to an earlier history only if its own began on a wrong assumption or was abandoned
+//     (see history.go). It switches clusters only if it is the only node on its list.
 //   - An edit keeps one idempotency key, so it is made only once even if it is sent to several
 //     agents.
 //   - An edit is refused only if no agent can have made it. Otherwise the error is
 //     awa.ErrUnknownOutcome.
 //   - An agent makes itself a voter only if it runs on the reinstalled server that had the only
-//     vote (see takeLostVote).
+//     vote, or if all voters have lost the log that made them voters (see lostvote.go).
 //   - An agent that was removed from the list does not register again by itself.
 //   - An agent does not take over an entry while another agent answers for it, unless
 //     Config.TakeOver is set.
 //
+// # What can't be decided
+//
+// Voters that were restored from snapshots decide edits if they are a majority, as far as they know, and hear
+// from nobody who knows better. The usual case is a sole voter without a network. Those edits are kept if
+// the other side has made none. Otherwise the side with the newer voters wins, and with the same voters the
+// restored side wins. The restored side can also win if it gives votes to agents that know no better: its
+// voters may then look newer.
+//
 // # What a crash leaves behind
 //
-// This package writes to disk only through List and consensus, and switches lists in one transaction.
+// Apart from the record of led.go, this package writes to disk only through List and consensus. It
+// switches lists in one transaction.
 // Pings refill the peer table. An interrupted join leaves a prefix of the list, and the agent fetches
 // the rest as usual.
 package replica

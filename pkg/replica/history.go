@@ -42,8 +42,8 @@ func (r *Replica) followHistory(ctx context.Context, others []peerList) (tried b
 		self, answered := r.pingHistory(ctx, l)
 		asked[l.history] = answered
 		var why awa.Condition
-		switch later := l.isNewerThan(own); {
-		case later:
+		switch {
+		case l.isNewerThan(own):
 			stance := r.stanceOn(ctx, l.history, self)
 			resisted[l.history] = stance == resist
 			if answered && stance == follow {

@@ -124,7 +124,6 @@ func (r *Replica) takeVoidVotes(ctx context.Context) error {
 		return nil
 	}
 	r.log.Warn("all voters were rolled back: becoming the only voter", "state", r.list.State())
-	r.askAgain()
 	return r.raft.TakeAllVotes()
 }
 

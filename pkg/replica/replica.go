@@ -140,10 +140,8 @@ type Replica struct {
 	// resisted has the later histories that must give way to ours, as of the last followHistory.
 	resisted map[awa.History]bool
 
-	asking sync.Mutex
-	asked  time.Time // when askUnheard last ended; zero if it must ask
-
-	led ledRecord
+	asking asking
+	led    ledRecord
 
 	noted savedFile // the file that saved describes; only noteSaved uses it, so it needs no lock
 }
@@ -172,9 +170,6 @@ func (r *Replica) Run(ctx context.Context) error {
 			r.raft.Disk.Fatal, r.keepUp, r.pushNews, r.manage, r.watchCallers, r.expire, r.recordLed,
 		} {
 			group.Go(func() error { return loop(ctx) })
-		}
-		if r.list.Meta().Index > 0 { // a voter asks now, so that its first edit need not wait
-			r.askUnheard(ctx)
 		}
 		err = group.Wait()
 	}

@@ -95,7 +95,7 @@ func (l *lab) wantKept(losers []*labAgent, names ...string) {
 	l.t.Helper()
 	time.Sleep(time.Minute)
 	for _, a := range l.agents {
-		a.edit(awa.Create, fmt.Sprintf(`{"name":"by-%s","host":"h","port":1}`, a.name))
+		a.edit(awa.Create, fmt.Sprintf(`{"name":"by-%s-%d","host":"h","port":1}`, a.name, time.Now().Unix()))
 	}
 	l.same()
 	for _, a := range l.agents {
@@ -188,7 +188,7 @@ func TestLab_RestoredFounderMeetsFollower(t *testing.T) {
 		follower.restart()
 		n1 = l.start(n1.name, n1.addr, snapshot, nil)
 		voters[0].edit(awa.Create, createX(2))
-		if _, _, err := n1.Edit(t.Context(), removal(t), 0); err == nil || !strings.Contains(err.Error(), "3 of 5 voters") {
+		if _, _, err := n1.Edit(l.t.Context(), removal(t), 0); err == nil || !strings.Contains(err.Error(), "3 of 5 voters") {
 			t.Errorf("an edit ends with %v", err)
 		}
 		l.split(nil, nil)
@@ -216,6 +216,31 @@ func TestLab_RestoredOnlyVoter(t *testing.T) {
 	}
 }
 
+// The founder had the only vote in its snapshot and has it again, with other voters in between. After the restore, an
+// agent that remembers only those voters must not look newer.
+func TestLab_RestoredToTheSameVoters(t *testing.T) {
+	inLab(t, func(l *lab) {
+		n1, n2 := l.two()
+		snapshot := n1.snapshot()
+		n3 := n1.join(3)[0]
+		l.untilVoters(3)
+		between := n1.st.Meta().Voters.Mark()
+		n3.stop()
+		l.untilVoters(1)
+		time.Sleep(10 * time.Second)
+		n1.restore(snapshot).linkUpAfter(time.Second)
+		l.wantKept(nil, "n3")
+		for _, a := range l.agents {
+			if now := a.st.Meta().Voters.Mark(); !now.After(between) {
+				t.Errorf("%s has the voters %v, and n3 has %v", a.name, now, between)
+			}
+		}
+		n2.stop()
+		n3.restart()
+		l.wantKept(nil)
+	})
+}
+
 // A leader that can't fetch the longer list of an agent that calls it decides nothing, and says why.
 func TestLab_LongerListOutOfReach(t *testing.T) {
 	inLab(t, func(l *lab) {
@@ -225,7 +250,7 @@ func TestLab_LongerListOutOfReach(t *testing.T) {
 		n2.stop()
 		n1.Heard(longer)
 		const why = "n1 decides no changes until it has the newer node list of n2"
-		if _, _, err := n1.Edit(t.Context(), removal(t), 0); err == nil || !strings.Contains(err.Error(), why) {
+		if _, _, err := n1.Edit(l.t.Context(), removal(t), 0); err == nil || !strings.Contains(err.Error(), why) {
 			t.Errorf("an edit ends with %v", err)
 		}
 		n1.untilSays(awa.OldList, why+" (it does not answer)")
@@ -366,5 +391,19 @@ func TestLab_RecoveredWithNeed(t *testing.T) {
 		time.Sleep(3 * time.Minute)
 		l.split(nil, nil)
 		l.wantKept(nil, "x1")
+	})
+}
+
+// An agent obeys no leader whose voters are older than its own. A released version does not say which it knows.
+func TestLab_StreamFromOlderVoters(t *testing.T) {
+	inLab(t, func(l *lab) {
+		all := l.only(3)
+		older := Caller(all[0].st, all[0].addr, "restored")
+		l.untilVoters(3)
+		if err := all[1].AcceptRaft(older); err == nil || !strings.Contains(err.Error(), "n2 knows newer voters than n1") {
+			t.Errorf("a stream from older voters ends with %v", err)
+		}
+		older.Voters = awa.VoterMark{}
+		testaid.NoError(t, all[1].AcceptRaft(older))
 	})
 }

@@ -109,16 +109,13 @@ func (s *Store) SetEpoch(epoch uint64) error {
 	})
 }
 
-// SetVoters stores v, which must be committed, if it is newer than the stored set.
+// SetVoters stores v, which must be committed, as far as it is newer than the stored set.
 func (s *Store) SetVoters(v awa.VoterSet) error {
 	v.UIDs = slices.Clone(v.UIDs)
 	return s.setMeta(func(m *awa.Meta) bool {
-		stored := m.Voters
-		m.Voters = v
-		if stored.Mark().After(v.Mark()) {
-			return false
-		}
-		return v.Mark().After(stored.Mark()) || v.Index > stored.Index
+		before := m.Voters
+		m.Voters = before.Merge(v)
+		return m.Voters.Mark() != before.Mark() || m.Voters.Index != before.Index
 	})
 }
 

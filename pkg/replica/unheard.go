@@ -1,0 +1,61 @@
+package replica
+
+import (
+	"context"
+	"sync"
+	"time"
+)
+
+// An agent whose network has just come up has not heard of anything yet. So before a leader decides, it pings the agents
+// that have neither answered nor called this process: once for each term, because it needed the network to be elected. A
+// sole voter needs no network for that, and asks again before later edits.
+
+// askedLasts is how long a sole voter trusts that those agents are still silent.
+const askedLasts = time.Second
+
+// asking is the last round of askUnheard.
+type asking struct {
+	mu    sync.Mutex // held during a round
+	term  uint64     // 0 if the round no longer counts
+	ended time.Time
+}
+
+// askUnheard pings the agents that this leader has not heard from, unless its last round still counts. It takes at most
+// a second.
+func (r *Replica) askUnheard(ctx context.Context) {
+	r.asking.mu.Lock()
+	defer r.asking.mu.Unlock()
+	_, term, _ := r.raft.Leader()
+	expired := r.list.Meta().OnlyVoter() && time.Since(r.asking.ended) >= askedLasts
+	if term == r.asking.term && !expired {
+		return
+	}
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), time.Second) // other edits rely on this round
+	defer cancel()
+	r.pingAll(ctx, r.unheard())
+	r.asking.term, r.asking.ended = term, time.Now()
+}
+
+// askAgain makes the next askUnheard ask, because the list may have agents that it has not asked yet.
+func (r *Replica) askAgain() {
+	r.asking.mu.Lock()
+	defer r.asking.mu.Unlock()
+	r.asking.term = 0
+}
+
+// unheard returns the addresses of the listed agents that this process has not heard from. If it has heard from none,
+// the contacts are among them.
+func (r *Replica) unheard() (addrs []string) {
+	agents := r.otherAgents()
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for _, n := range agents {
+		if p := r.peers[n.UID]; p == nil || p.list.at.IsZero() {
+			addrs = append(addrs, n.Addr())
+		}
+	}
+	if len(addrs) == len(agents) {
+		addrs = append(addrs, r.cfg.Contacts...)
+	}
+	return addrs
+}
