@@ -16,10 +16,6 @@ import (
 // copy of its data directory. A request alone proves nothing, so both the caller and the node are
 // pinged.
 
-// copyAgain is how long an agent that seems to be a copy waits before it checks again. By then, other
-// agents' sightings of its previous process have expired.
-const copyAgain = 3 * time.Second
-
 // caller is an agent whose requests do not match the list.
 type caller struct {
 	from        awa.Caller
@@ -80,23 +76,36 @@ func (r *Replica) verify(ctx context.Context, k caller) awa.Condition {
 	node, listed := r.list.Agent(k.from.UID)
 	switch {
 	case !listed:
+		return r.verifyUnlisted(ctx, k, self, at, there)
 	case !there: // the node or the caller has moved
 		return awa.Condition{}
 	case k.from.UID == r.uid && at == node.Addr(): // this agent is the one that is not on the list
 		return r.copyOf(node)
-	case !r.heldAgainst(ctx, node, self):
-		return awa.Condition{}
-	default:
-		if _, _, still := r.reach(ctx, k.from); !still { // it may have been restarted in between
-			return awa.Condition{}
-		}
+	case r.bothRun(ctx, node, k.from):
 		return copies(node, at)
 	}
+	return awa.Condition{}
+}
+
+// verifyUnlisted is verify for a caller whose uid is not on the list. self, at and there are the results of reach.
+func (r *Replica) verifyUnlisted(ctx context.Context, k caller, self awa.Self, at string, there bool) awa.Condition {
+	theirs := peerList{
+		Position: awa.Position{State: k.from.State, Digest: k.from.Digest},
+		cluster:  k.from.Cluster,
+		history:  k.from.History,
+	}
+	if there {
+		theirs = listIn(self, at)
+	}
+	if theirs.State > r.list.State() || r.compareLists(theirs) != "" { // a change that we lack may have added it
+		return awa.Condition{}
+	}
+	var namesake awa.Node
 	nodes := r.list.Nodes()
-	if i := slices.IndexFunc(nodes, func(n awa.Node) bool { return n.Key() == awa.NameKey(self.Name) }); i >= 0 &&
-		self.Cluster == r.list.Meta().Cluster {
-		if node = nodes[i]; r.heldAgainst(ctx, node, self) {
-			return namesakes(node, at)
+	if i := slices.IndexFunc(nodes, func(n awa.Node) bool { return n.Key() == awa.NameKey(self.Name) }); i >= 0 {
+		namesake = nodes[i]
+		if r.bothRun(ctx, namesake, k.from) {
+			return namesakes(namesake, at)
 		}
 	}
 	// A new agent gets time to register. A caller that can't be pinged is reported for as long as it keeps calling.
@@ -104,13 +113,19 @@ func (r *Replica) verify(ctx context.Context, k caller) awa.Condition {
 	if fresh || !there && silent {
 		return awa.Condition{}
 	}
-	return r.unlisted(self.Name, at, node)
+	return r.unlisted(self.Name, at, namesake)
 }
 
-// heldAgainst reports whether a process other than caller answers as the node's agent at its address.
-func (r *Replica) heldAgainst(ctx context.Context, n awa.Node, caller awa.Self) bool {
+// bothRun reports whether the node's agent and a caller that has just answered are two running processes. It pings
+// the caller again, because the node's agent may be the caller after a restart.
+func (r *Replica) bothRun(ctx context.Context, n awa.Node, from awa.Caller) bool {
 	who, instance := r.whoAnswers(ctx, n)
-	return n.UID == r.uid || who == itsAgent && instance != caller.Instance
+	heldByAnother := n.UID == r.uid || who == itsAgent && instance != from.Instance
+	if !heldByAnother {
+		return false
+	}
+	_, _, stillThere := r.reach(ctx, from)
+	return stillThere
 }
 
 // reach pings a caller at the address that it states, and then at the IP address that it called from.
@@ -128,10 +143,9 @@ func (r *Replica) reach(ctx context.Context, from awa.Caller) (self awa.Self, at
 }
 
 // holdIfCopy keeps Raft stopped while another agent with the same uid answers at this agent's listed
-// address, because two voters with one uid could vote twice. It checks twice, because a held agent
-// resumes only once the list has its address, and that edit may need its vote.
+// address, because two voters with one uid could vote twice.
 func (r *Replica) holdIfCopy(ctx context.Context) error {
-	if r.isCopy(ctx, time.Second) && (backoff.Wait(ctx, copyAgain) != nil || r.isCopy(ctx, time.Second)) {
+	if r.isCopy(ctx, time.Second) {
 		r.copied.Store(true)
 		return r.holdOrRelease()
 	}
@@ -153,17 +167,14 @@ func (r *Replica) holdOrRelease() error {
 	return nil
 }
 
-// isCopy reports whether another agent with the same uid answers at this agent's listed address,
-// according to this agent or most of the agents that it asks. Just after a restart at a new address it
-// can be wrong, because an answer may come from a sweep that saw the previous process.
+// isCopy reports whether another process with the same uid answers at this agent's listed address. If the
+// address leads to this process for some agents, the process that more agents reach is the original. In a
+// tie neither is, so that the two can't both vote. within limits each round of requests.
 func (r *Replica) isCopy(ctx context.Context, within time.Duration) bool {
 	entry, ok := r.list.Agent(r.uid)
 	if !ok {
 		return false
 	}
-	ctx, cancel := context.WithTimeout(ctx, within)
-	defer cancel()
-	results := r.probeHolder(ctx, entry)
-	gone := slices.DeleteFunc(slices.Clone(results), func(s probeResult) bool { return s.alive })
-	return 2*len(gone) < len(results)
+	seen := tallyOf(r.probeHolder(ctx, entry, within))
+	return seen.alive > 0 && seen.alive >= seen.mine
 }

@@ -120,6 +120,8 @@ type Replica struct {
 	uid  string
 	raft *consensus.Consensus
 
+	started time.Time // when New was called
+
 	wakeManager chan struct{} // capacity 1: check the voters now
 	wakeSync    chan struct{} // capacity 1: another agent is ahead
 	copied      atomic.Bool   // another agent with the same uid answers for this agent's entry
@@ -152,6 +154,7 @@ func New(cfg Config) *Replica {
 	r := &Replica{cfg: cfg, list: cfg.List, log: cfg.Log, uid: cfg.List.Meta().UID, peers: peerTable{},
 		wakeManager: make(chan struct{}, 1), wakeSync: make(chan struct{}, 1), ledSince: time.Now(), ledUntil: time.Now()}
 	r.led.load(cfg.Dir)
+	r.started = time.Now()
 	r.raft = consensus.New(consensus.Config{
 		List: cfg.List, Dial: r.dial, Ask: r.ask, Name: r.name, Timing: cfg.Timing.Timing, Log: cfg.Log,
 	})
