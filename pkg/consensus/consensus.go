@@ -36,6 +36,7 @@ type run struct {
 	*raft.Raft
 	transport *transport
 	streams   *streamLayer
+	entries   raft.LogStore // the log, with its newest entries in memory
 	started   time.Time
 	level     atomic.Bool // this agent's log has caught up with the other voters
 	asked     time.Time   // when retireIfRemoved last asked the other voters
@@ -63,7 +64,8 @@ func (c *Consensus) Start() error {
 	if err != nil {
 		return err
 	}
-	r := &run{streams: newStreamLayer(c.uid, c.cfg.Dial), started: time.Now(), current: time.Now()}
+	streams := newStreamLayer(c.uid, c.Disk.hangs, c.cfg.Dial)
+	r := &run{streams: streams, entries: cache, started: time.Now(), current: time.Now()}
 	r.transport = newTransport(c, r.streams, log)
 	if r.Raft, err = raft.NewRaft(raftConfig(c.uid, c.cfg.Timing, log), m, cache, ballot{disk, c}, m, r.transport); err != nil {
 		return errors.Join(fmt.Errorf("start Raft: %w", err), r.transport.Close())
@@ -107,8 +109,11 @@ func (c *Consensus) Stop(patience time.Duration) error {
 }
 
 // Restart stops Raft, calls change to modify the list or Raft's data on disk, and starts Raft again,
-// also if change fails.
+// also if change fails. It first waits for a write that hangs, because Raft can't stop before that ends.
 func (c *Consensus) Restart(change func() error) error {
+	if err := c.Disk.awaitWrite(); err != nil {
+		return err
+	}
 	if err := c.Stop(10 * time.Second); err != nil {
 		return fmt.Errorf("stop Raft: %w", err)
 	}
@@ -174,13 +179,16 @@ func wait(ctx context.Context, do func() error) error {
 func (c *Consensus) Running() bool { return c.run.Load() != nil }
 
 // IsLeader reports whether this agent is the leader.
-func (c *Consensus) IsLeader() bool { return c.run.Load().leads() }
+func (c *Consensus) IsLeader() bool {
+	r := c.run.Load()
+	return r.leads() && !c.sidelined(r)
+}
 
 // Leader returns the leader's uid according to Raft, and the term. part reports whether this agent
 // takes part in Raft, in which case the result is authoritative.
 func (c *Consensus) Leader() (uid string, term uint64, part bool) {
 	r := c.run.Load()
-	if r == nil {
+	if r == nil || c.sidelined(r) {
 		return "", 0, false
 	}
 	_, id := r.LeaderWithID()
@@ -195,7 +203,8 @@ func (c *Consensus) Last() (term, index uint64) {
 	case r == nil && c.list.Meta().Index == 0, r != nil && r.LastIndex() == 0: // most agents, at every ping
 		return 0, 0
 	case r != nil:
-		if l, ok, _ := readEntry(c.list, r.LastIndex()); ok {
+		var l raft.Log
+		if r.entries.GetLog(r.LastIndex(), &l) == nil { // usually from memory: a write that hangs can block reads too
 			return l.Term, l.Index
 		}
 	}

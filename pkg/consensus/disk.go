@@ -14,6 +14,10 @@ import (
 
 // An unwritable disk is not fatal. Until writes succeed again, the agent answers pings and reports the
 // problem, but accepts no log entries, grants no votes and does not lead.
+//
+// A write that hangs can block Raft's main loop and the caller of Maintain, so neither can be relied on to
+// give up the leadership. Instead the agent's Raft streams fail (see streamLayer), and the other voters
+// elect a leader as if it had stopped.
 
 // Disk tracks whether the data directory is writable. Its methods are safe for concurrent use.
 type Disk struct {
@@ -91,6 +95,29 @@ func unwritable(detail string) awa.Condition {
 	return awa.NewCondition(awa.DiskReadOnly, "", detail, "check the disk and its mounts")
 }
 
+// hangs reports whether the current write has taken so long that the disk counts as hung. It never blocks.
+func (d *Disk) hangs() bool { return d.writing() > hangsAfter }
+
+// awaitWrite waits until no slow write is running. It returns ErrEnding if the agent stops first.
+func (d *Disk) awaitWrite() error {
+	for d.writing() > diskPause {
+		if err := d.pause(); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// pause waits for diskPause. It returns ErrEnding if the agent stops first.
+func (d *Disk) pause() error {
+	select {
+	case <-time.After(diskPause):
+		return nil
+	case <-d.stop:
+		return ErrEnding
+	}
+}
+
 // probe makes a test write after a failure, and reports whether the disk has just recovered.
 func (d *Disk) probe() (again bool) {
 	d.mu.Lock()
@@ -117,10 +144,8 @@ func (d *Disk) Retry(write func() error) error {
 		if err == nil || !d.Failed(err) {
 			return err
 		}
-		select {
-		case <-time.After(diskPause):
-		case <-d.stop:
-			return ErrEnding
+		if err := d.pause(); err != nil {
+			return err
 		}
 	}
 }

@@ -1,12 +1,15 @@
 package consensus
 
-import "context"
+import (
+	"context"
+	"slices"
+)
 
 // Maintain does this agent's periodic Raft housekeeping. Call it once per tick, even while Raft is
 // stopped. claimed lists the voters according to the agent that claims to lead.
 func (c *Consensus) Maintain(ctx context.Context, claimed []string) error {
 	r, recovered := c.run.Load(), c.Disk.probe()
-	if r == nil {
+	if r == nil || c.sidelined(r) {
 		return nil
 	}
 	if restarted, err := c.followNewerVoters(r); restarted || err != nil {
@@ -29,6 +32,12 @@ func (c *Consensus) Maintain(ctx context.Context, claimed []string) error {
 		return c.Restart(func() error { return nil })
 	}
 	return c.retireIfRemoved(ctx, r, claimed)
+}
+
+// sidelined reports whether the other voters continue without this agent because its disk hangs. Raft's
+// state is then out of date, and may still say that this agent leads. A sole voter is never sidelined.
+func (c *Consensus) sidelined(r *run) bool {
+	return c.Disk.hangs() && !slices.Equal(r.voters(), []string{c.uid})
 }
 
 // pace halves the heartbeat rate that raft derives from the election timeout. A leader then sends

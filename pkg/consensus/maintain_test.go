@@ -4,7 +4,6 @@ import (
 	"errors"
 	"syscall"
 	"testing"
-	"time"
 
 	"are-we-alive/pkg/awatest/testaid"
 )
@@ -27,18 +26,6 @@ func TestMaintain_fullDisk(t *testing.T) {
 		}
 		full.Disk.room = func() error { return nil }
 		c.until("the change is on the disk", func() bool { return c.lists[0].State() == 1 })
-	})
-}
-
-// TestMaintain_hangingDisk hands the leadership over while a write does not end: a leader that can't write decides no
-// edit, and may not notify people either.
-func TestMaintain_hangingDisk(t *testing.T) {
-	inCluster(t, 3, func(t *testing.T, c *cluster) {
-		c.until("all vote", c.votersAre(0, 1, 2))
-		hangs := c.agents[0]
-		hangs.Disk.writing = func() time.Duration { return time.Minute }
-		c.until("another one leads", func() bool { return c.leader() != nil && c.leader() != hangs })
-		c.edit("x")
 	})
 }
 

@@ -2,6 +2,7 @@ package consensus
 
 import (
 	"context"
+	"errors"
 	"net"
 	"sync"
 	"time"
@@ -12,9 +13,14 @@ import (
 // streamLayer is Raft's network: connections that agents open to each other over
 // the API's port. A server's address is its agent's uid, so that a changed
 // host or port needs no change of the configuration.
+//
+// While this agent's disk hangs, no stream opens and none sends anything. Raft
+// sends heartbeats from goroutines that never touch the disk, so a leader that
+// can't decide any edit would otherwise keep the lead.
 type streamLayer struct {
 	uid      string
 	dial     func(ctx context.Context, uid string) (net.Conn, error)
+	hangs    func() bool // reports whether the disk hangs
 	incoming chan net.Conn
 	ctx      context.Context
 	cancel   context.CancelFunc
@@ -24,8 +30,11 @@ type streamLayer struct {
 	drops int              // how often drop was called
 }
 
-func newStreamLayer(uid string, dial func(context.Context, string) (net.Conn, error)) *streamLayer {
-	s := &streamLayer{uid: uid, dial: dial, incoming: make(chan net.Conn), open: map[*stream]bool{}}
+// errDiskHangs is the error of all streams while the disk hangs.
+var errDiskHangs = errors.New("the local disk hangs")
+
+func newStreamLayer(uid string, hangs func() bool, dial func(context.Context, string) (net.Conn, error)) *streamLayer {
+	s := &streamLayer{uid: uid, dial: dial, hangs: hangs, incoming: make(chan net.Conn), open: map[*stream]bool{}}
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	return s
 }
@@ -34,6 +43,14 @@ func newStreamLayer(uid string, dial func(context.Context, string) (net.Conn, er
 type stream struct {
 	net.Conn
 	of *streamLayer
+}
+
+// Write writes to the connection, unless the disk hangs.
+func (c *stream) Write(b []byte) (int, error) {
+	if c.of.hangs() {
+		return 0, errDiskHangs
+	}
+	return c.Conn.Write(b)
 }
 
 // Close closes the connection.
@@ -66,6 +83,10 @@ func (s *streamLayer) track(conn net.Conn, drops int) (net.Conn, error) {
 
 // accept hands in a connection that another agent opened.
 func (s *streamLayer) accept(conn net.Conn) {
+	if s.hangs() { // its requests would pile up behind Raft's main loop
+		conn.Close()
+		return
+	}
 	c, err := s.track(conn, s.dropped())
 	if err != nil {
 		return
@@ -89,6 +110,9 @@ func (s *streamLayer) Accept() (net.Conn, error) {
 
 // Dial implements raft.StreamLayer.
 func (s *streamLayer) Dial(to raft.ServerAddress, timeout time.Duration) (net.Conn, error) {
+	if s.hangs() {
+		return nil, errDiskHangs
+	}
 	ctx, cancel := context.WithTimeout(s.ctx, timeout)
 	defer cancel()
 	drops := s.dropped()

@@ -23,7 +23,7 @@ func closed(c net.Conn) bool {
 func TestStreamLayer(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var there []net.Conn
-		s := newStreamLayer("me", func(context.Context, string) (net.Conn, error) {
+		s := newStreamLayer("me", neverHangs, func(context.Context, string) (net.Conn, error) {
 			a, b := net.Pipe()
 			there = append(there, b)
 			return a, nil
@@ -67,7 +67,7 @@ func TestStreamLayer(t *testing.T) {
 func TestStreamLayer_dropWhileDialling(t *testing.T) {
 	here, there := net.Pipe()
 	var s *streamLayer
-	s = newStreamLayer("me", func(context.Context, string) (net.Conn, error) {
+	s = newStreamLayer("me", neverHangs, func(context.Context, string) (net.Conn, error) {
 		s.drop()
 		return here, nil
 	})
@@ -76,3 +76,5 @@ func TestStreamLayer_dropWhileDialling(t *testing.T) {
 		t.Errorf("the dial ended with %v", err)
 	}
 }
+
+func neverHangs() bool { return false }
