@@ -18,6 +18,8 @@
 //   - held: Raft is stopped because another agent runs with the same uid.
 //   - disk unwritable: the agent accepts no entries, grants no votes and gives up the leadership
 //     until writes succeed again (see Disk).
+//   - disk hung: a write has lasted 20 s. The agent's Raft streams fail until the write ends, so the
+//     other voters elect a leader without it. A sole voter keeps the lead.
 //
 // # Invariants
 //

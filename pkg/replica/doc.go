@@ -14,8 +14,8 @@
 //   - voter: only Raft writes its list.
 //   - diverged: its list conflicts with the leader's or belongs to an earlier history. It saves its
 //     conflicting changes to a file and switches lists (reconcile).
-//   - copy: another agent with the same uid answers at its node's address. It reports this and does
-//     not vote until that agent is gone.
+//   - copy: another running process with the same uid was seen at its node's address, by at least as many
+//     agents as see this process there. It reports this and does not vote until that agent is gone.
 //
 // Being on the list is independent of these states: see StayRegistered and claimBlocked.
 //
@@ -34,6 +34,7 @@
 //     awa.ErrUnknownOutcome.
 //   - An agent makes itself a voter only if it runs on the reinstalled server that had the only
 //     vote, or if all voters have lost the log that made them voters (see lostvote.go).
+//   - An agent reports a caller as unlisted only if its own list has all of the caller's changes.
 //   - An agent that was removed from the list does not register again by itself.
 //   - An agent does not take over an entry while another agent answers for it, unless
 //     Config.TakeOver is set.

@@ -151,10 +151,10 @@ type Replica struct {
 // New makes a Replica; it starts nothing.
 func New(cfg Config) *Replica {
 	cfg.Timing = cfg.Timing.WithDefaults()
-	r := &Replica{cfg: cfg, list: cfg.List, log: cfg.Log, uid: cfg.List.Meta().UID, peers: peerTable{},
-		wakeManager: make(chan struct{}, 1), wakeSync: make(chan struct{}, 1), ledSince: time.Now(), ledUntil: time.Now()}
+	now := time.Now()
+	r := &Replica{cfg: cfg, list: cfg.List, log: cfg.Log, uid: cfg.List.Meta().UID, started: now, peers: peerTable{},
+		wakeManager: make(chan struct{}, 1), wakeSync: make(chan struct{}, 1), ledSince: now, ledUntil: now}
 	r.led.load(cfg.Dir)
-	r.started = time.Now()
 	r.raft = consensus.New(consensus.Config{
 		List: cfg.List, Dial: r.dial, Ask: r.ask, Name: r.name, Timing: cfg.Timing.Timing, Log: cfg.Log,
 	})
