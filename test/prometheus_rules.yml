@@ -208,6 +208,22 @@ tests:
           - {labels: 'ALERTS{alertname="AwaLastMajority", alertstate="firing", severity="info", code="LAST_MAJORITY", awa_cluster="c", node="db1"}', value: 1}
           - {labels: 'ALERTS{alertname="AwaNoKey", alertstate="firing", severity="info", code="NO_KEY", awa_cluster="c", node="db1"}', value: 1}
 
+  - name: saved changes are a warning only while they are recent
+    interval: 1m
+    input_series:
+      - {series: 'awa_health{instance="web1", awa_cluster="c", node="db1", code="SET_ASIDE"}', values: '1x20'}
+      - {series: 'awa_health_state{instance="web1", awa_cluster="c", node="db1", code="SET_ASIDE"}', values: '1x9 0x10'}
+    promql_expr_test:
+      - expr: count by (severity) (ALERTS{alertstate="firing", code="SET_ASIDE"})
+        eval_time: 5m
+        exp_samples:
+          - {labels: '{severity="warning"}', value: 1}
+          - {labels: '{severity="info"}', value: 1}
+      - expr: count by (severity) (ALERTS{alertstate="firing", code="SET_ASIDE"})
+        eval_time: 15m
+        exp_samples:
+          - {labels: '{severity="info"}', value: 1}
+
   - name: an agent that has stopped its sweeps
     interval: 5s
     input_series:

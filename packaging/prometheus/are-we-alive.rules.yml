@@ -247,6 +247,16 @@ groups:
           summary: 'The node list of {{ $labels.node }} is old.'
           description: 'Other agents have a newer one, so it may watch too few nodes: check its log.'
 
+      - alert: AwaSetAsideRecently
+        expr: max by (awa_cluster, node) (awa_health_state{code="SET_ASIDE"}) > 0
+        for: 1m
+        labels:
+          severity: warning
+          code: SET_ASIDE
+        annotations:
+          summary: '{{ $labels.node }} saved changes that only it had to a file in the last 24 hours.'
+          description: 'Nodes may have left the list. Repeat the changes that you need, then remove the file: check_awa -H {{ $labels.node }} names it.'
+
       - alert: AwaSetAside
         expr: max by (awa_cluster, node) (awa_health{code="SET_ASIDE"}) > 0
         for: 1m

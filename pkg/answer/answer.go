@@ -62,7 +62,7 @@ func (a *Agent) Self() awa.Self {
 		Started: host.UnixAt(a.Started, now), Booted: host.UnixAt(a.Boot.At, now), Boot: a.Boot.ID,
 	}
 	a.Describe(&self)
-	self.Name = a.ListedName()
+	self.Name, self.SavedAt = a.ListedName(), a.SavedAt()
 	rumors := a.Watcher.Rumors()
 	self.Sees, self.Ailing, self.Hears = rumors.Sees, rumors.Ailing, rumors.Hears
 	if a.Watcher.NotReached().Of > 0 && !slices.Contains(self.Health, awa.NotReached) {

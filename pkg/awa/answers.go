@@ -31,6 +31,7 @@ func (s Self) Check() error {
 		checkRange("time_ms", s.TimeMS, MaxUnix*1000+999),
 		checkRange("started", s.Started, MaxUnix),
 		checkRange("booted", s.Booted, MaxUnix),
+		checkRange("saved_at", s.SavedAt, MaxUnix),
 		checkRange("the size of hears", len(s.Hears), MaxIDSet),
 	)
 }

@@ -122,7 +122,7 @@ func (c HealthCode) Quiet() bool {
 }
 
 // Severity returns the code's default severity. An unknown code comes from a newer version and may matter, so it is
-// a warning.
+// a warning. SetAside is more severe while its Condition.Since is recent.
 func (c HealthCode) Severity() Severity {
 	if i := c.index(); i >= 0 {
 		return healthCodes[i].severity
@@ -156,6 +156,9 @@ type Condition struct {
 	// there is none. Released agents set neither, so read them through Parts.
 	Detail string `json:"detail,omitempty"`
 	Do     string `json:"do,omitempty"`
+	// Since is when the condition last arose, in Unix seconds by the queried agent's clock, or 0 if that is unknown.
+	// Only SetAside has it.
+	Since int64 `json:"since,omitempty"`
 }
 
 // NewCondition returns a Condition with all its texts. agent and do may be "".
@@ -179,6 +182,7 @@ func (c Condition) check() error {
 	return cmp.Or(
 		checkWord("the code of a health condition", string(c.Code), false),
 		checkNameIn("the agent of a health condition", c.Agent, true),
+		checkRange("the since of a health condition", c.Since, MaxUnix),
 	)
 }
 

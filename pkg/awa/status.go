@@ -85,6 +85,9 @@ type Self struct {
 	Voters *VoterSet `json:"voters,omitempty"`
 	// Health are the agent's own active health codes.
 	Health []HealthCode `json:"health,omitempty"`
+	// SavedAt is when the agent wrote its newest file of saved changes (SetAside), in Unix seconds by its clock. It is
+	// 0 if there is no file. Released versions omit it.
+	SavedAt int64 `json:"saved_at,omitempty"`
 	// Notifies is set if the agent has an on_event program or notify URLs, and all of them currently work.
 	Notifies bool `json:"notifies,omitempty"`
 	// NotifyURLs is set if the agent's configuration has notify URLs.
@@ -107,6 +110,14 @@ type Self struct {
 
 // IsOriginal reports whether the original program answered.
 func (s Self) IsOriginal() bool { return s.UID == "" && s.Version == VersionOriginal }
+
+// SavedAtBy returns SavedAt by another clock, given how far the agent's clock is ahead of that clock.
+func (s Self) SavedAtBy(skew time.Duration) int64 {
+	if s.SavedAt == 0 {
+		return 0
+	}
+	return min(max(1, s.SavedAt-int64(skew.Round(time.Second).Seconds())), MaxUnix)
+}
 
 // Position identifies a version of a list by its state and digest.
 type Position struct {
@@ -168,6 +179,8 @@ type NodeStatus struct {
 	// Ails are the health codes from an online node's last ping answer. They are set only if the node was not
 	// pinged in this sweep and other agents report it as ailing.
 	Ails []HealthCode
+	// SavedAt is set with Ails. It is Self.SavedAt of that answer, by the queried agent's clock.
+	SavedAt int64
 
 	// For a node that is not online: how many other agents gave a second opinion, and which of them reached it.
 	Asked  int

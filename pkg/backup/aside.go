@@ -14,12 +14,19 @@ import (
 	"are-we-alive/pkg/words"
 )
 
+// The parts of the name of a file that SetAside writes.
+const (
+	savedPrefix = "set-aside-"
+	savedTime   = "20060102T150405.000Z"
+	savedSuffix = ".json"
+)
+
 // SetAside saves the changes of a list that follow a position, and are about to be dropped, to a new
 // file in dir. It returns the path. why is one sentence.
 func SetAside(dir string, of awa.ChangeSet, after awa.Position, why string, now time.Time) (path string, err error) {
 	head := headOf(of)
 	head.Why, head.After = why, &after
-	path = filepath.Join(dir, "set-aside-"+now.UTC().Format("20060102T150405.000Z")+".json")
+	path = filepath.Join(dir, savedPrefix+now.UTC().Format(savedTime)+savedSuffix)
 	return path, create(path, head, func() ([]awa.Change, error) { return of.Changes, nil })
 }
 
@@ -55,13 +62,30 @@ func ReadSaved(path string) (Saved, error) {
 	return Saved{head.Cluster, head.After.State, head.Why, changes}, nil
 }
 
-// NewestSaved returns the path of the newest file that SetAside wrote in dir, or "".
-func NewestSaved(dir string) string {
-	all, _ := fs.Glob(os.DirFS(dir), "set-aside-*.json") // the pattern is valid
-	if len(all) == 0 {
-		return ""
+// SavedFile is a file that SetAside wrote, and the time at which it did so.
+type SavedFile struct {
+	Path string
+	At   time.Time
+}
+
+// SavedFiles returns the files that SetAside wrote in dir, the oldest first. The time comes from the name, so copying a
+// file doesn't change it. For a file that was renamed, it is the modification time.
+func SavedFiles(dir string) (all []SavedFile) {
+	names, _ := fs.Glob(os.DirFS(dir), savedPrefix+"*"+savedSuffix) // the pattern is valid
+	for _, name := range names {
+		path := filepath.Join(dir, name)
+		at, err := time.Parse(savedTime, name[len(savedPrefix):len(name)-len(savedSuffix)])
+		if err != nil {
+			info, err := os.Lstat(path)
+			if err != nil { // it was just removed
+				continue
+			}
+			at = info.ModTime()
+		}
+		all = append(all, SavedFile{Path: path, At: at})
 	}
-	return filepath.Join(dir, all[len(all)-1]) // Glob sorts, and the names contain the time
+	slices.SortStableFunc(all, func(a, b SavedFile) int { return a.At.Compare(b.At) })
+	return all
 }
 
 // Describe returns the number of changes in a file of SetAside and the names of their nodes. A file that

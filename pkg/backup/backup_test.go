@@ -181,7 +181,7 @@ func TestDescribe(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "[data]") // which is a pattern too
 	ok(t, os.Mkdir(dir, 0o700))
 	all := append(listOf(4).Changes, awa.Change{ID: 5, Action: awa.Delete, Data: `{"id":4}`})
-	equal(t, "without a file", NewestSaved(dir), "")
+	equal(t, "without a file", len(SavedFiles(dir)), 0)
 	for after, want := range []string{
 		"5 changes that only it had (of n1, n2, n3 and 1 more)", "4 changes that only it had (of n2, n3 and n4)",
 		"3 changes", "2 changes", "a change that only it had (of node 4)",
@@ -189,7 +189,10 @@ func TestDescribe(t *testing.T) {
 		set := awa.ChangeSet{Cluster: "c1", History: testHistory, State: 5, Changes: all[after:]}
 		path, err := SetAside(dir, set, awa.Position{State: uint64(after)}, "a test", time.Unix(int64(after), 0))
 		ok(t, err)
-		if got := Describe(NewestSaved(dir), nil); !strings.Contains(got, want) || NewestSaved(dir) != path {
+		files := SavedFiles(dir)
+		newest := files[len(files)-1]
+		equal(t, "time of the newest file", newest.At.Unix(), int64(after))
+		if got := Describe(newest.Path, nil); !strings.Contains(got, want) || newest.Path != path {
 			t.Errorf("got %q, want %q and %s", got, want, path)
 		}
 	}

@@ -57,7 +57,11 @@ func (a Agent) Facts() []awa.Condition {
 			all = append(all, v.notReachedCondition(n))
 		}
 		for _, code := range a.codesOf(n) {
-			all = append(all, code.Condition(n.Node.Name))
+			c := code.Condition(n.Node.Name)
+			if code == awa.SetAside {
+				c.Since = savedAt(n)
+			}
+			all = append(all, c)
 		}
 	}
 	all = append(all, a.votersCondition(), v.isolated())

@@ -30,6 +30,8 @@ type Finding struct {
 	Maintained bool
 	// Redundant is set for a health code that only restates the finding about a node. Sentences leave it out.
 	Redundant bool
+	// Lapsed is set for the end of an alarm whose health code is still active, but no longer a warning.
+	Lapsed bool
 
 	// Observer is the agent whose view this is. At is the time of that view, in the zone of the reader.
 	Observer string
@@ -170,9 +172,12 @@ func (v *view) ofChecks(n *awa.NodeStatus) (all []Finding) {
 
 // ofCondition returns the finding for a health code.
 func (v *view) ofCondition(c awa.Condition) Finding {
-	f := Finding{Cause: Cause(c.Code), Code: c.Code, Severity: c.Code.Severity(), Observer: v.Agent, At: v.sweptAt,
-		Text: c.Text}
+	f := Finding{Cause: Cause(c.Code), Code: c.Code, Severity: SeverityOf(c, v.ClusterStatus, v.now),
+		Observer: v.Agent, At: v.sweptAt, Text: c.Text}
 	f.Detail, f.Do = c.Parts()
+	if c.Since != 0 {
+		f.Since = time.Unix(c.Since, 0)
+	}
 	switch n := v.affected[awa.NameKey(c.Agent)]; {
 	case c.Agent == "":
 	case n == nil:

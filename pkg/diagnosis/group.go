@@ -45,10 +45,11 @@ type groupKey struct {
 	cutOff     string
 	detail     string
 	noSubject  bool
+	lapsed     bool
 }
 
 func keyOf(f Finding) groupKey {
-	key := groupKey{f.Cause, f.Severity, f.Verdict, f.Code, f.CheckState, f.CutOff, "", len(f.Nodes) == 0}
+	key := groupKey{f.Cause, f.Severity, f.Verdict, f.Code, f.CheckState, f.CutOff, "", len(f.Nodes) == 0, f.Lapsed}
 	switch {
 	case f.Cause == Moved: // each has an advice of its own
 		key.detail = f.Name()

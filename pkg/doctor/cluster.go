@@ -121,7 +121,9 @@ func nodeList(_ context.Context, e *exam) []Finding {
 	}
 	var found []Finding
 	for _, c := range status.Health {
-		if (c.Agent == "" || c.Agent == status.Agent) && c.Code.Severity() != awa.SeverityOK && !e.named(c.Code) {
+		isOwn := c.Agent == "" || c.Agent == status.Agent
+		isProblem := diagnosis.SeverityOf(c, status, time.Now()) != awa.SeverityOK
+		if isOwn && isProblem && !e.named(c.Code) {
 			found = append(found, e.passOn(c)...)
 		}
 	}

@@ -156,7 +156,7 @@ func (s situation) compare(key subject) (c change, differs bool) {
 	sent := s.ledger.sent[key]
 	_, tried := s.ledger.tried[key]
 	isOpen := sent.state() != fine
-	isSame := isOpen && c.state == sent.state()
+	isSame := isOpen && c.state == sent.state() && !c.savedAgain(sent, s.view.at)
 	c.again = tried || isSame || s.team.releasedLeader || s.mayBeTold(c)
 	switch {
 	case !s.canJudge(c):

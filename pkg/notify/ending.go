@@ -146,6 +146,7 @@ func (s story) recoveries(ends []end, kind endKind) (all []ending) {
 	findings, lasted := make([]diagnosis.Finding, len(ends)), durations{}
 	for i, e := range ends {
 		findings[i] = e.ended()
+		findings[i].Lapsed = s.stillHasFile(e.finding)
 		lasted.set(findings[i], durationOf(e.from, e.to))
 	}
 	for _, f := range diagnosis.Group(findings, s.status.Nodes) {
@@ -156,6 +157,12 @@ func (s story) recoveries(ends []end, kind endKind) (all []ending) {
 		all = append(all, ending{headline: text, line: text, subjects: max(1, len(f.Nodes))})
 	}
 	return all
+}
+
+// stillHasFile reports whether the finding is awa.SetAside, and its agent still has saved changes.
+func (s story) stillHasFile(f diagnosis.Finding) bool {
+	isSame := func(c awa.Condition) bool { return c.Code == f.Code && c.Agent == f.Name() }
+	return f.Code == awa.SetAside && slices.ContainsFunc(s.status.Health, isSame)
 }
 
 // durations has how long the problems of single findings lasted, or 0 if that is unknown.

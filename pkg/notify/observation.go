@@ -75,6 +75,13 @@ type observation struct {
 	rebooted, awaited bool
 }
 
+// savedAgain reports whether the subject is awa.SetAside, and its agent has written another file since an alarm. A time
+// in the future doesn't count, because it would be later than every alarm.
+func (o observation) savedAgain(alarm record, now time.Time) bool {
+	written := o.finding.Since
+	return o.finding.Code == awa.SetAside && written.After(time.UnixMilli(alarm.Stamp)) && written.Before(now)
+}
+
 // run is a number of sweeps in a row.
 type run struct {
 	since  time.Time // of the first

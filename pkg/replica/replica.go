@@ -145,7 +145,7 @@ type Replica struct {
 	asking asking
 	led    ledRecord
 
-	noted savedFile // the file that saved describes; only noteSaved uses it, so it needs no lock
+	noted savedFiles // only noteSaved uses it, so it needs no lock
 }
 
 // New makes a Replica; it starts nothing.
@@ -165,6 +165,7 @@ func New(cfg Config) *Replica {
 // disk fails or Raft can't start. The data directory must have a list (see consensus.Bootstrap and
 // Join).
 func (r *Replica) Run(ctx context.Context) error {
+	r.noteSaved()
 	defer context.AfterFunc(ctx, r.raft.Disk.Close)()
 	err := r.raft.Disk.Retry(func() error { return r.start(ctx) })
 	if err == nil {

@@ -2,9 +2,11 @@ package report
 
 import (
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/diagnosis"
 )
 
-// DefaultHealth returns the default state of every known health code.
+// DefaultHealth returns the default state of every known health code. It has OK for awa.SetAside: remove that entry
+// to get a warning while the saved changes are recent, as Settings.Parse does.
 func DefaultHealth() map[awa.HealthCode]State {
 	all := map[awa.HealthCode]State{}
 	for _, code := range awa.HealthCodes() {
@@ -30,15 +32,15 @@ type nodeCode struct {
 	shown bool // see finding.isShown
 }
 
-// healthState returns the state for a code. An unknown code from a newer version counts as a warning.
-func (r Rules) healthState(code awa.HealthCode) State {
+// healthState returns the state for a health code: that of the rules if they have one, and otherwise its severity.
+func (r Rules) healthState(f diagnosis.Finding) State {
 	if r.Health == nil {
 		return OK
 	}
-	if state, ok := r.Health[code]; ok {
+	if state, ok := r.Health[f.Code]; ok {
 		return state
 	}
-	return stateOf(code.Severity())
+	return stateOf(f.Severity)
 }
 
 // covers reports whether the check covers a health code. It covers those of the selected nodes that are not under

@@ -57,7 +57,7 @@ func (r *Result) selectFindings(diagnosed []diagnosis.Finding) (selected []findi
 		node, listed := nodes[key]
 		switch {
 		case f.IsHealthCode():
-			f.state = r.rules.healthState(f.Code)
+			f.state = r.rules.healthState(f.Finding)
 			if !r.covers(f, listed, node != nil) {
 				continue
 			}

@@ -146,13 +146,14 @@ func (r *Rules) parseHealth(texts []string, ofHost bool) error {
 		}
 	}
 	r.Health[awa.NoMajority] = r.NoMajority
+	delete(r.Health, awa.SetAside) // its severity depends on its age
 	for _, text := range texts {
 		name, value, ok := strings.Cut(text, "=")
 		code := awa.HealthCode(strings.ToUpper(name))
 		if !ok {
 			return fmt.Errorf("%q has no state: give CODE=STATE, such as LAST_MAJORITY=warning", text)
 		}
-		if _, known := r.Health[code]; !known {
+		if !slices.Contains(awa.HealthCodes(), code) {
 			codes := each(awa.HealthCodes(), func(code awa.HealthCode) string { return string(code) })
 			return fmt.Errorf("%q is not a health code: use one of %s", name, strings.Join(codes, ", "))
 		}

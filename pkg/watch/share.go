@@ -257,6 +257,7 @@ func (s *sweep) tell() {
 		st.Node = s.nodes[i]
 		if g := s.w.sightings[v.id]; r.ails > 0 && st.Verdict == awa.Online && g != nil && g.self != nil {
 			st.Ails, st.Checks = g.self.Health, g.checks.complete(g.self.Checks)
+			st.SavedAt = g.self.SavedAtBy(time.UnixMilli(g.self.TimeMS).Sub(g.online))
 		}
 	}
 }

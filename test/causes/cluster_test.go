@@ -220,7 +220,11 @@ func (a *agent) known() diagnosis.Agent {
 		st.Leader = a.c.web1.node.Name
 	}
 	for _, code := range self.Health {
-		known.Found = append(known.Found, code.Condition(a.node.Name))
+		c := code.Condition(a.node.Name)
+		if code == awa.SetAside {
+			c.Since = self.SavedAt
+		}
+		known.Found = append(known.Found, c)
 	}
 	known.Status = st
 	return known

@@ -250,7 +250,14 @@ func reportedCodes() (all []failure) {
 		awa.OtherName} {
 		f := failure{cause: diagnosis.Cause(code), story: "db1 reports the code", doctor: agreesOnDB1,
 			begin: db1Says(func(self *awa.Self) { self.Health = []awa.HealthCode{code} })}
-		if code == awa.NotReached || code.Severity() == awa.SeverityOK {
+		if code == awa.SetAside {
+			f.story = "db1 has just saved changes to a file"
+			f.begin = func(o *observer) {
+				savedAt := o.now().Unix()
+				db1Says(func(self *awa.Self) { self.Health, self.SavedAt = []awa.HealthCode{code}, savedAt })(o)
+			}
+		}
+		if code == awa.NotReached || code == awa.OtherName {
 			f.doctor = ownWords
 		}
 		all = append(all, f)

@@ -129,7 +129,7 @@ func (a *agent) redoes(file, node string) {
 		command := "sudo awa-agent changes --file " + file + " to see how to repeat them. Then run sudo rm " + file
 		testaid.Await(a.c.t, waitMost, func() error {
 			for _, h := range a.c.ask(a).Health {
-				if h.Code == "SET_ASIDE" && (!want || h.State != 0 || !strings.HasSuffix(h.Text, command)) {
+				if h.Code == "SET_ASIDE" && (!want || h.State != 1 || !strings.HasSuffix(h.Text, command)) {
 					return fmt.Errorf("%s says %+v", a.name, h)
 				} else if h.Code == "SET_ASIDE" {
 					return nil
@@ -301,7 +301,9 @@ func TestAdvice_ownFault(t *testing.T) {
 			db1.host.knows(c.agents...)
 			db1.start()
 			testaid.Await(t, waitMost, func() error {
-				if got := c.ask(db1); got.State != 0 {
+				got := c.ask(db1)
+				hasSaved := test.force && got.State == 1 && strings.Contains(got.Text, "were saved to a file")
+				if got.State != 0 && !hasSaved {
 					return errors.New(got.Text)
 				}
 				return c.holds(db1, "printer")

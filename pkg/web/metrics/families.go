@@ -22,15 +22,21 @@ func (s scrape) agent() {
 	s.gauge("awa_voters", "Voters that the agent knows; a change needs a majority of them.").set(float64(len(s.Voters)))
 	active := s.gauge("awa_health",
 		"1 for each active health code, by node; the node is empty for the cluster's codes.", "code", "node")
+	state := s.gauge("awa_health_state",
+		"Default state of each active health code: 0 OK, 1 WARNING, 2 CRITICAL.", "code", "node")
 	told := map[awa.Condition]bool{} // avoid duplicate series, such as for two unlisted agents
 	for _, c := range s.Health {
 		series := awa.Condition{Code: c.Code, Agent: c.Agent}
 		if !told[series] {
 			told[series] = true
 			active.set(1, string(c.Code), c.Agent)
+			state.set(states[diagnosis.SeverityOf(c, s.ClusterStatus, s.now)], string(c.Code), c.Agent)
 		}
 	}
 }
+
+// states has the number of each severity, as in a plugin's exit code.
+var states = map[awa.Severity]float64{awa.SeverityOK: 0, awa.SeverityWarning: 1, awa.SeverityCritical: 2}
 
 // verdicts are the values of the verdict label.
 var verdicts = [...]awa.Verdict{awa.Online, awa.Unreachable, awa.Mismatch, awa.Offline}
