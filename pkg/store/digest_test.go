@@ -141,7 +141,8 @@ func TestOpen_altered(t *testing.T) {
 		"a vote":                    {bucketStable, []byte("vote"), "n1", "n2", "vote"},
 		"the sum before a vote":     {bucketStable, []byte("vote"), "n1", "", "vote"},
 		"a node, as before":         {bucketNodes, idKey(2), "10.0.0.1", "10.0.0.9", "node 2"},
-		"the version, to the older": {bucketMeta, []byte(keyFormat), "2", "1", ""},
+		"the version, to the older": {bucketMeta, []byte(keyFormat), format, formatPlain, ""},
+		"the version, to the last":  {bucketMeta, []byte(keyFormat), format, formatSummed, ""},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := founded(t)

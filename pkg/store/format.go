@@ -16,10 +16,17 @@ import (
 	bolt "go.etcd.io/bbolt"
 )
 
-// format is the version of the layout below. A release that changes the layout increments it, and
-// either reads or refuses older versions. formatPlain has no digests or checksums; Open upgrades it.
+// format is the version of the file. Open reads the earlier versions too, and upgrades them.
+//
+// A file that an earlier release would misread gets a new version, so that the release refuses it by name. This covers
+// the layout below, the meaning of Raft's opaque values, and the files that must be beside this one. A key or field that
+// every release can ignore needs no new version. TestFormat in test/upgrade checks this with the released programs.
 const (
-	format      = "2"
+	// format has all of Raft's data in this file.
+	format = "3"
+	// formatSummed has the same layout, but its Raft log may continue from a snapshot file; see consensus.Upgrade.
+	formatSummed = "2"
+	// formatPlain has no digests or checksums.
 	formatPlain = "1"
 )
 

@@ -75,7 +75,7 @@ func checkFormat(tx *bolt.Tx) error {
 		return damage("it has no format version")
 	case version == formatPlain && metaValue(tx, keySum) != "":
 		return damage("its format version is not what was written")
-	case version != format && version != formatPlain:
+	case version != format && version != formatSummed && version != formatPlain:
 		return awa.Faultf(awa.ErrFormat, "%s has the format version %q, this program knows version %s: use "+
 			"the program that wrote it", tx.DB().Path(), version, format)
 	}
@@ -132,9 +132,26 @@ func loadNodes(tx *bolt.Tx) (nodes []awa.Node, err error) {
 	return nodes, nil
 }
 
-// upgrade converts a formatPlain file to format, in one transaction: it translates each change and
-// adds its digest, and adds checksums to Raft's entries and values.
+// upgrade converts a file of an earlier version to format. It must precede all other writes, because not all of them
+// store the version.
 func (s *Store) upgrade() error {
+	var version string
+	err := s.db.View(func(tx *bolt.Tx) error {
+		version = metaValue(tx, keyFormat)
+		return nil
+	})
+	switch {
+	case err != nil, version == format:
+		return err
+	case version == formatPlain:
+		return s.upgradePlain()
+	}
+	return s.update(func(tx *bolt.Tx) error { return putMeta(tx, s.meta, s.list.Head(), s.high) })
+}
+
+// upgradePlain converts a formatPlain file in one transaction: it translates each change and adds its
+// digest, and adds checksums to Raft's entries and values.
+func (s *Store) upgradePlain() error {
 	changes, err := s.Changes(0, 0)
 	if err != nil {
 		return err

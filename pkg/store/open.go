@@ -24,8 +24,8 @@ const (
 )
 
 // Open opens the file at path, or creates it with a new uid and mode 0600. It checks an existing file
-// completely before writing, and then upgrades it if it has formatPlain. The error is a Fault with
-// awa.ErrInUse if another process has the file open, awa.ErrDamaged if the file is corrupt, or
+// completely before writing, and then upgrades it if it has an earlier format. The error is a Fault
+// with awa.ErrInUse if another process has the file open, awa.ErrDamaged if the file is corrupt, or
 // awa.ErrFormat if its format is unknown. Other errors wrap the system error.
 func Open(path string) (*Store, error) {
 	if _, err := os.Stat(path); errors.Is(err, fs.ErrNotExist) {
@@ -37,9 +37,7 @@ func Open(path string) (*Store, error) {
 	if err != nil {
 		return nil, openError(path, err)
 	}
-	if s.digest == (awa.Digest{}) { // formatPlain
-		err = s.upgrade()
-	}
+	err = s.upgrade()
 	if m := s.meta; err == nil && m.Index > 0 && m.State < s.list.State() { // ce9a265 let voters fetch changes
 		err = s.cut(m.State, m)
 	}

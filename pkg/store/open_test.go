@@ -26,6 +26,30 @@ func TestOpen_makes_a_file(t *testing.T) {
 	equal(t, "uid after a restart", reopen(t, s).Meta().UID, uid)
 }
 
+func TestOpen_upgrades_formatSummed(t *testing.T) {
+	s := founded(t)
+	decide(t, s, createNode(1), createNode(2))
+	nodes, meta := s.Nodes(), s.Meta()
+	ok(t, s.Close())
+	ok(t, rewrite(s.path, func(tx *bolt.Tx) error {
+		ok(t, in(tx, bucketMeta).Put([]byte(keyFormat), []byte(formatSummed)))
+		return in(tx, bucketMeta).Put([]byte(keySum), []byte(metaSum(tx)))
+	}))
+	before := contents(t, s.path)
+	read, err := ReadNodes(s.path)
+	ok(t, err)
+	equal(t, "nodes that were only read", read, nodes)
+	equal(t, "contents after reading", contents(t, s.path), before)
+
+	s = open(t, s.path)
+	equal(t, "nodes", s.Nodes(), nodes)
+	equal(t, "meta", s.Meta(), meta)
+	ok(t, s.db.View(func(tx *bolt.Tx) error {
+		equal(t, "version", metaValue(tx, keyFormat), format)
+		return nil
+	}))
+}
+
 // TestReadNodes reads the list of an agent that was stopped, and leaves that of one that runs alone.
 func TestReadNodes(t *testing.T) {
 	s := founded(t)
@@ -73,7 +97,7 @@ func TestOpen_refuses(t *testing.T) {
 		"a pipe":        {func(path string) error { os.Remove(path); return syscall.Mkfifo(path, 0o600) }, "a device"},
 		"another bbolt file": {inBolt(func(tx *bolt.Tx) error { return tx.DeleteBucket([]byte(bucketMeta)) }),
 			"has no node list"},
-		"a newer format":        {put(bucketMeta, []byte(keyFormat), "3"), `"3", this program knows version 2`},
+		"a newer format":        {put(bucketMeta, []byte(keyFormat), "4"), `"4", this program knows version 3`},
 		"no format":             {remove(bucketMeta, []byte(keyFormat)), "no format version"},
 		"no uid":                {remove(bucketMeta, []byte(keyUID)), "no uid"},
 		"no history":            {remove(bucketMeta, []byte(keyHistory)), "not both"},

@@ -4,14 +4,15 @@ package upgrade
 
 import (
 	"fmt"
+	"path/filepath"
 	"testing"
 
 	"are-we-alive/test/program"
 	"are-we-alive/test/upgrade/releases"
 )
 
-// TestBack goes from a release to today's program, back, and forward again, one agent at a time. Back at ce9a265, an
-// agent finds no snapshot and must get the log from the leader. d12ac39 can't open today's data.
+// TestBack goes from a release to today's program, back, and forward again, one agent at a time. No release opens
+// today's data, so an agent that goes back joins with an empty data directory.
 func TestBack(t *testing.T) {
 	t.Parallel()
 	forCommits(t, releases.Since("ce9a265"), func(t *testing.T, commit string) {
@@ -34,5 +35,26 @@ func TestBack(t *testing.T) {
 				equal(t, "the list of "+a.Name, c.read(c.agent, a), want)
 			}
 		}
+	})
+}
+
+// TestBack_backup takes a cluster of one server back to a release, which restores today's backup.
+func TestBack_backup(t *testing.T) {
+	t.Parallel()
+	forCommits(t, releases.Since("ce9a265"), func(t *testing.T, commit string) {
+		c := newCluster(t, commit, "", 1)
+		a, today := c.agents[0], program.Path("awa-agent")
+		c.upgrade(a)
+		c.awaitOK(program.Path("check_awa"), 1)
+		c.fill(a)
+		want := c.read(today, a)
+		file := filepath.Join(t.TempDir(), "list.json")
+		c.run(today, a, "backup", file)
+		c.restore(c.agent, file)
+		a.Change = c.useRelease
+		c.start(1)
+		got := c.read(c.agent, a)
+		// The agent has registered itself again, because it has another data directory.
+		equal(t, "the restored nodes", list{nodes: got.nodes[1:]}, list{nodes: want.nodes[1:]})
 	})
 }

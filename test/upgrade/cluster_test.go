@@ -6,8 +6,10 @@ import (
 	"encoding/json"
 	"fmt"
 	"net"
+	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"syscall"
 	"testing"
 	"time"
@@ -143,10 +145,17 @@ func (c *cluster) upgrade(a *program.Agent) {
 	a.Start()
 }
 
-// downgrade stops an agent and starts the released program on its data.
+// downgrade stops an agent and has the released program join the other agents with an empty data directory.
 func (c *cluster) downgrade(a *program.Agent) {
 	c.t.Helper()
 	c.stop(a)
+	testaid.NoError(c.t, os.RemoveAll(a.Data()))
+	a.Args = slices.DeleteFunc(a.Args, func(arg string) bool { return arg == "--first" })
+	for _, other := range c.agents {
+		if other != a {
+			a.Args = append(a.Args, "--join", other.Addr())
+		}
+	}
 	a.Change = c.useRelease
 	a.Start()
 }
