@@ -122,10 +122,11 @@ func whyPoor(s awa.ClusterStatus, cfg config) error {
 		}
 		return false
 	})
+	isOld := func(c awa.Condition) bool { return diagnosis.MakesViewOld(c.Code, c.Agent, s) }
 	switch {
 	case s.Isolated:
 		return report.ErrIsolated
-	case slices.ContainsFunc(s.Health, func(c awa.Condition) bool { return c.Code == awa.OldList }):
+	case slices.ContainsFunc(s.Health, isOld):
 		return report.ErrOldList
 	case astray, few && len(cfg.agents) > 1:
 		return report.ErrDoubtful

@@ -61,7 +61,11 @@ func (a *Agent) Self() awa.Self {
 		Instance: a.Instance, Version: awa.Version, WebPort: a.WebPort, TCP: true, Checks: a.Checks.Results(),
 		Started: host.UnixAt(a.Started, now), Booted: host.UnixAt(a.Boot.At, now), Boot: a.Boot.ID,
 	}
+	missing := a.Acknowledged().Missing // before Describe reads the list
 	a.Describe(&self)
+	if missing.Code != "" && !slices.Contains(self.Health, missing.Code) {
+		self.Health = append(self.Health, missing.Code)
+	}
 	self.Name, self.SavedAt = a.ListedName(), a.SavedAt()
 	rumors := a.Watcher.Rumors()
 	self.Sees, self.Ailing, self.Hears = rumors.Sees, rumors.Ailing, rumors.Hears
@@ -113,6 +117,7 @@ func (a *Agent) Status(q awa.StatusQuery) (awa.ClusterStatus, error) {
 	if err := a.hasList(); err != nil {
 		return awa.ClusterStatus{}, err
 	}
+	acknowledged := a.Acknowledged()
 	var result watch.Result
 	if q.Cached {
 		result = a.Watcher.Last()
@@ -129,13 +134,13 @@ func (a *Agent) Status(q awa.StatusQuery) (awa.ClusterStatus, error) {
 			"agent %s can't check all nodes: %v", a.Name, result.Short)
 	}
 	if len(q.Nodes) == 0 {
-		return a.status(result), nil
+		return a.status(result, acknowledged), nil
 	}
 	// The cluster's health depends on all nodes, so merge in the last sweep. But return only nodes that were just
 	// pinged: in the last sweep, other nodes may have had these names.
 	looked := result.Nodes
 	result.Nodes = watch.Merge(a.Watcher.Last().Nodes, looked)
-	s := a.status(result)
+	s := a.status(result, acknowledged)
 	s.Nodes = slices.DeleteFunc(slices.Clone(s.Nodes), func(n awa.NodeStatus) bool {
 		return !slices.ContainsFunc(q.Nodes, func(name string) bool { return awa.NameKey(name) == n.Node.Key() }) ||
 			!slices.ContainsFunc(looked, func(l awa.NodeStatus) bool { return l.Node.ID == n.Node.ID })
@@ -168,7 +173,21 @@ func (a *Agent) HasSwept() error {
 }
 
 // LastStatus returns what the last background sweep saw.
-func (a *Agent) LastStatus() awa.ClusterStatus { return a.status(a.Watcher.Last()) }
+func (a *Agent) LastStatus() awa.ClusterStatus {
+	acknowledged := a.Acknowledged()
+	return a.status(a.Watcher.Last(), acknowledged)
+}
+
+// AcknowledgedEdits returns how many edits this agent has acknowledged to clients since it started.
+func (a *Agent) AcknowledgedEdits() uint64 { return a.Acknowledged().Edits }
+
+// HasAcknowledged returns nil if the list has all edits that this agent has acknowledged, and otherwise awa.ErrOldList.
+func (a *Agent) HasAcknowledged() error {
+	if missing := a.Acknowledged().Missing; missing.Code != "" {
+		return awa.Faultf(awa.ErrOldList, "%s", missing.Text)
+	}
+	return nil
+}
 
 // WhyNoLeader returns why the list can't be changed. It checks the nodes if the last background sweep shows no
 // lost majority, because that sweep may be older than the fault.
@@ -181,8 +200,12 @@ func (a *Agent) WhyNoLeader() string {
 }
 
 // status combines a sweep's result with this agent's own state. It omits nodes that were removed since the sweep.
-func (a *Agent) status(result watch.Result) awa.ClusterStatus {
-	known := a.health(result.Current(a.Store.Nodes()))
+// It shows the edits that were acknowledged before the sweep was requested, or has awa.OldList.
+func (a *Agent) status(result watch.Result, acknowledged replica.Acknowledged) awa.ClusterStatus {
+	list := a.Store.Nodes()
+	result, unchecked := result.Edited(list, acknowledged.State)
+	known := a.health(result.Current(list))
+	known.Found = append(known.Found, acknowledged.Missing, known.Unchecked(unchecked))
 	s := known.Status
 	s.Health = known.Conditions()
 	s.Voters = slices.DeleteFunc(s.Voters, func(name string) bool { return awa.CheckName(name) != nil }) // see nameOf

@@ -61,8 +61,9 @@ func (a *Agent) health(sweep watch.Result) diagnosis.Agent {
 	}
 	notReached := a.Watcher.NotReached()
 	notReached.Foreign = host.IsForeign(notReached.Addr)
+	found := append(a.Conditions(), a.notNotified(), a.Acknowledged().Missing)
 	return diagnosis.Agent{
-		Status: s, UID: m.UID, HasKey: a.HasKey, Found: append(a.Conditions(), a.notNotified()), Lag: sweep.Lag,
+		Status: s, UID: m.UID, HasKey: a.HasKey, Found: found, Lag: sweep.Lag,
 		NotReached: notReached, Leaderless: a.Leaderless(), Compare: a.Compare,
 	}
 }

@@ -200,6 +200,7 @@ func (c *Client) sync(ctx context.Context, addr string, since awa.Position, limi
 	}
 	return ask(ctx, c, addr, req, func(all []wire.Change, r *response) (awa.ChangeSet, error) {
 		a, err := wire.ListOf(r.value)
+		a.OldList = r.value(wire.HeaderOldList) == "1"
 		a.Changes = make([]awa.Change, len(all))
 		for i := range all {
 			a.Changes[i] = awa.Change(all[i])
@@ -251,7 +252,7 @@ func (c *Client) Changes(ctx context.Context, addr string, since uint64, limit i
 	req := request{path: wire.PathChanges, query: fmt.Sprintf("since=%d&limit=%d", since, limit),
 		bound: ChangesBound(limit)}
 	return ask(ctx, c, addr, req, func(body wire.ChangesBody, _ *response) (awa.ChangeSet, error) {
-		a := awa.ChangeSet{Cluster: body.Cluster, History: body.History, State: body.State}
+		a := awa.ChangeSet{Cluster: body.Cluster, History: body.History, State: body.State, OldList: body.OldList}
 		for _, ch := range body.Changes {
 			a.Changes = append(a.Changes, awa.Change{ID: ch.ID, Action: ch.Action, Data: string(ch.Data)})
 		}

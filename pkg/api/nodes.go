@@ -27,7 +27,8 @@ func (c *Client) NodesOf(ctx context.Context, addr string) (awa.NodeSet, error) 
 func (c *Client) nodes(ctx context.Context, addr string, newcomer bool) (awa.NodeSet, error) {
 	req := request{path: wire.PathNodes, bound: NodesBound(), newcomer: newcomer}
 	return ask(ctx, c, addr, req, func(body wire.NodesBody, _ *response) (awa.NodeSet, error) {
-		set := awa.NodeSet(body)
+		set := awa.NodeSet{Cluster: body.Cluster, History: body.History, State: body.State, Nodes: body.Nodes,
+			OldList: body.OldList}
 		return set, set.Check()
 	})
 }

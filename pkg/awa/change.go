@@ -300,6 +300,8 @@ type ChangeSet struct {
 	Digest  Digest // of the whole list; zero if unknown
 	Fork    Position
 	Changes []Change
+	// OldList is set if the agent knows that its list lacks changes; see the health code OldList.
+	OldList bool
 }
 
 // NodeSet is a node list with its cluster, history and state.
@@ -308,4 +310,5 @@ type NodeSet struct {
 	History History
 	State   uint64 // id of the newest change in it
 	Nodes   []Node // sorted by id
+	OldList bool   // as in ChangeSet
 }

@@ -66,6 +66,8 @@ const (
 	ErrNoNodes Code = "no_nodes"
 	// ErrStarting: the agent has not finished its first sweep.
 	ErrStarting Code = "starting"
+	// ErrOldList: the agent's list lacks a change that the agent has acknowledged.
+	ErrOldList Code = "old_list"
 	// ErrStopping: the agent is shutting down.
 	ErrStopping Code = "stopping"
 	// ErrShortage: this process is out of file descriptors, local ports or memory. The error implies nothing about

@@ -36,7 +36,7 @@ const (
 	Unlisted HealthCode = "UNLISTED"
 	// NotReached: others can't reach an agent at the address that it registered.
 	NotReached HealthCode = "NOT_REACHED"
-	// OldList: the queried agent knows that its list lacks changes that another agent has.
+	// OldList: an agent knows that its answer lacks changes that another agent has, or that it has acknowledged.
 	OldList HealthCode = "OLD_LIST"
 	// SetAside: an agent saved changes that only it had to a file, which still needs attention.
 	SetAside HealthCode = "SET_ASIDE"

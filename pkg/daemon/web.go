@@ -80,6 +80,7 @@ func (d *Daemon) pages() map[string]server.Page {
 	a := d.agent
 	return web.New(web.Config{
 		Name: a.ListedName, Ready: a.HasSwept, Live: a.Status, Last: a.LastStatus,
+		Edits: a.AcknowledgedEdits, HasEdits: a.HasAcknowledged,
 		Works: func(ctx context.Context) error { return cmp.Or(d.Check(ctx), a.Watcher.Last().Short) },
 		List:  d.store, Events: a.EventLog, Clock: a.Clock, Watch: d.cfg.Watch, Nodes: d.cfg.WebNodes,
 	})

@@ -3,6 +3,7 @@ package diagnosis
 import (
 	"cmp"
 	"fmt"
+	"math"
 	"slices"
 	"strings"
 	"time"
@@ -70,12 +71,13 @@ func (a Agent) Facts() []awa.Condition {
 	}
 	all = withoutRepeats(all)
 	order := awa.HealthCodes()
-	slices.SortStableFunc(all, func(x, y awa.Condition) int {
-		return cmp.Compare(slices.Index(order, x.Code), slices.Index(order, y.Code))
-	})
-	if c := a.oldList(); c.Code != "" { // first, because it affects the whole answer
-		all = slices.Insert(all, 0, c)
+	rank := func(c awa.Condition) int {
+		if MakesViewOld(c.Code, c.Agent, a.Status) { // first, because it affects the whole answer
+			return math.MinInt
+		}
+		return slices.Index(order, c.Code)
 	}
+	slices.SortStableFunc(all, func(x, y awa.Condition) int { return cmp.Compare(rank(x), rank(y)) })
 	return all
 }
 
@@ -115,13 +117,13 @@ func (a Agent) codesOf(n *awa.NodeStatus) []awa.HealthCode {
 
 // Own returns the conditions about this agent itself.
 func (a Agent) Own() []awa.Condition {
-	all := append(a.found(), a.oldList())
+	all := withoutRepeats(a.found())
 	return slices.DeleteFunc(all, func(c awa.Condition) bool { return c.Agent != a.Status.Agent })
 }
 
-// found returns Found, with this agent's uid replaced by its name, plus the result of unreached.
+// found returns Found, with this agent's uid replaced by its name, plus the results of oldList and unreached.
 func (a Agent) found() (all []awa.Condition) {
-	for _, c := range append(slices.Clip(a.Found), a.unreached()) {
+	for _, c := range slices.Concat([]awa.Condition{a.oldList()}, a.Found, []awa.Condition{a.unreached()}) {
 		if c.Agent == a.UID { // it is not on the list
 			c.Agent = a.Status.Agent
 		}
@@ -141,6 +143,25 @@ func (a Agent) oldList() awa.Condition {
 	detail := fmt.Sprintf("the node list of %s is %s old, and %s has a newer list", own,
 		words.Count(a.Lag.Changes, "change"), a.Lag.Agent)
 	return awa.NewCondition(awa.OldList, own, detail, "ask another agent, or check the log of "+own)
+}
+
+// Unchecked returns the OldList condition for a sweep that is older than the edits of some nodes, or zero if there are
+// none. This agent's own node doesn't count, because the agent registers it after its first sweep.
+func (a Agent) Unchecked(nodes []awa.Node) awa.Condition {
+	i := slices.IndexFunc(nodes, func(n awa.Node) bool { return n.UID != a.UID })
+	if i < 0 {
+		return awa.Condition{}
+	}
+	own := a.Status.Agent
+	detail := fmt.Sprintf("the last check of %s is older than change %d (of %s)", own, nodes[i].Changed, nodes[i].Name)
+	return awa.NewCondition(awa.OldList, own, detail, "ask again in a few seconds")
+}
+
+// MakesViewOld reports whether an agent's health code means that a status itself comes from an old list. The OldList of
+// another agent affects only that agent's answers.
+func MakesViewOld(code awa.HealthCode, agent string, st awa.ClusterStatus) bool {
+	isOwn := agent == "" || awa.NameKey(agent) == awa.NameKey(st.Agent)
+	return code == awa.OldList && isOwn
 }
 
 // isolated returns the Isolated condition if the observer reached no other agent.

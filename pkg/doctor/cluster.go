@@ -123,7 +123,7 @@ func nodeList(_ context.Context, e *exam) []Finding {
 	for _, c := range status.Health {
 		isOwn := c.Agent == "" || c.Agent == status.Agent
 		isProblem := diagnosis.SeverityOf(c, status, time.Now()) != awa.SeverityOK
-		if isOwn && isProblem && !e.named(c.Code) {
+		if isOwn && isProblem && !e.named(c.Code) && !e.awaitsSweep(c.Code) {
 			found = append(found, e.passOn(c)...)
 		}
 	}
@@ -173,6 +173,18 @@ func majority(_ context.Context, e *exam) []Finding {
 		return nil
 	}
 	return e.passOn(all[i])
+}
+
+// awaitsSweep reports whether a code is awa.OldList only because a node was added or moved after the last sweep.
+func (e *exam) awaitsSweep(code awa.HealthCode) bool {
+	if code != awa.OldList || slices.Contains(e.local().self.Health, awa.OldList) {
+		return false
+	}
+	swept := uint64(0) // the newest change that the sweep shows
+	for _, n := range e.status().Nodes {
+		swept = max(swept, n.Node.Changed)
+	}
+	return slices.ContainsFunc(e.list().nodes, func(n awa.Node) bool { return n.Changed > swept })
 }
 
 // named reports whether another look already reports a health code or its cause.

@@ -11,7 +11,8 @@ import (
 )
 
 // Edit submits an edit to the leader, and returns when a majority of the voters has it on disk and the
-// local list shows it. hops is how often the edit has been forwarded. An edit without a key gets one,
+// local list shows it. If the list still lacks it after a second, Edit returns too, and Acknowledged
+// reports that. hops is how often the edit has been forwarded. An edit without a key gets one,
 // so that Edit can retry it. The error is a Fault of awa.Draft.Decide, awa.ErrNoMajority (naming the
 // missing voters), awa.ErrUnknownOutcome or awa.ErrNotJoined.
 func (r *Replica) Edit(ctx context.Context, e awa.ParsedEdit, hops int) (uint64, awa.Node, error) {
@@ -31,6 +32,9 @@ func (r *Replica) Edit(ctx context.Context, e awa.ParsedEdit, hops int) (uint64,
 		switch {
 		case err == nil:
 			r.await(ctx, id, time.Second) // so that a client can read its own edit; it is committed either way
+			if hops == 0 {
+				r.acknowledge(id, e.Edit().Key)
+			}
 			return id, node, nil
 		case errors.Is(err, awa.ErrUnknownOutcome):
 			unknown = err

@@ -146,6 +146,7 @@ type Replica struct {
 	led    ledRecord
 
 	noted savedFiles // only noteSaved uses it, so it needs no lock
+	acks  acknowledgements
 }
 
 // New makes a Replica; it starts nothing.

@@ -45,10 +45,10 @@ func (r Rules) healthState(f diagnosis.Finding) State {
 
 // covers reports whether the check covers a health code. It covers those of the selected nodes that are not under
 // maintenance. Codes of the cluster and of unlisted agents are omitted if nodes are selected by name, and those of the
-// cluster also with any other selection if they are OK. awa.OldList affects the whole status, so it always counts.
+// cluster also with any other selection if they are OK. The queried agent's awa.OldList always counts.
 func (r Result) covers(f finding, listed, selected bool) bool {
 	switch {
-	case f.Code == awa.OldList:
+	case diagnosis.MakesViewOld(f.Code, f.Name(), *r.Status):
 		return true
 	case listed:
 		return selected && !f.Maintained

@@ -25,7 +25,7 @@ const (
 func checkFresh(took time.Duration) time.Duration { return min(max(time.Second, took), 5*time.Second) }
 
 // check answers with a plugin's line. The query has the flags of check_awa that say what is a problem. All callers
-// share a live sweep, so there is at most one a second.
+// share a live sweep, so there is at most one a second, and one after each edit.
 func (p *pages) check(query []server.Param) (server.Content, error) {
 	settings, err := settingsOf(query)
 	if err != nil {
@@ -35,7 +35,8 @@ func (p *pages) check(query []server.Param) (server.Content, error) {
 	if err != nil {
 		return server.Content{}, awa.Faultf(awa.ErrBadInput, "%v", err)
 	}
-	status, err := p.sweep.get(checkFresh, func() (awa.ClusterStatus, error) { return p.agent.Live(awa.StatusQuery{}) })
+	sweep := func() (awa.ClusterStatus, error) { return p.agent.Live(awa.StatusQuery{}) }
+	status, err := p.sweep.after(p.agent.Edits()).get(checkFresh, sweep)
 	var result report.Result
 	switch _, known := errors.AsType[awa.Code](err); {
 	case err == nil:

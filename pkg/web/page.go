@@ -40,7 +40,7 @@ func (p *pages) index(query []server.Param) (server.Content, error) {
 	if p.views[s] == nil {
 		p.views[s] = &cached[server.Content]{}
 	}
-	return p.views[s].get(pageFresh, func() (server.Content, error) { return p.render(s) })
+	return p.views[s].after(p.agent.Edits()).get(pageFresh, func() (server.Content, error) { return p.render(s) })
 }
 
 // render builds the page. Its headers forbid framing and sending a referrer.

@@ -3,6 +3,7 @@ package server
 import (
 	"cmp"
 	"math"
+	"slices"
 	"strconv"
 
 	"are-we-alive/pkg/api/internal/wire"
@@ -29,8 +30,14 @@ func (h *handler) sync(r *request) error {
 	head.Set(wire.HeaderHistory, r.self.History.String())
 	head.Set(wire.HeaderState, strconv.FormatUint(r.self.State, 10))
 	head.Set(wire.HeaderDigest, r.self.Digest.String())
+	if r.listIsOld() {
+		head.Set(wire.HeaderOldList, "1")
+	}
 	return h.answerChanges(r, []any{}, since, limit, func(c awa.Change) (any, error) { return wire.Change(c), nil })
 }
+
+// listIsOld reports whether this agent had the health code awa.OldList when the request began.
+func (r *request) listIsOld() bool { return slices.Contains(r.self.Health, awa.OldList) }
 
 // follows returns awa.ErrDiverged if the caller sent a digest that differs from ours at the same state.
 func (h *handler) follows(r *request, state uint64) error {
@@ -55,7 +62,7 @@ func (h *handler) changes(r *request) error {
 		return r.err
 	}
 	body := wire.ChangesBody{Cluster: r.self.Cluster, History: r.self.History, State: r.self.State,
-		Changes: []wire.ChangeBody{}}
+		OldList: r.listIsOld(), Changes: []wire.ChangeBody{}}
 	return h.answerChanges(r, body, since, limit, func(c awa.Change) (any, error) { return wire.NewChangeBody(c) })
 }
 
@@ -96,6 +103,7 @@ func (h *handler) nodes(r *request) error {
 	if err != nil {
 		return err
 	}
-	body := wire.NodesBody{Cluster: set.Cluster, History: set.History, State: set.State, Nodes: []awa.Node{}}
+	body := wire.NodesBody{Cluster: set.Cluster, History: set.History, State: set.State, OldList: r.listIsOld(),
+		Nodes: []awa.Node{}}
 	return h.answerArray(r.RequestCtx, arrayOf(body, set.Nodes, func(n *awa.Node) any { return n }))
 }

@@ -284,6 +284,7 @@ type NodesBody struct {
 	Cluster string      `json:"cluster"`
 	History awa.History `json:"history"`
 	State   uint64      `json:"state"`
+	OldList bool        `json:"old_list,omitempty"`
 	Nodes   []awa.Node  `json:"nodes"`
 }
 
@@ -292,6 +293,7 @@ type ChangesBody struct {
 	Cluster string       `json:"cluster"`
 	History awa.History  `json:"history"`
 	State   uint64       `json:"state"`
+	OldList bool         `json:"old_list,omitempty"`
 	Changes []ChangeBody `json:"changes"`
 }
 

@@ -41,6 +41,8 @@ const (
 	HeaderDigest  = "Awa-Digest" // of the list at that state; may be missing
 	HeaderVoters  = "Awa-Voters" // the newest that the agent knows, as an awa.VoterMark; may be missing
 	HeaderAddr    = "Awa-Addr"   // host:port of the agent that asks; may be missing
+	// HeaderOldList is 1 in an answer of GET /sync if the agent has the health code awa.OldList.
+	HeaderOldList = "Awa-Old-List"
 	// HeaderInstance is the instance of the agent that asks; may be missing.
 	HeaderInstance = "Awa-Instance"
 	// HeaderTo is the uid of the agent that a Raft stream is meant for.

@@ -1,0 +1,116 @@
+package replica
+
+import (
+	"fmt"
+	"sync"
+	"time"
+
+	"are-we-alive/pkg/awa"
+)
+
+// The voters can confirm an edit long before this agent's list gets it. A client that reads the list here afterwards
+// must see its edit, or learn that the list is old.
+
+// Acknowledged describes the edits that this process has acknowledged to clients.
+type Acknowledged struct {
+	// Edits counts them. An answer that was prepared at a lower count may lack one.
+	Edits uint64
+	// State is the id of the newest one. It is at most the list's state, unless Missing is set.
+	State uint64
+	// Missing is an awa.OldList condition while the list lacks one of them, and otherwise zero.
+	Missing awa.Condition
+}
+
+// acknowledgements is the record behind Acknowledged.
+type acknowledgements struct {
+	mu      sync.Mutex
+	edits   uint64
+	newest  uint64      // the highest id
+	missing missingEdit // the acknowledged edit with the highest id that the list lacks; zero if there is none
+}
+
+// missingEdit is an acknowledged edit that the list does not have yet.
+type missingEdit struct {
+	id      uint64
+	key     string
+	cluster string
+	history awa.History
+	// at is when the latest edit that the list lacked was acknowledged.
+	at time.Time
+	// levelSince is since when the leader has had no change that this agent lacks, or zero.
+	levelSince time.Time
+}
+
+// Acknowledged returns what a read at this agent must show. Call it before the read: if the edit arrives in between,
+// the read then has it.
+func (r *Replica) Acknowledged() Acknowledged {
+	acks := &r.acks
+	acks.mu.Lock()
+	defer acks.mu.Unlock()
+	if acks.missing.id > 0 && !r.stillAwaits(&acks.missing) {
+		acks.missing = missingEdit{}
+	}
+	if acks.missing.id == 0 {
+		acks.newest = min(acks.newest, r.list.State()) // the list may have been replaced by a shorter one
+		return Acknowledged{Edits: acks.edits, State: acks.newest}
+	}
+	name := r.ownName()
+	detail := fmt.Sprintf("the node list of %s lacks change %d, which %[1]s has confirmed", name, acks.missing.id)
+	missing := awa.NewCondition(awa.OldList, name, detail, "ask another agent, or check the log of "+name)
+	return Acknowledged{Edits: acks.edits, State: acks.newest, Missing: missing}
+}
+
+// acknowledge records an edit whose success is about to be reported to a client.
+func (r *Replica) acknowledge(id uint64, key string) {
+	m, arrived := r.list.Meta(), r.hasChange(id, key)
+	acks := &r.acks
+	acks.mu.Lock()
+	defer acks.mu.Unlock()
+	acks.edits++
+	acks.newest = max(acks.newest, id)
+	if arrived {
+		return
+	}
+	awaited := acks.missing
+	if id >= awaited.id || !r.ours(awaited.cluster, awaited.history) {
+		awaited = missingEdit{id: id, key: key, cluster: m.Cluster, history: m.History}
+	}
+	awaited.at, awaited.levelSince = time.Now(), time.Time{}
+	acks.missing = awaited
+}
+
+// hasChange reports whether the list has the change with an id and a key. A list that has diverged has another change
+// with that id.
+func (r *Replica) hasChange(id uint64, key string) bool {
+	changes, err := r.list.Changes(id-1, 1)
+	return err == nil && len(changes) == 1 && changes[0].Key == key
+}
+
+// stillAwaits reports whether the list lacks an edit and can still get it. It can't after a switch to another history,
+// or if the voters have lost the edit. A new or deposed leader can lack it for a moment, so the edit counts as lost
+// only after the leader has had nothing new for Timing.Patience.
+func (r *Replica) stillAwaits(edit *missingEdit) bool {
+	if !r.ours(edit.cluster, edit.history) || r.hasChange(edit.id, edit.key) {
+		return false
+	}
+	level, at := r.isLevelWithLeader()
+	switch {
+	case !level, !at.After(edit.at):
+		edit.levelSince = time.Time{}
+	case edit.levelSince.IsZero():
+		edit.levelSince = at
+	case at.Sub(edit.levelSince) >= r.cfg.Timing.Patience:
+		return false
+	}
+	return true
+}
+
+// isLevelWithLeader reports whether this agent's list has all of the leader's list, and when it last saw that list.
+func (r *Replica) isLevelWithLeader() (level bool, at time.Time) {
+	if r.IsLeader() {
+		return true, time.Now()
+	}
+	theirs := r.peer(r.Leader()).list
+	isKnown := r.ours(theirs.cluster, theirs.history)
+	return isKnown && theirs.State <= r.list.State() && r.compareLists(theirs) == "", theirs.at
+}

@@ -1,0 +1,35 @@
+package watch
+
+import (
+	"slices"
+
+	"are-we-alive/pkg/awa"
+)
+
+// Edited returns the result with the entries of list, if the sweep used a list from before a state. It pings nothing,
+// so unchecked has the nodes that were added or have moved since the sweep. list must be sorted by id.
+func (l Result) Edited(list []awa.Node, state uint64) (edited Result, unchecked []awa.Node) {
+	if l.state >= state {
+		return l, nil
+	}
+	l.Nodes = slices.Clone(l.Nodes) // the result is shared
+	rest := l.Nodes
+	for _, n := range list {
+		for len(rest) > 0 && rest[0].Node.ID < n.ID {
+			rest = rest[1:]
+		}
+		switch {
+		case n.Changed <= l.state:
+		case len(rest) > 0 && isSameTarget(rest[0].Node, n):
+			rest[0].Node = n
+		default:
+			unchecked = append(unchecked, n)
+		}
+	}
+	return l, unchecked
+}
+
+// isSameTarget reports whether two entries are of one node, and are pinged alike.
+func isSameTarget(a, b awa.Node) bool {
+	return a.ID == b.ID && a.Addr() == b.Addr() && slices.Equal(a.TCP(), b.TCP())
+}
