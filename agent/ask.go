@@ -129,10 +129,21 @@ func interrupted(role awa.Role, err error) error {
 
 // nodes returns the node list. A command that goes on to edit it asks with awa.RoleMember, to fail early.
 func (f askFlags) nodes(ctx context.Context, role awa.Role) ([]awa.Node, error) {
-	return ask(ctx, f, role, func(ctx context.Context, c *api.Client, addr string) ([]awa.Node, error) {
-		set, err := c.Nodes(ctx, addr)
-		return set.Nodes, err
+	set, err := f.nodeSet(ctx, role)
+	return set.Nodes, err
+}
+
+// nodeSet is like nodes, but returns the agent's whole answer.
+func (f askFlags) nodeSet(ctx context.Context, role awa.Role) (awa.NodeSet, error) {
+	return ask(ctx, f, role, func(ctx context.Context, c *api.Client, addr string) (awa.NodeSet, error) {
+		return c.Nodes(ctx, addr)
 	})
+}
+
+// warnOfOldList tells the user that the output comes from a list that lacks changes.
+func warnOfOldList(std streams) {
+	fmt.Fprintf(std.err, "Warning: the agent's node list lacks recent changes (%s). Ask another agent with --agent.\n",
+		awa.OldList)
 }
 
 // status returns the result of a new sweep, or with cached of the last one.

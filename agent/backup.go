@@ -28,6 +28,9 @@ func (c *backupCmd) Run(ctx context.Context, std streams) error {
 	if err != nil {
 		return err
 	}
+	if of.OldList {
+		warnOfOldList(std)
+	}
 	cluster := of.Cluster
 	next := func() ([]awa.Change, error) { // each page has its own timeout, so a list of any length can be saved
 		page, err := of, error(nil)

@@ -80,8 +80,12 @@ func (c *changesCmd) replay(ctx context.Context, std streams, last uint64,
 	fetch := func(ctx context.Context, client *api.Client, addr string) (awa.ChangeSet, error) {
 		return client.Changes(ctx, addr, list.state, 0)
 	}
+	wasOld := false
 	err := poll(ctx, c.askFlags, std, c.Follow, fetch, func(set awa.ChangeSet) (more bool, err error) {
-		list.cluster = set.Cluster
+		if set.OldList && !wasOld {
+			warnOfOldList(std)
+		}
+		list.cluster, wasOld = set.Cluster, set.OldList
 		for _, ch := range set.Changes[:min(uint64(len(set.Changes)), last-list.state)] {
 			d, err := list.apply(ch)
 			if err == nil {

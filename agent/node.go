@@ -32,10 +32,14 @@ type nodeListCmd struct{ target }
 
 // Run prints the list.
 func (c *nodeListCmd) Run(ctx context.Context, std streams) error {
-	all, err := c.nodes(ctx, awa.RoleCheck)
+	set, err := c.nodeSet(ctx, awa.RoleCheck)
 	if err != nil {
 		return err
 	}
+	if set.OldList {
+		warnOfOldList(std)
+	}
+	all := set.Nodes
 	if c.Output == "json" {
 		return printJSON(std.out, all)
 	}
