@@ -46,7 +46,8 @@ func TestSetAside_warnsForADay(t *testing.T) {
 	awaitState := func(state string) {
 		t.Helper()
 		for i := range c.Len() {
-			c.Wait("the metric", func() error { return shows(t, c, i, `awa_health_state{code="SET_ASIDE",node="n1"} `+state) })
+			series := `awa_health_state{code="SET_ASIDE",node="n1"} ` + state
+			c.Wait("the metric", func() error { return shows(t, c, i, series) })
 		}
 	}
 
