@@ -14,7 +14,7 @@ import (
 	"are-we-alive/pkg/daemon"
 )
 
-// saveChanges gives an agent a file of saved changes that is age old.
+// saveChanges writes a file of saved changes that is age old into an agent's data directory.
 func saveChanges(t *testing.T, c *awatest.Cluster, i int, age time.Duration) (path string) {
 	t.Helper()
 	set, err := c.Client().Sync(t.Context(), c.Addr(i), awa.Position{}, 1)

@@ -16,7 +16,7 @@ import (
 	bolt "go.etcd.io/bbolt"
 )
 
-// format is the version of the file. Open reads the earlier versions too, and upgrades them.
+// format is the version of the file. Open reads versions 1 and 2 too, and upgrades them.
 //
 // A file that an earlier release would misread gets a new version, so that the release refuses it by name. This covers
 // the layout below, the meaning of Raft's opaque values, and the files that must be beside this one. A key or field that

@@ -132,7 +132,7 @@ func loadNodes(tx *bolt.Tx) (nodes []awa.Node, err error) {
 	return nodes, nil
 }
 
-// upgrade converts a file of an earlier version to format. It must precede all other writes, because not all of them
+// upgrade converts a file of version 1 or 2 to format. It must precede all other writes, because not all of them
 // store the version.
 func (s *Store) upgrade() error {
 	var version string

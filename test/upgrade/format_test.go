@@ -12,7 +12,7 @@ import (
 	"are-we-alive/test/program"
 )
 
-// TestFormat gives the data of today's agent to each release. The release must read the same list, or refuse the file
+// TestFormat starts each release on the data of today's agent. The release must read the same list, or refuse the file
 // for its format version and leave it unchanged. If it does anything else, the store needs a new format number.
 func TestFormat(t *testing.T) {
 	t.Parallel()
