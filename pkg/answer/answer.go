@@ -61,11 +61,8 @@ func (a *Agent) Self() awa.Self {
 		Instance: a.Instance, Version: awa.Version, WebPort: a.WebPort, TCP: true, Checks: a.Checks.Results(),
 		Started: host.UnixAt(a.Started, now), Booted: host.UnixAt(a.Boot.At, now), Boot: a.Boot.ID,
 	}
-	missing := a.Acknowledged().Missing // before Describe reads the list
+	self.LacksEdit = a.Acknowledged().Missing.Code != "" // before Describe reads the list
 	a.Describe(&self)
-	if missing.Code != "" && !slices.Contains(self.Health, missing.Code) {
-		self.Health = append(self.Health, missing.Code)
-	}
 	self.Name, self.SavedAt = a.ListedName(), a.SavedAt()
 	rumors := a.Watcher.Rumors()
 	self.Sees, self.Ailing, self.Hears = rumors.Sees, rumors.Ailing, rumors.Hears
@@ -202,10 +199,11 @@ func (a *Agent) WhyNoLeader() string {
 // status combines a sweep's result with this agent's own state. It omits nodes that were removed since the sweep.
 // It shows the edits that were acknowledged before the sweep was requested, or has awa.OldList.
 func (a *Agent) status(result watch.Result, acknowledged replica.Acknowledged) awa.ClusterStatus {
+	missing := a.Acknowledged().Missing // the edit may have arrived during the sweep
 	list := a.Store.Nodes()
 	result, unchecked := result.Edited(list, acknowledged.State)
 	known := a.health(result.Current(list))
-	known.Found = append(known.Found, acknowledged.Missing, known.Unchecked(unchecked))
+	known.Found = append(known.Found, missing, known.Unchecked(unchecked))
 	s := known.Status
 	s.Health = known.Conditions()
 	s.Voters = slices.DeleteFunc(s.Voters, func(name string) bool { return awa.CheckName(name) != nil }) // see nameOf

@@ -85,6 +85,9 @@ type Self struct {
 	Voters *VoterSet `json:"voters,omitempty"`
 	// Health are the agent's own active health codes.
 	Health []HealthCode `json:"health,omitempty"`
+	// LacksEdit is set while the agent's list lacks an edit that it has acknowledged. It is not sent, and is not in
+	// Health, because released programs take any OldList in a status for that of the queried agent.
+	LacksEdit bool `json:"-"`
 	// SavedAt is when the agent wrote its newest file of saved changes (SetAside), in Unix seconds by its clock. It is
 	// 0 if there is no file. Released versions omit it.
 	SavedAt int64 `json:"saved_at,omitempty"`

@@ -151,7 +151,8 @@ func (v view) falseAlarm(before, after *program.Agent) string {
 		}
 	}
 	for _, h := range v.Health {
-		if !slices.Contains(calm, h.Code) {
+		catchesUp := h.Code == "OLD_LIST" && restarts(h.Agent) // it passes edits on before it has them itself
+		if !slices.Contains(calm, h.Code) && !catchesUp {
 			return h.Code + " can't be"
 		}
 	}

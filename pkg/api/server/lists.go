@@ -37,7 +37,9 @@ func (h *handler) sync(r *request) error {
 }
 
 // listIsOld reports whether this agent had the health code awa.OldList when the request began.
-func (r *request) listIsOld() bool { return slices.Contains(r.self.Health, awa.OldList) }
+func (r *request) listIsOld() bool {
+	return r.self.LacksEdit || slices.Contains(r.self.Health, awa.OldList)
+}
 
 // follows returns awa.ErrDiverged if the caller sent a digest that differs from ours at the same state.
 func (h *handler) follows(r *request, state uint64) error {
