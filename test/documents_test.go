@@ -1,6 +1,7 @@
 package test
 
 import (
+	"fmt"
 	"go/ast"
 	"go/parser"
 	"go/token"
@@ -17,6 +18,7 @@ import (
 	"are-we-alive/packaging/manual"
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/awatest/testaid"
+	"are-we-alive/pkg/diagnosis"
 	"are-we-alive/test/program"
 )
 
@@ -292,7 +294,11 @@ func TestHealth_everywhere(t *testing.T) {
 	}
 	document, rules := read("../docs/health-codes.md"), read("../packaging/prometheus/are-we-alive.rules.yml")
 	for _, code := range awa.HealthCodes() {
-		want := "\n## " + string(code) + "\n\n" + strings.ToUpper(string(code.Severity())) + ". "
+		state := strings.ToUpper(string(code.Severity())) + ". "
+		if code == awa.SetAside {
+			state = fmt.Sprintf("WARNING for %.0f hours, then OK.", diagnosis.SetAsideWarns.Hours())
+		}
+		want := "\n## " + string(code) + "\n\n" + state
 		if !strings.Contains(document, want) {
 			t.Errorf("docs/health-codes.md has no section that begins with %q", want)
 		}

@@ -57,7 +57,7 @@ func TestAcknowledged_otherHistory(t *testing.T) {
 		state, to := follower.st.State(), follower.st.Meta()
 		follower.acknowledge(state+1, "a key")
 		to.History.Epoch++
-		testaid.NoError(l.t, follower.st.Rebase(state, state, to))
+		testaid.NoError(l.t, follower.st.Rebase(state, state, to, "a test"))
 		if follower.missesEdit() {
 			l.t.Error("it waits for an edit of the list that it has left")
 		}

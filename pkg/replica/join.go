@@ -82,11 +82,13 @@ func (r *Replica) Meet(ctx context.Context) error {
 		for _, i := range rand.Perm(len(r.cfg.Contacts)) {
 			addr := r.cfg.Contacts[i]
 			self, err := r.ping(ctx, addr)
-			switch m := r.list.Meta(); {
+			m := r.list.Meta()
+			canSwitch := self.Digest != awa.Digest{} && r.alone() // see whyChangeCluster
+			switch {
 			case err != nil:
 				failed = append(failed, fmt.Sprintf("%s (%v)", addr, err))
 			case self.UID == r.uid && self.Instance == r.cfg.Instance: // the contacts may include this agent
-			case self.Cluster != "" && self.Cluster != m.Cluster && (self.Digest == awa.Digest{} || !r.alone()): // see whyChangeCluster
+			case self.Cluster != "" && self.Cluster != m.Cluster && !canSwitch:
 				return awa.Faultf(awa.ErrOtherCluster, "agent %s at %s belongs to cluster %s, this server to %s: to move "+
 					"it, start it with an empty data directory", self.Name, addr, self.Cluster, m.Cluster)
 			default:

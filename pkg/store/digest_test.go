@@ -71,7 +71,8 @@ func TestStore_Rebase(t *testing.T) {
 	}), 1)
 	h, fork := awa.NewHistory(testHistory), s.Position()
 	refuses(t, s.Rebase(0, 0, awa.Meta{Cluster: "c1", History: h, Fork: fork}, "a test"), awa.ErrConflict)
-	refuses(t, s.Rebase(1, 1, awa.Meta{Cluster: "c2", History: h, Fork: fork}, "a test"), awa.ErrBadInput, "can't switch to cluster c2")
+	refuses(t, s.Rebase(1, 1, awa.Meta{Cluster: "c2", History: h, Fork: fork}, "a test"), awa.ErrBadInput,
+		"can't switch to cluster c2")
 
 	ok(t, s.Rebase(1, 1, awa.Meta{Cluster: "c1", History: h, Fork: fork}, "a test"))
 	s = reopen(t, s)

@@ -74,7 +74,7 @@ func TestStore_replace(t *testing.T) {
 			decide(t, s, createNode(1), createNode(2), createNode(3))
 			all, path := changesOf(t, s), s.path
 			ok(t, replace(s, all))
-			equal(t, "file of nothing", backup.NewestSaved(filepath.Dir(path)), "")
+			equal(t, "files when nothing is dropped", len(backup.SavedFiles(filepath.Dir(path))), 0)
 
 			s.path = filepath.Join(path, "not a directory", "awa.db")
 			if err := replace(s, all[:1]); err == nil || s.State() != 3 {
@@ -83,7 +83,7 @@ func TestStore_replace(t *testing.T) {
 			s.path = path
 
 			ok(t, replace(s, all[:1]))
-			saved, err := backup.ReadSaved(backup.NewestSaved(filepath.Dir(path)))
+			saved, err := backup.ReadSaved(backup.SavedFiles(filepath.Dir(path))[0].Path)
 			ok(t, err)
 			if s.State() != 1 || saved.After != 1 || !slices.EqualFunc(saved.Changes, all[1:], awa.Change.Same) {
 				t.Errorf("at change %d it has saved %+v", s.State(), saved)
