@@ -143,6 +143,9 @@ func (c *cluster) newAgent(name string, h *host, at string) *agent {
 // data is the agent's data directory.
 func (a *agent) data() string { return filepath.Join(a.dir, "data") }
 
+// addr returns the address at which the agent listens.
+func (a *agent) addr() string { return a.host.addr + ":" + port }
+
 // command prepares the process: awa-agent, except an agent whose clock is
 // ahead.
 func (a *agent) command(args ...string) *exec.Cmd {
@@ -163,6 +166,12 @@ func (a *agent) command(args ...string) *exec.Cmd {
 func (a *agent) start(args ...string) {
 	a.c.t.Helper()
 	a.host.powerOn()
+	a.spawn(args...)
+}
+
+// spawn starts the agent, whether or not its link is up, and waits until it listens.
+func (a *agent) spawn(args ...string) {
+	a.c.t.Helper()
 	from := a.log.len()
 	cmd := a.command(args...)
 	cmd.Dir, cmd.Stderr = a.dir, a.log

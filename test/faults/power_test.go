@@ -15,11 +15,17 @@ func (a *agent) powerOff() {
 	a.c.t.Helper()
 	h := a.host
 	h.truth.begin(agentDown, h, nil)
-	h.ip("link", "set", "eth0", "down")
-	h.off = true
+	h.linkDown()
 	a.kill()
 	// The kernel keeps the sockets of a killed process, and would send their data once the link is back.
 	must(h.t, "ip", "netns", "exec", h.ns, "ss", "--kill", "--tcp")
+}
+
+// linkDown takes the host's link down until powerOn.
+func (h *host) linkDown() {
+	h.t.Helper()
+	h.ip("link", "set", "eth0", "down")
+	h.off = true
 }
 
 // powerOn brings the link of a powered-off host back, and waits until the bridge forwards its packets.
