@@ -3,6 +3,7 @@
 package faults
 
 import (
+	"cmp"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -11,7 +12,9 @@ import (
 	"syscall"
 	"time"
 
+	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/awatest/testaid"
+	"are-we-alive/pkg/backup"
 	"are-we-alive/test/program"
 )
 
@@ -77,19 +80,15 @@ func (c *chaos) part(*agent) {
 	}
 }
 
-// rollBack puts an agent's directory back to a copy from some time ago, or makes the
-// copy. One of five is not a majority, so nothing may be lost.
+// rollBack restores an agent's snapshot. If it has none, rollBack takes one and lets the agent die.
 func (c *chaos) rollBack(a *agent) {
-	c.die(a)
-	if copied, ok := c.kept[a]; ok {
-		a.empty()
-		must(c.t, "cp", "-a", copied+"/.", a.data())
-		delete(c.kept, a)
-	} else {
-		c.kept[a] = filepath.Join(c.t.TempDir(), a.name)
-		must(c.t, "cp", "-a", a.data(), c.kept[a])
+	if len(c.snapshots[a]) == 0 {
+		c.takeSnapshot(a)
+		c.oneDies(a)
+		return
 	}
-	a.start()
+	c.restoreSnapshots(c.withRandomStart(restorePlan{snapshots: c.snapshots[a]}))
+	c.dropSnapshots(a)
 }
 
 // reinstall empties a directory. The founder is still told to begin a cluster, and
@@ -97,8 +96,8 @@ func (c *chaos) rollBack(a *agent) {
 // would be in its way back.
 func (c *chaos) reinstall(a *agent) {
 	c.die(a)
-	delete(c.kept, a) // it has another uid
-	a.empty()
+	c.wipe(a)
+	defer c.unlist(a)()
 	other := c.agents[(slices.Index(c.agents, a)+1)%len(c.agents)]
 	if a == c.agents[0] {
 		a.start("--first", "--join", other.host.addr)
@@ -131,17 +130,20 @@ func (c *chaos) restore(a *agent) {
 	for _, a := range c.agents {
 		c.die(a)
 	}
+	defer c.unlist(c.agents...)() // the backup can be older than a reinstall
 	a.host.powerOn()
-	a.empty()
+	c.wipe(a)
 	if out, err := a.insist("restore", c.saved); err != nil {
 		c.t.Fatalf("restore on %s: %v: %s", a.name, err, out)
 	}
+	list, err := backup.Read(c.saved)
+	testaid.NoError(c.t, err)
 	c.saved = "" // of a history that is over
-	delete(c.kept, a)
 	for _, i := range c.rand.Perm(len(c.agents)) {
 		c.agents[i].start()
 	}
 	c.settled()
+	c.rescues = append(c.rescues, rescue{command: byRestore, fork: list.State, over: time.Now()})
 }
 
 // recover has three of five fail, and one of the others begin a new history. The
@@ -163,12 +165,14 @@ func (c *chaos) recover(*agent) {
 	}
 	c.pause(3 * time.Second)
 	var refused []string
+	var fork awa.Position
 	for _, i := range order[3:] {
 		a := c.agents[i]
 		a.stop()
 		out, err := a.insist("recover")
 		a.start()
 		if err == nil {
+			fork = *cmp.Or(c.awaitPing(a).Fork, &fork)
 			fmt.Printf("After recover %s takes an edit in %v.\n", a.name,
 				c.awaitEdit(a, fmt.Sprint("recovered", c.happens["recovered"])).Round(time.Millisecond))
 			c.saved = ""
@@ -183,6 +187,7 @@ func (c *chaos) recover(*agent) {
 		c.agents[i].start()
 	}
 	c.settled()
+	c.rescues = append(c.rescues, rescue{command: byRecover, fork: fork.State, over: time.Now()})
 }
 
 // insist runs restore or recover on the agent's data. If the command can't tell whether the other agents are lost,
@@ -228,12 +233,16 @@ func (c *cluster) backup(a *agent) (file string) {
 	return file
 }
 
-// empty empties the data directory of an agent that is down, all but the files that
-// it has set aside: those an administrator saves.
+// wipe destroys the disk of an agent that is down, and its snapshots. It saves the set-aside files first.
+func (c *chaos) wipe(a *agent) {
+	c.t.Helper()
+	c.collectSetAside(a)
+	c.dropSnapshots(a)
+	a.empty()
+}
+
+// empty empties the data directory of an agent that is down.
 func (a *agent) empty() {
 	a.c.t.Helper()
-	aside := a.asideDir()
-	testaid.NoError(a.c.t, os.MkdirAll(aside, 0o700))
-	must(a.c.t, "find", a.data(), "-name", "set-aside-*.json", "-exec", "mv", "-t", aside, "{}", "+")
 	must(a.c.t, "find", a.data(), "-mindepth", "1", "-delete")
 }

@@ -3,29 +3,68 @@
 package faults
 
 import (
-	"fmt"
-	"maps"
 	"math/rand/v2"
 	"os"
 	"strconv"
 	"syscall"
 	"testing"
 	"time"
+
+	"are-we-alive/pkg/api"
+	"are-we-alive/pkg/awatest/testaid"
 )
 
 // chaos is a cluster to which everything happens, and what is known of it.
 type chaos struct {
 	*cluster
-	rand    *rand.Rand
-	kept    map[*agent]string // a copy of a data directory, from some time ago
-	saved   string            // a backup of the history of now, from some time ago
-	happens map[string]int
-	seen    map[position]string // each list that an agent had, and whose it was
-	differ  int                 // how often lists that contradict each other were seen
-	dead    []span              // when an agent was dead, or could not run
-	events  []event
+	lasts     time.Duration
+	rand      *rand.Rand
+	client    *api.Client // on the monitor
+	writers   map[*agent]*writer
+	snapshots map[*agent][]snapshot // oldest first
+	saved     string                // a backup of the history of now, from some time ago
+
+	happens  map[string]int
+	seen     map[position]seenList // each list that an agent had
+	differ   int                   // how often lists that contradict each other were seen
+	dead     []span                // when an agent was dead, or could not run
+	unlisted map[*agent][]span     // when an agent was not on the cluster's list
+	events   []event
+	ledger
 
 	powerLosses, kills int // how agents died
+}
+
+// newChaos prepares servers whose agents don't run yet.
+func newChaos(t *testing.T, servers int) *chaos {
+	t.Helper()
+	seed := uint64(time.Now().UnixNano())
+	if text := os.Getenv(envSeed); text != "" {
+		var err error
+		if seed, err = strconv.ParseUint(text, 10, 64); err != nil {
+			t.Fatalf("%s: %v", envSeed, err)
+		}
+	}
+	c := &chaos{
+		cluster:   newSmallCluster(t, servers),
+		lasts:     lasting(t, envChaos, 4*time.Minute),
+		rand:      rand.New(rand.NewPCG(seed, 15)),
+		writers:   map[*agent]*writer{},
+		snapshots: map[*agent][]snapshot{},
+		happens:   map[string]int{},
+		seen:      map[position]seenList{},
+		unlisted:  map[*agent][]span{},
+	}
+	t.Logf("The chaos lasts %v; its seed is %d (%s=%[2]d has it happen again).", c.lasts, seed, envSeed)
+	var err error
+	c.client, err = newClient(c.clusterKey(), c.monitor)
+	testaid.NoError(t, err)
+	t.Cleanup(c.client.Close)
+	for _, a := range c.agents {
+		a.log.expected = true                              // it says so loudly when it gives way
+		a.onTmpfs(16<<20 + int(c.lasts/time.Minute)*4<<20) // 2,000 changes a minute
+	}
+	return c
 }
 
 // event is something that happened.
@@ -34,40 +73,25 @@ type event struct {
 	victim *agent // nil for all of them
 }
 
-// TestChaos has everything happen to five agents in random order, while each of
-// them takes edits. In the end all lists are the same and hold every acknowledged
-// edit once, except those that only a majority had that was rolled back, or given
-// up by restore or recover: these stand in a file that was set aside. Every list
-// that an agent had meanwhile is the beginning of the one in the end, or of one
-// that was set aside. check_awa never says OK while lists contradict each other or a node is
-// dead, nor that an agent is offline to which nothing happens. No notification is
-// false, each outage of a minute has an alarm, and all alarms end.
+// TestChaos has everything happen to five agents in random order, while each of them takes edits.
+// In the end all lists are the same, and every edit is accounted for (see account). check_awa never says OK while
+// lists contradict each other or a node is dead, nor that an agent is offline to which nothing happens, and never
+// advises stopping a healthy agent. No notification is false, each outage of a minute has an alarm, and all alarms end.
 func TestChaos(t *testing.T) {
-	lasts := lasting(t, envChaos, 4*time.Minute)
-	seed := uint64(time.Now().UnixNano())
-	if text := os.Getenv(envSeed); text != "" {
-		var err error
-		if seed, err = strconv.ParseUint(text, 10, 64); err != nil {
-			t.Fatalf("%s: %v", envSeed, err)
-		}
-	}
-	fmt.Printf("The chaos lasts %v; its seed is %d (%s=%d has it happen again).\n", lasts, seed, envSeed, seed)
-	c := &chaos{cluster: newSmallCluster(t, 5), rand: rand.New(rand.NewPCG(seed, 15)), kept: map[*agent]string{},
-		happens: map[string]int{}, seen: map[position]string{}}
-	for _, a := range c.agents {
-		a.log.expected = true                            // it says so loudly when it gives way
-		a.onTmpfs(16<<20 + int(lasts/time.Minute)*4<<20) // 2,000 changes a minute
-	}
+	t.Parallel()
+	c := newChaos(t, 5)
 	receiver := newReceiver(c.cluster)
-	receiver.subscribe(c.except(c.agents[c.rand.IntN(len(c.agents))])...) // so the leader can lack the script
+	receiver.subscribe(c.except(c.randomAgent())...) // so the leader can lack the script
+	listed := c.unlist(c.agents...)
 	c.startAll()
+	listed()
 	c.settled()
-	var writers []*writer
 	for _, a := range c.agents {
-		writers = append(writers, startWriter(t, a))
+		c.writers[a] = startWriter(t, a)
+		c.takeSnapshot(a)
 	}
 	pollers := c.poll(2 * time.Second)
-	for end := time.Now().Add(lasts); time.Now().Before(end) && !t.Failed(); {
+	for end := time.Now().Add(c.lasts); time.Now().Before(end) && !t.Failed(); {
 		c.happen(len(c.events)%longEvery == longFirst)
 	}
 	if c.happens["long outage"] == 0 && !t.Failed() { // a busy machine has time for few events
@@ -76,35 +100,60 @@ func TestChaos(t *testing.T) {
 	answers := pollers.end()
 	c.heal()
 	healed := time.Now()
-	acked, sent, listed := map[string]bool{}, 0, map[string]span{}
-	for _, w := range writers {
-		said := w.end(t)
-		maps.Copy(listed, w.listed)
-		sent += len(said["sent"])
-		for _, key := range said["acked"] {
-			acked[key] = true
-		}
-	}
+	c.endWriters(c.agents...)
 	final := c.awaitSame()
-	same := time.Since(healed)
-	c.account(final, acked)
-	c.judge(answers, final, listed)
-	fmt.Printf("Agents died %d times by a power loss, and %d times by kill -9.\n", c.powerLosses, c.kills)
+	t.Logf("All lists were the same %.1f s after all was well.", time.Since(healed).Seconds())
+	c.account(final)
+	c.judge(answers, final)
+	c.judgeAdvice(answers, c.agents)
 	c.judgeAlarms(receiver)
-	fmt.Printf("It happened: %v. %d edits were sent, %d acknowledged; the list has %d changes. %d lists were seen; lists "+
-		"contradicted each other %d times. All were the same %.1f s after all was well.\n", c.happens, sent, len(acked),
-		len(final.Changes), len(c.seen), c.differ, same.Seconds())
-	if len(acked) < int(lasts.Seconds()) {
-		t.Errorf("only %d edits were acknowledged", len(acked))
+	c.summarize()
+}
+
+// summarize logs what has happened, and checks that the writers got enough edits through.
+func (c *chaos) summarize() {
+	c.t.Helper()
+	c.t.Logf("It happened: %v.", c.happens)
+	c.t.Logf("Agents died %d times by a power loss, and %d times by kill -9.", c.powerLosses, c.kills)
+	c.t.Logf("%d lists were seen; lists contradicted each other %d times.", len(c.seen), c.differ)
+	if count := countEdits(c.edits, acknowledged); count < int(c.lasts.Seconds()) && !c.t.Failed() {
+		c.t.Errorf("only %d edits were acknowledged", count)
 	}
 }
+
+// endWriters ends the writers of these agents, and records their edits.
+func (c *chaos) endWriters(agents ...*agent) {
+	c.t.Helper()
+	for _, a := range agents {
+		if w, ok := c.writers[a]; ok {
+			delete(c.writers, a)
+			c.edits = append(c.edits, w.end(c.t)...)
+		}
+	}
+}
+
+// tell logs a step of the story with its time.
+func (c *chaos) tell(format string, args ...any) {
+	c.t.Helper()
+	c.t.Logf(time.Now().Format(clockFormat)+": "+format, args...)
+}
+
+func (c *chaos) randomAgent() *agent { return c.agents[c.rand.IntN(len(c.agents))] }
+
+// upTo returns a random duration below most.
+func (c *chaos) upTo(most time.Duration) time.Duration {
+	return time.Duration(c.rand.Int64N(int64(most)))
+}
+
+// oneIn returns true with a chance of one in n.
+func (c *chaos) oneIn(n int) bool { return c.rand.IntN(n) == 0 }
 
 // Long outages are not left to chance: one follows the first longFirst events, and then one in every longEvery.
 const longFirst, longEvery = 6, 25
 
 // happen has one thing happen to the cluster, and waits until it is over. It is a long outage if long is set.
 func (c *chaos) happen(long bool) {
-	victim := c.agents[c.rand.IntN(len(c.agents))]
+	victim := c.randomAgent()
 	type action struct {
 		name string
 		do   func(*agent)
@@ -121,18 +170,19 @@ func (c *chaos) happen(long bool) {
 		e = action{"long outage", c.longOutage, true}
 	}
 	c.happens[e.name]++
-	c.t.Logf("%s: %s %s", time.Now().Format(time.TimeOnly), e.name, victim.name)
+	c.tell("%s %s", e.name, victim.name)
 	began := time.Now()
 	e.do(victim)
 	if e.all {
 		victim = nil
 	}
 	c.events = append(c.events, event{span{began, time.Now()}, victim})
+	c.collectSetAside(c.agents...)
 	c.pause(3 * time.Second)
 }
 
 // pause lets what has happened last for a random time, up to most.
-func (c *chaos) pause(most time.Duration) { c.watch(time.Duration(c.rand.Int64N(int64(most)))) }
+func (c *chaos) pause(most time.Duration) { c.watch(c.upTo(most)) }
 
 // watch compares the lists for a time.
 func (c *chaos) watch(lasts time.Duration) {
@@ -143,7 +193,7 @@ func (c *chaos) watch(lasts time.Duration) {
 		select {
 		case <-over.C:
 			return
-		default:
+		case <-time.After(100 * time.Millisecond):
 		}
 	}
 }

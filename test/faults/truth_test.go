@@ -102,3 +102,6 @@ func (s span) overlaps(other span) bool { return s.from.Before(other.to) && othe
 
 // within reports whether the other span contains all of s.
 func (s span) within(other span) bool { return !s.from.Before(other.from) && !s.to.After(other.to) }
+
+// contains reports whether a moment is in the span.
+func (s span) contains(at time.Time) bool { return span{at, at}.within(s) }

@@ -141,7 +141,7 @@ func fillUp(t *testing.T, meanwhile func(*agent)) {
 	})
 	meanwhile(full)
 	c.awaitEdit(c.n(3), "still-full")
-	if said := w.end(t); len(said["acked"]) == 0 {
+	if countEdits(w.end(t), acknowledged) == 0 {
 		t.Error("no edit was acknowledged")
 	}
 

@@ -3,14 +3,15 @@
 package faults
 
 import (
-	"bufio"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"os"
 	"os/exec"
 	"os/signal"
-	"strings"
+	"slices"
+	"sync"
 	"syscall"
 	"testing"
 	"time"
@@ -21,107 +22,245 @@ import (
 	"are-we-alive/pkg/trust"
 )
 
-// envWriter tells this program to be a writer: it edits the list at one agent,
-// one edit after the other, each under a key of its own, until it is told to end.
+// envWriter tells this program to be a writer, which edits the list at one agent until it gets SIGTERM.
+// The variable has the prefix of the writer's idempotency keys.
 const envWriter = "AWA_TEST_WRITER"
 
-// runWriter is that program: the address of its agent and the key file are the
-// arguments. It prints a line for each edit whose outcome it knows: acked or
-// refused, and the key; and before that, sent and the key.
-func runWriter(name string, args []string) int {
-	keys, err := trust.ReadFile(args[1], false)
+// sentEdit is a writer's record of one edit, with all its attempts.
+type sentEdit struct {
+	Key            string
+	Outcome        outcome
+	Change         uint64 // the number of the change, if it was acknowledged
+	Sent, Answered time.Time
+
+	agent *agent // the agent that it was sent to
+}
+
+// outcome is what a writer knows about an edit when it moves on.
+type outcome string
+
+const (
+	acknowledged outcome = "acknowledged"
+	// refused means that no attempt can have reached the voters' logs.
+	refused outcome = "refused"
+	// rejected means that the voters decided against the edit. An earlier copy can still succeed.
+	rejected outcome = "rejected"
+	// unanswered means that the writer gave up, or was stopped.
+	unanswered outcome = "unanswered"
+)
+
+// span returns the time from the first attempt to the last answer.
+func (e sentEdit) span() span { return span{e.Sent, e.Answered} }
+
+// String describes the edit for a failure.
+func (e sentEdit) String() string {
+	return fmt.Sprintf("%s (change %d, sent at %s, %s by %s at %s)", e.Key, e.Change, e.Sent.Format(clockFormat),
+		e.Outcome, e.agent.name, e.Answered.Format(clockFormat))
+}
+
+// runWriter is the writer's program. It prints a sentEdit in JSON for each edit. The arguments are the agent's
+// address, the key file, and optionally a node in JSON. It relabels that node, or else adds and removes nodes.
+func runWriter(prefix string, args []string) int {
+	client, err := newClient(args[1], nil)
 	if err != nil {
 		fmt.Fprintln(os.Stderr, err)
 		return 1
 	}
-	ring, err := trust.NewClient(keys, awa.RoleMember)
-	if err != nil {
-		fmt.Fprintln(os.Stderr, err)
-		return 1
-	}
-	client := api.NewClient(api.ClientConfig{Secure: ring.Secure})
 	defer client.Close()
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM)
 	defer stop()
+	e := editor{client: client, addr: args[0]}
+	step := e.addAndRemove
+	if len(args) > 2 {
+		if err := json.Unmarshal([]byte(args[2]), &e.target); err != nil {
+			fmt.Fprintln(os.Stderr, err)
+			return 1
+		}
+		step = e.relabel
+		var hasty sync.WaitGroup
+		defer hasty.Wait()
+		hasty.Go(func() { e.relabelHastily(ctx, prefix+"-hasty") })
+	}
 	for n := 0; ctx.Err() == nil; n++ {
-		key := fmt.Sprintf("%s-%d", name, n)
-		edit := awa.Edit{Action: awa.Create, Data: fmt.Appendf(nil, `{"name":%q,"host":"127.0.0.1","port":1}`, key), Key: key}
-		say("sent", key)
-		what, id := insist(ctx, client, args[0], edit)
-		say(what, key)
-		if what == "acked" { // the list must stay short, since all of it is pinged
-			if n%keepEach == 0 {
-				linger(0, 2*time.Second)
-			}
-			edit = awa.Edit{Action: awa.Delete, Data: fmt.Appendf(nil, `{"id":%d}`, id), Key: key + "-gone"}
-			say("sent", edit.Key)
-			what, _ = insist(ctx, client, args[0], edit)
-			say(what, edit.Key)
-		}
-		select {
-		case <-ctx.Done():
-		case <-time.After(100 * time.Millisecond):
-		}
+		step(ctx, fmt.Sprintf("%s-%d", prefix, n), n)
 	}
 	return 0
 }
 
-// keepEach is how many nodes there are to each that stays for a while, so that there are answers about it.
-const keepEach = 20
+const (
+	// One node in keepEach stays on the list for a while, so that there are answers about it.
+	keepEach = 20
+	// One edit in insistEach is repeated after a refusal. The others are abandoned.
+	insistEach = 4
+	// attemptMost is longer than an agent waits for a leader before it refuses an edit.
+	attemptMost = 12 * time.Second
+	// removalSuffix turns the key that added a node into the key that removes it.
+	removalSuffix = "-gone"
+)
 
-func say(what, key string) { fmt.Println(what, key, time.Now().UnixNano()) }
+// newClient returns a client with the cluster key. It connects from a host, or from this process if from is nil.
+func newClient(keyFile string, from *host) (*api.Client, error) {
+	keys, err := trust.ReadFile(keyFile, false)
+	if err != nil {
+		return nil, err
+	}
+	ring, err := trust.NewClient(keys, awa.RoleMember)
+	if err != nil {
+		return nil, err
+	}
+	config := api.ClientConfig{Secure: ring.Secure}
+	if from != nil {
+		config.Dial = from.dial
+	}
+	return api.NewClient(config), nil
+}
 
-// insist repeats an edit under its key until its outcome is known, or ctx ends.
-// id is that of the node.
-func insist(ctx context.Context, client *api.Client, addr string, e awa.Edit) (what string, id uint64) {
+// editor sends edits to one agent.
+type editor struct {
+	client *api.Client
+	addr   string
+	target awa.Node // the node to relabel
+}
+
+// addAndRemove adds the writer's nth node, and removes it again: the list must stay short, because all of it is pinged.
+func (e editor) addAndRemove(ctx context.Context, key string, n int) {
+	data := fmt.Appendf(nil, `{"name":%q,"host":"127.0.0.1","port":1}`, key)
+	added := e.send(ctx, awa.Edit{Action: awa.Create, Data: data, Key: key}, n%insistEach != 0)
+	if added.ID != 0 {
+		if n%keepEach == 0 {
+			linger(0, 2*time.Second)
+		}
+		data = fmt.Appendf(nil, `{"id":%d}`, added.ID)
+		e.send(ctx, awa.Edit{Action: awa.Delete, Data: data, Key: key + removalSuffix}, false)
+	}
+	rest(ctx, 100*time.Millisecond)
+}
+
+// relabel gives the target the writer's nth label.
+func (e editor) relabel(ctx context.Context, key string, n int) {
+	e.send(ctx, e.labelEdit(key), n%insistEach != 0)
+	rest(ctx, 200*time.Millisecond)
+}
+
+// relabelHastily sends an edit every second without waiting for earlier ones, until ctx ends. A writer that waits
+// spends most outages on one edit with an unknown outcome, and so is rarely refused.
+func (e editor) relabelHastily(ctx context.Context, prefix string) {
+	var pending sync.WaitGroup
+	defer pending.Wait()
+	for n := 0; ctx.Err() == nil; n++ {
+		pending.Go(func() {
+			patience, cancel := context.WithTimeout(ctx, attemptMost)
+			defer cancel()
+			e.send(patience, e.labelEdit(fmt.Sprintf("%s-%d", prefix, n)), true)
+		})
+		rest(ctx, time.Second)
+	}
+}
+
+// labelEdit returns an edit that sets the target's label to the edit's key.
+func (e editor) labelEdit(key string) awa.Edit {
+	data := fmt.Appendf(nil, `{"id":%d,"name":%q,"host":%q,"port":%q,"labels":{"edit":%q}}`,
+		e.target.ID, e.target.Name, e.target.Host, e.target.Port, key)
+	return awa.Edit{Action: awa.Update, Data: data, Key: key}
+}
+
+// send repeats an edit under its key until its outcome is known or ctx ends, and prints the record. If abandon is set,
+// it accepts a refusal, unless an earlier attempt may have succeeded. It returns the node of an acknowledged edit.
+func (e editor) send(ctx context.Context, edit awa.Edit, abandon bool) awa.Node {
+	record := sentEdit{Key: edit.Key, Outcome: unanswered, Sent: time.Now()}
+	defer func() {
+		record.Answered = time.Now()
+		json.NewEncoder(os.Stdout).Encode(record)
+	}()
 	for ctx.Err() == nil {
-		attempt, cancel := context.WithTimeout(ctx, 12*time.Second)
-		_, node, err := client.Edit(attempt, addr, e, 0)
+		attempt, cancel := context.WithTimeout(ctx, attemptMost)
+		change, node, err := e.client.Edit(attempt, e.addr, edit, 0)
 		cancel()
 		switch {
 		case err == nil:
-			return "acked", node.ID
+			record.Outcome = acknowledged
+			record.Change = change
+			return node
 		case errors.Is(err, awa.ErrNameTaken), errors.Is(err, awa.ErrUnknownNode):
-			return "refused", 0
+			record.Outcome = rejected
+			return awa.Node{}
+		case isRefusal(err) && abandon:
+			record.Outcome = refused
+			return awa.Node{}
+		case !neverSent(err):
+			abandon = false
 		}
-		select {
-		case <-ctx.Done():
-		case <-time.After(200 * time.Millisecond):
-		}
+		rest(ctx, 200*time.Millisecond)
 	}
-	return "unknown", 0
+	return awa.Node{}
 }
 
-// writer is a running one.
+// isRefusal reports whether an agent answered that it has not made the edit.
+func isRefusal(err error) bool {
+	codes := []error{awa.ErrNoMajority, awa.ErrNotJoined, awa.ErrStarting, awa.ErrStopping}
+	return slices.ContainsFunc(codes, func(code error) bool { return errors.Is(err, code) })
+}
+
+// neverSent reports whether an attempt failed before it had a connection.
+func neverSent(err error) bool {
+	failure, ok := errors.AsType[*awa.PingError](err)
+	return ok && failure.Stage == awa.StageConnect
+}
+
+// rest waits for a time, or until ctx ends.
+func rest(ctx context.Context, lasts time.Duration) {
+	select {
+	case <-ctx.Done():
+	case <-time.After(lasts):
+	}
+}
+
+// writer is a running writer process.
 type writer struct {
-	cmd  *exec.Cmd
-	out  *os.File
-	done chan error
-	// listed is when its nodes were on the list, by the keys of the edits that made them.
-	listed map[string]span
+	agent *agent
+	cmd   *exec.Cmd
+	out   *os.File
+	done  chan error
 }
 
-// startWriter starts a writer on an agent's host.
+// startWriter starts a writer on an agent's host that adds and removes nodes.
 func startWriter(t *testing.T, a *agent) *writer {
+	t.Helper()
+	return spawnWriter(t, a, a.name)
+}
+
+// startRelabeler starts a writer on an agent's host that relabels a node, with keys that start with prefix.
+func startRelabeler(t *testing.T, a *agent, prefix string, target awa.Node) *writer {
+	t.Helper()
+	text, err := json.Marshal(target)
+	testaid.NoError(t, err)
+	return spawnWriter(t, a, prefix, string(text))
+}
+
+func spawnWriter(t *testing.T, a *agent, prefix string, args ...string) *writer {
 	t.Helper()
 	self, err := os.Executable()
 	testaid.NoError(t, err)
 	out, err := os.CreateTemp(t.TempDir(), "writer")
 	testaid.NoError(t, err)
-	cmd := a.host.command(self, a.host.addr+":"+port, a.key)
-	cmd.Env = append(cmd.Env, envWriter+"="+a.name)
+	cmd := a.host.command(self, append([]string{a.addr(), a.key}, args...)...)
+	cmd.Env = append(cmd.Env, envWriter+"="+prefix)
 	cmd.Stdout, cmd.Stderr = out, os.Stderr
 	testaid.NoError(t, cmd.Start())
-	w := &writer{cmd: cmd, out: out, done: make(chan error, 1), listed: map[string]span{}}
+	w := &writer{agent: a, cmd: cmd, out: out, done: make(chan error, 1)}
 	go func() { w.done <- cmd.Wait() }()
 	t.Cleanup(func() { cmd.Process.Kill() })
 	return w
 }
 
-// end stops the writer and returns the keys of its edits by what it said of each.
-func (w *writer) end(t *testing.T) map[string][]string {
+// signal sends a signal to the writer, unless it has ended.
+func (w *writer) signal(sig syscall.Signal) { w.cmd.Process.Signal(sig) }
+
+// end stops the writer, even a paused one, and returns its edits in order.
+func (w *writer) end(t *testing.T) []sentEdit {
 	t.Helper()
-	w.cmd.Process.Signal(syscall.SIGTERM) // fails when it has ended
+	w.signal(syscall.SIGTERM)
+	w.signal(syscall.SIGCONT)
 	select {
 	case err := <-w.done:
 		if err != nil {
@@ -130,25 +269,25 @@ func (w *writer) end(t *testing.T) map[string][]string {
 	case <-time.After(waitMost):
 		t.Errorf("a writer does not end")
 	}
-	if _, err := w.out.Seek(0, 0); err != nil {
-		t.Fatal(err)
+	defer w.out.Close()
+	_, err := w.out.Seek(0, 0)
+	testaid.NoError(t, err)
+	var edits []sentEdit
+	for records := json.NewDecoder(w.out); records.More(); {
+		edit := sentEdit{agent: w.agent}
+		testaid.NoError(t, records.Decode(&edit))
+		edits = append(edits, edit)
 	}
-	said := map[string][]string{}
-	lines := bufio.NewScanner(w.out)
-	for lines.Scan() {
-		var what, key string
-		var nanos int64
-		if _, err := fmt.Sscan(lines.Text(), &what, &key, &nanos); err != nil {
-			t.Fatalf("a writer said %q: %v", lines.Text(), err)
-		}
-		said[what] = append(said[what], key)
-		of, gone := strings.CutSuffix(key, "-gone")
-		switch at := time.Unix(0, nanos); {
-		case what == "acked" && !gone:
-			w.listed[key] = span{from: at}
-		case what == "sent" && gone:
-			w.listed[of] = span{w.listed[of].from, at}
+	return edits
+}
+
+// countEdits returns the number of edits with an outcome.
+func countEdits(edits []sentEdit, with outcome) int {
+	count := 0
+	for _, e := range edits {
+		if e.Outcome == with {
+			count++
 		}
 	}
-	return said
+	return count
 }

@@ -1,0 +1,75 @@
+//go:build system
+
+package faults
+
+import (
+	"slices"
+	"strings"
+
+	"are-we-alive/pkg/awa"
+)
+
+// judge compares what check_awa said all along with what was dead.
+func (c *chaos) judge(answers []witnessed, final awa.ChangeSet) {
+	c.t.Helper()
+	dead := c.dead
+	listed := c.listedNodes()
+	for _, change := range final.Changes { // otherwise it may have been given up
+		if s, ok := listed[change.Key]; ok {
+			dead = append(dead, s)
+		}
+	}
+	for _, wrong := range falseOK(answers, dead) {
+		c.t.Error(wrong)
+	}
+	for _, w := range answers {
+		for _, n := range w.Nodes {
+			agents := slices.ContainsFunc(c.agents, func(a *agent) bool { return a.name == n.Name })
+			if agents && n.Verdict == "offline" && !c.happened(w, n.Name) {
+				c.t.Errorf("%s, asked from %s to %s, said that %s is offline: %s", w.asked, w.began.Format(clockFormat),
+					w.ended.Format(clockFormat), n.Name, w.Text)
+			}
+		}
+	}
+	c.t.Logf("%d answers of check_awa were compared with %d times in which something was dead.", len(answers), len(dead))
+}
+
+// listedNodes returns when the writers' nodes, which are dead, were on the list, by the keys that added them.
+func (c *chaos) listedNodes() map[string]span {
+	listed := map[string]span{}
+	for _, e := range c.edits {
+		added, isRemoval := strings.CutSuffix(e.Key, removalSuffix)
+		switch {
+		case isRemoval:
+			listed[added] = span{listed[added].from, e.Sent}
+		case e.Outcome == acknowledged:
+			listed[e.Key] = span{from: e.Answered}
+		}
+	}
+	return listed
+}
+
+// judgeAlarms compares the notifications with the truth. Call it when all agents are healthy again.
+func (c *chaos) judgeAlarms(r *receiver) {
+	c.t.Helper()
+	defer func() { // also if an alarm never ends
+		if outages, least := r.compare(), c.happens["long outage"]; outages < least {
+			c.t.Errorf("%d outages were compared, want at least %d", outages, least)
+		}
+	}()
+	var dead []string // the nodes without an agent that are left on the list
+	for _, n := range c.ask(c.n(1)).Nodes {
+		if !slices.ContainsFunc(c.agents, func(a *agent) bool { return a.name == n.Name }) {
+			dead = append(dead, n.Name)
+		}
+	}
+	r.awaitAllClear(dead...)
+}
+
+// happened reports whether anything happened to an agent, or to the one that was asked, during an answer.
+func (c *chaos) happened(w witnessed, name string) bool {
+	return slices.ContainsFunc(c.events, func(e event) bool {
+		concerned := e.victim == nil || e.victim.name == name || e.victim.name == w.asked
+		return concerned && w.ended.After(e.from) && w.began.Before(e.to)
+	})
+}
