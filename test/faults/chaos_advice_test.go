@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"are-we-alive/pkg/awa"
-	"are-we-alive/pkg/awatest/testaid"
 )
 
 // unlistedClears is how long UNLISTED can outlast its cause: 15 s, and a background check.
@@ -23,7 +22,7 @@ func (c *chaos) unlist(agents ...*agent) (listed func()) {
 
 // noteUnlisted records that agents may have been missing from the cluster's list, from a time until now.
 func (c *chaos) noteUnlisted(from time.Time, agents ...*agent) {
-	missing := span{from, time.Now().Add(testaid.Stretch(unlistedClears))}
+	missing := span{from, time.Now().Add(allowance(unlistedClears))}
 	for _, a := range agents {
 		c.unlisted[a] = append(c.unlisted[a], missing)
 	}

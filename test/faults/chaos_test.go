@@ -145,6 +145,10 @@ func (c *chaos) upTo(most time.Duration) time.Duration {
 	return time.Duration(c.rand.Int64N(int64(most)))
 }
 
+// allowance stretches a time in which a fault is excused, if the machine is busy. It at most doubles the time, because a
+// longer allowance would hide the fault.
+func allowance(usual time.Duration) time.Duration { return min(testaid.Stretch(usual), 2*usual) }
+
 // oneIn returns true with a chance of one in n.
 func (c *chaos) oneIn(n int) bool { return c.rand.IntN(n) == 0 }
 

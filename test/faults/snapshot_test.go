@@ -81,8 +81,6 @@ const (
 	linkDelayMost = 7 * time.Second
 	// hearWithin is how long after its link came up a rolled-back agent may still accept a conflicting edit.
 	hearWithin = 3 * time.Second
-	// hearWithinBusy limits how far a busy machine stretches hearWithin.
-	hearWithinBusy = 6 * time.Second
 )
 
 // withRandomStart chooses when the links come up, and whether the writers pause.
@@ -137,7 +135,7 @@ func (c *chaos) restoreSnapshots(plan restorePlan) rollback {
 
 	r.undone.to = time.Now()
 	c.startWithLateLinks(r.agents, plan.linkDelay)
-	r.unaware = span{r.undone.to, time.Now().Add(min(testaid.Stretch(hearWithin), hearWithinBusy))}
+	r.unaware = span{r.undone.to, time.Now().Add(allowance(hearWithin))}
 	c.rollbacks = append(c.rollbacks, r)
 	c.watch(time.Until(r.unaware.to))
 	return r
