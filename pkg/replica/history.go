@@ -40,6 +40,9 @@ func (r *Replica) followHistory(ctx context.Context, others []peerList) (tried b
 			continue
 		}
 		self, answered := r.pingHistory(ctx, l)
+		if answered && r.isStillFetching(self) {
+			continue
+		}
 		asked[l.history] = answered
 		var why awa.Condition
 		switch {
@@ -92,6 +95,17 @@ func (r *Replica) pingHistory(ctx context.Context, l peerList) (awa.Self, bool) 
 		return awa.Self{}, false
 	}
 	return self, self.Digest != awa.Digest{}
+}
+
+// isStillFetching reports whether an agent of another history lacks changes that both histories share, and that we have.
+// A switch through that agent would set them aside without need.
+func (r *Replica) isStillFetching(other awa.Self) bool {
+	m := r.list.Meta()
+	fork := m.Fork
+	if other.History.Epoch > m.History.Epoch && other.Fork != nil {
+		fork = *other.Fork
+	}
+	return other.Cluster == m.Cluster && other.Leader != other.UID && other.State < min(fork.State, r.list.State())
 }
 
 // whyChangeCluster returns the reason for an agent that is alone on its list to join another cluster, or the zero

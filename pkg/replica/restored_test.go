@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"context"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -406,4 +407,36 @@ func TestLab_StreamFromOlderVoters(t *testing.T) {
 		older.Voters = awa.VoterMark{}
 		testaid.NoError(t, all[1].AcceptRaft(older))
 	})
+}
+
+// An agent hears of a recovered list from one that is still fetching it. It waits, and drops nothing that the list has.
+func TestLab_SwitchThroughLaggingAgent(t *testing.T) {
+	inLab(t, func(l *lab) {
+		all := l.three()
+		recovered, lagging, last := all[0], all[1], all[2]
+		lagging.stop()
+		recovered.edit(awa.Create, createX(1))
+		l.same()
+		last.stop()
+		recovered.stop()
+		time.Sleep(time.Minute)
+		history := recovered.recover()
+		l.split([]*labAgent{last}, []*labAgent{recovered})
+		recovered.restart()
+		lagging = l.start(lagging.name, lagging.addr, lagging.dir, func(c *Config, _ *awa.Node) { c.Peers = noSync{c.Peers} })
+		l.until("it has switched", func() bool { return lagging.st.Meta().History == history })
+		last.restart()
+		time.Sleep(20 * time.Second)
+		lagging.restart()
+		l.split(nil, nil)
+		l.wantKept(nil, "x1")
+	})
+}
+
+// noSync keeps an agent from catching up.
+type noSync struct{ Peers }
+
+// Sync implements Peers.
+func (noSync) Sync(context.Context, string, awa.Position, int) (awa.ChangeSet, error) {
+	return awa.ChangeSet{}, refused
 }
