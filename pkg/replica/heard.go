@@ -39,6 +39,9 @@ func (r *Replica) Answered(addr string, self awa.Self) {
 	if self.Cluster == "" || self.UID == r.uid {
 		return
 	}
+	if r.distrusts(self) {
+		self.Leader, self.Voters = "", nil
+	}
 	listed, theirs := r.listed(self.UID), listIn(self, addr)
 	ours := r.ours(self.Cluster, self.History)
 	a := answer{at: theirs.at, addr: addr, instance: self.Instance, history: self.History}

@@ -219,6 +219,7 @@ func (r *Replica) Describe(self *awa.Self) {
 	self.Leader, self.Led = r.Leader(), uint64(r.ledFor().Seconds())
 	self.LogTerm, self.LogIndex = r.raft.Last()
 	if v := m.Voters; v.Index > 0 {
+		v.Since = v.Mark().Since // 0 would mean a released version
 		if r.IsLeader() {
 			_, v.Term, _ = r.raft.Leader()
 		}
@@ -232,7 +233,7 @@ func (r *Replica) Describe(self *awa.Self) {
 // AcceptRaft returns nil if Raft streams from an agent are accepted now, and otherwise the reason. An agent obeys no
 // leader and votes for no candidate whose voters are older than its own.
 func (r *Replica) AcceptRaft(from awa.Caller) error {
-	if isReleased := from.Voters == (awa.VoterMark{}); !isReleased && r.list.Meta().Voters.Mark().After(from.Voters) {
+	if r.hasOlderVoters(from) {
 		return awa.Faultf(awa.ErrConflict, "%s knows newer voters than %s, which must catch up first", r.ownName(),
 			r.name(from.UID))
 	}

@@ -395,7 +395,7 @@ func TestLab_RecoveredWithNeed(t *testing.T) {
 	})
 }
 
-// An agent obeys no leader whose voters are older than its own. A released version does not say which it knows.
+// An agent obeys no leader whose voters are older than its own.
 func TestLab_StreamFromOlderVoters(t *testing.T) {
 	inLab(t, func(l *lab) {
 		all := l.only(3)
@@ -404,7 +404,7 @@ func TestLab_StreamFromOlderVoters(t *testing.T) {
 		if err := all[1].AcceptRaft(older); err == nil || !strings.Contains(err.Error(), "n2 knows newer voters than n1") {
 			t.Errorf("a stream from older voters ends with %v", err)
 		}
-		older.Voters = awa.VoterMark{}
+		older.Voters = awa.VoterMark{} // a released version is asked, and n1 has the new voters
 		testaid.NoError(t, all[1].AcceptRaft(older))
 	})
 }

@@ -1,0 +1,48 @@
+package replica
+
+import (
+	"context"
+	"slices"
+	"testing"
+	"time"
+
+	"are-we-alive/pkg/awa"
+)
+
+// releasedFounder lets one agent answer as a restored founder of a released version, which has lengthened its log.
+type releasedFounder struct {
+	Peers
+	answer awa.Self
+}
+
+// Ping implements Peers.
+func (p releasedFounder) Ping(ctx context.Context, addr string, fresh bool) (awa.Self, error) {
+	if addr == "10.0.0.1:1" {
+		return p.answer, nil
+	}
+	return p.Peers.Ping(ctx, addr, fresh)
+}
+
+// Voters with a leader neither follow nor obey a released agent that claims the only vote.
+func TestLab_ReleasedFounderClaimsOnlyVote(t *testing.T) {
+	inLab(t, func(l *lab) {
+		all := l.three()
+		n1, m := all[0], all[0].st.Meta()
+		claim := awa.Self{UID: n1.uid, Instance: "restored", Cluster: m.Cluster, History: m.History, Leader: n1.uid,
+			Digest: awa.FirstDigest(m.Cluster), Voters: &awa.VoterSet{Index: 500, UIDs: []string{n1.uid}}}
+		n1.stop()
+		all[1].stop()
+		n2 := l.start("n2", all[1].addr, all[1].dir, func(c *Config, _ *awa.Node) { c.Peers = releasedFounder{c.Peers, claim} })
+		for range 20 {
+			n2.Answered(n1.addr, claim)
+			time.Sleep(time.Second) // of the bubble's clock
+		}
+		n2.edit(awa.Create, createX(1))
+		if voters := n2.Voters(); !slices.Contains(voters, n2.uid) {
+			t.Errorf("the voters are %v", voters)
+		}
+		if n2.AcceptRaft(awa.Caller{UID: n1.uid}) == nil {
+			t.Error("its stream is accepted")
+		}
+	})
+}
