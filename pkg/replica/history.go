@@ -134,16 +134,18 @@ func (r *Replica) stanceOn(ctx context.Context, later awa.History, its awa.Self)
 	if its.UID != "" && its.Leader == "" { // its founder may have switched back
 		return resist
 	}
-	voters := r.newestVoters()
-	answers := r.askAnyHistory(ctx, true, voters.UIDs...)
-	if own := r.describeSelf(); len(voters.UIDs) == 0 || slices.Contains(voters.UIDs, r.uid) {
-		answers = append(answers, own)
+	voters, ahead := r.newestVoters().UIDs, clockAhead(its)
+	var said []testimony
+	if len(voters) == 0 || slices.Contains(voters, r.uid) {
+		said = append(said, testimonyOf(r.describeSelf(), later, time.Now().Add(ahead)))
 	}
-	leaderless, found := r.Leaderless(), testimonyOn(later, clockOf(its), m.History, answers)
+	said = append(said, r.askVoters(ctx, voters, m.History, later, ahead)...)
+	leaderless := r.Leaderless()
+	mostAreSilent := len(said) < diagnosis.Majority(len(voters))
 	switch {
-	case found == hadLeader && leaderless < r.cfg.Timing.Vacate: // after that, the voters count as lost since
+	case slices.Contains(said, hadLeader) && leaderless < r.cfg.Timing.Vacate: // after that, they count as lost since
 		return resist
-	case found == tooEarly, len(answers) < diagnosis.Majority(len(voters.UIDs)) && leaderless <= diagnosis.ElectionMost:
+	case slices.Contains(said, tooEarly), mostAreSilent && leaderless <= diagnosis.ElectionMost:
 		return undecided
 	}
 	return follow
@@ -168,20 +170,33 @@ func (r *Replica) whyReturn(ctx context.Context, to awa.Self, addr string) awa.C
 
 // wasNeedless asks the voters of another agent's earlier history whether they had a leader when ours began.
 func (r *Replica) wasNeedless(ctx context.Context, to awa.Self) bool {
-	voters := to.VoterSet().UIDs
-	answers := r.askAnyHistory(ctx, true, without(voters, to.UID)...)
-	if len(voters) == 0 || slices.Contains(voters, to.UID) {
-		answers = append(answers, to)
+	ours, voters := r.list.Meta().History, to.VoterSet().UIDs
+	isWitness := len(voters) == 0 || slices.Contains(voters, to.UID)
+	if isWitness && testimonyOf(to, ours, time.Now()) == hadLeader {
+		return true
 	}
-	return testimonyOn(r.list.Meta().History, time.Now(), to.History, answers) == hadLeader
+	return slices.Contains(r.askVoters(ctx, without(voters, to.UID), to.History, ours, 0), hadLeader)
 }
 
-// clockOf returns the time by the clock of an agent that has just answered, or by our own if its answer has none.
-func clockOf(self awa.Self) time.Time {
+// askVoters returns the testimony of each voter of the earlier history that answers. One that has left that history
+// remembers no leader. ahead is how far the later history's clock is ahead of ours.
+func (r *Replica) askVoters(ctx context.Context, uids []string, earlier, later awa.History,
+	ahead time.Duration) []testimony {
+	return askAll(uids, func(uid string) (testimony, bool) {
+		answers := r.askAnyHistory(ctx, true, uid)
+		if len(answers) == 0 || answers[0].History != earlier {
+			return hadNoLeader, len(answers) > 0
+		}
+		return testimonyOf(answers[0], later, time.Now().Add(ahead)), true
+	})
+}
+
+// clockAhead returns how far the clock of an agent that has just answered is ahead of ours, or 0 if it doesn't say.
+func clockAhead(self awa.Self) time.Duration {
 	if self.TimeMS == 0 {
-		return time.Now()
+		return 0
 	}
-	return time.UnixMilli(self.TimeMS)
+	return time.Until(time.UnixMilli(self.TimeMS))
 }
 
 // describeSelf returns the replication fields of this agent's own ping answer.

@@ -157,7 +157,7 @@ func overwrite(path string, text []byte) error {
 	return errors.Join(err, f.Close())
 }
 
-// testimony is what the voters of a history say about the moment at which a recovery began a later one.
+// testimony is what a voter of a history says about the moment at which a recovery began a later one.
 type testimony int
 
 const (
@@ -166,28 +166,25 @@ const (
 	hadLeader
 )
 
-// testimonyOn evaluates the answers of voters, ignoring those that have left the earlier history. now is the time by a
-// clock of the later history, so that the clocks of the two sides need not agree.
-func testimonyOn(later awa.History, now time.Time, earlier awa.History, voters []awa.Self) (most testimony) {
+// testimonyOf evaluates the answer of a voter of the earlier history. now is when it answered, by a clock of the later
+// history, so that the clocks of the two sides need not agree.
+func testimonyOf(voter awa.Self, later awa.History, now time.Time) testimony {
+	isReleased := len(voter.LedDuring) == 0
+	if isReleased && later.GivesWay(time.Duration(voter.Led)*time.Second, now) {
+		return hadLeader
+	}
+	// began is rounded down to a second. The period must also cover the second after it, because answers take time.
 	began, _ := later.Began()
-	ago := now.Sub(began.Add(time.Second)).Milliseconds() // began is rounded down
-	for _, v := range voters {
-		if v.History != earlier {
-			continue
-		}
-		isReleased := len(v.LedDuring) == 0
-		if isReleased && later.GivesWay(time.Duration(v.Led)*time.Second, now) {
+	from, to := now.Sub(began.Add(time.Second)).Milliseconds(), now.Sub(began.Add(2*time.Second)).Milliseconds()
+	found := hadNoLeader
+	for _, p := range voter.LedDuring {
+		switch {
+		case p.From < from: // it began later
+		case p.To <= to:
 			return hadLeader
-		}
-		for _, p := range v.LedDuring {
-			switch {
-			case p.From < ago:
-			case p.To <= ago:
-				return hadLeader
-			case p.To <= (ledDoubt + ledGap).Milliseconds():
-				most = tooEarly
-			}
+		case p.To <= (ledDoubt + ledGap).Milliseconds():
+			found = tooEarly
 		}
 	}
-	return most
+	return found
 }

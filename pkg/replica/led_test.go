@@ -39,8 +39,8 @@ func TestLedRecord(t *testing.T) {
 			}
 			record.note(testlist.History, second < test.gapFrom || second >= test.gapTo, at(second))
 		}
-		voter := awa.Self{History: testlist.History, LedDuring: record.report(testlist.History, at(test.asked))}
-		if got := testimonyOn(later, at(test.asked), testlist.History, []awa.Self{voter}); got != test.want {
+		voter := awa.Self{LedDuring: record.report(testlist.History, at(test.asked))}
+		if got := testimonyOf(voter, later, at(test.asked)); got != test.want {
 			t.Errorf("%s: the testimony is %d, want %d", name, got, test.want)
 		}
 	}
