@@ -54,6 +54,7 @@ func TestLab_ReinstalledWhileEnlisting(t *testing.T) {
 	inLab(t, func(l *lab) {
 		all := l.only(3)
 		l.until("another one gets the log", func() bool { _, index := all[1].raft.Last(); return index > 0 })
+		time.Sleep(500 * time.Millisecond) // of the bubble's clock: with two voters, between two promotions, it needs recover
 		all[0].stop()
 		l.start("n1", all[0].addr, "", nil, all[1].addr)
 		all[1].untilEdited(createX(1))

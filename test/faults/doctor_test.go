@@ -258,6 +258,7 @@ func TestDoctor(t *testing.T) {
 		db1.awaitAlarm(t, "AWA OK - 4 nodes online", "")
 		db1.stop()
 		web1.run(t, "node", "remove", "db1")
+		web2.awaitHealthy() // it must have this edit before it gets a wrong key
 	}}, {"a wrong key", func(t *testing.T) {
 		web2.settings["key_file"] = c.newKey("web2.key")
 		web2.configure()

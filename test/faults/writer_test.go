@@ -136,7 +136,7 @@ func (e editor) addAndRemove(ctx context.Context, key string, n int) {
 	rest(ctx, 100*time.Millisecond)
 }
 
-// relabel gives the target the writer's nth label.
+// relabel sets the writer's nth label on the target.
 func (e editor) relabel(ctx context.Context, key string, n int) {
 	e.send(ctx, e.labelEdit(key), n%insistEach != 0)
 	rest(ctx, 200*time.Millisecond)
