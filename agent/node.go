@@ -61,7 +61,7 @@ func noteOf(n awa.Node, now time.Time) string {
 	}
 	if source := n.Imported(); source != "" {
 		parts = append(parts, "(no agent, from "+source+")")
-	} else if n.TCP() != nil {
+	} else if n.Kind() != awa.KindAgent {
 		parts = append(parts, "(no agent)")
 	}
 	if n.Ephemeral != "" {
@@ -207,7 +207,7 @@ func (c *nodeSetCmd) fields(n awa.Node, fields map[string]any) error {
 		}
 		fields["labels"] = labels
 	}
-	if c.TCP.set || n.TCP() != nil {
+	if c.TCP.set || n.Kind() == awa.KindTCP {
 		return setPorts(fields, cmp.Or(c.TCP.ports, c.Port, portsOf(n)))
 	}
 	return nil

@@ -109,7 +109,7 @@ func setFlags(before, after awa.Node) (flags []string) {
 
 // sharedFlags returns --tcp and the --label flags that turn before into after. It omits configured labels.
 func sharedFlags(before, after awa.Node) (flags []string) {
-	if before.TCP() == nil && after.TCP() != nil {
+	if before.Kind() != awa.KindTCP && after.Kind() == awa.KindTCP {
 		flags = append(flags, "--tcp")
 	}
 	for _, key := range slices.Sorted(maps.Keys(after.Labels)) {

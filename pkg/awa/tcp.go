@@ -21,7 +21,7 @@ const MaxPorts = 8
 // PortClosed is the error of a node without an agent that refuses connections.
 const PortClosed = "port closed"
 
-// TCP returns the ports of a node without an agent. Such a node is online while any of them accepts connections.
+// TCP returns the ports of a node of KindTCP. Such a node is online while any of them accepts connections.
 // TCP returns nil for other nodes, including a node for which an agent has since registered.
 func (n Node) TCP() []Port {
 	value, ok := n.Extra[KeyTCP]
@@ -46,7 +46,7 @@ func (n Node) WithTCP(ports []Port) Node {
 
 // Imported returns the source from which a node without an agent was imported, "" for none.
 func (n Node) Imported() (source string) {
-	if n.TCP() == nil || json.Unmarshal(n.Extra[KeyImported], &source) != nil {
+	if n.Kind() == KindAgent || json.Unmarshal(n.Extra[KeyImported], &source) != nil {
 		return ""
 	}
 	return source
@@ -84,14 +84,4 @@ func PortsText(ports []Port) string {
 		words[i] = p.String()
 	}
 	return strings.Join(words, ",")
-}
-
-// CountAgents returns how many of the nodes are meant to have an agent.
-func CountAgents(nodes []NodeStatus) (agents int) {
-	for i := range nodes {
-		if nodes[i].Node.TCP() == nil {
-			agents++
-		}
-	}
-	return agents
 }

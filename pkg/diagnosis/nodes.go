@@ -187,7 +187,7 @@ func keyLead(st awa.ClusterStatus) int {
 		switch n := &st.Nodes[i]; {
 		case n.Verdict == awa.Mismatch && n.Cause() == awa.CauseOtherKey:
 			lead--
-		case n.Verdict == awa.Online && n.Node.Name != st.Agent && n.Node.TCP() == nil:
+		case n.Verdict == awa.Online && n.Node.Name != st.Agent && n.Node.Kind() == awa.KindAgent:
 			lead++
 		}
 	}

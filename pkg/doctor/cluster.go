@@ -53,7 +53,7 @@ func (e *exam) agents() (all []answer) {
 	known := map[string]bool{e.Addr: true, awa.Addr(e.Host, e.Port): true}
 	own := e.local().self.UID
 	for _, n := range e.list().nodes {
-		if n.TCP() != nil {
+		if n.Kind() != awa.KindAgent {
 			continue
 		}
 		known[n.Addr()] = true

@@ -83,7 +83,7 @@ func (e *exam) pinged() awa.ClusterStatus {
 		}
 	}
 	for _, n := range e.list().nodes {
-		if n.TCP() != nil {
+		if n.Kind() != awa.KindAgent {
 			st.Nodes = append(st.Nodes, awa.NodeStatus{Node: n, Verdict: awa.Unjudged})
 		}
 	}

@@ -48,7 +48,7 @@ func (r *Replica) pushNews(ctx context.Context) error {
 		}
 		for _, n := range r.list.Nodes() {
 			// An offline agent asks when it is back.
-			if n.UID != "" && (!grown || n.UID == r.uid || r.offline(n.UID)) || n.TCP() != nil {
+			if n.UID != "" && (!grown || n.UID == r.uid || r.offline(n.UID)) || n.Kind() != awa.KindAgent {
 				continue
 			}
 			key, start := cmp.Or(n.UID, n.Addr()), false

@@ -239,7 +239,7 @@ func (r *registrar) registration(ctx context.Context) (e *awa.ParsedEdit, why aw
 		return e, awa.Condition{}, err
 	}
 	old := nodes[byName]
-	if !r.takeOver && old.TCP() == nil {
+	if !r.takeOver && old.Kind() == awa.KindAgent {
 		if why := r.claimBlocked(ctx, old); why.Code != "" {
 			return nil, why, nil
 		}
@@ -296,7 +296,7 @@ func (r *Replica) registrationEdit(a awa.Action, old, want awa.Node) (*awa.Parse
 	if a == awa.Update {
 		fields["id"] = old.ID
 	}
-	if old.TCP() != nil {
+	if old.Kind() != awa.KindAgent {
 		fields[awa.KeyTCP], fields[awa.KeyImported] = nil, nil
 	}
 	if n := old.Configure(want.Labels, want.Ephemeral); !n.ConfiguredAs(old) {

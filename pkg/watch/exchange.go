@@ -62,7 +62,7 @@ func isolated(nodes []awa.NodeStatus, ours awa.Self) bool {
 	others := false
 	for _, st := range nodes {
 		own := st.Node.UID == ours.UID || st.Verdict == awa.Online && st.Self != nil && st.Self.UID == ours.UID
-		if own || st.Verdict == awa.Unjudged || st.Node.TCP() != nil {
+		if own || st.Verdict == awa.Unjudged || st.Node.Kind() != awa.KindAgent {
 			continue
 		}
 		if others = true; st.Verdict == awa.Online {

@@ -67,7 +67,7 @@ func (w *Watcher) Seen(n awa.Node) (seen Seen, ok bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	g := w.sightingOf(n)
-	if g == nil || g.UID == "" && n.TCP() == nil || g.held.IsZero() {
+	if g == nil || g.UID == "" && n.Kind() == awa.KindAgent || g.held.IsZero() {
 		return Seen{}, false
 	}
 	return Seen{Online: g.Verdict == awa.Online, Elsewhere: g.Verdict == awa.Unreachable, For: g.until.Sub(g.held)}, true

@@ -40,7 +40,7 @@ type group struct {
 // Invalid characters in a label name become _. If names then collide, the first in alphabetical order wins. Without
 // any targets it returns awa.ErrNoNodes, because an empty array would make Prometheus drop all targets.
 func Targets(cluster, clusterName string, nodes []awa.Node, now time.Time) ([]byte, error) {
-	nodes = slices.DeleteFunc(slices.Clone(nodes), func(n awa.Node) bool { return n.TCP() != nil })
+	nodes = slices.DeleteFunc(slices.Clone(nodes), func(n awa.Node) bool { return n.Kind() != awa.KindAgent })
 	if len(nodes) == 0 {
 		return nil, awa.Faultf(awa.ErrNoNodes, "the node list is empty, so there is nothing to discover: add nodes with "+
 			"awa-agent node add")
