@@ -23,6 +23,7 @@ import (
 	"are-we-alive/pkg/events"
 	"are-we-alive/pkg/host"
 	"are-we-alive/pkg/notify"
+	"are-we-alive/pkg/probe"
 	"are-we-alive/pkg/replica"
 	"are-we-alive/pkg/store"
 	"are-we-alive/pkg/trust"
@@ -166,9 +167,9 @@ func (d *Daemon) wire() {
 	d.agent.Join, d.agent.WebPort = d.cfg.Join, d.pagePort()
 	d.watch = watch.New(watch.Config{
 		Pinger: d.pings, Nodes: d.store.Nodes, Self: d.agent.Self, Await: d.store.Wait,
-		Heard:   func(n awa.Node, self awa.Self) { d.replica.Answered(n.Addr(), self) },
-		Connect: d.pings.StartConnect,
-		Prober:  d.pings, Always: d.deciders, Memory: d.store, Clock: d.cfg.Clock,
+		Heard:     func(n awa.Node, self awa.Self) { d.replica.Answered(n.Addr(), self) },
+		Agentless: probe.NewTable(d.pings.StartConnect),
+		Prober:    d.pings, Always: d.deciders, Memory: d.store, Clock: d.cfg.Clock,
 		MaxOpen: d.files.pings, MaxSecond: d.files.second,
 		PingTimeout: d.cfg.PingTimeout, Watch: d.cfg.Watch, Log: d.log,
 		Events: d.agent.Happened, Swept: d.agent.Swept,

@@ -23,8 +23,9 @@ type sweep struct {
 	ours  awa.Self
 	of    scope
 	nodes []awa.Node
-	ports map[int][]awa.Port // ports of the nodes without an agent, by index
-	views []view             // what this agent knew about each node before; only runShare sets it
+	views []view // what this agent knew about each node before; only runShare sets it
+
+	agentless map[int]awa.NodeKind // the kinds of the nodes without an agent, by index
 
 	short atomic.Pointer[error] // why some nodes could not be pinged
 
@@ -35,14 +36,14 @@ type sweep struct {
 }
 
 func newSweep(ctx context.Context, w *Watcher, of scope) *sweep {
-	s := &sweep{w: w, ctx: ctx, began: time.Now(), ours: w.cfg.Self(), of: of, ports: map[int][]awa.Port{}}
+	s := &sweep{w: w, ctx: ctx, began: time.Now(), ours: w.cfg.Self(), of: of, agentless: map[int]awa.NodeKind{}}
 	s.nodes = w.cfg.Nodes() // after Self, so that no node of that state is missing
 	if of.only != nil {
 		s.nodes = slices.DeleteFunc(slices.Clone(s.nodes), func(n awa.Node) bool { return !of.only(n) })
 	}
 	for i := range s.nodes {
-		if ports := s.nodes[i].TCP(); ports != nil {
-			s.ports[i] = ports
+		if kind := s.nodes[i].Kind(); kind != awa.KindAgent {
+			s.agentless[i] = kind
 		}
 	}
 	n := len(s.nodes)
@@ -203,8 +204,11 @@ func (s *sweep) begin(i int, hold time.Duration, release func(next time.Duration
 func (p *ping) try() {
 	n, start := p.begun, time.Now()
 	p.begun++
-	if ports := p.s.ports[p.i]; ports != nil {
-		p.s.w.cfg.Connect(p.ctx, p.s.nodes[p.i].Host, ports, func(err error) { p.end(n, p.attempt(start, awa.Self{}, err)) })
+	if kind, ok := p.s.agentless[p.i]; ok {
+		startProbe := p.s.w.cfg.Agentless[kind]
+		startProbe(p.ctx, p.s.nodes[p.i], func(err error) {
+			p.end(n, p.attempt(start, awa.Self{}, err))
+		})
 		return
 	}
 	p.s.w.cfg.Pinger.StartPing(p.ctx, p.s.nodes[p.i].Addr(), n > 0, func(self awa.Self, err error) {
@@ -293,7 +297,7 @@ func (p *ping) attempt(start time.Time, self awa.Self, err error) attempt {
 
 // conclude turns an attempt into the node's status.
 func (p *ping) conclude(a attempt) {
-	node, agentless := p.s.nodes[p.i], p.s.ports[p.i] != nil
+	node, agentless := p.s.nodes[p.i], p.s.isAgentless(p.i)
 	st := awa.NodeStatus{Node: node}
 	if a.err != nil {
 		st = diagnosis.Failed(node, a.err)

@@ -50,7 +50,7 @@ func (s *sweep) runShare(p *pulse) {
 	share := awa.WatchShareOf(s.ours.UID, s.agents())
 	for i, n := range s.nodes {
 		s.views[i].mine = share.Has(n.ID) || n.UID != "" && slices.Contains(always, n.UID)
-		if s.ports[i] != nil {
+		if s.isAgentless(i) {
 			s.views[i].mine = s.out[i].Verdict == ""
 		}
 	}
@@ -244,7 +244,7 @@ func (s *sweep) tell() {
 		v := s.w.viewOf(s.nodes[i])
 		st, r := &s.out[i], heard.of[i]
 		switch verdict := s.told(v, r, heard.agents, borneOut); {
-		case verdict != "" && s.ports[i] == nil:
+		case verdict != "" && !s.isAgentless(i):
 			*st, s.pings[i] = awa.NodeStatus{Verdict: verdict, Since: now, Told: cmp.Or(r.witnesses(), heard.agents)}, s.began
 		case v.known:
 			if g := s.w.sightings[v.id]; g != nil { // nil if it has just left the list
@@ -303,5 +303,5 @@ func (s *sweep) known() []awa.NodeStatus {
 
 // pinged returns how many agents this sweep pinged.
 func (s *sweep) pinged() int {
-	return len(s.indices(func(i int) bool { return s.out[i].Told == 0 && !s.pings[i].IsZero() && s.ports[i] == nil }))
+	return len(s.indices(func(i int) bool { return s.out[i].Told == 0 && !s.pings[i].IsZero() && !s.isAgentless(i) }))
 }

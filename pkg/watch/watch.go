@@ -14,6 +14,7 @@ import (
 
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/diagnosis"
+	"are-we-alive/pkg/probe"
 )
 
 // Defaults for zero Config fields.
@@ -59,8 +60,8 @@ type Starter interface {
 // Config is what a Watcher needs. A field must be set unless it has a default.
 type Config struct {
 	Pinger Starter
-	// Connect pings the nodes without an agent.
-	Connect Connector
+	// Agentless pings the nodes without an agent. It must have a prober for each of their kinds.
+	Agentless probe.Table
 	// Nodes returns the node list, sorted by id. The Watcher does not modify it.
 	Nodes func() []awa.Node
 	// Self returns this agent's identity. Other agents must belong to its cluster.

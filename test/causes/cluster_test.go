@@ -18,6 +18,7 @@ import (
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/awatest/testaid"
 	"are-we-alive/pkg/diagnosis"
+	"are-we-alive/pkg/probe"
 	"are-we-alive/pkg/trust"
 	"are-we-alive/pkg/watch"
 )
@@ -98,7 +99,8 @@ func (a *agent) start() {
 	c.t.Cleanup(a.names.Close)
 	a.client = api.NewClient(api.ClientConfig{Dial: a.dial, Secure: a.secure, Names: a.names})
 	a.watcher = watch.New(watch.Config{
-		Pinger: a.client, Prober: a.client, Connect: a.client.StartConnect, Nodes: c.Nodes, Self: a.Self,
+		Pinger: a.client, Prober: a.client, Agentless: probe.NewTable(a.client.StartConnect),
+		Nodes: c.Nodes, Self: a.Self,
 		Memory: noDisk{}, Clock: c.now, PingTimeout: c.pingTimeout, Heard: a.answered,
 		Events: a.happened, Log: slog.New(slog.NewJSONHandler(&a.log, nil)),
 		Await: func(context.Context, uint64) error { return context.DeadlineExceeded },

@@ -1,14 +1,13 @@
 package watch
 
 import (
-	"context"
 	"slices"
 	"time"
 
 	"are-we-alive/pkg/awa"
 )
 
-// A node without an agent (awa.Node.TCP) is pinged by connecting to its ports. Shares do not apply to it, because a
+// A node without an agent is pinged by the prober for its kind (package probe). Shares do not apply to it, because a
 // few agents can't cover many such nodes. Instead, background sweeps ping it less often while it is online.
 
 const (
@@ -21,13 +20,16 @@ const (
 	restPerAgent, maxRest = 500 * time.Millisecond, time.Minute
 )
 
-// Connector connects to the ports of a host, as api.Client.StartConnect does.
-type Connector func(ctx context.Context, host string, ports []awa.Port, done func(error))
+// isAgentless reports whether node i is a node without an agent.
+func (s *sweep) isAgentless(i int) bool {
+	_, ok := s.agentless[i]
+	return ok
+}
 
 // timeOf returns how long the ping of node i may take.
 func (s *sweep) timeOf(i int) time.Duration {
 	timeout := s.w.cfg.PingTimeout
-	if s.ports[i] == nil {
+	if !s.isAgentless(i) {
 		return timeout
 	}
 	return max(timeout, min(3*timeout, connectTime))
@@ -35,17 +37,17 @@ func (s *sweep) timeOf(i int) time.Duration {
 
 // letRest reuses the last status of the nodes without an agent that this background sweep skips.
 func (s *sweep) letRest() {
-	if !s.of.background || s.of.only != nil || len(s.ports) == 0 {
+	if !s.of.background || s.of.only != nil || len(s.agentless) == 0 {
 		return
 	}
 	w := s.w
-	every := time.Duration(len(s.ports)) * time.Second / connectsPerSecond
+	every := time.Duration(len(s.agentless)) * time.Second / connectsPerSecond
 	if !slices.Contains(w.cfg.Always(), s.ours.UID) { // voters ping more often, to notify sooner
 		every = max(every, min(time.Duration(s.agents())*restPerAgent, maxRest))
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	for i := range s.ports {
+	for i := range s.agentless {
 		n := s.nodes[i]
 		g := w.sightings[n.ID]
 		if g != nil && g.Verdict == awa.Online && n.Changed <= w.last.state && time.Since(g.own) < every-w.cfg.Watch {
@@ -57,4 +59,4 @@ func (s *sweep) letRest() {
 }
 
 // agents returns how many nodes are meant to have an agent.
-func (s *sweep) agents() int { return len(s.nodes) - len(s.ports) }
+func (s *sweep) agents() int { return len(s.nodes) - len(s.agentless) }

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/probe"
 )
 
 // However many agents say that they miss nobody, a node without an agent is judged by its own port, and is not flooded.
@@ -27,12 +28,12 @@ func TestRun_nodesWithoutAgent(t *testing.T) {
 				n.UID, n.Changed = "", s.self.State
 				s.list = append(s.list, n.WithTCP([]awa.Port{n.Port}))
 			}
-			s.cfg.Connect = func(ctx context.Context, host string, ports []awa.Port, done func(error)) {
+			s.cfg.Agentless = probe.NewTable(func(ctx context.Context, host string, ports []awa.Port, done func(error)) {
 				go func() {
 					_, err := s.Ping(ctx, awa.Addr(host, ports[0]), true)
 					done(err)
 				}()
-			}
+			})
 			if test.voter {
 				s.cfg.Always = func() []string { return []string{observer.UID} }
 			}
