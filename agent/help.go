@@ -57,7 +57,7 @@ func vars() kong.Vars {
 
 		"help_node_port": "Port of its agent (" + awa.DefaultPort.String() + "). With --tcp one or more ports, such as 22,443 (" +
 			defaultTCPPort + ").",
-		"help_tcp":         "The node has no agent: it is online while one of its ports accepts connections.",
+		"help_tcp":         "The node has no agent: it is online while one of its ports is open.",
 		"help_import_port": "Ports of servers for which the file names none, such as 22,443 (" + defaultTCPPort + ").",
 		"help_set_tcp":     "Watch the node by its port, without an agent.",
 		"help_event_node":  "Only what happened to the node of this name; can be repeated.",

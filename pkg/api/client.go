@@ -41,7 +41,7 @@ type ClientConfig struct {
 	KeepIdle time.Duration
 	// Names caches host name lookups, and can be shared by clients. If it is nil, the client has its own cache.
 	Names *Names
-	// Dial opens a connection to an IP address; nil is net.Dialer's.
+	// Dial opens a connection to an IP address; nil is net.Dialer's. A server can notice StartConnect if Dial is set.
 	Dial Dial
 	// Secure, if not nil, secures each new connection, for example with a TLS handshake. addr is the dialed host:port,
 	// and uid is the expected agent, or "" for any. Secure must return when ctx ends, and close conn if it fails. Its
@@ -76,7 +76,7 @@ func NewClient(cfg ClientConfig) *Client {
 		c.connector = new(connector)
 	}
 	if cfg.Dial == nil {
-		c.cfg.Dial = new(net.Dialer).DialContext
+		c.cfg.Dial = dialSocket
 	}
 	if c.names == nil {
 		c.names = NewNames(nil)

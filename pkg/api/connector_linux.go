@@ -24,18 +24,21 @@ type connector struct {
 // connecting is a socket that waits to be connected.
 type connecting struct {
 	fd     int
+	probe  bool // the socket is closed as soon as it connects
 	done   func(net.Conn, error)
 	forget func() bool // stops watching the context
 }
 
 // start starts connecting to addr and reports whether it did. For host names and immediate failures it returns false,
 // and the caller dials normally. Otherwise it calls done once, from another goroutine, when the attempt or ctx ends.
+// For a probe (see asProbe), done gets no connection.
 func (k *connector) start(ctx context.Context, addr string, done func(net.Conn, error)) bool {
 	to, err := netip.ParseAddrPort(addr)
 	if k == nil || err != nil || to.Addr().Zone() != "" {
 		return false
 	}
-	fd, err := beginConnect(to)
+	probe := isProbe(ctx)
+	fd, err := beginConnect(to, probe)
 	if err != nil {
 		return false
 	}
@@ -48,7 +51,7 @@ func (k *connector) start(ctx context.Context, addr string, done func(net.Conn, 
 		syscall.Close(fd)
 		return false
 	}
-	k.waiting[id] = &connecting{fd: fd, done: done, forget: context.AfterFunc(ctx, func() {
+	k.waiting[id] = &connecting{fd: fd, probe: probe, done: done, forget: context.AfterFunc(ctx, func() {
 		if k.take(id) != nil {
 			syscall.Close(fd)
 			done(nil, ctx.Err())
@@ -58,7 +61,7 @@ func (k *connector) start(ctx context.Context, addr string, done func(net.Conn, 
 }
 
 // beginConnect returns a socket that is being connected.
-func beginConnect(to netip.AddrPort) (int, error) {
+func beginConnect(to netip.AddrPort, probe bool) (int, error) {
 	addr, port := to.Addr().Unmap(), int(to.Port())
 	family, at := syscall.AF_INET6, syscall.Sockaddr(&syscall.SockaddrInet6{Addr: addr.As16(), Port: port})
 	if addr.Is4() {
@@ -67,6 +70,9 @@ func beginConnect(to netip.AddrPort) (int, error) {
 	fd, err := syscall.Socket(family, syscall.SOCK_STREAM|syscall.SOCK_NONBLOCK|syscall.SOCK_CLOEXEC, 0)
 	if err != nil {
 		return 0, err
+	}
+	if probe {
+		makeQuiet(fd)
 	}
 	if err := syscall.Connect(fd, at); err != nil && err != syscall.EINPROGRESS {
 		syscall.Close(fd)
@@ -103,10 +109,21 @@ func (k *connector) run(poll *os.File) {
 		for _, e := range events[:max(n, 0)] {
 			if c := k.take(e.Fd); c != nil {
 				c.forget()
-				go func() { c.done(connected(c.fd)) }()
+				c.finish()
 			}
 		}
 	}
+}
+
+// finish calls done from a new goroutine. It closes a probe's socket first, because that goroutine may have to wait for
+// a processor while the kernel completes the handshake.
+func (c *connecting) finish() {
+	if c.probe {
+		err := endProbe(c.fd)
+		go c.done(nil, err)
+		return
+	}
+	go func() { c.done(connected(c.fd)) }()
 }
 
 // take removes a pending socket and passes ownership to the caller. It returns nil if the socket was already taken.

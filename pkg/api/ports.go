@@ -11,16 +11,21 @@ import (
 	"are-we-alive/pkg/awa"
 )
 
-// StartConnect connects to all ports of a host at once, and sends nothing. It returns at once, and calls done from another
-// goroutine: with nil if a port has accepted, otherwise with an *awa.PingError. There must be a port.
+// StartConnect probes all ports of a host at once. It returns immediately, and calls done from another goroutine: with
+// nil if a port is open, otherwise with an *awa.PingError. There must be a port.
+//
+// Each probe sends no data and ends with a reset. On Linux the reset comes before the handshake completes, so the
+// program that listens on the port sees no connection.
 func (c *Client) StartConnect(ctx context.Context, host string, ports []awa.Port, done func(error)) {
-	ctx, cancel := context.WithCancel(ctx)
+	ctx, cancel := context.WithCancel(asProbe(ctx))
 	c.pool.reserve(len(ports))
 	var mu sync.Mutex
 	var results []error
 	opened := func(conn net.Conn, err error) {
-		if err == nil {
+		if conn != nil {
 			conn.Close()
+		}
+		if err == nil {
 			cancel()
 		}
 		c.pool.reserve(-1)
@@ -36,7 +41,8 @@ func (c *Client) StartConnect(ctx context.Context, host string, ports []awa.Port
 	}
 }
 
-// startOpen is an asynchronous open. It calls done from another goroutine.
+// startOpen is an asynchronous open for a probe. It calls done from another goroutine, with a nil connection if the
+// socket is closed already.
 func (c *Client) startOpen(ctx context.Context, addr string, done func(net.Conn, error)) {
 	started := c.connector.start(ctx, addr, func(conn net.Conn, err error) {
 		if err != nil {
@@ -53,7 +59,7 @@ func (c *Client) startOpen(ctx context.Context, addr string, done func(net.Conn,
 	}
 }
 
-// bestResult returns nil if any port accepted. Otherwise it prefers a shortage, because an untried port leaves the
+// bestResult returns nil if any port is open. Otherwise it prefers a shortage, because an untried port leaves the
 // result unknown, and then the earliest failure.
 func bestResult(all []error) error {
 	if slices.Contains(all, nil) {

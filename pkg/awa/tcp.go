@@ -21,7 +21,7 @@ const MaxPorts = 8
 // PortClosed is the error of a node without an agent that refuses connections.
 const PortClosed = "port closed"
 
-// TCP returns the ports of a node of KindTCP. Such a node is online while any of them accepts connections.
+// TCP returns the ports of a node of KindTCP. Such a node is online while any of them is open.
 // TCP returns nil for other nodes, including a node for which an agent has since registered.
 func (n Node) TCP() []Port {
 	value, ok := n.Extra[KeyTCP]
