@@ -58,6 +58,7 @@ func (c *nodeImportCmd) Run(ctx context.Context, std streams) error {
 	if steps = slices.DeleteFunc(steps, func(s importStep) bool { return s.edit.action == "" }); len(steps) == 0 {
 		return printf(std.out, "The node list is like that already: nothing was changed.\n")
 	}
+	warnOfMySQLPort(std, addedOrChanged(steps)...)
 	changes := words.Count(len(steps), "change")
 	if err := c.confirm(std, changes); err != nil {
 		return err
@@ -68,6 +69,16 @@ func (c *nodeImportCmd) Run(ctx context.Context, std streams) error {
 		}
 	}
 	return printf(std.out, "Made %s. Next: check_awa\n", changes)
+}
+
+// addedOrChanged returns the nodes that the steps add or change.
+func addedOrChanged(steps []importStep) (nodes []awa.Node) {
+	for _, s := range steps {
+		if s.edit.action == awa.Create || s.edit.action == awa.Update {
+			nodes = append(nodes, s.node)
+		}
+	}
+	return nodes
 }
 
 // readFile reads the list, and prints the lines that can't be read.

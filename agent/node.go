@@ -134,6 +134,7 @@ func (c *nodeAddCmd) Run(ctx context.Context, std streams) error {
 	if err != nil {
 		return err
 	}
+	warnOfMySQLPort(std, m.node)
 	return c.print(std, m, isAt(m.node))
 }
 
@@ -175,6 +176,9 @@ func (c *nodeSetCmd) Run(ctx context.Context, std streams) error {
 		}
 	}
 	return c.editNodes(ctx, selection{Name: []string{c.Node}}, awa.Update, c.fields, func(m made) error {
+		if c.TCP.set || c.Port != "" {
+			warnOfMySQLPort(std, m.node)
+		}
 		return c.print(std, m, isAt(m.node))
 	})
 }

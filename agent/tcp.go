@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 
 	"github.com/alecthomas/kong"
 
@@ -45,6 +46,29 @@ func setPorts(fields map[string]any, text string) error {
 
 // portsOf returns the port of n, or all its ports if it has no agent.
 func portsOf(n awa.Node) string { return cmp.Or(awa.PortsText(n.TCP()), n.Port.String()) }
+
+// mysqlPort is the port of MariaDB and MySQL. An overloaded agent sometimes completes a probe's handshake. The database
+// counts those connections, and blocks the agent's server at max_connect_errors.
+const mysqlPort awa.Port = 3306
+
+// warnOfMySQLPort prints one warning if any of the nodes is watched by mysqlPort.
+func warnOfMySQLPort(std streams, nodes ...awa.Node) {
+	var names []string
+	for _, n := range nodes {
+		if slices.Contains(n.TCP(), mysqlPort) {
+			names = append(names, n.Name)
+		}
+	}
+	if len(names) == 0 {
+		return
+	}
+	subject := names[0]
+	if len(names) > 1 {
+		subject = fmt.Sprintf("%d nodes (%s)", len(names), words.Some(names))
+	}
+	fmt.Fprintf(std.err, "Warning: MariaDB and MySQL can block servers that keep probing port %d, "+
+		"so give %s another port instead, such as %s.\n", mysqlPort, subject, defaultTCPPort)
+}
 
 // namesPerCall is how many node names fit in a request header.
 const namesPerCall = 100

@@ -64,3 +64,27 @@ func TestAgentless(t *testing.T) {
 	told.awaitDead()
 	a.sees("awa-agent node add localhost --tcp "+closed, "at localhost:"+closed)
 }
+
+// Each command that gives a node port 3306 warns once, and still makes the change.
+func TestAgentless_port3306(t *testing.T) {
+	t.Parallel()
+	const warning = "Warning: MariaDB .* port 3306"
+	const host = "db.onion" // never resolves, so no real database is probed
+	a := alone(t)
+	once := func(line string, patterns ...string) {
+		t.Helper()
+		out := a.read(line)
+		awaitText(t, func() string { return out }, append(patterns, "exit 0", "!(?s)Warning.*Warning")...)
+	}
+	a.sees("awa-agent node list", "a1")
+	once("awa-agent node add db1 "+host+" 3306 --tcp", warning, "give db1 another")
+	once("awa-agent node set db1 --label role=db", "!Warning")
+	once("awa-agent node set db1 --port 22", "!Warning")
+	once("awa-agent node set db1 --port 22,3306", warning)
+
+	file := filepath.Join(t.TempDir(), "servers.csv")
+	write(t, file, fmt.Sprintf("db2,%[1]s,3306\ndb3,%[1]s,3306\nweb1,%[1]s,22\n", host))
+	once("awa-agent node import --yes "+file, warning, `2 nodes \(db2 and db3\)`, "Made 3 changes")
+	write(t, file, fmt.Sprintf("web1,%s,22\n", host))
+	once("awa-agent node import --yes --prune "+file, "!Warning", "Made 2 changes")
+}
