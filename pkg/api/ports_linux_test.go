@@ -5,6 +5,7 @@ import (
 	"errors"
 	"io"
 	"net"
+	"runtime"
 	"syscall"
 	"testing"
 	"time"
@@ -64,6 +65,31 @@ func TestClient_StartConnect_closedPort(t *testing.T) {
 	for name, path := range dialPaths() {
 		if err := probePorts(t, path.client(t), path.host, closed); !errors.Is(err, syscall.ECONNREFUSED) {
 			t.Errorf("%s: got %v, want a refusal", name, err)
+		}
+	}
+}
+
+// Thousands of silent nodes must not take a goroutine each.
+func TestClient_StartConnect_silence(t *testing.T) {
+	const nodes = 1000
+	host, port, err := awa.ParseAddr(openHole(t), 0)
+	testaid.NoError(t, err)
+	c := NewClient(ClientConfig{})
+	defer c.Close()
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	before := runtime.NumGoroutine()
+	done := make(chan error, nodes)
+	for range nodes {
+		c.StartConnect(ctx, host, []awa.Port{port}, func(err error) { done <- err })
+	}
+	if added := runtime.NumGoroutine() - before; added > nodes/10 {
+		t.Errorf("%d goroutines wait for %d nodes", added, nodes)
+	}
+	cancel()
+	for range nodes {
+		if err := <-done; !errors.Is(err, context.Canceled) {
+			t.Fatalf("got %v, want a canceled probe", err)
 		}
 	}
 }
