@@ -20,7 +20,7 @@ import (
 func (c *Client) dial(ctx context.Context, addr, uid string, opened net.Conn) (conn net.Conn, waited time.Duration,
 	err error) {
 	if conn = opened; conn == nil {
-		if conn, waited, err = c.open(ctx, addr); err != nil {
+		if conn, waited, err = c.open(ctx, addr, toAgent); err != nil {
 			return nil, waited, err
 		}
 	}
@@ -35,7 +35,7 @@ func (c *Client) dial(ctx context.Context, addr, uid string, opened net.Conn) (c
 }
 
 // open is the part of dial that opens a connection.
-func (c *Client) open(ctx context.Context, addr string) (conn net.Conn, waited time.Duration, err error) {
+func (c *Client) open(ctx context.Context, addr string, to target) (conn net.Conn, waited time.Duration, err error) {
 	host, port, err := awa.ParseAddr(addr, awa.DefaultPort)
 	if err != nil {
 		return nil, 0, &awa.PingError{Stage: awa.StageResolve, Err: err}
@@ -47,7 +47,7 @@ func (c *Client) open(ctx context.Context, addr string) (conn net.Conn, waited t
 	if waited, err = c.pool.acquire(ctx, needs); err != nil {
 		return nil, 0, err
 	}
-	conn, err = c.connect(ctx, host, port)
+	conn, err = c.connect(ctx, host, port, to)
 	if permits := c.pool.permits; permits != nil {
 		if err == nil {
 			needs--

@@ -20,9 +20,17 @@ const (
 	addressesAtOnce = 2
 )
 
+// target is what a connection is for. It decides whether a name that has left the DNS still has addresses; see Names.
+type target int
+
+const (
+	toAgent target = iota
+	toPort         // of a node without an agent
+)
+
 // connect opens a connection to a host: an address, or a name, whose addresses are
 // tried one after the other. The error is an *awa.PingError.
-func (c *Client) connect(ctx context.Context, host string, port awa.Port) (net.Conn, error) {
+func (c *Client) connect(ctx context.Context, host string, port awa.Port, to target) (net.Conn, error) {
 	if _, err := netip.ParseAddr(host); err == nil {
 		conn, err := c.cfg.Dial(ctx, "tcp", awa.Addr(host, port))
 		if err != nil {
@@ -32,7 +40,7 @@ func (c *Client) connect(ctx context.Context, host string, port awa.Port) (net.C
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	a := &attempts{dial: c.cfg.Dial, port: port, done: make(chan *attempt)}
+	a := &attempts{dial: c.cfg.Dial, port: port, to: to, done: make(chan *attempt)}
 	return a.run(ctx, c.names, host)
 }
 
@@ -44,6 +52,7 @@ func connectError(err error, addr string) error {
 type attempts struct {
 	dial    Dial
 	port    awa.Port
+	to      target
 	addrs   []string   // all that are known so far
 	tried   int        // how many of them
 	running []*attempt // the oldest first
@@ -61,7 +70,7 @@ type attempt struct {
 // run returns the first connection that succeeds. If the lookup is slow, it starts with the cached addresses.
 func (a *attempts) run(ctx context.Context, names *Names, host string) (net.Conn, error) {
 	name, looking, patience := names.begin(host)
-	remembered, _ := names.result(name)
+	remembered, _ := names.result(name, a.to)
 	fallback := time.After(patience)
 	next := time.NewTicker(nextAddress)
 	defer next.Stop()
@@ -70,7 +79,10 @@ func (a *attempts) run(ctx context.Context, names *Names, host string) (net.Conn
 		select {
 		case <-looking:
 			looking = nil
-			addrs, err := names.result(name)
+			addrs, err := names.result(name, a.to)
+			if isDenial(err) && len(addrs) == 0 { // an attempt at the last address no longer counts
+				return nil, lookupError(err)
+			}
 			if err != nil && len(a.addrs) == 0 {
 				failure = lookupError(err)
 			}
@@ -92,7 +104,7 @@ func (a *attempts) run(ctx context.Context, names *Names, host string) (net.Conn
 				return nil, connectError(ctx.Err(), "")
 			}
 			// The previous lookup's error may name the unresponsive name server.
-			if _, err := names.result(name); err != nil {
+			if _, err := names.result(name, a.to); err != nil {
 				return nil, lookupError(err)
 			}
 			return nil, failure

@@ -17,12 +17,18 @@ import (
 // so that nodes stay reachable while the name servers fail. A lookup continues when
 // its caller has given up, and the next connection uses its result. Names is safe for
 // concurrent use.
+//
+// If a name has left the DNS, its last addresses are used only for agents. An agent says who it is, but an open port
+// can belong to any server that has taken over the address.
 type Names struct {
 	lookup func(ctx context.Context, host string) ([]string, error)
-	ctx    context.Context // ends when it is closed
-	close  context.CancelFunc
-	slots  chan struct{} // one for each lookup under way
-	log    *slog.Logger
+	// strictLookup is like lookup, but fails if any of its queries times out or gets SERVFAIL.
+	strictLookup func(ctx context.Context, host string) ([]string, error)
+
+	ctx   context.Context // ends when it is closed
+	close context.CancelFunc
+	slots chan struct{} // one for each lookup under way
+	log   *slog.Logger
 
 	mu     sync.Mutex
 	hosts  map[string]*hostName
@@ -37,7 +43,7 @@ type hostName struct {
 	err   error         // of the last lookup, nil when it succeeded
 	done  chan struct{} // closed when the lookup under way ends; nil when there is none
 	began time.Time     // when the last lookup began
-	gone  bool          // the name has disappeared, and that was logged
+	gone  bool          // the name had addresses, was denied, and has not been found since
 }
 
 const (
@@ -61,7 +67,9 @@ func NewNames(log *slog.Logger) *Names {
 		log = slog.New(slog.DiscardHandler)
 	}
 	ctx, cancel := context.WithCancel(context.Background())
-	return &Names{lookup: net.DefaultResolver.LookupHost, ctx: ctx, close: cancel,
+	usual := net.DefaultResolver
+	strict := &net.Resolver{StrictErrors: true, PreferGo: usual.PreferGo, Dial: usual.Dial}
+	return &Names{lookup: usual.LookupHost, strictLookup: strict.LookupHost, ctx: ctx, close: cancel,
 		slots: make(chan struct{}, lookupsAtOnce),
 		hosts: map[string]*hostName{}, log: log}
 }
@@ -77,6 +85,14 @@ func (n *Names) Answered(host string) string {
 		return h.good
 	}
 	return ""
+}
+
+// Gone reports whether host had addresses and has left the DNS. A name server that fails doesn't change the result.
+func (n *Names) Gone(host string) bool {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	h := n.hosts[host]
+	return h != nil && h.gone
 }
 
 // Remember adds an address at which a name answered before this agent was restarted.
@@ -102,7 +118,7 @@ func (n *Names) begin(host string) (h *hostName, done <-chan struct{}, patience 
 	}
 	if h.done == nil {
 		h.done, h.began = make(chan struct{}), time.Now()
-		go n.run(host, h)
+		go n.run(host, h, h.isKnown())
 	}
 	if h.err == nil {
 		patience = max(0, lookupWait-time.Since(h.began))
@@ -110,8 +126,11 @@ func (n *Names) begin(host string) (h *hostName, done <-chan struct{}, patience 
 	return h, h.done, patience
 }
 
-// run looks a name up.
-func (n *Names) run(host string, h *hostName) {
+// isKnown reports whether the name has addresses and is not gone.
+func (h *hostName) isKnown() bool { return len(h.addrs) > 0 && !h.gone }
+
+// run looks a name up. known is the result of h.isKnown before the lookup.
+func (n *Names) run(host string, h *hostName, known bool) {
 	ctx, cancel := context.WithTimeout(n.ctx, lookupMost)
 	defer cancel()
 	var addrs []string
@@ -119,6 +138,11 @@ func (n *Names) run(host string, h *hostName) {
 	select {
 	case n.slots <- struct{}{}:
 		addrs, err = n.lookup(ctx, host)
+		if known && isDenial(err) {
+			// A lookup has several queries, for search domains and address families.
+			// A denial of one query can hide that the query for the real name failed.
+			addrs, err = n.strictLookup(ctx, host)
+		}
 		<-n.slots
 	case <-ctx.Done():
 	}
@@ -127,32 +151,37 @@ func (n *Names) run(host string, h *hostName) {
 	}
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	if h.err = err; err == nil {
-		h.addrs = addrs
+	h.err = err
+	if err == nil {
+		h.addrs, h.gone = addrs, false
 	}
-	if n.ctx.Err() == nil && len(h.addrs) > 0 {
+	if n.ctx.Err() == nil && h.isKnown() {
 		n.logRemembered(host, h)
+	}
+	if known && isDenial(err) {
+		h.gone = true
 	}
 	close(h.done)
 	h.done = nil
 }
 
+// isDenial reports whether a lookup's error says that the name has no address.
+func isDenial(err error) bool {
+	dns, ok := errors.AsType[*net.DNSError](err)
+	return ok && dns.IsNotFound
+}
+
 // logRemembered logs the fallback to cached addresses: once per DNS outage, and once per name that has disappeared. It
 // also logs the end of an outage.
 func (n *Names) logRemembered(host string, h *hostName) {
-	dns, ok := errors.AsType[*net.DNSError](h.err)
 	switch {
 	case h.err == nil:
-		h.gone = false
 		if n.outage {
 			n.outage = false
 			n.log.Info("names can be looked up again")
 		}
-	case ok && dns.IsNotFound:
-		if !h.gone {
-			h.gone = true
-			n.log.Warn("the name has disappeared: its last address is used", "name", host, "addr", h.good)
-		}
+	case isDenial(h.err):
+		n.log.Warn("the name has disappeared: its last address is used only for agents", "name", host, "addr", h.good)
 	case !n.outage && time.Since(n.warned) > warnEvery:
 		n.outage, n.warned = true, time.Now()
 		n.log.Warn("names can't be looked up: their earlier addresses are used", "name", host, "error", plain(h.err))
@@ -160,9 +189,12 @@ func (n *Names) logRemembered(host string, h *hostName) {
 }
 
 // result returns a host's addresses, in the order to try them, and the last lookup's error.
-func (n *Names) result(h *hostName) ([]string, error) {
+func (n *Names) result(h *hostName, to target) ([]string, error) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
+	if h.gone && to != toAgent {
+		return nil, h.err
+	}
 	return inOrder(h.addrs, h.good), h.err
 }
 

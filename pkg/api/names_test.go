@@ -19,8 +19,9 @@ import (
 // world is the name servers and the hosts that a client meets.
 type world struct {
 	lookup  func(ctx context.Context) ([]string, error)
-	silent  []string // addresses that never answer
-	refuses []string // those that refuse
+	strict  func(ctx context.Context) ([]string, error) // nil if it agrees with lookup
+	silent  []string                                    // addresses that never answer
+	refuses []string                                    // those that refuse
 
 	mu       sync.Mutex
 	lookedUp int
@@ -34,6 +35,12 @@ func (w *world) client(t *testing.T) *Client {
 		w.mu.Lock()
 		w.lookedUp++
 		w.mu.Unlock()
+		return w.lookup(ctx)
+	}
+	c.names.strictLookup = func(ctx context.Context, host string) ([]string, error) {
+		if w.strict != nil {
+			return w.strict(ctx)
+		}
 		return w.lookup(ctx)
 	}
 	t.Cleanup(c.Close)
@@ -86,7 +93,7 @@ func (w *world) open(t *testing.T, c *Client) (dialed []string, took time.Durati
 	ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 	defer cancel()
 	began := time.Now()
-	_, err = c.connect(ctx, "web1", 1)
+	_, err = c.connect(ctx, "web1", 1, toAgent)
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return slices.Clone(w.dialed), time.Since(began), err
@@ -189,6 +196,7 @@ func TestNames_log(t *testing.T) {
 		silent := &net.DNSError{Err: "i/o timeout", Server: "10.0.0.53:53", IsTimeout: true}
 		answers := error(nil)
 		n.lookup = func(context.Context, string) ([]string, error) { return []string{"10.0.0.1"}, answers }
+		n.strictLookup = n.lookup
 		look := func(hosts ...string) {
 			for _, host := range hosts {
 				h, done, _ := n.begin(host)
@@ -214,7 +222,7 @@ func TestNames_log(t *testing.T) {
 			`WARN msg="names can't be looked up: their earlier addresses are used" name=web1 ` +
 				`error="name server 10.0.0.53: no answer in time"`,
 			`INFO msg="names can be looked up again"`,
-			`WARN msg="the name has disappeared: its last address is used" name=web3 addr=10.0.0.1`,
+			`WARN msg="the name has disappeared: its last address is used only for agents" name=web3 addr=10.0.0.1`,
 		}
 		if !slices.Equal(said, want) {
 			t.Errorf("logged:\n%s", strings.Join(said, "\n"))

@@ -53,7 +53,7 @@ func (c *Client) startOpen(ctx context.Context, addr string, done func(net.Conn,
 	if !started {
 		go func() {
 			began := time.Now()
-			conn, waited, err := c.open(ctx, addr)
+			conn, waited, err := c.open(ctx, addr, toPort)
 			done(conn, ownDelay(err, waited, began))
 		}()
 	}

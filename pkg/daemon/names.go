@@ -50,7 +50,10 @@ func (d *Daemon) addresses() map[string]string {
 		}
 	}
 	for _, n := range d.store.Nodes() {
-		add(n.Host)
+		// The address of a name that is gone must not return with a restart, unless an agent can be expected there.
+		if hasAgent := n.TCP() == nil; hasAgent || !d.names.Gone(n.Host) {
+			add(n.Host)
+		}
 	}
 	for _, addr := range d.cfg.Join {
 		if host, _, err := awa.ParseAddr(addr, awa.DefaultPort); err == nil {

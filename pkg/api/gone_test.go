@@ -1,0 +1,68 @@
+package api
+
+import (
+	"context"
+	"net"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"are-we-alive/pkg/awa"
+)
+
+func failing(context.Context) ([]string, error) {
+	return nil, &net.DNSError{Err: "server misbehaving", Server: "10.0.0.53:53", IsTemporary: true}
+}
+
+// probePort connects to a port of web1, and returns the error's text, or "".
+func probePort(t *testing.T, c *Client) string {
+	ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+	defer cancel()
+	result := make(chan error)
+	c.StartConnect(ctx, "web1", []awa.Port{22}, func(err error) { result <- err })
+	if err := <-result; err != nil {
+		return err.Error()
+	}
+	return ""
+}
+
+// A port is not probed at the last address of a name that has left the DNS. A name server that fails changes nothing.
+func TestStartConnect_lastAddress(t *testing.T) {
+	const gone, broken = "resolve: no such host", "resolve: name server 10.0.0.53: server misbehaving"
+	type step struct {
+		lookup func(context.Context) ([]string, error)
+		strict func(context.Context) ([]string, error) // nil if it agrees with lookup
+		err    string
+	}
+	slowDenial := after(300*ms, unknown)
+	for name, steps := range map[string][]step{
+		"the name is gone":              {{lookup: unknown, err: gone}, {lookup: unknown, err: gone}},
+		"the name comes back":           {{lookup: unknown, err: gone}, {lookup: says("10.0.0.1")}, {lookup: failing}},
+		"a slow denial counts next":     {{lookup: slowDenial}, {lookup: slowDenial, err: gone}},
+		"the server fails":              {{lookup: failing}, {lookup: failing}},
+		"the server is silent":          {{lookup: after(time.Hour, unknown)}, {lookup: after(time.Hour, unknown)}},
+		"a failure doesn't revive it":   {{lookup: unknown, err: gone}, {lookup: failing, err: broken}},
+		"only one search domain denies": {{lookup: unknown, strict: failing}, {lookup: unknown, strict: failing}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				w := &world{}
+				c := w.client(t)
+				c.names.Remember("web1", "10.0.0.1") // as after a restart
+				for i, step := range steps {
+					w.lookup, w.strict = step.lookup, step.strict
+					if got := probePort(t, c); got != step.err {
+						t.Errorf("probe %d: the error is %q, want %q", i, got, step.err)
+					}
+					time.Sleep(30 * time.Second) // fake time: the lookup ends
+					synctest.Wait()
+					if _, _, err := w.open(t, c); err != nil {
+						t.Errorf("after probe %d, an agent of that name is not reached: %v", i, err)
+					}
+					time.Sleep(30 * time.Second)
+					synctest.Wait()
+				}
+			})
+		})
+	}
+}
