@@ -27,10 +27,12 @@ type request struct {
 	hops                int
 	bound               Bound // of its answer
 	fresh               bool
-	once                bool     // never retried by call
-	newcomer            bool     // omit the caller's cluster, history and state
-	raftTo              string   // for a Raft stream: the expected agent's uid
-	conn                net.Conn // opened for this request; nil when there is none yet
+	once                bool      // never retried by call
+	newcomer            bool      // omit the caller's cluster, history and state
+	raftTo              string    // for a Raft stream: the expected agent's uid
+	conn                net.Conn  // opened for this request; nil when there is none yet
+	dialed              time.Time // when the dial of conn began
+	answer              *awa.Self // for a ping: where its answer is stored
 }
 
 // The HTTP methods and status codes that the calls use.
@@ -50,7 +52,7 @@ func (c *Client) call(ctx context.Context, addr string, req request, read func(*
 		defer cancel()
 	}
 	round := c.pool.round.Load()
-	use := func(conn net.Conn) error {
+	use := func(ctx context.Context, conn net.Conn) error {
 		br := c.readers.Get().(*bufio.Reader)
 		defer c.readers.Put(br)
 		br.Reset(conn)
@@ -63,7 +65,7 @@ func (c *Client) call(ctx context.Context, addr string, req request, read func(*
 		return err
 	}
 	if conn := c.kept(addr, req); conn != nil {
-		err := use(conn)
+		err := use(ctx, conn)
 		_, dead := errors.AsType[*awa.PingError](err)
 		// A forbidden request was not processed, so it can be retried. The connection's key may have been removed.
 		forbidden := errors.Is(err, awa.ErrForbidden) && c.cfg.Secure != nil
@@ -71,10 +73,13 @@ func (c *Client) call(ctx context.Context, addr string, req request, read func(*
 			return err
 		}
 	}
+	if isPing := req.answer != nil; isPing {
+		return c.pingAnew(ctx, addr, req, use)
+	}
 	began := time.Now()
-	conn, waited, err := c.dial(ctx, addr, "", req.conn)
+	conn, waited, err := c.dial(ctx, addr, "", nil)
 	if err == nil {
-		err = use(conn)
+		err = use(ctx, conn)
 	}
 	return ownDelay(err, waited, began)
 }

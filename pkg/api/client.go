@@ -34,7 +34,8 @@ type ClientConfig struct {
 	// out while waiting, it fails with awa.ErrShortage.
 	MaxOpen int
 	// MaxHeld limits the sum of idle connections and pending StartPing and StartConnect attempts; 0 means no limit. It
-	// is enforced by closing idle connections. Attempts never wait.
+	// is enforced by closing idle connections. Attempts never wait. Here and for MaxOpen, a set-up that outlasts its
+	// ping counts as an idle connection.
 	MaxHeld int
 	// KeepIdle is how long an unused connection is kept, 2 minutes when 0. It
 	// must be shorter than the server's idle time (3 minutes).
@@ -68,7 +69,7 @@ type Client struct {
 // NewClient makes a client; it opens nothing yet.
 func NewClient(cfg ClientConfig) *Client {
 	c := &Client{cfg: cfg, names: cfg.Names, pool: pool{idle: map[string][]*idleConn{}, most: cmp.Or(cfg.MaxIdle, 2000),
-		room: cmp.Or(cfg.MaxHeld, math.MaxInt), keep: cmp.Or(cfg.KeepIdle, 2*time.Minute)}}
+		room: cmp.Or(cfg.MaxHeld, math.MaxInt), keep: cmp.Or(cfg.KeepIdle, 2*time.Minute), overtime: map[*setUp]bool{}}}
 	c.readers.New = func() any { return bufio.NewReader(nil) }
 	if cfg.MaxOpen > 0 {
 		c.pool.permits = semaphore.NewWeighted(int64(cfg.MaxOpen))

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"net"
+	"time"
 
 	"github.com/goccy/go-json"
 
@@ -12,18 +13,25 @@ import (
 )
 
 // Ping pings an agent. If fresh is set, it opens a new connection.
+//
+// If ctx times out while a new connection is making progress, Ping fails, but the set-up continues for up to 10 s, and
+// the next call can use the connection. In that case the error wraps one with this method, which returns the late
+// result:
+//
+//	Await(context.Context) (awa.Self, error)
 func (c *Client) Ping(ctx context.Context, addr string, fresh bool) (awa.Self, error) {
-	return c.ping(ctx, addr, fresh, nil)
+	return c.ping(ctx, addr, request{fresh: fresh})
 }
 
 // StartPing is an asynchronous Ping, for callers that ping thousands of agents at once. It calls done from another
 // goroutine. Connecting to an IP address needs no waiting goroutine, unless MaxOpen is set.
 func (c *Client) StartPing(ctx context.Context, addr string, fresh bool, done func(awa.Self, error)) {
 	c.pool.reserve(1)
+	dialed := time.Now()
 	ping := func(conn net.Conn, err error) {
 		var self awa.Self
 		if err == nil {
-			self, err = c.ping(ctx, addr, fresh || conn != nil, conn)
+			self, err = c.ping(ctx, addr, request{fresh: fresh || conn != nil, conn: conn, dialed: dialed})
 		} else {
 			err = connectError(err, addr)
 		}
@@ -35,10 +43,10 @@ func (c *Client) StartPing(ctx context.Context, addr string, fresh bool, done fu
 	}
 }
 
-// ping pings over conn, unless that is nil.
-func (c *Client) ping(ctx context.Context, addr string, fresh bool, conn net.Conn) (awa.Self, error) {
-	req := request{path: wire.PathPing, bound: PingBound(), fresh: fresh, conn: conn}
+// ping sends a ping. req says only which connection to use.
+func (c *Client) ping(ctx context.Context, addr string, req request) (awa.Self, error) {
 	var body wire.PingBody
+	req.path, req.bound, req.answer = wire.PathPing, PingBound(), &body.Status
 	err := c.call(ctx, addr, req, func(r *response) error {
 		err := decode(r, &body)
 		if err != nil || body.Status.UID == "" {

@@ -25,6 +25,8 @@ type pool struct {
 	count int
 	most  int // idle connections in all
 	room  int // another limit on them, less the pending attempts
+	// overtime has the set-ups whose pings have timed out. Like idle connections, they give way to other calls.
+	overtime map[*setUp]bool
 }
 
 type idleConn struct {
@@ -65,7 +67,8 @@ func (p *pool) take(addr string, i int) net.Conn {
 func (p *pool) put(addr string, conn net.Conn, round int64) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.round.Load() != round || p.count >= min(p.most, p.room) || p.waiting.Load() > 0 {
+	isFull := p.count >= p.most || p.count+len(p.overtime) >= p.room
+	if p.round.Load() != round || isFull || p.waiting.Load() > 0 {
 		conn.Close()
 		return
 	}
@@ -81,31 +84,67 @@ func (p *pool) put(addr string, conn net.Conn, round int64) {
 	p.count++
 }
 
-// dropOne closes any idle connection, and reports whether there was one. It avoids picking by age, because a sweep
-// needs the oldest next. p.mu must be held.
+// dropOne closes any idle connection, or else ends a set-up in overtime, and reports whether there was one. It avoids
+// picking by age, because a sweep needs the oldest next. p.mu must be held.
 func (p *pool) dropOne() bool {
 	for addr := range p.idle {
 		p.take(addr, 0).Close()
 		return true
 	}
+	for s := range p.overtime {
+		delete(p.overtime, s)
+		s.cancel()
+		return true
+	}
 	return false
+}
+
+// beginOvertime lets a set-up continue after its ping, if it is making progress and there is room for it. It reports
+// whether it did.
+func (p *pool) beginOvertime(s *setUp) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	hasRoom := len(p.overtime) < p.most && p.waiting.Load() == 0
+	if !hasRoom || !s.extend() {
+		return false
+	}
+	p.overtime[s] = true
+	p.fit()
+	return true
+}
+
+// endOvertime forgets a set-up that has ended.
+func (p *pool) endOvertime(s *setUp) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	delete(p.overtime, s)
+}
+
+// fit drops idle connections and set-ups in overtime until there is room for the rest. p.mu must be held.
+func (p *pool) fit() {
+	for p.count+len(p.overtime) > p.room && p.dropOne() {
+	}
 }
 
 // reserve takes room for n pending attempts from the idle connections, or returns it if n is negative.
 func (p *pool) reserve(n int) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	for p.room -= n; p.count > p.room && p.dropOne(); {
-	}
+	p.room -= n
+	p.fit()
 }
 
-// close closes the idle connections, and makes put close those now in use. With forGood, put closes later ones too.
+// close closes the idle connections, and makes put close those now in use. With forGood, put closes later ones too,
+// and all overtime ends.
 func (p *pool) close(forGood bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.round.Add(1)
 	if forGood {
 		p.most = 0
+		for s := range p.overtime {
+			s.cancel()
+		}
 	}
 	for addr := range p.idle {
 		for len(p.idle[addr]) > 0 {
