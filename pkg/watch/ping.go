@@ -212,7 +212,7 @@ func (p *ping) try() {
 		return
 	}
 	p.s.w.cfg.Pinger.StartPing(p.ctx, p.s.nodes[p.i].Addr(), n > 0, func(self awa.Self, err error) {
-		p.end(n, p.attempt(start, self, err))
+		p.end(n, p.settle(start, self, err))
 	})
 }
 

@@ -53,7 +53,7 @@ type Starter interface {
 	//
 	// It calls done once, from another goroutine, at the latest soon after ctx ends; ctx always has a deadline. The
 	// error is an *awa.PingError with the stage reached and the underlying error without the address. Any other
-	// error counts as awa.StageReply.
+	// error counts as awa.StageReply. A timeout can wrap an overtime.
 	StartPing(ctx context.Context, addr string, fresh bool, done func(awa.Self, error))
 }
 
@@ -187,7 +187,7 @@ type Result struct {
 // Sweep pings every node at once, asks other agents about those that failed, and returns the statuses sorted by id.
 // It takes at most 2.2 ping timeouts, however many nodes are dead (3.5 if they have no agent), and twice that if
 // the process was paused. If ctx ends early, nodes without a result are awa.Unjudged, and nothing is recorded or
-// reported.
+// reported. A new connection to a distant agent can also extend a sweep to 3.5 ping timeouts.
 func (w *Watcher) Sweep(ctx context.Context) []awa.NodeStatus {
 	return w.sweepAndNote(ctx, scope{}).Nodes
 }

@@ -1,0 +1,54 @@
+package watch_test
+
+import (
+	"context"
+	"testing"
+	"time"
+
+	"are-we-alive/pkg/awa"
+)
+
+// continuing is the timeout of a ping whose set-up continues, and has a result after a while.
+type continuing struct {
+	after time.Duration
+	self  awa.Self
+	err   error
+}
+
+func (continuing) Error() string { return "no answer in time" }
+
+func (c continuing) Await(ctx context.Context) (awa.Self, error) {
+	if err := wait(ctx, c.after); err != nil {
+		return awa.Self{}, &awa.PingError{Stage: awa.StageTLS, Err: err}
+	}
+	return c.self, c.err
+}
+
+// The first sweep judges a distant agent by the result of its set-up, so a new connection raises no alarm.
+func TestSweep_distantAgent(t *testing.T) {
+	otherKey := &awa.PingError{Stage: awa.StageTLS, Err: awa.ErrOtherKey}
+	for name, test := range map[string]struct {
+		setUp   continuing
+		verdict awa.Verdict
+		takes   time.Duration
+	}{
+		"it answers":         {continuing{after: 1100 * time.Millisecond}, awa.Online, 2100 * time.Millisecond},
+		"it has another key": {continuing{after: time.Second, err: otherKey}, awa.Mismatch, 2 * time.Second},
+		"it hangs":           {continuing{after: time.Hour}, awa.Offline, 3 * time.Second},
+	} {
+		run(t, name, 1, func(s *scene) {
+			test.setUp.self = selfOf(s.list[0])
+			s.set(s.list[0], reply{hangs: true, stage: awa.StageTLS, err: test.setUp}, blackHole)
+			s.want("verdict", s.sweep()[0].Verdict, test.verdict)
+			s.want("time", s.now(), test.takes)
+		})
+	}
+}
+
+func TestProbe_distantAgentDoesNotDelayIt(t *testing.T) {
+	in(t, 1, func(s *scene) {
+		s.set(s.list[0], reply{hangs: true, stage: awa.StageTLS, err: continuing{after: time.Hour}})
+		s.watcher().Probe(s.Context(), []uint64{s.list[0].ID}, 1500*time.Millisecond)
+		s.want("time", s.now(), 1500*time.Millisecond)
+	})
+}
