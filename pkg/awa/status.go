@@ -192,6 +192,9 @@ type NodeStatus struct {
 	// CallsFrom is the IP address that its last call came from, if that is known.
 	Calls     bool
 	CallsFrom string
+	// MaybeDistant is set if the ping of an agent timed out, and the round trip may be longer than the ping timeout:
+	// the agent has never answered, or its last answer was slow.
+	MaybeDistant bool
 
 	// For an online node: how many changes it lacks, and how far its clock is ahead of the queried agent's clock
 	// (negative if behind), give or take SkewError. If SkewError is 0, the skew is unknown.

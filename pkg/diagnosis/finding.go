@@ -48,6 +48,8 @@ type Finding struct {
 	SeenBy []string
 	// CallsFrom is the IP address from which the agent of a silent node calls, if that is known.
 	CallsFrom string
+	// MaybeDistant is set if the subjects may only be too far away for the ping timeout.
+	MaybeDistant bool
 	// Announced is when the node's agent announced that it is stopping, if that explains the problem.
 	Announced time.Time
 	// Changes is how often the subject changed lately if it is flapping, and otherwise 0.

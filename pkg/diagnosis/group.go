@@ -77,6 +77,7 @@ func (f *Finding) add(other Finding) {
 	f.Witnesses = min(f.Witnesses, other.Witnesses)
 	f.Changes = min(f.Changes, other.Changes)
 	f.Maintained = f.Maintained && other.Maintained
+	f.MaybeDistant = f.MaybeDistant && other.MaybeDistant
 	f.Redundant = f.Redundant && other.Redundant
 	f.SeenBy, f.CallsFrom, f.Text = nil, "", ""
 	if f.Detail != other.Detail {

@@ -21,6 +21,7 @@ func (v *view) ofNode(n *awa.NodeStatus) (f Finding, ok bool) {
 	f.Verdict = cmp.Or(n.Verdict, awa.Offline)
 	f.Since, f.Changes = n.Since, n.Flapping
 	f.SeenBy, f.CallsFrom = n.SeenBy, n.CallsFrom
+	f.MaybeDistant = n.MaybeDistant && n.Goodbye == nil
 	if IsDead(n.Verdict) {
 		f.Severity = awa.SeverityCritical
 	}

@@ -153,6 +153,9 @@ func (f Finding) Advice() awa.Advice {
 	case f.Cause == NoAnswer && !f.allRegistered(): // no agent there would call if only its port were blocked
 		w.do += ", and whether a firewall blocks {port}"
 	}
+	if f.MaybeDistant {
+		w.do += ". If the link is slow, raise ping_timeout on all agents"
+	}
 	return awa.Advice{On: f.expand(w.on, ""), Do: f.expand(w.do, "")}
 }
 

@@ -88,7 +88,7 @@ func (g *sighting) complete(st *awa.NodeStatus) {
 		st.Flapping = len(g.flaps.changes)
 	}
 	if st.Verdict == awa.Offline || st.Verdict == awa.Unreachable {
-		st.Goodbye = g.Goodbye
+		st.Goodbye, st.MaybeDistant = g.Goodbye, g.maybeDistant(st)
 	}
 	st.Checks = g.checks.complete(st.Checks)
 }

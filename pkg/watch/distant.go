@@ -3,13 +3,18 @@ package watch
 import (
 	"context"
 	"errors"
+	"strings"
 	"time"
 
 	"are-we-alive/pkg/awa"
 )
 
-// setUpTrips is how many round trips a ping takes over a new connection: for TCP, for TLS and for the answer.
-const setUpTrips = 3
+const (
+	// setUpTrips is how many round trips a ping takes over a new connection: for TCP, for TLS and for the answer.
+	setUpTrips = 3
+	// slowAnswer is the time from which an answer suggests a distant agent.
+	slowAnswer = awa.DefaultPingTimeout / 2
+)
 
 // overtime is the timeout of a ping whose new connection is making progress; see api.Client.Ping.
 type overtime interface {
@@ -36,4 +41,13 @@ func (p *ping) settle(start time.Time, self awa.Self, err error) attempt {
 	a := p.attempt(start, self, err)
 	a.late = awa.IsTimeout(err)
 	return a
+}
+
+// maybeDistant reports whether distance can explain a failed ping; see awa.NodeStatus. One ping can't tell a very
+// distant agent from a dead one, so the earlier answers decide.
+func (g *sighting) maybeDistant(st *awa.NodeStatus) bool {
+	hasAgent := g.UID != ""
+	timedOut := st.Stage != awa.StageResolve && strings.HasPrefix(st.Error, awa.NoAnswerWithin)
+	neverAnswered := g.Instance == "" && g.online.IsZero()
+	return hasAgent && timedOut && (neverAnswered || g.rtt > slowAnswer)
 }

@@ -2,10 +2,12 @@ package watch_test
 
 import (
 	"context"
+	"strings"
 	"testing"
 	"time"
 
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/diagnosis"
 )
 
 // continuing is the timeout of a ping whose set-up continues, and has a result after a while.
@@ -51,4 +53,30 @@ func TestProbe_distantAgentDoesNotDelayIt(t *testing.T) {
 		s.watcher().Probe(s.Context(), []uint64{s.list[0].ID}, 1500*time.Millisecond)
 		s.want("time", s.now(), 1500*time.Millisecond)
 	})
+}
+
+// The advice names ping_timeout only if distance can explain the silence.
+func TestSweep_adviceForDistantAgent(t *testing.T) {
+	for name, test := range map[string]struct {
+		replies []reply // one for each sweep
+		named   bool
+	}{
+		"it has never answered": {[]reply{blackHole, blackHole}, true},
+		"it was slow before":    {[]reply{answers.in(800 * time.Millisecond), blackHole}, true},
+		"it was quick before":   {[]reply{answers, blackHole}, false},
+		"it refuses":            {[]reply{refuses}, false},
+	} {
+		run(t, name, 2, func(s *scene) {
+			agent := selfOf(s.list[0])
+			agent.Instance = "first"
+			s.selfs[s.list[0].Addr()] = agent
+			status := awa.ClusterStatus{Agent: observer.Name}
+			for _, r := range test.replies {
+				s.set(s.list[0], r)
+				status.Nodes = s.sweep()
+			}
+			advice := diagnosis.Diagnose(status, time.Now())[0].Advice().Do
+			s.want(advice, strings.Contains(advice, "ping_timeout"), test.named)
+		})
+	}
 }

@@ -69,6 +69,8 @@ type NodeStatus struct {
 	Behind      uint64      `json:"behind,omitempty"`        // changes that it lacks
 	SkewMS      float64     `json:"skew_ms,omitempty"`       // clock offset from the answering agent
 	SkewErrorMS float64     `json:"skew_error_ms,omitempty"` // error margin of skew_ms; omitted if unknown
+	// MaybeDistant is set if the round trip may be longer than the ping timeout.
+	MaybeDistant bool `json:"maybe_distant,omitempty"`
 	// Goodbye is the stop announcement of a node that is not online, if it sent one.
 	Goodbye  *awa.Goodbye      `json:"goodbye,omitempty"`
 	Flapping int               `json:"flapping,omitempty"` // changes of the verdict, of a node that is flapping
@@ -104,6 +106,7 @@ func NewNodeStatus(n awa.NodeStatus) NodeStatus {
 		Since: timeText(n.Since), Told: n.Told, Asked: n.Asked, SeenBy: n.SeenBy, Behind: n.Behind, SkewMS: toMS(n.Skew),
 		SkewErrorMS: toMS(n.SkewError), Goodbye: inUTC(n.Goodbye), Flapping: n.Flapping, Status: n.Self,
 		TCP: n.Node.TCP(), Checks: n.Checks, Symptom: n.Symptom.Name(), Calls: n.Calls, CallsFrom: n.CallsFrom,
+		MaybeDistant: n.MaybeDistant,
 	}
 }
 
@@ -132,6 +135,7 @@ func (b StatusBody) Status() awa.ClusterStatus {
 			Asked: n.Asked, SeenBy: n.SeenBy, Behind: n.Behind, Skew: fromMS(n.SkewMS), SkewError: fromMS(n.SkewErrorMS),
 			Goodbye: n.Goodbye, Flapping: n.Flapping, Checks: n.Checks,
 			Symptom: awa.CauseNamed(n.Symptom), Calls: n.Calls, CallsFrom: n.CallsFrom,
+			MaybeDistant: n.MaybeDistant,
 		}
 	}
 	return s
