@@ -15,10 +15,7 @@ import (
 // Ping pings an agent. If fresh is set, it opens a new connection.
 //
 // If ctx times out while a new connection is making progress, Ping fails, but the set-up continues for up to 10 s, and
-// the next call can use the connection. In that case the error wraps one with this method, which returns the late
-// result:
-//
-//	Await(context.Context) (awa.Self, error)
+// the next call can use the connection. In that case the error wraps an awa.Overtime.
 func (c *Client) Ping(ctx context.Context, addr string, fresh bool) (awa.Self, error) {
 	return c.ping(ctx, addr, request{fresh: fresh})
 }

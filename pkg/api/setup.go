@@ -135,6 +135,8 @@ func (s *setUp) timeout(err error) error {
 // overtime is the timeout of a ping whose set-up continues.
 type overtime struct{ setUp *setUp }
 
+var _ awa.Overtime = overtime{}
+
 func (overtime) Error() string { return errNoAnswer.Error() }
 func (overtime) Unwrap() error { return errNoAnswer }
 

@@ -137,10 +137,6 @@ func TestPing_stalledSetUpEnds(t *testing.T) {
 }
 
 func TestPing_overtime(t *testing.T) {
-	type awaiter interface {
-		error
-		Await(context.Context) (awa.Self, error)
-	}
 	pingFive := func(t *testing.T, c *Client) {
 		for i := range 5 {
 			go pingOnce(t, c, fmt.Sprintf("10.0.0.%d:1", i+1))
@@ -149,7 +145,7 @@ func TestPing_overtime(t *testing.T) {
 	}
 	for name, test := range map[string]func(*testing.T, *link){
 		"its answer can be awaited": func(t *testing.T, l *link) {
-			late, ok := errors.AsType[awaiter](pingOnce(t, l.client(t, ClientConfig{}), "10.0.0.1:1"))
+			late, ok := errors.AsType[awa.Overtime](pingOnce(t, l.client(t, ClientConfig{}), "10.0.0.1:1"))
 			if !ok {
 				t.Fatal("there is nothing to await")
 			}

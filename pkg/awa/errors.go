@@ -109,3 +109,10 @@ func IsTimeout(err error) bool {
 	var late interface{ Timeout() bool }
 	return errors.Is(err, context.DeadlineExceeded) || errors.As(err, &late) && late.Timeout()
 }
+
+// Overtime is the timeout of a ping whose new connection is making progress, so that an answer can still arrive.
+type Overtime interface {
+	error
+	// Await returns the late result of the ping, or a timeout if ctx ends first.
+	Await(ctx context.Context) (Self, error)
+}

@@ -76,6 +76,8 @@ func (e *exam) pingAll(ctx context.Context) []answer {
 		return nil
 	}
 	all := e.agents()
+	patient, stop := context.WithTimeout(ctx, distantPing)
+	defer stop()
 	ctx, cancel := context.WithTimeout(ctx, onePing)
 	defer cancel()
 	var pings sync.WaitGroup
@@ -88,6 +90,9 @@ func (e *exam) pingAll(ctx context.Context) []answer {
 		pings.Go(func() {
 			began := time.Now()
 			a.self, a.err = e.ping(ctx, a.node.Addr())
+			if pending, ok := errors.AsType[awa.Overtime](a.err); ok {
+				a.self, a.err = pending.Await(patient)
+			}
 			took := time.Since(began)
 			if a.self.TimeMS != 0 {
 				a.ahead, a.unsure = time.UnixMilli(a.self.TimeMS).Sub(began.Add(took/2)), took/2

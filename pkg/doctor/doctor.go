@@ -28,6 +28,8 @@ const (
 	oneCall = 800 * time.Millisecond
 	// onePing is the ping timeout. It allows for a lost SYN, which the kernel resends after 1 s.
 	onePing = 1500 * time.Millisecond
+	// distantPing replaces onePing while a connection is making progress. It allows for three round trips of 700 ms.
+	distantPing = 2400 * time.Millisecond
 )
 
 // Finding is one result of a look.

@@ -499,3 +499,30 @@ func TestServer_Set(t *testing.T) {
 		}
 	}
 }
+
+// distant is a world in which the pings of web2 go into overtime.
+type distant struct{ *world }
+
+type slowSetUp struct {
+	late
+	answer awa.Self
+}
+
+func (s slowSetUp) Await(context.Context) (awa.Self, error) { return s.answer, nil }
+
+func (d distant) Ping(ctx context.Context, addr string, fresh bool) (awa.Self, error) {
+	self, err := d.world.Ping(ctx, addr, fresh)
+	if self.Name == "web2" {
+		return awa.Self{}, &awa.PingError{Stage: awa.StageReply, Err: slowSetUp{answer: self}}
+	}
+	return self, err
+}
+
+func TestLook_distantAgent(t *testing.T) {
+	w := newWorld(2)
+	s := w.server(t)
+	s.Ask = distant{w}
+	if found := print(Look(t.Context(), s)); strings.Contains(found, "✗") {
+		t.Errorf("found %s", found)
+	}
+}

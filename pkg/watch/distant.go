@@ -16,18 +16,11 @@ const (
 	slowAnswer = awa.DefaultPingTimeout / 2
 )
 
-// overtime is the timeout of a ping whose new connection is making progress; see api.Client.Ping.
-type overtime interface {
-	error
-	// Await returns the late result of the ping, or a timeout if ctx ends first.
-	Await(ctx context.Context) (awa.Self, error)
-}
-
 // settle returns the result of an attempt to ping an agent. If the attempt is in overtime, settle waits for it, because
 // otherwise a distant agent would look offline whenever it needs a new connection. It waits one ping timeout for each
 // round trip at most, and never beyond the sweep's deadline.
 func (p *ping) settle(start time.Time, self awa.Self, err error) attempt {
-	pending, inOvertime := errors.AsType[overtime](err)
+	pending, inOvertime := errors.AsType[awa.Overtime](err)
 	if !inOvertime {
 		return p.attempt(start, self, err)
 	}

@@ -53,7 +53,7 @@ type Starter interface {
 	//
 	// It calls done once, from another goroutine, at the latest soon after ctx ends; ctx always has a deadline. The
 	// error is an *awa.PingError with the stage reached and the underlying error without the address. Any other
-	// error counts as awa.StageReply. A timeout can wrap an overtime.
+	// error counts as awa.StageReply. A timeout can wrap an awa.Overtime.
 	StartPing(ctx context.Context, addr string, fresh bool, done func(awa.Self, error))
 }
 
