@@ -22,7 +22,7 @@ import (
 // can belong to any server that has taken over the address.
 type Names struct {
 	lookup func(ctx context.Context, host string) ([]string, error)
-	// strictLookup is like lookup, but fails if any of its queries times out or gets SERVFAIL.
+	// strictLookup is like lookup, but fails if any of its queries does.
 	strictLookup func(ctx context.Context, host string) ([]string, error)
 
 	ctx   context.Context // ends when it is closed
@@ -68,7 +68,7 @@ func NewNames(log *slog.Logger) *Names {
 	}
 	ctx, cancel := context.WithCancel(context.Background())
 	usual := net.DefaultResolver
-	strict := &net.Resolver{StrictErrors: true, PreferGo: usual.PreferGo, Dial: usual.Dial}
+	strict := newStrictResolver(usual.Dial)
 	return &Names{lookup: usual.LookupHost, strictLookup: strict.LookupHost, ctx: ctx, close: cancel,
 		slots: make(chan struct{}, lookupsAtOnce),
 		hosts: map[string]*hostName{}, log: log}
