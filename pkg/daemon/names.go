@@ -51,7 +51,7 @@ func (d *Daemon) addresses() map[string]string {
 	}
 	for _, n := range d.store.Nodes() {
 		// The address of a name that is gone must not return with a restart, unless an agent can be expected there.
-		if hasAgent := n.TCP() == nil; hasAgent || !d.names.Gone(n.Host) {
+		if hasAgent := n.Kind() == awa.KindAgent; hasAgent || !d.names.Gone(n.Host) {
 			add(n.Host)
 		}
 	}
