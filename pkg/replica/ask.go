@@ -2,6 +2,7 @@ package replica
 
 import (
 	"context"
+	"errors"
 	"net"
 	"slices"
 	"time"
@@ -43,11 +44,20 @@ func (r *Replica) askAnyHistory(ctx context.Context, fresh bool, uids ...string)
 	})
 }
 
-// ping pings an address over a new connection.
+// distantPing is how long ping waits for a connection that is making progress: three round trips of up to 800 ms.
+const distantPing = 2400 * time.Millisecond
+
+// ping pings an address over a new connection. It waits a second, or distantPing for a distant agent.
 func (r *Replica) ping(ctx context.Context, addr string) (awa.Self, error) {
+	patient, stop := context.WithTimeout(ctx, distantPing)
+	defer stop()
 	ctx, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
-	return r.cfg.Peers.Ping(ctx, addr, true)
+	self, err := r.cfg.Peers.Ping(ctx, addr, true)
+	if pending, ok := errors.AsType[awa.Overtime](err); ok {
+		return pending.Await(patient)
+	}
+	return self, err
 }
 
 // pinged is the answer to a ping at addr.

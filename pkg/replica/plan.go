@@ -68,10 +68,15 @@ func (r *Replica) prepareVoters(e awa.ParsedEdit) error {
 	return nil
 }
 
+// maxVoterRTT is the longest round trip from the leader at which an agent gets a vote. Voters ask each other over new
+// connections, which takes three round trips, and wait a second for that.
+const maxVoterRTT = 300 * time.Millisecond
+
 // agents describes all current and possible voters by uid, as they are after the pending edits.
 func (r *Replica) agents() map[string]consensus.Agent {
 	all, nodes, now := map[string]consensus.Agent{}, r.list.Nodes(), time.Now()
-	for _, uid := range r.list.Meta().Voters.UIDs {
+	voters := r.list.Meta().Voters.UIDs
+	for _, uid := range voters {
 		all[uid] = consensus.Agent{Online: r.peer(uid).callsFrom(now) != ""}
 	}
 	for _, n := range nodes {
@@ -81,6 +86,9 @@ func (r *Replica) agents() map[string]consensus.Agent {
 		seen, _ := r.cfg.Seen(n)
 		if since := r.peer(n.UID).unfit; seen.Online && !since.IsZero() { // it can't store log entries
 			seen = Seen{For: now.Sub(since)}
+		}
+		if seen.RTT > maxVoterRTT && !slices.Contains(voters, n.UID) {
+			seen = Seen{}
 		}
 		all[n.UID] = consensus.Agent{Online: seen.Online || n.UID == r.uid, For: seen.For, Listed: true}
 	}

@@ -58,6 +58,7 @@ type Seen struct {
 	Online bool
 	// Elsewhere is set if it answers other agents but not this agent.
 	Elsewhere bool
+	RTT       time.Duration // of its last answer
 	For       time.Duration // how long it has been online or offline
 }
 

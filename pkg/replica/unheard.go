@@ -20,8 +20,8 @@ type asking struct {
 	ended time.Time
 }
 
-// askUnheard pings the agents that this leader has not heard from, unless its last round still counts. It takes at most
-// a second.
+// askUnheard pings the agents that this leader has not heard from, unless its last round still counts. It takes as long
+// as one ping.
 func (r *Replica) askUnheard(ctx context.Context) {
 	r.asking.mu.Lock()
 	defer r.asking.mu.Unlock()
@@ -30,7 +30,7 @@ func (r *Replica) askUnheard(ctx context.Context) {
 	if term == r.asking.term && !expired {
 		return
 	}
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), time.Second) // other edits rely on this round
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), distantPing) // other edits rely on this round
 	defer cancel()
 	r.pingAll(ctx, r.unheard())
 	r.asking.term, r.asking.ended = term, time.Now()

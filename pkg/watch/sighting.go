@@ -57,6 +57,8 @@ type Seen struct {
 	Online bool
 	// Elsewhere is set if the node answers other agents but not this agent.
 	Elsewhere bool
+	// RTT is how long its last answer took.
+	RTT time.Duration
 	// For is the time between the first and the last sweep with this verdict. It grows only with each sweep.
 	For time.Duration
 }
@@ -70,7 +72,8 @@ func (w *Watcher) Seen(n awa.Node) (seen Seen, ok bool) {
 	if g == nil || g.UID == "" && n.Kind() == awa.KindAgent || g.held.IsZero() {
 		return Seen{}, false
 	}
-	return Seen{Online: g.Verdict == awa.Online, Elsewhere: g.Verdict == awa.Unreachable, For: g.until.Sub(g.held)}, true
+	seen = Seen{Online: g.Verdict == awa.Online, Elsewhere: g.Verdict == awa.Unreachable, RTT: g.rtt, For: g.until.Sub(g.held)}
+	return seen, true
 }
 
 // knownOpinion returns a recent second opinion on a node that was away, so that background sweeps need not ask

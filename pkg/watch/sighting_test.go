@@ -71,8 +71,8 @@ func TestWatcher_Seen(t *testing.T) {
 		sees(refuses, watch.Seen{})
 		sees(refuses, watch.Seen{For: 5 * time.Second})
 		sees(answers, watch.Seen{Online: true})
-		sees(answers.in(ms), watch.Seen{Online: true, For: 5001 * ms})
-		sees(refuses, watch.Seen{})
+		sees(answers.in(ms), watch.Seen{Online: true, RTT: time.Millisecond, For: 5001 * ms})
+		sees(refuses, watch.Seen{RTT: time.Millisecond})
 		s.want("seen without a uid", s.remembers(s.list[1]), false)
 	})
 }
