@@ -523,9 +523,11 @@ func TestEnd_underTheOldName(t *testing.T) {
 // A message has at most MaxEvents events, and the next one has the rest.
 func TestAlarm_many(t *testing.T) {
 	withPhone(t, 1, 1500, func(w *world, p phone) {
-		for _, s := range w.servers[1:] {
-			s.running = false
-		}
+		w.change("all services stop", func() {
+			for _, s := range w.servers[1:] {
+				s.running = false
+			}
+		})
 		all := p.gets(30*time.Second, "n1: t1-t1000 are offline / *", "n1: t1001-t1500 are offline / * / Still open: t1-t1000 *")
 		if all[0].More != 500 || len(all[1].Events) != 500 || all[1].OpenMore != 500 {
 			t.Errorf("the messages count %d more events, and %d more open problems", all[0].More, all[1].OpenMore)
