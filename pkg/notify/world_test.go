@@ -15,6 +15,7 @@ import (
 
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/diagnosis"
+	probers "are-we-alive/pkg/probe"
 	"are-we-alive/pkg/watch"
 )
 
@@ -204,7 +205,8 @@ func (w *world) install(s *server) {
 	}
 	a.dispatcher.setChannels(channels)
 	a.watcher = watch.New(watch.Config{
-		Pinger: net, Prober: net, Connect: net.connect, Nodes: w.list, Memory: s.disk, Clock: time.Now, Log: log,
+		Pinger: net, Prober: net, Agentless: probers.NewTable(net.connect),
+		Nodes: w.list, Memory: s.disk, Clock: time.Now, Log: log,
 		Self:   func() awa.Self { return w.self(s, a) },
 		Await:  func(context.Context, uint64) error { return nil },
 		Heard:  func(awa.Node, awa.Self) {},
