@@ -98,7 +98,8 @@ func (r *Replica) syncAny(ctx context.Context, sources []string) {
 func (r *Replica) sync(ctx context.Context, addr string) bool {
 	before := r.list.State()
 	err := pull(ctx, r.cfg, addr)
-	if err != nil && !r.raft.Disk.Failed(err) && ctx.Err() == nil { // the disk logs its own trouble
+	isLoggedElsewhere := errors.Is(err, awa.ErrDiverged) || r.raft.Disk.Failed(err) // by reconcile, or by the disk
+	if err != nil && !isLoggedElsewhere && ctx.Err() == nil {
 		r.log.Warn("sync failed, the next ping tries again", "from", addr, "error", err)
 	}
 	return err == nil && (r.list.State() > before || addr == r.leaderAddr())
