@@ -87,7 +87,11 @@ func (r *Replica) register(ctx context.Context, edit awa.ParsedEdit) (bool, erro
 	}
 	// The edit was not decided, or was refused because the local list is stale.
 	r.log.Warn("not registered yet, trying again", "error", err)
-	if _, listed := r.list.Agent(r.uid); !listed { // replaces any earlier reason
+	switch _, listed := r.list.Agent(r.uid); {
+	case listed:
+	case len(r.newerLists()) > 0: // they may have this agent
+		r.setUnregistered(awa.Condition{})
+	default: // replaces any earlier reason
 		r.setUnregistered(r.notRegistered(err))
 	}
 	return false, nil
