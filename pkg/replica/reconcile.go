@@ -72,10 +72,17 @@ func holdsOnly(nodes []awa.Node, uid string) bool {
 // pauses; the next reconcile retries. Until then, why is a condition of this agent.
 func (r *Replica) rebase(ctx context.Context, addr string, to awa.Self, why awa.Condition) error {
 	r.set(&r.conflict, why)
+	compared := r.list.Position()
 	at, failed := r.common(ctx, addr, to)
 	if failed == nil {
 		// Raft is stopped, so that no edit is committed during the switch.
-		if err := r.raft.Restart(func() error { failed = r.switchTo(at, to, why.Detail); return nil }); err != nil {
+		err := r.raft.Restart(func() error {
+			if r.continues(compared) { // otherwise a leader's snapshot has replaced the list meanwhile
+				failed = r.switchTo(at, to, why.Detail)
+			}
+			return nil
+		})
+		if err != nil {
 			return err
 		}
 	}
@@ -95,6 +102,12 @@ func (r *Replica) rebase(ctx context.Context, addr string, to awa.Self, why awa.
 	r.askAgain()
 	r.Answered(addr, to) // it may be ahead
 	return nil
+}
+
+// continues reports whether the list still has all changes up to a position that it once had.
+func (r *Replica) continues(earlier awa.Position) bool {
+	digest, held, err := r.list.DigestAt(earlier.State)
+	return err != nil || held && digest == earlier.Digest // the switch reports a list that can't be read
 }
 
 // switchTo cuts the list back to a state and assigns it to another agent's history. Raft must be stopped.

@@ -1,11 +1,13 @@
 package replica
 
 import (
+	"context"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/awatest/testaid"
 	"are-we-alive/pkg/awatest/testlist"
 	"are-we-alive/pkg/store"
 )
@@ -62,4 +64,49 @@ func TestListIsCutMeanwhile(t *testing.T) {
 	if r.push(t.Context(), "a:1", 2) == nil {
 		t.Error("a change that is gone was pushed")
 	}
+}
+
+// snapshotMeanwhile replaces the list with the leader's while the two are compared.
+type snapshotMeanwhile struct {
+	Peers
+	arrive func()
+}
+
+// Fetch implements Peers.
+func (p snapshotMeanwhile) Fetch(context.Context, string, awa.Position, int) (awa.ChangeSet, error) {
+	p.arrive()
+	return awa.ChangeSet{}, awa.Faultf(awa.ErrDiverged, "the lists differ")
+}
+
+// A snapshot repairs a conflicting list just before the switch. The switch must not cut the repaired list.
+func TestRebase_SnapshotMeanwhile(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		leaders := testlist.Changes(t, 3)
+		conflicting := leaders[0]
+		conflicting.Key = "only here"
+		st := testlist.New(t, []awa.Change{conflicting})
+		r := new(network).replica(t, st)
+		r.cfg.Peers = snapshotMeanwhile{r.cfg.Peers, func() { testaid.NoError(t, st.Restore(leaders, 9, 1)) }}
+		leader := awa.Self{Cluster: testlist.Cluster, History: testlist.History, State: 3}
+		testaid.NoError(t, r.rebase(t.Context(), "a:1", leader, awa.Diverged.Condition("n1")))
+		testaid.NoError(t, r.raft.Stop(time.Second))
+		if st.State() != 3 || r.says(awa.Diverged, "") {
+			t.Errorf("at change %d it says %v", st.State(), r.Conditions())
+		}
+	})
+}
+
+// An agent that lacks changes can't know whether it is on the list.
+func TestRegister_OldList(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := new(network).replica(t, listOf(t, 2))
+		for _, longer := range []bool{false, true} {
+			if longer {
+				r.observe("x", "x:1", testlist.Cluster, testlist.History, awa.Position{State: 9, Digest: awa.FirstDigest("x")})
+			}
+			if made, err := r.register(t.Context(), removal(t)); made || err != nil || r.says(awa.Unlisted, "") == longer {
+				t.Errorf("with a longer list (%t) it says %v (%v)", longer, r.Conditions(), err)
+			}
+		}
+	})
 }
