@@ -140,7 +140,7 @@ func (f askFlags) nodeSet(ctx context.Context, role awa.Role) (awa.NodeSet, erro
 	})
 }
 
-// warnOfOldList tells the user that the output comes from a list that lacks changes.
+// warnOfOldList warns that the output is based on an outdated node list.
 func warnOfOldList(std streams) {
 	fmt.Fprintf(std.err, "Warning: the agent's node list lacks recent changes (%s). Ask another agent with --agent.\n",
 		awa.OldList)

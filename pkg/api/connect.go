@@ -80,7 +80,7 @@ func (a *attempts) run(ctx context.Context, names *Names, host string) (net.Conn
 		case <-looking:
 			looking = nil
 			addrs, err := names.result(name, a.to)
-			if isDenial(err) && len(addrs) == 0 { // an attempt at the last address no longer counts
+			if isDenial(err) && len(addrs) == 0 { // the name is gone, so ignore its cached addresses
 				return nil, lookupError(err)
 			}
 			if err != nil && len(a.addrs) == 0 {

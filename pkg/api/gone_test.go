@@ -61,7 +61,7 @@ func TestStartConnect_lastAddress(t *testing.T) {
 					if _, _, err := w.open(t, c); err != nil {
 						t.Errorf("after probe %d, an agent of that name is not reached: %v", i, err)
 					}
-					time.Sleep(30 * time.Second)
+					time.Sleep(30 * time.Second) // fake time
 					synctest.Wait()
 				}
 			})

@@ -21,7 +21,7 @@ type world struct {
 	lookup  func(ctx context.Context) ([]string, error)
 	strict  func(ctx context.Context) ([]string, error) // nil if it agrees with lookup
 	silent  []string                                    // addresses that never answer
-	refuses []string                                    // those that refuse
+	refuses []string                                    // addresses that refuse connections
 
 	mu       sync.Mutex
 	lookedUp int

@@ -10,7 +10,7 @@ import (
 	"are-we-alive/pkg/awa"
 )
 
-// maxStep limits the time that a set-up in overtime gets for one step. An agent waits no longer for a request.
+// maxStep limits each step of a set-up in overtime. It matches the agent's timeout for reading a request.
 const maxStep = 5 * time.Second
 
 // setUp is the first ping over a connection. It takes up to three round trips: for TCP, for TLS and for the answer.

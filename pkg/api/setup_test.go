@@ -70,7 +70,7 @@ func (l *link) serve(conn net.Conn) {
 // wantOpen checks the number of open connections after a while of fake time.
 func (l *link) wantOpen(t *testing.T, after time.Duration, want int32) {
 	t.Helper()
-	time.Sleep(after)
+	time.Sleep(after) // fake time
 	synctest.Wait()
 	if got := l.open.Load(); got != want {
 		t.Errorf("%d connections are open, want %d", got, want)
@@ -141,7 +141,7 @@ func TestPing_overtime(t *testing.T) {
 		for i := range 5 {
 			go pingOnce(t, c, fmt.Sprintf("10.0.0.%d:1", i+1))
 		}
-		time.Sleep(awa.DefaultPingTimeout)
+		time.Sleep(awa.DefaultPingTimeout) // fake time
 	}
 	for name, test := range map[string]func(*testing.T, *link){
 		"its answer can be awaited": func(t *testing.T, l *link) {

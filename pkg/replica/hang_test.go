@@ -159,12 +159,12 @@ func TestLab_LeaderDiskHangs(t *testing.T) {
 			all, disks := l.withHangingDisks(4, 3)
 			hung := all[0]
 			disks[0].hang(test.write)
-			time.Sleep(time.Millisecond)
+			time.Sleep(time.Millisecond) // simulated
 			var first <-chan error
 			if test.edited {
 				first = hung.editLater(createX(0))
 			}
-			time.Sleep(30 * time.Second)
+			time.Sleep(30 * time.Second) // simulated
 			l.expectLeader(all, hung)
 			if test.edited {
 				if err := <-first; !errors.Is(err, awa.ErrUnknownOutcome) || !strings.Contains(err.Error(), "disk") {
@@ -174,7 +174,7 @@ func TestLab_LeaderDiskHangs(t *testing.T) {
 			for i, a := range all {
 				a.edit(awa.Create, createX(i+1))
 			}
-			for end := time.Now().Add(test.lasts); time.Now().Before(end); time.Sleep(time.Second) {
+			for end := time.Now().Add(test.lasts); time.Now().Before(end); time.Sleep(time.Second) { // simulated
 				l.expectLeader(all, hung)
 			}
 			self, err := labPeers{all[1]}.Ping(t.Context(), hung.addr, true)
@@ -201,10 +201,10 @@ func TestLab_VoteHangs(t *testing.T) {
 		disks[1].hang(voteWrite)
 		all[0].raft.HandOver(hung.uid)
 		all[0].stop()
-		time.Sleep(30 * time.Second)
+		time.Sleep(30 * time.Second) // simulated
 		l.expectLeader(all[1:], hung)
 		hung.edit(awa.Create, createX(1))
-		time.Sleep(2 * time.Minute)
+		time.Sleep(2 * time.Minute) // simulated
 		disks[1].resume()
 		l.same()
 	})
@@ -217,10 +217,10 @@ func TestLab_SlowWriteKeepsLeader(t *testing.T) {
 		_, before, _ := all[0].raft.Leader()
 		disks[0].hang(logWrite)
 		done := all[0].editLater(createX(1))
-		time.Sleep(15 * time.Second)
+		time.Sleep(15 * time.Second) // simulated
 		disks[0].resume()
 		testaid.NoError(l.t, <-done)
-		time.Sleep(time.Minute)
+		time.Sleep(time.Minute) // simulated
 		if _, term, _ := all[0].raft.Leader(); term != before || !all[0].IsLeader() {
 			l.t.Errorf("the term went from %d to %d", before, term)
 		}
@@ -232,7 +232,7 @@ func TestLab_OnlyVoterDiskHangs(t *testing.T) {
 	inLab(t, func(l *lab) {
 		all, disks := l.withHangingDisks(2, 1)
 		disks[0].hang(eventWrite)
-		time.Sleep(time.Minute)
+		time.Sleep(time.Minute) // simulated
 		if err := <-all[0].editLater(createX(1)); err == nil || !strings.Contains(err.Error(), "disk") {
 			l.t.Errorf("the edit ended with: %v", err)
 		}
