@@ -14,6 +14,7 @@ func vars() kong.Vars {
 		"version": "awa-agent " + awa.Version,
 		"watch":   awa.DefaultWatch.String(), "ping_timeout": awa.DefaultPingTimeout.String(), "data_dir": awa.DataDir,
 		"key_file": awa.ClusterKeyFile, "web_nodes": webNodes, "log_format": logFormat, "log_level": logLevel,
+		"tcp_interval": awa.DefaultTCPInterval.String(),
 
 		"help_agent":        "Agent to ask; with several, the first that answers. Default: check.json, or this server's agent.",
 		"help_key_file":     "Key file; use \"\" for no key. Default: " + awa.ClusterKeyFile + ", if it exists.",
@@ -39,6 +40,8 @@ func vars() kong.Vars {
 			"anyone can change the node list.",
 		"help_watch":   "Time between background checks (" + awa.DefaultWatch.String() + ").",
 		"help_timeout": "How long a node may take to answer (" + awa.DefaultPingTimeout.String() + ").",
+		"help_tcp_interval": "Time between probes of a node without an agent (" + awa.DefaultTCPInterval.String() +
+			"). Less can trip its firewall's rate limit.",
 		"help_web": "Serve the status page, metrics and health checks without a key: on 127.0.0.1, or :" +
 			awa.DefaultWebPort.String() + " for all addresses. Default: off.",
 		"help_web_nodes": "Nodes in /metrics: all, own or none (" + webNodes + ").",

@@ -44,6 +44,7 @@ type runCmd struct {
 	Insecure    bool          `env:"AWA_INSECURE" help:"${help_insecure}"`
 	Watch       time.Duration `placeholder:"TIME" type:"span" default:"${watch}" env:"AWA_WATCH" help:"${help_watch}"`
 	PingTimeout time.Duration `placeholder:"TIME" type:"span" default:"${ping_timeout}" env:"AWA_PING_TIMEOUT" help:"${help_timeout}"`
+	TCPInterval time.Duration `name:"tcp-interval" placeholder:"TIME" type:"span" default:"${tcp_interval}" env:"AWA_TCP_INTERVAL" help:"${help_tcp_interval}"`
 	Web         string        `placeholder:"ADDR[:PORT]" env:"AWA_WEB" help:"${help_web}"`
 	WebNodes    string        `enum:"all,own,none" default:"${web_nodes}" env:"AWA_WEB_NODES" help:"${help_web_nodes}"`
 	OnEvent     string        `placeholder:"PROGRAM" env:"AWA_ON_EVENT" help:"${help_on_event}"`
@@ -189,7 +190,8 @@ func (c *runCmd) config(log *slog.Logger) daemon.Config {
 		Name: cmp.Or(c.MyName, host), Host: cmp.Or(c.MyHost, host), Labels: c.Label, Listen: c.Listen,
 		First: c.First, ClusterName: c.ClusterName, Rejoin: c.rejoin, TakeOver: c.TakeOver,
 		DataDir: c.DataDir, KeyFile: c.path(), Insecure: c.Insecure,
-		Watch: c.Watch, PingTimeout: c.PingTimeout, Web: c.Web, WebNodes: c.WebNodes, OnEvent: c.OnEvent,
+		Watch: c.Watch, PingTimeout: c.PingTimeout, TCPInterval: c.TCPInterval,
+		Web: c.Web, WebNodes: c.WebNodes, OnEvent: c.OnEvent,
 		OnEventRepeat: c.OnEventRepeat, Notify: c.Notify.Targets, Heartbeat: c.HeartbeatURL, BootID: os.Getenv(envBootID),
 		StopReason: func() awa.StopReason { return stopReason(began) }, Checks: c.Checks.Checks, Log: log,
 	}
@@ -228,6 +230,8 @@ func (c *runCmd) validate(cfg daemon.Config) error {
 		return fmt.Errorf("my_port: %w", err)
 	case c.Watch == 0 || c.PingTimeout == 0: // daemon.Config would silently treat 0 as the default
 		return errors.New("watch and ping_timeout must not be 0: leave them out for the defaults")
+	case c.TCPInterval == 0:
+		return errors.New("tcp_interval must not be 0: leave it out for the default")
 	}
 	return cfg.Validate()
 }

@@ -58,7 +58,8 @@ func (a *Agent) Self() awa.Self {
 	now := a.Clock()
 	self := awa.Self{
 		MacAddr: a.MACAddr, Time: now.Unix(), TimeMS: now.UnixMilli(),
-		Instance: a.Instance, Version: awa.Version, WebPort: a.WebPort, TCP: true, Checks: a.Checks.Results(),
+		Instance: a.Instance, Version: awa.Version, WebPort: a.WebPort, Checks: a.Checks.Results(),
+		TCP: true, Ping: true,
 		Started: host.UnixAt(a.Started, now), Booted: host.UnixAt(a.Boot.At, now), Boot: a.Boot.ID,
 	}
 	self.LacksEdit = a.Acknowledged().Missing.Code != "" // before Describe reads the list

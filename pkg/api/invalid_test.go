@@ -128,7 +128,7 @@ func FuzzAnswer(f *testing.F) {
 		var result any
 		var err error
 		took := allocated(func() { result, _, err = allCalls[names[int(call)%len(names)]].answered(raw) })
-		if took > 1<<20+500*len(raw) { // an empty node has three bytes, and some 500 when it is decoded
+		if took > 1<<20+700*len(raw) { // an empty node has three bytes, and its slice grows by some 2,000
 			t.Errorf("%d bytes took %d bytes of memory", len(raw), took)
 		}
 		if err == nil {

@@ -79,6 +79,8 @@ func (n NodeStatus) check() error {
 		checkWord("verdict", string(n.Verdict), false), // newer versions may have more verdicts
 		checkWord("stage", string(n.Stage), true),
 		checkEach("seen_by", n.SeenBy, CheckName),
+		checkEach("word_of", n.WordOf, CheckName),
+		checkRange("age_ms", n.Age, MaxAge),
 		checkWord("calls_from", n.CallsFrom, true),
 		checkResults(n.Checks),
 		checkRange("rtt_ms", n.RTT, MaxRTT),
@@ -130,7 +132,13 @@ func CheckOpinions(all []Opinion, asked []uint64) error {
 		default:
 			return fmt.Errorf("%q is not a verdict", Clip(string(o.Verdict)))
 		}
-		if err := cmp.Or(checkWord("stage", string(o.Stage), true), checkRange("rtt_ms", o.RTT, MaxRTT)); err != nil {
+		err := cmp.Or(
+			checkWord("stage", string(o.Stage), true),
+			checkRange("rtt_ms", o.RTT, MaxRTT),
+			checkRange("age_ms", o.Age, MaxAge),
+			checkNameIn("witness", o.Witness, true),
+		)
+		if err != nil {
 			return err
 		}
 		if o.Goodbye == nil {

@@ -37,6 +37,8 @@ const (
 	// MaxRTT is the longest round trip, and the longest time of a sweep. No
 	// call lasts as long.
 	MaxRTT = time.Hour
+	// MaxAge is the greatest age of a result.
+	MaxAge = 24 * time.Hour
 	// MaxUnix is the last second of the year 9999, in Unix seconds. Times
 	// begin at 0, the year 1970.
 	MaxUnix = 253_402_300_799

@@ -27,6 +27,9 @@ const (
 	CauseNoNetwork                   // the caller has no route to the node's network
 	CauseNameServer                  // the name server doesn't answer, or can't look the name up
 	CauseNameServerDown              // the name server's host refuses the request
+	CauseOnlyPing                    // like CauseNoAnswer, but the server answers ICMP echo
+	CauseCantPing                    // the caller couldn't send ICMP echo, so the node is Unjudged
+	CauseNoWatcher                   // no agent with the labels of Node.From answers, so the node is Unjudged
 )
 
 // causeNames has the name of each Cause in JSON.
@@ -36,6 +39,7 @@ var causeNames = [...]string{
 	CauseCallerKeyless: "caller_keyless", CauseCalledKeyless: "called_keyless", CauseClock: "clock",
 	CauseOtherCluster: "other_cluster", CauseOtherAgent: "other_agent", CauseNotAgent: "not_agent",
 	CauseNoNetwork: "no_network", CauseNameServer: "name_server", CauseNameServerDown: "name_server_down",
+	CauseOnlyPing: "only_ping", CauseCantPing: "cant_ping", CauseNoWatcher: "no_watcher",
 }
 
 // Name returns the cause as it is in JSON, or "" for CauseOther.
@@ -59,6 +63,9 @@ func (n NodeStatus) Cause() Cause {
 
 // ErrNoSuchHost is the error of a ping whose name the name server doesn't know.
 var ErrNoSuchHost = errors.New(NoSuchHost)
+
+// ErrCantPing is in the error of an ICMP echo request that was not sent. It says nothing about the node.
+var ErrCantPing = errors.New("can't send ping")
 
 // NameServerError is the failure of a name server.
 type NameServerError struct {
@@ -85,6 +92,8 @@ func CauseOf(err error) Cause {
 	switch stage := StageOf(err); {
 	case err == nil, errors.Is(err, ErrShortage):
 		return CauseOther
+	case errors.Is(err, ErrCantPing):
+		return CauseCantPing
 	case stage == StageResolve:
 		return causeOfLookup(err)
 	case stage == StageConnect:

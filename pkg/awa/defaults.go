@@ -12,6 +12,8 @@ const (
 	DefaultWatch = 5 * time.Second
 	// DefaultPingTimeout is how long one ping may take.
 	DefaultPingTimeout = time.Second
+	// DefaultTCPInterval is the least time between two probes of an open port by one agent.
+	DefaultTCPInterval = 30 * time.Second
 	// DefaultMaxSkew is the largest clock difference between two agents that is not a problem.
 	DefaultMaxSkew = 5 * time.Second
 	// DefaultAgent is the agent that clients ask by default.

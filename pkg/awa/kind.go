@@ -1,5 +1,10 @@
 package awa
 
+import (
+	"encoding/json"
+	"maps"
+)
+
 // NodeKind is the way in which a node is watched. Later versions may add kinds, so compare with KindAgent to find
 // the nodes without an agent.
 type NodeKind string
@@ -10,14 +15,36 @@ const (
 	KindAgent NodeKind = "agent"
 	// KindTCP is a node without an agent that is watched by its ports. See Node.TCP.
 	KindTCP NodeKind = "tcp"
+	// KindPing is a node without an agent that is watched by ICMP echo. Its Port is not used.
+	KindPing NodeKind = "ping"
 )
 
 // Kind returns how n is watched. A node becomes KindAgent when an agent registers for it.
 func (n Node) Kind() NodeKind {
-	if len(n.TCP()) > 0 {
+	switch {
+	case n.UID != "":
+		return KindAgent
+	case len(n.TCP()) > 0:
 		return KindTCP
+	case string(n.Extra[KeyICMP]) == "true":
+		return KindPing
 	}
 	return KindAgent
+}
+
+// KeyICMP is the JSON key that marks a node of KindPing, with the value true.
+const KeyICMP = "icmp"
+
+// WithPing returns n as a node of KindPing.
+func (n Node) WithPing() Node { return n.withExtra(KeyICMP, true) }
+
+// withExtra returns n with a key added to a copy of Extra. value must be encodable as JSON.
+func (n Node) withExtra(key string, value any) Node {
+	extra := map[string]json.RawMessage{}
+	maps.Copy(extra, n.Extra)
+	extra[key], _ = json.Marshal(value)
+	n.Extra = extra
+	return n
 }
 
 // CountAgents returns how many of the nodes are meant to have an agent.

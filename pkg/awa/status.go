@@ -15,7 +15,7 @@ const (
 	Mismatch Verdict = "mismatch"
 	// Offline: it answered none of the agents that pinged it.
 	Offline Verdict = "offline"
-	// Unjudged: it could not be pinged before the answer was due.
+	// Unjudged: it was not checked. There was no time, or NodeStatus.Cause has another reason.
 	Unjudged Verdict = "unjudged"
 )
 
@@ -107,6 +107,10 @@ type Self struct {
 	Hears IDSet `json:"hears,omitempty"`
 	// TCP is set if the agent can watch nodes without an agent.
 	TCP bool `json:"tcp,omitempty"`
+	// Ping is set if the agent knows KindPing and Node.From, and limits how often it probes a port.
+	Ping bool `json:"ping,omitempty"`
+	// CantPing is set if such an agent is not permitted to send ICMP echo.
+	CantPing bool `json:"cant_ping,omitempty"`
 	// Checks are the results of the agent's local checks, sorted by name.
 	Checks []CheckResult `json:"checks,omitempty"`
 }
@@ -185,6 +189,13 @@ type NodeStatus struct {
 	// SavedAt is set with Ails. It is Self.SavedAt of that answer, by the queried agent's clock.
 	SavedAt int64
 
+	// Age is how old the result for a node without an agent was when the sweep got it. Ports are probed rarely, so that
+	// their servers don't block the agents. It is 0 for a new result.
+	Age time.Duration
+	// WordOf names the agents whose result this is, if the queried agent has none of its own for a node without an
+	// agent. An online node has one name, which is also in SeenBy. An offline node has those that don't reach it.
+	WordOf []string
+
 	// For a node that is not online: how many other agents gave a second opinion, and which of them reached it.
 	Asked  int
 	SeenBy []string
@@ -213,6 +224,10 @@ type Opinion struct {
 	Stage   Stage         // as in NodeStatus
 	Error   string        // as in NodeStatus
 	RTT     time.Duration // of the answer; 0 when there was none
+	Symptom Cause         // as in NodeStatus
+	Age     time.Duration // as in NodeStatus
+	// Witness names another agent that is known to reach a node without an agent, or is "".
+	Witness string
 	// Goodbye is as in NodeStatus, without its time. GoodbyeAgo is its age, which doesn't depend on either clock.
 	Goodbye    *Goodbye
 	GoodbyeAgo time.Duration

@@ -3,7 +3,6 @@ package awa
 import (
 	"encoding/json"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 )
@@ -37,11 +36,7 @@ func (n Node) WithTCP(ports []Port) Node {
 	if len(ports) == 0 {
 		return n
 	}
-	extra := map[string]json.RawMessage{}
-	maps.Copy(extra, n.Extra)
-	extra[KeyTCP], _ = json.Marshal(ports) // can't fail
-	n.Extra = extra
-	return n
+	return n.withExtra(KeyTCP, ports)
 }
 
 // Imported returns the source from which a node without an agent was imported, "" for none.

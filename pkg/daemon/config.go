@@ -50,6 +50,8 @@ type Config struct {
 	Watch time.Duration
 	// PingTimeout is the timeout of one ping, 1 s when 0.
 	PingTimeout time.Duration
+	// TCPInterval is the least time between two probes of an open port of a node without an agent, 30 s when 0.
+	TCPInterval time.Duration
 	// Web is the address of the web port (ADDR, ADDR:PORT or :PORT), or "" for none. It serves the status page,
 	// /metrics and /sd over plain HTTP, read-only, to anyone who reaches it. The defaults are all addresses and port
 	// 25484. Port 0 picks a free port.
@@ -127,6 +129,9 @@ func (c Config) Validate() error {
 	}
 	if c.PingTimeout < 0 || c.PingTimeout > 0 && c.PingTimeout < 10*time.Millisecond || c.PingTimeout > 10*time.Second {
 		return bad("ping_timeout: use 10ms to 10s, not %s", c.PingTimeout)
+	}
+	if isUsable := c.TCPInterval >= 100*time.Millisecond && c.TCPInterval <= time.Hour; c.TCPInterval != 0 && !isUsable {
+		return bad("tcp_interval: use 100ms to 1h, not %s", c.TCPInterval)
 	}
 	if err := c.validateNotifications(); err != nil {
 		return err

@@ -6,6 +6,7 @@ package probe
 
 import (
 	"context"
+	"time"
 
 	"are-we-alive/pkg/awa"
 )
@@ -26,6 +27,11 @@ func NewTable(connect Connect) Table {
 		awa.KindTCP: tcp(connect),
 	}
 }
+
+// Echo sends ICMP echo requests to a host until one is answered or ctx ends. It returns immediately, and calls done
+// once, from another goroutine. The error is an *awa.PingError. It has awa.ErrCantPing unless a request was sent in time
+// to be answered.
+type Echo func(ctx context.Context, host string, done func(rtt time.Duration, err error))
 
 // Connect tries the ports of a host, as api.Client.StartConnect does. The client opens the sockets, because probes and
 // agents' connections share its limit on open files and its cache of names.

@@ -77,6 +77,21 @@ type NodeStatus struct {
 	Status   *awa.Self         `json:"status"`
 	TCP      []awa.Port        `json:"tcp,omitempty"` // of a node without an agent
 	Checks   []awa.CheckResult `json:"checks,omitempty"`
+
+	// The rest is for nodes without an agent.
+	ICMP   bool              `json:"icmp,omitempty"`
+	From   map[string]string `json:"watch_from,omitempty"`
+	AgeMS  float64           `json:"age_ms,omitempty"`
+	WordOf []string          `json:"word_of,omitempty"`
+}
+
+// node returns the node with the keys of awa.Node.Extra that a status has.
+func (n NodeStatus) node() awa.Node {
+	node := awa.Node(n.NodeFields).WithTCP(n.TCP).WithFrom(n.From)
+	if n.ICMP {
+		return node.WithPing()
+	}
+	return node
 }
 
 // NewStatusBody returns a status as GET /v1/status does.
@@ -107,6 +122,7 @@ func NewNodeStatus(n awa.NodeStatus) NodeStatus {
 		SkewErrorMS: toMS(n.SkewError), Goodbye: inUTC(n.Goodbye), Flapping: n.Flapping, Status: n.Self,
 		TCP: n.Node.TCP(), Checks: n.Checks, Symptom: n.Symptom.Name(), Calls: n.Calls, CallsFrom: n.CallsFrom,
 		MaybeDistant: n.MaybeDistant,
+		ICMP:         n.Node.Kind() == awa.KindPing, From: n.Node.From(), AgeMS: toMS(n.Age), WordOf: n.WordOf,
 	}
 }
 
@@ -128,14 +144,14 @@ func (b StatusBody) Status() awa.ClusterStatus {
 	for i, n := range b.Nodes {
 		since, _ := time.Parse(time.RFC3339Nano, n.Since) // the zero time when there is none
 		s.Nodes[i] = awa.NodeStatus{
-			Node:    awa.Node(n.NodeFields).WithTCP(n.TCP),
+			Node:    n.node(),
 			Verdict: n.Verdict, Stage: n.Stage, Error: awa.CleanText(n.Error), RTT: fromMS(n.RTTMS), Since: since,
 			Self:  n.Status,
 			Told:  n.Told,
 			Asked: n.Asked, SeenBy: n.SeenBy, Behind: n.Behind, Skew: fromMS(n.SkewMS), SkewError: fromMS(n.SkewErrorMS),
 			Goodbye: n.Goodbye, Flapping: n.Flapping, Checks: n.Checks,
 			Symptom: awa.CauseNamed(n.Symptom), Calls: n.Calls, CallsFrom: n.CallsFrom,
-			MaybeDistant: n.MaybeDistant,
+			MaybeDistant: n.MaybeDistant, Age: fromMS(n.AgeMS), WordOf: n.WordOf,
 		}
 	}
 	return s
@@ -197,6 +213,9 @@ type Opinion struct {
 	Stage   awa.Stage       `json:"stage,omitempty"`
 	Error   string          `json:"error,omitempty"`
 	RTTMS   float64         `json:"rtt_ms,omitempty"`
+	Symptom string          `json:"symptom,omitempty"` // see awa.Cause.Name
+	AgeMS   float64         `json:"age_ms,omitempty"`
+	Witness string          `json:"witness,omitempty"`
 	Goodbye *OpinionGoodbye `json:"goodbye,omitempty"`
 }
 
@@ -209,7 +228,8 @@ type OpinionGoodbye struct {
 
 // NewOpinion returns an opinion as it is in a ProbeAnswer.
 func NewOpinion(o awa.Opinion) Opinion {
-	body := Opinion{ID: o.ID, Verdict: o.Verdict, Stage: o.Stage, Error: o.Error, RTTMS: toMS(o.RTT)}
+	body := Opinion{ID: o.ID, Verdict: o.Verdict, Stage: o.Stage, Error: o.Error, RTTMS: toMS(o.RTT),
+		Symptom: o.Symptom.Name(), AgeMS: toMS(o.Age), Witness: o.Witness}
 	if g := o.Goodbye; g != nil {
 		body.Goodbye = &OpinionGoodbye{Reason: g.Reason, Instance: g.Instance, AgoMS: toMS(o.GoodbyeAgo)}
 	}
@@ -221,7 +241,7 @@ func (a ProbeAnswer) Opinions() []awa.Opinion {
 	all := make([]awa.Opinion, len(a.Nodes))
 	for i, o := range a.Nodes {
 		all[i] = awa.Opinion{ID: o.ID, Verdict: o.Verdict, Stage: o.Stage, Error: awa.CleanText(o.Error),
-			RTT: fromMS(o.RTTMS)}
+			RTT: fromMS(o.RTTMS), Symptom: awa.CauseNamed(o.Symptom), Age: fromMS(o.AgeMS), Witness: o.Witness}
 		if g := o.Goodbye; g != nil {
 			all[i].Goodbye = &awa.Goodbye{Reason: g.Reason, Instance: g.Instance}
 			all[i].GoodbyeAgo = fromMS(g.AgoMS)

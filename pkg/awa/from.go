@@ -1,0 +1,36 @@
+package awa
+
+import "encoding/json"
+
+// KeyFrom is the JSON key that limits which agents watch a node without an agent. Its value is an object of labels.
+const KeyFrom = "watch_from"
+
+// From returns the labels that an agent needs to watch n. It returns nil if any agent may, or if n has an agent.
+func (n Node) From() (labels map[string]string) {
+	value, ok := n.Extra[KeyFrom]
+	if !ok || n.Kind() == KindAgent {
+		return nil
+	}
+	if json.Unmarshal(value, &labels) != nil || len(labels) == 0 { // older versions accept any value
+		return nil
+	}
+	return labels
+}
+
+// WithFrom returns n as a node that only the agents with these labels watch. If there are none, it returns n unchanged.
+func (n Node) WithFrom(labels map[string]string) Node {
+	if len(labels) == 0 {
+		return n
+	}
+	return n.withExtra(KeyFrom, labels)
+}
+
+// HasLabels reports whether n has all of these labels.
+func (n Node) HasLabels(labels map[string]string) bool {
+	for key, want := range labels {
+		if value, ok := n.Labels[key]; !ok || value != want {
+			return false
+		}
+	}
+	return true
+}
