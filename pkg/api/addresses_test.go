@@ -1,0 +1,48 @@
+package api
+
+import (
+	"context"
+	"fmt"
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+func TestNames_Addresses(t *testing.T) {
+	const first, second = "[10.0.0.1 2001:db8::1]", "[10.0.0.2]"
+	type step struct {
+		lookup func(context.Context) ([]string, error)
+		want   string // the addresses or the error
+	}
+	found := step{says("10.0.0.1", "2001:db8::1"), first}
+	silent := after(time.Hour, unknown)
+	for name, steps := range map[string][]step{
+		"the address changes":    {found, {says("10.0.0.2"), second}},
+		"the name is gone":       {found, {unknown, "resolve: no such host"}},
+		"the server fails":       {found, {failing, first}},
+		"the server is silent":   {found, {silent, first}},
+		"a first lookup is slow": {{after(500*ms, says("10.0.0.2")), second}},
+		"a first lookup fails":   {{failing, "resolve: name server 10.0.0.53: server misbehaving"}},
+		"a first lookup hangs":   {{silent, "resolve: " + errNoAnswer.Error()}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				w := &world{}
+				names := w.client(t).names
+				for i, step := range steps {
+					w.lookup = step.lookup
+					ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+					addrs, err := names.Addresses(ctx, "web1")
+					cancel()
+					got := fmt.Sprint(addrs)
+					if err != nil {
+						got = err.Error()
+					}
+					if got != step.want {
+						t.Errorf("step %d: got %q, want %q", i, got, step.want)
+					}
+				}
+			})
+		})
+	}
+}
