@@ -76,8 +76,8 @@ race: ## Whole agents and the most concurrent packages, with the race detector.
 # The tests that only make release-test runs.
 RELEASE_ONLY = $(if $(AWA_TEST_RELEASE),,TestRelease_.*)
 
-# Packages that have long tests of whole clusters, with the build tag system.
-LONG = pkg/awatest pkg/daemon pkg/replica
+# Packages that have long tests of whole clusters, or tests in network namespaces, with the build tag system.
+LONG = pkg/awatest pkg/daemon pkg/echo pkg/replica
 
 # What make test has run already: the tests of the folders' files without the build tag.
 QUICK = $(shell grep -L '^//go:build system' $(addsuffix /*_test.go,$(1)) | \

@@ -1,0 +1,47 @@
+package echo
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"syscall"
+
+	"are-we-alive/pkg/awa"
+)
+
+// Causes of awa.ErrCantPing that are not errors of the system.
+var (
+	errTooLate     = errors.New("too little time was left for an answer")
+	errBuffersFull = errors.New("all send buffers are full")
+)
+
+// silence is the error of requests that were sent in time and not answered.
+type silence struct{}
+
+func (silence) Error() string { return "no answer in time" }
+func (silence) Unwrap() error { return context.DeadlineExceeded }
+
+// cantPing returns the error of a ping that proves nothing about the host.
+func cantPing(cause error) error {
+	return &awa.PingError{Stage: awa.StageConnect, Err: fmt.Errorf("%w: %w", awa.ErrCantPing, cause)}
+}
+
+// lookupError returns the error of a ping whose host name can't be looked up.
+func lookupError(err error) error {
+	if failed, ok := errors.AsType[*awa.PingError](err); ok {
+		err = failed.Err
+	}
+	if errors.Is(err, awa.ErrShortage) {
+		return cantPing(errors.New(err.Error())) // not wrapped, so that callers have only one local failure to handle
+	}
+	return &awa.PingError{Stage: awa.StageResolve, Err: err}
+}
+
+// isShortage reports whether err is a lack of buffers, memory or descriptors, which may soon be over.
+func isShortage(err error) bool {
+	switch err {
+	case errBuffersFull, syscall.ENOBUFS, syscall.ENOMEM, syscall.EMFILE, syscall.ENFILE:
+		return true
+	}
+	return false
+}
