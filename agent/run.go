@@ -24,6 +24,7 @@ import (
 	"are-we-alive/pkg/backoff"
 	"are-we-alive/pkg/checks"
 	"are-we-alive/pkg/daemon"
+	"are-we-alive/pkg/host"
 	"are-we-alive/pkg/notify"
 )
 
@@ -85,9 +86,15 @@ func (c *runCmd) AfterApply(ctx *kong.Context) error {
 func (c *runCmd) Run(ctx context.Context, end *ending, std streams) error {
 	ctx, restart := context.WithCancelCause(ctx)
 	defer restart(nil)
-	err := c.serve(ctx, restart, end, std)
+	// Local checks and scripts must not inherit CAP_NET_RAW, but the agent needs it again after a restart.
+	ambient, err := host.ClearAmbient()
+	if err != nil {
+		log := slog.New(c.logHandler(std.err, isJournal(std.err)))
+		log.Warn("local checks and scripts inherit the agent's capabilities", "error", err)
+	}
+	err = c.serve(ctx, restart, end, std)
 	if err == nil && errors.Is(context.Cause(ctx), errRestart) {
-		return fmt.Errorf("start again: %w", syscall.Exec("/proc/self/exe", os.Args, os.Environ()))
+		return fmt.Errorf("start again: %w", ambient.Exec("/proc/self/exe", os.Args, os.Environ()))
 	}
 	return err
 }
