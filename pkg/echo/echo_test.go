@@ -31,7 +31,7 @@ func newSender(t *testing.T) *Sender {
 	return s
 }
 
-func needSocket(t *testing.T) {
+func needSocket(t testing.TB) {
 	t.Helper()
 	if err := Check(); err != nil {
 		testaid.Skip(t, "can't open an ICMP socket (", err, "): run as root, or set net.ipv4.ping_group_range")
@@ -209,6 +209,19 @@ func TestPing_unanswered(t *testing.T) {
 		if awa.CauseOf(err) != c.want || errors.Is(err, context.DeadlineExceeded) != wantSilence {
 			t.Errorf("%s: got %v, want cause %v", name, err, c.want)
 		}
+	}
+}
+
+// BenchmarkStart keeps 128 pings of a loopback address pending.
+func BenchmarkStart(b *testing.B) {
+	needSocket(b)
+	s := New(nil)
+	defer s.Close()
+	slots := make(chan struct{}, 128)
+	b.ReportAllocs()
+	for b.Loop() {
+		slots <- struct{}{}
+		s.Start(b.Context(), "127.0.0.1", func(time.Duration, error) { <-slots })
 	}
 }
 
