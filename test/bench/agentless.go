@@ -18,11 +18,11 @@ import (
 // agentless measures an awa-agent process that watches 1,000 nodes by their ports, beside fping of the same addresses.
 func agentless(ctx context.Context, b *bench) (err error) {
 	const nodes = 1000
-	ping, err := fping(ctx, nodes)
+	ping, err := fping(ctx, nodes, "-c1", "-i1")
 	if err != nil {
 		return err
 	}
-	b.figure("1000 addresses, fping -i1", fmt.Sprintf("%.0f ms", ms(ping)))
+	b.figure("1000 addresses, fping -i1", fmt.Sprintf("%.0f ms", ms(ping.took)))
 	open, err := new(fakes).listen()
 	if err != nil {
 		return err
@@ -58,11 +58,7 @@ func agentless(ctx context.Context, b *bench) (err error) {
 func (b *bench) importAndAsk(ctx context.Context, a *agentProcess, list, what string, online int) error {
 	client := api.NewClient(api.ClientConfig{})
 	defer client.Close()
-	err := until(ctx, time.Minute, "the agent's own node", func() bool {
-		set, _ := client.Nodes(ctx, a.addr)
-		return len(set.Nodes) > 0
-	})
-	if err != nil {
+	if err := awaitOwnNode(ctx, client, a); err != nil {
 		return err
 	}
 	cmd := exec.CommandContext(ctx, a.cmd.Path, "node", "import", "-", "--yes", "--agent", a.addr, "--key-file", "")
@@ -87,4 +83,12 @@ func (b *bench) importAndAsk(ctx context.Context, a *agentProcess, list, what st
 		b.figure(what+", in the background, share of one core", fmt.Sprintf("%.2f %%", cpu[0]))
 	}
 	return err
+}
+
+// awaitOwnNode waits until a new agent has started its cluster.
+func awaitOwnNode(ctx context.Context, client *api.Client, a *agentProcess) error {
+	return until(ctx, time.Minute, "the agent's own node", func() bool {
+		set, _ := client.Nodes(ctx, a.addr)
+		return len(set.Nodes) > 0
+	})
 }

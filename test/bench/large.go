@@ -42,11 +42,11 @@ type nodesOf struct {
 }
 
 func (b *bench) largeOf(ctx context.Context, n int) error {
-	ping, err := fping(ctx, n)
+	ping, err := fping(ctx, n, "-c1", "-i1")
 	if err != nil {
 		return err
 	}
-	b.figure(fmt.Sprintf("%d addresses, fping -i1", n), fmt.Sprintf("%.0f ms", ms(ping)))
+	b.figure(fmt.Sprintf("%d addresses, fping -i1", n), fmt.Sprintf("%.0f ms", ms(ping.took)))
 	f := &fakes{answers: map[netip.Addr][]byte{}}
 	alive, err := f.listen()
 	if err != nil {
@@ -269,25 +269,4 @@ func (f *fakes) be(c *cluster) error {
 		}
 	}
 	return nil
-}
-
-// fping measures one ping of n addresses, 1 ms apart, the least that it allows without being
-// root.
-func fping(ctx context.Context, n int) (time.Duration, error) {
-	path, err := exec.LookPath("fping")
-	if err != nil {
-		return 0, fmt.Errorf("%w: run test/install-debian.sh fping first", err)
-	}
-	var list strings.Builder
-	for i := range n {
-		fmt.Fprintln(&list, address(i))
-	}
-	cmd := exec.CommandContext(ctx, path, "-q", "-c1", "-i1")
-	cmd.Stdin = strings.NewReader(list.String())
-	began := time.Now()
-	out, err := cmd.CombinedOutput()
-	if err != nil {
-		return 0, fmt.Errorf("fping: %w: %.300s", err, out)
-	}
-	return time.Since(began), nil
 }

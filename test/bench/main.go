@@ -65,6 +65,7 @@ func parts() []part {
 		{"plugin-tls", "the same with TLS and a certificate on both sides", pluginTLS},
 		{"idle", "three idle awa-agent processes, all voters, default timing", idle},
 		{"agentless", "an awa-agent process and 1,000 nodes without an agent", agentless},
+		{"ping", "an awa-agent process and ping nodes on loopback, beside fping", pings},
 		{"checks", "idle awa-agent processes with and without local checks", localChecks},
 	}
 }
