@@ -1,5 +1,5 @@
-// Package probe finds out whether a node without an agent is alive. It has one Prober for each kind of such node.
-// Package watch decides when to probe, how long to wait, and what a failure means.
+// Package probe finds out whether a node without an agent is alive. It has one Prober for each kind of such node, and
+// owns how often a server may be disturbed. Package watch decides which agents probe, and what a failure means.
 //
 // To add a kind, add its constant to awa.NodeKind and its row to NewTable.
 package probe
@@ -11,35 +11,52 @@ import (
 	"are-we-alive/pkg/awa"
 )
 
-// Prober starts one attempt to reach n. It returns immediately, so that thousands of silent nodes need no goroutine
-// each. It is safe for concurrent use.
+// Prober finds out whether n is alive. It returns immediately, so that thousands of silent nodes need no goroutine
+// each. It is safe for concurrent use, and can be called at any rate.
 //
-// It calls done once, from another goroutine, at the latest soon after ctx ends. The error is nil if the node is alive,
-// and otherwise an *awa.PingError. An error with awa.ErrShortage means that the node was not probed.
-type Prober func(ctx context.Context, n awa.Node, done func(error))
+// It calls done once, from another goroutine, at the latest soon after ctx ends. ctx must have a deadline.
+type Prober func(ctx context.Context, n awa.Node, done func(Result))
+
+// Result is what a Prober knows of a node.
+type Result struct {
+	// Err is nil if the node is alive, and otherwise an *awa.PingError. With awa.ErrShortage or awa.ErrCantPing, the
+	// node was not probed.
+	Err error
+	// RTT is how long the answer took.
+	RTT time.Duration
+	// Age is 0 unless the result is that of an earlier call.
+	Age time.Duration
+	// InDoubt is set if the node counts as alive although its port has refused one attempt since.
+	InDoubt bool
+	// AnswersPing is set if the node's ports are silent, but its server answers ICMP echo.
+	AnswersPing bool
+}
 
 // Table has the Prober for each kind of node except awa.KindAgent.
 type Table map[awa.NodeKind]Prober
 
-// NewTable returns the probers of all kinds.
-func NewTable(connect Connect) Table {
-	return Table{
-		awa.KindTCP: tcp(connect),
-	}
+// Config is what the probers need.
+type Config struct {
+	Connect Connect
+	Echo    Echo
+	// TCPInterval is the least time between two attempts on an open port. 0 means 30 s. With less, three agents behind
+	// one address can trip the rate limit of ufw.
+	TCPInterval time.Duration
 }
+
+// Connect tries the ports of a host, as api.Client.StartConnect does. The client opens the sockets, because probes and
+// agents' connections share its limit on open files and its cache of names.
+type Connect func(ctx context.Context, host string, ports []awa.Port, done func(error))
 
 // Echo sends ICMP echo requests to a host until one is answered or ctx ends. It returns immediately, and calls done
 // once, from another goroutine. The error is an *awa.PingError. It has awa.ErrCantPing unless a request was sent in time
 // to be answered.
 type Echo func(ctx context.Context, host string, done func(rtt time.Duration, err error))
 
-// Connect tries the ports of a host, as api.Client.StartConnect does. The client opens the sockets, because probes and
-// agents' connections share its limit on open files and its cache of names.
-type Connect func(ctx context.Context, host string, ports []awa.Port, done func(error))
-
-// tcp returns the Prober for which a node is alive if any of its ports is open.
-func tcp(connect Connect) Prober {
-	return func(ctx context.Context, n awa.Node, done func(error)) {
-		connect(ctx, n.Host, n.TCP(), done)
+// NewTable returns the probers of all kinds. An attempt can outlast the call that began it, but ends with life.
+func NewTable(life context.Context, cfg Config) Table {
+	return Table{
+		awa.KindTCP:  newTCP(life, cfg).probe,
+		awa.KindPing: ping(cfg.Echo),
 	}
 }

@@ -6,6 +6,7 @@ package testaid
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -13,6 +14,7 @@ import (
 	"net"
 	"os"
 	"os/exec"
+	"strconv"
 	"sync"
 	"sync/atomic"
 	"syscall"
@@ -215,3 +217,13 @@ func NoError(t testing.TB, err error) {
 
 // Release reports whether the tests that only a release needs run too, as in make release-test.
 func Release() bool { return os.Getenv("AWA_TEST_RELEASE") != "" }
+
+// Seeds returns how many stories a random test plays: AWA_TEST_SEEDS, or else usual.
+func Seeds(t testing.TB, usual int) int {
+	t.Helper()
+	seeds, err := strconv.Atoi(cmp.Or(os.Getenv("AWA_TEST_SEEDS"), strconv.Itoa(usual)))
+	if err != nil {
+		t.Fatal("AWA_TEST_SEEDS:", err)
+	}
+	return seeds
+}

@@ -1,0 +1,17 @@
+package probe
+
+import (
+	"context"
+	"time"
+
+	"are-we-alive/pkg/awa"
+)
+
+// ping returns the Prober for which a node is alive if it answers ICMP echo.
+func ping(echo Echo) Prober {
+	return func(ctx context.Context, n awa.Node, done func(Result)) {
+		echo(ctx, n.Host, func(rtt time.Duration, err error) {
+			done(Result{Err: err, RTT: rtt})
+		})
+	}
+}

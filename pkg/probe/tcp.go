@@ -1,0 +1,163 @@
+package probe
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"are-we-alive/pkg/awa"
+)
+
+const (
+	// minAttempt is the least time for an attempt, however impatient its caller is, because the result is reused.
+	minAttempt = 2 * time.Second
+	// forgetAfter is how long a server is remembered after its next attempt was due.
+	forgetAfter = 10 * time.Minute
+)
+
+// tcp is the prober for which a node is alive if any of its ports is open.
+//
+// A firewall such as ufw counts every attempt, and blocks logins from an address that makes too many. So all callers
+// share one attempt, and its result is reused for a while (see record). In between, ICMP echo keeps the result live.
+type tcp struct {
+	life context.Context
+	cfg  Config
+
+	mu      sync.Mutex
+	servers map[string]*server // by host and ports, because two nodes can have the same
+	pruned  time.Time
+}
+
+// server is the state of one host and its ports. tcp.mu guards it.
+type server struct {
+	host  string
+	ports []awa.Port // the one that was open last comes first
+	record
+	running *sharedAttempt // nil unless an attempt is under way
+}
+
+// sharedAttempt has the callers who wait for an attempt.
+type sharedAttempt struct {
+	deadline time.Time
+	waiting  []func(Result)
+}
+
+func newTCP(life context.Context, cfg Config) *tcp {
+	cfg.TCPInterval = cmp.Or(cfg.TCPInterval, awa.DefaultTCPInterval)
+	return &tcp{life: life, cfg: cfg, servers: map[string]*server{}}
+}
+
+// probe is the Prober.
+func (t *tcp) probe(ctx context.Context, n awa.Node, done func(Result)) {
+	ports := n.TCP()
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	now := time.Now()
+	s := t.serverOf(n.Host, ports, now)
+	switch {
+	case s.running != nil, s.isDue(now):
+		t.await(ctx, s, done)
+	case s.followsPing(now):
+		t.confirmByPing(ctx, s, done)
+	default:
+		go done(s.resultAt(now))
+	}
+}
+
+// serverOf returns the state of a server, which is new if there is none. The caller holds mu.
+func (t *tcp) serverOf(host string, ports []awa.Port, now time.Time) *server {
+	if now.Sub(t.pruned) > forgetAfter {
+		t.pruned = now
+		maps.DeleteFunc(t.servers, func(_ string, s *server) bool { return s.running == nil && now.Sub(s.due) > forgetAfter })
+	}
+	key := host + " " + awa.PortsText(ports)
+	if t.servers[key] == nil {
+		t.servers[key] = &server{host: host, ports: ports, record: record{interval: t.cfg.TCPInterval}}
+	}
+	return t.servers[key]
+}
+
+// confirmByPing reuses the last result if the server still answers ping, and otherwise tries its ports at once. The
+// caller holds mu.
+func (t *tcp) confirmByPing(ctx context.Context, s *server, done func(Result)) {
+	deadline, _ := ctx.Deadline()
+	patience := max(time.Until(deadline)/3, 2*s.result.RTT) // the rest is for the ports
+	pingCtx, cancel := context.WithTimeout(ctx, patience)
+	due := s.due
+	t.cfg.Echo(pingCtx, s.host, func(_ time.Duration, err error) {
+		cancel()
+		hasStopped := err != nil && !errors.Is(err, awa.ErrCantPing) && ctx.Err() == nil
+		t.mu.Lock()
+		defer t.mu.Unlock()
+		if triedMeanwhile := !s.due.Equal(due); hasStopped && !triedMeanwhile {
+			t.await(ctx, s, done)
+			return
+		}
+		go done(s.resultAt(time.Now()))
+	})
+}
+
+// await calls done with the result of the running attempt, and begins one if there is none. If ctx ends first, the
+// node counts as silent for this caller, and the attempt continues. The caller holds mu.
+func (t *tcp) await(ctx context.Context, s *server, done func(Result)) {
+	deadline, _ := ctx.Deadline()
+	if s.running == nil {
+		t.begin(s, deadline)
+	}
+	endsInTime := !s.running.deadline.After(deadline)
+	var once sync.Once
+	finish := func(r Result) { once.Do(func() { done(r) }) }
+	stop := context.AfterFunc(ctx, func() {
+		if endsInTime && errors.Is(ctx.Err(), context.DeadlineExceeded) {
+			return // the attempt is ending too, and knows more
+		}
+		finish(Result{Err: &awa.PingError{Stage: awa.StageConnect, Err: ctx.Err()}})
+	})
+	s.running.waiting = append(s.running.waiting, func(r Result) {
+		stop()
+		finish(r)
+	})
+}
+
+// begin begins an attempt. The caller holds mu.
+func (t *tcp) begin(s *server, deadline time.Time) {
+	if earliest := time.Now().Add(minAttempt); deadline.Before(earliest) {
+		deadline = earliest
+	}
+	s.running = &sharedAttempt{deadline: deadline}
+	isEarly := !s.isDue(time.Now())
+	a := &attempt{cfg: t.cfg, host: s.host, ports: slices.Clone(s.ports)}
+	a.pinged = func(answered bool) {
+		t.mu.Lock()
+		defer t.mu.Unlock()
+		s.answersPing = answered
+	}
+	a.done = func(r Result, open awa.Port) {
+		r, waiting := t.end(s, r, open, isEarly)
+		for _, tell := range waiting {
+			tell(r)
+		}
+	}
+	a.start(t.life, deadline)
+}
+
+// end records an attempt, and returns what its callers are told. open is the port that answered, if any.
+func (t *tcp) end(s *server, r Result, open awa.Port, isEarly bool) (told Result, waiting []func(Result)) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	waiting = s.running.waiting
+	s.running = nil
+	if errors.Is(r.Err, awa.ErrShortage) {
+		return r, waiting
+	}
+	if i := slices.Index(s.ports, open); i > 0 {
+		s.ports[0], s.ports[i] = s.ports[i], s.ports[0]
+	}
+	now := time.Now()
+	s.add(r, now, isEarly)
+	return s.resultAt(now), waiting
+}
