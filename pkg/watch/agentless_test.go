@@ -9,12 +9,12 @@ import (
 	"are-we-alive/pkg/probe"
 )
 
-// However many agents say that they miss nobody, a node without an agent is judged by its own port, and is not flooded.
+// However many agents say that they miss nobody, a node without an agent is judged by its own ping, and is not flooded.
 func TestRun_nodesWithoutAgent(t *testing.T) {
 	for name, test := range map[string]struct {
-		agents, ports int
+		agents, hosts int
 		voter         bool
-		every         time.Duration // between two connections to a node
+		every         time.Duration // between two pings of a node
 	}{
 		"one agent":               {0, 30, true, 5 * time.Second},
 		"one agent, a long list":  {0, 2000, true, 10 * time.Second},
@@ -24,22 +24,22 @@ func TestRun_nodesWithoutAgent(t *testing.T) {
 	} {
 		run(t, name, test.agents, func(s *scene) {
 			s.long()
-			for _, n := range nodes(test.agents + test.ports)[test.agents:] {
+			for _, n := range nodes(test.agents + test.hosts)[test.agents:] {
 				n.UID, n.Changed = "", s.self.State
-				s.list = append(s.list, n.WithTCP([]awa.Port{n.Port}))
+				s.list = append(s.list, n.WithPing())
 			}
-			s.cfg.Agentless = probe.NewTable(func(ctx context.Context, host string, ports []awa.Port, done func(error)) {
+			s.cfg.Agentless = probe.Table{awa.KindPing: func(ctx context.Context, n awa.Node, done func(probe.Result)) {
 				go func() {
-					_, err := s.Ping(ctx, awa.Addr(host, ports[0]), true)
-					done(err)
+					_, err := s.Ping(ctx, n.Addr(), true)
+					done(probe.Result{Err: err})
 				}()
-			})
+			}}
 			if test.voter {
 				s.cfg.Always = func() []string { return []string{observer.UID} }
 			}
 			last := len(s.list) - 1
 			s.want("verdict", s.live(4 * test.every).Nodes[last].Verdict, awa.Online)
-			wantBetween(s, "connections", s.pings(s.list[last]), 4, 9)
+			wantBetween(s, "pings", s.pings(s.list[last]), 4, 9)
 			s.set(s.list[last], blackHole)
 			pass(test.every)
 			for range 3 {
@@ -47,8 +47,6 @@ func TestRun_nodesWithoutAgent(t *testing.T) {
 				s.want("silent", verdict(l.Nodes[last]), "offline connect: no answer within 3s")
 				s.want("isolated", l.Isolated, false)
 			}
-			s.set(s.list[last], refuses)
-			s.want("with a closed port", s.live(time.Second).Nodes[last].Cause(), awa.CausePortClosed)
 		})
 	}
 }

@@ -32,6 +32,7 @@ func (g *sighting) update(st *awa.NodeStatus, ping time.Time, o opinion, ownOuta
 	g.ping, g.until, g.opinion, g.told = ping, at, o, st.Told
 	g.stage, g.text, g.symptom = st.Stage, st.Error, st.Symptom
 	g.calls, g.callsFrom = st.Calls, st.CallsFrom
+	g.wordOf = st.WordOf
 	if st.Verdict == awa.Online {
 		g.missed = time.Time{}
 	} else if g.missed.IsZero() {
@@ -76,11 +77,14 @@ func (g *sighting) adoptGoodbye(theirs *awa.Goodbye) {
 		return
 	}
 	answeredAsAnother := g.online.After(theirs.At) && g.Instance != theirs.Instance
-	isNewer := g.Goodbye == nil || g.Goodbye.Instance != theirs.Instance && theirs.At.After(g.Goodbye.At)
-	if isNewer && !answeredAsAnother {
+	hasSameOrNewer := g.Goodbye != nil && !isLaterGoodbye(theirs, g.Goodbye)
+	if !hasSameOrNewer && !answeredAsAnother {
 		g.Goodbye = theirs
 	}
 }
+
+// isLaterGoodbye reports whether a is the goodbye of a later process than b.
+func isLaterGoodbye(a, b *awa.Goodbye) bool { return a.Instance != b.Instance && a.At.After(b.At) }
 
 // complete fills in the fields of st that come from earlier sweeps.
 func (g *sighting) complete(st *awa.NodeStatus) {
@@ -88,7 +92,7 @@ func (g *sighting) complete(st *awa.NodeStatus) {
 		st.Flapping = len(g.flaps.changes)
 	}
 	if st.Verdict == awa.Offline || st.Verdict == awa.Unreachable {
-		st.Goodbye, st.MaybeDistant = g.Goodbye, g.maybeDistant(st)
+		st.Goodbye, st.MaybeDistant = g.Goodbye, g.maybeDistant()
 	}
 	st.Checks = g.checks.complete(st.Checks)
 }

@@ -3,7 +3,6 @@ package watch
 import (
 	"context"
 	"errors"
-	"strings"
 	"time"
 
 	"are-we-alive/pkg/awa"
@@ -38,9 +37,8 @@ func (p *ping) settle(start time.Time, self awa.Self, err error) attempt {
 
 // maybeDistant reports whether distance can explain a failed ping; see awa.NodeStatus. One ping can't tell a very
 // distant agent from a dead one, so the earlier answers decide.
-func (g *sighting) maybeDistant(st *awa.NodeStatus) bool {
+func (g *sighting) maybeDistant() bool {
 	hasAgent := g.UID != ""
-	timedOut := st.Stage != awa.StageResolve && strings.HasPrefix(st.Error, awa.NoAnswerWithin)
 	neverAnswered := g.Instance == "" && g.online.IsZero()
-	return hasAgent && timedOut && (neverAnswered || g.rtt > slowAnswer)
+	return hasAgent && g.timedOut && (neverAnswered || g.rtt > slowAnswer)
 }

@@ -1,6 +1,7 @@
 package watch
 
 import (
+	"maps"
 	"slices"
 
 	"are-we-alive/pkg/awa"
@@ -31,5 +32,6 @@ func (l Result) Edited(list []awa.Node, state uint64) (edited Result, unchecked 
 
 // isSameTarget reports whether two entries are of one node, and are pinged alike.
 func isSameTarget(a, b awa.Node) bool {
-	return a.ID == b.ID && a.Kind() == b.Kind() && a.Addr() == b.Addr() && slices.Equal(a.TCP(), b.TCP())
+	isSamePlace := a.Addr() == b.Addr() && slices.Equal(a.TCP(), b.TCP())
+	return a.ID == b.ID && a.Kind() == b.Kind() && isSamePlace && maps.Equal(a.From(), b.From())
 }

@@ -15,7 +15,8 @@ func (s *sweep) missing() []uint64 {
 	for i := range s.out {
 		st := &s.out[i]
 		looked := !s.pings[i].IsZero() || s.views != nil && s.views[i].mine
-		if looked && st.Verdict != awa.Online && st.Verdict != "" && st.Told == 0 {
+		hasFailed := st.Verdict != awa.Online && st.Verdict != awa.Unjudged && st.Verdict != ""
+		if looked && hasFailed && st.Told == 0 {
 			ids = append(ids, st.Node.ID)
 		}
 	}
@@ -103,7 +104,7 @@ func (w *Watcher) notReached(ctx context.Context, l Result) diagnosis.NotReached
 	entry := l.Nodes[own].Node
 	found := diagnosis.NotReached{Addr: entry.Addr()}
 	agents := awa.CountAgents(l.Nodes)
-	var blind []awa.Node
+	var blind []request
 	for _, n := range l.Nodes {
 		if n.Verdict != awa.Online || n.Node.ID == entry.ID || n.Self == nil || n.Self.Sees == nil {
 			continue
@@ -113,7 +114,7 @@ func (w *Watcher) notReached(ctx context.Context, l Result) diagnosis.NotReached
 			continue // it does not ping this agent
 		}
 		if found.Of++; blindTo {
-			blind = append(blind, n.Node)
+			blind = append(blind, request{n.Node, []uint64{entry.ID}})
 			found.By = append(found.By, n.Node.Name)
 		}
 	}
@@ -122,7 +123,7 @@ func (w *Watcher) notReached(ctx context.Context, l Result) diagnosis.NotReached
 	}
 	ctx, cancel := context.WithTimeout(ctx, w.cfg.PingTimeout*3/2)
 	defer cancel()
-	answers, _ := w.ask(ctx, blind[:min(len(blind), asked)], []uint64{entry.ID}, w.cfg.PingTimeout)
+	answers, _ := w.ask(ctx, blind[:min(len(blind), asked)], w.cfg.PingTimeout)
 	opinions := slices.Concat(answers...)
 	away := slices.DeleteFunc(slices.Clone(opinions), func(o awa.Opinion) bool { return o.Verdict == awa.Online })
 	if 2*len(away) <= len(opinions) {

@@ -1,10 +1,8 @@
 package watch
 
 import (
-	"cmp"
 	"context"
 	"errors"
-	"math/rand/v2"
 	"slices"
 	"sync"
 	"time"
@@ -13,8 +11,6 @@ import (
 )
 
 const (
-	// asked is how many other agents are asked for a second opinion.
-	asked = 3
 	// opinionLasts is how long background sweeps reuse a second opinion on a node that stays away. Asking in every
 	// sweep would make a dead node cost each agent several times the pings of a live node.
 	opinionLasts = 30 * time.Second
@@ -39,50 +35,6 @@ type opinion struct {
 	goodbye *awa.Goodbye
 }
 
-// Probe pings nodes on behalf of another agent that got no answer from them. It returns within the given time (0
-// means Config.PingTimeout), asks no other agents, and does not update the sightings. Unlisted ids and nodes
-// without a result are omitted.
-func (w *Watcher) Probe(ctx context.Context, ids []uint64, within time.Duration) []awa.Opinion {
-	if within <= 0 {
-		within = w.cfg.PingTimeout
-	}
-	ends := time.Now().Add(within)
-	wait, cancel := context.WithDeadline(ctx, ends)
-	defer cancel()
-	select {
-	case w.probes <- struct{}{}:
-		defer func() { <-w.probes }()
-	case <-wait.Done():
-		return []awa.Opinion{}
-	}
-	ids = slices.Sorted(slices.Values(ids))
-	s := newSweep(ctx, w, scope{only: func(n awa.Node) bool {
-		_, wanted := slices.BinarySearch(ids, n.ID)
-		return wanted
-	}})
-	s.ends = ends
-	s.run()
-	all := make([]awa.Opinion, 0, len(s.out))
-	for _, st := range s.out {
-		if !st.Since.IsZero() {
-			all = append(all, w.opinionOf(st))
-		}
-	}
-	return all
-}
-
-// opinionOf returns the result of a ping for another agent, with the goodbye that explains it.
-func (w *Watcher) opinionOf(st awa.NodeStatus) awa.Opinion {
-	o := awa.Opinion{ID: st.Node.ID, Verdict: st.Verdict, Stage: st.Stage, Error: st.Error, RTT: st.RTT}
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	if g := w.sightingOf(st.Node); g != nil && g.Goodbye != nil && st.Verdict == awa.Offline {
-		o.Goodbye = &awa.Goodbye{Reason: g.Goodbye.Reason, Instance: g.Goodbye.Instance}
-		o.GoodbyeAgo = max(0, w.cfg.Clock().Sub(g.Goodbye.At))
-	}
-	return o
-}
-
 // failed returns the indices of the nodes whose pings failed.
 func (s *sweep) failed() []int {
 	return s.indices(func(i int) bool { return s.out[i].Verdict != awa.Online && !s.out[i].Since.IsZero() })
@@ -90,34 +42,57 @@ func (s *sweep) failed() []int {
 
 // askOthers gets second opinions on the nodes that failed, and updates their verdicts.
 func (s *sweep) askOthers() {
-	failed := s.failed()
-	if len(failed) == 0 {
-		return
+	failed := slices.DeleteFunc(s.failed(), func(i int) bool { return s.assigned[i] != nil })
+	unreached := s.unreached()
+	peers := s.peers()
+	requests := s.requests(s.withoutOpinion(failed, peers), peers)
+
+	var answering []int
+	var all sync.WaitGroup
+	all.Go(s.askAround(unreached))
+	all.Go(func() { answering = s.pingSilent(failed) })
+	errs := s.gather(requests)
+	all.Wait()
+
+	s.unasked(requests, errs)
+	s.judge(unreached)
+	for _, i := range answering {
+		s.out[i].Symptom = awa.CauseOnlyPing
 	}
-	var ids []uint64 // nodes that need a new opinion
-	others := s.others()
 	for _, i := range failed {
-		// If no agent answers now, an old opinion would hide that this agent may be cut off.
-		if s.of.background && s.opinions[i].asked == 0 && len(others) > 0 {
+		if !s.out[i].Since.IsZero() {
+			s.applyOpinion(i)
+		}
+	}
+}
+
+// withoutOpinion returns those of the failed nodes that need a new opinion. A background sweep reuses recent ones.
+func (s *sweep) withoutOpinion(failed []int, peers []peer) (nodes []int) {
+	// If no agent answers now, an old opinion would hide that this agent may be cut off.
+	mayReuse := s.of.background && len(peers) > 0
+	for _, i := range failed {
+		if mayReuse && s.opinions[i].asked == 0 {
 			if known := s.w.knownOpinion(s.nodes[i]); !s.isWithdrawn(known, s.nodes[i]) {
 				s.opinions[i] = known
 			}
 		}
 		if s.opinions[i].asked == 0 {
-			ids = append(ids, s.nodes[i].ID)
+			nodes = append(nodes, i)
 		}
 	}
-	s.gather(ids, others)
-	for _, i := range s.failed() {
-		st, o := &s.out[i], s.opinions[i]
-		st.Asked, st.SeenBy = o.asked, o.seenBy
-		if st.Verdict == awa.Offline && !s.pings[i].IsZero() {
-			s.w.noteCalls(st, s.pings[i])
-		}
-		onlyCalls := o.asked == 0 && st.Calls
-		if len(o.seenBy) > 0 || onlyCalls {
-			st.Verdict = awa.Unreachable // only the path from this agent is broken
-		}
+	return nodes
+}
+
+// applyOpinion updates the status of a failed node with the second opinions on it.
+func (s *sweep) applyOpinion(i int) {
+	st, o := &s.out[i], s.opinions[i]
+	st.Asked, st.SeenBy = o.asked, o.seenBy
+	if st.Verdict == awa.Offline && !s.pings[i].IsZero() {
+		s.w.noteCalls(st, s.pings[i])
+	}
+	onlyCalls := o.asked == 0 && st.Calls
+	if len(o.seenBy) > 0 || onlyCalls {
+		st.Verdict = awa.Unreachable // only the path from this agent is broken
 	}
 }
 
@@ -130,35 +105,35 @@ func (s *sweep) isWithdrawn(o opinion, n awa.Node) bool {
 		if !slices.Contains(o.seenBy, witness.Node.Name) {
 			return false
 		}
-		return witness.Verdict != awa.Online || witness.Self != nil && slices.Contains(witness.Self.Sees, n.ID)
+		missesIt := witness.Self != nil && slices.Contains(witness.Self.Sees, n.ID)
+		return witness.Verdict != awa.Online || missesIt
 	})
 }
 
-// gather asks some agents for their opinions of nodes, all at once.
-func (s *sweep) gather(ids []uint64, others []awa.Node) {
-	if len(ids) == 0 || len(others) == 0 {
-		return
-	}
+// gather makes the requests all at once, and adds the answers to s.opinions. It returns each request's error.
+func (s *sweep) gather(requests []request) []error {
 	within := s.timeLeft()
 	ctx, cancel := context.WithTimeout(s.ctx, within)
 	defer cancel()
-	answers, errs := s.w.ask(ctx, others, ids, within-within/12) // the rest is for the round trip
-	s.unasked(ids, errs)
-	for a, answer := range answers {
+	answers, errs := s.w.ask(ctx, requests, lessRoundTrip(within))
+	for r, answer := range answers {
 		for _, o := range answer {
 			i, _ := s.index(o.ID)
-			s.opinions[i].add(others[a].Name, o, s.w.cfg.Clock())
+			s.opinions[i].add(requests[r].agent.Name, o, s.w.cfg.Clock())
 		}
 	}
+	return errs
 }
 
-// ask asks agents concurrently for their opinions on nodes. answers and errs are indexed like agents.
-func (w *Watcher) ask(ctx context.Context, agents []awa.Node, ids []uint64,
-	within time.Duration) (answers [][]awa.Opinion, errs []error) {
-	answers, errs = make([][]awa.Opinion, len(agents)), make([]error, len(agents))
+// lessRoundTrip returns how much of a request's time the other agent gets for its pings.
+func lessRoundTrip(within time.Duration) time.Duration { return within - within/12 }
+
+// ask makes requests concurrently. answers and errs are indexed like requests.
+func (w *Watcher) ask(ctx context.Context, requests []request, within time.Duration) (answers [][]awa.Opinion, errs []error) {
+	answers, errs = make([][]awa.Opinion, len(requests)), make([]error, len(requests))
 	var all sync.WaitGroup
-	for i, n := range agents {
-		all.Go(func() { answers[i], errs[i] = w.cfg.Prober.Probe(ctx, n.Addr(), ids, within) })
+	for i, r := range requests {
+		all.Go(func() { answers[i], errs[i] = w.cfg.Prober.Probe(ctx, r.agent.Addr(), r.ids, within) })
 	}
 	all.Wait()
 	return answers, errs
@@ -166,16 +141,17 @@ func (w *Watcher) ask(ctx context.Context, agents []awa.Node, ids []uint64,
 
 // unasked discards the nodes' results if every request failed with awa.ErrShortage. Otherwise a node that only this
 // agent can't reach would look dead.
-func (s *sweep) unasked(ids []uint64, errs []error) {
-	for _, err := range errs {
-		if !errors.Is(err, awa.ErrShortage) {
-			return
-		}
+func (s *sweep) unasked(requests []request, errs []error) {
+	isOther := func(err error) bool { return !errors.Is(err, awa.ErrShortage) }
+	if len(errs) == 0 || slices.ContainsFunc(errs, isOther) {
+		return
 	}
 	s.noteShortage(errs[0])
-	for _, id := range ids {
-		i, _ := s.index(id)
-		s.out[i].Since = time.Time{}
+	for _, r := range requests {
+		for _, id := range r.ids {
+			i, _ := s.index(id)
+			s.out[i].Since = time.Time{}
+		}
 	}
 }
 
@@ -202,36 +178,4 @@ func (s *sweep) timeLeft() time.Duration {
 		left = min(left, time.Until(s.of.due))
 	}
 	return left
-}
-
-// others picks the agents to ask among those that just answered and have our history. It prefers those that miss the
-// fewest of the failed nodes, so that a node which only one agent reaches is not called offline. Ties are random.
-func (s *sweep) others() []awa.Node {
-	type candidate struct {
-		node   awa.Node
-		misses int
-	}
-	var all []candidate
-	for _, st := range s.everyone() {
-		if sameHistory(&st, &s.ours) && st.Self.UID != s.ours.UID {
-			all = append(all, candidate{st.Node, s.countFailed(st.Self.Sees)})
-		}
-	}
-	rand.Shuffle(len(all), func(i, j int) { all[i], all[j] = all[j], all[i] })
-	slices.SortStableFunc(all, func(a, b candidate) int { return cmp.Compare(a.misses, b.misses) })
-	var picked []awa.Node
-	for _, c := range all[:min(len(all), asked)] {
-		picked = append(picked, c.node)
-	}
-	return picked
-}
-
-// countFailed returns how many of the nodes with the given ids are in this sweep and not online.
-func (s *sweep) countFailed(ids []uint64) (failed int) {
-	for _, id := range ids {
-		if i, ok := s.index(id); ok && s.out[i].Verdict != awa.Online {
-			failed++
-		}
-	}
-	return failed
 }

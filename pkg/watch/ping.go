@@ -10,6 +10,7 @@ import (
 
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/diagnosis"
+	"are-we-alive/pkg/probe"
 )
 
 // sweep pings every node once. Each ping needs a permit to start. A slow ping returns its permit and keeps waiting
@@ -22,32 +23,45 @@ type sweep struct {
 	ends  time.Time // if not zero, the deadline of every ping
 	ours  awa.Self
 	of    scope
-	nodes []awa.Node
-	views []view // what this agent knew about each node before; only runShare sets it
+	list  []awa.Node // the whole list
+	own   awa.Node   // this agent's entry; it has only a name and a uid if there is none
+	nodes []awa.Node // those in the scope
+	views []view     // what this agent knew about each node before; only runShare sets it
 
 	agentless map[int]awa.NodeKind // the kinds of the nodes without an agent, by index
+	assigned  map[int]*assignment  // those of them that not every agent may probe
+	rosters   map[rosterKey]*roster
 
 	short atomic.Pointer[error] // why some nodes could not be pinged
 
 	// One element for each node, written by its ping.
 	out      []awa.NodeStatus // Verdict stays empty when nothing was learned
 	pings    []time.Time      // when each ping began; zero without one
+	timedOut []bool           // whether it ran out of time while it waited for the node
 	opinions []opinion        // second opinions; zero if none was requested
 }
 
 func newSweep(ctx context.Context, w *Watcher, of scope) *sweep {
-	s := &sweep{w: w, ctx: ctx, began: time.Now(), ours: w.cfg.Self(), of: of, agentless: map[int]awa.NodeKind{}}
-	s.nodes = w.cfg.Nodes() // after Self, so that no node of that state is missing
+	s := &sweep{w: w, ctx: ctx, began: time.Now(), ours: w.cfg.Self(), of: of,
+		agentless: map[int]awa.NodeKind{}, assigned: map[int]*assignment{}, rosters: map[rosterKey]*roster{}}
+	s.list = w.cfg.Nodes() // after Self, so that no node of that state is missing
+	s.own = ownEntry(s.list, s.ours)
+	s.nodes = s.list
 	if of.only != nil {
 		s.nodes = slices.DeleteFunc(slices.Clone(s.nodes), func(n awa.Node) bool { return !of.only(n) })
 	}
 	for i := range s.nodes {
-		if kind := s.nodes[i].Kind(); kind != awa.KindAgent {
+		kind := s.nodes[i].Kind()
+		if kind != awa.KindAgent {
 			s.agentless[i] = kind
+		}
+		if isAssigned(s.nodes[i], kind) {
+			s.assigned[i] = &assignment{}
 		}
 	}
 	n := len(s.nodes)
 	s.out, s.pings, s.opinions = make([]awa.NodeStatus, n), make([]time.Time, n), make([]opinion, n)
+	s.timedOut = make([]bool, n)
 	if !of.due.IsZero() {
 		timeout, within := w.cfg.PingTimeout, of.due.Sub(s.began)
 		forPings := within - min(timeout/2, within/4) // the rest is for second opinions
@@ -55,6 +69,16 @@ func newSweep(ctx context.Context, w *Watcher, of scope) *sweep {
 		s.last = s.began.Add(max(forPings/4, forPings-timeout))
 	}
 	return s
+}
+
+// ownEntry returns this agent's entry of a list.
+func ownEntry(list []awa.Node, ours awa.Self) awa.Node {
+	for i := range list {
+		if list[i].UID == ours.UID && ours.UID != "" {
+			return list[i]
+		}
+	}
+	return awa.Node{Name: ours.Name, UID: ours.UID}
 }
 
 // indices returns the indices of the nodes for which f is true.
@@ -73,12 +97,19 @@ func (s *sweep) run() {
 	s.ping(s.indices(func(i int) bool { return s.out[i].Verdict == "" }))
 }
 
+// noTimeLeft is the error of a node that could not be pinged in time.
+const noTimeLeft = "no time was left for it"
+
 // ping is like run for the nodes with the given indices. Nodes without a result become awa.Unjudged.
 func (s *sweep) ping(nodes []int) {
-	s.pingAll(nodes)
+	if len(s.assigned) > 0 {
+		s.pingOrAsk(nodes)
+	} else {
+		s.pingAll(nodes)
+	}
 	for _, i := range nodes {
 		if st := &s.out[i]; st.Verdict == "" {
-			st.Node, st.Verdict, st.Error = s.nodes[i], awa.Unjudged, "no time was left for it"
+			st.Node, st.Verdict, st.Error = s.nodes[i], awa.Unjudged, noTimeLeft
 		}
 	}
 }
@@ -162,7 +193,7 @@ func shorter(permit time.Duration) time.Duration {
 
 // ping is the ping of one node. A second attempt runs in parallel if the first is slow, or afterward if the
 // connection broke. A ping is driven by timer and attempt callbacks instead of a goroutine, because thousands are
-// pending at once during a network outage.
+// pending at once during a network outage. A node without an agent gets one attempt, because its prober retries.
 type ping struct {
 	s       *sweep
 	i       int
@@ -197,20 +228,30 @@ func (s *sweep) begin(i int, hold time.Duration, release func(next time.Duration
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.timer = time.AfterFunc(hold, p.slow)
-	p.try()
+	if kind, ok := s.agentless[i]; ok {
+		p.probe(kind)
+	} else {
+		p.try()
+	}
+}
+
+// probe begins the only attempt for a node without an agent; the caller holds mu.
+func (p *ping) probe(kind awa.NodeKind) {
+	p.begun++
+	startProbe := p.s.w.cfg.Agentless[kind]
+	startProbe(p.ctx, p.s.nodes[p.i], func(r probe.Result) {
+		p.mu.Lock()
+		defer p.mu.Unlock()
+		p.ended++
+		p.probed(r)
+		p.finish()
+	})
 }
 
 // try begins an attempt; the caller holds mu.
 func (p *ping) try() {
 	n, start := p.begun, time.Now()
 	p.begun++
-	if kind, ok := p.s.agentless[p.i]; ok {
-		startProbe := p.s.w.cfg.Agentless[kind]
-		startProbe(p.ctx, p.s.nodes[p.i], func(err error) {
-			p.end(n, p.attempt(start, awa.Self{}, err))
-		})
-		return
-	}
 	p.s.w.cfg.Pinger.StartPing(p.ctx, p.s.nodes[p.i].Addr(), n > 0, func(self awa.Self, err error) {
 		p.end(n, p.settle(start, self, err))
 	})
@@ -221,8 +262,9 @@ func (p *ping) slow() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	w := p.s.w
+	mayRetry := p.begun == 1 && !p.s.isAgentless(p.i)
 	switch {
-	case p.ended == p.begun, !p.held && p.begun == 2: // there is nothing left to do
+	case p.ended == p.begun, !p.held && !mayRetry: // there is nothing left to do
 	case w.cfg.Busy():
 		p.timer.Reset(permitTime / 16)
 	case p.held:
@@ -263,6 +305,11 @@ func (p *ping) end(n int, a attempt) {
 		best = better(best, p.attempts[1])
 	}
 	p.conclude(best)
+	p.finish()
+}
+
+// finish frees what the ping holds; the caller holds mu.
+func (p *ping) finish() {
 	p.cancel()
 	p.timer.Stop()
 	if p.held {
@@ -297,25 +344,21 @@ func (p *ping) attempt(start time.Time, self awa.Self, err error) attempt {
 
 // conclude turns an attempt into the node's status.
 func (p *ping) conclude(a attempt) {
-	node, agentless := p.s.nodes[p.i], p.s.isAgentless(p.i)
+	node := p.s.nodes[p.i]
 	st := awa.NodeStatus{Node: node}
 	if a.err != nil {
 		st = diagnosis.Failed(node, a.err)
 	}
 	switch {
-	case agentless && a.err == nil:
-		st.Verdict, st.RTT = awa.Online, a.rtt
-	case agentless && st.Cause() == awa.CauseRefused:
-		st.Error, st.Symptom = awa.PortClosed, awa.CausePortClosed
 	case a.err == nil:
 		p.answered(&st, a)
 	case errors.Is(a.err, awa.ErrShortage):
 		p.s.noteShortage(a.err)
 		return // the node was not pinged
-	case a.late && p.time < p.s.w.cfg.PingTimeout/4:
-		return // the timeout was too short for silence to prove anything
+	case a.late && p.isTooShort():
+		return
 	case a.late:
-		st = p.timedOut(st, a)
+		st = p.timedOut(st, a.err)
 	case p.s.cutShort(a.end):
 		return // the caller gave up
 	}
@@ -323,12 +366,16 @@ func (p *ping) conclude(a attempt) {
 	p.s.out[p.i] = st
 }
 
+// isTooShort reports whether the ping's time is too short for silence to prove anything.
+func (p *ping) isTooShort() bool { return p.time < p.s.w.cfg.PingTimeout/4 }
+
 // timedOut returns the status of a node whose ping ran out of time, whichever error ended it.
-func (p *ping) timedOut(st awa.NodeStatus, a attempt) awa.NodeStatus {
-	if _, namesServer := errors.AsType[*awa.NameServerError](a.err); !namesServer {
-		st.Symptom = awa.CauseOf(&awa.PingError{Stage: a.stage, Err: context.DeadlineExceeded})
+func (p *ping) timedOut(st awa.NodeStatus, err error) awa.NodeStatus {
+	if _, namesServer := errors.AsType[*awa.NameServerError](err); !namesServer {
+		st.Symptom = awa.CauseOf(&awa.PingError{Stage: awa.StageOf(err), Err: context.DeadlineExceeded})
 		st.Error = awa.NoAnswerWithin + p.time.Round(time.Millisecond).String()
 	}
+	p.s.timedOut[p.i] = st.Stage != awa.StageResolve
 	st.Verdict = awa.Offline
 	return st
 }

@@ -24,8 +24,11 @@ type sighting struct {
 	stage     awa.Stage // where the last ping failed, and why
 	text      string
 	symptom   awa.Cause
+	timedOut  bool // the ping ran out of time while it waited for the node
 	calls     bool // see awa.NodeStatus, as for callsFrom
 	callsFrom string
+	wordOf    []string      // see awa.NodeStatus
+	probed    time.Time     // when the result for a node without an agent was new; zero for other nodes
 	online    time.Time     // when it last answered in this run
 	self      *awa.Self     // its last answer to this agent; nil if none
 	rtt       time.Duration // of that answer
@@ -47,7 +50,11 @@ func (w *Watcher) sightingOf(n awa.Node) *sighting {
 // last returns the node's most recent status.
 func (g *sighting) last() awa.NodeStatus {
 	st := awa.NodeStatus{Verdict: g.Verdict, Stage: g.stage, Error: g.text, Since: g.Since, Told: g.told,
-		Asked: g.opinion.asked, SeenBy: g.opinion.seenBy, Symptom: g.symptom, Calls: g.calls, CallsFrom: g.callsFrom}
+		Asked: g.opinion.asked, SeenBy: g.opinion.seenBy, Symptom: g.symptom, Calls: g.calls, CallsFrom: g.callsFrom,
+		WordOf: g.wordOf}
+	if !g.probed.IsZero() {
+		st.Age = min(time.Since(g.probed).Round(time.Millisecond), awa.MaxAge)
+	}
 	g.complete(&st)
 	return st
 }
@@ -69,7 +76,8 @@ func (w *Watcher) Seen(n awa.Node) (seen Seen, ok bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	g := w.sightingOf(n)
-	if g == nil || g.UID == "" && n.Kind() == awa.KindAgent || g.held.IsZero() {
+	isUnregistered := n.UID == "" && n.Kind() == awa.KindAgent
+	if g == nil || isUnregistered || g.held.IsZero() {
 		return Seen{}, false
 	}
 	seen = Seen{Online: g.Verdict == awa.Online, Elsewhere: g.Verdict == awa.Unreachable, RTT: g.rtt, For: g.until.Sub(g.held)}
@@ -82,8 +90,10 @@ func (w *Watcher) knownOpinion(n awa.Node) opinion {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	g := w.sightingOf(n)
-	if g == nil || time.Since(g.opinion.at) > opinionLasts ||
-		len(g.opinion.seenBy) > 0 && g.opinion.at.Sub(g.missed) < justDied {
+	if g == nil || time.Since(g.opinion.at) > opinionLasts {
+		return opinion{}
+	}
+	if mayPredateDeath := len(g.opinion.seenBy) > 0 && g.opinion.at.Sub(g.missed) < justDied; mayPredateDeath {
 		return opinion{}
 	}
 	return g.opinion
@@ -105,7 +115,18 @@ func (w *Watcher) note(s *sweep) {
 			g = &sighting{Sighting: awa.Sighting{ID: st.Node.ID, UID: st.Node.UID}}
 			w.sightings[st.Node.ID] = g
 		}
+		g.timedOut = s.timedOut[i] && st.Symptom != awa.CauseOnlyPing
 		changes = append(changes, g.update(st, s.pings[i], s.opinions[i], ownOutage)...)
+		if s.isAgentless(i) {
+			g.probed = s.pings[i].Add(-st.Age)
+		}
+	}
+	if s.of.only == nil && len(w.trails) > len(s.assigned) {
+		maps.DeleteFunc(w.trails, func(id uint64, t *trail) bool {
+			i, listed := s.index(id)
+			isAssigned := listed && s.assigned[i] != nil
+			return !isAssigned && t.node.Changed <= s.ours.State // otherwise it is on a newer list
+		})
 	}
 	if s.of.only == nil && len(w.sightings) > len(s.nodes) {
 		maps.DeleteFunc(w.sightings, func(id uint64, g *sighting) bool {

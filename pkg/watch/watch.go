@@ -60,7 +60,8 @@ type Starter interface {
 // Config is what a Watcher needs. A field must be set unless it has a default.
 type Config struct {
 	Pinger Starter
-	// Agentless pings the nodes without an agent. It must have a prober for each of their kinds.
+	// Agentless pings the nodes without an agent. It must have a prober for each of their kinds. If it has
+	// one for awa.KindPing, the servers of silent agents are pinged too.
 	Agentless probe.Table
 	// Nodes returns the node list, sorted by id. The Watcher does not modify it.
 	Nodes func() []awa.Node
@@ -124,6 +125,7 @@ type Watcher struct {
 
 	mu        sync.Mutex
 	sightings map[uint64]*sighting    // by node id
+	trails    map[uint64]*trail       // of the assigned nodes, by id
 	saved     map[uint64]awa.Sighting // what Memory has
 	last      Result
 	rumors    Rumors
@@ -152,6 +154,7 @@ func New(cfg Config) *Watcher {
 		probes:    make(chan struct{}, maxProbes),
 		timed:     make(chan struct{}, maxTimed),
 		sightings: map[uint64]*sighting{},
+		trails:    map[uint64]*trail{},
 		saved:     map[uint64]awa.Sighting{},
 		news:      make(chan struct{}, 1),
 		callLog:   callLog{calls: map[caller]calls{}},

@@ -1,0 +1,223 @@
+package watch
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"are-we-alive/pkg/awa"
+)
+
+// An assigned node is one that not every agent may probe: it is watched by its ports, or has awa.Node.From. Its
+// watchers (see roster) probe it, and the other agents take their word. A sweep has two steps for it:
+//
+//  1. Beside the pings, it asks the watchers and the agent that reached the node last, unless this agent is a watcher
+//     that reaches it.
+//  2. If nobody has reached it, the sweep asks those of them that it hasn't yet, and spares if there is no witness.
+//
+// The node's trail then turns the results into a status.
+
+const (
+	// searchAtOnce is how many spares a sweep asks about a node that has no witness.
+	searchAtOnce = 8
+	// quietTurn is the time between two spares' attempts on a server that is up, and so may count them.
+	quietTurn = 35 * time.Second
+)
+
+// assignment is what a sweep knows of an assigned node.
+type assignment struct {
+	roster *roster
+	asked  []string // the agents that were asked, and this one if it probes the node
+	words  []word
+	spares int // how many spares had their turn
+}
+
+// isAssigned reports whether a node of this kind is an assigned node.
+func isAssigned(n awa.Node, kind awa.NodeKind) bool { return kind == awa.KindTCP || n.From() != nil }
+
+// pingOrAsk pings the nodes that this agent watches, and meanwhile asks other agents about the assigned nodes.
+func (s *sweep) pingOrAsk(nodes []int) {
+	own, queues := s.divide(nodes)
+	ctx, cancel := context.WithCancel(s.ctx)
+	defer cancel()
+	asked := make(chan struct{})
+	go func() {
+		defer close(asked)
+		s.inquire(ctx, queues, s.timeForWords())
+	}()
+	s.pingAll(own)
+	if s.reachesAll(queues) {
+		cancel()
+	}
+	<-asked
+	s.judge(slices.DeleteFunc(slices.Clone(nodes), func(i int) bool { return !s.isReached(i) }))
+}
+
+// divide returns the nodes to ping, and the agents to ask about the assigned nodes.
+func (s *sweep) divide(nodes []int) (own []int, queues map[int][]awa.Node) {
+	queues = map[int][]awa.Node{}
+	now := time.Now()
+	s.w.mu.Lock()
+	defer s.w.mu.Unlock()
+	for _, i := range nodes {
+		a := s.assigned[i]
+		if a == nil {
+			own = append(own, i)
+			continue
+		}
+		a.roster = s.rosterOf(i)
+		t := s.w.trailOf(s.nodes[i])
+		s.pings[i] = now
+		if s.probes(i) {
+			own = append(own, i)
+			a.asked = append(a.asked, s.own.Name)
+			if t.isReachedBy(s.own.Name) {
+				continue
+			}
+		}
+		queues[i] = s.unaskedOf(i, t.witness)
+		if t.isOffline {
+			queues[i] = append(queues[i], s.sparesInTurn(i, t)...)
+		}
+	}
+	return own, queues
+}
+
+// probes reports whether this agent probes an assigned node in every sweep. Pings do no harm, so all agents that may
+// ping a node do.
+func (s *sweep) probes(i int) bool {
+	if s.agentless[i] == awa.KindPing {
+		return s.own.HasLabels(s.nodes[i].From())
+	}
+	return s.assigned[i].roster.isWatcher(s.own.Name)
+}
+
+// timeForWords returns how long the first step may take: a whole probe, and the round trip to its agent.
+func (s *sweep) timeForWords() time.Duration {
+	within := s.w.probeTime() * 9 / 8
+	if !s.ends.IsZero() {
+		within = min(within, time.Until(s.ends))
+	}
+	return within
+}
+
+// reachesAll reports whether this agent's own probes have reached all of these nodes.
+func (s *sweep) reachesAll(queues map[int][]awa.Node) bool {
+	for i := range queues {
+		if s.out[i].Verdict != awa.Online {
+			return false
+		}
+	}
+	return true
+}
+
+// isReached reports whether node i is an assigned node that another agent has reached, and this agent hasn't.
+func (s *sweep) isReached(i int) bool {
+	a := s.assigned[i]
+	if a == nil || s.out[i].Verdict == awa.Online {
+		return false
+	}
+	return slices.ContainsFunc(a.words, func(w word) bool { return w.Verdict == awa.Online })
+}
+
+// unaskedOf returns the watchers of node i and the named agents, without those that this sweep has asked.
+func (s *sweep) unaskedOf(i int, names ...string) []awa.Node {
+	a := s.assigned[i]
+	queue := slices.Clone(a.roster.watchers)
+	for _, name := range names {
+		if agent, ok := a.roster.has(name); ok && !slices.ContainsFunc(queue, named(name)) {
+			queue = append(queue, agent)
+		}
+	}
+	return slices.DeleteFunc(queue, func(agent awa.Node) bool { return slices.Contains(a.asked, agent.Name) })
+}
+
+// sparesInTurn returns the spares that try node i in this sweep.
+//
+// If the node has no witness, every agent asks the first spares at once, so that a new node raises no false alarm. The
+// first watcher goes on through the rest. After that, or if there is a witness, it asks one spare at a time. The other
+// agents learn of a success from its opinions.
+func (s *sweep) sparesInTurn(i int, t *trail) []awa.Node {
+	a := s.assigned[i]
+	spares := a.roster.spares
+	_, hasWitness := a.roster.has(t.witness)
+	leads := a.roster.isLedBy(s.own.Name)
+	isSearching := !hasWitness && t.turn < len(spares) && (t.turn == 0 || leads)
+	var inTurn []awa.Node
+	switch {
+	case isSearching:
+		inTurn = spares[t.turn:min(t.turn+searchAtOnce, len(spares))]
+	case leads && len(spares) > 0 && t.isOffline && time.Now().After(t.nextTurn):
+		inTurn = spares[t.turn%len(spares):][:1]
+	}
+	a.spares = len(inTurn)
+	return slices.DeleteFunc(slices.Clone(inTurn), func(agent awa.Node) bool {
+		return agent.Name == t.witness || slices.Contains(a.asked, agent.Name)
+	})
+}
+
+// askAround is the second step for the given nodes, which nobody has reached. It returns the inquiry to run.
+func (s *sweep) askAround(nodes []int) (run func()) {
+	queues := map[int][]awa.Node{}
+	within := s.timeLeft()
+	s.w.mu.Lock()
+	defer s.w.mu.Unlock()
+	clear(s.rosters) // this sweep's pings may have changed them
+	for _, i := range nodes {
+		a, t := s.assigned[i], s.w.trailOf(s.nodes[i])
+		a.roster = s.rosterOf(i)
+		names := []string{t.witness}
+		for _, w := range a.words {
+			names = append(names, w.Witness)
+		}
+		if len(a.words) == 0 {
+			names = append(names, s.own.Name)
+		}
+		queues[i] = s.unaskedOf(i, names...)
+		if t.isOffline { // the spares have had their turn
+			continue
+		}
+		for _, spare := range s.sparesInTurn(i, t) {
+			if !slices.ContainsFunc(queues[i], named(spare.Name)) {
+				queues[i] = append(queues[i], spare)
+			}
+			within = s.timeToSearch()
+		}
+	}
+	return func() { s.inquire(s.ctx, queues, within) }
+}
+
+// timeToSearch returns how long the second step may take if it asks spares.
+func (s *sweep) timeToSearch() time.Duration {
+	within := s.w.cfg.PingTimeout * 3 / 2
+	if !s.of.due.IsZero() {
+		within = min(within, time.Until(s.of.due))
+	}
+	return within
+}
+
+// unreached returns the assigned nodes that this sweep has dealt with, and that nobody has reached.
+func (s *sweep) unreached() []int {
+	return s.indices(func(i int) bool {
+		a := s.assigned[i]
+		return a != nil && a.roster != nil && s.out[i].Verdict != awa.Online && !s.isReached(i)
+	})
+}
+
+// judge sets the status of assigned nodes from this agent's own results and the words.
+func (s *sweep) judge(nodes []int) {
+	now := s.w.cfg.Clock()
+	s.w.mu.Lock()
+	defer s.w.mu.Unlock()
+	for _, i := range nodes {
+		st := s.w.trailOf(s.nodes[i]).judge(hearing{
+			assignment: s.assigned[i], own: s.out[i], self: s.own.Name, probeTime: s.w.probeTime(),
+		})
+		st.Node = s.nodes[i]
+		if st.Verdict != awa.Unjudged {
+			st.Since = now
+		}
+		s.out[i] = st
+		s.opinions[i] = opinion{asked: st.Asked, seenBy: st.SeenBy, at: time.Now()}
+	}
+}
