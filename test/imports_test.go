@@ -46,7 +46,7 @@ var allowed = map[string][]string{
 	"pkg/conf":              {"pkg/awa"},
 	"pkg/daemon": {"pkg/awa", "pkg/diagnosis", "pkg/store", "pkg/api", "pkg/api/server", "pkg/consensus", "pkg/replica",
 		"pkg/watch", "pkg/checks", "pkg/trust", "pkg/web", "pkg/answer", "pkg/events", "pkg/notify", "pkg/host",
-		"pkg/probe"},
+		"pkg/probe", "pkg/echo"},
 	"pkg/answer": {"pkg/awa", "pkg/diagnosis", "pkg/store", "pkg/api/server", "pkg/replica", "pkg/watch", "pkg/checks",
 		"pkg/ratelog", "pkg/events", "pkg/notify", "pkg/host"},
 	"pkg/web":      {"pkg/awa", "pkg/api/server", "pkg/events", "pkg/report", "pkg/web/metrics", "pkg/web/page"},

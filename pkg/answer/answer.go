@@ -37,6 +37,7 @@ type Agent struct {
 	Checks     *checks.Runner
 	Log        *slog.Logger
 	Clock      func() time.Time
+	CanPing    func() bool // whether it may send ICMP echo
 
 	Name, Host string   // as configured; see ListedName
 	Join       []string // as configured
@@ -59,7 +60,7 @@ func (a *Agent) Self() awa.Self {
 	self := awa.Self{
 		MacAddr: a.MACAddr, Time: now.Unix(), TimeMS: now.UnixMilli(),
 		Instance: a.Instance, Version: awa.Version, WebPort: a.WebPort, Checks: a.Checks.Results(),
-		TCP: true, Ping: true,
+		TCP: true, Ping: true, CantPing: !a.CanPing(),
 		Started: host.UnixAt(a.Started, now), Booted: host.UnixAt(a.Boot.At, now), Boot: a.Boot.ID,
 	}
 	self.LacksEdit = a.Acknowledged().Missing.Code != "" // before Describe reads the list

@@ -4,6 +4,7 @@
 package daemon
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -20,6 +21,7 @@ import (
 	"are-we-alive/pkg/api/server"
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/checks"
+	"are-we-alive/pkg/echo"
 	"are-we-alive/pkg/events"
 	"are-we-alive/pkg/host"
 	"are-we-alive/pkg/notify"
@@ -48,7 +50,8 @@ type Daemon struct {
 	names   *api.Names
 	client  *api.Client
 	pings   *api.Client // same as client, unless descriptors are scarce
-	ports   []port      // ln, and web if there is one
+	echo    *echo.Sender
+	ports   []port // ln, and web if there is one
 	replica *replica.Replica
 	watch   *watch.Watcher
 	agent   *answer.Agent
@@ -56,6 +59,8 @@ type Daemon struct {
 	listed  chan struct{} // closed once this agent has the list and is on it
 	waiting chan struct{} // closed after the first failed attempt to join
 	close   func() error
+
+	endProbes context.CancelFunc
 }
 
 // Open opens the data directory and the port, but starts nothing. Errors that the user must fix are *awa.Fault:
@@ -113,6 +118,8 @@ func Open(cfg Config) (*Daemon, error) {
 	d.noteKeys()
 	d.wire()
 	d.close = sync.OnceValue(func() error {
+		d.endProbes()
+		d.echo.Close()
 		d.names.Close()
 		d.client.Close()
 		d.pings.Close()
@@ -168,7 +175,7 @@ func (d *Daemon) wire() {
 	d.watch = watch.New(watch.Config{
 		Pinger: d.pings, Nodes: d.store.Nodes, Self: d.agent.Self, Await: d.store.Wait,
 		Heard:     func(n awa.Node, self awa.Self) { d.replica.Answered(n.Addr(), self) },
-		Agentless: probe.NewTable(d.pings.StartConnect),
+		Agentless: d.probers(),
 		Prober:    d.pings, Always: d.deciders, Memory: d.store, Clock: d.cfg.Clock,
 		MaxOpen: d.files.pings, MaxSecond: d.files.second,
 		PingTimeout: d.cfg.PingTimeout, Watch: d.cfg.Watch, Log: d.log,
@@ -186,6 +193,15 @@ func (d *Daemon) wire() {
 	if d.web != nil {
 		d.ports = append(d.ports, port{d.web, server.NewWebServer(d.pages(), d.log, d.files.web)})
 	}
+}
+
+// probers makes the probers of the nodes without an agent.
+func (d *Daemon) probers() probe.Table {
+	d.echo = echo.New(d.names.Addresses)
+	d.agent.CanPing = d.echo.Permitted
+	life, cancel := context.WithCancel(context.Background())
+	d.endProbes = cancel
+	return probe.NewTable(life, probe.Config{Connect: d.pings.StartConnect, Echo: d.echo.Start, TCPInterval: d.cfg.TCPInterval})
 }
 
 func (d *Daemon) replicaConfig() replica.Config {

@@ -205,7 +205,7 @@ func (w *world) install(s *server) {
 	}
 	a.dispatcher.setChannels(channels)
 	a.watcher = watch.New(watch.Config{
-		Pinger: net, Prober: net, Agentless: probers.NewTable(net.connect),
+		Pinger: net, Prober: net, Agentless: probers.Table{awa.KindTCP: net.connect},
 		Nodes: w.list, Memory: s.disk, Clock: time.Now, Log: log,
 		Self:   func() awa.Self { return w.self(s, a) },
 		Await:  func(context.Context, uint64) error { return nil },
@@ -319,7 +319,7 @@ func (w *world) self(s *server, a *agent) awa.Self {
 	w.mu.Lock()
 	now := time.Now().Add(s.skew)
 	self := awa.Self{Name: s.node.Name, UID: s.node.UID, Cluster: "c", Instance: a.instance, Boot: fmt.Sprint("boot", s.boots),
-		Time: now.Unix(), TimeMS: now.UnixMilli(), Started: a.started.Add(s.skew).Unix()}
+		Time: now.Unix(), TimeMS: now.UnixMilli(), Started: a.started.Add(s.skew).Unix(), TCP: true, Ping: true}
 	if leader := w.leaderOf(s); leader != nil {
 		self.Leader = leader.node.UID
 	}
@@ -414,10 +414,10 @@ func (n network) StartPing(ctx context.Context, addr string, _ bool, done func(a
 	}()
 }
 
-func (n network) connect(ctx context.Context, host string, _ []awa.Port, done func(error)) {
+func (n network) connect(ctx context.Context, node awa.Node, done func(probers.Result)) {
 	go func() {
-		_, _, err := n.call(ctx, host)
-		done(err)
+		_, _, err := n.call(ctx, node.Host)
+		done(probers.Result{Err: err})
 	}()
 }
 

@@ -98,8 +98,9 @@ func (a *agent) start() {
 	a.names = api.NewNames(nil)
 	c.t.Cleanup(a.names.Close)
 	a.client = api.NewClient(api.ClientConfig{Dial: a.dial, Secure: a.secure, Names: a.names})
+	probers := probe.Config{Connect: a.client.StartConnect, Echo: noEcho, TCPInterval: time.Nanosecond}
 	a.watcher = watch.New(watch.Config{
-		Pinger: a.client, Prober: a.client, Agentless: probe.NewTable(a.client.StartConnect),
+		Pinger: a.client, Prober: a.client, Agentless: probe.NewTable(c.t.Context(), probers),
 		Nodes: c.Nodes, Self: a.Self,
 		Memory: noDisk{}, Clock: c.now, PingTimeout: c.pingTimeout, Heard: a.answered,
 		Events: a.happened, Log: slog.New(slog.NewJSONHandler(&a.log, nil)),
@@ -332,3 +333,8 @@ func (noDisk) State() uint64                                  { return 0 }
 func (noDisk) ClusterName() string                            { return "" }
 func (noDisk) Nodes() []awa.Node                              { return nil }
 func (noDisk) Changes(uint64, int) ([]awa.Change, error)      { return nil, nil }
+
+// noEcho is the probe.Echo of an agent that may not ping, because every loopback address would answer.
+func noEcho(_ context.Context, _ string, done func(time.Duration, error)) {
+	go done(0, &awa.PingError{Stage: awa.StageConnect, Err: awa.ErrCantPing})
+}
