@@ -14,6 +14,15 @@
 //   - mismatch: something other than its agent answered at its address;
 //   - offline: it answered none of the agents that pinged it.
 //
+// The agent that last reached a node is always among those asked (requests). The server of a silent agent is also sent
+// an ICMP echo request, which changes the cause but never the verdict (pingSilent).
+//
+// # Nodes without an agent
+//
+// Package probe reaches them, and limits how often one agent tries a port. This package limits how many agents do. A
+// node that is watched by its ports, or only from some agents, is assigned to the first three agents that may probe it
+// (roster). The others ask those (inquiry), and the node's trail turns results of different ages into one status.
+//
 // # Shares
 //
 // Background sweeps ping every node if the list has at most awa.WatchAllMost agents. In a longer list, an agent

@@ -128,9 +128,9 @@ func (s *sweep) gather(requests []request) []error {
 // lessRoundTrip returns how much of a request's time the other agent gets for its pings.
 func lessRoundTrip(within time.Duration) time.Duration { return within - within/12 }
 
-// ask makes requests concurrently. answers and errs are indexed like requests.
-func (w *Watcher) ask(ctx context.Context, requests []request, within time.Duration) (answers [][]awa.Opinion, errs []error) {
-	answers, errs = make([][]awa.Opinion, len(requests)), make([]error, len(requests))
+// ask makes requests concurrently. The answers and errors are indexed like requests.
+func (w *Watcher) ask(ctx context.Context, requests []request, within time.Duration) ([][]awa.Opinion, []error) {
+	answers, errs := make([][]awa.Opinion, len(requests)), make([]error, len(requests))
 	var all sync.WaitGroup
 	for i, r := range requests {
 		all.Go(func() { answers[i], errs[i] = w.cfg.Prober.Probe(ctx, r.agent.Addr(), r.ids, within) })

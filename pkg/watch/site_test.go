@@ -118,7 +118,7 @@ func (a *siteAgent) self() awa.Self {
 	return self
 }
 
-// install gives the agent a new Watcher, which answers but doesn't sweep yet.
+// install makes a new Watcher for the agent, which answers but doesn't sweep yet.
 func (a *siteAgent) install() {
 	life, cancel := context.WithCancel(a.site.Context())
 	cfg := alone()

@@ -188,7 +188,7 @@ type Result struct {
 }
 
 // Sweep pings every node at once, asks other agents about those that failed, and returns the statuses sorted by id.
-// It takes at most 2.2 ping timeouts, however many nodes are dead (3.5 if they have no agent), and twice that if
+// It takes at most 2.2 ping timeouts, however many nodes are dead (5 if they have no agent), and twice that if
 // the process was paused. If ctx ends early, nodes without a result are awa.Unjudged, and nothing is recorded or
 // reported. A new connection to a distant agent can also extend a sweep to 3.5 ping timeouts.
 func (w *Watcher) Sweep(ctx context.Context) []awa.NodeStatus {
