@@ -74,10 +74,10 @@ func (e Edit) Parse() (ParsedEdit, error) {
 			MaxKey)
 	}
 	p, err := e.parse(false)
-	if value, ok := p.data.node.Extra[KeyTCP]; ok && err == nil {
-		_, err = readPorts(value)
+	if err != nil {
+		return p, err
 	}
-	return p, err
+	return p, checkAgentlessKeys(p.data.node.Extra)
 }
 
 func (e Edit) parse(decided bool) (ParsedEdit, error) {

@@ -39,10 +39,18 @@ func Differences(before, after Node) []Difference {
 // DifferencesText formats Differences, such as "host 10.0.0.3 → 10.0.0.4".
 func DifferencesText(before, after Node) string {
 	var parts []string
-	for _, d := range Differences(before, after) {
+	for _, d := range Differences(withoutUnusedPort(before), withoutUnusedPort(after)) {
 		parts = append(parts, fmt.Sprintf("%s %s → %s", d.Field, cmp.Or(d.From, "none"), cmp.Or(d.To, "none")))
 	}
 	return cmp.Or(strings.Join(parts, ", "), "nothing was changed")
+}
+
+// withoutUnusedPort returns n without its port if it is a ping node.
+func withoutUnusedPort(n Node) Node {
+	if n.Kind() == KindPing {
+		n.Port = 0
+	}
+	return n
 }
 
 // bothKeys returns the keys of both maps, sorted.

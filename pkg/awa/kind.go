@@ -38,6 +38,28 @@ const KeyICMP = "icmp"
 // WithPing returns n as a node of KindPing.
 func (n Node) WithPing() Node { return n.withExtra(KeyICMP, true) }
 
+// checkAgentlessKeys validates the keys of an edit that say how a node without an agent is watched.
+func checkAgentlessKeys(extra map[string]json.RawMessage) error {
+	isSet := func(key string) bool { return extra[key] != nil && string(extra[key]) != "null" }
+	switch {
+	case isSet(KeyICMP) && string(extra[KeyICMP]) != "true":
+		return Faultf(ErrBadInput, "icmp must be true, or null to remove it")
+	case isSet(KeyICMP) && isSet(KeyTCP):
+		return Faultf(ErrBadInput, "tcp and icmp exclude each other: set one of them to null")
+	}
+	if isSet(KeyTCP) {
+		if _, err := readPorts(extra[KeyTCP]); err != nil {
+			return err
+		}
+	}
+	if isSet(KeyFrom) {
+		if _, err := readFrom(extra[KeyFrom]); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 // withExtra returns n with a key added to a copy of Extra. value must be encodable as JSON.
 func (n Node) withExtra(key string, value any) Node {
 	extra := map[string]json.RawMessage{}
