@@ -301,7 +301,9 @@ func (r *Replica) registrationEdit(a awa.Action, old, want awa.Node) (*awa.Parse
 		fields["id"] = old.ID
 	}
 	if old.Kind() != awa.KindAgent {
-		fields[awa.KeyTCP], fields[awa.KeyImported] = nil, nil
+		for _, key := range []string{awa.KeyTCP, awa.KeyICMP, awa.KeyFrom, awa.KeyImported} {
+			fields[key] = nil
+		}
 	}
 	if n := old.Configure(want.Labels, want.Ephemeral); !n.ConfiguredAs(old) {
 		fields["labels"], fields["ephemeral"], fields["configured"] = n.Labels, n.Ephemeral, n.Configured
