@@ -135,14 +135,14 @@ func (l *replayed) apply(ch awa.Change) (doneChange, error) {
 	l.state, l.clusterName = ch.ID, cmp.Or(d.ClusterName, l.clusterName)
 	if before, ok := l.nodes[n.ID]; ok {
 		d.Before = &before
-		d.Name, d.Addr = before.Name, before.Addr()
+		d.Name, d.Addr = before.Name, addrOf(before)
 	}
 	if ch.Action == awa.Delete {
 		delete(l.nodes, n.ID)
 		return d, nil
 	}
 	l.nodes[n.ID], d.After = n, &n
-	d.Name, d.Addr = n.Name, n.Addr()
+	d.Name, d.Addr = n.Name, addrOf(n)
 	return d, nil
 }
 
@@ -162,10 +162,16 @@ func (d doneChange) text() string {
 func (d doneChange) nodeText() string {
 	if d.Before == nil || d.After == nil {
 		text := fmt.Sprintf("%s: node %d at %s", d.Name, d.Node, d.Addr)
-		if d.After != nil && len(d.After.Labels) > 0 {
+		if d.After == nil {
+			return text
+		}
+		if len(d.After.Labels) > 0 {
 			text += " " + labelText(d.After.Labels)
 		}
-		return text
+		if d.After.Kind() == awa.KindPing {
+			text += " (ping)"
+		}
+		return text + fromNote(*d.After)
 	}
 	before, after := *d.Before, *d.After
 	before.Maintenance, after.Maintenance = localTime(before.Maintenance), localTime(after.Maintenance)

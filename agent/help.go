@@ -40,8 +40,8 @@ func vars() kong.Vars {
 			"anyone can change the node list.",
 		"help_watch":   "Time between background checks (" + awa.DefaultWatch.String() + ").",
 		"help_timeout": "How long a node may take to answer (" + awa.DefaultPingTimeout.String() + ").",
-		"help_tcp_interval": "Time between probes of a node without an agent (" + awa.DefaultTCPInterval.String() +
-			"). Less can trip its firewall's rate limit.",
+		"help_tcp_interval": "Least time between two probes of an open port by one agent (" +
+			awa.DefaultTCPInterval.String() + "). Less can trip a firewall's rate limit.",
 		"help_web": "Serve the status page, metrics and health checks without a key: on 127.0.0.1, or :" +
 			awa.DefaultWebPort.String() + " for all addresses. Default: off.",
 		"help_web_nodes": "Nodes in /metrics: all, own or none (" + webNodes + ").",
@@ -63,6 +63,10 @@ func vars() kong.Vars {
 		"help_tcp":         "The node has no agent: it is online while one of its ports is open.",
 		"help_import_port": "Ports of servers for which the file names none, such as 22,443 (" + defaultTCPPort + ").",
 		"help_set_tcp":     "Watch the node by its port, without an agent.",
+		"help_from":        "With --tcp or --ping: only agents with this label watch the node; repeat to require several.",
+		"help_set_from":    "Label that agents need to watch this node without an agent; K= removes it; can be repeated.",
+		"help_import_ping": "Watch the servers by ping, and ignore the ports in the file.",
+		"help_import_from": "Label that agents need to watch the servers; K= removes it; can be repeated.",
 		"help_event_node":  "Only what happened to the node of this name; can be repeated.",
 		"help_maintain": "Put nodes under maintenance for a time: they are pinged and shown, and never a " +
 			"problem.",

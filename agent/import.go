@@ -21,11 +21,13 @@ import (
 // nodeImportCmd is awa-agent node import.
 type nodeImportCmd struct {
 	askFlags
-	File   string `arg:"" help:"/etc/hosts, an Ansible inventory, CSV, or one name a line; - is standard input."`
-	Port   string `placeholder:"PORT" help:"${help_import_port}"`
-	Prune  bool   `help:"Remove the nodes that were imported from this source and that it lacks now."`
-	Source string `placeholder:"NAME" help:"Name by which --prune knows this list; the file's name by default."`
-	Yes    bool   `short:"y" help:"Don't ask."`
+	File   string   `arg:"" help:"/etc/hosts, an Ansible inventory, CSV, or one name a line; - is standard input."`
+	Port   string   `placeholder:"PORT" help:"${help_import_port}"`
+	Ping   bool     `help:"${help_import_ping}"`
+	From   fromFlag `placeholder:"K=V" sep:"none" help:"${help_import_from}"`
+	Prune  bool     `help:"Remove the nodes that were imported from this source and that it lacks now."`
+	Source string   `placeholder:"NAME" help:"Name by which --prune knows this list; the file's name by default."`
+	Yes    bool     `short:"y" help:"Don't ask."`
 }
 
 // importStep is what an import does to one node.
@@ -41,7 +43,8 @@ func (c *nodeImportCmd) Run(ctx context.Context, std streams) error {
 	if err != nil {
 		return usageError{err}
 	}
-	if err := c.read(ctx, requireTCP); err != nil { // its sweep also brings the list up to date
+	how := watching{tcp: !c.Ping, ping: c.Ping, hasPort: c.Port != "", from: c.From}
+	if err := how.check(ctx, c.askFlags); err != nil { // its sweep also brings the list up to date
 		return err
 	}
 	nodes, err := c.nodes(ctx, awa.RoleCheck)
@@ -59,6 +62,7 @@ func (c *nodeImportCmd) Run(ctx context.Context, std streams) error {
 		return printf(std.out, "The node list is like that already: nothing was changed.\n")
 	}
 	warnOfMySQLPort(std, addedOrChanged(steps)...)
+	warnOfNoWatcher(std, nodes, addedOrChanged(steps)...)
 	changes := words.Count(len(steps), "change")
 	if err := c.confirm(std, changes); err != nil {
 		return err
@@ -115,13 +119,7 @@ func (c *nodeImportCmd) plan(servers []inventory.Server, nodes []awa.Node) ([]im
 	for _, s := range servers {
 		old := left[awa.NameKey(s.Name)]
 		delete(left, old.Key())
-		if s.Ports == nil && c.Port == "" {
-			s.Ports = old.TCP() // keep ports that were corrected by hand
-		}
-		if s.Ports == nil {
-			s.Ports = usual
-		}
-		step, err := c.stepFor(s, old)
+		step, err := c.stepFor(s, old, c.portsFor(s, old, usual))
 		if err != nil {
 			return nil, fmt.Errorf("line %d: %w; nothing was changed", s.Line, err)
 		}
@@ -141,9 +139,23 @@ func (c *nodeImportCmd) plan(servers []inventory.Server, nodes []awa.Node) ([]im
 	return append(removals, steps...), nil
 }
 
-// stepFor returns the step for s. old is the node with the same name, or zero. Nodes that were not imported from this
-// source are left unchanged.
-func (c *nodeImportCmd) stepFor(s inventory.Server, old awa.Node) (importStep, error) {
+// portsFor returns the ports by which s is to be watched, or nil for ping. old is the node with the same name, or zero.
+// Without --ping and --port, an import keeps ping nodes, and ports that were corrected by hand.
+func (c *nodeImportCmd) portsFor(s inventory.Server, old awa.Node, usual []awa.Port) []awa.Port {
+	switch {
+	case c.Ping, c.Port == "" && old.Kind() == awa.KindPing:
+		return nil
+	case s.Ports != nil:
+		return s.Ports
+	case c.Port == "" && old.Kind() == awa.KindTCP:
+		return old.TCP()
+	}
+	return usual
+}
+
+// stepFor returns the step for s. old and ports are as in portsFor. Nodes that were not imported from this source are
+// left unchanged.
+func (c *nodeImportCmd) stepFor(s inventory.Server, old awa.Node, ports []awa.Port) (importStep, error) {
 	switch {
 	case old.UID != "":
 		return importStep{what: "keep: has an agent", node: old}, nil
@@ -153,8 +165,14 @@ func (c *nodeImportCmd) stepFor(s inventory.Server, old awa.Node) (importStep, e
 	labels := map[string]string{}
 	maps.Copy(labels, old.Labels)
 	maps.Copy(labels, s.Labels)
-	step := importStep{what: "add", edit: nodeEdit{awa.Create, map[string]any{"name": s.Name, "host": s.Host,
-		"port": s.Ports[0], "labels": labels, awa.KeyTCP: s.Ports, awa.KeyImported: c.Source}, old.Changed}}
+	fields := map[string]any{"name": s.Name, "host": s.Host, "labels": labels, awa.KeyImported: c.Source}
+	if ports == nil {
+		setPing(fields, old)
+	} else {
+		setTCP(fields, old, ports)
+	}
+	c.From.setFields(fields, old)
+	step := importStep{what: "add", edit: nodeEdit{awa.Create, fields, old.Changed}}
 	if old.ID != 0 {
 		step.what, step.edit.action, step.edit.fields["id"] = "change", awa.Update, old.ID
 	}
@@ -171,9 +189,32 @@ func (c *nodeImportCmd) show(out io.Writer, list *inventory.List, steps []import
 	for _, what := range list.Ignored {
 		printf(out, "Ignored %s.\n", what)
 	}
+	c.explainPing(out, list, steps)
 	return table(out, "Action\tName\tHost\tPort\tLabels", steps, func(s importStep) []string {
-		return []string{s.what, s.node.Name, s.node.Host, portsOf(s.node), labelText(s.node.Labels)}
+		note := strings.TrimSpace(labelText(s.node.Labels) + fromNote(s.node))
+		return []string{s.what, s.node.Name, s.node.Host, portsOf(s.node), note}
 	})
+}
+
+// explainPing says why ports are not used: because of --ping, or because nodes are ping nodes already.
+func (c *nodeImportCmd) explainPing(out io.Writer, list *inventory.List, steps []importStep) {
+	withPorts, kept := 0, 0
+	for _, s := range list.Servers {
+		if s.Ports != nil {
+			withPorts++
+		}
+	}
+	for _, s := range steps {
+		if s.edit.action != awa.Delete && s.node.Kind() == awa.KindPing && s.node.Imported() == c.Source {
+			kept++
+		}
+	}
+	switch {
+	case c.Ping && withPorts > 0:
+		printf(out, "Ignored the ports of %s: ping uses none.\n", words.Count(withPorts, "server"))
+	case !c.Ping && kept > 0:
+		printf(out, "Keeping %s. To watch ports instead, add --port %s.\n", words.Count(kept, "ping node"), defaultTCPPort)
+	}
 }
 
 // confirm asks at a terminal, unless --yes was given.

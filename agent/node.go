@@ -60,9 +60,9 @@ func noteOf(n awa.Node, now time.Time) string {
 		parts = append(parts, key+"="+n.Labels[key]+asterisk(n.LabelConfigured(key)))
 	}
 	if source := n.Imported(); source != "" {
-		parts = append(parts, "(no agent, from "+source+")")
+		parts = append(parts, "(no agent, from "+source+")"+fromNote(n))
 	} else if n.Kind() != awa.KindAgent {
-		parts = append(parts, "(no agent)")
+		parts = append(parts, "(no agent)"+fromNote(n))
 	}
 	if n.Ephemeral != "" {
 		parts = append(parts, "(ephemeral: "+n.Ephemeral+asterisk(n.EphemeralConfigured())+")")
@@ -95,47 +95,79 @@ type nodeAddCmd struct {
 	Host  string            `arg:"" optional:"" help:"DNS name or IP address of the node; its name by default."`
 	Port  string            `arg:"" optional:"" help:"${help_node_port}"`
 	TCP   tcpFlag           `help:"${help_tcp}"`
+	Ping  bool              `help:"The node has no agent: it is online while it answers ping."`
+	From  fromFlag          `placeholder:"K=V" sep:"none" help:"${help_from}"`
 	Label map[string]string `placeholder:"K=V" mapsep:"none" help:"Label of the node; can be repeated."`
 }
 
 // Run adds the node.
 func (c *nodeAddCmd) Run(ctx context.Context, std streams) error {
-	if _, err := awa.ParsePorts(c.Host); err == nil && c.TCP.set && c.Port == "" { // NAME --tcp 22
+	hasNoAgent := c.TCP.set || c.Ping
+	if _, err := awa.ParsePorts(c.Host); err == nil && hasNoAgent && c.Port == "" { // NAME --tcp 22
 		c.Host, c.Port = "", c.Host
 	}
 	c.Host = cmp.Or(c.Host, c.Name)
 	if err := awa.CheckReachable(c.Host); err != nil {
 		return usageError{err}
 	}
-	fields := map[string]any{"name": c.Name, "host": c.Host, "port": cmp.Or(c.Port, awa.DefaultPort.String())}
-	if c.TCP.set {
-		if err := setPorts(fields, cmp.Or(strings.Trim(c.Port+","+c.TCP.ports, ","), defaultTCPPort)); err != nil {
-			return err
-		}
-		if err := c.read(ctx, requireTCP); err != nil {
-			return err
-		}
+	if len(c.From) > 0 && !hasNoAgent {
+		return errFromNeedsKind
 	}
-	if len(c.Label) > 0 {
-		fields["labels"] = c.Label
+	if label := c.From.firstRemoval(); label != "" {
+		return usageError{fmt.Errorf("--from %s has no value: give a label of the agents, such as site=b", awa.Clip(label))}
 	}
-	isThere := func(n awa.Node) bool {
-		ports, _ := fields[awa.KeyTCP].([]awa.Port)
-		return selection{Name: []string{c.Name}, Label: c.Label}.has(n) && n.Host == c.Host &&
-			n.Port.String() == fmt.Sprint(fields["port"]) && slices.Equal(n.TCP(), ports)
+	fields, err := c.fields()
+	if err != nil {
+		return err
 	}
-	m, err := ask(ctx, c.askFlags, awa.RoleMember, nodeEdit{action: awa.Create, fields: fields}.send)
-	if errors.Is(err, awa.ErrNameTaken) {
-		all, _ := c.nodes(ctx, awa.RoleMember) // on error, the refusal remains
-		if i := slices.IndexFunc(all, isThere); i >= 0 {
-			m, err = made{node: all[i]}, nil
-		}
+	how := watching{tcp: c.TCP.set, ping: c.Ping, hasPort: c.Port != "", from: c.From}
+	if err := how.check(ctx, c.askFlags); err != nil {
+		return err
 	}
+	m, err := c.create(ctx, nodeEdit{action: awa.Create, fields: fields})
 	if err != nil {
 		return err
 	}
 	warnOfMySQLPort(std, m.node)
+	c.From.warn(ctx, c.askFlags, std, m.node)
 	return c.print(std, m, isAt(m.node))
+}
+
+// fields returns the fields of the edit that adds the node.
+func (c *nodeAddCmd) fields() (map[string]any, error) {
+	fields := map[string]any{"name": c.Name, "host": c.Host, "port": cmp.Or(c.Port, awa.DefaultPort.String())}
+	if len(c.Label) > 0 {
+		fields["labels"] = c.Label
+	}
+	c.From.setFields(fields, awa.Node{})
+	switch {
+	case c.Ping:
+		setPing(fields, awa.Node{})
+	case c.TCP.set:
+		return fields, setPorts(fields, awa.Node{}, cmp.Or(strings.Trim(c.Port+","+c.TCP.ports, ","), defaultTCPPort))
+	}
+	return fields, nil
+}
+
+// create sends the edit. It also succeeds if the list already has the same node, perhaps with more labels.
+func (c *nodeAddCmd) create(ctx context.Context, edit nodeEdit) (made, error) {
+	m, refusal := ask(ctx, c.askFlags, awa.RoleMember, edit.send)
+	if !errors.Is(refusal, awa.ErrNameTaken) {
+		return m, refusal
+	}
+	parsed, err := edit.parse()
+	if err != nil {
+		return made{}, err
+	}
+	want := parsed.Node()
+	all, _ := c.nodes(ctx, awa.RoleMember) // on error, the refusal remains
+	for _, n := range all {
+		isWatchedAlike := n.Kind() == want.Kind() && portsOf(n) == portsOf(want) && maps.Equal(n.From(), want.From())
+		if n.Key() == want.Key() && n.Host == want.Host && n.HasLabels(want.Labels) && isWatchedAlike {
+			return made{node: n}, nil
+		}
+	}
+	return made{}, refusal
 }
 
 // nodeSetCmd is awa-agent node set.
@@ -146,6 +178,8 @@ type nodeSetCmd struct {
 	Host  string            `placeholder:"HOST" help:"New DNS name or IP address."`
 	Port  string            `placeholder:"PORT" help:"New port; several with commas for a node without an agent."`
 	TCP   tcpFlag           `help:"${help_set_tcp}"`
+	Ping  bool              `help:"Watch the node by ping, without an agent."`
+	From  fromFlag          `placeholder:"K=V" sep:"none" help:"${help_set_from}"`
 	Label map[string]string `placeholder:"K=V" mapsep:"none" help:"Label to set; K= removes it; can be repeated."`
 
 	Ephemeral string `placeholder:"TIME" help:"${help_set_ephemeral}"`
@@ -153,16 +187,17 @@ type nodeSetCmd struct {
 
 // Run changes the node.
 func (c *nodeSetCmd) Run(ctx context.Context, std streams) error {
-	if cmp.Or(c.Name, c.Host, c.Port, c.Ephemeral) == "" && len(c.Label) == 0 && !c.TCP.set {
-		return usageError{errors.New("nothing to change: give --name, --host, --port, --label or --ephemeral")}
+	changesWatching := c.TCP.set || c.Ping || len(c.From) > 0
+	if cmp.Or(c.Name, c.Host, c.Port, c.Ephemeral) == "" && len(c.Label) == 0 && !changesWatching {
+		return usageError{errors.New("nothing to change: give --name, --host, --port, --tcp, --ping, --from, --label " +
+			"or --ephemeral")}
 	}
 	if err := awa.CheckReachable(c.Host); err != nil {
 		return usageError{err}
 	}
-	if c.TCP.set {
-		if err := c.read(ctx, requireTCP); err != nil {
-			return err
-		}
+	how := watching{tcp: c.TCP.set, ping: c.Ping, hasPort: c.Port != "", from: c.From}
+	if err := how.check(ctx, c.askFlags); err != nil {
+		return err
 	}
 	if days, ok := wholeDays(c.Ephemeral); ok {
 		c.Ephemeral = fmt.Sprintf("%dh", 24*days)
@@ -179,6 +214,7 @@ func (c *nodeSetCmd) Run(ctx context.Context, std streams) error {
 		if c.TCP.set || c.Port != "" {
 			warnOfMySQLPort(std, m.node)
 		}
+		c.From.warn(ctx, c.askFlags, std, m.node)
 		return c.print(std, m, isAt(m.node))
 	})
 }
@@ -192,9 +228,10 @@ func (c *nodeSetCmd) fields(n awa.Node, fields map[string]any) error {
 			fields[key] = value
 		}
 	}
+	if err := c.watchingFields(n, fields); err != nil {
+		return err
+	}
 	switch {
-	case c.TCP.set && n.UID != "":
-		return fmt.Errorf("%s has an agent: remove the node and stop its agent, then add it with --tcp", n.Name)
 	case c.Ephemeral != "" && n.EphemeralConfigured():
 		return fmt.Errorf(configured, "ephemeral", n.Name, "ephemeral")
 	case c.Ephemeral == "never":
@@ -211,8 +248,30 @@ func (c *nodeSetCmd) fields(n awa.Node, fields map[string]any) error {
 		}
 		fields["labels"] = labels
 	}
-	if c.TCP.set || n.Kind() == awa.KindTCP {
-		return setPorts(fields, cmp.Or(c.TCP.ports, c.Port, portsOf(n)))
+	return nil
+}
+
+// watchingFields is the part of fields that sets how n is watched, and from where.
+func (c *nodeSetCmd) watchingFields(n awa.Node, fields map[string]any) error {
+	const hasAgent = "%s has an agent: remove the node and stop its agent, then add it with %s"
+	c.From.setFields(fields, n)
+	switch kind := n.Kind(); {
+	case n.UID != "" && c.TCP.set:
+		return fmt.Errorf(hasAgent, n.Name, "--tcp")
+	case n.UID != "" && c.Ping:
+		return fmt.Errorf(hasAgent, n.Name, "--ping")
+	case n.UID != "" && len(c.From) > 0:
+		return fmt.Errorf("%s has an agent, so all agents watch it: leave out --from", n.Name)
+	case c.Ping:
+		setPing(fields, n)
+	case c.TCP.set && kind == awa.KindPing:
+		return setPorts(fields, n, cmp.Or(c.TCP.ports, c.Port, defaultTCPPort))
+	case c.TCP.set, kind == awa.KindTCP:
+		return setPorts(fields, n, cmp.Or(c.TCP.ports, c.Port, portsOf(n)))
+	case kind == awa.KindPing && c.Port != "":
+		return fmt.Errorf("%s is watched by ping and has no port: add --tcp to watch the port instead", n.Name)
+	case kind == awa.KindAgent && len(c.From) > 0:
+		return errFromNeedsKind
 	}
 	return nil
 }

@@ -81,7 +81,11 @@ func (d doneChange) commands(now time.Time) (lines []string) {
 		return lines
 	case d.Before == nil:
 		n := *d.After
-		add(append([]string{"node", "add", n.Name, n.Host, portsOf(n)}, sharedFlags(awa.Node{}, n)...)...)
+		words := []string{"node", "add", n.Name, n.Host}
+		if n.Kind() != awa.KindPing {
+			words = append(words, portsOf(n))
+		}
+		add(append(words, sharedFlags(awa.Node{}, n)...)...)
 		n.Ephemeral, n.Maintenance, n.Reason = "", "", "" // node add can't set these
 		d.Before = &n
 	}
@@ -96,33 +100,60 @@ func (d doneChange) commands(now time.Time) (lines []string) {
 
 // setFlags returns the flags of awa-agent node set that turn before into after.
 func setFlags(before, after awa.Node) (flags []string) {
-	for _, f := range []struct{ flag, from, to string }{
-		{"--name", before.Name, after.Name}, {"--host", before.Host, after.Host},
-		{"--port", portsOf(before), portsOf(after)}, {"--ephemeral", before.Ephemeral, after.Ephemeral},
-	} {
-		if f.from != f.to && (f.flag != "--ephemeral" || !after.EphemeralConfigured()) {
-			flags = append(flags, f.flag, cmp.Or(f.to, "never"))
+	add := func(flag, from, to string) {
+		if from != to {
+			flags = append(flags, flag, cmp.Or(to, "never"))
 		}
+	}
+	add("--name", before.Name, after.Name)
+	add("--host", before.Host, after.Host)
+	if after.Kind() != awa.KindPing {
+		add("--port", portsOf(before), portsOf(after))
+	}
+	if !after.EphemeralConfigured() {
+		add("--ephemeral", before.Ephemeral, after.Ephemeral)
 	}
 	return append(flags, sharedFlags(before, after)...)
 }
 
-// sharedFlags returns --tcp and the --label flags that turn before into after. It omits configured labels.
+// sharedFlags returns the flags of both node add and node set that turn before into after. It omits configured labels.
 func sharedFlags(before, after awa.Node) (flags []string) {
-	if before.Kind() != awa.KindTCP && after.Kind() == awa.KindTCP {
+	switch after.Kind() {
+	case before.Kind():
+	case awa.KindTCP:
 		flags = append(flags, "--tcp")
+	case awa.KindPing:
+		flags = append(flags, "--ping")
 	}
-	for _, key := range slices.Sorted(maps.Keys(after.Labels)) {
-		if value, had := before.Labels[key]; !after.LabelConfigured(key) && (!had || value != after.Labels[key]) {
-			flags = append(flags, "--label", key+"="+after.Labels[key])
+	for _, label := range labelChanges(before.From(), after.From()) {
+		flags = append(flags, "--from", label)
+	}
+	for _, label := range labelChanges(before.Labels, after.Labels) {
+		key, _, _ := strings.Cut(label, "=")
+		owner := after
+		if _, has := after.Labels[key]; !has {
+			owner = before
 		}
-	}
-	for _, key := range slices.Sorted(maps.Keys(before.Labels)) {
-		if _, has := after.Labels[key]; !has && !before.LabelConfigured(key) {
-			flags = append(flags, "--label", key+"=")
+		if !owner.LabelConfigured(key) {
+			flags = append(flags, "--label", label)
 		}
 	}
 	return flags
+}
+
+// labelChanges returns K=V for each new or changed label, and then K= for each removed one.
+func labelChanges(before, after map[string]string) (changes []string) {
+	for _, key := range slices.Sorted(maps.Keys(after)) {
+		if value, had := before[key]; !had || value != after[key] {
+			changes = append(changes, key+"="+after[key])
+		}
+	}
+	for _, key := range slices.Sorted(maps.Keys(before)) {
+		if _, has := after[key]; !has {
+			changes = append(changes, key+"=")
+		}
+	}
+	return changes
 }
 
 // maintainFlags returns the flags of awa-agent node maintain that turn before into after, or nil if the maintenance is
