@@ -86,6 +86,7 @@ func general(text string, all ...server) string {
 	}
 	text = regexp.MustCompile(`[0-9.]+ [GT]B of free`).ReplaceAllString(text, "70 GB of free")
 	text = regexp.MustCompile(`Only \S+ can`).ReplaceAllString(text, "Only root can")
+	text = regexp.MustCompile(`.* can't send pings, .*\n`).ReplaceAllString(text, "") // depends on who runs the test
 	return regexp.MustCompile(`version \d\S*`).ReplaceAllString(text, "version 0.1.0")
 }
 

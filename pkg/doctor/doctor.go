@@ -119,8 +119,8 @@ func looks() []look {
 	return []look{
 		{"configuration", configFile}, {"key file", keyFile}, {"disk", disk}, {"agent", agentHere}, {"service", service},
 		{"node list", nodeList}, {"other agents", others}, {"address", fromOutside}, {"majority", majority},
-		{"clocks", clocks}, {"versions", versions}, {"on_event", onEvent},
-		{"channels", usableChannels}, {"checks", localChecks},
+		{"clocks", clocks}, {"versions", versions}, {"ping", pingPermission}, {"watchers", watchers},
+		{"on_event", onEvent}, {"channels", usableChannels}, {"checks", localChecks},
 	}
 }
 

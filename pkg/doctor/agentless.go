@@ -1,0 +1,59 @@
+package doctor
+
+import (
+	"context"
+
+	"are-we-alive/pkg/awa"
+)
+
+// pingPermission reports an agent that may not send pings. That is a fault only if it has ping nodes to watch.
+func pingPermission(_ context.Context, e *exam) []Finding {
+	if !e.local().self.CantPing {
+		return nil
+	}
+	var unchecked []awa.Node
+	own := e.ownNode()
+	for _, n := range e.list().nodes {
+		if n.Kind() == awa.KindPing && own.HasLabels(n.From()) {
+			unchecked = append(unchecked, n)
+		}
+	}
+	if len(unchecked) == 0 {
+		return Fine("The agent can't send pings, but has no ping node to watch")
+	}
+	text := "The agent isn't permitted to send pings, so it can't check " + names(unchecked)
+	if e.unit().ours {
+		return e.then("restart", Fault(text, "Give the service CAP_NET_RAW", grantCapability()...))
+	}
+	return e.then("restart", Fault(text, "As root, allow ping for all users", openPingRange()...))
+}
+
+// grantCapability returns the commands that let the service send pings. The drop-in's name sorts after those that may
+// have removed the capability. With PrivateUsers, the capability would not apply to the server's network.
+func grantCapability() []string {
+	const dir = "/etc/systemd/system/awa-agent.service.d"
+	return []string{
+		"mkdir -p " + dir,
+		`printf '%s\n' '[Service]' AmbientCapabilities=CAP_NET_RAW CapabilityBoundingSet=CAP_NET_RAW PrivateUsers=no >` +
+			dir + "/zz-ping.conf",
+		"systemctl daemon-reload",
+	}
+}
+
+// openPingRange returns the commands that allow ping sockets, as Debian 13 does by default. Unlike a file capability,
+// the setting survives an upgrade of the program.
+func openPingRange() []string {
+	const file = "/etc/sysctl.d/60-ping.conf"
+	return []string{"echo 'net.ipv4.ping_group_range = 0 2147483647' >" + file, "sysctl -p " + file}
+}
+
+// watchers warns of nodes whose --from labels no agent has.
+func watchers(_ context.Context, e *exam) (found []Finding) {
+	nodes := e.list().nodes
+	for _, u := range awa.FindUnwatched(nodes, nodes) {
+		text := "No agent has " + u.LabelsText() + ", so " + names(u.Nodes) + verb(len(u.Nodes), " is", " are") + " not checked"
+		const remedy = "With awa-agent node set, add --label to an agent or correct --from. This shows the labels"
+		found = append(found, Warning(text, remedy, "awa-agent node list")...)
+	}
+	return found
+}
