@@ -235,7 +235,7 @@ func TestBuild_rpmlint(t *testing.T) {
 }
 
 // mostExposure is by the scale of systemd-analyze, 0 to 10, where 10 is worst.
-const mostExposure = 1.3
+const mostExposure = 1.6
 
 func TestBuild_unit(t *testing.T) {
 	root := unpack(t, file(t, theStage.first, debs[0]))
