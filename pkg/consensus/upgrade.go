@@ -75,7 +75,8 @@ func provenVoters(list List, b base) (awa.VoterSet, error) {
 	if l.Type == raft.LogConfiguration && l.Index > index {
 		servers, index = raft.DecodeConfiguration(l.Data).Servers, l.Index
 	}
-	if err != nil || held.Index == index && held.HasSameVoters(voterSet(index, servers)) {
+	isProven := held.Index == index && held.HasSameVoters(voterSet(index, servers))
+	if err != nil || isProven {
 		return held, err
 	}
 	servers, index, err = newestServers(list, b)

@@ -120,8 +120,9 @@ func (r *Replica) verifyUnlisted(ctx context.Context, k caller, self awa.Self, a
 // the caller again, because the node's agent may be the caller after a restart.
 func (r *Replica) bothRun(ctx context.Context, n awa.Node, from awa.Caller) bool {
 	who, instance := r.whoAnswers(ctx, n)
-	heldByAnother := n.UID == r.uid || who == itsAgent && instance != from.Instance
-	if !heldByAnother {
+	isOwnNode := n.UID == r.uid
+	anotherProcessAnswers := who == itsAgent && instance != from.Instance
+	if !isOwnNode && !anotherProcessAnswers {
 		return false
 	}
 	_, _, stillThere := r.reach(ctx, from)

@@ -77,7 +77,9 @@ func (r *Replica) mayFollow(l peerList) bool {
 		return l.cluster != "" && r.alone()
 	}
 	mayGiveWay := own.history.IsDoubtful() || own.history.IsSelfMade()
-	return l.history.Epoch > own.history.Epoch || l.history.Epoch < own.history.Epoch && mayGiveWay
+	isLater := l.history.Epoch > own.history.Epoch
+	earlierMayWin := l.history.Epoch < own.history.Epoch && mayGiveWay
+	return isLater || earlierMayWin
 }
 
 // pingHistory pings the agent that has a list of another history. It reports false, with the zero Self, unless the

@@ -51,7 +51,8 @@ func (r *Replica) takeLostVote(ctx context.Context) error {
 		r.voteLostAt = time.Time{}
 		return nil
 	}
-	if r.voteLostAt = cmp.Or(r.voteLostAt, time.Now()); time.Since(r.voteLostAt) < lostFor {
+	r.voteLostAt = cmp.Or(r.voteLostAt, time.Now())
+	if time.Since(r.voteLostAt) < lostFor {
 		return nil
 	}
 	lost := awa.VoterSet{UIDs: []string{before.UID}, Since: r.newestVoters().Mark().Since}
@@ -120,7 +121,8 @@ func (r *Replica) takeVoidVotes(ctx context.Context) error {
 		r.votesVoidAt = time.Time{}
 		return nil
 	}
-	if r.votesVoidAt = cmp.Or(r.votesVoidAt, time.Now()); time.Since(r.votesVoidAt) < lostFor {
+	r.votesVoidAt = cmp.Or(r.votesVoidAt, time.Now())
+	if time.Since(r.votesVoidAt) < lostFor {
 		return nil
 	}
 	r.log.Warn("all voters were rolled back: becoming the only voter", "state", r.list.State())

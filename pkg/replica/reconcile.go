@@ -107,7 +107,10 @@ func (r *Replica) rebase(ctx context.Context, addr string, to awa.Self, why awa.
 // continues reports whether the list still has all changes up to a position that it once had.
 func (r *Replica) continues(earlier awa.Position) bool {
 	digest, held, err := r.list.DigestAt(earlier.State)
-	return err != nil || held && digest == earlier.Digest // the switch reports a list that can't be read
+	if err != nil {
+		return true // the switch reports a list that can't be read
+	}
+	return held && digest == earlier.Digest
 }
 
 // switchTo cuts the list back to a state and assigns it to another agent's history. Raft must be stopped.
