@@ -18,7 +18,7 @@ _awa_agent() {
         --key-file|--config|--file)
             compopt -o default
             return ;;
-        --my-name|--my-port|--ephemeral|--listen|--cluster-name|--watch|--ping-timeout|--web|--on-event|--on-event-repeat|--notify-url|--heartbeat-url|--checks|--label|--for|--days|--port|--source|--name|--reason|--since)
+        --my-name|--my-port|--ephemeral|--listen|--cluster-name|--watch|--ping-timeout|--tcp-interval|--web|--on-event|--on-event-repeat|--notify-url|--heartbeat-url|--checks|--label|--for|--days|--from|--port|--source|--name|--reason|--since)
             return ;;
         --data-dir|--out)
             compopt -o dirnames
@@ -53,7 +53,7 @@ _awa_agent() {
             skip=
         else
             case $word in
-                --my-host|--join|--agent|--host|--key-file|--config|--file|--my-name|--my-port|--ephemeral|--listen|--cluster-name|--watch|--ping-timeout|--web|--on-event|--on-event-repeat|--notify-url|--heartbeat-url|--checks|--label|--for|--days|--port|--source|--name|--reason|--since|--data-dir|--out|--web-nodes|--log-format|--log-level|--role|-o|--output|--node) skip=1 ;;
+                --my-host|--join|--agent|--host|--key-file|--config|--file|--my-name|--my-port|--ephemeral|--listen|--cluster-name|--watch|--ping-timeout|--tcp-interval|--web|--on-event|--on-event-repeat|--notify-url|--heartbeat-url|--checks|--label|--for|--days|--from|--port|--source|--name|--reason|--since|--data-dir|--out|--web-nodes|--log-format|--log-level|--role|-o|--output|--node) skip=1 ;;
                 -*) ;;
                 *)
                     case "${path:+$path }$word" in
@@ -94,16 +94,16 @@ _awa_agent() {
             '') words='-h --help -V --version' ;;
             'init') words='-h --help -V --version --my-host --show-join' ;;
             'join') words='-h --help -V --version --my-host' ;;
-            'run') words='-h --help -V --version --key-file --config --my-name --my-host --my-port --ephemeral --listen --data-dir --first --cluster-name --join --take-over --insecure --watch --ping-timeout --web --web-nodes --on-event --log-format --log-level --on-event-repeat --notify-url --heartbeat-url --checks --label' ;;
+            'run') words='-h --help -V --version --key-file --config --my-name --my-host --my-port --ephemeral --listen --data-dir --first --cluster-name --join --take-over --insecure --watch --ping-timeout --tcp-interval --web --web-nodes --on-event --log-format --log-level --on-event-repeat --notify-url --heartbeat-url --checks --label' ;;
             'key') words='-h --help -V --version' ;;
             'key new') words='-h --help -V --version' ;;
             'key check') words='-h --help -V --version --key-file --for' ;;
             'key cert') words='-h --help -V --version --key-file --role --out --days' ;;
             'node') words='-h --help -V --version' ;;
             'node list') words='-h --help -V --version --key-file --agent -o --output' ;;
-            'node add') words='-h --help -V --version --key-file --agent -o --output --tcp --label' ;;
-            'node import') words='-h --help -V --version --key-file --agent --port --prune --source -y --yes' ;;
-            'node set') words='-h --help -V --version --key-file --agent -o --output --name --host --port --tcp --label --ephemeral' ;;
+            'node add') words='-h --help -V --version --key-file --agent -o --output --tcp --ping --from --label' ;;
+            'node import') words='-h --help -V --version --key-file --agent --port --ping --from --prune --source -y --yes' ;;
+            'node set') words='-h --help -V --version --key-file --agent -o --output --name --host --port --tcp --ping --from --label --ephemeral' ;;
             'node remove') words='-h --help -V --version --key-file --agent -o --output --label' ;;
             'node maintain') words='-h --help -V --version --key-file --agent -o --output --label --for --reason --off --until-online' ;;
             'cluster') words='-h --help -V --version' ;;

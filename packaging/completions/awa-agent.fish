@@ -14,7 +14,7 @@ function __awa_agent_at
             continue
         end
         switch $word
-            case --my-host --join --agent --host --key-file --config --file --my-name --my-port --ephemeral --listen --cluster-name --watch --ping-timeout --web --on-event --on-event-repeat --notify-url --heartbeat-url --checks --label --for --days --port --source --name --reason --since --data-dir --out --web-nodes --log-format --log-level --role -o --output --node
+            case --my-host --join --agent --host --key-file --config --file --my-name --my-port --ephemeral --listen --cluster-name --watch --ping-timeout --tcp-interval --web --on-event --on-event-repeat --notify-url --heartbeat-url --checks --label --for --days --from --port --source --name --reason --since --data-dir --out --web-nodes --log-format --log-level --role -o --output --node
                 set skip 1
             case '-*'
             case '*'
@@ -71,6 +71,7 @@ complete -c awa-agent -n "__awa_agent_at 'run'" -l take-over -d 'Take this node 
 complete -c awa-agent -n "__awa_agent_at 'run'" -l insecure -d 'Allow a key file that others can read, or listen beyond loopback without a key, so that anyone can change the node list'
 complete -c awa-agent -n "__awa_agent_at 'run'" -l watch -x -d 'Time between background checks (5s)'
 complete -c awa-agent -n "__awa_agent_at 'run'" -l ping-timeout -x -d 'How long a node may take to answer (1s)'
+complete -c awa-agent -n "__awa_agent_at 'run'" -l tcp-interval -x -d 'Least time between two probes of an open port by one agent (30s)'
 complete -c awa-agent -n "__awa_agent_at 'run'" -l web -x -d 'Serve the status page, metrics and health checks without a key'
 complete -c awa-agent -n "__awa_agent_at 'run'" -l web-nodes -x -a 'all own none' -d 'Nodes in /metrics'
 complete -c awa-agent -n "__awa_agent_at 'run'" -l on-event -x -d 'Script that one agent runs with events as JSON on standard input'
@@ -120,6 +121,8 @@ complete -c awa-agent -n "__awa_agent_at 'node add'" -l key-file -r -F -d 'Key f
 complete -c awa-agent -n "__awa_agent_at 'node add'" -l agent -x -a '(__fish_print_hostnames)' -d 'Agent to ask'
 complete -c awa-agent -n "__awa_agent_at 'node add'" -l output -s o -x -a 'table json' -d 'Form of the answer'
 complete -c awa-agent -n "__awa_agent_at 'node add'" -l tcp -d 'The node has no agent'
+complete -c awa-agent -n "__awa_agent_at 'node add'" -l ping -d 'The node has no agent'
+complete -c awa-agent -n "__awa_agent_at 'node add'" -l from -x -d 'With --tcp or --ping'
 complete -c awa-agent -n "__awa_agent_at 'node add'" -l label -x -d 'Label of the node'
 complete -c awa-agent -n "__awa_agent_at 'node import' 0" -F
 complete -c awa-agent -n "__awa_agent_at 'node import'" -l help -s h -d 'Show context-sensitive help'
@@ -127,6 +130,8 @@ complete -c awa-agent -n "__awa_agent_at 'node import'" -l version -s V -d 'Show
 complete -c awa-agent -n "__awa_agent_at 'node import'" -l key-file -r -F -d 'Key file'
 complete -c awa-agent -n "__awa_agent_at 'node import'" -l agent -x -a '(__fish_print_hostnames)' -d 'Agent to ask'
 complete -c awa-agent -n "__awa_agent_at 'node import'" -l port -x -d 'Ports of servers for which the file names none, such as 22,443 (22)'
+complete -c awa-agent -n "__awa_agent_at 'node import'" -l ping -d 'Watch the servers by ping, and ignore the ports in the file'
+complete -c awa-agent -n "__awa_agent_at 'node import'" -l from -x -d 'Label that agents need to watch the servers'
 complete -c awa-agent -n "__awa_agent_at 'node import'" -l prune -d 'Remove the nodes that were imported from this source and that it lacks now'
 complete -c awa-agent -n "__awa_agent_at 'node import'" -l source -x -d 'Name by which --prune knows this list'
 complete -c awa-agent -n "__awa_agent_at 'node import'" -l yes -s y -d 'Don\'t ask'
@@ -140,6 +145,8 @@ complete -c awa-agent -n "__awa_agent_at 'node set'" -l name -x -d 'New name'
 complete -c awa-agent -n "__awa_agent_at 'node set'" -l host -x -a '(__fish_print_hostnames)' -d 'New DNS name or IP address'
 complete -c awa-agent -n "__awa_agent_at 'node set'" -l port -x -d 'New port'
 complete -c awa-agent -n "__awa_agent_at 'node set'" -l tcp -d 'Watch the node by its port, without an agent'
+complete -c awa-agent -n "__awa_agent_at 'node set'" -l ping -d 'Watch the node by ping, without an agent'
+complete -c awa-agent -n "__awa_agent_at 'node set'" -l from -x -d 'Label that agents need to watch this node without an agent'
 complete -c awa-agent -n "__awa_agent_at 'node set'" -l label -x -d 'Label to set'
 complete -c awa-agent -n "__awa_agent_at 'node set'" -l ephemeral -x -d 'Remove the node after it has been offline for this long, such as 72h, or "never"'
 complete -c awa-agent -n "__awa_agent_at 'node remove'" -a '(timeout 2 awa-agent node list 2>/dev/null | awk \'$1 ~ /^[0-9]+$/ { print $2 }\')'

@@ -82,6 +82,7 @@ _awa-agent_run() {
         '--insecure[Allow a key file that others can read, or listen beyond loopback without a key, so that anyone can change the node list]' \
         '--watch=[Time between background checks (5s)]:TIME: ' \
         '--ping-timeout=[How long a node may take to answer (1s)]:TIME: ' \
+        '--tcp-interval=[Least time between two probes of an open port by one agent (30s)]:TIME: ' \
         '--web=[Serve the status page, metrics and health checks without a key]:ADDR[\:PORT]: ' \
         '--web-nodes=[Nodes in /metrics]:all|own|none:(all own none)' \
         '--on-event=[Script that one agent runs with events as JSON on standard input]:PROGRAM: ' \
@@ -193,6 +194,8 @@ _awa-agent_node_add() {
         '*--agent=[Agent to ask]:HOST[\:PORT]:_hosts' \
         '(-o --output)'{-o+,--output=}'[Form of the answer]:table|json:(table json)' \
         '--tcp[The node has no agent]' \
+        '--ping[The node has no agent]' \
+        '--from=[With --tcp or --ping]:K=V: ' \
         '*--label=[Label of the node]:K=V: ' \
         '1::NAME:( )' \
         '2::HOST:_hosts' \
@@ -206,6 +209,8 @@ _awa-agent_node_import() {
         '--key-file=[Key file]:FILE:_files' \
         '*--agent=[Agent to ask]:HOST[\:PORT]:_hosts' \
         '--port=[Ports of servers for which the file names none, such as 22,443 (22)]:PORT: ' \
+        '--ping[Watch the servers by ping, and ignore the ports in the file]' \
+        '--from=[Label that agents need to watch the servers]:K=V: ' \
         '--prune[Remove the nodes that were imported from this source and that it lacks now]' \
         '--source=[Name by which --prune knows this list]:NAME: ' \
         '(-y --yes)'{-y,--yes}'[Don'\''t ask]' \
@@ -223,6 +228,8 @@ _awa-agent_node_set() {
         '--host=[New DNS name or IP address]:HOST:_hosts' \
         '--port=[New port]:PORT: ' \
         '--tcp[Watch the node by its port, without an agent]' \
+        '--ping[Watch the node by ping, without an agent]' \
+        '--from=[Label that agents need to watch this node without an agent]:K=V: ' \
         '*--label=[Label to set]:K=V: ' \
         '--ephemeral=[Remove the node after it has been offline for this long, such as 72h, or "never"]:TIME: ' \
         '1::NAME:{compadd -- $(timeout 2 awa-agent node list 2>/dev/null | awk '\''$1 ~ /^[0-9]+$/ { print $2 }'\'')}'
