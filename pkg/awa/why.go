@@ -22,11 +22,28 @@ func (n NodeStatus) LostData() bool {
 		NameKey(n.Self.Name) == n.Node.Key()
 }
 
+// NotChecked reports whether the node is Unjudged for a reason that lasts, and not for lack of time.
+func (n NodeStatus) NotChecked() bool {
+	return n.Verdict == Unjudged && (n.Symptom == CauseCantPing || n.Symptom == CauseNoWatcher)
+}
+
+// ShownAddr returns the node's address for people. It is Addr, but only the host for a node of KindPing.
+func (n Node) ShownAddr() string {
+	if n.Kind() == KindPing {
+		return n.Host
+	}
+	return n.Addr()
+}
+
 // Failure describes why the ping failed, such as "resolve: no such host". If AgentDown, it starts with NotRunning.
 func (n NodeStatus) Failure() string {
 	switch {
 	case n.AgentDown():
 		return NotRunning + " (" + Refused + ")"
+	case n.NotChecked():
+		return n.Error
+	case n.Symptom == CauseOnlyPing:
+		return string(n.Stage) + ": " + n.Error + " (it answers ping)"
 	case n.Stage != StageNone && n.Error != "":
 		return string(n.Stage) + ": " + n.Error
 	}
@@ -58,6 +75,8 @@ func (n NodeStatus) ReasonOf(agent, failure string) string {
 		why = string(n.Verdict) + ", " + why
 	}
 	switch {
+	case len(n.WordOf) > 0:
+		why += ", reported by " + Series(n.WordOf, "and")
 	case n.Asked == 1:
 		why += ", 1 other does not see it either"
 	case n.Asked > 1:
