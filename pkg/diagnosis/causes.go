@@ -14,6 +14,7 @@ type Cause string
 // The causes of an offline node.
 const (
 	NoAnswer      Cause = "no_answer"
+	OnlyPing      Cause = "only_ping"
 	NoNetwork     Cause = "no_network"
 	AgentDown     Cause = "agent_down"
 	PortClosed    Cause = "port_closed"
@@ -56,9 +57,16 @@ const (
 	Unexpected      Cause = "unexpected"
 )
 
-// The other causes.
+// The causes of a node that was not checked.
 const (
 	NotAsked      Cause = "not_asked"
+	CantPing      Cause = "cant_ping"
+	NoWatcher     Cause = "no_watcher"
+	NoSuchWatcher Cause = "no_such_watcher"
+)
+
+// The other causes.
+const (
 	Flapping      Cause = "flapping"
 	CheckFails    Cause = "check_fails"
 	CheckFlapping Cause = "check_flapping"
@@ -90,6 +98,8 @@ var (
 		"{Nodes} [was|were] unreachable"}
 	mismatch = title{"{Nodes} [is|are] {still}not answering as expected", "{Nodes} [is|are] answering again",
 		"{Nodes} [was|were] not answering as expected"}
+	notChecked = title{"{Nodes} [is|are] {still}not checked", "{Nodes} [is|are] being checked again",
+		"{Nodes} [was|were] not checked"}
 	readOnly = title{"Node list is {still}read-only", "Node list can be edited again", "Node list was read-only"}
 
 	checkFails = title{theCheck + " [is|are] {still}{state}", theCheck + " [is|are] OK again",
@@ -107,12 +117,22 @@ const (
 	setNTP      = "run `timedatectl set-ntp true`"
 )
 
-const upButBlocked = "up, but {port} is blocked"
+const (
+	upButBlocked    = "up, but {port} is blocked"
+	answersOnlyPing = "[answers|answer] ping, but not on {ownPort}"
+)
+
+// ClosedPortRetry explains why a node stays offline for a while after its port was opened.
+const ClosedPortRetry = "tried again only every 35 s"
+
+const closedPortNote = "A closed port is " + ClosedPortRetry + "."
 
 var wordings = map[Cause]wording{
 	NoAnswer: {title: offline, why: "no answer", do: checkPower},
+	OnlyPing: {title: offline, why: answersOnlyPing,
+		do: "check the firewall of {nodes}, then [its console: it|their consoles: they] may be hung"},
 	NoNetwork: {title: offline, why: "no route to [its|their] network",
-		do: "check the routes between {observer} and {nodes}"},
+		do: "check the routes between {prober} and {nodes}"},
 	AgentDown: {title: offline, why: "server up, agent not running", on: "{nodes}", do: startAgent},
 	PortClosed: {title: offline, why: "server up, port closed", on: "{nodes}",
 		do: "start the service on {port}. If it has another port now, correct the node list"},
@@ -120,7 +140,7 @@ var wordings = map[Cause]wording{
 		do: "check the load, then run `systemctl restart awa-agent`"},
 	NameUnknown: {title: offline, why: "name unknown",
 		do: "add {host} to DNS or to /etc/hosts on all servers, or {correct}"},
-	NoNameServer: {title: offline, why: "name lookup fails", do: "check the name servers of {observer}, or {correct}"},
+	NoNameServer: {title: offline, why: "name lookup fails", do: "check the name servers of {prober}, or {correct}"},
 	CantConnect: {title: offline, why: "{detail}",
 		do: "check the firewalls and routes of {both}"},
 	PingFails: {title: offline, why: "{detail}", on: "{nodes}", do: "run `journalctl -u awa-agent -e`"},
@@ -177,6 +197,12 @@ var wordings = map[Cause]wording{
 
 	NotAsked: {title: title{"{Nodes} [was|were] not asked in time", "{Nodes} [is|are] online", ""},
 		why: "{observer} ran out of time", do: "give the check more time with -t"},
+	CantPing: {title: notChecked, why: "{observer} {detail}", on: "{observer}", do: "run `awa-agent doctor`"},
+	NoWatcher: {title: notChecked, why: "no agent with {watchFrom} answers",
+		do: "check that an agent with {watchFrom} is running"},
+	NoSuchWatcher: {title: notChecked, why: "no agent has {watchFrom}",
+		do: "give an agent the label {watchFrom}, or change --from of {nodes}"},
+
 	Flapping: {title: title{"{Nodes} {still}[keeps|keep] going offline",
 		"{Nodes} [has|have] been stable for 5 min", ""},
 		why: "{changes}, online now", do: "check the power and cable of {nodes}"},

@@ -46,6 +46,14 @@ type Finding struct {
 	Witnesses int
 	// SeenBy are the agents that reach an unreachable node.
 	SeenBy []string
+	// WordOf are the agents that don't reach an offline node, if the observer didn't probe it.
+	WordOf []string
+	// AnswersPing is set if the subjects answer ICMP echo, but not on their ports.
+	AnswersPing bool
+	// WatchFrom are labels of agents, such as "site=b": those that a node without a watcher requires, or one that would
+	// suit an unreachable node. Watchers are the agents that have the required labels and are not online.
+	WatchFrom string
+	Watchers  []string
 	// CallsFrom is the IP address from which the agent of a silent node calls, if that is known.
 	CallsFrom string
 	// MaybeDistant is set if the subjects may only be too far away for the ping timeout.
@@ -82,21 +90,34 @@ func (f Finding) IsHealthCode() bool { return f.Cause == Cause(f.Code) }
 // IsAboutNodes reports whether the subjects themselves are the problem: they are not online, or are flapping.
 func (f Finding) IsAboutNodes() bool { return f.Verdict != "" }
 
+// IsNotChecked reports whether the subjects are not checked for a reason that lasts.
+func (f Finding) IsNotChecked() bool {
+	return f.Cause == CantPing || f.Cause == NoWatcher || f.Cause == NoSuchWatcher
+}
+
 // Diagnose returns a finding for each problem in a status, including those under maintenance and health codes that need
 // no action: first the nodes and their local checks in the order of the list, then the clocks, then the health codes.
 // now supplies the reader's time zone, and decides whether a maintenance lasts.
-func Diagnose(st awa.ClusterStatus, now time.Time) []Finding {
+func Diagnose(st awa.ClusterStatus, now time.Time) []Finding { return newView(st, now).findings() }
+
+// DiagnosePart is Diagnose for a status that may have only some nodes of the list.
+func DiagnosePart(st awa.ClusterStatus, now time.Time) []Finding {
 	v := newView(st, now)
-	all := make([]Finding, 0, len(st.Health))
-	for i := range st.Nodes {
-		n := &st.Nodes[i]
+	v.partial = true
+	return v.findings()
+}
+
+func (v *view) findings() []Finding {
+	all := make([]Finding, 0, len(v.Health))
+	for i := range v.Nodes {
+		n := &v.Nodes[i]
 		if f, ok := v.ofNode(n); ok {
 			all = append(all, f)
 		}
 		all = append(all, v.ofChecks(n)...)
 	}
 	all = append(all, v.ofClocks()...)
-	for _, c := range st.Health {
+	for _, c := range v.Health {
 		all = append(all, v.ofCondition(c))
 	}
 	return all
@@ -109,6 +130,11 @@ type view struct {
 	network      Network
 	// keyLead returns the result of the function keyLead, which few statuses need.
 	keyLead func() int
+	// partial is set if the status may lack nodes of the list.
+	partial bool
+	// agents returns the result of agentsOf. watchers has the results of watchersOf, by LabelsText.
+	agents   func() []*awa.NodeStatus
+	watchers map[string][]*awa.NodeStatus
 	// otherAgents counts the registered agents apart from the observer.
 	otherAgents int
 	// affected has the nodes that have a health code, by awa.NameKey.
@@ -121,6 +147,8 @@ func newView(st awa.ClusterStatus, now time.Time) *view {
 	v := &view{ClusterStatus: st, now: now, sweptAt: now, network: NetworkOf(st, now),
 		affected: map[string]*awa.NodeStatus{}, notReached: map[string]bool{}}
 	v.keyLead = sync.OnceValue(func() int { return keyLead(st) })
+	v.agents = sync.OnceValue(func() []*awa.NodeStatus { return agentsOf(st) })
+	v.watchers = map[string][]*awa.NodeStatus{}
 	if !st.SweptAt.IsZero() {
 		v.sweptAt = st.SweptAt.In(now.Location())
 	}

@@ -99,6 +99,12 @@ func TestDiagnose_goodbye(t *testing.T) {
 		{refusing("n2"), awa.StopShutdown, time.Hour, AgentDown},
 		{refusing("n2"), awa.StopService, time.Hour, Stopped},
 		{silent("n2"), awa.StopService, time.Hour, StoppedSilent},
+		{onlyPing("n2"), awa.StopRestart, time.Minute, OnlyPing},
+		{onlyPing("n2"), awa.StopReboot, time.Minute, Rebooting},
+		{onlyPing("n2"), awa.StopReboot, 15 * time.Minute, OnlyPing},
+		{onlyPing("n2"), awa.StopShutdown, time.Minute, ShutDown},
+		{onlyPing("n2"), awa.StopShutdown, time.Hour, OnlyPing},
+		{onlyPing("n2"), awa.StopService, time.Hour, Stopped},
 		{hung, awa.StopService, time.Hour, Hung},
 	} {
 		test.node.Goodbye = &awa.Goodbye{At: now.Add(-test.ago), Reason: test.reason}

@@ -46,17 +46,24 @@ type groupKey struct {
 	detail     string
 	noSubject  bool
 	lapsed     bool
+	prober     string
 }
 
 func keyOf(f Finding) groupKey {
-	key := groupKey{f.Cause, f.Severity, f.Verdict, f.Code, f.CheckState, f.CutOff, "", len(f.Nodes) == 0, f.Lapsed}
+	key := groupKey{cause: f.Cause, severity: f.Severity, verdict: f.Verdict, code: f.Code, checkState: f.CheckState,
+		cutOff: f.CutOff, noSubject: len(f.Nodes) == 0, lapsed: f.Lapsed}
 	switch {
 	case f.Cause == Moved: // each has an advice of its own
 		key.detail = f.Name()
 	case f.Cause == Unresolved: // one fault of the observer, whether or not the nodes are known to be up
 		key.severity, key.verdict = "", ""
+	case f.IsNotChecked():
+		key.detail = f.WatchFrom + f.Detail
 	case f.Verdict != "":
 		key.detail = f.Detail
+	}
+	if f.Cause == NoNetwork || f.Cause == NoNameServer || f.Cause == CantConnect { // the advice is about that agent
+		key.prober = f.prober()
 	}
 	return key
 }
@@ -80,6 +87,13 @@ func (f *Finding) add(other Finding) {
 	f.MaybeDistant = f.MaybeDistant && other.MaybeDistant
 	f.Redundant = f.Redundant && other.Redundant
 	f.SeenBy, f.CallsFrom, f.Text = nil, "", ""
+	f.AnswersPing = f.AnswersPing && other.AnswersPing
+	f.Note = cmp.Or(f.Note, other.Note)
+	isNotShared := func(agent string) bool { return !slices.Contains(other.WordOf, agent) }
+	f.WordOf = slices.DeleteFunc(slices.Clone(f.WordOf), isNotShared)
+	if f.WatchFrom != other.WatchFrom {
+		f.WatchFrom = ""
+	}
 	if f.Detail != other.Detail {
 		f.Detail = ""
 	}

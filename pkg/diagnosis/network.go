@@ -2,6 +2,7 @@ package diagnosis
 
 import (
 	"net"
+	"slices"
 	"strings"
 	"time"
 
@@ -31,7 +32,8 @@ func NetworkOf(st awa.ClusterStatus, now time.Time) Network {
 	silent := 0
 	for i := range st.Nodes {
 		n := &st.Nodes[i]
-		if n.Verdict == awa.Offline && n.Goodbye == nil && !n.Node.InMaintenance(now) {
+		isExpected := n.Goodbye != nil || n.Node.InMaintenance(now)
+		if n.Verdict == awa.Offline && !isExpected && !isOldAnswer(*n) {
 			silent++
 		}
 		if !st.Isolated || n.Node.UID == "" || n.Verdict == awa.Online {
@@ -64,12 +66,23 @@ func Answered(st awa.ClusterStatus) bool {
 	for i := range st.Nodes {
 		n := &st.Nodes[i]
 		local := !onOneServer && (n.Node.Host == ownHost || SaysLoopback(n.Node.Host))
-		if n.Node.Name != st.Agent && !local && (responds(n) || n.Asked+n.Told > 0 || nameServerAnswered(n)) {
+		if n.Node.Name != st.Agent && !local && n.Age <= recent && showsAnswer(n) {
 			return true
 		}
 	}
 	return false
 }
+
+// recent is the age up to which a result shows that the network works now.
+const recent = 3 * time.Second
+
+// showsAnswer reports whether a node's server answered, or another agent or a name server answered about it.
+func showsAnswer(n *awa.NodeStatus) bool {
+	return responds(n) || n.Asked+n.Told > 0 || nameServerAnswered(n)
+}
+
+// isOldAnswer reports whether a node's server answered a while ago, which says nothing about the network now.
+func isOldAnswer(n awa.NodeStatus) bool { return n.Age > recent && responds(&n) }
 
 // responds reports whether anything came from a node's server.
 func responds(n *awa.NodeStatus) bool {
@@ -79,7 +92,8 @@ func responds(n *awa.NodeStatus) bool {
 	case n.Verdict != awa.Offline, n.Calls, n.Stage == awa.StageTLS, n.Stage == awa.StageReply:
 		return true
 	}
-	return n.Cause() == awa.CauseRefused || n.Cause() == awa.CausePortClosed
+	cause := n.Cause()
+	return cause == awa.CauseRefused || cause == awa.CausePortClosed || cause == awa.CauseOnlyPing
 }
 
 func nameServerAnswered(n *awa.NodeStatus) bool {
@@ -88,6 +102,8 @@ func nameServerAnswered(n *awa.NodeStatus) bool {
 
 // islandOf returns a label that exactly the online nodes have, if nothing comes from any other node.
 func islandOf(nodes []awa.NodeStatus) string {
+	saysNothing := func(n awa.NodeStatus) bool { return n.NotChecked() || isOldAnswer(n) }
+	nodes = slices.DeleteFunc(slices.Clone(nodes), saysNothing)
 	var online []awa.Node
 	for i := range nodes {
 		n := &nodes[i]

@@ -9,7 +9,7 @@ import (
 	"are-we-alive/pkg/awa"
 )
 
-// shutdownTakes is how long a server that is shutting down may still refuse connections. systemd gives a service 90 s.
+// shutdownTakes is how long a server that is shutting down may still answer. systemd gives a service 90 s.
 const shutdownTakes = 2 * time.Minute
 
 // ofNode returns the finding about a node itself. ok is false if the node is online and stable.
@@ -21,13 +21,29 @@ func (v *view) ofNode(n *awa.NodeStatus) (f Finding, ok bool) {
 	f.Verdict = cmp.Or(n.Verdict, awa.Offline)
 	f.Since, f.Changes = n.Since, n.Flapping
 	f.SeenBy, f.CallsFrom = n.SeenBy, n.CallsFrom
-	f.MaybeDistant = n.MaybeDistant && n.Goodbye == nil
+	f.AnswersPing = n.Cause() == awa.CauseOnlyPing
+	f.MaybeDistant = n.MaybeDistant && n.Goodbye == nil && !f.AnswersPing
 	if IsDead(n.Verdict) {
-		f.Severity = awa.SeverityCritical
+		f.Severity, f.WordOf = awa.SeverityCritical, n.WordOf
 	}
 	switch f.Cause {
 	case NoAnswer, NoNetwork, NoNameServer:
 		f.Witnesses, f.CutOff = max(n.Asked, n.Told), v.network.CutOff
+	case PortClosed:
+		if n.Age > 0 {
+			f.Note = closedPortNote
+		}
+	case Unreachable:
+		if f.canLimit() {
+			f.WatchFrom = v.labelOfSeers(n)
+		}
+	case CantPing:
+		f.Detail = cmp.Or(n.Error, awa.ErrCantPing.Error())
+	case NoWatcher:
+		f.WatchFrom, f.CutOff = LabelsText(n.Node.From()), v.network.CutOff
+		v.addWatchers(&f)
+	case NoSuchWatcher:
+		f.WatchFrom = LabelsText(n.Node.From())
 	case Restarting:
 		f.Severity, f.Announced, f.Grace = awa.SeverityWarning, n.Goodbye.At, n.Goodbye.At.Add(awa.RestartGrace)
 	case Rebooting:
@@ -53,7 +69,7 @@ func (v *view) causeOf(n *awa.NodeStatus) Cause {
 	case n.Verdict == awa.Online:
 		return Flapping
 	case n.Verdict == awa.Unjudged:
-		return NotAsked
+		return v.whyUnjudged(n)
 	case n.Verdict == awa.Unreachable:
 		return v.whyUnreachable(n)
 	case n.Verdict == awa.Mismatch:
@@ -83,6 +99,8 @@ func whyOffline(n *awa.NodeStatus) Cause {
 	switch n.Cause() {
 	case awa.CauseNoAnswer:
 		return NoAnswer
+	case awa.CauseOnlyPing:
+		return OnlyPing
 	case awa.CauseNoNetwork:
 		return NoNetwork
 	case awa.CauseRefused:
@@ -96,7 +114,7 @@ func whyOffline(n *awa.NodeStatus) Cause {
 	case awa.CauseNameServer, awa.CauseNameServerDown:
 		return NoNameServer
 	}
-	if n.Stage == awa.StageConnect {
+	if n.Stage == awa.StageConnect || n.Node.Kind() != awa.KindAgent {
 		return CantConnect
 	}
 	return PingFails
@@ -106,7 +124,8 @@ func whyOffline(n *awa.NodeStatus) Cause {
 // if the goodbye doesn't explain it.
 func whyStopped(g awa.Goodbye, failure Cause, now time.Time) Cause {
 	silent := failure == NoAnswer || failure == NoNetwork
-	stillShuttingDown := failure == AgentDown && now.Sub(g.At) < shutdownTakes
+	serverUp := failure == AgentDown || failure == OnlyPing // a firewall can drop what a closed port would refuse
+	stillShuttingDown := serverUp && now.Sub(g.At) < shutdownTakes
 	switch g.Reason {
 	case awa.StopRestart:
 		switch {
@@ -128,7 +147,7 @@ func whyStopped(g awa.Goodbye, failure Cause, now time.Time) Cause {
 		}
 	default:
 		switch {
-		case failure == AgentDown:
+		case serverUp:
 			return Stopped
 		case silent:
 			return StoppedSilent

@@ -60,12 +60,14 @@ func (f Finding) Why() string {
 		return "it may be cut off"
 	}
 	why := f.Brief()
-	if f.Verdict == "" {
+	if f.Verdict == "" && !f.IsNotChecked() {
 		return why
 	}
 	switch {
 	case f.CutOff != "":
 		why += ", though " + f.CutOff + " itself may be cut off"
+	case len(f.WordOf) > 0:
+		why += ", reported by " + words.Some(f.WordOf)
 	case f.Witnesses > 0:
 		why += ", confirmed by " + words.Count(f.Witnesses, "other agent")
 	}
@@ -133,53 +135,6 @@ func (f Finding) FullLine() string {
 	return f.Headline() + ": " + f.Why()
 }
 
-// Advice says what to do first, and where.
-func (f Finding) Advice() awa.Advice {
-	if f.IsHealthCode() {
-		advice := awa.Advice{Do: f.Do}
-		if advice.HasCommand() {
-			advice.On = cmp.Or(f.Names(), f.Observer)
-		}
-		return advice
-	}
-	w := f.wording()
-	switch {
-	case f.isWholeOutage():
-		w.do = "check the network of {observer} first"
-	case f.CutOff != "":
-		w.do = "check the network of {cutOff}, then the power of {nodes}"
-	case f.Cause == NoAnswer && (f.Label != "" || len(f.Nodes) > words.Few):
-		w.do = "check what they share: power, switch, uplink"
-	case f.Cause == NoAnswer && !f.allRegistered(): // no agent there would call if only its port were blocked
-		w.do += ", and whether a firewall blocks {port}"
-	}
-	if f.MaybeDistant {
-		w.do += ". If the link is slow, raise ping_timeout on all agents"
-	}
-	return awa.Advice{On: f.expand(w.on, ""), Do: f.expand(w.do, "")}
-}
-
-// Servers returns the servers that Advice().On names: whether the observer is one of them, and the others.
-func (f Finding) Servers() (observer bool, others []awa.Node) {
-	on := f.wording().on
-	switch {
-	case f.Advice().On == "":
-		return false, nil
-	case on == "{observer}", len(f.Nodes) == 0:
-		return true, nil
-	}
-	others = slices.DeleteFunc(slices.Clone(f.Nodes), func(n awa.Node) bool { return n.Name == f.Observer })
-	return on == "{both}" || len(others) < len(f.Nodes), others
-}
-
-// Silence says how to silence the alarm about a single dead node. It is zero for other findings.
-func (f Finding) Silence() awa.Advice {
-	if len(f.Nodes) != 1 || f.Verdict == "" || !IsDead(f.Verdict) || f.CutOff != "" {
-		return awa.Advice{}
-	}
-	return awa.Advice{On: f.Observer, Do: "silence it with `awa-agent node maintain " + f.Name() + " --until-online`"}
-}
-
 // Names lists the subjects by name, and counts those that don't fit: "n1-n9, n12 and 7 more".
 func (f Finding) Names() string {
 	names := make([]string, len(f.Nodes))
@@ -190,10 +145,14 @@ func (f Finding) Names() string {
 }
 
 func (f Finding) wording() wording {
-	if w, known := wordings[f.Cause]; known {
-		return w
+	w, known := wordings[f.Cause]
+	switch {
+	case !known:
+		return unknownCause
+	case f.Cause == Unreachable && f.AnswersPing:
+		w.why = answersOnlyPing + ", though " + w.why
 	}
-	return unknownCause
+	return w
 }
 
 func (f Finding) title() title {
@@ -253,19 +212,29 @@ func (f Finding) field(name string) string {
 	case "anyOf": // after a negation
 		return f.subjects("any of the", "an")
 	case "both":
-		return f.observerAndSubjects()
+		return f.proberAndSubjects()
 	case "first":
 		return f.Name()
 	case "count":
 		return fmt.Sprint(len(f.Nodes))
 	case "observer":
 		return cmp.Or(f.Observer, "the agent asked")
+	case "prober":
+		return f.prober()
+	case "watchers":
+		return words.Names(f.Watchers, namesRoom)
+	case "watchFrom":
+		return f.WatchFrom
 	case "cutOff":
 		return f.CutOff
 	case "host":
 		return f.host()
 	case "port":
-		return f.port()
+		return cmp.Or(f.port(), "the port")
+	case "ownPort":
+		return cmp.Or(f.port(), "their ports")
+	case "probe":
+		return f.probe()
 	case "from":
 		return f.CallsFrom
 	case "caller":
@@ -303,13 +272,21 @@ func (f Finding) subjects(all, an string) string {
 	return f.Names()
 }
 
-// observerAndSubjects lists the observer and the subjects as one series: "web1, db1 and db2".
-func (f Finding) observerAndSubjects() string {
+// prober returns the agent whose probe failed.
+func (f Finding) prober() string {
+	if len(f.WordOf) > 0 {
+		return f.WordOf[0]
+	}
+	return f.field("observer")
+}
+
+// proberAndSubjects lists the agent whose probe failed and the subjects as one series: "web1, db1 and db2".
+func (f Finding) proberAndSubjects() string {
 	if len(f.Nodes) > 1 && f.Label == "" {
-		f.Nodes = append([]awa.Node{{Name: f.field("observer")}}, f.Nodes...)
+		f.Nodes = append([]awa.Node{{Name: f.prober()}}, f.Nodes...)
 		return f.Names()
 	}
-	return f.field("observer") + " and " + f.field("nodes")
+	return f.prober() + " and " + f.field("nodes")
 }
 
 func (f Finding) host() string {
@@ -319,12 +296,40 @@ func (f Finding) host() string {
 	return f.Nodes[0].Host
 }
 
+// port returns the ports of the subjects, "port 22 or 443", or "" if they differ.
 func (f Finding) port() string {
-	differs := func(n awa.Node) bool { return n.Port != f.Nodes[0].Port }
-	if len(f.Nodes) == 0 || slices.ContainsFunc(f.Nodes, differs) {
-		return "the port"
+	if len(f.Nodes) == 0 {
+		return ""
 	}
-	return "port " + f.Nodes[0].Port.String()
+	ports := portsOf(f.Nodes[0])
+	if slices.ContainsFunc(f.Nodes, func(n awa.Node) bool { return !slices.Equal(portsOf(n), ports) }) {
+		return ""
+	}
+	numbers := make([]string, len(ports))
+	for i, p := range ports {
+		numbers[i] = p.String()
+	}
+	return "port " + awa.Series(numbers, "or")
+}
+
+func portsOf(n awa.Node) []awa.Port {
+	if ports := n.TCP(); ports != nil {
+		return ports
+	}
+	return []awa.Port{n.Port}
+}
+
+// probe returns what a firewall must let through for the subjects to be online.
+func (f Finding) probe() string {
+	isPinged := func(n awa.Node) bool { return n.Kind() == awa.KindPing }
+	hasPort := func(n awa.Node) bool { return !isPinged(n) }
+	switch {
+	case !slices.ContainsFunc(f.Nodes, isPinged):
+		return f.field("port")
+	case slices.ContainsFunc(f.Nodes, hasPort):
+		return "the probes"
+	}
+	return "ping"
 }
 
 // callerHint is added to the advice for a node that calls but doesn't answer, whose name may lead elsewhere.

@@ -1,0 +1,87 @@
+package diagnosis
+
+import (
+	"cmp"
+	"slices"
+
+	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/words"
+)
+
+// Advice says what to do first, and where.
+func (f Finding) Advice() awa.Advice {
+	if f.IsHealthCode() {
+		advice := awa.Advice{Do: f.Do}
+		if advice.HasCommand() {
+			advice.On = cmp.Or(f.Names(), f.Observer)
+		}
+		return advice
+	}
+	w := f.advice()
+	return awa.Advice{On: f.expand(w.on, ""), Do: f.expand(w.do, "")}
+}
+
+// advice returns the wording of the cause, with its advice adapted to the circumstances.
+func (f Finding) advice() wording {
+	w := f.wording()
+	switch {
+	case f.isWholeOutage():
+		w.do = "check the network of {observer} first"
+	case f.CutOff != "" && f.Cause == NoWatcher:
+		w.do = "check the network of {cutOff} first"
+	case f.CutOff != "":
+		w.do = "check the network of {cutOff}, then the power of {nodes}"
+	case f.Cause == NoAnswer && (f.Label != "" || len(f.Nodes) > words.Few):
+		w.do = "check what they share: power, switch, uplink"
+	case f.Cause == NoAnswer && !f.allRegistered(): // no agent there would call if only its port were blocked
+		w.do += ", and whether a firewall blocks {probe}"
+	case f.Cause == NoWatcher && len(f.Watchers) > 0:
+		w.do = "bring back {watchers}, or give another agent the label {watchFrom}"
+	case f.Cause == Unreachable && f.AnswersPing:
+		w.do = "check the firewalls between {observer} and {nodes}"
+	}
+	isSilent := f.Cause == NoAnswer || f.Cause == OnlyPing
+	if isSilent && len(f.WordOf) > 0 && f.CutOff == "" { // the observer may have no route
+		w.do += ". Test [it|them] from {prober}"
+	}
+	if f.MaybeDistant {
+		w.do += ". If the link is slow, raise ping_timeout on all agents"
+	}
+	if f.Cause == Unreachable && f.canLimit() {
+		w = f.withLimit(w)
+	}
+	return w
+}
+
+// withLimit adds the advice to limit which agents watch the subjects.
+func (f Finding) withLimit(w wording) wording {
+	w.do += ". If only some agents are meant to reach [it|them], "
+	if f.WatchFrom == "" { // not marked as a command, because it doesn't run as it is
+		w.do += "label [them|those agents] and use awa-agent node set {first} --from KEY=VALUE[| for each node]"
+		return w
+	}
+	w.on = "{observer}"
+	w.do += "[run|run this for each:] `awa-agent node set {first} --from {watchFrom}`"
+	return w
+}
+
+// Servers returns the servers that Advice().On names: whether the observer is one of them, and the others.
+func (f Finding) Servers() (observer bool, others []awa.Node) {
+	on := f.advice().on
+	switch {
+	case f.Advice().On == "":
+		return false, nil
+	case on == "{observer}", len(f.Nodes) == 0:
+		return true, nil
+	}
+	others = slices.DeleteFunc(slices.Clone(f.Nodes), func(n awa.Node) bool { return n.Name == f.Observer })
+	return on == "{both}" || len(others) < len(f.Nodes), others
+}
+
+// Silence says how to silence the alarm about a single dead node. It is zero for other findings.
+func (f Finding) Silence() awa.Advice {
+	if len(f.Nodes) != 1 || f.Verdict == "" || !IsDead(f.Verdict) || f.CutOff != "" {
+		return awa.Advice{}
+	}
+	return awa.Advice{On: f.Observer, Do: "silence it with `awa-agent node maintain " + f.Name() + " --until-online`"}
+}

@@ -1,0 +1,113 @@
+package diagnosis
+
+import (
+	"maps"
+	"slices"
+	"strings"
+
+	"are-we-alive/pkg/awa"
+)
+
+// LabelsText returns labels as "rack=r7,site=b".
+func LabelsText(labels map[string]string) string {
+	var all []string
+	for _, key := range slices.Sorted(maps.Keys(labels)) {
+		all = append(all, key+"="+labels[key])
+	}
+	return strings.Join(all, ",")
+}
+
+// whyUnjudged returns the cause for a node that was not checked.
+func (v *view) whyUnjudged(n *awa.NodeStatus) Cause {
+	switch {
+	case n.Cause() == awa.CauseCantPing:
+		return CantPing
+	case n.Cause() != awa.CauseNoWatcher:
+		return NotAsked
+	case !v.partial && len(v.watchersOf(n.Node)) == 0:
+		return NoSuchWatcher
+	}
+	return NoWatcher
+}
+
+// watchersOf returns the agents that have the labels of a node's From. Many nodes have the same labels, so it
+// remembers the result.
+func (v *view) watchersOf(n awa.Node) []*awa.NodeStatus {
+	from := n.From()
+	key := LabelsText(from)
+	all, known := v.watchers[key]
+	if known {
+		return all
+	}
+	for _, agent := range v.agents() {
+		if agent.Node.HasLabels(from) {
+			all = append(all, agent)
+		}
+	}
+	v.watchers[key] = all
+	return all
+}
+
+// addWatchers adds the agents that should watch the subject. If one of them has announced its absence, the problem is
+// expected for as long as that absence.
+func (v *view) addWatchers(f *Finding) {
+	for _, agent := range v.watchersOf(f.Nodes[0]) {
+		if agent.Verdict == awa.Online {
+			continue
+		}
+		f.Watchers = append(f.Watchers, agent.Node.Name)
+		if agent.Goodbye == nil {
+			continue
+		}
+		if absence, _ := v.ofNode(agent); absence.Grace.After(f.Grace) {
+			f.Grace = absence.Grace
+		}
+	}
+}
+
+// agentsOf returns the nodes of a status that are meant to have an agent.
+func agentsOf(st awa.ClusterStatus) (all []*awa.NodeStatus) {
+	for i := range st.Nodes {
+		if st.Nodes[i].Node.Kind() == awa.KindAgent {
+			all = append(all, &st.Nodes[i])
+		}
+	}
+	return all
+}
+
+// labelOfSeers returns a label that all agents that reach an unreachable node have and the observer lacks, or "". It
+// prefers one that the node has too, such as its site.
+func (v *view) labelOfSeers(n *awa.NodeStatus) (best string) {
+	var observer *awa.Node
+	var seers []awa.Node
+	for _, agent := range v.agents() {
+		if agent.Node.Name == v.Agent {
+			observer = &agent.Node
+		} else if slices.Contains(n.SeenBy, agent.Node.Name) {
+			seers = append(seers, agent.Node)
+		}
+	}
+	if observer == nil || len(seers) == 0 {
+		return ""
+	}
+	for _, key := range slices.Sorted(maps.Keys(seers[0].Labels)) {
+		value := seers[0].Labels[key]
+		label := map[string]string{key: value}
+		lacks := func(agent awa.Node) bool { return !agent.HasLabels(label) }
+		needsQuotes := awa.CheckName(key) != nil || awa.CheckName(value) != nil
+		switch {
+		case needsQuotes, !lacks(*observer), slices.ContainsFunc(seers, lacks):
+		case !lacks(n.Node):
+			return LabelsText(label)
+		case best == "":
+			best = LabelsText(label)
+		}
+	}
+	return best
+}
+
+// canLimit reports whether all subjects are nodes without an agent that any agent may watch.
+func (f Finding) canLimit() bool {
+	cannot := func(n awa.Node) bool { return n.Kind() == awa.KindAgent || n.From() != nil }
+	return len(f.Nodes) > 0 && !slices.ContainsFunc(f.Nodes, cannot)
+}
