@@ -22,6 +22,9 @@ func (t *table) advise(r Result) {
 			subjects = safe(cmp.Or(f.Label, f.Names())) + ": "
 		}
 		t.say("", subjects+adviceText(advice))
+		if f.Note != "" {
+			t.say("", safe(f.Note))
+		}
 	}
 	if len(shown) < len(all) {
 		t.say("", "and advice for "+words.Count(len(all)-len(shown), "more problem")+t.howToSeeAll())

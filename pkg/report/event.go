@@ -34,15 +34,16 @@ func eventText(e awa.Event, names []string) string {
 
 // eventVerbs says what happened to one node, and to several. The other kinds of events are verbs themselves.
 var eventVerbs = map[awa.EventKind]struct{ one, several string }{
-	awa.EventOnline:           {"is online", "are online"},
-	awa.EventUnreachable:      {"is unreachable", "are unreachable"},
-	awa.EventOffline:          {"is offline", "are offline"},
-	awa.EventMismatch:         {"is not answering as expected", "are not answering as expected"},
-	awa.EventFlapping:         {"keeps going offline", "keep going offline"},
-	awa.EventSettled:          {"is no longer flapping", "are no longer flapping"},
-	awa.EventMaintenance:      {"is under maintenance", "are under maintenance"},
-	awa.EventMaintenanceEnded: {"is out of maintenance", "are out of maintenance"},
-	awa.EventRemoved:          {"was removed", "were removed"},
+	awa.EventOnline:             {"is online", "are online"},
+	awa.EventUnreachable:        {"is unreachable", "are unreachable"},
+	awa.EventOffline:            {"is offline", "are offline"},
+	awa.EventMismatch:           {"is not answering as expected", "are not answering as expected"},
+	awa.EventKind(awa.Unjudged): {"is not checked", "are not checked"},
+	awa.EventFlapping:           {"keeps going offline", "keep going offline"},
+	awa.EventSettled:            {"is no longer flapping", "are no longer flapping"},
+	awa.EventMaintenance:        {"is under maintenance", "are under maintenance"},
+	awa.EventMaintenanceEnded:   {"is out of maintenance", "are out of maintenance"},
+	awa.EventRemoved:            {"was removed", "were removed"},
 }
 
 // nodeEventText describes an event of the nodes themselves.

@@ -50,6 +50,7 @@ func results(t *testing.T) map[string]report.Result {
 		"thousand":            timed(cluster(1000).with(refusing, every(3, 2, 899)...), "warning=10% critical=25%"),
 		"thousand_clocks":     timed(cluster(1000).from(2, 1000, ahead), "warning=10% critical=25%"),
 		"hostile":             timed(hostile(), ""),
+		"agentless":           timed(agentless(), ""),
 		"empty":               timed(cluster(0), ""),
 		"named_cluster":       named,
 		"one_node":            timed(cluster(1), ""),

@@ -47,7 +47,8 @@ import (
 //	  since        int     when the verdict last changed, in Unix seconds; if known
 //	  health       int     health codes of the node that count as a problem
 //	  maintenance  int     1 while under maintenance, else 0
-//	  port         int
+//	  port         int     omitted for a node that is only pinged
+//	  result_age   float   seconds; for a node without an agent, if its result is not new
 //	  rtt          float   seconds; of an online node only
 //	  behind       int     changes that its list lacks; of an online node only
 //	  skew, skew_error   float   seconds its clock is ahead, and the error margin; if known
@@ -150,9 +151,16 @@ func (r Result) encodeNode(e *encoder, n awa.NodeStatus) {
 	}
 	e.field("health", count(r.codes[keyOf(n.Node)], func(c nodeCode) bool { return c.state != OK }))
 	e.field("maintenance", n.Node.InMaintenance(r.at))
-	e.field("port", int(n.Node.Port))
+	if n.Node.Kind() != awa.KindPing {
+		e.field("port", int(n.Node.Port))
+	}
+	if age := r.age(n); age > 0 {
+		e.field("result_age", age.Seconds())
+	}
 	if n.Verdict == awa.Online {
-		e.field("rtt", n.RTT.Seconds())
+		if hasRTT(n) {
+			e.field("rtt", n.RTT.Seconds())
+		}
 		e.field("behind", n.Behind)
 		if n.SkewError > 0 {
 			e.field("skew", n.Skew.Seconds())
@@ -197,7 +205,7 @@ func labelTag(key string) string {
 	switch key {
 	case "cluster", "cluster_name", "host", "node", // the tags of awa_node, and its fields
 		"agent", "online", "verdict", "since", "health", "maintenance", "port", "rtt", "behind", "skew",
-		"skew_error", "error",
+		"skew_error", "error", "result_age",
 		"time": // InfluxDB's own
 		return labelPrefix + key
 	}

@@ -43,7 +43,7 @@ type objectCounts struct {
 	Offline     int `json:"offline"`
 	Mismatch    int `json:"mismatch"`
 	Unreachable int `json:"unreachable"`
-	Unjudged    int `json:"unjudged,omitempty"` // there was no time left for them
+	Unjudged    int `json:"unjudged,omitempty"` // they were not checked
 	Stopped     int `json:"stopped,omitempty"`  // with --stopped-state
 	Maintenance int `json:"maintenance"`
 }
@@ -71,6 +71,12 @@ type objectNode struct {
 	Flapping int               `json:"flapping,omitempty"`
 	TCP      []awa.Port        `json:"tcp,omitempty"` // of a node without an agent
 	Checks   []awa.CheckResult `json:"checks,omitempty"`
+
+	// The rest is for nodes without an agent.
+	ICMP   bool              `json:"icmp,omitempty"` // it is only pinged, so its port means nothing
+	From   map[string]string `json:"watch_from,omitempty"`
+	AgeS   float64           `json:"age_s,omitempty"`   // of the result
+	WordOf []string          `json:"word_of,omitempty"` // the agents whose result it is, if not the queried one
 }
 
 type objectGoodbye struct {
@@ -169,6 +175,7 @@ func (r Result) objectNodes() []objectNode {
 			NodeFields: fields, Verdict: n.Verdict, Problem: r.problem(n), Stage: n.Stage, Error: n.Error,
 			Since: timeText(n.Since),
 			Asked: n.Asked, SeenBy: n.SeenBy, Flapping: n.Flapping, TCP: n.Node.TCP(), Checks: n.Checks,
+			ICMP: n.Node.Kind() == awa.KindPing, From: n.Node.From(), AgeS: r.age(n).Seconds(), WordOf: n.WordOf,
 		}
 		if f := r.absences[keyOf(n.Node)]; f != nil {
 			o.Cause = string(f.Cause)
@@ -177,7 +184,10 @@ func (r Result) objectNodes() []objectNode {
 			o.Goodbye = &objectGoodbye{timeText(n.Goodbye.At), n.Goodbye.Reason}
 		}
 		if n.Verdict == awa.Online {
-			o.RTTS, o.Behind = new(n.RTT.Seconds()), &n.Behind
+			o.Behind = &n.Behind
+			if hasRTT(n) {
+				o.RTTS = new(n.RTT.Seconds())
+			}
 			if n.Self != nil {
 				o.Version = n.Self.Version
 				o.Started, o.Booted = unixText(n.Self.Started), unixText(n.Self.Booted)

@@ -43,6 +43,12 @@ func (v *meshView) sees(id uint64) bool {
 func (r Result) meshViews() []*meshView {
 	var all []*meshView
 	agents := awa.CountAgents(r.all)
+	var unwatched []uint64 // no agent sees these nodes, although none reports that
+	for _, n := range r.all {
+		if n.NotChecked() {
+			unwatched = append(unwatched, n.Node.ID)
+		}
+	}
 	for _, n := range r.all {
 		if n.Verdict != awa.Online || n.Self == nil {
 			continue
@@ -67,6 +73,9 @@ func (r Result) meshViews() []*meshView {
 			for _, id := range sees {
 				v.not[id] = true
 			}
+		}
+		for _, id := range unwatched {
+			v.not[id] = true
 		}
 		all = append(all, v)
 	}

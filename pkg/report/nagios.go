@@ -47,7 +47,7 @@ func (r Result) lead() string { return "AWA " + r.State.String() + " - " }
 //	offline  nodes that answered nobody
 //	unreachable  nodes that answered other agents only
 //	stopped  nodes whose agents were stopped, with --stopped-state
-//	unjudged nodes for which no time was left, when there are any
+//	unjudged nodes that were not checked, when there are any
 //	mismatch nodes at whose address something else answered
 //	maintenance  nodes under maintenance, which count in none of the others
 //	health   health codes that count as a problem
@@ -118,7 +118,7 @@ func NodePerfdata(w io.Writer, r Result) error {
 	seen := map[string]bool{}
 	for _, n := range r.Status.Nodes {
 		label := rttLabel(n.Node.Name)
-		if n.Verdict != awa.Online || seen[label] {
+		if n.Verdict != awa.Online || !hasRTT(n) || seen[label] {
 			continue
 		}
 		seen[label] = true

@@ -79,6 +79,10 @@ func (r Result) Title() string {
 
 // absenceTitle is the title when nodes are not online for several reasons.
 func (r Result) absenceTitle() string {
+	unjudged := "not asked"
+	if slices.ContainsFunc(r.Status.Nodes, awa.NodeStatus.NotChecked) {
+		unjudged = "not checked"
+	}
 	var counts []string
 	for _, c := range []struct {
 		nodes  int
@@ -86,7 +90,7 @@ func (r Result) absenceTitle() string {
 	}{
 		{r.Counts.Offline, "offline"},
 		{r.Counts.Mismatch, "not answering as expected"},
-		{r.Counts.Unjudged, "not asked"},
+		{r.Counts.Unjudged, unjudged},
 		{r.Counts.Unreachable, "unreachable"},
 		{r.Counts.Stopped, "stopped"},
 	} {

@@ -112,7 +112,7 @@ type Counts struct {
 	Offline     int // it answered nobody
 	Mismatch    int // something answered, and it was not this node's agent
 	Unreachable int // it answered other agents only
-	Unjudged    int // there was no time left to ping it
+	Unjudged    int // it was not checked: there was no time, or no agent could
 	Stopped     int // it is offline and announced its stop; see Rules.Stopped
 	Maintenance int // it is under maintenance, and counts nowhere else
 }
@@ -153,6 +153,8 @@ type Result struct {
 	Took time.Duration
 	// ShowMesh adds the mesh to the JSON output.
 	ShowMesh bool
+	// Cached is set if the status is from an earlier sweep. The time since then is added to the ages of results.
+	Cached bool
 
 	Asked []string  // the agents of the command line, as host:port
 	at    time.Time // when it was judged
@@ -201,7 +203,11 @@ func Evaluate(st awa.ClusterStatus, sel Selection, rules Rules, now time.Time) R
 		return r
 	}
 	r.countNodes()
-	r.judge(diagnosis.Diagnose(whole, now))
+	diagnose := diagnosis.Diagnose
+	if r.named {
+		diagnose = diagnosis.DiagnosePart
+	}
+	r.judge(diagnose(whole, now))
 	r.remarks = slices.Concat(r.pendingChecks(), r.splitMesh())
 	return r
 }
@@ -212,6 +218,7 @@ const (
 	statusUnreachable = "Unreachable"
 	statusMismatch    = "Mismatch"
 	statusNotAsked    = "Not asked"
+	statusNotChecked  = "Not checked"
 	statusStopped     = "Stopped"
 	statusOffline     = "Offline"
 )
@@ -226,6 +233,8 @@ func (r Result) statusOf(n awa.NodeStatus) (string, State) {
 		return statusUnreachable, Warning
 	case n.Verdict == awa.Mismatch:
 		return statusMismatch, Critical
+	case n.NotChecked():
+		return statusNotChecked, Unknown
 	case n.Verdict == awa.Unjudged:
 		return statusNotAsked, Unknown
 	case r.rules.Stopped != nil && n.Verdict == awa.Offline && n.Goodbye != nil && !n.Goodbye.Overdue(r.sweptAt()):
@@ -254,12 +263,12 @@ func (r *Result) countNodes() {
 	c.Mismatch = problems[statusMismatch]
 	c.Stopped = problems[statusStopped]
 	c.Unreachable = problems[statusUnreachable]
-	c.Unjudged = problems[statusNotAsked]
+	c.Unjudged = problems[statusNotAsked] + problems[statusNotChecked]
 }
 
 // add updates the maxima with an online node.
 func (m *Maxima) add(n awa.NodeStatus) {
-	if m.RTT == nil || n.RTT > *m.RTT {
+	if hasRTT(n) && (m.RTT == nil || n.RTT > *m.RTT) {
 		m.RTT = new(n.RTT)
 	}
 	if m.Behind == nil || n.Behind > *m.Behind {

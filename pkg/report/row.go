@@ -1,6 +1,7 @@
 package report
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"strconv"
@@ -22,9 +23,15 @@ type Row struct {
 	Status string // its verdict, "Online", or "Stopped"
 	Since  string // for how long: "4 min"
 	RTT    string // "0.2 ms"
-	Addr   string // host:port
+	Addr   string // host:port, or the host of a node that is only pinged
 	Labels string // "rack=r7,role=db"
 	Why    string // why it is not online, and other notes
+	// Maintenance says until when the node is under maintenance, and why: "until 19:00: new disk". Notes is the rest of
+	// Why.
+	Maintenance, Notes string
+	// Probed is the age of the result for a node without an agent, "12 s ago". Watched says which agents watch such a
+	// node: "seen by db3, watched from site=b".
+	Probed, Watched string
 
 	of []awa.NodeStatus // the nodes that the row represents
 }
@@ -54,13 +61,13 @@ func (r Result) Rows(order Order, problems bool) []Row {
 // row formats a node, including its agent's health codes. usual is the most common agent version.
 func (r Result) row(n awa.NodeStatus, usual string) Row {
 	row := Row{NodeStatus: n, Name: nodeName(n.Node.Name), Since: r.ago(n.Since), Labels: labelsText(n.Node.Labels),
-		Addr: safe(n.Node.Addr()), of: []awa.NodeStatus{n}}
+		Addr: safe(n.Node.ShownAddr()), Probed: ageText(r.age(n)), Watched: watchedText(n), of: []awa.NodeStatus{n}}
 	row.Status, row.State = r.statusOf(n)
 	var why []string
 	switch n.Verdict {
 	case awa.Online:
 		row.State, why = r.notesOn(n, usual)
-		if n.Told == 0 {
+		if n.Told == 0 && hasRTT(n) {
 			row.RTT = shortSpan(n.RTT)
 		}
 	default:
@@ -75,9 +82,11 @@ func (r Result) row(n awa.NodeStatus, usual string) Row {
 		}
 		row.State = worse(row.State, c.state)
 	}
-	row.Why = words.Shorten(plain(strings.Join(why, ", ")), maxText)
+	row.Notes = words.Shorten(plain(strings.Join(why, ", ")), maxText)
+	row.Why = row.Notes
 	if n.Node.InMaintenance(r.at) {
-		row.State, row.Why = OK, strings.TrimSuffix(r.maintenanceText(n.Node)+", "+row.Why, ", ")
+		row.State, row.Maintenance = OK, r.maintenanceText(n.Node)
+		row.Why = joinNotes("maintenance "+row.Maintenance, row.Notes)
 	}
 	return row
 }
@@ -146,10 +155,15 @@ func (r Result) byCause(rows []Row) (all []Row) {
 	return all
 }
 
-// joined is a row of several nodes, with the labels that all of them have.
+// joined is a row of several nodes, with the labels that all of them have and the age of the oldest result.
 func (r Result) joined(same []Row) Row {
 	row := same[0]
 	row.of = nodesOf(same)
+	oldest := slices.MaxFunc(row.of, func(a, b awa.NodeStatus) int { return cmp.Compare(r.age(a), r.age(b)) })
+	row.Probed = ageText(r.age(oldest))
+	if slices.ContainsFunc(same, func(other Row) bool { return other.Watched != row.Watched }) {
+		row.Watched = ""
+	}
 	labels := maps.Clone(row.NodeStatus.Node.Labels)
 	for _, n := range row.of {
 		maps.DeleteFunc(labels, func(key, value string) bool { return n.Node.Labels[key] != value })
@@ -181,14 +195,13 @@ func (r Result) clock(at time.Time) string {
 	return diagnosis.At(at, r.at)
 }
 
-// maintenanceText says until when a node is under maintenance, and why: "maintenance until 19:00: new
-// disk".
+// maintenanceText says until when a node is under maintenance, and why: "until 19:00: new disk".
 func (r Result) maintenanceText(n awa.Node) string {
 	end := n.Maintenance
 	if at, err := time.Parse(time.RFC3339, end); err == nil {
 		end = diagnosis.Clock(at, r.at)
 	}
-	return "maintenance " + safe(n.UntilAndWhy(end))
+	return safe(n.UntilAndWhy(end))
 }
 
 // versionOf is the version of the agent of a node, "" when it is not known.

@@ -149,18 +149,19 @@ func (r Result) asked() string {
 	return cmp.Or(safe(r.Status.Agent), "the agent asked")
 }
 
-// nodeText describes a node, "web1 online, 0.2 ms". It returns "" for a problem node.
+// nodeText describes a node, "web1 online, 0.2 ms". Of a problem node it has only the age of the result, if any.
 func (r Result) nodeText(n awa.NodeStatus) string {
 	if r.problem(n) {
-		return ""
+		return r.probedText(n)
 	}
 	status, _ := r.statusOf(n)
 	text := nodeName(n.Node.Name) + " " + strings.ToLower(status)
-	if n.Verdict == awa.Online {
+	if n.Verdict == awa.Online && hasRTT(n) {
 		text += ", " + spanText(n.RTT)
 	}
+	text = joinNotes(text, watchedText(n), r.probedText(n))
 	if n.Node.InMaintenance(r.at) {
-		text += ", " + r.maintenanceText(n.Node)
+		text += ", maintenance " + r.maintenanceText(n.Node)
 	}
 	return text
 }

@@ -1,0 +1,69 @@
+package report
+
+import (
+	"slices"
+	"strings"
+	"time"
+
+	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/diagnosis"
+	"are-we-alive/pkg/words"
+)
+
+// age returns how old the result for a node without an agent is. It is 0 for a new result, and for other nodes.
+func (r Result) age(n awa.NodeStatus) time.Duration {
+	if r.Cached && (n.Age > 0 || n.Node.Kind() == awa.KindTCP) && n.Verdict != awa.Unjudged {
+		return n.Age + max(0, r.at.Sub(r.sweptAt()))
+	}
+	return n.Age
+}
+
+// ageText formats an age, "12 s ago". It returns "" for less than a second.
+func ageText(age time.Duration) string {
+	if age < time.Second {
+		return ""
+	}
+	return awa.Ago(age) + " ago"
+}
+
+// probedText says when a node was probed, "probed 12 s ago", or returns "" if that was just now.
+func (r Result) probedText(n awa.NodeStatus) string {
+	age := ageText(r.age(n))
+	switch {
+	case age == "":
+		return ""
+	case n.Cause() == awa.CausePortClosed:
+		return "probed " + age + ", " + diagnosis.ClosedPortRetry
+	}
+	return "probed " + age
+}
+
+// probedCell returns a row's age for the table. A port always has one, so that the column stays in a live view.
+func probedCell(row Row) string {
+	n := row.NodeStatus
+	if row.Probed == "" && n.Node.Kind() == awa.KindTCP && n.Verdict != awa.Unjudged {
+		return "just now"
+	}
+	return row.Probed
+}
+
+// watchedText says which agents watch a node without an agent, "seen by db3, watched from site=b". It returns "" if the
+// queried agent probed the node and any agent may.
+func watchedText(n awa.NodeStatus) string {
+	var seenBy, from string
+	if n.Verdict == awa.Online && len(n.WordOf) > 0 {
+		seenBy = "seen by " + words.Some(n.WordOf)
+	}
+	if labels := n.Node.From(); labels != nil && n.Cause() != awa.CauseNoWatcher { // that cause names the labels
+		from = "watched from " + diagnosis.LabelsText(labels)
+	}
+	return safe(joinNotes(seenBy, from))
+}
+
+// hasRTT reports whether the round trip of an online node is known.
+func hasRTT(n awa.NodeStatus) bool { return n.RTT > 0 || len(n.WordOf) == 0 }
+
+// joinNotes joins the notes that are not empty.
+func joinNotes(notes ...string) string {
+	return strings.Join(slices.DeleteFunc(notes, func(note string) bool { return note == "" }), ", ")
+}
