@@ -3,6 +3,7 @@ package web
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -16,6 +17,7 @@ import (
 func pageData(status awa.ClusterStatus, recent events.Recent, now time.Time, stale bool) page.Data {
 	rules, selection, _ := report.Settings{}.Parse() // the defaults are valid
 	r := report.Evaluate(status, selection, rules, now)
+	r.Cached = true
 	d := page.Data{Now: now, Severity: r.State, Title: r.Title(), Cluster: status.ClusterName, SweptAt: status.SweptAt,
 		Stale: stale, Facts: facts(status, r)}
 	if stale && r.State == report.OK { // an old OK says nothing about the present
@@ -77,7 +79,7 @@ func pageNode(row report.Row, recent events.Recent, now time.Time) page.Node {
 	node := row.NodeStatus.Node
 	online := row.NodeStatus.Verdict == awa.Online
 	n := page.Node{
-		Name: row.Name, Status: row.Status, Since: row.Since, RTT: row.RTT, Labels: node.Labels,
+		Name: row.Name, Status: row.Status, Since: row.Since, RTT: row.RTT, Labels: node.Labels, Note: noteOf(row),
 		Addr:  strings.TrimSuffix(row.Addr, ":"+awa.DefaultPort.String()),
 		Spans: recent.Spans[node.ID], Planned: recent.Planned[node.ID],
 	}
@@ -87,15 +89,25 @@ func pageNode(row report.Row, recent events.Recent, now time.Time) page.Node {
 	case row.State != report.OK:
 		n.State = page.Cut
 	}
-	if online || row.State == report.OK { // otherwise a card says it all
-		n.Note = row.Why
-	}
 	if node.InMaintenance(now) {
-		n.State, n.Status, n.Since, n.Note = page.Rest, "Maintenance", "", strings.TrimPrefix(n.Note, "maintenance ")
+		n.State, n.Status, n.Since = page.Rest, "Maintenance", ""
 	}
 	if self := row.NodeStatus.Self; online && self != nil && self.WebPort != 0 {
 		host, _, _ := strings.Cut(node.Host, "%") // a zone is only meaningful on one server
 		n.URL = "http://" + awa.Addr(host, self.WebPort) + "/"
 	}
 	return n
+}
+
+// noteOf returns the details below the status of a node.
+func noteOf(row report.Row) string {
+	notes := []string{row.Maintenance}
+	if row.NodeStatus.Verdict == awa.Online || row.State == report.OK { // otherwise a card has the cause
+		notes = append(notes, row.Notes)
+	}
+	notes = append(notes, row.Watched)
+	if row.Probed != "" {
+		notes = append(notes, "probed "+row.Probed)
+	}
+	return strings.Join(slices.DeleteFunc(notes, func(note string) bool { return note == "" }), ", ")
 }

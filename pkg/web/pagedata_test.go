@@ -89,7 +89,14 @@ func scenes() map[string]*scene {
 	for id := 2; id <= 21; id++ {
 		manyCauses.is(awa.Offline, awa.StageReply, fmt.Sprint("error ", id), time.Minute, id)
 	}
+	agentless := sceneOf(4, 4)
+	ping, bmc := &agentless.Nodes[2], &agentless.Nodes[3]
+	ping.Node.UID, ping.Node.Port, ping.Self = "", 7, nil
+	ping.Node = ping.Node.WithPing()
+	bmc.Node.UID, bmc.Self, bmc.Age, bmc.WordOf = "", nil, 10*time.Second, []string{"app002"}
+	bmc.Node = bmc.Node.WithTCP([]awa.Port{443}).WithFrom(map[string]string{"role": "db"})
 	return map[string]*scene{
+		"agentless":  agentless,
 		"all ailing": sceneOf(300, 25).withFullDisks(), "many causes": manyCauses,
 		"one dead":      sceneOf(5, 5).is(awa.Offline, awa.StageConnect, awa.Refused, 4*time.Minute, 5),
 		"rack of 40":    sceneOf(40, 12).is(awa.Offline, awa.StageConnect, late, 6*time.Minute, rack(13)...),
@@ -113,12 +120,15 @@ func TestPageData(t *testing.T) {
 		"rack of 1,000": {"<h1>All 12 nodes of rack=r11 are offline</h1>", "<em>12 offline</em>"},
 		"a cut": {"<h1>app001 cannot reach app004</h1>", "3 other agents reach it", "for 10 min",
 			"Check routes and firewalls between app001 and app004"},
-		"maintenance": {"<h1>3 nodes online, 1 in maintenance</h1>", "Maintenance", "new disk", `<rect class=mnt`},
-		"fresh pair":  {"<h1>Both nodes are online</h1>", "of 11 min"},
+		"maintenance": {"<h1>3 nodes online, 1 in maintenance</h1>", "Maintenance", `<rect class=mnt`,
+			"<small>until 05:00: new disk, no answer</small>"},
+		"fresh pair": {"<h1>Both nodes are online</h1>", "of 11 min"},
 		"all well": {"<h1>All 60 nodes are online</h1>", "No node has a problem", "list all 60",
 			"<dt>Version 0.0.9<dd>app002<"},
 	}
 	wants["all ailing"] = []string{"<h1>Disks of app001-app300 are full</h1>", "DISK_FULL", "Free disk space."}
+	wants["agentless"] = []string{"<h1>All 4 nodes are online</h1>", "<td class=a>10.0.0.3<td",
+		"<small>seen by app002, watched from role=db, probed 12 s ago</small>"}
 	wants["many causes"] = []string{"<h2>app013 is offline</h2>", "<p>and 9 more: "}
 	folder := os.Getenv("AWA_TEST_SCENES")
 	for name, s := range scenes() {

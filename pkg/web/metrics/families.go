@@ -65,6 +65,9 @@ func (s scrape) cluster() {
 	for _, v := range verdicts {
 		byVerdict.set(nodes[v], string(v))
 	}
+	if nodes[awa.Unjudged] > 0 {
+		byVerdict.set(nodes[awa.Unjudged], string(awa.Unjudged))
+	}
 	s.gauge("awa_problem_nodes", "Nodes that are not online and not under maintenance.").set(float64(problems))
 	voters := diagnosis.VotersOf(s.ClusterStatus)
 	if len(s.Nodes) > 0 && voters.Count() > 0 && len(voters.Absent) == 0 {
@@ -84,9 +87,18 @@ func (s scrape) statuses(nodes []awa.NodeStatus) {
 	since := s.gauge("awa_node_since_timestamp_seconds",
 		"Unix time of the node's last status change, or its agent's start if that is later.", "node")
 	maintenance := s.gauge("awa_node_maintenance", "1 while the node is under maintenance, otherwise 0.", "node")
+	age := s.gauge("awa_node_result_age_seconds", "Time since the node was probed; nodes without an agent only.", "node")
 	for _, n := range nodes {
 		name := n.Node.Name
-		online.set(number(n.Verdict == awa.Online), name)
+		if n.Verdict == awa.Unjudged {
+			verdict.set(1, name, string(awa.Unjudged))
+		}
+		if !n.NotChecked() { // an alert on 0 would call it offline
+			online.set(number(n.Verdict == awa.Online), name)
+		}
+		if n.Node.Kind() != awa.KindAgent && n.Verdict != awa.Unjudged {
+			age.set((n.Age + max(0, s.now.Sub(s.SweptAt))).Seconds(), name)
+		}
 		for _, v := range verdicts {
 			verdict.set(number(n.Verdict == v), name, string(v))
 		}
@@ -121,7 +133,7 @@ func (s scrape) answers(nodes []awa.NodeStatus) {
 		if n.Self != nil && n.Self.Booted > 0 {
 			booted.set(float64(n.Self.Booted), name)
 		}
-		if n.Told == 0 {
+		if lacksRTT := len(n.WordOf) > 0 && n.RTT == 0; n.Told == 0 && !lacksRTT {
 			rtt.set(n.RTT.Seconds(), name)
 			behind.set(float64(n.Behind), name)
 		}

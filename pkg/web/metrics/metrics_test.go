@@ -203,3 +203,20 @@ func TestText_one_code_twice(t *testing.T) {
 		t.Errorf("%v\n%.300s", err, b)
 	}
 }
+
+func TestText_nodesWithoutAnAgent(t *testing.T) {
+	st := cluster(5)
+	st.Nodes[3] = awa.NodeStatus{Node: awa.Node{Name: "nas"}.WithTCP([]awa.Port{22}), Verdict: awa.Online}
+	st.Nodes[3].Age = 9 * time.Second
+	st.Nodes[4] = awa.NodeStatus{Node: awa.Node{Name: "ups"}.WithPing(), Verdict: awa.Unjudged, Symptom: awa.CauseCantPing}
+	text := ours(t, st)
+	for series, want := range map[string]bool{
+		`awa_node_result_age_seconds{node="nas"} 12`: true, `awa_node_result_age_seconds{node="n1"}`: false,
+		`awa_node_verdict{node="ups",verdict="unjudged"} 1`: true, `awa_node_online{node="ups"}`: false,
+		`awa_nodes{verdict="unjudged"} 1`: true,
+	} {
+		if strings.Contains(text, series) != want {
+			t.Errorf("%s is there: %v, want %v", series, !want, want)
+		}
+	}
+}
