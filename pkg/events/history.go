@@ -140,7 +140,7 @@ func (h *History) differences(now time.Time) (all []awa.Event, since uint64) {
 			delete(h.maintained, old[i].ID)
 			i++
 		case i == len(old) || list[j].ID < old[i].ID:
-			all = append(all, nodeEvent(awa.EventJoined, list[j], now, "at "+list[j].Addr()))
+			all = append(all, nodeEvent(awa.EventJoined, list[j], now, "at "+list[j].ShownAddr()))
 			j++
 		default:
 			i, j = i+1, j+1

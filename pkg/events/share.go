@@ -57,7 +57,7 @@ func (t *tally) add(e awa.Event) {
 
 // end closes the current span at to. away is how much of it the node was away.
 func (t *tally) end(l *line, to time.Time, away time.Duration) {
-	if l.verdict == "" || !to.After(l.from) {
+	if l.verdict == "" || l.verdict == awa.Unjudged || !to.After(l.from) {
 		return
 	}
 	verdict := l.verdict
@@ -117,8 +117,12 @@ func (t *tally) closed(n awa.NodeStatus) *line {
 	if l.verdict == "" && !n.Since.IsZero() && n.Flapping == 0 {
 		l.verdict, l.from = n.Verdict, later(n.Since, t.watched)
 	}
+	until := t.now
+	if n.NotChecked() && !n.Since.IsZero() { // nothing is known of the time after that
+		until = n.Since
+	}
 	if !l.flapping {
-		t.end(l, t.now, 0)
+		t.end(l, until, 0)
 	}
 	return l
 }
