@@ -190,6 +190,12 @@ func (s situation) endOf(c change, e Event) end {
 	} else if c.name != "" {
 		result.finding.Nodes = []awa.Node{{Name: c.name}}
 	}
+	if c.code == notChecked && s.view.nodes[c.name] == nil { // people must not read that it is checked again
+		result.event.Kind = awa.EventRemoved
+		if s.view.lists(alarm.NodeID) {
+			result.event.Why = renamed
+		}
+	}
 	return result
 }
 

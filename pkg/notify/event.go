@@ -38,6 +38,9 @@ func alarmEvent(f diagnosis.Finding, n *awa.NodeStatus, last awa.Event, since ti
 	case f.Verdict != "":
 		e = nodeEvent(n, last, since)
 		e.Severity = f.Severity
+	case f.IsNotChecked():
+		e.Event, e.Labels = events.Raised(f, since), f.Nodes[0].Labels
+		e.NodeID = f.Nodes[0].ID
 	case f.CheckState != "":
 		e.Event, e.Labels = events.Raised(f, since), f.Nodes[0].Labels
 	default:
@@ -71,7 +74,7 @@ func nodeEvent(n *awa.NodeStatus, last awa.Event, since time.Time) Event {
 	}
 	last.NodeID, last.Node, last.At = n.Node.ID, n.Node.Name, inMilliseconds(last.At)
 	e := Event{Event: last, Host: n.Node.Host, Labels: n.Node.Labels, Severity: awa.SeverityOK}
-	if n.Node.Port != 0 {
+	if n.Node.Port != 0 && n.Node.Kind() != awa.KindPing {
 		e.Port = new(n.Node.Port)
 	}
 	return e

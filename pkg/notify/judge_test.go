@@ -51,6 +51,8 @@ func (m moment) works(s *server) bool {
 
 func (m moment) answers(from, to *server) bool { return m.reaches(from, to) && m.works(to) }
 
+func (m moment) isUnchecked(s *server) bool { return m.servers[s].symptom == awa.CauseCantPing }
+
 // topic is a subject on one service.
 type topic struct {
 	service *service
@@ -144,6 +146,9 @@ func (j *judge) followProblems() {
 		for _, f := range s.agent.findings {
 			if f.Severity == awa.SeverityOK || f.Maintained || f.IsFlapping() || !f.Grace.IsZero() || f.Code == awa.NotNotified {
 				continue
+			}
+			if f.IsNotChecked() {
+				f.Verdict, f.Code = "", notChecked
 			}
 			if f.Verdict != "" && j.answers(s, j.named(f.Name())) { // check_awa pings now, and a sweep can miss a blink
 				continue
@@ -274,7 +279,7 @@ func (j *judge) checkDeathsSent(s *service, excused time.Time) {
 		for _, a := range j.agents() {
 			isHeld := func(m moment) bool {
 				maintained := m.servers[dead].node.InMaintenance(time.Now().Add(-time.Minute - s.options.after))
-				return m.works(dead) || !m.works(a) || !m.servers[a].linked || maintained
+				return m.works(dead) || !m.works(a) || !m.servers[a].linked || maintained || m.isUnchecked(dead)
 			}
 			inGrace := j.inGrace(dead, time.Minute+s.options.after)
 			if slices.Contains(a.channels, s) && !inGrace && !slices.ContainsFunc(minute, isHeld) && !j.hadTrouble(s, a) &&
@@ -367,6 +372,11 @@ func (j *judge) whatIsFalse(d delivery, e Event, before *told) string {
 		return "it is under maintenance"
 	case e.Code == awa.DiskFull:
 		return unless(was(func(m moment) bool { return m.servers[s].diskFull == (e.Kind == awa.EventRaised) }), "its disk differs")
+	case e.Code == notChecked:
+		isTrue := func(m moment) bool { return m.isUnchecked(s) == (e.Kind == awa.EventRaised) }
+		return unless(was(isTrue), "the opposite is true")
+	case e.Code == "" && !was(func(m moment) bool { return !m.isUnchecked(s) }):
+		return "it is not checked"
 	case e.Code == "CHECK:raid":
 		want := awa.CheckOK
 		if e.Kind == awa.EventRaised {

@@ -39,6 +39,7 @@ func TestRandom(t *testing.T) {
 			random := rand.New(rand.NewPCG(uint64(seed), 50))
 			inWorld(t, 1+random.IntN(7), random.IntN(6), func(w *world) {
 				f := newFate(w, random)
+				f.planUnchecked(rand.New(rand.NewPCG(uint64(seed), 51)), 25*time.Minute)
 				f.play(25 * time.Minute)
 				f.judge.finish()
 				mu.Lock()
@@ -297,6 +298,17 @@ func (f *fate) fullDisk() {
 		}
 	}
 	f.episode(part{s, "disk"}, f.duration(), fill(true), fill(false))
+}
+
+// planUnchecked leaves nodes without an agent unchecked now and then within a time, whatever else happens to them.
+func (f *fate) planUnchecked(random *rand.Rand, d time.Duration) {
+	for _, s := range f.servers[len(f.agents()):] {
+		for at := random.IntN(1500); at < int(d.Seconds()); at += 1 + random.IntN(1500) {
+			f.in(at, func() { f.setSymptom(s, awa.CauseCantPing) })
+			at += 1 + random.IntN(200)
+			f.in(at, func() { f.setSymptom(s, awa.CauseOther) })
+		}
+	}
 }
 
 func (f *fate) failingService() {

@@ -286,7 +286,7 @@ func TestAlarm_seenByOthers(t *testing.T) {
 			}
 		}
 		cut(true)
-		p.gets(45*time.Second, "n6: n6 can't reach t1 / * / Check routes and firewalls between n6 and t1. / *")
+		p.gets(45*time.Second, "n6: n6 can't reach t1 / * / Check routes and firewalls between n6 and t1. * / *")
 		p.gets(5 * time.Minute)
 		cut(false)
 		p.gets(2*time.Minute, "n6: n6 can reach t1 again after 5 min / *")

@@ -68,7 +68,7 @@ func (t *tracker) update(s Sweep, now time.Time) *view {
 	for i := range v.Nodes {
 		v.nodes[v.Nodes[i].Node.Name] = &v.Nodes[i]
 	}
-	for _, f := range s.Findings {
+	for _, f := range sendable(s.Findings) {
 		key := subjectOf(v.ClusterName, f)
 		if _, twice := v.subjects[key]; !twice && f.Severity != awa.SeverityOK { // twice: two unlisted agents
 			v.subjects[key] = t.withFinding(before, v, key, f)
@@ -116,7 +116,7 @@ func (t *tracker) withoutFinding(before, v *view, key subject) observation {
 	o := old.next(fine, nil, before.watched(key), v.at)
 	o.event = v.endEvent(key, t.events[key.node], o.steady.since)
 	o.event.Announced = old.event.Announced
-	if old.state == maintained && key.node != 0 {
+	if old.state == maintained && key.node != 0 && len(old.finding.Nodes) > 0 {
 		_, o.awaited = old.finding.Nodes[0].UntilOnline()
 	}
 	return o

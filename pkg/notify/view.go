@@ -4,7 +4,6 @@ import (
 	"time"
 
 	"are-we-alive/pkg/awa"
-	"are-we-alive/pkg/diagnosis"
 )
 
 // view is what this agent knows after a sweep. It is not modified.
@@ -40,16 +39,18 @@ func (v *view) watched(key subject) bool {
 	case v.sweeps == 0, key.cluster != v.ClusterName:
 		return false
 	case key.code == "":
-		return n != nil
+		return n != nil && !isUndecided(n, "")
 	}
-	return n == nil || !diagnosis.Undecided(n, key.code)
+	return n == nil || !isUndecided(n, key.code)
 }
 
 // stateWithoutFinding returns the state of a subject that has no finding in the view.
 func (v *view) stateWithoutFinding(key subject) state {
 	n := v.nodes[key.name]
 	switch {
-	case key.code == "", key.cluster != v.ClusterName, n == nil, !diagnosis.Undecided(n, key.code):
+	case key.cluster != v.ClusterName, n == nil, !isUndecided(n, key.code):
+		return fine
+	case key.code == "" && n.Node.ID != key.node: // another node has its name now
 		return fine
 	case n.Node.InMaintenance(v.at):
 		return maintained

@@ -53,6 +53,7 @@ type server struct {
 	check    awa.CheckState // "" for none
 	diskFull bool
 	skew     time.Duration
+	symptom  awa.Cause // see setSymptom
 
 	channels []*service
 	disk     *disk
@@ -345,7 +346,7 @@ func (w *world) swept(s *server, a *agent, r watch.Result) {
 		Compare: func(awa.Self) awa.HealthCode { return "" }}
 	w.mu.Lock()
 	st := awa.ClusterStatus{Cluster: "c", ClusterName: w.clusterName, Agent: s.node.Name, Isolated: r.Isolated, SweptAt: r.At,
-		Nodes: r.Nodes}
+		Nodes: w.withSymptoms(r.Nodes)}
 	if leader := w.leaderOf(s); leader != nil {
 		st.Leader = leader.node.Name
 	}
