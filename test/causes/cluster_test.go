@@ -55,6 +55,8 @@ type fault struct {
 	answer   func(*awa.Self) // changes its ping answer
 	callsAs  string          // the IP address from which it keeps calling web1
 	noLeader bool
+	// seenAs changes what a sweep of web1 found, for a fault that sockets can't show. The events and the log lack it.
+	seenAs func(*awa.NodeStatus)
 }
 
 // agent implements the part of server.Agent that pings, second opinions and doctor need.
@@ -192,6 +194,12 @@ func (a *agent) happened(events []awa.Event) {
 func (a *agent) sweep() { a.keep(a.watcher.Shared(listState, 0)) }
 
 func (a *agent) keep(result watch.Result) {
+	result.Nodes = slices.Clone(result.Nodes)
+	for i, other := range a.c.agents {
+		if change := other.fault().seenAs; change != nil && a == a.c.web1 {
+			change(&result.Nodes[i])
+		}
+	}
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.last = result

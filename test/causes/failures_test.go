@@ -45,6 +45,7 @@ func failures() (all []failure) {
 	all = append(all, announcedFailures()...)
 	all = append(all, unreachableFailures()...)
 	all = append(all, mismatchFailures()...)
+	all = append(all, uncheckedFailures()...)
 	all = append(all, onlineFailures()...)
 	all = append(all, computedCodes()...)
 	return append(all, reportedCodes()...)
@@ -57,6 +58,10 @@ func offlineFailures() []failure {
 			o.db1.set(fault{socket: o.blackHole()})
 			o.web2.set(fault{socket: o.blackHole()})
 		}},
+		{cause: diagnosis.OnlyPing, story: "db1 drops all connection requests, and answers ping", doctor: ownWords,
+			released: diagnosis.NoAnswer, begin: func(o *observer) {
+				o.db1.set(fault{socket: o.blackHole(), seenAs: func(n *awa.NodeStatus) { n.Symptom = awa.CauseOnlyPing }})
+			}},
 		{cause: diagnosis.NoNetwork, story: "connect fails with ENETUNREACH",
 			begin: func(o *observer) { o.db1.set(fault{errno: syscall.ENETUNREACH}) }},
 		{cause: diagnosis.AgentDown, story: "the agent of db1 is killed", begin: kill},
@@ -162,6 +167,33 @@ func (a *agent) changeKey() {
 }
 
 func (a *agent) dropKey() { a.set(fault{socket: a.serve(nil), keyless: true}) }
+
+func uncheckedFailures() []failure {
+	unjudged := func(symptom awa.Cause, why string, from map[string]string) fault {
+		return fault{seenAs: func(n *awa.NodeStatus) {
+			node := n.Node
+			node.Extra = nil
+			*n = awa.NodeStatus{Node: node.WithPing().WithFrom(from), Verdict: awa.Unjudged, Symptom: symptom, Error: why}
+		}}
+	}
+	siteB := map[string]string{"site": "b"}
+	all := []failure{
+		{cause: diagnosis.CantPing, story: "no agent may send ping", begin: func(o *observer) {
+			o.agents[3].set(unjudged(awa.CauseCantPing, "can't send ping: operation not permitted", nil))
+		}},
+		{cause: diagnosis.NoWatcher, story: "db1 is the only agent with the label of a node, and gives no result",
+			begin: func(o *observer) {
+				o.db1.set(fault{seenAs: func(n *awa.NodeStatus) { n.Node.Labels = siteB }})
+				o.agents[3].set(unjudged(awa.CauseNoWatcher, "", siteB))
+			}},
+		{cause: diagnosis.NoSuchWatcher, story: "no agent has the label of a node",
+			begin: func(o *observer) { o.agents[3].set(unjudged(awa.CauseNoWatcher, "", siteB)) }},
+	}
+	for i := range all {
+		all[i].nodes, all[i].doctor, all[i].released = withPrinter, ownWords, diagnosis.NotAsked
+	}
+	return all
+}
 
 func onlineFailures() []failure {
 	return []failure{

@@ -97,7 +97,7 @@ func (o *observer) repair() {
 
 // isAlarm reports whether a finding must be sent.
 func isAlarm(f diagnosis.Finding) bool {
-	return f.Severity != awa.SeverityOK && f.Grace.IsZero() && f.Verdict != awa.Unjudged
+	return f.Severity != awa.SeverityOK && f.Grace.IsZero() && f.Cause != diagnosis.NotAsked
 }
 
 // send runs the dispatcher until it has sent one more message, and returns that. It keeps sweeping meanwhile, because
