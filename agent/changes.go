@@ -135,14 +135,14 @@ func (l *replayed) apply(ch awa.Change) (doneChange, error) {
 	l.state, l.clusterName = ch.ID, cmp.Or(d.ClusterName, l.clusterName)
 	if before, ok := l.nodes[n.ID]; ok {
 		d.Before = &before
-		d.Name, d.Addr = before.Name, addrOf(before)
+		d.Name, d.Addr = before.Name, before.ShownAddr()
 	}
 	if ch.Action == awa.Delete {
 		delete(l.nodes, n.ID)
 		return d, nil
 	}
 	l.nodes[n.ID], d.After = n, &n
-	d.Name, d.Addr = n.Name, addrOf(n)
+	d.Name, d.Addr = n.Name, n.ShownAddr()
 	return d, nil
 }
 

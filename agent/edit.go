@@ -69,7 +69,7 @@ func (t target) print(std streams, m made, sentence string) error {
 }
 
 // isAt describes a node that was added or changed.
-func isAt(n awa.Node) string { return fmt.Sprintf("%s is node %d at %s", n.Name, n.ID, addrOf(n)) }
+func isAt(n awa.Node) string { return fmt.Sprintf("%s is node %d at %s", n.Name, n.ID, n.ShownAddr()) }
 
 // send sends the edit until its outcome is known, at most editTries times. After an answer is lost, a later error
 // does not prove that the edit failed: it may come from another agent, even of another cluster, or the first try may

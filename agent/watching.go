@@ -123,11 +123,3 @@ func portsOf(n awa.Node) string {
 	}
 	return cmp.Or(awa.PortsText(n.TCP()), n.Port.String())
 }
-
-// addrOf returns the address of n, which has no port if n is watched by ping.
-func addrOf(n awa.Node) string {
-	if n.Kind() == awa.KindPing {
-		return n.Host
-	}
-	return n.Addr()
-}

@@ -83,7 +83,6 @@ func (w *Watcher) alike(within time.Duration) time.Duration {
 // lonely reports whether a node failed and got no second opinion.
 func (l Result) lonely() bool {
 	return slices.ContainsFunc(l.Nodes, func(n awa.NodeStatus) bool {
-		isUncheckable := n.Symptom == awa.CauseCantPing || n.Symptom == awa.CauseNoWatcher
-		return n.Verdict != awa.Online && n.Asked == 0 && !isUncheckable
+		return n.Verdict != awa.Online && n.Asked == 0 && !n.NotChecked()
 	})
 }
