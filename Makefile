@@ -124,6 +124,7 @@ cross-build: ## Both programs compile for macOS and FreeBSD too.
 
 simulation: ## On a simulated clock: the watchers of AGENTS agents (1 GB for 200; WATCHERS are whole), and SEEDS outages.
 	AWA_TEST_SEEDS=$(SEEDS) $(GO) test -timeout 0 -count 1 -run '^TestRandom$$' ./pkg/notify
+	AWA_TEST_SEEDS=$(SEEDS) $(GO) test -timeout 0 -count 1 -run '^TestAssigned_random$$' ./pkg/watch
 	AWA_TEST_AGENTS=$(AGENTS) AWA_TEST_WATCHERS=$(WATCHERS) $(GO) test -tags simulation -timeout 0 -count 1 -v -run '^TestSimulation$$' ./pkg/watch
 
 package: ## A .deb and an .rpm each for amd64 and arm64, in dist/.

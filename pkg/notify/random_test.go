@@ -1,28 +1,23 @@
 package notify
 
 import (
-	"cmp"
 	"fmt"
 	"maps"
 	"math/rand/v2"
-	"os"
 	"slices"
-	"strconv"
 	"sync"
 	"testing"
 	"time"
 
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/awatest/testaid"
 )
 
 // Whatever happens to a cluster, in whatever order: what check_awa has called a problem for a minute has been sent, no
 // message is false, and every alarm ends. AWA_TEST_SEEDS is the number of stories. A seed decides the faults; the moments
 // of the sweeps differ from run to run.
 func TestRandom(t *testing.T) {
-	seeds, err := strconv.Atoi(cmp.Or(os.Getenv("AWA_TEST_SEEDS"), "50"))
-	if err != nil {
-		t.Fatal("AWA_TEST_SEEDS:", err)
-	}
+	seeds := testaid.Seeds(t, 50)
 	var mu sync.Mutex
 	total := counts{}
 	t.Cleanup(func() {

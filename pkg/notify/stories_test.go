@@ -281,15 +281,15 @@ func TestAlarm_channelsOnSomeAgents(t *testing.T) {
 func TestAlarm_seenByOthers(t *testing.T) {
 	withPhone(t, 7, 1, func(w *world, p phone) {
 		cut := func(blocked bool) {
-			for _, s := range w.servers[5:7] {
+			for _, s := range w.servers[1:3] { // two of the three that probe it
 				w.block(s, w.named("t1"), blocked)
 			}
 		}
 		cut(true)
-		p.gets(45*time.Second, "n6: n6 can't reach t1 / * / Check routes and firewalls between n6 and t1. * / *")
+		p.gets(45*time.Second, "n2: n2 can't reach t1 / * / Check routes and firewalls between n2 and t1. * / *")
 		p.gets(5 * time.Minute)
 		cut(false)
-		p.gets(2*time.Minute, "n6: n6 can reach t1 again after 5 min / *")
+		p.gets(2*time.Minute, "n2: n2 can reach t1 again after 5 min / *")
 	})
 }
 

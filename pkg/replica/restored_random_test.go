@@ -1,26 +1,21 @@
 package replica
 
 import (
-	"cmp"
 	"fmt"
 	"math/rand/v2"
-	"os"
 	"slices"
-	"strconv"
 	"testing"
 	"time"
 
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/awatest/testaid"
 )
 
 // A cluster grows, shrinks and takes edits, and any of its agents but one are restored at once from snapshots of any
 // age. Nobody asks them for an edit while their links are down. Every edit stays on the list, and nothing is set aside.
 // AWA_TEST_SEEDS is the number of stories.
 func TestLab_RestoredAtRandom(t *testing.T) {
-	seeds, err := strconv.Atoi(cmp.Or(os.Getenv("AWA_TEST_SEEDS"), "3"))
-	if err != nil {
-		t.Fatal("AWA_TEST_SEEDS:", err)
-	}
+	seeds := testaid.Seeds(t, 3)
 	for seed := range seeds {
 		runLab(t, fmt.Sprint("seed", seed), func(t *testing.T, l *lab) {
 			s := &story{lab: l, Rand: rand.New(rand.NewPCG(uint64(seed), 51)), all: l.only(1), snapshots: map[string][]string{}}
