@@ -192,6 +192,8 @@ type NodeStatus struct {
 	// Age is how old the result for a node without an agent was when the sweep got it. Ports are probed rarely, so that
 	// their servers don't block the agents. It is 0 for a new result.
 	Age time.Duration
+	// AnswersPing is set if the node's server answered ICMP echo in this sweep, however old the result is. It is not sent.
+	AnswersPing bool
 	// WordOf names the agents whose result this is, if the queried agent has none of its own for a node without an
 	// agent. An online node has one name, which is also in SeenBy. An offline node has those that don't reach it.
 	WordOf []string

@@ -63,10 +63,12 @@ func Answered(st awa.ClusterStatus) bool {
 		}
 	}
 	onOneServer := ownHost == "" || SaysLoopback(ownHost) // such as a demo, which needs no network
+	maxAge := recent + sinceLastSilence(st)
 	for i := range st.Nodes {
 		n := &st.Nodes[i]
+		isNews := n.Age <= maxAge || n.AnswersPing
 		local := !onOneServer && (n.Node.Host == ownHost || SaysLoopback(n.Node.Host))
-		if n.Node.Name != st.Agent && !local && n.Age <= recent && showsAnswer(n) {
+		if n.Node.Name != st.Agent && !local && isNews && showsAnswer(n) {
 			return true
 		}
 	}
@@ -76,13 +78,35 @@ func Answered(st awa.ClusterStatus) bool {
 // recent is the age up to which a result shows that the network works now.
 const recent = 3 * time.Second
 
+// sinceLastSilence returns how long before a sweep the last node fell silent, or 0 if that is unknown. An answer from
+// that time shows that the network was not the cause.
+func sinceLastSilence(st awa.ClusterStatus) time.Duration {
+	var last time.Time
+	for i := range st.Nodes {
+		n := &st.Nodes[i]
+		if n.Verdict != awa.Offline || responds(n) {
+			continue
+		}
+		if n.Since.IsZero() {
+			return 0
+		}
+		if n.Since.After(last) {
+			last = n.Since
+		}
+	}
+	if last.IsZero() {
+		return 0
+	}
+	return max(0, st.SweptAt.Sub(last))
+}
+
 // showsAnswer reports whether a node's server answered, or another agent or a name server answered about it.
 func showsAnswer(n *awa.NodeStatus) bool {
 	return responds(n) || n.Asked+n.Told > 0 || nameServerAnswered(n)
 }
 
 // isOldAnswer reports whether a node's server answered a while ago, which says nothing about the network now.
-func isOldAnswer(n awa.NodeStatus) bool { return n.Age > recent && responds(&n) }
+func isOldAnswer(n awa.NodeStatus) bool { return n.Age > recent && !n.AnswersPing && responds(&n) }
 
 // responds reports whether anything came from a node's server.
 func responds(n *awa.NodeStatus) bool {

@@ -28,7 +28,7 @@ type Result struct {
 	Age time.Duration
 	// InDoubt is set if the node counts as alive although its port has refused one attempt since.
 	InDoubt bool
-	// AnswersPing is set if the node's ports are silent, but its server answers ICMP echo.
+	// AnswersPing is set if the node's server answers ICMP echo, and its ports are silent or were not tried.
 	AnswersPing bool
 }
 

@@ -93,7 +93,7 @@ func (h *host) after(pause time.Duration, want string) {
 		got = awa.CauseOf(r.Err).Name()
 	}
 	if r.AnswersPing {
-		got += " but ping"
+		got += " with ping"
 	}
 	synctest.Wait()
 	h.mu.Lock()
@@ -153,7 +153,7 @@ func TestTCP_followsPing(t *testing.T) {
 	withHost(t, ssh, func(h *host) {
 		h.answers(nil, nil)
 		h.after(0, "alive, 0s old, tried [22]")
-		h.after(time.Second, "alive, 1s old, tried []")
+		h.after(time.Second, "alive with ping, 1s old, tried []")
 		h.answers(awa.ErrCantPing, nil)
 		h.after(time.Second, "alive, 2s old, tried []")
 		h.answers(errSilent, errSilent)
@@ -170,9 +170,9 @@ func TestTCP_followsPing(t *testing.T) {
 func TestTCP_pausesForFilteredPort(t *testing.T) {
 	withHost(t, ssh, func(h *host) {
 		h.answers(nil, errSilent)
-		h.after(0, "no_answer but ping, 0s old, tried [22 22]")
-		h.after(0, "no_answer but ping, 0s old, tried [22 22]")
-		h.after(34*time.Second, "no_answer but ping, 34s old, tried []")
+		h.after(0, "no_answer with ping, 0s old, tried [22 22]")
+		h.after(0, "no_answer with ping, 0s old, tried [22 22]")
+		h.after(34*time.Second, "no_answer with ping, 34s old, tried []")
 	})
 }
 

@@ -97,7 +97,9 @@ func (t *tcp) confirmByPing(ctx context.Context, s *server, done func(Result)) {
 			t.await(ctx, s, done)
 			return
 		}
-		go done(s.resultAt(time.Now()))
+		result := s.resultAt(time.Now())
+		result.AnswersPing = result.AnswersPing || err == nil
+		go done(result)
 	})
 }
 

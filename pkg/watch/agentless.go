@@ -69,10 +69,10 @@ func (p *ping) probed(r probe.Result) {
 	case st.Symptom == awa.CauseRefused:
 		st = portClosed(node)
 	}
-	if r.AnswersPing {
+	if r.AnswersPing && st.Symptom == awa.CauseNoAnswer {
 		st.Symptom = awa.CauseOnlyPing
 	}
-	st.Since, st.Age = s.w.cfg.Clock(), r.Age.Round(time.Millisecond)
+	st.Since, st.Age, st.AnswersPing = s.w.cfg.Clock(), r.Age.Round(time.Millisecond), r.AnswersPing
 	wasHurried := timedOut && p.time < s.timeOf(p.i)/2
 	if s.assigned[p.i] != nil && !wasHurried {
 		st = s.noteOwn(st, r.InDoubt)

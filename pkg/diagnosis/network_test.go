@@ -1,0 +1,32 @@
+package diagnosis_test
+
+import (
+	"testing"
+	"time"
+
+	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/diagnosis"
+)
+
+// A lone agent's reused results speak for its network only if they are newer than the silence, or ping confirms them.
+func TestAnswered_reusedResults(t *testing.T) {
+	now := time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
+	for name, c := range map[string]struct {
+		silentFor, age time.Duration
+		answersPing    bool
+		want           bool
+	}{
+		"an answer from before the silence": {5 * time.Second, 20 * time.Second, false, false},
+		"an answer from after it":           {25 * time.Second, 20 * time.Second, false, true},
+		"an answer that ping confirms":      {5 * time.Second, 20 * time.Second, true, true},
+	} {
+		st := awa.ClusterStatus{Agent: "web1", SweptAt: now, Nodes: []awa.NodeStatus{
+			{Node: awa.Node{Name: "web1", Host: "10.0.0.1"}, Verdict: awa.Online},
+			{Node: awa.Node{Name: "dead", Host: "10.0.0.2"}, Verdict: awa.Offline, Since: now.Add(-c.silentFor)},
+			{Node: awa.Node{Name: "alive", Host: "10.0.0.3"}, Verdict: awa.Online, Age: c.age, AnswersPing: c.answersPing},
+		}}
+		if got := diagnosis.Answered(st); got != c.want {
+			t.Errorf("%s: got %v", name, got)
+		}
+	}
+}
