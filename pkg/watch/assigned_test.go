@@ -267,3 +267,26 @@ func TestPing_nodes(t *testing.T) {
 		s.wantCheck(s.agents[0], "offline no_answer []")
 	})
 }
+
+// The time without a watcher is recorded, and is not the node's fault however often it happens.
+func TestAssigned_notCheckedIsAnEvent(t *testing.T) {
+	inSite(t, 2, func(s *site) {
+		s.host = s.host.WithFrom(siteB)
+		insider := s.agents[1]
+		insider.node.Labels = siteB
+		insider.install()
+		s.agents[0].install()
+		want := []awa.EventKind{awa.EventOnline}
+		s.wantCheck(s.agents[0], "online  [n2]")
+		for range 6 {
+			insider.die()
+			s.wantCheck(s.agents[0], "unjudged no_watcher []")
+			insider.install()
+			s.wantCheck(s.agents[0], "online  [n2]")
+			want = append(want, awa.EventKind(awa.Unjudged), awa.EventOnline)
+		}
+		if !slices.EqualFunc(s.events, want, func(e awa.Event, kind awa.EventKind) bool { return e.Kind == kind }) {
+			s.Errorf("the events are %v, want %v", s.events, want)
+		}
+	})
+}

@@ -154,7 +154,8 @@ func (g *sighting) changes(before sighting, st *awa.NodeStatus, at time.Time, ag
 	}
 	planned := before.Goodbye != nil && (again != "" || before.Verdict == awa.Online)
 	byOwnOutage := changed && (g.ownOutage || before.ownOutage)
-	if planned || byOwnOutage { // not a fault of the node, so not counted
+	byWatchers := st.Verdict == awa.Unjudged || before.Verdict == awa.Unjudged
+	if planned || byOwnOutage || byWatchers { // not a fault of the node, so not counted
 		return []change{g.damped(st, e)}
 	}
 	return g.count(st, e)
@@ -232,7 +233,7 @@ func (g *sighting) why(st *awa.NodeStatus, again awa.EventKind) string {
 // status returns the sweep's results for package diagnosis.
 func (s *sweep) status() awa.ClusterStatus {
 	nodes := slices.DeleteFunc(slices.Clone(s.everyone()), func(st awa.NodeStatus) bool { return st.Verdict == "" })
-	return awa.ClusterStatus{Agent: s.ours.Name, Nodes: nodes, Isolated: isolated(nodes, s.ours)}
+	return awa.ClusterStatus{Agent: s.ours.Name, Nodes: nodes, Isolated: isolated(nodes, s.ours), SweptAt: s.w.cfg.Clock()}
 }
 
 // isOwnOutage reports whether several nodes failed and nothing answered, so that this agent's network is the suspect.

@@ -32,6 +32,8 @@ var logLines = map[awa.EventKind]struct {
 		"what answers at the addresses of many nodes is not accepted as their agents"},
 	awa.EventUnreachable: {slog.LevelWarn, "node answers only other agents", "many nodes answer only other agents"},
 	awa.EventOffline:     {slog.LevelWarn, "node is offline", "many nodes are offline"},
+
+	awa.EventKind(awa.Unjudged): {slog.LevelWarn, "node is not checked", "many nodes are not checked"},
 }
 
 // log logs changes, except for a previously unknown node that is online.
@@ -59,7 +61,7 @@ func (w *Watcher) log(changes []change) {
 // attrs returns the log attributes of the change.
 func (c change) attrs() []any {
 	st, e := c.status, c.event
-	attrs := []any{"node", st.Node.Name, "addr", st.Node.Addr()}
+	attrs := []any{"node", st.Node.Name, "addr", st.Node.ShownAddr()}
 	if st.Verdict != awa.Online && st.Error != "" {
 		attrs = append(attrs, "stage", string(st.Stage), "error", st.Error)
 	}

@@ -37,7 +37,10 @@ type opinion struct {
 
 // failed returns the indices of the nodes whose pings failed.
 func (s *sweep) failed() []int {
-	return s.indices(func(i int) bool { return s.out[i].Verdict != awa.Online && !s.out[i].Since.IsZero() })
+	return s.indices(func(i int) bool {
+		st := &s.out[i]
+		return st.Verdict != awa.Online && st.Verdict != awa.Unjudged && !st.Since.IsZero()
+	})
 }
 
 // askOthers gets second opinions on the nodes that failed, and updates their verdicts.

@@ -70,14 +70,14 @@ type Seen struct {
 	For time.Duration
 }
 
-// Seen returns the sweeps' record of n. ok is false if no sweep has a result for n yet, or if its agent has not
-// registered.
+// Seen returns the sweeps' record of n. ok is false if no sweep has a result for n yet, if n is not checked, or if its
+// agent has not registered.
 func (w *Watcher) Seen(n awa.Node) (seen Seen, ok bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	g := w.sightingOf(n)
 	isUnregistered := n.UID == "" && n.Kind() == awa.KindAgent
-	if g == nil || isUnregistered || g.held.IsZero() {
+	if g == nil || isUnregistered || g.held.IsZero() || g.Verdict == awa.Unjudged {
 		return Seen{}, false
 	}
 	seen = Seen{Online: g.Verdict == awa.Online, Elsewhere: g.Verdict == awa.Unreachable, RTT: g.rtt, For: g.until.Sub(g.held)}
@@ -103,10 +103,13 @@ func (w *Watcher) knownOpinion(n awa.Node) opinion {
 // changes.
 func (w *Watcher) note(s *sweep) {
 	var changes []change
-	ownOutage := s.isOwnOutage()
+	ownOutage, now := s.isOwnOutage(), w.cfg.Clock()
 	w.mu.Lock()
 	for i := range s.out {
 		st := &s.out[i]
+		if st.NotChecked() && st.Since.IsZero() { // so that the time counts as neither online nor offline
+			st.Since = now
+		}
 		if st.Since.IsZero() || s.pings[i].IsZero() { // nothing was learned
 			continue
 		}

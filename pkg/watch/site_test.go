@@ -33,7 +33,8 @@ type site struct {
 
 	mu       sync.Mutex
 	state    hostState
-	arrivals []arrival // the connection attempts that the host got
+	arrivals []arrival   // the connection attempts that the host got
+	events   []awa.Event // about the host, from all agents
 }
 
 type arrival struct {
@@ -96,6 +97,16 @@ func (s *site) become(state hostState) {
 	s.state = state
 }
 
+func (s *site) happened(events []awa.Event) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, e := range events {
+		if e.NodeID == s.host.ID {
+			s.events = append(s.events, e)
+		}
+	}
+}
+
 // arrivalsSince returns the attempts that the host has got since a time.
 func (s *site) arrivalsSince(since time.Time) []arrival {
 	s.mu.Lock()
@@ -124,6 +135,7 @@ func (a *siteAgent) install() {
 	cfg := alone()
 	cfg.Pinger, cfg.Prober, cfg.Nodes, cfg.Self = a, a, a.site.list, a.self
 	cfg.Agentless = probe.NewTable(life, probe.Config{Connect: a.connect, Echo: a.echo})
+	cfg.Events = a.site.happened
 	cfg.Swept = func(r watch.Result) { a.swept(r.Nodes[len(r.Nodes)-1]) }
 	a.stop = cancel
 	a.site.mu.Lock()
