@@ -93,11 +93,12 @@ tests:
           - {labels: 'ALERTS{alertname="AwaAgentIsolated", alertstate="firing", severity="warning", code="ISOLATED", awa_cluster="two", instance="a"}', value: 1}
           - {labels: 'ALERTS{alertname="AwaNodeOffline", alertstate="firing", severity="critical", awa_cluster="two", node="b", verdict="offline"}', value: 1}
 
-  - name: mismatch, unreachable, and unreachable to one while offline to another
+  - name: mismatch, not checked, unreachable, and unreachable to one while offline to another
     interval: 5s
     input_series:
       - {series: 'up{job="are-we-alive", instance="web1", awa_cluster="c"}', values: '1x60'}
       - {series: 'awa_node_verdict{instance="web1", awa_cluster="c", node="m", verdict="mismatch"}', values: '1x60'}
+      - {series: 'awa_node_verdict{instance="web1", awa_cluster="c", node="n", verdict="unjudged"}', values: '1x60'}
       - {series: 'awa_node_verdict{instance="web1", awa_cluster="c", node="u", verdict="unreachable"}', values: '1x60'}
       - {series: 'awa_node_verdict{instance="web1", awa_cluster="c", node="uo", verdict="unreachable"}', values: '1x60'}
       - {series: 'awa_node_verdict{instance="web2", awa_cluster="c", node="uo", verdict="offline"}', values: '1x60'}
@@ -107,6 +108,7 @@ tests:
         exp_samples:
           - {labels: 'ALERTS{alertname="AwaNodeMismatch", alertstate="firing", severity="critical", awa_cluster="c", node="m", verdict="mismatch"}', value: 1}
           - {labels: 'ALERTS{alertname="AwaNodeUnreachable", alertstate="firing", severity="warning", awa_cluster="c", node="u", verdict="unreachable"}', value: 1}
+          - {labels: 'ALERTS{alertname="AwaNodeNotChecked", alertstate="firing", severity="warning", awa_cluster="c", node="n", verdict="unjudged"}', value: 1}
           - {labels: 'ALERTS{alertname="AwaNodeOffline", alertstate="firing", severity="critical", awa_cluster="c", node="uo", verdict="offline"}', value: 1}
 
   - name: one node is behind, and the clock of another is wrong, so that it sees all others wrong

@@ -51,6 +51,15 @@ groups:
           summary: 'Node {{ $labels.node }} is reached by some agents only.'
           description: '{{ $value }} agents do not reach it, while others do: check the network between them.'
 
+      - alert: AwaNodeNotChecked
+        expr: awa_cluster_node_verdict:awa_node_verdict:count{verdict="unjudged"} > 0
+        for: 3m
+        labels:
+          severity: warning
+        annotations:
+          summary: 'Node {{ $labels.node }} is not checked.'
+          description: '{{ $value }} agents may not ping it, or reach none of the agents that watch it. check_awa -v shows which.'
+
       - alert: AwaNodeBehind
         expr: |
           max by (awa_cluster, node) (
