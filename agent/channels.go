@@ -2,8 +2,8 @@ package main
 
 import (
 	"are-we-alive/pkg/daemon"
+	"are-we-alive/pkg/delivery"
 	"are-we-alive/pkg/doctor"
-	"are-we-alive/pkg/notify"
 )
 
 // channelsOf returns the notification channels of a configuration.
@@ -12,7 +12,7 @@ func channelsOf(c daemon.Config) (all []doctor.Channel) {
 		all = append(all, doctor.Channel{ID: t.URL.ID(), Key: doctor.NotifyKey, Name: t.URL.String()})
 	}
 	if c.OnEvent != "" {
-		all = append(all, doctor.Channel{ID: notify.ScriptID(c.OnEvent), Key: doctor.OnEventKey, Name: c.OnEvent})
+		all = append(all, doctor.Channel{ID: delivery.ScriptID(c.OnEvent), Key: doctor.OnEventKey, Name: c.OnEvent})
 	}
 	if !c.Heartbeat.IsZero() {
 		all = append(all, doctor.Channel{ID: c.Heartbeat.ID(), Key: doctor.HeartbeatKey, Name: c.Heartbeat.String()})

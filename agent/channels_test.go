@@ -11,7 +11,7 @@ import (
 	"are-we-alive/pkg/api/server"
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/awatest/testaid"
-	"are-we-alive/pkg/notify"
+	"are-we-alive/pkg/delivery"
 	"are-we-alive/pkg/trust"
 )
 
@@ -39,10 +39,10 @@ func TestNotifyTest_comparesWithTheAgent(t *testing.T) {
 	service := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
 	defer service.Close()
 	secretURL := "generic+" + service.URL + "/secret"
-	url, err := notify.ParseURL(secretURL)
+	url, err := delivery.ParseURL(secretURL)
 	testaid.NoError(t, err)
 	shared := awa.Channel{ID: url.ID(), Others: 1}
-	script := awa.Channel{ID: notify.ScriptID("/bin/true"), Others: 1}
+	script := awa.Channel{ID: delivery.ScriptID("/bin/true"), Others: 1}
 	for name, test := range map[string]struct {
 		channels []awa.Channel
 		code     int

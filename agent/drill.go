@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/delivery"
 	"are-we-alive/pkg/notify"
 )
 
@@ -33,11 +34,11 @@ func (c *notifyDrillCmd) Run(ctx context.Context, std streams) error {
 	}
 	st.Agent = name
 	play := func(m notify.Message) error {
-		return sendAll(ctx, std, targets, func(t notify.Target) notify.Text {
-			if text := m.TextFor(t.Resolved); text != (notify.Text{}) {
+		return sendAll(ctx, std, targets, func(t notify.Target) delivery.Text {
+			if text := m.TextFor(t.Resolved); text != (delivery.Text{}) {
 				return text.Drill()
 			}
-			return notify.Text{}
+			return delivery.Text{}
 		})
 	}
 	alarm, recovery := notify.Drill(st, i, time.Now())

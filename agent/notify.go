@@ -15,6 +15,7 @@ import (
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/command"
 	"are-we-alive/pkg/daemon"
+	"are-we-alive/pkg/delivery"
 	"are-we-alive/pkg/doctor"
 	"are-we-alive/pkg/notify"
 )
@@ -36,7 +37,7 @@ func (c *notifyTestCmd) Run(ctx context.Context, std streams) error {
 	if err != nil {
 		return err
 	}
-	failed := sendAll(ctx, std, targets, func(notify.Target) notify.Text { return notify.Test(name) })
+	failed := sendAll(ctx, std, targets, func(notify.Target) delivery.Text { return delivery.Test(name) })
 	return cmp.Or(failed, c.compare(ctx, std))
 }
 
@@ -96,11 +97,11 @@ func openSecrets(path string, c daemon.Config) string {
 }
 
 // send sends each target its text, concurrently, and returns the errors by target. It skips empty texts.
-func send(ctx context.Context, targets []notify.Target, textFor func(notify.Target) notify.Text) []error {
+func send(ctx context.Context, targets []notify.Target, textFor func(notify.Target) delivery.Text) []error {
 	answers := make([]error, len(targets))
 	var all sync.WaitGroup
 	for i, t := range targets {
-		if text := textFor(t); text != (notify.Text{}) {
+		if text := textFor(t); text != (delivery.Text{}) {
 			all.Go(func() { answers[i] = notify.NewReceiver(t).Sender.Send(ctx, text) })
 		}
 	}
@@ -110,7 +111,7 @@ func send(ctx context.Context, targets []notify.Target, textFor func(notify.Targ
 
 // tryTargets sends a test message from the named server to each target, for awa-agent doctor.
 func tryTargets(ctx context.Context, targets []notify.Target, name string) (found []doctor.Finding) {
-	for i, err := range send(ctx, targets, func(notify.Target) notify.Text { return notify.Test(name) }) {
+	for i, err := range send(ctx, targets, func(notify.Target) delivery.Text { return delivery.Test(name) }) {
 		f := doctor.Fine(targets[i].URL.String() + " (notify) has taken a test message: see whether it arrived")
 		if err != nil {
 			f = doctor.Fault("A test message through notify failed: "+err.Error(),
@@ -122,7 +123,7 @@ func tryTargets(ctx context.Context, targets []notify.Target, name string) (foun
 }
 
 // sendAll is like send, and prints the results.
-func sendAll(ctx context.Context, std streams, targets []notify.Target, textFor func(notify.Target) notify.Text) error {
+func sendAll(ctx context.Context, std streams, targets []notify.Target, textFor func(notify.Target) delivery.Text) error {
 	failed := 0
 	for i, err := range send(ctx, targets, textFor) {
 		t := targets[i]
@@ -130,7 +131,7 @@ func sendAll(ctx context.Context, std streams, targets []notify.Target, textFor 
 		if err != nil {
 			failed++
 			line = "FAILED: " + err.Error()
-		} else if textFor(t) == (notify.Text{}) {
+		} else if textFor(t) == (delivery.Text{}) {
 			line = fmt.Sprintf("%s gets no message when a problem ends", t.URL)
 		}
 		if err := printf(std.out, "%s\n", line); err != nil {

@@ -24,6 +24,7 @@ import (
 	"are-we-alive/pkg/backoff"
 	"are-we-alive/pkg/checks"
 	"are-we-alive/pkg/daemon"
+	"are-we-alive/pkg/delivery"
 	"are-we-alive/pkg/host"
 	"are-we-alive/pkg/notify"
 )
@@ -55,7 +56,7 @@ type runCmd struct {
 	OnEventRepeat time.Duration `placeholder:"TIME" type:"span" env:"AWA_ON_EVENT_REPEAT" help:"${help_on_event_repeat}"`
 
 	Notify       notify.Config `name:"notify-url" placeholder:"URL" env:"AWA_NOTIFY" help:"${help_notify}"`
-	HeartbeatURL notify.URL    `placeholder:"URL" env:"AWA_HEARTBEAT_URL" help:"${help_heartbeat_url}"`
+	HeartbeatURL delivery.URL  `placeholder:"URL" env:"AWA_HEARTBEAT_URL" help:"${help_heartbeat_url}"`
 
 	Checks checks.Config `placeholder:"JSON" help:"${help_checks}"`
 

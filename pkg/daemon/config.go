@@ -9,6 +9,7 @@ import (
 	"are-we-alive/pkg/api"
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/checks"
+	"are-we-alive/pkg/delivery"
 	"are-we-alive/pkg/diagnosis"
 	"are-we-alive/pkg/notify"
 	"are-we-alive/pkg/replica"
@@ -73,7 +74,7 @@ type Config struct {
 	// Notify lists the URLs to notify of problems (see package notify). Heartbeat is an optional http or https URL that
 	// this agent calls every minute while it is on duty and healthy.
 	Notify    []notify.Target
-	Heartbeat notify.URL
+	Heartbeat delivery.URL
 	// Checks are the local checks of this server, sorted by name.
 	Checks []checks.Check
 	// BootID identifies the current boot of the server. If it is "", the kernel's id is used.

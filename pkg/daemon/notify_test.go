@@ -15,6 +15,7 @@ import (
 	"are-we-alive/pkg/awatest"
 	"are-we-alive/pkg/awatest/testaid"
 	"are-we-alive/pkg/daemon"
+	"are-we-alive/pkg/delivery"
 	"are-we-alive/pkg/notify"
 )
 
@@ -96,7 +97,7 @@ func TestNotify(t *testing.T) {
 
 // monitor is an outside service that expects a heartbeat.
 type monitor struct {
-	url     notify.URL
+	url     delivery.URL
 	calls   atomic.Int64
 	refused atomic.Int64 // the number of the call that fails
 }
@@ -111,7 +112,7 @@ func newMonitor(t *testing.T) *monitor {
 	}))
 	t.Cleanup(server.Close)
 	var err error
-	m.url, err = notify.ParseURL(server.URL + "/geheim")
+	m.url, err = delivery.ParseURL(server.URL + "/geheim")
 	testaid.NoError(t, err)
 	return m
 }

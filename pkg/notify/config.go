@@ -9,11 +9,13 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"are-we-alive/pkg/delivery"
 )
 
 // Target is one entry of the notify setting: a URL and its options.
 type Target struct {
-	URL URL
+	URL delivery.URL
 	// After is how long a problem must last before it is sent.
 	After time.Duration
 	// Repeat is the interval between reminders of open problems. 0 means never.
@@ -50,15 +52,15 @@ func (c *Config) UnmarshalText(text []byte) error {
 	if text[0] != '[' {
 		entries = []json.RawMessage{text}
 	} else if json.Unmarshal(text, &entries) != nil {
-		return errors.New("must be a URL, or an array of URLs and objects")
+		return errors.New("must be a delivery.URL, or an array of URLs and objects")
 	}
 	if len(entries) > maxTargets {
 		return fmt.Errorf("has %d entries: at most %d are allowed", len(entries), maxTargets)
 	}
 	for i, entry := range entries {
 		t, err := readTarget(entry)
-		for _, t.URL = range t.URL.each() {
-			if err == nil && slices.ContainsFunc(c.Targets, func(o Target) bool { return o.URL.open() == t.URL.open() }) {
+		for _, t.URL = range t.URL.Each() {
+			if err == nil && slices.ContainsFunc(c.Targets, func(o Target) bool { return o.URL.ID() == t.URL.ID() }) {
 				err = errors.New("is there twice")
 			}
 			if err != nil {
@@ -77,19 +79,19 @@ func readTarget(entry json.RawMessage) (t Target, err error) {
 	if json.Unmarshal(entry, &text) == nil {
 		fields["url"] = entry
 	} else if json.Unmarshal(entry, &fields) != nil {
-		return t, errors.New(`must be a URL, or an object such as {"url": "ntfy://ntfy.sh/TOPIC", "after": "2m"}`)
+		return t, errors.New(`must be a delivery.URL, or an object such as {"url": "ntfy://ntfy.sh/TOPIC", "after": "2m"}`)
 	}
 	if json.Unmarshal(fields["url"], &text) != nil || text == "" {
 		return t, errors.New("has no url")
 	}
-	if t.URL, err = ParseURL(text); err != nil {
+	if t.URL, err = delivery.ParseURL(text); err != nil {
 		return t, fmt.Errorf("%w, such as ntfy://ntfy.sh/TOPIC", err)
 	}
-	if err := t.URL.check(); err != nil {
+	if err := t.URL.Check(); err != nil {
 		return t, err
 	}
 	// Every message to these services opens an incident, so a second message would not close the first.
-	t.Resolved = !slices.Contains([]string{"opsgenie", "pagerduty"}, t.URL.service())
+	t.Resolved = !t.URL.HasIncidents()
 	for key, value := range fields {
 		wrong := error(nil)
 		switch key {

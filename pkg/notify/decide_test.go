@@ -2,12 +2,10 @@ package notify
 
 import (
 	"fmt"
-	"net"
 	"testing"
 	"time"
 
 	"are-we-alive/pkg/awa"
-	"are-we-alive/pkg/awatest/testaid"
 	"are-we-alive/pkg/diagnosis"
 )
 
@@ -86,26 +84,4 @@ func TestDecide_worstFirst(t *testing.T) {
 	if m.Title != "n10000 is offline" || len(m.Events) != MaxEvents || m.More != 10_000-MaxEvents {
 		t.Errorf("the message is %q, with %d events and %d more", m.Title, len(m.Events), m.More)
 	}
-}
-
-// The probe fails only if the message would.
-func TestURLReceiver_Reach(t *testing.T) {
-	listener, err := net.Listen("tcp", "127.0.0.1:0")
-	testaid.NoError(t, err)
-	defer listener.Close()
-	for text, want := range map[string]string{
-		"generic+http://" + listener.Addr().String() + "/hook": fmt.Sprint([]string{listener.Addr().String()}),
-		"ntfy://ntfy.test/topic":                               "[ntfy.test:443 ntfy.test:80]",
-		"smtp://mail.test/?from=a@b.test&to=c@b.test":          "[]",
-		"discord://token@id":                                   "[]",
-	} {
-		url, err := ParseURL(text)
-		testaid.NoError(t, err)
-		if got := fmt.Sprint(url.addresses()); got != want && !usesProxy("ntfy.test") {
-			t.Errorf("%s is at %s, want %s", url, got, want)
-		}
-	}
-	url, err := ParseURL("generic+http://" + listener.Addr().String() + "/hook")
-	testaid.NoError(t, err)
-	testaid.NoError(t, NewReceiver(Target{URL: url}).Reach(t.Context()))
 }

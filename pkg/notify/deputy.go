@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/delivery"
 )
 
 // An agent that can't reach a service asks other agents in turn to send the notification. It passes only the URL's
@@ -18,7 +19,7 @@ const (
 	// deputies is how many agents one attempt asks. The next attempt continues with the following agents.
 	deputies = 5
 	// askWithin is how long an agent may take to send a message for this one, including the wait for the service.
-	askWithin = sendWithin + 3*time.Second
+	askWithin = delivery.MaxSend + 3*time.Second
 	// slow is the time after which a failed request is assumed to have waited for the service.
 	slow = 5 * time.Second
 	// maxNotices is how many messages an agent passes on for others within noticeSpan.
@@ -30,7 +31,7 @@ var errNoDeputy = errors.New("no other agent can send it either")
 
 // askOthers asks other agents to send a notification or call the heartbeat URL, and logs did on success. It starts
 // with the agent that succeeded last.
-func (d *Dispatcher) askOthers(ctx context.Context, id string, text Text, did string) error {
+func (d *Dispatcher) askOthers(ctx context.Context, id string, text delivery.Text, did string) error {
 	online := d.deputiesFor(id)
 	for range min(deputies, len(online)) {
 		n := online[int(d.deputy.Load())%len(online)]
@@ -94,7 +95,7 @@ func (d *Dispatcher) PassOn(ctx context.Context, own string, n awa.Notice) error
 	case !ok:
 		return awa.Faultf(awa.ErrNotReachable, "%s has passed on %d messages within %s: wait", own, maxNotices, noticeSpan)
 	}
-	if err := send(ctx, Text{Title: n.Title, Body: n.Body}); err != nil {
+	if err := send(ctx, delivery.Text{Title: n.Title, Body: n.Body}); err != nil {
 		return awa.Faultf(awa.ErrNotReachable, "%v", err)
 	}
 	return nil

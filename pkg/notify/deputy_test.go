@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/delivery"
 )
 
 // An agent that hangs ends the attempt, and the next attempt begins with another agent.
@@ -28,11 +29,11 @@ func TestAskOthers_hangs(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), time.Hour)
 		defer cancel()
 		began := time.Now()
-		err := d.askOthers(ctx, "id", Text{}, "sent")
-		if took := time.Since(began); err == nil || took <= sendWithin || took > 20*time.Second {
+		err := d.askOthers(ctx, "id", delivery.Text{}, "sent")
+		if took := time.Since(began); err == nil || took <= delivery.MaxSend || took > 20*time.Second {
 			t.Errorf("the first attempt ends after %s with %v", took, err)
 		}
-		if err := d.askOthers(ctx, "id", Text{}, "sent"); err != nil {
+		if err := d.askOthers(ctx, "id", delivery.Text{}, "sent"); err != nil {
 			t.Errorf("the second attempt: %v", err)
 		}
 	})

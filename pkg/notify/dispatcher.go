@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/delivery"
 	"are-we-alive/pkg/ratelog"
 )
 
@@ -41,7 +42,7 @@ type Dispatcher struct {
 	notifiers []*notifier       // the script first; not modified
 	senders   map[string]sender // by the id of the URL
 	hasURLs   bool
-	heartbeat URL
+	heartbeat delivery.URL
 	view      *view // the latest; nil before the first sweep
 	answers   answers
 	others    map[string]int // see awa.Channel.Others, by id
@@ -51,7 +52,7 @@ type Dispatcher struct {
 }
 
 // sender sends a text to a URL.
-type sender func(context.Context, Text) error
+type sender func(context.Context, delivery.Text) error
 
 // NewDispatcher returns a Dispatcher with no channels.
 func NewDispatcher(agent Agent) *Dispatcher {
@@ -68,16 +69,16 @@ type channel struct {
 
 // Set replaces all channels. script is the on_event script, or "" for none, and repeat the interval between its reminders
 // of open problems, or 0 for none. heartbeat may be zero. Set must not be called concurrently with itself.
-func (d *Dispatcher) Set(script string, repeat time.Duration, targets []Target, heartbeat URL) {
+func (d *Dispatcher) Set(script string, repeat time.Duration, targets []Target, heartbeat delivery.URL) {
 	var channels []channel
 	if script != "" {
 		to := Program{Path: script, Log: d.agent.Log}
-		channels = append(channels, channel{ScriptID(script), "", to, options{repeat: repeat, noDeputies: true}})
+		channels = append(channels, channel{delivery.ScriptID(script), "", to, options{repeat: repeat, noDeputies: true}})
 	}
-	senders := map[string]sender{heartbeat.ID(): func(ctx context.Context, _ Text) error { return heartbeat.Call(ctx) }}
+	senders := map[string]sender{heartbeat.ID(): func(ctx context.Context, _ delivery.Text) error { return heartbeat.Call(ctx) }}
 	for _, t := range targets {
 		id, to := t.URL.ID(), NewReceiver(t)
-		to.Others = func(ctx context.Context, text Text) error {
+		to.Others = func(ctx context.Context, text delivery.Text) error {
 			return d.askOthers(ctx, id, text, "can't reach the service: another agent sent the notification")
 		}
 		senders[id] = to.Sender.Send

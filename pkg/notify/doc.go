@@ -1,8 +1,8 @@
 // Package notify tells people of the cluster's problems, through notify URLs and the on_event script. This package is
 // for the agent only.
 //
-// It owns when a problem is sent, which agent sends it, and its delivery. It leaves causes, advice and their words to
-// package diagnosis.
+// It owns when a problem is sent, to whom, and which agent sends it. It leaves causes, advice and their words to
+// package diagnosis, and the services to package delivery.
 //
 // # The rule
 //
@@ -31,10 +31,4 @@
 //     failure can repeat a message, but loses neither an alarm nor its end.
 //   - Failed messages are tried again after pauses of 10 s to 5 min. Anything new is tried at once.
 //   - A message describes the latest sweep. A time or a duration in it was watched by an agent.
-//
-// # What leaves the server
-//
-// Messages are sent with github.com/nicholas-fedor/shoutrrr, which only this package imports. Names and causes may
-// be untrusted, so markup and @-mentions are neutralized first. A URL's secrets go only to its service, and are
-// removed from errors.
 package notify

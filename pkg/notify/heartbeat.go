@@ -2,13 +2,11 @@ package notify
 
 import (
 	"context"
-	"errors"
-	"fmt"
-	"net/http"
 	"slices"
 	"time"
 
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/delivery"
 )
 
 // beatEvery is how often the agent on duty calls the heartbeat URL.
@@ -18,7 +16,7 @@ const beatEvery = time.Minute
 // fail.
 
 // beatDue returns the heartbeat URL, and reports whether to call it now.
-func (d *Dispatcher) beatDue() (url URL, due bool) {
+func (d *Dispatcher) beatDue() (url delivery.URL, due bool) {
 	d.mu.Lock()
 	url, due = d.heartbeat, !d.heartbeat.IsZero() && time.Since(d.beaten) >= beatEvery
 	d.mu.Unlock()
@@ -42,31 +40,11 @@ func othersFail(v *view) bool {
 }
 
 // beat calls the heartbeat URL. If that fails, it asks another agent to call it.
-func (d *Dispatcher) beat(ctx context.Context, url URL) {
+func (d *Dispatcher) beat(ctx context.Context, url delivery.URL) {
 	const did = "can't reach the heartbeat_url: another agent called it"
 	err := url.Call(ctx)
-	fails := err != nil && ctx.Err() == nil && d.askOthers(ctx, url.ID(), Text{Title: "heartbeat"}, did) != nil
+	fails := err != nil && ctx.Err() == nil && d.askOthers(ctx, url.ID(), delivery.Text{Title: "heartbeat"}, did) != nil
 	if before := d.beatFails.Swap(fails); fails && !before {
 		d.agent.Log.Warn("the heartbeat_url can't be called", "error", err)
 	}
-}
-
-// Call sends a GET request to an http or https URL, and fails on a status of 400 or more. Errors contain no
-// secrets.
-func (u URL) Call(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, sendWithin)
-	defer cancel()
-	req, err := http.NewRequestWithContext(ctx, http.MethodGet, u.open(), nil)
-	if err != nil {
-		return errors.New("it is not a URL")
-	}
-	res, err := http.DefaultClient.Do(req)
-	if err != nil {
-		return fmt.Errorf("%s: %s", u, u.causeOf(errors.Unwrap(err))) // the *url.Error quotes the URL
-	}
-	res.Body.Close()
-	if res.StatusCode >= http.StatusBadRequest {
-		return fmt.Errorf("%s answers %d %s", u, res.StatusCode, http.StatusText(res.StatusCode))
-	}
-	return nil
 }

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/delivery"
 	"are-we-alive/pkg/diagnosis"
 )
 
@@ -99,7 +100,7 @@ func newJudge(w *world) *judge {
 		}
 	}
 	for _, s := range w.services {
-		s.delivered = func(d delivery) { j.checkMessage(s, d) }
+		s.delivered = func(d arrival) { j.checkMessage(s, d) }
 	}
 	return j
 }
@@ -309,7 +310,7 @@ func (j *judge) inGrace(s *server, ago time.Duration) bool {
 }
 
 // checkMessage checks that a message is true, and notes what people have heard.
-func (j *judge) checkMessage(s *service, d delivery) {
+func (j *judge) checkMessage(s *service, d arrival) {
 	j.counts["messages"]++
 	j.checkWords(s, d)
 	if last := len(s.inbox) - 2; last >= 0 && len(d.Events) == 0 {
@@ -357,7 +358,7 @@ func (j *judge) checkMessage(s *service, d delivery) {
 const viewAge = freshFor + 5*time.Second
 
 // whatIsFalse returns how an event differs from the truth, or "".
-func (j *judge) whatIsFalse(d delivery, e Event, before *told) string {
+func (j *judge) whatIsFalse(d arrival, e Event, before *told) string {
 	if e.Node == "" {
 		return j.falseOfList(d, e)
 	}
@@ -420,7 +421,7 @@ func fitsCause(m moment, from, s *server, cause diagnosis.Cause) bool {
 	return !m.answers(from, s)
 }
 
-func (j *judge) falseOfList(d delivery, e Event) string {
+func (j *judge) falseOfList(d arrival, e Event) string {
 	lacksMajority := func(m moment) bool {
 		alive := slices.DeleteFunc(j.voters(), func(v *server) bool { return !m.answers(d.from, v) })
 		return len(alive) < diagnosis.Majority(len(j.voters()))
@@ -430,7 +431,7 @@ func (j *judge) falseOfList(d delivery, e Event) string {
 }
 
 // falseOfDuration checks how long an ended outage is said to have lasted.
-func (j *judge) falseOfDuration(d delivery, e Event, before *told) string {
+func (j *judge) falseOfDuration(d arrival, e Event, before *told) string {
 	const slack, unseen = 30 * time.Second, 15 // a short return can fall between two sweeps, or into a restart of the agent
 	if e.Lasted == 0 || e.Kind == awa.EventSettled || e.Before == awa.Online || before.last.Severity == awa.SeverityOK {
 		return ""
@@ -478,9 +479,9 @@ var (
 )
 
 // checkWords checks the text for people.
-func (j *judge) checkWords(s *service, d delivery) {
+func (j *judge) checkWords(s *service, d arrival) {
 	text := d.Title + "\n" + d.Body
-	if d.Title != "" && badSentence.MatchString(text) || len(d.Body) > maxBody || len(d.Title) > maxTitle {
+	if d.Title != "" && badSentence.MatchString(text) || len(d.Body) > delivery.MaxBody || len(d.Title) > delivery.MaxTitle {
 		j.complain("the text is malformed or too long: %q", text)
 	}
 	if back := saysBack.FindStringSubmatch(d.Title); back != nil {

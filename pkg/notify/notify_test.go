@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"are-we-alive/pkg/awatest/testaid"
+	"are-we-alive/pkg/delivery"
 	"are-we-alive/pkg/notify"
 )
 
@@ -79,9 +80,9 @@ func TestURL_secrets(t *testing.T) {
 	for _, secret := range []string{"ntfy://ops:geheim1@ntfy.example/geheim2?title=geheim3", "slack://hook:geheim1@webhook",
 		"pushover://shoutrrr:geheim1@geheim2", "generic+https://hooks.example/geheim1?token=geheim2",
 		"https://hc-ping.example/geheim1"} {
-		u, err := notify.ParseURL(secret)
+		u, err := delivery.ParseURL(secret)
 		testaid.NoError(t, err)
-		inside := struct{ hidden notify.URL }{u}
+		inside := struct{ hidden delivery.URL }{u}
 		b, _ := json.Marshal(map[string]any{"a": u, "b": []notify.Target{{URL: u}}})
 		text := fmt.Sprintf("%v %+v %#v %s %q %v %+v %#v %s", u, u, u, u, u, inside, inside, &inside, b)
 		if strings.Contains(text, "geheim") {
@@ -158,7 +159,7 @@ func TestReceiver_errors(t *testing.T) {
 		"matrix://u:geheim@" + closed.Addr().String() + "/?rooms=geheimgeheim&disableTLS=1": "connection refused",
 	} {
 		r := notify.NewReceiver(targets(t, url)[0])
-		err := r.Sender.Send(t.Context(), notify.Text{Title: "a", Body: "b"})
+		err := r.Sender.Send(t.Context(), delivery.Text{Title: "a", Body: "b"})
 		if err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "geheim") ||
 			strings.Contains(err.Error(), "AzyoeNS") {
 			t.Errorf("%s fails with %v, want %s", url, err, want)
@@ -175,7 +176,7 @@ func TestURL_Call(t *testing.T) {
 		refusing:               "/… answers 503 Service Unavailable",
 		closed.Addr().String(): "/…: dial tcp " + closed.Addr().String() + ": connect: connection refused",
 	} {
-		u, err := notify.ParseURL("http://" + host + "/geheim?key=geheim")
+		u, err := delivery.ParseURL("http://" + host + "/geheim?key=geheim")
 		testaid.NoError(t, err)
 		if err := u.Call(t.Context()); err == nil || err.Error() != "http://"+host+want {
 			t.Errorf("the call fails with %v, want %s", err, want)

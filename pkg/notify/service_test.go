@@ -5,6 +5,8 @@ import (
 	"errors"
 	"strings"
 	"time"
+
+	"are-we-alive/pkg/delivery"
 )
 
 // service is what a channel of a world leads to.
@@ -19,9 +21,9 @@ type service struct {
 	brokenOn, missingOn *server
 	attempts            int
 	failedAt            map[*server]time.Time // the start of each server's last attempt that the service rejected
-	inbox               []delivery
+	inbox               []arrival
 	// delivered is called for each message, with world.mu held.
-	delivered func(delivery)
+	delivered func(arrival)
 }
 
 // mood is how a service treats messages.
@@ -36,7 +38,7 @@ const (
 )
 
 // delivery is a message that has arrived.
-type delivery struct {
+type arrival struct {
 	Message
 	from *server
 	// composed is when its sender began the attempt.
@@ -52,7 +54,7 @@ func (w *world) addService(s *service, holders ...*server) *service {
 		h.channels = append(h.channels, s)
 	}
 	s.options.noDeputies = s.isScript
-	s.delivered = func(delivery) {}
+	s.delivered = func(arrival) {}
 	s.failedAt = map[*server]time.Time{}
 	w.services = append(w.services, s)
 	return s
@@ -89,7 +91,7 @@ func (l link) Reach(ctx context.Context) error {
 
 // connect waits for the server's link, as a connection attempt does.
 func (l link) connect(ctx context.Context) error {
-	for range sendWithin / time.Second {
+	for range delivery.MaxSend / time.Second {
 		l.w.mu.Lock()
 		linked := l.from.linked
 		l.w.mu.Unlock()
@@ -105,7 +107,7 @@ func (l link) connect(ctx context.Context) error {
 
 // Tell implements Receiver.
 func (l link) Tell(ctx context.Context, m Message) error {
-	d := delivery{Message: m, from: l.from, composed: time.Now()}
+	d := arrival{Message: m, from: l.from, composed: time.Now()}
 	if err := l.connect(ctx); err != nil {
 		return err
 	}
@@ -123,7 +125,7 @@ func (l link) Tell(ctx context.Context, m Message) error {
 	case refuses:
 		return errors.New("refused")
 	case hangs:
-		return errors.Join(errors.New("no answer"), pause(ctx, sendWithin))
+		return errors.Join(errors.New("no answer"), pause(ctx, delivery.MaxSend))
 	}
 	l.deliver(d)
 	switch mood {
@@ -135,7 +137,7 @@ func (l link) Tell(ctx context.Context, m Message) error {
 	return nil
 }
 
-func (l link) deliver(d delivery) {
+func (l link) deliver(d arrival) {
 	l.w.mu.Lock()
 	defer l.w.mu.Unlock()
 	d.arrived = time.Now()

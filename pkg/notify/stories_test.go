@@ -34,12 +34,12 @@ func withPhone(t *testing.T, agents, agentless int, test func(w *world, p phone)
 
 // gets lets time pass, and compares the messages since the last call. A pattern is "SENDER: TITLE / LINE / LINE", in
 // which * is any text. It returns the messages.
-func (p phone) gets(within time.Duration, patterns ...string) []delivery {
+func (p phone) gets(within time.Duration, patterns ...string) []arrival {
 	p.w.t.Helper()
 	p.w.advance(within)
 	p.w.mu.Lock()
 	defer p.w.mu.Unlock()
-	all := slices.DeleteFunc(p.inbox, func(d delivery) bool { return d.Title == "" && !p.isScript })
+	all := slices.DeleteFunc(p.inbox, func(d arrival) bool { return d.Title == "" && !p.isScript })
 	p.inbox = nil
 	var got []string
 	for _, d := range all {
@@ -354,7 +354,7 @@ func TestFailure_newProblemIsTriedAtOnce(t *testing.T) {
 }
 
 // inboxAfter lets time pass, and returns the messages since the last call of gets, of which there must be one.
-func (p phone) inboxAfter(d time.Duration) []delivery {
+func (p phone) inboxAfter(d time.Duration) []arrival {
 	p.w.advance(d)
 	p.w.mu.Lock()
 	defer p.w.mu.Unlock()

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/delivery"
 	"are-we-alive/pkg/diagnosis"
 	"are-we-alive/pkg/words"
 )
@@ -37,7 +38,7 @@ const (
 //	On web1, silence it with awa-agent node maintain db1 --until-online
 //	Still open: Disk of web2 is full.
 //	11 of 12 online.
-func (s story) text(resolved bool) Text {
+func (s story) text(resolved bool) delivery.Text {
 	problems, open := s.group(s.alarms), s.group(s.open)
 	var ends []ending
 	if resolved {
@@ -51,7 +52,7 @@ func (s story) text(resolved bool) Text {
 	case len(ends) > 0:
 		title, rest, ends = ends[0].headline, ends[0].details, ends[1:]
 	default:
-		return Text{}
+		return delivery.Text{}
 	}
 	if len(ends) > 0 {
 		rest = append(rest, listEndings(ends, endsRoom)+".")
@@ -59,12 +60,12 @@ func (s story) text(resolved bool) Text {
 	if len(open) > 0 {
 		rest = append(rest, "Still open: "+listFindings(open, openRoom)+".")
 	}
-	lines := s.describe(problems, maxBody-countRoom-len(strings.Join(rest, "\n")))
+	lines := s.describe(problems, delivery.MaxBody-countRoom-len(strings.Join(rest, "\n")))
 	lines = slices.Concat(lines, rest, []string{s.onlineText()})
 	for i := range lines { // keep untrusted text from adding lines
 		lines[i] = awa.CleanText(lines[i])
 	}
-	return Text{Title: s.prefix() + title, Body: strings.Join(lines, "\n")}
+	return delivery.Text{Title: s.prefix() + title, Body: strings.Join(lines, "\n")}
 }
 
 // summary returns the story in one line. If it has nothing for people, the line names the script's events.

@@ -16,6 +16,7 @@ import (
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/awatest/testaid"
 	"are-we-alive/pkg/command"
+	"are-we-alive/pkg/delivery"
 	"are-we-alive/pkg/diagnosis"
 	"are-we-alive/pkg/notify"
 	"are-we-alive/pkg/watch"
@@ -40,7 +41,7 @@ func newObserver(c *cluster) *observer {
 	testaid.NoError(c.t, testaid.WriteProgram(script, []byte(text), 0o700))
 	o.dispatcher = notify.NewDispatcher(notify.Agent{UID: c.web1.node.UID, Store: noDisk{}, Clock: c.now,
 		Log: slog.New(slog.DiscardHandler)})
-	o.dispatcher.Set(script, 0, nil, notify.URL{})
+	o.dispatcher.Set(script, 0, nil, delivery.URL{})
 	return o
 }
 

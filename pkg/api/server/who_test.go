@@ -21,7 +21,7 @@ import (
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/awatest/testaid"
 	"are-we-alive/pkg/daemon"
-	"are-we-alive/pkg/notify"
+	"are-we-alive/pkg/delivery"
 	"are-we-alive/pkg/trust"
 )
 
@@ -177,7 +177,7 @@ func (c caller) expects(call string, need awa.Role, status int, answer string) b
 func TestAccess_channels(t *testing.T) {
 	script := filepath.Join(t.TempDir(), "script")
 	testaid.NoError(t, testaid.WriteProgram(script, []byte("#!/bin/sh\n"), 0o755))
-	id := notify.ScriptID(script)
+	id := delivery.ScriptID(script)
 	key := trust.NewKey()
 	d, _ := runWithKey(t, key, func(cfg *daemon.Config) {
 		cfg.OnEvent = script

@@ -1,4 +1,4 @@
-package notify
+package delivery
 
 import (
 	"context"
@@ -21,6 +21,10 @@ import (
 const (
 	// sendWithin is how long a service may take.
 	sendWithin = 15 * time.Second
+	// MaxSend is how long Send takes at most.
+	MaxSend = sendWithin
+	// maxCause limits the text of a service's error, in bytes.
+	maxCause = 250
 	// maxWaiting limits a Sender's pending attempts, because the library can't cancel them.
 	maxWaiting = 5
 )
@@ -63,8 +67,8 @@ func (u URL) newService(offline bool) (types.Service, error) {
 	return service, nil
 }
 
-// check validates a notify URL without using the network.
-func (u URL) check() error {
+// Check validates a notify URL without using the network.
+func (u URL) Check() error {
 	_, err := u.newService(true)
 	return err
 }
@@ -87,7 +91,7 @@ func (s *Sender) Send(ctx context.Context, text Text) error {
 	defer cancel()
 	sent := make(chan error, 1)
 	go func() {
-		err := s.URL.send(text.plain())
+		err := s.URL.send(text.Plain())
 		s.waiting.Add(-1)
 		sent <- err
 	}()
@@ -132,5 +136,5 @@ func (u URL) causeOf(err error) string {
 	if i := strings.LastIndex(text, request); i >= 0 {
 		text = text[i+len(request):]
 	}
-	return words.Shorten(text, maxLine)
+	return words.Shorten(text, maxCause)
 }

@@ -1,4 +1,4 @@
-package notify
+package delivery
 
 import (
 	"crypto/sha256"
@@ -45,7 +45,8 @@ func (u URL) ID() string {
 	return hex.EncodeToString(sum[:16])
 }
 
-// ScriptID returns the id of an on_event script as a channel. Scripts with different paths are different channels.
+// ScriptID returns the id of an on_event script as a channel, which is like that of a URL. Scripts with different paths
+// are different channels.
 func ScriptID(path string) string { return URL{&path}.ID() }
 
 // service returns the scheme up to any "+": "generic" for generic+https.
@@ -54,6 +55,9 @@ func (u URL) service() string {
 	scheme, _, _ = strings.Cut(scheme, "+")
 	return strings.ToLower(scheme)
 }
+
+// HasIncidents reports whether the service opens an incident for each problem. See Text.Incident.
+func (u URL) HasIncidents() bool { return u.service() == "opsgenie" || u.service() == "pagerduty" }
 
 // CheckHTTP returns an error unless u is zero or an http or https URL.
 func (u URL) CheckHTTP() error {
@@ -71,9 +75,9 @@ var hasHost = []string{"http", "https", "generic", "gotify", "matrix", "mattermo
 var lists = map[string][]string{"ifttt": {"events"}, "matrix": {"rooms", "room"}, "smtp": {"toaddresses", "to"},
 	"telegram": {"chats", "channels"}}
 
-// each splits u into one URL per recipient. The library stops at the first recipient that the service rejects, so
+// Each splits u into one URL per recipient. The library stops at the first recipient that the service rejects, so
 // the others would get no message, or the same message at every retry.
-func (u URL) each() (all []URL) {
+func (u URL) Each() (all []URL) {
 	parsed, err := url.Parse(u.open())
 	if err != nil {
 		return []URL{u}

@@ -1,0 +1,13 @@
+// Package delivery gets one text to the service of one notify URL. This package is for the agent only.
+//
+// It owns the URLs, their secrets and the protocols. It leaves what is sent, when and how often to package notify.
+//
+// # The rule
+//
+// A text is sent when the service has said so. Every part of a URL has its effect, or is refused with the reason.
+//
+// # What leaves the server
+//
+// Names and causes may be untrusted, so markup and @-mentions are neutralized first. A URL's secrets go only to its
+// service, and are removed from errors.
+package delivery

@@ -1,0 +1,23 @@
+package delivery
+
+import (
+	"errors"
+	"time"
+)
+
+// ErrUnconfirmed is in the error of a text that the service got, but didn't answer in time. It may have been delivered,
+// so sending it again at once would only make copies.
+var ErrUnconfirmed = errors.New("no answer in time")
+
+// BusyError is the error of a service that asks for a pause, as with HTTP status 429.
+type BusyError struct {
+	// RetryAfter is how long the service wants to be left alone, or 0 if it doesn't say.
+	RetryAfter time.Duration
+	Err        error
+}
+
+// Error returns the text of Err.
+func (e *BusyError) Error() string { return e.Err.Error() }
+
+// Unwrap returns Err.
+func (e *BusyError) Unwrap() error { return e.Err }
