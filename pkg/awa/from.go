@@ -33,13 +33,3 @@ func (n Node) WithFrom(labels map[string]string) Node {
 	}
 	return n.withExtra(KeyFrom, labels)
 }
-
-// HasLabels reports whether n has all of these labels.
-func (n Node) HasLabels(labels map[string]string) bool {
-	for key, want := range labels {
-		if value, ok := n.Labels[key]; !ok || value != want {
-			return false
-		}
-	}
-	return true
-}

@@ -35,7 +35,7 @@ func TestConfig(t *testing.T) {
 	all := targets(t, `["ntfy://ntfy.example/ops", {"url": "pagerduty:///0123456789abcdef0123456789abcdef", "after": "2m",
 		"repeat": "4h", "#": "night"}, {"url": "matrix://ops:secret@matrix.example/?rooms=a", "resolved": false}]`)
 	if len(all) != 3 || !all[0].Resolved || all[1].After != 2*time.Minute || all[1].Repeat != 4*time.Hour ||
-		all[1].Resolved || all[2].Resolved {
+		!all[1].Resolved || all[2].Resolved {
 		t.Errorf("the targets are %+v", all)
 	}
 	if one := targets(t, "ntfy://ntfy.example/ops"); len(one) != 1 || one[0].URL.ID() != all[0].URL.ID() {
@@ -66,6 +66,11 @@ func TestConfig(t *testing.T) {
 		`[{"url": "ntfy://a/b", "afer": "2m"}]`:            first + `has the unknown key "afer": use url`,
 		`["ntfy://a/geheim", {"url": "ntfy://a/geheim"}]`:  "has a wrong entry: number 2 is there twice",
 		`["` + strings.Repeat(`ntfy://a/b","`, 20) + `x"]`: "has 21 entries: at most 20 are allowed",
+		`[{"url": "ntfy://a/b", "label": "prod"}]`:         first + `has a wrong label: "prod" is not a label with a value`,
+		`[{"url": "ntfy://a/b", "label": {"a": "b"}}]`:     first + `has a wrong label: write "env=prod"`,
+		`[{"url": "ntfy://a/b", "label": []}]`:             first + `has a wrong label: write "env=prod"`,
+		`[{"url": "ntfy://a/b", "label": ["a=b", "a=c"]}]`: first + `requires two values of the label a`,
+		`[{"url": "ntfy://a/b", "severity": "high"}]`:      first + `has a wrong severity: use "critical"`,
 		`["ntfy://a/b"`:                                    "must be a URL, or an array of URLs and objects",
 	} {
 		err := new(notify.Config).UnmarshalText([]byte(config))

@@ -24,18 +24,12 @@ type Label struct{ Key, Value string }
 func (l Label) String() string { return l.Key + "=" + l.Value }
 
 // isOn reports whether a node has the label.
-func (l Label) isOn(n awa.NodeStatus) bool {
-	value, ok := n.Node.Labels[l.Key]
-	return ok && value == l.Value
-}
+func (l Label) isOn(n awa.NodeStatus) bool { return n.Node.HasLabel(l.Key, l.Value) }
 
 // ParseLabel parses KEY=VALUE. The error quotes the invalid input.
 func ParseLabel(s string) (Label, error) {
-	key, value, ok := strings.Cut(s, "=")
-	if !ok || value == "" {
-		return Label{}, fmt.Errorf("%q is not a label with a value: write it as role=database", clip(s, maxWhy))
-	}
-	return Label{key, value}, awa.CheckLabels(map[string]string{key: value})
+	key, value, err := awa.ParseLabel(s)
+	return Label{key, value}, err
 }
 
 // Glob is a pattern for whole names: * matches any characters, ? one character, and [a-c] one of a range.
