@@ -3,6 +3,7 @@ package main
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"slices"
 	"time"
 
@@ -33,10 +34,16 @@ func (c *notifyDrillCmd) Run(ctx context.Context, std streams) error {
 		return notListed(c.Node)
 	}
 	st.Agent = name
+	node := st.Nodes[i].Node
+	targets = slices.DeleteFunc(targets, func(t notify.Target) bool { return !t.Routes.Select(&node, awa.SeverityCritical) })
+	if len(targets) == 0 {
+		return fmt.Errorf("no entry of notify covers %s, so nobody would be told of its death: add one without a label, "+
+			"or label the node", node.Name)
+	}
 	play := func(m notify.Message) error {
 		return sendAll(ctx, std, targets, func(t notify.Target) delivery.Text {
-			if text := m.TextFor(t.Resolved); text != (delivery.Text{}) {
-				return text.Drill()
+			if texts := m.TextsFor(t); len(texts) > 0 { // one node is one text
+				return texts[0].Drill()
 			}
 			return delivery.Text{}
 		})

@@ -102,7 +102,7 @@ func send(ctx context.Context, targets []notify.Target, textFor func(notify.Targ
 	var all sync.WaitGroup
 	for i, t := range targets {
 		if text := textFor(t); text != (delivery.Text{}) {
-			all.Go(func() { answers[i] = notify.NewReceiver(t).Sender.Send(ctx, text) })
+			all.Go(func() { answers[i] = notify.NewReceiver(t).Send(ctx, text) })
 		}
 	}
 	all.Wait()

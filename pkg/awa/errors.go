@@ -70,6 +70,8 @@ const (
 	ErrOldList Code = "old_list"
 	// ErrStopping: the agent is shutting down.
 	ErrStopping Code = "stopping"
+	// ErrServiceBusy: a notification service has asked for a pause.
+	ErrServiceBusy Code = "service_busy"
 	// ErrShortage: this process is out of file descriptors, local ports or memory. The error implies nothing about
 	// the node that it tried to reach.
 	ErrShortage Code = "shortage"

@@ -1,6 +1,7 @@
 package awa
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 )
@@ -12,6 +13,9 @@ type Notice struct {
 	To    string `json:"to"`
 	Title string `json:"title"`
 	Body  string `json:"body"` // may contain newlines
+	// Severity sets the priority, and Incident names the problem for services with incidents. Released agents ignore both.
+	Severity Severity `json:"severity,omitempty"`
+	Incident string   `json:"incident,omitempty"`
 }
 
 // MaxNotice is the size limit of Title and Body together, in bytes.
@@ -25,5 +29,9 @@ func (n Notice) Check() error {
 	case len(n.Title)+len(n.Body) > MaxNotice:
 		return fmt.Errorf("title and body have %d bytes: at most %d are allowed", len(n.Title)+len(n.Body), MaxNotice)
 	}
-	return checkWord("to", n.To, false)
+	return cmp.Or(
+		checkWord("to", n.To, false),
+		checkWord("severity", string(n.Severity), true),
+		checkWord("incident", n.Incident, true),
+	)
 }

@@ -36,7 +36,7 @@ func (s situation) compose(d decision) (m Message, changed, repeated []record) {
 		}
 		o := s.view.of(key)
 		switch {
-		case st.reminder && o.state == r.state():
+		case st.reminder && o.state == r.state() && s.selects(key, r.Severity):
 			st.alarms = append(st.alarms, s.findingOf(o, r))
 		case o.state.isProblem(), o.state == flapping:
 			st.open = append(st.open, s.findingOf(o, r))

@@ -50,6 +50,7 @@ type situation struct {
 type options struct {
 	after  time.Duration // how long a problem must last
 	repeat time.Duration // the time between reminders, 0 for none
+	routes Routes        // which alarms it gets
 	// noDeputies is set if an agent that fails can't ask others to deliver, so the next agent steps in.
 	noDeputies bool
 }
@@ -170,10 +171,33 @@ func (s situation) compare(key subject) (c change, differs bool) {
 		return c, false
 	case isOpen:
 		return c, !isSame || s.mayBeEnded(c)
+	case !s.isRouted(c):
+		return c, false
 	case c.state.isProblem():
 		return c, true
 	}
 	return c, s.team.onDuty() && s.isNews(c)
+}
+
+// isRouted reports whether the channel gets a change of a subject that has no alarm there. For an end, the alarm that
+// another agent may have sent decides.
+func (s situation) isRouted(c change) bool {
+	severity := c.event.Severity
+	if c.state == fine && s.mayBeTold(c) {
+		severity = c.worst.Severity
+	}
+	return s.selects(c.subject, severity)
+}
+
+// selects reports whether the channel's routes select a subject at a severity.
+func (s situation) selects(key subject, severity awa.Severity) bool {
+	if n := s.view.nodes[key.name]; n != nil {
+		return s.options.routes.Select(&n.Node, severity)
+	}
+	if last := s.view.subjects[key].finding; key.node != 0 && len(last.Nodes) > 0 { // it has left the list
+		return s.options.routes.Select(&last.Nodes[0], severity)
+	}
+	return s.options.routes.Select(nil, severity)
 }
 
 // canJudge reports whether the view has anything to say against the ledger.
@@ -231,8 +255,12 @@ func (s situation) holdLeft(c change) time.Duration {
 	isNewAlarm := !told.state().isProblem() && c.state.isProblem()
 	lasting, since := c.steady, c.steady.since
 	if isNewAlarm { // a problem is sent even if its state keeps changing
-		since = c.problem.since
-		lasting.sweeps = max(lasting.sweeps, c.problem.sweeps/2)
+		problem := c.problem
+		if !s.selects(c.subject, awa.SeverityWarning) {
+			problem = c.critical
+		}
+		since = problem.since
+		lasting.sweeps = max(lasting.sweeps, problem.sweeps/2)
 	}
 	left := func(hold time.Duration, since time.Time) time.Duration { return hold - s.view.at.Sub(since) }
 	var most time.Duration
@@ -318,7 +346,8 @@ func (s situation) reminderIsDue() bool {
 			continue
 		}
 		state := s.view.of(r.subject()).state
-		if state != fine && state != maintained && s.inCare(r) && s.vouchesFor(r) {
+		lasts := state != fine && state != maintained
+		if lasts && s.selects(r.subject(), r.Severity) && s.inCare(r) && s.vouchesFor(r) {
 			return true
 		}
 	}

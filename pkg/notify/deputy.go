@@ -31,13 +31,13 @@ var errNoDeputy = errors.New("no other agent can send it either")
 
 // askOthers asks other agents to send a notification or call the heartbeat URL, and logs did on success. It starts
 // with the agent that succeeded last.
-func (d *Dispatcher) askOthers(ctx context.Context, id string, text delivery.Text, did string) error {
-	online := d.deputiesFor(id)
+func (d *Dispatcher) askOthers(ctx context.Context, notice awa.Notice, did string) error {
+	online := d.deputiesFor(notice)
 	for range min(deputies, len(online)) {
 		n := online[int(d.deputy.Load())%len(online)]
 		began := time.Now()
 		asking, cancel := context.WithTimeout(ctx, askWithin)
-		err := d.agent.Ask(asking, n.Addr(), awa.Notice{To: id, Title: text.Title, Body: text.Body})
+		err := d.agent.Ask(asking, n.Addr(), notice)
 		cancel()
 		if err == nil {
 			if _, ok := d.asked.Allow(did); ok {
@@ -46,6 +46,9 @@ func (d *Dispatcher) askOthers(ctx context.Context, id string, text delivery.Tex
 			return nil
 		}
 		d.agent.Log.Debug("another agent can't send the notification", "agent", n.Name, "error", err)
+		if errors.Is(err, awa.ErrServiceBusy) { // that agent knows when the pause ends
+			break
+		}
 		d.deputy.Add(1)
 		if ctx.Err() != nil || time.Since(began) >= slow {
 			break
@@ -54,13 +57,19 @@ func (d *Dispatcher) askOthers(ctx context.Context, id string, text delivery.Tex
 	return errNoDeputy
 }
 
-// deputiesFor returns the other online agents, without those that are known to lack a channel.
-func (d *Dispatcher) deputiesFor(id string) (all []awa.Node) {
+// noticeOf returns the request to send a text to the URL with the given id.
+func noticeOf(id string, text delivery.Text) awa.Notice {
+	return awa.Notice{To: id, Title: text.Title, Body: text.Body, Severity: text.Severity, Incident: text.Incident}
+}
+
+// deputiesFor returns the other online agents, without those that are known to lack the notice's channel. It also
+// leaves out released agents for an incident, because they would open a new one for each text.
+func (d *Dispatcher) deputiesFor(notice awa.Notice) (all []awa.Node) {
 	v, known := d.latest()
 	for _, st := range v.Nodes {
 		lacks := false
-		if self := known[st.Node.UID]; self != nil && self.Channels != nil {
-			_, has := channelOf(self, id)
+		if self := known[st.Node.UID]; self != nil && (self.Channels != nil || notice.Incident != "") {
+			_, has := channelOf(self, notice.To)
 			lacks = !has
 		}
 		if st.Verdict == awa.Online && st.Node.UID != "" && st.Node.UID != d.agent.UID && !lacks {
@@ -84,8 +93,8 @@ func (d *Dispatcher) admit(id string) (send sender, ok bool) {
 	return send, d.notices <= maxNotices
 }
 
-// PassOn sends a notice for an agent that can't reach the service. own is this agent's name. All errors are
-// awa.ErrNotReachable.
+// PassOn sends a notice for an agent that can't reach the service. own is this agent's name. Errors are
+// awa.ErrServiceBusy or awa.ErrNotReachable.
 func (d *Dispatcher) PassOn(ctx context.Context, own string, n awa.Notice) error {
 	send, ok := d.admit(n.To)
 	switch {
@@ -95,7 +104,11 @@ func (d *Dispatcher) PassOn(ctx context.Context, own string, n awa.Notice) error
 	case !ok:
 		return awa.Faultf(awa.ErrNotReachable, "%s has passed on %d messages within %s: wait", own, maxNotices, noticeSpan)
 	}
-	if err := send(ctx, delivery.Text{Title: n.Title, Body: n.Body}); err != nil {
+	err := send(ctx, delivery.Text{Title: n.Title, Body: n.Body, Severity: n.Severity, Incident: n.Incident})
+	if _, isBusy := errors.AsType[*delivery.BusyError](err); isBusy {
+		return awa.Faultf(awa.ErrServiceBusy, "%v", err)
+	}
+	if err != nil {
 		return awa.Faultf(awa.ErrNotReachable, "%v", err)
 	}
 	return nil

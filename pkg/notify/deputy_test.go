@@ -29,11 +29,11 @@ func TestAskOthers_hangs(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), time.Hour)
 		defer cancel()
 		began := time.Now()
-		err := d.askOthers(ctx, "id", delivery.Text{}, "sent")
-		if took := time.Since(began); err == nil || took <= delivery.MaxSend || took > 20*time.Second {
+		err := d.askOthers(ctx, awa.Notice{To: "id"}, "sent")
+		if took := time.Since(began); err == nil || took <= delivery.MaxSend || took > delivery.MaxSend+5*time.Second {
 			t.Errorf("the first attempt ends after %s with %v", took, err)
 		}
-		if err := d.askOthers(ctx, "id", delivery.Text{}, "sent"); err != nil {
+		if err := d.askOthers(ctx, awa.Notice{To: "id"}, "sent"); err != nil {
 			t.Errorf("the second attempt: %v", err)
 		}
 	})

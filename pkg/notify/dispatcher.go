@@ -75,14 +75,16 @@ func (d *Dispatcher) Set(script string, repeat time.Duration, targets []Target, 
 		to := Program{Path: script, Log: d.agent.Log}
 		channels = append(channels, channel{delivery.ScriptID(script), "", to, options{repeat: repeat, noDeputies: true}})
 	}
-	senders := map[string]sender{heartbeat.ID(): func(ctx context.Context, _ delivery.Text) error { return heartbeat.Call(ctx) }}
+	beat := func(ctx context.Context, _ delivery.Text) error { return heartbeat.Call(ctx) }
+	senders := map[string]sender{heartbeat.ID(): beat}
 	for _, t := range targets {
 		id, to := t.URL.ID(), NewReceiver(t)
 		to.Others = func(ctx context.Context, text delivery.Text) error {
-			return d.askOthers(ctx, id, text, "can't reach the service: another agent sent the notification")
+			notice := noticeOf(id, text)
+			return d.askOthers(ctx, notice, "can't reach the service: another agent sent the notification")
 		}
-		senders[id] = to.Sender.Send
-		channels = append(channels, channel{id, id, to, options{after: t.After, repeat: t.Repeat}})
+		senders[id] = to.Send
+		channels = append(channels, channel{id, id, to, options{after: t.After, repeat: t.Repeat, routes: t.Routes}})
 	}
 	d.setChannels(channels)
 	d.mu.Lock()

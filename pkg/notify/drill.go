@@ -13,7 +13,8 @@ import (
 func Drill(status awa.ClusterStatus, i int, now time.Time) (alarm, recovery Message) {
 	withVerdict := func(verdict awa.Verdict) story {
 		st := status
-		st.Leader = "" // so that it doesn't advise to silence a healthy node
+		st.Cluster += " drill" // so that it doesn't close the node's real incident
+		st.Leader = ""         // so that it doesn't advise to silence a healthy node
 		st.Nodes = slices.Clone(st.Nodes)
 		st.Nodes[i].Verdict = verdict
 		return story{status: st, now: now}
@@ -22,6 +23,7 @@ func Drill(status awa.ClusterStatus, i int, now time.Time) (alarm, recovery Mess
 		Nodes: []awa.Node{status.Nodes[i].Node}, Observer: status.Agent, At: now}
 	offline, online := withVerdict(awa.Offline), withVerdict(awa.Online)
 	offline.alarms = []diagnosis.Finding{f}
-	online.ends = []end{{finding: f, from: now, to: now.Add(time.Second), expected: true}}
+	back := nodeEvent(&online.status.Nodes[i], awa.Event{}, now)
+	online.ends = []end{{finding: f, event: back, from: now, to: now.Add(time.Second), expected: true}}
 	return newMessage(offline, nil, nil), newMessage(online, nil, nil)
 }

@@ -43,7 +43,7 @@ func othersFail(v *view) bool {
 func (d *Dispatcher) beat(ctx context.Context, url delivery.URL) {
 	const did = "can't reach the heartbeat_url: another agent called it"
 	err := url.Call(ctx)
-	fails := err != nil && ctx.Err() == nil && d.askOthers(ctx, url.ID(), delivery.Text{Title: "heartbeat"}, did) != nil
+	fails := err != nil && ctx.Err() == nil && d.askOthers(ctx, awa.Notice{To: url.ID(), Title: "heartbeat"}, did) != nil
 	if before := d.beatFails.Swap(fails); fails && !before {
 		d.agent.Log.Warn("the heartbeat_url can't be called", "error", err)
 	}

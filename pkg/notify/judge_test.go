@@ -21,8 +21,10 @@ type judge struct {
 	counts  counts
 	told    map[topic]*told
 	// problems has since when check_awa has shown each agent's problems.
-	problems  map[sight]time.Time
-	goodbyes  map[path]goodbye
+	problems map[sight]time.Time
+	goodbyes map[path]goodbye
+	// incidents has the titles of those that would be open if a service were PagerDuty, by id.
+	incidents map[*service]map[string]string
 	complaint bool // only the first one is reported, because the rest follow from it
 }
 
@@ -88,6 +90,7 @@ type goodbye struct {
 func newJudge(w *world) *judge {
 	j := &judge{world: w, counts: counts{}, told: map[topic]*told{}, problems: map[sight]time.Time{},
 		goodbyes: map[path]goodbye{}}
+	j.incidents = map[*service]map[string]string{}
 	excused := map[*service]time.Time{}
 	w.everySecond = func() {
 		j.record()
@@ -184,7 +187,7 @@ const sweepLag = 6 * time.Second
 // was last active.
 func (j *judge) checkSent(s *service, excused time.Time) {
 	for p, since := range j.problems {
-		if !slices.Contains(p.agent.channels, s) {
+		if !slices.Contains(p.agent.channels, s) || !j.isFor(s, p.name, p.critical) {
 			continue
 		}
 		due := since.Add(time.Minute - sweepLag + s.options.after)
@@ -212,6 +215,34 @@ func (j *judge) checkSent(s *service, excused time.Time) {
 		}
 	}
 	j.checkDeathsSent(s, excused)
+}
+
+// isFor reports whether a service is meant to get a problem of the named node, or of the list if the name is "".
+func (j *judge) isFor(s *service, name string, critical bool) bool {
+	for _, r := range s.options.routes {
+		rack, isLimited := r.Labels["rack"]
+		isItsNode := name == "" || !isLimited || j.named(name).node.Labels["rack"] == rack
+		if isItsNode && (critical || !r.CriticalOnly) {
+			return true
+		}
+	}
+	return len(s.options.routes) == 0
+}
+
+// checkRoute checks that an event is meant for a service. What follows an alarm always is, even if the sender
+// only suspects the alarm.
+func (j *judge) checkRoute(s *service, d arrival, e Event, before *told) {
+	followsAlarm := before.last.Severity != awa.SeverityOK || before.last.Kind == awa.EventMaintenance
+	missedEnd := !before.alarmAt.IsZero() && before.by != d.from
+	switch {
+	case !j.isFor(s, e.Node, true):
+		j.complain("%s got %q, but not that node", s.name, eventsText([]Event{e}))
+	case j.isFor(s, e.Node, e.Severity == awa.SeverityCritical):
+	case followsAlarm, missedEnd, d.Again:
+		j.counts["events that followed an alarm to a channel for critical problems"]++
+	default:
+		j.complain("%s got %q, but only critical problems", s.name, eventsText([]Event{e}))
+	}
 }
 
 // hadTrouble reports whether an agent was without a link in the last minute, or an attempt is under way or has just
@@ -274,7 +305,8 @@ func (j *judge) checkDeathsSent(s *service, excused time.Time) {
 	}
 	for _, dead := range j.servers {
 		t := j.told[topic{s, dead.node.Name, ""}]
-		if dead.works() || t != nil && t.last.Severity != awa.SeverityOK {
+		hasAlarm := t != nil && t.last.Severity != awa.SeverityOK
+		if dead.works() || hasAlarm || !j.isFor(s, dead.node.Name, true) {
 			continue
 		}
 		for _, a := range j.agents() {
@@ -313,6 +345,7 @@ func (j *judge) inGrace(s *server, ago time.Duration) bool {
 func (j *judge) checkMessage(s *service, d arrival) {
 	j.counts["messages"]++
 	j.checkWords(s, d)
+	j.checkIncidents(s, d)
 	if last := len(s.inbox) - 2; last >= 0 && len(d.Events) == 0 {
 		before := s.inbox[last]
 		if len(before.Events) == 0 && before.from == d.from && before.arrived.Equal(d.arrived) {
@@ -330,6 +363,7 @@ func (j *judge) checkMessage(s *service, d arrival) {
 		if t.last.Kind == e.Kind && t.last.Cause == e.Cause && t.last.State == e.State && e.Kind != awa.EventRebooted {
 			j.counts[repeatedEvents]++
 		}
+		j.checkRoute(s, d, e, t)
 		if wrong := j.whatIsFalse(d, e, t); wrong != "" {
 			j.complain("%s told %s %q, but %s", d.Agent, s.name, eventsText([]Event{e}), wrong)
 		}
@@ -350,6 +384,20 @@ func (j *judge) checkMessage(s *service, d arrival) {
 		if len(d.Events) == 0 {
 			t.repeated = d.arrived
 			j.counts["problems in reminders"]++
+		}
+	}
+}
+
+// checkIncidents follows the incidents that a message would open and close.
+func (j *judge) checkIncidents(s *service, d arrival) {
+	if j.incidents[s] == nil {
+		j.incidents[s] = map[string]string{}
+	}
+	for _, text := range d.TextsFor(incidentTarget) {
+		if text.Severity == awa.SeverityOK {
+			delete(j.incidents[s], text.Incident)
+		} else {
+			j.incidents[s][text.Incident] = text.Title
 		}
 	}
 }
@@ -525,6 +573,9 @@ func (j *judge) finish() {
 	for _, s := range j.services {
 		if j.isExcused(s) {
 			j.complain("NOT_NOTIFIED is still active for %s", s.name)
+		}
+		if len(j.incidents[s]) > 0 {
+			j.complain("incidents are still open on %s: %v", s.name, j.incidents[s])
 		}
 	}
 	j.counts["simulated minutes"] += int(time.Since(j.began).Minutes())

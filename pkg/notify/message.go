@@ -6,7 +6,6 @@ import (
 	"github.com/goccy/go-json"
 
 	"are-we-alive/pkg/awa"
-	"are-we-alive/pkg/delivery"
 )
 
 // Message is what a channel is sent. The on_event script reads it as JSON from its standard input; awa-agent(8) has the
@@ -84,7 +83,3 @@ func encode(v any) []byte {
 	}
 	return append(b, '\n')
 }
-
-// TextFor returns the notification for a notify URL. It includes ended problems only if resolved is set, and is zero if
-// there is nothing to send.
-func (m Message) TextFor(resolved bool) delivery.Text { return m.story.text(resolved) }

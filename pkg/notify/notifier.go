@@ -10,6 +10,7 @@ import (
 
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/command"
+	"are-we-alive/pkg/delivery"
 )
 
 const (
@@ -17,6 +18,8 @@ const (
 	firstPause, lastPause = 10 * time.Second, 5 * time.Minute
 	// failsFor is how long a channel must fail before that becomes a health code.
 	failsFor = 20 * time.Second
+	// stuckAfter is how long an attempt must be under way before that becomes a health code.
+	stuckAfter = 45 * time.Second
 	// freshFor is how long after a sweep a message may describe it.
 	freshFor = 10 * time.Second
 	// maxMessages limits the messages after one sweep. The rest follow after the next sweep.
@@ -36,15 +39,17 @@ type notifier struct {
 	waiting map[subject]wait
 	merged  map[string]bool // the digests of other agents' ledgers that were merged
 	probe   probe
+	// named has the open alarms that failed attempts have named. Such a message may have arrived, and raised them again.
+	named map[subject]record
 
 	mu       sync.Mutex
 	to       Receiver
 	options  options
 	ledger   ledger
-	digest   string // of ledger
-	sending  bool
-	unusable trouble // by Receiver.Check
-	failing  trouble // by Receiver.Tell
+	digest   string    // of ledger
+	sending  time.Time // when the attempt under way began; zero if there is none
+	unusable trouble   // by Receiver.Check
+	failing  trouble   // by Receiver.Tell
 	failedAt time.Time
 	failed   map[subject]state // see situation
 	retryAt  time.Time
@@ -116,12 +121,16 @@ func (n *notifier) status() (c awa.Channel, why string, works bool) {
 	if problem.text != "" && n.agent.Clock().Sub(problem.since) >= failsFor {
 		why = problem.text
 	}
+	isSending := !n.sending.IsZero()
+	if why == "" && isSending && n.agent.Clock().Sub(n.sending) >= stuckAfter {
+		why = "a message has been waiting for its service for " + stuckAfter.String()
+	}
 	switch {
 	case n.unusable.text != "":
 		c.State = awa.ChannelUnusable
 	case why != "":
 		c.State = awa.ChannelFailing
-	case n.sending || problem.text != "":
+	case isSending || problem.text != "":
 		c.State = awa.ChannelSending
 	}
 	return c, why, problem.text == ""
@@ -141,6 +150,7 @@ func (n *notifier) send(ctx context.Context) {
 	}
 	n.probeIfCutOff(ctx)
 	n.fetchLedgers(ctx)
+	n.reopenNamed()
 	for range maxMessages {
 		if !n.sendNext(ctx) {
 			return
@@ -205,6 +215,9 @@ func (n *notifier) sendNext(ctx context.Context) bool {
 		return false // the attempt is stored, so it is made again after the restart
 	}
 	n.finish(d, err, began)
+	if err != nil && !unreached {
+		n.noteNamed(restamped(repeated, n.agent.Clock()))
+	}
 	n.update(func(l ledger) ledger {
 		now := n.agent.Clock()
 		if err != nil {
@@ -212,8 +225,36 @@ func (n *notifier) sendNext(ctx context.Context) bool {
 		}
 		return l.withSent(restamped(slices.Concat(changed, repeated), now), now)
 	})
-	n.setSending(false) // only now, so that other agents see either this or the new ledger
+	n.setSending(time.Time{}) // only now, so that other agents see either this or the new ledger
 	return err == nil
+}
+
+// noteNamed records the open alarms that a failed attempt has named.
+func (n *notifier) noteNamed(records []record) {
+	n.named = cloned(n.named)
+	for _, r := range records {
+		n.named[r.subject()] = r
+	}
+}
+
+// reopenNamed makes this agent end the alarms again that it may have named after another agent had ended them.
+func (n *notifier) reopenNamed() {
+	n.mu.Lock()
+	sent := n.ledger.sent
+	n.mu.Unlock()
+	var reopened []record
+	for key, r := range n.named {
+		switch {
+		case sent[key].isNewerThan(r):
+			delete(n.named, key)
+		case !sent[key].isAlarm():
+			reopened = append(reopened, r)
+			delete(n.named, key)
+		}
+	}
+	if len(reopened) > 0 {
+		n.update(func(l ledger) ledger { return l.withTried(reopened) })
+	}
 }
 
 // mayDescribe reports whether a view is current enough for a message. If nothing answered its sweep, the receiver must
@@ -244,16 +285,16 @@ func (n *notifier) noteIdle(why reason) {
 
 // begin stores an attempt.
 func (n *notifier) begin(changed []record) {
-	n.setSending(true)
+	n.setSending(n.agent.Clock())
 	if len(changed) > 0 {
 		n.update(func(l ledger) ledger { return l.withTried(changed) })
 	}
 }
 
-func (n *notifier) setSending(sending bool) {
+func (n *notifier) setSending(since time.Time) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	n.sending = sending
+	n.sending = since
 }
 
 // finish records the result of an attempt that began at a time.
@@ -275,6 +316,10 @@ func (n *notifier) finish(d decision, err error, began time.Time) {
 	}
 	for _, c := range d.changes {
 		n.failed[c.subject] = c.state
+	}
+	if busy, ok := errors.AsType[*delivery.BusyError](err); ok && busy.RetryAfter > 0 {
+		n.retryAt = now.Add(min(busy.RetryAfter, maxRetryAfter))
+		return
 	}
 	n.retryAt = now.Add(n.pause)
 	n.pause = min(2*n.pause, lastPause)

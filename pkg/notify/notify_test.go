@@ -164,7 +164,7 @@ func TestReceiver_errors(t *testing.T) {
 		"matrix://u:geheim@" + closed.Addr().String() + "/?rooms=geheimgeheim&disableTLS=1": "connection refused",
 	} {
 		r := notify.NewReceiver(targets(t, url)[0])
-		err := r.Sender.Send(t.Context(), delivery.Text{Title: "a", Body: "b"})
+		err := r.Send(t.Context(), delivery.Text{Title: "a", Body: "b"})
 		if err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "geheim") ||
 			strings.Contains(err.Error(), "AzyoeNS") {
 			t.Errorf("%s fails with %v, want %s", url, err, want)

@@ -60,6 +60,8 @@ type observation struct {
 
 	steady  run // of the state
 	problem run // of states that are problems, whichever; kept after its end
+	// critical is the latest part of problem in which the finding was critical.
+	critical run
 	// away is the latest time with a finding other than flapping, and dead its latest part in which no agent reached
 	// the node. Announced reboots and maintenance count.
 	away, dead span
@@ -160,6 +162,13 @@ func (o observation) next(s state, f *diagnosis.Finding, watched bool, at time.T
 		o.problem.sweeps++
 	case away && !o.away.active:
 		o.problem = run{since: at}
+	}
+	if s.isProblem() && f.Severity == awa.SeverityCritical {
+		wasCritical := o.state.isProblem() && o.finding.Severity == awa.SeverityCritical
+		if !wasCritical {
+			o.critical = run{since: at}
+		}
+		o.critical.sweeps = min(o.critical.sweeps+1, o.problem.sweeps)
 	}
 	if away && (!o.away.active || diagnosis.CompareSeverity(f.Severity, o.worst.Severity) >= 0) {
 		o.worst = *f

@@ -67,11 +67,27 @@ func newFate(w *world, random *rand.Rand) *fate {
 		}
 	}
 	w.addService(&service{name: "script", isScript: true, options: options{repeat: f.oneOf(0, 2*time.Minute)}}, f.holders()...)
-	w.addService(&service{name: "chat"}, f.holders()...)
-	w.addService(&service{name: "pager", options: options{after: f.oneOf(0, 90*time.Second)}}, f.holders()...)
+	w.addService(&service{name: "chat", options: options{routes: f.routes(3)}}, f.holders()...)
+	pager := options{after: f.oneOf(0, 90*time.Second), repeat: f.oneOf(0, 0, 3*time.Minute), routes: f.routes(1)}
+	w.addService(&service{name: "pager", options: pager}, f.holders()...)
 	f.judge = newJudge(w)
 	w.begin()
 	return f
+}
+
+// routes returns one or two random routes, in one of so many cases.
+func (f *fate) routes(oneIn int) (all Routes) {
+	if f.IntN(oneIn) > 0 {
+		return nil
+	}
+	for range 1 + f.IntN(2) {
+		r := Route{CriticalOnly: f.IntN(2) == 0}
+		if f.IntN(3) > 0 {
+			r.Labels = map[string]string{"rack": fmt.Sprint("r", f.IntN(2))}
+		}
+		all = append(all, r)
+	}
+	return all
 }
 
 // holders returns all agents, or some.
@@ -131,8 +147,8 @@ func (f *fate) episode(thing any, seconds int, fault, repair func()) {
 	}
 }
 
-// part names a part of a server that can fail by itself.
-type part struct {
+// component names a part of a server that can fail by itself.
+type component struct {
 	of   *server
 	name string
 }
@@ -167,7 +183,7 @@ func (f *fate) hangUp() {
 
 func (f *fate) uplinkLoss() {
 	s := f.anyServer()
-	f.episode(part{s, "link"}, f.duration(), func() { f.setLink(s, false) }, func() { f.setLink(s, true) })
+	f.episode(component{s, "link"}, f.duration(), func() { f.setLink(s, false) }, func() { f.setLink(s, true) })
 }
 
 func (f *fate) cut(from, to *server, seconds int) {
@@ -215,7 +231,7 @@ func (f *fate) alternate(thing any, fault, repair func()) {
 
 func (f *fate) flapping() {
 	s := f.anyServer()
-	f.alternate(part{s, "link"}, func() { f.setLink(s, false) }, func() { f.setLink(s, true) })
+	f.alternate(component{s, "link"}, func() { f.setLink(s, false) }, func() { f.setLink(s, true) })
 }
 
 // announce stops an agent with a goodbye, and starts it again after a time.
@@ -265,7 +281,7 @@ func (f *fate) restartOfAll() {
 
 func (f *fate) maintenance() {
 	s, seconds := f.anyServer(), f.duration()
-	f.episode(part{s, "maintenance"}, seconds, func() { f.maintain(s, time.Duration(seconds)*time.Second) }, func() {})
+	f.episode(component{s, "maintenance"}, seconds, func() { f.maintain(s, time.Duration(seconds)*time.Second) }, func() {})
 	if f.IntN(2) == 0 {
 		f.losePower(s, f.duration())
 	}
@@ -277,12 +293,12 @@ func (f *fate) breakCheck(s *server) {
 
 func (f *fate) failingCheck() {
 	s := f.anyAgent()
-	f.episode(part{s, "check"}, f.duration(), func() { f.breakCheck(s) }, func() { f.setCheck(s, awa.CheckOK) })
+	f.episode(component{s, "check"}, f.duration(), func() { f.breakCheck(s) }, func() { f.setCheck(s, awa.CheckOK) })
 }
 
 func (f *fate) flappingCheck() {
 	s := f.anyAgent()
-	f.alternate(part{s, "check"}, func() { f.breakCheck(s) }, func() { f.setCheck(s, awa.CheckOK) })
+	f.alternate(component{s, "check"}, func() { f.breakCheck(s) }, func() { f.setCheck(s, awa.CheckOK) })
 }
 
 func (f *fate) fullDisk() {
@@ -292,7 +308,7 @@ func (f *fate) fullDisk() {
 			f.change(fmt.Sprint("the disk of ", s.node.Name, " is full: ", full), func() { s.diskFull = full })
 		}
 	}
-	f.episode(part{s, "disk"}, f.duration(), fill(true), fill(false))
+	f.episode(component{s, "disk"}, f.duration(), fill(true), fill(false))
 }
 
 // planUnchecked leaves nodes without an agent unchecked now and then within a time, whatever else happens to them.
@@ -308,6 +324,6 @@ func (f *fate) planUnchecked(random *rand.Rand, d time.Duration) {
 
 func (f *fate) failingService() {
 	s := f.services[f.IntN(len(f.services))]
-	m := []mood{isSlow, refuses, hangs, failsAfterIt}[f.IntN(4)]
+	m := []mood{isSlow, refuses, isBusy, hangs, failsAfterIt}[f.IntN(5)]
 	f.episode(s, f.duration(), func() { f.setMood(s, m) }, func() { f.setMood(s, accepts) })
 }

@@ -33,11 +33,12 @@ const (
 	accepts      mood = ""
 	isSlow       mood = "is slow"
 	refuses      mood = "refuses"
+	isBusy       mood = "asks for a pause"
 	hangs        mood = "hangs"
 	failsAfterIt mood = "delivers, and reports a failure"
 )
 
-// delivery is a message that has arrived.
+// arrival is a message that has arrived.
 type arrival struct {
 	Message
 	from *server
@@ -89,9 +90,12 @@ func (l link) Reach(ctx context.Context) error {
 	return l.connect(ctx)
 }
 
+// connectWithin is how long an attempt waits for a connection.
+const connectWithin = 15 * time.Second
+
 // connect waits for the server's link, as a connection attempt does.
 func (l link) connect(ctx context.Context) error {
-	for range delivery.MaxSend / time.Second {
+	for range connectWithin / time.Second {
 		l.w.mu.Lock()
 		linked := l.from.linked
 		l.w.mu.Unlock()
@@ -117,22 +121,24 @@ func (l link) Tell(ctx context.Context, m Message) error {
 	if l.to.brokenOn == l.from {
 		mood = refuses
 	}
-	if mood == refuses || mood == hangs {
+	if mood == refuses || mood == hangs || mood == isBusy {
 		l.to.failedAt[l.from] = time.Now()
 	}
 	l.w.mu.Unlock()
 	switch mood {
 	case refuses:
 		return errors.New("refused")
+	case isBusy:
+		return &delivery.BusyError{RetryAfter: 40 * time.Second, Err: errors.New("too many requests")}
 	case hangs:
-		return errors.Join(errors.New("no answer"), pause(ctx, delivery.MaxSend))
+		return errors.Join(delivery.ErrUnconfirmed, pause(ctx, 45*time.Second))
 	}
 	l.deliver(d)
 	switch mood {
 	case failsAfterIt:
 		return errors.New("hung up")
 	case isSlow:
-		return pause(ctx, 12*time.Second)
+		return pause(ctx, 20*time.Second)
 	}
 	return nil
 }

@@ -46,9 +46,10 @@ func (s story) text(resolved bool) delivery.Text {
 	}
 	var title string
 	var rest []string // the lines after those of the problems
+	severity := awa.SeverityOK
 	switch {
 	case len(problems) > 0:
-		title = s.headline(problems[0])
+		title, severity = s.headline(problems[0]), problems[0].Severity
 	case len(ends) > 0:
 		title, rest, ends = ends[0].headline, ends[0].details, ends[1:]
 	default:
@@ -65,7 +66,7 @@ func (s story) text(resolved bool) delivery.Text {
 	for i := range lines { // keep untrusted text from adding lines
 		lines[i] = awa.CleanText(lines[i])
 	}
-	return delivery.Text{Title: s.prefix() + title, Body: strings.Join(lines, "\n")}
+	return delivery.Text{Title: s.prefix() + title, Body: strings.Join(lines, "\n"), Severity: severity}
 }
 
 // summary returns the story in one line. If it has nothing for people, the line names the script's events.

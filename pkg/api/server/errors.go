@@ -90,6 +90,7 @@ func statusOf(err error) int {
 	case awa.ErrOtherAgent:
 		return fasthttp.StatusMisdirectedRequest
 	case awa.ErrNoMajority, awa.ErrUnknownOutcome, awa.ErrNotJoined, awa.ErrNoNodes, awa.ErrStarting, awa.ErrStopping,
+		awa.ErrServiceBusy,
 		awa.ErrShortage, awa.ErrNotReachable, awa.ErrOldList:
 		return fasthttp.StatusServiceUnavailable
 	}

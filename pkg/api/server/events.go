@@ -72,8 +72,8 @@ func (h *handler) goodbye(r *request) error {
 // exampleNotice is the body of POST /v1/notify.
 const exampleNotice = `{"to":"0c6f","title":"web2 is offline"}`
 
-// notifyTimeout limits the time to send a notification for another agent.
-const notifyTimeout = 20 * time.Second
+// notifyTimeout limits the time to send a notification for another agent. A slow service can take a minute.
+const notifyTimeout = 65 * time.Second
 
 // notify sends a notification on behalf of another agent.
 func (h *handler) notify(r *request) error {
