@@ -76,7 +76,8 @@ func addPingNodes(ctx context.Context, client *api.Client, a *agentProcess, node
 	writers.SetLimit(32)
 	for i := range nodes {
 		writers.Go(func() error {
-			data, err := json.Marshal(map[string]any{"name": fmt.Sprint("n", i), "host": address(i), awa.KeyICMP: true})
+			node := map[string]any{"name": fmt.Sprint("n", i), "host": address(i), "port": awa.DefaultPort, awa.KeyICMP: true}
+			data, err := json.Marshal(node)
 			if err != nil {
 				return err
 			}

@@ -60,7 +60,7 @@ func newPingCluster(t *testing.T, groups string) *cluster {
 	testaid.NoError(t, err)
 	defer client.Close()
 	add := func(name, addr string) {
-		data, err := json.Marshal(map[string]any{"name": name, "host": addr, awa.KeyICMP: true})
+		data, err := json.Marshal(map[string]any{"name": name, "host": addr, "port": awa.DefaultPort, awa.KeyICMP: true})
 		testaid.NoError(t, err)
 		_, _, err = client.Edit(t.Context(), a.addr(), awa.Edit{Action: awa.Create, Data: data}, 0)
 		testaid.NoError(t, err)
