@@ -1,7 +1,6 @@
 package main
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -12,10 +11,12 @@ import (
 	"time"
 
 	"are-we-alive/pkg/api"
+	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/awatest/testaid"
 )
 
 // agentless measures an awa-agent process that watches 1,000 nodes by their ports, beside fping of the same addresses.
+// The agent is alone, so it probes every port. All addresses answer ping, so a silent port is like one behind a firewall.
 func agentless(ctx context.Context, b *bench) (err error) {
 	const nodes = 1000
 	ping, err := fping(ctx, nodes, "-c1", "-i1")
@@ -47,14 +48,15 @@ func agentless(ctx context.Context, b *bench) (err error) {
 			}
 			fmt.Fprintf(&list, "n%d,%s,%d\n", i, address(i), port)
 		}
-		if err := b.importAndAsk(ctx, a, list.String(), fmt.Sprint(silent, " silent"), 1+nodes-silent); err != nil {
+		if err := b.importAndAsk(ctx, a, list.String(), fmt.Sprint(silent, " silent ports"), 1+nodes-silent); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// importAndAsk measures the import of a list, a status of it, and the background sweeps.
+// importAndAsk measures the import of a list, checks of it, and the background sweeps. The first check probes the ports
+// that a background sweep has not probed yet. Most later checks only ping, and reuse the results of the ports.
 func (b *bench) importAndAsk(ctx context.Context, a *agentProcess, list, what string, online int) error {
 	client := api.NewClient(api.ClientConfig{})
 	defer client.Close()
@@ -68,21 +70,27 @@ func (b *bench) importAndAsk(ctx context.Context, a *agentProcess, list, what st
 		return err
 	}
 	b.figure(what+", node import", fmt.Sprintf("%.0f ms", ms(time.Since(began))))
-	var took []time.Duration
-	for range 5 {
-		began := time.Now()
-		st, err := client.ClusterStatus(ctx, a.addr, false)
-		if err := cmp.Or(err, seen(st.Nodes, online)); err != nil {
+	first, err := liveCheck(ctx, client, a, online)
+	if err != nil {
+		return err
+	}
+	b.figure(what+", first check: time, processor time", costs{first}.String())
+	var later costs
+	for range 9 {
+		check, err := liveCheck(ctx, client, a, online)
+		if err != nil {
 			return err
 		}
-		took = append(took, time.Since(began))
+		later = append(later, check)
 	}
-	b.figure(what+", GET /v1/status, median", fmt.Sprintf("%.0f ms", ms(median(took))))
-	cpu, err := cpuOf(ctx, []*agentProcess{a}, b.idle)
-	if err == nil {
-		b.figure(what+", in the background, share of one core", fmt.Sprintf("%.2f %%", cpu[0]))
+	b.figure(what+", later checks: time, processor time", later.String())
+	// A shorter time could miss the probes, which are all due at about the same time.
+	cpu, err := cpuOf(ctx, []*agentProcess{a}, max(b.idle, 2*awa.DefaultTCPInterval))
+	if err != nil {
+		return err
 	}
-	return err
+	b.figure(what+", in the background, share of one core", fmt.Sprintf("%.2f %%", cpu[0]))
+	return nil
 }
 
 // awaitOwnNode waits until a new agent has started its cluster.
