@@ -226,7 +226,7 @@ func describe(path string, fields map[string]json.RawMessage, c daemon.Config) d
 	}
 	s.Addr = conf.ListenAddr(c.Listen, s.Port.String())
 	if hasSystemd() {
-		s.Run = runTool
+		s.Run, s.LacksNetRaw = runTool, initLacksNetRaw()
 	}
 	s.User = agentUser(s)
 	return s

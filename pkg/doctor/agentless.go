@@ -2,6 +2,7 @@ package doctor
 
 import (
 	"context"
+	"fmt"
 
 	"are-we-alive/pkg/awa"
 )
@@ -22,10 +23,10 @@ func pingPermission(_ context.Context, e *exam) []Finding {
 		return Fine("The agent can't send pings, but has no ping node to watch")
 	}
 	text := "The agent isn't permitted to send pings, so it can't check " + names(unchecked)
-	if e.unit().ours {
+	if e.unit().ours && !e.LacksNetRaw {
 		return e.then("restart", Fault(text, "Give the service CAP_NET_RAW", grantCapability()...))
 	}
-	return e.then("restart", Fault(text, "As root, allow ping for all users", openPingRange()...))
+	return e.then("restart", Fault(text, "As root, allow ping sockets", openPingRange(e.User.GID)...))
 }
 
 // grantCapability returns the commands that let the service send pings. The drop-in's name sorts after those that may
@@ -40,11 +41,13 @@ func grantCapability() []string {
 	}
 }
 
-// openPingRange returns the commands that allow ping sockets, as Debian 13 does by default. Unlike a file capability,
-// the setting survives an upgrade of the program.
-func openPingRange() []string {
+// openPingRange returns the commands that allow ping sockets for the group gid and the usual groups. Unlike a file
+// capability, the setting survives an upgrade of the program.
+func openPingRange(gid int) []string {
+	const lastInContainer = 65535 // the kernel refuses a range that ends at an unmapped group
 	const file = "/etc/sysctl.d/60-ping.conf"
-	return []string{"echo 'net.ipv4.ping_group_range = 0 2147483647' >" + file, "sysctl -p " + file}
+	setting := fmt.Sprint("net.ipv4.ping_group_range = 0 ", max(gid, lastInContainer))
+	return []string{"echo '" + setting + "' >" + file, "sysctl -p " + file}
 }
 
 // watchers warns of nodes whose --from labels no agent has.

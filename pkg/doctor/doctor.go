@@ -84,6 +84,9 @@ type Server struct {
 	Checks   []checks.Check
 	User     User // the user that runs the agent
 
+	// LacksNetRaw is set if systemd can't give a service CAP_NET_RAW, as in many containers.
+	LacksNetRaw bool
+
 	// Ask uses the cluster key or a check key, and is nil if this user can read neither. Keyless uses no key.
 	Ask, Keyless Asker
 	// Member asks in the role that may see an agent's channels. It is nil if this user has only a check key.

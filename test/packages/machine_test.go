@@ -36,6 +36,7 @@ type machine struct {
 	dir  string // its files, as seen from outside
 
 	beside *machine  // whose network it has; nil for one of its own
+	flags  []string  // further flags of systemd-nspawn, from the next start on
 	cmd    *exec.Cmd // systemd-nspawn
 	ended  chan struct{}
 	init   string // the process id of its systemd
@@ -97,6 +98,7 @@ func (m *machine) start() {
 	m.cmd = exec.Command("sh", "-c", into+`exec "$@"`, "sh", "systemd-nspawn", "--quiet", "--boot", "--register=no",
 		"--keep-unit", network,
 		"--kill-signal=SIGRTMIN+4", "--console=pipe", "--machine=awa-"+id, "--directory="+m.dir)
+	m.cmd.Args = append(m.cmd.Args, m.flags...)
 	m.cmd.Stdout, m.cmd.Stderr = &m.screen, &m.screen
 	// At SIGTERM it turns the machine off; killed, it would leave it running.
 	m.cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGTERM}

@@ -64,6 +64,20 @@ func TestDebian_pingWithoutRoot(t *testing.T) {
 	m.awaitVerdicts(" -H 127.0.0.1 --key-file=", pinged)
 }
 
+// The service also starts where systemd itself lacks CAP_NET_RAW, as in many containers. Doctor then has another remedy.
+func TestDebian_pingInContainer(t *testing.T) {
+	t.Parallel()
+	m := bootForPing(t)
+	m.flags = []string{"--drop-capability=CAP_NET_RAW"}
+	m.reboot()
+	connect(t, []*machine{m})
+	m.sh("awa-agent init")
+	m.addPingNodes("")
+	m.awaitVerdicts("", notPinged)
+	m.pasteRemedy("awa-agent doctor", "As root, allow ping")
+	m.awaitVerdicts("", pinged)
+}
+
 // bootForPing boots a machine with the package and a network of its own, 10.25.0.0/24. It checks that the machine allows
 // no ping sockets.
 func bootForPing(t *testing.T) *machine {
