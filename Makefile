@@ -3,6 +3,7 @@ GO ?= go
 FUZZTIME ?= 1m
 SOAK ?= 2m
 CHAOS ?= 4m
+QUIET ?= 5m
 AGENTS ?= 251
 SEEDS ?= 500
 PACKAGES ?= pkg/awa pkg/diagnosis pkg/report pkg/events pkg/notify pkg/trust pkg/store pkg/watch pkg/replica pkg/consensus
@@ -15,7 +16,7 @@ RACE := $(if $(shell command -v $${CC:-cc}),-race)
 RACE_TEST := $(if $(RACE),CGO_ENABLED=1) GOGC=400 GORACE=atexit_sleep_ms=0 $(GO) test $(RACE)
 
 .PHONY: help demo build install uninstall test lint race bench manual screenshots simulation system-test fault-test chaos-test hostile-test \
-	tools upgrade-test release-test fault-bench cross-build package release package-test fuzz mutate clean
+	quiet-test tools upgrade-test release-test fault-bench cross-build package release package-test fuzz mutate clean
 
 help: ## This list.
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / {printf "%-12s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -100,7 +101,7 @@ screenshots: ## The pictures of the README, again, from a real cluster (root).
 
 fault-test: ## Agents on five hosts of their own, which are broken in every way; then a soak of SOAK (2m) (root).
 	test/install-debian.sh iproute2 iptables nftables
-	AWA_TEST_SOAK=$(SOAK) $(GO) test -vet=off -tags system -timeout 60m -count 1 -parallel 8 -v -skip '^Test(Chaos|ChaosGrowth|Detection|Failover)$$' ./test/faults
+	AWA_TEST_SOAK=$(SOAK) $(GO) test -vet=off -tags system -timeout 60m -count 1 -parallel 8 -v -skip '^Test(Chaos|ChaosGrowth|Detection|Failover|Quiet)$$' ./test/faults
 
 fault-bench: ## How soon a death is noticed, beside Serf, and how soon a leader is replaced (root).
 	test/install-debian.sh iproute2 iptables serf
@@ -109,6 +110,10 @@ fault-bench: ## How soon a death is noticed, beside Serf, and how soon a leader 
 chaos-test: ## Random faults in a cluster of five, and old snapshots in one that grows and shrinks, for CHAOS (4m) (root).
 	test/install-debian.sh iproute2 iptables
 	AWA_TEST_CHAOS=$(CHAOS) $(GO) test -vet=off -tags system -timeout 0 -count 1 -parallel 2 -v -run '^TestChaos(Growth)?$$' ./test/faults
+
+quiet-test: ## Seven agents watch sshd, ufw and MariaDB unnoticed for QUIET (5m); then the servers die (root).
+	test/install-servers.sh
+	AWA_TEST_QUIET=$(QUIET) $(GO) test -vet=off -tags system -timeout 0 -count 1 -v -run '^TestQuiet$$' ./test/faults
 
 hostile-test: ## Strangers, check keys and scarce resources against whole agents.
 	$(GO) test -vet=off -tags system -timeout 20m -count 1 -v \
@@ -140,7 +145,7 @@ release-test: export AWA_TEST_RELEASE = 1
 release-test: ## After .ci/run, before a release: arm64, reproducible builds, repositories, Ansible, long runs; an hour (root).
 	test/install-debian.sh qemu-user-static reprepro createrepo-c gnupg ansible-core
 	$(MAKE) race upgrade-test hostile-test package-test system-test cross-build simulation fault-bench fault-test \
-		chaos-test CHAOS=30m
+		quiet-test chaos-test CHAOS=30m
 
 fuzz: ## Every fuzz test for FUZZTIME (1m).
 	@set -e; for package in $$($(GO) list ./...); do \
