@@ -31,6 +31,7 @@ type Server struct {
 	Name, Host string
 	Ports      []awa.Port // nil if the list names none
 	Labels     map[string]string
+	Groups     []string // all that it belongs to, also through their children, sorted
 	Line       int
 }
 
