@@ -1,0 +1,159 @@
+package delivery
+
+import (
+	"crypto/tls"
+	"crypto/x509"
+	"encoding/base64"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"net/textproto"
+	"os"
+	"slices"
+	"strings"
+	"syscall"
+	"time"
+
+	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/words"
+)
+
+// smtpMaxQuote limits quoted text, in bytes, so that an error has room for its remedy.
+const smtpMaxQuote = 130
+
+// smtpOwnError is an error that already names its remedy, and has no secrets.
+type smtpOwnError string
+
+// Error implements error.
+func (e smtpOwnError) Error() string { return string(e) }
+
+// explain returns an error for the user: what failed in the current step, and what to do. It doesn't wrap err, whose
+// text can contain secrets.
+func (s *smtpSession) explain(err error) error {
+	var (
+		own         smtpOwnError
+		refusal     *textproto.Error
+		certificate *tls.CertificateVerificationError
+		notTLS      tls.RecordHeaderError
+	)
+	switch {
+	case errors.As(err, &own):
+		return own
+	case errors.As(err, &refusal):
+		return s.explainRefusal(refusal)
+	case s.step == smtpConfirm:
+		return fmt.Errorf("the server got the mail and may deliver it, but gave %w", ErrUnconfirmed)
+	case errors.As(err, &certificate):
+		return s.explainCertificate(certificate.Err)
+	case s.step == smtpHandshake && errors.As(err, &notTLS):
+		return errors.New("the port doesn't start with TLS: check the port, or set encryption=explicittls")
+	case s.step == smtpConnect:
+		return fmt.Errorf("%s. Check the host, the port and the firewall", s.quote(err.Error()))
+	case s.step == smtpGreeting && !s.implicitTLS:
+		return fmt.Errorf("%s. Check that it is a mail port. If it starts with TLS, set encryption=implicittls",
+			s.interruption(err))
+	}
+	return errors.New(s.interruption(err))
+}
+
+// interruption describes a step that ended without an answer in SMTP.
+func (s *smtpSession) interruption(err error) string {
+	switch {
+	case errors.Is(err, os.ErrDeadlineExceeded), errors.Is(err, net.ErrClosed): // the context closes the connection
+		return fmt.Sprintf("no answer within %s at %s", time.Since(s.began).Round(time.Second), s.step)
+	case errors.Is(err, io.EOF), errors.Is(err, syscall.ECONNRESET), errors.Is(err, syscall.EPIPE):
+		return fmt.Sprintf("the server hung up at %s", s.step)
+	}
+	return fmt.Sprintf("%s failed: %s", s.step, s.quote(err.Error()))
+}
+
+func (s *smtpSession) explainCertificate(err error) error {
+	var (
+		unknown   x509.UnknownAuthorityError
+		noRoots   x509.SystemRootsError
+		otherName x509.HostnameError
+	)
+	cause := words.Shorten(awa.CleanText(err.Error()), smtpMaxQuote) // quote would hide the certificate's names
+	switch {
+	case errors.As(err, &unknown), errors.As(err, &noRoots):
+		return errors.New("the server's certificate isn't trusted: add its CA to the system's certificates and restart " +
+			"the agent, or skip the check with skiptlsverify=yes")
+	case errors.As(err, &otherName):
+		return fmt.Errorf("%s. Use a name from the certificate, or skip the check with skiptlsverify=yes", cause)
+	}
+	return fmt.Errorf("%s. Replace the server's certificate, or skip the check with skiptlsverify=yes", cause)
+}
+
+func (s *smtpSession) explainRefusal(refusal *textproto.Error) error {
+	what := string(s.step)
+	switch s.step {
+	case smtpGreeting:
+		what = string(smtpConnect)
+	case smtpRecipient:
+		what += " " + mailHint(s.recipient)
+	}
+	answer := strings.TrimSpace(fmt.Sprint(refusal.Code, " ", s.quote(refusal.Msg)))
+	if refusal.Code/100 == 4 {
+		return fmt.Errorf("the server refused %s for now (%s)", what, answer)
+	}
+	return fmt.Errorf("the server refused %s (%s): %s", what, answer, s.remedy(refusal.Code))
+}
+
+// remedy returns the advice for a permanent refusal of the current step.
+func (s *smtpSession) remedy(code int) string {
+	const securityRequired = 530 // a login (RFC 4954) or STARTTLS (RFC 3207)
+	const addLogin = "add USER:PASSWORD@ before the host"
+	anonymous := s.auth == smtpNoAuth
+	turnedOffTLS := !s.startTLS && !s.implicitTLS
+	switch {
+	case code == securityRequired && turnedOffTLS:
+		return "remove usestarttls=no"
+	case s.step == smtpLogIn:
+		return s.loginRemedy()
+	case code == securityRequired && anonymous && s.user != "":
+		return "remove auth=none"
+	case code == securityRequired && anonymous:
+		return addLogin
+	case s.step == smtpHello:
+		return "set clienthost to a name that the server accepts"
+	case s.step == smtpSender:
+		return "set from to an address that you can send from"
+	case s.step == smtpRecipient && anonymous:
+		return "check the address in to, or " + addLogin
+	case s.step == smtpRecipient:
+		return "check the addresses in to and from"
+	}
+	return "see the mail server's log"
+}
+
+func (s *smtpSession) loginRemedy() string {
+	switch {
+	case len(s.offered) == 0:
+		return "it offers no AUTH on this port, so use port 587, or remove the user and the password"
+	case !slices.Contains(s.offered, s.mechanism(s.offered)):
+		return fmt.Sprintf("it offers only %s, so set auth to auto or another method",
+			awa.Clip(awa.CleanText(strings.Join(s.offered, ", "))))
+	case s.auth == smtpOAuth2:
+		return "check the user, and that the token hasn't expired"
+	}
+	return "check the user and the password, and that the account can use SMTP AUTH"
+}
+
+// quote returns foreign text on one line, shortened and without secrets. A server can echo the encoded login.
+func (s *smtpSession) quote(text string) string {
+	if s.password != "" {
+		for _, secret := range []string{s.plain(), s.bearer(), s.password} {
+			text = strings.ReplaceAll(text, base64.StdEncoding.EncodeToString([]byte(secret)), "…")
+		}
+	}
+	text = awa.CleanText(strings.ReplaceAll(s.url.hide(text), "\n", " "))
+	return words.Shorten(text, smtpMaxQuote)
+}
+
+// mailHint returns enough of an address to tell recipients apart: "op…@example.org". The whole address can be a secret,
+// as for a pager's mail gateway.
+func mailHint(address string) string {
+	name, _, _ := strings.Cut(address, "@")
+	return awa.CleanText(fmt.Sprintf("%.2s…%s", name, address[len(name):]))
+}
