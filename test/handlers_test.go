@@ -303,7 +303,7 @@ plain:
 
 // startMail starts a mail server on a host that has an /etc of its own, as example.com. It returns what waits until there
 // is a mail with all parts.
-func startMail(t *testing.T) (await func(parts ...string)) {
+func startMail(t *testing.T, conf string) (await func(parts ...string)) {
 	t.Helper()
 	tls := httptest.NewTLSServer(nil) // which has a certificate for example.com
 	defer tls.Close()
@@ -315,7 +315,7 @@ func startMail(t *testing.T) (await func(parts ...string)) {
 		"echo 127.0.0.1 example.com >>/etc/hosts")
 	must(t, "mkdir", mailFolder)
 	must(t, "chown", "-R", "Debian-exim", "/etc/mail")
-	write(t, "/etc/exim4/exim4.conf", eximConf)
+	write(t, "/etc/exim4/exim4.conf", conf)
 	startServer(t, exec.Command("exim4", "-bdf"))
 	return func(parts ...string) {
 		t.Helper()
@@ -341,7 +341,7 @@ func TestHandlers_mail(t *testing.T) {
 	if !ownHost(t, "exim4", "msmtp", "jq") {
 		return
 	}
-	mail := startMail(t)
+	mail := startMail(t, eximConf)
 	write(t, "/etc/msmtprc", "account default\nhost example.com\nport 587\nfrom awa@example.org\ntls on\nauth on\nuser awa\n"+
 		"password secret\n")
 	s := handlerSite(t, "mail", "to=ops@example.org\nfrom=awa@example.org\nsendmail=/usr/bin/msmtp\n", "--notify-url",
