@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"log/slog"
 	"maps"
 	"os"
 	"path/filepath"
@@ -31,8 +32,10 @@ func (c *runCmd) BeforeResolve(ctx *kong.Context) error {
 	if err != nil {
 		return err
 	}
-	c.file = path
-	if c.unknown, err = resolve(ctx, path, fields); err != nil || fields["checks"] == nil {
+	known := byKey(ctx.Flags())
+	c.file, c.unknown = path, unknownKeys(path, fields, known)
+	fields, c.ignored = combineSpellings(fields, known)
+	if err := resolve(ctx, path, fields); err != nil || fields["checks"] == nil {
 		return err
 	}
 	// Anyone who can write the file could run commands with access to the cluster key.
@@ -43,6 +46,20 @@ func (c *runCmd) BeforeResolve(ctx *kong.Context) error {
 		return fmt.Errorf("the configuration has checks, and %w", err)
 	}
 	return nil
+}
+
+// warnOfKeys logs the keys of the configuration that have no effect.
+func (c *runCmd) warnOfKeys(log *slog.Logger) {
+	for _, k := range c.unknown {
+		attrs := []any{"file", k.file, "key", k.key}
+		if k.nearest != "" {
+			attrs = append(attrs, "nearest", k.nearest)
+		}
+		log.Warn("a key of the configuration is not known, and is ignored", attrs...)
+	}
+	for _, k := range c.ignored {
+		log.Warn("a key of the configuration is wrong, and is ignored", "file", c.file, "key", k.key, "cause", k.cause)
+	}
 }
 
 // agentFiles makes a command read --data-dir and --key-file from the agent's configuration too, so that it uses the
@@ -56,18 +73,17 @@ func (agentFiles) BeforeResolve(ctx *kong.Context) error {
 		return err
 	}
 	maps.DeleteFunc(fields, func(key string, _ json.RawMessage) bool { return key != "data_dir" && key != "key_file" })
-	_, err = resolve(ctx, path, fields)
-	return err
+	return resolve(ctx, path, fields)
 }
 
-// resolve makes kong fill flags from a configuration file. It returns the keys that match no flag.
-func resolve(ctx *kong.Context, path string, fields map[string]json.RawMessage) (unknown []unknownKey, err error) {
+// resolve makes kong fill flags from a configuration file.
+func resolve(ctx *kong.Context, path string, fields map[string]json.RawMessage) (err error) {
 	values := map[string]any{} // by the flag's name
 	for _, f := range ctx.Flags() {
 		key := configKey(f)
 		if value, ok := fields[key]; ok && key != "" {
 			if values[f.Name], err = configValue(f, value); err != nil {
-				return nil, fmt.Errorf("%s: %s %w", path, key, err)
+				return fmt.Errorf("%s: %s %w", path, key, err)
 			}
 		}
 	}
@@ -78,19 +94,22 @@ func resolve(ctx *kong.Context, path string, fields map[string]json.RawMessage) 
 		}
 		return value, nil
 	}))
-	return unknownKeys(path, fields, byKey(ctx.Flags())), nil
+	return nil
 }
 
 // usable returns the settings that awa-agent run would take from fields and the environment, without the wrong ones.
 func usable(fields map[string]json.RawMessage) *runCmd {
 	parser := newParser()
-	for key, f := range byKey(runFlags(parser)) {
+	known := byKey(runFlags(parser))
+	fields, ignored := combineSpellings(fields, known)
+	for key, f := range known {
 		f.Reset() // to the variable or the default
 		if value, err := configValue(f, fields[key]); err == nil && !inEnvironment(f) {
 			f.Parse(kong.Scan().PushTyped(value, kong.FlagValueToken), f.Target)
 		}
 	}
 	cmd := parser.Model.Target.Interface().(cli).Run
+	cmd.ignored = ignored
 	return &cmd
 }
 
@@ -107,7 +126,7 @@ func inEnvironment(f *kong.Flag) bool {
 	})
 }
 
-// configKey returns a flag's key in the configuration file, or "" if the file can't set it.
+// configKey returns a flag's main key in the configuration file, or "" if the file can't set it. See also spellings.
 func configKey(f *kong.Flag) string {
 	switch f.Name {
 	case "config", "help", "version":
@@ -137,12 +156,27 @@ type unknownKey struct{ file, key, nearest string }
 // original program may contain some. A key that starts with # is a comment.
 func unknownKeys(file string, fields map[string]json.RawMessage, known map[string]*kong.Flag) (all []unknownKey) {
 	words := slices.Sorted(maps.Keys(known))
+	for _, s := range spellings() {
+		words = append(words, s.key)
+	}
 	for _, key := range slices.Sorted(maps.Keys(fields)) {
-		if known[key] == nil && !strings.HasPrefix(key, "#") {
-			all = append(all, unknownKey{file, key, conf.Nearest(key, words)})
+		if !slices.Contains(words, key) && !strings.HasPrefix(key, "#") {
+			all = append(all, unknownKey{file, key, nearestKey(key, words)})
 		}
 	}
 	return all
+}
+
+// nearestKey returns the known key that was probably meant, or "". key may be misspelled, be written as a flag, or lack
+// the ending _url, _file or _dir.
+func nearestKey(key string, known []string) string {
+	key = strings.ReplaceAll(strings.TrimLeft(key, "-"), "-", "_")
+	for _, ending := range []string{"", "_url", "_file", "_dir"} {
+		if slices.Contains(known, key+ending) {
+			return key + ending
+		}
+	}
+	return conf.Nearest(key, known)
 }
 
 // readConfig is conf.ReadAgent, with advice for a file that has passwords.
@@ -168,6 +202,9 @@ func configValue(f *kong.Flag, value json.RawMessage) (any, error) {
 		return text, secret.UnmarshalText([]byte(text)) // its errors never quote the value, which may be secret
 	}
 	kind := f.Target.Kind()
+	if kind == reflect.Map {
+		return labelsValue(value)
+	}
 	notText := func(e any) bool { return reflect.ValueOf(e).Kind() != reflect.String }
 	switch v := v.(type) {
 	case bool:
@@ -182,10 +219,6 @@ func configValue(f *kong.Flag, value json.RawMessage) (any, error) {
 		if f.Name == "my-port" {
 			return string(value), nil
 		}
-	case map[string]any:
-		if kind == reflect.Map && !slices.ContainsFunc(slices.Collect(maps.Values(v)), notText) {
-			return v, nil
-		}
 	case []any:
 		var parts []string
 		if kind == reflect.Slice && !slices.ContainsFunc(v, notText) && json.Unmarshal(value, &parts) == nil {
@@ -193,6 +226,16 @@ func configValue(f *kong.Flag, value json.RawMessage) (any, error) {
 		}
 	}
 	return "", fmt.Errorf("must be %s, not %s", keyType(f), value)
+}
+
+// labelsValue converts labels to the form in which kong takes a map.
+func labelsValue(value json.RawMessage) (any, error) {
+	labels, err := readLabels(value)
+	all := map[string]any{}
+	for key, text := range labels {
+		all[key] = text
+	}
+	return all, err
 }
 
 // keyType describes the JSON types that a flag's key accepts.
@@ -203,7 +246,7 @@ func keyType(f *kong.Flag) string {
 	case f.Target.Kind() == reflect.Slice:
 		return "a string or an array of strings"
 	case f.Target.Kind() == reflect.Map:
-		return "an object of strings"
+		return labelsType
 	case f.Name == "my-port":
 		return "a number or a string"
 	case f.Name == "checks":

@@ -113,6 +113,10 @@ func checkConfig(s doctor.Server, cfg daemon.Config) (found []doctor.Finding, br
 		found = refusal(s.ConfigFile)
 	}
 	broken = found != nil && found[0].Fault
+	for _, k := range usable(s.Settings).ignored {
+		text := fmt.Sprintf("The agent ignores %s in %s, which %s", k.key, s.ConfigFile, k.cause)
+		found = append(found, doctor.Fault(text, "Correct the value", s.Edit(k.key))...)
+	}
 	for _, k := range unknownKeys(s.ConfigFile, s.Settings, known) {
 		found = append(found, k.finding(s)...)
 	}
@@ -201,16 +205,19 @@ func unreadable(path string, err error) []doctor.Finding {
 
 // finding returns the fault of a key that the agent ignores.
 func (k unknownKey) finding(s doctor.Server) []doctor.Finding {
+	text := fmt.Sprintf("%q in %s is not a setting, so the agent ignores it", k.key, k.file)
+	if s.Settings[k.nearest] != nil && k.nearest != "" {
+		return doctor.Fault(text, "Move its value into "+k.nearest+", delete it, then restart the agent", s.Open())
+	}
 	remedy, to := "Turn it into a comment", "#"+k.key
-	if _, set := s.Settings[k.nearest]; k.nearest != "" && !set {
+	if k.nearest != "" {
 		remedy, to = "Write "+k.nearest+", then restart the agent", k.nearest
 	}
 	editor := "vi"
 	if awa.CheckName(k.key) == nil {
 		editor = fmt.Sprintf(`sed -i 's/"%s" *:/"%s":/'`, k.key, to)
 	}
-	return doctor.Fault(fmt.Sprintf("%q in %s is not a setting, so the agent ignores it", k.key, k.file), remedy,
-		editor+" "+command.Quote(k.file))
+	return doctor.Fault(text, remedy, editor+" "+command.Quote(k.file))
 }
 
 // describe returns the server whose agent has the configuration c, from the file at path.

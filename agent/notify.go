@@ -12,6 +12,8 @@ import (
 	"slices"
 	"sync"
 
+	"github.com/alecthomas/kong"
+
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/command"
 	"are-we-alive/pkg/daemon"
@@ -70,8 +72,13 @@ func readTargets(file string) ([]notify.Target, string, error) {
 	if err != nil {
 		return nil, "", usageError{err}
 	}
+	known := byKey(runFlags(newParser()))
+	combined, ignored := combineSpellings(fields, map[string]*kong.Flag{"notify": known["notify"]})
+	if len(ignored) > 0 {
+		return nil, "", usageError{fmt.Errorf("%s: %s %s", path, ignored[0].key, ignored[0].cause)}
+	}
 	var c notify.Config
-	value := []byte(cmp.Or(os.Getenv("AWA_NOTIFY"), string(fields["notify"])))
+	value := []byte(cmp.Or(os.Getenv("AWA_NOTIFY"), string(combined["notify"])))
 	if err := c.UnmarshalText(value); err != nil {
 		return nil, "", usageError{fmt.Errorf("%s: notify %w", path, err)}
 	}

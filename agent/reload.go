@@ -44,6 +44,9 @@ func (r reloading) Reload() error {
 	}
 	now, wrong := parseRun(r.cmd.args)
 	if wrong == nil {
+		wrong = r.cmd.newMistake(now)
+	}
+	if wrong == nil {
 		wrong = r.Reconfigure(daemon.Config{Checks: now.Checks.Checks, OnEvent: now.OnEvent, OnEventRepeat: now.OnEventRepeat,
 			Notify: now.Notify.Targets, Heartbeat: now.HeartbeatURL})
 	}
@@ -51,6 +54,7 @@ func (r reloading) Reload() error {
 		r.log.Error("the configuration can't be read again, and stays as it was", "error", wrong)
 		return fmt.Errorf("not reloaded: %w", errors.Join(err, wrong))
 	}
+	now.warnOfKeys(r.log)
 	if err != nil {
 		err = fmt.Errorf("not reloaded: %w", err)
 	}
@@ -70,6 +74,17 @@ func parseRun(args []string) (*runCmd, error) {
 	}
 	now := parser.Model.Target.Interface().(cli).Run
 	return &now, nil
+}
+
+// newMistake returns an error if now ignores a key for a mistake that the agent didn't start with. Otherwise a typo in
+// notify_url would take a working URL away.
+func (c *runCmd) newMistake(now *runCmd) error {
+	for _, k := range now.ignored {
+		if !slices.Contains(c.ignored, k) {
+			return fmt.Errorf("%s: %s %s", now.file, k.key, k.cause)
+		}
+	}
+	return nil
 }
 
 // changedIn returns the changed configuration keys that need a restart.

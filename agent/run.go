@@ -68,6 +68,7 @@ type runCmd struct {
 	settings map[string]string
 	file     string       // path of the configuration file, or ""
 	unknown  []unknownKey // keys in that file
+	ignored  []ignoredKey // likewise
 	noKey    bool         // no key file was found at the default path
 }
 
@@ -112,13 +113,7 @@ func (c *runCmd) serve(ctx context.Context, restart context.CancelCauseFunc, end
 	})
 	defer lines.close()
 	log := slog.New(c.logHandler(lines, isJournal(std.err)))
-	for _, k := range c.unknown {
-		attrs := []any{"file", k.file, "key", k.key}
-		if k.nearest != "" {
-			attrs = append(attrs, "nearest", k.nearest)
-		}
-		log.Warn("a key of the configuration is not known, and is ignored", attrs...)
-	}
+	c.warnOfKeys(log)
 	if fix := openSecrets(c.file, c.config(log)); fix != "" {
 		log.Warn("all users can read the URLs of notify in the configuration", "file", c.file, "remedy", fix)
 	}

@@ -74,7 +74,8 @@ func configFile(ctx context.Context, e *exam) []Finding {
 		return nil
 	}
 	text, file := e.User.Name+", who runs the agent, can't read the configuration "+e.ConfigFile, command.Quote(e.ConfigFile)
-	if e.Settings["notify"] != nil || e.Settings["heartbeat_url"] != nil { // their URLs have passwords
+	hasURLs := e.Settings["notify"] != nil || e.Settings["notify_url"] != nil || e.Settings["heartbeat_url"] != nil
+	if hasURLs { // they have passwords
 		return e.then("restart", Fault(text, "Let only its group read it", fmt.Sprintf("chgrp %d %s", e.User.GID, file),
 			"chmod 640 "+file))
 	}
