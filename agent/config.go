@@ -35,15 +35,34 @@ func (c *runCmd) BeforeResolve(ctx *kong.Context) error {
 	known := byKey(ctx.Flags())
 	c.file, c.unknown = path, unknownKeys(path, fields, known)
 	fields, c.ignored = combineSpellings(fields, known)
-	if err := resolve(ctx, path, fields); err != nil || fields["checks"] == nil {
+	if err := resolve(ctx, path, fields); err != nil {
 		return err
 	}
-	// Anyone who can write the file could run commands with access to the cluster key.
-	if path, err = filepath.Abs(path); err == nil {
-		err = command.CheckOwners(path, os.Geteuid())
+	uid := os.Geteuid()
+	if c.uid != nil {
+		uid = *c.uid
+	}
+	return checkWriters(path, fields, uid)
+}
+
+// checkWriters refuses a configuration that names programs, if a user other than root and uid can change it. That user
+// could run commands with access to the cluster key.
+func checkWriters(path string, fields map[string]json.RawMessage, uid int) error {
+	var key string
+	switch script := fields["on_event"]; {
+	case fields["checks"] != nil:
+		key = "checks"
+	case script != nil && string(script) != `""`:
+		key = "on_event"
+	default:
+		return nil
+	}
+	path, err := filepath.Abs(path)
+	if err == nil {
+		err = command.CheckOwners(path, uid)
 	}
 	if err != nil {
-		return fmt.Errorf("the configuration has checks, and %w", err)
+		return fmt.Errorf("the configuration has %s, and %w", key, err)
 	}
 	return nil
 }

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
@@ -78,5 +79,42 @@ func TestCheckKeyFiles(t *testing.T) {
 	want := conf.UserKeyFile(os.Geteuid()) + " " + awa.CheckKeyFile
 	if got := strings.Join(checkKeyFiles(), " "); !strings.HasSuffix(got, want) {
 		t.Errorf("doctor tries %s, want %s", got, want)
+	}
+}
+
+// A user who can write a configuration with programs could run any program with the cluster key.
+func TestConfig_writableByOthers(t *testing.T) {
+	for config, want := range map[string]string{
+		`"checks": {"up": "true"}`: "the configuration has checks, and other users may change",
+		`"on_event": "/bin/true"`:  "the configuration has on_event, and other users may change",
+		`"on_event": ""`:           "",
+	} {
+		for name, mode := range map[string]os.FileMode{awa.ConfigName: 0o666, ".": 0o777} {
+			t.Chdir(t.TempDir())
+			write(t, ".", awa.ConfigName, `{"first": true, "my_host": "127.0.0.1", `+config+`}`, 0o600)
+			testaid.NoError(t, os.Chmod(name, mode))
+			_, err := parseRun([]string{"run"}) // as at a start and at a reload
+			if (err == nil) != (want == "") || !strings.Contains(fmt.Sprint(err), want) {
+				t.Errorf("%s with %s of mode %o: %v, want %q", config, name, mode, err, want)
+			}
+			got := doctorSays(t)
+			if !strings.Contains(got, want) || strings.Contains(got, "Correct that: chmod go-w /") != (want != "") {
+				t.Errorf("%s with %s of mode %o: doctor says %s", config, name, mode, got)
+			}
+		}
+	}
+}
+
+// Root's doctor accepts a configuration that belongs to the agent's user, as the agent does.
+func TestRefusal_agentOwnsFile(t *testing.T) {
+	if os.Geteuid() != 0 {
+		testaid.Skip(t, "only root can give a file to another user")
+	}
+	const nobody = 65534
+	t.Chdir(t.TempDir())
+	write(t, ".", awa.ConfigName, `{"first": true, "my_host": "127.0.0.1", "on_event": "/bin/true"}`, 0o600)
+	testaid.NoError(t, os.Chown(awa.ConfigName, nobody, nobody))
+	if own, other := refusal(awa.ConfigName, nobody), refusal(awa.ConfigName, 1); own != nil || other == nil {
+		t.Errorf("the findings are %v for its owner, and %v for another user", own, other)
 	}
 }

@@ -78,7 +78,7 @@ func (c *doctorCmd) examine(ctx context.Context) (found []doctor.Finding, blind 
 	if err != nil {
 		found, s.Broken = unreadable(path, err), true
 	} else {
-		found, s.Broken = checkConfig(s, cfg)
+		found, s.Broken = c.checkConfig(s, cfg)
 	}
 	tried := make(chan []doctor.Finding, 1)
 	if !c.Notify {
@@ -99,7 +99,7 @@ func (c *doctorCmd) examine(ctx context.Context) (found []doctor.Finding, blind 
 }
 
 // checkConfig returns the findings about a configuration that could be read. broken means that the agent refuses it.
-func checkConfig(s doctor.Server, cfg daemon.Config) (found []doctor.Finding, broken bool) {
+func (c *doctorCmd) checkConfig(s doctor.Server, cfg daemon.Config) (found []doctor.Finding, broken bool) {
 	known := byKey(runFlags(newParser()))
 	for _, key := range slices.Sorted(maps.Keys(known)) {
 		if value, set := s.Settings[key]; set {
@@ -110,7 +110,11 @@ func checkConfig(s doctor.Server, cfg daemon.Config) (found []doctor.Finding, br
 		}
 	}
 	if found == nil {
-		found = refusal(s.ConfigFile)
+		uid := s.User.UID
+		if c.Config != "" && os.Geteuid() != 0 { // a user's own draft
+			uid = os.Geteuid()
+		}
+		found = refusal(s.ConfigFile, uid)
 	}
 	broken = found != nil && found[0].Fault
 	for _, k := range usable(s.Settings).ignored {
@@ -136,12 +140,12 @@ func checkConfig(s doctor.Server, cfg daemon.Config) (found []doctor.Finding, br
 // validateWithin is the timeout for validating a configuration, which looks up names if my_host is a loopback address.
 const validateWithin = 2 * time.Second
 
-// refusal validates a configuration as awa-agent run does, and returns nil if it is valid. It ignores a missing key
-// file, which has its own finding.
-func refusal(path string) []doctor.Finding {
+// refusal validates a configuration as awa-agent run does for user uid, and returns nil if it is valid. It ignores a
+// missing key file, which has its own finding.
+func refusal(path string, uid int) []doctor.Finding {
 	refused := make(chan error, 1)
 	go func() {
-		cmd, err := parseRun([]string{"run", "--config=" + path})
+		cmd, err := parseRunAs([]string{"run", "--config=" + path}, uid)
 		if err == nil {
 			cfg := cmd.config(nil)
 			cfg.KeyFile, cfg.KeySought, cfg.Insecure = "", "", true
@@ -154,8 +158,11 @@ func refusal(path string) []doctor.Finding {
 		if err == nil {
 			return nil
 		}
-		return doctor.Fault("The agent refuses its configuration: "+err.Error(), "Correct it",
-			"vi "+command.Quote(cmp.Or(path, awa.ConfigFile)))
+		text := "The agent refuses its configuration: " + err.Error()
+		if f, ok := errors.AsType[*command.Fault](err); ok && f.On != "" {
+			return doctor.Fault(text, "Correct that", f.Remedy+" "+command.Quote(f.On))
+		}
+		return doctor.Fault(text, "Correct it", "vi "+command.Quote(cmp.Or(path, awa.ConfigFile)))
 	case <-time.After(validateWithin):
 		return doctor.Fine("The configuration was not checked completely, because that took over " + validateWithin.String())
 	}

@@ -7,6 +7,7 @@ import (
 	"io"
 	"log/slog"
 	"maps"
+	"os"
 	"slices"
 	"strings"
 
@@ -67,13 +68,17 @@ func (r reloading) Reload() error {
 }
 
 // parseRun parses a command line of awa-agent run, with the current configuration file.
-func parseRun(args []string) (*runCmd, error) {
+func parseRun(args []string) (*runCmd, error) { return parseRunAs(args, os.Geteuid()) }
+
+// parseRunAs is like parseRun, for an agent that runs as user uid.
+func parseRunAs(args []string, uid int) (*runCmd, error) {
 	parser := newParser(kong.Writers(io.Discard, io.Discard))
+	now := &parser.Model.Target.Addr().Interface().(*cli).Run
+	now.uid = &uid
 	if _, err := parser.Parse(args); err != nil {
 		return nil, err
 	}
-	now := parser.Model.Target.Interface().(cli).Run
-	return &now, nil
+	return now, nil
 }
 
 // newMistake returns an error if now ignores a key for a mistake that the agent didn't start with. Otherwise a typo in

@@ -64,6 +64,7 @@ type runCmd struct {
 
 	rejoin bool // --join was given on the command line
 	args   []string
+	uid    *int // the agent's user, if it isn't the user of this process
 	// settings has the value of every flag that the configuration file can set, by key.
 	settings map[string]string
 	file     string       // path of the configuration file, or ""
