@@ -132,6 +132,8 @@ overrides:
   deb:
     depends:
       - systemd | systemd-standalone-sysusers | systemd-sysusers
+    recommends:
+      - ca-certificates
     suggests:
       - curl
       - jq
@@ -142,6 +144,8 @@ overrides:
   rpm:
     depends:
       - /bin/sh
+    recommends:
+      - ca-certificates
     suggests:
       - curl
       - jq
