@@ -28,25 +28,25 @@ type target struct {
 // callTimeout bounds a command's call: an edit may wait for an election.
 const callTimeout = 15 * time.Second
 
-// open returns a client with the given role, and the addresses of the agents to ask.
-func (f askFlags) open(role awa.Role) (*api.Client, []string, error) {
+// open returns a client with the given role, and the agents to ask, each as host:port.
+func (f askFlags) open(role awa.Role) (*api.Client, conf.Client, error) {
 	usual, err := conf.FindClient(f.Agent, f.KeyFile)
 	if err != nil {
-		return nil, nil, usageError{err}
+		return nil, usual, usageError{err}
 	}
-	addrs, err := conf.ParseAgents(usual.Agents, awa.DefaultPort)
+	usual.Agents, err = conf.ParseAgents(usual.Agents, awa.DefaultPort)
 	if err != nil {
-		return nil, nil, usageError{fmt.Errorf("--agent: %w", err)}
+		return nil, usual, usageError{fmt.Errorf("--agent: %w", err)}
 	}
 	path := keyPath(usual.KeyFile, usual.AgentKeyFile)
 	if role == awa.RoleCheck {
 		path, err = conf.FindKey(usual.KeyFile, append([]string{usual.AgentKeyFile}, conf.CheckKeyFiles()...)...)
 		if err != nil {
-			return nil, nil, usageError{err}
+			return nil, usual, usageError{err}
 		}
 	}
 	client, err := keyFlag{&path}.client(role)
-	return client, addrs, err
+	return client, usual, err
 }
 
 // client returns a client with the given role. It uses the key file, if there is one.
@@ -80,13 +80,13 @@ type request[T any] = func(ctx context.Context, c *api.Client, addr string) (T, 
 // ask runs do against the first reachable agent, and gives each agent callTimeout. An edit is never sent to a second
 // agent after its answer was lost, because nodeEdit.send then returns no *awa.PingError.
 func ask[T any](ctx context.Context, f askFlags, role awa.Role, do request[T]) (none T, err error) {
-	c, addrs, err := f.open(role)
+	c, usual, err := f.open(role)
 	if err != nil {
 		return none, err
 	}
 	defer c.Close()
 	var failed []string
-	for _, addr := range addrs {
+	for _, addr := range usual.Agents {
 		bounded, cancel := context.WithTimeout(ctx, callTimeout)
 		answer, err := do(bounded, c, addr)
 		cancel()
@@ -95,10 +95,12 @@ func ask[T any](ctx context.Context, f askFlags, role awa.Role, do request[T]) (
 			return none, interrupted(role, err)
 		case !unreached:
 			return answer, err
-		case len(addrs) > 1:
+		case len(usual.Agents) > 1:
 			failed = append(failed, fmt.Sprintf("%s (%v)", addr, err))
 		case ping.Stage == awa.StageTLS: // a TLS error already includes a remedy
 			return none, fmt.Errorf("the agent at %s was not reached (%w)", addr, err)
+		case usual.Guess != nil:
+			return none, errors.New(usual.Guess.Explain(addr, "--agent"))
 		default:
 			return none, fmt.Errorf("the agent at %s was not reached (%w): is it running, and is --agent right?",
 				addr, err)

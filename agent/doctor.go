@@ -8,7 +8,6 @@ import (
 	"io"
 	"io/fs"
 	"maps"
-	"net"
 	"os"
 	"os/exec"
 	"os/user"
@@ -77,6 +76,7 @@ func (c *doctorCmd) examine(ctx context.Context) (found []doctor.Finding, blind 
 	s := describe(path, fields, cfg)
 	if err != nil {
 		found, s.Broken = unreadable(path, err), true
+		s.Denied = errors.Is(err, fs.ErrPermission)
 	} else {
 		found, s.Broken = c.checkConfig(s, cfg)
 	}
@@ -128,6 +128,7 @@ func (c *doctorCmd) checkConfig(s doctor.Server, cfg daemon.Config) (found []doc
 		found = append(found, doctor.Fault("All users can read the URLs of notify in "+s.ConfigFile,
 			"Let only root and the agent read it", fix)...)
 	}
+	found = append(found, hiddenAddr(s.ConfigFile, cfg)...)
 	switch {
 	case found != nil:
 		return found, broken
@@ -235,10 +236,7 @@ func describe(path string, fields map[string]json.RawMessage, c daemon.Config) d
 		Firewall: runTool}
 	s.Stored = func() ([]awa.Node, error) { return store.ReadNodes(filepath.Join(c.DataDir, "awa.db")) }
 	s.Join, _ = conf.ParseAgents(c.Join, awa.DefaultPort) // refusal reports errors
-	if c.Listen == "" && c.KeyFile == "" && !c.Insecure && net.ParseIP(c.Host).IsLoopback() {
-		c.Listen = c.Host // where an agent without a key listens
-	}
-	s.Addr = conf.ListenAddr(c.Listen, s.Port.String())
+	s.Addr = localAddr(c)
 	if hasSystemd() {
 		s.Run, s.LacksNetRaw = runTool, initLacksNetRaw()
 	}

@@ -8,15 +8,12 @@ import (
 	"io"
 	"io/fs"
 	"os"
-	"os/user"
 	"slices"
 	"sync"
 
 	"github.com/alecthomas/kong"
 
 	"are-we-alive/pkg/awa"
-	"are-we-alive/pkg/command"
-	"are-we-alive/pkg/daemon"
 	"are-we-alive/pkg/delivery"
 	"are-we-alive/pkg/doctor"
 	"are-we-alive/pkg/notify"
@@ -87,20 +84,6 @@ func readTargets(file string) ([]notify.Target, string, error) {
 			cmp.Or(path, awa.ConfigFile))}
 	}
 	return c.Targets, usable(fields).config(nil).Name, nil
-}
-
-// openSecrets returns a command that protects the configuration file if it is world-readable and contains notify or
-// heartbeat URLs. Otherwise it returns "".
-func openSecrets(path string, c daemon.Config) string {
-	info, err := os.Stat(path)
-	if err != nil || len(c.Notify) == 0 && c.Heartbeat.IsZero() || info.Mode().Perm()&0o004 == 0 {
-		return ""
-	}
-	group, file := "", command.Quote(path)
-	if _, err := user.LookupGroup(serviceUser); err == nil {
-		group = "chgrp " + serviceUser + " " + file + " && "
-	}
-	return group + "chmod 640 " + file
 }
 
 // send sends each target its text, concurrently, and returns the errors by target. It skips empty texts.

@@ -31,9 +31,14 @@ func (c config) without(errs []error) (r report.Result) {
 		return !slices.ContainsFunc(errs, func(err error) bool { return !is(err) })
 	}
 	failed, now := failures(c, errs), time.Now()
+	hasAnswered := all(isKeyRefused) || all(isKeyMissing)
 	switch {
 	case errors.Is(errors.Join(errs...), awa.ErrShortage): // says nothing about the cluster
 		return report.NoAnswer(failed, report.Unknown, now)
+	case c.guess != nil && !hasAnswered: // the agent may be running at another address
+		r = report.NoResult(c.guess.Explain(c.agents[0], "-H"), now)
+		r.Failures = failed
+		return r
 	case slices.ContainsFunc(errs, awa.IsTimeout):
 		return report.NoAnswer(failed, c.tooLate, now)
 	case all(isKeyRefused):

@@ -81,9 +81,10 @@ const (
 
 // config is the validated command line.
 type config struct {
-	agents    []string // host:port, at least one
-	keyFile   *string  // nil means search keyFiles; "" means no key
-	keyFiles  []string // default paths, in search order
+	agents    []string    // host:port, at least one
+	guess     *conf.Guess // set if agents is only a guess
+	keyFile   *string     // nil means search keyFiles; "" means no key
+	keyFiles  []string    // default paths, in search order
 	timeout   time.Duration
 	rules     report.Rules
 	noAnswer  report.State // when no agent answers
@@ -274,6 +275,9 @@ func (f flags) ask(c *config, bad *mistake) error {
 	}
 	if host, _, err := awa.ParseAddr(usual.Agents[0], port); err == nil && usual.Local && f.Port != nil {
 		usual.Agents = []string{awa.Addr(host, port)} // -p selects another agent on this server
+	}
+	if f.Port == nil {
+		c.guess = usual.Guess
 	}
 	c.keyFile, c.keyFiles = usual.KeyFile, append(conf.CheckKeyFiles(), usual.AgentKeyFile)
 	c.agents, err = conf.ParseAgents(usual.Agents, port)

@@ -3,7 +3,9 @@
 package test
 
 import (
+	"errors"
 	"os"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -47,4 +49,51 @@ func TestUser(t *testing.T) {
 	os.Rename(key, dir+"/elsewhere.key") // as on a monitoring host
 	os.Rename(dir+"/check-1.key", dir+"/check.key")
 	wantText(t, by("root", "awa-agent key check --for mail"), "exit 0")
+}
+
+// TestUser_protectedConfiguration has a user ask an agent whose configuration only root can read.
+func TestUser_protectedConfiguration(t *testing.T) {
+	if !ownHost(t) {
+		return
+	}
+	must(t, "install", "-D", "-t", "/etc/bin", program.Path("awa-agent"), program.Path("check_awa"))
+	by := func(user, line string) string { return outputOf(t, asUser(t, user, "sh", "-c", "/etc/bin/"+line)) }
+	configure := func(addr string, mode os.FileMode) {
+		write(t, awa.ConfigFile, `{"my_host": "127.0.0.1", "listen": "`+addr+`", "notify_url": "ntfy://127.0.0.1:1/ops"}`)
+		testaid.NoError(t, os.Chmod(awa.ConfigFile, mode))
+	}
+	a := newAgent(t, "n1", "--first")
+	a.Start()
+	a.logged("registered")
+
+	configure(a.Addr(), 0o640)
+	const unknown = "no agent answers at 127.0.0.1:25483, and its real address is unknown because this user can"
+	wantText(t, by("daemon", "check_awa"), "^AWA UNKNOWN - "+unknown, awa.ConfigFile, "with -H or in ", "exit 3")
+	wantText(t, by("daemon", "awa-agent node list"), unknown, awa.ConfigFile, "with --agent", "exit 1")
+	wantText(t, by("daemon", "awa-agent doctor"), "may name another port", "!is not running")
+	wantText(t, by("daemon", "check_awa -H "+a.Addr()), "exit 0")
+	wantText(t, by("daemon", "check_awa -H 127.0.0.1"), "exit 2")
+	wantText(t, by("daemon", "check_awa -p 25483"), "exit 2")
+	wantText(t, by("root", "awa-agent doctor"), `their\s+check_awa\s+needs\s+-H`, "echo .*"+a.Addr())
+
+	must(t, "chmod", "750", "/etc/are-we-alive")
+	wantText(t, by("daemon", "check_awa"), "chmod 755 /etc/are-we-alive", "exit 3")
+	wantText(t, by("daemon", "check_awa --key-file="), unknown, "chmod 755 /etc/are-we-alive", "exit 3")
+	must(t, "chmod", "755", "/etc/are-we-alive")
+
+	configure(a.Addr(), 0o644)
+	closed := asUser(t, "daemon", "/etc/bin/check_awa") // as after sudo -u in root's home
+	closed.Dir = ""
+	must(t, "mkdir", "-m", "700", "/etc/closed")
+	home, err := os.Getwd()
+	testaid.NoError(t, errors.Join(err, os.Chdir("/etc/closed")))
+	wantText(t, outputOf(t, closed), "exit 0")
+	testaid.NoError(t, os.Chdir(home))
+
+	advice := regexp.MustCompile(`echo .* chmod 640 .*`).FindString(by("root", "awa-agent doctor"))
+	must(t, "sh", "-c", advice)
+	wantText(t, by("root", "awa-agent doctor"), "!All users can read", "!needs")
+	wantText(t, by("daemon", "check_awa"), "exit 0")
+	a.Kill()
+	wantText(t, by("daemon", "check_awa"), "^AWA CRITICAL", "exit 2")
 }

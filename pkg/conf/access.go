@@ -32,7 +32,10 @@ func FindKey(named *string, usual ...string) (path string, denied error) {
 	for _, path := range usual {
 		file, _, err := awa.OpenFile(path, MaxSize)
 		file.Close() // does nothing for nil
-		switch {
+		switch dir := closedDir(path); {
+		case dir == filepath.Dir(awa.ConfigFile): // a new key in it would not help
+			denied = cmp.Or(denied, fmt.Errorf("this user can't read the configuration and the keys in %s: %w: "+
+				"run sudo chmod 755 %[1]s", dir, fs.ErrPermission))
 		case errors.Is(err, fs.ErrPermission):
 			denied = cmp.Or(denied, fmt.Errorf("key file %s: %w: run it with sudo, or make a check key for %s: "+
 				"sudo awa-agent key check --for %[3]s", path, fs.ErrPermission, ownName()))

@@ -24,6 +24,8 @@ type Client struct {
 	KeyFile *string  // nil if none is named; "" means no key
 	// AgentKeyFile is the key file of this machine's agent.
 	AgentKeyFile string
+	// Guess is set if Agents is the default address only because the agent's configuration can't be read.
+	Guess *Guess
 }
 
 // FindClient returns the agents and the key file from the command line. What is missing there comes from the user's
@@ -40,7 +42,7 @@ func FindClient(agents []string, keyFile *string) (c Client, err error) {
 		}
 	}
 	if len(agents) > 0 {
-		c.Agents, c.Local = agents, false
+		c.Agents, c.Local, c.Guess = agents, false, nil
 	}
 	c.KeyFile = cmp.Or(keyFile, c.KeyFile)
 	return c, err
@@ -67,7 +69,7 @@ func (c *Client) read(path string) error {
 		value := fields[key]
 		switch key {
 		case "agents":
-			c.Agents, c.Local = []string{""}, false
+			c.Agents, c.Local, c.Guess = []string{""}, false, nil
 			isText := json.Unmarshal(value, &c.Agents[0]) == nil && c.Agents[0] != "" // comma-separated, like join
 			if !isText && (json.Unmarshal(value, &c.Agents) != nil || len(c.Agents) == 0) {
 				return fmt.Errorf("%s: agents must be a string or an array of strings, such as "+
@@ -102,11 +104,14 @@ func ParseAgents(words []string, port awa.Port) ([]string, error) {
 	return all, nil
 }
 
-// localAgent returns the Client for the local agent. It ignores errors in the configuration: the agent reports them,
-// and may still be running with an older file.
+// localAgent returns the Client for the local agent. If the configuration can't be read, it guesses the default
+// address, because the agent may be running all the same.
 func localAgent() Client {
 	c := Client{Agents: []string{awa.DefaultAgent}, Local: true}
-	_, fields, _ := ReadAgent("")
+	path, fields, err := ReadAgent("")
+	if err != nil {
+		c.Guess = &Guess{File: path, Denied: errors.Is(err, fs.ErrPermission)}
+	}
 	text := func(key string) (value string) {
 		json.Unmarshal(fields[key], &value)
 		return value
@@ -123,14 +128,16 @@ func localAgent() Client {
 const agentExample = `{"my_name": "web1", "my_host": "10.0.0.1", "my_port": "25483"}`
 
 // ReadAgent reads the agent's configuration from the named file, or from the first default file that exists. It returns
-// the path "" if none does. It ignores the file in the working directory if another user could have planted it.
+// the path "" if none does. It ignores the working directory if this user can't enter it, or another user could have
+// planted the file there.
 func ReadAgent(named string) (path string, fields map[string]json.RawMessage, err error) {
 	if named != "" {
 		fields, err = Read(named, agentExample)
 		return named, fields, err
 	}
 	for _, path := range []string{awa.ConfigName, awa.ConfigFile} {
-		if path == awa.ConfigName && isPlanted(path) {
+		isUnusable := isPlanted(path) || closedDir(path) != ""
+		if path == awa.ConfigName && isUnusable {
 			continue
 		}
 		if fields, err := Read(path, agentExample); !errors.Is(err, fs.ErrNotExist) {

@@ -63,7 +63,7 @@ func TestFindClient(t *testing.T) {
 		"any free port": {agent: `{"listen": "127.0.0.1:0"}`, want: Client{Agents: []string{"127.0.0.1"}}},
 		"key_file": {agent: `{"key_file": "/keys/a"}`, want: Client{Agents: []string{"127.0.0.1"},
 			AgentKeyFile: "/keys/a"}},
-		"not JSON": {agent: `{`, want: Client{Agents: []string{"127.0.0.1"}}},
+		"not JSON": {agent: `{`, want: Client{Agents: []string{"127.0.0.1"}, Guess: &Guess{File: "cluster_info.json"}}},
 		"check.json": {agent: `{"listen": "10.0.0.2"}`, check: `{"agents": ["a", "b:7"], "key_file": "/keys/check.key"}`,
 			want: Client{Agents: []string{"a", "b:7"}, KeyFile: &file}},
 		"no agents in it": {agent: `{"listen": "10.0.0.2"}`, check: `{"key_file": "/keys/check.key"}`,

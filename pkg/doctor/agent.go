@@ -81,6 +81,9 @@ func agentHere(ctx context.Context, e *exam) []Finding {
 			restartIt))
 	case l.err == nil:
 		return Fine("The agent " + l.self.Name + " answers on port " + port)
+	case l.err != nil && e.Denied:
+		return Warning("No agent answers on port "+port+", but the configuration may name another port", "Root can check",
+			"sudo awa-agent doctor")
 	case errors.Is(l.err, syscall.ECONNREFUSED):
 		return e.down(ctx)
 	case errors.Is(l.err, errKeyless):

@@ -72,6 +72,7 @@ type Server struct {
 	ConfigFile string                     // "" for none
 	Settings   map[string]json.RawMessage // its contents
 	Broken     bool                       // the agent rejects the file
+	Denied     bool                       // this user can't read the file, so Addr is a guess
 
 	KeyFile  string // "" for none
 	Insecure bool
