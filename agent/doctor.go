@@ -232,8 +232,8 @@ func (k unknownKey) finding(s doctor.Server) []doctor.Finding {
 func describe(path string, fields map[string]json.RawMessage, c daemon.Config) doctor.Server {
 	s := doctor.Server{Name: c.Name, Host: c.Host, Port: cmp.Or(c.Port, awa.DefaultPort), ConfigFile: path,
 		Settings: fields, KeyFile: c.KeyFile, Insecure: c.Insecure, DataDir: c.DataDir, First: c.First,
-		OnEvent: c.OnEvent, Channels: channelsOf(c), Checks: c.Checks, PortUser: host.PortUser, Callers: host.Callers,
-		Firewall: runTool}
+		OnEvent: c.OnEvent, Channels: channelsOf(c), Targets: c.Notify, Checks: c.Checks, PortUser: host.PortUser,
+		Callers: host.Callers, Firewall: runTool}
 	s.Stored = func() ([]awa.Node, error) { return store.ReadNodes(filepath.Join(c.DataDir, "awa.db")) }
 	s.Join, _ = conf.ParseAgents(c.Join, awa.DefaultPort) // refusal reports errors
 	s.Addr = localAddr(c)

@@ -10,6 +10,7 @@ import (
 	"os"
 	"slices"
 	"sync"
+	"time"
 
 	"github.com/alecthomas/kong"
 
@@ -36,13 +37,6 @@ func (c *notifyTestCmd) Run(ctx context.Context, std streams) error {
 	if err != nil {
 		return err
 	}
-	failed := sendAll(ctx, std, targets, func(notify.Target) delivery.Text { return delivery.Test(name) })
-	return cmp.Or(failed, c.compare(ctx, std))
-}
-
-// compare prints what would keep alarms from taking the way of the test message. It returns an error if the running
-// agent has other channels than the configuration.
-func (c *notifyTestCmd) compare(ctx context.Context, std streams) error {
 	path, fields, err := readConfig(cmp.Or(c.Config, os.Getenv("AWA_CONFIG")))
 	if err != nil {
 		return err
@@ -50,6 +44,38 @@ func (c *notifyTestCmd) compare(ctx context.Context, std streams) error {
 	s := describe(path, fields, usable(fields).config(nil))
 	disconnect, _ := connect(&s) // without a key, the findings say that the agent can't be asked
 	defer disconnect()
+	textFor := func(notify.Target) delivery.Text { return delivery.Test(name) }
+	answers := send(ctx, targets, textFor)
+	nodes := localNodes(ctx, s)
+	failed := printAnswers(std, targets, answers, textFor, func(t notify.Target) []string { return coverage(t, nodes) })
+	return cmp.Or(failed, compareChannels(ctx, std, s))
+}
+
+// listWithin is how long notify test waits for the node list.
+const listWithin = 2 * time.Second
+
+// localNodes returns the local agent's node list, or nil if the agent can't be asked.
+func localNodes(ctx context.Context, s doctor.Server) []awa.Node {
+	if s.Ask == nil {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, listWithin)
+	defer cancel()
+	set, _ := s.Ask.Nodes(ctx, s.Addr) // compareChannels reports an agent that doesn't answer
+	return set.Nodes
+}
+
+// coverage returns indented lines about the nodes that a target covers.
+func coverage(t notify.Target, nodes []awa.Node) (lines []string) {
+	for _, r := range t.Routes {
+		lines = append(lines, wrap("  ", "    ", doctor.Coverage(r, nodes))...)
+	}
+	return lines
+}
+
+// compareChannels prints what would keep alarms from taking the way of the test message. It returns an error if the
+// running agent has other channels than the configuration.
+func compareChannels(ctx context.Context, std streams, s doctor.Server) error {
 	found := doctor.LookAtChannels(ctx, s)
 	if _, err := io.WriteString(std.out, findingsText(found, false)); err != nil {
 		return err
@@ -114,8 +140,14 @@ func tryTargets(ctx context.Context, targets []notify.Target, name string) (foun
 
 // sendAll is like send, and prints the results.
 func sendAll(ctx context.Context, std streams, targets []notify.Target, textFor func(notify.Target) delivery.Text) error {
+	return printAnswers(std, targets, send(ctx, targets, textFor), textFor, func(notify.Target) []string { return nil })
+}
+
+// printAnswers prints each result of send, followed by the lines of details. It returns an error if a message failed.
+func printAnswers(std streams, targets []notify.Target, answers []error, textFor func(notify.Target) delivery.Text,
+	details func(notify.Target) []string) error {
 	failed := 0
-	for i, err := range send(ctx, targets, textFor) {
+	for i, err := range answers {
 		t := targets[i]
 		line := fmt.Sprintf("%s has taken %q", t.URL, textFor(t).Title)
 		if err != nil {
@@ -124,8 +156,10 @@ func sendAll(ctx context.Context, std streams, targets []notify.Target, textFor 
 		} else if textFor(t) == (delivery.Text{}) {
 			line = fmt.Sprintf("%s gets no message when a problem ends", t.URL)
 		}
-		if err := printf(std.out, "%s\n", line); err != nil {
-			return err
+		for _, line := range append([]string{line}, details(t)...) {
+			if err := printf(std.out, "%s\n", line); err != nil {
+				return err
+			}
 		}
 	}
 	if failed > 0 {

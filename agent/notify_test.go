@@ -53,7 +53,7 @@ func TestNotify_test_and_drill(t *testing.T) {
 	dir := t.TempDir()
 	t.Chdir(dir)
 	d, err := daemon.Open(daemon.Config{Name: "web1", Host: "127.0.0.1", Listen: "127.0.0.1:0", DataDir: dir + "/data",
-		First: true, ClusterName: "prod", Log: slog.New(slog.DiscardHandler)})
+		First: true, ClusterName: "prod", Labels: map[string]string{"env": "prod"}, Log: slog.New(slog.DiscardHandler)})
 	testaid.NoError(t, err)
 	ctx, stop := context.WithCancel(t.Context())
 	ended := make(chan error, 1)
@@ -82,6 +82,7 @@ func TestNotify_test_and_drill(t *testing.T) {
 	shown := url + "/…"
 	t.Setenv("LC_ALL", "C.UTF-8")
 	idle := `"key_file": "", "listen": "` + testaid.FreeAddr(t) + `"`
+	const all = "  Covers all nodes\n"
 	const noAgent = "! No agent runs on web1, so no alarm will come from this server until it runs\n  Start it:\n" +
 		"    awa-agent run --config " + awa.ConfigName + "\n"
 	write(t, dir, awa.ConfigName, `{"my_name": "web1", `+idle+`, "notify": "`+url+`/geheim?disabletls=yes"}`, 0o600)
@@ -96,7 +97,7 @@ func TestNotify_test_and_drill(t *testing.T) {
 		}
 		got = nil
 	}
-	want(0, "notify test", shown+` has taken "Test of notifications from web1"`+"\n"+noAgent, "",
+	want(0, "notify test", shown+` has taken "Test of notifications from web1"`+"\n"+all+noAgent, "",
 		"Test of notifications from web1|This URL works from web1. Nothing is wrong.")
 	agent := " --key-file= --agent " + d.Addr()
 	want(0, "notify drill WEB1"+agent, shown+` has taken "DRILL: prod: web1 is offline"`+"\n"+
@@ -108,7 +109,7 @@ func TestNotify_test_and_drill(t *testing.T) {
 	want(1, "notify drill web7"+agent, "", "awa-agent: the list has no node web7: awa-agent node list shows the names\n")
 	write(t, dir, awa.ConfigName, `{"my_name": "web1", `+idle+`, "notify": "`+url+`/refused?disabletls=yes"}`, 0o600)
 	want(1, "notify test", "FAILED: "+shown+": failed to send ntfy notification: server response: forbidden (40301)\n"+
-		noAgent,
+		all+noAgent,
 		"awa-agent: 1 of 1 messages failed: correct the URL, or the way from this server to the service\n")
 	write(t, dir, awa.ConfigName, `{"first": true, "my_host": "127.0.0.1", "notify": "`+url+`/refused?disabletls=yes"}`, 0o644)
 	for _, text := range []string{"A test message through notify failed: " + shown, "All users can read the URLs of notify in ",
@@ -118,6 +119,15 @@ func TestNotify_test_and_drill(t *testing.T) {
 			t.Errorf("doctor does not say %q in %s", text, out)
 		}
 	}
+	write(t, dir, awa.ConfigName, `{"key_file": "", "listen": "`+d.Addr()+`", "notify_url": [
+		{"url": "`+url+`/a?disabletls=yes", "label": "env=prod", "severity": "critical"},
+		{"url": "`+url+`/a?disabletls=yes", "label": "env=prd"}]}`, 0o600)
+	_, out, _ := runCommand(t, dir, "notify", "test")
+	const routes = "\n  Covers 1 node with env=prod, CRITICAL only: web1\n  Covers 0 nodes with env=prd\n"
+	if !strings.Contains(out, routes) || !strings.Contains(out, "! No node has the label env=prd,") {
+		t.Errorf("notify test prints\n%s", out)
+	}
+	got = nil
 	write(t, dir, awa.ConfigName, `{}`, 0o600)
 	want(2, "notify test", "", "awa-agent: notify is not set in "+awa.ConfigName+
 		`: add "notify": "ntfy://ntfy.sh/TOPIC", for example`+"\n")

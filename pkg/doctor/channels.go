@@ -29,10 +29,10 @@ const (
 	HeartbeatKey ChannelKey = "heartbeat_url"
 )
 
-// LookAtChannels compares the channels of the configuration with those of the running agent. Unlike Look, it also warns
-// if no agent answers.
+// LookAtChannels compares the channels of the configuration with those of the running agent, and their labels with the
+// node list. Unlike Look, it also warns if no agent answers.
 func LookAtChannels(ctx context.Context, s Server) []Finding {
-	return run(ctx, s, []look{{"agent", agentForAlarms}, {"channels", channels}}, Within)
+	return run(ctx, s, []look{{"agent", agentForAlarms}, {"channels", channels}, {"labels", routes}}, Within)
 }
 
 // agentForAlarms warns if the local agent can't be asked for its channels.

@@ -19,6 +19,7 @@ import (
 
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/checks"
+	"are-we-alive/pkg/notify"
 )
 
 const (
@@ -82,6 +83,7 @@ type Server struct {
 	OnEvent  string   // "" for none
 	Notify   bool     // send a test message through OnEvent
 	Channels []Channel
+	Targets  []notify.Target // the entries of notify
 	Checks   []checks.Check
 	User     User // the user that runs the agent
 
@@ -124,7 +126,7 @@ func looks() []look {
 		{"configuration", configFile}, {"key file", keyFile}, {"disk", disk}, {"agent", agentHere}, {"service", service},
 		{"node list", nodeList}, {"other agents", others}, {"address", fromOutside}, {"majority", majority},
 		{"clocks", clocks}, {"versions", versions}, {"ping", pingPermission}, {"watchers", watchers},
-		{"on_event", onEvent}, {"channels", usableChannels}, {"checks", localChecks},
+		{"on_event", onEvent}, {"channels", usableChannels}, {"labels", routes}, {"checks", localChecks},
 	}
 }
 
