@@ -42,18 +42,22 @@ type doctorCmd struct {
 // Help returns the long description for --help.
 func (c *doctorCmd) Help() string {
 	return "Checks the configuration, key, disk, agent, port and clock, and whether the other agents reach this " +
-		"server. It takes at most 5 s, changes nothing, and also works while the agent is stopped. Run it as root to " +
-		"see everything. The exit code is 1 if there is a fault."
+		"server. It changes nothing, also works while the agent is stopped, and takes at most 5 s without --notify. " +
+		"Run it as root to see everything. The exit code is 1 if there is a fault."
 }
 
 // Run examines the server and prints the findings.
 func (c *doctorCmd) Run(ctx context.Context, std streams) error {
-	ctx, cancel := context.WithTimeout(ctx, doctor.Within)
-	defer cancel()
-	found, blind := c.examine(ctx)
-	if _, err := io.WriteString(std.out, findingsText(found, blind)); err != nil {
+	tried := make(chan []doctor.Finding, 1)
+	found, blind := c.examine(ctx, tried)
+	if _, err := io.WriteString(std.out, findingsText(found, false)); err != nil { // first, because a service can be slow
 		return err
 	}
+	answers := <-tried
+	if _, err := io.WriteString(std.out, findingsText(answers, blind)); err != nil {
+		return err
+	}
+	found = append(found, answers...)
 	switch faults := len(slices.DeleteFunc(found, func(f doctor.Finding) bool { return !f.Fault })); {
 	case faults == 1:
 		return errors.New("1 fault was found")
@@ -63,24 +67,27 @@ func (c *doctorCmd) Run(ctx context.Context, std streams) error {
 	return nil
 }
 
-// examine returns the findings. blind reports that this user can read no key, and so can't ask any agent.
-func (c *doctorCmd) examine(ctx context.Context) (found []doctor.Finding, blind bool) {
+// examine returns the findings. blind reports that this user can read no key, and so can't ask any agent. The
+// findings about the URLs of notify arrive on tried, which needs room for one value.
+func (c *doctorCmd) examine(ctx context.Context, tried chan<- []doctor.Finding) (found []doctor.Finding, blind bool) {
+	began := time.Now()
 	if syscall.Access(".", 1) != nil {
 		os.Chdir("/") // this user can't access the working directory, for example after su
 	}
 	path, fields, err := readConfig(cmp.Or(c.Config, os.Getenv("AWA_CONFIG")))
 	if path == "" && hasSystemd() && hasUnit() {
+		tried <- nil
 		return notSetUp(), false
 	}
 	cfg := usable(fields).config(nil)
 	s := describe(path, fields, cfg)
+	s.Began = began
 	if err != nil {
 		found, s.Broken = unreadable(path, err), true
 		s.Denied = errors.Is(err, fs.ErrPermission)
 	} else {
 		found, s.Broken = c.checkConfig(s, cfg)
 	}
-	tried := make(chan []doctor.Finding, 1)
 	if !c.Notify {
 		cfg.Notify = nil
 	}
@@ -95,7 +102,7 @@ func (c *doctorCmd) examine(ctx context.Context) (found []doctor.Finding, blind 
 	case err == nil:
 		found = append(found, doctor.LookAtFiles(ctx, s)...)
 	}
-	return append(found, <-tried...), blind
+	return found, blind
 }
 
 // checkConfig returns the findings about a configuration that could be read. broken means that the agent refuses it.

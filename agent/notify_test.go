@@ -9,10 +9,12 @@ import (
 	"net/http/httptest"
 	"strings"
 	"testing"
+	"time"
 
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/awatest/testaid"
 	"are-we-alive/pkg/daemon"
+	"are-we-alive/pkg/doctor"
 )
 
 // Whatever is wrong with notify is said in one sentence, without the secrets of its URLs.
@@ -131,4 +133,20 @@ func TestNotify_test_and_drill(t *testing.T) {
 	write(t, dir, awa.ConfigName, `{}`, 0o600)
 	want(2, "notify test", "", "awa-agent: notify is not set in "+awa.ConfigName+
 		`: add "notify": "ntfy://ntfy.sh/TOPIC", for example`+"\n")
+}
+
+// A service that is slower than all checks of doctor gets as much time as the agent gives it.
+func TestDoctor_slowService(t *testing.T) {
+	t.Chdir(t.TempDir())
+	server := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+		select {
+		case <-time.After(doctor.Within + time.Second):
+		case <-r.Context().Done():
+		}
+	}))
+	defer server.Close()
+	write(t, ".", awa.ConfigName, `{"first": true, "my_host": "127.0.0.1", "notify": "generic+`+server.URL+`/a"}`, 0o600)
+	if got := doctorSays(t, "--notify"); !strings.Contains(got, "(notify) has taken a test message") {
+		t.Errorf("doctor says %s", got)
+	}
 }

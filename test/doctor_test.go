@@ -4,7 +4,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"maps"
-	"net"
 	"net/http"
 	"net/http/httptest"
 	"os"
@@ -126,11 +125,8 @@ func TestDoctor_notify(t *testing.T) {
 	t.Parallel()
 	p := newServer(t, "web1", map[string]any{"first": true, "web": "127.0.0.1:0"})
 	p.begin()
-	p.sees("/metrics", `awa_node_online\{.*\} 1`)   // the message has the last background check
-	silent, err := net.Listen("tcp", "127.0.0.1:0") // takes connections, and answers nobody
-	testaid.NoError(t, err)
-	defer silent.Close()
-	hangs := silent.Addr().String()
+	p.sees("/metrics", `awa_node_online\{.*\} 1`) // the message has the last background check
+	closed := testaid.FreeAddr(t)
 	prog := filepath.Join(p.Dir, "notify")
 	p.settings["on_event"] = prog
 	write(t, prog, "#!/bin/sh\n")
@@ -147,10 +143,11 @@ func TestDoctor_notify(t *testing.T) {
 			`     | "text":"test message of awa-agent doctor on web1"`, "     | to ops ?\n"}},
 		{"echo no mail server >&2; exit 1", 1, []string{"FAIL A test message through on_event failed: " + prog, "exit status 1",
 			"     | no mail server\n"}},
-		{"exec sleep 20", 1, []string{"did not end within 2.5s", "FAIL A test message through notify failed: ntfy://" + hangs}},
+		{"exec sleep 20", 1, []string{"did not end within 2.5s",
+			"FAIL A test message through notify failed: ntfy://" + closed}},
 	} {
 		if test.script == "exec sleep 20" {
-			p.settings["notify"] = "ntfy://" + hangs + "/ops?disabletls=yes"
+			p.settings["notify"] = "ntfy://" + closed + "/ops?disabletls=yes"
 			p.configure()
 		}
 		write(t, prog, "#!/bin/sh\n"+test.script+"\n")

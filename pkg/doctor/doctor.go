@@ -11,9 +11,11 @@
 package doctor
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"os"
+	"slices"
 	"sync"
 	"time"
 
@@ -23,7 +25,7 @@ import (
 )
 
 const (
-	// Within is how long all looks together may take.
+	// Within is how long all looks together may take, except the one that runs the on_event script.
 	Within = 4200 * time.Millisecond
 	// oneCall is the timeout for a call to the local agent, or for fetching a node list.
 	oneCall = 800 * time.Millisecond
@@ -69,6 +71,8 @@ type Server struct {
 	Host string
 	Port awa.Port
 	Addr string // host:port where programs of this server reach the agent
+
+	Began time.Time // the start of the time limit; zero means now
 
 	ConfigFile string                     // "" for none
 	Settings   map[string]json.RawMessage // its contents
@@ -117,7 +121,7 @@ type look struct {
 
 // filesOnly returns the looks that examine files, ordered so that causes come before their effects.
 func filesOnly() []look {
-	return []look{{"configuration", configFile}, {"key file", keyFile}, {"on_event", onEvent}, {"checks", localChecks}}
+	return []look{{"configuration", configFile}, {"key file", keyFile}, {scriptLook, onEvent}, {"checks", localChecks}}
 }
 
 // looks returns all looks, ordered so that causes come before their effects.
@@ -126,11 +130,11 @@ func looks() []look {
 		{"configuration", configFile}, {"key file", keyFile}, {"disk", disk}, {"agent", agentHere}, {"service", service},
 		{"node list", nodeList}, {"other agents", others}, {"address", fromOutside}, {"majority", majority},
 		{"clocks", clocks}, {"versions", versions}, {"ping", pingPermission}, {"watchers", watchers},
-		{"on_event", onEvent}, {"channels", usableChannels}, {"labels", routes}, {"checks", localChecks},
+		{scriptLook, onEvent}, {"channels", usableChannels}, {"labels", routes}, {"checks", localChecks},
 	}
 }
 
-// Look runs all looks and returns their findings. It gives up shortly after Within.
+// Look runs all looks and returns their findings. It gives up shortly after Within, unless it is testing the script.
 func Look(ctx context.Context, s Server) []Finding { return run(ctx, s, looks(), Within) }
 
 // LookAtFiles checks only the files that the configuration names.
@@ -138,33 +142,38 @@ func LookAtFiles(ctx context.Context, s Server) []Finding { return run(ctx, s, f
 
 // run runs the looks concurrently and returns their findings in order.
 func run(ctx context.Context, s Server, all []look, within time.Duration) []Finding {
-	ctx, cancel := context.WithTimeout(ctx, within)
+	began := cmp.Or(s.Began, time.Now())
+	shared, cancel := context.WithDeadline(ctx, began.Add(within))
 	defer cancel()
-	e := newExam(ctx, s)
-	found := make([]chan []Finding, len(all))
+	e := newExam(shared, s)
+	found := make([][]Finding, len(all))
+	var running sync.WaitGroup
 	for i, l := range all {
-		found[i] = make(chan []Finding, 1) // buffered: a look stuck on a dead disk is abandoned
-		go func() { found[i] <- l.do(ctx, e) }()
-	}
-	// Give looks that are canceled by ctx a little more time to return their findings.
-	end, _ := ctx.Deadline()
-	late, stop := context.WithDeadline(context.Background(), end.Add(within/20))
-	defer stop()
-	var findings []Finding
-	for i, l := range all {
-		var these []Finding
-		select {
-		case these = <-found[i]:
-		case <-late.Done():
-			these = Fault("The "+l.name+" check has not ended after "+within.String(),
-				"A disk or a program hangs. See what the kernel says", "dmesg | tail -n 20")
-			if len(found[i]) > 0 { // this look did finish; an earlier look used up the time
-				these = <-found[i]
-			}
+		limit := within
+		if l.name == scriptLook && s.Notify {
+			limit += notifyWithin + notifyMargin
 		}
-		findings = append(findings, these...)
+		running.Go(func() { found[i] = l.await(ctx, e, began, limit) })
 	}
-	return findings
+	running.Wait()
+	return slices.Concat(found...)
+}
+
+// await returns the look's findings, or a fault if it is still running shortly after the limit.
+func (l look) await(ctx context.Context, e *exam, began time.Time, limit time.Duration) []Finding {
+	ctx, cancel := context.WithDeadline(ctx, began.Add(limit))
+	defer cancel()
+	found := make(chan []Finding, 1) // buffered: a look stuck on a dead disk is abandoned
+	go func() { found <- l.do(ctx, e) }()
+	// Give a look that is canceled by ctx a little more time to return its findings.
+	end, _ := ctx.Deadline()
+	select {
+	case these := <-found:
+		return these
+	case <-time.After(time.Until(end) + limit/20):
+		return Fault("The "+l.name+" check has not ended after "+limit.String(),
+			"A disk or a program hangs. See what the kernel says", "dmesg | tail -n 20")
+	}
 }
 
 // exam is a server plus the results that several looks share, each computed once.

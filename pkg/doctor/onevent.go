@@ -13,8 +13,14 @@ import (
 	"are-we-alive/pkg/notify"
 )
 
-// notifyWithin is how long a program may take for a test message.
-const notifyWithin = 2500 * time.Millisecond
+const (
+	// scriptLook is the name of the look that can run the script.
+	scriptLook = "on_event"
+	// notifyWithin is how long a program may take for a test message.
+	notifyWithin = 2500 * time.Millisecond
+	// notifyMargin is the time for building that message, and for killing the program and its children, on a busy server.
+	notifyMargin = 10 * time.Second
+)
 
 // onEvent checks the on_event script and, if e.Notify is set, runs it with a test message.
 func onEvent(ctx context.Context, e *exam) []Finding {

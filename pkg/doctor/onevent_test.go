@@ -1,0 +1,33 @@
+package doctor
+
+import (
+	"context"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"are-we-alive/pkg/awatest/testaid"
+)
+
+// On a busy server the script starts late. It still gets all of its time, and the verdict is about the script.
+func TestLook_scriptOutlastsOtherLooks(t *testing.T) {
+	for script, want := range map[string]string{
+		"sleep 0.3":     "(on_event) got no node status",
+		"exec sleep 20": "did not end within " + notifyWithin.String(),
+	} {
+		w := newWorld(1)
+		s := w.server(t)
+		s.OnEvent, s.Notify = filepath.Join(t.TempDir(), "script"), true
+		testaid.NoError(t, testaid.WriteProgram(s.OnEvent, []byte("#!/bin/sh\n"+script+"\n"), 0o755))
+		stuck := look{"disk", func(context.Context, *exam) []Finding {
+			<-t.Context().Done()
+			return nil
+		}}
+		found := run(t.Context(), s, []look{stuck, {scriptLook, onEvent}}, 50*time.Millisecond)
+		got := print(found[1:])
+		if strings.Contains(got, "check has not ended") || !strings.Contains(got, want) {
+			t.Errorf("%s: it says\n%swant %q", script, got, want)
+		}
+	}
+}
