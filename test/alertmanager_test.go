@@ -166,6 +166,44 @@ func TestHandlers_alertmanager_released(t *testing.T) {
 	awaitAlerts(t, name)
 }
 
+// TestHandlers_alertmanager_severity has an alert of the released script get a severity, change it, and end. It does so
+// again through a proxy that forbids reading alerts.
+func TestHandlers_alertmanager_severity(t *testing.T) {
+	if !ownHost(t, "prometheus-alertmanager", "curl", "jq") {
+		return
+	}
+	startAlertmanager(t)
+	installHandlers(t, "url=http://127.0.0.1:9093\n")
+	severity := func(a alert) string { return a.Labels["node"] + " " + a.Labels["severity"] }
+	awaitAlerts(t, severity)
+	raiseAsReleased := func(node string) {
+		must(t, "curl", "--fail", "--json", `[{"labels": {"alertname": "AwaNode", "node": "`+node+`", "awa_role": "db",
+			"cluster": "7d0c1fe2a95b4c6d8e3f00112233aabb", "cluster_name": ""}}]`, "http://127.0.0.1:9093/api/v2/alerts")
+	}
+	tell := func(node, severity string) {
+		e := nodeEvent(node, "offline", severity, "", object{"labels": object{"role": "db"}})
+		handled(t, "alertmanager", told(nil, e))
+	}
+	for range 2 {
+		raiseAsReleased("db1")
+		raiseAsReleased("db2")
+		awaitAlerts(t, severity, "db1 ", "db2 ")
+		tell("db1", "warning")
+		awaitAlerts(t, severity, "db1 warning", "db2 ")
+		tell("db2", "ok")
+		for _, next := range []string{"critical", "critical", "warning", "critical"} {
+			tell("db1", next)
+			awaitAlerts(t, severity, "db1 "+next)
+		}
+		tell("db1", "ok")
+		awaitAlerts(t, severity)
+		fakeProgram(t, "curl", `case $* in *--get*) exit 22 ;; esac; exec /usr/bin/curl "$@"`)
+	}
+}
+
+// withoutAlerts starts a script that takes the place of curl, and answers that no alert fires.
+const withoutAlerts = "case $* in *--get*) exec echo '[]' ;; esac; "
+
 // TestHandlers_alertmanager_words checks that the words of an event change only the annotations of its alert. With
 // other labels, an alert that was raised before an upgrade would never end.
 func TestHandlers_alertmanager_words(t *testing.T) {
@@ -173,9 +211,9 @@ func TestHandlers_alertmanager_words(t *testing.T) {
 		return
 	}
 	installHandlers(t, "")
-	fakeProgram(t, "curl", `exec jq -cS '.[] | .labels, .annotations'`)
+	fakeProgram(t, "curl", withoutAlerts+`exec jq -cS '.[] | .labels, .annotations'`)
 	const labels = `{"alertname":"AwaHealth","cluster":"7d0c1fe2a95b4c6d8e3f00112233aabb","cluster_name":"",` +
-		`"code":"CHECK:raid","node":"db2"}`
+		`"code":"CHECK:raid","node":"db2","severity":"warning"}`
 	wantAlert := func(e object, annotations string) {
 		t.Helper()
 		out := handle(t, "root", "alertmanager", told([]object{e}, e))
@@ -197,7 +235,7 @@ func TestHandlers_alertmanager_many(t *testing.T) {
 		return
 	}
 	installHandlers(t, "")
-	fakeProgram(t, "curl", "exec jq length")
+	fakeProgram(t, "curl", withoutAlerts+"exec jq length")
 	all := deaths(notify.MaxEvents, "connect: no answer within 1s")
 	wantText(t, handle(t, "root", "alertmanager", told(all, all...)), fmt.Sprint("^", notify.MaxEvents, "\nexit 0"))
 }
