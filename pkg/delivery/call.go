@@ -2,27 +2,21 @@ package delivery
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"net/http"
 )
 
-// Call sends a GET request to an http or https URL, and fails on a status of 400 or more. Errors contain no
-// secrets.
+// Call sends a GET request to an http or https URL, follows redirects, and fails on a status of 400 or more. Errors
+// contain no secrets.
 func (u URL) Call(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, sendWithin)
 	defer cancel()
-	req, err := http.NewRequestWithContext(ctx, http.MethodGet, u.open(), nil)
+	got, err := realNetwork().exchange(ctx, u, request{method: http.MethodGet, url: u.open(), follows: true})
 	if err != nil {
-		return errors.New("it is not a URL")
+		return err
 	}
-	res, err := http.DefaultClient.Do(req)
-	if err != nil {
-		return fmt.Errorf("%s: %s", u, u.causeOf(errors.Unwrap(err))) // the *url.Error quotes the URL
-	}
-	res.Body.Close()
-	if res.StatusCode >= http.StatusBadRequest {
-		return fmt.Errorf("%s answers %d %s", u, res.StatusCode, http.StatusText(res.StatusCode))
+	if got.status >= http.StatusBadRequest {
+		return fmt.Errorf("%s answers %s", u, statusText(got.status))
 	}
 	return nil
 }

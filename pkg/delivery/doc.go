@@ -6,6 +6,12 @@
 //
 // A text is sent when the service has said so. Every part of a URL has its effect, or is refused with the reason.
 //
+// # HTTP services
+//
+// The library reads a URL (library.go), and a builder from the table in services.go turns it and the text into requests,
+// without using the network. Check stops there. Send has one transport carry each request (transport.go), and judges the
+// answer (answer.go).
+//
 // # What leaves the server
 //
 // Names and causes may be untrusted, so markup and @-mentions are neutralized first. A URL's secrets go only to its

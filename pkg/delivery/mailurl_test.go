@@ -64,8 +64,6 @@ func TestURL_checkMail(t *testing.T) {
 		"smtp://h/?from=a@x.test&to=,":             "add to=ADDRESS",
 		"smtp://h/?from=hush+<a@x.test>&to=b":      "put a name in fromname",
 		"smtp://h:65536/?from=a&to=b":              "between 1 and 65535",
-		"smtp://u:1#hush@h/?from=a&to=b":           "write %23",
-		"smtp://u:1/hush@h/?from=a&to=b":           "write %2F",
 		"smtp+tls://h/?from=a&to=b":                "must start with smtp://",
 		usual + ";hush@x.test":                     "separate recipients with commas",
 		usual + "+hush@x.test":                     "separated by commas",

@@ -4,11 +4,11 @@ import (
 	"crypto/sha256"
 	"encoding/hex"
 	"errors"
+	"maps"
 	"net/url"
 	"regexp"
 	"slices"
 	"strings"
-	"unicode"
 
 	"are-we-alive/pkg/awa"
 )
@@ -20,12 +20,51 @@ type URL struct{ secret *string }
 
 // ParseURL parses an address. Errors never quote it.
 func ParseURL(text string) (URL, error) {
-	u, err := url.Parse(strings.TrimSpace(text))
-	if err != nil || u.Scheme == "" || !strings.Contains(text, "://") {
+	text = strings.TrimSpace(text)
+	u := URL{&text}
+	parsed, err := url.Parse(text)
+	unreadable := err != nil && strings.Contains(text, "@")
+	switch {
+	case !strings.Contains(text, "://"):
+		return URL{}, errors.New("is not a URL")
+	case unreadable, err == nil && u.hasCutPassword(parsed):
+		return URL{}, errors.New("is not a URL: in its user name and password, write # as %23, / as %2F, ? as %3F, " +
+			"% as %25, @ as %40 and a space as %20 to get a valid one")
+	case err != nil || parsed.Scheme == "":
 		return URL{}, errors.New("is not a URL")
 	}
-	text = strings.TrimSpace(text)
-	return URL{&text}, nil
+	return u, nil
+}
+
+// hasCutPassword reports whether a #, / or ? in the password has ended the host early. Such a URL can be valid, as
+// ntfy://me:12#34@host/topic is, but would show and send a part of the password to the wrong place.
+func (u URL) hasCutPassword(parsed *url.URL) bool {
+	_, hasPassword := parsed.User.Password()
+	if !hasPassword && !strings.Contains(parsed.Host, ":") {
+		return false
+	}
+	firstKey, _, _ := strings.Cut(parsed.RawQuery, "=")
+	firstKey, _, _ = strings.Cut(firstKey, "&")
+	path := parsed.EscapedPath()
+	if slices.Contains([]string{"http", "https", "generic", "teams"}, u.service()) { // their paths can have an @
+		path, _, _ = strings.Cut(strings.TrimPrefix(path, "/"), "/")
+		if strings.Contains(parsed.Host, ".") {
+			path = ""
+		}
+	}
+	return hostAfterAt.MatchString(path) || hostAfterAt.MatchString(firstKey) || strings.Contains(parsed.EscapedFragment(), "@")
+}
+
+// hostAfterAt matches an @ that doesn't start a path segment or a key, as those of chat users and headers do.
+var hostAfterAt = regexp.MustCompile(`[^/]@|^/@`)
+
+// parseQuery is like parsed.Query, but keeps the values that have a semicolon, and reports those that can't be read.
+func parseQuery(parsed *url.URL) (url.Values, error) {
+	query, err := url.ParseQuery(strings.ReplaceAll(parsed.RawQuery, ";", "%3B"))
+	if err != nil {
+		return nil, errors.New("its query can't be read: write % as %25")
+	}
+	return query, nil
 }
 
 // open returns the address with its secrets.
@@ -49,11 +88,16 @@ func (u URL) ID() string {
 // are different channels.
 func ScriptID(path string) string { return URL{&path}.ID() }
 
+// scheme returns the scheme in lower case.
+func (u URL) scheme() string {
+	scheme, _, _ := strings.Cut(u.open(), "://")
+	return strings.ToLower(scheme)
+}
+
 // service returns the scheme up to any "+": "generic" for generic+https.
 func (u URL) service() string {
-	scheme, _, _ := strings.Cut(u.open(), "://")
-	scheme, _, _ = strings.Cut(scheme, "+")
-	return strings.ToLower(scheme)
+	name, _, _ := strings.Cut(u.scheme(), "+")
+	return name
 }
 
 // HasIncidents reports whether the service opens an incident for each problem. See Text.Incident.
@@ -72,28 +116,37 @@ func (u URL) CheckHTTP() error {
 var hasHost = []string{"http", "https", "generic", "gotify", "matrix", "mattermost", "ntfy", "rocketchat", "signal", "smtp"}
 
 // lists has, by service, the query keys that can name several recipients.
-var lists = map[string][]string{"ifttt": {"events"}, "matrix": {"rooms", "room"}, "smtp": {"toaddresses", "to"},
-	"telegram": {"chats", "channels"}}
+var lists = map[string][]string{"ifttt": {"events"}, "matrix": {"rooms", "room"}, "telegram": {"chats", "channels"}}
 
-// Each splits u into one URL per recipient. The library stops at the first recipient that the service rejects, so
-// the others would get no message, or the same message at every retry.
-func (u URL) Each() (all []URL) {
+// Each splits u into one URL per recipient. Otherwise a recipient that the service rejects would make the others get the
+// same message at every retry.
+func (u URL) Each() []URL {
+	if u.service() == "smtp" {
+		return u.eachRecipient()
+	}
+	return u.split(lists[u.service()])
+}
+
+// split returns one URL for each item in the lists of these query keys. Their texts must not change, because ledgers are
+// stored under their IDs.
+func (u URL) split(keys []string) (all []URL) {
 	parsed, err := url.Parse(u.open())
 	if err != nil {
 		return []URL{u}
 	}
-	query := parsed.Query()
-	for key, values := range query {
-		if !slices.Contains(lists[u.service()], strings.ToLower(key)) {
+	query, _ := parseQuery(parsed) // Check reports the error
+	rest := maps.Clone(query)
+	maps.DeleteFunc(rest, func(key string, _ []string) bool { return slices.Contains(keys, strings.ToLower(key)) })
+	for _, key := range slices.Sorted(maps.Keys(query)) {
+		if rest.Has(key) {
 			continue
 		}
-		for one := range strings.SplitSeq(values[0], ",") {
-			if one = strings.TrimSpace(one); one != "" {
-				query.Set(key, one)
-				parsed.RawQuery = query.Encode()
-				text := parsed.String()
-				all = append(all, URL{&text})
-			}
+		for _, recipient := range items(query[key], ",") {
+			one := maps.Clone(rest)
+			one.Set(key, recipient)
+			parsed.RawQuery = one.Encode()
+			text := parsed.String()
+			all = append(all, URL{&text})
 		}
 	}
 	if len(all) < 2 {
@@ -122,42 +175,4 @@ func (u *URL) UnmarshalText(text []byte) (err error) {
 		*u, err = ParseURL(string(text))
 	}
 	return err
-}
-
-// anyURL matches URLs in a library's error text.
-var anyURL = regexp.MustCompile(`[A-Za-z][A-Za-z0-9+.-]*://[^\s"']*`)
-
-// hide removes secrets from text: every URL, and each part of u that could be a key. Parts shorter than 4
-// characters are removed only if they are the password.
-func (u URL) hide(text string) string {
-	text = anyURL.ReplaceAllString(text, "…")
-	parsed, err := url.Parse(u.open())
-	if err != nil {
-		return "…"
-	}
-	secrets, host := []string{}, ""
-	if password, ok := parsed.User.Password(); ok {
-		secrets = append(secrets, password, url.QueryEscape(password))
-	}
-	if slices.Contains(hasHost, u.service()) {
-		host, parsed.Host = parsed.Hostname(), ""
-	}
-	between := func(r rune) bool { return !unicode.IsLetter(r) && !unicode.IsDigit(r) }
-	user, _ := url.PathUnescape(parsed.User.String())
-	texts := []string{user, parsed.Host, parsed.Path}
-	for _, values := range parsed.Query() {
-		texts = append(texts, values...)
-	}
-	for _, part := range strings.FieldsFunc(strings.Join(texts, "/"), between) {
-		if len(part) >= 4 && !strings.Contains(host, part) {
-			secrets = append(secrets, part)
-		}
-	}
-	slices.SortFunc(secrets, func(a, b string) int { return len(b) - len(a) })
-	for _, s := range secrets {
-		if s != "" {
-			text = strings.ReplaceAll(text, s, "…")
-		}
-	}
-	return text
 }

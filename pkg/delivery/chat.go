@@ -1,0 +1,219 @@
+package delivery
+
+import (
+	"cmp"
+	"crypto/hmac"
+	"crypto/sha256"
+	"encoding/base64"
+	"errors"
+	"fmt"
+	"html"
+	"net"
+	"net/url"
+	"regexp"
+	"strconv"
+	"strings"
+	"time"
+	"unicode/utf8"
+
+	"github.com/nicholas-fedor/shoutrrr/pkg/services/chat/discord"
+	"github.com/nicholas-fedor/shoutrrr/pkg/services/chat/lark"
+	"github.com/nicholas-fedor/shoutrrr/pkg/services/chat/mattermost"
+	"github.com/nicholas-fedor/shoutrrr/pkg/services/chat/rocketchat"
+	"github.com/nicholas-fedor/shoutrrr/pkg/services/chat/signal"
+	"github.com/nicholas-fedor/shoutrrr/pkg/services/chat/slack"
+	"github.com/nicholas-fedor/shoutrrr/pkg/services/chat/telegram"
+	"github.com/nicholas-fedor/shoutrrr/pkg/services/chat/wecom"
+	"github.com/nicholas-fedor/shoutrrr/pkg/services/chat/zulip"
+	"github.com/nicholas-fedor/shoutrrr/pkg/services/specialized/notifiarr"
+)
+
+// This file has the builders of the chat services that need one request for a message.
+
+func sendDiscord(c *discord.Config, m message) ([]request, error) {
+	switch {
+	case c.JSON:
+		return nil, errors.New("messages are text, not JSON: remove /raw and json")
+	case m.query.Has("colordebug"):
+		return nil, errors.New("there are no debug messages: remove colorDebug")
+	}
+	color := c.Color
+	if m.query.Has(bySeverity(m, "colorerror", "colorwarn", "colorinfo")) {
+		color = bySeverity(m, c.ColorError, c.ColorWarn, c.ColorInfo)
+	}
+	boxes := 1
+	if c.SplitLines && m.query.Has("splitlines") {
+		boxes = discord.MaxEmbeds
+	}
+	embeds := []object{}
+	for _, text := range strings.SplitN(m.Body, "\n", boxes) {
+		if strings.TrimSpace(text) != "" {
+			embeds = append(embeds, object{"description": text, "color": color})
+		}
+	}
+	// Without wait, Discord answers before it has stored the message, and reports no error.
+	address := discord.HooksBaseURL + "/" + c.WebhookID + "/" + url.PathEscape(c.Token) + "?" +
+		encode(map[string]string{"wait": "true", "thread_id": c.ThreadID})
+	payload := object{"content": m.Title, "embeds": embeds, "username": c.Username, "avatar_url": c.Avatar,
+		"allowed_mentions": object{"parse": []string{}}}
+	return []request{postJSON(address, payload, isOK)}, nil
+}
+
+// sendGoogleChat passes the whole query on, because Google has more keys than the library knows, such as threadKey.
+func sendGoogleChat(m message) ([]request, error) {
+	if m.query.Get("key") == "" || m.query.Get("token") == "" {
+		return nil, errors.New("key or token is missing")
+	}
+	return []request{postJSON(m.at(m.url.Path)+"?"+m.query.Encode(), object{"text": m.whole()}, isResult)}, nil
+}
+
+func sendLark(c *lark.Config, m message) ([]request, error) {
+	payload := object{"msg_type": "text", "content": object{"text": strings.TrimSpace(m.whole() + "\n" + c.Link)}}
+	if c.Secret != "" {
+		now := strconv.FormatInt(time.Now().Unix(), 10)
+		payload["timestamp"] = now
+		payload["sign"] = base64.StdEncoding.EncodeToString(hmac.New(sha256.New, []byte(now+"\n"+c.Secret)).Sum(nil))
+	}
+	address := "https://" + c.Host + "/open-apis/bot/v2/hook/" + url.PathEscape(c.Path)
+	return []request{postJSON(address, payload, fieldIs("code", 0.0))}, nil
+}
+
+func sendMattermost(c *mattermost.Config, m message) ([]request, error) {
+	if len(m.segments()) > 2 || c.Token == "hooks" {
+		return nil, errors.New("the path must be the token and at most a channel, without /hooks")
+	}
+	payload := mattermost.JSON{Text: m.whole(), UserName: c.UserName, Channel: c.Channel}
+	payload.SetIcon(c.Icon)
+	return []request{postJSON(m.at("/hooks/"+c.Token), payload, isOK)}, nil
+}
+
+func sendNotifiarr(c *notifiarr.Config, m message) ([]request, error) {
+	if c.APIKey == "" {
+		return nil, errors.New("the key is missing")
+	}
+	content := object{"text": notifiarr.TextPayload{Title: m.Title, Description: m.details()}}
+	if c.Channel != "" {
+		channel, err := strconv.ParseUint(c.Channel, 10, 64)
+		if err != nil {
+			return nil, errors.New("channel must be a number")
+		}
+		content["ids"] = object{"channel": channel}
+	}
+	if c.Color != "" {
+		content["color"] = c.Color
+	}
+	if c.Thumbnail != "" || c.Image != "" {
+		content["images"] = notifiarr.ImagePayload{Thumbnail: c.Thumbnail, Image: c.Image}
+	}
+	payload := object{"notification": object{"name": c.Name}, "discord": content}
+	return []request{postJSON(notifiarr.APIBaseURL+"/"+url.PathEscape(c.APIKey), payload, isResult)}, nil
+}
+
+func sendRocketChat(c *rocketchat.Config, m message) ([]request, error) {
+	path := m.segments()
+	if m.url.Fragment != "" {
+		path = append(path, "#"+m.url.Fragment)
+	}
+	if c.TokenB == "" || c.TokenA == "hooks" || len(path) > 3 {
+		return nil, errors.New("the path must be the two parts of the token and at most a channel, without /hooks")
+	}
+	payload := rocketchat.JSON{Text: m.whole(), UserName: c.UserName}
+	if len(path) == 3 {
+		payload.Channel = path[2]
+		if !strings.ContainsAny(path[2][:1], "#@") {
+			payload.Channel = "#" + path[2]
+		}
+	}
+	return []request{postJSON(m.at("/hooks/"+c.TokenA+"/"+c.TokenB), payload, isResult)}, nil
+}
+
+func sendSignal(c *signal.Config, m message) ([]request, error) {
+	for key, twice := range map[string]bool{"source": true, "recipients": true, "host": m.url.Hostname() != "",
+		"port": m.url.Port() != "", "user": m.url.User != nil} {
+		if twice && m.query.Has(key) {
+			return nil, fmt.Errorf("%s would replace another part of the URL: write its value there", key)
+		}
+	}
+	if c.Token != "" && c.User != "" {
+		return nil, errors.New("the token would replace the user: keep one")
+	}
+	address := m.scheme + "://" + net.JoinHostPort(strings.Trim(c.Host, "[]"), strconv.Itoa(c.Port)) + "/v2/send"
+	r := postJSON(address, object{"message": m.whole(), "number": c.Source, "recipients": c.Recipients}, isOK)
+	r.header["Authorization"] = basicAuth(c.User, c.Password)
+	if c.Token != "" {
+		r.header["Authorization"] = "Bearer " + c.Token
+	}
+	return []request{r}, nil
+}
+
+func sendSlack(c *slack.Config, m message) ([]request, error) {
+	c.Title = m.Title
+	payload := slack.CreateJSONPayload(c, m.Body)
+	if !c.Token.IsAPIToken() {
+		return []request{postJSON(c.Token.WebhookURL(), payload, isOK)}, nil
+	}
+	if c.Channel == "webhook" || c.Channel == "" {
+		return nil, errors.New("an API token needs a channel ID after the @")
+	}
+	r := postJSON("https://slack.com/api/chat.postMessage", payload, fieldIs("ok", true))
+	r.header["Authorization"] = c.Token.Authorization()
+	return []request{r}, nil
+}
+
+// The characters that Telegram reserves in its two Markdown modes.
+var (
+	telegramMarkdown   = regexp.MustCompile("[_*`\\[]")
+	telegramMarkdownV2 = regexp.MustCompile("[_*`\\[\\]()~>#+=|{}.!\\\\-]")
+)
+
+func sendTelegram(c *telegram.Config, m message) (requests []request, _ error) {
+	const host = "api.telegram.org"
+	text := m.whole()
+	mode := c.ParseMode.String()
+	switch c.ParseMode { // Telegram refuses a text that isn't valid in its mode
+	case telegram.ParseModeHTML:
+		text = "<b>" + html.EscapeString(m.Title) + "</b>\n" + html.EscapeString(m.Body)
+	case telegram.ParseModeMarkdown:
+		text = telegramMarkdown.ReplaceAllString(text, `\$0`)
+	case telegram.ParseModeMarkdownV2:
+		text = telegramMarkdownV2.ReplaceAllString(text, `\$0`)
+	default:
+		mode = ""
+	}
+	for _, chat := range c.Chats {
+		id, topic, hasTopic := strings.Cut(chat, ":")
+		payload := object{"chat_id": id, "text": text, "parse_mode": mode, "disable_web_page_preview": !c.Preview,
+			"disable_notification": !c.Notification}
+		if hasTopic {
+			number, err := strconv.Atoi(topic)
+			if err != nil {
+				return nil, errors.New("the topic after a chat's colon must be a number")
+			}
+			payload["message_thread_id"] = number
+		}
+		requests = append(requests, postJSON("https://"+host+"/bot"+c.Token+"/sendMessage", payload, fieldIs("ok", true)))
+	}
+	return requests, m.checkPlaceholder(host)
+}
+
+func sendWeCom(c *wecom.Config, m message) ([]request, error) {
+	payload := wecom.RequestBody{MsgType: "text", Text: wecom.TextContent{Content: m.whole(),
+		MentionedList:       items([]string{c.MentionedList}, ","),
+		MentionedMobileList: items([]string{c.MentionedMobileList}, ",")}}
+	address := "https://qyapi.weixin.qq.com/cgi-bin/webhook/send?key=" + url.QueryEscape(c.Key)
+	return []request{postJSON(address, payload, fieldIs("errcode", 0.0))}, nil
+}
+
+func sendZulip(c *zulip.Config, m message) ([]request, error) {
+	switch {
+	case c.Stream == "":
+		return nil, errors.New("stream is missing")
+	case utf8.RuneCountInString(c.Topic) > 60:
+		return nil, errors.New("topic must have at most 60 characters")
+	}
+	form := map[string]string{"type": "stream", "to": c.Stream, "topic": cmp.Or(c.Topic, "are-we-alive"),
+		"content": m.whole()}
+	r := postForm(m.at("/api/v1/messages"), form, fieldIs("result", "success"))
+	r.header["Authorization"] = basicAuth(c.BotMail, c.BotKey)
+	return []request{r}, nil
+}

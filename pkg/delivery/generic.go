@@ -1,0 +1,88 @@
+package delivery
+
+import (
+	"cmp"
+	"errors"
+	"maps"
+	"net/http"
+	"net/url"
+	"regexp"
+	"slices"
+	"strings"
+)
+
+// genericKeys are the query keys that configure a generic webhook, and aren't passed on to it.
+var genericKeys = []string{"contenttype", "messagekey", "method", "template", "titlekey"}
+
+// sendGeneric sends text or JSON to any webhook, for which every 2xx status is a success. The library keeps its reading of
+// this URL private, so it is read here: @NAME is a header, $NAME a JSON field, and __NAME passes a reserved key on.
+func sendGeneric(m message) ([]request, error) {
+	own := map[string]string{}
+	header := map[string]string{}
+	fields := map[string]string{}
+	passed := url.Values{}
+	for key, values := range m.query {
+		unescaped := strings.TrimPrefix(key, "__")
+		reserved := slices.Contains(genericKeys, unescaped) || unescaped == "title" || unescaped == "disabletls"
+		isField := len(key) > 1 && key[0] == '$'
+		switch {
+		case reserved && key != unescaped:
+			passed[unescaped] = values
+		case len(key) > 1 && key[0] == '@':
+			header[headerName(key[1:])] = strings.Join(values, ", ")
+		case !reserved && !isField:
+			passed[key] = values
+		case len(slices.Compact(values)) > 1:
+			return nil, repeatedKey(key)
+		case reserved:
+			own[key] = values[0]
+		default:
+			fields[key[1:]] = values[0]
+		}
+	}
+	webhook := url.URL{Scheme: m.scheme, User: m.url.User, Host: m.url.Host, Path: m.url.Path, RawPath: m.url.RawPath,
+		RawQuery: passed.Encode()}
+	r, err := genericBody(m, own, fields)
+	if err != nil {
+		return nil, err
+	}
+	r.url = webhook.String()
+	r.method = cmp.Or(own["method"], r.method)
+	r.header["Content-Type"] = cmp.Or(own["contenttype"], r.header["Content-Type"])
+	r.header["Accept"] = r.header["Content-Type"]
+	maps.Copy(r.header, header)
+	return []request{r}, nil
+}
+
+// genericBody returns a request without an address. The message always starts with the headline.
+func genericBody(m message, own, fields map[string]string) (request, error) {
+	messageKey := cmp.Or(own["messagekey"], "message")
+	titleKey := own["titlekey"]
+	needsJSON := len(fields) > 0 || own["messagekey"] != "" || titleKey != ""
+	switch {
+	case own["template"] == "" && needsJSON:
+		return request{}, errors.New("messagekey, titlekey and $ keys need template=json")
+	case own["template"] == "":
+		return post("", "text/plain", m.whole(), nil), nil
+	case !strings.EqualFold(own["template"], "json"):
+		return request{}, errors.New("template must be json: to pass a template to the webhook, write __template")
+	case fields[messageKey] != "" || fields[titleKey] != "" || titleKey == messageKey:
+		return request{}, errors.New("messagekey, titlekey and $ keys must name different fields")
+	}
+	fields[messageKey] = m.whole()
+	if titleKey != "" {
+		fields[titleKey] = m.Title
+	}
+	return postJSON("", fields, nil), nil
+}
+
+// innerCapital matches a capital letter that isn't the first character.
+var innerCapital = regexp.MustCompile(`\B[A-Z]`)
+
+// headerName returns the header for a name such as X-API-Key or contentLanguage.
+func headerName(name string) string {
+	if !strings.Contains(name, "-") && name != strings.ToUpper(name) {
+		name = innerCapital.ReplaceAllString(name, "-$0")
+	}
+	return http.CanonicalHeaderKey(name)
+}

@@ -1,0 +1,171 @@
+package delivery
+
+import (
+	"cmp"
+	"crypto/rand"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/http"
+	"net/url"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/nicholas-fedor/shoutrrr/pkg/services/incident/opsgenie"
+	"github.com/nicholas-fedor/shoutrrr/pkg/services/incident/pagerduty"
+
+	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/words"
+)
+
+// This file has the builders of the services that keep an incident for each problem.
+
+// defaultSource names the sender of an incident, unless the URL does.
+const defaultSource = "are-we-alive"
+
+// incidentKey returns the service's key for the incident. A key in the URL becomes a prefix, because one key for all
+// problems would let the end of one close the others.
+func (m message) incidentKey(prefix string) string {
+	key := cmp.Or(m.Incident, "test-"+rand.Text())
+	if prefix == "" {
+		return key
+	}
+	return prefix + "-" + key
+}
+
+// openOrClose returns the request for the state of the incident. A text without an incident is a test, which opens one and
+// closes it again.
+func (m message) openOrClose(opening, closing request) []request {
+	switch {
+	case m.Incident == "":
+		return []request{opening.followedBy(closing)}
+	case m.Severity == awa.SeverityOK:
+		return []request{closing}
+	}
+	return []request{opening}
+}
+
+// pagerDutyKey matches the key of a service, which is hexadecimal, and that of a ruleset, which starts with R.
+var pagerDutyKey = regexp.MustCompile(`^[A-Za-z0-9]{32}$`)
+
+// sendPagerDuty uses the Events API v2.
+func sendPagerDuty(m message) ([]request, error) {
+	routingKey := strings.Trim(m.url.Path, "/")
+	if !pagerDutyKey.MatchString(routingKey) {
+		return nil, errors.New("the path must be an integration key of 32 letters and digits")
+	}
+	m.url.Path = "/" + strings.Repeat("0", len(routingKey)) // a key that the library accepts
+	m.url.Host = cmp.Or(m.url.Host, "events.pagerduty.com")
+	var c pagerduty.Config
+	if err := m.read(&c, nil); err != nil {
+		return nil, err
+	}
+	event, err := pagerDutyEvent(&c, m)
+	if err != nil {
+		return nil, err
+	}
+	key := m.incidentKey(c.DedupKey)
+	send := func(action string, event object) request {
+		event["routing_key"] = routingKey
+		event["dedup_key"] = key
+		event["event_action"] = action
+		return postJSON(m.at("/v2/enqueue"), event, fieldIs("status", "success"))
+	}
+	trigger := send("trigger", event)
+	resolve := send("resolve", object{})
+	if m.raised { // PagerDuty only logs a trigger for an open incident, so a new one must wake the person
+		resolve.prepares = true
+		return []request{resolve.followedBy(trigger)}, nil
+	}
+	return m.openOrClose(trigger, resolve), nil
+}
+
+// pagerDutyEvent returns the fields that only a trigger has.
+func pagerDutyEvent(c *pagerduty.Config, m message) (event object, err error) {
+	severity := cmp.Or(m.query.Get("severity"), bySeverity(m, "critical", "warning", "info"))
+	switch {
+	case c.Action != "trigger":
+		return nil, errors.New("the agent opens and resolves incidents itself: remove action")
+	case !slices.Contains([]string{"critical", "error", "warning", "info"}, severity):
+		return nil, errors.New("severity must be critical, error, warning or info")
+	}
+	details := object{}
+	if c.Details != "" {
+		if details, err = parseObject("details", c.Details); err != nil {
+			return nil, err
+		}
+	}
+	details["message"] = m.details()
+	event = object{"client": c.Client, "client_url": c.ClientURL, "payload": object{"summary": m.Title,
+		"severity": severity, "source": cmp.Or(m.query.Get("source"), defaultSource), "custom_details": details}}
+	return event, addContexts(event, c.Contexts)
+}
+
+// addContexts adds links and images to an event. The text is a JSON array, or a list such as "link:URL,image:URL".
+func addContexts(event object, text string) error {
+	var contexts []pagerduty.PagerDutyContext
+	if json.Unmarshal([]byte(text), &contexts) != nil {
+		for _, item := range items([]string{text}, ",") {
+			kind, address, _ := strings.Cut(item, ":")
+			contexts = append(contexts, pagerduty.PagerDutyContext{Type: kind, Href: address, Src: address})
+		}
+	}
+	for _, c := range contexts {
+		list, _ := event[c.Type+"s"].([]object)
+		switch {
+		case c.Type == "link" && c.Href != "":
+			event["links"] = append(list, object{"href": c.Href, "text": cmp.Or(c.Text, c.Href)})
+		case c.Type == "image" && c.Src != "":
+			event["images"] = append(list, object{"src": c.Src, "href": cmp.Or(c.Href, c.Src), "alt": c.Text})
+		default:
+			return errors.New("contexts must be like link:URL,image:URL")
+		}
+	}
+	return nil
+}
+
+// parseObject reads the value of a query key that must be a JSON object.
+func parseObject(key, text string) (object, error) {
+	var value object
+	if json.Unmarshal([]byte(text), &value) != nil || value == nil {
+		return nil, fmt.Errorf("%s must be a JSON object", key)
+	}
+	return value, nil
+}
+
+// sendOpsgenie uses the Alert API v2.
+func sendOpsgenie(c *opsgenie.Config, m message) ([]request, error) {
+	priority := cmp.Or(strings.ToUpper(c.Priority), bySeverity(m, "P1", "P3", "P5"))
+	switch {
+	case len(m.segments()) != 1:
+		return nil, errors.New("the path must be the API key")
+	case !slices.Contains([]string{"P1", "P2", "P3", "P4", "P5"}, priority):
+		return nil, errors.New("priority must be from P1 to P5")
+	}
+	m.url.Host = cmp.Or(m.url.Host, "api.opsgenie.com")
+	alias := m.incidentKey(c.Alias)
+	source := cmp.Or(c.Source, defaultSource)
+	call := func(path string, body any) request {
+		r := postJSON(m.at("/v2/alerts")+path, body, isResult)
+		r.header["Authorization"] = "GenieKey " + m.segments()[0]
+		return r
+	}
+	change := func(action string, body object) request {
+		return call("/"+url.PathEscape(alias)+"/"+action+"?identifierType=alias", body)
+	}
+	create := call("", opsgenie.AlertPayload{Message: words.Shorten(m.Title, opsgenie.MaxMessageLength), Alias: alias,
+		Description: strings.TrimSpace(m.whole() + "\n" + c.Description), Priority: priority, Source: source,
+		Responders: c.Responders, VisibleTo: c.VisibleTo, Actions: c.Actions, Tags: c.Tags, Details: c.Details,
+		Entity: c.Entity, User: c.User, Note: c.Note})
+	if m.Severity == awa.SeverityCritical && m.Incident != "" {
+		// Opsgenie only counts a duplicate. Another agent may have opened the alert as a warning, so always raise it.
+		raise := change("priority", object{"priority": priority})
+		raise.method = http.MethodPut
+		if m.raised { // nobody is notified about an acknowledged alert
+			raise = raise.followedBy(change("unacknowledge", object{"source": source, "note": m.Title}))
+		}
+		create = create.followedBy(raise)
+	}
+	return m.openOrClose(create, change("close", object{"source": source, "user": c.User, "note": m.whole()})), nil
+}

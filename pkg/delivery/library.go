@@ -1,0 +1,138 @@
+package delivery
+
+// The library shoutrrr defines the URL formats and reads them into its Config types. It sends nothing, because in v0.13.2
+// most services can't be given an HTTP client or a context, and several report success after a failure.
+//
+// Later versions need Go 1.27. With them, these parts can go:
+//
+//   - With v0.22.0, every HTTP service has SetHTTPClient, and Telegram reports its failures. The library can then build the
+//     requests of chat.go, push.go and generic.go, with network.send as its client's transport.
+//   - With v0.22.0, teams:// takes a Power Automate webhook in host=. teams.go accepts that form already.
+//
+// These parts must stay, also with v0.22.0:
+//
+//   - transport.go and answer.go: they detect ErrUnconfirmed and BusyError, and refuse redirects.
+//   - incident.go: the library refuses PagerDuty keys that aren't hexadecimal, and can't close an Opsgenie alert.
+//   - sendPushover: the library doesn't send retry and expire.
+//   - mergeKeys and checkParts: the library ignores repeated keys and the URL parts that it doesn't need.
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"net/url"
+	"reflect"
+	"slices"
+	"strings"
+
+	"github.com/nicholas-fedor/shoutrrr/pkg/format"
+	"github.com/nicholas-fedor/shoutrrr/pkg/types"
+
+	"are-we-alive/pkg/awa"
+)
+
+// config is a pointer to one of the library's Config types.
+type config[C any] interface {
+	*C
+	types.ServiceConfig
+}
+
+// configured returns a builder that has the library read the URL, and passes the result to build. The keys in own are
+// accepted besides the library's.
+func configured[C any, P config[C]](build func(P, message) ([]request, error), own ...string) builder {
+	return func(m message) ([]request, error) {
+		c := P(new(C))
+		if err := m.read(c, own); err != nil {
+			return nil, err
+		}
+		return build(c, m)
+	}
+}
+
+// read fills c from the URL. Afterwards m.query has each key under its first name, in lower case.
+func (m *message) read(c types.ServiceConfig, own []string) error {
+	resolver := format.NewPropKeyResolver(c)
+	keys := map[string]queryKey{}
+	for _, name := range own {
+		keys[name] = queryKey{name: name}
+	}
+	for _, item := range format.GetConfigFormat(c).Items {
+		field := item.Field()
+		if len(field.Keys) == 0 {
+			continue
+		}
+		key := queryKey{name: strings.ToLower(field.Keys[0])}
+		if field.Type.Kind() == reflect.Slice {
+			key.separator = string(field.ItemSeparator)
+		}
+		for _, name := range field.Keys {
+			keys[strings.ToLower(name)] = key
+		}
+		if field.DefaultValue == "" {
+			continue
+		}
+		if err := resolver.Set(key.name, field.DefaultValue); err != nil {
+			return err
+		}
+	}
+	var err error
+	if m.query, err = mergeKeys(m.query, keys); err != nil {
+		return err
+	}
+	query := maps.Clone(m.query)
+	maps.DeleteFunc(query, func(name string, _ []string) bool { return slices.Contains(own, name) })
+	address := *m.url
+	address.RawQuery = query.Encode()
+	if err := c.SetURL(&address); err != nil {
+		return errors.New(m.secret.causeOf(err))
+	}
+	return nil
+}
+
+// queryKey describes a key of a URL's query.
+type queryKey struct {
+	name      string // the first of its names
+	separator string // between the items of a list, or "" if it takes one value
+}
+
+// mergeKeys returns a query with one value for each key. It joins the values of a list, and refuses an unknown key or
+// two values for any other key.
+func mergeKeys(query url.Values, keys map[string]queryKey) (url.Values, error) {
+	merged := url.Values{}
+	for _, name := range slices.Sorted(maps.Keys(query)) {
+		key, known := keys[strings.ToLower(name)]
+		if !known {
+			valid := append(slices.Collect(maps.Keys(keys)), "title")
+			slices.Sort(valid)
+			return nil, fmt.Errorf("not a valid config key: %s (use %s)", awa.Clip(awa.CleanText(name)),
+				awa.Series(slices.Compact(valid), "or"))
+		}
+		values := slices.Concat(merged[key.name], query[name])
+		if key.separator == "" {
+			if len(slices.Compact(values)) > 1 {
+				return nil, repeatedKey(key.name)
+			}
+			merged.Set(key.name, values[0])
+		} else if all := items(values, key.separator); len(all) > 0 {
+			merged.Set(key.name, strings.Join(all, key.separator))
+		}
+	}
+	return merged, nil
+}
+
+func repeatedKey(name string) error {
+	return fmt.Errorf("%s has two values: keep one", awa.Clip(awa.CleanText(name)))
+}
+
+// items returns the items of lists, without spaces around them and without empty ones.
+func items(lists []string, separator string) (all []string) {
+	for item := range strings.SplitSeq(strings.Join(lists, separator), separator) {
+		if item = strings.TrimSpace(item); item != "" {
+			all = append(all, item)
+		}
+	}
+	return all
+}
+
+// parseYes reads a yes or no in the library's spellings.
+func parseYes(text string) (yes, ok bool) { return format.ParseBool(text, false) }

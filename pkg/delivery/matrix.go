@@ -1,0 +1,74 @@
+package delivery
+
+import (
+	"crypto/rand"
+	"errors"
+	"net/http"
+	"net/url"
+
+	"github.com/nicholas-fedor/shoutrrr/pkg/services/chat/matrix"
+)
+
+// sendMatrix logs in if the URL has a user, joins the URL's rooms or lists the joined ones, and sends to each.
+func sendMatrix(c *matrix.Config, m message) ([]request, error) {
+	if c.Password == "" {
+		return nil, errors.New("the password or access token is missing")
+	}
+	session := matrixSession{api: m.at("/_matrix/client/v3/"), token: c.Password, text: m.whole()}
+	if c.User == "" {
+		return session.toRooms(c.Rooms), nil
+	}
+	login := postJSON(session.api+"login", object{"type": "m.login.password", "password": c.Password,
+		"identifier": object{"type": "m.id.user", "user": c.User}}, hasText("access_token"))
+	login.prepares = true
+	login.then = func(a answer) []request {
+		session.token = a.text("access_token")
+		return session.toRooms(c.Rooms)
+	}
+	return []request{login}, nil
+}
+
+// matrixSession builds the requests of a user who is logged in.
+type matrixSession struct{ api, token, text string }
+
+func (s matrixSession) toRooms(rooms []string) (requests []request) {
+	if len(rooms) == 0 {
+		return []request{s.toJoinedRooms()}
+	}
+	for _, room := range rooms {
+		join := s.call(http.MethodPost, "join/"+url.PathEscape(room), object{}, hasText("room_id"))
+		join.prepares = true
+		join.then = func(a answer) []request { return []request{s.toRoom(a.text("room_id"))} }
+		requests = append(requests, join)
+	}
+	return requests
+}
+
+// toJoinedRooms fails if the user is in no room, because nobody would get the text.
+func (s matrixSession) toJoinedRooms() request {
+	joined := func(a answer) (requests []request) {
+		rooms, _ := a.fields["joined_rooms"].([]any)
+		for _, room := range rooms {
+			id, _ := room.(string)
+			requests = append(requests, s.toRoom(id))
+		}
+		return requests
+	}
+	list := s.call(http.MethodGet, "joined_rooms", nil, func(a answer) bool { return len(joined(a)) > 0 })
+	list.body = ""
+	list.prepares = true
+	list.then = joined
+	return list
+}
+
+func (s matrixSession) toRoom(id string) request {
+	path := "rooms/" + url.PathEscape(id) + "/send/m.room.message/" + rand.Text()
+	return s.call(http.MethodPut, path, object{"msgtype": "m.text", "body": s.text}, hasText("event_id"))
+}
+
+func (s matrixSession) call(method, path string, body object, confirms func(answer) bool) request {
+	r := postJSON(s.api+path, body, confirms)
+	r.method = method
+	r.header["Authorization"] = "Bearer " + s.token
+	return r
+}

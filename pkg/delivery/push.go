@@ -1,0 +1,162 @@
+package delivery
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"maps"
+	"net/url"
+	"path"
+	"strconv"
+	"strings"
+
+	"github.com/nicholas-fedor/shoutrrr/pkg/services/push/bark"
+	"github.com/nicholas-fedor/shoutrrr/pkg/services/push/gotify"
+	"github.com/nicholas-fedor/shoutrrr/pkg/services/push/ifttt"
+	"github.com/nicholas-fedor/shoutrrr/pkg/services/push/join"
+	"github.com/nicholas-fedor/shoutrrr/pkg/services/push/ntfy"
+	"github.com/nicholas-fedor/shoutrrr/pkg/services/push/pushbullet"
+	"github.com/nicholas-fedor/shoutrrr/pkg/services/push/pushover"
+
+	"are-we-alive/pkg/awa"
+)
+
+// This file has the builders of the push services.
+
+func sendBark(c *bark.Config, m message) ([]request, error) {
+	if c.DeviceKey == "" {
+		return nil, errors.New("the device key is missing")
+	}
+	if m.scheme == "http" {
+		c.Scheme = m.scheme
+	}
+	payload := bark.PushPayload{DeviceKey: c.DeviceKey, Title: m.Title, Body: m.details(), Sound: c.Sound, Badge: &c.Badge,
+		Icon: c.Icon, Group: c.Group, URL: c.URL, Category: c.Category, Copy: c.Copy}
+	return []request{postJSON(c.GetAPIURL("push"), payload, fieldIs("code", 200.0))}, nil
+}
+
+func sendGotify(c *gotify.Config, m message) ([]request, error) {
+	if c.Token == "" {
+		return nil, errors.New("the token is missing")
+	}
+	if !m.query.Has("priority") {
+		c.Priority = bySeverity(m, 8, 5, 2) // the app makes a sound at 4 or more, and pops up at 8 or more
+	}
+	var validator gotify.DefaultValidator
+	if validator.ValidatePriority(c.Priority) != nil {
+		return nil, errors.New("priority must be from -2 to 10")
+	}
+	date, err := validator.ValidateDate(c.Date)
+	if err != nil {
+		return nil, errors.New("date must be like 2026-01-31T12:00:00Z")
+	}
+	payload := object{"title": m.Title, "message": m.details(), "priority": c.Priority, "date": date}
+	if extras := m.query.Get("extras"); extras != "" {
+		if payload["extras"], err = parseObject("extras", extras); err != nil {
+			return nil, err
+		}
+	}
+	r := postJSON(m.at(path.Join("/", c.Path, "message")), payload, isResult)
+	if c.UseHeader {
+		r.header["X-Gotify-Key"] = c.Token
+	} else {
+		r.url += "?token=" + url.QueryEscape(c.Token)
+	}
+	r.insecure = c.InsecureSkipVerify
+	return []request{r}, nil
+}
+
+func sendIFTTT(c *ifttt.Config, m message) (requests []request, _ error) {
+	payload := object{"value1": c.Value1, "value2": c.Value2, "value3": c.Value3}
+	for number, text := range map[uint8]string{c.UseMessageAsValue: m.whole(), c.UseTitleAsValue: m.Title} {
+		key := fmt.Sprint("value", number)
+		if m.query.Get(key) != "" {
+			return nil, fmt.Errorf("the message would replace %s: remove it, or change messagevalue or titlevalue", key)
+		}
+		if number != 0 {
+			payload[key] = text
+		}
+	}
+	// IFTTT confirms with a sentence, and reports errors in JSON.
+	confirms := func(a answer) bool { return a.fields["errors"] == nil }
+	for _, event := range c.Events {
+		address := "https://maker.ifttt.com/trigger/" + url.PathEscape(event) + "/with/key/" + c.WebHookID
+		requests = append(requests, postJSON(address, payload, confirms))
+	}
+	return requests, nil
+}
+
+func sendJoin(c *join.Config, m message) ([]request, error) {
+	const host = "joinjoaomgcd.appspot.com"
+	query := encode(map[string]string{"apikey": c.APIKey, "deviceIds": strings.Join(c.Devices, ","), "title": m.Title,
+		"text": m.details(), "icon": c.Icon})
+	r := post("https://"+host+"/_ah/api/messaging/v1/sendPush?"+query, "text/plain", "", fieldIs("success", true))
+	return []request{r}, m.checkPlaceholder(host)
+}
+
+func sendNtfy(c *ntfy.Config, m message) ([]request, error) {
+	if m.scheme == "http" {
+		c.Scheme = m.scheme
+	}
+	if m.query.Get("priority") == "" {
+		c.Priority = bySeverity(m, ntfy.PriorityHigh, ntfy.PriorityDefault, ntfy.PriorityLow)
+	}
+	r := post(c.GetAPIURL(), "text/plain; charset=utf-8", m.details(), isResult)
+	maps.Copy(r.header, map[string]string{
+		"Authorization": basicAuth(c.Username, c.Password), "Title": m.Title, "Priority": strconv.Itoa(int(c.Priority)),
+		"Tags": strings.Join(c.Tags, ","), "Actions": strings.Join(c.Actions, ";"), "Delay": c.Delay, "Click": c.Click,
+		"Attach": c.Attach, "Filename": c.Filename, "X-Icon": c.Icon, "Email": c.Email,
+	})
+	if !c.Cache {
+		r.header["Cache"] = "no"
+	}
+	if !c.Firebase {
+		r.header["Firebase"] = "no"
+	}
+	r.insecure = c.DisableTLSVerification
+	return []request{r}, nil
+}
+
+func sendPushbullet(c *pushbullet.Config, m message) (requests []request, _ error) {
+	targets := items(c.Targets, "/")
+	if len(targets) == 0 {
+		targets = []string{""} // all devices
+	}
+	for _, target := range targets {
+		var to pushbullet.PushRequest
+		to.SetTarget(target)
+		r := postJSON("https://api.pushbullet.com/v2/pushes", object{"type": "note", "title": m.Title, "body": m.Body,
+			"email": to.Email, "channel_tag": to.ChannelTag, "device_iden": to.DeviceIden}, isResult)
+		r.header["Access-Token"] = c.Token
+		requests = append(requests, r)
+	}
+	return requests, nil
+}
+
+func sendPushover(c *pushover.Config, m message) ([]request, error) {
+	const emergency = 2
+	retry, retryErr := strconv.Atoi(cmp.Or(m.query.Get("retry"), "60"))
+	expire, expireErr := strconv.Atoi(cmp.Or(m.query.Get("expire"), "3600"))
+	repeats := m.query.Has("retry") || m.query.Has("expire")
+	switch {
+	case c.Priority < -2 || c.Priority > emergency:
+		return nil, errors.New("priority must be from -2 to 2")
+	case repeats && c.Priority != emergency:
+		return nil, errors.New("retry and expire need priority=2")
+	case retryErr != nil || retry < 30:
+		return nil, errors.New("retry must be 30 seconds or more")
+	case expireErr != nil || expire < 1 || expire > 10800:
+		return nil, errors.New("expire must be from 1 to 10800 seconds")
+	}
+	endsEmergency := c.Priority == emergency && m.Severity == awa.SeverityOK
+	if !m.query.Has("priority") || endsEmergency {
+		c.Priority = bySeverity[int8](m, 1, 0, -1)
+	}
+	form := map[string]string{"token": c.Token, "user": c.User, "device": strings.Join(c.Devices, ","), "title": m.Title,
+		"message": m.details(), "priority": fmt.Sprint(c.Priority)}
+	if c.Priority == emergency {
+		form["retry"] = strconv.Itoa(retry)
+		form["expire"] = strconv.Itoa(expire)
+	}
+	return []request{postForm("https://api.pushover.net/1/messages.json", form, fieldIs("status", 1.0))}, nil
+}

@@ -1,0 +1,108 @@
+package delivery
+
+import (
+	"context"
+	"encoding/base64"
+	"encoding/json"
+	"errors"
+	"maps"
+	"net/http"
+	"net/url"
+	"strings"
+	"unicode"
+)
+
+// request is one HTTP request to a service, and the way to tell whether the service has accepted it.
+type request struct {
+	method, url, body string
+	// header omits the fields whose value is "".
+	header map[string]string
+	// confirms reports whether an answer with a 2xx status is the service's own success. If it is nil, the status is
+	// enough.
+	confirms func(answer) bool
+	// then, if not nil, returns the requests to send after this one has succeeded.
+	then func(answer) []request
+	// prepares is true if the text is not in this request, but in a later one.
+	prepares bool
+	// insecure turns the certificate check off.
+	insecure bool
+	// follows allows redirects.
+	follows bool
+}
+
+// object is a JSON object.
+type object = map[string]any
+
+// post returns a POST request.
+func post(address, contentType, body string, confirms func(answer) bool) request {
+	header := map[string]string{"Content-Type": contentType}
+	return request{method: http.MethodPost, url: address, body: body, header: header, confirms: confirms}
+}
+
+// postJSON returns a POST request with a JSON body. It omits the empty strings at the top level of an object.
+func postJSON(address string, body any, confirms func(answer) bool) request {
+	if fields, ok := body.(object); ok {
+		maps.DeleteFunc(fields, func(_ string, value any) bool { return value == "" })
+	}
+	text, err := json.Marshal(body)
+	if err != nil {
+		panic(err) // bodies have only strings, numbers and decoded JSON
+	}
+	return post(address, "application/json", string(text), confirms)
+}
+
+// postForm returns a POST request with a form.
+func postForm(address string, fields map[string]string, confirms func(answer) bool) request {
+	return post(address, "application/x-www-form-urlencoded", encode(fields), confirms)
+}
+
+// encode returns the fields that aren't empty as a form or a query.
+func encode(fields map[string]string) string {
+	values := url.Values{}
+	for key, value := range fields {
+		if value != "" {
+			values.Set(key, value)
+		}
+	}
+	return values.Encode()
+}
+
+// followedBy returns r with a request to send after r has succeeded.
+func (r request) followedBy(next request) request {
+	r.then = func(answer) []request { return []request{next} }
+	return r
+}
+
+// basicAuth returns the Authorization value for a user, or "" if there is neither a user nor a password.
+func basicAuth(user, password string) string {
+	if user == "" && password == "" {
+		return ""
+	}
+	return "Basic " + base64.StdEncoding.EncodeToString([]byte(user+":"+password))
+}
+
+// build returns r for net/http. Errors contain no secrets.
+func (r request) build(ctx context.Context) (*http.Request, error) {
+	req, err := http.NewRequestWithContext(ctx, r.method, r.url, strings.NewReader(r.body))
+	switch {
+	case err != nil:
+		return nil, errors.New("it has a character that a request can't have")
+	case req.URL.Hostname() == "":
+		return nil, errors.New("it has no host")
+	case req.URL.Scheme != "http" && req.URL.Scheme != "https":
+		return nil, errors.New("its scheme must be https or http")
+	}
+	req.Header.Set("User-Agent", "are-we-alive")
+	for name, value := range r.header {
+		if strings.ContainsFunc(name+value, unicode.IsControl) || strings.ContainsAny(name, " :") {
+			return nil, errors.New("it has a character that a header can't have")
+		}
+		if value != "" {
+			req.Header.Set(name, value)
+		}
+	}
+	if host := req.Header.Get("Host"); host != "" {
+		req.Host = host
+	}
+	return req, nil
+}

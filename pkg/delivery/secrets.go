@@ -1,0 +1,71 @@
+package delivery
+
+import (
+	"net/url"
+	"regexp"
+	"slices"
+	"strings"
+	"unicode"
+
+	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/words"
+)
+
+// maxCause limits the text of a service's error, in bytes.
+const maxCause = 250
+
+// causeOf returns the text of an error from elsewhere, shortened and without secrets.
+func (u URL) causeOf(err error) string {
+	return words.Shorten(awa.CleanText(u.hide(err.Error())), maxCause)
+}
+
+// quote returns a text from elsewhere, shortened and without secrets. The name host is not a secret.
+func (u URL) quote(text, host string) string {
+	return words.Shorten(awa.CleanText(u.hideExcept(text, host)), maxCause)
+}
+
+// anyURL matches URLs in an error's text.
+var anyURL = regexp.MustCompile(`[A-Za-z][A-Za-z0-9+.-]*://[^\s"']*`)
+
+// hide removes the secrets of u from text.
+func (u URL) hide(text string) string { return u.hideExcept(text, "") }
+
+// hideExcept removes secrets from text: every URL, and each part of u that could be a key, unless it is part of the name
+// host. Parts shorter than 4 characters are removed only if they are the password.
+func (u URL) hideExcept(text, host string) string {
+	text = anyURL.ReplaceAllString(text, "…")
+	parsed, err := url.Parse(u.open())
+	if err != nil {
+		return "…"
+	}
+	var secrets []string
+	if password, ok := parsed.User.Password(); ok {
+		secrets = append(secrets, password, url.QueryEscape(password))
+	}
+	if slices.Contains(hasHost, u.service()) {
+		host = parsed.Hostname()
+		parsed.Host = ""
+	}
+	between := func(r rune) bool { return !unicode.IsLetter(r) && !unicode.IsDigit(r) }
+	user, _ := url.PathUnescape(parsed.User.String())
+	texts := []string{user, parsed.Host, parsed.Path, parsed.Fragment}
+	query, _ := parseQuery(parsed) // a URL with this error is never sent
+	for key, values := range query {
+		texts = append(texts, values...)
+		if values[0] == "" { // some webhooks have a bare token as their query
+			texts = append(texts, key)
+		}
+	}
+	for _, part := range strings.FieldsFunc(strings.Join(texts, "/"), between) {
+		if len(part) >= 4 && !strings.Contains(host, part) && part != u.service() {
+			secrets = append(secrets, part)
+		}
+	}
+	slices.SortFunc(secrets, func(a, b string) int { return len(b) - len(a) })
+	for _, s := range secrets {
+		if s != "" {
+			text = strings.ReplaceAll(text, s, "…")
+		}
+	}
+	return text
+}

@@ -1,0 +1,202 @@
+package delivery
+
+import (
+	"fmt"
+	"regexp"
+	"strings"
+	"testing"
+
+	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/awatest/testaid"
+)
+
+// built returns the requests for a text, as one string.
+func built(t *testing.T, address string, severity awa.Severity) string {
+	t.Helper()
+	text := Text{Title: "db_1 is down", Body: "One.\nTwo.", Severity: severity, Incident: "abc"}
+	requests, err := mustParse(t, address).requests(text, false)
+	testaid.NoError(t, err)
+	var all strings.Builder
+	for _, r := range requests {
+		fmt.Fprintln(&all, r.method, r.url, r.header, r.body)
+	}
+	return all.String()
+}
+
+func TestURL_requests_priorities(t *testing.T) {
+	const pushover = "pushover://shoutrrr:a@b"
+	for address, want := range map[string][3]string{ // for critical, warning and ok
+		"ntfy://a/b":                     {"Priority:4", "Priority:3", "Priority:2"},
+		"ntfy://a/b?Priority=urgent":     {"Priority:5", "Priority:5", "Priority:5"},
+		"gotify://a/b":                   {`"priority":8`, `"priority":5`, `"priority":2`},
+		"gotify://a/b?priority=0":        {`"priority":0`, `"priority":0`, `"priority":0`},
+		pushover:                         {"priority=1", "priority=0", "priority=-1"},
+		pushover + "?priority=0":         {"priority=0", "priority=0", "priority=0"},
+		pushover + "?priority=2":         {"expire=3600", "priority=2&retry=60", "priority=-1&title"},
+		"opsgenie:///a":                  {`"P1"`, `"P3"`, "/v2/alerts/abc/close?identifierType=alias"},
+		"opsgenie:///a?priority=P2":      {`"P2"`, `"P2"`, "/close"},
+		pagerDutyURL:                     {`"severity":"critical"`, `"severity":"warning"`, `"resolve"`},
+		pagerDutyURL + "?severity=error": {`"severity":"error"`, `"severity":"error"`, `"resolve"`},
+	} {
+		for severity, i := range map[awa.Severity]int{awa.SeverityCritical: 0, awa.SeverityWarning: 1, "": 1,
+			awa.SeverityOK: 2} {
+			if got := built(t, address, severity); !strings.Contains(got, want[i]) {
+				t.Errorf("%s, %q: want %s in\n%s", address, severity, want[i], got)
+			}
+		}
+	}
+}
+
+func TestURL_requests_titleIsAPrefix(t *testing.T) {
+	for name, e := range examples() {
+		separator := "?"
+		if strings.Contains(e.url, "?") {
+			separator = "&"
+		}
+		m := e.serve(t, answering(e.status, e.success))
+		testaid.NoError(t, m.sender(t, e.url+separator+"title=Prod").Send(t.Context(), alarm()))
+		if got := fmt.Sprint(m.take()); !regexp.MustCompile(`Prod(: |%3A\+)web2`).MatchString(got) {
+			t.Errorf("%s gets %s", name, got)
+		}
+	}
+}
+
+func TestURL_requests_partsHaveAnEffect(t *testing.T) {
+	const telegram = "telegram://1:a@telegram?chats=1"
+	for _, c := range [][2]string{
+		{"ntfy://a/b?tags=x&Tags=y,z", "Tags:y,z,x"},
+		{"ntfy://a/b?actions=view,A,https://a;view,B,https://b", "Actions:view,A,https://a;view,B,https://b"},
+		{"ntfy://a/b?scheme=http&cache=no", "http://a/b map[Actions: Attach: Authorization: Cache:no"},
+		{"ntfy://:tk@a/b", "Authorization:Basic OnRr"},
+		{`gotify://a/b?useheader=yes&extras={"x":1}`, `X-Gotify-Key:b] {"extras":{"x":1}`},
+		{"discord://a@1?thread_id=7", "?thread_id=7&wait=true"},
+		{"discord://a@1?colorError=0x10", `"content":"db_1 is down","embeds":[{"color":16,"description":"One.\nTwo."}]`},
+		{"discord://a@1?splitLines=yes", `"description":"Two."`},
+		{telegram + ":5", `"message_thread_id":5`},
+		{telegram + "&parsemode=MarkdownV2", `db\\_1 is down\nOne\\.`},
+		{telegram + "&channels=2", `"chat_id":"2"`},
+		{"ifttt://a?events=b&titlevalue=1", `"value1":"db_1 is down"`},
+		{"lark://open.feishu.cn/a?link=https://b", `Two.\nhttps://b`},
+		{"wecom://a?mentioned_list=b,c", `["b","c"]`},
+		{"rocketchat://a/b/c#ops", `"channel":"#ops"`},
+		{"rocketchat://a:3000/b/c/@me", `"channel":"@me"`},
+		{"mattermost://bot@a/b/ops", `"username":"bot","channel":"ops"`},
+		{"matrix://:a@b?rooms=%23ops:b", "/join/%23ops:b"},
+		{"matrix://:a@b", "GET https://b/_matrix/client/v3/joined_rooms"},
+		{"slack://bot@" + strings.ReplaceAll(slackToken, "-", "/"), `"username":"bot"`},
+		{"pushbullet://o.geheim89012345678901234567890123/me@a.test/#ops", `"channel_tag":"ops"`},
+		{"notifiarr+https://notifiarr.com/api/v1/notification/passthrough/key", "/passthrough/key "},
+		{"googlechat://a/b?key=c&token=d&threadKey=e", "threadKey=e"},
+		{"teams://?host=https%3A%2F%2Fa.logic.azure.com%2Fb%3Fsig%3Dc", "POST https://a.logic.azure.com/b?sig=c "},
+		{"pushover://shoutrrr:a@b?priority=2&retry=30", "retry=30"},
+		{"pagerduty://events.eu.pagerduty.com" + pagerDutyURL[12:], "https://events.eu.pagerduty.com/v2/enqueue"},
+		{pagerDutyURL + "?dedup_key=prod", `"dedup_key":"prod-abc"`},
+		{pagerDutyURL + `?details={"a":1}`, `"custom_details":{"a":1,"message":"One.\nTwo."}`},
+		{pagerDutyURL + "?contexts=link:https://a", `"links":[{"href":"https://a"`},
+		{"opsgenie:///a?alias=prod", `"alias":"prod-abc"`},
+		{"opsgenie:///a?responders=team:x&responders=team:y", `"name":"x"},{"type":"team","name":"y"`},
+		{"generic://a/b?disabletls=yes&x=1&x=2&__title=t&method=PUT", "PUT http://a/b?title=t&x=1&x=2 "},
+		{"generic+https://a/b%2Fc", "https://a/b%2Fc map[Accept:text/plain Content-Type:text/plain] db_1 is down\nOne."},
+		{"generic+https://a/b?template=json", `application/json] {"message":"db_1 is down\nOne.\nTwo."}`},
+		{"generic+https://a/b?template=json&messagekey=m&titlekey=t&$x=1", `Two.","t":"db_1 is down","x":"1"}`},
+		{"generic+https://a:1/b?@X-API-Key=1&@acceptLanguage=en", "Accept-Language:en Content-Type:text/plain X-Api-Key:1"},
+	} {
+		if got := built(t, c[0], awa.SeverityCritical); !strings.Contains(got, c[1]) {
+			t.Errorf("%s: want %s in\n%s", c[0], c[1], got)
+		}
+	}
+}
+
+func TestURL_Check_refuses(t *testing.T) {
+	const pushover = "pushover://shoutrrr:geheim@b"
+	for _, c := range [][2]string{
+		{"logger://", "unknown service"},
+		{"https://a/geheim", "start it with generic+https://"},
+		{"http://a/geheim", "start it with generic+http://"},
+		{"generic+ftp://a/geheim", "generic+ftp is not supported"},
+		{"generic+https://a/geheim?disabletls=yes", "contradicts"},
+		{"generic+https://a/geheim?template=slack", "template must be json"},
+		{"generic+https://a/geheim?$a=b", "need template=json"},
+		{"generic+https://a/geheim?@a=b%0Ac", "a header can't have"},
+		{"generic+https://a/geheim?a=100%", "write % as %25"},
+		{"ntfy:///geheim", "no host"},
+		{"ntfy://a/geheim#b", "after # would be ignored"},
+		{"ntfy://a:0/geheim", "port must be"},
+		{"ntfy://a/geheim?priority=1&Priority=2", "priority has two values"},
+		{"ntfy://a/geheim?delay=1m&in=2m", "delay has two values"},
+		{"ntfy://a/geheim?title=a&title=b", "title has two values"},
+		{"ntfy://a/geheim?scheme=ftp", "https or http"},
+		{"matrix://:geheim@a?rooms=#ops:a", "write # as %23"},
+		{"matrix://:geheim@a/b", "path would be ignored"},
+		{"mattermost://a/hooks/geheim", "without /hooks"},
+		{"mattermost://a:geheim@b/c", "password would be ignored"},
+		{"gotify://a@b/geheim", "user name would be ignored"},
+		{"gotify://a/geheim?priority=11", "from -2 to 10"},
+		{"rocketchat://a/geheim/b?channel=c", "not a valid config key: channel"},
+		{"zulip://a:geheim@b", "stream is missing"},
+		{"discord://geheim@1/raw", "not JSON"},
+		{"discord://geheim@1?disabletls=yes", "needs TLS"},
+		{"telegram://1:geheim@telegram:8081?chats=1", "port would be ignored"},
+		{"telegram://1:geheim@bots.test?chats=1", "host would be ignored"},
+		{"telegram://x:geheim@telegram?chats=1", "invalid telegram token"},
+		{"signal://a/+1/+2?to=3", "recipients would replace"},
+		{"ifttt://geheim?events=a&value2=b", "would replace value2"},
+		{pushover + "?priority=3", "from -2 to 2"},
+		{pushover + "?retry=60", "need priority=2"},
+		{"pagerduty://geheim", "integration key"},
+		{pagerDutyURL + "?action=resolve", "remove action"},
+		{pagerDutyURL + "?severity=high", "severity must be"},
+		{"opsgenie:///geheim?priority=high", "P1 to P5"},
+		{"teams://a@b/geheim/c/d?host=e.webhook.office.com", "retired"},
+		{"teams+https://e.webhook.office.com/webhookb2/a@b/geheim", "retired"},
+		{"teams+https://a.logic.azure.com/geheim", "sig="},
+	} {
+		wantFailure(t, mustParse(t, c[0]).Check(), c[1])
+	}
+}
+
+// The library has indexes that it doesn't check, and no URL may make it panic.
+func FuzzURL_Check(f *testing.F) {
+	for _, e := range examples() {
+		f.Add(e.url)
+	}
+	for scheme := range services() {
+		f.Add(scheme + "://")
+		f.Add(scheme + "://dummy@dummy.com")
+	}
+	f.Add("matrix://:a@b?rooms=c,")
+	f.Fuzz(func(_ *testing.T, address string) {
+		u, err := ParseURL(address)
+		if err == nil && u.Check() == nil {
+			u.Each()
+		}
+	})
+}
+
+// The life of an incident, as the actions that the service gets.
+func TestSender_Send_incident(t *testing.T) {
+	steps := []Text{{Severity: awa.SeverityWarning, Incident: "abc"}, {Severity: awa.SeverityCritical, Incident: "abc"},
+		{Severity: awa.SeverityCritical, Incident: "abc"}, {Severity: awa.SeverityOK, Incident: "abc"}, Test("web1")}
+	action := regexp.MustCompile(`trigger|resolve|alerts\n|priority\?|unacknowledge|close\?`)
+	key := regexp.MustCompile(`abc|test-\w+`)
+	for name, want := range map[string][]string{
+		"pagerduty": {"trigger", "resolve trigger", "trigger", "resolve", "trigger resolve"},
+		"opsgenie":  {"alerts", "alerts priority unacknowledge", "alerts priority", "close", "alerts close"},
+	} {
+		e := examples()[name]
+		m := e.serve(t, answering(e.status, e.success))
+		sender := m.sender(t, e.url)
+		for i, text := range steps {
+			testaid.NoError(t, sender.Send(t.Context(), text))
+			var actions []string
+			keys := map[string]bool{}
+			for _, r := range m.take() {
+				actions = append(actions, strings.Trim(action.FindString(r), "\n?"))
+				keys[key.FindString(r)] = true
+			}
+			if got := strings.Join(actions, " "); got != want[i] || len(keys) != 1 || keys[""] {
+				t.Errorf("%s, step %d: %q with the keys %v, want %q", name, i+1, got, keys, want[i])
+			}
+		}
+	}
+}
