@@ -334,7 +334,8 @@ func TestSelf_Check_results(t *testing.T) {
 func TestNotice_Check(t *testing.T) {
 	body := strings.Repeat("x", MaxNotice-1)
 	for want, n := range map[string]Notice{
-		"": {"a", "t", body}, "have 2001 bytes": {"a", "tt", body}, "title": {"a", "", ""}, "to is": {"", "t", ""},
+		"": {To: "a", Title: "t", Body: body}, "have 2001 bytes": {To: "a", Title: "tt", Body: body},
+		"title": {To: "a"}, "to is": {Title: "t"}, "incident is": {To: "a", Title: "t", Incident: "a b"},
 	} {
 		checkSentence(t, n.Check(), want)
 	}

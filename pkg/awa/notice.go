@@ -13,9 +13,11 @@ type Notice struct {
 	To    string `json:"to"`
 	Title string `json:"title"`
 	Body  string `json:"body"` // may contain newlines
-	// Severity sets the priority, and Incident names the problem for services with incidents. Released agents ignore both.
-	Severity Severity `json:"severity,omitempty"`
-	Incident string   `json:"incident,omitempty"`
+	// Severity sets the priority. For services with incidents, Incident names the problem, and Escalates is set if it was
+	// a warning and is critical now. Released agents ignore all three.
+	Severity  Severity `json:"severity,omitempty"`
+	Incident  string   `json:"incident,omitempty"`
+	Escalates bool     `json:"escalates,omitempty"`
 }
 
 // MaxNotice is the size limit of Title and Body together, in bytes.

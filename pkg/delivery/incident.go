@@ -74,7 +74,7 @@ func sendPagerDuty(m message) ([]request, error) {
 	}
 	trigger := send("trigger", event)
 	resolve := send("resolve", object{})
-	if m.raised { // PagerDuty only logs a trigger for an open incident, so a new one must wake the person
+	if m.Escalates { // PagerDuty only logs a trigger for an open incident, so a new one must wake the person
 		resolve.prepares = true
 		return []request{resolve.followedBy(trigger)}, nil
 	}
@@ -162,7 +162,7 @@ func sendOpsgenie(c *opsgenie.Config, m message) ([]request, error) {
 		// Opsgenie only counts a duplicate. Another agent may have opened the alert as a warning, so always raise it.
 		raise := change("priority", object{"priority": priority})
 		raise.method = http.MethodPut
-		if m.raised { // nobody is notified about an acknowledged alert
+		if m.Escalates { // nobody is notified about an acknowledged alert
 			raise = raise.followedBy(change("unacknowledge", object{"source": source, "note": m.Title}))
 		}
 		create = create.followedBy(raise)

@@ -4,10 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"sync"
 	"time"
-
-	"are-we-alive/pkg/awa"
 )
 
 const (
@@ -24,7 +21,7 @@ func (u URL) Check() error {
 	if u.service() == "smtp" {
 		return u.checkMail()
 	}
-	_, err := u.requests(Test("check"), false)
+	_, err := u.requests(Test("check"))
 	return err
 }
 
@@ -33,7 +30,6 @@ type Sender struct {
 	URL URL
 
 	network *network // nil for the real one
-	warned  sync.Map // its keys are the incidents whose last text was a warning
 }
 
 // Send sends a text and waits until the service accepts it, for at most MaxSend. It never repeats a request. The error
@@ -43,8 +39,7 @@ func (s *Sender) Send(ctx context.Context, text Text) error {
 	if s.URL.service() == "smtp" {
 		return s.URL.sendMail(ctx, text)
 	}
-	_, warned := s.warned.Load(text.Incident)
-	requests, err := s.URL.requests(text, warned && text.Severity == awa.SeverityCritical)
+	requests, err := s.URL.requests(text)
 	if err != nil {
 		return fmt.Errorf("%s %w", s.URL, err)
 	}
@@ -54,15 +49,7 @@ func (s *Sender) Send(ctx context.Context, text Text) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, network.sendWithin+network.answerWithin)
 	defer cancel()
-	err = network.sendAll(ctx, s.URL, requests)
-	switch {
-	case text.Incident == "" || !s.URL.HasIncidents():
-	case text.Severity == awa.SeverityWarning: // even after an error, because the incident may be open
-		s.warned.Store(text.Incident, true)
-	case err == nil:
-		s.warned.Delete(text.Incident)
-	}
-	return err
+	return network.sendAll(ctx, s.URL, requests)
 }
 
 // sendAll sends requests and those that follow from them, and returns the first error. A recipient that fails doesn't

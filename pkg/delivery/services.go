@@ -80,8 +80,6 @@ const maxPrefix = 100
 // message is a Text on its way to a URL.
 type message struct {
 	Text
-	// raised is true if the incident was a warning, and is critical now.
-	raised bool
 
 	secret URL
 	url    *url.URL
@@ -90,13 +88,13 @@ type message struct {
 }
 
 // requests returns the requests that deliver a text. The error continues a sentence whose subject is the URL.
-func (u URL) requests(text Text, raised bool) ([]request, error) {
+func (u URL) requests(text Text) ([]request, error) {
 	name := u.service()
 	s, known := services()[name]
 	if !known {
 		return nil, u.unknownService()
 	}
-	m := message{Text: text, raised: raised, secret: u, scheme: "https"}
+	m := message{Text: text, secret: u, scheme: "https"}
 	requests, err := m.requests(s)
 	if err != nil {
 		return nil, fmt.Errorf("is not a URL for %s: %w. The usual form is %s://%s", name, err, name, s.form)

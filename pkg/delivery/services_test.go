@@ -14,7 +14,7 @@ import (
 func built(t *testing.T, address string, severity awa.Severity) string {
 	t.Helper()
 	text := Text{Title: "db_1 is down", Body: "One.\nTwo.", Severity: severity, Incident: "abc"}
-	requests, err := mustParse(t, address).requests(text, false)
+	requests, err := mustParse(t, address).requests(text)
 	testaid.NoError(t, err)
 	var all strings.Builder
 	for _, r := range requests {
@@ -175,7 +175,8 @@ func FuzzURL_Check(f *testing.F) {
 
 // The life of an incident, as the actions that the service gets.
 func TestSender_Send_incident(t *testing.T) {
-	steps := []Text{{Severity: awa.SeverityWarning, Incident: "abc"}, {Severity: awa.SeverityCritical, Incident: "abc"},
+	steps := []Text{{Severity: awa.SeverityWarning, Incident: "abc"},
+		{Severity: awa.SeverityCritical, Incident: "abc", Escalates: true},
 		{Severity: awa.SeverityCritical, Incident: "abc"}, {Severity: awa.SeverityOK, Incident: "abc"}, Test("web1")}
 	action := regexp.MustCompile(`trigger|resolve|alerts\n|priority\?|unacknowledge|close\?`)
 	key := regexp.MustCompile(`abc|test-\w+`)

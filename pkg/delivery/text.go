@@ -16,6 +16,8 @@ type Text struct {
 	// Incident identifies the problem, for a URL that HasIncidents. Texts with the same Incident are one incident, which
 	// the severity ok closes. It is a word of at most awa.MaxWord characters.
 	Incident string
+	// Escalates is set if the incident was a warning, and is critical now.
+	Escalates bool
 }
 
 // Size limits of a Text in bytes. Pushover accepts 250 and 1024, and a mail line 998.

@@ -13,7 +13,8 @@ import (
 // alarms that it names.
 func (s situation) compose(d decision) (m Message, changed, repeated []record) {
 	clusterName := s.view.ClusterName
-	st := story{status: s.view.ClusterStatus, now: s.now, reminder: d.reason == mustRemind}
+	st := story{status: s.view.ClusterStatus, now: s.now, reminder: d.reason == mustRemind,
+		escalated: map[subject]bool{}}
 	events, inMessage := []Event{}, map[subject]bool{}
 	again := false
 	for _, c := range d.changes {
@@ -24,6 +25,7 @@ func (s situation) compose(d decision) (m Message, changed, repeated []record) {
 		clusterName, again = c.cluster, again || c.again
 		if r.isAlarm() {
 			st.alarms = append(st.alarms, s.findingOf(c.observation, r))
+			st.escalated[c.subject] = r.Severity == awa.SeverityCritical && s.wasWarning(c.subject)
 		} else {
 			st.ends = append(st.ends, s.endOf(c, e))
 		}
@@ -74,6 +76,11 @@ func (s situation) alarmOf(key subject) record {
 		return tried
 	}
 	return record{}
+}
+
+// wasWarning reports whether people have, or may have, a warning about a subject.
+func (s situation) wasWarning(key subject) bool {
+	return s.ledger.sent[key].Severity == awa.SeverityWarning || s.ledger.tried[key].Severity == awa.SeverityWarning
 }
 
 // eventOf returns the script's event for a change.

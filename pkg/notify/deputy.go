@@ -59,7 +59,13 @@ func (d *Dispatcher) askOthers(ctx context.Context, notice awa.Notice, did strin
 
 // noticeOf returns the request to send a text to the URL with the given id.
 func noticeOf(id string, text delivery.Text) awa.Notice {
-	return awa.Notice{To: id, Title: text.Title, Body: text.Body, Severity: text.Severity, Incident: text.Incident}
+	return awa.Notice{To: id, Title: text.Title, Body: text.Body, Severity: text.Severity,
+		Incident: text.Incident, Escalates: text.Escalates}
+}
+
+// textOf reverses noticeOf.
+func textOf(n awa.Notice) delivery.Text {
+	return delivery.Text{Title: n.Title, Body: n.Body, Severity: n.Severity, Incident: n.Incident, Escalates: n.Escalates}
 }
 
 // deputiesFor returns the other online agents, without those that are known to lack the notice's channel. It also
@@ -104,7 +110,7 @@ func (d *Dispatcher) PassOn(ctx context.Context, own string, n awa.Notice) error
 	case !ok:
 		return awa.Faultf(awa.ErrNotReachable, "%s has passed on %d messages within %s: wait", own, maxNotices, noticeSpan)
 	}
-	err := send(ctx, delivery.Text{Title: n.Title, Body: n.Body, Severity: n.Severity, Incident: n.Incident})
+	err := send(ctx, textOf(n))
 	if _, isBusy := errors.AsType[*delivery.BusyError](err); isBusy {
 		return awa.Faultf(awa.ErrServiceBusy, "%v", err)
 	}

@@ -23,9 +23,15 @@ type judge struct {
 	// problems has since when check_awa has shown each agent's problems.
 	problems map[sight]time.Time
 	goodbyes map[path]goodbye
-	// incidents has the titles of those that would be open if a service were PagerDuty, by id.
-	incidents map[*service]map[string]string
+	// incidents has those that would be open if a service were PagerDuty, by id.
+	incidents map[*service]map[string]incident
 	complaint bool // only the first one is reported, because the rest follow from it
+}
+
+// incident is the last text of an open incident.
+type incident struct {
+	delivery.Text
+	by *server
 }
 
 // counts has how often things were seen.
@@ -90,7 +96,7 @@ type goodbye struct {
 func newJudge(w *world) *judge {
 	j := &judge{world: w, counts: counts{}, told: map[topic]*told{}, problems: map[sight]time.Time{},
 		goodbyes: map[path]goodbye{}}
-	j.incidents = map[*service]map[string]string{}
+	j.incidents = map[*service]map[string]incident{}
 	excused := map[*service]time.Time{}
 	w.everySecond = func() {
 		j.record()
@@ -391,13 +397,21 @@ func (j *judge) checkMessage(s *service, d arrival) {
 // checkIncidents follows the incidents that a message would open and close.
 func (j *judge) checkIncidents(s *service, d arrival) {
 	if j.incidents[s] == nil {
-		j.incidents[s] = map[string]string{}
+		j.incidents[s] = map[string]incident{}
 	}
 	for _, text := range d.TextsFor(incidentTarget) {
+		before := j.incidents[s][text.Incident]
+		escalates := before.Severity == awa.SeverityWarning && text.Severity == awa.SeverityCritical
+		if escalates && text.Escalates {
+			j.counts["incidents that escalated"]++
+		}
+		if escalates && !text.Escalates && before.by == d.from {
+			j.complain("%q doesn't escalate the incident %q on %s", text.Title, before.Title, s.name)
+		}
 		if text.Severity == awa.SeverityOK {
 			delete(j.incidents[s], text.Incident)
 		} else {
-			j.incidents[s][text.Incident] = text.Title
+			j.incidents[s][text.Incident] = incident{text, d.from}
 		}
 	}
 }

@@ -60,7 +60,8 @@ func (s story) parts(t Target) []part {
 func (s story) opening(f diagnosis.Finding) part {
 	s.alarms, s.ends, s.open = []diagnosis.Finding{f}, nil, nil
 	text := s.text(false)
-	text.Incident = s.incidentOf(subjectOf(s.status.ClusterName, f))
+	key := subjectOf(s.status.ClusterName, f)
+	text.Incident, text.Escalates = s.incidentOf(key), s.escalated[key]
 	return part{partID{text.Incident, text.Severity, f.Since.UnixMilli()}, text}
 }
 

@@ -20,6 +20,8 @@ type story struct {
 	alarms   []diagnosis.Finding // the problems that are new or have changed, or those that a reminder is about
 	ends     []end
 	open     []diagnosis.Finding // the other problems that remain
+	// escalated has the alarms that people got as warnings, and that are critical now.
+	escalated map[subject]bool
 }
 
 // Limits on the parts of a text, in bytes. With them, the first problem and all counts fit into maxBody.
