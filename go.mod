@@ -13,7 +13,6 @@ require (
 	// It adds RestoreCommittedLogs, drops armon/go-metrics, and logs no error when a snapshot has nothing new.
 	github.com/hashicorp/raft v1.7.3
 	github.com/influxdata/line-protocol/v2 v2.2.1
-	github.com/mattn/go-shellwords v1.0.17
 	// Not v0.22.0 or later: those need Go 1.27, and bring XMPP and MQTT along.
 	github.com/nicholas-fedor/shoutrrr v0.13.2
 	github.com/prometheus/client_golang v1.25.0

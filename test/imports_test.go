@@ -73,7 +73,6 @@ var owner = map[string][]string{
 	"github.com/hashicorp/go-hclog":          {"pkg/consensus"},
 	"github.com/hashicorp/raft":              {"pkg/consensus"},
 	"github.com/influxdata/line-protocol/v2": {"pkg/report"},
-	"github.com/mattn/go-shellwords":         {"pkg/checks"},
 	"github.com/nicholas-fedor/shoutrrr":     {"pkg/delivery"},
 	"github.com/prometheus/client_golang":    {"pkg/web/metrics"},
 	"github.com/prometheus/common":           {"pkg/web/metrics"},

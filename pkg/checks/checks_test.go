@@ -22,9 +22,12 @@ func mustParse(t *testing.T, text string) []Check {
 }
 
 func TestConfig(t *testing.T) {
-	got := mustParse(t, `{"b": "p -w 10% 'a; b' $HOME *", "#c": 1, "a": {"args": ["p"], "interval": "5s", "attempts": 1}}`)
-	want := []Check{{"a", []string{"p"}, 5 * time.Second, 5 * time.Second, 1},
-		{"b", []string{"p", "-w", "10%", "a; b", "$HOME", "*"}, time.Minute, 30 * time.Second, 3}}
+	got := mustParse(t, `{"b": "p -w 10% 'a; b' '$HOME'", "#c": 1, "a": {"args": ["p"], "interval": "5s", "attempts": 1}}`)
+	want := []Check{
+		{Name: "a", Args: []string{"p"}, Interval: 5 * time.Second, Timeout: 5 * time.Second, Attempts: 1},
+		{Name: "b", Args: []string{"p", "-w", "10%", "a; b", "$HOME"}, Interval: time.Minute, Timeout: 30 * time.Second,
+			Attempts: 3},
+	}
 	if !reflect.DeepEqual(got, want) {
 		t.Errorf("it reads %+v", got)
 	}

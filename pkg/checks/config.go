@@ -12,8 +12,6 @@ import (
 	"time"
 
 	"are-we-alive/pkg/awa"
-
-	"github.com/mattn/go-shellwords"
 )
 
 // The defaults and limits of a Check.
@@ -26,10 +24,12 @@ const (
 // Check is a command whose exit code reports this server's health.
 type Check struct {
 	Name     string
-	Args     []string
+	Args     []string      // never empty
 	Interval time.Duration // between two runs while it is OK
 	Timeout  time.Duration // of one run, at most Interval
 	Attempts int           // consecutive runs needed to confirm a new state
+
+	patterns, refusal string // see commandLine
 }
 
 // Config is the value of checks in the configuration.
@@ -73,21 +73,25 @@ func parse(name string, value json.RawMessage) (c Check, err error) {
 	}{Attempts: defaultAttempts}
 	decoder := json.NewDecoder(bytes.NewReader(value))
 	decoder.DisallowUnknownFields()
-	var line string
-	if json.Unmarshal(value, &line) == nil {
-		long.Args, err = split(line)
+	var text string
+	var line commandLine
+	if json.Unmarshal(value, &text) == nil {
+		line, err = split(text)
+		long.Args = line.words
 	} else if decoder.Decode(&long) != nil {
 		err = errors.New(`write a command, or {"args": ["PROGRAM"], "interval": "1m", "timeout": "30s", "attempts": 3}`)
 	}
 	switch {
 	case err != nil:
 		return c, err
+	case line.refusal != "":
+		long.Args = []string{""}
 	case len(long.Args) == 0 || long.Args[0] == "":
 		return c, errors.New("name a program")
 	case long.Attempts < 1 || long.Attempts > maxAttempts:
 		return c, fmt.Errorf("set attempts to a number from 1 to %d", maxAttempts)
 	}
-	c = Check{Name: name, Args: long.Args, Attempts: long.Attempts}
+	c = Check{Name: name, Args: long.Args, Attempts: long.Attempts, patterns: line.patterns, refusal: line.refusal}
 	if c.Interval, err = parseTime("interval", long.Interval, defaultInterval, maxInterval); err == nil {
 		c.Timeout, err = parseTime("timeout", long.Timeout, min(defaultTimeout, c.Interval), c.Interval)
 	}
@@ -100,14 +104,4 @@ func parseTime(key, text string, usual, most time.Duration) (time.Duration, erro
 		return 0, fmt.Errorf("set %s to a time from %v to %v, not %q", key, minInterval, most, awa.Clip(text))
 	}
 	return d, nil
-}
-
-// split splits a command line as a shell does, and expands nothing.
-func split(line string) ([]string, error) {
-	var parser shellwords.Parser
-	args, err := parser.Parse(line)
-	if err != nil || parser.Position >= 0 {
-		return nil, errors.New("no shell runs the command: close its quotes, and quote ; & | < > ( ) or use a script")
-	}
-	return args, nil
 }

@@ -13,15 +13,38 @@ import (
 	"are-we-alive/pkg/command"
 )
 
+// shell expands the patterns of a command line.
+const shell = "/bin/sh"
+
 // Program returns the path of the check's program. If user uid can't or must not run it, the error is usually a
 // *command.Fault.
 func (c Check) Program(uid int) (string, error) {
+	if c.refusal != "" {
+		return "", &command.Fault{Cause: c.refusal, Remedy: "correct it, or " + useShell}
+	}
 	path, found := command.Find(c.Args[0])
-	if !found {
+	switch {
+	case !found && isShellWord(c.Args[0]):
+		return "", &command.Fault{Cause: c.Args[0] + " is part of the shell and needs sh -c", Remedy: useShell}
+	case !found:
 		return "", &command.Fault{Cause: "there is no program " + c.Args[0], Remedy: "install it, or name it with " +
 			"its directory"}
 	}
 	return path, command.CheckAs(path, uid)
+}
+
+// isShellWord reports whether name is a keyword or built-in command of sh that a command line can start with.
+func isShellWord(name string) bool {
+	const all = "! . : case cd command eval exec exit export for hash if read set source type ulimit umask until while"
+	return slices.Contains(strings.Fields(all), name)
+}
+
+// arguments returns the command that runs the check, whose program is at path.
+func (c Check) arguments(path string) []string {
+	if c.patterns != "" {
+		return []string{shell, "-c", `exec "$0"` + c.patterns, path}
+	}
+	return append([]string{path}, c.Args[1:]...)
 }
 
 // run makes one attempt.
@@ -29,7 +52,7 @@ func (c Check) run(ctx context.Context) awa.CheckResult {
 	var lines []string
 	path, err := c.Program(os.Geteuid())
 	if err == nil {
-		lines, err = command.Command{Args: append([]string{path}, c.Args[1:]...), Timeout: c.Timeout, Apart: true}.Run(ctx)
+		lines, err = command.Command{Args: c.arguments(path), Timeout: c.Timeout, Apart: true}.Run(ctx)
 	}
 	state, text := awa.CheckOK, ""
 	if len(lines) > 0 {
