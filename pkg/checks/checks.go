@@ -35,9 +35,9 @@ type Runner struct {
 // running is a check with its results.
 type running struct {
 	Check
-	result awa.CheckResult  // the confirmed result
-	recent []awa.CheckState // of the last Attempts runs
-	ran    time.Time        // when the last run ended, or the check was set
+	result awa.CheckResult   // the confirmed result
+	recent []awa.CheckResult // the last attempts, oldest first
+	ran    time.Time         // when the last run ended, or the check was set
 	due    time.Time
 	slot   time.Time // an OK check runs at slot plus whole intervals, to spread the checks out
 }
@@ -112,29 +112,15 @@ func (r *Runner) next() (*running, <-chan time.Time) {
 func (r *Runner) note(c *running, result awa.CheckResult) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	c.recent = append(c.recent[max(0, len(c.recent)+1-c.Attempts):], result.State)
-	if c.counts(result.State) {
-		if result.State != c.result.State {
-			r.log.Info("a local check has another state", "check", c.Name, "state", string(result.State), "text", result.Text)
-		}
-		c.result = result
+	c.recent = append(c.recent[max(0, len(c.recent)+1-memory*c.Attempts):], result)
+	shown := confirm(c.result, c.recent, c.Attempts)
+	if shown.State != c.result.State {
+		r.log.Info("local check changed state", "check", c.Name, "state", string(shown.State), "text", shown.Text)
 	}
+	c.result = shown
 	c.ran = time.Now()
 	c.due = c.ran.Add(c.Interval / hurry)
 	if result.State == awa.CheckOK && c.result.State == awa.CheckOK {
 		c.due = c.ran.Add(c.Interval - c.ran.Sub(c.slot)%c.Interval)
 	}
-}
-
-// counts reports whether state, from the last attempt, is confirmed as the check's state.
-func (c *running) counts(state awa.CheckState) bool {
-	switch {
-	case state == c.result.State, state == awa.CheckOK && c.result.State == awa.CheckPending:
-		return true
-	case len(c.recent) < c.Attempts:
-		return false
-	case !c.result.State.Fails(): // any mix of failures ends the OK state
-		return !slices.Contains(c.recent, awa.CheckOK)
-	}
-	return !slices.ContainsFunc(c.recent, func(s awa.CheckState) bool { return s != state })
 }

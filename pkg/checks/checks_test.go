@@ -79,24 +79,14 @@ func TestCheck_run(t *testing.T) {
 	}
 }
 
-// A letter is the state of an attempt, and below it the state that counts then.
-func TestRunner_attempts(t *testing.T) {
-	states := map[rune]awa.CheckState{'o': awa.CheckOK, 'w': awa.CheckWarning, 'c': awa.CheckCritical}
-	for attempts, want := range map[string]string{
-		"occocccoocooo": "oooooocccccco",
-		"cccwww":        "ppcccw",
-		"co":            "po",
-		"owcwcw":        "ooowww",
-	} {
-		r, got := New(slog.New(slog.DiscardHandler)), ""
-		for _, letter := range attempts {
-			r.Set(mustParse(t, `{"a": "p"}`)) // a reload changes nothing
-			r.note(r.all[0], awa.CheckResult{State: states[letter]})
-			got += string(r.Results()[0].State[0])
-		}
-		if got != want {
-			t.Errorf("%s counts as %s", attempts, got)
-		}
+func TestRunner_Set_keepsTheAttemptsOfAnUnchangedCheck(t *testing.T) {
+	r := New(slog.New(slog.DiscardHandler))
+	for range defaultAttempts {
+		r.Set(mustParse(t, `{"a": "p"}`))
+		r.note(r.all[0], awa.CheckResult{State: awa.CheckCritical})
+	}
+	if got := r.Results()[0]; got.State != awa.CheckCritical {
+		t.Errorf("got %+v", got)
 	}
 }
 
