@@ -49,36 +49,6 @@ func TestConfig(t *testing.T) {
 	}
 }
 
-func TestCheck_run(t *testing.T) {
-	sh := func(script string) []string { return []string{"sh", "-c", script} }
-	for name, test := range map[string]struct {
-		args []string
-		want string
-	}{
-		"a plugin":          {sh("echo noise >&2; echo 'DISK OK; | a=1'; echo more"), "ok: DISK OK"},
-		"a warning":         {sh("echo low >&2; exit 1"), "warning: low"},
-		"says nothing":      {sh("exit 7"), "critical: exit status 7"},
-		"a stopped service": {sh("echo inactive; exit 3"), "critical: inactive"},
-		"wrong arguments":   {sh("echo what; echo Usage:; exit 3"), "unknown: what"},
-		"crashes":           {sh("kill -9 $$"), "unknown: signal: killed"},
-		"a long line":       {sh(`printf '\033%0198däh' 0`), "ok: ?" + strings.Repeat("0", 198)},
-		"hangs":             {sh("sleep 1000"), "unknown: it did not end within 100ms, and was killed"},
-		"forks":             {sh("sleep 1000 & echo full; exit 2"), "critical: full"},
-		"floods":            {[]string{"yes"}, "unknown: it wrote more than 64 KiB"},
-		"is missing": {[]string{"check_x"}, "unknown: there is no program check_x: install it, or name it " +
-			"with its directory"},
-		"is not executable": {[]string{"/etc/passwd"}, "unknown: /etc/passwd is not executable: chmod 755 /etc/passwd"},
-	} {
-		c := Check{Args: test.args, Timeout: time.Minute}
-		if name == "hangs" {
-			c.Timeout = 100 * time.Millisecond
-		}
-		if got := c.run(t.Context()); string(got.State)+": "+got.Text != test.want {
-			t.Errorf("%s: %+v", name, got)
-		}
-	}
-}
-
 func TestRunner_Set_keepsTheAttemptsOfAnUnchangedCheck(t *testing.T) {
 	r := New(slog.New(slog.DiscardHandler))
 	for range defaultAttempts {

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"os"
 	"os/exec"
+	"os/user"
 	"slices"
 	"strings"
 
@@ -13,24 +14,32 @@ import (
 	"are-we-alive/pkg/command"
 )
 
-// shell expands the patterns of a command line.
+// shell expands the patterns of a command line, and runs scripts without #!.
 const shell = "/bin/sh"
 
 // Program returns the path of the check's program. If user uid can't or must not run it, the error is usually a
 // *command.Fault.
 func (c Check) Program(uid int) (string, error) {
+	path, _, err := c.find(uid)
+	return path, err
+}
+
+// find is like Program, and also reports whether the program is a script without #!.
+func (c Check) find(uid int) (path string, needsShell bool, err error) {
 	if c.refusal != "" {
-		return "", &command.Fault{Cause: c.refusal, Remedy: "correct it, or " + useShell}
+		return "", false, &command.Fault{Cause: c.refusal, Remedy: useShell}
 	}
-	path, found := command.Find(c.Args[0])
+	name := c.Args[0]
+	path, found := command.Find(name)
 	switch {
-	case !found && isShellWord(c.Args[0]):
-		return "", &command.Fault{Cause: c.Args[0] + " is part of the shell and needs sh -c", Remedy: useShell}
+	case !found && isShellWord(name):
+		return "", false, &command.Fault{Cause: name + " is part of the shell and needs sh -c", Remedy: useShell}
 	case !found:
-		return "", &command.Fault{Cause: "there is no program " + c.Args[0], Remedy: "install it, or name it with " +
+		return "", false, &command.Fault{Cause: "there is no program " + name, Remedy: "install it, or name it with " +
 			"its directory"}
 	}
-	return path, command.CheckAs(path, uid)
+	needsShell, err = command.CheckAsShell(path, uid)
+	return path, needsShell, err
 }
 
 // isShellWord reports whether name is a keyword or built-in command of sh that a command line can start with.
@@ -39,32 +48,53 @@ func isShellWord(name string) bool {
 	return slices.Contains(strings.Fields(all), name)
 }
 
-// arguments returns the command that runs the check, whose program is at path.
-func (c Check) arguments(path string) []string {
-	if c.patterns != "" {
-		return []string{shell, "-c", `exec "$0"` + c.patterns, path}
-	}
-	return append([]string{path}, c.Args[1:]...)
-}
-
 // run makes one attempt.
 func (c Check) run(ctx context.Context) awa.CheckResult {
-	var lines []string
-	path, err := c.Program(os.Geteuid())
-	if err == nil {
-		lines, err = command.Command{Args: c.arguments(path), Timeout: c.Timeout, Apart: true}.Run(ctx)
-	}
+	lines, err := c.execute(ctx)
 	state, text := awa.CheckOK, ""
 	if len(lines) > 0 {
 		text, _, _ = strings.Cut(lines[0], "|")
 	}
-	if exit, ok := errors.AsType[*exec.ExitError](err); ok {
+	exit, failed := errors.AsType[*exec.ExitError](err)
+	switch {
+	case failed && exit.Exited():
 		state, text = stateOf(exit.ExitCode(), lines), cmp.Or(text, exit.Error())
-	} else if err != nil {
+	case failed: // by a signal, perhaps after it wrote that all is well
+		state, text = awa.CheckUnknown, strings.TrimSuffix(exit.Error()+": "+text, ": ")
+	case err != nil:
 		state, text = awa.CheckUnknown, awa.CleanText(err.Error())
 	}
 	text = strings.ToValidUTF8(text[:min(len(text), awa.MaxCheckText)], "")
 	return awa.CheckResult{Name: c.Name, State: state, Text: strings.Trim(text, " ;")}
+}
+
+// execute runs the check's command, and returns its output lines.
+func (c Check) execute(ctx context.Context) ([]string, error) {
+	path, needsShell, err := c.find(os.Geteuid())
+	if err != nil {
+		return nil, err
+	}
+	args := append([]string{path}, c.Args[1:]...)
+	switch {
+	case c.patterns != "":
+		args = []string{shell, "-c", `exec "$0"` + c.patterns, path}
+	case needsShell:
+		args = append([]string{shell}, args...)
+	}
+	return command.Command{Args: args, Env: environment(), Timeout: c.Timeout, Apart: true, Discard: true}.Run(ctx)
+}
+
+// environment returns the variables that a login sets, so that programs find files such as ~/.my.cnf. Of the agent's
+// own variables it has only the time zone, because others can hold secrets.
+func environment() []string {
+	env := []string{"PWD=/"}
+	if me, err := user.Current(); err == nil { // a container's user may have no name
+		env = append(env, "HOME="+cmp.Or(me.HomeDir, "/"), "USER="+me.Username, "LOGNAME="+me.Username)
+	}
+	if zone, ok := os.LookupEnv("TZ"); ok {
+		env = append(env, "TZ="+zone)
+	}
+	return env
 }
 
 // stateOf maps a nonzero exit code to a state. 3 is UNKNOWN only if the output contains UNKNOWN or a usage line, as a
@@ -74,7 +104,7 @@ func stateOf(code int, lines []string) awa.CheckState {
 	switch {
 	case code == 1:
 		return awa.CheckWarning
-	case code < 0, code == 3 && slices.ContainsFunc(lines, unsure):
+	case code == 3 && slices.ContainsFunc(lines, unsure):
 		return awa.CheckUnknown
 	}
 	return awa.CheckCritical

@@ -26,6 +26,27 @@ func (f *Fault) Error() string { return strings.TrimSpace(f.Cause + ": " + f.Rem
 // CheckAs returns an error if user uid can't or must not run program: it is missing, the system can't run it, or a user
 // other than root and uid could change it.
 func CheckAs(program string, uid int) error {
+	if err := checkFile(program, uid); err != nil {
+		return err
+	}
+	return checkScript(program)
+}
+
+// CheckAsShell is like CheckAs, but accepts a script without #!, which a shell runs by itself. It reports whether
+// program is such a script.
+func CheckAsShell(program string, uid int) (needsShell bool, err error) {
+	if err := checkFile(program, uid); err != nil {
+		return false, err
+	}
+	line, err := firstLine(program)
+	if err == nil && isPlainText(line) {
+		return true, nil
+	}
+	return false, checkScript(program)
+}
+
+// checkFile returns an error unless program is an executable file that only root and uid can change.
+func checkFile(program string, uid int) error {
 	if !filepath.IsAbs(program) {
 		return &Fault{program + " is not an absolute path", "name the program with its directory, without arguments", ""}
 	}
@@ -42,10 +63,7 @@ func CheckAs(program string, uid int) error {
 	case info.Mode().Perm()&0o111 == 0, uid == os.Geteuid() && syscall.Access(program, 1) != nil: // X_OK
 		return &Fault{program + " is not executable", "chmod 755", program}
 	}
-	if err := CheckOwners(program, uid); err != nil {
-		return err
-	}
-	return checkScript(program)
+	return CheckOwners(program, uid)
 }
 
 // CheckOwners fails if a user other than root and uid can change file, or a directory or link in its path. Sticky
@@ -84,19 +102,14 @@ func CheckOwners(file string, uid int) error {
 
 // checkScript returns why the system can't run a script: it has no #!, or its interpreter is missing.
 func checkScript(program string) error {
-	f, err := os.Open(program)
+	line, err := firstLine(program)
 	if err != nil {
 		return nil // a program need not be readable
-	}
-	defer f.Close()
-	line, err := bufio.NewReader(io.LimitReader(f, 256)).ReadString('\n')
-	if err != nil && !errors.Is(err, io.EOF) {
-		return err
 	}
 	script, found := strings.CutPrefix(line, "#!")
 	words := strings.Fields(script)
 	switch {
-	case !found && strings.ContainsFunc(line, func(r rune) bool { return r < ' ' && !strings.ContainsRune("\t\r\n", r) }):
+	case !found && !isPlainText(line):
 		return nil // machine code
 	case !found:
 		return &Fault{program + " does not start with #!, so it can't run: add its interpreter, such as #!/bin/sh",
@@ -117,6 +130,26 @@ func checkScript(program string) error {
 		}
 	}
 	return &Fault{program + " needs " + missing + ", which is not installed", Installer(), filepath.Base(missing)}
+}
+
+// firstLine returns the start of a file's first line, with its line end.
+func firstLine(path string) (string, error) {
+	f, err := os.Open(path)
+	if err != nil {
+		return "", err
+	}
+	defer f.Close()
+	line, err := bufio.NewReader(io.LimitReader(f, 256)).ReadString('\n')
+	if errors.Is(err, io.EOF) {
+		return line, nil
+	}
+	return line, err
+}
+
+// isPlainText reports whether a program's first line is neither a #! line nor machine code.
+func isPlainText(line string) bool {
+	isBinary := func(r rune) bool { return r < ' ' && !strings.ContainsRune("\t\r\n", r) }
+	return !strings.HasPrefix(line, "#!") && !strings.ContainsFunc(line, isBinary)
 }
 
 // Installer returns the command that installs a package on this server.

@@ -23,7 +23,7 @@ import (
 const Path = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
 
 const (
-	// maxOutput is a program's output limit, in bytes. At the limit, its pipe is closed.
+	// maxOutput is a program's output limit, in bytes.
 	maxOutput = 64 << 10
 	// leftTime is how long to wait for the output to close after a program exits. A child may keep it open.
 	leftTime = time.Second
@@ -37,12 +37,16 @@ var errFlood = fmt.Errorf("it wrote more than %d KiB", maxOutput>>10)
 // Command is one run of a program.
 type Command struct {
 	Args    []string // the first is an absolute path
-	Input   []byte
+	Input   []byte   // nil means /dev/null
 	Timeout time.Duration
 	// User is the user to run as; nil means the current user. Only root can choose another.
 	User *syscall.Credential
 	// Apart keeps standard error out of the output, unless nothing else was written.
 	Apart bool
+	// Discard drops the output beyond the limit. Otherwise the program's pipe is closed there, and the run fails.
+	Discard bool
+	// Env has variables, as NAME=VALUE, that add to or replace the usual PATH, LANG and HOME.
+	Env []string
 }
 
 // Run runs the program, kills any children that it leaves, and returns its output lines, cleaned for display. If the
@@ -51,11 +55,14 @@ func (c Command) Run(ctx context.Context) (lines []string, err error) {
 	ctx, cancel := context.WithTimeout(ctx, c.Timeout)
 	defer cancel()
 	mark := envRun + "=" + awa.NewUID()
-	out, apart := &output{}, &output{}
+	out, apart := &output{discard: c.Discard}, &output{discard: c.Discard}
 	cmd := exec.CommandContext(ctx, c.Args[0], c.Args[1:]...)
 	cmd.Dir = "/"
-	cmd.Env = []string{"PATH=" + Path, "LANG=C.UTF-8", "HOME=/", mark}
-	cmd.Stdin, cmd.Stdout, cmd.Stderr = bytes.NewReader(c.Input), out, out
+	cmd.Env = append([]string{"PATH=" + Path, "LANG=C.UTF-8", "HOME=/", mark}, c.Env...)
+	cmd.Stdout, cmd.Stderr = out, out
+	if c.Input != nil {
+		cmd.Stdin = bytes.NewReader(c.Input)
+	}
 	if c.Apart {
 		cmd.Stderr = apart
 	}
@@ -71,11 +78,13 @@ func (c Command) Run(ctx context.Context) (lines []string, err error) {
 	if len(lines) == 0 && !flood {
 		lines, flood = apart.lines()
 	}
+	exit, failed := errors.AsType[*exec.ExitError](err)
 	switch {
 	case errors.Is(err, exec.ErrWaitDelay): // a child held the output open
 		err = nil
 	case flood:
 		err = errFlood
+	case failed && exit.Exited(): // the program ended in time, even if a child then held the output open
 	case err != nil && errors.Is(ctx.Err(), context.DeadlineExceeded):
 		err = fmt.Errorf("it did not end within %s, and was killed", c.Timeout)
 	}
@@ -132,21 +141,24 @@ func killGroup(group int, mark string) {
 
 // output collects a program's output.
 type output struct {
+	discard bool // see Command.Discard
+
 	mu   sync.Mutex // a child may still write when the program has ended
 	text []byte
 }
 
-// Write implements io.Writer. It fails at maxOutput, which closes the pipe.
+// Write implements io.Writer. Unless o.discard is set, it fails at maxOutput, which closes the pipe.
 func (o *output) Write(b []byte) (int, error) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	if o.text = append(o.text, b[:min(len(b), maxOutput-len(o.text))]...); len(o.text) == maxOutput {
+	o.text = append(o.text, b[:min(len(b), maxOutput-len(o.text))]...)
+	if o.flooded() {
 		return 0, errFlood
 	}
 	return len(b), nil
 }
 
-// lines returns the nonblank lines, and reports whether the output reached maxOutput.
+// lines returns the nonblank lines, and reports whether Write failed.
 func (o *output) lines() (all []string, flood bool) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -155,5 +167,7 @@ func (o *output) lines() (all []string, flood bool) {
 			all = append(all, text)
 		}
 	}
-	return all, len(o.text) == maxOutput
+	return all, o.flooded()
 }
+
+func (o *output) flooded() bool { return !o.discard && len(o.text) == maxOutput }

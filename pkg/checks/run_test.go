@@ -1,0 +1,78 @@
+package checks
+
+import (
+	"encoding/json"
+	"os"
+	"os/user"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"are-we-alive/pkg/awatest/testaid"
+)
+
+func TestCheck_run(t *testing.T) {
+	dir := t.TempDir()
+	testaid.NoError(t, testaid.WriteProgram(filepath.Join(dir, "plain"), []byte("echo \"$1\"; exit 1\n"), 0o755))
+	testaid.NoError(t, os.WriteFile(filepath.Join(dir, "a b.log"), nil, 0o600))
+	me, err := user.Current()
+	testaid.NoError(t, err)
+	t.Setenv("TZ", "Asia/Tokyo")
+	t.Setenv("AWA_NOTIFY", "secret")
+	const remedy = ": write the command as sh -c 'COMMAND'"
+	for name, test := range map[string]struct {
+		line, want string
+		timeout    time.Duration
+	}{
+		"a plugin":          {line: `sh -c 'echo noise >&2; echo "DISK OK; | a=1"; echo more'`, want: "ok: DISK OK"},
+		"a warning":         {line: `sh -c 'echo low >&2; exit 1'`, want: "warning: low"},
+		"says nothing":      {line: `sh -c 'exit 7'`, want: "critical: exit status 7"},
+		"the highest code":  {line: `sh -c 'exit 255'`, want: "critical: exit status 255"},
+		"a stopped service": {line: `sh -c 'echo inactive; exit 3'`, want: "critical: inactive"},
+		"wrong arguments":   {line: `sh -c 'echo what; echo Usage:; exit 3'`, want: "unknown: what"},
+		"crashes":           {line: `sh -c 'kill -9 $$'`, want: "unknown: signal: killed"},
+		"crashes after OK":  {line: `sh -c 'echo OK; kill -9 $$'`, want: "unknown: signal: killed: OK"},
+		"a long line":       {line: `printf '\033%0198däh' 0`, want: "ok: ?" + strings.Repeat("0", 198)},
+
+		"hangs": {line: "sleep 1000", timeout: 100 * time.Millisecond,
+			want: "unknown: it did not end within 100ms, and was killed"},
+		"never stops writing": {line: "yes", timeout: 100 * time.Millisecond,
+			want: "unknown: it did not end within 100ms, and was killed"},
+		"a child keeps the output open past the timeout": {line: `sh -c 'sleep 1000 & echo full; exit 2'`,
+			timeout: 950 * time.Millisecond, want: "critical: full"},
+		"a child outlives a success": {line: `sh -c 'sleep 1000 & echo fine'`, want: "ok: fine"},
+
+		"much output": {line: "seq 200000", want: "ok: 1"},
+		"much output, and fails": {line: `sh -c 'echo degraded; seq 200000 && seq 200000 >&2 && exit 2'`,
+			want: "critical: degraded"},
+
+		"a wildcard":           {line: `basename ` + dir + `/*.log`, want: "ok: a b.log"},
+		"a wildcard, no match": {line: `printf %s/ http://localhost/?a=[1] "*" # x`, want: "ok: http://localhost/?a=[1]/*/"},
+		"the home directory":   {line: "echo ~", want: "ok: " + me.HomeDir},
+		"the environment": {line: `sh -c 'echo $USER $LOGNAME $HOME $TZ $AWA_NOTIFY'`,
+			want: "ok: " + strings.Join([]string{me.Username, me.Username, me.HomeDir, "Asia/Tokyo"}, " ")},
+		"no input":              {line: "test -c /dev/stdin", want: "ok: "},
+		"a script without #!":   {line: dir + "/plain low", want: "warning: low"},
+		"no #!, and a wildcard": {line: dir + "/plain low?", want: "warning: low?"},
+
+		"a variable": {line: "echo $HOME", want: "unknown: " + hasSubstitution + remedy},
+		"a keyword":  {line: "! true", want: "unknown: ! is part of the shell and needs sh -c" + remedy},
+		"is missing": {line: "check_x", want: "unknown: there is no program check_x: install it, or name it " +
+			"with its directory"},
+		"is not executable": {line: "/etc/passwd", want: "unknown: /etc/passwd is not executable: chmod 755 /etc/passwd"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			line, err := json.Marshal(test.line)
+			testaid.NoError(t, err)
+			c, err := parse("a", line)
+			testaid.NoError(t, err)
+			if test.timeout > 0 {
+				c.Timeout = test.timeout
+			}
+			if got := c.run(t.Context()); string(got.State)+": "+got.Text != test.want {
+				t.Errorf("got %+v, want %s", got, test.want)
+			}
+		})
+	}
+}
