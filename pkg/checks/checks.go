@@ -18,11 +18,11 @@ import (
 const (
 	// hurry divides the interval of a check that is not OK or is changing state.
 	hurry = 4
-	// staleAfter is the number of intervals after which a result becomes UNKNOWN.
-	staleAfter = 3
+	// killTime is how long a run has to end after it was killed.
+	killTime = 2 * time.Second
 )
 
-// Runner runs checks, one at a time. It is safe for concurrent use.
+// Runner runs checks, each independently of the others and one run at a time. It is safe for concurrent use.
 type Runner struct {
 	log     *slog.Logger
 	run     func(Check, context.Context) awa.CheckResult
@@ -37,9 +37,10 @@ type running struct {
 	Check
 	result awa.CheckResult   // the confirmed result
 	recent []awa.CheckResult // the last attempts, oldest first
-	ran    time.Time         // when the last run ended, or the check was set
-	due    time.Time
-	slot   time.Time // an OK check runs at slot plus whole intervals, to spread the checks out
+	slot   time.Time         // an OK check runs at slot plus whole intervals, to spread the checks out
+
+	// busy is closed when the last run has ended, and is nil before the first run. Only the check's loop uses it.
+	busy chan struct{}
 }
 
 // New returns a Runner without checks.
@@ -54,7 +55,7 @@ func (r *Runner) Set(checks []Check) {
 	now, before := time.Now(), r.all
 	r.all = nil
 	for i, c := range checks {
-		one := &running{Check: c, result: awa.CheckResult{Name: c.Name, State: awa.CheckPending}, ran: now, due: now}
+		one := &running{Check: c, result: awa.CheckResult{Name: c.Name, State: awa.CheckPending}}
 		if at := slices.IndexFunc(before, func(old *running) bool { return reflect.DeepEqual(old.Check, c) }); at >= 0 {
 			one = before[at]
 		}
@@ -72,44 +73,106 @@ func (r *Runner) Results() (all []awa.CheckResult) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for _, c := range r.all {
-		result := c.result
-		if age := time.Since(c.ran); age > staleAfter*c.Interval {
-			result.State, result.Text = awa.CheckUnknown, "no result for "+awa.Ago(age)+": other checks take too long"
-		}
-		all = append(all, result)
+		all = append(all, c.result)
 	}
 	return all
 }
 
-// Run runs the checks until ctx ends, which also kills a running check. It returns nil.
+// Run runs the checks until ctx ends, which also kills running checks. It returns nil. It leaves behind only the
+// goroutines of runs that can't be killed.
 func (r *Runner) Run(ctx context.Context) error {
+	var all sync.WaitGroup
+	defer all.Wait()
+	loops := map[string]loop{} // by the check's name
 	for {
-		c, due := r.next()
+		r.mu.Lock()
+		wanted := r.all
+		r.mu.Unlock()
+		for _, l := range loops {
+			if !slices.Contains(wanted, l.check) {
+				l.stop()
+			}
+		}
+		for _, c := range wanted {
+			previous, replaces := loops[c.Name]
+			if previous.check == c {
+				continue
+			}
+			ctx, stop := context.WithCancel(ctx)
+			stopped := make(chan struct{})
+			loops[c.Name] = loop{check: c, stop: stop, stopped: stopped}
+			all.Go(func() {
+				defer close(stopped)
+				if replaces {
+					<-previous.stopped
+				}
+				r.repeat(ctx, c)
+			})
+		}
 		select {
 		case <-ctx.Done():
 			return nil
 		case <-r.changed:
-		case <-due:
-			if result := r.run(c.Check, ctx); ctx.Err() == nil {
-				r.note(c, result)
-			}
 		}
 	}
 }
 
-// next returns the check that is due first and a channel that fires when it is due, or nils if there are no checks.
-func (r *Runner) next() (*running, <-chan time.Time) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if len(r.all) == 0 {
-		return nil, nil
-	}
-	c := slices.MinFunc(r.all, func(a, b *running) int { return a.due.Compare(b.due) })
-	return c, time.After(time.Until(c.due))
+// loop is the goroutine that repeats one check.
+type loop struct {
+	check   *running
+	stop    context.CancelFunc
+	stopped <-chan struct{}
 }
 
-// note records the result of an attempt and schedules the next.
-func (r *Runner) note(c *running, result awa.CheckResult) {
+// repeat runs a check whenever it is due, until ctx ends. It then gives a killed run time to end.
+func (r *Runner) repeat(ctx context.Context, c *running) {
+	for ctx.Err() == nil {
+		result := r.attempt(ctx, c)
+		if ctx.Err() != nil {
+			break
+		}
+		select {
+		case <-ctx.Done():
+		case <-time.After(r.note(c, result)):
+		}
+	}
+	if c.busy != nil {
+		select {
+		case <-c.busy:
+		case <-time.After(killTime):
+		}
+	}
+}
+
+// attempt returns the result of a new run. The result is UNKNOWN if that run, or an earlier one, can't be killed.
+func (r *Runner) attempt(ctx context.Context, c *running) awa.CheckResult {
+	stuck := awa.CheckResult{Name: c.Name, State: awa.CheckUnknown,
+		Text: "it did not end within " + c.Timeout.String() + ", and can't be killed: look for a dead mount or disk"}
+	if c.busy != nil {
+		select {
+		case <-c.busy:
+		default:
+			return stuck
+		}
+	}
+	var result awa.CheckResult
+	busy := make(chan struct{})
+	c.busy = busy
+	go func() {
+		defer close(busy)
+		result = r.run(c.Check, ctx)
+	}()
+	select {
+	case <-busy:
+		return result
+	case <-ctx.Done():
+	case <-time.After(c.Timeout + killTime):
+	}
+	return stuck
+}
+
+// note records the result of an attempt and returns the time until the next.
+func (r *Runner) note(c *running, result awa.CheckResult) time.Duration {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	c.recent = append(c.recent[max(0, len(c.recent)+1-memory*c.Attempts):], result)
@@ -118,9 +181,8 @@ func (r *Runner) note(c *running, result awa.CheckResult) {
 		r.log.Info("local check changed state", "check", c.Name, "state", string(shown.State), "text", shown.Text)
 	}
 	c.result = shown
-	c.ran = time.Now()
-	c.due = c.ran.Add(c.Interval / hurry)
-	if result.State == awa.CheckOK && c.result.State == awa.CheckOK {
-		c.due = c.ran.Add(c.Interval - c.ran.Sub(c.slot)%c.Interval)
+	if result.State == awa.CheckOK && shown.State == awa.CheckOK {
+		return c.Interval - time.Since(c.slot)%c.Interval
 	}
+	return c.Interval / hurry
 }

@@ -60,34 +60,122 @@ func TestRunner_Set_keepsTheAttemptsOfAnUnchangedCheck(t *testing.T) {
 	}
 }
 
+// start runs checks in a synctest bubble, with run in place of their programs. The log has a word such as a60 for each
+// run: the check's name and the second.
+func start(t *testing.T, config string, run func(context.Context, Check, int) awa.CheckState) (*Runner, *testaid.Log) {
+	r, began := New(slog.New(slog.DiscardHandler)), time.Now()
+	var runs testaid.Log
+	r.run = func(c Check, ctx context.Context) awa.CheckResult {
+		second := int(time.Since(began).Seconds())
+		fmt.Fprintf(&runs, "%s%d ", c.Name, second)
+		return awa.CheckResult{Name: c.Name, State: run(ctx, c, second)}
+	}
+	r.Set(mustParse(t, config))
+	go r.Run(t.Context())
+	return r, &runs
+}
+
+// pass advances the bubble's clock.
+func pass(seconds time.Duration) {
+	<-time.After(seconds * time.Second)
+	synctest.Wait()
+}
+
+func expectRuns(t *testing.T, runs *testaid.Log, name, want string) {
+	t.Helper()
+	var got []string
+	for _, run := range strings.Fields(runs.String()) {
+		if second, ok := strings.CutPrefix(run, name); ok {
+			got = append(got, second)
+		}
+	}
+	if strings.Join(got, " ") != want {
+		t.Errorf("%s ran at %v, want %s", name, got, want)
+	}
+}
+
 func TestRunner_times(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		r, began := New(slog.New(slog.DiscardHandler)), time.Now()
-		var runs testaid.Log
-		r.run = func(c Check, ctx context.Context) awa.CheckResult {
-			second := int(time.Since(began).Seconds())
-			fmt.Fprintf(&runs, "%s%d ", c.Name, second)
-			switch {
-			case second > 300:
-				<-ctx.Done()
-			case c.Name == "a" && second > 60 && second <= 150:
-				return awa.CheckResult{State: awa.CheckCritical}
+		r, runs := start(t, `{"a": "p", "b": "p", "c": "p"}`, func(_ context.Context, c Check, second int) awa.CheckState {
+			if c.Name == "a" && second > 60 && second <= 150 {
+				return awa.CheckCritical
 			}
-			return awa.CheckResult{State: awa.CheckOK}
-		}
-		r.Set(mustParse(t, `{"a": "p", "b": "p", "c": "p"}`))
-		go r.Run(t.Context())
+			return awa.CheckOK
+		})
 		for _, step := range []struct {
-			second time.Duration
-			want   awa.CheckState
-		}{{149, awa.CheckOK}, {151, awa.CheckCritical}, {196, awa.CheckOK}, {479, awa.CheckOK}, {481, awa.CheckUnknown}} {
-			time.Sleep(time.Until(began.Add(step.second * time.Second))) // of the bubble's clock
+			seconds time.Duration
+			want    awa.CheckState
+		}{{149, awa.CheckOK}, {1, awa.CheckCritical}, {44, awa.CheckCritical}, {1, awa.CheckOK}} {
+			pass(step.seconds)
 			if got := r.Results()[0]; got.State != step.want {
-				t.Errorf("after %d s it is %+v", step.second, got)
+				t.Errorf("after the runs %s: got %+v", runs, got)
 			}
 		}
-		if !strings.HasPrefix(runs.String(), "a0 b0 c0 c20 b40 a60 c80 b100 a120 a135 ") {
-			t.Errorf("the runs are %s", &runs)
+		expectRuns(t, runs, "a", "0 60 120 135 150 165 180 195")
+		expectRuns(t, runs, "b", "0 40 100 160")
+		expectRuns(t, runs, "c", "0 20 80 140")
+	})
+}
+
+func TestRunner_unkillableChecksDelayNoOther(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		config := `{"a": "p"`
+		for i := range awa.MaxChecks - 1 {
+			config += fmt.Sprintf(`, "nfs%02d-": "p"`, i)
+		}
+		mounted := make(chan struct{})
+		r, runs := start(t, config+"}", func(_ context.Context, c Check, _ int) awa.CheckState {
+			if c.Name != "a" {
+				<-mounted
+			}
+			return awa.CheckOK
+		})
+		pass(300)
+		expectRuns(t, runs, "a", "0 60 120 180 240 300")
+		expectRuns(t, runs, "nfs00-", "0")
+		if got := r.Results(); got[0].State != awa.CheckOK || got[1].State != awa.CheckUnknown {
+			t.Errorf("while the mount is dead: %+v", got[:2])
+		}
+		close(mounted)
+		pass(45)
+		if got := r.Results()[1]; got.State != awa.CheckOK {
+			t.Errorf("after the mount is back: %+v", got)
+		}
+	})
+}
+
+func TestRunner_Set_killsAChangedCheckBeforeItRunsAgain(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r, runs := start(t, `{"a": "old", "b": "p", "c": "p"}`, func(ctx context.Context, c Check, _ int) awa.CheckState {
+			if c.Args[0] == "old" {
+				<-ctx.Done()
+				<-time.After(time.Second)
+			}
+			return awa.CheckOK
+		})
+		pass(5)
+		r.Set(mustParse(t, `{"a": "new", "b": "p"}`))
+		pass(40)
+		expectRuns(t, runs, "a", "0 6")
+		expectRuns(t, runs, "b", "0 40")
+		expectRuns(t, runs, "c", "0")
+	})
+}
+
+func TestRunner_Run_endsDespiteAnUnkillableCheck(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := New(slog.New(slog.DiscardHandler))
+		r.run = func(Check, context.Context) awa.CheckResult {
+			<-t.Context().Done()
+			return awa.CheckResult{}
+		}
+		r.Set(mustParse(t, `{"a": "p", "b": "p"}`))
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		began := time.Now()
+		testaid.NoError(t, r.Run(ctx))
+		if took := time.Since(began); took > time.Second+killTime {
+			t.Errorf("Run took %v", took)
 		}
 	})
 }

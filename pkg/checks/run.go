@@ -48,7 +48,7 @@ func isShellWord(name string) bool {
 	return slices.Contains(strings.Fields(all), name)
 }
 
-// run makes one attempt.
+// run runs the check once. It blocks while the program can't be read or killed, as on a dead mount.
 func (c Check) run(ctx context.Context) awa.CheckResult {
 	lines, err := c.execute(ctx)
 	state, text := awa.CheckOK, ""
@@ -81,7 +81,8 @@ func (c Check) execute(ctx context.Context) ([]string, error) {
 	case needsShell:
 		args = append([]string{shell}, args...)
 	}
-	return command.Command{Args: args, Env: environment(), Timeout: c.Timeout, Apart: true, Discard: true}.Run(ctx)
+	run := command.Command{Args: args, Env: environment(), Timeout: c.Timeout, Apart: true, Discard: true, Linger: true}
+	return run.Run(ctx)
 }
 
 // environment returns the variables that a login sets, so that programs find files such as ~/.my.cnf. Of the agent's

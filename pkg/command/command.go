@@ -45,6 +45,9 @@ type Command struct {
 	Apart bool
 	// Discard drops the output beyond the limit. Otherwise the program's pipe is closed there, and the run fails.
 	Discard bool
+	// Linger makes Run wait, after a timeout, until the killed processes are gone. On a dead mount that can take for
+	// ever, even after Run's context has ended.
+	Linger bool
 	// Env has variables, as NAME=VALUE, that add to or replace the usual PATH, LANG and HOME.
 	Env []string
 }
@@ -74,6 +77,9 @@ func (c Command) Run(ctx context.Context) (lines []string, err error) {
 	}
 	err = wait(ctx, cmd)
 	killGroup(cmd.Process.Pid, mark)
+	if c.Linger && ctx.Err() != nil {
+		awaitGroup(cmd.Process.Pid)
+	}
 	lines, flood := out.lines()
 	if len(lines) == 0 && !flood {
 		lines, flood = apart.lines()

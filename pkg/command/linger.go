@@ -1,0 +1,36 @@
+package command
+
+import (
+	"os"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"syscall"
+	"time"
+)
+
+// awaitGroup returns when no process of a killed process group runs any more.
+func awaitGroup(group int) {
+	for pause := time.Millisecond; groupRuns(group); pause = min(2*pause, 5*time.Second) {
+		time.Sleep(pause)
+	}
+}
+
+// groupRuns reports whether a process group has a member that is not a zombie. Zombies don't count, because process 1
+// of a container may never collect them. Without Linux's /proc it returns false.
+func groupRuns(group int) bool {
+	if syscall.Kill(-group, 0) == syscall.ESRCH {
+		return false
+	}
+	all, _ := filepath.Glob("/proc/[0-9]*/stat")
+	for _, path := range all {
+		b, _ := os.ReadFile(path) // fails if the process has ended
+		stat := string(b)
+		// The program's name is in parentheses, and is followed by the state, the parent and the group.
+		fields := strings.Fields(stat[strings.LastIndexByte(stat, ')')+1:])
+		if len(fields) > 2 && fields[0] != "Z" && fields[2] == strconv.Itoa(group) {
+			return true
+		}
+	}
+	return false
+}
