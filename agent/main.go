@@ -125,7 +125,8 @@ func isRun(args []string) bool { return len(args) > 0 && args[0] == "run" }
 func execute(ctx context.Context, end *ending, args []string, std streams) int {
 	if isRun(args) {
 		// Otherwise the agent would die when its log reader goes away, and systemd would treat that as a clean exit.
-		signal.Ignore(syscall.SIGPIPE)
+		// The signal is caught, because checks and scripts would inherit an ignored one.
+		signal.Notify(make(chan os.Signal, 1), syscall.SIGPIPE)
 	}
 	code, exited := exitOK, false
 	parsed, err := newParser(

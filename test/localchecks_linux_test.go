@@ -98,3 +98,16 @@ func zombiesOf(pid int) int {
 	}
 	return n
 }
+
+// The agent survives SIGPIPE, but a check must not inherit that: the writer in "producer | head" would never stop.
+func TestLocalChecks_signalsHaveTheirDefaults(t *testing.T) {
+	t.Parallel()
+	a := program.NewAgent(t, "a1", "--first", "--key-file", "")
+	write(t, filepath.Join(a.Dir, "cluster_info.json"),
+		`{"checks": {"pipe": {"attempts": 1, "args": ["sh", "-c", "kill -PIPE $$"]}}}`)
+	a.Start()
+	line := a.Log.Wait(t, time.Minute, func(l program.LogLine) bool { return l.Msg == "local check changed state" }, a.Ended)
+	if line.Text != "signal: broken pipe" {
+		t.Errorf("the check survived SIGPIPE: %+v", line)
+	}
+}
