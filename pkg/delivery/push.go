@@ -158,5 +158,8 @@ func sendPushover(c *pushover.Config, m message) ([]request, error) {
 		form["retry"] = strconv.Itoa(retry)
 		form["expire"] = strconv.Itoa(expire)
 	}
-	return []request{postForm("https://api.pushover.net/1/messages.json", form, fieldIs("status", 1.0))}, nil
+	confirms := func(a answer) bool { // the status is also 1 if the user has no device
+		return a.fields["status"] == 1.0 && !strings.Contains(a.text("info"), "no active devices")
+	}
+	return []request{postForm("https://api.pushover.net/1/messages.json", form, confirms)}, nil
 }

@@ -209,6 +209,22 @@ func (e example) fails(t *testing.T) {
 	}
 }
 
+// These answers of the real services differ from the usual ones in their documentation.
+func TestSender_Send_unusualAnswers(t *testing.T) {
+	for _, c := range []struct{ service, body, failure string }{
+		{"pushover", `{"info":"no active devices to send to","status":1,"request":"1"}`, "no active devices"},
+		{"pushover", `{"info":"a hint","status":1,"request":"1"}`, ""},
+	} {
+		e := examples()[c.service]
+		err := e.serve(t, answering(e.status, c.body)).sender(t, e.url).Send(t.Context(), alarm())
+		if c.failure != "" {
+			wantFailure(t, err, c.failure)
+		} else if err != nil {
+			t.Errorf("%s fails: %v", c.body, err)
+		}
+	}
+}
+
 func TestSender_Send_retryAfter(t *testing.T) {
 	const notBusy = -1
 	for name, c := range map[string]struct {
