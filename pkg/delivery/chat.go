@@ -75,7 +75,10 @@ func sendLark(c *lark.Config, m message) ([]request, error) {
 		payload["sign"] = base64.StdEncoding.EncodeToString(hmac.New(sha256.New, []byte(now+"\n"+c.Secret)).Sum(nil))
 	}
 	address := "https://" + c.Host + "/open-apis/bot/v2/hook/" + url.PathEscape(c.Path)
-	return []request{postJSON(address, payload, fieldIs("code", 0.0))}, nil
+	confirms := func(a answer) bool { // the older form of a success has only StatusCode
+		return cmp.Or(a.fields["code"], a.fields["StatusCode"]) == 0.0
+	}
+	return []request{postJSON(address, payload, confirms)}, nil
 }
 
 func sendMattermost(c *mattermost.Config, m message) ([]request, error) {

@@ -214,6 +214,8 @@ func TestSender_Send_unusualAnswers(t *testing.T) {
 	for _, c := range []struct{ service, body, failure string }{
 		{"pushover", `{"info":"no active devices to send to","status":1,"request":"1"}`, "no active devices"},
 		{"pushover", `{"info":"a hint","status":1,"request":"1"}`, ""},
+		{"lark", `{"Extra":null,"StatusCode":0,"StatusMessage":"success"}`, ""},
+		{"lark", `{"StatusCode":0,"code":19021,"msg":"sign match fail"}`, "sign match fail"},
 	} {
 		e := examples()[c.service]
 		err := e.serve(t, answering(e.status, c.body)).sender(t, e.url).Send(t.Context(), alarm())
