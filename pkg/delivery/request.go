@@ -26,7 +26,7 @@ type request struct {
 	prepares bool
 	// insecure turns the certificate check off.
 	insecure bool
-	// follows allows redirects.
+	// follows allows all redirects.
 	follows bool
 }
 

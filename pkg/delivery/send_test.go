@@ -257,6 +257,54 @@ func TestSender_Send_retryAfter(t *testing.T) {
 	}
 }
 
+func TestSender_Send_redirects(t *testing.T) {
+	for _, c := range []struct {
+		status   int
+		location string
+		follows  bool
+	}{
+		{307, "/geheim/?a=1", true},
+		{308, "https://hook.test/geheim/?a=1", true},
+		{302, "/geheim/?a=1", false}, // turns the POST into a GET
+		{307, "/login?a=1", false},
+		{307, "/geheim/?login=1", false},
+		{307, "https://login.test/geheim/?a=1", false},
+		{307, "https://hook.test:8443/geheim/?a=1", false},
+		{307, "http://hook.test/geheim/?a=1", false},
+		{307, "/geheim?a=1", false}, // a loop
+	} {
+		m := newMock(t, "hook.test", func(w http.ResponseWriter, r *http.Request) {
+			if r.URL.Path == "/geheim" {
+				answering(c.status, "", "Location", c.location)(w, r)
+			}
+		})
+		err := m.sender(t, "generic+https://hook.test/geheim?a=1&@Authorization=key").Send(t.Context(), alarm())
+		if !c.follows {
+			wantFailure(t, err, "a redirect to")
+			continue
+		}
+		testaid.NoError(t, err)
+		requests := m.take()
+		if last := requests[len(requests)-1]; !strings.Contains(last, "Authorization: key") ||
+			!strings.Contains(last, "web2 is offline") {
+			t.Errorf("after %d, the request is\n%s", c.status, last)
+		}
+	}
+}
+
+func TestSender_Send_followsRedirectToHTTPS(t *testing.T) {
+	plain := httptest.NewServer(answering(308, "", "Location", "https://hook.test/geheim"))
+	defer plain.Close()
+	m := newMock(t, "hook.test", answering(204, ""))
+	m.network.dial = func(ctx context.Context, network, addr string) (net.Conn, error) {
+		if addr == "hook.test:80" {
+			return new(net.Dialer).DialContext(ctx, network, plain.Listener.Addr().String())
+		}
+		return m.dial(ctx, network, addr)
+	}
+	testaid.NoError(t, m.sender(t, "generic+http://hook.test/geheim").Send(t.Context(), alarm()))
+}
+
 func TestSender_Send_endsWithContext(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	m := newMock(t, "ntfy.test", func(w http.ResponseWriter, r *http.Request) {

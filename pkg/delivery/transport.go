@@ -91,7 +91,7 @@ func (n *network) do(req *http.Request, r request) (answer, error) {
 	defer transport.CloseIdleConnections() // this also ends a dial, which outlives its request
 	client := http.Client{Transport: transport}
 	if !r.follows {
-		client.CheckRedirect = func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
+		client.CheckRedirect = checkRedirect
 	}
 	res, err := client.Do(req)
 	if err != nil {
@@ -112,6 +112,23 @@ func (n *network) do(req *http.Request, r request) (answer, error) {
 		got.fields = nil
 	}
 	return got, nil
+}
+
+// checkRedirect follows only a redirect that repeats the request at the same address, with https or another trailing
+// slash. Any other target could be a login page, whose 200 would count as a success.
+func checkRedirect(next *http.Request, via []*http.Request) error {
+	const most = 2 // one for https, and one for the slash
+	from := via[len(via)-1].URL
+	to := next.URL
+	status := next.Response.StatusCode
+	keepsBody := status == http.StatusTemporaryRedirect || status == http.StatusPermanentRedirect
+	sameServer := to.Scheme == from.Scheme && to.Host == from.Host
+	addsTLS := from.Scheme == "http" && to.Scheme == "https" && to.Hostname() == from.Hostname()
+	samePage := strings.TrimSuffix(to.Path, "/") == strings.TrimSuffix(from.Path, "/") && to.RawQuery == from.RawQuery
+	if keepsBody && (sameServer || addsTLS) && samePage && len(via) <= most {
+		return nil
+	}
+	return http.ErrUseLastResponse
 }
 
 // checkTunnel returns an error like that for an unreachable proxy if the proxy refuses a tunnel.
