@@ -48,7 +48,10 @@ func sendGeneric(m message) ([]request, error) {
 	}
 	r.url = webhook.String()
 	r.method = cmp.Or(own["method"], r.method)
-	r.header["Content-Type"] = cmp.Or(own["contenttype"], r.header["Content-Type"])
+	textAsJSON := own["template"] == "" && strings.Contains(strings.ToLower(own["contenttype"]), "json")
+	if own["contenttype"] != "" && !textAsJSON { // a webhook would refuse the text as invalid JSON
+		r.header["Content-Type"] = own["contenttype"]
+	}
 	r.header["Accept"] = r.header["Content-Type"]
 	maps.Copy(r.header, header)
 	return []request{r}, nil
