@@ -6,7 +6,6 @@ import (
 	"crypto/sha256"
 	"encoding/base64"
 	"errors"
-	"fmt"
 	"html"
 	"net"
 	"net/url"
@@ -31,11 +30,8 @@ import (
 // This file has the builders of the chat services that need one request for a message.
 
 func sendDiscord(c *discord.Config, m message) ([]request, error) {
-	switch {
-	case c.JSON:
+	if c.JSON {
 		return nil, errors.New("messages are text, not JSON: remove /raw and json")
-	case m.query.Has("colordebug"):
-		return nil, errors.New("there are no debug messages: remove colorDebug")
 	}
 	color := c.Color
 	if m.query.Has(bySeverity(m, "colorerror", "colorwarn", "colorinfo")) {
@@ -131,15 +127,6 @@ func sendRocketChat(c *rocketchat.Config, m message) ([]request, error) {
 }
 
 func sendSignal(c *signal.Config, m message) ([]request, error) {
-	for key, twice := range map[string]bool{"source": true, "recipients": true, "host": m.url.Hostname() != "",
-		"port": m.url.Port() != "", "user": m.url.User != nil} {
-		if twice && m.query.Has(key) {
-			return nil, fmt.Errorf("%s would replace another part of the URL: write its value there", key)
-		}
-	}
-	if c.Token != "" && c.User != "" {
-		return nil, errors.New("the token would replace the user: keep one")
-	}
 	address := m.scheme + "://" + net.JoinHostPort(strings.Trim(c.Host, "[]"), strconv.Itoa(c.Port)) + "/v2/send"
 	r := postJSON(address, object{"message": m.whole(), "number": c.Source, "recipients": c.Recipients}, isOK)
 	r.header["Authorization"] = basicAuth(c.User, c.Password)

@@ -4,7 +4,8 @@
 //
 // # The rule
 //
-// A text is sent when the service has said so. Every part of a URL has its effect, or is refused with the reason.
+// A text is sent when the service has said so. Every part of a URL has its effect, or is refused with the reason. The
+// exceptions are redundant keys that earlier releases accepted, because a refused URL keeps the agent from starting.
 //
 // # HTTP services
 //

@@ -61,10 +61,7 @@ func sendGeneric(m message) ([]request, error) {
 func genericBody(m message, own, fields map[string]string) (request, error) {
 	messageKey := cmp.Or(own["messagekey"], "message")
 	titleKey := own["titlekey"]
-	needsJSON := len(fields) > 0 || own["messagekey"] != "" || titleKey != ""
 	switch {
-	case own["template"] == "" && needsJSON:
-		return request{}, errors.New("messagekey, titlekey and $ keys need template=json")
 	case own["template"] == "":
 		return post("", "text/plain", m.whole(), nil), nil
 	case !strings.EqualFold(own["template"], "json"):

@@ -70,11 +70,8 @@ func sendIFTTT(c *ifttt.Config, m message) (requests []request, _ error) {
 	payload := object{"value1": c.Value1, "value2": c.Value2, "value3": c.Value3}
 	for number, text := range map[uint8]string{c.UseMessageAsValue: m.whole(), c.UseTitleAsValue: m.Title} {
 		key := fmt.Sprint("value", number)
-		if m.query.Get(key) != "" {
-			return nil, fmt.Errorf("the message would replace %s: remove it, or change messagevalue or titlevalue", key)
-		}
 		if number != 0 {
-			payload[key] = text
+			payload[key] = strings.TrimSpace(text + "\n" + m.query.Get(key))
 		}
 	}
 	// IFTTT confirms with a sentence, and reports errors in JSON.

@@ -207,9 +207,7 @@ func (m *message) readCommonKeys(used parts) error {
 	switch {
 	case plain && used&plainHTTP == 0:
 		return errors.New("the service needs TLS: remove disabletls")
-	case hasScheme && plain != (m.scheme == "http"):
-		return errors.New("disabletls contradicts the scheme: remove it")
-	case plain:
+	case plain && !hasScheme:
 		m.scheme = "http"
 	}
 	return nil

@@ -109,6 +109,24 @@ func TestURL_requests_partsHaveAnEffect(t *testing.T) {
 	}
 }
 
+// Earlier releases delivered to these URLs, so refusing one would keep an agent from starting after an upgrade.
+func TestURL_requests_acceptsRedundantKeys(t *testing.T) {
+	for _, c := range [][2]string{
+		{"discord://a@1?colorDebug=0x0", "/webhooks/1/a?"},
+		{"generic+https://a/b?disabletls=yes", "POST https://a/b "},
+		{"generic+http://a/b?disabletls=no", "POST http://a/b "},
+		{"generic://a/b?$source=c&messagekey=m&titlekey=t", "text/plain] db_1 is down\nOne."},
+		{"ifttt://a?events=b&value1=c&value2=d", `{"value1":"c","value2":"db_1 is down\nOne.\nTwo.\nd"}`},
+		{"signal://a:1/+1/+2?host=a&port=1&source=%2B1&recipients=%2B2", `"number":"+1","recipients":["+2"]`},
+		{"signal://a/+1/+2?to=%2B3", `"recipients":["+3"]`},
+		{"signal://me:b@a/+1/+2?token=c", "Authorization:Bearer c"},
+	} {
+		if got := built(t, c[0], awa.SeverityCritical); !strings.Contains(got, c[1]) {
+			t.Errorf("%s: want %s in\n%s", c[0], c[1], got)
+		}
+	}
+}
+
 func TestURL_Check_refuses(t *testing.T) {
 	const pushover = "pushover://shoutrrr:geheim@b"
 	for _, c := range [][2]string{
@@ -116,9 +134,7 @@ func TestURL_Check_refuses(t *testing.T) {
 		{"https://a/geheim", "start it with generic+https://"},
 		{"http://a/geheim", "start it with generic+http://"},
 		{"generic+ftp://a/geheim", "generic+ftp is not supported"},
-		{"generic+https://a/geheim?disabletls=yes", "contradicts"},
 		{"generic+https://a/geheim?template=slack", "template must be json"},
-		{"generic+https://a/geheim?$a=b", "need template=json"},
 		{"generic+https://a/geheim?@a=b%0Ac", "a header can't have"},
 		{"generic+https://a/geheim?a=100%", "write % as %25"},
 		{"ntfy:///geheim", "no host"},
@@ -141,8 +157,6 @@ func TestURL_Check_refuses(t *testing.T) {
 		{"telegram://1:geheim@telegram:8081?chats=1", "port would be ignored"},
 		{"telegram://1:geheim@bots.test?chats=1", "host would be ignored"},
 		{"telegram://x:geheim@telegram?chats=1", "invalid telegram token"},
-		{"signal://a/+1/+2?to=3", "recipients would replace"},
-		{"ifttt://geheim?events=a&value2=b", "would replace value2"},
 		{pushover + "?priority=3", "from -2 to 2"},
 		{pushover + "?retry=60", "need priority=2"},
 		{"pagerduty://geheim", "integration key"},
