@@ -83,6 +83,9 @@ func (m *message) read(c types.ServiceConfig, own []string) error {
 	maps.DeleteFunc(query, func(name string, _ []string) bool { return slices.Contains(own, name) })
 	address := *m.url
 	address.RawQuery = query.Encode()
+	if m.secret.service() == "discord" || m.secret.service() == "ntfy" { // the others ignore a trailing slash
+		address.Path = strings.TrimSuffix(address.Path, "/")
+	}
 	if err := c.SetURL(&address); err != nil {
 		return errors.New(m.secret.causeOf(err))
 	}
