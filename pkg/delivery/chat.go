@@ -27,7 +27,7 @@ import (
 	"github.com/nicholas-fedor/shoutrrr/pkg/services/specialized/notifiarr"
 )
 
-// This file has the builders of the chat services that need one request for a message.
+// This file has the builders of the chat services, except Matrix and Teams.
 
 func sendDiscord(c *discord.Config, m message) ([]request, error) {
 	if c.JSON {
@@ -126,14 +126,29 @@ func sendRocketChat(c *rocketchat.Config, m message) ([]request, error) {
 	return []request{postJSON(m.at("/hooks/"+c.TokenA+"/"+c.TokenB), payload, isResult)}, nil
 }
 
-func sendSignal(c *signal.Config, m message) ([]request, error) {
-	address := m.scheme + "://" + net.JoinHostPort(strings.Trim(c.Host, "[]"), strconv.Itoa(c.Port)) + "/v2/send"
-	r := postJSON(address, object{"message": m.whole(), "number": c.Source, "recipients": c.Recipients}, isOK)
-	r.header["Authorization"] = basicAuth(c.User, c.Password)
-	if c.Token != "" {
-		r.header["Authorization"] = "Bearer " + c.Token
+func sendSignal(c *signal.Config, m message) (requests []request, _ error) {
+	var numbers []string
+	var batches [][]string // the server refuses a group together with any other recipient
+	for _, recipient := range c.Recipients {
+		if strings.HasPrefix(recipient, "group.") {
+			batches = append(batches, []string{recipient})
+		} else {
+			numbers = append(numbers, recipient)
+		}
 	}
-	return []request{r}, nil
+	if len(numbers) > 0 {
+		batches = append(batches, numbers)
+	}
+	address := m.scheme + "://" + net.JoinHostPort(strings.Trim(c.Host, "[]"), strconv.Itoa(c.Port)) + "/v2/send"
+	for _, recipients := range batches {
+		r := postJSON(address, object{"message": m.whole(), "number": c.Source, "recipients": recipients}, isOK)
+		r.header["Authorization"] = basicAuth(c.User, c.Password)
+		if c.Token != "" {
+			r.header["Authorization"] = "Bearer " + c.Token
+		}
+		requests = append(requests, r)
+	}
+	return requests, nil
 }
 
 func sendSlack(c *slack.Config, m message) ([]request, error) {
