@@ -66,11 +66,11 @@ func genericBody(m message, own, fields map[string]string) (request, error) {
 		return post("", "text/plain", m.whole(), nil), nil
 	case !strings.EqualFold(own["template"], "json"):
 		return request{}, errors.New("template must be json: to pass a template to the webhook, write __template")
-	case fields[messageKey] != "" || fields[titleKey] != "" || titleKey == messageKey:
-		return request{}, errors.New("messagekey, titlekey and $ keys must name different fields")
+	case fields[messageKey] != "":
+		return request{}, errors.New("a $ key would replace the message: remove it, or change messagekey")
 	}
 	fields[messageKey] = m.whole()
-	if titleKey != "" {
+	if titleKey != "" && fields[titleKey] == "" {
 		fields[titleKey] = m.Title
 	}
 	return postJSON("", fields, nil), nil

@@ -120,6 +120,8 @@ func TestURL_requests_acceptsRedundantKeys(t *testing.T) {
 		{"generic+https://a/b?disabletls=yes", "POST https://a/b "},
 		{"generic+http://a/b?disabletls=no", "POST http://a/b "},
 		{"generic://a/b?$source=c&messagekey=m&titlekey=t", "text/plain] db_1 is down\nOne."},
+		{"generic://a/b?template=json&titlekey=t&$t=c", `"t":"c"`},
+		{"generic://a/b?template=json&titlekey=m&messagekey=m", `{"m":"db_1 is down\nOne.\nTwo."}`},
 		{"ifttt://a?events=b&value1=c&value2=d", `{"value1":"c","value2":"db_1 is down\nOne.\nTwo.\nd"}`},
 		{"signal://a:1/+1/+2?host=a&port=1&source=%2B1&recipients=%2B2", `"number":"+1","recipients":["+2"]`},
 		{"signal://a/+1/+2?to=%2B3", `"recipients":["+3"]`},
