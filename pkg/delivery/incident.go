@@ -99,16 +99,21 @@ func pagerDutyEvent(c *pagerduty.Config, m message) (event object, err error) {
 	details["message"] = m.details()
 	event = object{"client": c.Client, "client_url": c.ClientURL, "payload": object{"summary": m.Title,
 		"severity": severity, "source": cmp.Or(m.query.Get("source"), defaultSource), "custom_details": details}}
-	return event, addContexts(event, c.Contexts)
+	return event, addContexts(event, details, c.Contexts)
 }
 
-// addContexts adds links and images to an event. The text is a JSON array, or a list such as "link:URL,image:URL".
-func addContexts(event object, text string) error {
+// addContexts adds links and images to an event, and texts to its details. The text is a JSON array, or a list such as
+// "link:URL,image:URL,text:TEXT".
+func addContexts(event, details object, text string) error {
 	var contexts []pagerduty.PagerDutyContext
 	if json.Unmarshal([]byte(text), &contexts) != nil {
 		for _, item := range items([]string{text}, ",") {
 			kind, address, _ := strings.Cut(item, ":")
-			contexts = append(contexts, pagerduty.PagerDutyContext{Type: kind, Href: address, Src: address})
+			context := pagerduty.PagerDutyContext{Type: kind, Href: address, Src: address}
+			if kind == "text" {
+				context.Text = address
+			}
+			contexts = append(contexts, context)
 		}
 	}
 	for _, c := range contexts {
@@ -118,8 +123,11 @@ func addContexts(event object, text string) error {
 			event["links"] = append(list, object{"href": c.Href, "text": cmp.Or(c.Text, c.Href)})
 		case c.Type == "image" && c.Src != "":
 			event["images"] = append(list, object{"src": c.Src, "href": cmp.Or(c.Href, c.Src), "alt": c.Text})
+		case c.Type == "text":
+			earlier, _ := details["context"].(string)
+			details["context"] = strings.TrimSpace(earlier + "\n" + c.Text)
 		default:
-			return errors.New("contexts must be like link:URL,image:URL")
+			return errors.New("contexts must be like link:URL,image:URL,text:TEXT")
 		}
 	}
 	return nil

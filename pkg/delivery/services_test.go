@@ -101,6 +101,7 @@ func TestURL_requests_partsHaveAnEffect(t *testing.T) {
 		{"discord://a@1/?username=b", "/webhooks/1/a?"},
 		{"signal://a/+1/+2/group.x/+3/group.y", `"recipients":["+2","+3"]`},
 		{"signal://a/+1/group.x/group.y", `"recipients":["group.y"]`},
+		{pagerDutyURL + "?contexts=text:a,link:https://b,text:c", `"custom_details":{"context":"a\nc","message"`},
 		{"generic://a/b?disabletls=yes&x=1&x=2&__title=t&method=PUT", "PUT http://a/b?title=t&x=1&x=2 "},
 		{"generic+https://a/b%2Fc", "https://a/b%2Fc map[Accept:text/plain Content-Type:text/plain] db_1 is down\nOne."},
 		{"generic+https://a/b?template=json", `application/json] {"message":"db_1 is down\nOne.\nTwo."}`},
