@@ -89,8 +89,13 @@ func (tr *truth) judgeRate() {
 		most = 3
 	}
 	var names []string
+	last := map[*siteAgent]time.Time{}
 	for _, a := range lately {
-		names = append(names, a.from.node.Name)
+		// A host that boots at the very end of an attempt gets the next one too.
+		if isAfterBoot := a.at.Sub(last[a.from]) < 4*time.Second; isSteady || !isAfterBoot {
+			names = append(names, a.from.node.Name)
+		}
+		last[a.from] = a.at
 	}
 	hasRepeats := len(slices.Compact(slices.Sorted(slices.Values(names)))) < len(names)
 	if (len(names) > most || isSteady && hasRepeats) && !tr.site.Failed() {
