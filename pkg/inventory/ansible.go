@@ -24,6 +24,19 @@ var (
 	hostRange = regexp.MustCompile(`\[(\d{1,6}:\d{1,6}|[a-z]:[a-z])(?::([1-9]\d{0,5}))?\]`)
 )
 
+// isAnsibleINI reports whether text looks like an inventory in INI.
+func isAnsibleINI(text string) bool { return iniSign.MatchString(text) }
+
+// isAnsibleYAML reports whether text looks like an inventory in YAML. Ask isAnsibleJSON first.
+func isAnsibleYAML(text string) bool { return yamlSign.MatchString(text) }
+
+// isAnsibleJSON reports whether text looks like the output of ansible-inventory --list.
+func isAnsibleJSON(text string) bool {
+	return strings.HasPrefix(strings.TrimSpace(text), "{") && strings.Contains(text, `"_meta"`)
+}
+
+func (l *List) readAnsibleJSON(text string) { l.readYAML(text) }
+
 // member is a host or a group of an Ansible inventory.
 type member struct {
 	line   int

@@ -53,9 +53,11 @@ func Read(from io.Reader) (*List, error) {
 	}
 	l := &List{byName: map[string]int{}}
 	switch {
-	case yamlSign.MatchString(text):
+	case isAnsibleJSON(text):
+		l.readAnsibleJSON(text)
+	case isAnsibleYAML(text):
 		l.readYAML(text)
-	case iniSign.MatchString(text):
+	case isAnsibleINI(text):
 		l.readINI(text)
 	case isHosts(text):
 		l.readHosts(text)
