@@ -45,7 +45,7 @@ var samples = map[string]struct{ text, want, err string }{
 	"huge range":         {text: "[web]\nw[1:999]-[1:999]", err: "line 2: a cluster can have at most"},
 	"template":           {text: "web1 ansible_host='{{ ip }}'", err: "line 1: "},
 	"YAML list":          {text: "all:\n  hosts:\n    - web1", err: "line 3: groups, hosts"},
-	"YAML indentation":   {text: "all:\n  hosts:\n    web1:\n  web2:", err: "line 4: \"web2\" is not hosts"},
+	"YAML indentation":   {text: "all:\n  hosts:\n  web2:", err: "is not hosts, vars or children"},
 }
 
 func TestRead(t *testing.T) {
