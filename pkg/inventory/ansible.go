@@ -1,235 +1,163 @@
 package inventory
 
 import (
-	"cmp"
-	"errors"
 	"fmt"
-	"maps"
-	"net"
-	"regexp"
-	"slices"
-	"strconv"
-	"strings"
-
-	"go.yaml.in/yaml/v3"
 
 	"are-we-alive/pkg/awa"
 )
 
-var (
-	yamlSign  = regexp.MustCompile(`(?m)^[ \t]+"?(hosts|children)"?:|^---\s*$|\A\s*\{`)
-	iniSign   = regexp.MustCompile(`(?m)^[ \t]*\[[\w.-]+(:vars|:children)?\]|^[^#\n,;]*(\bansible_\w+=|\[\w+:\w+(:\d+)?\])`)
-	section   = regexp.MustCompile(`^\[([\w.-]+)(:vars|:children)?\]\s*(;.*)?$`)
-	variable  = regexp.MustCompile(`(\w+)\s*=\s*("[^"]*"|'[^']*'|\S*)`)
-	hostRange = regexp.MustCompile(`\[(\d{1,6}:\d{1,6}|[a-z]:[a-z])(?::([1-9]\d{0,5}))?\]`)
-)
+// maxAnsibleSteps limits the work on one inventory, because ranges, parent groups and YAML aliases multiply. It allows
+// for awa.MaxNodes hosts in 50 groups each.
+const maxAnsibleSteps = 2 * 50 * awa.MaxNodes
 
-// isAnsibleINI reports whether text looks like an inventory in INI.
-func isAnsibleINI(text string) bool { return iniSign.MatchString(text) }
+// listAdvice is the remedy for inventories that only Ansible can read.
+const listAdvice = "import the output of ansible-inventory --list -i FILE"
 
-// isAnsibleYAML reports whether text looks like an inventory in YAML. Ask isAnsibleJSON first.
-func isAnsibleYAML(text string) bool { return yamlSign.MatchString(text) }
-
-// isAnsibleJSON reports whether text looks like the output of ansible-inventory --list.
-func isAnsibleJSON(text string) bool {
-	return strings.HasPrefix(strings.TrimSpace(text), "{") && strings.Contains(text, `"_meta"`)
-}
-
-func (l *List) readAnsibleJSON(text string) { l.readYAML(text) }
-
-// member is a host or a group of an Ansible inventory.
-type member struct {
-	line   int
-	vars   map[string]string
-	groups []string // its parent groups
-}
-
-// ansible is an inventory that is being read.
+// ansible is an inventory that is being read. The reader of each format fills it with hosts and groups. Then finish
+// works out each host's groups and variables by the rules of ansible-core 2.14.
 type ansible struct {
-	*List
-	hosts, groups map[string]*member
-	order         []string // of the hosts
+	list    *List
+	hosts   map[string]*ansibleHost
+	order   []*ansibleHost
+	groups  map[string]*ansibleGroup
+	notes   []ansibleNote
+	noted   map[string]bool
+	steps   int
+	stopped bool // by a problem that affects the whole inventory
+}
+
+type ansibleHost struct {
+	name    string
+	line    int
+	vars    ansibleVars
+	groups  []*ansibleGroup // those that list it, possibly more than once
+	label   string          // the value of its label "group"
+	invalid bool            // a problem was reported for one of its lines
+}
+
+// ansibleNote describes a part of the inventory that is ignored.
+type ansibleNote struct {
+	line int
+	what string
 }
 
 func (l *List) newAnsible(format string) *ansible {
 	l.Format = "an Ansible inventory (" + format + ")"
-	return &ansible{List: l, hosts: map[string]*member{}, groups: map[string]*member{}}
-}
-
-// note adds vars and a parent group ("" for none) to the named member, creating it if necessary.
-func note(all map[string]*member, name string, line int, group string, vars map[string]string) {
-	if all[name] == nil {
-		all[name] = &member{line: line, vars: map[string]string{}}
-	}
-	m := all[name]
-	for key, value := range vars {
-		m.vars[strings.Replace(key, "ansible_ssh_", "ansible_", 1)] = value
-	}
-	if group != "" && group != "all" && group != "ungrouped" && !slices.Contains(m.groups, group) {
-		m.groups = append(m.groups, group)
+	return &ansible{
+		list:   l,
+		hosts:  map[string]*ansibleHost{},
+		groups: map[string]*ansibleGroup{},
+		noted:  map[string]bool{},
 	}
 }
 
-func (l *List) readINI(text string) {
-	a, group, kind := l.newAnsible("INI"), "", ""
-	for at, line := range l.lines(text) {
-		vars := map[string]string{}
-		for _, v := range variable.FindAllStringSubmatch(line, -1) {
-			vars[v[1]] = strings.Trim(v[2], `"'`)
-		}
-		words := strings.Fields(variable.ReplaceAllString(line, ""))
-		switch head := section.FindStringSubmatch(line); {
-		case line[0] == ';':
-		case head != nil:
-			group, kind = head[1], head[2]
-		case kind == ":vars":
-			note(a.groups, group, at, "", vars)
-		case len(words) != 1: // don't quote the line: it may contain a password
-			l.problem(at, "it is not one name followed by KEY=VALUE")
-		case kind == ":children":
-			note(a.groups, words[0], at, group, nil)
-		default:
-			a.host(words[0], at, group, vars)
-		}
-	}
-	a.finish()
-}
-
-// yamlGroup is a group in YAML. A yaml.Node keeps its line number and accepts any type, such as a vault secret.
-type yamlGroup struct {
-	Hosts, Vars map[string]yaml.Node
-	Children    map[string]yamlGroup
-	Other       map[string]yaml.Node `yaml:",inline"`
-}
-
-func (l *List) readYAML(text string) {
-	a := l.newAnsible("YAML")
-	var top map[string]yamlGroup
-	err := yaml.Unmarshal([]byte(text), &top)
-	if wrong, ok := errors.AsType[*yaml.TypeError](err); ok {
-		line, _, _ := strings.Cut(wrong.Errors[0], ":")
-		err = errors.New(line + ": groups, hosts and variables must be keys with a colon, each once")
-	}
+// addPattern adds the hosts of a pattern, such as web[01:20]:2222, to a group and returns them.
+func (a *ansible) addPattern(pattern string, line int, group *ansibleGroup, vars ansibleVars) []*ansibleHost {
+	pattern, port := cutPatternPort(pattern)
+	names, err := expandRanges(pattern)
 	if err != nil {
-		l.problems = append(l.problems, strings.TrimPrefix(err.Error(), "yaml: "))
-		return
+		a.list.problem(line, "%v", err)
+		return nil
 	}
-	a.walk(top, "")
-	slices.SortStableFunc(a.order, func(x, y string) int { return a.hosts[x].line - a.hosts[y].line })
-	a.finish()
-}
-
-// walk reads the groups within a parent.
-func (a *ansible) walk(groups map[string]yamlGroup, parent string) {
-	for _, name := range slices.Sorted(maps.Keys(groups)) {
-		g := groups[name]
-		note(a.groups, name, 0, parent, texts(g.Vars))
-		for key, value := range g.Other {
-			a.problem(value.Line, "%q is not hosts, vars or children: correct it or its indentation", awa.Clip(key))
-		}
-		for _, pattern := range slices.Sorted(maps.Keys(g.Hosts)) {
-			var vars map[string]yaml.Node
-			value := g.Hosts[pattern]
-			if value.Decode(&vars) != nil {
-				a.problem(value.Line, "only variables may follow %q, such as ansible_host: ADDRESS", awa.Clip(pattern))
-			}
-			a.host(pattern, value.Line, name, texts(vars))
-		}
-		a.walk(g.Children, name)
-	}
-}
-
-func texts(vars map[string]yaml.Node) map[string]string {
-	all := map[string]string{}
-	for key, value := range vars {
-		all[key] = cmp.Or(value.Alias, &value).Value
-	}
-	return all
-}
-
-// host records the hosts of a pattern, such as web[01:20]:2222.
-func (a *ansible) host(pattern string, line int, group string, vars map[string]string) {
-	names, err := expand(pattern, awa.MaxNodes)
-	if err == nil && len(a.order) > awa.MaxNodes {
-		err = fmt.Errorf(tooMany, awa.MaxNodes)
-	}
-	if err != nil {
-		a.problem(line, "%v", err)
-		return
-	}
+	var hosts []*ansibleHost
 	for _, name := range names {
-		if host, port, err := net.SplitHostPort(name); err == nil {
-			name, vars["ansible_port"] = host, cmp.Or(vars["ansible_port"], port)
+		isNew := a.hosts[name] == nil
+		h := a.addHost(name, line, group)
+		switch {
+		case port == "":
+		case isNew:
+			h.vars.set("ansible_port", ansibleValue{text: port})
+		case h.vars["ansible_port"].text != port:
+			a.ignore(line, "port %s of %s in line %d: Ansible reads it only from the host's first line",
+				awa.Clip(port), awa.Clip(name), line)
 		}
-		if a.hosts[name] == nil {
-			a.order = append(a.order, name)
+		// If a group has the host's name, Ansible gives the variables to that group.
+		if namesake := a.groups[name]; namesake != nil && namesake.defined {
+			namesake.vars.update(vars)
+		} else {
+			h.vars.update(vars)
 		}
-		note(a.hosts, name, line, group, vars)
+		hosts = append(hosts, h)
 	}
+	return hosts
 }
 
-// expand expands the ranges in pattern. It fails if there would be more names than most.
-func expand(pattern string, most int) (names []string, err error) {
-	found := hostRange.FindStringSubmatch(pattern)
-	if found == nil || len(pattern) > awa.MaxHost {
-		return []string{pattern}, nil
+// addHost adds a host to a group and returns it.
+func (a *ansible) addHost(name string, line int, group *ansibleGroup) *ansibleHost {
+	a.spend(line, 1)
+	h := a.hosts[name]
+	if h == nil {
+		h = &ansibleHost{name: name, line: line, vars: ansibleVars{}}
+		a.hosts[name] = h
+		a.order = append(a.order, h)
 	}
-	first, last, _ := strings.Cut(found[1], ":")
-	from, notNumber := strconv.Atoi(first)
-	to, _ := strconv.Atoi(last)
-	step, _ := strconv.Atoi(cmp.Or(found[2], "1"))
-	format := fmt.Sprintf("%%0%dd", len(first))
-	if notNumber != nil {
-		from, to, format = int(first[0]), int(last[0]), "%c"
+	if len(a.order) > awa.MaxNodes {
+		a.stop(line, tooMany, awa.MaxNodes)
 	}
-	count := (to-from)/step + 1
-	switch {
-	case to < from:
-		return nil, fmt.Errorf("the range %s ends before it starts", found[0])
-	case count > most:
-		return nil, fmt.Errorf(tooMany, awa.MaxNodes)
-	}
-	before, after, _ := strings.Cut(pattern, found[0])
-	ends, err := expand(after, most/count)
-	for i := from; i <= to; i += step {
-		for _, end := range ends {
-			names = append(names, before+fmt.Sprintf(format, i)+end)
+	if !isBuiltInGroup(group.name) {
+		h.groups = append(h.groups, group)
+		if h.label == "" {
+			h.label = group.name
 		}
 	}
-	return names, err
+	return h
 }
 
-// finish adds the hosts to the list, each with its first group as a label.
+// finish adds the hosts to the list.
 func (a *ansible) finish() {
-	for _, name := range a.order {
-		h := a.hosts[name]
-		s := Server{Name: name, Host: a.lookUp(h, "ansible_host"), Line: h.line}
-		if len(h.groups) > 0 {
-			s.Labels = map[string]string{"group": h.groups[0]}
+	a.rankGroups()
+	var servers []ansibleServer
+	for _, h := range a.order {
+		if a.done() {
+			return
 		}
-		if name == "localhost" || a.lookUp(h, "ansible_connection") == "local" {
-			a.Ignored = append(a.Ignored, awa.Clip(name)+", which is local")
+		if s, ok := a.server(h); ok {
+			servers = append(servers, s)
+		}
+	}
+	if a.done() {
+		return
+	}
+	for _, s := range servers {
+		if s.err != nil {
+			a.list.problem(s.Line, "%v", s.err)
 			continue
 		}
-		a.add(s, a.lookUp(h, "ansible_port"))
+		a.list.add(s.Server, s.port)
+	}
+	for _, note := range a.notes {
+		if len(servers) == 0 { // there will be no preview, so the error must show the cause
+			a.list.problem(note.line, "ignored %s", note.what)
+			continue
+		}
+		a.list.Ignored = append(a.list.Ignored, note.what)
 	}
 }
 
-// lookUp returns a variable from the host itself, or otherwise from its nearest group. Among equally near groups, the
-// last in alphabetical order wins.
-func (a *ansible) lookUp(h *member, key string) string {
-	value, seen := h.vars[key], map[string]bool{}
-	for level := h.groups; value == "" && len(level) > 0; {
-		var parents []string
-		for _, name := range slices.Sorted(slices.Values(level)) {
-			if g := a.groups[name]; g != nil && !seen[name] {
-				value, parents, seen[name] = cmp.Or(g.vars[key], value), append(parents, g.groups...), true
-			}
-		}
-		level = parents
+// ignore notes that a part of the inventory is left out. The text follows the word "Ignored".
+func (a *ansible) ignore(line int, format string, args ...any) {
+	what := fmt.Sprintf(format, args...)
+	if !a.noted[what] {
+		a.noted[what] = true
+		a.notes = append(a.notes, ansibleNote{line: line, what: what})
 	}
-	if all := a.groups["all"]; all != nil {
-		return cmp.Or(value, all.vars[key])
+}
+
+// stop reports a problem after which no host can be imported.
+func (a *ansible) stop(line int, format string, args ...any) {
+	if !a.stopped {
+		a.list.problem(line, format, args...)
 	}
-	return value
+	a.stopped = true
+}
+
+// done reports whether there is no point in reading further.
+func (a *ansible) done() bool { return a.stopped || a.list.hopeless() }
+
+// spend counts steps toward maxAnsibleSteps.
+func (a *ansible) spend(line, steps int) {
+	a.steps += steps
+	if a.steps > maxAnsibleSteps {
+		a.stop(line, "the inventory has too many hosts in too many groups: split it")
+	}
 }
