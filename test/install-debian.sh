@@ -4,7 +4,8 @@
 # libmonitoring-plugin-perl (another reader of ranges and perfdata), shells
 # (completions), groff, man-db and mandoc (man pages), jq, curl and msmtp (handlers; nagios4-core
 # brings the mail server exim4 along, unless there is another one), haproxy
-# (health checks), chromium with a font, w3m and a Java runtime (the page: two browsers and a
+# (health checks), ansible-core (another reader of inventories),
+# chromium with a font, w3m and a Java runtime (the page: two browsers and a
 # checker of HTML), tmux with procps (check_awa --watch, and watch) and the monitoring
 # systems that run check_awa, each under its package's name; by `make bench`
 # monitoring-plugins-basic (check_http, check_awa's yardstick) and fping (that of long lists).
@@ -14,6 +15,7 @@
 set -eu
 
 packages="${*:-
+	ansible-core
 	bash
 	chromium
 	curl
