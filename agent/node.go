@@ -59,6 +59,9 @@ func noteOf(n awa.Node, now time.Time) string {
 	for _, key := range slices.Sorted(maps.Keys(n.Labels)) {
 		parts = append(parts, key+"="+n.Labels[key]+asterisk(n.LabelConfigured(key)))
 	}
+	if note := groupsNote(n); note != "" {
+		parts = append(parts, note)
+	}
 	if source := n.Imported(); source != "" {
 		parts = append(parts, "(no agent, from "+source+")"+fromNote(n))
 	} else if n.Kind() != awa.KindAgent {
@@ -71,6 +74,15 @@ func noteOf(n awa.Node, now time.Time) string {
 		parts = append(parts, "(under maintenance "+n.UntilAndWhy(localTime(n.Maintenance))+")")
 	}
 	return strings.Join(parts, " ")
+}
+
+// groupsNote returns the remark on the groups of n that its label doesn't show, or "" if there are none.
+func groupsNote(n awa.Node) string {
+	others := slices.DeleteFunc(n.Groups(), func(group string) bool { return group == n.Labels[awa.LabelGroup] })
+	if len(others) == 0 {
+		return ""
+	}
+	return "(also in " + strings.Join(others, ", ") + ")"
 }
 
 func asterisk(configured bool) string {
@@ -247,6 +259,9 @@ func (c *nodeSetCmd) fields(n awa.Node, fields map[string]any) error {
 			delete(labels, k)
 		}
 		fields["labels"] = labels
+		if k == awa.LabelGroup {
+			removeKey(fields, n, awa.KeyGroups)
+		}
 	}
 	return nil
 }

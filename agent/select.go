@@ -14,8 +14,8 @@ import (
 
 // selection selects the nodes that a command edits.
 type selection struct {
-	Name  []string          `arg:"" optional:"" complete:"node" help:"Names of nodes."`
-	Label map[string]string `placeholder:"K=V" mapsep:"none" help:"${help_label_selection}"`
+	Name  []string `arg:"" optional:"" complete:"node" help:"Names of nodes."`
+	Label []string `placeholder:"K=V" sep:"none" help:"${help_label_selection}"`
 }
 
 // check returns an error unless s has either names or labels.
@@ -26,6 +26,11 @@ func (s selection) check() error {
 	case len(s.Name) > 0 && len(s.Label) > 0:
 		return errors.New("names and --label exclude each other: give one of them")
 	}
+	for _, label := range s.Label {
+		if !strings.Contains(label, "=") {
+			return fmt.Errorf("--label %q is not a label with a value: write it as role=database", awa.Clip(label))
+		}
+	}
 	return nil
 }
 
@@ -34,7 +39,7 @@ func (s selection) of(list []awa.Node) ([]awa.Node, error) {
 	list = slices.DeleteFunc(list, func(n awa.Node) bool { return !s.has(n) })
 	if len(s.Label) > 0 && len(list) == 0 {
 		return nil, fmt.Errorf("no node has the label %s, so nothing was changed: awa-agent node list shows the labels",
-			labelText(s.Label))
+			strings.Join(s.Label, " "))
 	}
 	list, unknown := named(list, s.Name, func(n awa.Node) string { return n.Name })
 	if unknown != "" {
@@ -69,8 +74,9 @@ func notListed(names string) error {
 
 // has reports whether a node is selected.
 func (s selection) has(n awa.Node) bool {
-	for key, value := range s.Label {
-		if has, ok := n.Labels[key]; !ok || has != value {
+	for _, label := range s.Label {
+		key, value, _ := strings.Cut(label, "=")
+		if !n.HasLabel(key, value) {
 			return false
 		}
 	}

@@ -77,7 +77,7 @@ func (e Edit) Parse() (ParsedEdit, error) {
 	if err != nil {
 		return p, err
 	}
-	return p, checkAgentlessKeys(p.data.node.Extra)
+	return p, checkExtraKeys(p.data.node.Extra)
 }
 
 func (e Edit) parse(decided bool) (ParsedEdit, error) {

@@ -38,8 +38,8 @@ const KeyICMP = "icmp"
 // WithPing returns n as a node of KindPing.
 func (n Node) WithPing() Node { return n.withExtra(KeyICMP, true) }
 
-// checkAgentlessKeys validates the keys of an edit that say how a node without an agent is watched.
-func checkAgentlessKeys(extra map[string]json.RawMessage) error {
+// checkExtraKeys validates the keys of an edit that this version knows, but keeps in Node.Extra.
+func checkExtraKeys(extra map[string]json.RawMessage) error {
 	isSet := func(key string) bool { return extra[key] != nil && string(extra[key]) != "null" }
 	switch {
 	case isSet(KeyICMP) && string(extra[KeyICMP]) != "true":
@@ -49,6 +49,11 @@ func checkAgentlessKeys(extra map[string]json.RawMessage) error {
 	}
 	if isSet(KeyTCP) {
 		if _, err := readPorts(extra[KeyTCP]); err != nil {
+			return err
+		}
+	}
+	if isSet(KeyGroups) {
+		if _, err := readGroups(extra[KeyGroups]); err != nil {
 			return err
 		}
 	}

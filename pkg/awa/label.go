@@ -14,10 +14,13 @@ func ParseLabel(s string) (key, value string, err error) {
 	return key, value, CheckLabels(map[string]string{key: value})
 }
 
-// HasLabel reports whether n has a label with this value.
+// HasLabel reports whether n has a label with this value. For LabelGroup, any of its Groups counts too.
 func (n Node) HasLabel(key, value string) bool {
 	own, ok := n.Labels[key]
-	return ok && own == value
+	if ok && own == value {
+		return true
+	}
+	return key == LabelGroup && n.isIn(value)
 }
 
 // HasLabels reports whether n has all of these labels.

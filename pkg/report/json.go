@@ -71,6 +71,7 @@ type objectNode struct {
 	Flapping int               `json:"flapping,omitempty"`
 	TCP      []awa.Port        `json:"tcp,omitempty"` // of a node without an agent
 	Checks   []awa.CheckResult `json:"checks,omitempty"`
+	Groups   []string          `json:"member_of,omitempty"` // of a node that is in several
 
 	// The rest is for nodes without an agent.
 	ICMP   bool              `json:"icmp,omitempty"` // it is only pinged, so its port means nothing
@@ -173,7 +174,7 @@ func (r Result) objectNodes() []objectNode {
 		fields.UID, fields.Changed = "", 0
 		o := objectNode{
 			NodeFields: fields, Verdict: n.Verdict, Problem: r.problem(n), Stage: n.Stage, Error: n.Error,
-			Since: timeText(n.Since),
+			Since: timeText(n.Since), Groups: n.Node.Groups(),
 			Asked: n.Asked, SeenBy: n.SeenBy, Flapping: n.Flapping, TCP: n.Node.TCP(), Checks: n.Checks,
 			ICMP: n.Node.Kind() == awa.KindPing, From: n.Node.From(), AgeS: r.age(n).Seconds(), WordOf: n.WordOf,
 		}

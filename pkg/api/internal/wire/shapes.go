@@ -77,6 +77,7 @@ type NodeStatus struct {
 	Status   *awa.Self         `json:"status"`
 	TCP      []awa.Port        `json:"tcp,omitempty"` // of a node without an agent
 	Checks   []awa.CheckResult `json:"checks,omitempty"`
+	Groups   []string          `json:"member_of,omitempty"` // of a node that is in several
 
 	// The rest is for nodes without an agent.
 	ICMP   bool              `json:"icmp,omitempty"`
@@ -87,7 +88,7 @@ type NodeStatus struct {
 
 // node returns the node with the keys of awa.Node.Extra that a status has.
 func (n NodeStatus) node() awa.Node {
-	node := awa.Node(n.NodeFields).WithTCP(n.TCP).WithFrom(n.From)
+	node := awa.Node(n.NodeFields).WithTCP(n.TCP).WithFrom(n.From).WithGroups(n.Groups)
 	if n.ICMP {
 		return node.WithPing()
 	}
@@ -121,8 +122,8 @@ func NewNodeStatus(n awa.NodeStatus) NodeStatus {
 		Since: timeText(n.Since), Told: n.Told, Asked: n.Asked, SeenBy: n.SeenBy, Behind: n.Behind, SkewMS: toMS(n.Skew),
 		SkewErrorMS: toMS(n.SkewError), Goodbye: inUTC(n.Goodbye), Flapping: n.Flapping, Status: n.Self,
 		TCP: n.Node.TCP(), Checks: n.Checks, Symptom: n.Symptom.Name(), Calls: n.Calls, CallsFrom: n.CallsFrom,
-		MaybeDistant: n.MaybeDistant,
-		ICMP:         n.Node.Kind() == awa.KindPing, From: n.Node.From(), AgeMS: toMS(n.Age), WordOf: n.WordOf,
+		MaybeDistant: n.MaybeDistant, Groups: n.Node.Groups(),
+		ICMP: n.Node.Kind() == awa.KindPing, From: n.Node.From(), AgeMS: toMS(n.Age), WordOf: n.WordOf,
 	}
 }
 
