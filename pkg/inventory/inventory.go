@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"io"
 	"iter"
+	"maps"
 	"net/netip"
 	"regexp"
 	"slices"
@@ -23,9 +24,6 @@ import (
 // MaxSize is the size limit of a list, in bytes.
 const MaxSize = 4 << 20
 
-// maxProblems is how many lines an error names.
-const maxProblems = 10
-
 // Server is an entry of a list.
 type Server struct {
 	Name, Host string
@@ -37,21 +35,33 @@ type Server struct {
 
 // List is a parsed server list.
 type List struct {
-	Format  string   // description of the detected format
-	Servers []Server // in the order of the file, each name once
-	Ignored []string // descriptions of the skipped parts
+	Format  string    // description of the detected format
+	Servers []Server  // in the order of the file, each name once
+	Ignored []string  // descriptions of the parts that are not used
+	Notes   []string  // sentences about what was adapted, or may be misread
+	Skipped []Skipped // the invalid entries, see ReadValid
 
-	byName   map[string]int // index in Servers
-	problems []string
+	skipsInvalid bool
+	byName       map[string]int // index in Servers
+	problems     []string       // faults of the whole list, which can't be skipped
 }
 
-// Read reads a list and detects its format from the content. The error names up to ten lines that can't be parsed.
-func Read(from io.Reader) (*List, error) {
+// Read reads a list and detects its format from the content. The error names up to ten lines that can't be parsed,
+// or the kind of a file that is not a server list.
+func Read(from io.Reader) (*List, error) { return read(from, false) }
+
+// ReadValid is like Read, but returns invalid entries in List.Skipped.
+func ReadValid(from io.Reader) (*List, error) { return read(from, true) }
+
+func read(from io.Reader, skipsInvalid bool) (*List, error) {
 	text, err := readText(from)
 	if err != nil {
 		return nil, err
 	}
-	l := &List{byName: map[string]int{}}
+	if kind := textKind(text); kind != "" {
+		return nil, otherKindError(kind)
+	}
+	l := &List{skipsInvalid: skipsInvalid, byName: map[string]int{}}
 	switch {
 	case isAnsibleJSON(text):
 		l.readAnsibleJSON(text)
@@ -64,11 +74,8 @@ func Read(from io.Reader) (*List, error) {
 	default:
 		l.readTable(text)
 	}
-	if len(l.problems) > 0 {
-		return nil, fmt.Errorf("read as %s:\n%s", l.Format, strings.Join(l.problems, "\n"))
-	}
-	if len(l.Servers) == 0 {
-		return nil, fmt.Errorf("read as %s, it names no server", l.Format)
+	if err := l.refusal(); err != nil {
+		return nil, err
 	}
 	return l, nil
 }
@@ -78,6 +85,9 @@ func readText(from io.Reader) (string, error) {
 	b, err := io.ReadAll(io.LimitReader(from, MaxSize+1))
 	if err != nil {
 		return "", err
+	}
+	if kind := binaryKind(b); kind != "" {
+		return "", otherKindError(kind)
 	}
 	if len(b) > MaxSize {
 		return "", fmt.Errorf("it has more than %d MB: split it", MaxSize>>20)
@@ -90,7 +100,7 @@ func readText(from io.Reader) (string, error) {
 		decoder = unicode.UTF16(unicode.LittleEndian, unicode.IgnoreBOM).NewDecoder()
 	}
 	if b, _, err = transform.Bytes(decoder, b); err != nil || bytes.IndexByte(b, 0) >= 0 {
-		return "", errors.New("it is not a text file: save it as CSV in UTF-8")
+		return "", errors.New("it is not a text file; " + readKinds)
 	}
 	plain := strings.NewReplacer("\r\n", "\n", "\r", "\n", "\u00a0", " ", "\ufeff", "", "\u200b", "", "\x1a", "")
 	return plain.Replace(strings.ToValidUTF8(string(b), "\ufffd")), nil
@@ -99,7 +109,7 @@ func readText(from io.Reader) (string, error) {
 // comment matches a comment: a # at the start of a word, and the rest of the line.
 var comment = regexp.MustCompile(`(^|\s)#.*`)
 
-// lines yields the nonblank lines, without comments, with their line numbers. It stops after maxProblems problems.
+// lines yields the nonblank lines, without comments, with their line numbers. It stops when the list is hopeless.
 func (l *List) lines(text string) iter.Seq2[int, string] {
 	return func(yield func(int, string) bool) {
 		for i, line := range strings.Split(text, "\n") {
@@ -111,40 +121,65 @@ func (l *List) lines(text string) iter.Seq2[int, string] {
 	}
 }
 
-func (l *List) hopeless() bool { return len(l.problems) >= maxProblems }
-
-func (l *List) problem(line int, format string, args ...any) {
-	if !l.hopeless() {
-		l.problems = append(l.problems, fmt.Sprintf("line %d: ", line)+fmt.Sprintf(format, args...))
+// add checks and adds a server, which needs a name or a host. Either may end with :PORT.
+func (l *List) add(s Server, ports string) {
+	checked, err := s.normalized(ports)
+	if err != nil {
+		l.reject(s, err)
+		return
+	}
+	i, known := l.byName[awa.NameKey(checked.Name)]
+	switch {
+	case known:
+		l.merge(&l.Servers[i], checked)
+	case len(l.Servers) < awa.MaxNodes:
+		l.byName[awa.NameKey(checked.Name)] = len(l.Servers)
+		l.Servers = append(l.Servers, checked)
+	case !l.hopeless():
+		l.problems = append(l.problems, fmt.Sprintf("line %d: "+tooMany, s.Line, awa.MaxNodes))
 	}
 }
 
-// add checks and adds a server, which needs a name or a host. Either may end with :PORT.
-func (l *List) add(s Server, ports string) {
-	host, port, err := awa.ParseAddr(cmp.Or(s.Host, s.Name), 0)
+// normalized returns s with a name, a host and its ports, or an error if any of them is invalid.
+func (s Server) normalized(ports string) (Server, error) {
+	addr := cmp.Or(s.Host, s.Name)
+	switch {
+	case addr == "":
+		return s, errors.New("it has neither a name nor an address")
+	case strings.ContainsAny(addr, " \t"):
+		return s, fmt.Errorf("%q contains a space, so it is not a DNS name or an IP address", awa.Clip(addr))
+	}
+	host, port, err := awa.ParseAddr(addr, 0)
 	if s.Name == "" || s.Host == "" {
 		s.Name = strings.Trim(strings.ReplaceAll(host, ":", "-"), "-.") // a name can't have the colons of IPv6
 	}
-	if s.Host = host; port != 0 {
+	s.Host = host
+	if port != 0 {
 		s.Ports = []awa.Port{port}
 	}
 	if err == nil && ports != "" {
 		s.Ports, err = awa.ParsePorts(ports)
 	}
-	err = cmp.Or(err, awa.CheckName(s.Name), awa.CheckReachable(host), awa.CheckLabels(s.Labels))
-	i, known := l.byName[awa.NameKey(s.Name)]
-	switch {
-	case err != nil:
-		l.problem(s.Line, "%v", err)
-	case known && (!strings.EqualFold(l.Servers[i].Host, host) || !slices.Equal(l.Servers[i].Ports, s.Ports)):
-		l.problem(s.Line, "%s has another address or port in line %d: keep one of them", s.Name, l.Servers[i].Line)
-	case known:
-	case len(l.Servers) == awa.MaxNodes:
-		l.problem(s.Line, tooMany, awa.MaxNodes)
-	default:
-		l.byName[awa.NameKey(s.Name)] = len(l.Servers)
-		l.Servers = append(l.Servers, s)
+	return s, cmp.Or(err, awa.CheckName(s.Name), awa.CheckReachable(host), awa.CheckLabels(s.Labels))
+}
+
+// merge adds the groups and the new labels of a repeated entry to the first one.
+func (l *List) merge(first *Server, again Server) {
+	if !strings.EqualFold(first.Host, again.Host) || !slices.Equal(first.Ports, again.Ports) {
+		l.reject(again, fmt.Errorf("%s has another address or port in line %d: keep one of them", again.Name, first.Line))
+		return
 	}
+	first.Groups = sortedSet(slices.Concat(first.Groups, again.Groups))
+	labels := map[string]string{}
+	maps.Copy(labels, again.Labels)
+	maps.Copy(labels, first.Labels)
+	first.Labels = labels
+}
+
+// sortedSet sorts names in place, and returns each once.
+func sortedSet(names []string) []string {
+	slices.Sort(names)
+	return slices.Compact(names)
 }
 
 const tooMany = "a cluster can have at most %d nodes: shorten the list"

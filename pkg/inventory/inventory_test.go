@@ -33,6 +33,19 @@ var samples = map[string]struct{ text, want, err string }{
 		"      hosts:\n        web1: &w\n          ansible_host: 10.0.0.1\n        web[2:2]: {<<: *w, ansible_port: *p}\n",
 		want: "mail mail 23; web1 10.0.0.1 23 map[group:web]; web2 10.0.0.1 23 map[group:web]"},
 
+	"hosts with a shared alias": {text: "10.0.0.3 db1.prod db1\n10.0.0.4 db1.test db1\nfd00::4 db1.test db1\n10.0.0.5 db1",
+		want: "db1.prod 10.0.0.3; db1.test 10.0.0.4; db1 10.0.0.5"},
+	"shared first name": {text: "10.0.0.1 all web1\n10.0.0.2 all db1", want: two},
+	"second address":    {text: "10.0.0.1 web1.x web1\n10.0.0.9 web1.x web1\n10.0.0.2 db1", want: two},
+	"hypervisor first":  {text: "Node,Name,IP\npve1,web1,10.0.0.1\npve1,db1,10.0.0.2", want: two},
+	"NetBox": {text: "Name,Status,Primary IP\nAP 01,Active,10.0.0.2/24\nsw2,Active,2001:db8::2/64\nsw3,Planned,—",
+		want: "AP-01 10.0.0.2; sw2 2001:db8::2; sw3 sw3"},
+	"prefixes without a header": {text: "web1,10.0.0.1/24\ndb1,10.0.0.2/31", want: two},
+	"Markdown":                  {text: "| Host | IP |\n|---|:-:|\n| web1 | 10.0.0.1 |\n| db1 | 10.0.0.2 fd00::2 |", want: two},
+
+	"network":                  {text: "10.0.0.0/24", err: "line 1: 10.0.0.0/24 is a network"},
+	"space without an address": {text: "name,ip\nAP 01,", err: "line 2: \"AP 01\" contains a space"},
+
 	"empty":              {text: "# nothing\n", err: "names no server"},
 	"binary":             {text: "PK\x03\x04\x00\x00", err: "not a text file"},
 	"two wrong lines":    {text: "web1\n$(x)\nweb2\n10.0.0.256", err: "IP address\nline 4: \"10.0.0.256\" is not an IPv4"},

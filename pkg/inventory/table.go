@@ -1,15 +1,16 @@
 package inventory
 
 import (
-	"cmp"
 	"encoding/csv"
 	"errors"
 	"fmt"
+	"net/netip"
 	"regexp"
 	"slices"
 	"strings"
 
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/words"
 )
 
 // row is a nonempty line of a table.
@@ -18,59 +19,114 @@ type row struct {
 	cells []string
 }
 
+// cell returns the value in a column, or "" if the cell is missing or has only a placeholder.
+func (r row) cell(column int) string {
+	if column >= len(r.cells) || slices.Contains([]string{"-", "—", "n/a", "N/A"}, r.cells[column]) {
+		return ""
+	}
+	return r.cells[column]
+}
+
 // readTable reads CSV, or one server a line.
 func (l *List) readTable(text string) {
 	rows := l.rowsOf(text)
 	at := headerOf(rows)
 	if at < 0 {
 		l.readBare(rows)
+		l.refuseIfMostlyInvalid()
 		return
 	}
 	for _, title := range rows[:at] {
 		l.Ignored = append(l.Ignored, fmt.Sprintf("line %d above the header", title.line))
 	}
-	header := rows[at].cells
-	for _, title := range header {
-		if title != "" && columnOf(title) == "" {
-			l.Ignored = append(l.Ignored, fmt.Sprintf("the column %q", awa.Clip(title)))
-		}
-	}
-	for _, r := range rows[at+1:] {
-		switch {
-		case len(r.cells) > len(header):
-			l.problem(r.line, "it has %d cells, and the header %d: put quotes around a cell with several values", len(r.cells),
-				len(header))
-		case !slices.Equal(r.cells, header):
-			l.addRow(r, header)
-		}
+	titles := rows[at].cells
+	repeatsTitles := func(r row) bool { return slices.Equal(r.cells, titles) }
+	h := newHeader(titles)
+	l.readRows(h, slices.DeleteFunc(rows[at+1:], repeatsTitles))
+	if !h.hasAddresses() {
+		l.refuseIfMostlyInvalid()
 	}
 }
 
-// addRow adds a row below a header.
-func (l *List) addRow(r row, header []string) {
-	values := map[string]string{}
-	for i, cell := range r.cells {
-		if column := columnOf(header[i]); column != "" && cell != "" && values[column] == "" {
-			values[column] = cell
+// readRows reads the rows below a header.
+func (l *List) readRows(h *header, rows []row) {
+	var renamed, unaddressed, multihomed []string
+	for _, r := range rows {
+		if len(r.cells) > len(h.titles) {
+			l.problem(r.line, "it has %d cells, and the header %d: put quotes around a cell with several values",
+				len(r.cells), len(h.titles))
+			continue
 		}
+		s, ports := h.server(r)
+		parts := strings.Fields(s.Name)
+		if len(parts) > 1 && s.Host != "" {
+			s.Name = strings.Join(parts, "-")
+			renamed = append(renamed, awa.Clip(s.Name))
+		}
+		if s.Host == "" && len(parts) == 1 && h.hasAddresses() {
+			unaddressed = append(unaddressed, awa.Clip(s.Name))
+		}
+		if addrs := addressesIn(s.Host); len(addrs) > 1 {
+			s.Host = addrs[0]
+			multihomed = append(multihomed, fmt.Sprint("line ", r.line))
+		}
+		l.addRow(s, ports)
 	}
-	s := Server{Name: values["name"], Host: cmp.Or(values["ip"], values["host"]), Line: r.line, Labels: values}
-	if values["ip"] != "" {
-		s.Name = cmp.Or(s.Name, values["host"])
+	if columns := h.unused(rows); columns != "" {
+		l.Ignored = append(l.Ignored, columns)
 	}
-	ports := values["port"]
-	for _, column := range []string{"name", "host", "ip", "port"} {
-		delete(s.Labels, column)
+	if len(multihomed) > 0 {
+		l.Ignored = append(l.Ignored, "all but the first address in "+words.Some(multihomed))
+	}
+	if len(renamed) > 0 {
+		l.Notes = append(l.Notes, "spaces in names became hyphens: "+words.Some(renamed))
+	}
+	if len(unaddressed) > 0 {
+		l.Notes = append(l.Notes, "servers without an address are looked up by name: "+words.Some(unaddressed))
+	}
+	if h.mayHaveSwitchPorts() {
+		l.Notes = append(l.Notes, "the port column is read as TCP ports. If it has the ports of a switch, rename it")
+	}
+}
+
+// addRow adds a server whose address may have a prefix length, as in NetBox.
+func (l *List) addRow(s Server, ports string) {
+	addr := &s.Host
+	if s.Host == "" {
+		addr = &s.Name
+	}
+	if prefix, err := netip.ParsePrefix(*addr); err == nil {
+		hostBits := prefix.Addr().BitLen() - prefix.Bits()
+		if hostBits > 1 && prefix == prefix.Masked() { // both addresses of a /31 are usable (RFC 3021)
+			l.reject(s, fmt.Errorf("%s is a network: list the addresses of its servers", prefix))
+			return
+		}
+		*addr = prefix.Addr().String()
 	}
 	l.add(s, ports)
+}
+
+// addressesIn returns the addresses in a cell, or nil if it has anything else.
+func addressesIn(cell string) []string {
+	addrs := splitValues(strings.ReplaceAll(cell, " ", ","))
+	if slices.ContainsFunc(addrs, func(s string) bool { return !isAddress(s) }) {
+		return nil
+	}
+	return addrs
+}
+
+// isAddress reports whether s is an IP address, with or without a prefix length.
+func isAddress(s string) bool {
+	_, err := netip.ParsePrefix(s)
+	return err == nil || isIP(s)
 }
 
 // readBare reads rows without a header: a name, a host and ports, some of which may be missing.
 func (l *List) readBare(rows []row) {
 	for i, r := range rows {
 		cells, ports := slices.DeleteFunc(slices.Clone(r.cells), func(c string) bool { return c == "" }), ""
-		if words := strings.Fields(cells[0]); len(cells) == 1 && slices.ContainsFunc(words, isIP) {
-			cells = words
+		if fields := strings.Fields(cells[0]); len(cells) == 1 && slices.ContainsFunc(fields, isAddress) {
+			cells = fields
 		}
 		for last := len(cells) - 1; last > 0 && isPorts(cells[last]); last-- {
 			cells, ports = cells[:last], strings.TrimSuffix(cells[last]+","+ports, ",")
@@ -78,17 +134,20 @@ func (l *List) readBare(rows []row) {
 		title := i == 0 && len(r.cells) == 1 && len(rows[len(rows)-1].cells) > 1 && !hasDigit(cells[0]) // or a server?
 		switch {
 		case len(cells) == 1 && !title:
-			l.add(Server{Name: cells[0], Line: r.line}, ports)
-		case len(cells) == 2 && isIP(cells[0]) && !isIP(cells[1]):
-			l.add(Server{Name: cells[1], Host: cells[0], Line: r.line}, ports)
-		case len(cells) == 2 && !isIP(cells[0]) && (strings.ContainsAny(cells[1], ".:") || cells[0] == cells[1]):
-			l.add(Server{Name: cells[0], Host: cells[1], Line: r.line}, ports)
+			l.addRow(Server{Name: cells[0], Line: r.line}, ports)
+		case len(cells) == 2 && isAddress(cells[0]) && !isAddress(cells[1]):
+			l.addRow(Server{Name: cells[1], Host: cells[0], Line: r.line}, ports)
+		case len(cells) == 2 && !isAddress(cells[0]) && (looksLikeHost(cells[1]) || cells[0] == cells[1]):
+			l.addRow(Server{Name: cells[0], Host: cells[1], Line: r.line}, ports)
 		default:
 			l.problem(r.line, "%q is not a name, an address and a port: add a header such as name,host,port",
 				awa.Clip(strings.Join(cells, ",")))
 		}
 	}
 }
+
+// looksLikeHost reports whether s has a dot or a colon that isn't the punctuation of a sentence.
+func looksLikeHost(s string) bool { return strings.ContainsAny(strings.TrimRight(s, ".:"), ".:") }
 
 func hasDigit(s string) bool { return strings.ContainsAny(s, "0123456789") }
 
@@ -124,7 +183,9 @@ func (l *List) rowsOf(text string) (rows []row) {
 		for len(cells) > 0 && cells[len(cells)-1] == "" {
 			cells = cells[:len(cells)-1]
 		}
-		if line, _ := reader.FieldPos(0); len(cells) > 0 {
+		line, _ := reader.FieldPos(0)
+		isRule := strings.Trim(strings.Join(cells, ""), "-:+=") == "" // as below the header of a Markdown table
+		if !isRule {
 			rows = append(rows, row{line, cells})
 		}
 	}
@@ -143,12 +204,13 @@ func headerOf(rows []row) int {
 	for i, r := range rows {
 		known := 0
 		for _, cell := range r.cells {
-			if slices.Contains([]string{"name", "host", "ip"}, columnOf(cell)) {
+			meaning, _ := columnOf(cell)
+			if slices.Contains([]string{columnName, columnHost, columnIP}, meaning) {
 				known++
 			}
 		}
 		switch {
-		case slices.ContainsFunc(r.cells, isIP):
+		case slices.ContainsFunc(r.cells, isAddress):
 			return -1
 		case known > 1, known == 1 && (!names || len(r.cells) > len(rows[i-1].cells)):
 			return i
@@ -157,23 +219,3 @@ func headerOf(rows []row) int {
 	}
 	return -1
 }
-
-// columnOf maps a column title to name, host, ip, port, a label key, or "" for anything else. Labels are public, so a
-// column of notes or passwords must not become one.
-func columnOf(title string) string {
-	switch word := strings.ToLower(titleJoints.Replace(title)); word {
-	case "name", "node", "nodename", "server", "servername", "device", "devicename", "computer", "computername":
-		return "name"
-	case "host", "hostname", "fqdn", "dns", "dnsname":
-		return "host"
-	case "ip", "ipaddress", "ipaddr", "ipv4", "ipv4address", "ipv6", "ipv6address", "address", "addr":
-		return "ip"
-	case "port", "ports", "tcpport", "sshport":
-		return "port"
-	case "group", "role", "rack", "site", "location", "env":
-		return word
-	}
-	return ""
-}
-
-var titleJoints = strings.NewReplacer(" ", "", "_", "", "-", "")

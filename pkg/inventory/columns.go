@@ -1,0 +1,163 @@
+package inventory
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/words"
+)
+
+// What a column contains. Any other meaning is the key of a label.
+const (
+	columnName = "name"
+	columnHost = "host"
+	columnIP   = "ip"
+	columnPort = "port"
+)
+
+// columnOf returns the meaning of a column title, or "" if it has none. Of several columns with one meaning, the lowest
+// rank wins. Labels are public, so a column of notes or passwords must not become one.
+func columnOf(title string) (meaning string, rank int) {
+	switch word := titleWord(title); word {
+	case "name":
+		return columnName, 0
+	case "servername", "devicename", "computername", "vmname":
+		return columnName, 1
+	case "server", "device", "computer", "vm":
+		return columnName, 2
+	case "node", "nodename": // often the hypervisor
+		return columnName, 3
+	case "hostname", "fqdn", "dns", "dnsname", "dnshostname", "ansiblehost":
+		return columnHost, 0
+	case "host": // often the hypervisor
+		return columnHost, 1
+	case "ip", "ipaddress", "ipaddr", "ipv4", "ipv4address", "ipv6", "ipv6address":
+		return columnIP, 0
+	case "address", "addr":
+		return columnIP, 1
+	case "primaryip", "primaryipaddress", "primaryip4", "primaryipv4", "primaryip6", "primaryipv6", "ipaddresses":
+		return columnIP, 2
+	case "managementip", "managementipaddress", "mgmtip":
+		return columnIP, 3
+	case "tcpport", "sshport":
+		return columnPort, 0
+	case "port", "ports":
+		return columnPort, 1
+	case "group", "groups":
+		return awa.LabelGroup, 0
+	case "role", "rack", "site", "location", "env":
+		return word, 0
+	}
+	return "", 0
+}
+
+func titleWord(title string) string { return strings.ToLower(titleJoints.Replace(title)) }
+
+var titleJoints = strings.NewReplacer(" ", "", "_", "", "-", "")
+
+// header is the row of a table that has the titles.
+type header struct {
+	titles  []string
+	columns map[string][]int // by meaning, the best first
+	used    map[int]bool     // the columns that gave a server a value
+}
+
+func newHeader(titles []string) *header {
+	h := &header{titles: titles, columns: map[string][]int{}, used: map[int]bool{}}
+	ranks := make([]int, len(titles))
+	for i, title := range titles {
+		meaning, rank := columnOf(title)
+		ranks[i] = rank
+		if meaning != "" {
+			h.columns[meaning] = append(h.columns[meaning], i)
+		}
+	}
+	for _, columns := range h.columns {
+		slices.SortStableFunc(columns, func(a, b int) int { return cmp.Compare(ranks[a], ranks[b]) })
+	}
+	if names := h.columns[columnName]; len(names) > 1 {
+		h.columns[columnName] = names[:1] // the others name something else, so they can't replace an empty cell
+	}
+	return h
+}
+
+// server returns the server in a row, and its ports.
+func (h *header) server(r row) (s Server, ports string) {
+	s = Server{Name: h.take(r, columnName), Host: h.take(r, columnIP), Line: r.line, Labels: map[string]string{}}
+	if s.Host == "" {
+		s.Host = h.take(r, columnHost)
+	} else if s.Name == "" {
+		s.Name = h.take(r, columnHost)
+	}
+	for meaning := range h.columns {
+		switch meaning {
+		case columnName, columnHost, columnIP, columnPort, awa.LabelGroup:
+		default:
+			if value := h.take(r, meaning); value != "" {
+				s.Labels[meaning] = value
+			}
+		}
+	}
+	for _, i := range h.columns[awa.LabelGroup] {
+		s.Groups = append(s.Groups, splitValues(r.cell(i))...)
+		h.used[i] = true
+	}
+	if len(s.Groups) > 0 {
+		s.Labels[awa.LabelGroup] = s.Groups[0]
+	}
+	s.Groups = sortedSet(s.Groups)
+	return s, h.take(r, columnPort)
+}
+
+// take returns the best cell of a row that has this meaning and a value, or "".
+func (h *header) take(r row, meaning string) string {
+	for _, i := range h.columns[meaning] {
+		if cell := r.cell(i); cell != "" {
+			h.used[i] = true
+			return cell
+		}
+	}
+	return ""
+}
+
+// hasAddresses reports whether the table has a column for addresses.
+func (h *header) hasAddresses() bool { return len(h.columns[columnIP])+len(h.columns[columnHost]) > 0 }
+
+// mayHaveSwitchPorts reports whether the ports came from a column that may mean the ports of a switch.
+func (h *header) mayHaveSwitchPorts() bool {
+	isSwitch := func(title string) bool { return strings.Contains(titleWord(title), "switch") }
+	isPlainPort := func(i int) bool { return h.used[i] && strings.HasPrefix(titleWord(h.titles[i]), "port") }
+	return slices.ContainsFunc(h.titles, isSwitch) && slices.ContainsFunc(h.columns[columnPort], isPlainPort)
+}
+
+// unused describes the columns that gave no server a value, or returns "" if there are none.
+func (h *header) unused(rows []row) string {
+	var titles []string
+	for i, title := range h.titles {
+		hasValue := func(r row) bool { return r.cell(i) != "" }
+		if !h.used[i] && slices.ContainsFunc(rows, hasValue) {
+			titles = append(titles, fmt.Sprintf("%q", awa.Clip(title)))
+		}
+	}
+	switch len(titles) {
+	case 0:
+		return ""
+	case 1:
+		return "the column " + titles[0]
+	}
+	return "the columns " + words.List(titles, 0)
+}
+
+// splitValues splits a cell with several values. A space doesn't separate them, because a name can have one.
+func splitValues(cell string) (values []string) {
+	for value := range strings.FieldsFuncSeq(cell, func(r rune) bool { return strings.ContainsRune(",;|\n", r) }) {
+		value = strings.TrimSpace(value)
+		if value != "" {
+			values = append(values, value)
+		}
+	}
+	return values
+}

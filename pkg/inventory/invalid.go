@@ -1,0 +1,92 @@
+package inventory
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+
+	"are-we-alive/pkg/awa"
+)
+
+// maxProblems is how many lines an error names.
+const maxProblems = 10
+
+// Skipped is an invalid entry of a list.
+type Skipped struct {
+	Line int
+	Why  string
+	// Name and Host are those of the entry's server, as far as they are valid. If both are empty, the entry could be
+	// any server, or several.
+	Name, Host string
+}
+
+// String returns the line number and the cause.
+func (s Skipped) String() string { return fmt.Sprintf("line %d: %s", s.Line, s.Why) }
+
+// InvalidLinesError is the error of Read for a list with entries that ReadValid would skip.
+type InvalidLinesError struct{ error }
+
+// hopeless reports whether it is pointless to read on.
+func (l *List) hopeless() bool {
+	most := maxProblems
+	if l.skipsInvalid {
+		most = awa.MaxNodes
+	}
+	return len(l.problems) > 0 || len(l.Skipped) >= most
+}
+
+// problem records an invalid entry whose server is unknown.
+func (l *List) problem(line int, format string, args ...any) {
+	l.skip(Skipped{Line: line, Why: fmt.Sprintf(format, args...)})
+}
+
+// reject records an invalid server.
+func (l *List) reject(s Server, why error) {
+	skipped := Skipped{Line: s.Line, Why: why.Error()}
+	if awa.CheckName(s.Name) == nil && awa.CheckReachable(s.Name) == nil {
+		skipped.Name = s.Name
+	}
+	if isIP(s.Host) {
+		skipped.Host = s.Host
+	}
+	l.skip(skipped)
+}
+
+func (l *List) skip(s Skipped) {
+	if !l.hopeless() {
+		l.Skipped = append(l.Skipped, s)
+	}
+}
+
+// refuseIfMostlyInvalid is for formats that have no clear sign. It keeps the stray words of other texts from becoming
+// servers when invalid lines are skipped.
+func (l *List) refuseIfMostlyInvalid() {
+	if len(l.Skipped) > len(l.Servers) && len(l.problems) == 0 {
+		l.problems = append(l.problems, "most lines name no server, so this looks like another kind of text; "+readKinds)
+	}
+}
+
+// refusal returns the reason why the list can't be used, or nil.
+func (l *List) refusal() error {
+	var lines []string
+	for _, s := range l.Skipped[:min(len(l.Skipped), maxProblems)] {
+		lines = append(lines, s.String())
+	}
+	lines = append(lines, l.problems...)
+	err := errors.New("read as " + l.Format + ":\n" + strings.Join(lines, "\n"))
+	switch {
+	case len(l.problems) > 0:
+		return err
+	case len(l.Skipped) > 0 && !l.skipsInvalid:
+		return InvalidLinesError{err}
+	case l.hopeless():
+		return fmt.Errorf("%w\n%d or more entries are invalid, which is too many to skip", err, len(l.Skipped))
+	case len(l.Servers) > 0:
+		return nil
+	case len(l.Skipped) > 0:
+		return fmt.Errorf("%w\nno valid server is left; %s", err, readKinds)
+	case len(l.Ignored) > 0:
+		return fmt.Errorf("read as %s, it names no server (ignored %s)", l.Format, l.Ignored[0])
+	}
+	return fmt.Errorf("read as %s, it names no server", l.Format)
+}
