@@ -43,9 +43,18 @@ const namesPerCall = 100
 
 // requireSupport fails if an online agent is too old for the flags, and would report living nodes as dead.
 func (w watching) requireSupport(ctx context.Context, client *api.Client, addr string) error {
+	old, err := w.olderAgents(ctx, client, addr)
+	if len(old) > 0 {
+		return fmt.Errorf("%s would %s, so nothing was changed: upgrade awa-agent first", words.Some(old), w.mistake())
+	}
+	return err
+}
+
+// olderAgents returns the names of the online agents that are too old for the flags.
+func (w watching) olderAgents(ctx context.Context, client *api.Client, addr string) ([]string, error) {
 	set, err := client.Nodes(ctx, addr)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	var agents, old []string
 	for _, n := range set.Nodes {
@@ -62,10 +71,7 @@ func (w watching) requireSupport(ctx context.Context, client *api.Client, addr s
 			old = append(old, n.Node.Name)
 		}
 	}
-	if len(old) > 0 {
-		return fmt.Errorf("%s would %s, so nothing was changed: upgrade awa-agent first", words.Some(old), w.mistake())
-	}
-	return err
+	return old, err
 }
 
 // isKnownTo reports whether an agent's version supports the flags.

@@ -14,6 +14,9 @@ const KeyTCP = "tcp"
 // KeyImported is the JSON key in which awa-agent node import records the name of a node's source.
 const KeyImported = "imported"
 
+// KeyImportRecord is the JSON key in which awa-agent node import records what it read, for its next run.
+const KeyImportRecord = "import_record"
+
 // MaxPorts is how many ports a node without an agent may have.
 const MaxPorts = 8
 

@@ -301,7 +301,7 @@ func (r *Replica) registrationEdit(a awa.Action, old, want awa.Node) (*awa.Parse
 		fields["id"] = old.ID
 	}
 	if old.Kind() != awa.KindAgent {
-		for _, key := range []string{awa.KeyTCP, awa.KeyICMP, awa.KeyFrom, awa.KeyImported} {
+		for _, key := range []string{awa.KeyTCP, awa.KeyICMP, awa.KeyFrom, awa.KeyImported, awa.KeyImportRecord} {
 			fields[key] = nil
 		}
 	}
