@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/json"
 	"slices"
+	"strings"
 )
 
 // LabelGroup is the label that also selects a node by each of its Groups.
@@ -48,6 +49,7 @@ func (n Node) isIn(group string) bool {
 
 // FitGroups splits groups into those that a node can have, and the invalid or surplus rest. Earlier groups win.
 func FitGroups(groups []string) (fit, rest []string) {
+	fit = make([]string, 0, min(len(groups), MaxGroups))
 	size := 0
 	for _, group := range groups {
 		isValid := group != "" && checkLine("a group", group, MaxLabelValue) == nil
@@ -64,12 +66,25 @@ func FitGroups(groups []string) (fit, rest []string) {
 
 // readGroups decodes and checks the value of KeyGroups.
 func readGroups(value json.RawMessage) ([]string, error) {
-	var groups []string
-	err := json.Unmarshal(value, &groups)
+	groups, err := decodeStrings(value)
 	fit, rest := FitGroups(groups)
 	if err != nil || len(rest) > 0 {
 		return nil, Faultf(ErrBadInput, `member_of must be an array of at most %d names with %d bytes in all, such as `+
 			`["db", "web"]`, MaxGroups, maxGroupBytes)
 	}
 	return fit, nil
+}
+
+// decodeStrings decodes an array of strings. Every check reads the groups of all nodes, so the usual form, which has no
+// spaces between the strings and no escapes, is just split.
+func decodeStrings(value json.RawMessage) (all []string, err error) {
+	inner, starts := strings.CutPrefix(string(value), `["`)
+	inner, ends := strings.CutSuffix(inner, `"]`)
+	parts := strings.Split(inner, `","`)
+	isPlain := !strings.Contains(inner, `\`) && strings.Count(inner, `"`) == 2*(len(parts)-1)
+	if starts && ends && isPlain {
+		return parts, nil
+	}
+	err = json.Unmarshal(value, &all)
+	return all, err
 }
