@@ -3,6 +3,8 @@ package inventory
 import (
 	"errors"
 	"fmt"
+	"regexp"
+	"slices"
 	"strings"
 
 	"are-we-alive/pkg/awa"
@@ -61,10 +63,16 @@ func (l *List) skip(s Skipped) {
 // refuseIfMostlyInvalid is for formats that have no clear sign. It keeps the stray words of other texts from becoming
 // servers when invalid lines are skipped.
 func (l *List) refuseIfMostlyInvalid() {
-	if len(l.Skipped) > len(l.Servers) && len(l.problems) == 0 {
-		l.problems = append(l.problems, "most lines name no server, so this looks like another kind of text; "+readKinds)
+	isMostlyInvalid := len(l.Skipped) > max(1, len(l.Servers))
+	hasOnlyWords := !slices.ContainsFunc(l.Servers, func(s Server) bool { return !capitalizedWord.MatchString(s.Host) })
+	isProse := hasOnlyWords && len(l.Servers) > 0 && len(l.Skipped) > 0
+	if len(l.problems) == 0 && (isMostlyInvalid || isProse) {
+		l.problems = append(l.problems, otherKindError("prose or another kind of text").Error())
 	}
 }
+
+// capitalizedWord matches a line of prose that is also a valid host, such as "Regards".
+var capitalizedWord = regexp.MustCompile(`^[A-Z][a-z]+\.?$`)
 
 // refusal returns the reason why the list can't be used, or nil.
 func (l *List) refusal() error {

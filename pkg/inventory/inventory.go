@@ -69,6 +69,11 @@ func read(from io.Reader, skipsInvalid bool) (*List, error) {
 		l.readYAML(text)
 	case isAnsibleINI(text):
 		l.readINI(text)
+		if len(l.Skipped) > maxProblems && !strings.Contains(text, "ansible_") { // any text can have a [line]
+			l.refuseIfMostlyInvalid()
+		}
+	case otherYAML.MatchString(text):
+		return nil, otherKindError("YAML that is not an Ansible inventory")
 	case isHosts(text):
 		l.readHosts(text)
 	default:

@@ -116,6 +116,9 @@ const (
 	yamlHosts    = `(?m)^[ \t]+(?:hosts|children):` // an inventory, whose variables can contain any text
 )
 
+// otherYAML matches a text that starts with two keys, or with a key and a list. Ask isAnsibleYAML first.
+var otherYAML = regexp.MustCompile(firstContent + `[\w.-]+:(?: .*)?\n\s*(?:[\w.-]+:\s|- )`)
+
 // otherKinds is a read-only table. The first match wins.
 var otherKinds = []otherKind{
 	{name: "nmap's output", anywhere: regexp.MustCompile(

@@ -30,11 +30,14 @@ func TestRead_namesOtherKinds(t *testing.T) {
 		"define host{\n host_name web1\n}":                                    "Nagios",
 		"object Host \"web1\" {\n address = \"10.0.0.1\"\n}":                  "Icinga",
 		"10.0.0.1 dev eth0 lladdr 02:00:00:00:00:01 STALE":                    "ARP",
+		"services:\n  web:\n    image: nginx":                                 "YAML",
+		"Hello\nThe servers have moved.\nRegards":                             "prose",
+		"[Notes]\nsee\n" + strings.Repeat("all servers have moved\n", 20):     "prose",
 		"nameserver 10.0.0.1":                                                 "resolv.conf",
 		"[mysqld]\nskip-networking\nport = 3306\nuser = mysql\ntmpdir = /tmp": "configuration",
 		"10.0.0.1 was down yesterday":                                         "notes",
 		"PK\x03\x04\x00xl/workbook.xml":                                       "xlsx",
-		"Hello, world.\nThe servers have moved.\nRegards":                     "another kind of text",
+		"Hello, world.\nThe servers have moved.\nRegards":                     "prose",
 	} {
 		_, err := ReadValid(strings.NewReader(text))
 		if err == nil || !strings.Contains(err.Error(), want) || !strings.Contains(err.Error(), readKinds) {
