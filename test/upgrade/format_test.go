@@ -57,7 +57,7 @@ func TestFormat(t *testing.T) {
 func (c *cluster) useEveryField(a *program.Agent) {
 	c.t.Helper()
 	hosts := filepath.Join(c.t.TempDir(), "hosts.csv")
-	write(c.t, hosts, "name,host\nx6,127.0.0.1\n")
+	write(c.t, hosts, "name,host,group\nx6,127.0.0.1,db|web\n")
 	for _, args := range [][]string{
 		{"node", "add", "x1", "127.0.0.1", c.port, "--label", "note=two  <wörds>"},
 		{"node", "add", "x2", "127.0.0.1", c.port},
