@@ -120,7 +120,7 @@ func (a *ansible) finish() {
 	}
 	for _, s := range servers {
 		if s.err != nil {
-			a.list.problem(s.Line, "%v", s.err)
+			a.list.reject(s.Server, s.err)
 			continue
 		}
 		a.list.add(s.Server, s.port)

@@ -167,7 +167,7 @@ func readLabels(value json.RawMessage) (map[string]string, error) {
 			return nil, fmt.Errorf("has a wrong label: %w", err)
 		}
 		if earlier, ok := labels[key]; ok && earlier != value {
-			return nil, fmt.Errorf("requires two values of the label %s: write one entry for each", key)
+			return nil, fmt.Errorf("has two values for the label %s: to select either, write one entry for each", key)
 		}
 		labels[key] = value
 	}

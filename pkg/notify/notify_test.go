@@ -54,7 +54,7 @@ func TestConfig(t *testing.T) {
 		`[{"url": "ntfy://a/b", "label": "prod"}]`:         first + `has a wrong label: "prod" is not a label with a value`,
 		`[{"url": "ntfy://a/b", "label": {"a": "b"}}]`:     first + `has a wrong label: write "env=prod"`,
 		`[{"url": "ntfy://a/b", "label": []}]`:             first + `has a wrong label: write "env=prod"`,
-		`[{"url": "ntfy://a/b", "label": ["a=b", "a=c"]}]`: first + `requires two values of the label a`,
+		`[{"url": "ntfy://a/b", "label": ["a=b", "a=c"]}]`: first + `has two values for the label a`,
 		`[{"url": "ntfy://a/b", "severity": "high"}]`:      first + `has a wrong severity: use "critical"`,
 		`["ntfy://a/b"`:                                    "must be a URL, or an array of URLs and objects",
 	} {
