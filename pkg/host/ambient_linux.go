@@ -54,3 +54,17 @@ func (a Ambient) Exec(path string, args, env []string) error {
 	}
 	return syscall.Exec(path, args, env)
 }
+
+// PassNetRaw gives CAP_NET_RAW to the program that is started with attr, and to its children. It does nothing unless
+// this process has the capability and may pass it on, which remains true after ClearAmbient.
+func PassNetRaw(attr *syscall.SysProcAttr) {
+	header := unix.CapUserHeader{Version: unix.LINUX_CAPABILITY_VERSION_3}
+	var sets [2]unix.CapUserData // capabilities 0 to 31, and 32 to 63
+	if err := unix.Capget(&header, &sets[0]); err != nil {
+		return
+	}
+	passable := sets[0].Permitted & sets[0].Inheritable
+	if passable&(1<<unix.CAP_NET_RAW) != 0 {
+		attr.AmbientCaps = []uintptr{unix.CAP_NET_RAW}
+	}
+}

@@ -17,7 +17,7 @@ import (
 // envStage makes TestClearAmbient act as the process that has the capability.
 const envStage = "AWA_TEST_AMBIENT"
 
-// The process keeps CAP_NET_RAW, also across a restart, and its children don't get it.
+// The process keeps CAP_NET_RAW, also across a restart, and a child gets it only through PassNetRaw.
 func TestClearAmbient(t *testing.T) {
 	if stage := os.Getenv(envStage); stage != "" {
 		clearAndReport(t, stage)
@@ -35,7 +35,8 @@ func TestClearAmbient(t *testing.T) {
 	if cmd.Process == nil {
 		testaid.Skip(t, "can't start a process with CAP_NET_RAW (", err, "): run as root")
 	}
-	want := "start: process true, child false\nrestart: process true, child false\n"
+	want := "start: process true, child false, chosen child true\n" +
+		"restart: process true, child false, chosen child true\n"
 	if hasCgo() {
 		want = "start: the program was built with cgo: build it with CGO_ENABLED=0\n"
 	}
@@ -52,11 +53,16 @@ func clearAndReport(t *testing.T, stage string) {
 	}
 	own, err := os.ReadFile("/proc/self/status")
 	testaid.NoError(t, err)
+	cmd := exec.Command("cat", "/proc/self/status")
+	cmd.SysProcAttr = &syscall.SysProcAttr{}
+	PassNetRaw(cmd.SysProcAttr)
+	chosen, err := cmd.Output()
+	testaid.NoError(t, err)
 	child, err := exec.Command("cat", "/proc/self/status").Output()
 	testaid.NoError(t, err)
 	const hasNetRaw = "CapEff:\t0000000000002000\n"
-	fmt.Printf("%s: process %t, child %t\n", stage,
-		strings.Contains(string(own), hasNetRaw), strings.Contains(string(child), hasNetRaw))
+	fmt.Printf("%s: process %t, child %t, chosen child %t\n", stage, strings.Contains(string(own), hasNetRaw),
+		strings.Contains(string(child), hasNetRaw), strings.Contains(string(chosen), hasNetRaw))
 	if stage == "start" {
 		t.Setenv(envStage, "restart")
 		t.Fatal(ambient.Exec("/proc/self/exe", os.Args, os.Environ()))

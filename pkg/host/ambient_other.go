@@ -12,3 +12,6 @@ func ClearAmbient() (Ambient, error) { return nil, nil }
 
 // Exec is syscall.Exec.
 func (Ambient) Exec(path string, args, env []string) error { return syscall.Exec(path, args, env) }
+
+// PassNetRaw does nothing on this system.
+func PassNetRaw(*syscall.SysProcAttr) {}
