@@ -89,7 +89,7 @@ func (c *runCmd) AfterApply(ctx *kong.Context) error {
 func (c *runCmd) Run(ctx context.Context, end *ending, std streams) error {
 	ctx, restart := context.WithCancelCause(ctx)
 	defer restart(nil)
-	// Local checks and scripts must not inherit CAP_NET_RAW, but the agent needs it again after a restart.
+	// Scripts must not inherit CAP_NET_RAW. Local checks get it explicitly, and so does the agent when it restarts.
 	ambient, err := host.ClearAmbient()
 	if err != nil {
 		log := slog.New(c.logHandler(std.err, isJournal(std.err)))

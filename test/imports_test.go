@@ -42,7 +42,7 @@ var allowed = map[string][]string{
 	"pkg/web/page":          {"pkg/awa", "pkg/report"},
 	"pkg/trust":             {"pkg/awa"},
 	"pkg/inventory":         {"pkg/awa"},
-	"pkg/command":           {"pkg/awa"},
+	"pkg/command":           {"pkg/awa", "pkg/host"},
 	"pkg/checks":            {"pkg/awa", "pkg/command"},
 	"pkg/conf":              {"pkg/awa"},
 	"pkg/daemon": {"pkg/awa", "pkg/diagnosis", "pkg/store", "pkg/api", "pkg/api/server", "pkg/consensus", "pkg/replica",

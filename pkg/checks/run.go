@@ -8,7 +8,9 @@ import (
 	"os/exec"
 	"os/user"
 	"slices"
+	"strconv"
 	"strings"
+	"syscall"
 
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/command"
@@ -49,8 +51,12 @@ func isShellWord(name string) bool {
 }
 
 // run runs the check once. It blocks while the program can't be read or killed, as on a dead mount.
-func (c Check) run(ctx context.Context) awa.CheckResult {
-	lines, err := c.execute(ctx)
+func (c Check) run(ctx context.Context) awa.CheckResult { return c.RunAs(ctx, nil) }
+
+// RunAs is like run, as a user that only root can choose. If as is nil, the check runs as the current user and gets the
+// agent's CAP_NET_RAW: the service's sandbox ignores the file capability that ping has in a shell.
+func (c Check) RunAs(ctx context.Context, as *syscall.Credential) awa.CheckResult {
+	lines, err := c.execute(ctx, as)
 	state, text := awa.CheckOK, ""
 	if len(lines) > 0 {
 		text, _, _ = strings.Cut(lines[0], "|")
@@ -69,8 +75,12 @@ func (c Check) run(ctx context.Context) awa.CheckResult {
 }
 
 // execute runs the check's command, and returns its output lines.
-func (c Check) execute(ctx context.Context) ([]string, error) {
-	path, needsShell, err := c.find(os.Geteuid())
+func (c Check) execute(ctx context.Context, as *syscall.Credential) ([]string, error) {
+	uid := os.Geteuid()
+	if as != nil {
+		uid = int(as.Uid)
+	}
+	path, needsShell, err := c.find(uid)
 	if err != nil {
 		return nil, err
 	}
@@ -81,15 +91,16 @@ func (c Check) execute(ctx context.Context) ([]string, error) {
 	case needsShell:
 		args = append([]string{shell}, args...)
 	}
-	run := command.Command{Args: args, Env: environment(), Timeout: c.Timeout, Apart: true, Discard: true, Linger: true}
+	run := command.Command{Args: args, Env: environment(uid), Timeout: c.Timeout, User: as,
+		Apart: true, Discard: true, Linger: true, NetRaw: as == nil}
 	return run.Run(ctx)
 }
 
 // environment returns the variables that a login sets, so that programs find files such as ~/.my.cnf. Of the agent's
 // own variables it has only the time zone, because others can hold secrets.
-func environment() []string {
+func environment(uid int) []string {
 	env := []string{"PWD=/"}
-	if me, err := user.Current(); err == nil { // a container's user may have no name
+	if me, err := user.LookupId(strconv.Itoa(uid)); err == nil { // a container's user may have no name
 		env = append(env, "HOME="+cmp.Or(me.HomeDir, "/"), "USER="+me.Username, "LOGNAME="+me.Username)
 	}
 	if zone, ok := os.LookupEnv("TZ"); ok {

@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/host"
 )
 
 // Path is the PATH that programs run with.
@@ -50,6 +51,8 @@ type Command struct {
 	Linger bool
 	// Env has variables, as NAME=VALUE, that add to or replace the usual PATH, LANG and HOME.
 	Env []string
+	// NetRaw passes the agent's CAP_NET_RAW on to the program, so that it can run ping.
+	NetRaw bool
 }
 
 // Run runs the program, kills any children that it leaves, and returns its output lines, cleaned for display. If the
@@ -69,7 +72,11 @@ func (c Command) Run(ctx context.Context) (lines []string, err error) {
 	if c.Apart {
 		cmd.Stderr = apart
 	}
-	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true, Credential: c.User}
+	// A new session is also a new process group, and keeps the program away from the terminal of awa-agent doctor.
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true, Credential: c.User}
+	if c.NetRaw {
+		host.PassNetRaw(cmd.SysProcAttr)
+	}
 	cmd.WaitDelay = leftTime
 	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) }
 	if err := cmd.Start(); err != nil {
