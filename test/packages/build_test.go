@@ -234,8 +234,9 @@ func TestBuild_rpmlint(t *testing.T) {
 	}
 }
 
-// mostExposure is by the scale of systemd-analyze, 0 to 10, where 10 is worst.
-const mostExposure = 1.6
+// mostExposure is on the scale of systemd-analyze, from 0 to 10, where 10 is worst. Most of it is the price of letting
+// local checks see the real server.
+const mostExposure = 3.9
 
 func TestBuild_unit(t *testing.T) {
 	root := unpack(t, file(t, theStage.first, debs[0]))

@@ -50,10 +50,7 @@ func TestDebian_checks(t *testing.T) {
 		if m != first {
 			m.sh("awa-agent join sick1 " + first.token())
 		}
-		m.sh("mkdir /etc/systemd/system/awa-agent.service.d; sed -i '1s|{|{" + checks + "|' /etc/are-we-alive/cluster_info.json")
-		m.write("/etc/systemd/system/awa-agent.service.d/override.conf", codeOf(t, "docs/local-checks.md",
-			"What a check can see")[0])
-		m.sh("systemctl daemon-reload; systemctl restart awa-agent")
+		m.sh("sed -i '1s|{|{" + checks + "|' /etc/are-we-alive/cluster_info.json; systemctl restart awa-agent")
 	}
 	await(time.Minute, "OK - 3 nodes online |")
 	stopped.sh("systemctl stop ssh")

@@ -5,7 +5,6 @@ package packages
 import (
 	"encoding/json"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -25,16 +24,18 @@ const (
 func TestDebian_ping(t *testing.T) {
 	t.Parallel()
 	m := bootForPing(t)
-	m.write("/etc/are-we-alive/cluster_info.json",
-		`{"checks": {"caps": {"args": ["grep", "CapPrm", "/proc/self/status"], "interval": "4s"}}}`)
+	m.write("/usr/local/bin/caps", "#!/bin/sh\ngrep CapPrm /proc/self/status >>/tmp/caps\n")
+	m.sh("chmod 755 /usr/local/bin/caps")
+	m.write("/etc/are-we-alive/cluster_info.json", `{"on_event": "/usr/local/bin/caps"}`)
 	m.sh("awa-agent init")
 	m.addPingNodes("")
 	m.awaitVerdicts("", pinged)
-	const netRaw, none = "0000000000002000", `CapPrm:\W*t?0{16}"`
+	const netRaw, none = "0000000000002000", "0000000000000000"
 	wantText(t, "the agent's status", m.sh("grep CapEff /proc/"+m.property("MainPID")+"/status"), netRaw)
 	testaid.Await(t, bootMost, func() error {
-		if out := m.run("check_awa", "-o", "json").out; !regexp.MustCompile(none).MatchString(out) {
-			return fmt.Errorf("want a local check without capabilities in %s", out)
+		out := m.run("cat", "/tmp/caps").all()
+		if !strings.Contains(out, none) {
+			return fmt.Errorf("want an on_event script without capabilities, got %s", out)
 		}
 		return nil
 	})
@@ -129,6 +130,12 @@ func (m *machine) pasteRemedy(doctor, remedy string) {
 	r := m.run("sh", "-c", "cd /; "+doctor)
 	m.t.Log(r.all())
 	wantText(m.t, "doctor", r.all(), "isn't permitted to send pings", remedy, "1 fault was found")
+	m.paste(r)
+}
+
+// paste runs the commands that doctor printed.
+func (m *machine) paste(r result) {
+	m.t.Helper()
 	for line := range strings.Lines(r.out) {
 		if command, ok := strings.CutPrefix(line, "    "); ok {
 			m.sh(command)
