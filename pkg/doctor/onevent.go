@@ -5,7 +5,6 @@ import (
 	"errors"
 	"log/slog"
 	"path/filepath"
-	"strings"
 	"time"
 
 	"are-we-alive/pkg/awa"
@@ -44,9 +43,9 @@ func onEvent(ctx context.Context, e *exam) []Finding {
 // scriptFault returns why the agent can't run the on_event script, or nil.
 func (e *exam) scriptFault(ctx context.Context) []Finding {
 	program, file := e.OnEvent, command.Quote(e.OnEvent)
-	if hidden := e.hidden(program); hidden != "" {
+	if !e.User.mayReach(ctx, program) {
 		to := "/usr/local/bin/" + filepath.Base(program)
-		text := "The service can't see " + program + " (on_event), because " + hidden + " is hidden from it"
+		text := e.User.Name + " can't enter the directory of " + program + " (on_event)"
 		return e.then("reload", Fault(text, "Install the script elsewhere", "install -m 755 "+file+" "+command.Quote(to),
 			e.Set("on_event", to)))
 	}
@@ -58,16 +57,6 @@ func (e *exam) scriptFault(ctx context.Context) []Finding {
 			"chmod 755 "+file)
 	}
 	return nil
-}
-
-// hidden returns the directory that contains program if it is hidden from the service, and otherwise "".
-func (e *exam) hidden(program string) string {
-	for _, folder := range []string{"/home", "/root", "/run/user", "/tmp", "/var/tmp"} {
-		if e.unit().ours && strings.HasPrefix(program, folder+"/") {
-			return folder
-		}
-	}
-	return ""
 }
 
 // unfit says why the agent refuses the program that key names in the configuration.

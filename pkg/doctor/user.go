@@ -3,9 +3,12 @@ package doctor
 import (
 	"context"
 	"errors"
+	"io/fs"
 	"os"
 	"os/exec"
+	"os/user"
 	"path/filepath"
+	"strconv"
 	"syscall"
 )
 
@@ -15,18 +18,44 @@ type User struct {
 	UID, GID int
 }
 
+// canRunAs reports whether this process can run a program as u.
+func (u User) canRunAs() bool { return os.Geteuid() == 0 || os.Geteuid() == u.UID }
+
 // credential returns the credential for running a process as u, or nil if switching users is unnecessary or impossible.
 func (u User) credential() *syscall.Credential {
 	if os.Geteuid() != 0 || u.UID == 0 {
 		return nil
 	}
-	return &syscall.Credential{Uid: uint32(u.UID), Gid: uint32(u.GID)}
+	return &syscall.Credential{Uid: uint32(u.UID), Gid: uint32(u.GID), Groups: u.groups()}
+}
+
+// groups returns the ids of u's groups, or nil if they are unknown.
+func (u User) groups() (ids []uint32) {
+	account := user.User{Username: u.Name, Gid: strconv.Itoa(u.GID)}
+	all, _ := account.GroupIds() // empty on error
+	for _, text := range all {
+		id, err := strconv.ParseUint(text, 10, 32)
+		if err == nil {
+			ids = append(ids, uint32(id))
+		}
+	}
+	return ids
+}
+
+// mayReach reports whether u can enter the directory of a file. A directory that is closed to the current user counts
+// as closed to u, and a missing one as open.
+func (u User) mayReach(ctx context.Context, path string) bool {
+	_, err := os.Stat(path)
+	if err != nil {
+		return !errors.Is(err, fs.ErrPermission)
+	}
+	return u.may(ctx, "-x", filepath.Dir(path))
 }
 
 // may reports whether u can read ("-r") or run ("-x") a file. It runs test(1) as u, so that parent directories and ACLs
 // count too. If it can't do that, it returns true.
 func (u User) may(ctx context.Context, flag, path string) bool {
-	if os.Geteuid() != 0 && os.Geteuid() != u.UID {
+	if !u.canRunAs() {
 		return true
 	}
 	path, err := filepath.Abs(path)
