@@ -42,8 +42,8 @@ type doctorCmd struct {
 // Help returns the long description for --help.
 func (c *doctorCmd) Help() string {
 	return "Checks the configuration, key, disk, agent, port and clock, and whether the other agents reach this " +
-		"server. It changes nothing, also works while the agent is stopped, and takes at most 5 s without --notify. " +
-		"Run it as root to see everything. The exit code is 1 if there is a fault."
+		"server. It runs the service's local checks, changes nothing else, also works while the agent is stopped, and " +
+		"takes at most 5 s without --notify. Run it as root to see everything. The exit code is 1 if there is a fault."
 }
 
 // Run examines the server and prints the findings.

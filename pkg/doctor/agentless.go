@@ -32,11 +32,10 @@ func pingPermission(_ context.Context, e *exam) []Finding {
 // grantCapability returns the commands that let the service send pings. The drop-in's name sorts after those that may
 // have removed the capability. With PrivateUsers, the capability would not apply to the server's network.
 func grantCapability() []string {
-	const dir = "/etc/systemd/system/awa-agent.service.d"
 	return []string{
-		"mkdir -p " + dir,
+		"mkdir -p " + dropIns,
 		`printf '%s\n' '[Service]' AmbientCapabilities=CAP_NET_RAW CapabilityBoundingSet=CAP_NET_RAW PrivateUsers=no >` +
-			dir + "/zz-ping.conf",
+			dropIns + "/zz-ping.conf",
 		"systemctl daemon-reload",
 	}
 }

@@ -7,7 +7,7 @@
 // Package diagnosis decides why another agent fails, and what to do first. Doctor adds the evidence that only it has,
 // and commands that run on this server as they are printed.
 //
-// Doctor changes nothing, but runs the on_event script if asked to test it.
+// Doctor changes nothing itself. It runs the service's local checks, and the on_event script if asked to test it.
 package doctor
 
 import (
