@@ -212,7 +212,9 @@ _awa-agent_node_import() {
         '--ping[Watch the servers by ping, and ignore the ports in the file]' \
         '--from=[Label that agents need to watch the servers]:K=V: ' \
         '--prune[Remove the nodes that were imported from this source and that it lacks now]' \
-        '--source=[Name by which --prune knows this list]:NAME: ' \
+        '--source=[Name of this list, if its path and servers don'\''t identify it]:NAME: ' \
+        '--skip-invalid[Import the valid servers, and list the skipped lines]' \
+        '--show-all[Show every node of a large import, not a sample]' \
         '(-y --yes)'{-y,--yes}'[Don'\''t ask]' \
         '1::FILE:_files'
 }
