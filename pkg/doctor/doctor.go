@@ -11,7 +11,6 @@
 package doctor
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
 	"os"
@@ -142,7 +141,10 @@ func LookAtFiles(ctx context.Context, s Server) []Finding { return run(ctx, s, f
 
 // run runs the looks concurrently and returns their findings in order.
 func run(ctx context.Context, s Server, all []look, within time.Duration) []Finding {
-	began := cmp.Or(s.Began, time.Now())
+	began := time.Now()
+	if !s.Began.IsZero() { // on an overloaded server, the looks must still get time, or they would all blame the disk
+		began = began.Add(-min(time.Since(s.Began), within/4))
+	}
 	shared, cancel := context.WithDeadline(ctx, began.Add(within))
 	defer cancel()
 	e := newExam(shared, s)
