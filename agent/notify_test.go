@@ -110,7 +110,7 @@ func TestNotify_test_and_drill(t *testing.T) {
 		"DRILL: prod: web1 is back after 1 s|1 of 1 online.\nThis is a drill: nothing is wrong.")
 	want(1, "notify drill web7"+agent, "", "awa-agent: the list has no node web7: awa-agent node list shows the names\n")
 	write(t, dir, awa.ConfigName, `{"my_name": "web1", `+idle+`, "notify": "`+url+`/refused?disabletls=yes"}`, 0o600)
-	want(1, "notify test", "FAILED: "+shown+": failed to send ntfy notification: server response: forbidden (40301)\n"+
+	want(1, "notify test", "FAILED: "+shown+" answers 403 Forbidden: forbidden\n"+
 		all+noAgent,
 		"awa-agent: 1 of 1 messages failed: correct the URL, or the way from this server to the service\n")
 	write(t, dir, awa.ConfigName, `{"first": true, "my_host": "127.0.0.1", "notify": "`+url+`/refused?disabletls=yes"}`, 0o644)
