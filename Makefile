@@ -63,7 +63,7 @@ HEAVY = TestHTTPDocument|TestPromise_WithKey|TestStore_(anyWay|Decide_forgets.*)
 test: ## The quick tests: two minutes on a new machine, which compiles all libraries first, then one.
 	@echo "== Compiling, then testing each package. The first results take a minute on a new machine."
 	GOGC=400 $(GO) test -vet=off -timeout 30m -p 4 -parallel 8 -skip '^($(HEAVY))$$' \
-		$(FIRST) ./agent ./check ./packaging/... ./pkg/...
+		$(FIRST) ./agent/... ./check ./packaging/... ./pkg/...
 	@echo "== All quick tests passed. Before a commit: make lint race. What else there is: make help"
 
 # The race detector makes a cluster ten times as busy, so one at a time runs in each process. With GORACE a program's end
@@ -164,7 +164,7 @@ lint: ## gofmt, go vet, staticcheck.
 	GOGC=400 $(GO) tool staticcheck -tags system,simulation ./...
 
 manual: ## The man pages, the shells' completions and the help texts of the tests, again from the flags of the programs.
-	$(GO) test -count 1 -run '^(TestManual|TestHelp_golden|TestGolden)$$/(help|usage)' ./agent ./check -update
+	$(GO) test -count 1 -run '^(TestManual|TestHelp_golden|TestGolden)$$/(help|usage)' ./agent/cli ./check -update
 
 bench: build ## Times of edits, sweeps and check_awa beside yardsticks; twenty minutes.
 	$(GO) run ./test/bench

@@ -53,9 +53,10 @@ var allowed = map[string][]string{
 	"pkg/web":      {"pkg/awa", "pkg/api/server", "pkg/events", "pkg/report", "pkg/web/metrics", "pkg/web/page"},
 	"pkg/recovery": {"pkg/awa", "pkg/consensus", "pkg/diagnosis", "pkg/store", "pkg/trust"},
 	"pkg/doctor":   {"pkg/awa", "pkg/checks", "pkg/command", "pkg/notify", "pkg/diagnosis", "pkg/trust"},
-	"agent": {"pkg/awa", "pkg/store", "pkg/api", "pkg/backoff", "pkg/conf", "pkg/daemon", "pkg/doctor", "pkg/host",
+	"agent/cli": {"pkg/awa", "pkg/store", "pkg/api", "pkg/backoff", "pkg/conf", "pkg/daemon", "pkg/doctor", "pkg/host",
 		"pkg/events", "pkg/checks", "pkg/command", "pkg/diagnosis", "pkg/inventory", "pkg/notify", "pkg/recovery", "pkg/trust",
 		"pkg/backup", "pkg/delivery"},
+	"agent":            {"agent/cli"},
 	"check":            {"pkg/awa", "pkg/api", "pkg/conf", "pkg/diagnosis", "pkg/report", "pkg/trust"},
 	"packaging/manual": {}, // imported by tests alone
 }
@@ -66,10 +67,10 @@ const forAll = "pkg/words"
 // owner is the one package that may name a library, or several where the
 // library is a language of its own: command lines and JSON.
 var owner = map[string][]string{
-	"github.com/alecthomas/kong":       {"agent", "check", "packaging/manual"},
-	"github.com/coreos/go-systemd/v22": {"agent"},
+	"github.com/alecthomas/kong":       {"agent/cli", "check", "packaging/manual"},
+	"github.com/coreos/go-systemd/v22": {"agent/cli"},
 	"github.com/goccy/go-json": {"pkg/api", "pkg/api/internal/wire", "pkg/api/server", "pkg/consensus",
-		"pkg/replica", "pkg/report", "pkg/web/metrics", "pkg/notify", "agent", "check"},
+		"pkg/replica", "pkg/report", "pkg/web/metrics", "pkg/notify", "agent/cli", "check"},
 	"github.com/hashicorp/go-hclog":          {"pkg/consensus"},
 	"github.com/hashicorp/raft":              {"pkg/consensus"},
 	"github.com/influxdata/line-protocol/v2": {"pkg/report"},
@@ -82,7 +83,7 @@ var owner = map[string][]string{
 	"golang.org/x/net":                       {"pkg/echo"},
 	"golang.org/x/sync":                      {"pkg/api", "pkg/consensus", "pkg/replica", "pkg/daemon", "pkg/watch"},
 	"golang.org/x/sys":                       {"pkg/echo", "pkg/host"},
-	"golang.org/x/term":                      {"agent", "check"},
+	"golang.org/x/term":                      {"agent/cli", "check"},
 	"golang.org/x/text":                      {"pkg/inventory", "pkg/report", "pkg/backup"},
 	"go.yaml.in/yaml/v3":                     {"pkg/inventory"},
 }

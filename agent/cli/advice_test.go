@@ -1,0 +1,57 @@
+package cli
+
+import (
+	"io"
+	"strings"
+	"testing"
+
+	"github.com/alecthomas/kong"
+
+	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/diagnosis"
+)
+
+// allAdvice returns the advice for every cause and health code, for one node and for several, with and without agents.
+func allAdvice() (all []awa.Advice) {
+	db1 := awa.Node{Name: "db1", Host: "db1.example.org", Port: awa.DefaultPort, UID: "1"}
+	db2 := awa.Node{Name: "db2", Host: "2001:db8::2", Port: 7, UID: "2"}
+	planned := awa.Node{Name: "db3", Host: "192.0.2.3", Port: 22}
+	for _, nodes := range [][]awa.Node{{db1}, {planned}, {db1, db2}} {
+		for _, cause := range diagnosis.Causes() {
+			f := diagnosis.Finding{Cause: cause, Nodes: nodes, Verdict: awa.Offline, Observer: "web1", CallsFrom: "192.0.2.9"}
+			all = append(all, f.Advice(), f.Silence())
+		}
+	}
+	for _, code := range awa.HealthCodes() {
+		all = append(all, awa.Advice{On: "db1", Do: code.Condition("db1").Do})
+	}
+	return all
+}
+
+// Every awa-agent command in an advice is a whole command line, and the advice says where to run it.
+func TestAdvice_commandsParse(t *testing.T) {
+	t.Chdir(t.TempDir())
+	parsed := map[string]bool{}
+	for _, advice := range allAdvice() {
+		if advice.HasCommand() && advice.On == "" {
+			t.Errorf("%q names no server", advice)
+		}
+		for _, part := range advice.Parts() {
+			args, isOurs := strings.CutPrefix(strings.TrimPrefix(part.Text, "sudo "), "awa-agent ")
+			if !part.Command || !isOurs {
+				continue
+			}
+			line, err := newParser(kong.Writers(io.Discard, io.Discard)).Parse(strings.Fields(args))
+			if err != nil {
+				t.Errorf("%q: %v", advice, err)
+				continue
+			}
+			parsed[line.Selected().Name] = true
+		}
+	}
+	for _, name := range []string{"doctor", "maintain", "list", "new"} {
+		if !parsed[name] {
+			t.Errorf("no advice has the command %s: the test found only %v", name, parsed)
+		}
+	}
+}

@@ -1,0 +1,156 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"are-we-alive/pkg/api"
+	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/conf"
+	"are-we-alive/pkg/trust"
+)
+
+// askFlags select the agents that a command asks, and its key.
+type askFlags struct {
+	keyFlag
+	Agent []string `placeholder:"HOST[:PORT]" env:"AWA_AGENT" help:"${help_agent}"`
+}
+
+// target adds the output format to askFlags.
+type target struct {
+	askFlags
+	Output string `short:"o" enum:"table,json" default:"table" help:"Form of the answer: table or json (${default})."`
+}
+
+// callTimeout bounds a command's call: an edit may wait for an election.
+const callTimeout = 15 * time.Second
+
+// open returns a client with the given role, and the agents to ask, each as host:port.
+func (f askFlags) open(role awa.Role) (*api.Client, conf.Client, error) {
+	usual, err := conf.FindClient(f.Agent, f.KeyFile)
+	if err != nil {
+		return nil, usual, usageError{err}
+	}
+	usual.Agents, err = conf.ParseAgents(usual.Agents, awa.DefaultPort)
+	if err != nil {
+		return nil, usual, usageError{fmt.Errorf("--agent: %w", err)}
+	}
+	path := keyPath(usual.KeyFile, usual.AgentKeyFile)
+	if role == awa.RoleCheck {
+		path, err = conf.FindKey(usual.KeyFile, append([]string{usual.AgentKeyFile}, conf.CheckKeyFiles()...)...)
+		if err != nil {
+			return nil, usual, usageError{err}
+		}
+	}
+	client, err := keyFlag{&path}.client(role)
+	return client, usual, err
+}
+
+// client returns a client with the given role. It uses the key file, if there is one.
+func (f keyFlag) client(role awa.Role) (*api.Client, error) {
+	keys, err := f.keys()
+	if err != nil {
+		return nil, err
+	}
+	client, err := clientOf(keys, role)
+	if err != nil {
+		return nil, usageError{fmt.Errorf("key file %s: %w", f.path(), err)}
+	}
+	return client, nil
+}
+
+// clientOf returns a client with the given role and keys. If keys is nil, the client uses plain HTTP.
+func clientOf(keys []trust.Key, role awa.Role) (*api.Client, error) {
+	if keys == nil {
+		return api.NewClient(api.ClientConfig{}), nil
+	}
+	ring, err := trust.NewClient(keys, role)
+	if err != nil {
+		return nil, err
+	}
+	return api.NewClient(api.ClientConfig{Secure: ring.Secure}), nil
+}
+
+// request is the work that a command does against one agent.
+type request[T any] = func(ctx context.Context, c *api.Client, addr string) (T, error)
+
+// ask runs do against the first reachable agent, and gives each agent callTimeout. An edit is never sent to a second
+// agent after its answer was lost, because nodeEdit.send then returns no *awa.PingError.
+func ask[T any](ctx context.Context, f askFlags, role awa.Role, do request[T]) (none T, err error) {
+	c, usual, err := f.open(role)
+	if err != nil {
+		return none, err
+	}
+	defer c.Close()
+	var failed []string
+	for _, addr := range usual.Agents {
+		bounded, cancel := context.WithTimeout(ctx, callTimeout)
+		answer, err := do(bounded, c, addr)
+		cancel()
+		switch ping, unreached := errors.AsType[*awa.PingError](err); {
+		case err != nil && ctx.Err() != nil:
+			return none, interrupted(role, err)
+		case !unreached:
+			return answer, err
+		case len(usual.Agents) > 1:
+			failed = append(failed, fmt.Sprintf("%s (%v)", addr, err))
+		case ping.Stage == awa.StageTLS: // a TLS error already includes a remedy
+			return none, fmt.Errorf("the agent at %s was not reached (%w)", addr, err)
+		case usual.Guess != nil:
+			return none, errors.New(usual.Guess.Explain(addr, "--agent"))
+		default:
+			return none, fmt.Errorf("the agent at %s was not reached (%w): is it running, and is --agent right?",
+				addr, err)
+		}
+	}
+	return none, fmt.Errorf("none of the agents was reached: %s: are they running, and are their addresses right?",
+		strings.Join(failed, ", "))
+}
+
+// read is like ask, for requests that need only the check role and have no result.
+func (f askFlags) read(ctx context.Context, do func(context.Context, *api.Client, string) error) error {
+	_, err := ask(ctx, f, awa.RoleCheck, func(ctx context.Context, c *api.Client, addr string) (any, error) {
+		return nil, do(ctx, c, addr)
+	})
+	return err
+}
+
+// interrupted returns the error to show for a call that a signal has ended with err.
+func interrupted(role awa.Role, err error) error {
+	switch {
+	case role == awa.RoleCheck:
+		return errors.New("interrupted before the agent answered")
+	case errors.Is(err, awa.ErrUnknownOutcome):
+		return errors.New("interrupted before the agent answered: the change may have been made")
+	}
+	return errors.New("interrupted before the change was sent: nothing was changed")
+}
+
+// nodes returns the node list. A command that goes on to edit it asks with awa.RoleMember, to fail early.
+func (f askFlags) nodes(ctx context.Context, role awa.Role) ([]awa.Node, error) {
+	set, err := f.nodeSet(ctx, role)
+	return set.Nodes, err
+}
+
+// nodeSet is like nodes, but returns the agent's whole answer.
+func (f askFlags) nodeSet(ctx context.Context, role awa.Role) (awa.NodeSet, error) {
+	return ask(ctx, f, role, func(ctx context.Context, c *api.Client, addr string) (awa.NodeSet, error) {
+		return c.Nodes(ctx, addr)
+	})
+}
+
+// warnOfOldList warns that the output is based on an outdated node list.
+func warnOfOldList(std streams) {
+	fmt.Fprintf(std.err, "Warning: the agent's node list lacks recent changes (%s). Ask another agent with --agent.\n",
+		awa.OldList)
+}
+
+// status returns the result of a new sweep, or with cached of the last one.
+func (f askFlags) status(ctx context.Context, cached bool) (awa.ClusterStatus, error) {
+	return ask(ctx, f, awa.RoleCheck, func(ctx context.Context, c *api.Client, addr string) (awa.ClusterStatus, error) {
+		return c.ClusterStatus(ctx, addr, cached)
+	})
+}

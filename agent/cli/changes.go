@@ -1,0 +1,187 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"math"
+	"time"
+
+	"are-we-alive/pkg/api"
+	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/backoff"
+)
+
+// changesCmd is awa-agent changes.
+type changesCmd struct {
+	target
+	Since  int64  `placeholder:"N" default:"0" help:"Only the changes after the one with this id."`
+	Follow bool   `short:"f" help:"Wait for further changes, until interrupted."`
+	File   string `placeholder:"FILE" help:"${help_changes_file}"`
+}
+
+// followEvery is the polling interval of --follow.
+const followEvery = time.Second
+
+// poll fetches and shows pages up to the last one. With follow, it keeps polling until ctx ends. It then also retries
+// errors from an agent that has answered before, because that agent may just be restarting.
+func poll[T any](ctx context.Context, f askFlags, std streams, follow bool, fetch request[T],
+	show func(T) (more bool, err error)) error {
+	for answered, away := false, false; ; {
+		more := false
+		page, err := ask(ctx, f, awa.RoleCheck, fetch)
+		switch {
+		case follow && ctx.Err() != nil:
+			return nil
+		case err == nil:
+			answered, away = true, false
+			if more, err = show(page); err != nil {
+				return err
+			}
+		case !follow || !answered:
+			return err
+		case !away:
+			away = true
+			printf(std.err, "%s. Asking again until it answers.\n", err.Error())
+		}
+		if !more && (!follow || backoff.Wait(ctx, followEvery) != nil) {
+			return nil
+		}
+	}
+}
+
+// Run prints the change log. It always reads from the start, because showing what a change did requires the node's
+// previous state.
+func (c *changesCmd) Run(ctx context.Context, std streams) error {
+	if c.Since < -1 {
+		return usageError{fmt.Errorf("--since %d: use a change's id, or 0 for all", c.Since)}
+	}
+	if c.File != "" {
+		if c.Follow || c.Since != 0 {
+			return usageError{errors.New("--file shows all changes of the file: leave out --follow and --since")}
+		}
+		return c.redo(ctx, std)
+	}
+	_, err := c.replay(ctx, std, math.MaxUint64, func(d doneChange) error {
+		if int64(d.ID) <= c.Since {
+			return nil
+		}
+		return c.print(std, d)
+	})
+	return err
+}
+
+// replay fetches the changes up to the one with the id last, applies them to an empty list, and calls each for them.
+// Timeouts exclude each, which can block on a pager.
+func (c *changesCmd) replay(ctx context.Context, std streams, last uint64,
+	each func(doneChange) error) (replayed, error) {
+	list := replayed{nodes: map[uint64]awa.Node{}}
+	fetch := func(ctx context.Context, client *api.Client, addr string) (awa.ChangeSet, error) {
+		return client.Changes(ctx, addr, list.state, 0)
+	}
+	wasOld := false
+	err := poll(ctx, c.askFlags, std, c.Follow, fetch, func(set awa.ChangeSet) (more bool, err error) {
+		if set.OldList && !wasOld {
+			warnOfOldList(std)
+		}
+		list.cluster, wasOld = set.Cluster, set.OldList
+		for _, ch := range set.Changes[:min(uint64(len(set.Changes)), last-list.state)] {
+			d, err := list.apply(ch)
+			if err == nil {
+				err = each(d)
+			}
+			if err != nil {
+				return false, err
+			}
+		}
+		return len(set.Changes) > 0 && list.state < last, nil
+	})
+	return list, err
+}
+
+// doneChange is a change with the node before and after it. -o json prints one per line.
+type doneChange struct {
+	ID     uint64     `json:"id"`
+	Action awa.Action `json:"action"`
+	Node   uint64     `json:"node"`
+	Name   string     `json:"name,omitempty"` // after the change, or before a DELETE
+	Addr   string     `json:"addr,omitempty"`
+	By     string     `json:"by,omitempty"`
+	At     string     `json:"at,omitempty"` // RFC 3339
+	Before *awa.Node  `json:"before"`       // null for a CREATE
+	After  *awa.Node  `json:"after"`        // null for a DELETE
+	// ClusterName is the new cluster name, if the change sets one.
+	ClusterName string `json:"cluster_name,omitempty"`
+
+	nameBefore string
+}
+
+// replayed is the node list after the changes applied so far.
+type replayed struct {
+	cluster, clusterName string
+	state                uint64 // id of the last change
+	nodes                map[uint64]awa.Node
+}
+
+// apply applies ch to the list.
+func (l *replayed) apply(ch awa.Change) (doneChange, error) {
+	n, by, at, err := ch.Node()
+	if err != nil {
+		return doneChange{}, err
+	}
+	d := doneChange{ID: ch.ID, Action: ch.Action, Node: n.ID, By: by, At: at, ClusterName: ch.ClusterName(),
+		nameBefore: l.clusterName}
+	l.state, l.clusterName = ch.ID, cmp.Or(d.ClusterName, l.clusterName)
+	if before, ok := l.nodes[n.ID]; ok {
+		d.Before = &before
+		d.Name, d.Addr = before.Name, before.ShownAddr()
+	}
+	if ch.Action == awa.Delete {
+		delete(l.nodes, n.ID)
+		return d, nil
+	}
+	l.nodes[n.ID], d.After = n, &n
+	d.Name, d.Addr = n.Name, n.ShownAddr()
+	return d, nil
+}
+
+// text describes the change.
+func (d doneChange) text() string {
+	if d.ClusterName == "" {
+		return d.nodeText()
+	}
+	text := fmt.Sprintf("cluster name %s → %s", cmp.Or(d.nameBefore, "none"), d.ClusterName)
+	if d.Before == nil || d.After == nil || len(awa.Differences(*d.Before, *d.After)) > 0 {
+		text = d.nodeText() + "; " + text
+	}
+	return text
+}
+
+// nodeText describes the change to the node.
+func (d doneChange) nodeText() string {
+	if d.Before == nil || d.After == nil {
+		text := fmt.Sprintf("%s: node %d at %s", d.Name, d.Node, d.Addr)
+		if d.After == nil {
+			return text
+		}
+		if len(d.After.Labels) > 0 {
+			text += " " + labelText(d.After.Labels)
+		}
+		if d.After.Kind() == awa.KindPing {
+			text += " (ping)"
+		}
+		return text + fromNote(*d.After)
+	}
+	before, after := *d.Before, *d.After
+	before.Maintenance, after.Maintenance = localTime(before.Maintenance), localTime(after.Maintenance)
+	return before.Name + ": " + awa.DifferencesText(before, after)
+}
+
+// print writes one change.
+func (c *changesCmd) print(std streams, d doneChange) error {
+	if c.Output == "json" {
+		return printJSONLine(std.out, d)
+	}
+	return printf(std.out, "%6d  %-23s  %-6s  %s  (%s)\n", d.ID, localTime(d.At), string(d.Action), d.text(), d.By)
+}

@@ -1,0 +1,21 @@
+package cli
+
+import (
+	"are-we-alive/pkg/daemon"
+	"are-we-alive/pkg/delivery"
+	"are-we-alive/pkg/doctor"
+)
+
+// channelsOf returns the notification channels of a configuration.
+func channelsOf(c daemon.Config) (all []doctor.Channel) {
+	for _, t := range c.Notify {
+		all = append(all, doctor.Channel{ID: t.URL.ID(), Key: doctor.NotifyKey, Name: t.URL.String()})
+	}
+	if c.OnEvent != "" {
+		all = append(all, doctor.Channel{ID: delivery.ScriptID(c.OnEvent), Key: doctor.OnEventKey, Name: c.OnEvent})
+	}
+	if !c.Heartbeat.IsZero() {
+		all = append(all, doctor.Channel{ID: c.Heartbeat.ID(), Key: doctor.HeartbeatKey, Name: c.Heartbeat.String()})
+	}
+	return all
+}

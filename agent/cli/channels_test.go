@@ -1,0 +1,77 @@
+package cli
+
+import (
+	"fmt"
+	"log/slog"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"testing"
+
+	"are-we-alive/pkg/api/server"
+	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/awatest/testaid"
+	"are-we-alive/pkg/delivery"
+	"are-we-alive/pkg/trust"
+)
+
+// notifying is one of two agents, and has the given channels.
+type notifying struct {
+	still
+	channels []awa.Channel
+}
+
+func (n notifying) Self() awa.Self {
+	self := n.still.Self()
+	self.Name, self.Version = "web1", awa.Version
+	self.UID, self.Instance = awa.NewUID(), awa.NewUID()
+	self.Channels = n.channels
+	return self
+}
+
+func (n notifying) Nodes() (awa.NodeSet, error) {
+	other := awa.Node{ID: 2, Name: "web2", Host: "127.0.0.1", Port: 1, UID: awa.NewUID()}
+	self := n.still.Self()
+	return awa.NodeSet{Cluster: self.Cluster, History: self.History, State: 2, Nodes: []awa.Node{other}}, nil
+}
+
+func TestNotifyTest_comparesWithTheAgent(t *testing.T) {
+	service := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
+	defer service.Close()
+	secretURL := "generic+" + service.URL + "/secret"
+	url, err := delivery.ParseURL(secretURL)
+	testaid.NoError(t, err)
+	shared := awa.Channel{ID: url.ID(), Others: 1}
+	script := awa.Channel{ID: delivery.ScriptID("/bin/true"), Others: 1}
+	for name, test := range map[string]struct {
+		channels []awa.Channel
+		code     int
+		want     string
+	}{
+		"the same channels": {[]awa.Channel{shared}, 0, `has taken "Test of notifications from web1"`},
+		"not reloaded":      {[]awa.Channel{script}, 1, "✗ The running agent of web1 doesn't have " + url.String()},
+		"one too many":      {[]awa.Channel{shared, script}, 1, "✗ The running agent of web1 has 1 notification channel"},
+		"only on web1":      {[]awa.Channel{{ID: url.ID()}}, 0, "! No other agent is known to have " + url.String()},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Setenv("LC_ALL", "C.UTF-8")
+			agent := notifying{still{&growing{}}, test.channels}
+			addr := testaid.Serve(t, server.NewServer(server.Config{Log: slog.New(slog.DiscardHandler),
+				Secure: trust.PlainListener, Agent: agent}))
+			dir := t.TempDir()
+			file := write(t, dir, awa.ConfigName,
+				fmt.Sprintf(`{"my_name": "web1", "key_file": "", "listen": %q, "notify": %q}`, addr, secretURL), 0o600)
+			code, out, errs := runCommand(t, dir, "notify", "test", "--config", file)
+			text := strings.Join(strings.Fields(out+errs), " ")
+			if code != test.code || !strings.Contains(text, test.want) || strings.Contains(text, "secret") {
+				t.Errorf("exit code %d with %s, want %d with %s", code, text, test.code, test.want)
+			}
+			if strings.Contains(text, "! ") != strings.Contains(test.want, "! ") {
+				t.Errorf("it says %s, want %s", text, test.want)
+			}
+			if advisesReload := strings.Contains(text, "systemctl reload awa-agent"); advisesReload != (code == 1) {
+				t.Errorf("exit code %d with %s", code, text)
+			}
+		})
+	}
+}

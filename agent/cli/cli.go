@@ -1,0 +1,186 @@
+// Package cli has the commands of awa-agent. Each reads its flags, makes a call and prints the result.
+package cli
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"os/signal"
+	"strconv"
+	"sync/atomic"
+	"syscall"
+	"time"
+
+	"github.com/alecthomas/kong"
+
+	"are-we-alive/pkg/conf"
+	"are-we-alive/pkg/store"
+)
+
+// Exit codes of awa-agent.
+const (
+	exitOK      = 0
+	exitFailure = 1
+	exitUsage   = 2 // wrong usage or configuration; envUsage overrides it
+)
+
+// envUsage is the variable that overrides exitUsage. The systemd unit sets it, because Go's runtime also exits with 2
+// when it runs out of memory, and systemd must restart the agent in that case.
+const envUsage = "AWA_EXIT_USAGE"
+
+const (
+	// endGrace is how long a command has to return after a signal, for example to report that the outcome of an edit is
+	// unknown.
+	endGrace = 500 * time.Millisecond
+	// oneSignal is how long repeated signals count as one. timeout(1) and some shells send a signal twice.
+	oneSignal = 200 * time.Millisecond
+)
+
+// Main runs the command in os.Args, and returns its exit code. Only the function main can call it.
+func Main() int {
+	if store.IsPageCheck(os.Args[1:]) {
+		return exitOK
+	}
+	conf.UnsetEmpty()
+	// Keep memory, and so the key, out of core dumps. A size limit is not enough: Linux ignores it when it pipes a dump
+	// to a program (core(5)). On other systems the write just fails.
+	os.WriteFile("/proc/self/coredump_filter", []byte("0"), 0)
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	// After that, a second signal kills the process immediately.
+	context.AfterFunc(ctx, func() { time.AfterFunc(oneSignal, stop) })
+	return reapDuring(func() int { return run(ctx, os.Args[1:], os.Stdin, os.Stdout, os.Stderr) })
+}
+
+// cli is the command line.
+type cli struct {
+	Init    initCmd    `cmd:"" help:"Set up the first server of a cluster."`
+	Join    joinCmd    `cmd:"" help:"Set up another server, which joins the cluster."`
+	Run     runCmd     `cmd:"" help:"Run the agent of this server."`
+	Key     keyCmd     `cmd:"" help:"Make cluster keys, check keys and certificates."`
+	Node    nodeCmd    `cmd:"" help:"Read and change the node list."`
+	Cluster clusterCmd `cmd:"" help:"Name the cluster."`
+	Changes changesCmd `cmd:"" help:"Show who changed the node list, and when."`
+	Events  eventsCmd  `cmd:"" help:"Show what happened to the nodes, as the agent asked saw it."`
+	Notify  notifyCmd  `cmd:"" help:"Try the notifications that the configuration names."`
+	Backup  backupCmd  `cmd:"" help:"Save the node list of a running agent to a file."`
+	Restore restoreCmd `cmd:"" help:"Restore the node list from a backup, on a stopped agent."`
+	Doctor  doctorCmd  `cmd:"" help:"Say why the agent doesn't work on this server, and how to fix that."`
+	Recover recoverCmd `cmd:"" help:"Make a stopped agent the only voter, if most voters are lost for good."`
+
+	Version kong.VersionFlag `short:"V" help:"Show the version."`
+}
+
+// streams are where a command reads and writes.
+type streams struct {
+	in       io.Reader
+	out, err io.Writer
+}
+
+// usageError marks wrong usage or configuration, which has its own exit code.
+type usageError struct{ error }
+
+// Unwrap returns the cause.
+func (e usageError) Unwrap() error { return e.error }
+
+// errEnded is reported for a command that does not return within endGrace of a signal. Every command is safe to repeat:
+// steps that are already done are refused.
+var errEnded = errors.New("interrupted: it is safe to run the command again")
+
+// ending records whether run must wait for the command after a signal.
+type ending struct {
+	// serving is set once the agent serves. run then waits for it to shut down, which takes a few seconds at most.
+	serving atomic.Bool
+}
+
+// run is main with its dependencies passed in. It returns the exit code. It returns soon after ctx ends, even if the
+// command is stuck reading a dead file system or waiting for a name server. Such a command ends with the process.
+func run(ctx context.Context, args []string, stdin io.Reader, stdout, stderr io.Writer) int {
+	var end ending
+	done := make(chan int, 1)
+	go func() { done <- execute(ctx, &end, args, streams{stdin, stdout, stderr}) }()
+	select {
+	case code := <-done:
+		return code
+	case <-ctx.Done():
+	}
+	select {
+	case code := <-done:
+		return code
+	case <-time.After(endGrace):
+	}
+	switch {
+	case end.serving.Load():
+		return <-done
+	case isRun(args): // the agent was stopped before it served
+		return exitOK
+	}
+	return fail(stderr, errEnded)
+}
+
+// isRun reports whether args select awa-agent run.
+func isRun(args []string) bool { return len(args) > 0 && args[0] == "run" }
+
+// execute parses args and runs the command.
+func execute(ctx context.Context, end *ending, args []string, std streams) int {
+	if isRun(args) {
+		// Otherwise the agent would die when its log reader goes away, and systemd would treat that as a clean exit.
+		// The signal is caught, because checks and scripts would inherit an ignored one.
+		signal.Notify(make(chan os.Signal, 1), syscall.SIGPIPE)
+	}
+	code, exited := exitOK, false
+	parsed, err := newParser(
+		kong.Writers(std.out, std.err),
+		kong.Exit(func(n int) { code, exited = n, true }),
+		kong.BindTo(ctx, (*context.Context)(nil)),
+		kong.Bind(std, end),
+	).Parse(args)
+	if exited { // --help, --version
+		return code
+	}
+	if err != nil {
+		err = usageError{fmt.Errorf("%w (see awa-agent --help)", err)}
+	} else {
+		err = parsed.Run()
+	}
+	if err == nil {
+		return exitOK
+	}
+	return fail(std.err, err)
+}
+
+// fail prints err and returns the exit code for it. It blocks on stderr for at most logFlush.
+func fail(stderr io.Writer, err error) int {
+	priority := ""
+	if isJournal(stderr) {
+		priority = priorityErr
+	}
+	lines := newLogLines(stderr, nil)
+	fmt.Fprintf(lines, "%sawa-agent: %s\n", priority, escape(err.Error(), "\n\t"))
+	lines.close()
+	var usage usageError
+	if !errors.As(err, &usage) {
+		return exitFailure
+	}
+	if code, err := strconv.ParseUint(os.Getenv(envUsage), 10, 8); err == nil && code > 0 {
+		return int(code)
+	}
+	return exitUsage
+}
+
+// newParser returns the command-line parser.
+func newParser(options ...kong.Option) *kong.Kong {
+	parser, err := kong.New(&cli{}, append(options,
+		kong.Name("awa-agent"),
+		kong.Description("The are-we-alive agent keeps a cluster's node list and reports which nodes are alive."),
+		kong.UsageOnError(),
+		kong.NamedMapper("span", kong.MapperFunc(readSpan)),
+		kong.ConfigureHelp(kong.HelpOptions{Compact: true}),
+		vars(),
+	)...)
+	if err != nil {
+		panic(err) // a mistake in the struct tags
+	}
+	return parser
+}

@@ -1,0 +1,78 @@
+package cli
+
+import (
+	"context"
+	"errors"
+
+	"are-we-alive/pkg/api"
+	"are-we-alive/pkg/awa"
+)
+
+// clusterCmd is awa-agent cluster.
+type clusterCmd struct {
+	Name clusterNameCmd `cmd:"" help:"Show or change the name of the cluster."`
+}
+
+// clusterNameCmd is awa-agent cluster name.
+type clusterNameCmd struct {
+	target
+	NewName string `arg:"" optional:"" name:"name" help:"New name, shown in all outputs."`
+}
+
+// Run shows or changes the name.
+func (c *clusterNameCmd) Run(ctx context.Context, std streams) error {
+	if c.NewName == "" {
+		return c.show(ctx, std)
+	}
+	if err := awa.CheckClusterName(c.NewName); err != nil {
+		return usageError{err}
+	}
+	m, err := ask(ctx, c.askFlags, awa.RoleMember, c.rename)
+	switch {
+	case err != nil:
+		return err
+	case m.change == 0 && c.Output == "json":
+		return printJSON(std.out, map[string]any{"cluster_name": c.NewName})
+	case m.change == 0:
+		return printf(std.out, "The name of the cluster is %s already: nothing was changed.\n", c.NewName)
+	case c.Output == "json":
+		return printJSON(std.out, map[string]any{"id": m.change, "cluster_name": c.NewName})
+	}
+	return c.print(std, m, "The name of the cluster is "+c.NewName)
+}
+
+// rename sets the name, unless the cluster has it already.
+func (c *clusterNameCmd) rename(ctx context.Context, client *api.Client, addr string) (made, error) {
+	if err := client.CheckFeature(ctx, addr, "cluster names"); err != nil {
+		return made{}, err
+	}
+	set, err := client.Nodes(ctx, addr)
+	if err != nil {
+		return made{}, err
+	}
+	if len(set.Nodes) == 0 {
+		return made{}, errors.New("the list has no node yet: start the first agent, then name the cluster")
+	}
+	if st, err := client.ClusterStatus(ctx, addr, true); err == nil && st.ClusterName == c.NewName {
+		return made{}, nil
+	}
+	// The cluster name travels in a node update, so update any node without changing it.
+	return editNode(ctx, client, addr, set.Nodes[0], awa.Update, func(_ awa.Node, fields map[string]any) error {
+		fields["cluster_name"] = c.NewName
+		return nil
+	})
+}
+
+// show prints the name and the id.
+func (c *clusterNameCmd) show(ctx context.Context, std streams) error {
+	st, err := c.status(ctx, true)
+	switch {
+	case err != nil:
+		return err
+	case c.Output == "json":
+		return printJSON(std.out, map[string]any{"cluster": st.Cluster, "cluster_name": st.ClusterName})
+	case st.ClusterName == "":
+		return printf(std.out, "The cluster %s has no name.\n", st.Cluster)
+	}
+	return printf(std.out, "%s\n", st.ClusterName)
+}

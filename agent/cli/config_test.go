@@ -1,0 +1,120 @@
+package cli
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"testing"
+
+	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/awatest/testaid"
+	"are-we-alive/pkg/conf"
+	"are-we-alive/pkg/trust"
+)
+
+func TestReadConfig_files(t *testing.T) {
+	dir := t.TempDir()
+	at := func(name string) string { return filepath.Join(dir, name) }
+	filled := func(size int) []byte {
+		const fields = `{"my_name":"n1"}`
+		return []byte(fields + strings.Repeat(" ", size-len(fields)))
+	}
+	for name, size := range map[string]int{"full": conf.MaxSize, "large": conf.MaxSize + 1} {
+		testaid.NoError(t, os.WriteFile(at(name), filled(size), 0o600))
+	}
+	testaid.NoError(t, syscall.Mkfifo(at("pipe"), 0o600))
+	for name, want := range map[string]string{
+		"full":  "",
+		"large": "the configuration can't be read: DIR/large is larger than 1 MiB",
+		"pipe": "the configuration can't be read: DIR/pipe is a pipe: write what comes out of it to a file, and " +
+			"name that file",
+	} {
+		t.Run(name, func(t *testing.T) {
+			_, fields, err := readConfig(at(name))
+			if want == "" {
+				if err != nil || string(fields["my_name"]) != `"n1"` {
+					t.Errorf("%s, %v", fields, err)
+				}
+				return
+			}
+			if err == nil || strings.ReplaceAll(err.Error(), dir, "DIR") != want {
+				t.Errorf("%v, want %s", err, want)
+			}
+		})
+	}
+}
+
+// The commands for a stopped agent and those for its key find both where the agent does.
+func TestAgentFiles(t *testing.T) {
+	dir := t.TempDir()
+	t.Chdir(dir)
+	key := trust.NewKey()
+	write(t, dir, "own.key", key.FileText(), 0o600)
+	write(t, dir, awa.ConfigName, strings.ReplaceAll(
+		`{"my_name": "n1", "role": "x", "force": true, "data_dir": "DIR/data", "key_file": "DIR/own.key"}`, "DIR", dir), 0o600)
+	if code, out, errs := runCommand(t, dir, "key", "check"); code != 0 || out != key.Check().FileText() || errs != "" {
+		t.Errorf("key check: exit code %d with %q and %q", code, out, errs)
+	}
+	for args, want := range map[string]string{
+		"recover":                    "awa-agent: DIR/data ",
+		"recover --data-dir DIR/own": "awa-agent: DIR/own ",
+	} {
+		if code, out, errs := runCommand(t, dir, strings.Fields(args)...); code != 1 || out != "" || !strings.HasPrefix(errs,
+			want) {
+			t.Errorf("%s: exit code %d with %q and %q, want %q", args, code, out, errs, want)
+		}
+	}
+	write(t, dir, awa.ConfigName, `{"data_dir": 1}`, 0o600)
+	want := "awa-agent: " + awa.ConfigName + ": data_dir must be a string, not 1 (see awa-agent --help)\n"
+	if code, out, errs := runCommand(t, dir, "recover"); code != 2 || !strings.HasSuffix(errs, want) {
+		t.Errorf("exit code %d with %q and %q, want %q", code, out, errs, want)
+	}
+}
+
+// TestCheckKeyFiles has doctor try the key that awa-agent key check --for writes, before the shared one.
+func TestCheckKeyFiles(t *testing.T) {
+	t.Setenv("XDG_CONFIG_HOME", t.TempDir())
+	want := conf.UserKeyFile(os.Geteuid()) + " " + awa.CheckKeyFile
+	if got := strings.Join(checkKeyFiles(), " "); !strings.HasSuffix(got, want) {
+		t.Errorf("doctor tries %s, want %s", got, want)
+	}
+}
+
+// A user who can write a configuration with programs could run any program with the cluster key.
+func TestConfig_writableByOthers(t *testing.T) {
+	for config, want := range map[string]string{
+		`"checks": {"up": "true"}`: "the configuration has checks, and other users may change",
+		`"on_event": "/bin/true"`:  "the configuration has on_event, and other users may change",
+		`"on_event": ""`:           "",
+	} {
+		for name, mode := range map[string]os.FileMode{awa.ConfigName: 0o666, ".": 0o777} {
+			t.Chdir(t.TempDir())
+			write(t, ".", awa.ConfigName, `{"first": true, "my_host": "127.0.0.1", `+config+`}`, 0o600)
+			testaid.NoError(t, os.Chmod(name, mode))
+			_, err := parseRun([]string{"run"}) // as at a start and at a reload
+			if (err == nil) != (want == "") || !strings.Contains(fmt.Sprint(err), want) {
+				t.Errorf("%s with %s of mode %o: %v, want %q", config, name, mode, err, want)
+			}
+			got := doctorSays(t)
+			if !strings.Contains(got, want) || strings.Contains(got, "Correct that: chmod go-w /") != (want != "") {
+				t.Errorf("%s with %s of mode %o: doctor says %s", config, name, mode, got)
+			}
+		}
+	}
+}
+
+// Root's doctor accepts a configuration that belongs to the agent's user, as the agent does.
+func TestRefusal_agentOwnsFile(t *testing.T) {
+	if os.Geteuid() != 0 {
+		testaid.Skip(t, "only root can give a file to another user")
+	}
+	const nobody = 65534
+	t.Chdir(t.TempDir())
+	write(t, ".", awa.ConfigName, `{"first": true, "my_host": "127.0.0.1", "on_event": "/bin/true"}`, 0o600)
+	testaid.NoError(t, os.Chown(awa.ConfigName, nobody, nobody))
+	if own, other := refusal(awa.ConfigName, nobody), refusal(awa.ConfigName, 1); own != nil || other == nil {
+		t.Errorf("the findings are %v for its owner, and %v for another user", own, other)
+	}
+}

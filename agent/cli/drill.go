@@ -1,0 +1,53 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/delivery"
+	"are-we-alive/pkg/notify"
+)
+
+// notifyDrillCmd is awa-agent notify drill.
+type notifyDrillCmd struct {
+	askFlags
+	Node   string `arg:"" help:"Node whose outage is simulated."`
+	Config string `placeholder:"FILE" help:"Configuration with notify; by default this server's."`
+}
+
+// Run sends the notifications for a simulated outage and recovery.
+func (c *notifyDrillCmd) Run(ctx context.Context, std streams) error {
+	targets, name, err := readTargets(c.Config)
+	if err != nil {
+		return err
+	}
+	st, err := c.status(ctx, false)
+	if err != nil {
+		return err
+	}
+	i := slices.IndexFunc(st.Nodes, func(n awa.NodeStatus) bool { return n.Node.Key() == awa.NameKey(c.Node) })
+	if i < 0 {
+		return notListed(c.Node)
+	}
+	st.Agent = name
+	node := st.Nodes[i].Node
+	targets = slices.DeleteFunc(targets, func(t notify.Target) bool { return !t.Routes.Select(&node, awa.SeverityCritical) })
+	if len(targets) == 0 {
+		return fmt.Errorf("no entry of notify covers %s, so nobody would be told of its death: add one without a label, "+
+			"or label the node", node.Name)
+	}
+	play := func(m notify.Message) error {
+		return sendAll(ctx, std, targets, func(t notify.Target) delivery.Text {
+			if texts := m.TextsFor(t); len(texts) > 0 { // one node is one text
+				return texts[0].Drill()
+			}
+			return delivery.Text{}
+		})
+	}
+	alarm, recovery := notify.Drill(st, i, time.Now())
+	return cmp.Or(play(alarm), play(recovery))
+}

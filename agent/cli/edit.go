@@ -1,0 +1,120 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/goccy/go-json"
+
+	"are-we-alive/pkg/api"
+	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/backoff"
+)
+
+// editTries is how many times a command sends an edit whose answer is lost. The edit's key makes that safe: repeating
+// an applied edit returns the original answer.
+const editTries = 3
+
+// editConflicts is how many times a command tries to edit a node that others keep changing.
+const editConflicts = 10
+
+// newPauses returns the backoff for retries. Pauses are random, so that conflicting commands don't collide again.
+func newPauses() *backoff.Backoff { return backoff.New(50*time.Millisecond, time.Second) }
+
+// nodeEdit is an edit that a command asks for.
+type nodeEdit struct {
+	action    awa.Action
+	fields    map[string]any
+	ifChanged uint64
+}
+
+// made is the result of a successful edit.
+type made struct {
+	change uint64   // 0 if the node needed no change
+	node   awa.Node // as it is now, or as it was before a DELETE
+}
+
+// parse validates the edit and returns it ready to send.
+func (e nodeEdit) parse() (awa.ParsedEdit, error) {
+	e.fields["by"] = editor()
+	b, err := json.Marshal(e.fields)
+	if err != nil {
+		return awa.ParsedEdit{}, err
+	}
+	p, err := awa.Edit{Action: e.action, Data: b, Key: awa.NewUID(), IfChanged: e.ifChanged}.Parse()
+	if err != nil {
+		return awa.ParsedEdit{}, usageError{err}
+	}
+	return p, nil
+}
+
+// print prints m as a sentence or as JSON. The JSON has no id if nothing changed.
+func (t target) print(std streams, m made, sentence string) error {
+	if t.Output == "json" {
+		answer := map[string]any{}
+		if m.change > 0 {
+			answer["id"] = m.change
+		}
+		if m.change == 0 || m.node.Changed == m.change {
+			answer["node"] = m.node
+		}
+		return printJSON(std.out, answer)
+	}
+	if m.change == 0 {
+		return printf(std.out, "%s is like that already: nothing was changed.\n", m.node.Name)
+	}
+	return printf(std.out, "%s (change %d).\n", sentence, m.change)
+}
+
+// isAt describes a node that was added or changed.
+func isAt(n awa.Node) string { return fmt.Sprintf("%s is node %d at %s", n.Name, n.ID, n.ShownAddr()) }
+
+// send sends the edit until its outcome is known, at most editTries times. After an answer is lost, a later error
+// does not prove that the edit failed: it may come from another agent, even of another cluster, or the first try may
+// still be in flight. Only success and awa.ErrBadInput, which every agent returns alike, are conclusive. Any other
+// result becomes awa.ErrUnknownOutcome.
+func (e nodeEdit) send(ctx context.Context, client *api.Client, addr string) (made, error) {
+	p, err := e.parse()
+	if err != nil {
+		return made{}, err
+	}
+	var lost error // from the first try whose answer was lost
+	for try, pauses := 1, newPauses(); ; try++ {
+		id, node, err := client.Edit(ctx, addr, p.Edit(), 0)
+		switch {
+		case err == nil, errors.Is(err, awa.ErrBadInput), lost == nil && !isLost(err):
+			return made{id, node}, err
+		case lost == nil:
+			lost = err
+		}
+		if definite(err) || try == editTries || pauses.Wait(ctx) != nil {
+			return made{}, unknownOutcome(addr, lost)
+		}
+	}
+}
+
+// isLost reports whether an edit was sent but its outcome is unknown.
+func isLost(err error) bool {
+	var ping *awa.PingError
+	return errors.Is(err, awa.ErrUnknownOutcome) || errors.As(err, &ping) && ping.Stage == awa.StageReply
+}
+
+// definite reports whether a retry would get the same answer: an agent refused, or the peer is not an agent.
+func definite(err error) bool {
+	var fault *awa.Fault
+	return errors.As(err, &fault) && !errors.Is(err, awa.ErrUnknownOutcome) && !errors.Is(err, awa.ErrNoMajority) &&
+		!errors.Is(err, awa.ErrStopping)
+}
+
+// unknownOutcome returns the error to show for an edit that may or may not have been applied. lost is the error of the
+// first try whose answer was lost.
+func unknownOutcome(addr string, lost error) error {
+	why := fmt.Sprintf("the agent at %s gave no definite answer (%v)", addr, lost)
+	if errors.Is(lost, awa.ErrUnknownOutcome) { // its text is meant for API callers that choose the edit key
+		why = fmt.Sprintf("the agent at %s did not learn in time whether a majority of the voters has it", addr)
+	}
+	return awa.Faultf(awa.ErrUnknownOutcome, "the change may have been made: %s. Repeat the command if awa-agent "+
+		"node list doesn't show it", why)
+}

@@ -1,0 +1,204 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"are-we-alive/pkg/api"
+	"are-we-alive/pkg/awa"
+)
+
+// eventsCmd is awa-agent events.
+type eventsCmd struct {
+	target
+	Node         []string `placeholder:"NAME" sep:"none" complete:"node" help:"${help_event_node}"`
+	Since        string   `placeholder:"TIME" help:"${help_since}"`
+	Follow       bool     `short:"f" help:"Wait for further events, until interrupted."`
+	Availability bool     `help:"${help_availability}"`
+}
+
+// Run prints the events, or the availability.
+func (c *eventsCmd) Run(ctx context.Context, std streams) error {
+	q := awa.EventQuery{Nodes: c.Node}
+	var err error
+	if q.Since, err = parseSince(c.Since, time.Now()); err != nil {
+		return usageError{err}
+	}
+	for _, name := range c.Node {
+		if err := awa.CheckName(name); err != nil {
+			return usageError{fmt.Errorf("--node: %w", err)}
+		}
+	}
+	switch {
+	case c.Availability && (c.Follow || c.Since != ""):
+		return usageError{errors.New("--availability has spans of its own: leave out --follow and --since")}
+	case c.Availability:
+		return c.availability(ctx, std)
+	}
+	return c.events(ctx, std, q)
+}
+
+// parseSince parses an age or a point in time. It returns the zero time for "".
+func parseSince(s string, now time.Time) (time.Time, error) {
+	if s == "" {
+		return time.Time{}, nil
+	}
+	if at, err := time.Parse(time.RFC3339, s); err == nil {
+		return at, nil
+	}
+	if at, err := time.ParseInLocation(time.DateOnly, s, now.Location()); err == nil {
+		return at, nil
+	}
+	if n, ok := wholeDays(s); ok {
+		return now.AddDate(0, 0, -n), nil
+	}
+	if d, err := time.ParseDuration(s); err == nil && d >= 0 {
+		return now.Add(-d), nil
+	}
+	return time.Time{}, fmt.Errorf("--since: %q is not a time: use 24h, 7d, 2026-11-25 or 2026-11-25T18:00:00Z", s)
+}
+
+// wholeDays reads a number of days such as 7d.
+func wholeDays(s string) (n int, ok bool) {
+	digits, ok := strings.CutSuffix(s, "d")
+	days, err := strconv.ParseUint(digits, 10, 16)
+	return int(days), ok && err == nil
+}
+
+// events prints events, oldest first, and with --follow waits for new ones. It sorts them because an agent stores them
+// in the order in which it learned of them.
+func (c *eventsCmd) events(ctx context.Context, std streams, q awa.EventQuery) error {
+	var found []awa.Event // not printed yet
+	fetch := func(ctx context.Context, client *api.Client, addr string) (awa.EventSet, error) {
+		return client.Events(ctx, addr, q)
+	}
+	none, head := true, c.Output != "json"
+	err := poll(ctx, c.askFlags, std, c.Follow, fetch, func(set awa.EventSet) (more bool, err error) {
+		if found = append(found, set.Events...); set.Through > q.After {
+			q.After = set.Through
+			return true, nil
+		}
+		if head {
+			err = printf(std.out, eventRow, "When", "Node", "Event", "After", "Why")
+		}
+		slices.SortStableFunc(found, func(a, b awa.Event) int { return a.At.Compare(b.At) })
+		for _, e := range found {
+			err = cmp.Or(err, c.print(std, e))
+		}
+		none, head, found = len(found) == 0, false, nil
+		return false, err
+	})
+	if err != nil || !none || c.Follow || len(c.Node) == 0 {
+		return err
+	}
+	// A misspelled name must not look like a node without events.
+	list, err := c.nodes(ctx, awa.RoleCheck)
+	if _, unknown := named(list, c.Node, func(n awa.Node) string { return n.Name }); err == nil && unknown != "" {
+		return notListed(unknown)
+	}
+	return err
+}
+
+// eventRow is the format of a table row: time, node, event, duration, reason.
+const eventRow = "%-19s  %-15s  %-17s  %-7s  %s\n"
+
+// print writes one event.
+func (c *eventsCmd) print(std streams, e awa.Event) error {
+	if c.Output == "json" {
+		return printJSONLine(std.out, e)
+	}
+	what, why := strings.ReplaceAll(string(e.Kind), "_", " "), e.Explanation()
+	if state := e.CheckState(); state != "" {
+		why = strings.TrimSuffix(string(state)+": "+why, ": ")
+	}
+	if e.Code != "" {
+		why = strings.TrimSuffix(string(e.Code)+": "+why, ": ")
+	}
+	lasted := e.Lasted
+	if e.Away > 0 { // the downtime is more useful than the uptime before it
+		lasted = e.Away
+	}
+	if e.By != "" {
+		why = strings.TrimSpace(why + " (by " + e.By + ")")
+	}
+	line := fmt.Sprintf(eventRow, e.At.Local().Format(time.DateTime), e.Node, what, spanText(time.Duration(lasted)), why)
+	return printf(std.out, "%s\n", strings.TrimRight(line, " \n"))
+}
+
+// spanText formats d in at most two units: "2d3h", "4m12s", "0.3s". It returns "" if d is unknown (0).
+func spanText(d time.Duration) string {
+	const day = 24 * time.Hour
+	switch {
+	case d <= 0:
+		return ""
+	case d < 10*time.Second:
+		return strconv.FormatFloat(d.Seconds(), 'f', 1, 64) + "s"
+	case d < time.Minute:
+		return fmt.Sprintf("%ds", int(d.Seconds()))
+	case d < time.Hour:
+		return fmt.Sprintf("%dm%ds", int(d.Minutes()), int(d.Seconds())%60)
+	case d < day:
+		return fmt.Sprintf("%dh%dm", int(d.Hours()), int(d.Minutes())%60)
+	}
+	return fmt.Sprintf("%dd%dh", int(d/day), int(d%day/time.Hour))
+}
+
+// shareJSON is a node in --availability -o json.
+type shareJSON struct {
+	ID     uint64               `json:"id"`
+	Name   string               `json:"name"`
+	Shares map[string]awa.Share `json:"shares"` // by span
+}
+
+// availability prints the share of time that each node was online.
+func (c *eventsCmd) availability(ctx context.Context, std streams) error {
+	var agent string
+	var all []awa.NodeShare
+	err := c.read(ctx, func(ctx context.Context, client *api.Client, addr string) (err error) {
+		agent, all, err = client.Availability(ctx, addr)
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	all, unknown := named(all, c.Node, func(n awa.NodeShare) string { return n.Name })
+	if unknown != "" {
+		return notListed(unknown)
+	}
+	spans := [len(awa.ShareSpans)]string{"24h", "7d", "30d"}
+	if c.Output == "json" {
+		nodes := make([]shareJSON, len(all))
+		for i, n := range all {
+			nodes[i] = shareJSON{n.ID, n.Name, map[string]awa.Share{}}
+			for j, span := range spans {
+				nodes[i].Shares[span] = n.Shares[j]
+			}
+		}
+		return printJSON(std.out, map[string]any{"agent": agent, "nodes": nodes})
+	}
+	return table(std.out, "Name\t"+strings.Join(spans[:], "\t")+"\tSeen for", all, func(n awa.NodeShare) []string {
+		cells := []string{n.Name}
+		for _, share := range n.Shares {
+			cells = append(cells, percent(share))
+		}
+		return append(cells, spanText(time.Duration(n.Shares[len(n.Shares)-1].Watched)))
+	})
+}
+
+// percent formats s as a percentage. It never rounds up to 100 %.
+func percent(s awa.Share) string {
+	if s.Watched <= 0 {
+		return "-"
+	}
+	p := 100 * float64(s.Online) / float64(s.Watched)
+	if s.Online < s.Watched {
+		p = min(p, 99.999)
+	}
+	return strconv.FormatFloat(p, 'f', 3, 64) + " %"
+}

@@ -1,0 +1,151 @@
+package cli
+
+import (
+	"bufio"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"slices"
+	"strings"
+	"time"
+
+	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/inventory"
+	"are-we-alive/pkg/words"
+)
+
+// nodeImportCmd is awa-agent node import.
+type nodeImportCmd struct {
+	askFlags
+	File   string   `arg:"" help:"/etc/hosts, an Ansible inventory, CSV, or one name a line; - is standard input."`
+	Port   string   `placeholder:"PORT" help:"${help_import_port}"`
+	Ping   bool     `help:"${help_import_ping}"`
+	From   fromFlag `placeholder:"K=V" sep:"none" help:"${help_import_from}"`
+	Prune  bool     `help:"Remove the nodes that were imported from this source and that it lacks now."`
+	Source string   `placeholder:"NAME" help:"Name of this list, if its path and servers don't identify it."`
+
+	SkipInvalid bool `help:"Import the valid servers, and list the skipped lines."`
+	ShowAll     bool `help:"Show every node of a large import, not a sample."`
+	Yes         bool `short:"y" help:"Don't ask."`
+}
+
+// Run shows the planned changes, asks for confirmation, and edits the list.
+func (c *nodeImportCmd) Run(ctx context.Context, std streams) error {
+	list, err := c.readFile(std)
+	if err != nil {
+		return usageError{err}
+	}
+	how := watching{tcp: !c.Ping, ping: c.Ping, hasPort: c.Port != "", from: c.From}
+	if err := how.check(ctx, c.askFlags); err != nil { // its sweep also brings the list up to date
+		return err
+	}
+	nodes, err := c.nodes(ctx, awa.RoleCheck)
+	if err != nil {
+		return err
+	}
+	plan, err := newImportPlan(c, list, nodes)
+	if err != nil {
+		return usageError{err}
+	}
+	if err := plan.show(std.out); err != nil {
+		return err
+	}
+	steps := plan.edits()
+	if len(steps) == 0 {
+		return printf(std.out, "The node list is like that already: nothing was changed.\n")
+	}
+	edited := addedOrChanged(steps)
+	warnOfMySQLPort(std, edited...)
+	warnOfNoWatcher(std, nodes, edited...)
+	c.warnOfUnknownGroups(ctx, std, edited)
+	changes := words.Count(len(steps), "change")
+	if err := c.confirm(std, changes+" ("+plan.changesText()+")"); err != nil {
+		return err
+	}
+	if err := c.apply(ctx, steps, terminalOrDiscard(std.err)); err != nil {
+		return err
+	}
+	return printf(std.out, "Made %s. Next: check_awa\n", changes)
+}
+
+// readFile reads the list, and prints why it can't be read.
+func (c *nodeImportCmd) readFile(std streams) (*inventory.List, error) {
+	from, name := std.in, standardInput
+	if c.File != "-" {
+		file, err := os.Open(c.File)
+		if err != nil {
+			return nil, err
+		}
+		defer file.Close()
+		from, name = file, c.File
+	}
+	read := inventory.Read
+	if c.SkipInvalid {
+		read = inventory.ReadValid
+	}
+	list, err := read(from)
+	if err == nil {
+		return list, nil
+	}
+	fmt.Fprintf(std.err, "%s: %s\n", printable(name), escape(err.Error(), "\n"))
+	if _, ok := errors.AsType[inventory.InvalidLinesError](err); ok {
+		return nil, errors.New("nothing was changed: correct the list and try again, or add --skip-invalid")
+	}
+	return nil, errors.New("nothing was changed: correct the list and try again")
+}
+
+// addedOrChanged returns the nodes that the steps add or change.
+func addedOrChanged(steps []importStep) (nodes []awa.Node) {
+	for _, s := range steps {
+		if s.edit.action == awa.Create || s.edit.action == awa.Update {
+			nodes = append(nodes, s.node)
+		}
+	}
+	return nodes
+}
+
+// warnOfUnknownGroups prints a warning if nodes have several groups, and agents know only the label.
+func (c *nodeImportCmd) warnOfUnknownGroups(ctx context.Context, std streams, nodes []awa.Node) {
+	if !slices.ContainsFunc(nodes, func(n awa.Node) bool { return n.Groups() != nil }) {
+		return
+	}
+	sameRelease := watching{ping: true}                                    // agents that know ping also know groups
+	old, _ := ask(ctx, c.askFlags, awa.RoleCheck, sameRelease.olderAgents) // the import works regardless
+	if len(old) > 0 {
+		printf(std.err, "Warning: on %s, --label group= selects a node only by its first group. Upgrade awa-agent.\n",
+			words.Some(old))
+	}
+}
+
+// confirm asks at a terminal, unless --yes was given.
+func (c *nodeImportCmd) confirm(std streams, changes string) error {
+	if c.Yes {
+		return nil
+	}
+	if !isTerminal(std.in) {
+		return usageError{fmt.Errorf("nothing was changed: add --yes to make %s", changes)}
+	}
+	fmt.Fprintf(std.err, "Make %s? [y/N] ", changes)
+	answer, _ := bufio.NewReader(std.in).ReadString('\n') // a read error counts as "no"
+	answer = strings.ToLower(strings.TrimSpace(answer))
+	if answer != "y" && answer != "yes" {
+		return errors.New("nothing was changed")
+	}
+	return nil
+}
+
+// apply sends the edits of the steps, and shows its progress on terminal.
+func (c *nodeImportCmd) apply(ctx context.Context, steps []importStep, terminal io.Writer) error {
+	progress := progressLine{out: terminal, total: len(steps), shownAt: time.Now()}
+	defer progress.clear()
+	for i, s := range steps {
+		if _, err := ask(ctx, c.askFlags, awa.RoleMember, s.edit.send); err != nil {
+			return fmt.Errorf("%s: %w (%d of %s made: the same command makes the rest)", s.node.Name, err, i,
+				words.Count(len(steps), "change"))
+		}
+		progress.update(i + 1)
+	}
+	return nil
+}

@@ -1,0 +1,44 @@
+package cli
+
+import (
+	"encoding/json"
+	"maps"
+
+	"are-we-alive/pkg/awa"
+)
+
+// importRecord is the value of awa.KeyImportRecord: what the last import of a node found in its list. With it, the next
+// import can tell a value that has left the list from one that was set by hand.
+type importRecord struct {
+	File   *importFile       `json:"file,omitempty"` // nil with --source, and from bbdfedb
+	Ports  []awa.Port        `json:"ports,omitempty"`
+	Labels map[string]string `json:"labels,omitempty"`
+}
+
+// recordOf returns the record of n. It is zero if n has no valid one.
+func recordOf(n awa.Node) (r importRecord) {
+	if json.Unmarshal(n.Extra[awa.KeyImportRecord], &r) != nil {
+		return importRecord{}
+	}
+	return r
+}
+
+// setField sets the edit field that stores r in the node old.
+func (r importRecord) setField(fields map[string]any, old awa.Node) {
+	if r.File == nil && len(r.Ports) == 0 && len(r.Labels) == 0 {
+		removeKey(fields, old, awa.KeyImportRecord)
+		return
+	}
+	fields[awa.KeyImportRecord] = r
+}
+
+// labelsByHand returns a copy of labels without those that came from the list.
+func (r importRecord) labelsByHand(labels map[string]string) map[string]string {
+	own := map[string]string{}
+	maps.Copy(own, labels)
+	maps.DeleteFunc(own, func(key, value string) bool {
+		listed, ok := r.Labels[key]
+		return ok && listed == value
+	})
+	return own
+}

@@ -1,0 +1,63 @@
+package cli
+
+import (
+	"net"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"are-we-alive/pkg/awa"
+)
+
+// TestInit sets up a first server from nothing but a directory, and once more.
+func TestInit(t *testing.T) {
+	b := newBox(t, "web1")
+	line := "awa-agent join ADDR "
+	out := b.must("", &initCmd{})
+	keys := readKeys(t, filepath.Join(b.dir, "cluster.key"))
+	end := "\n\nOn every other server, install the package and run as root:\n" + line + tokenOf(keys) + "\n\ncheck_awa -o " +
+		"table -H ADDR -k DIR/cluster.key\n"
+	if want := "Wrote the cluster key: DIR/cluster.key\nAdded first to the configuration: DIR/cluster_info.json\n" +
+		"Started the service: awa-agent" + end; out != want || keys[0].Role() != awa.RoleMember {
+		t.Errorf("it prints\n%s\nwant\n%s", out, want)
+	}
+	if info, err := os.Stat(b.dir + "/cluster_info.json"); err != nil || info.Mode() != 0o640 {
+		t.Errorf("the configuration has the mode %v (%v)", info.Mode(), err)
+	}
+	if want, out := "Kept the cluster key: DIR/cluster.key\nKept the configuration: DIR/cluster_info.json\n"+
+		"The service runs already: awa-agent"+end, b.must("", &initCmd{}); out != want {
+		t.Errorf("run twice, it prints\n%s\nwant\n%s", out, want)
+	}
+	if out := b.must("", &initCmd{ShowJoin: true}); out != line+tokenOf(keys)+"\n" {
+		t.Errorf("--show-join prints %s", out)
+	}
+}
+
+// TestInit_bare has no systemd, as in a container.
+func TestInit_bare(t *testing.T) {
+	b := newBox(t, "web1")
+	b.bare, b.host = true, "web1"
+	write(t, b.dir, "cluster_info.json", `{"listen": "`+b.addr+`"}`, 0o644)
+	if _, err := b.do("", &initCmd{ShowJoin: true}); err == nil || err.Error() != "web1 has no cluster key yet: set it "+
+		"up with awa-agent init" {
+		t.Errorf("before that, --show-join says %v", err)
+	}
+	_, port, _ := net.SplitHostPort(b.addr)
+	out := b.must("", &initCmd{MyHost: "web1.example"})
+	wants := []string{"Added first to the configuration: DIR/cluster_info.json\nNo systemd runs here, so start the agent " +
+		"yourself: awa-agent run --config DIR/cluster_info.json\n", "\nawa-agent join web1.example:" + port + " awa1"}
+	for _, want := range wants {
+		if !strings.Contains(strings.ReplaceAll(out, b.dir, "DIR"), want) {
+			t.Errorf("it prints\n%s\nwithout\n%s", out, want)
+		}
+	}
+	text, err := os.ReadFile(b.dir + "/cluster_info.json")
+	if want := `{"first": true, "my_host": "web1.example", "listen": "` + b.addr + `"}`; err != nil || string(text) != want {
+		t.Errorf("the configuration is %s, want %s (%v)", text, want, err)
+	}
+	b.user = true
+	if _, err := b.do("", &initCmd{}); err == nil || !strings.HasSuffix(err.Error(), ": sudo awa-agent init") {
+		t.Errorf("a normal user gets %v", err)
+	}
+}

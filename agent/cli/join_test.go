@@ -1,0 +1,294 @@
+package cli
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"os"
+	"strings"
+	"testing"
+	"time"
+
+	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/awatest/testaid"
+	"are-we-alive/pkg/trust"
+)
+
+// box is a server on loopback, whose service is an agent in this process.
+type box struct {
+	t         *testing.T
+	dir, addr string
+	host      string // its host name, where the configuration has no my_host
+	user      bool   // a command runs as a normal user
+	bare      bool   // no systemd runs
+	stop      func()
+}
+
+// newBox returns a server whose configuration only says where it stands.
+func newBox(t *testing.T, name string) *box {
+	t.Helper()
+	b := &box{t: t, dir: t.TempDir(), addr: testaid.FreeAddr(t), stop: func() {}}
+	t.Cleanup(func() { b.stop() })
+	_, port, _ := net.SplitHostPort(b.addr)
+	write(t, b.dir, "cluster_info.json", fmt.Sprintf(`{
+  "my_name": %q, "my_host": "127.0.0.1", "my_port": %s, "listen": "127.0.0.1",
+  "data_dir": %q
+}
+`, name, port, b.dir+"/data"), 0o640)
+	return b
+}
+
+// start starts the agent, again if it runs and something has changed.
+func (b *box) start(_ context.Context, changed bool) (bool, error) {
+	if !changed {
+		return false, nil
+	}
+	b.stop()
+	ctx, cancel := context.WithCancel(context.Background())
+	ended := make(chan struct{})
+	var log testaid.Log
+	go func() {
+		defer close(ended)
+		run(ctx, []string{"run", "--config", b.dir + "/cluster_info.json", "--key-file", b.dir + "/cluster.key"},
+			strings.NewReader(""), &log, &log)
+	}()
+	b.stop = func() {
+		cancel()
+		<-ended
+		if b.t.Failed() {
+			b.t.Log(log.String())
+		}
+	}
+	return true, nil
+}
+
+// settingUp is initCmd or joinCmd.
+type settingUp interface {
+	run(context.Context, streams, *setup) error
+}
+
+// setup is what a command gets to know of this server.
+func (b *box) setup() *setup {
+	s := &setup{configFile: b.dir + "/cluster_info.json", keyFile: b.dir + "/cluster.key", dataDir: b.dir + "/data",
+		root: !b.user, hostname: func() (string, error) { return b.host, nil }, start: b.start,
+		doctor: func(_ context.Context, std streams) error {
+			_, err := fmt.Fprintln(std.out, "(awa-agent doctor)")
+			return err
+		},
+		check: func(_ context.Context, std streams, args ...string) error {
+			_, err := fmt.Fprintln(std.out, "check_awa", strings.Join(args, " "))
+			return err
+		}}
+	if b.bare {
+		s.start = nil
+	}
+	return s
+}
+
+// do runs a command, and returns what it prints, with DIR and ADDR for this server's.
+func (b *box) do(stdin string, cmd settingUp) (string, error) {
+	b.t.Helper()
+	var out bytes.Buffer
+	err := cmd.run(b.t.Context(), streams{strings.NewReader(stdin), &out, &out}, b.setup())
+	named := strings.NewReplacer(b.dir, "DIR", b.addr, "ADDR")
+	if err != nil {
+		err = errors.New(named.Replace(err.Error()))
+	}
+	return named.Replace(out.String()), err
+}
+
+// must is do of what must succeed.
+func (b *box) must(stdin string, cmd settingUp) string {
+	b.t.Helper()
+	out, err := b.do(stdin, cmd)
+	if err != nil {
+		b.t.Fatalf("%v\n%s", err, out)
+	}
+	return out
+}
+
+// begun returns the first server of a cluster, and its token.
+func begun(t *testing.T, name string) (b *box, token string) {
+	t.Helper()
+	b = newBox(t, name)
+	b.must("", &initCmd{})
+	words := strings.Fields(b.must("", &initCmd{ShowJoin: true}))
+	return b, words[len(words)-1]
+}
+
+// TestJoin has a server join twice, and once more while the others are down.
+func TestJoin(t *testing.T) {
+	first, token := begun(t, "web1")
+	second := newBox(t, "web2")
+	line := first.must("", &initCmd{ShowJoin: true})
+	out := second.must(strings.ReplaceAll(line, "ADDR", first.addr), &joinCmd{Host: first.addr, Token: []string{"-"}})
+	if want := "Wrote the cluster key: DIR/cluster.key\nAdded join to the configuration: DIR/cluster_info.json\n" +
+		"Started the service: awa-agent\n\ncheck_awa -o table -H " + first.addr + " -k DIR/cluster.key\n"; out != want {
+		t.Errorf("it prints\n%s\nwant\n%s", out, want)
+	}
+	const again = "Kept the cluster key: DIR/cluster.key\nKept the configuration: DIR/cluster_info.json\n" +
+		"The service runs already: awa-agent\n\ncheck_awa -o table -H "
+	before := tree(t, second.dir+"/cluster_info.json")
+	if out := second.must("", &joinCmd{Host: first.addr, Token: []string{token}}); !strings.HasPrefix(out, again+first.addr) {
+		t.Errorf("run twice, it prints\n%s", out)
+	}
+	first.stop()
+	if out := second.must("", &joinCmd{Host: first.addr, Token: []string{token}}); !strings.HasPrefix(out, again+"ADDR") {
+		t.Errorf("while the first server is down, it prints\n%s", out)
+	}
+	if after := tree(t, second.dir+"/cluster_info.json"); after != before {
+		t.Errorf("run again, it has changed the configuration to\n%s", after)
+	}
+}
+
+// unknownHost is a name that Go asks no name server for, because no DNS name has a dash before a dot.
+const unknownHost = "nosuch-.test"
+
+// TestSetup_seenFrom has a server whose name the others can't look up.
+func TestSetup_seenFrom(t *testing.T) {
+	first, token := begun(t, "web1")
+	b := newBox(t, "web2")
+	text, err := os.ReadFile(b.dir + "/cluster_info.json")
+	testaid.NoError(t, err)
+	write(t, b.dir, "cluster_info.json", strings.NewReplacer(`"my_host": "127.0.0.1"`, `"my_host": "`+unknownHost+`"`,
+		"{", `{"join": "`+first.addr+`",`).Replace(string(text)), 0o644)
+	write(t, b.dir, "cluster.key", parseToken(token)[0].FileText(), 0o600)
+	b.start(t.Context(), true)
+	s := b.setup()
+	testaid.NoError(t, s.read(""))
+	want := "web1 can't resolve web2: name lookup fails on web1 (at " + awa.Addr(unknownHost, s.port) + ")"
+	testaid.Await(t, 20*time.Second, func() error {
+		if err := s.seenFrom(t.Context(), first.addr); err == nil || err.Error() != want {
+			return fmt.Errorf("it says\n%v\nwant\n%s", err, want)
+		}
+		return nil
+	})
+}
+
+// TestJoin_refused has everything that keeps a server from joining: one sentence, which never has the token, and
+// nothing is written.
+func TestJoin_refused(t *testing.T) {
+	first, token := begun(t, "web1")
+	member, otherToken := begun(t, "db1")
+	closed := testaid.FreeAddr(t)
+	const copyAgain = ": copy the line again that FIRST prints with awa-agent init --show-join"
+	const cut = "the token isn't whole" + copyAgain
+	const oneServer = "name one server of the cluster: it knows the others"
+	const move = " To move it, first run: systemctl stop awa-agent; mv DIR/cluster.key DIR/cluster.key.old; mv " +
+		"DIR/data DIR/data.old"
+	for name, c := range map[string]struct {
+		host, token, stdin string
+		change             func(*box)
+		want               string
+	}{
+		"no token":           {want: "the token is missing" + copyAgain},
+		"nothing on stdin":   {token: "-", want: "the token is missing" + copyAgain},
+		"cut at the end":     {token: token[:len(token)-3], want: cut},
+		"cut at the front":   {token: token[3:], want: cut},
+		"a letter too many":  {token: token + "a", want: cut},
+		"a letter exchanged": {token: token[:9] + swapped(token[9:10]) + token[10:], want: cut},
+		"of another cluster": {token: otherToken, want: "the token doesn't match the cluster of FIRST: on FIRST, run " +
+			"awa-agent init --show-join"},
+		"no server":         {host: token, want: "the server is missing before the token: use awa-agent join HOST TOKEN"},
+		"two servers":       {host: "web1,web2", token: token, want: oneServer},
+		"two, with a blank": {host: "web1 web2", token: token, want: oneServer},
+		"a name without an address": {host: unknownHost, token: token, want: "127.0.0.1 can't resolve " + unknownHost +
+			": name lookup fails on 127.0.0.1 (resolve: no such host). On 127.0.0.1, fix DNS, or add " + unknownHost +
+			" to /etc/hosts."},
+		"a closed port": {host: closed, token: token, want: "127.0.0.1 is offline: server up, agent not running " +
+			"(connect: connection refused). On 127.0.0.1, run journalctl -u awa-agent -e, then systemctl start awa-agent"},
+		"a normal user": {token: token, change: func(b *box) { b.user = true }, want: "awa-agent join needs root: " +
+			"run this and enter the token: sudo awa-agent join FIRST -"},
+		"localhost": {token: token, change: func(b *box) {
+			b.host = "localhost.localdomain"
+			write(t, b.dir, "cluster_info.json", "{}", 0o644)
+		}, want: "the host name is localhost.localdomain, which other servers can't reach: choose a name, " +
+			"and set it with hostnamectl"},
+		"another key": {token: token, change: func(b *box) {
+			write(t, b.dir, "cluster.key", parseToken(otherToken)[0].FileText(), 0o600)
+		}, want: "127.0.0.1 belongs to another cluster: its key is " + parseToken(otherToken)[0].ID() +
+			", the token's is " + parseToken(token)[0].ID() + "." + move},
+		"another node list": {token: token, change: func(b *box) {
+			member.stop()
+			testaid.NoError(t, os.CopyFS(b.dir+"/data", os.DirFS(member.dir+"/data")))
+		}, want: "127.0.0.1 has a node list of another cluster than FIRST." + move},
+	} {
+		t.Run(name, func(t *testing.T) {
+			b := newBox(t, "web2")
+			if c.change != nil {
+				c.change(b)
+			}
+			if c.host == "" {
+				c.host = first.addr
+			}
+			before := tree(t, b.dir)
+			out, err := b.do(c.stdin, &joinCmd{Host: c.host, Token: strings.Fields(c.token)})
+			if want := strings.ReplaceAll(c.want, "FIRST", first.addr); err == nil || err.Error() != want || out != "" {
+				t.Errorf("it prints %q, and fails with\n%v\nwant\n%s", out, err, want)
+			}
+			if after := tree(t, b.dir); after != before {
+				t.Errorf("the directory holds\n%s\nand held\n%s", after, before)
+			}
+		})
+	}
+}
+
+// TestJoin_bare has a person type the command alone, or with a flag.
+func TestJoin_bare(t *testing.T) {
+	const want = "awa-agent: type the line awa-agent join HOST TOKEN that awa-agent init --show-join prints on the first " +
+		"server (see awa-agent --help)\n"
+	for _, args := range [][]string{{"join"}, {"join", "--my-host", "web2"}} {
+		var out, errs strings.Builder
+		if code := run(t.Context(), args, strings.NewReader(""), &out, &errs); code != exitUsage || errs.String() != want {
+			t.Errorf("%v has exit code %d and says %swant %s", args, code, &errs, want)
+		}
+	}
+	var out, errs strings.Builder
+	if code := run(t.Context(), []string{"join", "--help"}, strings.NewReader(""), &out, &errs); code != 0 {
+		t.Errorf("--help has exit code %d and says %s", code, &errs)
+	}
+}
+
+// swapped returns another letter.
+func swapped(letter string) string {
+	if letter == "b" {
+		return "c"
+	}
+	return "b"
+}
+
+func TestToken(t *testing.T) {
+	keys := []trust.Key{trust.NewKey(), trust.NewKey()} // as while the key is changed
+	for n := 1; n <= len(keys); n++ {
+		token := tokenOf(keys[:n])
+		for name, text := range map[string]string{
+			"as it is":         token,
+			"with line breaks": "\n " + token[:20] + "\r\n  " + token[20:30] + "\t" + token[30:] + "\n",
+			"in its line":      "awa-agent join awa12 " + token + "\n",
+		} {
+			if got := parseToken(text); len(got) != n || !got[0].Equal(keys[0]) || !got[n-1].Equal(keys[n-1]) {
+				t.Errorf("%s, a token of %d keys has %v", name, n, got)
+			}
+		}
+	}
+	for _, text := range []string{"", "awa1", "-", keys[0].Line(), tokenOf(nil)} {
+		if got := parseToken(text); got != nil {
+			t.Errorf("%q has %v", text, got)
+		}
+	}
+}
+
+func TestInsert(t *testing.T) {
+	for before, want := range map[string]string{
+		"{}\n":                   `{"first": true}` + "\n",
+		"{ }":                    `{"first": true}`,
+		`{"a": 1}`:               `{"first": true, "a": 1}`,
+		"\ufeff{\n  \"a\": 1\n}": "\ufeff{\n  \"first\": true,\n  \"a\": 1\n}",
+	} {
+		if got := string(insert([]byte(before), `"first": true`)); got != want {
+			t.Errorf("%q becomes %q, want %q", before, got, want)
+		}
+	}
+}

@@ -1,0 +1,217 @@
+package cli
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"os/user"
+	"path/filepath"
+	"strconv"
+	"time"
+
+	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/command"
+	"are-we-alive/pkg/conf"
+	"are-we-alive/pkg/trust"
+)
+
+// keyFlag names the key file.
+type keyFlag struct {
+	// KeyFile is nil if the flag is not set. "" means no key.
+	KeyFile *string `placeholder:"FILE" env:"AWA_KEY_FILE" help:"${help_key_file}"`
+}
+
+// path returns the key file, or "" if there is none.
+func (f keyFlag) path() string { return keyPath(f.KeyFile, awa.ClusterKeyFile) }
+
+// keyPath returns *named if it is set, otherwise usual if that file exists, otherwise "". An unreadable file counts as
+// existing, because a server that has a key is meant to use it.
+func keyPath(named *string, usual string) string {
+	if named != nil {
+		return *named
+	}
+	if _, err := os.Lstat(usual); errors.Is(err, fs.ErrNotExist) {
+		return ""
+	}
+	return usual
+}
+
+// keys reads the key file. It returns nil if there is none.
+func (f keyFlag) keys() ([]trust.Key, error) {
+	path := f.path()
+	if path == "" {
+		return nil, nil
+	}
+	keys, err := trust.ReadFile(path, false)
+	if errors.Is(err, fs.ErrPermission) { // only the agent's user can read the key
+		err = fmt.Errorf("key file %s: %w: run the command with sudo", path, fs.ErrPermission)
+	}
+	if err != nil {
+		return nil, usageError{err}
+	}
+	return keys, nil
+}
+
+// someKeys is like keys, but returns an error if the key file is missing.
+func (f keyFlag) someKeys() ([]trust.Key, error) {
+	keys, err := f.keys()
+	if err == nil && keys == nil {
+		err = usageError{errors.New("there is no " + awa.ClusterKeyFile + ": name the key file with --key-file, or make " +
+			"a cluster's key with awa-agent key new")}
+	}
+	return keys, err
+}
+
+// keyCmd is awa-agent key.
+type keyCmd struct {
+	New   keyNewCmd   `cmd:"" help:"Make the key of a cluster."`
+	Check keyCheckCmd `cmd:"" help:"Derive the check key, which can only read, for monitoring hosts."`
+	Cert  keyCertCmd  `cmd:"" help:"Make a certificate as PEM files, for curl, Prometheus and the like."`
+}
+
+// keyNewCmd is awa-agent key new.
+type keyNewCmd struct {
+	File string `arg:"" optional:"" default:"${key_file}" help:"${help_key_new}"`
+}
+
+// Run makes a key.
+func (c *keyNewCmd) Run(std streams) error {
+	key := trust.NewKey()
+	if c.File == standard {
+		_, err := io.WriteString(std.out, key.FileText())
+		return err
+	}
+	if err := writing(trust.WriteFile(c.File, key)); err != nil {
+		return err
+	}
+	return printf(std.out, `Made cluster key %s in %s, which only its owner can read.
+Next: copy the file to the same path on all other servers.
+It gives full access. Monitoring hosts need only a check key (awa-agent key check).
+`, key.ID(), c.File)
+}
+
+// keyCheckCmd is awa-agent key check.
+type keyCheckCmd struct {
+	agentFiles
+	keyFlag
+	File string `arg:"" optional:"" help:"File to write; it must not exist. Standard output by default, and for -."`
+	For  string `placeholder:"USER" help:"${help_key_for}"`
+}
+
+// Run derives a check key from each key in the file, in order. During a rotation, monitoring hosts need them all.
+func (c *keyCheckCmd) Run(std streams) error {
+	if c.For != "" && c.File != "" {
+		return usageError{errors.New("--for names the file by itself: leave out " + c.File)}
+	}
+	if file := awa.CheckKeyFile; c.For != "" && c.path() == "" && exists(file) { // a monitoring host
+		c.KeyFile = &file
+	}
+	keys, err := c.someKeys()
+	if err != nil {
+		return err
+	}
+	if keys[0].Role() == awa.RoleCheck && c.For == "" {
+		return usageError{fmt.Errorf("key file %s: it is a check key already: copy it, or name the cluster key with "+
+			"--key-file", c.path())}
+	}
+	for i := range keys {
+		keys[i] = keys[i].Check()
+	}
+	if c.For != "" {
+		return c.writeFor(std, keys)
+	}
+	if c.File == "" || c.File == standard {
+		_, err := io.WriteString(std.out, keys[0].FileText(keys[1:]...))
+		return err
+	}
+	if err := writing(trust.WriteFile(c.File, keys[0], keys[1:]...)); err != nil {
+		return err
+	}
+	return printf(std.out, `Wrote the check key of cluster key %s to %s, which only its owner can read.
+Next: copy the file to the monitoring hosts as %s, and let their monitoring group read it:
+chown root:nagios %[3]s && chmod 640 %[3]s
+`, keys[0].ID(), c.File, awa.CheckKeyFile)
+}
+
+// writeFor writes the check keys to the key file of the --for user, replacing any old file.
+func (c *keyCheckCmd) writeFor(std streams, keys []trust.Key) error {
+	u, err := user.Lookup(c.For)
+	if err != nil {
+		u, err = user.LookupId(c.For)
+	}
+	if err != nil {
+		return usageError{fmt.Errorf("--for: this server has no user %s", c.For)}
+	}
+	uid, _ := idsOf(u)
+	path := conf.UserKeyFile(uid)
+	if err := installKey(path, keys, u, os.Rename); err != nil {
+		return writing(err)
+	}
+	return printf(std.out, "Wrote the check key of cluster key %s to %s, for %s alone. check_awa finds it there.\n",
+		keys[0].ID(), path, u.Username)
+}
+
+// keyCertCmd is awa-agent key cert.
+type keyCertCmd struct {
+	agentFiles
+	keyFlag
+	Role string `required:"" enum:"check,member" placeholder:"ROLE" help:"${help_role}"`
+	Out  string `required:"" placeholder:"DIR" help:"Directory for cert.pem, key.pem and ca.pem, none of which may exist."`
+	Days *int   `placeholder:"N" help:"Let the certificate expire after this many days."`
+}
+
+// Help returns the long description for --help.
+func (c *keyCertCmd) Help() string {
+	return `The certificate is valid as long as its key, or for --days. Set the TLS server name to agent.awa.internal for every agent. It works with curl, Prometheus and other TLS 1.3 programs. Chrome and Firefox reject it, because it uses Ed25519.`
+}
+
+// maxCertDays is a hundred years.
+const maxCertDays = 36_500
+
+// Run makes the certificate.
+func (c *keyCertCmd) Run(std streams) error {
+	keys, err := c.someKeys()
+	if err != nil {
+		return err
+	}
+	role := awa.Role(c.Role)
+	if _, err := trust.NewClient(keys, role); err != nil {
+		return usageError{fmt.Errorf("key file %s: %w", c.path(), err)}
+	}
+	var until time.Time
+	if c.Days != nil {
+		if *c.Days < 1 || *c.Days > maxCertDays {
+			return usageError{fmt.Errorf("--days: use 1 to %d, not %d", maxCertDays, *c.Days)}
+		}
+		until = time.Now().AddDate(0, 0, *c.Days)
+	}
+	if err := writing(trust.ExportUntil(c.Out, keys, role, until)); err != nil {
+		return err
+	}
+	in := func(name string) string { return command.Quote(filepath.Join(c.Out, name)) }
+	return printf(std.out, `Wrote a %s certificate of key %s to %s: %s, %s and %s.
+Next: try it with an agent's address for HOST. The TLS server name is always %s:
+curl --cacert %s --cert %s --key %s --connect-to ::HOST:%s https://%s/v1/status
+`, role, keys[0].ID(), c.Out, trust.CertFile, trust.KeyFile, trust.CAFile, trust.AnyAgent,
+		in(trust.CAFile), in(trust.CertFile), in(trust.KeyFile), awa.DefaultPort, trust.AnyAgent)
+}
+
+// writing adds a remedy to an error from writing a file.
+func writing(err error) error {
+	switch {
+	case errors.Is(err, fs.ErrPermission):
+		return fmt.Errorf("%w: run it as root, or name another place", err)
+	case errors.Is(err, fs.ErrNotExist):
+		return fmt.Errorf("%w: make the directory first, or name another place", err)
+	}
+	return err
+}
+
+// idsOf returns the ids of a user, which are numeric on all supported systems.
+func idsOf(u *user.User) (uid, gid int) {
+	uid, _ = strconv.Atoi(u.Uid)
+	gid, _ = strconv.Atoi(u.Gid)
+	return uid, gid
+}

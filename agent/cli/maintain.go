@@ -1,0 +1,110 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"reflect"
+	"time"
+
+	"github.com/alecthomas/kong"
+
+	"are-we-alive/pkg/api"
+	"are-we-alive/pkg/awa"
+)
+
+// maxMaintenance limits --for. A longer time is probably a typo.
+const maxMaintenance = 366 * 24 * time.Hour
+
+// nodeMaintainCmd is awa-agent node maintain.
+type nodeMaintainCmd struct {
+	target
+	selection
+	For    time.Duration `placeholder:"TIME" type:"span" help:"How long from now, such as 30m, 2h or 7d; it ends by itself."`
+	Reason string        `placeholder:"TEXT" help:"Reason, shown with the node."`
+	Off    bool          `help:"End it now."`
+
+	UntilOnline bool `help:"${help_until_online}"`
+}
+
+// readSpan reads a flag of type span: a duration, or whole days such as 7d.
+func readSpan(ctx *kong.DecodeContext, target reflect.Value) error {
+	var text string
+	if err := ctx.Scan.PopValueInto("time", &text); err != nil {
+		return err
+	}
+	d, err := time.ParseDuration(text)
+	if n, ok := wholeDays(text); ok {
+		d, err = time.Duration(n)*24*time.Hour, nil
+	}
+	if err != nil {
+		return fmt.Errorf("%q is not a time: use one such as 30m, 2h or 7d", text)
+	}
+	target.SetInt(int64(d))
+	return nil
+}
+
+// Run sets or removes the time at which the nodes' maintenance ends.
+func (c *nodeMaintainCmd) Run(ctx context.Context, std streams) error {
+	end, err := c.end(time.Now())
+	if err = cmp.Or(err, c.check()); err != nil {
+		return usageError{err}
+	}
+	endThere := func(ctx context.Context, client *api.Client, addr string) (string, error) {
+		self, err := client.Ping(ctx, addr, true)
+		if err != nil {
+			return "", err
+		}
+		return c.end(time.UnixMilli(self.TimeMS))
+	}
+	if !c.Off { // use the agent's clock: a laptop's may be hours off after a pause
+		if end, err = ask(ctx, c.askFlags, awa.RoleCheck, endThere); err != nil {
+			return err
+		}
+	}
+	set := func(_ awa.Node, fields map[string]any) error {
+		fields["maintenance"], fields["reason"] = end, c.Reason
+		return nil
+	}
+	return c.editNodes(ctx, c.selection, awa.Update, set, func(m made) error {
+		sentence := "The maintenance of " + m.node.Name + " has ended"
+		if !c.Off {
+			sentence = m.node.Name + " is under maintenance " + m.node.UntilAndWhy(localTime(end))
+		}
+		return c.print(std, m, sentence)
+	})
+}
+
+// localTime formats an RFC 3339 time, or the end of a maintenance, in the local time zone.
+func localTime(at string) string {
+	if _, back := (awa.Node{Maintenance: at}).UntilOnline(); back {
+		return "until it is back online"
+	}
+	t, err := time.Parse(time.RFC3339, at)
+	if err != nil {
+		return at
+	}
+	return t.Local().Format("2006-01-02 15:04:05 MST")
+}
+
+// end returns the end of the maintenance in RFC 3339, rounded up to a whole second. It returns "" for --off.
+func (c *nodeMaintainCmd) end(now time.Time) (string, error) {
+	switch {
+	case c.Off && c.For != 0:
+		return "", errors.New("--for and --off exclude each other: use one of them")
+	case c.UntilOnline && (c.Off || c.For != 0):
+		return "", errors.New("--until-online excludes --for and --off: the maintenance ends when the node is back online")
+	case c.UntilOnline:
+		return awa.MaintenanceUntilOnline(now), nil
+	case c.Off && c.Reason != "":
+		return "", errors.New("--reason and --off exclude each other: a maintenance that ends has no reason")
+	case c.Off:
+		return "", nil
+	case c.For == 0:
+		return "", errors.New("the time is missing: give --for, such as --for 2h, --until-online, or --off")
+	case c.For < time.Second || c.For > maxMaintenance:
+		return "", errors.New("--for must be 1s to 8784h, a year")
+	}
+	return now.Add(c.For + time.Second - 1).UTC().Format(time.RFC3339), nil
+}

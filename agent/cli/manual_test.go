@@ -1,0 +1,141 @@
+package cli
+
+import (
+	"encoding/json"
+	"errors"
+	"flag"
+	"maps"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/alecthomas/kong"
+
+	"are-we-alive/packaging/manual"
+	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/awatest/testaid"
+	"are-we-alive/pkg/conf"
+	"are-we-alive/pkg/notify"
+)
+
+var update = flag.Bool("update", false, "write the man pages and completions again")
+
+// TestManual keeps the man pages and the completions as the command line is.
+func TestManual(t *testing.T) {
+	p := manual.Program{App: newParser().Model, Key: func(f *kong.Flag) (name, holds string) {
+		return configKey(f), keyType(f)
+	}}
+	if err := manual.Files(p, filepath.Join("..", "..", "packaging"), *update, "awa-agent.8",
+		"cluster_info.json.5", "awa-http.7"); err != nil {
+		t.Error(err)
+	}
+}
+
+// word is an argument of a command, which may be quoted.
+var word = regexp.MustCompile(`"[^"]*"|\S+`)
+
+// TestManual_examples parses what the man pages show.
+func TestManual_examples(t *testing.T) {
+	commands, files := 0, 0
+	for _, name := range []string{"awa-agent.8", "check_awa.8", "cluster_info.json.5"} {
+		page, err := os.ReadFile(filepath.Join("..", "..", "packaging", "man", name))
+		testaid.NoError(t, err)
+		for _, example := range manual.Examples(string(page)) {
+			for line := range strings.Lines(example) {
+				args := word.FindAllString(line, -1)
+				for i := range args {
+					args[i] = strings.Trim(args[i], `"`)
+				}
+				if args[0] == "awa-agent" {
+					commands++
+					if _, err := newParser().Parse(args[1:]); err != nil {
+						t.Errorf("%s: %s: %v", name, line, err)
+					}
+				}
+			}
+			switch {
+			case !strings.HasPrefix(example, "{") || isSchema(example):
+			case strings.Contains(example, `"agents"`):
+				home := t.TempDir()
+				t.Setenv("XDG_CONFIG_HOME", home)
+				file := filepath.Join(home, "are-we-alive", "check.json")
+				err := errors.Join(os.Mkdir(filepath.Dir(file), 0o700), os.WriteFile(file, []byte(example), 0o600))
+				testaid.NoError(t, err)
+				if c, err := conf.FindClient(nil, nil); err != nil || len(c.Agents) != 2 || c.KeyFile == nil {
+					t.Errorf("%s: %+v, %v", name, c, err)
+				}
+			default:
+				files++
+				file := filepath.Join(t.TempDir(), "cluster_info.json")
+				testaid.NoError(t, os.WriteFile(file, []byte(example), 0o600))
+				if _, err := newParser().Parse([]string{"run", "--config", file}); err != nil {
+					t.Errorf("%s: %v", name, err)
+				}
+			}
+		}
+	}
+	if commands < 5 || files != 4 {
+		t.Errorf("%d commands and %d configurations were tried", commands, files)
+	}
+}
+
+// isSchema reports whether an example is the schema of a handler's message.
+func isSchema(example string) bool { return strings.Contains(example, `"properties"`) }
+
+// TestManual_schema holds the schema of a handler's message to the message.
+func TestManual_schema(t *testing.T) {
+	page, err := os.ReadFile("../../packaging/man/awa-agent.8")
+	testaid.NoError(t, err)
+	type object struct {
+		Required   []string
+		Properties map[string]struct {
+			Enum  []string
+			Items struct {
+				Properties map[string]struct{ Enum []string }
+				Required   []string
+			}
+		}
+	}
+	var schema object
+	for _, example := range manual.Examples(string(page)) {
+		if isSchema(example) {
+			if err := json.Unmarshal([]byte(example), &schema); err != nil {
+				t.Fatalf("%v in\n%s", err, example)
+			}
+		}
+	}
+	port := awa.DefaultPort
+	m := notify.Message{Cluster: "c", ClusterName: "n", Agent: "n1", Again: true, Test: true, Isolated: true, Text: "t",
+		Title: "t", Body: "b",
+		Nodes: 1, Online: 1, More: 1, OpenMore: 1, Repeat: 1e9, Events: []notify.Event{{Host: "h", Port: &port,
+			Labels: map[string]string{"a": "b"}, Severity: "ok", Headline: "h", Advice: "a", On: "n1", Announced: true,
+			Event: awa.Event{ID: 0, At: time.Unix(1, 0), Kind: awa.EventOnline, NodeID: 1, Node: "n1", Verdict: awa.Online,
+				Before: awa.Offline, Lasted: 1e9, Away: 1e9, Why: "w", SeenBy: []string{"n1"}, Code: awa.DiskFull,
+				Cause: "c", Detail: "d", State: awa.CheckWarning}}}}
+	text, err := json.Marshal(m)
+	var full map[string]any
+	if err == nil {
+		err = json.Unmarshal(text, &full)
+	}
+	testaid.NoError(t, err)
+	event := full["events"].([]any)[0].(map[string]any)
+	items := schema.Properties["events"].Items
+	if have, want := slices.Sorted(maps.Keys(full)), slices.Sorted(maps.Keys(schema.Properties)); !slices.Equal(have, want) {
+		t.Errorf("a message has %q, the schema %q", have, want)
+	}
+	if have, want := slices.Sorted(maps.Keys(event)), slices.Sorted(maps.Keys(items.Properties)); !slices.Equal(have, want) {
+		t.Errorf("an event has %q, the schema %q", have, want)
+	}
+	for _, kind := range items.Properties["event"].Enum {
+		if !slices.Contains(awa.EventKinds(), awa.EventKind(kind)) {
+			t.Errorf("the schema has the event %s", kind)
+		}
+	}
+	if len(items.Required) == 0 || len(schema.Required) == 0 {
+		t.Error("the schema requires nothing")
+	}
+}

@@ -1,0 +1,332 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"os"
+	"os/user"
+	"slices"
+	"strings"
+	"time"
+
+	"are-we-alive/pkg/api"
+	"are-we-alive/pkg/awa"
+)
+
+// nodeCmd is awa-agent node.
+type nodeCmd struct {
+	List   nodeListCmd   `cmd:"" help:"Show the node list."`
+	Add    nodeAddCmd    `cmd:"" help:"Add a node; an agent adds itself when it starts."`
+	Import nodeImportCmd `cmd:"" help:"Add the servers of a file as nodes without an agent."`
+	Set    nodeSetCmd    `cmd:"" help:"Change a node."`
+	Remove nodeRemoveCmd `cmd:"" help:"Remove nodes from the list."`
+
+	Maintain nodeMaintainCmd `cmd:"" help:"${help_maintain}"`
+}
+
+// nodeListCmd is awa-agent node list.
+type nodeListCmd struct{ target }
+
+// Run prints the list.
+func (c *nodeListCmd) Run(ctx context.Context, std streams) error {
+	set, err := c.nodeSet(ctx, awa.RoleCheck)
+	if err != nil {
+		return err
+	}
+	if set.OldList {
+		warnOfOldList(std)
+	}
+	all := set.Nodes
+	if c.Output == "json" {
+		return printJSON(std.out, all)
+	}
+	now := time.Now()
+	err = table(std.out, "Id\tName\tHost\tPort\tLabels", all, func(n awa.Node) []string {
+		return []string{fmt.Sprint(n.ID), n.Name, n.Host, portsOf(n), noteOf(n, now)}
+	})
+	if err != nil || !slices.ContainsFunc(all, func(n awa.Node) bool { return len(n.Configured) > 0 }) {
+		return err
+	}
+	return printf(std.out, "* set in the configuration of the node's agent\n")
+}
+
+// noteOf returns the Labels column of n: labels and remarks. An asterisk marks values from its agent's configuration.
+func noteOf(n awa.Node, now time.Time) string {
+	var parts []string
+	for _, key := range slices.Sorted(maps.Keys(n.Labels)) {
+		parts = append(parts, key+"="+n.Labels[key]+asterisk(n.LabelConfigured(key)))
+	}
+	if note := groupsNote(n); note != "" {
+		parts = append(parts, note)
+	}
+	if source := n.Imported(); source != "" {
+		parts = append(parts, "(no agent, from "+source+")"+fromNote(n))
+	} else if n.Kind() != awa.KindAgent {
+		parts = append(parts, "(no agent)"+fromNote(n))
+	}
+	if n.Ephemeral != "" {
+		parts = append(parts, "(ephemeral: "+n.Ephemeral+asterisk(n.EphemeralConfigured())+")")
+	}
+	if n.InMaintenance(now) {
+		parts = append(parts, "(under maintenance "+n.UntilAndWhy(localTime(n.Maintenance))+")")
+	}
+	return strings.Join(parts, " ")
+}
+
+// groupsNote returns the remark on the groups of n that its label doesn't show, or "" if there are none.
+func groupsNote(n awa.Node) string {
+	others := slices.DeleteFunc(n.Groups(), func(group string) bool { return group == n.Labels[awa.LabelGroup] })
+	if len(others) == 0 {
+		return ""
+	}
+	return "(also in " + strings.Join(others, ", ") + ")"
+}
+
+func asterisk(configured bool) string {
+	if configured {
+		return "*"
+	}
+	return ""
+}
+
+func labelText(labels map[string]string) string {
+	var parts []string
+	for _, k := range slices.Sorted(maps.Keys(labels)) {
+		parts = append(parts, k+"="+labels[k])
+	}
+	return strings.Join(parts, " ")
+}
+
+// nodeAddCmd is awa-agent node add.
+type nodeAddCmd struct {
+	target
+	Name  string            `arg:"" help:"Name of the node."`
+	Host  string            `arg:"" optional:"" help:"DNS name or IP address of the node; its name by default."`
+	Port  string            `arg:"" optional:"" help:"${help_node_port}"`
+	TCP   tcpFlag           `help:"${help_tcp}"`
+	Ping  bool              `help:"The node has no agent: it is online while it answers ping."`
+	From  fromFlag          `placeholder:"K=V" sep:"none" help:"${help_from}"`
+	Label map[string]string `placeholder:"K=V" mapsep:"none" help:"Label of the node; can be repeated."`
+}
+
+// Run adds the node.
+func (c *nodeAddCmd) Run(ctx context.Context, std streams) error {
+	hasNoAgent := c.TCP.set || c.Ping
+	if _, err := awa.ParsePorts(c.Host); err == nil && hasNoAgent && c.Port == "" { // NAME --tcp 22
+		c.Host, c.Port = "", c.Host
+	}
+	c.Host = cmp.Or(c.Host, c.Name)
+	if err := awa.CheckReachable(c.Host); err != nil {
+		return usageError{err}
+	}
+	if len(c.From) > 0 && !hasNoAgent {
+		return errFromNeedsKind
+	}
+	if label := c.From.firstRemoval(); label != "" {
+		return usageError{fmt.Errorf("--from %s has no value: give a label of the agents, such as site=b", awa.Clip(label))}
+	}
+	fields, err := c.fields()
+	if err != nil {
+		return err
+	}
+	how := watching{tcp: c.TCP.set, ping: c.Ping, hasPort: c.Port != "", from: c.From}
+	if err := how.check(ctx, c.askFlags); err != nil {
+		return err
+	}
+	m, err := c.create(ctx, nodeEdit{action: awa.Create, fields: fields})
+	if err != nil {
+		return err
+	}
+	warnOfMySQLPort(std, m.node)
+	c.From.warn(ctx, c.askFlags, std, m.node)
+	return c.print(std, m, isAt(m.node))
+}
+
+// fields returns the fields of the edit that adds the node.
+func (c *nodeAddCmd) fields() (map[string]any, error) {
+	fields := map[string]any{"name": c.Name, "host": c.Host, "port": cmp.Or(c.Port, awa.DefaultPort.String())}
+	if len(c.Label) > 0 {
+		fields["labels"] = c.Label
+	}
+	c.From.setFields(fields, awa.Node{})
+	switch {
+	case c.Ping:
+		setPing(fields, awa.Node{})
+	case c.TCP.set:
+		return fields, setPorts(fields, awa.Node{}, cmp.Or(strings.Trim(c.Port+","+c.TCP.ports, ","), defaultTCPPort))
+	}
+	return fields, nil
+}
+
+// create sends the edit. It also succeeds if the list already has the same node, perhaps with more labels.
+func (c *nodeAddCmd) create(ctx context.Context, edit nodeEdit) (made, error) {
+	m, refusal := ask(ctx, c.askFlags, awa.RoleMember, edit.send)
+	if !errors.Is(refusal, awa.ErrNameTaken) {
+		return m, refusal
+	}
+	parsed, err := edit.parse()
+	if err != nil {
+		return made{}, err
+	}
+	want := parsed.Node()
+	all, _ := c.nodes(ctx, awa.RoleMember) // on error, the refusal remains
+	for _, n := range all {
+		isWatchedAlike := n.Kind() == want.Kind() && portsOf(n) == portsOf(want) && maps.Equal(n.From(), want.From())
+		if n.Key() == want.Key() && n.Host == want.Host && n.HasLabels(want.Labels) && isWatchedAlike {
+			return made{node: n}, nil
+		}
+	}
+	return made{}, refusal
+}
+
+// nodeSetCmd is awa-agent node set.
+type nodeSetCmd struct {
+	target
+	Node  string            `arg:"" name:"name" complete:"node" help:"Name of the node as it is now."`
+	Name  string            `placeholder:"NAME" help:"New name."`
+	Host  string            `placeholder:"HOST" help:"New DNS name or IP address."`
+	Port  string            `placeholder:"PORT" help:"New port; several with commas for a node without an agent."`
+	TCP   tcpFlag           `help:"${help_set_tcp}"`
+	Ping  bool              `help:"Watch the node by ping, without an agent."`
+	From  fromFlag          `placeholder:"K=V" sep:"none" help:"${help_set_from}"`
+	Label map[string]string `placeholder:"K=V" mapsep:"none" help:"Label to set; K= removes it; can be repeated."`
+
+	Ephemeral string `placeholder:"TIME" help:"${help_set_ephemeral}"`
+}
+
+// Run changes the node.
+func (c *nodeSetCmd) Run(ctx context.Context, std streams) error {
+	changesWatching := c.TCP.set || c.Ping || len(c.From) > 0
+	if cmp.Or(c.Name, c.Host, c.Port, c.Ephemeral) == "" && len(c.Label) == 0 && !changesWatching {
+		return usageError{errors.New("nothing to change: give --name, --host, --port, --tcp, --ping, --from, --label " +
+			"or --ephemeral")}
+	}
+	if err := awa.CheckReachable(c.Host); err != nil {
+		return usageError{err}
+	}
+	how := watching{tcp: c.TCP.set, ping: c.Ping, hasPort: c.Port != "", from: c.From}
+	if err := how.check(ctx, c.askFlags); err != nil {
+		return err
+	}
+	if days, ok := wholeDays(c.Ephemeral); ok {
+		c.Ephemeral = fmt.Sprintf("%dh", 24*days)
+	}
+	if c.Ephemeral != "" {
+		err := c.read(ctx, func(ctx context.Context, client *api.Client, addr string) error {
+			return client.CheckFeature(ctx, addr, "temporary nodes")
+		})
+		if err != nil {
+			return err
+		}
+	}
+	return c.editNodes(ctx, selection{Name: []string{c.Node}}, awa.Update, c.fields, func(m made) error {
+		if c.TCP.set || c.Port != "" {
+			warnOfMySQLPort(std, m.node)
+		}
+		c.From.warn(ctx, c.askFlags, std, m.node)
+		return c.print(std, m, isAt(m.node))
+	})
+}
+
+// fields is a fieldsOf. It refuses to change values from the configuration of n's agent, because the agent would
+// restore them at its next start.
+func (c *nodeSetCmd) fields(n awa.Node, fields map[string]any) error {
+	const configured = "%s of %s is set in the configuration of its agent (%s): change it there, and restart the agent"
+	for key, value := range map[string]string{"name": c.Name, "host": c.Host, "port": c.Port, "ephemeral": c.Ephemeral} {
+		if value != "" {
+			fields[key] = value
+		}
+	}
+	if err := c.watchingFields(n, fields); err != nil {
+		return err
+	}
+	switch {
+	case c.Ephemeral != "" && n.EphemeralConfigured():
+		return fmt.Errorf(configured, "ephemeral", n.Name, "ephemeral")
+	case c.Ephemeral == "never":
+		fields["ephemeral"] = ""
+	}
+	labels := map[string]string{}
+	maps.Copy(labels, n.Labels)
+	for k, v := range c.Label {
+		if n.LabelConfigured(k) {
+			return fmt.Errorf(configured, "the label "+k, n.Name, "labels")
+		}
+		if labels[k] = v; v == "" {
+			delete(labels, k)
+		}
+		fields["labels"] = labels
+		if k == awa.LabelGroup {
+			removeKey(fields, n, awa.KeyGroups)
+		}
+	}
+	return nil
+}
+
+// watchingFields is the part of fields that sets how n is watched, and from where.
+func (c *nodeSetCmd) watchingFields(n awa.Node, fields map[string]any) error {
+	const hasAgent = "%s has an agent: remove the node and stop its agent, then add it with %s"
+	c.From.setFields(fields, n)
+	switch kind := n.Kind(); {
+	case n.UID != "" && c.TCP.set:
+		return fmt.Errorf(hasAgent, n.Name, "--tcp")
+	case n.UID != "" && c.Ping:
+		return fmt.Errorf(hasAgent, n.Name, "--ping")
+	case n.UID != "" && len(c.From) > 0:
+		return fmt.Errorf("%s has an agent, so all agents watch it: leave out --from", n.Name)
+	case c.Ping:
+		setPing(fields, n)
+	case c.TCP.set && kind == awa.KindPing:
+		return setPorts(fields, n, cmp.Or(c.TCP.ports, c.Port, defaultTCPPort))
+	case c.TCP.set, kind == awa.KindTCP:
+		return setPorts(fields, n, cmp.Or(c.TCP.ports, c.Port, portsOf(n)))
+	case kind == awa.KindPing && c.Port != "":
+		return fmt.Errorf("%s is watched by ping and has no port: add --tcp to watch the port instead", n.Name)
+	case kind == awa.KindAgent && len(c.From) > 0:
+		return errFromNeedsKind
+	}
+	return nil
+}
+
+// nodeRemoveCmd is awa-agent node remove.
+type nodeRemoveCmd struct {
+	target
+	selection
+}
+
+// Run removes the nodes.
+func (c *nodeRemoveCmd) Run(ctx context.Context, std streams) error {
+	nothing := func(awa.Node, map[string]any) error { return nil }
+	return c.editNodes(ctx, c.selection, awa.Delete, nothing, func(m made) error {
+		if err := c.print(std, m, "Removed "+m.node.Name); err != nil || m.node.UID == "" {
+			return err
+		}
+		return c.read(ctx, func(ctx context.Context, client *api.Client, _ string) error {
+			ctx, cancel := context.WithTimeout(ctx, aliveWait)
+			defer cancel()
+			if self, err := client.Ping(ctx, m.node.Addr(), true); err == nil && self.UID == m.node.UID {
+				printf(std.err, "%s still answers at %s: stop its agent. To put it back, run awa-agent node add "+
+					"%[1]s %[3]s %[4]s\n", m.node.Name, m.node.Addr(), m.node.Host, m.node.Port)
+			}
+			return nil
+		})
+	})
+}
+
+// aliveWait is the timeout for a command's extra calls to agents other than --agent.
+const aliveWait = time.Second
+
+// editor returns the author of an edit, as user@host.
+func editor() string {
+	name := "?"
+	if u, err := user.Current(); err == nil {
+		name = u.Username
+	}
+	if host, err := os.Hostname(); err == nil {
+		name += "@" + host
+	}
+	return name
+}

@@ -1,0 +1,170 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/alecthomas/kong"
+
+	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/delivery"
+	"are-we-alive/pkg/doctor"
+	"are-we-alive/pkg/notify"
+)
+
+// notifyCmd is awa-agent notify.
+type notifyCmd struct {
+	Test  notifyTestCmd  `cmd:"" help:"Send a test message to each URL of notify, and show what came back."`
+	Drill notifyDrillCmd `cmd:"" help:"Send the messages for a node's outage and return, marked DRILL. It changes nothing."`
+}
+
+// notifyTestCmd is awa-agent notify test.
+type notifyTestCmd struct {
+	Config string `placeholder:"FILE" help:"Configuration with notify; by default this server's."`
+}
+
+// Run sends a test message from this server, as its agent would.
+func (c *notifyTestCmd) Run(ctx context.Context, std streams) error {
+	targets, name, err := readTargets(c.Config)
+	if err != nil {
+		return err
+	}
+	path, fields, err := readConfig(cmp.Or(c.Config, os.Getenv("AWA_CONFIG")))
+	if err != nil {
+		return err
+	}
+	s := describe(path, fields, usable(fields).config(nil))
+	disconnect, _ := connect(&s) // without a key, the findings say that the agent can't be asked
+	defer disconnect()
+	textFor := func(notify.Target) delivery.Text { return delivery.Test(name) }
+	answers := send(ctx, targets, textFor)
+	nodes := localNodes(ctx, s)
+	failed := printAnswers(std, targets, answers, textFor, func(t notify.Target) []string { return coverage(t, nodes) })
+	return cmp.Or(failed, compareChannels(ctx, std, s))
+}
+
+// listWithin is how long notify test waits for the node list.
+const listWithin = 2 * time.Second
+
+// localNodes returns the local agent's node list, or nil if the agent can't be asked.
+func localNodes(ctx context.Context, s doctor.Server) []awa.Node {
+	if s.Ask == nil {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, listWithin)
+	defer cancel()
+	set, _ := s.Ask.Nodes(ctx, s.Addr) // compareChannels reports an agent that doesn't answer
+	return set.Nodes
+}
+
+// coverage returns indented lines about the nodes that a target covers.
+func coverage(t notify.Target, nodes []awa.Node) (lines []string) {
+	for _, r := range t.Routes {
+		lines = append(lines, wrap("  ", "    ", doctor.Coverage(r, nodes))...)
+	}
+	return lines
+}
+
+// compareChannels prints what would keep alarms from taking the way of the test message. It returns an error if the
+// running agent has other channels than the configuration.
+func compareChannels(ctx context.Context, std streams, s doctor.Server) error {
+	found := doctor.LookAtChannels(ctx, s)
+	if _, err := io.WriteString(std.out, findingsText(found, false)); err != nil {
+		return err
+	}
+	if slices.ContainsFunc(found, func(f doctor.Finding) bool { return f.Fault }) {
+		return errors.New("the running agent sends its alarms to other channels than the configuration has")
+	}
+	return nil
+}
+
+// readTargets returns the notification targets and this server's name from a configuration file.
+func readTargets(file string) ([]notify.Target, string, error) {
+	path, fields, err := readConfig(cmp.Or(file, os.Getenv("AWA_CONFIG")))
+	if errors.Is(err, fs.ErrPermission) {
+		return nil, "", usageError{errors.New("this user can't read the agent's configuration: run this command with sudo")}
+	}
+	if err != nil {
+		return nil, "", usageError{err}
+	}
+	known := byKey(runFlags(newParser()))
+	combined, ignored := combineSpellings(fields, map[string]*kong.Flag{"notify": known["notify"]})
+	if len(ignored) > 0 {
+		return nil, "", usageError{fmt.Errorf("%s: %s %s", path, ignored[0].key, ignored[0].cause)}
+	}
+	var c notify.Config
+	value := []byte(cmp.Or(os.Getenv("AWA_NOTIFY"), string(combined["notify"])))
+	if err := c.UnmarshalText(value); err != nil {
+		return nil, "", usageError{fmt.Errorf("%s: notify %w", path, err)}
+	}
+	if len(c.Targets) == 0 {
+		return nil, "", usageError{fmt.Errorf(`notify is not set in %s: add "notify": "ntfy://ntfy.sh/TOPIC", for example`,
+			cmp.Or(path, awa.ConfigFile))}
+	}
+	return c.Targets, usable(fields).config(nil).Name, nil
+}
+
+// send sends each target its text, concurrently, and returns the errors by target. It skips empty texts.
+func send(ctx context.Context, targets []notify.Target, textFor func(notify.Target) delivery.Text) []error {
+	answers := make([]error, len(targets))
+	var all sync.WaitGroup
+	for i, t := range targets {
+		if text := textFor(t); text != (delivery.Text{}) {
+			all.Go(func() { answers[i] = notify.NewReceiver(t).Send(ctx, text) })
+		}
+	}
+	all.Wait()
+	return answers
+}
+
+// tryTargets sends a test message from the named server to each target, for awa-agent doctor.
+func tryTargets(ctx context.Context, targets []notify.Target, name string) (found []doctor.Finding) {
+	for i, err := range send(ctx, targets, func(notify.Target) delivery.Text { return delivery.Test(name) }) {
+		f := doctor.Fine(targets[i].URL.String() + " (notify) has taken a test message: see whether it arrived")
+		if err != nil {
+			f = doctor.Fault("A test message through notify failed: "+err.Error(),
+				"Correct the URL, or the way to the service, and try again", "awa-agent notify test")
+		}
+		found = append(found, f...)
+	}
+	return found
+}
+
+// sendAll is like send, and prints the results.
+func sendAll(ctx context.Context, std streams, targets []notify.Target, textFor func(notify.Target) delivery.Text) error {
+	return printAnswers(std, targets, send(ctx, targets, textFor), textFor, func(notify.Target) []string { return nil })
+}
+
+// printAnswers prints each result of send, followed by the lines of details. It returns an error if a message failed.
+func printAnswers(std streams, targets []notify.Target, answers []error, textFor func(notify.Target) delivery.Text,
+	details func(notify.Target) []string) error {
+	failed := 0
+	for i, err := range answers {
+		t := targets[i]
+		line := fmt.Sprintf("%s has taken %q", t.URL, textFor(t).Title)
+		if err != nil {
+			failed++
+			line = "FAILED: " + err.Error()
+		} else if textFor(t) == (delivery.Text{}) {
+			line = fmt.Sprintf("%s gets no message when a problem ends", t.URL)
+		}
+		for _, line := range append([]string{line}, details(t)...) {
+			if err := printf(std.out, "%s\n", line); err != nil {
+				return err
+			}
+		}
+	}
+	if failed > 0 {
+		return fmt.Errorf("%d of %d messages failed: correct the URL, or the way from this server to the service", failed,
+			len(targets))
+	}
+	return nil
+}

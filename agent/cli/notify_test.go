@@ -1,0 +1,152 @@
+package cli
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"log/slog"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"testing"
+	"time"
+
+	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/awatest/testaid"
+	"are-we-alive/pkg/daemon"
+	"are-we-alive/pkg/doctor"
+)
+
+// Whatever is wrong with notify is said in one sentence, without the secrets of its URLs.
+func TestNotify_configuration(t *testing.T) {
+	dir := t.TempDir()
+	t.Chdir(dir)
+	for config, want := range map[string]string{
+		`"notify": ["slak://geheim"]`:        `notify has a wrong entry: number 1 names the unknown service "slak": use bark,`,
+		`"notify": {"uri": "ntfy://geheim"}`: "notify has a wrong entry: number 1 has no url",
+		`"notify": 7`:                        "notify has a wrong entry: number 1 is not a URL, such as ntfy://ntfy.sh/TOPIC",
+		`"heartbeat_url": ["geheim"]`:        "heartbeat_url is not a URL",
+		`"heartbeat_url": "ftp://geheim"`:    "heartbeat_url must be a URL that starts with https:// or http://",
+	} {
+		write(t, dir, awa.ConfigName, `{"first": true, "my_name": "n1", "my_host": "127.0.0.1", `+config+`}`, 0o600)
+		for _, args := range [][]string{{"run", "--data-dir", dir + "/data"}, {"doctor", "--config", awa.ConfigName}} {
+			code, out, errs := runCommand(t, dir, args...)
+			text := strings.Join(strings.Fields(out+errs), " ")
+			if key, rest, _ := strings.Cut(want, " "); args[0] == "doctor" && !strings.Contains(text, want) {
+				want = key + " in " + awa.ConfigName + " " + rest
+			}
+			if code == 0 || !strings.Contains(text, want) || strings.Contains(text, "geheim") {
+				t.Errorf("%s: %s: exit code %d with %s, want %s", config, args[0], code, text, want)
+			}
+		}
+	}
+	write(t, dir, awa.ConfigName, `{"notify": ["ntfy://a.example/geheim"], "heartbeat_url": "https://a.example/geheim"}`, 0o600)
+	parser := newParser()
+	if _, err := parser.Parse([]string{"run"}); err != nil {
+		t.Fatal(err)
+	}
+	c := parser.Model.Target.Interface().(cli).Run
+	if text := fmt.Sprintf("%v %+v", c.settings, c); len(c.Notify.Targets) != 1 || strings.Contains(text, "geheim") {
+		t.Errorf("the configuration is %s", text)
+	}
+}
+
+func TestNotify_test_and_drill(t *testing.T) {
+	dir := t.TempDir()
+	t.Chdir(dir)
+	d, err := daemon.Open(daemon.Config{Name: "web1", Host: "127.0.0.1", Listen: "127.0.0.1:0", DataDir: dir + "/data",
+		First: true, ClusterName: "prod", Labels: map[string]string{"env": "prod"}, Log: slog.New(slog.DiscardHandler)})
+	testaid.NoError(t, err)
+	ctx, stop := context.WithCancel(t.Context())
+	ended := make(chan error, 1)
+	go func() { ended <- d.Run(ctx) }()
+	defer func() {
+		stop()
+		if err := <-ended; err != nil {
+			t.Error(err)
+		}
+		d.Close()
+	}()
+	<-d.Ready()
+
+	var got []string
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		body, _ := io.ReadAll(r.Body)
+		if strings.HasSuffix(r.URL.Path, "refused") {
+			http.Error(w, `{"code":40301,"http":403,"error":"forbidden"}`, http.StatusForbidden)
+			return
+		}
+		got = append(got, r.Header.Get("Title")+"|"+string(body))
+		io.WriteString(w, `{"id":"a","time":1,"event":"message","topic":"ops","message":"x"}`)
+	}))
+	defer server.Close()
+	url := "ntfy://" + server.Listener.Addr().String()
+	shown := url + "/…"
+	t.Setenv("LC_ALL", "C.UTF-8")
+	idle := `"key_file": "", "listen": "` + testaid.FreeAddr(t) + `"`
+	const all = "  Covers all nodes\n"
+	const noAgent = "! No agent runs on web1, so no alarm will come from this server until it runs\n  Start it:\n" +
+		"    awa-agent run --config " + awa.ConfigName + "\n"
+	write(t, dir, awa.ConfigName, `{"my_name": "web1", `+idle+`, "notify": "`+url+`/geheim?disabletls=yes"}`, 0o600)
+	want := func(code int, args, out, errs string, messages ...string) {
+		t.Helper()
+		gotCode, gotOut, gotErrs := runCommand(t, dir, strings.Fields(args)...)
+		if gotCode != code || gotOut != out || gotErrs != errs {
+			t.Errorf("%s: exit code %d with %q and %q", args, gotCode, gotOut, gotErrs)
+		}
+		if strings.Join(got, "\n") != strings.Join(messages, "\n") {
+			t.Errorf("%s: the service got %q", args, got)
+		}
+		got = nil
+	}
+	want(0, "notify test", shown+` has taken "Test of notifications from web1"`+"\n"+all+noAgent, "",
+		"Test of notifications from web1|This URL works from web1. Nothing is wrong.")
+	agent := " --key-file= --agent " + d.Addr()
+	want(0, "notify drill WEB1"+agent, shown+` has taken "DRILL: prod: web1 is offline"`+"\n"+
+		shown+` has taken "DRILL: prod: web1 is back after 1 s"`+"\n", "",
+		"DRILL: prod: web1 is offline|No answer.\n"+
+			"Check the power and network of web1.\n"+
+			"0 of 1 online.\nThis is a drill: nothing is wrong.",
+		"DRILL: prod: web1 is back after 1 s|1 of 1 online.\nThis is a drill: nothing is wrong.")
+	want(1, "notify drill web7"+agent, "", "awa-agent: the list has no node web7: awa-agent node list shows the names\n")
+	write(t, dir, awa.ConfigName, `{"my_name": "web1", `+idle+`, "notify": "`+url+`/refused?disabletls=yes"}`, 0o600)
+	want(1, "notify test", "FAILED: "+shown+" answers 403 Forbidden: forbidden\n"+
+		all+noAgent,
+		"awa-agent: 1 of 1 messages failed: correct the URL, or the way from this server to the service\n")
+	write(t, dir, awa.ConfigName, `{"first": true, "my_host": "127.0.0.1", "notify": "`+url+`/refused?disabletls=yes"}`, 0o644)
+	for _, text := range []string{"A test message through notify failed: " + shown, "All users can read the URLs of notify in ",
+		"chmod 640 " + awa.ConfigName} {
+		_, out, _ := runCommand(t, dir, "doctor", "--notify", "--config", awa.ConfigName)
+		if out = strings.Join(strings.Fields(out), " "); !strings.Contains(out, text) || strings.Contains(out, "on_event") {
+			t.Errorf("doctor does not say %q in %s", text, out)
+		}
+	}
+	write(t, dir, awa.ConfigName, `{"key_file": "", "listen": "`+d.Addr()+`", "notify_url": [
+		{"url": "`+url+`/a?disabletls=yes", "label": "env=prod", "severity": "critical"},
+		{"url": "`+url+`/a?disabletls=yes", "label": "env=prd"}]}`, 0o600)
+	_, out, _ := runCommand(t, dir, "notify", "test")
+	const routes = "\n  Covers 1 node with env=prod, CRITICAL only: web1\n  Covers 0 nodes with env=prd\n"
+	if !strings.Contains(out, routes) || !strings.Contains(out, "! No node has the label env=prd,") {
+		t.Errorf("notify test prints\n%s", out)
+	}
+	got = nil
+	write(t, dir, awa.ConfigName, `{}`, 0o600)
+	want(2, "notify test", "", "awa-agent: notify is not set in "+awa.ConfigName+
+		`: add "notify": "ntfy://ntfy.sh/TOPIC", for example`+"\n")
+}
+
+// A service that is slower than all checks of doctor gets as much time as the agent gives it.
+func TestDoctor_slowService(t *testing.T) {
+	t.Chdir(t.TempDir())
+	server := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+		select {
+		case <-time.After(doctor.Within + time.Second):
+		case <-r.Context().Done():
+		}
+	}))
+	defer server.Close()
+	write(t, ".", awa.ConfigName, `{"first": true, "my_host": "127.0.0.1", "notify": "generic+`+server.URL+`/a"}`, 0o600)
+	if got := doctorSays(t, "--notify"); !strings.Contains(got, "(notify) has taken a test message") {
+		t.Errorf("doctor says %s", got)
+	}
+}

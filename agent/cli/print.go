@@ -1,0 +1,79 @@
+package cli
+
+import (
+	"bytes"
+	"fmt"
+	"io"
+	"strings"
+	"text/tabwriter"
+	"unicode"
+
+	"github.com/goccy/go-json"
+)
+
+// printf prints to w, with each string among args made printable.
+func printf(w io.Writer, format string, args ...any) error {
+	for i, arg := range args {
+		if text, ok := arg.(string); ok {
+			args[i] = printable(text)
+		}
+	}
+	_, err := fmt.Fprintf(w, format, args...)
+	return err
+}
+
+// printable makes untrusted text safe for a terminal. It escapes, as \u001b and so on, characters that could move the
+// cursor, change the title or reverse the text. Agents keep those out of the list, but an impostor can send anything.
+func printable(s string) string { return escape(s, "") }
+
+// escape is like printable, but leaves the characters in keep unchanged.
+func escape(s, keep string) string {
+	var b strings.Builder
+	for _, r := range s {
+		if isSteering(r) && !strings.ContainsRune(keep, r) {
+			fmt.Fprintf(&b, `\u%04x`, r)
+			continue
+		}
+		b.WriteRune(r) // U+FFFD for a byte that is not UTF-8
+	}
+	return b.String()
+}
+
+// isSteering reports whether a terminal would act on r instead of showing it: C0, C1, DEL, line separators and
+// bidirectional controls.
+func isSteering(r rune) bool {
+	return unicode.IsControl(r) || unicode.Is(unicode.Bidi_Control, r) || r == '\u2028' || r == '\u2029'
+}
+
+// table prints aligned columns. head contains the titles, separated by tabs. cells returns the line of a row.
+func table[Row any](w io.Writer, head string, rows []Row, cells func(Row) []string) error {
+	t := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
+	fmt.Fprintln(t, head)
+	for _, row := range rows {
+		texts := cells(row)
+		for i := range texts {
+			texts[i] = printable(texts[i])
+		}
+		fmt.Fprintln(t, strings.Join(texts, "\t"))
+	}
+	return t.Flush()
+}
+
+// printJSON prints v over several lines.
+func printJSON(w io.Writer, v any) error { return writeJSON(w, v, "  ") }
+
+// printJSONLine prints v on one line.
+func printJSONLine(w io.Writer, v any) error { return writeJSON(w, v, "") }
+
+// writeJSON prints v as JSON. It also escapes characters that JSON allows in strings but a terminal would act on.
+func writeJSON(w io.Writer, v any, indent string) error {
+	var b bytes.Buffer
+	e := json.NewEncoder(&b)
+	e.SetIndent("", indent)
+	e.SetEscapeHTML(false)
+	if err := e.Encode(v); err != nil {
+		return err
+	}
+	_, err := io.WriteString(w, escape(b.String(), "\n"))
+	return err
+}

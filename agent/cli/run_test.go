@@ -1,0 +1,90 @@
+package cli
+
+import (
+	"context"
+	"os"
+	"strings"
+	"testing"
+	"time"
+
+	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/awatest/testaid"
+	"are-we-alive/pkg/trust"
+)
+
+// runUntil runs an agent in the working directory until its log has a text, and returns its exit code and its log. It
+// also returns when the agent ends before.
+func runUntil(t *testing.T, text string, args ...string) (code int, log string) {
+	t.Helper()
+	ctx, cancel := context.WithTimeout(t.Context(), testaid.Stretch(20*time.Second))
+	defer cancel()
+	var out testaid.Log
+	ended := make(chan int, 1)
+	args = append([]string{"run", "--my-name", "n1", "--my-host", "127.0.0.1", "--listen", "127.0.0.1:0", "--data-dir",
+		"data"}, args...)
+	go func() { ended <- run(ctx, args, strings.NewReader(""), &out, &out) }()
+	for {
+		log, more := out.Read()
+		if strings.Contains(log, text) {
+			cancel()
+			return <-ended, out.String()
+		}
+		select {
+		case <-more:
+		case code := <-ended:
+			return code, out.String()
+		}
+	}
+}
+
+// TestRun_keyGone starts an agent again after its key file was lost.
+func TestRun_keyGone(t *testing.T) {
+	t.Chdir(t.TempDir())
+	key := trust.NewKey()
+	file := write(t, ".", "cluster.key", key.FileText(), 0o600)
+	const up = "msg=listening"
+	if code, log := runUntil(t, up, "--first", "--key-file", file); code != 0 || !strings.Contains(log, up) {
+		t.Fatalf("exit code %d with\n%s", code, log)
+	}
+	want := "awa-agent: /etc/are-we-alive/cluster.key with cluster key " + key.ID() + " is missing: copy it " +
+		"from another server, then run systemctl restart awa-agent\n"
+	for _, more := range [][]string{nil, {"--my-host", "192.0.2.1", "--listen", ""}, {"--insecure"}} {
+		if code, log := runUntil(t, up, more...); code != 2 || log != want {
+			t.Errorf("%q: exit code %d with\n%swant\n%s", more, code, log, want)
+		}
+	}
+	testaid.NoError(t, os.Remove(file))
+	if code, log := runUntil(t, up, "--key-file", file); code != 2 || log != strings.Replace(want,
+		"/etc/are-we-alive/cluster.key", file, 1) {
+		t.Errorf("a file that is named: exit code %d with\n%s", code, log)
+	}
+	for _, args := range [][]string{{"--key-file", ""}, nil} { // the first run turns the key off, so the second needs none
+		if code, log := runUntil(t, up, args...); code != 0 || !strings.Contains(log, up) {
+			t.Errorf("%q: exit code %d with\n%s", args, code, log)
+		}
+	}
+}
+
+// TestReload_changed changes the configuration of an agent that runs.
+func TestReload_changed(t *testing.T) {
+	t.Chdir(t.TempDir())
+	write(t, ".", awa.ConfigName, `{"labels": {"role": "db"}, "watch": "5s", "on_event": "/a", "join": ["b", "c"]}`, 0o600)
+	first, err := parseRun([]string{"run", "--ping-timeout", "1s"})
+	testaid.NoError(t, err)
+	for file, want := range map[string]string{
+		`{"labels": {"role": "db"}, "watch": "5s", "on_event": "/b", "join": "b,c"}`:                "",
+		`{"labels": {"role": "web"}, "web": "127.0.0.1", "join": ["b", "c"], "ping_timeout": "2s"}`: "labels, web",
+		`{"watch": "1s", "join": "b"}`: "join, labels, watch",
+	} {
+		write(t, ".", awa.ConfigName, file, 0o600)
+		now, err := parseRun(first.args)
+		testaid.NoError(t, err)
+		if keys := first.changedIn(now); keys != want {
+			t.Errorf("%s: %v, want %q", file, keys, want)
+		}
+	}
+	write(t, ".", awa.ConfigName, `{"watch": 1}`, 0o600)
+	if _, err := parseRun(first.args); err == nil || !strings.Contains(err.Error(), "watch must be a string") {
+		t.Error(err)
+	}
+}

@@ -1,0 +1,79 @@
+package cli
+
+import (
+	"cmp"
+	"fmt"
+	"net"
+	"os"
+	"os/user"
+
+	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/command"
+	"are-we-alive/pkg/conf"
+	"are-we-alive/pkg/daemon"
+	"are-we-alive/pkg/doctor"
+)
+
+// openSecrets returns a command that protects the configuration file if it is world-readable and contains notify or
+// heartbeat URLs. Otherwise it returns "".
+func openSecrets(path string, c daemon.Config) string {
+	hasURLs := len(c.Notify) > 0 || !c.Heartbeat.IsZero()
+	if !hasURLs || !allCanRead(path) {
+		return ""
+	}
+	file := command.Quote(path)
+	fix := "chmod 640 " + file
+	if _, err := user.LookupGroup(serviceUser); err == nil {
+		fix = "chgrp " + serviceUser + " " + file + " && " + fix
+	}
+	if publish := publishAddr(awa.CheckConfigFile, localAddr(c)); publish != "" && path == awa.ConfigFile {
+		fix = publish + " && " + fix
+	}
+	return fix
+}
+
+// hiddenAddr warns if other users can't find the agent, because only its protected configuration has its address.
+func hiddenAddr(path string, c daemon.Config) []doctor.Finding {
+	addr := localAddr(c)
+	isDefault := addr == awa.Addr(awa.DefaultAgent, awa.DefaultPort)
+	publish := publishAddr(awa.CheckConfigFile, addr)
+	if path != awa.ConfigFile || allCanRead(path) || isDefault || publish == "" {
+		return nil
+	}
+	return doctor.Warning("Other users can't read the agent's address in "+path+", so their check_awa needs -H",
+		"Write the address where they can read it", publish)
+}
+
+func allCanRead(path string) bool {
+	info, err := os.Stat(path)
+	return err == nil && info.Mode().Perm()&0o004 != 0
+}
+
+// localAddr returns the host:port at which programs of this server reach the agent.
+func localAddr(c daemon.Config) string {
+	if c.Listen == "" && c.KeyFile == "" && !c.Insecure && net.ParseIP(c.Host).IsLoopback() {
+		c.Listen = c.Host // where an agent without a key listens
+	}
+	return conf.ListenAddr(c.Listen, cmp.Or(c.Port, awa.DefaultPort).String())
+}
+
+// publishAddr returns a command that adds the agent's address to the check.json at path. It returns "" if that file
+// names agents already or is broken, or if addr is invalid.
+func publishAddr(path, addr string) string {
+	host, port, err := awa.ParseAddr(addr, awa.DefaultPort)
+	if err != nil {
+		return ""
+	}
+	if port == awa.DefaultPort {
+		addr = host // so that check_awa -p still selects the port
+	}
+	agents, file := fmt.Sprintf(`"agents": [%q]`, addr), command.Quote(path)
+	fields, err := conf.Read(path, "")
+	switch {
+	case fields["agents"] != nil, err != nil && exists(path):
+		return ""
+	case len(fields) > 0:
+		return "sed -i " + command.Quote("0,/{/s||{"+agents+", |") + " " + file
+	}
+	return "echo " + command.Quote("{"+agents+"}") + " >" + file + " && chmod 644 " + file
+}

@@ -1,0 +1,179 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"are-we-alive/pkg/api"
+	"are-we-alive/pkg/awa"
+)
+
+// selection selects the nodes that a command edits.
+type selection struct {
+	Name  []string `arg:"" optional:"" complete:"node" help:"Names of nodes."`
+	Label []string `placeholder:"K=V" sep:"none" help:"${help_label_selection}"`
+}
+
+// check returns an error unless s has either names or labels.
+func (s selection) check() error {
+	switch {
+	case len(s.Name) == 0 && len(s.Label) == 0:
+		return errors.New("the nodes are missing: give their names, or --label")
+	case len(s.Name) > 0 && len(s.Label) > 0:
+		return errors.New("names and --label exclude each other: give one of them")
+	}
+	for _, label := range s.Label {
+		if !strings.Contains(label, "=") {
+			return fmt.Errorf("--label %q is not a label with a value: write it as role=database", awa.Clip(label))
+		}
+	}
+	return nil
+}
+
+// of returns the selected nodes in list, without duplicates. It fails if there are none, or a name is not on the list.
+func (s selection) of(list []awa.Node) ([]awa.Node, error) {
+	list = slices.DeleteFunc(list, func(n awa.Node) bool { return !s.has(n) })
+	if len(s.Label) > 0 && len(list) == 0 {
+		return nil, fmt.Errorf("no node has the label %s, so nothing was changed: awa-agent node list shows the labels",
+			strings.Join(s.Label, " "))
+	}
+	list, unknown := named(list, s.Name, func(n awa.Node) string { return n.Name })
+	if unknown != "" {
+		return nil, notListed(unknown + ", so nothing was changed")
+	}
+	return list, nil
+}
+
+// named returns the items that have the names, each once and in that order, or all items if there are no names. unknown
+// lists the names that no item has.
+func named[T any](all []T, names []string, nameOf func(T) string) (found []T, unknown string) {
+	if len(names) == 0 {
+		return all, ""
+	}
+	var lacking []string
+	taken := map[int]bool{}
+	for _, name := range names {
+		i := slices.IndexFunc(all, func(item T) bool { return awa.NameKey(nameOf(item)) == awa.NameKey(name) })
+		if i < 0 {
+			lacking = append(lacking, cmp.Or(name, `""`))
+		} else if !taken[i] {
+			found, taken[i] = append(found, all[i]), true
+		}
+	}
+	return found, strings.Join(lacking, ", ")
+}
+
+// notListed returns the error for names that are not on the list.
+func notListed(names string) error {
+	return fmt.Errorf("the list has no node %s: awa-agent node list shows the names", names)
+}
+
+// has reports whether a node is selected.
+func (s selection) has(n awa.Node) bool {
+	for _, label := range s.Label {
+		key, value, _ := strings.Cut(label, "=")
+		if !n.HasLabel(key, value) {
+			return false
+		}
+	}
+	return len(s.Name) == 0 || slices.ContainsFunc(s.Name, func(name string) bool { return n.Key() == awa.NameKey(name) })
+}
+
+// fieldsOf sets what an edit changes in n. fields already has the id of n and, for an update, its name and address.
+type fieldsOf func(n awa.Node, fields map[string]any) error
+
+// editNodes edits each selected node and calls done with the result. If a name is unknown, it edits nothing. If it
+// fails partway, the error says how many nodes were changed.
+func (t target) editNodes(ctx context.Context, s selection, a awa.Action, fields fieldsOf, done func(made) error) error {
+	if err := s.check(); err != nil {
+		return usageError{err}
+	}
+	nodes, err := t.nodes(ctx, awa.RoleMember)
+	if err == nil {
+		nodes, err = s.of(nodes)
+	}
+	if err != nil {
+		return err
+	}
+	for i, n := range nodes {
+		fields := func(now awa.Node, f map[string]any) error {
+			if !s.has(now) {
+				return fmt.Errorf("%s was just changed and doesn't match any more: see awa-agent changes", n.Name)
+			}
+			return fields(now, f)
+		}
+		edit := func(ctx context.Context, client *api.Client, addr string) (made, error) {
+			return editNode(ctx, client, addr, n, a, fields)
+		}
+		m, err := ask(ctx, t.askFlags, awa.RoleMember, edit)
+		if err == nil {
+			err = done(m)
+		}
+		if err != nil && len(nodes) > 1 {
+			err = fmt.Errorf("%s: %w (%d of %d nodes were changed)", n.Name, err, i, len(nodes))
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// editNode edits n, unless the edit would change nothing. If someone else changed n first, it rereads the node and
+// retries, so that their edit is not silently overwritten.
+func editNode(ctx context.Context, client *api.Client, addr string, n awa.Node, a awa.Action,
+	fields fieldsOf) (made, error) {
+	for try, pauses := 1, newPauses(); ; try++ {
+		f := map[string]any{"id": n.ID}
+		if a == awa.Update {
+			f["name"], f["host"], f["port"] = n.Name, n.Host, n.Port
+		}
+		if err := fields(n, f); err != nil {
+			return made{}, err
+		}
+		edit := nodeEdit{action: a, fields: f, ifChanged: n.Changed}
+		if p, err := edit.parse(); err == nil && a == awa.Update && !p.Changes(n) && isNewest(ctx, client, addr, n) {
+			return made{node: n}, nil
+		}
+		m, err := edit.send(ctx, client, addr)
+		if a == awa.Delete {
+			m.node = n
+		}
+		if !errors.Is(err, awa.ErrConflict) || try == editConflicts || pauses.Wait(ctx) != nil {
+			return m, err
+		}
+		set, err := client.Nodes(ctx, addr)
+		if err != nil {
+			return made{}, err
+		}
+		i := slices.IndexFunc(set.Nodes, func(other awa.Node) bool { return other.ID == n.ID })
+		if i < 0 {
+			return made{}, fmt.Errorf("node %s was just removed", n.Name)
+		}
+		n = set.Nodes[i]
+	}
+}
+
+// isNewest reports whether the leader has the same version of n. An agent that has just started may lack the latest
+// edits.
+func isNewest(ctx context.Context, client *api.Client, addr string, n awa.Node) bool {
+	ctx, cancel := context.WithTimeout(ctx, aliveWait)
+	defer cancel()
+	self, err := client.Ping(ctx, addr, true)
+	if err != nil || self.Leader == "" {
+		return false
+	}
+	set, err := client.Nodes(ctx, addr)
+	i := slices.IndexFunc(set.Nodes, func(other awa.Node) bool { return other.UID == self.Leader })
+	if err != nil || i < 0 {
+		return false
+	}
+	set, err = client.Nodes(ctx, set.Nodes[i].Addr())
+	return err == nil && slices.ContainsFunc(set.Nodes, func(other awa.Node) bool {
+		return other.ID == n.ID && other.Changed == n.Changed
+	})
+}

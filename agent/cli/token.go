@@ -1,0 +1,71 @@
+package cli
+
+import (
+	"bytes"
+	"crypto/sha256"
+	"encoding/base32"
+	"encoding/base64"
+	"fmt"
+	"slices"
+	"strings"
+
+	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/trust"
+)
+
+// A token encodes the keys of a key file as one word. It is tokenPrefix followed by the tokenCode encoding of all keys
+// (32 bytes each) and the first sumSize bytes of their SHA-256.
+const (
+	tokenPrefix = "awa1"
+	keySize     = 32
+	sumSize     = 4
+	minToken    = 40      // a longer host name with tokenPrefix is taken for a token
+	maxToken    = 4 << 10 // bytes to read; enough for 16 keys
+)
+
+// tokenCode returns an encoding with only letters and digits, so that a double click selects a whole token.
+func tokenCode() *base32.Encoding {
+	return base32.NewEncoding("abcdefghijklmnopqrstuvwxyz234567").WithPadding(base32.NoPadding)
+}
+
+// tokenOf returns the token with these cluster keys.
+func tokenOf(keys []trust.Key) string {
+	var all []byte
+	for _, k := range keys {
+		words := strings.Fields(k.Line())
+		b, err := base64.StdEncoding.DecodeString(words[len(words)-1])
+		if err != nil {
+			panic("a key's line has no key: " + err.Error())
+		}
+		all = append(all, b...)
+	}
+	sum := sha256.Sum256(all)
+	return tokenPrefix + tokenCode().EncodeToString(append(all, sum[:sumSize]...))
+}
+
+// parseToken returns the keys in a token, or nil if it is damaged. text may contain spaces and line breaks, and may be
+// the whole command that awa-agent init prints.
+func parseToken(text string) []trust.Key {
+	words := strings.Fields(text)
+	if len(words) > 3 && words[0] == "awa-agent" { // join HOST
+		words = words[3:]
+	}
+	code, found := strings.CutPrefix(strings.Join(words, ""), tokenPrefix)
+	b, err := tokenCode().DecodeString(code)
+	if !found || err != nil || len(b) < keySize+sumSize || len(b)%keySize != sumSize {
+		return nil
+	}
+	b, given := b[:len(b)-sumSize], b[len(b)-sumSize:]
+	if sum := sha256.Sum256(b); !bytes.Equal(sum[:sumSize], given) {
+		return nil
+	}
+	var lines strings.Builder
+	for key := range slices.Chunk(b, keySize) {
+		fmt.Fprintf(&lines, "awa1 %s %s\n", awa.RoleMember, base64.StdEncoding.EncodeToString(key))
+	}
+	keys, err := trust.ParseKeys("token", []byte(lines.String()))
+	if err != nil {
+		return nil
+	}
+	return keys
+}
