@@ -6,7 +6,7 @@ CHAOS ?= 4m
 QUIET ?= 5m
 AGENTS ?= 251
 SEEDS ?= 500
-PACKAGES ?= pkg/awa pkg/diagnosis pkg/report pkg/events pkg/notify pkg/trust pkg/store pkg/watch pkg/replica pkg/consensus
+PACKAGES ?= pkg/awa pkg/diagnosis pkg/report agent/events agent/notify pkg/trust agent/list/store agent/watch agent/list/replica agent/list/consensus
 
 # All is compiled as the packages are, so that a new machine compiles each library once, and without what only debuggers
 # read, which takes a sixth of the time. The race detector needs cgo, a C compiler, and everything compiled again.
@@ -56,7 +56,7 @@ uninstall: ## Remove what make install copied.
 
 # Most tests wait for elections, sweeps and disks, so more of them run at once than there are cores, and the packages that
 # wait longest begin. make lint runs go vet.
-FIRST = ./pkg/daemon ./test ./test/causes
+FIRST = ./agent/daemon ./test ./test/causes
 # The tests that compute the most are left to make system-test. GOGC makes the compiler quicker.
 HEAVY = TestHTTPDocument|TestPromise_WithKey|TestStore_(anyWay|Decide_forgets.*)|TestDay|TestDraft_Repeated
 
@@ -72,13 +72,13 @@ race: ## Whole agents and the most concurrent packages, with the race detector.
 	@[ -n "$(RACE)" ] || echo "== NO C COMPILER: the tests run without the race detector"
 	@[ -n "$(RACE)" ] || [ -z "$$AWA_TEST_NO_SKIP" ]
 	AWA_TEST_SEEDS=2 $(RACE_TEST) -vet=off -timeout 30m -p 3 -parallel 1 -skip '^($(HEAVY)|TestEdit_longList)$$' \
-		$(if $(AWA_TEST_RELEASE),./...,$(addprefix ./pkg/,daemon awatest consensus watch events notify checks))
+		$(if $(AWA_TEST_RELEASE),./...,./pkg/awatest $(addprefix ./agent/,daemon list/consensus watch probe events notify checks))
 
 # The tests that only make release-test runs.
 RELEASE_ONLY = $(if $(AWA_TEST_RELEASE),,TestRelease_.*)
 
 # Packages that have long tests of whole clusters, or tests in network namespaces, with the build tag system.
-LONG = pkg/awatest pkg/daemon pkg/echo pkg/replica
+LONG = pkg/awatest agent/daemon agent/probe/echo agent/list/replica
 
 # What make test has run already: the tests of the folders' files without the build tag.
 QUICK = $(shell grep -L '^//go:build system' $(addsuffix /*_test.go,$(1)) | \
@@ -92,7 +92,7 @@ tools: ## Install the programs that system-test and package-test run (root).
 system-test: tools ## Tests with programs from Debian, and long ones of whole clusters (root).
 	$(GO) test -vet=off -tags system -timeout 20m -count 1 -parallel 5 -v -skip '^($(RELEASE_ONLY)|TestScreenshots|$(call QUICK,test))$$' ./test
 	$(GO) test -vet=off -tags system -timeout 20m -count 1 -parallel 2 -skip '^($(call QUICK,$(LONG)))$$' $(addprefix ./,$(LONG))
-	$(GO) test -vet=off -run '^($(HEAVY))$$' ./test ./pkg/awa ./pkg/awatest ./pkg/events ./pkg/store
+	$(GO) test -vet=off -run '^($(HEAVY))$$' ./test ./pkg/awa ./pkg/awatest ./agent/events ./agent/list/store
 	$(GO) test -vet=off ./test/bench ./test/mutate
 
 screenshots: ## The pictures of the README, again, from a real cluster (root).
@@ -128,9 +128,9 @@ cross-build: ## Both programs compile for macOS and FreeBSD too.
 	GOOS=freebsd $(GO) build ./agent ./check
 
 simulation: ## On a simulated clock: the watchers of AGENTS agents (1 GB for 200; WATCHERS are whole), and SEEDS outages.
-	AWA_TEST_SEEDS=$(SEEDS) $(GO) test -timeout 0 -count 1 -run '^TestRandom$$' ./pkg/notify
-	AWA_TEST_SEEDS=$(SEEDS) $(GO) test -timeout 0 -count 1 -run '^TestAssigned_random$$' ./pkg/watch
-	AWA_TEST_AGENTS=$(AGENTS) AWA_TEST_WATCHERS=$(WATCHERS) $(GO) test -tags simulation -timeout 0 -count 1 -v -run '^TestSimulation$$' ./pkg/watch
+	AWA_TEST_SEEDS=$(SEEDS) $(GO) test -timeout 0 -count 1 -run '^TestRandom$$' ./agent/notify
+	AWA_TEST_SEEDS=$(SEEDS) $(GO) test -timeout 0 -count 1 -run '^TestAssigned_random$$' ./agent/watch
+	AWA_TEST_AGENTS=$(AGENTS) AWA_TEST_WATCHERS=$(WATCHERS) $(GO) test -tags simulation -timeout 0 -count 1 -v -run '^TestSimulation$$' ./agent/watch
 
 package: ## A .deb and an .rpm each for amd64 and arm64, in dist/.
 	packaging/build.sh

@@ -12,8 +12,8 @@ import (
 	"testing"
 	"time"
 
+	"are-we-alive/agent/notify"
 	"are-we-alive/pkg/awatest/testaid"
-	"are-we-alive/pkg/notify"
 )
 
 // alert is what Alertmanager knows of one.

@@ -16,9 +16,9 @@ import (
 	"strings"
 	"testing"
 
+	"are-we-alive/agent/admin/inventory"
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/awatest/testaid"
-	"are-we-alive/pkg/inventory"
 )
 
 // inventoriesPerRun is how many files one run of ansible-inventory reads, because it starts slowly.

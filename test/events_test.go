@@ -16,9 +16,9 @@ import (
 	"testing"
 	"time"
 
+	"are-we-alive/agent/notify"
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/awatest/testaid"
-	"are-we-alive/pkg/notify"
 	"are-we-alive/test/program"
 )
 

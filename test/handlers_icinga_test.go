@@ -13,8 +13,8 @@ import (
 	"testing"
 	"time"
 
+	"are-we-alive/agent/notify"
 	"are-we-alive/pkg/awatest/testaid"
-	"are-we-alive/pkg/notify"
 )
 
 // icingaMany is how many hosts die at once, of which a run must tell Icinga in its 30 s.

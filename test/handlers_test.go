@@ -24,8 +24,8 @@ import (
 	"time"
 	"unicode/utf8"
 
+	"are-we-alive/agent/host/command"
 	"are-we-alive/pkg/awatest/testaid"
-	"are-we-alive/pkg/command"
 	"are-we-alive/test/program"
 )
 

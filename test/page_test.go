@@ -239,12 +239,12 @@ func TestPage_text(t *testing.T) {
 		"journalctl -u awa-agent", "All nodes", "What happened")
 }
 
-// TestPage_scenes has the checkers and people look at clusters to which something has happened, as pkg/web makes them.
+// TestPage_scenes has the checkers and people look at clusters to which something has happened, as agent/web makes them.
 func TestPage_scenes(t *testing.T) {
 	t.Parallel()
 	axe := fileText(t, npmFile(t, "axe-core/axe.min.js"))
 	dir := t.TempDir()
-	must(t, "env", "AWA_TEST_SCENES="+dir, "go", "test", "-vet=off", "-count", "1", "-run", "^TestPageData$", "../pkg/web")
+	must(t, "env", "AWA_TEST_SCENES="+dir, "go", "test", "-vet=off", "-count", "1", "-run", "^TestPageData$", "../agent/web")
 	files, err := filepath.Glob(filepath.Join(dir, "*.html"))
 	if err != nil || len(files) == 0 {
 		t.Fatalf("there is no scene (%v)", err)

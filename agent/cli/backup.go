@@ -4,9 +4,9 @@ import (
 	"context"
 	"fmt"
 
+	"are-we-alive/agent/list/backup"
 	"are-we-alive/pkg/api"
 	"are-we-alive/pkg/awa"
-	"are-we-alive/pkg/backup"
 )
 
 // backupCmd is awa-agent backup.

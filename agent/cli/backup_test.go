@@ -15,11 +15,11 @@ import (
 	"testing"
 	"unicode/utf16"
 
+	"are-we-alive/agent/list/backup"
 	"are-we-alive/pkg/api"
 	"are-we-alive/pkg/api/server"
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/awatest/testaid"
-	"are-we-alive/pkg/backup"
 	"are-we-alive/pkg/trust"
 )
 

@@ -8,9 +8,9 @@ import (
 	"math"
 	"time"
 
+	"are-we-alive/agent/list/backoff"
 	"are-we-alive/pkg/api"
 	"are-we-alive/pkg/awa"
-	"are-we-alive/pkg/backoff"
 )
 
 // changesCmd is awa-agent changes.

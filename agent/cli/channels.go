@@ -1,9 +1,9 @@
 package cli
 
 import (
-	"are-we-alive/pkg/daemon"
-	"are-we-alive/pkg/delivery"
-	"are-we-alive/pkg/doctor"
+	"are-we-alive/agent/admin/doctor"
+	"are-we-alive/agent/daemon"
+	"are-we-alive/agent/notify/delivery"
 )
 
 // channelsOf returns the notification channels of a configuration.

@@ -8,10 +8,10 @@ import (
 	"strings"
 	"testing"
 
+	"are-we-alive/agent/notify/delivery"
 	"are-we-alive/pkg/api/server"
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/awatest/testaid"
-	"are-we-alive/pkg/delivery"
 	"are-we-alive/pkg/trust"
 )
 

@@ -15,8 +15,8 @@ import (
 
 	"github.com/alecthomas/kong"
 
+	"are-we-alive/agent/list/store"
 	"are-we-alive/pkg/conf"
-	"are-we-alive/pkg/store"
 )
 
 // Exit codes of awa-agent.

@@ -16,7 +16,7 @@ import (
 	"github.com/alecthomas/kong"
 	"github.com/goccy/go-json"
 
-	"are-we-alive/pkg/command"
+	"are-we-alive/agent/host/command"
 	"are-we-alive/pkg/conf"
 )
 

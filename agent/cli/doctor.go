@@ -22,14 +22,14 @@ import (
 
 	"github.com/goccy/go-json"
 
+	"are-we-alive/agent/admin/doctor"
+	"are-we-alive/agent/daemon"
+	"are-we-alive/agent/host"
+	"are-we-alive/agent/host/command"
+	"are-we-alive/agent/list/store"
 	"are-we-alive/pkg/api"
 	"are-we-alive/pkg/awa"
-	"are-we-alive/pkg/command"
 	"are-we-alive/pkg/conf"
-	"are-we-alive/pkg/daemon"
-	"are-we-alive/pkg/doctor"
-	"are-we-alive/pkg/host"
-	"are-we-alive/pkg/store"
 	"are-we-alive/pkg/trust"
 )
 

@@ -7,9 +7,9 @@ import (
 	"slices"
 	"time"
 
+	"are-we-alive/agent/notify"
+	"are-we-alive/agent/notify/delivery"
 	"are-we-alive/pkg/awa"
-	"are-we-alive/pkg/delivery"
-	"are-we-alive/pkg/notify"
 )
 
 // notifyDrillCmd is awa-agent notify drill.

@@ -8,9 +8,9 @@ import (
 
 	"github.com/goccy/go-json"
 
+	"are-we-alive/agent/list/backoff"
 	"are-we-alive/pkg/api"
 	"are-we-alive/pkg/awa"
-	"are-we-alive/pkg/backoff"
 )
 
 // editTries is how many times a command sends an edit whose answer is lost. The edit's key makes that safe: repeating

@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strings"
 
+	"are-we-alive/agent/host/command"
 	"are-we-alive/pkg/awa"
-	"are-we-alive/pkg/command"
 )
 
 // fromFlag is --from K=V, which can be repeated. K= removes a label. It is not a map, which would silently keep only the

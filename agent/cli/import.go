@@ -11,8 +11,8 @@ import (
 	"strings"
 	"time"
 
+	"are-we-alive/agent/admin/inventory"
 	"are-we-alive/pkg/awa"
-	"are-we-alive/pkg/inventory"
 	"are-we-alive/pkg/words"
 )
 

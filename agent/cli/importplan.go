@@ -6,8 +6,8 @@ import (
 	"maps"
 	"slices"
 
+	"are-we-alive/agent/admin/inventory"
 	"are-we-alive/pkg/awa"
-	"are-we-alive/pkg/inventory"
 )
 
 // importAction is what an import does to a node, as the Action column shows it.

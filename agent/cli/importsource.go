@@ -8,9 +8,9 @@ import (
 	"slices"
 	"strings"
 
+	"are-we-alive/agent/admin/inventory"
+	"are-we-alive/agent/host/command"
 	"are-we-alive/pkg/awa"
-	"are-we-alive/pkg/command"
-	"are-we-alive/pkg/inventory"
 	"are-we-alive/pkg/words"
 )
 

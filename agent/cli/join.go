@@ -14,9 +14,9 @@ import (
 	"github.com/alecthomas/kong"
 	"golang.org/x/term"
 
+	"are-we-alive/agent/admin/doctor"
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/diagnosis"
-	"are-we-alive/pkg/doctor"
 	"are-we-alive/pkg/trust"
 )
 

@@ -11,8 +11,8 @@ import (
 	"strconv"
 	"time"
 
+	"are-we-alive/agent/host/command"
 	"are-we-alive/pkg/awa"
-	"are-we-alive/pkg/command"
 	"are-we-alive/pkg/conf"
 	"are-we-alive/pkg/trust"
 )

@@ -15,11 +15,11 @@ import (
 
 	"github.com/alecthomas/kong"
 
+	"are-we-alive/agent/notify"
 	"are-we-alive/packaging/manual"
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/awatest/testaid"
 	"are-we-alive/pkg/conf"
-	"are-we-alive/pkg/notify"
 )
 
 var update = flag.Bool("update", false, "write the man pages and completions again")

@@ -14,10 +14,10 @@ import (
 
 	"github.com/alecthomas/kong"
 
+	"are-we-alive/agent/admin/doctor"
+	"are-we-alive/agent/notify"
+	"are-we-alive/agent/notify/delivery"
 	"are-we-alive/pkg/awa"
-	"are-we-alive/pkg/delivery"
-	"are-we-alive/pkg/doctor"
-	"are-we-alive/pkg/notify"
 )
 
 // notifyCmd is awa-agent notify.

@@ -11,10 +11,10 @@ import (
 	"testing"
 	"time"
 
+	"are-we-alive/agent/admin/doctor"
+	"are-we-alive/agent/daemon"
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/awatest/testaid"
-	"are-we-alive/pkg/daemon"
-	"are-we-alive/pkg/doctor"
 )
 
 // Whatever is wrong with notify is said in one sentence, without the secrets of its URLs.

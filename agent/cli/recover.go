@@ -7,8 +7,8 @@ import (
 	"os"
 	"strings"
 
+	"are-we-alive/agent/admin/recovery"
 	"are-we-alive/pkg/awa"
-	"are-we-alive/pkg/recovery"
 )
 
 // recoverCmd is awa-agent recover.

@@ -12,9 +12,9 @@ import (
 	"strings"
 	"time"
 
+	"are-we-alive/agent/host/command"
+	"are-we-alive/agent/list/backup"
 	"are-we-alive/pkg/awa"
-	"are-we-alive/pkg/backup"
-	"are-we-alive/pkg/command"
 )
 
 // redo prints the commands that repeat the changes in a file. An agent saves changes there that only it had.

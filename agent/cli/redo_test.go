@@ -6,10 +6,10 @@ import (
 	"testing"
 	"time"
 
+	"are-we-alive/agent/list/backup"
 	"are-we-alive/pkg/api/server"
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/awatest/testaid"
-	"are-we-alive/pkg/backup"
 )
 
 // TestChanges_file has an agent save changes that the cluster lacks, and prints how to make them again.

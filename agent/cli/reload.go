@@ -13,8 +13,8 @@ import (
 
 	"github.com/alecthomas/kong"
 
+	"are-we-alive/agent/daemon"
 	"are-we-alive/pkg/awa"
-	"are-we-alive/pkg/daemon"
 	"are-we-alive/pkg/trust"
 )
 

@@ -8,9 +8,9 @@ import (
 	"os"
 	"strings"
 
+	"are-we-alive/agent/admin/recovery"
+	"are-we-alive/agent/list/backup"
 	"are-we-alive/pkg/awa"
-	"are-we-alive/pkg/backup"
-	"are-we-alive/pkg/recovery"
 )
 
 // restoreCmd is awa-agent restore.

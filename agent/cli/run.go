@@ -20,13 +20,13 @@ import (
 	systemd "github.com/coreos/go-systemd/v22/daemon"
 	"golang.org/x/term"
 
+	"are-we-alive/agent/checks"
+	"are-we-alive/agent/daemon"
+	"are-we-alive/agent/host"
+	"are-we-alive/agent/list/backoff"
+	"are-we-alive/agent/notify"
+	"are-we-alive/agent/notify/delivery"
 	"are-we-alive/pkg/awa"
-	"are-we-alive/pkg/backoff"
-	"are-we-alive/pkg/checks"
-	"are-we-alive/pkg/daemon"
-	"are-we-alive/pkg/delivery"
-	"are-we-alive/pkg/host"
-	"are-we-alive/pkg/notify"
 )
 
 // runCmd is awa-agent run. Every flag except --config can also be set in the configuration file; see configKey.

@@ -7,11 +7,11 @@ import (
 	"os"
 	"os/user"
 
+	"are-we-alive/agent/admin/doctor"
+	"are-we-alive/agent/daemon"
+	"are-we-alive/agent/host/command"
 	"are-we-alive/pkg/awa"
-	"are-we-alive/pkg/command"
 	"are-we-alive/pkg/conf"
-	"are-we-alive/pkg/daemon"
-	"are-we-alive/pkg/doctor"
 )
 
 // openSecrets returns a command that protects the configuration file if it is world-readable and contains notify or

@@ -13,9 +13,9 @@ import (
 	"slices"
 	"time"
 
+	"are-we-alive/agent/host/command"
+	"are-we-alive/agent/list/backoff"
 	"are-we-alive/pkg/awa"
-	"are-we-alive/pkg/backoff"
-	"are-we-alive/pkg/command"
 	"are-we-alive/pkg/diagnosis"
 )
 

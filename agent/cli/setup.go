@@ -19,10 +19,10 @@ import (
 
 	"github.com/goccy/go-json"
 
+	"are-we-alive/agent/host/command"
+	"are-we-alive/agent/list/store"
 	"are-we-alive/pkg/awa"
-	"are-we-alive/pkg/command"
 	"are-we-alive/pkg/conf"
-	"are-we-alive/pkg/store"
 	"are-we-alive/pkg/trust"
 )
 

@@ -9,8 +9,8 @@ import (
 	"github.com/alecthomas/kong"
 	"github.com/goccy/go-json"
 
+	"are-we-alive/agent/notify"
 	"are-we-alive/pkg/awa"
-	"are-we-alive/pkg/notify"
 )
 
 // spelling is the second key of a flag whose main key differs from its name.

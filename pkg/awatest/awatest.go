@@ -19,12 +19,12 @@ import (
 	"testing"
 	"time"
 
+	"are-we-alive/agent/daemon"
+	"are-we-alive/agent/list/consensus"
+	"are-we-alive/agent/list/replica"
 	"are-we-alive/pkg/api"
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/awatest/testaid"
-	"are-we-alive/pkg/consensus"
-	"are-we-alive/pkg/daemon"
-	"are-we-alive/pkg/replica"
 	"are-we-alive/pkg/trust"
 )
 

@@ -12,8 +12,8 @@ import (
 
 	"go.uber.org/goleak"
 
+	"are-we-alive/agent/list/store"
 	"are-we-alive/pkg/awa"
-	"are-we-alive/pkg/store"
 )
 
 // finish asserts what must hold after every test: once the network is whole

@@ -11,9 +11,9 @@ import (
 	"testing"
 	"time"
 
+	"are-we-alive/agent/daemon"
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/awatest"
-	"are-we-alive/pkg/daemon"
 )
 
 // The promise of the lists, which every test's end asserts: all agents hold

@@ -16,12 +16,12 @@ import (
 	"github.com/goccy/go-json"
 	"golang.org/x/sync/errgroup"
 
+	"are-we-alive/agent/daemon"
+	"are-we-alive/agent/list/consensus"
+	"are-we-alive/agent/list/replica"
+	"are-we-alive/agent/list/store"
 	"are-we-alive/pkg/api"
 	"are-we-alive/pkg/awa"
-	"are-we-alive/pkg/consensus"
-	"are-we-alive/pkg/daemon"
-	"are-we-alive/pkg/replica"
-	"are-we-alive/pkg/store"
 )
 
 // cluster is a number of agents in this process.

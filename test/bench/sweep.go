@@ -9,9 +9,9 @@ import (
 	"runtime/debug"
 	"time"
 
+	"are-we-alive/agent/watch"
 	"are-we-alive/pkg/api"
 	"are-we-alive/pkg/awa"
-	"are-we-alive/pkg/watch"
 )
 
 // sweeps measures how long it takes to ping every agent, as an agent does.

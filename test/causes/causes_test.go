@@ -16,10 +16,10 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"are-we-alive/agent/notify"
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/awatest/testaid"
 	"are-we-alive/pkg/diagnosis"
-	"are-we-alive/pkg/notify"
 )
 
 var update = flag.Bool("update", false, "write the golden file")

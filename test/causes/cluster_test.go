@@ -13,14 +13,14 @@ import (
 	"testing"
 	"time"
 
+	"are-we-alive/agent/probe"
+	"are-we-alive/agent/watch"
 	"are-we-alive/pkg/api"
 	"are-we-alive/pkg/api/server"
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/awatest/testaid"
 	"are-we-alive/pkg/diagnosis"
-	"are-we-alive/pkg/probe"
 	"are-we-alive/pkg/trust"
-	"are-we-alive/pkg/watch"
 )
 
 const (

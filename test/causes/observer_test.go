@@ -13,13 +13,13 @@ import (
 	"sync"
 	"time"
 
+	"are-we-alive/agent/host/command"
+	"are-we-alive/agent/notify"
+	"are-we-alive/agent/notify/delivery"
+	"are-we-alive/agent/watch"
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/awatest/testaid"
-	"are-we-alive/pkg/command"
-	"are-we-alive/pkg/delivery"
 	"are-we-alive/pkg/diagnosis"
-	"are-we-alive/pkg/notify"
-	"are-we-alive/pkg/watch"
 )
 
 // observer is web1 with its notifications. The test decides when it sweeps and when it sends.

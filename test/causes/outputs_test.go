@@ -9,15 +9,15 @@ import (
 	"slices"
 	"strings"
 
+	"are-we-alive/agent/admin/doctor"
+	"are-we-alive/agent/events"
+	"are-we-alive/agent/web"
 	"are-we-alive/pkg/api"
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/awatest/testaid"
 	"are-we-alive/pkg/diagnosis"
-	"are-we-alive/pkg/doctor"
-	"are-we-alive/pkg/events"
 	"are-we-alive/pkg/report"
 	"are-we-alive/pkg/trust"
-	"are-we-alive/pkg/web"
 )
 
 // status asks web1 for its last sweep over its socket, as check_awa does.

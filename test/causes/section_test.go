@@ -9,9 +9,9 @@ import (
 	"testing"
 	"time"
 
+	"are-we-alive/agent/notify"
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/diagnosis"
-	"are-we-alive/pkg/notify"
 	"are-we-alive/pkg/report"
 )
 

@@ -12,9 +12,9 @@ import (
 	"syscall"
 	"time"
 
+	"are-we-alive/agent/list/backup"
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/awatest/testaid"
-	"are-we-alive/pkg/backup"
 	"are-we-alive/test/program"
 )
 

@@ -10,9 +10,9 @@ import (
 	"sync"
 	"time"
 
+	"are-we-alive/agent/list/backup"
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/awatest/testaid"
-	"are-we-alive/pkg/backup"
 )
 
 // position is where an agent's list is.

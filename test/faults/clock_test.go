@@ -12,7 +12,7 @@ import (
 	"syscall"
 	"time"
 
-	"are-we-alive/pkg/daemon"
+	"are-we-alive/agent/daemon"
 )
 
 // envClock tells this program to be an agent whose clock is ahead by so much,

@@ -15,10 +15,10 @@ import (
 	"testing"
 	"time"
 
+	"are-we-alive/agent/list/consensus"
+	"are-we-alive/agent/list/store"
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/awatest/testaid"
-	"are-we-alive/pkg/consensus"
-	"are-we-alive/pkg/store"
 	"are-we-alive/test/program"
 )
 

@@ -18,9 +18,9 @@ import (
 	"testing"
 	"time"
 
+	"are-we-alive/agent/daemon"
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/awatest/testaid"
-	"are-we-alive/pkg/daemon"
 )
 
 // ail is something that is broken on web2 or around it.

@@ -10,7 +10,7 @@
 //   - open connections, separately for each role, and the memory that their answers retain (guard.go)
 //   - the time for a handshake and a request, and the size of a request (server.go)
 //   - processor time for long answers, and how long their reader may pause (stream.go)
-//   - the size of a query on the second port, which has only strangers (web.go); pkg/web limits its processor time
+//   - the size of a query on the second port, which has only strangers (web.go); agent/web limits its processor time
 //
 // A stranger gets the same refusal for every call. The role is checked at each request, because keys can be removed.
 // Requests that a web page makes a browser send are refused (browser.go).

@@ -17,11 +17,11 @@ import (
 	"testing"
 	"time"
 
+	"are-we-alive/agent/daemon"
+	"are-we-alive/agent/notify/delivery"
 	"are-we-alive/pkg/api/server"
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/awatest/testaid"
-	"are-we-alive/pkg/daemon"
-	"are-we-alive/pkg/delivery"
 	"are-we-alive/pkg/trust"
 )
 

@@ -9,8 +9,8 @@ import (
 
 	"go.uber.org/goleak"
 
+	"are-we-alive/agent/list/store"
 	"are-we-alive/pkg/awa"
-	"are-we-alive/pkg/store"
 )
 
 // Cluster is the id of the cluster of New's lists.

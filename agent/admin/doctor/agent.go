@@ -1,0 +1,258 @@
+package doctor
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"net"
+	"path/filepath"
+	"slices"
+	"strings"
+	"syscall"
+
+	"are-we-alive/agent/host/command"
+	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/trust"
+)
+
+// local is the local agent's answer to a ping.
+type local struct {
+	self awa.Self
+	err  error
+}
+
+// errNotHere means that the agent's listen address does not belong to this server.
+var errNotHere = errors.New("not an address of this server")
+
+// runs reports whether the agent answers, as far as this user can know.
+func (l local) runs() bool { return l.err == nil }
+
+// askLocal pings the local agent. If no key is readable, it only checks that the port is open.
+func (e *exam) askLocal(ctx context.Context) local {
+	host, _, _ := net.SplitHostPort(e.Addr)
+	if ip := net.ParseIP(host); ip != nil && !ip.IsLoopback() && !slices.ContainsFunc(ownAddresses(), ip.Equal) {
+		return local{err: errNotHere} // another server answers there
+	}
+	ctx, cancel := context.WithTimeout(ctx, oneCall)
+	defer cancel()
+	if e.Ask == nil {
+		conn, err := new(net.Dialer).DialContext(ctx, "tcp", e.Addr)
+		if err == nil {
+			conn.Close()
+		}
+		return local{err: err}
+	}
+	self, err := e.ping(ctx, e.Addr)
+	return local{self, err}
+}
+
+// errKeyless means that an agent answers without a key, although this server has one.
+var errKeyless = errors.New("the agent has no key")
+
+// ping pings an agent. If the answer is in plain HTTP, it finds out whether that is an agent or another program.
+func (e *exam) ping(ctx context.Context, addr string) (awa.Self, error) {
+	self, err := e.Ask.Ping(ctx, addr, true)
+	if e.KeyFile != "" && errors.Is(err, awa.ErrPlainHTTP) {
+		if self, err = e.Keyless.Ping(ctx, addr, true); err == nil {
+			err = errKeyless
+		}
+	}
+	return self, err
+}
+
+// agentHere checks the local agent and its port.
+func agentHere(ctx context.Context, e *exam) []Finding {
+	l := e.local()
+	port := e.port()
+	program, pid := "", 0 // the process that has the port
+	if l.err != nil && !errors.Is(l.err, syscall.ECONNREFUSED) {
+		program, pid = e.PortUser(e.Addr)
+	}
+	isAgent := program == "" || program == "awa-agent"
+	switch {
+	case errors.Is(l.err, errNotHere):
+		return Fault("The agent can't listen on "+e.Addr+", which is not an address of "+e.Name,
+			"Have it listen on every address", e.start(e.Set("listen", ""))...)
+	case l.err == nil && e.Ask == nil:
+		return Fine("A program listens on port " + port)
+	case l.err == nil && l.self.Version != awa.Version:
+		return e.then("restart", Fault("The agent still runs version "+l.self.Version+", and "+awa.Version+" is installed",
+			restartIt))
+	case l.err == nil:
+		return Fine("The agent " + l.self.Name + " answers on port " + port)
+	case l.err != nil && e.Denied:
+		return Warning("No agent answers on port "+port+", but the configuration may name another port", "Root can check",
+			"sudo awa-agent doctor")
+	case errors.Is(l.err, syscall.ECONNREFUSED):
+		return e.down(ctx)
+	case errors.Is(l.err, errKeyless):
+		return e.then("reload", Fault("The agent was started without a key, so other agents refuse it",
+			"Have it read the key file"))
+	case isAgent && l.otherKey():
+		return e.changedKey()
+	case isAgent && e.KeyFile == "" && errors.Is(l.err, awa.ErrPlainHTTP): // noKey reports the fault
+		return Fine("An agent with a key answers on port " + port)
+	case !isAgent:
+		return Fault(fmt.Sprintf("Another program has port %s, so the agent can't use it: %s (pid %d)", port, program, pid),
+			"Stop "+program+" if "+e.Name+" doesn't need it, or choose another port with my_port. This shows what started it",
+			fmt.Sprintf("systemctl status %d", pid))
+	case awa.IsTimeout(l.err):
+		return e.then("restart", Fault("The agent has port "+port+" and does not answer", restartIt))
+	case program != "":
+		return e.then("restart", Fault("The agent does not answer as it should: "+l.err.Error(), restartIt))
+	}
+	return Fault("Another program has port "+port+", so the agent can't use it",
+		"Stop that program. Root sees which it is", "ss -ltnp 'sport = :"+port+"'")
+}
+
+// otherKey reports whether the running agent's key differs from the key file.
+func (l local) otherKey() bool {
+	return errors.Is(l.err, trust.ErrOtherKey) || errors.Is(l.err, trust.ErrRefused)
+}
+
+// changedKey explains a key file that changed after the agent read it. The other agents show which key is right.
+// Reloading a wrong key would cut the agent off from them.
+func (e *exam) changedKey() []Finding {
+	if e.CheckKeyFile != "" {
+		return e.checkKeyRefused(e.Name)
+	}
+	right, wrong := 0, 0
+	for _, a := range e.answers() {
+		switch {
+		case e.isWell(a):
+			right++
+		case e.hasOtherKey(a) && !a.own:
+			wrong++
+		}
+	}
+	text := "The agent still uses another key than the one in " + e.KeyFile
+	switch {
+	case wrong > right:
+		return e.copyKey("The key in " + e.KeyFile + " is wrong: the agents use a different key")
+	case right > 0:
+		return e.then("reload", Fault(text, "Have it read the key file again"))
+	}
+	return e.then("reload", Fault(text, "If the other servers have the key of this file, have the agent read it"))
+}
+
+// checkKeyRefused is the finding for agents that refuse this user's check key. The cluster key may still be right.
+func (e *exam) checkKeyRefused(who string) []Finding {
+	return Fault("The check key in "+e.CheckKeyFile+" does not work for "+who+", and may be out of date",
+		"Root can check the cluster key", "sudo awa-agent doctor")
+}
+
+// port returns the local agent's port.
+func (e *exam) port() string {
+	_, port, _ := net.SplitHostPort(e.Addr)
+	return port
+}
+
+// setJoin is the remedy for an agent that knows of no other agent. Only the administrator knows a name to put there.
+const setJoin = `Set "join" to the name of another server of the cluster`
+
+// down explains why the agent is not running.
+func (e *exam) down(ctx context.Context) []Finding {
+	stored := e.list().err
+	blocked := isFault(e.keyFault()) || isFault(e.diskIs()) || isFault(configFile(ctx, e))
+	switch u := e.unit(); {
+	case e.Broken, blocked && !u.ours:
+		return Fault("The agent is not running", "Fix the faults above, then start it", e.start()...)
+	case blocked: // that fault's remedy restarts the service
+		return nil
+	case u.enabled == "masked":
+		return Fault("The agent is not running: its service is masked, which keeps it from starting", "Allow it, then start it",
+			"systemctl unmask awa-agent", "systemctl enable --now awa-agent")
+	case len(e.list().nodes) == 0 && (stored == nil || errors.Is(stored, fs.ErrNotExist)) && !e.First && len(e.Join) == 0:
+		return Fault("The agent is not running: it has no node list, and no agent to join is set",
+			setJoin+", then start the agent", e.start(e.Open())...)
+	case errors.Is(stored, awa.ErrInUse):
+		return Fault("An agent uses "+e.DataDir+", but not port "+e.port(),
+			"It runs with a different configuration. Restart it", e.start()...)
+	case errors.Is(stored, awa.ErrDamaged):
+		commands := []string{fmt.Sprintf("mv %s %[1]s.damaged", command.Quote(e.DataDir))}
+		remedy := "Move the data directory away. The agent then gets the list from an agent in join"
+		if len(e.Join) == 0 {
+			commands = append(commands, e.Open())
+			remedy = "Move the data directory away. " + setJoin
+		}
+		return Fault("The agent is not running: its node list "+filepath.Join(e.DataDir, "awa.db")+" is damaged", remedy,
+			e.start(commands...)...)
+	case errors.Is(stored, fs.ErrNotExist) && e.First && len(e.Join) == 0:
+		return Fault("The agent is not running, and has no node list",
+			"Start it to create a new cluster (first). If there is a cluster already, set join instead", e.start()...)
+	}
+	text := "The agent is not running"
+	if why := e.lastError(ctx); why != "" {
+		text += ". It said: " + why
+	}
+	if e.unit().ours {
+		return Fault(text, "Start it. If it ends again, journalctl -u awa-agent says why", e.start()...)
+	}
+	return Fault(text, "Start it", e.start()...)
+}
+
+// start adds the command that starts the agent.
+func (e *exam) start(commands ...string) []string {
+	switch {
+	case e.unit().ours:
+		return append(commands, "systemctl restart awa-agent")
+	case e.ConfigFile != "":
+		return append(commands, "awa-agent run --config "+command.Quote(e.ConfigFile))
+	}
+	return append(commands, "awa-agent run")
+}
+
+// unit is the service's state according to systemd.
+type unit struct {
+	ours            bool // the service runs the agent being examined
+	active, enabled string
+	invocation      string // id of its last start
+}
+
+func (e *exam) askSystemd(ctx context.Context) unit {
+	if e.Run == nil || e.ConfigFile != "" && e.ConfigFile != awa.ConfigFile {
+		return unit{}
+	}
+	ctx, cancel := context.WithTimeout(ctx, oneCall)
+	defer cancel()
+	said := map[string]string{}
+	for line := range strings.Lines(e.Run(ctx, "systemctl", "show", "awa-agent", "--property",
+		"LoadState,ActiveState,UnitFileState,InvocationID")) {
+		key, value, _ := strings.Cut(strings.TrimSpace(line), "=")
+		said[key] = value
+	}
+	// Without D-Bus, systemctl prints nothing and the states stay empty.
+	return unit{said["LoadState"] != "not-found", said["ActiveState"], said["UnitFileState"], said["InvocationID"]}
+}
+
+// lastError returns the last error that the service logged in its latest run.
+func (e *exam) lastError(ctx context.Context) string {
+	if !e.unit().ours || e.unit().invocation == "" {
+		return ""
+	}
+	ctx, cancel := context.WithTimeout(ctx, oneCall)
+	defer cancel()
+	said := e.Run(ctx, "journalctl", "--quiet", "--priority", "err", "--lines", "1", "--output", "cat",
+		"_SYSTEMD_INVOCATION_ID="+e.unit().invocation)
+	return awa.CleanText(strings.TrimPrefix(strings.TrimSpace(said), "awa-agent: "))
+}
+
+// service checks that the agent runs as a service and starts at boot.
+func service(_ context.Context, e *exam) []Finding {
+	switch u := e.unit(); {
+	case !u.ours || u.active == "" || !e.local().runs():
+		return nil
+	case u.active != "active":
+		const text, remedy = "The agent was started by hand, and not as a service", "End that agent, then start the service"
+		_, pid := e.PortUser(e.Addr)
+		if pid == 0 {
+			return Fault(text, remedy+". Root sees its process", "sudo awa-agent doctor")
+		}
+		return Fault(text, remedy, fmt.Sprintf("kill %d && tail --pid %[1]d -f /dev/null", pid),
+			"systemctl enable --now awa-agent")
+	case u.enabled == "disabled":
+		return Fault("The service awa-agent does not start at boot", "Enable it", "systemctl enable awa-agent")
+	}
+	return Fine("The service awa-agent starts at boot")
+}

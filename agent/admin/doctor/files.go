@@ -1,0 +1,195 @@
+package doctor
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"net"
+	"os"
+	"os/user"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"syscall"
+
+	"are-we-alive/agent/host/command"
+	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/trust"
+)
+
+// readKey is the verb of systemctl after which the agent uses its key file, whether it was running or not.
+const readKey = "reload-or-restart"
+
+// keyFile checks the key file and its permissions.
+func keyFile(_ context.Context, e *exam) []Finding { return e.keyFault() }
+
+func (e *exam) lookAtKey(ctx context.Context) []Finding {
+	if e.KeyFile == "" {
+		return e.noKey()
+	}
+	file, name := command.Quote(e.KeyFile), e.User.Name
+	info, err := os.Stat(e.KeyFile)
+	switch {
+	case errors.Is(err, fs.ErrNotExist):
+		return e.copyKey("There is no key file " + e.KeyFile)
+	case errors.Is(err, fs.ErrPermission): // this user can't enter its directory
+		return nil
+	case err != nil:
+		return Fault("The key file can't be read: "+err.Error(), "Look at its disk", "dmesg | tail -n 20")
+	}
+	mode := info.Mode().Perm()
+	if mode&0o077 != 0 && !e.Insecure {
+		text := fmt.Sprintf("Other users can read the key file %s (mode %04o)", e.KeyFile, mode)
+		return e.then(readKey, Fault(text,
+			"If a stranger may have read it, change the key soon (man awa-agent). Now let only its owner read it",
+			"chmod 600 "+file))
+	}
+	// At every start, the service makes its user the owner of the default key file.
+	given := e.unit().ours && e.KeyFile == awa.ClusterKeyFile
+	if given && mode&0o400 == 0 || !given && !e.User.may(ctx, "-r", e.KeyFile) {
+		text := fmt.Sprintf("%s, who runs the agent, can't read the key file %s (mode %04o, owner %s)", name, e.KeyFile,
+			mode, ownerOf(info))
+		return e.then(readKey, Fault(text, "Give it to "+name, "chown "+command.Quote(name)+" "+file+" && chmod 600 "+file))
+	}
+	keys, err := trust.ReadFile(e.KeyFile, true)
+	switch {
+	case errors.Is(err, fs.ErrPermission): // only this user can't read it, which is fine
+	case err != nil:
+		return e.copyKey("The key file can't be used: "+err.Error(), "mv "+file+" "+file+".old")
+	case keys[0].Role() == awa.RoleCheck:
+		return e.copyKey(e.KeyFile+" has a check key, and an agent needs the cluster key", "mv "+file+" "+file+".old")
+	}
+	if mode&0o077 != 0 {
+		return Fine("Other users can read the key file " + e.KeyFile + ", which the configuration allows (insecure)")
+	}
+	return Fine("Only " + ownerOf(info) + " can read the key file " + e.KeyFile)
+}
+
+// configFile checks that the service can read its configuration. A running agent may have read it while it still could.
+func configFile(ctx context.Context, e *exam) []Finding {
+	if !e.unit().ours || !exists(e.ConfigFile) || e.User.may(ctx, "-r", e.ConfigFile) {
+		return nil
+	}
+	text, file := e.User.Name+", who runs the agent, can't read the configuration "+e.ConfigFile, command.Quote(e.ConfigFile)
+	hasURLs := e.Settings["notify"] != nil || e.Settings["notify_url"] != nil || e.Settings["heartbeat_url"] != nil
+	if hasURLs { // they have passwords
+		return e.then("restart", Fault(text, "Let only its group read it", fmt.Sprintf("chgrp %d %s", e.User.GID, file),
+			"chmod 640 "+file))
+	}
+	return e.then("restart", Fault(text, "Let all users read it", "chmod 644 "+file))
+}
+
+// noKey returns the findings for an agent without a key file.
+func (e *exam) noKey() []Finding {
+	switch ip := net.ParseIP(e.Host); {
+	case e.Broken && e.Settings == nil: // the configuration is unreadable, so the key file is unknown
+		return nil
+	case e.Insecure:
+		return Fine("There is no key, so anyone who reaches the agent can change the node list (insecure)")
+	case ip != nil && ip.IsLoopback():
+		return Fine("There is no key, so only programs on " + e.Name + " reach its agent")
+	case slices.ContainsFunc(e.answers(), func(a answer) bool { return !a.own && a.err == nil }):
+		return Fine("There is no key, and other agents have none either")
+	}
+	return e.copyKey("There is no key file, so no other server reaches " + e.Name)
+}
+
+// copyKey returns a fault whose remedy is to copy the cluster key, or to create it for a new cluster. commands come
+// first in the remedy.
+func (e *exam) copyKey(text string, commands ...string) []Finding {
+	path := command.Quote(cmp.Or(e.KeyFile, awa.ClusterKeyFile))
+	all := e.agents()
+	i := slices.IndexFunc(all, func(a answer) bool { return !a.own && a.node.Name != e.Name })
+	switch {
+	case i >= 0:
+		return e.then(readKey, Fault(text, "Copy the key of the cluster from another server",
+			append(commands, "scp "+sshHost(all[i].node.Host)+":"+path+" "+path)...))
+	case e.First && (len(e.list().nodes) == 1 || errors.Is(e.list().err, fs.ErrNotExist)): // a new key harms no agent
+		return e.then(readKey, Fault(text, "Make the key of this new cluster",
+			append(commands, "awa-agent key new "+path)...))
+	}
+	return e.then(readKey, Fault(text, "First copy "+path+" from another server of the cluster"))
+}
+
+// sshHost puts an IPv6 address in brackets, for scp.
+func sshHost(host string) string {
+	if strings.Contains(host, ":") {
+		return "[" + host + "]"
+	}
+	return host
+}
+
+// ownerOf names a file's owner.
+func ownerOf(info fs.FileInfo) string {
+	uid := strconv.Itoa(int(info.Sys().(*syscall.Stat_t).Uid))
+	if u, err := user.LookupId(uid); err == nil {
+		return u.Username
+	}
+	return "user " + uid
+}
+
+// fullBelow is the free space, in bytes, below which a disk counts as full.
+const fullBelow = 1 << 20
+
+// disk checks that the agent can write to its data directory.
+func disk(_ context.Context, e *exam) []Finding { return e.diskIs() }
+
+func (e *exam) lookAtDisk() []Finding {
+	dir := e.DataDir
+	for !exists(dir) && dir != filepath.Dir(dir) { // the agent creates missing directories
+		dir = filepath.Dir(dir)
+	}
+	var at syscall.Statfs_t
+	if err := syscall.Statfs(dir, &at); err != nil {
+		return Fault("The disk of "+e.DataDir+" can't be read: "+err.Error(), "Look at its disk", "dmesg | tail -n 20")
+	}
+	free := uint64(max(0, at.Bavail)) * uint64(at.Bsize)
+	mount := command.Quote(mountOf(dir))
+	switch {
+	case errors.Is(syscall.Access(dir, 2), syscall.EROFS):
+		return Fault("The disk of "+e.DataDir+" is read-only", "If dmesg shows no error of this disk, allow writing again",
+			"mount -o remount,rw "+mount)
+	case free < fullBelow:
+		return Fault(fmt.Sprintf("The disk of %s is full (%s free)", e.DataDir, size(free)),
+			"Delete what you don't need. The agent then recovers. This lists the largest directories",
+			"du -xh "+mount+" | sort -h | tail -n 20")
+	case at.Files > 0 && at.Ffree == 0:
+		return Fault("The disk of "+e.DataDir+" can't take more files (no free inodes)",
+			"Delete files that you don't need. The agent then recovers. This lists the directories with the most",
+			"du -x --inodes "+mount+" | sort -n | tail -n 20")
+	}
+	// Root may have run an agent by hand in another user's directory.
+	path := filepath.Join(e.DataDir, "awa.db")
+	if file, folder := statOf(path), statOf(e.DataDir); exists(path) && folder.Uid != 0 && file.Uid != folder.Uid {
+		return e.then("restart", Fault(path+" belongs to another user than its directory, so the agent can't use it",
+			"Give all files of the agent to its user", "chown -R "+command.Quote(e.User.Name)+": "+command.Quote(e.DataDir)))
+	}
+	return Fine(e.DataDir + " has " + size(free) + " of free space")
+}
+
+// statOf returns the status of a file, or zeros if it can't be read.
+func statOf(path string) (stat syscall.Stat_t) {
+	syscall.Stat(path, &stat)
+	return stat
+}
+
+// mountOf returns the mount point of dir's file system.
+func mountOf(dir string) string {
+	dir, _ = filepath.Abs(dir) // Statfs has found it, so the working directory exists
+	for dir != filepath.Dir(dir) && statOf(filepath.Dir(dir)).Dev == statOf(dir).Dev {
+		dir = filepath.Dir(dir)
+	}
+	return dir
+}
+
+// size formats a number of bytes with a decimal unit.
+func size(bytes uint64) string {
+	n, units := float64(bytes), []string{"bytes", "kB", "MB", "GB", "TB", "PB", "EB"}
+	for n >= 999.5 {
+		n, units = n/1000, units[1:]
+	}
+	return fmt.Sprintf("%.3g %s", n, units[0])
+}

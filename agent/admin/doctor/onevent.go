@@ -1,0 +1,110 @@
+package doctor
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"path/filepath"
+	"time"
+
+	"are-we-alive/agent/host/command"
+	"are-we-alive/agent/notify"
+	"are-we-alive/pkg/awa"
+)
+
+const (
+	// scriptLook is the name of the look that can run the script.
+	scriptLook = "on_event"
+	// notifyWithin is how long a program may take for a test message.
+	notifyWithin = 2500 * time.Millisecond
+	// notifyMargin is the time for building that message, and for killing the program and its children, on a busy server.
+	notifyMargin = 10 * time.Second
+)
+
+// onEvent checks the on_event script and, if e.Notify is set, runs it with a test message.
+func onEvent(ctx context.Context, e *exam) []Finding {
+	program := e.OnEvent
+	switch {
+	case program == "" && e.Notify:
+		return e.then("reload", Fault("on_event is not set, so there is no script to try",
+			`Set "on_event" to the path of your script`, e.Open()))
+	case program == "":
+		return nil
+	}
+	if found := e.scriptFault(ctx); found != nil {
+		return found
+	}
+	if e.Notify {
+		return e.notify(ctx)
+	}
+	return Fine("The agent can run " + program + " (on_event)")
+}
+
+// scriptFault returns why the agent can't run the on_event script, or nil.
+func (e *exam) scriptFault(ctx context.Context) []Finding {
+	program, file := e.OnEvent, command.Quote(e.OnEvent)
+	if !e.User.mayReach(ctx, program) {
+		to := "/usr/local/bin/" + filepath.Base(program)
+		text := e.User.Name + " can't enter the directory of " + program + " (on_event)"
+		return e.then("reload", Fault(text, "Install the script elsewhere", "install -m 755 "+file+" "+command.Quote(to),
+			e.Set("on_event", to)))
+	}
+	if err := command.CheckAs(program, e.User.UID); err != nil {
+		return e.unfit("The agent does not run on_event", "on_event", err)
+	}
+	if !e.User.may(ctx, "-x", program) {
+		return Fault(e.User.Name+", who runs the agent, may not run "+program+" (on_event)", "Allow it to all users",
+			"chmod 755 "+file)
+	}
+	return nil
+}
+
+// unfit says why the agent refuses the program that key names in the configuration.
+func (e *exam) unfit(text, key string, err error) []Finding {
+	f := &command.Fault{Cause: err.Error()}
+	if errors.As(err, &f); f.On != "" {
+		return Fault(text+": "+f.Cause, "Correct that", f.Remedy+" "+command.Quote(f.On))
+	}
+	return e.then("reload", Fault(text+": "+f.Cause, "Install the program, or correct its path", e.Edit(key)))
+}
+
+// notify runs the script with a test message, as the agent's user.
+func (e *exam) notify(ctx context.Context) []Finding {
+	var printed []string
+	program := notify.Program{Path: e.OnEvent, Log: slog.New(slog.DiscardHandler), Timeout: notifyWithin,
+		User: e.User.credential(), Print: func(line string) { printed = append(printed, line) }}
+	m := notify.TestMessage(e.lastSweep(ctx), time.Now())
+	err := program.Tell(ctx, m)
+	found := Fine(e.OnEvent + " (on_event) has taken a test message: see whether it arrived")
+	if len(m.Events) == 0 {
+		found = Fine(e.OnEvent + " (on_event) got no node status, which Icinga and Nagios need: the leader does " +
+			"not see " + e.Name + " online")
+	}
+	if err != nil {
+		found = Fault("A test message through on_event failed: "+err.Error(),
+			"Correct what it says, and try again", "awa-agent doctor --notify")
+	}
+	found[0].Output = printed
+	return found
+}
+
+// lastSweep returns the leader's last sweep, on which notifications are based. Without a leader it has no nodes.
+func (e *exam) lastSweep(ctx context.Context) awa.ClusterStatus {
+	self := e.local().self
+	s := awa.ClusterStatus{Cluster: self.Cluster, Agent: e.Name}
+	if e.Ask == nil || self.Leader == "" {
+		return s
+	}
+	ctx, cancel := context.WithTimeout(ctx, oneCall)
+	defer cancel()
+	for _, n := range e.list().nodes {
+		if n.UID == self.UID {
+			s.Agent = n.Name
+		}
+		if n.UID == self.Leader {
+			status, _ := e.Ask.ClusterStatus(ctx, n.Addr(), true) // on error, there are no nodes
+			s.ClusterName, s.Nodes = status.ClusterName, status.Nodes
+		}
+	}
+	return s
+}

@@ -1,0 +1,219 @@
+package doctor
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"regexp"
+	"slices"
+	"time"
+
+	"are-we-alive/agent/host/command"
+	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/diagnosis"
+	"are-we-alive/pkg/words"
+)
+
+// others reports how many agents answer, and prints the diagnosis of the rest.
+func others(ctx context.Context, e *exam) []Finding {
+	st, heard := e.confirmed(ctx)
+	found := e.countAnswers()
+	var rest []diagnosis.Finding
+	for _, f := range diagnosis.Diagnose(st, time.Now()) {
+		isAboutAgent := f.Verdict != "" && f.Verdict != awa.Unjudged
+		if !isAboutAgent || f.Maintained {
+			continue
+		}
+		// Without a witness's opinion, the listed address may still work for all others.
+		if moved := e.explainPlace(f); moved != nil && heard {
+			found = append(found, moved...)
+		} else {
+			rest = append(rest, f)
+		}
+	}
+	for _, f := range diagnosis.Group(rest, st.Nodes) {
+		found = append(found, e.explain(f)...)
+	}
+	found = append(found, e.spareFailures()...)
+	return append(found, e.shortage()...)
+}
+
+// countAnswers says how many agents answer, if any does.
+func (e *exam) countAnswers() []Finding {
+	answered, looked, resting := 0, 0, 0
+	for _, a := range e.answers() {
+		switch {
+		case e.isWell(a):
+			answered++
+			looked++
+		case e.isSpare(a):
+		case a.node.InMaintenance(time.Now()):
+			resting++
+		default:
+			looked++
+		}
+	}
+	if answered == 0 {
+		return nil
+	}
+	text := fmt.Sprintf("%d of %s %s", answered, words.Count(looked, "agent"), verb(looked, "answers", "answer"))
+	if resting > 0 {
+		text += fmt.Sprintf(" (%d more under maintenance)", resting)
+	}
+	return Fine(text)
+}
+
+// spareFailures reports the addresses in join that fail, although the cluster is reachable without them.
+func (e *exam) spareFailures() []Finding {
+	var nodes []awa.Node
+	for _, a := range e.answers() {
+		if e.isSpare(a) && !e.isWell(a) {
+			nodes = append(nodes, a.node)
+		}
+	}
+	if len(nodes) == 0 {
+		return nil
+	}
+	text := fmt.Sprintf("%s %s in join, not on the node list, and %s not answer", names(nodes),
+		verb(len(nodes), "is", "are"), verb(len(nodes), "does", "do"))
+	return Fault(text, "Name agents in join that run", e.Open())
+}
+
+// shortage reports the agents that this process lacked the resources to ping.
+func (e *exam) shortage() []Finding {
+	var unasked []answer
+	for _, a := range e.answers() {
+		if !a.own && !e.isSpare(a) && errors.Is(a.err, awa.ErrShortage) {
+			unasked = append(unasked, a)
+		}
+	}
+	if len(unasked) == 0 {
+		return nil
+	}
+	return Fault("This process can't ask "+names(nodesOf(unasked))+": "+unasked[0].err.Error(),
+		"Allow it more open files, and try again", "ulimit -n 65536; awa-agent doctor")
+}
+
+// explain returns a diagnosis as a fault, with commands that carry out its advice from this server.
+func (e *exam) explain(f diagnosis.Finding) []Finding {
+	text, remedy, first := f.Line(), remedyOf(f.Advice()), f.Nodes[0]
+	if f.CutOff != "" {
+		commands := []string{"ip -brief address", "ip route"}
+		if f.Cause == diagnosis.NoNameServer {
+			commands = append(commands, "cat /etc/resolv.conf")
+		}
+		return Fault(text, remedy+". Compare these with another server", commands...)
+	}
+	switch f.Cause {
+	case diagnosis.WrongKey, diagnosis.KeysDiffer, diagnosis.OwnKeyWrong, diagnosis.OwnKeyMissing:
+		return e.explainKey(f)
+	case diagnosis.KeyMissing:
+		return Fault(text, remedy, e.sendKey(f)...)
+	case diagnosis.Unresolved, diagnosis.NameUnknown, diagnosis.NoNameServer:
+		return e.explainLookup(f)
+	case diagnosis.NoAnswer, diagnosis.Unreachable, diagnosis.StoppedSilent, diagnosis.RebootOverdue:
+		return Fault(text, remedy+". If a ping is answered, a firewall blocks TCP port "+first.Port.String(),
+			"ping -c 3 "+first.Host)
+	case diagnosis.NoNetwork:
+		return Fault(text, remedy, "ip route")
+	case diagnosis.NotAgent:
+		return Fault(text, remedy+". This shows the program", on(f.Nodes, "ss -ltnp"))
+	case diagnosis.LostData:
+		return Fault(text, remedy+". This shows what it waits for", on(f.Nodes, "journalctl -u awa-agent -n 20"))
+	case diagnosis.OtherCluster:
+		return Fault(text, remedy+". First compare the node lists", "awa-agent node list",
+			"awa-agent node list --agent "+command.Quote(first.Addr()))
+	}
+	return Fault(text, remedy, commandsOf(f)...)
+}
+
+// maxCommands limits the number of similar commands in a finding.
+const maxCommands = 5
+
+// explainLookup returns the fault of names that can't be looked up, with the error of the first.
+func (e *exam) explainLookup(f diagnosis.Finding) []Finding {
+	text, remedy := f.Line(), remedyOf(f.Advice())
+	if i := slices.IndexFunc(e.answers(), func(a answer) bool { return a.node.Name == f.Name() }); i >= 0 {
+		text += " (" + e.statusOf(e.answers()[i]).Error + ")"
+	}
+	if slices.ContainsFunc(f.Nodes, func(n awa.Node) bool { return e.places()[n.UID] == "" }) {
+		remedy += ". Test the lookup with getent"
+	}
+	return Fault(text, remedy, e.hosts(f.Nodes)...)
+}
+
+// hosts returns the commands that set the nodes' addresses in /etc/hosts, replacing old entries. For a node whose
+// address is unknown, it returns the command that tries the lookup again.
+func (e *exam) hosts(nodes []awa.Node) (commands []string) {
+	text, _ := awa.ReadFile("/etc/hosts", 1<<20, nil) // on error, there are no entries to replace
+	for _, n := range nodes[:min(len(nodes), maxCommands)] {
+		place := e.places()[n.UID]
+		if place == "" {
+			commands = append(commands, "getent hosts "+n.Host)
+			continue
+		}
+		if name := regexp.QuoteMeta(n.Host); regexp.MustCompile(`(?m)^[^#\n]*\s` + name + `(\s|$)`).Match(text) {
+			commands = append(commands, `sed -i -E 's/(\s)`+name+`(\s|$)/\1\2/' /etc/hosts`)
+		}
+		commands = append(commands, "echo '"+place+" "+n.Host+"' >>/etc/hosts")
+	}
+	return commands
+}
+
+// explainPlace returns the fault of an agent that doctor has found at another address than its listed one. It returns
+// nil if there is no such address, or if it doesn't explain the finding.
+func (e *exam) explainPlace(f diagnosis.Finding) []Finding {
+	node := f.Nodes[0]
+	place, isName, othersReach := e.places()[node.UID], net.ParseIP(node.Host) == nil, len(f.SeenBy) > 0
+	evidence := ". The agent of " + node.Name + " answers at " + place
+	switch {
+	case place == "", f.Cause == diagnosis.Unresolved, f.Cause == diagnosis.NameUnknown, f.Cause == diagnosis.NoNameServer:
+		return nil
+	case othersReach && isName:
+		return Fault(f.Line()+evidence+", and the name "+node.Host+" leads "+f.Observer+" elsewhere",
+			"Correct the name in DNS, or write its address into /etc/hosts", e.hosts(f.Nodes)...)
+	case othersReach:
+		return nil
+	}
+	f.Cause, f.CallsFrom, f.Witnesses = diagnosis.Moved, place, 0
+	setHost := "awa-agent node set " + node.Name + " --host " + place
+	const stopgap = ". Meanwhile, node set corrects the node list until that agent restarts"
+	if isName {
+		return Fault(f.Headline()+evidence+", and the name "+node.Host+" leads elsewhere",
+			"Correct the name in DNS or /etc/hosts"+stopgap, setHost)
+	}
+	text, remedy := f.Line(), remedyOf(f.Advice())+stopgap
+	f.Nodes = []awa.Node{{Name: node.Name, Host: place}} // where ssh finds the server
+	return Fault(text, remedy, append(commandsOf(f), setHost)...)
+}
+
+// explainKey returns the fault of agents whose key differs from this server's.
+func (e *exam) explainKey(f diagnosis.Finding) []Finding {
+	text, remedy := f.Line(), remedyOf(f.Advice())
+	switch {
+	case e.local().otherKey() || isFault(e.keyFault()): // changedKey or keyFile reports this
+		return nil
+	case e.CheckKeyFile != "":
+		return e.checkKeyRefused(names(f.Nodes))
+	case f.Cause == diagnosis.WrongKey:
+		return Fault(text, remedy, e.sendKey(f)...)
+	case f.Cause == diagnosis.KeysDiffer:
+		remedy += ". If the key of " + f.Name() + " is the right one, fetch it"
+	}
+	path := command.Quote(cmp.Or(e.KeyFile, awa.ClusterKeyFile))
+	fetch := "scp " + sshHost(f.Nodes[0].Host) + ":" + path + " " + path
+	if !e.unit().ours {
+		return Fault(text, remedy+" (without the service, send the agent SIGHUP)", fetch)
+	}
+	return e.then(readKey, Fault(text, remedy, fetch))
+}
+
+// sendKey returns the commands that copy this server's key to the nodes of a finding, and have their agents read it.
+func (e *exam) sendKey(f diagnosis.Finding) (commands []string) {
+	for _, n := range f.Nodes[:min(len(f.Nodes), maxCommands)] {
+		commands = append(commands, "scp "+command.Quote(e.KeyFile)+" "+sshHost(n.Host)+":"+awa.ClusterKeyFile)
+	}
+	return append(commands, commandsOf(f)...)
+}

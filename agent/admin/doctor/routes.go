@@ -1,0 +1,66 @@
+package doctor
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"strings"
+
+	"are-we-alive/agent/notify"
+	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/words"
+)
+
+// Coverage returns a sentence about the nodes that a route selects. nodes is the node list, or empty if it is unknown.
+func Coverage(r notify.Route, nodes []awa.Node) string {
+	severity := ""
+	if r.CriticalOnly {
+		severity = ", CRITICAL only"
+	}
+	if len(r.Labels) == 0 {
+		return "Covers all nodes" + severity
+	}
+	filter := " with " + labelsText(r.Labels) + severity
+	var covered []string
+	for _, n := range nodes {
+		if r.Covers(n) {
+			covered = append(covered, n.Name)
+		}
+	}
+	switch {
+	case len(nodes) == 0:
+		return "Covers nodes" + filter
+	case len(covered) == 0:
+		return "Covers 0 nodes" + filter
+	}
+	return "Covers " + words.Count(len(covered), "node") + filter + ": " + words.Some(covered)
+}
+
+// routes warns of labels in notify that select no node.
+func routes(_ context.Context, e *exam) (found []Finding) {
+	for _, t := range e.Targets {
+		for _, r := range t.Routes {
+			if len(r.Labels) == 0 {
+				continue
+			}
+			nodes := e.list().nodes
+			if len(nodes) == 0 || slices.ContainsFunc(nodes, r.Covers) {
+				continue
+			}
+			text := "No node has the " + verb(len(r.Labels), "label ", "labels ") + labelsText(r.Labels) +
+				", so an entry of notify for " + t.URL.String() + " covers no node"
+			found = append(found, Warning(text, "Correct the entry in "+e.configName()+", or label the nodes. "+
+				"This shows their labels", "awa-agent node list")...)
+		}
+	}
+	return found
+}
+
+// labelsText returns labels as "env=prod and role=db".
+func labelsText(labels map[string]string) string {
+	var all []string
+	for _, key := range slices.Sorted(maps.Keys(labels)) {
+		all = append(all, key+"="+labels[key])
+	}
+	return strings.Join(all, " and ")
+}

@@ -1,0 +1,54 @@
+package doctor
+
+import (
+	"strings"
+	"testing"
+
+	"are-we-alive/agent/notify"
+	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/awatest/testaid"
+)
+
+func TestCoverage(t *testing.T) {
+	prod := map[string]string{"env": "prod"}
+	nodes := newWorld(300).nodes
+	for i := range 40 {
+		nodes[i].Labels = prod
+	}
+	for want, test := range map[string]struct {
+		route notify.Route
+		nodes []awa.Node
+	}{
+		"Covers all nodes":                {notify.Route{}, nodes},
+		"Covers all nodes, CRITICAL only": {notify.Route{CriticalOnly: true}, nil},
+		"Covers nodes with env=prod":      {notify.Route{Labels: prod}, nil},
+		"Covers 0 nodes with env=prod":    {notify.Route{Labels: prod}, nodes[40:]},
+		"Covers 40 nodes with env=prod, CRITICAL only: web1, web2, web3 and 37 more": {
+			notify.Route{Labels: prod, CriticalOnly: true}, nodes},
+	} {
+		if got := Coverage(test.route, test.nodes); got != want {
+			t.Errorf("%q, want %q", got, want)
+		}
+	}
+}
+
+func TestLook_routes(t *testing.T) {
+	w := newWorld(3)
+	w.nodes[1].Labels = map[string]string{"env": "prod"}
+	w.nodes[2].Labels = map[string]string{"role": "db"}
+	for label, want := range map[string]string{
+		`"env=prod"`:              "",
+		`"env=prd"`:               "No node has the label env=prd, so an entry of notify for ntfy://a.example/… covers no",
+		`["env=prod", "role=db"]`: "No node has the labels env=prod and role=db,",
+	} {
+		var c notify.Config
+		testaid.NoError(t, c.UnmarshalText([]byte(`{"url": "ntfy://a.example/ops", "label": `+label+`}`)))
+		s := w.server(t)
+		s.Targets = c.Targets
+		for _, got := range []string{print(Look(t.Context(), s)), print(LookAtChannels(t.Context(), s))} {
+			if !strings.Contains(got, want) || strings.Contains(got, "No node has") != (want != "") {
+				t.Errorf("%s: it says\n%swant %q", label, got, want)
+			}
+		}
+	}
+}

@@ -1,0 +1,123 @@
+package checks
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"os"
+	"os/exec"
+	"os/user"
+	"slices"
+	"strconv"
+	"strings"
+	"syscall"
+
+	"are-we-alive/agent/host/command"
+	"are-we-alive/pkg/awa"
+)
+
+// shell expands the patterns of a command line, and runs scripts without #!.
+const shell = "/bin/sh"
+
+// Program returns the path of the check's program. If user uid can't or must not run it, the error is usually a
+// *command.Fault.
+func (c Check) Program(uid int) (string, error) {
+	path, _, err := c.find(uid)
+	return path, err
+}
+
+// find is like Program, and also reports whether the program is a script without #!.
+func (c Check) find(uid int) (path string, needsShell bool, err error) {
+	if c.refusal != "" {
+		return "", false, &command.Fault{Cause: c.refusal, Remedy: useShell}
+	}
+	name := c.Args[0]
+	path, found := command.Find(name)
+	switch {
+	case !found && isShellWord(name):
+		return "", false, &command.Fault{Cause: name + " is part of the shell and needs sh -c", Remedy: useShell}
+	case !found:
+		return "", false, &command.Fault{Cause: "there is no program " + name, Remedy: "install it, or name it with " +
+			"its directory"}
+	}
+	needsShell, err = command.CheckAsShell(path, uid)
+	return path, needsShell, err
+}
+
+// isShellWord reports whether name is a keyword or built-in command of sh that a command line can start with.
+func isShellWord(name string) bool {
+	const all = "! . : case cd command eval exec exit export for hash if read set source type ulimit umask until while"
+	return slices.Contains(strings.Fields(all), name)
+}
+
+// run runs the check once. It blocks while the program can't be read or killed, as on a dead mount.
+func (c Check) run(ctx context.Context) awa.CheckResult { return c.RunAs(ctx, nil) }
+
+// RunAs is like run, as a user that only root can choose. If as is nil, the check runs as the current user and gets the
+// agent's CAP_NET_RAW: the service's sandbox ignores the file capability that ping has in a shell.
+func (c Check) RunAs(ctx context.Context, as *syscall.Credential) awa.CheckResult {
+	lines, err := c.execute(ctx, as)
+	state, text := awa.CheckOK, ""
+	if len(lines) > 0 {
+		text, _, _ = strings.Cut(lines[0], "|")
+	}
+	exit, failed := errors.AsType[*exec.ExitError](err)
+	switch {
+	case failed && exit.Exited():
+		state, text = stateOf(exit.ExitCode(), lines), cmp.Or(text, exit.Error())
+	case failed: // by a signal, perhaps after it wrote that all is well
+		state, text = awa.CheckUnknown, strings.TrimSuffix(exit.Error()+": "+text, ": ")
+	case err != nil:
+		state, text = awa.CheckUnknown, awa.CleanText(err.Error())
+	}
+	text = strings.ToValidUTF8(text[:min(len(text), awa.MaxCheckText)], "")
+	return awa.CheckResult{Name: c.Name, State: state, Text: strings.Trim(text, " ;")}
+}
+
+// execute runs the check's command, and returns its output lines.
+func (c Check) execute(ctx context.Context, as *syscall.Credential) ([]string, error) {
+	uid := os.Geteuid()
+	if as != nil {
+		uid = int(as.Uid)
+	}
+	path, needsShell, err := c.find(uid)
+	if err != nil {
+		return nil, err
+	}
+	args := append([]string{path}, c.Args[1:]...)
+	switch {
+	case c.patterns != "":
+		args = []string{shell, "-c", `exec "$0"` + c.patterns, path}
+	case needsShell:
+		args = append([]string{shell}, args...)
+	}
+	run := command.Command{Args: args, Env: environment(uid), Timeout: c.Timeout, User: as,
+		Apart: true, Discard: true, Linger: true, NetRaw: as == nil}
+	return run.Run(ctx)
+}
+
+// environment returns the variables that a login sets, so that programs find files such as ~/.my.cnf. Of the agent's
+// own variables it has only the time zone, because others can hold secrets.
+func environment(uid int) []string {
+	env := []string{"PWD=/"}
+	if me, err := user.LookupId(strconv.Itoa(uid)); err == nil { // a container's user may have no name
+		env = append(env, "HOME="+cmp.Or(me.HomeDir, "/"), "USER="+me.Username, "LOGNAME="+me.Username)
+	}
+	if zone, ok := os.LookupEnv("TZ"); ok {
+		env = append(env, "TZ="+zone)
+	}
+	return env
+}
+
+// stateOf maps a nonzero exit code to a state. 3 is UNKNOWN only if the output contains UNKNOWN or a usage line, as a
+// plugin's does. For systemctl and init scripts, 3 means that a service is not running.
+func stateOf(code int, lines []string) awa.CheckState {
+	unsure := func(line string) bool { return strings.Contains(line, "UNKNOWN") || strings.HasPrefix(line, "Usage:") }
+	switch {
+	case code == 1:
+		return awa.CheckWarning
+	case code == 3 && slices.ContainsFunc(lines, unsure):
+		return awa.CheckUnknown
+	}
+	return awa.CheckCritical
+}

@@ -1,0 +1,161 @@
+package daemon
+
+import (
+	"log/slog"
+	"net"
+	"strings"
+	"time"
+
+	"are-we-alive/agent/checks"
+	"are-we-alive/agent/list/replica"
+	"are-we-alive/agent/notify"
+	"are-we-alive/agent/notify/delivery"
+	"are-we-alive/pkg/api"
+	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/diagnosis"
+)
+
+// Config configures an agent. Use Validate to check it.
+type Config struct {
+	// Name, Host and Port identify this node on the list. Port 0 means the listening port.
+	Name, Host string
+	Port       awa.Port
+	// Labels and Ephemeral are further fields of this node; see awa.Node.Configure.
+	Labels    map[string]string
+	Ephemeral string
+	// ClusterName names the cluster if it has no name yet.
+	ClusterName string
+	// Listen is the address to listen on, ADDR or ADDR:PORT. Port 0 picks a free port. The address defaults to all
+	// addresses with a key or Insecure, and otherwise to Host. The port defaults to Port, then to awa.DefaultPort.
+	Listen string
+	// DataDir is the directory of awa.db. Open creates it if necessary.
+	DataDir string
+	// First starts a new cluster. Join lists agents (host:port) of a cluster to join. With both, a new cluster starts
+	// only if no agent in Join sends a list or has a different key. Both apply only until DataDir has a list, except
+	// that Join is also asked when the listed nodes have moved.
+	First bool
+	Join  []string
+	// Rejoin lets an agent register again after it was removed from the list. TakeOver lets it register even if another
+	// agent has its entry.
+	Rejoin, TakeOver bool
+	// KeyFile is the cluster key file, which Reload rereads. "" means no key: anyone who reaches the port can read and
+	// edit the list, so the agent listens only on loopback unless Insecure is set.
+	KeyFile string
+	// KeySought is the default key file path if no file was found there, and "" if the key was turned off explicitly.
+	// An agent that had a key before refuses to start without that file.
+	KeySought string
+	// Insecure allows non-loopback addresses without a KeyFile. With a KeyFile, it only allows the file to be readable
+	// by other users.
+	Insecure bool
+	// Watch is the time between background sweeps, 5 s when 0.
+	Watch time.Duration
+	// PingTimeout is the timeout of one ping, 1 s when 0.
+	PingTimeout time.Duration
+	// TCPInterval is the least time between two probes of an open port of a node without an agent, 30 s when 0.
+	TCPInterval time.Duration
+	// Web is the address of the web port (ADDR, ADDR:PORT or :PORT), or "" for none. It serves the status page,
+	// /metrics and /sd over plain HTTP, read-only, to anyone who reaches it. The defaults are all addresses and port
+	// 25484. Port 0 picks a free port.
+	Web string
+	// WebNodes selects the nodes that get per-node metrics in /metrics: all, own or none. "" means all.
+	WebNodes string
+	// Clock is the clock that this agent reports and compares with other agents' clocks; nil means time.Now. No
+	// ordering depends on it.
+	Clock func() time.Time
+	// Timing of the replication; zero fields mean the defaults.
+	Timing replica.Timing
+	// Ask is called if DataDir has no list and neither First nor Join is set. It returns whether this is the first
+	// node, and otherwise an address to join. If Ask is nil, Open fails instead.
+	Ask func() (first bool, join string, err error)
+	// OnEvent is the script to run on events (see package notify), or "" for none. While a problem lasts, it runs again
+	// every OnEventRepeat; 0 disables that.
+	OnEvent       string
+	OnEventRepeat time.Duration
+	// Notify lists the URLs to notify of problems (see package notify). Heartbeat is an optional http or https URL that
+	// this agent calls every minute while it is on duty and healthy.
+	Notify    []notify.Target
+	Heartbeat delivery.URL
+	// Checks are the local checks of this server, sorted by name.
+	Checks []checks.Check
+	// BootID identifies the current boot of the server. If it is "", the kernel's id is used.
+	BootID string
+	// StopReason is called at shutdown to learn the reason. nil means awa.StopSignal.
+	StopReason func() awa.StopReason
+	Log        *slog.Logger
+	// Listener and Dial are the network; nil means TCP. A Listener takes the
+	// place of Listen.
+	Listener net.Listener
+	Dial     api.Dial
+}
+
+// Validate returns an awa.ErrBadInput that describes the first invalid setting, or nil.
+func (c Config) Validate() error {
+	bad := func(format string, args ...any) error {
+		return awa.Faultf(awa.ErrBadInput, format, args...)
+	}
+	if err := awa.CheckName(c.Name); err != nil {
+		return bad("my_name: %v", err)
+	}
+	if err := awa.CheckHost(c.Host); err != nil {
+		return bad("my_host: %v", err)
+	}
+	if err := awa.CheckReachable(c.Host); err != nil {
+		return bad("my_host: %v", err)
+	}
+	if c.ClusterName != "" {
+		if err := awa.CheckClusterName(c.ClusterName); err != nil {
+			return bad("cluster_name: %v", err)
+		}
+	}
+	if err := awa.CheckLabels(c.Labels); err != nil {
+		return bad("labels: %v", err)
+	}
+	if err := awa.CheckEphemeral(c.Ephemeral); c.Ephemeral != "" && err != nil {
+		return bad("%v", err)
+	}
+	if c.DataDir == "" {
+		return bad("data_dir is empty: name the directory for the node list")
+	}
+	for _, addr := range c.Join {
+		if _, _, err := awa.ParseAddr(addr, awa.DefaultPort); err != nil {
+			return bad("join: %v", err)
+		}
+	}
+	if diagnosis.SaysLoopback(c.Host) && c.JoinsOthers() {
+		return bad("my_host: %s is a loopback address, which the agents at %s can't reach: set a DNS name or IP address",
+			c.Host, strings.Join(c.Join, ", "))
+	}
+	if c.Watch < 0 || c.Watch > 0 && c.Watch < 100*time.Millisecond || c.Watch > time.Hour {
+		return bad("watch: use 100ms to 1h, not %s", c.Watch)
+	}
+	if c.PingTimeout < 0 || c.PingTimeout > 0 && c.PingTimeout < 10*time.Millisecond || c.PingTimeout > 10*time.Second {
+		return bad("ping_timeout: use 10ms to 10s, not %s", c.PingTimeout)
+	}
+	if isUsable := c.TCPInterval >= 100*time.Millisecond && c.TCPInterval <= time.Hour; c.TCPInterval != 0 && !isUsable {
+		return bad("tcp_interval: use 100ms to 1h, not %s", c.TCPInterval)
+	}
+	if err := c.validateNotifications(); err != nil {
+		return err
+	}
+	if err := c.requireOldKey(); err != nil {
+		return err
+	}
+	if _, err := c.listenAddr(); err != nil {
+		return bad("listen: %v", err)
+	}
+	if _, err := c.webAddr(); err != nil {
+		return bad("web: %v", err)
+	}
+	return nil
+}
+
+// validateNotifications is the part of Validate that a reload needs too.
+func (c Config) validateNotifications() error {
+	if c.OnEventRepeat < 0 || c.OnEventRepeat > 0 && c.OnEventRepeat < 10*time.Second || c.OnEventRepeat > 24*time.Hour {
+		return awa.Faultf(awa.ErrBadInput, "on_event_repeat: use 10s to 24h, not %s", c.OnEventRepeat)
+	}
+	if err := c.Heartbeat.CheckHTTP(); err != nil {
+		return awa.Faultf(awa.ErrBadInput, "heartbeat_url %v", err)
+	}
+	return nil
+}

@@ -1,0 +1,257 @@
+// Package daemon assembles an agent from its parts: the node list on disk, replication, sweeps and the HTTP interface.
+// It decides the order in which they start and stop, and leaves the agent's responses to package answer. This package
+// is for the agent only.
+package daemon
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net"
+	"os"
+	"path/filepath"
+	"runtime/debug"
+	"slices"
+	"sync"
+	"time"
+
+	"are-we-alive/agent/checks"
+	"are-we-alive/agent/daemon/answer"
+	"are-we-alive/agent/events"
+	"are-we-alive/agent/host"
+	"are-we-alive/agent/list/replica"
+	"are-we-alive/agent/list/store"
+	"are-we-alive/agent/notify"
+	"are-we-alive/agent/probe"
+	"are-we-alive/agent/probe/echo"
+	"are-we-alive/agent/watch"
+	"are-we-alive/pkg/api"
+	"are-we-alive/pkg/api/server"
+	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/trust"
+)
+
+var (
+	_ watch.Starter = (*api.Client)(nil)
+	_ watch.Prober  = (*api.Client)(nil)
+	_ watch.Memory  = (*store.Store)(nil)
+	_ events.Store  = (*store.Store)(nil)
+)
+
+// Daemon is one agent.
+type Daemon struct {
+	cfg     Config
+	log     *slog.Logger
+	store   *store.Store
+	ln      net.Listener
+	keys    *trust.Keyring // nil without a key
+	files   descriptors
+	names   *api.Names
+	client  *api.Client
+	pings   *api.Client // same as client, unless descriptors are scarce
+	echo    *echo.Sender
+	ports   []port // ln, and web if there is one
+	replica *replica.Replica
+	watch   *watch.Watcher
+	agent   *answer.Agent
+	web     net.Listener  // nil without a web port
+	listed  chan struct{} // closed once this agent has the list and is on it
+	waiting chan struct{} // closed after the first failed attempt to join
+	close   func() error
+
+	endProbes context.CancelFunc
+}
+
+// Open opens the data directory and the port, but starts nothing. Errors that the user must fix are *awa.Fault:
+// awa.ErrBadInput for the configuration; awa.ErrInUse, awa.ErrDamaged and awa.ErrFormat for the data directory. If
+// another program has the port, the error is syscall.EADDRINUSE.
+func Open(cfg Config) (*Daemon, error) {
+	if err := cfg.Validate(); err != nil {
+		return nil, err
+	}
+	if err := os.MkdirAll(cfg.DataDir, 0o700); err != nil {
+		return nil, fmt.Errorf("make the data directory: %w; choose another with --data-dir", err)
+	}
+	st, err := store.Open(filepath.Join(cfg.DataDir, "awa.db"))
+	if err != nil {
+		return nil, err
+	}
+	debug.FreeOSMemory() // release the memory used to read the whole file
+	if cfg.Clock == nil {
+		cfg.Clock = time.Now
+	}
+	now := time.Now()
+	agent := &answer.Agent{
+		Store: st, EventLog: events.New(st, cfg.Clock, cfg.Log), Checks: checks.New(cfg.Log), Log: cfg.Log, Clock: cfg.Clock,
+		Name: cfg.Name, Host: cfg.Host, Instance: awa.NewUID()[:16], Started: now, Boot: host.ReadBoot(now, cfg.BootID),
+		MACAddr: host.MACAddr(), HasKey: cfg.KeyFile != "", Insecure: cfg.insecure(),
+	}
+	d := &Daemon{cfg: cfg, log: cfg.Log, agent: agent, store: st, listed: make(chan struct{}), waiting: make(chan struct{})}
+	if err = d.shareDescriptors(); err == nil {
+		err = d.openKeys()
+	}
+	if err == nil {
+		err = d.requireStartMode()
+	}
+	if err != nil {
+		return nil, errors.Join(err, st.Close())
+	}
+	if err := d.listen(); err != nil {
+		return nil, errors.Join(err, st.Close())
+	}
+	if err := d.openWeb(); err != nil {
+		return nil, errors.Join(err, d.ln.Close(), st.Close())
+	}
+	if d.cfg.Port == 0 {
+		d.cfg.Port = awa.Port(d.ln.Addr().(*net.TCPAddr).Port)
+	}
+	switch {
+	case d.cfg.insecure():
+		d.log.Warn("INSECURE: no cluster key, so anyone can change the node list", "addr", d.ln.Addr().String(),
+			"remedy", "make a key with awa-agent key new, and name it with --key-file")
+	case d.keys == nil && d.cfg.Listen == "":
+		d.log.Warn("no cluster key: listening on loopback only",
+			"addr", d.ln.Addr().String(),
+			"remedy", "copy the cluster key from another server or run awa-agent key new, then reload the agent")
+	}
+	d.noteKeys()
+	d.wire()
+	d.close = sync.OnceValue(func() error {
+		d.endProbes()
+		d.echo.Close()
+		d.names.Close()
+		d.client.Close()
+		d.pings.Close()
+		for _, p := range d.ports {
+			p.ln.Close()
+		}
+		return st.Close()
+	})
+	return d, nil
+}
+
+// requireStartMode makes sure that an agent without a list knows where to get one.
+func (d *Daemon) requireStartMode() error {
+	if d.store.Meta().Cluster != "" || d.cfg.First || len(d.cfg.Join) > 0 {
+		return nil
+	}
+	if d.cfg.Ask == nil {
+		return awa.Faultf(awa.ErrBadInput, "%s has no node list yet: use --first on the first server, --join HOST on "+
+			"all others (\"first\" or \"join\" in cluster_info.json)", d.cfg.DataDir)
+	}
+	first, join, err := d.cfg.Ask()
+	if err != nil {
+		return err
+	}
+	d.cfg.First = first
+	if !first {
+		d.cfg.Join = []string{join}
+	}
+	return d.cfg.Validate()
+}
+
+// keptConnections is how many connections to other agents can stay open, at least, if the open-file limit is
+// plentyFiles or more. See api.ClientConfig.MaxIdle and share.
+const keptConnections = 2000
+
+// wire makes the parts and connects them.
+func (d *Daemon) wire() {
+	d.names = api.NewNames(d.log)
+	asks := api.ClientConfig{
+		Caller: func() awa.Caller { return replica.Caller(d.store, d.Node().Addr(), d.agent.Instance) }, Dial: d.cfg.Dial,
+		MaxIdle: d.files.kept, MaxHeld: d.files.held, MaxOpen: d.files.calls, Names: d.names,
+	}
+	if d.keys != nil {
+		asks.Secure = d.keys.Secure
+	}
+	d.client = api.NewClient(asks)
+	d.pings = d.client
+	if asks.MaxOpen > 0 { // use a separate client, so that pushes and Raft streams can't delay pings
+		asks.MaxOpen = d.files.pingDescriptors()
+		d.pings = api.NewClient(asks)
+	}
+	d.agent.Join, d.agent.WebPort = d.cfg.Join, d.pagePort()
+	d.watch = watch.New(watch.Config{
+		Pinger: d.pings, Nodes: d.store.Nodes, Self: d.agent.Self, Await: d.store.Wait,
+		Heard:     func(n awa.Node, self awa.Self) { d.replica.Answered(n.Addr(), self) },
+		Agentless: d.probers(),
+		Prober:    d.pings, Always: d.deciders, Memory: d.store, Clock: d.cfg.Clock,
+		MaxOpen: d.files.pings, MaxSecond: d.files.second,
+		PingTimeout: d.cfg.PingTimeout, Watch: d.cfg.Watch, Log: d.log,
+		Events: d.agent.Happened, Swept: d.agent.Swept,
+	})
+	d.replica = replica.New(d.replicaConfig())
+	d.agent.Watcher, d.agent.Replica = d.watch, d.replica
+	d.agent.History = events.NewHistory(d.store, d.agent.EventLog)
+	d.agent.Dispatcher = notify.NewDispatcher(notify.Agent{
+		UID: d.store.Meta().UID, Store: d.store, Ask: d.client.Notify, Fetch: d.client.Sent, Clock: d.cfg.Clock,
+		Log: d.log,
+	})
+	d.configure(d.cfg)
+	d.ports = []port{{d.ln, server.NewServer(d.serverConfig())}}
+	if d.web != nil {
+		d.ports = append(d.ports, port{d.web, server.NewWebServer(d.pages(), d.log, d.files.web)})
+	}
+}
+
+// probers makes the probers of the nodes without an agent.
+func (d *Daemon) probers() probe.Table {
+	d.echo = echo.New(d.names.Addresses)
+	d.agent.CanPing = d.echo.Permitted
+	life, cancel := context.WithCancel(context.Background())
+	d.endProbes = cancel
+	return probe.NewTable(life, probe.Config{Connect: d.pings.StartConnect, Echo: d.echo.Start, TCPInterval: d.cfg.TCPInterval})
+}
+
+func (d *Daemon) replicaConfig() replica.Config {
+	contacts := make([]string, len(d.cfg.Join))
+	for i, addr := range d.cfg.Join {
+		host, port, _ := awa.ParseAddr(addr, awa.DefaultPort) // Validate has checked it
+		contacts[i] = awa.Addr(host, port)
+	}
+	return replica.Config{
+		List: d.store, Peers: d.client, Dir: d.cfg.DataDir, Instance: d.agent.Instance,
+		Node: d.Node(), Seen: d.seen, WhyNoLeader: d.agent.WhyNoLeader, Contacts: contacts, ClusterName: d.cfg.ClusterName,
+		Rejoin: d.cfg.Rejoin, TakeOver: d.cfg.TakeOver, Timing: d.cfg.Timing, Log: d.log,
+	}
+}
+
+// deciders returns the uids of the voters and the leader.
+func (d *Daemon) deciders() []string {
+	return append(slices.Clone(d.replica.Voters()), d.replica.Leader())
+}
+
+// seen returns what the background sweeps saw of a node, for the replica.
+func (d *Daemon) seen(n awa.Node) (replica.Seen, bool) {
+	s, ok := d.watch.Seen(n)
+	return replica.Seen(s), ok
+}
+
+// Reconfigure applies the Checks, OnEvent, OnEventRepeat, Notify and Heartbeat of cfg, and ignores its other fields. If
+// one of them is invalid, it changes nothing and returns an awa.ErrBadInput.
+func (d *Daemon) Reconfigure(cfg Config) error {
+	if err := cfg.validateNotifications(); err != nil {
+		return err
+	}
+	d.configure(cfg)
+	return nil
+}
+
+func (d *Daemon) configure(cfg Config) {
+	d.agent.Checks.Set(cfg.Checks)
+	d.agent.Dispatcher.Set(cfg.OnEvent, cfg.OnEventRepeat, cfg.Notify, cfg.Heartbeat)
+}
+
+// Addr is the address that the agent listens on.
+func (d *Daemon) Addr() string { return d.ln.Addr().String() }
+
+// Node returns this agent's node as configured, without an id.
+func (d *Daemon) Node() awa.Node {
+	return awa.Node{Name: d.cfg.Name, Host: d.cfg.Host, Port: d.cfg.Port, UID: d.store.Meta().UID, Labels: d.cfg.Labels,
+		Ephemeral: d.cfg.Ephemeral}
+}
+
+// Close closes the port and the data directory. It is safe to call it twice, and
+// after Run has returned.
+func (d *Daemon) Close() error { return d.close() }

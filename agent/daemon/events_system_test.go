@@ -1,0 +1,117 @@
+//go:build system
+
+package daemon_test
+
+import (
+	"fmt"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"are-we-alive/agent/daemon"
+	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/awatest"
+	"are-we-alive/pkg/awatest/testaid"
+)
+
+// All agents say of the leader that it can't notify people when its program fails. The leader says why.
+func TestOnEvent_fails(t *testing.T) {
+	t.Parallel()
+	program := filepath.Join(t.TempDir(), "program")
+	testaid.NoError(t, testaid.WriteProgram(program, []byte("#!/bin/sh\necho no mail server >&2\nexit 1\n"), 0o755))
+	c := awatest.New(t, 3, awatest.Configure(func(_ int, cfg *daemon.Config) { cfg.OnEvent = program }))
+	c.WaitSame()
+	c.MustEdit(0, awatest.CreateEdit("dead"))
+	for i := range 3 {
+		c.Wait("agent "+c.Name(i)+" says it", func() error {
+			leader := c.Leader()
+			want := "on " + c.Name(leader) + ", run awa-agent doctor --notify"
+			if i == leader {
+				want = "exit status 1: no mail server"
+			}
+			st, err := c.Client().ClusterStatus(t.Context(), c.Addr(i), true)
+			if !slices.ContainsFunc(st.Health, func(h awa.Condition) bool {
+				return h.Code == awa.NotNotified && h.Agent == c.Name(leader) && strings.Contains(h.Text, want)
+			}) {
+				return fmt.Errorf("%+v, %v", st.Health, err)
+			}
+			return nil
+		})
+	}
+}
+
+// What the leader can't deliver, another agent does. What nobody can is tried again, and is a health code meanwhile.
+func TestNotify_refused(t *testing.T) {
+	t.Parallel()
+	server := newNtfy(t)
+	server.refuse = func(attempt int) bool { return attempt == 1 } // that of the leader
+	c := awatest.New(t, 3, awatest.Configure(func(_ int, cfg *daemon.Config) { cfg.Notify = server.target(t, "") }))
+	c.WaitSame()
+	c.MustEdit(0, awatest.CreateEdit("dead"))
+	server.wait(c, "dead is offline")
+	server.mu.Lock()
+	tried := server.tried
+	server.refuse = func(attempt int) bool { return attempt <= tried+6 } // two attempts of all agents
+	server.mu.Unlock()
+	if tried != 2 {
+		t.Errorf("the service was asked %d times, not by the leader and one other", tried)
+	}
+	again := awatest.CreateEdit("second")
+	again.Key = awa.NewUID()
+	c.MustEdit(0, again)
+	c.Wait("it is a health code", func() error {
+		st, err := c.Client().ClusterStatus(t.Context(), c.Addr(c.Leader()), true)
+		if !slices.ContainsFunc(st.Health, func(h awa.Condition) bool {
+			return h.Code == awa.NotNotified && strings.Contains(h.Text, "internal server error")
+		}) {
+			return fmt.Errorf("%+v, %v", st.Health, err)
+		}
+		if strings.Contains(fmt.Sprint(st), "geheim") {
+			t.Errorf("the status has secrets: %+v", st)
+		}
+		return nil
+	})
+	server.wait(c, "dead is offline; second is offline")
+	for i := range 3 {
+		if c.Logged(i, "geheim") {
+			t.Errorf("the log of agent %d has secrets", i)
+		}
+	}
+}
+
+// An alarm that nobody could deliver outlives a restart of all agents. It is delivered once the service takes messages.
+func TestNotify_restartOfAll(t *testing.T) {
+	t.Parallel()
+	server := newNtfy(t)
+	server.refuse = func(int) bool { return true }
+	c := awatest.New(t, 3, awatest.Configure(func(_ int, cfg *daemon.Config) { cfg.Notify = server.target(t, "") }))
+	c.WaitSame()
+	c.MustEdit(0, awatest.CreateEdit("dead"))
+	refused := func() {
+		t.Helper()
+		server.mu.Lock()
+		before := server.tried
+		server.mu.Unlock()
+		c.Wait("all agents have tried", func() error {
+			server.mu.Lock()
+			defer server.mu.Unlock()
+			if server.tried < before+3 {
+				return fmt.Errorf("%d attempts, after %d", server.tried, before)
+			}
+			return nil
+		})
+	}
+	refused()
+	c.Stop(0, 1, 2)
+	c.Start(0, 1, 2)
+	refused()
+	c.Kill(0, 1, 2)
+	c.Start(0, 1, 2)
+	server.mu.Lock()
+	server.refuse = nil
+	server.mu.Unlock()
+	server.wait(c, "dead is offline")
+	c.MustEdit(0, awatest.CreateEdit("last")) // whose message comes after a second one, if there were one
+	server.wait(c, "dead is offline; last is offline")
+}

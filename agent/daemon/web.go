@@ -1,0 +1,87 @@
+package daemon
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"net"
+	"strings"
+
+	"are-we-alive/agent/host"
+	"are-we-alive/agent/web"
+	"are-we-alive/pkg/api/server"
+	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/diagnosis"
+)
+
+// webAddr returns the address for the web port, or "" if it is off.
+func (c Config) webAddr() (string, error) {
+	if c.Web == "" {
+		return "", nil
+	}
+	if strings.Trim(c.Web, "0123456789") == "" {
+		return "", fmt.Errorf("%s is a port without an address: use 127.0.0.1:%[1]s for this server only, or :%[1]s "+
+			"for all", c.Web)
+	}
+	name, port, err := splitListen(c.Web, awa.DefaultWebPort)
+	if err == nil && !strings.HasPrefix(c.Web, ":") {
+		err = awa.CheckHost(name)
+	}
+	if err != nil {
+		return "", err
+	}
+	return net.JoinHostPort(name, port), nil
+}
+
+// openWeb opens the web port, if it is configured.
+func (d *Daemon) openWeb() error {
+	addr, err := d.cfg.webAddr()
+	if err != nil || addr == "" {
+		return err
+	}
+	ln, err := net.Listen("tcp", addr)
+	if host.IsTaken(err) { // keep watching the cluster until the port is free
+		d.log.Warn("the --web port is taken, trying again", "error", listenError("the --web port", addr, "--web", "--web", err))
+		ln, err = host.ListenLate(addr, func() { d.log.Info("the --web port is open now", "addr", addr) })
+	}
+	if err != nil {
+		return listenError("the --web port", addr, "--web", "--web", err)
+	}
+	if at := ln.Addr().(*net.TCPAddr); !at.IP.IsLoopback() {
+		d.log.Warn("everybody who reaches the --web port can read the cluster's status", "addr", at.String(),
+			"remedy", "to keep it to this server, use --web 127.0.0.1")
+	}
+	d.web = ln
+	return nil
+}
+
+// pagePort returns the web port to advertise in awa.Self, or 0 if other servers can't reach it.
+func (d *Daemon) pagePort() awa.Port {
+	if d.web == nil {
+		return 0
+	}
+	at := d.web.Addr().(*net.TCPAddr)
+	if at.IP.IsLoopback() && !diagnosis.SaysLoopback(d.cfg.Host) {
+		return 0
+	}
+	return awa.Port(at.Port)
+}
+
+// WebAddr returns the address of the web port, or "" if it is off.
+func (d *Daemon) WebAddr() string {
+	if d.web == nil {
+		return ""
+	}
+	return d.web.Addr().String()
+}
+
+// pages returns the pages that the web port serves.
+func (d *Daemon) pages() map[string]server.Page {
+	a := d.agent
+	return web.New(web.Config{
+		Name: a.ListedName, Ready: a.HasSwept, Live: a.Status, Last: a.LastStatus,
+		Edits: a.AcknowledgedEdits, HasEdits: a.HasAcknowledged,
+		Works: func(ctx context.Context) error { return cmp.Or(d.Check(ctx), a.Watcher.Last().Short) },
+		List:  d.store, Events: a.EventLog, Clock: a.Clock, Watch: d.cfg.Watch, Nodes: d.cfg.WebNodes,
+	})
+}

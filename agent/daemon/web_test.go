@@ -1,0 +1,245 @@
+package daemon_test
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"net/http/httptest"
+	"net/url"
+	"os"
+	"strings"
+	"sync/atomic"
+	"syscall"
+	"testing"
+	"time"
+
+	"are-we-alive/agent/daemon"
+	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/awatest"
+	"are-we-alive/pkg/awatest/testaid"
+)
+
+// withWeb returns each agent a port for Prometheus.
+func withWeb(more func(cfg *daemon.Config)) awatest.Option {
+	return awatest.Configure(func(_ int, cfg *daemon.Config) {
+		cfg.Web = "127.0.0.1:0"
+		if more != nil {
+			more(cfg)
+		}
+	})
+}
+
+// page reads a page as Prometheus does, over a connection of its own.
+func page(t *testing.T, c *awatest.Cluster, i int, path string) (int, string) {
+	t.Helper()
+	client := http.Client{Timeout: 20 * time.Second, Transport: &http.Transport{DisableKeepAlives: true}}
+	r, err := client.Get("http://" + c.WebAddr(i) + path)
+	testaid.NoError(t, err)
+	defer r.Body.Close()
+	b, err := io.ReadAll(r.Body)
+	testaid.NoError(t, err)
+	return r.StatusCode, string(b)
+}
+
+// shows tells which of some metrics are not as they should be.
+func shows(t *testing.T, c *awatest.Cluster, i int, lines ...string) error {
+	t.Helper()
+	status, text := page(t, c, i, "/metrics")
+	for _, want := range lines {
+		if status != http.StatusOK || !strings.Contains("\n"+text, "\n"+want+"\n") {
+			return fmt.Errorf("no %s in\n%d %s", want, status, text)
+		}
+	}
+	return nil
+}
+
+// targets are the nodes that /sd returns, by name.
+func targets(t *testing.T, c *awatest.Cluster, i int) map[string]string {
+	t.Helper()
+	status, text := page(t, c, i, "/sd")
+	var groups []struct {
+		Targets []string
+		Labels  map[string]string
+	}
+	if err := json.Unmarshal([]byte(text), &groups); err != nil || status != http.StatusOK {
+		t.Fatalf("/sd: %d %s (%v)", status, text, err)
+	}
+	all := map[string]string{}
+	for _, g := range groups {
+		all[g.Labels["__meta_awa_node"]] = strings.Join(g.Targets, " ")
+	}
+	return all
+}
+
+// Neither Prometheus nor who looks at the page causes a ping, however often they ask.
+func TestWeb_noSweep(t *testing.T) {
+	t.Parallel()
+	var pings atomic.Int32
+	node := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+		if r.URL.Path == "/ping" {
+			pings.Add(1)
+		}
+	}))
+	defer node.Close()
+	at, err := url.Parse(node.URL)
+	testaid.NoError(t, err)
+	c := awatest.New(t, 1, withWeb(func(cfg *daemon.Config) {
+		cfg.Watch = time.Hour
+		dial := cfg.Dial
+		cfg.Dial = func(ctx context.Context, network, addr string) (net.Conn, error) {
+			if addr == at.Host {
+				return new(net.Dialer).DialContext(ctx, network, addr)
+			}
+			return dial(ctx, network, addr)
+		}
+	}))
+	// The one before it saw an empty list, and did not take an hour.
+	c.Wait("the first sweep of a node is over", func() error { return shows(t, c, 0, `awa_nodes{verdict="online"} 1`) })
+	c.MustEdit(0, awa.Edit{Action: awa.Create, Data: fmt.Appendf(nil, `{"name":"x","host":"127.0.0.1","port":%q}`,
+		at.Port())})
+	sweptAt := func() string {
+		_, text := page(t, c, 0, "/metrics")
+		_, after, _ := strings.Cut(text, "\nawa_last_sweep_timestamp_seconds ")
+		line, _, _ := strings.Cut(after, "\n")
+		return line
+	}
+	first := sweptAt()
+	for range 20 {
+		if again := sweptAt(); again != first || first == "" {
+			t.Fatalf("swept at %q, and at %q", first, again)
+		}
+		if all := targets(t, c, 0); all["x"] != "127.0.0.1:"+at.Port() {
+			t.Fatalf("targets %v", all)
+		}
+	}
+	for _, path := range []string{"/", "/?others=show", "/?refresh=off", "/?others=show&refresh=off", "/?x=y"} {
+		awaitPage(t, c, 0, path, "seen by n0 ")
+	}
+	if n := pings.Load(); n != 0 {
+		t.Errorf("%d pings", n)
+	}
+	see(t, c, 0)
+	if pings.Load() == 0 {
+		t.Error("a live status must ping the node, else this test shows nothing")
+	}
+}
+
+// An agent that knows nothing yet says so, instead of what looks like an
+// outage.
+func TestWeb_start(t *testing.T) {
+	t.Parallel()
+	const hangs = "192.0.2.1:1" // a caller waits while the gate is shut
+	gate := make(chan struct{})
+	c := awatest.New(t, 2, awatest.Idle(), withWeb(func(cfg *daemon.Config) {
+		cfg.PingTimeout = 10 * time.Second
+		dial := cfg.Dial
+		cfg.Dial = func(ctx context.Context, network, addr string) (net.Conn, error) {
+			if addr == hangs {
+				select {
+				case <-gate:
+				case <-ctx.Done():
+				}
+				return nil, net.ErrClosed
+			}
+			return dial(ctx, network, addr)
+		}
+	}))
+	unknown := func(i int, want string) {
+		t.Helper()
+		if status, text := page(t, c, i, "/sd"); status != http.StatusServiceUnavailable || !strings.HasPrefix(text, want) {
+			t.Errorf("/sd: %d %s\nwant %s", status, text, want)
+		}
+		status, text := page(t, c, i, "/metrics")
+		for _, early := range []string{"awa_node_", "awa_nodes", "awa_problem", "awa_last_sweep", "awa_isolated",
+			"awa_majority"} {
+			if status != http.StatusOK || strings.Contains(text, early) {
+				t.Errorf("before the first sweep: %d, %s in\n%s", status, early, text)
+			}
+		}
+	}
+	c.Start(1)
+	unknown(1, `{"error":"agent n1 has no node list yet`)
+	if err := shows(t, c, 1, "awa_list_state 0"); err != nil {
+		t.Error(err)
+	}
+	c.Start(0)
+	c.WaitAll(2)
+	c.Wait("agent 0 has swept", func() error { return shows(t, c, 0, `awa_nodes{verdict="online"} 2`) })
+	c.MustEdit(0, awa.Edit{Action: awa.Create, Data: []byte(`{"name":"x","host":"192.0.2.1","port":1}`)})
+	c.Stop(0)
+	c.Start(0)
+	unknown(0, `{"error":"agent n0 was just started and has not seen the nodes yet: ask again in a `+
+		`few seconds","code":"starting"}`)
+	close(gate)
+	c.Wait("it has swept", func() error {
+		return shows(t, c, 0, `awa_node_online{node="n1"} 1`, `awa_node_online{node="x"} 0`)
+	})
+	if all := targets(t, c, 0); len(all) != 3 {
+		t.Errorf("targets %v", all)
+	}
+}
+
+// awaitPage waits until the page of an agent has all of some texts.
+func awaitPage(t *testing.T, c *awatest.Cluster, i int, path string, texts ...string) (body string) {
+	t.Helper()
+	c.Wait(path, func() error {
+		status := 0
+		status, body = page(t, c, i, path)
+		for _, want := range texts {
+			if status != 200 || !strings.Contains(body, want) {
+				return fmt.Errorf("%d, without %q: %s", status, want, body)
+			}
+		}
+		return nil
+	})
+	return body
+}
+
+func TestPage(t *testing.T) {
+	t.Parallel()
+	c := awatest.New(t, 3, withWeb(nil))
+	c.WaitSame()
+	awaitPage(t, c, 0, "/", "<h1>All 3 nodes are online</h1>", "seen by n0 ", `<a href="http://`+c.WebAddr(1)+`/">n1</a>`,
+		"stop refreshing")
+	awaitPage(t, c, 0, "/?refresh=off", "refresh again")
+
+	_, n := c.MustEdit(0, awatest.CreateEdit("gone"))
+	awaitPage(t, c, 0, "/", "gone was added")
+	c.MustEdit(0, awatest.DeleteEdit(n.ID))
+	awaitPage(t, c, 0, "/", "gone was removed")
+	c.Kill(1)
+	awaitPage(t, c, 0, "/", "<h1>n1 is offline</h1>", `<tr class="off"><th>n1<td class=s>Offline`, "n1 is offline after ",
+		"<h2>n1 is offline</h2><p>server up, agent not running")
+}
+
+// An agent that can't look any more does not say that all is well because it was.
+func TestPage_stale(t *testing.T) {
+	t.Parallel()
+	var short atomic.Bool // of descriptors
+	var ahead atomic.Int64
+	c := awatest.New(t, 2, withWeb(func(cfg *daemon.Config) {
+		dial := cfg.Dial
+		cfg.Dial = func(ctx context.Context, network, addr string) (net.Conn, error) {
+			if short.Load() {
+				return nil, &net.OpError{Op: "dial", Err: os.NewSyscallError("socket", syscall.EMFILE)}
+			}
+			return dial(ctx, network, addr)
+		}
+		cfg.Clock = func() time.Time {
+			return time.Now().Add(time.Duration(ahead.Load()))
+		}
+	}))
+	c.WaitSame()
+	awaitPage(t, c, 0, "/", "<h1>Both nodes are online")
+	short.Store(true)
+	c.Kill(1)
+	ahead.Store(int64(10 * time.Minute)) // only now: until here, a check can succeed over a kept connection
+	awaitPage(t, c, 0, "/", "What is below is ", "<h1>n0 hasn&#39;t checked the nodes for ")
+	if status, body := page(t, c, 0, "/healthz"); status != 503 {
+		t.Errorf("/healthz of an agent that can't look at any node: %d %s", status, body)
+	}
+	short.Store(false)
+}

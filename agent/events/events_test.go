@@ -1,0 +1,371 @@
+package events_test
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"reflect"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"are-we-alive/agent/events"
+	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/awatest/testaid"
+)
+
+// fakeStore is a Store without a disk.
+type fakeStore struct {
+	mu      sync.Mutex
+	all     []awa.Event
+	until   time.Time
+	oldest  time.Time // what the last write dropped older events than
+	err     error     // of every write
+	entered chan struct{}
+	leave   chan struct{} // when not nil, a write hangs until it is closed
+}
+
+func (s *fakeStore) AppendEvents(all []awa.Event, _ int, oldest time.Time) error {
+	if s.leave != nil {
+		s.entered <- struct{}{}
+		<-s.leave
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.err != nil {
+		return s.err
+	}
+	s.oldest = oldest
+	for _, e := range all {
+		e.ID = uint64(len(s.all) + 1)
+		s.all = append(s.all, e)
+	}
+	return nil
+}
+
+func (s *fakeStore) Events(q awa.EventQuery) (awa.EventSet, error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	set := awa.EventSet{Through: max(q.After, uint64(len(s.all)))}
+	for _, e := range s.all {
+		if q.Wants(e) {
+			set.Events = append(set.Events, e)
+		}
+	}
+	return set, nil
+}
+
+func (s *fakeStore) KeepWatched(until time.Time) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.err == nil {
+		s.until = until
+	}
+	return s.err
+}
+
+func (s *fakeStore) Watched() (time.Time, error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.until, nil
+}
+
+// watched is how long ago it was written that the agent watches.
+func (s *fakeStore) watched() time.Duration {
+	until, _ := s.Watched()
+	return time.Since(until)
+}
+
+func (s *fakeStore) fail(err error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.err = err
+}
+
+func (s *fakeStore) count() int {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return len(s.all)
+}
+
+// running runs a Log in a bubble, and returns what ends it.
+func running(t *testing.T, s *fakeStore, log *testaid.Log) (*events.Log, func()) {
+	t.Helper()
+	l := events.New(s, time.Now, slog.New(slog.NewTextHandler(log, nil)))
+	ctx, cancel := context.WithCancel(t.Context())
+	ended := make(chan error, 1)
+	go func() { ended <- l.Run(ctx) }()
+	return l, func() {
+		cancel()
+		if err := <-ended; err != nil {
+			t.Error(err)
+		}
+	}
+}
+
+func TestLog(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, log := &fakeStore{}, &testaid.Log{}
+		l, end := running(t, s, log)
+		l.Begin(awa.Node{ID: 1, Name: "n1"})
+		l.Add(awa.Event{Kind: awa.EventOffline}, awa.Event{Kind: awa.EventOnline})
+		<-time.After(500 * time.Millisecond)
+		if s.count() != 0 {
+			t.Errorf("it has written %+v, and waits for nothing", s.all)
+		}
+		<-time.After(501 * time.Millisecond)
+		synctest.Wait()
+		if s.count() != 3 || s.all[0].Why != "for the first time" || s.all[0].Lasted != 0 {
+			t.Errorf("it keeps %+v", s.all)
+		}
+		if age := time.Since(s.oldest).Round(time.Second); age != 90*24*time.Hour {
+			t.Errorf("it drops what is older than %v", age)
+		}
+		<-time.After(90*time.Second - 1001*time.Millisecond)
+		if since := s.watched(); since != 30*time.Second {
+			t.Errorf("it was written %v ago that it watches", since)
+		}
+		l.Add(awa.Event{Kind: awa.EventStopped}) // just before the end
+		end()
+		if s.count() != 4 || s.watched() != 0 {
+			t.Errorf("at the end it keeps %+v, and watches until %v ago", s.all, s.watched())
+		}
+
+		<-time.After(time.Hour)
+		l, end = running(t, s, log)
+		l.Begin(awa.Node{ID: 1, Name: "n1"})
+		end()
+		if e := s.all[4]; e.Kind != awa.EventWatching || time.Duration(e.Lasted) != time.Hour {
+			t.Errorf("after an hour it begins with %+v", e)
+		}
+		if log.String() != "" {
+			t.Errorf("logged: %s", log)
+		}
+	})
+}
+
+func TestLog_tooMany(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		log := &testaid.Log{}
+		l, end := running(t, &fakeStore{}, log)
+		l.Add(make([]awa.Event, events.MaxPending+7)...)
+		end()
+		if !strings.Contains(log.String(), "lost=7") {
+			t.Errorf("logged: %s", log)
+		}
+	})
+}
+
+// A full disk keeps nobody waiting. What happened meanwhile is kept once there is room.
+func TestLog_diskFull(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, log := &fakeStore{}, &testaid.Log{}
+		l, end := running(t, s, log)
+		s.fail(errors.New("no space left on device"))
+		for range events.MaxPending + 7 {
+			l.Add(awa.Event{Kind: awa.EventOffline})
+		}
+		<-time.After(2 * time.Second)
+		l.Add(awa.Event{Kind: awa.EventOffline})
+		<-time.After(2 * time.Second)
+		if n := strings.Count(log.String(), "no space left"); n != 1 || s.count() != 0 {
+			t.Errorf("it logged %d times: %s", n, log)
+		}
+		s.fail(nil)
+		<-time.After(2 * time.Minute)
+		if s.count() != events.MaxPending || !strings.Contains(log.String(), "lost=8") {
+			t.Errorf("%d events are kept; logged: %s", s.count(), log)
+		}
+		l.Add(awa.Event{Kind: awa.EventOnline})
+		end()
+		if s.count() != events.MaxPending+1 {
+			t.Errorf("%d events are kept at the end", s.count())
+		}
+	})
+}
+
+// What happens during a write that fails waits with what the write held, up to the bound.
+func TestLog_diskHangsAndFails(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := &fakeStore{entered: make(chan struct{}), leave: make(chan struct{})}
+		l, end := running(t, s, &testaid.Log{})
+		l.Add(awa.Event{Kind: awa.EventOffline})
+		<-s.entered
+		for range events.MaxPending {
+			l.Add(awa.Event{Kind: awa.EventOnline})
+		}
+		s.fail(errors.New("no space left on device"))
+		close(s.leave)
+		<-s.entered // it tries again
+		s.fail(nil)
+		go func() {
+			for range s.entered {
+			}
+		}()
+		end()
+		close(s.entered)
+		if n := s.count(); n != events.MaxPending || s.all[0].Kind != awa.EventOffline {
+			t.Errorf("%d events are kept, the first of which is %v", n, s.all[0])
+		}
+	})
+}
+
+// Of a node that changes all the time the latest spans are kept.
+func TestLog_Recent_many(t *testing.T) {
+	now := time.Date(2026, 11, 25, 12, 0, 0, 0, time.UTC)
+	s := &fakeStore{}
+	verdicts := []awa.Verdict{awa.Online, awa.Offline}
+	for i := range 300 {
+		s.all = append(s.all, awa.Event{ID: uint64(i + 1), At: now.Add(time.Duration(i-300) * time.Minute), NodeID: 1,
+			Kind: awa.EventKind(verdicts[i%2]), Verdict: verdicts[i%2]})
+	}
+	node := awa.NodeStatus{Node: awa.Node{ID: 1, Name: "n1"}, Verdict: awa.Offline, Since: now.Add(-time.Minute)}
+	log := events.New(s, func() time.Time { return now }, nil)
+	recent, err := log.Recent([]awa.NodeStatus{node}, now.Add(-24*time.Hour), 3)
+	testaid.NoError(t, err)
+	spans := recent.Spans[1]
+	if len(spans) != 200 || !spans[199].To.Equal(now) || !spans[0].From.Equal(now.Add(-200*time.Minute)) {
+		t.Errorf("%d spans, from %v to %v", len(spans), spans[0].From, spans[len(spans)-1].To)
+	}
+	if last := recent.Last; len(last) != 3 || last[0].ID != 300 || last[2].ID != 298 {
+		t.Errorf("the last events are %v", last)
+	}
+}
+
+// Maintenance that is over, that still lasts, and that began before the time that is asked for.
+func TestLog_Recent_planned(t *testing.T) {
+	now := time.Date(2026, 11, 25, 12, 0, 0, 0, time.UTC)
+	ago := func(hours int) time.Time { return now.Add(-time.Duration(hours) * time.Hour) }
+	s := &fakeStore{all: []awa.Event{
+		{ID: 1, At: ago(20), NodeID: 2, Kind: awa.EventMaintenanceEnded, Lasted: awa.Seconds(9 * time.Hour)},
+		{ID: 2, At: ago(8), NodeID: 1, Kind: awa.EventMaintenance},
+		{ID: 3, At: ago(6), NodeID: 1, Kind: awa.EventMaintenanceEnded, Lasted: awa.Seconds(2 * time.Hour)},
+		{ID: 4, At: ago(1), NodeID: 1, Kind: awa.EventMaintenance},
+	}}
+	one := awa.NodeStatus{Node: awa.Node{ID: 1, Name: "n1", Maintenance: "2026-11-25T13:00:00Z"}, Verdict: awa.Offline}
+	two := awa.NodeStatus{Node: awa.Node{ID: 2, Name: "n2"}, Verdict: awa.Online}
+	log := events.New(s, func() time.Time { return now }, nil)
+	recent, err := log.Recent([]awa.NodeStatus{one, two}, ago(24), 3)
+	want := map[uint64][]awa.Span{1: {{From: ago(8), To: ago(6)}, {From: ago(1), To: now}}, 2: {{From: ago(24), To: ago(20)}}}
+	if err != nil || !reflect.DeepEqual(recent.Planned, want) {
+		t.Errorf("%v (%v), want %v", recent.Planned, err, want)
+	}
+}
+
+func TestLog_Shares(t *testing.T) {
+	now := time.Date(2026, 11, 25, 12, 0, 0, 0, time.UTC)
+	ago := func(d time.Duration) time.Time { return now.Add(-d) }
+	seconds := func(d time.Duration) awa.Seconds { return awa.Seconds(d) }
+	const id, day = 7, 24 * time.Hour
+	verdict := func(at time.Time, v, before awa.Verdict, lasted time.Duration) awa.Event {
+		return awa.Event{At: at, Kind: awa.EventKind(v), NodeID: id, Node: "n7", Verdict: v, Before: before,
+			Lasted: seconds(lasted)}
+	}
+	watching := func(at time.Time, gap time.Duration) awa.Event {
+		return awa.Event{At: at, Kind: awa.EventWatching, NodeID: 1, Node: "n1", Lasted: seconds(gap)}
+	}
+	online := awa.NodeStatus{Node: awa.Node{ID: id, Name: "n7"}, Verdict: awa.Online, Since: ago(40 * day)}
+	offline := online
+	offline.Verdict = awa.Offline
+	flapping := online
+	flapping.Flapping = 8
+	for name, c := range map[string]struct {
+		events          []awa.Event
+		now             awa.NodeStatus
+		online, watched [3]time.Duration // over 24 hours, 7 days, 30 days
+	}{
+		"no events":          {nil, online, [3]time.Duration{day, 7 * day, 30 * day}, [3]time.Duration{day, 7 * day, 30 * day}},
+		"no events, offline": {nil, offline, [3]time.Duration{}, [3]time.Duration{day, 7 * day, 30 * day}},
+		"a day ago to two hours ago": {
+			[]awa.Event{verdict(ago(26*time.Hour), awa.Offline, awa.Online, 10*day), verdict(ago(2*time.Hour), awa.Online,
+				awa.Offline, day)}, online,
+			[3]time.Duration{2 * time.Hour, 6 * day, 10*day + 2*time.Hour},
+			[3]time.Duration{day, 7 * day, 11*day + 2*time.Hour},
+		},
+		"nobody watched for six hours": {
+			[]awa.Event{verdict(ago(20*time.Hour), awa.Online, "", 0), watching(ago(10*time.Hour), 6*time.Hour)}, online,
+			[3]time.Duration{14 * time.Hour, 14 * time.Hour, 14 * time.Hour},
+			[3]time.Duration{14 * time.Hour, 14 * time.Hour, 14 * time.Hour},
+		},
+		"it died while nobody watched": {
+			[]awa.Event{verdict(ago(20*time.Hour), awa.Online, "", 0), watching(ago(10*time.Hour), 6*time.Hour),
+				verdict(ago(10*time.Hour), awa.Offline, awa.Online, 10*time.Hour)}, offline,
+			[3]time.Duration{4 * time.Hour, 4 * time.Hour, 4 * time.Hour},
+			[3]time.Duration{14 * time.Hour, 14 * time.Hour, 14 * time.Hour},
+		},
+		"a restart": {
+			[]awa.Event{verdict(ago(10*time.Hour), awa.Online, "", 0), {At: ago(time.Hour), Kind: awa.EventRestarted, NodeID: id,
+				Verdict: awa.Online, Before: awa.Online, Away: seconds(time.Minute)}}, online,
+			[3]time.Duration{10*time.Hour - time.Minute, 10*time.Hour - time.Minute, 10*time.Hour - time.Minute},
+			[3]time.Duration{10 * time.Hour, 10 * time.Hour, 10 * time.Hour},
+		},
+		"a restart that took no time, and a maintenance": {
+			[]awa.Event{verdict(ago(10*time.Hour), awa.Online, "", 0), {At: ago(2 * time.Hour), Kind: awa.EventRestarted,
+				NodeID: id, Verdict: awa.Online, Before: awa.Online}, {At: ago(time.Hour), Kind: awa.EventMaintenance, NodeID: id}},
+			online, [3]time.Duration{10 * time.Hour, 10 * time.Hour, 10 * time.Hour},
+			[3]time.Duration{10 * time.Hour, 10 * time.Hour, 10 * time.Hour},
+		},
+		"it is flapping": {
+			[]awa.Event{verdict(ago(10*time.Hour), awa.Online, "", 0), {At: ago(time.Hour), Kind: awa.EventFlapping, NodeID: id,
+				Verdict: awa.Offline, Before: awa.Online}}, flapping,
+			[3]time.Duration{9 * time.Hour, 9 * time.Hour, 9 * time.Hour},
+			[3]time.Duration{9 * time.Hour, 9 * time.Hour, 9 * time.Hour},
+		},
+		"it was flapping when nobody watched any more": {
+			[]awa.Event{verdict(ago(10*time.Hour), awa.Online, "", 0), {At: ago(2 * time.Hour), Kind: awa.EventFlapping,
+				NodeID: id, Verdict: awa.Offline, Before: awa.Online}, watching(ago(time.Hour), 30*time.Minute)}, online,
+			[3]time.Duration{9*time.Hour + 30*time.Minute, 9*time.Hour + 30*time.Minute, 9*time.Hour + 30*time.Minute},
+			[3]time.Duration{9*time.Hour + 30*time.Minute, 9*time.Hour + 30*time.Minute, 9*time.Hour + 30*time.Minute},
+		},
+		"it was removed, and its successor has another id": {
+			[]awa.Event{verdict(ago(10*time.Hour), awa.Online, "", 0), {At: ago(time.Hour), Kind: awa.EventRemoved, NodeID: id}},
+			awa.NodeStatus{Node: awa.Node{ID: 8, Name: "n7"}, Verdict: awa.Online, Since: ago(time.Minute)},
+			[3]time.Duration{time.Minute, time.Minute, time.Minute}, [3]time.Duration{time.Minute, time.Minute, time.Minute},
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			kept := &fakeStore{all: slices.Clone(c.events)}
+			for i := range kept.all {
+				kept.all[i].ID = uint64(i + 1)
+			}
+			log := events.New(kept, func() time.Time { return now }, nil)
+			all, err := log.Shares([]awa.NodeStatus{c.now})
+			testaid.NoError(t, err)
+			shares := all[0]
+			for i, s := range shares.Shares {
+				if time.Duration(s.Online) != c.online[i] || time.Duration(s.Watched) != c.watched[i] {
+					t.Errorf("over %v: online for %v of %v, want %v of %v", awa.ShareSpans[i], time.Duration(s.Online),
+						time.Duration(s.Watched), c.online[i], c.watched[i])
+				}
+			}
+			if err := awa.CheckShares([]awa.NodeShare{shares}); err != nil {
+				t.Error(err)
+			}
+			since := ago(awa.ShareSpans[0])
+			recent, err := log.Recent([]awa.NodeStatus{c.now}, since, 1)
+			testaid.NoError(t, err)
+			if n := len(kept.all); n > 0 && (len(recent.Last) != 1 || recent.Last[0].ID != uint64(n)) {
+				t.Errorf("the last event is %v", recent.Last)
+			}
+			spans := recent.Spans[c.now.Node.ID]
+			var online, watched time.Duration
+			for i, s := range spans {
+				if i > 0 && s.From.Before(spans[i-1].To) || !s.From.Before(s.To) || s.From.Before(since) || s.To.After(now) {
+					t.Errorf("the spans are %v", spans)
+				}
+				if i > 0 && s.From.Equal(spans[i-1].To) && s.Verdict == spans[i-1].Verdict {
+					t.Errorf("two spans are one: %v", spans)
+				}
+				if watched += s.To.Sub(s.From); s.Verdict == awa.Online {
+					online += s.To.Sub(s.From)
+				}
+			}
+			if online != c.online[0] || watched != c.watched[0] {
+				t.Errorf("the spans have it online for %v of %v: %v", online, watched, spans)
+			}
+		})
+	}
+}

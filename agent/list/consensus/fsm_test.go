@@ -1,0 +1,127 @@
+package consensus
+
+import (
+	"bytes"
+	"errors"
+	"io"
+	"reflect"
+	"strings"
+	"testing"
+
+	"github.com/hashicorp/raft"
+
+	"are-we-alive/agent/list/store"
+	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/awatest/testaid"
+	"are-we-alive/pkg/awatest/testlist"
+)
+
+// newTestFSM makes a state machine on a list that holds changes already.
+func newTestFSM(t *testing.T, held []awa.Change) (*fsm, *store.Store) {
+	t.Helper()
+	st := testlist.New(t, held)
+	if n := len(held); n > 0 {
+		testaid.NoError(t, st.SetPlace(held[n-1].Index, held[n-1].Term, awa.VoterSet{}))
+	}
+	return &fsm{list: st, disk: newDisk(nil, nil, nil)}, st
+}
+
+// entry returns an entry of the voters' log that creates a node.
+func entry(t *testing.T, index uint64, name string) *raft.Log {
+	t.Helper()
+	b, err := encodeCommand(awa.Edit{Action: awa.Create, Data: []byte(`{"name":"` + name + `","host":"h","port":1}`)})
+	testaid.NoError(t, err)
+	return &raft.Log{Index: index, Term: 3, Type: raft.LogCommand, Data: b}
+}
+
+// configOf returns an entry of the voters' log that names the voters.
+func configOf(index uint64, uids ...string) *raft.Log {
+	var config raft.Configuration
+	for _, uid := range uids {
+		config.Servers = append(config.Servers, raft.Server{ID: raft.ServerID(uid), Address: raft.ServerAddress(uid)})
+	}
+	return &raft.Log{Index: index, Term: 3, Type: raft.LogConfiguration, Data: raft.EncodeConfiguration(config)}
+}
+
+// Each entry gets its own answer, and the snapshot has the newest voters.
+func TestFSM_ApplyBatch(t *testing.T) {
+	m, st := newTestFSM(t, nil)
+	answers := m.ApplyBatch([]*raft.Log{
+		entry(t, 1, "x"), configOf(2, "a"), {Index: 3, Data: []byte("?")}, configOf(4, "b"), entry(t, 5, "y"),
+	})
+	if answers[0].(awa.Outcome).Node.Name != "x" || !errors.Is(answers[2].(awa.Outcome).Err, awa.ErrBadInput) ||
+		answers[4].(awa.Outcome).Node.Name != "y" {
+		t.Errorf("the answers are %+v", answers)
+	}
+	m.Apply(configOf(2, "a")) // a replay
+	all, err := m.List()
+	want := awa.VoterSet{Index: 4, UIDs: []string{"b"}, Since: 4}
+	if err != nil || all[0].Index != 4 || !reflect.DeepEqual(st.Meta().Voters, want) ||
+		!reflect.DeepEqual(voterSet(all[0].ConfigurationIndex, all[0].Configuration.Servers).Mark(), want.Mark()) {
+		t.Errorf("the snapshot is %+v, the voters are %+v (%v)", all[0], st.Meta().Voters, err)
+	}
+}
+
+func TestFSM_DiskFails(t *testing.T) {
+	m, st := newTestFSM(t, nil)
+	testaid.NoError(t, st.Close())
+	for range 2 {
+		if o := m.Apply(entry(t, 5, "x")); !errors.Is(o.(awa.Outcome).Err, awa.ErrUnknownOutcome) {
+			t.Errorf("an edit without a disk gave %+v", o)
+		}
+	}
+	if len(m.disk.fatal) == 0 {
+		t.Error("the agent was not told to stop")
+	}
+	if err := (&sink{fsm: m}).Close(); !errors.Is(err, awa.ErrUnknownOutcome) {
+		t.Errorf("the log may be compacted, though the list lacks its entries: %v", err)
+	}
+}
+
+// A snapshot replaces a list that is behind it, whole or not at all.
+func TestSink(t *testing.T) {
+	all := testlist.Changes(t, 9)
+	from, _ := newTestFSM(t, all[:4])
+	var sent bytes.Buffer
+	testaid.NoError(t, writeSnapshot(&sent, from.list, base{}, nil))
+	with := func(old, new string) string { return strings.Replace(sent.String(), old, new, 1) }
+	for name, test := range map[string]struct {
+		snap, err string
+		held, now int
+	}{
+		"a newer one":         {sent.String(), "", 2, 4},
+		"an older one":        {sent.String(), "", 9, 9},
+		"cut short":           {with(`"state":4`, `"state":12`), "read change 5 of the snapshot: EOF", 2, 2},
+		"another cluster":     {with(`"cluster":"c"`, `"cluster":"d"`), "is not of this list", 2, 2},
+		"another history":     {with(`"history":"1-`, `"history":"2-`), "is not of this list", 2, 2},
+		"another version":     {with(`"version":1`, `"version":3`), "is not of this list", 2, 2},
+		"something else":      {"<html>", "read the snapshot", 2, 2},
+		"a change is missing": {with(`"ID":4`, `"ID":10`), "change 10", 2, 2},
+	} {
+		m, st := newTestFSM(t, all[:test.held])
+		to, _ := m.Create(1, 1, 1, raft.Configuration{}, 1, nil)
+		io.WriteString(to, test.snap)
+		err := to.Close()
+		if based, _ := m.List(); (err == nil) != (test.err == "") || (err == nil) != (len(based) == 1) ||
+			err != nil && !strings.Contains(err.Error(), test.err) {
+			t.Errorf("%s: it ended with %v and %d snapshots", name, err, len(based))
+		}
+		if got, err := st.Changes(0, 0); err != nil || !reflect.DeepEqual(got, all[:test.now]) {
+			t.Errorf("%s: the list is now %+v (%v)", name, got, err)
+		}
+	}
+}
+
+// pagedList is a list of any length.
+type pagedList struct{ List }
+
+func (pagedList) Changes(_ uint64, n int) ([]awa.Change, error) { return make([]awa.Change, n), nil }
+
+// TestEachChange_pages ends with the last change, on whichever page that is.
+func TestEachChange_pages(t *testing.T) {
+	var all bytes.Buffer
+	err := EachChange(pagedList{}, 5000, func(awa.Change) { all.WriteByte('.') })
+	if err != nil || all.Len() != 5000 {
+		t.Errorf("it read %d of 5000 changes (%v)", all.Len(), err)
+	}
+}

@@ -1,0 +1,120 @@
+package consensus
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/hashicorp/raft"
+
+	"are-we-alive/agent/list/backoff"
+	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/diagnosis"
+)
+
+// levelWithin is how many entries an agent may lag behind the leader and still get a vote. One message
+// closes that gap.
+const levelWithin = 64
+
+// ChangeVoters takes one step toward the desired voter set and waits until all voters know it. took
+// reports whether there was a step; the next may follow at once. agents has all current and possible
+// voters by uid. ChangeVoters does nothing unless this agent leads.
+func (c *Consensus) ChangeVoters(ctx context.Context, agents map[string]Agent) (took bool, err error) {
+	// Raft's newest configuration must be committed. Raft checks that by the index too, but checking
+	// here avoids the wait.
+	r, t := c.run.Load(), c.cfg.Timing
+	if !r.leads() || !c.list.Meta().Voters.HasSameVoters(voterSet(0, r.servers())) {
+		return false, nil
+	}
+	b, err := load[base](c.list, baseKey)
+	if err != nil {
+		return false, err
+	}
+	agreed := b.voters()
+	next := nextStep(c.uid, c.candidates(ctx, r, agents, agreed.Index), t.Settle, t.Replace)
+	if next.kind == stay || next.kind == await {
+		return false, nil
+	}
+	name := c.cfg.Name(next.uid)
+	c.log.Info("changing the voters", "step", string(next.kind), "node", name, "uid", next.uid)
+	if next.kind == resign {
+		c.HandOver("")
+		return false, nil
+	}
+	// The last sweep may be stale, and Raft commits a removal without counting the removed voter. If the
+	// commit needed an offline voter, the cluster would lose its leader although most voters are online.
+	if left := without(agreed.UIDs, next.uid); len(c.cfg.Ask(ctx, true, left...))+1 < diagnosis.Majority(len(left)) {
+		return false, fmt.Errorf("%s %s: most of the other voters do not answer", next.kind, name)
+	}
+	index, err := applyStep(r.Raft, next, agreed.Index, t.Heartbeat)
+	if err != nil {
+		return false, fmt.Errorf("%s %s: %w", next.kind, name, err)
+	}
+	online := slices.DeleteFunc(without(r.voters(), c.uid), func(uid string) bool { return !agents[uid].Online })
+	return true, c.awaitVoters(ctx, online, index)
+}
+
+func without(uids []string, uid string) []string {
+	return slices.DeleteFunc(slices.Clone(uids), func(other string) bool { return other == uid })
+}
+
+// candidates returns the input for nextStep. A nonvoter is ready if its log has nearly caught up with
+// the leader's and it has applied the configuration at index; raft does not expose this. The lag alone
+// proves nothing while the leader's log is short.
+func (c *Consensus) candidates(ctx context.Context, r *run, agents map[string]Agent, index uint64) (all []server) {
+	config := r.servers()
+	for _, s := range config {
+		uid := string(s.ID)
+		known := server{Agent: agents[uid], uid: uid, member: true, voter: s.Suffrage == raft.Voter}
+		known.Online = known.Online || uid == c.uid
+		known.ready = !known.voter && slices.ContainsFunc(c.cfg.Ask(ctx, true, uid), func(self awa.Self) bool {
+			return self.Voters != nil && min(self.Voters.Index, self.LogIndex) >= index &&
+				self.LogIndex+levelWithin >= r.LastIndex()
+		})
+		all = append(all, known)
+	}
+	for uid, a := range agents {
+		if !member(config, uid) {
+			all = append(all, server{Agent: a, uid: uid})
+		}
+	}
+	return all
+}
+
+// applyStep takes one step and returns the index of the new configuration. prev is the index of the
+// configuration that the step is based on; raft rejects the step if there is a newer one.
+func applyStep(r *raft.Raft, s step, prev uint64, timeout time.Duration) (uint64, error) {
+	id, addr := raft.ServerID(s.uid), raft.ServerAddress(s.uid)
+	var f raft.IndexFuture
+	switch s.kind {
+	case enlist:
+		f = r.AddNonvoter(id, addr, prev, timeout)
+	case promote:
+		f = r.AddVoter(id, addr, prev, timeout)
+	case demote:
+		f = r.DemoteVoter(id, prev, timeout)
+	case remove:
+		f = r.RemoveServer(id, prev, timeout)
+	}
+	if err := within(2*timeout, f.Error); err != nil { // it ends when the state machine has the configuration
+		return 0, err
+	}
+	return f.Index(), nil
+}
+
+// awaitVoters waits until voters have the configuration at index. If the leader died before that, they
+// might be unable to elect a new leader.
+func (c *Consensus) awaitVoters(ctx context.Context, voters []string, index uint64) error {
+	ctx, cancel := context.WithTimeout(ctx, 5*c.cfg.Timing.Heartbeat)
+	defer cancel()
+	for _, uid := range voters {
+		has := func() bool {
+			return slices.ContainsFunc(c.cfg.Ask(ctx, false, uid), func(s awa.Self) bool { return s.LogIndex >= index })
+		}
+		if err := backoff.Poll(ctx, 5*time.Millisecond, 200*time.Millisecond, has); err != nil {
+			return fmt.Errorf("voter %s has not got the new configuration yet: %w", c.cfg.Name(uid), err)
+		}
+	}
+	return nil
+}

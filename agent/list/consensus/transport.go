@@ -1,0 +1,166 @@
+package consensus
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/hashicorp/go-hclog"
+	"github.com/hashicorp/raft"
+
+	"are-we-alive/agent/list/backoff"
+)
+
+// transport wraps raft's transport to refuse votes (see voteguard.go) and entries that this agent must not
+// accept, and to work around faults of raft.
+type transport struct {
+	*raft.NetworkTransport
+	c     *Consensus
+	ctx   context.Context // ends with Close
+	calls chan raft.RPC   // those that Raft may see
+	over  sync.WaitGroup
+}
+
+func newTransport(c *Consensus, streams *streamLayer, log hclog.Logger) *transport {
+	t := &transport{c: c, ctx: streams.ctx, calls: make(chan raft.RPC)}
+	t.NetworkTransport = raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{
+		Stream: streams, MaxPool: 3, Timeout: 5 * time.Second, Logger: log,
+		// With more, a rejected request can deadlock replication to a voter. Heartbeats continue, so the
+		// failure goes unnoticed (https://github.com/hashicorp/raft/issues/612).
+		MaxRPCsInFlight: 1,
+	})
+	t.over.Go(func() {
+		for {
+			select {
+			case <-t.ctx.Done():
+				return
+			case call := <-t.NetworkTransport.Consumer():
+				if !t.refuse(call) {
+					t.deliver(call)
+				}
+			}
+		}
+	})
+	return t
+}
+
+// Consumer implements raft.Transport.
+func (t *transport) Consumer() <-chan raft.RPC { return t.calls }
+
+// deliver hands a call to Raft's main loop.
+func (t *transport) deliver(call raft.RPC) {
+	select {
+	case t.calls <- call:
+	case <-t.ctx.Done():
+	}
+}
+
+// tell hands Raft a request of this agent's own, whose answer nobody needs.
+func (t *transport) tell(request any) {
+	t.deliver(raft.RPC{Command: request, RespChan: make(chan raft.RPCResponse, 1)})
+}
+
+// header starts each message that raft itself does not write. Nobody modifies it.
+var header = raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax}
+
+// Close implements raft.WithClose. It closes the streams too.
+func (t *transport) Close() error {
+	defer t.over.Wait()
+	return t.NetworkTransport.Close()
+}
+
+// AppendEntries implements raft.Transport. It retries failures for as long as this agent leads and id
+// is in the configuration. Raft's own backoff grows to 10 s, and a returning voter would have a stale
+// list for that long. Heartbeats are not retried.
+func (t *transport) AppendEntries(id raft.ServerID, target raft.ServerAddress, req *raft.AppendEntriesRequest,
+	resp *raft.AppendEntriesResponse) error {
+	heartbeat := req.PrevLogEntry == 0 && req.LeaderCommitIndex == 0 && len(req.Entries) == 0
+	for {
+		err := t.NetworkTransport.AppendEntries(id, target, req, resp)
+		if err == nil && resp.Term > req.Term {
+			// Raft steps down without taking the term, and asks no nonvoter for a vote. A nonvoter with a
+			// later term would depose one leader after the other.
+			t.tell(&raft.AppendEntriesRequest{RPCHeader: header, Term: resp.Term})
+		}
+		if r := t.c.run.Load(); err == nil || heartbeat || !r.leads() || r.CurrentTerm() != req.Term ||
+			!member(r.servers(), string(id)) || backoff.Wait(t.ctx, 300*time.Millisecond) != nil {
+			return err
+		}
+		*resp = raft.AppendEntriesResponse{}
+	}
+}
+
+// member reports whether an agent is in a configuration, with or without a vote.
+func member(config []raft.Server, uid string) bool {
+	return slices.ContainsFunc(config, func(s raft.Server) bool { return string(s.ID) == uid })
+}
+
+// SetHeartbeatHandler implements raft.Transport. Raft handles heartbeats outside its main loop. A
+// heartbeat that deposes this agent must go through the loop. Otherwise the loop could give an entry
+// the next leader's term, and two logs would have different entries at the same place
+// (https://github.com/hashicorp/raft/issues/695).
+func (t *transport) SetHeartbeatHandler(handle func(raft.RPC)) {
+	t.NetworkTransport.SetHeartbeatHandler(func(call raft.RPC) {
+		term, r := call.Command.(*raft.AppendEntriesRequest).Term, t.c.run.Load()
+		if r != nil && r.State() == raft.Follower && r.CurrentTerm() == term {
+			handle(call)
+		} else {
+			t.deliver(call)
+		}
+	})
+}
+
+// refuse answers a call that Raft must not see, and reports whether it did.
+func (t *transport) refuse(call raft.RPC) bool {
+	var no any
+	var err error
+	switch req := call.Command.(type) {
+	case *raft.AppendEntriesRequest:
+		if err = t.checkEntries(req); err != nil {
+			no = &raft.AppendEntriesResponse{RPCHeader: header}
+		}
+	case *raft.InstallSnapshotRequest:
+		if why := t.c.Disk.Condition(); why.Code != "" {
+			no, err = &raft.InstallSnapshotResponse{RPCHeader: header}, errors.New(why.Text)
+		}
+	case *raft.RequestVoteRequest:
+		if !t.c.mayVote(string(req.ID), place{req.LastLogTerm, req.LastLogIndex}) {
+			no = &raft.RequestVoteResponse{RPCHeader: header}
+		}
+	case *raft.RequestPreVoteRequest:
+		if !t.c.mayVote(string(req.ID), place{req.LastLogTerm, req.LastLogIndex}) {
+			no = &raft.RequestPreVoteResponse{RPCHeader: header}
+		}
+	}
+	if no != nil {
+		call.Respond(no, err)
+	}
+	return no != nil
+}
+
+// checkEntries returns an error for entries that can't be written. Raft's own answer would make the
+// leader walk back through its log and then send its snapshot repeatedly. Raft would also reject the
+// first entries of this agent's log if they are sent again, because it looks for the previous entry
+// only in its log. That entry is committed, so checkEntries turns the comparison off.
+func (t *transport) checkEntries(req *raft.AppendEntriesRequest) error {
+	if len(req.Entries) == 0 {
+		return nil
+	}
+	if why := t.c.Disk.Condition(); why.Code != "" {
+		return errors.New(why.Text)
+	}
+	if req.PrevLogEntry == 0 && t.c.list.Meta().Index == 0 { // only a leader of the first release has such a log
+		return errors.New("a new voter needs a snapshot, not the log from the first entry on: upgrade the leader")
+	}
+	first, _, _ := t.c.list.LogBounds()
+	if first == 0 {
+		b, _ := load[base](t.c.list, baseKey)
+		first = b.At.Index + 1
+	}
+	if first == req.PrevLogEntry+1 {
+		req.PrevLogEntry, req.PrevLogTerm = 0, 0
+	}
+	return nil
+}

@@ -1,0 +1,181 @@
+package replica
+
+import (
+	"context"
+	"net"
+	"slices"
+	"sync"
+	"time"
+
+	"are-we-alive/agent/list/backoff"
+	"are-we-alive/pkg/awa"
+)
+
+// Every request from an agent carries its uid and address. A caller that does not match the list is
+// either unlisted or one of two agents that claim a node: a second server has the node's name or a
+// copy of its data directory. A request alone proves nothing, so both the caller and the node are
+// pinged.
+
+// caller is an agent whose requests do not match the list.
+type caller struct {
+	from        awa.Caller
+	first, last time.Time
+	found       awa.Condition // zero while nothing is known
+}
+
+func (r *Replica) callers() []caller {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.peers.callers()
+}
+
+// watchCallers verifies the remembered callers every few seconds until ctx ends.
+func (r *Replica) watchCallers(ctx context.Context) error {
+	for backoff.Wait(ctx, 5*r.cfg.Timing.Tick) == nil {
+		r.verifyCallers(ctx)
+		r.mu.Lock()
+		claimed := r.unregistered.Code == awa.Duplicate
+		r.mu.Unlock()
+		if r.copied.Load() || claimed || len(r.peer(r.uid).callers) > 0 {
+			r.copied.Store(r.isCopy(ctx, holderWithin))
+		}
+	}
+	return nil
+}
+
+// verifyCallers forgets silent callers and pings a random sample of the rest.
+func (r *Replica) verifyCallers(ctx context.Context) {
+	r.mu.Lock()
+	r.peers.prune(time.Now(), func(uid string) bool { return r.listed(uid) != "" })
+	callers := r.peers.callers()
+	r.mu.Unlock()
+	var all sync.WaitGroup
+	for _, k := range callers[:min(len(callers), asksInFlight)] {
+		all.Go(func() {
+			found := r.verify(ctx, k)
+			if found.Code != "" && found.Code != k.found.Code {
+				r.log.Warn("a request came from an agent that does not match the node list",
+					"code", string(found.Code), "why", found.Text)
+			}
+			r.note(k.from.UID, func(p *peer) {
+				now := p.callers[k.from.Instance]
+				now.found = found
+				p.callers[k.from.Instance] = now
+			})
+		})
+	}
+	all.Wait()
+}
+
+// verify pings a caller, and the node that it claims to be.
+func (r *Replica) verify(ctx context.Context, k caller) awa.Condition {
+	self, at, there := r.reach(ctx, k.from)
+	if there {
+		r.Answered(at, self)
+	}
+	node, listed := r.list.Agent(k.from.UID)
+	switch {
+	case !listed:
+		return r.verifyUnlisted(ctx, k, self, at, there)
+	case !there: // the node or the caller has moved
+		return awa.Condition{}
+	case k.from.UID == r.uid && at == node.Addr(): // this agent is the one that is not on the list
+		return r.copyOf(node)
+	case r.bothRun(ctx, node, k.from):
+		return copies(node, at)
+	}
+	return awa.Condition{}
+}
+
+// verifyUnlisted is verify for a caller whose uid is not on the list. self, at and there are the results of reach.
+func (r *Replica) verifyUnlisted(ctx context.Context, k caller, self awa.Self, at string, there bool) awa.Condition {
+	theirs := peerList{
+		Position: awa.Position{State: k.from.State, Digest: k.from.Digest},
+		cluster:  k.from.Cluster,
+		history:  k.from.History,
+	}
+	if there {
+		theirs = listIn(self, at)
+	}
+	if theirs.State > r.list.State() || r.compareLists(theirs) != "" { // a change that we lack may have added it
+		return awa.Condition{}
+	}
+	var namesake awa.Node
+	nodes := r.list.Nodes()
+	if i := slices.IndexFunc(nodes, func(n awa.Node) bool { return n.Key() == awa.NameKey(self.Name) }); i >= 0 {
+		namesake = nodes[i]
+		if r.bothRun(ctx, namesake, k.from) {
+			return namesakes(namesake, at)
+		}
+	}
+	// A new agent gets time to register. A caller that can't be pinged is reported for as long as it keeps calling.
+	fresh, silent := time.Since(k.first) < 15*r.cfg.Timing.Tick, time.Since(k.last) > stillCalls
+	if fresh || !there && silent {
+		return awa.Condition{}
+	}
+	return r.unlisted(self.Name, at, namesake)
+}
+
+// bothRun reports whether the node's agent and a caller that has just answered are two running processes. It pings
+// the caller again, because the node's agent may be the caller after a restart.
+func (r *Replica) bothRun(ctx context.Context, n awa.Node, from awa.Caller) bool {
+	who, instance := r.whoAnswers(ctx, n)
+	isOwnNode := n.UID == r.uid
+	anotherProcessAnswers := who == itsAgent && instance != from.Instance
+	if !isOwnNode && !anotherProcessAnswers {
+		return false
+	}
+	_, _, stillThere := r.reach(ctx, from)
+	return stillThere
+}
+
+// reach pings a caller at the address that it states, and then at the IP address that it called from.
+func (r *Replica) reach(ctx context.Context, from awa.Caller) (self awa.Self, at string, there bool) {
+	addrs := []string{from.Addr}
+	if _, port, err := net.SplitHostPort(from.Addr); err == nil && from.IP != "" {
+		addrs = append(addrs, net.JoinHostPort(from.IP, port))
+	}
+	for _, at := range addrs {
+		if self, err := r.ping(ctx, at); err == nil && self.UID == from.UID && self.Instance == from.Instance {
+			return self, at, true
+		}
+	}
+	return awa.Self{}, from.Addr, false
+}
+
+// holdIfCopy keeps Raft stopped while another agent with the same uid answers at this agent's listed
+// address, because two voters with one uid could vote twice.
+func (r *Replica) holdIfCopy(ctx context.Context) error {
+	if r.isCopy(ctx, time.Second) {
+		r.copied.Store(true)
+		return r.holdOrRelease()
+	}
+	return nil
+}
+
+// holdOrRelease stops Raft if another agent uses this agent's uid. It restarts Raft only when that
+// agent is gone and the list has this agent's address, because during a partition the other agent may
+// just be unreachable. A sole voter does not wait for its address, because it can't edit the list before it leads.
+func (r *Replica) holdOrRelease() error {
+	switch copied, held := r.copied.Load(), r.raft.Held(); {
+	case copied && !held:
+		r.log.Error("another agent uses a copy of this data directory: not voting")
+		return r.raft.Hold(true)
+	case !copied && held && (r.listed(r.uid) == r.cfg.Node.Addr() || r.list.Meta().OnlyVoter()):
+		r.log.Info("the agent with a copy of this data directory is gone: voting again")
+		return r.raft.Hold(false)
+	}
+	return nil
+}
+
+// isCopy reports whether another process with the same uid answers at this agent's listed address. If the
+// address leads to this process for some agents, the process that more agents reach is the original. In a
+// tie neither is, so that the two can't both vote. within limits each round of requests.
+func (r *Replica) isCopy(ctx context.Context, within time.Duration) bool {
+	entry, ok := r.list.Agent(r.uid)
+	if !ok {
+		return false
+	}
+	seen := tallyOf(r.probeHolder(ctx, entry, within))
+	return seen.alive > 0 && seen.alive >= seen.mine
+}

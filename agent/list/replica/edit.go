@@ -1,0 +1,112 @@
+package replica
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"are-we-alive/agent/list/backoff"
+	"are-we-alive/pkg/awa"
+)
+
+// Edit submits an edit to the leader, and returns when a majority of the voters has it on disk and the
+// local list shows it. If the list still lacks it after a second, Edit returns too, and Acknowledged
+// reports that. hops is how often the edit has been forwarded. An edit without a key gets one,
+// so that Edit can retry it. The error is a Fault of awa.Draft.Decide, awa.ErrNoMajority (naming the
+// missing voters), awa.ErrUnknownOutcome or awa.ErrNotJoined.
+func (r *Replica) Edit(ctx context.Context, e awa.ParsedEdit, hops int) (uint64, awa.Node, error) {
+	if r.list.Meta().Cluster == "" {
+		return 0, awa.Node{}, awa.NotJoined("")
+	}
+	e = e.WithKey(awa.NewUID())
+	within := r.cfg.Timing.Patience
+	if hops > 0 { // the forwarding agent waits no longer than this
+		within = r.cfg.Timing.attempt()
+	}
+	patience, cancel := context.WithTimeout(ctx, within)
+	defer cancel()
+	var unknown error // an attempt that may have succeeded
+	for pauses := backoff.New(10*time.Millisecond, 200*time.Millisecond); ; {
+		id, node, err := r.editOnce(ctx, patience, e, hops)
+		switch {
+		case err == nil:
+			r.await(ctx, id, time.Second) // so that a client can read its own edit; it is committed either way
+			if hops == 0 {
+				r.acknowledge(id, e.Edit().Key)
+			}
+			return id, node, nil
+		case errors.Is(err, awa.ErrUnknownOutcome):
+			unknown = err
+		case isDecision(err), !isTransient(err) && unknown == nil:
+			return 0, awa.Node{}, err
+		}
+		if hops > 0 { // the forwarding agent retries
+			return 0, awa.Node{}, err
+		}
+		if pauses.Wait(patience) == nil {
+			continue
+		}
+		why := "nobody waits for it any more"
+		if ctx.Err() == nil { // finding the reason can take seconds
+			why = r.whyUndecided()
+		}
+		if unknown != nil {
+			return 0, awa.Node{}, awa.Faultf(awa.ErrUnknownOutcome, "%v. Since then: %s", unknown, why)
+		}
+		return 0, awa.Node{}, awa.Faultf(awa.ErrNoMajority, "the change was refused: %s", why)
+	}
+}
+
+// whyUndecided returns why no leader has decided an edit, and what to do.
+func (r *Replica) whyUndecided() string {
+	if newer := r.newerLists(); r.IsLeader() && len(newer) > 0 {
+		return r.oldList(newer[0], nil).Text
+	}
+	return r.cfg.WhyNoLeader()
+}
+
+// editOnce decides an edit if this agent leads. Otherwise it forwards the edit until patience ends.
+func (r *Replica) editOnce(ctx, patience context.Context, e awa.ParsedEdit, hops int) (uint64, awa.Node, error) {
+	switch {
+	case r.IsLeader():
+		return r.decide(ctx, e)
+	case r.list.Meta().OnlyVoter() && !r.raft.Running() && !r.raft.Held():
+		return 0, awa.Node{}, awa.Faultf(awa.ErrStarting, "the only voter is starting: try again")
+	}
+	return r.passOn(patience, e, hops)
+}
+
+// decide proposes an edit to the voters. This agent must be their leader.
+func (r *Replica) decide(ctx context.Context, e awa.ParsedEdit) (uint64, awa.Node, error) {
+	r.askUnheard(ctx)
+	if err := r.mayDecide(); err != nil {
+		return 0, awa.Node{}, err
+	}
+	if err := r.prepareVoters(e); err != nil {
+		return 0, awa.Node{}, err
+	}
+	out, err := r.raft.Propose(ctx, e.Edit())
+	return out.Change.ID, out.Node, err
+}
+
+// isDecision reports whether err is the voters' decision on an edit. A decision also covers earlier
+// attempts with the same key: if one had succeeded, its outcome would have been returned.
+func isDecision(err error) bool {
+	return isAny(err, awa.ErrNameTaken, awa.ErrUIDTaken, awa.ErrUnknownNode, awa.ErrConflict, awa.ErrGap, awa.ErrKeyReused)
+}
+
+// isTransient reports whether err means that this attempt changed nothing and a retry may succeed.
+func isTransient(err error) bool {
+	return isAny(err, awa.ErrNoMajority, awa.ErrStopping, awa.ErrStarting, awa.ErrNotJoined)
+}
+
+// isRefusal reports whether err means that an agent rejected the edit without submitting it. This
+// proves nothing about other attempts.
+func isRefusal(err error) bool {
+	return isAny(err, awa.ErrBadInput, awa.ErrForbidden, awa.ErrOtherCluster, awa.ErrOtherHistory, awa.ErrOtherAgent)
+}
+
+func isAny(err error, codes ...awa.Code) bool {
+	return slices.ContainsFunc(codes, func(c awa.Code) bool { return errors.Is(err, c) })
+}

@@ -1,0 +1,133 @@
+package replica
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"are-we-alive/agent/list/backoff"
+	"are-we-alive/pkg/awa"
+)
+
+// The leader removes an ephemeral node once a majority of the agents that it asks has seen the node
+// offline for its Expiry. A network fault must not empty the list, so one round removes at most a
+// tenth of the nodes, or one node.
+
+const (
+	// minExpireRound and maxExpireRound bound the time between two rounds, which is a tenth
+	// of the shortest Expiry.
+	minExpireRound = 5 * time.Second
+	maxExpireRound = 10 * time.Minute
+)
+
+// expire removes expired nodes, and ends the maintenance of returned nodes, until ctx ends. A new
+// leader waits a full interval before its first removal, because the previous leader may have just run
+// a round.
+func (r *Replica) expire(ctx context.Context) error {
+	for began, last := time.Now(), time.Now(); ; {
+		if err := backoff.Wait(ctx, minExpireRound); err != nil {
+			return nil
+		}
+		if !r.IsLeader() {
+			last = time.Now()
+			continue
+		}
+		for _, n := range r.returned(began) {
+			r.editNode(ctx, n, "ended the maintenance of a node, which is back online", awa.Update, map[string]any{
+				"id": n.ID, "name": n.Name, "host": n.Host, "port": n.Port, "maintenance": "", "reason": "", "by": awa.ByReturn})
+		}
+		if time.Since(last) >= expireRound(r.list.Nodes()) {
+			last = time.Now()
+			for _, n := range r.expired(ctx) {
+				r.editNode(ctx, n, "removed an expired temporary node", awa.Delete, map[string]any{"id": n.ID, "by": awa.ByExpiry})
+			}
+		}
+	}
+}
+
+// expireRound is the time between two rounds.
+func expireRound(nodes []awa.Node) time.Duration {
+	round := maxExpireRound
+	for _, n := range nodes {
+		if expiry := n.Expiry(); expiry > 0 {
+			round = min(round, expiry/10)
+		}
+	}
+	return max(round, minExpireRound)
+}
+
+// expired returns the nodes to remove in a round.
+func (r *Replica) expired(ctx context.Context) []awa.Node {
+	nodes, voters := r.list.Nodes(), r.Voters()
+	most := max(1, len(nodes)/10)
+	var all []awa.Node
+	for _, n := range nodes {
+		s, known := r.cfg.Seen(n)
+		switch {
+		case n.Expiry() == 0, n.InMaintenance(time.Now()), slices.Contains(voters, n.UID):
+			continue
+		case !known || s.Online || s.For < n.Expiry() || !r.othersMiss(ctx, n):
+			continue
+		}
+		if all = append(all, n); len(all) == most {
+			break
+		}
+	}
+	return all
+}
+
+// othersMiss reports whether a majority of the agents asked, counting this agent, has seen n offline
+// for its Expiry, and none sees it alive.
+func (r *Replica) othersMiss(ctx context.Context, n awa.Node) bool {
+	asked, gone := 1, 1
+	for _, s := range r.probeFromOthers(ctx, n) {
+		if s.alive {
+			return false
+		}
+		asked++
+		if s.gone >= n.Expiry() {
+			gone++
+		}
+	}
+	return 2*gone > asked
+}
+
+const (
+	// steady is how long a node must be online to count as back.
+	steady = 10 * time.Second
+	// leavesWithin is how long a node may stay online under a maintenance that lasts until it is back.
+	// The limit keeps a forgotten maintenance from hiding an outage.
+	leavesWithin = time.Hour
+)
+
+// returned returns the nodes whose maintenance lasts until they are back, and that are back. began is
+// when this agent started watching. If that was after the maintenance started, it knows that a node
+// was away only if it saw the node come back.
+func (r *Replica) returned(began time.Time) (all []awa.Node) {
+	for _, n := range r.list.Nodes() {
+		from, ok := n.UntilOnline()
+		if !ok {
+			continue
+		}
+		s, known := r.cfg.Seen(n)
+		since := time.Now().Add(-s.For)
+		if known && s.Online && s.For >= steady && (time.Since(from) >= leavesWithin ||
+			since.After(from) && since.After(began.Add(steady))) {
+			all = append(all, n)
+		}
+	}
+	return all
+}
+
+// editNode edits a node, unless its entry has changed since n was read, and logs done.
+func (r *Replica) editNode(ctx context.Context, n awa.Node, done string, action awa.Action, fields map[string]any) {
+	e, err := ownEdit(action, n, fields)
+	if err == nil {
+		_, _, err = r.Edit(ctx, e, 0)
+	}
+	if err != nil {
+		r.log.Warn("can't edit a node, trying again", "node", n.Name, "by", fields["by"], "error", err)
+		return
+	}
+	r.log.Info(done, "node", n.Name, "addr", n.Addr())
+}

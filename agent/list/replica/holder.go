@@ -1,0 +1,258 @@
+package replica
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"are-we-alive/agent/list/backoff"
+	"are-we-alive/pkg/awa"
+)
+
+// The holder of an entry is the agent with the entry's uid at the entry's address. It keeps the entry
+// until it is proven to be gone. An agent that claims the entry with another uid or address asks other
+// agents to ping the holder. Its own ping proves the holder gone only if none of them answers, because
+// its DNS may resolve the entry's host to itself.
+//
+// The holder counts as alive only if it was seen to be another process while this process was running.
+// An "unreachable" verdict does not say which process its witnesses reached, so they are asked too.
+
+const (
+	// holderAsked is how many other agents are asked at a time.
+	holderAsked = 5
+	// holderWithin is how long they may take. A sweep with a dead node takes up to 2.2 s, and is
+	// repeated if the agent was paused during it.
+	holderWithin = 5 * time.Second
+	// sightingAge is how old a sighting in an answer can be, because a request may join a running sweep.
+	sightingAge = 3 * time.Second
+)
+
+// probeResult is what one agent found at an entry's address.
+type probeResult struct {
+	own   bool // the result is from this agent's own ping
+	alive bool // the holder answered, and is not this process
+	mine  bool // this process answered at the address
+	// unidentified is set if only that agent's witnesses reached a process, which may be this one.
+	unidentified bool
+	// gone is how long the holder has been silent.
+	gone time.Duration
+}
+
+// tally counts probe results by who answered at the address.
+type tally struct{ alive, mine, unidentified int }
+
+func tallyOf(results []probeResult) (t tally) {
+	for _, p := range results {
+		switch {
+		case p.alive:
+			t.alive++
+		case p.mine:
+			t.mine++
+		case p.unidentified:
+			t.unidentified++
+		}
+	}
+	return t
+}
+
+// claimBlocked returns why this agent must not take over an entry yet, or the zero Condition.
+func (r *registrar) claimBlocked(ctx context.Context, entry awa.Node) awa.Condition {
+	results := r.probeHolder(ctx, entry, holderWithin)
+	seen := tallyOf(results)
+	if seen != (tally{}) {
+		r.silentAddr = ""
+	} else if r.silentAddr != entry.Addr() {
+		r.silentAddr, r.silentSince = entry.Addr(), time.Now()
+	}
+	if entry.UID == r.uid {
+		return r.moveBlocked(entry, results)
+	}
+	return r.takeOverBlocked(entry, results)
+}
+
+// moveBlocked is claimBlocked for this agent's own entry at another address. One agent that reaches this
+// process at the old address is enough, because the others may never be able to reach that address.
+func (r *registrar) moveBlocked(entry awa.Node, results []probeResult) awa.Condition {
+	switch seen := tallyOf(results); {
+	case seen.alive > 0:
+		return r.copyOf(entry)
+	case seen.mine > 0, seen.unidentified == 0 && r.mostMiss(results, r.cfg.Timing.Move):
+		return awa.Condition{}
+	}
+	return r.awaitsMove(entry)
+}
+
+// takeOverBlocked is claimBlocked for an entry with this agent's name and another uid, or none.
+func (r *registrar) takeOverBlocked(entry awa.Node, results []probeResult) awa.Condition {
+	seen := tallyOf(results)
+	mostReachUs := 2*seen.mine > len(results)
+	planned := entry.UID == "" && (seen.unidentified == 0 || seen.mine > 0)
+	restored := r.list.Meta().OnlyVoter() // a sole voter without an entry got its list from a restore
+	switch {
+	case seen.alive > 0:
+		return namesakes(entry, r.cfg.Node.Addr())
+	case mostReachUs, planned, restored, r.mostMiss(results, r.cfg.Timing.Vacate):
+		return awa.Condition{}
+	}
+	return r.awaitsNode(entry)
+}
+
+// mostMiss reports whether most results show that the holder has been silent for at least d.
+func (r *registrar) mostMiss(results []probeResult, d time.Duration) bool {
+	missing := 0
+	for _, p := range results {
+		ownPingsFail := p.own && time.Since(r.silentSince) >= d
+		if p.gone >= d || ownPingsFail {
+			missing++
+		}
+	}
+	return 2*missing > len(results)
+}
+
+// probeHolder finds out who answers at an entry's address. within limits each round of requests. Just
+// after a start, other agents may have seen this server's previous process, so it asks them again once
+// those sightings have expired.
+func (r *Replica) probeHolder(ctx context.Context, entry awa.Node, within time.Duration) []probeResult {
+	expired := r.started.Add(sightingAge)
+	mayBeStale := time.Now().Before(expired)
+	results := r.probeOnce(ctx, entry, within)
+	seenByOthers := slices.ContainsFunc(results, func(p probeResult) bool { return p.alive && !p.own })
+	if mayBeStale && seenByOthers && backoff.Wait(ctx, time.Until(expired)) == nil {
+		return r.probeOnce(ctx, entry, within)
+	}
+	return results
+}
+
+// probeOnce asks agents to ping the holder of an entry. This agent's own result counts only if the
+// holder answers it or no other agent does.
+func (r *Replica) probeOnce(ctx context.Context, entry awa.Node, within time.Duration) []probeResult {
+	others := make(chan []probeResult, 1)
+	go func() { others <- r.probeFromOthersWithin(ctx, entry, within) }()
+	own := r.probeFromHere(ctx, entry, within)
+	if results := <-others; len(results) > 0 && !own.alive {
+		return results
+	}
+	return []probeResult{own}
+}
+
+// probeFromHere pings the holder. It tries twice, so that a lost packet can't make a living agent look dead.
+func (r *Replica) probeFromHere(ctx context.Context, entry awa.Node, within time.Duration) probeResult {
+	ctx, cancel := context.WithTimeout(ctx, within)
+	defer cancel()
+	who, _ := r.whoAnswers(ctx, entry)
+	if who == nobody {
+		who, _ = r.whoAnswers(ctx, entry)
+	}
+	return probeResult{own: true, mine: who == thisProcess, alive: who == itsAgent}
+}
+
+// probeFromOthers asks a few other agents to ping the holder, preferring those that are online. If one of
+// them only knows witnesses, it asks the witnesses too.
+func (r *Replica) probeFromOthers(ctx context.Context, entry awa.Node) []probeResult {
+	return r.probeFromOthersWithin(ctx, entry, holderWithin)
+}
+
+// probeFromOthersWithin is probeFromOthers with a limit for each of the two rounds of requests.
+func (r *Replica) probeFromOthersWithin(ctx context.Context, entry awa.Node, within time.Duration) []probeResult {
+	var online, rest []awa.Node
+	for _, n := range r.otherAgents() {
+		if n.ID != entry.ID && r.online(n.UID) {
+			online = append(online, n)
+		} else if n.ID != entry.ID {
+			rest = append(rest, n)
+		}
+	}
+	agents := append(online, rest...)
+	asked := min(len(agents), holderAsked)
+	results, named := r.probeFrom(ctx, agents[:asked], entry, within)
+	witnesses := slices.DeleteFunc(agents[asked:], func(n awa.Node) bool { return !slices.Contains(named, n.Name) })
+	more, _ := r.probeFrom(ctx, witnesses[:min(len(witnesses), holderAsked)], entry, within)
+	return append(results, more...)
+}
+
+// probeFrom asks agents concurrently to ping the holder. It returns the results of those that answer, and
+// the names of the witnesses of unidentified results.
+func (r *Replica) probeFrom(ctx context.Context, agents []awa.Node, entry awa.Node,
+	within time.Duration) (results []probeResult, witnesses []string) {
+	ctx, cancel := context.WithTimeout(ctx, within)
+	defer cancel()
+	answers := askAll(agents, func(agent awa.Node) (awa.ClusterStatus, bool) {
+		st, err := r.cfg.Peers.ClusterStatus(ctx, r.addr(agent.UID), false, entry.Name)
+		return st, err == nil
+	})
+	for _, st := range answers {
+		p, ok := r.probeResultOf(st, entry)
+		if ok {
+			results = append(results, p)
+		}
+		if p.unidentified {
+			n, _ := statusOf(st, entry)
+			witnesses = append(witnesses, n.SeenBy...)
+		}
+	}
+	return results, witnesses
+}
+
+// statusOf returns entry's status in st. ok is false unless st has the entry with the same uid and address.
+func statusOf(st awa.ClusterStatus, entry awa.Node) (n awa.NodeStatus, ok bool) {
+	for _, n := range st.Nodes {
+		if n.Node.ID == entry.ID && n.Node.UID == entry.UID && n.Node.Addr() == entry.Addr() {
+			return n, true
+		}
+	}
+	return awa.NodeStatus{}, false
+}
+
+// probeResultOf extracts the result for entry from another agent's status. It returns false if that
+// agent has another history or entry.
+func (r *Replica) probeResultOf(st awa.ClusterStatus, entry awa.Node) (p probeResult, ok bool) {
+	n, ok := statusOf(st, entry)
+	if !ok || !r.ours(st.Cluster, st.History) {
+		return probeResult{}, false
+	}
+	witnessed := n.Verdict == awa.Unreachable && len(n.SeenBy) > 0
+	mayBeThisProcess := entry.IsAgent(&awa.Self{UID: r.uid, Name: r.cfg.Node.Name})
+	switch {
+	case n.Self != nil && n.Self.Instance == r.cfg.Instance:
+		p.mine = true
+	case n.Verdict == awa.Online:
+		p.alive = true
+	case witnessed && st.State > r.list.State(): // the witnesses may have seen this agent at a newly registered address
+		return probeResult{}, false
+	case witnessed && !mayBeThisProcess:
+		p.alive = true
+	case witnessed:
+		p.unidentified = true
+	case n.Verdict == awa.Unreachable:
+		// No agent reaches the holder. Only its requests were seen, and they may come from this agent.
+	case n.Verdict == awa.Offline, n.Self != nil && n.Self.UID != entry.UID: // the holder is not there
+		if !n.Since.IsZero() && !st.SweptAt.IsZero() { // both times are from that agent's clock
+			p.gone = max(0, st.SweptAt.Sub(n.Since))
+		}
+	}
+	return p, true
+}
+
+// occupant is who answers at the address of a node.
+type occupant int
+
+const (
+	nobody occupant = iota
+	thisProcess
+	itsAgent // another process, which is the node's agent
+	otherAgent
+)
+
+// whoAnswers pings the address of a node. It also returns the instance of the process that answers.
+func (r *Replica) whoAnswers(ctx context.Context, n awa.Node) (who occupant, instance string) {
+	self, err := r.ping(ctx, n.Addr())
+	switch {
+	case err != nil:
+		return nobody, ""
+	case self.Instance == r.cfg.Instance:
+		return thisProcess, self.Instance
+	case n.IsAgent(&self):
+		return itsAgent, self.Instance
+	}
+	return otherAgent, self.Instance
+}

@@ -1,0 +1,109 @@
+package replica
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"strings"
+	"time"
+
+	"are-we-alive/agent/list/backoff"
+	"are-we-alive/agent/list/consensus"
+	"are-we-alive/pkg/awa"
+)
+
+// Tried records why a contact did not send its list.
+type Tried struct {
+	Addr string
+	Err  error // awa.ErrNotJoined if the contact has no list
+}
+
+func (t Tried) String() string { return fmt.Sprintf("%s (%v)", t.Addr, t.Err) }
+
+// Join fetches the list from one of the contacts, tried in random order, and reports whether it
+// succeeded. After each unsuccessful round it calls failed with the reasons, and retries after a
+// growing pause unless failed returns false. patience is the timeout per contact in the first round.
+func Join(ctx context.Context, cfg Config, patience time.Duration,
+	failed func(tried []Tried, pause time.Duration) (again bool)) (joined bool, err error) {
+	for pauses := newJoinPauses(); ; patience = syncTimeout {
+		var tried []Tried
+		for _, i := range rand.Perm(len(cfg.Contacts)) {
+			err := joinFrom(ctx, cfg, cfg.Contacts[i], patience)
+			if err == nil || ctx.Err() != nil {
+				return err == nil, ctx.Err()
+			}
+			tried = append(tried, Tried{cfg.Contacts[i], err})
+		}
+		pause := pauses.Next()
+		if !failed(tried, pause) {
+			return false, nil
+		}
+		if err := backoff.Wait(ctx, pause); err != nil {
+			return false, err
+		}
+	}
+}
+
+// newJoinPauses returns the pauses before the contacts are asked again.
+func newJoinPauses() *backoff.Backoff { return backoff.New(time.Second, 30*time.Second) }
+
+func joinFrom(ctx context.Context, cfg Config, addr string, patience time.Duration) error {
+	ctx, cancel := context.WithTimeout(ctx, patience)
+	defer cancel()
+	set, err := cfg.Peers.Sync(ctx, addr, awa.Position{}, page)
+	if err != nil {
+		return err
+	}
+	if set.Cluster == "" {
+		return awa.NotJoined("")
+	}
+	// The remains of an interrupted bootstrap must not make this agent lead the list that it joins.
+	if err := errors.Join(consensus.Upgrade(cfg.List, cfg.Dir), cfg.List.SetPlace(0, 0, awa.VoterSet{})); err != nil {
+		return err
+	}
+	if err := cfg.List.Init(translated(cfg.List, set)); err != nil {
+		return err
+	}
+	cfg.Log.Info("joined", "from", addr, "cluster", set.Cluster, "state", set.State)
+	if cfg.List.State() < set.State {
+		pull(ctx, cfg, addr) // on failure, later pings find an agent with the rest
+	}
+	return nil
+}
+
+// Meet pings the contacts in random order, with growing pauses until one answers, because all other
+// agents may have moved while this agent was down. It returns awa.ErrOtherCluster if a contact belongs
+// to a separately bootstrapped cluster.
+func (r *Replica) Meet(ctx context.Context) error {
+	for pauses := newJoinPauses(); ; {
+		met := 0
+		var failed []string
+		for _, i := range rand.Perm(len(r.cfg.Contacts)) {
+			addr := r.cfg.Contacts[i]
+			self, err := r.ping(ctx, addr)
+			m := r.list.Meta()
+			canSwitch := self.Digest != awa.Digest{} && r.alone() // see whyChangeCluster
+			switch {
+			case err != nil:
+				failed = append(failed, fmt.Sprintf("%s (%v)", addr, err))
+			case self.UID == r.uid && self.Instance == r.cfg.Instance: // the contacts may include this agent
+			case self.Cluster != "" && self.Cluster != m.Cluster && !canSwitch:
+				return awa.Faultf(awa.ErrOtherCluster, "agent %s at %s belongs to cluster %s, this server to %s: to move "+
+					"it, start it with an empty data directory", self.Name, addr, self.Cluster, m.Cluster)
+			default:
+				met++
+				r.Answered(addr, self)
+			}
+		}
+		if met > 0 || len(failed) == 0 || ctx.Err() != nil {
+			return nil
+		}
+		wait := pauses.Next()
+		r.log.Warn("none of the agents to join was reached, trying again",
+			"tried", strings.Join(failed, ", "), "wait", wait.Round(time.Millisecond))
+		if backoff.Wait(ctx, wait) != nil {
+			return nil
+		}
+	}
+}

@@ -1,0 +1,190 @@
+package replica
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"os"
+	"path/filepath"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/goccy/go-json"
+
+	"are-we-alive/agent/list/backoff"
+	"are-we-alive/pkg/awa"
+)
+
+// A voter records when it was in touch with a leader, so that it can tell later whether a recovery was needless, even if
+// it was restarted in between. The record is a file of its own and is not synced, because it changes every second. A power
+// failure loses about the last half minute; the recovered history then wins, as if the voter had died earlier.
+
+const (
+	// ledFile is the record in the data directory: ledOnDisk in JSON, padded with spaces to ledFileSize.
+	ledFile = "led.json"
+	// ledFileSize is one disk sector, so that overwriting the file can't tear it.
+	ledFileSize = 512
+	// ledDoubt is how long a voter can still follow a leader that has lost its majority.
+	ledDoubt = 4 * time.Second
+	// ledGap is the longest election that does not end a period.
+	ledGap = 5 * time.Second
+)
+
+// ledOnDisk is the content of ledFile.
+type ledOnDisk struct {
+	History awa.History `json:"history"`
+	Periods []ledPeriod `json:"periods"`
+}
+
+// ledPeriod is the start and the end of a period, in Unix milliseconds.
+type ledPeriod [2]int64
+
+// ledRecord has the periods in which this agent's Raft knew a leader. It is safe for concurrent use.
+type ledRecord struct {
+	mu      sync.Mutex
+	history awa.History
+	ended   []ledPeriod // the oldest first
+	// from and until are the period that may still go on, or zero.
+	from, until time.Time
+}
+
+// note records whether a leader of a history is known now.
+func (l *ledRecord) note(h awa.History, led bool, now time.Time) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if h != l.history {
+		l.history, l.ended, l.from = h, nil, time.Time{}
+	}
+	if now.Sub(l.until) > ledGap {
+		l.ended, l.from = l.periods(ledDoubt), time.Time{}
+	}
+	if !led {
+		return
+	}
+	if l.from.IsZero() {
+		l.from = now
+	}
+	l.until = now
+}
+
+// periods returns all periods, with doubt taken off the end of the current one. If there are too many, it closes the
+// shortest gap. The caller holds mu.
+func (l *ledRecord) periods(doubt time.Duration) []ledPeriod {
+	all := slices.Clone(l.ended)
+	if from := l.from.UnixMilli(); !l.from.IsZero() {
+		all = append(all, ledPeriod{from, max(from, l.until.Add(-doubt).UnixMilli())})
+	}
+	for len(all) > awa.MaxPeriods {
+		gapBefore := func(i int) int64 { return all[i][0] - all[i-1][1] }
+		shortest := 1
+		for i := 2; i < len(all); i++ {
+			if gapBefore(i) < gapBefore(shortest) {
+				shortest = i
+			}
+		}
+		all[shortest-1][1] = all[shortest][1]
+		all = slices.Delete(all, shortest, shortest+1)
+	}
+	return all
+}
+
+// report returns the periods of a history for a ping answer.
+func (l *ledRecord) report(h awa.History, now time.Time) (all []awa.Period) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if h != l.history {
+		return nil
+	}
+	for _, p := range l.periods(ledDoubt) {
+		all = append(all, awa.Period{From: now.UnixMilli() - p[0], To: now.UnixMilli() - p[1]})
+	}
+	return all
+}
+
+// encode returns the content of ledFile, or nil if there is no period. If the agent dies while it is led, its last
+// seconds count.
+func (l *ledRecord) encode(led bool) []byte {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	doubt := ledDoubt
+	if led {
+		doubt = 0
+	}
+	periods := l.periods(doubt)
+	if len(periods) == 0 {
+		return nil
+	}
+	text, _ := json.Marshal(ledOnDisk{l.history, periods}) // numbers and strings can't fail
+	return append(text, bytes.Repeat([]byte(" "), max(0, ledFileSize-len(text)))...)
+}
+
+// load reads the record from the data directory. A missing or damaged file counts as empty.
+func (l *ledRecord) load(dir string) {
+	var stored ledOnDisk
+	if text, err := os.ReadFile(filepath.Join(dir, ledFile)); err == nil && json.Unmarshal(text, &stored) == nil {
+		l.history, l.ended = stored.History, stored.Periods
+	}
+}
+
+// recordLed keeps the record until ctx ends. It has a goroutine of its own, because a write can hang.
+func (r *Replica) recordLed(ctx context.Context) error {
+	var written []byte
+	for backoff.Wait(ctx, r.cfg.Timing.Tick) == nil {
+		history := r.list.Meta().History
+		leader, _, _ := r.raft.Leader()
+		r.led.note(history, leader != "", time.Now())
+		text := r.led.encode(leader != "")
+		if text == nil || bytes.Equal(text, written) {
+			continue
+		}
+		if err := overwrite(filepath.Join(r.cfg.Dir, ledFile), text); err != nil { // the disk reports its own trouble
+			r.log.Debug("can't record that there is a leader", "error", err)
+			continue
+		}
+		written = text
+	}
+	return nil
+}
+
+// overwrite writes to the start of a file without emptying it first.
+func overwrite(path string, text []byte) error {
+	f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE, 0o600)
+	if err != nil {
+		return err
+	}
+	_, err = f.Write(text)
+	return errors.Join(err, f.Close())
+}
+
+// testimony is what a voter of a history says about the moment at which a recovery began a later one.
+type testimony int
+
+const (
+	hadNoLeader testimony = iota
+	tooEarly              // a period that began before that moment may still go on
+	hadLeader
+)
+
+// testimonyOf evaluates the answer of a voter of the earlier history. now is when it answered, by a clock of the later
+// history, so that the clocks of the two sides need not agree.
+func testimonyOf(voter awa.Self, later awa.History, now time.Time) testimony {
+	isReleased := len(voter.LedDuring) == 0
+	if isReleased && later.GivesWay(time.Duration(voter.Led)*time.Second, now) {
+		return hadLeader
+	}
+	// began is rounded down to a second. The period must also cover the second after it, because answers take time.
+	began, _ := later.Began()
+	from, to := now.Sub(began.Add(time.Second)).Milliseconds(), now.Sub(began.Add(2*time.Second)).Milliseconds()
+	found := hadNoLeader
+	for _, p := range voter.LedDuring {
+		switch {
+		case p.From < from: // it began later
+		case p.To <= to:
+			return hadLeader
+		case p.To <= (ledDoubt + ledGap).Milliseconds():
+			found = tooEarly
+		}
+	}
+	return found
+}

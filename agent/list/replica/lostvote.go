@@ -1,0 +1,147 @@
+package replica
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"are-we-alive/agent/list/consensus"
+	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/diagnosis"
+)
+
+// A cluster of one or two agents has one voter, and so does a larger cluster in its first seconds. If
+// that server is reinstalled, no agent has a vote. The reinstalled agent then makes itself the sole
+// voter of a new history with the longest list, like awa-agent recover, and the other agents follow
+// it.
+//
+// The vote counts as lost once all of the following have been true for lostFor:
+//
+//   - This agent is not on the list, but a node has its name and another uid: the predecessor.
+//   - Other agents that ping that node reach this agent. This rules out a wrong my_host or port.
+//     (An agent on a copy of the predecessor's data would have its uid.)
+//   - All other listed agents answer, which requires the cluster key. None has a vote or a longer
+//     list, so only the predecessor can have had a vote.
+//   - The predecessor sends no requests to this agent, so it has not moved to another address.
+//
+// Two agents can't both meet these conditions, because each needs an answer from the other agent under
+// its listed uid.
+//
+// The rule does not apply to two voters, which exist briefly on the way from one to three: the second
+// voter's log may have more edits than its list. That case needs awa-agent recover, like a lost
+// majority of three.
+//
+// The predecessor's disk may come back, for example if a volume was not mounted. That agent then has
+// the earlier history, so it saves its conflicting changes to a file and follows.
+//
+// All agents that answer may have missed that the voters have changed since. So the new history gives way if
+// newer voters return and elect a leader (see history.go).
+
+// lostFor is longer than the background sweep interval. By then, an agent that is missing from a stale
+// list has sent a request, which triggers a sync.
+const lostFor = 6 * time.Second
+
+// takeLostVote makes this agent the sole voter if it replaces the previous sole voter.
+func (r *Replica) takeLostVote(ctx context.Context) error {
+	before, ok := r.predecessor()
+	if !ok || !r.voteLost(ctx, before) {
+		r.voteLostAt = time.Time{}
+		return nil
+	}
+	r.voteLostAt = cmp.Or(r.voteLostAt, time.Now())
+	if time.Since(r.voteLostAt) < lostFor {
+		return nil
+	}
+	lost := awa.VoterSet{UIDs: []string{before.UID}, Since: r.newestVoters().Mark().Since}
+	return r.raft.Restart(func() error {
+		history, err := consensus.ReplaceVoters(r.list, lost)
+		switch {
+		case errors.Is(err, awa.ErrConflict): // the list has just changed
+		case err != nil:
+			return fmt.Errorf("become the only voter: %w", err)
+		default:
+			r.log.Warn("this server had the only vote, and took it again after a reinstall",
+				"node", before.Name, "old_uid", before.UID, "history", history, "state", r.list.State())
+		}
+		return nil
+	})
+}
+
+// predecessor returns the node with this agent's name and another uid, if this agent is unlisted, there
+// is no leader, and no other agent is known to vote.
+func (r *Replica) predecessor() (n awa.Node, ok bool) {
+	if _, listed := r.list.Agent(r.uid); listed || r.Leader() != "" {
+		return n, false
+	}
+	nodes := r.list.Nodes()
+	i := slices.IndexFunc(nodes, func(n awa.Node) bool { return n.UID != "" && n.Key() == r.cfg.Node.Key() })
+	if i < 0 || len(without(r.Voters(), nodes[i].UID)) > 0 {
+		return n, false
+	}
+	return nodes[i], true
+}
+
+// voteLost reports whether this agent currently appears to have replaced the sole voter.
+func (r *Replica) voteLost(ctx context.Context, before awa.Node) bool {
+	if r.peer(before.UID).callsFrom(time.Now()) != "" || r.isCalling(before.UID) {
+		return false
+	}
+	var others []string
+	for _, n := range r.otherAgents() {
+		if n.UID != before.UID {
+			others = append(others, n.UID)
+		}
+	}
+	answers := r.ask(ctx, true, others...)
+	if len(others) == 0 || len(answers) < len(others) || slices.ContainsFunc(answers, r.mayVote) {
+		return false
+	}
+	probed := r.probeFromOthers(ctx, before)
+	return len(probed) > 0 && !slices.ContainsFunc(probed, func(p probeResult) bool { return !p.mine })
+}
+
+// mayVote reports whether an agent may be a voter or has a longer list. A log alone does not count if
+// the agent reports a voter set without itself, as an enlisted agent does.
+func (r *Replica) mayVote(self awa.Self) bool {
+	votes := self.LogIndex > 0
+	if self.Voters != nil {
+		votes = slices.Contains(self.Voters.UIDs, self.UID)
+	}
+	return votes || self.State > r.list.State()
+}
+
+// takeVoidVotes makes this agent the sole voter if all voters were restored from snapshots that are older than their
+// votes. They have heard of those votes from another agent, but none has the log to be elected. All of them must answer,
+// so the one with the lowest uid can act alone. It then takes the longest list, like any leader.
+func (r *Replica) takeVoidVotes(ctx context.Context) error {
+	if !r.votesAreVoid(ctx) {
+		r.votesVoidAt = time.Time{}
+		return nil
+	}
+	r.votesVoidAt = cmp.Or(r.votesVoidAt, time.Now())
+	if time.Since(r.votesVoidAt) < lostFor {
+		return nil
+	}
+	r.log.Warn("all voters were rolled back: becoming the only voter", "state", r.list.State())
+	return r.raft.TakeAllVotes()
+}
+
+// votesAreVoid reports whether this agent is the first of the voters, and none of them has a log that reaches its vote.
+func (r *Replica) votesAreVoid(ctx context.Context) bool {
+	voters := r.list.Meta().Voters
+	isFirst := len(voters.UIDs) > 1 && slices.Min(voters.UIDs) == r.uid
+	if !isFirst || r.raft.Held() || r.Leaderless() <= diagnosis.ElectionMost {
+		return false
+	}
+	mayBeElected := func(self awa.Self) bool {
+		return self.LogIndex >= voters.Mark().Since || self.VoterSet().Mark().After(voters.Mark())
+	}
+	if mayBeElected(r.describeSelf()) {
+		return false
+	}
+	answers := r.ask(ctx, true, voters.UIDs...)
+	return len(answers) == len(voters.UIDs)-1 && !slices.ContainsFunc(answers, mayBeElected)
+}

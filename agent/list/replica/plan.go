@@ -1,0 +1,116 @@
+package replica
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"are-we-alive/agent/list/backoff"
+	"are-we-alive/agent/list/consensus"
+	"are-we-alive/pkg/awa"
+)
+
+// Before the leader decides an edit that removes an agent, or replaces it with a reinstalled one, it
+// changes the voters as if the edit had been made. So an administrator can stop or reinstall the next
+// server as soon as the list shows the edit.
+
+// plan is what a pending edit does to an agent.
+type plan struct {
+	addr  string // where it will be listed, or "" if it will not be
+	until time.Time
+}
+
+const (
+	// planFor is how long a plan counts. By then, the sweeps have seen a new agent for Timing.Settle.
+	planFor = 15 * time.Second
+	// leaveWithin is how long a removal waits for the voters. It must be below Timing.attempt.
+	leaveWithin = 2 * time.Second
+	// succeedWithin is how long a replacement waits, which may need a snapshot. It must be below Timing.Patience.
+	succeedWithin = 5 * time.Second
+)
+
+// prepareVoters waits until the agent that e takes off the list has lost its vote, and the voters are
+// complete again. It fails if the remaining agents could not edit the list without a removed agent.
+func (r *Replica) prepareVoters(e awa.ParsedEdit) error {
+	nodes, to, removal := r.list.Nodes(), e.Node(), e.Edit().Action == awa.Delete
+	i := slices.IndexFunc(nodes, func(n awa.Node) bool { return n.ID == to.ID && n.UID != "" })
+	if seen := e.Edit().IfChanged; i < 0 || seen != 0 && seen != nodes[i].Changed { // it will be refused
+		return nil
+	}
+	old, within, until := nodes[i], leaveWithin, time.Now().Add(planFor)
+	votes := func() bool { return slices.Contains(r.list.Meta().Voters.UIDs, old.UID) }
+	switch {
+	case removal && votes() && slices.ContainsFunc(nodes, func(n awa.Node) bool { return n.UID != "" && n.ID != old.ID }):
+	case e.Edit().Action == awa.Update && to.UID != "" && to.UID != old.UID && to.UID != r.uid:
+		r.note(to.UID, func(p *peer) { p.plan = plan{to.Addr(), until} })
+		within = succeedWithin
+	default:
+		return nil
+	}
+	r.note(old.UID, func(p *peer) { p.plan = plan{"", until} })
+	ctx, cancel := context.WithTimeout(context.Background(), within) // also if the client gives up: the edit may still be made
+	defer cancel()
+	backoff.Poll(ctx, 5*time.Millisecond, 100*time.Millisecond, func() bool {
+		wake(r.wakeManager) // don't wait for the next tick
+		voters, online := len(r.list.Meta().Voters.UIDs), 0
+		for _, a := range r.agents() {
+			if a.Listed && a.Online {
+				online++
+			}
+		}
+		// An even number is transitional and tolerates fewer failures.
+		return !r.IsLeader() || !votes() && voters%2 == 1 && (removal || voters >= consensus.TargetVoters(online))
+	})
+	if removal && votes() && len(r.list.Meta().Voters.UIDs) <= 2 && r.IsLeader() {
+		return awa.Faultf(awa.ErrConflict, "%s has the only vote: try again when another agent has been online for "+
+			"%v, or remove the others first", old.Name, r.cfg.Timing.Settle)
+	}
+	return nil
+}
+
+// maxVoterRTT is the longest round trip from the leader at which an agent gets a vote. Voters ask each other over new
+// connections, which takes three round trips, and wait a second for that.
+const maxVoterRTT = 300 * time.Millisecond
+
+// agents describes all current and possible voters by uid, as they are after the pending edits.
+func (r *Replica) agents() map[string]consensus.Agent {
+	all, nodes, now := map[string]consensus.Agent{}, r.list.Nodes(), time.Now()
+	voters := r.list.Meta().Voters.UIDs
+	for _, uid := range voters {
+		all[uid] = consensus.Agent{Online: r.peer(uid).callsFrom(now) != ""}
+	}
+	for _, n := range nodes {
+		if n.UID == "" {
+			continue
+		}
+		seen, _ := r.cfg.Seen(n)
+		if since := r.peer(n.UID).unfit; seen.Online && !since.IsZero() { // it can't store log entries
+			seen = Seen{For: now.Sub(since)}
+		}
+		if seen.RTT > maxVoterRTT && !slices.Contains(voters, n.UID) {
+			seen = Seen{}
+		}
+		all[n.UID] = consensus.Agent{Online: seen.Online || n.UID == r.uid, For: seen.For, Listed: true}
+	}
+	r.mu.Lock()
+	for uid, p := range r.peers {
+		if a := all[uid]; now.Before(p.plan.until) {
+			if a.Listed = p.plan.addr != ""; a.Listed {
+				a.Online, a.For = true, max(a.For, r.cfg.Timing.Settle)
+			}
+			all[uid] = a
+		}
+	}
+	r.mu.Unlock()
+	// A majority should not depend on ephemeral nodes, so they vote only if no other agent can.
+	lasting := func(n awa.Node) bool { return n.Ephemeral == "" && all[n.UID].Listed && all[n.UID].Online }
+	if slices.ContainsFunc(nodes, lasting) {
+		for _, n := range nodes {
+			if a := all[n.UID]; a.Listed && n.Ephemeral != "" {
+				a.Listed = false
+				all[n.UID] = a
+			}
+		}
+	}
+	return all
+}

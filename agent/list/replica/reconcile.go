@@ -1,0 +1,165 @@
+package replica
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"are-we-alive/agent/list/backoff"
+	"are-we-alive/pkg/awa"
+)
+
+// reconcile switches lists if another agent's list conflicts with ours and is the right one.
+func (r *Replica) reconcile(ctx context.Context) error {
+	others := r.otherLists()
+	if tried, err := r.followHistory(ctx, others); tried || err != nil {
+		return err
+	}
+	leader, conflict := r.Leader(), awa.Condition{}
+	diverged := func(l peerList) bool { return r.compareLists(l) == awa.Diverged }
+	switch i := slices.IndexFunc(others, func(l peerList) bool { return l.uid == leader }); {
+	case leader == "":
+		if slices.ContainsFunc(others, diverged) {
+			conflict = r.undecidedConflict()
+		}
+	case leader == r.uid:
+		if r.raft.Overwritten() && slices.ContainsFunc(others, diverged) {
+			r.log.Warn("this leader's node list contradicts the other voters': handing over")
+			r.HandOver()
+		}
+	case i >= 0 && (diverged(others[i]) || others[i].State > r.list.State()):
+		// The local list may have another node in the leader's place.
+		if tried, err := r.followLeader(ctx, leader, cmp.Or(r.addr(leader), others[i].addr)); tried || err != nil {
+			return err
+		}
+	}
+	r.set(&r.conflict, conflict)
+	return nil
+}
+
+// followLeader switches to the leader's list if the two lists conflict.
+func (r *Replica) followLeader(ctx context.Context, uid, addr string) (tried bool, err error) {
+	self, err := r.ping(ctx, addr)
+	if err != nil || self.UID != uid || self.Leader != uid || !r.ours(self.Cluster, self.History) {
+		return false, nil
+	}
+	if r.newestVoters().Mark().After(self.VoterSet().Mark()) { // that leader must follow
+		return false, nil
+	}
+	if r.Compare(self) != awa.Diverged { // if the leader is ahead, only it can compare the digests
+		if _, err := r.fetch(ctx, addr, r.list.Position()); !errors.Is(err, awa.ErrDiverged) {
+			return false, nil
+		}
+	}
+	why := r.switching(awa.Diverged, "the node list of %s contradicts that of the leader (%s at %s)", r.ownName(),
+		self.Name, addr)
+	return true, r.rebase(ctx, addr, self, why)
+}
+
+// alone reports whether this agent's list has no other node, as in a new cluster.
+func (r *Replica) alone() bool { return holdsOnly(r.list.Nodes(), r.uid) }
+
+// holdsOnly reports whether nodes is empty or has only the agent with uid.
+func holdsOnly(nodes []awa.Node, uid string) bool {
+	return len(nodes) == 0 || len(nodes) == 1 && nodes[0].UID == uid
+}
+
+// rebase switches to another agent's list. It saves the changes after the common prefix to a file and
+// drops them. If either list changes concurrently or the file can't be written, it drops nothing and
+// pauses; the next reconcile retries. Until then, why is a condition of this agent.
+func (r *Replica) rebase(ctx context.Context, addr string, to awa.Self, why awa.Condition) error {
+	r.set(&r.conflict, why)
+	compared := r.list.Position()
+	at, failed := r.common(ctx, addr, to)
+	if failed == nil {
+		// Raft is stopped, so that no edit is committed during the switch.
+		err := r.raft.Restart(func() error {
+			if r.continues(compared) { // otherwise a leader's snapshot has replaced the list meanwhile
+				failed = r.switchTo(at, to, why.Detail)
+			}
+			return nil
+		})
+		if err != nil {
+			return err
+		}
+	}
+	if failed != nil {
+		r.raft.Disk.Failed(failed)
+		r.set(&r.conflict, switchFailed(why, failed))
+		r.log.Error("can't switch to another node list, trying again", "from", addr, "error", failed)
+		backoff.Wait(ctx, 4*r.cfg.Timing.Tick)
+		return nil
+	}
+	r.mu.Lock()
+	for _, p := range r.peers { // these fields refer to the old list
+		p.answer.leader, p.answer.voters, p.elsewhere = "", awa.VoterSet{}, ""
+	}
+	r.ledSince, r.ledUntil, r.conflict, r.heardNewer = time.Now(), time.Now(), awa.Condition{}, true
+	r.mu.Unlock()
+	r.askAgain()
+	r.Answered(addr, to) // it may be ahead
+	return nil
+}
+
+// continues reports whether the list still has all changes up to a position that it once had.
+func (r *Replica) continues(earlier awa.Position) bool {
+	digest, held, err := r.list.DigestAt(earlier.State)
+	if err != nil {
+		return true // the switch reports a list that can't be read
+	}
+	return held && digest == earlier.Digest
+}
+
+// switchTo cuts the list back to a state and assigns it to another agent's history. Raft must be stopped.
+func (r *Replica) switchTo(at uint64, to awa.Self, why string) error {
+	m := awa.Meta{Cluster: to.Cluster, History: to.History, Fork: *cmp.Or(to.Fork, &awa.Position{}), Voters: to.VoterSet()}
+	m.Voters.Term = 0
+	if err := r.list.Rebase(r.list.State(), at, m, why); err != nil {
+		return err
+	}
+	r.log.Info("switched to another node list", "why", why, "cluster", to.Cluster, "history", to.History, "state", at)
+	return nil
+}
+
+// fetch requests one change after at, to find out whether the other list continues from that position.
+func (r *Replica) fetch(ctx context.Context, addr string, at awa.Position) (awa.ChangeSet, error) {
+	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
+	defer cancel()
+	return r.cfg.Peers.Fetch(ctx, addr, at, 1)
+}
+
+// common returns the highest state up to which the local list and the list at addr are equal.
+func (r *Replica) common(ctx context.Context, addr string, to awa.Self) (uint64, error) {
+	low, high := uint64(0), min(r.list.State(), to.State)
+	if to.Cluster != r.list.Meta().Cluster {
+		return 0, nil
+	}
+	for first := true; low < high; first = false {
+		at := (low + high + 1) / 2
+		if first {
+			at = high // usually one list is a prefix of the other
+		}
+		digest, held, err := r.list.DigestAt(at)
+		if err == nil && !held {
+			err = fmt.Errorf("the list has no change %d any more", at)
+		}
+		if err != nil {
+			return 0, err
+		}
+		set, err := r.fetch(ctx, addr, awa.Position{State: at, Digest: digest})
+		switch {
+		case errors.Is(err, awa.ErrDiverged):
+			high = at - 1
+		case err != nil:
+			return 0, err
+		case set.Cluster != to.Cluster || set.History != to.History:
+			return 0, fmt.Errorf("the other agent has switched to node list %s", set.History)
+		default:
+			low = at
+		}
+	}
+	return low, nil
+}

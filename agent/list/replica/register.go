@@ -1,0 +1,329 @@
+package replica
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/goccy/go-json"
+
+	"are-we-alive/agent/host/command"
+	"are-we-alive/agent/list/backoff"
+	"are-we-alive/agent/list/consensus"
+	"are-we-alive/pkg/awa"
+)
+
+const (
+	// registerPause is the first pause before this agent tries again to register, and
+	// maxRegisterPause the longest.
+	registerPause    = 200 * time.Millisecond
+	maxRegisterPause = 5 * time.Second
+)
+
+// registrar keeps this agent on the list.
+type registrar struct {
+	*Replica
+	rejoin, takeOver bool      // see Config; cleared once this agent is registered
+	silentAddr       string    // the address of the entry that this agent waits for
+	silentSince      time.Time // since when no agent has reached its holder
+}
+
+// StayRegistered registers this agent with the host and port of Config.Node, and with its name unless
+// the list has another name for this uid. It retries while there is no majority, and waits while another
+// agent has the entry or after this agent was removed (see holder.go). It then watches the entry, and
+// registers again if the agent switches lists. It returns when ctx ends.
+func (r *Replica) StayRegistered(ctx context.Context) error {
+	return (&registrar{Replica: r, rejoin: r.cfg.Rejoin, takeOver: r.cfg.TakeOver}).run(ctx)
+}
+
+func (r *registrar) run(ctx context.Context) error {
+	for pauses := backoff.New(registerPause, maxRegisterPause); ; {
+		edit, why, err := r.registration(ctx)
+		switch {
+		case err != nil:
+			return err
+		case ctx.Err() != nil:
+			return ctx.Err()
+		case why.Code != "":
+			r.setUnregistered(why)
+		case edit != nil:
+			registered, err := r.register(ctx, *edit)
+			if err != nil {
+				return err
+			}
+			if registered {
+				continue
+			}
+		case !r.upToDate(ctx):
+			continue
+		default:
+			if err := r.watchEntry(ctx); err != nil {
+				return err
+			}
+			pauses.Reset()
+			continue
+		}
+		if err := r.awaitList(ctx, pauses.Next()); err != nil {
+			return err
+		}
+	}
+}
+
+// register submits this agent's edit and reports whether it was made. It returns an error only if
+// retrying won't help.
+func (r *Replica) register(ctx context.Context, edit awa.ParsedEdit) (bool, error) {
+	id, node, err := r.Edit(ctx, edit, 0)
+	switch {
+	case err == nil:
+		r.log.Info("registered", "name", node.Name, "addr", node.Addr(), "action", string(edit.Edit().Action))
+		r.await(ctx, id, levelWait)
+		return true, nil
+	case ctx.Err() != nil:
+		return false, ctx.Err()
+	case errors.Is(err, awa.ErrBadInput):
+		return false, err
+	}
+	// The edit was not decided, or was refused because the local list is stale.
+	r.log.Warn("not registered yet, trying again", "error", err)
+	switch _, listed := r.list.Agent(r.uid); {
+	case listed:
+	case len(r.newerLists()) > 0: // they may have this agent
+		r.setUnregistered(awa.Condition{})
+	default: // replaces any earlier reason
+		r.setUnregistered(r.notRegistered(err))
+	}
+	return false, nil
+}
+
+// awaitList waits for a change of the list, but no longer than a pause.
+func (r *Replica) awaitList(ctx context.Context, pause time.Duration) error {
+	if err := r.await(ctx, r.list.State()+1, pause); errors.Is(err, awa.ErrStopping) {
+		return err
+	}
+	return ctx.Err()
+}
+
+const (
+	// entryPoll is how often a registered agent checks its entry.
+	entryPoll = time.Second
+	// elsewherePoll is how often it pings its listed address if that differs from its own address.
+	elsewherePoll = 5 * time.Second
+)
+
+// watchEntry watches this agent's entry until the entry is removed or the agent switches lists. It
+// does not undo a manual address change, because the new address may be an alias of this server.
+func (r *registrar) watchEntry(ctx context.Context) error {
+	want, began := r.cfg.Node, ownList(r.list)
+	renamed, err := r.serverRenamed(want)
+	if err != nil {
+		return err
+	}
+	r.setUnregistered(renamed)
+	if n, ok := r.list.Agent(r.uid); ok && n.Key() != want.Key() {
+		r.log.Warn("the list has another name for this node",
+			"name", n.Name, "my_name", want.Name,
+			"remedy", "to change it, run awa-agent node set "+n.Name+" --name "+want.Name)
+	}
+	if name := r.list.ClusterName(); r.cfg.ClusterName != "" && name != r.cfg.ClusterName {
+		r.log.Warn("the cluster has another name", "name", name,
+			"cluster_name", r.cfg.ClusterName,
+			"remedy", "to change it, run awa-agent cluster name "+command.Quote(r.cfg.ClusterName))
+	}
+	for looked := (time.Time{}); ; {
+		n, ok := r.list.Agent(r.uid)
+		switch {
+		case !ok, r.list.State() < began.State, r.compareLists(began) != "":
+			return nil
+		case n.Addr() == want.Addr():
+			if n.Key() == want.Key() {
+				renamed = awa.Condition{}
+			}
+			r.setUnregistered(renamed)
+		case time.Since(looked) >= elsewherePoll:
+			r.setUnregistered(r.entryElsewhere(ctx, n, want))
+			looked = time.Now()
+		}
+		if (r.rejoin || r.takeOver) && !r.raft.HoldsMore() { // otherwise the entry may be removed already
+			r.rejoin, r.takeOver = false, false
+		}
+		if err := r.awaitList(ctx, entryPoll); err != nil {
+			return err
+		}
+	}
+}
+
+// serverRenamed returns a condition if the list still has this server's previous name. It ignores a
+// node that was renamed by hand.
+func (r *Replica) serverRenamed(want awa.Node) (awa.Condition, error) {
+	entry, ok := r.list.Agent(r.uid)
+	if !ok || entry.Key() == want.Key() {
+		return awa.Condition{}, nil
+	}
+	names := map[string]bool{}
+	err := consensus.EachChange(r.list, r.list.State(), func(c awa.Change) {
+		if n, _, _, err := c.Node(); err == nil && n.ID == entry.ID && c.Action != awa.Delete {
+			names[n.Key()] = true
+		}
+	})
+	if err != nil || len(names) > 1 { // agents never rename nodes, so a user did
+		return awa.Condition{}, err
+	}
+	return wasRenamed(entry, want), nil
+}
+
+// entryElsewhere returns the problem, if any, with an entry whose address differs from this agent's.
+func (r *Replica) entryElsewhere(ctx context.Context, entry, want awa.Node) awa.Condition {
+	switch who, _ := r.whoAnswers(ctx, entry); who {
+	case thisProcess:
+		return awa.Condition{}
+	case itsAgent:
+		return r.copyOf(entry)
+	}
+	return listedElsewhere(entry, want)
+}
+
+// setUnregistered records why this agent is not registered as configured. The zero Condition clears the reason.
+func (r *Replica) setUnregistered(why awa.Condition) {
+	switch before := r.set(&r.unregistered, why); {
+	case why.Code != "" && (why.Code != before.Code || why.Text != before.Text):
+		r.log.Warn("not registered as configured", "code", string(why.Code), "why", why.Text)
+	case why.Code == "" && before.Code != "":
+		r.log.Info("registered as configured again", "code", string(before.Code))
+	}
+}
+
+const (
+	// levelAsked is how many agents upToDate asks.
+	levelAsked = 3
+	// levelWait is how long register and upToDate wait for missing changes.
+	levelWait = 10 * time.Second
+)
+
+// upToDate asks a few agents and reports whether none is ahead. An agent that was stopped just after
+// it registered a new address may lack that edit, and must not trust its old entry.
+func (r *Replica) upToDate(ctx context.Context) bool {
+	var addrs []string
+	for _, n := range r.otherAgents() {
+		addrs = append(addrs, n.Addr())
+	}
+	had, answers := r.list.State(), r.pingAll(ctx, addrs[:min(len(addrs), levelAsked)])
+	if !slices.ContainsFunc(answers, func(a pinged) bool { return a.State > had && r.ours(a.Cluster, a.History) }) {
+		return true
+	}
+	r.await(ctx, had+1, levelWait) // not their state, which could be wrong
+	return r.list.State() == had
+}
+
+// registration returns the edit that registers this agent, or why the agent must wait, or neither if
+// it is registered.
+func (r *registrar) registration(ctx context.Context) (e *awa.ParsedEdit, why awa.Condition, err error) {
+	nodes, want := r.list.Nodes(), r.cfg.Node
+	byUID := slices.IndexFunc(nodes, func(n awa.Node) bool { return n.UID == r.uid })
+	byName := slices.IndexFunc(nodes, func(n awa.Node) bool { return n.Key() == want.Key() })
+	if byUID >= 0 {
+		want.Name, byName = nodes[byUID].Name, byUID
+	}
+	if byUID >= 0 && nodes[byUID].Addr() == want.Addr() {
+		old := nodes[byUID]
+		if r.newClusterName() != "" || !old.ConfiguredAs(old.Configure(want.Labels, want.Ephemeral)) {
+			e, err = r.registrationEdit(awa.Update, old, want)
+		}
+		return e, awa.Condition{}, err
+	}
+	planned := byName >= 0 && nodes[byName].UID == ""
+	if byUID < 0 && !planned && !r.rejoin && !r.takeOver {
+		if why, err := r.removed(want); why.Code != "" || err != nil {
+			return nil, why, err
+		}
+	}
+	if byName < 0 {
+		e, err = r.registrationEdit(awa.Create, awa.Node{}, want)
+		return e, awa.Condition{}, err
+	}
+	old := nodes[byName]
+	if !r.takeOver && old.Kind() == awa.KindAgent {
+		if why := r.claimBlocked(ctx, old); why.Code != "" {
+			return nil, why, nil
+		}
+	}
+	e, err = r.registrationEdit(awa.Update, old, want)
+	return e, awa.Condition{}, err
+}
+
+// newClusterName is the name to give to the cluster, "" for none.
+func (r *Replica) newClusterName() string {
+	if r.list.ClusterName() != "" {
+		return ""
+	}
+	return r.cfg.ClusterName
+}
+
+// removed returns a condition if this agent's entry was removed from the list, naming who removed it.
+// The agent must then not register again by itself.
+func (r *Replica) removed(want awa.Node) (awa.Condition, error) {
+	var entry uint64 // the node that had this agent's uid last
+	var last awa.Change
+	err := consensus.EachChange(r.list, r.list.State(), func(c awa.Change) {
+		if entry == 0 && !strings.Contains(c.Data, r.uid) {
+			return
+		}
+		n, _, _, err := c.Node()
+		switch {
+		case err != nil:
+		case c.Action == awa.Delete:
+			if n.ID == entry {
+				last, entry = c, 0
+			}
+		case n.UID == r.uid:
+			last, entry = awa.Change{}, n.ID
+		case n.ID == entry:
+			last, entry = awa.Change{}, 0 // another agent took the node over
+		}
+	})
+	if err != nil || last.ID == 0 {
+		return awa.Condition{}, err
+	}
+	_, by, at, err := last.Node()
+	if err != nil || by == awa.ByExpiry { // an expired node may come back
+		return awa.Condition{}, nil
+	}
+	return wasRemoved(want, by, at), nil
+}
+
+// registrationEdit returns the edit that changes entry old to want, with this agent's uid. old is zero
+// for a new entry. want has the configured labels and Ephemeral.
+func (r *Replica) registrationEdit(a awa.Action, old, want awa.Node) (*awa.ParsedEdit, error) {
+	fields := map[string]any{"name": want.Name, "host": want.Host, "port": want.Port, "uid": r.uid, "by": "agent " +
+		want.Name}
+	if a == awa.Update {
+		fields["id"] = old.ID
+	}
+	if old.Kind() != awa.KindAgent {
+		for _, key := range []string{awa.KeyTCP, awa.KeyICMP, awa.KeyFrom, awa.KeyImported, awa.KeyImportRecord} {
+			fields[key] = nil
+		}
+	}
+	if n := old.Configure(want.Labels, want.Ephemeral); !n.ConfiguredAs(old) {
+		fields["labels"], fields["ephemeral"], fields["configured"] = n.Labels, n.Ephemeral, n.Configured
+	}
+	if name := r.newClusterName(); name != "" {
+		fields["cluster_name"] = name
+	}
+	e, err := ownEdit(a, old, fields)
+	return &e, err
+}
+
+// ownEdit returns an edit by this agent, which is refused if the node has changed since n was read.
+func ownEdit(a awa.Action, n awa.Node, fields map[string]any) (awa.ParsedEdit, error) {
+	b, err := json.Marshal(fields)
+	if err != nil {
+		return awa.ParsedEdit{}, err
+	}
+	e, err := awa.Edit{Action: a, Data: b, Key: awa.NewUID(), IfChanged: n.Changed}.Parse()
+	if err != nil {
+		return e, err
+	}
+	return e.Stamped("", time.Now())
+}

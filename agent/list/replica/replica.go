@@ -1,0 +1,321 @@
+package replica
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"math/rand/v2"
+	"net"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"are-we-alive/agent/list/consensus"
+	"are-we-alive/pkg/awa"
+)
+
+// List is the node list, on disk. Its methods are safe for concurrent use; an error
+// other than an *awa.Fault means that the disk failed and nothing was done.
+type List interface {
+	consensus.List
+	Nodes() []awa.Node
+	ClusterName() string
+	Agent(uid string) (awa.Node, bool)
+	// Apply adds changes that other agents sent, skipping those that the list already has.
+	Apply([]awa.Change) error
+	// Damaged returns the first file damage that a read has found.
+	Damaged() error
+	// SetEpoch records the highest epoch seen.
+	SetEpoch(epoch uint64) error
+	// Wait returns when the state is reached or ctx ends.
+	Wait(ctx context.Context, state uint64) error
+}
+
+// Peers talks to other agents. Addresses are host:port. Errors are
+// *awa.PingError when nobody was reached and *awa.Fault when refused.
+type Peers interface {
+	Ping(ctx context.Context, addr string, fresh bool) (awa.Self, error)
+	// ClusterStatus returns an agent's view of the named nodes.
+	ClusterStatus(ctx context.Context, addr string, cached bool, nodes ...string) (awa.ClusterStatus, error)
+	// Sync fails with awa.ErrDiverged if the remote list has another digest at that state.
+	Sync(ctx context.Context, addr string, since awa.Position, limit int) (awa.ChangeSet, error)
+	// Fetch is like Sync, but works across clusters and histories, and so does NodesOf.
+	Fetch(ctx context.Context, addr string, since awa.Position, limit int) (awa.ChangeSet, error)
+	NodesOf(ctx context.Context, addr string) (awa.NodeSet, error)
+	Push(ctx context.Context, addr string, c awa.Change) error
+	Edit(ctx context.Context, addr string, e awa.Edit, hops int) (uint64, awa.Node, error)
+	// DialRaft fails with awa.ErrOtherAgent unless the agent there has the uid.
+	DialRaft(ctx context.Context, addr, uid string) (net.Conn, error)
+}
+
+// Seen is how another agent looked in the last background sweeps.
+type Seen struct {
+	Online bool
+	// Elsewhere is set if it answers other agents but not this agent.
+	Elsewhere bool
+	RTT       time.Duration // of its last answer
+	For       time.Duration // how long it has been online or offline
+}
+
+// Config is what a Replica needs. All fields but Contacts and ClusterName must be set.
+type Config struct {
+	List  List
+	Peers Peers
+	// Dir is the data directory, for set-aside changes, the record of led.go, and a release's Raft snapshots.
+	Dir string
+	// Node is this agent's node as configured.
+	Node awa.Node
+	// Instance identifies this process in its ping answers.
+	Instance string
+	// Seen returns the last sighting of a node. ok is false if it has not been checked yet.
+	Seen func(awa.Node) (seen Seen, ok bool)
+	// WhyNoLeader returns what keeps the voters from deciding edits, and what to do.
+	WhyNoLeader func() string
+	// Contacts are addresses of agents that may know the cluster.
+	Contacts []string
+	// ClusterName is the name to give the cluster if it has none. "" leaves it unnamed.
+	ClusterName string
+	// Rejoin lets this agent register although it was removed from the list. TakeOver lets it register
+	// although another agent has its entry. Each applies once.
+	Rejoin, TakeOver bool
+	Timing           Timing
+	Log              *slog.Logger
+}
+
+// Timing sets a Replica's timeouts. Zero fields mean the default.
+type Timing struct {
+	consensus.Timing
+	// Move is how long this agent's listed address must be silent before it registers a new address, 30 s.
+	Move time.Duration
+	// Vacate is how long an agent must be offline before an agent with the same name and another uid
+	// takes over its entry, 5 min.
+	Vacate time.Duration
+	// Patience is how long an edit waits for a leader before it is refused,
+	// 8 s by default. It must be longer than an election takes, which is up to
+	// about three times Heartbeat after a leader was killed.
+	Patience time.Duration
+}
+
+// WithDefaults returns the timing with a default in place of each zero field.
+func (t Timing) WithDefaults() Timing {
+	return Timing{
+		Timing: t.Timing.WithDefaults(), Move: cmp.Or(t.Move, 30*time.Second), Vacate: cmp.Or(t.Vacate, 5*time.Minute),
+		Patience: cmp.Or(t.Patience, 8*time.Second),
+	}
+}
+
+// attempt returns the timeout for forwarding an edit to one agent. It leaves time to try other agents.
+func (t Timing) attempt() time.Duration { return t.Patience / 3 }
+
+// Replica is one agent's part in the replication. It is safe for concurrent
+// use.
+type Replica struct {
+	cfg  Config
+	list List
+	log  *slog.Logger
+	uid  string
+	raft *consensus.Consensus
+
+	started time.Time // when New was called
+
+	wakeManager chan struct{} // capacity 1: check the voters now
+	wakeSync    chan struct{} // capacity 1: another agent is ahead
+	copied      atomic.Bool   // another agent with the same uid answers for this agent's entry
+	// Since when the conditions of takeLostVote and takeVoidVotes hold. Only manage uses them.
+	voteLostAt, votesVoidAt time.Time
+
+	mu           sync.Mutex
+	peers        peerTable
+	conflict     awa.Condition // why this agent's list is not the right one
+	unregistered awa.Condition // why this agent is not registered as configured
+	behind       awa.Condition // why this leader can't take a newer list
+	saved        awa.Condition // the newest file of changes that were set aside
+	// From ledSince to ledUntil this agent has known a leader of its history, ignoring short gaps for
+	// elections. New sets both to the current time.
+	ledSince, ledUntil time.Time
+	// heardNewer is set if peers may have a newer list, so that most edits need not look.
+	heardNewer bool
+	// resisted has the later histories that must give way to ours, as of the last followHistory.
+	resisted map[awa.History]bool
+
+	asking asking
+	led    ledRecord
+
+	noted savedFiles // only noteSaved uses it, so it needs no lock
+	acks  acknowledgements
+}
+
+// New makes a Replica; it starts nothing.
+func New(cfg Config) *Replica {
+	cfg.Timing = cfg.Timing.WithDefaults()
+	now := time.Now()
+	r := &Replica{cfg: cfg, list: cfg.List, log: cfg.Log, uid: cfg.List.Meta().UID, started: now, peers: peerTable{},
+		wakeManager: make(chan struct{}, 1), wakeSync: make(chan struct{}, 1), ledSince: now, ledUntil: now}
+	r.led.load(cfg.Dir)
+	r.raft = consensus.New(consensus.Config{
+		List: cfg.List, Dial: r.dial, Ask: r.ask, Name: r.name, Timing: cfg.Timing.Timing, Log: cfg.Log,
+	})
+	return r
+}
+
+// Run replicates the list until ctx ends, and then stops Raft. It returns early with an error if the
+// disk fails or Raft can't start. The data directory must have a list (see consensus.Bootstrap and
+// Join).
+func (r *Replica) Run(ctx context.Context) error {
+	r.noteSaved()
+	defer context.AfterFunc(ctx, r.raft.Disk.Close)()
+	err := r.raft.Disk.Retry(func() error { return r.start(ctx) })
+	if err == nil {
+		group, ctx := errgroup.WithContext(ctx)
+		for _, loop := range []func(context.Context) error{
+			r.raft.Disk.Fatal, r.keepUp, r.pushNews, r.manage, r.watchCallers, r.expire, r.recordLed,
+		} {
+			group.Go(func() error { return loop(ctx) })
+		}
+		err = group.Wait()
+	}
+	r.raft.Disk.Close()
+	if slow := r.raft.Stop(700 * time.Millisecond); slow != nil { // acknowledged edits are already on disk
+		r.log.Info("the replication did not end in time", "error", slow)
+	}
+	if errors.Is(err, consensus.ErrEnding) { // ctx has ended
+		return nil
+	}
+	return err
+}
+
+// start starts Raft, once it is clear that this agent's data is not a copy.
+func (r *Replica) start(ctx context.Context) error {
+	if err := consensus.Upgrade(r.list, r.cfg.Dir); err != nil {
+		return fmt.Errorf("upgrade Raft's data in %s: %w", r.cfg.Dir, err)
+	}
+	if err := r.holdIfCopy(ctx); err != nil {
+		return err
+	}
+	return r.raft.Start()
+}
+
+// HandOver hands the leadership over to another voter, if this agent leads and there is
+// another one. It takes at most a second.
+func (r *Replica) HandOver() { r.raft.HandOver("") }
+
+// IsLeader reports whether this agent is the leader.
+func (r *Replica) IsLeader() bool { return r.raft.IsLeader() }
+
+// Describe fills in the replication fields of a ping answer.
+func (r *Replica) Describe(self *awa.Self) {
+	m, own := r.list.Meta(), ownList(r.list)
+	self.UID, self.Cluster, self.History, self.State, self.Digest = own.uid, own.cluster, own.history, own.State, own.Digest
+	if m.Fork != (awa.Position{}) {
+		self.Fork = &m.Fork
+	}
+	for _, c := range r.ownConditions() {
+		self.Health = append(self.Health, c.Code)
+	}
+	self.Leader, self.Led = r.Leader(), uint64(r.ledFor().Seconds())
+	self.LogTerm, self.LogIndex = r.raft.Last()
+	if v := m.Voters; v.Index > 0 {
+		v.Since = v.Mark().Since // 0 would mean a released version
+		if r.IsLeader() {
+			_, v.Term, _ = r.raft.Leader()
+		}
+		self.Voters = &v
+	}
+	if slices.Contains(m.Voters.UIDs, r.uid) {
+		self.LedDuring = r.led.report(m.History, time.Now())
+	}
+}
+
+// AcceptRaft returns nil if Raft streams from an agent are accepted now, and otherwise the reason. An agent obeys no
+// leader and votes for no candidate whose voters are older than its own.
+func (r *Replica) AcceptRaft(from awa.Caller) error {
+	if r.hasOlderVoters(from) {
+		return awa.Faultf(awa.ErrConflict, "%s knows newer voters than %s, which must catch up first", r.ownName(),
+			r.name(from.UID))
+	}
+	if !r.raft.Running() {
+		return awa.Faultf(awa.ErrStopping, "the agent is starting or stopping: try again")
+	}
+	return nil
+}
+
+// RaftStream takes over a Raft stream.
+func (r *Replica) RaftStream(conn net.Conn) { r.raft.Accept(conn) }
+
+// DropStreams closes all Raft streams and returns how many were open. Raft reopens them with the current keys.
+func (r *Replica) DropStreams() int { return r.raft.DropStreams() }
+
+// addr returns the address of an agent by its uid, or "".
+func (r *Replica) addr(uid string) string {
+	return r.peer(uid).addr(r.listed(uid), r.online(uid), time.Now())
+}
+
+// seen returns the last sighting of an agent. ok is false if it is unlisted or unchecked.
+func (r *Replica) seen(uid string) (seen Seen, ok bool) {
+	if n, listed := r.list.Agent(uid); listed {
+		return r.cfg.Seen(n)
+	}
+	return Seen{}, false
+}
+
+// online reports whether another agent was online in the last sweep.
+func (r *Replica) online(uid string) bool {
+	seen, _ := r.seen(uid)
+	return seen.Online
+}
+
+// offline reports whether another agent was checked and found not online. An unchecked agent is
+// neither online nor offline.
+func (r *Replica) offline(uid string) bool {
+	seen, ok := r.seen(uid)
+	return ok && !seen.Online
+}
+
+// listed returns the address that the list has for an agent, "" for none.
+func (r *Replica) listed(uid string) string {
+	if n, ok := r.list.Agent(uid); ok {
+		return n.Addr()
+	}
+	return ""
+}
+
+// otherAgents returns the nodes of all other agents, in random order.
+func (r *Replica) otherAgents() []awa.Node {
+	all := slices.DeleteFunc(slices.Clone(r.list.Nodes()), func(n awa.Node) bool { return n.UID == "" || n.UID == r.uid })
+	rand.Shuffle(len(all), func(i, j int) { all[i], all[j] = all[j], all[i] })
+	return all
+}
+
+// name returns a node's name by its agent's uid, or the uid itself.
+func (r *Replica) name(uid string) string {
+	if n, ok := r.list.Agent(uid); ok {
+		return n.Name
+	}
+	return uid
+}
+
+// ours reports whether cluster and h match the local list.
+func (r *Replica) ours(cluster string, h awa.History) bool {
+	m := r.list.Meta()
+	return cluster == m.Cluster && h == m.History
+}
+
+// await waits until the list has reached a state, but no longer than within. It returns List.Wait's error.
+func (r *Replica) await(ctx context.Context, state uint64, within time.Duration) error {
+	ctx, cancel := context.WithTimeout(ctx, within)
+	defer cancel()
+	return r.list.Wait(ctx, state)
+}
+
+// wake signals a channel of capacity 1. It never blocks.
+func wake(c chan<- struct{}) {
+	select {
+	case c <- struct{}{}:
+	default:
+	}
+}

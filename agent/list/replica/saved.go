@@ -1,0 +1,68 @@
+package replica
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"are-we-alive/agent/host/command"
+	"are-we-alive/agent/list/backup"
+	"are-we-alive/pkg/awa"
+)
+
+// justSaved is the age up to which a file is logged when the agent starts. The agent may have written it while it
+// opened its data, or ended before it could log the file.
+const justSaved = time.Minute
+
+// savedFiles is what noteSaved found when it last looked.
+type savedFiles struct {
+	all   []backup.SavedFile
+	agent string // the name of this agent; "" before the first look
+}
+
+// noteSaved logs each new file of backup.SetAside, and makes the newest one a condition until it is removed.
+func (r *Replica) noteSaved() {
+	before := r.noted
+	r.noted = savedFiles{all: backup.SavedFiles(r.cfg.Dir), agent: r.ownName()}
+	if r.noted.agent == before.agent && slices.Equal(r.noted.all, before.all) {
+		return
+	}
+	for _, file := range r.noted.all {
+		isFromLastRun := before.agent == "" && time.Since(file.At) > justSaved
+		if !isFromLastRun && !slices.Contains(before.all, file) {
+			r.logSaved(file.Path)
+		}
+	}
+	var condition awa.Condition
+	if len(r.noted.all) > 0 {
+		newest := r.noted.all[len(r.noted.all)-1]
+		condition = savedChanges(r.noted.agent, backup.Describe(newest.Path, r.list.Nodes()), newest.Path)
+		condition.Since = newest.At.Unix()
+	}
+	r.set(&r.saved, condition)
+}
+
+// logSaved logs a new file of saved changes.
+func (r *Replica) logSaved(path string) {
+	saved, err := backup.ReadSaved(path)
+	if err != nil {
+		r.log.Warn("can't read a file of saved changes", "file", path, "error", err)
+		return
+	}
+	r.log.Error("saved conflicting changes to a file", "file", path, "changes", len(saved.Changes), "remedy",
+		"repeat the changes that you need, then remove the file: awa-agent changes --file "+command.Quote(path))
+}
+
+// SavedAt returns when this agent wrote its newest file of saved changes, in Unix seconds, or 0 if it has none.
+func (r *Replica) SavedAt() int64 {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.saved.Since
+}
+
+// savedChanges is the condition of an agent that has saved the changes that what describes to a file.
+func savedChanges(name, what, path string) awa.Condition {
+	file := command.Quote(path)
+	return awa.NewCondition(awa.SetAside, name, name+" saved "+what,
+		fmt.Sprintf("run `sudo awa-agent changes --file %s` to see how to repeat them. Then run `sudo rm %[1]s`", file))
+}

@@ -1,0 +1,66 @@
+package store
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"are-we-alive/agent/list/backup"
+	"are-we-alive/pkg/awa"
+)
+
+// replace makes changes, from id 1, the file's list. It first saves the changes that this drops to a file beside the
+// database, with the reason why. If they can't be saved, it changes nothing. The caller holds deciding.
+func (s *Store) replace(changes []awa.Change, m awa.Meta, why string) error {
+	path, err := s.saveDropped(changes, why)
+	if err != nil {
+		return fmt.Errorf("save the conflicting changes: %w", err)
+	}
+	err = s.rewrite(changes, m)
+	if err != nil && path != "" && !s.isUncertain() { // the list still has the changes, and a retry saves them again
+		return errors.Join(err, os.Remove(path))
+	}
+	return err
+}
+
+// saveDropped saves the list's changes from the first one that differs from next. It returns "" if there is nothing to save.
+func (s *Store) saveDropped(next []awa.Change, why string) (path string, err error) {
+	old, err := s.held(0, s.list.State())
+	if errors.Is(err, awa.ErrDamaged) { // it can't be read, and next repairs it
+		return "", nil
+	} else if err != nil {
+		return "", err
+	}
+	common := awa.Position{Digest: awa.FirstDigest(s.meta.Cluster)}
+	for i := 0; i < min(len(old), len(next)) && old[i].Same(next[i]); i++ {
+		common = awa.Position{State: old[i].ID, Digest: common.Digest.Next(old[i])}
+	}
+	dropped := old[common.State:]
+	if !slices.ContainsFunc(dropped, s.isWorthSaving) {
+		return "", nil
+	}
+	set := awa.ChangeSet{
+		Cluster: s.meta.Cluster, History: s.meta.History, State: s.list.State(), Digest: s.digest, Changes: dropped,
+	}
+	return backup.SetAside(filepath.Dir(s.path), set, common, why, time.Now())
+}
+
+// isWorthSaving reports whether a change is anything but the registration of an agent that is alone on its list. Such
+// an agent registers again.
+func (s *Store) isWorthSaving(c awa.Change) bool {
+	n, by, _, err := c.Node()
+	isOwnRegistration := err == nil && n.UID == s.meta.UID && strings.HasPrefix(by, "agent ")
+	hasHadOneNode := s.list.Head().NextID <= 2
+	return !isOwnRegistration || !hasHadOneNode
+}
+
+// isUncertain reports whether the last write failed and may still be on disk.
+func (s *Store) isUncertain() bool {
+	s.writing.Lock()
+	defer s.writing.Unlock()
+	return s.failed != nil
+}

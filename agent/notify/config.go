@@ -1,0 +1,200 @@
+package notify
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"are-we-alive/agent/notify/delivery"
+	"are-we-alive/pkg/awa"
+)
+
+// Target is one entry of the notify setting: a URL and its options.
+type Target struct {
+	URL delivery.URL
+	// After is how long a problem must last before it is sent.
+	After time.Duration
+	// Repeat is the interval between reminders of open problems. 0 means never.
+	Repeat time.Duration
+	// Resolved enables a message when a problem ends.
+	Resolved bool
+	// Routes has one route for each entry with this URL. An alarm's changes and its end are sent regardless.
+	Routes Routes
+}
+
+// Config is the notify setting. It implements encoding.TextUnmarshaler.
+type Config struct{ Targets []Target }
+
+// The bounds of a Config.
+const (
+	maxTargets           = 20
+	maxAfter             = 24 * time.Hour
+	minRepeat, maxRepeat = time.Minute, 31 * 24 * time.Hour
+)
+
+// String implements fmt.Stringer, without secrets.
+func (c Config) String() string { return fmt.Sprint(c.Targets) }
+
+// UnmarshalText parses a bare URL or JSON: a URL string, an object, or an array of these. Errors are one sentence
+// about the setting and contain no secrets.
+func (c *Config) UnmarshalText(text []byte) error {
+	c.Targets = nil
+	text = bytes.TrimSpace(text)
+	if len(text) == 0 {
+		return nil
+	}
+	if !strings.ContainsRune(`["{`, rune(text[0])) { // a bare URL from the command line or the environment
+		text, _ = json.Marshal(string(text))
+	}
+	var entries []json.RawMessage
+	if text[0] != '[' {
+		entries = []json.RawMessage{text}
+	} else if json.Unmarshal(text, &entries) != nil {
+		return errors.New("must be a URL, or an array of URLs and objects")
+	}
+	if len(entries) > maxTargets {
+		return fmt.Errorf("has %d entries: at most %d are allowed", len(entries), maxTargets)
+	}
+	for i, entry := range entries {
+		if err := c.addEntry(entry); err != nil {
+			return fmt.Errorf("has a wrong entry: number %d %w", i+1, err)
+		}
+	}
+	return nil
+}
+
+// addEntry adds a target for each recipient of an entry.
+func (c *Config) addEntry(entry json.RawMessage) error {
+	t, err := readTarget(entry)
+	if err != nil {
+		return err
+	}
+	for _, recipient := range t.URL.Each() {
+		t.URL = recipient
+		if err := c.add(t); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// add adds a target that has one route. If its URL is there already, it adds the route, so that nothing is sent twice.
+func (c *Config) add(t Target) error {
+	i := slices.IndexFunc(c.Targets, func(o Target) bool { return o.URL.ID() == t.URL.ID() })
+	if i < 0 {
+		c.Targets = append(c.Targets, t)
+		return nil
+	}
+	earlier := &c.Targets[i]
+	switch {
+	case slices.ContainsFunc(earlier.Routes, t.Routes[0].equal):
+		return errors.New("is there twice")
+	case earlier.After != t.After, earlier.Repeat != t.Repeat, earlier.Resolved != t.Resolved:
+		return errors.New("has the URL of an earlier entry: give both the same after, repeat and resolved")
+	}
+	earlier.Routes = slices.Concat(earlier.Routes, t.Routes)
+	return nil
+}
+
+// readTarget reads one entry.
+func readTarget(entry json.RawMessage) (Target, error) {
+	var text string
+	fields := map[string]json.RawMessage{}
+	if json.Unmarshal(entry, &text) == nil {
+		fields["url"] = entry
+	} else if json.Unmarshal(entry, &fields) != nil {
+		return Target{}, errors.New(`must be a URL, or an object such as {"url": "ntfy://ntfy.sh/TOPIC", "after": "2m"}`)
+	}
+	if json.Unmarshal(fields["url"], &text) != nil || text == "" {
+		return Target{}, errors.New("has no url")
+	}
+	url, err := delivery.ParseURL(text)
+	if err != nil {
+		return Target{}, fmt.Errorf("%w, such as ntfy://ntfy.sh/TOPIC", err)
+	}
+	if err := url.Check(); err != nil {
+		return Target{}, err
+	}
+	t := Target{URL: url, Resolved: true, Routes: Routes{{}}}
+	for _, key := range slices.Sorted(maps.Keys(fields)) {
+		if err := t.readOption(key, fields[key]); err != nil {
+			return Target{}, err
+		}
+	}
+	return t, nil
+}
+
+// readOption reads one key of an entry.
+func (t *Target) readOption(key string, value json.RawMessage) (err error) {
+	switch key {
+	case "url":
+	case "after":
+		t.After, err = readTime(key, value, 0, maxAfter)
+	case "repeat":
+		t.Repeat, err = readTime(key, value, minRepeat, maxRepeat)
+	case "resolved":
+		if json.Unmarshal(value, &t.Resolved) != nil {
+			err = errors.New("has a resolved that is not true or false")
+		}
+	case "label":
+		t.Routes[0].Labels, err = readLabels(value)
+	case "severity":
+		t.Routes[0].CriticalOnly, err = readSeverity(value)
+	default:
+		if !strings.HasPrefix(key, "#") {
+			err = fmt.Errorf("has the unknown key %q: use url, label, severity, after, repeat and resolved", awa.Clip(key))
+		}
+	}
+	return err
+}
+
+// readLabels reads "KEY=VALUE", or an array of those that must all match.
+func readLabels(value json.RawMessage) (map[string]string, error) {
+	texts := make([]string, 1)
+	isText := json.Unmarshal(value, &texts[0]) == nil
+	if !isText && (json.Unmarshal(value, &texts) != nil || len(texts) == 0) {
+		return nil, errors.New(`has a wrong label: write "env=prod", or ["env=prod", "role=db"] to require both`)
+	}
+	labels := map[string]string{}
+	for _, text := range texts {
+		key, value, err := awa.ParseLabel(text)
+		if err != nil {
+			return nil, fmt.Errorf("has a wrong label: %w", err)
+		}
+		if earlier, ok := labels[key]; ok && earlier != value {
+			return nil, fmt.Errorf("has two values for the label %s: to select either, write one entry for each", key)
+		}
+		labels[key] = value
+	}
+	return labels, nil
+}
+
+// readSeverity reads the least severity, and reports whether it is critical.
+func readSeverity(value json.RawMessage) (criticalOnly bool, err error) {
+	var text string
+	if json.Unmarshal(value, &text) == nil {
+		switch awa.Severity(strings.ToLower(text)) {
+		case awa.SeverityCritical:
+			return true, nil
+		case awa.SeverityWarning:
+			return false, nil
+		}
+	}
+	return false, errors.New(`has a wrong severity: use "critical", or "warning" for all problems`)
+}
+
+// readTime reads a duration, which may be 0.
+func readTime(key string, value json.RawMessage, least, most time.Duration) (time.Duration, error) {
+	var text string
+	err := json.Unmarshal(value, &text)
+	d, wrong := time.ParseDuration(text)
+	if err != nil || wrong != nil || d != 0 && d < least || d > most || d < 0 {
+		return 0, fmt.Errorf("has a wrong %s: use a time up to %dh, such as \"10m\" or \"4h\"", key, int(most.Hours()))
+	}
+	return d, nil
+}

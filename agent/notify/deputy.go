@@ -1,0 +1,121 @@
+package notify
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"are-we-alive/agent/notify/delivery"
+	"are-we-alive/pkg/awa"
+)
+
+// An agent that can't reach a service asks other agents in turn to send the notification. It passes only the URL's
+// id, so only agents with the URL in their configuration can help. Others refuse, and the next agent is asked.
+//
+// A slow service may deliver a message even though the request failed. An attempt therefore stops after the first
+// agent that was slow to fail.
+
+const (
+	// deputies is how many agents one attempt asks. The next attempt continues with the following agents.
+	deputies = 5
+	// askWithin is how long an agent may take to send a message for this one, including the wait for the service.
+	askWithin = delivery.MaxSend + 3*time.Second
+	// slow is the time after which a failed request is assumed to have waited for the service.
+	slow = 5 * time.Second
+	// maxNotices is how many messages an agent passes on for others within noticeSpan.
+	maxNotices, noticeSpan = 20, time.Minute
+)
+
+// errNoDeputy is returned when no other agent could send the message.
+var errNoDeputy = errors.New("no other agent can send it either")
+
+// askOthers asks other agents to send a notification or call the heartbeat URL, and logs did on success. It starts
+// with the agent that succeeded last.
+func (d *Dispatcher) askOthers(ctx context.Context, notice awa.Notice, did string) error {
+	online := d.deputiesFor(notice)
+	for range min(deputies, len(online)) {
+		n := online[int(d.deputy.Load())%len(online)]
+		began := time.Now()
+		asking, cancel := context.WithTimeout(ctx, askWithin)
+		err := d.agent.Ask(asking, n.Addr(), notice)
+		cancel()
+		if err == nil {
+			if _, ok := d.asked.Allow(did); ok {
+				d.agent.Log.Info(did, "agent", n.Name)
+			}
+			return nil
+		}
+		d.agent.Log.Debug("another agent can't send the notification", "agent", n.Name, "error", err)
+		if errors.Is(err, awa.ErrServiceBusy) { // that agent knows when the pause ends
+			break
+		}
+		d.deputy.Add(1)
+		if ctx.Err() != nil || time.Since(began) >= slow {
+			break
+		}
+	}
+	return errNoDeputy
+}
+
+// noticeOf returns the request to send a text to the URL with the given id.
+func noticeOf(id string, text delivery.Text) awa.Notice {
+	return awa.Notice{To: id, Title: text.Title, Body: text.Body, Severity: text.Severity,
+		Incident: text.Incident, Escalates: text.Escalates}
+}
+
+// textOf reverses noticeOf.
+func textOf(n awa.Notice) delivery.Text {
+	return delivery.Text{Title: n.Title, Body: n.Body, Severity: n.Severity, Incident: n.Incident, Escalates: n.Escalates}
+}
+
+// deputiesFor returns the other online agents, without those that are known to lack the notice's channel. It also
+// leaves out released agents for an incident, because they would open a new one for each text.
+func (d *Dispatcher) deputiesFor(notice awa.Notice) (all []awa.Node) {
+	v, known := d.latest()
+	for _, st := range v.Nodes {
+		lacks := false
+		if self := known[st.Node.UID]; self != nil && (self.Channels != nil || notice.Incident != "") {
+			_, has := channelOf(self, notice.To)
+			lacks = !has
+		}
+		if st.Verdict == awa.Online && st.Node.UID != "" && st.Node.UID != d.agent.UID && !lacks {
+			all = append(all, st.Node)
+		}
+	}
+	return all
+}
+
+// admit counts a message for another agent. It returns the sender for the URL with the given id, or nil if that is
+// not configured, and reports whether the message is within the rate limit.
+func (d *Dispatcher) admit(id string) (send sender, ok bool) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if time.Since(d.noticed) >= noticeSpan {
+		d.noticed, d.notices = time.Now(), 0
+	}
+	if send = d.senders[id]; send != nil {
+		d.notices++
+	}
+	return send, d.notices <= maxNotices
+}
+
+// PassOn sends a notice for an agent that can't reach the service. own is this agent's name. Errors are
+// awa.ErrServiceBusy or awa.ErrNotReachable.
+func (d *Dispatcher) PassOn(ctx context.Context, own string, n awa.Notice) error {
+	send, ok := d.admit(n.To)
+	switch {
+	case send == nil:
+		return awa.Faultf(awa.ErrNotReachable, "the configuration of %s has no such entry in notify: give all agents the same",
+			own)
+	case !ok:
+		return awa.Faultf(awa.ErrNotReachable, "%s has passed on %d messages within %s: wait", own, maxNotices, noticeSpan)
+	}
+	err := send(ctx, textOf(n))
+	if _, isBusy := errors.AsType[*delivery.BusyError](err); isBusy {
+		return awa.Faultf(awa.ErrServiceBusy, "%v", err)
+	}
+	if err != nil {
+		return awa.Faultf(awa.ErrNotReachable, "%v", err)
+	}
+	return nil
+}

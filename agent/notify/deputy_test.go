@@ -1,0 +1,40 @@
+package notify
+
+import (
+	"context"
+	"log/slog"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"are-we-alive/agent/notify/delivery"
+	"are-we-alive/pkg/awa"
+)
+
+// An agent that hangs ends the attempt, and the next attempt begins with another agent.
+func TestAskOthers_hangs(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var s awa.ClusterStatus
+		for _, name := range []string{"hangs", "works"} {
+			s.Nodes = append(s.Nodes, awa.NodeStatus{Node: awa.Node{Host: name, UID: name}, Verdict: awa.Online})
+		}
+		d := NewDispatcher(Agent{Log: slog.New(slog.DiscardHandler), Clock: time.Now,
+			Ask: func(ctx context.Context, addr string, _ awa.Notice) error {
+				if addr == s.Nodes[0].Node.Addr() {
+					<-ctx.Done()
+				}
+				return ctx.Err()
+			}})
+		d.Swept(Sweep{Status: s})
+		ctx, cancel := context.WithTimeout(t.Context(), time.Hour)
+		defer cancel()
+		began := time.Now()
+		err := d.askOthers(ctx, awa.Notice{To: "id"}, "sent")
+		if took := time.Since(began); err == nil || took <= delivery.MaxSend || took > delivery.MaxSend+5*time.Second {
+			t.Errorf("the first attempt ends after %s with %v", took, err)
+		}
+		if err := d.askOthers(ctx, awa.Notice{To: "id"}, "sent"); err != nil {
+			t.Errorf("the second attempt: %v", err)
+		}
+	})
+}

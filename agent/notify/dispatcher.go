@@ -1,0 +1,227 @@
+package notify
+
+import (
+	"context"
+	"log/slog"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"are-we-alive/agent/notify/delivery"
+	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/ratelog"
+)
+
+// Agent is what a Dispatcher needs from its agent. All fields must be set.
+type Agent struct {
+	UID   string
+	Store Memory
+	// Ask asks the agent at addr to send a notice.
+	Ask func(ctx context.Context, addr string, n awa.Notice) error
+	// Fetch returns what Dispatcher.Sent returns on the agent at addr.
+	Fetch func(ctx context.Context, addr, channel string) ([]byte, error)
+	// Clock is the clock of the sweeps.
+	Clock func() time.Time
+	Log   *slog.Logger
+}
+
+// Dispatcher runs all channels of an agent. Each has its own notifier, so a failing channel does not delay the others.
+// It is safe for concurrent use.
+type Dispatcher struct {
+	agent     Agent
+	swept     chan struct{}   // holds a token when there was a sweep
+	deputy    atomic.Uint32   // which of the other agents is asked first
+	asked     ratelog.Limiter // limits log lines about messages sent by other agents
+	beatFails atomic.Bool     // the last heartbeat failed
+
+	tracking sync.Mutex // apart from mu, so that ping answers don't wait for the work after a sweep
+	tracker  *tracker
+
+	mu        sync.Mutex
+	notifiers []*notifier       // the script first; not modified
+	senders   map[string]sender // by the id of the URL
+	hasURLs   bool
+	heartbeat delivery.URL
+	view      *view // the latest; nil before the first sweep
+	answers   answers
+	others    map[string]int // see awa.Channel.Others, by id
+	beaten    time.Time      // when the last heartbeat was due
+	notices   int            // sent for other agents since noticed
+	noticed   time.Time
+}
+
+// sender sends a text to a URL.
+type sender func(context.Context, delivery.Text) error
+
+// NewDispatcher returns a Dispatcher with no channels.
+func NewDispatcher(agent Agent) *Dispatcher {
+	return &Dispatcher{agent: agent, swept: make(chan struct{}, 1), tracker: newTracker()}
+}
+
+// channel is the configuration of a notifier.
+type channel struct {
+	id          string
+	releasedKey string // see newNotifier
+	to          Receiver
+	options     options
+}
+
+// Set replaces all channels. script is the on_event script, or "" for none, and repeat the interval between its reminders
+// of open problems, or 0 for none. heartbeat may be zero. Set must not be called concurrently with itself.
+func (d *Dispatcher) Set(script string, repeat time.Duration, targets []Target, heartbeat delivery.URL) {
+	var channels []channel
+	if script != "" {
+		to := Program{Path: script, Log: d.agent.Log}
+		channels = append(channels, channel{delivery.ScriptID(script), "", to, options{repeat: repeat, noDeputies: true}})
+	}
+	beat := func(ctx context.Context, _ delivery.Text) error { return heartbeat.Call(ctx) }
+	senders := map[string]sender{heartbeat.ID(): beat}
+	for _, t := range targets {
+		id, to := t.URL.ID(), NewReceiver(t)
+		to.Others = func(ctx context.Context, text delivery.Text) error {
+			notice := noticeOf(id, text)
+			return d.askOthers(ctx, notice, "can't reach the service: another agent sent the notification")
+		}
+		senders[id] = to.Send
+		channels = append(channels, channel{id, id, to, options{after: t.After, repeat: t.Repeat, routes: t.Routes}})
+	}
+	d.setChannels(channels)
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.senders, d.hasURLs, d.heartbeat = senders, len(targets) > 0, heartbeat
+}
+
+// setChannels replaces the notifiers, and keeps those whose channels remain.
+func (d *Dispatcher) setChannels(channels []channel) {
+	var notifiers []*notifier
+	for _, c := range channels {
+		n := d.notifier(c.id)
+		if n == nil {
+			n = newNotifier(c.id, c.releasedKey, d.agent, d.latest)
+		}
+		n.set(c.to, c.options)
+		notifiers = append(notifiers, n)
+	}
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.notifiers = notifiers
+}
+
+func (d *Dispatcher) each() []*notifier {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.notifiers
+}
+
+// notifier returns the notifier of a channel, or nil.
+func (d *Dispatcher) notifier(id string) *notifier {
+	all := d.each()
+	if i := slices.IndexFunc(all, func(n *notifier) bool { return n.id == id }); i >= 0 {
+		return all[i]
+	}
+	return nil
+}
+
+func (d *Dispatcher) latest() (*view, answers) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.view, d.answers
+}
+
+// Add records the watcher's events, which supply the details of later messages. It does not block.
+func (d *Dispatcher) Add(events []awa.Event) {
+	d.tracking.Lock()
+	defer d.tracking.Unlock()
+	d.tracker.add(events)
+}
+
+// Swept processes a background sweep. It does not block, and must not be called concurrently with itself.
+func (d *Dispatcher) Swept(s Sweep) {
+	if len(s.Status.Nodes) == 0 {
+		return
+	}
+	d.tracking.Lock()
+	v := d.tracker.update(s, d.agent.Clock())
+	d.tracking.Unlock()
+	_, known := d.latest()
+	known = known.after(v.Nodes, d.agent.UID)
+	others := map[string]int{}
+	for _, self := range known {
+		for _, c := range self.Channels {
+			others[c.ID]++
+		}
+	}
+	d.mu.Lock()
+	d.view, d.answers, d.others = v, known, others
+	d.mu.Unlock()
+	select {
+	case d.swept <- struct{}{}:
+	default:
+	}
+}
+
+// Describe fills in the fields of a ping answer that are about notifications.
+func (d *Dispatcher) Describe(self *awa.Self) {
+	d.mu.Lock()
+	notifiers, heartbeat, others := d.notifiers, d.heartbeat, d.others
+	self.NotifyURLs = d.hasURLs
+	d.mu.Unlock()
+	self.Notifies = len(notifiers) > 0
+	troubled := false
+	for _, n := range notifiers {
+		c, why, works := n.status()
+		self.Channels = append(self.Channels, c)
+		self.Notifies = self.Notifies && works
+		troubled = troubled || why != ""
+	}
+	if !heartbeat.IsZero() {
+		self.Channels = append(self.Channels, awa.Channel{ID: heartbeat.ID()})
+	}
+	self.Channels = self.Channels[:min(len(self.Channels), awa.MaxChannels)] // each agent serves any further ones itself
+	for i := range self.Channels {
+		self.Channels[i].Others = others[self.Channels[i].ID]
+	}
+	if troubled {
+		self.Health = append(self.Health, awa.NotNotified)
+	}
+}
+
+// Trouble returns the error of the first channel that has failed for a while, or "".
+func (d *Dispatcher) Trouble() string {
+	for _, n := range d.each() {
+		if _, why, _ := n.status(); why != "" {
+			return why
+		}
+	}
+	return ""
+}
+
+// Sent returns the JSON of what a channel was sent, for other agents that have it. ok is false for an unknown id.
+func (d *Dispatcher) Sent(id string) (ledger []byte, ok bool) {
+	n := d.notifier(id)
+	if n == nil {
+		return nil, false
+	}
+	return n.shared(), true
+}
+
+// Run sends the notifications and the heartbeat that are due after each sweep. When ctx ends, it cancels them,
+// waits for them and returns nil.
+func (d *Dispatcher) Run(ctx context.Context) error {
+	var running sync.WaitGroup
+	defer running.Wait()
+	for {
+		select {
+		case <-d.swept:
+		case <-ctx.Done():
+			return nil
+		}
+		for _, n := range d.each() {
+			running.Go(func() { n.send(ctx) })
+		}
+		if url, due := d.beatDue(); due {
+			running.Go(func() { d.beat(ctx, url) })
+		}
+	}
+}

@@ -1,0 +1,114 @@
+package notify
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"are-we-alive/agent/events"
+	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/diagnosis"
+)
+
+// Event is an event as the script gets it. The address and labels of its node are those from when the problem was
+// raised, because receivers such as Alertmanager know an alert by them.
+type Event struct {
+	awa.Event
+	Host   string            `json:"host,omitempty"`
+	Port   *awa.Port         `json:"port,omitempty"`
+	Labels map[string]string `json:"labels,omitempty"`
+	// Severity is critical, warning or ok. The end of a problem is ok.
+	Severity awa.Severity `json:"severity"`
+	// Headline and Advice are the words of check_awa for a problem. On is the server on which to follow the advice.
+	Headline string `json:"headline,omitempty"`
+	Advice   string `json:"advice,omitempty"`
+	On       string `json:"on,omitempty"`
+	// Announced is set for a reboot that the node's agent announced.
+	Announced bool `json:"announced,omitempty"`
+}
+
+// renamed is the Why of the event that ends a problem under an old name.
+const renamed = "it has another name now"
+
+// alarmEvent returns the event that raises a finding. n is the status of its node, and last the watcher's latest event
+// about a node that is the subject. since is when the state was first seen.
+func alarmEvent(f diagnosis.Finding, n *awa.NodeStatus, last awa.Event, since time.Time) Event {
+	e := Event{Severity: f.Severity}
+	switch {
+	case f.Verdict != "":
+		e = nodeEvent(n, last, since)
+		e.Severity = f.Severity
+	case f.IsNotChecked():
+		e.Event, e.Labels = events.Raised(f, since), f.Nodes[0].Labels
+		e.NodeID = f.Nodes[0].ID
+	case f.CheckState != "":
+		e.Event, e.Labels = events.Raised(f, since), f.Nodes[0].Labels
+	default:
+		e.Event = events.Raised(f, since)
+	}
+	if f.IsFlapping() && f.Verdict != "" {
+		e.Kind, e.Before, e.Lasted, e.Away, e.Why = awa.EventFlapping, "", 0, 0, f.Why()
+	}
+	e.At = inMilliseconds(e.At)
+	e.Cause, e.Detail = string(f.Cause), f.Why()
+	return e
+}
+
+// withWords adds the headline and the advice of a finding.
+func (e Event) withWords(f diagnosis.Finding) Event {
+	advice := f.Advice()
+	e.Headline, e.Advice, e.On = f.Headline(), advice.String(), advice.On
+	return e
+}
+
+// nodeEvent returns an event for a node's present status: last, the watcher's latest event, if that still describes it.
+func nodeEvent(n *awa.NodeStatus, last awa.Event, since time.Time) Event {
+	online := n.Verdict == awa.Online
+	isCurrent := last.Verdict == n.Verdict && !last.At.Before(n.Since)
+	settledAway := last.Kind == awa.EventSettled && !online
+	if !isCurrent || settledAway || last.Kind == awa.EventFlapping {
+		last = awa.Event{At: cmp.Or(n.Since, since), Kind: awa.EventKind(n.Verdict), Verdict: n.Verdict}
+		if !online {
+			last.Why, last.SeenBy = n.Reason(n.Failure()), n.SeenBy
+		}
+	}
+	last.NodeID, last.Node, last.At = n.Node.ID, n.Node.Name, inMilliseconds(last.At)
+	e := Event{Event: last, Host: n.Node.Host, Labels: n.Node.Labels, Severity: awa.SeverityOK}
+	if n.Node.Port != 0 && n.Node.Kind() != awa.KindPing {
+		e.Port = new(n.Node.Port)
+	}
+	return e
+}
+
+// maintenanceEvent returns the event that closes the problem of e for the time of a maintenance.
+func maintenanceEvent(e Event, at time.Time) Event {
+	e.Event = awa.Event{At: inMilliseconds(at), Kind: awa.EventMaintenance, NodeID: e.NodeID, Node: e.Node, Code: e.Code}
+	e.Severity = awa.SeverityOK
+	return e
+}
+
+// endEvent returns the event for a subject that is fine or gone. last is as in alarmEvent.
+func (v *view) endEvent(key subject, last awa.Event, since time.Time) Event {
+	e := Event{Severity: awa.SeverityOK,
+		Event: awa.Event{At: inMilliseconds(since), Kind: awa.EventRemoved, NodeID: key.node, Code: key.code, Node: key.name}}
+	n := v.nodes[key.name]
+	switch {
+	case key.code != "":
+		e.Kind = awa.EventCleared
+	case n != nil && n.Node.ID == key.node && key.cluster == v.ClusterName:
+		return nodeEvent(n, last, since)
+	case v.lists(key.node):
+		e.Why = renamed
+	}
+	return e
+}
+
+// lists reports whether a node with the id is on the list.
+func (v *view) lists(id uint64) bool {
+	byID := func(n awa.NodeStatus, id uint64) int { return cmp.Compare(n.Node.ID, id) }
+	_, found := slices.BinarySearchFunc(v.Nodes, id, byID)
+	return found
+}
+
+// inMilliseconds returns a time with the precision and zone of a message.
+func inMilliseconds(t time.Time) time.Time { return t.UTC().Truncate(time.Millisecond) }

@@ -1,0 +1,596 @@
+package notify
+
+import (
+	"fmt"
+	"maps"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"are-we-alive/agent/notify/delivery"
+	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/diagnosis"
+)
+
+// judge compares what the services of a world get with the truth. Its methods run with world.mu held.
+type judge struct {
+	*world
+	history []moment // one for each second
+	counts  counts
+	told    map[topic]*told
+	// problems has since when check_awa has shown each agent's problems.
+	problems map[sight]time.Time
+	goodbyes map[path]goodbye
+	// incidents has those that would be open if a service were PagerDuty, by id.
+	incidents map[*service]map[string]incident
+	complaint bool // only the first one is reported, because the rest follow from it
+}
+
+// incident is the last text of an open incident.
+type incident struct {
+	delivery.Text
+	by *server
+}
+
+// counts has how often things were seen.
+type counts map[string]int
+
+const (
+	allEvents      = "events compared with the truth"
+	repeatedEvents = "events that told people nothing new"
+)
+
+// moment is the truth in one second.
+type moment struct {
+	servers map[*server]server
+	blocked map[path]bool
+}
+
+func (m moment) reaches(from, to *server) bool {
+	a, b := m.servers[from], m.servers[to]
+	return from == to || a.linked && b.powered && b.linked && !m.blocked[path{from, to}]
+}
+
+func (m moment) works(s *server) bool {
+	copied := m.servers[s]
+	return copied.works()
+}
+
+func (m moment) answers(from, to *server) bool { return m.reaches(from, to) && m.works(to) }
+
+func (m moment) isUnchecked(s *server) bool { return m.servers[s].symptom == awa.CauseCantPing }
+
+// topic is a subject on one service.
+type topic struct {
+	service *service
+	name    string
+	code    awa.HealthCode
+}
+
+// told is what people have heard of a topic.
+type told struct {
+	last     Event
+	by       *server
+	at       time.Time
+	wasLate  bool      // the message waited for the link, and other messages overtook it
+	alarmAt  time.Time // of the last alarm
+	alarmBy  *server
+	repeated time.Time // the last alarm or reminder
+}
+
+// sight is a problem that check_awa shows on an agent.
+type sight struct {
+	agent    *server
+	name     string
+	code     awa.HealthCode
+	critical bool
+}
+
+type goodbye struct {
+	at    time.Time
+	grace time.Duration
+}
+
+func newJudge(w *world) *judge {
+	j := &judge{world: w, counts: counts{}, told: map[topic]*told{}, problems: map[sight]time.Time{},
+		goodbyes: map[path]goodbye{}}
+	j.incidents = map[*service]map[string]incident{}
+	excused := map[*service]time.Time{}
+	w.everySecond = func() {
+		j.record()
+		j.followProblems()
+		for _, s := range w.services {
+			if j.isExcused(s) {
+				excused[s] = time.Now()
+			}
+			j.checkSent(s, excused[s])
+		}
+	}
+	for _, s := range w.services {
+		s.delivered = func(d arrival) { j.checkMessage(s, d) }
+	}
+	return j
+}
+
+func (j *judge) complain(format string, args ...any) {
+	if !j.complaint {
+		j.complaint = true
+		j.note("WRONG: "+format, args...)
+		j.t.Errorf("after %v: %s", time.Since(j.began), fmt.Sprintf(format, args...))
+	}
+}
+
+func (j *judge) record() {
+	m := moment{servers: map[*server]server{}, blocked: maps.Clone(j.blocked)}
+	for _, s := range j.servers {
+		m.servers[s] = *s
+	}
+	j.history = append(j.history, m)
+}
+
+// during returns the moments of a period.
+func (j *judge) during(from, to time.Time) []moment {
+	index := func(t time.Time) int { return max(0, min(int(t.Sub(j.began).Seconds()), len(j.history))) }
+	return j.history[index(from):max(index(from), index(to.Add(time.Second)))]
+}
+
+// expect notes the agents that got a goodbye.
+func (j *judge) expect(s *server, why awa.StopReason, told []*server) {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	graces := map[awa.StopReason]time.Duration{awa.StopRestart: awa.RestartGrace, awa.StopReboot: awa.RebootGrace}
+	for _, o := range told {
+		j.goodbyes[path{s, o}] = goodbye{time.Now(), graces[why]}
+	}
+}
+
+// followProblems updates since when each running agent has had each problem that check_awa doesn't call OK.
+func (j *judge) followProblems() {
+	now := map[sight]time.Time{}
+	for _, s := range j.agents() {
+		if !s.works() {
+			continue
+		}
+		for _, f := range s.agent.findings {
+			if f.Severity == awa.SeverityOK || f.Maintained || f.IsFlapping() || !f.Grace.IsZero() || f.Code == awa.NotNotified {
+				continue
+			}
+			if f.IsNotChecked() {
+				f.Verdict, f.Code = "", notChecked
+			}
+			if f.Verdict != "" && j.answers(s, j.named(f.Name())) { // check_awa pings now, and a sweep can miss a blink
+				continue
+			}
+			for _, critical := range []bool{false, f.Severity == awa.SeverityCritical} {
+				key := sight{s, f.Name(), f.Code, critical}
+				now[key] = time.Now()
+				if since, ok := j.problems[key]; ok {
+					now[key] = since
+				}
+			}
+		}
+	}
+	j.problems = now
+}
+
+// isExcused reports whether an agent has NOT_NOTIFIED because of a service.
+func (j *judge) isExcused(s *service) bool {
+	return slices.ContainsFunc(j.agents(), func(a *server) bool {
+		if !a.works() || !slices.Contains(a.channels, s) {
+			return false
+		}
+		_, why, _ := a.agent.dispatcher.notifier(s.name).status()
+		return why != ""
+	})
+}
+
+// sweepLag is how much later than check_awa a background sweep can see a problem.
+const sweepLag = 6 * time.Second
+
+// checkSent checks the rule: what check_awa has called a problem for a minute has been sent. excused is when NOT_NOTIFIED
+// was last active.
+func (j *judge) checkSent(s *service, excused time.Time) {
+	for p, since := range j.problems {
+		if !slices.Contains(p.agent.channels, s) || !j.isFor(s, p.name, p.critical) {
+			continue
+		}
+		due := since.Add(time.Minute - sweepLag + s.options.after)
+		if time.Now().Before(due) {
+			continue
+		}
+		if time.Since(due) < time.Second {
+			j.counts["problems that lasted a minute on an agent with the channel"]++
+		}
+		t := j.told[topic{s, p.name, p.code}]
+		if t == nil {
+			t = &told{}
+		}
+		isOpen := t.last.Severity == awa.SeverityCritical || t.last.Severity == awa.SeverityWarning && !p.critical
+		switch {
+		case time.Since(excused) < time.Minute:
+		case isOpen:
+			j.checkReminded(s, p, since, t)
+		case j.hadTrouble(s, p.agent):
+		case t.by != nil && t.by != p.agent && j.wasOutOfTouch(p.agent, t): // two views, and the other one was told last
+		case t.at.After(since) && (t.by != p.agent || t.wasLate) && time.Since(t.at) < time.Minute:
+		default:
+			j.complain("%s has had the problem %s %s for %v (critical: %v), and %s was not told", p.agent.node.Name, p.name,
+				p.code, time.Since(since), p.critical, s.name)
+		}
+	}
+	j.checkDeathsSent(s, excused)
+}
+
+// isFor reports whether a service is meant to get a problem of the named node, or of the list if the name is "".
+func (j *judge) isFor(s *service, name string, critical bool) bool {
+	for _, r := range s.options.routes {
+		rack, isLimited := r.Labels["rack"]
+		isItsNode := name == "" || !isLimited || j.named(name).node.Labels["rack"] == rack
+		if isItsNode && (critical || !r.CriticalOnly) {
+			return true
+		}
+	}
+	return len(s.options.routes) == 0
+}
+
+// checkRoute checks that an event is meant for a service. What follows an alarm always is, even if the sender
+// only suspects the alarm.
+func (j *judge) checkRoute(s *service, d arrival, e Event, before *told) {
+	followsAlarm := before.last.Severity != awa.SeverityOK || before.last.Kind == awa.EventMaintenance
+	missedEnd := !before.alarmAt.IsZero() && before.by != d.from
+	switch {
+	case !j.isFor(s, e.Node, true):
+		j.complain("%s got %q, but not that node", s.name, eventsText([]Event{e}))
+	case j.isFor(s, e.Node, e.Severity == awa.SeverityCritical):
+	case followsAlarm, missedEnd, d.Again:
+		j.counts["events that followed an alarm to a channel for critical problems"]++
+	default:
+		j.complain("%s got %q, but only critical problems", s.name, eventsText([]Event{e}))
+	}
+}
+
+// hadTrouble reports whether an agent was without a link in the last minute, or an attempt is under way or has just
+// failed. NOT_NOTIFIED follows if that lasts. If the sender died meanwhile, the next agent starts again.
+func (j *judge) hadTrouble(s *service, agent *server) bool {
+	unlinked := func(m moment) bool { return !m.servers[agent].linked }
+	if slices.ContainsFunc(j.during(time.Now().Add(-time.Minute), time.Now()), unlinked) {
+		return true
+	}
+	return slices.ContainsFunc(j.agents(), func(a *server) bool {
+		if time.Since(s.failedAt[a]) < time.Minute && (!a.works() || a.agent.started.After(s.failedAt[a])) {
+			return true
+		}
+		if !a.works() || !slices.Contains(a.channels, s) {
+			return false
+		}
+		c, _, _ := a.agent.dispatcher.notifier(s.name).status()
+		return c.State == awa.ChannelSending
+	})
+}
+
+// wasOutOfTouch reports whether an agent can't have learned of another agent's message, which followed an alarm.
+func (j *judge) wasOutOfTouch(agent *server, t *told) bool {
+	inTouch := 0
+	for _, m := range j.during(t.at, time.Now().Add(-45*time.Second)) {
+		if inTouch++; !m.answers(agent, t.by) || !m.works(agent) {
+			inTouch = 0
+		}
+		if inTouch > 20 {
+			return false
+		}
+	}
+	return !t.alarmAt.IsZero()
+}
+
+func (j *judge) checkReminded(s *service, p sight, since time.Time, t *told) {
+	late := s.options.repeat + time.Minute
+	if s.options.repeat > 0 && time.Since(t.repeated) > late && time.Since(since) > late && !j.hadTrouble(s, p.agent) &&
+		j.history[len(j.history)-1].answers(p.agent, t.by) && j.wasSteady(late) {
+		j.complain("%s was not reminded of %s %s for %v", s.name, p.name, p.code, time.Since(t.repeated))
+	}
+}
+
+// wasSteady reports whether no agent has failed or returned lately, so that one agent looked after an alarm all the time.
+func (j *judge) wasSteady(d time.Duration) bool {
+	now := j.history[len(j.history)-1]
+	return !slices.ContainsFunc(j.during(time.Now().Add(-d), time.Now()), func(m moment) bool {
+		return slices.ContainsFunc(j.agents(), func(a *server) bool {
+			return m.works(a) != now.works(a) || m.servers[a].linked != now.servers[a].linked
+		})
+	})
+}
+
+// checkDeathsSent checks the rule without relying on the watcher or the diagnosis: a node that has been dead for a
+// minute has an alarm, if an agent with the channel ran all that time and no grace applies.
+func (j *judge) checkDeathsSent(s *service, excused time.Time) {
+	minute := j.during(time.Now().Add(-time.Minute-s.options.after), time.Now())
+	if time.Since(excused) < time.Minute || time.Since(j.began) < 2*time.Minute {
+		return
+	}
+	for _, dead := range j.servers {
+		t := j.told[topic{s, dead.node.Name, ""}]
+		hasAlarm := t != nil && t.last.Severity != awa.SeverityOK
+		if dead.works() || hasAlarm || !j.isFor(s, dead.node.Name, true) {
+			continue
+		}
+		for _, a := range j.agents() {
+			isHeld := func(m moment) bool {
+				maintained := m.servers[dead].node.InMaintenance(time.Now().Add(-time.Minute - s.options.after))
+				return m.works(dead) || !m.works(a) || !m.servers[a].linked || maintained || m.isUnchecked(dead)
+			}
+			inGrace := j.inGrace(dead, time.Minute+s.options.after)
+			if slices.Contains(a.channels, s) && !inGrace && !slices.ContainsFunc(minute, isHeld) && !j.hadTrouble(s, a) &&
+				(t == nil || t.by == a || !j.wasOutOfTouch(a, t)) {
+				j.complain("%s has been dead for a minute, and %s has not told %s", dead.node.Name, a.node.Name, s.name)
+			}
+		}
+	}
+}
+
+// inGrace reports whether the grace of a node's last goodbye ended less than some time ago. Agents pass a goodbye on. It
+// doesn't count if the node has been back for longer than an agent can overlook.
+func (j *judge) inGrace(s *server, ago time.Duration) bool {
+	return slices.ContainsFunc(j.agents(), func(a *server) bool {
+		g := j.goodbyes[path{s, a}]
+		if time.Since(g.at) >= g.grace+ago {
+			return false
+		}
+		seen := 0
+		for _, m := range j.during(g.at, time.Now()) {
+			if m.works(a) && m.answers(a, s) {
+				seen++
+			}
+		}
+		return time.Duration(seen)*time.Second < viewAge
+	})
+}
+
+// checkMessage checks that a message is true, and notes what people have heard.
+func (j *judge) checkMessage(s *service, d arrival) {
+	j.counts["messages"]++
+	j.checkWords(s, d)
+	j.checkIncidents(s, d)
+	if last := len(s.inbox) - 2; last >= 0 && len(d.Events) == 0 {
+		before := s.inbox[last]
+		if len(before.Events) == 0 && before.from == d.from && before.arrived.Equal(d.arrived) {
+			j.complain("%s sent two reminders at once to %s", d.Agent, s.name)
+		}
+	}
+	for _, e := range d.Events {
+		key := topic{s, e.Node, e.Code}
+		if j.told[key] == nil {
+			j.told[key] = &told{last: Event{Severity: awa.SeverityOK}}
+		}
+		t := j.told[key]
+		j.counts[allEvents]++
+		j.counts["events of the kind "+string(e.Kind)]++
+		if t.last.Kind == e.Kind && t.last.Cause == e.Cause && t.last.State == e.State && e.Kind != awa.EventRebooted {
+			j.counts[repeatedEvents]++
+		}
+		j.checkRoute(s, d, e, t)
+		if wrong := j.whatIsFalse(d, e, t); wrong != "" {
+			j.complain("%s told %s %q, but %s", d.Agent, s.name, eventsText([]Event{e}), wrong)
+		}
+		t.last, t.by, t.at, t.wasLate = e, d.from, d.arrived, d.arrived.After(d.composed)
+		if e.Severity != awa.SeverityOK {
+			t.alarmAt, t.alarmBy, t.repeated = d.arrived, d.from, d.arrived
+		}
+	}
+	for _, e := range d.Open {
+		t := j.told[topic{s, e.Node, e.Code}]
+		if t == nil {
+			j.complain("%s is open on %s without an alarm", eventsText([]Event{e}), s.name)
+			continue
+		}
+		if t.last.Severity != e.Severity { // a receiver raises what is open
+			t.last, t.by, t.at, t.wasLate = e, d.from, d.arrived, d.arrived.After(d.composed)
+		}
+		if len(d.Events) == 0 {
+			t.repeated = d.arrived
+			j.counts["problems in reminders"]++
+		}
+	}
+}
+
+// checkIncidents follows the incidents that a message would open and close.
+func (j *judge) checkIncidents(s *service, d arrival) {
+	if j.incidents[s] == nil {
+		j.incidents[s] = map[string]incident{}
+	}
+	for _, text := range d.TextsFor(incidentTarget) {
+		before := j.incidents[s][text.Incident]
+		escalates := before.Severity == awa.SeverityWarning && text.Severity == awa.SeverityCritical
+		if escalates && text.Escalates {
+			j.counts["incidents that escalated"]++
+		}
+		if escalates && !text.Escalates && before.by == d.from {
+			j.complain("%q doesn't escalate the incident %q on %s", text.Title, before.Title, s.name)
+		}
+		if text.Severity == awa.SeverityOK {
+			delete(j.incidents[s], text.Incident)
+		} else {
+			j.incidents[s][text.Incident] = incident{text, d.from}
+		}
+	}
+}
+
+// viewAge is how old the pings behind a message can be when its sender composes it.
+const viewAge = freshFor + 5*time.Second
+
+// whatIsFalse returns how an event differs from the truth, or "".
+func (j *judge) whatIsFalse(d arrival, e Event, before *told) string {
+	if e.Node == "" {
+		return j.falseOfList(d, e)
+	}
+	s := j.named(e.Node)
+	lately := j.during(d.composed.Add(-viewAge), d.composed)
+	was := func(holds func(moment) bool) bool { return slices.ContainsFunc(lately, holds) }
+	maintained := !was(func(m moment) bool { return !m.servers[s].node.InMaintenance(d.composed) })
+	switch {
+	case e.Kind == awa.EventMaintenance:
+		return unless(was(func(m moment) bool { return m.servers[s].node.InMaintenance(d.composed.Add(-viewAge)) }), "it is not")
+	case e.Severity != awa.SeverityOK && maintained:
+		return "it is under maintenance"
+	case e.Code == awa.DiskFull:
+		return unless(was(func(m moment) bool { return m.servers[s].diskFull == (e.Kind == awa.EventRaised) }), "its disk differs")
+	case e.Code == notChecked:
+		isTrue := func(m moment) bool { return m.isUnchecked(s) == (e.Kind == awa.EventRaised) }
+		return unless(was(isTrue), "the opposite is true")
+	case e.Code == "" && !was(func(m moment) bool { return !m.isUnchecked(s) }):
+		return "it is not checked"
+	case e.Code == "CHECK:raid":
+		want := awa.CheckOK
+		if e.Kind == awa.EventRaised {
+			want = e.State
+		}
+		return unless(was(func(m moment) bool { return m.servers[s].check == want }), "its check has another state")
+	case e.Code != "":
+		return ""
+	case e.Verdict == awa.Online && !was(func(m moment) bool { return m.answers(d.from, s) }):
+		return "it doesn't answer"
+	case e.Verdict == awa.Online:
+		return j.falseOfDuration(d, e, before)
+	}
+	g := j.goodbyes[path{s, d.from}]
+	staysAway := !slices.ContainsFunc(j.during(g.at.Add(time.Second), d.composed), func(m moment) bool { return m.works(s) })
+	if d.composed.Sub(g.at) < g.grace && d.composed.Sub(g.at) > viewAge && staysAway && d.from.agent.started.Before(g.at) &&
+		g.at.Sub(d.from.agent.started) > viewAge && before.last.Severity == awa.SeverityOK && j.heardGoodbye(d.from, s, g) {
+		return "it announced that, and its grace lasts"
+	}
+	fits := func(m moment) bool { return fitsCause(m, d.from, s, diagnosis.Cause(e.Cause)) }
+	return unless(was(fits), "its cause is not "+e.Cause)
+}
+
+// heardGoodbye reports whether an agent saw a node online when it said goodbye, and so took note of that.
+func (j *judge) heardGoodbye(agent, s *server, g goodbye) bool {
+	return !slices.ContainsFunc(j.during(g.at.Add(-viewAge), g.at.Add(-time.Second)), func(m moment) bool {
+		return !m.answers(agent, s) || !m.works(agent)
+	})
+}
+
+// fitsCause reports whether a node fails in the way that a cause describes.
+func fitsCause(m moment, from, s *server, cause diagnosis.Cause) bool {
+	switch cause {
+	case diagnosis.AgentDown, diagnosis.PortClosed, diagnosis.Stopped, diagnosis.RestartFailed:
+		return m.reaches(from, s) && !m.servers[s].running
+	case diagnosis.Hung:
+		return m.reaches(from, s) && m.servers[s].hung
+	case diagnosis.NoAnswer, diagnosis.RebootOverdue, diagnosis.StoppedSilent:
+		return !m.reaches(from, s)
+	}
+	return !m.answers(from, s)
+}
+
+func (j *judge) falseOfList(d arrival, e Event) string {
+	lacksMajority := func(m moment) bool {
+		alive := slices.DeleteFunc(j.voters(), func(v *server) bool { return !m.answers(d.from, v) })
+		return len(alive) < diagnosis.Majority(len(j.voters()))
+	}
+	isTrue := e.Kind != awa.EventRaised || slices.ContainsFunc(j.during(d.composed.Add(-viewAge), d.composed), lacksMajority)
+	return unless(isTrue, "a majority answers")
+}
+
+// falseOfDuration checks how long an ended outage is said to have lasted.
+func (j *judge) falseOfDuration(d arrival, e Event, before *told) string {
+	const slack, unseen = 30 * time.Second, 15 // a short return can fall between two sweeps, or into a restart of the agent
+	if e.Lasted == 0 || e.Kind == awa.EventSettled || e.Before == awa.Online || before.last.Severity == awa.SeverityOK {
+		return ""
+	}
+	j.counts["durations compared with the truth"]++
+	s, end := j.named(e.Node), d.story.endOf(e)
+	isAway := func(m moment) bool { return !m.answers(d.from, s) || !m.answers(before.alarmBy, s) }
+	back := 0
+	for _, m := range j.during(end.from.Add(slack), end.to.Add(-slack)) {
+		if back++; isAway(m) || !m.works(d.from) {
+			back = 0
+		}
+		if back > unseen {
+			return fmt.Sprintf("it was back during those %v", time.Duration(e.Lasted))
+		}
+	}
+	seenByAny := func(m moment) bool {
+		return slices.ContainsFunc(j.agents(), func(a *server) bool { return m.answers(a, s) })
+	}
+	switch {
+	case !slices.ContainsFunc(j.during(end.from.Add(-slack-viewAge), end.from), seenByAny):
+		return fmt.Sprintf("it was away for longer than %v", time.Duration(e.Lasted))
+	case !slices.ContainsFunc(j.during(end.to.Add(-slack), end.to), isAway):
+		return fmt.Sprintf("it was back before those %v ended", time.Duration(e.Lasted))
+	}
+	return ""
+}
+
+// endOf returns the end that belongs to an event.
+func (s story) endOf(e Event) end {
+	return s.ends[slices.IndexFunc(s.ends, func(end end) bool { return end.event.Node == e.Node && end.event.Code == e.Code })]
+}
+
+func unless(isTrue bool, wrong string) string {
+	if isTrue {
+		return ""
+	}
+	return wrong
+}
+
+var (
+	saysBack    = regexp.MustCompile(`^(\w+) is back`)
+	saysCutOff  = regexp.MustCompile(`^(\w+) was cut off for (\d+) min`)
+	badSentence = regexp.MustCompile(`  |^[ .,;:]|(?m)^[NT]\d|[{}]|recover|\.\.\.|…`)
+)
+
+// checkWords checks the text for people.
+func (j *judge) checkWords(s *service, d arrival) {
+	text := d.Title + "\n" + d.Body
+	if d.Title != "" && badSentence.MatchString(text) || len(d.Body) > delivery.MaxBody || len(d.Title) > delivery.MaxTitle {
+		j.complain("the text is malformed or too long: %q", text)
+	}
+	if back := saysBack.FindStringSubmatch(d.Title); back != nil {
+		if t := j.told[topic{s, back[1], ""}]; t == nil || t.alarmAt.IsZero() && t.last.Kind != awa.EventMaintenance {
+			j.complain("%s was told %q without an alarm", s.name, d.Title)
+		}
+	}
+	if cut := saysCutOff.FindStringSubmatch(d.Title); cut != nil {
+		minutes, _ := strconv.Atoi(cut[2])
+		alone := 0
+		for _, m := range j.history {
+			if !slices.ContainsFunc(j.servers, func(o *server) bool { return o != d.from && m.reaches(d.from, o) }) {
+				alone++
+			}
+		}
+		if alone < (minutes-1)*60 {
+			j.complain("%q is false: it reached nothing for %d s", d.Title, alone)
+		}
+	}
+	namesOrCounts := func(e Event) bool {
+		return strings.Contains(text, e.Node) || regexp.MustCompile(`\d more|nodes|[nt]\d-[nt]\d`).MatchString(text)
+	}
+	for _, e := range d.Events {
+		if e.Severity != awa.SeverityOK && e.Code != awa.NotReached && !namesOrCounts(e) {
+			j.complain("the text neither names nor counts %s: %q", eventsText([]Event{e}), text)
+		}
+	}
+}
+
+// finish waits for the longest pause and for the end of flapping, after all faults were repaired. Then every alarm must
+// have ended.
+func (j *judge) finish() {
+	j.advance(lastPause + 2*time.Minute)
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	for key, t := range j.told {
+		if t.last.Severity != awa.SeverityOK {
+			j.complain("the alarm %q has not ended on %s", eventsText([]Event{t.last}), key.service.name)
+		}
+	}
+	for _, s := range j.services {
+		if j.isExcused(s) {
+			j.complain("NOT_NOTIFIED is still active for %s", s.name)
+		}
+		if len(j.incidents[s]) > 0 {
+			j.complain("incidents are still open on %s: %v", s.name, j.incidents[s])
+		}
+	}
+	j.counts["simulated minutes"] += int(time.Since(j.began).Minutes())
+}

@@ -1,0 +1,326 @@
+package notify
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"are-we-alive/agent/host/command"
+	"are-we-alive/agent/notify/delivery"
+	"are-we-alive/pkg/awa"
+)
+
+const (
+	// firstPause and lastPause bound the backoff after failed attempts.
+	firstPause, lastPause = 10 * time.Second, 5 * time.Minute
+	// failsFor is how long a channel must fail before that becomes a health code.
+	failsFor = 20 * time.Second
+	// stuckAfter is how long an attempt must be under way before that becomes a health code.
+	stuckAfter = 45 * time.Second
+	// freshFor is how long after a sweep a message may describe it.
+	freshFor = 10 * time.Second
+	// maxMessages limits the messages after one sweep. The rest follow after the next sweep.
+	maxMessages = 3
+)
+
+// notifier serves one channel: it keeps its ledger, and sends what decide says. It is safe for concurrent use.
+type notifier struct {
+	id    string
+	agent Agent
+	// latest returns the latest view, and the answers of the other agents up to then.
+	latest func() (*view, answers)
+
+	queued atomic.Bool // a call of send waits for running
+
+	running chan struct{} // holds a token during send, and guards the next fields
+	waiting map[subject]wait
+	merged  map[string]bool // the digests of other agents' ledgers that were merged
+	probe   probe
+	// named has the open alarms that failed attempts have named. Such a message may have arrived, and raised them again.
+	named map[subject]record
+
+	mu       sync.Mutex
+	to       Receiver
+	options  options
+	ledger   ledger
+	digest   string    // of ledger
+	sending  time.Time // when the attempt under way began; zero if there is none
+	unusable trouble   // by Receiver.Check
+	failing  trouble   // by Receiver.Tell
+	failedAt time.Time
+	failed   map[subject]state // see situation
+	retryAt  time.Time
+	pause    time.Duration // after the next failure
+}
+
+// trouble is an error, and since when there has been one. It is zero while all is well.
+type trouble struct {
+	since time.Time
+	text  string
+}
+
+// probe is the result of Receiver.Reach while this agent may be cut off.
+type probe struct {
+	began   time.Time // the first failed attempt
+	err     error
+	reached time.Time
+}
+
+// newNotifier returns the notifier of a channel. Call set before send. releasedKey is where released versions store
+// the channel's open problems.
+func newNotifier(id, releasedKey string, agent Agent, latest func() (*view, answers)) *notifier {
+	n := &notifier{id: id, agent: agent, latest: latest, running: make(chan struct{}, 1)}
+	if err := n.load(releasedKey); err != nil {
+		agent.Log.Warn("can't read which notifications were sent, and may repeat some", "error", err)
+	}
+	n.digest = n.ledger.digest()
+	return n
+}
+
+// set replaces the Receiver and the options. The next attempt is made without a pause.
+func (n *notifier) set(to Receiver, o options) {
+	err := to.Check()
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.to, n.options = to, o
+	n.unusable, n.failing, n.retryAt, n.pause = trouble{}, trouble{}, time.Time{}, firstPause
+	n.note(&n.unusable, err, n.agent.Clock())
+}
+
+// note records the result of a check or an attempt that began at a time. The caller holds n.mu.
+func (n *notifier) note(t *trouble, err error, began time.Time) {
+	if err == nil {
+		*t = trouble{}
+		return
+	}
+	text := err.Error()
+	if fault, ok := errors.AsType[*command.Fault](err); ok && fault.On != "" {
+		text = fault.Cause // a plugin's output would mangle the command, which doctor and the log have
+	}
+	if t.text != text {
+		n.agent.Log.Warn("can't send notifications", "error", err)
+	}
+	if t.text == "" {
+		t.since = began
+	}
+	t.text = text
+}
+
+// status returns the channel for ping answers. why is its error once that has lasted failsFor, and otherwise "".
+func (n *notifier) status() (c awa.Channel, why string, works bool) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	c = awa.Channel{ID: n.id, Sent: n.digest}
+	problem := n.failing
+	if n.unusable.text != "" {
+		problem = n.unusable
+	}
+	if problem.text != "" && n.agent.Clock().Sub(problem.since) >= failsFor {
+		why = problem.text
+	}
+	isSending := !n.sending.IsZero()
+	if why == "" && isSending && n.agent.Clock().Sub(n.sending) >= stuckAfter {
+		why = "a message has been waiting for its service for " + stuckAfter.String()
+	}
+	switch {
+	case n.unusable.text != "":
+		c.State = awa.ChannelUnusable
+	case why != "":
+		c.State = awa.ChannelFailing
+	case isSending || problem.text != "":
+		c.State = awa.ChannelSending
+	}
+	return c, why, problem.text == ""
+}
+
+// send sends the messages that are due. Call it after each sweep. It waits for a call that is running, unless another
+// call already waits and so will see the same sweep. Ending ctx cancels the attempt.
+func (n *notifier) send(ctx context.Context) {
+	if n.queued.Swap(true) {
+		return
+	}
+	n.running <- struct{}{}
+	defer func() { <-n.running }()
+	n.queued.Store(false)
+	if ctx.Err() != nil || !n.isUsable() {
+		return
+	}
+	n.probeIfCutOff(ctx)
+	n.fetchLedgers(ctx)
+	n.reopenNamed()
+	for range maxMessages {
+		if !n.sendNext(ctx) {
+			return
+		}
+	}
+}
+
+func (n *notifier) receiver() Receiver {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return n.to
+}
+
+func (n *notifier) isUsable() bool {
+	err := n.receiver().Check()
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.note(&n.unusable, err, n.agent.Clock())
+	return err == nil
+}
+
+// probeIfCutOff finds out whether the receiver can be reached while nothing else answers. A message itself would wait
+// for the network, and arrive at the moment at which it becomes untrue.
+func (n *notifier) probeIfCutOff(ctx context.Context) {
+	v, _ := n.latest()
+	switch {
+	case !v.cutOff:
+		n.probe = probe{}
+	case n.probe.reached.IsZero():
+		began := n.agent.Clock()
+		err := n.receiver().Reach(ctx)
+		switch {
+		case err == nil:
+			n.probe = probe{reached: n.agent.Clock()}
+		case n.probe.err == nil:
+			n.probe = probe{began: began, err: err}
+		}
+	}
+}
+
+// sendNext sends one message if one is due, and reports whether that succeeded.
+func (n *notifier) sendNext(ctx context.Context) bool {
+	s := n.situation()
+	unreached := s.view.cutOff && n.probe.err != nil // the attempt fails without a message, however old the view is
+	if !unreached && !n.mayDescribe(s.view, s.now) {
+		return false
+	}
+	d := decide(s)
+	n.waiting = d.waiting
+	if !d.mustSend() {
+		n.noteIdle(d.reason)
+		return false
+	}
+	m, changed, repeated := s.compose(d)
+	n.agent.Log.Debug("sending a notification", "reason", string(d.reason), "text", m.Text)
+	n.begin(changed)
+	began, err := n.probe.began, n.probe.err
+	if !unreached {
+		began, err = s.now, n.receiver().Tell(ctx, m)
+	}
+	if ctx.Err() != nil {
+		return false // the attempt is stored, so it is made again after the restart
+	}
+	n.finish(d, err, began)
+	if err != nil && !unreached {
+		n.noteNamed(restamped(repeated, n.agent.Clock()))
+	}
+	n.update(func(l ledger) ledger {
+		now := n.agent.Clock()
+		if err != nil {
+			return l.withTried(restamped(changed, now))
+		}
+		return l.withSent(restamped(slices.Concat(changed, repeated), now), now)
+	})
+	n.setSending(time.Time{}) // only now, so that other agents see either this or the new ledger
+	return err == nil
+}
+
+// noteNamed records the open alarms that a failed attempt has named.
+func (n *notifier) noteNamed(records []record) {
+	n.named = cloned(n.named)
+	for _, r := range records {
+		n.named[r.subject()] = r
+	}
+}
+
+// reopenNamed makes this agent end the alarms again that it may have named after another agent had ended them.
+func (n *notifier) reopenNamed() {
+	n.mu.Lock()
+	sent := n.ledger.sent
+	n.mu.Unlock()
+	var reopened []record
+	for key, r := range n.named {
+		switch {
+		case sent[key].isNewerThan(r):
+			delete(n.named, key)
+		case !sent[key].isAlarm():
+			reopened = append(reopened, r)
+			delete(n.named, key)
+		}
+	}
+	if len(reopened) > 0 {
+		n.update(func(l ledger) ledger { return l.withTried(reopened) })
+	}
+}
+
+// mayDescribe reports whether a view is current enough for a message. If nothing answered its sweep, the receiver must
+// have been reached before that sweep, or the network may have returned since.
+func (n *notifier) mayDescribe(v *view, now time.Time) bool {
+	probed := !n.probe.reached.IsZero() && n.probe.reached.Before(v.SweptAt)
+	return now.Sub(v.at) <= freshFor && (!v.cutOff || probed)
+}
+
+func (n *notifier) situation() situation {
+	v, known := n.latest()
+	t := newTeam(v, known, n.agent.UID, n.id)
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return situation{view: v, ledger: n.ledger, team: t, options: n.options, now: n.agent.Clock(), waiting: n.waiting,
+		failed: n.failed, retryAt: n.retryAt, troubled: n.failing.text != "" || !n.failedAt.Before(v.SweptAt)}
+}
+
+// noteIdle ends the channel's trouble if nothing is left for this agent to send, because another agent has sent it.
+func (n *notifier) noteIdle(why reason) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	leftToOthers := why == othersFirst && len(n.ledger.tried) == 0
+	if why == upToDate || leftToOthers {
+		n.failing, n.failed, n.retryAt, n.pause = trouble{}, nil, time.Time{}, firstPause
+	}
+}
+
+// begin stores an attempt.
+func (n *notifier) begin(changed []record) {
+	n.setSending(n.agent.Clock())
+	if len(changed) > 0 {
+		n.update(func(l ledger) ledger { return l.withTried(changed) })
+	}
+}
+
+func (n *notifier) setSending(since time.Time) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.sending = since
+}
+
+// finish records the result of an attempt that began at a time.
+func (n *notifier) finish(d decision, err error, began time.Time) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	now := n.agent.Clock()
+	if n.failing.text != "" {
+		n.failedAt = now
+	}
+	n.note(&n.failing, err, began)
+	if err == nil {
+		n.failed, n.retryAt, n.pause = nil, time.Time{}, firstPause
+		return
+	}
+	n.failed = map[subject]state{}
+	for key, w := range d.waiting {
+		n.failed[key] = w.state
+	}
+	for _, c := range d.changes {
+		n.failed[c.subject] = c.state
+	}
+	if busy, ok := errors.AsType[*delivery.BusyError](err); ok && busy.RetryAfter > 0 {
+		n.retryAt = now.Add(min(busy.RetryAfter, maxRetryAfter))
+		return
+	}
+	n.retryAt = now.Add(n.pause)
+	n.pause = min(2*n.pause, lastPause)
+}

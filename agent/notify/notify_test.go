@@ -1,0 +1,66 @@
+package notify_test
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"are-we-alive/agent/notify"
+	"are-we-alive/pkg/awatest/testaid"
+)
+
+func targets(t *testing.T, config string) []notify.Target {
+	t.Helper()
+	var c notify.Config
+	testaid.NoError(t, c.UnmarshalText([]byte(config)))
+	return c.Targets
+}
+
+func TestConfig(t *testing.T) {
+	all := targets(t, `["ntfy://ntfy.example/ops", {"url": "pagerduty:///0123456789abcdef0123456789abcdef", "after": "2m",
+		"repeat": "4h", "#": "night"}, {"url": "matrix://ops:secret@matrix.example/?rooms=a", "resolved": false}]`)
+	if len(all) != 3 || !all[0].Resolved || all[1].After != 2*time.Minute || all[1].Repeat != 4*time.Hour ||
+		!all[1].Resolved || all[2].Resolved {
+		t.Errorf("the targets are %+v", all)
+	}
+	if one := targets(t, "ntfy://ntfy.example/ops"); len(one) != 1 || one[0].URL.ID() != all[0].URL.ID() {
+		t.Errorf("the target is %+v", one)
+	}
+	for url, want := range map[string]int{"smtp://mail.example/?from=a@b.example&to=c@b.example,+d@b.example,": 2,
+		"telegram://1:geheim@telegram?chats=@a,@b,@c": 3, "ntfy://ntfy.example/ops?tags=a,b": 1} {
+		if all := targets(t, url); len(all) != want {
+			t.Errorf("%s is %d targets, want %d", url, len(all), want)
+		}
+	}
+	const first = "has a wrong entry: number 1 "
+	for config, want := range map[string]string{
+		`17`:                                               first + "is not a URL, such as ntfy://ntfy.sh/TOPIC",
+		`["ntfy.example/geheim"]`:                          first + "is not a URL, such as ntfy://ntfy.sh/TOPIC",
+		`["slak://geheim"]`:                                first + `names the unknown service "slak": use bark, `,
+		`["logger://"]`:                                    first + `names the unknown service "logger": use bark, `,
+		`["ntfy://ntfy.example"]`:                          first + "is not a URL for ntfy: topic is required",
+		`["ntfy://a/geheim?x=topf"]`:                       first + "is not a URL for ntfy: not a valid config key: x",
+		`["slack://geheim"]`:                               first + "is not a URL for slack: ",
+		`["telegram://1:geheim@telegram"]`:                 first + "is not a URL for telegram: ",
+		`["ntfy://%zz:geheim@a/b"]`:                        first + "is not a URL",
+		`[7]`:                                              first + "must be a URL, or an object such as ",
+		`["ntfy://a/b", {"after": "2m"}]`:                  "has a wrong entry: number 2 has no url",
+		`[{"url": "ntfy://a/b", "after": 5}]`:              first + `has a wrong after: use a time up to 24h`,
+		`[{"url": "ntfy://a/b", "repeat": "1s"}]`:          first + `has a wrong repeat: use a time up to`,
+		`[{"url": "ntfy://a/b", "resolved": "yes"}]`:       first + "has a resolved that is not true or",
+		`[{"url": "ntfy://a/b", "afer": "2m"}]`:            first + `has the unknown key "afer": use url`,
+		`["ntfy://a/geheim", {"url": "ntfy://a/geheim"}]`:  "has a wrong entry: number 2 is there twice",
+		`["` + strings.Repeat(`ntfy://a/b","`, 20) + `x"]`: "has 21 entries: at most 20 are allowed",
+		`[{"url": "ntfy://a/b", "label": "prod"}]`:         first + `has a wrong label: "prod" is not a label with a value`,
+		`[{"url": "ntfy://a/b", "label": {"a": "b"}}]`:     first + `has a wrong label: write "env=prod"`,
+		`[{"url": "ntfy://a/b", "label": []}]`:             first + `has a wrong label: write "env=prod"`,
+		`[{"url": "ntfy://a/b", "label": ["a=b", "a=c"]}]`: first + `has two values for the label a`,
+		`[{"url": "ntfy://a/b", "severity": "high"}]`:      first + `has a wrong severity: use "critical"`,
+		`["ntfy://a/b"`:                                    "must be a URL, or an array of URLs and objects",
+	} {
+		err := new(notify.Config).UnmarshalText([]byte(config))
+		if err == nil || !strings.HasPrefix(err.Error(), want) || strings.Contains(err.Error(), "geheim") {
+			t.Errorf("%s is refused with\n%v\nwant\n%s", config, err, want)
+		}
+	}
+}

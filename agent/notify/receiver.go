@@ -1,0 +1,113 @@
+package notify
+
+import (
+	"context"
+	"errors"
+	"sync"
+	"time"
+
+	"are-we-alive/agent/notify/delivery"
+)
+
+// Receiver delivers the messages of a channel.
+type Receiver interface {
+	// Check returns an error if this agent can't even try to deliver. It may block on the disk, but not on the network.
+	Check() error
+	// Reach returns an error if the network keeps messages from being delivered now. In doubt it returns nil.
+	Reach(context.Context) error
+	// Tell delivers a message. After an error, its whole content is sent again.
+	Tell(context.Context, Message) error
+}
+
+// maxRetryAfter limits the pause that a service can ask for, so that a wrong answer can't silence a channel for good.
+const maxRetryAfter = time.Hour
+
+// URLReceiver is the Receiver of a notify URL. Tell must not be called concurrently with itself.
+type URLReceiver struct {
+	Target
+	// Others, if not nil, asks other agents to send a text that this agent can't.
+	Others func(context.Context, delivery.Text) error
+
+	send sender
+	// arrived has the parts that were delivered since the last whole message. A retry skips them, or a service with a rate
+	// limit would never get the last part.
+	arrived map[partID]bool
+	// wasUnconfirmed is set if the last text got no answer.
+	wasUnconfirmed bool
+
+	mu        sync.Mutex
+	busy      *delivery.BusyError // the service's last request for a pause
+	busyUntil time.Time
+}
+
+// NewReceiver returns the Receiver of a Target.
+func NewReceiver(t Target) *URLReceiver {
+	service := &delivery.Sender{URL: t.URL}
+	return &URLReceiver{Target: t, send: service.Send, arrived: map[partID]bool{}}
+}
+
+// Check implements Receiver. It returns nil, because a service can only be tested by sending a message.
+func (r *URLReceiver) Check() error { return nil }
+
+// Reach implements Receiver.
+func (r *URLReceiver) Reach(ctx context.Context) error { return r.URL.Reach(ctx) }
+
+// Tell implements Receiver.
+func (r *URLReceiver) Tell(ctx context.Context, m Message) error {
+	for _, p := range m.story.parts(r.Target) {
+		if r.arrived[p.id] {
+			continue
+		}
+		if err := r.sendOrAsk(ctx, p.text.Plain()); err != nil {
+			return err
+		}
+		r.arrived[p.id] = true
+	}
+	clear(r.arrived)
+	return nil
+}
+
+// sendOrAsk sends a text, through other agents if necessary. It doesn't ask them if the service wants a pause, nor the
+// first time that it is slow, because they would only add requests and copies.
+func (r *URLReceiver) sendOrAsk(ctx context.Context, text delivery.Text) error {
+	err := r.Send(ctx, text)
+	_, isBusy := errors.AsType[*delivery.BusyError](err)
+	isUnconfirmed := errors.Is(err, delivery.ErrUnconfirmed)
+	maySoonArrive := isUnconfirmed && !r.wasUnconfirmed
+	r.wasUnconfirmed = isUnconfirmed
+	if err == nil || isBusy || maySoonArrive || r.Others == nil || ctx.Err() != nil {
+		return err
+	}
+	if r.Others(ctx, text) != nil {
+		return err
+	}
+	return nil
+}
+
+// Send sends one text from this agent. During a pause that the service has asked for, it fails without a request. It
+// is safe for concurrent use.
+func (r *URLReceiver) Send(ctx context.Context, text delivery.Text) error {
+	if err := r.pauseLeft(); err != nil {
+		return err
+	}
+	err := r.send(ctx, text)
+	busy, isBusy := errors.AsType[*delivery.BusyError](err)
+	if !isBusy {
+		return err
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.busy, r.busyUntil = busy, time.Now().Add(min(busy.RetryAfter, maxRetryAfter))
+	return err
+}
+
+// pauseLeft returns a *delivery.BusyError with the rest of the pause, or nil if that is over.
+func (r *URLReceiver) pauseLeft() error {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	left := time.Until(r.busyUntil)
+	if left <= 0 {
+		return nil
+	}
+	return &delivery.BusyError{RetryAfter: left, Err: r.busy.Err}
+}

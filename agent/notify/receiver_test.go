@@ -1,0 +1,110 @@
+package notify
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"are-we-alive/agent/notify/delivery"
+	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/diagnosis"
+)
+
+var (
+	incidentTarget = targetOf("pagerduty:///0123456789abcdef0123456789abcdef")
+	chatTarget     = targetOf("ntfy://ntfy.example/ops")
+)
+
+func targetOf(text string) Target {
+	url, _ := delivery.ParseURL(text)
+	return Target{URL: url, Resolved: true}
+}
+
+// outage returns the message about n1, which is unreachable, and about dead nodes.
+func outage(dead ...string) Message {
+	status := awa.ClusterStatus{Agent: "web1", Answered: true, Nodes: []awa.NodeStatus{
+		{Node: awa.Node{ID: 1, Name: "n1"}, Verdict: awa.Unreachable, SeenBy: []string{"web2"}}}}
+	for i, name := range dead {
+		status.Nodes = append(status.Nodes, awa.NodeStatus{Node: awa.Node{ID: uint64(i + 2), Name: name}, Verdict: awa.Offline})
+	}
+	return newMessage(story{status: status, alarms: diagnosis.Diagnose(status, time.Now())}, nil, nil)
+}
+
+func titles(texts []delivery.Text) (all []string) {
+	for _, text := range texts {
+		all = append(all, fmt.Sprint(text.Severity, ": ", text.Title))
+	}
+	return all
+}
+
+func wantTexts(t *testing.T, got []delivery.Text, want ...string) {
+	t.Helper()
+	if !slices.Equal(titles(got), want) {
+		t.Errorf("got %q, want %q", titles(got), want)
+	}
+}
+
+func TestMessage_TextsFor(t *testing.T) {
+	wantTexts(t, outage().TextsFor(chatTarget), "warning: web1 can't reach n1")
+	wantTexts(t, outage("db1").TextsFor(chatTarget), "critical: db1 is offline")
+	real := outage("db1", "db2").TextsFor(incidentTarget)
+	wantTexts(t, real, "critical: db1 is offline", "critical: db2 is offline", "warning: web1 can't reach n1")
+
+	alarm, recovery := Drill(outage("db1").story.status, 1, time.Now())
+	drill := slices.Concat(alarm.TextsFor(incidentTarget), recovery.TextsFor(incidentTarget))
+	wantTexts(t, drill, "critical: db1 is offline", "ok: db1 is back after 1 s")
+	if drill[0].Incident != drill[1].Incident || drill[0].Incident == real[0].Incident || real[0].Incident == real[1].Incident {
+		t.Errorf("the incidents are %v, and those of the drill %v", real, drill)
+	}
+}
+
+// fakeService returns a receiver whose service gives the answers in turn, and then accepts everything.
+func fakeService(target Target, answers ...error) (r *URLReceiver, got *[]delivery.Text, askedOthers *int) {
+	r, got, askedOthers = NewReceiver(target), new([]delivery.Text), new(int)
+	r.send = func(_ context.Context, text delivery.Text) error {
+		*got = append(*got, text)
+		if len(*got) > len(answers) {
+			return nil
+		}
+		return answers[len(*got)-1]
+	}
+	r.Others = func(context.Context, delivery.Text) error {
+		*askedOthers++
+		return errNoDeputy
+	}
+	return r, got, askedOthers
+}
+
+// After a 429, nobody sends until the pause is over. Then the incidents that are missing follow.
+func TestURLReceiver_obeysRetryAfter(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		busy := &delivery.BusyError{RetryAfter: time.Minute, Err: errors.New("429")}
+		r, got, askedOthers := fakeService(incidentTarget, nil, busy)
+		m := outage("db1", "db2")
+		for range 3 {
+			if err := r.Tell(t.Context(), m); err == nil {
+				t.Error("the message counts as sent during the pause")
+			}
+			<-time.After(20 * time.Second)
+		}
+		if err := r.Tell(t.Context(), m); err != nil || *askedOthers > 0 {
+			t.Errorf("after the pause: %v, and other agents were asked %d times", err, *askedOthers)
+		}
+		wantTexts(t, *got, "critical: db1 is offline", "critical: db2 is offline", "critical: db2 is offline",
+			"warning: web1 can't reach n1")
+	})
+}
+
+// A text without an answer may still arrive. If that happens again, the path from this agent may be at fault.
+func TestURLReceiver_asksOthersAtSecondSilence(t *testing.T) {
+	r, _, askedOthers := fakeService(chatTarget, delivery.ErrUnconfirmed, delivery.ErrUnconfirmed)
+	for attempt := range 2 {
+		if err := r.Tell(t.Context(), outage()); err == nil || *askedOthers != attempt {
+			t.Errorf("attempt %d: %v, and other agents were asked %d times", attempt+1, err, *askedOthers)
+		}
+	}
+}

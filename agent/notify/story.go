@@ -1,0 +1,249 @@
+package notify
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"are-we-alive/agent/notify/delivery"
+	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/diagnosis"
+	"are-we-alive/pkg/words"
+)
+
+// story is what a message has for people, before it is put into words.
+type story struct {
+	status   awa.ClusterStatus
+	now      time.Time
+	reminder bool
+	alarms   []diagnosis.Finding // the problems that are new or have changed, or those that a reminder is about
+	ends     []end
+	open     []diagnosis.Finding // the other problems that remain
+	// escalated has the alarms that people got as warnings, and that are critical now.
+	escalated map[subject]bool
+}
+
+// Limits on the parts of a text, in bytes. With them, the first problem and all counts fit into maxBody.
+const (
+	maxLine   = 250
+	endsRoom  = 200
+	openRoom  = 200
+	countRoom = 130 // for what is left out, and how many nodes are online
+)
+
+// text returns the notification. It includes ends only if resolved is set, and is zero if nothing remains to be said.
+//
+//	db1 is offline
+//	Server up, agent not running. Since 03:12.
+//	On db1, run journalctl -u awa-agent -e, then systemctl start awa-agent
+//	On web1, silence it with awa-agent node maintain db1 --until-online
+//	Still open: Disk of web2 is full.
+//	11 of 12 online.
+func (s story) text(resolved bool) delivery.Text {
+	problems, open := s.group(s.alarms), s.group(s.open)
+	var ends []ending
+	if resolved {
+		ends = s.endings()
+	}
+	var title string
+	var rest []string // the lines after those of the problems
+	severity := awa.SeverityOK
+	switch {
+	case len(problems) > 0:
+		title, severity = s.headline(problems[0]), problems[0].Severity
+	case len(ends) > 0:
+		title, rest, ends = ends[0].headline, ends[0].details, ends[1:]
+	default:
+		return delivery.Text{}
+	}
+	if len(ends) > 0 {
+		rest = append(rest, listEndings(ends, endsRoom)+".")
+	}
+	if len(open) > 0 {
+		rest = append(rest, "Still open: "+listFindings(open, openRoom)+".")
+	}
+	lines := s.describe(problems, delivery.MaxBody-countRoom-len(strings.Join(rest, "\n")))
+	lines = slices.Concat(lines, rest, []string{s.onlineText()})
+	for i := range lines { // keep untrusted text from adding lines
+		lines[i] = awa.CleanText(lines[i])
+	}
+	return delivery.Text{Title: s.prefix() + title, Body: strings.Join(lines, "\n"), Severity: severity}
+}
+
+// summary returns the story in one line. If it has nothing for people, the line names the script's events.
+func (s story) summary(events, open []Event) string {
+	problems := s.group(s.alarms)
+	if s.reminder {
+		events = open
+	}
+	var parts []string
+	if len(problems) > 0 {
+		parts = append(parts, listFindings(problems, maxLine))
+	}
+	if ends := s.endings(); len(ends) > 0 {
+		parts = append(parts, listEndings(ends, endsRoom))
+	}
+	if len(parts) == 0 {
+		var names []string
+		for _, e := range events {
+			names = append(names, strings.Join(strings.Fields(e.Node+" "+string(e.Code)+" "+string(e.Kind)), " "))
+		}
+		parts = append(parts, words.Some(names))
+	}
+	if s.reminder {
+		parts[0] = "Still open: " + parts[0]
+	}
+	return awa.CleanText(s.prefix() + strings.Join(parts, ". "))
+}
+
+func (s story) prefix() string {
+	if s.status.ClusterName == "" {
+		return ""
+	}
+	return s.status.ClusterName + ": "
+}
+
+// group merges findings as the first line of check_awa does. A group has a start only if that is true of all its nodes.
+func (s story) group(findings []diagnosis.Finding) []diagnosis.Finding {
+	findings = slices.DeleteFunc(slices.Clone(findings), func(f diagnosis.Finding) bool { return f.Redundant })
+	ages := durations{}
+	for _, f := range findings {
+		ages.set(f, durationOf(f.Since, s.now.Add(time.Millisecond))) // never 0 if it is known
+	}
+	groups := diagnosis.Group(findings, s.status.Nodes)
+	for i, f := range groups {
+		if ages.common(f) == 0 {
+			groups[i].Since = time.Time{}
+		}
+	}
+	return groups
+}
+
+func (s story) headline(f diagnosis.Finding) string {
+	switch {
+	case !s.reminder:
+		return f.Headline()
+	case f.Since.IsZero():
+		return f.StillHeadline()
+	}
+	return f.StillHeadline() + " after " + awa.Ago(s.now.Sub(f.Since))
+}
+
+// describe returns the lines about problems, whose first is the title: the worst few that fit into room bytes, and a
+// count of the rest.
+func (s story) describe(problems []diagnosis.Finding, room int) (lines []string) {
+	for i, f := range problems {
+		more := []string{words.Shorten(f.FullLine(), maxLine)}
+		if i == 0 {
+			more = s.details(f)
+		}
+		if advice := f.Advice().String(); advice != "" && !slices.Contains(lines, advice) {
+			more = append(more, advice)
+		}
+		if silence := f.Silence().String(); silence != "" && len(problems) == 1 && s.status.Leader != "" {
+			more = append(more, silence)
+		}
+		room -= len(strings.Join(more, "\n")) + 1
+		if i > 0 && (i == words.Few || room < 0) {
+			seeAll := awa.Advice{On: s.status.Agent, Do: "see all with `check_awa -v`"}
+			return append(lines, words.Count(countProblems(problems[i:]), "more problem")+". "+seeAll.String())
+		}
+		lines = append(lines, more...)
+	}
+	return lines
+}
+
+// details returns the lines below the headline of a problem, up to its advice.
+func (s story) details(f diagnosis.Finding) (lines []string) {
+	why := words.Shorten(f.WhySentence(), maxLine)
+	if strings.EqualFold(f.Why(), f.Headline()) {
+		why = ""
+	}
+	if !f.Since.IsZero() {
+		since := "Since " + diagnosis.Clock(f.Since, s.now) + "."
+		if strings.HasSuffix(why, ".") || why == "" {
+			why = strings.TrimSpace(why + " " + since)
+		} else {
+			lines, why = append(lines, why), since
+		}
+	}
+	if why != "" {
+		lines = append(lines, why)
+	}
+	if f.Label != "" {
+		lines = append(lines, "Nodes: "+f.Names()+".")
+	}
+	return lines
+}
+
+// countProblems counts the subjects of findings.
+func countProblems(findings []diagnosis.Finding) (n int) {
+	for _, f := range findings {
+		n += max(1, len(f.Nodes))
+	}
+	return n
+}
+
+// listFindings lists the findings that fit into about room bytes, and counts the problems of the rest.
+func listFindings(findings []diagnosis.Finding, room int) string {
+	lines := make([]string, min(len(findings), words.Few))
+	for i := range lines {
+		lines[i] = findings[i].Line()
+	}
+	text, shown := fit(lines, room)
+	return withMore(text, countProblems(findings[shown:]))
+}
+
+// listEndings is like listFindings.
+func listEndings(ends []ending, room int) string {
+	lines := make([]string, min(len(ends), words.Few))
+	for i := range lines {
+		lines[i] = ends[i].line
+	}
+	text, shown := fit(lines, room)
+	leftOut := 0
+	for _, e := range ends[shown:] {
+		leftOut += e.subjects
+	}
+	return withMore(text, leftOut)
+}
+
+// fit joins the lines that fit into room bytes, at least a part of the first, and returns how many they are.
+func fit(lines []string, room int) (text string, shown int) {
+	text = words.Shorten(lines[0], room)
+	for shown = 1; shown < len(lines) && len(text+lines[shown]) < room; shown++ {
+		text += "; " + lines[shown]
+	}
+	return text, shown
+}
+
+func withMore(text string, leftOut int) string {
+	if leftOut == 0 {
+		return text
+	}
+	return text + "; " + words.More(leftOut)
+}
+
+// count returns how many of the nodes that are not under maintenance are online, and how many there are.
+func (s story) count() (online, nodes int) {
+	for i := range s.status.Nodes {
+		n := &s.status.Nodes[i]
+		if n.Node.InMaintenance(s.now) {
+			continue
+		}
+		nodes++
+		if n.Verdict == awa.Online {
+			online++
+		}
+	}
+	return online, nodes
+}
+
+func (s story) onlineText() string {
+	online, nodes := s.count()
+	if online == nodes && nodes > 1 {
+		return fmt.Sprintf("All %d online.", nodes)
+	}
+	return fmt.Sprintf("%d of %d online.", online, nodes)
+}

@@ -1,0 +1,243 @@
+package echo
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"net/netip"
+	"runtime"
+	"strings"
+	"sync"
+	"syscall"
+	"testing"
+	"time"
+
+	"go.uber.org/goleak"
+
+	"are-we-alive/agent/probe"
+	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/awatest/testaid"
+)
+
+var _ probe.Echo = (*Sender)(nil).Start
+
+func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+
+// newSender returns a Sender for which a host name is a list of addresses, such as "127.0.0.1,::1".
+func newSender(t *testing.T) *Sender {
+	s := New(func(_ context.Context, host string) ([]string, error) { return strings.Split(host, ","), nil })
+	t.Cleanup(s.Close)
+	return s
+}
+
+func needSocket(t testing.TB) {
+	t.Helper()
+	if err := Check(); err != nil {
+		testaid.Skip(t, "can't open an ICMP socket (", err, "): run as root, or set net.ipv4.ping_group_range")
+	}
+}
+
+func failToOpen(err error) opener {
+	return func(protocol, int) (int, error) { return -1, err }
+}
+
+// start starts a ping, and returns the channel that gets its result.
+func start(t *testing.T, s *Sender, host string, timeout time.Duration) <-chan error {
+	ctx, cancel := context.WithTimeout(t.Context(), timeout)
+	result := make(chan error, 1)
+	s.Start(ctx, host, func(rtt time.Duration, err error) {
+		cancel()
+		if err == nil && rtt <= 0 {
+			err = fmt.Errorf("round-trip time %v", rtt)
+		}
+		result <- err
+	})
+	return result
+}
+
+func wantError(t *testing.T, err error, cause awa.Cause, text string) {
+	t.Helper()
+	_, isPingError := errors.AsType[*awa.PingError](err)
+	if !isPingError || awa.CauseOf(err) != cause || err.Error() != text {
+		t.Errorf("got %v (cause %v), want %s (cause %v)", err, awa.CauseOf(err), text, cause)
+	}
+}
+
+func TestStart_loopback(t *testing.T) {
+	needSocket(t)
+	s := newSender(t)
+	if !s.Permitted() {
+		t.Error("Permitted is false although Check succeeds")
+	}
+	for _, host := range []string{"127.0.0.1", "::ffff:127.0.0.1", "127.0.0.1,fe80::1%nowhere0"} {
+		if err := <-start(t, s, host, time.Minute); err != nil {
+			t.Errorf("%s: %v", host, err)
+		}
+	}
+}
+
+// All pings start at once, and the receive buffer has the size that Linux grants by default. No request is repeated
+// while the loop is writing the first ones, so the sequence number shows whether a reply was lost.
+func TestLoop_losesNoReply(t *testing.T) {
+	needSocket(t)
+	if runtime.GOOS != "linux" {
+		t.Skip("only Linux answers at all of 127.0.0.0/8")
+	}
+	const hosts = 10_000
+	in, err := newInbox()
+	testaid.NoError(t, err)
+	l := newLoop(in, func(proto protocol, kind int) (int, error) {
+		fd, err := openSocket(proto, kind)
+		if err != nil {
+			return fd, err
+		}
+		return fd, syscall.SetsockoptInt(fd, syscall.SOL_SOCKET, syscall.SO_RCVBUF, 208<<10)
+	})
+	var answered sync.WaitGroup
+	answered.Add(hosts)
+	ip := netip.MustParseAddr("127.52.0.0")
+	for range hosts {
+		ip = ip.Next()
+		in.put(&ping{ctx: t.Context(), addrs: []address{{ip: ip}}, done: func(_ time.Duration, err error) {
+			if err != nil {
+				t.Error(err)
+			}
+			answered.Done()
+		}})
+	}
+	go func() {
+		answered.Wait()
+		in.stop()
+	}()
+	l.run()
+	if l.v4.seq != hosts || len(l.requests) != 0 {
+		t.Errorf("%d requests for %d hosts, and %d are still remembered", l.v4.seq, hosts, len(l.requests))
+	}
+}
+
+func TestStart_noSocket(t *testing.T) {
+	for name, c := range map[string]struct {
+		err     error
+		timeout time.Duration
+	}{
+		"a lasting failure ends the ping at once": {syscall.EPERM, time.Hour},
+		"a shortage lasts until the deadline":     {syscall.EMFILE, 500 * time.Millisecond},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := newSender(t)
+			s.open = failToOpen(c.err)
+			err := <-start(t, s, "127.0.0.1", c.timeout)
+			wantError(t, err, awa.CauseCantPing, "connect: can't send ping: "+c.err.Error())
+			if s.Permitted() {
+				t.Error("Permitted is true")
+			}
+		})
+	}
+}
+
+func TestStart_retriesAfterShortage(t *testing.T) {
+	needSocket(t)
+	s := newSender(t)
+	failed := false
+	s.open = func(proto protocol, kind int) (int, error) {
+		if !failed {
+			failed = true
+			return -1, syscall.EMFILE
+		}
+		return openSocket(proto, kind)
+	}
+	testaid.NoError(t, <-start(t, s, "127.0.0.1", time.Minute))
+}
+
+func TestStart_noTimeLeft(t *testing.T) {
+	err := <-start(t, newSender(t), "127.0.0.1", 0)
+	wantError(t, err, awa.CauseCantPing, "connect: can't send ping: too little time was left for an answer")
+}
+
+func TestStart_lookupFails(t *testing.T) {
+	for name, c := range map[string]struct {
+		err   error
+		cause awa.Cause
+		text  string
+	}{
+		"unknown name": {awa.ErrNoSuchHost, awa.CauseNoSuchHost, "resolve: no such host"},
+		"shortage": {awa.Faultf(awa.ErrShortage, "too many open files"), awa.CauseCantPing,
+			"connect: can't send ping: too many open files"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := New(func(context.Context, string) ([]string, error) {
+				return nil, &awa.PingError{Stage: awa.StageResolve, Err: c.err}
+			})
+			defer s.Close()
+			wantError(t, <-start(t, s, "ups1", time.Minute), c.cause, c.text)
+		})
+	}
+}
+
+func TestClose_endsAllPings(t *testing.T) {
+	s := New(func(ctx context.Context, _ string) ([]string, error) {
+		<-ctx.Done()
+		return nil, ctx.Err()
+	})
+	s.open = failToOpen(syscall.EMFILE)
+	results := []<-chan error{start(t, s, "ups1", time.Hour), start(t, s, "127.0.0.1", time.Hour)}
+	s.Close()
+	results = append(results, start(t, s, "ups1", time.Hour), start(t, s, "127.0.0.1", time.Hour))
+	for _, result := range results {
+		wantError(t, <-result, awa.CauseCantPing, "connect: can't send ping: "+net.ErrClosed.Error())
+	}
+}
+
+func TestPing_unanswered(t *testing.T) {
+	const ms = time.Millisecond
+	ctx, cancel := context.WithTimeout(t.Context(), 0)
+	defer cancel()
+	for name, c := range map[string]struct {
+		sent, ended time.Duration
+		want        awa.Cause
+	}{
+		"sent at once":           {0, 50 * ms, awa.CauseNoAnswer},
+		"half of the time left":  {300 * ms, 600 * ms, awa.CauseNoAnswer},
+		"less than half is left": {700 * ms, 1000 * ms, awa.CauseCantPing},
+		"a second is enough":     {4000 * ms, 5000 * ms, awa.CauseNoAnswer},
+	} {
+		started := time.Now()
+		p := &ping{ctx: ctx, started: started, firstSent: started.Add(c.sent)}
+		err := p.unanswered(started.Add(c.ended))
+		wantSilence := c.want == awa.CauseNoAnswer
+		if awa.CauseOf(err) != c.want || errors.Is(err, context.DeadlineExceeded) != wantSilence {
+			t.Errorf("%s: got %v, want cause %v", name, err, c.want)
+		}
+	}
+}
+
+// BenchmarkStart keeps 128 pings of a loopback address pending.
+func BenchmarkStart(b *testing.B) {
+	needSocket(b)
+	s := New(nil)
+	defer s.Close()
+	slots := make(chan struct{}, 128)
+	b.ReportAllocs()
+	for b.Loop() {
+		slots <- struct{}{}
+		s.Start(b.Context(), "127.0.0.1", func(time.Duration, error) { <-slots })
+	}
+}
+
+func FuzzParseReply(f *testing.F) {
+	request, err := icmp4().marshalRequest(1, 2, 3)
+	testaid.NoError(f, err)
+	f.Add(request)
+	f.Add([]byte{0x4f, 0, 0, 0})
+	f.Add([]byte{0, 0, 0, 0, 0, 1, 0, 2, 3})
+	f.Add([]byte{})
+	f.Fuzz(func(t *testing.T, packet []byte) {
+		for _, proto := range []protocol{icmp4(), icmp6()} {
+			_, isReply := proto.parseReply(packet)
+			if isReply && len(packet) < 8+tokenSize {
+				t.Errorf("%x is too short for a reply", packet)
+			}
+		}
+	})
+}

@@ -1,0 +1,140 @@
+package watch
+
+import (
+	"errors"
+	"slices"
+	"time"
+
+	"are-we-alive/agent/probe"
+	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/diagnosis"
+)
+
+// A node without an agent is pinged by the prober for its kind (package probe). Shares do not apply to it, because a
+// few agents can't cover many such nodes. Instead, background sweeps deal with it less often while it is online.
+
+const (
+	// connectTime is long enough for the kernel to retransmit a lost SYN.
+	connectTime = 3 * time.Second
+	// probesPerSecond is how many online nodes an agent's background sweeps deal with, on average.
+	probesPerSecond = 200
+	// restPerAgent limits all non-voters together to two pings a second per node, so that a large cluster floods
+	// neither a printer nor its watchers. maxRest caps the resulting pause between one agent's pings.
+	restPerAgent, maxRest = 500 * time.Millisecond, time.Minute
+)
+
+// isAgentless reports whether node i is a node without an agent.
+func (s *sweep) isAgentless(i int) bool {
+	_, ok := s.agentless[i]
+	return ok
+}
+
+// agents returns how many nodes are meant to have an agent.
+func (s *sweep) agents() int { return len(s.nodes) - len(s.agentless) }
+
+// probeTime returns how long the ping of a node without an agent may take.
+func (w *Watcher) probeTime() time.Duration {
+	timeout := w.cfg.PingTimeout
+	return max(timeout, min(3*timeout, connectTime))
+}
+
+// timeOf returns how long the ping of node i may take.
+func (s *sweep) timeOf(i int) time.Duration {
+	if s.isAgentless(i) {
+		return s.w.probeTime()
+	}
+	return s.w.cfg.PingTimeout
+}
+
+// probed turns a prober's result into the node's status.
+func (p *ping) probed(r probe.Result) {
+	s, node := p.s, p.s.nodes[p.i]
+	st := awa.NodeStatus{Node: node, Verdict: awa.Online, RTT: r.RTT}
+	if r.Err != nil {
+		st = diagnosis.Failed(node, r.Err)
+	}
+	timedOut, cantPing := awa.IsTimeout(r.Err), st.Symptom == awa.CauseCantPing
+	switch {
+	case r.Err == nil:
+	case errors.Is(r.Err, awa.ErrShortage):
+		s.noteShortage(r.Err)
+		return
+	case s.cutShort(time.Now()), p.isTooShort() && (timedOut || cantPing):
+		return
+	case cantPing:
+		s.out[p.i] = awa.NodeStatus{Node: node, Verdict: awa.Unjudged, Symptom: st.Symptom, Error: st.Error}
+		return
+	case timedOut:
+		st = p.timedOut(st, r.Err)
+	case st.Symptom == awa.CauseRefused:
+		st = portClosed(node)
+	}
+	if r.AnswersPing && st.Symptom == awa.CauseNoAnswer {
+		st.Symptom = awa.CauseOnlyPing
+	}
+	st.Since, st.Age, st.AnswersPing = s.w.cfg.Clock(), r.Age.Round(time.Millisecond), r.AnswersPing
+	wasHurried := timedOut && p.time < s.timeOf(p.i)/2
+	if s.assigned[p.i] != nil && !wasHurried {
+		st = s.noteOwn(st, r.InDoubt)
+	}
+	s.out[p.i] = st
+}
+
+// noteOwn adds this agent's result for an assigned node to its trail, and returns the result that counts. A first
+// refusal is doubted only by a witness, because another agent's last success may be from before the outage.
+func (s *sweep) noteOwn(st awa.NodeStatus, inDoubt bool) awa.NodeStatus {
+	s.w.mu.Lock()
+	defer s.w.mu.Unlock()
+	t := s.w.trailOf(st.Node)
+	if inDoubt && !t.isReachedBy(s.own.Name) {
+		since := st.Since
+		st = portClosed(st.Node)
+		st.Since = since
+	}
+	t.noteOwn(st, s.own.Name)
+	return st
+}
+
+func portClosed(n awa.Node) awa.NodeStatus {
+	return awa.NodeStatus{Node: n, Verdict: awa.Offline, Stage: awa.StageConnect, Error: awa.PortClosed,
+		Symptom: awa.CausePortClosed}
+}
+
+// letRest reuses the last status of the nodes without an agent that this background sweep skips. It skips none that
+// another agent misses.
+func (s *sweep) letRest() {
+	if !s.of.background || s.of.only != nil || len(s.agentless) == 0 {
+		return
+	}
+	w := s.w
+	every := time.Duration(len(s.agentless)) * time.Second / probesPerSecond
+	if !slices.Contains(w.cfg.Always(), s.ours.UID) { // voters ping more often, to notify sooner
+		every = max(every, min(time.Duration(s.agents())*restPerAgent, maxRest))
+	}
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	missed := missedByAny(w.last.Nodes)
+	for i := range s.agentless {
+		n := s.nodes[i]
+		g := w.sightings[n.ID]
+		isFine := g != nil && g.Verdict == awa.Online && !missed[n.ID]
+		if isFine && n.Changed <= w.last.state && time.Since(g.own) < every-w.cfg.Watch {
+			st := g.last()
+			st.Node, st.RTT = n, g.rtt
+			s.out[i] = st
+		}
+	}
+}
+
+// missedByAny returns the ids of the nodes that any of the answering agents missed.
+func missedByAny(nodes []awa.NodeStatus) map[uint64]bool {
+	missed := map[uint64]bool{}
+	for i := range nodes {
+		if self := nodes[i].Self; self != nil {
+			for _, id := range self.Sees {
+				missed[id] = true
+			}
+		}
+	}
+	return missed
+}

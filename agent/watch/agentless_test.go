@@ -1,0 +1,52 @@
+package watch_test
+
+import (
+	"context"
+	"testing"
+	"time"
+
+	"are-we-alive/agent/probe"
+	"are-we-alive/pkg/awa"
+)
+
+// However many agents say that they miss nobody, a node without an agent is judged by its own ping, and is not flooded.
+func TestRun_nodesWithoutAgent(t *testing.T) {
+	for name, test := range map[string]struct {
+		agents, hosts int
+		voter         bool
+		every         time.Duration // between two pings of a node
+	}{
+		"one agent":               {0, 30, true, 5 * time.Second},
+		"one agent, a long list":  {0, 2000, true, 10 * time.Second},
+		"few agents, a long list": {30, 300, true, 5 * time.Second},
+		"a voter of many":         {300, 30, true, 3 * time.Second},
+		"one of many":             {300, 30, false, time.Minute},
+	} {
+		run(t, name, test.agents, func(s *scene) {
+			s.long()
+			for _, n := range nodes(test.agents + test.hosts)[test.agents:] {
+				n.UID, n.Changed = "", s.self.State
+				s.list = append(s.list, n.WithPing())
+			}
+			s.cfg.Agentless = probe.Table{awa.KindPing: func(ctx context.Context, n awa.Node, done func(probe.Result)) {
+				go func() {
+					_, err := s.Ping(ctx, n.Addr(), true)
+					done(probe.Result{Err: err})
+				}()
+			}}
+			if test.voter {
+				s.cfg.Always = func() []string { return []string{observer.UID} }
+			}
+			last := len(s.list) - 1
+			s.want("verdict", s.live(4 * test.every).Nodes[last].Verdict, awa.Online)
+			wantBetween(s, "pings", s.pings(s.list[last]), 4, 9)
+			s.set(s.list[last], blackHole)
+			pass(test.every)
+			for range 3 {
+				l := s.live(7 * time.Second)
+				s.want("silent", verdict(l.Nodes[last]), "offline connect: no answer within 3s")
+				s.want("isolated", l.Isolated, false)
+			}
+		})
+	}
+}

@@ -1,0 +1,273 @@
+package watch_test
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"strings"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"are-we-alive/agent/watch"
+	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/awatest/testaid"
+)
+
+const cluster = "c0ffee"
+
+// nodes makes nodes n1 to nN, each with a uid.
+func nodes(n int) []awa.Node {
+	all := make([]awa.Node, n)
+	for i := range all {
+		all[i] = awa.Node{ID: uint64(i + 1), Name: fmt.Sprintf("n%d", i+1), Host: fmt.Sprintf("10.0.%d.%d", i/250, i%250+1),
+			Port: awa.DefaultPort, UID: fmt.Sprintf("%032x", i+1)}
+	}
+	return all
+}
+
+// selfOf is what the agent of a node answers.
+func selfOf(n awa.Node) awa.Self {
+	return awa.Self{Name: n.Name, UID: n.UID, Cluster: cluster, State: 12}
+}
+
+// reply is what a fake node does with an attempt: it answers, or fails, after
+// a time, or never.
+type reply struct {
+	after time.Duration
+	hangs bool      // until ctx ends
+	stage awa.Stage // reached when it fails or hangs; StageNone for an answer
+	err   error     // not in a PingError when stage is StageNone; of one that hangs, the words in place of those of ctx
+}
+
+var (
+	answers   = reply{}
+	blackHole = reply{hangs: true, stage: awa.StageConnect}
+	refuses   = reply{stage: awa.StageConnect, err: errors.New("connection refused")}
+	reset     = reply{stage: awa.StageReply, err: errors.New("connection reset by peer")}
+)
+
+func (r reply) in(d time.Duration) reply { r.after = d; return r }
+
+// observer is an agent that is on no list of these tests.
+var observer = awa.Node{Name: "observer", UID: "ffffffffffffffffffffffffffffffff"}
+
+func online(statuses []awa.NodeStatus) int {
+	n := 0
+	for _, st := range statuses {
+		if st.Verdict == awa.Online {
+			n++
+		}
+	}
+	return n
+}
+
+// pass lets d go by in a bubble. It sleeps in fake time only.
+func pass(d time.Duration) { <-time.After(d) }
+
+// scene is a Watcher among fake nodes, on a simulated clock. Unless a test says otherwise, all nodes answer at once, the
+// Watcher is the observer's, and nobody gives it second opinions.
+type scene struct {
+	*testing.T
+	list  []awa.Node
+	self  awa.Self // of the Watcher's agent
+	cfg   watch.Config
+	began time.Time
+	log   bytes.Buffer
+	w     *watch.Watcher // see watcher
+
+	mu           sync.Mutex
+	selfs        map[string]awa.Self // by address
+	replies      map[string][]reply  // one for each attempt; the last one for those after it
+	attempts     map[string][]call
+	inside, peak int // attempts under way
+	events       []awa.Event
+}
+
+type call struct {
+	at    time.Duration
+	fresh bool
+}
+
+// alone returns the Config of a Watcher that gets no help from other agents or parts, and tells nobody.
+func alone() watch.Config {
+	return watch.Config{
+		Prober: &prober{absent: true}, Memory: newMemory(), Clock: time.Now, Log: slog.New(slog.DiscardHandler),
+		Await:  func(context.Context, uint64) error { return context.DeadlineExceeded },
+		Heard:  func(awa.Node, awa.Self) {},
+		Always: func() []string { return nil },
+		Busy:   func() bool { return false },
+		Events: func([]awa.Event) {},
+		Swept:  func(watch.Result) {},
+	}
+}
+
+// in runs a test with n nodes. In the end no attempt may be under way.
+func in(t *testing.T, n int, test func(s *scene)) {
+	synctest.Test(t, func(t *testing.T) {
+		s := &scene{T: t, list: nodes(n), self: selfOf(observer), began: time.Now(),
+			selfs: map[string]awa.Self{}, replies: map[string][]reply{}, attempts: map[string][]call{}}
+		for _, node := range s.list {
+			s.selfs[node.Addr()] = selfOf(node)
+		}
+		s.cfg = alone()
+		s.cfg.Pinger, s.cfg.Events, s.cfg.Log = s, s.happened, slog.New(slog.NewTextHandler(&s.log, nil))
+		s.cfg.Nodes = func() []awa.Node { return s.list }
+		s.cfg.Self = func() awa.Self { return s.self }
+		t.Cleanup(func() { s.want("attempts under way", s.inside, 0) })
+		test(s)
+	})
+}
+
+// run is in for a case of a table.
+func run(t *testing.T, name any, n int, test func(s *scene)) {
+	t.Run(fmt.Sprint(name), func(t *testing.T) { in(t, n, test) })
+}
+
+// watcher returns the Watcher. Its first call reads s.cfg.
+func (s *scene) watcher() *watch.Watcher {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.w == nil {
+		s.w = watch.New(s.cfg)
+	}
+	return s.w
+}
+
+func (s *scene) sweep() []awa.NodeStatus { return s.watcher().Sweep(s.Context()) }
+
+// live runs the background sweeps for a while, and returns the last one.
+func (s *scene) live(span time.Duration) watch.Result {
+	ctx, cancel := context.WithTimeout(s.Context(), span)
+	defer cancel()
+	testaid.NoError(s, s.watcher().Run(ctx))
+	return s.w.Last()
+}
+
+// now returns how long the test has lasted.
+func (s *scene) now() time.Duration { return time.Since(s.began) }
+
+// remembers reports whether a sweep has learned anything of a node.
+func (s *scene) remembers(n awa.Node) bool {
+	_, ok := s.watcher().Seen(n)
+	return ok
+}
+
+// want compares two values as they are printed.
+func (s *scene) want(what string, got, want any) {
+	s.Helper()
+	if fmt.Sprint(got) != fmt.Sprint(want) {
+		s.Errorf("%s: %v, want %v", what, got, want)
+	}
+}
+
+func wantBetween[T cmp.Ordered](s *scene, what string, got, least, most T) {
+	s.Helper()
+	if got < least || got > most {
+		s.Errorf("%s: %v, want %v to %v", what, got, least, most)
+	}
+}
+
+// wantLog checks that so many lines were logged since the last call, each with a text.
+func (s *scene) wantLog(lines int, text string) {
+	s.Helper()
+	if log := s.log.String(); strings.Count(log, "\n") != lines || lines > 0 && strings.Count(log, text) != lines {
+		s.Errorf("the log is\n%swant %d lines with %q", log, lines, text)
+	}
+	s.log.Reset()
+}
+
+func (s *scene) happened(all []awa.Event) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.want("an empty report", len(all) == 0, false)
+	s.events = append(s.events, all...)
+}
+
+// set has a node reply so from now on, and forgets its attempts.
+func (s *scene) set(node awa.Node, replies ...reply) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.replies[node.Addr()] = replies
+	delete(s.attempts, node.Addr())
+}
+
+func (s *scene) setAll(nodes []awa.Node, r reply) {
+	for _, n := range nodes {
+		s.set(n, r)
+	}
+}
+
+// says changes the answer at a node's address.
+func (s *scene) says(node awa.Node, change func(*awa.Self)) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	self := s.selfs[node.Addr()]
+	change(&self)
+	s.selfs[node.Addr()] = self
+}
+
+func (s *scene) answerAs(node awa.Node, self awa.Self) { s.says(node, func(a *awa.Self) { *a = self }) }
+
+// pings returns how many attempts these nodes got.
+func (s *scene) pings(nodes ...awa.Node) (all int) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, n := range nodes {
+		all += len(s.attempts[n.Addr()])
+	}
+	return all
+}
+
+func (s *scene) StartPing(ctx context.Context, addr string, fresh bool, done func(awa.Self, error)) {
+	go func() { done(s.Ping(ctx, addr, fresh)) }()
+}
+
+func (s *scene) Ping(ctx context.Context, addr string, fresh bool) (awa.Self, error) {
+	s.mu.Lock()
+	var r reply
+	if rs := s.replies[addr]; len(rs) > 0 {
+		r = rs[min(len(s.attempts[addr]), len(rs)-1)]
+	}
+	s.attempts[addr] = append(s.attempts[addr], call{s.now(), fresh})
+	s.inside++
+	s.peak = max(s.peak, s.inside)
+	self := s.selfs[addr]
+	s.mu.Unlock()
+	defer func() {
+		s.mu.Lock()
+		s.inside--
+		s.mu.Unlock()
+	}()
+
+	switch {
+	case r.hangs:
+		<-ctx.Done()
+		r.err = cmp.Or(r.err, ctx.Err())
+	case r.after > 0 && wait(ctx, r.after) != nil:
+		r.err = ctx.Err()
+	}
+	if r.stage == awa.StageNone {
+		return self, r.err
+	}
+	return awa.Self{}, &awa.PingError{Stage: r.stage, Err: r.err}
+}
+
+// verdict returns a status as "offline connect: connection refused", or "online".
+func verdict(st awa.NodeStatus) string {
+	return strings.TrimSuffix(fmt.Sprintf("%s %s: %s", st.Verdict, st.Stage, st.Error), " : ")
+}
+
+// wait returns after a time, or with the error of ctx.
+func wait(ctx context.Context, d time.Duration) error {
+	select {
+	case <-time.After(d):
+		return nil
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}

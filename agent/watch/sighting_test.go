@@ -1,0 +1,78 @@
+package watch_test
+
+import (
+	"testing"
+	"time"
+
+	"are-we-alive/agent/watch"
+	"are-we-alive/pkg/awa"
+)
+
+// A sweep that began before another and ends after it has the older news. It does not forget a node added meanwhile.
+func TestWatcher_Sweep_older_news_do_not_count(t *testing.T) {
+	in(t, 3, func(s *scene) {
+		all := s.list
+		s.list = all[:2]
+		s.set(all[1], blackHole)
+		time.AfterFunc(900*ms, func() {
+			s.set(all[1], answers)
+			s.list = all
+			s.want("online in the newer sweep", online(s.sweep()), 3)
+		})
+		st := s.sweep()[1]
+		s.want("in the older sweep", st.Verdict, awa.Offline)
+		s.want("since", st.Since, time.Time{})
+		for _, st := range s.sweep()[1:] {
+			s.want(st.Node.Name+" is online since", st.Since.Sub(s.began), 900*ms)
+		}
+		s.wantLog(0, "")
+	})
+}
+
+// Each change is logged once. More than ten of one kind are one line, with their number.
+func TestWatcher_Sweep_log(t *testing.T) {
+	in(t, 40, func(s *scene) {
+		logs := func(nodes []awa.Node, r reply, lines int, end string) {
+			s.Helper()
+			s.setAll(nodes, r)
+			s.sweep()
+			s.wantLog(lines, end+"\n")
+			pass(5 * time.Second)
+		}
+		const other = "another agent answers there: n1 of this cluster"
+		const refused = `stage=connect error="connection refused" why="` + down + `"`
+		const start = `, run journalctl -u awa-agent -e, then systemctl start awa-agent"`
+		logs(s.list[2:3], refuses, 1, `WARN msg="node is offline" node=n3 addr=10.0.0.3:25483 `+refused+
+			` cause=agent_down remedy="On n3`+start)
+		logs(s.list[2:3], refuses, 0, "")
+		logs(s.list[2:3], answers, 1, `INFO msg="node is back online" node=n3 addr=10.0.0.3:25483 after=10s`)
+		s.answerAs(s.list[1], selfOf(s.list[0]))
+		logs(s.list[1:2], answers, 1, `WARN msg="what answers at the node's address is not accepted as its agent" node=n2 `+
+			`addr=10.0.0.2:25483 stage=reply error="`+other+`" why="reply: `+other+`" after=15s cause=other_agent `+
+			`remedy="Correct my_host on n2 and restart the agent."`)
+		logs(s.list[10:20], refuses, 10, start)
+		logs(s.list[20:31], refuses, 1, `WARN msg="many nodes are offline" `+
+			`count=11 first="n21, n22, n23, n24, n25, n26, n27, n28, n29, n30"`)
+	})
+}
+
+func TestWatcher_Seen(t *testing.T) {
+	in(t, 2, func(s *scene) {
+		s.list[1].UID = ""
+		s.want("seen before any sweep", s.remembers(s.list[0]), false)
+		sees := func(r reply, want watch.Seen) {
+			s.Helper()
+			s.set(s.list[0], r)
+			s.sweep()
+			pass(5 * time.Second) // in which nobody looks
+			got, _ := s.w.Seen(s.list[0])
+			s.want("seen", got, want)
+		}
+		sees(refuses, watch.Seen{})
+		sees(refuses, watch.Seen{For: 5 * time.Second})
+		sees(answers, watch.Seen{Online: true})
+		sees(answers.in(ms), watch.Seen{Online: true, RTT: time.Millisecond, For: 5001 * ms})
+		sees(refuses, watch.Seen{RTT: time.Millisecond})
+		s.want("seen without a uid", s.remembers(s.list[1]), false)
+	})
+}

@@ -1,0 +1,411 @@
+package watch
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"log/slog"
+	"math/rand/v2"
+	"slices"
+	"sync"
+	"time"
+
+	"golang.org/x/sync/singleflight"
+
+	"are-we-alive/agent/probe"
+	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/diagnosis"
+)
+
+// Defaults for zero Config fields.
+const (
+	DefaultInFlight = 128
+	// DefaultMaxOpen is enough to ping ten thousand silent nodes within one ping timeout.
+	DefaultMaxOpen = 10_240
+)
+
+// Limits that are not configurable.
+const (
+	// pingsPerSecond limits the rate of background pings, averaged over a sweep and the pause after it. A sweep
+	// still pings all nodes at once: a thousand warm pings are 25 ms of work, and spreading them over the interval
+	// would detect a dead node one interval later.
+	pingsPerSecond = 50
+	// permitTime is how long a ping may hold a permit without an answer.
+	permitTime = 50 * time.Millisecond
+	// retryAfter is the time without an answer after which a second attempt starts beside the first. Lower finds lost
+	// packets sooner and costs a second connection to every node that is slower than this.
+	retryAfter = 300 * time.Millisecond
+	// firstPermits is how many pings a sweep begins with; see pingAll.
+	firstPermits = 32
+	// longSweep is how many ping timeouts a sweep of the longest list takes at most.
+	longSweep = 10
+	// maxProbes limits the concurrent sweeps of Probe and Some. Each has its own goroutines.
+	maxProbes = 32
+	// maxTimed limits the concurrent sweeps for callers with different time limits.
+	maxTimed = 8
+)
+
+// Starter starts ping attempts. It must be safe for concurrent use.
+type Starter interface {
+	// StartPing asks the agent at addr, a host:port, for a Self that passes its Check. It returns immediately, so
+	// that thousands of silent nodes need no goroutine each. If fresh is set, it must open a new connection, because
+	// an idle one may be dead.
+	//
+	// It calls done once, from another goroutine, at the latest soon after ctx ends; ctx always has a deadline. The
+	// error is an *awa.PingError with the stage reached and the underlying error without the address. Any other
+	// error counts as awa.StageReply. A timeout can wrap an awa.Overtime.
+	StartPing(ctx context.Context, addr string, fresh bool, done func(awa.Self, error))
+}
+
+// Config is what a Watcher needs. A field must be set unless it has a default.
+type Config struct {
+	Pinger Starter
+	// Agentless pings the nodes without an agent. It must have a prober for each of their kinds. If it has
+	// one for awa.KindPing, the servers of silent agents are pinged too.
+	Agentless probe.Table
+	// Nodes returns the node list, sorted by id. The Watcher does not modify it.
+	Nodes func() []awa.Node
+	// Self returns this agent's identity. Other agents must belong to its cluster.
+	Self func() awa.Self
+	// Await blocks until the node list reaches state, or returns an error when ctx ends. A sweep calls it if
+	// another agent has a newer list.
+	Await func(ctx context.Context, state uint64) error
+	// Heard is called for each answer from a node's own agent, including this agent. It is called
+	// concurrently and must be quick, because the sweep waits for it.
+	Heard func(awa.Node, awa.Self)
+	// Prober asks other agents for second opinions.
+	Prober Prober
+	// Always returns the uids of the agents that edits depend on. Background sweeps of a long list ping them in
+	// addition to the share.
+	Always func() []string
+	// Memory stores each node's status time across restarts. Only Run writes to it.
+	Memory Memory
+	// Clock is the source of status times and the reference for skews. No ordering depends on it.
+	Clock func() time.Time
+
+	// PingTimeout limits one ping, including both attempts. 0 means 1 s. A higher value tolerates slower networks,
+	// but a sweep with a dead node takes at least this long.
+	PingTimeout time.Duration
+	// Watch is the time between the starts of two background sweeps, ±10 %. 0 means 5 s. Sweeps of n nodes are at
+	// least n/50 s apart.
+	Watch time.Duration
+	// InFlight is how many pings run at once, over all sweeps. 0 means 128. A higher value is faster with slow
+	// answers, but costs connections and bursts of work. Pings that have waited more than 50 ms count only toward
+	// MaxOpen.
+	InFlight int
+	// MaxOpen limits all pending pings, including slow ones. The default and maximum is 10240. A lower value slows
+	// sweeps by up to one ping timeout per dead node. A sweep that takes too long is abandoned, see Result.Short.
+	MaxOpen int
+	// MaxSecond is how many pending pings may have a parallel second attempt. 0 means all.
+	MaxSecond int
+	// Busy reports whether this process is overloaded, in which case a sweep does not increase its concurrency. nil
+	// means that the Go scheduler's metrics decide.
+	Busy func() bool
+	// Events is called with each sweep's changes and with each goodbye. It is called concurrently and must
+	// not block.
+	Events func([]awa.Event)
+	// Swept is called after each background sweep that had no shortage. The next sweep waits for it.
+	Swept func(Result)
+	// Log receives each verdict change.
+	Log *slog.Logger
+}
+
+// Watcher pings nodes. It is safe for concurrent use.
+type Watcher struct {
+	cfg     Config
+	permits chan struct{} // semaphore for pings that hold a permit
+	open    chan struct{} // semaphore for all pending pings
+	second  chan struct{} // semaphore for parallel second attempts
+	probes  chan struct{} // semaphore for Probe and Some
+	timed   chan struct{} // semaphore for Shared sweeps with a deadline
+	news    chan struct{} // holds a token when the sightings may have changed
+
+	shared  singleflight.Group // sweeps under way, by state
+	callLog callLog
+
+	mu        sync.Mutex
+	sightings map[uint64]*sighting    // by node id
+	trails    map[uint64]*trail       // of the assigned nodes, by id
+	saved     map[uint64]awa.Sighting // what Memory has
+	last      Result
+	rumors    Rumors
+	unreached diagnosis.NotReached
+	// sharedFrom is the list's state at Run's last full sweep, or else at its first share sweep. Other agents may
+	// not have pinged nodes added after that.
+	sharedFrom uint64
+	due        time.Time // when the background sweep should end; zero if Run is not running
+}
+
+// New returns a Watcher. It starts no goroutines.
+func New(cfg Config) *Watcher {
+	cfg.PingTimeout = cmp.Or(cfg.PingTimeout, awa.DefaultPingTimeout)
+	cfg.Watch = cmp.Or(cfg.Watch, awa.DefaultWatch)
+	cfg.MaxOpen = min(cmp.Or(cfg.MaxOpen, DefaultMaxOpen), DefaultMaxOpen)
+	cfg.MaxSecond = min(cmp.Or(cfg.MaxSecond, cfg.MaxOpen), cfg.MaxOpen)
+	cfg.InFlight = min(cmp.Or(cfg.InFlight, DefaultInFlight), cfg.MaxOpen)
+	if cfg.Busy == nil {
+		cfg.Busy = processors.busy
+	}
+	w := &Watcher{
+		cfg:       cfg,
+		permits:   make(chan struct{}, cfg.InFlight),
+		open:      make(chan struct{}, cfg.MaxOpen),
+		second:    make(chan struct{}, cfg.MaxSecond),
+		probes:    make(chan struct{}, maxProbes),
+		timed:     make(chan struct{}, maxTimed),
+		sightings: map[uint64]*sighting{},
+		trails:    map[uint64]*trail{},
+		saved:     map[uint64]awa.Sighting{},
+		news:      make(chan struct{}, 1),
+		callLog:   callLog{calls: map[caller]calls{}},
+	}
+	w.recall()
+	return w
+}
+
+// Result is what one sweep saw.
+type Result struct {
+	At    time.Time // when it began
+	Took  time.Duration
+	Nodes []awa.NodeStatus // by node id; must not be modified
+	// Pinged is how many agents this agent pinged itself.
+	Pinged int
+	// Isolated reports whether there are other agents and this agent reached none of them.
+	Isolated bool
+	// Interim reports whether Run sweeps again within the same Config.Watch period. In a long list, every other
+	// sweep is interim.
+	Interim bool
+	// Short, if not nil, is the awa.ErrShortage that kept this agent from pinging some nodes. Their status is
+	// unknown, and Nodes must not be shown.
+	Short error
+	// Lag is not zero if another agent had a newer list that did not arrive in time. Nodes may then be incomplete
+	// or have outdated addresses.
+	Lag diagnosis.Lag
+
+	missing []uint64 // see sweep.missing
+	share   bool     // see sweep.isShare
+	state   uint64   // of the list
+}
+
+// Sweep pings every node at once, asks other agents about those that failed, and returns the statuses sorted by id.
+// It takes at most 2.2 ping timeouts, however many nodes are dead (5 if they have no agent), and twice that if
+// the process was paused. If ctx ends early, nodes without a result are awa.Unjudged, and nothing is recorded or
+// reported. A new connection to a distant agent can also extend a sweep to 3.5 ping timeouts.
+func (w *Watcher) Sweep(ctx context.Context) []awa.NodeStatus {
+	return w.sweepAndNote(ctx, scope{}).Nodes
+}
+
+// sweepAndNote runs a sweep, catches up with a newer list, and records the results.
+func (w *Watcher) sweepAndNote(ctx context.Context, of scope) Result {
+	at, began := w.cfg.Clock(), time.Now()
+	s := w.look(ctx, of)
+	again, lag := w.catchUp(s)
+	l := w.conclude(s)
+	if len(again) > 0 {
+		of.only, of.before = func(n awa.Node) bool { return again[n.ID] }, s.everyone()
+		more := w.conclude(w.look(ctx, of))
+		l.Nodes, l.missing = Merge(l.Nodes, more.Nodes), union(l.missing, more.missing)
+		l.Pinged, l.Short = l.Pinged+more.Pinged, more.Short
+	}
+	l.At, l.Took, l.Lag = at, time.Since(began), lag
+	return l
+}
+
+// conclude records a sweep's results and returns them.
+func (w *Watcher) conclude(s *sweep) Result {
+	all := s.everyone()
+	setBehind(s.out, all, s.ours)
+	if s.ctx.Err() == nil { // otherwise there was no time for second opinions
+		w.note(s)
+	}
+	return Result{Nodes: s.known(), Pinged: s.pinged(), Isolated: isolated(all, s.ours), Short: s.shortage(),
+		missing: s.missing(), share: s.isShare(), state: s.ours.State}
+}
+
+// look runs a sweep, and repeats it if a pause of this process may have caused failures.
+func (w *Watcher) look(ctx context.Context, of scope) *sweep {
+	s, late := w.round(ctx, of, false)
+	if late > 0 {
+		w.cfg.Log.Info("the agent was paused during a check, repeating it", "late",
+			late.Round(time.Millisecond))
+		s, _ = w.round(ctx, of, true)
+	}
+	return s
+}
+
+// round runs one sweep. late is not 0 if nodes failed and this process was paused. In that case it asks for second
+// opinions only if last is set.
+func (w *Watcher) round(ctx context.Context, of scope, last bool) (s *sweep, late time.Duration) {
+	s = newSweep(ctx, w, of)
+	s.letRest()
+	p := w.startPulse()
+	defer p.stop()
+	if s.isShare() {
+		s.runShare(p)
+		defer s.tell()
+	} else {
+		s.run()
+	}
+	s.excuseSelf()
+	if s.wellAnswered() {
+		return s, 0
+	}
+	if late = p.lateness(); late < w.tooLate() || last {
+		s.askOthers()
+		late = p.lateness()
+	}
+	if late < w.tooLate() || ctx.Err() != nil {
+		return s, 0
+	}
+	return s, late
+}
+
+// wellAnswered reports whether no node failed.
+func (s *sweep) wellAnswered() bool {
+	return !slices.ContainsFunc(s.out, func(st awa.NodeStatus) bool { return st.Verdict != awa.Online && st.Verdict != "" })
+}
+
+// Shared is like Sweep, but concurrent callers share one sweep, so it can serve thousands. state is the list's
+// current state, so that a caller who just edited the list does not get a sweep of the old list. within is the
+// caller's time limit, or 0 for none. Nodes that can't be pinged in time are awa.Unjudged. While maxTimed sweeps
+// with a limit are running, further callers get a sweep without a limit.
+func (w *Watcher) Shared(state uint64, within time.Duration) Result {
+	if within = w.alike(within); within > 0 {
+		if l, ok := w.join(fmt.Sprint(state), within, scope{}, w.timed); ok {
+			return l
+		}
+	}
+	l, _ := w.join(fmt.Sprint(state), 0, scope{}, make(chan struct{}, 1))
+	return l
+}
+
+// join returns the result of the running sweep with this key and time limit, or starts one. A new sweep needs a
+// place in the semaphore slots. ok is false if there is none.
+func (w *Watcher) join(key string, within time.Duration, of scope, slots chan struct{}) (l Result, ok bool) {
+	v, _, _ := w.shared.Do(fmt.Sprint(key, " within ", within), func() (any, error) {
+		select {
+		case slots <- struct{}{}:
+			defer func() { <-slots }()
+		default:
+			return nil, nil
+		}
+		if within > 0 {
+			of.due = time.Now().Add(within)
+		}
+		// Don't use one caller's context: canceling it would affect the other callers. A sweep ends soon anyway.
+		return w.sweepAndNote(context.Background(), of), nil
+	})
+	l, ok = v.(Result)
+	return l, ok
+}
+
+// Run sweeps immediately and then every Config.Watch (see interval) until ctx ends. It returns nil after all its
+// goroutines have exited.
+func (w *Watcher) Run(ctx context.Context) error {
+	var keeper sync.WaitGroup
+	keeper.Go(func() { w.keepSaving(ctx) })
+	w.sweepUntil(ctx)
+	// None of this is deferred: a panic would wait for ctx, or for w.mu, instead of ending the process.
+	w.expect(time.Time{})
+	keeper.Wait()
+	w.save() // changes since the last write
+	return nil
+}
+
+// sweepUntil makes the background sweeps until ctx ends.
+func (w *Watcher) sweepUntil(ctx context.Context) {
+	for n := 1; ; n++ {
+		began := time.Now()
+		w.expect(began)
+		l := w.sweepAndNote(ctx, scope{background: true})
+		if ctx.Err() != nil {
+			return
+		}
+		every := w.cfg.Watch
+		if l.share {
+			every /= shareSweeps
+			l.Interim = n%shareSweeps != 0
+		}
+		w.keepResult(l)
+		w.checkReached(ctx, l)
+		if l.Short == nil {
+			w.cfg.Swept(l)
+		}
+
+		next := began.Add(interval(every, max(l.Pinged, min(len(l.Nodes), 1)), rand.Float64()))
+		w.expect(next)
+		select {
+		case <-ctx.Done():
+			return
+		case <-time.After(time.Until(next)):
+		}
+	}
+}
+
+// keepResult stores a background sweep's result. After a shortage it keeps the previous result.
+func (w *Watcher) keepResult(l Result) {
+	w.mu.Lock()
+	before := w.last.Short
+	if w.last.Short = l.Short; l.Short == nil {
+		w.last, w.rumors.Sees, w.rumors.Ailing = l, l.missing, ailing(l.Nodes)
+		if !l.share {
+			w.rumors.Hears, w.sharedFrom = nil, l.state
+		}
+	}
+	w.mu.Unlock()
+	switch {
+	case l.Short != nil && before == nil:
+		w.cfg.Log.Warn("some nodes not checked, keeping their last status", "error", l.Short)
+	case l.Short == nil && before != nil:
+		w.cfg.Log.Info("all nodes are checked again")
+	}
+}
+
+// expect sets the deadline of a background sweep that starts at began. The zero time clears it.
+func (w *Watcher) expect(began time.Time) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.due = began
+	if !began.IsZero() {
+		w.due = began.Add(5 * w.cfg.PingTimeout) // see Sweep
+		if w.cfg.MaxOpen < awa.WatchShareSize+extraPings {
+			w.due = w.due.Add(slowSweep * w.cfg.PingTimeout)
+		}
+	}
+}
+
+// Interval returns the usual time between the background sweeps that are not interim.
+func (w *Watcher) Interval() time.Duration {
+	return interval(w.cfg.Watch, max(1, w.Last().Pinged), 0.5)
+}
+
+// Overdue returns how late the background sweep is, or 0 if it is on time. A paused or overloaded server makes
+// sweeps late. A sweep that stays late means that the agent hangs.
+func (w *Watcher) Overdue() time.Duration {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if w.due.IsZero() {
+		return 0
+	}
+	return max(0, time.Since(w.due))
+}
+
+// Last returns the result of the last background sweep without a shortage, with a zero At if there is none yet.
+// Short is set if the sweeps since then had a shortage.
+func (w *Watcher) Last() Result {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.last
+}
+
+// interval returns the time between the starts of two background sweeps of n nodes. random, in [0,1), keeps agents
+// that started together from sweeping together. An empty list belongs to a new cluster whose first agent is about to
+// be added, so the interval is short.
+func interval(every time.Duration, n int, random float64) time.Duration {
+	if n == 0 {
+		return min(every, time.Second)
+	}
+	usual := float64(every) * (0.9 + 0.2*random)
+	shortest := float64(time.Second) * float64(n) / pingsPerSecond * (1 + 0.1*random) // enforces the rate limit
+	return time.Duration(max(usual, shortest))
+}

@@ -1,0 +1,133 @@
+// Package web provides the endpoints for browsers, Prometheus and load balancers: the status page, /metrics, /sd,
+// /check and /healthz. It owns their content and caching. It leaves HTTP to package server, the HTML to package
+// page, and the text format to package metrics. This package is for the agent only.
+package web
+
+import (
+	"cmp"
+	"context"
+	"sync"
+	"time"
+
+	"are-we-alive/agent/events"
+	"are-we-alive/agent/web/metrics"
+	"are-we-alive/pkg/api/server"
+	"are-we-alive/pkg/awa"
+)
+
+// Config is what the pages need from an agent. All fields except Watch, Nodes, Edits and HasEdits must be set.
+type Config struct {
+	Name func() string
+	// Ready returns an error until the agent has swept the nodes.
+	Ready func() error
+	// Live makes a sweep. Last returns the last background sweep.
+	Live func(awa.StatusQuery) (awa.ClusterStatus, error)
+	Last func() awa.ClusterStatus
+	// Edits counts the edits that the agent has acknowledged. A page from before an edit is not served after it.
+	Edits func() uint64
+	// HasEdits returns an error while List lacks one of those edits.
+	HasEdits func() error
+	// Works returns an error if the agent itself does not work.
+	Works  func(context.Context) error
+	List   List
+	Events *events.Log
+	Clock  func() time.Time
+	// Watch is the time between background sweeps.
+	Watch time.Duration
+	// Nodes selects the nodes that get per-node metrics, see metrics.Of.
+	Nodes string
+}
+
+// List is the node list.
+type List interface {
+	Meta() awa.Meta
+	State() uint64
+	ClusterName() string
+	Nodes() []awa.Node
+	// Changes returns up to limit changes after state since.
+	Changes(since uint64, limit int) ([]awa.Change, error)
+}
+
+// pages has the state of the pages. Each field belongs to one page.
+type pages struct {
+	agent Config
+
+	views           map[viewSettings]*cached[server.Content]
+	scrape, targets cached[server.Content]
+	sweep           cached[awa.ClusterStatus]
+	health          cached[server.Content]
+	look            chan error // gets the result of a self-check that has timed out; otherwise nil
+}
+
+// New returns the pages of an agent by their paths. Only /check causes a sweep. Each page serves one request at a time,
+// so that all its callers together use one processor.
+func New(a Config) map[string]server.Page {
+	if a.Edits == nil {
+		a.Edits = func() uint64 { return 0 }
+	}
+	if a.HasEdits == nil {
+		a.HasEdits = func() error { return nil }
+	}
+	p := &pages{agent: a, views: map[viewSettings]*cached[server.Content]{}}
+	all := map[string]server.Page{"/": p.index, "/metrics": p.metrics, "/sd": p.sd, "/check": p.check,
+		"/healthz": p.healthz}
+	for path, serve := range all {
+		var mu sync.Mutex
+		all[path] = func(query []server.Param) (server.Content, error) {
+			mu.Lock()
+			defer mu.Unlock()
+			return serve(query)
+		}
+	}
+	return all
+}
+
+// cached is a result and its expiry time.
+type cached[T any] struct {
+	value T
+	err   error
+	until time.Time
+	edits uint64 // see after
+}
+
+// after makes the result expire if it is from before the agent had acknowledged so many edits. It returns c.
+func (c *cached[T]) after(edits uint64) *cached[T] {
+	if edits != c.edits {
+		*c = cached[T]{edits: edits}
+	}
+	return c
+}
+
+// get returns the result, and makes a new one if it has expired. fresh returns how long to keep a result, given the
+// time that it took to make.
+func (c *cached[T]) get(fresh func(took time.Duration) time.Duration, create func() (T, error)) (T, error) {
+	if began := time.Now(); !began.Before(c.until) {
+		*c = cached[T]{edits: c.edits} // frees the old result first
+		c.value, c.err = create()
+		c.until = time.Now().Add(fresh(time.Since(began)))
+	}
+	return c.value, c.err
+}
+
+// scrapeFresh lets repeated requests use a tenth of a processor, as long as Prometheus gets no stale data.
+func scrapeFresh(took time.Duration) time.Duration { return min(10*took, 2*time.Second) }
+
+func (p *pages) metrics([]server.Param) (server.Content, error) {
+	return p.scrape.after(p.agent.Edits()).get(scrapeFresh, func() (server.Content, error) {
+		body, err := metrics.Text(p.agent.Last(), p.agent.Clock(), metrics.Of(p.agent.Nodes))
+		return server.Content{Body: body, Type: metrics.ContentType}, err
+	})
+}
+
+// sd lists the targets for Prometheus, which drops those that are missing. So it fails before the first sweep, when the
+// list may lack changes made while this agent was down, and while the list lacks an acknowledged edit.
+func (p *pages) sd([]server.Param) (server.Content, error) {
+	if err := cmp.Or(p.agent.Ready(), p.agent.HasEdits()); err != nil {
+		return server.Content{}, err
+	}
+	return p.targets.after(p.agent.Edits()).get(scrapeFresh, func() (server.Content, error) {
+		list := p.agent.List
+		body, err := metrics.Targets(list.Meta().Cluster, list.ClusterName(), list.Nodes(), p.agent.Clock())
+		return server.Content{Body: body, Type: "application/json"}, err
+	})
+}
