@@ -63,7 +63,7 @@ HEAVY = TestHTTPDocument|TestPromise_WithKey|TestStore_(anyWay|Decide_forgets.*)
 test: ## The quick tests: two minutes on a new machine, which compiles all libraries first, then one.
 	@echo "== Compiling, then testing each package. The first results take a minute on a new machine."
 	GOGC=400 $(GO) test -vet=off -timeout 30m -p 4 -parallel 8 -skip '^($(HEAVY))$$' \
-		$(FIRST) ./agent/... ./check ./packaging/... ./pkg/...
+		$(FIRST) ./agent/... ./check ./packaging/... ./pkg/... ./test/support/...
 	@echo "== All quick tests passed. Before a commit: make lint race. What else there is: make help"
 
 # The race detector makes a cluster ten times as busy, so one at a time runs in each process. With GORACE a program's end
@@ -72,13 +72,13 @@ race: ## Whole agents and the most concurrent packages, with the race detector.
 	@[ -n "$(RACE)" ] || echo "== NO C COMPILER: the tests run without the race detector"
 	@[ -n "$(RACE)" ] || [ -z "$$AWA_TEST_NO_SKIP" ]
 	AWA_TEST_SEEDS=2 $(RACE_TEST) -vet=off -timeout 30m -p 3 -parallel 1 -skip '^($(HEAVY)|TestEdit_longList)$$' \
-		$(if $(AWA_TEST_RELEASE),./...,./pkg/awatest $(addprefix ./agent/,daemon list/consensus watch probe events notify checks))
+		$(if $(AWA_TEST_RELEASE),./...,./test/support/awatest $(addprefix ./agent/,daemon list/consensus watch probe events notify checks))
 
 # The tests that only make release-test runs.
 RELEASE_ONLY = $(if $(AWA_TEST_RELEASE),,TestRelease_.*)
 
 # Packages that have long tests of whole clusters, or tests in network namespaces, with the build tag system.
-LONG = pkg/awatest agent/daemon agent/probe/echo agent/list/replica
+LONG = test/support/awatest agent/daemon agent/probe/echo agent/list/replica
 
 # What make test has run already: the tests of the folders' files without the build tag.
 QUICK = $(shell grep -L '^//go:build system' $(addsuffix /*_test.go,$(1)) | \
@@ -92,7 +92,7 @@ tools: ## Install the programs that system-test and package-test run (root).
 system-test: tools ## Tests with programs from Debian, and long ones of whole clusters (root).
 	$(GO) test -vet=off -tags system -timeout 20m -count 1 -parallel 5 -v -skip '^($(RELEASE_ONLY)|TestScreenshots|$(call QUICK,test))$$' ./test
 	$(GO) test -vet=off -tags system -timeout 20m -count 1 -parallel 2 -skip '^($(call QUICK,$(LONG)))$$' $(addprefix ./,$(LONG))
-	$(GO) test -vet=off -run '^($(HEAVY))$$' ./test ./pkg/awa ./pkg/awatest ./agent/events ./agent/list/store
+	$(GO) test -vet=off -run '^($(HEAVY))$$' ./test ./pkg/awa ./test/support/awatest ./agent/events ./agent/list/store
 	$(GO) test -vet=off ./test/bench ./test/mutate
 
 screenshots: ## The pictures of the README, again, from a real cluster (root).

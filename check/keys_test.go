@@ -11,8 +11,8 @@ import (
 	"testing"
 
 	"are-we-alive/pkg/api/server"
-	"are-we-alive/pkg/awatest/testaid"
 	"are-we-alive/pkg/trust"
+	"are-we-alive/test/support/testaid"
 )
 
 // serveKeys starts a real server with that agent behind it, which has keys.

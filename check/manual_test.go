@@ -7,8 +7,8 @@ import (
 	"testing"
 
 	"are-we-alive/packaging/manual"
-	"are-we-alive/pkg/awatest/testaid"
 	"are-we-alive/pkg/report"
+	"are-we-alive/test/support/testaid"
 )
 
 // choices are the values of the flags that take a word. Kong doesn't know

@@ -5,7 +5,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"are-we-alive/pkg/awatest/testaid"
+	"are-we-alive/test/support/testaid"
 )
 
 // The address of a name is kept in the user's cache directory; a file that can't be used

@@ -11,7 +11,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"are-we-alive/pkg/awatest/testaid"
+	"are-we-alive/test/support/testaid"
 )
 
 // TestProcess_terminal has a terminal for stdout.

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"are-we-alive/agent/notify"
-	"are-we-alive/pkg/awatest/testaid"
+	"are-we-alive/test/support/testaid"
 )
 
 // alert is what Alertmanager knows of one.

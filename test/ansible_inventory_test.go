@@ -18,7 +18,7 @@ import (
 
 	"are-we-alive/agent/admin/inventory"
 	"are-we-alive/pkg/awa"
-	"are-we-alive/pkg/awatest/testaid"
+	"are-we-alive/test/support/testaid"
 )
 
 // inventoriesPerRun is how many files one run of ansible-inventory reads, because it starts slowly.

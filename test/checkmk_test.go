@@ -9,8 +9,8 @@ import (
 	"path/filepath"
 	"testing"
 
-	"are-we-alive/pkg/awatest/testaid"
-	"are-we-alive/test/program"
+	"are-we-alive/test/support/program"
+	"are-we-alive/test/support/testaid"
 )
 
 // TestCheckmk runs the shipped local check as Checkmk's agent does, and holds

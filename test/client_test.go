@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"are-we-alive/test/program"
+	"are-we-alive/test/support/program"
 )
 
 // TestClient_agents has an agent that listens at an address which is not the usual one, and

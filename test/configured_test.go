@@ -5,7 +5,7 @@ import (
 	"syscall"
 	"testing"
 
-	"are-we-alive/pkg/awatest/testaid"
+	"are-we-alive/test/support/testaid"
 )
 
 // TestConfigured_labels has the labels of a node follow its agent's configuration, beside

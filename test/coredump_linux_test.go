@@ -5,7 +5,7 @@ import (
 	"os"
 	"testing"
 
-	"are-we-alive/test/program"
+	"are-we-alive/test/support/program"
 )
 
 func TestCoreDump_hasNoMemory(t *testing.T) {

@@ -14,8 +14,8 @@ import (
 	"testing"
 	"time"
 
-	"are-we-alive/pkg/awatest/testaid"
-	"are-we-alive/test/program"
+	"are-we-alive/test/support/program"
+	"are-we-alive/test/support/testaid"
 )
 
 // server is an agent that has all its settings in a file, as a server does.

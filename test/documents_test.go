@@ -17,9 +17,9 @@ import (
 
 	"are-we-alive/packaging/manual"
 	"are-we-alive/pkg/awa"
-	"are-we-alive/pkg/awatest/testaid"
 	"are-we-alive/pkg/diagnosis"
-	"are-we-alive/test/program"
+	"are-we-alive/test/support/program"
+	"are-we-alive/test/support/testaid"
 )
 
 // maxReadme is the size of the README, which a stranger reads in a minute.

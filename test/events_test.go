@@ -18,8 +18,8 @@ import (
 
 	"are-we-alive/agent/notify"
 	"are-we-alive/pkg/awa"
-	"are-we-alive/pkg/awatest/testaid"
-	"are-we-alive/test/program"
+	"are-we-alive/test/support/program"
+	"are-we-alive/test/support/testaid"
 )
 
 // eventsOf returns what an agent says of a node, as "event: why".

@@ -8,7 +8,7 @@ import (
 
 	"github.com/goccy/go-json"
 
-	"are-we-alive/pkg/awatest/testaid"
+	"are-we-alive/test/support/testaid"
 )
 
 // dashboard is what a test reads of the shipped dashboard for Grafana.

@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"are-we-alive/agent/notify"
-	"are-we-alive/pkg/awatest/testaid"
+	"are-we-alive/test/support/testaid"
 )
 
 // icingaMany is how many hosts die at once, of which a run must tell Icinga in its 30 s.

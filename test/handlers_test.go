@@ -25,8 +25,8 @@ import (
 	"unicode/utf8"
 
 	"are-we-alive/agent/host/command"
-	"are-we-alive/pkg/awatest/testaid"
-	"are-we-alive/test/program"
+	"are-we-alive/test/support/program"
+	"are-we-alive/test/support/testaid"
 )
 
 // handlerConf is where the handlers of packaging/handlers read their settings.

@@ -17,8 +17,8 @@ import (
 	"time"
 
 	"are-we-alive/packaging/manual"
-	"are-we-alive/pkg/awatest/testaid"
-	"are-we-alive/test/program"
+	"are-we-alive/test/support/program"
+	"are-we-alive/test/support/testaid"
 )
 
 // TestHTTPDocument sends the requests of docs/http-api.md to an agent, in their order, and compares

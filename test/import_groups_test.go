@@ -4,7 +4,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"are-we-alive/test/program"
+	"are-we-alive/test/support/program"
 )
 
 // Each group of an imported node selects it, also after an agent has taken the node over.

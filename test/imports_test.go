@@ -18,7 +18,7 @@ const module = "are-we-alive"
 // testaid, which the tests of all packages import, may import none of ours.
 var allowed = map[string][]string{
 	"pkg/awa":               {},
-	"pkg/awatest/testaid":   {},
+	"test/support/testaid":  {},
 	"pkg/words":             {"pkg/awa"},
 	"pkg/diagnosis":         {"pkg/awa"},
 	"agent/host":            {"pkg/awa"},
@@ -122,7 +122,7 @@ func TestImports(t *testing.T) {
 	ours := 0
 	for path, p := range all {
 		name, own := strings.CutPrefix(path, module+"/")
-		if !own || name == "pkg/awatest" || name == "pkg/awatest/testlist" {
+		if !own || name == "test/support/awatest" || name == "test/support/testlist" {
 			continue
 		}
 		may, known := allowed[name]

@@ -14,7 +14,7 @@ import (
 
 	"github.com/goccy/go-json"
 
-	"are-we-alive/pkg/awatest/testaid"
+	"are-we-alive/test/support/testaid"
 )
 
 // TestInfluxDB asks InfluxDB the questions of the document, once it has read what check_awa

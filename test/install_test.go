@@ -8,7 +8,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"are-we-alive/test/program"
+	"are-we-alive/test/support/program"
 )
 
 // TestInstall installs what a clone of the repository holds for one user, and for a packager. It isn't parallel to others,

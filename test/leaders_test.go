@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"are-we-alive/pkg/awatest/testaid"
+	"are-we-alive/test/support/testaid"
 )
 
 // envRounds is how many leaders TestEvents_leaderAndNode kills, 2 when it is empty.

@@ -12,8 +12,8 @@ import (
 	"testing"
 	"time"
 
-	"are-we-alive/pkg/awatest/testaid"
-	"are-we-alive/test/program"
+	"are-we-alive/test/support/program"
+	"are-we-alive/test/support/testaid"
 )
 
 // As process 1 of a container, the agent collects orphans and leaves its own children's exit codes alone.

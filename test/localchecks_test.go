@@ -10,8 +10,8 @@ import (
 	"syscall"
 	"testing"
 
-	"are-we-alive/pkg/awatest/testaid"
-	"are-we-alive/test/program"
+	"are-we-alive/test/support/program"
+	"are-we-alive/test/support/testaid"
 )
 
 // A check warns, becomes critical, outlasts a restart of its agent and recovers.

@@ -9,7 +9,7 @@ import (
 	"os"
 	"testing"
 
-	"are-we-alive/test/program"
+	"are-we-alive/test/support/program"
 )
 
 func TestMain(m *testing.M) { os.Exit(program.Main(m)) }

@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"are-we-alive/pkg/awatest/testaid"
+	"are-we-alive/test/support/testaid"
 )
 
 // TestNRPE has Debian's NRPE server run check_awa by the shipped command, and

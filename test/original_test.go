@@ -8,7 +8,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"are-we-alive/pkg/awatest/testaid"
+	"are-we-alive/test/support/testaid"
 )
 
 // TestOriginal has a client of the original program's kind (Ruby, SQLite)

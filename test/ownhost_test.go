@@ -17,8 +17,8 @@ import (
 	"time"
 
 	"are-we-alive/pkg/awa"
-	"are-we-alive/pkg/awatest/testaid"
-	"are-we-alive/test/program"
+	"are-we-alive/test/support/program"
+	"are-we-alive/test/support/testaid"
 )
 
 // envOwnHost tells a test that it has a host of its own.

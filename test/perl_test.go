@@ -18,8 +18,8 @@ import (
 	"time"
 
 	"are-we-alive/pkg/awa"
-	"are-we-alive/pkg/awatest/testaid"
 	"are-we-alive/pkg/report"
+	"are-we-alive/test/support/testaid"
 )
 
 // envSeed names, in the environment, the seed of the generated cases.

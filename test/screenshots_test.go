@@ -12,7 +12,7 @@ import (
 
 	"github.com/chromedp/chromedp"
 
-	"are-we-alive/test/program"
+	"are-we-alive/test/support/program"
 )
 
 // TestScreenshots makes the pictures of the README, out of a cluster in which a database has

@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"are-we-alive/pkg/awatest/testaid"
+	"are-we-alive/test/support/testaid"
 )
 
 // secretWord is in all URLs and passwords of TestSecrets, and nowhere else.

@@ -10,8 +10,8 @@ import (
 	"testing"
 	"time"
 
-	"are-we-alive/pkg/awatest/testaid"
-	"are-we-alive/test/program"
+	"are-we-alive/test/support/program"
+	"are-we-alive/test/support/testaid"
 )
 
 // TestStart_refused has all that keeps an agent from starting: the exit code is 2 for wrong usage or configuration and 1

@@ -13,7 +13,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"are-we-alive/pkg/awatest/testaid"
+	"are-we-alive/test/support/testaid"
 )
 
 // terminal is the near end of a pseudo-terminal (pty(7)), at which a person

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"are-we-alive/pkg/awatest/testaid"
+	"are-we-alive/test/support/testaid"
 )
 
 // habit is a turn of phrase that makes a reader read twice, and what to write instead.

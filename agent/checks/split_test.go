@@ -11,7 +11,7 @@ import (
 	"testing"
 
 	"are-we-alive/agent/host/command"
-	"are-we-alive/pkg/awatest/testaid"
+	"are-we-alive/test/support/testaid"
 )
 
 func TestSplit(t *testing.T) {

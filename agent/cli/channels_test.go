@@ -11,8 +11,8 @@ import (
 	"are-we-alive/agent/notify/delivery"
 	"are-we-alive/pkg/api/server"
 	"are-we-alive/pkg/awa"
-	"are-we-alive/pkg/awatest/testaid"
 	"are-we-alive/pkg/trust"
+	"are-we-alive/test/support/testaid"
 )
 
 // notifying is one of two agents, and has the given channels.

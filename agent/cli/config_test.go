@@ -9,9 +9,9 @@ import (
 	"testing"
 
 	"are-we-alive/pkg/awa"
-	"are-we-alive/pkg/awatest/testaid"
 	"are-we-alive/pkg/conf"
 	"are-we-alive/pkg/trust"
+	"are-we-alive/test/support/testaid"
 )
 
 func TestReadConfig_files(t *testing.T) {

@@ -9,7 +9,7 @@ import (
 
 	"github.com/alecthomas/kong"
 
-	"are-we-alive/pkg/awatest/testaid"
+	"are-we-alive/test/support/testaid"
 )
 
 // TestHelp_golden keeps what each command says of itself.

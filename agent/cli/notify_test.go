@@ -14,7 +14,7 @@ import (
 	"are-we-alive/agent/admin/doctor"
 	"are-we-alive/agent/daemon"
 	"are-we-alive/pkg/awa"
-	"are-we-alive/pkg/awatest/testaid"
+	"are-we-alive/test/support/testaid"
 )
 
 // Whatever is wrong with notify is said in one sentence, without the secrets of its URLs.

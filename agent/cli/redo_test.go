@@ -9,7 +9,7 @@ import (
 	"are-we-alive/agent/list/backup"
 	"are-we-alive/pkg/api/server"
 	"are-we-alive/pkg/awa"
-	"are-we-alive/pkg/awatest/testaid"
+	"are-we-alive/test/support/testaid"
 )
 
 // TestChanges_file has an agent save changes that the cluster lacks, and prints how to make them again.

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"are-we-alive/pkg/awa"
-	"are-we-alive/pkg/awatest/testaid"
 	"are-we-alive/pkg/trust"
+	"are-we-alive/test/support/testaid"
 )
 
 // runUntil runs an agent in the working directory until its log has a text, and returns its exit code and its log. It

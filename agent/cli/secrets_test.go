@@ -6,7 +6,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"are-we-alive/pkg/awatest/testaid"
+	"are-we-alive/test/support/testaid"
 )
 
 func TestPublishAddr(t *testing.T) {

@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"are-we-alive/pkg/awa"
-	"are-we-alive/pkg/awatest/testaid"
+	"are-we-alive/test/support/testaid"
 )
 
 // runWith parses awa-agent run with a configuration in the working directory.

@@ -9,7 +9,7 @@ import (
 	"strconv"
 	"testing"
 
-	"are-we-alive/pkg/awatest/testaid"
+	"are-we-alive/test/support/testaid"
 )
 
 // systemd starts an agent again that found no memory to start, and leaves one alone whose configuration is wrong.

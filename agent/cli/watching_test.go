@@ -12,7 +12,7 @@ import (
 	"are-we-alive/agent/list/backup"
 	"are-we-alive/pkg/api/server"
 	"are-we-alive/pkg/awa"
-	"are-we-alive/pkg/awatest/testaid"
+	"are-we-alive/test/support/testaid"
 )
 
 // listKeeper is an agent that edits a real node list, and contacts none of its nodes.

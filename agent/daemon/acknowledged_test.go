@@ -13,8 +13,8 @@ import (
 
 	"are-we-alive/agent/daemon"
 	"are-we-alive/pkg/awa"
-	"are-we-alive/pkg/awatest"
-	"are-we-alive/pkg/awatest/testaid"
+	"are-we-alive/test/support/awatest"
+	"are-we-alive/test/support/testaid"
 )
 
 // editOnlyConn is a connection that passes requests for edits, and no others while blocked is set.

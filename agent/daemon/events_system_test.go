@@ -11,8 +11,8 @@ import (
 
 	"are-we-alive/agent/daemon"
 	"are-we-alive/pkg/awa"
-	"are-we-alive/pkg/awatest"
-	"are-we-alive/pkg/awatest/testaid"
+	"are-we-alive/test/support/awatest"
+	"are-we-alive/test/support/testaid"
 )
 
 // All agents say of the leader that it can't notify people when its program fails. The leader says why.

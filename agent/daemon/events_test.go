@@ -14,8 +14,8 @@ import (
 
 	"are-we-alive/agent/daemon"
 	"are-we-alive/pkg/awa"
-	"are-we-alive/pkg/awatest"
-	"are-we-alive/pkg/awatest/testaid"
+	"are-we-alive/test/support/awatest"
+	"are-we-alive/test/support/testaid"
 )
 
 // happened returns what agent i says of a node, as "event: why", except of health codes and that it was unreachable: so

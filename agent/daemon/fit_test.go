@@ -12,7 +12,7 @@ import (
 	"are-we-alive/agent/daemon"
 	"are-we-alive/pkg/api"
 	"are-we-alive/pkg/awa"
-	"are-we-alive/pkg/awatest/testaid"
+	"are-we-alive/test/support/testaid"
 )
 
 // An older program let a list become too long. It can be read, no node more is added, and nodes that are removed

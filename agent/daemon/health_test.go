@@ -13,8 +13,8 @@ import (
 
 	"are-we-alive/agent/daemon"
 	"are-we-alive/agent/list/replica"
-	"are-we-alive/pkg/awatest"
-	"are-we-alive/pkg/awatest/testaid"
+	"are-we-alive/test/support/awatest"
+	"are-we-alive/test/support/testaid"
 )
 
 // health runs an agent of its own, whose listener and clock the test holds.

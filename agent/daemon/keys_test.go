@@ -16,9 +16,9 @@ import (
 	"are-we-alive/agent/daemon"
 	"are-we-alive/pkg/api"
 	"are-we-alive/pkg/awa"
-	"are-we-alive/pkg/awatest"
-	"are-we-alive/pkg/awatest/testaid"
 	"are-we-alive/pkg/trust"
+	"are-we-alive/test/support/awatest"
+	"are-we-alive/test/support/testaid"
 )
 
 // steady asks all the time, and no request may fail. Its pauses leave the agents in this process time for handshakes.

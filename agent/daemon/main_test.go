@@ -4,7 +4,7 @@ import (
 	"os"
 	"testing"
 
-	"are-we-alive/pkg/awatest"
+	"are-we-alive/test/support/awatest"
 )
 
 func TestMain(m *testing.M) { os.Exit(awatest.Main(m)) }

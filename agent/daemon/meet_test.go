@@ -9,9 +9,9 @@ import (
 	"testing"
 
 	"are-we-alive/agent/daemon"
-	"are-we-alive/pkg/awatest"
-	"are-we-alive/pkg/awatest/testaid"
 	"are-we-alive/pkg/trust"
+	"are-we-alive/test/support/awatest"
+	"are-we-alive/test/support/testaid"
 )
 
 // keyFile writes a key file with a mode.

@@ -15,8 +15,8 @@ import (
 	"are-we-alive/agent/daemon"
 	"are-we-alive/agent/notify"
 	"are-we-alive/agent/notify/delivery"
-	"are-we-alive/pkg/awatest"
-	"are-we-alive/pkg/awatest/testaid"
+	"are-we-alive/test/support/awatest"
+	"are-we-alive/test/support/testaid"
 )
 
 // ntfy is a server that answers as the documentation of ntfy says.

@@ -19,8 +19,8 @@ import (
 
 	"are-we-alive/agent/daemon"
 	"are-we-alive/pkg/awa"
-	"are-we-alive/pkg/awatest"
-	"are-we-alive/pkg/awatest/testaid"
+	"are-we-alive/test/support/awatest"
+	"are-we-alive/test/support/testaid"
 )
 
 func hasCode(st awa.ClusterStatus, code awa.HealthCode) bool {

@@ -16,9 +16,9 @@ import (
 	"are-we-alive/agent/admin/recovery"
 	"are-we-alive/pkg/api"
 	"are-we-alive/pkg/awa"
-	"are-we-alive/pkg/awatest"
-	"are-we-alive/pkg/awatest/testaid"
 	"are-we-alive/pkg/trust"
+	"are-we-alive/test/support/awatest"
+	"are-we-alive/test/support/testaid"
 )
 
 // recoverAt runs awa-agent recover on an agent that is down.

@@ -13,7 +13,7 @@ import (
 
 	"are-we-alive/agent/daemon"
 	"are-we-alive/pkg/awa"
-	"are-we-alive/pkg/awatest"
+	"are-we-alive/test/support/awatest"
 )
 
 // awaitHealth waits until an agent says that a condition holds whose text has all parts.

@@ -10,8 +10,8 @@ import (
 	"are-we-alive/agent/daemon"
 	"are-we-alive/agent/list/backup"
 	"are-we-alive/pkg/awa"
-	"are-we-alive/pkg/awatest"
-	"are-we-alive/pkg/awatest/testaid"
+	"are-we-alive/test/support/awatest"
+	"are-we-alive/test/support/testaid"
 )
 
 // saveChanges writes a file of saved changes that is age old into an agent's data directory.

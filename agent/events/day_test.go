@@ -15,7 +15,7 @@ import (
 	"are-we-alive/agent/list/store"
 	"are-we-alive/agent/watch"
 	"are-we-alive/pkg/awa"
-	"are-we-alive/pkg/awatest/testaid"
+	"are-we-alive/test/support/testaid"
 )
 
 // world is a Pinger of nodes that die, restart and reboot. It keeps for how long each was

@@ -14,7 +14,7 @@ import (
 
 	"are-we-alive/agent/events"
 	"are-we-alive/pkg/awa"
-	"are-we-alive/pkg/awatest/testaid"
+	"are-we-alive/test/support/testaid"
 )
 
 // fakeStore is a Store without a disk.

@@ -11,7 +11,7 @@ import (
 
 	"are-we-alive/agent/events"
 	"are-we-alive/pkg/awa"
-	"are-we-alive/pkg/awatest/testaid"
+	"are-we-alive/test/support/testaid"
 )
 
 // list is an events.List whose pages have two changes.

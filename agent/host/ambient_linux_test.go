@@ -11,7 +11,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"are-we-alive/pkg/awatest/testaid"
+	"are-we-alive/test/support/testaid"
 )
 
 // envStage makes TestClearAmbient act as the process that has the capability.

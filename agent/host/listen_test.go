@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"are-we-alive/pkg/awatest/testaid"
+	"are-we-alive/test/support/testaid"
 )
 
 // TestUserOf finds who has a port: a program that listens there, or one that has made a connection from there.

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"are-we-alive/agent/notify"
-	"are-we-alive/pkg/awatest/testaid"
+	"are-we-alive/test/support/testaid"
 )
 
 func targets(t *testing.T, config string) []notify.Target {

@@ -15,7 +15,7 @@ import (
 
 	"are-we-alive/agent/host/command"
 	"are-we-alive/agent/notify"
-	"are-we-alive/pkg/awatest/testaid"
+	"are-we-alive/test/support/testaid"
 )
 
 // script writes a program for /bin/sh.

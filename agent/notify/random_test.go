@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"are-we-alive/pkg/awa"
-	"are-we-alive/pkg/awatest/testaid"
+	"are-we-alive/test/support/testaid"
 )
 
 // Whatever happens to a cluster, in whatever order: what check_awa has called a problem for a minute has been sent, no

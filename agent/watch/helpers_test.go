@@ -15,7 +15,7 @@ import (
 
 	"are-we-alive/agent/watch"
 	"are-we-alive/pkg/awa"
-	"are-we-alive/pkg/awatest/testaid"
+	"are-we-alive/test/support/testaid"
 )
 
 const cluster = "c0ffee"

@@ -8,7 +8,7 @@ import (
 
 	"are-we-alive/agent/watch"
 	"are-we-alive/pkg/awa"
-	"are-we-alive/pkg/awatest/testaid"
+	"are-we-alive/test/support/testaid"
 )
 
 // long makes all agents say that they see every node. It returns the observer's share, and the other nodes.

@@ -12,7 +12,7 @@ import (
 	"are-we-alive/agent/web/metrics"
 	"are-we-alive/agent/web/page"
 	"are-we-alive/pkg/awa"
-	"are-we-alive/pkg/awatest/testaid"
+	"are-we-alive/test/support/testaid"
 )
 
 // scene is a cluster as an agent may see it.

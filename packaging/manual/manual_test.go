@@ -6,7 +6,7 @@ import (
 
 	"github.com/alecthomas/kong"
 
-	"are-we-alive/pkg/awatest/testaid"
+	"are-we-alive/test/support/testaid"
 )
 
 func TestText(t *testing.T) {

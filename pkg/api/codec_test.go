@@ -12,7 +12,7 @@ import (
 
 	"are-we-alive/pkg/api/internal/wire"
 	"are-we-alive/pkg/awa"
-	"are-we-alive/pkg/awatest/testaid"
+	"are-we-alive/test/support/testaid"
 )
 
 // testBound is the bound of the answers in these tests.

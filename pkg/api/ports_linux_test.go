@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"are-we-alive/pkg/awa"
-	"are-we-alive/pkg/awatest/testaid"
+	"are-we-alive/test/support/testaid"
 )
 
 // quietFor is safely below the 200 ms after which the kernel completes a probe's handshake.

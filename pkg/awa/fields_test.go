@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"are-we-alive/pkg/awatest/testaid"
+	"are-we-alive/test/support/testaid"
 )
 
 // Every field of a Node is in the table, by its key in JSON: one that was forgotten would

@@ -10,7 +10,7 @@ import (
 	"syscall"
 	"testing"
 
-	"are-we-alive/pkg/awatest/testaid"
+	"are-we-alive/test/support/testaid"
 )
 
 func TestReadFile(t *testing.T) {

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"are-we-alive/pkg/awatest/testaid"
+	"are-we-alive/test/support/testaid"
 )
 
 // fullOf is a list of nodes that have a label of some bytes.

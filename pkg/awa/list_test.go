@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"are-we-alive/pkg/awatest/testaid"
+	"are-we-alive/test/support/testaid"
 )
 
 // decide adds edits, written "CREATE {…}", to a draft; none may be refused.

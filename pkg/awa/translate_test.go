@@ -7,7 +7,7 @@ import (
 	"slices"
 	"testing"
 
-	"are-we-alive/pkg/awatest/testaid"
+	"are-we-alive/test/support/testaid"
 )
 
 // olderProgram decides edits as a program does that knows only the first fields of a node (commit d12ac39): it

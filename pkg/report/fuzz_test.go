@@ -13,8 +13,8 @@ import (
 	"github.com/influxdata/line-protocol/v2/lineprotocol"
 
 	"are-we-alive/pkg/awa"
-	"are-we-alive/pkg/awatest/testaid"
 	"are-we-alive/pkg/report"
+	"are-we-alive/test/support/testaid"
 )
 
 // FuzzFormats makes a result out of what no agent should send, with any

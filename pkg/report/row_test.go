@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"are-we-alive/pkg/awa"
-	"are-we-alive/pkg/awatest/testaid"
 	"are-we-alive/pkg/report"
+	"are-we-alive/test/support/testaid"
 )
 
 func TestRows_order(t *testing.T) {

@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"are-we-alive/pkg/awa"
-	"are-we-alive/pkg/awatest/testaid"
 	"are-we-alive/pkg/report"
+	"are-we-alive/test/support/testaid"
 )
 
 // status is what an agent saw. Its methods return a changed copy, and name nodes by their ids, which start at 1.

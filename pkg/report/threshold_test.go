@@ -6,8 +6,8 @@ import (
 	"strings"
 	"testing"
 
-	"are-we-alive/pkg/awatest/testaid"
 	"are-we-alive/pkg/report"
+	"are-we-alive/test/support/testaid"
 )
 
 func ExampleState() {

@@ -13,7 +13,7 @@ import (
 	"testing"
 
 	"are-we-alive/pkg/awa"
-	"are-we-alive/pkg/awatest/testaid"
+	"are-we-alive/test/support/testaid"
 )
 
 func TestParseKeys(t *testing.T) {

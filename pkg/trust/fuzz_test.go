@@ -13,7 +13,7 @@ import (
 	"unicode"
 
 	"are-we-alive/pkg/awa"
-	"are-we-alive/pkg/awatest/testaid"
+	"are-we-alive/test/support/testaid"
 )
 
 // pair is two ends of a connection that takes no port.

@@ -12,7 +12,7 @@ import (
 	"testing"
 
 	"are-we-alive/pkg/awa"
-	"are-we-alive/pkg/awatest/testaid"
+	"are-we-alive/test/support/testaid"
 )
 
 // fixed is the key of the vectors: the bytes 0, 1, 2, …, 31.

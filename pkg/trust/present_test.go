@@ -24,7 +24,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"are-we-alive/pkg/awa"
-	"are-we-alive/pkg/awatest/testaid"
+	"are-we-alive/test/support/testaid"
 )
 
 // presented is what a peer may present, and what comes of it.

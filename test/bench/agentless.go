@@ -12,7 +12,7 @@ import (
 
 	"are-we-alive/pkg/api"
 	"are-we-alive/pkg/awa"
-	"are-we-alive/pkg/awatest/testaid"
+	"are-we-alive/test/support/testaid"
 )
 
 // agentless measures an awa-agent process that watches 1,000 nodes by their ports, beside fping of the same addresses.

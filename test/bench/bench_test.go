@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"are-we-alive/pkg/awatest/testaid"
+	"are-we-alive/test/support/testaid"
 )
 
 // What needs no program of ours, in sizes too small to tell anything.

@@ -18,8 +18,8 @@ import (
 
 	"are-we-alive/agent/notify"
 	"are-we-alive/pkg/awa"
-	"are-we-alive/pkg/awatest/testaid"
 	"are-we-alive/pkg/diagnosis"
+	"are-we-alive/test/support/testaid"
 )
 
 var update = flag.Bool("update", false, "write the golden file")

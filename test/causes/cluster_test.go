@@ -18,9 +18,9 @@ import (
 	"are-we-alive/pkg/api"
 	"are-we-alive/pkg/api/server"
 	"are-we-alive/pkg/awa"
-	"are-we-alive/pkg/awatest/testaid"
 	"are-we-alive/pkg/diagnosis"
 	"are-we-alive/pkg/trust"
+	"are-we-alive/test/support/testaid"
 )
 
 const (

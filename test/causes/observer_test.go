@@ -18,8 +18,8 @@ import (
 	"are-we-alive/agent/notify/delivery"
 	"are-we-alive/agent/watch"
 	"are-we-alive/pkg/awa"
-	"are-we-alive/pkg/awatest/testaid"
 	"are-we-alive/pkg/diagnosis"
+	"are-we-alive/test/support/testaid"
 )
 
 // observer is web1 with its notifications. The test decides when it sweeps and when it sends.

@@ -14,10 +14,10 @@ import (
 	"are-we-alive/agent/web"
 	"are-we-alive/pkg/api"
 	"are-we-alive/pkg/awa"
-	"are-we-alive/pkg/awatest/testaid"
 	"are-we-alive/pkg/diagnosis"
 	"are-we-alive/pkg/report"
 	"are-we-alive/pkg/trust"
+	"are-we-alive/test/support/testaid"
 )
 
 // status asks web1 for its last sweep over its socket, as check_awa does.

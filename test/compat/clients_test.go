@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"are-we-alive/test/program"
+	"are-we-alive/test/support/program"
 )
 
 func TestMain(m *testing.M) { os.Exit(program.Main(m)) }

@@ -12,7 +12,7 @@ import (
 	"strings"
 
 	"are-we-alive/pkg/awa"
-	"are-we-alive/pkg/awatest/testaid"
+	"are-we-alive/test/support/testaid"
 )
 
 // asideFile is a set-aside file.

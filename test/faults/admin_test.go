@@ -11,8 +11,8 @@ import (
 	"syscall"
 	"testing"
 
-	"are-we-alive/pkg/awatest/testaid"
-	"are-we-alive/test/program"
+	"are-we-alive/test/support/program"
+	"are-we-alive/test/support/testaid"
 )
 
 // says runs a command in a shell of the server, with both programs in its path, and wants texts in what it prints.

@@ -12,7 +12,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"are-we-alive/pkg/awatest/testaid"
+	"are-we-alive/test/support/testaid"
 )
 
 // capture records the IPv4 packets that arrive for a host, before its firewall sees them.

@@ -14,8 +14,8 @@ import (
 
 	"are-we-alive/agent/list/backup"
 	"are-we-alive/pkg/awa"
-	"are-we-alive/pkg/awatest/testaid"
-	"are-we-alive/test/program"
+	"are-we-alive/test/support/program"
+	"are-we-alive/test/support/testaid"
 )
 
 // What happens in TestChaos. Each function returns when it is over; an agent may

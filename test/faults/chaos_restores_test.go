@@ -8,7 +8,7 @@ import (
 	"slices"
 	"time"
 
-	"are-we-alive/pkg/awatest/testaid"
+	"are-we-alive/test/support/testaid"
 )
 
 // Which snapshots TestChaosGrowth takes and restores.

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"are-we-alive/pkg/api"
-	"are-we-alive/pkg/awatest/testaid"
+	"are-we-alive/test/support/testaid"
 )
 
 // chaos is a cluster to which everything happens, and what is known of it.

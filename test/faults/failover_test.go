@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"are-we-alive/pkg/awatest/testaid"
+	"are-we-alive/test/support/testaid"
 )
 
 // failures is of how many failures of the leader TestFailover takes the median.

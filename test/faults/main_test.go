@@ -14,7 +14,7 @@ import (
 	"testing"
 	"time"
 
-	"are-we-alive/test/program"
+	"are-we-alive/test/support/program"
 )
 
 // What the tests are told by their environment.

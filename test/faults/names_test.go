@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"are-we-alive/test/program"
+	"are-we-alive/test/support/program"
 )
 
 // A condition of an agent takes two sweeps to be known everywhere: its own, and that of

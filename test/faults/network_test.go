@@ -20,7 +20,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"are-we-alive/pkg/awatest/testaid"
+	"are-we-alive/test/support/testaid"
 )
 
 // prefix is that of all namespaces, so that what a killed run left behind is

@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"are-we-alive/pkg/awatest/testaid"
+	"are-we-alive/test/support/testaid"
 )
 
 // The alarm leaves by any server that has a way out. When none has, it leaves once one has again.

@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"are-we-alive/pkg/awatest/testaid"
+	"are-we-alive/test/support/testaid"
 )
 
 // TestOldList has a voter miss edits, and asks every agent ten times a second meanwhile. None says OK from the first

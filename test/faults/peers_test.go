@@ -17,7 +17,7 @@ import (
 	"sync"
 	"time"
 
-	"are-we-alive/pkg/awatest/testaid"
+	"are-we-alive/test/support/testaid"
 )
 
 // nameServer is a DNS server on the bridge. It knows some names, denies the

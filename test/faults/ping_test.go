@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"are-we-alive/pkg/awa"
-	"are-we-alive/pkg/awatest/testaid"
-	"are-we-alive/test/program"
+	"are-we-alive/test/support/program"
+	"are-we-alive/test/support/testaid"
 )
 
 // The ping nodes of TestPing_manyDeadAddresses. They are in 198.18.0.0/16, a network for benchmarks (RFC 2544).

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"strings"
 
-	"are-we-alive/pkg/awatest/testaid"
+	"are-we-alive/test/support/testaid"
 )
 
 // powerOff cuts the power of the agent's server. After kill the host still refuses connections, but after powerOff

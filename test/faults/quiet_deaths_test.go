@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"are-we-alive/pkg/awatest/testaid"
+	"are-we-alive/test/support/testaid"
 )
 
 // death is a way for a server to die, and how soon the cluster promises to notice.

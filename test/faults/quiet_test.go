@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"are-we-alive/pkg/awatest/testaid"
+	"are-we-alive/test/support/testaid"
 )
 
 // envQuiet is how long TestQuiet watches its servers before they die, 5m when it is empty.

@@ -15,7 +15,7 @@ import (
 	"sync"
 	"time"
 
-	"are-we-alive/pkg/awatest/testaid"
+	"are-we-alive/test/support/testaid"
 )
 
 // receiver is a host that records notifications. Both kinds of channel reach it over the test's network,

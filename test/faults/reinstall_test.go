@@ -8,8 +8,8 @@ import (
 	"testing"
 	"time"
 
-	"are-we-alive/pkg/awatest/testaid"
-	"are-we-alive/test/program"
+	"are-we-alive/test/support/program"
+	"are-we-alive/test/support/testaid"
 )
 
 // The server that has the only vote is reinstalled. Within 15 s the list can be edited at each agent, and it has all that

@@ -10,8 +10,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"are-we-alive/pkg/awatest/testaid"
-	"are-we-alive/test/program"
+	"are-we-alive/test/support/program"
+	"are-we-alive/test/support/testaid"
 )
 
 // startWatch runs `check_awa --watch` against an agent until the test ends. It returns all that the program draws.

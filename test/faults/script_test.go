@@ -11,7 +11,7 @@ import (
 	"syscall"
 	"time"
 
-	"are-we-alive/pkg/awatest/testaid"
+	"are-we-alive/test/support/testaid"
 )
 
 // envScript tells this program to be an on_event script that posts its input to the URL in the variable.

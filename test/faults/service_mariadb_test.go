@@ -7,7 +7,7 @@ import (
 	"path/filepath"
 	"strings"
 
-	"are-we-alive/pkg/awatest/testaid"
+	"are-we-alive/test/support/testaid"
 )
 
 // mariaDBErrors selects a line for each counter of failed connections that is not 0. The host cache blocks an address

@@ -8,7 +8,7 @@ import (
 	"regexp"
 	"slices"
 
-	"are-we-alive/pkg/awatest/testaid"
+	"are-we-alive/test/support/testaid"
 )
 
 // withPrivateDirs is a shell script that runs its arguments with the empty directories that sshd needs. The mounts are

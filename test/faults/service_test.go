@@ -10,7 +10,7 @@ import (
 	"strings"
 	"sync"
 
-	"are-we-alive/pkg/awatest/testaid"
+	"are-we-alive/test/support/testaid"
 )
 
 // service is a real server program on a host of its own.

@@ -14,7 +14,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"are-we-alive/pkg/awa"
-	"are-we-alive/pkg/awatest/testaid"
+	"are-we-alive/test/support/testaid"
 )
 
 // snapshot is a copy of an agent's data directory at one instant, like a snapshot of a virtual machine.

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"are-we-alive/pkg/awatest/testaid"
+	"are-we-alive/test/support/testaid"
 )
 
 // pace is the time from one live check to the next. At this pace 20 minutes

@@ -12,8 +12,8 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"are-we-alive/pkg/awa"
-	"are-we-alive/pkg/awatest/testaid"
-	"are-we-alive/test/program"
+	"are-we-alive/test/support/program"
+	"are-we-alive/test/support/testaid"
 )
 
 // noticeWithin bounds the wait for a new verdict, when ports are probed every 2 s.

@@ -18,8 +18,8 @@ import (
 
 	"are-we-alive/pkg/api"
 	"are-we-alive/pkg/awa"
-	"are-we-alive/pkg/awatest/testaid"
 	"are-we-alive/pkg/trust"
+	"are-we-alive/test/support/testaid"
 )
 
 // envWriter tells this program to be a writer, which edits the list at one agent until it gets SIGTERM.

@@ -13,7 +13,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"are-we-alive/test/program"
+	"are-we-alive/test/support/program"
 )
 
 func TestMain(m *testing.M) { os.Exit(program.Main(m)) }

@@ -18,8 +18,8 @@ import (
 	"are-we-alive/agent/list/consensus"
 	"are-we-alive/agent/list/store"
 	"are-we-alive/pkg/awa"
-	"are-we-alive/pkg/awatest/testaid"
-	"are-we-alive/test/program"
+	"are-we-alive/test/support/program"
+	"are-we-alive/test/support/testaid"
 )
 
 // What readers who don't read may cost an agent, in bytes.

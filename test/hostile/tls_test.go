@@ -23,8 +23,8 @@ import (
 	"testing"
 	"time"
 
-	"are-we-alive/pkg/awatest/testaid"
-	"are-we-alive/test/program"
+	"are-we-alive/test/support/program"
+	"are-we-alive/test/support/testaid"
 )
 
 // What a stranger may cost in a handshake: processor time and bytes read. On a

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"are-we-alive/pkg/awatest/testaid"
+	"are-we-alive/test/support/testaid"
 )
 
 // TestComplete takes the profile of a real run, in which the second of three

@@ -19,7 +19,7 @@ import (
 	"syscall"
 	"testing"
 
-	"are-we-alive/pkg/awatest/testaid"
+	"are-we-alive/test/support/testaid"
 )
 
 // debs and rpms are the ends of the packages' names, amd64 first.

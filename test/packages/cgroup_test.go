@@ -11,7 +11,7 @@ import (
 	"strconv"
 	"testing"
 
-	"are-we-alive/pkg/awatest/testaid"
+	"are-we-alive/test/support/testaid"
 )
 
 // ownCgroups makes a cgroup for a machine in each hierarchy that a systemd

@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"are-we-alive/pkg/awatest/testaid"
+	"are-we-alive/test/support/testaid"
 )
 
 // Debian's plugins run in the sandbox of the service, and a real sshd is a node without an agent. The checks run every

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"are-we-alive/pkg/awatest/testaid"
+	"are-we-alive/test/support/testaid"
 )
 
 // TestDebian_life is a server's whole life with the package, step by step: each

@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"are-we-alive/packaging/manual"
-	"are-we-alive/pkg/awatest/testaid"
+	"are-we-alive/test/support/testaid"
 )
 
 // codeOf returns the blocks of code in a section of a document.

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"are-we-alive/pkg/awatest/testaid"
+	"are-we-alive/test/support/testaid"
 )
 
 // headCommands are the commands in the comment at the head of an example, after "$ ".

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"are-we-alive/pkg/awatest/testaid"
+	"are-we-alive/test/support/testaid"
 )
 
 // TestRelease_repositories makes the repositories of docs/RELEASE.md out of the packages, signs them,

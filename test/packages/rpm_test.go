@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"are-we-alive/pkg/awatest/testaid"
+	"are-we-alive/test/support/testaid"
 )
 
 // TestRPM_life installs, upgrades and erases the .rpm in a root of its own. The

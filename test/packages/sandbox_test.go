@@ -12,7 +12,7 @@ import (
 	"testing"
 
 	"are-we-alive/pkg/awa"
-	"are-we-alive/pkg/awatest/testaid"
+	"are-we-alive/test/support/testaid"
 )
 
 // plugin is a local check that is OK after makeHealthy, and CRITICAL after makeSick.

@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"are-we-alive/pkg/awatest/testaid"
+	"are-we-alive/test/support/testaid"
 )
 
 // TestDebian_servers does what the README says, on three fresh servers. Then the leader is

@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"are-we-alive/pkg/awatest/testaid"
+	"are-we-alive/test/support/testaid"
 )
 
 var update = flag.Bool("update", false, "write the golden files again")

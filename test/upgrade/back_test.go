@@ -7,7 +7,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"are-we-alive/test/program"
+	"are-we-alive/test/support/program"
 	"are-we-alive/test/upgrade/releases"
 )
 

@@ -14,8 +14,8 @@ import (
 	"testing"
 	"time"
 
-	"are-we-alive/pkg/awatest/testaid"
-	"are-we-alive/test/program"
+	"are-we-alive/test/support/program"
+	"are-we-alive/test/support/testaid"
 )
 
 // cluster is a cluster of agents a1, a2, … that begins with a released version.

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"are-we-alive/test/program"
+	"are-we-alive/test/support/program"
 )
 
 // post sends an edit to an agent as curl does. It returns the answer's status and

@@ -8,8 +8,8 @@ import (
 	"strings"
 	"testing"
 
-	"are-we-alive/pkg/awatest/testaid"
-	"are-we-alive/test/program"
+	"are-we-alive/test/support/program"
+	"are-we-alive/test/support/testaid"
 )
 
 // TestFormat starts each release on the data of today's agent. The release must read the same list, or refuse the file

@@ -9,8 +9,8 @@ import (
 	"strings"
 	"testing"
 
-	"are-we-alive/pkg/awatest/testaid"
-	"are-we-alive/test/program"
+	"are-we-alive/test/support/program"
+	"are-we-alive/test/support/testaid"
 )
 
 // bbdfedb took production/hosts and staging/hosts for one source. After the upgrade, each prunes only its own nodes,

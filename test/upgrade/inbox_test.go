@@ -16,8 +16,8 @@ import (
 	"testing"
 	"time"
 
-	"are-we-alive/pkg/awatest/testaid"
-	"are-we-alive/test/program"
+	"are-we-alive/test/support/program"
+	"are-we-alive/test/support/testaid"
 )
 
 // inbox collects the notifications of a cluster, from a notify URL and from an on_event script. It accepts repeated

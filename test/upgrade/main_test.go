@@ -14,7 +14,7 @@ import (
 	"os"
 	"testing"
 
-	"are-we-alive/test/program"
+	"are-we-alive/test/support/program"
 )
 
 func TestMain(m *testing.M) {

@@ -5,8 +5,8 @@ package upgrade
 import (
 	"testing"
 
-	"are-we-alive/pkg/awatest/testaid"
-	"are-we-alive/test/program"
+	"are-we-alive/test/support/program"
+	"are-we-alive/test/support/testaid"
 )
 
 // TestClusterName names a cluster at an upgraded agent while another one, which

@@ -11,7 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"are-we-alive/test/program"
+	"are-we-alive/test/support/program"
 )
 
 // editor is somebody who edits at one agent. Every edit must be acknowledged.

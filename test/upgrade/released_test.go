@@ -12,7 +12,7 @@ import (
 	"sync"
 	"testing"
 
-	"are-we-alive/pkg/awatest/testaid"
+	"are-we-alive/test/support/testaid"
 	"are-we-alive/test/upgrade/releases"
 )
 

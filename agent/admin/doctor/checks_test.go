@@ -8,7 +8,7 @@ import (
 
 	"are-we-alive/agent/checks"
 	"are-we-alive/pkg/awa"
-	"are-we-alive/pkg/awatest/testaid"
+	"are-we-alive/test/support/testaid"
 )
 
 // withCheck is a world whose agents report one check, disk.

@@ -16,8 +16,8 @@ import (
 	"time"
 
 	"are-we-alive/pkg/awa"
-	"are-we-alive/pkg/awatest/testaid"
 	"are-we-alive/pkg/trust"
+	"are-we-alive/test/support/testaid"
 )
 
 // world is a cluster whose agents answer as a test wants. The first one is this server's.

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"testing"
 
-	"are-we-alive/pkg/awatest/testaid"
+	"are-we-alive/test/support/testaid"
 )
 
 // testdata/ruleset.json is the output of nft --json --terse list ruleset for testdata/ruleset.nft.

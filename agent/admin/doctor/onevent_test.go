@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"are-we-alive/pkg/awatest/testaid"
+	"are-we-alive/test/support/testaid"
 )
 
 // On a busy server the script starts late. It still gets all of its time, and the verdict is about the script.

@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"are-we-alive/pkg/awa"
-	"are-we-alive/pkg/awatest/testaid"
+	"are-we-alive/test/support/testaid"
 )
 
 // examWithSystemctl returns an exam whose systemctl always prints output.

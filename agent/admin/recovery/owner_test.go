@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"are-we-alive/pkg/awatest/testaid"
+	"are-we-alive/test/support/testaid"
 )
 
 // Root continues as the first owner on the way that isn't root.

@@ -5,7 +5,7 @@ import (
 	"syscall"
 	"testing"
 
-	"are-we-alive/pkg/awatest/testaid"
+	"are-we-alive/test/support/testaid"
 )
 
 func TestGroupRuns_ignoresZombies(t *testing.T) {

@@ -16,8 +16,8 @@ import (
 
 	"are-we-alive/agent/list/store"
 	"are-we-alive/pkg/awa"
-	"are-we-alive/pkg/awatest/testaid"
-	"are-we-alive/pkg/awatest/testlist"
+	"are-we-alive/test/support/testaid"
+	"are-we-alive/test/support/testlist"
 )
 
 // editPatience is how long an edit may take in a test.

@@ -12,7 +12,7 @@ import (
 
 	"are-we-alive/agent/list/store"
 	"are-we-alive/pkg/awa"
-	"are-we-alive/pkg/awatest/testaid"
+	"are-we-alive/test/support/testaid"
 )
 
 // TestConsensus_Stopped answers for a Raft that does not run, before its start, after its end and while it is held.

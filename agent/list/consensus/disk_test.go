@@ -16,8 +16,8 @@ import (
 
 	"are-we-alive/agent/list/store"
 	"are-we-alive/pkg/awa"
-	"are-we-alive/pkg/awatest/testaid"
-	"are-we-alive/pkg/awatest/testlist"
+	"are-we-alive/test/support/testaid"
+	"are-we-alive/test/support/testlist"
 )
 
 // TestDisk knows a disk that takes no writes from one that failed, and when there is room again.

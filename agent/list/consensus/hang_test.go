@@ -6,7 +6,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"are-we-alive/pkg/awatest/testaid"
+	"are-we-alive/test/support/testaid"
 )
 
 // slowLog is a list whose log appends take a minute.

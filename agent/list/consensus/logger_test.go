@@ -12,7 +12,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"are-we-alive/pkg/awa"
-	"are-we-alive/pkg/awatest/testaid"
+	"are-we-alive/test/support/testaid"
 )
 
 // Only Raft's real errors are warnings. They name agents, and come once a minute for each that is not reached.

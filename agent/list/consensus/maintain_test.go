@@ -5,7 +5,7 @@ import (
 	"syscall"
 	"testing"
 
-	"are-we-alive/pkg/awatest/testaid"
+	"are-we-alive/test/support/testaid"
 )
 
 // TestMaintain_fullDisk hands the leadership over while the disk takes no writes, follows nothing meanwhile, and

@@ -13,8 +13,8 @@ import (
 
 	"are-we-alive/agent/list/store"
 	"are-we-alive/pkg/awa"
-	"are-we-alive/pkg/awatest/testaid"
-	"are-we-alive/pkg/awatest/testlist"
+	"are-we-alive/test/support/testaid"
+	"are-we-alive/test/support/testlist"
 )
 
 // founded opens the list of a new cluster.

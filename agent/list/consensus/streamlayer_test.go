@@ -9,7 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"are-we-alive/pkg/awatest/testaid"
+	"are-we-alive/test/support/testaid"
 )
 
 // closed reports whether the other end of a connection was closed.

@@ -10,7 +10,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"are-we-alive/pkg/awa"
-	"are-we-alive/pkg/awatest/testaid"
+	"are-we-alive/test/support/testaid"
 )
 
 // TestVoteGuard_mayVote grants no vote to a candidate that lacks something which may have been decided.

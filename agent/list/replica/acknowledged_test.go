@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"are-we-alive/pkg/awa"
-	"are-we-alive/pkg/awatest/testaid"
+	"are-we-alive/test/support/testaid"
 )
 
 func (r *Replica) missesEdit() bool { return r.Acknowledged().Missing.Code == awa.OldList }

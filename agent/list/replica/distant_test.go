@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"are-we-alive/pkg/awa"
-	"are-we-alive/pkg/awatest/testlist"
+	"are-we-alive/test/support/testlist"
 )
 
 // A distant agent could never be promoted, so the leader would wait for it for ever. A slow answer takes no vote away.

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"are-we-alive/pkg/awa"
-	"are-we-alive/pkg/awatest/testaid"
-	"are-we-alive/pkg/awatest/testlist"
+	"are-we-alive/test/support/testaid"
+	"are-we-alive/test/support/testlist"
 )
 
 // An ephemeral node goes when most of the agents asked have missed it for so long, and at most a tenth of the

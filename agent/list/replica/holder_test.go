@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"are-we-alive/pkg/awa"
-	"are-we-alive/pkg/awatest/testlist"
+	"are-we-alive/test/support/testlist"
 )
 
 // When an agent may take over an entry whose holder does not answer it: what most others say counts.

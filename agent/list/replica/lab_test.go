@@ -17,8 +17,8 @@ import (
 	"are-we-alive/agent/list/consensus"
 	"are-we-alive/agent/list/store"
 	"are-we-alive/pkg/awa"
-	"are-we-alive/pkg/awatest/testaid"
 	"are-we-alive/pkg/diagnosis"
+	"are-we-alive/test/support/testaid"
 )
 
 // lab is a cluster in a bubble of testing/synctest: real lists and real Raft, a network of

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"are-we-alive/pkg/awa"
-	"are-we-alive/pkg/awatest/testaid"
+	"are-we-alive/test/support/testaid"
 )
 
 // The only voter is reinstalled. It takes its vote and its node again, and nothing is lost that another agent had.

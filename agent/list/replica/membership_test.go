@@ -13,7 +13,7 @@ import (
 
 	"are-we-alive/agent/daemon"
 	"are-we-alive/pkg/awa"
-	"are-we-alive/pkg/awatest"
+	"are-we-alive/test/support/awatest"
 )
 
 func TestMain(m *testing.M) { os.Exit(awatest.Main(m)) }

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"are-we-alive/pkg/awa"
-	"are-we-alive/pkg/awatest/testaid"
+	"are-we-alive/test/support/testaid"
 )
 
 // A cluster grows, shrinks and takes edits, and any of its agents but one are restored at once from snapshots of any

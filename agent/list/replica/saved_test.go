@@ -7,7 +7,7 @@ import (
 
 	"are-we-alive/agent/list/backup"
 	"are-we-alive/pkg/awa"
-	"are-we-alive/pkg/awatest/testaid"
+	"are-we-alive/test/support/testaid"
 )
 
 func TestNoteSaved_logsEachFileOnce(t *testing.T) {

@@ -11,7 +11,7 @@ import (
 
 	"are-we-alive/agent/list/consensus"
 	"are-we-alive/pkg/awa"
-	"are-we-alive/pkg/awatest/testaid"
+	"are-we-alive/test/support/testaid"
 )
 
 // What happens to the servers of a cluster, and what its agents make of it: see lab. The tests with whole

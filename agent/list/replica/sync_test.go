@@ -12,8 +12,8 @@ import (
 
 	"are-we-alive/agent/list/consensus"
 	"are-we-alive/pkg/awa"
-	"are-we-alive/pkg/awatest/testaid"
-	"are-we-alive/pkg/awatest/testlist"
+	"are-we-alive/test/support/testaid"
+	"are-we-alive/test/support/testlist"
 )
 
 // Agents are asked until one has brought something. Nobody is ahead of the leader.

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"are-we-alive/pkg/awa"
-	"are-we-alive/pkg/awatest/testlist"
+	"are-we-alive/test/support/testlist"
 )
 
 // Nodes that only some agents reach, and callers that a stale list does not know.

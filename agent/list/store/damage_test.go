@@ -16,7 +16,7 @@ import (
 	"time"
 
 	"are-we-alive/pkg/awa"
-	"are-we-alive/pkg/awatest/testaid"
+	"are-we-alive/test/support/testaid"
 
 	bolt "go.etcd.io/bbolt"
 )

@@ -13,7 +13,7 @@ import (
 
 	"go.uber.org/goleak"
 
-	"are-we-alive/pkg/awatest/testaid"
+	"are-we-alive/test/support/testaid"
 )
 
 const (

@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"are-we-alive/pkg/awatest/testaid"
+	"are-we-alive/test/support/testaid"
 )
 
 // mailComposed returns the mail for a URL with further keys, after checking that any server can carry it.

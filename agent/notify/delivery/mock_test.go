@@ -19,7 +19,7 @@ import (
 	"testing"
 	"time"
 
-	"are-we-alive/pkg/awatest/testaid"
+	"are-we-alive/test/support/testaid"
 )
 
 // mock is a TLS server on loopback. Its network connects to it, whatever the address.

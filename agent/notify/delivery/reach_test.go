@@ -5,7 +5,7 @@ import (
 	"net"
 	"testing"
 
-	"are-we-alive/pkg/awatest/testaid"
+	"are-we-alive/test/support/testaid"
 )
 
 // The probe fails only if the message would.

@@ -18,7 +18,7 @@ import (
 	"go.uber.org/goleak"
 
 	"are-we-alive/pkg/awa"
-	"are-we-alive/pkg/awatest/testaid"
+	"are-we-alive/test/support/testaid"
 )
 
 // example is a URL of a service, with the answers that its documentation describes.

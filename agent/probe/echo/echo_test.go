@@ -17,7 +17,7 @@ import (
 
 	"are-we-alive/agent/probe"
 	"are-we-alive/pkg/awa"
-	"are-we-alive/pkg/awatest/testaid"
+	"are-we-alive/test/support/testaid"
 )
 
 var _ probe.Echo = (*Sender)(nil).Start

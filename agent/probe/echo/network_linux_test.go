@@ -16,7 +16,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"are-we-alive/pkg/awa"
-	"are-we-alive/pkg/awatest/testaid"
+	"are-we-alive/test/support/testaid"
 )
 
 // namespace is a network namespace without a name. It has one thread, and disappears when the test ends.

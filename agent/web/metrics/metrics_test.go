@@ -14,7 +14,7 @@ import (
 
 	"are-we-alive/agent/web/metrics"
 	"are-we-alive/pkg/awa"
-	"are-we-alive/pkg/awatest/testaid"
+	"are-we-alive/test/support/testaid"
 )
 
 var update = flag.Bool("update", false, "write the golden files again")

@@ -10,8 +10,8 @@ import (
 
 	"are-we-alive/agent/web/page"
 	"are-we-alive/pkg/awa"
-	"are-we-alive/pkg/awatest/testaid"
 	"are-we-alive/pkg/report"
+	"are-we-alive/test/support/testaid"
 )
 
 var update = flag.Bool("update", false, "write the golden files again")

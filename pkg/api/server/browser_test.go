@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"are-we-alive/pkg/awa"
-	"are-we-alive/pkg/awatest/testaid"
+	"are-we-alive/test/support/testaid"
 )
 
 const mozilla = "User-Agent: Mozilla/5.0 (X11; Linux x86_64; rv:140.0)"

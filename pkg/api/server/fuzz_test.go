@@ -14,7 +14,7 @@ import (
 	"unicode/utf8"
 
 	"are-we-alive/pkg/api/internal/wire"
-	"are-we-alive/pkg/awatest/testaid"
+	"are-we-alive/test/support/testaid"
 )
 
 // script is a connection whose other side has said all it will say.

@@ -13,7 +13,7 @@ import (
 	"unicode/utf8"
 
 	"are-we-alive/pkg/awa"
-	"are-we-alive/pkg/awatest/testaid"
+	"are-we-alive/test/support/testaid"
 )
 
 var update = flag.Bool("update", false, "write the golden files again")

@@ -12,7 +12,7 @@ import (
 	"github.com/valyala/fasthttp"
 
 	"are-we-alive/pkg/awa"
-	"are-we-alive/pkg/awatest/testaid"
+	"are-we-alive/test/support/testaid"
 )
 
 // fakeConn is a connection from an address that records whether it was closed.

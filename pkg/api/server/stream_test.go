@@ -17,7 +17,7 @@ import (
 	"are-we-alive/pkg/api"
 	"are-we-alive/pkg/api/internal/wire"
 	"are-we-alive/pkg/awa"
-	"are-we-alive/pkg/awatest/testaid"
+	"are-we-alive/test/support/testaid"
 )
 
 // long makes a fake agent whose list had n changes more, and has n nodes more

@@ -11,7 +11,7 @@ import (
 	goccy "github.com/goccy/go-json"
 
 	"are-we-alive/pkg/awa"
-	"are-we-alive/pkg/awatest/testaid"
+	"are-we-alive/test/support/testaid"
 )
 
 // FuzzChange reads a change as a sync brings it, and writes it again.

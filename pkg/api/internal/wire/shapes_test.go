@@ -8,7 +8,7 @@ import (
 	"github.com/goccy/go-json"
 
 	"are-we-alive/pkg/awa"
-	"are-we-alive/pkg/awatest/testaid"
+	"are-we-alive/test/support/testaid"
 )
 
 // TestNewStatusBody_zone has all times in UTC, wherever the agent's machine stands.

@@ -5,8 +5,8 @@ package awatest_test
 import (
 	"testing"
 
-	"are-we-alive/pkg/awatest"
 	"are-we-alive/pkg/trust"
+	"are-we-alive/test/support/awatest"
 )
 
 func TestPromise_NineAgentsComeAndGo(t *testing.T) { comeAndGo(t, 9, 1) }

@@ -24,8 +24,8 @@ import (
 	"are-we-alive/agent/list/replica"
 	"are-we-alive/pkg/api"
 	"are-we-alive/pkg/awa"
-	"are-we-alive/pkg/awatest/testaid"
 	"are-we-alive/pkg/trust"
+	"are-we-alive/test/support/testaid"
 )
 
 // Patience is how long any condition is waited for. It only matters when a

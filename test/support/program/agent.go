@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"are-we-alive/pkg/awatest/testaid"
+	"are-we-alive/test/support/testaid"
 )
 
 // Agent is an awa-agent with a data directory, started as often as a test wants.

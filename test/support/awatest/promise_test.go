@@ -13,7 +13,7 @@ import (
 
 	"are-we-alive/agent/daemon"
 	"are-we-alive/pkg/awa"
-	"are-we-alive/pkg/awatest"
+	"are-we-alive/test/support/awatest"
 )
 
 // The promise of the lists, which every test's end asserts: all agents hold

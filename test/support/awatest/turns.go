@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"are-we-alive/pkg/awatest/testaid"
+	"are-we-alive/test/support/testaid"
 )
 
 // overloaded is how many processes share a core where clusters run one after the other: agents that get too little of it

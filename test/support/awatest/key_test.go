@@ -3,8 +3,8 @@ package awatest_test
 import (
 	"testing"
 
-	"are-we-alive/pkg/awatest"
 	"are-we-alive/pkg/trust"
+	"are-we-alive/test/support/awatest"
 )
 
 // The promise holds over TLS: its connections break, hang and come back.
