@@ -13,52 +13,71 @@ import (
 
 const module = "are-we-alive"
 
-// allowed is the table of packages: what each one may import of
-// ours. awatest is for tests alone, and what lies in test may import anything;
-// testaid, which the tests of all packages import, may import none of ours.
+// allowed lists the packages of this module that each package may import. Nothing in pkg imports from agent. Packages in
+// test may import anything, except testaid, which the tests of all packages import.
 var allowed = map[string][]string{
-	"pkg/awa":               {},
-	"test/support/testaid":  {},
-	"pkg/words":             {"pkg/awa"},
-	"pkg/diagnosis":         {"pkg/awa"},
-	"agent/host":            {"pkg/awa"},
-	"agent/list/backoff":    {},
-	"pkg/ratelog":           {},
-	"agent/list/consensus":  {"pkg/awa", "pkg/diagnosis", "agent/list/backoff", "pkg/ratelog"},
-	"agent/list/store":      {"pkg/awa", "agent/list/backup"},
-	"agent/list/backup":     {"pkg/awa"},
-	"pkg/api":               {"pkg/awa", "pkg/api/internal/wire"},
-	"pkg/api/internal/wire": {"pkg/awa"},
-	"pkg/api/server":        {"pkg/awa", "pkg/api/internal/wire", "pkg/ratelog"},
-	"agent/list/replica":    {"pkg/awa", "pkg/diagnosis", "agent/list/backoff", "agent/list/backup", "agent/host/command", "agent/list/consensus"},
-	"agent/probe/echo":      {"pkg/awa"},
-	"agent/probe":           {"pkg/awa"},
-	"agent/watch":           {"pkg/awa", "pkg/diagnosis", "agent/probe"},
-	"pkg/report":            {"pkg/awa", "pkg/diagnosis"},
-	"agent/web/metrics":     {"pkg/awa", "pkg/diagnosis"},
-	"agent/events":          {"pkg/awa", "pkg/diagnosis"},
-	"agent/notify/delivery": {"pkg/awa"},
-	"agent/notify":          {"pkg/awa", "agent/notify/delivery", "agent/host/command", "pkg/diagnosis", "agent/events", "pkg/ratelog"},
-	"agent/web/page":        {"pkg/awa", "pkg/report"},
-	"pkg/trust":             {"pkg/awa"},
+	"agent": {"agent/cli"},
+	"agent/admin/doctor": {
+		"agent/checks", "agent/host/command", "agent/notify", "pkg/awa", "pkg/diagnosis", "pkg/trust",
+	},
 	"agent/admin/inventory": {"pkg/awa"},
-	"agent/host/command":    {"pkg/awa", "agent/host"},
-	"agent/checks":          {"pkg/awa", "agent/host/command"},
+	"agent/admin/recovery": {
+		"agent/list/consensus", "agent/list/store", "pkg/awa", "pkg/diagnosis", "pkg/trust",
+	},
+	"agent/checks": {"agent/host/command", "pkg/awa"},
+	"agent/cli": {
+		"agent/admin/doctor", "agent/admin/inventory", "agent/admin/recovery", "agent/checks", "agent/daemon",
+		"agent/events", "agent/host", "agent/host/command", "agent/list/backoff", "agent/list/backup",
+		"agent/list/store", "agent/notify", "agent/notify/delivery", "pkg/api", "pkg/awa", "pkg/conf",
+		"pkg/diagnosis", "pkg/trust",
+	},
+	"agent/daemon": {
+		"agent/checks", "agent/daemon/answer", "agent/events", "agent/host", "agent/list/consensus",
+		"agent/list/replica", "agent/list/store", "agent/notify", "agent/notify/delivery", "agent/probe",
+		"agent/probe/echo", "agent/watch", "agent/web", "pkg/api", "pkg/api/server", "pkg/awa",
+		"pkg/diagnosis", "pkg/trust",
+	},
+	"agent/daemon/answer": {
+		"agent/checks", "agent/events", "agent/host", "agent/list/replica", "agent/list/store", "agent/notify",
+		"agent/watch", "pkg/api/server", "pkg/awa", "pkg/diagnosis", "pkg/ratelog",
+	},
+	"agent/events":         {"pkg/awa", "pkg/diagnosis"},
+	"agent/host":           {"pkg/awa"},
+	"agent/host/command":   {"agent/host", "pkg/awa"},
+	"agent/list/backoff":   {},
+	"agent/list/backup":    {"pkg/awa"},
+	"agent/list/consensus": {"agent/list/backoff", "pkg/awa", "pkg/diagnosis", "pkg/ratelog"},
+	"agent/list/replica": {
+		"agent/host/command", "agent/list/backoff", "agent/list/backup", "agent/list/consensus", "pkg/awa",
+		"pkg/diagnosis",
+	},
+	"agent/list/store": {"agent/list/backup", "pkg/awa"},
+	"agent/notify": {
+		"agent/events", "agent/host/command", "agent/notify/delivery", "pkg/awa", "pkg/diagnosis",
+		"pkg/ratelog",
+	},
+	"agent/notify/delivery": {"pkg/awa"},
+	"agent/probe":           {"pkg/awa"},
+	"agent/probe/echo":      {"pkg/awa"},
+	"agent/watch":           {"agent/probe", "pkg/awa", "pkg/diagnosis"},
+	"agent/web": {
+		"agent/events", "agent/web/metrics", "agent/web/page", "pkg/api/server", "pkg/awa", "pkg/report",
+	},
+	"agent/web/metrics":     {"pkg/awa", "pkg/diagnosis"},
+	"agent/web/page":        {"pkg/awa", "pkg/report"},
+	"check":                 {"pkg/api", "pkg/awa", "pkg/conf", "pkg/diagnosis", "pkg/report", "pkg/trust"},
+	"packaging/manual":      {},
+	"pkg/api":               {"pkg/api/internal/wire", "pkg/awa"},
+	"pkg/api/internal/wire": {"pkg/awa"},
+	"pkg/api/server":        {"pkg/api/internal/wire", "pkg/awa", "pkg/ratelog"},
+	"pkg/awa":               {},
 	"pkg/conf":              {"pkg/awa"},
-	"agent/daemon": {"pkg/awa", "pkg/diagnosis", "agent/list/store", "pkg/api", "pkg/api/server", "agent/list/consensus", "agent/list/replica",
-		"agent/watch", "agent/checks", "pkg/trust", "agent/web", "agent/daemon/answer", "agent/events", "agent/notify", "agent/host",
-		"agent/probe", "agent/probe/echo", "agent/notify/delivery"},
-	"agent/daemon/answer": {"pkg/awa", "pkg/diagnosis", "agent/list/store", "pkg/api/server", "agent/list/replica", "agent/watch", "agent/checks",
-		"pkg/ratelog", "agent/events", "agent/notify", "agent/host"},
-	"agent/web":            {"pkg/awa", "pkg/api/server", "agent/events", "pkg/report", "agent/web/metrics", "agent/web/page"},
-	"agent/admin/recovery": {"pkg/awa", "agent/list/consensus", "pkg/diagnosis", "agent/list/store", "pkg/trust"},
-	"agent/admin/doctor":   {"pkg/awa", "agent/checks", "agent/host/command", "agent/notify", "pkg/diagnosis", "pkg/trust"},
-	"agent/cli": {"pkg/awa", "agent/list/store", "pkg/api", "agent/list/backoff", "pkg/conf", "agent/daemon", "agent/admin/doctor", "agent/host",
-		"agent/events", "agent/checks", "agent/host/command", "pkg/diagnosis", "agent/admin/inventory", "agent/notify", "agent/admin/recovery", "pkg/trust",
-		"agent/list/backup", "agent/notify/delivery"},
-	"agent":            {"agent/cli"},
-	"check":            {"pkg/awa", "pkg/api", "pkg/conf", "pkg/diagnosis", "pkg/report", "pkg/trust"},
-	"packaging/manual": {}, // imported by tests alone
+	"pkg/diagnosis":         {"pkg/awa"},
+	"pkg/ratelog":           {},
+	"pkg/report":            {"pkg/awa", "pkg/diagnosis"},
+	"pkg/trust":             {"pkg/awa"},
+	"pkg/words":             {"pkg/awa"},
+	"test/support/testaid":  {},
 }
 
 // forAll may be imported by every package that imports pkg/awa.
@@ -69,8 +88,10 @@ const forAll = "pkg/words"
 var owner = map[string][]string{
 	"github.com/alecthomas/kong":       {"agent/cli", "check", "packaging/manual"},
 	"github.com/coreos/go-systemd/v22": {"agent/cli"},
-	"github.com/goccy/go-json": {"pkg/api", "pkg/api/internal/wire", "pkg/api/server", "agent/list/consensus",
-		"agent/list/replica", "pkg/report", "agent/web/metrics", "agent/notify", "agent/cli", "check"},
+	"github.com/goccy/go-json": {
+		"agent/cli", "agent/list/consensus", "agent/list/replica", "agent/notify", "agent/web/metrics",
+		"check", "pkg/api", "pkg/api/internal/wire", "pkg/api/server", "pkg/report",
+	},
 	"github.com/hashicorp/go-hclog":          {"agent/list/consensus"},
 	"github.com/hashicorp/raft":              {"agent/list/consensus"},
 	"github.com/influxdata/line-protocol/v2": {"pkg/report"},
@@ -80,12 +101,14 @@ var owner = map[string][]string{
 	"github.com/valyala/fasthttp":            {"pkg/api/server"},
 	"github.com/yuin/goldmark":               {"packaging/manual"},
 	"go.etcd.io/bbolt":                       {"agent/list/store"},
-	"golang.org/x/net":                       {"agent/probe/echo"},
-	"golang.org/x/sync":                      {"pkg/api", "agent/list/consensus", "agent/list/replica", "agent/daemon", "agent/watch"},
-	"golang.org/x/sys":                       {"agent/probe/echo", "agent/host"},
-	"golang.org/x/term":                      {"agent/cli", "check"},
-	"golang.org/x/text":                      {"agent/admin/inventory", "pkg/report", "agent/list/backup"},
 	"go.yaml.in/yaml/v3":                     {"agent/admin/inventory"},
+	"golang.org/x/net":                       {"agent/probe/echo"},
+	"golang.org/x/sync": {
+		"agent/daemon", "agent/list/consensus", "agent/list/replica", "agent/watch", "pkg/api",
+	},
+	"golang.org/x/sys":  {"agent/host", "agent/probe/echo"},
+	"golang.org/x/term": {"agent/cli", "check"},
+	"golang.org/x/text": {"agent/admin/inventory", "agent/list/backup", "pkg/report"},
 }
 
 // pkgInfo is what go list tells of a package.
@@ -118,11 +141,11 @@ func goList(t *testing.T, args ...string) map[string]pkgInfo {
 }
 
 func TestImports(t *testing.T) {
-	all := goList(t, "-deps", "./agent", "./check", "./packaging/...", "./pkg/...")
+	all := goList(t, "-deps", "./agent/...", "./check", "./packaging/...", "./pkg/...", "./test/support/testaid")
 	ours := 0
 	for path, p := range all {
 		name, own := strings.CutPrefix(path, module+"/")
-		if !own || name == "test/support/awatest" || name == "test/support/testlist" {
+		if !own {
 			continue
 		}
 		may, known := allowed[name]
