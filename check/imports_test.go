@@ -22,7 +22,7 @@ func TestImports(t *testing.T) {
 	}
 	for _, dep := range deps {
 		for _, not := range []string{"github.com/hashicorp/", "go.etcd.io/", "github.com/valyala/", "net/http",
-			"are-we-alive/agent/list/replica", "are-we-alive/agent/list/store", "are-we-alive/agent/watch", "are-we-alive/agent/daemon"} {
+			"are-we-alive/agent/"} {
 			if strings.HasPrefix(dep, not) {
 				t.Errorf("check_awa links %s", dep)
 			}
