@@ -25,7 +25,7 @@ func (s situation) compose(d decision) (m Message, changed, repeated []record) {
 		clusterName, again = c.cluster, again || c.again
 		if r.isAlarm() {
 			st.alarms = append(st.alarms, s.findingOf(c.observation, r))
-			st.escalated[c.subject] = r.Severity == awa.SeverityCritical && s.wasWarning(c.subject)
+			st.escalated[c.subject] = r.Severity == awa.SeverityCritical && s.wasWarning(c)
 		} else {
 			st.ends = append(st.ends, s.endOf(c, e))
 		}
@@ -78,9 +78,12 @@ func (s situation) alarmOf(key subject) record {
 	return record{}
 }
 
-// wasWarning reports whether people have, or may have, a warning about a subject.
-func (s situation) wasWarning(key subject) bool {
-	return s.ledger.sent[key].Severity == awa.SeverityWarning || s.ledger.tried[key].Severity == awa.SeverityWarning
+// wasWarning reports whether people have, or may have, a warning about a subject. If two agents sent at once, the
+// ledger can have the other one's critical alarm, although this agent's warning arrived last.
+func (s situation) wasWarning(c change) bool {
+	sent, tried := s.ledger.sent[c.subject], s.ledger.tried[c.subject]
+	beganAsWarning := sent.isAlarm() && c.critical.since.After(c.problem.since)
+	return sent.Severity == awa.SeverityWarning || tried.Severity == awa.SeverityWarning || beganAsWarning
 }
 
 // eventOf returns the script's event for a change.
