@@ -100,9 +100,8 @@ func (a *agent) start() {
 	a.names = api.NewNames(nil)
 	c.t.Cleanup(a.names.Close)
 	a.client = api.NewClient(api.ClientConfig{Dial: a.dial, Secure: a.secure, Names: a.names})
-	probers := probe.Config{Connect: a.client.StartConnect, Echo: noEcho, TCPInterval: time.Nanosecond}
 	a.watcher = watch.New(watch.Config{
-		Pinger: a.client, Prober: a.client, Agentless: probe.NewTable(c.t.Context(), probers),
+		Pinger: a.client, Prober: a.client, Agentless: a.probers(),
 		Nodes: c.Nodes, Self: a.Self,
 		Memory: noDisk{}, Clock: c.now, PingTimeout: c.pingTimeout, Heard: a.answered,
 		Events: a.happened, Log: slog.New(slog.NewJSONHandler(&a.log, nil)),
@@ -341,6 +340,16 @@ func (noDisk) State() uint64                                  { return 0 }
 func (noDisk) ClusterName() string                            { return "" }
 func (noDisk) Nodes() []awa.Node                              { return nil }
 func (noDisk) Changes(uint64, int) ([]awa.Change, error)      { return nil, nil }
+
+// probers returns probers that remember nothing, because the test's clock jumps over the pause after a refusal.
+func (a *agent) probers() probe.Table {
+	cfg := probe.Config{Connect: a.client.StartConnect, Echo: noEcho}
+	table := probe.NewTable(a.c.t.Context(), cfg)
+	table[awa.KindTCP] = func(ctx context.Context, n awa.Node, done func(probe.Result)) {
+		probe.NewTable(a.c.t.Context(), cfg)[awa.KindTCP](ctx, n, done)
+	}
+	return table
+}
 
 // noEcho is the probe.Echo of an agent that may not ping, because every loopback address would answer.
 func noEcho(_ context.Context, _ string, done func(time.Duration, error)) {
