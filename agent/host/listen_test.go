@@ -7,6 +7,7 @@ import (
 	"os"
 	"strings"
 	"testing"
+	"time"
 
 	"are-we-alive/test/support/testaid"
 )
@@ -20,10 +21,13 @@ func TestUserOf(t *testing.T) {
 	testaid.NoError(t, err)
 	defer ln.Close()
 	// A source port that the kernel picks can be shared with another program's connection.
-	from, err := net.ResolveTCPAddr("tcp", testaid.FreeAddr(t))
-	testaid.NoError(t, err)
-	conn, err := (&net.Dialer{LocalAddr: from}).Dial("tcp", ln.Addr().String())
-	testaid.NoError(t, err)
+	var conn net.Conn
+	testaid.Await(t, time.Minute, func() error { // unlike a listener, a connection can't take a port in TIME_WAIT
+		from, err := net.ResolveTCPAddr("tcp", testaid.FreeAddr(t))
+		testaid.NoError(t, err)
+		conn, err = (&net.Dialer{LocalAddr: from}).Dial("tcp", ln.Addr().String())
+		return err
+	})
 	defer conn.Close()
 	conn.(*net.TCPConn).SetLinger(0) // so that the port is free for the next run
 	_, taken := net.Listen("tcp", conn.LocalAddr().String())
