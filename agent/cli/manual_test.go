@@ -78,7 +78,7 @@ func TestManual_examples(t *testing.T) {
 			}
 		}
 	}
-	if commands < 5 || files != 4 {
+	if commands < 5 || files != 5 {
 		t.Errorf("%d commands and %d configurations were tried", commands, files)
 	}
 }

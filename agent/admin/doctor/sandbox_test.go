@@ -21,7 +21,7 @@ func examWithSystemctl(t *testing.T, output string) *exam {
 
 // Doctor knows every setting of the shipped sandbox, so that it can both copy it and turn it off.
 func TestSandboxKeys_shippedUnit(t *testing.T) {
-	unit, err := os.ReadFile("../../packaging/systemd/awa-agent.service")
+	unit, err := os.ReadFile("../../../packaging/systemd/awa-agent.service")
 	testaid.NoError(t, err)
 	known := examWithSystemctl(t, string(unit)).unitSettings(t.Context(), sandboxKeys())
 	_, sandbox, found := strings.Cut(string(unit), "\nAmbientCapabilities=CAP_NET_RAW\n")
