@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"are-we-alive/pkg/awa"
 	"are-we-alive/test/support/testaid"
 )
 
@@ -96,6 +97,7 @@ func (c *cluster) play(t *testing.T, r row) string {
 
 	r.breaks(c)
 	broken := time.Now()
+	swept := broken.Add(3 * time.Second) // the end of a sweep that began while the row restarted an agent
 	from := map[int]int{}
 	for _, number := range r.quiet {
 		from[number] = c.n(number).log.len()
@@ -120,6 +122,9 @@ func (c *cluster) play(t *testing.T, r row) string {
 	back := time.Since(begin)
 	for _, number := range r.quiet {
 		for _, s := range c.n(number).log.sightings(from[number]) {
+			if s.Error == awa.Refused && s.Time.Before(swept) {
+				continue
+			}
 			t.Errorf("%s: a false alarm in the log of n%d: %+v", r.name, number, s)
 		}
 	}
