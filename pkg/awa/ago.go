@@ -7,7 +7,8 @@ import (
 
 // Ago formats a duration in a single unit, such as "4 min". A negative duration, caused by clock skew, counts as 0.
 func Ago(d time.Duration) string {
-	switch d = d.Round(time.Second); {
+	d = d.Round(time.Second)
+	switch {
 	case d < time.Minute:
 		return fmt.Sprintf("%d s", max(0, int(d.Seconds())))
 	case d < time.Hour:

@@ -127,9 +127,8 @@ func CheckOpinions(all []Opinion, asked []uint64) error {
 			return fmt.Errorf("an opinion of node %d was not asked for", o.ID)
 		}
 		delete(open, o.ID) // one opinion per node
-		switch o.Verdict {
-		case Online, Unreachable, Mismatch, Offline:
-		default:
+		isVerdict := o.Verdict == Online || o.Verdict == Unreachable || o.Verdict == Mismatch || o.Verdict == Offline
+		if !isVerdict {
 			return fmt.Errorf("%q is not a verdict", Clip(string(o.Verdict)))
 		}
 		err := cmp.Or(
@@ -153,33 +152,35 @@ func CheckOpinions(all []Opinion, asked []uint64) error {
 
 // Check validates the answer to a request for at most limit changes after state since.
 func (s ChangeSet) Check(since uint64, limit int) error {
-	if err := cmp.Or(checkWord("cluster", s.Cluster, true), checkHistory(s.History),
-		checkNumber("state", s.State)); err != nil {
+	err := cmp.Or(checkWord("cluster", s.Cluster, true), checkHistory(s.History), checkNumber("state", s.State))
+	if err != nil {
 		return err
 	}
 	if len(s.Changes) > limit {
 		return fmt.Errorf("%d changes were sent: at most %d were asked for", len(s.Changes), limit)
 	}
+	last := since
 	for _, c := range s.Changes {
-		if since++; c.ID != since {
-			return fmt.Errorf("got change %d, expected change %d", c.ID, since)
+		if c.ID != last+1 {
+			return fmt.Errorf("got change %d, expected change %d", c.ID, last+1)
 		}
 		if err := c.check(); err != nil {
 			return err
 		}
+		last = c.ID
 	}
-	if n := len(s.Changes); n > 0 && s.State < since {
-		return fmt.Errorf("state is %d, but change %d was sent", s.State, since)
+	if len(s.Changes) > 0 && s.State < last {
+		return fmt.Errorf("state is %d, but change %d was sent", s.State, last)
 	}
 	return nil
 }
 
 func (c Change) check() error {
-	if err := cmp.Or(checkNumber("the index of a change", c.Index), checkNumber("the term of a change",
-		c.Term)); err != nil {
+	err := cmp.Or(checkNumber("the index of a change", c.Index), checkNumber("the term of a change", c.Term))
+	if err != nil {
 		return err
 	}
-	if !usableKey(c.Key) {
+	if !isValidKey(c.Key) {
 		return fmt.Errorf("the key of change %d must be at most %d visible ASCII characters", c.ID, MaxKey)
 	}
 	if _, _, _, err := c.Node(); err != nil {
@@ -188,8 +189,8 @@ func (c Change) check() error {
 	return nil
 }
 
-// usableKey reports whether s is a valid idempotency key. "" means no key.
-func usableKey(s string) bool {
+// isValidKey reports whether s is a valid idempotency key. "" means no key.
+func isValidKey(s string) bool {
 	return len(s) <= MaxKey && !strings.ContainsFunc(s, func(r rune) bool { return r <= ' ' || r > '~' })
 }
 
@@ -221,7 +222,8 @@ func (e Edit) CheckOutcome(id uint64, n *Node) error {
 func (d data) checkNode(n *Node) error {
 	for _, f := range nodeFields {
 		want, got := f.text(&d.node), f.text(n)
-		if d.has(f.key) && got != want && (f.key != "name" || n.Key() != d.node.Key()) {
+		sameName := f.key == "name" && n.Key() == d.node.Key() // names ignore case
+		if d.has(f.key) && got != want && !sameName {
 			return fmt.Errorf("the node was to have the %s %s, and is answered with %s", f.key, Clip(want), Clip(got))
 		}
 	}

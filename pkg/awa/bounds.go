@@ -66,9 +66,9 @@ func CleanText(s string) string {
 	}, s)
 }
 
-// checkWord checks an id or another short word. It accepts "" only if missing is set.
-func checkWord(field, s string, missing bool) error {
-	if s == "" && missing {
+// checkWord checks an id or another short word. It accepts "" only if it is optional.
+func checkWord(field, s string, optional bool) error {
+	if s == "" && optional {
 		return nil
 	}
 	if s == "" || len(s) > MaxWord || !madeOf(s, nameBytes+":+~") {
@@ -105,7 +105,10 @@ func checkEach[T any](field string, all []T, check func(T) error) error {
 
 // checkNameIn checks a node's name. It may be "" if it is optional.
 func checkNameIn(field, name string, optional bool) error {
-	if err := CheckName(name); err != nil && (name != "" || !optional) {
+	if name == "" && optional {
+		return nil
+	}
+	if err := CheckName(name); err != nil {
 		return fmt.Errorf("%s is wrong: %w", field, err)
 	}
 	return nil

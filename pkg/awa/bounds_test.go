@@ -356,7 +356,7 @@ func TestPredicates(t *testing.T) {
 	for name, c := range map[string]struct{ yes, no bool }{
 		"a restart is overdue":     {overdue(StopRestart, RestartGrace), overdue(StopRestart, RestartGrace-1)},
 		"a reboot is overdue":      {overdue(StopReboot, RebootGrace), overdue(StopReboot, RebootGrace-1)},
-		"a recovery was needless":  {recovered.GivesWay(time.Hour, now), recovered.GivesWay(clocksDiffer, now)},
+		"a recovery was needless":  {recovered.GivesWay(time.Hour, now), recovered.GivesWay(maxClockSkew, now)},
 		"an agent matches by uid":  {registered.IsAgent(&Self{UID: testUID}), registered.IsAgent(&Self{Name: "n7"})},
 		"an agent matches by name": {planned.IsAgent(&Self{Name: "n7"}), planned.IsAgent(&Self{Name: "n8"})},
 		"two changes are the same": {removal(`{"id":1}`).Same(removal(`{"id": 1}`)), removal(`{"id":1}`).Same(removal(`{"id":2}`))},

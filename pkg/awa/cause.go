@@ -89,7 +89,8 @@ func StageOf(err error) Stage {
 
 // CauseOf classifies the error of a call to an agent.
 func CauseOf(err error) Cause {
-	switch stage := StageOf(err); {
+	stage := StageOf(err)
+	switch {
 	case err == nil, errors.Is(err, ErrShortage):
 		return CauseOther
 	case errors.Is(err, ErrCantPing):
@@ -126,13 +127,13 @@ func causeOfConnect(err error) Cause {
 
 // causeOfExchange classifies a failure after the connection was accepted.
 func causeOfExchange(err error) Cause {
-	_, agentSaidSo := errors.AsType[*Fault](err)
+	_, fromAgent := errors.AsType[*Fault](err)
 	switch {
 	case IsTimeout(err):
 		return CauseTimeout
 	case errors.Is(err, ErrOtherKey), errors.Is(err, ErrForbidden):
 		return CauseOtherKey
-	case errors.Is(err, ErrPlainHTTP) && agentSaidSo:
+	case errors.Is(err, ErrPlainHTTP) && fromAgent:
 		return CauseCallerKeyless
 	case errors.Is(err, ErrPlainHTTP):
 		return CauseCalledKeyless

@@ -69,7 +69,7 @@ type ParsedEdit struct {
 
 // Parse is like Check, but also returns the decoded edit.
 func (e Edit) Parse() (ParsedEdit, error) {
-	if !usableKey(e.Key) {
+	if !isValidKey(e.Key) {
 		return ParsedEdit{}, Faultf(ErrBadInput, "the idempotency key is not usable: send 1 to %d visible ASCII characters",
 			MaxKey)
 	}
@@ -190,9 +190,15 @@ func parseData(raw []byte, decided bool) (data, error) {
 			"{\"name\":\"n1\",\"host\":\"10.0.0.1\",\"port\":\"25483\"}")
 	}
 	for _, key := range slices.Sorted(maps.Keys(d.fields)) { // so that all agents report the same error
-		if err := d.read(key, d.fields[key]); err != nil && !(decided && d.drop(key)) {
-			return data{}, Faultf(ErrBadInput, "%v", err)
+		err := d.read(key, d.fields[key])
+		if err == nil {
+			continue
 		}
+		if decided && isLaterKey(key) {
+			d.clearKey(key)
+			continue
+		}
+		return data{}, Faultf(ErrBadInput, "%v", err)
 	}
 	return d, nil
 }
@@ -230,18 +236,22 @@ func (d *data) read(key string, value json.RawMessage) error {
 	return err
 }
 
-// drop clears a key if the first release didn't know it, and reports whether it did so.
-func (d *data) drop(key string) bool {
-	f := fieldOf(key)
-	switch {
-	case key == "cluster_name":
-		d.ClusterName = ""
-	case f != nil && f.later:
-		f.in(&d.node).SetZero()
-	default:
-		return false
+// isLaterKey reports whether this version knows a key that the first release didn't.
+func isLaterKey(key string) bool {
+	if key == "cluster_name" {
+		return true
 	}
-	return true
+	f := fieldOf(key)
+	return f != nil && f.later
+}
+
+// clearKey resets the decoded value of a key for which isLaterKey is true.
+func (d *data) clearKey(key string) {
+	if key == "cluster_name" {
+		d.ClusterName = ""
+		return
+	}
+	fieldOf(key).valueIn(&d.node).SetZero()
 }
 
 func readStamp(key string, value json.RawMessage, to *string) error {

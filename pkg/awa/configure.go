@@ -36,7 +36,8 @@ func (n Node) Configure(labels map[string]string, ephemeral string) Node {
 		n.Configured = append(n.Configured, configuredEphemeral)
 	}
 	slices.Sort(n.Configured)
-	if n.Labels = all; len(all) == 0 {
+	n.Labels = all
+	if len(all) == 0 {
 		n.Labels = nil
 	}
 	return n
@@ -73,7 +74,8 @@ func (n Node) Expiry() time.Duration {
 func checkConfigured(all []string) error {
 	for _, what := range all {
 		key, isLabel := strings.CutPrefix(what, configuredLabel)
-		if what != configuredEphemeral && (!isLabel || CheckName(key) != nil) {
+		isValidLabel := isLabel && CheckName(key) == nil
+		if what != configuredEphemeral && !isValidLabel {
 			return fmt.Errorf("configured must name ephemeral or labels.KEY, and not %q", Clip(what))
 		}
 	}

@@ -108,8 +108,11 @@ func (f *Fault) Unwrap() error { return f.Code }
 
 // IsTimeout reports whether err is a context or connection timeout.
 func IsTimeout(err error) bool {
-	var late interface{ Timeout() bool }
-	return errors.Is(err, context.DeadlineExceeded) || errors.As(err, &late) && late.Timeout()
+	if errors.Is(err, context.DeadlineExceeded) {
+		return true
+	}
+	var netErr interface{ Timeout() bool }
+	return errors.As(err, &netErr) && netErr.Timeout()
 }
 
 // Overtime is the timeout of a ping whose new connection is making progress, so that an answer can still arrive.

@@ -116,7 +116,8 @@ func (s Seconds) MarshalJSON() ([]byte, error) {
 func (s *Seconds) UnmarshalJSON(b []byte) error {
 	f, err := strconv.ParseFloat(string(b), 64)
 	const most = 100 * 366 * 24 * 3600
-	if err != nil || !(f >= -most && f <= most) {
+	inRange := f >= -most && f <= most // false for NaN
+	if err != nil || !inRange {
 		return fmt.Errorf("%s is not a number of seconds", Clip(string(b)))
 	}
 	*s = Seconds(time.Duration(math.Round(f*1000)) * time.Millisecond)
@@ -152,8 +153,8 @@ type EventSet struct {
 
 // Check returns an error if s is not a valid answer to q.
 func (s EventSet) Check(q EventQuery) error {
-	if err := cmp.Or(CheckName(s.Agent), checkNumber("newest", s.Newest),
-		checkNumber("through", s.Through)); err != nil {
+	err := cmp.Or(CheckName(s.Agent), checkNumber("newest", s.Newest), checkNumber("through", s.Through))
+	if err != nil {
 		return err
 	}
 	if q.Limit > 0 && len(s.Events) > q.Limit {
@@ -172,20 +173,29 @@ func (s EventSet) Check(q EventQuery) error {
 	return nil
 }
 
-// Share is a node's uptime: how long an agent watched it, and how much of that time it was online.
+// Uptime is how long an agent watched a node, and for how much of that time the node was online.
+type Uptime = Share
+
+// Share is the original name of Uptime. It is unrelated to WatchShare.
 type Share struct {
 	Online  Seconds `json:"online_s"`
 	Watched Seconds `json:"watched_s"`
 }
 
-// ShareSpans are the periods, ending now, that shares cover.
-var ShareSpans = [...]time.Duration{24 * time.Hour, 7 * 24 * time.Hour, 30 * 24 * time.Hour}
+// UptimeSpans are the periods, ending now, for which uptime is reported.
+var UptimeSpans = [...]time.Duration{24 * time.Hour, 7 * 24 * time.Hour, 30 * 24 * time.Hour}
 
-// NodeShare has one node's Share for each of ShareSpans.
+// ShareSpans is the original name of UptimeSpans.
+var ShareSpans = UptimeSpans
+
+// NodeUptime has one node's Uptime for each of UptimeSpans.
+type NodeUptime = NodeShare
+
+// NodeShare is the original name of NodeUptime.
 type NodeShare struct {
-	ID     uint64                 `json:"id"`
-	Name   string                 `json:"name"`
-	Shares [len(ShareSpans)]Share `json:"shares"`
+	ID     uint64                   `json:"id"`
+	Name   string                   `json:"name"`
+	Shares [len(UptimeSpans)]Uptime `json:"shares"` // one for each of UptimeSpans
 }
 
 // Span is a period during which a node had one verdict. The time in which an online node's agent was away
@@ -195,13 +205,20 @@ type Span struct {
 	Verdict  Verdict
 }
 
-// CheckShares validates the shares that an agent returned.
-func CheckShares(all []NodeShare) error {
-	return checkEach("nodes", all, func(n NodeShare) error {
-		err := cmp.Or(checkNumber("id", n.ID), CheckName(n.Name))
-		if err == nil && slices.ContainsFunc(n.Shares[:], func(s Share) bool { return s.Online < 0 || s.Online > s.Watched }) {
+// CheckUptimes validates the uptimes that an agent returned.
+func CheckUptimes(all []NodeUptime) error { return checkEach("nodes", all, checkUptime) }
+
+// CheckShares is the original name of CheckUptimes.
+func CheckShares(all []NodeShare) error { return CheckUptimes(all) }
+
+func checkUptime(n NodeUptime) error {
+	if err := cmp.Or(checkNumber("id", n.ID), CheckName(n.Name)); err != nil {
+		return err
+	}
+	for _, uptime := range n.Shares {
+		if uptime.Online < 0 || uptime.Online > uptime.Watched {
 			return errors.New("online_s must be from 0 to watched_s")
 		}
-		return err
-	})
+	}
+	return nil
 }

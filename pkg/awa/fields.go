@@ -67,13 +67,14 @@ func fieldOf(key string) *nodeField {
 	return nil
 }
 
-// in returns the field of n.
-func (f *nodeField) in(n *Node) reflect.Value { return reflect.ValueOf(f.at(n)).Elem() }
+// valueIn returns the field of n.
+func (f *nodeField) valueIn(n *Node) reflect.Value { return reflect.ValueOf(f.at(n)).Elem() }
 
 // isZero reports whether the field of n is unset or empty.
 func (f *nodeField) isZero(n *Node) bool {
-	v := f.in(n)
-	return v.IsZero() || (v.Kind() == reflect.Map || v.Kind() == reflect.Slice) && v.Len() == 0
+	v := f.valueIn(n)
+	isCollection := v.Kind() == reflect.Map || v.Kind() == reflect.Slice
+	return v.IsZero() || (isCollection && v.Len() == 0)
 }
 
 // text returns the field of n as text, or "" if it is unset.
@@ -84,7 +85,7 @@ func (f *nodeField) text(n *Node) string {
 	if words, ok := f.at(n).(*[]string); ok {
 		return strings.Join(*words, " ")
 	}
-	return fmt.Sprint(f.in(n))
+	return fmt.Sprint(f.valueIn(n))
 }
 
 // read reads and checks the field's value into a node.
@@ -161,8 +162,8 @@ func (n *Node) UnmarshalJSON(b []byte) error {
 		}
 		delete(fields, f.key)
 		if f.later {
-			if f.read(&read, value) != nil {
-				f.in(&read).SetZero()
+			if err := f.read(&read, value); err != nil {
+				f.valueIn(&read).SetZero()
 			}
 		} else if err := json.Unmarshal(value, f.at(&read)); err != nil {
 			return fmt.Errorf("%s: %w", f.key, err)

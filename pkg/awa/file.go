@@ -45,7 +45,8 @@ const (
 
 func sizeText(n int64) string {
 	units := []string{"bytes", "KiB", "MiB", "GiB"}
-	for ; n > 0 && n%1024 == 0 && len(units) > 1; n /= 1024 {
+	for n > 0 && n%1024 == 0 && len(units) > 1 {
+		n /= 1024
 		units = units[1:]
 	}
 	return fmt.Sprintf("%d %s", n, units[0])
@@ -77,11 +78,14 @@ func OpenFile(path string, most int64) (*os.File, fs.FileInfo, error) {
 
 // CheckFile returns a *FileError unless info describes a regular file no larger than most bytes.
 func CheckFile(path string, info fs.FileInfo, most int64) error {
-	kind := ""
-	switch mode := info.Mode(); {
-	case mode.IsRegular() && info.Size() <= most:
+	mode := info.Mode()
+	if mode.IsRegular() && info.Size() <= most {
 		return nil
+	}
+	var kind string
+	switch {
 	case mode.IsRegular():
+		kind = "" // too large
 	case mode.IsDir():
 		kind = kindFolder
 	case mode&fs.ModeNamedPipe != 0:
@@ -133,7 +137,8 @@ func CreateFile(path string, fill func(*os.File) error) error {
 		return err
 	}
 	defer folder.Close()
-	name, temp := filepath.Base(path), ".awa-new-"+NewUID()
+	name := filepath.Base(path)
+	temp := ".awa-new-" + NewUID()
 	f, err := folder.OpenFile(temp, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
 	if err != nil {
 		return &fs.PathError{Op: "open", Path: path, Err: errors.Unwrap(err)} // err has the temporary name

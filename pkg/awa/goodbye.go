@@ -72,7 +72,13 @@ func (g *Goodbye) Restarting(now time.Time) bool {
 
 // Overdue reports whether the agent announced a restart or a reboot and its grace period has expired.
 func (g Goodbye) Overdue(now time.Time) bool {
-	return g.Reason == StopRestart && !g.Restarting(now) || g.Reason == StopReboot && now.Sub(g.At).Abs() >= RebootGrace
+	switch g.Reason {
+	case StopRestart:
+		return !g.Restarting(now)
+	case StopReboot:
+		return now.Sub(g.At).Abs() >= RebootGrace
+	}
+	return false
 }
 
 // Text describes why the agent was stopped. at is the formatted time, or "" to omit it.

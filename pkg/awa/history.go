@@ -52,52 +52,52 @@ func (h *History) UnmarshalText(b []byte) error {
 	return err
 }
 
-// doubt separates the id of a doubtful history from its start time in Unix seconds.
-const doubt = "~"
+// doubtfulMark separates the id of a doubtful history from its start time in Unix seconds.
+const doubtfulMark = "~"
 
 // Doubtful returns h marked as started by awa-agent recover while other servers did not answer. If they were
 // running after all, the history is abandoned; see GivesWay.
 func (h History) Doubtful(began time.Time) History {
-	h.ID += doubt + strconv.FormatInt(began.Unix(), 10)
+	h.ID += doubtfulMark + strconv.FormatInt(began.Unix(), 10)
 	return h
 }
 
 // IsDoubtful reports whether the history was made by Doubtful.
-func (h History) IsDoubtful() bool { return strings.Contains(h.ID, doubt) }
+func (h History) IsDoubtful() bool { return strings.Contains(h.ID, doubtfulMark) }
 
 // Began returns when a doubtful history began, to a second and by the clock of its first voter.
 func (h History) Began() (began time.Time, doubtful bool) {
-	_, at, doubtful := strings.Cut(h.ID, doubt)
+	_, at, doubtful := strings.Cut(h.ID, doubtfulMark)
 	seconds, err := strconv.ParseInt(at, 10, 64)
 	return time.Unix(seconds, 0), doubtful && err == nil
 }
 
-// clocksDiffer is the clock skew between servers that GivesWay tolerates.
-const clocksDiffer = time.Minute
+// maxClockSkew is the clock skew between servers that GivesWay tolerates.
+const maxClockSkew = time.Minute
 
 // GivesWay reports whether h is doubtful and was not needed, because an earlier history has had a leader since
 // before h began. led is how long an agent of the earlier history has known a leader.
 func (h History) GivesWay(led time.Duration, now time.Time) bool {
 	began, doubtful := h.Began()
-	return doubtful && now.Add(clocksDiffer-led).Before(began)
+	return doubtful && now.Add(maxClockSkew-led).Before(began)
 }
 
-// replacing separates the parts of the id of a history that Replacing made: the random id, the epoch and the voters.
-const replacing = "+"
+// replacingMark separates the parts of the id of a history that Replacing made: the random id, the epoch and the voters.
+const replacingMark = "+"
 
 // Replacing returns h marked as started by an agent itself, which took the voters of the history before for lost.
 func (h History) Replacing(before History, lost VoterMark) History {
-	h.ID = strings.Join([]string{h.ID, strconv.FormatUint(before.Epoch, 10), lost.String()}, replacing)
+	h.ID = strings.Join([]string{h.ID, strconv.FormatUint(before.Epoch, 10), lost.String()}, replacingMark)
 	return h
 }
 
 // IsSelfMade reports whether the history was made by Replacing.
-func (h History) IsSelfMade() bool { return strings.Contains(h.ID, replacing) }
+func (h History) IsSelfMade() bool { return strings.Contains(h.ID, replacingMark) }
 
 // Overlooked reports whether h is self-made and its founder was wrong, because the history before it has other
 // and newer voters than the ones that it took for lost.
 func (h History) Overlooked(before History, voters VoterMark) bool {
-	parts := strings.Split(h.ID, replacing)
+	parts := strings.Split(h.ID, replacingMark)
 	if len(parts) != 3 || parts[1] != strconv.FormatUint(before.Epoch, 10) {
 		return false
 	}

@@ -18,7 +18,8 @@ func NewIDSet(ids iter.Seq[uint64]) IDSet {
 	var set IDSet
 	next := uint64(0) // the row after the last encoded row
 	for id := range ids {
-		if row := id / 8; len(set) == 0 || row >= next {
+		row := id / 8
+		if len(set) == 0 || row >= next {
 			if len(set)+binary.MaxVarintLen64 >= MaxIDSet {
 				break
 			}
@@ -34,11 +35,12 @@ func NewIDSet(ids iter.Seq[uint64]) IDSet {
 func (s IDSet) All() iter.Seq[uint64] {
 	return func(yield func(uint64) bool) {
 		for next := uint64(0); ; next++ {
-			left, n := binary.Uvarint(s)
-			if n <= 0 || n == len(s) || left > MaxNumber/8 {
+			skipped, n := binary.Uvarint(s)
+			if n <= 0 || n == len(s) || skipped > MaxNumber/8 {
 				return
 			}
-			if next += left; next > MaxNumber/8 {
+			next += skipped
+			if next > MaxNumber/8 {
 				return
 			}
 			for row := s[n]; row != 0; row &= row - 1 {

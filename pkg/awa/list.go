@@ -49,9 +49,11 @@ func NewList() *List {
 // LoadList rebuilds a list from stored data: its state, head and nodes, and the keys of the last KeyWindow changes.
 func LoadList(state uint64, head Head, nodes []Node, keys map[string]uint64) (*List, error) {
 	l := NewList()
-	l.state, l.head, l.recent, l.pivot = state, head, keys, state-min(state, KeyWindow)
-	if keys == nil {
-		l.recent = map[string]uint64{}
+	l.state = state
+	l.head = head
+	l.pivot = state - min(state, KeyWindow)
+	if keys != nil {
+		l.recent = keys
 	}
 	for _, n := range nodes {
 		if n.ID == 0 || n.ID >= head.NextID || n.Changed > state {
@@ -142,9 +144,12 @@ func (d *Draft) Commit() {
 		l.put(*n)
 	}
 	maps.Copy(l.recent, d.keys)
-	l.state, l.head = d.state, d.head
+	l.state = d.state
+	l.head = d.head
 	if l.state-l.pivot >= KeyWindow {
-		l.older, l.recent, l.pivot = l.recent, map[string]uint64{}, l.state
+		l.older = l.recent
+		l.recent = map[string]uint64{}
+		l.pivot = l.state
 	}
 }
 
@@ -189,7 +194,7 @@ func (d *Draft) Decide(e Edit, index, term uint64) (Change, Node, error) {
 
 // DecideParsed is Decide for an edit that was parsed already.
 func (d *Draft) DecideParsed(p ParsedEdit, index, term uint64) (Change, Node, error) {
-	e, in := p.edit, p.data
+	e := p.edit
 	if err := d.checkID(e.ID); err != nil {
 		return Change{}, Node{}, err
 	}
@@ -202,7 +207,8 @@ func (d *Draft) DecideParsed(p ParsedEdit, index, term uint64) (Change, Node, er
 		c.Asked = p.fingerprint()
 	}
 	n.Changed = 0
-	if c.Data, err = encodeData(e.Action, n, in.stamps); err != nil {
+	c.Data, err = encodeData(e.Action, n, p.data.stamps)
+	if err != nil {
 		return Change{}, Node{}, err
 	}
 	if len(c.Data) > MaxData {
@@ -210,7 +216,7 @@ func (d *Draft) DecideParsed(p ParsedEdit, index, term uint64) (Change, Node, er
 			len(c.Data), MaxData)
 	}
 	n.Changed = c.ID
-	if err := d.add(c, n, in.ClusterName); err != nil {
+	if err := d.add(c, n, p.data.ClusterName); err != nil {
 		return Change{}, Node{}, err
 	}
 	return c, n, nil
@@ -218,7 +224,8 @@ func (d *Draft) DecideParsed(p ParsedEdit, index, term uint64) (Change, Node, er
 
 // nodeAfter returns the node that results from an edit. For a DELETE only its id is set.
 func (d *Draft) nodeAfter(p ParsedEdit) (Node, error) {
-	e, asked := p.edit, p.data.node
+	e := p.edit
+	asked := p.data.node
 	if e.Action == Create {
 		if asked.ID != 0 {
 			return Node{}, Faultf(ErrBadInput, "a CREATE must not contain an id: the list assigns it")
@@ -242,7 +249,7 @@ func (d *Draft) nodeAfter(p ParsedEdit) (Node, error) {
 func (d *Draft) checkID(id uint64) error {
 	switch {
 	case id > d.state+1:
-		return gap(id, d.state)
+		return gapError(id, d.state)
 	case id != 0 && id <= d.state:
 		return Faultf(ErrConflict, "change %d was made already with other data: read the list up to change %d and "+
 			"ask for change %d", id, d.state, d.state+1)
@@ -250,7 +257,7 @@ func (d *Draft) checkID(id uint64) error {
 	return nil
 }
 
-func gap(id, state uint64) error {
+func gapError(id, state uint64) error {
 	return Faultf(ErrGap, "change %d does not follow state %d", id, state)
 }
 
@@ -258,13 +265,13 @@ func gap(id, state uint64) error {
 // of Decide if c was decided on a different list.
 func (d *Draft) Apply(c Change) error {
 	if c.ID != d.state+1 {
-		return gap(c.ID, d.state)
+		return gapError(c.ID, d.state)
 	}
-	in, err := c.parse()
+	content, err := c.parse()
 	if err != nil {
 		return err
 	}
-	return d.add(c, in.node, in.ClusterName)
+	return d.add(c, content.node, content.ClusterName)
 }
 
 // add adds c to the draft. n is the resulting node. An empty clusterName keeps the current name.
@@ -331,20 +338,20 @@ func lookup(draft, list map[string]uint64, key string) uint64 {
 }
 
 // merge returns old with the edit's keys applied. null removes an optional key.
-func merge(old Node, in data) Node {
+func merge(old Node, edit data) Node {
 	n := old
 	for _, f := range nodeFields {
-		if in.has(f.key) && f.key != "id" {
-			f.in(&n).Set(f.in(&in.node))
+		if edit.has(f.key) && f.key != "id" {
+			f.valueIn(&n).Set(f.valueIn(&edit.node))
 			if f.isZero(&n) { // normalize empty to nil, as a reload would
-				f.in(&n).SetZero()
+				f.valueIn(&n).SetZero()
 			}
 		}
 	}
-	if len(in.node.Extra) > 0 {
+	if len(edit.node.Extra) > 0 {
 		n.Extra = map[string]json.RawMessage{}
 		maps.Copy(n.Extra, old.Extra)
-		for k, v := range in.node.Extra {
+		for k, v := range edit.node.Extra {
 			n.Extra[k] = v
 			if bytes.Equal(v, []byte("null")) {
 				delete(n.Extra, k)

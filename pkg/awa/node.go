@@ -65,19 +65,9 @@ func ParseAddr(s string, def Port) (string, Port, error) {
 	if err := checkNoURL(s); err != nil {
 		return "", 0, err
 	}
-	host, port, err := net.SplitHostPort(s)
-	switch {
-	case strings.ContainsAny(s, " \t"):
-		return "", 0, fmt.Errorf("%q has a blank in it: put a comma between two hosts", Clip(s))
-	case err == nil && port == "":
-		return "", 0, fmt.Errorf("%q is not an address: the port after the colon is missing", Clip(s))
-	case err == nil:
-	case !strings.HasPrefix(s, "["):
-		host = s
-	case strings.HasSuffix(s, "]"):
-		host = s[1 : len(s)-1]
-	default:
-		return "", 0, fmt.Errorf("%q is not an address: with brackets, write [ADDRESS] or [ADDRESS]:PORT", Clip(s))
+	host, port, err := splitAddr(s)
+	if err != nil {
+		return "", 0, err
 	}
 	if err := CheckHost(host); err != nil {
 		return "", 0, err
@@ -87,6 +77,24 @@ func ParseAddr(s string, def Port) (string, Port, error) {
 	}
 	p, err := ParsePort(port)
 	return host, p, err
+}
+
+// splitAddr splits an address into its host, without brackets, and its port. The port is "" if there is none.
+func splitAddr(s string) (host, port string, err error) {
+	host, port, err = net.SplitHostPort(s)
+	switch {
+	case strings.ContainsAny(s, " \t"):
+		return "", "", fmt.Errorf("%q has a blank in it: put a comma between two hosts", Clip(s))
+	case err == nil && port == "":
+		return "", "", fmt.Errorf("%q is not an address: the port after the colon is missing", Clip(s))
+	case err == nil:
+		return host, port, nil
+	case !strings.HasPrefix(s, "["):
+		return s, "", nil
+	case strings.HasSuffix(s, "]"):
+		return s[1 : len(s)-1], "", nil
+	}
+	return "", "", fmt.Errorf("%q is not an address: with brackets, write [ADDRESS] or [ADDRESS]:PORT", Clip(s))
 }
 
 // checkNoURL returns an error that suggests a replacement if s is a URL.
@@ -134,7 +142,9 @@ func CheckHost(host string) error {
 	if err := checkNoURL(host); err != nil {
 		return err
 	}
-	if name, port, _ := strings.Cut(host, ":"); port != "" && !strings.Contains(port, ":") && CheckHost(name) == nil {
+	name, port, _ := strings.Cut(host, ":")
+	hasPort := port != "" && !strings.Contains(port, ":")
+	if hasPort && CheckHost(name) == nil {
 		return fmt.Errorf("%q is a host with a port: give the port by itself", Clip(host))
 	}
 	if strings.Contains(host, ":") {
@@ -162,7 +172,8 @@ func CheckReachable(host string) error {
 		}
 		return nil
 	}
-	switch addr = addr.Unmap(); {
+	addr = addr.Unmap()
+	switch {
 	case addr.IsUnspecified():
 		return fmt.Errorf("%s means every address of a server: use the address that other servers reach", host)
 	case addr.IsMulticast(), addr == netip.AddrFrom4([4]byte{255, 255, 255, 255}):

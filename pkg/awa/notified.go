@@ -31,7 +31,9 @@ func (n Notified) Key() string {
 
 // Same reports whether n and o are equal apart from At, By and Done.
 func (n Notified) Same(o Notified) bool {
-	n.At, n.By, n.Done = o.At, o.By, o.Done
+	n.At = o.At
+	n.By = o.By
+	n.Done = o.Done
 	return n == o
 }
 

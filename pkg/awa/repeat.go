@@ -13,14 +13,13 @@ import (
 // mistake, and an attacker gains nothing from a collision.
 const fingerprintSize = 12
 
-// notAsked are the data keys that a fingerprint ignores. Author and time differ between repetitions of an edit, and
+// ignoredKeys are the data keys that a fingerprint ignores. Author and time differ between repetitions of an edit, and
 // "changed" is never read.
-var notAsked = []string{"by", "at", "changed"}
+var ignoredKeys = []string{"by", "at", "changed"}
 
 // Made reports whether this edit, which has the same key as c, is the edit that made c. If c has no fingerprint,
 // the edit matches if c did everything that it requests.
 func (p ParsedEdit) Made(c Change) bool {
-	in := p.data
 	if p.edit.Action != c.Action {
 		return false
 	}
@@ -28,13 +27,20 @@ func (p ParsedEdit) Made(c Change) bool {
 		return p.fingerprint() == c.Asked
 	}
 	was, err := parseData([]byte(c.Data), true)
-	if err != nil || in.node.ID != 0 && in.node.ID != was.node.ID {
+	if err != nil {
 		return false
 	}
-	asked, done := in.asked(), was.asked()
-	for key, value := range asked {
+	if id := p.data.node.ID; id != 0 && id != was.node.ID {
+		return false
+	}
+	done := was.asked()
+	for key, value := range p.data.asked() {
+		got, written := done[key]
+		if written && got != value {
+			return false
+		}
 		// A CREATE or UPDATE writes an empty value by leaving the key out.
-		if got, ok := done[key]; ok && got != value || !ok && !isEmpty(value) {
+		if !written && !isEmpty(value) {
 			return false
 		}
 	}
@@ -43,7 +49,8 @@ func (p ParsedEdit) Made(c Change) bool {
 
 // fingerprint returns a hash of everything the edit requests, independent of its JSON formatting.
 func (p ParsedEdit) fingerprint() string {
-	e, asked := p.edit, p.data.asked()
+	e := p.edit
+	asked := p.data.asked()
 	b, err := json.Marshal(struct {
 		Action    Action
 		ID        uint64
@@ -62,11 +69,12 @@ func (p ParsedEdit) fingerprint() string {
 func (d data) asked() map[string]string {
 	all := map[string]string{}
 	for key, value := range d.fields {
-		switch {
-		case slices.Contains(notAsked, key):
-		case key == "port" && string(value) != "null":
+		if slices.Contains(ignoredKeys, key) {
+			continue
+		}
+		if key == "port" && string(value) != "null" {
 			all[key] = d.node.Port.String() // sent as a number or as a string
-		default:
+		} else {
 			all[key] = canonical(value)
 		}
 	}

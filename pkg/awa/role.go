@@ -16,5 +16,11 @@ func (r Role) String() string { return string(r) }
 
 // May reports whether r has the permissions of need.
 func (r Role) May(need Role) bool {
-	return r == RoleMember && (need == RoleMember || need == RoleCheck) || r == RoleCheck && need == RoleCheck
+	switch need {
+	case RoleMember:
+		return r == RoleMember
+	case RoleCheck:
+		return r == RoleMember || r == RoleCheck
+	}
+	return false
 }

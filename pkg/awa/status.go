@@ -98,7 +98,7 @@ type Self struct {
 	// Channels are the agent's notification channels. Released versions omit them.
 	Channels []Channel `json:"channels,omitempty"`
 	// Sees are, despite the name, the ids of the nodes that were not online in the agent's last sweep, at most
-	// MaxSees. It is nil before the first sweep.
+	// MaxSees. It is nil before the first sweep. Read it through NotOnline.
 	Sees []uint64 `json:"sees"`
 	// Ailing are the ids of the nodes that had health codes or non-OK checks in that sweep, at most MaxSees.
 	Ailing []uint64 `json:"ailing,omitempty"`
@@ -114,6 +114,10 @@ type Self struct {
 	// Checks are the results of the agent's local checks, sorted by name.
 	Checks []CheckResult `json:"checks,omitempty"`
 }
+
+// NotOnline returns the ids of the nodes that were not online in the agent's last sweep, at most MaxSees. It returns
+// nil before the first sweep.
+func (s Self) NotOnline() []uint64 { return s.Sees }
 
 // IsOriginal reports whether the original program answered.
 func (s Self) IsOriginal() bool { return s.UID == "" && s.Version == VersionOriginal }

@@ -52,7 +52,9 @@ func (n Node) Imported() (source string) {
 
 // readPorts decodes the value of KeyTCP. null means no ports.
 func readPorts(value json.RawMessage) (ports []Port, err error) {
-	if json.Unmarshal(value, &ports) != nil || ports != nil && len(ports) == 0 || len(ports) > MaxPorts {
+	err = json.Unmarshal(value, &ports)
+	isEmptyArray := ports != nil && len(ports) == 0
+	if err != nil || isEmptyArray || len(ports) > MaxPorts {
 		return nil, Faultf(ErrBadInput, "tcp must be an array of 1 to %d ports, such as [22, 443]", MaxPorts)
 	}
 	return ports, nil

@@ -33,7 +33,9 @@ func (v VoterSet) Then(index uint64, uids []string) VoterSet {
 func (v VoterSet) Merge(other VoterSet) VoterSet {
 	switch {
 	case v.HasSameVoters(other):
-		v.Index, v.Since = max(v.Index, other.Index), max(v.Mark().Since, other.Mark().Since)
+		since := max(v.Mark().Since, other.Mark().Since) // before Index changes, because Mark can fall back on it
+		v.Index = max(v.Index, other.Index)
+		v.Since = since
 	case other.Mark().After(v.Mark()):
 		return other
 	}

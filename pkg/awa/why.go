@@ -18,8 +18,12 @@ func (n NodeStatus) AgentDown() bool {
 // LostData reports whether an agent with the node's name but another uid answers at its address, as after the server
 // was reinstalled.
 func (n NodeStatus) LostData() bool {
-	return n.Verdict == Mismatch && n.Self != nil && !n.Self.IsOriginal() && n.Node.UID != "" && n.Self.UID != n.Node.UID &&
-		NameKey(n.Self.Name) == n.Node.Key()
+	if n.Verdict != Mismatch || n.Self == nil || n.Self.IsOriginal() {
+		return false
+	}
+	otherUID := n.Node.UID != "" && n.Self.UID != n.Node.UID
+	sameName := NameKey(n.Self.Name) == n.Node.Key()
+	return otherUID && sameName
 }
 
 // NotChecked reports whether the node is Unjudged for a reason that lasts, and not for lack of time.
