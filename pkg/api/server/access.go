@@ -9,10 +9,10 @@ import (
 	"are-we-alive/pkg/awa"
 )
 
-// broken answers an unreadable request. A client without a role gets only the usual refusal.
-func (h *handler) broken(ctx *fasthttp.RequestCtx, err error) {
-	if _, nobody := h.roleOf(ctx); nobody != nil {
-		h.refuse(ctx, nobody)
+// handleUnreadable answers an unreadable request. A client without a role gets only the usual refusal.
+func (h *handler) handleUnreadable(ctx *fasthttp.RequestCtx, err error) {
+	if _, refusal := h.roleOf(ctx); refusal != nil {
+		h.refuse(ctx, refusal)
 		return
 	}
 	h.unreadable(ctx, err)

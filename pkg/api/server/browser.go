@@ -28,21 +28,23 @@ const (
 // host name, and Origin on a same-origin GET. Firefox lets a page set User-Agent and empty Accept-Language, but not
 // omit Accept-Language.
 func fromBrowser(head *fasthttp.RequestHeader) bool {
-	return bytes.HasPrefix(head.UserAgent(), []byte("Mozilla/")) ||
-		slices.ContainsFunc([]string{headerOrigin, headerFetchSite, fasthttp.HeaderAcceptLanguage}, func(name string) bool {
-			return len(head.PeekAll(name)) > 0
-		})
+	if bytes.HasPrefix(head.UserAgent(), []byte("Mozilla/")) {
+		return true
+	}
+	hasHeader := func(name string) bool { return len(head.PeekAll(name)) > 0 }
+	return hasHeader(headerOrigin) || hasHeader(headerFetchSite) || hasHeader(fasthttp.HeaderAcceptLanguage)
 }
 
-// refusePage refuses requests that a web page may have triggered. If links is set, it allows following a link from
+// refuseCrossSite refuses requests that a web page may have triggered. If links is set, it allows following a link from
 // another page. isOwn reports whether a host name belongs to this agent.
-func refusePage(ctx *fasthttp.RequestCtx, links bool, isOwn func(name string) bool) error {
+func refuseCrossSite(ctx *fasthttp.RequestCtx, links bool, isOwn func(name string) bool) error {
 	head := &ctx.Request.Header
 	if !fromBrowser(head) {
 		return nil
 	}
 	site := string(head.Peek(headerFetchSite))
-	byPerson := site == "" || site == "none" || links && string(head.Peek(headerFetchDest)) == "document"
+	followsLink := links && string(head.Peek(headerFetchDest)) == "document"
+	byPerson := site == "" || site == "none" || followsLink
 	if len(head.PeekAll(headerOrigin)) > 0 || !byPerson {
 		return awa.Faultf(awa.ErrForbidden, "requests from a web page (Origin or Sec-Fetch-Site) are refused: use "+
 			"awa-agent, check_awa or curl")
@@ -57,7 +59,10 @@ func refusePage(ctx *fasthttp.RequestCtx, links bool, isOwn func(name string) bo
 	for _, host := range [][]byte{head.Host(), ctx.URI().Host()} { // they differ in GET http://HOST/… alone
 		name := hostname(string(host))
 		// An IP address is safe: a page can't make a browser send one other than the address it connects to.
-		if _, err := netip.ParseAddr(name); err != nil && name != "" && name != "localhost" && !isOwn(name) {
+		_, err := netip.ParseAddr(name)
+		isIP := err == nil
+		isSafe := isIP || name == "" || name == "localhost" || isOwn(name)
+		if !isSafe {
 			return awa.Faultf(awa.ErrForbidden, "unknown Host %s, so a web page may have sent the request: use the "+
 				"agent's IP address as Host",
 				awa.Clip(string(host)))
@@ -73,11 +78,14 @@ func (h *handler) isOwn(name string) bool {
 		slices.ContainsFunc(h.hosts(), func(own string) bool { return name == hostname(own) })
 }
 
-// isMachine reports whether a name belongs to this machine. Names without a dot count, because no one can register
+// isLocalHostname reports whether a name belongs to this machine. Names without a dot count, because no one can register
 // them.
-func isMachine(name string) bool {
+func isLocalHostname(name string) bool {
+	if !strings.Contains(name, ".") {
+		return true
+	}
 	own, err := os.Hostname()
-	return !strings.Contains(name, ".") || err == nil && name == hostname(own)
+	return err == nil && name == hostname(own)
 }
 
 // hostname is a host without its port and brackets, in the form in which it is compared.

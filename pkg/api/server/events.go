@@ -15,14 +15,18 @@ const maxEvents = 500
 
 // events answers with the recorded events.
 func (h *handler) events(r *request) error {
-	q := awa.EventQuery{After: r.state("after"), Limit: min(cmp.Or(r.limit(), maxEvents), maxEvents), Nodes: r.nodes(),
-		Since: r.since()}
+	q := awa.EventQuery{
+		After: r.state("after"),
+		Limit: min(cmp.Or(r.limit(), maxEvents), maxEvents),
+		Nodes: r.nodes(),
+		Since: r.since(),
+	}
 	if r.err != nil {
 		return r.err
 	}
 	var set awa.EventSet
 	var err error
-	h.inTurn(func() { set, err = h.agent.Events(q) })
+	h.withCPUSlot(func() { set, err = h.agent.Events(q) })
 	if err != nil {
 		return err
 	}
@@ -44,16 +48,16 @@ func (r *request) since() time.Time {
 	return at
 }
 
-// availability answers with the share of the time that each node was online.
+// availability answers with the uptime of each node.
 func (h *handler) availability(r *request) error {
-	var all []awa.NodeShare
+	var all []awa.NodeUptime
 	var err error
-	h.inTurn(func() { all, err = h.agent.Availability() })
+	h.withCPUSlot(func() { all, err = h.agent.Availability() })
 	if err != nil {
 		return err
 	}
-	body := wire.AvailabilityBody{Agent: r.self.Name, Nodes: []awa.NodeShare{}}
-	return h.answerArray(r.RequestCtx, arrayOf(body, all, func(s *awa.NodeShare) any { return s }))
+	body := wire.AvailabilityBody{Agent: r.self.Name, Nodes: []awa.NodeUptime{}}
+	return h.answerArray(r.RequestCtx, arrayOf(body, all, func(s *awa.NodeUptime) any { return s }))
 }
 
 // goodbye records that the caller is being stopped.

@@ -176,9 +176,9 @@ func (f *fakeAgent) Events(q awa.EventQuery) (awa.EventSet, error) {
 
 func (f *fakeAgent) Fits(awa.ParsedEdit) error { return nil }
 
-func (f *fakeAgent) Availability() ([]awa.NodeShare, error) {
-	share := awa.Share{Online: awa.Seconds(1500 * time.Millisecond), Watched: awa.Seconds(2 * time.Second)}
-	return []awa.NodeShare{{ID: 2, Name: "n2", Shares: [3]awa.Share{share, share, share}}}, f.err
+func (f *fakeAgent) Availability() ([]awa.NodeUptime, error) {
+	share := awa.Uptime{Online: awa.Seconds(1500 * time.Millisecond), Watched: awa.Seconds(2 * time.Second)}
+	return []awa.NodeUptime{{ID: 2, Name: "n2", Shares: [3]awa.Uptime{share, share, share}}}, f.err
 }
 
 func (f *fakeAgent) Goodbye(awa.Caller, awa.StopReason) {}

@@ -29,9 +29,9 @@ type guard struct {
 // guarded is a connection that a guard counts.
 type guarded struct {
 	net.Conn
-	of     *guard
+	guard  *guard
 	origin netip.Prefix
-	// Guarded by of.mu:
+	// Guarded by guard.mu:
 	role awa.Role
 	busy bool   // with a request; never a stranger
 	pins result // for the answer being sent
@@ -46,7 +46,7 @@ type result struct {
 // admit counts a new connection as a stranger's. Its origin is the address or the IPv6 network, not the certificate,
 // because one key can sign any number of those.
 func (g *guard) admit(conn net.Conn) *guarded {
-	c := &guarded{Conn: conn, of: g}
+	c := &guarded{Conn: conn, guard: g}
 	if tcp, ok := conn.RemoteAddr().(*net.TCPAddr); ok {
 		ip := tcp.AddrPort().Addr().Unmap()
 		c.origin, _ = ip.Prefix(min(64, ip.BitLen()))
@@ -55,24 +55,26 @@ func (g *guard) admit(conn net.Conn) *guarded {
 	return c
 }
 
-// guardedBelow unwraps a connection that a guard has admitted.
-func guardedBelow(conn net.Conn) *guarded {
+// unwrapGuarded unwraps a connection that a guard has admitted.
+func unwrapGuarded(conn net.Conn) *guarded {
 	if above, ok := conn.(interface{ NetConn() net.Conn }); ok { // TLS, or a wrapper from pkg/trust
-		return guardedBelow(above.NetConn())
+		return unwrapGuarded(above.NetConn())
 	}
 	return conn.(*guarded)
 }
 
 // countAs notes a request in a role. If the role is new to c and has no room, it closes another connection.
 func (c *guarded) countAs(role awa.Role) {
-	g := c.of
+	g := c.guard
 	var evicted *guarded
 	g.mu.Lock()
 	g.remove(c)
 	if c.role != role && len(g.open) >= g.limits[role] {
 		evicted = g.evict(role)
 	}
-	c.role, c.busy, g.open = role, role != stranger, append(g.open, c)
+	c.role = role
+	c.busy = role != stranger
+	g.open = append(g.open, c)
 	g.mu.Unlock()
 	if evicted != nil {
 		g.log.line(slog.LevelWarn, string(role), "too many connections: closing the oldest idle ones", "clients", role,
@@ -88,17 +90,21 @@ func (g *guard) evict(role awa.Role) *guarded {
 	if len(all) < g.limits[role] {
 		return nil
 	}
-	size, found := map[netip.Prefix]int{}, all[0]
+	perOrigin := map[netip.Prefix]int{}
 	for _, c := range all {
-		size[c.origin]++
+		perOrigin[c.origin]++
 	}
+	victim := all[0]
 	for _, c := range all {
-		if more := size[c.origin] - size[found.origin]; more > 0 || more == 0 && found.busy && !c.busy {
-			found = c
+		largerOrigin := perOrigin[c.origin] > perOrigin[victim.origin]
+		equalOrigin := perOrigin[c.origin] == perOrigin[victim.origin]
+		sparesBusy := victim.busy && !c.busy
+		if largerOrigin || (equalOrigin && sparesBusy) {
+			victim = c
 		}
 	}
-	g.remove(found)
-	return found
+	g.remove(victim)
+	return victim
 }
 
 // remove stops counting a connection. g.mu must be held.
@@ -110,25 +116,28 @@ func (g *guard) remove(c *guarded) {
 
 // onState notes the end of a request or of a connection. Raft streams are not counted, so they are never closed.
 func onState(conn net.Conn, state fasthttp.ConnState) {
-	c := guardedBelow(conn)
-	c.of.mu.Lock()
-	defer c.of.mu.Unlock()
+	c := unwrapGuarded(conn)
+	c.guard.mu.Lock()
+	defer c.guard.mu.Unlock()
 	switch state {
 	case fasthttp.StateIdle:
-		c.busy, c.pins = false, result{}
+		c.busy = false
+		c.pins = result{}
 	case fasthttp.StateHijacked, fasthttp.StateClosed:
-		c.of.remove(c)
+		c.guard.remove(c)
 	}
 }
 
 // pin counts the result behind an answer, and closes the connections whose older results no longer fit.
 func (c *guarded) pin(r result) {
-	g := c.of
+	g := c.guard
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.remove(c)
-	c.pins, g.open = r, append(g.open, c)
-	fits, total := map[any]bool{r.key: true}, r.weight
+	c.pins = r
+	g.open = append(g.open, c)
+	fits := map[any]bool{r.key: true}
+	total := r.weight
 	for _, other := range slices.Backward(g.open) {
 		if other.pins.key == nil { // most connections, and every ping waits for mu
 			continue

@@ -46,7 +46,7 @@ type Agent interface {
 	// Events returns one page of events, with this agent's name.
 	Events(q awa.EventQuery) (awa.EventSet, error)
 	// Availability returns the fraction of time that each node was online.
-	Availability() ([]awa.NodeShare, error)
+	Availability() ([]awa.NodeUptime, error)
 	// Goodbye records that an agent is being stopped.
 	Goodbye(from awa.Caller, why awa.StopReason)
 	// Notify sends a notification that another agent could not. It returns awa.ErrNotReachable if it fails too.
@@ -118,8 +118,8 @@ func (h *handler) serve(ctx *fasthttp.RequestCtx) error {
 	if err != nil {
 		return err
 	}
-	guardedBelow(ctx.Conn()).countAs(role)
-	if err := refusePage(ctx, false, h.isOwn); err != nil {
+	unwrapGuarded(ctx.Conn()).countAs(role)
+	if err := refuseCrossSite(ctx, false, h.isOwn); err != nil {
 		return err
 	}
 	call, err := h.find(ctx)
@@ -132,7 +132,8 @@ func (h *handler) serve(ctx *fasthttp.RequestCtx) error {
 	}
 	r := &request{RequestCtx: ctx, role: role}
 	if role == awa.RoleMember { // a read-only client can't claim to be an agent
-		if r.from, err = wire.CallerOf(r.header); err != nil {
+		r.from, err = wire.CallerOf(r.header)
+		if err != nil {
 			return err
 		}
 	}
@@ -144,7 +145,7 @@ func (h *handler) serve(ctx *fasthttp.RequestCtx) error {
 	}
 	if call.needs >= ourList {
 		r.self = h.agent.Self()
-		if err := sameList(r.self, r.from); err != nil {
+		if err := checkSameList(r.self, r.from); err != nil {
 			return err
 		}
 	}
@@ -156,13 +157,14 @@ func (h *handler) find(ctx *fasthttp.RequestCtx) (route, error) {
 	path, method := string(ctx.Path()), string(ctx.Method())
 	var others []string
 	for _, r := range h.calls {
-		switch {
-		case r.path != path:
-		case r.method == method, r.method == fasthttp.MethodGet && ctx.IsHead():
-			return r, nil
-		default:
-			others = append(others, r.method)
+		if r.path != path {
+			continue
 		}
+		headAsGet := r.method == fasthttp.MethodGet && ctx.IsHead()
+		if r.method == method || headAsGet {
+			return r, nil
+		}
+		others = append(others, r.method)
 	}
 	if others == nil {
 		return route{}, awa.Faultf(wire.CodeNotFound, "there is no %s here: see the list of calls in the documentation",
@@ -195,8 +197,8 @@ func needsVoters(from awa.Caller, self awa.Self) bool {
 	return firstHand || from.History != self.History || voters.Mark().After(from.Voters)
 }
 
-// sameList refuses a caller with a different cluster or history. It accepts a caller that has no list yet.
-func sameList(self awa.Self, from awa.Caller) error {
+// checkSameList refuses a caller with a different cluster or history. It accepts a caller that has no list yet.
+func checkSameList(self awa.Self, from awa.Caller) error {
 	switch {
 	case self.Cluster == "":
 		return awa.NotJoined(self.Name)
@@ -215,21 +217,24 @@ func sameList(self awa.Self, from awa.Caller) error {
 
 // push takes a change that the voters have decided, or one that the original program claims.
 func (h *handler) push(r *request) error {
-	const like = `{"id":13,"action":"CREATE","data":"{…}"}`
+	const example = `{"id":13,"action":"CREATE","data":"{…}"}`
 	var b wire.PushBody
-	if err := r.readBody(&b, like); err != nil {
+	if err := r.readBody(&b, example); err != nil {
 		return err
 	}
 	c := awa.Change{ID: b.ID, Action: b.Action, Data: b.Data, Index: b.Index, Term: b.Term, Key: b.Key}
 	if c.ID == 0 {
-		return badInput("the body has no id of a change: send one such as %s", like)
+		return badInput("the body has no id of a change: send one such as %s", example)
 	}
 	var applied bool
 	var err error
 	if r.from.Cluster == "" {
 		applied, err = h.claim(r, b)
-	} else if _, _, _, err = c.Node(); err == nil {
-		applied, err = h.agent.Push(c)
+	} else {
+		_, _, _, err = c.Node() // validates the data
+		if err == nil {
+			applied, err = h.agent.Push(c)
+		}
 	}
 	text := wire.PushHeld
 	if applied {
@@ -249,8 +254,12 @@ func (h *handler) claim(r *request, b wire.PushBody) (applied bool, err error) {
 	if err != nil {
 		return false, err
 	}
-	if len(held) > 0 && (held[0].Key == e.Key || held[0].Action == b.Action && held[0].Data == b.Data) {
-		return false, nil
+	if len(held) > 0 {
+		sameKey := held[0].Key == e.Key
+		sameContent := held[0].Action == b.Action && held[0].Data == b.Data
+		if sameKey || sameContent {
+			return false, nil
+		}
 	}
 	_, err = h.submit(r, e, 0, false)
 	return err == nil, err
@@ -276,7 +285,7 @@ func (h *handler) edit(r *request) error {
 	}
 	if r.from.Cluster != "" {
 		if self := h.agent.Self(); self.Cluster != "" {
-			if err := sameList(self, r.from); err != nil {
+			if err := checkSameList(self, r.from); err != nil {
 				return err
 			}
 		}
@@ -292,18 +301,19 @@ func (h *handler) edit(r *request) error {
 
 // submit submits an edit, and returns when it is decided. It records the client's address next to the author, unless
 // another agent forwarded the edit and has already done so.
-func (h *handler) submit(r *request, e awa.Edit, hops int, passedOn bool) (wire.EditAnswer, error) {
+func (h *handler) submit(r *request, e awa.Edit, hops int, forwarded bool) (wire.EditAnswer, error) {
 	p, err := e.Parse()
-	if err == nil && !passedOn {
+	if err != nil {
+		return wire.EditAnswer{}, err
+	}
+	if !forwarded {
 		p = p.From(r.RemoteIP().String())
 	}
-	if err == nil {
-		p, err = p.Stamped(r.RemoteIP().String(), time.Now())
-	}
-	if err == nil {
-		err = h.agent.Fits(p)
-	}
+	p, err = p.Stamped(r.RemoteIP().String(), time.Now())
 	if err != nil {
+		return wire.EditAnswer{}, err
+	}
+	if err := h.agent.Fits(p); err != nil {
 		return wire.EditAnswer{}, err
 	}
 	bounded, cancel := context.WithTimeout(context.Background(), editTimeout)

@@ -18,11 +18,12 @@ func (h *handler) sync(r *request) error {
 	if !r.QueryArgs().Has("state") {
 		return badInput("the parameter state is missing: /sync?state=-1 returns all changes")
 	}
-	since, limit := r.state("state"), r.limit()
+	since := r.state("state")
+	limit := r.limit()
 	if r.err != nil {
 		return r.err
 	}
-	if err := h.follows(r, since); err != nil {
+	if err := h.checkDigest(r, since); err != nil {
 		return err
 	}
 	head := &r.Response.Header
@@ -41,8 +42,8 @@ func (r *request) listIsOld() bool {
 	return r.self.LacksEdit || slices.Contains(r.self.Health, awa.OldList)
 }
 
-// follows returns awa.ErrDiverged if the caller sent a digest that differs from ours at the same state.
-func (h *handler) follows(r *request, state uint64) error {
+// checkDigest returns awa.ErrDiverged if the caller sent a digest that differs from ours at the same state.
+func (h *handler) checkDigest(r *request, state uint64) error {
 	theirs, err := awa.ParseDigest(r.arg("digest"))
 	if err != nil {
 		return badInput("the parameter digest: %v", err)
@@ -59,7 +60,8 @@ func (h *handler) follows(r *request, state uint64) error {
 }
 
 func (h *handler) changes(r *request) error {
-	since, limit := r.state("since"), r.limit()
+	since := r.state("since")
+	limit := r.limit()
 	if r.err != nil {
 		return r.err
 	}
@@ -72,18 +74,27 @@ func (h *handler) changes(r *request) error {
 // batches, so a slow client keeps no transaction open.
 func (h *handler) answerChanges(r *request, body any, since uint64, limit int,
 	convert func(awa.Change) (any, error)) error {
-	length := min(int(max(since, r.self.State)-since), cmp.Or(limit, math.MaxInt))
+	available := max(since, r.self.State) - since
+	length := min(int(available), cmp.Or(limit, math.MaxInt))
 	var batch []awa.Change
-	return h.answerArray(r.RequestCtx, array{body: body, length: length, element: func(i int) (_ any, err error) {
-		if at := since + uint64(i); len(batch) == 0 || batch[0].ID != at+1 {
-			if batch, err = h.readChanges(r.self, at, min(pageChanges, length-i)); err != nil {
+	element := func(i int) (_ any, err error) {
+		at := since + uint64(i)
+		if !startsAfter(batch, at) {
+			batch, err = h.readChanges(r.self, at, min(pageChanges, length-i))
+			if err != nil {
 				return nil, err
 			}
 		}
 		c := batch[0]
 		batch = batch[1:]
 		return convert(c)
-	}})
+	}
+	return h.answerArray(r.RequestCtx, array{body: body, length: length, element: element})
+}
+
+// startsAfter reports whether batch starts with the change that follows state.
+func startsAfter(batch []awa.Change, state uint64) bool {
+	return len(batch) > 0 && batch[0].ID == state+1
 }
 
 // readChanges returns the next changes, if this agent still has the list that it had before.
@@ -93,7 +104,8 @@ func (h *handler) readChanges(before awa.Self, at uint64, limit int) ([]awa.Chan
 		return nil, err
 	}
 	now := h.agent.Self()
-	if len(batch) == 0 || batch[0].ID != at+1 || now.Cluster != before.Cluster || now.History != before.History {
+	replaced := now.Cluster != before.Cluster || now.History != before.History
+	if replaced || !startsAfter(batch, at) {
 		return nil, awa.Faultf(awa.ErrConflict, "the node list was replaced while change %d was read: ask again", at+1)
 	}
 	return batch, nil

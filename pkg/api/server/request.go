@@ -31,7 +31,8 @@ func (r *request) arg(name string) string { return string(r.QueryArgs().Peek(nam
 func (r *request) number(name, what string, least, most int64) int64 {
 	s := r.arg(name)
 	n, err := strconv.ParseInt(s, 10, 64)
-	if r.QueryArgs().Has(name) && (err != nil || s[0] == '+' || n < least || n > most) {
+	valid := err == nil && s[0] != '+' && least <= n && n <= most
+	if r.QueryArgs().Has(name) && !valid {
 		r.err = badInput("%s=%s is not %s: use a whole number from %d to %d", name, awa.Clip(s), what, least, most)
 	}
 	return n
@@ -56,10 +57,10 @@ func (r *request) nodes() (names []string) {
 	return names
 }
 
-// readBody decodes the JSON body. like is an example body for the error message.
-func (r *request) readBody(to any, like string) error {
+// readBody decodes the JSON body. The error message shows example.
+func (r *request) readBody(to any, example string) error {
 	if body := r.PostBody(); !utf8.Valid(body) || json.Unmarshal(body, to) != nil {
-		return badInput("the body is not the JSON that is expected: send one such as %s", like)
+		return badInput("the body is not the JSON that is expected: send one such as %s", example)
 	}
 	return nil
 }

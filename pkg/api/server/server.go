@@ -39,7 +39,8 @@ const (
 // limitsFor divides n connections among the roles.
 func limitsFor(n int) map[awa.Role]int {
 	n = max(4, min(n, maxConns))
-	strangers, checks := min(maxStrangers, n/4), min(maxChecks, n/4)
+	strangers := min(maxStrangers, n/4)
+	checks := min(maxChecks, n/4)
 	members := n - strangers - checks - min(raftStreams, n/4)
 	return map[awa.Role]int{stranger: strangers, awa.RoleCheck: checks, awa.RoleMember: members}
 }
@@ -67,27 +68,32 @@ type Config struct {
 // Server answers requests on one listener: see NewServer for the agent's calls,
 // and NewWebServer for the pages that Prometheus reads.
 type Server struct {
-	http    *fasthttp.Server
-	log     *slog.Logger
-	secure  func(net.Listener, func(net.Addr, error)) net.Listener
-	limited *rateLimitedLog
-	guard   *guard
-	turns   chan struct{} // see inTurn
+	http     *fasthttp.Server
+	log      *slog.Logger
+	secure   func(net.Listener, func(net.Addr, error)) net.Listener
+	limited  *rateLimitedLog
+	guard    *guard
+	cpuSlots chan struct{} // see withCPUSlot
 }
 
 // NewServer makes a server for an agent; it starts nothing.
 func NewServer(cfg Config) *Server {
 	s := newServer(cfg.Log, limitsFor(cmp.Or(cfg.MaxConns, maxConns)), maxBody)
 	h := &handler{Server: s, calls: routes(), agent: cfg.Agent, role: cfg.Role, hosts: cfg.Hosts}
-	s.secure, s.http.Handler, s.http.ErrorHandler = cfg.Secure, s.handle(h.serve), h.broken
+	s.secure = cfg.Secure
+	s.http.Handler = s.handle(h.serve)
+	s.http.ErrorHandler = h.handleUnreadable
 	return s
 }
 
 // newServer makes a server without handlers.
 func newServer(log *slog.Logger, limits map[awa.Role]int, maxBody int) *Server {
 	limited := &rateLimitedLog{log: log}
-	return &Server{log: log, limited: limited, turns: make(chan struct{}, max(1, runtime.GOMAXPROCS(0)/2)),
-		guard: &guard{limits: limits, retained: maxRetained, log: limited},
+	return &Server{
+		log:      log,
+		limited:  limited,
+		cpuSlots: make(chan struct{}, max(1, runtime.GOMAXPROCS(0)/2)),
+		guard:    &guard{limits: limits, retained: maxRetained, log: limited},
 		http: &fasthttp.Server{
 			ReadTimeout:           readTimeout,
 			WriteTimeout:          writeTimeout,
@@ -101,7 +107,8 @@ func newServer(log *slog.Logger, limits map[awa.Role]int, maxBody int) *Server {
 			CloseOnShutdown:       true,
 			NoDefaultServerHeader: true,
 			Logger:                limited,
-		}}
+		},
+	}
 }
 
 // Serve answers until Shutdown or until the listener fails; it closes the
@@ -109,7 +116,7 @@ func newServer(log *slog.Logger, limits map[awa.Role]int, maxBody int) *Server {
 func (s *Server) Serve(ln net.Listener) error {
 	ln = listener{ln, s}
 	if s.secure != nil {
-		ln = s.secure(ln, s.failed)
+		ln = s.secure(ln, s.logRejected)
 	}
 	if err := s.http.Serve(ln); err != nil {
 		return fmt.Errorf("serve %s: %w", ln.Addr(), err)
@@ -117,9 +124,9 @@ func (s *Server) Serve(ln net.Listener) error {
 	return nil
 }
 
-// failed logs a rejected client. Errors that an admin can fix have a code and are warnings. Others are broken or
+// logRejected logs a rejected client. Errors that an admin can fix have a code and are warnings. Others are broken or
 // abandoned connections.
-func (s *Server) failed(remote net.Addr, err error) {
+func (s *Server) logRejected(remote net.Addr, err error) {
 	var code awa.Code
 	if !errors.As(err, &code) {
 		s.limited.line(slog.LevelDebug, "handshake", "a connection ended before its first request", "from", remote.String(),
@@ -139,7 +146,7 @@ func (s *Server) Shutdown(ctx context.Context) error {
 // listener hands its connections to the guard, and survives shortages such as running out of file descriptors.
 type listener struct {
 	net.Listener
-	of *Server
+	server *Server
 }
 
 // Accept retries with backoff during a shortage, as net/http does, because closing connections free the resources. It
@@ -148,11 +155,12 @@ func (l listener) Accept() (net.Conn, error) {
 	for wait := 5 * time.Millisecond; ; wait = min(2*wait, time.Second) {
 		c, err := l.Listener.Accept()
 		if err == nil {
-			return l.of.guard.admit(c), nil
+			return l.server.guard.admit(c), nil
 		}
-		switch errno, _ := errors.AsType[syscall.Errno](err); errno {
+		errno, _ := errors.AsType[syscall.Errno](err)
+		switch errno {
 		case syscall.EMFILE, syscall.ENFILE, syscall.ENOBUFS, syscall.ENOMEM, syscall.ECONNABORTED:
-			l.of.log.Warn("can't accept a connection, trying again", "error", err, "wait", wait)
+			l.server.log.Warn("can't accept a connection, trying again", "error", err, "wait", wait)
 			time.Sleep(wait) // nothing signals that descriptors or memory are free again
 		default:
 			return nil, err

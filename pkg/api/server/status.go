@@ -51,17 +51,19 @@ func (h *handler) answerStatus(r *request, q awa.StatusQuery, omit awa.Verdict) 
 		if omit != "" && n.Verdict == omit {
 			return nil
 		}
-		return wire.NewNodeStatus(shown(withoutChannels(*n), len(nodes) > longStatus))
+		return wire.NewNodeStatus(trimmed(withoutChannels(*n), len(nodes) > longStatus))
 	}))
 }
 
-// shown strips a node's status to keep the answer within the clients' size limit. It removes relayed reports, which
+// trimmed strips a node's status to keep the answer within the clients' size limit. It removes relayed reports, which
 // only agents use, and the duplicate of the checks. If long is set, it also removes the output of checks that don't
 // fail.
-func shown(n awa.NodeStatus, long bool) awa.NodeStatus {
+func trimmed(n awa.NodeStatus, long bool) awa.NodeStatus {
 	if n.Self != nil && (n.Self.Hears != nil || n.Self.Checks != nil) {
 		self := *n.Self
-		self.Hears, self.Checks, n.Self = nil, nil, &self
+		self.Hears = nil
+		self.Checks = nil
+		n.Self = &self
 	}
 	if long {
 		n.Checks = slices.Clone(n.Checks)

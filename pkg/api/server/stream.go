@@ -46,7 +46,8 @@ func (s *Server) answerArray(ctx *fasthttp.RequestCtx, a array) error {
 	}
 	end := bytes.LastIndexByte(empty, ']')
 	e := &encoder{array: a, server: s, page: bytes.NewBuffer(empty[:end:end]), tail: empty[end:]}
-	if s.inTurn(e.fill); e.err != nil {
+	s.withCPUSlot(e.fill)
+	if e.err != nil {
 		return e.err
 	}
 	ctx.SetContentType(jsonType)
@@ -58,7 +59,8 @@ func (s *Server) answerArray(ctx *fasthttp.RequestCtx, a array) error {
 	if !ctx.Request.Header.IsHTTP11() { // HTTP/1.0 has no chunks, so encode everything twice
 		rest := *e
 		rest.page = new(bytes.Buffer)
-		if size, err = io.Copy(io.Discard, &rest); err != nil {
+		size, err = io.Copy(io.Discard, &rest)
+		if err != nil {
 			return err
 		}
 		size += int64(e.page.Len())
@@ -81,7 +83,8 @@ type encoder struct {
 // Read encodes another page when the last one has been read.
 func (e *encoder) Read(p []byte) (int, error) {
 	if e.page.Len() == 0 && e.tail != nil {
-		if e.server.inTurn(e.fill); e.err != nil {
+		e.server.withCPUSlot(e.fill)
+		if e.err != nil {
 			e.server.log.Error("a long answer ends in the middle", "error", e.err)
 			return 0, e.err
 		}
@@ -91,15 +94,9 @@ func (e *encoder) Read(p []byte) (int, error) {
 
 // fill encodes a page, or sets err.
 func (e *encoder) fill() {
-	for ; e.next < e.length && e.page.Len() < pageBytes && e.err == nil; e.next++ {
-		var v any
-		if v, e.err = e.element(e.next); v != nil && e.err == nil {
-			var text []byte
-			text, e.err = wire.Encode(v)
-			e.page.WriteString(e.comma)
-			e.page.Write(text)
-			e.comma = ","
-		}
+	for e.err == nil && e.next < e.length && e.page.Len() < pageBytes {
+		e.err = e.writeElement(e.next)
+		e.next++
 	}
 	if e.next == e.length {
 		e.page.Write(e.tail)
@@ -107,17 +104,30 @@ func (e *encoder) fill() {
 	}
 }
 
-// inTurn limits the processors that work on long answers, so that the rest stay free for pings. work must not wait for
+// writeElement adds element i to the page, unless the array omits it.
+func (e *encoder) writeElement(i int) error {
+	v, err := e.element(i)
+	if err != nil || v == nil {
+		return err
+	}
+	text, err := wire.Encode(v)
+	e.page.WriteString(e.comma)
+	e.page.Write(text)
+	e.comma = ","
+	return err
+}
+
+// withCPUSlot limits the processors that work on long answers, so that the rest stay free for pings. work must not wait for
 // a client.
-func (s *Server) inTurn(work func()) {
-	s.turns <- struct{}{}
-	defer func() { <-s.turns }()
+func (s *Server) withCPUSlot(work func()) {
+	s.cpuSlots <- struct{}{}
+	defer func() { <-s.cpuSlots }()
 	work()
 }
 
 // send makes a long body the answer; size is -1 if it is not known.
 func (s *Server) send(ctx *fasthttp.RequestCtx, body io.Reader, size int, pins result) {
-	c := guardedBelow(ctx.Conn())
+	c := unwrapGuarded(ctx.Conn())
 	c.pin(pins)
 	if tcp, ok := c.Conn.(interface{ SetWriteBuffer(int) error }); ok {
 		tcp.SetWriteBuffer(sendBuffer) // a failure leaves the system's own bound

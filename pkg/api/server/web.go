@@ -46,11 +46,12 @@ func NewWebServer(pages map[string]Page, log *slog.Logger, conns int) *Server {
 
 // servePage finds the page and sends it.
 func (s *Server) servePage(ctx *fasthttp.RequestCtx, pages map[string]Page) error {
-	isOwn := func(name string) bool { return !ctx.LocalIP().IsLoopback() || isMachine(name) }
-	if err := refusePage(ctx, true, isOwn); err != nil {
+	isOwn := func(name string) bool { return !ctx.LocalIP().IsLoopback() || isLocalHostname(name) }
+	if err := refuseCrossSite(ctx, true, isOwn); err != nil {
 		return err
 	}
-	page, args := pages[string(ctx.Path())], ctx.QueryArgs()
+	page := pages[string(ctx.Path())]
+	args := ctx.QueryArgs()
 	switch {
 	case page == nil:
 		return awa.Faultf(wire.CodeNotFound, "there is no %s here: this port has %s", awa.Clip(string(ctx.Path())),
@@ -76,11 +77,12 @@ func (s *Server) servePage(ctx *fasthttp.RequestCtx, pages map[string]Page) erro
 	if c.Unwell {
 		ctx.SetStatusCode(fasthttp.StatusServiceUnavailable)
 	}
-	switch {
-	case ctx.IsOptions(): // without a body, as HEAD
-	case len(c.Body) <= pageBytes:
+	if ctx.IsOptions() { // no body, as for HEAD
+		return nil
+	}
+	if len(c.Body) <= pageBytes {
 		ctx.Response.SetBodyRaw(c.Body)
-	default:
+	} else {
 		s.send(ctx, bytes.NewReader(c.Body), len(c.Body), result{&c.Body[0], len(c.Body)})
 	}
 	return nil

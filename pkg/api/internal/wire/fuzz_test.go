@@ -14,7 +14,7 @@ import (
 	"are-we-alive/test/support/testaid"
 )
 
-// FuzzChange reads a change as a sync brings it, and writes it again.
+// FuzzChange checks that a change from GET /sync survives encoding and decoding.
 func FuzzChange(f *testing.F) {
 	f.Add([]byte(`[13,"CREATE","{\"id\":1}"]`))
 	f.Add([]byte(`[13,"CREATE","{\"id\":1}",7,2,"key"]`))
@@ -38,15 +38,15 @@ func FuzzChange(f *testing.F) {
 		if err := json.Unmarshal(b, &all); err != nil || len(all) != 1 {
 			t.Fatalf("%s: %v", b, err)
 		}
-		if again = all[0]; again != c {
+		again = all[0]
+		if again != c {
 			t.Errorf("%+v became %+v", awa.Change(c), awa.Change(again))
 		}
 	})
 }
 
-// FuzzAnswers reads the answers of GET /v1/status, GET /v1/view and POST
-// /v1/probe as our client does, and writes what was understood again: it must
-// mean the same to the next reader.
+// FuzzAnswers decodes answers of GET /v1/status, GET /v1/view and POST /v1/probe as the client does. Encoding and
+// decoding the result again must not change it.
 func FuzzAnswers(f *testing.F) {
 	at := time.Date(2026, 11, 23, 18, 0, 0, 1, time.UTC)
 	status, err := Encode(NewStatusBody(awa.ClusterStatus{
@@ -68,30 +68,30 @@ func FuzzAnswers(f *testing.F) {
 		`"status":null}],"took_ms":1e-300,"voters":null}`))
 	f.Add([]byte(`{"nodes":[null],"swept_at":null,"history":""}`))
 	f.Fuzz(func(t *testing.T, raw []byte) {
-		stays(t, raw, func(b StatusBody) StatusBody {
-			// No agent writes a node without a port, and no reader takes port 0.
+		checkRoundTrip(t, raw, func(b StatusBody) StatusBody {
+			// Agents never send a node without a port, and the decoder rejects port 0.
 			b.Nodes = slices.DeleteFunc(b.Nodes, func(n NodeStatus) bool { return n.Port == 0 })
 			return NewStatusBody(b.Status())
 		})
-		stays(t, raw, func(o Opinion) Opinion { return NewOpinion(ProbeAnswer{[]Opinion{o}}.Opinions()[0]) })
+		checkRoundTrip(t, raw, func(o Opinion) Opinion { return NewOpinion(ProbeAnswer{[]Opinion{o}}.Opinions()[0]) })
 	})
 }
 
-// stays reads a body, has it understood, and writes and reads that twice more.
-func stays[T any](t *testing.T, raw []byte, understand func(T) T) {
+// checkRoundTrip decodes raw, converts it and encodes it. A second round must produce the same bytes.
+func checkRoundTrip[T any](t *testing.T, raw []byte, convert func(T) T) {
 	t.Helper()
 	var first, second T
 	if goccy.Unmarshal(raw, &first) != nil {
 		return
 	}
-	once, err := Encode(understand(first))
+	once, err := Encode(convert(first))
 	if err != nil {
 		t.Fatalf("%q was read as %+v, which can't be written: %v", raw, first, err)
 	}
 	if err := goccy.Unmarshal(once, &second); err != nil {
 		t.Fatalf("%q became %s: %v", raw, once, err)
 	}
-	if twice, err := Encode(understand(second)); err != nil || !bytes.Equal(once, twice) {
+	if twice, err := Encode(convert(second)); err != nil || !bytes.Equal(once, twice) {
 		t.Errorf("%q became %s, and that %s (%v)", raw, once, twice, err)
 	}
 }

@@ -98,10 +98,20 @@ func (n NodeStatus) node() awa.Node {
 // NewStatusBody returns a status as GET /v1/status does.
 func NewStatusBody(s awa.ClusterStatus) StatusBody {
 	b := StatusBody{
-		Cluster: s.Cluster, Name: s.ClusterName, History: s.History, Agent: s.Agent, State: s.State, Leader: s.Leader,
+		Cluster:  s.Cluster,
+		Name:     s.ClusterName,
+		History:  s.History,
+		Agent:    s.Agent,
+		State:    s.State,
+		Leader:   s.Leader,
 		Voters:   s.Voters,
-		Insecure: s.Insecure, Isolated: s.Isolated, SweptAt: s.SweptAt.UTC(), TookMS: toMS(s.Took), Health: s.Health,
-		Answered: s.Answered, Nodes: make([]NodeStatus, len(s.Nodes)),
+		Insecure: s.Insecure,
+		Isolated: s.Isolated,
+		Answered: s.Answered,
+		SweptAt:  s.SweptAt.UTC(),
+		TookMS:   toMS(s.Took),
+		Health:   s.Health,
+		Nodes:    make([]NodeStatus, len(s.Nodes)),
 	}
 	if b.Voters == nil {
 		b.Voters = []string{}
@@ -183,9 +193,9 @@ func inUTC(g *awa.Goodbye) *awa.Goodbye {
 	if g == nil {
 		return nil
 	}
-	said := *g
-	said.At = g.At.UTC()
-	return &said
+	utc := *g
+	utc.At = g.At.UTC()
+	return &utc
 }
 
 func timeText(t time.Time) string {
@@ -347,8 +357,8 @@ type EventsBody struct {
 
 // AvailabilityBody is the answer of GET /v1/availability.
 type AvailabilityBody struct {
-	Agent string          `json:"agent"`
-	Nodes []awa.NodeShare `json:"nodes"`
+	Agent string           `json:"agent"`
+	Nodes []awa.NodeUptime `json:"nodes"`
 }
 
 // GoodbyeBody is the body of POST /v1/goodbye.

@@ -11,7 +11,7 @@ import (
 	"are-we-alive/test/support/testaid"
 )
 
-// TestNewStatusBody_zone has all times in UTC, wherever the agent's machine stands.
+// All times are sent in UTC, whatever the agent's time zone is.
 func TestNewStatusBody_zone(t *testing.T) {
 	at := time.Date(2027, 3, 28, 3, 0, 10, 0, time.FixedZone("CEST", 7200))
 	b, err := json.Marshal(NewStatusBody(awa.ClusterStatus{SweptAt: at, Nodes: []awa.NodeStatus{{Since: at,

@@ -116,11 +116,14 @@ func CallerOf(get func(name string) string) (awa.Caller, error) {
 // ListOf parses the headers that describe a list, in a request or in the answer of GET /sync.
 func ListOf(get func(name string) string) (list awa.ChangeSet, err error) {
 	list.Cluster = get(HeaderCluster)
-	if list.State, err = strconv.ParseUint(get(HeaderState), 10, 64); err != nil {
+	list.State, err = strconv.ParseUint(get(HeaderState), 10, 64)
+	if err != nil {
 		return list, fmt.Errorf("%s must be a number", HeaderState)
 	}
-	if list.History, err = awa.ParseHistory(get(HeaderHistory)); err == nil {
-		list.Digest, err = awa.ParseDigest(get(HeaderDigest))
+	list.History, err = awa.ParseHistory(get(HeaderHistory))
+	if err != nil {
+		return list, err
 	}
+	list.Digest, err = awa.ParseDigest(get(HeaderDigest))
 	return list, err
 }
