@@ -64,29 +64,32 @@ func (c *Client) call(ctx context.Context, addr string, req request, read func(*
 		}
 		return err
 	}
-	if conn := c.kept(addr, req); conn != nil {
+	if conn := c.takePooled(addr, req); conn != nil {
 		err := use(ctx, conn)
 		_, dead := errors.AsType[*awa.PingError](err)
 		// A forbidden request was not processed, so it can be retried. The connection's key may have been removed.
 		forbidden := errors.Is(err, awa.ErrForbidden) && c.cfg.Secure != nil
-		if again := dead && !req.once || forbidden; !again || ctx.Err() != nil || errors.Is(err, errNoAnswer) {
+		retry := forbidden || (dead && !req.once)
+		outOfTime := ctx.Err() != nil || errors.Is(err, errNoAnswer)
+		if !retry || outOfTime {
 			return err
 		}
 	}
-	if isPing := req.answer != nil; isPing {
-		return c.pingAnew(ctx, addr, req, use)
+	isPing := req.answer != nil
+	if isPing {
+		return c.pingOnNewConn(ctx, addr, req, use)
 	}
 	began := time.Now()
 	conn, waited, err := c.dial(ctx, addr, "", nil)
 	if err == nil {
 		err = use(ctx, conn)
 	}
-	return ownDelay(err, waited, began)
+	return blameShortage(err, waited, began)
 }
 
-// kept takes a connection from the pool, or returns nil. For a request that must not be repeated, it skips connections
+// takePooled takes a connection from the pool, or returns nil. For a request that must not be repeated, it skips connections
 // that the agent has closed, because a failure would leave the outcome unknown.
-func (c *Client) kept(addr string, req request) net.Conn {
+func (c *Client) takePooled(addr string, req request) net.Conn {
 	if req.fresh {
 		return nil
 	}
@@ -109,34 +112,36 @@ func (c *Client) exchange(ctx context.Context, conn net.Conn, br *bufio.Reader, 
 	if req.raftTo != "" {
 		want = statusSwitching
 	}
-	release := bound(ctx, conn)
-	var a *response
-	if _, err = conn.Write(raw); err == nil {
-		a, err = readResponse(br, req.bound.Bytes, want)
+	release := bindContext(ctx, conn)
+	var resp *response
+	_, err = conn.Write(raw)
+	if err == nil {
+		resp, err = readResponse(br, req.bound.Bytes, want)
 	}
-	usable = release() && err == nil && !a.last
+	released := release()
+	usable = released && err == nil && !resp.last
 	_, coded := errors.AsType[awa.Code](err)
 	switch {
-	case err != nil && ctx.Err() == context.Canceled: // bound makes it look like a timeout
+	case err != nil && ctx.Err() == context.Canceled: // bindContext makes it look like a timeout
 		return false, &awa.PingError{Stage: awa.StageReply, Err: context.Canceled}
 	case coded && !errors.Is(err, errNoAgent): // see ClientConfig.Secure
-		return false, &awa.PingError{Stage: awa.StageTLS, Err: plain(err)}
+		return false, &awa.PingError{Stage: awa.StageTLS, Err: rootCause(err)}
 	case err != nil:
-		return false, &awa.PingError{Stage: awa.StageReply, Err: plain(err)}
-	case a.status != want:
-		return usable, refusal(a)
+		return false, &awa.PingError{Stage: awa.StageReply, Err: rootCause(err)}
+	case resp.status != want:
+		return usable, refusal(resp)
 	}
-	if err := read(a); err != nil {
-		return false, &awa.PingError{Stage: awa.StageReply, Err: notOurs(err)}
+	if err := read(resp); err != nil {
+		return false, &awa.PingError{Stage: awa.StageReply, Err: invalidAnswer(err)}
 	}
 	return usable, nil
 }
 
 // refusal converts an error answer to an error, and sanitizes its message.
-func refusal(a *response) error {
+func refusal(resp *response) error {
 	var body wire.ErrorBody
-	if err := json.Unmarshal(a.body, &body); err != nil || body.Error == "" || body.Code.Check() != nil {
-		return &awa.PingError{Stage: awa.StageReply, Err: fmt.Errorf("%w (HTTP status %d)", errNoAgent, a.status)}
+	if err := json.Unmarshal(resp.body, &body); err != nil || body.Error == "" || body.Code.Check() != nil {
+		return &awa.PingError{Stage: awa.StageReply, Err: fmt.Errorf("%w (HTTP status %d)", errNoAgent, resp.status)}
 	}
 	fault := &awa.Fault{Code: body.Code, Text: awa.CleanText(body.Error)}
 	if body.Code == awa.ErrPlainHTTP {
@@ -149,10 +154,10 @@ func refusal(a *response) error {
 func (c *Client) encode(host string, req request) (raw []byte, err error) {
 	target := strings.TrimSuffix(req.path+"?"+req.query, "?")
 	raw = fmt.Appendf(make([]byte, 0, 512), "%s %s HTTP/1.1\r\n", cmp.Or(req.method, methodGet), target)
-	var wrong error
+	var headerErr error
 	add := func(name, value string) { // unless the value is empty
 		if strings.ContainsFunc(value, unicode.IsControl) { // prevents header injection
-			wrong = awa.Faultf(awa.ErrBadInput, "the header %s can't contain the control character in %q", name, value)
+			headerErr = awa.Faultf(awa.ErrBadInput, "the header %s can't contain the control character in %q", name, value)
 		} else if value != "" {
 			raw = append(raw, name+": "+value+"\r\n"...)
 		}
@@ -177,7 +182,8 @@ func (c *Client) encode(host string, req request) (raw []byte, err error) {
 	}
 	var body []byte
 	if req.body != nil {
-		if body, err = wire.Encode(req.body); err != nil {
+		body, err = wire.Encode(req.body)
+		if err != nil {
 			return nil, awa.Faultf(awa.ErrBadInput, "the request can't be written as JSON: %v", err)
 		}
 		add("Content-Type", "application/json")
@@ -185,7 +191,8 @@ func (c *Client) encode(host string, req request) (raw []byte, err error) {
 	if req.method == methodPost {
 		add("Content-Length", strconv.Itoa(len(body)))
 	}
-	return append(append(raw, "\r\n"...), body...), wrong
+	raw = append(raw, "\r\n"...)
+	return append(raw, body...), headerErr
 }
 
 // hostOf returns the Host header for a request: an IP address, or addr if the connection is not TCP. It avoids names

@@ -68,8 +68,17 @@ type Client struct {
 
 // NewClient makes a client; it opens nothing yet.
 func NewClient(cfg ClientConfig) *Client {
-	c := &Client{cfg: cfg, names: cfg.Names, pool: pool{idle: map[string][]*idleConn{}, most: cmp.Or(cfg.MaxIdle, 2000),
-		room: cmp.Or(cfg.MaxHeld, math.MaxInt), keep: cmp.Or(cfg.KeepIdle, 2*time.Minute), overtime: map[*setUp]bool{}}}
+	c := &Client{
+		cfg:   cfg,
+		names: cfg.Names,
+		pool: pool{
+			idle:     map[string][]*idleConn{},
+			maxIdle:  cmp.Or(cfg.MaxIdle, 2000),
+			room:     cmp.Or(cfg.MaxHeld, math.MaxInt),
+			keepIdle: cmp.Or(cfg.KeepIdle, 2*time.Minute),
+			overtime: map[*setUp]bool{},
+		},
+	}
 	c.readers.New = func() any { return bufio.NewReader(nil) }
 	if cfg.MaxOpen > 0 {
 		c.pool.permits = semaphore.NewWeighted(int64(cfg.MaxOpen))
@@ -101,9 +110,9 @@ func (c *Client) CloseIdle() { c.pool.close(false) }
 // decode reads an answer's JSON.
 func decode(r *response, to any) error {
 	if err := json.Unmarshal(r.body, to); err != nil {
-		if wrong, ok := errors.AsType[*json.UnmarshalTypeError](err); ok && wrong.Field != "" {
-			return fmt.Errorf("%w (in its JSON %s can't be a %s)", errNoAgent, awa.CleanText(wrong.Field),
-				awa.CleanText(wrong.Value))
+		if typeErr, ok := errors.AsType[*json.UnmarshalTypeError](err); ok && typeErr.Field != "" {
+			return fmt.Errorf("%w (in its JSON %s can't be a %s)", errNoAgent, awa.CleanText(typeErr.Field),
+				awa.CleanText(typeErr.Value))
 		}
 		return errNoAgent
 	}
@@ -118,17 +127,18 @@ func ask[B, T any](ctx context.Context, c *Client, addr string, req request,
 		if err := decode(r, &body); err != nil {
 			return err
 		}
-		v, wrong := read(body, r)
-		if wrong == nil {
-			result = v
+		value, err := read(body, r)
+		if err != nil {
+			return err
 		}
-		return wrong
+		result = value
+		return nil
 	})
 	return result, err
 }
 
-// onTheWay is the part of the caller's time that is reserved for receiving and reading the answer.
-const onTheWay = 100 * time.Millisecond
+// replyMargin is the part of the caller's time that is reserved for receiving and reading the answer.
+const replyMargin = 100 * time.Millisecond
 
 // ClusterStatus returns an agent's view of the cluster. If cached is set, the agent returns its last background sweep
 // instead of running a new one. If nodes are named, it pings and returns only those, omitting unknown names. Nodes that
@@ -141,7 +151,7 @@ func (c *Client) ClusterStatus(ctx context.Context, addr string, cached bool,
 	}
 	if end, ok := ctx.Deadline(); ok && !cached {
 		// A partial answer in time is better than none.
-		query.Set("within_ms", strconv.FormatInt(max(1, (time.Until(end)-onTheWay).Milliseconds()), 10))
+		query.Set("within_ms", strconv.FormatInt(max(1, (time.Until(end)-replyMargin).Milliseconds()), 10))
 	}
 	if len(nodes) > 0 {
 		query["node"] = nodes
@@ -175,8 +185,13 @@ func (c *Client) Probe(ctx context.Context, addr string, ids []uint64, within ti
 	})
 }
 
-// page caps limit at most, which is also the default for 0.
-func page(limit, most int) int { return min(cmp.Or(max(limit, 0), most), most) }
+// pageSize returns limit, capped at most. If limit is 0 or less, it returns most.
+func pageSize(limit, most int) int {
+	if limit <= 0 {
+		return most
+	}
+	return min(limit, most)
+}
 
 // Sync returns up to limit changes after a list position. It never returns more than MaxChanges, even if limit is 0;
 // call it again for more. awa.ErrDiverged means that the agent's list has a different digest at that state. A zero
@@ -193,7 +208,7 @@ func (c *Client) Fetch(ctx context.Context, addr string, since awa.Position, lim
 
 func (c *Client) sync(ctx context.Context, addr string, since awa.Position, limit int,
 	newcomer bool) (awa.ChangeSet, error) {
-	limit = page(limit, MaxChanges)
+	limit = pageSize(limit, MaxChanges)
 	req := request{path: wire.PathSync, query: fmt.Sprintf("state=%d&limit=%d", since.State, limit),
 		bound: ChangesBound(limit), newcomer: newcomer}
 	if since.Digest != (awa.Digest{}) {
@@ -233,9 +248,13 @@ func oneOf(bodies ...string) func(*response) error {
 // match the edit, the edit may have been applied, whatever a retry returns. The edit's key makes a retry safe.
 func (c *Client) Edit(ctx context.Context, addr string, e awa.Edit, hops int) (uint64, awa.Node, error) {
 	req := request{
-		method: methodPost, path: wire.PathChanges, bound: EditBound(),
-		body: wire.EditBody{Action: e.Action, Data: json.RawMessage(e.Data), ID: e.ID,
-			IfChanged: e.IfChanged}, key: e.Key, hops: hops, once: true,
+		method: methodPost,
+		path:   wire.PathChanges,
+		bound:  EditBound(),
+		body:   wire.EditBody{Action: e.Action, Data: json.RawMessage(e.Data), ID: e.ID, IfChanged: e.IfChanged},
+		key:    e.Key,
+		hops:   hops,
+		once:   true,
 	}
 	answer, err := ask(ctx, c, addr, req, func(a wire.EditAnswer, _ *response) (wire.EditAnswer, error) {
 		return a, e.CheckOutcome(a.ID, a.Node)
@@ -249,7 +268,7 @@ func (c *Client) Edit(ctx context.Context, addr string, e awa.Edit, hops int) (u
 // Changes asks for the change log after a state, at most limit, as Sync does.
 // Its changes come without Raft index, term and key.
 func (c *Client) Changes(ctx context.Context, addr string, since uint64, limit int) (awa.ChangeSet, error) {
-	limit = page(limit, MaxChanges)
+	limit = pageSize(limit, MaxChanges)
 	req := request{path: wire.PathChanges, query: fmt.Sprintf("since=%d&limit=%d", since, limit),
 		bound: ChangesBound(limit)}
 	return ask(ctx, c, addr, req, func(body wire.ChangesBody, _ *response) (awa.ChangeSet, error) {
@@ -279,7 +298,7 @@ func (c *Client) DialRaft(ctx context.Context, addr, uid string) (net.Conn, erro
 		return nil
 	})
 	if !usable && err == nil {
-		err = &awa.PingError{Stage: awa.StageReply, Err: cmp.Or(plain(ctx.Err()), errClosed)}
+		err = &awa.PingError{Stage: awa.StageReply, Err: cmp.Or(rootCause(ctx.Err()), errClosed)}
 	}
 	if err != nil {
 		conn.Close()

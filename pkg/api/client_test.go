@@ -245,7 +245,7 @@ func TestPing_original(t *testing.T) {
 		if want == nil && !isNoAgent(err, "") || want != nil && fmt.Sprint(self, err) != fmt.Sprint(*want, nil) {
 			t.Errorf("%s: %+v, %v", body, self, err)
 		}
-		if self, ok := NewClient(ClientConfig{Secure: new(trust.Keyring).Secure}).original([]byte(body)); ok {
+		if self, ok := NewClient(ClientConfig{Secure: new(trust.Keyring).Secure}).parseOriginal([]byte(body)); ok {
 			t.Errorf("with a key: %+v", self)
 		}
 	}

@@ -18,17 +18,17 @@ import (
 // Errors of reading an answer, except those of the connection.
 var (
 	// errNoAgent means that a program other than an agent answered.
-	errNoAgent  error = awa.Faultf(awa.ErrNoAgent, "something answers there that is not an awa-agent")
-	errClosed         = errors.New("the connection was closed without an answer")
-	errHalf           = errors.New("the connection was closed in the middle of the answer")
-	errTooLarge       = errors.New("over the limit")
+	errNoAgent   error = awa.Faultf(awa.ErrNoAgent, "something answers there that is not an awa-agent")
+	errClosed          = errors.New("the connection was closed without an answer")
+	errTruncated       = errors.New("the connection was closed in the middle of the answer")
+	errTooLarge        = errors.New("over the limit")
 )
 
 // malformed returns the error for invalid HTTP/1.1. why names the invalid part.
 func malformed(why string) error { return fmt.Errorf("%w (HTTP: %s)", errNoAgent, why) }
 
-// notOurs returns the error for an answer whose content no agent sends, or nil if why is nil.
-func notOurs(why error) error {
+// invalidAnswer returns the error for an answer whose content no agent sends, or nil if why is nil.
+func invalidAnswer(why error) error {
 	if why == nil || errors.Is(why, errNoAgent) {
 		return why
 	}
@@ -62,12 +62,14 @@ func readResponse(br *bufio.Reader, most, want int) (*response, error) {
 	case err != nil:
 		return nil, err
 	}
-	if in.left += most - MaxHead; r.status != want {
+	in.left += most - MaxHead
+	if r.status != want {
 		in.left = min(in.left, MaxRefusal)
 	}
-	switch err := in.readBody(r); {
+	err = in.readBody(r)
+	switch {
 	case errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF):
-		return nil, errHalf
+		return nil, errTruncated
 	case err == errTooLarge && r.status != want:
 		r.last = true // such as a web page: report the status, not the size
 	case err == errTooLarge:
@@ -95,7 +97,9 @@ func (in *answerReader) readHead() (*response, error) {
 	version, rest, _ := strings.Cut(line, " ")
 	code, _, _ := strings.Cut(rest, " ")
 	status, err := strconv.ParseUint(code, 10, 16)
-	if err != nil || len(code) != 3 || status < 100 || version != "HTTP/1.1" && version != "HTTP/1.0" {
+	validStatus := err == nil && len(code) == 3 && status >= 100
+	validVersion := version == "HTTP/1.1" || version == "HTTP/1.0"
+	if !validStatus || !validVersion {
 		return nil, malformed("its first line")
 	}
 	r := &response{status: int(status), headers: map[string]string{}, last: version == "HTTP/1.0"}
@@ -108,7 +112,8 @@ func (in *answerReader) readHead() (*response, error) {
 		if !ok || name == "" || strings.ContainsFunc(name, notToken) {
 			return nil, malformed("a header")
 		}
-		name, value = strings.ToLower(name), strings.Trim(value, " \t")
+		name = strings.ToLower(name)
+		value = strings.Trim(value, " \t")
 		if before, ok := r.headers[name]; ok {
 			value = before + "," + value
 		}
@@ -123,29 +128,43 @@ func notToken(r rune) bool {
 
 // readLine returns a line without its line break.
 func (in *answerReader) readLine() (line string, err error) {
-	for err = bufio.ErrBufferFull; err == bufio.ErrBufferFull; {
+	for {
 		var part []byte
 		part, err = in.br.ReadSlice('\n')
 		line += string(part)
-		if in.left -= len(part); in.left < 0 || len(line) > MaxLine {
+		in.left -= len(part)
+		if in.left < 0 || len(line) > MaxLine {
 			return "", errTooLarge
 		}
+		if err != bufio.ErrBufferFull {
+			break
+		}
 	}
-	line, ok := strings.CutSuffix(line, "\r\n")
-	if err == nil && (!ok || strings.ContainsFunc(line, func(r rune) bool { return r < ' ' && r != '\t' || r == 0x7f })) {
-		err = malformed("a line of its head")
+	line, endsWithCRLF := strings.CutSuffix(line, "\r\n")
+	if err != nil {
+		return line, err
 	}
-	return line, err
+	if !endsWithCRLF || strings.ContainsFunc(line, isControl) {
+		return line, malformed("a line of its head")
+	}
+	return line, nil
 }
+
+// isControl reports whether r is an ASCII control character other than a tab.
+func isControl(r rune) bool { return r != '\t' && (r < ' ' || r == 0x7f) }
 
 // readBody reads what belongs to the answer (RFC 9112, section 6.3).
 func (in *answerReader) readBody(r *response) error {
 	length, hasLength := r.headers["content-length"]
 	coding, hasCoding := r.headers["transfer-encoding"]
-	if hasCoding && (hasLength || !strings.EqualFold(coding, "chunked") || r.last) {
+	isPlainChunked := strings.EqualFold(coding, "chunked") && !hasLength
+	isHTTP10 := r.last // so far, only the version has set it
+	if hasCoding && (!isPlainChunked || isHTTP10) {
 		return malformed("its transfer coding")
 	}
-	r.last = r.last || strings.Contains(strings.ToLower(r.headers["connection"]), "close")
+	if strings.Contains(strings.ToLower(r.headers["connection"]), "close") {
+		r.last = true
+	}
 	switch {
 	case r.status == statusSwitching:
 		return nil
@@ -168,19 +187,34 @@ func (in *answerReader) readBody(r *response) error {
 // readChunks reads a chunked body. It skips extensions and the trailer, which a proxy may add.
 func (in *answerReader) readChunks() error {
 	for {
-		before := in.body.Len()
 		line, err := in.readLine()
-		if err == nil {
-			size, _, _ := strings.Cut(line, ";")
-			err = in.readBytes(size, 16)
+		if err != nil {
+			return err
 		}
-		for more := err == nil; more; more = err == nil && line != "" && in.body.Len() == before {
-			line, err = in.readLine()
+		size, _, _ := strings.Cut(line, ";")
+		before := in.body.Len()
+		if err := in.readBytes(size, 16); err != nil {
+			return err
 		}
-		if err == nil && line != "" {
-			err = malformed("a chunk")
+		isLastChunk := in.body.Len() == before
+		if isLastChunk {
+			return in.skipTrailer()
 		}
-		if err != nil || in.body.Len() == before {
+		rest, err := in.readLine() // only a line break may follow the data
+		if err != nil {
+			return err
+		}
+		if rest != "" {
+			return malformed("a chunk")
+		}
+	}
+}
+
+// skipTrailer reads up to and including the empty line that ends a chunked body.
+func (in *answerReader) skipTrailer() error {
+	for {
+		line, err := in.readLine()
+		if err != nil || line == "" {
 			return err
 		}
 	}
@@ -197,12 +231,14 @@ func (in *answerReader) readBytes(number string, base int) error {
 		return errTooLarge
 	}
 	in.left -= int(n)
-	for left := int(n); left > 0 && err == nil; {
-		var part []byte
-		part, err = in.br.Peek(min(left, in.br.Size()))
+	for left := int(n); left > 0; {
+		part, err := in.br.Peek(min(left, in.br.Size()))
 		in.body.Write(part) // io.CopyN would allocate several times the size of a ping's answer
 		in.br.Discard(len(part))
+		if err != nil {
+			return err
+		}
 		left -= len(part)
 	}
-	return err
+	return nil
 }

@@ -19,8 +19,10 @@ import (
 // any. waited is the time spent waiting for a file descriptor. The error is an *awa.PingError.
 func (c *Client) dial(ctx context.Context, addr, uid string, opened net.Conn) (conn net.Conn, waited time.Duration,
 	err error) {
-	if conn = opened; conn == nil {
-		if conn, waited, err = c.open(ctx, addr, toAgent); err != nil {
+	conn = opened
+	if conn == nil {
+		conn, waited, err = c.open(ctx, addr, toAgent)
+		if err != nil {
 			return nil, waited, err
 		}
 	}
@@ -29,7 +31,7 @@ func (c *Client) dial(ctx context.Context, addr, uid string, opened net.Conn) (c
 	}
 	safe, err := c.cfg.Secure(ctx, conn, addr, uid)
 	if err != nil {
-		return nil, waited, &awa.PingError{Stage: awa.StageTLS, Err: plain(err)}
+		return nil, waited, &awa.PingError{Stage: awa.StageTLS, Err: rootCause(err)}
 	}
 	return safe, waited, nil
 }
@@ -44,7 +46,8 @@ func (c *Client) open(ctx context.Context, addr string, to target) (conn net.Con
 	if _, err := netip.ParseAddr(host); err != nil && c.cfg.MaxOpen > 1 {
 		needs = addressesAtOnce // a name's lookup has two sockets too
 	}
-	if waited, err = c.pool.acquire(ctx, needs); err != nil {
+	waited, err = c.pool.acquire(ctx, needs)
+	if err != nil {
 		return nil, 0, err
 	}
 	conn, err = c.connect(ctx, host, port, to)
@@ -58,8 +61,8 @@ func (c *Client) open(ctx context.Context, addr string, to target) (conn net.Con
 	return conn, waited, err
 }
 
-// plain reduces a network error to its cause, such as "connection refused". The caller already knows the addresses.
-func plain(err error) error {
+// rootCause reduces a network error to its cause, such as "connection refused". The caller already knows the addresses.
+func rootCause(err error) error {
 	errno, isErrno := errors.AsType[syscall.Errno](err)
 	dns, isDNS := errors.AsType[*net.DNSError](err)
 	switch {
@@ -68,7 +71,7 @@ func plain(err error) error {
 	case isDNS && dns.IsNotFound:
 		return awa.ErrNoSuchHost
 	case isDNS && dns.Server != "":
-		return &awa.NameServerError{Server: strings.TrimSuffix(dns.Server, ":53"), Err: dnsWords(dns)}
+		return &awa.NameServerError{Server: strings.TrimSuffix(dns.Server, ":53"), Err: dnsCause(dns)}
 	case errors.Is(err, context.DeadlineExceeded), awa.IsTimeout(err):
 		return errNoAnswer
 	case isErrno:
@@ -79,8 +82,8 @@ func plain(err error) error {
 	return err
 }
 
-// dnsWords returns the cause of a DNS error without the port numbers, which differ each time.
-func dnsWords(err *net.DNSError) error {
+// dnsCause returns the cause of a DNS error without the port numbers, which differ each time.
+func dnsCause(err *net.DNSError) error {
 	if err.IsTimeout {
 		return errNoAnswer
 	}
@@ -101,8 +104,9 @@ type noAnswer struct{}
 func (noAnswer) Error() string        { return "no answer in time" }
 func (noAnswer) Is(target error) bool { return target == context.DeadlineExceeded }
 
-// bound makes reads and writes on c fail when ctx ends. release undoes that, and reports whether c is still usable.
-func bound(ctx context.Context, c net.Conn) (release func() bool) {
+// bindContext makes reads and writes on c fail when ctx ends. release undoes that, and reports whether c is still
+// usable.
+func bindContext(ctx context.Context, c net.Conn) (release func() bool) {
 	if at, ok := ctx.Deadline(); ok {
 		c.SetDeadline(at)
 	}

@@ -13,9 +13,9 @@ import (
 )
 
 const (
-	// nextAddress is the delay before a host's next address is tried in parallel (RFC 8305, section 5, Connection
+	// attemptDelay is the delay before a host's next address is tried in parallel (RFC 8305, section 5, Connection
 	// Attempt Delay).
-	nextAddress = 250 * time.Millisecond
+	attemptDelay = 250 * time.Millisecond
 	// addressesAtOnce limits the parallel attempts. Client.open acquires this many permits.
 	addressesAtOnce = 2
 )
@@ -45,7 +45,7 @@ func (c *Client) connect(ctx context.Context, host string, port awa.Port, to tar
 }
 
 func connectError(err error, addr string) error {
-	return &awa.PingError{Stage: awa.StageConnect, Err: cmp.Or(shortageOf(err, addr), plain(err))}
+	return &awa.PingError{Stage: awa.StageConnect, Err: cmp.Or(shortageOf(err, addr), rootCause(err))}
 }
 
 // attempts tracks the connection attempts to a host name's addresses.
@@ -59,7 +59,7 @@ type attempts struct {
 	done    chan *attempt
 }
 
-// attempt is the connecting to one address.
+// attempt is one attempt to connect to an address.
 type attempt struct {
 	addr   string
 	cancel context.CancelFunc
@@ -69,18 +69,18 @@ type attempt struct {
 
 // run returns the first connection that succeeds. If the lookup is slow, it starts with the cached addresses.
 func (a *attempts) run(ctx context.Context, names *Names, host string) (net.Conn, error) {
-	name, looking, patience := names.begin(host)
+	name, lookupDone, patience := names.begin(host)
 	remembered, _ := names.result(name, a.to)
 	fallback := time.After(patience)
-	next := time.NewTicker(nextAddress)
+	next := time.NewTicker(attemptDelay)
 	defer next.Stop()
 	failure := error(&awa.PingError{Stage: awa.StageResolve, Err: errNoAnswer})
-	for looking != nil || len(a.running) > 0 {
+	for lookupDone != nil || len(a.running) > 0 {
 		select {
-		case <-looking:
-			looking = nil
+		case <-lookupDone:
+			lookupDone = nil
 			addrs, err := names.result(name, a.to)
-			if isDenial(err) && len(addrs) == 0 { // the name is gone, so ignore its cached addresses
+			if isNotFound(err) && len(addrs) == 0 { // the name is gone, so ignore its cached addresses
 				return nil, lookupError(err)
 			}
 			if err != nil && len(a.addrs) == 0 {
@@ -157,5 +157,5 @@ func (a *attempts) try(ctx context.Context) {
 // lookupError is the error of a name that can't be looked up.
 func lookupError(err error) error {
 	short := shortageOf(errors.Join(err, outOfFiles()), "")
-	return &awa.PingError{Stage: awa.StageResolve, Err: cmp.Or(short, plain(err))}
+	return &awa.PingError{Stage: awa.StageResolve, Err: cmp.Or(short, rootCause(err))}
 }

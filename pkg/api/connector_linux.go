@@ -46,26 +46,34 @@ func (k *connector) start(ctx context.Context, addr string, done func(net.Conn, 
 	defer k.mu.Unlock()
 	k.last++
 	id := k.last // not the descriptor, which may be reused before its event is read
-	if k.open() != nil || syscall.EpollCtl(k.epoll, syscall.EPOLL_CTL_ADD, fd,
-		&syscall.EpollEvent{Events: syscall.EPOLLOUT | syscall.EPOLLONESHOT, Fd: id}) != nil {
+	event := &syscall.EpollEvent{Events: syscall.EPOLLOUT | syscall.EPOLLONESHOT, Fd: id}
+	err = k.open()
+	if err == nil {
+		err = syscall.EpollCtl(k.epoll, syscall.EPOLL_CTL_ADD, fd, event)
+	}
+	if err != nil {
 		syscall.Close(fd)
 		return false
 	}
-	k.waiting[id] = &connecting{fd: fd, probe: probe, done: done, forget: context.AfterFunc(ctx, func() {
+	forget := context.AfterFunc(ctx, func() {
 		if k.take(id) != nil {
 			syscall.Close(fd)
 			done(nil, ctx.Err())
 		}
-	})}
+	})
+	k.waiting[id] = &connecting{fd: fd, probe: probe, done: done, forget: forget}
 	return true
 }
 
 // beginConnect returns a socket that is being connected.
 func beginConnect(to netip.AddrPort, probe bool) (int, error) {
-	addr, port := to.Addr().Unmap(), int(to.Port())
-	family, at := syscall.AF_INET6, syscall.Sockaddr(&syscall.SockaddrInet6{Addr: addr.As16(), Port: port})
+	addr := to.Addr().Unmap()
+	port := int(to.Port())
+	family := syscall.AF_INET6
+	var at syscall.Sockaddr = &syscall.SockaddrInet6{Addr: addr.As16(), Port: port}
 	if addr.Is4() {
-		family, at = syscall.AF_INET, &syscall.SockaddrInet4{Addr: addr.As4(), Port: port}
+		family = syscall.AF_INET
+		at = &syscall.SockaddrInet4{Addr: addr.As4(), Port: port}
 	}
 	fd, err := syscall.Socket(family, syscall.SOCK_STREAM|syscall.SOCK_NONBLOCK|syscall.SOCK_CLOEXEC, 0)
 	if err != nil {
@@ -91,7 +99,9 @@ func (k *connector) open() error {
 		return err
 	}
 	syscall.SetNonblock(fd, true) // so that Go's own epoll watches this one
-	k.poll, k.epoll, k.waiting = os.NewFile(uintptr(fd), "epoll"), fd, map[int32]*connecting{}
+	k.poll = os.NewFile(uintptr(fd), "epoll")
+	k.epoll = fd
+	k.waiting = map[int32]*connecting{}
 	go k.run(k.poll)
 	return nil
 }

@@ -16,7 +16,7 @@ import (
 // Events returns the events that an agent recorded. It returns at most MaxEvents, even if q.Limit is 0, and may return
 // fewer. To get all, repeat the call with q.After set to EventSet.Through until that stops growing.
 func (c *Client) Events(ctx context.Context, addr string, q awa.EventQuery) (set awa.EventSet, err error) {
-	q.Limit = page(q.Limit, MaxEvents)
+	q.Limit = pageSize(q.Limit, MaxEvents)
 	query := url.Values{"limit": {strconv.Itoa(q.Limit)}, "after": {strconv.FormatUint(q.After, 10)}}
 	if len(q.Nodes) > 0 {
 		query["node"] = q.Nodes
@@ -38,10 +38,10 @@ func (c *Client) Events(ctx context.Context, addr string, q awa.EventQuery) (set
 }
 
 // Availability returns the fraction of time that each node was online, as seen by one agent.
-func (c *Client) Availability(ctx context.Context, addr string) (agent string, all []awa.NodeShare, err error) {
+func (c *Client) Availability(ctx context.Context, addr string) (agent string, all []awa.NodeUptime, err error) {
 	req := request{path: wire.PathAvailability, bound: AvailabilityBound()}
 	body, err := ask(ctx, c, addr, req, func(b wire.AvailabilityBody, _ *response) (wire.AvailabilityBody, error) {
-		return b, cmp.Or(awa.CheckName(b.Agent), awa.CheckShares(b.Nodes))
+		return b, cmp.Or(awa.CheckName(b.Agent), awa.CheckUptimes(b.Nodes))
 	})
 	return body.Agent, body.Nodes, eventsError(addr, err)
 }

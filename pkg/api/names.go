@@ -38,18 +38,18 @@ type Names struct {
 
 // hostName is what is known of a name.
 type hostName struct {
-	addrs []string      // from the last successful lookup
-	good  string        // the address to which a connection was opened last, "" for none
-	err   error         // of the last lookup, nil when it succeeded
-	done  chan struct{} // closed when the lookup under way ends; nil when there is none
-	began time.Time     // when the last lookup began
-	gone  bool          // the name had addresses, was denied, and has not been found since
+	addrs        []string      // from the last successful lookup
+	lastAnswered string        // the address to which a connection was opened last, "" for none
+	err          error         // of the last lookup, nil when it succeeded
+	done         chan struct{} // closed when the lookup under way ends; nil when there is none
+	began        time.Time     // when the last lookup began
+	gone         bool          // the name had addresses, was denied, and has not been found since
 }
 
 const (
-	// lookupMost bounds a lookup. Go's resolver asks each name server twice, for 5 s
+	// lookupTimeout bounds a lookup. Go's resolver asks each name server twice, for 5 s
 	// each, by default.
-	lookupMost = 20 * time.Second
+	lookupTimeout = 20 * time.Second
 	// lookupWait is how long a connection waits for a lookup before it tries the
 	// addresses that are remembered.
 	lookupWait = 100 * time.Millisecond
@@ -69,9 +69,15 @@ func NewNames(log *slog.Logger) *Names {
 	ctx, cancel := context.WithCancel(context.Background())
 	usual := net.DefaultResolver
 	strict := newStrictResolver(usual.Dial)
-	return &Names{lookup: usual.LookupHost, strictLookup: strict.LookupHost, ctx: ctx, close: cancel,
-		slots: make(chan struct{}, lookupsAtOnce),
-		hosts: map[string]*hostName{}, log: log}
+	return &Names{
+		lookup:       usual.LookupHost,
+		strictLookup: strict.LookupHost,
+		ctx:          ctx,
+		close:        cancel,
+		slots:        make(chan struct{}, lookupsAtOnce),
+		hosts:        map[string]*hostName{},
+		log:          log,
+	}
 }
 
 // Close ends the lookups that are under way, and all later ones.
@@ -82,7 +88,7 @@ func (n *Names) Answered(host string) string {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if h := n.hosts[host]; h != nil {
-		return h.good
+		return h.lastAnswered
 	}
 	return ""
 }
@@ -100,7 +106,7 @@ func (n *Names) Remember(host, addr string) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if n.hosts[host] == nil {
-		n.hosts[host] = &hostName{addrs: []string{addr}, good: addr}
+		n.hosts[host] = &hostName{addrs: []string{addr}, lastAnswered: addr}
 	}
 }
 
@@ -109,7 +115,8 @@ func (n *Names) Remember(host, addr string) {
 func (n *Names) begin(host string) (h *hostName, done <-chan struct{}, patience time.Duration) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	if h = n.hosts[host]; h == nil {
+	h = n.hosts[host]
+	if h == nil {
 		if len(n.hosts) >= maxNames {
 			clear(n.hosts)
 		}
@@ -117,7 +124,8 @@ func (n *Names) begin(host string) (h *hostName, done <-chan struct{}, patience 
 		n.hosts[host] = h
 	}
 	if h.done == nil {
-		h.done, h.began = make(chan struct{}), time.Now()
+		h.done = make(chan struct{})
+		h.began = time.Now()
 		go n.run(host, h, h.isKnown())
 	}
 	if h.err == nil {
@@ -131,14 +139,14 @@ func (h *hostName) isKnown() bool { return len(h.addrs) > 0 && !h.gone }
 
 // run looks a name up. known is the result of h.isKnown before the lookup.
 func (n *Names) run(host string, h *hostName, known bool) {
-	ctx, cancel := context.WithTimeout(n.ctx, lookupMost)
+	ctx, cancel := context.WithTimeout(n.ctx, lookupTimeout)
 	defer cancel()
 	var addrs []string
 	err := error(context.DeadlineExceeded)
 	select {
 	case n.slots <- struct{}{}:
 		addrs, err = n.lookup(ctx, host)
-		if known && isDenial(err) {
+		if known && isNotFound(err) {
 			// A lookup has several queries, for search domains and address families.
 			// A denial of one query can hide that the query for the real name failed.
 			addrs, err = n.strictLookup(ctx, host)
@@ -153,20 +161,21 @@ func (n *Names) run(host string, h *hostName, known bool) {
 	defer n.mu.Unlock()
 	h.err = err
 	if err == nil {
-		h.addrs, h.gone = addrs, false
+		h.addrs = addrs
+		h.gone = false
 	}
 	if n.ctx.Err() == nil && h.isKnown() {
 		n.logRemembered(host, h)
 	}
-	if known && isDenial(err) {
+	if known && isNotFound(err) {
 		h.gone = true
 	}
 	close(h.done)
 	h.done = nil
 }
 
-// isDenial reports whether a lookup's error says that the name has no address.
-func isDenial(err error) bool {
+// isNotFound reports whether a lookup's error says that the name has no address.
+func isNotFound(err error) bool {
 	dns, ok := errors.AsType[*net.DNSError](err)
 	return ok && dns.IsNotFound
 }
@@ -180,11 +189,12 @@ func (n *Names) logRemembered(host string, h *hostName) {
 			n.outage = false
 			n.log.Info("names can be looked up again")
 		}
-	case isDenial(h.err):
-		n.log.Warn("the name has disappeared: its last address is used only for agents", "name", host, "addr", h.good)
+	case isNotFound(h.err):
+		n.log.Warn("the name has disappeared: its last address is used only for agents", "name", host, "addr", h.lastAnswered)
 	case !n.outage && time.Since(n.warned) > warnEvery:
-		n.outage, n.warned = true, time.Now()
-		n.log.Warn("names can't be looked up: their earlier addresses are used", "name", host, "error", plain(h.err))
+		n.outage = true
+		n.warned = time.Now()
+		n.log.Warn("names can't be looked up: their earlier addresses are used", "name", host, "error", rootCause(h.err))
 	}
 }
 
@@ -195,22 +205,22 @@ func (n *Names) result(h *hostName, to target) ([]string, error) {
 	if h.gone && to != toAgent {
 		return nil, h.err
 	}
-	return inOrder(h.addrs, h.good), h.err
+	return inOrder(h.addrs, h.lastAnswered), h.err
 }
 
 // answered notes the address of a name to which a connection was opened.
 func (n *Names) answered(h *hostName, addr string) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	h.good = addr
+	h.lastAnswered = addr
 }
 
 // inOrder sorts addresses as RFC 8305, section 4, says: the address families alternate.
 // The address that answered last comes first.
-func inOrder(addrs []string, good string) []string {
+func inOrder(addrs []string, lastAnswered string) []string {
 	addrs = slices.Clone(addrs)
-	if i := slices.Index(addrs, good); i > 0 {
-		addrs[0], addrs[i] = good, addrs[0]
+	if i := slices.Index(addrs, lastAnswered); i > 0 {
+		addrs[0], addrs[i] = lastAnswered, addrs[0]
 	}
 	for i := 1; i < len(addrs); i++ {
 		differs := func(addr string) bool { return strings.Contains(addr, ":") != strings.Contains(addrs[i-1], ":") }

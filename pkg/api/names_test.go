@@ -113,10 +113,10 @@ func TestConnect_names(t *testing.T) {
 	}{
 		"its address answers": {then: &world{lookup: says(a)}, dials: []string{a}},
 		"the first address is silent": {then: &world{lookup: says(a, b), silent: []string{a}}, dials: []string{a, b},
-			takes: nextAddress},
+			takes: attemptDelay},
 		"the first address refuses": {then: &world{lookup: says(a, b), refuses: []string{a}}, dials: []string{a, b}},
 		"three are silent": {then: &world{lookup: says(a, b, c, d), silent: []string{a, b, c}}, dials: []string{a, b, c, d},
-			takes: 3 * nextAddress},
+			takes: 3 * attemptDelay},
 		"all are silent": {then: &world{lookup: says(a, b), silent: []string{a, b}},
 			dials: []string{a, b}, takes: time.Second, err: "connect: no answer in time"},
 		"all refuse": {then: &world{lookup: says(a, b), refuses: []string{a, b}},
@@ -259,7 +259,7 @@ func TestPlain_nameServer(t *testing.T) {
 			Server: "10.0.0.53:5353"},
 		"no answer in time": &net.DNSError{Err: "i/o timeout", IsTimeout: true},
 	} {
-		if got := plain(err).Error(); got != text {
+		if got := rootCause(err).Error(); got != text {
 			t.Errorf("%v: %s", err, got)
 		}
 	}

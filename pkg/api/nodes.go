@@ -44,7 +44,7 @@ func (c *Client) replay(ctx context.Context, addr string) (awa.NodeSet, error) {
 			return awa.NodeSet{}, err
 		}
 		if err := apply(list, page); err != nil {
-			return awa.NodeSet{}, &awa.PingError{Stage: awa.StageReply, Err: notOurs(err)}
+			return awa.NodeSet{}, &awa.PingError{Stage: awa.StageReply, Err: invalidAnswer(err)}
 		}
 		if list.State() >= page.State {
 			return awa.NodeSet{Cluster: page.Cluster, History: page.History, State: list.State(), Nodes: list.Nodes()}, nil

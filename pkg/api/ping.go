@@ -35,7 +35,13 @@ func (c *Client) StartPing(ctx context.Context, addr string, fresh bool, done fu
 		c.pool.reserve(-1)
 		done(self, err)
 	}
-	if !fresh && c.pool.has(addr) || !c.connector.start(ctx, addr, ping) {
+	usePooled := !fresh && c.pool.has(addr)
+	if usePooled {
+		go ping(nil, nil)
+		return
+	}
+	started := c.connector.start(ctx, addr, ping)
+	if !started {
 		go ping(nil, nil)
 	}
 }
@@ -43,11 +49,13 @@ func (c *Client) StartPing(ctx context.Context, addr string, fresh bool, done fu
 // ping sends a ping. req says only which connection to use.
 func (c *Client) ping(ctx context.Context, addr string, req request) (awa.Self, error) {
 	var body wire.PingBody
-	req.path, req.bound, req.answer = wire.PathPing, PingBound(), &body.Status
+	req.path = wire.PathPing
+	req.bound = PingBound()
+	req.answer = &body.Status
 	err := c.call(ctx, addr, req, func(r *response) error {
 		err := decode(r, &body)
 		if err != nil || body.Status.UID == "" {
-			self, ok := c.original(r.body)
+			self, ok := c.parseOriginal(r.body)
 			if !ok {
 				return cmp.Or(err, errNoAgent)
 			}
@@ -61,9 +69,9 @@ func (c *Client) ping(ctx context.Context, addr string, req request) (awa.Self, 
 	return body.Status, nil
 }
 
-// original parses a ping answer from the original program, which works only without a key. That program reports state
+// parseOriginal parses a ping answer from the original program, which works only without a key. That program reports state
 // -1 for an empty list.
-func (c *Client) original(body []byte) (awa.Self, bool) {
+func (c *Client) parseOriginal(body []byte) (awa.Self, bool) {
 	var b struct {
 		Status struct {
 			MacAddr string  `json:"macaddr"`
@@ -76,7 +84,8 @@ func (c *Client) original(body []byte) (awa.Self, bool) {
 		return awa.Self{}, false
 	}
 	s := b.Status
-	if s.UID != nil || s.MacAddr == "" || s.State == nil || *s.State < -1 || s.Time <= 0 {
+	validState := s.State != nil && *s.State >= -1
+	if s.UID != nil || s.MacAddr == "" || !validState || s.Time <= 0 {
 		return awa.Self{}, false
 	}
 	return awa.Self{MacAddr: s.MacAddr, State: uint64(max(*s.State, 0)), Time: s.Time, Version: awa.VersionOriginal}, true

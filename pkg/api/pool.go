@@ -15,16 +15,16 @@ import (
 
 // pool keeps connections open for the next request, and limits the file descriptors of all connections.
 type pool struct {
-	keep    time.Duration       // how long one stays idle
-	permits *semaphore.Weighted // one for each descriptor; nil for no limit
-	waiting atomic.Int32        // callers that lack permits
-	round   atomic.Int64        // counts the calls of close; read it before taking or opening a connection
+	keepIdle time.Duration       // how long one stays idle
+	permits  *semaphore.Weighted // one for each descriptor; nil for no limit
+	waiting  atomic.Int32        // callers that lack permits
+	round    atomic.Int64        // counts the calls of close; read it before taking or opening a connection
 
-	mu    sync.Mutex
-	idle  map[string][]*idleConn // by address, the newest last
-	count int
-	most  int // idle connections in all
-	room  int // another limit on them, less the pending attempts
+	mu      sync.Mutex
+	idle    map[string][]*idleConn // by address, the newest last
+	count   int
+	maxIdle int // idle connections in all
+	room    int // another limit on them, less the pending attempts
 	// overtime has the set-ups whose pings have timed out. Like idle connections, they give way to other calls.
 	overtime map[*setUp]bool
 }
@@ -56,7 +56,8 @@ func (p *pool) take(addr string, i int) net.Conn {
 	c := p.idle[addr][i]
 	c.expiry.Stop()
 	p.count--
-	if p.idle[addr] = slices.Delete(p.idle[addr], i, i+1); len(p.idle[addr]) == 0 {
+	p.idle[addr] = slices.Delete(p.idle[addr], i, i+1)
+	if len(p.idle[addr]) == 0 {
 		delete(p.idle, addr)
 	}
 	return c.Conn
@@ -67,13 +68,13 @@ func (p *pool) take(addr string, i int) net.Conn {
 func (p *pool) put(addr string, conn net.Conn, round int64) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	isFull := p.count >= p.most || p.count+len(p.overtime) >= p.room
+	isFull := p.count >= p.maxIdle || p.count+len(p.overtime) >= p.room
 	if p.round.Load() != round || isFull || p.waiting.Load() > 0 {
 		conn.Close()
 		return
 	}
 	c := &idleConn{Conn: conn}
-	c.expiry = time.AfterFunc(p.keep, func() {
+	c.expiry = time.AfterFunc(p.keepIdle, func() {
 		p.mu.Lock()
 		defer p.mu.Unlock()
 		if i := slices.Index(p.idle[addr], c); i >= 0 {
@@ -104,8 +105,12 @@ func (p *pool) dropOne() bool {
 func (p *pool) beginOvertime(s *setUp) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	hasRoom := len(p.overtime) < p.most && p.waiting.Load() == 0
-	if !hasRoom || !s.extend() {
+	hasRoom := len(p.overtime) < p.maxIdle && p.waiting.Load() == 0
+	if !hasRoom {
+		return false
+	}
+	extended := s.extend()
+	if !extended {
 		return false
 	}
 	p.overtime[s] = true
@@ -122,7 +127,11 @@ func (p *pool) endOvertime(s *setUp) {
 
 // fit drops idle connections and set-ups in overtime until there is room for the rest. p.mu must be held.
 func (p *pool) fit() {
-	for p.count+len(p.overtime) > p.room && p.dropOne() {
+	for p.count+len(p.overtime) > p.room {
+		dropped := p.dropOne()
+		if !dropped {
+			return
+		}
 	}
 }
 
@@ -134,14 +143,14 @@ func (p *pool) reserve(n int) {
 	p.fit()
 }
 
-// close closes the idle connections, and makes put close those now in use. With forGood, put closes later ones too,
+// close closes the idle connections, and makes put close those now in use. With permanently, put closes later ones too,
 // and all overtime ends.
-func (p *pool) close(forGood bool) {
+func (p *pool) close(permanently bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.round.Add(1)
-	if forGood {
-		p.most = 0
+	if permanently {
+		p.maxIdle = 0
 		for s := range p.overtime {
 			s.cancel()
 		}
@@ -161,16 +170,20 @@ func (p *pool) acquire(ctx context.Context, n int64) (waited time.Duration, err 
 	}
 	p.waiting.Add(1)
 	defer p.waiting.Add(-1)
-	for dropped := true; dropped; {
+	for {
 		p.mu.Lock()
-		dropped = p.dropOne()
+		dropped := p.dropOne()
 		p.mu.Unlock()
 		if p.permits.TryAcquire(n) {
 			return 0, nil
 		}
+		if !dropped {
+			break
+		}
 	}
 	began := time.Now()
-	if err = p.permits.Acquire(ctx, n); err == nil {
+	err = p.permits.Acquire(ctx, n)
+	if err == nil {
 		return time.Since(began), nil
 	}
 	if context.Cause(ctx) != context.Canceled {

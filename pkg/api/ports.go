@@ -31,7 +31,8 @@ func (c *Client) StartConnect(ctx context.Context, host string, ports []awa.Port
 		c.pool.reserve(-1)
 		mu.Lock()
 		defer mu.Unlock()
-		if results = append(results, err); len(results) == len(ports) {
+		results = append(results, err)
+		if len(results) == len(ports) {
 			cancel()
 			done(bestResult(results))
 		}
@@ -54,7 +55,7 @@ func (c *Client) startOpen(ctx context.Context, addr string, done func(net.Conn,
 		go func() {
 			began := time.Now()
 			conn, waited, err := c.open(ctx, addr, toPort)
-			done(conn, ownDelay(err, waited, began))
+			done(conn, blameShortage(err, waited, began))
 		}()
 	}
 }
@@ -65,5 +66,10 @@ func bestResult(all []error) error {
 	if slices.Contains(all, nil) {
 		return nil
 	}
-	return all[max(0, slices.IndexFunc(all, func(err error) bool { return errors.Is(err, awa.ErrShortage) }))]
+	for _, err := range all {
+		if errors.Is(err, awa.ErrShortage) {
+			return err
+		}
+	}
+	return all[0]
 }

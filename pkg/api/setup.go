@@ -32,16 +32,19 @@ type setUp struct {
 	timer   *time.Timer   // ends the overtime; nil before it
 }
 
-// pingAnew is the part of call that sends a ping over a new connection, with send. If the ping goes into overtime, its
+// pingOnNewConn is the part of call that sends a ping over a new connection, with send. If the ping goes into overtime, its
 // error wraps an overtime.
-func (c *Client) pingAnew(ctx context.Context, addr string, req request,
+func (c *Client) pingOnNewConn(ctx context.Context, addr string, req request,
 	send func(context.Context, net.Conn) error) error {
 	began := time.Now()
-	conn, waited, stepBegan := req.conn, time.Duration(0), req.dialed
+	conn := req.conn
+	stepBegan := req.dialed
+	var waited time.Duration
 	if conn == nil {
 		var err error
-		if conn, waited, err = c.open(ctx, addr, toAgent); err != nil {
-			return ownDelay(err, waited, began)
+		conn, waited, err = c.open(ctx, addr, toAgent)
+		if err != nil {
+			return blameShortage(err, waited, began)
 		}
 		stepBegan = began.Add(waited)
 	}
@@ -63,13 +66,16 @@ func (c *Client) pingAnew(ctx context.Context, addr string, req request,
 	case <-ctx.Done():
 	}
 	timedOut := ctx.Err() == context.DeadlineExceeded
-	if timedOut && c.pool.beginOvertime(s) {
-		return ownDelay(s.timeout(overtime{s}), waited, began)
+	if timedOut {
+		continues := c.pool.beginOvertime(s)
+		if continues {
+			return blameShortage(s.timeout(overtime{s}), waited, began)
+		}
 	}
 	cancel()
 	<-s.done
 	if timedOut {
-		return ownDelay(s.result(), waited, began)
+		return blameShortage(s.result(), waited, began)
 	}
 	return s.err
 }
@@ -79,7 +85,8 @@ func (s *setUp) advance(next awa.Stage) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.slowest = max(s.slowest, time.Since(s.began))
-	s.stage, s.began = next, time.Now()
+	s.stage = next
+	s.began = time.Now()
 	if s.timer != nil {
 		s.timer.Reset(s.timeLeft())
 	}

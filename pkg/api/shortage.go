@@ -55,11 +55,13 @@ func outOfFiles() error {
 // errNoPermit is the error of a call that timed out waiting for a descriptor.
 var errNoPermit = awa.Faultf(awa.ErrShortage, "no file descriptor became free in time: raise LimitNOFILE= or ulimit -n")
 
-// ownDelay turns a timeout into awa.ErrShortage if the call spent a quarter or more of its time waiting for a
+// blameShortage turns a timeout into awa.ErrShortage if the call spent a quarter or more of its time waiting for a
 // descriptor. Such a timeout proves nothing about the node.
-func ownDelay(err error, waited time.Duration, began time.Time) error {
+func blameShortage(err error, waited time.Duration, began time.Time) error {
 	ping, ok := errors.AsType[*awa.PingError](err)
-	if !ok || waited == 0 || !errors.Is(ping.Err, errNoAnswer) || waited < time.Since(began)/4 {
+	timedOut := ok && errors.Is(ping.Err, errNoAnswer)
+	waitedLong := waited != 0 && waited >= time.Since(began)/4
+	if !timedOut || !waitedLong {
 		return err
 	}
 	return &awa.PingError{Stage: ping.Stage, Err: errNoPermit}
