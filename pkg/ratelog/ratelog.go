@@ -44,6 +44,7 @@ func (l *Limiter) Allow(name string) (leftOut int, ok bool) {
 		return 0, false
 	}
 	leftOut = k.leftOut
-	k.at, k.leftOut = time.Now(), 0
+	k.at = time.Now()
+	k.leftOut = 0
 	return leftOut, true
 }

@@ -20,7 +20,7 @@ func TestLimiter(t *testing.T) {
 		}
 		check("a", true, 0)
 		check("a", false, 0)
-		check("b", true, 0) // each kind for itself
+		check("b", true, 0) // each kind has its own limit
 		<-time.After(ratelog.Every - 1)
 		check("a", false, 0)
 		<-time.After(1)
@@ -30,7 +30,7 @@ func TestLimiter(t *testing.T) {
 	})
 }
 
-// A caller that makes up kinds doesn't make it remember them all.
+// A caller can use any number of kinds, and a suppressed line allocates almost nothing.
 func TestLimiter_manyKinds(t *testing.T) {
 	var l ratelog.Limiter
 	for i := range 100_000 {

@@ -55,24 +55,30 @@ func nextName(name string) string {
 // CompareNames compares names as a person sorts them: web2 before web10, without regard
 // to case.
 func CompareNames(a, b string) int {
-	x, y := awa.NameKey(a), awa.NameKey(b)
-	for x != "" && y != "" {
-		m, n := digits(x), digits(y)
-		if m == 0 || n == 0 {
-			if x[0] != y[0] {
-				return cmp.Compare(x[0], y[0])
+	restA, restB := awa.NameKey(a), awa.NameKey(b)
+	for restA != "" && restB != "" {
+		digitsA, digitsB := leadingDigits(restA), leadingDigits(restB)
+		if digitsA == 0 || digitsB == 0 {
+			if restA[0] != restB[0] {
+				return cmp.Compare(restA[0], restB[0])
 			}
-			x, y = x[1:], y[1:]
+			restA, restB = restA[1:], restB[1:]
 			continue
 		}
-		p, q := strings.TrimLeft(x[:m], "0"), strings.TrimLeft(y[:n], "0")
-		if c := cmp.Or(cmp.Compare(len(p), len(q)), cmp.Compare(p, q)); c != 0 {
-			return c
+		if order := compareNumbers(restA[:digitsA], restB[:digitsB]); order != 0 {
+			return order
 		}
-		x, y = x[m:], y[n:]
+		restA, restB = restA[digitsA:], restB[digitsB:]
 	}
-	return cmp.Or(cmp.Compare(len(x), len(y)), cmp.Compare(a, b))
+	return cmp.Or(cmp.Compare(len(restA), len(restB)), cmp.Compare(a, b))
 }
 
-// digits is how many digits a text begins with.
-func digits(s string) int { return len(s) - len(strings.TrimLeft(s, "0123456789")) }
+// compareNumbers compares two decimal numbers of any length.
+func compareNumbers(a, b string) int {
+	a = strings.TrimLeft(a, "0")
+	b = strings.TrimLeft(b, "0")
+	return cmp.Or(cmp.Compare(len(a), len(b)), cmp.Compare(a, b))
+}
+
+// leadingDigits returns how many digits s starts with.
+func leadingDigits(s string) int { return len(s) - len(strings.TrimLeft(s, "0123456789")) }

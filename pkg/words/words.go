@@ -46,7 +46,8 @@ func Some(parts []string) string { return First(parts, Few) }
 func Capitalize(text string) string {
 	word, _, _ := strings.Cut(text, " ")
 	word = strings.TrimRight(word, ",:.")
-	if word == "" || strings.Trim(word, "abcdefghijklmnopqrstuvwxyz'") != "" || strings.ContainsAny(word, "-._0123456789") {
+	isLowerCaseWord := word != "" && strings.Trim(word, "abcdefghijklmnopqrstuvwxyz'") == ""
+	if !isLowerCaseWord {
 		return text
 	}
 	return strings.ToUpper(text[:1]) + text[1:]
