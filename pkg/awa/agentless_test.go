@@ -22,9 +22,10 @@ func TestEdit_Parse_agentless(t *testing.T) {
 		`"watch_from":{"site":"\u001b]0;x "}`: "has a control character",
 	} {
 		e := Edit{Action: Create, Data: []byte(`{"name":"a","host":"h","port":1,` + keys + `}`)}
-		switch err := e.Check(); {
-		case want == "" && err == nil:
-		case want == "", !errors.Is(err, ErrBadInput), !strings.Contains(err.Error(), want):
+		err := e.Check()
+		accepted := want == "" && err == nil
+		rejected := want != "" && errors.Is(err, ErrBadInput) && strings.Contains(err.Error(), want)
+		if !accepted && !rejected {
 			t.Errorf("%s: got %v, want %q", keys, err, want)
 		}
 		if _, err := (Entry{Edit: e}).Parse(); err != nil { // an older version may have accepted it
@@ -33,7 +34,7 @@ func TestEdit_Parse_agentless(t *testing.T) {
 	}
 }
 
-// An older version accepts any value, and labels are printed in messages.
+// Invalid labels are ignored. An older version may have stored them, and labels are printed in messages.
 func TestNode_From_invalid(t *testing.T) {
 	if from := (Node{}).WithPing().WithFrom(map[string]string{"site": "\x1b]0;x"}).From(); from != nil {
 		t.Errorf("got %q, want no labels", from)

@@ -36,19 +36,25 @@ func goodNode() Node {
 		Maintenance: "2026-11-23T18:00:00Z", Changed: 3}
 }
 
-// bad are words that nobody may have for an id.
-func bad() map[string]string {
+// invalidWords returns strings that are not valid as an id or a name.
+func invalidWords() map[string]string {
 	return map[string]string{
-		"long": strings.Repeat("a", MaxWord+1), "a megabyte": strings.Repeat("a",
-			1<<20), "an escape sequence": "a\x1b[2J", "a control character of two bytes": "a\u009b2J", "a line break": "a\nb",
-		"a space": "a b", "no ASCII": "ä", "no UTF-8": "a\xff", "NUL": "a\x00",
+		"long":                             strings.Repeat("a", MaxWord+1),
+		"a megabyte":                       strings.Repeat("a", 1<<20),
+		"an escape sequence":               "a\x1b[2J",
+		"a control character of two bytes": "a\u009b2J",
+		"a line break":                     "a\nb",
+		"a space":                          "a b",
+		"no ASCII":                         "ä",
+		"no UTF-8":                         "a\xff",
+		"NUL":                              "a\x00",
 	}
 }
 
 func TestSelf_Check(t *testing.T) {
 	for _, c := range []struct {
-		field string // in the error; "" for none
-		do    func(*Self)
+		field  string // in the error; "" for none
+		change func(*Self)
 	}{
 		{"", func(s *Self) { *s = Self{UID: s.UID, Name: s.Name} }},
 		{"", func(s *Self) { *s = Self{Version: VersionOriginal} }},
@@ -70,16 +76,18 @@ func TestSelf_Check(t *testing.T) {
 		{"history", func(s *Self) { s.History.ID = "" }},
 	} {
 		self := goodSelf()
-		c.do(&self)
-		checkSentence(t, self.Check(), c.field)
+		c.change(&self)
+		wantError(t, self.Check(), c.field)
 	}
 }
 
 func TestClusterStatus_Check_unsafeWords(t *testing.T) {
 	s := goodStatus()
 	n, self := &s.Nodes[0], s.Nodes[0].Self
-	n.SeenBy, n.Goodbye, s.Health = []string{"n2"}, &Goodbye{Reason: StopReboot}, []Condition{{Code: DiskFull}}
-	checkSentence(t, s.Check(), "")
+	n.SeenBy = []string{"n2"}
+	n.Goodbye = &Goodbye{Reason: StopReboot}
+	s.Health = []Condition{{Code: DiskFull}}
+	wantError(t, s.Check(), "")
 	for word, field := range map[*string]string{
 		&s.Cluster: "cluster", &s.ClusterName: "cluster_name", &s.History.ID: "history", &s.Agent: "agent",
 		&s.Leader: "leader", &s.Voters[0]: "voters", (*string)(&s.Health[0].Code): "health", &s.Health[0].Agent: "health",
@@ -89,16 +97,16 @@ func TestClusterStatus_Check_unsafeWords(t *testing.T) {
 		&self.Cluster: "cluster", &self.Leader: "leader", &self.Version: "version", &self.Voters.UIDs[0]: "voters",
 	} {
 		good := *word
-		for _, *word = range bad() {
-			checkSentence(t, s.Check(), field)
+		for _, invalid := range invalidWords() {
+			*word = invalid
+			wantError(t, s.Check(), field)
 		}
 		*word = good
 	}
 }
 
-// checkSentence asserts that an error names a field in one short line, or that
-// there is none.
-func checkSentence(t *testing.T, err error, field string) {
+// wantError asserts that err is one short, printable line that contains field. If field is "", err must be nil.
+func wantError(t *testing.T, err error, field string) {
 	t.Helper()
 	if field == "" {
 		if err != nil {
@@ -117,8 +125,8 @@ func checkSentence(t *testing.T, err error, field string) {
 
 func TestClusterStatus_Check(t *testing.T) {
 	for _, c := range []struct {
-		field string
-		do    func(*ClusterStatus)
+		field  string
+		change func(*ClusterStatus)
 	}{
 		{"", func(s *ClusterStatus) { *s = ClusterStatus{Agent: "n1"} }},
 		{"", func(s *ClusterStatus) {
@@ -138,8 +146,8 @@ func TestClusterStatus_Check(t *testing.T) {
 		{"behind", func(s *ClusterStatus) { s.Nodes[0].Behind = MaxNumber + 1 }},
 	} {
 		status := goodStatus()
-		c.do(&status)
-		checkSentence(t, status.Check(), c.field)
+		c.change(&status)
+		wantError(t, status.Check(), c.field)
 	}
 }
 
@@ -155,11 +163,11 @@ func TestCheckNodes(t *testing.T) {
 	twice[1].ID = 1
 	wrong := nodes(3)
 	wrong[2].Host = "\x1b"
-	checkSentence(t, CheckNodes(nil), "")
-	checkSentence(t, CheckNodes(nodes(MaxRead)), "")
-	checkSentence(t, CheckNodes(nodes(MaxRead+1)), "40001 elements")
-	checkSentence(t, CheckNodes(twice), "node 1 comes after node 1")
-	checkSentence(t, CheckNodes(wrong), "element 2")
+	wantError(t, CheckNodes(nil), "")
+	wantError(t, CheckNodes(nodes(MaxRead)), "")
+	wantError(t, CheckNodes(nodes(MaxRead+1)), "40001 elements")
+	wantError(t, CheckNodes(twice), "node 1 comes after node 1")
+	wantError(t, CheckNodes(wrong), "element 2")
 }
 
 func TestCheckOpinions(t *testing.T) {
@@ -168,17 +176,17 @@ func TestCheckOpinions(t *testing.T) {
 		all   []Opinion
 		field string
 	}{
-		"none":                   {nil, ""},
-		"one":                    {[]Opinion{good}, ""},
-		"all":                    {[]Opinion{{ID: 8, Verdict: Mismatch, Stage: StageTLS}, good}, ""},
-		"one that nobody wanted": {[]Opinion{{ID: 9, Verdict: Online}}, "node 9 was not asked"},
-		"one twice":              {[]Opinion{good, good}, "node 7 was not asked"},
-		"no verdict":             {[]Opinion{{ID: 7}}, "verdict"},
-		"another verdict":        {[]Opinion{{ID: 7, Verdict: "dead\x1b"}}, "verdict"},
-		"a stage":                {[]Opinion{{ID: 7, Verdict: Offline, Stage: "\n"}}, "stage"},
-		"a round trip":           {[]Opinion{{ID: 7, Verdict: Online, RTT: MaxRTT + 1}}, "rtt_ms"},
+		"none":              {nil, ""},
+		"one":               {[]Opinion{good}, ""},
+		"all":               {[]Opinion{{ID: 8, Verdict: Mismatch, Stage: StageTLS}, good}, ""},
+		"one not asked for": {[]Opinion{{ID: 9, Verdict: Online}}, "node 9 was not asked"},
+		"one twice":         {[]Opinion{good, good}, "node 7 was not asked"},
+		"no verdict":        {[]Opinion{{ID: 7}}, "verdict"},
+		"another verdict":   {[]Opinion{{ID: 7, Verdict: "dead\x1b"}}, "verdict"},
+		"a stage":           {[]Opinion{{ID: 7, Verdict: Offline, Stage: "\n"}}, "stage"},
+		"a round trip":      {[]Opinion{{ID: 7, Verdict: Online, RTT: MaxRTT + 1}}, "rtt_ms"},
 	} {
-		t.Run(name, func(t *testing.T) { checkSentence(t, CheckOpinions(test.all, []uint64{7, 8}), test.field) })
+		t.Run(name, func(t *testing.T) { wantError(t, CheckOpinions(test.all, []uint64{7, 8}), test.field) })
 	}
 }
 
@@ -188,38 +196,38 @@ func TestChangeSet_Check(t *testing.T) {
 			Index: 9, Term: 2, Key: "k"}
 	}
 	for name, test := range map[string]struct {
-		do    func(*ChangeSet)
-		field string
+		change func(*ChangeSet)
+		field  string
 	}{
-		"two":                {func(*ChangeSet) {}, ""},
-		"none":               {func(s *ChangeSet) { s.Changes, s.State = nil, 0 }, ""},
-		"a gap":              {func(s *ChangeSet) { s.Changes[1] = change(5) }, "got change 5, expected change 4"},
-		"an old one":         {func(s *ChangeSet) { s.Changes[0] = change(2) }, "change 2"},
-		"one twice":          {func(s *ChangeSet) { s.Changes[1] = change(3) }, "change 3"},
-		"as many as allowed": {func(s *ChangeSet) { s.Changes, s.State = append(s.Changes, change(5)), 5 }, ""},
-		"too many":           {func(s *ChangeSet) { s.Changes = append(s.Changes, change(5), change(6)) }, "4 changes"},
-		"a state before":     {func(s *ChangeSet) { s.State = 3 }, "state is 3"},
-		"a state far ahead":  {func(s *ChangeSet) { s.State = MaxNumber }, ""},
-		"no state":           {func(s *ChangeSet) { s.State = MaxNumber + 1 }, "state"},
-		"data that is none":  {func(s *ChangeSet) { s.Changes[1].Data = "[]" }, "change 4"},
-		"data without node":  {func(s *ChangeSet) { s.Changes[1].Data = `{"name":"n","host":"h","port":1}` }, "change 4"},
-		"the longest data":   {func(s *ChangeSet) { s.Changes[1].Data = padded(change(4).Data, MaxData) }, ""},
-		"longer data":        {func(s *ChangeSet) { s.Changes[1].Data = padded(change(4).Data, MaxData+1) }, "change 4"},
-		"an action":          {func(s *ChangeSet) { s.Changes[1].Action = "\x1b" }, "change 4"},
-		"the longest key":    {func(s *ChangeSet) { s.Changes[1].Key = strings.Repeat("k", MaxKey) }, ""},
-		"a longer key":       {func(s *ChangeSet) { s.Changes[1].Key = strings.Repeat("k", MaxKey+1) }, "key of change 4"},
-		"a key with a space": {func(s *ChangeSet) { s.Changes[1].Key = "a b" }, "key of change 4"},
-		"the largest place":  {func(s *ChangeSet) { s.Changes[1].Index, s.Changes[1].Term = MaxNumber, MaxNumber }, ""},
-		"a key of all bytes": {func(s *ChangeSet) { s.Changes[1].Key = "!~" }, ""},
-		"a larger index":     {func(s *ChangeSet) { s.Changes[1].Index = MaxNumber + 1 }, "index"},
-		"a larger term":      {func(s *ChangeSet) { s.Changes[1].Term = MaxNumber + 1 }, "term"},
-		"a cluster":          {func(s *ChangeSet) { s.Cluster = "c\r\n" }, "cluster"},
-		"a history":          {func(s *ChangeSet) { s.History.ID = "\x00" }, "history"},
+		"two":                        {func(*ChangeSet) {}, ""},
+		"none":                       {func(s *ChangeSet) { s.Changes, s.State = nil, 0 }, ""},
+		"a gap":                      {func(s *ChangeSet) { s.Changes[1] = change(5) }, "got change 5, expected change 4"},
+		"an old one":                 {func(s *ChangeSet) { s.Changes[0] = change(2) }, "change 2"},
+		"one twice":                  {func(s *ChangeSet) { s.Changes[1] = change(3) }, "change 3"},
+		"as many as allowed":         {func(s *ChangeSet) { s.Changes, s.State = append(s.Changes, change(5)), 5 }, ""},
+		"too many":                   {func(s *ChangeSet) { s.Changes = append(s.Changes, change(5), change(6)) }, "4 changes"},
+		"a state before":             {func(s *ChangeSet) { s.State = 3 }, "state is 3"},
+		"a state far ahead":          {func(s *ChangeSet) { s.State = MaxNumber }, ""},
+		"no state":                   {func(s *ChangeSet) { s.State = MaxNumber + 1 }, "state"},
+		"data that is not an object": {func(s *ChangeSet) { s.Changes[1].Data = "[]" }, "change 4"},
+		"data without node":          {func(s *ChangeSet) { s.Changes[1].Data = `{"name":"n","host":"h","port":1}` }, "change 4"},
+		"the longest data":           {func(s *ChangeSet) { s.Changes[1].Data = padded(change(4).Data, MaxData) }, ""},
+		"longer data":                {func(s *ChangeSet) { s.Changes[1].Data = padded(change(4).Data, MaxData+1) }, "change 4"},
+		"an action":                  {func(s *ChangeSet) { s.Changes[1].Action = "\x1b" }, "change 4"},
+		"the longest key":            {func(s *ChangeSet) { s.Changes[1].Key = strings.Repeat("k", MaxKey) }, ""},
+		"a longer key":               {func(s *ChangeSet) { s.Changes[1].Key = strings.Repeat("k", MaxKey+1) }, "key of change 4"},
+		"a key with a space":         {func(s *ChangeSet) { s.Changes[1].Key = "a b" }, "key of change 4"},
+		"the largest log position":   {func(s *ChangeSet) { s.Changes[1].Index, s.Changes[1].Term = MaxNumber, MaxNumber }, ""},
+		"a key of all bytes":         {func(s *ChangeSet) { s.Changes[1].Key = "!~" }, ""},
+		"a larger index":             {func(s *ChangeSet) { s.Changes[1].Index = MaxNumber + 1 }, "index"},
+		"a larger term":              {func(s *ChangeSet) { s.Changes[1].Term = MaxNumber + 1 }, "term"},
+		"a cluster":                  {func(s *ChangeSet) { s.Cluster = "c\r\n" }, "cluster"},
+		"a history":                  {func(s *ChangeSet) { s.History.ID = "\x00" }, "history"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			set := ChangeSet{Cluster: "c", History: History{1, "ab"}, State: 4, Changes: []Change{change(3), change(4)}}
-			test.do(&set)
-			checkSentence(t, set.Check(2, 3), test.field)
+			test.change(&set)
+			wantError(t, set.Check(2, 3), test.field)
 		})
 	}
 }
@@ -238,7 +246,7 @@ func TestEdit_CheckOutcome(t *testing.T) {
 		data   string
 		asked  uint64 // Edit.ID
 		id     uint64
-		do     func(*Node) *Node
+		change func(*Node) *Node
 		field  string
 	}{
 		"made":                 {Create, create, 0, 3, nil, ""},
@@ -251,7 +259,7 @@ func TestEdit_CheckOutcome(t *testing.T) {
 		"node 0":               {Create, create, 0, 3, func(n *Node) *Node { *n = Node{}; return n }, "id"},
 		"another name":         {Create, create, 0, 3, func(n *Node) *Node { n.Name = "n8"; return n }, "name n7"},
 		"the name in capitals": {Create, create, 0, 3, func(n *Node) *Node { n.Name = "N7"; return n }, ""},
-		"a name that is none":  {Create, create, 0, 3, func(n *Node) *Node { n.Name = "\x1b[31m"; return n }, "name"},
+		"an invalid name":      {Create, create, 0, 3, func(n *Node) *Node { n.Name = "\x1b[31m"; return n }, "name"},
 		"another host":         {Create, create, 0, 3, func(n *Node) *Node { n.Host = "10.0.0.8"; return n }, "host"},
 		"another port":         {Create, create, 0, 3, func(n *Node) *Node { n.Port++; return n }, "port"},
 		"another uid":          {Create, create, 0, 3, func(n *Node) *Node { n.UID = strings.Repeat("0", 32); return n }, "uid"},
@@ -259,7 +267,7 @@ func TestEdit_CheckOutcome(t *testing.T) {
 		"another end":          {Create, create, 0, 3, func(n *Node) *Node { n.Maintenance = ""; return n }, "maintenance"},
 		"changed":              {Update, update, 0, 3, nil, ""},
 		"another node":         {Update, update, 0, 3, func(n *Node) *Node { n.ID = 8; return n }, "id 7"},
-		"what was left open":   {Update, `{"id":7,"name":"n7","host":"10.0.0.7","port":25483}`, 0, 3, nil, ""},
+		"omitted keys":         {Update, `{"id":7,"name":"n7","host":"10.0.0.7","port":25483}`, 0, 3, nil, ""},
 		"labels that were kept": {action: Update, data: `{"id":7,"name":"n7","host":"10.0.0.7","port":25483,"labels":null}`,
 			id: 3, field: "labels"},
 		"removed":              {Delete, `{"id":7}`, 0, 3, func(*Node) *Node { return nil }, ""},
@@ -269,29 +277,29 @@ func TestEdit_CheckOutcome(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			n := goodNode()
 			have := &n
-			if test.do != nil {
-				have = test.do(have)
+			if test.change != nil {
+				have = test.change(have)
 			}
 			err := Edit{Action: test.action, Data: []byte(test.data), ID: test.asked}.CheckOutcome(test.id, have)
-			checkSentence(t, err, test.field)
+			wantError(t, err, test.field)
 		})
 	}
 }
 
 func TestClip(t *testing.T) {
-	for in, want := range map[string]string{
+	for input, want := range map[string]string{
 		strings.Repeat("x", 80):       strings.Repeat("x", 80),
 		strings.Repeat("x", 81):       strings.Repeat("x", 80) + "…",
 		strings.Repeat("x", 79) + "ä": strings.Repeat("x", 79) + "…",
 	} {
-		if got := Clip(in); got != want {
-			t.Errorf("%q became %q", in, got)
+		if got := Clip(input); got != want {
+			t.Errorf("%q became %q", input, got)
 		}
 	}
 }
 
 func TestCleanText(t *testing.T) {
-	for in, want := range map[string]string{
+	for input, want := range map[string]string{
 		"":                                "",
 		"connection refused":              "connection refused",
 		"\x1b]0;x\x07\x1b[31mred":         "?]0;x??[31mred",
@@ -305,9 +313,9 @@ func TestCleanText(t *testing.T) {
 		strings.Repeat("\x80", MaxText+1): "…",
 		strings.Repeat("漢", MaxText):      strings.Repeat("漢", (MaxText-3)/3) + "…",
 	} {
-		got := CleanText(in)
+		got := CleanText(input)
 		if got != want || len(got) > MaxText {
-			t.Errorf("%.50q became %.50q (%d bytes)", in, got, len(got))
+			t.Errorf("%.50q became %.50q (%d bytes)", input, got, len(got))
 		}
 		if again := CleanText(got); again != got {
 			t.Errorf("%q became %q", got, again)
@@ -323,11 +331,12 @@ func TestSelf_Check_results(t *testing.T) {
 	}
 	self := goodSelf()
 	self.Checks = most
-	checkSentence(t, self.Check(), "")
-	for _, self.Checks = range [][]CheckResult{
+	wantError(t, self.Check(), "")
+	for _, invalid := range [][]CheckResult{
 		append(most, CheckResult{Name: "z", State: CheckOK}), {most[0], most[0]}, {{Name: "a b", State: CheckOK}}, {{Name: "a"}},
 	} {
-		checkSentence(t, self.Check(), "checks")
+		self.Checks = invalid
+		wantError(t, self.Check(), "checks")
 	}
 }
 
@@ -337,7 +346,7 @@ func TestNotice_Check(t *testing.T) {
 		"": {To: "a", Title: "t", Body: body}, "have 2001 bytes": {To: "a", Title: "tt", Body: body},
 		"title": {To: "a"}, "to is": {Title: "t"}, "incident is": {To: "a", Title: "t", Incident: "a b"},
 	} {
-		checkSentence(t, n.Check(), want)
+		wantError(t, n.Check(), want)
 	}
 }
 
@@ -346,10 +355,12 @@ func TestPredicates(t *testing.T) {
 	overdue := func(why StopReason, ago time.Duration) bool {
 		return Goodbye{Reason: why, At: now.Add(-ago)}.Overdue(now)
 	}
-	recovered, planned, registered := History{2, "ab"}.Doubtful(now), Node{Name: "N7"}, goodNode()
+	recovered := History{2, "ab"}.Doubtful(now)
+	planned := Node{Name: "N7"}
+	registered := goodNode()
 	changes := func(port string) bool {
 		p, err := Edit{Action: Update, Data: []byte(`{"id":7,"name":"n7","host":"10.0.0.7","port":"` + port + `"}`)}.Parse()
-		checkSentence(t, err, "")
+		wantError(t, err, "")
 		return p.Changes(registered)
 	}
 	removal := func(data string) Change { return Change{ID: 3, Action: Delete, Data: data} }

@@ -26,7 +26,7 @@ func TestEdit_Check(t *testing.T) {
 			`{"id":1,"name":"n1","host":"h","port":1,"ephemeral":"1m","by":"` + strings.Repeat("x", MaxLabelValue) + `"}`,
 			`{"id":1,"name":"n1","host":"h","port":1,"ephemeral":"8784h","by":"John Doe"}`,
 			`{"id":1,"name":"n1","host":"h","port":1,"reason":"` + strings.Repeat("x", MaxReason) + `"}`,
-			configured(MaxLabels + 1),
+			withConfigured(MaxLabels + 1),
 		},
 		Delete: {`{"id":1}`, `{"id":18446744073709551615,"by":"me"}`},
 	}
@@ -79,7 +79,7 @@ func TestEdit_Check(t *testing.T) {
 			"the reason has 256 characters"},
 		"ephemeral too short":  {Create, `{"name":"n1","host":"h","port":1,"ephemeral":"59s"}`, "from 1m to 8784h"},
 		"ephemeral too long":   {Create, `{"name":"n1","host":"h","port":1,"ephemeral":"8784h1s"}`, "from 1m to 8784h"},
-		"configured too often": {Create, configured(MaxLabels + 2), "configured names 66 things: at most 65 are allowed"},
+		"configured too often": {Create, withConfigured(MaxLabels + 2), "configured names 66 things: at most 65 are allowed"},
 		"a cluster's bad name": {Update, `{"id":1,"name":"n1","host":"h","port":1,"cluster_name":"a b"}`,
 			"not a name for a cluster"},
 		"a long by":          {Delete, `{"id":1,"by":"` + strings.Repeat("x", MaxLabelValue+1) + `"}`, "by must be at most 255"},
@@ -101,23 +101,25 @@ func TestEdit_Check(t *testing.T) {
 	}
 }
 
-// configured is the data of an edit whose node has so many things from its configuration.
-func configured(n int) string {
+// withConfigured returns the data of an edit with n entries in "configured".
+func withConfigured(n int) string {
 	return `{"id":1,"name":"n1","host":"h","port":1,"configured":["ephemeral"` + strings.Repeat(`,"labels.a"`, n-1) + `]}`
 }
 
 func TestParsedEdit_WithKey(t *testing.T) {
 	p, err := Edit{Action: Delete, Data: []byte(`{"id":1}`)}.Parse()
 	testaid.NoError(t, err)
-	if p = p.WithKey("a"); p.Edit().Key != "a" {
+	p = p.WithKey("a")
+	if p.Edit().Key != "a" {
 		t.Errorf("the key is %q", p.Edit().Key)
 	}
-	if p = p.WithKey("b"); p.Edit().Key != "a" {
+	p = p.WithKey("b")
+	if p.Edit().Key != "a" {
 		t.Errorf("a key became %q", p.Edit().Key)
 	}
 }
 
-// A change that was made without a fingerprint is compared by what it did.
+// If a change has no fingerprint, Made compares the edit with the change's data.
 func TestParsedEdit_Made(t *testing.T) {
 	was := Change{ID: 2, Action: Update, Data: `{"id":1,"name":"n1","host":"h","port":"7","labels":{"a":"b","c":"d"},` +
 		`"by":"me","at":"now"}`}
@@ -143,13 +145,14 @@ func TestParsedEdit_Made(t *testing.T) {
 			t.Errorf("%s: %t", name, got)
 		}
 		was := was
-		if was.Asked = p.fingerprint(); !p.Made(was) && test.action == Update {
+		was.Asked = p.fingerprint()
+		if !p.Made(was) && test.action == Update {
 			t.Errorf("%s: it did not make the change with its fingerprint", name)
 		}
 	}
 }
 
-// A CREATE names no id, and the change that it made does.
+// A CREATE matches its change, although only the change has a node id.
 func TestParsedEdit_Made_create(t *testing.T) {
 	p, err := Edit{Action: Create, Data: []byte(`{"name":"n1","host":"h","port":7}`)}.Parse()
 	testaid.NoError(t, err)
@@ -181,8 +184,8 @@ func TestParsedEdit_Stamped(t *testing.T) {
 	}
 }
 
-// What Check takes can be decided or is refused with a Fault, and what was
-// decided says the same wherever it is applied.
+// An edit that passes Check is either decided or refused with a Fault. Applying a decided change to another list gives
+// the same nodes.
 func FuzzEdit_Check(f *testing.F) {
 	for _, data := range []string{
 		`{"id":1}`, `{"name":"n1","host":"h","port":1}`,
@@ -210,7 +213,8 @@ func FuzzEdit_Check(f *testing.F) {
 		}
 		c, n, err := a.Decide(e, 2, 1)
 		if err != nil {
-			if checked == nil && !errors.As(err, &fault) || a.State() != 1 {
+			notAFault := checked == nil && !errors.As(err, &fault)
+			if notAFault || a.State() != 1 {
 				t.Fatalf("Decide gives %v at state %d", err, a.State())
 			}
 			return
@@ -226,7 +230,8 @@ func FuzzEdit_Check(f *testing.F) {
 		if got, want := fmt.Sprintf("%+v", other.Nodes()), fmt.Sprintf("%+v", one.Nodes()); got != want {
 			t.Fatalf("the lists differ:\n%s\n%s", got, want)
 		}
-		if again, _, _, err := c.Node(); err != nil || action != string(Delete) && inJSON(t, again) != inJSON(t, n) {
+		again, _, _, err := c.Node()
+		if err != nil || (action != string(Delete) && toJSON(t, again) != toJSON(t, n)) {
 			t.Fatalf("the change says %+v, %v; Decide %+v", again, err, n)
 		}
 	})
@@ -245,14 +250,15 @@ func FuzzChange_Node(f *testing.F) {
 			}
 			return
 		}
-		if n.ID == 0 || n.Changed != 5 || Action(action) != Delete &&
-			(CheckName(n.Name) != nil || CheckHost(n.Host) != nil || n.Port == 0) {
+		validFields := CheckName(n.Name) == nil && CheckHost(n.Host) == nil && n.Port != 0
+		needsFields := Action(action) != Delete
+		if n.ID == 0 || n.Changed != 5 || (needsFields && !validFields) {
 			t.Errorf("%s gives %+v", data, n)
 		}
 	})
 }
 
-func inJSON(t *testing.T, v any) string {
+func toJSON(t *testing.T, v any) string {
 	t.Helper()
 	b, err := json.Marshal(v)
 	testaid.NoError(t, err)
@@ -276,8 +282,7 @@ func TestParsedEdit_From(t *testing.T) {
 	}
 }
 
-// TestCanonical writes values of all kinds in the form that the fingerprints of older changes were
-// made of.
+// The canonical form must never change, because stored fingerprints depend on it.
 func TestCanonical(t *testing.T) {
 	for raw, want := range map[string]string{
 		`"n1"`: `"n1"`, `-1.50e+3`: `-1.50e+3`, `null`: `null`, `"<\u0041\/ä"`: `"\u003cA/ä"`,

@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-// The values were made by another program, out of the description of Next.
+// The expected values come from an independent program, written from the documentation of Digest.Next.
 func TestDigest(t *testing.T) {
 	d := FirstDigest("c1")
 	for i, want := range []string{"b17675556f82af0d721eb9687acb6c9b", "b8b3cf3a98cdd4d1aa4dda387fde9f97",

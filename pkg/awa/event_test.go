@@ -31,10 +31,10 @@ func TestSeconds(t *testing.T) {
 
 func TestEvent_Check(t *testing.T) {
 	good := Event{ID: 1, At: time.Unix(1, 0), Kind: EventOffline, NodeID: 1, Node: "n1", Verdict: Offline, Before: Online}
-	checkSentence(t, good.Check(), "")
+	wantError(t, good.Check(), "")
 	seen := good
 	seen.SeenBy = slices.Repeat([]string{"n2"}, MaxSeenBy)
-	checkSentence(t, seen.Check(), "")
+	wantError(t, seen.Check(), "")
 	for want, change := range map[string]func(*Event){
 		"event is":        func(e *Event) { e.Kind = "" },
 		"node is wrong":   func(e *Event) { e.Node = "a b" },
@@ -82,8 +82,8 @@ func TestEventQuery_Wants(t *testing.T) {
 func TestEventSet_Check(t *testing.T) {
 	event := func(id uint64) Event { return Event{ID: id, At: time.Unix(1, 0), Kind: EventWatching} }
 	for name, test := range map[string]struct {
-		do    func(*EventSet)
-		field string
+		change func(*EventSet)
+		field  string
 	}{
 		"as many as asked for": {func(*EventSet) {}, ""},
 		"one more":             {func(s *EventSet) { s.Events = append(s.Events, event(7)) }, "3 events were sent: at most 2"},
@@ -96,8 +96,8 @@ func TestEventSet_Check(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			set := EventSet{Agent: "n1", Newest: 9, Through: 6, Events: []Event{event(4), event(6)}}
-			test.do(&set)
-			checkSentence(t, set.Check(EventQuery{After: 3, Limit: 2}), test.field)
+			test.change(&set)
+			wantError(t, set.Check(EventQuery{After: 3, Limit: 2}), test.field)
 		})
 	}
 	if err := (EventSet{Agent: "n1", Through: 1, Events: []Event{event(1)}}).Check(EventQuery{}); err != nil {
@@ -109,10 +109,10 @@ func TestCheckShares(t *testing.T) {
 	share := func(online, watched time.Duration) NodeShare {
 		return NodeShare{ID: 1, Name: "n1", Shares: [len(ShareSpans)]Share{{Online: Seconds(online), Watched: Seconds(watched)}}}
 	}
-	checkSentence(t, CheckShares([]NodeShare{share(0, 0), share(time.Hour, time.Hour)}), "")
-	checkSentence(t, CheckShares([]NodeShare{share(2, 1)}), "online_s must be from 0 to watched_s")
-	checkSentence(t, CheckShares([]NodeShare{share(-1, 1)}), "online_s must be from 0 to watched_s")
-	checkSentence(t, CheckShares([]NodeShare{{ID: 1}}), "element 0 of nodes")
+	wantError(t, CheckShares([]NodeShare{share(0, 0), share(time.Hour, time.Hour)}), "")
+	wantError(t, CheckShares([]NodeShare{share(2, 1)}), "online_s must be from 0 to watched_s")
+	wantError(t, CheckShares([]NodeShare{share(-1, 1)}), "online_s must be from 0 to watched_s")
+	wantError(t, CheckShares([]NodeShare{{ID: 1}}), "element 0 of nodes")
 	if days := fmt.Sprint(ShareSpans); days != "[24h0m0s 168h0m0s 720h0m0s]" {
 		t.Errorf("the shares are of %s, and not of a day, a week and 30 days", days)
 	}
@@ -145,7 +145,7 @@ func TestNodeStatus_Reason(t *testing.T) {
 		"n1 and n2 see it, this agent does not: connect: no route to host": {Verdict: Unreachable, Stage: StageConnect,
 			Error: "no route to host", Asked: 2, SeenBy: []string{"n1", "n2"}},
 		"n1 sees it, this agent does not: connect: connection refused": {Verdict: Unreachable, Stage: StageConnect,
-			Error: Refused, Asked: 1, SeenBy: []string{"n1"}}, // so its agent runs
+			Error: Refused, Asked: 1, SeenBy: []string{"n1"}}, // n1 sees it, so its agent is running
 		"its agent calls this agent, which can't reach it: no reason given": {Verdict: Unreachable},
 		"another agent sees it, this agent does not: no reason given":       {Verdict: Unreachable, Asked: 1},
 		"another agent sees it, this agent does not: x":                     {Verdict: Unreachable, Asked: 1, Told: 1, Error: "x"},

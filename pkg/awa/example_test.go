@@ -7,8 +7,8 @@ import (
 	"are-we-alive/pkg/awa"
 )
 
-// A list is made by deciding edits, one after the other. What comes of them are changes,
-// which make the same list everywhere else.
+// A list is built by deciding edits in order. Each edit becomes a change, and applying those changes builds the same
+// list on any other agent.
 func ExampleList() {
 	here, there := awa.NewList(), awa.NewList()
 	draft := here.Draft()
@@ -41,7 +41,7 @@ func ExampleList() {
 	// state 2
 }
 
-// A draft that is not committed leaves the list as it was.
+// The list doesn't change until its draft is committed.
 func ExampleDraft_Decide() {
 	list := awa.NewList()
 	draft := list.Draft()
@@ -57,7 +57,7 @@ func ExampleDraft_Decide() {
 	// state 0
 }
 
-// An edit is parsed once, where it comes in.
+// An edit is parsed once, when it arrives.
 func ExampleEdit_Parse() {
 	edit, err := awa.Edit{Action: awa.Delete, Data: []byte(`{"id":3}`)}.Parse()
 	fmt.Println(edit.Node().ID, err)

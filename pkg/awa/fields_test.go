@@ -11,15 +11,14 @@ import (
 	"are-we-alive/test/support/testaid"
 )
 
-// Every field of a Node is in the table, by its key in JSON: one that was forgotten would
-// be neither read nor checked nor kept by an edit.
+// Every field of Node must be in nodeFields, under its JSON key. Edits would ignore a field that is missing there.
 func TestNodeFields(t *testing.T) {
-	beside := []string{"changed", "-"} // set by the list alone; Extra
+	notInTable := []string{"changed", "-"} // only the list sets Changed; "-" is Extra
 	node := reflect.TypeFor[Node]()
 	seen := 0
 	for f := range node.Fields() {
 		key, _, _ := strings.Cut(f.Tag.Get("json"), ",")
-		if slices.Contains(beside, key) {
+		if slices.Contains(notInTable, key) {
 			continue
 		}
 		seen++
@@ -41,8 +40,8 @@ func TestNodeFields(t *testing.T) {
 	}
 }
 
-// Voters of the released programs write a key that they don't know as it was sent, behind the others. A program that
-// writes it in another way makes the lists contradict each other while a cluster is upgraded.
+// Released voters write unknown keys unchanged, after the known ones. If this version wrote such a key differently, the
+// lists would diverge during an upgrade.
 func TestNodeFields_released(t *testing.T) {
 	released := []string{"id", "name", "host", "port", "uid", "labels", "maintenance", "reason", "ephemeral", "configured"}
 	for i, f := range nodeFields {
@@ -62,7 +61,7 @@ func TestNodeFields_released(t *testing.T) {
 	}
 }
 
-// Each field gets through an edit, into the list and out again.
+// Every field survives an edit, and a round trip through JSON.
 func TestNodeFields_edit(t *testing.T) {
 	full := Node{
 		ID: 1, Name: "n1", Host: "10.0.0.1", Port: 25483, UID: strings.Repeat("ab", 16),
@@ -87,7 +86,8 @@ func TestNodeFields_edit(t *testing.T) {
 		t.Errorf("the edit made %+v, which reads as %+v (%v)", decided, read, err)
 	}
 	var stored Node
-	if b, err = json.Marshal(full); err == nil {
+	b, err = json.Marshal(full)
+	if err == nil {
 		err = json.Unmarshal(b, &stored)
 	}
 	if err != nil || !reflect.DeepEqual(stored, full) {

@@ -45,7 +45,8 @@ func TestReadFile(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			b, err := ReadFile(at(name), most, nil)
 			if want == "" {
-				if err != nil || name != "empty" && len(b) != most {
+				wrongSize := name != "empty" && len(b) != most
+				if err != nil || wrongSize {
 					t.Errorf("%d bytes, %v", len(b), err)
 				}
 				return
@@ -62,7 +63,7 @@ func TestReadFile(t *testing.T) {
 		}
 	})
 	t.Run("a file that grows while it is read", func(t *testing.T) {
-		// The size of /proc/self/maps is 0, whatever it holds.
+		// /proc/self/maps reports a size of 0, although it has content.
 		info, err := os.Stat("/proc/self/maps")
 		if err != nil || info.Size() != 0 {
 			t.Fatal(info.Size(), err)

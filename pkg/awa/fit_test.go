@@ -10,8 +10,8 @@ import (
 	"are-we-alive/test/support/testaid"
 )
 
-// fullOf is a list of nodes that have a label of some bytes.
-func fullOf(t *testing.T, nodes, label int) *List {
+// largeList returns a list with the given number of nodes. The label values of each node total label bytes.
+func largeList(t *testing.T, nodes, label int) *List {
 	t.Helper()
 	all := make([]Node, nodes)
 	for i := range all {
@@ -52,18 +52,19 @@ func TestList_Fits(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			p, err := Edit{Action: test.action, Data: json.RawMessage(test.data), Key: test.key}.Parse()
 			testaid.NoError(t, err)
-			err = fullOf(t, test.nodes, test.label).Fits(p)
-			if test.want == "" && err != nil || test.want != "" && (!errors.Is(err, ErrConflict) ||
-				!strings.Contains(err.Error(), test.want)) {
+			err = largeList(t, test.nodes, test.label).Fits(p)
+			unexpectedErr := test.want == "" && err != nil
+			missingErr := test.want != "" && (!errors.Is(err, ErrConflict) || !strings.Contains(err.Error(), test.want))
+			if unexpectedErr || missingErr {
 				t.Errorf("%v, want %q", err, test.want)
 			}
 		})
 	}
 }
 
-// What was removed makes room again.
+// Removing a node or a label frees its room in the list.
 func TestList_Fits_removed(t *testing.T) {
-	l := fullOf(t, MaxNodes, 0)
+	l := largeList(t, MaxNodes, 0)
 	before := l.weight
 	d := l.Draft()
 	for _, e := range []Edit{{Action: Delete, Data: json.RawMessage(`{"id":7}`)},

@@ -9,7 +9,7 @@ import (
 	"are-we-alive/pkg/awa"
 )
 
-// A set has the ids that it was made of, and takes few bytes for them.
+// A set returns the ids that it was made from, and its encoding is compact.
 func TestIDSet(t *testing.T) {
 	random := rand.New(rand.NewPCG(1, 1))
 	half := make([]uint64, 0, 10_000)
@@ -37,7 +37,7 @@ func TestIDSet(t *testing.T) {
 	}
 }
 
-// A set that was cut off has the ids before that place, and no others.
+// A truncated set returns only the ids before the cut.
 func TestIDSet_cut(t *testing.T) {
 	set := awa.NewIDSet(slices.Values([]uint64{3, 1 << 20}))
 	for length := 2; length < len(set); length++ {
@@ -47,10 +47,13 @@ func TestIDSet_cut(t *testing.T) {
 	}
 }
 
-// A set that would be too long ends early.
+// NewIDSet drops the ids that exceed MaxIDSet.
 func TestIDSet_long(t *testing.T) {
 	set := awa.NewIDSet(func(yield func(uint64) bool) {
-		for id := uint64(1); yield(id); id += 100_000 {
+		for id := uint64(1); ; id += 100_000 {
+			if !yield(id) {
+				return
+			}
 		}
 	})
 	if err := (awa.Self{Name: "n1", UID: "u", Hears: set}).Check(); err != nil || len(set) > awa.MaxIDSet {
@@ -58,7 +61,7 @@ func TestIDSet_long(t *testing.T) {
 	}
 }
 
-// Whatever a stranger sends has ascending ids within bounds, or is refused.
+// Any bytes that pass Self.Check decode to ascending ids within the limits.
 func FuzzIDSet(f *testing.F) {
 	f.Add([]byte{})
 	f.Add([]byte{0, 255, 3, 1})

@@ -10,8 +10,8 @@ import (
 	"are-we-alive/test/support/testaid"
 )
 
-// decide adds edits, written "CREATE {…}", to a draft; none may be refused.
-func decide(t *testing.T, d *Draft, edits ...string) {
+// mustDecide adds edits, written as "CREATE {…}", to a draft. It fails the test if one is refused.
+func mustDecide(t *testing.T, d *Draft, edits ...string) {
 	t.Helper()
 	for _, text := range edits {
 		if err := tryEdit(d, text, ""); err != nil {
@@ -26,18 +26,18 @@ func tryEdit(d *Draft, text, key string) error {
 	return err
 }
 
-// listOf is a list that has had some edits.
+// listOf returns the list that results from the edits.
 func listOf(t *testing.T, edits ...string) *List {
 	t.Helper()
 	l := NewList()
 	d := l.Draft()
-	decide(t, d, edits...)
+	mustDecide(t, d, edits...)
 	d.Commit()
 	return l
 }
 
-// short writes the nodes as "id:name@changed".
-func short(l *List) string {
+// summarize formats the nodes as "id:name@changed".
+func summarize(l *List) string {
 	var all []string
 	for _, n := range l.Nodes() {
 		all = append(all, fmt.Sprintf("%d:%s@%d", n.ID, n.Name, n.Changed))
@@ -77,17 +77,16 @@ func TestList_Decide(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			l := listOf(t, start...)
 			d := l.Draft()
-			decide(t, d, c.edits...)
-			if got := short(l); got != "1:n1@1 2:n2@2" || l.State() != 2 || l.Head().NextID != 3 {
+			mustDecide(t, d, c.edits...)
+			if got := summarize(l); got != "1:n1@1 2:n2@2" || l.State() != 2 || l.Head().NextID != 3 {
 				t.Errorf("the draft alone changes the list: %s", got)
 			}
 			changes := d.Changes()
 			d.Commit()
-			if got := short(l); got != c.want {
+			if got := summarize(l); got != c.want {
 				t.Errorf("got %s, want %s", got, c.want)
 			}
-			// The names and uids are those of the nodes: all can be had by
-			// nobody else, and no others are held.
+			// The indexes match the nodes: each name and uid is taken, and no stale entry is left.
 			d = l.Draft()
 			for _, n := range l.Nodes() {
 				if err := tryEdit(d, fmt.Sprintf(`CREATE {"name":%q,"host":"h","port":1}`, strings.ToUpper(n.Name)),
@@ -105,7 +104,7 @@ func TestList_Decide(t *testing.T) {
 			if len(l.names) != len(l.nodes) || len(l.uids) > len(l.nodes) {
 				t.Errorf("%d nodes, %d names, %d uids", len(l.nodes), len(l.names), len(l.uids))
 			}
-			// Another list that gets the changes is the same.
+			// Applying the changes to another list gives the same result.
 			other := listOf(t, start...)
 			d = other.Draft()
 			for _, change := range changes {
@@ -144,16 +143,16 @@ func TestList_Decide(t *testing.T) {
 	}
 }
 
-// Edits that are decided in one batch know of each other.
+// An edit conflicts with an earlier edit of the same batch.
 func TestDraft_Decide_uidInBatch(t *testing.T) {
 	d := NewList().Draft()
-	decide(t, d, `CREATE {"name":"n1","host":"h","port":1,"uid":"`+uid1+`"}`)
+	mustDecide(t, d, `CREATE {"name":"n1","host":"h","port":1,"uid":"`+uid1+`"}`)
 	if err := tryEdit(d, `CREATE {"name":"n2","host":"h","port":1,"uid":"`+uid1+`"}`, ""); !errors.Is(err, ErrUIDTaken) {
 		t.Errorf("a uid that the edit before took: %v", err)
 	}
 }
 
-// A node may fill the data of its change, which has its id besides what the edit had.
+// MaxData applies to the change's data, which has the node's id in addition to the edit's data.
 func TestDraft_Decide_largest(t *testing.T) {
 	edit := func(size int) string {
 		return `CREATE {"name":"n1","host":"h","port":"1","x":"` + strings.Repeat("x", size) + `"}`
@@ -171,7 +170,7 @@ func TestDraft_Touched(t *testing.T) {
 	l := listOf(t, `CREATE {"name":"n1","host":"h","port":1}`, `CREATE {"name":"n2","host":"h","port":1}`,
 		`CREATE {"name":"n3","host":"h","port":1}`)
 	d := l.Draft()
-	decide(t, d, `DELETE {"id":3}`, `CREATE {"name":"n4","host":"h","port":1}`,
+	mustDecide(t, d, `DELETE {"id":3}`, `CREATE {"name":"n4","host":"h","port":1}`,
 		`UPDATE {"id":1,"name":"x","host":"h","port":1}`)
 	var got []string
 	stop := errors.New("stop")
@@ -224,8 +223,8 @@ func TestLoadList(t *testing.T) {
 	}
 }
 
-// A key answers for the changes of the window and no longer, whatever was
-// dropped from memory, and a list that was loaded answers alike.
+// A key is remembered for exactly KeyWindow changes, regardless of when old keys are freed. The same is true for a list
+// from LoadList.
 func TestDraft_Repeated(t *testing.T) {
 	l := NewList()
 	keys := map[string]uint64{}
@@ -238,7 +237,7 @@ func TestDraft_Repeated(t *testing.T) {
 			if id == 1 {
 				c.Action = Create
 			}
-			if id%1000 == 0 || id == 4*batch-KeyWindow { // which is forgotten with the last change of a batch
+			if id%1000 == 0 || id == 4*batch-KeyWindow { // that key expires exactly at the end of a batch
 				c.Key = fmt.Sprint("k", id)
 				keys[c.Key] = id
 			}
@@ -254,14 +253,17 @@ func TestDraft_Repeated(t *testing.T) {
 			if want {
 				window[key] = id
 			}
-			if got, repeated := l.Draft().Repeated(key); repeated != want || repeated && got != id {
+			got, repeated := l.Draft().Repeated(key)
+			if repeated != want || (repeated && got != id) {
 				t.Fatalf("at state %d, %s: got %d, %t", l.State(), key, got, repeated)
 			}
 		}
 		loaded, err := LoadList(l.State(), l.Head(), l.Nodes(), window)
 		testaid.NoError(t, err)
 		for key, id := range keys {
-			if got, repeated := loaded.Draft().Repeated(key); repeated != (l.State()-id < KeyWindow) || repeated && got != id {
+			want := l.State()-id < KeyWindow
+			got, repeated := loaded.Draft().Repeated(key)
+			if repeated != want || (repeated && got != id) {
 				t.Fatalf("loaded at state %d, %s: got %d, %t", l.State(), key, got, repeated)
 			}
 		}
@@ -274,7 +276,7 @@ func TestDraft_Repeated(t *testing.T) {
 	}
 }
 
-// An edit may ask for the number that its change gets.
+// An edit can require a specific change id.
 func TestDraft_Decide_id(t *testing.T) {
 	for id, want := range map[uint64]string{
 		0: "", 3: "",

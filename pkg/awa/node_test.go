@@ -13,7 +13,7 @@ import (
 
 func TestCheckName(t *testing.T) {
 	for _, name := range []string{"a", "7", "n1", "web-01.example.org", "A_b.c-D", "AZaz09", strings.Repeat("x", MaxName)} {
-		checkSentence(t, CheckName(name), "")
+		wantError(t, CheckName(name), "")
 	}
 	for _, name := range []string{"", ".a", "-a", "_a", "a b", "a/b", "a:1", "ä", "a\n", "a\x00",
 		strings.Repeat("x", MaxName+1)} {
@@ -24,11 +24,11 @@ func TestCheckName(t *testing.T) {
 }
 
 func TestCheckHost(t *testing.T) {
-	checkSentence(t, CheckHost("web1:80"), "give the port by itself")
+	wantError(t, CheckHost("web1:80"), "give the port by itself")
 	long := strings.Repeat(strings.Repeat("x", 49)+".", 5)
 	for _, host := range []string{"localhost", "a.example.org", "a.example.org.", "a_b", "10.0.0.1", "::1",
 		"fe80::1%eth0", "2001:db8::1", long + "xyz", strings.Repeat("x", 63)} {
-		checkSentence(t, CheckHost(host), "")
+		wantError(t, CheckHost(host), "")
 	}
 	for _, host := range []string{"", ".", "a..b", ".a", "-a", "a.-b", "a b", "a/b", "[::1]", "::1]", "10.0.0.1:80",
 		"fe80::1%", "fe80::1%a b", "1::2::3", "ä", "a\n", long + "wxyz", strings.Repeat("x", 64)} {
@@ -41,7 +41,7 @@ func TestCheckHost(t *testing.T) {
 func TestCheckReachable(t *testing.T) {
 	for _, host := range []string{"localhost", "a.example.org", "a.example.org.", "10.0.0.1", "127.0.0.1", "::1",
 		"fe80::1%eth0", "2001:db8::1", "10.0.0.1a", "1a", "web-1"} {
-		checkSentence(t, CheckReachable(host), "")
+		wantError(t, CheckReachable(host), "")
 	}
 	for host, text := range map[string]string{
 		"10.80.0.300": "is not an IPv4 address", "10.0.0": "is not an IPv4 address",
@@ -138,7 +138,7 @@ func TestCheckLabels(t *testing.T) {
 	}
 	most := maps.Clone(many)
 	delete(most, "k1")
-	checkSentence(t, CheckLabels(most), "")
+	wantError(t, CheckLabels(most), "")
 	for name, labels := range map[string]map[string]string{
 		"too many": many, "a bad name": {"a b": ""}, "an empty name": {"": ""}, "too long": {"a": strings.Repeat("x",
 			MaxLabelValue+1)},
@@ -150,13 +150,13 @@ func TestCheckLabels(t *testing.T) {
 	}
 }
 
-// What an agent's configuration sets replaces what it set before, and leaves alone what
-// people set.
+// A new configuration replaces the values from the previous one, and keeps the values that were set by hand.
 func TestNode_Configure(t *testing.T) {
 	byHand := Node{ID: 1, Name: "n1", Labels: map[string]string{"rack": "7"}}
 	first := byHand.Configure(map[string]string{"role": "db"}, "72h")
 	want := byHand
-	want.Labels, want.Ephemeral = map[string]string{"rack": "7", "role": "db"}, "72h"
+	want.Labels = map[string]string{"rack": "7", "role": "db"}
+	want.Ephemeral = "72h"
 	want.Configured = []string{"ephemeral", "labels.role"}
 	if !reflect.DeepEqual(first, want) || len(byHand.Labels) != 1 {
 		t.Errorf("got %+v, want %+v", first, want)
@@ -183,7 +183,8 @@ func TestNode_Configure(t *testing.T) {
 	if !first.ConfiguredAs(other) {
 		t.Error("it is not configured as itself")
 	}
-	if other.Ephemeral = "48h"; first.ConfiguredAs(other) {
+	other.Ephemeral = "48h"
+	if first.ConfiguredAs(other) {
 		t.Error("another time does not count")
 	}
 	if (Node{}).Expiry() != 0 {

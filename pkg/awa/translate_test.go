@@ -10,14 +10,14 @@ import (
 	"are-we-alive/test/support/testaid"
 )
 
-// olderProgram decides edits as a program does that knows only the first fields of a node (commit d12ac39): it
-// keeps the other keys as they were sent, until null removes them.
+// olderProgram decides edits like the first release (commit d12ac39), which knows only some fields of a node. It
+// keeps other keys as they were sent, until null removes them.
 type olderProgram struct {
 	nodes map[uint64]map[string]json.RawMessage
 	made  []Change
 }
 
-// olderKeys are the keys that it knows, in the order in which it writes them.
+// olderKeys are the keys that the first release knows, in the order in which it writes them.
 var olderKeys = []string{"id", "name", "host", "port", "uid", "labels", "maintenance"}
 
 func (o *olderProgram) decide(t *testing.T, e Edit) {
@@ -60,10 +60,10 @@ func (o *olderProgram) decide(t *testing.T, e Edit) {
 	o.made = append(o.made, Change{ID: uint64(len(o.made) + 1), Action: e.Action, Data: "{" + data[1:] + "}"})
 }
 
-// What a program wrote that doesn't know some keys comes to the same list and the same digest as if it had known
-// them, whatever was sent.
+// After translation, the changes of an older program are identical to this version's, whatever values were sent for
+// the keys that it doesn't know.
 func TestTranslate(t *testing.T) {
-	values := map[string][]string{ // of each key that an older program may not know
+	values := map[string][]string{ // valid values for each optional key
 		"uid":          {`"0123456789abcdef0123456789abcdef"`},
 		"labels":       {`{"role":"db"}`},
 		"maintenance":  {`"2026-11-23T18:00:00Z"`},
@@ -88,7 +88,7 @@ func TestTranslate(t *testing.T) {
 		}
 		for _, first := range sent {
 			for _, second := range sent {
-				if key == "cluster_name" && second == first { // awa-agent doesn't send a name that the cluster has
+				if key == "cluster_name" && second == first { // awa-agent doesn't resend the current cluster name
 					second = "null"
 				}
 				t.Run(key+" "+first+" then "+second, func(t *testing.T) {
@@ -106,7 +106,7 @@ func TestTranslate(t *testing.T) {
 	}
 }
 
-// testTranslate has both programs decide the same edits.
+// testTranslate decides the same edits with both programs, and compares their changes.
 func testTranslate(t *testing.T, edits ...string) {
 	older, list := olderProgram{nodes: map[uint64]map[string]json.RawMessage{}}, NewList()
 	d := list.Draft()

@@ -7,7 +7,7 @@ import (
 	"are-we-alive/pkg/awa"
 )
 
-// Shares have about as many nodes each, and each node is watched by about as many agents.
+// Each agent watches about WatchShareSize nodes, and each node is watched by about that many agents.
 func TestWatchShare_even(t *testing.T) {
 	const n = 10_000
 	watchers := make([]int, n+1)
@@ -31,10 +31,10 @@ func TestWatchShare_even(t *testing.T) {
 	}
 }
 
-// uidOf is the uid of the agent with a number.
+// uidOf returns the uid of agent number i.
 func uidOf(i int) string { return fmt.Sprintf("%032x", i) }
 
-// A short list is watched by everybody.
+// In a short list, every agent watches every node.
 func TestWatchShare_short(t *testing.T) {
 	for _, nodes := range []int{0, 1, awa.WatchAllMost} {
 		for id := range uint64(1000) {
