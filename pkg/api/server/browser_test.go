@@ -11,7 +11,7 @@ import (
 
 const mozilla = "User-Agent: Mozilla/5.0 (X11; Linux x86_64; rv:140.0)"
 
-// TestHandler_browser refuses what a web page makes a browser send, and nothing that other programs do.
+// The agent refuses requests that a web page triggers in a browser, and accepts those of other programs.
 func TestHandler_browser(t *testing.T) {
 	const page = "requests from a web page (Origin or Sec-Fetch-Site) are refused: use awa-agent, check_awa or curl"
 	host := func(name string) string {
@@ -34,7 +34,7 @@ func TestHandler_browser(t *testing.T) {
 		"an edit":         {post("/v1/changes", deleteN2, "Origin: http://evil.example", "Content-Type: text/plain"), page},
 		"a push":          {post("/push", deleteN2, "origin: x"), page},
 		"a probe":         {post("/v1/probe", `{"nodes":[2]}`, "ORIGIN: x"), page},
-		"a preflight":     {message("OPTIONS", "/v1/changes", "", "Origin: x", "Access-Control-Request-Method: POST"), page},
+		"a preflight":     {rawRequest("OPTIONS", "/v1/changes", "", "Origin: x", "Access-Control-Request-Method: POST"), page},
 		"an unknown path": {get("/x", "Origin: x"), page},
 		"another site":    {get("/ping", "Sec-Fetch-Site: cross-site"), page},
 		"the same site":   {get("/ping", "Sec-Fetch-Site: same-origin"), page},
@@ -73,7 +73,7 @@ func TestHandler_browser(t *testing.T) {
 			s := NewServer(Config{Agent: agent, Log: slog.New(slog.DiscardHandler),
 				Hosts: func() []string { return []string{"n1", "", "web1.example.com"} }})
 			addr := testaid.Serve(t, s)
-			r := talk(t, addr, c.send)
+			r := roundTrip(t, addr, c.send)
 			if c.want == "" && r.StatusCode == 200 {
 				return
 			}
@@ -87,8 +87,7 @@ func TestHandler_browser(t *testing.T) {
 	}
 }
 
-// TestWeb_browser lets people look at the second port with a browser, and no
-// page read it.
+// A user can open the web port in a browser, but another web page can't read it.
 func TestWeb_browser(t *testing.T) {
 	addr, _ := openWeb(t, fakeWeb{})
 	for name, c := range map[string]struct {
@@ -104,7 +103,7 @@ func TestWeb_browser(t *testing.T) {
 		"an origin":               {[]string{"Origin: http://evil.example", "Sec-Fetch-Dest: document"}, 403},
 	} {
 		for _, path := range webPaths {
-			if r := talk(t, addr, get(path, c.headers...)); r.StatusCode != c.status {
+			if r := roundTrip(t, addr, get(path, c.headers...)); r.StatusCode != c.status {
 				t.Errorf("%s, %s: %s", name, path, r.Status)
 			}
 		}

@@ -12,7 +12,7 @@ import (
 	"are-we-alive/test/support/testaid"
 )
 
-// TestDocument_http holds docs/http-api.md to the calls, the codes of errors and the bounds.
+// docs/http-api.md must match the routes, error codes and limits in the code.
 func TestDocument_http(t *testing.T) {
 	read := func(path string) string {
 		t.Helper()
@@ -21,7 +21,7 @@ func TestDocument_http(t *testing.T) {
 		return string(b)
 	}
 	document := read("../../../docs/http-api.md")
-	says := func(want string) {
+	mustContain := func(want string) {
 		t.Helper()
 		if !strings.Contains(document, want) {
 			t.Errorf("docs/http-api.md does not say %q", want)
@@ -33,27 +33,30 @@ func TestDocument_http(t *testing.T) {
 		if r.role == awa.RoleMember && strings.Contains(among, "| `"+call+"` |") {
 			continue
 		}
-		says("\n## " + call + "\n\nRole " + string(r.role) + ".\n")
+		mustContain("\n## " + call + "\n\nRole " + string(r.role) + ".\n")
 	}
 	for _, path := range webPaths {
-		says("| `GET " + path + "` |")
+		mustContain("| `GET " + path + "` |")
 	}
 	codes := regexp.MustCompile(`Code\s+(?:awa\.)?Code = "(\w+)"|(?m)^\tErr\w+ Code = "(\w+)"|^\tCode\w+ +awa\.Code = "(\w+)"`)
 	found := 0
 	for _, m := range codes.FindAllStringSubmatch(read("../../awa/errors.go")+read("../internal/wire/wire.go"), -1) {
 		code := awa.Code(strings.Join(m[1:], ""))
 		status := statusOf(awa.Faultf(code, "x"))
-		if status == 500 && code != wire.CodeInternal { // which no agent answers with
+		if status == 500 && code != wire.CodeInternal { // agents never send this code
 			continue
 		}
 		found++
-		says(fmt.Sprintf("| `%s` | %d |", code, status))
+		mustContain(fmt.Sprintf("| `%s` | %d |", code, status))
 	}
 	if rows := len(regexp.MustCompile(`\| \d{3} \|`).FindAllString(document, -1)); found != rows {
 		t.Errorf("the table of errors has %d rows, and there are %d codes", rows, found)
 	}
 	all := limitsFor(maxConns)
-	row := func(what string, bound ...any) { t.Helper(); says("| " + what + " | " + fmt.Sprint(bound...) + " |") }
+	row := func(what string, bound ...any) {
+		t.Helper()
+		mustContain("| " + what + " | " + fmt.Sprint(bound...) + " |")
+	}
 	row("a request's head", maxHeader, " bytes")
 	row("a request's body", maxBody, " bytes")
 	row("a handshake, and a whole request", readTimeout)
@@ -63,7 +66,7 @@ func TestDocument_http(t *testing.T) {
 	row("connections with the cluster's key", all[awa.RoleMember])
 	row("a reader who reads nothing", writeTimeout)
 	row("connections to the `--web` port", maxWebConns)
-	says(fmt.Sprintf("at most %d of them, within `within_ms` and at most %v", maxProbe, probeTimeout))
-	says(fmt.Sprintf("The body has at most %d bytes of data.", awa.MaxData))
-	says(fmt.Sprintf("An answer holds at most %d;", maxEvents))
+	mustContain(fmt.Sprintf("at most %d of them, within `within_ms` and at most %v", maxProbe, probeTimeout))
+	mustContain(fmt.Sprintf("The body has at most %d bytes of data.", awa.MaxData))
+	mustContain(fmt.Sprintf("An answer holds at most %d;", maxEvents))
 }

@@ -18,15 +18,14 @@ import (
 	"are-we-alive/test/support/testaid"
 )
 
-// The ids that the fake agent goes by.
+// The fake agent's ids.
 const (
 	testUID     = "2965c4ba819f866b0b62263dab403dee"
 	testCluster = "d92d900e040fdfbd9ea5060a2ad48f9b"
 	testHistory = "1-abc71fa72cf3fd26"
 )
 
-// fakeAgent is an agent with a list in memory, the first and only of its
-// cluster: n1 is the agent itself, n2 another node.
+// fakeAgent is the only agent of its cluster, and keeps its list in memory. n1 is its own node, and n2 is another node.
 type fakeAgent struct {
 	self    awa.Self
 	status  awa.ClusterStatus
@@ -35,9 +34,9 @@ type fakeAgent struct {
 	mu      sync.Mutex
 	list    *awa.List
 	changes []awa.Change
-	heardAt uint64 // its state when it last heard of a caller
+	heardAt uint64 // its state at the last call of Heard
 	probed  []uint64
-	err     error // when not nil, the answer to everything that can fail
+	err     error // if not nil, every method that can fail returns it
 }
 
 func newFake(t testing.TB) *fakeAgent {
@@ -177,8 +176,8 @@ func (f *fakeAgent) Events(q awa.EventQuery) (awa.EventSet, error) {
 func (f *fakeAgent) Fits(awa.ParsedEdit) error { return nil }
 
 func (f *fakeAgent) Availability() ([]awa.NodeUptime, error) {
-	share := awa.Uptime{Online: awa.Seconds(1500 * time.Millisecond), Watched: awa.Seconds(2 * time.Second)}
-	return []awa.NodeUptime{{ID: 2, Name: "n2", Shares: [3]awa.Uptime{share, share, share}}}, f.err
+	uptime := awa.Uptime{Online: awa.Seconds(1500 * time.Millisecond), Watched: awa.Seconds(2 * time.Second)}
+	return []awa.NodeUptime{{ID: 2, Name: "n2", Shares: [3]awa.Uptime{uptime, uptime, uptime}}}, f.err
 }
 
 func (f *fakeAgent) Goodbye(awa.Caller, awa.StopReason) {}
@@ -191,15 +190,15 @@ func (f *fakeAgent) AcceptRaft(awa.Caller) error { return f.err }
 
 func (f *fakeAgent) RaftStream(conn net.Conn) { f.streams <- conn }
 
-// state is all that a request could have changed.
+// state returns a snapshot of everything that a request can change.
 func (f *fakeAgent) state() string {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	return fmt.Sprintf("%+v %+v", f.changes, f.list.Nodes())
 }
 
-// serve answers for an agent on a free port until the test ends. change, if
-// not nil, is applied to the server before it starts.
+// serve runs a server for agent on a free port until the test ends. If change is not nil, it can adjust the server
+// before it starts.
 func serve(t testing.TB, agent Agent, change func(*Server)) (addr string, log *testaid.Log) {
 	t.Helper()
 	log = &testaid.Log{}
@@ -210,7 +209,7 @@ func serve(t testing.TB, agent Agent, change func(*Server)) (addr string, log *t
 	return testaid.Serve(t, s), log
 }
 
-// send opens a connection, which ends with the test, and sends bytes over it.
+// send opens a connection and writes raw to it. The connection is closed when the test ends.
 func send(t *testing.T, addr, raw string) net.Conn {
 	t.Helper()
 	conn, err := net.Dial("tcp", addr)
@@ -242,8 +241,8 @@ func readReply(t *testing.T, r *bufio.Reader, request string) reply {
 	return reply{resp, string(body), err}
 }
 
-// talk sends a request over a new connection, and returns its whole answer.
-func talk(t *testing.T, addr, request string) reply {
+// roundTrip sends a request over a new connection, and returns the whole answer.
+func roundTrip(t *testing.T, addr, request string) reply {
 	t.Helper()
 	conn := send(t, addr, request)
 	defer conn.Close()
@@ -260,19 +259,19 @@ func awaitClose(t *testing.T, conn net.Conn) {
 	}
 }
 
-// refusal is the text of a reply that refuses.
+// refusal returns what reply.String returns for an error answer.
 func refusal(status int, code awa.Code, text string) string {
 	return fmt.Sprintf(`%d application/json {"error":%q,"code":%q}`, status, text, string(code))
 }
 
-func get(target string, headers ...string) string { return message("GET", target, "", headers...) }
+func get(target string, headers ...string) string { return rawRequest("GET", target, "", headers...) }
 
 func post(target, body string, headers ...string) string {
-	return message("POST", target, body, headers...)
+	return rawRequest("POST", target, body, headers...)
 }
 
-// message writes a request with a body, in HTTP/1.1.
-func message(method, target, body string, headers ...string) string {
+// rawRequest returns an HTTP/1.1 request with a body.
+func rawRequest(method, target, body string, headers ...string) string {
 	head := method + " " + target + " HTTP/1.1\r\nHost: n1\r\n"
 	for _, h := range headers {
 		head += h + "\r\n"
@@ -283,7 +282,7 @@ func message(method, target, body string, headers ...string) string {
 	return head + "\r\n" + body
 }
 
-// chunked writes a request whose body comes in chunks.
+// chunked returns a request with a chunked body.
 func chunked(method, target string, chunks ...string) string {
 	var b strings.Builder
 	b.WriteString(method + " " + target + " HTTP/1.1\r\nHost: n1\r\nTransfer-Encoding: chunked\r\n\r\n")

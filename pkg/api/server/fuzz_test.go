@@ -17,19 +17,23 @@ import (
 	"are-we-alive/test/support/testaid"
 )
 
-// script is a connection whose other side has said all it will say.
-type script struct {
+// scriptedConn is a connection that replays prepared input, and records what is written to it.
+type scriptedConn struct {
 	io.Reader
-	said bytes.Buffer
+	output bytes.Buffer
 }
 
-func (s *script) Write(b []byte) (int, error)      { return s.said.Write(b) }
-func (s *script) Close() error                     { return nil }
-func (s *script) LocalAddr() net.Addr              { return &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1), Port: 25483} }
-func (s *script) RemoteAddr() net.Addr             { return &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1), Port: 40000} }
-func (s *script) SetDeadline(time.Time) error      { return nil }
-func (s *script) SetReadDeadline(time.Time) error  { return nil }
-func (s *script) SetWriteDeadline(time.Time) error { return nil }
+func (s *scriptedConn) Write(b []byte) (int, error) { return s.output.Write(b) }
+func (s *scriptedConn) Close() error                { return nil }
+func (s *scriptedConn) LocalAddr() net.Addr {
+	return &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1), Port: 25483}
+}
+func (s *scriptedConn) RemoteAddr() net.Addr {
+	return &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1), Port: 40000}
+}
+func (s *scriptedConn) SetDeadline(time.Time) error      { return nil }
+func (s *scriptedConn) SetReadDeadline(time.Time) error  { return nil }
+func (s *scriptedConn) SetWriteDeadline(time.Time) error { return nil }
 
 // FuzzServer sends any bytes to both ports.
 func FuzzServer(f *testing.F) {
@@ -39,7 +43,7 @@ func FuzzServer(f *testing.F) {
 		}
 	}
 	for _, path := range append(webPaths[:], "/status", "/check?w=%00", "/sd?x=1", "//metrics", "/%6detrics") {
-		f.Add(get(path) + message("HEAD", path, "") + get("/sync?state=-1"))
+		f.Add(get(path) + rawRequest("HEAD", path, "") + get("/sync?state=-1"))
 		f.Add(post(path, "{}"))
 	}
 	f.Add(post("/v1/changes", `{"action":"CREATE","data":{"name":"n3","host":"h","port":1}}`, "Idempotency-Key: k"))
@@ -62,29 +66,31 @@ func FuzzRoute(f *testing.F) {
 		f.Add(route, "HEAD", query, "X: \n", body) // the line break ends the head
 	}
 	f.Fuzz(func(t *testing.T, route uint8, method, query, header, body string) {
-		fuzzServe(t, message(method, all[int(route)%len(all)].path+"?"+query, body, header))
+		fuzzServe(t, rawRequest(method, all[int(route)%len(all)].path+"?"+query, body, header))
 	})
 }
 
 const (
-	// fuzzAnswer is the most bytes of one answer of the fake agent, whose list
-	// holds two nodes and what the request adds.
+	// fuzzAnswer is the size limit for one answer. The fake agent's list has two nodes, plus those that the input adds.
 	fuzzAnswer = 64 << 10
-	// fuzzTime is far more than a request takes, on a busy machine too.
+	// fuzzTime is far longer than a request takes, even on a busy machine.
 	fuzzTime = 10 * time.Second
 )
 
-// fuzzServe feeds both servers bytes: each answer is whole and not too large, each refusal is one of ours, nothing is
-// logged, and what was only refused has changed nothing.
+// fuzzServe sends raw to both servers. Every answer must be complete and of limited size, every refusal must have our
+// JSON format, and nothing may be logged. If all requests are refused, the list must not change.
 func fuzzServe(t *testing.T, raw string) {
-	agent, logged := newFake(t), &testaid.Log{}
+	agent := newFake(t)
+	logged := &testaid.Log{}
 	log := slog.New(slog.NewTextHandler(logged, nil))
 	for _, s := range []*Server{NewServer(Config{Agent: agent, Log: log}), NewWebServer(fakeWeb{}.pages(), log, 0)} {
-		before, began := agent.state(), time.Now()
-		conn := &script{Reader: strings.NewReader(raw)}
+		before := agent.state()
+		began := time.Now()
+		conn := &scriptedConn{Reader: strings.NewReader(raw)}
 		s.http.ServeConn(s.guard.admit(conn)) // only the answers matter, not how the connection ends
-		size, took := conn.said.Len(), time.Since(began)
-		answers, done := fuzzAnswers(t, &conn.said, strings.Contains(raw, "HEAD"))
+		size := conn.output.Len()
+		took := time.Since(began)
+		answers, done := fuzzAnswers(t, &conn.output, strings.Contains(raw, "HEAD"))
 		if size > (answers+1)*fuzzAnswer || took > testaid.Stretch(fuzzTime) || logged.String() != "" {
 			t.Errorf("%d answers have %d bytes, took %v and logged %q", answers, size, took, logged)
 		}
@@ -94,11 +100,11 @@ func fuzzServe(t *testing.T, raw string) {
 	}
 }
 
-// fuzzAnswers reads answers until the end, or until one has no body though
-// its head says so, as those to HEAD. done reports whether something may have
-// been done.
-func fuzzAnswers(t *testing.T, said io.Reader, heads bool) (n int, done bool) {
-	for r := bufio.NewReader(said); ; n++ {
+// fuzzAnswers checks and counts the answers in output. heads is set if the input may have had HEAD requests, whose
+// answers announce a body but have none; reading stops at such an answer. done reports whether a request may have
+// succeeded.
+func fuzzAnswers(t *testing.T, output io.Reader, heads bool) (n int, done bool) {
+	for r := bufio.NewReader(output); ; n++ {
 		resp, err := http.ReadResponse(r, nil)
 		if err == io.ErrUnexpectedEOF || err == io.EOF {
 			return n, done || heads
@@ -120,7 +126,9 @@ func fuzzAnswers(t *testing.T, said io.Reader, heads bool) (n int, done bool) {
 		case heads && media == "application/json" && !json.Valid(body):
 			return n, true // it was the beginning of the next answer
 		case resp.StatusCode == http.StatusContinue:
-		case resp.StatusCode == http.StatusServiceUnavailable && media == plainText: // a check that is not OK
+			continue // the final answer follows
+		case resp.StatusCode == http.StatusServiceUnavailable && media == plainText:
+			continue // a health check that is not OK
 		case resp.StatusCode < 300:
 			done = true
 			if media == "application/json" && !json.Valid(body) {
@@ -128,8 +136,10 @@ func fuzzAnswers(t *testing.T, said io.Reader, heads bool) (n int, done bool) {
 			}
 		default:
 			var refusal wire.ErrorBody
-			if resp.StatusCode >= 500 && resp.StatusCode != 503 || media != "application/json" ||
-				json.Unmarshal(body, &refusal) != nil || refusal.Error == "" || refusal.Code == "" || !utf8.Valid(body) {
+			isInternalError := resp.StatusCode >= 500 && resp.StatusCode != 503
+			err := json.Unmarshal(body, &refusal)
+			isOurFormat := media == "application/json" && err == nil && refusal.Error != "" && refusal.Code != ""
+			if isInternalError || !isOurFormat || !utf8.Valid(body) {
 				t.Errorf("%d %s %q", resp.StatusCode, media, body)
 			}
 		}

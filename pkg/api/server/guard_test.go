@@ -25,7 +25,8 @@ type fakeConn struct {
 func (c *fakeConn) RemoteAddr() net.Addr { return &net.TCPAddr{IP: c.from.AsSlice()} }
 func (c *fakeConn) Close() error         { c.closed = true; return nil }
 
-// A client is an address and a letter: s stranger, c idle check, b busy check, m idle member, r Raft stream.
+// Each client is written as an address number and a letter: s stranger, c idle check, b busy check, m idle member,
+// r Raft stream. closed has the indexes of the clients that must be evicted.
 func TestGuard_evicts(t *testing.T) {
 	addrs := map[byte]string{'1': "192.0.2.1", '2': "192.0.2.2", '3': "192.0.2.3", '4': "::ffff:192.0.2.1",
 		'5': "2001:db8::5", '6': "2001:db8::6"}
@@ -79,16 +80,19 @@ func TestLimitsFor(t *testing.T) {
 	}
 }
 
-// A client without another request loses its connection, and so does one that reads no answer.
+// The server closes an idle connection, and a connection whose client doesn't read the answer.
 func TestServer_times(t *testing.T) {
 	const short = 200 * time.Millisecond
 	agent := newFake(t)
-	agent.status.Nodes = slices.Repeat(agent.status.Nodes[:1], 20_000) // an answer that no system's buffers hold
+	agent.status.Nodes = slices.Repeat(agent.status.Nodes[:1], 20_000) // too large for the socket buffers
 	addr, _ := serve(t, agent, func(s *Server) { s.http.IdleTimeout = short })
 	awaitClose(t, send(t, addr, get("/ping")))
 
 	var server *Server
-	addr, _ = serve(t, agent, func(s *Server) { s.http.WriteTimeout, server = short, s })
+	addr, _ = serve(t, agent, func(s *Server) {
+		s.http.WriteTimeout = short
+		server = s
+	})
 	send(t, addr, get("/v1/status")).Read(make([]byte, 1)) // the answer has begun
 	testaid.Eventually(t, "the connection is closed", func() bool { return server.http.GetCurrentConcurrency() == 0 })
 }

@@ -27,13 +27,13 @@ func newClient(t *testing.T) *api.Client {
 	return c
 }
 
-// scarce is a listener that is short of something for a while.
-type scarce struct {
+// failingListener returns the errors in errs from Accept, one at a time. For nil, it returns a connection.
+type failingListener struct {
 	net.Listener
 	errs []error
 }
 
-func (s *scarce) Accept() (net.Conn, error) {
+func (s *failingListener) Accept() (net.Conn, error) {
 	if len(s.errs) == 0 {
 		return nil, net.ErrClosed
 	}
@@ -49,7 +49,7 @@ func (s *scarce) Accept() (net.Conn, error) {
 func TestServer_shortage(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		log := &testaid.Log{}
-		p := listener{&scarce{errs: []error{syscall.EMFILE, syscall.ENFILE, syscall.ECONNABORTED, nil}},
+		p := listener{&failingListener{errs: []error{syscall.EMFILE, syscall.ENFILE, syscall.ECONNABORTED, nil}},
 			NewServer(Config{Log: slog.New(slog.NewTextHandler(log, nil))})}
 		begin := time.Now()
 		conn, err := p.Accept()
@@ -67,7 +67,7 @@ func TestServer_shortage(t *testing.T) {
 
 func newcomer() awa.Caller { return awa.Caller{UID: "u"} }
 
-// closedLate is a connection that somebody closes right after the answer to a request.
+// closedLate is a connection that appears closed as soon as the answer has been read.
 type closedLate struct{ net.Conn }
 
 func (c closedLate) SetDeadline(at time.Time) error {
@@ -77,7 +77,7 @@ func (c closedLate) SetDeadline(at time.Time) error {
 	return c.Conn.SetDeadline(at)
 }
 
-// TestServer_raft_closed wants an error that can be logged.
+// If a Raft stream is closed right after the upgrade, DialRaft returns an error that can be logged.
 func TestServer_raft_closed(t *testing.T) {
 	addr, _ := serve(t, newFake(t), nil)
 	c := api.NewClient(api.ClientConfig{
@@ -91,15 +91,14 @@ func TestServer_raft_closed(t *testing.T) {
 	}
 }
 
-// TestServer_slow has clients that stall, or send a byte now and then: the
-// time for a whole request is bounded.
+// The read timeout applies to the whole request, whether the client stalls or sends one byte at a time.
 func TestServer_slow(t *testing.T) {
 	const patience = 300 * time.Millisecond
 	addr, _ := serve(t, newFake(t), func(s *Server) { s.http.ReadTimeout = patience })
-	whole := post("/v1/changes", deleteN2+strings.Repeat(" ", 10_000)) // minutes, drop by drop
+	whole := post("/v1/changes", deleteN2+strings.Repeat(" ", 10_000)) // takes minutes to send byte by byte
 	want := refusal(408, awa.ErrBadInput, "the request did not arrive whole within 5s")
 	awaitClose(t, send(t, addr, ""))
-	for _, sent := range []int{1, 30, 200} { // a letter, half the head, a part of the body
+	for _, sent := range []int{1, 30, 200} { // one byte, half of the head, or part of the body
 		for _, pause := range []time.Duration{patience / 10, time.Hour} {
 			t.Run(fmt.Sprint(sent, " bytes, then one in ", pause), func(t *testing.T) {
 				t.Parallel()
@@ -126,16 +125,16 @@ func drip(ctx context.Context, w io.Writer, text string, pause time.Duration) {
 	}
 }
 
-// A push waits until the agent has fetched the change, which it does when it hears that the caller is ahead.
+// The server calls Heard before Push. Heard starts the sync that a push may have to wait for.
 func TestServer_tells_of_the_caller_before_its_push(t *testing.T) {
 	agent := newFake(t)
 	addr, _ := serve(t, agent, nil)
-	if r := talk(t, addr, post("/push", pushNext, ourAgent)); agent.Self().State != 3 || agent.heardAt != 2 {
+	if r := roundTrip(t, addr, post("/push", pushNext, ourAgent)); agent.Self().State != 3 || agent.heardAt != 2 {
 		t.Errorf("it heard of the caller at state %d: %s", agent.heardAt, r)
 	}
 }
 
-// A stream that was accepted just before its key was removed brings Raft nothing.
+// An open Raft stream delivers no more data after its key is removed.
 func TestRaft_keyRemoved(t *testing.T) {
 	agent := newFake(t)
 	self := agent.Self()

@@ -20,9 +20,8 @@ import (
 	"are-we-alive/test/support/testaid"
 )
 
-// long makes a fake agent whose list had n changes more, and has n nodes more
-// in its status.
-func long(t testing.TB, n int) *fakeAgent {
+// newLargeFake returns a fake agent with n more nodes in its list and its status.
+func newLargeFake(t testing.TB, n int) *fakeAgent {
 	t.Helper()
 	f := newFake(t)
 	for i := range n {
@@ -35,12 +34,13 @@ func long(t testing.TB, n int) *fakeAgent {
 	return f
 }
 
-// TestLongAnswers are the same in pages as in one piece.
+// An answer that is sent in pages is identical to one that is encoded in one piece.
 func TestLongAnswers(t *testing.T) {
 	const n = 700
-	agent := long(t, n)
+	agent := newLargeFake(t, n)
 	addr, log := serve(t, agent, nil)
-	changes, nodes := make([]wire.Change, len(agent.changes)), []wire.OldNode{}
+	changes := make([]wire.Change, len(agent.changes))
+	nodes := []wire.OldNode{}
 	body := wire.ChangesBody{Cluster: testCluster, History: agent.self.History, State: n + 2}
 	for i, c := range agent.changes {
 		changes[i] = wire.Change(c)
@@ -60,12 +60,13 @@ func TestLongAnswers(t *testing.T) {
 	} {
 		whole, err := wire.Encode(v)
 		testaid.NoError(t, err)
-		// HTTP/1.0 has no chunks: the length says what is whole.
-		requests := []string{get(target), message("HEAD", target, ""), "GET " + target + " HTTP/1.0\r\n\r\n"}
-		bodies, lengths := []string{string(whole), "", string(whole)}, []int{-1, -1, len(whole)}
-		in := bufio.NewReader(send(t, addr, strings.Join(requests, "")))
+		// HTTP/1.0 has no chunks, so the answer needs a Content-Length.
+		requests := []string{get(target), rawRequest("HEAD", target, ""), "GET " + target + " HTTP/1.0\r\n\r\n"}
+		bodies := []string{string(whole), "", string(whole)}
+		lengths := []int{-1, -1, len(whole)}
+		reader := bufio.NewReader(send(t, addr, strings.Join(requests, "")))
 		for i, request := range requests {
-			r := readReply(t, in, request)
+			r := readReply(t, reader, request)
 			if r.String() != "200 application/json "+bodies[i] || int(r.ContentLength) != lengths[i] {
 				t.Errorf("%s: length %d, %.300s\nwant %.300s", oneLine(request), r.ContentLength, r, bodies[i])
 			}
@@ -88,30 +89,30 @@ func TestLongAnswers(t *testing.T) {
 	}
 }
 
-// turning is an agent that does something at the third reading of its log.
-type turning struct {
+// changingAgent calls change just before the third call of Changes.
+type changingAgent struct {
 	*fakeAgent
-	read atomic.Int64
-	turn func(*fakeAgent)
+	read   atomic.Int64
+	change func(*fakeAgent)
 }
 
-func (a *turning) Changes(since uint64, limit int) ([]awa.Change, error) {
+func (a *changingAgent) Changes(since uint64, limit int) ([]awa.Change, error) {
 	if a.read.Add(1) == 3 {
-		a.turn(a.fakeAgent)
+		a.change(a.fakeAgent)
 	}
 	return a.fakeAgent.Changes(since, limit)
 }
 
-// TestLongAnswers_meanwhile has the list change in the middle of an answer.
+// If the list is replaced or can't be read during a long answer, the answer is cut off. A normal edit doesn't affect it.
 func TestLongAnswers_meanwhile(t *testing.T) {
 	for _, target := range []string{"/sync?state=0", "/v1/changes"} {
-		for logged, turn := range map[string]func(*fakeAgent){
+		for logged, change := range map[string]func(*fakeAgent){
 			"":                                   func(f *fakeAgent) { f.edit(t, awa.Delete, `{"id":2}`) }, // the answer stays whole
 			"input/output error":                 func(f *fakeAgent) { f.err = syscall.EIO },
 			"list was replaced while change 257": func(f *fakeAgent) { f.changes = f.changes[:200] },
 			"list was replaced":                  func(f *fakeAgent) { f.self.History = awa.NewHistory(f.self.History) },
 		} {
-			addr, log := serve(t, &turning{fakeAgent: long(t, 700), turn: turn}, nil)
+			addr, log := serve(t, &changingAgent{fakeAgent: newLargeFake(t, 700), change: change}, nil)
 			r := readReply(t, bufio.NewReader(send(t, addr, get(target))), "GET")
 			whole := logged == ""
 			if whole != (r.err == nil) || whole != json.Valid([]byte(r.body)) || strings.Contains(r.body, "DELETE") {
@@ -127,17 +128,17 @@ func TestLongAnswers_meanwhile(t *testing.T) {
 	}
 }
 
-// An error in the first page comes before the first byte, and is a refusal.
+// An error in the first page occurs before anything is sent, so the client gets a normal refusal.
 func TestLongAnswers_firstPage(t *testing.T) {
 	agent := newFake(t)
 	agent.changes[1].Data = "damaged"
 	addr, _ := serve(t, agent, nil)
-	if r := talk(t, addr, get("/v1/changes")); r.StatusCode < 400 {
+	if r := roundTrip(t, addr, get("/v1/changes")); r.StatusCode < 400 {
 		t.Error(r)
 	}
 }
 
-// A client is given up when it has fallen behind minRate by the stall time, whatever it has read before.
+// A client is disconnected when it falls behind minRate by the stall time. Reading fast earlier earns no credit.
 func TestPaced(t *testing.T) {
 	const stall, piece = 30 * time.Second, minRate // a piece is due each second
 	for name, c := range map[string]struct {
@@ -175,16 +176,16 @@ func TestPaced(t *testing.T) {
 	}
 }
 
-// TestLongAnswers_manyReaders has readers who don't read hold one result each: the
-// oldest are given up, and what is held stays below the bound.
+// Each client that doesn't read its answer keeps one sweep in memory. Above the memory limit, the server disconnects the
+// oldest of them.
 func TestLongAnswers_manyReaders(t *testing.T) {
-	agent := long(t, 3000)
+	agent := newLargeFake(t, 3000)
 	nodes := len(agent.status.Nodes)
 	addr, _ := serve(t, agent, func(s *Server) { s.guard.retained = 5 * nodes * nodeBytes })
 	var many []*bufio.Reader
 	for range 12 {
 		agent.mu.Lock()
-		agent.status.Nodes = append([]awa.NodeStatus{}, agent.status.Nodes...) // of another sweep
+		agent.status.Nodes = append([]awa.NodeStatus{}, agent.status.Nodes...) // a copy counts as a new sweep
 		agent.mu.Unlock()
 		r := bufio.NewReader(send(t, addr, get("/v1/status")))
 		r.Peek(1) // the answer has begun
@@ -202,11 +203,11 @@ func TestLongAnswers_manyReaders(t *testing.T) {
 	}
 }
 
-// TestProbe_many pings each node once, however often its id is there.
+// A probe pings each node once, even if the request repeats its id.
 func TestProbe_many(t *testing.T) {
 	agent := newFake(t)
 	addr, _ := serve(t, agent, nil)
-	r := talk(t, addr, post("/v1/probe", `{"nodes":[`+strings.Repeat("2,", maxProbe-2)+`1,2]}`))
+	r := roundTrip(t, addr, post("/v1/probe", `{"nodes":[`+strings.Repeat("2,", maxProbe-2)+`1,2]}`))
 	if r.StatusCode != 200 || !slices.Equal(agent.probed, []uint64{1, 2}) {
 		t.Errorf("%s, pinged %v", r.Status, agent.probed)
 	}

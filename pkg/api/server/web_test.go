@@ -16,9 +16,9 @@ import (
 
 var webPaths = [...]string{"/", "/metrics", "/sd", "/check", "/healthz"}
 
-// fakeWeb is what a web server shows. A check with a query is not OK.
+// fakeWeb provides the pages of a web server. Its /check fails if the request has a query.
 type fakeWeb struct {
-	err     error         // of every page
+	err     error         // returned by every page
 	metrics func() []byte // nil for a short text
 }
 
@@ -39,22 +39,21 @@ func (f fakeWeb) pages() map[string]Page {
 	return all
 }
 
-// openWeb answers for some pages on a free port until the test ends.
+// openWeb runs a web server on a free port until the test ends.
 func openWeb(t *testing.T, web fakeWeb) (addr string, log *testaid.Log) {
 	t.Helper()
 	log = &testaid.Log{}
 	return testaid.Serve(t, NewWebServer(web.pages(), slog.New(slog.NewTextHandler(log, nil)), 0)), log
 }
 
-// A page whose name was made to stand for 127.0.0.1 reads nothing. People do by any name of this machine, and
-// programs by any name at all.
+// DNS rebinding fails: a browser must use an IP address or a name of this machine. Other programs can use any name.
 func TestWeb_rebound(t *testing.T) {
 	addr, _ := openWeb(t, fakeWeb{})
 	for host, browser := range map[string]int{"evil.example:25484": 403, "127.0.0.1.evil.example": 403, addr: 200,
 		"web1": 200, "localhost:25484": 200, "[::1]:25484": 200} {
 		for agent, want := range map[string]int{"Mozilla/5.0": browser, "Prometheus/3.5.0": 200} {
 			for _, path := range webPaths {
-				r := talk(t, addr, fmt.Sprintf("GET %s HTTP/1.1\r\nHost: %s\r\nUser-Agent: %s\r\n\r\n", path, host, agent))
+				r := roundTrip(t, addr, fmt.Sprintf("GET %s HTTP/1.1\r\nHost: %s\r\nUser-Agent: %s\r\n\r\n", path, host, agent))
 				if r.StatusCode != want {
 					t.Errorf("%s asks for %s of %s: %d, want %d", agent, path, host, r.StatusCode, want)
 				}
@@ -63,7 +62,7 @@ func TestWeb_rebound(t *testing.T) {
 	}
 }
 
-// TestWeb fixes the answers with all headers. Only internal errors are logged.
+// TestWeb pins the answers with all their headers. Only internal errors are logged.
 func TestWeb(t *testing.T) {
 	var all strings.Builder
 	ask := func(pages fakeWeb, requests ...string) {
@@ -73,20 +72,22 @@ func TestWeb(t *testing.T) {
 		}
 		for _, request := range requests {
 			before := len(log.String())
-			r := talk(t, addr, request)
+			r := roundTrip(t, addr, request)
 			r.Header.Del("Date")
 			fmt.Fprintf(&all, "%s\n\t%d %v\n\t%#q\n", oneLine(request), r.StatusCode, r.Header, r.body)
-			if logged := log.String()[before:]; r.StatusCode == 500 && !strings.Contains(logged, "secret") ||
-				r.StatusCode != 500 && logged != "" {
+			logged := log.String()[before:]
+			missingLog := r.StatusCode == 500 && !strings.Contains(logged, "secret")
+			unwantedLog := r.StatusCode != 500 && logged != ""
+			if missingLog || unwantedLog {
 				t.Errorf("%s: logged %q", oneLine(request), logged)
 			}
 		}
 	}
-	ask(fakeWeb{}, fill(get("/@"), "", "?x=y", "metrics", "metrics?name[]=x", "sd", "healthz", "v1/status")...)
-	ask(fakeWeb{}, fill(get("/check@"), "", "?node=a%20b&label=x%3D1&node=", "?"+strings.Repeat("w&", maxParams+1))...)
-	ask(fakeWeb{}, fill(message("OPTIONS", "/@", ""), "", "check", "check?node=a", "healthz")...)
-	ask(fakeWeb{}, fill(post("/@", "{}"), "v1/changes", "sd", "check")...)
-	ask(fakeWeb{}, message("HEAD", "/sd", ""), message("GET", "/sd", "x"), message("DELETE", "/metrics", ""))
+	ask(fakeWeb{}, expand(get("/@"), "", "?x=y", "metrics", "metrics?name[]=x", "sd", "healthz", "v1/status")...)
+	ask(fakeWeb{}, expand(get("/check@"), "", "?node=a%20b&label=x%3D1&node=", "?"+strings.Repeat("w&", maxParams+1))...)
+	ask(fakeWeb{}, expand(rawRequest("OPTIONS", "/@", ""), "", "check", "check?node=a", "healthz")...)
+	ask(fakeWeb{}, expand(post("/@", "{}"), "v1/changes", "sd", "check")...)
+	ask(fakeWeb{}, rawRequest("HEAD", "/sd", ""), rawRequest("GET", "/sd", "x"), rawRequest("DELETE", "/metrics", ""))
 	ask(fakeWeb{}, post("/sd", strings.Repeat("x", maxWebBody+1)), get("/sd", "X: "+strings.Repeat("x", maxHeader)),
 		"\x16\x03\x01\x02\x00\x01\r\n\r\n")
 	for _, code := range []awa.Code{awa.ErrNoNodes, awa.ErrStarting, awa.ErrNotJoined, awa.ErrBadInput} {
@@ -97,24 +98,23 @@ func TestWeb(t *testing.T) {
 	testaid.Golden(t, "testdata/web.golden", all.String(), *update)
 }
 
-// A page of many pieces arrives whole, with its length.
+// A long page arrives complete, with a Content-Length.
 func TestWeb_longPage(t *testing.T) {
 	page := strings.Repeat("awa_x 123\n", pageBytes)
 	addr, _ := openWeb(t, fakeWeb{metrics: func() []byte { return []byte(page) }})
-	if r := talk(t, addr, get("/metrics")); r.body != page || int(r.ContentLength) != len(page) {
+	if r := roundTrip(t, addr, get("/metrics")); r.body != page || int(r.ContentLength) != len(page) {
 		t.Errorf("%d bytes with the length %d, want %d: %v", len(r.body), r.ContentLength, len(page), r.err)
 	}
 }
 
-// TestWeb_manyStrangers has strangers hold as many connections as they like, with and
-// without a request on them: Prometheus gets through.
+// Prometheus still gets an answer when other clients hold more connections than the limit, with or without requests.
 func TestWeb_manyStrangers(t *testing.T) {
 	addr, log := openWeb(t, fakeWeb{})
 	var many []net.Conn
 	for i := range maxWebConns + 100 {
 		many = append(many, send(t, addr, strings.Repeat(get("/metrics"), i%2)))
 	}
-	if r := talk(t, addr, get("/metrics")); r.body != "awa_x 1\n" {
+	if r := roundTrip(t, addr, get("/metrics")); r.body != "awa_x 1\n" {
 		t.Error(r)
 	}
 	for _, conn := range many[:100] {
@@ -125,7 +125,7 @@ func TestWeb_manyStrangers(t *testing.T) {
 	}
 }
 
-// TestWeb_Shutdown ends with its context, anyone who doesn't read what it asked for.
+// Shutdown returns when its context ends, even if a client doesn't read its answer.
 func TestWeb_Shutdown(t *testing.T) {
 	ln, err := net.Listen("tcp", "127.0.0.1:0")
 	testaid.NoError(t, err)

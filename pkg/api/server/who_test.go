@@ -25,10 +25,10 @@ import (
 	"are-we-alive/test/support/testaid"
 )
 
-// secretName is a node's name that no stranger may learn.
+// secretName is a node name that a client without a key must never see.
 const secretName = "db-prod-3"
 
-// runWithKey starts an agent with a key, the first of its cluster. The changes are made to its configuration.
+// runWithKey starts the first agent of a cluster, with a key. changes can adjust its configuration.
 func runWithKey(t *testing.T, key trust.Key, changes ...func(*daemon.Config)) (d *daemon.Daemon, keyFile string) {
 	t.Helper()
 	keyFile = filepath.Join(t.TempDir(), "cluster.key")
@@ -54,7 +54,7 @@ func runWithKey(t *testing.T, key trust.Key, changes ...func(*daemon.Config)) (d
 	return d, keyFile
 }
 
-// withKey is the TLS of a client that does not mind who answers: it looks for what strangers learn.
+// withKey returns a client's TLS configuration. It doesn't verify the server, so that tests see all that the server sends.
 func withKey(t *testing.T, key trust.Key, role awa.Role) *tls.Config {
 	t.Helper()
 	ring, err := trust.NewClient([]trust.Key{key}, role)
@@ -64,13 +64,13 @@ func withKey(t *testing.T, key trust.Key, role awa.Role) *tls.Config {
 	return config
 }
 
-// caller is somebody who calls an agent. The tests of pkg/trust have all other certificates that are refused.
+// caller is a client of an agent. The tests of pkg/trust cover the other kinds of rejected certificates.
 type caller struct {
 	config *tls.Config // nil: no TLS at all
-	role   awa.Role    // "" is let in as nobody
+	role   awa.Role    // "" if the agent must reject it
 }
 
-// dial opens a connection, which ends with the test.
+// dial opens a connection, which is closed when the test ends.
 func dial(t *testing.T, d *daemon.Daemon, config *tls.Config) net.Conn {
 	t.Helper()
 	conn, err := net.Dial("tcp", d.Addr())
@@ -83,7 +83,7 @@ func dial(t *testing.T, d *daemon.Daemon, config *tls.Config) net.Conn {
 	return tls.Client(conn, config)
 }
 
-// ask makes a call, such as "GET /ping", and returns all that comes back.
+// ask makes a call, such as "GET /ping". answer has the headers and the body.
 func ask(conn net.Conn, call, body string) (status int, answer string, err error) {
 	if !strings.Contains(call, "?") {
 		call += "?state=-1" // which /sync requires
@@ -109,7 +109,7 @@ func calls() map[string]awa.Role {
 	return all
 }
 
-// TestAccess has everybody call everything.
+// TestAccess tries every call with every kind of client.
 func TestAccess(t *testing.T) {
 	key := trust.NewKey()
 	d, _ := runWithKey(t, key)
@@ -127,7 +127,7 @@ func TestAccess(t *testing.T) {
 		"member role":     {member, awa.RoleMember},
 	} {
 		body := `{"action":"DELETE","data":{"id":1}}`
-		if c.role == awa.RoleMember { // it would be done
+		if c.role == awa.RoleMember { // a member's DELETE would succeed and change the list
 			body = "{}"
 		}
 		for call, need := range calls() {
@@ -152,7 +152,7 @@ func TestAccess(t *testing.T) {
 	}
 }
 
-// expects reports whether an answer is right for the caller. Without one, status is 0.
+// expects reports whether an answer is right for the caller. status is 0 if there was no answer.
 func (c caller) expects(call string, need awa.Role, status int, answer string) bool {
 	has := func(text string) bool { return strings.Contains(answer, text) || strings.HasPrefix(call, "HEAD") }
 	learns := strings.Contains(answer, secretName) || strings.Contains(answer, "127.0.0.1")
@@ -170,7 +170,7 @@ func (c caller) expects(call string, need awa.Role, status int, answer string) b
 	case strings.HasSuffix(call, " /v1/notified"):
 		return status == http.StatusOK
 	}
-	return status == http.StatusBadRequest // its body was looked at
+	return status == http.StatusBadRequest // access was granted, and the empty body is invalid
 }
 
 // Only the cluster key shows an agent's channels, because an id lets its reader test guesses of a URL.
@@ -233,8 +233,7 @@ func TestAccess_channels(t *testing.T) {
 	}
 }
 
-// Anyone who has an open connection when the key is removed is nobody from then
-// on: the same answer to everything.
+// After a key is removed, its open connections get the same refusal for every call, and are then closed.
 func TestAccess_removedKey(t *testing.T) {
 	old := trust.NewKey()
 	d, keyFile := runWithKey(t, old)
@@ -253,8 +252,8 @@ func TestAccess_removedKey(t *testing.T) {
 	for call := range calls() {
 		method, _, _ := strings.Cut(call, " ")
 		status, answer, err := ask(open[call], call, "{}")
-		if err != nil || status != http.StatusForbidden || method != "HEAD" && !strings.HasSuffix(answer, want) ||
-			strings.Contains(answer, "Allow") {
+		wrongBody := method != "HEAD" && !strings.HasSuffix(answer, want)
+		if err != nil || status != http.StatusForbidden || wrongBody || strings.Contains(answer, "Allow") {
 			t.Errorf("%s: %d %s, %v", call, status, answer, err)
 		}
 		if n, err := open[call].Read(make([]byte, 1)); n != 0 || !errors.Is(err, io.EOF) {
