@@ -14,20 +14,20 @@ func TestNames_Addresses(t *testing.T) {
 		lookup func(context.Context) ([]string, error)
 		want   string // the addresses or the error
 	}
-	found := step{says("10.0.0.1", "2001:db8::1"), first}
-	silent := after(time.Hour, unknown)
+	found := step{resolvesTo("10.0.0.1", "2001:db8::1"), first}
+	silent := delayed(time.Hour, notFound)
 	for name, steps := range map[string][]step{
-		"the address changes":    {found, {says("10.0.0.2"), second}},
-		"the name is gone":       {found, {unknown, "resolve: no such host"}},
-		"the server fails":       {found, {failing, first}},
+		"the address changes":    {found, {resolvesTo("10.0.0.2"), second}},
+		"the name is gone":       {found, {notFound, "resolve: no such host"}},
+		"the server fails":       {found, {serverFailure, first}},
 		"the server is silent":   {found, {silent, first}},
-		"a first lookup is slow": {{after(500*ms, says("10.0.0.2")), second}},
-		"a first lookup fails":   {{failing, "resolve: name server 10.0.0.53: server misbehaving"}},
+		"a first lookup is slow": {{delayed(500*ms, resolvesTo("10.0.0.2")), second}},
+		"a first lookup fails":   {{serverFailure, "resolve: name server 10.0.0.53: server misbehaving"}},
 		"a first lookup hangs":   {{silent, "resolve: " + errNoAnswer.Error()}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				w := &world{}
+				w := &fakeNetwork{}
 				names := w.client(t).names
 				for i, step := range steps {
 					w.lookup = step.lookup

@@ -15,17 +15,17 @@ import (
 	"are-we-alive/pkg/awa"
 )
 
-// scripted is a connection to a server whose answer is known before.
-type scripted struct {
+// scriptedConn is a connection that replays a prepared answer and discards what is written to it.
+type scriptedConn struct {
 	net.Conn
 	answer io.Reader
 	closed *bool
 }
 
-func (s scripted) Read(b []byte) (int, error) { return s.answer.Read(b) }
-func (scripted) Write(b []byte) (int, error)  { return len(b), nil }
-func (s scripted) Close() error               { *s.closed = true; return nil }
-func (scripted) SetDeadline(time.Time) error  { return nil }
+func (s scriptedConn) Read(b []byte) (int, error) { return s.answer.Read(b) }
+func (scriptedConn) Write(b []byte) (int, error)  { return len(b), nil }
+func (s scriptedConn) Close() error               { *s.closed = true; return nil }
+func (scriptedConn) SetDeadline(time.Time) error  { return nil }
 
 const (
 	testUID  = "2965c4ba819f866b0b62263dab403dee"
@@ -47,47 +47,47 @@ const (
 	goodEdit   = `{"id":3,"node":` + goodNode + `}`
 	goodEvents = `{"agent":"n1","newest":9,"through":9,"events":[{"id":9,"at":"2026-11-23T18:00:00Z","event":"offline",` +
 		`"node_id":7,"node":"n7","verdict":"offline","before":"online","lasted_s":1.5,"why":"no answer"}]}`
-	goodShares = `{"agent":"n1","nodes":[{"id":7,"name":"n7","shares":[{"online_s":1,"watched_s":2},` +
+	goodUptimes = `{"agent":"n1","nodes":[{"id":7,"name":"n7","shares":[{"online_s":1,"watched_s":2},` +
 		`{"online_s":1,"watched_s":2},{"online_s":1,"watched_s":2}]}]}`
-	syncHeads = "Awa-Cluster: c\r\nAwa-History: 1-ab\r\nAwa-State: 3\r\n"
+	syncHeaders = "Awa-Cluster: c\r\nAwa-History: 1-ab\r\nAwa-State: 3\r\n"
 )
 
-// theEdit is what goodEdit answers.
-func theEdit() awa.Edit {
+// testEdit returns the edit that goodEdit is the answer to.
+func testEdit() awa.Edit {
 	return awa.Edit{Action: awa.Create, Data: []byte(`{"name":"n7","host":"10.0.0.7","port":25483}`), Key: "k"}
 }
 
-// oneCall is a call with a valid answer.
-type oneCall struct {
-	bound Bound
-	heads string // of its answer, besides the length
-	body  string // "" for a Raft stream
-	make  func(context.Context, *Client) (any, error)
+// testCall is a client call, together with a valid answer to it.
+type testCall struct {
+	bound   Bound
+	headers string // the answer's headers, except Content-Length
+	body    string // "" for a Raft stream
+	make    func(context.Context, *Client) (any, error)
 }
 
-// scriptedAddr is the address of every oneCall. Its client must have a Dial.
+// scriptedAddr is the address of every testCall. Nothing listens there, so the client needs a fake Dial.
 const scriptedAddr = "127.0.0.1:1"
 
-// answered makes the call to a server that answers with raw.
-func (c oneCall) answered(raw string) (result any, closed bool, err error) {
+// runAgainst makes the call to a fake server that answers with raw. closed reports whether the client hung up.
+func (c testCall) runAgainst(raw string) (result any, closed bool, err error) {
 	client := NewClient(ClientConfig{Dial: func(context.Context, string, string) (net.Conn, error) {
-		return scripted{answer: strings.NewReader(raw), closed: &closed}, nil
+		return scriptedConn{answer: strings.NewReader(raw), closed: &closed}, nil
 	}})
 	result, err = c.make(context.Background(), client)
 	return result, closed, err
 }
 
-// with returns the call's answer with a body.
-func (c oneCall) with(body string) string {
+// answerWith returns a successful HTTP answer to the call, with the given body.
+func (c testCall) answerWith(body string) string {
 	if c.body == "" {
-		return said(101, c.heads, body)
+		return httpAnswer(101, c.headers, body)
 	}
-	return said(200, c.heads, body)
+	return httpAnswer(200, c.headers, body)
 }
 
-// said returns an answer as a server sends it.
-func said(status int, heads, body string) string {
-	return fmt.Sprintf("HTTP/1.1 %d X\r\n%sContent-Length: %d\r\n\r\n%s", status, heads, len(body), body)
+// httpAnswer returns a raw HTTP answer.
+func httpAnswer(status int, headers, body string) string {
+	return fmt.Sprintf("HTTP/1.1 %d X\r\n%sContent-Length: %d\r\n\r\n%s", status, headers, len(body), body)
 }
 
 // allocated returns how many bytes f allocates.
@@ -99,7 +99,7 @@ func allocated(f func()) int {
 	return int(after.TotalAlloc - before.TotalAlloc)
 }
 
-var allCalls = map[string]oneCall{
+var allCalls = map[string]testCall{
 	"GET /ping": {PingBound(), "", goodPing, func(ctx context.Context, c *Client) (any, error) {
 		return c.Ping(ctx, scriptedAddr, false)
 	}},
@@ -115,20 +115,20 @@ var allCalls = map[string]oneCall{
 	"POST /v1/probe": {ProbeBound(1), "", goodProbe, func(ctx context.Context, c *Client) (any, error) {
 		return c.Probe(ctx, scriptedAddr, []uint64{7}, time.Second)
 	}},
-	"GET /sync": {ChangesBound(1), syncHeads, "[" + goodChange + "]", func(ctx context.Context, c *Client) (any, error) {
+	"GET /sync": {ChangesBound(1), syncHeaders, "[" + goodChange + "]", func(ctx context.Context, c *Client) (any, error) {
 		return c.Sync(ctx, scriptedAddr, awa.Position{State: 2}, 1)
 	}},
 	"GET /v1/changes": {ChangesBound(1), "", goodChanges, func(ctx context.Context, c *Client) (any, error) {
 		return c.Changes(ctx, scriptedAddr, 2, 1)
 	}},
 	"POST /v1/changes": {EditBound(), "", goodEdit, func(ctx context.Context, c *Client) (any, error) {
-		id, node, err := c.Edit(ctx, scriptedAddr, theEdit(), 0)
+		id, node, err := c.Edit(ctx, scriptedAddr, testEdit(), 0)
 		return wire.EditAnswer{ID: id, Node: &node}, err
 	}},
 	"GET /v1/events": {EventsBound(1), "", goodEvents, func(ctx context.Context, c *Client) (any, error) {
 		return c.Events(ctx, scriptedAddr, awa.EventQuery{Limit: 1})
 	}},
-	"GET /v1/availability": {AvailabilityBound(), "", goodShares, func(ctx context.Context, c *Client) (any, error) {
+	"GET /v1/availability": {AvailabilityBound(), "", goodUptimes, func(ctx context.Context, c *Client) (any, error) {
 		_, all, err := c.Availability(ctx, scriptedAddr)
 		return all, err
 	}},
@@ -149,7 +149,8 @@ var allCalls = map[string]oneCall{
 	}},
 }
 
-// framings complete a head, and pad a body to n bytes with its framing. The head's length doesn't depend on n.
+// framings are the ways in which HTTP marks the end of a body. Each function completes the head, and pads the body to
+// n bytes including its framing. The head's length doesn't depend on n.
 var framings = map[string]func(head, body string, n int) (string, string){
 	"a length": func(head, body string, n int) (string, string) {
 		return fmt.Sprintf("%sContent-Length: %012d\r\n\r\n", head, n), body + strings.Repeat(" ", n-len(body))
@@ -164,23 +165,24 @@ var framings = map[string]func(head, body string, n int) (string, string){
 	},
 }
 
-// TestClient_bounds_bytes answers every call with just as many bytes as it
-// takes, in every way that it can be made longer, and of one more.
+// Every call accepts an answer of exactly its size limit, and rejects one more byte, with each framing.
 func TestClient_bounds_bytes(t *testing.T) {
 	for name, c := range allCalls {
-		for way, frame := range framings {
-			if c.body == "" || c.bound.Bytes > 1<<20 && (way != "a length" || name == "GET /v1/view") {
-				continue // large ones are read by the same code
+		for framing, frame := range framings {
+			isLarge := c.bound.Bytes > 1<<20
+			isRedundant := framing != "a length" || name == "GET /v1/view"
+			if c.body == "" || (isLarge && isRedundant) {
+				continue // large answers are slow to test, and are read by the same code
 			}
-			head, _ := frame(ok200+c.heads, c.body, 1000)
-			head, body := frame(ok200+c.heads, c.body, c.bound.Bytes-len(head))
-			if _, _, err := c.answered(head + body); err != nil {
-				t.Errorf("%s by %s: %v", name, way, err)
+			head, _ := frame(ok200+c.headers, c.body, 1000)
+			head, body := frame(ok200+c.headers, c.body, c.bound.Bytes-len(head))
+			if _, _, err := c.runAgainst(head + body); err != nil {
+				t.Errorf("%s by %s: %v", name, framing, err)
 			}
-			head, body = frame(ok200+c.heads, c.body, len(body)+1)
-			_, closed, err := c.answered(head + body)
+			head, body = frame(ok200+c.headers, c.body, len(body)+1)
+			_, closed, err := c.runAgainst(head + body)
 			if !isNoAgent(err, fmt.Sprintf("(its answer is larger than %d KiB)", c.bound.Bytes>>10)) || !closed {
-				t.Errorf("%s by %s, one byte more: %v, closed %v", name, way, err, closed)
+				t.Errorf("%s by %s, one byte more: %v, closed %v", name, framing, err, closed)
 			}
 		}
 	}
@@ -196,8 +198,7 @@ func failedAt(err error, stage awa.Stage) bool {
 	return ok && ping.Stage == stage
 }
 
-// TestClient_bounds_refusal has every call refused, by as many bytes as a
-// refusal may have and by one more.
+// Every call reports a refusal of MaxRefusal bytes. With one more byte, it reports only the HTTP status.
 func TestClient_bounds_refusal(t *testing.T) {
 	const status, text = "HTTP/1.1 503 No\r\n", `{"error":"it stops","code":"stopping"}`
 	for name, c := range allCalls {
@@ -205,18 +206,18 @@ func TestClient_bounds_refusal(t *testing.T) {
 		if name == "GET /ping" {
 			want = awa.Fault{Code: awa.ErrNoAgent, Text: "what answers there refuses a ping: it stops"}
 		}
-		for way, frame := range framings {
-			if way == "the end of the connection" { // which no agent uses for a refusal
+		for framing, frame := range framings {
+			if framing == "the end of the connection" { // agents never frame a refusal that way
 				continue
 			}
 			var fault *awa.Fault
 			head, body := frame(status, text, MaxRefusal)
-			if _, _, err := c.answered(head + body); !errors.As(err, &fault) || *fault != want {
-				t.Errorf("%s by %s: %v", name, way, err)
+			if _, _, err := c.runAgainst(head + body); !errors.As(err, &fault) || *fault != want {
+				t.Errorf("%s by %s: %v", name, framing, err)
 			}
 			head, body = frame(status, text, MaxRefusal+1)
-			if _, closed, err := c.answered(head + body); !isNoAgent(err, "(HTTP status 503)") || !closed {
-				t.Errorf("%s by %s, one byte more: %v, closed %v", name, way, err, closed)
+			if _, closed, err := c.runAgainst(head + body); !isNoAgent(err, "(HTTP status 503)") || !closed {
+				t.Errorf("%s by %s, one byte more: %v, closed %v", name, framing, err, closed)
 			}
 		}
 	}
@@ -225,12 +226,12 @@ func TestClient_bounds_refusal(t *testing.T) {
 // Endless nesting doesn't overflow the stack.
 func TestClient_bounds_nesting(t *testing.T) {
 	for name, c := range allCalls {
-		if c.bound == PushBound() || c.bound == RaftBound() { // nobody decodes them
+		if c.bound == PushBound() || c.bound == RaftBound() { // these answers are not decoded as JSON
 			continue
 		}
 		size := min(c.bound.Bytes, 1<<20) - 1<<10
 		for _, open := range []string{"[", `{"a":`, `{"status":[`, `{"nodes":[`, `{"data":`, `{"node":`} {
-			if _, _, err := c.answered(c.with(strings.Repeat(open, size/len(open)))); !isNoAgent(err, "") {
+			if _, _, err := c.runAgainst(c.answerWith(strings.Repeat(open, size/len(open)))); !isNoAgent(err, "") {
 				t.Errorf("%s with nested %s: %v", name, open, err)
 			}
 		}

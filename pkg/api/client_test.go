@@ -28,9 +28,8 @@ func newClient(t *testing.T) *Client {
 	return c
 }
 
-// peer is the other side of a client: each connection is served by f. It
-// counts, and waits for its connections to end when the test does, so that a
-// client that leaks one fails the test.
+// peer is a TCP server for a client under test. It counts its connections. When the test ends, it waits for the client
+// to close them all, so a leaked connection fails the test.
 type peer struct {
 	addr  string
 	conns atomic.Int32 // opened so far
@@ -52,7 +51,7 @@ func newPeer(t *testing.T, f func(conn net.Conn, n int)) *peer {
 			n := int(p.conns.Add(1))
 			all.Go(func() {
 				f(conn, n)
-				// The client's end shows as the end of what it sends.
+				// Read until the client closes the connection.
 				if _, err := io.Copy(io.Discard, conn); err != nil && awa.IsTimeout(err) {
 					t.Errorf("connection %d to %s is still open", n, p.addr)
 				}
@@ -73,12 +72,12 @@ func readRequest(conn net.Conn) bool {
 	return err == nil
 }
 
-var pong = said(200, "", goodPing)
+var pingAnswer = httpAnswer(200, "", goodPing)
 
-// pongs answers each request as a ping.
-func pongs(conn net.Conn, _ int) {
+// servePings answers every request with a ping answer.
+func servePings(conn net.Conn, _ int) {
 	for readRequest(conn) {
-		io.WriteString(conn, pong)
+		io.WriteString(conn, pingAnswer)
 	}
 }
 
@@ -90,18 +89,18 @@ func mustPing(t *testing.T, c *Client, addr string, fresh bool) {
 	}
 }
 
-// silence is a Dial whose connections never answer.
-func silence(context.Context, string, string) (net.Conn, error) {
+// dialSilent is a Dial whose connections never answer.
+func dialSilent(context.Context, string, string) (net.Conn, error) {
 	near, far := net.Pipe()
 	go io.Copy(io.Discard, far)
 	return near, nil
 }
 
-// TestClient_cancel ends each call at each stage by its context.
+// Canceling the context ends every call at once, both while it connects and while it waits for the answer.
 func TestClient_cancel(t *testing.T) {
-	stuck := (&world{silent: []string{"127.0.0.1"}}).dial
+	stuck := (&fakeNetwork{silent: []string{"127.0.0.1"}}).dial
 	for name, call := range allCalls {
-		for stage, dial := range map[awa.Stage]Dial{awa.StageConnect: stuck, awa.StageReply: silence} {
+		for stage, dial := range map[awa.Stage]Dial{awa.StageConnect: stuck, awa.StageReply: dialSilent} {
 			synctest.Test(t, func(t *testing.T) {
 				ctx, cancel := context.WithCancel(t.Context())
 				time.AfterFunc(time.Second, cancel)
@@ -115,19 +114,19 @@ func TestClient_cancel(t *testing.T) {
 	}
 }
 
-// TestClient_keptConnections counts the connections for three pings and a fresh one.
+// The client reuses a connection only when that is safe. Each case sends three normal pings and a fresh one.
 func TestClient_keptConnections(t *testing.T) {
 	for name, test := range map[string]struct {
 		answer    string
-		closes    bool // the server, after each answer
-		closeIdle bool // the client, during the first call: the key of that connection may be gone
+		closes    bool // the server closes the connection after each answer
+		closeIdle bool // the client calls CloseIdle during the first call, as it does when its keys change
 		conns     int32
 	}{
-		"one serves many calls":      {answer: pong, conns: 2},
-		"closed between calls":       {answer: pong, closes: true, conns: 4},
-		"more than was asked for":    {answer: pong + strings.Replace(pong, "n1", "n2", 1), conns: 4},
-		"it says that it will close": {answer: said(200, "Connection: close\r\n", goodPing), conns: 4},
-		"CloseIdle during a call":    {answer: pong, closeIdle: true, conns: 3},
+		"one serves many calls":   {answer: pingAnswer, conns: 2},
+		"closed between calls":    {answer: pingAnswer, closes: true, conns: 4},
+		"more than was asked for": {answer: pingAnswer + strings.Replace(pingAnswer, "n1", "n2", 1), conns: 4},
+		"Connection: close":       {answer: httpAnswer(200, "Connection: close\r\n", goodPing), conns: 4},
+		"CloseIdle during a call": {answer: pingAnswer, closeIdle: true, conns: 3},
 	} {
 		c := newClient(t)
 		p := newPeer(t, func(conn net.Conn, n int) {
@@ -151,7 +150,7 @@ func TestClient_keptConnections(t *testing.T) {
 	}
 }
 
-// An answer that comes too late is not taken for that of the next call.
+// A late answer is not mistaken for the answer to the next call.
 func TestClient_lateAnswer(t *testing.T) {
 	ctx, giveUp := context.WithCancel(t.Context())
 	defer giveUp()
@@ -159,9 +158,9 @@ func TestClient_lateAnswer(t *testing.T) {
 		if n == 1 && readRequest(conn) {
 			giveUp()
 			readRequest(conn)
-			io.WriteString(conn, strings.Replace(pong, "n1", "n2", 1))
+			io.WriteString(conn, strings.Replace(pingAnswer, "n1", "n2", 1))
 		}
-		pongs(conn, n)
+		servePings(conn, n)
 	})
 	c := newClient(t)
 	if _, err := c.Ping(ctx, p.addr, false); !errors.Is(err, context.Canceled) {
@@ -170,27 +169,28 @@ func TestClient_lateAnswer(t *testing.T) {
 	mustPing(t, c, p.addr, false)
 }
 
-// An edit is sent once, so it takes no kept connection that is closed already. If the connection breaks later, the
-// caller must learn that the edit may have been made. A push is simply repeated.
+// An edit is sent only once, so the client skips pooled connections that are already closed. If the connection breaks
+// after sending, the error shows that the edit may have been applied. A push is simply retried.
 func TestClient_sendsEditOnce(t *testing.T) {
 	for name, test := range map[string]struct {
-		call, lastWord string
-		during         bool // the server closes after it has read the call
-		conns          int32
+		call, finalAnswer string
+		during            bool // the server closes after it has read the call
+		conns             int32
 	}{
-		"closed":                  {call: "POST /v1/changes", conns: 2},
-		"closed with a last word": {call: "POST /v1/changes", lastWord: said(408, "", ""), conns: 2},
-		"closed during an edit":   {call: "POST /v1/changes", during: true, conns: 1},
-		"closed during a push":    {call: "POST /push", during: true, conns: 2},
+		"closed":                {call: "POST /v1/changes", conns: 2},
+		"closed after a 408":    {call: "POST /v1/changes", finalAnswer: httpAnswer(408, "", ""), conns: 2},
+		"closed during an edit": {call: "POST /v1/changes", during: true, conns: 1},
+		"closed during a push":  {call: "POST /push", during: true, conns: 2},
 	} {
-		call, closed := allCalls[test.call], make(chan struct{})
+		call := allCalls[test.call]
+		closed := make(chan struct{})
 		p := newPeer(t, func(conn net.Conn, n int) {
 			if readRequest(conn) && n > 1 {
-				io.WriteString(conn, call.with(call.body))
+				io.WriteString(conn, call.answerWith(call.body))
 				return
 			}
-			io.WriteString(conn, pong)
-			io.WriteString(conn, test.lastWord)
+			io.WriteString(conn, pingAnswer)
+			io.WriteString(conn, test.finalAnswer)
 			if test.during {
 				readRequest(conn)
 			}
@@ -205,13 +205,16 @@ func TestClient_sendsEditOnce(t *testing.T) {
 			<-closed
 		}
 		_, err := call.make(t.Context(), c)
-		if n := p.conns.Load(); n != test.conns || n == 1 && !failedAt(err, awa.StageReply) || n == 2 && err != nil {
+		n := p.conns.Load()
+		hidesBreak := n == 1 && !failedAt(err, awa.StageReply)
+		secondFailed := n == 2 && err != nil
+		if n != test.conns || hidesBreak || secondFailed {
 			t.Errorf("%s: %d connections: %v", name, n, err)
 		}
 	}
 }
 
-// TLS refuses a key with the first answer. Such an edit must not pass for one that may have been made.
+// In TLS 1.3, a key is rejected only with the first answer. The error must still show that the edit was not applied.
 func TestClient_Secure_edit(t *testing.T) {
 	key := trust.NewKey()
 	agent, err := trust.NewAgent([]trust.Key{key}, testUID, "n1")
@@ -219,13 +222,13 @@ func TestClient_Secure_edit(t *testing.T) {
 	ring, err := trust.NewClient([]trust.Key{trust.NewKey(), key}, awa.RoleCheck)
 	testaid.NoError(t, err)
 	p := newPeer(t, func(conn net.Conn, _ int) { tls.Server(conn, agent.Server()).Handshake() })
-	_, _, err = NewClient(ClientConfig{Secure: ring.Secure}).Edit(t.Context(), p.addr, theEdit(), 0)
+	_, _, err = NewClient(ClientConfig{Secure: ring.Secure}).Edit(t.Context(), p.addr, testEdit(), 0)
 	if !failedAt(err, awa.StageTLS) {
 		t.Error(err)
 	}
 }
 
-// A server of the original program is known by its answer to a ping, without a key.
+// The client recognizes the original program by its ping answer, but only if it has no key.
 func TestPing_original(t *testing.T) {
 	for body, want := range map[string]*awa.Self{
 		`{"status":{"macaddr":"1a:d6:6e:ce:b5:5f","db_state":12,"time":1795423597}}`: {
@@ -241,8 +244,10 @@ func TestPing_original(t *testing.T) {
 		`{"status":{"macaddr":"x","db_state":12,"time":9e99}}`:                                nil,
 		`{"status":{}}`: nil, `{}`: nil, `[]`: nil,
 	} {
-		self, _, err := allCalls["GET /ping"].answered(said(200, "", body))
-		if want == nil && !isNoAgent(err, "") || want != nil && fmt.Sprint(self, err) != fmt.Sprint(*want, nil) {
+		self, _, err := allCalls["GET /ping"].runAgainst(httpAnswer(200, "", body))
+		wronglyAccepted := want == nil && !isNoAgent(err, "")
+		misread := want != nil && fmt.Sprint(self, err) != fmt.Sprint(*want, nil)
+		if wronglyAccepted || misread {
 			t.Errorf("%s: %+v, %v", body, self, err)
 		}
 		if self, ok := NewClient(ClientConfig{Secure: new(trust.Keyring).Secure}).parseOriginal([]byte(body)); ok {

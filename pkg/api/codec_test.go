@@ -15,7 +15,7 @@ import (
 	"are-we-alive/test/support/testaid"
 )
 
-// testBound is the bound of the answers in these tests.
+// testBound is the size limit for the answers in these tests.
 const testBound = 1 << 20
 
 const ok200 = "HTTP/1.1 200 OK\r\n"
@@ -111,7 +111,7 @@ func TestReadResponse_malformed(t *testing.T) {
 		"a long line":              {ok200 + "X: " + strings.Repeat("y", MaxLine-4) + "\r\n\r\n", long},
 		"a line without end":       {ok200 + strings.Repeat("y", 1<<20), long},
 		"a long head":              {ok200 + strings.Repeat("X: y\r\n", MaxHead/6) + "\r\n", long},
-		"a length that is none":    {ok200 + "Content-Length: many\r\n\r\n", length},
+		"a length in words":        {ok200 + "Content-Length: many\r\n\r\n", length},
 		"an empty length":          {ok200 + "Content-Length:\r\n\r\n", length},
 		"a length below 0":         {ok200 + "Content-Length: -1\r\n\r\n", length},
 		"a length with a sign":     {ok200 + "Content-Length: +2\r\n\r\nhi", length},
@@ -121,19 +121,19 @@ func TestReadResponse_malformed(t *testing.T) {
 		"two lengths in one":       {ok200 + "Content-Length: 2, 2\r\n\r\nhi", length},
 		"a length and chunks":      {ok200 + "Content-Length: 2\r\nTransfer-Encoding: chunked\r\n\r\n0\r\n\r\n", coding},
 		"chunks and a length":      {ok200 + "Transfer-Encoding: chunked\r\nContent-Length: 2\r\n\r\n0\r\n\r\n", coding},
-		"packed":                   {ok200 + "Transfer-Encoding: gzip\r\n\r\n", coding},
-		"packed chunks":            {ok200 + "Transfer-Encoding: gzip, chunked\r\n\r\n0\r\n\r\n", coding},
+		"gzip":                     {ok200 + "Transfer-Encoding: gzip\r\n\r\n", coding},
+		"gzip and chunks":          {ok200 + "Transfer-Encoding: gzip, chunked\r\n\r\n0\r\n\r\n", coding},
 		"chunks twice": {ok200 + "Transfer-Encoding: chunked\r\n" +
 			"Transfer-Encoding: chunked\r\n\r\n0\r\n\r\n", coding},
 		"chunks in HTTP/1.0":         {"HTTP/1.0 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n0\r\n\r\n", coding},
 		"an empty coding":            {ok200 + "Transfer-Encoding:\r\n\r\n", coding},
-		"a chunk's size is none":     {chunks + "xyz\r\n", length},
+		"a chunk size in words":      {chunks + "xyz\r\n", length},
 		"a chunk with a space":       {chunks + "2 ;a=b\r\nhi\r\n0\r\n\r\n", length},
 		"a chunk without size":       {chunks + "\r\n", length},
 		"a chunk's size has a sign":  {chunks + "+2\r\nhi\r\n0\r\n\r\n", length},
 		"a chunk's size is 0x2":      {chunks + "0x2\r\nhi\r\n0\r\n\r\n", length},
 		"a chunk's size is absurd":   {chunks + "fffffffffffffffff\r\n", length},
-		"a chunk goes on":            {chunks + "2\r\nhi!\r\n0\r\n\r\n", chunk},
+		"an overlong chunk":          {chunks + "2\r\nhi!\r\n0\r\n\r\n", chunk},
 		"a length beyond the bound":  {ok200 + "Content-Length: 1048577\r\n\r\n{", large},
 		"a chunk beyond the bound":   {chunks + "100001\r\n{", large},
 		"chunks beyond the bound":    {chunks + "1\r\n{\r\n100000\r\n{", large},
@@ -149,7 +149,7 @@ func TestReadResponse_malformed(t *testing.T) {
 	}
 }
 
-// TestClient_requests fixes what is on the wire.
+// TestClient_requests pins the exact bytes of requests.
 func TestClient_requests(t *testing.T) {
 	history, err := awa.ParseHistory("1-abc71fa72cf3fd26")
 	testaid.NoError(t, err)
@@ -189,8 +189,7 @@ func TestClient_requests(t *testing.T) {
 	})
 }
 
-// FuzzReadResponse sends any bytes. What we read, the standard library reads
-// too, and understands in the same way.
+// FuzzReadResponse compares our parser with net/http. Any answer that we accept, net/http must parse the same way.
 func FuzzReadResponse(f *testing.F) {
 	for _, test := range wellFormed {
 		f.Add([]byte(test.raw))
@@ -221,8 +220,9 @@ func FuzzReadResponse(f *testing.F) {
 			t.Fatalf("the body of %q is read, though it is %v", raw, err)
 		}
 		left, _ := io.ReadAll(theirs)
-		if r.status != want.StatusCode || !bytes.Equal(r.body, body) || want.Close && !r.last || !r.last &&
-			!bytes.Equal(rest, left) {
+		missedClose := want.Close && !r.last
+		otherRest := !r.last && !bytes.Equal(rest, left)
+		if r.status != want.StatusCode || !bytes.Equal(r.body, body) || missedClose || otherRest {
 			t.Errorf("%q is read as %d %q, last %v, then %q;\nnot %d %q, last %v, then %q", raw, r.status, r.body, r.last,
 				rest, want.StatusCode, body, want.Close, left)
 		}

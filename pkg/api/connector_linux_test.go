@@ -15,15 +15,15 @@ import (
 	"are-we-alive/test/support/testaid"
 )
 
-// pinged is what StartPing hands over.
-type pinged struct {
+// pingResult has the arguments of StartPing's callback.
+type pingResult struct {
 	self awa.Self
 	err  error
 }
 
-func startPing(ctx context.Context, c *Client, addr string, fresh bool) chan pinged {
-	done := make(chan pinged, 2) // one more than there may be
-	c.StartPing(ctx, addr, fresh, func(self awa.Self, err error) { done <- pinged{self, err} })
+func startPing(ctx context.Context, c *Client, addr string, fresh bool) chan pingResult {
+	done := make(chan pingResult, 2) // room for a second result, so that a test can detect one
+	c.StartPing(ctx, addr, fresh, func(self awa.Self, err error) { done <- pingResult{self, err} })
 	return done
 }
 
@@ -37,14 +37,14 @@ func openHole(t *testing.T) string {
 	return hole.Addr.String()
 }
 
-// goroutines counts those that run a function.
-func goroutines(f string) int {
+// countGoroutines returns how many goroutines are running the function f.
+func countGoroutines(f string) int {
 	stacks := make([]byte, 4<<20)
 	return strings.Count(string(stacks[:runtime.Stack(stacks, true)]), f+"(")
 }
 
 func TestClient_StartPing(t *testing.T) {
-	p := newPeer(t, pongs)
+	p := newPeer(t, servePings)
 	_, port, _ := net.SplitHostPort(p.addr)
 	for name, test := range map[string]struct {
 		addr string
@@ -59,7 +59,7 @@ func TestClient_StartPing(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			c := newClient(t)
-			for _, fresh := range []bool{true, false} { // the second one finds a kept connection, if any
+			for _, fresh := range []bool{true, false} { // the second ping reuses the connection, if there is one
 				ctx, cancel := context.WithTimeout(t.Context(), 500*time.Millisecond)
 				if test.want == "" {
 					ctx, cancel = context.WithTimeout(t.Context(), 20*time.Second)
@@ -74,28 +74,27 @@ func TestClient_StartPing(t *testing.T) {
 	}
 }
 
-// Thousands of silent nodes must not take a goroutine each, and all of them are given up when
-// nobody waits any more.
+// Pending pings don't need a goroutine each. Canceling their context ends each of them exactly once.
 func TestClient_StartPing_silence(t *testing.T) {
 	addr := openHole(t)
 	c := NewClient(ClientConfig{})
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
-	var all []chan pinged
+	var all []chan pingResult
 	for range 500 {
 		all = append(all, startPing(ctx, c, addr, true))
 	}
-	if n := goroutines("api.(*Client).StartPing"); n > 0 {
+	if n := countGoroutines("api.(*Client).StartPing"); n > 0 {
 		t.Errorf("%d goroutines wait for 500 nodes", n)
 	}
-	c.Close() // what is under way ends by itself
+	c.Close() // doesn't end the pending pings
 	cancel()
 	for _, done := range all {
 		if got := <-done; !errors.Is(got.err, context.Canceled) {
 			t.Fatalf("given up: %v", got.err)
 		}
 	}
-	testaid.Eventually(t, "the end of the connector", func() bool { return goroutines("api.(*connector).run") == 0 })
+	testaid.Eventually(t, "the end of the connector", func() bool { return countGoroutines("api.(*connector).run") == 0 })
 	for _, done := range all {
 		if len(done) > 0 {
 			t.Fatal("a ping ended twice")

@@ -11,7 +11,7 @@ import (
 	"are-we-alive/pkg/trust"
 )
 
-// A client asks any agent of a cluster. With a key it speaks TLS with all of them.
+// A client can ask any agent of a cluster. With a key, it uses TLS.
 func ExampleClient() {
 	keys, err := trust.ReadFile("/etc/are-we-alive/check.key", false)
 	if err != nil {
@@ -37,7 +37,7 @@ func ExampleClient() {
 	}
 }
 
-// A failure says at which stage a call failed, and why.
+// The error shows the stage at which a call failed, and why.
 func ExampleClient_Ping() {
 	client := api.NewClient(api.ClientConfig{})
 	defer client.Close()

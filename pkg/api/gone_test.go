@@ -12,7 +12,7 @@ import (
 	"are-we-alive/test/support/testaid"
 )
 
-func failing(context.Context) ([]string, error) {
+func serverFailure(context.Context) ([]string, error) {
 	return nil, &net.DNSError{Err: "server misbehaving", Server: "10.0.0.53:53", IsTemporary: true}
 }
 
@@ -36,19 +36,20 @@ func TestStartConnect_lastAddress(t *testing.T) {
 		strict func(context.Context) ([]string, error) // nil if it agrees with lookup
 		err    string
 	}
-	slowDenial := after(300*ms, unknown)
+	found := resolvesTo("10.0.0.1")
+	slowDenial := delayed(300*ms, notFound)
 	for name, steps := range map[string][]step{
-		"the name is gone":              {{lookup: unknown, err: gone}, {lookup: unknown, err: gone}},
-		"the name comes back":           {{lookup: unknown, err: gone}, {lookup: says("10.0.0.1")}, {lookup: failing}},
+		"the name is gone":              {{lookup: notFound, err: gone}, {lookup: notFound, err: gone}},
+		"the name comes back":           {{lookup: notFound, err: gone}, {lookup: found}, {lookup: serverFailure}},
 		"a slow denial counts next":     {{lookup: slowDenial}, {lookup: slowDenial, err: gone}},
-		"the server fails":              {{lookup: failing}, {lookup: failing}},
-		"the server is silent":          {{lookup: after(time.Hour, unknown)}, {lookup: after(time.Hour, unknown)}},
-		"a failure doesn't revive it":   {{lookup: unknown, err: gone}, {lookup: failing, err: broken}},
-		"only one search domain denies": {{lookup: unknown, strict: failing}, {lookup: unknown, strict: failing}},
+		"the server fails":              {{lookup: serverFailure}, {lookup: serverFailure}},
+		"the server is silent":          {{lookup: delayed(time.Hour, notFound)}, {lookup: delayed(time.Hour, notFound)}},
+		"a failure doesn't revive it":   {{lookup: notFound, err: gone}, {lookup: serverFailure, err: broken}},
+		"only one search domain denies": {{lookup: notFound, strict: serverFailure}, {lookup: notFound, strict: serverFailure}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				w := &world{}
+				w := &fakeNetwork{}
 				c := w.client(t)
 				c.names.Remember("web1", "10.0.0.1") // as after a restart
 				for i, step := range steps {

@@ -14,9 +14,8 @@ import (
 	"are-we-alive/test/support/testaid"
 )
 
-// TestClient_invalidAnswers answers calls with what are well formed, and that no agent
-// sends: nothing of them reaches the caller but a sentence that names what is
-// wrong. What may be in each field is in the tests of awa's checks.
+// The client rejects answers that are well-formed but have invalid content. The caller gets only a printable error that
+// names the problem. The tests of pkg/awa cover the valid values of each field.
 func TestClient_invalidAnswers(t *testing.T) {
 	long := strings.Repeat("9", 20<<10)
 	for _, test := range []struct{ call, old, new, field string }{
@@ -70,8 +69,8 @@ func TestClient_invalidAnswers(t *testing.T) {
 	} {
 		t.Run(test.call+" "+test.field, func(t *testing.T) {
 			c := allCalls[test.call]
-			c.heads = strings.Replace(c.heads, test.old, test.new, 1)
-			_, _, err := c.answered(c.with(strings.Replace(c.body, test.old, test.new, 1)))
+			c.headers = strings.Replace(c.headers, test.old, test.new, 1)
+			_, _, err := c.runAgainst(c.answerWith(strings.Replace(c.body, test.old, test.new, 1)))
 			if !isNoAgent(err, test.field) || errors.Is(err, awa.ErrBadInput) {
 				t.Fatalf("%v, want %s", err, test.field)
 			}
@@ -83,29 +82,29 @@ func TestClient_invalidAnswers(t *testing.T) {
 	}
 }
 
-// TestClient_sentences is about agents that say what speaks to a terminal, or never ends.
+// The client removes terminal escapes from an agent's messages, and truncates long ones.
 func TestClient_sentences(t *testing.T) {
 	bad := `\u001b]0;x\u0007\u009b31m|\n` + strings.Repeat("x", 5000)
 	want := awa.CleanText("\x1b]0;x\x07\u009b31m|\n" + strings.Repeat("x", 5000))
 	raft := allCalls["POST /v1/raft"]
-	_, _, err := raft.answered(said(409, "", `{"error":"`+bad+`","code":"conflict"}`))
+	_, _, err := raft.runAgainst(httpAnswer(409, "", `{"error":"`+bad+`","code":"conflict"}`))
 	if !errors.Is(err, awa.ErrConflict) || err.Error() != want {
 		t.Errorf("a refusal: %v", err)
 	}
-	if _, _, err := raft.answered(said(409, "", `{"error":"x","code":"\u001b"}`)); !isNoAgent(err, "HTTP status 409") {
+	if _, _, err := raft.runAgainst(httpAnswer(409, "", `{"error":"x","code":"\u001b"}`)); !isNoAgent(err, "HTTP status 409") {
 		t.Errorf("a code: %v", err)
 	}
 	for name, old := range map[string]string{"GET /v1/view": `"error":"connection refused"`, "POST /v1/probe": `"rtt_ms":1.5`} {
 		c := allCalls[name]
-		got, _, err := c.answered(c.with(strings.Replace(c.body, old, `"error":"`+bad+`"`, 1)))
+		got, _, err := c.runAgainst(c.answerWith(strings.Replace(c.body, old, `"error":"`+bad+`"`, 1)))
 		if err != nil || !strings.Contains(fmt.Sprintf("%+v", got), "Error:"+want+" ") {
 			t.Errorf("%s: %+v, %v", name, got, err)
 		}
 	}
 }
 
-// FuzzAnswer answers any call with any bytes: nothing panics, the memory stays in proportion to what was sent, and the
-// result is either valid or an error whose sentence can be shown.
+// FuzzAnswer answers any call with any bytes. The client must not panic, and its memory use must be proportional to the
+// answer's size. It must return a valid result or a printable error.
 func FuzzAnswer(f *testing.F) {
 	names := slices.Sorted(maps.Keys(allCalls))
 	for i, name := range names {
@@ -117,17 +116,17 @@ func FuzzAnswer(f *testing.F) {
 			strings.ReplaceAll(c.body, "1", "18446744073709551615"), strings.ReplaceAll(c.body, "7", "-9e307"),
 			strings.ReplaceAll(c.body, "n", `\u001b`),
 		} {
-			f.Add(uint8(i), c.with(body))
+			f.Add(uint8(i), c.answerWith(body))
 		}
-		f.Add(uint8(i), said(409, "", `{"error":"\u001b[2J","code":"gap"}`))
-		f.Add(uint8(i), "HTTP/1.0 200 OK\r\n"+c.heads+"\r\n"+c.body)
-		_, _, err := c.answered(c.with(c.body)) // also fills the decoder's caches
+		f.Add(uint8(i), httpAnswer(409, "", `{"error":"\u001b[2J","code":"gap"}`))
+		f.Add(uint8(i), "HTTP/1.0 200 OK\r\n"+c.headers+"\r\n"+c.body)
+		_, _, err := c.runAgainst(c.answerWith(c.body)) // also fills the decoder's caches
 		testaid.NoError(f, err)
 	}
 	f.Fuzz(func(t *testing.T, call uint8, raw string) {
 		var result any
 		var err error
-		took := allocated(func() { result, _, err = allCalls[names[int(call)%len(names)]].answered(raw) })
+		took := allocated(func() { result, _, err = allCalls[names[int(call)%len(names)]].runAgainst(raw) })
 		if took > 1<<20+700*len(raw) { // an empty node has three bytes, and its slice grows by some 2,000
 			t.Errorf("%d bytes took %d bytes of memory", len(raw), took)
 		}
@@ -138,7 +137,9 @@ func FuzzAnswer(f *testing.F) {
 		if !errors.As(err, new(*awa.PingError)) && !errors.As(err, new(*awa.Fault)) {
 			t.Errorf("%q is an error of another kind: %v", raw, err)
 		}
-		if text := err.Error(); awa.CleanText(text) != text && len(text) < awa.MaxText || len(text) > 2*awa.MaxText {
+		text := err.Error()
+		unprintable := awa.CleanText(text) != text && len(text) < awa.MaxText
+		if unprintable || len(text) > 2*awa.MaxText {
 			t.Errorf("%q has a sentence that can't be shown: %q", raw, text)
 		}
 	})
@@ -154,7 +155,7 @@ func checkResult(result any) error {
 	case []awa.Opinion:
 		return awa.CheckOpinions(r, []uint64{7})
 	case wire.EditAnswer:
-		return theEdit().CheckOutcome(r.ID, r.Node)
+		return testEdit().CheckOutcome(r.ID, r.Node)
 	}
 	return nil
 }

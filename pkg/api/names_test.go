@@ -16,8 +16,8 @@ import (
 	"are-we-alive/pkg/awa"
 )
 
-// world is the name servers and the hosts that a client meets.
-type world struct {
+// fakeNetwork simulates name servers and hosts, and records lookups and dials.
+type fakeNetwork struct {
 	lookup  func(ctx context.Context) ([]string, error)
 	strict  func(ctx context.Context) ([]string, error) // nil if it agrees with lookup
 	silent  []string                                    // addresses that never answer
@@ -28,8 +28,8 @@ type world struct {
 	dialed   []string
 }
 
-// client makes a client in this world.
-func (w *world) client(t *testing.T) *Client {
+// client returns a client that uses the fake network.
+func (w *fakeNetwork) client(t *testing.T) *Client {
 	c := NewClient(ClientConfig{Dial: w.dial})
 	c.names.lookup = func(ctx context.Context, host string) ([]string, error) {
 		w.mu.Lock()
@@ -47,7 +47,7 @@ func (w *world) client(t *testing.T) *Client {
 	return c
 }
 
-func (w *world) dial(ctx context.Context, _, addr string) (net.Conn, error) {
+func (w *fakeNetwork) dial(ctx context.Context, _, addr string) (net.Conn, error) {
 	host, _, _ := net.SplitHostPort(addr)
 	w.mu.Lock()
 	w.dialed = append(w.dialed, host)
@@ -59,16 +59,16 @@ func (w *world) dial(ctx context.Context, _, addr string) (net.Conn, error) {
 	case slices.Contains(w.refuses, host):
 		return nil, errors.New("connection refused")
 	}
-	return &idler{}, nil
+	return &closeRecorder{}, nil
 }
 
-// says is a name server that answers at once.
-func says(addrs ...string) func(context.Context) ([]string, error) {
+// resolvesTo returns a lookup that finds addrs immediately.
+func resolvesTo(addrs ...string) func(context.Context) ([]string, error) {
 	return func(context.Context) ([]string, error) { return addrs, nil }
 }
 
-// after is one that answers after a while.
-func after(d time.Duration, then func(context.Context) ([]string, error)) func(context.Context) ([]string, error) {
+// delayed returns a lookup that waits for d and then calls then.
+func delayed(d time.Duration, then func(context.Context) ([]string, error)) func(context.Context) ([]string, error) {
 	return func(ctx context.Context) ([]string, error) {
 		select {
 		case <-time.After(d):
@@ -79,13 +79,12 @@ func after(d time.Duration, then func(context.Context) ([]string, error)) func(c
 	}
 }
 
-func unknown(context.Context) ([]string, error) {
+func notFound(context.Context) ([]string, error) {
 	return nil, &net.DNSError{Err: "no such host", Name: "web1", IsNotFound: true}
 }
 
-// open opens a connection to web1 within the time of a ping, and returns which
-// addresses were dialed for it and how long it took.
-func (w *world) open(t *testing.T, c *Client) (dialed []string, took time.Duration, err error) {
+// open connects to web1 with a timeout of one second. It returns the addresses that were dialed, and the time taken.
+func (w *fakeNetwork) open(t *testing.T, c *Client) (dialed []string, took time.Duration, err error) {
 	t.Helper()
 	w.mu.Lock()
 	w.dialed = nil
@@ -103,37 +102,39 @@ const ms = time.Millisecond
 
 func TestConnect_names(t *testing.T) {
 	const a, b, c, d = "10.0.0.1", "10.0.0.2", "10.0.0.3", "10.0.0.4"
-	never := after(time.Hour, unknown)
+	never := delayed(time.Hour, notFound)
 	for name, test := range map[string]struct {
 		first string // the address that answered before
-		then  *world
+		then  *fakeNetwork
 		dials []string
 		takes time.Duration
 		err   string
 	}{
-		"its address answers": {then: &world{lookup: says(a)}, dials: []string{a}},
-		"the first address is silent": {then: &world{lookup: says(a, b), silent: []string{a}}, dials: []string{a, b},
+		"its address answers": {then: &fakeNetwork{lookup: resolvesTo(a)}, dials: []string{a}},
+		"the first address is silent": {then: &fakeNetwork{lookup: resolvesTo(a, b), silent: []string{a}}, dials: []string{a, b},
 			takes: attemptDelay},
-		"the first address refuses": {then: &world{lookup: says(a, b), refuses: []string{a}}, dials: []string{a, b}},
-		"three are silent": {then: &world{lookup: says(a, b, c, d), silent: []string{a, b, c}}, dials: []string{a, b, c, d},
-			takes: 3 * attemptDelay},
-		"all are silent": {then: &world{lookup: says(a, b), silent: []string{a, b}},
+		"the first address refuses": {then: &fakeNetwork{lookup: resolvesTo(a, b), refuses: []string{a}}, dials: []string{a, b}},
+		"three are silent": {then: &fakeNetwork{lookup: resolvesTo(a, b, c, d), silent: []string{a, b, c}},
+			dials: []string{a, b, c, d}, takes: 3 * attemptDelay},
+		"all are silent": {then: &fakeNetwork{lookup: resolvesTo(a, b), silent: []string{a, b}},
 			dials: []string{a, b}, takes: time.Second, err: "connect: no answer in time"},
-		"all refuse": {then: &world{lookup: says(a, b), refuses: []string{a, b}},
+		"all refuse": {then: &fakeNetwork{lookup: resolvesTo(a, b), refuses: []string{a, b}},
 			dials: []string{a, b}, err: "connect: connection refused"},
-		"it has no address":                 {then: &world{lookup: unknown}, err: "resolve: no such host"},
-		"nobody knows":                      {then: &world{lookup: never}, takes: time.Second, err: "resolve: no answer in time"},
-		"the server is slow":                {then: &world{lookup: after(300*ms, says(a))}, dials: []string{a}, takes: 300 * ms},
-		"it has moved":                      {first: a, then: &world{lookup: says(b)}, dials: []string{b}},
-		"the one that was good comes first": {first: b, then: &world{lookup: says(a, b, c)}, dials: []string{b}},
-		"the server is silent":              {first: a, then: &world{lookup: never}, dials: []string{a}, takes: lookupWait},
-		"it is unknown by now":              {first: a, then: &world{lookup: unknown}, dials: []string{a}},
-		"it has moved, and the server is slow": {first: a, then: &world{lookup: after(300*ms, says(b)),
+		"it has no address": {then: &fakeNetwork{lookup: notFound}, err: "resolve: no such host"},
+		"the first lookup hangs": {then: &fakeNetwork{lookup: never},
+			takes: time.Second, err: "resolve: no answer in time"},
+		"the server is slow": {then: &fakeNetwork{lookup: delayed(300*ms, resolvesTo(a))},
+			dials: []string{a}, takes: 300 * ms},
+		"it has moved":                   {first: a, then: &fakeNetwork{lookup: resolvesTo(b)}, dials: []string{b}},
+		"the last good address is first": {first: b, then: &fakeNetwork{lookup: resolvesTo(a, b, c)}, dials: []string{b}},
+		"the server is silent":           {first: a, then: &fakeNetwork{lookup: never}, dials: []string{a}, takes: lookupWait},
+		"the name has left the DNS":      {first: a, then: &fakeNetwork{lookup: notFound}, dials: []string{a}},
+		"it has moved, and the server is slow": {first: a, then: &fakeNetwork{lookup: delayed(300*ms, resolvesTo(b)),
 			silent: []string{a}},
 			dials: []string{a, b}, takes: 500 * ms},
-		"it is dead, and the server is silent": {first: a, then: &world{lookup: never, refuses: []string{a}},
+		"it is dead, and the server is silent": {first: a, then: &fakeNetwork{lookup: never, refuses: []string{a}},
 			dials: []string{a}, takes: time.Second, err: "connect: connection refused"},
-		"it is dead, and unknown": {first: a, then: &world{lookup: unknown, refuses: []string{a}}, dials: []string{a},
+		"it is dead, and unknown": {first: a, then: &fakeNetwork{lookup: notFound, refuses: []string{a}}, dials: []string{a},
 			err: "connect: connection refused"},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -144,7 +145,9 @@ func TestConnect_names(t *testing.T) {
 					client.names.Remember("web1", test.first)
 				}
 				dialed, took, err := w.open(t, client)
-				if test.err == "" && err != nil || test.err != "" && (err == nil || err.Error() != test.err) {
+				unexpectedErr := test.err == "" && err != nil
+				missingErr := test.err != "" && (err == nil || err.Error() != test.err)
+				if unexpectedErr || missingErr {
 					t.Errorf("the error is %v", err)
 				}
 				if err != nil && !errors.As(err, new(*awa.PingError)) {
@@ -161,18 +164,18 @@ func TestConnect_names(t *testing.T) {
 	}
 }
 
-// A lookup that took too long for one connection serves the next, and one at a time
-// is under way.
+// A lookup continues after its caller times out, and a later connection uses the result. Only one lookup of a name runs
+// at a time.
 func TestConnect_lookupGoesOn(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := &world{lookup: after(5*time.Second, says("10.0.0.1"))}
+		w := &fakeNetwork{lookup: delayed(5*time.Second, resolvesTo("10.0.0.1"))}
 		c := w.client(t)
 		for range 3 {
 			if _, took, err := w.open(t, c); err == nil || took != time.Second {
 				t.Errorf("within %v: %v", took, err)
 			}
 		}
-		_, done, _ := c.names.begin("web1") // the one that is under way
+		_, done, _ := c.names.begin("web1") // joins the running lookup
 		<-done
 		if w.lookedUp != 1 {
 			t.Errorf("there were %d lookups", w.lookedUp)
@@ -186,8 +189,7 @@ func TestConnect_lookupGoesOn(t *testing.T) {
 	})
 }
 
-// An outage is one line in the log, however many names it is met with, and so is its
-// end.
+// A DNS outage is logged once when it starts and once when it ends, however many names it affects.
 func TestNames_log(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var log bytes.Buffer
@@ -197,26 +199,26 @@ func TestNames_log(t *testing.T) {
 		answers := error(nil)
 		n.lookup = func(context.Context, string) ([]string, error) { return []string{"10.0.0.1"}, answers }
 		n.strictLookup = n.lookup
-		look := func(hosts ...string) {
+		lookUp := func(hosts ...string) {
 			for _, host := range hosts {
 				h, done, _ := n.begin(host)
 				<-done
 				n.answered(h, "10.0.0.1")
 			}
 		}
-		look("web1", "web2", "web3")
+		lookUp("web1", "web2", "web3")
 		answers = silent
-		look("web1", "web2", "web1", "web4")
+		lookUp("web1", "web2", "web1", "web4")
 		answers = nil
-		look("web2", "web1")
+		lookUp("web2", "web1")
 		answers = silent
-		look("web2") // a moment later: not again
+		lookUp("web2") // a second outage so soon is not logged
 		answers = &net.DNSError{Err: "no such host", IsNotFound: true}
-		look("web3", "web3", "web5")
-		var said []string
+		lookUp("web3", "web3", "web5")
+		var logged []string
 		for line := range strings.Lines(log.String()) {
 			_, text, _ := strings.Cut(strings.TrimSpace(line), "level=")
-			said = append(said, text)
+			logged = append(logged, text)
 		}
 		want := []string{
 			`WARN msg="names can't be looked up: their earlier addresses are used" name=web1 ` +
@@ -224,8 +226,8 @@ func TestNames_log(t *testing.T) {
 			`INFO msg="names can be looked up again"`,
 			`WARN msg="the name has disappeared: its last address is used only for agents" name=web3 addr=10.0.0.1`,
 		}
-		if !slices.Equal(said, want) {
-			t.Errorf("logged:\n%s", strings.Join(said, "\n"))
+		if !slices.Equal(logged, want) {
+			t.Errorf("logged:\n%s", strings.Join(logged, "\n"))
 		}
 	})
 }
@@ -245,7 +247,7 @@ func TestInOrder(t *testing.T) {
 	}
 }
 
-// What a name server does is told in the same words each time.
+// A name server's failure always has the same text, without details such as port numbers.
 func TestPlain_nameServer(t *testing.T) {
 	for text, err := range map[string]error{
 		"no such host": &net.DNSError{Err: "no such host", Server: "10.0.0.53:53", IsNotFound: true},

@@ -9,7 +9,7 @@ import (
 	"testing"
 )
 
-// TestClient_Nodes_firstRelease makes the list from pages of changes, and takes no part of a list for all of it.
+// For an agent of the first release, Nodes builds the list from pages of changes. It rejects an incomplete list.
 func TestClient_Nodes_firstRelease(t *testing.T) {
 	const (
 		n1      = `{"id":1,"action":"CREATE","data":{"id":1,"name":"n1","host":"h","port":"1"}}`
@@ -18,7 +18,7 @@ func TestClient_Nodes_firstRelease(t *testing.T) {
 		removed = `{"id":3,"action":"DELETE","data":{"id":1}}`
 	)
 	for name, c := range map[string]struct {
-		pages []string // by the state that is asked for
+		pages []string // indexed by the parameter since
 		want  string   // name of the only node
 		wrong string
 	}{
@@ -40,41 +40,43 @@ func TestClient_Nodes_firstRelease(t *testing.T) {
 			}))
 			defer s.Close()
 			set, err := newClient(t).Nodes(t.Context(), strings.TrimPrefix(s.URL, "http://"))
-			if c.wrong == "" && (err != nil || len(set.Nodes) != 1 || set.Nodes[0].Name != c.want ||
-				set.State != 3 || set.Cluster != "c") ||
-				c.wrong != "" && !isNoAgent(err, c.wrong) {
+			isWantedList := err == nil && len(set.Nodes) == 1 && set.Nodes[0].Name == c.want &&
+				set.State == 3 && set.Cluster == "c"
+			wrongList := c.wrong == "" && !isWantedList
+			wrongErr := c.wrong != "" && !isNoAgent(err, c.wrong)
+			if wrongList || wrongErr {
 				t.Errorf("%+v, %v", set, err)
 			}
 		})
 	}
 }
 
-// remote is a connection with an address.
-type remote struct {
+// addrConn is a connection with a fixed remote address.
+type addrConn struct {
 	net.Conn
 	at net.Addr
 }
 
-func (r remote) RemoteAddr() net.Addr { return r.at }
+func (r addrConn) RemoteAddr() net.Addr { return r.at }
 
-// TestHostOf has requests name the address that they went to, so that an alias
-// in DNS will do for an agent that has no key and doesn't know it.
+// The Host header has the IP address that the request goes to. An agent without a key may refuse a DNS alias that it
+// doesn't know.
 func TestHostOf(t *testing.T) {
 	tcp := func(ip, zone string) net.Addr { return &net.TCPAddr{IP: net.ParseIP(ip), Port: 80, Zone: zone} }
 	for want, at := range map[string]net.Addr{
 		"10.0.0.1:80": tcp("10.0.0.1", ""), "[fe80::1]:80": tcp("fe80::1", "eth0"), "10.0.0.2:80": tcp("::ffff:10.0.0.2", ""),
 		"alias.example.com:80": &net.UnixAddr{Name: "x"},
 	} {
-		if got := hostOf(remote{at: at}, "alias.example.com:80"); got != want {
+		if got := hostOf(addrConn{at: at}, "alias.example.com:80"); got != want {
 			t.Errorf("%v: %s, want %s", at, got, want)
 		}
 	}
 	for _, addr := range []string{"10.0.0.1:80", "[fe80::1]:80"} {
-		if got := hostOf(remote{at: tcp("10.0.0.9", "")}, addr); got != addr {
+		if got := hostOf(addrConn{at: tcp("10.0.0.9", "")}, addr); got != addr {
 			t.Errorf("%s: %s, want itself", addr, got)
 		}
 	}
-	if got := hostOf(remote{at: tcp("fe80::1", "eth0")}, "[fe80::1%eth0]:80"); got != "[fe80::1]:80" {
+	if got := hostOf(addrConn{at: tcp("fe80::1", "eth0")}, "[fe80::1%eth0]:80"); got != "[fe80::1]:80" {
 		t.Errorf("the zone is sent: %s", got)
 	}
 }

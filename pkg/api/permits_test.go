@@ -58,12 +58,11 @@ func freePermits(c *Client) (n int) {
 	return n
 }
 
-// TestClient_MaxOpen asks more agents at once than connections may be open:
-// all of them answer, some a little later. Few connections are kept.
+// With more concurrent pings than MaxOpen, all of them succeed, and the client stays within MaxOpen and MaxIdle.
 func TestClient_MaxOpen(t *testing.T) {
 	var addrs []string
 	for range 20 {
-		addrs = append(addrs, newPeer(t, pongs).addr)
+		addrs = append(addrs, newPeer(t, servePings).addr)
 	}
 	const most, idle = 3, 2
 	count := &counter{}
@@ -90,10 +89,10 @@ func TestClient_MaxOpen(t *testing.T) {
 	}
 }
 
-// A call that gets no descriptor in time says so, and nothing of the agent.
+// A call that times out waiting for a file descriptor reports a local shortage, and doesn't blame the agent.
 func TestClient_shortage_of_permits(t *testing.T) {
 	for name, test := range map[string]struct {
-		held, cancel time.Duration // when the only descriptor is freed, and when a call of one second is given up
+		held, cancel time.Duration // when the only descriptor is released, and when the one-second call is canceled
 		want         error
 		stage        awa.Stage
 	}{
@@ -103,7 +102,7 @@ func TestClient_shortage_of_permits(t *testing.T) {
 		"it hardly waits":           {ms, time.Hour, context.DeadlineExceeded, awa.StageReply},
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			c := NewClient(ClientConfig{MaxOpen: 1, Dial: silence})
+			c := NewClient(ClientConfig{MaxOpen: 1, Dial: dialSilent})
 			first, stop := context.WithTimeout(t.Context(), test.held)
 			go c.Ping(first, scriptedAddr, false)
 			synctest.Wait()
@@ -120,12 +119,12 @@ func TestClient_shortage_of_permits(t *testing.T) {
 	}
 }
 
-// TestClient_shortage lets the system lack something at a dial.
+// A dial error counts as a shortage only if a local resource has run out.
 func TestClient_shortage(t *testing.T) {
 	for name, c := range map[string]struct {
 		errno syscall.Errno
 		addr  string
-		short string // what the sentence holds; "" for no shortage
+		short string // a part of the error message; "" if it is not a shortage
 	}{
 		"of this process's files":      {syscall.EMFILE, "127.0.0.1:1", "LimitNOFILE="},
 		"of the system's files":        {syscall.ENFILE, "127.0.0.1:1", "fs.file-max"},
@@ -157,12 +156,12 @@ func TestClient_shortage(t *testing.T) {
 	}
 }
 
-// A name needs two permits. A client that has only one must not get two back.
+// Dialing a name takes two permits, or one if MaxOpen is 1. The client must release exactly as many as it took.
 func TestClient_MaxOpen_name(t *testing.T) {
 	for _, most := range []int{1, 2} {
 		c := NewClient(ClientConfig{MaxOpen: most})
 		defer c.Close()
-		c.names.lookup = func(ctx context.Context, _ string) ([]string, error) { return unknown(ctx) }
+		c.names.lookup = func(ctx context.Context, _ string) ([]string, error) { return notFound(ctx) }
 		if _, err := c.Ping(t.Context(), "web1:1", false); err == nil || freePermits(c) != most {
 			t.Errorf("%d of %d permits are free: %v", freePermits(c), most, err)
 		}

@@ -11,24 +11,24 @@ import (
 	"are-we-alive/pkg/awa"
 )
 
-// idler is a connection that knows whether it was closed.
-type idler struct {
+// closeRecorder is a connection that records whether it was closed.
+type closeRecorder struct {
 	net.Conn
 	closed bool
 }
 
-func (c *idler) Close() error { c.closed = true; return nil }
+func (c *closeRecorder) Close() error { c.closed = true; return nil }
 
 func TestPool(t *testing.T) {
 	const keep = 2 * time.Minute
-	give := func(p *pool, addr string) *idler {
-		c := &idler{}
+	putNew := func(p *pool, addr string) *closeRecorder {
+		c := &closeRecorder{}
 		p.put(addr, c, p.round.Load())
 		return c
 	}
 	for name, test := range map[string]func(t *testing.T, p *pool){
-		"gives back the newest, by address": func(t *testing.T, p *pool) {
-			a1, a2, b := give(p, "a"), give(p, "a"), give(p, "b")
+		"returns the newest connection of an address": func(t *testing.T, p *pool) {
+			a1, a2, b := putNew(p, "a"), putNew(p, "a"), putNew(p, "b")
 			if got := []net.Conn{p.get("a"), p.get("b"), p.get("a")}; got[0] != a2 || got[1] != b || got[2] != a1 {
 				t.Errorf("%p, not %p, %p, %p", got, a2, b, a1)
 			}
@@ -36,10 +36,10 @@ func TestPool(t *testing.T) {
 				t.Errorf("%v is there yet, of %d addresses", c, len(p.idle))
 			}
 		},
-		"holds so many and closes the rest": func(t *testing.T, p *pool) {
-			var all []*idler
+		"closes connections beyond MaxIdle": func(t *testing.T, p *pool) {
+			var all []*closeRecorder
 			for i := range 10 {
-				all = append(all, give(p, fmt.Sprint(i)))
+				all = append(all, putNew(p, fmt.Sprint(i)))
 			}
 			for i, c := range all {
 				if c.closed != (i >= 4) {
@@ -47,18 +47,18 @@ func TestPool(t *testing.T) {
 				}
 			}
 			p.get("0")
-			if c := give(p, "x"); c.closed {
+			if c := putNew(p, "x"); c.closed {
 				t.Error("there was room for one more")
 			}
 			time.Sleep(keep + 1) // fake time: the idle connections expire
-			if c := give(p, "y"); c.closed || !all[3].closed {
+			if c := putNew(p, "y"); c.closed || !all[3].closed {
 				t.Error("the expired ones were preferred")
 			}
 		},
-		"drops what was idle for long": func(t *testing.T, p *pool) {
-			old := give(p, "a")
+		"drops a connection after KeepIdle": func(t *testing.T, p *pool) {
+			old := putNew(p, "a")
 			time.Sleep(keep - 1)
-			fresh := give(p, "a")
+			fresh := putNew(p, "a")
 			if p.get("a") != fresh || p.get("a") != old {
 				t.Error("one went too early")
 			}
@@ -68,23 +68,23 @@ func TestPool(t *testing.T) {
 				t.Errorf("%v was kept for too long", c)
 			}
 		},
-		"closes what nobody asks for any more": func(t *testing.T, p *pool) {
-			gone := give(p, "gone")
+		"expires connections of unused addresses": func(t *testing.T, p *pool) {
+			gone := putNew(p, "gone")
 			for range 10 {
 				time.Sleep(keep / 8)
-				give(p, "a")
+				putNew(p, "a")
 				p.get("a")
 			}
 			if !gone.closed || p.count != 0 {
 				t.Errorf("closed is %v, and %d are idle", gone.closed, p.count)
 			}
 		},
-		"closes all, for now or for good": func(t *testing.T, p *pool) {
-			for i, forGood := range []bool{false, true, false} {
-				before := give(p, "a")
-				p.close(forGood)
-				if after := give(p, "a"); !before.closed || after.closed != (i > 0) {
-					t.Errorf("for good %v: closed are %v and %v", forGood, before.closed, after.closed)
+		"close is temporary or permanent": func(t *testing.T, p *pool) {
+			for i, permanently := range []bool{false, true, false} {
+				before := putNew(p, "a")
+				p.close(permanently)
+				if after := putNew(p, "a"); !before.closed || after.closed != (i > 0) {
+					t.Errorf("for good %v: closed are %v and %v", permanently, before.closed, after.closed)
 				}
 			}
 		},
@@ -95,7 +95,7 @@ func TestPool(t *testing.T) {
 	}
 }
 
-// Idle connections make room for pings under way, and get it back afterwards.
+// Idle connections are closed to make room for pending pings. When the pings end, the pool can fill again.
 func TestClient_MaxHeld(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := NewClient(ClientConfig{MaxHeld: 5, Dial: func(ctx context.Context, _, _ string) (net.Conn, error) {
@@ -103,7 +103,7 @@ func TestClient_MaxHeld(t *testing.T) {
 			return nil, ctx.Err()
 		}})
 		defer c.Close()
-		keeps := func(offered, want int) {
+		wantIdle := func(offered, want int) {
 			t.Helper()
 			synctest.Wait()
 			for range offered {
@@ -114,14 +114,14 @@ func TestClient_MaxHeld(t *testing.T) {
 				t.Errorf("%d idle connections, want %d", c.pool.count, want)
 			}
 		}
-		keeps(4, 4)
+		wantIdle(4, 4)
 		ctx, cancel := context.WithCancel(t.Context())
 		c.StartPing(ctx, "127.0.0.1:1", false, func(awa.Self, error) {})
-		keeps(0, 4)
+		wantIdle(0, 4)
 		c.StartConnect(ctx, "127.0.0.1", []awa.Port{1, 2}, func(error) {})
-		keeps(0, 2)
-		keeps(1, 2)
+		wantIdle(0, 2)
+		wantIdle(1, 2)
 		cancel()
-		keeps(9, 5)
+		wantIdle(9, 5)
 	})
 }

@@ -16,7 +16,7 @@ import (
 
 const never = time.Hour
 
-// link leads to agents that take the given time for each step of a ping.
+// link simulates the network path to agents. Each step of a ping takes the given time.
 type link struct {
 	connect, handshake, reply time.Duration
 
@@ -63,7 +63,7 @@ func (l *link) serve(conn net.Conn) {
 			return // the client has closed it
 		}
 		conn.SetReadDeadline(time.Time{})
-		io.WriteString(conn, pong)
+		io.WriteString(conn, pingAnswer)
 	}
 }
 
