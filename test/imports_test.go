@@ -32,14 +32,10 @@ var allowed = map[string][]string{
 		"pkg/diagnosis", "pkg/trust",
 	},
 	"agent/daemon": {
-		"agent/checks", "agent/daemon/answer", "agent/events", "agent/host", "agent/list/consensus",
+		"agent/checks", "agent/events", "agent/host", "agent/list/consensus",
 		"agent/list/replica", "agent/list/store", "agent/notify", "agent/notify/delivery", "agent/probe",
 		"agent/probe/echo", "agent/watch", "agent/web", "pkg/api", "pkg/api/server", "pkg/awa",
-		"pkg/diagnosis", "pkg/trust",
-	},
-	"agent/daemon/answer": {
-		"agent/checks", "agent/events", "agent/host", "agent/list/replica", "agent/list/store", "agent/notify",
-		"agent/watch", "pkg/api/server", "pkg/awa", "pkg/diagnosis", "pkg/ratelog",
+		"pkg/diagnosis", "pkg/ratelog", "pkg/trust",
 	},
 	"agent/events":         {"pkg/awa", "pkg/diagnosis"},
 	"agent/host":           {"pkg/awa"},

@@ -1,6 +1,7 @@
 // Package daemon assembles an agent from its parts: the node list on disk, replication, sweeps and the HTTP interface.
-// It decides the order in which they start and stop, and leaves the agent's responses to package answer. This package
-// is for the agent only.
+// It decides the order in which they start and stop. From those parts it builds the agent's responses to pings and
+// clients, its systemd status, and the input for its notifications. It leaves HTTP to package server and health codes to
+// package diagnosis. This package is for the agent only.
 package daemon
 
 import (
@@ -17,7 +18,6 @@ import (
 	"time"
 
 	"are-we-alive/agent/checks"
-	"are-we-alive/agent/daemon/answer"
 	"are-we-alive/agent/events"
 	"are-we-alive/agent/host"
 	"are-we-alive/agent/list/replica"
@@ -54,7 +54,7 @@ type Daemon struct {
 	ports   []port // ln, and web if there is one
 	replica *replica.Replica
 	watch   *watch.Watcher
-	agent   *answer.Agent
+	agent   *agent
 	web     net.Listener  // nil without a web port
 	listed  chan struct{} // closed once this agent has the list and is on it
 	waiting chan struct{} // closed after the first failed attempt to join
@@ -82,7 +82,7 @@ func Open(cfg Config) (*Daemon, error) {
 		cfg.Clock = time.Now
 	}
 	now := time.Now()
-	agent := &answer.Agent{
+	agent := &agent{
 		Store: st, EventLog: events.New(st, cfg.Clock, cfg.Log), Checks: checks.New(cfg.Log), Log: cfg.Log, Clock: cfg.Clock,
 		Name: cfg.Name, Host: cfg.Host, Instance: awa.NewUID()[:16], Started: now, Boot: host.ReadBoot(now, cfg.BootID),
 		MACAddr: host.MACAddr(), HasKey: cfg.KeyFile != "", Insecure: cfg.insecure(),

@@ -211,7 +211,7 @@ func (a *agent) restart() {
 	a.instance++
 }
 
-// known returns the input for package diagnosis after the last sweep, as package answer builds it.
+// known returns the input for package diagnosis after the last sweep, as package daemon builds it.
 func (a *agent) known() diagnosis.Agent {
 	a.mu.Lock()
 	last := a.last

@@ -45,7 +45,7 @@ func newObserver(c *cluster) *observer {
 	return o
 }
 
-// sweep makes a background sweep, and passes it on as package answer does.
+// sweep makes a background sweep, and passes it on as package daemon does.
 func (o *observer) sweep() {
 	for _, a := range o.agents {
 		if ip := a.fault().callsAs; ip != "" {

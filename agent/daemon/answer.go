@@ -1,7 +1,4 @@
-// Package answer builds an agent's responses to pings and clients, its systemd status, and the input for its
-// notifications, from the agent's parts. It leaves HTTP to package server, health codes to package health, and starting
-// and stopping the parts to package daemon. This package is for the agent only.
-package answer
+package daemon
 
 import (
 	"context"
@@ -23,11 +20,11 @@ import (
 	"are-we-alive/pkg/ratelog"
 )
 
-var _ server.Agent = (*Agent)(nil)
+var _ server.Agent = (*agent)(nil)
 
-// Agent implements server.Agent, partly through the embedded Replica. Set the exported fields before the first call.
+// agent implements server.Agent, partly through the embedded Replica. Set the exported fields before the first call.
 // After that it is safe for concurrent use.
-type Agent struct {
+type agent struct {
 	*replica.Replica
 	Store      *store.Store
 	Watcher    *watch.Watcher
@@ -55,7 +52,7 @@ type Agent struct {
 }
 
 // Self implements server.Agent.
-func (a *Agent) Self() awa.Self {
+func (a *agent) Self() awa.Self {
 	now := a.Clock()
 	self := awa.Self{
 		MacAddr: a.MACAddr, Time: now.Unix(), TimeMS: now.UnixMilli(),
@@ -76,7 +73,7 @@ func (a *Agent) Self() awa.Self {
 }
 
 // ListedName returns this agent's name on the node list, or its configured name if it is not listed.
-func (a *Agent) ListedName() string {
+func (a *agent) ListedName() string {
 	if n, ok := a.Store.Agent(a.Store.Meta().UID); ok {
 		return n.Name
 	}
@@ -85,7 +82,7 @@ func (a *Agent) ListedName() string {
 
 // Hosts returns the names that clients can use for this agent: from its configuration, from its node, and the host
 // name.
-func (a *Agent) Hosts() []string {
+func (a *agent) Hosts() []string {
 	all := []string{a.Name, a.Host}
 	if n, ok := a.Store.Agent(a.Store.Meta().UID); ok {
 		all = append(all, n.Name, n.Host)
@@ -97,7 +94,7 @@ func (a *Agent) Hosts() []string {
 }
 
 // Heard implements server.Agent. It logs calls from agents of other clusters, at most once a minute per agent.
-func (a *Agent) Heard(from awa.Caller) {
+func (a *agent) Heard(from awa.Caller) {
 	switch own := a.Store.Meta().Cluster; {
 	case from.Cluster == "" || own == "":
 	case from.Cluster == own:
@@ -112,7 +109,7 @@ func (a *Agent) Heard(from awa.Caller) {
 }
 
 // Status implements server.Agent.
-func (a *Agent) Status(q awa.StatusQuery) (awa.ClusterStatus, error) {
+func (a *agent) Status(q awa.StatusQuery) (awa.ClusterStatus, error) {
 	if err := a.hasList(); err != nil {
 		return awa.ClusterStatus{}, err
 	}
@@ -148,11 +145,11 @@ func (a *Agent) Status(q awa.StatusQuery) (awa.ClusterStatus, error) {
 }
 
 // JoinFailed records why no agent to join sent the list, and reports whether this is the first failure.
-func (a *Agent) JoinFailed(why string) (first bool) { return a.joining.Swap(&why) == nil }
+func (a *agent) JoinFailed(why string) (first bool) { return a.joining.Swap(&why) == nil }
 
 // hasList returns an error, with the reason why joining failed, if this agent has no node list. Agents that ask for the
 // list don't get the reason (see api/server), so that two agents don't keep quoting each other's errors.
-func (a *Agent) hasList() error {
+func (a *agent) hasList() error {
 	if a.Store.Meta().Cluster != "" {
 		return nil
 	}
@@ -163,7 +160,7 @@ func (a *Agent) hasList() error {
 }
 
 // HasSwept returns nil once a background sweep has finished, and otherwise the reason why none has.
-func (a *Agent) HasSwept() error {
+func (a *agent) HasSwept() error {
 	if err := a.hasList(); err != nil || !a.Watcher.Last().At.IsZero() {
 		return err
 	}
@@ -172,16 +169,16 @@ func (a *Agent) HasSwept() error {
 }
 
 // LastStatus returns what the last background sweep saw.
-func (a *Agent) LastStatus() awa.ClusterStatus {
+func (a *agent) LastStatus() awa.ClusterStatus {
 	acknowledged := a.Acknowledged()
 	return a.status(a.Watcher.Last(), acknowledged)
 }
 
 // AcknowledgedEdits returns how many edits this agent has acknowledged to clients since it started.
-func (a *Agent) AcknowledgedEdits() uint64 { return a.Acknowledged().Edits }
+func (a *agent) AcknowledgedEdits() uint64 { return a.Acknowledged().Edits }
 
 // HasAcknowledged returns nil if the list has all edits that this agent has acknowledged, and otherwise awa.ErrOldList.
-func (a *Agent) HasAcknowledged() error {
+func (a *agent) HasAcknowledged() error {
 	if missing := a.Acknowledged().Missing; missing.Code != "" {
 		return awa.Faultf(awa.ErrOldList, "%s", missing.Text)
 	}
@@ -190,7 +187,7 @@ func (a *Agent) HasAcknowledged() error {
 
 // WhyNoLeader returns why the list can't be changed. It checks the nodes if the last background sweep shows no
 // lost majority, because that sweep may be older than the fault.
-func (a *Agent) WhyNoLeader() string {
+func (a *agent) WhyNoLeader() string {
 	why, lost := a.health(a.Watcher.Last().Current(a.Store.Nodes())).WhyNoLeader()
 	if !lost {
 		why, _ = a.health(a.Watcher.Shared(a.Store.State(), 3*time.Second).Current(a.Store.Nodes())).WhyNoLeader()
@@ -200,7 +197,7 @@ func (a *Agent) WhyNoLeader() string {
 
 // status combines a sweep's result with this agent's own state. It omits nodes that were removed since the sweep.
 // It shows the edits that were acknowledged before the sweep was requested, or has awa.OldList.
-func (a *Agent) status(result watch.Result, acknowledged replica.Acknowledged) awa.ClusterStatus {
+func (a *agent) status(result watch.Result, acknowledged replica.Acknowledged) awa.ClusterStatus {
 	missing := a.Acknowledged().Missing // the edit may have arrived during the sweep
 	list := a.Store.Nodes()
 	result, unchecked := result.Edited(list, acknowledged.State)
@@ -213,15 +210,15 @@ func (a *Agent) status(result watch.Result, acknowledged replica.Acknowledged) a
 }
 
 // Changes implements server.Agent.
-func (a *Agent) Changes(since uint64, limit int) ([]awa.Change, error) {
+func (a *agent) Changes(since uint64, limit int) ([]awa.Change, error) {
 	return a.Store.Page(since, limit)
 }
 
 // DigestAt implements server.Agent.
-func (a *Agent) DigestAt(state uint64) (awa.Digest, bool, error) { return a.Store.DigestAt(state) }
+func (a *agent) DigestAt(state uint64) (awa.Digest, bool, error) { return a.Store.DigestAt(state) }
 
 // Nodes implements server.Agent.
-func (a *Agent) Nodes() (awa.NodeSet, error) {
+func (a *agent) Nodes() (awa.NodeSet, error) {
 	if err := a.hasList(); err != nil {
 		return awa.NodeSet{}, err
 	}
@@ -229,12 +226,12 @@ func (a *Agent) Nodes() (awa.NodeSet, error) {
 }
 
 // Probe implements server.Agent.
-func (a *Agent) Probe(ctx context.Context, ids []uint64, within time.Duration) []awa.Opinion {
+func (a *agent) Probe(ctx context.Context, ids []uint64, within time.Duration) []awa.Opinion {
 	return a.Watcher.Probe(ctx, ids, within)
 }
 
 // Events implements server.Agent.
-func (a *Agent) Events(q awa.EventQuery) (awa.EventSet, error) {
+func (a *agent) Events(q awa.EventQuery) (awa.EventSet, error) {
 	if err := a.hasList(); err != nil {
 		return awa.EventSet{}, err
 	}
@@ -244,7 +241,7 @@ func (a *Agent) Events(q awa.EventQuery) (awa.EventSet, error) {
 }
 
 // Availability implements server.Agent.
-func (a *Agent) Availability() ([]awa.NodeShare, error) {
+func (a *agent) Availability() ([]awa.NodeShare, error) {
 	if err := a.HasSwept(); err != nil {
 		return nil, err
 	}
@@ -252,15 +249,15 @@ func (a *Agent) Availability() ([]awa.NodeShare, error) {
 }
 
 // Fits implements server.Agent.
-func (a *Agent) Fits(e awa.ParsedEdit) error { return a.Store.Fits(e) }
+func (a *agent) Fits(e awa.ParsedEdit) error { return a.Store.Fits(e) }
 
 // Goodbye implements server.Agent.
-func (a *Agent) Goodbye(from awa.Caller, why awa.StopReason) {
+func (a *agent) Goodbye(from awa.Caller, why awa.StopReason) {
 	a.Watcher.Goodbye(from.UID, from.Instance, why)
 }
 
 // Notify implements server.Agent.
-func (a *Agent) Notify(ctx context.Context, from awa.Caller, n awa.Notice) error {
+func (a *agent) Notify(ctx context.Context, from awa.Caller, n awa.Notice) error {
 	if _, listed := a.Store.Agent(from.UID); !listed {
 		return awa.Faultf(awa.ErrBadInput, "only agents on the node list can send notifications")
 	}
@@ -268,7 +265,7 @@ func (a *Agent) Notify(ctx context.Context, from awa.Caller, n awa.Notice) error
 }
 
 // Sent implements server.Agent.
-func (a *Agent) Sent(channel string) ([]byte, error) {
+func (a *agent) Sent(channel string) ([]byte, error) {
 	ledger, ok := a.Dispatcher.Sent(channel)
 	if !ok {
 		return nil, awa.Faultf(awa.ErrBadInput, "agent %s has no channel with this id: take one from its answer to GET /ping",

@@ -1,4 +1,4 @@
-package answer
+package daemon
 
 import (
 	"fmt"
@@ -14,14 +14,14 @@ import (
 )
 
 // Happened passes the sweeps' events to the event log and the dispatcher.
-func (a *Agent) Happened(all []awa.Event) {
+func (a *agent) Happened(all []awa.Event) {
 	a.EventLog.Add(all...)
 	a.Dispatcher.Add(all)
 }
 
 // Swept passes a background sweep to the history and the dispatcher. It ignores interim results, so that "for two
 // sweeps" means the same time in every cluster.
-func (a *Agent) Swept(result watch.Result) {
+func (a *agent) Swept(result watch.Result) {
 	if result.Interim {
 		return
 	}
@@ -35,7 +35,7 @@ func (a *Agent) Swept(result watch.Result) {
 }
 
 // notNotified returns the awa.NotNotified condition if this agent can't send notifications, and otherwise zero.
-func (a *Agent) notNotified() awa.Condition {
+func (a *agent) notNotified() awa.Condition {
 	trouble := a.Dispatcher.Trouble()
 	if trouble == "" {
 		return awa.Condition{}
@@ -45,7 +45,7 @@ func (a *Agent) notNotified() awa.Condition {
 }
 
 // health returns the input for package diagnosis after a sweep.
-func (a *Agent) health(sweep watch.Result) diagnosis.Agent {
+func (a *agent) health(sweep watch.Result) diagnosis.Agent {
 	m := a.Store.Meta()
 	s := awa.ClusterStatus{
 		Cluster: m.Cluster, ClusterName: a.Store.ClusterName(), History: m.History, Agent: a.ListedName(),
@@ -69,7 +69,7 @@ func (a *Agent) health(sweep watch.Result) diagnosis.Agent {
 }
 
 // nameOf returns the name of the agent with the given uid. For an unlisted agent, it returns the uid and a note.
-func (a *Agent) nameOf(uid string) string {
+func (a *agent) nameOf(uid string) string {
 	if n, ok := a.Store.Agent(uid); ok {
 		return n.Name
 	}
@@ -77,14 +77,14 @@ func (a *Agent) nameOf(uid string) string {
 }
 
 // Summary describes the last background sweep in one short, human-readable line.
-func (a *Agent) Summary() string {
+func (a *agent) Summary() string {
 	if !a.HasKey && !a.Insecure {
 		return a.summary() + "; no key: loopback only"
 	}
 	return a.summary()
 }
 
-func (a *Agent) summary() string {
+func (a *agent) summary() string {
 	if a.Store.Meta().Cluster == "" {
 		switch failed := a.joining.Load(); {
 		case len(a.Join) == 0:
