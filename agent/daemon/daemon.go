@@ -15,6 +15,7 @@ import (
 	"runtime/debug"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"are-we-alive/agent/checks"
@@ -41,26 +42,43 @@ var (
 
 // Daemon is one agent.
 type Daemon struct {
-	cfg     Config
-	log     *slog.Logger
-	store   *store.Store
-	ln      net.Listener
-	keys    *trust.Keyring // nil without a key
-	files   descriptors
-	names   *api.Names
-	client  *api.Client
-	pings   *api.Client // same as client, unless descriptors are scarce
-	echo    *echo.Sender
-	ports   []port // ln, and web if there is one
-	replica *replica.Replica
-	watch   *watch.Watcher
-	agent   *agent
-	web     net.Listener  // nil without a web port
-	listed  chan struct{} // closed once this agent has the list and is on it
-	waiting chan struct{} // closed after the first failed attempt to join
-	close   func() error
+	cfg Config
+	log *slog.Logger
+
+	// These identify the process and its server; see awa.Self.
+	instance string // new at each start
+	started  time.Time
+	boot     host.Boot
+	macAddr  string
+	webPort  awa.Port
+
+	// The network.
+	ln     net.Listener
+	web    net.Listener   // nil without a web port
+	ports  []port         // ln, and web if there is one
+	keys   *trust.Keyring // nil without a key
+	files  descriptors
+	names  *api.Names
+	client *api.Client
+	pings  *api.Client // same as client, unless descriptors are scarce
+	echo   *echo.Sender
+
+	// The parts.
+	store      *store.Store
+	replica    *replica.Replica
+	watch      *watch.Watcher
+	checks     *checks.Runner
+	events     *events.Log
+	recorder   *events.History
+	dispatcher *notify.Dispatcher
+	agent      *agent
+
+	listed      chan struct{}          // closed once this agent has the list and is on it
+	waiting     chan struct{}          // closed after the first failed attempt to join
+	joinFailure atomic.Pointer[string] // why the last attempt to join failed
 
 	endProbes context.CancelFunc
+	close     func() error
 }
 
 // Open opens the data directory and the port, but starts nothing. Errors that the user must fix are *awa.Fault:
@@ -82,12 +100,12 @@ func Open(cfg Config) (*Daemon, error) {
 		cfg.Clock = time.Now
 	}
 	now := time.Now()
-	agent := &agent{
-		Store: st, EventLog: events.New(st, cfg.Clock, cfg.Log), Checks: checks.New(cfg.Log), Log: cfg.Log, Clock: cfg.Clock,
-		Name: cfg.Name, Host: cfg.Host, Instance: awa.NewUID()[:16], Started: now, Boot: host.ReadBoot(now, cfg.BootID),
-		MACAddr: host.MACAddr(), HasKey: cfg.KeyFile != "", Insecure: cfg.insecure(),
+	d := &Daemon{
+		cfg: cfg, log: cfg.Log,
+		instance: awa.NewUID()[:16], started: now, boot: host.ReadBoot(now, cfg.BootID), macAddr: host.MACAddr(),
+		store: st, checks: checks.New(cfg.Log), events: events.New(st, cfg.Clock, cfg.Log),
+		listed: make(chan struct{}), waiting: make(chan struct{}),
 	}
-	d := &Daemon{cfg: cfg, log: cfg.Log, agent: agent, store: st, listed: make(chan struct{}), waiting: make(chan struct{})}
 	if err = d.shareDescriptors(); err == nil {
 		err = d.openKeys()
 	}
@@ -159,7 +177,7 @@ const keptConnections = 2000
 func (d *Daemon) wire() {
 	d.names = api.NewNames(d.log)
 	asks := api.ClientConfig{
-		Caller: func() awa.Caller { return replica.Caller(d.store, d.Node().Addr(), d.agent.Instance) }, Dial: d.cfg.Dial,
+		Caller: func() awa.Caller { return replica.Caller(d.store, d.Node().Addr(), d.instance) }, Dial: d.cfg.Dial,
 		MaxIdle: d.files.kept, MaxHeld: d.files.held, MaxOpen: d.files.calls, Names: d.names,
 	}
 	if d.keys != nil {
@@ -171,7 +189,8 @@ func (d *Daemon) wire() {
 		asks.MaxOpen = d.files.pingDescriptors()
 		d.pings = api.NewClient(asks)
 	}
-	d.agent.Join, d.agent.WebPort = d.cfg.Join, d.pagePort()
+	d.webPort = d.pagePort()
+	d.agent = &agent{Daemon: d}
 	d.watch = watch.New(watch.Config{
 		Pinger: d.pings, Nodes: d.store.Nodes, Self: d.agent.Self, Await: d.store.Wait,
 		Heard:     func(n awa.Node, self awa.Self) { d.replica.Answered(n.Addr(), self) },
@@ -179,12 +198,12 @@ func (d *Daemon) wire() {
 		Prober:    d.pings, Always: d.deciders, Memory: d.store, Clock: d.cfg.Clock,
 		MaxOpen: d.files.pings, MaxSecond: d.files.second,
 		PingTimeout: d.cfg.PingTimeout, Watch: d.cfg.Watch, Log: d.log,
-		Events: d.agent.Happened, Swept: d.agent.Swept,
+		Events: d.onEvents, Swept: d.onSweep,
 	})
 	d.replica = replica.New(d.replicaConfig())
-	d.agent.Watcher, d.agent.Replica = d.watch, d.replica
-	d.agent.History = events.NewHistory(d.store, d.agent.EventLog)
-	d.agent.Dispatcher = notify.NewDispatcher(notify.Agent{
+	d.agent.Replica = d.replica
+	d.recorder = events.NewHistory(d.store, d.events)
+	d.dispatcher = notify.NewDispatcher(notify.Agent{
 		UID: d.store.Meta().UID, Store: d.store, Ask: d.client.Notify, Fetch: d.client.Sent, Clock: d.cfg.Clock,
 		Log: d.log,
 	})
@@ -198,7 +217,6 @@ func (d *Daemon) wire() {
 // probers makes the probers of the nodes without an agent.
 func (d *Daemon) probers() probe.Table {
 	d.echo = echo.New(d.names.Addresses)
-	d.agent.CanPing = d.echo.Permitted
 	life, cancel := context.WithCancel(context.Background())
 	d.endProbes = cancel
 	return probe.NewTable(life, probe.Config{Connect: d.pings.StartConnect, Echo: d.echo.Start, TCPInterval: d.cfg.TCPInterval})
@@ -211,8 +229,8 @@ func (d *Daemon) replicaConfig() replica.Config {
 		contacts[i] = awa.Addr(host, port)
 	}
 	return replica.Config{
-		List: d.store, Peers: d.client, Dir: d.cfg.DataDir, Instance: d.agent.Instance,
-		Node: d.Node(), Seen: d.seen, WhyNoLeader: d.agent.WhyNoLeader, Contacts: contacts, ClusterName: d.cfg.ClusterName,
+		List: d.store, Peers: d.client, Dir: d.cfg.DataDir, Instance: d.instance,
+		Node: d.Node(), Seen: d.seen, WhyNoLeader: d.whyNoLeader, Contacts: contacts, ClusterName: d.cfg.ClusterName,
 		Rejoin: d.cfg.Rejoin, TakeOver: d.cfg.TakeOver, Timing: d.cfg.Timing, Log: d.log,
 	}
 }
@@ -239,8 +257,8 @@ func (d *Daemon) Reconfigure(cfg Config) error {
 }
 
 func (d *Daemon) configure(cfg Config) {
-	d.agent.Checks.Set(cfg.Checks)
-	d.agent.Dispatcher.Set(cfg.OnEvent, cfg.OnEventRepeat, cfg.Notify, cfg.Heartbeat)
+	d.checks.Set(cfg.Checks)
+	d.dispatcher.Set(cfg.OnEvent, cfg.OnEventRepeat, cfg.Notify, cfg.Heartbeat)
 }
 
 // Addr is the address that the agent listens on.
@@ -255,3 +273,11 @@ func (d *Daemon) Node() awa.Node {
 // Close closes the port and the data directory. It is safe to call it twice, and
 // after Run has returned.
 func (d *Daemon) Close() error { return d.close() }
+
+// listedName returns this agent's name on the node list, or its configured name if it is not listed.
+func (d *Daemon) listedName() string {
+	if n, ok := d.store.Agent(d.store.Meta().UID); ok {
+		return n.Name
+	}
+	return d.cfg.Name
+}

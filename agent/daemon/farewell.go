@@ -24,7 +24,7 @@ func (d *Daemon) sayGoodbye() {
 		why = d.cfg.StopReason()
 	}
 	d.log.Info("shutting down", "why", why.String())
-	d.agent.History.Stopped(why)
+	d.recorder.Stopped(why)
 	ctx, cancel := context.WithTimeout(context.Background(), farewellWithin)
 	defer cancel()
 	var all sync.WaitGroup

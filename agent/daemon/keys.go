@@ -29,7 +29,7 @@ func (d *Daemon) openKeys() error {
 		return awa.Faultf(awa.ErrBadInput, "%v", err) // restarting is useless until the file is fixed
 	}
 	uid := d.store.Meta().UID
-	if d.keys, err = trust.NewAgent(keys, uid, d.agent.ListedName()); err != nil {
+	if d.keys, err = trust.NewAgent(keys, uid, d.listedName()); err != nil {
 		return fmt.Errorf("key file %s: %w", d.cfg.KeyFile, err)
 	}
 	return nil
@@ -124,8 +124,21 @@ func (d *Daemon) keyIDs() string {
 // serverConfig returns the server configuration for the agent's port.
 func (d *Daemon) serverConfig() server.Config {
 	if d.keys == nil {
-		return server.Config{Agent: d.agent, Log: d.log, Secure: trust.PlainListener, Hosts: d.agent.Hosts,
+		return server.Config{Agent: d.agent, Log: d.log, Secure: trust.PlainListener, Hosts: d.hosts,
 			MaxConns: d.files.port}
 	}
 	return server.Config{Agent: d.agent, Log: d.log, Secure: d.keys.Listener, Role: d.keys.RoleOf, MaxConns: d.files.port}
+}
+
+// hosts returns the names that clients can use for this agent: from its configuration, from its node, and the host
+// name.
+func (d *Daemon) hosts() []string {
+	all := []string{d.cfg.Name, d.cfg.Host}
+	if n, ok := d.store.Agent(d.store.Meta().UID); ok {
+		all = append(all, n.Name, n.Host)
+	}
+	if machine, err := os.Hostname(); err == nil {
+		all = append(all, machine)
+	}
+	return all
 }

@@ -22,7 +22,7 @@ func (d *Daemon) Run(ctx context.Context) error {
 	working, stop := context.WithCancel(context.Background())
 	var parts errgroup.Group
 	for _, run := range []func(context.Context) error{
-		d.keepNames, d.agent.EventLog.Run, d.agent.Dispatcher.Run, d.agent.Checks.Run,
+		d.keepNames, d.events.Run, d.dispatcher.Run, d.checks.Run,
 		func(working context.Context) error { return d.member(ctx, working) },
 	} {
 		parts.Go(func() error {
@@ -89,12 +89,12 @@ func (d *Daemon) member(quit, ctx context.Context) error {
 		return err
 	}
 	d.warnFiles()
-	d.agent.History.Begin(d.cfg.Name)
+	d.recorder.Begin(d.cfg.Name)
 	group, ctx := errgroup.WithContext(ctx)
 	defer context.AfterFunc(ctx, stop)()
 	group.Go(func() error { return d.replica.Run(ctx) })
 	group.Go(func() error {
-		d.agent.History.Recall() // can take a second, so nothing waits for it
+		d.recorder.Recall() // can take a second, so nothing waits for it
 		return nil
 	})
 	for _, run := range []func(context.Context) error{
@@ -111,7 +111,7 @@ func (d *Daemon) followList(ctx context.Context) error {
 	ready := sync.OnceFunc(func() { close(d.listed) })
 	for certified := ""; ; {
 		state, uid := d.store.State(), d.store.Meta().UID
-		if name := d.agent.ListedName(); d.keys != nil && name != certified {
+		if name := d.listedName(); d.keys != nil && name != certified {
 			if err := d.keys.SetIdentity(uid, name); err != nil {
 				return err
 			}
@@ -120,7 +120,7 @@ func (d *Daemon) followList(ctx context.Context) error {
 		if _, ok := d.store.Agent(uid); ok {
 			ready()
 		}
-		d.agent.History.Compare()
+		d.recorder.Compare()
 		if err := d.store.Wait(ctx, state+1); err != nil {
 			return err
 		}

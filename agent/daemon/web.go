@@ -77,11 +77,21 @@ func (d *Daemon) WebAddr() string {
 
 // pages returns the pages that the web port serves.
 func (d *Daemon) pages() map[string]server.Page {
-	a := d.agent
 	return web.New(web.Config{
-		Name: a.ListedName, Ready: a.HasSwept, Live: a.Status, Last: a.LastStatus,
-		Edits: a.AcknowledgedEdits, HasEdits: a.HasAcknowledged,
-		Works: func(ctx context.Context) error { return cmp.Or(d.Check(ctx), a.Watcher.Last().Short) },
-		List:  d.store, Events: a.EventLog, Clock: a.Clock, Watch: d.cfg.Watch, Nodes: d.cfg.WebNodes,
+		Name: d.listedName, Ready: d.requireSweep, Live: d.agent.Status, Last: d.lastStatus,
+		Edits: d.acknowledgedEdits, HasEdits: d.requireAcknowledged,
+		Works: func(ctx context.Context) error { return cmp.Or(d.Check(ctx), d.watch.Last().Short) },
+		List:  d.store, Events: d.events, Clock: d.cfg.Clock, Watch: d.cfg.Watch, Nodes: d.cfg.WebNodes,
 	})
+}
+
+// acknowledgedEdits returns how many edits this agent has acknowledged to clients since it started.
+func (d *Daemon) acknowledgedEdits() uint64 { return d.replica.Acknowledged().Edits }
+
+// requireAcknowledged returns nil if the list has all edits that this agent has acknowledged, and otherwise awa.ErrOldList.
+func (d *Daemon) requireAcknowledged() error {
+	if missing := d.replica.Acknowledged().Missing; missing.Code != "" {
+		return awa.Faultf(awa.ErrOldList, "%s", missing.Text)
+	}
+	return nil
 }

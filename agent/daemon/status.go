@@ -1,0 +1,127 @@
+package daemon
+
+import (
+	"slices"
+	"time"
+
+	"are-we-alive/agent/host"
+	"are-we-alive/agent/list/replica"
+	"are-we-alive/agent/notify"
+	"are-we-alive/agent/watch"
+	"are-we-alive/pkg/awa"
+	"are-we-alive/pkg/diagnosis"
+)
+
+// onEvents passes the sweeps' events to the event log and the dispatcher.
+func (d *Daemon) onEvents(all []awa.Event) {
+	d.events.Add(all...)
+	d.dispatcher.Add(all)
+}
+
+// onSweep passes a background sweep to the history and the dispatcher. It ignores interim results, so that "for two
+// sweeps" means the same time in every cluster.
+func (d *Daemon) onSweep(result watch.Result) {
+	if result.Interim {
+		return
+	}
+	result = result.Current(d.store.Nodes())
+	known := d.diagnosisInput(result)
+	status := known.Status
+	status.Health = known.Facts() // without the advice on lost voters, which may be stale when it is read
+	findings := diagnosis.Diagnose(status, d.cfg.Clock())
+	d.recorder.Swept(status.Nodes, findings)
+	d.dispatcher.Swept(notify.Sweep{Status: status, Findings: findings, Interval: d.watch.Interval()})
+}
+
+// lastStatus returns what the last background sweep saw.
+func (d *Daemon) lastStatus() awa.ClusterStatus {
+	acknowledged := d.replica.Acknowledged()
+	return d.status(d.watch.Last(), acknowledged)
+}
+
+// status combines a sweep's result with this agent's own state. It omits nodes that were removed since the sweep.
+// It shows the edits that were acknowledged before the sweep was requested, or has awa.OldList.
+func (d *Daemon) status(result watch.Result, acknowledged replica.Acknowledged) awa.ClusterStatus {
+	missing := d.replica.Acknowledged().Missing // the edit may have arrived during the sweep
+	list := d.store.Nodes()
+	result, unchecked := result.Edited(list, acknowledged.State)
+	known := d.diagnosisInput(result.Current(list))
+	known.Found = append(known.Found, missing, known.Unchecked(unchecked))
+	s := known.Status
+	s.Health = known.Conditions()
+	s.Voters = slices.DeleteFunc(s.Voters, func(name string) bool { return awa.CheckName(name) != nil }) // see nameOf
+	return s
+}
+
+// diagnosisInput returns the input for package diagnosis after a sweep.
+func (d *Daemon) diagnosisInput(sweep watch.Result) diagnosis.Agent {
+	m := d.store.Meta()
+	s := awa.ClusterStatus{
+		Cluster: m.Cluster, ClusterName: d.store.ClusterName(), History: m.History, Agent: d.listedName(),
+		State: d.store.State(), Insecure: d.cfg.insecure(), Isolated: sweep.Isolated, SweptAt: sweep.At,
+		Took: sweep.Took, Nodes: sweep.Nodes,
+	}
+	s.Answered = diagnosis.Answered(s)
+	if n, ok := d.store.Agent(d.replica.Leader()); ok {
+		s.Leader = n.Name
+	}
+	for _, uid := range d.replica.Voters() {
+		s.Voters = append(s.Voters, d.nameOf(uid))
+	}
+	notReached := d.watch.NotReached()
+	notReached.Foreign = host.IsForeign(notReached.Addr)
+	found := append(d.replica.Conditions(), d.notNotified(), d.replica.Acknowledged().Missing)
+	return diagnosis.Agent{
+		Status: s, UID: m.UID, HasKey: d.keys != nil, Found: found, Lag: sweep.Lag,
+		NotReached: notReached, Leaderless: d.replica.Leaderless(), Compare: d.replica.Compare,
+	}
+}
+
+// notNotified returns the awa.NotNotified condition if this agent can't send notifications, and otherwise zero.
+func (d *Daemon) notNotified() awa.Condition {
+	trouble := d.dispatcher.Trouble()
+	if trouble == "" {
+		return awa.Condition{}
+	}
+	own := d.listedName()
+	return awa.NewCondition(awa.NotNotified, own, own+" can't send notifications: "+trouble, awa.NotNotified.Condition(own).Do)
+}
+
+// nameOf returns the name of the agent with the given uid. For an unlisted agent, it returns the uid and a note.
+func (d *Daemon) nameOf(uid string) string {
+	if n, ok := d.store.Agent(uid); ok {
+		return n.Name
+	}
+	return uid + " (not on the list any more)"
+}
+
+// whyNoLeader returns why the list can't be changed. It checks the nodes if the last background sweep shows no
+// lost majority, because that sweep may be older than the fault.
+func (d *Daemon) whyNoLeader() string {
+	why, lost := d.diagnosisInput(d.watch.Last().Current(d.store.Nodes())).WhyNoLeader()
+	if !lost {
+		why, _ = d.diagnosisInput(d.watch.Shared(d.store.State(), 3*time.Second).Current(d.store.Nodes())).WhyNoLeader()
+	}
+	return why
+}
+
+// requireList returns an error, with the reason why joining failed, if this agent has no node list. Agents that ask for the
+// list don't get the reason (see api/server), so that two agents don't keep quoting each other's errors.
+func (d *Daemon) requireList() error {
+	if d.store.Meta().Cluster != "" {
+		return nil
+	}
+	if failed := d.joinFailure.Load(); failed != nil {
+		return awa.Faultf(awa.ErrNotJoined, "agent %s has no node list yet, because it can't join: %s", d.cfg.Name, *failed)
+	}
+	return awa.NotJoined(d.cfg.Name)
+}
+
+// requireSweep returns nil once a background sweep has finished, and otherwise the reason why none has.
+func (d *Daemon) requireSweep() error {
+	if err := d.requireList(); err != nil || !d.watch.Last().At.IsZero() {
+		return err
+	}
+	return awa.Faultf(awa.ErrStarting, "agent %s was just started and has not seen the nodes yet: ask again in a few seconds",
+		d.cfg.Name)
+}
