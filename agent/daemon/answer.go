@@ -132,7 +132,7 @@ func (a *agent) Availability() ([]awa.NodeShare, error) {
 	if err := a.requireSweep(); err != nil {
 		return nil, err
 	}
-	return a.events.Shares(a.lastStatus().Nodes)
+	return a.events.Uptime(a.lastStatus().Nodes)
 }
 
 // Fits implements server.Agent.

@@ -69,7 +69,7 @@ type Daemon struct {
 	watch      *watch.Watcher
 	checks     *checks.Runner
 	events     *events.Log
-	recorder   *events.History
+	recorder   *events.Recorder
 	dispatcher *notify.Dispatcher
 	agent      *agent
 
@@ -202,7 +202,7 @@ func (d *Daemon) wire() {
 	})
 	d.replica = replica.New(d.replicaConfig())
 	d.agent.Replica = d.replica
-	d.recorder = events.NewHistory(d.store, d.events)
+	d.recorder = events.NewRecorder(d.store, d.events)
 	d.dispatcher = notify.NewDispatcher(notify.Agent{
 		UID: d.store.Meta().UID, Store: d.store, Ask: d.client.Notify, Fetch: d.client.Sent, Clock: d.cfg.Clock,
 		Log: d.log,

@@ -94,7 +94,7 @@ func (d *Daemon) member(quit, ctx context.Context) error {
 	defer context.AfterFunc(ctx, stop)()
 	group.Go(func() error { return d.replica.Run(ctx) })
 	group.Go(func() error {
-		d.recorder.Recall() // can take a second, so nothing waits for it
+		d.recorder.LoadActive() // can take a second, so nothing waits for it
 		return nil
 	})
 	for _, run := range []func(context.Context) error{
@@ -120,7 +120,7 @@ func (d *Daemon) followList(ctx context.Context) error {
 		if _, ok := d.store.Agent(uid); ok {
 			ready()
 		}
-		d.recorder.Compare()
+		d.recorder.RecordEdits()
 		if err := d.store.Wait(ctx, state+1); err != nil {
 			return err
 		}

@@ -18,7 +18,7 @@ func (d *Daemon) onEvents(all []awa.Event) {
 	d.dispatcher.Add(all)
 }
 
-// onSweep passes a background sweep to the history and the dispatcher. It ignores interim results, so that "for two
+// onSweep passes a background sweep to the recorder and the dispatcher. It ignores interim results, so that "for two
 // sweeps" means the same time in every cluster.
 func (d *Daemon) onSweep(result watch.Result) {
 	if result.Interim {

@@ -143,7 +143,7 @@ func TestDay(t *testing.T) {
 			}
 		}
 		const week = 1 // of awa.ShareSpans, which has all of it
-		shares, err := log.Shares(last)
+		shares, err := log.Uptime(last)
 		testaid.NoError(t, err)
 		for _, s := range shares {
 			watched, online := time.Duration(s.Shares[week].Watched), time.Duration(s.Shares[week].Online)

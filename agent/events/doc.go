@@ -1,5 +1,5 @@
-// Package events records what one agent saw happen to the nodes of a cluster (Log, History). This package is for the
-// agent only.
+// Package events records what one agent saw happen to the nodes of a cluster (Log, Recorder), and computes their
+// uptime. This package is for the agent only.
 //
 // It owns when events are written and how many are kept. It leaves pings to package watch, causes to package diagnosis,
 // and notifications to package notify. Events do not go through Raft, and agents do not send them to each other.
@@ -11,7 +11,7 @@
 //     second.
 //   - If the disk is full, events wait in memory. Beyond MaxPending the newest are dropped, and their number is
 //     logged.
-//   - At most Most events are kept, and none older than Oldest.
+//   - At most MaxEvents events are kept, and none older than MaxAge.
 //   - Event ids increase without gaps, even across restarts. No event is stored twice.
 //   - Time in which the agent was not watching does not count toward uptime.
 package events

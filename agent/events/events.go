@@ -13,8 +13,8 @@ import (
 
 // Limits on stored events: their number and age.
 const (
-	Most   = 100_000
-	Oldest = 90 * 24 * time.Hour
+	MaxEvents = 100_000
+	MaxAge    = 90 * 24 * time.Hour
 	// MaxPending is how many events may wait to be written.
 	MaxPending = 10_000
 )
@@ -22,9 +22,9 @@ const (
 const (
 	// markEvery is how often the Log records that this agent is still watching.
 	markEvery = time.Minute
-	// gather is the time between writes. Adding a thousand nodes must not cause a thousand writes.
-	gather = time.Second
-	// retryAfter replaces gather after a failed write.
+	// flushEvery is the time between writes. Adding a thousand nodes must not cause a thousand writes.
+	flushEvery = time.Second
+	// retryAfter replaces flushEvery after a failed write.
 	retryAfter = 5 * time.Second
 )
 
@@ -83,25 +83,29 @@ func (l *Log) Begin(node awa.Node) {
 
 // Run writes queued events until ctx ends, then writes the rest. It returns nil.
 func (l *Log) Run(ctx context.Context) error {
-	marked, pause := time.Now(), gather
-	for end := false; !end; {
+	marked := time.Now()
+	pause := flushEvery
+	stopping := false
+	for !stopping {
 		select {
 		case <-time.After(pause):
 		case <-ctx.Done():
-			end = true
+			stopping = true
 		}
 		err := l.flush()
-		if err == nil && (end || time.Since(marked) >= markEvery) {
-			if err = l.store.KeepWatched(l.clock()); err == nil {
+		mustMark := stopping || time.Since(marked) >= markEvery
+		if err == nil && mustMark {
+			err = l.store.KeepWatched(l.clock())
+			if err == nil {
 				marked = time.Now()
 			}
 		}
 		switch {
-		case err != nil && pause == gather:
+		case err != nil && pause == flushEvery:
 			pause = retryAfter
 			l.log.Warn("events can't be stored, and wait in memory", "error", err)
 		case err == nil && pause == retryAfter:
-			pause = gather
+			pause = flushEvery
 			l.log.Info("events can be stored again")
 		}
 	}
@@ -116,12 +120,13 @@ func (l *Log) flush() error {
 	if len(all) == 0 {
 		return nil
 	}
-	if err := l.store.AppendEvents(all, Most, l.clock().Add(-Oldest)); err != nil {
+	if err := l.store.AppendEvents(all, MaxEvents, l.clock().Add(-MaxAge)); err != nil {
 		return err
 	}
 	l.mu.Lock()
 	lost := l.lost
-	l.lost, l.pending = 0, slices.Clone(l.pending[len(all):])
+	l.lost = 0
+	l.pending = slices.Clone(l.pending[len(all):])
 	l.mu.Unlock()
 	if lost > 0 {
 		l.log.Warn("too many events waited for the disk: some were dropped", "lost", lost)
@@ -131,7 +136,8 @@ func (l *Log) flush() error {
 
 // Each calls f with all events since a time, in their order.
 func (l *Log) Each(since time.Time, f func(awa.Event)) error {
-	for q := (awa.EventQuery{Since: since}); ; {
+	q := awa.EventQuery{Since: since}
+	for {
 		set, err := l.store.Events(q)
 		if err != nil {
 			return fmt.Errorf("read the events: %w", err)
@@ -148,17 +154,17 @@ func (l *Log) Each(since time.Time, f func(awa.Event)) error {
 
 // Recent summarizes the events since some time.
 type Recent struct {
-	Spans map[uint64][]awa.Span // verdicts over time, by node id; gaps are unknown
-	Last  []awa.Event           // the newest first
-	// Planned are the spans in which each node was under maintenance. They have no verdict.
-	Planned map[uint64][]awa.Span
+	Spans  map[uint64][]awa.Span // verdicts over time, by node id; gaps are unknown
+	Latest []awa.Event           // the newest first
+	// Maintenance has the spans in which each node was under maintenance. They have no verdict.
+	Maintenance map[uint64][]awa.Span
 }
 
-// Recent returns each node's spans since a time, and up to most of the latest events. current has the nodes'
+// Recent returns each node's spans since a time, and up to limit of the latest events. current has the nodes'
 // present status.
-func (l *Log) Recent(current []awa.NodeStatus, since time.Time, most int) (Recent, error) {
-	t := tally{now: l.clock(), recent: since, nodes: map[uint64]*line{}}
-	r := Recent{Spans: make(map[uint64][]awa.Span, len(current)), Planned: map[uint64][]awa.Span{}}
+func (l *Log) Recent(current []awa.NodeStatus, since time.Time, limit int) (Recent, error) {
+	t := tally{now: l.clock(), spansFrom: since, nodes: map[uint64]*timeline{}}
+	r := Recent{Spans: make(map[uint64][]awa.Span, len(current)), Maintenance: map[uint64][]awa.Span{}}
 	began := map[uint64]time.Time{} // start of each node's maintenance
 	err := l.Each(since, func(e awa.Event) {
 		t.add(e)
@@ -167,37 +173,37 @@ func (l *Log) Recent(current []awa.NodeStatus, since time.Time, most int) (Recen
 			began[e.NodeID] = e.At
 		case awa.EventMaintenanceEnded:
 			from := later(e.At.Add(-time.Duration(e.Lasted)), since)
-			r.Planned[e.NodeID] = append(r.Planned[e.NodeID], awa.Span{From: from, To: e.At})
+			r.Maintenance[e.NodeID] = append(r.Maintenance[e.NodeID], awa.Span{From: from, To: e.At})
 			delete(began, e.NodeID)
 		}
-		r.Last = append(r.Last, e)
-		r.Last = r.Last[max(0, len(r.Last)-most):]
+		r.Latest = append(r.Latest, e)
+		r.Latest = r.Latest[max(0, len(r.Latest)-limit):]
 	})
 	if err != nil {
 		return Recent{}, err
 	}
-	slices.Reverse(r.Last)
-	slices.SortStableFunc(r.Last, func(a, b awa.Event) int { return b.At.Compare(a.At) })
+	slices.Reverse(r.Latest)
+	slices.SortStableFunc(r.Latest, func(a, b awa.Event) int { return b.At.Compare(a.At) })
 	for _, n := range current {
-		r.Spans[n.Node.ID] = t.closed(n).spans
+		r.Spans[n.Node.ID] = t.finish(n).spans
 		if n.Node.InMaintenance(t.now) {
-			r.Planned[n.Node.ID] = append(r.Planned[n.Node.ID], awa.Span{From: later(began[n.Node.ID], since), To: t.now})
+			r.Maintenance[n.Node.ID] = append(r.Maintenance[n.Node.ID], awa.Span{From: later(began[n.Node.ID], since), To: t.now})
 		}
 	}
 	return r, nil
 }
 
-// Shares returns each node's uptime for each of awa.ShareSpans.
-func (l *Log) Shares(current []awa.NodeStatus) ([]awa.NodeShare, error) {
+// Uptime returns each node's uptime for each of awa.ShareSpans.
+func (l *Log) Uptime(current []awa.NodeStatus) ([]awa.NodeShare, error) {
 	now := l.clock()
-	t := tally{now: now, recent: now, nodes: map[uint64]*line{}}
+	t := tally{now: now, spansFrom: now, nodes: map[uint64]*timeline{}}
 	longest := awa.ShareSpans[len(awa.ShareSpans)-1]
 	if err := l.Each(now.Add(-longest), t.add); err != nil {
 		return nil, err
 	}
 	all := make([]awa.NodeShare, len(current))
 	for i, n := range current {
-		all[i] = awa.NodeShare{ID: n.Node.ID, Name: n.Node.Name, Shares: t.closed(n).shares}
+		all[i] = awa.NodeShare{ID: n.Node.ID, Name: n.Node.Name, Shares: t.finish(n).uptime}
 	}
 	return all, nil
 }

@@ -230,7 +230,7 @@ func TestLog_Recent_many(t *testing.T) {
 	if len(spans) != 200 || !spans[199].To.Equal(now) || !spans[0].From.Equal(now.Add(-200*time.Minute)) {
 		t.Errorf("%d spans, from %v to %v", len(spans), spans[0].From, spans[len(spans)-1].To)
 	}
-	if last := recent.Last; len(last) != 3 || last[0].ID != 300 || last[2].ID != 298 {
+	if last := recent.Latest; len(last) != 3 || last[0].ID != 300 || last[2].ID != 298 {
 		t.Errorf("the last events are %v", last)
 	}
 }
@@ -250,8 +250,8 @@ func TestLog_Recent_planned(t *testing.T) {
 	log := events.New(s, func() time.Time { return now }, nil)
 	recent, err := log.Recent([]awa.NodeStatus{one, two}, ago(24), 3)
 	want := map[uint64][]awa.Span{1: {{From: ago(8), To: ago(6)}, {From: ago(1), To: now}}, 2: {{From: ago(24), To: ago(20)}}}
-	if err != nil || !reflect.DeepEqual(recent.Planned, want) {
-		t.Errorf("%v (%v), want %v", recent.Planned, err, want)
+	if err != nil || !reflect.DeepEqual(recent.Maintenance, want) {
+		t.Errorf("%v (%v), want %v", recent.Maintenance, err, want)
 	}
 }
 
@@ -332,7 +332,7 @@ func TestLog_Shares(t *testing.T) {
 				kept.all[i].ID = uint64(i + 1)
 			}
 			log := events.New(kept, func() time.Time { return now }, nil)
-			all, err := log.Shares([]awa.NodeStatus{c.now})
+			all, err := log.Uptime([]awa.NodeStatus{c.now})
 			testaid.NoError(t, err)
 			shares := all[0]
 			for i, s := range shares.Shares {
@@ -347,8 +347,8 @@ func TestLog_Shares(t *testing.T) {
 			since := ago(awa.ShareSpans[0])
 			recent, err := log.Recent([]awa.NodeStatus{c.now}, since, 1)
 			testaid.NoError(t, err)
-			if n := len(kept.all); n > 0 && (len(recent.Last) != 1 || recent.Last[0].ID != uint64(n)) {
-				t.Errorf("the last event is %v", recent.Last)
+			if n := len(kept.all); n > 0 && (len(recent.Latest) != 1 || recent.Latest[0].ID != uint64(n)) {
+				t.Errorf("the last event is %v", recent.Latest)
 			}
 			spans := recent.Spans[c.now.Node.ID]
 			var online, watched time.Duration

@@ -35,7 +35,7 @@ func pageData(status awa.ClusterStatus, recent events.Recent, now time.Time, sta
 			d.Problems = append(d.Problems, f)
 		}
 	}
-	for _, h := range report.Happenings(recent.Last) {
+	for _, h := range report.Happenings(recent.Latest) {
 		if len(d.Events) < pageEvents {
 			d.Events = append(d.Events, page.Event{At: h.At, State: stateOf(h.Verdict), Text: h.Text})
 		}
@@ -81,7 +81,7 @@ func pageNode(row report.Row, recent events.Recent, now time.Time) page.Node {
 	n := page.Node{
 		Name: row.Name, Status: row.Status, Since: row.Since, RTT: row.RTT, Labels: node.Labels, Note: noteOf(row),
 		Addr:  strings.TrimSuffix(row.Addr, ":"+awa.DefaultPort.String()),
-		Spans: recent.Spans[node.ID], Planned: recent.Planned[node.ID],
+		Spans: recent.Spans[node.ID], Maintenance: recent.Maintenance[node.ID],
 	}
 	switch {
 	case row.State == report.Critical && !online:

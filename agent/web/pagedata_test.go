@@ -25,7 +25,7 @@ type scene struct {
 // sceneOf makes a cluster whose nodes are well, with so many in each rack.
 func sceneOf(nodes, rack int) *scene {
 	now := time.Date(2026, 12, 22, 3, 12, 2, 0, time.UTC)
-	s := &scene{now: now, recent: events.Recent{Spans: map[uint64][]awa.Span{}, Planned: map[uint64][]awa.Span{}}}
+	s := &scene{now: now, recent: events.Recent{Spans: map[uint64][]awa.Span{}, Maintenance: map[uint64][]awa.Span{}}}
 	s.ClusterStatus = awa.ClusterStatus{ClusterName: "prod", Cluster: strings.Repeat("7d0c", 8), Agent: "app001",
 		Leader: "app001", Voters: []string{"app001", "app002", "app003"}, SweptAt: now.Add(-2 * time.Second), State: uint64(nodes)}
 	for i := range nodes {
@@ -47,7 +47,7 @@ func (s *scene) is(v awa.Verdict, stage awa.Stage, cause string, lasts time.Dura
 		n.Verdict, n.Stage, n.Error, n.Since, n.Self, n.RTT, n.Asked = v, stage, cause, s.SweptAt.Add(-lasts), nil, 0, 3
 		s.recent.Spans[n.Node.ID] = []awa.Span{{From: s.now.Add(-page.Day), To: n.Since, Verdict: awa.Online},
 			{From: n.Since, To: s.now, Verdict: v}}
-		s.recent.Last = append(s.recent.Last, awa.Event{At: n.Since, Kind: awa.EventKind(v), Verdict: v, NodeID: n.Node.ID,
+		s.recent.Latest = append(s.recent.Latest, awa.Event{At: n.Since, Kind: awa.EventKind(v), Verdict: v, NodeID: n.Node.ID,
 			Node: n.Node.Name, Before: awa.Online, Lasted: awa.Seconds(72 * time.Hour), Why: string(stage) + ": " + cause})
 	}
 	return s
@@ -73,7 +73,7 @@ func scenes() map[string]*scene {
 	cut.Nodes[3].SeenBy = []string{"app002", "app003", "app005"}
 	maintained := sceneOf(4, 4).is(awa.Offline, awa.StageConnect, late, 20*time.Minute, 3)
 	maintained.Nodes[2].Node.Maintenance, maintained.Nodes[2].Node.Reason = "2026-12-22T05:00:00Z", "new disk"
-	maintained.recent.Planned[3] = []awa.Span{{From: maintained.now.Add(-time.Hour), To: maintained.now}}
+	maintained.recent.Maintenance[3] = []awa.Span{{From: maintained.now.Add(-time.Hour), To: maintained.now}}
 	fresh := sceneOf(2, 2)
 	for i := range fresh.Nodes {
 		since := fresh.now.Add(-time.Duration(11-i) * time.Minute)

@@ -35,8 +35,8 @@ type Node struct {
 	Labels map[string]string
 	URL    string // its own page, "" when there is none
 	Spans  []awa.Span
-	// Planned are the node's maintenance spans in the last Day.
-	Planned []awa.Span
+	// Maintenance are the node's maintenance spans in the last Day.
+	Maintenance []awa.Span
 }
 
 // Node counts at which the layout changes.

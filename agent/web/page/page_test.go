@@ -58,7 +58,7 @@ func troubled(n int) page.Data {
 	}
 	cut.Status, cut.State, cut.RTT, cut.Spans = "Unreachable", page.Cut, "", nil
 	rest.Status, rest.State, rest.Note, rest.Since = "Maintenance", page.Rest, "offline, new disk", "until 19:00"
-	rest.Planned = []awa.Span{{From: ago(time.Hour), To: now}}
+	rest.Maintenance = []awa.Span{{From: ago(time.Hour), To: now}}
 	late.State, late.Note = page.Cut, "clock 2 s ahead of web2"
 	d.Problems = []report.Finding{
 		{State: report.Critical, Nodes: []string{"db1"}, Label: "role=db", Headline: "db1 is offline", Why: "no answer",

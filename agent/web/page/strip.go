@@ -34,7 +34,7 @@ const minBar = 1
 func newStrip(now time.Time, n Node) strip {
 	var online, known time.Duration
 	var up, down []bar
-	for _, s := range without(n.Spans, n.Planned) {
+	for _, s := range without(n.Spans, n.Maintenance) {
 		lasted := s.To.Sub(s.From)
 		known += lasted
 		b := newBar(now, s)
@@ -48,7 +48,7 @@ func newStrip(now time.Time, n Node) strip {
 		}
 		down = append(down, b.titled(now, s, string(s.Verdict)))
 	}
-	for _, s := range n.Planned {
+	for _, s := range n.Maintenance {
 		b := newBar(now, s)
 		b.State = Rest
 		down = append(down, b.titled(now, s, "maintenance"))
@@ -64,7 +64,7 @@ func newStrip(now time.Time, n Node) strip {
 		share := min(100*float64(online)/float64(known), 99.9) // never round up to 100 %
 		drawn.Share = strconv.FormatFloat(share, 'f', 1, 64) + " %"
 	}
-	if known < Day-time.Hour && len(n.Planned) == 0 {
+	if known < Day-time.Hour && len(n.Maintenance) == 0 {
 		drawn.Of = "of " + awa.Ago(known)
 	}
 	if known > Day-time.Minute { // online bars need not be drawn

@@ -15,11 +15,11 @@ func TestTally_notChecked(t *testing.T) {
 	unjudged := awa.Event{At: n.Since, Kind: awa.EventKind(awa.Unjudged), NodeID: 1, Verdict: awa.Unjudged}
 	twoHours := awa.Seconds(2 * time.Hour)
 	for name, all := range map[string][]awa.Event{"without an event": {online}, "with an event": {online, unjudged}} {
-		sum := tally{now: now, recent: now, nodes: map[uint64]*line{}}
+		sum := tally{now: now, spansFrom: now, nodes: map[uint64]*timeline{}}
 		for _, e := range all {
 			sum.add(e)
 		}
-		if got := sum.closed(n).shares[0]; got != (awa.Share{Online: twoHours, Watched: twoHours}) {
+		if got := sum.finish(n).uptime[0]; got != (awa.Share{Online: twoHours, Watched: twoHours}) {
 			t.Errorf("%s: got %+v, want two hours of each", name, got)
 		}
 	}

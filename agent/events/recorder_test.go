@@ -43,8 +43,8 @@ func TestHistory_authors(t *testing.T) {
 		edit(awa.Create, "ann", `"name":"n2"`+until)
 		edit(awa.Create, "ann", `"name":"n3"`+until)
 		log := events.New(s, time.Now, slog.New(slog.DiscardHandler))
-		h := events.NewHistory(l, log)
-		h.Begin("n1")
+		recorder := events.NewRecorder(l, log)
+		recorder.Begin("n1")
 		<-time.After(time.Hour)
 		edit(awa.Delete, "bob", `"id":1`)
 		edit(awa.Update, "cid", `"id":2,"name":"n2","maintenance":null`)
@@ -52,7 +52,7 @@ func TestHistory_authors(t *testing.T) {
 		edit(awa.Create, "eve", `"name":"n4"`)
 		ctx, cancel := context.WithCancel(t.Context())
 		cancel()
-		h.Compare()
+		recorder.RecordEdits()
 		testaid.NoError(t, log.Run(ctx))
 		var got []string
 		for _, e := range s.all[1:] {
