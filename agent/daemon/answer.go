@@ -35,9 +35,12 @@ func (a *agent) Self() awa.Self {
 	}
 	self.LacksEdit = a.Acknowledged().Missing.Code != "" // before Describe reads the list
 	a.Describe(&self)
-	self.Name, self.SavedAt = a.listedName(), a.SavedAt()
+	self.Name = a.listedName()
+	self.SavedAt = a.SavedAt()
 	rumors := a.watch.Rumors()
-	self.Sees, self.Ailing, self.Hears = rumors.Sees, rumors.Ailing, rumors.Hears
+	self.Sees = rumors.Sees
+	self.Ailing = rumors.Ailing
+	self.Hears = rumors.Hears
 	if a.watch.NotReached().Of > 0 && !slices.Contains(self.Health, awa.NotReached) {
 		self.Health = append(self.Health, awa.NotReached)
 	}
@@ -47,11 +50,11 @@ func (a *agent) Self() awa.Self {
 
 // Heard implements server.Agent. It logs calls from agents of other clusters, at most once a minute per agent.
 func (a *agent) Heard(from awa.Caller) {
-	switch own := a.store.Meta().Cluster; {
-	case from.Cluster == "" || own == "":
-	case from.Cluster == own:
+	own := a.store.Meta().Cluster
+	bothJoined := from.Cluster != "" && own != ""
+	if bothJoined && from.Cluster == own {
 		a.watch.Called(from)
-	default:
+	} else if bothJoined {
 		if _, ok := a.strangers.Allow(from.UID); ok {
 			a.log.Warn("an agent of another cluster calls", "uid", from.UID, "its_cluster", from.Cluster,
 				"our_cluster", own, "remedy", "remove its node here, or start it with an empty data directory and join")
@@ -66,17 +69,7 @@ func (a *agent) Status(q awa.StatusQuery) (awa.ClusterStatus, error) {
 		return awa.ClusterStatus{}, err
 	}
 	acknowledged := a.Acknowledged()
-	var result watch.Result
-	if q.Cached {
-		result = a.watch.Last()
-	}
-	switch {
-	case !result.At.IsZero() || result.Short != nil:
-	case len(q.Nodes) > 0:
-		result = a.watch.Some(a.store.State(), q.Nodes, q.Within)
-	default:
-		result = a.watch.Shared(a.store.State(), q.Within)
-	}
+	result := a.sweepFor(q)
 	if result.Short != nil {
 		return awa.ClusterStatus{}, awa.Faultf(awa.ErrShortage,
 			"agent %s can't check all nodes: %v", a.cfg.Name, result.Short)
@@ -86,14 +79,32 @@ func (a *agent) Status(q awa.StatusQuery) (awa.ClusterStatus, error) {
 	}
 	// The cluster's health depends on all nodes, so merge in the last sweep. But return only nodes that were just
 	// pinged: in the last sweep, other nodes may have had these names.
-	looked := result.Nodes
-	result.Nodes = watch.Merge(a.watch.Last().Nodes, looked)
+	pinged := result.Nodes
+	result.Nodes = watch.Merge(a.watch.Last().Nodes, pinged)
 	s := a.status(result, acknowledged)
 	s.Nodes = slices.DeleteFunc(slices.Clone(s.Nodes), func(n awa.NodeStatus) bool {
-		return !slices.ContainsFunc(q.Nodes, func(name string) bool { return awa.NameKey(name) == n.Node.Key() }) ||
-			!slices.ContainsFunc(looked, func(l awa.NodeStatus) bool { return l.Node.ID == n.Node.ID })
+		isRequested := slices.ContainsFunc(q.Nodes, func(name string) bool { return awa.NameKey(name) == n.Node.Key() })
+		if !isRequested {
+			return true
+		}
+		wasPinged := slices.ContainsFunc(pinged, func(p awa.NodeStatus) bool { return p.Node.ID == n.Node.ID })
+		return !wasPinged
 	})
 	return s, nil
+}
+
+// sweepFor returns the last background sweep if q accepts it and there is one. Otherwise it pings the nodes of q.
+func (a *agent) sweepFor(q awa.StatusQuery) watch.Result {
+	if q.Cached {
+		last := a.watch.Last()
+		if !last.At.IsZero() || last.Short != nil {
+			return last
+		}
+	}
+	if len(q.Nodes) > 0 {
+		return a.watch.Some(a.store.State(), q.Nodes, q.Within)
+	}
+	return a.watch.Shared(a.store.State(), q.Within)
 }
 
 // Changes implements server.Agent.

@@ -106,7 +106,8 @@ func Open(cfg Config) (*Daemon, error) {
 		store: st, checks: checks.New(cfg.Log), events: events.New(st, cfg.Clock, cfg.Log),
 		listed: make(chan struct{}), waiting: make(chan struct{}),
 	}
-	if err = d.shareDescriptors(); err == nil {
+	err = d.budgetFiles()
+	if err == nil {
 		err = d.openKeys()
 	}
 	if err == nil {
@@ -133,7 +134,7 @@ func Open(cfg Config) (*Daemon, error) {
 			"addr", d.ln.Addr().String(),
 			"remedy", "copy the cluster key from another server or run awa-agent key new, then reload the agent")
 	}
-	d.noteKeys()
+	d.saveKeyIDs()
 	d.wire()
 	d.close = sync.OnceValue(func() error {
 		d.endProbes()
@@ -170,24 +171,24 @@ func (d *Daemon) requireStartMode() error {
 }
 
 // keptConnections is how many connections to other agents can stay open, at least, if the open-file limit is
-// plentyFiles or more. See api.ClientConfig.MaxIdle and share.
+// plentyFiles or more. See api.ClientConfig.MaxIdle and divideFiles.
 const keptConnections = 2000
 
 // wire makes the parts and connects them.
 func (d *Daemon) wire() {
 	d.names = api.NewNames(d.log)
-	asks := api.ClientConfig{
+	clientConfig := api.ClientConfig{
 		Caller: func() awa.Caller { return replica.Caller(d.store, d.Node().Addr(), d.instance) }, Dial: d.cfg.Dial,
 		MaxIdle: d.files.kept, MaxHeld: d.files.held, MaxOpen: d.files.calls, Names: d.names,
 	}
 	if d.keys != nil {
-		asks.Secure = d.keys.Secure
+		clientConfig.Secure = d.keys.Secure
 	}
-	d.client = api.NewClient(asks)
+	d.client = api.NewClient(clientConfig)
 	d.pings = d.client
-	if asks.MaxOpen > 0 { // use a separate client, so that pushes and Raft streams can't delay pings
-		asks.MaxOpen = d.files.pingDescriptors()
-		d.pings = api.NewClient(asks)
+	if clientConfig.MaxOpen > 0 { // use a separate client, so that pushes and Raft streams can't delay pings
+		clientConfig.MaxOpen = d.files.pingDescriptors()
+		d.pings = api.NewClient(clientConfig)
 	}
 	d.webPort = d.pagePort()
 	d.agent = &agent{Daemon: d}
@@ -195,8 +196,8 @@ func (d *Daemon) wire() {
 		Pinger: d.pings, Nodes: d.store.Nodes, Self: d.agent.Self, Await: d.store.Wait,
 		Heard:     func(n awa.Node, self awa.Self) { d.replica.Answered(n.Addr(), self) },
 		Agentless: d.probers(),
-		Prober:    d.pings, Always: d.deciders, Memory: d.store, Clock: d.cfg.Clock,
-		MaxOpen: d.files.pings, MaxSecond: d.files.second,
+		Prober:    d.pings, Always: d.votersAndLeader, Memory: d.store, Clock: d.cfg.Clock,
+		MaxOpen: d.files.pings, MaxSecond: d.files.retries,
 		PingTimeout: d.cfg.PingTimeout, Watch: d.cfg.Watch, Log: d.log,
 		Events: d.onEvents, Swept: d.onSweep,
 	})
@@ -217,16 +218,16 @@ func (d *Daemon) wire() {
 // probers makes the probers of the nodes without an agent.
 func (d *Daemon) probers() probe.Table {
 	d.echo = echo.New(d.names.Addresses)
-	life, cancel := context.WithCancel(context.Background())
+	ctx, cancel := context.WithCancel(context.Background())
 	d.endProbes = cancel
-	return probe.NewTable(life, probe.Config{Connect: d.pings.StartConnect, Echo: d.echo.Start, TCPInterval: d.cfg.TCPInterval})
+	return probe.NewTable(ctx, probe.Config{Connect: d.pings.StartConnect, Echo: d.echo.Start, TCPInterval: d.cfg.TCPInterval})
 }
 
 func (d *Daemon) replicaConfig() replica.Config {
 	contacts := make([]string, len(d.cfg.Join))
 	for i, addr := range d.cfg.Join {
-		host, port, _ := awa.ParseAddr(addr, awa.DefaultPort) // Validate has checked it
-		contacts[i] = awa.Addr(host, port)
+		name, port, _ := awa.ParseAddr(addr, awa.DefaultPort) // Validate has checked it
+		contacts[i] = awa.Addr(name, port)
 	}
 	return replica.Config{
 		List: d.store, Peers: d.client, Dir: d.cfg.DataDir, Instance: d.instance,
@@ -235,8 +236,8 @@ func (d *Daemon) replicaConfig() replica.Config {
 	}
 }
 
-// deciders returns the uids of the voters and the leader.
-func (d *Daemon) deciders() []string {
+// votersAndLeader returns the uids of the voters and the leader.
+func (d *Daemon) votersAndLeader() []string {
 	return append(slices.Clone(d.replica.Voters()), d.replica.Leader())
 }
 

@@ -7,7 +7,7 @@ func TestShare(t *testing.T) {
 	t.Parallel()
 	for limit := minFiles; limit < plentyFiles; limit += 1 + limit/50 {
 		for _, web := range []bool{false, true} {
-			d := share(limit, web)
+			d := divideFiles(limit, web)
 			if sum := ownFiles + d.port + d.web + d.calls + d.pingDescriptors(); sum > limit {
 				t.Errorf("of %d descriptors, %d are given away: %+v", limit, sum, d)
 			}
@@ -18,16 +18,16 @@ func TestShare(t *testing.T) {
 		}
 	}
 	for limit, want := range map[int]descriptors{
-		plentyFiles: {pings: 6986, second: leastSecond, kept: 10_010, held: 10_010},
-		32_768:      {pings: 10_240, second: 10_240, kept: 10_240, held: 22_778},
-		65_536:      {pings: 10_240, second: 10_240, kept: 10_240, held: 55_546}, // as in the systemd unit
+		plentyFiles: {pings: 6986, retries: minRetries, kept: 10_010, held: 10_010},
+		32_768:      {pings: 10_240, retries: 10_240, kept: 10_240, held: 22_778},
+		65_536:      {pings: 10_240, retries: 10_240, kept: 10_240, held: 55_546}, // as in the systemd unit
 	} {
 		want.limit = limit
-		if d := share(limit, true); d != want || notPings-keptConnections+max(d.held, d.pings+d.second) > limit {
+		if d := divideFiles(limit, true); d != want || nonPingFiles-keptConnections+max(d.held, d.pings+d.retries) > limit {
 			t.Errorf("a limit of plenty bounds %+v, want %+v", d, want)
 		}
 	}
-	if d := share(64, false); d.pings < 4 || d.port < 20 {
+	if d := divideFiles(64, false); d.pings < 4 || d.port < 20 {
 		t.Errorf("at ulimit -n 64: %+v", d)
 	}
 }

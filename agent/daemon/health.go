@@ -17,16 +17,16 @@ func (d *Daemon) Ready() <-chan struct{} { return d.listed }
 // Waiting returns a channel that is closed once an attempt to join has failed, so that Ready depends on other servers.
 func (d *Daemon) Waiting() <-chan struct{} { return d.waiting }
 
-// notJoined records why no agent to join sent the list.
-func (d *Daemon) notJoined(failed string) {
-	previous := d.joinFailure.Swap(&failed)
+// recordJoinFailure records why no agent to join sent the list.
+func (d *Daemon) recordJoinFailure(why string) {
+	previous := d.joinFailure.Swap(&why)
 	if previous == nil {
 		close(d.waiting)
 	}
 }
 
-// overdue is how late a background sweep may be. It is long, to detect a stuck agent rather than a busy server.
-const overdue = 10 * time.Second
+// maxSweepDelay is how late a background sweep may be. It is long, to detect a stuck agent rather than a busy server.
+const maxSweepDelay = 10 * time.Second
 
 // Check returns an error unless the running agent can read its list from disk, answers a ping on its own port, and
 // keeps up its background sweeps. ctx limits the ping, but not the disk read.
@@ -37,7 +37,7 @@ func (d *Daemon) Check(ctx context.Context) error {
 	if _, err := d.pings.Ping(ctx, d.Addr(), false); err != nil {
 		return fmt.Errorf("the agent does not answer itself at %s: %w", d.Addr(), err)
 	}
-	if late := d.watch.Overdue(); late > overdue {
+	if late := d.watch.Overdue(); late > maxSweepDelay {
 		return fmt.Errorf("the background check should have finished %s ago", late.Round(time.Second))
 	}
 	return nil
@@ -46,26 +46,33 @@ func (d *Daemon) Check(ctx context.Context) error {
 // Summary returns the cluster's status in one short, human-readable line.
 func (d *Daemon) Summary() string {
 	if d.keys == nil && !d.cfg.insecure() {
-		return d.summary() + "; no key: loopback only"
+		return d.clusterSummary() + "; no key: loopback only"
 	}
-	return d.summary()
+	return d.clusterSummary()
 }
 
-func (d *Daemon) summary() string {
+// joinSummary is the summary of an agent without a node list.
+func (d *Daemon) joinSummary() string {
+	if len(d.cfg.Join) == 0 {
+		return "no node list yet"
+	}
+	if failed := d.joinFailure.Load(); failed != nil {
+		return "no node list yet, not joined: " + *failed
+	}
+	return "no node list yet, joining " + strings.Join(d.cfg.Join, ", ")
+}
+
+// clusterSummary describes the last background sweep.
+func (d *Daemon) clusterSummary() string {
 	if d.store.Meta().Cluster == "" {
-		switch failed := d.joinFailure.Load(); {
-		case len(d.cfg.Join) == 0:
-			return "no node list yet"
-		case failed != nil:
-			return "no node list yet, not joined: " + *failed
-		}
-		return "no node list yet, joining " + strings.Join(d.cfg.Join, ", ")
+		return d.joinSummary()
 	}
 	result := d.watch.Last().Current(d.store.Nodes())
 	if len(result.Nodes) == 0 {
 		return words.Count(len(d.store.Nodes()), "node") + " on the list, not pinged yet"
 	}
-	online, counted, now := 0, 0, time.Now()
+	now := time.Now()
+	var online, counted int
 	for _, n := range result.Nodes {
 		if n.Node.InMaintenance(now) {
 			continue

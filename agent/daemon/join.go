@@ -24,8 +24,12 @@ func (d *Daemon) obtainList(ctx context.Context) error {
 		return nil
 	}
 	if len(d.cfg.Join) > 0 {
-		if joined, err := d.join(ctx); joined || err != nil {
+		joined, err := d.join(ctx)
+		if err != nil {
 			return err
+		}
+		if joined {
+			return nil
 		}
 	}
 	if err := consensus.Bootstrap(d.store); err != nil {
@@ -35,16 +39,16 @@ func (d *Daemon) obtainList(ctx context.Context) error {
 	return nil
 }
 
-// joinPatience is the initial timeout for each agent to join. It is short, so that an agent that is down does not delay
+// joinTimeout is the initial timeout for each agent to join. It is short, so that an agent that is down does not delay
 // the start of a new cluster.
-const joinPatience = 2 * time.Second
+const joinTimeout = 2 * time.Second
 
 // join fetches the list from an agent in Config.Join and reports whether it succeeded. Without Config.First it retries
 // until it does. With First it gives up after one round, unless an agent has a different key and so may have a list.
 // Such an agent blocks a new cluster, even if it goes silent, until it answers that it has no list.
 func (d *Daemon) join(ctx context.Context) (joined bool, err error) {
 	otherKey := map[string]bool{} // by address; true if this agent is the one that lacks a key
-	return replica.Join(ctx, d.replicaConfig(), joinPatience, func(tried []replica.Tried, pause time.Duration) (again bool) {
+	return replica.Join(ctx, d.replicaConfig(), joinTimeout, func(tried []replica.Tried, pause time.Duration) (again bool) {
 		var all []string
 		for _, t := range tried {
 			all = append(all, t.String())
@@ -60,7 +64,7 @@ func (d *Daemon) join(ctx context.Context) (joined bool, err error) {
 			d.log.Warn("no agent to join sent a node list: starting a new cluster", "tried", text)
 			return false
 		}
-		d.notJoined(text)
+		d.recordJoinFailure(text)
 		lacksKey := slices.Contains(slices.Collect(maps.Values(otherKey)), true)
 		d.log.Warn("not joined yet, trying again: "+joinAdvice(tried, lacksKey), "tried", text,
 			"wait", pause.Round(time.Millisecond))

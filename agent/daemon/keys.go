@@ -29,24 +29,28 @@ func (d *Daemon) openKeys() error {
 		return awa.Faultf(awa.ErrBadInput, "%v", err) // restarting is useless until the file is fixed
 	}
 	uid := d.store.Meta().UID
-	if d.keys, err = trust.NewAgent(keys, uid, d.listedName()); err != nil {
+	d.keys, err = trust.NewAgent(keys, uid, d.listedName())
+	if err != nil {
 		return fmt.Errorf("key file %s: %w", d.cfg.KeyFile, err)
 	}
 	return nil
 }
 
-// keyNote is the file in the data directory that lists the agent's key ids, separated by spaces. It exists only while
+// keyIDsFile is the file in the data directory that lists the agent's key ids, separated by spaces. It exists only while
 // the agent has a key.
-const keyNote = "key-ids"
+const keyIDsFile = "key-ids"
 
 // requireOldKey fails if the agent had a key and its key file is now missing, unless the key was turned off explicitly.
 // Without the key, any local user could edit the list, and the cluster would reject this agent.
 func (c Config) requireOldKey() error {
 	file := cmp.Or(c.KeyFile, c.KeySought)
-	if _, err := os.Stat(file); file == "" || !errors.Is(err, fs.ErrNotExist) {
+	if file == "" {
 		return nil
 	}
-	ids, err := awa.ReadFile(filepath.Join(c.DataDir, keyNote), maxKeyNote, nil)
+	if _, err := os.Stat(file); !errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	ids, err := awa.ReadFile(filepath.Join(c.DataDir, keyIDsFile), maxKeyIDsFile, nil)
 	first, _, _ := strings.Cut(strings.TrimSpace(string(ids)), " ")
 	if err != nil || first == "" {
 		return nil
@@ -55,27 +59,30 @@ func (c Config) requireOldKey() error {
 		"systemctl restart awa-agent", file, awa.CleanText(first))
 }
 
-// maxKeyNote is the size limit of keyNote, in bytes.
-const maxKeyNote = 1 << 10
+// maxKeyIDsFile is the size limit of keyIDsFile, in bytes.
+const maxKeyIDsFile = 1 << 10
 
-// noteKeys records this agent's key ids for requireOldKey.
-func (d *Daemon) noteKeys() {
-	path := filepath.Join(d.cfg.DataDir, keyNote)
+// saveKeyIDs records this agent's key ids for requireOldKey.
+func (d *Daemon) saveKeyIDs() {
+	path := filepath.Join(d.cfg.DataDir, keyIDsFile)
 	var err error
 	if d.keys == nil {
 		err = os.Remove(path)
-	} else if ids := []byte(d.keyIDs() + "\n"); !isFile(path, ids) {
-		err = os.WriteFile(path, ids, 0o600)
+	} else {
+		ids := []byte(d.keyIDs() + "\n")
+		if !fileEquals(path, ids) {
+			err = os.WriteFile(path, ids, 0o600)
+		}
 	}
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		d.log.Warn("can't save the key ids", "error", err)
 	}
 }
 
-// isFile reports whether the file at path contains exactly text.
-func isFile(path string, text []byte) bool {
-	has, err := awa.ReadFile(path, maxKeyNote, nil)
-	return err == nil && bytes.Equal(has, text)
+// fileEquals reports whether the file at path contains exactly text.
+func fileEquals(path string, text []byte) bool {
+	content, err := awa.ReadFile(path, maxKeyIDsFile, nil)
+	return err == nil && bytes.Equal(content, text)
 }
 
 // Reload rereads the key file, if there is one. On error it logs the error and keeps the old keys. Requests in progress
@@ -90,26 +97,33 @@ func (d *Daemon) Reload() error {
 		return nil
 	}
 	before := d.keys.IDs()
-	keys, err := trust.ReadFile(d.cfg.KeyFile, d.cfg.Insecure)
-	if err == nil {
-		if err = d.keys.SetKeys(keys); err != nil {
-			err = fmt.Errorf("key file %s: %w", d.cfg.KeyFile, err)
-		}
-	}
-	if err != nil {
+	if err := d.rereadKeys(); err != nil {
 		d.log.Error("the key file can't be used, the keys stay as they were", "keys", strings.Join(before, " "), "error", err)
 		return err
 	}
 	after := d.keys.IDs()
-	d.noteKeys()
+	d.saveKeyIDs()
 	d.client.CloseIdle()
 	d.pings.CloseIdle()
 	closed := 0
-	if slices.ContainsFunc(before, func(id string) bool { return !slices.Contains(after, id) }) {
+	keyRemoved := slices.ContainsFunc(before, func(id string) bool { return !slices.Contains(after, id) })
+	if keyRemoved {
 		closed = d.replica.DropStreams() // including outgoing streams
 	}
 	d.log.Info("read the key file again", "file", d.cfg.KeyFile, "keys_before", strings.Join(before, " "), "keys",
 		strings.Join(after, " "), "raft_streams_closed", closed)
+	return nil
+}
+
+// rereadKeys replaces the keys with those in the key file.
+func (d *Daemon) rereadKeys() error {
+	keys, err := trust.ReadFile(d.cfg.KeyFile, d.cfg.Insecure)
+	if err != nil {
+		return err
+	}
+	if err := d.keys.SetKeys(keys); err != nil {
+		return fmt.Errorf("key file %s: %w", d.cfg.KeyFile, err)
+	}
 	return nil
 }
 
@@ -137,8 +151,8 @@ func (d *Daemon) hosts() []string {
 	if n, ok := d.store.Agent(d.store.Meta().UID); ok {
 		all = append(all, n.Name, n.Host)
 	}
-	if machine, err := os.Hostname(); err == nil {
-		all = append(all, machine)
+	if hostname, err := os.Hostname(); err == nil {
+		all = append(all, hostname)
 	}
 	return all
 }

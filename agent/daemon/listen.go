@@ -37,13 +37,13 @@ func (c Config) listenAddr() (string, error) {
 		name = c.Host
 	}
 	if !isLoopback(name) {
-		get := "make the cluster's key with awa-agent key new"
+		remedy := "make the cluster's key with awa-agent key new"
 		if len(c.Join) > 0 {
-			get = "copy " + awa.ClusterKeyFile + " from another server of the cluster"
+			remedy = "copy " + awa.ClusterKeyFile + " from another server of the cluster"
 		}
 		return "", fmt.Errorf("there is no key, so anyone who reaches %s could change the node list: %s, use "+
 			"127.0.0.1 for a trial (--my-host 127.0.0.1), or --insecure on a trusted network",
-			cmp.Or(name, "every address of this server"), get)
+			cmp.Or(name, "every address of this server"), remedy)
 	}
 	return net.JoinHostPort(name, number), nil
 }
@@ -51,11 +51,11 @@ func (c Config) listenAddr() (string, error) {
 // insecure reports whether the agent runs without a key and can listen on any address.
 func (c Config) insecure() bool { return c.Insecure && c.KeyFile == "" }
 
-// splitListen splits ADDR, ADDR:PORT or :PORT. The port can be 0, and defaults to usual.
-func splitListen(addr string, usual awa.Port) (name, port string, err error) {
+// splitListen splits ADDR, ADDR:PORT or :PORT. The port can be 0, and defaults to defaultPort.
+func splitListen(addr string, defaultPort awa.Port) (name, port string, err error) {
 	name, port, err = net.SplitHostPort(addr)
 	if err != nil {
-		return strings.Trim(addr, "[]"), usual.String(), nil
+		return strings.Trim(addr, "[]"), defaultPort.String(), nil
 	}
 	if port != "0" {
 		_, err = awa.ParsePort(port)
@@ -81,10 +81,12 @@ func (d *Daemon) listen() error {
 	if err != nil {
 		return err
 	}
-	if d.ln = d.cfg.Listener; d.ln != nil {
+	if d.cfg.Listener != nil {
+		d.ln = d.cfg.Listener
 		return nil
 	}
-	if d.ln, err = net.Listen("tcp", addr); err != nil {
+	d.ln, err = net.Listen("tcp", addr)
+	if err != nil {
 		hostFlag, portFlag := "--listen", "--my-port"
 		if d.cfg.Listen == "" {
 			hostFlag = "--my-host"
@@ -98,11 +100,11 @@ func (d *Daemon) listen() error {
 		return nil
 	}
 	// A server's own name often resolves to 127.0.1.1, so also listen where local clients look by default.
-	usual := net.JoinHostPort(awa.DefaultAgent, fmt.Sprint(at.Port))
-	if usual == at.String() {
+	defaultAddr := net.JoinHostPort(awa.DefaultAgent, fmt.Sprint(at.Port))
+	if defaultAddr == at.String() {
 		return nil
 	}
-	also, err := net.Listen("tcp", usual)
+	also, err := net.Listen("tcp", defaultAddr)
 	if err != nil {
 		d.log.Info("the default address is in use: listening on my_host only", "addr", at.String(), "error", err)
 		return nil

@@ -8,11 +8,11 @@ import (
 	"are-we-alive/pkg/awa"
 )
 
-// keepNamesEvery is how often resolved addresses are saved, in case the agent restarts while DNS is down.
-const keepNamesEvery = time.Minute
+// saveAddressesEvery is how often resolved addresses are saved, in case the agent restarts while DNS is down.
+const saveAddressesEvery = time.Minute
 
-// recallNames loads the addresses that an earlier run saved.
-func (d *Daemon) recallNames() {
+// loadAddresses loads the addresses that an earlier run saved.
+func (d *Daemon) loadAddresses() {
 	all, err := d.store.Addresses()
 	if err != nil {
 		d.log.Warn("the addresses of names can't be read", "error", err)
@@ -22,9 +22,9 @@ func (d *Daemon) recallNames() {
 	}
 }
 
-// keepNames saves the addresses of the host names in use, periodically and when ctx ends.
-func (d *Daemon) keepNames(ctx context.Context) error {
-	tick := time.NewTicker(keepNamesEvery)
+// saveAddresses saves the addresses of the host names in use, periodically and when ctx ends.
+func (d *Daemon) saveAddresses(ctx context.Context) error {
+	tick := time.NewTicker(saveAddressesEvery)
 	defer tick.Stop()
 	for ctx.Err() == nil {
 		select {
@@ -51,7 +51,7 @@ func (d *Daemon) addresses() map[string]string {
 	}
 	for _, n := range d.store.Nodes() {
 		// The address of a name that is gone must not return with a restart, unless an agent can be expected there.
-		if hasAgent := n.Kind() == awa.KindAgent; hasAgent || !d.names.Gone(n.Host) {
+		if n.Kind() == awa.KindAgent || !d.names.Gone(n.Host) {
 			add(n.Host)
 		}
 	}

@@ -16,14 +16,14 @@ import (
 // Run serves requests, gets a node list if necessary, registers the agent, and sweeps until ctx ends. It then hands
 // over leadership, lets requests in progress finish and closes the port, all within 3 s.
 func (d *Daemon) Run(ctx context.Context) error {
-	d.recallNames()
+	d.loadAddresses()
 	ending, end := context.WithCancel(ctx)
 	defer end()
 	working, stop := context.WithCancel(context.Background())
 	var parts errgroup.Group
 	for _, run := range []func(context.Context) error{
-		d.keepNames, d.events.Run, d.dispatcher.Run, d.checks.Run,
-		func(working context.Context) error { return d.member(ctx, working) },
+		d.saveAddresses, d.events.Run, d.dispatcher.Run, d.checks.Run,
+		func(working context.Context) error { return d.runListParts(ctx, working) },
 	} {
 		parts.Go(func() error {
 			defer end()
@@ -33,10 +33,11 @@ func (d *Daemon) Run(ctx context.Context) error {
 	for _, p := range d.ports {
 		parts.Go(func() error {
 			defer end()
-			if err := p.server.Serve(p.ln); ending.Err() == nil {
-				return err
+			err := p.server.Serve(p.ln)
+			if ending.Err() != nil { // the shutdown has closed the port
+				return nil
 			}
-			return nil
+			return err
 		})
 	}
 	if d.web != nil {
@@ -60,8 +61,8 @@ func (d *Daemon) Run(ctx context.Context) error {
 	return parts.Wait()
 }
 
-// shutdownWithin is how long requests in progress have to finish at shutdown.
-const shutdownWithin = 1200 * time.Millisecond
+// shutdownTimeout is how long requests in progress have to finish at shutdown.
+const shutdownTimeout = 1200 * time.Millisecond
 
 // port is a listener with its server.
 type port struct {
@@ -71,7 +72,7 @@ type port struct {
 
 // shutDown lets the requests under way finish, and closes the port.
 func (d *Daemon) shutDown(p port) {
-	ctx, cancel := context.WithTimeout(context.Background(), shutdownWithin)
+	ctx, cancel := context.WithTimeout(context.Background(), shutdownTimeout)
 	defer cancel()
 	if err := p.server.Shutdown(ctx); err != nil && !errors.Is(err, net.ErrClosed) {
 		d.log.Info("some requests did not finish in time", "addr", p.ln.Addr().String(), "error", err)
@@ -79,16 +80,19 @@ func (d *Daemon) shutDown(p port) {
 	p.ln.Close() // in case Serve had not started
 }
 
-// member gets a node list if necessary, and runs the parts that need one. Replication runs until ctx ends. The other
-// parts stop earlier, when quit ends at the start of a shutdown.
-func (d *Daemon) member(quit, ctx context.Context) error {
-	starting, stop := context.WithCancel(ctx)
+// runListParts gets a node list if necessary, and runs the parts that need one. Replication runs until ctx ends. The
+// other parts stop earlier, when quit ends at the start of a shutdown.
+func (d *Daemon) runListParts(quit, ctx context.Context) error {
+	untilQuit, stop := context.WithCancel(ctx)
 	defer stop()
 	defer context.AfterFunc(quit, stop)()
-	if err := d.obtainList(starting); err != nil || starting.Err() != nil {
+	if err := d.obtainList(untilQuit); err != nil {
 		return err
 	}
-	d.warnFiles()
+	if untilQuit.Err() != nil {
+		return nil
+	}
+	d.warnOfLowFileLimit()
 	d.recorder.Begin(d.cfg.Name)
 	group, ctx := errgroup.WithContext(ctx)
 	defer context.AfterFunc(ctx, stop)()
@@ -100,7 +104,7 @@ func (d *Daemon) member(quit, ctx context.Context) error {
 	for _, run := range []func(context.Context) error{
 		d.watch.Run, d.followList, d.replica.Meet, d.replica.StayRegistered,
 	} {
-		group.Go(func() error { return ignoreCancel(run(starting)) })
+		group.Go(func() error { return ignoreCancel(run(untilQuit)) })
 	}
 	return group.Wait()
 }
@@ -109,13 +113,16 @@ func (d *Daemon) member(quit, ctx context.Context) error {
 // agent's name on the list, closes the Ready channel once the agent is on the list, and records events.
 func (d *Daemon) followList(ctx context.Context) error {
 	ready := sync.OnceFunc(func() { close(d.listed) })
-	for certified := ""; ; {
-		state, uid := d.store.State(), d.store.Meta().UID
-		if name := d.listedName(); d.keys != nil && name != certified {
+	nameInCert := ""
+	for {
+		state := d.store.State()
+		uid := d.store.Meta().UID
+		name := d.listedName()
+		if d.keys != nil && name != nameInCert {
 			if err := d.keys.SetIdentity(uid, name); err != nil {
 				return err
 			}
-			certified = name
+			nameInCert = name
 		}
 		if _, ok := d.store.Agent(uid); ok {
 			ready()

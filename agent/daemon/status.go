@@ -25,9 +25,9 @@ func (d *Daemon) onSweep(result watch.Result) {
 		return
 	}
 	result = result.Current(d.store.Nodes())
-	known := d.diagnosisInput(result)
-	status := known.Status
-	status.Health = known.Facts() // without the advice on lost voters, which may be stale when it is read
+	input := d.diagnosisInput(result)
+	status := input.Status
+	status.Health = input.Facts() // without the advice on lost voters, which may be stale when it is read
 	findings := diagnosis.Diagnose(status, d.cfg.Clock())
 	d.recorder.Swept(status.Nodes, findings)
 	d.dispatcher.Swept(notify.Sweep{Status: status, Findings: findings, Interval: d.watch.Interval()})
@@ -45,10 +45,10 @@ func (d *Daemon) status(result watch.Result, acknowledged replica.Acknowledged) 
 	missing := d.replica.Acknowledged().Missing // the edit may have arrived during the sweep
 	list := d.store.Nodes()
 	result, unchecked := result.Edited(list, acknowledged.State)
-	known := d.diagnosisInput(result.Current(list))
-	known.Found = append(known.Found, missing, known.Unchecked(unchecked))
-	s := known.Status
-	s.Health = known.Conditions()
+	input := d.diagnosisInput(result.Current(list))
+	input.Found = append(input.Found, missing, input.Unchecked(unchecked))
+	s := input.Status
+	s.Health = input.Conditions()
 	s.Voters = slices.DeleteFunc(s.Voters, func(name string) bool { return awa.CheckName(name) != nil }) // see nameOf
 	return s
 }
@@ -105,8 +105,8 @@ func (d *Daemon) whyNoLeader() string {
 	return why
 }
 
-// requireList returns an error, with the reason why joining failed, if this agent has no node list. Agents that ask for the
-// list don't get the reason (see api/server), so that two agents don't keep quoting each other's errors.
+// requireList returns an error, with the reason why joining failed, if this agent has no node list. Agents that ask
+// for the list don't get the reason (see api/server), so that two agents don't keep quoting each other's errors.
 func (d *Daemon) requireList() error {
 	if d.store.Meta().Cluster != "" {
 		return nil
@@ -119,8 +119,11 @@ func (d *Daemon) requireList() error {
 
 // requireSweep returns nil once a background sweep has finished, and otherwise the reason why none has.
 func (d *Daemon) requireSweep() error {
-	if err := d.requireList(); err != nil || !d.watch.Last().At.IsZero() {
+	if err := d.requireList(); err != nil {
 		return err
+	}
+	if !d.watch.Last().At.IsZero() {
+		return nil
 	}
 	return awa.Faultf(awa.ErrStarting, "agent %s was just started and has not seen the nodes yet: ask again in a few seconds",
 		d.cfg.Name)

@@ -36,8 +36,11 @@ func (c Config) webAddr() (string, error) {
 // openWeb opens the web port, if it is configured.
 func (d *Daemon) openWeb() error {
 	addr, err := d.cfg.webAddr()
-	if err != nil || addr == "" {
+	if err != nil {
 		return err
+	}
+	if addr == "" {
+		return nil
 	}
 	ln, err := net.Listen("tcp", addr)
 	if host.IsTaken(err) { // keep watching the cluster until the port is free
@@ -88,7 +91,8 @@ func (d *Daemon) pages() map[string]server.Page {
 // acknowledgedEdits returns how many edits this agent has acknowledged to clients since it started.
 func (d *Daemon) acknowledgedEdits() uint64 { return d.replica.Acknowledged().Edits }
 
-// requireAcknowledged returns nil if the list has all edits that this agent has acknowledged, and otherwise awa.ErrOldList.
+// requireAcknowledged returns nil if the list has all edits that this agent has acknowledged, and otherwise
+// awa.ErrOldList.
 func (d *Daemon) requireAcknowledged() error {
 	if missing := d.replica.Acknowledged().Missing; missing.Code != "" {
 		return awa.Faultf(awa.ErrOldList, "%s", missing.Text)

@@ -9,12 +9,12 @@ import (
 )
 
 const (
-	// farewellWithin limits the time for announcing a shutdown.
-	farewellWithin = time.Second
-	// farewellsAtOnce limits the concurrent announcements.
-	farewellsAtOnce = 64
-	// longAway is how long an agent must be offline before sayGoodbye skips it.
-	longAway = time.Minute
+	// goodbyeTimeout limits the time for announcing a shutdown.
+	goodbyeTimeout = time.Second
+	// maxGoodbyes limits the concurrent announcements.
+	maxGoodbyes = 64
+	// longOffline is how long an agent must be offline before sayGoodbye skips it.
+	longOffline = time.Minute
 )
 
 // sayGoodbye announces the shutdown to all agents that may be running.
@@ -25,11 +25,11 @@ func (d *Daemon) sayGoodbye() {
 	}
 	d.log.Info("shutting down", "why", why.String())
 	d.recorder.Stopped(why)
-	ctx, cancel := context.WithTimeout(context.Background(), farewellWithin)
+	ctx, cancel := context.WithTimeout(context.Background(), goodbyeTimeout)
 	defer cancel()
 	var all sync.WaitGroup
-	permits := make(chan struct{}, farewellsAtOnce)
-	for _, n := range d.others() {
+	permits := make(chan struct{}, maxGoodbyes)
+	for _, n := range d.goodbyeRecipients() {
 		all.Go(func() {
 			permits <- struct{}{}
 			defer func() { <-permits }()
@@ -41,9 +41,9 @@ func (d *Daemon) sayGoodbye() {
 	all.Wait()
 }
 
-// others returns the other agents, except those offline for longAway or more. Agents that were online in the last sweep
-// come first. The rest may have joined or returned since.
-func (d *Daemon) others() []awa.Node {
+// goodbyeRecipients returns the other agents, except those offline for longOffline or more. Agents that were online in
+// the last sweep come first. The rest may have joined or returned since.
+func (d *Daemon) goodbyeRecipients() []awa.Node {
 	own := d.store.Meta().UID
 	seen := map[uint64]awa.NodeStatus{}
 	for _, st := range d.watch.Last().Nodes {
@@ -51,11 +51,14 @@ func (d *Daemon) others() []awa.Node {
 	}
 	var online, maybe []awa.Node
 	for _, n := range d.store.Nodes() {
-		switch st := seen[n.ID]; {
-		case n.UID == "" || n.UID == own:
+		if n.UID == "" || n.UID == own {
+			continue
+		}
+		st := seen[n.ID]
+		switch {
 		case st.Verdict == awa.Online:
 			online = append(online, n)
-		case st.Since.IsZero() || time.Since(st.Since) < longAway:
+		case st.Since.IsZero() || time.Since(st.Since) < longOffline:
 			maybe = append(maybe, n)
 		}
 	}
