@@ -14,15 +14,15 @@ import (
 	"are-we-alive/pkg/report"
 )
 
-// maxPatterns and maxPattern limit the number and byte length of a check's patterns. Unauthenticated callers can send
+// maxPatterns and maxPatternLen limit the number and byte length of a check's patterns. Unauthenticated callers can send
 // them, and every node is matched against them while other requests wait.
 const (
-	maxPatterns = 20
-	maxPattern  = 100
+	maxPatterns   = 20
+	maxPatternLen = 100
 )
 
-// checkFresh returns how long the result of a health check is kept.
-func checkFresh(took time.Duration) time.Duration { return min(max(time.Second, took), 5*time.Second) }
+// checkTTL returns how long the result of a health check is kept.
+func checkTTL(took time.Duration) time.Duration { return min(max(time.Second, took), 5*time.Second) }
 
 // check answers with a plugin's line. The query has the flags of check_awa that say what is a problem. All callers
 // share a live sweep, so there is at most one a second, and one after each edit.
@@ -36,12 +36,13 @@ func (p *pages) check(query []server.Param) (server.Content, error) {
 		return server.Content{}, awa.Faultf(awa.ErrBadInput, "%v", err)
 	}
 	sweep := func() (awa.ClusterStatus, error) { return p.agent.Live(awa.StatusQuery{}) }
-	status, err := p.sweep.after(p.agent.Edits()).get(checkFresh, sweep)
+	status, err := p.sweep.resetOnEdit(p.agent.Edits()).get(checkTTL, sweep)
 	var result report.Result
-	switch _, known := errors.AsType[awa.Code](err); {
+	_, hasCode := errors.AsType[awa.Code](err)
+	switch {
 	case err == nil:
 		result = report.Evaluate(status, selection, rules, p.agent.Clock())
-	case known:
+	case hasCode:
 		result = report.NoResult(err.Error(), p.agent.Clock())
 	default:
 		return server.Content{}, err
@@ -64,21 +65,22 @@ func settingsOf(query []server.Param) (s report.Settings, err error) {
 				awa.Clip(p.Name), strings.Join(report.SettingNames(), ", "))
 		}
 		if name == "exclude" {
-			if patterns++; patterns > maxPatterns || len(p.Value) > maxPattern {
+			patterns++
+			if patterns > maxPatterns || len(p.Value) > maxPatternLen {
 				return s, awa.Faultf(awa.ErrBadInput, "exclude: at most %d patterns of at most %d bytes are allowed "+
-					"here: shorten them, or use check_awa", maxPatterns, maxPattern)
+					"here: shorten them, or use check_awa", maxPatterns, maxPatternLen)
 			}
 		}
 	}
 	return s, nil
 }
 
-// healthWithin is the timeout of the agent's self-check.
-const healthWithin = 2 * time.Second
+// selfCheckTimeout is the timeout of the agent's self-check.
+const selfCheckTimeout = 2 * time.Second
 
 // healthz answers whether the agent itself works.
 func (p *pages) healthz([]server.Param) (server.Content, error) {
-	return p.health.get(checkFresh, func() (server.Content, error) {
+	return p.health.get(checkTTL, func() (server.Content, error) {
 		if err := p.selfCheck(); err != nil {
 			return server.Content{Body: []byte(awa.CleanText(err.Error()) + "\n"), Unwell: true}, nil
 		}
@@ -88,18 +90,19 @@ func (p *pages) healthz([]server.Param) (server.Content, error) {
 
 // selfCheck returns an error if the agent does not work. While an earlier check hangs, it waits for that one.
 func (p *pages) selfCheck() error {
-	ctx, cancel := context.WithTimeout(context.Background(), healthWithin)
+	ctx, cancel := context.WithTimeout(context.Background(), selfCheckTimeout)
 	defer cancel()
-	if p.look == nil || len(p.look) > 0 { // a result that came too late is old by now
-		look := make(chan error, 1)
-		go func() { look <- p.agent.Works(ctx) }()
-		p.look = look
+	isRunning := p.lateSelfCheck != nil && len(p.lateSelfCheck) == 0 // a result that came too late is old by now
+	if !isRunning {
+		result := make(chan error, 1)
+		go func() { result <- p.agent.Works(ctx) }()
+		p.lateSelfCheck = result
 	}
 	select {
-	case err := <-p.look:
-		p.look = nil
+	case err := <-p.lateSelfCheck:
+		p.lateSelfCheck = nil
 		return err
 	case <-ctx.Done():
-		return fmt.Errorf("the self-check took more than %v: the disk or the port hangs", healthWithin)
+		return fmt.Errorf("the self-check took more than %v: the disk or the port hangs", selfCheckTimeout)
 	}
 }

@@ -18,8 +18,8 @@ const (
 	// pageEvents and pageEdits are how many events and edits the page shows.
 	pageEvents = 12
 	pageEdits  = 5
-	// pageOfEdits is how many changes lastEdits reads to find the nodes' previous values.
-	pageOfEdits = 200
+	// changesRead is how many changes lastEdits reads to find the nodes' previous values.
+	changesRead = 200
 )
 
 // staleAfter returns the age at which a background sweep is stale, given the sweep interval.
@@ -28,8 +28,8 @@ func staleAfter(every time.Duration) time.Duration { return max(30*time.Second, 
 // viewSettings are the page options that the reader can choose.
 type viewSettings struct{ others, noRefresh bool }
 
-// pageFresh keeps a page for a second, and lets its visitors use a tenth of a processor at most.
-func pageFresh(took time.Duration) time.Duration { return max(time.Second, 10*took) }
+// pageTTL keeps a page for a second, and lets its visitors use a tenth of a processor at most.
+func pageTTL(took time.Duration) time.Duration { return max(time.Second, 10*took) }
 
 // index is the status page, which shows the last background sweep. It ignores unknown parameters.
 func (p *pages) index(query []server.Param) (server.Content, error) {
@@ -40,7 +40,7 @@ func (p *pages) index(query []server.Param) (server.Content, error) {
 	if p.views[s] == nil {
 		p.views[s] = &cached[server.Content]{}
 	}
-	return p.views[s].after(p.agent.Edits()).get(pageFresh, func() (server.Content, error) { return p.render(s) })
+	return p.views[s].resetOnEdit(p.agent.Edits()).get(pageTTL, func() (server.Content, error) { return p.render(s) })
 }
 
 // render builds the page. Its headers forbid framing and sending a referrer.
@@ -49,11 +49,13 @@ func (p *pages) render(s viewSettings) (server.Content, error) {
 	if err != nil {
 		return server.Content{}, err
 	}
-	d.Agent, d.All = p.agent.Name(), s.others
+	d.Agent = p.agent.Name()
+	d.ShowAll = s.others
 	header := map[string]string{"Content-Security-Policy": page.Policy(), "X-Content-Type-Options": "nosniff",
 		"Referrer-Policy": "no-referrer"}
 	if !s.noRefresh {
-		d.Refresh, header["Refresh"] = pageRefresh, fmt.Sprint(pageRefresh.Seconds())
+		d.Refresh = pageRefresh
+		header["Refresh"] = fmt.Sprint(pageRefresh.Seconds())
 	}
 	body, err := page.Render(d)
 	return server.Content{Body: body, Type: page.ContentType, Header: header}, err
@@ -61,7 +63,8 @@ func (p *pages) render(s viewSettings) (server.Content, error) {
 
 // content returns what the page shows of the cluster.
 func (p *pages) content() (page.Data, error) {
-	a, now := p.agent, p.agent.Clock()
+	a := p.agent
+	now := a.Clock()
 	if err := a.Ready(); err != nil {
 		return page.Data{Now: now, Severity: report.Unknown, Title: err.Error()}, nil
 	}
@@ -70,7 +73,8 @@ func (p *pages) content() (page.Data, error) {
 	if err != nil {
 		return page.Data{}, fmt.Errorf("read the events: %w", err)
 	}
-	d := pageData(status, recent, now, now.Sub(status.SweptAt) > staleAfter(a.Watch))
+	stale := now.Sub(status.SweptAt) > staleAfter(a.Watch)
+	d := pageData(status, recent, now, stale)
 	d.Edits, err = lastEdits(a.List)
 	return d, err
 }
@@ -78,7 +82,7 @@ func (p *pages) content() (page.Data, error) {
 // lastEdits returns the latest edits of the list, newest first.
 func lastEdits(list List) ([]page.Event, error) {
 	state := list.State()
-	changes, err := list.Changes(state-min(state, pageOfEdits), pageOfEdits)
+	changes, err := list.Changes(state-min(state, changesRead), changesRead)
 	if err != nil {
 		return nil, fmt.Errorf("read the last changes: %w", err)
 	}

@@ -47,9 +47,9 @@ func pageData(status awa.ClusterStatus, recent events.Recent, now time.Time, sta
 func stateOf(v awa.Verdict) page.State {
 	switch v {
 	case awa.Offline, awa.Mismatch:
-		return page.Off
+		return page.Down
 	case awa.Unreachable, awa.Unjudged:
-		return page.Cut
+		return page.Degraded
 	}
 	return page.Up
 }
@@ -85,12 +85,14 @@ func pageNode(row report.Row, recent events.Recent, now time.Time) page.Node {
 	}
 	switch {
 	case row.State == report.Critical && !online:
-		n.State = page.Off
+		n.State = page.Down
 	case row.State != report.OK:
-		n.State = page.Cut
+		n.State = page.Degraded
 	}
 	if node.InMaintenance(now) {
-		n.State, n.Status, n.Since = page.Rest, "Maintenance", ""
+		n.State = page.InMaintenance
+		n.Status = "Maintenance"
+		n.Since = ""
 	}
 	if self := row.NodeStatus.Self; online && self != nil && self.WebPort != 0 {
 		host, _, _ := strings.Cut(node.Host, "%") // a zone is only meaningful on one server

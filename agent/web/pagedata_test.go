@@ -162,7 +162,7 @@ func BenchmarkPages(b *testing.B) {
 	b.Run("metrics", func(b *testing.B) {
 		b.ReportAllocs()
 		for b.Loop() {
-			_, err := metrics.Text(s.ClusterStatus, s.now, metrics.OfAll)
+			_, err := metrics.Text(s.ClusterStatus, s.now, metrics.AllNodes)
 			testaid.NoError(b, err)
 		}
 	})

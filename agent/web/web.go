@@ -34,7 +34,7 @@ type Config struct {
 	Clock  func() time.Time
 	// Watch is the time between background sweeps.
 	Watch time.Duration
-	// Nodes selects the nodes that get per-node metrics, see metrics.Of.
+	// Nodes selects the nodes that get per-node metrics, see metrics.Scope.
 	Nodes string
 }
 
@@ -56,7 +56,7 @@ type pages struct {
 	scrape, targets cached[server.Content]
 	sweep           cached[awa.ClusterStatus]
 	health          cached[server.Content]
-	look            chan error // gets the result of a self-check that has timed out; otherwise nil
+	lateSelfCheck   chan error // gets the result of a self-check that has timed out; otherwise nil
 }
 
 // New returns the pages of an agent by their paths. Only /check causes a sweep. Each page serves one request at a time,
@@ -87,34 +87,35 @@ type cached[T any] struct {
 	value T
 	err   error
 	until time.Time
-	edits uint64 // see after
+	edits uint64 // see resetOnEdit
 }
 
-// after makes the result expire if it is from before the agent had acknowledged so many edits. It returns c.
-func (c *cached[T]) after(edits uint64) *cached[T] {
+// resetOnEdit drops the result if the agent's count of acknowledged edits has changed since it was made. It returns c.
+func (c *cached[T]) resetOnEdit(edits uint64) *cached[T] {
 	if edits != c.edits {
 		*c = cached[T]{edits: edits}
 	}
 	return c
 }
 
-// get returns the result, and makes a new one if it has expired. fresh returns how long to keep a result, given the
+// get returns the result, and makes a new one if it has expired. ttl returns how long to keep a result, given the
 // time that it took to make.
-func (c *cached[T]) get(fresh func(took time.Duration) time.Duration, create func() (T, error)) (T, error) {
-	if began := time.Now(); !began.Before(c.until) {
+func (c *cached[T]) get(ttl func(took time.Duration) time.Duration, create func() (T, error)) (T, error) {
+	began := time.Now()
+	if !began.Before(c.until) {
 		*c = cached[T]{edits: c.edits} // frees the old result first
 		c.value, c.err = create()
-		c.until = time.Now().Add(fresh(time.Since(began)))
+		c.until = time.Now().Add(ttl(time.Since(began)))
 	}
 	return c.value, c.err
 }
 
-// scrapeFresh lets repeated requests use a tenth of a processor, as long as Prometheus gets no stale data.
-func scrapeFresh(took time.Duration) time.Duration { return min(10*took, 2*time.Second) }
+// scrapeTTL lets repeated requests use a tenth of a processor, as long as Prometheus gets no stale data.
+func scrapeTTL(took time.Duration) time.Duration { return min(10*took, 2*time.Second) }
 
 func (p *pages) metrics([]server.Param) (server.Content, error) {
-	return p.scrape.after(p.agent.Edits()).get(scrapeFresh, func() (server.Content, error) {
-		body, err := metrics.Text(p.agent.Last(), p.agent.Clock(), metrics.Of(p.agent.Nodes))
+	return p.scrape.resetOnEdit(p.agent.Edits()).get(scrapeTTL, func() (server.Content, error) {
+		body, err := metrics.Text(p.agent.Last(), p.agent.Clock(), metrics.Scope(p.agent.Nodes))
 		return server.Content{Body: body, Type: metrics.ContentType}, err
 	})
 }
@@ -125,7 +126,7 @@ func (p *pages) sd([]server.Param) (server.Content, error) {
 	if err := cmp.Or(p.agent.Ready(), p.agent.HasEdits()); err != nil {
 		return server.Content{}, err
 	}
-	return p.targets.after(p.agent.Edits()).get(scrapeFresh, func() (server.Content, error) {
+	return p.targets.resetOnEdit(p.agent.Edits()).get(scrapeTTL, func() (server.Content, error) {
 		list := p.agent.List
 		body, err := metrics.Targets(list.Meta().Cluster, list.ClusterName(), list.Nodes(), p.agent.Clock())
 		return server.Content{Body: body, Type: "application/json"}, err

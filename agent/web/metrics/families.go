@@ -16,19 +16,19 @@ func (s scrape) agent() {
 	}
 	s.gauge("awa_list_state", "Number of the newest change in the agent's node list; 0 without a list.").
 		set(float64(s.State))
-	s.gauge("awa_has_leader", "1 if the agent knows a leader, otherwise 0.").set(number(s.Leader != ""))
+	s.gauge("awa_has_leader", "1 if the agent knows a leader, otherwise 0.").set(boolValue(s.Leader != ""))
 	s.gauge("awa_is_leader", "1 if the agent is the leader, otherwise 0.").
-		set(number(s.Leader != "" && s.Leader == s.Agent))
+		set(boolValue(s.Leader != "" && s.Leader == s.Agent))
 	s.gauge("awa_voters", "Voters that the agent knows; a change needs a majority of them.").set(float64(len(s.Voters)))
 	active := s.gauge("awa_health",
 		"1 for each active health code, by node; the node is empty for the cluster's codes.", "code", "node")
 	state := s.gauge("awa_health_state",
 		"Default state of each active health code: 0 OK, 1 WARNING, 2 CRITICAL.", "code", "node")
-	told := map[awa.Condition]bool{} // avoid duplicate series, such as for two unlisted agents
+	exported := map[awa.Condition]bool{} // avoid duplicate series, such as for two unlisted agents
 	for _, c := range s.Health {
 		series := awa.Condition{Code: c.Code, Agent: c.Agent}
-		if !told[series] {
-			told[series] = true
+		if !exported[series] {
+			exported[series] = true
 			active.set(1, string(c.Code), c.Agent)
 			state.set(states[diagnosis.SeverityOf(c, s.ClusterStatus, s.now)], string(c.Code), c.Agent)
 		}
@@ -48,9 +48,9 @@ func (s scrape) cluster() {
 		return
 	}
 	s.gauge("awa_last_sweep_timestamp_seconds",
-		"Unix time of the last background check, the source of all node metrics.").set(seconds(s.SweptAt))
+		"Unix time of the last background check, the source of all node metrics.").set(unixSeconds(s.SweptAt))
 	s.gauge("awa_last_sweep_duration_seconds", "How long the last background check took.").set(s.Took.Seconds())
-	s.gauge("awa_isolated", "1 if the agent is cut off from all other agents, otherwise 0.").set(number(s.Isolated))
+	s.gauge("awa_isolated", "1 if the agent is cut off from all other agents, otherwise 0.").set(boolValue(s.Isolated))
 
 	nodes := map[awa.Verdict]float64{}
 	problems := 0
@@ -74,7 +74,7 @@ func (s scrape) cluster() {
 		alive := len(voters.Alive)
 		s.gauge("awa_voters_alive", "Voters that answer any agent; omitted until all were checked.").set(float64(alive))
 		s.gauge("awa_majority", "1 if a majority of the voters is alive, otherwise 0; omitted with awa_voters_alive.").
-			set(number(alive >= diagnosis.Majority(voters.Count())))
+			set(boolValue(alive >= diagnosis.Majority(voters.Count())))
 	}
 }
 
@@ -94,18 +94,18 @@ func (s scrape) statuses(nodes []awa.NodeStatus) {
 			verdict.set(1, name, string(awa.Unjudged))
 		}
 		if !n.NotChecked() { // an alert on 0 would call it offline
-			online.set(number(n.Verdict == awa.Online), name)
+			online.set(boolValue(n.Verdict == awa.Online), name)
 		}
 		if n.Node.Kind() != awa.KindAgent && n.Verdict != awa.Unjudged {
 			age.set((n.Age + max(0, s.now.Sub(s.SweptAt))).Seconds(), name)
 		}
 		for _, v := range verdicts {
-			verdict.set(number(n.Verdict == v), name, string(v))
+			verdict.set(boolValue(n.Verdict == v), name, string(v))
 		}
 		if !n.Since.IsZero() {
-			since.set(seconds(n.Since), name)
+			since.set(unixSeconds(n.Since), name)
 		}
-		maintenance.set(number(n.Node.InMaintenance(s.now)), name)
+		maintenance.set(boolValue(n.Node.InMaintenance(s.now)), name)
 	}
 }
 
@@ -133,7 +133,8 @@ func (s scrape) answers(nodes []awa.NodeStatus) {
 		if n.Self != nil && n.Self.Booted > 0 {
 			booted.set(float64(n.Self.Booted), name)
 		}
-		if lacksRTT := len(n.WordOf) > 0 && n.RTT == 0; n.Told == 0 && !lacksRTT {
+		lacksRTT := len(n.WordOf) > 0 && n.RTT == 0
+		if n.Told == 0 && !lacksRTT {
 			rtt.set(n.RTT.Seconds(), name)
 			behind.set(float64(n.Behind), name)
 		}
@@ -148,12 +149,12 @@ func (s scrape) answers(nodes []awa.NodeStatus) {
 	}
 }
 
-func number(b bool) float64 {
+func boolValue(b bool) float64 {
 	if b {
 		return 1
 	}
 	return 0
 }
 
-// seconds returns t in Unix seconds, to the microsecond, which is the precision of a float64.
-func seconds(t time.Time) float64 { return float64(t.UnixMicro()) / 1e6 }
+// unixSeconds returns t in Unix seconds, to the microsecond, which is the precision of a float64.
+func unixSeconds(t time.Time) float64 { return float64(t.UnixMicro()) / 1e6 }

@@ -22,22 +22,22 @@ import (
 // ContentType is the media type of what Text returns.
 const ContentType = "text/plain; version=0.0.4; charset=utf-8"
 
-// Of selects the nodes for which an agent exports per-node metrics. With OfAll, n agents export n × n series.
-type Of string
+// Scope selects the nodes for which an agent exports per-node metrics. With AllNodes, n agents export n × n series.
+type Scope string
 
-// The values of Of.
+// The values of Scope.
 const (
-	OfAll  Of = "all"
-	OfOwn  Of = "own" // only the agent's own node
-	OfNone Of = "none"
+	AllNodes Scope = "all"
+	OwnNode  Scope = "own" // only the agent's own node
+	NoNodes  Scope = "none"
 )
 
-// in returns the nodes of st that o selects.
-func (o Of) in(st awa.ClusterStatus) []awa.NodeStatus {
-	switch o {
-	case OfNone:
+// filter returns the nodes of st that are in scope.
+func (scope Scope) filter(st awa.ClusterStatus) []awa.NodeStatus {
+	switch scope {
+	case NoNodes:
 		return nil
-	case OfOwn:
+	case OwnNode:
 		own := func(n awa.NodeStatus) bool { return n.Node.Key() == awa.NameKey(st.Agent) }
 		if i := slices.IndexFunc(st.Nodes, own); i >= 0 {
 			return st.Nodes[i : i+1]
@@ -50,10 +50,10 @@ func (o Of) in(st awa.ClusterStatus) []awa.NodeStatus {
 // Text returns all metrics in Prometheus' text format: those of the last background sweep, and the usual ones of Go
 // and of the process. The Cluster of status is "" while the agent has no list, and its SweptAt is zero until the first
 // sweep ends. now decides whether a maintenance has ended.
-func Text(status awa.ClusterStatus, now time.Time, nodes Of) ([]byte, error) {
+func Text(status awa.ClusterStatus, now time.Time, scope Scope) ([]byte, error) {
 	registry := prometheus.NewRegistry()
 	registry.MustRegister(
-		scrape{ClusterStatus: status, now: now, of: nodes},
+		scrape{ClusterStatus: status, now: now, scope: scope},
 		collectors.NewGoCollector(),
 		collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}),
 	)
@@ -73,9 +73,9 @@ func Text(status awa.ClusterStatus, now time.Time, nodes Of) ([]byte, error) {
 // scrape is a status, the time at which it is shown, and where its metrics go.
 type scrape struct {
 	awa.ClusterStatus
-	now time.Time
-	of  Of
-	to  chan<- prometheus.Metric
+	now   time.Time
+	scope Scope
+	to    chan<- prometheus.Metric
 }
 
 // Describe implements prometheus.Collector. It describes nothing, because the status decides which metrics exist.
@@ -86,8 +86,9 @@ func (s scrape) Collect(to chan<- prometheus.Metric) {
 	s.to = to
 	s.agent()
 	s.cluster()
-	s.statuses(s.of.in(s.ClusterStatus))
-	s.answers(s.of.in(s.ClusterStatus))
+	nodes := s.scope.filter(s.ClusterStatus)
+	s.statuses(nodes)
+	s.answers(nodes)
 }
 
 // gauge is a metric family. It appears only if it gets a value.

@@ -106,7 +106,7 @@ func views() map[string]awa.ClusterStatus {
 // the process.
 func ours(t *testing.T, st awa.ClusterStatus) string {
 	t.Helper()
-	text, err := metrics.Text(st, now, metrics.OfAll)
+	text, err := metrics.Text(st, now, metrics.AllNodes)
 	testaid.NoError(t, err)
 	var b strings.Builder
 	for line := range strings.Lines(string(text)) {
@@ -134,7 +134,7 @@ func TestText_golden(t *testing.T) {
 func TestText_lint(t *testing.T) {
 	for name, st := range views() {
 		t.Run(name, func(t *testing.T) {
-			text, err := metrics.Text(st, now, metrics.OfAll)
+			text, err := metrics.Text(st, now, metrics.AllNodes)
 			testaid.NoError(t, err)
 			problems, err := promlint.New(bytes.NewReader(text)).Lint()
 			if err != nil || len(problems) > 0 {
@@ -155,7 +155,7 @@ func TestText_lint(t *testing.T) {
 func TestText_twice(t *testing.T) {
 	st := cluster(2)
 	st.Nodes[1].Node.Name = "n1"
-	if text, err := metrics.Text(st, now, metrics.OfAll); err == nil {
+	if text, err := metrics.Text(st, now, metrics.AllNodes); err == nil {
 		t.Errorf("no error, but\n%s", text)
 	}
 }
@@ -165,7 +165,7 @@ func BenchmarkText(b *testing.B) {
 	b.ReportAllocs()
 	size := 0
 	for b.Loop() {
-		text, err := metrics.Text(st, now, metrics.OfAll)
+		text, err := metrics.Text(st, now, metrics.AllNodes)
 		testaid.NoError(b, err)
 		size = len(text)
 	}
@@ -175,14 +175,14 @@ func BenchmarkText(b *testing.B) {
 // An agent may have the metrics of its own node alone, or of none; those of the cluster are
 // the same.
 func TestText_of(t *testing.T) {
-	for of, want := range map[metrics.Of]int{metrics.OfAll: 3, metrics.OfOwn: 1, metrics.OfNone: 0} {
+	for of, want := range map[metrics.Scope]int{metrics.AllNodes: 3, metrics.OwnNode: 1, metrics.NoNodes: 0} {
 		st := cluster(3)
 		text, err := metrics.Text(st, now, of)
 		testaid.NoError(t, err)
 		if n := bytes.Count(text, []byte("\nawa_node_online{")); n != want {
 			t.Errorf("%s: %d nodes\n%s", of, n, text)
 		}
-		if of == metrics.OfOwn && !bytes.Contains(text, []byte(`awa_node_online{node="n1"} 1`)) {
+		if of == metrics.OwnNode && !bytes.Contains(text, []byte(`awa_node_online{node="n1"} 1`)) {
 			t.Errorf("not its own:\n%s", text)
 		}
 		if !bytes.Contains(text, []byte("awa_nodes 3")) && !bytes.Contains(text, []byte(`awa_nodes{`)) {
@@ -198,7 +198,7 @@ func TestText_one_code_twice(t *testing.T) {
 		{Code: awa.Unlisted, Text: "n8 at 10.0.0.8:25483 is not on the list"},
 		{Code: awa.Unlisted, Text: "n9 at 10.0.0.9:25483 is not on the list"},
 	}
-	b, err := metrics.Text(st, now, metrics.OfAll)
+	b, err := metrics.Text(st, now, metrics.AllNodes)
 	if err != nil || strings.Count(string(b), `awa_health{code="UNLISTED",node=""} 1`) != 1 {
 		t.Errorf("%v\n%.300s", err, b)
 	}

@@ -69,7 +69,8 @@ func Targets(cluster, clusterName string, nodes []awa.Node, now time.Time) ([]by
 
 // labelRune maps characters that are invalid in a label name to _.
 func labelRune(r rune) rune {
-	if r == '_' || r >= '0' && r <= '9' || r >= 'A' && r <= 'Z' || r >= 'a' && r <= 'z' {
+	switch {
+	case '0' <= r && r <= '9', 'A' <= r && r <= 'Z', 'a' <= r && r <= 'z':
 		return r
 	}
 	return '_'

@@ -17,10 +17,10 @@ type State string
 
 // The states, the worst first.
 const (
-	Off  State = "off" // down
-	Cut  State = "cut" // alive, but has a problem
-	Rest State = "mnt" // under maintenance
-	Up   State = ""
+	Down          State = "off"
+	Degraded      State = "cut" // alive, but has a problem
+	InMaintenance State = "mnt"
+	Up            State = ""
 )
 
 // Node is a row of the table, and a tile of the map.
@@ -35,17 +35,17 @@ type Node struct {
 	Labels map[string]string
 	URL    string // its own page, "" when there is none
 	Spans  []awa.Span
-	// Maintenance are the node's maintenance spans in the last Day.
+	// Maintenance has the node's maintenance spans in the last Day.
 	Maintenance []awa.Span
 }
 
 // Node counts at which the layout changes.
 const (
-	allShown  = 50   // up to this many, the table lists all nodes
-	mapFrom   = 21   // minimum for showing the map
-	smallFrom = 400  // above this, the map's tiles are small
-	problems  = 20   // row limit when only problems are listed
-	MaxRows   = 1000 // row limit in any case
+	maxFullTable   = 50   // up to this many, the table lists all nodes
+	minMapNodes    = 21   // minimum for showing the map
+	maxLargeTiles  = 400  // above this, the map's tiles are small
+	maxProblemRows = 20   // row limit when only problems are listed
+	MaxRows        = 1000 // row limit in any case
 )
 
 // table is the node table.
@@ -76,21 +76,25 @@ func (n Node) LabelText() string {
 
 // newTable returns the table with the problems first. Otherwise it keeps the order of d.Nodes.
 func newTable(d Data) table {
-	rank := map[State]int{Off: 0, Cut: 1, Rest: 2, Up: 3}
+	rank := map[State]int{Down: 0, Degraded: 1, InMaintenance: 2, Up: 3}
 	nodes := slices.Clone(d.Nodes)
 	slices.SortStableFunc(nodes, func(a, b Node) int { return cmp.Compare(rank[a.State], rank[b.State]) })
-	t, most := table{Title: "All nodes"}, MaxRows
-	if len(nodes) > allShown {
+	t := table{Title: "All nodes"}
+	limit := MaxRows
+	if len(nodes) > maxFullTable {
 		t.Switch = "list only problems"
-		if !d.All {
-			t.Title, t.Switch, most = "Nodes with a problem", fmt.Sprintf("list all %d", len(nodes)), problems
+		if !d.ShowAll {
+			t.Title = "Nodes with a problem"
+			t.Switch = fmt.Sprintf("list all %d", len(nodes))
+			limit = maxProblemRows
 			nodes = slices.DeleteFunc(nodes, func(n Node) bool { return n.State == Up })
 		}
 	}
-	t.Rest = max(0, len(nodes)-most)
+	t.Rest = max(0, len(nodes)-limit)
 	for _, n := range nodes[:len(nodes)-t.Rest] {
 		t.Rows = append(t.Rows, row{n, newStrip(d.Now, n)})
-		t.RTT, t.Labels = t.RTT || n.RTT != "", t.Labels || len(n.Labels) > 0
+		t.RTT = t.RTT || n.RTT != ""
+		t.Labels = t.Labels || len(n.Labels) > 0
 	}
 	for ago := Day; ago > 0; ago -= Day / 4 {
 		t.Hours = append(t.Hours, d.Now.Add(-ago).Format("15:04"))
@@ -119,7 +123,7 @@ func (g *grid) Troubled() bool {
 type line struct {
 	Name  string
 	Nodes []Node
-	bad   []Node // those that are Off or Cut
+	bad   []Node // those that are Down or Degraded
 }
 
 // Worst returns the worst problem state in the line, or Up.
@@ -127,16 +131,18 @@ func (l line) Worst() State {
 	switch {
 	case len(l.bad) == 0:
 		return Up
-	case slices.ContainsFunc(l.bad, func(n Node) bool { return n.State == Off }):
-		return Off
+	case slices.ContainsFunc(l.bad, func(n Node) bool { return n.State == Down }):
+		return Down
 	}
-	return Cut
+	return Degraded
 }
 
 // Count summarizes the problems of a line that has some, such as "12 offline".
 func (l line) Count() string {
-	switch status := l.bad[0].Status; {
-	case status != "Online" && !slices.ContainsFunc(l.bad, func(n Node) bool { return n.Status != status }):
+	status := l.bad[0].Status
+	isMixed := slices.ContainsFunc(l.bad, func(n Node) bool { return n.Status != status })
+	switch {
+	case status != "Online" && !isMixed:
 		return fmt.Sprintf("%d %s", len(l.bad), strings.ToLower(status))
 	case len(l.bad) == 1:
 		return "1 problem"
@@ -147,17 +153,17 @@ func (l line) Count() string {
 // newMap returns the map, or nil if there are few nodes or the reader chose the full list. A node's position does
 // not depend on its state.
 func newMap(d Data) *grid {
-	if len(d.Nodes) < mapFrom || d.All {
+	if len(d.Nodes) < minMapNodes || d.ShowAll {
 		return nil
 	}
-	g := &grid{By: splits(d.Nodes), Small: len(d.Nodes) > smallFrom}
+	g := &grid{By: groupingLabel(d.Nodes), Small: len(d.Nodes) > maxLargeTiles}
 	lines := map[string][]Node{}
 	for _, n := range d.Nodes {
 		lines[n.Labels[g.By]] = append(lines[n.Labels[g.By]], n)
 	}
 	for _, name := range slices.SortedFunc(maps.Keys(lines), report.CompareNames) {
-		well := func(n Node) bool { return n.State != Off && n.State != Cut }
-		g.Lines = append(g.Lines, line{name, lines[name], slices.DeleteFunc(slices.Clone(lines[name]), well)})
+		isHealthy := func(n Node) bool { return n.State != Down && n.State != Degraded }
+		g.Lines = append(g.Lines, line{name, lines[name], slices.DeleteFunc(slices.Clone(lines[name]), isHealthy)})
 	}
 	if last := len(g.Lines) - 1; last > 0 && g.Lines[0].Name == "" { // move the nodes without the label to the end
 		g.Lines = append(g.Lines[1:], g.Lines[0])
@@ -166,28 +172,31 @@ func newMap(d Data) *grid {
 	return g
 }
 
-// splits returns the best label for grouping nodes into lines, or "". Nearly all nodes must have the label, and its
+// groupingLabel returns the best label for grouping nodes into lines, or "". Nearly all nodes must have the label, and its
 // number of values should be close to the square root of the node count.
-func splits(nodes []Node) string {
-	having, values := map[string]int{}, map[string]map[string]bool{}
+func groupingLabel(nodes []Node) string {
+	nodesWith := map[string]int{} // by label
+	values := map[string]map[string]bool{}
 	for _, n := range nodes {
 		for key, value := range n.Labels {
 			if values[key] == nil {
 				values[key] = map[string]bool{}
 			}
-			having[key]++
+			nodesWith[key]++
 			values[key][value] = true
 		}
 	}
-	best, least := "", 0.0
+	var best string
+	var bestDistance float64
 	for _, key := range slices.Sorted(maps.Keys(values)) {
 		lines := len(values[key])
-		off := math.Abs(math.Log(float64(lines*lines) / float64(len(nodes))))
-		if lines < 2 || lines > len(nodes)/2 || having[key] < len(nodes)*9/10 {
+		distance := math.Abs(math.Log(float64(lines*lines) / float64(len(nodes))))
+		if lines < 2 || lines > len(nodes)/2 || nodesWith[key] < len(nodes)*9/10 {
 			continue
 		}
-		if best == "" || off < least {
-			best, least = key, off
+		if best == "" || distance < bestDistance {
+			best = key
+			bestDistance = distance
 		}
 	}
 	return best

@@ -1,5 +1,5 @@
 // Package page renders a cluster's status page: the overall status, the causes and remedies, the affected nodes,
-// recent history, and then the details. This package is for the agent only.
+// recent events, and then the details. This package is for the agent only.
 //
 // The page is one HTML document with no scripts, images or other resources to fetch. It therefore works in a text
 // browser, by keyboard, with a screen reader, and when only the agent is reachable. All text is untrusted and
@@ -42,7 +42,7 @@ type Data struct {
 	Problems []report.Finding // worst first
 	Notes    []report.Finding // findings that need no action
 	Nodes    []Node           // sorted by name
-	All      bool             // the reader chose to list all nodes
+	ShowAll  bool             // the reader chose to list all nodes
 	Events   []Event          // the newest first
 	Edits    []Event          // likewise
 	Facts    []Fact
@@ -65,7 +65,7 @@ func Render(d Data) ([]byte, error) {
 		"style": func() template.CSS { return template.CSS(style) },
 		"ago":   func(now, at time.Time) string { return awa.Ago(now.Sub(at)) },
 		"at":    func(now, at time.Time) moment { return moment{now, at} },
-		"look":  lookOf,
+		"theme": themeOf,
 		"cards": newCards,
 		"stale": staleAdvice,
 		"link":  link,
@@ -84,24 +84,24 @@ func Policy() string {
 		"base-uri 'none'; form-action 'none'; frame-ancestors 'none'"
 }
 
-// look is how a state is shown.
-type look struct {
+// theme is how a state is shown.
+type theme struct {
 	Class string // in the style sheet
 	Sign  string // the banner's symbol, for readers who can't see its color
 	color string
 }
 
-func lookOf(s report.State) look {
-	return [...]look{
+func themeOf(s report.State) theme {
+	return [...]theme{
 		report.OK: {"ok", "✓", "1b6e2e"}, report.Warning: {"warning", "!", "c77700"},
 		report.Critical: {"critical", "✕", "b3121d"}, report.Unknown: {"unknown", "?", "5b2a86"},
 	}[s.ExitCode()]
 }
 
 // Icon returns the favicon, a dot in the state's color.
-func (l look) Icon() template.URL {
+func (t theme) Icon() template.URL {
 	return template.URL("data:image/svg+xml,%3Csvg xmlns='http://www.w3.org/2000/svg' viewBox='0 0 16 16'%3E" +
-		"%3Ccircle cx='8' cy='8' r='7' fill='%23" + l.color + "'/%3E%3C/svg%3E")
+		"%3Ccircle cx='8' cy='8' r='7' fill='%23" + t.color + "'/%3E%3C/svg%3E")
 }
 
 // moment is a time to display, with the current time.

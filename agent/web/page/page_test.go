@@ -48,7 +48,7 @@ func troubled(n int) page.Data {
 	d := cluster(n)
 	d.Severity, d.Title = report.Critical, fmt.Sprintf("2 of %d nodes have a problem", n)
 	db, cut, rest, late := &d.Nodes[0], &d.Nodes[1], &d.Nodes[2], &d.Nodes[3]
-	db.Name, db.Status, db.State, db.RTT, db.URL, db.Since = "db1", "Offline", page.Off, "", "", "4 min"
+	db.Name, db.Status, db.State, db.RTT, db.URL, db.Since = "db1", "Offline", page.Down, "", "", "4 min"
 	db.Spans = []awa.Span{
 		{From: ago(20 * time.Hour), To: ago(10 * time.Hour), Verdict: awa.Online},
 		{From: ago(10 * time.Hour), To: ago(10*time.Hour - time.Second), Verdict: awa.Offline},
@@ -56,10 +56,10 @@ func troubled(n int) page.Data {
 		{From: ago(6 * time.Hour), To: ago(4 * time.Minute), Verdict: awa.Online},
 		{From: ago(4 * time.Minute), To: now, Verdict: awa.Offline},
 	}
-	cut.Status, cut.State, cut.RTT, cut.Spans = "Unreachable", page.Cut, "", nil
-	rest.Status, rest.State, rest.Note, rest.Since = "Maintenance", page.Rest, "offline, new disk", "until 19:00"
+	cut.Status, cut.State, cut.RTT, cut.Spans = "Unreachable", page.Degraded, "", nil
+	rest.Status, rest.State, rest.Note, rest.Since = "Maintenance", page.InMaintenance, "offline, new disk", "until 19:00"
 	rest.Maintenance = []awa.Span{{From: ago(time.Hour), To: now}}
-	late.State, late.Note = page.Cut, "clock 2 s ahead of web2"
+	late.State, late.Note = page.Degraded, "clock 2 s ahead of web2"
 	d.Problems = []report.Finding{
 		{State: report.Critical, Nodes: []string{"db1"}, Label: "role=db", Headline: "db1 is offline", Why: "no answer",
 			Since: ago(4 * time.Minute), Advice: awa.Advice{On: "db1", Do: "run `systemctl start awa-agent`"}},
@@ -67,7 +67,7 @@ func troubled(n int) page.Data {
 			Advice: awa.Advice{Do: "free disk space"}, Note: "See the manual"},
 	}
 	d.Notes = []report.Finding{{State: report.OK, Code: awa.LastMajority, Headline: "One more lost voter stops edits"}}
-	d.Events = []page.Event{{At: ago(4 * time.Minute), State: page.Off, Text: "db1 is offline after 5 h online"},
+	d.Events = []page.Event{{At: ago(4 * time.Minute), State: page.Down, Text: "db1 is offline after 5 h online"},
 		{At: ago(30 * time.Hour), Text: "web3 restarted after 2 s away"}}
 	d.Edits = []page.Event{{At: ago(time.Hour), Text: "web1 was changed by root@web1"}, {Text: "node 9 was removed"}}
 	return d
@@ -77,7 +77,7 @@ func troubled(n int) page.Data {
 func hostile(n int) page.Data {
 	const evil = `"><script>alert(1)</script><img src=x onerror=alert(2)>'{{.}}` + "\x00\u202e</title></style>"
 	d := troubled(n)
-	d.Title, d.Cluster, d.Agent, d.Severity, d.All = evil, evil, evil, 99, true
+	d.Title, d.Cluster, d.Agent, d.Severity, d.ShowAll = evil, evil, evil, 99, true
 	for i := range d.Nodes {
 		d.Nodes[i] = page.Node{Name: evil, State: evil, Status: evil, Since: evil, Note: evil, RTT: evil, Addr: evil,
 			Labels: map[string]string{evil: fmt.Sprint(evil, i%5)}, URL: "javascript:alert(3)", Spans: d.Nodes[i].Spans}
@@ -120,7 +120,7 @@ func TestRender(t *testing.T) {
 func TestRender_hostile(t *testing.T) {
 	for _, n := range []int{4, 70} { // with a map too
 		d := hostile(n)
-		d.All = n < 50
+		d.ShowAll = n < 50
 		b, err := page.Render(d)
 		testaid.NoError(t, err)
 		for _, bad := range []string{"<script", "<img", "javascript:", "\x00"} {
@@ -158,11 +158,11 @@ func TestRender_size(t *testing.T) {
 			{From: ago(4 * time.Minute), To: now, Verdict: awa.Offline}},
 	} {
 		d := cluster(1000)
-		d.All = true
+		d.ShowAll = true
 		for i := range d.Nodes {
 			d.Nodes[i].Spans = spans
 			if spans[len(spans)-1].Verdict == awa.Offline {
-				d.Nodes[i].State, d.Nodes[i].Status, d.Nodes[i].URL, d.Nodes[i].RTT = page.Off, "Offline", "", ""
+				d.Nodes[i].State, d.Nodes[i].Status, d.Nodes[i].URL, d.Nodes[i].RTT = page.Down, "Offline", "", ""
 			}
 		}
 		b, err := page.Render(d)
@@ -171,7 +171,7 @@ func TestRender_size(t *testing.T) {
 		}
 	}
 	d := cluster(page.MaxRows + 7)
-	d.All = true
+	d.ShowAll = true
 	if b, err := page.Render(d); err != nil || !strings.Contains(string(b), "and 7 more: ") {
 		t.Errorf("of too many rows it has all (%v)", err)
 	}
@@ -181,7 +181,7 @@ func BenchmarkRender(b *testing.B) {
 	for _, n := range []int{3, 1000} {
 		b.Run(fmt.Sprintf("%d nodes", n), func(b *testing.B) {
 			d := cluster(n)
-			d.All = true
+			d.ShowAll = true
 			b.ReportAllocs()
 			for b.Loop() {
 				html, err := page.Render(d)

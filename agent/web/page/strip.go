@@ -13,10 +13,10 @@ const Day = 24 * time.Hour
 
 // strip is a node's uptime chart for the last day.
 type strip struct {
-	Share string // online percentage of the known time: "99.2 %"
-	Of    string // the known time, if less than a day: "of 11 min"
-	Full  bool   // the whole day is known, and time without a bar was online
-	Bars  []bar
+	Uptime string // online percentage of the known time: "99.2 %"
+	Of     string // the known time, if less than a day: "of 11 min"
+	Full   bool   // the whole day is known, and time without a bar was online
+	Bars   []bar
 }
 
 // bar is a segment of a strip. X and Width are percentages of the strip's width.
@@ -34,7 +34,7 @@ const minBar = 1
 func newStrip(now time.Time, n Node) strip {
 	var online, known time.Duration
 	var up, down []bar
-	for _, s := range without(n.Spans, n.Maintenance) {
+	for _, s := range subtract(n.Spans, n.Maintenance) {
 		lasted := s.To.Sub(s.From)
 		known += lasted
 		b := newBar(now, s)
@@ -43,38 +43,40 @@ func newStrip(now time.Time, n Node) strip {
 			up = append(up, b)
 			continue
 		}
-		if b.State = Off; s.Verdict == awa.Unreachable {
-			b.State = Cut
+		b.State = Down
+		if s.Verdict == awa.Unreachable {
+			b.State = Degraded
 		}
 		down = append(down, b.titled(now, s, string(s.Verdict)))
 	}
 	for _, s := range n.Maintenance {
 		b := newBar(now, s)
-		b.State = Rest
+		b.State = InMaintenance
 		down = append(down, b.titled(now, s, "maintenance"))
 	}
 	drawn := strip{Bars: append(up, down...)}
 	switch {
 	case known == 0:
-		drawn.Share = "-"
+		drawn.Uptime = "-"
 		return drawn
 	case online == known:
-		drawn.Share = "100 %"
+		drawn.Uptime = "100 %"
 	default:
-		share := min(100*float64(online)/float64(known), 99.9) // never round up to 100 %
-		drawn.Share = strconv.FormatFloat(share, 'f', 1, 64) + " %"
+		percent := min(100*float64(online)/float64(known), 99.9) // never round up to 100 %
+		drawn.Uptime = strconv.FormatFloat(percent, 'f', 1, 64) + " %"
 	}
 	if known < Day-time.Hour && len(n.Maintenance) == 0 {
 		drawn.Of = "of " + awa.Ago(known)
 	}
 	if known > Day-time.Minute { // online bars need not be drawn
-		drawn.Full, drawn.Bars = true, down
+		drawn.Full = true
+		drawn.Bars = down
 	}
 	return drawn
 }
 
 func newBar(now time.Time, s awa.Span) bar {
-	return bar{X: hundredths(Day - now.Sub(s.From)), Width: hundredths(s.To.Sub(s.From))}
+	return bar{X: percentOfDay(Day - now.Sub(s.From)), Width: percentOfDay(s.To.Sub(s.From))}
 }
 
 // titled returns the bar with its exact times, and wide enough to be seen.
@@ -86,10 +88,10 @@ func (b bar) titled(now time.Time, s awa.Span, what string) bar {
 	return b
 }
 
-// without returns spans with the planned spans cut out. Both must be sorted by time.
-func without(spans, planned []awa.Span) (left []awa.Span) {
+// subtract returns spans with the maintenance spans cut out. Both must be sorted by time.
+func subtract(spans, maintenance []awa.Span) (left []awa.Span) {
 	for _, s := range spans {
-		for _, p := range planned {
+		for _, p := range maintenance {
 			if !p.To.After(s.From) || !p.From.Before(s.To) {
 				continue
 			}
@@ -105,7 +107,7 @@ func without(spans, planned []awa.Span) (left []awa.Span) {
 	return left
 }
 
-// hundredths returns d as a percentage of Day, rounded to 0.1 (a minute and a half).
-func hundredths(d time.Duration) float64 {
+// percentOfDay returns d as a percentage of Day, rounded to 0.1 (a minute and a half).
+func percentOfDay(d time.Duration) float64 {
 	return math.Round(1e3*max(0, min(1, float64(d)/float64(Day)))) / 10
 }
