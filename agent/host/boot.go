@@ -21,15 +21,15 @@ type Boot struct {
 // bootDigits is how many digits of the kernel's boot id are shown: enough to tell two apart.
 const bootDigits = 16
 
-// ReadBoot reads the boot id and boot time from /proc. A nonempty boot overrides the kernel's id. A container counts as
+// ReadBoot reads the boot id and boot time from /proc. A nonempty id overrides the kernel's id. A container counts as
 // its own server if it has its own boot id or uptime, or if its first process is visible.
-func ReadBoot(now time.Time, boot string) Boot {
+func ReadBoot(now time.Time, id string) Boot {
 	read := func(name string) string {
 		b, _ := os.ReadFile("/proc/" + name) // Linux only, and 1/stat may be hidden from users other than root
 		return strings.TrimSpace(string(b))
 	}
-	boot = strings.ReplaceAll(cmp.Or(boot, read("sys/kernel/random/boot_id")), "-", "")
-	return Boot{ID: boot[:min(len(boot), bootDigits)], At: bootTime(now, read("uptime"), read("1/stat"))}
+	id = strings.ReplaceAll(cmp.Or(id, read("sys/kernel/random/boot_id")), "-", "")
+	return Boot{ID: id[:min(len(id), bootDigits)], At: bootTime(now, read("uptime"), read("1/stat"))}
 }
 
 // bootTime returns when the first process started, or otherwise the kernel, or the zero time. uptime starts with the

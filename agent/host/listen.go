@@ -28,18 +28,18 @@ func newListener(addr net.Addr) *listener {
 }
 
 // Join returns a listener that accepts connections from both. Its address is the first one's.
-func Join(first, also net.Listener) net.Listener {
+func Join(first, second net.Listener) net.Listener {
 	l := newListener(first.Addr())
 	l.running.Go(func() { l.acceptFrom(first) })
-	l.running.Go(func() { l.acceptFrom(also) })
+	l.running.Go(func() { l.acceptFrom(second) })
 	return l
 }
 
-// lateEvery is how often ListenLate tries.
-const lateEvery = time.Second
+// retryEvery is how often ListenLate tries.
+const retryEvery = time.Second
 
-// ListenLate returns a listener that opens addr as soon as the port is free. It calls the function then when it has.
-func ListenLate(addr string, then func()) (net.Listener, error) {
+// ListenLate returns a listener that opens addr as soon as the port is free. It calls onOpen once the port is open.
+func ListenLate(addr string, onOpen func()) (net.Listener, error) {
 	at, err := net.ResolveTCPAddr("tcp", addr)
 	if err != nil {
 		return nil, err
@@ -48,12 +48,12 @@ func ListenLate(addr string, then func()) (net.Listener, error) {
 	l.running.Go(func() {
 		for {
 			select {
-			case <-time.After(lateEvery):
+			case <-time.After(retryEvery):
 			case <-l.open.Done():
 				return
 			}
 			if ln, err := net.Listen("tcp", addr); err == nil {
-				then()
+				onOpen()
 				l.acceptFrom(ln)
 				return
 			}

@@ -32,8 +32,11 @@ func UserOf(addr string) string {
 func PortUser(addr string) (program string, pid int) {
 	host, _, _ := net.SplitHostPort(addr)
 	ip := net.ParseIP(host)
+	isSpecificIPv4 := ip.To4() != nil && !ip.IsUnspecified()
 	sockets := slices.DeleteFunc(socketsAt(addr), func(s socket) bool { // those that don't conflict with binding to ip
-		return s.inode == "0" || ip.To4() != nil && !ip.IsUnspecified() && !s.local.IsUnspecified() && !s.local.Equal(ip)
+		hasNoProcess := s.inode == "0"
+		isElsewhere := isSpecificIPv4 && !s.local.IsUnspecified() && !s.local.Equal(ip)
+		return hasNoProcess || isElsewhere
 	})
 	if i := slices.IndexFunc(sockets, func(s socket) bool { return s.state == listening }); i > 0 {
 		sockets[0], sockets[i] = sockets[i], sockets[0]
@@ -56,7 +59,8 @@ func PortUser(addr string) (program string, pid int) {
 // here.
 func Callers(addr string) (hosts []string) {
 	for _, s := range socketsAt(addr) {
-		if host := s.remote.String(); s.state == established && !slices.Contains(hosts, host) {
+		host := s.remote.String()
+		if s.state == established && !slices.Contains(hosts, host) {
 			hosts = append(hosts, host)
 		}
 	}
@@ -70,7 +74,10 @@ type socket struct {
 }
 
 // States of a socket.
-const established, listening = "01", "0A"
+const (
+	established = "01"
+	listening   = "0A"
+)
 
 // socketsAt returns the local sockets that use the port of addr.
 func socketsAt(addr string) (all []socket) {
@@ -80,8 +87,9 @@ func socketsAt(addr string) (all []socket) {
 		text, _ := os.ReadFile(table) // Linux only
 		for line := range strings.Lines(string(text)) {
 			// sl, local address, remote address, state, queues, timer, retransmits, uid, timeout, inode
-			if w := strings.Fields(line); len(w) >= 10 && strings.HasSuffix(w[1], fmt.Sprintf(":%04X", number)) {
-				all = append(all, socket{ipOf(w[1]), ipOf(w[2]), w[3], w[9]})
+			fields := strings.Fields(line)
+			if len(fields) >= 10 && strings.HasSuffix(fields[1], fmt.Sprintf(":%04X", number)) {
+				all = append(all, socket{local: ipOf(fields[1]), remote: ipOf(fields[2]), state: fields[3], inode: fields[9]})
 			}
 		}
 	}

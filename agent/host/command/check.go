@@ -60,40 +60,56 @@ func checkFile(program string, uid int) error {
 		return err
 	case !info.Mode().IsRegular():
 		return &Fault{program + " is not a program but a directory or a device", "correct its name", ""}
-	case info.Mode().Perm()&0o111 == 0, uid == os.Geteuid() && syscall.Access(program, 1) != nil: // X_OK
+	case !isExecutable(program, info, uid):
 		return &Fault{program + " is not executable", "chmod 755", program}
 	}
 	return CheckOwners(program, uid)
 }
 
+// isExecutable reports whether program has an execute bit. If uid is the current user, it also asks the kernel.
+func isExecutable(program string, info fs.FileInfo, uid int) bool {
+	const executeOK = 1 // X_OK in access(2)
+	if info.Mode().Perm()&0o111 == 0 {
+		return false
+	}
+	return uid != os.Geteuid() || syscall.Access(program, executeOK) == nil
+}
+
+// maxLinks is how many symbolic links Linux follows in one path.
+const maxLinks = 40
+
 // CheckOwners fails if a user other than root and uid can change file, or a directory or link in its path. Sticky
 // directories such as /tmp are safe, because users can't replace each other's files in them.
 func CheckOwners(file string, uid int) error {
-	at, rest := "/", strings.Split(file, "/")
-	for links := 0; len(rest) > 0; {
-		path := filepath.Join(at, rest[0])
+	dir := "/"
+	rest := strings.Split(file, "/")
+	links := 0
+	for len(rest) > 0 {
+		path := filepath.Join(dir, rest[0])
 		rest = rest[1:]
 		info, err := os.Lstat(path)
 		if err != nil {
 			return err
 		}
 		stat := info.Sys().(*syscall.Stat_t)
-		link := info.Mode()&fs.ModeSymlink != 0
+		isLink := info.Mode()&fs.ModeSymlink != 0
+		othersCanWrite := info.Mode().Perm()&0o022 != 0 && info.Mode()&fs.ModeSticky == 0
 		switch {
 		case stat.Uid != 0 && int(stat.Uid) != uid:
 			return &Fault{fmt.Sprintf("%s belongs to another user (uid %d), who could change it", path, stat.Uid), "chown root", path}
-		case !link && info.Mode().Perm()&0o022 != 0 && info.Mode()&fs.ModeSticky == 0:
+		case !isLink && othersCanWrite:
 			return &Fault{fmt.Sprintf("other users may change %s (mode %04o)", path, info.Mode().Perm()), "chmod go-w", path}
-		case !link:
-			at = path
+		case !isLink:
+			dir = path
 			continue
 		}
 		target, err := os.Readlink(path)
-		if links++; err != nil || links > 40 {
+		links++
+		if err != nil || links > maxLinks {
 			return fmt.Errorf("%s leads nowhere: %w", path, errors.Join(err, syscall.ELOOP))
 		}
 		if filepath.IsAbs(target) {
-			at = "/"
+			dir = "/"
 		}
 		rest = append(strings.Split(target, "/"), rest...)
 	}
@@ -119,17 +135,26 @@ func checkScript(program string) error {
 	case len(words) == 0:
 		return &Fault{program + " names no interpreter behind #!", "sed -i '1s|.*|#!/bin/sh|'", program}
 	}
-	missing := words[0]
-	if _, err := os.Stat(missing); !errors.Is(err, fs.ErrNotExist) {
-		if filepath.Base(missing) != "env" || len(words) < 2 || strings.ContainsAny(words[1], "-=") {
-			return nil
-		}
-		missing = words[1]
-		if _, found := Find(missing); found {
-			return nil
-		}
+	missing := missingInterpreter(words)
+	if missing == "" {
+		return nil
 	}
 	return &Fault{program + " needs " + missing + ", which is not installed", Installer(), filepath.Base(missing)}
+}
+
+// missingInterpreter returns the program that the words after #! name, if it is not installed. Otherwise it returns "".
+func missingInterpreter(words []string) string {
+	if _, err := os.Stat(words[0]); errors.Is(err, fs.ErrNotExist) {
+		return words[0]
+	}
+	isPlainEnv := filepath.Base(words[0]) == "env" && len(words) > 1 && !strings.ContainsAny(words[1], "-=")
+	if !isPlainEnv {
+		return ""
+	}
+	if _, found := Find(words[1]); found {
+		return ""
+	}
+	return words[1]
 }
 
 // firstLine returns the start of a file's first line, with its line end.

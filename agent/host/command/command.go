@@ -26,8 +26,8 @@ const Path = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
 const (
 	// maxOutput is a program's output limit, in bytes.
 	maxOutput = 64 << 10
-	// leftTime is how long to wait for the output to close after a program exits. A child may keep it open.
-	leftTime = time.Second
+	// waitDelay is how long to wait for the output to close after a program exits. A child may keep it open.
+	waitDelay = time.Second
 	// envRun is the environment variable that marks the processes of a run.
 	envRun = "AWA_HANDLER_RUN"
 )
@@ -61,7 +61,8 @@ func (c Command) Run(ctx context.Context) (lines []string, err error) {
 	ctx, cancel := context.WithTimeout(ctx, c.Timeout)
 	defer cancel()
 	mark := envRun + "=" + awa.NewUID()
-	out, apart := &output{discard: c.Discard}, &output{discard: c.Discard}
+	out := &output{discard: c.Discard}
+	stderr := &output{discard: c.Discard}
 	cmd := exec.CommandContext(ctx, c.Args[0], c.Args[1:]...)
 	cmd.Dir = "/"
 	cmd.Env = append([]string{"PATH=" + Path, "LANG=C.UTF-8", "HOME=/", mark}, c.Env...)
@@ -70,14 +71,14 @@ func (c Command) Run(ctx context.Context) (lines []string, err error) {
 		cmd.Stdin = bytes.NewReader(c.Input)
 	}
 	if c.Apart {
-		cmd.Stderr = apart
+		cmd.Stderr = stderr
 	}
 	// A new session is also a new process group, and keeps the program away from the terminal of awa-agent doctor.
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true, Credential: c.User}
 	if c.NetRaw {
 		host.PassNetRaw(cmd.SysProcAttr)
 	}
-	cmd.WaitDelay = leftTime
+	cmd.WaitDelay = waitDelay
 	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) }
 	if err := cmd.Start(); err != nil {
 		return nil, err
@@ -89,16 +90,16 @@ func (c Command) Run(ctx context.Context) (lines []string, err error) {
 	}
 	lines, flood := out.lines()
 	if len(lines) == 0 && !flood {
-		lines, flood = apart.lines()
+		lines, flood = stderr.lines()
 	}
 	exit, failed := errors.AsType[*exec.ExitError](err)
+	exitedInTime := failed && exit.Exited() // even if a child then held the output open
 	switch {
 	case errors.Is(err, exec.ErrWaitDelay): // a child held the output open
 		err = nil
 	case flood:
 		err = errFlood
-	case failed && exit.Exited(): // the program ended in time, even if a child then held the output open
-	case err != nil && errors.Is(ctx.Err(), context.DeadlineExceeded):
+	case err != nil && !exitedInTime && errors.Is(ctx.Err(), context.DeadlineExceeded):
 		err = fmt.Errorf("it did not end within %s, and was killed", c.Timeout)
 	}
 	return lines, err
@@ -116,7 +117,7 @@ func wait(ctx context.Context, cmd *exec.Cmd) error {
 	select {
 	case err := <-ended:
 		return err
-	case <-time.After(2 * leftTime):
+	case <-time.After(2 * waitDelay):
 		return ctx.Err()
 	}
 }
@@ -126,8 +127,8 @@ func Find(name string) (path string, found bool) {
 	if strings.Contains(name, "/") {
 		return name, true
 	}
-	for folder := range strings.SplitSeq(Path, ":") {
-		if path, err := exec.LookPath(filepath.Join(folder, name)); err == nil {
+	for dir := range strings.SplitSeq(Path, ":") {
+		if path, err := exec.LookPath(filepath.Join(dir, name)); err == nil {
 			return path, true
 		}
 	}
@@ -137,12 +138,19 @@ func Find(name string) (path string, found bool) {
 // killGroup kills a run's process group, and any process that left the group but still has mark in its environment.
 func killGroup(group int, mark string) {
 	for range 10 { // repeat, because a process may fork before it is killed
-		found := syscall.Kill(-group, syscall.SIGKILL) == nil
+		err := syscall.Kill(-group, syscall.SIGKILL)
+		found := err == nil
 		all, _ := filepath.Glob("/proc/[0-9]*/environ")
 		for _, path := range all {
-			pid, notProcess := strconv.Atoi(filepath.Base(filepath.Dir(path)))
-			b, _ := os.ReadFile(path) // fails for other users' processes
-			if notProcess == nil && bytes.Contains(b, []byte(mark)) && syscall.Kill(pid, syscall.SIGKILL) == nil {
+			pid, err := strconv.Atoi(filepath.Base(filepath.Dir(path)))
+			if err != nil {
+				continue
+			}
+			environ, _ := os.ReadFile(path) // fails for other users' processes
+			if !bytes.Contains(environ, []byte(mark)) {
+				continue
+			}
+			if err := syscall.Kill(pid, syscall.SIGKILL); err == nil {
 				found = true
 			}
 		}
@@ -176,7 +184,8 @@ func (o *output) lines() (all []string, flood bool) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	for line := range strings.Lines(string(o.text)) {
-		if text := awa.CleanText(strings.TrimRight(line, "\r\n")); strings.TrimSpace(text) != "" {
+		text := awa.CleanText(strings.TrimRight(line, "\r\n"))
+		if strings.TrimSpace(text) != "" {
 			all = append(all, text)
 		}
 	}

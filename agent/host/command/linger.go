@@ -11,8 +11,10 @@ import (
 
 // awaitGroup returns when no process of a killed process group runs any more.
 func awaitGroup(group int) {
-	for pause := time.Millisecond; groupRuns(group); pause = min(2*pause, 5*time.Second) {
+	pause := time.Millisecond
+	for groupRuns(group) {
 		time.Sleep(pause)
+		pause = min(2*pause, 5*time.Second)
 	}
 }
 
