@@ -30,7 +30,7 @@ func (c editOnlyConn) Write(request []byte) (int, error) {
 	return c.Conn.Write(request)
 }
 
-// An agent that has passed an edit on, and gets only the answer, says in every read that its list is old.
+// An agent forwards an edit and gets the answer, but not the change itself. Every read then says that its list is old.
 func TestAcknowledged_editDoesNotArrive(t *testing.T) {
 	t.Parallel()
 	var blocked atomic.Bool
@@ -56,12 +56,12 @@ func TestAcknowledged_editDoesNotArrive(t *testing.T) {
 		synced, err4 := client.Sync(ctx, addr, awa.Position{}, 0)
 		testaid.NoError(t, errors.Join(err1, err2, err3, err4))
 		has := func(path, text string) bool {
-			_, body := page(t, c, 1, path)
+			_, body := getPage(t, c, 1, path)
 			return strings.Contains(body, text)
 		}
 		return map[string]bool{
 			"cached status": hasCode(cached, awa.OldList),
-			"status":        hasCode(see(t, c, 1), awa.OldList),
+			"status":        hasCode(liveStatus(t, c, 1), awa.OldList),
 			"nodes":         nodes.OldList,
 			"changes":       changes.OldList,
 			"sync":          synced.OldList,
@@ -90,11 +90,11 @@ func TestAcknowledged_editDoesNotArrive(t *testing.T) {
 	})
 }
 
-// Answers from the last background sweep, or from a cache, are not older than an acknowledged edit without saying so.
+// A cached answer either includes every acknowledged edit, or says that it is old.
 func TestAcknowledged_cachedReads(t *testing.T) {
 	t.Parallel()
 	c := awatest.New(t, 1, withWeb(func(cfg *daemon.Config) { cfg.Watch = time.Hour }))
-	c.Wait("the first sweep of a node is over", func() error { return shows(t, c, 0, `awa_nodes{verdict="online"} 1`) })
+	c.Wait("the first sweep of a node is over", func() error { return checkMetrics(t, c, 0, `awa_nodes{verdict="online"} 1`) })
 	cached := func() awa.ClusterStatus {
 		status, err := c.Client().ClusterStatus(t.Context(), c.Addr(0), true)
 		testaid.NoError(t, err)
@@ -102,12 +102,12 @@ func TestAcknowledged_cachedReads(t *testing.T) {
 	}
 	expect := func(path, text string) {
 		t.Helper()
-		if status, body := page(t, c, 0, path); !strings.Contains(body, text) {
+		if status, body := getPage(t, c, 0, path); !strings.Contains(body, text) {
 			t.Errorf("%s lacks %q: %s %s", path, text, http.StatusText(status), body)
 		}
 	}
 	for _, path := range []string{"/", "/check", "/sd", "/metrics"} {
-		page(t, c, 0, path) // fills the cache
+		getPage(t, c, 0, path) // fills the cache
 	}
 
 	own := cached().Nodes[0].Node
@@ -126,7 +126,7 @@ func TestAcknowledged_cachedReads(t *testing.T) {
 	expect("/", "last check of n0 is older than change")
 	expect("/metrics", "OLD_LIST")
 	expect("/check", "db1")
-	live := see(t, c, 0)
+	live := liveStatus(t, c, 0)
 	hasNode := slices.ContainsFunc(live.Nodes, func(n awa.NodeStatus) bool { return n.Node.Name == "db1" })
 	if !hasNode || hasCode(live, awa.OldList) {
 		t.Errorf("a live status: %+v", live)

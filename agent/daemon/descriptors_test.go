@@ -2,7 +2,7 @@ package daemon
 
 import "testing"
 
-// TestShare adds up what each limit is shared out to.
+// At every open-file limit, each part gets enough descriptors, and their sum stays within the limit.
 func TestShare(t *testing.T) {
 	t.Parallel()
 	for limit := minFiles; limit < plentyFiles; limit += 1 + limit/50 {

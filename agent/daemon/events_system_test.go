@@ -15,7 +15,8 @@ import (
 	"are-we-alive/test/support/testaid"
 )
 
-// All agents say of the leader that it can't notify people when its program fails. The leader says why.
+// If the leader's on_event script fails, all agents report NOT_NOTIFIED for the leader. The leader also gives the
+// cause.
 func TestOnEvent_fails(t *testing.T) {
 	t.Parallel()
 	program := filepath.Join(t.TempDir(), "program")
@@ -41,18 +42,19 @@ func TestOnEvent_fails(t *testing.T) {
 	}
 }
 
-// What the leader can't deliver, another agent does. What nobody can is tried again, and is a health code meanwhile.
+// If the leader can't deliver a message, another agent does. If no agent can, they retry, and report NOT_NOTIFIED in
+// the meantime.
 func TestNotify_refused(t *testing.T) {
 	t.Parallel()
 	server := newNtfy(t)
-	server.refuse = func(attempt int) bool { return attempt == 1 } // that of the leader
+	server.refuse = func(attempt int) bool { return attempt == 1 } // the leader's attempt
 	c := awatest.New(t, 3, awatest.Configure(func(_ int, cfg *daemon.Config) { cfg.Notify = server.target(t, "") }))
 	c.WaitSame()
 	c.MustEdit(0, awatest.CreateEdit("dead"))
-	server.wait(c, "dead is offline")
+	server.awaitTitles(c, "dead is offline")
 	server.mu.Lock()
 	tried := server.tried
-	server.refuse = func(attempt int) bool { return attempt <= tried+6 } // two attempts of all agents
+	server.refuse = func(attempt int) bool { return attempt <= tried+6 } // two attempts by each agent
 	server.mu.Unlock()
 	if tried != 2 {
 		t.Errorf("the service was asked %d times, not by the leader and one other", tried)
@@ -72,7 +74,7 @@ func TestNotify_refused(t *testing.T) {
 		}
 		return nil
 	})
-	server.wait(c, "dead is offline; second is offline")
+	server.awaitTitles(c, "dead is offline; second is offline")
 	for i := range 3 {
 		if c.Logged(i, "geheim") {
 			t.Errorf("the log of agent %d has secrets", i)
@@ -80,7 +82,7 @@ func TestNotify_refused(t *testing.T) {
 	}
 }
 
-// An alarm that nobody could deliver outlives a restart of all agents. It is delivered once the service takes messages.
+// An undelivered alarm survives a restart of all agents. It is delivered once the service accepts messages.
 func TestNotify_restartOfAll(t *testing.T) {
 	t.Parallel()
 	server := newNtfy(t)
@@ -88,7 +90,7 @@ func TestNotify_restartOfAll(t *testing.T) {
 	c := awatest.New(t, 3, awatest.Configure(func(_ int, cfg *daemon.Config) { cfg.Notify = server.target(t, "") }))
 	c.WaitSame()
 	c.MustEdit(0, awatest.CreateEdit("dead"))
-	refused := func() {
+	awaitAttempts := func() {
 		t.Helper()
 		server.mu.Lock()
 		before := server.tried
@@ -102,16 +104,16 @@ func TestNotify_restartOfAll(t *testing.T) {
 			return nil
 		})
 	}
-	refused()
+	awaitAttempts()
 	c.Stop(0, 1, 2)
 	c.Start(0, 1, 2)
-	refused()
+	awaitAttempts()
 	c.Kill(0, 1, 2)
 	c.Start(0, 1, 2)
 	server.mu.Lock()
 	server.refuse = nil
 	server.mu.Unlock()
-	server.wait(c, "dead is offline")
-	c.MustEdit(0, awatest.CreateEdit("last")) // whose message comes after a second one, if there were one
-	server.wait(c, "dead is offline; last is offline")
+	server.awaitTitles(c, "dead is offline")
+	c.MustEdit(0, awatest.CreateEdit("last")) // a duplicate alarm would arrive before this message
+	server.awaitTitles(c, "dead is offline; last is offline")
 }

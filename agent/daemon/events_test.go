@@ -18,10 +18,10 @@ import (
 	"are-we-alive/test/support/testaid"
 )
 
-// happened returns what agent i says of a node, as "event: why", except of health codes and that it was unreachable: so
-// is one for a moment whose end only some have seen. That the node joined comes first: a sweep may see it before that is
-// written.
-func happened(t *testing.T, c *awatest.Cluster, i int, node string) (lines []string) {
+// nodeEvents returns agent i's events about a node, each as "kind: why". It omits health codes and "unreachable",
+// which appears briefly if only some agents have seen the node stop. It moves "joined" to the front, because a sweep
+// can see the node before that event is written.
+func nodeEvents(t *testing.T, c *awatest.Cluster, i int, node string) (lines []string) {
 	t.Helper()
 	set, err := c.Client().Events(t.Context(), c.Addr(i), awa.EventQuery{Nodes: []string{node}})
 	testaid.NoError(t, err)
@@ -37,11 +37,11 @@ func happened(t *testing.T, c *awatest.Cluster, i int, node string) (lines []str
 	return lines
 }
 
-// awaitHappened waits until the newest events of a node at agent i are these.
-func awaitHappened(t *testing.T, c *awatest.Cluster, i int, node string, lines ...string) {
+// awaitEvents waits until lines are agent i's latest events about the node.
+func awaitEvents(t *testing.T, c *awatest.Cluster, i int, node string, lines ...string) {
 	t.Helper()
 	c.Wait(fmt.Sprint("events of ", node), func() error {
-		all := happened(t, c, i, node)
+		all := nodeEvents(t, c, i, node)
 		if n := len(all) - len(lines); n < 0 || !slices.Equal(all[n:], lines) {
 			return fmt.Errorf("agent %d says of %s\n%s\nwant\n%s", i, node, strings.Join(all, "\n"), strings.Join(lines, "\n"))
 		}
@@ -49,7 +49,7 @@ func awaitHappened(t *testing.T, c *awatest.Cluster, i int, node string, lines .
 	})
 }
 
-// Who came since the last sweep is told of the end too.
+// A stopping agent also says goodbye to agents that joined after its last sweep.
 func TestEvents_goodbye(t *testing.T) {
 	t.Parallel()
 	c := awatest.New(t, 1, awatest.AnyVoters(), awatest.Configure(func(i int, cfg *daemon.Config) {
@@ -57,15 +57,15 @@ func TestEvents_goodbye(t *testing.T) {
 			cfg.Watch = time.Hour
 		}
 	}))
-	awaitHappened(t, c, 0, "n0", "online")
+	awaitEvents(t, c, 0, "n0", "online")
 	c.Start(c.Add())
 	c.WaitAll(2)
-	awaitHappened(t, c, 1, "n0", "online")
+	awaitEvents(t, c, 1, "n0", "online")
 	c.Stop(0)
-	awaitHappened(t, c, 1, "n0", "stopped: by a signal", "offline: its agent was stopped (by a signal)")
+	awaitEvents(t, c, 1, "n0", "stopped: by a signal", "offline: its agent was stopped (by a signal)")
 }
 
-// A health code that is raised stays so over a restart, which adds no event.
+// An active health code is not raised again after a restart.
 func TestEvents_health(t *testing.T) {
 	t.Parallel()
 	c := awatest.New(t, 1)
@@ -86,10 +86,10 @@ func TestEvents_health(t *testing.T) {
 		}
 		return nil
 	})
-	awaitHappened(t, c, 0, "n0", "online") // else a restart is the first that it sees of itself
+	awaitEvents(t, c, 0, "n0", "online") // a restart is only recognized after an earlier sweep
 	c.Stop(0)
 	c.Start(0)
-	awaitHappened(t, c, 0, "n0", "restarted: its agent was restarted")
+	awaitEvents(t, c, 0, "n0", "restarted: its agent was restarted")
 	if all := codes(); !slices.Equal(all, []string{"raised n0"}) {
 		t.Errorf("after a restart: %q", all)
 	}
@@ -99,33 +99,33 @@ func TestCheck(t *testing.T) {
 	t.Parallel()
 	c := awatest.New(t, 2, withWeb(nil))
 	c.WaitSame()
-	want := func(path string, status int, text string) {
+	awaitAnswer := func(path string, status int, text string) {
 		t.Helper()
 		c.Wait(path, func() error {
-			got, body := page(t, c, 0, path)
+			got, body := getPage(t, c, 0, path)
 			if got != status || !strings.HasPrefix(body, text) {
 				return fmt.Errorf("%s: %d %s", path, got, body)
 			}
 			return nil
 		})
 	}
-	want("/check", 200, "AWA OK - 2 nodes online")
-	want("/check?node=N1", 200, "AWA OK - n1 online")
-	want("/check?health=NO_KEY%3Dwarning", 503, "AWA WARNING - n0 has no key (2 nodes online)")
-	want("/check?c=x", 400, `{"error":"critical: \"x\" is not a range`)
-	want("/check?verbose=1", 400, "{\"error\":\"\\\"verbose\\\" is not a parameter: use one of these check_awa flags: "+
+	awaitAnswer("/check", 200, "AWA OK - 2 nodes online")
+	awaitAnswer("/check?node=N1", 200, "AWA OK - n1 online")
+	awaitAnswer("/check?health=NO_KEY%3Dwarning", 503, "AWA WARNING - n0 has no key (2 nodes online)")
+	awaitAnswer("/check?c=x", 400, `{"error":"critical: \"x\" is not a range`)
+	awaitAnswer("/check?verbose=1", 400, "{\"error\":\"\\\"verbose\\\" is not a parameter: use one of these check_awa flags: "+
 		"warning, critical, ")
 	for _, costly := range []string{strings.Repeat("exclude=*z&", 600), "exclude=" + strings.Repeat("*[a-z]", 1000)} {
-		want("/check?"+costly, 400, `{"error":"exclude: at most 20 patterns of at most 100 bytes are allowed here`)
+		awaitAnswer("/check?"+costly, 400, `{"error":"exclude: at most 20 patterns of at most 100 bytes are allowed here`)
 	}
-	want("/healthz", 200, "ok\n")
+	awaitAnswer("/healthz", 200, "ok\n")
 	c.Kill(1)
-	want("/check", 503, "AWA CRITICAL - n1 is offline: ")
-	want("/check?exclude=n1", 200, "AWA OK - 1 node online")
-	want("/healthz", 200, "ok\n")
+	awaitAnswer("/check", 503, "AWA CRITICAL - n1 is offline: ")
+	awaitAnswer("/check?exclude=n1", 200, "AWA OK - 1 node online")
+	awaitAnswer("/healthz", 200, "ok\n")
 }
 
-// An agent that has no list yet works, and knows of no node.
+// An agent without a node list is healthy, but its /check is UNKNOWN.
 func TestCheck_notJoined(t *testing.T) {
 	t.Parallel()
 	d, err := daemon.Open(daemon.Config{Name: "n0", Host: "127.0.0.1", Listen: "127.0.0.1:0", DataDir: t.TempDir(),

@@ -15,8 +15,8 @@ import (
 	"are-we-alive/test/support/testaid"
 )
 
-// An older program let a list become too long. It can be read, no node more is added, and nodes that are removed
-// make room again.
+// A list that an older release let grow beyond awa.MaxNodes can still be read. Adding a node fails until enough nodes
+// are removed.
 func TestEdit_longList(t *testing.T) {
 	set := awa.ChangeSet{Cluster: awa.NewUID(), History: awa.NewHistory(awa.History{}), State: awa.MaxNodes}
 	for i := range set.State {
@@ -29,7 +29,7 @@ func TestEdit_longList(t *testing.T) {
 		t.Fatal(err)
 	}
 	d, err := daemon.Open(daemon.Config{Name: "own", Host: "127.0.0.1", Listen: "127.0.0.1:0", DataDir: dir,
-		Watch: time.Hour, Log: discard()})
+		Watch: time.Hour, Log: discardLog()})
 	testaid.NoError(t, err)
 	ctx, cancel := context.WithCancel(t.Context())
 	ended := make(chan error, 1)
@@ -42,7 +42,7 @@ func TestEdit_longList(t *testing.T) {
 	}()
 	client := api.NewClient(api.ClientConfig{})
 	defer client.Close()
-	has := func(n int) {
+	awaitNodes := func(n int) {
 		t.Helper()
 		testaid.Await(t, time.Minute, func() error {
 			list, err := client.Nodes(t.Context(), d.Addr())
@@ -57,7 +57,7 @@ func TestEdit_longList(t *testing.T) {
 		return err
 	}
 	const more = `{"name":"more","host":"127.0.0.2","port":"1"}`
-	has(awa.MaxNodes + 1) // with the agent's own entry, which its leader adds
+	awaitNodes(awa.MaxNodes + 1) // including the agent's own node, which it adds as leader
 	for id := 1; id <= 2; id++ {
 		if err := edit(awa.Create, more); !errors.Is(err, awa.ErrConflict) || !strings.Contains(err.Error(),
 			"at most 20000 are allowed") {
@@ -70,5 +70,5 @@ func TestEdit_longList(t *testing.T) {
 	if err := edit(awa.Create, more); err != nil {
 		t.Errorf("the last one that there is room for: %v", err)
 	}
-	has(awa.MaxNodes)
+	awaitNodes(awa.MaxNodes)
 }

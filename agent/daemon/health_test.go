@@ -17,14 +17,14 @@ import (
 	"are-we-alive/test/support/testaid"
 )
 
-// health runs an agent of its own, whose listener and clock the test holds.
-type health struct {
+// standalone is a single running agent, started without awatest so that the test can call its methods.
+type standalone struct {
 	*daemon.Daemon
 	t    *testing.T
 	stop func() error
 }
 
-func startHealth(t *testing.T, cfg daemon.Config) *health {
+func startStandalone(t *testing.T, cfg daemon.Config) *standalone {
 	t.Helper()
 	cfg.Name, cfg.Host, cfg.DataDir = "n1", "127.0.0.1", filepath.Join(t.TempDir(), "data")
 	cfg.Listen, cfg.Watch = "127.0.0.1:0", 100*time.Millisecond
@@ -34,7 +34,7 @@ func startHealth(t *testing.T, cfg daemon.Config) *health {
 	ctx, cancel := context.WithCancel(context.Background())
 	ended := make(chan error, 1)
 	go func() { ended <- d.Run(ctx) }()
-	h := &health{d, t, nil}
+	h := &standalone{d, t, nil}
 	stopped := false
 	h.stop = func() error {
 		if stopped {
@@ -54,14 +54,14 @@ func startHealth(t *testing.T, cfg daemon.Config) *health {
 	return h
 }
 
-func (h *health) check(most time.Duration) error {
-	ctx, cancel := context.WithTimeout(context.Background(), most)
+func (h *standalone) check(timeout time.Duration) error {
+	ctx, cancel := context.WithTimeout(context.Background(), timeout)
 	defer cancel()
 	return h.Check(ctx)
 }
 
-// awaitSummary waits until the agent sums up its cluster so.
-func (h *health) awaitSummary(want string) {
+// awaitSummary waits until the agent's summary is want, followed by the note that it has no key.
+func (h *standalone) awaitSummary(want string) {
 	h.t.Helper()
 	testaid.Await(h.t, awatest.Patience, func() error {
 		if text := h.Summary(); text != want+"; no key: loopback only" {
@@ -74,7 +74,7 @@ func (h *health) awaitSummary(want string) {
 func TestDaemon_Check(t *testing.T) {
 	t.Parallel()
 	t.Run("a first agent", func(t *testing.T) {
-		h := startHealth(t, daemon.Config{First: true})
+		h := startStandalone(t, daemon.Config{First: true})
 		select {
 		case <-h.Ready():
 		case <-time.After(awatest.Patience):
@@ -90,7 +90,7 @@ func TestDaemon_Check(t *testing.T) {
 		}
 	})
 	t.Run("nobody to join", func(t *testing.T) {
-		h := startHealth(t, daemon.Config{Join: []string{"127.0.0.1:1"}})
+		h := startStandalone(t, daemon.Config{Join: []string{"127.0.0.1:1"}})
 		if err := h.check(awatest.Patience); err != nil {
 			t.Errorf("an agent that waits for another: %v", err)
 		}
@@ -105,7 +105,7 @@ func TestDaemon_Check(t *testing.T) {
 	t.Run("the port is deaf", func(t *testing.T) {
 		ln, err := net.Listen("tcp", "127.0.0.1:0")
 		testaid.NoError(t, err)
-		h := startHealth(t, daemon.Config{First: true, Listener: deaf{ln, make(chan struct{})}})
+		h := startStandalone(t, daemon.Config{First: true, Listener: deafListener{ln, make(chan struct{})}})
 		<-h.Ready()
 		err = h.check(time.Second)
 		if err == nil || !strings.HasPrefix(err.Error(), "the agent does not answer itself at "+h.Addr()+": ") {
@@ -114,15 +114,15 @@ func TestDaemon_Check(t *testing.T) {
 	})
 }
 
-// deaf is a listener that never hands out a connection.
-type deaf struct {
+// deafListener never accepts a connection.
+type deafListener struct {
 	net.Listener
 	closed chan struct{}
 }
 
-func (d deaf) Accept() (net.Conn, error) { <-d.closed; return nil, net.ErrClosed }
+func (d deafListener) Accept() (net.Conn, error) { <-d.closed; return nil, net.ErrClosed }
 
-func (d deaf) Close() error {
+func (d deafListener) Close() error {
 	select {
 	case <-d.closed:
 	default:
@@ -131,8 +131,8 @@ func (d deaf) Close() error {
 	return d.Listener.Close()
 }
 
-// A leader that ends in order costs an edit elsewhere far less than an election,
-// which begins after a Heartbeat: packages restart agents on every upgrade.
+// A leader that shuts down hands over its leadership, so the next edit does not wait for an election. This matters
+// because every package upgrade restarts the agents.
 func TestDaemon_leader_hands_over(t *testing.T) {
 	t.Parallel()
 	const heartbeat = 10 * time.Second

@@ -40,11 +40,11 @@ func TestJoin_OwnAddress(t *testing.T) {
 	c.MustEdit(i, awatest.CreateEdit("x"))
 }
 
-// Two clusters that were begun apart never mix: agent 1 has begun one of its own, and is told to join agent 0. Both
-// lists hold more than their founder, who would else follow anyone who calls it.
+// Two clusters that were started separately never merge. Here agent 1 has its own cluster, and is told to join agent
+// 0. Each list gets a second node, because an agent that is alone on its list would switch clusters.
 func TestJoin_TwoClusters(t *testing.T) {
 	t.Parallel()
-	var second bool // agent 1 begins a cluster
+	var second bool // agent 1 starts its own cluster
 	c := awatest.New(t, 2, awatest.Idle(), awatest.Configure(func(i int, cfg *daemon.Config) {
 		if i == 1 && second {
 			cfg.First, cfg.Join = true, nil
@@ -53,10 +53,10 @@ func TestJoin_TwoClusters(t *testing.T) {
 	c.Start(0)
 	second = true
 	c.Start(1)
-	waitJoined(t, c, 0)
-	waitJoined(t, c, 1)
+	awaitJoined(t, c, 0)
+	awaitJoined(t, c, 1)
 	c.MustEdit(0, awatest.CreateEdit("ours"))
-	theirs := awatest.CreateEdit("x") // not through c, at whose end one list must hold all that was acknowledged
+	theirs := awatest.CreateEdit("x") // not sent with c.Edit: c's cleanup expects those edits on the final list
 	c.Wait("agent 1 takes an edit", func() error {
 		_, _, err := c.Client().Edit(t.Context(), c.Addr(1), theirs, 0)
 		return err
@@ -83,7 +83,7 @@ func TestJoin_TwoClusters(t *testing.T) {
 	c.WaitAll(2)
 }
 
-func waitJoined(t *testing.T, c *awatest.Cluster, i int) {
+func awaitJoined(t *testing.T, c *awatest.Cluster, i int) {
 	t.Helper()
 	c.Wait(fmt.Sprintf("agent %d is on a list", i), func() error {
 		self, err := c.Ping(i)
@@ -94,8 +94,8 @@ func waitJoined(t *testing.T, c *awatest.Cluster, i int) {
 	})
 }
 
-// checkRefused asks an agent all that one agent asks of another, as somebody
-// whose list can't be mixed with its own.
+// checkRefused sends agent i every kind of agent-to-agent request as the caller who. Each must fail with want, and the
+// list must not change.
 func checkRefused(t *testing.T, c *awatest.Cluster, i int, who awa.Caller, want awa.Code) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), awatest.Patience)
@@ -148,7 +148,7 @@ func TestOpen_ErrorsSayWhatToDo(t *testing.T) {
 	t.Parallel()
 	good := func() daemon.Config {
 		return daemon.Config{Name: "n1", Host: "127.0.0.1", Listen: "127.0.0.1:0", DataDir: t.TempDir(), First: true,
-			Log: discard()}
+			Log: discardLog()}
 	}
 	for name, test := range map[string]struct {
 		change func(*daemon.Config)

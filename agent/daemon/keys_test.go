@@ -21,16 +21,17 @@ import (
 	"are-we-alive/test/support/testaid"
 )
 
-// steady asks all the time, and no request may fail. Its pauses leave the agents in this process time for handshakes.
-type steady struct {
+// traffic sends edits and status requests without end, and fails the test if one fails. It pauses between requests, so
+// that the agents in this process have time for TLS handshakes.
+type traffic struct {
 	edits, sweeps atomic.Int64
 	stop          func()
 }
 
-func runSteady(t *testing.T, c *awatest.Cluster) *steady {
+func startTraffic(t *testing.T, c *awatest.Cluster) *traffic {
 	ctx, cancel := context.WithCancel(context.Background())
 	var all sync.WaitGroup
-	s := &steady{stop: sync.OnceFunc(func() { cancel(); all.Wait() })}
+	s := &traffic{stop: sync.OnceFunc(func() { cancel(); all.Wait() })}
 	t.Cleanup(s.stop)
 	for i := range c.Len() {
 		all.Go(func() {
@@ -55,7 +56,7 @@ func runSteady(t *testing.T, c *awatest.Cluster) *steady {
 	return s
 }
 
-func (s *steady) edit(c *awatest.Cluster, i int, name string) error {
+func (s *traffic) edit(c *awatest.Cluster, i int, name string) error {
 	ctx, cancel := context.WithTimeout(context.Background(), 15*time.Second)
 	defer cancel()
 	_, n, err := c.Edit(ctx, i, awatest.CreateEdit(name))
@@ -66,7 +67,7 @@ func (s *steady) edit(c *awatest.Cluster, i int, name string) error {
 	return err
 }
 
-func (s *steady) sweep(c *awatest.Cluster, i int) error {
+func (s *traffic) sweep(c *awatest.Cluster, i int) error {
 	ctx, cancel := context.WithTimeout(context.Background(), 15*time.Second)
 	defer cancel()
 	st, err := c.Client().ClusterStatus(ctx, c.Addr(i), false)
@@ -82,8 +83,8 @@ func (s *steady) sweep(c *awatest.Cluster, i int) error {
 	return nil
 }
 
-// wait waits for some more of everything.
-func (s *steady) wait(c *awatest.Cluster) {
+// awaitMore waits for 30 more edits and 30 more sweeps.
+func (s *traffic) awaitMore(c *awatest.Cluster) {
 	edits, sweeps := s.edits.Load(), s.sweeps.Load()
 	c.Wait("more is asked", func() error {
 		if e, w := s.edits.Load()-edits, s.sweeps.Load()-sweeps; e < 30 || w < 30 {
@@ -97,11 +98,11 @@ func TestDaemon_Reload_rotation(t *testing.T) {
 	t.Parallel()
 	old, key := trust.NewKey(), trust.NewKey()
 	c := awatest.New(t, 3, awatest.WithKey(old))
-	s := runSteady(t, c)
-	s.wait(c)
+	s := startTraffic(t, c)
+	s.awaitMore(c)
 	for _, step := range [][]trust.Key{{old, key}, {key, old}, {key}} {
 		c.SetKeys(step...)
-		s.wait(c)
+		s.awaitMore(c)
 	}
 	s.stop()
 	closed := 0
@@ -116,7 +117,7 @@ func TestDaemon_Reload_rotation(t *testing.T) {
 			t.Errorf("agent %d does not tell of its keys", i)
 		}
 	}
-	if closed == 0 { // one end's agent closes them for both
+	if closed == 0 { // a stream needs to be closed at only one end
 		t.Errorf("%d agents closed Raft streams of the removed key", closed)
 	}
 	if voters := c.Voters(); len(voters) != 3 {
@@ -128,7 +129,7 @@ func TestDaemon_Reload_bad(t *testing.T) {
 	t.Parallel()
 	var log bytes.Buffer
 	key := trust.NewKey()
-	file := keyFile(t, key, 0o600)
+	file := writeKeyFile(t, key, 0o600)
 	d, err := daemon.Open(daemon.Config{
 		Name: "n1", Host: "127.0.0.1", Listen: "127.0.0.1:0", DataDir: t.TempDir(), First: true, KeyFile: file,
 		Log: slog.New(slog.NewTextHandler(&log, nil)),
@@ -165,11 +166,11 @@ func TestDaemon_insecure(t *testing.T) {
 	}
 }
 
-// An agent with another key than all others is told to take theirs, and not to begin a history of its own.
+// An agent whose key differs from all others advises using their key, rather than running recover.
 func TestNoMajority_otherKey(t *testing.T) {
 	t.Parallel()
 	key := trust.NewKey()
-	file := "" // of agent 2, "" for that of the cluster
+	file := "" // agent 2's key file; "" means the cluster's
 	ownFile := func(i int, cfg *daemon.Config) {
 		if i == 2 && file != "" {
 			cfg.KeyFile = file
@@ -178,7 +179,7 @@ func TestNoMajority_otherKey(t *testing.T) {
 	c := awatest.New(t, 3, awatest.WithKey(trust.NewKey()), awatest.KeepVoters(), awatest.Configure(ownFile))
 	c.WaitSame()
 	c.Stop(2)
-	file = keyFile(t, key, 0o600)
+	file = writeKeyFile(t, key, 0o600)
 	testaid.NoError(t, c.TryStart(2))
 	ring, err := trust.NewClient([]trust.Key{key}, awa.RoleMember)
 	testaid.NoError(t, err)

@@ -14,24 +14,23 @@ import (
 	"are-we-alive/test/support/testaid"
 )
 
-// keyFile writes a key file with a mode.
-func keyFile(t *testing.T, k trust.Key, mode os.FileMode) string {
+// writeKeyFile writes k to a new file with the given mode, and returns its path.
+func writeKeyFile(t *testing.T, k trust.Key, mode os.FileMode) string {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), "a.key")
 	testaid.NoError(t, os.WriteFile(path, []byte(k.FileText()), mode))
 	return path
 }
 
-// TestJoin_keysDiffer joins an agent to one whose key it does not have:
-// each says what is wrong and what to do.
+// If a joining agent and its cluster have different keys, both log the cause and the remedy.
 func TestJoin_keysDiffer(t *testing.T) {
 	t.Parallel()
 	const notJoined = "not joined yet"
 	key, other := trust.NewKey(), trust.NewKey()
 	for name, test := range map[string]struct {
 		keys         []trust.Key // of the cluster
-		own          *trust.Key  // of the one that joins
-		asked, joins string      // what the two say
+		own          *trust.Key  // of the joining agent
+		asked, joins string      // in the logs of the cluster's agent and of the joining agent
 	}{
 		"a wrong key": {keys: []trust.Key{key}, own: &other,
 			asked: "a client does not accept the agent's certificate (key " + key.ID() + "): it has another key, or " +
@@ -49,7 +48,7 @@ func TestJoin_keysDiffer(t *testing.T) {
 			t.Parallel()
 			file := ""
 			if test.own != nil {
-				file = keyFile(t, *test.own, 0o600)
+				file = writeKeyFile(t, *test.own, 0o600)
 			}
 			c := awatest.New(t, 1, awatest.WithKey(test.keys...), awatest.Configure(func(i int, cfg *daemon.Config) {
 				if i == 1 {
@@ -76,12 +75,12 @@ func TestJoin_keysDiffer(t *testing.T) {
 	}
 }
 
-// TestJoin_firstWithAnotherKey starts an agent that is told to join a cluster or to begin one, as a server is that
-// was reinstalled without the right key file. It joins once the file is right.
+// An agent with both --join and --first must not start a new cluster if its key is wrong, for example after a
+// reinstall. It joins once the key file is fixed.
 func TestJoin_firstWithAnotherKey(t *testing.T) {
 	t.Parallel()
 	key, other := trust.NewKey(), trust.NewKey()
-	for name, wrong := range map[string]string{"a wrong key": keyFile(t, other, 0o600), "no key": ""} {
+	for name, wrong := range map[string]string{"a wrong key": writeKeyFile(t, other, 0o600), "no key": ""} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			file := wrong
@@ -109,12 +108,12 @@ func TestJoin_firstWithAnotherKey(t *testing.T) {
 	}
 }
 
-// TestJoin_firstOfAll starts an agent that may begin a cluster, while the only other one has another key and no list
-// either. Once both have the same key, it begins the cluster, and the other one joins it.
+// An agent with --first waits while its only peer has a different key, even though that peer has no list. Once the
+// keys match, it starts the cluster and the peer joins.
 func TestJoin_firstOfAll(t *testing.T) {
 	t.Parallel()
 	key := trust.NewKey()
-	file := keyFile(t, trust.NewKey(), 0o600)
+	file := writeKeyFile(t, trust.NewKey(), 0o600)
 	var c *awatest.Cluster
 	c = awatest.New(t, 2, awatest.Idle(), awatest.WithKey(key), awatest.Configure(func(i int, cfg *daemon.Config) {
 		if i == 0 {
@@ -135,7 +134,7 @@ func TestJoin_firstOfAll(t *testing.T) {
 		t.Error("it began a cluster")
 	}
 	testaid.NoError(t, os.WriteFile(file, []byte(key.FileText()), 0o600))
-	c.SetKeys(key) // both read their files again
+	c.SetKeys(key) // both agents reload their key files
 	c.WaitAll(2)
 	if !c.Logged(0, "level=WARN", "starting a new cluster") {
 		t.Error("it does not warn that it begins a cluster")
@@ -147,7 +146,7 @@ func TestOpen_keys(t *testing.T) {
 	key := trust.NewKey()
 	open := func(change func(*daemon.Config)) (*daemon.Daemon, error) {
 		cfg := daemon.Config{Name: "n1", Host: "127.0.0.1", Listen: "127.0.0.1:0", DataDir: t.TempDir(), First: true,
-			Log: discard()}
+			Log: discardLog()}
 		change(&cfg)
 		d, err := daemon.Open(cfg)
 		if err == nil {
@@ -155,7 +154,7 @@ func TestOpen_keys(t *testing.T) {
 		}
 		return d, err
 	}
-	check, readable := keyFile(t, key.Check(), 0o600), keyFile(t, key, 0o644)
+	check, readable := writeKeyFile(t, key.Check(), 0o600), writeKeyFile(t, key, 0o644)
 	missing := filepath.Join(t.TempDir(), "no.key")
 	for name, test := range map[string]struct {
 		change func(*daemon.Config)

@@ -19,7 +19,7 @@ import (
 	"are-we-alive/test/support/testaid"
 )
 
-// ntfy is a server that answers as the documentation of ntfy says.
+// ntfy is a fake ntfy server that answers as ntfy's documentation describes.
 type ntfy struct {
 	*httptest.Server
 	mu     sync.Mutex
@@ -33,7 +33,8 @@ func newNtfy(t *testing.T) *ntfy {
 	n.Server = httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		n.mu.Lock()
 		defer n.mu.Unlock()
-		if n.tried++; n.refuse != nil && n.refuse(n.tried) {
+		n.tried++
+		if n.refuse != nil && n.refuse(n.tried) {
 			http.Error(w, `{"code":50001,"http":500,"error":"internal server error"}`, http.StatusInternalServerError)
 			return
 		}
@@ -46,7 +47,7 @@ func newNtfy(t *testing.T) *ntfy {
 	return n
 }
 
-// target is a topic of the server.
+// target returns a notify URL for this server. more has further JSON fields, each after a comma.
 func (n *ntfy) target(t *testing.T, more string) []notify.Target {
 	t.Helper()
 	var c notify.Config
@@ -56,9 +57,9 @@ func (n *ntfy) target(t *testing.T, more string) []notify.Target {
 	return c.Targets
 }
 
-// got returns what was told of nodes, without how long something has lasted. On a busy machine an agent can say for a
-// while that others don't reach it.
-func (n *ntfy) got() string {
+// receivedTitles returns the titles of the messages about nodes, without their durations. It skips "Other agents ..."
+// messages, which an agent can send on a busy machine.
+func (n *ntfy) receivedTitles() string {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	var all []string
@@ -71,10 +72,10 @@ func (n *ntfy) got() string {
 	return strings.Join(all, "; ")
 }
 
-// wait waits until people were told something.
-func (n *ntfy) wait(c *awatest.Cluster, want string) {
+// awaitTitles waits until receivedTitles returns want.
+func (n *ntfy) awaitTitles(c *awatest.Cluster, want string) {
 	c.Wait("people hear: "+want, func() error {
-		if got := n.got(); got != want {
+		if got := n.receivedTitles(); got != want {
 			return fmt.Errorf("they heard %q", got)
 		}
 		return nil
@@ -90,9 +91,9 @@ func TestNotify(t *testing.T) {
 		t.Errorf("it does not say that it knows URLs: %+v (%v)", self, err)
 	}
 	c.Kill(2)
-	server.wait(c, "n2 is offline")
+	server.awaitTitles(c, "n2 is offline")
 	c.Start(2)
-	server.wait(c, "n2 is offline; n2 is back")
+	server.awaitTitles(c, "n2 is offline; n2 is back")
 }
 
 // monitor is an outside service that expects a heartbeat.
@@ -117,8 +118,8 @@ func newMonitor(t *testing.T) *monitor {
 	return m
 }
 
-// wait waits until the monitor has had exactly this many calls.
-func (m *monitor) wait(c *awatest.Cluster, want int64) {
+// awaitCalls waits until the monitor has had exactly this many calls.
+func (m *monitor) awaitCalls(c *awatest.Cluster, want int64) {
 	c.Wait("the heartbeat is called", func() error {
 		if calls := m.calls.Load(); calls != want {
 			return fmt.Errorf("%d calls, want %d", calls, want)
@@ -127,14 +128,14 @@ func (m *monitor) wait(c *awatest.Cluster, want int64) {
 	})
 }
 
-// Only the agent on duty calls the heartbeat URL, and another agent makes the call that it can't.
+// Only the agent on duty calls the heartbeat URL. If its call fails, another agent makes the call.
 func TestHeartbeat(t *testing.T) {
 	t.Parallel()
 	m := newMonitor(t)
 	c := awatest.New(t, 3, awatest.Configure(func(_ int, cfg *daemon.Config) { cfg.Heartbeat = m.url }))
 	c.WaitSame()
 	c.WaitVoters(3)
-	m.wait(c, 1)
+	m.awaitCalls(c, 1)
 	m.refused.Store(2)
 	c.Kill(c.Leader())
 	// Until there is a new leader, the agent with the lowest id is on duty. So either survivor may call first.
@@ -150,7 +151,7 @@ func TestHeartbeat(t *testing.T) {
 	}
 }
 
-// A notify URL and a heartbeat URL that the leader lacks are served by the agent that has them.
+// If the leader has no notify URL and no heartbeat URL, the agent that has them uses them.
 func TestNotify_leaderLacksChannels(t *testing.T) {
 	t.Parallel()
 	const holder = 2
@@ -162,11 +163,11 @@ func TestNotify_leaderLacksChannels(t *testing.T) {
 		}
 	}))
 	c.WaitSame()
-	m.wait(c, 1)
+	m.awaitCalls(c, 1)
 	c.Kill(1)
-	server.wait(c, "n1 is offline")
+	server.awaitTitles(c, "n1 is offline")
 	c.Start(1)
-	server.wait(c, "n1 is offline; n1 is back")
+	server.awaitTitles(c, "n1 is offline; n1 is back")
 	if c.Leader() == holder {
 		t.Fatal("the agent with the channels leads, so this test shows nothing")
 	}

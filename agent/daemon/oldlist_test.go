@@ -27,9 +27,9 @@ func hasCode(st awa.ClusterStatus, code awa.HealthCode) bool {
 	return slices.ContainsFunc(st.Health, func(c awa.Condition) bool { return c.Code == code })
 }
 
-// An agent that knows of changes that it does not get says so wherever it is asked.
+// An agent that hears of changes but can't fetch them reports OLD_LIST in every output.
 func TestOldList(t *testing.T) {
-	var ahead atomic.Pointer[awa.Self] // what an agent answers that hands out no changes
+	var ahead atomic.Pointer[awa.Self] // the ping answer of a fake agent that never sends its changes
 	ahead.Store(&awa.Self{Name: "x", UID: "x"})
 	node := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.URL.Path != "/ping" {
@@ -59,19 +59,19 @@ func TestOldList(t *testing.T) {
 	self, err := c.Ping(0)
 	testaid.NoError(t, err)
 	const old = "the node list of n0 is 2 changes old, and x has a newer list"
-	check := func(path, want string) {
+	awaitAnswer := func(path, want string) {
 		t.Helper()
 		c.Wait(path, func() error {
-			if _, body := page(t, c, 0, path); !strings.HasPrefix(body, want) {
+			if _, body := getPage(t, c, 0, path); !strings.HasPrefix(body, want) {
 				return errors.New(body)
 			}
 			return nil
 		})
 	}
-	check("/check", "AWA OK - ")
+	awaitAnswer("/check", "AWA OK - ")
 	ahead.Store(&awa.Self{Name: "x", UID: "x", Cluster: self.Cluster, History: self.History, State: id + 2})
-	check("/check", "AWA WARNING - "+old+" (3 nodes online)")
-	check("/check?node=n1", "AWA WARNING - "+old+" (n1 online, ")
+	awaitAnswer("/check", "AWA WARNING - "+old+" (3 nodes online)")
+	awaitAnswer("/check?node=n1", "AWA WARNING - "+old+" (n1 online, ")
 	awaitPage(t, c, 0, "/", "<h1>Node list of n0 is old</h1>", old)
 	awaitPage(t, c, 0, "/metrics", `code="OLD_LIST"`)
 	if !strings.Contains(c.Summary(0), "; OLD_LIST: the node list of n0 is 2 changes old") {
@@ -88,14 +88,14 @@ func TestOldList(t *testing.T) {
 	other.Epoch++
 	ahead.Store(&awa.Self{Name: "x", UID: "x", Cluster: self.Cluster, History: other, State: id + 2})
 	c.Wait("another history makes no list old", func() error {
-		if st := see(t, c, 0); hasCode(st, awa.OldList) {
+		if st := liveStatus(t, c, 0); hasCode(st, awa.OldList) {
 			return fmt.Errorf("%+v", st.Health)
 		}
 		return nil
 	})
 }
 
-// Edits that all agents are about to get make no list old.
+// Edits that are still being replicated don't cause OLD_LIST.
 func TestOldList_edits(t *testing.T) {
 	c := awatest.New(t, 3)
 	ctx, stop := context.WithCancel(t.Context())
@@ -106,7 +106,7 @@ func TestOldList_edits(t *testing.T) {
 		}
 	})
 	for i := range 60 {
-		if st := see(t, c, i%3); hasCode(st, awa.OldList) {
+		if st := liveStatus(t, c, i%3); hasCode(st, awa.OldList) {
 			t.Errorf("agent %d: %+v", i%3, st.Health)
 		}
 	}

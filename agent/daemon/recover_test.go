@@ -21,7 +21,7 @@ import (
 	"are-we-alive/test/support/testaid"
 )
 
-// recoverAt runs awa-agent recover on an agent that is down.
+// recoverAt runs awa-agent recover in the data directory of agent i, once that agent has stopped.
 func recoverAt(t *testing.T, c *awatest.Cluster, i int, force bool) (recovery.Recovered, error) {
 	t.Helper()
 	c.Wait("the agent is down", func() error { return isDown(c, i) })
@@ -36,8 +36,8 @@ func isDown(c *awatest.Cluster, i int) error {
 	return nil
 }
 
-// Two of three voters are destroyed. The third one recovers, takes edits, and the
-// old voters follow when they come back, with what only they hold set aside.
+// Two of three voters are lost. The third recovers the cluster and accepts edits. When the other two return, they
+// adopt its list, and save the changes that only they had to a file.
 func TestRecover(t *testing.T) {
 	t.Parallel()
 	c := awatest.New(t, 3, awatest.KeepVoters())
@@ -54,7 +54,7 @@ func TestRecover(t *testing.T) {
 	before, err := c.Ping(0)
 	testaid.NoError(t, err)
 
-	// While a majority answers, or this agent would make it one.
+	// recover refuses while a majority answers, or would answer if this agent were started.
 	if _, err := recoverAt(t, c, 2, false); err == nil || !strings.Contains(err.Error(),
 		"2 of 3 voters answer (n0, n1)") || !strings.Contains(err.Error(), "nothing was changed") {
 		t.Errorf("with a majority it ends with %v", err)
@@ -102,7 +102,7 @@ func TestRecover(t *testing.T) {
 	}
 }
 
-// Another agent that answers has more.
+// Without --force, recover refuses to run if an agent that answers has a longer list.
 func TestRecover_LongerListElsewhere(t *testing.T) {
 	t.Parallel()
 	c := awatest.New(t, 5, awatest.KeepVoters())
@@ -134,8 +134,8 @@ func TestRecover_LongerListElsewhere(t *testing.T) {
 	})
 }
 
-// Both sides of a cut recover: equal epochs never mix, and both sides say so
-// until a person empties one.
+// If recover runs on both sides of a partition, the two lists have the same epoch and never merge. Both sides report
+// OTHER_HISTORY until one data directory is emptied.
 func TestRecover_BothSides(t *testing.T) {
 	t.Parallel()
 	c := awatest.New(t, 3, awatest.KeepVoters())
@@ -154,7 +154,7 @@ func TestRecover_BothSides(t *testing.T) {
 	c.Start(0, 1)
 	for _, i := range []int{0, 1} {
 		c.Wait("it says so", func() error {
-			if st := see(t, c, i); !hasCode(st, awa.OtherHistory) {
+			if st := liveStatus(t, c, i); !hasCode(st, awa.OtherHistory) {
 				return fmt.Errorf("agent %d tells of %v", i, st.Health)
 			}
 			if self, err := c.Ping(i); err != nil || self.Leader != self.UID {
@@ -183,7 +183,7 @@ func TestRecover_BothSides(t *testing.T) {
 	c.Start(2)
 	c.WaitAll(3)
 	c.Wait("all is well", func() error {
-		if st := see(t, c, 0); hasCode(st, awa.OtherHistory) {
+		if st := liveStatus(t, c, 0); hasCode(st, awa.OtherHistory) {
 			return fmt.Errorf("it tells of %v", st.Health)
 		}
 		return nil
@@ -204,8 +204,8 @@ func TestRecover_Refused(t *testing.T) {
 	}
 }
 
-// With the wrong key, or none, all other agents seem to be silent. They run, so a new
-// history would take the cluster over from them.
+// With the wrong key or no key, the other agents seem to be down. They are running, so recover must not take the
+// cluster over from them.
 func TestRecover_otherKey(t *testing.T) {
 	t.Parallel()
 	c := awatest.New(t, 3, awatest.WithKey(trust.NewKey()), awatest.KeepVoters())
@@ -227,7 +227,7 @@ func TestRecover_otherKey(t *testing.T) {
 	}
 }
 
-// Agents may run that this server can't ask: then neither recover nor restore takes the cluster over from them.
+// If this server can't tell whether the other agents are running, both recover and restore refuse to take over.
 func TestRecover_beyondReach(t *testing.T) {
 	t.Parallel()
 	c := awatest.New(t, 3, awatest.KeepVoters())
@@ -264,10 +264,9 @@ func TestRecover_beyondReach(t *testing.T) {
 	}
 }
 
-func discard() *slog.Logger { return slog.New(slog.DiscardHandler) }
+func discardLog() *slog.Logger { return slog.New(slog.DiscardHandler) }
 
-// Nothing of a restore that fails stays in the directory, so that an agent that joins
-// from there later begins with nothing.
+// A failed restore leaves the data directory empty, so that an agent can later join from it.
 func TestRestore_fails(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()

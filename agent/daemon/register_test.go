@@ -16,7 +16,7 @@ import (
 	"are-we-alive/test/support/awatest"
 )
 
-// awaitHealth waits until an agent says that a condition holds whose text has all parts.
+// awaitHealth waits until agent i reports the health code with a text that contains all parts.
 func awaitHealth(t *testing.T, c *awatest.Cluster, i int, code awa.HealthCode, parts ...string) {
 	t.Helper()
 	c.Wait(fmt.Sprintf("agent %d says %s", i, code), func() error {
@@ -33,7 +33,8 @@ func awaitHealth(t *testing.T, c *awatest.Cluster, i int, code awa.HealthCode, p
 	})
 }
 
-// A move takes as long as its old address must have been silent for the others.
+// An agent at a new address keeps its old address on the list until that has been silent for Timing.Move, unless
+// TakeOver is set.
 func TestRegister_MoveWaits(t *testing.T) {
 	t.Parallel()
 	takeOver := false
@@ -68,7 +69,8 @@ func TestRegister_MoveWaits(t *testing.T) {
 	})
 }
 
-// A newcomer that can't reach the holder of its name asks those that can.
+// A new agent wants a name that is in use, and can't reach the agent that has it. It asks the other agents, and does
+// not take the name.
 func TestRegister_NewcomerCutOff(t *testing.T) {
 	t.Parallel()
 	holder := ""

@@ -25,12 +25,12 @@ func saveChanges(t *testing.T, c *awatest.Cluster, i int, age time.Duration) (pa
 	return path
 }
 
-// awaitCheck waits until the answer to a query of /check starts with a text, at every agent.
+// awaitCheck waits until the answer to /check with the query starts with want, on every agent.
 func awaitCheck(t *testing.T, c *awatest.Cluster, query, want string) {
 	t.Helper()
 	for i := range c.Len() {
 		c.Wait(want, func() error {
-			if _, line := page(t, c, i, "/check"+query); !strings.HasPrefix(line, want) {
+			if _, line := getPage(t, c, i, "/check"+query); !strings.HasPrefix(line, want) {
 				return fmt.Errorf("agent %d says %s", i, line)
 			}
 			return nil
@@ -47,7 +47,7 @@ func TestSetAside_warnsForADay(t *testing.T) {
 		t.Helper()
 		for i := range c.Len() {
 			series := `awa_health_state{code="SET_ASIDE",node="n1"} ` + state
-			c.Wait("the metric", func() error { return shows(t, c, i, series) })
+			c.Wait("the metric", func() error { return checkMetrics(t, c, i, series) })
 		}
 	}
 
@@ -60,13 +60,13 @@ func TestSetAside_warnsForADay(t *testing.T) {
 	awaitCheck(t, c, "?health=SET_ASIDE%3Dok", "AWA OK - ")
 	awaitPage(t, c, 0, "/", "<h1>"+saved+"</h1>")
 	awaitState("1")
-	server.wait(c, saved)
+	server.awaitTitles(c, saved)
 	if !c.Logged(1, "ERROR", "saved conflicting changes to a file", recent, "changes=1") {
 		t.Error("the log doesn't name the file")
 	}
 
 	testaid.NoError(t, os.Remove(recent)) // as if a day had passed
-	server.wait(c, saved+"; Saved changes of n1 are still in a file, but no longer a warning")
+	server.awaitTitles(c, saved+"; Saved changes of n1 are still in a file, but no longer a warning")
 	awaitState("0")
 	testaid.NoError(t, os.Remove(old))
 	awaitCheck(t, c, "", "AWA OK - 2 nodes online |")
@@ -78,12 +78,12 @@ func TestSetAside_secondFileIsNotified(t *testing.T) {
 	server := newNtfy(t)
 	c := awatest.New(t, 1, awatest.Configure(func(_ int, cfg *daemon.Config) { cfg.Notify = server.target(t, "") }))
 	first := saveChanges(t, c, 0, time.Hour)
-	server.wait(c, saved)
+	server.awaitTitles(c, saved)
 	second := saveChanges(t, c, 0, -2*time.Second) // surely later than the message
-	server.wait(c, saved+"; "+saved)
+	server.awaitTitles(c, saved+"; "+saved)
 	c.Stop(0)
 	testaid.NoError(t, os.Remove(first))
 	testaid.NoError(t, os.Remove(second))
 	c.Start(0)
-	server.wait(c, saved+"; "+saved+"; The saved changes of n0 are dealt with")
+	server.awaitTitles(c, saved+"; "+saved+"; The saved changes of n0 are dealt with")
 }

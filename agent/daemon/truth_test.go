@@ -19,8 +19,8 @@ import (
 	"are-we-alive/test/support/testaid"
 )
 
-// see asks agent i for a live view of the cluster.
-func see(t *testing.T, c *awatest.Cluster, i int) awa.ClusterStatus {
+// liveStatus asks agent i for a live view of the cluster.
+func liveStatus(t *testing.T, c *awatest.Cluster, i int) awa.ClusterStatus {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
 	defer cancel()
@@ -31,7 +31,7 @@ func see(t *testing.T, c *awatest.Cluster, i int) awa.ClusterStatus {
 	return st
 }
 
-// nodeOf is what a status says of agent i.
+// nodeOf returns the entry for agent i in st.
 func nodeOf(t *testing.T, c *awatest.Cluster, st awa.ClusterStatus, i int) awa.NodeStatus {
 	t.Helper()
 	at := slices.IndexFunc(st.Nodes, func(n awa.NodeStatus) bool { return n.Node.Name == c.Name(i) })
@@ -41,7 +41,7 @@ func nodeOf(t *testing.T, c *awatest.Cluster, st awa.ClusterStatus, i int) awa.N
 	return st.Nodes[at]
 }
 
-// Clocks that are wrong are told, and change nothing else.
+// A wrong clock is reported as skew, and has no other effect.
 func TestTruth_clock(t *testing.T) {
 	t.Parallel()
 	const ahead = time.Hour
@@ -51,7 +51,7 @@ func TestTruth_clock(t *testing.T) {
 		}
 	}))
 	for i, want := range map[int]time.Duration{0: ahead, 1: 0, 2: ahead} {
-		st := see(t, c, i)
+		st := liveStatus(t, c, i)
 		for j := range 3 {
 			want := want
 			if i == 1 && j != 1 {
@@ -75,7 +75,7 @@ func TestTruth_clock(t *testing.T) {
 	c.MustEdit(1, awatest.CreateEdit("x"))
 }
 
-// A maintenance that is over excuses nobody at an agent, or for a reader, whose clock is behind.
+// An expired maintenance stays expired, even if the agent's or the client's clock is behind.
 func TestTruth_maintenanceOver(t *testing.T) {
 	t.Parallel()
 	now := time.Now()
@@ -103,7 +103,7 @@ func TestTruth_maintenanceOver(t *testing.T) {
 	}
 }
 
-// Since when a node is as it is survives a restart of the agent that saw it.
+// The time of a node's last status change survives a restart of the observing agent.
 func TestTruth_since(t *testing.T) {
 	t.Parallel()
 	c := awatest.New(t, 3)
@@ -114,11 +114,11 @@ func TestTruth_since(t *testing.T) {
 		}
 		return nil
 	})
-	before := nodeOf(t, c, see(t, c, 0), 2)
+	before := nodeOf(t, c, liveStatus(t, c, 0), 2)
 	c.Stop(0)
 	c.Start(0)
 	c.Wait("it serves", func() error { _, err := c.Ping(0); return err })
-	after := nodeOf(t, c, see(t, c, 0), 2)
+	after := nodeOf(t, c, liveStatus(t, c, 0), 2)
 	if before.Verdict != awa.Offline || after.Verdict != awa.Offline || !after.Since.Equal(before.Since) ||
 		before.Since.IsZero() {
 		t.Errorf("before the restart: %s since %s\nafter it: %s since %s", before.Verdict, before.Since, after.Verdict,
@@ -126,26 +126,26 @@ func TestTruth_since(t *testing.T) {
 	}
 	c.Start(2)
 	c.Wait("it is online", func() error {
-		if n := nodeOf(t, c, see(t, c, 0), 2); n.Verdict != awa.Online || !n.Since.After(before.Since) {
+		if n := nodeOf(t, c, liveStatus(t, c, 0), 2); n.Verdict != awa.Online || !n.Since.After(before.Since) {
 			return fmt.Errorf("%s since %s", n.Verdict, n.Since)
 		}
 		return nil
 	})
 }
 
-// An agent without a vote knows as well that the only voter is dead, and then has to notify people of it.
+// An agent without a vote also notices that the only voter is dead. It must, because it then sends the notifications.
 func TestTruth_noLeader_follower(t *testing.T) {
 	t.Parallel()
 	c := awatest.New(t, 2)
 	c.Wait("agent 1 knows the leader", func() error {
-		if st := see(t, c, 1); st.Leader != c.Name(0) {
+		if st := liveStatus(t, c, 1); st.Leader != c.Name(0) {
 			return fmt.Errorf("the leader is %q", st.Leader)
 		}
 		return nil
 	})
 	c.Kill(0)
 	c.Wait("no leader is named", func() error {
-		if st := see(t, c, 1); st.Leader != "" {
+		if st := liveStatus(t, c, 1); st.Leader != "" {
 			return fmt.Errorf("the leader is %q", st.Leader)
 		}
 		return nil
@@ -154,8 +154,8 @@ func TestTruth_noLeader_follower(t *testing.T) {
 	c.Start(0)
 }
 
-// What the last sweep saw of a node is not told once it has left the list. Who asks about a name gets nothing of a node
-// that had it before: its new name says that it is looked at.
+// A removed node disappears from the cached status. A renamed node is found under its new name, and not under its old
+// one.
 func TestTruth_edited(t *testing.T) {
 	t.Parallel()
 	c := awatest.New(t, 1, awatest.Configure(func(_ int, cfg *daemon.Config) { cfg.Watch = time.Hour }))
@@ -163,7 +163,7 @@ func TestTruth_edited(t *testing.T) {
 	_, renamed := c.MustEdit(0, awatest.CreateEdit("before"))
 	c.Stop(0)
 	c.Start(0) // it sweeps at once, and not again
-	want := func(cached bool, of []string, want ...string) error {
+	checkNames := func(cached bool, of []string, want ...string) error {
 		st, err := c.Client().ClusterStatus(t.Context(), c.Addr(0), cached, of...)
 		var names []string
 		for _, n := range st.Nodes {
@@ -174,14 +174,14 @@ func TestTruth_edited(t *testing.T) {
 		}
 		return nil
 	}
-	c.Wait("the first sweep is over", func() error { return want(true, nil, "n0", "gone", "before") })
+	c.Wait("the first sweep is over", func() error { return checkNames(true, nil, "n0", "gone", "before") })
 	c.MustEdit(0, awatest.DeleteEdit(gone.ID))
-	if err := want(true, nil, "n0", "before"); err != nil {
+	if err := checkNames(true, nil, "n0", "before"); err != nil {
 		t.Error(err)
 	}
 	renamed.Name = "after"
 	c.MustEdit(0, awatest.UpdateEdit(renamed))
-	if err := errors.Join(want(false, []string{"before"}), want(false, []string{"after"}, "after")); err != nil {
+	if err := errors.Join(checkNames(false, []string{"before"}), checkNames(false, []string{"after"}, "after")); err != nil {
 		t.Error(err)
 	}
 }
@@ -215,7 +215,7 @@ func TestTruth_gravestFirst(t *testing.T) {
 		c.MustEdit(0, awa.Edit{Action: awa.Create,
 			Data: fmt.Appendf(nil, `{"name":"x%d","host":"127.0.9.%[1]d","port":%q}`, i, port)})
 	}
-	st := see(t, c, 0)
+	st := liveStatus(t, c, 0)
 	agents := map[awa.HealthCode]int{}
 	for _, c := range st.Health {
 		agents[c.Code]++
@@ -225,7 +225,7 @@ func TestTruth_gravestFirst(t *testing.T) {
 	}
 }
 
-// Who asks for a silent node alone gets its verdict as soon as who asks for all.
+// Asking about one silent node is as fast as asking about all nodes.
 func TestTruth_oneInTime(t *testing.T) {
 	t.Parallel()
 	c := awatest.New(t, 4, awatest.Configure(func(_ int, cfg *daemon.Config) { cfg.PingTimeout = time.Second }))

@@ -22,7 +22,7 @@ import (
 	"are-we-alive/test/support/testaid"
 )
 
-// withWeb returns each agent a port for Prometheus.
+// withWeb gives each agent a web port. If more is not nil, it changes the configuration further.
 func withWeb(more func(cfg *daemon.Config)) awatest.Option {
 	return awatest.Configure(func(_ int, cfg *daemon.Config) {
 		cfg.Web = "127.0.0.1:0"
@@ -32,8 +32,8 @@ func withWeb(more func(cfg *daemon.Config)) awatest.Option {
 	})
 }
 
-// page reads a page as Prometheus does, over a connection of its own.
-func page(t *testing.T, c *awatest.Cluster, i int, path string) (int, string) {
+// getPage fetches path from agent i's web port over a new connection, and returns the status code and the body.
+func getPage(t *testing.T, c *awatest.Cluster, i int, path string) (int, string) {
 	t.Helper()
 	client := http.Client{Timeout: 20 * time.Second, Transport: &http.Transport{DisableKeepAlives: true}}
 	r, err := client.Get("http://" + c.WebAddr(i) + path)
@@ -44,10 +44,10 @@ func page(t *testing.T, c *awatest.Cluster, i int, path string) (int, string) {
 	return r.StatusCode, string(b)
 }
 
-// shows tells which of some metrics are not as they should be.
-func shows(t *testing.T, c *awatest.Cluster, i int, lines ...string) error {
+// checkMetrics returns an error unless agent i's /metrics has all the lines.
+func checkMetrics(t *testing.T, c *awatest.Cluster, i int, lines ...string) error {
 	t.Helper()
-	status, text := page(t, c, i, "/metrics")
+	status, text := getPage(t, c, i, "/metrics")
 	for _, want := range lines {
 		if status != http.StatusOK || !strings.Contains("\n"+text, "\n"+want+"\n") {
 			return fmt.Errorf("no %s in\n%d %s", want, status, text)
@@ -56,10 +56,10 @@ func shows(t *testing.T, c *awatest.Cluster, i int, lines ...string) error {
 	return nil
 }
 
-// targets are the nodes that /sd returns, by name.
-func targets(t *testing.T, c *awatest.Cluster, i int) map[string]string {
+// getTargets returns the targets in agent i's /sd, by node name.
+func getTargets(t *testing.T, c *awatest.Cluster, i int) map[string]string {
 	t.Helper()
-	status, text := page(t, c, i, "/sd")
+	status, text := getPage(t, c, i, "/sd")
 	var groups []struct {
 		Targets []string
 		Labels  map[string]string
@@ -74,7 +74,7 @@ func targets(t *testing.T, c *awatest.Cluster, i int) map[string]string {
 	return all
 }
 
-// Neither Prometheus nor who looks at the page causes a ping, however often they ask.
+// Requests for /metrics, /sd and the status page never cause a ping.
 func TestWeb_noSweep(t *testing.T) {
 	t.Parallel()
 	var pings atomic.Int32
@@ -96,12 +96,12 @@ func TestWeb_noSweep(t *testing.T) {
 			return dial(ctx, network, addr)
 		}
 	}))
-	// The one before it saw an empty list, and did not take an hour.
-	c.Wait("the first sweep of a node is over", func() error { return shows(t, c, 0, `awa_nodes{verdict="online"} 1`) })
+	// A sweep of an empty list is repeated soon, despite the interval of an hour.
+	c.Wait("the first sweep of a node is over", func() error { return checkMetrics(t, c, 0, `awa_nodes{verdict="online"} 1`) })
 	c.MustEdit(0, awa.Edit{Action: awa.Create, Data: fmt.Appendf(nil, `{"name":"x","host":"127.0.0.1","port":%q}`,
 		at.Port())})
 	sweptAt := func() string {
-		_, text := page(t, c, 0, "/metrics")
+		_, text := getPage(t, c, 0, "/metrics")
 		_, after, _ := strings.Cut(text, "\nawa_last_sweep_timestamp_seconds ")
 		line, _, _ := strings.Cut(after, "\n")
 		return line
@@ -111,7 +111,7 @@ func TestWeb_noSweep(t *testing.T) {
 		if again := sweptAt(); again != first || first == "" {
 			t.Fatalf("swept at %q, and at %q", first, again)
 		}
-		if all := targets(t, c, 0); all["x"] != "127.0.0.1:"+at.Port() {
+		if all := getTargets(t, c, 0); all["x"] != "127.0.0.1:"+at.Port() {
 			t.Fatalf("targets %v", all)
 		}
 	}
@@ -121,17 +121,16 @@ func TestWeb_noSweep(t *testing.T) {
 	if n := pings.Load(); n != 0 {
 		t.Errorf("%d pings", n)
 	}
-	see(t, c, 0)
+	liveStatus(t, c, 0)
 	if pings.Load() == 0 {
 		t.Error("a live status must ping the node, else this test shows nothing")
 	}
 }
 
-// An agent that knows nothing yet says so, instead of what looks like an
-// outage.
+// Before its first sweep, an agent says that it is starting. It does not serve data that looks like an outage.
 func TestWeb_start(t *testing.T) {
 	t.Parallel()
-	const hangs = "192.0.2.1:1" // a caller waits while the gate is shut
+	const hangs = "192.0.2.1:1" // dialing this address blocks until gate is closed
 	gate := make(chan struct{})
 	c := awatest.New(t, 2, awatest.Idle(), withWeb(func(cfg *daemon.Config) {
 		cfg.PingTimeout = 10 * time.Second
@@ -147,12 +146,12 @@ func TestWeb_start(t *testing.T) {
 			return dial(ctx, network, addr)
 		}
 	}))
-	unknown := func(i int, want string) {
+	expectNoData := func(i int, want string) {
 		t.Helper()
-		if status, text := page(t, c, i, "/sd"); status != http.StatusServiceUnavailable || !strings.HasPrefix(text, want) {
+		if status, text := getPage(t, c, i, "/sd"); status != http.StatusServiceUnavailable || !strings.HasPrefix(text, want) {
 			t.Errorf("/sd: %d %s\nwant %s", status, text, want)
 		}
-		status, text := page(t, c, i, "/metrics")
+		status, text := getPage(t, c, i, "/metrics")
 		for _, early := range []string{"awa_node_", "awa_nodes", "awa_problem", "awa_last_sweep", "awa_isolated",
 			"awa_majority"} {
 			if status != http.StatusOK || strings.Contains(text, early) {
@@ -161,33 +160,33 @@ func TestWeb_start(t *testing.T) {
 		}
 	}
 	c.Start(1)
-	unknown(1, `{"error":"agent n1 has no node list yet`)
-	if err := shows(t, c, 1, "awa_list_state 0"); err != nil {
+	expectNoData(1, `{"error":"agent n1 has no node list yet`)
+	if err := checkMetrics(t, c, 1, "awa_list_state 0"); err != nil {
 		t.Error(err)
 	}
 	c.Start(0)
 	c.WaitAll(2)
-	c.Wait("agent 0 has swept", func() error { return shows(t, c, 0, `awa_nodes{verdict="online"} 2`) })
+	c.Wait("agent 0 has swept", func() error { return checkMetrics(t, c, 0, `awa_nodes{verdict="online"} 2`) })
 	c.MustEdit(0, awa.Edit{Action: awa.Create, Data: []byte(`{"name":"x","host":"192.0.2.1","port":1}`)})
 	c.Stop(0)
 	c.Start(0)
-	unknown(0, `{"error":"agent n0 was just started and has not seen the nodes yet: ask again in a `+
+	expectNoData(0, `{"error":"agent n0 was just started and has not seen the nodes yet: ask again in a `+
 		`few seconds","code":"starting"}`)
 	close(gate)
 	c.Wait("it has swept", func() error {
-		return shows(t, c, 0, `awa_node_online{node="n1"} 1`, `awa_node_online{node="x"} 0`)
+		return checkMetrics(t, c, 0, `awa_node_online{node="n1"} 1`, `awa_node_online{node="x"} 0`)
 	})
-	if all := targets(t, c, 0); len(all) != 3 {
+	if all := getTargets(t, c, 0); len(all) != 3 {
 		t.Errorf("targets %v", all)
 	}
 }
 
-// awaitPage waits until the page of an agent has all of some texts.
+// awaitPage waits until path on agent i contains all the texts, and returns the body.
 func awaitPage(t *testing.T, c *awatest.Cluster, i int, path string, texts ...string) (body string) {
 	t.Helper()
 	c.Wait(path, func() error {
 		status := 0
-		status, body = page(t, c, i, path)
+		status, body = getPage(t, c, i, path)
 		for _, want := range texts {
 			if status != 200 || !strings.Contains(body, want) {
 				return fmt.Errorf("%d, without %q: %s", status, want, body)
@@ -215,15 +214,15 @@ func TestPage(t *testing.T) {
 		"<h2>n1 is offline</h2><p>server up, agent not running")
 }
 
-// An agent that can't look any more does not say that all is well because it was.
+// An agent that can no longer check the nodes marks its page as stale, and doesn't show the last OK.
 func TestPage_stale(t *testing.T) {
 	t.Parallel()
-	var short atomic.Bool // of descriptors
+	var outOfFiles atomic.Bool
 	var ahead atomic.Int64
 	c := awatest.New(t, 2, withWeb(func(cfg *daemon.Config) {
 		dial := cfg.Dial
 		cfg.Dial = func(ctx context.Context, network, addr string) (net.Conn, error) {
-			if short.Load() {
+			if outOfFiles.Load() {
 				return nil, &net.OpError{Op: "dial", Err: os.NewSyscallError("socket", syscall.EMFILE)}
 			}
 			return dial(ctx, network, addr)
@@ -234,12 +233,12 @@ func TestPage_stale(t *testing.T) {
 	}))
 	c.WaitSame()
 	awaitPage(t, c, 0, "/", "<h1>Both nodes are online")
-	short.Store(true)
+	outOfFiles.Store(true)
 	c.Kill(1)
-	ahead.Store(int64(10 * time.Minute)) // only now: until here, a check can succeed over a kept connection
+	ahead.Store(int64(10 * time.Minute)) // after the kill, because a sweep can succeed over a kept connection
 	awaitPage(t, c, 0, "/", "What is below is ", "<h1>n0 hasn&#39;t checked the nodes for ")
-	if status, body := page(t, c, 0, "/healthz"); status != 503 {
+	if status, body := getPage(t, c, 0, "/healthz"); status != 503 {
 		t.Errorf("/healthz of an agent that can't look at any node: %d %s", status, body)
 	}
-	short.Store(false)
+	outOfFiles.Store(false)
 }

@@ -18,15 +18,14 @@ import (
 	"are-we-alive/test/support/testaid"
 )
 
-// world is a Pinger of nodes that die, restart and reboot. It keeps for how long each was
-// really there.
-type world struct {
+// fakeNetwork answers pings for nodes that die, restart and reboot. It records how long each node was really online.
+type fakeNetwork struct {
 	mu     sync.Mutex
-	nodes  map[string]*being // by address
+	nodes  map[string]*fakeNode // by address
 	online map[uint64]time.Duration
 }
 
-type being struct {
+type fakeNode struct {
 	node    awa.Node
 	dead    bool
 	starts  int
@@ -34,15 +33,15 @@ type being struct {
 	started time.Time
 }
 
-func (w *world) StartPing(_ context.Context, addr string, _ bool, done func(awa.Self, error)) {
+func (w *fakeNetwork) StartPing(_ context.Context, addr string, _ bool, done func(awa.Self, error)) {
 	go func() { done(w.ping(addr)) }()
 }
 
-func (w *world) Probe(context.Context, string, []uint64, time.Duration) ([]awa.Opinion, error) {
+func (w *fakeNetwork) Probe(context.Context, string, []uint64, time.Duration) ([]awa.Opinion, error) {
 	return nil, nil
 }
 
-func (w *world) ping(addr string) (awa.Self, error) {
+func (w *fakeNetwork) ping(addr string) (awa.Self, error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	b := w.nodes[addr]
@@ -53,27 +52,27 @@ func (w *world) ping(addr string) (awa.Self, error) {
 		Instance: fmt.Sprint(b.starts), Boot: fmt.Sprint(b.boots)}, nil
 }
 
-// step counts the time since the step before, and has fate act on every node.
-func (w *world) step(fate *rand.Rand, every time.Duration) {
+// step accounts for the time since the last step, then randomly kills, revives or restarts each node.
+func (w *fakeNetwork) step(random *rand.Rand, every time.Duration) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	now := time.Now()
 	for _, b := range w.nodes {
-		restless := b.node.ID%10 == 0 && now.Unix()/7200%2 == 0 // some flap for two hours of each four
+		isFlapping := b.node.ID%10 == 0 && now.Unix()/7200%2 == 0 // every tenth node, two hours out of four
 		if !b.dead {
 			w.online[b.node.ID] += every
 		}
-		switch p := fate.IntN(10_000); {
-		case b.dead && (p < 400 || restless && p < 5000): // it comes back after 500 s on average
+		switch p := random.IntN(10_000); {
+		case b.dead && (p < 400 || isFlapping && p < 5000): // it comes back after 500 s on average
 			b.dead, b.started = false, now
 			b.starts++
 			if p%2 == 0 {
 				b.boots++
 			}
-		case !b.dead && (p < 20 || restless && p < 5000):
+		case !b.dead && (p < 20 || isFlapping && p < 5000):
 			b.dead = true
 		case !b.dead && p < 40: // it died after the last sweep, and was started before this one
-			up := time.Duration(1+fate.IntN(int(every.Seconds())-1)) * time.Second
+			up := time.Duration(1+random.IntN(int(every.Seconds())-1)) * time.Second
 			b.started = now.Add(-up)
 			b.starts++
 			w.online[b.node.ID] -= every - up
@@ -81,21 +80,21 @@ func (w *world) step(fate *rand.Rand, every time.Duration) {
 	}
 }
 
-// A day of forty nodes that die, restart and flap, in simulated time: the shares are
-// exact to the second, and the events bounded.
+// TestDay simulates a day of 40 nodes that die, restart and flap. The uptime computed from the events must match the
+// real uptime to the second.
 func TestDay(t *testing.T) {
 	const n, every, day = 40, 20 * time.Second, 24 * time.Hour
 	st, err := store.Open(filepath.Join(t.TempDir(), "awa.db"))
 	testaid.NoError(t, err)
 	defer st.Close()
 	synctest.Test(t, func(t *testing.T) {
-		w := &world{nodes: map[string]*being{}, online: map[uint64]time.Duration{}}
+		w := &fakeNetwork{nodes: map[string]*fakeNode{}, online: map[uint64]time.Duration{}}
 		var list []awa.Node
 		for i := range n {
 			node := awa.Node{ID: uint64(i + 1), Name: fmt.Sprintf("n%d", i+1), Host: fmt.Sprintf("10.0.0.%d", i+1),
 				Port: awa.DefaultPort, UID: fmt.Sprintf("%032x", i+1)}
 			list = append(list, node)
-			w.nodes[node.Addr()] = &being{node: node, started: time.Now().Add(-time.Hour)}
+			w.nodes[node.Addr()] = &fakeNode{node: node, started: time.Now().Add(-time.Hour)}
 		}
 		log := events.New(st, time.Now, slog.New(slog.DiscardHandler))
 		watcher := watch.New(watch.Config{
@@ -109,13 +108,13 @@ func TestDay(t *testing.T) {
 		var running sync.WaitGroup
 		running.Go(func() { log.Run(ctx) })
 		log.Begin(list[0])
-		fate := rand.New(rand.NewPCG(1, 2))
+		random := rand.New(rand.NewPCG(1, 2))
 		watcher.Sweep(t.Context())
 		began := time.Now()
 		var last []awa.NodeStatus
 		for time.Since(began) < day {
 			<-time.After(every)
-			w.step(fate, every)
+			w.step(random, every)
 			watcher.Sweep(t.Context())
 		}
 		for settled := time.Now(); time.Since(settled) < 6*time.Minute; { // so that none is flapping
@@ -142,7 +141,7 @@ func TestDay(t *testing.T) {
 				t.Errorf("only %d are %s: the day tries nothing", kinds[kind], kind)
 			}
 		}
-		const week = 1 // of awa.ShareSpans, which has all of it
+		const week = 1 // index in awa.ShareSpans of a period that covers the whole test
 		shares, err := log.Uptime(last)
 		testaid.NoError(t, err)
 		for _, s := range shares {

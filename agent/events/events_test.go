@@ -22,16 +22,16 @@ type fakeStore struct {
 	mu      sync.Mutex
 	all     []awa.Event
 	until   time.Time
-	oldest  time.Time // what the last write dropped older events than
-	err     error     // of every write
+	oldest  time.Time // the age limit passed to the last write
+	err     error     // returned by every write
 	entered chan struct{}
-	leave   chan struct{} // when not nil, a write hangs until it is closed
+	unblock chan struct{} // when not nil, a write hangs until it is closed
 }
 
 func (s *fakeStore) AppendEvents(all []awa.Event, _ int, oldest time.Time) error {
-	if s.leave != nil {
+	if s.unblock != nil {
 		s.entered <- struct{}{}
-		<-s.leave
+		<-s.unblock
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -73,13 +73,13 @@ func (s *fakeStore) Watched() (time.Time, error) {
 	return s.until, nil
 }
 
-// watched is how long ago it was written that the agent watches.
-func (s *fakeStore) watched() time.Duration {
+// sinceWatched returns the age of the time that KeepWatched last stored.
+func (s *fakeStore) sinceWatched() time.Duration {
 	until, _ := s.Watched()
 	return time.Since(until)
 }
 
-func (s *fakeStore) fail(err error) {
+func (s *fakeStore) setError(err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.err = err
@@ -91,8 +91,8 @@ func (s *fakeStore) count() int {
 	return len(s.all)
 }
 
-// running runs a Log in a bubble, and returns what ends it.
-func running(t *testing.T, s *fakeStore, log *testaid.Log) (*events.Log, func()) {
+// startLog runs a Log, and returns it with a function that stops it. Call it inside synctest.Test.
+func startLog(t *testing.T, s *fakeStore, log *testaid.Log) (*events.Log, func()) {
 	t.Helper()
 	l := events.New(s, time.Now, slog.New(slog.NewTextHandler(log, nil)))
 	ctx, cancel := context.WithCancel(t.Context())
@@ -109,7 +109,7 @@ func running(t *testing.T, s *fakeStore, log *testaid.Log) (*events.Log, func())
 func TestLog(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s, log := &fakeStore{}, &testaid.Log{}
-		l, end := running(t, s, log)
+		l, stop := startLog(t, s, log)
 		l.Begin(awa.Node{ID: 1, Name: "n1"})
 		l.Add(awa.Event{Kind: awa.EventOffline}, awa.Event{Kind: awa.EventOnline})
 		<-time.After(500 * time.Millisecond)
@@ -125,19 +125,19 @@ func TestLog(t *testing.T) {
 			t.Errorf("it drops what is older than %v", age)
 		}
 		<-time.After(90*time.Second - 1001*time.Millisecond)
-		if since := s.watched(); since != 30*time.Second {
+		if since := s.sinceWatched(); since != 30*time.Second {
 			t.Errorf("it was written %v ago that it watches", since)
 		}
 		l.Add(awa.Event{Kind: awa.EventStopped}) // just before the end
-		end()
-		if s.count() != 4 || s.watched() != 0 {
-			t.Errorf("at the end it keeps %+v, and watches until %v ago", s.all, s.watched())
+		stop()
+		if s.count() != 4 || s.sinceWatched() != 0 {
+			t.Errorf("at the end it keeps %+v, and watches until %v ago", s.all, s.sinceWatched())
 		}
 
 		<-time.After(time.Hour)
-		l, end = running(t, s, log)
+		l, stop = startLog(t, s, log)
 		l.Begin(awa.Node{ID: 1, Name: "n1"})
-		end()
+		stop()
 		if e := s.all[4]; e.Kind != awa.EventWatching || time.Duration(e.Lasted) != time.Hour {
 			t.Errorf("after an hour it begins with %+v", e)
 		}
@@ -150,21 +150,21 @@ func TestLog(t *testing.T) {
 func TestLog_tooMany(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		log := &testaid.Log{}
-		l, end := running(t, &fakeStore{}, log)
+		l, stop := startLog(t, &fakeStore{}, log)
 		l.Add(make([]awa.Event, events.MaxPending+7)...)
-		end()
+		stop()
 		if !strings.Contains(log.String(), "lost=7") {
 			t.Errorf("logged: %s", log)
 		}
 	})
 }
 
-// A full disk keeps nobody waiting. What happened meanwhile is kept once there is room.
+// A full disk does not block Add. The queued events are written once there is room.
 func TestLog_diskFull(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s, log := &fakeStore{}, &testaid.Log{}
-		l, end := running(t, s, log)
-		s.fail(errors.New("no space left on device"))
+		l, stop := startLog(t, s, log)
+		s.setError(errors.New("no space left on device"))
 		for range events.MaxPending + 7 {
 			l.Add(awa.Event{Kind: awa.EventOffline})
 		}
@@ -174,38 +174,38 @@ func TestLog_diskFull(t *testing.T) {
 		if n := strings.Count(log.String(), "no space left"); n != 1 || s.count() != 0 {
 			t.Errorf("it logged %d times: %s", n, log)
 		}
-		s.fail(nil)
+		s.setError(nil)
 		<-time.After(2 * time.Minute)
 		if s.count() != events.MaxPending || !strings.Contains(log.String(), "lost=8") {
 			t.Errorf("%d events are kept; logged: %s", s.count(), log)
 		}
 		l.Add(awa.Event{Kind: awa.EventOnline})
-		end()
+		stop()
 		if s.count() != events.MaxPending+1 {
 			t.Errorf("%d events are kept at the end", s.count())
 		}
 	})
 }
 
-// What happens during a write that fails waits with what the write held, up to the bound.
+// Events that are added during a failing write queue up behind that write's events, up to MaxPending.
 func TestLog_diskHangsAndFails(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := &fakeStore{entered: make(chan struct{}), leave: make(chan struct{})}
-		l, end := running(t, s, &testaid.Log{})
+		s := &fakeStore{entered: make(chan struct{}), unblock: make(chan struct{})}
+		l, stop := startLog(t, s, &testaid.Log{})
 		l.Add(awa.Event{Kind: awa.EventOffline})
 		<-s.entered
 		for range events.MaxPending {
 			l.Add(awa.Event{Kind: awa.EventOnline})
 		}
-		s.fail(errors.New("no space left on device"))
-		close(s.leave)
+		s.setError(errors.New("no space left on device"))
+		close(s.unblock)
 		<-s.entered // it tries again
-		s.fail(nil)
+		s.setError(nil)
 		go func() {
 			for range s.entered {
 			}
 		}()
-		end()
+		stop()
 		close(s.entered)
 		if n := s.count(); n != events.MaxPending || s.all[0].Kind != awa.EventOffline {
 			t.Errorf("%d events are kept, the first of which is %v", n, s.all[0])
@@ -213,7 +213,7 @@ func TestLog_diskHangsAndFails(t *testing.T) {
 	})
 }
 
-// Of a node that changes all the time the latest spans are kept.
+// If a node changes its status very often, only its latest spans are kept.
 func TestLog_Recent_many(t *testing.T) {
 	now := time.Date(2026, 11, 25, 12, 0, 0, 0, time.UTC)
 	s := &fakeStore{}
@@ -235,7 +235,7 @@ func TestLog_Recent_many(t *testing.T) {
 	}
 }
 
-// Maintenance that is over, that still lasts, and that began before the time that is asked for.
+// Recent includes maintenance that has ended, that is still active, and that began before the requested period.
 func TestLog_Recent_planned(t *testing.T) {
 	now := time.Date(2026, 11, 25, 12, 0, 0, 0, time.UTC)
 	ago := func(hours int) time.Time { return now.Add(-time.Duration(hours) * time.Hour) }

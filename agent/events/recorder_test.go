@@ -14,7 +14,7 @@ import (
 	"are-we-alive/test/support/testaid"
 )
 
-// list is an events.List whose pages have two changes.
+// list is an events.List that returns at most two changes per page.
 type list struct {
 	*awa.List
 	changes []awa.Change

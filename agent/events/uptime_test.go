@@ -7,7 +7,7 @@ import (
 	"are-we-alive/pkg/awa"
 )
 
-// The time in which a node is not checked counts neither as online nor as watched.
+// Time in which a node is not checked counts neither as online nor as watched.
 func TestTally_notChecked(t *testing.T) {
 	now := time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
 	n := awa.NodeStatus{Node: awa.Node{ID: 1}, Verdict: awa.Unjudged, Symptom: awa.CauseCantPing, Since: now.Add(-time.Hour)}

@@ -34,7 +34,7 @@ func TestBootTime(t *testing.T) {
 func TestUnixAt(t *testing.T) {
 	t.Parallel()
 	began := time.Now().Add(-90 * time.Second)
-	shown := time.Unix(1_000_000, 0) // by a clock that was set
+	shown := time.Unix(1_000_000, 0) // the wall clock has been changed
 	if at := UnixAt(began, shown); at != 1_000_000-90 {
 		t.Errorf("it began at %d", at)
 	}

@@ -12,7 +12,7 @@ import (
 	"are-we-alive/test/support/testaid"
 )
 
-// TestUserOf finds who has a port: a program that listens there, or one that has made a connection from there.
+// UserOf finds the process that listens on a port, or uses it as a source port.
 func TestUserOf(t *testing.T) {
 	if _, err := os.Stat("/proc/net/tcp"); err != nil {
 		testaid.Skip(t, err)
@@ -44,11 +44,11 @@ func TestUserOf(t *testing.T) {
 	}
 }
 
-// TestListeners connects to each of two ports that are served as one. The second port is taken at first.
+// A joined listener accepts connections on both ports, even if the second port was taken at first.
 func TestListeners(t *testing.T) {
 	t.Parallel()
 	open := func() net.Listener {
-		ln, err := net.Listen("tcp", testaid.FreeAddr(t)) // where nobody else listens once it is closed
+		ln, err := net.Listen("tcp", testaid.FreeAddr(t)) // no other test takes this port after it is closed
 		testaid.NoError(t, err)
 		return ln
 	}
@@ -86,11 +86,11 @@ func TestListeners(t *testing.T) {
 	}
 }
 
-// TestCallers connects with a port of this server.
+// Callers returns the hosts that are connected to a local port.
 func TestCallers(t *testing.T) {
 	for listen, host := range map[string]string{"127.0.0.1": "127.0.0.1", "::1": "::1", "": "127.0.0.1"} {
 		t.Run(listen, func(t *testing.T) {
-			_, port, _ := net.SplitHostPort(testaid.FreeAddr(t)) // which no other program has at another address
+			_, port, _ := net.SplitHostPort(testaid.FreeAddr(t)) // the port is free on all addresses
 			l, err := net.Listen("tcp", net.JoinHostPort(listen, port))
 			if err != nil {
 				testaid.Skip(t, err)

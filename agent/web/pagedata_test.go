@@ -15,15 +15,15 @@ import (
 	"are-we-alive/test/support/testaid"
 )
 
-// scene is a cluster as an agent may see it.
+// scene is one agent's view of a cluster.
 type scene struct {
 	awa.ClusterStatus
 	recent events.Recent
 	now    time.Time
 }
 
-// sceneOf makes a cluster whose nodes are well, with so many in each rack.
-func sceneOf(nodes, rack int) *scene {
+// newScene returns a cluster of healthy nodes, with perRack nodes in each rack.
+func newScene(nodes, perRack int) *scene {
 	now := time.Date(2026, 12, 22, 3, 12, 2, 0, time.UTC)
 	s := &scene{now: now, recent: events.Recent{Spans: map[uint64][]awa.Span{}, Maintenance: map[uint64][]awa.Span{}}}
 	s.ClusterStatus = awa.ClusterStatus{ClusterName: "prod", Cluster: strings.Repeat("7d0c", 8), Agent: "app001",
@@ -32,7 +32,7 @@ func sceneOf(nodes, rack int) *scene {
 		id := uint64(i + 1)
 		n := awa.Node{ID: id, UID: fmt.Sprintf("%032x", id), Name: fmt.Sprintf("app%03d", id),
 			Host: fmt.Sprintf("10.0.%d.%d", id/250, id%250), Port: awa.DefaultPort,
-			Labels: map[string]string{"rack": fmt.Sprintf("r%d", i/rack+1), "role": []string{"web", "db"}[i%2]}}
+			Labels: map[string]string{"rack": fmt.Sprintf("r%d", i/perRack+1), "role": []string{"web", "db"}[i%2]}}
 		s.Nodes = append(s.Nodes, awa.NodeStatus{Node: n, Verdict: awa.Online, RTT: 200 * time.Microsecond,
 			Since: now.Add(-72 * time.Hour), Self: &awa.Self{UID: n.UID, Name: n.Name, Version: awa.Version, WebPort: 25484}})
 		s.recent.Spans[id] = []awa.Span{{From: now.Add(-page.Day), To: now, Verdict: awa.Online}}
@@ -40,8 +40,8 @@ func sceneOf(nodes, rack int) *scene {
 	return s
 }
 
-// is has some nodes be something else for a while, by their ids.
-func (s *scene) is(v awa.Verdict, stage awa.Stage, cause string, lasts time.Duration, ids ...int) *scene {
+// withVerdict sets the verdict of the nodes with these ids to v. lasts is how long they have had it.
+func (s *scene) withVerdict(v awa.Verdict, stage awa.Stage, cause string, lasts time.Duration, ids ...int) *scene {
 	for _, id := range ids {
 		n := &s.Nodes[id-1]
 		n.Verdict, n.Stage, n.Error, n.Since, n.Self, n.RTT, n.Asked = v, stage, cause, s.SweptAt.Add(-lasts), nil, 0, 3
@@ -53,7 +53,7 @@ func (s *scene) is(v awa.Verdict, stage awa.Stage, cause string, lasts time.Dura
 	return s
 }
 
-// withFullDisks has every agent report a full disk.
+// withFullDisks makes every agent report a full disk.
 func (s *scene) withFullDisks() *scene {
 	for _, n := range s.Nodes {
 		s.Health = append(s.Health, awa.DiskFull.Condition(n.Node.Name))
@@ -69,27 +69,27 @@ func scenes() map[string]*scene {
 		}
 		return ids
 	}
-	cut := sceneOf(5, 5).is(awa.Unreachable, awa.StageConnect, late, 10*time.Minute, 4)
+	cut := newScene(5, 5).withVerdict(awa.Unreachable, awa.StageConnect, late, 10*time.Minute, 4)
 	cut.Nodes[3].SeenBy = []string{"app002", "app003", "app005"}
-	maintained := sceneOf(4, 4).is(awa.Offline, awa.StageConnect, late, 20*time.Minute, 3)
+	maintained := newScene(4, 4).withVerdict(awa.Offline, awa.StageConnect, late, 20*time.Minute, 3)
 	maintained.Nodes[2].Node.Maintenance, maintained.Nodes[2].Node.Reason = "2026-12-22T05:00:00Z", "new disk"
 	maintained.recent.Maintenance[3] = []awa.Span{{From: maintained.now.Add(-time.Hour), To: maintained.now}}
-	fresh := sceneOf(2, 2)
+	fresh := newScene(2, 2)
 	for i := range fresh.Nodes {
 		since := fresh.now.Add(-time.Duration(11-i) * time.Minute)
 		fresh.Nodes[i].Since = since
 		fresh.recent.Spans[uint64(i+1)] = []awa.Span{{From: since, To: fresh.now, Verdict: awa.Online}}
 	}
-	three := sceneOf(300, 25).is(awa.Offline, awa.StageConnect, awa.Refused, 4*time.Minute, 42).
-		is(awa.Offline, awa.StageConnect, late, 30*time.Minute, 121).
-		is(awa.Offline, awa.StageResolve, "no such host", 5*time.Hour, 234)
-	well := sceneOf(60, 12)
+	three := newScene(300, 25).withVerdict(awa.Offline, awa.StageConnect, awa.Refused, 4*time.Minute, 42).
+		withVerdict(awa.Offline, awa.StageConnect, late, 30*time.Minute, 121).
+		withVerdict(awa.Offline, awa.StageResolve, "no such host", 5*time.Hour, 234)
+	well := newScene(60, 12)
 	well.Nodes[1].Self.Version = "0.0.9"
-	manyCauses := sceneOf(30, 10)
+	manyCauses := newScene(30, 10)
 	for id := 2; id <= 21; id++ {
-		manyCauses.is(awa.Offline, awa.StageReply, fmt.Sprint("error ", id), time.Minute, id)
+		manyCauses.withVerdict(awa.Offline, awa.StageReply, fmt.Sprint("error ", id), time.Minute, id)
 	}
-	agentless := sceneOf(4, 4)
+	agentless := newScene(4, 4)
 	ping, bmc := &agentless.Nodes[2], &agentless.Nodes[3]
 	ping.Node.UID, ping.Node.Port, ping.Self = "", 7, nil
 	ping.Node = ping.Node.WithPing()
@@ -97,17 +97,17 @@ func scenes() map[string]*scene {
 	bmc.Node = bmc.Node.WithTCP([]awa.Port{443}).WithFrom(map[string]string{"role": "db"})
 	return map[string]*scene{
 		"agentless":  agentless,
-		"all ailing": sceneOf(300, 25).withFullDisks(), "many causes": manyCauses,
-		"one dead":      sceneOf(5, 5).is(awa.Offline, awa.StageConnect, awa.Refused, 4*time.Minute, 5),
-		"rack of 40":    sceneOf(40, 12).is(awa.Offline, awa.StageConnect, late, 6*time.Minute, rack(13)...),
+		"all ailing": newScene(300, 25).withFullDisks(), "many causes": manyCauses,
+		"one dead":      newScene(5, 5).withVerdict(awa.Offline, awa.StageConnect, awa.Refused, 4*time.Minute, 5),
+		"rack of 40":    newScene(40, 12).withVerdict(awa.Offline, awa.StageConnect, late, 6*time.Minute, rack(13)...),
 		"3 of 300":      three,
-		"rack of 1,000": sceneOf(1000, 12).is(awa.Offline, awa.StageConnect, late, 6*time.Minute, rack(121)...),
+		"rack of 1,000": newScene(1000, 12).withVerdict(awa.Offline, awa.StageConnect, late, 6*time.Minute, rack(121)...),
 		"a cut":         cut, "maintenance": maintained, "fresh pair": fresh, "all well": well,
 	}
 }
 
-// TestPageData tells from the page alone what is wrong, since when, and what to do. With AWA_TEST_SCENES it writes the
-// pages to that directory.
+// The page alone shows what is wrong, since when, and what to do. If AWA_TEST_SCENES names a directory, the test
+// writes the pages there.
 func TestPageData(t *testing.T) {
 	wants := map[string][]string{
 		"one dead": {"<h1>app005 is offline</h1>", "agent not running", "for 4 min", ">03:08</time>",
@@ -130,7 +130,7 @@ func TestPageData(t *testing.T) {
 	wants["agentless"] = []string{"<h1>All 4 nodes are online</h1>", "<td class=a>10.0.0.3<td",
 		"<small>seen by app002, watched from role=db, probed 12 s ago</small>"}
 	wants["many causes"] = []string{"<h2>app013 is offline</h2>", "<p>and 9 more: "}
-	folder := os.Getenv("AWA_TEST_SCENES")
+	dir := os.Getenv("AWA_TEST_SCENES")
 	for name, s := range scenes() {
 		t.Run(name, func(t *testing.T) {
 			d := pageData(s.ClusterStatus, s.recent, s.now, false)
@@ -142,8 +142,8 @@ func TestPageData(t *testing.T) {
 					t.Errorf("it doesn't have %s:\n%s", want, b[strings.Index(string(b), "</head>"):])
 				}
 			}
-			if folder != "" {
-				testaid.NoError(t, os.WriteFile(filepath.Join(folder, strings.ReplaceAll(name, " ", "-")+".html"), b, 0o644))
+			if dir != "" {
+				testaid.NoError(t, os.WriteFile(filepath.Join(dir, strings.ReplaceAll(name, " ", "-")+".html"), b, 0o644))
 			}
 		})
 	}
@@ -151,7 +151,7 @@ func TestPageData(t *testing.T) {
 
 // BenchmarkPages makes the page and the metrics of 10,000 nodes that each have a health code.
 func BenchmarkPages(b *testing.B) {
-	s := sceneOf(10_000, 40).withFullDisks()
+	s := newScene(10_000, 40).withFullDisks()
 	b.Run("page", func(b *testing.B) {
 		b.ReportAllocs()
 		for b.Loop() {

@@ -27,7 +27,7 @@ func TestIndex_headers(t *testing.T) {
 	}
 }
 
-// A scrape is kept for ten times as long as it took, and two seconds at most.
+// A scrape is cached for ten times as long as it took, but for at most two seconds.
 func TestMetrics_cached(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		made := 0
@@ -48,14 +48,14 @@ func TestMetrics_cached(t *testing.T) {
 // A self-check that hangs is not started again, and its late result is not shown.
 func TestHealthz_hangs(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		var looks atomic.Int32
+		var selfChecks atomic.Int32
 		results := make(chan error, 1)
-		healthz := New(Config{Works: func(context.Context) error { looks.Add(1); return <-results }})["/healthz"]
+		healthz := New(Config{Works: func(context.Context) error { selfChecks.Add(1); return <-results }})["/healthz"]
 		expect := func(text string, want int32) {
 			t.Helper()
 			c, err := healthz(nil)
-			if err != nil || !strings.Contains(string(c.Body), text) || c.Unwell == (text == "ok\n") || looks.Load() != want {
-				t.Errorf("%q, %v after %d checks, want %q after %d", c.Body, err, looks.Load(), text, want)
+			if err != nil || !strings.Contains(string(c.Body), text) || c.Unwell == (text == "ok\n") || selfChecks.Load() != want {
+				t.Errorf("%q, %v after %d checks, want %q after %d", c.Body, err, selfChecks.Load(), text, want)
 			}
 			<-time.After(time.Minute)
 		}

@@ -21,7 +21,7 @@ var update = flag.Bool("update", false, "write the golden files again")
 
 var now = time.Date(2026, 11, 23, 18, 0, 0, 123456789, time.UTC)
 
-// cluster makes a healthy status of n nodes as n1 sees it.
+// cluster returns the status of n healthy nodes, as seen by n1.
 func cluster(n int) awa.ClusterStatus {
 	st := awa.ClusterStatus{
 		Cluster: "7d0c1fe2a95b4c6d8e3f00112233aabb", Agent: "n1", Leader: "n2", Voters: []string{"n1", "n2", "n3"},
@@ -39,19 +39,19 @@ func cluster(n int) awa.ClusterStatus {
 	return st
 }
 
-// fail returns a node another verdict than online.
-func fail(st awa.ClusterStatus, i int, verdict awa.Verdict) {
+// setVerdict gives node i a verdict other than online.
+func setVerdict(st awa.ClusterStatus, i int, verdict awa.Verdict) {
 	n := &st.Nodes[i]
 	*n = awa.NodeStatus{Node: n.Node, Verdict: verdict, Stage: awa.StageConnect, Error: "connection refused",
 		Since: now.Add(-time.Minute)}
 }
 
-// maintain puts a node under maintenance until a time.
-func maintain(st awa.ClusterStatus, i int, until time.Time) {
+// setMaintenance puts node i under maintenance until the given time.
+func setMaintenance(st awa.ClusterStatus, i int, until time.Time) {
 	st.Nodes[i].Node.Maintenance = until.Format(time.RFC3339)
 }
 
-// views are the situations of which golden files are kept.
+// views returns the statuses that have golden files, by file name.
 func views() map[string]awa.ClusterStatus {
 	all := map[string]awa.ClusterStatus{
 		"no_list":  {Agent: "n1"},
@@ -69,20 +69,20 @@ func views() map[string]awa.ClusterStatus {
 	all["no_sweep"] = st
 
 	st = cluster(6)
-	fail(st, 1, awa.Unreachable)
-	fail(st, 2, awa.Mismatch)
-	fail(st, 3, awa.Offline)
-	fail(st, 4, awa.Offline)
-	maintain(st, 4, now.Add(time.Hour))
-	maintain(st, 3, now.Add(-time.Hour)) // over
+	setVerdict(st, 1, awa.Unreachable)
+	setVerdict(st, 2, awa.Mismatch)
+	setVerdict(st, 3, awa.Offline)
+	setVerdict(st, 4, awa.Offline)
+	setMaintenance(st, 4, now.Add(time.Hour))
+	setMaintenance(st, 3, now.Add(-time.Hour)) // over
 	st.Nodes[5].Behind, st.Nodes[5].Skew, st.Nodes[5].Since = 2, -3600*time.Second, time.Time{}
-	maintain(st, 5, now.Add(time.Hour))
+	setMaintenance(st, 5, now.Add(time.Hour))
 	all["all_verdicts"] = st
 
 	st = all["isolated"]
 	st.Isolated = true
-	fail(st, 1, awa.Offline)
-	fail(st, 2, awa.Offline)
+	setVerdict(st, 1, awa.Offline)
+	setVerdict(st, 2, awa.Offline)
 	all["isolated"] = st
 
 	st = all["no_leader"]
@@ -102,9 +102,8 @@ func views() map[string]awa.ClusterStatus {
 	return all
 }
 
-// ours is what an exporter returns of a status, without the metrics of Go and of
-// the process.
-func ours(t *testing.T, st awa.ClusterStatus) string {
+// awaMetrics returns the awa_ metrics for st, without the Go and process metrics.
+func awaMetrics(t *testing.T, st awa.ClusterStatus) string {
 	t.Helper()
 	text, err := metrics.Text(st, now, metrics.AllNodes)
 	testaid.NoError(t, err)
@@ -120,7 +119,7 @@ func ours(t *testing.T, st awa.ClusterStatus) string {
 func TestText_golden(t *testing.T) {
 	for name, st := range views() {
 		t.Run(name, func(t *testing.T) {
-			testaid.Golden(t, filepath.Join("testdata", name+".metrics"), ours(t, st), *update)
+			testaid.Golden(t, filepath.Join("testdata", name+".metrics"), awaMetrics(t, st), *update)
 		})
 	}
 	files, err := os.ReadDir("testdata")
@@ -129,8 +128,7 @@ func TestText_golden(t *testing.T) {
 	}
 }
 
-// TestText_lint holds the metrics against Prometheus' own rules, the usual
-// ones of Go and of the process among them.
+// All metrics pass Prometheus' linter, and the usual Go and process metrics are included.
 func TestText_lint(t *testing.T) {
 	for name, st := range views() {
 		t.Run(name, func(t *testing.T) {
@@ -150,8 +148,7 @@ func TestText_lint(t *testing.T) {
 	}
 }
 
-// TestText_twice has two nodes of one name, which no list holds: the scrape
-// fails whole, and says so.
+// A list never has two nodes with the same name. If a status does, the whole scrape fails with an error.
 func TestText_twice(t *testing.T) {
 	st := cluster(2)
 	st.Nodes[1].Node.Name = "n1"
@@ -172,8 +169,7 @@ func BenchmarkText(b *testing.B) {
 	b.ReportMetric(float64(size), "bytes/scrape")
 }
 
-// An agent may have the metrics of its own node alone, or of none; those of the cluster are
-// the same.
+// An agent can export per-node metrics for all nodes, its own node, or none. It always exports the cluster's metrics.
 func TestText_of(t *testing.T) {
 	for of, want := range map[metrics.Scope]int{metrics.AllNodes: 3, metrics.OwnNode: 1, metrics.NoNodes: 0} {
 		st := cluster(3)
@@ -191,7 +187,7 @@ func TestText_of(t *testing.T) {
 	}
 }
 
-// Two agents that are not on the list are one code of the cluster twice, with other words.
+// Two unlisted agents cause the same health code with different texts. They yield one series.
 func TestText_one_code_twice(t *testing.T) {
 	st := cluster(3)
 	st.Health = []awa.Condition{
@@ -209,7 +205,7 @@ func TestText_nodesWithoutAnAgent(t *testing.T) {
 	st.Nodes[3] = awa.NodeStatus{Node: awa.Node{Name: "nas"}.WithTCP([]awa.Port{22}), Verdict: awa.Online}
 	st.Nodes[3].Age = 9 * time.Second
 	st.Nodes[4] = awa.NodeStatus{Node: awa.Node{Name: "ups"}.WithPing(), Verdict: awa.Unjudged, Symptom: awa.CauseCantPing}
-	text := ours(t, st)
+	text := awaMetrics(t, st)
 	for series, want := range map[string]bool{
 		`awa_node_result_age_seconds{node="nas"} 12`: true, `awa_node_result_age_seconds{node="n1"}`: false,
 		`awa_node_verdict{node="ups",verdict="unjudged"} 1`: true, `awa_node_online{node="ups"}`: false,

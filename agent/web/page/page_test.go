@@ -20,7 +20,7 @@ var now = time.Date(2026, 11, 23, 18, 0, 0, 0, time.UTC)
 
 func ago(d time.Duration) time.Time { return now.Add(-d) }
 
-// node is one that was online all day.
+// node returns a node that was online all day.
 func node(i int) page.Node {
 	return page.Node{
 		Name: fmt.Sprintf("web%d", i), Status: "Online", Since: "3 d", RTT: "0.2 ms",
@@ -43,7 +43,7 @@ func cluster(n int) page.Data {
 	return d
 }
 
-// troubled has everything that a page may hold.
+// troubled returns a page that uses every element: problems, notes, events, edits and each node state.
 func troubled(n int) page.Data {
 	d := cluster(n)
 	d.Severity, d.Title = report.Critical, fmt.Sprintf("2 of %d nodes have a problem", n)
@@ -73,7 +73,7 @@ func troubled(n int) page.Data {
 	return d
 }
 
-// hostile has texts as an attacker would choose them.
+// hostile returns a page in which every text tries to inject HTML.
 func hostile(n int) page.Data {
 	const evil = `"><script>alert(1)</script><img src=x onerror=alert(2)>'{{.}}` + "\x00\u202e</title></style>"
 	d := troubled(n)
@@ -89,7 +89,7 @@ func hostile(n int) page.Data {
 	return d
 }
 
-// pages are those of which golden files are kept.
+// pages returns the pages that have golden files, by file name.
 func pages() map[string]page.Data {
 	stale, still := cluster(3), troubled(60)
 	stale.Stale, stale.SweptAt = true, ago(10*time.Minute)
@@ -100,7 +100,7 @@ func pages() map[string]page.Data {
 	}
 }
 
-// TestRender compares pages except for their style, which all of them have.
+// TestRender compares each page with its golden file. It leaves out the style sheet, which is the same in all.
 func TestRender(t *testing.T) {
 	for name, d := range pages() {
 		t.Run(name, func(t *testing.T) {
@@ -116,7 +116,7 @@ func TestRender(t *testing.T) {
 	}
 }
 
-// What an attacker has named a node is text and nothing else.
+// Untrusted text is always escaped.
 func TestRender_hostile(t *testing.T) {
 	for _, n := range []int{4, 70} { // with a map too
 		d := hostile(n)
@@ -136,7 +136,7 @@ func TestRender_hostile(t *testing.T) {
 	}
 }
 
-// The policy allows the style of the page, and no script.
+// The policy allows the page's style sheet, and no scripts.
 func TestPolicy(t *testing.T) {
 	policy := page.Policy()
 	if !strings.HasPrefix(policy, "default-src 'none'; style-src 'sha256-") || strings.Contains(policy, "script") ||
@@ -145,7 +145,7 @@ func TestPolicy(t *testing.T) {
 	}
 }
 
-// maxSize is how large a page of a thousand nodes may be.
+// maxSize is the size limit for a page of 1,000 nodes, in bytes.
 const maxSize = 300_000
 
 func TestRender_size(t *testing.T) {
