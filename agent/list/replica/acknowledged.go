@@ -62,7 +62,8 @@ func (r *Replica) Acknowledged() Acknowledged {
 
 // acknowledge records an edit whose success is about to be reported to a client.
 func (r *Replica) acknowledge(id uint64, key string) {
-	m, arrived := r.list.Meta(), r.hasChange(id, key)
+	m := r.list.Meta()
+	arrived := r.hasChange(id, key)
 	acks := &r.acks
 	acks.mu.Lock()
 	defer acks.mu.Unlock()
@@ -75,7 +76,8 @@ func (r *Replica) acknowledge(id uint64, key string) {
 	if id >= awaited.id || !r.ours(awaited.cluster, awaited.history) {
 		awaited = missingEdit{id: id, key: key, cluster: m.Cluster, history: m.History}
 	}
-	awaited.at, awaited.levelSince = time.Now(), time.Time{}
+	awaited.at = time.Now()
+	awaited.levelSince = time.Time{}
 	acks.missing = awaited
 }
 
@@ -93,9 +95,9 @@ func (r *Replica) stillAwaits(edit *missingEdit) bool {
 	if !r.ours(edit.cluster, edit.history) || r.hasChange(edit.id, edit.key) {
 		return false
 	}
-	level, at := r.isLevelWithLeader()
+	caughtUp, at := r.isLevelWithLeader()
 	switch {
-	case !level, !at.After(edit.at):
+	case !caughtUp, !at.After(edit.at):
 		edit.levelSince = time.Time{}
 	case edit.levelSince.IsZero():
 		edit.levelSince = at
@@ -106,11 +108,12 @@ func (r *Replica) stillAwaits(edit *missingEdit) bool {
 }
 
 // isLevelWithLeader reports whether this agent's list has all of the leader's list, and when it last saw that list.
-func (r *Replica) isLevelWithLeader() (level bool, at time.Time) {
+func (r *Replica) isLevelWithLeader() (caughtUp bool, at time.Time) {
 	if r.IsLeader() {
 		return true, time.Now()
 	}
 	theirs := r.peer(r.Leader()).list
 	isKnown := r.ours(theirs.cluster, theirs.history)
-	return isKnown && theirs.State <= r.list.State() && r.compareLists(theirs) == "", theirs.at
+	caughtUp = isKnown && theirs.State <= r.list.State() && r.compareLists(theirs) == ""
+	return caughtUp, theirs.at
 }

@@ -49,13 +49,13 @@ const distantPing = 2400 * time.Millisecond
 
 // ping pings an address over a new connection. It waits a second, or distantPing for a distant agent.
 func (r *Replica) ping(ctx context.Context, addr string) (awa.Self, error) {
-	patient, stop := context.WithTimeout(ctx, distantPing)
-	defer stop()
+	extended, cancelExtended := context.WithTimeout(ctx, distantPing)
+	defer cancelExtended()
 	ctx, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
 	self, err := r.cfg.Peers.Ping(ctx, addr, true)
 	if pending, ok := errors.AsType[awa.Overtime](err); ok {
-		return pending.Await(patient)
+		return pending.Await(extended)
 	}
 	return self, err
 }

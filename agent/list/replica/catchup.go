@@ -37,12 +37,15 @@ func (r *Replica) noteList(l peerList) {
 	newer := l.isNewerThan(own)
 	var before peerList
 	r.note(l.uid, func(p *peer) {
-		before, p.list = p.list, l
+		before = p.list
+		p.list = l
 		r.heardNewer = r.heardNewer || newer
 	})
-	isNews := !l.shares(before) || l.Position != before.Position || l.voters != before.voters
-	if newer && isNews && (r.IsLeader() || l.voters.After(own.voters)) {
-		wake(r.wakeManager)
+	changed := !l.shares(before) || l.Position != before.Position || l.voters != before.voters
+	if newer && changed {
+		if r.IsLeader() || l.voters.After(own.voters) {
+			wake(r.wakeManager)
+		}
 	}
 	r.syncIfBehind(l)
 }
@@ -76,7 +79,8 @@ func (r *Replica) mayDecide() error {
 
 // learnVoters stores the newest voters that any agent has reported.
 func (r *Replica) learnVoters(ctx context.Context) error {
-	own, newest := ownList(r.list), r.newestVoters()
+	own := ownList(r.list)
+	newest := r.newestVoters()
 	for _, l := range r.newerLists() { // a request has only the mark of its voters
 		if !l.shares(own) || !l.voters.After(newest.Mark()) {
 			continue
@@ -116,19 +120,29 @@ func (r *Replica) pingOwner(ctx context.Context, l peerList) (pinged, bool) {
 
 // catchUp makes a leader take the changes that another agent has. While that fails, this agent has OLD_LIST.
 func (r *Replica) catchUp(ctx context.Context) {
-	if !r.IsLeader() || len(r.newerLists()) == 0 || r.raft.Flush(ctx) != nil { // its own log may have the changes
-		r.set(&r.behind, awa.Condition{})
-		return
-	}
-	var behind awa.Condition
-	if newer := r.newerLists(); len(newer) > 0 {
-		if err := r.takeChanges(ctx, newer[0]); err != nil {
-			behind = r.oldList(newer[0], err)
-		}
-	}
-	if before := r.set(&r.behind, behind); behind.Code != "" && before.Code == "" {
+	behind := r.tryCatchUp(ctx)
+	before := r.set(&r.behind, behind)
+	if behind.Code != "" && before.Code == "" {
 		r.log.Warn("deciding no changes: another agent has a newer node list", "why", behind.Detail)
 	}
+}
+
+// tryCatchUp implements catchUp. It returns the condition for a failed attempt, and otherwise the zero Condition.
+func (r *Replica) tryCatchUp(ctx context.Context) awa.Condition {
+	if !r.IsLeader() || len(r.newerLists()) == 0 {
+		return awa.Condition{}
+	}
+	if err := r.raft.Flush(ctx); err != nil { // its own log may have the changes
+		return awa.Condition{}
+	}
+	newer := r.newerLists()
+	if len(newer) == 0 {
+		return awa.Condition{}
+	}
+	if err := r.takeChanges(ctx, newer[0]); err != nil {
+		return r.oldList(newer[0], err)
+	}
+	return awa.Condition{}
 }
 
 // takeChanges fetches the changes by which another agent's list continues the leader's, and has the voters adopt them.
@@ -137,7 +151,8 @@ func (r *Replica) takeChanges(ctx context.Context, l peerList) error {
 	if !answered {
 		return errors.New("it does not answer")
 	}
-	own, theirs := ownList(r.list), listIn(from.Self, from.addr)
+	own := ownList(r.list)
+	theirs := listIn(from.Self, from.addr)
 	if !theirs.shares(own) || theirs.voters.After(own.voters) || theirs.State <= own.State {
 		return nil // nothing to take, or this agent is about to stop leading
 	}
@@ -161,8 +176,8 @@ func (r *Replica) takeChanges(ctx context.Context, l peerList) error {
 // changesAfter returns all changes that the agent at addr has after a position of our list.
 func (r *Replica) changesAfter(ctx context.Context, addr string, at awa.Position) (all []awa.Change, err error) {
 	for {
-		asking, cancel := context.WithTimeout(ctx, syncTimeout)
-		got, err := r.cfg.Peers.Sync(asking, addr, at, page)
+		pageCtx, cancel := context.WithTimeout(ctx, syncTimeout)
+		got, err := r.cfg.Peers.Sync(pageCtx, addr, at, page)
 		cancel()
 		if err != nil {
 			return nil, err

@@ -17,7 +17,8 @@ func (r *Replica) Compare(self awa.Self) awa.HealthCode { return r.compareLists(
 // compareLists implements Compare. The digests can't be compared if the other list is longer or comes
 // from a release without digests.
 func (r *Replica) compareLists(l peerList) awa.HealthCode {
-	switch m := r.list.Meta(); {
+	m := r.list.Meta()
+	switch {
 	case l.cluster == "" || m.Cluster == "":
 		return ""
 	case l.cluster != m.Cluster:
@@ -25,7 +26,9 @@ func (r *Replica) compareLists(l peerList) awa.HealthCode {
 	case l.history != m.History:
 		return awa.OtherHistory
 	}
-	if ours, held, _ := r.list.DigestAt(l.State); held && l.Digest != (awa.Digest{}) && ours != l.Digest {
+	ownDigest, found, _ := r.list.DigestAt(l.State)
+	canCompare := found && l.Digest != (awa.Digest{})
+	if canCompare && ownDigest != l.Digest {
 		return awa.Diverged
 	}
 	return ""
@@ -57,16 +60,19 @@ func (r *Replica) Conditions() []awa.Condition {
 // ownConditions returns the problems of this agent.
 func (r *Replica) ownConditions() (all []awa.Condition) {
 	r.mu.Lock()
-	conflict, claim, behind, saved := r.conflict, r.unregistered, r.behind, r.saved
+	conflict := r.conflict
+	unregistered := r.unregistered
+	behind := r.behind
+	saved := r.saved
 	r.mu.Unlock()
 	if entry, ok := r.list.Agent(r.uid); ok && r.raft.Held() {
-		claim = r.copyOf(entry)
+		unregistered = r.copyOf(entry)
 	}
 	var damaged awa.Condition
 	if err := r.list.Damaged(); err != nil {
 		damaged = r.damaged(err)
 	}
-	for _, c := range []awa.Condition{conflict, claim, behind, damaged, r.raft.Disk.Condition(), saved} {
+	for _, c := range []awa.Condition{conflict, unregistered, behind, damaged, r.raft.Disk.Condition(), saved} {
 		if c.Code != "" {
 			c.Agent = r.name(r.uid)
 			all = append(all, c)
@@ -79,6 +85,7 @@ func (r *Replica) ownConditions() (all []awa.Condition) {
 func (r *Replica) set(field *awa.Condition, c awa.Condition) (before awa.Condition) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	before, *field = *field, c
+	before = *field
+	*field = c
 	return before
 }

@@ -91,7 +91,8 @@ func twoClaims(n awa.Node, other string) string {
 func (r *Replica) unlisted(name, at string, namesake awa.Node) awa.Condition {
 	const notListed = " has the cluster key but is not on the list"
 	var detail, do string
-	switch who := name + " at " + at; {
+	who := name + " at " + at
+	switch {
 	case namesake.UID != "" && namesake.Addr() == at:
 		detail = who + " replaces node " + namesake.Name + " as soon as the node list can be changed"
 		do = "if this lasts, run `check_awa -v` to see why it can't be changed"
@@ -156,7 +157,8 @@ func (r *Replica) historyAdvice(theirs awa.History) string {
 
 // oldList is the condition of a leader while another agent has a newer list. err is why it can't take that list, or nil.
 func (r *Replica) oldList(newer peerList, err error) awa.Condition {
-	name, other := r.ownName(), "the agent at "+newer.addr
+	name := r.ownName()
+	other := "the agent at " + newer.addr
 	if n, listed := r.list.Agent(newer.uid); listed {
 		other = n.Name
 	}

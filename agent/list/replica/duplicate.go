@@ -58,9 +58,9 @@ func (r *Replica) verifyCallers(ctx context.Context) {
 					"code", string(found.Code), "why", found.Text)
 			}
 			r.note(k.from.UID, func(p *peer) {
-				now := p.callers[k.from.Instance]
-				now.found = found
-				p.callers[k.from.Instance] = now
+				current := p.callers[k.from.Instance]
+				current.found = found
+				p.callers[k.from.Instance] = current
 			})
 		})
 	}
@@ -109,8 +109,9 @@ func (r *Replica) verifyUnlisted(ctx context.Context, k caller, self awa.Self, a
 		}
 	}
 	// A new agent gets time to register. A caller that can't be pinged is reported for as long as it keeps calling.
-	fresh, silent := time.Since(k.first) < 15*r.cfg.Timing.Tick, time.Since(k.last) > stillCalls
-	if fresh || !there && silent {
+	isNew := time.Since(k.first) < 15*r.cfg.Timing.Tick
+	isGone := !there && time.Since(k.last) > stillCalls
+	if isNew || isGone {
 		return awa.Condition{}
 	}
 	return r.unlisted(self.Name, at, namesake)
@@ -157,11 +158,17 @@ func (r *Replica) holdIfCopy(ctx context.Context) error {
 // agent is gone and the list has this agent's address, because during a partition the other agent may
 // just be unreachable. A sole voter does not wait for its address, because it can't edit the list before it leads.
 func (r *Replica) holdOrRelease() error {
-	switch copied, held := r.copied.Load(), r.raft.Held(); {
+	copied := r.copied.Load()
+	held := r.raft.Held()
+	switch {
 	case copied && !held:
 		r.log.Error("another agent uses a copy of this data directory: not voting")
 		return r.raft.Hold(true)
-	case !copied && held && (r.listed(r.uid) == r.cfg.Node.Addr() || r.list.Meta().OnlyVoter()):
+	case !copied && held:
+		listedHere := r.listed(r.uid) == r.cfg.Node.Addr()
+		if !listedHere && !r.list.Meta().OnlyVoter() {
+			return nil
+		}
 		r.log.Info("the agent with a copy of this data directory is gone: voting again")
 		return r.raft.Hold(false)
 	}

@@ -27,7 +27,8 @@ func (r *Replica) Edit(ctx context.Context, e awa.ParsedEdit, hops int) (uint64,
 	patience, cancel := context.WithTimeout(ctx, within)
 	defer cancel()
 	var unknown error // an attempt that may have succeeded
-	for pauses := backoff.New(10*time.Millisecond, 200*time.Millisecond); ; {
+	pauses := backoff.New(10*time.Millisecond, 200*time.Millisecond)
+	for {
 		id, node, err := r.editOnce(ctx, patience, e, hops)
 		switch {
 		case err == nil:
@@ -38,24 +39,31 @@ func (r *Replica) Edit(ctx context.Context, e awa.ParsedEdit, hops int) (uint64,
 			return id, node, nil
 		case errors.Is(err, awa.ErrUnknownOutcome):
 			unknown = err
-		case isDecision(err), !isTransient(err) && unknown == nil:
+		case isDecision(err):
+			return 0, awa.Node{}, err
+		case !isTransient(err) && unknown == nil: // no attempt can have made the edit
 			return 0, awa.Node{}, err
 		}
 		if hops > 0 { // the forwarding agent retries
 			return 0, awa.Node{}, err
 		}
-		if pauses.Wait(patience) == nil {
-			continue
+		if err := pauses.Wait(patience); err != nil {
+			return 0, awa.Node{}, r.undecidedError(ctx, unknown)
 		}
-		why := "nobody waits for it any more"
-		if ctx.Err() == nil { // finding the reason can take seconds
-			why = r.whyUndecided()
-		}
-		if unknown != nil {
-			return 0, awa.Node{}, awa.Faultf(awa.ErrUnknownOutcome, "%v. Since then: %s", unknown, why)
-		}
-		return 0, awa.Node{}, awa.Faultf(awa.ErrNoMajority, "the change was refused: %s", why)
 	}
+}
+
+// undecidedError returns the error for an edit whose time has run out. ctx is the client's context. unknown is the error
+// of an attempt that may have succeeded, or nil.
+func (r *Replica) undecidedError(ctx context.Context, unknown error) error {
+	why := "nobody waits for it any more"
+	if ctx.Err() == nil { // finding the reason can take seconds
+		why = r.whyUndecided()
+	}
+	if unknown != nil {
+		return awa.Faultf(awa.ErrUnknownOutcome, "%v. Since then: %s", unknown, why)
+	}
+	return awa.Faultf(awa.ErrNoMajority, "the change was refused: %s", why)
 }
 
 // whyUndecided returns why no leader has decided an edit, and what to do.

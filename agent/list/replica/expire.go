@@ -24,22 +24,27 @@ const (
 // leader waits a full interval before its first removal, because the previous leader may have just run
 // a round.
 func (r *Replica) expire(ctx context.Context) error {
-	for began, last := time.Now(), time.Now(); ; {
+	began := time.Now()
+	lastRound := time.Now()
+	for {
 		if err := backoff.Wait(ctx, minExpireRound); err != nil {
 			return nil
 		}
 		if !r.IsLeader() {
-			last = time.Now()
+			lastRound = time.Now()
 			continue
 		}
 		for _, n := range r.returned(began) {
-			r.editNode(ctx, n, "ended the maintenance of a node, which is back online", awa.Update, map[string]any{
-				"id": n.ID, "name": n.Name, "host": n.Host, "port": n.Port, "maintenance": "", "reason": "", "by": awa.ByReturn})
+			fields := map[string]any{
+				"id": n.ID, "name": n.Name, "host": n.Host, "port": n.Port, "maintenance": "", "reason": "", "by": awa.ByReturn,
+			}
+			r.editNode(ctx, n, "ended the maintenance of a node, which is back online", awa.Update, fields)
 		}
-		if time.Since(last) >= expireRound(r.list.Nodes()) {
-			last = time.Now()
+		if time.Since(lastRound) >= expireRound(r.list.Nodes()) {
+			lastRound = time.Now()
 			for _, n := range r.expired(ctx) {
-				r.editNode(ctx, n, "removed an expired temporary node", awa.Delete, map[string]any{"id": n.ID, "by": awa.ByExpiry})
+				fields := map[string]any{"id": n.ID, "by": awa.ByExpiry}
+				r.editNode(ctx, n, "removed an expired temporary node", awa.Delete, fields)
 			}
 		}
 	}
@@ -58,18 +63,22 @@ func expireRound(nodes []awa.Node) time.Duration {
 
 // expired returns the nodes to remove in a round.
 func (r *Replica) expired(ctx context.Context) []awa.Node {
-	nodes, voters := r.list.Nodes(), r.Voters()
-	most := max(1, len(nodes)/10)
+	nodes := r.list.Nodes()
+	voters := r.Voters()
+	limit := max(1, len(nodes)/10)
 	var all []awa.Node
 	for _, n := range nodes {
 		s, known := r.cfg.Seen(n)
-		switch {
-		case n.Expiry() == 0, n.InMaintenance(time.Now()), slices.Contains(voters, n.UID):
-			continue
-		case !known || s.Online || s.For < n.Expiry() || !r.othersMiss(ctx, n):
+		exempt := n.Expiry() == 0 || n.InMaintenance(time.Now()) || slices.Contains(voters, n.UID)
+		if exempt {
 			continue
 		}
-		if all = append(all, n); len(all) == most {
+		expiredHere := known && !s.Online && s.For >= n.Expiry()
+		if !expiredHere || !r.othersMiss(ctx, n) {
+			continue
+		}
+		all = append(all, n)
+		if len(all) == limit {
 			break
 		}
 	}
@@ -79,7 +88,7 @@ func (r *Replica) expired(ctx context.Context) []awa.Node {
 // othersMiss reports whether a majority of the agents asked, counting this agent, has seen n offline
 // for its Expiry, and none sees it alive.
 func (r *Replica) othersMiss(ctx context.Context, n awa.Node) bool {
-	asked, gone := 1, 1
+	asked, gone := 1, 1 // this agent
 	for _, s := range r.probeFromOthers(ctx, n) {
 		if s.alive {
 			return false
@@ -110,9 +119,12 @@ func (r *Replica) returned(began time.Time) (all []awa.Node) {
 			continue
 		}
 		s, known := r.cfg.Seen(n)
-		since := time.Now().Add(-s.For)
-		if known && s.Online && s.For >= steady && (time.Since(from) >= leavesWithin ||
-			since.After(from) && since.After(began.Add(steady))) {
+		onlineSince := time.Now().Add(-s.For)
+		isStable := known && s.Online && s.For >= steady
+		overdue := time.Since(from) >= leavesWithin
+		cameBack := onlineSince.After(from) && onlineSince.After(began.Add(steady))
+		maintenanceOver := overdue || cameBack
+		if isStable && maintenanceOver {
 			all = append(all, n)
 		}
 	}

@@ -17,7 +17,8 @@ func (r *Replica) handOverWhenCut(ctx context.Context) {
 	reached := 0
 	var cut []string
 	for _, uid := range voters {
-		if seen, _ := r.seen(uid); seen.Online || uid == r.uid {
+		seen, _ := r.seen(uid)
+		if seen.Online || uid == r.uid {
 			reached++
 		} else if seen.Elsewhere {
 			cut = append(cut, uid)
@@ -26,11 +27,16 @@ func (r *Replica) handOverWhenCut(ctx context.Context) {
 	if len(cut) == 0 {
 		return
 	}
-	// Ping first: a voter that came back after the last sweep looks the same as a cut link.
-	if to := r.reachesMore(ctx, voters, reached); to != "" && len(r.ask(ctx, true, cut...)) == 0 {
-		r.log.Info("another voter reaches more voters than this leader", "node", r.name(to), "reached_here", reached)
-		r.raft.HandOver(to)
+	to := r.reachesMore(ctx, voters, reached)
+	if to == "" {
+		return
 	}
+	// Ping first: a voter that came back after the last sweep looks the same as a cut link.
+	if answers := r.ask(ctx, true, cut...); len(answers) > 0 {
+		return
+	}
+	r.log.Info("another voter reaches more voters than this leader", "node", r.name(to), "reached_here", reached)
+	r.raft.HandOver(to)
 }
 
 // reachesMore asks the other voters how many voters they reach. It returns the uid of the voter with
@@ -46,11 +52,12 @@ func (r *Replica) reachesMore(ctx context.Context, voters []string, than int) (b
 		if uid == r.uid || !r.online(uid) {
 			return 0, true
 		}
-		there, err := r.cfg.Peers.ClusterStatus(ctx, r.addr(uid), false, names...)
+		status, err := r.cfg.Peers.ClusterStatus(ctx, r.addr(uid), false, names...)
 		if err != nil {
 			return 0, true
 		}
-		return len(slices.DeleteFunc(there.Nodes, func(n awa.NodeStatus) bool { return n.Verdict != awa.Online })), true
+		online := slices.DeleteFunc(status.Nodes, func(n awa.NodeStatus) bool { return n.Verdict != awa.Online })
+		return len(online), true
 	})
 	if most := slices.Max(counts); most > than {
 		best = voters[slices.Index(counts, most)]

@@ -40,17 +40,22 @@ func (r *Replica) Answered(addr string, self awa.Self) {
 		return
 	}
 	if r.distrusts(self) {
-		self.Leader, self.Voters = "", nil
+		self.Leader = ""
+		self.Voters = nil
 	}
-	listed, theirs := r.listed(self.UID), listIn(self, addr)
+	listed := r.listed(self.UID)
+	theirs := listIn(self, addr)
 	ours := r.ours(self.Cluster, self.History)
 	a := answer{at: theirs.at, addr: addr, instance: self.Instance, history: self.History}
 	if ours { // also if it is unlisted, because our list may be old
-		a.leader, a.voters = self.Leader, self.VoterSet()
+		a.leader = self.Leader
+		a.voters = self.VoterSet()
 	}
 	r.note(self.UID, func(p *peer) {
 		p.answer = a
-		if p.unfit = cmp.Or(p.unfit, a.at); !slices.ContainsFunc(self.Health, diskCode) {
+		if slices.ContainsFunc(self.Health, diskCode) {
+			p.unfit = cmp.Or(p.unfit, a.at)
+		} else {
 			p.unfit = time.Time{}
 		}
 		if listed == "" || addr == listed {
@@ -69,32 +74,45 @@ func diskCode(code awa.HealthCode) bool {
 
 // Heard records a request from another agent, which may have moved, be ahead, or be a copy.
 func (r *Replica) Heard(from awa.Caller) {
-	if from.Cluster == "" || from.UID == r.uid && from.Instance == r.cfg.Instance {
+	isThisProcess := from.UID == r.uid && from.Instance == r.cfg.Instance
+	if from.Cluster == "" || isThisProcess {
 		return
 	}
-	other, listed, now := from.UID != r.uid, r.listed(from.UID), time.Now()
-	theirs := peerList{Position: awa.Position{State: from.State, Digest: from.Digest}, cluster: from.Cluster,
-		history: from.History, voters: from.Voters, uid: from.UID, addr: cmp.Or(from.Addr, listed), at: now}
-	stated := from.Addr != "" && r.ours(from.Cluster, from.History)
+	isOtherUID := from.UID != r.uid
+	listed := r.listed(from.UID)
+	now := time.Now()
+	theirs := peerList{
+		Position: awa.Position{State: from.State, Digest: from.Digest},
+		cluster:  from.Cluster,
+		history:  from.History,
+		voters:   from.Voters,
+		uid:      from.UID,
+		addr:     cmp.Or(from.Addr, listed),
+		at:       now,
+	}
+	hasUsableAddr := from.Addr != "" && r.ours(from.Cluster, from.History)
 	// While an agent answers at its listed address, a caller from another address is a copy.
-	moved := stated && other && listed != "" && from.Addr != listed && r.offline(from.UID)
+	atOtherAddr := listed != "" && from.Addr != listed
+	moved := hasUsableAddr && isOtherUID && atOtherAddr && r.offline(from.UID)
 	r.note(from.UID, func(p *peer) {
 		if moved {
 			p.elsewhere = from.Addr
 		}
-		switch {
-		case !stated, from.Instance == "": // the first release has none
-		case other && from.Addr == listed && (p.answer.at.IsZero() || p.answer.instance == from.Instance):
-			p.called = now
-		default:
-			if p.callers == nil {
-				p.callers = map[string]caller{}
-			}
-			k := p.callers[from.Instance]
-			p.callers[from.Instance] = caller{from, cmp.Or(k.first, now), now, k.found}
+		if !hasUsableAddr || from.Instance == "" { // the first release has none
+			return
 		}
+		mayBeSameProcess := p.answer.at.IsZero() || p.answer.instance == from.Instance
+		if isOtherUID && from.Addr == listed && mayBeSameProcess {
+			p.called = now
+			return
+		}
+		if p.callers == nil {
+			p.callers = map[string]caller{}
+		}
+		k := p.callers[from.Instance]
+		p.callers[from.Instance] = caller{from: from, first: cmp.Or(k.first, now), last: now, found: k.found}
 	})
-	if other {
+	if isOtherUID {
 		r.noteList(theirs)
 	}
 }

@@ -29,7 +29,9 @@ const (
 
 // followHistory asks an agent of each other history, and switches to its list if there is a reason.
 func (r *Replica) followHistory(ctx context.Context, others []peerList) (tried bool, err error) {
-	own, asked, resisted := ownList(r.list), map[awa.History]bool{}, map[awa.History]bool{}
+	own := ownList(r.list)
+	asked := map[awa.History]bool{}
+	resisted := map[awa.History]bool{}
 	for _, l := range others {
 		if l.cluster == own.cluster && l.history.Epoch > r.list.Meta().Epoch {
 			if err := r.list.SetEpoch(l.history.Epoch); err != nil {
@@ -54,6 +56,7 @@ func (r *Replica) followHistory(ctx context.Context, others []peerList) (tried b
 					self.Name, l.addr, self.History, r.ownName(), own.history)
 			}
 		case !answered:
+			continue
 		case l.cluster != own.cluster:
 			why = r.whyChangeCluster(ctx, self, l.addr)
 		default:
@@ -107,7 +110,8 @@ func (r *Replica) isStillFetching(other awa.Self) bool {
 	if other.History.Epoch > m.History.Epoch && other.Fork != nil {
 		fork = *other.Fork
 	}
-	return other.Cluster == m.Cluster && other.Leader != other.UID && other.State < min(fork.State, r.list.State())
+	isLeader := other.Leader == other.UID
+	return other.Cluster == m.Cluster && !isLeader && other.State < min(fork.State, r.list.State())
 }
 
 // whyChangeCluster returns the reason for an agent that is alone on its list to join another cluster, or the zero
@@ -117,15 +121,19 @@ func (r *Replica) whyChangeCluster(ctx context.Context, to awa.Self, addr string
 	ctx, cancel := context.WithTimeout(ctx, syncTimeout)
 	defer cancel()
 	set, err := r.cfg.Peers.NodesOf(ctx, addr)
-	if err != nil || set.Cluster != to.Cluster || to.Cluster > r.list.Meta().Cluster && holdsOnly(set.Nodes, to.UID) {
+	if err != nil || set.Cluster != to.Cluster {
+		return awa.Condition{}
+	}
+	ownClusterWins := to.Cluster > r.list.Meta().Cluster && holdsOnly(set.Nodes, to.UID)
+	if ownClusterWins {
 		return awa.Condition{}
 	}
 	return r.switching(awa.OtherCluster, "%s had started its own cluster, and agent %s at %s called it from cluster %s",
 		r.ownName(), to.Name, addr, to.Cluster)
 }
 
-// stanceOn decides what to do about a later history. its is the answer of one of its agents, or zero.
-func (r *Replica) stanceOn(ctx context.Context, later awa.History, its awa.Self) stance {
+// stanceOn decides what to do about a later history. member is the answer of one of its agents, or zero.
+func (r *Replica) stanceOn(ctx context.Context, later awa.History, member awa.Self) stance {
 	m := r.list.Meta()
 	if later.Overlooked(m.History, m.Voters.Mark()) {
 		return resist
@@ -133,10 +141,11 @@ func (r *Replica) stanceOn(ctx context.Context, later awa.History, its awa.Self)
 	if !later.IsDoubtful() {
 		return follow
 	}
-	if its.UID != "" && its.Leader == "" { // its founder may have switched back
+	if member.UID != "" && member.Leader == "" { // its founder may have switched back
 		return resist
 	}
-	voters, ahead := r.newestVoters().UIDs, clockAhead(its)
+	voters := r.newestVoters().UIDs
+	ahead := clockAhead(member)
 	var said []testimony
 	if len(voters) == 0 || slices.Contains(voters, r.uid) {
 		said = append(said, testimonyOf(r.describeSelf(), later, time.Now().Add(ahead)))
@@ -155,15 +164,20 @@ func (r *Replica) stanceOn(ctx context.Context, later awa.History, its awa.Self)
 
 // whyReturn returns the reason to go back to the earlier history of the agent at addr, or the zero Condition.
 func (r *Replica) whyReturn(ctx context.Context, to awa.Self, addr string) awa.Condition {
-	m, voters := r.list.Meta(), to.VoterSet()
+	m := r.list.Meta()
+	voters := to.VoterSet()
+	earlierHasLeader := to.Leader != ""
 	// Our history is abandoned if it has no leader, and one of its voters has gone back or the earlier one works.
-	abandoned := r.Leaderless() > diagnosis.ElectionMost && (to.Leader != "" || slices.Contains(m.Voters.UIDs, to.UID))
+	leaderless := r.Leaderless() > diagnosis.ElectionMost
+	earlierIsInUse := earlierHasLeader || slices.Contains(m.Voters.UIDs, to.UID)
+	abandoned := leaderless && earlierIsInUse
 	switch {
-	case to.Leader != "" && m.History.Overlooked(to.History, voters.Mark()):
+	case earlierHasLeader && m.History.Overlooked(to.History, voters.Mark()):
 		return r.switching(awa.OtherHistory, "a reinstalled agent made list %s, but list %s has newer voters and a "+
 			"leader, according to agent %s at %s", m.History, to.History, to.Name, addr)
 	case !m.History.IsDoubtful():
-	case abandoned, to.Leader != "" && r.wasNeedless(ctx, to):
+		return awa.Condition{}
+	case abandoned, earlierHasLeader && r.wasNeedless(ctx, to):
 		return r.switching(awa.OtherHistory, "a recovery made list %s without need: the voters of list %s run, "+
 			"according to agent %s at %s", m.History, to.History, to.Name, addr)
 	}
@@ -172,7 +186,8 @@ func (r *Replica) whyReturn(ctx context.Context, to awa.Self, addr string) awa.C
 
 // wasNeedless asks the voters of another agent's earlier history whether they had a leader when ours began.
 func (r *Replica) wasNeedless(ctx context.Context, to awa.Self) bool {
-	ours, voters := r.list.Meta().History, to.VoterSet().UIDs
+	ours := r.list.Meta().History
+	voters := to.VoterSet().UIDs
 	isWitness := len(voters) == 0 || slices.Contains(voters, to.UID)
 	if isWitness && testimonyOf(to, ours, time.Now()) == hadLeader {
 		return true

@@ -62,7 +62,8 @@ func (r *registrar) claimBlocked(ctx context.Context, entry awa.Node) awa.Condit
 	if seen != (tally{}) {
 		r.silentAddr = ""
 	} else if r.silentAddr != entry.Addr() {
-		r.silentAddr, r.silentSince = entry.Addr(), time.Now()
+		r.silentAddr = entry.Addr()
+		r.silentSince = time.Now()
 	}
 	if entry.UID == r.uid {
 		return r.moveBlocked(entry, results)
@@ -73,10 +74,13 @@ func (r *registrar) claimBlocked(ctx context.Context, entry awa.Node) awa.Condit
 // moveBlocked is claimBlocked for this agent's own entry at another address. One agent that reaches this
 // process at the old address is enough, because the others may never be able to reach that address.
 func (r *registrar) moveBlocked(entry awa.Node, results []probeResult) awa.Condition {
-	switch seen := tallyOf(results); {
+	seen := tallyOf(results)
+	switch {
 	case seen.alive > 0:
 		return r.copyOf(entry)
-	case seen.mine > 0, seen.unidentified == 0 && r.mostMiss(results, r.cfg.Timing.Move):
+	case seen.mine > 0:
+		return awa.Condition{}
+	case seen.unidentified == 0 && r.mostMiss(results, r.cfg.Timing.Move):
 		return awa.Condition{}
 	}
 	return r.awaitsMove(entry)
@@ -86,12 +90,14 @@ func (r *registrar) moveBlocked(entry awa.Node, results []probeResult) awa.Condi
 func (r *registrar) takeOverBlocked(entry awa.Node, results []probeResult) awa.Condition {
 	seen := tallyOf(results)
 	mostReachUs := 2*seen.mine > len(results)
-	planned := entry.UID == "" && (seen.unidentified == 0 || seen.mine > 0)
+	addedByHand := entry.UID == ""
+	occupantUnknown := seen.unidentified > 0 && seen.mine == 0
+	addedForUs := addedByHand && !occupantUnknown
 	restored := r.list.Meta().OnlyVoter() // a sole voter without an entry got its list from a restore
 	switch {
 	case seen.alive > 0:
 		return namesakes(entry, r.cfg.Node.Addr())
-	case mostReachUs, planned, restored, r.mostMiss(results, r.cfg.Timing.Vacate):
+	case mostReachUs, addedForUs, restored, r.mostMiss(results, r.cfg.Timing.Vacate):
 		return awa.Condition{}
 	}
 	return r.awaitsNode(entry)
@@ -117,10 +123,13 @@ func (r *Replica) probeHolder(ctx context.Context, entry awa.Node, within time.D
 	mayBeStale := time.Now().Before(expired)
 	results := r.probeOnce(ctx, entry, within)
 	seenByOthers := slices.ContainsFunc(results, func(p probeResult) bool { return p.alive && !p.own })
-	if mayBeStale && seenByOthers && backoff.Wait(ctx, time.Until(expired)) == nil {
-		return r.probeOnce(ctx, entry, within)
+	if !mayBeStale || !seenByOthers {
+		return results
 	}
-	return results
+	if err := backoff.Wait(ctx, time.Until(expired)); err != nil {
+		return results
+	}
+	return r.probeOnce(ctx, entry, within)
 }
 
 // probeOnce asks agents to ping the holder of an entry. This agent's own result counts only if the
@@ -129,7 +138,8 @@ func (r *Replica) probeOnce(ctx context.Context, entry awa.Node, within time.Dur
 	others := make(chan []probeResult, 1)
 	go func() { others <- r.probeFromOthersWithin(ctx, entry, within) }()
 	own := r.probeFromHere(ctx, entry, within)
-	if results := <-others; len(results) > 0 && !own.alive {
+	results := <-others
+	if len(results) > 0 && !own.alive {
 		return results
 	}
 	return []probeResult{own}
@@ -156,9 +166,12 @@ func (r *Replica) probeFromOthers(ctx context.Context, entry awa.Node) []probeRe
 func (r *Replica) probeFromOthersWithin(ctx context.Context, entry awa.Node, within time.Duration) []probeResult {
 	var online, rest []awa.Node
 	for _, n := range r.otherAgents() {
-		if n.ID != entry.ID && r.online(n.UID) {
+		if n.ID == entry.ID {
+			continue
+		}
+		if r.online(n.UID) {
 			online = append(online, n)
-		} else if n.ID != entry.ID {
+		} else {
 			rest = append(rest, n)
 		}
 	}
@@ -212,6 +225,7 @@ func (r *Replica) probeResultOf(st awa.ClusterStatus, entry awa.Node) (p probeRe
 	}
 	witnessed := n.Verdict == awa.Unreachable && len(n.SeenBy) > 0
 	mayBeThisProcess := entry.IsAgent(&awa.Self{UID: r.uid, Name: r.cfg.Node.Name})
+	otherAgentAnswers := n.Self != nil && n.Self.UID != entry.UID
 	switch {
 	case n.Self != nil && n.Self.Instance == r.cfg.Instance:
 		p.mine = true
@@ -225,7 +239,7 @@ func (r *Replica) probeResultOf(st awa.ClusterStatus, entry awa.Node) (p probeRe
 		p.unidentified = true
 	case n.Verdict == awa.Unreachable:
 		// No agent reaches the holder. Only its requests were seen, and they may come from this agent.
-	case n.Verdict == awa.Offline, n.Self != nil && n.Self.UID != entry.UID: // the holder is not there
+	case n.Verdict == awa.Offline, otherAgentAnswers: // the holder is not there
 		if !n.Since.IsZero() && !st.SweptAt.IsZero() { // both times are from that agent's clock
 			p.gone = max(0, st.SweptAt.Sub(n.Since))
 		}

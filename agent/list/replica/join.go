@@ -26,7 +26,8 @@ func (t Tried) String() string { return fmt.Sprintf("%s (%v)", t.Addr, t.Err) }
 // growing pause unless failed returns false. patience is the timeout per contact in the first round.
 func Join(ctx context.Context, cfg Config, patience time.Duration,
 	failed func(tried []Tried, pause time.Duration) (again bool)) (joined bool, err error) {
-	for pauses := newJoinPauses(); ; patience = syncTimeout {
+	pauses := newJoinPauses()
+	for {
 		var tried []Tried
 		for _, i := range rand.Perm(len(cfg.Contacts)) {
 			err := joinFrom(ctx, cfg, cfg.Contacts[i], patience)
@@ -42,6 +43,7 @@ func Join(ctx context.Context, cfg Config, patience time.Duration,
 		if err := backoff.Wait(ctx, pause); err != nil {
 			return false, err
 		}
+		patience = syncTimeout
 	}
 }
 
@@ -59,7 +61,9 @@ func joinFrom(ctx context.Context, cfg Config, addr string, patience time.Durati
 		return awa.NotJoined("")
 	}
 	// The remains of an interrupted bootstrap must not make this agent lead the list that it joins.
-	if err := errors.Join(consensus.Upgrade(cfg.List, cfg.Dir), cfg.List.SetPlace(0, 0, awa.VoterSet{})); err != nil {
+	upgradeErr := consensus.Upgrade(cfg.List, cfg.Dir)
+	resetErr := cfg.List.SetPlace(0, 0, awa.VoterSet{})
+	if err := errors.Join(upgradeErr, resetErr); err != nil {
 		return err
 	}
 	if err := cfg.List.Init(translated(cfg.List, set)); err != nil {
@@ -76,7 +80,8 @@ func joinFrom(ctx context.Context, cfg Config, addr string, patience time.Durati
 // agents may have moved while this agent was down. It returns awa.ErrOtherCluster if a contact belongs
 // to a separately bootstrapped cluster.
 func (r *Replica) Meet(ctx context.Context) error {
-	for pauses := newJoinPauses(); ; {
+	pauses := newJoinPauses()
+	for {
 		met := 0
 		var failed []string
 		for _, i := range rand.Perm(len(r.cfg.Contacts)) {
@@ -87,7 +92,8 @@ func (r *Replica) Meet(ctx context.Context) error {
 			switch {
 			case err != nil:
 				failed = append(failed, fmt.Sprintf("%s (%v)", addr, err))
-			case self.UID == r.uid && self.Instance == r.cfg.Instance: // the contacts may include this agent
+			case self.UID == r.uid && self.Instance == r.cfg.Instance:
+				continue // the contacts may include this agent
 			case self.Cluster != "" && self.Cluster != m.Cluster && !canSwitch:
 				return awa.Faultf(awa.ErrOtherCluster, "agent %s at %s belongs to cluster %s, this server to %s: to move "+
 					"it, start it with an empty data directory", self.Name, addr, self.Cluster, m.Cluster)

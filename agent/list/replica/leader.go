@@ -29,8 +29,9 @@ func (r *Replica) Voters() []string {
 	if r.Leader() == "" {
 		return r.newestVoters().UIDs
 	}
-	votes := m.Index > 0 && slices.Contains(m.Voters.UIDs, r.uid)
-	if c, _ := r.claim(); !votes && c.voters.Mark().After(m.Voters.Mark()) {
+	isVoter := m.Index > 0 && slices.Contains(m.Voters.UIDs, r.uid)
+	c, _ := r.claim()
+	if !isVoter && c.voters.Mark().After(m.Voters.Mark()) {
 		return c.voters.UIDs
 	}
 	return m.Voters.UIDs
@@ -48,13 +49,16 @@ func (r *Replica) claim() (c answer, backed bool) {
 	all = slices.DeleteFunc(all, func(c answer) bool {
 		return known.Mark().After(c.voters.Mark()) && !slices.Contains(known.UIDs, c.leader)
 	})
+	if len(all) == 0 {
+		return answer{}, false
+	}
 	for _, c := range all {
 		backs := func(uid string) bool { return r.peer(uid).answer.leader == c.leader && !r.offline(uid) }
 		if backs(c.leader) || slices.ContainsFunc(c.voters.UIDs, backs) {
 			return c, true
 		}
 	}
-	return append(all, answer{})[0], false
+	return all[0], false
 }
 
 // leaderAddr returns the leader's address, or "" if it is unknown or this agent leads.

@@ -54,10 +54,13 @@ func (l *ledRecord) note(h awa.History, led bool, now time.Time) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if h != l.history {
-		l.history, l.ended, l.from = h, nil, time.Time{}
+		l.history = h
+		l.ended = nil
+		l.from = time.Time{}
 	}
 	if now.Sub(l.until) > ledGap {
-		l.ended, l.from = l.periods(ledDoubt), time.Time{}
+		l.ended = l.periods(ledDoubt)
+		l.from = time.Time{}
 	}
 	if !led {
 		return
@@ -72,7 +75,8 @@ func (l *ledRecord) note(h awa.History, led bool, now time.Time) {
 // shortest gap. The caller holds mu.
 func (l *ledRecord) periods(doubt time.Duration) []ledPeriod {
 	all := slices.Clone(l.ended)
-	if from := l.from.UnixMilli(); !l.from.IsZero() {
+	if !l.from.IsZero() {
+		from := l.from.UnixMilli()
 		all = append(all, ledPeriod{from, max(from, l.until.Add(-doubt).UnixMilli())})
 	}
 	for len(all) > awa.MaxPeriods {
@@ -121,10 +125,16 @@ func (l *ledRecord) encode(led bool) []byte {
 
 // load reads the record from the data directory. A missing or damaged file counts as empty.
 func (l *ledRecord) load(dir string) {
-	var stored ledOnDisk
-	if text, err := os.ReadFile(filepath.Join(dir, ledFile)); err == nil && json.Unmarshal(text, &stored) == nil {
-		l.history, l.ended = stored.History, stored.Periods
+	text, err := os.ReadFile(filepath.Join(dir, ledFile))
+	if err != nil {
+		return
 	}
+	var stored ledOnDisk
+	if err := json.Unmarshal(text, &stored); err != nil {
+		return
+	}
+	l.history = stored.History
+	l.ended = stored.Periods
 }
 
 // recordLed keeps the record until ctx ends. It has a goroutine of its own, because a write can hang.
@@ -175,11 +185,13 @@ func testimonyOf(voter awa.Self, later awa.History, now time.Time) testimony {
 	}
 	// began is rounded down to a second. The period must also cover the second after it, because answers take time.
 	began, _ := later.Began()
-	from, to := now.Sub(began.Add(time.Second)).Milliseconds(), now.Sub(began.Add(2*time.Second)).Milliseconds()
+	from := now.Sub(began.Add(time.Second)).Milliseconds()
+	to := now.Sub(began.Add(2 * time.Second)).Milliseconds()
 	found := hadNoLeader
 	for _, p := range voter.LedDuring {
 		switch {
 		case p.From < from: // it began later
+			continue
 		case p.To <= to:
 			return hadLeader
 		case p.To <= (ledDoubt + ledGap).Milliseconds():

@@ -58,14 +58,14 @@ func (r *Replica) takeLostVote(ctx context.Context) error {
 	lost := awa.VoterSet{UIDs: []string{before.UID}, Since: r.newestVoters().Mark().Since}
 	return r.raft.Restart(func() error {
 		history, err := consensus.ReplaceVoters(r.list, lost)
-		switch {
-		case errors.Is(err, awa.ErrConflict): // the list has just changed
-		case err != nil:
-			return fmt.Errorf("become the only voter: %w", err)
-		default:
-			r.log.Warn("this server had the only vote, and took it again after a reinstall",
-				"node", before.Name, "old_uid", before.UID, "history", history, "state", r.list.State())
+		if errors.Is(err, awa.ErrConflict) { // the list has just changed
+			return nil
 		}
+		if err != nil {
+			return fmt.Errorf("become the only voter: %w", err)
+		}
+		r.log.Warn("this server had the only vote, and took it again after a reinstall",
+			"node", before.Name, "old_uid", before.UID, "history", history, "state", r.list.State())
 		return nil
 	})
 }
@@ -100,7 +100,8 @@ func (r *Replica) voteLost(ctx context.Context, before awa.Node) bool {
 		return false
 	}
 	probed := r.probeFromOthers(ctx, before)
-	return len(probed) > 0 && !slices.ContainsFunc(probed, func(p probeResult) bool { return !p.mine })
+	allReachUs := !slices.ContainsFunc(probed, func(p probeResult) bool { return !p.mine })
+	return len(probed) > 0 && allReachUs
 }
 
 // mayVote reports whether an agent may be a voter or has a longer list. A log alone does not count if

@@ -10,7 +10,8 @@ import (
 func (r *Replica) manage(ctx context.Context) error {
 	tick := time.NewTicker(r.cfg.Timing.Tick)
 	defer tick.Stop()
-	for known := ""; ; {
+	lastLeader := ""
+	for {
 		select {
 		case <-ctx.Done():
 			return nil
@@ -24,20 +25,33 @@ func (r *Replica) manage(ctx context.Context) error {
 		if leader != "" {
 			r.noteLeader()
 		}
-		switch {
-		case leader == known:
-		case leader == "":
-			r.log.Warn("there is no leader: the node list can't be changed")
-		default:
-			r.log.Info("the leader is known", "node", r.name(leader), "uid", leader)
+		if leader != lastLeader {
+			r.logLeader(leader)
 		}
-		known = leader
+		lastLeader = leader
 		r.handOverWhenCut(ctx)
-		for more := true; more && ctx.Err() == nil && r.IsLeader() && len(r.newerLists()) == 0; {
-			took, err := r.raft.ChangeVoters(ctx, r.agents())
-			if more = took && err == nil; err != nil && ctx.Err() == nil {
-				r.log.Info("can't change the voters yet", "error", err)
-			}
+		r.adjustVoters(ctx)
+	}
+}
+
+// logLeader logs a change of leader. uid is "" if there is none.
+func (r *Replica) logLeader(uid string) {
+	if uid == "" {
+		r.log.Warn("there is no leader: the node list can't be changed")
+		return
+	}
+	r.log.Info("the leader is known", "node", r.name(uid), "uid", uid)
+}
+
+// adjustVoters changes the voters step by step, while this agent leads and hears of no newer list.
+func (r *Replica) adjustVoters(ctx context.Context) {
+	for ctx.Err() == nil && r.IsLeader() && len(r.newerLists()) == 0 {
+		changed, err := r.raft.ChangeVoters(ctx, r.agents())
+		if err != nil && ctx.Err() == nil {
+			r.log.Info("can't change the voters yet", "error", err)
+		}
+		if err != nil || !changed {
+			return
 		}
 	}
 }

@@ -17,24 +17,26 @@ const leaderPoll = 100 * time.Millisecond
 // passOn forwards an edit to one agent after the other, until one returns a decision or there is a new
 // leader, possibly this agent. Submitting an edit again is safe because it has a key.
 func (r *Replica) passOn(ctx context.Context, e awa.ParsedEdit, hops int) (uint64, awa.Node, error) {
-	leader, failed := r.Leader(), error(consensus.ErrNotLeader)
-	replaced := func() bool { now := r.Leader(); return now != leader && now != "" }
+	leader := r.Leader()
+	var failed error = consensus.ErrNotLeader
 	for _, addr := range r.whoMayLead(hops) {
-		if ctx.Err() != nil || replaced() {
+		if ctx.Err() != nil || r.isReplaced(leader) {
 			break
 		}
-		attempt, end := context.WithTimeout(ctx, r.cfg.Timing.attempt())
+		attempt, cancel := context.WithTimeout(ctx, r.cfg.Timing.attempt())
 		go func() {
-			defer end()
-			for backoff.Wait(attempt, leaderPoll) == nil && (!replaced() || r.leaderAddr() == addr) {
-			}
+			defer cancel()
+			r.awaitOtherLeader(attempt, leader, addr)
 		}()
 		id, node, err := r.cfg.Peers.Edit(attempt, addr, e.Edit(), hops+1)
-		end()
+		cancel()
 		switch {
 		case err == nil && id > 0: // the leader pushes nothing to an agent that it takes for offline
 			theirs := ownList(r.list)
-			theirs.Position, theirs.uid, theirs.addr, theirs.at = awa.Position{State: id}, "", addr, time.Now()
+			theirs.Position = awa.Position{State: id}
+			theirs.uid = ""
+			theirs.addr = addr
+			theirs.at = time.Now()
 			r.note(addr, func(p *peer) { p.list = theirs })
 			r.syncIfBehind(theirs)
 			return id, node, nil
@@ -46,15 +48,32 @@ func (r *Replica) passOn(ctx context.Context, e awa.ParsedEdit, hops int) (uint6
 	return 0, awa.Node{}, failed
 }
 
+// isReplaced reports whether a leader is known, and is not the agent with the uid leader.
+func (r *Replica) isReplaced(leader string) bool {
+	current := r.Leader()
+	return current != leader && current != ""
+}
+
+// awaitOtherLeader returns when ctx ends, or when leader has been replaced by an agent that is not at addr.
+func (r *Replica) awaitOtherLeader(ctx context.Context, leader, addr string) {
+	for backoff.Wait(ctx, leaderPoll) == nil {
+		if r.isReplaced(leader) && r.leaderAddr() != addr {
+			return
+		}
+	}
+}
+
 // afterAttempt returns an edit's error after one more failed attempt. An unknown outcome stays unknown.
 func afterAttempt(before, failed error) error {
-	missing, unreached := errors.AsType[*awa.PingError](failed)
+	pingErr, unreached := errors.AsType[*awa.PingError](failed)
 	switch {
 	case errors.Is(failed, awa.ErrUnknownOutcome):
 		return failed
-	case unreached && missing.Stage == awa.StageReply:
+	case unreached && pingErr.Stage == awa.StageReply:
 		return consensus.UnknownOutcome(failed) // the edit was sent, but no reply arrived
-	case unreached, isTransient(failed), isRefusal(failed) && errors.Is(before, awa.ErrUnknownOutcome):
+	case unreached, isTransient(failed):
+		return before
+	case isRefusal(failed) && errors.Is(before, awa.ErrUnknownOutcome):
 		return before
 	case isRefusal(failed):
 		return failed
@@ -67,17 +86,30 @@ func afterAttempt(before, failed error) error {
 // or if hops is 2 or more.
 func (r *Replica) whoMayLead(hops int) []string {
 	var online, offline []string
-	for i, uid := range append([]string{r.Leader()}, r.Voters()...) {
-		if i == 1 && (hops > 1 || hops == 1 && len(online) > 0) {
-			break
+	add := func(uid string) {
+		addr := r.addr(uid)
+		isDuplicate := slices.Contains(online, addr) || slices.Contains(offline, addr)
+		if addr == "" || uid == r.uid || isDuplicate {
+			return
 		}
-		switch addr := r.addr(uid); {
-		case addr == "", uid == r.uid, slices.Contains(online, addr), slices.Contains(offline, addr):
-		case r.offline(uid):
+		if r.offline(uid) {
 			offline = append(offline, addr)
-		default:
+		} else {
 			online = append(online, addr)
 		}
+	}
+	leader := r.Leader()
+	voters := r.Voters()
+	add(leader)
+	leaderIsOnline := len(online) > 0
+	if hops > 1 {
+		return online
+	}
+	if hops == 1 && leaderIsOnline {
+		return online
+	}
+	for _, uid := range voters {
+		add(uid)
 	}
 	if hops > 0 {
 		return online

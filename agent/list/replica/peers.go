@@ -122,7 +122,9 @@ func (t peerTable) claims() (all []answer) {
 // newestVoters returns the newest voters that any agent of a history has named, or own if they are as new.
 func (t peerTable) newestVoters(h awa.History, own awa.VoterSet) awa.VoterSet {
 	for _, p := range t {
-		if a := p.answer; len(a.voters.UIDs) > 0 && a.history == h && a.voters.Mark().After(own.Mark()) {
+		a := p.answer
+		namesVoters := len(a.voters.UIDs) > 0 && a.history == h
+		if namesVoters && a.voters.Mark().After(own.Mark()) {
 			own = a.voters
 		}
 	}

@@ -32,40 +32,66 @@ const (
 // prepareVoters waits until the agent that e takes off the list has lost its vote, and the voters are
 // complete again. It fails if the remaining agents could not edit the list without a removed agent.
 func (r *Replica) prepareVoters(e awa.ParsedEdit) error {
-	nodes, to, removal := r.list.Nodes(), e.Node(), e.Edit().Action == awa.Delete
+	nodes := r.list.Nodes()
+	to := e.Node()
 	i := slices.IndexFunc(nodes, func(n awa.Node) bool { return n.ID == to.ID && n.UID != "" })
-	if seen := e.Edit().IfChanged; i < 0 || seen != 0 && seen != nodes[i].Changed { // it will be refused
+	if i < 0 {
 		return nil
 	}
-	old, within, until := nodes[i], leaveWithin, time.Now().Add(planFor)
-	votes := func() bool { return slices.Contains(r.list.Meta().Voters.UIDs, old.UID) }
+	old := nodes[i]
+	if expected := e.Edit().IfChanged; expected != 0 && expected != old.Changed { // it will be refused
+		return nil
+	}
+	isRemoval := e.Edit().Action == awa.Delete
+	isReplacement := e.Edit().Action == awa.Update && to.UID != "" && to.UID != old.UID && to.UID != r.uid
+	agentsRemain := slices.ContainsFunc(nodes, func(n awa.Node) bool { return n.UID != "" && n.ID != old.ID })
+	until := time.Now().Add(planFor)
+	var within time.Duration
 	switch {
-	case removal && votes() && slices.ContainsFunc(nodes, func(n awa.Node) bool { return n.UID != "" && n.ID != old.ID }):
-	case e.Edit().Action == awa.Update && to.UID != "" && to.UID != old.UID && to.UID != r.uid:
-		r.note(to.UID, func(p *peer) { p.plan = plan{to.Addr(), until} })
+	case isRemoval && r.isVoter(old.UID) && agentsRemain:
+		within = leaveWithin
+	case isReplacement:
+		r.note(to.UID, func(p *peer) { p.plan = plan{addr: to.Addr(), until: until} })
 		within = succeedWithin
 	default:
 		return nil
 	}
-	r.note(old.UID, func(p *peer) { p.plan = plan{"", until} })
+	r.note(old.UID, func(p *peer) { p.plan = plan{addr: "", until: until} })
 	ctx, cancel := context.WithTimeout(context.Background(), within) // also if the client gives up: the edit may still be made
 	defer cancel()
 	backoff.Poll(ctx, 5*time.Millisecond, 100*time.Millisecond, func() bool {
 		wake(r.wakeManager) // don't wait for the next tick
-		voters, online := len(r.list.Meta().Voters.UIDs), 0
-		for _, a := range r.agents() {
-			if a.Listed && a.Online {
-				online++
-			}
+		voters := len(r.list.Meta().Voters.UIDs)
+		online := r.countOnlineAgents()
+		if !r.IsLeader() {
+			return true
 		}
 		// An even number is transitional and tolerates fewer failures.
-		return !r.IsLeader() || !votes() && voters%2 == 1 && (removal || voters >= consensus.TargetVoters(online))
+		if r.isVoter(old.UID) || voters%2 == 0 {
+			return false
+		}
+		return isRemoval || voters >= consensus.TargetVoters(online)
 	})
-	if removal && votes() && len(r.list.Meta().Voters.UIDs) <= 2 && r.IsLeader() {
+	keptVote := isRemoval && r.isVoter(old.UID)
+	if keptVote && len(r.list.Meta().Voters.UIDs) <= 2 && r.IsLeader() {
 		return awa.Faultf(awa.ErrConflict, "%s has the only vote: try again when another agent has been online for "+
 			"%v, or remove the others first", old.Name, r.cfg.Timing.Settle)
 	}
 	return nil
+}
+
+// isVoter reports whether the stored voters include an agent.
+func (r *Replica) isVoter(uid string) bool { return slices.Contains(r.list.Meta().Voters.UIDs, uid) }
+
+// countOnlineAgents returns how many agents are online and listed, as they are after the pending edits.
+func (r *Replica) countOnlineAgents() int {
+	online := 0
+	for _, a := range r.agents() {
+		if a.Listed && a.Online {
+			online++
+		}
+	}
+	return online
 }
 
 // maxVoterRTT is the longest round trip from the leader at which an agent gets a vote. Voters ask each other over new
@@ -74,7 +100,9 @@ const maxVoterRTT = 300 * time.Millisecond
 
 // agents describes all current and possible voters by uid, as they are after the pending edits.
 func (r *Replica) agents() map[string]consensus.Agent {
-	all, nodes, now := map[string]consensus.Agent{}, r.list.Nodes(), time.Now()
+	all := map[string]consensus.Agent{}
+	nodes := r.list.Nodes()
+	now := time.Now()
 	voters := r.list.Meta().Voters.UIDs
 	for _, uid := range voters {
 		all[uid] = consensus.Agent{Online: r.peer(uid).callsFrom(now) != ""}
@@ -94,17 +122,21 @@ func (r *Replica) agents() map[string]consensus.Agent {
 	}
 	r.mu.Lock()
 	for uid, p := range r.peers {
-		if a := all[uid]; now.Before(p.plan.until) {
-			if a.Listed = p.plan.addr != ""; a.Listed {
-				a.Online, a.For = true, max(a.For, r.cfg.Timing.Settle)
-			}
-			all[uid] = a
+		if !now.Before(p.plan.until) {
+			continue
 		}
+		a := all[uid]
+		a.Listed = p.plan.addr != ""
+		if a.Listed {
+			a.Online = true
+			a.For = max(a.For, r.cfg.Timing.Settle)
+		}
+		all[uid] = a
 	}
 	r.mu.Unlock()
 	// A majority should not depend on ephemeral nodes, so they vote only if no other agent can.
-	lasting := func(n awa.Node) bool { return n.Ephemeral == "" && all[n.UID].Listed && all[n.UID].Online }
-	if slices.ContainsFunc(nodes, lasting) {
+	isPermanentCandidate := func(n awa.Node) bool { return n.Ephemeral == "" && all[n.UID].Listed && all[n.UID].Online }
+	if slices.ContainsFunc(nodes, isPermanentCandidate) {
 		for _, n := range nodes {
 			if a := all[n.UID]; a.Listed && n.Ephemeral != "" {
 				a.Listed = false

@@ -24,9 +24,11 @@ func (r *Replica) Push(c awa.Change) (applied bool, err error) {
 		return false, r.list.Apply([]awa.Change{c}) // fails if the stored change differs
 	}
 	next := r.list.State() + 1
-	if c.ID == next && r.await(context.Background(), c.ID, newsWithin) == nil {
-		err := r.list.Apply([]awa.Change{c}) // fails if the change that arrived differs
-		return err == nil, err
+	if c.ID == next {
+		if err := r.await(context.Background(), c.ID, newsWithin); err == nil {
+			err := r.list.Apply([]awa.Change{c}) // fails if the change that arrived differs
+			return err == nil, err
+		}
 	}
 	return false, awa.Faultf(awa.ErrGap, "change %d can't follow change %d yet: the agent fetches it from the leader",
 		c.ID, next-1)
@@ -41,42 +43,68 @@ const newsWithin = 400 * time.Millisecond
 func (r *Replica) pushNews(ctx context.Context) error {
 	var all errgroup.Group
 	all.SetLimit(asksInFlight)
-	for at := r.list.State(); ctx.Err() == nil; {
-		grown := r.await(ctx, at+1, r.cfg.Timing.Tick) == nil
-		if at = r.list.State(); !r.IsLeader() {
+	state := r.list.State()
+	for ctx.Err() == nil {
+		grown := r.await(ctx, state+1, r.cfg.Timing.Tick) == nil
+		state = r.list.State()
+		if !r.IsLeader() {
 			continue
 		}
 		for _, n := range r.list.Nodes() {
-			// An offline agent asks when it is back.
-			if n.UID != "" && (!grown || n.UID == r.uid || r.offline(n.UID)) || n.Kind() != awa.KindAgent {
+			if !r.needsPush(n, grown) {
 				continue
 			}
-			key, start := cmp.Or(n.UID, n.Addr()), false
+			key := cmp.Or(n.UID, n.Addr())
+			start := false
 			r.note(key, func(p *peer) {
 				if n.UID != "" {
-					p.due = at
+					p.due = state
 				}
-				start = !p.pushing && p.due > 0 && p.due <= at
-				p.pushing = p.pushing || start
+				if !p.pushing && p.isDue(state) {
+					p.pushing = true
+					start = true
+				}
 			})
 			if start {
-				all.Go(func() error { r.pushDue(ctx, key, n.Addr()); return nil })
+				all.Go(func() error {
+					r.pushDue(ctx, key, n.Addr())
+					return nil
+				})
 			}
 		}
 	}
 	return all.Wait()
 }
 
+// needsPush reports whether a push to a node may be due. grown is set if the list has just grown.
+func (r *Replica) needsPush(n awa.Node, grown bool) bool {
+	if n.Kind() != awa.KindAgent {
+		return false
+	}
+	if n.UID == "" { // it may run the original program
+		return true
+	}
+	return grown && n.UID != r.uid && !r.offline(n.UID) // an offline agent asks when it is back
+}
+
+// isDue reports whether a list with this state has the next change to push to p.
+func (p peer) isDue(state uint64) bool { return p.due > 0 && p.due <= state }
+
 // pushDue pushes to one server until no change is due or a push fails.
 func (r *Replica) pushDue(ctx context.Context, key, addr string) {
-	for again := true; again; {
+	hasUID := key != addr
+	again := true
+	for again {
 		id := r.peer(key).due
 		err := r.push(ctx, addr, id)
+		fetchesItself := hasUID && errors.Is(err, awa.ErrGap)
 		r.note(key, func(p *peer) { // under the lock, or pushNews could skip the server for a new change
-			if p.due = max(p.due, id+1); err != nil && (key == addr || !errors.Is(err, awa.ErrGap)) {
+			if err == nil || fetchesItself {
+				p.due = max(p.due, id+1)
+			} else {
 				p.due = 0
 			}
-			again = p.due > 0 && p.due <= r.list.State() && r.IsLeader()
+			again = p.isDue(r.list.State()) && r.IsLeader()
 			p.pushing = again
 		})
 	}
@@ -90,7 +118,8 @@ func (r *Replica) push(ctx context.Context, addr string, id uint64) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
-	if err = r.cfg.Peers.Push(ctx, addr, changes[0]); err != nil {
+	err = r.cfg.Peers.Push(ctx, addr, changes[0])
+	if err != nil {
 		r.log.Debug("a push failed", "to", addr, "change", id, "error", err)
 	}
 	return err

@@ -18,9 +18,11 @@ func (r *Replica) reconcile(ctx context.Context) error {
 	if tried, err := r.followHistory(ctx, others); tried || err != nil {
 		return err
 	}
-	leader, conflict := r.Leader(), awa.Condition{}
+	leader := r.Leader()
+	var conflict awa.Condition
 	diverged := func(l peerList) bool { return r.compareLists(l) == awa.Diverged }
-	switch i := slices.IndexFunc(others, func(l peerList) bool { return l.uid == leader }); {
+	i := slices.IndexFunc(others, func(l peerList) bool { return l.uid == leader })
+	switch {
 	case leader == "":
 		if slices.ContainsFunc(others, diverged) {
 			conflict = r.undecidedConflict()
@@ -30,9 +32,9 @@ func (r *Replica) reconcile(ctx context.Context) error {
 			r.log.Warn("this leader's node list contradicts the other voters': handing over")
 			r.HandOver()
 		}
-	case i >= 0 && (diverged(others[i]) || others[i].State > r.list.State()):
-		// The local list may have another node in the leader's place.
-		if tried, err := r.followLeader(ctx, leader, cmp.Or(r.addr(leader), others[i].addr)); tried || err != nil {
+	case i >= 0 && r.mayConflict(others[i]):
+		addr := cmp.Or(r.addr(leader), others[i].addr) // the local list may have another node in the leader's place
+		if tried, err := r.followLeader(ctx, leader, addr); tried || err != nil {
 			return err
 		}
 	}
@@ -40,10 +42,19 @@ func (r *Replica) reconcile(ctx context.Context) error {
 	return nil
 }
 
+// mayConflict reports whether a list has diverged from ours, or is longer and so can't be compared here.
+func (r *Replica) mayConflict(l peerList) bool {
+	return r.compareLists(l) == awa.Diverged || l.State > r.list.State()
+}
+
 // followLeader switches to the leader's list if the two lists conflict.
 func (r *Replica) followLeader(ctx context.Context, uid, addr string) (tried bool, err error) {
 	self, err := r.ping(ctx, addr)
-	if err != nil || self.UID != uid || self.Leader != uid || !r.ours(self.Cluster, self.History) {
+	if err != nil {
+		return false, nil
+	}
+	stillLeads := self.UID == uid && self.Leader == uid
+	if !stillLeads || !r.ours(self.Cluster, self.History) {
 		return false, nil
 	}
 	if r.newestVoters().Mark().After(self.VoterSet().Mark()) { // that leader must follow
@@ -64,7 +75,10 @@ func (r *Replica) alone() bool { return holdsOnly(r.list.Nodes(), r.uid) }
 
 // holdsOnly reports whether nodes is empty or has only the agent with uid.
 func holdsOnly(nodes []awa.Node, uid string) bool {
-	return len(nodes) == 0 || len(nodes) == 1 && nodes[0].UID == uid
+	if len(nodes) == 0 {
+		return true
+	}
+	return len(nodes) == 1 && nodes[0].UID == uid
 }
 
 // rebase switches to another agent's list. It saves the changes after the common prefix to a file and
@@ -95,9 +109,14 @@ func (r *Replica) rebase(ctx context.Context, addr string, to awa.Self, why awa.
 	}
 	r.mu.Lock()
 	for _, p := range r.peers { // these fields refer to the old list
-		p.answer.leader, p.answer.voters, p.elsewhere = "", awa.VoterSet{}, ""
+		p.answer.leader = ""
+		p.answer.voters = awa.VoterSet{}
+		p.elsewhere = ""
 	}
-	r.ledSince, r.ledUntil, r.conflict, r.heardNewer = time.Now(), time.Now(), awa.Condition{}, true
+	r.ledSince = time.Now()
+	r.ledUntil = time.Now()
+	r.conflict = awa.Condition{}
+	r.heardNewer = true
 	r.mu.Unlock()
 	r.askAgain()
 	r.Answered(addr, to) // it may be ahead
@@ -115,7 +134,10 @@ func (r *Replica) continues(earlier awa.Position) bool {
 
 // switchTo cuts the list back to a state and assigns it to another agent's history. Raft must be stopped.
 func (r *Replica) switchTo(at uint64, to awa.Self, why string) error {
-	m := awa.Meta{Cluster: to.Cluster, History: to.History, Fork: *cmp.Or(to.Fork, &awa.Position{}), Voters: to.VoterSet()}
+	m := awa.Meta{Cluster: to.Cluster, History: to.History, Voters: to.VoterSet()}
+	if to.Fork != nil {
+		m.Fork = *to.Fork
+	}
 	m.Voters.Term = 0
 	if err := r.list.Rebase(r.list.State(), at, m, why); err != nil {
 		return err

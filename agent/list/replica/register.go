@@ -35,11 +35,13 @@ type registrar struct {
 // agent has the entry or after this agent was removed (see holder.go). It then watches the entry, and
 // registers again if the agent switches lists. It returns when ctx ends.
 func (r *Replica) StayRegistered(ctx context.Context) error {
-	return (&registrar{Replica: r, rejoin: r.cfg.Rejoin, takeOver: r.cfg.TakeOver}).run(ctx)
+	reg := &registrar{Replica: r, rejoin: r.cfg.Rejoin, takeOver: r.cfg.TakeOver}
+	return reg.run(ctx)
 }
 
 func (r *registrar) run(ctx context.Context) error {
-	for pauses := backoff.New(registerPause, maxRegisterPause); ; {
+	pauses := backoff.New(registerPause, maxRegisterPause)
+	for {
 		edit, why, err := r.registration(ctx)
 		switch {
 		case err != nil:
@@ -56,9 +58,10 @@ func (r *registrar) run(ctx context.Context) error {
 			if registered {
 				continue
 			}
-		case !r.upToDate(ctx):
-			continue
-		default:
+		default: // the local list has this agent as configured
+			if !r.upToDate(ctx) {
+				continue
+			}
 			if err := r.watchEntry(ctx); err != nil {
 				return err
 			}
@@ -87,11 +90,12 @@ func (r *Replica) register(ctx context.Context, edit awa.ParsedEdit) (bool, erro
 	}
 	// The edit was not decided, or was refused because the local list is stale.
 	r.log.Warn("not registered yet, trying again", "error", err)
-	switch _, listed := r.list.Agent(r.uid); {
-	case listed:
-	case len(r.newerLists()) > 0: // they may have this agent
+	if _, listed := r.list.Agent(r.uid); listed {
+		return false, nil
+	}
+	if len(r.newerLists()) > 0 { // they may have this agent
 		r.setUnregistered(awa.Condition{})
-	default: // replaces any earlier reason
+	} else { // replaces any earlier reason
 		r.setUnregistered(r.notRegistered(err))
 	}
 	return false, nil
@@ -115,7 +119,8 @@ const (
 // watchEntry watches this agent's entry until the entry is removed or the agent switches lists. It
 // does not undo a manual address change, because the new address may be an alias of this server.
 func (r *registrar) watchEntry(ctx context.Context) error {
-	want, began := r.cfg.Node, ownList(r.list)
+	want := r.cfg.Node
+	initial := ownList(r.list)
 	renamed, err := r.serverRenamed(want)
 	if err != nil {
 		return err
@@ -131,22 +136,29 @@ func (r *registrar) watchEntry(ctx context.Context) error {
 			"cluster_name", r.cfg.ClusterName,
 			"remedy", "to change it, run awa-agent cluster name "+command.Quote(r.cfg.ClusterName))
 	}
-	for looked := (time.Time{}); ; {
-		n, ok := r.list.Agent(r.uid)
+	var lastPing time.Time
+	for {
+		n, listed := r.list.Agent(r.uid)
+		if !listed {
+			return nil
+		}
+		switchedLists := r.list.State() < initial.State || r.compareLists(initial) != ""
 		switch {
-		case !ok, r.list.State() < began.State, r.compareLists(began) != "":
+		case switchedLists:
 			return nil
 		case n.Addr() == want.Addr():
 			if n.Key() == want.Key() {
 				renamed = awa.Condition{}
 			}
 			r.setUnregistered(renamed)
-		case time.Since(looked) >= elsewherePoll:
+		case time.Since(lastPing) >= elsewherePoll:
 			r.setUnregistered(r.entryElsewhere(ctx, n, want))
-			looked = time.Now()
+			lastPing = time.Now()
 		}
-		if (r.rejoin || r.takeOver) && !r.raft.HoldsMore() { // otherwise the entry may be removed already
-			r.rejoin, r.takeOver = false, false
+		hasOverride := r.rejoin || r.takeOver
+		if hasOverride && !r.raft.HoldsMore() { // otherwise the entry may be removed already
+			r.rejoin = false
+			r.takeOver = false
 		}
 		if err := r.awaitList(ctx, entryPoll); err != nil {
 			return err
@@ -175,7 +187,8 @@ func (r *Replica) serverRenamed(want awa.Node) (awa.Condition, error) {
 
 // entryElsewhere returns the problem, if any, with an entry whose address differs from this agent's.
 func (r *Replica) entryElsewhere(ctx context.Context, entry, want awa.Node) awa.Condition {
-	switch who, _ := r.whoAnswers(ctx, entry); who {
+	who, _ := r.whoAnswers(ctx, entry)
+	switch who {
 	case thisProcess:
 		return awa.Condition{}
 	case itsAgent:
@@ -186,8 +199,10 @@ func (r *Replica) entryElsewhere(ctx context.Context, entry, want awa.Node) awa.
 
 // setUnregistered records why this agent is not registered as configured. The zero Condition clears the reason.
 func (r *Replica) setUnregistered(why awa.Condition) {
-	switch before := r.set(&r.unregistered, why); {
-	case why.Code != "" && (why.Code != before.Code || why.Text != before.Text):
+	before := r.set(&r.unregistered, why)
+	changed := why.Code != before.Code || why.Text != before.Text
+	switch {
+	case why.Code != "" && changed:
 		r.log.Warn("not registered as configured", "code", string(why.Code), "why", why.Text)
 	case why.Code == "" && before.Code != "":
 		r.log.Info("registered as configured again", "code", string(before.Code))
@@ -208,22 +223,26 @@ func (r *Replica) upToDate(ctx context.Context) bool {
 	for _, n := range r.otherAgents() {
 		addrs = append(addrs, n.Addr())
 	}
-	had, answers := r.list.State(), r.pingAll(ctx, addrs[:min(len(addrs), levelAsked)])
-	if !slices.ContainsFunc(answers, func(a pinged) bool { return a.State > had && r.ours(a.Cluster, a.History) }) {
+	state := r.list.State()
+	answers := r.pingAll(ctx, addrs[:min(len(addrs), levelAsked)])
+	isAhead := func(a pinged) bool { return a.State > state && r.ours(a.Cluster, a.History) }
+	if !slices.ContainsFunc(answers, isAhead) {
 		return true
 	}
-	r.await(ctx, had+1, levelWait) // not their state, which could be wrong
-	return r.list.State() == had
+	r.await(ctx, state+1, levelWait) // not their state, which could be wrong
+	return r.list.State() == state
 }
 
 // registration returns the edit that registers this agent, or why the agent must wait, or neither if
 // it is registered.
 func (r *registrar) registration(ctx context.Context) (e *awa.ParsedEdit, why awa.Condition, err error) {
-	nodes, want := r.list.Nodes(), r.cfg.Node
+	nodes := r.list.Nodes()
+	want := r.cfg.Node
 	byUID := slices.IndexFunc(nodes, func(n awa.Node) bool { return n.UID == r.uid })
 	byName := slices.IndexFunc(nodes, func(n awa.Node) bool { return n.Key() == want.Key() })
 	if byUID >= 0 {
-		want.Name, byName = nodes[byUID].Name, byUID
+		want.Name = nodes[byUID].Name
+		byName = byUID
 	}
 	if byUID >= 0 && nodes[byUID].Addr() == want.Addr() {
 		old := nodes[byUID]
@@ -232,8 +251,9 @@ func (r *registrar) registration(ctx context.Context) (e *awa.ParsedEdit, why aw
 		}
 		return e, awa.Condition{}, err
 	}
-	planned := byName >= 0 && nodes[byName].UID == ""
-	if byUID < 0 && !planned && !r.rejoin && !r.takeOver {
+	addedByHand := byName >= 0 && nodes[byName].UID == ""
+	hasOverride := r.rejoin || r.takeOver
+	if byUID < 0 && !addedByHand && !hasOverride {
 		if why, err := r.removed(want); why.Code != "" || err != nil {
 			return nil, why, err
 		}
@@ -263,29 +283,34 @@ func (r *Replica) newClusterName() string {
 // removed returns a condition if this agent's entry was removed from the list, naming who removed it.
 // The agent must then not register again by itself.
 func (r *Replica) removed(want awa.Node) (awa.Condition, error) {
-	var entry uint64 // the node that had this agent's uid last
-	var last awa.Change
+	var nodeID uint64      // the node that has this agent's uid, as of the change being read
+	var removal awa.Change // the change that removed that node, unless this agent has registered again
 	err := consensus.EachChange(r.list, r.list.State(), func(c awa.Change) {
-		if entry == 0 && !strings.Contains(c.Data, r.uid) {
+		if nodeID == 0 && !strings.Contains(c.Data, r.uid) {
 			return
 		}
 		n, _, _, err := c.Node()
+		if err != nil {
+			return
+		}
 		switch {
-		case err != nil:
 		case c.Action == awa.Delete:
-			if n.ID == entry {
-				last, entry = c, 0
+			if n.ID == nodeID {
+				removal = c
+				nodeID = 0
 			}
 		case n.UID == r.uid:
-			last, entry = awa.Change{}, n.ID
-		case n.ID == entry:
-			last, entry = awa.Change{}, 0 // another agent took the node over
+			removal = awa.Change{}
+			nodeID = n.ID
+		case n.ID == nodeID: // another agent took the node over
+			removal = awa.Change{}
+			nodeID = 0
 		}
 	})
-	if err != nil || last.ID == 0 {
+	if err != nil || removal.ID == 0 {
 		return awa.Condition{}, err
 	}
-	_, by, at, err := last.Node()
+	_, by, at, err := removal.Node()
 	if err != nil || by == awa.ByExpiry { // an expired node may come back
 		return awa.Condition{}, nil
 	}
@@ -295,8 +320,13 @@ func (r *Replica) removed(want awa.Node) (awa.Condition, error) {
 // registrationEdit returns the edit that changes entry old to want, with this agent's uid. old is zero
 // for a new entry. want has the configured labels and Ephemeral.
 func (r *Replica) registrationEdit(a awa.Action, old, want awa.Node) (*awa.ParsedEdit, error) {
-	fields := map[string]any{"name": want.Name, "host": want.Host, "port": want.Port, "uid": r.uid, "by": "agent " +
-		want.Name}
+	fields := map[string]any{
+		"name": want.Name,
+		"host": want.Host,
+		"port": want.Port,
+		"uid":  r.uid,
+		"by":   "agent " + want.Name,
+	}
 	if a == awa.Update {
 		fields["id"] = old.ID
 	}
@@ -306,7 +336,9 @@ func (r *Replica) registrationEdit(a awa.Action, old, want awa.Node) (*awa.Parse
 		}
 	}
 	if n := old.Configure(want.Labels, want.Ephemeral); !n.ConfiguredAs(old) {
-		fields["labels"], fields["ephemeral"], fields["configured"] = n.Labels, n.Ephemeral, n.Configured
+		fields["labels"] = n.Labels
+		fields["ephemeral"] = n.Ephemeral
+		fields["configured"] = n.Configured
 	}
 	if name := r.newClusterName(); name != "" {
 		fields["cluster_name"] = name

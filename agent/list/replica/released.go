@@ -15,7 +15,8 @@ import (
 // leader. The claim is true if that same process led them and took their votes away.
 func (r *Replica) distrusts(self awa.Self) bool {
 	voters := self.VoterSet()
-	isReleased, claimsAlone := voters.Since == 0, slices.Equal(voters.UIDs, []string{self.UID})
+	isReleased := voters.Since == 0
+	claimsAlone := slices.Equal(voters.UIDs, []string{self.UID})
 	if !isReleased || !claimsAlone || len(r.list.Meta().Voters.UIDs) < 2 {
 		return false
 	}
@@ -36,5 +37,8 @@ func (r *Replica) hasOlderVoters(from awa.Caller) bool {
 	}
 	// A candidate's log can have newer voters than it reports, so only a leader is compared.
 	self := answers[0]
-	return self.Leader == self.UID && (r.distrusts(self) || r.list.Meta().Voters.Mark().After(self.VoterSet().Mark()))
+	if self.Leader != self.UID {
+		return false
+	}
+	return r.distrusts(self) || r.list.Meta().Voters.Mark().After(self.VoterSet().Mark())
 }

@@ -104,7 +104,9 @@ type Timing struct {
 // WithDefaults returns the timing with a default in place of each zero field.
 func (t Timing) WithDefaults() Timing {
 	return Timing{
-		Timing: t.Timing.WithDefaults(), Move: cmp.Or(t.Move, 30*time.Second), Vacate: cmp.Or(t.Vacate, 5*time.Minute),
+		Timing:   t.Timing.WithDefaults(),
+		Move:     cmp.Or(t.Move, 30*time.Second),
+		Vacate:   cmp.Or(t.Vacate, 5*time.Minute),
 		Patience: cmp.Or(t.Patience, 8*time.Second),
 	}
 }
@@ -154,8 +156,18 @@ type Replica struct {
 func New(cfg Config) *Replica {
 	cfg.Timing = cfg.Timing.WithDefaults()
 	now := time.Now()
-	r := &Replica{cfg: cfg, list: cfg.List, log: cfg.Log, uid: cfg.List.Meta().UID, started: now, peers: peerTable{},
-		wakeManager: make(chan struct{}, 1), wakeSync: make(chan struct{}, 1), ledSince: now, ledUntil: now}
+	r := &Replica{
+		cfg:         cfg,
+		list:        cfg.List,
+		log:         cfg.Log,
+		uid:         cfg.List.Meta().UID,
+		started:     now,
+		peers:       peerTable{},
+		wakeManager: make(chan struct{}, 1),
+		wakeSync:    make(chan struct{}, 1),
+		ledSince:    now,
+		ledUntil:    now,
+	}
 	r.led.load(cfg.Dir)
 	r.raft = consensus.New(consensus.Config{
 		List: cfg.List, Dial: r.dial, Ask: r.ask, Name: r.name, Timing: cfg.Timing.Timing, Log: cfg.Log,
@@ -180,8 +192,8 @@ func (r *Replica) Run(ctx context.Context) error {
 		err = group.Wait()
 	}
 	r.raft.Disk.Close()
-	if slow := r.raft.Stop(700 * time.Millisecond); slow != nil { // acknowledged edits are already on disk
-		r.log.Info("the replication did not end in time", "error", slow)
+	if err := r.raft.Stop(700 * time.Millisecond); err != nil { // acknowledged edits are already on disk
+		r.log.Info("the replication did not end in time", "error", err)
 	}
 	if errors.Is(err, consensus.ErrEnding) { // ctx has ended
 		return nil
@@ -209,15 +221,21 @@ func (r *Replica) IsLeader() bool { return r.raft.IsLeader() }
 
 // Describe fills in the replication fields of a ping answer.
 func (r *Replica) Describe(self *awa.Self) {
-	m, own := r.list.Meta(), ownList(r.list)
-	self.UID, self.Cluster, self.History, self.State, self.Digest = own.uid, own.cluster, own.history, own.State, own.Digest
+	m := r.list.Meta()
+	own := ownList(r.list)
+	self.UID = own.uid
+	self.Cluster = own.cluster
+	self.History = own.history
+	self.State = own.State
+	self.Digest = own.Digest
 	if m.Fork != (awa.Position{}) {
 		self.Fork = &m.Fork
 	}
 	for _, c := range r.ownConditions() {
 		self.Health = append(self.Health, c.Code)
 	}
-	self.Leader, self.Led = r.Leader(), uint64(r.ledFor().Seconds())
+	self.Leader = r.Leader()
+	self.Led = uint64(r.ledFor().Seconds())
 	self.LogTerm, self.LogIndex = r.raft.Last()
 	if v := m.Voters; v.Index > 0 {
 		v.Since = v.Mark().Since // 0 would mean a released version

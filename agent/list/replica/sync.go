@@ -47,7 +47,8 @@ func (r *Replica) keepUp(ctx context.Context) error {
 // sources returns the addresses of agents that are ahead. The leader comes first, because no agent can
 // be ahead of it, or last if it is offline.
 func (r *Replica) sources() (all []string) {
-	own, leader := ownList(r.list), r.leaderAddr()
+	own := ownList(r.list)
+	leader := r.leaderAddr()
 	for _, l := range r.otherLists() {
 		if l.shares(own) && l.State > own.State && len(all) < maxSources {
 			all = append(all, cmp.Or(r.addr(l.uid), l.addr))
@@ -72,8 +73,8 @@ func (r *Replica) sources() (all []string) {
 // syncAny asks the sources in turn until the list has grown or the leader has answered. A hung agent
 // delays the next by at most hedge.
 func (r *Replica) syncAny(ctx context.Context, sources []string) {
-	ctx, enough := context.WithCancel(ctx)
-	defer enough()
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
 	var all sync.WaitGroup
 	defer all.Wait()
 	for _, addr := range sources {
@@ -84,7 +85,7 @@ func (r *Replica) syncAny(ctx context.Context, sources []string) {
 		all.Go(func() {
 			defer close(ended)
 			if r.sync(ctx, addr) {
-				enough()
+				cancel()
 			}
 		})
 		select {
@@ -98,19 +99,22 @@ func (r *Replica) syncAny(ctx context.Context, sources []string) {
 func (r *Replica) sync(ctx context.Context, addr string) bool {
 	before := r.list.State()
 	err := pull(ctx, r.cfg, addr)
+	if err == nil {
+		return r.list.State() > before || addr == r.leaderAddr()
+	}
 	isLoggedElsewhere := errors.Is(err, awa.ErrDiverged) || r.raft.Disk.Failed(err) // by reconcile, or by the disk
-	if err != nil && !isLoggedElsewhere && ctx.Err() == nil {
+	if !isLoggedElsewhere && ctx.Err() == nil {
 		r.log.Warn("sync failed, the next ping tries again", "from", addr, "error", err)
 	}
-	return err == nil && (r.list.State() > before || addr == r.leaderAddr())
+	return false
 }
 
 // pull adds the changes that another agent has to the list, page by page, unless Raft writes the list.
 func pull(ctx context.Context, cfg Config, addr string) error {
 	for {
 		since := cfg.List.Position()
-		asking, cancel := context.WithTimeout(ctx, syncTimeout)
-		got, err := cfg.Peers.Sync(asking, addr, since, page)
+		pageCtx, cancel := context.WithTimeout(ctx, syncTimeout)
+		got, err := cfg.Peers.Sync(pageCtx, addr, since, page)
 		cancel()
 		m := cfg.List.Meta()
 		if err != nil || m.Index > 0 {
@@ -121,11 +125,14 @@ func pull(ctx context.Context, cfg Config, addr string) error {
 				got.Cluster, got.History, m.Cluster, m.History)
 		}
 		err = cfg.List.Apply(translated(cfg.List, got).Changes)
-		if _, refused := errors.AsType[*awa.Fault](err); err != nil && !refused {
-			err = fmt.Errorf("write the changes to the local disk: %w", err)
-		}
-		if now := cfg.List.State(); err != nil || now == since.State || now >= got.State {
+		if _, refused := errors.AsType[*awa.Fault](err); refused {
 			return err
+		}
+		if err != nil {
+			return fmt.Errorf("write the changes to the local disk: %w", err)
+		}
+		if state := cfg.List.State(); state == since.State || state >= got.State {
+			return nil
 		}
 	}
 }

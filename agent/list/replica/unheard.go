@@ -33,7 +33,8 @@ func (r *Replica) askUnheard(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), distantPing) // other edits rely on this round
 	defer cancel()
 	r.pingAll(ctx, r.unheard())
-	r.asking.term, r.asking.ended = term, time.Now()
+	r.asking.term = term
+	r.asking.ended = time.Now()
 }
 
 // askAgain makes the next askUnheard ask, because the list may have agents that it has not asked yet.
