@@ -59,9 +59,11 @@ const maxLinks = 40
 // components, so the result can't go stale. rulerOf creates missing directories. If root owns the
 // whole path, a directory whose entries other users can replace is an error.
 func rulerOf(path string) (uid, gid int, err error) {
-	at, links := "/", 0
+	at := "/"
+	links := 0
 	loose := "" // the first root-owned directory that other users can change
-	for names := split(path); len(names) > 0; {
+	names := split(path)
+	for len(names) > 0 {
 		next := filepath.Join(at, names[0]) // at has no symlinks, so ".." is its parent
 		names = names[1:]
 		info, err := os.Lstat(next)
@@ -80,7 +82,8 @@ func rulerOf(path string) (uid, gid int, err error) {
 			return int(stat.Uid), int(stat.Gid), nil
 		case info.Mode()&fs.ModeSymlink != 0:
 			to, err := os.Readlink(next)
-			if links++; err == nil && links > maxLinks {
+			links++
+			if err == nil && links > maxLinks {
 				err = &fs.PathError{Op: "open", Path: path, Err: syscall.ELOOP}
 			}
 			if err != nil {
@@ -113,7 +116,9 @@ func shared(info fs.FileInfo, stat *syscall.Stat_t, last bool) bool {
 	if mode&fs.ModeSticky != 0 && !last {
 		return false
 	}
-	return mode.Perm()&0o002 != 0 || mode.Perm()&0o020 != 0 && stat.Gid != 0
+	worldWritable := mode.Perm()&0o002 != 0
+	groupWritable := mode.Perm()&0o020 != 0 && stat.Gid != 0
+	return worldWritable || groupWritable
 }
 
 func split(path string) []string {

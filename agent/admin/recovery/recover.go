@@ -65,7 +65,8 @@ func Recover(ctx context.Context, dataDir string, ask Ping, force bool) (done Re
 		return done, empty
 	}
 	found := survey(ctx, m, st.Nodes(), ask)
-	done.Answered, done.Silent = found.answered, found.silent
+	done.Answered = found.answered
+	done.Silent = found.silent
 	if !force {
 		if err := found.mayRecover(st); err != nil {
 			return done, err
@@ -89,7 +90,8 @@ func Running(ctx context.Context, set awa.ChangeSet, ask Ping, force bool) (name
 	}
 	found := survey(ctx, awa.Meta{Cluster: set.Cluster}, list.Nodes(), ask)
 	names = append(found.answered, found.refused...)
-	if err := found.beyondReach("this server"); err != nil && len(names) == 0 && !force {
+	mustRuleOut := len(names) == 0 && !force
+	if err := found.beyondReach("this server"); err != nil && mustRuleOut {
 		return nil, 0, fmt.Errorf("%w; nothing was changed (--force restores the backup anyway, if they are lost for good)", err)
 	}
 	return names, max(set.History.Epoch, found.epoch), nil
@@ -114,7 +116,8 @@ func survey(ctx context.Context, m awa.Meta, nodes []awa.Node, ask Ping) (s surv
 	defer cancel()
 	nodes = slices.DeleteFunc(slices.Clone(nodes), func(n awa.Node) bool { return n.UID == "" || n.UID == m.UID })
 	slices.SortFunc(nodes, func(a, b awa.Node) int { return strings.Compare(a.Name, b.Name) })
-	answers, errs := make([]awa.Self, len(nodes)), make([]error, len(nodes))
+	answers := make([]awa.Self, len(nodes))
+	errs := make([]error, len(nodes))
 	var all sync.WaitGroup
 	for i, n := range nodes {
 		all.Go(func() { answers[i], errs[i] = ask(ctx, n.Addr()) })
@@ -123,12 +126,14 @@ func survey(ctx context.Context, m awa.Meta, nodes []awa.Node, ask Ping) (s surv
 	for i, n := range nodes {
 		self, err := answers[i], errs[i]
 		if err == nil && self.Cluster == m.Cluster {
-			s.answers, s.answered = append(s.answers, self), append(s.answered, self.Name)
+			s.answers = append(s.answers, self)
+			s.answered = append(s.answered, self.Name)
 			s.epoch = max(s.epoch, self.History.Epoch)
 			continue
 		}
 		s.silent = append(s.silent, n.Name)
-		switch cause := awa.CauseOf(err); {
+		cause := awa.CauseOf(err)
+		switch {
 		case trust.IsKeyRefused(err):
 			s.refused = append(s.refused, n.Name)
 		case awa.StageOf(err) == awa.StageResolve:
@@ -173,9 +178,10 @@ func (s surveyed) unseen(st *store.Store) error {
 	}
 	var ran []string
 	for _, n := range st.Nodes() {
-		if slices.Contains(s.silent, n.Name) && slices.ContainsFunc(seen, func(g awa.Sighting) bool {
+		wasUnreachable := slices.ContainsFunc(seen, func(g awa.Sighting) bool {
 			return g.ID == n.ID && g.UID == n.UID && g.Verdict == awa.Unreachable
-		}) {
+		})
+		if slices.Contains(s.silent, n.Name) && wasUnreachable {
 			ran = append(ran, n.Name)
 		}
 	}
@@ -197,7 +203,8 @@ func (s surveyed) mayRecover(st *store.Store) error {
 		return fmt.Errorf("%s %s not answer without the right key, so nothing was changed: name its file with "+
 			"--key-file (--force recovers anyway)", awa.Series(s.refused, "and"), run)
 	}
-	m, state := st.Meta(), st.State()
+	m := st.Meta()
+	state := st.State()
 	voters := m.Voters
 	for _, self := range s.answers {
 		if self.History.Epoch > m.History.Epoch {
@@ -214,7 +221,8 @@ func (s surveyed) mayRecover(st *store.Store) error {
 			names = append(names, self.Name)
 		}
 	}
-	alive, need := len(names), diagnosis.Majority(len(voters.UIDs))
+	alive := len(names)
+	need := diagnosis.Majority(len(voters.UIDs))
 	const unchanged = "nothing was changed (if there is no leader for minutes, --force recovers anyway)"
 	switch {
 	case len(voters.UIDs) == 1 && alive == 1:

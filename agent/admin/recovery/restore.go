@@ -26,8 +26,10 @@ func Restore(dataDir string, set awa.ChangeSet) (h awa.History, err error) {
 			"directory away", dataDir, m.Cluster, st.State())
 		return h, errors.Join(err, st.Close())
 	}
-	set.History, set.Fork = awa.NewHistory(set.History), awa.Position{State: set.State, Digest: set.Digest}
-	err = errors.Join(consensus.BootstrapFrom(st, set), st.Close())
+	set.History = awa.NewHistory(set.History)
+	set.Fork = awa.Position{State: set.State, Digest: set.Digest}
+	err = consensus.BootstrapFrom(st, set)
+	err = errors.Join(err, st.Close())
 	if err != nil {
 		// The directory had no list, so removing the partial result loses nothing. Leaving it could
 		// mislead an agent that later joins with this directory.
