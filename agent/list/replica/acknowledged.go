@@ -37,8 +37,8 @@ type missingEdit struct {
 	history awa.History
 	// at is when the latest edit that the list lacked was acknowledged.
 	at time.Time
-	// levelSince is since when the leader has had no change that this agent lacks, or zero.
-	levelSince time.Time
+	// caughtUpSince is since when the leader has had no change that this agent lacks, or zero.
+	caughtUpSince time.Time
 }
 
 // Acknowledged returns what a read at this agent must show. Call it before the read: if the edit arrives in between,
@@ -47,7 +47,7 @@ func (r *Replica) Acknowledged() Acknowledged {
 	acks := &r.acks
 	acks.mu.Lock()
 	defer acks.mu.Unlock()
-	if acks.missing.id > 0 && !r.stillAwaits(&acks.missing) {
+	if acks.missing.id > 0 && !r.isStillPending(&acks.missing) {
 		acks.missing = missingEdit{}
 	}
 	if acks.missing.id == 0 {
@@ -73,11 +73,11 @@ func (r *Replica) acknowledge(id uint64, key string) {
 		return
 	}
 	awaited := acks.missing
-	if id >= awaited.id || !r.ours(awaited.cluster, awaited.history) {
+	if id >= awaited.id || !r.isOwnHistory(awaited.cluster, awaited.history) {
 		awaited = missingEdit{id: id, key: key, cluster: m.Cluster, history: m.History}
 	}
 	awaited.at = time.Now()
-	awaited.levelSince = time.Time{}
+	awaited.caughtUpSince = time.Time{}
 	acks.missing = awaited
 }
 
@@ -88,32 +88,32 @@ func (r *Replica) hasChange(id uint64, key string) bool {
 	return err == nil && len(changes) == 1 && changes[0].Key == key
 }
 
-// stillAwaits reports whether the list lacks an edit and can still get it. It can't after a switch to another history,
+// isStillPending reports whether the list lacks an edit and can still get it. It can't after a switch to another history,
 // or if the voters have lost the edit. A new or deposed leader can lack it for a moment, so the edit counts as lost
 // only after the leader has had nothing new for Timing.Patience.
-func (r *Replica) stillAwaits(edit *missingEdit) bool {
-	if !r.ours(edit.cluster, edit.history) || r.hasChange(edit.id, edit.key) {
+func (r *Replica) isStillPending(edit *missingEdit) bool {
+	if !r.isOwnHistory(edit.cluster, edit.history) || r.hasChange(edit.id, edit.key) {
 		return false
 	}
-	caughtUp, at := r.isLevelWithLeader()
+	caughtUp, at := r.isCaughtUp()
 	switch {
 	case !caughtUp, !at.After(edit.at):
-		edit.levelSince = time.Time{}
-	case edit.levelSince.IsZero():
-		edit.levelSince = at
-	case at.Sub(edit.levelSince) >= r.cfg.Timing.Patience:
+		edit.caughtUpSince = time.Time{}
+	case edit.caughtUpSince.IsZero():
+		edit.caughtUpSince = at
+	case at.Sub(edit.caughtUpSince) >= r.cfg.Timing.Patience:
 		return false
 	}
 	return true
 }
 
-// isLevelWithLeader reports whether this agent's list has all of the leader's list, and when it last saw that list.
-func (r *Replica) isLevelWithLeader() (caughtUp bool, at time.Time) {
+// isCaughtUp reports whether this agent's list has all of the leader's list, and when it last saw that list.
+func (r *Replica) isCaughtUp() (caughtUp bool, at time.Time) {
 	if r.IsLeader() {
 		return true, time.Now()
 	}
 	theirs := r.peer(r.Leader()).list
-	isKnown := r.ours(theirs.cluster, theirs.history)
+	isKnown := r.isOwnHistory(theirs.cluster, theirs.history)
 	caughtUp = isKnown && theirs.State <= r.list.State() && r.compareLists(theirs) == ""
 	return caughtUp, theirs.at
 }

@@ -12,8 +12,8 @@ import (
 	"are-we-alive/pkg/awa"
 )
 
-// asksInFlight bounds how many agents are asked at a time.
-const asksInFlight = 64
+// maxInFlight bounds how many agents are asked at a time.
+const maxInFlight = 64
 
 // dial implements consensus.Config.Dial.
 func (r *Replica) dial(ctx context.Context, uid string) (net.Conn, error) {
@@ -27,7 +27,7 @@ func (r *Replica) dial(ctx context.Context, uid string) (net.Conn, error) {
 // ask implements consensus.Config.Ask, within a second at most.
 func (r *Replica) ask(ctx context.Context, fresh bool, uids ...string) []awa.Self {
 	answers := r.askAnyHistory(ctx, fresh, uids...)
-	return slices.DeleteFunc(answers, func(self awa.Self) bool { return !r.ours(self.Cluster, self.History) })
+	return slices.DeleteFunc(answers, func(self awa.Self) bool { return !r.isOwnHistory(self.Cluster, self.History) })
 }
 
 // askAnyHistory is like ask, but also returns the answers of agents that have another history of this cluster.
@@ -44,12 +44,12 @@ func (r *Replica) askAnyHistory(ctx context.Context, fresh bool, uids ...string)
 	})
 }
 
-// distantPing is how long ping waits for a connection that is making progress: three round trips of up to 800 ms.
-const distantPing = 2400 * time.Millisecond
+// distantPingTimeout is how long ping waits for a connection that is making progress: three round trips of up to 800 ms.
+const distantPingTimeout = 2400 * time.Millisecond
 
-// ping pings an address over a new connection. It waits a second, or distantPing for a distant agent.
+// ping pings an address over a new connection. It waits a second, or distantPingTimeout for a distant agent.
 func (r *Replica) ping(ctx context.Context, addr string) (awa.Self, error) {
-	extended, cancelExtended := context.WithTimeout(ctx, distantPing)
+	extended, cancelExtended := context.WithTimeout(ctx, distantPingTimeout)
 	defer cancelExtended()
 	ctx, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
@@ -60,20 +60,20 @@ func (r *Replica) ping(ctx context.Context, addr string) (awa.Self, error) {
 	return self, err
 }
 
-// pinged is the answer to a ping at addr.
-type pinged struct {
+// pingResult is the answer to a ping at addr.
+type pingResult struct {
 	awa.Self
 	addr string
 }
 
 // pingAll pings addresses concurrently, and records and returns the answers.
-func (r *Replica) pingAll(ctx context.Context, addrs []string) []pinged {
-	return askAll(addrs, func(addr string) (pinged, bool) {
+func (r *Replica) pingAll(ctx context.Context, addrs []string) []pingResult {
+	return askAll(addrs, func(addr string) (pingResult, bool) {
 		self, err := r.ping(ctx, addr)
 		if err == nil {
 			r.Answered(addr, self)
 		}
-		return pinged{self, addr}, err == nil
+		return pingResult{self, addr}, err == nil
 	})
 }
 
@@ -81,7 +81,7 @@ func (r *Replica) pingAll(ctx context.Context, addrs []string) []pinged {
 func askAll[Agent, Answer any](agents []Agent, ask func(Agent) (a Answer, ok bool)) (answers []Answer) {
 	got := make([]*Answer, len(agents))
 	var all errgroup.Group
-	all.SetLimit(asksInFlight)
+	all.SetLimit(maxInFlight)
 	for i, agent := range agents {
 		all.Go(func() error {
 			if a, ok := ask(agent); ok {

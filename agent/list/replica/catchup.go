@@ -36,12 +36,12 @@ func (r *Replica) noteList(l peerList) {
 	own := ownList(r.list)
 	newer := l.isNewerThan(own)
 	var before peerList
-	r.note(l.uid, func(p *peer) {
+	r.updatePeer(l.uid, func(p *peer) {
 		before = p.list
 		p.list = l
 		r.heardNewer = r.heardNewer || newer
 	})
-	changed := !l.shares(before) || l.Position != before.Position || l.voters != before.voters
+	changed := !l.sameHistory(before) || l.Position != before.Position || l.voters != before.voters
 	if newer && changed {
 		if r.IsLeader() || l.voters.After(own.voters) {
 			wake(r.wakeManager)
@@ -58,11 +58,11 @@ func (r *Replica) newerLists() []peerList {
 	if !r.heardNewer {
 		return nil
 	}
-	newer := slices.DeleteFunc(r.peers.unlike(own, time.Now()), func(l peerList) bool { return !l.isNewerThan(own) })
+	newer := slices.DeleteFunc(r.peers.differingLists(own, time.Now()), func(l peerList) bool { return !l.isNewerThan(own) })
 	r.heardNewer = len(newer) > 0
 	return slices.DeleteFunc(newer, func(l peerList) bool {
-		if !l.shares(own) {
-			return r.resisted[l.history]
+		if !l.sameHistory(own) {
+			return r.rejected[l.history]
 		}
 		return !l.voters.After(own.voters) && r.peers[l.uid].conflicting == l.Position
 	})
@@ -82,7 +82,7 @@ func (r *Replica) learnVoters(ctx context.Context) error {
 	own := ownList(r.list)
 	newest := r.newestVoters()
 	for _, l := range r.newerLists() { // a request has only the mark of its voters
-		if !l.shares(own) || !l.voters.After(newest.Mark()) {
+		if !l.sameHistory(own) || !l.voters.After(newest.Mark()) {
 			continue
 		}
 		if l.voters.Sum == newest.Mark().Sum {
@@ -109,11 +109,11 @@ func (r *Replica) newestVoters() awa.VoterSet {
 }
 
 // pingOwner pings the agent that has a list, where it was heard and where it is listed, and records the answer.
-func (r *Replica) pingOwner(ctx context.Context, l peerList) (pinged, bool) {
+func (r *Replica) pingOwner(ctx context.Context, l peerList) (pingResult, bool) {
 	answers := r.pingAll(ctx, slices.Compact([]string{l.addr, cmp.Or(r.addr(l.uid), l.addr)}))
-	i := slices.IndexFunc(answers, func(a pinged) bool { return a.UID == l.uid })
+	i := slices.IndexFunc(answers, func(a pingResult) bool { return a.UID == l.uid })
 	if i < 0 {
-		return pinged{}, false
+		return pingResult{}, false
 	}
 	return answers[i], true
 }
@@ -121,7 +121,7 @@ func (r *Replica) pingOwner(ctx context.Context, l peerList) (pinged, bool) {
 // catchUp makes a leader take the changes that another agent has. While that fails, this agent has OLD_LIST.
 func (r *Replica) catchUp(ctx context.Context) {
 	behind := r.tryCatchUp(ctx)
-	before := r.set(&r.behind, behind)
+	before := r.swapCondition(&r.behind, behind)
 	if behind.Code != "" && before.Code == "" {
 		r.log.Warn("deciding no changes: another agent has a newer node list", "why", behind.Detail)
 	}
@@ -152,19 +152,19 @@ func (r *Replica) takeChanges(ctx context.Context, l peerList) error {
 		return errors.New("it does not answer")
 	}
 	own := ownList(r.list)
-	theirs := listIn(from.Self, from.addr)
-	if !theirs.shares(own) || theirs.voters.After(own.voters) || theirs.State <= own.State {
+	theirs := listFromAnswer(from.Self, from.addr)
+	if !theirs.sameHistory(own) || theirs.voters.After(own.voters) || theirs.State <= own.State {
 		return nil // nothing to take, or this agent is about to stop leading
 	}
 	changes, err := r.changesAfter(ctx, from.addr, own.Position)
 	if errors.Is(err, awa.ErrDiverged) { // the other agent must follow
-		r.note(l.uid, func(p *peer) { p.conflicting = theirs.Position })
+		r.updatePeer(l.uid, func(p *peer) { p.conflicting = theirs.Position })
 		return nil
 	}
 	if err != nil || len(changes) == 0 {
 		return err
 	}
-	r.askAgain()
+	r.resetUnheardRound()
 	if err := r.raft.Extend(ctx, changes, max(from.LogIndex, from.VoterSet().Index)); err != nil {
 		return fmt.Errorf("pass its changes to the voters: %w", err)
 	}
@@ -177,7 +177,7 @@ func (r *Replica) takeChanges(ctx context.Context, l peerList) error {
 func (r *Replica) changesAfter(ctx context.Context, addr string, at awa.Position) (all []awa.Change, err error) {
 	for {
 		pageCtx, cancel := context.WithTimeout(ctx, syncTimeout)
-		got, err := r.cfg.Peers.Sync(pageCtx, addr, at, page)
+		got, err := r.cfg.Peers.Sync(pageCtx, addr, at, pageSize)
 		cancel()
 		if err != nil {
 			return nil, err

@@ -12,7 +12,9 @@ import (
 
 // Compare returns the health code for a conflict between another agent's list and ours. It returns ""
 // if one list is, or may be, a prefix of the other.
-func (r *Replica) Compare(self awa.Self) awa.HealthCode { return r.compareLists(listIn(self, "")) }
+func (r *Replica) Compare(self awa.Self) awa.HealthCode {
+	return r.compareLists(listFromAnswer(self, ""))
+}
 
 // compareLists implements Compare. The digests can't be compared if the other list is longer or comes
 // from a release without digests.
@@ -39,20 +41,20 @@ func (r *Replica) otherLists() []peerList {
 	own := ownList(r.list)
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return r.peers.unlike(own, time.Now())
+	return r.peers.differingLists(own, time.Now())
 }
 
 // Conditions returns the problems of this agent and of unlisted agents. For listed agents, use Compare.
 func (r *Replica) Conditions() []awa.Condition {
 	all := r.ownConditions()
 	for _, k := range r.callers() {
-		all = append(all, k.found)
+		all = append(all, k.condition)
 	}
 	for _, l := range r.otherLists() {
-		if l.uid == "" || r.listed(l.uid) != "" {
+		if l.uid == "" || r.listedAddr(l.uid) != "" {
 			continue
 		}
-		all = append(all, r.ofOtherList(l))
+		all = append(all, r.otherListCondition(l))
 	}
 	return slices.DeleteFunc(all, func(c awa.Condition) bool { return c.Code == "" })
 }
@@ -81,8 +83,8 @@ func (r *Replica) ownConditions() (all []awa.Condition) {
 	return all
 }
 
-// set stores a condition of this agent and returns the previous one.
-func (r *Replica) set(field *awa.Condition, c awa.Condition) (before awa.Condition) {
+// swapCondition stores a condition of this agent and returns the previous one.
+func (r *Replica) swapCondition(field *awa.Condition, c awa.Condition) (before awa.Condition) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	before = *field

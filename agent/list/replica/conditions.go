@@ -114,8 +114,8 @@ func (r *Replica) unlisted(name, at string, namesake awa.Node) awa.Condition {
 	return awa.NewCondition(awa.Unlisted, "", detail, do)
 }
 
-// ofOtherList is the condition of an unlisted agent whose list conflicts with ours, or the zero Condition.
-func (r *Replica) ofOtherList(l peerList) awa.Condition {
+// otherListCondition is the condition of an unlisted agent whose list conflicts with ours, or the zero Condition.
+func (r *Replica) otherListCondition(l peerList) awa.Condition {
 	name := cmp.Or(l.addr, "the agent "+l.uid)
 	switch code := r.compareLists(l); code {
 	case awa.OtherHistory:
@@ -137,12 +137,12 @@ func (r *Replica) ofOtherList(l peerList) awa.Condition {
 func (r *Replica) historyAdvice(theirs awa.History) string {
 	ours := r.list.Meta().History
 	r.mu.Lock()
-	resisted := r.resisted[theirs]
+	rejected := r.rejected[theirs]
 	r.mu.Unlock()
 	switch {
-	case resisted && theirs.IsSelfMade():
+	case rejected && theirs.IsSelfMade():
 		return "start most voters of list " + ours.String() + ", and it switches back automatically"
-	case resisted:
+	case rejected:
 		return "wait: the recovery was not needed, so it switches back automatically"
 	case theirs.Epoch < ours.Epoch && ours.IsSelfMade():
 		return "if this lasts, it waits for its other voters: start them. If they are lost for good, " +

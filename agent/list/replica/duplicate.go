@@ -20,7 +20,7 @@ import (
 type caller struct {
 	from        awa.Caller
 	first, last time.Time
-	found       awa.Condition // zero while nothing is known
+	condition   awa.Condition // zero while nothing is known
 }
 
 func (r *Replica) callers() []caller {
@@ -37,7 +37,7 @@ func (r *Replica) watchCallers(ctx context.Context) error {
 		claimed := r.unregistered.Code == awa.Duplicate
 		r.mu.Unlock()
 		if r.copied.Load() || claimed || len(r.peer(r.uid).callers) > 0 {
-			r.copied.Store(r.isCopy(ctx, holderWithin))
+			r.copied.Store(r.isCopy(ctx, statusTimeout))
 		}
 	}
 	return nil
@@ -46,20 +46,20 @@ func (r *Replica) watchCallers(ctx context.Context) error {
 // verifyCallers forgets silent callers and pings a random sample of the rest.
 func (r *Replica) verifyCallers(ctx context.Context) {
 	r.mu.Lock()
-	r.peers.prune(time.Now(), func(uid string) bool { return r.listed(uid) != "" })
+	r.peers.prune(time.Now(), func(uid string) bool { return r.listedAddr(uid) != "" })
 	callers := r.peers.callers()
 	r.mu.Unlock()
 	var all sync.WaitGroup
-	for _, k := range callers[:min(len(callers), asksInFlight)] {
+	for _, k := range callers[:min(len(callers), maxInFlight)] {
 		all.Go(func() {
-			found := r.verify(ctx, k)
-			if found.Code != "" && found.Code != k.found.Code {
+			condition := r.verify(ctx, k)
+			if condition.Code != "" && condition.Code != k.condition.Code {
 				r.log.Warn("a request came from an agent that does not match the node list",
-					"code", string(found.Code), "why", found.Text)
+					"code", string(condition.Code), "why", condition.Text)
 			}
-			r.note(k.from.UID, func(p *peer) {
+			r.updatePeer(k.from.UID, func(p *peer) {
 				current := p.callers[k.from.Instance]
-				current.found = found
+				current.condition = condition
 				p.callers[k.from.Instance] = current
 			})
 		})
@@ -69,15 +69,15 @@ func (r *Replica) verifyCallers(ctx context.Context) {
 
 // verify pings a caller, and the node that it claims to be.
 func (r *Replica) verify(ctx context.Context, k caller) awa.Condition {
-	self, at, there := r.reach(ctx, k.from)
-	if there {
+	self, at, reached := r.pingCaller(ctx, k.from)
+	if reached {
 		r.Answered(at, self)
 	}
 	node, listed := r.list.Agent(k.from.UID)
 	switch {
 	case !listed:
-		return r.verifyUnlisted(ctx, k, self, at, there)
-	case !there: // the node or the caller has moved
+		return r.verifyUnlisted(ctx, k, self, at, reached)
+	case !reached: // the node or the caller has moved
 		return awa.Condition{}
 	case k.from.UID == r.uid && at == node.Addr(): // this agent is the one that is not on the list
 		return r.copyOf(node)
@@ -87,15 +87,15 @@ func (r *Replica) verify(ctx context.Context, k caller) awa.Condition {
 	return awa.Condition{}
 }
 
-// verifyUnlisted is verify for a caller whose uid is not on the list. self, at and there are the results of reach.
-func (r *Replica) verifyUnlisted(ctx context.Context, k caller, self awa.Self, at string, there bool) awa.Condition {
+// verifyUnlisted is verify for a caller whose uid is not on the list. self, at and reached come from pingCaller.
+func (r *Replica) verifyUnlisted(ctx context.Context, k caller, self awa.Self, at string, reached bool) awa.Condition {
 	theirs := peerList{
 		Position: awa.Position{State: k.from.State, Digest: k.from.Digest},
 		cluster:  k.from.Cluster,
 		history:  k.from.History,
 	}
-	if there {
-		theirs = listIn(self, at)
+	if reached {
+		theirs = listFromAnswer(self, at)
 	}
 	if theirs.State > r.list.State() || r.compareLists(theirs) != "" { // a change that we lack may have added it
 		return awa.Condition{}
@@ -110,7 +110,7 @@ func (r *Replica) verifyUnlisted(ctx context.Context, k caller, self awa.Self, a
 	}
 	// A new agent gets time to register. A caller that can't be pinged is reported for as long as it keeps calling.
 	isNew := time.Since(k.first) < 15*r.cfg.Timing.Tick
-	isGone := !there && time.Since(k.last) > stillCalls
+	isGone := !reached && time.Since(k.last) > recentRequest
 	if isNew || isGone {
 		return awa.Condition{}
 	}
@@ -126,12 +126,12 @@ func (r *Replica) bothRun(ctx context.Context, n awa.Node, from awa.Caller) bool
 	if !isOwnNode && !anotherProcessAnswers {
 		return false
 	}
-	_, _, stillThere := r.reach(ctx, from)
+	_, _, stillThere := r.pingCaller(ctx, from)
 	return stillThere
 }
 
-// reach pings a caller at the address that it states, and then at the IP address that it called from.
-func (r *Replica) reach(ctx context.Context, from awa.Caller) (self awa.Self, at string, there bool) {
+// pingCaller pings a caller at the address that it states, and then at the IP address that it called from.
+func (r *Replica) pingCaller(ctx context.Context, from awa.Caller) (self awa.Self, at string, reached bool) {
 	addrs := []string{from.Addr}
 	if _, port, err := net.SplitHostPort(from.Addr); err == nil && from.IP != "" {
 		addrs = append(addrs, net.JoinHostPort(from.IP, port))
@@ -165,7 +165,7 @@ func (r *Replica) holdOrRelease() error {
 		r.log.Error("another agent uses a copy of this data directory: not voting")
 		return r.raft.Hold(true)
 	case !copied && held:
-		listedHere := r.listed(r.uid) == r.cfg.Node.Addr()
+		listedHere := r.listedAddr(r.uid) == r.cfg.Node.Addr()
 		if !listedHere && !r.list.Meta().OnlyVoter() {
 			return nil
 		}
@@ -177,12 +177,12 @@ func (r *Replica) holdOrRelease() error {
 
 // isCopy reports whether another process with the same uid answers at this agent's listed address. If the
 // address leads to this process for some agents, the process that more agents reach is the original. In a
-// tie neither is, so that the two can't both vote. within limits each round of requests.
-func (r *Replica) isCopy(ctx context.Context, within time.Duration) bool {
+// tie neither is, so that the two can't both vote. timeout limits each round of requests.
+func (r *Replica) isCopy(ctx context.Context, timeout time.Duration) bool {
 	entry, ok := r.list.Agent(r.uid)
 	if !ok {
 		return false
 	}
-	seen := tallyOf(r.probeHolder(ctx, entry, within))
-	return seen.alive > 0 && seen.alive >= seen.mine
+	seen := tallyOf(r.probeHolder(ctx, entry, timeout))
+	return seen.alive > 0 && seen.alive >= seen.reachedUs
 }

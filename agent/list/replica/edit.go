@@ -20,19 +20,19 @@ func (r *Replica) Edit(ctx context.Context, e awa.ParsedEdit, hops int) (uint64,
 		return 0, awa.Node{}, awa.NotJoined("")
 	}
 	e = e.WithKey(awa.NewUID())
-	within := r.cfg.Timing.Patience
+	timeout := r.cfg.Timing.Patience
 	if hops > 0 { // the forwarding agent waits no longer than this
-		within = r.cfg.Timing.attempt()
+		timeout = r.cfg.Timing.attemptTimeout()
 	}
-	patience, cancel := context.WithTimeout(ctx, within)
+	deadlineCtx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	var unknown error // an attempt that may have succeeded
 	pauses := backoff.New(10*time.Millisecond, 200*time.Millisecond)
 	for {
-		id, node, err := r.editOnce(ctx, patience, e, hops)
+		id, node, err := r.editOnce(ctx, deadlineCtx, e, hops)
 		switch {
 		case err == nil:
-			r.await(ctx, id, time.Second) // so that a client can read its own edit; it is committed either way
+			r.awaitState(ctx, id, time.Second) // so that a client can read its own edit; it is committed either way
 			if hops == 0 {
 				r.acknowledge(id, e.Edit().Key)
 			}
@@ -47,7 +47,7 @@ func (r *Replica) Edit(ctx context.Context, e awa.ParsedEdit, hops int) (uint64,
 		if hops > 0 { // the forwarding agent retries
 			return 0, awa.Node{}, err
 		}
-		if err := pauses.Wait(patience); err != nil {
+		if err := pauses.Wait(deadlineCtx); err != nil {
 			return 0, awa.Node{}, r.undecidedError(ctx, unknown)
 		}
 	}
@@ -74,15 +74,15 @@ func (r *Replica) whyUndecided() string {
 	return r.cfg.WhyNoLeader()
 }
 
-// editOnce decides an edit if this agent leads. Otherwise it forwards the edit until patience ends.
-func (r *Replica) editOnce(ctx, patience context.Context, e awa.ParsedEdit, hops int) (uint64, awa.Node, error) {
+// editOnce decides an edit if this agent leads. Otherwise it forwards the edit until deadlineCtx ends.
+func (r *Replica) editOnce(ctx, deadlineCtx context.Context, e awa.ParsedEdit, hops int) (uint64, awa.Node, error) {
 	switch {
 	case r.IsLeader():
 		return r.decide(ctx, e)
 	case r.list.Meta().OnlyVoter() && !r.raft.Running() && !r.raft.Held():
 		return 0, awa.Node{}, awa.Faultf(awa.ErrStarting, "the only voter is starting: try again")
 	}
-	return r.passOn(patience, e, hops)
+	return r.forward(deadlineCtx, e, hops)
 }
 
 // decide proposes an edit to the voters. This agent must be their leader.

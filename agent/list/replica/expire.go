@@ -34,7 +34,7 @@ func (r *Replica) expire(ctx context.Context) error {
 			lastRound = time.Now()
 			continue
 		}
-		for _, n := range r.returned(began) {
+		for _, n := range r.returnedNodes(began) {
 			fields := map[string]any{
 				"id": n.ID, "name": n.Name, "host": n.Host, "port": n.Port, "maintenance": "", "reason": "", "by": awa.ByReturn,
 			}
@@ -42,7 +42,7 @@ func (r *Replica) expire(ctx context.Context) error {
 		}
 		if time.Since(lastRound) >= expireRound(r.list.Nodes()) {
 			lastRound = time.Now()
-			for _, n := range r.expired(ctx) {
+			for _, n := range r.expiredNodes(ctx) {
 				fields := map[string]any{"id": n.ID, "by": awa.ByExpiry}
 				r.editNode(ctx, n, "removed an expired temporary node", awa.Delete, fields)
 			}
@@ -61,8 +61,8 @@ func expireRound(nodes []awa.Node) time.Duration {
 	return max(round, minExpireRound)
 }
 
-// expired returns the nodes to remove in a round.
-func (r *Replica) expired(ctx context.Context) []awa.Node {
+// expiredNodes returns the nodes to remove in a round.
+func (r *Replica) expiredNodes(ctx context.Context) []awa.Node {
 	nodes := r.list.Nodes()
 	voters := r.Voters()
 	limit := max(1, len(nodes)/10)
@@ -74,7 +74,7 @@ func (r *Replica) expired(ctx context.Context) []awa.Node {
 			continue
 		}
 		expiredHere := known && !s.Online && s.For >= n.Expiry()
-		if !expiredHere || !r.othersMiss(ctx, n) {
+		if !expiredHere || !r.majorityConfirmsExpiry(ctx, n) {
 			continue
 		}
 		all = append(all, n)
@@ -85,16 +85,16 @@ func (r *Replica) expired(ctx context.Context) []awa.Node {
 	return all
 }
 
-// othersMiss reports whether a majority of the agents asked, counting this agent, has seen n offline
+// majorityConfirmsExpiry reports whether a majority of the agents asked, counting this agent, has seen n offline
 // for its Expiry, and none sees it alive.
-func (r *Replica) othersMiss(ctx context.Context, n awa.Node) bool {
+func (r *Replica) majorityConfirmsExpiry(ctx context.Context, n awa.Node) bool {
 	asked, gone := 1, 1 // this agent
 	for _, s := range r.probeFromOthers(ctx, n) {
 		if s.alive {
 			return false
 		}
 		asked++
-		if s.gone >= n.Expiry() {
+		if s.silentFor >= n.Expiry() {
 			gone++
 		}
 	}
@@ -102,17 +102,17 @@ func (r *Replica) othersMiss(ctx context.Context, n awa.Node) bool {
 }
 
 const (
-	// steady is how long a node must be online to count as back.
-	steady = 10 * time.Second
-	// leavesWithin is how long a node may stay online under a maintenance that lasts until it is back.
+	// minOnline is how long a node must be online to count as back.
+	minOnline = 10 * time.Second
+	// maxOnlineInMaintenance is how long a node may stay online under a maintenance that lasts until it is back.
 	// The limit keeps a forgotten maintenance from hiding an outage.
-	leavesWithin = time.Hour
+	maxOnlineInMaintenance = time.Hour
 )
 
-// returned returns the nodes whose maintenance lasts until they are back, and that are back. began is
+// returnedNodes returns the nodes whose maintenance lasts until they are back, and that are back. began is
 // when this agent started watching. If that was after the maintenance started, it knows that a node
 // was away only if it saw the node come back.
-func (r *Replica) returned(began time.Time) (all []awa.Node) {
+func (r *Replica) returnedNodes(began time.Time) (all []awa.Node) {
 	for _, n := range r.list.Nodes() {
 		from, ok := n.UntilOnline()
 		if !ok {
@@ -120,9 +120,9 @@ func (r *Replica) returned(began time.Time) (all []awa.Node) {
 		}
 		s, known := r.cfg.Seen(n)
 		onlineSince := time.Now().Add(-s.For)
-		isStable := known && s.Online && s.For >= steady
-		overdue := time.Since(from) >= leavesWithin
-		cameBack := onlineSince.After(from) && onlineSince.After(began.Add(steady))
+		isStable := known && s.Online && s.For >= minOnline
+		overdue := time.Since(from) >= maxOnlineInMaintenance
+		cameBack := onlineSince.After(from) && onlineSince.After(began.Add(minOnline))
 		maintenanceOver := overdue || cameBack
 		if isStable && maintenanceOver {
 			all = append(all, n)

@@ -41,7 +41,7 @@ func TestExpired(t *testing.T) {
 				set = test.set[1:]
 			}
 			r.change(t, fmt.Sprintf(`{"id":2,"name":"n1","host":"10.0.0.1","port":2,"uid":%q,%s}`, testlist.UID(2), set))
-			if got := r.expired(t.Context()); (len(got) == 1 && got[0].ID == 2) != test.gone || len(got) > 1 {
+			if got := r.expiredNodes(t.Context()); (len(got) == 1 && got[0].ID == 2) != test.gone || len(got) > 1 {
 				t.Errorf("%v go", got)
 			}
 		})
@@ -64,7 +64,7 @@ func TestExpired_FewAtATime(t *testing.T) {
 			seen[testlist.UID(i)] = Seen{For: 2 * time.Hour}
 			r.change(t, fmt.Sprintf(`{"id":%d,"name":"n%d","host":"h","port":1,"uid":%q,"ephemeral":"1h"}`, i, i-1, testlist.UID(i)))
 		}
-		if got := r.expired(t.Context()); len(got) != most {
+		if got := r.expiredNodes(t.Context()); len(got) != most {
 			t.Errorf("of %d nodes %d go", nodes, len(got))
 		}
 	}

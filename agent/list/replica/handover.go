@@ -40,9 +40,9 @@ func (r *Replica) handOverWhenCut(ctx context.Context) {
 }
 
 // reachesMore asks the other voters how many voters they reach. It returns the uid of the voter with
-// the highest count, or "" if no count exceeds than.
-func (r *Replica) reachesMore(ctx context.Context, voters []string, than int) (best string) {
-	ctx, cancel := context.WithTimeout(ctx, holderWithin)
+// the highest count, or "" if no count exceeds reachedHere.
+func (r *Replica) reachesMore(ctx context.Context, voters []string, reachedHere int) (best string) {
+	ctx, cancel := context.WithTimeout(ctx, statusTimeout)
 	defer cancel()
 	var names []string
 	for _, uid := range voters {
@@ -59,7 +59,7 @@ func (r *Replica) reachesMore(ctx context.Context, voters []string, than int) (b
 		online := slices.DeleteFunc(status.Nodes, func(n awa.NodeStatus) bool { return n.Verdict != awa.Online })
 		return len(online), true
 	})
-	if most := slices.Max(counts); most > than {
+	if most := slices.Max(counts); most > reachedHere {
 		best = voters[slices.Index(counts, most)]
 	}
 	return best

@@ -25,8 +25,8 @@ func ownList(l List) peerList {
 	return own
 }
 
-// listIn describes the list of the agent that answered a ping at addr.
-func listIn(self awa.Self, addr string) peerList {
+// listFromAnswer describes the list of the agent that answered a ping at addr.
+func listFromAnswer(self awa.Self, addr string) peerList {
 	return peerList{Position: self.Position(), cluster: self.Cluster, history: self.History, voters: self.VoterSet().Mark(),
 		uid: self.UID, addr: addr, at: time.Now()}
 }
@@ -34,41 +34,41 @@ func listIn(self awa.Self, addr string) peerList {
 // Answered records an answer to a ping: the leader, the voters, and that agent's list.
 func (r *Replica) Answered(addr string, self awa.Self) {
 	if self.IsOriginal() {
-		r.note(addr, func(p *peer) { p.due = self.State + 1 })
+		r.updatePeer(addr, func(p *peer) { p.nextPush = self.State + 1 })
 	}
 	if self.Cluster == "" || self.UID == r.uid {
 		return
 	}
-	if r.distrusts(self) {
+	if r.isFalseSoleVoter(self) {
 		self.Leader = ""
 		self.Voters = nil
 	}
-	listed := r.listed(self.UID)
-	theirs := listIn(self, addr)
-	ours := r.ours(self.Cluster, self.History)
+	listedAddr := r.listedAddr(self.UID)
+	theirs := listFromAnswer(self, addr)
+	sameHistory := r.isOwnHistory(self.Cluster, self.History)
 	a := answer{at: theirs.at, addr: addr, instance: self.Instance, history: self.History}
-	if ours { // also if it is unlisted, because our list may be old
+	if sameHistory { // also if it is unlisted, because our list may be old
 		a.leader = self.Leader
 		a.voters = self.VoterSet()
 	}
-	r.note(self.UID, func(p *peer) {
+	r.updatePeer(self.UID, func(p *peer) {
 		p.answer = a
-		if slices.ContainsFunc(self.Health, diskCode) {
-			p.unfit = cmp.Or(p.unfit, a.at)
+		if slices.ContainsFunc(self.Health, isDiskFault) {
+			p.diskFailedAt = cmp.Or(p.diskFailedAt, a.at)
 		} else {
-			p.unfit = time.Time{}
+			p.diskFailedAt = time.Time{}
 		}
-		if listed == "" || addr == listed {
-			p.elsewhere = ""
-		} else if ours {
-			p.elsewhere = addr
+		if listedAddr == "" || addr == listedAddr {
+			p.otherAddr = ""
+		} else if sameHistory {
+			p.otherAddr = addr
 		}
 	})
 	r.noteList(theirs)
 }
 
-// diskCode reports whether a health code means that an agent can't store a log.
-func diskCode(code awa.HealthCode) bool {
+// isDiskFault reports whether a health code means that an agent can't store a log.
+func isDiskFault(code awa.HealthCode) bool {
 	return code == awa.DiskFull || code == awa.DiskReadOnly || code == awa.DataDamaged
 }
 
@@ -79,7 +79,7 @@ func (r *Replica) Heard(from awa.Caller) {
 		return
 	}
 	isOtherUID := from.UID != r.uid
-	listed := r.listed(from.UID)
+	listedAddr := r.listedAddr(from.UID)
 	now := time.Now()
 	theirs := peerList{
 		Position: awa.Position{State: from.State, Digest: from.Digest},
@@ -87,30 +87,30 @@ func (r *Replica) Heard(from awa.Caller) {
 		history:  from.History,
 		voters:   from.Voters,
 		uid:      from.UID,
-		addr:     cmp.Or(from.Addr, listed),
+		addr:     cmp.Or(from.Addr, listedAddr),
 		at:       now,
 	}
-	hasUsableAddr := from.Addr != "" && r.ours(from.Cluster, from.History)
+	hasUsableAddr := from.Addr != "" && r.isOwnHistory(from.Cluster, from.History)
 	// While an agent answers at its listed address, a caller from another address is a copy.
-	atOtherAddr := listed != "" && from.Addr != listed
+	atOtherAddr := listedAddr != "" && from.Addr != listedAddr
 	moved := hasUsableAddr && isOtherUID && atOtherAddr && r.offline(from.UID)
-	r.note(from.UID, func(p *peer) {
+	r.updatePeer(from.UID, func(p *peer) {
 		if moved {
-			p.elsewhere = from.Addr
+			p.otherAddr = from.Addr
 		}
 		if !hasUsableAddr || from.Instance == "" { // the first release has none
 			return
 		}
 		mayBeSameProcess := p.answer.at.IsZero() || p.answer.instance == from.Instance
-		if isOtherUID && from.Addr == listed && mayBeSameProcess {
-			p.called = now
+		if isOtherUID && from.Addr == listedAddr && mayBeSameProcess {
+			p.lastRequest = now
 			return
 		}
 		if p.callers == nil {
 			p.callers = map[string]caller{}
 		}
 		k := p.callers[from.Instance]
-		p.callers[from.Instance] = caller{from: from, first: cmp.Or(k.first, now), last: now, found: k.found}
+		p.callers[from.Instance] = caller{from: from, first: cmp.Or(k.first, now), last: now, condition: k.condition}
 	})
 	if isOtherUID {
 		r.noteList(theirs)
@@ -118,4 +118,6 @@ func (r *Replica) Heard(from awa.Caller) {
 }
 
 // isCalling reports whether an agent has sent a request recently. If so, it is running even if pings fail.
-func (r *Replica) isCalling(uid string) bool { return time.Since(r.peer(uid).called) < stillCalls }
+func (r *Replica) isCalling(uid string) bool {
+	return time.Since(r.peer(uid).lastRequest) < recentRequest
+}

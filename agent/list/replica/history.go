@@ -18,12 +18,12 @@ import (
 // Both are facts about the past, and both sides ask the same agents for them. So the agents of the earlier history
 // stay, and those of the later one switch once, as soon as the earlier history has a leader.
 
-// stance is what an agent does about a later history.
-type stance int
+// historyChoice is what an agent does about a later history.
+type historyChoice int
 
 const (
-	follow stance = iota
-	resist
+	followLater historyChoice = iota
+	rejectLater
 	undecided // it will know in a few seconds, and decides no edits until then
 )
 
@@ -31,7 +31,7 @@ const (
 func (r *Replica) followHistory(ctx context.Context, others []peerList) (tried bool, err error) {
 	own := ownList(r.list)
 	asked := map[awa.History]bool{}
-	resisted := map[awa.History]bool{}
+	rejected := map[awa.History]bool{}
 	for _, l := range others {
 		if l.cluster == own.cluster && l.history.Epoch > r.list.Meta().Epoch {
 			if err := r.list.SetEpoch(l.history.Epoch); err != nil {
@@ -49,9 +49,9 @@ func (r *Replica) followHistory(ctx context.Context, others []peerList) (tried b
 		var why awa.Condition
 		switch {
 		case l.isNewerThan(own):
-			stance := r.stanceOn(ctx, l.history, self)
-			resisted[l.history] = stance == resist
-			if answered && stance == follow {
+			choice := r.chooseHistory(ctx, l.history, self)
+			rejected[l.history] = choice == rejectLater
+			if answered && choice == followLater {
 				why = r.switching(awa.OtherHistory, "agent %s at %s has the recovered node list %s, and %s has %s",
 					self.Name, l.addr, self.History, r.ownName(), own.history)
 			}
@@ -68,7 +68,7 @@ func (r *Replica) followHistory(ctx context.Context, others []peerList) (tried b
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.resisted = resisted
+	r.rejected = rejected
 	return false, nil
 }
 
@@ -77,7 +77,7 @@ func (r *Replica) followHistory(ctx context.Context, others []peerList) (tried b
 func (r *Replica) mayFollow(l peerList) bool {
 	own := ownList(r.list)
 	if l.cluster != own.cluster {
-		return l.cluster != "" && r.alone()
+		return l.cluster != "" && r.isAlone()
 	}
 	mayGiveWay := own.history.IsDoubtful() || own.history.IsSelfMade()
 	isLater := l.history.Epoch > own.history.Epoch
@@ -95,7 +95,7 @@ func (r *Replica) pingHistory(ctx context.Context, l peerList) (awa.Self, bool) 
 	if err != nil {
 		return awa.Self{}, false
 	}
-	if !listIn(self, l.addr).shares(l) { // it has switched since
+	if !listFromAnswer(self, l.addr).sameHistory(l) { // it has switched since
 		r.Answered(l.addr, self)
 		return awa.Self{}, false
 	}
@@ -124,7 +124,7 @@ func (r *Replica) whyChangeCluster(ctx context.Context, to awa.Self, addr string
 	if err != nil || set.Cluster != to.Cluster {
 		return awa.Condition{}
 	}
-	ownClusterWins := to.Cluster > r.list.Meta().Cluster && holdsOnly(set.Nodes, to.UID)
+	ownClusterWins := to.Cluster > r.list.Meta().Cluster && hasOnlyAgent(set.Nodes, to.UID)
 	if ownClusterWins {
 		return awa.Condition{}
 	}
@@ -132,34 +132,34 @@ func (r *Replica) whyChangeCluster(ctx context.Context, to awa.Self, addr string
 		r.ownName(), to.Name, addr, to.Cluster)
 }
 
-// stanceOn decides what to do about a later history. member is the answer of one of its agents, or zero.
-func (r *Replica) stanceOn(ctx context.Context, later awa.History, member awa.Self) stance {
+// chooseHistory decides what to do about a later history. member is the answer of one of its agents, or zero.
+func (r *Replica) chooseHistory(ctx context.Context, later awa.History, member awa.Self) historyChoice {
 	m := r.list.Meta()
 	if later.Overlooked(m.History, m.Voters.Mark()) {
-		return resist
+		return rejectLater
 	}
 	if !later.IsDoubtful() {
-		return follow
+		return followLater
 	}
 	if member.UID != "" && member.Leader == "" { // its founder may have switched back
-		return resist
+		return rejectLater
 	}
 	voters := r.newestVoters().UIDs
 	ahead := clockAhead(member)
-	var said []testimony
+	var evidence []leaderEvidence
 	if len(voters) == 0 || slices.Contains(voters, r.uid) {
-		said = append(said, testimonyOf(r.describeSelf(), later, time.Now().Add(ahead)))
+		evidence = append(evidence, evidenceFrom(r.describeSelf(), later, time.Now().Add(ahead)))
 	}
-	said = append(said, r.askVoters(ctx, voters, m.History, later, ahead)...)
+	evidence = append(evidence, r.askVoters(ctx, voters, m.History, later, ahead)...)
 	leaderless := r.Leaderless()
-	mostAreSilent := len(said) < diagnosis.Majority(len(voters))
+	mostAreSilent := len(evidence) < diagnosis.Majority(len(voters))
 	switch {
-	case slices.Contains(said, hadLeader) && leaderless < r.cfg.Timing.Vacate: // after that, they count as lost since
-		return resist
-	case slices.Contains(said, tooEarly), mostAreSilent && leaderless <= diagnosis.ElectionMost:
+	case slices.Contains(evidence, hadLeader) && leaderless < r.cfg.Timing.Vacate: // after that, they count as lost since
+		return rejectLater
+	case slices.Contains(evidence, tooEarly), mostAreSilent && leaderless <= diagnosis.ElectionMost:
 		return undecided
 	}
-	return follow
+	return followLater
 }
 
 // whyReturn returns the reason to go back to the earlier history of the agent at addr, or the zero Condition.
@@ -177,34 +177,34 @@ func (r *Replica) whyReturn(ctx context.Context, to awa.Self, addr string) awa.C
 			"leader, according to agent %s at %s", m.History, to.History, to.Name, addr)
 	case !m.History.IsDoubtful():
 		return awa.Condition{}
-	case abandoned, earlierHasLeader && r.wasNeedless(ctx, to):
+	case abandoned, earlierHasLeader && r.recoveryWasNeedless(ctx, to):
 		return r.switching(awa.OtherHistory, "a recovery made list %s without need: the voters of list %s run, "+
 			"according to agent %s at %s", m.History, to.History, to.Name, addr)
 	}
 	return awa.Condition{}
 }
 
-// wasNeedless asks the voters of another agent's earlier history whether they had a leader when ours began.
-func (r *Replica) wasNeedless(ctx context.Context, to awa.Self) bool {
+// recoveryWasNeedless asks the voters of another agent's earlier history whether they had a leader when ours began.
+func (r *Replica) recoveryWasNeedless(ctx context.Context, to awa.Self) bool {
 	ours := r.list.Meta().History
 	voters := to.VoterSet().UIDs
 	isWitness := len(voters) == 0 || slices.Contains(voters, to.UID)
-	if isWitness && testimonyOf(to, ours, time.Now()) == hadLeader {
+	if isWitness && evidenceFrom(to, ours, time.Now()) == hadLeader {
 		return true
 	}
 	return slices.Contains(r.askVoters(ctx, without(voters, to.UID), to.History, ours, 0), hadLeader)
 }
 
-// askVoters returns the testimony of each voter of the earlier history that answers. One that has left that history
+// askVoters returns the evidence of each voter of the earlier history that answers. One that has left that history
 // remembers no leader. ahead is how far the later history's clock is ahead of ours.
 func (r *Replica) askVoters(ctx context.Context, uids []string, earlier, later awa.History,
-	ahead time.Duration) []testimony {
-	return askAll(uids, func(uid string) (testimony, bool) {
+	ahead time.Duration) []leaderEvidence {
+	return askAll(uids, func(uid string) (leaderEvidence, bool) {
 		answers := r.askAnyHistory(ctx, true, uid)
 		if len(answers) == 0 || answers[0].History != earlier {
 			return hadNoLeader, len(answers) > 0
 		}
-		return testimonyOf(answers[0], later, time.Now().Add(ahead)), true
+		return evidenceFrom(answers[0], later, time.Now().Add(ahead)), true
 	})
 }
 

@@ -18,36 +18,36 @@ import (
 // An "unreachable" verdict does not say which process its witnesses reached, so they are asked too.
 
 const (
-	// holderAsked is how many other agents are asked at a time.
-	holderAsked = 5
-	// holderWithin is how long they may take. A sweep with a dead node takes up to 2.2 s, and is
+	// holderSample is how many other agents are asked at a time.
+	holderSample = 5
+	// statusTimeout is how long they may take. A sweep with a dead node takes up to 2.2 s, and is
 	// repeated if the agent was paused during it.
-	holderWithin = 5 * time.Second
-	// sightingAge is how old a sighting in an answer can be, because a request may join a running sweep.
-	sightingAge = 3 * time.Second
+	statusTimeout = 5 * time.Second
+	// maxSightingAge is how old a sighting in an answer can be, because a request may join a running sweep.
+	maxSightingAge = 3 * time.Second
 )
 
 // probeResult is what one agent found at an entry's address.
 type probeResult struct {
-	own   bool // the result is from this agent's own ping
-	alive bool // the holder answered, and is not this process
-	mine  bool // this process answered at the address
+	ownPing   bool // the result is from this agent's own ping
+	alive     bool // the holder answered, and is not this process
+	reachedUs bool // this process answered at the address
 	// unidentified is set if only that agent's witnesses reached a process, which may be this one.
 	unidentified bool
-	// gone is how long the holder has been silent.
-	gone time.Duration
+	// silentFor is how long the holder has been silent.
+	silentFor time.Duration
 }
 
 // tally counts probe results by who answered at the address.
-type tally struct{ alive, mine, unidentified int }
+type tally struct{ alive, reachedUs, unidentified int }
 
 func tallyOf(results []probeResult) (t tally) {
 	for _, p := range results {
 		switch {
 		case p.alive:
 			t.alive++
-		case p.mine:
-			t.mine++
+		case p.reachedUs:
+			t.reachedUs++
 		case p.unidentified:
 			t.unidentified++
 		}
@@ -57,7 +57,7 @@ func tallyOf(results []probeResult) (t tally) {
 
 // claimBlocked returns why this agent must not take over an entry yet, or the zero Condition.
 func (r *registrar) claimBlocked(ctx context.Context, entry awa.Node) awa.Condition {
-	results := r.probeHolder(ctx, entry, holderWithin)
+	results := r.probeHolder(ctx, entry, statusTimeout)
 	seen := tallyOf(results)
 	if seen != (tally{}) {
 		r.silentAddr = ""
@@ -78,9 +78,9 @@ func (r *registrar) moveBlocked(entry awa.Node, results []probeResult) awa.Condi
 	switch {
 	case seen.alive > 0:
 		return r.copyOf(entry)
-	case seen.mine > 0:
+	case seen.reachedUs > 0:
 		return awa.Condition{}
-	case seen.unidentified == 0 && r.mostMiss(results, r.cfg.Timing.Move):
+	case seen.unidentified == 0 && r.majorityConfirmsSilence(results, r.cfg.Timing.Move):
 		return awa.Condition{}
 	}
 	return r.awaitsMove(entry)
@@ -89,55 +89,55 @@ func (r *registrar) moveBlocked(entry awa.Node, results []probeResult) awa.Condi
 // takeOverBlocked is claimBlocked for an entry with this agent's name and another uid, or none.
 func (r *registrar) takeOverBlocked(entry awa.Node, results []probeResult) awa.Condition {
 	seen := tallyOf(results)
-	mostReachUs := 2*seen.mine > len(results)
+	mostReachUs := 2*seen.reachedUs > len(results)
 	addedByHand := entry.UID == ""
-	occupantUnknown := seen.unidentified > 0 && seen.mine == 0
+	occupantUnknown := seen.unidentified > 0 && seen.reachedUs == 0
 	addedForUs := addedByHand && !occupantUnknown
 	restored := r.list.Meta().OnlyVoter() // a sole voter without an entry got its list from a restore
 	switch {
 	case seen.alive > 0:
 		return namesakes(entry, r.cfg.Node.Addr())
-	case mostReachUs, addedForUs, restored, r.mostMiss(results, r.cfg.Timing.Vacate):
+	case mostReachUs, addedForUs, restored, r.majorityConfirmsSilence(results, r.cfg.Timing.Vacate):
 		return awa.Condition{}
 	}
 	return r.awaitsNode(entry)
 }
 
-// mostMiss reports whether most results show that the holder has been silent for at least d.
-func (r *registrar) mostMiss(results []probeResult, d time.Duration) bool {
+// majorityConfirmsSilence reports whether most results show that the holder has been silent for at least d.
+func (r *registrar) majorityConfirmsSilence(results []probeResult, d time.Duration) bool {
 	missing := 0
 	for _, p := range results {
-		ownPingsFail := p.own && time.Since(r.silentSince) >= d
-		if p.gone >= d || ownPingsFail {
+		ownPingsFail := p.ownPing && time.Since(r.silentSince) >= d
+		if p.silentFor >= d || ownPingsFail {
 			missing++
 		}
 	}
 	return 2*missing > len(results)
 }
 
-// probeHolder finds out who answers at an entry's address. within limits each round of requests. Just
+// probeHolder finds out who answers at an entry's address. timeout limits each round of requests. Just
 // after a start, other agents may have seen this server's previous process, so it asks them again once
 // those sightings have expired.
-func (r *Replica) probeHolder(ctx context.Context, entry awa.Node, within time.Duration) []probeResult {
-	expired := r.started.Add(sightingAge)
+func (r *Replica) probeHolder(ctx context.Context, entry awa.Node, timeout time.Duration) []probeResult {
+	expired := r.started.Add(maxSightingAge)
 	mayBeStale := time.Now().Before(expired)
-	results := r.probeOnce(ctx, entry, within)
-	seenByOthers := slices.ContainsFunc(results, func(p probeResult) bool { return p.alive && !p.own })
+	results := r.probeOnce(ctx, entry, timeout)
+	seenByOthers := slices.ContainsFunc(results, func(p probeResult) bool { return p.alive && !p.ownPing })
 	if !mayBeStale || !seenByOthers {
 		return results
 	}
 	if err := backoff.Wait(ctx, time.Until(expired)); err != nil {
 		return results
 	}
-	return r.probeOnce(ctx, entry, within)
+	return r.probeOnce(ctx, entry, timeout)
 }
 
 // probeOnce asks agents to ping the holder of an entry. This agent's own result counts only if the
 // holder answers it or no other agent does.
-func (r *Replica) probeOnce(ctx context.Context, entry awa.Node, within time.Duration) []probeResult {
+func (r *Replica) probeOnce(ctx context.Context, entry awa.Node, timeout time.Duration) []probeResult {
 	others := make(chan []probeResult, 1)
-	go func() { others <- r.probeFromOthersWithin(ctx, entry, within) }()
-	own := r.probeFromHere(ctx, entry, within)
+	go func() { others <- r.probeFromOthersWithin(ctx, entry, timeout) }()
+	own := r.probeFromHere(ctx, entry, timeout)
 	results := <-others
 	if len(results) > 0 && !own.alive {
 		return results
@@ -146,24 +146,24 @@ func (r *Replica) probeOnce(ctx context.Context, entry awa.Node, within time.Dur
 }
 
 // probeFromHere pings the holder. It tries twice, so that a lost packet can't make a living agent look dead.
-func (r *Replica) probeFromHere(ctx context.Context, entry awa.Node, within time.Duration) probeResult {
-	ctx, cancel := context.WithTimeout(ctx, within)
+func (r *Replica) probeFromHere(ctx context.Context, entry awa.Node, timeout time.Duration) probeResult {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	who, _ := r.whoAnswers(ctx, entry)
 	if who == nobody {
 		who, _ = r.whoAnswers(ctx, entry)
 	}
-	return probeResult{own: true, mine: who == thisProcess, alive: who == itsAgent}
+	return probeResult{ownPing: true, reachedUs: who == thisProcess, alive: who == itsAgent}
 }
 
 // probeFromOthers asks a few other agents to ping the holder, preferring those that are online. If one of
 // them only knows witnesses, it asks the witnesses too.
 func (r *Replica) probeFromOthers(ctx context.Context, entry awa.Node) []probeResult {
-	return r.probeFromOthersWithin(ctx, entry, holderWithin)
+	return r.probeFromOthersWithin(ctx, entry, statusTimeout)
 }
 
 // probeFromOthersWithin is probeFromOthers with a limit for each of the two rounds of requests.
-func (r *Replica) probeFromOthersWithin(ctx context.Context, entry awa.Node, within time.Duration) []probeResult {
+func (r *Replica) probeFromOthersWithin(ctx context.Context, entry awa.Node, timeout time.Duration) []probeResult {
 	var online, rest []awa.Node
 	for _, n := range r.otherAgents() {
 		if n.ID == entry.ID {
@@ -176,18 +176,18 @@ func (r *Replica) probeFromOthersWithin(ctx context.Context, entry awa.Node, wit
 		}
 	}
 	agents := append(online, rest...)
-	asked := min(len(agents), holderAsked)
-	results, named := r.probeFrom(ctx, agents[:asked], entry, within)
+	asked := min(len(agents), holderSample)
+	results, named := r.probeFrom(ctx, agents[:asked], entry, timeout)
 	witnesses := slices.DeleteFunc(agents[asked:], func(n awa.Node) bool { return !slices.Contains(named, n.Name) })
-	more, _ := r.probeFrom(ctx, witnesses[:min(len(witnesses), holderAsked)], entry, within)
+	more, _ := r.probeFrom(ctx, witnesses[:min(len(witnesses), holderSample)], entry, timeout)
 	return append(results, more...)
 }
 
 // probeFrom asks agents concurrently to ping the holder. It returns the results of those that answer, and
 // the names of the witnesses of unidentified results.
 func (r *Replica) probeFrom(ctx context.Context, agents []awa.Node, entry awa.Node,
-	within time.Duration) (results []probeResult, witnesses []string) {
-	ctx, cancel := context.WithTimeout(ctx, within)
+	timeout time.Duration) (results []probeResult, witnesses []string) {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	answers := askAll(agents, func(agent awa.Node) (awa.ClusterStatus, bool) {
 		st, err := r.cfg.Peers.ClusterStatus(ctx, r.addr(agent.UID), false, entry.Name)
@@ -220,7 +220,7 @@ func statusOf(st awa.ClusterStatus, entry awa.Node) (n awa.NodeStatus, ok bool) 
 // agent has another history or entry.
 func (r *Replica) probeResultOf(st awa.ClusterStatus, entry awa.Node) (p probeResult, ok bool) {
 	n, ok := statusOf(st, entry)
-	if !ok || !r.ours(st.Cluster, st.History) {
+	if !ok || !r.isOwnHistory(st.Cluster, st.History) {
 		return probeResult{}, false
 	}
 	witnessed := n.Verdict == awa.Unreachable && len(n.SeenBy) > 0
@@ -228,7 +228,7 @@ func (r *Replica) probeResultOf(st awa.ClusterStatus, entry awa.Node) (p probeRe
 	otherAgentAnswers := n.Self != nil && n.Self.UID != entry.UID
 	switch {
 	case n.Self != nil && n.Self.Instance == r.cfg.Instance:
-		p.mine = true
+		p.reachedUs = true
 	case n.Verdict == awa.Online:
 		p.alive = true
 	case witnessed && st.State > r.list.State(): // the witnesses may have seen this agent at a newly registered address
@@ -241,7 +241,7 @@ func (r *Replica) probeResultOf(st awa.ClusterStatus, entry awa.Node) (p probeRe
 		// No agent reaches the holder. Only its requests were seen, and they may come from this agent.
 	case n.Verdict == awa.Offline, otherAgentAnswers: // the holder is not there
 		if !n.Since.IsZero() && !st.SweptAt.IsZero() { // both times are from that agent's clock
-			p.gone = max(0, st.SweptAt.Sub(n.Since))
+			p.silentFor = max(0, st.SweptAt.Sub(n.Since))
 		}
 	}
 	return p, true

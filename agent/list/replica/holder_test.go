@@ -32,7 +32,7 @@ func TestClaimBlocked(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			r := (&network{gone: test.others}).replica(t, listOf(t, 4))
-			r.started = time.Now().Add(-sightingAge)
+			r.started = time.Now().Add(-maxSightingAge)
 			if test.own {
 				r.uid = testlist.UID(1)
 			}

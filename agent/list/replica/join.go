@@ -23,14 +23,14 @@ func (t Tried) String() string { return fmt.Sprintf("%s (%v)", t.Addr, t.Err) }
 
 // Join fetches the list from one of the contacts, tried in random order, and reports whether it
 // succeeded. After each unsuccessful round it calls failed with the reasons, and retries after a
-// growing pause unless failed returns false. patience is the timeout per contact in the first round.
-func Join(ctx context.Context, cfg Config, patience time.Duration,
+// growing pause unless failed returns false. timeout applies to each contact in the first round.
+func Join(ctx context.Context, cfg Config, timeout time.Duration,
 	failed func(tried []Tried, pause time.Duration) (again bool)) (joined bool, err error) {
 	pauses := newJoinPauses()
 	for {
 		var tried []Tried
 		for _, i := range rand.Perm(len(cfg.Contacts)) {
-			err := joinFrom(ctx, cfg, cfg.Contacts[i], patience)
+			err := joinFrom(ctx, cfg, cfg.Contacts[i], timeout)
 			if err == nil || ctx.Err() != nil {
 				return err == nil, ctx.Err()
 			}
@@ -43,17 +43,17 @@ func Join(ctx context.Context, cfg Config, patience time.Duration,
 		if err := backoff.Wait(ctx, pause); err != nil {
 			return false, err
 		}
-		patience = syncTimeout
+		timeout = syncTimeout
 	}
 }
 
 // newJoinPauses returns the pauses before the contacts are asked again.
 func newJoinPauses() *backoff.Backoff { return backoff.New(time.Second, 30*time.Second) }
 
-func joinFrom(ctx context.Context, cfg Config, addr string, patience time.Duration) error {
-	ctx, cancel := context.WithTimeout(ctx, patience)
+func joinFrom(ctx context.Context, cfg Config, addr string, timeout time.Duration) error {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	set, err := cfg.Peers.Sync(ctx, addr, awa.Position{}, page)
+	set, err := cfg.Peers.Sync(ctx, addr, awa.Position{}, pageSize)
 	if err != nil {
 		return err
 	}
@@ -88,7 +88,7 @@ func (r *Replica) Meet(ctx context.Context) error {
 			addr := r.cfg.Contacts[i]
 			self, err := r.ping(ctx, addr)
 			m := r.list.Meta()
-			canSwitch := self.Digest != awa.Digest{} && r.alone() // see whyChangeCluster
+			canSwitch := self.Digest != awa.Digest{} && r.isAlone() // see whyChangeCluster
 			switch {
 			case err != nil:
 				failed = append(failed, fmt.Sprintf("%s (%v)", addr, err))

@@ -15,7 +15,7 @@ func (r *Replica) Leader() string {
 	if uid, _, voting := r.raft.Leader(); voting {
 		return uid
 	}
-	if c, backed := r.claim(); backed {
+	if c, backed := r.leaderClaim(); backed {
 		return c.leader
 	}
 	return ""
@@ -30,19 +30,19 @@ func (r *Replica) Voters() []string {
 		return r.newestVoters().UIDs
 	}
 	isVoter := m.Index > 0 && slices.Contains(m.Voters.UIDs, r.uid)
-	c, _ := r.claim()
+	c, _ := r.leaderClaim()
 	if !isVoter && c.voters.Mark().After(m.Voters.Mark()) {
 		return c.voters.UIDs
 	}
 	return m.Voters.UIDs
 }
 
-// claim returns the answer of the newest agent that says it leads, unless this agent knows newer voters.
+// leaderClaim returns the answer of the newest agent that says it leads, unless this agent knows newer voters.
 // An offline agent counts only while one of its voters that is not offline still names it. Without such a
 // claim, it returns the newest of all, if any, and false.
-func (r *Replica) claim() (c answer, backed bool) {
+func (r *Replica) leaderClaim() (c answer, backed bool) {
 	r.mu.Lock()
-	all := r.peers.claims()
+	all := r.peers.leaderClaims()
 	r.mu.Unlock()
 	known := r.list.Meta().Voters
 	// The last answer of a leader can be older than the voters that it has made since.

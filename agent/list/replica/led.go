@@ -25,10 +25,10 @@ const (
 	ledFile = "led.json"
 	// ledFileSize is one disk sector, so that overwriting the file can't tear it.
 	ledFileSize = 512
-	// ledDoubt is how long a voter can still follow a leader that has lost its majority.
-	ledDoubt = 4 * time.Second
-	// ledGap is the longest election that does not end a period.
-	ledGap = 5 * time.Second
+	// staleLeaderMargin is how long a voter can still follow a leader that has lost its majority.
+	staleLeaderMargin = 4 * time.Second
+	// maxElectionGap is the longest election that does not end a period.
+	maxElectionGap = 5 * time.Second
 )
 
 // ledOnDisk is the content of ledFile.
@@ -58,8 +58,8 @@ func (l *ledRecord) note(h awa.History, led bool, now time.Time) {
 		l.ended = nil
 		l.from = time.Time{}
 	}
-	if now.Sub(l.until) > ledGap {
-		l.ended = l.periods(ledDoubt)
+	if now.Sub(l.until) > maxElectionGap {
+		l.ended = l.periods(staleLeaderMargin)
 		l.from = time.Time{}
 	}
 	if !led {
@@ -71,13 +71,13 @@ func (l *ledRecord) note(h awa.History, led bool, now time.Time) {
 	l.until = now
 }
 
-// periods returns all periods, with doubt taken off the end of the current one. If there are too many, it closes the
+// periods returns all periods, with margin taken off the end of the current one. If there are too many, it closes the
 // shortest gap. The caller holds mu.
-func (l *ledRecord) periods(doubt time.Duration) []ledPeriod {
+func (l *ledRecord) periods(margin time.Duration) []ledPeriod {
 	all := slices.Clone(l.ended)
 	if !l.from.IsZero() {
 		from := l.from.UnixMilli()
-		all = append(all, ledPeriod{from, max(from, l.until.Add(-doubt).UnixMilli())})
+		all = append(all, ledPeriod{from, max(from, l.until.Add(-margin).UnixMilli())})
 	}
 	for len(all) > awa.MaxPeriods {
 		gapBefore := func(i int) int64 { return all[i][0] - all[i-1][1] }
@@ -100,7 +100,7 @@ func (l *ledRecord) report(h awa.History, now time.Time) (all []awa.Period) {
 	if h != l.history {
 		return nil
 	}
-	for _, p := range l.periods(ledDoubt) {
+	for _, p := range l.periods(staleLeaderMargin) {
 		all = append(all, awa.Period{From: now.UnixMilli() - p[0], To: now.UnixMilli() - p[1]})
 	}
 	return all
@@ -111,11 +111,11 @@ func (l *ledRecord) report(h awa.History, now time.Time) (all []awa.Period) {
 func (l *ledRecord) encode(led bool) []byte {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	doubt := ledDoubt
+	margin := staleLeaderMargin
 	if led {
-		doubt = 0
+		margin = 0
 	}
-	periods := l.periods(doubt)
+	periods := l.periods(margin)
 	if len(periods) == 0 {
 		return nil
 	}
@@ -167,18 +167,18 @@ func overwrite(path string, text []byte) error {
 	return errors.Join(err, f.Close())
 }
 
-// testimony is what a voter of a history says about the moment at which a recovery began a later one.
-type testimony int
+// leaderEvidence is what a voter of a history reports about the moment at which a recovery began a later one.
+type leaderEvidence int
 
 const (
-	hadNoLeader testimony = iota
-	tooEarly              // a period that began before that moment may still go on
+	hadNoLeader leaderEvidence = iota
+	tooEarly                   // a period that began before that moment may still go on
 	hadLeader
 )
 
-// testimonyOf evaluates the answer of a voter of the earlier history. now is when it answered, by a clock of the later
+// evidenceFrom evaluates the answer of a voter of the earlier history. now is when it answered, by a clock of the later
 // history, so that the clocks of the two sides need not agree.
-func testimonyOf(voter awa.Self, later awa.History, now time.Time) testimony {
+func evidenceFrom(voter awa.Self, later awa.History, now time.Time) leaderEvidence {
 	isReleased := len(voter.LedDuring) == 0
 	if isReleased && later.GivesWay(time.Duration(voter.Led)*time.Second, now) {
 		return hadLeader
@@ -194,7 +194,7 @@ func testimonyOf(voter awa.Self, later awa.History, now time.Time) testimony {
 			continue
 		case p.To <= to:
 			return hadLeader
-		case p.To <= (ledDoubt + ledGap).Milliseconds():
+		case p.To <= (staleLeaderMargin + maxElectionGap).Milliseconds():
 			found = tooEarly
 		}
 	}

@@ -19,7 +19,7 @@ func TestLedRecord(t *testing.T) {
 		gapFrom, gapTo int // the seconds without a leader
 		killed         bool
 		asked          int
-		want           testimony
+		want           leaderEvidence
 	}{
 		"always a leader":                   {0, 0, false, 200, hadLeader},
 		"an election at that moment":        {99, 102, false, 200, hadLeader},
@@ -40,7 +40,7 @@ func TestLedRecord(t *testing.T) {
 			record.note(testlist.History, second < test.gapFrom || second >= test.gapTo, at(second))
 		}
 		voter := awa.Self{LedDuring: record.report(testlist.History, at(test.asked))}
-		if got := testimonyOf(voter, later, at(test.asked)); got != test.want {
+		if got := evidenceFrom(voter, later, at(test.asked)); got != test.want {
 			t.Errorf("%s: the testimony is %d, want %d", name, got, test.want)
 		}
 	}

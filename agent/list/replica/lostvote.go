@@ -18,7 +18,7 @@ import (
 // voter of a new history with the longest list, like awa-agent recover, and the other agents follow
 // it.
 //
-// The vote counts as lost once all of the following have been true for lostFor:
+// The vote counts as lost once all of the following have been true for lostVoteDelay:
 //
 //   - This agent is not on the list, but a node has its name and another uid: the predecessor.
 //   - Other agents that ping that node reach this agent. This rules out a wrong my_host or port.
@@ -40,22 +40,22 @@ import (
 // All agents that answer may have missed that the voters have changed since. So the new history gives way if
 // newer voters return and elect a leader (see history.go).
 
-// lostFor is longer than the background sweep interval. By then, an agent that is missing from a stale
+// lostVoteDelay is longer than the background sweep interval. By then, an agent that is missing from a stale
 // list has sent a request, which triggers a sync.
-const lostFor = 6 * time.Second
+const lostVoteDelay = 6 * time.Second
 
 // takeLostVote makes this agent the sole voter if it replaces the previous sole voter.
 func (r *Replica) takeLostVote(ctx context.Context) error {
-	before, ok := r.predecessor()
-	if !ok || !r.voteLost(ctx, before) {
+	predecessor, ok := r.predecessor()
+	if !ok || !r.voteLost(ctx, predecessor) {
 		r.voteLostAt = time.Time{}
 		return nil
 	}
 	r.voteLostAt = cmp.Or(r.voteLostAt, time.Now())
-	if time.Since(r.voteLostAt) < lostFor {
+	if time.Since(r.voteLostAt) < lostVoteDelay {
 		return nil
 	}
-	lost := awa.VoterSet{UIDs: []string{before.UID}, Since: r.newestVoters().Mark().Since}
+	lost := awa.VoterSet{UIDs: []string{predecessor.UID}, Since: r.newestVoters().Mark().Since}
 	return r.raft.Restart(func() error {
 		history, err := consensus.ReplaceVoters(r.list, lost)
 		if errors.Is(err, awa.ErrConflict) { // the list has just changed
@@ -65,7 +65,7 @@ func (r *Replica) takeLostVote(ctx context.Context) error {
 			return fmt.Errorf("become the only voter: %w", err)
 		}
 		r.log.Warn("this server had the only vote, and took it again after a reinstall",
-			"node", before.Name, "old_uid", before.UID, "history", history, "state", r.list.State())
+			"node", predecessor.Name, "old_uid", predecessor.UID, "history", history, "state", r.list.State())
 		return nil
 	})
 }
@@ -85,13 +85,13 @@ func (r *Replica) predecessor() (n awa.Node, ok bool) {
 }
 
 // voteLost reports whether this agent currently appears to have replaced the sole voter.
-func (r *Replica) voteLost(ctx context.Context, before awa.Node) bool {
-	if r.peer(before.UID).callsFrom(time.Now()) != "" || r.isCalling(before.UID) {
+func (r *Replica) voteLost(ctx context.Context, predecessor awa.Node) bool {
+	if r.peer(predecessor.UID).callerAddr(time.Now()) != "" || r.isCalling(predecessor.UID) {
 		return false
 	}
 	var others []string
 	for _, n := range r.otherAgents() {
-		if n.UID != before.UID {
+		if n.UID != predecessor.UID {
 			others = append(others, n.UID)
 		}
 	}
@@ -99,8 +99,8 @@ func (r *Replica) voteLost(ctx context.Context, before awa.Node) bool {
 	if len(others) == 0 || len(answers) < len(others) || slices.ContainsFunc(answers, r.mayVote) {
 		return false
 	}
-	probed := r.probeFromOthers(ctx, before)
-	allReachUs := !slices.ContainsFunc(probed, func(p probeResult) bool { return !p.mine })
+	probed := r.probeFromOthers(ctx, predecessor)
+	allReachUs := !slices.ContainsFunc(probed, func(p probeResult) bool { return !p.reachedUs })
 	return len(probed) > 0 && allReachUs
 }
 
@@ -114,24 +114,25 @@ func (r *Replica) mayVote(self awa.Self) bool {
 	return votes || self.State > r.list.State()
 }
 
-// takeVoidVotes makes this agent the sole voter if all voters were restored from snapshots that are older than their
-// votes. They have heard of those votes from another agent, but none has the log to be elected. All of them must answer,
-// so the one with the lowest uid can act alone. It then takes the longest list, like any leader.
-func (r *Replica) takeVoidVotes(ctx context.Context) error {
-	if !r.votesAreVoid(ctx) {
-		r.votesVoidAt = time.Time{}
+// takeRolledBackVotes makes this agent the sole voter if all voters were restored from snapshots that are older than
+// their votes. They have heard of those votes from another agent, but none has the log to be elected. All of them
+// must answer, so the one with the lowest uid can act alone. It then takes the longest list, like any leader.
+func (r *Replica) takeRolledBackVotes(ctx context.Context) error {
+	if !r.votersRolledBack(ctx) {
+		r.rolledBackAt = time.Time{}
 		return nil
 	}
-	r.votesVoidAt = cmp.Or(r.votesVoidAt, time.Now())
-	if time.Since(r.votesVoidAt) < lostFor {
+	r.rolledBackAt = cmp.Or(r.rolledBackAt, time.Now())
+	if time.Since(r.rolledBackAt) < lostVoteDelay {
 		return nil
 	}
 	r.log.Warn("all voters were rolled back: becoming the only voter", "state", r.list.State())
 	return r.raft.TakeAllVotes()
 }
 
-// votesAreVoid reports whether this agent is the first of the voters, and none of them has a log that reaches its vote.
-func (r *Replica) votesAreVoid(ctx context.Context) bool {
+// votersRolledBack reports whether this agent is the first of the voters, and none of them has a log that reaches its
+// vote.
+func (r *Replica) votersRolledBack(ctx context.Context) bool {
 	voters := r.list.Meta().Voters
 	isFirst := len(voters.UIDs) > 1 && slices.Min(voters.UIDs) == r.uid
 	if !isFirst || r.raft.Held() || r.Leaderless() <= diagnosis.ElectionMost {

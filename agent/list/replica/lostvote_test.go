@@ -170,7 +170,7 @@ func TestLab_VoteNotLost(t *testing.T) {
 	} {
 		runLab(t, name, func(t *testing.T, l *lab) {
 			play(l)
-			time.Sleep(5 * time.Minute) // simulated: long after lostFor, nobody may have taken the vote
+			time.Sleep(5 * time.Minute) // simulated: long after lostVoteDelay, nobody may have taken the vote
 			for _, a := range l.agents {
 				if m := a.st.Meta(); m.History.Epoch != 1 || strings.Contains(a.log.String(), "had the only vote") {
 					t.Errorf("%s at %s has node list %s\n%s", a.name, a.addr, m.History, a.log)

@@ -18,7 +18,7 @@ func (r *Replica) manage(ctx context.Context) error {
 		case <-tick.C:
 		case <-r.wakeManager:
 		}
-		if err := r.tend(ctx); err != nil && !r.raft.Disk.Failed(err) {
+		if err := r.doHousekeeping(ctx); err != nil && !r.raft.Disk.Failed(err) {
 			return err
 		}
 		leader := r.Leader()
@@ -56,13 +56,13 @@ func (r *Replica) adjustVoters(ctx context.Context) {
 	}
 }
 
-// tend does one round of housekeeping for this agent's own Raft and list. Each step may restart Raft,
+// doHousekeeping does one round of housekeeping for this agent's own Raft and list. Each step may restart Raft,
 // so they must not run concurrently.
-func (r *Replica) tend(ctx context.Context) error {
+func (r *Replica) doHousekeeping(ctx context.Context) error {
 	if err := r.learnVoters(ctx); err != nil {
 		return err
 	}
-	claimed, _ := r.claim()
+	claimed, _ := r.leaderClaim()
 	if err := r.raft.Maintain(ctx, claimed.voters.UIDs); err != nil {
 		return err
 	}
@@ -73,7 +73,7 @@ func (r *Replica) tend(ctx context.Context) error {
 	if err := r.takeLostVote(ctx); err != nil {
 		return err
 	}
-	if err := r.takeVoidVotes(ctx); err != nil {
+	if err := r.takeRolledBackVotes(ctx); err != nil {
 		return err
 	}
 	r.noteSaved()

@@ -146,7 +146,7 @@ func removal(t *testing.T) awa.ParsedEdit {
 func (r *Replica) learn(self awa.Self) {
 	m := r.list.Meta()
 	self.Cluster, self.History = m.Cluster, m.History
-	r.Answered(r.listed(self.UID), self)
+	r.Answered(r.listedAddr(self.UID), self)
 }
 
 // observe has an agent call that has a list.

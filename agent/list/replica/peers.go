@@ -15,16 +15,16 @@ type peer struct {
 	answer answer   // its last answer to a ping
 	// conflicting is the position of a longer list of this agent that does not continue ours.
 	conflicting awa.Position
-	// called is the time of the last request from the process that matches its node.
-	called time.Time
-	// elsewhere is the address at which it was seen, if that differs from its listed address.
-	elsewhere string
-	callers   map[string]caller // by instance: processes with its uid that don't match the list
-	plan      plan              // what a pending edit does to it
-	unfit     time.Time         // since when it has reported an unusable disk
-	due       uint64            // the next change to push to it, or 0
-	pushing   bool              // a push to it is under way
-	touched   time.Time         // when this record was last written
+	// lastRequest is the time of the last request from the process that matches its node.
+	lastRequest time.Time
+	// otherAddr is the address at which it was seen, if that differs from its listed address.
+	otherAddr    string
+	callers      map[string]caller // by instance: processes with its uid that don't match the list
+	plan         plan              // what a pending edit does to it
+	diskFailedAt time.Time         // since when it has reported an unusable disk
+	nextPush     uint64            // the next change to push to it, or 0
+	pushing      bool              // a push to it is under way
+	updated      time.Time         // when this record was last written
 }
 
 // peerList is the list that an agent had at some time.
@@ -52,14 +52,14 @@ type answer struct {
 type peerTable map[string]*peer
 
 const (
-	// remembered is how long a list or a caller counts after it was last seen.
-	remembered = 30 * time.Second
-	// stillCalls is how long after its last request an agent counts as running.
-	stillCalls = remembered / 2
+	// peerTTL is how long a list or a caller counts after it was last seen.
+	peerTTL = 30 * time.Second
+	// recentRequest is how long after its last request an agent counts as running.
+	recentRequest = peerTTL / 2
 )
 
-// note changes the record of an agent.
-func (r *Replica) note(uid string, change func(*peer)) {
+// updatePeer changes the record of an agent.
+func (r *Replica) updatePeer(uid string, change func(*peer)) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	p := r.peers[uid]
@@ -67,7 +67,7 @@ func (r *Replica) note(uid string, change func(*peer)) {
 		p = &peer{}
 		r.peers[uid] = p
 	}
-	p.touched = time.Now()
+	p.updated = time.Now()
 	change(p)
 }
 
@@ -93,15 +93,15 @@ func (t peerTable) prune(now time.Time, listed func(uid string) bool) {
 	}
 	voters := newest.UIDs
 	for uid, p := range t {
-		maps.DeleteFunc(p.callers, func(_ string, k caller) bool { return now.Sub(k.last) > remembered })
-		if now.Sub(p.touched) > remembered && !listed(uid) && !slices.Contains(voters, uid) {
+		maps.DeleteFunc(p.callers, func(_ string, k caller) bool { return now.Sub(k.last) > peerTTL })
+		if now.Sub(p.updated) > peerTTL && !listed(uid) && !slices.Contains(voters, uid) {
 			delete(t, uid)
 		}
 	}
 }
 
-// claims returns the answers of the agents that say they lead: the newest voters first, then the newest term.
-func (t peerTable) claims() (all []answer) {
+// leaderClaims returns the answers of the agents that say they lead: the newest voters first, then the newest term.
+func (t peerTable) leaderClaims() (all []answer) {
 	for uid, p := range t {
 		if p.answer.leader == uid && len(p.answer.voters.UIDs) > 0 {
 			all = append(all, p.answer)
@@ -131,13 +131,13 @@ func (t peerTable) newestVoters(h awa.History, own awa.VoterSet) awa.VoterSet {
 	return own
 }
 
-// unlike returns the recently seen lists that are not exactly own, newest first. An agent does not count
+// differingLists returns the recently seen lists that are not exactly own, newest first. An agent does not count
 // once another one answers at its address.
-func (t peerTable) unlike(own peerList, now time.Time) (all []peerList) {
+func (t peerTable) differingLists(own peerList, now time.Time) (all []peerList) {
 	for _, p := range t {
 		l := p.list
-		differs := !l.shares(own) || l.Position != own.Position || l.voters.After(own.voters)
-		if differs && now.Sub(l.at) <= remembered {
+		differs := !l.sameHistory(own) || l.Position != own.Position || l.voters.After(own.voters)
+		if differs && now.Sub(l.at) <= peerTTL {
 			all = append(all, l)
 		}
 	}
@@ -154,8 +154,8 @@ func (t peerTable) unlike(own peerList, now time.Time) (all []peerList) {
 	return slices.DeleteFunc(all, func(l peerList) bool { return l.addr != "" && answered[l.addr].After(l.at) })
 }
 
-// shares reports whether two lists have the same cluster and history.
-func (l peerList) shares(other peerList) bool {
+// sameHistory reports whether two lists have the same cluster and history.
+func (l peerList) sameHistory(other peerList) bool {
 	return l.cluster == other.cluster && l.history == other.history
 }
 
@@ -167,11 +167,11 @@ func (t peerTable) callers() (all []caller) {
 	return all
 }
 
-// callsFrom returns the address stated by a recent caller that does not match the list, or "". This is
+// callerAddr returns the address stated by a recent caller that does not match the list, or "". This is
 // how a voter is reached after its removal from the list: taking its vote away may need that vote.
-func (p peer) callsFrom(now time.Time) string {
+func (p peer) callerAddr(now time.Time) string {
 	for _, k := range p.callers {
-		if now.Sub(k.last) < stillCalls {
+		if now.Sub(k.last) < recentRequest {
 			return k.from.Addr
 		}
 	}
@@ -183,10 +183,10 @@ func (p peer) callsFrom(now time.Time) string {
 // moved, they must find each other before they can update the list.
 func (p peer) addr(listed string, online bool, now time.Time) string {
 	switch {
-	case p.elsewhere != "" && !online:
-		return p.elsewhere
+	case p.otherAddr != "" && !online:
+		return p.otherAddr
 	case listed == "" && now.Before(p.plan.until):
 		listed = p.plan.addr
 	}
-	return cmp.Or(listed, p.callsFrom(now))
+	return cmp.Or(listed, p.callerAddr(now))
 }

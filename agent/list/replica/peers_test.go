@@ -80,12 +80,12 @@ func TestProbeResultOf(t *testing.T) {
 		"others see it":       {awa.NodeStatus{Verdict: awa.Unreachable, SeenBy: []string{"n2"}}, probeResult{alive: true}},
 		"it calls that agent": {awa.NodeStatus{Verdict: awa.Unreachable}, probeResult{}},
 		"this agent answers": {awa.NodeStatus{Verdict: awa.Mismatch, Self: &awa.Self{Instance: "this"}},
-			probeResult{mine: true}},
+			probeResult{reachedUs: true}},
 		"it is gone": {awa.NodeStatus{Verdict: awa.Offline, Since: now.Add(-time.Hour)},
-			probeResult{gone: time.Hour}},
+			probeResult{silentFor: time.Hour}},
 		"it is gone, since when unknown": {awa.NodeStatus{Verdict: awa.Offline}, probeResult{}},
 		"another agent answers": {awa.NodeStatus{Verdict: awa.Mismatch, Since: now.Add(-time.Hour), Self: &awa.Self{UID: "x"}},
-			probeResult{gone: time.Hour}},
+			probeResult{silentFor: time.Hour}},
 		"it answers with another list": {awa.NodeStatus{Verdict: awa.Mismatch, Since: now.Add(-time.Hour),
 			Self: &awa.Self{UID: entry.UID}}, probeResult{}},
 	} {
@@ -114,13 +114,13 @@ func TestProbeResultOf(t *testing.T) {
 
 func TestPeers_prune(t *testing.T) {
 	now := time.Now()
-	long := now.Add(-remembered - 1)
+	long := now.Add(-peerTTL - 1)
 	table := peerTable{
-		"listed":    {touched: long, callers: map[string]caller{"gone": {last: long}, "calls": {last: now}}},
-		"removed":   {touched: long},
-		"new":       {touched: now},
-		"new voter": {touched: long, answer: answer{voters: awa.VoterSet{Index: 2, UIDs: []string{"new voter"}}}},
-		"old voter": {touched: long, answer: answer{voters: awa.VoterSet{Index: 1, UIDs: []string{"old voter"}}}},
+		"listed":    {updated: long, callers: map[string]caller{"gone": {last: long}, "calls": {last: now}}},
+		"removed":   {updated: long},
+		"new":       {updated: now},
+		"new voter": {updated: long, answer: answer{voters: awa.VoterSet{Index: 2, UIDs: []string{"new voter"}}}},
+		"old voter": {updated: long, answer: answer{voters: awa.VoterSet{Index: 1, UIDs: []string{"old voter"}}}},
 	}
 	table.prune(now, func(uid string) bool { return uid == "listed" })
 	if got := slices.Sorted(maps.Keys(table)); !slices.Equal(got, []string{"listed", "new", "new voter"}) {
@@ -143,12 +143,12 @@ func TestPeer_addr(t *testing.T) {
 		want   string
 	}{
 		"unknown":            {peer{}, "", false, ""},
-		"moved":              {peer{elsewhere: "b:1"}, "a:1", false, "b:1"},
-		"copied":             {peer{elsewhere: "b:1"}, "a:1", true, "a:1"},
+		"moved":              {peer{otherAddr: "b:1"}, "a:1", false, "b:1"},
+		"copied":             {peer{otherAddr: "b:1"}, "a:1", true, "a:1"},
 		"about to take over": {peer{plan: plan{addr: "b:1", until: now.Add(1)}}, "", false, "b:1"},
 		"did not take over":  {peer{plan: plan{addr: "b:1", until: now}}, "", false, ""},
 		"removed and calls":  {called(0), "", false, "b:1"},
-		"removed and silent": {called(stillCalls), "", false, ""},
+		"removed and silent": {called(recentRequest), "", false, ""},
 	} {
 		if got := test.peer.addr(test.listed, test.online, now); got != test.want {
 			t.Errorf("%s: it is at %q", name, got)

@@ -21,12 +21,12 @@ type plan struct {
 }
 
 const (
-	// planFor is how long a plan counts. By then, the sweeps have seen a new agent for Timing.Settle.
-	planFor = 15 * time.Second
-	// leaveWithin is how long a removal waits for the voters. It must be below Timing.attempt.
-	leaveWithin = 2 * time.Second
-	// succeedWithin is how long a replacement waits, which may need a snapshot. It must be below Timing.Patience.
-	succeedWithin = 5 * time.Second
+	// planTTL is how long a plan counts. By then, the sweeps have seen a new agent for Timing.Settle.
+	planTTL = 15 * time.Second
+	// removalTimeout is how long a removal waits for the voters. It must be below Timing.attemptTimeout.
+	removalTimeout = 2 * time.Second
+	// replacementTimeout is how long a replacement waits, which may need a snapshot. It must be below Timing.Patience.
+	replacementTimeout = 5 * time.Second
 )
 
 // prepareVoters waits until the agent that e takes off the list has lost its vote, and the voters are
@@ -45,19 +45,20 @@ func (r *Replica) prepareVoters(e awa.ParsedEdit) error {
 	isRemoval := e.Edit().Action == awa.Delete
 	isReplacement := e.Edit().Action == awa.Update && to.UID != "" && to.UID != old.UID && to.UID != r.uid
 	agentsRemain := slices.ContainsFunc(nodes, func(n awa.Node) bool { return n.UID != "" && n.ID != old.ID })
-	until := time.Now().Add(planFor)
-	var within time.Duration
+	until := time.Now().Add(planTTL)
+	var timeout time.Duration
 	switch {
 	case isRemoval && r.isVoter(old.UID) && agentsRemain:
-		within = leaveWithin
+		timeout = removalTimeout
 	case isReplacement:
-		r.note(to.UID, func(p *peer) { p.plan = plan{addr: to.Addr(), until: until} })
-		within = succeedWithin
+		r.updatePeer(to.UID, func(p *peer) { p.plan = plan{addr: to.Addr(), until: until} })
+		timeout = replacementTimeout
 	default:
 		return nil
 	}
-	r.note(old.UID, func(p *peer) { p.plan = plan{addr: "", until: until} })
-	ctx, cancel := context.WithTimeout(context.Background(), within) // also if the client gives up: the edit may still be made
+	r.updatePeer(old.UID, func(p *peer) { p.plan = plan{addr: "", until: until} })
+	// Wait even if the client gives up, because the edit may still be made.
+	ctx, cancel := context.WithTimeout(context.Background(), timeout)
 	defer cancel()
 	backoff.Poll(ctx, 5*time.Millisecond, 100*time.Millisecond, func() bool {
 		wake(r.wakeManager) // don't wait for the next tick
@@ -105,14 +106,14 @@ func (r *Replica) agents() map[string]consensus.Agent {
 	now := time.Now()
 	voters := r.list.Meta().Voters.UIDs
 	for _, uid := range voters {
-		all[uid] = consensus.Agent{Online: r.peer(uid).callsFrom(now) != ""}
+		all[uid] = consensus.Agent{Online: r.peer(uid).callerAddr(now) != ""}
 	}
 	for _, n := range nodes {
 		if n.UID == "" {
 			continue
 		}
 		seen, _ := r.cfg.Seen(n)
-		if since := r.peer(n.UID).unfit; seen.Online && !since.IsZero() { // it can't store log entries
+		if since := r.peer(n.UID).diskFailedAt; seen.Online && !since.IsZero() { // it can't store log entries
 			seen = Seen{For: now.Sub(since)}
 		}
 		if seen.RTT > maxVoterRTT && !slices.Contains(voters, n.UID) {

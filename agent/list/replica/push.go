@@ -25,7 +25,7 @@ func (r *Replica) Push(c awa.Change) (applied bool, err error) {
 	}
 	next := r.list.State() + 1
 	if c.ID == next {
-		if err := r.await(context.Background(), c.ID, newsWithin); err == nil {
+		if err := r.awaitState(context.Background(), c.ID, arrivalTimeout); err == nil {
 			err := r.list.Apply([]awa.Change{c}) // fails if the change that arrived differs
 			return err == nil, err
 		}
@@ -34,18 +34,18 @@ func (r *Replica) Push(c awa.Change) (applied bool, err error) {
 		c.ID, next-1)
 }
 
-// newsWithin is how long Push waits for the change to arrive from the leader. It must be below push's timeout.
-const newsWithin = 400 * time.Millisecond
+// arrivalTimeout is how long Push waits for the change to arrive from the leader. It must be below push's timeout.
+const arrivalTimeout = 400 * time.Millisecond
 
-// pushNews pushes changes while this agent leads, until ctx ends. An agent gets only the newest change,
+// pushLoop pushes changes while this agent leads, until ctx ends. An agent gets only the newest change,
 // and asks for earlier ones. A server of the original program has no uid and never asks, so it gets
 // each change that it lacks, in order, starting with the state in its last answer.
-func (r *Replica) pushNews(ctx context.Context) error {
+func (r *Replica) pushLoop(ctx context.Context) error {
 	var all errgroup.Group
-	all.SetLimit(asksInFlight)
+	all.SetLimit(maxInFlight)
 	state := r.list.State()
 	for ctx.Err() == nil {
-		grown := r.await(ctx, state+1, r.cfg.Timing.Tick) == nil
+		grown := r.awaitState(ctx, state+1, r.cfg.Timing.Tick) == nil
 		state = r.list.State()
 		if !r.IsLeader() {
 			continue
@@ -56,9 +56,9 @@ func (r *Replica) pushNews(ctx context.Context) error {
 			}
 			key := cmp.Or(n.UID, n.Addr())
 			start := false
-			r.note(key, func(p *peer) {
+			r.updatePeer(key, func(p *peer) {
 				if n.UID != "" {
-					p.due = state
+					p.nextPush = state
 				}
 				if !p.pushing && p.isDue(state) {
 					p.pushing = true
@@ -88,21 +88,21 @@ func (r *Replica) needsPush(n awa.Node, grown bool) bool {
 }
 
 // isDue reports whether a list with this state has the next change to push to p.
-func (p peer) isDue(state uint64) bool { return p.due > 0 && p.due <= state }
+func (p peer) isDue(state uint64) bool { return p.nextPush > 0 && p.nextPush <= state }
 
 // pushDue pushes to one server until no change is due or a push fails.
 func (r *Replica) pushDue(ctx context.Context, key, addr string) {
 	hasUID := key != addr
 	again := true
 	for again {
-		id := r.peer(key).due
+		id := r.peer(key).nextPush
 		err := r.push(ctx, addr, id)
 		fetchesItself := hasUID && errors.Is(err, awa.ErrGap)
-		r.note(key, func(p *peer) { // under the lock, or pushNews could skip the server for a new change
+		r.updatePeer(key, func(p *peer) { // under the lock, or pushLoop could skip the server for a new change
 			if err == nil || fetchesItself {
-				p.due = max(p.due, id+1)
+				p.nextPush = max(p.nextPush, id+1)
 			} else {
-				p.due = 0
+				p.nextPush = 0
 			}
 			again = p.isDue(r.list.State()) && r.IsLeader()
 			p.pushing = again

@@ -38,7 +38,7 @@ func (r *Replica) reconcile(ctx context.Context) error {
 			return err
 		}
 	}
-	r.set(&r.conflict, conflict)
+	r.swapCondition(&r.conflict, conflict)
 	return nil
 }
 
@@ -54,7 +54,7 @@ func (r *Replica) followLeader(ctx context.Context, uid, addr string) (tried boo
 		return false, nil
 	}
 	stillLeads := self.UID == uid && self.Leader == uid
-	if !stillLeads || !r.ours(self.Cluster, self.History) {
+	if !stillLeads || !r.isOwnHistory(self.Cluster, self.History) {
 		return false, nil
 	}
 	if r.newestVoters().Mark().After(self.VoterSet().Mark()) { // that leader must follow
@@ -70,11 +70,11 @@ func (r *Replica) followLeader(ctx context.Context, uid, addr string) (tried boo
 	return true, r.rebase(ctx, addr, self, why)
 }
 
-// alone reports whether this agent's list has no other node, as in a new cluster.
-func (r *Replica) alone() bool { return holdsOnly(r.list.Nodes(), r.uid) }
+// isAlone reports whether this agent's list has no other node, as in a new cluster.
+func (r *Replica) isAlone() bool { return hasOnlyAgent(r.list.Nodes(), r.uid) }
 
-// holdsOnly reports whether nodes is empty or has only the agent with uid.
-func holdsOnly(nodes []awa.Node, uid string) bool {
+// hasOnlyAgent reports whether nodes is empty or has only the agent with uid.
+func hasOnlyAgent(nodes []awa.Node, uid string) bool {
 	if len(nodes) == 0 {
 		return true
 	}
@@ -85,13 +85,13 @@ func holdsOnly(nodes []awa.Node, uid string) bool {
 // drops them. If either list changes concurrently or the file can't be written, it drops nothing and
 // pauses; the next reconcile retries. Until then, why is a condition of this agent.
 func (r *Replica) rebase(ctx context.Context, addr string, to awa.Self, why awa.Condition) error {
-	r.set(&r.conflict, why)
+	r.swapCondition(&r.conflict, why)
 	compared := r.list.Position()
-	at, failed := r.common(ctx, addr, to)
+	at, failed := r.commonPrefix(ctx, addr, to)
 	if failed == nil {
 		// Raft is stopped, so that no edit is committed during the switch.
 		err := r.raft.Restart(func() error {
-			if r.continues(compared) { // otherwise a leader's snapshot has replaced the list meanwhile
+			if r.hasPrefix(compared) { // otherwise a leader's snapshot has replaced the list meanwhile
 				failed = r.switchTo(at, to, why.Detail)
 			}
 			return nil
@@ -102,7 +102,7 @@ func (r *Replica) rebase(ctx context.Context, addr string, to awa.Self, why awa.
 	}
 	if failed != nil {
 		r.raft.Disk.Failed(failed)
-		r.set(&r.conflict, switchFailed(why, failed))
+		r.swapCondition(&r.conflict, switchFailed(why, failed))
 		r.log.Error("can't switch to another node list, trying again", "from", addr, "error", failed)
 		backoff.Wait(ctx, 4*r.cfg.Timing.Tick)
 		return nil
@@ -111,25 +111,25 @@ func (r *Replica) rebase(ctx context.Context, addr string, to awa.Self, why awa.
 	for _, p := range r.peers { // these fields refer to the old list
 		p.answer.leader = ""
 		p.answer.voters = awa.VoterSet{}
-		p.elsewhere = ""
+		p.otherAddr = ""
 	}
 	r.ledSince = time.Now()
 	r.ledUntil = time.Now()
 	r.conflict = awa.Condition{}
 	r.heardNewer = true
 	r.mu.Unlock()
-	r.askAgain()
+	r.resetUnheardRound()
 	r.Answered(addr, to) // it may be ahead
 	return nil
 }
 
-// continues reports whether the list still has all changes up to a position that it once had.
-func (r *Replica) continues(earlier awa.Position) bool {
-	digest, held, err := r.list.DigestAt(earlier.State)
+// hasPrefix reports whether the list still has all changes up to a position that it once had.
+func (r *Replica) hasPrefix(earlier awa.Position) bool {
+	digest, found, err := r.list.DigestAt(earlier.State)
 	if err != nil {
 		return true // the switch reports a list that can't be read
 	}
-	return held && digest == earlier.Digest
+	return found && digest == earlier.Digest
 }
 
 // switchTo cuts the list back to a state and assigns it to another agent's history. Raft must be stopped.
@@ -153,8 +153,8 @@ func (r *Replica) fetch(ctx context.Context, addr string, at awa.Position) (awa.
 	return r.cfg.Peers.Fetch(ctx, addr, at, 1)
 }
 
-// common returns the highest state up to which the local list and the list at addr are equal.
-func (r *Replica) common(ctx context.Context, addr string, to awa.Self) (uint64, error) {
+// commonPrefix returns the highest state up to which the local list and the list at addr are equal.
+func (r *Replica) commonPrefix(ctx context.Context, addr string, to awa.Self) (uint64, error) {
 	low, high := uint64(0), min(r.list.State(), to.State)
 	if to.Cluster != r.list.Meta().Cluster {
 		return 0, nil
@@ -164,8 +164,8 @@ func (r *Replica) common(ctx context.Context, addr string, to awa.Self) (uint64,
 		if first {
 			at = high // usually one list is a prefix of the other
 		}
-		digest, held, err := r.list.DigestAt(at)
-		if err == nil && !held {
+		digest, found, err := r.list.DigestAt(at)
+		if err == nil && !found {
 			err = fmt.Errorf("the list has no change %d any more", at)
 		}
 		if err != nil {

@@ -30,7 +30,7 @@ func TestReconcile_NoLeader(t *testing.T) {
 		r.observe("x", "x:1", testlist.Cluster, other, awa.Position{})
 		r.observe("y", "y:1", testlist.Cluster, testlist.History, awa.Position{State: 1, Digest: awa.FirstDigest("y")})
 		says(true)
-		time.Sleep(remembered + 1) // fake time: the conflicting list is forgotten
+		time.Sleep(peerTTL + 1) // fake time: the conflicting list is forgotten
 		says(false)
 	})
 }
@@ -58,7 +58,7 @@ func (cutList) DigestAt(uint64) (awa.Digest, bool, error) { return awa.Digest{},
 // A list may be cut while it is compared or pushed.
 func TestListIsCutMeanwhile(t *testing.T) {
 	r := new(network).replica(t, cutList{listOf(t, 2)})
-	if at, err := r.common(t.Context(), "a:1", awa.Self{Cluster: testlist.Cluster, State: 2}); err == nil {
+	if at, err := r.commonPrefix(t.Context(), "a:1", awa.Self{Cluster: testlist.Cluster, State: 2}); err == nil {
 		t.Errorf("the two lists are the same up to %d", at)
 	}
 	if r.push(t.Context(), "a:1", 2) == nil {

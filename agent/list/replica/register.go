@@ -81,7 +81,7 @@ func (r *Replica) register(ctx context.Context, edit awa.ParsedEdit) (bool, erro
 	switch {
 	case err == nil:
 		r.log.Info("registered", "name", node.Name, "addr", node.Addr(), "action", string(edit.Edit().Action))
-		r.await(ctx, id, levelWait)
+		r.awaitState(ctx, id, catchUpTimeout)
 		return true, nil
 	case ctx.Err() != nil:
 		return false, ctx.Err()
@@ -103,7 +103,7 @@ func (r *Replica) register(ctx context.Context, edit awa.ParsedEdit) (bool, erro
 
 // awaitList waits for a change of the list, but no longer than a pause.
 func (r *Replica) awaitList(ctx context.Context, pause time.Duration) error {
-	if err := r.await(ctx, r.list.State()+1, pause); errors.Is(err, awa.ErrStopping) {
+	if err := r.awaitState(ctx, r.list.State()+1, pause); errors.Is(err, awa.ErrStopping) {
 		return err
 	}
 	return ctx.Err()
@@ -199,7 +199,7 @@ func (r *Replica) entryElsewhere(ctx context.Context, entry, want awa.Node) awa.
 
 // setUnregistered records why this agent is not registered as configured. The zero Condition clears the reason.
 func (r *Replica) setUnregistered(why awa.Condition) {
-	before := r.set(&r.unregistered, why)
+	before := r.swapCondition(&r.unregistered, why)
 	changed := why.Code != before.Code || why.Text != before.Text
 	switch {
 	case why.Code != "" && changed:
@@ -210,10 +210,10 @@ func (r *Replica) setUnregistered(why awa.Condition) {
 }
 
 const (
-	// levelAsked is how many agents upToDate asks.
-	levelAsked = 3
-	// levelWait is how long register and upToDate wait for missing changes.
-	levelWait = 10 * time.Second
+	// upToDateSample is how many agents upToDate asks.
+	upToDateSample = 3
+	// catchUpTimeout is how long register and upToDate wait for missing changes.
+	catchUpTimeout = 10 * time.Second
 )
 
 // upToDate asks a few agents and reports whether none is ahead. An agent that was stopped just after
@@ -224,12 +224,12 @@ func (r *Replica) upToDate(ctx context.Context) bool {
 		addrs = append(addrs, n.Addr())
 	}
 	state := r.list.State()
-	answers := r.pingAll(ctx, addrs[:min(len(addrs), levelAsked)])
-	isAhead := func(a pinged) bool { return a.State > state && r.ours(a.Cluster, a.History) }
+	answers := r.pingAll(ctx, addrs[:min(len(addrs), upToDateSample)])
+	isAhead := func(a pingResult) bool { return a.State > state && r.isOwnHistory(a.Cluster, a.History) }
 	if !slices.ContainsFunc(answers, isAhead) {
 		return true
 	}
-	r.await(ctx, state+1, levelWait) // not their state, which could be wrong
+	r.awaitState(ctx, state+1, catchUpTimeout) // not their state, which could be wrong
 	return r.list.State() == state
 }
 
@@ -254,7 +254,7 @@ func (r *registrar) registration(ctx context.Context) (e *awa.ParsedEdit, why aw
 	addedByHand := byName >= 0 && nodes[byName].UID == ""
 	hasOverride := r.rejoin || r.takeOver
 	if byUID < 0 && !addedByHand && !hasOverride {
-		if why, err := r.removed(want); why.Code != "" || err != nil {
+		if why, err := r.removalCondition(want); why.Code != "" || err != nil {
 			return nil, why, err
 		}
 	}
@@ -280,9 +280,9 @@ func (r *Replica) newClusterName() string {
 	return r.cfg.ClusterName
 }
 
-// removed returns a condition if this agent's entry was removed from the list, naming who removed it.
+// removalCondition returns a condition if this agent's entry was removed from the list, naming who removed it.
 // The agent must then not register again by itself.
-func (r *Replica) removed(want awa.Node) (awa.Condition, error) {
+func (r *Replica) removalCondition(want awa.Node) (awa.Condition, error) {
 	var nodeID uint64      // the node that has this agent's uid, as of the change being read
 	var removal awa.Change // the change that removed that node, unless this agent has registered again
 	err := consensus.EachChange(r.list, r.list.State(), func(c awa.Change) {

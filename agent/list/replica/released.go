@@ -11,9 +11,9 @@ import (
 // A snapshot of a whole server also brings back its old program. A released version does not say since when its voters
 // are the same, and a sole voter raises their index by itself, so its voters can look newer than they are.
 
-// distrusts reports whether an answer is from a released agent that claims the only vote although several voters have a
-// leader. The claim is true if that same process led them and took their votes away.
-func (r *Replica) distrusts(self awa.Self) bool {
+// isFalseSoleVoter reports whether an answer is from a released agent that claims the only vote although several
+// voters have a leader. The claim is true if that same process led them and took their votes away.
+func (r *Replica) isFalseSoleVoter(self awa.Self) bool {
 	voters := self.VoterSet()
 	isReleased := voters.Since == 0
 	claimsAlone := slices.Equal(voters.UIDs, []string{self.UID})
@@ -40,5 +40,5 @@ func (r *Replica) hasOlderVoters(from awa.Caller) bool {
 	if self.Leader != self.UID {
 		return false
 	}
-	return r.distrusts(self) || r.list.Meta().Voters.Mark().After(self.VoterSet().Mark())
+	return r.isFalseSoleVoter(self) || r.list.Meta().Voters.Mark().After(self.VoterSet().Mark())
 }

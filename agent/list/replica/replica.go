@@ -111,8 +111,8 @@ func (t Timing) WithDefaults() Timing {
 	}
 }
 
-// attempt returns the timeout for forwarding an edit to one agent. It leaves time to try other agents.
-func (t Timing) attempt() time.Duration { return t.Patience / 3 }
+// attemptTimeout returns the timeout for forwarding an edit to one agent. It leaves time to try other agents.
+func (t Timing) attemptTimeout() time.Duration { return t.Patience / 3 }
 
 // Replica is one agent's part in the replication. It is safe for concurrent
 // use.
@@ -128,8 +128,8 @@ type Replica struct {
 	wakeManager chan struct{} // capacity 1: check the voters now
 	wakeSync    chan struct{} // capacity 1: another agent is ahead
 	copied      atomic.Bool   // another agent with the same uid answers for this agent's entry
-	// Since when the conditions of takeLostVote and takeVoidVotes hold. Only manage uses them.
-	voteLostAt, votesVoidAt time.Time
+	// Since when the conditions of takeLostVote and takeRolledBackVotes hold. Only manage uses them.
+	voteLostAt, rolledBackAt time.Time
 
 	mu           sync.Mutex
 	peers        peerTable
@@ -142,14 +142,14 @@ type Replica struct {
 	ledSince, ledUntil time.Time
 	// heardNewer is set if peers may have a newer list, so that most edits need not look.
 	heardNewer bool
-	// resisted has the later histories that must give way to ours, as of the last followHistory.
-	resisted map[awa.History]bool
+	// rejected has the later histories that must give way to ours, as of the last followHistory.
+	rejected map[awa.History]bool
 
-	asking asking
-	led    ledRecord
+	unheardRound unheardRound
+	led          ledRecord
 
-	noted savedFiles // only noteSaved uses it, so it needs no lock
-	acks  acknowledgements
+	knownFiles savedFiles // only noteSaved uses it, so it needs no lock
+	acks       acknowledgements
 }
 
 // New makes a Replica; it starts nothing.
@@ -185,7 +185,7 @@ func (r *Replica) Run(ctx context.Context) error {
 	if err == nil {
 		group, ctx := errgroup.WithContext(ctx)
 		for _, loop := range []func(context.Context) error{
-			r.raft.Disk.Fatal, r.keepUp, r.pushNews, r.manage, r.watchCallers, r.expire, r.recordLed,
+			r.raft.Disk.Fatal, r.syncLoop, r.pushLoop, r.manage, r.watchCallers, r.expire, r.recordLed,
 		} {
 			group.Go(func() error { return loop(ctx) })
 		}
@@ -270,7 +270,7 @@ func (r *Replica) DropStreams() int { return r.raft.DropStreams() }
 
 // addr returns the address of an agent by its uid, or "".
 func (r *Replica) addr(uid string) string {
-	return r.peer(uid).addr(r.listed(uid), r.online(uid), time.Now())
+	return r.peer(uid).addr(r.listedAddr(uid), r.online(uid), time.Now())
 }
 
 // seen returns the last sighting of an agent. ok is false if it is unlisted or unchecked.
@@ -294,8 +294,8 @@ func (r *Replica) offline(uid string) bool {
 	return ok && !seen.Online
 }
 
-// listed returns the address that the list has for an agent, "" for none.
-func (r *Replica) listed(uid string) string {
+// listedAddr returns the address that the list has for an agent, "" for none.
+func (r *Replica) listedAddr(uid string) string {
 	if n, ok := r.list.Agent(uid); ok {
 		return n.Addr()
 	}
@@ -317,15 +317,15 @@ func (r *Replica) name(uid string) string {
 	return uid
 }
 
-// ours reports whether cluster and h match the local list.
-func (r *Replica) ours(cluster string, h awa.History) bool {
+// isOwnHistory reports whether cluster and h match the local list.
+func (r *Replica) isOwnHistory(cluster string, h awa.History) bool {
 	m := r.list.Meta()
 	return cluster == m.Cluster && h == m.History
 }
 
-// await waits until the list has reached a state, but no longer than within. It returns List.Wait's error.
-func (r *Replica) await(ctx context.Context, state uint64, within time.Duration) error {
-	ctx, cancel := context.WithTimeout(ctx, within)
+// awaitState waits until the list has reached a state, but no longer than timeout. It returns List.Wait's error.
+func (r *Replica) awaitState(ctx context.Context, state uint64, timeout time.Duration) error {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	return r.list.Wait(ctx, state)
 }

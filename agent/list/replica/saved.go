@@ -10,9 +10,9 @@ import (
 	"are-we-alive/pkg/awa"
 )
 
-// justSaved is the age up to which a file is logged when the agent starts. The agent may have written it while it
+// maxAgeToLog is the age up to which a file is logged when the agent starts. The agent may have written it while it
 // opened its data, or ended before it could log the file.
-const justSaved = time.Minute
+const maxAgeToLog = time.Minute
 
 // savedFiles is what noteSaved found when it last looked.
 type savedFiles struct {
@@ -22,24 +22,24 @@ type savedFiles struct {
 
 // noteSaved logs each new file of backup.SetAside, and makes the newest one a condition until it is removed.
 func (r *Replica) noteSaved() {
-	before := r.noted
-	r.noted = savedFiles{all: backup.SavedFiles(r.cfg.Dir), agent: r.ownName()}
-	if r.noted.agent == before.agent && slices.Equal(r.noted.all, before.all) {
+	before := r.knownFiles
+	r.knownFiles = savedFiles{all: backup.SavedFiles(r.cfg.Dir), agent: r.ownName()}
+	if r.knownFiles.agent == before.agent && slices.Equal(r.knownFiles.all, before.all) {
 		return
 	}
-	for _, file := range r.noted.all {
-		isFromLastRun := before.agent == "" && time.Since(file.At) > justSaved
+	for _, file := range r.knownFiles.all {
+		isFromLastRun := before.agent == "" && time.Since(file.At) > maxAgeToLog
 		if !isFromLastRun && !slices.Contains(before.all, file) {
 			r.logSaved(file.Path)
 		}
 	}
 	var condition awa.Condition
-	if len(r.noted.all) > 0 {
-		newest := r.noted.all[len(r.noted.all)-1]
-		condition = savedChanges(r.noted.agent, backup.Describe(newest.Path, r.list.Nodes()), newest.Path)
+	if len(r.knownFiles.all) > 0 {
+		newest := r.knownFiles.all[len(r.knownFiles.all)-1]
+		condition = savedChanges(r.knownFiles.agent, backup.Describe(newest.Path, r.list.Nodes()), newest.Path)
 		condition.Since = newest.At.Unix()
 	}
-	r.set(&r.saved, condition)
+	r.swapCondition(&r.saved, condition)
 }
 
 // logSaved logs a new file of saved changes.

@@ -26,7 +26,7 @@ func TestNoteSaved_logsEachFileOnce(t *testing.T) {
 		written := time.Now()
 		save(written)
 		save(written.Add(-time.Hour)) // the clock was set back
-		l.until("the files are no longer new", func() bool { return time.Since(written) > 2*justSaved })
+		l.until("the files are no longer new", func() bool { return time.Since(written) > 2*maxAgeToLog })
 		if logged() != 2 {
 			l.t.Errorf("it logs\n%s", a.log)
 		}

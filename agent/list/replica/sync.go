@@ -15,25 +15,25 @@ import (
 // An agent that is not in Raft fetches missing changes as soon as it hears that another agent is ahead.
 
 const (
-	// page is how many changes are asked for, or read, at a time.
-	page = 4096
+	// pageSize is how many changes are asked for, or read, at a time.
+	pageSize = 4096
 	// syncTimeout bounds the fetching of one page.
 	syncTimeout = 10 * time.Second
-	// hedge is how long to wait for one agent before also asking the next.
-	hedge = 2 * time.Second
+	// hedgeDelay is how long to wait for one agent before also asking the next.
+	hedgeDelay = 2 * time.Second
 	// maxSources is how many agents are asked beside the leader.
 	maxSources = 16
 )
 
 // syncIfBehind starts a sync if a list is ahead of ours and Raft does not write ours. It never blocks.
 func (r *Replica) syncIfBehind(l peerList) {
-	if l.State > r.list.State() && r.ours(l.cluster, l.history) && r.list.Meta().Index == 0 {
+	if l.State > r.list.State() && r.isOwnHistory(l.cluster, l.history) && r.list.Meta().Index == 0 {
 		wake(r.wakeSync)
 	}
 }
 
-// keepUp fetches changes until ctx ends.
-func (r *Replica) keepUp(ctx context.Context) error {
+// syncLoop fetches changes until ctx ends.
+func (r *Replica) syncLoop(ctx context.Context) error {
 	for {
 		select {
 		case <-ctx.Done():
@@ -50,7 +50,7 @@ func (r *Replica) sources() (all []string) {
 	own := ownList(r.list)
 	leader := r.leaderAddr()
 	for _, l := range r.otherLists() {
-		if l.shares(own) && l.State > own.State && len(all) < maxSources {
+		if l.sameHistory(own) && l.State > own.State && len(all) < maxSources {
 			all = append(all, cmp.Or(r.addr(l.uid), l.addr))
 		}
 	}
@@ -71,7 +71,7 @@ func (r *Replica) sources() (all []string) {
 }
 
 // syncAny asks the sources in turn until the list has grown or the leader has answered. A hung agent
-// delays the next by at most hedge.
+// delays the next by at most hedgeDelay.
 func (r *Replica) syncAny(ctx context.Context, sources []string) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -90,7 +90,7 @@ func (r *Replica) syncAny(ctx context.Context, sources []string) {
 		})
 		select {
 		case <-ended:
-		case <-time.After(hedge):
+		case <-time.After(hedgeDelay):
 		}
 	}
 }
@@ -114,7 +114,7 @@ func pull(ctx context.Context, cfg Config, addr string) error {
 	for {
 		since := cfg.List.Position()
 		pageCtx, cancel := context.WithTimeout(ctx, syncTimeout)
-		got, err := cfg.Peers.Sync(pageCtx, addr, since, page)
+		got, err := cfg.Peers.Sync(pageCtx, addr, since, pageSize)
 		cancel()
 		m := cfg.List.Meta()
 		if err != nil || m.Index > 0 {

@@ -33,7 +33,7 @@ func TestSyncAny(t *testing.T) {
 		"empty:1 has:1":   {2, 7, false, 0},
 		leader + " has:1": {1, 2, false, 0},
 		"refuses:1 has:1": {2, 7, true, 0},
-		"hangs:1 has:1":   {2, 7, false, hedge},
+		"hangs:1 has:1":   {2, 7, false, hedgeDelay},
 		"hangs:1":         {1, 2, true, syncTimeout},
 		"recovered:1":     {1, 2, true, 0},
 	} {
@@ -118,7 +118,7 @@ func TestRegister_Behind(t *testing.T) {
 		}
 		r := net.replica(t, listOf(t, 2))
 		r.uid = testlist.UID(1)
-		go r.keepUp(t.Context())
+		go r.syncLoop(t.Context())
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
 		r.cfg.Node = r.list.Nodes()[0]
@@ -127,7 +127,7 @@ func TestRegister_Behind(t *testing.T) {
 			t.Errorf("it registered with %+v", net.edits)
 		}
 		// One that claims more than it has holds nobody up for good.
-		for state, takes := range map[uint64]time.Duration{9: levelWait, 3: 0} {
+		for state, takes := range map[uint64]time.Duration{9: catchUpTimeout, 3: 0} {
 			self.State = state
 			net.selfs[other] = self
 			if began := time.Now(); !r.upToDate(t.Context()) || time.Since(began) != takes {

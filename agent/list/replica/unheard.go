@@ -10,11 +10,11 @@ import (
 // that have neither answered nor called this process: once for each term, because it needed the network to be elected. A
 // sole voter needs no network for that, and asks again before later edits.
 
-// askedLasts is how long a sole voter trusts that those agents are still silent.
-const askedLasts = time.Second
+// unheardRoundTTL is how long a sole voter trusts that those agents are still silent.
+const unheardRoundTTL = time.Second
 
-// asking is the last round of askUnheard.
-type asking struct {
+// unheardRound is the last round of askUnheard.
+type unheardRound struct {
 	mu    sync.Mutex // held during a round
 	term  uint64     // 0 if the round no longer counts
 	ended time.Time
@@ -23,25 +23,25 @@ type asking struct {
 // askUnheard pings the agents that this leader has not heard from, unless its last round still counts. It takes as long
 // as one ping.
 func (r *Replica) askUnheard(ctx context.Context) {
-	r.asking.mu.Lock()
-	defer r.asking.mu.Unlock()
+	r.unheardRound.mu.Lock()
+	defer r.unheardRound.mu.Unlock()
 	_, term, _ := r.raft.Leader()
-	expired := r.list.Meta().OnlyVoter() && time.Since(r.asking.ended) >= askedLasts
-	if term == r.asking.term && !expired {
+	expired := r.list.Meta().OnlyVoter() && time.Since(r.unheardRound.ended) >= unheardRoundTTL
+	if term == r.unheardRound.term && !expired {
 		return
 	}
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), distantPing) // other edits rely on this round
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), distantPingTimeout) // other edits rely on this round
 	defer cancel()
 	r.pingAll(ctx, r.unheard())
-	r.asking.term = term
-	r.asking.ended = time.Now()
+	r.unheardRound.term = term
+	r.unheardRound.ended = time.Now()
 }
 
-// askAgain makes the next askUnheard ask, because the list may have agents that it has not asked yet.
-func (r *Replica) askAgain() {
-	r.asking.mu.Lock()
-	defer r.asking.mu.Unlock()
-	r.asking.term = 0
+// resetUnheardRound makes the next askUnheard ask, because the list may have agents that it has not asked yet.
+func (r *Replica) resetUnheardRound() {
+	r.unheardRound.mu.Lock()
+	defer r.unheardRound.mu.Unlock()
+	r.unheardRound.term = 0
 }
 
 // unheard returns the addresses of the listed agents that this process has not heard from. If it has heard from none,

@@ -61,7 +61,7 @@ func claimant(t *testing.T, uid string, views map[string]view) *registrar {
 	net := &network{}
 	r := net.replica(t, listOf(t, 8))
 	online := map[string]Seen{}
-	for _, n := range r.list.Nodes()[1 : holderAsked+1] {
+	for _, n := range r.list.Nodes()[1 : holderSample+1] {
 		online[n.UID] = Seen{Online: true}
 	}
 	r.uid = uid
@@ -102,7 +102,7 @@ func TestHolder_unevenReach(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				r := claimant(t, testlist.UID(1), test.views)
-				if got := r.isCopy(t.Context(), holderWithin); got != test.isCopy {
+				if got := r.isCopy(t.Context(), statusTimeout); got != test.isCopy {
 					t.Errorf("isCopy = %v, want %v", got, test.isCopy)
 				}
 				if got := r.claimBlocked(t.Context(), r.list.Nodes()[0]); got.Code != test.move {

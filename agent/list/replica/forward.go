@@ -14,16 +14,16 @@ import (
 // leaderPoll is how often a waiting edit checks for a new leader.
 const leaderPoll = 100 * time.Millisecond
 
-// passOn forwards an edit to one agent after the other, until one returns a decision or there is a new
+// forward forwards an edit to one agent after the other, until one returns a decision or there is a new
 // leader, possibly this agent. Submitting an edit again is safe because it has a key.
-func (r *Replica) passOn(ctx context.Context, e awa.ParsedEdit, hops int) (uint64, awa.Node, error) {
+func (r *Replica) forward(ctx context.Context, e awa.ParsedEdit, hops int) (uint64, awa.Node, error) {
 	leader := r.Leader()
 	var failed error = consensus.ErrNotLeader
-	for _, addr := range r.whoMayLead(hops) {
+	for _, addr := range r.forwardTargets(hops) {
 		if ctx.Err() != nil || r.isReplaced(leader) {
 			break
 		}
-		attempt, cancel := context.WithTimeout(ctx, r.cfg.Timing.attempt())
+		attempt, cancel := context.WithTimeout(ctx, r.cfg.Timing.attemptTimeout())
 		go func() {
 			defer cancel()
 			r.awaitOtherLeader(attempt, leader, addr)
@@ -37,13 +37,13 @@ func (r *Replica) passOn(ctx context.Context, e awa.ParsedEdit, hops int) (uint6
 			theirs.uid = ""
 			theirs.addr = addr
 			theirs.at = time.Now()
-			r.note(addr, func(p *peer) { p.list = theirs })
+			r.updatePeer(addr, func(p *peer) { p.list = theirs })
 			r.syncIfBehind(theirs)
 			return id, node, nil
 		case isDecision(err):
 			return 0, awa.Node{}, err
 		}
-		failed = afterAttempt(failed, err)
+		failed = errorAfterAttempt(failed, err)
 	}
 	return 0, awa.Node{}, failed
 }
@@ -63,8 +63,8 @@ func (r *Replica) awaitOtherLeader(ctx context.Context, leader, addr string) {
 	}
 }
 
-// afterAttempt returns an edit's error after one more failed attempt. An unknown outcome stays unknown.
-func afterAttempt(before, failed error) error {
+// errorAfterAttempt returns an edit's error after one more failed attempt. An unknown outcome stays unknown.
+func errorAfterAttempt(before, failed error) error {
 	pingErr, unreached := errors.AsType[*awa.PingError](failed)
 	switch {
 	case errors.Is(failed, awa.ErrUnknownOutcome):
@@ -81,10 +81,10 @@ func afterAttempt(before, failed error) error {
 	return consensus.UnknownOutcome(failed) // the other agent failed, or its reply had no id
 }
 
-// whoMayLead returns the addresses to try, in order: the leader, the voters, the contacts, and finally
+// forwardTargets returns the addresses to try, in order: the leader, the voters, the contacts, and finally
 // offline agents. An edit that was already forwarded goes only to the leader if the leader is online,
 // or if hops is 2 or more.
-func (r *Replica) whoMayLead(hops int) []string {
+func (r *Replica) forwardTargets(hops int) []string {
 	var online, offline []string
 	add := func(uid string) {
 		addr := r.addr(uid)
