@@ -29,7 +29,7 @@ func BecomeOwner(dataDir string) error {
 		}
 		path = wd + "/" + path // not cleaned: ".." after a symlink is the parent of the link's target
 	}
-	uid, gid, err := rulerOf(path)
+	uid, gid, err := controllingUser(path)
 	if err != nil || uid == 0 {
 		return err
 	}
@@ -54,15 +54,15 @@ func BecomeOwner(dataDir string) error {
 // maxLinks limits the symbolic links in a path, as in Linux.
 const maxLinks = 40
 
-// rulerOf returns the owner and group of the first directory or symbolic link in an absolute path that
+// controllingUser returns the owner and group of the first directory or symbolic link in an absolute path that
 // root does not own. That user controls where the path leads. Only root can change the earlier
-// components, so the result can't go stale. rulerOf creates missing directories. If root owns the
+// components, so the result can't go stale. controllingUser creates missing directories. If root owns the
 // whole path, a directory whose entries other users can replace is an error.
-func rulerOf(path string) (uid, gid int, err error) {
+func controllingUser(path string) (uid, gid int, err error) {
 	at := "/"
 	links := 0
-	loose := "" // the first root-owned directory that other users can change
-	names := split(path)
+	unsafeDir := "" // the first root-owned directory that other users can change
+	names := splitPath(path)
 	for len(names) > 0 {
 		next := filepath.Join(at, names[0]) // at has no symlinks, so ".." is its parent
 		names = names[1:]
@@ -92,26 +92,26 @@ func rulerOf(path string) (uid, gid int, err error) {
 			if filepath.IsAbs(to) {
 				at = "/"
 			}
-			names = slices.Concat(split(to), names)
+			names = slices.Concat(splitPath(to), names)
 		case !info.IsDir():
 			return 0, 0, fmt.Errorf("make the data directory: %w", &fs.PathError{Op: "mkdir", Path: next, Err: syscall.ENOTDIR})
 		default:
 			at = next
-			if loose == "" && shared(info, stat, len(names) == 0) {
-				loose = next
+			if unsafeDir == "" && othersCanReplace(info, stat, len(names) == 0) {
+				unsafeDir = next
 			}
 		}
 	}
-	if loose != "" {
+	if unsafeDir != "" {
 		return 0, 0, fmt.Errorf("other users can replace files in %s, which is unsafe for root: run this as the "+
-			"agent's user", loose)
+			"agent's user", unsafeDir)
 	}
 	return 0, 0, nil
 }
 
-// shared reports whether other users can replace entries in a root-owned directory. The sticky bit
+// othersCanReplace reports whether other users can replace entries in a root-owned directory. The sticky bit
 // protects root's entries but still allows new entries, so it does not make the last directory safe.
-func shared(info fs.FileInfo, stat *syscall.Stat_t, last bool) bool {
+func othersCanReplace(info fs.FileInfo, stat *syscall.Stat_t, last bool) bool {
 	mode := info.Mode()
 	if mode&fs.ModeSticky != 0 && !last {
 		return false
@@ -121,6 +121,6 @@ func shared(info fs.FileInfo, stat *syscall.Stat_t, last bool) bool {
 	return worldWritable || groupWritable
 }
 
-func split(path string) []string {
+func splitPath(path string) []string {
 	return slices.DeleteFunc(strings.Split(path, "/"), func(s string) bool { return s == "" || s == "." })
 }

@@ -79,7 +79,7 @@ func TestRulerOf(t *testing.T) {
 		"file/new":          {err: "not a directory"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			uid, _, err := rulerOf(root + "/" + name)
+			uid, _, err := controllingUser(root + "/" + name)
 			if want.err == "" {
 				if err != nil || uid != want.uid {
 					t.Errorf("%d, %v, want %d", uid, err, want.uid)

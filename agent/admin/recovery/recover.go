@@ -35,21 +35,21 @@ type Recovered struct {
 // Ping asks the agent at addr who it is.
 type Ping func(ctx context.Context, addr string) (awa.Self, error)
 
-// recoverWithin is how long each agent may take to answer.
-const recoverWithin = 2 * time.Second
+// pingTimeout is how long each agent may take to answer.
+const pingTimeout = 2 * time.Second
 
 // Recover makes the stopped agent in dataDir the sole voter of a new history that keeps its list. It
-// is for a cluster that has permanently lost the majority of its voters. It first pings the listed
-// agents with ask. Unless force is set, it refuses if a majority of the voters answers, if another
+// is for a cluster that has permanently lost the majority of its voters. It first contacts the listed
+// agents with ping. Unless force is set, it refuses if a majority of the voters answers, if another
 // agent has a longer list or a later history, or if agents may be running with another key or out of
 // this server's reach. Even a forced history is abandoned if the old voters turn out to have had a
 // leader all along.
-func Recover(ctx context.Context, dataDir string, ask Ping, force bool) (done Recovered, err error) {
+func Recover(ctx context.Context, dataDir string, ping Ping, force bool) (done Recovered, err error) {
 	path := filepath.Join(dataDir, "awa.db")
-	empty := fmt.Errorf("%s has no node list, so nothing was changed: check --data-dir, try another server, or "+
+	errNoList := fmt.Errorf("%s has no node list, so nothing was changed: check --data-dir, try another server, or "+
 		"restore a backup", dataDir)
 	if _, err := os.Stat(path); errors.Is(err, fs.ErrNotExist) {
-		return done, empty
+		return done, errNoList
 	}
 	st, err := store.Open(path)
 	if errors.Is(err, awa.ErrInUse) {
@@ -62,9 +62,9 @@ func Recover(ctx context.Context, dataDir string, ask Ping, force bool) (done Re
 	defer func() { err = errors.Join(err, st.Close()) }()
 	m := st.Meta()
 	if m.Cluster == "" {
-		return done, empty
+		return done, errNoList
 	}
-	found := survey(ctx, m, st.Nodes(), ask)
+	found := survey(ctx, m, st.Nodes(), ping)
 	done.Answered = found.answered
 	done.Silent = found.silent
 	if !force {
@@ -83,22 +83,22 @@ func Recover(ctx context.Context, dataDir string, ask Ping, force bool) (done Re
 // Running pings the agents listed in a backup. It returns the names of the running agents, and the
 // highest epoch among them and the backup; a restore must use a higher epoch. Unless force is set, it
 // fails if it finds no running agent and this server can't rule one out.
-func Running(ctx context.Context, set awa.ChangeSet, ask Ping, force bool) (names []string, epoch uint64, err error) {
+func Running(ctx context.Context, set awa.ChangeSet, ping Ping, force bool) (names []string, epoch uint64, err error) {
 	list, err := awa.Replay(set.Changes)
 	if err != nil {
 		return nil, 0, err
 	}
-	found := survey(ctx, awa.Meta{Cluster: set.Cluster}, list.Nodes(), ask)
+	found := survey(ctx, awa.Meta{Cluster: set.Cluster}, list.Nodes(), ping)
 	names = append(found.answered, found.refused...)
 	mustRuleOut := len(names) == 0 && !force
-	if err := found.beyondReach("this server"); err != nil && mustRuleOut {
+	if err := found.checkReachability("this server"); err != nil && mustRuleOut {
 		return nil, 0, fmt.Errorf("%w; nothing was changed (--force restores the backup anyway, if they are lost for good)", err)
 	}
 	return names, max(set.History.Epoch, found.epoch), nil
 }
 
-// surveyed is the result of pinging the agents of a list.
-type surveyed struct {
+// surveyResult is the result of pinging the agents of a list.
+type surveyResult struct {
 	answers  []awa.Self // from agents of the same cluster
 	answered []string   // their names
 	epoch    uint64     // their highest epoch
@@ -111,8 +111,8 @@ type surveyed struct {
 }
 
 // survey concurrently pings all listed agents except the agent with m.UID. It sorts the results by name.
-func survey(ctx context.Context, m awa.Meta, nodes []awa.Node, ask Ping) (s surveyed) {
-	ctx, cancel := context.WithTimeout(ctx, recoverWithin)
+func survey(ctx context.Context, m awa.Meta, nodes []awa.Node, ping Ping) (s surveyResult) {
+	ctx, cancel := context.WithTimeout(ctx, pingTimeout)
 	defer cancel()
 	nodes = slices.DeleteFunc(slices.Clone(nodes), func(n awa.Node) bool { return n.UID == "" || n.UID == m.UID })
 	slices.SortFunc(nodes, func(a, b awa.Node) int { return strings.Compare(a.Name, b.Name) })
@@ -120,7 +120,7 @@ func survey(ctx context.Context, m awa.Meta, nodes []awa.Node, ask Ping) (s surv
 	errs := make([]error, len(nodes))
 	var all sync.WaitGroup
 	for i, n := range nodes {
-		all.Go(func() { answers[i], errs[i] = ask(ctx, n.Addr()) })
+		all.Go(func() { answers[i], errs[i] = ping(ctx, n.Addr()) })
 	}
 	all.Wait()
 	for i, n := range nodes {
@@ -147,15 +147,15 @@ func survey(ctx context.Context, m awa.Meta, nodes []awa.Node, ask Ping) (s surv
 	return s
 }
 
-// beyondReach returns an error if this server can't know whether the silent agents are running. own is
+// checkReachability returns an error if this server can't know whether the silent agents are running. ownName is
 // the server's name for the message.
-func (s surveyed) beyondReach(own string) error {
+func (s surveyResult) checkReachability(ownName string) error {
 	switch {
 	case len(s.unresolved) > 0:
-		return fmt.Errorf("%s can't resolve %s, so their agents may run: fix its network, DNS or /etc/hosts, and try again", own,
+		return fmt.Errorf("%s can't resolve %s, so their agents may run: fix its network, DNS or /etc/hosts, and try again", ownName,
 			words.Some(s.unresolved))
 	case len(s.unrouted) > 0:
-		return fmt.Errorf("%s has no network to %s, so their agents may run: fix that, and try again", own,
+		return fmt.Errorf("%s has no network to %s, so their agents may run: fix that, and try again", ownName,
 			words.Some(s.unrouted))
 	case len(s.hanging) > 0:
 		return fmt.Errorf("%s accept connections and do not answer, so their agents may run: check their logs",
@@ -164,12 +164,12 @@ func (s surveyed) beyondReach(own string) error {
 	return nil
 }
 
-// unseen returns an error if there is a sign that silent agents are running. The stored sightings show
+// checkSilentAgents returns an error if there is a sign that silent agents are running. The stored sightings show
 // which agents still called this agent, or answered other agents, when it was stopped.
-func (s surveyed) unseen(st *store.Store) error {
+func (s surveyResult) checkSilentAgents(st *store.Store) error {
 	own, _ := st.Agent(st.Meta().UID)
 	name := cmp.Or(own.Name, "this server")
-	if err := s.beyondReach(name); err != nil {
+	if err := s.checkReachability(name); err != nil {
 		return err
 	}
 	seen, err := st.Sightings()
@@ -194,7 +194,7 @@ func (s surveyed) unseen(st *store.Store) error {
 }
 
 // mayRecover returns an error if the answers show that this agent should not start a new history.
-func (s surveyed) mayRecover(st *store.Store) error {
+func (s surveyResult) mayRecover(st *store.Store) error {
 	if len(s.refused) > 0 {
 		run := "run, but do"
 		if len(s.refused) == 1 {
@@ -241,7 +241,7 @@ func (s surveyed) mayRecover(st *store.Store) error {
 				"awa-agent recover on %[1]s (--force uses this list, and later changes go to a file)", self.Name, self.State, state)
 		}
 	}
-	if err := s.unseen(st); err != nil {
+	if err := s.checkSilentAgents(st); err != nil {
 		return fmt.Errorf("%w; nothing was changed (--force recovers anyway, if they are lost for good)", err)
 	}
 	return nil
