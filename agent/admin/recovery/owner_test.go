@@ -9,7 +9,7 @@ import (
 	"are-we-alive/test/support/testaid"
 )
 
-// Root continues as the first owner on the way that isn't root.
+// The controlling user of a path is the owner of its first component that root does not own.
 func TestRulerOf(t *testing.T) {
 	t.Parallel()
 	if os.Geteuid() != 0 {
@@ -18,35 +18,35 @@ func TestRulerOf(t *testing.T) {
 	const user, other = 12345, 12346
 	root, err := filepath.EvalSymlinks(t.TempDir())
 	testaid.NoError(t, err)
-	at := func(name string) string { return filepath.Join(root, name) }
-	folder := func(name string, owner int, mode os.FileMode) {
-		testaid.NoError(t, os.MkdirAll(at(name), 0o700))
-		testaid.NoError(t, os.Chown(at(name), owner, owner))
-		testaid.NoError(t, os.Chmod(at(name), mode))
+	pathOf := func(name string) string { return filepath.Join(root, name) }
+	mkdir := func(name string, owner int, mode os.FileMode) {
+		testaid.NoError(t, os.MkdirAll(pathOf(name), 0o700))
+		testaid.NoError(t, os.Chown(pathOf(name), owner, owner))
+		testaid.NoError(t, os.Chmod(pathOf(name), mode))
 	}
-	link := func(to, name string, owner int) {
-		testaid.NoError(t, os.Symlink(to, at(name)))
-		testaid.NoError(t, os.Lchown(at(name), owner, owner))
+	symlink := func(to, name string, owner int) {
+		testaid.NoError(t, os.Symlink(to, pathOf(name)))
+		testaid.NoError(t, os.Lchown(pathOf(name), owner, owner))
 	}
-	folder("root", 0, 0o700)
-	folder("user", user, 0o700)
-	folder("user/root", 0, 0o700)
-	folder("user/other", other, 0o700)
-	folder("sticky", 0, 0o777|os.ModeSticky)
-	folder("sticky/root", 0, 0o700)
-	folder("sticky/user", user, 0o700)
-	folder("group", 0, 0o770)
-	testaid.NoError(t, os.Chown(at("group"), 0, user))
-	folder("group/root", 0, 0o700)
-	folder("group/user", user, 0o700)
-	folder("all", 0, 0o777)
-	link("../root", "user/link", user)
-	link("user", "link to user", 0)
-	link("root", "link to root", 0)
-	link("root", "link of user", user)
-	link(at("user")+"/../root", "long way", 0)
-	link("loop", "loop", 0)
-	testaid.NoError(t, os.WriteFile(at("file"), nil, 0o600))
+	mkdir("root", 0, 0o700)
+	mkdir("user", user, 0o700)
+	mkdir("user/root", 0, 0o700)
+	mkdir("user/other", other, 0o700)
+	mkdir("sticky", 0, 0o777|os.ModeSticky)
+	mkdir("sticky/root", 0, 0o700)
+	mkdir("sticky/user", user, 0o700)
+	mkdir("group", 0, 0o770)
+	testaid.NoError(t, os.Chown(pathOf("group"), 0, user))
+	mkdir("group/root", 0, 0o700)
+	mkdir("group/user", user, 0o700)
+	mkdir("all", 0, 0o777)
+	symlink("../root", "user/link", user)
+	symlink("user", "link to user", 0)
+	symlink("root", "link to root", 0)
+	symlink("root", "link of user", user)
+	symlink(pathOf("user")+"/../root", "long way", 0)
+	symlink("loop", "loop", 0)
+	testaid.NoError(t, os.WriteFile(pathOf("file"), nil, 0o600))
 	const replaced = "other users can replace files in "
 	for name, want := range map[string]struct {
 		uid int
@@ -56,7 +56,7 @@ func TestRulerOf(t *testing.T) {
 		"root/new/newer":    {uid: 0},
 		"user":              {uid: user},
 		"user/new":          {uid: user},
-		"user/root":         {uid: user}, // which can replace it
+		"user/root":         {uid: user}, // the user can replace root's directory
 		"user/other":        {uid: user},
 		"user/link":         {uid: user},
 		"user/../root":      {uid: user},
@@ -88,7 +88,7 @@ func TestRulerOf(t *testing.T) {
 				t.Errorf("%d, %v, want … %s …", uid, err, want.err)
 			}
 			if strings.HasPrefix(name, "user/new") {
-				if _, err := os.Lstat(at(name)); !os.IsNotExist(err) {
+				if _, err := os.Lstat(pathOf(name)); !os.IsNotExist(err) {
 					t.Error("root made a directory in the user's")
 				}
 			}

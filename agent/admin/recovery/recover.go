@@ -152,8 +152,8 @@ func survey(ctx context.Context, m awa.Meta, nodes []awa.Node, ping Ping) (s sur
 func (s surveyResult) checkReachability(ownName string) error {
 	switch {
 	case len(s.unresolved) > 0:
-		return fmt.Errorf("%s can't resolve %s, so their agents may run: fix its network, DNS or /etc/hosts, and try again", ownName,
-			words.Some(s.unresolved))
+		return fmt.Errorf("%s can't resolve %s, so their agents may run: fix its network, DNS or /etc/hosts, and try again",
+			ownName, words.Some(s.unresolved))
 	case len(s.unrouted) > 0:
 		return fmt.Errorf("%s has no network to %s, so their agents may run: fix that, and try again", ownName,
 			words.Some(s.unrouted))

@@ -9,10 +9,11 @@ import (
 	"are-we-alive/test/support/testlist"
 )
 
-// A distant agent could never be promoted, so the leader would wait for it for ever. A slow answer takes no vote away.
+// A distant agent is not offered a vote, because the leader would wait forever for its promotion. An existing voter
+// keeps its vote when it answers slowly.
 func TestAgents_Distant(t *testing.T) {
 	near, distant, voter := testlist.UID(1), testlist.UID(2), testlist.UID(3)
-	r := new(network).replica(t, listOf(t, 3))
+	r := new(network).newReplica(t, newList(t, 3))
 	slow := Seen{Online: true, RTT: 700 * time.Millisecond, For: time.Hour}
 	r.cfg.Seen = seenAs(map[string]Seen{near: {Online: true, For: time.Hour}, distant: slow, voter: slow})
 	if err := r.list.SetVoters(awa.VoterSet{Index: 5, UIDs: []string{voter}}); err != nil {
@@ -23,7 +24,7 @@ func TestAgents_Distant(t *testing.T) {
 	}
 }
 
-// lateAnswer is a network on which every ping is answered in overtime.
+// lateAnswer is a network on which every ping is answered only after the first timeout (see awa.Overtime).
 type lateAnswer struct{ Peers }
 
 func (l lateAnswer) Ping(context.Context, string, bool) (awa.Self, error) { return awa.Self{}, l }
@@ -31,7 +32,7 @@ func (lateAnswer) Error() string                                          { retu
 func (lateAnswer) Await(context.Context) (awa.Self, error)                { return awa.Self{Name: "far"}, nil }
 
 func TestPing_Distant(t *testing.T) {
-	r := new(network).replica(t, listOf(t, 1))
+	r := new(network).newReplica(t, newList(t, 1))
 	r.cfg.Peers = lateAnswer{}
 	if self, err := r.ping(t.Context(), "far:1"); self.Name != "far" || err != nil {
 		t.Errorf("the answer is from %q (%v)", self.Name, err)

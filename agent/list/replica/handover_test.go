@@ -9,40 +9,40 @@ import (
 	"are-we-alive/pkg/awa"
 )
 
-// The link between the leader and one voter is cut, and all others are fine. Another voter leads soon, one that reaches
-// both: they keep their votes, and have each edit at once, wherever it was made.
+// Only the link between the leader and one voter is cut. A voter that reaches both soon takes over as leader. Both
+// keep their votes and get every edit at once, whichever agent it was submitted to.
 func TestLab_OneLinkCut(t *testing.T) {
 	for _, n := range []int{3, 5} {
 		runLab(t, fmt.Sprint(n, " agents"), func(t *testing.T, l *lab) {
-			all := l.voters(n)
+			all := l.startVoters(n)
 			leader := all[slices.IndexFunc(all, (*labAgent).IsLeader)]
-			out := all[slices.IndexFunc(all, func(a *labAgent) bool { return !a.IsLeader() })]
-			l.unlink(leader, out)
+			cutOff := all[slices.IndexFunc(all, func(a *labAgent) bool { return !a.IsLeader() })]
+			l.cutLink(leader, cutOff)
 			var next string
 			for i := range 12 {
 				time.Sleep(10 * time.Second) // simulated: the leader notices the cut, and hands over
-				id := all[i%n].edit(awa.Create, createX(i))
+				id := all[i%n].mustEdit(awa.Create, nodeJSON(i))
 				began := time.Now()
-				l.until("both have the edit", func() bool { return min(out.st.State(), leader.st.State()) >= id })
+				l.waitFor("both have the edit", func() bool { return min(cutOff.st.State(), leader.st.State()) >= id })
 				if took := time.Since(began); took > time.Second {
 					t.Errorf("both have edit %d after %v", i, took)
 				}
 				if i == 0 {
-					next = out.Leader()
+					next = cutOff.Leader()
 				}
-				got := out.Leader()
-				if got != next || got == out.uid || got == leader.uid || leader.Leader() != got || len(out.Voters()) != n {
-					t.Errorf("after edit %d %q leads, and %d agents vote", i, out.name, len(out.Voters()))
+				got := cutOff.Leader()
+				if got != next || got == cutOff.uid || got == leader.uid || leader.Leader() != got || len(cutOff.Voters()) != n {
+					t.Errorf("after edit %d %q leads, and %d agents vote", i, cutOff.name, len(cutOff.Voters()))
 				}
 			}
 		})
 	}
 }
 
-// A voter came back after the leader's last sweep. The others, who are asked later, reach it, and so does the leader.
+// A voter came back after the leader's last sweep. The leader does not mistake that for a cut link, and stays leader.
 func TestLab_VoterJustBack(t *testing.T) {
-	inLab(t, func(l *lab) {
-		all := l.voters(3)
+	withLab(t, func(l *lab) {
+		all := l.startVoters(3)
 		leader := all[slices.IndexFunc(all, (*labAgent).IsLeader)]
 		back := all[slices.IndexFunc(all, func(a *labAgent) bool { return !a.IsLeader() })]
 		leader.mu.Lock()
@@ -56,42 +56,42 @@ func TestLab_VoterJustBack(t *testing.T) {
 	})
 }
 
-// A voter that was away has the list of now within a second.
+// A voter that returns catches up within a second, or two if it has lost its vote.
 func TestLab_VoterIsBack(t *testing.T) {
 	for _, away := range []time.Duration{5 * time.Second, 25 * time.Second, 55 * time.Second} {
-		inLab(t, func(l *lab) {
-			all := l.three()
-			l.same()
+		withLab(t, func(l *lab) {
+			all := l.startThreeVoters()
+			l.waitForSameList()
 			i := slices.IndexFunc(all, func(a *labAgent) bool { return !a.IsLeader() })
-			out, other := all[i], all[(i+1)%3]
-			out.stop()
-			time.Sleep(away) // simulated: the leader pauses longer and longer before it tries the voter again
-			id := other.edit(awa.Create, createX(1))
-			time.Sleep(away) // simulated: it stays away after the edit too
+			absent, other := all[i], all[(i+1)%3]
+			absent.stop()
+			time.Sleep(away) // simulated: the leader backs off before it retries the voter
+			id := other.mustEdit(awa.Create, nodeJSON(1))
+			time.Sleep(away) // simulated: the voter stays down after the edit
 			began := time.Now()
-			again := l.start(out.name, out.addr, out.dir, nil)
-			l.until("it is level", func() bool { return again.st.State() >= id })
-			most := time.Second
-			if away > 30*time.Second { // it has lost its vote, and finds that out first
-				most = 2 * time.Second
+			again := l.start(absent.name, absent.addr, absent.dir, nil)
+			l.waitFor("it has caught up", func() bool { return again.st.State() >= id })
+			limit := time.Second
+			if away > 30*time.Second { // it must first learn that it has lost its vote
+				limit = 2 * time.Second
 			}
-			if took := time.Since(began); took > most {
+			if took := time.Since(began); took > limit {
 				t.Errorf("after %v that took %v", 2*away, took)
 			}
 		})
 	}
 }
 
-// While a voter is away all others are replaced, and gone when it comes back. It follows those that vote since.
+// While a voter is down, all other voters are replaced and shut down. When it returns, it follows the new voters.
 func TestLab_OnlyNewVotersAreLeft(t *testing.T) {
-	inLab(t, func(l *lab) {
-		all := l.three()
-		l.same()
-		out, old := all[2], all[:2]
-		out.stop()
+	withLab(t, func(l *lab) {
+		all := l.startThreeVoters()
+		l.waitForSameList()
+		absent, old := all[2], all[:2]
+		absent.stop()
 		for i := 4; i <= 6; i++ {
 			a := l.start(fmt.Sprint("n", i), fmt.Sprintf("10.0.0.%d:1", i), "", nil, all[0].addr)
-			l.until("it has joined", func() bool { return a.st.State() > 0 })
+			l.waitFor("it has joined", func() bool { return a.st.State() > 0 })
 			all = append(all, a)
 		}
 		for _, a := range old {
@@ -99,8 +99,8 @@ func TestLab_OnlyNewVotersAreLeft(t *testing.T) {
 			a.stop()
 		}
 		time.Sleep(90 * time.Second) // simulated: the last voter is replaced too
-		id := all[5].edit(awa.Create, createX(1))
-		again := l.start(out.name, out.addr, out.dir, nil)
-		l.until("it is level", func() bool { return again.st.State() >= id })
+		id := all[5].mustEdit(awa.Create, nodeJSON(1))
+		again := l.start(absent.name, absent.addr, absent.dir, nil)
+		l.waitFor("it has caught up", func() bool { return again.st.State() >= id })
 	})
 }

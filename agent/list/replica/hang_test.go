@@ -27,28 +27,28 @@ const (
 // hangingDisk is a list whose writes can hang. As in the store, a write waits for the previous write.
 type hangingDisk struct {
 	List
-	turn    chan struct{} // capacity 1: held during a write. A mutex would stop the bubble's clock.
-	hangsAt atomic.Pointer[string]
-	began   atomic.Pointer[time.Time]
-	back    chan struct{} // closed by resume
-	resume  func()        // ends the hang for good
+	writeLock chan struct{} // capacity 1: held during a write. A mutex would stop the bubble's clock.
+	hangsAt   atomic.Pointer[string]
+	began     atomic.Pointer[time.Time]
+	resumed   chan struct{} // closed by resume
+	resume    func()        // ends the hang for good
 }
 
 func newHangingDisk(list List) *hangingDisk {
-	d := &hangingDisk{List: list, turn: make(chan struct{}, 1), back: make(chan struct{})}
-	d.resume = sync.OnceFunc(func() { close(d.back) })
+	d := &hangingDisk{List: list, writeLock: make(chan struct{}, 1), resumed: make(chan struct{})}
+	d.resume = sync.OnceFunc(func() { close(d.resumed) })
 	return d
 }
 
 // write returns when the disk would have finished a write.
 func (d *hangingDisk) write(kind string) {
-	d.turn <- struct{}{}
+	d.writeLock <- struct{}{}
 	if at := d.hangsAt.Load(); at != nil && *at == kind {
 		d.began.Store(new(time.Now()))
-		<-d.back
+		<-d.resumed
 		d.began.Store(nil)
 	}
-	<-d.turn
+	<-d.writeLock
 }
 
 // hang makes the next write of a kind hang. No part of a replica writes events, so hang starts that write itself.
@@ -69,7 +69,7 @@ func (d *hangingDisk) Writing() time.Duration {
 // LogEntry hangs with a write, as it does in the store while bbolt writes its meta page.
 func (d *hangingDisk) LogEntry(index uint64) ([]byte, bool, error) {
 	if d.began.Load() != nil {
-		<-d.back
+		<-d.resumed
 	}
 	return d.List.LogEntry(index)
 }
@@ -109,9 +109,9 @@ func (l *lab) withHangingDisks(n, voters int) (all []*labAgent, disks []*hanging
 		disks = append(disks, disk)
 		contacts = []string{all[0].addr}
 	}
-	l.untilListed(all...)
-	l.untilVoters(voters)
-	l.same()
+	l.waitForListing(all...)
+	l.waitForVoters(voters)
+	l.waitForSameList()
 	if !all[0].IsLeader() {
 		l.t.Fatal("n1 does not lead")
 	}
@@ -162,7 +162,7 @@ func TestLab_LeaderDiskHangs(t *testing.T) {
 			time.Sleep(time.Millisecond) // simulated
 			var first <-chan error
 			if test.edited {
-				first = hung.editLater(createX(0))
+				first = hung.editLater(nodeJSON(0))
 			}
 			time.Sleep(30 * time.Second) // simulated
 			l.expectLeader(all, hung)
@@ -172,7 +172,7 @@ func TestLab_LeaderDiskHangs(t *testing.T) {
 				}
 			}
 			for i, a := range all {
-				a.edit(awa.Create, createX(i+1))
+				a.mustEdit(awa.Create, nodeJSON(i+1))
 			}
 			for end := time.Now().Add(test.lasts); time.Now().Before(end); time.Sleep(time.Second) { // simulated
 				l.expectLeader(all, hung)
@@ -182,10 +182,10 @@ func TestLab_LeaderDiskHangs(t *testing.T) {
 				t.Errorf("n1 answers a ping with %v, %v", self.Health, err)
 			}
 			disks[0].resume()
-			l.same()
-			l.untilVoters(3)
-			hung.edit(awa.Create, createX(9))
-			l.same()
+			l.waitForSameList()
+			l.waitForVoters(3)
+			hung.mustEdit(awa.Create, nodeJSON(9))
+			l.waitForSameList()
 			if got := hung.Conditions(); len(got) > 0 {
 				t.Errorf("n1 still reports %v", got)
 			}
@@ -195,7 +195,7 @@ func TestLab_LeaderDiskHangs(t *testing.T) {
 
 // A voter's disk hangs while it writes its vote. The other voters elect a leader without it.
 func TestLab_VoteHangs(t *testing.T) {
-	inLab(t, func(l *lab) {
+	withLab(t, func(l *lab) {
 		all, disks := l.withHangingDisks(5, 5)
 		hung := all[1]
 		disks[1].hang(voteWrite)
@@ -203,20 +203,20 @@ func TestLab_VoteHangs(t *testing.T) {
 		all[0].stop()
 		time.Sleep(30 * time.Second) // simulated
 		l.expectLeader(all[1:], hung)
-		hung.edit(awa.Create, createX(1))
+		hung.mustEdit(awa.Create, nodeJSON(1))
 		time.Sleep(2 * time.Minute) // simulated
 		disks[1].resume()
-		l.same()
+		l.waitForSameList()
 	})
 }
 
 // A write that takes some seconds, as during a VM snapshot, causes no election.
 func TestLab_SlowWriteKeepsLeader(t *testing.T) {
-	inLab(t, func(l *lab) {
+	withLab(t, func(l *lab) {
 		all, disks := l.withHangingDisks(3, 3)
 		_, before, _ := all[0].raft.Leader()
 		disks[0].hang(logWrite)
-		done := all[0].editLater(createX(1))
+		done := all[0].editLater(nodeJSON(1))
 		time.Sleep(15 * time.Second) // simulated
 		disks[0].resume()
 		testaid.NoError(l.t, <-done)
@@ -229,18 +229,18 @@ func TestLab_SlowWriteKeepsLeader(t *testing.T) {
 
 // The only voter keeps the lead while its disk hangs, and says why it can't decide edits.
 func TestLab_OnlyVoterDiskHangs(t *testing.T) {
-	inLab(t, func(l *lab) {
+	withLab(t, func(l *lab) {
 		all, disks := l.withHangingDisks(2, 1)
 		disks[0].hang(eventWrite)
 		time.Sleep(time.Minute) // simulated
-		if err := <-all[0].editLater(createX(1)); err == nil || !strings.Contains(err.Error(), "disk") {
+		if err := <-all[0].editLater(nodeJSON(1)); err == nil || !strings.Contains(err.Error(), "disk") {
 			l.t.Errorf("the edit ended with: %v", err)
 		}
 		if !all[0].IsLeader() || all[1].Leader() != all[0].uid {
 			l.t.Error("n1 does not lead")
 		}
 		disks[0].resume()
-		all[1].edit(awa.Create, createX(2))
-		l.same()
+		all[1].mustEdit(awa.Create, nodeJSON(2))
+		l.waitForSameList()
 	})
 }

@@ -21,53 +21,53 @@ import (
 	"are-we-alive/test/support/testaid"
 )
 
-// lab is a cluster in a bubble of testing/synctest: real lists and real Raft, a network of
-// function calls, and a clock that costs no time.
+// lab is a simulated cluster in a testing/synctest bubble. The lists and Raft are real, the network consists of
+// function calls, and the clock is simulated.
 type lab struct {
 	t *testing.T
 
-	mu     sync.Mutex
-	agents map[string]*labAgent // by address, those that run
-	cut    map[string]bool      // addresses that nobody reaches, and that reach nobody
-	links  map[[2]string]bool   // pairs of addresses whose link is cut, in either order
+	mu       sync.Mutex
+	agents   map[string]*labAgent // the running agents, by address
+	isolated map[string]bool      // addresses that are cut off in both directions
+	cutLinks map[[2]string]bool   // pairs of addresses whose link is cut, in either order
 }
 
-// labAgent is an agent of a lab.
+// labAgent is one agent in a lab.
 type labAgent struct {
 	*Replica
-	lab        *lab
-	name, addr string
-	stated     string // the address that it names as its own
-	dir        string
-	st         *store.Store
-	log        *testaid.Log
-	stop       func()
+	lab            *lab
+	name, addr     string
+	advertisedAddr string // the address that it sends with its requests
+	dir            string
+	st             *store.Store
+	log            *testaid.Log
+	stop           func()
 
 	mu   sync.Mutex
 	seen map[string]sighting // by uid
 }
 
-// sighting is since when an agent was seen as it is.
+// sighting is an agent's state in the last sweep, and when that state began.
 type sighting struct {
 	online bool
 	since  time.Time
 	self   awa.Self
 }
 
-// inLab runs a test in a bubble.
-func inLab(t *testing.T, f func(l *lab)) {
+// withLab runs f with an empty lab.
+func withLab(t *testing.T, f func(l *lab)) {
 	synctest.Test(t, func(t *testing.T) {
-		f(&lab{t: t, agents: map[string]*labAgent{}, cut: map[string]bool{}})
+		f(&lab{t: t, agents: map[string]*labAgent{}, isolated: map[string]bool{}})
 	})
 }
 
-// runLab runs a subtest in a bubble.
+// runLab runs f as a subtest with an empty lab.
 func runLab(t *testing.T, name string, f func(*testing.T, *lab)) {
-	t.Run(name, func(t *testing.T) { inLab(t, func(l *lab) { f(l.t, l) }) })
+	t.Run(name, func(t *testing.T) { withLab(t, func(l *lab) { f(l.t, l) }) })
 }
 
-// start starts an agent on a data directory, a new one when dir is "". It creates a cluster when
-// it has no contacts and no list.
+// start starts an agent on a data directory, or on a new one if dir is "". An agent with no contacts and no list
+// creates a cluster. change may be nil; otherwise it adjusts the configuration.
 func (l *lab) start(name, addr, dir string, change func(*Config, *awa.Node), contacts ...string) *labAgent {
 	l.t.Helper()
 	if dir == "" {
@@ -80,14 +80,15 @@ func (l *lab) start(name, addr, dir string, change func(*Config, *awa.Node), con
 	want := awa.Node{Name: name, Host: host}
 	fmt.Sscan(port, &want.Port)
 	cfg := Config{
-		List: st, Peers: labPeers{a}, Dir: dir, Instance: awa.NewUID(), Seen: a.look, Contacts: contacts,
+		List: st, Peers: labPeers{a}, Dir: dir, Instance: awa.NewUID(), Seen: a.lastSeen, Contacts: contacts,
 		WhyNoLeader: a.whyNoLeader, Timing: Timing{Vacate: 2 * time.Minute}, Log: slog.New(slog.NewTextHandler(a.log, nil)),
 	}
 	if change != nil {
 		change(&cfg, &want)
 	}
 	cfg.Node = want
-	a.Replica, a.stated = New(cfg), want.Addr()
+	a.Replica = New(cfg)
+	a.advertisedAddr = want.Addr()
 	l.mu.Lock()
 	l.agents[addr] = a
 	l.mu.Unlock()
@@ -125,31 +126,32 @@ func (l *lab) start(name, addr, dir string, change func(*Config, *awa.Node), con
 
 func openStore(dir string) (*store.Store, error) { return store.Open(filepath.Join(dir, "awa.db")) }
 
-// only starts so many agents, of which the first one has the only vote. All have the same list.
-func (l *lab) only(n int) []*labAgent {
+// startAgents starts n agents and waits until they have the same list. At that point only the first agent is a voter.
+func (l *lab) startAgents(n int) []*labAgent {
 	l.t.Helper()
 	all := []*labAgent{l.start("n1", "10.0.0.1:1", "", nil)}
 	for i := 2; i <= n; i++ {
 		all = append(all, l.start(fmt.Sprint("n", i), fmt.Sprintf("10.0.0.%d:1", i), "", nil, all[0].addr))
 	}
-	l.until("all are on the list", func() bool { return len(all[0].st.Nodes()) == n })
-	l.same()
+	l.waitFor("all are on the list", func() bool { return len(all[0].st.Nodes()) == n })
+	l.waitForSameList()
 	return all
 }
 
-// two starts two agents, of which the first votes alone.
-func (l *lab) two() (voter, follower *labAgent) {
-	all := l.only(2)
+// startTwo starts two agents. The first is the sole voter.
+func (l *lab) startTwo() (voter, follower *labAgent) {
+	all := l.startAgents(2)
 	return all[0], all[1]
 }
 
-// three starts three agents, and waits until all of them vote.
-func (l *lab) three() []*labAgent { return l.voters(3) }
+// startThreeVoters starts three agents and waits until all of them are voters.
+func (l *lab) startThreeVoters() []*labAgent { return l.startVoters(3) }
 
-func (l *lab) voters(n int) []*labAgent {
+// startVoters starts n agents and waits until all of them are voters.
+func (l *lab) startVoters(n int) []*labAgent {
 	l.t.Helper()
-	all := l.only(n)
-	l.untilVoters(n)
+	all := l.startAgents(n)
+	l.waitForVoters(n)
 	for _, a := range all {
 		if log := a.log.String(); !strings.Contains(log, "msg=registered ") || strings.Contains(log, "can't change the") {
 			l.t.Errorf("%s logs\n%s", a.name, log)
@@ -158,10 +160,10 @@ func (l *lab) voters(n int) []*labAgent {
 	return all
 }
 
-// untilVoters waits until so many agents vote, of those that run, and all know them and a leader.
-func (l *lab) untilVoters(n int) {
+// waitForVoters waits until n running agents are voters, and every running agent knows n voters and a leader.
+func (l *lab) waitForVoters(n int) {
 	l.t.Helper()
-	l.until(fmt.Sprint("voters: ", n), func() bool {
+	l.waitFor(fmt.Sprint("voters: ", n), func() bool {
 		voting := 0
 		for _, a := range l.agents {
 			voters := a.Voters()
@@ -176,33 +178,33 @@ func (l *lab) untilVoters(n int) {
 	})
 }
 
-// isolate cuts an address off from all others, or ends that.
-func (l *lab) isolate(addr string, cut bool) {
+// setIsolated cuts an address off from all others, or reconnects it.
+func (l *lab) setIsolated(addr string, cut bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.cut[addr] = cut
+	l.isolated[addr] = cut
 	if a := l.agents[addr]; a != nil {
 		a.DropStreams()
 	}
 }
 
-// unlink cuts the link between two agents.
-func (l *lab) unlink(a, b *labAgent) {
+// cutLink cuts the link between two agents.
+func (l *lab) cutLink(a, b *labAgent) {
 	l.mu.Lock()
-	l.links = map[[2]string]bool{{a.addr, b.addr}: true}
+	l.cutLinks = map[[2]string]bool{{a.addr, b.addr}: true}
 	l.mu.Unlock()
 	a.DropStreams()
 	b.DropStreams()
 }
 
-func (l *lab) isCut(addr string) bool {
+func (l *lab) isIsolated(addr string) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.cut[addr]
+	return l.isolated[addr]
 }
 
-// until waits until a condition holds, for some minutes of the bubble's clock.
-func (l *lab) until(what string, condition func() bool) {
+// waitFor waits until a condition is true. It fails the test after five simulated minutes.
+func (l *lab) waitFor(what string, condition func() bool) {
 	l.t.Helper()
 	for range 3000 {
 		if condition() {
@@ -213,11 +215,11 @@ func (l *lab) until(what string, condition func() bool) {
 	for _, a := range l.agents {
 		l.t.Logf("%s at %+v, leader %s, nodes %v\n%s", a.name, a.st.Position(), a.Leader(), a.st.Nodes(), a.log)
 	}
-	l.t.Fatalf("it never came to be that %s", what)
+	l.t.Fatalf("timed out waiting until %s", what)
 }
 
-// edit has an agent make an edit, which must succeed.
-func (a *labAgent) edit(action awa.Action, data string) uint64 {
+// mustEdit submits an edit through this agent and returns the id of the change. It fails the test on an error.
+func (a *labAgent) mustEdit(action awa.Action, data string) uint64 {
 	a.lab.t.Helper()
 	e, err := awa.Edit{Action: action, Data: []byte(data)}.Parse()
 	if err == nil {
@@ -236,10 +238,10 @@ func (a *labAgent) edit(action awa.Action, data string) uint64 {
 	return id
 }
 
-// same waits until all agents that run hold one list.
-func (l *lab) same() {
+// waitForSameList waits until all running agents have the same list.
+func (l *lab) waitForSameList() {
 	l.t.Helper()
-	l.until("all lists are the same", func() bool {
+	l.waitFor("all lists are the same", func() bool {
 		at := map[awa.Position]bool{}
 		for _, a := range l.agents {
 			at[a.st.Position()] = true
@@ -248,8 +250,8 @@ func (l *lab) same() {
 	})
 }
 
-// copied stops an agent, and returns a copy of its data directory.
-func (a *labAgent) copied() (dir string) {
+// stopAndCopy stops an agent, and returns a copy of its data directory.
+func (a *labAgent) stopAndCopy() (dir string) {
 	a.lab.t.Helper()
 	a.stop()
 	dir = a.lab.t.TempDir()
@@ -257,15 +259,16 @@ func (a *labAgent) copied() (dir string) {
 	return dir
 }
 
-// says reports whether an agent finds a condition, with these words, and with its detail and advice as fields.
-func (r *Replica) says(code awa.HealthCode, words string) bool {
+// hasCondition reports whether the agent has a condition with this code whose text contains words. The condition must
+// also have its detail and advice as separate fields.
+func (r *Replica) hasCondition(code awa.HealthCode, words string) bool {
 	return slices.ContainsFunc(r.Conditions(), func(c awa.Condition) bool {
 		hasParts := c.Detail != "" && c.Do != "" && !strings.Contains(c.Detail, "this agent")
 		return c.Code == code && strings.Contains(c.Text, words) && hasParts
 	})
 }
 
-// node returns the node of a name on an agent's list, the zero Node if there is none.
+// node returns the named node from the agent's list, or the zero Node.
 func (a *labAgent) node(name string) awa.Node {
 	for _, n := range a.st.Nodes() {
 		if n.Name == name {
@@ -275,30 +278,33 @@ func (a *labAgent) node(name string) awa.Node {
 	return awa.Node{}
 }
 
-func (a *labAgent) has(name string) bool { return a.node(name).ID != 0 }
+func (a *labAgent) hasNode(name string) bool { return a.node(name).ID != 0 }
 
-func (a *labAgent) remove(name string) { a.edit(awa.Delete, fmt.Sprintf(`{"id":%d}`, a.node(name).ID)) }
-
-// untilSays waits until an agent finds a condition, with these words, and with its detail and advice as fields.
-func (a *labAgent) untilSays(code awa.HealthCode, words string) {
-	a.lab.t.Helper()
-	a.lab.until(fmt.Sprintf("%s says %s %q", a.name, code, words), func() bool { return a.says(code, words) })
+func (a *labAgent) mustRemove(name string) {
+	a.mustEdit(awa.Delete, fmt.Sprintf(`{"id":%d}`, a.node(name).ID))
 }
 
-// untilListed waits until the list of each of some agents has it at its address.
-func (l *lab) untilListed(all ...*labAgent) {
+// waitForCondition waits until hasCondition is true.
+func (a *labAgent) waitForCondition(code awa.HealthCode, words string) {
+	a.lab.t.Helper()
+	a.lab.waitFor(fmt.Sprintf("%s says %s %q", a.name, code, words), func() bool { return a.hasCondition(code, words) })
+}
+
+// waitForListing waits until each agent finds itself on its own list, with its current address and uid.
+func (l *lab) waitForListing(all ...*labAgent) {
 	l.t.Helper()
 	for _, a := range all {
-		l.until(a.name+" is at "+a.addr, func() bool { return a.node(a.name).Addr() == a.addr && a.node(a.name).UID == a.uid })
+		l.waitFor(a.name+" is at "+a.addr, func() bool { return a.node(a.name).Addr() == a.addr && a.node(a.name).UID == a.uid })
 	}
 }
 
-// sweep pings all nodes each second.
+// sweep pings all nodes every second until ctx ends.
 func (a *labAgent) sweep(ctx context.Context) {
-	for tick := time.NewTicker(time.Second); ; {
+	tick := time.NewTicker(time.Second)
+	defer tick.Stop()
+	for {
 		select {
 		case <-ctx.Done():
-			tick.Stop()
 			return
 		case <-tick.C:
 		}
@@ -318,8 +324,8 @@ func (a *labAgent) sweep(ctx context.Context) {
 	}
 }
 
-// look is Config.Seen.
-func (a *labAgent) look(node awa.Node) (Seen, bool) {
+// lastSeen implements Config.Seen.
+func (a *labAgent) lastSeen(node awa.Node) (Seen, bool) {
 	uid := node.UID
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -327,9 +333,12 @@ func (a *labAgent) look(node awa.Node) (Seen, bool) {
 	seen := Seen{Online: s.online, For: time.Since(s.since)}
 	for _, n := range a.st.Nodes() {
 		a.lab.mu.Lock()
-		there := a.lab.agents[n.Addr()]
-		seen.Elsewhere = seen.Elsewhere || !s.online && n.UID == uid && there != nil && there.uid == uid && !a.lab.cut[n.Addr()]
+		occupant := a.lab.agents[n.Addr()]
+		answersOthers := occupant != nil && occupant.uid == uid && !a.lab.isolated[n.Addr()]
 		a.lab.mu.Unlock()
+		if !s.online && n.UID == uid && answersOthers {
+			seen.Elsewhere = true
+		}
 	}
 	return seen, ok
 }
@@ -350,7 +359,7 @@ func (a *labAgent) statusOf(n awa.Node) awa.NodeStatus {
 	return status
 }
 
-// whyNoLeader is Config.WhyNoLeader.
+// whyNoLeader implements Config.WhyNoLeader.
 func (a *labAgent) whyNoLeader() string {
 	h := diagnosis.Agent{UID: a.uid, Status: awa.ClusterStatus{Agent: a.name, SweptAt: time.Now()}}
 	for _, uid := range a.Voters() {
@@ -366,31 +375,33 @@ func (a *labAgent) whyNoLeader() string {
 // labPeers implements Peers for an agent.
 type labPeers struct{ *labAgent }
 
-// reach returns the agent at an address, which hears the caller.
-func (p labPeers) reach(addr string) (*labAgent, error) {
+// connect returns the agent at addr and reports the request to that agent. It fails if the link is cut.
+func (p labPeers) connect(addr string) (*labAgent, error) {
 	p.lab.mu.Lock()
-	to, ok := p.lab.agents[addr]
-	ok = ok && !p.lab.cut[addr] && !p.lab.cut[p.addr] &&
-		!p.lab.links[[2]string{addr, p.addr}] && !p.lab.links[[2]string{p.addr, addr}]
+	to, running := p.lab.agents[addr]
+	isolated := p.lab.isolated[addr] || p.lab.isolated[p.addr]
+	linkCut := p.lab.cutLinks[[2]string{addr, p.addr}] || p.lab.cutLinks[[2]string{p.addr, addr}]
 	p.lab.mu.Unlock()
-	if !ok {
-		return nil, refused
+	if !running || isolated || linkCut {
+		return nil, errRefused
 	}
 	if p.Replica != nil && to != p.labAgent {
-		from := Caller(p.st, p.stated, p.cfg.Instance)
+		from := Caller(p.st, p.advertisedAddr, p.cfg.Instance)
 		from.IP, _, _ = net.SplitHostPort(p.addr)
 		to.Heard(from)
 	}
 	return to, nil
 }
 
-// member is reach for what only agents of one list do for each other.
-func (p labPeers) member(addr string) (*labAgent, error) {
-	to, err := p.reach(addr)
+// connectSameHistory is like connect, but also fails if the two agents differ in cluster or history.
+func (p labPeers) connectSameHistory(addr string) (*labAgent, error) {
+	to, err := p.connect(addr)
 	if err != nil {
 		return nil, err
 	}
-	switch from, m := p.st.Meta(), to.st.Meta(); {
+	from := p.st.Meta()
+	m := to.st.Meta()
+	switch {
 	case m.Cluster == "":
 		return nil, awa.NotJoined(to.name)
 	case from.Cluster != "" && from.Cluster != m.Cluster:
@@ -403,7 +414,7 @@ func (p labPeers) member(addr string) (*labAgent, error) {
 
 // Ping implements Peers.
 func (p labPeers) Ping(_ context.Context, addr string, _ bool) (self awa.Self, err error) {
-	to, err := p.reach(addr)
+	to, err := p.connect(addr)
 	if err != nil {
 		return self, err
 	}
@@ -414,7 +425,7 @@ func (p labPeers) Ping(_ context.Context, addr string, _ bool) (self awa.Self, e
 
 // ClusterStatus implements Peers.
 func (p labPeers) ClusterStatus(_ context.Context, addr string, _ bool, names ...string) (s awa.ClusterStatus, err error) {
-	to, err := p.member(addr)
+	to, err := p.connectSameHistory(addr)
 	if err != nil {
 		return s, err
 	}
@@ -431,7 +442,7 @@ func (p labPeers) ClusterStatus(_ context.Context, addr string, _ bool, names ..
 
 // Sync implements Peers.
 func (p labPeers) Sync(ctx context.Context, addr string, since awa.Position, limit int) (awa.ChangeSet, error) {
-	if _, err := p.member(addr); err != nil {
+	if _, err := p.connectSameHistory(addr); err != nil {
 		return awa.ChangeSet{}, err
 	}
 	return p.Fetch(ctx, addr, since, limit)
@@ -439,12 +450,14 @@ func (p labPeers) Sync(ctx context.Context, addr string, since awa.Position, lim
 
 // Fetch implements Peers.
 func (p labPeers) Fetch(_ context.Context, addr string, since awa.Position, limit int) (set awa.ChangeSet, err error) {
-	to, err := p.reach(addr)
+	to, err := p.connect(addr)
 	if err != nil {
 		return set, err
 	}
-	m, at := to.st.Meta(), to.st.Position()
-	if digest, held, _ := to.st.DigestAt(since.State); held && since.Digest != (awa.Digest{}) && digest != since.Digest {
+	m := to.st.Meta()
+	at := to.st.Position()
+	digest, found, _ := to.st.DigestAt(since.State)
+	if found && since.Digest != (awa.Digest{}) && digest != since.Digest {
 		return set, awa.Faultf(awa.ErrDiverged, "the lists differ")
 	}
 	set = awa.ChangeSet{Cluster: m.Cluster, History: m.History, Fork: m.Fork, State: at.State, Digest: at.Digest}
@@ -454,7 +467,7 @@ func (p labPeers) Fetch(_ context.Context, addr string, since awa.Position, limi
 
 // NodesOf implements Peers.
 func (p labPeers) NodesOf(_ context.Context, addr string) (awa.NodeSet, error) {
-	to, err := p.reach(addr)
+	to, err := p.connect(addr)
 	if err != nil {
 		return awa.NodeSet{}, err
 	}
@@ -463,19 +476,19 @@ func (p labPeers) NodesOf(_ context.Context, addr string) (awa.NodeSet, error) {
 
 // Push implements Peers.
 func (p labPeers) Push(_ context.Context, addr string, c awa.Change) error {
-	to, err := p.member(addr)
+	to, err := p.connectSameHistory(addr)
 	if err == nil {
 		_, err = to.Push(c)
 	}
 	return err
 }
 
-// Edit implements Peers. One that goes to an agent that is cut off is lost on the way.
+// Edit implements Peers. An edit that is sent to an isolated agent gets no reply.
 func (p labPeers) Edit(ctx context.Context, addr string, e awa.Edit, hops int) (uint64, awa.Node, error) {
-	to, err := p.member(addr)
-	if p.lab.isCut(addr) {
+	to, err := p.connectSameHistory(addr)
+	if p.lab.isIsolated(addr) {
 		<-ctx.Done()
-		return 0, awa.Node{}, lost
+		return 0, awa.Node{}, errReplyLost
 	}
 	if err != nil {
 		return 0, awa.Node{}, err
@@ -489,12 +502,12 @@ func (p labPeers) Edit(ctx context.Context, addr string, e awa.Edit, hops int) (
 
 // DialRaft implements Peers.
 func (p labPeers) DialRaft(_ context.Context, addr, uid string) (net.Conn, error) {
-	to, err := p.member(addr)
+	to, err := p.connectSameHistory(addr)
 	if err == nil && to.uid != uid {
 		err = awa.Faultf(awa.ErrOtherAgent, "the agent there is %s", to.uid)
 	}
 	if err == nil {
-		err = to.AcceptRaft(Caller(p.st, p.stated, p.cfg.Instance))
+		err = to.AcceptRaft(Caller(p.st, p.advertisedAddr, p.cfg.Instance))
 	}
 	if err != nil {
 		return nil, err

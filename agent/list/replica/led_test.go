@@ -11,7 +11,7 @@ import (
 	"are-we-alive/test/support/testlist"
 )
 
-// What a voter says about a recovery in second 100. It is asked in second 200, unless the case ends earlier.
+// A recovery happens at second 100, and a voter is later asked whether it had a leader at that moment.
 func TestLedRecord(t *testing.T) {
 	at := func(second int) time.Time { return time.Unix(1_800_000_000+int64(second), 0) }
 	later := awa.NewHistory(testlist.History).Doubtful(at(100))
@@ -30,7 +30,8 @@ func TestLedRecord(t *testing.T) {
 		"it was killed just before":         {100, 102, true, 200, hadNoLeader},
 		"it had no leader until afterwards": {0, 102, false, 200, hadNoLeader},
 	} {
-		record, dir := &ledRecord{}, t.TempDir()
+		record := &ledRecord{}
+		dir := t.TempDir()
 		for second := range test.asked {
 			if test.killed && second == test.gapFrom {
 				testaid.NoError(t, overwrite(filepath.Join(dir, ledFile), record.encode(true)))
@@ -41,14 +42,15 @@ func TestLedRecord(t *testing.T) {
 		}
 		voter := awa.Self{LedDuring: record.report(testlist.History, at(test.asked))}
 		if got := evidenceFrom(voter, later, at(test.asked)); got != test.want {
-			t.Errorf("%s: the testimony is %d, want %d", name, got, test.want)
+			t.Errorf("%s: the evidence is %d, want %d", name, got, test.want)
 		}
 	}
 }
 
-// The record fits into its sector however many periods there were, and a damaged file counts as empty.
+// The record fits into one sector regardless of the number of periods, and a damaged file counts as empty.
 func TestLedRecord_file(t *testing.T) {
-	record, dir := &ledRecord{}, t.TempDir()
+	record := &ledRecord{}
+	dir := t.TempDir()
 	history := awa.NewHistory(testlist.History).Replacing(testlist.History, awa.VoterMark{Since: 1 << 40, Sum: 1 << 31})
 	for minute := range 100 {
 		record.note(history, true, time.Now().Add(time.Duration(minute)*time.Minute))

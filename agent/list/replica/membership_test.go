@@ -18,15 +18,17 @@ import (
 
 func TestMain(m *testing.M) { os.Exit(awatest.Main(m)) }
 
-// Agents that lost their votes must not bring an agent to power that has
-// missed that: 0 was away from the start and takes all five for voters; 1 and
-// 2 know better, and with them it would have three votes of five.
+// Former voters must not elect an agent that has missed the change of voters. Agent 0 was down from the start and
+// believes that all five agents vote. Agents 1 and 2 know that they have lost their votes, but their support would
+// give agent 0 three votes of five.
 func TestVoters_MajorityOfThePast(t *testing.T) {
 	t.Parallel()
 	heartbeat := awatest.Timing.Heartbeat
 	c := awatest.New(t, 5, awatest.Configure(func(_ int, cfg *daemon.Config) {
-		cfg.Timing.Replace, cfg.Timing.Settle = time.Second, 2*time.Second
-		cfg.Timing.Patience, cfg.Timing.Heartbeat = time.Second, heartbeat
+		cfg.Timing.Replace = time.Second
+		cfg.Timing.Settle = 2 * time.Second
+		cfg.Timing.Patience = time.Second
+		cfg.Timing.Heartbeat = heartbeat
 	}))
 	c.Kill(0)
 	for _, i := range []int{1, 2} {
@@ -39,7 +41,7 @@ func TestVoters_MajorityOfThePast(t *testing.T) {
 		})
 		c.MustEdit(3, awatest.CreateEdit(fmt.Sprintf("without%d", i)))
 		leader := c.Leader()
-		c.Stop(leader) // or it would tell agent i
+		c.Stop(leader) // otherwise this leader would inform agent i
 		c.Start(leader)
 		c.Leader()
 		c.Start(i)
@@ -47,23 +49,23 @@ func TestVoters_MajorityOfThePast(t *testing.T) {
 			if !c.Logged(i, "stopped being a voter") {
 				return errors.New("it does not say so")
 			}
-			return dormant(c, i)
+			return checkNotVoting(c, i)
 		})
 		c.Kill(i)
 	}
 	c.Kill(3, 4)
-	heartbeat /= 5 // so that 0 has time for some elections
+	heartbeat /= 5 // so that agent 0 has time for several elections
 	c.Start(0, 1, 2)
 	for range 3 {
-		if err := refusedEdit(c, 0); !errors.Is(err, awa.ErrNoMajority) {
+		if err := editUntilKnown(c, 0); !errors.Is(err, awa.ErrNoMajority) {
 			t.Errorf("agents of the past took an edit: %v", err)
 		}
 	}
 }
 
-// dormant fails when an agent thinks that it votes. It would know no leader
-// then, because nobody tells it, or lead itself.
-func dormant(c *awatest.Cluster, i int) error {
+// checkNotVoting returns an error if agent i acts as a voter. As a voter it would either know no leader, because the
+// leader does not contact it, or be the leader itself.
+func checkNotVoting(c *awatest.Cluster, i int) error {
 	self, err := c.Ping(i)
 	switch {
 	case err != nil:
@@ -74,8 +76,8 @@ func dormant(c *awatest.Cluster, i int) error {
 	return nil
 }
 
-// refusedEdit has an agent try an edit until its outcome is known.
-func refusedEdit(c *awatest.Cluster, i int) error {
+// editUntilKnown submits edits through agent i until one has a known outcome, and returns that edit's error.
+func editUntilKnown(c *awatest.Cluster, i int) error {
 	ctx, cancel := context.WithTimeout(context.Background(), awatest.Patience)
 	defer cancel()
 	for n := 0; ; n++ {
@@ -86,8 +88,8 @@ func refusedEdit(c *awatest.Cluster, i int) error {
 	}
 }
 
-// A voter that missed some edits comes back at another address, while the
-// majority needs it. It can't lead, so the one that can must find it.
+// A voter that has missed edits returns at a new address and is needed for the majority. It can't become leader, so
+// the up-to-date voter must find it.
 func TestVoters_MovedOneIsNeeded(t *testing.T) {
 	t.Parallel()
 	c := awatest.New(t, 3, awatest.Configure(func(_ int, cfg *daemon.Config) {

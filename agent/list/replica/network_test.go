@@ -13,73 +13,76 @@ import (
 	"are-we-alive/test/support/testlist"
 )
 
-// network has other agents that answer as a test says. What is not set is refused.
+// network is a fake Peers with scripted answers. It refuses the connection if no answer is scripted.
 type network struct {
 	Peers
-	selfs   map[string]awa.Self      // answers to pings, by address
-	lists   map[string]awa.ChangeSet // by address; at "hangs:1" nobody ever answers
-	replies map[string][]reply       // answers to edits, by address, one after the other; the last one stays
-	gone    []time.Duration          // for how long each of the next agents that are asked has missed a node
-	refuse  error                    // the answer to pushes
+	pingAnswers map[string]awa.Self      // answers to pings, by address
+	lists       map[string]awa.ChangeSet // by address; "hangs:1" never answers
+	replies     map[string][]reply       // answers to edits, by address, in order; the last one repeats
+	silentFor   []time.Duration          // how long a node has been offline, for each status request in order
+	pushErr     error                    // the answer to pushes
 
-	list   List // of the agent that asks
-	mu     sync.Mutex
-	to     []string // where edits and questions for changes went
-	edits  []awa.Edit
-	pushed []uint64
+	list      List // the list of the replica under test
+	mu        sync.Mutex
+	requested []string // the addresses that got an edit or a sync request
+	edits     []awa.Edit
+	pushed    []uint64
 }
 
-// In network.gone: the node answers, or the agent that asks answers at its address.
-const alive, asker time.Duration = -1, -2
+// Special values in network.silentFor.
+const (
+	holderAlive  time.Duration = -1 // the node answers
+	askerAnswers time.Duration = -2 // the replica under test answers at the node's address
+)
 
-// reply is what an agent answers to an edit that is passed on to it.
+// reply is an agent's answer to a forwarded edit.
 type reply struct {
 	id   uint64
 	err  error
-	hang bool // it answers only when nobody waits any more
+	hang bool // no answer arrives before the caller gives up
 }
 
-// replica returns an agent on the network that takes no part in Raft.
-func (n *network) replica(t *testing.T, list List) *Replica {
+// newReplica returns a replica that uses this network and does not run Raft.
+func (n *network) newReplica(t *testing.T, list List) *Replica {
 	n.list = list
 	return New(Config{List: list, Peers: n, Dir: t.TempDir(), Instance: "this", Seen: seenAs(nil),
 		WhyNoLeader: func() string { return "" }, Log: slog.New(slog.DiscardHandler)})
 }
 
-// listOf returns a list of other agents.
-func listOf(t *testing.T, agents int) *store.Store {
+// newList returns a list with the given number of other agents.
+func newList(t *testing.T, agents int) *store.Store {
 	return testlist.New(t, testlist.Changes(t, agents))
 }
 
-// knowsTwoVoters returns a replica that knows of two voters, n0 and n1, and has heard that n0 leads.
-func knowsTwoVoters(t *testing.T, net *network) *Replica {
-	r := net.replica(t, listOf(t, 2))
-	r.learn(says(1, 1, 1, 2))
+// newFollower returns a replica that knows two voters, n0 and n1, and has heard that n0 leads.
+func newFollower(t *testing.T, net *network) *Replica {
+	r := net.newReplica(t, newList(t, 2))
+	r.receiveAnswer(answerFrom(1, 1, 1, 2))
 	return r
 }
 
-// setOf returns a whole list as an agent sends it.
-func setOf(all []awa.Change) awa.ChangeSet {
+// changeSetOf returns a whole list in the form in which an agent sends it.
+func changeSetOf(all []awa.Change) awa.ChangeSet {
 	return awa.ChangeSet{Cluster: testlist.Cluster, History: testlist.History, State: uint64(len(all)), Changes: all}
 }
 
 func (n *network) Ping(_ context.Context, addr string, _ bool) (awa.Self, error) {
-	if self, ok := n.selfs[addr]; ok {
+	if self, ok := n.pingAnswers[addr]; ok {
 		return self, nil
 	}
-	return awa.Self{}, refused
+	return awa.Self{}, errRefused
 }
 
 func (n *network) Sync(ctx context.Context, addr string, since awa.Position, _ int) (awa.ChangeSet, error) {
 	n.mu.Lock()
-	n.to = append(n.to, addr)
+	n.requested = append(n.requested, addr)
 	n.mu.Unlock()
 	if addr == "hangs:1" {
 		<-ctx.Done()
 	}
 	set, ok := n.lists[addr]
 	if !ok {
-		return set, refused
+		return set, errRefused
 	}
 	set.Changes = set.Changes[min(since.State, set.State):min(since.State+2, set.State)] // pages are small here
 	return set, nil
@@ -87,20 +90,24 @@ func (n *network) Sync(ctx context.Context, addr string, since awa.Position, _ i
 
 func (n *network) Push(_ context.Context, _ string, c awa.Change) error {
 	n.pushed = append(n.pushed, c.ID)
-	return n.refuse
+	return n.pushErr
 }
 
 func (n *network) Edit(ctx context.Context, addr string, e awa.Edit, _ int) (uint64, awa.Node, error) {
 	n.mu.Lock()
-	n.to, n.edits = append(n.to, addr), append(n.edits, e)
-	a := reply{err: refused}
+	n.requested = append(n.requested, addr)
+	n.edits = append(n.edits, e)
+	a := reply{err: errRefused}
 	if all := n.replies[addr]; len(all) > 0 {
-		a, n.replies[addr] = all[0], all[min(1, len(all)-1):]
+		a = all[0]
+		if len(all) > 1 {
+			n.replies[addr] = all[1:]
+		}
 	}
 	n.mu.Unlock()
 	if a.hang {
 		<-ctx.Done()
-		a.err = lost
+		a.err = errReplyLost
 	}
 	return a.id, awa.Node{}, a.err
 }
@@ -108,25 +115,27 @@ func (n *network) Edit(ctx context.Context, addr string, e awa.Edit, _ int) (uin
 func (n *network) ClusterStatus(context.Context, string, bool, ...string) (st awa.ClusterStatus, err error) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	if len(n.gone) == 0 {
-		return st, refused
+	if len(n.silentFor) == 0 {
+		return st, errRefused
 	}
 	st = awa.ClusterStatus{Cluster: testlist.Cluster, History: testlist.History, SweptAt: time.Now()}
-	s := awa.NodeStatus{Verdict: awa.Offline, Since: st.SweptAt.Add(-n.gone[0])}
-	switch n.gone[0] {
-	case asker:
-		s.Verdict, s.Self = awa.Mismatch, &awa.Self{Instance: "this"}
-	case alive:
+	s := awa.NodeStatus{Verdict: awa.Offline, Since: st.SweptAt.Add(-n.silentFor[0])}
+	switch n.silentFor[0] {
+	case askerAnswers:
+		s.Verdict = awa.Mismatch
+		s.Self = &awa.Self{Instance: "this"}
+	case holderAlive:
 		s.Verdict = awa.Online
 	}
-	n.gone = n.gone[1:]
-	for _, s.Node = range n.list.Nodes() {
+	n.silentFor = n.silentFor[1:]
+	for _, node := range n.list.Nodes() {
+		s.Node = node
 		st.Nodes = append(st.Nodes, s)
 	}
 	return st, nil
 }
 
-// seenAs returns a Config.Seen that knows these agents.
+// seenAs returns a Config.Seen that looks agents up by uid in all.
 func seenAs(all map[string]Seen) func(awa.Node) (Seen, bool) {
 	return func(n awa.Node) (Seen, bool) {
 		seen, ok := all[n.UID]
@@ -134,22 +143,23 @@ func seenAs(all map[string]Seen) func(awa.Node) (Seen, bool) {
 	}
 }
 
-// removal returns an edit.
-func removal(t *testing.T) awa.ParsedEdit {
+// removalEdit returns an edit that removes node 1.
+func removalEdit(t *testing.T) awa.ParsedEdit {
 	t.Helper()
 	e, err := awa.Edit{Action: awa.Delete, Data: []byte(`{"id":1}`)}.Parse()
 	testaid.NoError(t, err)
 	return e
 }
 
-// learn has an agent of this history answer at its address.
-func (r *Replica) learn(self awa.Self) {
+// receiveAnswer simulates a ping answer from an agent of the same history, at its listed address.
+func (r *Replica) receiveAnswer(self awa.Self) {
 	m := r.list.Meta()
-	self.Cluster, self.History = m.Cluster, m.History
+	self.Cluster = m.Cluster
+	self.History = m.History
 	r.Answered(r.listedAddr(self.UID), self)
 }
 
-// observe has an agent call that has a list.
-func (r *Replica) observe(uid, addr, cluster string, h awa.History, at awa.Position) {
+// receiveRequest simulates a request from an agent whose list is at the given position.
+func (r *Replica) receiveRequest(uid, addr, cluster string, h awa.History, at awa.Position) {
 	r.Heard(awa.Caller{UID: uid, Addr: addr, Cluster: cluster, History: h, State: at.State, Digest: at.Digest})
 }

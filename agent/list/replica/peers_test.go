@@ -13,9 +13,9 @@ import (
 	"are-we-alive/test/support/testlist"
 )
 
-// What an agent says of one that is not on its list, and whose list is another one.
+// An agent reports an unlisted agent whose list conflicts with its own.
 func TestConditions_OtherLists(t *testing.T) {
-	r := knowsTwoVoters(t, &network{})
+	r := newFollower(t, &network{})
 	m := r.list.Meta()
 	same, _, err := r.list.DigestAt(1)
 	testaid.NoError(t, err)
@@ -35,43 +35,46 @@ func TestConditions_OtherLists(t *testing.T) {
 		"another cluster": {"d", 1, awa.Position{}, awa.OtherCluster, "there:1 belongs to another cluster"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			r.observe("x", "there:1", test.cluster, awa.History{Epoch: test.epoch, ID: "other"}, test.at)
-			if !r.says(test.code, test.words) {
+			r.receiveRequest("x", "there:1", test.cluster, awa.History{Epoch: test.epoch, ID: "other"}, test.at)
+			if !r.hasCondition(test.code, test.words) {
 				t.Errorf("it says %v", r.Conditions())
 			}
 		})
 	}
-	r.observe("x", "", m.Cluster, m.History, awa.Position{State: 1, Digest: awa.FirstDigest("x")})
-	if !r.says(awa.Diverged, "the agent x") {
+	r.receiveRequest("x", "", m.Cluster, m.History, awa.Position{State: 1, Digest: awa.FirstDigest("x")})
+	if !r.hasCondition(awa.Diverged, "the agent x") {
 		t.Errorf("of a list that contradicts this one it says %v", r.Conditions())
 	}
-	r.observe("x", "", m.Cluster, m.History, awa.Position{State: 1, Digest: same})
+	r.receiveRequest("x", "", m.Cluster, m.History, awa.Position{State: 1, Digest: same})
 	if all := r.Conditions(); len(all) > 0 {
 		t.Errorf("of the same list it says %v", all)
 	}
 }
 
-// Who answers where another agent did is who counts there.
+// A new agent at an address replaces the old one.
 func TestAnswered_InPlaceOfAnother(t *testing.T) {
-	r := knowsTwoVoters(t, &network{})
+	r := newFollower(t, &network{})
 	m := r.list.Meta()
 	var self awa.Self
-	if r.Describe(&self); self.Voters != nil || self.Fork != nil || self.State != 2 {
+	r.Describe(&self)
+	if self.Voters != nil || self.Fork != nil || self.State != 2 {
 		t.Errorf("it describes itself as %+v", self)
 	}
 	for _, addr := range []string{"a:1", "b:1"} {
-		r.observe("of "+addr, addr, "d", m.History, awa.Position{})
+		r.receiveRequest("of "+addr, addr, "d", m.History, awa.Position{})
 	}
 	r.Answered("a:1", awa.Self{UID: "y", Cluster: m.Cluster, History: m.History})
-	if r.says(awa.OtherCluster, "a:1") || !r.says(awa.OtherCluster, "b:1") {
+	if r.hasCondition(awa.OtherCluster, "a:1") || !r.hasCondition(awa.OtherCluster, "b:1") {
 		t.Errorf("it says %v", r.Conditions())
 	}
 }
 
-// What another agent's status says of the holder of an entry.
+// Another agent's status of an entry shows whether the entry's holder is alive.
 func TestProbeResultOf(t *testing.T) {
-	r := knowsTwoVoters(t, &network{})
-	entry, m, now := r.list.Nodes()[0], r.list.Meta(), time.Now()
+	r := newFollower(t, &network{})
+	entry := r.list.Nodes()[0]
+	m := r.list.Meta()
+	now := time.Now()
 	for name, test := range map[string]struct {
 		status awa.NodeStatus
 		want   probeResult
@@ -114,13 +117,13 @@ func TestProbeResultOf(t *testing.T) {
 
 func TestPeers_prune(t *testing.T) {
 	now := time.Now()
-	long := now.Add(-peerTTL - 1)
+	longAgo := now.Add(-peerTTL - 1)
 	table := peerTable{
-		"listed":    {updated: long, callers: map[string]caller{"gone": {last: long}, "calls": {last: now}}},
-		"removed":   {updated: long},
+		"listed":    {updated: longAgo, callers: map[string]caller{"gone": {last: longAgo}, "calls": {last: now}}},
+		"removed":   {updated: longAgo},
 		"new":       {updated: now},
-		"new voter": {updated: long, answer: answer{voters: awa.VoterSet{Index: 2, UIDs: []string{"new voter"}}}},
-		"old voter": {updated: long, answer: answer{voters: awa.VoterSet{Index: 1, UIDs: []string{"old voter"}}}},
+		"new voter": {updated: longAgo, answer: answer{voters: awa.VoterSet{Index: 2, UIDs: []string{"new voter"}}}},
+		"old voter": {updated: longAgo, answer: answer{voters: awa.VoterSet{Index: 1, UIDs: []string{"old voter"}}}},
 	}
 	table.prune(now, func(uid string) bool { return uid == "listed" })
 	if got := slices.Sorted(maps.Keys(table)); !slices.Equal(got, []string{"listed", "new", "new voter"}) {
@@ -156,17 +159,17 @@ func TestPeer_addr(t *testing.T) {
 	}
 }
 
-// Consensus believes only answers of the agents that it asked, as ones of this history.
+// Consensus gets an answer only if it comes from the agent that was asked, and from the same history.
 func TestVoters_Ask(t *testing.T) {
 	answer := func(i int) awa.Self {
 		return awa.Self{UID: testlist.UID(i), Cluster: testlist.Cluster, History: testlist.History}
 	}
 	otherHistory := answer(3)
 	otherHistory.History.Epoch++
-	peers := &network{selfs: map[string]awa.Self{
+	peers := &network{pingAnswers: map[string]awa.Self{
 		"10.0.0.1:1": answer(1), "10.0.0.1:2": answer(4), "10.0.0.1:3": otherHistory, "10.0.0.1:5": answer(5),
 	}}
-	r := peers.replica(t, listOf(t, 5))
+	r := peers.newReplica(t, newList(t, 5))
 	asked := []string{"unknown"}
 	for i := range 5 { // 2 has moved away, 3 follows another history, 4 does not answer
 		asked = append(asked, testlist.UID(i+1))
@@ -180,28 +183,28 @@ func TestVoters_Ask(t *testing.T) {
 	}
 }
 
-// An agent that can't write its log counts as away from its first answer that says so.
+// An agent that can't write its log counts as offline, starting with the first answer that reports the problem.
 func TestAgents_FullDisk(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		uid := testlist.UID(1)
 		r := New(Config{List: testlist.New(t, testlist.Changes(t, 1)), Log: slog.New(slog.DiscardHandler),
 			Seen: seenAs(map[string]Seen{uid: {Online: true, For: time.Hour}})})
 		for range 2 {
-			r.learn(awa.Self{UID: uid, Health: []awa.HealthCode{awa.DiskFull}})
-			time.Sleep(time.Minute) // of the bubble's clock
+			r.receiveAnswer(awa.Self{UID: uid, Health: []awa.HealthCode{awa.DiskFull}})
+			time.Sleep(time.Minute) // simulated
 		}
 		if a := r.agents()[uid]; a.Online || a.For != 2*time.Minute {
 			t.Errorf("with a full disk it is %+v", a)
 		}
-		r.learn(awa.Self{UID: uid})
+		r.receiveAnswer(awa.Self{UID: uid})
 		if a := r.agents()[uid]; !a.Online {
 			t.Errorf("with room again it is %+v", a)
 		}
 	})
 }
 
-// says is an answer to a ping of agent i.
-func says(i, leader int, voters ...int) awa.Self {
+// answerFrom returns a ping answer in which agent i names a leader and, optionally, the voters.
+func answerFrom(i, leader int, voters ...int) awa.Self {
 	s := awa.Self{UID: testlist.UID(i), Leader: testlist.UID(leader), Cluster: "c",
 		History: testlist.History}
 	if len(voters) > 0 {
@@ -215,35 +218,37 @@ func says(i, leader int, voters ...int) awa.Self {
 
 func TestLeader_AsOthersSay(t *testing.T) {
 	leads := func(i int, index, term uint64, voters ...int) awa.Self {
-		s := says(i, i, voters...)
-		s.Voters.Index, s.Voters.Term = index, term
+		s := answerFrom(i, i, voters...)
+		s.Voters.Index = index
+		s.Voters.Term = term
 		return s
 	}
 	for name, test := range map[string]struct {
 		answers []awa.Self
 		want    int
 	}{
-		"the leader alone":                 {[]awa.Self{says(1, 1, 1, 2, 3)}, 1},
-		"with its voters":                  {[]awa.Self{says(1, 1, 1, 2, 3), says(2, 1, 1, 2, 3), says(3, 1)}, 1},
-		"a follower names one":             {[]awa.Self{says(4, 1)}, 0},
-		"a later term":                     {[]awa.Self{leads(2, 1, 2, 1, 2, 3), says(1, 1, 1, 2, 3), says(3, 1)}, 2},
+		"the leader alone": {[]awa.Self{answerFrom(1, 1, 1, 2, 3)}, 1},
+		"with its voters": {
+			[]awa.Self{answerFrom(1, 1, 1, 2, 3), answerFrom(2, 1, 1, 2, 3), answerFrom(3, 1)}, 1},
+		"a follower names one":             {[]awa.Self{answerFrom(4, 1)}, 0},
+		"a later term":                     {[]awa.Self{leads(2, 1, 2, 1, 2, 3), answerFrom(1, 1, 1, 2, 3), answerFrom(3, 1)}, 2},
 		"a founder that was put back":      {[]awa.Self{leads(2, 7, 2, 1, 2, 3), leads(1, 1, 3, 1)}, 2},
-		"one that has stepped down":        {[]awa.Self{leads(4, 1, 9, 4), says(4, 1), says(1, 1, 1, 2)}, 1},
-		"an agent that is not on the list": {[]awa.Self{says(99, 99, 99)}, 99},
+		"one that has stepped down":        {[]awa.Self{leads(4, 1, 9, 4), answerFrom(4, 1), answerFrom(1, 1, 1, 2)}, 1},
+		"an agent that is not on the list": {[]awa.Self{answerFrom(99, 99, 99)}, 99},
 		"a leader without voters": {[]awa.Self{{UID: testlist.UID(1), Leader: testlist.UID(1),
 			Voters: &awa.VoterSet{Index: 9}}}, 0},
-		"what a voter that is not a leader is": {[]awa.Self{says(2, 1, 1, 2, 3)}, 0},
+		"a voter names another leader": {[]awa.Self{answerFrom(2, 1, 1, 2, 3)}, 0},
 	} {
 		t.Run(name, func(t *testing.T) {
-			r := new(network).replica(t, listOf(t, 5))
+			r := new(network).newReplica(t, newList(t, 5))
 			for _, self := range test.answers {
-				r.learn(self)
+				r.receiveAnswer(self)
 			}
 			want := ""
 			if test.want > 0 {
 				want = testlist.UID(test.want)
 			}
-			for range 50 { // in whatever order the answers are looked at
+			for range 50 { // the result must not depend on the order of map iteration
 				if got := r.Leader(); got != want {
 					t.Fatalf("the leader is %s, not %s", got, want)
 				}
@@ -255,19 +260,20 @@ func TestLeader_AsOthersSay(t *testing.T) {
 	}
 }
 
-// What agents said before they went away does not count against one that leads now.
+// Old answers from agents that are now offline do not override the claim of a current leader.
 func TestLeader_OthersAway(t *testing.T) {
 	seen := map[string]Seen{}
-	r := new(network).replica(t, listOf(t, 5))
+	r := new(network).newReplica(t, newList(t, 5))
 	r.cfg.Seen = seenAs(seen)
-	for _, self := range []awa.Self{says(3, 3, 1, 2, 3), says(2, 3), says(1, 3)} {
-		r.learn(self)
+	for _, self := range []awa.Self{answerFrom(3, 3, 1, 2, 3), answerFrom(2, 3), answerFrom(1, 3)} {
+		r.receiveAnswer(self)
 	}
-	seen[testlist.UID(2)], seen[testlist.UID(3)] = Seen{}, Seen{}
+	seen[testlist.UID(2)] = Seen{}
+	seen[testlist.UID(3)] = Seen{}
 	if got := r.Leader(); got != testlist.UID(3) {
 		t.Errorf("while nobody else leads the leader is %s", got)
 	}
-	r.learn(says(1, 1, 1))
+	r.receiveAnswer(answerFrom(1, 1, 1))
 	if got := r.Leader(); got != testlist.UID(1) {
 		t.Errorf("the leader is %s", got)
 	}

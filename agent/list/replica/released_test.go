@@ -9,7 +9,8 @@ import (
 	"are-we-alive/pkg/awa"
 )
 
-// releasedFounder lets one agent answer as a restored founder of a released version, which has lengthened its log.
+// releasedFounder makes n1 answer pings like a restored founder that runs a released version and has extended its
+// log.
 type releasedFounder struct {
 	Peers
 	answer awa.Self
@@ -25,9 +26,10 @@ func (p releasedFounder) Ping(ctx context.Context, addr string, fresh bool) (awa
 
 // Voters with a leader neither follow nor obey a released agent that claims the only vote.
 func TestLab_ReleasedFounderClaimsOnlyVote(t *testing.T) {
-	inLab(t, func(l *lab) {
-		all := l.three()
-		n1, m := all[0], all[0].st.Meta()
+	withLab(t, func(l *lab) {
+		all := l.startThreeVoters()
+		n1 := all[0]
+		m := all[0].st.Meta()
 		claim := awa.Self{UID: n1.uid, Instance: "restored", Cluster: m.Cluster, History: m.History, Leader: n1.uid,
 			Digest: awa.FirstDigest(m.Cluster), Voters: &awa.VoterSet{Index: 500, UIDs: []string{n1.uid}}}
 		n1.stop()
@@ -35,9 +37,9 @@ func TestLab_ReleasedFounderClaimsOnlyVote(t *testing.T) {
 		n2 := l.start("n2", all[1].addr, all[1].dir, func(c *Config, _ *awa.Node) { c.Peers = releasedFounder{c.Peers, claim} })
 		for range 20 {
 			n2.Answered(n1.addr, claim)
-			time.Sleep(time.Second) // of the bubble's clock
+			time.Sleep(time.Second) // simulated
 		}
-		n2.edit(awa.Create, createX(1))
+		n2.mustEdit(awa.Create, nodeJSON(1))
 		if voters := n2.Voters(); !slices.Contains(voters, n2.uid) {
 			t.Errorf("the voters are %v", voters)
 		}

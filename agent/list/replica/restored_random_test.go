@@ -11,27 +11,32 @@ import (
 	"are-we-alive/test/support/testaid"
 )
 
-// A cluster grows, shrinks and takes edits, and any of its agents but one are restored at once from snapshots of any
-// age. Nobody asks them for an edit while their links are down. Every edit stays on the list, and nothing is set aside.
-// AWA_TEST_SEEDS is the number of stories.
+// A cluster grows, shrinks and is edited at random. Some of its agents, but never all, are restored together from
+// snapshots of any age, and get no edits while their links are down. Every edit stays on the list, and no change is
+// saved to a file. AWA_TEST_SEEDS sets the number of scenarios.
 func TestLab_RestoredAtRandom(t *testing.T) {
 	seeds := testaid.Seeds(t, 3)
 	for seed := range seeds {
 		runLab(t, fmt.Sprint("seed", seed), func(t *testing.T, l *lab) {
-			s := &story{lab: l, Rand: rand.New(rand.NewPCG(uint64(seed), 51)), all: l.only(1), snapshots: map[string][]string{}}
+			s := &randomScenario{
+				lab:       l,
+				Rand:      rand.New(rand.NewPCG(uint64(seed), 51)),
+				all:       l.startAgents(1),
+				snapshots: map[string][]string{},
+			}
 			steps := []func(){s.grow, s.grow, s.shrink, s.outage, s.edit, s.edit, s.snapshot, s.snapshot, s.restore, s.restore}
 			s.snapshot()
 			for range 25 {
 				steps[s.IntN(len(steps))]()
-				time.Sleep(time.Duration(s.IntN(15)) * time.Second) // of the bubble's clock
+				time.Sleep(time.Duration(s.IntN(15)) * time.Second) // simulated
 			}
-			l.wantKept(nil, s.edits...)
+			l.expectEditsKept(nil, s.edits...)
 		})
 	}
 }
 
-// story is what happens to a cluster in TestLab_RestoredAtRandom.
-type story struct {
+// randomScenario is the state of one run of TestLab_RestoredAtRandom.
+type randomScenario struct {
 	*lab
 	*rand.Rand
 	all       []*labAgent
@@ -40,62 +45,63 @@ type story struct {
 	edits     []string            // the names of the nodes that were added
 }
 
-func (s *story) any() *labAgent { return s.all[s.IntN(len(s.all))] }
+func (s *randomScenario) randomAgent() *labAgent { return s.all[s.IntN(len(s.all))] }
 
-func (s *story) grow() {
+func (s *randomScenario) grow() {
 	if len(s.all) < 7 {
 		s.joined++
 		s.t.Logf("n%d joins", s.joined+1)
-		s.all = append(s.all, s.any().join(s.joined+1)...)
+		s.all = append(s.all, s.randomAgent().addAgents(s.joined+1)...)
 	}
 }
 
-func (s *story) shrink() {
+func (s *randomScenario) shrink() {
 	if len(s.all) < 3 {
 		return
 	}
-	time.Sleep(15 * time.Second) // of the bubble's clock: a successor must have been online for a while
-	leaving := s.any()
+	time.Sleep(15 * time.Second) // simulated: a successor must have been online for a while
+	leaving := s.randomAgent()
 	s.t.Logf("%s leaves", leaving.name)
 	s.all = slices.DeleteFunc(s.all, func(a *labAgent) bool { return a == leaving })
-	s.any().remove(leaving.name)
+	s.randomAgent().mustRemove(leaving.name)
 	leaving.stop()
-	s.same()
+	s.waitForSameList()
 }
 
-// outage keeps an agent dead until another one has its vote.
-func (s *story) outage() {
+// outage stops an agent long enough for its vote to be reassigned, and then restarts it.
+func (s *randomScenario) outage() {
 	i := s.IntN(len(s.all))
 	s.t.Logf("%s is dead for a while", s.all[i].name)
 	s.all[i].stop()
-	time.Sleep(80 * time.Second) // of the bubble's clock
+	time.Sleep(80 * time.Second) // simulated
 	s.all[i] = s.all[i].restart()
-	s.untilEditable()
+	s.waitForAgreement()
 }
 
-func (s *story) edit() {
+func (s *randomScenario) edit() {
 	for range 1 + s.IntN(4) {
-		s.any().edit(awa.Create, createX(len(s.edits)))
+		s.randomAgent().mustEdit(awa.Create, nodeJSON(len(s.edits)))
 		s.edits = append(s.edits, fmt.Sprint("x", len(s.edits)))
 	}
 }
 
-// snapshot takes one of every agent, for the price of one step.
-func (s *story) snapshot() {
+// snapshot takes a snapshot of every agent.
+func (s *randomScenario) snapshot() {
 	s.t.Log("snapshots")
 	for _, a := range s.all {
 		s.snapshots[a.name] = append(s.snapshots[a.name], a.snapshot())
 	}
 }
 
-func (s *story) restore() {
+func (s *randomScenario) restore() {
 	if len(s.all) < 2 {
 		return
 	}
-	s.same()
+	s.waitForSameList()
 	var restored []*labAgent
 	for _, i := range s.Perm(len(s.all))[:1+s.IntN(len(s.all)-1)] {
-		a, kept := s.all[i], s.snapshots[s.all[i].name]
+		a := s.all[i]
+		kept := s.snapshots[a.name]
 		if len(kept) == 0 {
 			continue
 		}
@@ -108,12 +114,12 @@ func (s *story) restore() {
 	for _, a := range restored {
 		a.linkUpAfter(time.Duration(s.IntN(4)) * time.Second)
 	}
-	s.untilEditable()
+	s.waitForAgreement()
 }
 
-// untilEditable waits until all agents have the same list and the same leader.
-func (s *story) untilEditable() {
-	s.until("all follow one leader", func() bool {
+// waitForAgreement waits until all agents have the same list and the same leader.
+func (s *randomScenario) waitForAgreement() {
+	s.waitFor("all follow one leader", func() bool {
 		first := s.all[0]
 		return !slices.ContainsFunc(s.all, func(a *labAgent) bool {
 			return a.Leader() == "" || a.Leader() != first.Leader() || a.st.Position() != first.st.Position()

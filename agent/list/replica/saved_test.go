@@ -11,8 +11,8 @@ import (
 )
 
 func TestNoteSaved_logsEachFileOnce(t *testing.T) {
-	inLab(t, func(l *lab) {
-		a := l.only(1)[0]
+	withLab(t, func(l *lab) {
+		a := l.startAgents(1)[0]
 		save := func(at time.Time) {
 			changes, err := a.st.Changes(0, 0)
 			testaid.NoError(l.t, err)
@@ -26,14 +26,14 @@ func TestNoteSaved_logsEachFileOnce(t *testing.T) {
 		written := time.Now()
 		save(written)
 		save(written.Add(-time.Hour)) // the clock was set back
-		l.until("the files are no longer new", func() bool { return time.Since(written) > 2*maxAgeToLog })
+		l.waitFor("the files are no longer new", func() bool { return time.Since(written) > 2*maxAgeToLog })
 		if logged() != 2 {
 			l.t.Errorf("it logs\n%s", a.log)
 		}
 
 		a.stop()
 		a = l.start(a.name, a.addr, a.dir, nil)
-		a.untilSays(awa.SetAside, "(of n1)")
+		a.waitForCondition(awa.SetAside, "(of n1)")
 		if logged() != 0 || a.SavedAt() != written.Unix() {
 			l.t.Errorf("after a restart, the file is from %d, and it logs\n%s", a.SavedAt(), a.log)
 		}

@@ -16,13 +16,19 @@ import (
 	"are-we-alive/test/support/testlist"
 )
 
-// Agents are asked until one has brought something. Nobody is ahead of the leader.
+// A sync asks one agent after another until the list grows. It also ends when the leader answers, because no agent is
+// ahead of the leader.
 func TestSyncAny(t *testing.T) {
 	const leader = "10.0.0.1:1"
 	all := testlist.Changes(t, 7)
-	recovered := setOf(all)
+	recovered := changeSetOf(all)
 	recovered.History.Epoch++
-	lists := map[string]awa.ChangeSet{"has:1": setOf(all), "empty:1": setOf(nil), leader: setOf(nil), "recovered:1": recovered}
+	lists := map[string]awa.ChangeSet{
+		"has:1":       changeSetOf(all),
+		"empty:1":     changeSetOf(nil),
+		leader:        changeSetOf(nil),
+		"recovered:1": recovered,
+	}
 	for from, want := range map[string]struct {
 		asked  int
 		state  uint64
@@ -38,11 +44,13 @@ func TestSyncAny(t *testing.T) {
 		"recovered:1":     {1, 2, true, 0},
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			net, log, began := &network{lists: lists}, &testaid.Log{}, time.Now()
-			r := knowsTwoVoters(t, net)
+			net := &network{lists: lists}
+			log := &testaid.Log{}
+			began := time.Now()
+			r := newFollower(t, net)
 			r.log = slog.New(slog.NewTextHandler(log, nil))
 			r.syncAny(t.Context(), strings.Fields(from))
-			if asked := slices.Compact(net.to); len(asked) != want.asked || r.list.State() != want.state ||
+			if asked := slices.Compact(net.requested); len(asked) != want.asked || r.list.State() != want.state ||
 				time.Since(began) != want.takes || strings.Contains(log.String(), "sync failed") != want.failed {
 				t.Errorf("%s: it asked %v, has change %d after %v, and logs %q", from, asked, r.list.State(), time.Since(began), log)
 			}
@@ -50,49 +58,56 @@ func TestSyncAny(t *testing.T) {
 	}
 }
 
-// badList is a list that can't be written.
-type badList struct {
+// failingList is a list that can't be written.
+type failingList struct {
 	List
 	err error
 }
 
-func (b badList) Apply([]awa.Change) error { return b.err }
+func (b failingList) Apply([]awa.Change) error { return b.err }
 
-// What can't be written here is not the fault of the agent that sent it. A full disk is a condition instead.
+// A failed write is logged as a problem of the local disk, not of the sender. A full disk becomes a condition
+// instead.
 func TestSync_DiskFails(t *testing.T) {
 	for err, full := range map[error]bool{syscall.ENOSPC: true, syscall.EIO: false} {
-		net, log := &network{lists: map[string]awa.ChangeSet{"a:1": setOf(testlist.Changes(t, 3))}}, &testaid.Log{}
-		r := net.replica(t, badList{listOf(t, 2), err})
+		net := &network{lists: map[string]awa.ChangeSet{"a:1": changeSetOf(testlist.Changes(t, 3))}}
+		log := &testaid.Log{}
+		r := net.newReplica(t, failingList{newList(t, 2), err})
 		r.log = slog.New(slog.NewTextHandler(log, nil))
 		r.sync(t.Context(), "a:1")
-		if strings.Contains(log.String(), "to the local disk") == full || r.says(awa.DiskFull, "") != full {
+		if strings.Contains(log.String(), "to the local disk") == full || r.hasCondition(awa.DiskFull, "") != full {
 			t.Errorf("%v: it says %v, and logs %q", err, r.Conditions(), log)
 		}
 	}
 }
 
-// An agent without a vote has each change at once, and does not wait for its next ping.
+// A follower gets each change at once, without waiting for its next ping.
 func TestLab_Push(t *testing.T) {
-	inLab(t, func(l *lab) {
-		voter, follower := l.two()
-		l.until("it is seen", func() bool { return voter.online(follower.uid) })
+	withLab(t, func(l *lab) {
+		voter, follower := l.startTwo()
+		l.waitFor("it is seen", func() bool { return voter.online(follower.uid) })
 		for i := range 20 {
-			voter.edit(awa.Create, createX(i))
+			voter.mustEdit(awa.Create, nodeJSON(i))
 		}
-		if time.Sleep(time.Millisecond); follower.st.State() != voter.st.State() { // simulated
+		time.Sleep(time.Millisecond) // simulated
+		if follower.st.State() != voter.st.State() {
 			t.Errorf("it has change %d of %d", follower.st.State(), voter.st.State())
 		}
 	})
 }
 
-// An agent that is among its own contacts has not met anybody yet: after a
-// power failure all may have moved, and find each other late.
+// An agent that reaches only itself among its contacts keeps trying. After a power failure all agents may have moved,
+// and may take a while to find each other.
 func TestMeet_ItselfIsNobody(t *testing.T) {
 	for other, takes := range map[string]time.Duration{"down:1": time.Minute, "other:1": 0} {
 		synctest.Test(t, func(t *testing.T) {
-			st, began := listOf(t, 1), time.Now()
-			net := &network{selfs: map[string]awa.Self{"own:1": {UID: st.Meta().UID, Instance: "this"}, "other:1": says(1, 1)}}
-			r := net.replica(t, st)
+			st := newList(t, 1)
+			began := time.Now()
+			net := &network{pingAnswers: map[string]awa.Self{
+				"own:1":   {UID: st.Meta().UID, Instance: "this"},
+				"other:1": answerFrom(1, 1),
+			}}
+			r := net.newReplica(t, st)
 			r.cfg.Contacts = []string{"own:1", other}
 			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 			defer cancel()
@@ -103,20 +118,22 @@ func TestMeet_ItselfIsNobody(t *testing.T) {
 	}
 }
 
-// An agent whose list has it where it is, and which lacks an edit that moved it
-// since, registers again.
+// An agent's list shows its correct address, but lacks a later edit that changed the address. The agent fetches that
+// edit and registers again.
 func TestRegister_Behind(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const other = "10.0.0.1:2"
 		moved := awa.Change{ID: 3, Action: awa.Update,
 			Data: `{"id":1,"name":"n0","host":"10.0.0.33","port":"1","uid":"` + testlist.UID(1) + `"}`}
-		self := says(2, 2, 2)
+		self := answerFrom(2, 2, 2)
 		self.State = 3
 		net := &network{
-			selfs: map[string]awa.Self{other: self}, replies: map[string][]reply{other: {{id: 4}}},
-			lists: map[string]awa.ChangeSet{other: setOf(append(testlist.Changes(t, 2), moved))}, gone: []time.Duration{time.Minute},
+			pingAnswers: map[string]awa.Self{other: self},
+			replies:     map[string][]reply{other: {{id: 4}}},
+			lists:       map[string]awa.ChangeSet{other: changeSetOf(append(testlist.Changes(t, 2), moved))},
+			silentFor:   []time.Duration{time.Minute},
 		}
-		r := net.replica(t, listOf(t, 2))
+		r := net.newReplica(t, newList(t, 2))
 		r.uid = testlist.UID(1)
 		go r.syncLoop(t.Context())
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
@@ -126,18 +143,19 @@ func TestRegister_Behind(t *testing.T) {
 		if len(net.edits) != 1 || net.edits[0].Action != awa.Update || net.edits[0].IfChanged != 3 {
 			t.Errorf("it registered with %+v", net.edits)
 		}
-		// One that claims more than it has holds nobody up for good.
+		// An agent that claims more changes than it has causes only a limited delay.
 		for state, takes := range map[uint64]time.Duration{9: catchUpTimeout, 3: 0} {
 			self.State = state
-			net.selfs[other] = self
-			if began := time.Now(); !r.upToDate(t.Context()) || time.Since(began) != takes {
+			net.pingAnswers[other] = self
+			began := time.Now()
+			if !r.upToDate(t.Context()) || time.Since(began) != takes {
 				t.Errorf("it waits %v for change %d", time.Since(began), state)
 			}
 		}
 	})
 }
 
-// An agent without a list gets all of one, or as much as the contact has.
+// An agent without a list fetches the whole list, or as much of it as the contact can send.
 func TestJoin(t *testing.T) {
 	all := testlist.Changes(t, 9)
 	for name, test := range map[string]struct {
@@ -145,14 +163,14 @@ func TestJoin(t *testing.T) {
 		joined bool
 		state  uint64
 	}{
-		"all of it":          {setOf(all), true, 9},
-		"it says too much":   {setOf(append(all[:5:5], make([]awa.Change, 4)...)), true, 4},
+		"all of it":          {changeSetOf(all), true, 9},
+		"it says too much":   {changeSetOf(append(all[:5:5], make([]awa.Change, 4)...)), true, 4},
 		"it has none itself": {awa.ChangeSet{}, false, 0},
-		"it is damaged":      {setOf(all[1:]), false, 0},
+		"it is damaged":      {changeSetOf(all[1:]), false, 0},
 	} {
 		t.Run(name, func(t *testing.T) {
 			st := testlist.Open(t)
-			cfg := (&network{lists: map[string]awa.ChangeSet{"a:1": test.set}}).replica(t, st).cfg
+			cfg := (&network{lists: map[string]awa.ChangeSet{"a:1": test.set}}).newReplica(t, st).cfg
 			cfg.Contacts = []string{"a:1", "b:1"}
 			joined, err := Join(t.Context(), cfg, syncTimeout, func([]Tried, time.Duration) bool { return false })
 			if joined != test.joined || err != nil || st.State() != test.state {
@@ -162,16 +180,17 @@ func TestJoin(t *testing.T) {
 	}
 }
 
-// A server of the original program gets each change that it lacks in its turn, once. After a failure, the leader
-// waits for its next answer.
+// A server that runs the original program gets each missing change once, in order. After a failed push, the leader
+// waits for that server's next ping answer.
 func TestOriginals(t *testing.T) {
-	for refuse, want := range map[error][]uint64{nil: {2, 3, 4}, refused: {2}} {
+	for refuse, want := range map[error][]uint64{nil: {2, 3, 4}, errRefused: {2}} {
 		synctest.Test(t, func(t *testing.T) {
-			st, net := testlist.Open(t), &network{refuse: refuse}
+			st := testlist.Open(t)
+			net := &network{pushErr: refuse}
 			original := awa.Change{ID: 4, Action: awa.Create, Data: `{"id":4,"name":"a","host":"a","port":1}`}
 			all := append(testlist.Changes(t, 3), original)
-			testaid.NoError(t, consensus.BootstrapFrom(st, setOf(all)))
-			r := net.replica(t, st)
+			testaid.NoError(t, consensus.BootstrapFrom(st, changeSetOf(all)))
+			r := net.newReplica(t, st)
 			r.Answered("a:1", awa.Self{Version: awa.VersionOriginal, State: 1})
 			ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
 			defer cancel()

@@ -36,37 +36,37 @@ func misses(n awa.Node) awa.NodeStatus {
 	return awa.NodeStatus{Node: n, Verdict: awa.Offline, Since: time.Now()}
 }
 
-// viewers is a network whose agents have different views of the first node. Agents without a view don't answer.
-type viewers struct {
+// viewNetwork is a network whose agents have different views of the first node. Agents without a view don't answer.
+type viewNetwork struct {
 	*network
 	views map[string]view // by name
 }
 
-func (v viewers) ClusterStatus(_ context.Context, addr string, _ bool, _ ...string) (awa.ClusterStatus, error) {
+func (v viewNetwork) ClusterStatus(_ context.Context, addr string, _ bool, _ ...string) (awa.ClusterStatus, error) {
 	nodes := v.list.Nodes()
 	asked := nodes[slices.IndexFunc(nodes, func(n awa.Node) bool { return n.Addr() == addr })]
-	look, ok := v.views[asked.Name]
+	statusOf, ok := v.views[asked.Name]
 	if !ok {
-		return awa.ClusterStatus{}, refused
+		return awa.ClusterStatus{}, errRefused
 	}
 	return awa.ClusterStatus{
 		Cluster: testlist.Cluster, History: testlist.History, Agent: asked.Name, SweptAt: time.Now(),
-		Nodes: []awa.NodeStatus{look(nodes[0])},
+		Nodes: []awa.NodeStatus{statusOf(nodes[0])},
 	}, nil
 }
 
-// claimant returns an agent that has just started and can't reach the first node of its list. It asks n1 to n5
+// newClaimant returns an agent that has just started and can't reach the first node of its list. It asks n1 to n5
 // first, because only they are online.
-func claimant(t *testing.T, uid string, views map[string]view) *registrar {
+func newClaimant(t *testing.T, uid string, views map[string]view) *registrar {
 	net := &network{}
-	r := net.replica(t, listOf(t, 8))
+	r := net.newReplica(t, newList(t, 8))
 	online := map[string]Seen{}
 	for _, n := range r.list.Nodes()[1 : holderSample+1] {
 		online[n.UID] = Seen{Online: true}
 	}
 	r.uid = uid
 	r.cfg.Seen = seenAs(online)
-	r.cfg.Peers = viewers{net, views}
+	r.cfg.Peers = viewNetwork{net, views}
 	return &registrar{Replica: r}
 }
 
@@ -101,7 +101,7 @@ func TestHolder_unevenReach(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				r := claimant(t, testlist.UID(1), test.views)
+				r := newClaimant(t, testlist.UID(1), test.views)
 				if got := r.isCopy(t.Context(), statusTimeout); got != test.isCopy {
 					t.Errorf("isCopy = %v, want %v", got, test.isCopy)
 				}
@@ -116,7 +116,7 @@ func TestHolder_unevenReach(t *testing.T) {
 // A witness that can't be asked still protects the holder from an agent with another uid.
 func TestHolder_namesakeBehindWitness(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		r := claimant(t, "new", map[string]view{"n1": hearsFrom("n7")})
+		r := newClaimant(t, "new", map[string]view{"n1": hearsFrom("n7")})
 		if got := r.claimBlocked(t.Context(), r.list.Nodes()[0]); got.Code != awa.Duplicate {
 			t.Errorf("the claim is blocked by %+v, want DUPLICATE", got)
 		}
@@ -135,7 +135,7 @@ func TestHolder_previousProcess(t *testing.T) {
 					}
 					return misses(n)
 				}
-				r := claimant(t, uid, map[string]view{"n1": stale, "n2": stale})
+				r := newClaimant(t, uid, map[string]view{"n1": stale, "n2": stale})
 				if got := r.claimBlocked(t.Context(), r.list.Nodes()[0]); got.Code == awa.Duplicate || got.Code == "" {
 					t.Errorf("the claim is blocked by %+v, want it to wait", got)
 				}
@@ -162,8 +162,8 @@ func (p onlyFirstReaches) ClusterStatus(ctx context.Context, addr string, cached
 func TestLab_RestartWithUnevenReach(t *testing.T) {
 	for name, host := range map[string]string{"same address": "10.0.0.4", "new my_host": "n4.example.com"} {
 		runLab(t, name, func(t *testing.T, l *lab) {
-			all := l.only(4)
-			l.untilVoters(3)
+			all := l.startAgents(4)
+			l.waitForVoters(3)
 			all[3].stop()
 			n4 := l.start("n4", all[3].addr, all[3].dir, func(c *Config, want *awa.Node) {
 				c.Peers = onlyFirstReaches{c.Peers}
@@ -200,14 +200,15 @@ func TestVerify_callerWithOtherChanges(t *testing.T) {
 		"shorter list that conflicts": {diverged, "n9", ""},
 	} {
 		t.Run(name, func(t *testing.T) {
-			net := &network{selfs: map[string]awa.Self{}}
-			r := net.replica(t, listOf(t, 2))
-			n0, at := r.list.Nodes()[0], test.list(r.list.Position())
-			net.selfs[n0.Addr()] = awa.Self{UID: n0.UID, Instance: "holder"}
+			net := &network{pingAnswers: map[string]awa.Self{}}
+			r := net.newReplica(t, newList(t, 2))
+			n0 := r.list.Nodes()[0]
+			at := test.list(r.list.Position())
+			net.pingAnswers[n0.Addr()] = awa.Self{UID: n0.UID, Instance: "holder"}
 			from := awa.Caller{UID: "new", Instance: "caller", Addr: addr, Cluster: testlist.Cluster,
 				History: testlist.History, State: at.State, Digest: at.Digest}
 			if test.answers != "" {
-				net.selfs[addr] = awa.Self{Name: test.answers, UID: from.UID, Instance: from.Instance,
+				net.pingAnswers[addr] = awa.Self{Name: test.answers, UID: from.UID, Instance: from.Instance,
 					Cluster: from.Cluster, History: from.History, State: at.State, Digest: at.Digest}
 			}
 			got := r.verify(t.Context(), caller{from: from, first: time.Now().Add(-time.Hour), last: time.Now()})
