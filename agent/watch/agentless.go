@@ -19,8 +19,10 @@ const (
 	// probesPerSecond is how many online nodes an agent's background sweeps deal with, on average.
 	probesPerSecond = 200
 	// restPerAgent limits all non-voters together to two pings a second per node, so that a large cluster floods
-	// neither a printer nor its watchers. maxRest caps the resulting pause between one agent's pings.
-	restPerAgent, maxRest = 500 * time.Millisecond, time.Minute
+	// neither a printer nor its watchers.
+	restPerAgent = 500 * time.Millisecond
+	// maxRest caps the resulting pause between one agent's pings.
+	maxRest = time.Minute
 )
 
 // isAgentless reports whether node i is a node without an agent.
@@ -48,18 +50,21 @@ func (s *sweep) timeOf(i int) time.Duration {
 
 // probed turns a prober's result into the node's status.
 func (p *ping) probed(r probe.Result) {
-	s, node := p.s, p.s.nodes[p.i]
+	s := p.s
+	node := s.nodes[p.i]
 	st := awa.NodeStatus{Node: node, Verdict: awa.Online, RTT: r.RTT}
 	if r.Err != nil {
 		st = diagnosis.Failed(node, r.Err)
 	}
-	timedOut, cantPing := awa.IsTimeout(r.Err), st.Symptom == awa.CauseCantPing
+	timedOut := awa.IsTimeout(r.Err)
+	cantPing := st.Symptom == awa.CauseCantPing
+	provesNothing := p.isTooShort() && (timedOut || cantPing)
 	switch {
-	case r.Err == nil:
+	case r.Err == nil: // the node is online
 	case errors.Is(r.Err, awa.ErrShortage):
 		s.noteShortage(r.Err)
 		return
-	case s.cutShort(time.Now()), p.isTooShort() && (timedOut || cantPing):
+	case s.cutShort(time.Now()), provesNothing:
 		return
 	case cantPing:
 		s.out[p.i] = awa.NodeStatus{Node: node, Verdict: awa.Unjudged, Symptom: st.Symptom, Error: st.Error}
@@ -72,7 +77,9 @@ func (p *ping) probed(r probe.Result) {
 	if r.AnswersPing && st.Symptom == awa.CauseNoAnswer {
 		st.Symptom = awa.CauseOnlyPing
 	}
-	st.Since, st.Age, st.AnswersPing = s.w.cfg.Clock(), r.Age.Round(time.Millisecond), r.AnswersPing
+	st.Since = s.w.cfg.Clock()
+	st.Age = r.Age.Round(time.Millisecond)
+	st.AnswersPing = r.AnswersPing
 	wasHurried := timedOut && p.time < s.timeOf(p.i)/2
 	if s.assigned[p.i] != nil && !wasHurried {
 		st = s.noteOwn(st, r.InDoubt)
@@ -80,8 +87,8 @@ func (p *ping) probed(r probe.Result) {
 	s.out[p.i] = st
 }
 
-// noteOwn adds this agent's result for an assigned node to its trail, and returns the result that counts. A first
-// refusal is doubted only by a witness, because another agent's last success may be from before the outage.
+// noteOwn adds this agent's result for an assigned node to its reachability, and returns the result that counts. A
+// first refusal is doubted only by a witness, because another agent's last success may be from before the outage.
 func (s *sweep) noteOwn(st awa.NodeStatus, inDoubt bool) awa.NodeStatus {
 	s.w.mu.Lock()
 	defer s.w.mu.Unlock()
@@ -120,7 +127,8 @@ func (s *sweep) letRest() {
 		isFine := g != nil && g.Verdict == awa.Online && !missed[n.ID]
 		if isFine && n.Changed <= w.last.state && time.Since(g.own) < every-w.cfg.Watch {
 			st := g.last()
-			st.Node, st.RTT = n, g.rtt
+			st.Node = n
+			st.RTT = g.rtt
 			s.out[i] = st
 		}
 	}

@@ -9,13 +9,13 @@ import (
 )
 
 // An assigned node is one that not every agent may probe: it is watched by its ports, or has awa.Node.From. Its
-// watchers (see roster) probe it, and the other agents take their word. A sweep has two steps for it:
+// watchers (see roster) probe it, and the other agents accept their opinions. Its witness is the agent that reached it
+// last. A sweep has two steps for it:
 //
-//  1. Beside the pings, it asks the watchers and the agent that reached the node last, unless this agent is a watcher
-//     that reaches it.
-//  2. If nobody has reached it, the sweep asks those of them that it hasn't yet, and spares if there is no witness.
+//  1. While it pings, it asks the watchers and the witness, unless this agent is a watcher that reaches the node.
+//  2. If no agent has reached the node, it asks the rest of those agents, and spares if there is no witness.
 //
-// The node's trail then turns the results into a status.
+// The node's reachability then turns the results into a status.
 
 const (
 	// searchAtOnce is how many spares a sweep asks about a node that has no witness.
@@ -28,8 +28,8 @@ const (
 type assignment struct {
 	roster *roster
 	asked  []string // the agents that were asked, and this one if it probes the node
-	words  []word
-	spares int // how many spares had their turn
+	words  []word   // their answers
+	spares int      // how many spares had their turn
 }
 
 // isAssigned reports whether a node of this kind is an assigned node.
@@ -148,7 +148,7 @@ func (s *sweep) sparesInTurn(i int, t *trail) []awa.Node {
 	case isSearching:
 		inTurn = spares[t.turn:min(t.turn+searchAtOnce, len(spares))]
 	case leads && len(spares) > 0 && t.isOffline && time.Now().After(t.nextTurn):
-		inTurn = spares[t.turn%len(spares):][:1]
+		inTurn = []awa.Node{spares[t.turn%len(spares)]}
 	}
 	a.spares = len(inTurn)
 	return slices.DeleteFunc(slices.Clone(inTurn), func(agent awa.Node) bool {
@@ -164,7 +164,8 @@ func (s *sweep) askAround(nodes []int) (run func()) {
 	defer s.w.mu.Unlock()
 	clear(s.rosters) // this sweep's pings may have changed them
 	for _, i := range nodes {
-		a, t := s.assigned[i], s.w.trailOf(s.nodes[i])
+		a := s.assigned[i]
+		t := s.w.trailOf(s.nodes[i])
 		a.roster = s.rosterOf(i)
 		names := []string{t.witness}
 		for _, w := range a.words {
@@ -204,7 +205,7 @@ func (s *sweep) unreached() []int {
 	})
 }
 
-// judge sets the status of assigned nodes from this agent's own results and the words.
+// judge sets the status of assigned nodes from this agent's own results and the other agents' opinions.
 func (s *sweep) judge(nodes []int) {
 	now := s.w.cfg.Clock()
 	s.w.mu.Lock()

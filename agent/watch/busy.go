@@ -24,7 +24,7 @@ type load struct {
 	queued func() bool
 
 	mu     sync.Mutex
-	looked time.Time
+	looked time.Time // of the last sample
 	since  time.Time // start of the overload; zero if the last sample showed none
 }
 

@@ -29,7 +29,8 @@ type calls struct {
 
 // Called records a request from another agent of this cluster.
 func (w *Watcher) Called(from awa.Caller) {
-	l, now := &w.callLog, time.Now()
+	l := &w.callLog
+	now := time.Now()
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	who := caller{from.UID, from.Addr}
@@ -37,7 +38,9 @@ func (w *Watcher) Called(from awa.Caller) {
 	if c.instance != from.Instance || now.Sub(c.last) >= stillCalls {
 		c.first = now
 	}
-	c.last, c.instance, c.ip = now, from.Instance, from.IP
+	c.last = now
+	c.instance = from.Instance
+	c.ip = from.IP
 	l.calls[who] = c
 }
 
@@ -86,7 +89,8 @@ func (w *Watcher) noteCalls(st *awa.NodeStatus, ping time.Time) {
 	if !ok || isStopping {
 		return
 	}
-	g.Goodbye, st.Calls = nil, true
+	g.Goodbye = nil
+	st.Calls = true
 	if ip, err := netip.ParseAddr(c.ip); err == nil {
 		st.CallsFrom = ip.Unmap().WithZone("").String()
 	}

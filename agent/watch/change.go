@@ -22,16 +22,49 @@ type change struct {
 func (g *sighting) update(st *awa.NodeStatus, ping time.Time, o opinion, ownOutage bool) []change {
 	defer g.complete(st)
 	if ping.Before(g.ping) { // a newer sweep has already updated it
-		if st.Since = g.Since; st.Verdict != g.Verdict {
+		st.Since = g.Since
+		if st.Verdict != g.Verdict {
 			st.Since = time.Time{}
 		}
 		return nil
 	}
 	at := st.Since
 	before := *g
-	g.ping, g.until, g.opinion, g.told = ping, at, o, st.Told
-	g.stage, g.text, g.symptom = st.Stage, st.Error, st.Symptom
-	g.calls, g.callsFrom = st.Calls, st.CallsFrom
+	g.record(st, ping, o)
+	g.updateGoodbye(st, o.goodbye)
+	began := at
+	var again awa.EventKind
+	if st.Verdict == awa.Online && st.Told == 0 {
+		g.rtt = st.RTT
+	}
+	if st.Verdict == awa.Online && st.Self != nil {
+		g.checks.update(st.Checks, at, g.self != nil)
+		began, again = g.answered(st.Self, at)
+	}
+	switch {
+	case st.Verdict != g.Verdict:
+		g.Verdict = st.Verdict
+		g.Since = at
+		g.held = at
+		g.ownOutage = ownOutage
+	case again != "":
+		g.Since = began
+	}
+	st.Since = g.Since
+	return g.changes(before, st, at, again)
+}
+
+// record stores the details and the times of a result, but not its verdict. st.Since is when the result arrived.
+func (g *sighting) record(st *awa.NodeStatus, ping time.Time, o opinion) {
+	g.ping = ping
+	g.until = st.Since
+	g.opinion = o
+	g.told = st.Told
+	g.stage = st.Stage
+	g.text = st.Error
+	g.symptom = st.Symptom
+	g.calls = st.Calls
+	g.callsFrom = st.CallsFrom
 	g.wordOf = st.WordOf
 	if st.Verdict == awa.Online {
 		g.missed = time.Time{}
@@ -42,30 +75,21 @@ func (g *sighting) update(st *awa.NodeStatus, ping time.Time, o opinion, ownOuta
 		g.own = ping
 	}
 	if g.held.IsZero() {
-		g.held = at
+		g.held = st.Since
 	}
-	if g.told > 0 && st.Verdict == awa.Online && g.Goodbye != nil && at.Sub(g.Goodbye.At).Abs() > 2*awa.RestartGrace {
-		g.Goodbye = nil // other agents report that it is back
+}
+
+// updateGoodbye drops an old goodbye if other agents report that the node is back. If the node is offline, it
+// considers the goodbye that came with the second opinions.
+func (g *sighting) updateGoodbye(st *awa.NodeStatus, theirs *awa.Goodbye) {
+	isReportedOnline := st.Told > 0 && st.Verdict == awa.Online
+	isOld := g.Goodbye != nil && st.Since.Sub(g.Goodbye.At).Abs() > 2*awa.RestartGrace
+	if isReportedOnline && isOld {
+		g.Goodbye = nil
 	}
 	if st.Verdict == awa.Offline && !st.Calls {
-		g.adoptGoodbye(o.goodbye)
+		g.adoptGoodbye(theirs)
 	}
-	began, again := at, awa.EventKind("")
-	if st.Verdict == awa.Online && st.Told == 0 {
-		g.rtt = st.RTT
-	}
-	if st.Verdict == awa.Online && st.Self != nil {
-		g.checks.update(st.Checks, at, g.self != nil)
-		began, again = g.answered(st.Self, at)
-	}
-	switch {
-	case st.Verdict != g.Verdict:
-		g.Verdict, g.Since, g.held, g.ownOutage = st.Verdict, at, at, ownOutage
-	case again != "":
-		g.Since = began
-	}
-	st.Since = g.Since
-	return g.changes(before, st, at, again)
 }
 
 // stopTakes is how long an agent can still answer after its goodbye.
@@ -92,7 +116,8 @@ func (g *sighting) complete(st *awa.NodeStatus) {
 		st.Flapping = len(g.flaps.changes)
 	}
 	if st.Verdict == awa.Offline || st.Verdict == awa.Unreachable {
-		st.Goodbye, st.MaybeDistant = g.Goodbye, g.maybeDistant()
+		st.Goodbye = g.Goodbye
+		st.MaybeDistant = g.maybeDistant()
 	}
 	st.Checks = g.checks.complete(st.Checks)
 }
@@ -119,7 +144,10 @@ func (g *sighting) answered(self *awa.Self, at time.Time) (began time.Time, agai
 	if g.Goodbye != nil && g.Goodbye.Instance != self.Instance {
 		g.Goodbye = nil
 	}
-	g.self, g.Instance, g.Boot, g.online = self, self.Instance, self.Boot, at
+	g.self = self
+	g.Instance = self.Instance
+	g.Boot = self.Boot
+	g.online = at
 	return began, again
 }
 
@@ -140,7 +168,8 @@ func (g *sighting) changes(before sighting, st *awa.NodeStatus, at time.Time, ag
 	case before.Verdict == "":
 		return []change{{status: st, event: e}}
 	case before.withheld != nil && again != "":
-		e.Before, e.Away = awa.Online, awa.Seconds(at.Sub(before.withheld.At))
+		e.Before = awa.Online
+		e.Away = awa.Seconds(at.Sub(before.withheld.At))
 		e.Lasted = before.withheld.Lasted
 		g.withheld = nil
 	case before.withheld != nil: // it was away, but did not restart
@@ -256,7 +285,9 @@ func (s *sweep) explain(changes []change) {
 	for i := range changes {
 		c := &changes[i]
 		if f, found := findings[c.status.Node.ID]; found && c.event.Verdict == f.Verdict {
-			c.event.Cause, c.event.Detail, c.advice = string(f.Cause), f.EventDetail(), f.Advice()
+			c.event.Cause = string(f.Cause)
+			c.event.Detail = f.EventDetail()
+			c.advice = f.Advice()
 		}
 	}
 }

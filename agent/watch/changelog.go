@@ -41,9 +41,12 @@ func (w *Watcher) log(changes []change) {
 	names := map[awa.EventKind][]string{}
 	var news []change
 	for _, c := range changes {
-		if e := c.event; e.Kind != awa.EventOnline || e.Before != "" {
-			news, names[e.Kind] = append(news, c), append(names[e.Kind], c.status.Node.Name)
+		isFirstSeenOnline := c.event.Kind == awa.EventOnline && c.event.Before == ""
+		if isFirstSeenOnline {
+			continue
 		}
+		news = append(news, c)
+		names[c.event.Kind] = append(names[c.event.Kind], c.status.Node.Name)
 	}
 	for _, c := range news {
 		line := logLines[c.event.Kind]
@@ -60,7 +63,8 @@ func (w *Watcher) log(changes []change) {
 
 // attrs returns the log attributes of the change.
 func (c change) attrs() []any {
-	st, e := c.status, c.event
+	st := c.status
+	e := c.event
 	attrs := []any{"node", st.Node.Name, "addr", st.Node.ShownAddr()}
 	if st.Verdict != awa.Online && st.Error != "" {
 		attrs = append(attrs, "stage", string(st.Stage), "error", st.Error)

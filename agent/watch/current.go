@@ -22,7 +22,8 @@ func (l Result) Current(list []awa.Node) Result {
 	l.Nodes = slices.DeleteFunc(slices.Clone(l.Nodes), gone) // the result is shared
 	for i := range l.Nodes {
 		if n := &l.Nodes[i].Node; n.Maintenance != "" && !n.InMaintenance(now) {
-			n.Maintenance, n.Reason = "", ""
+			n.Maintenance = ""
+			n.Reason = ""
 		}
 	}
 	return l
@@ -41,5 +42,8 @@ func timeOfMost(sweep Result) time.Time {
 		return sweep.At
 	}
 	slices.Sort(skews)
-	return sweep.At.Add(min(max(0, skews[(len(skews)-1)/2]), skews[len(skews)/2]))
+	lowerMedian := skews[(len(skews)-1)/2]
+	upperMedian := skews[len(skews)/2]
+	// Of the skews between the two medians, use the one that is closest to 0.
+	return sweep.At.Add(min(max(0, lowerMedian), upperMedian))
 }

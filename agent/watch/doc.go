@@ -56,9 +56,10 @@
 //   - A change is reported once (Config.Events), by the first sweep that sees it. Changes of a flapping node are
 //     not reported until it settles.
 //   - A stopping agent's Goodbye explains its silence, but never determines a verdict. An agent that missed it
-//     learns of it with a second opinion. It ends when a new
-//     process of that agent answers or calls. Neither an announced stop nor an outage of this agent's
-//     own network counts as flapping.
+//
+// learns of it with a second opinion. It ends when a new process of that agent answers or calls. Neither an
+//
+//	announced stop nor an outage of this agent's own network counts as flapping.
 //
 // # Crashes
 //

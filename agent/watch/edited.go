@@ -19,11 +19,12 @@ func (l Result) Edited(list []awa.Node, state uint64) (edited Result, unchecked 
 		for len(rest) > 0 && rest[0].Node.ID < n.ID {
 			rest = rest[1:]
 		}
-		switch {
-		case n.Changed <= l.state:
-		case len(rest) > 0 && isSameTarget(rest[0].Node, n):
+		if n.Changed <= l.state {
+			continue // the sweep used this entry
+		}
+		if len(rest) > 0 && isSameTarget(rest[0].Node, n) {
 			rest[0].Node = n
-		default:
+		} else {
 			unchecked = append(unchecked, n)
 		}
 	}

@@ -61,13 +61,15 @@ func newestState(ours uint64, others []uint64) uint64 {
 func isolated(nodes []awa.NodeStatus, ours awa.Self) bool {
 	others := false
 	for _, st := range nodes {
-		own := st.Node.UID == ours.UID || st.Verdict == awa.Online && st.Self != nil && st.Self.UID == ours.UID
+		answeredAsUs := st.Verdict == awa.Online && st.Self != nil && st.Self.UID == ours.UID
+		own := st.Node.UID == ours.UID || answeredAsUs
 		if own || st.Verdict == awa.Unjudged || st.Node.Kind() != awa.KindAgent {
 			continue
 		}
-		if others = true; st.Verdict == awa.Online {
+		if st.Verdict == awa.Online {
 			return false
 		}
+		others = true
 	}
 	return others
 }

@@ -45,7 +45,7 @@ type checkHistory struct {
 	flaps flaps
 }
 
-// checkHistories has the histories of a node's local checks, by name.
+// checkHistories has the records of a node's local checks, by name.
 type checkHistories map[string]*checkHistory
 
 // update records the results of a node's checks. watched is set if this agent has seen results of the node before.
@@ -90,7 +90,7 @@ func (h *checkHistory) update(state awa.CheckState, at time.Time) {
 	}
 }
 
-// complete returns results with the fields that come from their histories. It does not modify results.
+// complete returns results with the fields that come from their records. It does not modify results.
 func (all checkHistories) complete(results []awa.CheckResult) []awa.CheckResult {
 	if len(all) == 0 {
 		return results

@@ -10,7 +10,7 @@ import (
 // askNextAfter is how long an inquiry waits for one agent before it also asks the next.
 const askNextAfter = 300 * time.Millisecond
 
-// word is what one agent said about an assigned node.
+// word is one agent's opinion on an assigned node.
 type word struct {
 	awa.Opinion
 	agent     string    // its name
@@ -25,7 +25,7 @@ type inquiry struct {
 	queues map[int][]awa.Node // by node index
 
 	answers chan answer
-	running int
+	running int          // requests that have not ended
 	reached map[int]bool // the nodes that an agent has reached
 	settled map[int]bool // those that a watcher has reached
 }
@@ -37,9 +37,9 @@ type answer struct {
 	opinions []awa.Opinion
 }
 
-// inquire runs an inquiry for the given time at most, and adds the words to the nodes' assignments.
+// inquire runs an inquiry for the given time at most, and adds the opinions to the nodes' assignments.
 //
-// It ends early only if watchers have reached all nodes. A spare's word is not enough, because the spare must be
+// It ends early only if watchers have reached all nodes. A spare's opinion is not enough, because the spare must be
 // relieved as soon as a watcher reaches the node.
 func (s *sweep) inquire(ctx context.Context, queues map[int][]awa.Node, within time.Duration) {
 	turns := 0
@@ -115,9 +115,14 @@ func (q *inquiry) add(a answer) {
 	q.running--
 	for _, o := range a.opinions {
 		i, _ := q.s.index(o.ID)
-		node := q.s.assigned[i]
-		w := word{Opinion: o, agent: a.agent, byWatcher: node.roster.isWatcher(a.agent), at: a.askedAt.Add(-o.Age)}
-		node.words = append(node.words, w)
+		assigned := q.s.assigned[i]
+		w := word{
+			Opinion:   o,
+			agent:     a.agent,
+			byWatcher: assigned.roster.isWatcher(a.agent),
+			at:        a.askedAt.Add(-o.Age),
+		}
+		assigned.words = append(assigned.words, w)
 		if o.Verdict != awa.Online {
 			continue
 		}

@@ -50,7 +50,8 @@ func (w *Watcher) save() {
 	w.mu.Lock()
 	for id, g := range w.sightings {
 		if now := g.lasting(); now != w.saved[id] {
-			seen, w.saved[id] = append(seen, now), now
+			seen = append(seen, now)
+			w.saved[id] = now
 		}
 	}
 	for id := range w.saved {

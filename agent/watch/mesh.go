@@ -14,9 +14,10 @@ func (s *sweep) missing() []uint64 {
 	ids := []uint64{}
 	for i := range s.out {
 		st := &s.out[i]
-		looked := !s.pings[i].IsZero() || s.views != nil && s.views[i].mine
+		inShare := s.views != nil && s.views[i].mine
+		wasPinged := !s.pings[i].IsZero() || inShare
 		hasFailed := st.Verdict != awa.Online && st.Verdict != awa.Unjudged && st.Verdict != ""
-		if looked && hasFailed && st.Told == 0 {
+		if wasPinged && hasFailed && st.Told == 0 {
 			ids = append(ids, st.Node.ID)
 		}
 	}
@@ -28,7 +29,10 @@ func ailing(nodes []awa.NodeStatus) []uint64 {
 	var ids []uint64
 	notOK := func(c awa.CheckResult) bool { return c.State != awa.CheckOK || c.Flapping > 0 }
 	for _, n := range nodes {
-		if n.Verdict == awa.Online && n.Self != nil && (len(n.Self.Health) > 0 || slices.ContainsFunc(n.Checks, notOK)) {
+		if n.Verdict != awa.Online || n.Self == nil {
+			continue
+		}
+		if len(n.Self.Health) > 0 || slices.ContainsFunc(n.Checks, notOK) {
 			ids = append(ids, n.Node.ID)
 		}
 	}
@@ -85,11 +89,12 @@ func (w *Watcher) checkReached(ctx context.Context, l Result) {
 	before := w.unreached
 	w.unreached = found
 	w.mu.Unlock()
-	switch found.Addr {
-	case before.Addr: // nothing has changed
-	case "":
+	if found.Addr == before.Addr {
+		return
+	}
+	if found.Addr == "" {
 		w.cfg.Log.Info("other agents can reach this server again", "addr", before.Addr)
-	default:
+	} else {
 		w.cfg.Log.Warn("other agents can't reach this server", "addr", found.Addr, "by", found.By, "of", found.Of,
 			"stage", string(found.Stage), "error", found.Error)
 	}
@@ -113,7 +118,8 @@ func (w *Watcher) notReached(ctx context.Context, l Result) diagnosis.NotReached
 		if !blindTo && !awa.WatchShareOf(n.Node.UID, agents).Has(entry.ID) {
 			continue // it does not ping this agent
 		}
-		if found.Of++; blindTo {
+		found.Of++
+		if blindTo {
 			blind = append(blind, request{n.Node, []uint64{entry.ID}})
 			found.By = append(found.By, n.Node.Name)
 		}
@@ -129,6 +135,8 @@ func (w *Watcher) notReached(ctx context.Context, l Result) diagnosis.NotReached
 	if 2*len(away) <= len(opinions) {
 		return diagnosis.NotReached{}
 	}
-	found.Verdict, found.Stage, found.Error = away[0].Verdict, away[0].Stage, away[0].Error
+	found.Verdict = away[0].Verdict
+	found.Stage = away[0].Stage
+	found.Error = away[0].Error
 	return found
 }

@@ -88,8 +88,10 @@ func (s *sweep) withoutOpinion(failed []int, peers []peer) (nodes []int) {
 
 // applyOpinion updates the status of a failed node with the second opinions on it.
 func (s *sweep) applyOpinion(i int) {
-	st, o := &s.out[i], s.opinions[i]
-	st.Asked, st.SeenBy = o.asked, o.seenBy
+	st := &s.out[i]
+	o := s.opinions[i]
+	st.Asked = o.asked
+	st.SeenBy = o.seenBy
 	if st.Verdict == awa.Offline && !s.pings[i].IsZero() {
 		s.w.noteCalls(st, s.pings[i])
 	}
@@ -133,7 +135,8 @@ func lessRoundTrip(within time.Duration) time.Duration { return within - within/
 
 // ask makes requests concurrently. The answers and errors are indexed like requests.
 func (w *Watcher) ask(ctx context.Context, requests []request, within time.Duration) ([][]awa.Opinion, []error) {
-	answers, errs := make([][]awa.Opinion, len(requests)), make([]error, len(requests))
+	answers := make([][]awa.Opinion, len(requests))
+	errs := make([]error, len(requests))
 	var all sync.WaitGroup
 	for i, r := range requests {
 		all.Go(func() { answers[i], errs[i] = w.cfg.Prober.Probe(ctx, r.agent.Addr(), r.ids, within) })
@@ -166,8 +169,12 @@ func (o *opinion) add(name string, theirs awa.Opinion, now time.Time) {
 		o.seenBy = append(o.seenBy, name)
 		slices.Sort(o.seenBy)
 	}
-	if g, at := theirs.Goodbye, now.Add(-theirs.GoodbyeAgo); g != nil && (o.goodbye == nil || at.After(o.goodbye.At)) {
-		o.goodbye = &awa.Goodbye{At: at, Reason: g.Reason, Instance: g.Instance}
+	if theirs.Goodbye == nil {
+		return
+	}
+	at := now.Add(-theirs.GoodbyeAgo)
+	if o.goodbye == nil || at.After(o.goodbye.At) {
+		o.goodbye = &awa.Goodbye{At: at, Reason: theirs.Goodbye.Reason, Instance: theirs.Goodbye.Instance}
 	}
 }
 

@@ -42,8 +42,16 @@ type sweep struct {
 }
 
 func newSweep(ctx context.Context, w *Watcher, of scope) *sweep {
-	s := &sweep{w: w, ctx: ctx, began: time.Now(), ours: w.cfg.Self(), of: of,
-		agentless: map[int]awa.NodeKind{}, assigned: map[int]*assignment{}, rosters: map[rosterKey]*roster{}}
+	s := &sweep{
+		w:         w,
+		ctx:       ctx,
+		began:     time.Now(),
+		ours:      w.cfg.Self(),
+		of:        of,
+		agentless: map[int]awa.NodeKind{},
+		assigned:  map[int]*assignment{},
+		rosters:   map[rosterKey]*roster{},
+	}
 	s.list = w.cfg.Nodes() // after Self, so that no node of that state is missing
 	s.own = ownEntry(s.list, s.ours)
 	s.nodes = s.list
@@ -60,10 +68,13 @@ func newSweep(ctx context.Context, w *Watcher, of scope) *sweep {
 		}
 	}
 	n := len(s.nodes)
-	s.out, s.pings, s.opinions = make([]awa.NodeStatus, n), make([]time.Time, n), make([]opinion, n)
+	s.out = make([]awa.NodeStatus, n)
+	s.pings = make([]time.Time, n)
+	s.opinions = make([]opinion, n)
 	s.timedOut = make([]bool, n)
 	if !of.due.IsZero() {
-		timeout, within := w.cfg.PingTimeout, of.due.Sub(s.began)
+		timeout := w.cfg.PingTimeout
+		within := of.due.Sub(s.began)
 		forPings := within - min(timeout/2, within/4) // the rest is for second opinions
 		s.ends = s.began.Add(forPings)
 		s.last = s.began.Add(max(forPings/4, forPings-timeout))
@@ -109,7 +120,9 @@ func (s *sweep) ping(nodes []int) {
 	}
 	for _, i := range nodes {
 		if st := &s.out[i]; st.Verdict == "" {
-			st.Node, st.Verdict, st.Error = s.nodes[i], awa.Unjudged, noTimeLeft
+			st.Node = s.nodes[i]
+			st.Verdict = awa.Unjudged
+			st.Error = noTimeLeft
 		}
 	}
 }
@@ -121,7 +134,8 @@ func (s *sweep) ping(nodes []int) {
 func (s *sweep) pingAll(nodes []int) {
 	most := s.w.cfg.InFlight
 	granted := min(most, firstPermits)
-	free, permit := granted, permitTime
+	free := granted
+	permit := permitTime
 	returned := make(chan time.Duration, most)
 	ctx := s.ctx // limits when pings may start
 	if !s.last.IsZero() {
@@ -214,7 +228,7 @@ type ping struct {
 	attempts [2]attempt // their results
 }
 
-// begin starts the ping of node i. When the ping ends, it records its result and calls over. Before that it calls
+// begin starts the ping of node i. When the ping ends, it records its result and calls done. Before that it calls
 // release once, after hold or when it ends, with the hold time for the next ping. While this process is busy, the
 // ping keeps its permit and starts no parallel attempt, because the answer may only be waiting for a processor.
 func (s *sweep) begin(i int, hold time.Duration, release func(next time.Duration), over func()) {
@@ -250,7 +264,8 @@ func (p *ping) probe(kind awa.NodeKind) {
 
 // try begins an attempt; the caller holds mu.
 func (p *ping) try() {
-	n, start := p.begun, time.Now()
+	n := p.begun
+	start := time.Now()
 	p.begun++
 	p.s.w.cfg.Pinger.StartPing(p.ctx, p.s.nodes[p.i].Addr(), n > 0, func(self awa.Self, err error) {
 		p.end(n, p.settle(start, self, err))
@@ -263,8 +278,13 @@ func (p *ping) slow() {
 	defer p.mu.Unlock()
 	w := p.s.w
 	mayRetry := p.begun == 1 && !p.s.isAgentless(p.i)
+	if p.ended == p.begun {
+		return // the ping has ended
+	}
+	if !p.held && !mayRetry {
+		return // it can only wait for its answer
+	}
 	switch {
-	case p.ended == p.begun, !p.held && !mayRetry: // there is nothing left to do
 	case w.cfg.Busy():
 		p.timer.Reset(permitTime / 16)
 	case p.held:
@@ -325,8 +345,9 @@ func (p *ping) again(first attempt) bool {
 	if first.err == nil || p.ctx.Err() != nil {
 		return false
 	}
-	_, reason := errors.AsType[awa.Code](first.err)
-	return first.stage == awa.StageReply || first.stage == awa.StageTLS && !reason
+	_, hasCode := errors.AsType[awa.Code](first.err)
+	brokeInHandshake := first.stage == awa.StageTLS && !hasCode
+	return first.stage == awa.StageReply || brokeInHandshake
 }
 
 // attempt returns the result of an attempt that has just ended.
@@ -384,16 +405,22 @@ func (p *ping) timedOut(st awa.NodeStatus, err error) awa.NodeStatus {
 func (p *ping) answered(st *awa.NodeStatus, a attempt) {
 	st.Error, st.Symptom = stranger(&st.Node, a.self, p.s.ours.Cluster)
 	if st.Error != "" {
-		st.Verdict, st.Stage, st.Self = awa.Mismatch, awa.StageReply, a.self
+		st.Verdict = awa.Mismatch
+		st.Stage = awa.StageReply
+		st.Self = a.self
 		return
 	}
-	st.Verdict, st.Self, st.RTT, st.Checks = awa.Online, a.self, a.rtt, a.self.Checks
+	st.Verdict = awa.Online
+	st.Self = a.self
+	st.RTT = a.rtt
+	st.Checks = a.self.Checks
 	st.Skew, st.SkewError = skewOf(*a.self, a.at, a.rtt)
 	p.s.w.cfg.Heard(st.Node, *a.self)
 }
 
 // cutShort reports whether the sweep was canceled or its deadline had passed at the given time.
 func (s *sweep) cutShort(at time.Time) bool {
-	end, ok := s.ctx.Deadline()
-	return s.ctx.Err() != nil || ok && !at.Before(end)
+	deadline, ok := s.ctx.Deadline()
+	isPastDeadline := ok && !at.Before(deadline)
+	return s.ctx.Err() != nil || isPastDeadline
 }

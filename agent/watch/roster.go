@@ -13,7 +13,8 @@ const onWatch = 3
 // roster has the agents that may probe an assigned node, in the order of the node list. All agents that see the same
 // agents online have the same roster, so they need not agree on it.
 type roster struct {
-	// watchers probe the node all the time. They are the first onWatch agents, without those that this agent can't ask.
+	// watchers probe the node all the time. They are the first maxWatchers agents, without those that this agent
+	// can't ask.
 	watchers []awa.Node
 	// spares are the others. They probe it only when they are asked.
 	spares []awa.Node
@@ -63,22 +64,26 @@ func (s *sweep) newRoster(kind awa.NodeKind, from map[string]string) *roster {
 	cutOff := map[uint64]bool{}
 	for _, n := range s.agentsWith(from) {
 		verdict, self := s.lastAnswer(n)
-		switch {
-		case verdict == awa.Offline, verdict == awa.Mismatch:
-		case self != nil && !s.canJudge(self, kind):
-		case self != nil && !self.Ping && n.UID != s.ours.UID:
-			released = append(released, n)
-		default:
-			current = append(current, n)
-		}
 		if verdict == awa.Unreachable {
 			cutOff[n.ID] = true
+		}
+		isDown := verdict == awa.Offline || verdict == awa.Mismatch
+		isUnable := self != nil && !s.canJudge(self, kind)
+		if isDown || isUnable {
+			continue
+		}
+		isReleased := self != nil && !self.Ping && n.UID != s.ours.UID
+		if isReleased {
+			released = append(released, n)
+		} else {
+			current = append(current, n)
 		}
 	}
 	reachable := func(agents ...[]awa.Node) []awa.Node {
 		return slices.DeleteFunc(slices.Concat(agents...), func(n awa.Node) bool { return cutOff[n.ID] })
 	}
-	if len(reachable(current[:min(onWatch, len(current))])) == 0 {
+	candidates := current[:min(onWatch, len(current))]
+	if len(reachable(candidates)) == 0 {
 		current = reachable(current)
 	}
 	first := min(onWatch, len(current))
@@ -106,13 +111,15 @@ func (s *sweep) lastAnswer(agent awa.Node) (verdict awa.Verdict, self *awa.Self)
 		return awa.Online, &s.ours
 	}
 	if g := s.w.sightingOf(agent); g != nil {
-		verdict, self = g.Verdict, g.self
+		verdict = g.Verdict
+		self = g.self
 	}
 	i, isInSweep := s.index(agent.ID)
 	if !isInSweep || s.out[i].Since.IsZero() {
 		return verdict, self
 	}
-	switch st := &s.out[i]; {
+	st := &s.out[i]
+	switch {
 	case st.Verdict == awa.Online && st.Self != nil:
 		return awa.Online, st.Self
 	case verdict == awa.Unreachable: // the second opinions of this sweep may still be missing

@@ -38,7 +38,8 @@ func Merge(before, since []awa.NodeStatus) []awa.NodeStatus {
 	all := make([]awa.NodeStatus, 0, len(before)+len(since))
 	for _, n := range before {
 		for len(since) > 0 && since[0].Node.ID < n.Node.ID {
-			all, since = append(all, since[0]), since[1:]
+			all = append(all, since[0])
+			since = since[1:]
 		}
 		if len(since) == 0 || since[0].Node.ID > n.Node.ID {
 			all = append(all, n)
@@ -61,7 +62,8 @@ func (w *Watcher) Some(state uint64, names []string, within time.Duration) Resul
 		of := scope{only: func(n awa.Node) bool { return wanted[n.Key()] }, before: last.Nodes}
 		l, ok := w.join(fmt.Sprint(state, " only ", names), within, of, w.probes)
 		left := within - time.Since(began)
-		if ok && (!l.lonely() || within > 0 && left < w.cfg.PingTimeout) {
+		isOutOfTime := within > 0 && left < w.cfg.PingTimeout
+		if ok && (!l.lonely() || isOutOfTime) {
 			return l
 		}
 		if within > 0 {

@@ -49,7 +49,8 @@ func (s *sweep) runShare(p *pulse) {
 	s.views = s.w.lastViews(s.nodes, s.ours.State)
 	share := awa.WatchShareOf(s.ours.UID, s.agents())
 	for i, n := range s.nodes {
-		s.views[i].mine = share.Has(n.ID) || n.UID != "" && slices.Contains(always, n.UID)
+		isAlwaysPinged := n.UID != "" && slices.Contains(always, n.UID)
+		s.views[i].mine = share.Has(n.ID) || isAlwaysPinged
 		if s.isAgentless(i) {
 			s.views[i].mine = s.out[i].Verdict == ""
 		}
@@ -60,14 +61,16 @@ func (s *sweep) runShare(p *pulse) {
 	s.ping(append(first, s.substitutes(len(away))...))
 	heard := s.reports()
 	s.excuseSelf()
-	if p.lateness() < s.w.tooLate() && s.shortage() == nil && s.ctx.Err() == nil { // otherwise this agent may be the cause
+	mayBeOwnFault := p.lateness() >= s.w.tooLate() || s.shortage() != nil || s.ctx.Err() != nil
+	if !mayBeOwnFault {
 		s.w.publish(s.missing(), s.hears(heard)) // now, because the rest takes longer than a ping
 	}
 	s.ping(s.extra(heard))
 	s.spareOthers(s.reports())
 }
 
-// spareOthers takes the reports as second opinions on nodes that enough agents miss, if bearsOut is true.
+// spareOthers takes the reports as second opinions on nodes that enough agents miss, if this sweep's
+// pings confirm them.
 func (s *sweep) spareOthers(heard reports) {
 	if !s.bearsOut(heard) {
 		return
@@ -109,7 +112,9 @@ func (w *Watcher) viewOf(n awa.Node) view {
 		return view{id: n.ID, new: n.Changed > w.sharedFrom}
 	}
 	v := view{id: n.ID, known: true, away: g.Verdict != awa.Online, own: g.own}
-	v.lately = time.Since(g.own) < ownLasts || v.away && time.Since(g.until) < ownLasts
+	pingedRecently := time.Since(g.own) < ownLasts
+	awayRecently := v.away && time.Since(g.until) < ownLasts
+	v.lately = pingedRecently || awayRecently
 	return v
 }
 
@@ -127,11 +132,14 @@ func (s *sweep) substitutes(n int) []int {
 // report counts the answering agents that list a node in Sees, Hears and Ailing of their awa.Self.
 type report struct{ misses, hears, ails int }
 
-// witnesses returns the larger of the two counts of agents that report the node missing. missed reports whether
-// there is any witness, and proven whether there are enough to be believed.
+// witnesses returns the larger of the two counts of agents that report the node missing.
 func (r report) witnesses() int { return max(r.misses, r.hears) }
-func (r report) missed() bool   { return r.witnesses() > 0 }
-func (r report) proven() bool   { return r.witnesses() >= believed }
+
+// missed reports whether any agent reports the node missing.
+func (r report) missed() bool { return r.witnesses() > 0 }
+
+// proven reports whether enough agents report the node missing.
+func (r report) proven() bool { return r.witnesses() >= believed }
 
 // reports has the report for every node.
 type reports struct {
@@ -196,13 +204,16 @@ const (
 
 // extra returns at most extraPings more nodes to ping, ordered by reason, then by the age of their last ping. A
 // quarter of the pings is reserved for nodes that were away. If more nodes are missedByMany than it can ping, it
-// takes just enough of them to confirm the reports (see told), then the nodes with too few reports to be believed.
+// takes just enough of them to confirm the reports (see confirmsReports), then the nodes with too few reporters.
 func (s *sweep) extra(heard reports) []int {
 	var nodes [reasons][]int
 	for i, v := range s.views {
+		if !s.pings[i].IsZero() {
+			continue // it has been pinged already
+		}
 		because := func(reason int) { nodes[reason] = append(nodes[reason], i) }
-		switch r := heard.of[i]; {
-		case !s.pings[i].IsZero():
+		r := heard.of[i]
+		switch {
 		case v.away && v.mine:
 			because(shareAway)
 		case v.away || r.ails > 0:
@@ -219,9 +230,11 @@ func (s *sweep) extra(heard reports) []int {
 		rand.Shuffle(len(of), func(i, j int) { of[i], of[j] = of[j], of[i] })
 		slices.SortStableFunc(of, func(i, j int) int { return s.views[i].own.Compare(s.views[j].own) })
 	}
-	many, later := nodes[missedByMany], []int(nil)
-	if len(many) > extraPings { // reports decide the rest, see told
-		many, later = many[:2*proofs], many[2*proofs:]
+	many := nodes[missedByMany]
+	var later []int
+	if len(many) > extraPings { // reports decide the rest, see reportedVerdict
+		later = many[2*proofs:]
+		many = many[:2*proofs]
 	}
 	news := slices.Concat(many, nodes[missedByOne], nodes[unheard], later)
 	away := slices.Concat(nodes[shareAway], nodes[otherAway])
@@ -237,15 +250,18 @@ func (s *sweep) tell() {
 	s.w.mu.Lock()
 	defer s.w.mu.Unlock()
 	for i := range s.out {
-		if !s.pings[i].IsZero() || s.out[i].Verdict == awa.Online { // pinged, or filled in by letRest
+		if !s.pings[i].IsZero() || s.out[i].Verdict == awa.Online { // pinged, or filled in by skipResting
 			continue
 		}
 		// Don't use s.views: a concurrent live sweep may have pinged the node.
 		v := s.w.viewOf(s.nodes[i])
-		st, r := &s.out[i], heard.of[i]
-		switch verdict := s.told(v, r, heard.agents, borneOut); {
+		st := &s.out[i]
+		r := heard.of[i]
+		verdict := s.told(v, r, heard.agents, borneOut)
+		switch {
 		case verdict != "" && !s.isAgentless(i):
-			*st, s.pings[i] = awa.NodeStatus{Verdict: verdict, Since: now, Told: cmp.Or(r.witnesses(), heard.agents)}, s.began
+			*st = awa.NodeStatus{Verdict: verdict, Since: now, Told: cmp.Or(r.witnesses(), heard.agents)}
+			s.pings[i] = s.began
 		case v.known:
 			if g := s.w.sightings[v.id]; g != nil { // nil if it has just left the list
 				if v.away && r.missed() {
@@ -255,16 +271,19 @@ func (s *sweep) tell() {
 			}
 		}
 		st.Node = s.nodes[i]
-		if g := s.w.sightings[v.id]; r.ails > 0 && st.Verdict == awa.Online && g != nil && g.self != nil {
-			st.Ails, st.Checks = g.self.Health, g.checks.complete(g.self.Checks)
+		g := s.w.sightings[v.id]
+		hasAnswered := g != nil && g.self != nil
+		if r.ails > 0 && st.Verdict == awa.Online && hasAnswered {
+			st.Ails = g.self.Health
+			st.Checks = g.checks.complete(g.self.Checks)
 			st.SavedAt = g.self.SavedAtBy(time.UnixMilli(g.self.TimeMS).Sub(g.online))
 		}
 	}
 }
 
-// told returns the verdict that follows from the reports on a node, or "" to keep the previous verdict. A node that
-// no agent reports missing is online. A node that several report missing is offline if this agent's own pings
-// confirm the reports (borneOut).
+// told returns the verdict that follows from the reports on a node, or "" to keep the previous verdict. A
+// node that no agent reports missing is online. A node that several report missing is offline if this agent's own
+// pings have confirmed the reports.
 func (s *sweep) told(v view, r report, agents int, borneOut bool) awa.Verdict {
 	switch {
 	case !v.away && !v.lately && r.proven() && borneOut:
@@ -275,16 +294,17 @@ func (s *sweep) told(v view, r report, agents int, borneOut bool) awa.Verdict {
 	return awa.Online
 }
 
-// bearsOut reports whether this sweep's pings confirm the reports of missing nodes. They don't if the network is
-// cut only between other servers.
+// bearsOut reports whether this sweep's pings confirm the reports of missing nodes. They don't if the network
+// is cut only between other servers.
 func (s *sweep) bearsOut(heard reports) bool {
 	silent, answered := 0, 0
 	for i, r := range heard.of {
-		switch {
-		case s.pings[i].IsZero() || !r.proven():
-		case s.out[i].Verdict == awa.Online:
+		if s.pings[i].IsZero() || !r.proven() {
+			continue
+		}
+		if s.out[i].Verdict == awa.Online {
 			answered++
-		default:
+		} else {
 			silent++
 		}
 	}
@@ -303,5 +323,6 @@ func (s *sweep) known() []awa.NodeStatus {
 
 // pinged returns how many agents this sweep pinged.
 func (s *sweep) pinged() int {
-	return len(s.indices(func(i int) bool { return s.out[i].Told == 0 && !s.pings[i].IsZero() && !s.isAgentless(i) }))
+	isPingedAgent := func(i int) bool { return s.out[i].Told == 0 && !s.pings[i].IsZero() && !s.isAgentless(i) }
+	return len(s.indices(isPingedAgent))
 }

@@ -17,7 +17,7 @@ type sighting struct {
 
 	held      time.Time // start of the verdict in this run; zero if not seen in this run
 	until     time.Time // when the verdict was last confirmed
-	ping      time.Time // start of the ping that set until
+	ping      time.Time // start of the ping that set confirmedAt
 	own       time.Time // start of this agent's last own ping; zero if none
 	missed    time.Time // start of the first unanswered ping in this run; zero while it answers
 	told      int       // number of reports behind the verdict; 0 after an own ping
@@ -80,8 +80,12 @@ func (w *Watcher) Seen(n awa.Node) (seen Seen, ok bool) {
 	if g == nil || isUnregistered || g.held.IsZero() || g.Verdict == awa.Unjudged {
 		return Seen{}, false
 	}
-	seen = Seen{Online: g.Verdict == awa.Online, Elsewhere: g.Verdict == awa.Unreachable, RTT: g.rtt, For: g.until.Sub(g.held)}
-	return seen, true
+	return Seen{
+		Online:    g.Verdict == awa.Online,
+		Elsewhere: g.Verdict == awa.Unreachable,
+		RTT:       g.rtt,
+		For:       g.until.Sub(g.held),
+	}, true
 }
 
 // knownOpinion returns a recent second opinion on a node that was away, so that background sweeps need not ask
@@ -93,7 +97,8 @@ func (w *Watcher) knownOpinion(n awa.Node) opinion {
 	if g == nil || time.Since(g.opinion.at) > opinionLasts {
 		return opinion{}
 	}
-	if mayPredateDeath := len(g.opinion.seenBy) > 0 && g.opinion.at.Sub(g.missed) < justDied; mayPredateDeath {
+	mayPredateDeath := len(g.opinion.seenBy) > 0 && g.opinion.at.Sub(g.missed) < justDied
+	if mayPredateDeath {
 		return opinion{}
 	}
 	return g.opinion
@@ -103,7 +108,8 @@ func (w *Watcher) knownOpinion(n awa.Node) opinion {
 // changes.
 func (w *Watcher) note(s *sweep) {
 	var changes []change
-	ownOutage, now := s.isOwnOutage(), w.cfg.Clock()
+	ownOutage := s.isOwnOutage()
+	now := w.cfg.Clock()
 	w.mu.Lock()
 	for i := range s.out {
 		st := &s.out[i]
@@ -147,7 +153,8 @@ func (w *Watcher) note(s *sweep) {
 func (g *sighting) lasting() awa.Sighting {
 	s := g.Sighting
 	if e := g.withheld; e != nil { // save the old verdict, so that a restart doesn't lose the event
-		s.Verdict, s.Since = e.Before, e.At.Add(-time.Duration(e.Lasted))
+		s.Verdict = e.Before
+		s.Since = e.At.Add(-time.Duration(e.Lasted))
 	}
 	return s
 }
@@ -164,8 +171,8 @@ func (w *Watcher) Goodbye(uid, instance string, why awa.StopReason) {
 	n := nodes[i]
 	w.mu.Lock()
 	g := w.sightingOf(n)
-	if g == nil || g.Goodbye != nil && (g.Goodbye.Instance == instance || g.Verdict != awa.Online) {
-		w.mu.Unlock() // never pinged, or a duplicate goodbye
+	if g == nil || g.isDuplicateGoodbye(instance) {
+		w.mu.Unlock()
 		return
 	}
 	g.Goodbye = &awa.Goodbye{At: at, Reason: why, Instance: instance}
@@ -173,4 +180,13 @@ func (w *Watcher) Goodbye(uid, instance string, why awa.StopReason) {
 	w.report([]change{{status: &awa.NodeStatus{Node: n}, event: awa.Event{
 		At: at, Kind: awa.EventStopped, NodeID: n.ID, Node: n.Name, Why: why.String(),
 	}}})
+}
+
+// isDuplicateGoodbye reports whether the node has a goodbye already, and that is from the same process or the node is
+// still away.
+func (g *sighting) isDuplicateGoodbye(instance string) bool {
+	if g.Goodbye == nil {
+		return false
+	}
+	return g.Goodbye.Instance == instance || g.Verdict != awa.Online
 }

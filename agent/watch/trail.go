@@ -15,7 +15,7 @@ type trail struct {
 	node awa.Node
 
 	witness   string    // the agent that reached it last, which may be this one; "" if none is known
-	witnessed time.Time // when the witness last had something to say
+	witnessed time.Time // when the witness last reached it
 	isOffline bool
 
 	turn     int       // how many spares have tried since it was reached
@@ -28,7 +28,7 @@ type trail struct {
 	passedAt  time.Time      // when another agent first reached the node after firstMiss; zero if none has
 }
 
-// trailOf returns the trail of n, which is new if n has moved. The caller holds w.mu.
+// trailOf returns the reachability of n, which is new if n has moved. The caller holds w.mu.
 func (w *Watcher) trailOf(n awa.Node) *trail {
 	t := w.trails[n.ID]
 	hasMoved := t != nil && t.node.Changed != n.Changed && !isSameTarget(t.node, n)
@@ -48,19 +48,24 @@ func (t *trail) noteOwn(st awa.NodeStatus, self string) {
 	now := time.Now()
 	if st.Verdict == awa.Online {
 		t.reachedBy(self)
-		t.firstMiss, t.passedAt, t.failureAt = time.Time{}, time.Time{}, time.Time{}
+		t.firstMiss = time.Time{}
+		t.passedAt = time.Time{}
+		t.failureAt = time.Time{}
 		return
 	}
 	if t.firstMiss.IsZero() {
 		t.firstMiss = now.Add(-st.Age)
 	}
-	t.failure, t.failureAt = st, now
+	t.failure = st
+	t.failureAt = now
 }
 
 // reachedBy records that an agent reaches the node.
 func (t *trail) reachedBy(agent string) {
-	t.witness, t.witnessed = agent, time.Now()
-	t.isOffline, t.turn = false, 0
+	t.witness = agent
+	t.witnessed = time.Now()
+	t.isOffline = false
+	t.turn = 0
 }
 
 // hearing is what one sweep found out about an assigned node.
@@ -91,7 +96,7 @@ func (t *trail) judge(h hearing) awa.NodeStatus {
 	return t.offline(h)
 }
 
-// bestSuccess returns the word of an agent that reaches the node: a watcher's if possible, and otherwise that of the
+// bestSuccess returns the opinion of an agent that reaches the node: a watcher's if possible, and otherwise that of the
 // spare that answered first.
 func bestSuccess(words []word) (best word, ok bool) {
 	for _, w := range words {
@@ -120,7 +125,9 @@ func (t *trail) reached(h hearing, w word) awa.NodeStatus {
 	}
 	if h.hasOwnFailure() && !t.passedAt.IsZero() && h.ownBegan().After(t.passedAt) {
 		st := h.own
-		st.Verdict, st.Asked, st.SeenBy = awa.Unreachable, len(h.words), []string{w.agent}
+		st.Verdict = awa.Unreachable
+		st.Asked = len(h.words)
+		st.SeenBy = []string{w.agent}
 		return st
 	}
 	seenBy := []string{w.agent}
@@ -153,7 +160,7 @@ func (t *trail) notChecked(h hearing) awa.NodeStatus {
 	return awa.NodeStatus{Verdict: awa.Unjudged, Error: noTimeLeft}
 }
 
-// awaitsWitness reports whether the witness is running, but had nothing to say in this sweep. The failures of other
+// awaitsWitness reports whether the witness is running, but gave no opinion in this sweep. The failures of other
 // agents prove nothing then. The wait is limited, so that an overloaded witness can't hide a death.
 func (t *trail) awaitsWitness(h hearing) bool {
 	_, isRunning := h.roster.has(t.witness)

@@ -25,12 +25,19 @@ type attempt struct {
 // used a dead connection, unless it only hung on its way to the stage that the first reached.
 func better(first, second attempt) attempt {
 	switch {
-	case first.err == nil, second.err != nil && first.definite():
+	case first.err == nil:
 		return first
-	case second.err == nil, second.definite(), errors.Is(second.err, awa.ErrShortage):
+	case second.err == nil:
 		return second
-	case errors.Is(first.err, awa.ErrShortage), second.stage == awa.StageResolve,
-		second.stage == awa.StageTLS && first.stage == awa.StageReply:
+	case first.definite():
+		return first
+	case second.definite(), errors.Is(second.err, awa.ErrShortage):
+		return second
+	case errors.Is(first.err, awa.ErrShortage):
+		return first
+	}
+	hungInHandshake := second.stage == awa.StageTLS && first.stage == awa.StageReply
+	if second.stage == awa.StageResolve || hungInHandshake {
 		return first
 	}
 	return second
@@ -69,8 +76,11 @@ func stranger(node *awa.Node, self *awa.Self, cluster string) (string, awa.Cause
 func (s *sweep) excuseSelf() {
 	for i := range s.out {
 		st := &s.out[i]
-		if st.Node.UID == s.ours.UID && st.Node.UID != "" && st.Verdict == awa.Offline && !st.Since.IsZero() {
-			st.Verdict, st.Self, st.Checks = awa.Online, &s.ours, s.ours.Checks
+		isOwn := st.Node.UID == s.ours.UID && st.Node.UID != ""
+		if isOwn && st.Verdict == awa.Offline && !st.Since.IsZero() {
+			st.Verdict = awa.Online
+			st.Self = &s.ours
+			st.Checks = s.ours.Checks
 		}
 	}
 }

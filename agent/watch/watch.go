@@ -197,17 +197,23 @@ func (w *Watcher) Sweep(ctx context.Context) []awa.NodeStatus {
 
 // sweepAndNote runs a sweep, catches up with a newer list, and records the results.
 func (w *Watcher) sweepAndNote(ctx context.Context, of scope) Result {
-	at, began := w.cfg.Clock(), time.Now()
+	at := w.cfg.Clock()
+	began := time.Now()
 	s := w.look(ctx, of)
 	again, lag := w.catchUp(s)
 	l := w.conclude(s)
 	if len(again) > 0 {
-		of.only, of.before = func(n awa.Node) bool { return again[n.ID] }, s.everyone()
+		of.only = func(n awa.Node) bool { return again[n.ID] }
+		of.before = s.everyone()
 		more := w.conclude(w.look(ctx, of))
-		l.Nodes, l.missing = Merge(l.Nodes, more.Nodes), union(l.missing, more.missing)
-		l.Pinged, l.Short = l.Pinged+more.Pinged, more.Short
+		l.Nodes = Merge(l.Nodes, more.Nodes)
+		l.missing = union(l.missing, more.missing)
+		l.Pinged += more.Pinged
+		l.Short = more.Short
 	}
-	l.At, l.Took, l.Lag = at, time.Since(began), lag
+	l.At = at
+	l.Took = time.Since(began)
+	l.Lag = lag
 	return l
 }
 
@@ -218,8 +224,15 @@ func (w *Watcher) conclude(s *sweep) Result {
 	if s.ctx.Err() == nil { // otherwise there was no time for second opinions
 		w.note(s)
 	}
-	return Result{Nodes: s.known(), Pinged: s.pinged(), Isolated: isolated(all, s.ours), Short: s.shortage(),
-		missing: s.missing(), share: s.isShare(), state: s.ours.State}
+	return Result{
+		Nodes:    s.known(),
+		Pinged:   s.pinged(),
+		Isolated: isolated(all, s.ours),
+		Short:    s.shortage(),
+		missing:  s.missing(),
+		share:    s.isShare(),
+		state:    s.ours.State,
+	}
 }
 
 // look runs a sweep, and repeats it if a pause of this process may have caused failures.
@@ -234,7 +247,7 @@ func (w *Watcher) look(ctx context.Context, of scope) *sweep {
 }
 
 // round runs one sweep. late is not 0 if nodes failed and this process was paused. In that case it asks for second
-// opinions only if last is set.
+// opinions only if isRepeat is set.
 func (w *Watcher) round(ctx context.Context, of scope, last bool) (s *sweep, late time.Duration) {
 	s = newSweep(ctx, w, of)
 	s.letRest()
@@ -250,7 +263,8 @@ func (w *Watcher) round(ctx context.Context, of scope, last bool) (s *sweep, lat
 	if s.wellAnswered() {
 		return s, 0
 	}
-	if late = p.lateness(); late < w.tooLate() || last {
+	late = p.lateness()
+	if late < w.tooLate() || last {
 		s.askOthers()
 		late = p.lateness()
 	}
@@ -270,7 +284,8 @@ func (s *sweep) wellAnswered() bool {
 // caller's time limit, or 0 for none. Nodes that can't be pinged in time are awa.Unjudged. While maxTimed sweeps
 // with a limit are running, further callers get a sweep without a limit.
 func (w *Watcher) Shared(state uint64, within time.Duration) Result {
-	if within = w.alike(within); within > 0 {
+	within = w.alike(within)
+	if within > 0 {
 		if l, ok := w.join(fmt.Sprint(state), within, scope{}, w.timed); ok {
 			return l
 		}
@@ -332,7 +347,11 @@ func (w *Watcher) sweepUntil(ctx context.Context) {
 			w.cfg.Swept(l)
 		}
 
-		next := began.Add(interval(every, max(l.Pinged, min(len(l.Nodes), 1)), rand.Float64()))
+		pinged := l.Pinged
+		if len(l.Nodes) > 0 { // interval takes 0 for an empty list
+			pinged = max(pinged, 1)
+		}
+		next := began.Add(interval(every, pinged, rand.Float64()))
 		w.expect(next)
 		select {
 		case <-ctx.Done():
@@ -346,10 +365,14 @@ func (w *Watcher) sweepUntil(ctx context.Context) {
 func (w *Watcher) keepResult(l Result) {
 	w.mu.Lock()
 	before := w.last.Short
-	if w.last.Short = l.Short; l.Short == nil {
-		w.last, w.rumors.Sees, w.rumors.Ailing = l, l.missing, ailing(l.Nodes)
+	w.last.Short = l.Short
+	if l.Short == nil {
+		w.last = l
+		w.rumors.Sees = l.missing
+		w.rumors.Ailing = ailing(l.Nodes)
 		if !l.share {
-			w.rumors.Hears, w.sharedFrom = nil, l.state
+			w.rumors.Hears = nil
+			w.sharedFrom = l.state
 		}
 	}
 	w.mu.Unlock()
