@@ -40,8 +40,8 @@ func (w *Watcher) probeTime() time.Duration {
 	return max(timeout, min(3*timeout, connectTime))
 }
 
-// timeOf returns how long the ping of node i may take.
-func (s *sweep) timeOf(i int) time.Duration {
+// timeoutOf returns how long the ping of node i may take.
+func (s *sweep) timeoutOf(i int) time.Duration {
 	if s.isAgentless(i) {
 		return s.w.probeTime()
 	}
@@ -67,7 +67,7 @@ func (p *ping) probed(r probe.Result) {
 	case s.cutShort(time.Now()), provesNothing:
 		return
 	case cantPing:
-		s.out[p.i] = awa.NodeStatus{Node: node, Verdict: awa.Unjudged, Symptom: st.Symptom, Error: st.Error}
+		s.statuses[p.i] = awa.NodeStatus{Node: node, Verdict: awa.Unjudged, Symptom: st.Symptom, Error: st.Error}
 		return
 	case timedOut:
 		st = p.timedOut(st, r.Err)
@@ -80,11 +80,11 @@ func (p *ping) probed(r probe.Result) {
 	st.Since = s.w.cfg.Clock()
 	st.Age = r.Age.Round(time.Millisecond)
 	st.AnswersPing = r.AnswersPing
-	wasHurried := timedOut && p.time < s.timeOf(p.i)/2
+	wasHurried := timedOut && p.timeout < s.timeoutOf(p.i)/2
 	if s.assigned[p.i] != nil && !wasHurried {
 		st = s.noteOwn(st, r.InDoubt)
 	}
-	s.out[p.i] = st
+	s.statuses[p.i] = st
 }
 
 // noteOwn adds this agent's result for an assigned node to its reachability, and returns the result that counts. A
@@ -92,13 +92,13 @@ func (p *ping) probed(r probe.Result) {
 func (s *sweep) noteOwn(st awa.NodeStatus, inDoubt bool) awa.NodeStatus {
 	s.w.mu.Lock()
 	defer s.w.mu.Unlock()
-	t := s.w.trailOf(st.Node)
-	if inDoubt && !t.isReachedBy(s.own.Name) {
+	reach := s.w.reachabilityOf(st.Node)
+	if inDoubt && !reach.isReachedBy(s.own.Name) {
 		since := st.Since
 		st = portClosed(st.Node)
 		st.Since = since
 	}
-	t.noteOwn(st, s.own.Name)
+	reach.noteOwn(st, s.own.Name)
 	return st
 }
 
@@ -107,10 +107,10 @@ func portClosed(n awa.Node) awa.NodeStatus {
 		Symptom: awa.CausePortClosed}
 }
 
-// letRest reuses the last status of the nodes without an agent that this background sweep skips. It skips none that
+// skipResting reuses the last status of the nodes without an agent that this background sweep skips. It skips none that
 // another agent misses.
-func (s *sweep) letRest() {
-	if !s.of.background || s.of.only != nil || len(s.agentless) == 0 {
+func (s *sweep) skipResting() {
+	if !s.scope.background || s.scope.only != nil || len(s.agentless) == 0 {
 		return
 	}
 	w := s.w
@@ -125,11 +125,11 @@ func (s *sweep) letRest() {
 		n := s.nodes[i]
 		g := w.sightings[n.ID]
 		isFine := g != nil && g.Verdict == awa.Online && !missed[n.ID]
-		if isFine && n.Changed <= w.last.state && time.Since(g.own) < every-w.cfg.Watch {
+		if isFine && n.Changed <= w.last.state && time.Since(g.ownPingAt) < every-w.cfg.Watch {
 			st := g.last()
 			st.Node = n
 			st.RTT = g.rtt
-			s.out[i] = st
+			s.statuses[i] = st
 		}
 	}
 }

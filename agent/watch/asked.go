@@ -23,8 +23,8 @@ func (w *Watcher) Probe(ctx context.Context, ids []uint64, within time.Duration)
 	wait, cancel := context.WithDeadline(ctx, ends)
 	defer cancel()
 	select {
-	case w.probes <- struct{}{}:
-		defer func() { <-w.probes }()
+	case w.probeSlots <- struct{}{}:
+		defer func() { <-w.probeSlots }()
 	case <-wait.Done():
 		return []awa.Opinion{}
 	}
@@ -33,10 +33,10 @@ func (w *Watcher) Probe(ctx context.Context, ids []uint64, within time.Duration)
 		_, wanted := slices.BinarySearch(ids, n.ID)
 		return wanted
 	}})
-	s.ends = ends
+	s.deadline = ends
 	s.pingAll(s.indices(s.needsProbe))
-	all := make([]awa.Opinion, 0, len(s.out))
-	for _, st := range s.out {
+	all := make([]awa.Opinion, 0, len(s.statuses))
+	for _, st := range s.statuses {
 		if !st.Since.IsZero() {
 			all = append(all, w.opinionOf(st))
 		}
@@ -50,8 +50,8 @@ func (w *Watcher) opinionOf(st awa.NodeStatus) awa.Opinion {
 		Symptom: st.Symptom, Age: st.Age}
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if t := w.trails[st.Node.ID]; t != nil && st.Verdict != awa.Online && !t.isOffline {
-		o.Witness = t.witness
+	if reach := w.reachability[st.Node.ID]; reach != nil && st.Verdict != awa.Online && !reach.isOffline {
+		o.Witness = reach.witness
 	}
 	if g := w.sightingOf(st.Node); g != nil && g.Goodbye != nil && st.Verdict == awa.Offline {
 		o.Goodbye = &awa.Goodbye{Reason: g.Goodbye.Reason, Instance: g.Goodbye.Instance}
@@ -71,12 +71,12 @@ func (s *sweep) needsProbe(i int) bool {
 	}
 	s.w.mu.Lock()
 	defer s.w.mu.Unlock()
-	t := s.w.trailOf(s.nodes[i])
-	age := time.Since(t.failureAt)
+	reach := s.w.reachabilityOf(s.nodes[i])
+	age := time.Since(reach.failureAt)
 	if age > min(2*s.w.cfg.Watch, failureLasts) {
 		return true
 	}
-	s.out[i] = t.failure
-	s.out[i].Age += age
+	s.statuses[i] = reach.failure
+	s.statuses[i].Age += age
 	return false
 }

@@ -26,10 +26,10 @@ const (
 
 // assignment is what a sweep knows of an assigned node.
 type assignment struct {
-	roster *roster
-	asked  []string // the agents that were asked, and this one if it probes the node
-	words  []word   // their answers
-	spares int      // how many spares had their turn
+	roster      *roster
+	asked       []string       // the agents that were asked, and this one if it probes the node
+	opinions    []agentOpinion // their answers
+	sparesAsked int            // how many spares had their turn
 }
 
 // isAssigned reports whether a node of this kind is an assigned node.
@@ -43,7 +43,7 @@ func (s *sweep) pingOrAsk(nodes []int) {
 	asked := make(chan struct{})
 	go func() {
 		defer close(asked)
-		s.inquire(ctx, queues, s.timeForWords())
+		s.inquire(ctx, queues, s.timeForOpinions())
 	}()
 	s.pingAll(own)
 	if s.reachesAll(queues) {
@@ -66,37 +66,37 @@ func (s *sweep) divide(nodes []int) (own []int, queues map[int][]awa.Node) {
 			continue
 		}
 		a.roster = s.rosterOf(i)
-		t := s.w.trailOf(s.nodes[i])
-		s.pings[i] = now
-		if s.probes(i) {
+		reach := s.w.reachabilityOf(s.nodes[i])
+		s.pingedAt[i] = now
+		if s.isProber(i) {
 			own = append(own, i)
 			a.asked = append(a.asked, s.own.Name)
-			if t.isReachedBy(s.own.Name) {
+			if reach.isReachedBy(s.own.Name) {
 				continue
 			}
 		}
-		queues[i] = s.unaskedOf(i, t.witness)
-		if t.isOffline {
-			queues[i] = append(queues[i], s.sparesInTurn(i, t)...)
+		queues[i] = s.unaskedOf(i, reach.witness)
+		if reach.isOffline {
+			queues[i] = append(queues[i], s.sparesInTurn(i, reach)...)
 		}
 	}
 	return own, queues
 }
 
-// probes reports whether this agent probes an assigned node in every sweep. Pings do no harm, so all agents that may
+// isProber reports whether this agent probes an assigned node in every sweep. Pings do no harm, so all agents that may
 // ping a node do.
-func (s *sweep) probes(i int) bool {
+func (s *sweep) isProber(i int) bool {
 	if s.agentless[i] == awa.KindPing {
 		return s.own.HasLabels(s.nodes[i].From())
 	}
 	return s.assigned[i].roster.isWatcher(s.own.Name)
 }
 
-// timeForWords returns how long the first step may take: a whole probe, and the round trip to its agent.
-func (s *sweep) timeForWords() time.Duration {
+// timeForOpinions returns how long the first step may take: a whole probe, and the round trip to its agent.
+func (s *sweep) timeForOpinions() time.Duration {
 	within := s.w.probeTime() * 9 / 8
-	if !s.ends.IsZero() {
-		within = min(within, time.Until(s.ends))
+	if !s.deadline.IsZero() {
+		within = min(within, time.Until(s.deadline))
 	}
 	return within
 }
@@ -104,7 +104,7 @@ func (s *sweep) timeForWords() time.Duration {
 // reachesAll reports whether this agent's own probes have reached all of these nodes.
 func (s *sweep) reachesAll(queues map[int][]awa.Node) bool {
 	for i := range queues {
-		if s.out[i].Verdict != awa.Online {
+		if s.statuses[i].Verdict != awa.Online {
 			return false
 		}
 	}
@@ -114,10 +114,10 @@ func (s *sweep) reachesAll(queues map[int][]awa.Node) bool {
 // isReached reports whether node i is an assigned node that another agent has reached, and this agent hasn't.
 func (s *sweep) isReached(i int) bool {
 	a := s.assigned[i]
-	if a == nil || s.out[i].Verdict == awa.Online {
+	if a == nil || s.statuses[i].Verdict == awa.Online {
 		return false
 	}
-	return slices.ContainsFunc(a.words, func(w word) bool { return w.Verdict == awa.Online })
+	return slices.ContainsFunc(a.opinions, func(o agentOpinion) bool { return o.Verdict == awa.Online })
 }
 
 // unaskedOf returns the watchers of node i and the named agents, without those that this sweep has asked.
@@ -125,7 +125,7 @@ func (s *sweep) unaskedOf(i int, names ...string) []awa.Node {
 	a := s.assigned[i]
 	queue := slices.Clone(a.roster.watchers)
 	for _, name := range names {
-		if agent, ok := a.roster.has(name); ok && !slices.ContainsFunc(queue, named(name)) {
+		if agent, ok := a.roster.find(name); ok && !slices.ContainsFunc(queue, named(name)) {
 			queue = append(queue, agent)
 		}
 	}
@@ -137,27 +137,27 @@ func (s *sweep) unaskedOf(i int, names ...string) []awa.Node {
 // If the node has no witness, every agent asks the first spares at once, so that a new node raises no false alarm. The
 // first watcher goes on through the rest. After that, or if there is a witness, it asks one spare at a time. The other
 // agents learn of a success from its opinions.
-func (s *sweep) sparesInTurn(i int, t *trail) []awa.Node {
+func (s *sweep) sparesInTurn(i int, reach *reachability) []awa.Node {
 	a := s.assigned[i]
 	spares := a.roster.spares
-	_, hasWitness := a.roster.has(t.witness)
+	_, hasWitness := a.roster.find(reach.witness)
 	leads := a.roster.isLedBy(s.own.Name)
-	isSearching := !hasWitness && t.turn < len(spares) && (t.turn == 0 || leads)
+	isSearching := !hasWitness && reach.sparesTried < len(spares) && (reach.sparesTried == 0 || leads)
 	var inTurn []awa.Node
 	switch {
 	case isSearching:
-		inTurn = spares[t.turn:min(t.turn+searchAtOnce, len(spares))]
-	case leads && len(spares) > 0 && t.isOffline && time.Now().After(t.nextTurn):
-		inTurn = []awa.Node{spares[t.turn%len(spares)]}
+		inTurn = spares[reach.sparesTried:min(reach.sparesTried+searchAtOnce, len(spares))]
+	case leads && len(spares) > 0 && reach.isOffline && time.Now().After(reach.nextTurn):
+		inTurn = []awa.Node{spares[reach.sparesTried%len(spares)]}
 	}
-	a.spares = len(inTurn)
+	a.sparesAsked = len(inTurn)
 	return slices.DeleteFunc(slices.Clone(inTurn), func(agent awa.Node) bool {
-		return agent.Name == t.witness || slices.Contains(a.asked, agent.Name)
+		return agent.Name == reach.witness || slices.Contains(a.asked, agent.Name)
 	})
 }
 
-// askAround is the second step for the given nodes, which nobody has reached. It returns the inquiry to run.
-func (s *sweep) askAround(nodes []int) (run func()) {
+// prepareSecondStep chooses whom to ask about the given nodes, which nobody has reached. It returns the inquiry to run.
+func (s *sweep) prepareSecondStep(nodes []int) (run func()) {
 	queues := map[int][]awa.Node{}
 	within := s.timeLeft()
 	s.w.mu.Lock()
@@ -165,20 +165,20 @@ func (s *sweep) askAround(nodes []int) (run func()) {
 	clear(s.rosters) // this sweep's pings may have changed them
 	for _, i := range nodes {
 		a := s.assigned[i]
-		t := s.w.trailOf(s.nodes[i])
+		reach := s.w.reachabilityOf(s.nodes[i])
 		a.roster = s.rosterOf(i)
-		names := []string{t.witness}
-		for _, w := range a.words {
-			names = append(names, w.Witness)
+		names := []string{reach.witness}
+		for _, o := range a.opinions {
+			names = append(names, o.Witness)
 		}
-		if len(a.words) == 0 {
+		if len(a.opinions) == 0 {
 			names = append(names, s.own.Name)
 		}
 		queues[i] = s.unaskedOf(i, names...)
-		if t.isOffline { // the spares have had their turn
+		if reach.isOffline { // the spares have had their turn
 			continue
 		}
-		for _, spare := range s.sparesInTurn(i, t) {
+		for _, spare := range s.sparesInTurn(i, reach) {
 			if !slices.ContainsFunc(queues[i], named(spare.Name)) {
 				queues[i] = append(queues[i], spare)
 			}
@@ -191,8 +191,8 @@ func (s *sweep) askAround(nodes []int) (run func()) {
 // timeToSearch returns how long the second step may take if it asks spares.
 func (s *sweep) timeToSearch() time.Duration {
 	within := s.w.cfg.PingTimeout * 3 / 2
-	if !s.of.due.IsZero() {
-		within = min(within, time.Until(s.of.due))
+	if !s.scope.due.IsZero() {
+		within = min(within, time.Until(s.scope.due))
 	}
 	return within
 }
@@ -201,7 +201,7 @@ func (s *sweep) timeToSearch() time.Duration {
 func (s *sweep) unreached() []int {
 	return s.indices(func(i int) bool {
 		a := s.assigned[i]
-		return a != nil && a.roster != nil && s.out[i].Verdict != awa.Online && !s.isReached(i)
+		return a != nil && a.roster != nil && s.statuses[i].Verdict != awa.Online && !s.isReached(i)
 	})
 }
 
@@ -211,14 +211,14 @@ func (s *sweep) judge(nodes []int) {
 	s.w.mu.Lock()
 	defer s.w.mu.Unlock()
 	for _, i := range nodes {
-		st := s.w.trailOf(s.nodes[i]).judge(hearing{
-			assignment: s.assigned[i], own: s.out[i], self: s.own.Name, probeTime: s.w.probeTime(),
+		st := s.w.reachabilityOf(s.nodes[i]).judge(evidence{
+			assignment: s.assigned[i], own: s.statuses[i], self: s.own.Name, probeTime: s.w.probeTime(),
 		})
 		st.Node = s.nodes[i]
 		if st.Verdict != awa.Unjudged {
 			st.Since = now
 		}
-		s.out[i] = st
+		s.statuses[i] = st
 		s.opinions[i] = opinion{asked: st.Asked, seenBy: st.SeenBy, at: time.Now()}
 	}
 }

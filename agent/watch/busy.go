@@ -17,32 +17,32 @@ const (
 )
 
 // processors is the load of this process.
-var processors = load{queued: queued}
+var processors = loadMeter{queued: queued}
 
-// load tracks whether there are more runnable goroutines than the processors can serve.
-type load struct {
+// loadMeter tracks whether there are more runnable goroutines than the processors can serve.
+type loadMeter struct {
 	queued func() bool
 
-	mu     sync.Mutex
-	looked time.Time // of the last sample
-	since  time.Time // start of the overload; zero if the last sample showed none
+	mu        sync.Mutex
+	sampledAt time.Time // of the last sample
+	since     time.Time // start of the overload; zero if the last sample showed none
 }
 
 // busy reports whether this process is overloaded. A late ping is then waiting for a processor, not for its node.
 // More pings or second attempts would delay all pings further, until a thousand time out together. A TLS handshake
 // takes 0.4 ms of processor time on each side.
-func (l *load) busy() bool {
+func (l *loadMeter) busy() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	now := time.Now()
-	if passed := now.Sub(l.looked); passed >= busySample {
+	if passed := now.Sub(l.sampledAt); passed >= busySample {
 		switch {
 		case !l.queued():
 			l.since = time.Time{}
 		case l.since.IsZero() || passed >= busyStale:
 			l.since = now
 		}
-		l.looked = now
+		l.sampledAt = now
 	}
 	return !l.since.IsZero() && now.Sub(l.since) >= busyFor
 }

@@ -9,8 +9,8 @@ import (
 	"are-we-alive/pkg/awa"
 )
 
-// stillCalls is how long after its last request an agent counts as running.
-const stillCalls = 15 * time.Second
+// callTimeout is how long after its last request an agent counts as running.
+const callTimeout = 15 * time.Second
 
 // callLog has the recent requests of other agents. An agent that calls is running, even if it can't be pinged.
 type callLog struct {
@@ -21,7 +21,7 @@ type callLog struct {
 // caller identifies an agent at its address. A copy of the agent that states another address is another caller.
 type caller struct{ uid, addr string }
 
-// calls are the requests of one process, without a gap of stillCalls or a ping that it answered in between.
+// calls are the requests of one process, without a gap of callTimeout or a ping that it answered in between.
 type calls struct {
 	first, last  time.Time
 	instance, ip string
@@ -35,7 +35,7 @@ func (w *Watcher) Called(from awa.Caller) {
 	defer l.mu.Unlock()
 	who := caller{from.UID, from.Addr}
 	c := l.calls[who]
-	if c.instance != from.Instance || now.Sub(c.last) >= stillCalls {
+	if c.instance != from.Instance || now.Sub(c.last) >= callTimeout {
 		c.first = now
 	}
 	c.last = now
@@ -50,7 +50,7 @@ func (l *callLog) before(n awa.Node, ping time.Time) (c calls, ok bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	c, ok = l.calls[caller{n.UID, n.Addr()}]
-	return c, ok && c.first.Before(ping) && time.Since(c.last) < stillCalls
+	return c, ok && c.first.Before(ping) && time.Since(c.last) < callTimeout
 }
 
 // forgetUntil forgets the calls of a node's agent up to its first missed ping, because it may have died after them.
@@ -71,7 +71,7 @@ func (l *callLog) forgetUntil(n awa.Node, ping time.Time) {
 func (l *callLog) prune() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	maps.DeleteFunc(l.calls, func(_ caller, c calls) bool { return time.Since(c.last) >= stillCalls })
+	maps.DeleteFunc(l.calls, func(_ caller, c calls) bool { return time.Since(c.last) >= callTimeout })
 }
 
 // noteCalls sets st.Calls if the agent of a node that missed the ping has called since it first missed one. A call
@@ -80,7 +80,7 @@ func (w *Watcher) noteCalls(st *awa.NodeStatus, ping time.Time) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	g := w.sightingOf(st.Node)
-	if g == nil || g.missed.IsZero() {
+	if g == nil || g.firstMiss.IsZero() {
 		w.callLog.forgetUntil(st.Node, ping)
 		return
 	}

@@ -30,31 +30,31 @@ func lagOf(nodes []awa.NodeStatus, ours awa.Self) (lag diagnosis.Lag) {
 // catchUp keeps a sweep from using an outdated list. If another agent has a newer list, catchUp waits for it,
 // discards the results of the new or changed nodes, and returns their ids so that they are pinged again. If the
 // list does not arrive, it returns how far ours is behind.
-func (w *Watcher) catchUp(s *sweep) (again map[uint64]bool, lag diagnosis.Lag) {
+func (w *Watcher) catchUp(s *sweep) (changed map[uint64]bool, lag diagnosis.Lag) {
 	lag = lagOf(s.everyone(), s.ours)
 	if lag.Changes == 0 || s.shortage() != nil {
 		return nil, diagnosis.Lag{}
 	}
-	ctx, cancel := context.WithTimeout(s.ctx, w.awaitTime(s.of.due))
+	ctx, cancel := context.WithTimeout(s.ctx, w.awaitTime(s.scope.due))
 	defer cancel()
 	if w.cfg.Await(ctx, lag.State) != nil {
 		return nil, lag
 	}
-	again = map[uint64]bool{}
+	changed = map[uint64]bool{}
 	for _, n := range w.cfg.Nodes() {
-		if n.Changed <= s.ours.State || !s.of.has(n) {
+		if n.Changed <= s.ours.State || !s.scope.has(n) {
 			continue
 		}
-		again[n.ID] = true
+		changed[n.ID] = true
 		if i, ok := s.index(n.ID); ok {
-			s.pings[i] = time.Time{}
+			s.pingedAt[i] = time.Time{}
 		}
-		if s.isShare() && len(again) == extraPings { // the next sweep pings the rest
+		if s.isShare() && len(changed) == extraPings { // the next sweep pings the rest
 			break
 		}
 	}
 	s.ours.State = lag.State
-	return again, diagnosis.Lag{}
+	return changed, diagnosis.Lag{}
 }
 
 // awaitTime returns how long a sweep with deadline due waits for a newer list: a third of the time left.

@@ -11,17 +11,17 @@ import (
 
 // change is a difference between a sweep's result and the previous status.
 type change struct {
-	status *awa.NodeStatus
-	event  awa.Event  // Kind is "" if the agent is restarting, which raises no alarm
-	logged bool       // only log it, because the node is flapping
-	advice awa.Advice // for the log
+	status  *awa.NodeStatus
+	event   awa.Event  // Kind is "" if the agent is restarting, which raises no alarm
+	logOnly bool       // only log it, because the node is flapping
+	advice  awa.Advice // for the log
 }
 
 // update records st, whose ping started at the time ping, and fills in its fields from earlier sweeps. It returns
 // the changes. ownOutage is set if this agent itself was probably cut off.
 func (g *sighting) update(st *awa.NodeStatus, ping time.Time, o opinion, ownOutage bool) []change {
 	defer g.complete(st)
-	if ping.Before(g.ping) { // a newer sweep has already updated it
+	if ping.Before(g.pingedAt) { // a newer sweep has already updated it
 		st.Since = g.Since
 		if st.Verdict != g.Verdict {
 			st.Since = time.Time{}
@@ -33,49 +33,49 @@ func (g *sighting) update(st *awa.NodeStatus, ping time.Time, o opinion, ownOuta
 	g.record(st, ping, o)
 	g.updateGoodbye(st, o.goodbye)
 	began := at
-	var again awa.EventKind
+	var restart awa.EventKind
 	if st.Verdict == awa.Online && st.Told == 0 {
 		g.rtt = st.RTT
 	}
 	if st.Verdict == awa.Online && st.Self != nil {
 		g.checks.update(st.Checks, at, g.self != nil)
-		began, again = g.answered(st.Self, at)
+		began, restart = g.answered(st.Self, at)
 	}
 	switch {
 	case st.Verdict != g.Verdict:
 		g.Verdict = st.Verdict
 		g.Since = at
-		g.held = at
+		g.heldSince = at
 		g.ownOutage = ownOutage
-	case again != "":
+	case restart != "":
 		g.Since = began
 	}
 	st.Since = g.Since
-	return g.changes(before, st, at, again)
+	return g.changes(before, st, at, restart)
 }
 
 // record stores the details and the times of a result, but not its verdict. st.Since is when the result arrived.
 func (g *sighting) record(st *awa.NodeStatus, ping time.Time, o opinion) {
-	g.ping = ping
-	g.until = st.Since
+	g.pingedAt = ping
+	g.confirmedAt = st.Since
 	g.opinion = o
-	g.told = st.Told
+	g.reporters = st.Told
 	g.stage = st.Stage
-	g.text = st.Error
+	g.errorText = st.Error
 	g.symptom = st.Symptom
 	g.calls = st.Calls
 	g.callsFrom = st.CallsFrom
 	g.wordOf = st.WordOf
 	if st.Verdict == awa.Online {
-		g.missed = time.Time{}
-	} else if g.missed.IsZero() {
-		g.missed = ping
+		g.firstMiss = time.Time{}
+	} else if g.firstMiss.IsZero() {
+		g.firstMiss = ping
 	}
-	if g.told == 0 {
-		g.own = ping
+	if g.reporters == 0 {
+		g.ownPingAt = ping
 	}
-	if g.held.IsZero() {
-		g.held = st.Since
+	if g.heldSince.IsZero() {
+		g.heldSince = st.Since
 	}
 }
 
@@ -92,15 +92,15 @@ func (g *sighting) updateGoodbye(st *awa.NodeStatus, theirs *awa.Goodbye) {
 	}
 }
 
-// stopTakes is how long an agent can still answer after its goodbye.
-const stopTakes = 5 * time.Second
+// maxStopTime is how long an agent can still answer after its goodbye.
+const maxStopTime = 5 * time.Second
 
 // adoptGoodbye takes a goodbye that another agent got, unless this agent has its own or has seen the node since.
 func (g *sighting) adoptGoodbye(theirs *awa.Goodbye) {
-	if theirs == nil || g.online.After(theirs.At.Add(stopTakes)) {
+	if theirs == nil || g.answeredAt.After(theirs.At.Add(maxStopTime)) {
 		return
 	}
-	answeredAsAnother := g.online.After(theirs.At) && g.Instance != theirs.Instance
+	answeredAsAnother := g.answeredAt.After(theirs.At) && g.Instance != theirs.Instance
 	hasSameOrNewer := g.Goodbye != nil && !isLaterGoodbye(theirs, g.Goodbye)
 	if !hasSameOrNewer && !answeredAsAnother {
 		g.Goodbye = theirs
@@ -124,21 +124,21 @@ func (g *sighting) complete(st *awa.NodeStatus) {
 
 // answered records a node's answer. If the agent or its server restarted since the previous answer, it returns the
 // event kind and the start time, which is never before that answer. Otherwise it returns at and "".
-func (g *sighting) answered(self *awa.Self, at time.Time) (began time.Time, again awa.EventKind) {
+func (g *sighting) answered(self *awa.Self, at time.Time) (began time.Time, restart awa.EventKind) {
 	began = at
 	if g.Instance != "" && self.Instance != "" && self.Instance != g.Instance {
-		again = awa.EventRestarted
+		restart = awa.EventRestarted
 		if g.Boot != "" && self.Boot != "" && self.Boot != g.Boot {
-			again = awa.EventRebooted
+			restart = awa.EventRebooted
 		}
 	}
-	if again != "" {
+	if restart != "" {
 		// Use only the node's own clock for its uptime, because ours may differ.
 		if self.Started > 0 {
 			began = at.Add(-max(0, time.Duration(self.Time-self.Started)*time.Second))
 		}
-		if began.Before(g.online) {
-			began = g.online
+		if began.Before(g.answeredAt) {
+			began = g.answeredAt
 		}
 	}
 	if g.Goodbye != nil && g.Goodbye.Instance != self.Instance {
@@ -147,27 +147,27 @@ func (g *sighting) answered(self *awa.Self, at time.Time) (began time.Time, agai
 	g.self = self
 	g.Instance = self.Instance
 	g.Boot = self.Boot
-	g.online = at
-	return began, again
+	g.answeredAt = at
+	return began, restart
 }
 
 // changes returns the changes to report after an update. before is the sighting before the update.
-func (g *sighting) changes(before sighting, st *awa.NodeStatus, at time.Time, again awa.EventKind) []change {
+func (g *sighting) changes(before sighting, st *awa.NodeStatus, at time.Time, restart awa.EventKind) []change {
 	e := awa.Event{At: at, Kind: awa.EventKind(st.Verdict), NodeID: st.Node.ID, Node: st.Node.Name, Verdict: st.Verdict,
-		Before: before.Verdict, Why: g.why(st, again), SeenBy: st.SeenBy}
+		Before: before.Verdict, Why: g.why(st, restart), SeenBy: st.SeenBy}
 	if before.Verdict != "" {
 		e.Lasted = awa.Seconds(max(0, at.Sub(before.Since)))
 	}
-	if again != "" {
-		e.Kind = again
+	if restart != "" {
+		e.Kind = restart
 	}
 	changed := before.Verdict != st.Verdict
 	switch {
-	case !changed && again == "":
+	case !changed && restart == "":
 		return g.unchanged(st, at)
 	case before.Verdict == "":
 		return []change{{status: st, event: e}}
-	case before.withheld != nil && again != "":
+	case before.withheld != nil && restart != "":
 		e.Before = awa.Online
 		e.Away = awa.Seconds(at.Sub(before.withheld.At))
 		e.Lasted = before.withheld.Lasted
@@ -175,13 +175,13 @@ func (g *sighting) changes(before sighting, st *awa.NodeStatus, at time.Time, ag
 	case before.withheld != nil: // it was away, but did not restart
 		g.withheld = nil
 		return append([]change{{status: st, event: *before.withheld}}, g.count(st, e)...)
-	case again != "" && !changed && !before.online.IsZero():
-		e.Away = awa.Seconds(max(0, g.Since.Sub(before.online)))
+	case restart != "" && !changed && !before.answeredAt.IsZero():
+		e.Away = awa.Seconds(max(0, g.Since.Sub(before.answeredAt)))
 	case changed && before.Verdict == awa.Online && g.Goodbye.Restarting(at):
 		g.withheld = &e
 		return []change{{status: st}}
 	}
-	planned := before.Goodbye != nil && (again != "" || before.Verdict == awa.Online)
+	planned := before.Goodbye != nil && (restart != "" || before.Verdict == awa.Online)
 	byOwnOutage := changed && (g.ownOutage || before.ownOutage)
 	byWatchers := st.Verdict == awa.Unjudged || before.Verdict == awa.Unjudged
 	if planned || byOwnOutage || byWatchers { // not a fault of the node, so not counted
@@ -199,16 +199,16 @@ func (g *sighting) damped(st *awa.NodeStatus, e awa.Event) change {
 	if e.Before != awa.Online {
 		g.flaps.away += time.Duration(e.Lasted)
 	}
-	return change{status: st, event: e, logged: true}
+	return change{status: st, event: e, logOnly: true}
 }
 
 // count counts e toward flapping and returns the changes to report.
 func (g *sighting) count(st *awa.NodeStatus, e awa.Event) []change {
 	n := g.flaps.add(e.At)
-	if g.flaps.flapping() || n <= flapMost {
+	if g.flaps.flapping() || n <= maxFlaps {
 		return []change{g.damped(st, e)}
 	}
-	all := []change{{status: st, event: e, logged: true}}
+	all := []change{{status: st, event: e, logOnly: true}}
 	g.flaps.since = e.At
 	e.Kind = awa.EventFlapping
 	last := string(e.Verdict)
@@ -230,11 +230,11 @@ func (g *sighting) unchanged(st *awa.NodeStatus, at time.Time) []change {
 	case g.flaps.settled(at):
 		e := awa.Event{At: at, Kind: awa.EventSettled, NodeID: st.Node.ID, Node: st.Node.Name, Verdict: st.Verdict,
 			Lasted: awa.Seconds(at.Sub(g.flaps.since)), Away: awa.Seconds(g.flaps.away)}
-		stood := at.Sub(g.flaps.changes[len(g.flaps.changes)-1])
+		stableFor := at.Sub(g.flaps.changes[len(g.flaps.changes)-1])
 		if st.Verdict != awa.Online {
-			e.Away += awa.Seconds(stood)
+			e.Away += awa.Seconds(stableFor)
 		}
-		e.Why = fmt.Sprintf("%s for %s", st.Verdict, stood.Round(time.Second))
+		e.Why = fmt.Sprintf("%s for %s", st.Verdict, stableFor.Round(time.Second))
 		g.flaps = flaps{}
 		return []change{{status: st, event: e}}
 	}
@@ -242,9 +242,9 @@ func (g *sighting) unchanged(st *awa.NodeStatus, at time.Time) []change {
 }
 
 // why returns the Event.Why text for a status.
-func (g *sighting) why(st *awa.NodeStatus, again awa.EventKind) string {
+func (g *sighting) why(st *awa.NodeStatus, restart awa.EventKind) string {
 	if st.Verdict == awa.Online {
-		switch again {
+		switch restart {
 		case awa.EventRestarted:
 			return "its agent was restarted"
 		case awa.EventRebooted:
@@ -295,13 +295,13 @@ func (s *sweep) explain(changes []change) {
 // report has the sightings saved, logs changes, and passes their events to Config.Events.
 func (w *Watcher) report(changes []change) {
 	select {
-	case w.news <- struct{}{}:
+	case w.unsaved <- struct{}{}:
 	default:
 	}
 	w.log(changes)
 	var events []awa.Event
 	for _, c := range changes {
-		if c.event.Kind != "" && !c.logged {
+		if c.event.Kind != "" && !c.logOnly {
 			events = append(events, c.event)
 		}
 	}

@@ -9,9 +9,9 @@ import (
 	"are-we-alive/pkg/awa"
 )
 
-// linesMost is how many changes of one kind a sweep logs individually. Above that, it logs one summary line and
+// maxLogLines is how many changes of one kind a sweep logs individually. Above that, it logs one summary line and
 // moves the individual lines to the debug level.
-const linesMost = 10
+const maxLogLines = 10
 
 // logLines has the log level of each kind of change, and its messages for one node and for many.
 var logLines = map[awa.EventKind]struct {
@@ -50,10 +50,10 @@ func (w *Watcher) log(changes []change) {
 	}
 	for _, c := range news {
 		line := logLines[c.event.Kind]
-		if alike := names[c.event.Kind]; len(alike) > linesMost {
-			if alike[0] == c.status.Node.Name {
-				w.cfg.Log.Log(context.Background(), line.level, line.many, "count", len(alike), "first",
-					strings.Join(alike[:linesMost], ", "))
+		if sameKind := names[c.event.Kind]; len(sameKind) > maxLogLines {
+			if sameKind[0] == c.status.Node.Name {
+				w.cfg.Log.Log(context.Background(), line.level, line.many, "count", len(sameKind), "first",
+					strings.Join(sameKind[:maxLogLines], ", "))
 			}
 			line.level = slog.LevelDebug
 		}

@@ -10,28 +10,28 @@ import (
 // Current returns the result without nodes that are no longer in list, which must be sorted by id. It also clears
 // maintenance that has ended by most clocks, because an agent or reader with a slow clock would otherwise miss a
 // dead node.
-func (l Result) Current(list []awa.Node) Result {
+func (r Result) Current(list []awa.Node) Result {
 	gone := func(st awa.NodeStatus) bool {
 		_, listed := indexOf(list, st.Node.ID)
 		return !listed
 	}
-	if !slices.ContainsFunc(l.Nodes, func(st awa.NodeStatus) bool { return st.Node.Maintenance != "" || gone(st) }) {
-		return l
+	if !slices.ContainsFunc(r.Nodes, func(st awa.NodeStatus) bool { return st.Node.Maintenance != "" || gone(st) }) {
+		return r
 	}
-	now := timeOfMost(l)
-	l.Nodes = slices.DeleteFunc(slices.Clone(l.Nodes), gone) // the result is shared
-	for i := range l.Nodes {
-		if n := &l.Nodes[i].Node; n.Maintenance != "" && !n.InMaintenance(now) {
+	now := majorityTime(r)
+	r.Nodes = slices.DeleteFunc(slices.Clone(r.Nodes), gone) // the result is shared
+	for i := range r.Nodes {
+		if n := &r.Nodes[i].Node; n.Maintenance != "" && !n.InMaintenance(now) {
 			n.Maintenance = ""
 			n.Reason = ""
 		}
 	}
-	return l
+	return r
 }
 
-// timeOfMost returns the sweep's start time by this agent's clock, corrected if most clocks are ahead or most are
+// majorityTime returns the sweep's start time by this agent's clock, corrected if most clocks are ahead or most are
 // behind.
-func timeOfMost(sweep Result) time.Time {
+func majorityTime(sweep Result) time.Time {
 	var skews []time.Duration
 	for _, n := range sweep.Nodes {
 		if n.Verdict == awa.Online && n.SkewError > 0 {

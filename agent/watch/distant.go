@@ -15,22 +15,22 @@ const (
 	slowAnswer = awa.DefaultPingTimeout / 2
 )
 
-// settle returns the result of an attempt to ping an agent. If the attempt is in overtime, settle waits for it, because
-// otherwise a distant agent would look offline whenever it needs a new connection. It waits one ping timeout for each
-// round trip at most, and never beyond the sweep's deadline.
-func (p *ping) settle(start time.Time, self awa.Self, err error) attempt {
+// awaitOvertime returns the result of an attempt to ping an agent. If the attempt is in overtime, it waits for the
+// result, because otherwise a distant agent would look offline whenever it needs a new connection. It waits one ping
+// timeout for each round trip at most, and never beyond the sweep's deadline.
+func (p *ping) awaitOvertime(start time.Time, self awa.Self, err error) attempt {
 	pending, inOvertime := errors.AsType[awa.Overtime](err)
 	if !inOvertime {
-		return p.attempt(start, self, err)
+		return p.attemptResult(start, self, err)
 	}
-	deadline := p.began.Add(setUpTrips * p.time)
-	if ends := p.s.ends; !ends.IsZero() && ends.Before(deadline) {
+	deadline := p.began.Add(setUpTrips * p.timeout)
+	if ends := p.s.deadline; !ends.IsZero() && ends.Before(deadline) {
 		deadline = ends
 	}
 	ctx, cancel := context.WithDeadline(p.s.ctx, deadline)
 	defer cancel()
 	self, err = pending.Await(ctx)
-	a := p.attempt(start, self, err)
+	a := p.attemptResult(start, self, err)
 	a.late = awa.IsTimeout(err)
 	return a
 }
@@ -39,6 +39,6 @@ func (p *ping) settle(start time.Time, self awa.Self, err error) attempt {
 // distant agent from a dead one, so the earlier answers decide.
 func (g *sighting) maybeDistant() bool {
 	hasAgent := g.UID != ""
-	neverAnswered := g.Instance == "" && g.online.IsZero()
+	neverAnswered := g.Instance == "" && g.answeredAt.IsZero()
 	return hasAgent && g.timedOut && (neverAnswered || g.rtt > slowAnswer)
 }

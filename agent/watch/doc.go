@@ -21,7 +21,7 @@
 //
 // Package probe reaches them, and limits how often one agent tries a port. This package limits how many agents do. A
 // node that is watched by its ports, or only from some agents, is assigned to the first three agents that may probe it
-// (roster). The others ask those (inquiry), and the node's trail turns results of different ages into one status.
+// (roster). The others ask those three (inquiry), and turn results of different ages into one status (reachability).
 //
 // # Shares
 //
@@ -31,7 +31,7 @@
 // does not grow with the list, and all agents soon ping a node that one agent reports missing.
 //
 // A report normally triggers a ping and is not a verdict. If more nodes are reported than an agent may ping, it
-// accepts a node as offline (sweep.told) on the word of
+// accepts a node as offline (reportedVerdict) on the word of
 //
 //   - two agents that can't reach the node themselves (awa.Self.Sees), or
 //   - two agents that each heard this from two others (awa.Self.Hears),
@@ -56,10 +56,8 @@
 //   - A change is reported once (Config.Events), by the first sweep that sees it. Changes of a flapping node are
 //     not reported until it settles.
 //   - A stopping agent's Goodbye explains its silence, but never determines a verdict. An agent that missed it
-//
-// learns of it with a second opinion. It ends when a new process of that agent answers or calls. Neither an
-//
-//	announced stop nor an outage of this agent's own network counts as flapping.
+//     learns of it with a second opinion. It ends when a new process of that agent answers or calls. Neither an
+//     announced stop nor an outage of this agent's own network counts as flapping.
 //
 // # Crashes
 //

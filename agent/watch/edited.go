@@ -9,17 +9,17 @@ import (
 
 // Edited returns the result with the entries of list, if the sweep used a list from before a state. It pings nothing,
 // so unchecked has the nodes that were added or have moved since the sweep. list must be sorted by id.
-func (l Result) Edited(list []awa.Node, state uint64) (edited Result, unchecked []awa.Node) {
-	if l.state >= state {
-		return l, nil
+func (r Result) Edited(list []awa.Node, state uint64) (edited Result, unchecked []awa.Node) {
+	if r.state >= state {
+		return r, nil
 	}
-	l.Nodes = slices.Clone(l.Nodes) // the result is shared
-	rest := l.Nodes
+	r.Nodes = slices.Clone(r.Nodes) // the result is shared
+	rest := r.Nodes
 	for _, n := range list {
 		for len(rest) > 0 && rest[0].Node.ID < n.ID {
 			rest = rest[1:]
 		}
-		if n.Changed <= l.state {
+		if n.Changed <= r.state {
 			continue // the sweep used this entry
 		}
 		if len(rest) > 0 && isSameTarget(rest[0].Node, n) {
@@ -28,7 +28,7 @@ func (l Result) Edited(list []awa.Node, state uint64) (edited Result, unchecked 
 			unchecked = append(unchecked, n)
 		}
 	}
-	return l, unchecked
+	return r, unchecked
 }
 
 // isSameTarget reports whether two entries are of one node, and are pinged alike.

@@ -10,7 +10,7 @@ import (
 // skewOf returns how far a node's clock is ahead of ours, and the maximum error. at is our clock at the end of the
 // exchange. The node read its clock between our request and its answer, so the midpoint is off by at most half the
 // round trip. Truncation to milliseconds adds half a millisecond. It returns 0, 0 if the node sent no TimeMS.
-func skewOf(self awa.Self, at time.Time, rtt time.Duration) (skew, most time.Duration) {
+func skewOf(self awa.Self, at time.Time, rtt time.Duration) (skew, maxError time.Duration) {
 	if self.TimeMS == 0 {
 		return 0, 0
 	}

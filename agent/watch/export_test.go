@@ -1,7 +1,7 @@
 package watch
 
-// Queued is what a load asks whether goroutines wait for a processor.
+// Queued is the function with which a loadMeter samples the scheduler.
 var Queued = queued
 
-// NewLoad returns the busy method of a load that asks f instead.
-func NewLoad(f func() bool) (busy func() bool) { return (&load{queued: f}).busy }
+// NewLoad returns the busy method of a loadMeter that samples f instead.
+func NewLoad(f func() bool) (busy func() bool) { return (&loadMeter{queued: f}).busy }

@@ -10,9 +10,9 @@ import (
 
 // What counts as flapping.
 const (
-	// A node is flapping if it changes more than flapMost times within flapWindow.
+	// A node is flapping if it changes more than maxFlaps times within flapWindow.
 	flapWindow = 10 * time.Minute
-	flapMost   = 5
+	maxFlaps   = 5
 	// flapSettled is how long a verdict must stay the same for flapping to end.
 	flapSettled = 5 * time.Minute
 )
@@ -38,72 +38,72 @@ func (f *flaps) settled(at time.Time) bool {
 	return f.flapping() && at.Sub(f.changes[len(f.changes)-1]) >= flapSettled
 }
 
-// checkHistory is the recent past of a local check that has failed. A check flaps by the same rule as a node.
-type checkHistory struct {
+// checkRecord is the recent past of a local check that has failed. A check flaps by the same rule as a node.
+type checkRecord struct {
 	state awa.CheckState // the last one other than pending
 	since time.Time      // when it began or ceased to fail; zero if that was before this agent watched
 	flaps flaps
 }
 
-// checkHistories has the records of a node's local checks, by name.
-type checkHistories map[string]*checkHistory
+// checkRecords has the records of a node's local checks, by name.
+type checkRecords map[string]*checkRecord
 
 // update records the results of a node's checks. watched is set if this agent has seen results of the node before.
-func (all *checkHistories) update(results []awa.CheckResult, at time.Time, watched bool) {
+func (all *checkRecords) update(results []awa.CheckResult, at time.Time, watched bool) {
 	for _, c := range results {
-		h := (*all)[c.Name]
+		record := (*all)[c.Name]
 		switch {
-		case h == nil && c.State.Fails():
-			h = &checkHistory{state: c.State}
+		case record == nil && c.State.Fails():
+			record = &checkRecord{state: c.State}
 			if watched {
-				h.since = at
-				h.flaps.add(at)
+				record.since = at
+				record.flaps.add(at)
 			}
 			if *all == nil {
-				*all = checkHistories{}
+				*all = checkRecords{}
 			}
-			(*all)[c.Name] = h
-		case h != nil && c.State != awa.CheckPending:
-			h.update(c.State, at)
+			(*all)[c.Name] = record
+		case record != nil && c.State != awa.CheckPending:
+			record.update(c.State, at)
 		}
 	}
-	maps.DeleteFunc(*all, func(name string, h *checkHistory) bool {
+	maps.DeleteFunc(*all, func(name string, record *checkRecord) bool {
 		exists := slices.ContainsFunc(results, func(c awa.CheckResult) bool { return c.Name == name })
-		settled := h.state == awa.CheckOK && at.Sub(h.since) > flapWindow
+		settled := record.state == awa.CheckOK && at.Sub(record.since) > flapWindow
 		return !exists || settled
 	})
 }
 
-func (h *checkHistory) update(state awa.CheckState, at time.Time) {
-	if state == h.state {
-		if h.flaps.settled(at) {
-			h.flaps = flaps{}
+func (record *checkRecord) update(state awa.CheckState, at time.Time) {
+	if state == record.state {
+		if record.flaps.settled(at) {
+			record.flaps = flaps{}
 		}
 		return
 	}
-	if state.Fails() != h.state.Fails() {
-		h.since = at
+	if state.Fails() != record.state.Fails() {
+		record.since = at
 	}
-	h.state = state
-	if h.flaps.add(at) > flapMost && !h.flaps.flapping() {
-		h.flaps.since = at
+	record.state = state
+	if record.flaps.add(at) > maxFlaps && !record.flaps.flapping() {
+		record.flaps.since = at
 	}
 }
 
 // complete returns results with the fields that come from their records. It does not modify results.
-func (all checkHistories) complete(results []awa.CheckResult) []awa.CheckResult {
+func (all checkRecords) complete(results []awa.CheckResult) []awa.CheckResult {
 	if len(all) == 0 {
 		return results
 	}
 	results = slices.Clone(results)
 	for i := range results {
 		c := &results[i]
-		h := all[c.Name]
-		if h != nil && !h.since.IsZero() {
-			c.Since = h.since.Unix()
+		record := all[c.Name]
+		if record != nil && !record.since.IsZero() {
+			c.Since = record.since.Unix()
 		}
-		if h != nil && h.flaps.flapping() {
-			c.Flapping = len(h.flaps.changes)
+		if record != nil && record.flaps.flapping() {
+			c.Flapping = len(record.flaps.changes)
 		}
 	}
 	return results

@@ -10,8 +10,8 @@ import (
 // askNextAfter is how long an inquiry waits for one agent before it also asks the next.
 const askNextAfter = 300 * time.Millisecond
 
-// word is one agent's opinion on an assigned node.
-type word struct {
+// agentOpinion is one agent's opinion on an assigned node.
+type agentOpinion struct {
 	awa.Opinion
 	agent     string    // its name
 	byWatcher bool      // as opposed to a spare
@@ -116,18 +116,18 @@ func (q *inquiry) add(a answer) {
 	for _, o := range a.opinions {
 		i, _ := q.s.index(o.ID)
 		assigned := q.s.assigned[i]
-		w := word{
+		opinion := agentOpinion{
 			Opinion:   o,
 			agent:     a.agent,
 			byWatcher: assigned.roster.isWatcher(a.agent),
 			at:        a.askedAt.Add(-o.Age),
 		}
-		assigned.words = append(assigned.words, w)
+		assigned.opinions = append(assigned.opinions, opinion)
 		if o.Verdict != awa.Online {
 			continue
 		}
 		q.reached[i] = true
-		if w.byWatcher {
+		if opinion.byWatcher {
 			q.settled[i] = true
 		}
 	}

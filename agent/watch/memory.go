@@ -14,9 +14,9 @@ type Memory interface {
 	Remember(seen []awa.Sighting, gone []uint64) error
 }
 
-// recall loads the sightings from the agent's previous run. A time in the future means that the clock changed, and
+// load reads the sightings from the agent's previous run. A time in the future means that the clock changed, and
 // is replaced by now.
-func (w *Watcher) recall() {
+func (w *Watcher) load() {
 	all, err := w.cfg.Memory.Sightings()
 	if err != nil {
 		w.cfg.Log.Warn("can't read status times, counting from now", "error", err)
@@ -35,7 +35,7 @@ func (w *Watcher) recall() {
 func (w *Watcher) keepSaving(ctx context.Context) {
 	for {
 		select {
-		case <-w.news:
+		case <-w.unsaved:
 			w.save()
 		case <-ctx.Done():
 			return
@@ -49,9 +49,9 @@ func (w *Watcher) save() {
 	var gone []uint64
 	w.mu.Lock()
 	for id, g := range w.sightings {
-		if now := g.lasting(); now != w.saved[id] {
-			seen = append(seen, now)
-			w.saved[id] = now
+		if current := g.persistent(); current != w.saved[id] {
+			seen = append(seen, current)
+			w.saved[id] = current
 		}
 	}
 	for id := range w.saved {

@@ -12,10 +12,10 @@ import (
 // nodes in its share, at their last ping.
 func (s *sweep) missing() []uint64 {
 	ids := []uint64{}
-	for i := range s.out {
-		st := &s.out[i]
-		inShare := s.views != nil && s.views[i].mine
-		wasPinged := !s.pings[i].IsZero() || inShare
+	for i := range s.statuses {
+		st := &s.statuses[i]
+		inShare := s.views != nil && s.views[i].inShare
+		wasPinged := !s.pingedAt[i].IsZero() || inShare
 		hasFailed := st.Verdict != awa.Online && st.Verdict != awa.Unjudged && st.Verdict != ""
 		if wasPinged && hasFailed && st.Told == 0 {
 			ids = append(ids, st.Node.ID)
@@ -75,19 +75,19 @@ func union(a, b []uint64) []uint64 {
 func (w *Watcher) NotReached() diagnosis.NotReached {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	return w.unreached
+	return w.notReachedBy
 }
 
 // checkReached determines whether most of the agents that this agent reaches can't reach it in return. Their ping
 // answers may predate this agent's start, so it asks some of them for a fresh ping.
-func (w *Watcher) checkReached(ctx context.Context, l Result) {
-	found := w.notReached(ctx, l)
+func (w *Watcher) checkReached(ctx context.Context, result Result) {
+	found := w.notReached(ctx, result)
 	if ctx.Err() != nil { // the answers are incomplete
 		return
 	}
 	w.mu.Lock()
-	before := w.unreached
-	w.unreached = found
+	before := w.notReachedBy
+	w.notReachedBy = found
 	w.mu.Unlock()
 	if found.Addr == before.Addr {
 		return
@@ -100,36 +100,36 @@ func (w *Watcher) checkReached(ctx context.Context, l Result) {
 	}
 }
 
-func (w *Watcher) notReached(ctx context.Context, l Result) diagnosis.NotReached {
+func (w *Watcher) notReached(ctx context.Context, result Result) diagnosis.NotReached {
 	ours := w.cfg.Self()
-	own := slices.IndexFunc(l.Nodes, func(n awa.NodeStatus) bool { return n.Node.UID == ours.UID })
+	own := slices.IndexFunc(result.Nodes, func(n awa.NodeStatus) bool { return n.Node.UID == ours.UID })
 	if own < 0 || ours.UID == "" {
 		return diagnosis.NotReached{}
 	}
-	entry := l.Nodes[own].Node
+	entry := result.Nodes[own].Node
 	found := diagnosis.NotReached{Addr: entry.Addr()}
-	agents := awa.CountAgents(l.Nodes)
-	var blind []request
-	for _, n := range l.Nodes {
+	agents := awa.CountAgents(result.Nodes)
+	var requests []request
+	for _, n := range result.Nodes {
 		if n.Verdict != awa.Online || n.Node.ID == entry.ID || n.Self == nil || n.Self.Sees == nil {
 			continue
 		}
-		blindTo := slices.Contains(n.Self.Sees, entry.ID)
-		if !blindTo && !awa.WatchShareOf(n.Node.UID, agents).Has(entry.ID) {
+		missesUs := slices.Contains(n.Self.Sees, entry.ID)
+		if !missesUs && !awa.WatchShareOf(n.Node.UID, agents).Has(entry.ID) {
 			continue // it does not ping this agent
 		}
 		found.Of++
-		if blindTo {
-			blind = append(blind, request{n.Node, []uint64{entry.ID}})
+		if missesUs {
+			requests = append(requests, request{n.Node, []uint64{entry.ID}})
 			found.By = append(found.By, n.Node.Name)
 		}
 	}
-	if 2*len(blind) <= found.Of {
+	if 2*len(requests) <= found.Of {
 		return diagnosis.NotReached{}
 	}
 	ctx, cancel := context.WithTimeout(ctx, w.cfg.PingTimeout*3/2)
 	defer cancel()
-	answers, _ := w.ask(ctx, blind[:min(len(blind), asked)], w.cfg.PingTimeout)
+	answers, _ := w.ask(ctx, requests[:min(len(requests), agentsAsked)], w.cfg.PingTimeout)
 	opinions := slices.Concat(answers...)
 	away := slices.DeleteFunc(slices.Clone(opinions), func(o awa.Opinion) bool { return o.Verdict == awa.Online })
 	if 2*len(away) <= len(opinions) {

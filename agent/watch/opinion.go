@@ -38,7 +38,7 @@ type opinion struct {
 // failed returns the indices of the nodes whose pings failed.
 func (s *sweep) failed() []int {
 	return s.indices(func(i int) bool {
-		st := &s.out[i]
+		st := &s.statuses[i]
 		return st.Verdict != awa.Online && st.Verdict != awa.Unjudged && !st.Since.IsZero()
 	})
 }
@@ -52,18 +52,18 @@ func (s *sweep) askOthers() {
 
 	var answering []int
 	var all sync.WaitGroup
-	all.Go(s.askAround(unreached))
+	all.Go(s.prepareSecondStep(unreached))
 	all.Go(func() { answering = s.pingSilent(failed) })
 	errs := s.gather(requests)
 	all.Wait()
 
-	s.unasked(requests, errs)
+	s.discardIfShortage(requests, errs)
 	s.judge(unreached)
 	for _, i := range answering {
-		s.out[i].Symptom = awa.CauseOnlyPing
+		s.statuses[i].Symptom = awa.CauseOnlyPing
 	}
 	for _, i := range failed {
-		if !s.out[i].Since.IsZero() {
+		if !s.statuses[i].Since.IsZero() {
 			s.applyOpinion(i)
 		}
 	}
@@ -72,7 +72,7 @@ func (s *sweep) askOthers() {
 // withoutOpinion returns those of the failed nodes that need a new opinion. A background sweep reuses recent ones.
 func (s *sweep) withoutOpinion(failed []int, peers []peer) (nodes []int) {
 	// If no agent answers now, an old opinion would hide that this agent may be cut off.
-	mayReuse := s.of.background && len(peers) > 0
+	mayReuse := s.scope.background && len(peers) > 0
 	for _, i := range failed {
 		if mayReuse && s.opinions[i].asked == 0 {
 			if known := s.w.knownOpinion(s.nodes[i]); !s.isWithdrawn(known, s.nodes[i]) {
@@ -88,12 +88,12 @@ func (s *sweep) withoutOpinion(failed []int, peers []peer) (nodes []int) {
 
 // applyOpinion updates the status of a failed node with the second opinions on it.
 func (s *sweep) applyOpinion(i int) {
-	st := &s.out[i]
+	st := &s.statuses[i]
 	o := s.opinions[i]
 	st.Asked = o.asked
 	st.SeenBy = o.seenBy
-	if st.Verdict == awa.Offline && !s.pings[i].IsZero() {
-		s.w.noteCalls(st, s.pings[i])
+	if st.Verdict == awa.Offline && !s.pingedAt[i].IsZero() {
+		s.w.noteCalls(st, s.pingedAt[i])
 	}
 	onlyCalls := o.asked == 0 && st.Calls
 	if len(o.seenBy) > 0 || onlyCalls {
@@ -106,7 +106,7 @@ func (s *sweep) isWithdrawn(o opinion, n awa.Node) bool {
 	if len(o.seenBy) == 0 {
 		return false
 	}
-	return slices.ContainsFunc(s.out, func(witness awa.NodeStatus) bool {
+	return slices.ContainsFunc(s.statuses, func(witness awa.NodeStatus) bool {
 		if !slices.Contains(o.seenBy, witness.Node.Name) {
 			return false
 		}
@@ -145,9 +145,9 @@ func (w *Watcher) ask(ctx context.Context, requests []request, within time.Durat
 	return answers, errs
 }
 
-// unasked discards the nodes' results if every request failed with awa.ErrShortage. Otherwise a node that only this
-// agent can't reach would look dead.
-func (s *sweep) unasked(requests []request, errs []error) {
+// discardIfShortage discards the nodes' results if every request failed with awa.ErrShortage. Otherwise a node
+// that only this agent can't reach would look dead.
+func (s *sweep) discardIfShortage(requests []request, errs []error) {
 	isOther := func(err error) bool { return !errors.Is(err, awa.ErrShortage) }
 	if len(errs) == 0 || slices.ContainsFunc(errs, isOther) {
 		return
@@ -156,7 +156,7 @@ func (s *sweep) unasked(requests []request, errs []error) {
 	for _, r := range requests {
 		for _, id := range r.ids {
 			i, _ := s.index(id)
-			s.out[i].Since = time.Time{}
+			s.statuses[i].Since = time.Time{}
 		}
 	}
 }
@@ -184,8 +184,8 @@ func (o *opinion) add(name string, theirs awa.Opinion, now time.Time) {
 func (s *sweep) timeLeft() time.Duration {
 	timeout := s.w.cfg.PingTimeout
 	left := max(timeout*22/10-time.Since(s.began), timeout/2)
-	if !s.of.due.IsZero() {
-		left = min(left, time.Until(s.of.due))
+	if !s.scope.due.IsZero() {
+		left = min(left, time.Until(s.scope.due))
 	}
 	return left
 }

@@ -9,8 +9,8 @@ import (
 )
 
 const (
-	// asked is how many other agents are asked for a second opinion.
-	asked = 3
+	// agentsAsked is how many other agents are asked for a second opinion.
+	agentsAsked = 3
 	// maxAsked is how many a sweep asks in all, if the failed nodes have different witnesses.
 	maxAsked = 16
 )
@@ -46,7 +46,7 @@ func (s *sweep) peers() []peer {
 // countFailed returns how many of the nodes with the given ids are in this sweep and not online.
 func (s *sweep) countFailed(ids []uint64) (failed int) {
 	for _, id := range ids {
-		if i, ok := s.index(id); ok && s.out[i].Verdict != awa.Online {
+		if i, ok := s.index(id); ok && s.statuses[i].Verdict != awa.Online {
 			failed++
 		}
 	}
@@ -72,10 +72,10 @@ func (s *sweep) requests(nodes []int, peers []peer) []request {
 		if _, known := able[kind]; !known {
 			able[kind] = slices.DeleteFunc(slices.Clone(peers), func(p peer) bool { return !s.canJudge(p.self, kind) })
 		}
-		for _, p := range able[kind][:min(asked, len(able[kind]))] {
+		for _, p := range able[kind][:min(agentsAsked, len(able[kind]))] {
 			add(p, n.ID)
 		}
-		if witness := s.witnessOf(n, able[kind]); witness >= asked {
+		if witness := s.witnessOf(n, able[kind]); witness >= agentsAsked {
 			add(able[kind][witness], n.ID)
 		}
 	}

@@ -18,45 +18,45 @@ type ping struct {
 	s       *sweep
 	i       int
 	began   time.Time
-	time    time.Duration   // how long it may take
+	timeout time.Duration   // how long it may take
 	ctx     context.Context // ends at the timeout or at the first answer
 	cancel  context.CancelFunc
 	hold    time.Duration            // how long it may hold the permit
 	release func(next time.Duration) // returns the permit
-	over    func()
+	done    func()
 
 	mu       sync.Mutex // guards what follows
 	timer    *time.Timer
 	held     bool       // it still holds the permit
 	begun    int        // attempts started, at most two
 	ended    int        // attempts finished
-	beside   bool       // the second attempt started while the first was running
+	parallel bool       // the second attempt started while the first was running
 	attempts [2]attempt // their results
 }
 
 // begin starts the ping of node i. When the ping ends, it records its result and calls done. Before that it calls
 // release once, after hold or when it ends, with the hold time for the next ping. While this process is busy, the
 // ping keeps its permit and starts no parallel attempt, because the answer may only be waiting for a processor.
-func (s *sweep) begin(i int, hold time.Duration, release func(next time.Duration), over func()) {
-	p := &ping{s: s, i: i, began: time.Now(), time: s.timeOf(i), hold: hold, held: true,
-		release: release, over: over}
-	s.pings[i] = p.began
-	if !s.ends.IsZero() {
-		p.time = max(min(p.time, s.ends.Sub(p.began)), 0)
+func (s *sweep) begin(i int, hold time.Duration, release func(next time.Duration), done func()) {
+	p := &ping{s: s, i: i, began: time.Now(), timeout: s.timeoutOf(i), hold: hold, held: true,
+		release: release, done: done}
+	s.pingedAt[i] = p.began
+	if !s.deadline.IsZero() {
+		p.timeout = max(min(p.timeout, s.deadline.Sub(p.began)), 0)
 	}
-	p.ctx, p.cancel = context.WithDeadline(s.ctx, p.began.Add(p.time))
+	p.ctx, p.cancel = context.WithDeadline(s.ctx, p.began.Add(p.timeout))
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.timer = time.AfterFunc(hold, p.slow)
+	p.timer = time.AfterFunc(hold, p.onTimer)
 	if kind, ok := s.agentless[i]; ok {
-		p.probe(kind)
+		p.startProbe(kind)
 	} else {
-		p.try()
+		p.startAttempt()
 	}
 }
 
-// probe begins the only attempt for a node without an agent; the caller holds mu.
-func (p *ping) probe(kind awa.NodeKind) {
+// startProbe begins the only attempt for a node without an agent; the caller holds mu.
+func (p *ping) startProbe(kind awa.NodeKind) {
 	p.begun++
 	startProbe := p.s.w.cfg.Agentless[kind]
 	startProbe(p.ctx, p.s.nodes[p.i], func(r probe.Result) {
@@ -68,18 +68,18 @@ func (p *ping) probe(kind awa.NodeKind) {
 	})
 }
 
-// try begins an attempt; the caller holds mu.
-func (p *ping) try() {
+// startAttempt begins an attempt; the caller holds mu.
+func (p *ping) startAttempt() {
 	n := p.begun
 	start := time.Now()
 	p.begun++
 	p.s.w.cfg.Pinger.StartPing(p.ctx, p.s.nodes[p.i].Addr(), n > 0, func(self awa.Self, err error) {
-		p.end(n, p.settle(start, self, err))
+		p.endAttempt(n, p.awaitOvertime(start, self, err))
 	})
 }
 
-// slow is called when the permit's hold time expires, and again when the second attempt is due.
-func (p *ping) slow() {
+// onTimer is called when the permit's hold time expires, and again when the second attempt is due.
+func (p *ping) onTimer() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	w := p.s.w
@@ -95,33 +95,33 @@ func (p *ping) slow() {
 		p.timer.Reset(permitTime / 16)
 	case p.held:
 		p.held = false
-		p.release(shorter(p.hold))
+		p.release(shorterHold(p.hold))
 		p.timer.Reset(time.Until(p.began.Add(retryAfter)))
 	default:
 		select {
 		case w.second <- struct{}{}:
-			p.beside = true
-			p.try()
+			p.parallel = true
+			p.startAttempt()
 		default: // thousands of nodes are silent
 			p.timer.Reset(permitTime)
 		}
 	}
 }
 
-// end records the result of an attempt, and ends the ping after the last one.
-func (p *ping) end(n int, a attempt) {
+// endAttempt records the result of an attempt, and ends the ping after the last one.
+func (p *ping) endAttempt(n int, a attempt) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.attempts[n] = a
 	p.ended++
-	if n == 1 && p.beside {
+	if n == 1 && p.parallel {
 		<-p.s.w.second
 	}
 	if a.err == nil {
 		p.cancel() // the other attempt need not wait any longer
 	}
-	if p.begun == 1 && p.again(a) {
-		p.try()
+	if p.begun == 1 && p.shouldRetry(a) {
+		p.startAttempt()
 	}
 	if p.ended < p.begun {
 		return
@@ -141,13 +141,13 @@ func (p *ping) finish() {
 	if p.held {
 		p.release(permitTime)
 	}
-	p.over()
+	p.done()
 }
 
-// again reports whether to retry after the first attempt failed. A refused connection, an unknown host and a TLS
+// shouldRetry reports whether to retry after the first attempt failed. A refused connection, an unknown host and a TLS
 // error with an awa.Code are final. A broken connection is retried: it may have been idle or waiting to be accepted
 // when the agent restarted.
-func (p *ping) again(first attempt) bool {
+func (p *ping) shouldRetry(first attempt) bool {
 	if first.err == nil || p.ctx.Err() != nil {
 		return false
 	}
@@ -156,8 +156,8 @@ func (p *ping) again(first attempt) bool {
 	return first.stage == awa.StageReply || brokeInHandshake
 }
 
-// attempt returns the result of an attempt that has just ended.
-func (p *ping) attempt(start time.Time, self awa.Self, err error) attempt {
+// attemptResult returns the result of an attempt that has just ended.
+func (p *ping) attemptResult(start time.Time, self awa.Self, err error) attempt {
 	end := time.Now()
 	a := attempt{err: err, end: end, at: p.s.w.cfg.Clock(), rtt: end.Sub(start)}
 	if err == nil {
@@ -165,7 +165,7 @@ func (p *ping) attempt(start time.Time, self awa.Self, err error) attempt {
 		return a
 	}
 	a.stage = awa.StageOf(err)
-	a.late = end.Sub(p.began) >= p.time
+	a.late = end.Sub(p.began) >= p.timeout
 	return a
 }
 
@@ -190,17 +190,17 @@ func (p *ping) conclude(a attempt) {
 		return // the caller gave up
 	}
 	st.Since = a.at
-	p.s.out[p.i] = st
+	p.s.statuses[p.i] = st
 }
 
 // isTooShort reports whether the ping's time is too short for silence to prove anything.
-func (p *ping) isTooShort() bool { return p.time < p.s.w.cfg.PingTimeout/4 }
+func (p *ping) isTooShort() bool { return p.timeout < p.s.w.cfg.PingTimeout/4 }
 
 // timedOut returns the status of a node whose ping ran out of time, whichever error ended it.
 func (p *ping) timedOut(st awa.NodeStatus, err error) awa.NodeStatus {
 	if _, namesServer := errors.AsType[*awa.NameServerError](err); !namesServer {
 		st.Symptom = awa.CauseOf(&awa.PingError{Stage: awa.StageOf(err), Err: context.DeadlineExceeded})
-		st.Error = awa.NoAnswerWithin + p.time.Round(time.Millisecond).String()
+		st.Error = awa.NoAnswerWithin + p.timeout.Round(time.Millisecond).String()
 	}
 	p.s.timedOut[p.i] = st.Stage != awa.StageResolve
 	st.Verdict = awa.Offline
@@ -209,7 +209,7 @@ func (p *ping) timedOut(st awa.NodeStatus, err error) awa.NodeStatus {
 
 // answered fills in the status of a node at whose address an agent answered.
 func (p *ping) answered(st *awa.NodeStatus, a attempt) {
-	st.Error, st.Symptom = stranger(&st.Node, a.self, p.s.ours.Cluster)
+	st.Error, st.Symptom = describeMismatch(&st.Node, a.self, p.s.ours.Cluster)
 	if st.Error != "" {
 		st.Verdict = awa.Mismatch
 		st.Stage = awa.StageReply

@@ -12,10 +12,10 @@ type pulse struct {
 	every time.Duration
 	timer *time.Timer
 
-	mu   sync.Mutex
-	last time.Time     // the last beat
-	late time.Duration // the longest delay of a beat
-	over bool
+	mu      sync.Mutex
+	last    time.Time     // the last beat
+	late    time.Duration // the longest delay of a beat
+	stopped bool
 }
 
 // beats is the number of beats per ping timeout.
@@ -33,7 +33,7 @@ func (w *Watcher) startPulse() *pulse {
 func (p *pulse) beat() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if !p.over {
+	if !p.stopped {
 		p.observe(p.now())
 		p.timer.Reset(p.every)
 	}
@@ -50,7 +50,7 @@ func (p *pulse) lateness() time.Duration {
 func (p *pulse) stop() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.over = true
+	p.stopped = true
 	p.timer.Stop()
 }
 

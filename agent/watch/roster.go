@@ -6,9 +6,9 @@ import (
 	"are-we-alive/pkg/awa"
 )
 
-// onWatch is how many agents probe a node's ports. Three agents behind one address stay below the limit of ufw, and
+// maxWatchers is how many agents probe a node's ports. Three agents behind one address stay below the limit of ufw, and
 // leave room for two logins.
-const onWatch = 3
+const maxWatchers = 3
 
 // roster has the agents that may probe an assigned node, in the order of the node list. All agents that see the same
 // agents online have the same roster, so they need not agree on it.
@@ -20,8 +20,8 @@ type roster struct {
 	spares []awa.Node
 }
 
-// has reports whether the named agent is a watcher or a spare, and returns it.
-func (r *roster) has(name string) (agent awa.Node, ok bool) {
+// find reports whether the named agent is a watcher or a spare, and returns it.
+func (r *roster) find(name string) (agent awa.Node, ok bool) {
 	for _, agents := range [][]awa.Node{r.watchers, r.spares} {
 		if i := slices.IndexFunc(agents, named(name)); i >= 0 {
 			return agents[i], true
@@ -82,11 +82,11 @@ func (s *sweep) newRoster(kind awa.NodeKind, from map[string]string) *roster {
 	reachable := func(agents ...[]awa.Node) []awa.Node {
 		return slices.DeleteFunc(slices.Concat(agents...), func(n awa.Node) bool { return cutOff[n.ID] })
 	}
-	candidates := current[:min(onWatch, len(current))]
+	candidates := current[:min(maxWatchers, len(current))]
 	if len(reachable(candidates)) == 0 {
 		current = reachable(current)
 	}
-	first := min(onWatch, len(current))
+	first := min(maxWatchers, len(current))
 	return &roster{watchers: reachable(current[:first]), spares: reachable(current[first:], released)}
 }
 
@@ -115,10 +115,10 @@ func (s *sweep) lastAnswer(agent awa.Node) (verdict awa.Verdict, self *awa.Self)
 		self = g.self
 	}
 	i, isInSweep := s.index(agent.ID)
-	if !isInSweep || s.out[i].Since.IsZero() {
+	if !isInSweep || s.statuses[i].Since.IsZero() {
 		return verdict, self
 	}
-	st := &s.out[i]
+	st := &s.statuses[i]
 	switch {
 	case st.Verdict == awa.Online && st.Self != nil:
 		return awa.Online, st.Self

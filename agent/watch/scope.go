@@ -22,14 +22,14 @@ type scope struct {
 }
 
 // has reports whether n is in the scope.
-func (of scope) has(n awa.Node) bool { return of.only == nil || of.only(n) }
+func (sc scope) has(n awa.Node) bool { return sc.only == nil || sc.only(n) }
 
 // everyone returns the sweep's results, plus the previous status of the nodes outside its scope.
 func (s *sweep) everyone() []awa.NodeStatus {
-	if s.of.only == nil {
-		return s.out
+	if s.scope.only == nil {
+		return s.statuses
 	}
-	return Merge(s.of.before, s.out)
+	return Merge(s.scope.before, s.statuses)
 }
 
 // Merge returns the union of before and since, preferring since. The arguments and the result are sorted by node
@@ -53,18 +53,18 @@ func Merge(before, since []awa.NodeStatus) []awa.NodeStatus {
 // time left, before Run's first sweep, and while maxProbes other requests are running.
 func (w *Watcher) Some(state uint64, names []string, within time.Duration) Result {
 	began := time.Now()
-	within = w.alike(within)
+	within = w.roundTimeLimit(within)
 	wanted := map[string]bool{}
 	for _, name := range names {
 		wanted[awa.NameKey(name)] = true
 	}
 	if last := w.Last(); !last.At.IsZero() {
-		of := scope{only: func(n awa.Node) bool { return wanted[n.Key()] }, before: last.Nodes}
-		l, ok := w.join(fmt.Sprint(state, " only ", names), within, of, w.probes)
+		sc := scope{only: func(n awa.Node) bool { return wanted[n.Key()] }, before: last.Nodes}
+		result, ok := w.joinSweep(fmt.Sprint(state, " only ", names), within, sc, w.probeSlots)
 		left := within - time.Since(began)
 		isOutOfTime := within > 0 && left < w.cfg.PingTimeout
-		if ok && (!l.lonely() || isOutOfTime) {
-			return l
+		if ok && (!result.lacksSecondOpinion() || isOutOfTime) {
+			return result
 		}
 		if within > 0 {
 			within = max(left, time.Millisecond)
@@ -73,8 +73,8 @@ func (w *Watcher) Some(state uint64, names []string, within time.Duration) Resul
 	return w.Shared(state, within)
 }
 
-// alike rounds a caller's time limit so that callers with similar limits share a sweep. 0 means no limit.
-func (w *Watcher) alike(within time.Duration) time.Duration {
+// roundTimeLimit rounds a caller's time limit so that callers with similar limits share a sweep. 0 means no limit.
+func (w *Watcher) roundTimeLimit(within time.Duration) time.Duration {
 	const step = 100 * time.Millisecond
 	if within >= longSweep*w.cfg.PingTimeout {
 		return 0
@@ -82,9 +82,9 @@ func (w *Watcher) alike(within time.Duration) time.Duration {
 	return max(within.Truncate(step), min(within, step))
 }
 
-// lonely reports whether a node failed and got no second opinion.
-func (l Result) lonely() bool {
-	return slices.ContainsFunc(l.Nodes, func(n awa.NodeStatus) bool {
+// lacksSecondOpinion reports whether a node failed and got no second opinion.
+func (result Result) lacksSecondOpinion() bool {
+	return slices.ContainsFunc(result.Nodes, func(n awa.NodeStatus) bool {
 		return n.Verdict != awa.Online && n.Asked == 0 && !n.NotChecked()
 	})
 }

@@ -22,17 +22,17 @@ const (
 
 // Thresholds for accepting reports about a node that this agent did not ping.
 const (
-	// believed is how many agents must report a node missing. A single agent may be faulty or cut off.
-	believed = 2
-	// voices is how many agents must answer before a node that none reports missing counts as online.
-	voices = 20
-	// proofs is how many reported nodes must fail this agent's own ping, plus as many for each that answers.
-	proofs = 10
+	// minReporters is how many agents must report a node missing. A single agent may be faulty or cut off.
+	minReporters = 2
+	// minAnswers is how many agents must answer before a node that none reports missing counts as online.
+	minAnswers = 20
+	// minConfirmations is how many reported nodes must fail this agent's own ping, plus as many for each that answers.
+	minConfirmations = 10
 )
 
 // isShare reports whether the sweep leaves nodes to other agents.
 func (s *sweep) isShare() bool {
-	return s.of.background && s.of.only == nil && s.agents() > awa.WatchAllMost
+	return s.scope.background && s.scope.only == nil && s.agents() > awa.WatchAllMost
 }
 
 // index returns the index of the node with the given id.
@@ -50,14 +50,14 @@ func (s *sweep) runShare(p *pulse) {
 	share := awa.WatchShareOf(s.ours.UID, s.agents())
 	for i, n := range s.nodes {
 		isAlwaysPinged := n.UID != "" && slices.Contains(always, n.UID)
-		s.views[i].mine = share.Has(n.ID) || isAlwaysPinged
+		s.views[i].inShare = share.Has(n.ID) || isAlwaysPinged
 		if s.isAgentless(i) {
-			s.views[i].mine = s.out[i].Verdict == ""
+			s.views[i].inShare = s.statuses[i].Verdict == ""
 		}
 	}
 	// Ping the nodes that were away later, so that they don't delay news about the others.
-	first := s.indices(func(i int) bool { return s.views[i].mine && !s.views[i].away })
-	away := s.indices(func(i int) bool { return s.views[i].mine && s.views[i].away })
+	first := s.indices(func(i int) bool { return s.views[i].inShare && !s.views[i].away })
+	away := s.indices(func(i int) bool { return s.views[i].inShare && s.views[i].away })
 	s.ping(append(first, s.substitutes(len(away))...))
 	heard := s.reports()
 	s.excuseSelf()
@@ -65,32 +65,32 @@ func (s *sweep) runShare(p *pulse) {
 	if !mayBeOwnFault {
 		s.w.publish(s.missing(), s.hears(heard)) // now, because the rest takes longer than a ping
 	}
-	s.ping(s.extra(heard))
-	s.spareOthers(s.reports())
+	s.ping(s.extraNodes(heard))
+	s.useReportsAsOpinions(s.reports())
 }
 
-// spareOthers takes the reports as second opinions on nodes that enough agents miss, if this sweep's
+// useReportsAsOpinions takes the reports as second opinions on nodes that enough agents miss, if this sweep's
 // pings confirm them.
-func (s *sweep) spareOthers(heard reports) {
-	if !s.bearsOut(heard) {
+func (s *sweep) useReportsAsOpinions(heard reports) {
+	if !s.confirmsReports(heard) {
 		return
 	}
 	for _, i := range s.failed() {
-		if r := heard.of[i]; r.proven() {
-			s.opinions[i] = opinion{asked: min(r.witnesses(), awa.MaxSeenBy), at: time.Now()}
+		if r := heard.of[i]; r.isCredible() {
+			s.opinions[i] = opinion{asked: min(r.reporters(), awa.MaxSeenBy), at: time.Now()}
 		}
 	}
 }
 
 // view is what this agent knew of a node before a sweep.
 type view struct {
-	id     uint64
-	mine   bool // it belongs to this agent's share
-	known  bool
-	new    bool // unknown, and added or changed after Watcher.sharedFrom
-	away   bool
-	own    time.Time // when this agent's own last ping of it began
-	lately bool      // pinged, or reported away, within ownLasts
+	id       uint64
+	inShare  bool // it belongs to this agent's share
+	known    bool
+	isNew    bool // unknown, and added or changed after Watcher.sharedFrom
+	away     bool
+	pingedAt time.Time // when this agent's own last ping of it began
+	isRecent bool      // pinged, or reported away, within ownLasts
 }
 
 // lastViews returns a view of each node. state is the list's state.
@@ -109,18 +109,18 @@ func (w *Watcher) lastViews(nodes []awa.Node, state uint64) []view {
 func (w *Watcher) viewOf(n awa.Node) view {
 	g := w.sightingOf(n)
 	if g == nil || g.Verdict == "" {
-		return view{id: n.ID, new: n.Changed > w.sharedFrom}
+		return view{id: n.ID, isNew: n.Changed > w.sharedFrom}
 	}
-	v := view{id: n.ID, known: true, away: g.Verdict != awa.Online, own: g.own}
-	pingedRecently := time.Since(g.own) < ownLasts
-	awayRecently := v.away && time.Since(g.until) < ownLasts
-	v.lately = pingedRecently || awayRecently
+	v := view{id: n.ID, known: true, away: g.Verdict != awa.Online, pingedAt: g.ownPingAt}
+	pingedRecently := time.Since(g.ownPingAt) < ownLasts
+	awayRecently := v.away && time.Since(g.confirmedAt) < ownLasts
+	v.isRecent = pingedRecently || awayRecently
 	return v
 }
 
 // substitutes returns up to n agents outside the share, chosen at random.
 func (s *sweep) substitutes(n int) []int {
-	others := s.indices(func(i int) bool { return !s.views[i].mine && !s.views[i].away && s.nodes[i].UID != "" })
+	others := s.indices(func(i int) bool { return !s.views[i].inShare && !s.views[i].away && s.nodes[i].UID != "" })
 	n = min(n, len(others))
 	for i := range n {
 		j := i + rand.IntN(len(others)-i)
@@ -132,14 +132,14 @@ func (s *sweep) substitutes(n int) []int {
 // report counts the answering agents that list a node in Sees, Hears and Ailing of their awa.Self.
 type report struct{ misses, hears, ails int }
 
-// witnesses returns the larger of the two counts of agents that report the node missing.
-func (r report) witnesses() int { return max(r.misses, r.hears) }
+// reporters returns the larger of the two counts of agents that report the node missing.
+func (r report) reporters() int { return max(r.misses, r.hears) }
 
-// missed reports whether any agent reports the node missing.
-func (r report) missed() bool { return r.witnesses() > 0 }
+// isMissed reports whether any agent reports the node missing.
+func (r report) isMissed() bool { return r.reporters() > 0 }
 
-// proven reports whether enough agents report the node missing.
-func (r report) proven() bool { return r.witnesses() >= believed }
+// isCredible reports whether enough agents report the node missing.
+func (r report) isCredible() bool { return r.reporters() >= minReporters }
 
 // reports has the report for every node.
 type reports struct {
@@ -150,21 +150,21 @@ type reports struct {
 // reports tallies the other agents' answers so far.
 func (s *sweep) reports() reports {
 	all := reports{of: make([]report, len(s.nodes))}
-	for p := range s.out {
-		st := &s.out[p]
+	for p := range s.statuses {
+		st := &s.statuses[p]
 		if !sameHistory(st, &s.ours) || st.Self.Sees == nil || st.Self.UID == s.ours.UID {
 			continue
 		}
 		all.agents++
-		s.each(slices.Values(st.Self.Sees), func(i int) { all.of[i].misses++ })
-		s.each(st.Self.Hears.All(), func(i int) { all.of[i].hears++ })
-		s.each(slices.Values(st.Self.Ailing), func(i int) { all.of[i].ails++ })
+		s.forEachID(slices.Values(st.Self.Sees), func(i int) { all.of[i].misses++ })
+		s.forEachID(st.Self.Hears.All(), func(i int) { all.of[i].hears++ })
+		s.forEachID(slices.Values(st.Self.Ailing), func(i int) { all.of[i].ails++ })
 	}
 	return all
 }
 
-// each calls f with the index of the node for each id. It skips ids that are out of ascending order.
-func (s *sweep) each(ids iter.Seq[uint64], f func(i int)) {
+// forEachID calls f with the index of the node for each id. It skips ids that are out of ascending order.
+func (s *sweep) forEachID(ids iter.Seq[uint64], f func(i int)) {
 	i := 0
 	for id := range ids {
 		for i < len(s.views) && s.views[i].id < id {
@@ -182,7 +182,7 @@ func (s *sweep) each(ids iter.Seq[uint64], f func(i int)) {
 func (s *sweep) hears(heard reports) awa.IDSet {
 	var ids []uint64
 	for i, r := range heard.of {
-		if r.misses >= believed {
+		if r.misses >= minReporters {
 			ids = append(ids, s.nodes[i].ID)
 		}
 	}
@@ -202,39 +202,39 @@ const (
 	reasons   // the number of reasons
 )
 
-// extra returns at most extraPings more nodes to ping, ordered by reason, then by the age of their last ping. A
+// extraNodes returns at most extraPings more nodes to ping, ordered by reason, then by the age of their last ping. A
 // quarter of the pings is reserved for nodes that were away. If more nodes are missedByMany than it can ping, it
 // takes just enough of them to confirm the reports (see confirmsReports), then the nodes with too few reporters.
-func (s *sweep) extra(heard reports) []int {
+func (s *sweep) extraNodes(heard reports) []int {
 	var nodes [reasons][]int
 	for i, v := range s.views {
-		if !s.pings[i].IsZero() {
+		if !s.pingedAt[i].IsZero() {
 			continue // it has been pinged already
 		}
 		because := func(reason int) { nodes[reason] = append(nodes[reason], i) }
 		r := heard.of[i]
 		switch {
-		case v.away && v.mine:
+		case v.away && v.inShare:
 			because(shareAway)
 		case v.away || r.ails > 0:
 			because(otherAway)
-		case r.proven():
+		case r.isCredible():
 			because(missedByMany)
-		case r.missed():
+		case r.isMissed():
 			because(missedByOne)
-		case heard.agents < voices, v.new:
+		case heard.agents < minAnswers, v.isNew:
 			because(unheard)
 		}
 	}
 	for _, of := range nodes {
 		rand.Shuffle(len(of), func(i, j int) { of[i], of[j] = of[j], of[i] })
-		slices.SortStableFunc(of, func(i, j int) int { return s.views[i].own.Compare(s.views[j].own) })
+		slices.SortStableFunc(of, func(i, j int) int { return s.views[i].pingedAt.Compare(s.views[j].pingedAt) })
 	}
 	many := nodes[missedByMany]
 	var later []int
 	if len(many) > extraPings { // reports decide the rest, see reportedVerdict
-		later = many[2*proofs:]
-		many = many[:2*proofs]
+		later = many[2*minConfirmations:]
+		many = many[:2*minConfirmations]
 	}
 	news := slices.Concat(many, nodes[missedByOne], nodes[unheard], later)
 	away := slices.Concat(nodes[shareAway], nodes[otherAway])
@@ -242,30 +242,30 @@ func (s *sweep) extra(heard reports) []int {
 	return slices.Concat(news, away[:min(len(away), extraPings-len(news))])
 }
 
-// tell fills in the status of the nodes that this agent did not ping.
-func (s *sweep) tell() {
+// fillUnpinged fills in the status of the nodes that this agent did not ping.
+func (s *sweep) fillUnpinged() {
 	heard := s.reports()
-	borneOut := s.bearsOut(heard)
+	confirmed := s.confirmsReports(heard)
 	now := s.w.cfg.Clock()
 	s.w.mu.Lock()
 	defer s.w.mu.Unlock()
-	for i := range s.out {
-		if !s.pings[i].IsZero() || s.out[i].Verdict == awa.Online { // pinged, or filled in by skipResting
+	for i := range s.statuses {
+		if !s.pingedAt[i].IsZero() || s.statuses[i].Verdict == awa.Online { // pinged, or filled in by skipResting
 			continue
 		}
 		// Don't use s.views: a concurrent live sweep may have pinged the node.
 		v := s.w.viewOf(s.nodes[i])
-		st := &s.out[i]
+		st := &s.statuses[i]
 		r := heard.of[i]
-		verdict := s.told(v, r, heard.agents, borneOut)
+		verdict := s.reportedVerdict(v, r, heard.agents, confirmed)
 		switch {
 		case verdict != "" && !s.isAgentless(i):
-			*st = awa.NodeStatus{Verdict: verdict, Since: now, Told: cmp.Or(r.witnesses(), heard.agents)}
-			s.pings[i] = s.began
+			*st = awa.NodeStatus{Verdict: verdict, Since: now, Told: cmp.Or(r.reporters(), heard.agents)}
+			s.pingedAt[i] = s.began
 		case v.known:
 			if g := s.w.sightings[v.id]; g != nil { // nil if it has just left the list
-				if v.away && r.missed() {
-					g.until = now
+				if v.away && r.isMissed() {
+					g.confirmedAt = now
 				}
 				*st = g.last()
 			}
@@ -276,53 +276,53 @@ func (s *sweep) tell() {
 		if r.ails > 0 && st.Verdict == awa.Online && hasAnswered {
 			st.Ails = g.self.Health
 			st.Checks = g.checks.complete(g.self.Checks)
-			st.SavedAt = g.self.SavedAtBy(time.UnixMilli(g.self.TimeMS).Sub(g.online))
+			st.SavedAt = g.self.SavedAtBy(time.UnixMilli(g.self.TimeMS).Sub(g.answeredAt))
 		}
 	}
 }
 
-// told returns the verdict that follows from the reports on a node, or "" to keep the previous verdict. A
+// reportedVerdict returns the verdict that follows from the reports on a node, or "" to keep the previous verdict. A
 // node that no agent reports missing is online. A node that several report missing is offline if this agent's own
 // pings have confirmed the reports.
-func (s *sweep) told(v view, r report, agents int, borneOut bool) awa.Verdict {
+func (s *sweep) reportedVerdict(v view, r report, agents int, confirmed bool) awa.Verdict {
 	switch {
-	case !v.away && !v.lately && r.proven() && borneOut:
+	case !v.away && !v.isRecent && r.isCredible() && confirmed:
 		return awa.Offline
-	case v.away && v.lately, r.missed(), agents < voices, v.new:
+	case v.away && v.isRecent, r.isMissed(), agents < minAnswers, v.isNew:
 		return ""
 	}
 	return awa.Online
 }
 
-// bearsOut reports whether this sweep's pings confirm the reports of missing nodes. They don't if the network
+// confirmsReports reports whether this sweep's pings confirm the reports of missing nodes. They don't if the network
 // is cut only between other servers.
-func (s *sweep) bearsOut(heard reports) bool {
+func (s *sweep) confirmsReports(heard reports) bool {
 	silent, answered := 0, 0
 	for i, r := range heard.of {
-		if s.pings[i].IsZero() || !r.proven() {
+		if s.pingedAt[i].IsZero() || !r.isCredible() {
 			continue
 		}
-		if s.out[i].Verdict == awa.Online {
+		if s.statuses[i].Verdict == awa.Online {
 			answered++
 		} else {
 			silent++
 		}
 	}
-	return silent >= proofs*(1+answered)
+	return silent >= minConfirmations*(1+answered)
 }
 
 // known returns the statuses that have a verdict.
 func (s *sweep) known() []awa.NodeStatus {
 	unknown := func(st awa.NodeStatus) bool { return st.Verdict == "" }
-	if !s.isShare() || !slices.ContainsFunc(s.out, unknown) {
-		return s.out
+	if !s.isShare() || !slices.ContainsFunc(s.statuses, unknown) {
+		return s.statuses
 	}
-	// Clone, because s.out shares its indices with other slices.
-	return slices.DeleteFunc(slices.Clone(s.out), unknown)
+	// Clone, because s.statuses shares its indices with other slices.
+	return slices.DeleteFunc(slices.Clone(s.statuses), unknown)
 }
 
 // pinged returns how many agents this sweep pinged.
 func (s *sweep) pinged() int {
-	isPingedAgent := func(i int) bool { return s.out[i].Told == 0 && !s.pings[i].IsZero() && !s.isAgentless(i) }
+	isPingedAgent := func(i int) bool { return s.statuses[i].Told == 0 && !s.pingedAt[i].IsZero() && !s.isAgentless(i) }
 	return len(s.indices(isPingedAgent))
 }

@@ -15,28 +15,28 @@ type sighting struct {
 	// sent by its Instance.
 	awa.Sighting
 
-	held      time.Time // start of the verdict in this run; zero if not seen in this run
-	until     time.Time // when the verdict was last confirmed
-	ping      time.Time // start of the ping that set confirmedAt
-	own       time.Time // start of this agent's last own ping; zero if none
-	missed    time.Time // start of the first unanswered ping in this run; zero while it answers
-	told      int       // number of reports behind the verdict; 0 after an own ping
-	stage     awa.Stage // where the last ping failed, and why
-	text      string
-	symptom   awa.Cause
-	timedOut  bool // the ping ran out of time while it waited for the node
-	calls     bool // see awa.NodeStatus, as for callsFrom
-	callsFrom string
-	wordOf    []string      // see awa.NodeStatus
-	probed    time.Time     // when the result for a node without an agent was new; zero for other nodes
-	online    time.Time     // when it last answered in this run
-	self      *awa.Self     // its last answer to this agent; nil if none
-	rtt       time.Duration // of that answer
-	opinion   opinion       // second opinions from the last update
-	withheld  *awa.Event    // the away event, held back while its agent may be restarting
-	ownOutage bool          // the verdict began while this agent was probably cut off
-	flaps     flaps
-	checks    checkHistories
+	heldSince   time.Time // start of the verdict in this run; zero if not seen in this run
+	confirmedAt time.Time // when the verdict was last confirmed
+	pingedAt    time.Time // start of the ping that set confirmedAt
+	ownPingAt   time.Time // start of this agent's last own ping; zero if none
+	firstMiss   time.Time // start of the first unanswered ping in this run; zero while it answers
+	reporters   int       // number of reports behind the verdict; 0 after an own ping
+	stage       awa.Stage // where the last ping failed, and why
+	errorText   string
+	symptom     awa.Cause
+	timedOut    bool // the ping ran out of time while it waited for the node
+	calls       bool // see awa.NodeStatus, as for callsFrom
+	callsFrom   string
+	wordOf      []string      // see awa.NodeStatus
+	probedAt    time.Time     // when the result for a node without an agent was new; zero for other nodes
+	answeredAt  time.Time     // when it last answered in this run
+	self        *awa.Self     // its last answer to this agent; nil if none
+	rtt         time.Duration // of that answer
+	opinion     opinion       // second opinions from the last update
+	withheld    *awa.Event    // the away event, held back while its agent may be restarting
+	ownOutage   bool          // the verdict began while this agent was probably cut off
+	flaps       flaps
+	checks      checkRecords
 }
 
 // sightingOf returns the sighting of n, or nil if there is none with its uid. The caller holds w.mu.
@@ -49,11 +49,11 @@ func (w *Watcher) sightingOf(n awa.Node) *sighting {
 
 // last returns the node's most recent status.
 func (g *sighting) last() awa.NodeStatus {
-	st := awa.NodeStatus{Verdict: g.Verdict, Stage: g.stage, Error: g.text, Since: g.Since, Told: g.told,
+	st := awa.NodeStatus{Verdict: g.Verdict, Stage: g.stage, Error: g.errorText, Since: g.Since, Told: g.reporters,
 		Asked: g.opinion.asked, SeenBy: g.opinion.seenBy, Symptom: g.symptom, Calls: g.calls, CallsFrom: g.callsFrom,
 		WordOf: g.wordOf}
-	if !g.probed.IsZero() {
-		st.Age = min(time.Since(g.probed).Round(time.Millisecond), awa.MaxAge)
+	if !g.probedAt.IsZero() {
+		st.Age = min(time.Since(g.probedAt).Round(time.Millisecond), awa.MaxAge)
 	}
 	g.complete(&st)
 	return st
@@ -77,14 +77,14 @@ func (w *Watcher) Seen(n awa.Node) (seen Seen, ok bool) {
 	defer w.mu.Unlock()
 	g := w.sightingOf(n)
 	isUnregistered := n.UID == "" && n.Kind() == awa.KindAgent
-	if g == nil || isUnregistered || g.held.IsZero() || g.Verdict == awa.Unjudged {
+	if g == nil || isUnregistered || g.heldSince.IsZero() || g.Verdict == awa.Unjudged {
 		return Seen{}, false
 	}
 	return Seen{
 		Online:    g.Verdict == awa.Online,
 		Elsewhere: g.Verdict == awa.Unreachable,
 		RTT:       g.rtt,
-		For:       g.until.Sub(g.held),
+		For:       g.confirmedAt.Sub(g.heldSince),
 	}, true
 }
 
@@ -97,26 +97,26 @@ func (w *Watcher) knownOpinion(n awa.Node) opinion {
 	if g == nil || time.Since(g.opinion.at) > opinionLasts {
 		return opinion{}
 	}
-	mayPredateDeath := len(g.opinion.seenBy) > 0 && g.opinion.at.Sub(g.missed) < justDied
+	mayPredateDeath := len(g.opinion.seenBy) > 0 && g.opinion.at.Sub(g.firstMiss) < justDied
 	if mayPredateDeath {
 		return opinion{}
 	}
 	return g.opinion
 }
 
-// note records a sweep's results, completes them from earlier sweeps, forgets removed nodes, and reports the
+// recordSweep records a sweep's results, completes them from earlier sweeps, forgets removed nodes, and reports the
 // changes.
-func (w *Watcher) note(s *sweep) {
+func (w *Watcher) recordSweep(s *sweep) {
 	var changes []change
 	ownOutage := s.isOwnOutage()
 	now := w.cfg.Clock()
 	w.mu.Lock()
-	for i := range s.out {
-		st := &s.out[i]
+	for i := range s.statuses {
+		st := &s.statuses[i]
 		if st.NotChecked() && st.Since.IsZero() { // so that the time counts as neither online nor offline
 			st.Since = now
 		}
-		if st.Since.IsZero() || s.pings[i].IsZero() { // nothing was learned
+		if st.Since.IsZero() || s.pingedAt[i].IsZero() { // nothing was learned
 			continue
 		}
 		g := w.sightingOf(st.Node)
@@ -125,22 +125,22 @@ func (w *Watcher) note(s *sweep) {
 			w.sightings[st.Node.ID] = g
 		}
 		g.timedOut = s.timedOut[i] && st.Symptom != awa.CauseOnlyPing
-		changes = append(changes, g.update(st, s.pings[i], s.opinions[i], ownOutage)...)
+		changes = append(changes, g.update(st, s.pingedAt[i], s.opinions[i], ownOutage)...)
 		if s.isAgentless(i) {
-			g.probed = s.pings[i].Add(-st.Age)
+			g.probedAt = s.pingedAt[i].Add(-st.Age)
 		}
 	}
-	if s.of.only == nil && len(w.trails) > len(s.assigned) {
-		maps.DeleteFunc(w.trails, func(id uint64, t *trail) bool {
+	if s.scope.only == nil && len(w.reachability) > len(s.assigned) {
+		maps.DeleteFunc(w.reachability, func(id uint64, reach *reachability) bool {
 			i, listed := s.index(id)
 			isAssigned := listed && s.assigned[i] != nil
-			return !isAssigned && t.node.Changed <= s.ours.State // otherwise it is on a newer list
+			return !isAssigned && reach.node.Changed <= s.ours.State // otherwise it is on a newer list
 		})
 	}
-	if s.of.only == nil && len(w.sightings) > len(s.nodes) {
+	if s.scope.only == nil && len(w.sightings) > len(s.nodes) {
 		maps.DeleteFunc(w.sightings, func(id uint64, g *sighting) bool {
 			_, listed := s.index(id)
-			return !listed && g.ping.Before(s.began) // otherwise it is on a newer list
+			return !listed && g.pingedAt.Before(s.began) // otherwise it is on a newer list
 		})
 	}
 	w.mu.Unlock()
@@ -149,8 +149,8 @@ func (w *Watcher) note(s *sweep) {
 	w.report(changes)
 }
 
-// lasting returns the part of a node's sighting that survives a restart.
-func (g *sighting) lasting() awa.Sighting {
+// persistent returns the part of a node's sighting that survives a restart.
+func (g *sighting) persistent() awa.Sighting {
 	s := g.Sighting
 	if e := g.withheld; e != nil { // save the old verdict, so that a restart doesn't lose the event
 		s.Verdict = e.Before

@@ -20,7 +20,7 @@ func (s *sweep) pingSilent(failed []int) (answering []int) {
 	var mu sync.Mutex
 	var pings sync.WaitGroup
 	for _, i := range failed {
-		if s.isAgentless(i) || s.out[i].Symptom != awa.CauseNoAnswer {
+		if s.isAgentless(i) || s.statuses[i].Symptom != awa.CauseNoAnswer {
 			continue
 		}
 		pings.Add(1)

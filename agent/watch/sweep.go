@@ -13,17 +13,17 @@ import (
 // sweep pings every node once. Each ping needs a permit to start. A slow ping returns its permit and keeps waiting
 // without it, so that dead nodes don't delay the others.
 type sweep struct {
-	w     *Watcher
-	ctx   context.Context
-	began time.Time // before the list was read
-	last  time.Time // if not zero, no ping starts after this
-	ends  time.Time // if not zero, the deadline of every ping
-	ours  awa.Self
-	of    scope
-	list  []awa.Node // the whole list
-	own   awa.Node   // this agent's entry; it has only a name and a uid if there is none
-	nodes []awa.Node // those in the scope
-	views []view     // what this agent knew about each node before; only runShare sets it
+	w         *Watcher
+	ctx       context.Context
+	began     time.Time // before the list was read
+	lastStart time.Time // if not zero, no ping starts after this
+	deadline  time.Time // if not zero, the deadline of every ping
+	ours      awa.Self
+	scope     scope
+	list      []awa.Node // the whole list
+	own       awa.Node   // this agent's entry; it has only a name and a uid if there is none
+	nodes     []awa.Node // those in the scope
+	views     []view     // what this agent knew about each node before; only runShare sets it
 
 	agentless map[int]awa.NodeKind // the kinds of the nodes without an agent, by index
 	assigned  map[int]*assignment  // those of them that not every agent may probe
@@ -32,19 +32,19 @@ type sweep struct {
 	short atomic.Pointer[error] // why some nodes could not be pinged
 
 	// One element for each node, written by its ping.
-	out      []awa.NodeStatus // Verdict stays empty when nothing was learned
-	pings    []time.Time      // when each ping began; zero without one
+	statuses []awa.NodeStatus // Verdict stays empty when nothing was learned
+	pingedAt []time.Time      // when each ping began; zero without one
 	timedOut []bool           // whether it ran out of time while it waited for the node
 	opinions []opinion        // second opinions; zero if none was requested
 }
 
-func newSweep(ctx context.Context, w *Watcher, of scope) *sweep {
+func newSweep(ctx context.Context, w *Watcher, sc scope) *sweep {
 	s := &sweep{
 		w:         w,
 		ctx:       ctx,
 		began:     time.Now(),
 		ours:      w.cfg.Self(),
-		of:        of,
+		scope:     sc,
 		agentless: map[int]awa.NodeKind{},
 		assigned:  map[int]*assignment{},
 		rosters:   map[rosterKey]*roster{},
@@ -52,8 +52,8 @@ func newSweep(ctx context.Context, w *Watcher, of scope) *sweep {
 	s.list = w.cfg.Nodes() // after Self, so that no node of that state is missing
 	s.own = ownEntry(s.list, s.ours)
 	s.nodes = s.list
-	if of.only != nil {
-		s.nodes = slices.DeleteFunc(slices.Clone(s.nodes), func(n awa.Node) bool { return !of.only(n) })
+	if sc.only != nil {
+		s.nodes = slices.DeleteFunc(slices.Clone(s.nodes), func(n awa.Node) bool { return !sc.only(n) })
 	}
 	for i := range s.nodes {
 		kind := s.nodes[i].Kind()
@@ -65,16 +65,16 @@ func newSweep(ctx context.Context, w *Watcher, of scope) *sweep {
 		}
 	}
 	n := len(s.nodes)
-	s.out = make([]awa.NodeStatus, n)
-	s.pings = make([]time.Time, n)
+	s.statuses = make([]awa.NodeStatus, n)
+	s.pingedAt = make([]time.Time, n)
 	s.opinions = make([]opinion, n)
 	s.timedOut = make([]bool, n)
-	if !of.due.IsZero() {
+	if !sc.due.IsZero() {
 		timeout := w.cfg.PingTimeout
-		within := of.due.Sub(s.began)
+		within := sc.due.Sub(s.began)
 		forPings := within - min(timeout/2, within/4) // the rest is for second opinions
-		s.ends = s.began.Add(forPings)
-		s.last = s.began.Add(max(forPings/4, forPings-timeout))
+		s.deadline = s.began.Add(forPings)
+		s.lastStart = s.began.Add(max(forPings/4, forPings-timeout))
 	}
 	return s
 }
@@ -102,7 +102,7 @@ func (s *sweep) indices(f func(i int) bool) []int {
 
 // run pings all nodes that have no status yet. It returns when that is done or ctx ends, and leaves no goroutine behind.
 func (s *sweep) run() {
-	s.ping(s.indices(func(i int) bool { return s.out[i].Verdict == "" }))
+	s.ping(s.indices(func(i int) bool { return s.statuses[i].Verdict == "" }))
 }
 
 // noTimeLeft is the error of a node that could not be pinged in time.
@@ -116,7 +116,7 @@ func (s *sweep) ping(nodes []int) {
 		s.pingAll(nodes)
 	}
 	for _, i := range nodes {
-		if st := &s.out[i]; st.Verdict == "" {
+		if st := &s.statuses[i]; st.Verdict == "" {
 			st.Node = s.nodes[i]
 			st.Verdict = awa.Unjudged
 			st.Error = noTimeLeft
@@ -135,9 +135,9 @@ func (s *sweep) pingAll(nodes []int) {
 	permit := permitTime
 	returned := make(chan time.Duration, most)
 	ctx := s.ctx // limits when pings may start
-	if !s.last.IsZero() {
+	if !s.lastStart.IsZero() {
 		var cancel context.CancelFunc
-		ctx, cancel = context.WithDeadline(ctx, s.last)
+		ctx, cancel = context.WithDeadline(ctx, s.lastStart)
 		defer cancel()
 	}
 	var pings sync.WaitGroup
@@ -146,7 +146,7 @@ func (s *sweep) pingAll(nodes []int) {
 		<-s.w.permits
 		returned <- next
 	}
-	over := func() {
+	done := func() {
 		<-s.w.open
 		pings.Done()
 	}
@@ -173,7 +173,7 @@ func (s *sweep) pingAll(nodes []int) {
 		}
 		free--
 		pings.Add(1)
-		s.begin(i, permit, release, over)
+		s.begin(i, permit, release, done)
 	}
 }
 
@@ -196,9 +196,9 @@ func (w *Watcher) acquire(ctx context.Context) bool {
 	}
 }
 
-// shorter returns how long a ping may hold a permit after a slow ping. Each consecutive dead node holds the permit
+// shorterHold returns how long a ping may hold a permit after a slow ping. Each consecutive dead node holds the permit
 // for less time, so a thousand dead nodes cost little more than one.
-func shorter(permit time.Duration) time.Duration {
+func shorterHold(permit time.Duration) time.Duration {
 	return max(permit/2, permitTime/64)
 }
 

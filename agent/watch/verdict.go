@@ -51,9 +51,9 @@ func (a attempt) definite() bool {
 	return !a.late && (a.stage == awa.StageResolve || a.stage == awa.StageConnect)
 }
 
-// stranger describes the agent that answered instead of the node, or returns "" if the node itself answered.
+// describeMismatch describes the agent that answered instead of the node, or returns "" if the node itself answered.
 // cluster is our cluster id, or "" if we have none yet.
-func stranger(node *awa.Node, self *awa.Self, cluster string) (string, awa.Cause) {
+func describeMismatch(node *awa.Node, self *awa.Self, cluster string) (string, awa.Cause) {
 	who := self.Name
 	switch {
 	case self.Cluster != cluster && self.Cluster != "" && cluster != "":
@@ -74,8 +74,8 @@ func stranger(node *awa.Node, self *awa.Self, cluster string) (string, awa.Cause
 // excuseSelf marks this agent's own entry online if it was offline. If the agent can't reach its own address, for
 // example behind a NAT without hairpinning, Stage and Error keep the failure. A mismatch is not excused.
 func (s *sweep) excuseSelf() {
-	for i := range s.out {
-		st := &s.out[i]
+	for i := range s.statuses {
+		st := &s.statuses[i]
 		isOwn := st.Node.UID == s.ours.UID && st.Node.UID != ""
 		if isOwn && st.Verdict == awa.Offline && !st.Since.IsZero() {
 			st.Verdict = awa.Online

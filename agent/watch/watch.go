@@ -112,24 +112,24 @@ type Config struct {
 
 // Watcher pings nodes. It is safe for concurrent use.
 type Watcher struct {
-	cfg     Config
-	permits chan struct{} // semaphore for pings that hold a permit
-	open    chan struct{} // semaphore for all pending pings
-	second  chan struct{} // semaphore for parallel second attempts
-	probes  chan struct{} // semaphore for Probe and Some
-	timed   chan struct{} // semaphore for Shared sweeps with a deadline
-	news    chan struct{} // holds a token when the sightings may have changed
+	cfg        Config
+	permits    chan struct{} // semaphore for pings that hold a permit
+	open       chan struct{} // semaphore for all pending pings
+	second     chan struct{} // semaphore for parallel second attempts
+	probeSlots chan struct{} // semaphore for Probe and Some
+	timed      chan struct{} // semaphore for Shared sweeps with a deadline
+	unsaved    chan struct{} // holds a token when the sightings may have changed
 
 	shared  singleflight.Group // sweeps under way, by state
 	callLog callLog
 
-	mu        sync.Mutex
-	sightings map[uint64]*sighting    // by node id
-	trails    map[uint64]*trail       // of the assigned nodes, by id
-	saved     map[uint64]awa.Sighting // what Memory has
-	last      Result
-	rumors    Rumors
-	unreached diagnosis.NotReached
+	mu           sync.Mutex
+	sightings    map[uint64]*sighting     // by node id
+	reachability map[uint64]*reachability // of the assigned nodes, by id
+	saved        map[uint64]awa.Sighting  // what Memory has
+	last         Result
+	rumors       Rumors
+	notReachedBy diagnosis.NotReached
 	// sharedFrom is the list's state at Run's last full sweep, or else at its first share sweep. Other agents may
 	// not have pinged nodes added after that.
 	sharedFrom uint64
@@ -147,19 +147,19 @@ func New(cfg Config) *Watcher {
 		cfg.Busy = processors.busy
 	}
 	w := &Watcher{
-		cfg:       cfg,
-		permits:   make(chan struct{}, cfg.InFlight),
-		open:      make(chan struct{}, cfg.MaxOpen),
-		second:    make(chan struct{}, cfg.MaxSecond),
-		probes:    make(chan struct{}, maxProbes),
-		timed:     make(chan struct{}, maxTimed),
-		sightings: map[uint64]*sighting{},
-		trails:    map[uint64]*trail{},
-		saved:     map[uint64]awa.Sighting{},
-		news:      make(chan struct{}, 1),
-		callLog:   callLog{calls: map[caller]calls{}},
+		cfg:          cfg,
+		permits:      make(chan struct{}, cfg.InFlight),
+		open:         make(chan struct{}, cfg.MaxOpen),
+		second:       make(chan struct{}, cfg.MaxSecond),
+		probeSlots:   make(chan struct{}, maxProbes),
+		timed:        make(chan struct{}, maxTimed),
+		sightings:    map[uint64]*sighting{},
+		reachability: map[uint64]*reachability{},
+		saved:        map[uint64]awa.Sighting{},
+		unsaved:      make(chan struct{}, 1),
+		callLog:      callLog{calls: map[caller]calls{}},
 	}
-	w.recall()
+	w.load()
 	return w
 }
 
@@ -192,37 +192,37 @@ type Result struct {
 // the process was paused. If ctx ends early, nodes without a result are awa.Unjudged, and nothing is recorded or
 // reported. A new connection to a distant agent can also extend a sweep to 3.5 ping timeouts.
 func (w *Watcher) Sweep(ctx context.Context) []awa.NodeStatus {
-	return w.sweepAndNote(ctx, scope{}).Nodes
+	return w.sweepAndRecord(ctx, scope{}).Nodes
 }
 
-// sweepAndNote runs a sweep, catches up with a newer list, and records the results.
-func (w *Watcher) sweepAndNote(ctx context.Context, of scope) Result {
+// sweepAndRecord runs a sweep, catches up with a newer list, and records the results.
+func (w *Watcher) sweepAndRecord(ctx context.Context, sc scope) Result {
 	at := w.cfg.Clock()
 	began := time.Now()
-	s := w.look(ctx, of)
-	again, lag := w.catchUp(s)
-	l := w.conclude(s)
-	if len(again) > 0 {
-		of.only = func(n awa.Node) bool { return again[n.ID] }
-		of.before = s.everyone()
-		more := w.conclude(w.look(ctx, of))
-		l.Nodes = Merge(l.Nodes, more.Nodes)
-		l.missing = union(l.missing, more.missing)
-		l.Pinged += more.Pinged
-		l.Short = more.Short
+	s := w.runSweep(ctx, sc)
+	changed, lag := w.catchUp(s)
+	result := w.conclude(s)
+	if len(changed) > 0 {
+		sc.only = func(n awa.Node) bool { return changed[n.ID] }
+		sc.before = s.everyone()
+		more := w.conclude(w.runSweep(ctx, sc))
+		result.Nodes = Merge(result.Nodes, more.Nodes)
+		result.missing = union(result.missing, more.missing)
+		result.Pinged += more.Pinged
+		result.Short = more.Short
 	}
-	l.At = at
-	l.Took = time.Since(began)
-	l.Lag = lag
-	return l
+	result.At = at
+	result.Took = time.Since(began)
+	result.Lag = lag
+	return result
 }
 
 // conclude records a sweep's results and returns them.
 func (w *Watcher) conclude(s *sweep) Result {
 	all := s.everyone()
-	setBehind(s.out, all, s.ours)
+	setBehind(s.statuses, all, s.ours)
 	if s.ctx.Err() == nil { // otherwise there was no time for second opinions
-		w.note(s)
+		w.recordSweep(s)
 	}
 	return Result{
 		Nodes:    s.known(),
@@ -235,36 +235,36 @@ func (w *Watcher) conclude(s *sweep) Result {
 	}
 }
 
-// look runs a sweep, and repeats it if a pause of this process may have caused failures.
-func (w *Watcher) look(ctx context.Context, of scope) *sweep {
-	s, late := w.round(ctx, of, false)
+// runSweep runs a sweep, and repeats it if a pause of this process may have caused failures.
+func (w *Watcher) runSweep(ctx context.Context, sc scope) *sweep {
+	s, late := w.sweepOnce(ctx, sc, false)
 	if late > 0 {
 		w.cfg.Log.Info("the agent was paused during a check, repeating it", "late",
 			late.Round(time.Millisecond))
-		s, _ = w.round(ctx, of, true)
+		s, _ = w.sweepOnce(ctx, sc, true)
 	}
 	return s
 }
 
-// round runs one sweep. late is not 0 if nodes failed and this process was paused. In that case it asks for second
+// sweepOnce runs one sweep. late is not 0 if nodes failed and this process was paused. In that case it asks for second
 // opinions only if isRepeat is set.
-func (w *Watcher) round(ctx context.Context, of scope, last bool) (s *sweep, late time.Duration) {
-	s = newSweep(ctx, w, of)
-	s.letRest()
+func (w *Watcher) sweepOnce(ctx context.Context, sc scope, isRepeat bool) (s *sweep, late time.Duration) {
+	s = newSweep(ctx, w, sc)
+	s.skipResting()
 	p := w.startPulse()
 	defer p.stop()
 	if s.isShare() {
 		s.runShare(p)
-		defer s.tell()
+		defer s.fillUnpinged()
 	} else {
 		s.run()
 	}
 	s.excuseSelf()
-	if s.wellAnswered() {
+	if s.noneFailed() {
 		return s, 0
 	}
 	late = p.lateness()
-	if late < w.tooLate() || last {
+	if late < w.tooLate() || isRepeat {
 		s.askOthers()
 		late = p.lateness()
 	}
@@ -274,9 +274,10 @@ func (w *Watcher) round(ctx context.Context, of scope, last bool) (s *sweep, lat
 	return s, late
 }
 
-// wellAnswered reports whether no node failed.
-func (s *sweep) wellAnswered() bool {
-	return !slices.ContainsFunc(s.out, func(st awa.NodeStatus) bool { return st.Verdict != awa.Online && st.Verdict != "" })
+// noneFailed reports whether no node failed.
+func (s *sweep) noneFailed() bool {
+	hasFailed := func(st awa.NodeStatus) bool { return st.Verdict != awa.Online && st.Verdict != "" }
+	return !slices.ContainsFunc(s.statuses, hasFailed)
 }
 
 // Shared is like Sweep, but concurrent callers share one sweep, so it can serve thousands. state is the list's
@@ -284,19 +285,19 @@ func (s *sweep) wellAnswered() bool {
 // caller's time limit, or 0 for none. Nodes that can't be pinged in time are awa.Unjudged. While maxTimed sweeps
 // with a limit are running, further callers get a sweep without a limit.
 func (w *Watcher) Shared(state uint64, within time.Duration) Result {
-	within = w.alike(within)
+	within = w.roundTimeLimit(within)
 	if within > 0 {
-		if l, ok := w.join(fmt.Sprint(state), within, scope{}, w.timed); ok {
-			return l
+		if result, ok := w.joinSweep(fmt.Sprint(state), within, scope{}, w.timed); ok {
+			return result
 		}
 	}
-	l, _ := w.join(fmt.Sprint(state), 0, scope{}, make(chan struct{}, 1))
-	return l
+	result, _ := w.joinSweep(fmt.Sprint(state), 0, scope{}, make(chan struct{}, 1))
+	return result
 }
 
-// join returns the result of the running sweep with this key and time limit, or starts one. A new sweep needs a
+// joinSweep returns the result of the running sweep with this key and time limit, or starts one. A new sweep needs a
 // place in the semaphore slots. ok is false if there is none.
-func (w *Watcher) join(key string, within time.Duration, of scope, slots chan struct{}) (l Result, ok bool) {
+func (w *Watcher) joinSweep(key string, within time.Duration, sc scope, slots chan struct{}) (result Result, ok bool) {
 	v, _, _ := w.shared.Do(fmt.Sprint(key, " within ", within), func() (any, error) {
 		select {
 		case slots <- struct{}{}:
@@ -305,13 +306,13 @@ func (w *Watcher) join(key string, within time.Duration, of scope, slots chan st
 			return nil, nil
 		}
 		if within > 0 {
-			of.due = time.Now().Add(within)
+			sc.due = time.Now().Add(within)
 		}
 		// Don't use one caller's context: canceling it would affect the other callers. A sweep ends soon anyway.
-		return w.sweepAndNote(context.Background(), of), nil
+		return w.sweepAndRecord(context.Background(), sc), nil
 	})
-	l, ok = v.(Result)
-	return l, ok
+	result, ok = v.(Result)
+	return result, ok
 }
 
 // Run sweeps immediately and then every Config.Watch (see interval) until ctx ends. It returns nil after all its
@@ -321,7 +322,7 @@ func (w *Watcher) Run(ctx context.Context) error {
 	keeper.Go(func() { w.keepSaving(ctx) })
 	w.sweepUntil(ctx)
 	// None of this is deferred: a panic would wait for ctx, or for w.mu, instead of ending the process.
-	w.expect(time.Time{})
+	w.setDue(time.Time{})
 	keeper.Wait()
 	w.save() // changes since the last write
 	return nil
@@ -331,28 +332,28 @@ func (w *Watcher) Run(ctx context.Context) error {
 func (w *Watcher) sweepUntil(ctx context.Context) {
 	for n := 1; ; n++ {
 		began := time.Now()
-		w.expect(began)
-		l := w.sweepAndNote(ctx, scope{background: true})
+		w.setDue(began)
+		result := w.sweepAndRecord(ctx, scope{background: true})
 		if ctx.Err() != nil {
 			return
 		}
 		every := w.cfg.Watch
-		if l.share {
+		if result.share {
 			every /= shareSweeps
-			l.Interim = n%shareSweeps != 0
+			result.Interim = n%shareSweeps != 0
 		}
-		w.keepResult(l)
-		w.checkReached(ctx, l)
-		if l.Short == nil {
-			w.cfg.Swept(l)
+		w.keepResult(result)
+		w.checkReached(ctx, result)
+		if result.Short == nil {
+			w.cfg.Swept(result)
 		}
 
-		pinged := l.Pinged
-		if len(l.Nodes) > 0 { // interval takes 0 for an empty list
+		pinged := result.Pinged
+		if len(result.Nodes) > 0 { // interval takes 0 for an empty list
 			pinged = max(pinged, 1)
 		}
 		next := began.Add(interval(every, pinged, rand.Float64()))
-		w.expect(next)
+		w.setDue(next)
 		select {
 		case <-ctx.Done():
 			return
@@ -362,30 +363,30 @@ func (w *Watcher) sweepUntil(ctx context.Context) {
 }
 
 // keepResult stores a background sweep's result. After a shortage it keeps the previous result.
-func (w *Watcher) keepResult(l Result) {
+func (w *Watcher) keepResult(result Result) {
 	w.mu.Lock()
 	before := w.last.Short
-	w.last.Short = l.Short
-	if l.Short == nil {
-		w.last = l
-		w.rumors.Sees = l.missing
-		w.rumors.Ailing = ailing(l.Nodes)
-		if !l.share {
+	w.last.Short = result.Short
+	if result.Short == nil {
+		w.last = result
+		w.rumors.Sees = result.missing
+		w.rumors.Ailing = ailing(result.Nodes)
+		if !result.share {
 			w.rumors.Hears = nil
-			w.sharedFrom = l.state
+			w.sharedFrom = result.state
 		}
 	}
 	w.mu.Unlock()
 	switch {
-	case l.Short != nil && before == nil:
-		w.cfg.Log.Warn("some nodes not checked, keeping their last status", "error", l.Short)
-	case l.Short == nil && before != nil:
+	case result.Short != nil && before == nil:
+		w.cfg.Log.Warn("some nodes not checked, keeping their last status", "error", result.Short)
+	case result.Short == nil && before != nil:
 		w.cfg.Log.Info("all nodes are checked again")
 	}
 }
 
-// expect sets the deadline of a background sweep that starts at began. The zero time clears it.
-func (w *Watcher) expect(began time.Time) {
+// setDue sets the deadline of a background sweep that starts at began. The zero time clears it.
+func (w *Watcher) setDue(began time.Time) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.due = began
