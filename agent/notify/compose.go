@@ -15,14 +15,17 @@ func (s situation) compose(d decision) (m Message, changed, repeated []record) {
 	clusterName := s.view.ClusterName
 	st := story{status: s.view.ClusterStatus, now: s.now, reminder: d.reason == mustRemind,
 		escalated: map[subject]bool{}}
-	events, inMessage := []Event{}, map[subject]bool{}
+	events := []Event{}
+	inMessage := map[subject]bool{}
 	again := false
 	for _, c := range d.changes {
 		e := s.eventOf(c)
 		r := s.recordOf(c, e)
-		events, changed = append(events, e), append(changed, r)
+		events = append(events, e)
+		changed = append(changed, r)
 		inMessage[c.subject] = true
-		clusterName, again = c.cluster, again || c.again
+		clusterName = c.cluster
+		again = again || c.again
 		if r.isAlarm() {
 			st.alarms = append(st.alarms, s.findingOf(c.observation, r))
 			st.escalated[c.subject] = r.Severity == awa.SeverityCritical && s.wasWarning(c)
@@ -50,7 +53,9 @@ func (s situation) compose(d decision) (m Message, changed, repeated []record) {
 	}
 	st.status.ClusterName = clusterName
 	m = newMessage(st, events, eventsOf(open))
-	m.More, m.Again, m.Repeat = d.leftOut, again, awa.Seconds(s.options.repeat)
+	m.More = d.leftOut
+	m.Again = again
+	m.Repeat = awa.Seconds(s.options.repeat)
 	return m, changed, repeated
 }
 
@@ -93,8 +98,11 @@ func (s situation) eventOf(c change) Event {
 	if e.Severity != awa.SeverityOK {
 		e = e.withWords(c.finding)
 	}
-	if alarm.isAlarm() || alarm.state() == maintained && c.state == fine { // it is the same problem
-		e.Host, e.Port, e.Labels = alarm.Host, alarm.Port, alarm.Labels
+	endsMaintenance := alarm.state() == maintained && c.state == fine
+	if alarm.isAlarm() || endsMaintenance { // it is the same problem
+		e.Host = alarm.Host
+		e.Port = alarm.Port
+		e.Labels = alarm.Labels
 		if alarm.Verdict != e.Verdict {
 			e.Before = alarm.Verdict
 		}
@@ -102,7 +110,8 @@ func (s situation) eventOf(c change) Event {
 	endsOutage := alarm.state() != fine || e.Before != awa.Online
 	if c.state == fine && endsOutage && e.Kind != awa.EventSettled { // the watcher also counts the time that it missed
 		from, to := s.period(c.observation, alarm)
-		e.Lasted, e.Away = awa.Seconds(durationOf(from, to)), 0
+		e.Lasted = awa.Seconds(durationOf(from, to))
+		e.Away = 0
 	}
 	return e
 }
@@ -117,7 +126,10 @@ func (s situation) recordOf(c change, e Event) record {
 	}
 	f := c.finding
 	r.Reminded = s.now.UnixMilli()
-	r.Observer, r.CutOff, r.Changes, r.Redundant = f.Observer, f.CutOff, f.Changes, f.Redundant
+	r.Observer = f.Observer
+	r.CutOff = f.CutOff
+	r.Changes = f.Changes
+	r.Redundant = f.Redundant
 	if from, _ := s.period(c.observation, r); !from.IsZero() && c.state != flapping {
 		r.Began = from.UnixMilli()
 	}
@@ -140,7 +152,8 @@ func (s situation) repeat(r record, reminder bool) record {
 // period returns when the problem of an alarm began and ended. Each is zero unless an agent watched it.
 func (s situation) period(o observation, alarm record) (from, to time.Time) {
 	if alarm.Kind == "" { // there was none
-		alarm.Verdict, alarm.CutOff = o.worst.Verdict, o.worst.CutOff
+		alarm.Verdict = o.worst.Verdict
+		alarm.CutOff = o.worst.CutOff
 	}
 	watched := o.away
 	if alarm.Verdict != "" && diagnosis.IsDead(alarm.Verdict) {
@@ -176,7 +189,8 @@ func (s situation) findingOf(o observation, alarm record) diagnosis.Finding {
 	if o.state != alarm.state() {
 		alarm.Began = 0
 	}
-	alarm.Verdict, alarm.CutOff = f.Verdict, f.CutOff
+	alarm.Verdict = f.Verdict
+	alarm.CutOff = f.CutOff
 	f.Since, _ = s.period(o, alarm)
 	if f.IsFlapping() {
 		f.Since = time.Time{}
@@ -214,9 +228,11 @@ func (s situation) endOf(c change, e Event) end {
 func (r record) finding() diagnosis.Finding {
 	f := diagnosis.Finding{Cause: diagnosis.Cause(r.Cause), Verdict: r.Verdict, Code: r.Code, Observer: r.Observer,
 		CutOff: r.CutOff, Redundant: r.Redundant}
+	if f.Cause != "" {
+		return f
+	}
 	_, isCheck := r.Code.CheckName()
 	switch {
-	case f.Cause != "":
 	case isCheck:
 		f.Cause = diagnosis.CheckFails
 	case r.Code != "":

@@ -32,9 +32,10 @@ type Config struct{ Targets []Target }
 
 // The bounds of a Config.
 const (
-	maxTargets           = 20
-	maxAfter             = 24 * time.Hour
-	minRepeat, maxRepeat = time.Minute, 31 * 24 * time.Hour
+	maxTargets = 20
+	maxAfter   = 24 * time.Hour
+	minRepeat  = time.Minute
+	maxRepeat  = 31 * 24 * time.Hour
 )
 
 // String implements fmt.Stringer, without secrets.
@@ -54,7 +55,7 @@ func (c *Config) UnmarshalText(text []byte) error {
 	var entries []json.RawMessage
 	if text[0] != '[' {
 		entries = []json.RawMessage{text}
-	} else if json.Unmarshal(text, &entries) != nil {
+	} else if err := json.Unmarshal(text, &entries); err != nil {
 		return errors.New("must be a URL, or an array of URLs and objects")
 	}
 	if len(entries) > maxTargets {
@@ -105,12 +106,12 @@ func (c *Config) add(t Target) error {
 func readTarget(entry json.RawMessage) (Target, error) {
 	var text string
 	fields := map[string]json.RawMessage{}
-	if json.Unmarshal(entry, &text) == nil {
+	if err := json.Unmarshal(entry, &text); err == nil {
 		fields["url"] = entry
-	} else if json.Unmarshal(entry, &fields) != nil {
+	} else if err := json.Unmarshal(entry, &fields); err != nil {
 		return Target{}, errors.New(`must be a URL, or an object such as {"url": "ntfy://ntfy.sh/TOPIC", "after": "2m"}`)
 	}
-	if json.Unmarshal(fields["url"], &text) != nil || text == "" {
+	if err := json.Unmarshal(fields["url"], &text); err != nil || text == "" {
 		return Target{}, errors.New("has no url")
 	}
 	url, err := delivery.ParseURL(text)
@@ -132,7 +133,7 @@ func readTarget(entry json.RawMessage) (Target, error) {
 // readOption reads one key of an entry.
 func (t *Target) readOption(key string, value json.RawMessage) (err error) {
 	switch key {
-	case "url":
+	case "url": // readTarget has read it
 	case "after":
 		t.After, err = readTime(key, value, 0, maxAfter)
 	case "repeat":
@@ -156,8 +157,11 @@ func (t *Target) readOption(key string, value json.RawMessage) (err error) {
 // readLabels reads "KEY=VALUE", or an array of those that must all match.
 func readLabels(value json.RawMessage) (map[string]string, error) {
 	texts := make([]string, 1)
-	isText := json.Unmarshal(value, &texts[0]) == nil
-	if !isText && (json.Unmarshal(value, &texts) != nil || len(texts) == 0) {
+	err := json.Unmarshal(value, &texts[0])
+	if err != nil { // not a string, so try an array
+		err = json.Unmarshal(value, &texts)
+	}
+	if err != nil || len(texts) == 0 {
 		return nil, errors.New(`has a wrong label: write "env=prod", or ["env=prod", "role=db"] to require both`)
 	}
 	labels := map[string]string{}
@@ -177,7 +181,7 @@ func readLabels(value json.RawMessage) (map[string]string, error) {
 // readSeverity reads the least severity, and reports whether it is critical.
 func readSeverity(value json.RawMessage) (criticalOnly bool, err error) {
 	var text string
-	if json.Unmarshal(value, &text) == nil {
+	if err := json.Unmarshal(value, &text); err == nil {
 		switch awa.Severity(strings.ToLower(text)) {
 		case awa.SeverityCritical:
 			return true, nil
@@ -191,9 +195,11 @@ func readSeverity(value json.RawMessage) (criticalOnly bool, err error) {
 // readTime reads a duration, which may be 0.
 func readTime(key string, value json.RawMessage, least, most time.Duration) (time.Duration, error) {
 	var text string
-	err := json.Unmarshal(value, &text)
-	d, wrong := time.ParseDuration(text)
-	if err != nil || wrong != nil || d != 0 && d < least || d > most || d < 0 {
+	jsonErr := json.Unmarshal(value, &text)
+	d, parseErr := time.ParseDuration(text)
+	isInRange := least <= d && d <= most
+	isAllowed := d == 0 || isInRange
+	if jsonErr != nil || parseErr != nil || !isAllowed {
 		return 0, fmt.Errorf("has a wrong %s: use a time up to %dh, such as \"10m\" or \"4h\"", key, int(most.Hours()))
 	}
 	return d, nil

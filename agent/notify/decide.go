@@ -20,10 +20,12 @@ const (
 	recoveryHold = 30 * time.Second
 	// gatherSweeps is how many sweeps a message waits for changes that are due within gatherTime, so that a dead rack is
 	// one message.
-	gatherSweeps, gatherTime = 2, 10 * time.Second
+	gatherSweeps = 2
+	gatherTime   = 10 * time.Second
 	// An agent that is not on duty waits standbySweeps more, and standbyStep more for each agent before it that sees the
 	// same, at most two. Each of those sweeps counts as at least the default interval.
-	standbySweeps, standbyStep = 3, 2
+	standbySweeps = 3
+	standbyStep   = 2
 	// learnTime is how long it can take to learn of another agent's message.
 	learnTime = 15 * time.Second
 	// newsLasts is how long something that is not a problem is worth sending.
@@ -102,7 +104,8 @@ type change struct {
 // decide returns what a channel must be sent now.
 func decide(s situation) decision {
 	d := decision{reason: upToDate, waiting: map[subject]wait{}}
-	moreSoon, firstReady := false, s.view.sweeps
+	moreSoon := false
+	firstReady := s.view.sweeps
 	for _, key := range s.subjects() {
 		c, differs := s.compare(key)
 		if !differs {
@@ -122,9 +125,11 @@ func decide(s situation) decision {
 		d.changes = append(d.changes, c)
 		firstReady = min(firstReady, w.sweep)
 	}
+	if len(d.changes) == 0 && !s.reminderIsDue() {
+		return d
+	}
 	isNew := func(c change) bool { return s.failed[c.subject] != c.state }
 	switch {
-	case len(d.changes) == 0 && !s.reminderIsDue():
 	case s.now.Before(s.retryAt) && !slices.ContainsFunc(d.changes, isNew):
 		d.reason = retryPause
 	case len(d.changes) == 0:
@@ -151,7 +156,7 @@ func (s situation) subjects() []subject {
 	return slices.Compact(all)
 }
 
-// compare reports whether this agent has something to tell about a subject.
+// compare reports whether this agent has something to send about a subject.
 func (s situation) compare(key subject) (c change, differs bool) {
 	c = change{subject: key, observation: s.view.of(key)}
 	sent := s.ledger.sent[key]
@@ -253,7 +258,8 @@ func (s situation) holdLeft(c change) time.Duration {
 	const nextSweep = time.Nanosecond
 	told := s.ledger.last(c.subject)
 	isNewAlarm := !told.state().isProblem() && c.state.isProblem()
-	lasting, since := c.steady, c.steady.since
+	lasting := c.steady
+	since := c.steady.since
 	if isNewAlarm { // a problem is sent even if its state keeps changing
 		problem := c.problem
 		if !s.selects(c.subject, awa.SeverityWarning) {
@@ -310,7 +316,8 @@ func (s situation) turn(c change) (w wait, isTurn bool) {
 		return wait{c.state, s.now, s.view.sweeps}, false
 	}
 	sweeps := standbySweeps + standbyStep*min(len(before), 2)
-	return w, s.view.sweeps-w.sweep >= sweeps && s.now.Sub(w.since) >= time.Duration(sweeps)*awa.DefaultWatch*9/10
+	minWait := time.Duration(sweeps) * awa.DefaultWatch * 9 / 10
+	return w, s.view.sweeps-w.sweep >= sweeps && s.now.Sub(w.since) >= minWait
 }
 
 // seesToo reports whether a teammate probably sees the same change.
@@ -329,8 +336,8 @@ func (s situation) inCare(r record) bool {
 	return r.By == s.team.own || inherits
 }
 
-// vouchesFor reports whether this agent lists an alarm as open. Another agent may have ended it without this one knowing,
-// so it must see the same, or look after the alarm and be in touch.
+// vouchesFor reports whether this agent lists an alarm as open. Another agent may have ended it without this one
+// knowing, so it must see the same, or be responsible for the alarm and not cut off.
 func (s situation) vouchesFor(r record) bool {
 	inCharge := s.inCare(r) && !s.view.cutOff
 	return inCharge || s.view.of(r.subject()).state == r.state()

@@ -23,14 +23,15 @@ const (
 	// slow is the time after which a failed request is assumed to have waited for the service.
 	slow = 5 * time.Second
 	// maxNotices is how many messages an agent passes on for others within noticeSpan.
-	maxNotices, noticeSpan = 20, time.Minute
+	maxNotices = 20
+	noticeSpan = time.Minute
 )
 
 // errNoDeputy is returned when no other agent could send the message.
 var errNoDeputy = errors.New("no other agent can send it either")
 
-// askOthers asks other agents to send a notification or call the heartbeat URL, and logs did on success. It starts
-// with the agent that succeeded last.
+// askOthers asks other agents to send a notification or call the heartbeat URL, and logs successText if one does.
+// It starts with the agent that succeeded last.
 func (d *Dispatcher) askOthers(ctx context.Context, notice awa.Notice, did string) error {
 	online := d.deputiesFor(notice)
 	for range min(deputies, len(online)) {
@@ -73,16 +74,24 @@ func textOf(n awa.Notice) delivery.Text {
 func (d *Dispatcher) deputiesFor(notice awa.Notice) (all []awa.Node) {
 	v, known := d.latest()
 	for _, st := range v.Nodes {
-		lacks := false
-		if self := known[st.Node.UID]; self != nil && (self.Channels != nil || notice.Incident != "") {
-			_, has := channelOf(self, notice.To)
-			lacks = !has
-		}
-		if st.Verdict == awa.Online && st.Node.UID != "" && st.Node.UID != d.agent.UID && !lacks {
+		isOtherAgent := st.Node.UID != "" && st.Node.UID != d.agent.UID
+		if st.Verdict == awa.Online && isOtherAgent && mayDeliver(known[st.Node.UID], notice) {
 			all = append(all, st.Node)
 		}
 	}
 	return all
+}
+
+// mayDeliver reports whether an agent's last answer, which may be nil, leaves open that it can send a notice.
+func mayDeliver(self *awa.Self, notice awa.Notice) bool {
+	if self == nil {
+		return true
+	}
+	if self.Channels == nil { // released agents don't list their channels
+		return notice.Incident == ""
+	}
+	_, has := channelOf(self, notice.To)
+	return has
 }
 
 // admit counts a message for another agent. It returns the sender for the URL with the given id, or nil if that is
@@ -91,9 +100,11 @@ func (d *Dispatcher) admit(id string) (send sender, ok bool) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if time.Since(d.noticed) >= noticeSpan {
-		d.noticed, d.notices = time.Now(), 0
+		d.noticed = time.Now()
+		d.notices = 0
 	}
-	if send = d.senders[id]; send != nil {
+	send = d.senders[id]
+	if send != nil {
 		d.notices++
 	}
 	return send, d.notices <= maxNotices

@@ -47,7 +47,7 @@ type Dispatcher struct {
 	answers   answers
 	others    map[string]int // see awa.Channel.Others, by id
 	beaten    time.Time      // when the last heartbeat was due
-	notices   int            // sent for other agents since noticed
+	notices   int            // sent for other agents since noticesSince
 	noticed   time.Time
 }
 
@@ -73,23 +73,35 @@ func (d *Dispatcher) Set(script string, repeat time.Duration, targets []Target, 
 	var channels []channel
 	if script != "" {
 		to := Program{Path: script, Log: d.agent.Log}
-		channels = append(channels, channel{delivery.ScriptID(script), "", to, options{repeat: repeat, noDeputies: true}})
+		channels = append(channels, channel{
+			id:      delivery.ScriptID(script),
+			to:      to,
+			options: options{repeat: repeat, noDeputies: true},
+		})
 	}
 	beat := func(ctx context.Context, _ delivery.Text) error { return heartbeat.Call(ctx) }
 	senders := map[string]sender{heartbeat.ID(): beat}
 	for _, t := range targets {
-		id, to := t.URL.ID(), NewReceiver(t)
+		id := t.URL.ID()
+		to := NewReceiver(t)
 		to.Others = func(ctx context.Context, text delivery.Text) error {
 			notice := noticeOf(id, text)
 			return d.askOthers(ctx, notice, "can't reach the service: another agent sent the notification")
 		}
 		senders[id] = to.Send
-		channels = append(channels, channel{id, id, to, options{after: t.After, repeat: t.Repeat, routes: t.Routes}})
+		channels = append(channels, channel{
+			id:          id,
+			releasedKey: id,
+			to:          to,
+			options:     options{after: t.After, repeat: t.Repeat, routes: t.Routes},
+		})
 	}
 	d.setChannels(channels)
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	d.senders, d.hasURLs, d.heartbeat = senders, len(targets) > 0, heartbeat
+	d.senders = senders
+	d.hasURLs = len(targets) > 0
+	d.heartbeat = heartbeat
 }
 
 // setChannels replaces the notifiers, and keeps those whose channels remain.
@@ -153,7 +165,9 @@ func (d *Dispatcher) Swept(s Sweep) {
 		}
 	}
 	d.mu.Lock()
-	d.view, d.answers, d.others = v, known, others
+	d.view = v
+	d.answers = known
+	d.others = others
 	d.mu.Unlock()
 	select {
 	case d.swept <- struct{}{}:
@@ -164,7 +178,9 @@ func (d *Dispatcher) Swept(s Sweep) {
 // Describe fills in the fields of a ping answer that are about notifications.
 func (d *Dispatcher) Describe(self *awa.Self) {
 	d.mu.Lock()
-	notifiers, heartbeat, others := d.notifiers, d.heartbeat, d.others
+	notifiers := d.notifiers
+	heartbeat := d.heartbeat
+	others := d.others
 	self.NotifyURLs = d.hasURLs
 	d.mu.Unlock()
 	self.Notifies = len(notifiers) > 0

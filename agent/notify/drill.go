@@ -21,7 +21,8 @@ func Drill(status awa.ClusterStatus, i int, now time.Time) (alarm, recovery Mess
 	}
 	f := diagnosis.Finding{Cause: diagnosis.NoAnswer, Severity: awa.SeverityCritical, Verdict: awa.Offline,
 		Nodes: []awa.Node{status.Nodes[i].Node}, Observer: status.Agent, At: now}
-	offline, online := withVerdict(awa.Offline), withVerdict(awa.Online)
+	offline := withVerdict(awa.Offline)
+	online := withVerdict(awa.Online)
 	offline.alarms = []diagnosis.Finding{f}
 	back := nodeEvent(&online.status.Nodes[i], awa.Event{}, now)
 	online.ends = []end{{finding: f, event: back, from: now, to: now.Add(time.Second), expected: true}}

@@ -43,6 +43,7 @@ const (
 func (e end) kind(sender string) endKind {
 	f := e.finding
 	isOthersView := f.Observer != sender && (f.CutOff != "" || f.Verdict == awa.Unreachable)
+	missedFlapping := f.IsFlapping() && !e.sawFlapping
 	switch {
 	case f.Redundant, e.rebootOnly && e.event.Announced:
 		return untold
@@ -54,7 +55,7 @@ func (e end) kind(sender string) endKind {
 		return wasRemoved
 	case e.rebootOnly:
 		return hasRebooted
-	case f.Verdict != "" && (isOthersView || f.IsFlapping() && !e.sawFlapping):
+	case f.Verdict != "" && (isOthersView || missedFlapping):
 		return isOnline
 	case e.expected:
 		return recovered
@@ -78,9 +79,12 @@ func (e end) ended() diagnosis.Finding {
 	case f.Cause == diagnosis.CheckFlapping && !e.sawFlapping:
 		f.Cause = diagnosis.CheckFails
 	case f.Verdict == awa.Offline && f.Cause != diagnosis.Blocked && f.Cause != diagnosis.Moved:
-		f.Cause, f.CutOff = diagnosis.NoAnswer, "" // these causes end alike, so they share a sentence
+		f.Cause = diagnosis.NoAnswer // these causes end alike, so they share a sentence
+		f.CutOff = ""
 	}
-	f.Severity, f.CheckState, f.Detail = "", "", ""
+	f.Severity = ""
+	f.CheckState = ""
+	f.Detail = ""
 	return f
 }
 
@@ -100,11 +104,14 @@ func (s story) endings() (all []ending) {
 		byKind[kind] = append(byKind[kind], e)
 	}
 	for kind := wasCutOff; kind < untold; kind++ {
-		switch ends := byKind[kind]; {
-		case len(ends) == 0:
-		case kind == wasCutOff:
+		ends := byKind[kind]
+		if len(ends) == 0 {
+			continue
+		}
+		switch kind {
+		case wasCutOff:
 			all = append(all, s.cutOffEnding(ends))
-		case kind == recovered, kind == wasProblem:
+		case recovered, wasProblem:
 			all = append(all, s.recoveries(ends, kind)...)
 		default:
 			all = append(all, nodesEnding(ends, kind))
@@ -143,7 +150,8 @@ func (s story) periodText(from, to time.Time) string {
 
 // recoveries returns a sentence for each group of problems that end alike.
 func (s story) recoveries(ends []end, kind endKind) (all []ending) {
-	findings, lasted := make([]diagnosis.Finding, len(ends)), durations{}
+	findings := make([]diagnosis.Finding, len(ends))
+	lasted := durations{}
 	for i, e := range ends {
 		findings[i] = e.ended()
 		findings[i].Lapsed = s.stillHasFile(e.finding)
@@ -178,7 +186,8 @@ func (d durations) common(group diagnosis.Finding) time.Duration {
 	longest := shortest
 	for _, n := range group.Nodes {
 		lasted := d[subject{code: group.Code, name: n.Name}]
-		shortest, longest = min(shortest, lasted), max(longest, lasted)
+		shortest = min(shortest, lasted)
+		longest = max(longest, lasted)
 	}
 	if shortest == 0 || longest-shortest > max(shortest/10, 2*awa.DefaultWatch) {
 		return 0

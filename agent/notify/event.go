@@ -39,25 +39,34 @@ func alarmEvent(f diagnosis.Finding, n *awa.NodeStatus, last awa.Event, since ti
 		e = nodeEvent(n, last, since)
 		e.Severity = f.Severity
 	case f.IsNotChecked():
-		e.Event, e.Labels = events.Raised(f, since), f.Nodes[0].Labels
+		e.Event = events.Raised(f, since)
+		e.Labels = f.Nodes[0].Labels
 		e.NodeID = f.Nodes[0].ID
 	case f.CheckState != "":
-		e.Event, e.Labels = events.Raised(f, since), f.Nodes[0].Labels
+		e.Event = events.Raised(f, since)
+		e.Labels = f.Nodes[0].Labels
 	default:
 		e.Event = events.Raised(f, since)
 	}
 	if f.IsFlapping() && f.Verdict != "" {
-		e.Kind, e.Before, e.Lasted, e.Away, e.Why = awa.EventFlapping, "", 0, 0, f.Why()
+		e.Kind = awa.EventFlapping
+		e.Before = ""
+		e.Lasted = 0
+		e.Away = 0
+		e.Why = f.Why()
 	}
 	e.At = inMilliseconds(e.At)
-	e.Cause, e.Detail = string(f.Cause), f.Why()
+	e.Cause = string(f.Cause)
+	e.Detail = f.Why()
 	return e
 }
 
 // withWords adds the headline and the advice of a finding.
 func (e Event) withWords(f diagnosis.Finding) Event {
 	advice := f.Advice()
-	e.Headline, e.Advice, e.On = f.Headline(), advice.String(), advice.On
+	e.Headline = f.Headline()
+	e.Advice = advice.String()
+	e.On = advice.On
 	return e
 }
 
@@ -69,10 +78,13 @@ func nodeEvent(n *awa.NodeStatus, last awa.Event, since time.Time) Event {
 	if !isCurrent || settledAway || last.Kind == awa.EventFlapping {
 		last = awa.Event{At: cmp.Or(n.Since, since), Kind: awa.EventKind(n.Verdict), Verdict: n.Verdict}
 		if !online {
-			last.Why, last.SeenBy = n.Reason(n.Failure()), n.SeenBy
+			last.Why = n.Reason(n.Failure())
+			last.SeenBy = n.SeenBy
 		}
 	}
-	last.NodeID, last.Node, last.At = n.Node.ID, n.Node.Name, inMilliseconds(last.At)
+	last.NodeID = n.Node.ID
+	last.Node = n.Node.Name
+	last.At = inMilliseconds(last.At)
 	e := Event{Event: last, Host: n.Node.Host, Labels: n.Node.Labels, Severity: awa.SeverityOK}
 	if n.Node.Port != 0 && n.Node.Kind() != awa.KindPing {
 		e.Port = new(n.Node.Port)

@@ -18,10 +18,14 @@ const beatEvery = time.Minute
 // beatDue returns the heartbeat URL, and reports whether to call it now.
 func (d *Dispatcher) beatDue() (url delivery.URL, due bool) {
 	d.mu.Lock()
-	url, due = d.heartbeat, !d.heartbeat.IsZero() && time.Since(d.beaten) >= beatEvery
+	url = d.heartbeat
+	due = !url.IsZero() && time.Since(d.beaten) >= beatEvery
 	d.mu.Unlock()
 	v, known := d.latest()
-	if !due || d.Trouble() != "" || othersFail(v) || !newTeam(v, known, d.agent.UID, url.ID()).onDuty() {
+	if !due || d.Trouble() != "" || othersFail(v) {
+		return url, false
+	}
+	if !newTeam(v, known, d.agent.UID, url.ID()).onDuty() {
 		return url, false
 	}
 	d.mu.Lock()
@@ -43,8 +47,13 @@ func othersFail(v *view) bool {
 func (d *Dispatcher) beat(ctx context.Context, url delivery.URL) {
 	const did = "can't reach the heartbeat_url: another agent called it"
 	err := url.Call(ctx)
-	fails := err != nil && ctx.Err() == nil && d.askOthers(ctx, awa.Notice{To: url.ID(), Title: "heartbeat"}, did) != nil
-	if before := d.beatFails.Swap(fails); fails && !before {
+	fails := false
+	if err != nil && ctx.Err() == nil {
+		othersErr := d.askOthers(ctx, awa.Notice{To: url.ID(), Title: "heartbeat"}, did)
+		fails = othersErr != nil
+	}
+	failedBefore := d.beatFails.Swap(fails)
+	if fails && !failedBefore {
 		d.agent.Log.Warn("the heartbeat_url can't be called", "error", err)
 	}
 }

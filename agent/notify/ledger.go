@@ -116,7 +116,8 @@ func (l ledger) withTried(records []record) ledger {
 
 // withSent returns the ledger after records were delivered, by this agent or another. It drops old ends.
 func (l ledger) withSent(records []record, now time.Time) ledger {
-	l.sent, l.tried = cloned(l.sent), cloned(l.tried)
+	l.sent = cloned(l.sent)
+	l.tried = cloned(l.tried)
 	for _, r := range records {
 		key := r.subject()
 		if known, ok := l.sent[key]; !ok || r.isNewerThan(known) {

@@ -48,12 +48,21 @@ const MaxEvents = 1000
 // newMessage returns the message that tells a story, with its events and the problems that remain open.
 func newMessage(st story, events, open []Event) Message {
 	status := st.status
-	m := Message{Cluster: status.Cluster, ClusterName: status.ClusterName, Agent: status.Agent, Isolated: status.Isolated,
-		Events: events, Open: open[:min(len(open), MaxEvents)], OpenMore: max(0, len(open)-MaxEvents), story: st}
+	m := Message{
+		Cluster:     status.Cluster,
+		ClusterName: status.ClusterName,
+		Agent:       status.Agent,
+		Isolated:    status.Isolated,
+		Events:      events,
+		Open:        open[:min(len(open), MaxEvents)],
+		OpenMore:    max(0, len(open)-MaxEvents),
+		story:       st,
+	}
 	m.Online, m.Nodes = st.count()
 	m.Text = st.summary(events, open)
 	text := st.text(true)
-	m.Title, m.Body = text.Title, text.Body
+	m.Title = text.Title
+	m.Body = text.Body
 	return m
 }
 
@@ -64,14 +73,20 @@ func TestMessage(status awa.ClusterStatus, now time.Time) Message {
 	events := []Event{}
 	for i := range status.Nodes {
 		n := &status.Nodes[i]
-		if n.Node.Name == status.Agent && n.Verdict == awa.Online && n.Flapping == 0 && !n.Node.InMaintenance(now) {
+		if n.Node.Name != status.Agent {
+			continue
+		}
+		isHealthy := n.Verdict == awa.Online && n.Flapping == 0 && !n.Node.InMaintenance(now)
+		if isHealthy {
 			e := nodeEvent(n, awa.Event{}, now)
-			e.At, e.Why = inMilliseconds(now), "test message"
+			e.At = inMilliseconds(now)
+			e.Why = "test message"
 			events = append(events, e)
 		}
 	}
 	m := newMessage(story{status: status, now: now}, events, []Event{})
-	m.Text, m.Test = "test message of awa-agent doctor on "+status.Agent, true
+	m.Text = "test message of awa-agent doctor on " + status.Agent
+	m.Test = true
 	return m
 }
 

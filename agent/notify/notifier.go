@@ -15,7 +15,8 @@ import (
 
 const (
 	// firstPause and lastPause bound the backoff after failed attempts.
-	firstPause, lastPause = 10 * time.Second, 5 * time.Minute
+	firstPause = 10 * time.Second
+	lastPause  = 5 * time.Minute
 	// failsFor is how long a channel must fail before that becomes a health code.
 	failsFor = 20 * time.Second
 	// stuckAfter is how long an attempt must be under way before that becomes a health code.
@@ -85,9 +86,18 @@ func (n *notifier) set(to Receiver, o options) {
 	err := to.Check()
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	n.to, n.options = to, o
-	n.unusable, n.failing, n.retryAt, n.pause = trouble{}, trouble{}, time.Time{}, firstPause
+	n.to = to
+	n.options = o
+	n.unusable = trouble{}
+	n.failing = trouble{}
+	n.resetBackoff()
 	n.note(&n.unusable, err, n.agent.Clock())
+}
+
+// resetBackoff allows the next attempt at once. The caller holds n.mu.
+func (n *notifier) resetBackoff() {
+	n.retryAt = time.Time{}
+	n.pause = firstPause
 }
 
 // note records the result of a check or an attempt that began at a time. The caller holds n.mu.
@@ -139,7 +149,8 @@ func (n *notifier) status() (c awa.Channel, why string, works bool) {
 // send sends the messages that are due. Call it after each sweep. It waits for a call that is running, unless another
 // call already waits and so will see the same sweep. Ending ctx cancels the attempt.
 func (n *notifier) send(ctx context.Context) {
-	if n.queued.Swap(true) {
+	alreadyQueued := n.queued.Swap(true)
+	if alreadyQueued {
 		return
 	}
 	n.running <- struct{}{}
@@ -172,8 +183,8 @@ func (n *notifier) isUsable() bool {
 	return err == nil
 }
 
-// probeIfCutOff finds out whether the receiver can be reached while nothing else answers. A message itself would wait
-// for the network, and arrive at the moment at which it becomes untrue.
+// probeIfCutOff finds out whether the receiver can be reached while nothing else answers. A message itself would
+// wait for the network, and arrive at the moment at which it becomes untrue.
 func (n *notifier) probeIfCutOff(ctx context.Context) {
 	v, _ := n.latest()
 	switch {
@@ -207,9 +218,11 @@ func (n *notifier) sendNext(ctx context.Context) bool {
 	m, changed, repeated := s.compose(d)
 	n.agent.Log.Debug("sending a notification", "reason", string(d.reason), "text", m.Text)
 	n.begin(changed)
-	began, err := n.probe.began, n.probe.err
+	began := n.probe.began
+	err := n.probe.err
 	if !unreached {
-		began, err = s.now, n.receiver().Tell(ctx, m)
+		began = s.now
+		err = n.receiver().Tell(ctx, m)
 	}
 	if ctx.Err() != nil {
 		return false // the attempt is stored, so it is made again after the restart
@@ -269,8 +282,17 @@ func (n *notifier) situation() situation {
 	t := newTeam(v, known, n.agent.UID, n.id)
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	return situation{view: v, ledger: n.ledger, team: t, options: n.options, now: n.agent.Clock(), waiting: n.waiting,
-		failed: n.failed, retryAt: n.retryAt, troubled: n.failing.text != "" || !n.failedAt.Before(v.SweptAt)}
+	return situation{
+		view:     v,
+		ledger:   n.ledger,
+		team:     t,
+		options:  n.options,
+		now:      n.agent.Clock(),
+		waiting:  n.waiting,
+		failed:   n.failed,
+		retryAt:  n.retryAt,
+		troubled: n.failing.text != "" || !n.failedAt.Before(v.SweptAt),
+	}
 }
 
 // noteIdle ends the channel's trouble if nothing is left for this agent to send, because another agent has sent it.
@@ -279,7 +301,9 @@ func (n *notifier) noteIdle(why reason) {
 	defer n.mu.Unlock()
 	leftToOthers := why == othersFirst && len(n.ledger.tried) == 0
 	if why == upToDate || leftToOthers {
-		n.failing, n.failed, n.retryAt, n.pause = trouble{}, nil, time.Time{}, firstPause
+		n.failing = trouble{}
+		n.failed = nil
+		n.resetBackoff()
 	}
 }
 
@@ -307,7 +331,8 @@ func (n *notifier) finish(d decision, err error, began time.Time) {
 	}
 	n.note(&n.failing, err, began)
 	if err == nil {
-		n.failed, n.retryAt, n.pause = nil, time.Time{}, firstPause
+		n.failed = nil
+		n.resetBackoff()
 		return
 	}
 	n.failed = map[subject]state{}

@@ -141,7 +141,8 @@ func stateOfCause(cause diagnosis.Cause, verdict awa.Verdict, check awa.CheckSta
 // knew the subject's state in the sweep before.
 func (o observation) next(s state, f *diagnosis.Finding, watched bool, at time.Time) observation {
 	if o.interrupted.state != "" && o.state == undecided { // the state may have lasted all that time
-		o.state, o.steady = o.interrupted.state, o.interrupted.run
+		o.state = o.interrupted.state
+		o.steady = o.interrupted.run
 	}
 	o.interrupted.state = ""
 	away := f != nil && !f.IsFlapping()
@@ -149,13 +150,15 @@ func (o observation) next(s state, f *diagnosis.Finding, watched bool, at time.T
 	// A node that is still silent when the network returns must be confirmed again: it may only be a moment later.
 	doubtChanged := f != nil && f.CutOff != o.finding.CutOff
 	if s != o.state || doubtChanged {
-		o.steady, o.rebooted, o.awaited = run{since: at}, false, false
+		o.steady = run{since: at}
+		o.rebooted = false
+		o.awaited = false
 	}
 	o.steady.sweeps++
 	networkReturned := away && !cutOff && o.finding.CutOff != ""
 	switch {
 	case s.isProblem() && !o.state.isProblem():
-		o.problem = run{at, 1}
+		o.problem = run{since: at, sweeps: 1}
 	case s.isProblem() && networkReturned:
 		o.problem.sweeps = 1
 	case s.isProblem():
@@ -174,7 +177,8 @@ func (o observation) next(s state, f *diagnosis.Finding, watched bool, at time.T
 		o.worst = *f
 	}
 	o.away = o.away.next(away, cutOff, watched, at)
-	o.dead = o.dead.next(away && f.Verdict != "" && diagnosis.IsDead(f.Verdict), cutOff, watched, at)
+	dead := away && f.Verdict != "" && diagnosis.IsDead(f.Verdict)
+	o.dead = o.dead.next(dead, cutOff, watched, at)
 	switch {
 	case f == nil || f.Changes == 0:
 		o.flapsSince = time.Time{}

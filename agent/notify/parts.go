@@ -58,16 +58,21 @@ func (s story) parts(t Target) []part {
 
 // opening returns the part that opens or repeats the incident of an alarm.
 func (s story) opening(f diagnosis.Finding) part {
-	s.alarms, s.ends, s.open = []diagnosis.Finding{f}, nil, nil
+	s.alarms = []diagnosis.Finding{f}
+	s.ends = nil
+	s.open = nil
 	text := s.text(false)
 	key := subjectOf(s.status.ClusterName, f)
-	text.Incident, text.Escalates = s.incidentOf(key), s.escalated[key]
+	text.Incident = s.incidentOf(key)
+	text.Escalates = s.escalated[key]
 	return part{partID{text.Incident, text.Severity, f.Since.UnixMilli()}, text}
 }
 
 // closing returns the part that closes the incident of a problem, even if people would not be told of that end.
 func (s story) closing(e end) part {
-	s.alarms, s.ends, s.open = nil, []end{e}, nil
+	s.alarms = nil
+	s.ends = []end{e}
+	s.open = nil
 	text := s.text(true)
 	if text.Title == "" {
 		text = delivery.Text{Title: s.prefix() + "The problem has ended", Severity: awa.SeverityOK}

@@ -78,8 +78,8 @@ func (r *URLReceiver) sendOrAsk(ctx context.Context, text delivery.Text) error {
 	if err == nil || isBusy || maySoonArrive || r.Others == nil || ctx.Err() != nil {
 		return err
 	}
-	if r.Others(ctx, text) != nil {
-		return err
+	if othersErr := r.Others(ctx, text); othersErr != nil {
+		return err // this agent's own error says more
 	}
 	return nil
 }
@@ -97,7 +97,8 @@ func (r *URLReceiver) Send(ctx context.Context, text delivery.Text) error {
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.busy, r.busyUntil = busy, time.Now().Add(min(busy.RetryAfter, maxRetryAfter))
+	r.busy = busy
+	r.busyUntil = time.Now().Add(min(busy.RetryAfter, maxRetryAfter))
 	return err
 }
 

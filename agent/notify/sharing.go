@@ -30,8 +30,11 @@ func (n *notifier) load(releasedKey string) error {
 	store := n.agent.Store
 	released, err := store.Notified(releasedKey)
 	if err == nil && len(released) > len("[]\n") {
-		if n.ledger, err = decodeReleased(released); err == nil {
-			return errors.Join(store.KeepNotified(ledgerKey+n.id, n.ledger.encode()), store.KeepNotified(releasedKey, []byte("[]\n")))
+		n.ledger, err = decodeReleased(released)
+		if err == nil {
+			storeErr := store.KeepNotified(ledgerKey+n.id, n.ledger.encode())
+			emptyErr := store.KeepNotified(releasedKey, []byte("[]\n"))
+			return errors.Join(storeErr, emptyErr)
 		}
 	}
 	stored, failed := store.Notified(ledgerKey + n.id)
@@ -46,7 +49,8 @@ func (n *notifier) update(change func(ledger) ledger) {
 	l := change(n.currentLedger())
 	digest := l.digest()
 	n.mu.Lock()
-	n.ledger, n.digest = l, digest
+	n.ledger = l
+	n.digest = digest
 	n.mu.Unlock()
 	if err := n.agent.Store.KeepNotified(ledgerKey+n.id, l.encode()); err != nil {
 		n.agent.Log.Warn("can't store which notifications were sent, and may repeat some", "error", err)
@@ -69,11 +73,14 @@ func (n *notifier) fetchLedgers(ctx context.Context) {
 		return
 	}
 	own, _, _ := n.status()
-	merged, fetches := map[string]bool{"": true, own.Sent: true}, 0
+	merged := map[string]bool{"": true, own.Sent: true}
+	fetches := 0
 	for _, m := range slices.Concat(s.team.ahead, slices.Collect(maps.Values(s.team.mates))) {
 		digest := m.channel.Sent
+		if !m.answered() || merged[digest] {
+			continue
+		}
 		switch {
-		case !m.answered(), merged[digest]:
 		case n.merged[digest]:
 			merged[digest] = true
 		case fetches < maxFetches:

@@ -41,7 +41,8 @@ const (
 //	Still open: Disk of web2 is full.
 //	11 of 12 online.
 func (s story) text(resolved bool) delivery.Text {
-	problems, open := s.group(s.alarms), s.group(s.open)
+	problems := s.group(s.alarms)
+	open := s.group(s.open)
 	var ends []ending
 	if resolved {
 		ends = s.endings()
@@ -51,9 +52,12 @@ func (s story) text(resolved bool) delivery.Text {
 	severity := awa.SeverityOK
 	switch {
 	case len(problems) > 0:
-		title, severity = s.headline(problems[0]), problems[0].Severity
+		title = s.headline(problems[0])
+		severity = problems[0].Severity
 	case len(ends) > 0:
-		title, rest, ends = ends[0].headline, ends[0].details, ends[1:]
+		title = ends[0].headline
+		rest = ends[0].details
+		ends = ends[1:]
 	default:
 		return delivery.Text{}
 	}
@@ -165,7 +169,8 @@ func (s story) details(f diagnosis.Finding) (lines []string) {
 		if strings.HasSuffix(why, ".") || why == "" {
 			why = strings.TrimSpace(why + " " + since)
 		} else {
-			lines, why = append(lines, why), since
+			lines = append(lines, why)
+			why = since
 		}
 	}
 	if why != "" {

@@ -56,7 +56,7 @@ func (m teammate) isReached() bool {
 	return m.status.Verdict == awa.Online || m.status.Verdict == awa.Unreachable
 }
 
-// isRunning reports whether the teammate looks after the alarms that it sent.
+// isRunning reports whether the teammate can repeat and end the alarms that it sent.
 func (m teammate) isRunning() bool { return m.isReached() || m.status.Calls }
 
 // misses reports whether the teammate sees a node as not online. known is false if its answer doesn't say.
@@ -78,7 +78,7 @@ type team struct {
 	ahead []teammate
 	// gone are the teammates that no agent reaches.
 	gone []teammate
-	// reserve is set if this agent looks only after the alarms that it sent. In a long list the voters do the rest,
+	// reserve is set if this agent handles only the alarms that it sent. In a long list the voters do the rest,
 	// because thousands of agents would report each broken path. An agent that is not on the list leaves it to the others.
 	reserve bool
 	// alone is set if no teammate answered that has run for a while, so that none knows what the others have sent.
@@ -107,7 +107,8 @@ func (a rank) compare(b rank) int {
 }
 
 func (m teammate) rank() rank {
-	return rank{m.self != nil && m.self.Leader == m.self.UID, m.status.Node.ID}
+	leads := m.self != nil && m.self.Leader == m.self.UID
+	return rank{leads: leads, id: m.status.Node.ID}
 }
 
 // newTeam returns the team of a channel, for the agent with the uid own.
@@ -131,12 +132,13 @@ func newTeam(v *view, known answers, own, channel string) team {
 			if !has || m.channel.State == awa.ChannelUnusable {
 				continue
 			}
-			switch regular := isRegular(n.Node.Name); {
+			regular := isRegular(n.Node.Name)
+			switch {
 			case !listed, regular && !isRegular(v.Agent):
 				m.ahead = true
 				t.reserve = t.reserve || m.isReached()
 			case regular == isRegular(v.Agent):
-				m.ahead = m.rank().compare(rank{v.Leader == v.Agent, me.Node.ID}) < 0
+				m.ahead = m.rank().compare(rank{leads: v.Leader == v.Agent, id: me.Node.ID}) < 0
 			}
 		}
 		t.add(m)

@@ -70,7 +70,8 @@ func (t *tracker) update(s Sweep, now time.Time) *view {
 	}
 	for _, f := range sendable(s.Findings) {
 		key := subjectOf(v.ClusterName, f)
-		if _, twice := v.subjects[key]; !twice && f.Severity != awa.SeverityOK { // twice: two unlisted agents
+		_, isDuplicate := v.subjects[key] // two unlisted agents can have the same subject
+		if !isDuplicate && f.Severity != awa.SeverityOK {
 			v.subjects[key] = t.withFinding(before, v, key, f)
 		}
 	}
@@ -103,7 +104,8 @@ func (t *tracker) withoutFinding(before, v *view, key subject) observation {
 	s := v.stateWithoutFinding(key)
 	if s != fine { // nothing new is known
 		if old.interrupted.state == "" {
-			old.interrupted.state, old.interrupted.run = old.state, old.steady
+			old.interrupted.state = old.state
+			old.interrupted.run = old.steady
 		}
 		if s != old.state {
 			old.steady = run{since: v.at}
@@ -136,11 +138,14 @@ func (t *tracker) noteReboots(before, v *view) {
 		if o.state != fine || n.Node.InMaintenance(v.at) {
 			continue
 		}
-		o.steady, o.rebooted = run{v.at, 1}, true
+		o.steady = run{since: v.at, sweeps: 1}
+		o.rebooted = true
 		o.event = v.endEvent(key, t.events[key.node], v.at)
 		o.event.Announced = announced
 		if !before.subjects[key].away.active {
-			o.problem, o.worst, o.awaited = run{since: v.at}, diagnosis.Finding{}, false
+			o.problem = run{since: v.at}
+			o.worst = diagnosis.Finding{}
+			o.awaited = false
 		}
 		v.subjects[key] = o
 	}
