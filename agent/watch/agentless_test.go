@@ -9,7 +9,7 @@ import (
 	"are-we-alive/pkg/awa"
 )
 
-// However many agents say that they miss nobody, a node without an agent is judged by its own ping, and is not flooded.
+// A node without an agent is judged by pings and never by other agents' reports. It is not pinged too often.
 func TestRun_nodesWithoutAgent(t *testing.T) {
 	for name, test := range map[string]struct {
 		agents, hosts int
@@ -22,8 +22,8 @@ func TestRun_nodesWithoutAgent(t *testing.T) {
 		"a voter of many":         {300, 30, true, 3 * time.Second},
 		"one of many":             {300, 30, false, time.Minute},
 	} {
-		run(t, name, test.agents, func(s *scene) {
-			s.long()
+		runCase(t, name, test.agents, func(s *scene) {
+			s.resetReports()
 			for _, n := range nodes(test.agents + test.hosts)[test.agents:] {
 				n.UID, n.Changed = "", s.self.State
 				s.list = append(s.list, n.WithPing())
@@ -38,13 +38,13 @@ func TestRun_nodesWithoutAgent(t *testing.T) {
 				s.cfg.Always = func() []string { return []string{observer.UID} }
 			}
 			last := len(s.list) - 1
-			s.want("verdict", s.live(4 * test.every).Nodes[last].Verdict, awa.Online)
+			s.want("verdict", s.runFor(4 * test.every).Nodes[last].Verdict, awa.Online)
 			wantBetween(s, "pings", s.pings(s.list[last]), 4, 9)
-			s.set(s.list[last], blackHole)
-			pass(test.every)
+			s.setReplies(s.list[last], blackHole)
+			advance(test.every)
 			for range 3 {
-				l := s.live(7 * time.Second)
-				s.want("silent", verdict(l.Nodes[last]), "offline connect: no answer within 3s")
+				l := s.runFor(7 * time.Second)
+				s.want("silent", statusText(l.Nodes[last]), "offline connect: no answer within 3s")
 				s.want("isolated", l.Isolated, false)
 			}
 		})

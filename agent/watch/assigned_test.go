@@ -13,9 +13,9 @@ import (
 	"are-we-alive/test/support/testaid"
 )
 
-// What the documents promise.
+// The limits that the documentation promises.
 const (
-	limitWindow   = 30 * time.Second // in which ufw counts attempts
+	limitWindow   = 30 * time.Second // how long ufw counts an attempt
 	silentWithin  = 45 * time.Second
 	closedWithin  = 82 * time.Second // which leaves one more sweep for the notification
 	returnsWithin = 45 * time.Second
@@ -23,7 +23,7 @@ const (
 
 var siteB = map[string]string{"site": "b"}
 
-// truth judges what the agents of a site say about its host.
+// truth compares the statuses that a site's agents report with the real state of its host.
 type truth struct {
 	site *site
 
@@ -34,12 +34,14 @@ type truth struct {
 	wasDown bool
 }
 
-func (tr *truth) become(state hostState) {
+func (tr *truth) setHostState(state hostState) {
 	tr.mu.Lock()
 	defer tr.mu.Unlock()
-	tr.site.become(state)
+	tr.site.setHostState(state)
 	tr.wasDown = tr.wasDown || state != hostUp
-	tr.state, tr.since, tr.changed = state, time.Now(), time.Now()
+	tr.state = state
+	tr.since = time.Now()
+	tr.changed = tr.since
 }
 
 func (tr *truth) change(do func()) {
@@ -74,7 +76,7 @@ func (tr *truth) judge(a *siteAgent, st awa.NodeStatus) {
 	}
 	if fault != "" && !s.Failed() {
 		s.Errorf("%s says %q (word of %v, age %v) after the host was %s for %v, but %s",
-			a.node.Name, verdict(st), st.WordOf, st.Age, tr.state, lasted, fault)
+			a.node.Name, statusText(st), st.WordOf, st.Age, tr.state, lasted, fault)
 	}
 }
 
@@ -126,7 +128,7 @@ func randomSite(t *testing.T, r *rand.Rand) (s *site, seeing []*siteAgent) {
 	return s, seeing
 }
 
-// Whatever the routes, callers and outages, a host's status is true in time, and its firewall never has to step in.
+// With random routes, callers and outages, a host's status is correct in time, and its firewall's rate limit is never hit.
 func TestAssigned_random(t *testing.T) {
 	for seed := range testaid.Seeds(t, 12) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
@@ -139,7 +141,7 @@ func TestAssigned_random(t *testing.T) {
 func playSite(t *testing.T, r *rand.Rand) {
 	s, seeing := randomSite(t, r)
 	tr := &truth{site: s}
-	tr.become(hostUp)
+	tr.setHostState(hostUp)
 	for _, a := range s.agents {
 		a.swept = func(st awa.NodeStatus) { tr.judge(a, st) }
 		t.Logf("%s: blind %v, can't ping %v, labels %v", a.node.Name, a.blind, a.cantPing, a.node.Labels)
@@ -153,18 +155,18 @@ func playSite(t *testing.T, r *rand.Rand) {
 				a := running[r.IntN(len(running))]
 				checks.Go(func() { tr.judge(a, a.check()) })
 			}
-			pass(time.Second)
+			advance(time.Second)
 			tr.judgeRate()
 		}
 		checks.Wait()
 		a := s.agents[r.IntN(len(s.agents))]
 		switch {
 		case tr.state != hostUp:
-			tr.become(hostUp)
+			tr.setHostState(hostUp)
 		case r.IntN(3) > 0 || a == seeing[0]:
-			tr.become([]hostState{hostOff, hostClosed}[r.IntN(2)])
+			tr.setHostState([]hostState{hostOff, hostClosed}[r.IntN(2)])
 		case a.alive() != nil:
-			tr.change(a.die)
+			tr.change(a.kill)
 		default:
 			tr.change(a.install)
 			a.run()
@@ -178,7 +180,7 @@ func playSite(t *testing.T, r *rand.Rand) {
 	}
 }
 
-func inSite(t *testing.T, agents int, test func(s *site)) {
+func withSite(t *testing.T, agents int, test func(s *site)) {
 	synctest.Test(t, func(t *testing.T) { test(newSite(t, agents)) })
 }
 
@@ -192,24 +194,24 @@ func (s *site) wantCheck(a *siteAgent, want string) awa.NodeStatus {
 }
 
 func TestAssigned_checkStaysLive(t *testing.T) {
-	inSite(t, 5, func(s *site) {
+	withSite(t, 5, func(s *site) {
 		s.answersPing = true
 		s.startAll()
-		pass(12 * time.Second)
+		advance(12 * time.Second)
 		if st := s.wantCheck(s.agents[0], "online  []"); st.Age < 11*time.Second || st.Age > 13*time.Second {
 			s.Errorf("the result is %v old, want 12 s", st.Age)
 		}
 		s.wantCheck(s.agents[4], "online  [n1]")
-		s.become(hostOff)
+		s.setHostState(hostOff)
 		s.wantCheck(s.agents[4], "offline no_answer [n1 n2 n3]")
-		s.become(hostUp)
+		s.setHostState(hostUp)
 		s.wantCheck(s.agents[0], "online  []")
 	})
 }
 
 func TestAssigned_from(t *testing.T) {
 	for _, kind := range []awa.NodeKind{awa.KindTCP, awa.KindPing} {
-		inSite(t, 4, func(s *site) {
+		withSite(t, 4, func(s *site) {
 			if kind == awa.KindPing {
 				s.host.Extra = nil
 				s.host = s.host.WithPing()
@@ -223,13 +225,13 @@ func TestAssigned_from(t *testing.T) {
 			if took := time.Since(began); took > 10*time.Millisecond {
 				s.Errorf("the check took %v", took)
 			}
-			pass(time.Second)
-			s.become(hostOff)
+			advance(time.Second)
+			s.setHostState(hostOff)
 			s.wantCheck(outsider, "offline no_answer [n4]")
-			insider.die()
+			insider.kill()
 			s.wantCheck(outsider, "unjudged no_watcher []")
-			s.become(hostUp)
-			pass(time.Minute)
+			s.setHostState(hostUp)
+			advance(time.Minute)
 			s.wantCheck(outsider, "unjudged no_watcher []")
 			insider.install()
 			s.wantCheck(outsider, "online  [n4]")
@@ -239,22 +241,22 @@ func TestAssigned_from(t *testing.T) {
 
 // A host that is added while it is off is found when it boots, even if only the last of many agents reaches it.
 func TestAssigned_sparesTryInTurn(t *testing.T) {
-	inSite(t, 20, func(s *site) {
+	withSite(t, 20, func(s *site) {
 		for _, a := range s.agents[:19] {
 			a.blind = true
 		}
-		s.become(hostOff)
+		s.setHostState(hostOff)
 		s.startAll()
-		pass(time.Minute)
-		s.become(hostUp)
-		pass(17*6*time.Second + limitWindow)
+		advance(time.Minute)
+		s.setHostState(hostUp)
+		advance(17*6*time.Second + limitWindow)
 		s.wantCheck(s.agents[10], "online  [n20]")
 		s.wantCheck(s.agents[0], "unreachable no_answer []")
 	})
 }
 
 func TestPing_nodes(t *testing.T) {
-	inSite(t, 9, func(s *site) {
+	withSite(t, 9, func(s *site) {
 		s.host.Extra = nil
 		s.host, s.answersPing = s.host.WithPing(), true
 		for _, a := range s.agents[:8] {
@@ -262,20 +264,20 @@ func TestPing_nodes(t *testing.T) {
 		}
 		s.agents[1].cantPing = true
 		s.startAll()
-		pass(20 * time.Second)
+		advance(20 * time.Second)
 		for range 20 {
 			s.wantCheck(s.agents[0], "unreachable no_answer []")
 		}
 		s.wantCheck(s.agents[1], "unjudged cant_ping []")
 		s.wantCheck(s.agents[8], "online  []")
-		s.become(hostOff)
+		s.setHostState(hostOff)
 		s.wantCheck(s.agents[0], "offline no_answer []")
 	})
 }
 
-// The time without a watcher is recorded, and is not the node's fault however often it happens.
+// Time without a watcher is recorded, and never counts as flapping.
 func TestAssigned_notCheckedIsAnEvent(t *testing.T) {
-	inSite(t, 2, func(s *site) {
+	withSite(t, 2, func(s *site) {
 		s.host = s.host.WithFrom(siteB)
 		insider := s.agents[1]
 		insider.node.Labels = siteB
@@ -284,7 +286,7 @@ func TestAssigned_notCheckedIsAnEvent(t *testing.T) {
 		want := []awa.EventKind{awa.EventOnline}
 		s.wantCheck(s.agents[0], "online  [n2]")
 		for range 6 {
-			insider.die()
+			insider.kill()
 			s.wantCheck(s.agents[0], "unjudged no_watcher []")
 			insider.install()
 			s.wantCheck(s.agents[0], "online  [n2]")

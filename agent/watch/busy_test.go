@@ -9,14 +9,14 @@ import (
 	"are-we-alive/agent/watch"
 )
 
-// This process is busy once goroutines have waited for a processor at each look for 4 ms.
+// The process counts as busy once every sample for 4 ms has shown goroutines waiting for a processor.
 func TestLoad(t *testing.T) {
 	const us = time.Microsecond
-	type look struct {
-		after        time.Duration // the one before
+	type sample struct {
+		after        time.Duration // since the previous sample
 		queued, busy bool
 	}
-	for name, looks := range map[string][]look{
+	for name, samples := range map[string][]sample{
 		"nobody waits":           {{0, false, false}, {10 * ms, false, false}},
 		"for 4 ms":               {{0, true, false}, {4*ms - 1, true, false}, {1, true, true}, {2 * ms, true, true}},
 		"with a break":           {{0, true, false}, {3 * ms, false, false}, {3 * ms, true, false}, {3 * ms, true, false}},
@@ -24,29 +24,29 @@ func TestLoad(t *testing.T) {
 		"it looks once in 1 ms":  {{0, true, false}, {5 * ms, true, true}, {999 * us, false, true}, {us, false, false}},
 		"the last look is older": {{0, true, false}, {20*ms - 1, true, true}, {20 * ms, true, false}, {4 * ms, true, true}},
 	} {
-		run(t, name, 0, func(s *scene) {
-			var l look
+		runCase(t, name, 0, func(s *scene) {
+			var l sample
 			busy := watch.NewLoad(func() bool { return l.queued })
-			for _, l = range looks {
-				pass(l.after)
+			for _, l = range samples {
+				advance(l.after)
 				s.want(fmt.Sprint("busy at ", s.now()), busy(), l.busy)
 			}
 		})
 	}
 }
 
-// More than two goroutines that could run, for each processor, are a queue.
+// More than two runnable goroutines per processor count as a queue.
 func TestQueued(t *testing.T) {
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
 	queued := func(n int) bool {
 		for range n {
-			go func() {}() // which can't run while this goroutine does
+			go func() {}() // it can't run until this goroutine yields
 		}
 		defer runtime.Gosched()
 		return watch.Queued()
 	}
 	for n, want := range map[int]bool{2: false, 3: true} {
-		for i := 0; queued(n) != want; i++ { // somebody else may have had the processor meanwhile
+		for i := 0; queued(n) != want; i++ { // retry, because the scheduler may have preempted the test
 			if i == 1000 {
 				t.Fatalf("with %d goroutines that wait it is %v", n, !want)
 			}
@@ -56,8 +56,8 @@ func TestQueued(t *testing.T) {
 
 // While this process is busy a ping keeps its permit, and a moment later it continues as usual.
 func TestWatcher_Sweep_busy_for_a_moment(t *testing.T) {
-	in(t, 2, func(s *scene) {
-		s.set(s.list[0], blackHole)
+	withCluster(t, 2, func(s *scene) {
+		s.setReplies(s.list[0], blackHole)
 		s.cfg.InFlight, s.cfg.Busy = 1, func() bool { return s.now() < 60*ms }
 		s.sweep()
 		s.want("second attempt", s.attempts[s.list[0].Addr()][1].at, 300*ms)

@@ -11,7 +11,7 @@ import (
 	"are-we-alive/pkg/diagnosis"
 )
 
-// A sweep that hears of a newer list judges by that one, or says that its own is old.
+// A sweep that learns of a newer list uses it, or reports that its own list is outdated.
 func TestWatcher_oldList(t *testing.T) {
 	const never = time.Hour
 	for name, c := range map[string]struct {
@@ -27,12 +27,12 @@ func TestWatcher_oldList(t *testing.T) {
 		"it comes too late":                    {500 * ms, 600 * ms, nil, 300 * ms, ""},
 		"the node that is asked for has moved": {100 * ms, 0, []string{"n3"}, time.Second, "n3 online"},
 	} {
-		run(t, name, 4, func(s *scene) {
+		runCase(t, name, 4, func(s *scene) {
 			newest := s.list
 			s.list, s.self = slices.Clone(newest[:3]), selfOf(newest[0])
 			s.self.State, newest[1].Changed, newest[2].Changed, newest[3].Changed = 10, 10, 11, 12
 			s.list[2].Host = "10.9.9.9" // where n3 was before
-			s.setAll([]awa.Node{s.list[2], newest[3]}, refuses)
+			s.setAllReplies([]awa.Node{s.list[2], newest[3]}, refuses)
 			after := never
 			s.cfg.Await = func(ctx context.Context, state uint64) error {
 				end, _ := ctx.Deadline()
@@ -43,7 +43,7 @@ func TestWatcher_oldList(t *testing.T) {
 				return ctx.Err()
 			}
 			if c.only != nil { // without a background sweep, Some pings all
-				s.live(4 * time.Second)
+				s.runFor(4 * time.Second)
 			}
 			after, s.events = c.after, nil
 			r := s.watcher().Some(10, c.only, c.within)

@@ -15,7 +15,7 @@ const (
 	notRestarted = "its agent was stopped (by systemd, to start it again)"
 )
 
-// wantEvents compares the events since the last call, without those of the first sight.
+// wantEvents compares the events since the last call, except for each node's first result.
 func (s *scene) wantEvents(want ...string) {
 	s.Helper()
 	var lines []string
@@ -30,106 +30,106 @@ func (s *scene) wantEvents(want ...string) {
 	s.events = nil
 }
 
-// after lets seconds pass, has n2 reply so to a sweep, compares the events, and returns the status of n2.
-func (s *scene) after(seconds time.Duration, r reply, events ...string) awa.NodeStatus {
+// sweepAfter waits, sweeps with n2 replying r, and compares the events. It returns the status of n2.
+func (s *scene) sweepAfter(seconds time.Duration, r reply, events ...string) awa.NodeStatus {
 	s.Helper()
-	pass(seconds * time.Second)
-	s.set(s.list[1], r)
+	advance(seconds * time.Second)
+	s.setReplies(s.list[1], r)
 	st := s.sweep()[1]
 	s.wantEvents(events...)
 	return st
 }
 
-// restarted makes the agent of n2 one of an instance and a boot, which says that it has run for some seconds.
+// restarted gives n2's agent a new instance and boot id, and an uptime in seconds. It returns a successful reply.
 func (s *scene) restarted(instance, boot string, up int64) reply {
-	s.says(s.list[1], func(a *awa.Self) { a.Instance, a.Boot, a.Time, a.Started = instance, boot, 1e9, 1e9-up })
+	s.editAnswer(s.list[1], func(a *awa.Self) { a.Instance, a.Boot, a.Time, a.Started = instance, boot, 1e9, 1e9-up })
 	return answers
 }
 
-// story runs a test with two nodes, which were online at first sight.
-func story(t *testing.T, test func(s *scene)) {
-	in(t, 2, func(s *scene) {
-		s.after(0, s.restarted("a", "boot1", 3600))
+// withTwoNodes runs a test with two nodes, which were online in a first sweep.
+func withTwoNodes(t *testing.T, test func(s *scene)) {
+	withCluster(t, 2, func(s *scene) {
+		s.sweepAfter(0, s.restarted("a", "boot1", 3600))
 		test(s)
 	})
 }
 
 func TestWatcher_Events_restart(t *testing.T) {
-	story(t, func(s *scene) {
+	withTwoNodes(t, func(s *scene) {
 		since := func(st awa.NodeStatus, want string) { s.want("online since", st.Since.Sub(s.began), want) }
-		since(s.after(10, s.restarted("b", "boot1", 4), "10s n2 restarted after 10s away 6s: its agent was restarted"), "6s")
-		s.after(10, answers)
-		s.after(0, refuses, "20s n2 offline after 14s: "+down)
-		since(s.after(30, s.restarted("c", "boot2", 5), "50s n2 rebooted after 30s: its server was rebooted"), "50s")
-		// An agent of d12ac39 says neither when it was started nor of which boot it is, and one whose
-		// clock was set back says that it will be.
-		since(s.after(3, s.restarted("d", "", 1e9), "53s n2 restarted after 3s away 3s: its agent was restarted"), "53s")
-		since(s.after(3, s.restarted("e", "", -1e9), "56s n2 restarted after 3s away 3s: its agent was restarted"), "56s")
+		since(s.sweepAfter(10, s.restarted("b", "boot1", 4), "10s n2 restarted after 10s away 6s: its agent was restarted"), "6s")
+		s.sweepAfter(10, answers)
+		s.sweepAfter(0, refuses, "20s n2 offline after 14s: "+down)
+		since(s.sweepAfter(30, s.restarted("c", "boot2", 5), "50s n2 rebooted after 30s: its server was rebooted"), "50s")
+		// Agents of commit d12ac39 report no start time and no boot id. An agent whose clock was set back reports a
+		// start time in the future.
+		since(s.sweepAfter(3, s.restarted("d", "", 1e9), "53s n2 restarted after 3s away 3s: its agent was restarted"), "53s")
+		since(s.sweepAfter(3, s.restarted("e", "", -1e9), "56s n2 restarted after 3s away 3s: its agent was restarted"), "56s")
 	})
 }
 
 func TestWatcher_Goodbye(t *testing.T) {
-	story(t, func(s *scene) {
+	withTwoNodes(t, func(s *scene) {
 		for _, uid := range []string{s.list[1].UID, s.list[1].UID, "somebody"} { // it may be sent twice
 			s.w.Goodbye(uid, "a", awa.StopShutdown)
 		}
-		s.want("while it answers", s.after(0, answers, "0s n2 stopped: by systemd, the server is shutting down").Goodbye, nil)
-		st := s.after(1, refuses, "1s n2 offline after 1s: its agent was stopped (by systemd, the server is shutting down)")
+		s.want("while it answers", s.sweepAfter(0, answers, "0s n2 stopped: by systemd, the server is shutting down").Goodbye, nil)
+		st := s.sweepAfter(1, refuses, "1s n2 offline after 1s: its agent was stopped (by systemd, the server is shutting down)")
 		s.want("goodbye", st.Goodbye, &awa.Goodbye{At: s.began, Reason: awa.StopShutdown, Instance: "a"})
-		s.after(60, s.restarted("b", "boot2", 1), "1m1s n2 rebooted after 1m0s: its server was rebooted")
-		s.want("of an earlier start", s.after(1, refuses, "1m2s n2 offline after 1s: "+down).Goodbye, nil)
+		s.sweepAfter(60, s.restarted("b", "boot2", 1), "1m1s n2 rebooted after 1m0s: its server was rebooted")
+		s.want("of an earlier start", s.sweepAfter(1, refuses, "1m2s n2 offline after 1s: "+down).Goodbye, nil)
 	})
 }
 
-// An agent that is stopped to be started again has its time for that.
+// An agent that announces a restart gets a grace period before it is reported offline.
 func TestWatcher_Goodbye_restart(t *testing.T) {
-	story(t, func(s *scene) {
-		pass(10 * time.Second)
+	withTwoNodes(t, func(s *scene) {
+		advance(10 * time.Second)
 		s.w.Goodbye(s.list[1].UID, "a", awa.StopRestart)
-		s.after(0, refuses, "10s "+stopped)
-		s.want("asked live", s.after(20, refuses).Verdict, awa.Offline)
-		s.after(5, s.restarted("b", "boot1", 1), "35s n2 restarted after 10s away 25s: its agent was restarted")
+		s.sweepAfter(0, refuses, "10s "+stopped)
+		s.want("asked live", s.sweepAfter(20, refuses).Verdict, awa.Offline)
+		s.sweepAfter(5, s.restarted("b", "boot1", 1), "35s n2 restarted after 10s away 25s: its agent was restarted")
 
-		// It gets no more time by saying goodbye again.
+		// A second goodbye doesn't extend the grace period.
 		s.w.Goodbye(s.list[1].UID, "b", awa.StopRestart)
-		s.after(5, refuses, "35s "+stopped)
-		s.after(20, refuses)
+		s.sweepAfter(5, refuses, "35s "+stopped)
+		s.sweepAfter(20, refuses)
 		s.w.Goodbye(s.list[1].UID, "b2", awa.StopRestart)
-		s.after(10, refuses, "40s n2 offline after 5s: "+notRestarted)
-		s.after(10, s.restarted("c", "boot1", 1), "1m20s n2 restarted after 40s: its agent was restarted")
+		s.sweepAfter(10, refuses, "40s n2 offline after 5s: "+notRestarted)
+		s.sweepAfter(10, s.restarted("c", "boot1", 1), "1m20s n2 restarted after 40s: its agent was restarted")
 
-		// One that answers again as the same was away, and was not restarted.
+		// If the same process answers again, that was an outage and not a restart.
 		s.w.Goodbye(s.list[1].UID, "c", awa.StopRestart)
-		s.after(10, refuses, "1m20s "+stopped)
-		s.after(10, answers, "1m30s n2 offline after 10s: "+notRestarted, "1m40s n2 online after 10s")
+		s.sweepAfter(10, refuses, "1m20s "+stopped)
+		s.sweepAfter(10, answers, "1m30s n2 offline after 10s: "+notRestarted, "1m40s n2 online after 10s")
 	})
 }
 
 func TestWatcher_Flapping(t *testing.T) {
-	story(t, func(s *scene) {
-		s.after(5, refuses, "5s n2 offline after 5s: "+down)
-		s.after(5, answers, "10s n2 online after 5s")
-		s.after(5, refuses, "15s n2 offline after 5s: "+down)
-		s.after(5, answers, "20s n2 online after 5s")
-		s.after(5, refuses, "25s n2 offline after 5s: "+down)
-		s.after(5, answers, "30s n2 flapping after 5s: 6 changes in 10 minutes, the last to online")
+	withTwoNodes(t, func(s *scene) {
+		s.sweepAfter(5, refuses, "5s n2 offline after 5s: "+down)
+		s.sweepAfter(5, answers, "10s n2 online after 5s")
+		s.sweepAfter(5, refuses, "15s n2 offline after 5s: "+down)
+		s.sweepAfter(5, answers, "20s n2 online after 5s")
+		s.sweepAfter(5, refuses, "25s n2 offline after 5s: "+down)
+		s.sweepAfter(5, answers, "30s n2 flapping after 5s: 6 changes in 10 minutes, the last to online")
 		for range 9 {
-			s.after(4, refuses)
-			s.after(6, answers)
+			s.sweepAfter(4, refuses)
+			s.sweepAfter(6, answers)
 		}
-		s.want("changes", s.after(299, answers).Flapping, 24)
-		s.want("changes", s.after(1, answers, "7m0s n2 settled after 6m30s away 54s: online for 5m0s").Flapping, 0)
-		s.after(5, refuses, "7m5s n2 offline after 5m5s: "+down)
+		s.want("changes", s.sweepAfter(299, answers).Flapping, 24)
+		s.want("changes", s.sweepAfter(1, answers, "7m0s n2 settled after 6m30s away 54s: online for 5m0s").Flapping, 0)
+		s.sweepAfter(5, refuses, "7m5s n2 offline after 5m5s: "+down)
 	})
 }
 
 // Six changes in ten minutes are flapping.
 func TestWatcher_Flapping_window(t *testing.T) {
 	for span, changes := range map[time.Duration]int{10 * time.Minute: 6, 10*time.Minute + 5: 0} {
-		story(t, func(s *scene) {
+		withTwoNodes(t, func(s *scene) {
 			for i := range 6 {
-				pass(span / 5)
-				s.set(s.list[1], []reply{refuses, answers}[i%2])
+				advance(span / 5)
+				s.setReplies(s.list[1], []reply{refuses, answers}[i%2])
 				s.sweep()
 			}
 			s.want(fmt.Sprint("changes in ", span), s.sweep()[1].Flapping, changes)
@@ -137,50 +137,50 @@ func TestWatcher_Flapping_window(t *testing.T) {
 	}
 }
 
-// An agent that dies again and again is flapping too, and so is one that ends that way.
+// An agent that keeps crashing is flapping too. It settles if it finally stays offline.
 func TestWatcher_Flapping_restarts(t *testing.T) {
-	story(t, func(s *scene) {
+	withTwoNodes(t, func(s *scene) {
 		for i := range 10 {
-			pass(5 * time.Second)
+			advance(5 * time.Second)
 			s.restarted(fmt.Sprint("crash", i), "boot1", 1)
 			s.sweep()
 		}
 		s.events = s.events[5:]
-		s.after(5, refuses, "30s n2 flapping after 6s away 4s: 6 changes in 10 minutes, the last to online: "+
+		s.sweepAfter(5, refuses, "30s n2 flapping after 6s away 4s: 6 changes in 10 minutes, the last to online: "+
 			"its agent was restarted")
-		// 4 s after each of the last four starts, and the end.
-		s.after(300, refuses, "5m55s n2 settled after 5m25s away 5m16s: offline for 5m0s")
+		// It was away for 4 s before each of the last four starts, and for 5 minutes at the end.
+		s.sweepAfter(300, refuses, "5m55s n2 settled after 5m25s away 5m16s: offline for 5m0s")
 	})
 }
 
 // While a node is flapping, an announced restart counts as away only for as long as it takes.
 func TestWatcher_Flapping_goodbye(t *testing.T) {
-	story(t, func(s *scene) {
+	withTwoNodes(t, func(s *scene) {
 		for i := range 6 {
-			s.set(s.list[1], []reply{refuses, answers}[i%2])
+			s.setReplies(s.list[1], []reply{refuses, answers}[i%2])
 			s.sweep()
 		}
-		pass(time.Minute)
+		advance(time.Minute)
 		s.w.Goodbye(s.list[1].UID, "a", awa.StopRestart)
 		s.events = nil
-		s.after(0, refuses)
-		s.after(5, s.restarted("b", "boot1", 1))
-		s.after(300, answers, "6m5s n2 settled after 6m5s away 5s: online for 6m5s")
+		s.sweepAfter(0, refuses)
+		s.sweepAfter(5, s.restarted("b", "boot1", 1))
+		s.sweepAfter(300, answers, "6m5s n2 settled after 6m5s away 5s: online for 6m5s")
 	})
 }
 
 // An administrator who restarts an agent or reboots its server again and again doesn't make it flap.
 func TestWatcher_Flapping_announced(t *testing.T) {
 	for _, reason := range []awa.StopReason{awa.StopRestart, awa.StopReboot, awa.StopSignal} {
-		story(t, func(s *scene) {
+		withTwoNodes(t, func(s *scene) {
 			for i := range 10 {
 				s.w.Goodbye(s.list[1].UID, s.selfs[s.list[1].Addr()].Instance, reason)
 				if i%2 == 0 { // otherwise it is back before the next sweep
-					s.set(s.list[1], refuses)
+					s.setReplies(s.list[1], refuses)
 					s.sweep()
 				}
-				s.set(s.list[1], s.restarted(fmt.Sprint("instance", i), "boot1", 1))
-				pass(5 * time.Second)
+				s.setReplies(s.list[1], s.restarted(fmt.Sprint("instance", i), "boot1", 1))
+				advance(5 * time.Second)
 				s.want("changes that count", s.sweep()[1].Flapping, 0)
 			}
 		})
@@ -189,12 +189,12 @@ func TestWatcher_Flapping_announced(t *testing.T) {
 
 // A local check flaps, and settles, by the rule for nodes.
 func TestWatcher_Flapping_check(t *testing.T) {
-	in(t, 1, func(s *scene) {
+	withCluster(t, 1, func(s *scene) {
 		reports := func(state awa.CheckState) awa.CheckResult {
 			self := selfOf(s.list[0])
 			self.Checks = []awa.CheckResult{{Name: "disk", State: state}}
 			s.answerAs(s.list[0], self)
-			pass(5 * time.Second)
+			advance(5 * time.Second)
 			return s.sweep()[0].Checks[0]
 		}
 		reports(awa.CheckOK)
@@ -206,18 +206,18 @@ func TestWatcher_Flapping_check(t *testing.T) {
 		}
 		s.want("changes", reports(awa.CheckCritical).Flapping, 6)
 		s.want("changes", reports(awa.CheckOK).Flapping, 7)
-		pass(5 * time.Minute)
+		advance(5 * time.Minute)
 		s.want("changes after it has settled", reports(awa.CheckOK).Flapping, 0)
 	})
 }
 
-// What a Watcher knew is known after its restart. A node that does not come back from its restart is reported once, also
-// when this agent was restarted meanwhile, as at an upgrade of all.
+// A Watcher remembers verdicts across its own restart. A node that doesn't return from its restart is reported once, even
+// if this agent restarted meanwhile, for example during a cluster-wide upgrade.
 func TestWatcher_Events_after_a_restart(t *testing.T) {
-	story(t, func(s *scene) {
+	withTwoNodes(t, func(s *scene) {
 		life := func(seconds time.Duration, events ...string) awa.NodeStatus {
 			s.Helper()
-			st := s.live(seconds * time.Second).Nodes[1]
+			st := s.runFor(seconds * time.Second).Nodes[1]
 			s.wantEvents(events...)
 			s.w = nil
 			return st
@@ -226,7 +226,7 @@ func TestWatcher_Events_after_a_restart(t *testing.T) {
 		s.restarted("b", "boot2", 5)
 		life(10, "10s n2 rebooted after 10s: its server was rebooted")
 		s.watcher().Goodbye(s.list[1].UID, "b", awa.StopRestart)
-		s.set(s.list[1], refuses)
+		s.setReplies(s.list[1], refuses)
 		life(10, "20s "+stopped)
 		life(60, "30s n2 offline after 25s: "+notRestarted)
 		s.want("goodbye", life(60).Goodbye.Reason, awa.StopRestart)

@@ -10,7 +10,7 @@ import (
 	"are-we-alive/pkg/diagnosis"
 )
 
-// continuing is the timeout of a ping whose set-up continues, and has a result after a while.
+// continuing is the timeout error of a ping whose connection is still being set up. Await returns the late result.
 type continuing struct {
 	after time.Duration
 	self  awa.Self
@@ -38,9 +38,9 @@ func TestSweep_distantAgent(t *testing.T) {
 		"it has another key": {continuing{after: time.Second, err: otherKey}, awa.Mismatch, 2 * time.Second},
 		"it hangs":           {continuing{after: time.Hour}, awa.Offline, 3 * time.Second},
 	} {
-		run(t, name, 1, func(s *scene) {
+		runCase(t, name, 1, func(s *scene) {
 			test.setUp.self = selfOf(s.list[0])
-			s.set(s.list[0], reply{hangs: true, stage: awa.StageTLS, err: test.setUp}, blackHole)
+			s.setReplies(s.list[0], reply{hangs: true, stage: awa.StageTLS, err: test.setUp}, blackHole)
 			s.want("verdict", s.sweep()[0].Verdict, test.verdict)
 			s.want("time", s.now(), test.takes)
 		})
@@ -48,8 +48,8 @@ func TestSweep_distantAgent(t *testing.T) {
 }
 
 func TestProbe_distantAgentDoesNotDelayIt(t *testing.T) {
-	in(t, 1, func(s *scene) {
-		s.set(s.list[0], reply{hangs: true, stage: awa.StageTLS, err: continuing{after: time.Hour}})
+	withCluster(t, 1, func(s *scene) {
+		s.setReplies(s.list[0], reply{hangs: true, stage: awa.StageTLS, err: continuing{after: time.Hour}})
 		s.watcher().Probe(s.Context(), []uint64{s.list[0].ID}, 1500*time.Millisecond)
 		s.want("time", s.now(), 1500*time.Millisecond)
 	})
@@ -62,17 +62,17 @@ func TestSweep_adviceForDistantAgent(t *testing.T) {
 		named   bool
 	}{
 		"it has never answered": {[]reply{blackHole, blackHole}, true},
-		"it was slow before":    {[]reply{answers.in(800 * time.Millisecond), blackHole}, true},
+		"it was slow before":    {[]reply{answers.delayed(800 * time.Millisecond), blackHole}, true},
 		"it was quick before":   {[]reply{answers, blackHole}, false},
 		"it refuses":            {[]reply{refuses}, false},
 	} {
-		run(t, name, 2, func(s *scene) {
+		runCase(t, name, 2, func(s *scene) {
 			agent := selfOf(s.list[0])
 			agent.Instance = "first"
 			s.selfs[s.list[0].Addr()] = agent
 			status := awa.ClusterStatus{Agent: observer.Name}
 			for _, r := range test.replies {
-				s.set(s.list[0], r)
+				s.setReplies(s.list[0], r)
 				status.Nodes = s.sweep()
 			}
 			advice := diagnosis.Diagnose(status, time.Now())[0].Advice().Do

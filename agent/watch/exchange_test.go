@@ -7,7 +7,7 @@ import (
 	"are-we-alive/pkg/awa"
 )
 
-// The skew is that of the clocks at the middle of the exchange.
+// The skew compares the two clocks at the midpoint of the round trip.
 func TestWatcher_Sweep_skew(t *testing.T) {
 	for name, c := range map[string]struct {
 		ours, theirs time.Duration // ahead of the true time
@@ -20,11 +20,11 @@ func TestWatcher_Sweep_skew(t *testing.T) {
 		"an hour behind":     {0, -time.Hour, 0, -time.Hour + 500*time.Microsecond, 500 * time.Microsecond},
 		"ours an hour ahead": {time.Hour, 0, 0, -time.Hour + 500*time.Microsecond, 500 * time.Microsecond},
 	} {
-		run(t, name, 2, func(s *scene) {
-			// It reads its clock when the question comes.
-			s.says(s.list[1], func(a *awa.Self) { a.TimeMS = time.Now().Add(c.theirs).UnixMilli() })
-			s.set(s.list[1], answers.in(c.rtt))
-			s.jump(0, c.ours)
+		runCase(t, name, 2, func(s *scene) {
+			// The node reads its clock when the request arrives.
+			s.editAnswer(s.list[1], func(a *awa.Self) { a.TimeMS = time.Now().Add(c.theirs).UnixMilli() })
+			s.setReplies(s.list[1], answers.delayed(c.rtt))
+			s.jumpClock(0, c.ours)
 			all := s.sweep()
 			s.want("skew", all[1].Skew, c.want)
 			s.want("its error", all[1].SkewError, c.most)
@@ -33,13 +33,13 @@ func TestWatcher_Sweep_skew(t *testing.T) {
 	}
 }
 
-// What is believed of the states that agents tell.
+// Behind counts from the newest list that this agent has or that two other agents report.
 func TestWatcher_Sweep_newest(t *testing.T) {
 	const absurd = uint64(awa.MaxNumber)
 	for name, c := range map[string]struct {
 		ours   uint64
 		others []uint64
-		behind []uint64 // of ours, then of the others
+		behind []uint64 // for this agent, then for the others
 	}{
 		"alone":                        {5, nil, []uint64{0}},
 		"all alike":                    {5, []uint64{5, 5}, []uint64{0, 0, 0}},
@@ -52,9 +52,9 @@ func TestWatcher_Sweep_newest(t *testing.T) {
 		"ours is behind the only one":  {5, []uint64{8}, []uint64{3, 0}},
 		"the only other, we are ahead": {8, []uint64{5}, []uint64{0, 3}},
 	} {
-		run(t, name, len(c.behind), func(s *scene) {
+		runCase(t, name, len(c.behind), func(s *scene) {
 			for i, state := range append([]uint64{c.ours}, c.others...) {
-				s.says(s.list[i], func(a *awa.Self) { a.State = state })
+				s.editAnswer(s.list[i], func(a *awa.Self) { a.State = state })
 			}
 			s.self = s.selfs[s.list[0].Addr()]
 			for i, st := range s.sweep() {
@@ -76,35 +76,35 @@ func TestWatcher_isolated(t *testing.T) {
 		"no other answers":                {[]reply{answers, refuses, refuses}, true},
 		"nobody, not even we":             {[]reply{refuses, refuses, refuses}, true},
 		"we ourselves don't":              {[]reply{refuses, answers, answers}, false},
-		"no time was left for the others": {[]reply{answers, answers.in(200 * ms)}, false},
+		"no time was left for the others": {[]reply{answers, answers.delayed(200 * ms)}, false},
 	} {
-		run(t, name, len(c.replies), func(s *scene) {
+		runCase(t, name, len(c.replies), func(s *scene) {
 			s.self = selfOf(nodes(1)[0])
 			for i, r := range c.replies {
-				s.set(s.list[i], r)
+				s.setReplies(s.list[i], r)
 			}
 			s.want("isolated", s.watcher().Shared(1, 100*ms).Isolated, c.want)
 		})
 	}
-	run(t, "our own entry has no uid yet", 2, func(s *scene) {
+	runCase(t, "our own entry has no uid yet", 2, func(s *scene) {
 		s.self, s.list[0].UID = selfOf(s.list[0]), ""
-		s.set(s.list[1], refuses)
+		s.setReplies(s.list[1], refuses)
 		s.want("isolated", s.watcher().Shared(1, 0).Isolated, true)
 	})
 }
 
-// A maintenance ends by this agent's clock, unless most others are ahead of it, or most behind it.
+// Maintenance ends by this agent's clock, unless most other clocks are ahead of it, or most are behind it.
 func TestResult_Current(t *testing.T) {
 	for _, c := range []struct {
 		skews []time.Duration // in hours
 		want  time.Duration
 	}{{nil, 0}, {[]time.Duration{3, -1, 2}, 2}, {[]time.Duration{-3, 1, 2, -2}, 0}, {[]time.Duration{-2, -1}, -1}} {
-		run(t, c, 2, func(s *scene) {
+		runCase(t, c, 2, func(s *scene) {
 			ends := s.began.Add(c.want * time.Hour)
 			for i, d := range []time.Duration{-time.Minute, time.Minute} {
 				s.list[i].Maintenance = ends.Add(d).Format(time.RFC3339)
 			}
-			l := s.live(1)
+			l := s.runFor(1)
 			s.want("its time is over", l.Current(s.list).Nodes[0].Node.Maintenance == "", c.want <= 0)
 			for _, skew := range c.skews { // of nodes that have left the list
 				l.Nodes = append(l.Nodes, awa.NodeStatus{Verdict: awa.Online, Skew: skew * time.Hour, SkewError: 1})

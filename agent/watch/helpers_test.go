@@ -30,18 +30,17 @@ func nodes(n int) []awa.Node {
 	return all
 }
 
-// selfOf is what the agent of a node answers.
+// selfOf returns the ping answer of a node's agent.
 func selfOf(n awa.Node) awa.Self {
 	return awa.Self{Name: n.Name, UID: n.UID, Cluster: cluster, State: 12}
 }
 
-// reply is what a fake node does with an attempt: it answers, or fails, after
-// a time, or never.
+// reply is how a fake node treats a ping attempt: it answers or fails after a delay, or it hangs.
 type reply struct {
 	after time.Duration
 	hangs bool      // until ctx ends
-	stage awa.Stage // reached when it fails or hangs; StageNone for an answer
-	err   error     // not in a PingError when stage is StageNone; of one that hangs, the words in place of those of ctx
+	stage awa.Stage // where it fails or hangs; StageNone for an answer
+	err   error     // wrapped in a PingError unless stage is StageNone; if it hangs, this replaces the error of ctx
 }
 
 var (
@@ -51,12 +50,16 @@ var (
 	reset     = reply{stage: awa.StageReply, err: errors.New("connection reset by peer")}
 )
 
-func (r reply) in(d time.Duration) reply { r.after = d; return r }
+// delayed returns the same reply with a delay.
+func (r reply) delayed(d time.Duration) reply {
+	r.after = d
+	return r
+}
 
-// observer is an agent that is on no list of these tests.
+// observer is an agent that is not on the node list.
 var observer = awa.Node{Name: "observer", UID: "ffffffffffffffffffffffffffffffff"}
 
-func online(statuses []awa.NodeStatus) int {
+func countOnline(statuses []awa.NodeStatus) int {
 	n := 0
 	for _, st := range statuses {
 		if st.Verdict == awa.Online {
@@ -66,35 +69,37 @@ func online(statuses []awa.NodeStatus) int {
 	return n
 }
 
-// pass lets d go by in a bubble. It sleeps in fake time only.
-func pass(d time.Duration) { <-time.After(d) }
+// advance advances the simulated clock by d.
+func advance(d time.Duration) { <-time.After(d) }
 
 // scene is a Watcher among fake nodes, on a simulated clock. Unless a test says otherwise, all nodes answer at once, the
 // Watcher is the observer's, and nobody gives it second opinions.
 type scene struct {
 	*testing.T
 	list  []awa.Node
-	self  awa.Self // of the Watcher's agent
+	self  awa.Self // the identity of the Watcher's agent
 	cfg   watch.Config
 	began time.Time
 	log   bytes.Buffer
 	w     *watch.Watcher // see watcher
 
-	mu           sync.Mutex
-	selfs        map[string]awa.Self // by address
-	replies      map[string][]reply  // one for each attempt; the last one for those after it
-	attempts     map[string][]call
-	inside, peak int // attempts under way
-	events       []awa.Event
+	mu       sync.Mutex
+	selfs    map[string]awa.Self // by address
+	replies  map[string][]reply  // one for each attempt; the last one repeats
+	attempts map[string][]call
+	pending  int // attempts under way
+	peak     int // the most at once
+	events   []awa.Event
 }
 
+// call is a ping attempt that a fake node got.
 type call struct {
 	at    time.Duration
 	fresh bool
 }
 
-// alone returns the Config of a Watcher that gets no help from other agents or parts, and tells nobody.
-func alone() watch.Config {
+// baseConfig returns the Config of a Watcher whose second opinions fail and whose callbacks do nothing.
+func baseConfig() watch.Config {
 	return watch.Config{
 		Prober: &prober{absent: true}, Memory: newMemory(), Clock: time.Now, Log: slog.New(slog.DiscardHandler),
 		Await:  func(context.Context, uint64) error { return context.DeadlineExceeded },
@@ -106,26 +111,28 @@ func alone() watch.Config {
 	}
 }
 
-// in runs a test with n nodes. In the end no attempt may be under way.
-func in(t *testing.T, n int, test func(s *scene)) {
+// withCluster runs a test with n nodes. It fails if a ping attempt is still running at the end.
+func withCluster(t *testing.T, n int, test func(s *scene)) {
 	synctest.Test(t, func(t *testing.T) {
 		s := &scene{T: t, list: nodes(n), self: selfOf(observer), began: time.Now(),
 			selfs: map[string]awa.Self{}, replies: map[string][]reply{}, attempts: map[string][]call{}}
 		for _, node := range s.list {
 			s.selfs[node.Addr()] = selfOf(node)
 		}
-		s.cfg = alone()
-		s.cfg.Pinger, s.cfg.Events, s.cfg.Log = s, s.happened, slog.New(slog.NewTextHandler(&s.log, nil))
+		s.cfg = baseConfig()
+		s.cfg.Pinger = s
+		s.cfg.Events = s.recordEvents
+		s.cfg.Log = slog.New(slog.NewTextHandler(&s.log, nil))
 		s.cfg.Nodes = func() []awa.Node { return s.list }
 		s.cfg.Self = func() awa.Self { return s.self }
-		t.Cleanup(func() { s.want("attempts under way", s.inside, 0) })
+		t.Cleanup(func() { s.want("attempts under way", s.pending, 0) })
 		test(s)
 	})
 }
 
-// run is in for a case of a table.
-func run(t *testing.T, name any, n int, test func(s *scene)) {
-	t.Run(fmt.Sprint(name), func(t *testing.T) { in(t, n, test) })
+// runCase is like withCluster, but starts a subtest for one case of a table.
+func runCase(t *testing.T, name any, n int, test func(s *scene)) {
+	t.Run(fmt.Sprint(name), func(t *testing.T) { withCluster(t, n, test) })
 }
 
 // watcher returns the Watcher. Its first call reads s.cfg.
@@ -140,8 +147,8 @@ func (s *scene) watcher() *watch.Watcher {
 
 func (s *scene) sweep() []awa.NodeStatus { return s.watcher().Sweep(s.Context()) }
 
-// live runs the background sweeps for a while, and returns the last one.
-func (s *scene) live(span time.Duration) watch.Result {
+// runFor runs the background sweeps for a while, and returns the last one.
+func (s *scene) runFor(span time.Duration) watch.Result {
 	ctx, cancel := context.WithTimeout(s.Context(), span)
 	defer cancel()
 	testaid.NoError(s, s.watcher().Run(ctx))
@@ -172,38 +179,40 @@ func wantBetween[T cmp.Ordered](s *scene, what string, got, least, most T) {
 	}
 }
 
-// wantLog checks that so many lines were logged since the last call, each with a text.
+// wantLog checks how many lines were logged since the last call, and that each contains text.
 func (s *scene) wantLog(lines int, text string) {
 	s.Helper()
-	if log := s.log.String(); strings.Count(log, "\n") != lines || lines > 0 && strings.Count(log, text) != lines {
+	log := s.log.String()
+	lacksText := lines > 0 && strings.Count(log, text) != lines
+	if strings.Count(log, "\n") != lines || lacksText {
 		s.Errorf("the log is\n%swant %d lines with %q", log, lines, text)
 	}
 	s.log.Reset()
 }
 
-func (s *scene) happened(all []awa.Event) {
+func (s *scene) recordEvents(all []awa.Event) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.want("an empty report", len(all) == 0, false)
 	s.events = append(s.events, all...)
 }
 
-// set has a node reply so from now on, and forgets its attempts.
-func (s *scene) set(node awa.Node, replies ...reply) {
+// setReplies sets how a node replies from now on, and resets its count of attempts.
+func (s *scene) setReplies(node awa.Node, replies ...reply) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.replies[node.Addr()] = replies
 	delete(s.attempts, node.Addr())
 }
 
-func (s *scene) setAll(nodes []awa.Node, r reply) {
+func (s *scene) setAllReplies(nodes []awa.Node, r reply) {
 	for _, n := range nodes {
-		s.set(n, r)
+		s.setReplies(n, r)
 	}
 }
 
-// says changes the answer at a node's address.
-func (s *scene) says(node awa.Node, change func(*awa.Self)) {
+// editAnswer changes the ping answer at a node's address.
+func (s *scene) editAnswer(node awa.Node, change func(*awa.Self)) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	self := s.selfs[node.Addr()]
@@ -211,7 +220,9 @@ func (s *scene) says(node awa.Node, change func(*awa.Self)) {
 	s.selfs[node.Addr()] = self
 }
 
-func (s *scene) answerAs(node awa.Node, self awa.Self) { s.says(node, func(a *awa.Self) { *a = self }) }
+func (s *scene) answerAs(node awa.Node, self awa.Self) {
+	s.editAnswer(node, func(a *awa.Self) { *a = self })
+}
 
 // pings returns how many attempts these nodes got.
 func (s *scene) pings(nodes ...awa.Node) (all int) {
@@ -234,13 +245,13 @@ func (s *scene) Ping(ctx context.Context, addr string, fresh bool) (awa.Self, er
 		r = rs[min(len(s.attempts[addr]), len(rs)-1)]
 	}
 	s.attempts[addr] = append(s.attempts[addr], call{s.now(), fresh})
-	s.inside++
-	s.peak = max(s.peak, s.inside)
+	s.pending++
+	s.peak = max(s.peak, s.pending)
 	self := s.selfs[addr]
 	s.mu.Unlock()
 	defer func() {
 		s.mu.Lock()
-		s.inside--
+		s.pending--
 		s.mu.Unlock()
 	}()
 
@@ -257,8 +268,8 @@ func (s *scene) Ping(ctx context.Context, addr string, fresh bool) (awa.Self, er
 	return awa.Self{}, &awa.PingError{Stage: r.stage, Err: r.err}
 }
 
-// verdict returns a status as "offline connect: connection refused", or "online".
-func verdict(st awa.NodeStatus) string {
+// statusText returns a status as "offline connect: connection refused", or "online".
+func statusText(st awa.NodeStatus) string {
 	return strings.TrimSuffix(fmt.Sprintf("%s %s: %s", st.Verdict, st.Stage, st.Error), " : ")
 }
 

@@ -15,7 +15,7 @@ import (
 type memory struct {
 	all   map[uint64]awa.Sighting
 	calls int
-	hangs time.Time // until then
+	hangs time.Time // writes block until this time
 	err   error
 }
 
@@ -26,10 +26,10 @@ func (m *memory) Sightings() ([]awa.Sighting, error) {
 }
 
 func (m *memory) Remember(seen []awa.Sighting, gone []uint64) error {
-	pass(time.Until(m.hangs))
+	advance(time.Until(m.hangs))
 	m.calls++
 	for _, g := range seen {
-		g.Since = g.Since.Round(0) // what the disk does
+		g.Since = g.Since.Round(0) // storing a time drops its monotonic reading
 		m.all[g.ID] = g
 	}
 	for _, id := range gone {
@@ -38,29 +38,29 @@ func (m *memory) Remember(seen []awa.Sighting, gone []uint64) error {
 	return m.err
 }
 
-// A node that takes the place of another is kept, and the other one is forgotten.
+// If one node is added and another removed at once, Memory stores the new node and deletes the old one.
 func TestWatcher_Memory_replaced(t *testing.T) {
-	in(t, 3, func(s *scene) {
+	withCluster(t, 3, func(s *scene) {
 		all, m := s.list, newMemory()
 		s.list, s.cfg.Memory = all[:2], m
-		s.live(time.Second)
+		s.runFor(time.Second)
 		s.list = all[1:]
-		s.live(time.Second)
+		s.runFor(time.Second)
 		s.want("kept", slices.Sorted(maps.Keys(m.all)), "[2 3]")
 		s.list = all
 		s.want("back on the list, it is online for", time.Since(s.sweep()[0].Since), "0s")
 	})
 }
 
-// A disk that hangs or fails holds up no sweep, and a burst is one write.
+// A disk that hangs or fails delays no sweep, and a burst of changes becomes one write.
 func TestWatcher_Memory_slow(t *testing.T) {
-	in(t, 30, func(s *scene) {
+	withCluster(t, 30, func(s *scene) {
 		m := newMemory()
 		s.cfg.Memory, m.hangs, m.err = m, s.began.Add(2*time.Minute), errors.New("input/output error")
 		for i, r := range []reply{refuses, answers, refuses} {
-			time.AfterFunc(time.Duration(i+1)*10*time.Second, func() { s.setAll(s.list, r) })
+			time.AfterFunc(time.Duration(i+1)*10*time.Second, func() { s.setAllReplies(s.list, r) })
 		}
-		wantBetween(s, "last sweep", s.live(time.Minute).At.Sub(s.began), 50*time.Second, time.Minute)
+		wantBetween(s, "last sweep", s.runFor(time.Minute).At.Sub(s.began), 50*time.Second, time.Minute)
 		s.want("writes", m.calls, 2)
 		s.want("kept", m.all[30].Verdict, awa.Offline)
 		s.want("errors logged", strings.Count(s.log.String(), "input/output error"), 3)

@@ -12,8 +12,8 @@ import (
 	"are-we-alive/pkg/diagnosis"
 )
 
-// An agent with a long list tells others what it misses before it asks them about it, unless it
-// may have missed it for reasons of its own.
+// With a long list, an agent publishes the nodes that it misses before it asks for second opinions, unless the fault may
+// be its own.
 func TestWatcher_Rumors_early(t *testing.T) {
 	for name, c := range map[string]struct {
 		self reply // to the agent's ping of its own address
@@ -25,43 +25,42 @@ func TestWatcher_Rumors_early(t *testing.T) {
 		"and the agent was just not late":  {answers, 200*ms - 1, 1},
 		"and the agent was late":           {answers, 200 * ms, 0},
 	} {
-		run(t, name, 300, func(s *scene) {
-			mine, outside := s.long()
+		runCase(t, name, 300, func(s *scene) {
+			mine, outside := s.resetReports()
 			own := &s.list[outside[0].ID-1]
 			own.UID = observer.UID
 			s.answerAs(*own, s.self)
-			s.asks(&prober{after: time.Second})
-			s.jump(1500*ms, c.late)
-			s.live(time.Second)
-			s.set(mine[0], blackHole)
-			s.set(*own, c.self)
-			s.live(1500 * ms) // pings take 1 s, and second opinions another one
+			s.useProber(&prober{after: time.Second})
+			s.jumpClock(1500*ms, c.late)
+			s.runFor(time.Second)
+			s.setReplies(mine[0], blackHole)
+			s.setReplies(*own, c.self)
+			s.runFor(1500 * ms) // pings take 1 s, and second opinions another one
 			s.want("it tells that it misses", s.w.Rumors().Sees, ids(mine[:c.want]))
 		})
 	}
 }
 
-// An agent tells others which nodes have a health code. What a stranger says of itself does not count.
+// An agent reports which nodes have a health code. It ignores the codes of a wrong agent at a node's address.
 func TestWatcher_Rumors_ailing(t *testing.T) {
-	in(t, 4, func(s *scene) {
-		s.says(s.list[0], func(a *awa.Self) { a.Checks = []awa.CheckResult{{State: awa.CheckOK}} })
-		s.says(s.list[1], func(a *awa.Self) { a.Health = []awa.HealthCode{awa.DiskFull} })
-		s.says(s.list[2], func(a *awa.Self) { a.Health, a.UID = []awa.HealthCode{awa.DiskFull}, "stranger" })
-		s.says(s.list[3], func(a *awa.Self) { a.Checks = []awa.CheckResult{{State: awa.CheckPending}} })
-		s.live(ms)
+	withCluster(t, 4, func(s *scene) {
+		s.editAnswer(s.list[0], func(a *awa.Self) { a.Checks = []awa.CheckResult{{State: awa.CheckOK}} })
+		s.editAnswer(s.list[1], func(a *awa.Self) { a.Health = []awa.HealthCode{awa.DiskFull} })
+		s.editAnswer(s.list[2], func(a *awa.Self) { a.Health, a.UID = []awa.HealthCode{awa.DiskFull}, "stranger" })
+		s.editAnswer(s.list[3], func(a *awa.Self) { a.Checks = []awa.CheckResult{{State: awa.CheckPending}} })
+		s.runFor(ms)
 		s.want("it tells", s.w.Rumors(), watch.Rumors{Sees: []uint64{3}, Ailing: []uint64{2, 4}})
 	})
 }
 
-// What the other agents say in answer to pings, and when they are asked for a ping of
-// now, decides whether they can reach this one.
+// An agent finds out whether others can reach it from their ping answers, and confirms that by asking for fresh pings.
 func TestWatcher_NotReached(t *testing.T) {
 	own := []uint64{1}
 	for name, c := range map[string]struct {
-		sees [][]uint64 // of n2, n3, n4, as they answer a ping
-		now  []int      // those that reach this agent when they are asked
-		want string     // names of those that can't reach it
-		asks int        // how many are asked for a ping
+		sees [][]uint64 // Sees in the ping answers of n2, n3 and n4
+		now  []int      // the agents whose fresh ping succeeds
+		want string     // the agents that can't reach this one
+		asks int        // how many are asked for a fresh ping
 	}{
 		"all see it":               {[][]uint64{{}, {}, {}}, nil, "", 0},
 		"one does not":             {[][]uint64{own, {}, {}}, nil, "", 0},
@@ -75,49 +74,49 @@ func TestWatcher_NotReached(t *testing.T) {
 		"one has looked":           {[][]uint64{nil, own, nil}, nil, "n3", 1},
 		"others are not seen":      {[][]uint64{{4}, {2}, {}}, nil, "", 0},
 	} {
-		run(t, name, 4, func(s *scene) {
+		runCase(t, name, 4, func(s *scene) {
 			s.self = selfOf(s.list[0])
-			p := s.asks(&prober{})
+			p := s.useProber(&prober{})
 			for i, sees := range c.sees {
-				s.says(s.list[i+1], func(a *awa.Self) { a.Sees = sees })
+				s.editAnswer(s.list[i+1], func(a *awa.Self) { a.Sees = sees })
 			}
 			for _, i := range c.now {
 				p.see = append(p.see, s.list[i-1])
 			}
-			s.live(time.Second)
+			s.runFor(time.Second)
 			s.want("not reached by", strings.Join(s.w.NotReached().By, " "), c.want)
 			s.want("agents asked", p.asked.Load(), c.asks)
-			s.long()
-			s.live(time.Second)
+			s.resetReports()
+			s.runFor(time.Second)
 			s.want("once all see it", s.w.NotReached(), diagnosis.NotReached{})
 		})
 	}
 }
 
-// It is logged when that begins, ends, or is true of another address, and not when this agent is stopped while
-// it asks. An agent that is asked for a ping of now has half the time of a ping more than it may take.
+// The agent logs when others can't reach it, when its address changes meanwhile, and when they reach it again. It logs
+// nothing if it is stopped while it asks. It waits one and a half ping timeouts for the fresh pings.
 func TestWatcher_NotReached_log(t *testing.T) {
-	in(t, 2, func(s *scene) {
+	withCluster(t, 2, func(s *scene) {
 		s.self = selfOf(s.list[0])
-		s.miss(s.list[1:], s.list[:1])
-		p := s.asks(&prober{after: 1499 * ms})
-		s.live(20 * time.Second)
-		s.live(time.Second)
+		s.reportMissing(s.list[1:], s.list[:1])
+		p := s.useProber(&prober{after: 1499 * ms})
+		s.runFor(20 * time.Second)
+		s.runFor(time.Second)
 		s.wantLog(1, `can't reach this server" addr=10.0.0.1:25483 by=[n2] of=1 stage=connect`)
 		s.list[0].Host = "10.9.9.9"
 		s.answerAs(s.list[0], s.self)
-		s.live(20 * time.Second)
+		s.runFor(20 * time.Second)
 		s.wantLog(1, `can't reach this server" addr=10.9.9.9:`)
 		p.after = 1501 * ms
-		s.live(20 * time.Second)
+		s.runFor(20 * time.Second)
 		s.wantLog(1, `can reach this server again" addr=10.9.9.9:`)
 	})
 }
 
-// Some of the nodes cost their own pings alone, and the second opinions that they need.
+// Some pings only the named nodes, and asks for second opinions only on those.
 func TestWatcher_Some(t *testing.T) {
-	in(t, 300, func(s *scene) {
-		p := s.asks(&prober{see: s.list, only: 7})
+	withCluster(t, 300, func(s *scene) {
+		p := s.useProber(&prober{see: s.list, only: 7})
 		some := func(nodes, pings int, names ...string) watch.Result {
 			s.Helper()
 			clear(s.attempts)
@@ -127,37 +126,37 @@ func TestWatcher_Some(t *testing.T) {
 			return l
 		}
 		some(300, 300, "n5") // before the first sweep
-		s.live(time.Second)
+		s.runFor(time.Second)
 		s.want("online since", some(2, 2, "N5", "n9", "unknown").Nodes[0].Since, s.began)
-		s.setAll(s.list[6:9], refuses)
+		s.setAllReplies(s.list[6:9], refuses)
 		l := some(2, 2, "n7", "n9")
 		if l.Isolated || l.Nodes[0].Verdict != awa.Unreachable || l.Nodes[1].Verdict != awa.Offline || l.Nodes[1].Asked != 3 {
 			s.Errorf("%+v", l)
 		}
 		s.want("nodes of the last background sweep", len(s.w.Last().Nodes), 300)
 
-		// More requests at once than may be served share one sweep.
-		s.set(s.list[9], blackHole)
-		together(200, func(i int) { s.w.Some(1, []string{"n10", s.list[20+i].Name}, 0) })
+		// Requests beyond the limit share one full sweep.
+		s.setReplies(s.list[9], blackHole)
+		concurrently(200, func(i int) { s.w.Some(1, []string{"n10", s.list[20+i].Name}, 0) })
 		wantBetween(s, "attempts for 200 requests", s.pings(s.list[9]), 2, 2*(32+1))
 
-		// Those that were online can't be asked any more: then everything is looked at.
+		// If no agent can give a second opinion, Some pings all nodes.
 		p.mute = s.list
-		s.setAll(s.list, refuses)
+		s.setAllReplies(s.list, refuses)
 		s.want("isolated", some(300, 301, "n9").Isolated, true)
 	})
 }
 
-// Who asks for one node and can't wait gets its verdict in time.
+// A caller who asks for one node with a time limit gets the verdict in time.
 func TestWatcher_Some_within(t *testing.T) {
 	for _, within := range []time.Duration{500 * ms, 900 * ms, 1700 * ms, 3700 * ms, time.Minute} {
 		for _, ping := range []time.Duration{time.Second, 2 * time.Second} {
-			// The mute ones are slow, so that a second sweep in the whole time would be late.
+			// The mute agents fail slowly, so a second sweep with the full time limit would be late.
 			for _, p := range []*prober{{}, {mute: nodes(5), after: time.Second}} {
-				run(t, fmt.Sprint(within, ping, p.after), 5, func(s *scene) {
+				runCase(t, fmt.Sprint(within, ping, p.after), 5, func(s *scene) {
 					s.cfg.Prober, s.cfg.PingTimeout = p, ping
-					s.live(time.Second)
-					s.set(s.list[0], blackHole)
+					s.runFor(time.Second)
+					s.setReplies(s.list[0], blackHole)
 					want := awa.Offline
 					if 3*within/4 < ping/4 {
 						want = awa.Unjudged

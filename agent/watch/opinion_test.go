@@ -17,23 +17,30 @@ import (
 // prober is a Prober of fake agents.
 type prober struct {
 	see   []awa.Node // agents that reach the nodes that they are asked about
-	only  uint64     // when not 0, the one node that they reach
+	only  uint64     // if not 0, the only node that they reach
 	mute  []awa.Node // agents that fail
-	err   error      // with this, or with no answer
+	err   error      // their error; nil means "no answer"
 	after time.Duration
 
 	absent bool // all agents fail
 
 	asked  atomic.Int64 // how many requests there were
-	within atomic.Int64 // of the last one
+	within atomic.Int64 // the time limit of the last request
 }
 
 func (p *prober) Probe(ctx context.Context, addr string, ids []uint64, within time.Duration) ([]awa.Opinion, error) {
 	p.asked.Add(1)
 	p.within.Store(int64(within))
 	isAsked := func(n awa.Node) bool { return n.Addr() == addr }
-	if p.absent || p.after > 0 && wait(ctx, p.after) != nil || slices.ContainsFunc(p.mute, isAsked) {
-		return nil, cmp.Or(p.err, errors.New("no answer"))
+	failure := cmp.Or(p.err, errors.New("no answer"))
+	if p.absent {
+		return nil, failure
+	}
+	if p.after > 0 && wait(ctx, p.after) != nil {
+		return nil, failure
+	}
+	if slices.ContainsFunc(p.mute, isAsked) {
+		return nil, failure
 	}
 	var all []awa.Opinion
 	for _, id := range ids {
@@ -46,22 +53,22 @@ func (p *prober) Probe(ctx context.Context, addr string, ids []uint64, within ti
 	return all, nil
 }
 
-// asks has the Watcher ask p for second opinions.
-func (s *scene) asks(p *prober) *prober {
+// useProber makes the Watcher ask p for second opinions.
+func (s *scene) useProber(p *prober) *prober {
 	s.cfg.Prober = p
 	return p
 }
 
-// What others say decides between unreachable and what we saw ourselves.
+// A node that failed is unreachable if another agent reaches it. Otherwise this agent's verdict is kept.
 func TestWatcher_Sweep_second_opinion(t *testing.T) {
-	both := nodes(3)[1:] // n1 is us, n4 the one in question
+	both := nodes(3)[1:] // n1 is this agent, and n4 is the node under test
 	n2, n3 := both[:1], both[1:]
 	stranger := reply{stage: awa.StageReply, err: awa.ErrNoAgent}
 	for name, c := range map[string]struct {
 		own       reply
 		see, mute []awa.Node
 		requests  int
-		want      string // then who sees it, of how many
+		want      string // the status, the agents that reach it, and the number of opinions
 	}{
 		"nobody sees it":                 {refuses, nil, nil, 2, "offline connect: connection refused, [] of 2"},
 		"one sees it":                    {refuses, n3, nil, 2, "unreachable connect: connection refused, [n3] of 2"},
@@ -73,25 +80,24 @@ func TestWatcher_Sweep_second_opinion(t *testing.T) {
 		"a stranger here, itself there":  {stranger, n2, nil, 2, "unreachable reply: no_agent, [n2] of 2"},
 		"online is not asked about":      {answers, nil, nil, 0, "online, [] of 0"},
 	} {
-		run(t, name, 4, func(s *scene) {
+		runCase(t, name, 4, func(s *scene) {
 			s.self = selfOf(s.list[0])
-			s.set(s.list[3], c.own)
-			p := s.asks(&prober{see: c.see, mute: c.mute})
+			s.setReplies(s.list[3], c.own)
+			p := s.useProber(&prober{see: c.see, mute: c.mute})
 			st := s.sweep()[3]
-			s.want("status", fmt.Sprintf("%s, %s of %d", verdict(st), st.SeenBy, st.Asked), c.want)
+			s.want("status", fmt.Sprintf("%s, %s of %d", statusText(st), st.SeenBy, st.Asked), c.want)
 			s.want("requests", p.asked.Load(), c.requests)
 		})
 	}
 }
 
-// A whole sweep takes 2.2 times a ping, also when those who are asked take all
-// the time they can get.
+// A sweep takes at most 2.2 ping timeouts, even if the agents that it asks never answer.
 func TestWatcher_Sweep_whole_time(t *testing.T) {
 	for _, dead := range []int{1, 90, 299} {
 		for _, timeout := range []time.Duration{time.Second, 250 * ms} {
-			run(t, fmt.Sprint(dead, " dead at ", timeout), 301, func(s *scene) {
-				s.setAll(s.list[1:dead+1], blackHole)
-				p := s.asks(&prober{after: time.Hour})
+			runCase(t, fmt.Sprint(dead, " dead at ", timeout), 301, func(s *scene) {
+				s.setAllReplies(s.list[1:dead+1], blackHole)
+				p := s.useProber(&prober{after: time.Hour})
 				s.cfg.PingTimeout = timeout
 				s.sweep()
 				wantBetween(s, "took", s.now(), timeout, timeout*22/10)
@@ -104,13 +110,13 @@ func TestWatcher_Sweep_whole_time(t *testing.T) {
 // Background sweeps ask again after 30 s about a node that stays away. They ask sooner if another agent saw it within 3 s
 // of its first miss: it may have died between that ping and ours. A live sweep always asks.
 func TestWatcher_Run_asks_now_and_then(t *testing.T) {
-	in(t, 2, func(s *scene) {
-		s.set(s.list[1], refuses)
-		p := s.asks(&prober{see: s.list})
+	withCluster(t, 2, func(s *scene) {
+		s.setReplies(s.list[1], refuses)
+		p := s.useProber(&prober{see: s.list})
 		at := func(moment time.Duration, want awa.Verdict, asked int) {
 			s.Helper()
-			pass(moment - s.now())
-			st := s.live(1).Nodes[1]
+			advance(moment - s.now())
+			st := s.runFor(1).Nodes[1]
 			s.want("verdict", st.Verdict, want)
 			s.want("opinions", st.Asked, 1)
 			s.want("requests", p.asked.Load(), asked)
@@ -128,27 +134,27 @@ func TestWatcher_Run_asks_now_and_then(t *testing.T) {
 
 // An opinion is not reused after its author has said that it misses the node too.
 func TestWatcher_Run_witnessMissesItToo(t *testing.T) {
-	in(t, 2, func(s *scene) {
+	withCluster(t, 2, func(s *scene) {
 		witness, dying := s.list[0], s.list[1]
-		s.set(dying, refuses)
-		p := s.asks(&prober{see: s.list})
-		s.live(1)
-		pass(10 * time.Second)
-		s.want("verdict", s.live(1).Nodes[1].Verdict, awa.Unreachable)
+		s.setReplies(dying, refuses)
+		p := s.useProber(&prober{see: s.list})
+		s.runFor(1)
+		advance(10 * time.Second)
+		s.want("verdict", s.runFor(1).Nodes[1].Verdict, awa.Unreachable)
 		p.see = nil
-		s.says(witness, func(a *awa.Self) { a.Sees = []uint64{dying.ID} })
-		s.want("verdict", s.live(1).Nodes[1].Verdict, awa.Offline)
+		s.editAnswer(witness, func(a *awa.Self) { a.Sees = []uint64{dying.ID} })
+		s.want("verdict", s.runFor(1).Nodes[1].Verdict, awa.Offline)
 	})
 }
 
 // If only one of many agents reaches a node, that agent is among those that are asked.
 func TestWatcher_Sweep_onlyWitness(t *testing.T) {
-	in(t, 9, func(s *scene) {
+	withCluster(t, 9, func(s *scene) {
 		witness, hidden := s.list[0], s.list[8]
-		s.set(hidden, refuses)
-		s.asks(&prober{see: []awa.Node{witness}})
+		s.setReplies(hidden, refuses)
+		s.useProber(&prober{see: []awa.Node{witness}})
 		for _, n := range s.list[1:8] {
-			s.says(n, func(a *awa.Self) { a.Sees = []uint64{hidden.ID} })
+			s.editAnswer(n, func(a *awa.Self) { a.Sees = []uint64{hidden.ID} })
 		}
 		for range 20 {
 			s.want("verdict", s.sweep()[8].Verdict, awa.Unreachable)
@@ -156,13 +162,13 @@ func TestWatcher_Sweep_onlyWitness(t *testing.T) {
 	})
 }
 
-// An agent that is stopped while it asks others says nothing new of a node.
+// An agent that is stopped while it waits for second opinions reports no change.
 func TestWatcher_Run_stopped_while_it_asks(t *testing.T) {
-	in(t, 2, func(s *scene) {
-		s.set(s.list[1], refuses)
-		p := s.asks(&prober{see: s.list, after: 500 * ms})
-		s.want("verdict", s.live(time.Second).Nodes[1].Verdict, awa.Unreachable)
-		s.live(100 * ms)
+	withCluster(t, 2, func(s *scene) {
+		s.setReplies(s.list[1], refuses)
+		p := s.useProber(&prober{see: s.list, after: 500 * ms})
+		s.want("verdict", s.runFor(time.Second).Nodes[1].Verdict, awa.Unreachable)
+		s.runFor(100 * ms)
 		s.want("requests", p.asked.Load(), 2)
 		s.wantEvents()
 	})
@@ -182,14 +188,14 @@ func TestWatcher_Probe(t *testing.T) {
 		"a quarter of a ping":   {250 * ms, 250 * ms, []uint64{3}, "3 offline connect: no answer within 250ms"},
 		"nothing":               {time.Second, 0, nil, ""},
 	} {
-		run(t, name, 5, func(s *scene) {
-			s.set(s.list[1], refuses)
-			s.set(s.list[2], blackHole)
+		runCase(t, name, 5, func(s *scene) {
+			s.setReplies(s.list[1], refuses)
+			s.setReplies(s.list[2], blackHole)
 			s.answerAs(s.list[3], selfOf(s.list[4]))
-			p := s.asks(&prober{})
+			p := s.useProber(&prober{})
 			var got []string
 			for _, o := range s.watcher().Probe(s.Context(), c.ids, c.within) {
-				got = append(got, fmt.Sprint(o.ID, " ", verdict(awa.NodeStatus{Verdict: o.Verdict, Stage: o.Stage, Error: o.Error})))
+				got = append(got, fmt.Sprint(o.ID, " ", statusText(awa.NodeStatus{Verdict: o.Verdict, Stage: o.Stage, Error: o.Error})))
 			}
 			s.want("opinions", strings.Join(got, "; "), c.want)
 			s.want("took", s.now(), c.took)
@@ -202,21 +208,21 @@ func TestWatcher_Probe(t *testing.T) {
 
 // An agent that calls is running. If no other agent can be asked, only the path from here is known to be cut.
 func TestWatcher_Sweep_callers(t *testing.T) {
-	in(t, 2, func(s *scene) {
-		s.asks(&prober{})
+	withCluster(t, 2, func(s *scene) {
+		s.useProber(&prober{})
 		call := func(addr string) {
 			s.watcher().Called(awa.Caller{UID: s.list[0].UID, Addr: addr, Instance: "i", IP: "::ffff:10.0.0.9"})
-			pass(time.Second)
+			advance(time.Second)
 		}
 		want := func(when string, verdicts ...awa.Verdict) awa.NodeStatus {
 			all := s.sweep()
 			s.want(when, []awa.Verdict{all[0].Verdict, all[1].Verdict}, verdicts)
-			pass(time.Second)
+			advance(time.Second)
 			return all[0]
 		}
 		want("all answer", awa.Online, awa.Online)
 		call(s.list[0].Addr())
-		s.setAll(s.list, refuses)
+		s.setAllReplies(s.list, refuses)
 		want("n1 called before it failed", awa.Offline, awa.Offline)
 		want("and not since", awa.Offline, awa.Offline)
 		call("10.0.0.9:1")
@@ -224,25 +230,25 @@ func TestWatcher_Sweep_callers(t *testing.T) {
 		call(s.list[0].Addr())
 		s.want("the source", want("n1 calls", awa.Unreachable, awa.Offline).CallsFrom, "10.0.0.9")
 		want("that was a moment ago", awa.Unreachable, awa.Offline)
-		pass(15 * time.Second)
+		advance(15 * time.Second)
 		want("it has stopped calling", awa.Offline, awa.Offline)
 		call(s.list[0].Addr())
-		s.set(s.list[1], answers)
+		s.setReplies(s.list[1], answers)
 		s.want("it calls", want("n2 doesn't reach it either", awa.Offline, awa.Online).Calls, true)
 	})
 }
 
 // A server that returns from its reboot with a closed port is not rebooting any more.
 func TestWatcher_Sweep_callEndsGoodbye(t *testing.T) {
-	in(t, 2, func(s *scene) {
+	withCluster(t, 2, func(s *scene) {
 		n1 := s.list[0]
 		s.sweep()
 		s.watcher().Goodbye(n1.UID, "old", awa.StopReboot)
-		s.set(n1, blackHole)
+		s.setReplies(n1, blackHole)
 		s.sweep()
 		for instance, wantGoodbye := range []bool{true, false} {
 			s.watcher().Called(awa.Caller{UID: n1.UID, Addr: n1.Addr(), Instance: []string{"old", "new"}[instance]})
-			pass(time.Second)
+			advance(time.Second)
 			st := s.sweep()[0]
 			s.want("the goodbye lasts", st.Goodbye != nil, wantGoodbye)
 			s.want("it counts as running", st.Calls, !wantGoodbye)

@@ -8,8 +8,8 @@ import (
 	"are-we-alive/pkg/awa"
 )
 
-// jump has the agent's clock jump at a moment, as it does when the process stood still.
-func (s *scene) jump(at, by time.Duration) {
+// jumpClock makes the agent's clock jump at a given time, as if the process had been paused.
+func (s *scene) jumpClock(at, by time.Duration) {
 	s.cfg.Clock = func() time.Time {
 		if s.now() < at {
 			return time.Now()
@@ -21,9 +21,9 @@ func (s *scene) jump(at, by time.Duration) {
 // A process that was paused in the middle of a sweep doesn't blame others.
 func TestWatcher_Sweep_stood_still(t *testing.T) {
 	for name, c := range map[string]struct {
-		stop   time.Duration // how long it stands still; the clock then says so
-		after  time.Duration // the beginning of the sweep; 0: never
-		later  reply         // of the dead node in the second sweep
+		stop   time.Duration // how long the process is paused
+		after  time.Duration // when the pause begins, from the start of the sweep
+		later  reply         // how the dead node replies in the repeated sweep
 		sweeps int
 		want   awa.Verdict
 	}{
@@ -36,10 +36,10 @@ func TestWatcher_Sweep_stood_still(t *testing.T) {
 		"the clock is set back":       {-10 * time.Second, 500 * ms, answers, 1, awa.Offline},
 		"stopped after all was over ": {10 * time.Second, 5 * time.Second, answers, 1, awa.Offline},
 	} {
-		run(t, name, 3, func(s *scene) {
-			s.set(s.list[2], blackHole, blackHole, c.later)
-			s.asks(&prober{after: time.Second})
-			s.jump(c.after, c.stop)
+		runCase(t, name, 3, func(s *scene) {
+			s.setReplies(s.list[2], blackHole, blackHole, c.later)
+			s.useProber(&prober{after: time.Second})
+			s.jumpClock(c.after, c.stop)
 			s.want("verdict", s.sweep()[2].Verdict, c.want)
 			s.want("sweeps", s.pings(s.list[1]), c.sweeps)
 			s.want("repetitions logged", strings.Count(s.log.String(), "paused during a check"), c.sweeps-1)
@@ -47,33 +47,32 @@ func TestWatcher_Sweep_stood_still(t *testing.T) {
 	}
 }
 
-// A sweep is repeated once, not for ever, and then others are asked in any case. It is not repeated when all
-// is well.
+// A sweep is repeated only once, and the repeat always asks for second opinions. If all nodes answer, it is not repeated.
 func TestWatcher_Sweep_stands_still_always(t *testing.T) {
-	in(t, 3, func(s *scene) {
-		s.set(s.list[2], blackHole)
-		s.asks(&prober{see: s.list[1:2]})
+	withCluster(t, 3, func(s *scene) {
+		s.setReplies(s.list[2], blackHole)
+		s.useProber(&prober{see: s.list[1:2]})
 		s.cfg.Clock = func() time.Time { return s.began.Add(10 * s.now()) }
 		s.want("verdict", s.sweep()[2].Verdict, awa.Unreachable)
 		wantBetween(s, "took", s.now(), 0, 4400*ms)
 		wantBetween(s, "took for a hurried caller", s.w.Shared(1, 1500*ms).Took, 0, 1500*ms)
-		s.setAll(s.list, answers.in(290*ms))
+		s.setAllReplies(s.list, answers.delayed(290*ms))
 		s.sweep()
 		s.want("sweeps when all answer", s.pings(s.list[1]), 1)
 	})
 }
 
-// How late a sweep's timers may come is a fifth of the time of a ping.
+// A timer delay of a fifth of the ping timeout counts as a pause.
 func TestWatcher_Sweep_how_late(t *testing.T) {
 	for timeout, most := range map[time.Duration]time.Duration{
 		100 * ms: 20 * ms, time.Second: 200 * ms, 10 * time.Second: 2 * time.Second,
 	} {
 		for late, sweeps := range map[time.Duration]int{most - 1: 1, most: 2} {
-			run(t, late, 3, func(s *scene) {
-				s.set(s.list[2], blackHole)
-				p := s.asks(&prober{})
+			runCase(t, late, 3, func(s *scene) {
+				s.setReplies(s.list[2], blackHole)
+				p := s.useProber(&prober{})
 				s.cfg.PingTimeout = timeout
-				s.jump(timeout/2, late)
+				s.jumpClock(timeout/2, late)
 				s.sweep()
 				s.want("sweeps", s.pings(s.list[1]), sweeps)
 				s.want("agents asked", p.asked.Load(), 2) // only by the last sweep

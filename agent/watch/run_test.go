@@ -18,10 +18,10 @@ func TestWatcher_Run_pauses(t *testing.T) {
 		"the default":        {3, 0, 4500 * ms, 5500 * ms},
 		"as told":            {3, time.Minute, 54 * time.Second, 66 * time.Second},
 		"50 nodes at 1 s":    {50, time.Second, time.Second, 1100 * ms},
-		"300 nodes, a share": {300, 0, 3100 * ms, 3410 * ms}, // of 115, with 40 of which nobody says anything
+		"300 nodes, a share": {300, 0, 3100 * ms, 3410 * ms}, // a share of 115, plus 40 nodes without reports
 		"300 nodes, 1 min":   {300, time.Minute, 27 * time.Second, 33 * time.Second},
 	} {
-		run(t, name, c.nodes, func(s *scene) {
+		runCase(t, name, c.nodes, func(s *scene) {
 			s.cfg.Watch = c.every
 			s.cfg.Always = func() []string { return []string{s.list[0].UID} }
 			all := s.sweeps(32)
@@ -36,27 +36,26 @@ func TestWatcher_Run_pauses(t *testing.T) {
 	}
 }
 
-// A panic ends the process, which systemd starts again. It does not wait for what ends with the context only.
+// A panic ends the process at once, so that systemd can restart it. Run must not wait for its context first.
 func TestWatcher_Run_panic(t *testing.T) {
-	in(t, 3, func(s *scene) {
+	withCluster(t, 3, func(s *scene) {
 		s.cfg.Swept = func(watch.Result) { panic("a fault") }
 		defer func() {
 			s.want("panic", recover(), "a fault")
 			s.want("after", s.now(), "0s")
 		}()
-		s.live(time.Minute)
+		s.runFor(time.Minute)
 	})
 }
 
-// A sweep that never ends is what a supervisor wants to know of. It may take five times as long as a ping,
-// and ten times where few pings can be made at once.
+// Overdue shows a supervisor that a sweep hangs. A sweep may take five ping timeouts, or ten if MaxOpen is low.
 func TestWatcher_Overdue(t *testing.T) {
 	for open, most := range map[int]time.Duration{0: 5 * time.Second, 140: 5 * time.Second, 139: 10 * time.Second} {
-		run(t, open, 1, func(s *scene) {
+		runCase(t, open, 1, func(s *scene) {
 			s.cfg.MaxOpen = open
 			s.cfg.Nodes = func() []awa.Node {
 				if s.now() > time.Minute && s.now() < 2*time.Minute { // the sweep is stuck
-					pass(time.Minute)
+					advance(time.Minute)
 					s.want("late after a minute", s.w.Overdue(), time.Minute-most)
 				}
 				return s.list
@@ -65,7 +64,7 @@ func TestWatcher_Overdue(t *testing.T) {
 			for i := range time.Duration(60) {
 				time.AfterFunc(i*time.Second, func() { s.want("late while it sweeps", s.w.Overdue(), "0s") })
 			}
-			s.live(70 * time.Second)
+			s.runFor(70 * time.Second)
 			s.want("late after Run", s.w.Overdue(), "0s")
 		})
 	}

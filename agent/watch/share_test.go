@@ -11,12 +11,12 @@ import (
 	"are-we-alive/test/support/testaid"
 )
 
-// long makes all agents say that they see every node. It returns the observer's share, and the other nodes.
-func (s *scene) long() (mine, outside []awa.Node) {
+// resetReports makes all agents report that they miss no node. It returns the observer's share, and the other nodes.
+func (s *scene) resetReports() (mine, outside []awa.Node) {
 	share := awa.WatchShareOf(observer.UID, len(s.list))
 	for i, n := range s.list {
 		s.list[i].Changed = s.self.State // no node is newer than the list that all agents have
-		s.says(n, func(a *awa.Self) { *a, a.Sees = selfOf(n), []uint64{} })
+		s.editAnswer(n, func(a *awa.Self) { *a, a.Sees = selfOf(n), []uint64{} })
 		if share.Has(n.ID) {
 			mine = append(mine, n)
 		} else {
@@ -33,24 +33,25 @@ func ids(nodes []awa.Node) (all []uint64) {
 	return all
 }
 
-// miss has some agents miss further nodes.
-func (s *scene) miss(agents, nodes []awa.Node) {
+// reportMissing makes the agents report the nodes as missing, in addition to those that they already report.
+func (s *scene) reportMissing(agents, nodes []awa.Node) {
 	for _, n := range agents {
-		s.says(n, func(a *awa.Self) { a.Sees = slices.Sorted(slices.Values(append(ids(nodes), a.Sees...))) })
+		s.editAnswer(n, func(a *awa.Self) { a.Sees = slices.Sorted(slices.Values(append(ids(nodes), a.Sees...))) })
 	}
 }
 
-// die has nodes refuse connections, and some agents miss them.
-func (s *scene) die(nodes, missedBy []awa.Node) {
-	s.setAll(nodes, refuses)
-	s.miss(missedBy, nodes)
+// kill makes nodes refuse connections, and makes the agents in missedBy report them as missing.
+func (s *scene) kill(nodes, missedBy []awa.Node) {
+	s.setAllReplies(nodes, refuses)
+	s.reportMissing(missedBy, nodes)
 }
 
 // sweeps runs n background sweeps, and returns what they saw.
 func (s *scene) sweeps(n int) (all []watch.Result) {
 	ctx, cancel := context.WithCancel(s.Context())
 	s.cfg.Swept = func(l watch.Result) {
-		if all = append(all, l); len(all) == n {
+		all = append(all, l)
+		if len(all) == n {
 			cancel()
 		}
 	}
@@ -58,15 +59,15 @@ func (s *scene) sweeps(n int) (all []watch.Result) {
 	return all
 }
 
-// Every node of a long list is pinged by this agent or told by one that it pinged. Voters are pinged by all.
+// In a long list, the agent either pings a node or relies on other agents' reports. All agents ping the voters.
 func TestWatcher_Run_share(t *testing.T) {
-	in(t, 2000, func(s *scene) {
-		mine, outside := s.long()
-		s.miss(mine, []awa.Node{{ID: 4711}}) // which this agent does not have yet
+	withCluster(t, 2000, func(s *scene) {
+		mine, outside := s.resetReports()
+		s.reportMissing(mine, []awa.Node{{ID: 4711}}) // not on this agent's list yet
 		s.cfg.Always = func() []string { return []string{outside[0].UID} }
 		mine = append(mine, outside[0])
 		l := s.sweeps(2)[1]
-		s.want("online", online(l.Nodes), 2000)
+		s.want("online", countOnline(l.Nodes), 2000)
 		s.want("pings", s.pings(s.list...), 2*l.Pinged)
 		wantBetween(s, "pinged", l.Pinged, 80, 120)
 		for _, st := range l.Nodes {
@@ -78,13 +79,13 @@ func TestWatcher_Run_share(t *testing.T) {
 	})
 }
 
-// Where so few agents answer that none of them may look at a node, it is not online since nobody
-// misses it: each agent pings what it can.
+// If too few agents answer to cover the list, a node isn't online just because no agent misses it. The agent pings as
+// many nodes as it can.
 func TestWatcher_Run_share_few(t *testing.T) {
-	in(t, 2000, func(s *scene) {
-		s.long()
+	withCluster(t, 2000, func(s *scene) {
+		s.resetReports()
 		for some := range slices.Chunk(s.list, 200) {
-			s.setAll(some[1:], blackHole)
+			s.setAllReplies(some[1:], blackHole)
 		}
 		l := s.sweeps(3)[2]
 		for _, st := range l.Nodes {
@@ -97,41 +98,41 @@ func TestWatcher_Run_share_few(t *testing.T) {
 	})
 }
 
-// When more nodes are missed than an agent may ping, it believes several others that have heard it of several, and asks
-// for no second opinions of those. It never believes one alone, however often that repeats itself.
+// If more nodes are missing than the agent can ping, it accepts second-hand reports from several agents, and asks for no
+// second opinions. It never accepts a single agent's report, even if that lists a node several times.
 func TestWatcher_Run_share_many(t *testing.T) {
-	in(t, 2000, func(s *scene) {
-		mine, outside := s.long()
+	withCluster(t, 2000, func(s *scene) {
+		mine, outside := s.resetReports()
 		dead, alive := outside[:300], ids(outside[300:500])
-		s.setAll(dead, blackHole)
+		s.setAllReplies(dead, blackHole)
 		for _, n := range s.list {
-			s.says(n, func(a *awa.Self) { a.Hears = awa.NewIDSet(slices.Values(ids(dead))) })
+			s.editAnswer(n, func(a *awa.Self) { a.Hears = awa.NewIDSet(slices.Values(ids(dead))) })
 		}
-		s.says(mine[0], func(a *awa.Self) { a.Sees, a.Hears = slices.Repeat(alive, 3), awa.NewIDSet(slices.Values(alive)) })
-		p := s.asks(&prober{})
+		s.editAnswer(mine[0], func(a *awa.Self) { a.Sees, a.Hears = slices.Repeat(alive, 3), awa.NewIDSet(slices.Values(alive)) })
+		p := s.useProber(&prober{})
 		for _, l := range s.sweeps(2) {
-			testaid.NoError(s, awa.ClusterStatus{Agent: "n1", Nodes: l.Nodes}.Check()) // clients believe it
-			s.want("offline", len(l.Nodes)-online(l.Nodes), len(dead))
+			testaid.NoError(s, awa.ClusterStatus{Agent: "n1", Nodes: l.Nodes}.Check()) // clients accept the status
+			s.want("offline", len(l.Nodes)-countOnline(l.Nodes), len(dead))
 			s.want("pinged", l.Pinged, len(mine)+40)
 		}
 		s.want("agents asked", p.asked.Load(), 0)
 	})
 }
 
-// A health code of a node is known to all agents: those that watch it report it. More such nodes than one can ping are
-// not well by turns, and none is ill for longer than it is.
+// All agents learn of a node's health code, because the agents that ping the node report it. If there are too many such
+// nodes for one sweep, the agent pings them in turns. The codes disappear as soon as the nodes recover.
 func TestWatcher_Run_share_ailing(t *testing.T) {
-	in(t, 500, func(s *scene) {
-		mine, outside := s.long()
+	withCluster(t, 500, func(s *scene) {
+		mine, outside := s.resetReports()
 		ill := outside[:150]
-		s.says(mine[0], func(a *awa.Self) { a.Ailing = ids(ill) })
+		s.editAnswer(mine[0], func(a *awa.Self) { a.Ailing = ids(ill) })
 		for _, n := range ill {
-			s.says(n, func(a *awa.Self) {
+			s.editAnswer(n, func(a *awa.Self) {
 				a.Health, a.Checks = []awa.HealthCode{awa.DiskFull}, []awa.CheckResult{{Name: "disk", State: awa.CheckCritical}}
 			})
 		}
 		known := func() (n int) {
-			for _, st := range s.live(2 * time.Second).Nodes {
+			for _, st := range s.runFor(2 * time.Second).Nodes {
 				if len(st.Checks) > 0 && (len(st.Ails) > 0 || st.Self != nil && len(st.Self.Health) > 0) {
 					n++
 				}
@@ -141,15 +142,15 @@ func TestWatcher_Run_share_ailing(t *testing.T) {
 		for i := range 20 {
 			s.want("known to be ill", known(), min(40*(i+1), len(ill)))
 		}
-		s.long()
+		s.resetReports()
 		s.want("ill after all are well", known(), 0)
 	})
 }
 
-// What an agent said when it was restarted does not explain why it is away minutes later. But one may take long to stop.
+// A goodbye from a restart doesn't explain an outage minutes later, unless the same process was still answering.
 func TestWatcher_Run_share_goodbye(t *testing.T) {
 	for name, test := range map[string]struct {
-		pinged    bool // by this agent, which then knows that it is still the same
+		pinged    bool // by this agent, which therefore knows that the process is the same
 		after     time.Duration
 		explained bool
 	}{
@@ -157,13 +158,13 @@ func TestWatcher_Run_share_goodbye(t *testing.T) {
 		"it was back within a second":  {false, 5 * time.Minute, false},
 		"it answered until it stopped": {true, 2 * time.Minute, true},
 	} {
-		run(t, name, 300, func(s *scene) {
-			mine, outside := s.long()
+		runCase(t, name, 300, func(s *scene) {
+			mine, outside := s.resetReports()
 			n := map[bool]awa.Node{true: mine[0], false: outside[0]}[test.pinged]
-			s.live(time.Second)
+			s.runFor(time.Second)
 			s.w.Goodbye(n.UID, "", awa.StopRestart)
-			s.live(test.after)
-			s.set(n, blackHole)
+			s.runFor(test.after)
+			s.setReplies(n, blackHole)
 			st := s.sweep()[n.ID-1]
 			s.want("verdict", st.Verdict, awa.Offline)
 			s.want("explained", st.Goodbye != nil, test.explained)
@@ -171,28 +172,28 @@ func TestWatcher_Run_share_goodbye(t *testing.T) {
 	}
 }
 
-// What a sweep for a caller found while one of a share went on is newer than what others say.
+// A live check that runs during a background sweep overrides the reports in that sweep.
 func TestWatcher_Run_share_meanwhile(t *testing.T) {
-	in(t, 500, func(s *scene) {
-		mine, outside := s.long()
+	withCluster(t, 500, func(s *scene) {
+		mine, outside := s.resetReports()
 		n := outside[5]
-		s.set(mine[0], blackHole) // so that a sweep takes as long as a ping
-		s.asks(&prober{})
-		s.live(2 * time.Second)
+		s.setReplies(mine[0], blackHole) // so that a sweep takes as long as a ping
+		s.useProber(&prober{})
+		s.runFor(2 * time.Second)
 		time.AfterFunc(10*ms, func() {
-			s.set(n, refuses)
+			s.setReplies(n, refuses)
 			s.want("for the caller", s.w.Some(12, []string{n.Name}, 0).Nodes[0].Verdict, awa.Offline)
 		})
-		s.want("in the background", s.live(2 * time.Second).Nodes[n.ID-1].Verdict, awa.Offline)
+		s.want("in the background", s.runFor(2 * time.Second).Nodes[n.ID-1].Verdict, awa.Offline)
 	})
 }
 
-// An agent that misses no node says so at all times. Others take a nil Sees for an agent that has not looked yet.
+// An agent that misses no node always reports an empty Sees. A nil Sees would mean that it has not swept yet.
 func TestWatcher_Rumors_healthy(t *testing.T) {
-	in(t, 2000, func(s *scene) {
-		mine, outside := s.long()
-		s.miss(mine[:1], outside[:1])
-		s.set(outside[0], answers.in(200*ms)) // so each sweep lasts beyond its first pings
+	withCluster(t, 2000, func(s *scene) {
+		mine, outside := s.resetReports()
+		s.reportMissing(mine[:1], outside[:1])
+		s.setReplies(outside[0], answers.delayed(200*ms)) // so each sweep lasts beyond its first pings
 		w := s.watcher()
 		for at := time.Second; at < 6*time.Second; at += 50 * ms {
 			time.AfterFunc(at, func() {
@@ -201,6 +202,6 @@ func TestWatcher_Rumors_healthy(t *testing.T) {
 				}
 			})
 		}
-		s.live(6 * time.Second)
+		s.runFor(6 * time.Second)
 	})
 }

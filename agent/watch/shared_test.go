@@ -8,8 +8,8 @@ import (
 	"are-we-alive/pkg/awa"
 )
 
-// together calls f n times at once.
-func together(n int, f func(i int)) {
+// concurrently calls f n times at once.
+func concurrently(n int, f func(i int)) {
 	var all sync.WaitGroup
 	for i := range n {
 		all.Go(func() { f(i) })
@@ -17,12 +17,11 @@ func together(n int, f func(i int)) {
 	all.Wait()
 }
 
-// Callers share a sweep if they know the same list and can wait for about as long. However they choose their times, few
-// sweeps are under way at once.
+// Callers share a sweep if they have the same list and similar time limits. Many different limits cause only a few sweeps.
 func TestWatcher_Shared(t *testing.T) {
 	for name, c := range map[string]struct {
 		callers, states int
-		within, step    time.Duration // of the first caller, and from each to the next
+		within, step    time.Duration // the first caller's time limit, and the increase for each further caller
 		sweeps          int
 	}{
 		"a thousand":                    {1000, 1, 0, 0, 1},
@@ -33,13 +32,13 @@ func TestWatcher_Shared(t *testing.T) {
 		"not quite":                     {2, 1, 0, 9900 * ms, 2},
 		"each another time":             {64, 1, 3 * time.Second, 100 * ms, 9},
 	} {
-		run(t, name, 3, func(s *scene) {
-			s.setAll(s.list, answers.in(100*ms))
-			together(c.callers, func(i int) {
+		runCase(t, name, 3, func(s *scene) {
+			s.setAllReplies(s.list, answers.delayed(100*ms))
+			concurrently(c.callers, func(i int) {
 				l := s.watcher().Shared(uint64(i%c.states), c.within+time.Duration(i)*c.step)
 				s.want("began", l.At, s.began)
 				s.want("took", l.Took, 100*ms)
-				s.want("online", online(l.Nodes), 3)
+				s.want("online", countOnline(l.Nodes), 3)
 			})
 			s.want("sweeps", s.pings(s.list[0]), c.sweeps)
 			s.want("a later caller's sweep began after", s.w.Shared(0, c.within).At.Sub(s.began), 100*ms)
@@ -47,13 +46,13 @@ func TestWatcher_Shared(t *testing.T) {
 	}
 }
 
-// A caller who can't wait gets what was found out by then, with second opinions.
+// A caller with a time limit gets the results known by then, with second opinions.
 func TestWatcher_Shared_within(t *testing.T) {
 	for within, want := range map[time.Duration]int{
 		ms: 1, 99 * ms: 1, 1200 * ms: 101, 1700 * ms: 101, 2700 * ms: 201, 3000 * ms: 201, 3700 * ms: 301, 20 * time.Second: 500,
 	} {
-		run(t, within, 500, func(s *scene) {
-			s.setAll(s.list[1:], blackHole)
+		runCase(t, within, 500, func(s *scene) {
+			s.setAllReplies(s.list[1:], blackHole)
 			s.cfg.Prober, s.cfg.InFlight, s.cfg.MaxOpen = &prober{}, 100, 100
 			judged := 0
 			for _, st := range s.watcher().Shared(1, within).Nodes {

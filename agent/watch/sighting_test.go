@@ -8,16 +8,16 @@ import (
 	"are-we-alive/pkg/awa"
 )
 
-// A sweep that began before another and ends after it has the older news. It does not forget a node added meanwhile.
+// A slow sweep doesn't overwrite the results of a sweep that began later, or forget a node that was added meanwhile.
 func TestWatcher_Sweep_older_news_do_not_count(t *testing.T) {
-	in(t, 3, func(s *scene) {
+	withCluster(t, 3, func(s *scene) {
 		all := s.list
 		s.list = all[:2]
-		s.set(all[1], blackHole)
+		s.setReplies(all[1], blackHole)
 		time.AfterFunc(900*ms, func() {
-			s.set(all[1], answers)
+			s.setReplies(all[1], answers)
 			s.list = all
-			s.want("online in the newer sweep", online(s.sweep()), 3)
+			s.want("online in the newer sweep", countOnline(s.sweep()), 3)
 		})
 		st := s.sweep()[1]
 		s.want("in the older sweep", st.Verdict, awa.Offline)
@@ -29,15 +29,15 @@ func TestWatcher_Sweep_older_news_do_not_count(t *testing.T) {
 	})
 }
 
-// Each change is logged once. More than ten of one kind are one line, with their number.
+// Each change is logged once. More than ten changes of one kind become one line with a count.
 func TestWatcher_Sweep_log(t *testing.T) {
-	in(t, 40, func(s *scene) {
+	withCluster(t, 40, func(s *scene) {
 		logs := func(nodes []awa.Node, r reply, lines int, end string) {
 			s.Helper()
-			s.setAll(nodes, r)
+			s.setAllReplies(nodes, r)
 			s.sweep()
 			s.wantLog(lines, end+"\n")
-			pass(5 * time.Second)
+			advance(5 * time.Second)
 		}
 		const other = "another agent answers there: n1 of this cluster"
 		const refused = `stage=connect error="connection refused" why="` + down + `"`
@@ -57,21 +57,21 @@ func TestWatcher_Sweep_log(t *testing.T) {
 }
 
 func TestWatcher_Seen(t *testing.T) {
-	in(t, 2, func(s *scene) {
+	withCluster(t, 2, func(s *scene) {
 		s.list[1].UID = ""
 		s.want("seen before any sweep", s.remembers(s.list[0]), false)
 		sees := func(r reply, want watch.Seen) {
 			s.Helper()
-			s.set(s.list[0], r)
+			s.setReplies(s.list[0], r)
 			s.sweep()
-			pass(5 * time.Second) // in which nobody looks
+			advance(5 * time.Second) // time without a sweep doesn't count
 			got, _ := s.w.Seen(s.list[0])
 			s.want("seen", got, want)
 		}
 		sees(refuses, watch.Seen{})
 		sees(refuses, watch.Seen{For: 5 * time.Second})
 		sees(answers, watch.Seen{Online: true})
-		sees(answers.in(ms), watch.Seen{Online: true, RTT: time.Millisecond, For: 5001 * ms})
+		sees(answers.delayed(ms), watch.Seen{Online: true, RTT: time.Millisecond, For: 5001 * ms})
 		sees(refuses, watch.Seen{RTT: time.Millisecond})
 		s.want("seen without a uid", s.remembers(s.list[1]), false)
 	})

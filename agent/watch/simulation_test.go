@@ -21,47 +21,48 @@ import (
 	"are-we-alive/pkg/awa"
 )
 
-// Simulations run the watchers of a cluster, as they are, on a network in memory and a
-// simulated clock. AWA_TEST_AGENTS are the numbers of agents, by comma: `make simulation`.
-// Where that is more than memory has room for, AWA_TEST_WATCHERS of them are whole, and models
-// stand in for the others. AWA_TEST_LOSS is for how long attempts are lost, AWA_TEST_ONLY a part of
-// the name of what is to happen.
+// Simulations run a cluster of real Watchers on an in-memory network and a simulated clock (`make simulation`).
+//
+//   - AWA_TEST_AGENTS is a comma-separated list of cluster sizes.
+//   - AWA_TEST_WATCHERS is how many agents are real, if memory is too small for all. Models stand in for the rest.
+//   - AWA_TEST_LOSS is how long the packet loss lasts.
+//   - AWA_TEST_ONLY selects the simulations whose names contain it.
 
-// world is that network.
+// world is the simulated network.
 type world struct {
-	list    []awa.Node
-	agents  []*member
-	whole   int                       // of them, the first ones
-	indices map[string]int            // by address
-	cut     atomic.Pointer[time.Time] // when agents came to different sides; nil before
-	loss    float64                   // of one attempt
-	wrong   atomic.Int64              // verdicts of agents that are alive and connected
+	list     []awa.Node
+	agents   []*member
+	watchers int                       // how many agents are real; they come first
+	indices  map[string]int            // by address
+	cut      atomic.Pointer[time.Time] // when the network was partitioned; nil before that
+	loss     float64                   // the probability that an attempt is lost
+	wrong    atomic.Int64              // offline verdicts on agents that are alive and connected
 }
 
 // member is one agent.
 type member struct {
 	*world
-	i        int
-	watcher  *watch.Watcher // nil of a model
-	model    model          // what it would miss and hear, also of a whole one
-	dead     atomic.Bool
-	turned   atomic.Pointer[time.Time] // when it died or came back last; nil before
-	unsteady atomic.Bool               // others may not know yet that it is back
-	side     atomic.Int64              // agents on different sides don't reach each other
+	i         int
+	watcher   *watch.Watcher // nil for a model
+	model     model          // what it would miss and hear; real agents have one too
+	dead      atomic.Bool
+	changedAt atomic.Pointer[time.Time] // when it last died or returned; nil if never
+	unsteady  atomic.Bool               // others may not know yet that it is back
+	side      atomic.Int64              // agents on different sides don't reach each other
 
 	mu      sync.Mutex
-	away    map[uint64]time.Time // what it knows to be away, and since when
+	away    map[uint64]time.Time // the nodes that it sees as away, and since when
 	fastest float64              // pings a second, over a sweep and the pause after it
 	swept   time.Time            // when the last sweep began
 	pinged  int                  // nodes, in that sweep
 }
 
-// newWorld makes n agents, the first whole of which are not models.
-func newWorld(n, whole int) *world {
-	w := &world{list: nodes(n), whole: whole, indices: map[string]int{}}
+// newWorld returns a world of n agents. The first watchers of them are real, and the rest are models.
+func newWorld(n, watchers int) *world {
+	w := &world{list: nodes(n), watchers: watchers, indices: map[string]int{}}
 	for i, node := range w.list {
 		w.indices[node.Addr()] = i
-		w.agents = append(w.agents, w.newMember(i, i >= whole))
+		w.agents = append(w.agents, w.newMember(i, i >= watchers))
 	}
 	return w
 }
@@ -72,8 +73,8 @@ func (w *world) newMember(i int, model bool) *member {
 	if model {
 		return m
 	}
-	cfg := alone()
-	cfg.Pinger, cfg.Prober, cfg.Self, cfg.Swept, cfg.Watch = m, m, m.self, m.note, every()
+	cfg := baseConfig()
+	cfg.Pinger, cfg.Prober, cfg.Self, cfg.Swept, cfg.Watch = m, m, m.self, m.recordSweep, sweepInterval()
 	cfg.Nodes = func() []awa.Node { return w.list }
 	m.watcher = watch.New(cfg)
 	return m
@@ -81,7 +82,7 @@ func (w *world) newMember(i int, model bool) *member {
 
 func (m *member) self() awa.Self {
 	s := selfOf(m.list[m.i])
-	says := m.says
+	says := m.modelRumors
 	if m.watcher != nil {
 		says = m.watcher.Rumors
 	}
@@ -90,22 +91,21 @@ func (m *member) self() awa.Self {
 	return s
 }
 
-// model stands in for a watcher: it says what one would, and does so without a ping. What it misses
-// of its share, and what it heard of others, follows from when it would have asked. What it would have
-// pinged for a rumor it has from a whole watcher.
+// model stands in for a Watcher, and gives the same ping answers without pinging. It computes the nodes that it misses and
+// hears of from the times at which it would have swept. It copies the results of extra pings from a real Watcher.
 type model struct {
 	phase time.Duration // of its sweeps
 	share func() []*member
 
 	mu     sync.Mutex
-	began  time.Time // the sweep that rumors are of
+	began  time.Time // the start of the sweep that produced rumors
 	rumors watch.Rumors
 }
 
 const (
 	// modelEvery is the time between two sweeps that make all extra pings.
 	modelEvery = 3000 * time.Millisecond
-	// modelFirst is what the first pings of a sweep take when a node is silent: then others learn of it.
+	// modelFirst is how long a sweep's first pings take if a node is silent. Other agents learn of the node after that.
 	modelFirst = awa.DefaultPingTimeout
 )
 
@@ -121,14 +121,14 @@ func (m *member) newModel() model {
 	})}
 }
 
-// sweep is when the last sweep of a model began before a moment.
-func (o *model) sweep(before time.Time) time.Time {
+// lastSweep returns when the model's last sweep before a given time began.
+func (o *model) lastSweep(before time.Time) time.Time {
 	return before.Add(-o.phase).Truncate(modelEvery).Add(o.phase)
 }
 
-// missed are the nodes of its share that a model has found away by a moment.
+// missed returns the nodes in a model's share that it has found missing by a given time.
 func (m *member) missed(by time.Time) []uint64 {
-	ids, looked := []uint64{}, m.model.sweep(by.Add(-modelFirst))
+	ids, looked := []uint64{}, m.model.lastSweep(by.Add(-modelFirst))
 	for _, other := range m.model.share() {
 		if !m.reached(other, looked) {
 			ids = append(ids, m.list[other.i].ID)
@@ -137,13 +137,14 @@ func (m *member) missed(by time.Time) []uint64 {
 	return ids
 }
 
-// heard are the nodes that two of the agents miss which a model has asked at a moment.
+// heard returns the nodes that are missed by at least two of the agents that a model pings at a given time.
 func (m *member) heard(at time.Time) awa.IDSet {
 	misses, many := make([]int, len(m.list)+1), 0
 	ask := func(other *member) {
 		if m.reached(other, at) {
 			for _, id := range other.missed(at) {
-				if misses[id]++; misses[id] == 2 {
+				misses[id]++
+				if misses[id] == 2 {
 					many++
 				}
 			}
@@ -167,21 +168,21 @@ func (m *member) heard(at time.Time) awa.IDSet {
 	})
 }
 
-// says is what a model answers.
-func (m *member) says() watch.Rumors {
+// modelRumors returns the rumors in a model's ping answer.
+func (m *member) modelRumors() watch.Rumors {
 	o, now := &m.model, time.Now()
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	if began := o.sweep(now.Add(-modelFirst)); !began.Equal(o.began) {
+	if began := o.lastSweep(now.Add(-modelFirst)); !began.Equal(o.began) {
 		o.began, o.rumors = began, watch.Rumors{Sees: m.missed(now)}
 		if len(o.rumors.Sees) > 0 {
 			o.rumors.Hears = m.heard(began)
 		}
 	}
 	r := o.rumors
-	if whole := m.like(); whole != nil {
-		share := awa.WatchShareOf(m.list[whole.i].UID, len(m.list))
-		for _, id := range whole.watcher.Rumors().Sees {
+	if original := m.original(); original != nil {
+		share := awa.WatchShareOf(m.list[original.i].UID, len(m.list))
+		for _, id := range original.watcher.Rumors().Sees {
 			if !share.Has(id) && !slices.Contains(r.Sees, id) {
 				r.Sees = append(slices.Clip(r.Sees), id)
 			}
@@ -191,33 +192,33 @@ func (m *member) says() watch.Rumors {
 	return r
 }
 
-// reached reports whether another agent was there for this one at a moment.
+// reached reports whether this agent could reach another one at a given time.
 func (m *member) reached(other *member, at time.Time) bool {
-	dead, turned, cut := other.dead.Load(), other.turned.Load(), m.cut.Load()
+	dead, turned, cut := other.dead.Load(), other.changedAt.Load(), m.cut.Load()
 	if turned != nil && turned.After(at) {
 		dead = !dead
 	}
 	return !dead && (cut == nil || cut.After(at) || other.side.Load() == m.side.Load())
 }
 
-// like returns the whole watcher that a model is like, nil when none is on its side.
-func (m *member) like() *member {
-	for i := range min(m.whole, 20) {
-		if like := m.agents[(m.i+i)%m.whole]; m.reaches(like) {
+// original returns the real agent that a model copies, or nil if none is on its side of the partition.
+func (m *member) original() *member {
+	for i := range min(m.watchers, 20) {
+		if like := m.agents[(m.i+i)%m.watchers]; m.reaches(like) {
 			return like
 		}
 	}
 	return nil
 }
 
-// die has an agent die, or come back.
-func (m *member) die(dead bool) {
+// setDead kills an agent, or brings it back.
+func (m *member) setDead(dead bool) {
 	now := time.Now()
-	m.turned.Store(&now)
+	m.changedAt.Store(&now)
 	m.dead.Store(dead)
 }
 
-// opinions are those of a model: it pings for as long as it may.
+// opinions returns a model's second opinions. If a node is silent, that takes the whole time limit.
 func (m *member) opinions(ctx context.Context, ids []uint64, within time.Duration) (all []awa.Opinion) {
 	for _, id := range ids {
 		o := awa.Opinion{ID: id, Verdict: awa.Online, RTT: time.Millisecond}
@@ -232,7 +233,7 @@ func (m *member) opinions(ctx context.Context, ids []uint64, within time.Duratio
 	return all
 }
 
-func (m *member) note(l watch.Result) {
+func (m *member) recordSweep(l watch.Result) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	now := time.Now()
@@ -240,7 +241,7 @@ func (m *member) note(l watch.Result) {
 		m.fastest = max(m.fastest, float64(m.pinged)/l.At.Sub(m.swept).Seconds())
 	}
 	m.swept, m.pinged = l.At, l.Pinged
-	if m.dead.Load() || m.unsteady.Load() { // then others are away for it
+	if m.dead.Load() || m.unsteady.Load() { // it would see healthy agents as away
 		return
 	}
 	for _, n := range l.Nodes {
@@ -257,15 +258,16 @@ func (m *member) note(l watch.Result) {
 	}
 }
 
-// reaches reports whether another agent is there for this one.
+// reaches reports whether this agent can reach another one now.
 func (m *member) reaches(other *member) bool {
 	return !other.dead.Load() && other.side.Load() == m.side.Load()
 }
 
-// reach returns the agent at an address, after the time of a ping if there is none.
+// reach returns the agent at an address. If the attempt gets no answer, it fails when ctx ends.
 func (m *member) reach(ctx context.Context, addr string) (*member, error) {
 	to := m.agents[m.indices[addr]]
-	if m.dead.Load() || !m.reaches(to) || m.loss > 0 && rand.Float64() < m.loss {
+	isLost := m.loss > 0 && rand.Float64() < m.loss
+	if m.dead.Load() || !m.reaches(to) || isLost {
 		<-ctx.Done()
 		return nil, &awa.PingError{Stage: awa.StageConnect, Err: ctx.Err()}
 	}
@@ -293,15 +295,13 @@ func (m *member) Probe(ctx context.Context, addr string, ids []uint64, within ti
 	return to.watcher.Probe(ctx, ids, within), nil
 }
 
-// start runs all agents, and returns what ends them.
+// start runs all agents, and returns a function that stops them.
 func (w *world) start(ctx context.Context) (stop func()) {
 	ctx, cancel := context.WithCancel(ctx)
 	var all sync.WaitGroup
-	for _, m := range w.agents[:w.whole] {
+	for _, m := range w.agents[:w.watchers] {
 		all.Go(func() {
-			switch { // they were not started together
-			case wait(ctx, rand.N(5*time.Second)) != nil:
-			default:
+			if wait(ctx, rand.N(5*time.Second)) == nil { // agents don't start together
 				m.watcher.Run(ctx)
 			}
 		})
@@ -309,9 +309,9 @@ func (w *world) start(ctx context.Context) (stop func()) {
 	return func() { cancel(); all.Wait() }
 }
 
-// knowing returns, sorted, how long after a moment each living agent that is not a model has known of all
-// nodes that it can't reach; an hour of those that don't know.
-func (w *world) knowing(since time.Time) []time.Duration {
+// detectionTimes returns how long each living real agent took to detect all the nodes that it can't reach, sorted. An
+// agent that has not detected them all counts as an hour.
+func (w *world) detectionTimes(since time.Time) []time.Duration {
 	var all []time.Duration
 	for _, m := range w.agents {
 		if m.watcher == nil || m.dead.Load() {
@@ -336,24 +336,24 @@ func (w *world) knowing(since time.Time) []time.Duration {
 	return all
 }
 
-// within returns the time within which a share of the agents knew.
-func within(all []time.Duration, share float64) time.Duration {
-	return all[min(int(float64(len(all))*share), len(all)-1)].Round(10 * time.Millisecond)
+// percentile returns the time within which a fraction of the agents had detected the fault.
+func percentile(all []time.Duration, fraction float64) time.Duration {
+	return all[min(int(float64(len(all))*fraction), len(all)-1)].Round(10 * time.Millisecond)
 }
 
-// every is the time between two sweeps.
-func every() time.Duration {
+// sweepInterval is the time between two sweeps.
+func sweepInterval() time.Duration {
 	if d, err := time.ParseDuration(os.Getenv("AWA_TEST_WATCH")); err == nil {
 		return d
 	}
 	return awa.DefaultWatch
 }
 
-// settle is how long all agents have swept before something happens.
-func settle() time.Duration { return 3 * every() }
+// warmUp is how long the agents run before the fault.
+func warmUp() time.Duration { return 3 * sweepInterval() }
 
-// promised is within which time 99.9 % of the agents know, with the default pause between sweeps.
-func promised() time.Duration { return 12 * every() / 5 }
+// maxDetectionTime is the time within which 99.9 % of the agents must detect a fault.
+func maxDetectionTime() time.Duration { return 12 * sweepInterval() / 5 }
 
 // simulation is something that happens to n agents.
 type simulation struct {
@@ -365,30 +365,30 @@ type simulation struct {
 }
 
 func simulations(n int) []simulation {
-	seen := 5 * every() // for so long they have to notice
+	seen := 5 * sweepInterval() // how long the agents get to detect the fault
 	die := func(dead int) func(*world) {
 		return func(w *world) {
 			for _, i := range rand.Perm(n)[:dead] {
-				w.agents[i].die(true)
+				w.agents[i].setDead(true)
 			}
 		}
 	}
 	return []simulation{
-		{"1 death", 0, die(1), promised(), seen},
-		{"40 deaths", 0, die(40), promised(), seen},
-		{"half of all die", 0, die(n / 2), promised(), seen},
+		{"1 death", 0, die(1), maxDetectionTime(), seen},
+		{"40 deaths", 0, die(40), maxDetectionTime(), seen},
+		{"half of all die", 0, die(n / 2), maxDetectionTime(), seen},
 		{"cut in halves", 0, func(w *world) {
 			now := time.Now()
 			w.cut.Store(&now)
 			for _, i := range rand.Perm(n)[:n/2] {
 				w.agents[i].side.Store(1)
 			}
-		}, promised(), seen},
+		}, maxDetectionTime(), seen},
 		{"a node flaps", 0, func(w *world) {
 			w.agents[0].unsteady.Store(true)
 			for range 10 {
-				pass(7 * time.Second)
-				w.agents[0].die(!w.agents[0].dead.Load())
+				advance(7 * time.Second)
+				w.agents[0].setDead(!w.agents[0].dead.Load())
 			}
 		}, 0, seen},
 		{"one attempt in a hundred is lost", 0.01, nil, 0, lossLasts()},
@@ -403,8 +403,8 @@ func lossLasts() time.Duration {
 	return 3 * time.Minute
 }
 
-// TestSimulation has things happen to clusters of some sizes. What no agent may ever say is
-// that a node is offline which it can reach, and none may ping more than 50 nodes a second.
+// TestSimulation injects faults into clusters of several sizes. No agent may report a node offline that it can reach, or
+// ping more than 50 nodes a second.
 func TestSimulation(t *testing.T) {
 	fmt.Printf("%-8s%-36s%8s%8s%8s%8s%10s\n", "agents", "what happens", "half", "99 %", "99.9 %", "all", "pings/s")
 	for text := range strings.SplitSeq(os.Getenv("AWA_TEST_AGENTS"), ",") {
@@ -412,7 +412,7 @@ func TestSimulation(t *testing.T) {
 		if err != nil {
 			t.Fatalf("AWA_TEST_AGENTS: %v", err)
 		}
-		whole, err := strconv.Atoi(cmp.Or(os.Getenv("AWA_TEST_WATCHERS"), text))
+		watchers, err := strconv.Atoi(cmp.Or(os.Getenv("AWA_TEST_WATCHERS"), text))
 		if err != nil {
 			t.Fatalf("AWA_TEST_WATCHERS: %v", err)
 		}
@@ -421,22 +421,22 @@ func TestSimulation(t *testing.T) {
 				continue
 			}
 			t.Run(fmt.Sprintf("%d agents, %s", n, s.name), func(t *testing.T) {
-				synctest.Test(t, func(t *testing.T) { s.run(t, n, whole) })
+				synctest.Test(t, func(t *testing.T) { s.run(t, n, watchers) })
 			})
 		}
 	}
 }
 
-func (s simulation) run(t *testing.T, n, whole int) {
-	w := newWorld(n, whole)
+func (s simulation) run(t *testing.T, n, watchers int) {
+	w := newWorld(n, watchers)
 	w.loss = s.loss
 	stop := w.start(t.Context())
-	pass(settle())
+	advance(warmUp())
 	began := time.Now()
 	if s.happens != nil {
 		s.happens(w)
 	}
-	pass(s.lasts)
+	advance(s.lasts)
 	stop()
 	fastest := 0.0
 	for _, m := range w.agents {
@@ -444,11 +444,11 @@ func (s simulation) run(t *testing.T, n, whole int) {
 	}
 	line := fmt.Sprintf("%-8d%-36s", n, s.name)
 	if s.most > 0 {
-		known := w.knowing(began)
+		known := w.detectionTimes(began)
 		for _, share := range []float64{0.5, 0.99, 0.999, 1} {
-			line += fmt.Sprintf("%8.1f", within(known, share).Seconds())
+			line += fmt.Sprintf("%8.1f", percentile(known, share).Seconds())
 		}
-		if got := within(known, 0.999); got > s.most {
+		if got := percentile(known, 0.999); got > s.most {
 			t.Errorf("99.9 %% of the agents know after %v, not within %v", got, s.most)
 		}
 	} else {

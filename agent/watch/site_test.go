@@ -65,7 +65,7 @@ func newSite(t *testing.T, agents int) *site {
 	}
 	t.Cleanup(func() {
 		for _, a := range s.running() {
-			a.die()
+			a.kill()
 		}
 	})
 	return s
@@ -91,13 +91,13 @@ func (s *site) running() []*siteAgent {
 	return slices.DeleteFunc(slices.Clone(s.agents), func(a *siteAgent) bool { return a.alive() == nil })
 }
 
-func (s *site) become(state hostState) {
+func (s *site) setHostState(state hostState) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.state = state
 }
 
-func (s *site) happened(events []awa.Event) {
+func (s *site) recordEvents(events []awa.Event) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, e := range events {
@@ -132,10 +132,10 @@ func (a *siteAgent) self() awa.Self {
 // install makes a new Watcher for the agent, which answers but doesn't sweep yet.
 func (a *siteAgent) install() {
 	life, cancel := context.WithCancel(a.site.Context())
-	cfg := alone()
+	cfg := baseConfig()
 	cfg.Pinger, cfg.Prober, cfg.Nodes, cfg.Self = a, a, a.site.list, a.self
 	cfg.Agentless = probe.NewTable(life, probe.Config{Connect: a.connect, Echo: a.echo})
-	cfg.Events = a.site.happened
+	cfg.Events = a.site.recordEvents
 	cfg.Swept = func(r watch.Result) { a.swept(r.Nodes[len(r.Nodes)-1]) }
 	a.stop = cancel
 	a.site.mu.Lock()
@@ -155,8 +155,8 @@ func (a *siteAgent) run() {
 	}
 }
 
-// die makes the agent silent.
-func (a *siteAgent) die() {
+// kill makes the agent silent.
+func (a *siteAgent) kill() {
 	a.stop()
 	a.site.mu.Lock()
 	defer a.site.mu.Unlock()

@@ -13,7 +13,7 @@ import (
 
 const ms = time.Millisecond
 
-// The ping of one node: what it does with each attempt, and what must come of it.
+// Each case gives one node's replies to the two attempts of a ping, and the expected status and timing.
 func TestWatcher_Sweep(t *testing.T) {
 	const (
 		refused  = "offline connect: connection refused"
@@ -34,18 +34,19 @@ func TestWatcher_Sweep(t *testing.T) {
 		took, rtt, second time.Duration // in ms; the last is when the second attempt begins
 	}{
 		"an answer":                           {[]reply{answers}, "online", 0, 0, none},
-		"an answer when the permit ends":      {[]reply{answers.in(50 * ms)}, "online", 50, 50, none},
-		"a slow answer":                       {[]reply{answers.in(299 * ms)}, "online", 299, 299, none},
-		"an answer at the last moment":        {[]reply{answers.in(999 * ms)}, "online", 999, 999, 300},
-		"a lost SYN":                          {[]reply{blackHole, answers.in(10 * ms)}, "online", 310, 10, 300},
-		"the first answers after all":         {[]reply{answers.in(500 * ms), silent}, "online", 500, 500, 300},
-		"the second fails, the first answers": {[]reply{answers.in(500 * ms), refuses}, "online", 500, 500, 300},
-		"the first fails beside the second":   {[]reply{reset.in(400 * ms), answers.in(150 * ms)}, "online", 450, 150, 300},
+		"an answer when the permit ends":      {[]reply{answers.delayed(50 * ms)}, "online", 50, 50, none},
+		"a slow answer":                       {[]reply{answers.delayed(299 * ms)}, "online", 299, 299, none},
+		"an answer at the last moment":        {[]reply{answers.delayed(999 * ms)}, "online", 999, 999, 300},
+		"a lost SYN":                          {[]reply{blackHole, answers.delayed(10 * ms)}, "online", 310, 10, 300},
+		"the first answers after all":         {[]reply{answers.delayed(500 * ms), silent}, "online", 500, 500, 300},
+		"the second fails, the first answers": {[]reply{answers.delayed(500 * ms), refuses}, "online", 500, 500, 300},
+		"the first fails beside the second": {[]reply{reset.delayed(400 * ms), answers.delayed(150 * ms)},
+			"online", 450, 150, 300},
 
 		"black hole":                {[]reply{blackHole}, noAnswer, 1000, 0, 300},
 		"connects but says nothing": {[]reply{blackHole, silent}, noReply, 1000, 0, 300},
-		"refused":                   {[]reply{refuses.in(ms)}, refused, 1, 0, none},
-		"refused late":              {[]reply{refuses.in(400 * ms), blackHole}, refused, 1000, 0, 300},
+		"refused":                   {[]reply{refuses.delayed(ms)}, refused, 1, 0, none},
+		"refused late":              {[]reply{refuses.delayed(400 * ms), blackHole}, refused, 1000, 0, 300},
 		"silence, then refused":     {[]reply{blackHole, refuses}, refused, 1000, 0, 300},
 		"silence, then a reset":     {[]reply{silent, reset}, broken, 1000, 0, 300},
 		"a silent name server":      {[]reply{nameServer}, "offline resolve: name server 10.0.0.53: no answer", 1000, 0, 300},
@@ -56,11 +57,13 @@ func TestWatcher_Sweep(t *testing.T) {
 
 		"a kept connection, and the cable is pulled": {[]reply{silent, blackHole}, noAnswer, 1000, 0, 300},
 		"a kept connection, and the agent hangs":     {[]reply{silent, silentTLS}, noReply, 1000, 0, 300},
-		"a dead kept connection":                     {[]reply{reset.in(10 * ms), answers.in(5 * ms)}, "online", 15, 5, 10},
-		"a dead kept connection, then silence":       {[]reply{reset.in(10 * ms), silent}, noReply, 1000, 0, 10},
-		"a dead kept connection, then no new one":    {[]reply{reset.in(10 * ms), blackHole}, noAnswer, 1000, 0, 10},
-		"a dead kept connection, then refused":       {[]reply{reset.in(10 * ms), refuses}, refused, 10, 0, 10},
-		"a dead kept connection, second slow":        {[]reply{reset.in(100 * ms), answers.in(400 * ms)}, "online", 500, 400, 100},
+		"a dead kept connection": {[]reply{reset.delayed(10 * ms), answers.delayed(5 * ms)},
+			"online", 15, 5, 10},
+		"a dead kept connection, then silence":    {[]reply{reset.delayed(10 * ms), silent}, noReply, 1000, 0, 10},
+		"a dead kept connection, then no new one": {[]reply{reset.delayed(10 * ms), blackHole}, noAnswer, 1000, 0, 10},
+		"a dead kept connection, then refused":    {[]reply{reset.delayed(10 * ms), refuses}, refused, 10, 0, 10},
+		"a dead kept connection, second slow": {[]reply{reset.delayed(100 * ms), answers.delayed(400 * ms)},
+			"online", 500, 400, 100},
 
 		"two failures of one stage": {[]reply{{err: errors.New("odd")}, reset}, broken, 0, 0, 0},
 		"an error without a stage":  {[]reply{{err: errors.New("odd")}}, "offline reply: odd", 0, 0, 0},
@@ -72,10 +75,10 @@ func TestWatcher_Sweep(t *testing.T) {
 		"TLS that breaks off":       {[]reply{brokenTLS, answers}, "online", 0, 0, 0},
 		"an agent ends during TLS":  {[]reply{brokenTLS, refuses}, refused, 0, 0, 0},
 	} {
-		run(t, name, 1, func(s *scene) {
-			s.set(s.list[0], c.replies...)
+		runCase(t, name, 1, func(s *scene) {
+			s.setReplies(s.list[0], c.replies...)
 			st := s.sweep()[0]
-			s.want("status", verdict(st), c.want)
+			s.want("status", statusText(st), c.want)
 			s.want("took", s.now(), c.took*ms)
 			s.want("rtt", st.RTT, c.rtt*ms)
 			s.want("it has the answer", st.Self != nil, c.want == "online")
@@ -88,18 +91,18 @@ func TestWatcher_Sweep(t *testing.T) {
 	}
 }
 
-// A second attempt counts until it has ended, also when the first one failed meanwhile.
+// A second attempt counts toward MaxSecond until it ends, even if the first attempt has failed meanwhile.
 func TestWatcher_Sweep_second_attempts(t *testing.T) {
-	in(t, 2, func(s *scene) {
-		s.set(s.list[0], refuses.in(400*ms), refuses.in(310*ms)) // until 610 ms
-		s.set(s.list[1], blackHole)
+	withCluster(t, 2, func(s *scene) {
+		s.setReplies(s.list[0], refuses.delayed(400*ms), refuses.delayed(310*ms)) // until 610 ms
+		s.setReplies(s.list[1], blackHole)
 		s.cfg.InFlight, s.cfg.MaxSecond = 1, 1
 		s.sweep()
 		s.want("the next second attempt", s.attempts[s.list[1].Addr()][1].at, 650*ms)
 	})
 }
 
-// Dead nodes cost the time of one ping, and little more when there are many.
+// A sweep with dead nodes takes one ping timeout, and only a little longer if there are many.
 func TestWatcher_Sweep_black_holes(t *testing.T) {
 	every3rd := func(i int) bool { return i%10 < 3 }
 	for name, c := range map[string]struct {
@@ -112,10 +115,10 @@ func TestWatcher_Sweep_black_holes(t *testing.T) {
 		"the first 300 of 1000": {1000, func(i int) bool { return i < 300 }, 1100 * ms},
 		"1000 of 1000":          {1000, func(int) bool { return true }, 1110 * ms},
 	} {
-		run(t, name, c.nodes, func(s *scene) {
+		runCase(t, name, c.nodes, func(s *scene) {
 			for i, n := range s.list {
 				if c.dead(i) {
-					s.set(n, blackHole)
+					s.setReplies(n, blackHole)
 				}
 			}
 			all := s.sweep()
@@ -127,18 +130,17 @@ func TestWatcher_Sweep_black_holes(t *testing.T) {
 	}
 }
 
-// All that can coincide does: answers, failures, the permit's end, the second
-// attempt and the ping's end fall on the same moments, in concurrent sweeps.
+// Concurrent sweeps give consistent results if answers, failures, permit expiry, second attempts and timeouts coincide.
 func TestWatcher_Sweep_coincidences(t *testing.T) {
 	at := []time.Duration{0, 50 * ms, 100 * ms, 300 * ms, 350 * ms, time.Second}
 	kinds := []reply{answers, refuses, blackHole, reset}
-	pick := func() reply { return kinds[rand.IntN(len(kinds))].in(at[rand.IntN(len(at))]) }
-	in(t, 1000, func(s *scene) {
+	pick := func() reply { return kinds[rand.IntN(len(kinds))].delayed(at[rand.IntN(len(at))]) }
+	withCluster(t, 1000, func(s *scene) {
 		for _, n := range s.list {
-			s.set(n, pick(), pick(), pick(), pick(), pick())
+			s.setReplies(n, pick(), pick(), pick(), pick(), pick())
 		}
 		s.cfg.InFlight = 16
-		together(3, func(int) {
+		concurrently(3, func(int) {
 			for i, st := range s.sweep() {
 				up := st.Verdict == awa.Online
 				if st.Node.ID != s.list[i].ID || st.Verdict == "" || up != (st.Self != nil) || up != (st.Error == "") {
@@ -152,8 +154,8 @@ func TestWatcher_Sweep_coincidences(t *testing.T) {
 func TestWatcher_Sweep_cut_short(t *testing.T) {
 	const unjudged = "unjudged : no time was left for it"
 	for name, deadline := range map[string]time.Duration{"cancelled": time.Hour, "deadline": 100 * ms, "before it began": 0} {
-		run(t, name, 50, func(s *scene) {
-			s.setAll(s.list[1:], blackHole)
+		runCase(t, name, 50, func(s *scene) {
+			s.setAllReplies(s.list[1:], blackHole)
 			s.cfg.InFlight = 4
 			ctx, cancel := context.WithTimeout(s.Context(), deadline)
 			time.AfterFunc(101*ms, cancel)
@@ -162,7 +164,7 @@ func TestWatcher_Sweep_cut_short(t *testing.T) {
 			s.want("nodes were pinged", s.pings(s.list...) > 0, deadline > 0)
 			s.want("the first is online", all[0].Verdict == awa.Online, deadline > 0)
 			for i, st := range all[1:] {
-				if st.Node.ID != s.list[i+1].ID || verdict(st) != unjudged || !st.Since.IsZero() {
+				if st.Node.ID != s.list[i+1].ID || statusText(st) != unjudged || !st.Since.IsZero() {
 					s.Fatalf("a node that nothing was learned of: %+v", st)
 				}
 			}
@@ -171,13 +173,13 @@ func TestWatcher_Sweep_cut_short(t *testing.T) {
 	}
 
 	// A Pinger may notice the caller's deadline just before the context does.
-	run(t, "a failure after the deadline", 1, func(s *scene) {
-		s.set(s.list[0], refuses)
-		s.want("status", verdict(s.watcher().Sweep(overdue{s.Context()})[0]), unjudged)
+	runCase(t, "a failure after the deadline", 1, func(s *scene) {
+		s.setReplies(s.list[0], refuses)
+		s.want("status", statusText(s.watcher().Sweep(overdue{s.Context()})[0]), unjudged)
 	})
 }
 
-// overdue is a context that should have ended, and has not yet.
+// overdue is a context whose deadline has passed, but which is not done yet.
 type overdue struct{ context.Context }
 
 func (overdue) Deadline() (time.Time, bool) { return time.Now().Add(-time.Minute), true }

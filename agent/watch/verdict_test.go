@@ -39,7 +39,7 @@ func TestWatcher_Sweep_who_answers(t *testing.T) {
 		"the original program, not ours": {uid, "c1", awa.Self{MacAddr: "x", Version: awa.VersionOriginal},
 			"the original program answers there"},
 	} {
-		run(t, name, 1, func(s *scene) {
+		runCase(t, name, 1, func(s *scene) {
 			s.list[0].UID, s.self.Cluster = c.uid, c.ours
 			s.answerAs(s.list[0], c.self)
 			heard, want := 0, "online, heard 1"
@@ -48,19 +48,19 @@ func TestWatcher_Sweep_who_answers(t *testing.T) {
 				want = "mismatch reply: " + c.want + ", heard 0"
 			}
 			st := s.sweep()[0]
-			s.want("status", fmt.Sprint(verdict(st), ", heard ", heard), want)
+			s.want("status", fmt.Sprint(statusText(st), ", heard ", heard), want)
 			s.want("answer", st.Self, &c.self)
-			s.want("attempts", s.pings(s.list...), 1) // another one would find the same
+			s.want("attempts", s.pings(s.list...), 1) // a second attempt would get the same answer
 		})
 	}
 }
 
-// Two entries with one address: the agent there is one of them.
+// If two nodes have the same address, the agent at that address makes only its own node online.
 func TestWatcher_Sweep_one_address_twice(t *testing.T) {
-	in(t, 2, func(s *scene) {
+	withCluster(t, 2, func(s *scene) {
 		s.list[1].Host = s.list[0].Host
 		all := s.sweep()
-		s.want("n1", verdict(all[0]), "online")
-		s.want("n2", verdict(all[1]), "mismatch reply: another agent answers there: n1 of this cluster")
+		s.want("n1", statusText(all[0]), "online")
+		s.want("n2", statusText(all[1]), "mismatch reply: another agent answers there: n1 of this cluster")
 	})
 }
