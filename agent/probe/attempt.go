@@ -13,8 +13,8 @@ const (
 	// widenAfter is the silence after which all ports are tried, the first one again. It is above the round trip to
 	// another continent, and differs from the second after which the kernel repeats a SYN.
 	widenAfter = 800 * time.Millisecond
-	// pingTime is how long an attempt waits for an answer to its ping.
-	pingTime = time.Second
+	// pingTimeout is how long an attempt waits for an answer to its ping.
+	pingTimeout = time.Second
 )
 
 // attempt tries the first port of a server, and the others only if that fails. It pings the server meanwhile.
@@ -22,9 +22,9 @@ type attempt struct {
 	cfg   Config
 	host  string
 	ports []awa.Port
-	// pinged and done are each called once, in any order. open is 0 unless a port answered.
-	pinged func(answered bool)
-	done   func(r Result, open awa.Port)
+	// onPinged and done are each called once, in any order. open is 0 unless a port answered.
+	onPinged func(answered bool)
+	done     func(r Result, open awa.Port)
 
 	ctx    context.Context
 	cancel context.CancelFunc
@@ -35,7 +35,7 @@ type attempt struct {
 	connecting int // connections under way
 	isPinging  bool
 	result     Result
-	open       awa.Port
+	openPort   awa.Port
 	isDone     bool
 }
 
@@ -64,7 +64,8 @@ func (a *attempt) connect(port awa.Port) {
 func (a *attempt) connected(port awa.Port, rtt time.Duration, err error) {
 	a.connecting--
 	if err == nil {
-		a.result, a.open = Result{RTT: rtt}, port
+		a.result = Result{RTT: rtt}
+		a.openPort = port
 		return
 	}
 	if a.result.Err == nil || errors.Is(err, awa.ErrShortage) {
@@ -89,10 +90,10 @@ func (a *attempt) widen(ports []awa.Port) {
 // ping pings the server. That continues after a port has answered. The caller holds mu.
 func (a *attempt) ping(life context.Context) {
 	a.isPinging = true
-	ctx, cancel := context.WithTimeout(life, pingTime)
+	ctx, cancel := context.WithTimeout(life, pingTimeout)
 	a.cfg.Echo(ctx, a.host, func(_ time.Duration, err error) {
 		cancel()
-		a.pinged(err == nil)
+		a.onPinged(err == nil)
 		a.update(func() {
 			a.isPinging = false
 			a.result.AnswersPing = err == nil
@@ -111,13 +112,13 @@ func (a *attempt) update(change func()) {
 	isSilent := awa.CauseOf(a.result.Err) == awa.CauseNoAnswer
 	awaitsPing := isSilent && a.isPinging
 	hasFailed := a.connecting == 0 && !awaitsPing
-	isDone := a.open != 0 || hasFailed
+	isDone := a.openPort != 0 || hasFailed
 	a.isDone = isDone
 	a.mu.Unlock()
 	if isDone {
 		a.timer.Stop()
 		a.cancel()
 		a.result.AnswersPing = a.result.AnswersPing && isSilent
-		a.done(a.result, a.open)
+		a.done(a.result, a.openPort)
 	}
 }

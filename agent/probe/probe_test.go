@@ -14,7 +14,7 @@ import (
 	"are-we-alive/pkg/awa"
 )
 
-// errSilent is the answer of a port or a ping that gives none.
+// errSilent makes a fake port or ping give no answer.
 var errSilent = errors.New("silent")
 
 // host is a fake server, and the probers that watch it.
@@ -64,8 +64,8 @@ func deliver(ctx context.Context, answer error) error {
 	return &awa.PingError{Stage: awa.StageConnect, Err: answer}
 }
 
-// answers sets what ping and the ports answer from now on.
-func (h *host) answers(ping error, ports ...error) {
+// setAnswers sets what ping and the ports answer from now on.
+func (h *host) setAnswers(ping error, ports ...error) {
 	synctest.Wait()
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -83,8 +83,8 @@ func (h *host) probe(within time.Duration) probe.Result {
 	return <-result
 }
 
-// after lets time pass and probes the host. It compares the result, and the ports that were tried since the last call.
-func (h *host) after(pause time.Duration, want string) {
+// wantAfter waits and probes the host. It compares the result, and the ports that were tried since the last call.
+func (h *host) wantAfter(pause time.Duration, want string) {
 	h.Helper()
 	<-time.After(pause)
 	r := h.probe(3 * time.Second)
@@ -116,84 +116,84 @@ func TestTCP_reusesOpenPort(t *testing.T) {
 			callers.Go(func() { h.probe(time.Second) })
 		}
 		callers.Wait()
-		h.after(29*time.Second, "alive, 29s old, tried [22]")
-		h.after(time.Second, "alive, 0s old, tried [22]")
+		h.wantAfter(29*time.Second, "alive, 29s old, tried [22]")
+		h.wantAfter(time.Second, "alive, 0s old, tried [22]")
 		h.node.Name = "an alias"
-		h.after(time.Second, "alive, 1s old, tried []")
+		h.wantAfter(time.Second, "alive, 1s old, tried []")
 	})
 }
 
 func TestTCP_believesSecondRefusal(t *testing.T) {
 	withHost(t, ssh, func(h *host) {
-		h.after(0, "alive, 0s old, tried [22]")
-		h.answers(errSilent, refused)
-		h.after(30*time.Second, "alive, 30s old, tried [22]")
-		h.after(34*time.Second, "alive, 1m4s old, tried []")
-		h.after(time.Second, "refused, 0s old, tried [22]")
-		h.answers(errSilent, nil)
-		h.after(34*time.Second, "refused, 34s old, tried []")
-		h.after(time.Second, "alive, 0s old, tried [22]")
-		h.answers(errSilent, refused)
-		h.after(5*time.Minute, "refused, 0s old, tried [22]") // it was open too long ago
+		h.wantAfter(0, "alive, 0s old, tried [22]")
+		h.setAnswers(errSilent, refused)
+		h.wantAfter(30*time.Second, "alive, 30s old, tried [22]")
+		h.wantAfter(34*time.Second, "alive, 1m4s old, tried []")
+		h.wantAfter(time.Second, "refused, 0s old, tried [22]")
+		h.setAnswers(errSilent, nil)
+		h.wantAfter(34*time.Second, "refused, 34s old, tried []")
+		h.wantAfter(time.Second, "alive, 0s old, tried [22]")
+		h.setAnswers(errSilent, refused)
+		h.wantAfter(5*time.Minute, "refused, 0s old, tried [22]") // it was open too long ago
 	})
 }
 
 func TestTCP_triesFurtherPortsOnlyIfFirstFails(t *testing.T) {
 	withHost(t, []awa.Port{22, 80, 443}, func(h *host) {
-		h.after(0, "alive, 0s old, tried [22]")
-		h.answers(errSilent, refused, errSilent, nil)
-		h.after(30*time.Second, "alive, 0s old, tried [22 80 443]")
-		h.after(30*time.Second, "alive, 0s old, tried [443]")
-		h.answers(errSilent, nil, errSilent, errSilent)
-		h.after(30*time.Second, "alive, 0s old, tried [443 443 80 22]")
+		h.wantAfter(0, "alive, 0s old, tried [22]")
+		h.setAnswers(errSilent, refused, errSilent, nil)
+		h.wantAfter(30*time.Second, "alive, 0s old, tried [22 80 443]")
+		h.wantAfter(30*time.Second, "alive, 0s old, tried [443]")
+		h.setAnswers(errSilent, nil, errSilent, errSilent)
+		h.wantAfter(30*time.Second, "alive, 0s old, tried [443 443 80 22]")
 	})
 }
 
 func TestTCP_followsPing(t *testing.T) {
 	withHost(t, ssh, func(h *host) {
-		h.answers(nil, nil)
-		h.after(0, "alive, 0s old, tried [22]")
-		h.after(time.Second, "alive with ping, 1s old, tried []")
-		h.answers(awa.ErrCantPing, nil)
-		h.after(time.Second, "alive, 2s old, tried []")
-		h.answers(errSilent, errSilent)
-		h.after(time.Second, "no_answer, 0s old, tried [22 22]")
-		h.answers(nil, nil)
-		h.after(0, "alive, 0s old, tried [22]")
-		h.answers(errSilent, nil) // a new firewall rule
-		h.after(time.Second, "alive, 0s old, tried [22]")
-		h.after(5*time.Second, "alive, 5s old, tried []")
+		h.setAnswers(nil, nil)
+		h.wantAfter(0, "alive, 0s old, tried [22]")
+		h.wantAfter(time.Second, "alive with ping, 1s old, tried []")
+		h.setAnswers(awa.ErrCantPing, nil)
+		h.wantAfter(time.Second, "alive, 2s old, tried []")
+		h.setAnswers(errSilent, errSilent)
+		h.wantAfter(time.Second, "no_answer, 0s old, tried [22 22]")
+		h.setAnswers(nil, nil)
+		h.wantAfter(0, "alive, 0s old, tried [22]")
+		h.setAnswers(errSilent, nil) // a new firewall rule
+		h.wantAfter(time.Second, "alive, 0s old, tried [22]")
+		h.wantAfter(5*time.Second, "alive, 5s old, tried []")
 	})
 }
 
-// A rate limit that drops attempts must get the time to end too.
+// A firewall may drop attempts instead of refusing them. The prober pauses then too, so that the rate limit can expire.
 func TestTCP_pausesForFilteredPort(t *testing.T) {
 	withHost(t, ssh, func(h *host) {
-		h.answers(nil, errSilent)
-		h.after(0, "no_answer with ping, 0s old, tried [22 22]")
-		h.after(0, "no_answer with ping, 0s old, tried [22 22]")
-		h.after(34*time.Second, "no_answer with ping, 34s old, tried []")
+		h.setAnswers(nil, errSilent)
+		h.wantAfter(0, "no_answer with ping, 0s old, tried [22 22]")
+		h.wantAfter(0, "no_answer with ping, 0s old, tried [22 22]")
+		h.wantAfter(34*time.Second, "no_answer with ping, 34s old, tried []")
 	})
 }
 
 func TestTCP_forgetsShortage(t *testing.T) {
 	withHost(t, ssh, func(h *host) {
-		h.answers(errSilent, awa.ErrShortage)
+		h.setAnswers(errSilent, awa.ErrShortage)
 		if r := h.probe(time.Second); !errors.Is(r.Err, awa.ErrShortage) {
 			h.Errorf("got %v, want a shortage", r.Err)
 		}
-		h.answers(errSilent, nil)
-		h.after(0, "alive, 0s old, tried [22 22]")
+		h.setAnswers(errSilent, nil)
+		h.wantAfter(0, "alive, 0s old, tried [22 22]")
 	})
 }
 
 func TestPing(t *testing.T) {
 	withHost(t, nil, func(h *host) {
 		h.node = h.node.WithPing()
-		h.after(0, "no_answer, 0s old, tried []")
-		h.answers(nil)
-		h.after(0, "alive, 0s old, tried []")
-		h.answers(awa.ErrCantPing)
-		h.after(0, "cant_ping, 0s old, tried []")
+		h.wantAfter(0, "no_answer, 0s old, tried []")
+		h.setAnswers(nil)
+		h.wantAfter(0, "alive, 0s old, tried []")
+		h.setAnswers(awa.ErrCantPing)
+		h.wantAfter(0, "cant_ping, 0s old, tried []")
 	})
 }

@@ -19,13 +19,13 @@ const openLasts = 2 * time.Minute
 type record struct {
 	interval time.Duration
 
-	result  Result    // the last one that was believed
-	at      time.Time // when it arrived; zero if there is none
-	due     time.Time // when the next attempt may begin
-	refused time.Time // when an open port first refused; zero unless that is in doubt
+	result    Result    // the last one that was believed
+	at        time.Time // when it arrived; zero if there is none
+	due       time.Time // when the next attempt may begin
+	refusedAt time.Time // when an open port first refused; zero unless that is in doubt
 
-	answersPing bool      // at the last attempt
-	trustPing   time.Time // before this, a missing ping answer causes no attempt
+	answersPing     bool      // at the last attempt
+	ignorePingUntil time.Time // before this, a missing ping answer causes no attempt
 }
 
 // pause is how long a port is left alone after a refusal. It outlasts the 30 s for which ufw remembers an attempt.
@@ -35,13 +35,15 @@ func (r *record) pause() time.Duration { return r.interval + r.interval/6 }
 func (r *record) isDue(now time.Time) bool { return !now.Before(r.due) }
 
 // followsPing reports whether an attempt may begin early if the server stops answering ping.
-func (r *record) followsPing(now time.Time) bool { return r.answersPing && !now.Before(r.trustPing) }
+func (r *record) followsPing(now time.Time) bool {
+	return r.answersPing && !now.Before(r.ignorePingUntil)
+}
 
 // resultAt returns the result that is believed, with its age.
 func (r *record) resultAt(now time.Time) Result {
 	result := r.result
 	result.Age = now.Sub(r.at)
-	result.InDoubt = !r.refused.IsZero()
+	result.InDoubt = !r.refusedAt.IsZero()
 	return result
 }
 
@@ -58,22 +60,23 @@ func (r *record) add(result Result, now time.Time, isEarly bool) {
 		r.due = now
 	}
 	if isEarly { // lost pings must not cause an attempt in every check
-		r.trustPing = r.due
+		r.ignorePingUntil = r.due
 	}
 	if isRefusal && r.doubtsRefusal(now) {
-		if r.refused.IsZero() {
-			r.refused = now
+		if r.refusedAt.IsZero() {
+			r.refusedAt = now
 		}
 		return
 	}
-	r.result, r.at = result, now
-	r.refused = time.Time{}
+	r.result = result
+	r.at = now
+	r.refusedAt = time.Time{}
 }
 
 // doubtsRefusal reports whether a refusal is too soon after an open port to be believed.
 func (r *record) doubtsRefusal(now time.Time) bool {
-	if !r.refused.IsZero() {
-		return now.Sub(r.refused) < r.pause()
+	if !r.refusedAt.IsZero() {
+		return now.Sub(r.refusedAt) < r.pause()
 	}
 	wasOpen := !r.at.IsZero() && r.result.Err == nil
 	return wasOpen && now.Sub(r.at) < r.interval+openLasts

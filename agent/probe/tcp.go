@@ -27,9 +27,9 @@ type tcp struct {
 	life context.Context
 	cfg  Config
 
-	mu      sync.Mutex
-	servers map[string]*server // by host and ports, because two nodes can have the same
-	pruned  time.Time
+	mu       sync.Mutex
+	servers  map[string]*server // by host and ports, because two nodes can have the same
+	prunedAt time.Time
 }
 
 // server is the state of one host and its ports. tcp.mu guards it.
@@ -70,8 +70,8 @@ func (t *tcp) probe(ctx context.Context, n awa.Node, done func(Result)) {
 
 // serverOf returns the state of a server, which is new if there is none. The caller holds mu.
 func (t *tcp) serverOf(host string, ports []awa.Port, now time.Time) *server {
-	if now.Sub(t.pruned) > forgetAfter {
-		t.pruned = now
+	if now.Sub(t.prunedAt) > forgetAfter {
+		t.prunedAt = now
 		maps.DeleteFunc(t.servers, func(_ string, s *server) bool { return s.running == nil && now.Sub(s.due) > forgetAfter })
 	}
 	key := host + " " + awa.PortsText(ports)
@@ -85,15 +85,16 @@ func (t *tcp) serverOf(host string, ports []awa.Port, now time.Time) *server {
 // caller holds mu.
 func (t *tcp) confirmByPing(ctx context.Context, s *server, done func(Result)) {
 	deadline, _ := ctx.Deadline()
-	patience := max(time.Until(deadline)/3, 2*s.result.RTT) // the rest is for the ports
-	pingCtx, cancel := context.WithTimeout(ctx, patience)
+	timeout := max(time.Until(deadline)/3, 2*s.result.RTT) // the rest is for the ports
+	pingCtx, cancel := context.WithTimeout(ctx, timeout)
 	due := s.due
 	t.cfg.Echo(pingCtx, s.host, func(_ time.Duration, err error) {
 		cancel()
 		hasStopped := err != nil && !errors.Is(err, awa.ErrCantPing) && ctx.Err() == nil
 		t.mu.Lock()
 		defer t.mu.Unlock()
-		if triedMeanwhile := !s.due.Equal(due); hasStopped && !triedMeanwhile {
+		triedMeanwhile := !s.due.Equal(due)
+		if hasStopped && !triedMeanwhile {
 			t.await(ctx, s, done)
 			return
 		}
@@ -133,22 +134,22 @@ func (t *tcp) begin(s *server, deadline time.Time) {
 	s.running = &sharedAttempt{deadline: deadline}
 	isEarly := !s.isDue(time.Now())
 	a := &attempt{cfg: t.cfg, host: s.host, ports: slices.Clone(s.ports)}
-	a.pinged = func(answered bool) {
+	a.onPinged = func(answered bool) {
 		t.mu.Lock()
 		defer t.mu.Unlock()
 		s.answersPing = answered
 	}
 	a.done = func(r Result, open awa.Port) {
 		r, waiting := t.end(s, r, open, isEarly)
-		for _, tell := range waiting {
-			tell(r)
+		for _, done := range waiting {
+			done(r)
 		}
 	}
 	a.start(t.life, deadline)
 }
 
-// end records an attempt, and returns what its callers are told. open is the port that answered, if any.
-func (t *tcp) end(s *server, r Result, open awa.Port, isEarly bool) (told Result, waiting []func(Result)) {
+// end records an attempt, and returns the result for its callers. open is the port that answered, if any.
+func (t *tcp) end(s *server, r Result, open awa.Port, isEarly bool) (result Result, waiting []func(Result)) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	waiting = s.running.waiting
