@@ -25,7 +25,7 @@ func (s situation) compose(d decision) (m Message, changed, repeated []record) {
 		changed = append(changed, r)
 		inMessage[c.subject] = true
 		clusterName = c.cluster
-		again = again || c.again
+		again = again || c.maybeSent
 		if r.isAlarm() {
 			st.alarms = append(st.alarms, s.findingOf(c.observation, r))
 			st.escalated[c.subject] = r.Severity == awa.SeverityCritical && s.wasWarning(c)
@@ -46,7 +46,7 @@ func (s situation) compose(d decision) (m Message, changed, repeated []record) {
 		case o.state.isProblem(), o.state == flapping:
 			st.open = append(st.open, s.findingOf(o, r))
 		}
-		if s.vouchesFor(r) {
+		if s.listsAsOpen(r) {
 			open = append(open, r)
 			repeated = append(repeated, s.repeat(r, st.reminder))
 		}
@@ -140,7 +140,7 @@ func (s situation) recordOf(c change, e Event) record {
 // agent may have sent meanwhile, because the receiver now takes the problem for open again.
 func (s situation) repeat(r record, reminder bool) record {
 	r.Stamp = s.ledger.stamp(r.subject(), s.now)
-	if s.inCare(r) {
+	if s.isResponsible(r) {
 		r.By = s.team.own
 	}
 	if reminder {
@@ -172,7 +172,7 @@ func (s situation) period(o observation, alarm record) (from, to time.Time) {
 // The watcher must remember the same start from before the restart, and no message from meanwhile may be missing.
 func (s situation) confirmsStart(o observation, alarm record) bool {
 	agrees := time.UnixMilli(alarm.Began).Sub(o.worst.Since).Abs() <= learnTime
-	return alarm.Began != 0 && alarm.CutOff == "" && agrees && !s.team.mayHaveSent(alarm.learned)
+	return alarm.Began != 0 && alarm.CutOff == "" && agrees && !s.team.mayHaveSent(alarm.learnedAt)
 }
 
 // durationOf returns the length of a period, or 0 if it is unknown.

@@ -97,8 +97,8 @@ func (d decision) mustSend() bool { return d.reason == hasChanged || d.reason ==
 type change struct {
 	subject
 	observation
-	// again is set if people may have been told already.
-	again bool
+	// maybeSent is set if people may have been told already.
+	maybeSent bool
 }
 
 // decide returns what a channel must be sent now.
@@ -163,16 +163,16 @@ func (s situation) compare(key subject) (c change, differs bool) {
 	_, tried := s.ledger.tried[key]
 	isOpen := sent.state() != fine
 	isSame := isOpen && c.state == sent.state() && !c.savedAgain(sent, s.view.at)
-	c.again = tried || isSame || s.team.releasedLeader || s.mayBeTold(c)
+	c.maybeSent = tried || isSame || s.team.releasedLeader || s.mayHaveAlarm(c)
 	switch {
 	case !s.canJudge(c):
 		return c, false
-	case isOpen && s.team.looksAfter(sent): // its sender changes and ends it, unless this agent sees worse
+	case isOpen && s.team.hasRunningSender(sent): // its sender changes and ends it, unless this agent sees worse
 		isWorse := diagnosis.CompareSeverity(c.event.Severity, sent.Severity) > 0
-		return c, isWorse && c.state.isProblem() && !s.team.reserve
+		return c, isWorse && c.state.isProblem() && !s.team.inReserve
 	case tried:
 		return c, true
-	case s.team.reserve && !s.isOwn(key):
+	case s.team.inReserve && !s.isOwn(key):
 		return c, false
 	case isOpen:
 		return c, !isSame || s.mayBeEnded(c)
@@ -188,7 +188,7 @@ func (s situation) compare(key subject) (c change, differs bool) {
 // another agent may have sent decides.
 func (s situation) isRouted(c change) bool {
 	severity := c.event.Severity
-	if c.state == fine && s.mayBeTold(c) {
+	if c.state == fine && s.mayHaveAlarm(c) {
 		severity = c.worst.Severity
 	}
 	return s.selects(c.subject, severity)
@@ -207,7 +207,7 @@ func (s situation) selects(key subject, severity awa.Severity) bool {
 
 // canJudge reports whether the view has anything to say against the ledger.
 func (s situation) canJudge(c change) bool {
-	recordIsNewer := !s.ledger.sent[c.subject].learned.Before(s.view.SweptAt)
+	recordIsNewer := !s.ledger.sent[c.subject].learnedAt.Before(s.view.SweptAt)
 	isOwnTrouble := c.code == awa.NotNotified && c.name == s.view.Agent && s.troubled // it would arrive once it is untrue
 	// An agent always sees itself online, even if no other agent does.
 	notReached := s.view.subjects[subject{c.cluster, 0, awa.NotReached, c.name}].state.isProblem()
@@ -215,8 +215,8 @@ func (s situation) canJudge(c change) bool {
 	return c.state != undecided && !recordIsNewer && !isOwnTrouble && !isOwnAbsence
 }
 
-// mayBeTold reports whether an agent that has gone away may have sent an alarm for the subject's latest problem.
-func (s situation) mayBeTold(c change) bool {
+// mayHaveAlarm reports whether an agent that has gone away may have sent an alarm for the subject's latest problem.
+func (s situation) mayHaveAlarm(c change) bool {
 	until := s.now
 	if !c.state.isProblem() {
 		until = c.steady.since.Add(learnTime)
@@ -226,12 +226,12 @@ func (s situation) mayBeTold(c change) bool {
 
 // mayBeEnded reports whether the open alarm may be about an earlier problem, which an agent that has gone away has ended.
 func (s situation) mayBeEnded(c change) bool {
-	return c.state.isProblem() && s.isUnrecorded(c) && s.team.mayHaveSent(s.ledger.sent[c.subject].learned)
+	return c.state.isProblem() && s.isUnrecorded(c) && s.team.mayHaveSent(s.ledger.sent[c.subject].learnedAt)
 }
 
 // isUnrecorded reports whether the subject's latest problem began after its record.
 func (s situation) isUnrecorded(c change) bool {
-	return s.ledger.sent[c.subject].learned.Before(c.problem.since)
+	return s.ledger.sent[c.subject].learnedAt.Before(c.problem.since)
 }
 
 // isNews reports whether people want to hear of a subject that is neither a problem now nor has an alarm. Each agent
@@ -240,7 +240,7 @@ func (s situation) isNews(c change) bool {
 	if c.state != fine {
 		return c.state == flapping
 	}
-	mayBeOpen := s.mayBeTold(c) && c.steady.since.Sub(c.problem.since) >= s.options.after
+	mayBeOpen := s.mayHaveAlarm(c) && c.steady.since.Sub(c.problem.since) >= s.options.after
 	hasReturned := (c.rebooted || c.awaited) && s.isUnrecorded(c)
 	return (mayBeOpen || hasReturned) && s.now.Sub(c.steady.since) < newsLasts
 }
@@ -256,8 +256,8 @@ func (s situation) isOwn(key subject) bool {
 // holdLeft returns how much longer a change must last before it is sent.
 func (s situation) holdLeft(c change) time.Duration {
 	const nextSweep = time.Nanosecond
-	told := s.ledger.last(c.subject)
-	isNewAlarm := !told.state().isProblem() && c.state.isProblem()
+	lastSent := s.ledger.last(c.subject)
+	isNewAlarm := !lastSent.state().isProblem() && c.state.isProblem()
 	lasting := c.steady
 	since := c.steady.since
 	if isNewAlarm { // a problem is sent even if its state keeps changing
@@ -271,9 +271,9 @@ func (s situation) holdLeft(c change) time.Duration {
 	left := func(hold time.Duration, since time.Time) time.Duration { return hold - s.view.at.Sub(since) }
 	var most time.Duration
 	switch {
-	case c.state == flapping && !told.isAlarm():
+	case c.state == flapping && !lastSent.isAlarm():
 		return left(s.options.after, c.flapsSince)
-	case c.state == flapping && told.Changes == 0: // the start of the flapping
+	case c.state == flapping && lastSent.Changes == 0: // the start of the flapping
 		return 0
 	case !c.flapsSince.IsZero() && c.state != maintained:
 		most = left(flapHold, since)
@@ -330,16 +330,16 @@ func (s situation) seesToo(m teammate, c change) bool {
 	return !known || misses == (n.Verdict != awa.Online)
 }
 
-// inCare reports whether this agent is the one to repeat and end an alarm.
-func (s situation) inCare(r record) bool {
-	inherits := s.team.onDuty() && !s.team.looksAfter(r)
+// isResponsible reports whether this agent is the one to repeat and end an alarm.
+func (s situation) isResponsible(r record) bool {
+	inherits := s.team.onDuty() && !s.team.hasRunningSender(r)
 	return r.By == s.team.own || inherits
 }
 
-// vouchesFor reports whether this agent lists an alarm as open. Another agent may have ended it without this one
+// listsAsOpen reports whether this agent lists an alarm as open. Another agent may have ended it without this one
 // knowing, so it must see the same, or be responsible for the alarm and not cut off.
-func (s situation) vouchesFor(r record) bool {
-	inCharge := s.inCare(r) && !s.view.cutOff
+func (s situation) listsAsOpen(r record) bool {
+	inCharge := s.isResponsible(r) && !s.view.cutOff
 	return inCharge || s.view.of(r.subject()).state == r.state()
 }
 
@@ -354,7 +354,7 @@ func (s situation) reminderIsDue() bool {
 		}
 		state := s.view.of(r.subject()).state
 		lasts := state != fine && state != maintained
-		if lasts && s.selects(r.subject(), r.Severity) && s.inCare(r) && s.vouchesFor(r) {
+		if lasts && s.selects(r.subject(), r.Severity) && s.isResponsible(r) && s.listsAsOpen(r) {
 			return true
 		}
 	}

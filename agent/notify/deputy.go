@@ -16,12 +16,12 @@ import (
 // agent that was slow to fail.
 
 const (
-	// deputies is how many agents one attempt asks. The next attempt continues with the following agents.
-	deputies = 5
+	// maxDeputies is how many agents one attempt asks. The next attempt continues with the following agents.
+	maxDeputies = 5
 	// askWithin is how long an agent may take to send a message for this one, including the wait for the service.
 	askWithin = delivery.MaxSend + 3*time.Second
-	// slow is the time after which a failed request is assumed to have waited for the service.
-	slow = 5 * time.Second
+	// slowFailure is the time after which a failed request is assumed to have waited for the service.
+	slowFailure = 5 * time.Second
 	// maxNotices is how many messages an agent passes on for others within noticeSpan.
 	maxNotices = 20
 	noticeSpan = time.Minute
@@ -32,17 +32,17 @@ var errNoDeputy = errors.New("no other agent can send it either")
 
 // askOthers asks other agents to send a notification or call the heartbeat URL, and logs successText if one does.
 // It starts with the agent that succeeded last.
-func (d *Dispatcher) askOthers(ctx context.Context, notice awa.Notice, did string) error {
+func (d *Dispatcher) askOthers(ctx context.Context, notice awa.Notice, successText string) error {
 	online := d.deputiesFor(notice)
-	for range min(deputies, len(online)) {
+	for range min(maxDeputies, len(online)) {
 		n := online[int(d.deputy.Load())%len(online)]
 		began := time.Now()
 		asking, cancel := context.WithTimeout(ctx, askWithin)
 		err := d.agent.Ask(asking, n.Addr(), notice)
 		cancel()
 		if err == nil {
-			if _, ok := d.asked.Allow(did); ok {
-				d.agent.Log.Info(did, "agent", n.Name)
+			if _, ok := d.asked.Allow(successText); ok {
+				d.agent.Log.Info(successText, "agent", n.Name)
 			}
 			return nil
 		}
@@ -51,7 +51,7 @@ func (d *Dispatcher) askOthers(ctx context.Context, notice awa.Notice, did strin
 			break
 		}
 		d.deputy.Add(1)
-		if ctx.Err() != nil || time.Since(began) >= slow {
+		if ctx.Err() != nil || time.Since(began) >= slowFailure {
 			break
 		}
 	}
@@ -99,8 +99,8 @@ func mayDeliver(self *awa.Self, notice awa.Notice) bool {
 func (d *Dispatcher) admit(id string) (send sender, ok bool) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if time.Since(d.noticed) >= noticeSpan {
-		d.noticed = time.Now()
+	if time.Since(d.noticesSince) >= noticeSpan {
+		d.noticesSince = time.Now()
 		d.notices = 0
 	}
 	send = d.senders[id]

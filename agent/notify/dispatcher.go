@@ -38,17 +38,17 @@ type Dispatcher struct {
 	tracking sync.Mutex // apart from mu, so that ping answers don't wait for the work after a sweep
 	tracker  *tracker
 
-	mu        sync.Mutex
-	notifiers []*notifier       // the script first; not modified
-	senders   map[string]sender // by the id of the URL
-	hasURLs   bool
-	heartbeat delivery.URL
-	view      *view // the latest; nil before the first sweep
-	answers   answers
-	others    map[string]int // see awa.Channel.Others, by id
-	beaten    time.Time      // when the last heartbeat was due
-	notices   int            // sent for other agents since noticesSince
-	noticed   time.Time
+	mu           sync.Mutex
+	notifiers    []*notifier       // the script first; not modified
+	senders      map[string]sender // by the id of the URL
+	hasURLs      bool
+	heartbeat    delivery.URL
+	view         *view // the latest; nil before the first sweep
+	answers      answers
+	others       map[string]int // see awa.Channel.Others, by id
+	lastBeat     time.Time      // when the last heartbeat was due
+	notices      int            // sent for other agents since noticesSince
+	noticesSince time.Time
 }
 
 // sender sends a text to a URL.
@@ -120,7 +120,7 @@ func (d *Dispatcher) setChannels(channels []channel) {
 	d.notifiers = notifiers
 }
 
-func (d *Dispatcher) each() []*notifier {
+func (d *Dispatcher) allNotifiers() []*notifier {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	return d.notifiers
@@ -128,7 +128,7 @@ func (d *Dispatcher) each() []*notifier {
 
 // notifier returns the notifier of a channel, or nil.
 func (d *Dispatcher) notifier(id string) *notifier {
-	all := d.each()
+	all := d.allNotifiers()
 	if i := slices.IndexFunc(all, func(n *notifier) bool { return n.id == id }); i >= 0 {
 		return all[i]
 	}
@@ -205,7 +205,7 @@ func (d *Dispatcher) Describe(self *awa.Self) {
 
 // Trouble returns the error of the first channel that has failed for a while, or "".
 func (d *Dispatcher) Trouble() string {
-	for _, n := range d.each() {
+	for _, n := range d.allNotifiers() {
 		if _, why, _ := n.status(); why != "" {
 			return why
 		}
@@ -219,7 +219,7 @@ func (d *Dispatcher) Sent(id string) (ledger []byte, ok bool) {
 	if n == nil {
 		return nil, false
 	}
-	return n.shared(), true
+	return n.exportLedger(), true
 }
 
 // Run sends the notifications and the heartbeat that are due after each sweep. When ctx ends, it cancels them,
@@ -233,7 +233,7 @@ func (d *Dispatcher) Run(ctx context.Context) error {
 		case <-ctx.Done():
 			return nil
 		}
-		for _, n := range d.each() {
+		for _, n := range d.allNotifiers() {
 			running.Go(func() { n.send(ctx) })
 		}
 		if url, due := d.beatDue(); due {

@@ -36,7 +36,7 @@ const (
 	inMaintenance
 	wasRenamed
 	wasRemoved
-	untold // only the script gets it
+	scriptOnly // only the script gets it
 )
 
 // kind returns how to tell an end. sender is this agent.
@@ -46,7 +46,7 @@ func (e end) kind(sender string) endKind {
 	missedFlapping := f.IsFlapping() && !e.sawFlapping
 	switch {
 	case f.Redundant, e.rebootOnly && e.event.Announced:
-		return untold
+		return scriptOnly
 	case e.event.Kind == awa.EventMaintenance:
 		return inMaintenance
 	case e.event.Kind == awa.EventRemoved && e.event.Why != "":
@@ -103,7 +103,7 @@ func (s story) endings() (all []ending) {
 		kind := e.kind(s.status.Agent)
 		byKind[kind] = append(byKind[kind], e)
 	}
-	for kind := wasCutOff; kind < untold; kind++ {
+	for kind := wasCutOff; kind < scriptOnly; kind++ {
 		ends := byKind[kind]
 		if len(ends) == 0 {
 			continue

@@ -19,7 +19,7 @@ const beatEvery = time.Minute
 func (d *Dispatcher) beatDue() (url delivery.URL, due bool) {
 	d.mu.Lock()
 	url = d.heartbeat
-	due = !url.IsZero() && time.Since(d.beaten) >= beatEvery
+	due = !url.IsZero() && time.Since(d.lastBeat) >= beatEvery
 	d.mu.Unlock()
 	v, known := d.latest()
 	if !due || d.Trouble() != "" || othersFail(v) {
@@ -30,7 +30,7 @@ func (d *Dispatcher) beatDue() (url delivery.URL, due bool) {
 	}
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	d.beaten = time.Now()
+	d.lastBeat = time.Now()
 	return url, true
 }
 
@@ -45,11 +45,11 @@ func othersFail(v *view) bool {
 
 // beat calls the heartbeat URL. If that fails, it asks another agent to call it.
 func (d *Dispatcher) beat(ctx context.Context, url delivery.URL) {
-	const did = "can't reach the heartbeat_url: another agent called it"
+	const successText = "can't reach the heartbeat_url: another agent called it"
 	err := url.Call(ctx)
 	fails := false
 	if err != nil && ctx.Err() == nil {
-		othersErr := d.askOthers(ctx, awa.Notice{To: url.ID(), Title: "heartbeat"}, did)
+		othersErr := d.askOthers(ctx, awa.Notice{To: url.ID(), Title: "heartbeat"}, successText)
 		fails = othersErr != nil
 	}
 	failedBefore := d.beatFails.Swap(fails)

@@ -17,15 +17,15 @@ import (
 // judge compares what the services of a world get with the truth. Its methods run with world.mu held.
 type judge struct {
 	*world
-	history []moment // one for each second
-	counts  counts
-	told    map[topic]*told
-	// problems has since when check_awa has shown each agent's problems.
-	problems map[sight]time.Time
+	history  []moment // one for each second
+	counts   counts
+	received map[topic]*received
+	// problems has the time since which check_awa has shown each problem on each agent.
+	problems map[shownProblem]time.Time
 	goodbyes map[path]goodbye
 	// incidents has those that would be open if a service were PagerDuty, by id.
 	incidents map[*service]map[string]incident
-	complaint bool // only the first one is reported, because the rest follow from it
+	hasFailed bool // only the first one is reported, because the rest follow from it
 }
 
 // incident is the last text of an open incident.
@@ -34,7 +34,7 @@ type incident struct {
 	by *server
 }
 
-// counts has how often things were seen.
+// counts has the statistics of a run, by description.
 type counts map[string]int
 
 const (
@@ -50,7 +50,8 @@ type moment struct {
 
 func (m moment) reaches(from, to *server) bool {
 	a, b := m.servers[from], m.servers[to]
-	return from == to || a.linked && b.powered && b.linked && !m.blocked[path{from, to}]
+	isConnected := a.linked && b.powered && b.linked && !m.blocked[path{from, to}]
+	return from == to || isConnected
 }
 
 func (m moment) works(s *server) bool {
@@ -69,8 +70,8 @@ type topic struct {
 	code    awa.HealthCode
 }
 
-// told is what people have heard of a topic.
-type told struct {
+// received is what a service has received about a topic.
+type received struct {
 	last     Event
 	by       *server
 	at       time.Time
@@ -80,8 +81,16 @@ type told struct {
 	repeated time.Time // the last alarm or reminder
 }
 
-// sight is a problem that check_awa shows on an agent.
-type sight struct {
+// record stores an event of a message as the latest one.
+func (t *received) record(e Event, d arrival) {
+	t.last = e
+	t.by = d.from
+	t.at = d.arrived
+	t.wasLate = d.arrived.After(d.composed)
+}
+
+// shownProblem is a problem that check_awa shows on an agent.
+type shownProblem struct {
 	agent    *server
 	name     string
 	code     awa.HealthCode
@@ -94,7 +103,7 @@ type goodbye struct {
 }
 
 func newJudge(w *world) *judge {
-	j := &judge{world: w, counts: counts{}, told: map[topic]*told{}, problems: map[sight]time.Time{},
+	j := &judge{world: w, counts: counts{}, received: map[topic]*received{}, problems: map[shownProblem]time.Time{},
 		goodbyes: map[path]goodbye{}}
 	j.incidents = map[*service]map[string]incident{}
 	excused := map[*service]time.Time{}
@@ -114,10 +123,10 @@ func newJudge(w *world) *judge {
 	return j
 }
 
-func (j *judge) complain(format string, args ...any) {
-	if !j.complaint {
-		j.complaint = true
-		j.note("WRONG: "+format, args...)
+func (j *judge) fail(format string, args ...any) {
+	if !j.hasFailed {
+		j.hasFailed = true
+		j.logf("WRONG: "+format, args...)
 		j.t.Errorf("after %v: %s", time.Since(j.began), fmt.Sprintf(format, args...))
 	}
 }
@@ -136,8 +145,8 @@ func (j *judge) during(from, to time.Time) []moment {
 	return j.history[index(from):max(index(from), index(to.Add(time.Second)))]
 }
 
-// expect notes the agents that got a goodbye.
-func (j *judge) expect(s *server, why awa.StopReason, told []*server) {
+// recordGoodbye records the agents that got a goodbye.
+func (j *judge) recordGoodbye(s *server, why awa.StopReason, told []*server) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	graces := map[awa.StopReason]time.Duration{awa.StopRestart: awa.RestartGrace, awa.StopReboot: awa.RebootGrace}
@@ -146,9 +155,9 @@ func (j *judge) expect(s *server, why awa.StopReason, told []*server) {
 	}
 }
 
-// followProblems updates since when each running agent has had each problem that check_awa doesn't call OK.
+// followProblems updates j.problems from the findings of each running agent.
 func (j *judge) followProblems() {
-	now := map[sight]time.Time{}
+	now := map[shownProblem]time.Time{}
 	for _, s := range j.agents() {
 		if !s.works() {
 			continue
@@ -164,7 +173,7 @@ func (j *judge) followProblems() {
 				continue
 			}
 			for _, critical := range []bool{false, f.Severity == awa.SeverityCritical} {
-				key := sight{s, f.Name(), f.Code, critical}
+				key := shownProblem{s, f.Name(), f.Code, critical}
 				now[key] = time.Now()
 				if since, ok := j.problems[key]; ok {
 					now[key] = since
@@ -203,20 +212,22 @@ func (j *judge) checkSent(s *service, excused time.Time) {
 		if time.Since(due) < time.Second {
 			j.counts["problems that lasted a minute on an agent with the channel"]++
 		}
-		t := j.told[topic{s, p.name, p.code}]
+		t := j.received[topic{s, p.name, p.code}]
 		if t == nil {
-			t = &told{}
+			t = &received{}
 		}
-		isOpen := t.last.Severity == awa.SeverityCritical || t.last.Severity == awa.SeverityWarning && !p.critical
+		warningSuffices := t.last.Severity == awa.SeverityWarning && !p.critical
+		isOpen := t.last.Severity == awa.SeverityCritical || warningSuffices
 		switch {
-		case time.Since(excused) < time.Minute:
+		case time.Since(excused) < time.Minute: // NOT_NOTIFIED was active
 		case isOpen:
 			j.checkReminded(s, p, since, t)
-		case j.hadTrouble(s, p.agent):
-		case t.by != nil && t.by != p.agent && j.wasOutOfTouch(p.agent, t): // two views, and the other one was told last
+		case j.hadTrouble(s, p.agent): // NOT_NOTIFIED will follow
+		case t.by != nil && t.by != p.agent && j.wasOutOfTouch(p.agent, t): // the other agent's view was sent last
 		case t.at.After(since) && (t.by != p.agent || t.wasLate) && time.Since(t.at) < time.Minute:
+			// Another agent's message, or a late one, has just replaced the alarm.
 		default:
-			j.complain("%s has had the problem %s %s for %v (critical: %v), and %s was not told", p.agent.node.Name, p.name,
+			j.fail("%s has had the problem %s %s for %v (critical: %v), and %s was not told", p.agent.node.Name, p.name,
 				p.code, time.Since(since), p.critical, s.name)
 		}
 	}
@@ -235,19 +246,19 @@ func (j *judge) isFor(s *service, name string, critical bool) bool {
 	return len(s.options.routes) == 0
 }
 
-// checkRoute checks that an event is meant for a service. What follows an alarm always is, even if the sender
-// only suspects the alarm.
-func (j *judge) checkRoute(s *service, d arrival, e Event, before *told) {
+// checkRoute checks that an event is meant for a service. An event that follows an alarm always is, even if the sender
+// only suspects that the alarm was sent.
+func (j *judge) checkRoute(s *service, d arrival, e Event, before *received) {
 	followsAlarm := before.last.Severity != awa.SeverityOK || before.last.Kind == awa.EventMaintenance
 	missedEnd := !before.alarmAt.IsZero() && before.by != d.from
 	switch {
 	case !j.isFor(s, e.Node, true):
-		j.complain("%s got %q, but not that node", s.name, eventsText([]Event{e}))
+		j.fail("%s got %q, but not that node", s.name, eventsText([]Event{e}))
 	case j.isFor(s, e.Node, e.Severity == awa.SeverityCritical):
 	case followsAlarm, missedEnd, d.Again:
 		j.counts["events that followed an alarm to a channel for critical problems"]++
 	default:
-		j.complain("%s got %q, but only critical problems", s.name, eventsText([]Event{e}))
+		j.fail("%s got %q, but only critical problems", s.name, eventsText([]Event{e}))
 	}
 }
 
@@ -271,10 +282,11 @@ func (j *judge) hadTrouble(s *service, agent *server) bool {
 }
 
 // wasOutOfTouch reports whether an agent can't have learned of another agent's message, which followed an alarm.
-func (j *judge) wasOutOfTouch(agent *server, t *told) bool {
+func (j *judge) wasOutOfTouch(agent *server, t *received) bool {
 	inTouch := 0
 	for _, m := range j.during(t.at, time.Now().Add(-45*time.Second)) {
-		if inTouch++; !m.answers(agent, t.by) || !m.works(agent) {
+		inTouch++
+		if !m.answers(agent, t.by) || !m.works(agent) {
 			inTouch = 0
 		}
 		if inTouch > 20 {
@@ -284,11 +296,11 @@ func (j *judge) wasOutOfTouch(agent *server, t *told) bool {
 	return !t.alarmAt.IsZero()
 }
 
-func (j *judge) checkReminded(s *service, p sight, since time.Time, t *told) {
+func (j *judge) checkReminded(s *service, p shownProblem, since time.Time, t *received) {
 	late := s.options.repeat + time.Minute
 	if s.options.repeat > 0 && time.Since(t.repeated) > late && time.Since(since) > late && !j.hadTrouble(s, p.agent) &&
 		j.history[len(j.history)-1].answers(p.agent, t.by) && j.wasSteady(late) {
-		j.complain("%s was not reminded of %s %s for %v", s.name, p.name, p.code, time.Since(t.repeated))
+		j.fail("%s was not reminded of %s %s for %v", s.name, p.name, p.code, time.Since(t.repeated))
 	}
 }
 
@@ -310,7 +322,7 @@ func (j *judge) checkDeathsSent(s *service, excused time.Time) {
 		return
 	}
 	for _, dead := range j.servers {
-		t := j.told[topic{s, dead.node.Name, ""}]
+		t := j.received[topic{s, dead.node.Name, ""}]
 		hasAlarm := t != nil && t.last.Severity != awa.SeverityOK
 		if dead.works() || hasAlarm || !j.isFor(s, dead.node.Name, true) {
 			continue
@@ -323,7 +335,7 @@ func (j *judge) checkDeathsSent(s *service, excused time.Time) {
 			inGrace := j.inGrace(dead, time.Minute+s.options.after)
 			if slices.Contains(a.channels, s) && !inGrace && !slices.ContainsFunc(minute, isHeld) && !j.hadTrouble(s, a) &&
 				(t == nil || t.by == a || !j.wasOutOfTouch(a, t)) {
-				j.complain("%s has been dead for a minute, and %s has not told %s", dead.node.Name, a.node.Name, s.name)
+				j.fail("%s has been dead for a minute, and %s has not told %s", dead.node.Name, a.node.Name, s.name)
 			}
 		}
 	}
@@ -347,23 +359,23 @@ func (j *judge) inGrace(s *server, ago time.Duration) bool {
 	})
 }
 
-// checkMessage checks that a message is true, and notes what people have heard.
+// checkMessage checks that a message is true, and records it in j.received.
 func (j *judge) checkMessage(s *service, d arrival) {
 	j.counts["messages"]++
-	j.checkWords(s, d)
+	j.checkText(s, d)
 	j.checkIncidents(s, d)
 	if last := len(s.inbox) - 2; last >= 0 && len(d.Events) == 0 {
 		before := s.inbox[last]
 		if len(before.Events) == 0 && before.from == d.from && before.arrived.Equal(d.arrived) {
-			j.complain("%s sent two reminders at once to %s", d.Agent, s.name)
+			j.fail("%s sent two reminders at once to %s", d.Agent, s.name)
 		}
 	}
 	for _, e := range d.Events {
 		key := topic{s, e.Node, e.Code}
-		if j.told[key] == nil {
-			j.told[key] = &told{last: Event{Severity: awa.SeverityOK}}
+		if j.received[key] == nil {
+			j.received[key] = &received{last: Event{Severity: awa.SeverityOK}}
 		}
-		t := j.told[key]
+		t := j.received[key]
 		j.counts[allEvents]++
 		j.counts["events of the kind "+string(e.Kind)]++
 		if t.last.Kind == e.Kind && t.last.Cause == e.Cause && t.last.State == e.State && e.Kind != awa.EventRebooted {
@@ -371,21 +383,23 @@ func (j *judge) checkMessage(s *service, d arrival) {
 		}
 		j.checkRoute(s, d, e, t)
 		if wrong := j.whatIsFalse(d, e, t); wrong != "" {
-			j.complain("%s told %s %q, but %s", d.Agent, s.name, eventsText([]Event{e}), wrong)
+			j.fail("%s told %s %q, but %s", d.Agent, s.name, eventsText([]Event{e}), wrong)
 		}
-		t.last, t.by, t.at, t.wasLate = e, d.from, d.arrived, d.arrived.After(d.composed)
+		t.record(e, d)
 		if e.Severity != awa.SeverityOK {
-			t.alarmAt, t.alarmBy, t.repeated = d.arrived, d.from, d.arrived
+			t.alarmAt = d.arrived
+			t.alarmBy = d.from
+			t.repeated = d.arrived
 		}
 	}
 	for _, e := range d.Open {
-		t := j.told[topic{s, e.Node, e.Code}]
+		t := j.received[topic{s, e.Node, e.Code}]
 		if t == nil {
-			j.complain("%s is open on %s without an alarm", eventsText([]Event{e}), s.name)
+			j.fail("%s is open on %s without an alarm", eventsText([]Event{e}), s.name)
 			continue
 		}
-		if t.last.Severity != e.Severity { // a receiver raises what is open
-			t.last, t.by, t.at, t.wasLate = e, d.from, d.arrived, d.arrived.After(d.composed)
+		if t.last.Severity != e.Severity { // a receiver raises every problem that is listed as open
+			t.record(e, d)
 		}
 		if len(d.Events) == 0 {
 			t.repeated = d.arrived
@@ -406,7 +420,7 @@ func (j *judge) checkIncidents(s *service, d arrival) {
 			j.counts["incidents that escalated"]++
 		}
 		if escalates && !text.Escalates && before.by == d.from {
-			j.complain("%q doesn't escalate the incident %q on %s", text.Title, before.Title, s.name)
+			j.fail("%q doesn't escalate the incident %q on %s", text.Title, before.Title, s.name)
 		}
 		if text.Severity == awa.SeverityOK {
 			delete(j.incidents[s], text.Incident)
@@ -420,7 +434,7 @@ func (j *judge) checkIncidents(s *service, d arrival) {
 const viewAge = freshFor + 5*time.Second
 
 // whatIsFalse returns how an event differs from the truth, or "".
-func (j *judge) whatIsFalse(d arrival, e Event, before *told) string {
+func (j *judge) whatIsFalse(d arrival, e Event, before *received) string {
 	if e.Node == "" {
 		return j.falseOfList(d, e)
 	}
@@ -493,7 +507,7 @@ func (j *judge) falseOfList(d arrival, e Event) string {
 }
 
 // falseOfDuration checks how long an ended outage is said to have lasted.
-func (j *judge) falseOfDuration(d arrival, e Event, before *told) string {
+func (j *judge) falseOfDuration(d arrival, e Event, before *received) string {
 	const slack, unseen = 30 * time.Second, 15 // a short return can fall between two sweeps, or into a restart of the agent
 	if e.Lasted == 0 || e.Kind == awa.EventSettled || e.Before == awa.Online || before.last.Severity == awa.SeverityOK {
 		return ""
@@ -503,7 +517,8 @@ func (j *judge) falseOfDuration(d arrival, e Event, before *told) string {
 	isAway := func(m moment) bool { return !m.answers(d.from, s) || !m.answers(before.alarmBy, s) }
 	back := 0
 	for _, m := range j.during(end.from.Add(slack), end.to.Add(-slack)) {
-		if back++; isAway(m) || !m.works(d.from) {
+		back++
+		if isAway(m) || !m.works(d.from) {
 			back = 0
 		}
 		if back > unseen {
@@ -540,15 +555,18 @@ var (
 	badSentence = regexp.MustCompile(`  |^[ .,;:]|(?m)^[NT]\d|[{}]|recover|\.\.\.|…`)
 )
 
-// checkWords checks the text for people.
-func (j *judge) checkWords(s *service, d arrival) {
+// checkText checks the text for people.
+func (j *judge) checkText(s *service, d arrival) {
 	text := d.Title + "\n" + d.Body
-	if d.Title != "" && badSentence.MatchString(text) || len(d.Body) > delivery.MaxBody || len(d.Title) > delivery.MaxTitle {
-		j.complain("the text is malformed or too long: %q", text)
+	isMalformed := d.Title != "" && badSentence.MatchString(text)
+	if isMalformed || len(d.Body) > delivery.MaxBody || len(d.Title) > delivery.MaxTitle {
+		j.fail("the text is malformed or too long: %q", text)
 	}
 	if back := saysBack.FindStringSubmatch(d.Title); back != nil {
-		if t := j.told[topic{s, back[1], ""}]; t == nil || t.alarmAt.IsZero() && t.last.Kind != awa.EventMaintenance {
-			j.complain("%s was told %q without an alarm", s.name, d.Title)
+		t := j.received[topic{s, back[1], ""}]
+		wasExpected := t != nil && (!t.alarmAt.IsZero() || t.last.Kind == awa.EventMaintenance)
+		if !wasExpected {
+			j.fail("%s was told %q without an alarm", s.name, d.Title)
 		}
 	}
 	if cut := saysCutOff.FindStringSubmatch(d.Title); cut != nil {
@@ -560,7 +578,7 @@ func (j *judge) checkWords(s *service, d arrival) {
 			}
 		}
 		if alone < (minutes-1)*60 {
-			j.complain("%q is false: it reached nothing for %d s", d.Title, alone)
+			j.fail("%q is false: it reached nothing for %d s", d.Title, alone)
 		}
 	}
 	namesOrCounts := func(e Event) bool {
@@ -568,7 +586,7 @@ func (j *judge) checkWords(s *service, d arrival) {
 	}
 	for _, e := range d.Events {
 		if e.Severity != awa.SeverityOK && e.Code != awa.NotReached && !namesOrCounts(e) {
-			j.complain("the text neither names nor counts %s: %q", eventsText([]Event{e}), text)
+			j.fail("the text neither names nor counts %s: %q", eventsText([]Event{e}), text)
 		}
 	}
 }
@@ -576,20 +594,20 @@ func (j *judge) checkWords(s *service, d arrival) {
 // finish waits for the longest pause and for the end of flapping, after all faults were repaired. Then every alarm must
 // have ended.
 func (j *judge) finish() {
-	j.advance(lastPause + 2*time.Minute)
+	j.advance(maxPause + 2*time.Minute)
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	for key, t := range j.told {
+	for key, t := range j.received {
 		if t.last.Severity != awa.SeverityOK {
-			j.complain("the alarm %q has not ended on %s", eventsText([]Event{t.last}), key.service.name)
+			j.fail("the alarm %q has not ended on %s", eventsText([]Event{t.last}), key.service.name)
 		}
 	}
 	for _, s := range j.services {
 		if j.isExcused(s) {
-			j.complain("NOT_NOTIFIED is still active for %s", s.name)
+			j.fail("NOT_NOTIFIED is still active for %s", s.name)
 		}
 		if len(j.incidents[s]) > 0 {
-			j.complain("incidents are still open on %s: %v", s.name, j.incidents[s])
+			j.fail("incidents are still open on %s: %v", s.name, j.incidents[s])
 		}
 	}
 	j.counts["simulated minutes"] += int(time.Since(j.began).Minutes())

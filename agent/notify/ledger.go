@@ -34,8 +34,8 @@ type record struct {
 	Changes   int    `json:"changes,omitempty"`
 	Redundant bool   `json:"redundant,omitempty"`
 
-	// learned is when this agent sent or fetched the record.
-	learned time.Time
+	// learnedAt is when this agent sent or fetched the record.
+	learnedAt time.Time
 }
 
 func (r record) subject() subject {
@@ -121,7 +121,7 @@ func (l ledger) withSent(records []record, now time.Time) ledger {
 	for _, r := range records {
 		key := r.subject()
 		if known, ok := l.sent[key]; !ok || r.isNewerThan(known) {
-			r.learned = now
+			r.learnedAt = now
 			l.sent[key] = r
 		}
 		if !l.tried[key].isNewerThan(r) {
@@ -182,7 +182,7 @@ func decodeLedger(b []byte) (ledger, error) {
 func bySubject(records []record) map[subject]record {
 	all := make(map[subject]record, len(records))
 	for _, r := range records {
-		r.learned = time.UnixMilli(r.Stamp)
+		r.learnedAt = time.UnixMilli(r.Stamp)
 		all[r.subject()] = r
 	}
 	return all

@@ -14,9 +14,9 @@ import (
 )
 
 const (
-	// firstPause and lastPause bound the backoff after failed attempts.
-	firstPause = 10 * time.Second
-	lastPause  = 5 * time.Minute
+	// minPause and maxPause bound the backoff after failed attempts.
+	minPause = 10 * time.Second
+	maxPause = 5 * time.Minute
 	// failsFor is how long a channel must fail before that becomes a health code.
 	failsFor = 20 * time.Second
 	// stuckAfter is how long an attempt must be under way before that becomes a health code.
@@ -39,9 +39,10 @@ type notifier struct {
 	running chan struct{} // holds a token during send, and guards the next fields
 	waiting map[subject]wait
 	merged  map[string]bool // the digests of other agents' ledgers that were merged
-	probe   probe
-	// named has the open alarms that failed attempts have named. Such a message may have arrived, and raised them again.
-	named map[subject]record
+	reach   reachCheck
+	// maybeRepeated has the open alarms that failed attempts have named. Such a message may have arrived, and raised
+	// them again.
+	maybeRepeated map[subject]record
 
 	mu       sync.Mutex
 	to       Receiver
@@ -63,8 +64,8 @@ type trouble struct {
 	text  string
 }
 
-// probe is the result of Receiver.Reach while this agent may be cut off.
-type probe struct {
+// reachCheck is the result of Receiver.Reach while this agent may be cut off.
+type reachCheck struct {
 	began   time.Time // the first failed attempt
 	err     error
 	reached time.Time
@@ -91,17 +92,17 @@ func (n *notifier) set(to Receiver, o options) {
 	n.unusable = trouble{}
 	n.failing = trouble{}
 	n.resetBackoff()
-	n.note(&n.unusable, err, n.agent.Clock())
+	n.recordTrouble(&n.unusable, err, n.agent.Clock())
 }
 
 // resetBackoff allows the next attempt at once. The caller holds n.mu.
 func (n *notifier) resetBackoff() {
 	n.retryAt = time.Time{}
-	n.pause = firstPause
+	n.pause = minPause
 }
 
-// note records the result of a check or an attempt that began at a time. The caller holds n.mu.
-func (n *notifier) note(t *trouble, err error, began time.Time) {
+// recordTrouble records the result of a check or an attempt that began at a time. The caller holds n.mu.
+func (n *notifier) recordTrouble(t *trouble, err error, began time.Time) {
 	if err == nil {
 		*t = trouble{}
 		return
@@ -159,9 +160,9 @@ func (n *notifier) send(ctx context.Context) {
 	if ctx.Err() != nil || !n.isUsable() {
 		return
 	}
-	n.probeIfCutOff(ctx)
+	n.checkReachIfCutOff(ctx)
 	n.fetchLedgers(ctx)
-	n.reopenNamed()
+	n.reopenMaybeRepeated()
 	for range maxMessages {
 		if !n.sendNext(ctx) {
 			return
@@ -179,25 +180,25 @@ func (n *notifier) isUsable() bool {
 	err := n.receiver().Check()
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	n.note(&n.unusable, err, n.agent.Clock())
+	n.recordTrouble(&n.unusable, err, n.agent.Clock())
 	return err == nil
 }
 
-// probeIfCutOff finds out whether the receiver can be reached while nothing else answers. A message itself would
+// checkReachIfCutOff finds out whether the receiver can be reached while nothing else answers. A message itself would
 // wait for the network, and arrive at the moment at which it becomes untrue.
-func (n *notifier) probeIfCutOff(ctx context.Context) {
+func (n *notifier) checkReachIfCutOff(ctx context.Context) {
 	v, _ := n.latest()
 	switch {
 	case !v.cutOff:
-		n.probe = probe{}
-	case n.probe.reached.IsZero():
+		n.reach = reachCheck{}
+	case n.reach.reached.IsZero():
 		began := n.agent.Clock()
 		err := n.receiver().Reach(ctx)
 		switch {
 		case err == nil:
-			n.probe = probe{reached: n.agent.Clock()}
-		case n.probe.err == nil:
-			n.probe = probe{began: began, err: err}
+			n.reach = reachCheck{reached: n.agent.Clock()}
+		case n.reach.err == nil:
+			n.reach = reachCheck{began: began, err: err}
 		}
 	}
 }
@@ -205,7 +206,7 @@ func (n *notifier) probeIfCutOff(ctx context.Context) {
 // sendNext sends one message if one is due, and reports whether that succeeded.
 func (n *notifier) sendNext(ctx context.Context) bool {
 	s := n.situation()
-	unreached := s.view.cutOff && n.probe.err != nil // the attempt fails without a message, however old the view is
+	unreached := s.view.cutOff && n.reach.err != nil // the attempt fails without a message, however old the view is
 	if !unreached && !n.mayDescribe(s.view, s.now) {
 		return false
 	}
@@ -218,8 +219,8 @@ func (n *notifier) sendNext(ctx context.Context) bool {
 	m, changed, repeated := s.compose(d)
 	n.agent.Log.Debug("sending a notification", "reason", string(d.reason), "text", m.Text)
 	n.begin(changed)
-	began := n.probe.began
-	err := n.probe.err
+	began := n.reach.began
+	err := n.reach.err
 	if !unreached {
 		began = s.now
 		err = n.receiver().Tell(ctx, m)
@@ -229,7 +230,7 @@ func (n *notifier) sendNext(ctx context.Context) bool {
 	}
 	n.finish(d, err, began)
 	if err != nil && !unreached {
-		n.noteNamed(restamped(repeated, n.agent.Clock()))
+		n.recordMaybeRepeated(restamped(repeated, n.agent.Clock()))
 	}
 	n.update(func(l ledger) ledger {
 		now := n.agent.Clock()
@@ -242,27 +243,27 @@ func (n *notifier) sendNext(ctx context.Context) bool {
 	return err == nil
 }
 
-// noteNamed records the open alarms that a failed attempt has named.
-func (n *notifier) noteNamed(records []record) {
-	n.named = cloned(n.named)
+// recordMaybeRepeated records the open alarms that a failed attempt has named.
+func (n *notifier) recordMaybeRepeated(records []record) {
+	n.maybeRepeated = cloned(n.maybeRepeated)
 	for _, r := range records {
-		n.named[r.subject()] = r
+		n.maybeRepeated[r.subject()] = r
 	}
 }
 
-// reopenNamed makes this agent end the alarms again that it may have named after another agent had ended them.
-func (n *notifier) reopenNamed() {
+// reopenMaybeRepeated makes this agent end the alarms again that it may have named after another agent had ended them.
+func (n *notifier) reopenMaybeRepeated() {
 	n.mu.Lock()
 	sent := n.ledger.sent
 	n.mu.Unlock()
 	var reopened []record
-	for key, r := range n.named {
+	for key, r := range n.maybeRepeated {
 		switch {
 		case sent[key].isNewerThan(r):
-			delete(n.named, key)
+			delete(n.maybeRepeated, key)
 		case !sent[key].isAlarm():
 			reopened = append(reopened, r)
-			delete(n.named, key)
+			delete(n.maybeRepeated, key)
 		}
 	}
 	if len(reopened) > 0 {
@@ -273,8 +274,8 @@ func (n *notifier) reopenNamed() {
 // mayDescribe reports whether a view is current enough for a message. If nothing answered its sweep, the receiver must
 // have been reached before that sweep, or the network may have returned since.
 func (n *notifier) mayDescribe(v *view, now time.Time) bool {
-	probed := !n.probe.reached.IsZero() && n.probe.reached.Before(v.SweptAt)
-	return now.Sub(v.at) <= freshFor && (!v.cutOff || probed)
+	wasReached := !n.reach.reached.IsZero() && n.reach.reached.Before(v.SweptAt)
+	return now.Sub(v.at) <= freshFor && (!v.cutOff || wasReached)
 }
 
 func (n *notifier) situation() situation {
@@ -329,7 +330,7 @@ func (n *notifier) finish(d decision, err error, began time.Time) {
 	if n.failing.text != "" {
 		n.failedAt = now
 	}
-	n.note(&n.failing, err, began)
+	n.recordTrouble(&n.failing, err, began)
 	if err == nil {
 		n.failed = nil
 		n.resetBackoff()
@@ -347,5 +348,5 @@ func (n *notifier) finish(d decision, err error, began time.Time) {
 		return
 	}
 	n.retryAt = now.Add(n.pause)
-	n.pause = min(2*n.pause, lastPause)
+	n.pause = min(2*n.pause, maxPause)
 }

@@ -58,17 +58,17 @@ type observation struct {
 	// event describes the state for the script.
 	event Event
 
-	steady  run // of the state
-	problem run // of states that are problems, whichever; kept after its end
+	steady  streak // of the state
+	problem streak // of states that are problems, whichever; kept after its end
 	// critical is the latest part of problem in which the finding was critical.
-	critical run
+	critical streak
 	// away is the latest time with a finding other than flapping, and dead its latest part in which no agent reached
 	// the node. Announced reboots and maintenance count.
 	away, dead span
-	// interrupted is the state, with its run, from before the sweeps that can't show the subject.
+	// interrupted is the state, with its streak, from before the sweeps that can't show the subject.
 	interrupted struct {
-		state state
-		run   run
+		state  state
+		streak streak
 	}
 	// flapsSince is when the subject began to flap, or zero.
 	flapsSince time.Time
@@ -84,8 +84,8 @@ func (o observation) savedAgain(alarm record, now time.Time) bool {
 	return o.finding.Code == awa.SetAside && written.After(time.UnixMilli(alarm.Stamp)) && written.Before(now)
 }
 
-// run is a number of sweeps in a row.
-type run struct {
+// streak is a number of sweeps in a row.
+type streak struct {
 	since  time.Time // of the first
 	sweeps int
 }
@@ -142,7 +142,7 @@ func stateOfCause(cause diagnosis.Cause, verdict awa.Verdict, check awa.CheckSta
 func (o observation) next(s state, f *diagnosis.Finding, watched bool, at time.Time) observation {
 	if o.interrupted.state != "" && o.state == undecided { // the state may have lasted all that time
 		o.state = o.interrupted.state
-		o.steady = o.interrupted.run
+		o.steady = o.interrupted.streak
 	}
 	o.interrupted.state = ""
 	away := f != nil && !f.IsFlapping()
@@ -150,7 +150,7 @@ func (o observation) next(s state, f *diagnosis.Finding, watched bool, at time.T
 	// A node that is still silent when the network returns must be confirmed again: it may only be a moment later.
 	doubtChanged := f != nil && f.CutOff != o.finding.CutOff
 	if s != o.state || doubtChanged {
-		o.steady = run{since: at}
+		o.steady = streak{since: at}
 		o.rebooted = false
 		o.awaited = false
 	}
@@ -158,18 +158,18 @@ func (o observation) next(s state, f *diagnosis.Finding, watched bool, at time.T
 	networkReturned := away && !cutOff && o.finding.CutOff != ""
 	switch {
 	case s.isProblem() && !o.state.isProblem():
-		o.problem = run{since: at, sweeps: 1}
+		o.problem = streak{since: at, sweeps: 1}
 	case s.isProblem() && networkReturned:
 		o.problem.sweeps = 1
 	case s.isProblem():
 		o.problem.sweeps++
 	case away && !o.away.active:
-		o.problem = run{since: at}
+		o.problem = streak{since: at}
 	}
 	if s.isProblem() && f.Severity == awa.SeverityCritical {
 		wasCritical := o.state.isProblem() && o.finding.Severity == awa.SeverityCritical
 		if !wasCritical {
-			o.critical = run{since: at}
+			o.critical = streak{since: at}
 		}
 		o.critical.sweeps = min(o.critical.sweeps+1, o.problem.sweeps)
 	}

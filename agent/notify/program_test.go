@@ -18,7 +18,7 @@ import (
 	"are-we-alive/test/support/testaid"
 )
 
-// script writes a program for /bin/sh.
+// script writes a shell script, and returns its path.
 func script(t *testing.T, text string) string {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), "program")
@@ -65,13 +65,13 @@ func TestProgram(t *testing.T) {
 	}
 }
 
-// alive reports whether a process is there and not a zombie.
+// alive reports whether a process exists and is not a zombie.
 func alive(pid int) bool {
 	b, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
 	return err == nil && !strings.Contains(string(b), ") Z ")
 }
 
-// Nothing of a run is left, however it was started.
+// No child process outlives a run of the script, however it was started.
 func TestProgram_children(t *testing.T) {
 	for name, text := range map[string]string{
 		"in the background": `sleep 1000 & echo $! >PIDS`,
@@ -89,7 +89,7 @@ until [ "$(wc -l <PIDS)" = 2 ]; do sleep 0.01; done`,
 			ended := make(chan struct{})
 			go func() {
 				defer close(ended)
-				p.Tell(ctx, notify.Message{}) // how it ends does not matter
+				p.Tell(ctx, notify.Message{}) // the error doesn't matter
 			}()
 			if strings.HasSuffix(text, "sleep 1000") { // it does not end by itself
 				testaid.Await(t, time.Minute, func() error {
@@ -118,7 +118,7 @@ until [ "$(wc -l <PIDS)" = 2 ]; do sleep 0.01; done`,
 	}
 }
 
-// An agent that ends ends a run too.
+// Stopping the agent ends a running script.
 func TestProgram_end(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	time.AfterFunc(100*time.Millisecond, cancel)
@@ -188,13 +188,13 @@ func TestCheck(t *testing.T) {
 	}
 }
 
-// TestProgram_user has root run a program as the user of the agent, who must own it or leave it to root.
+// Root can run a program as the agent's user. The program must belong to that user or to root.
 func TestProgram_user(t *testing.T) {
 	if os.Geteuid() != 0 {
 		testaid.Skip(t, "only root can run a program as another user")
 	}
 	const nobody = 65534
-	folder, err := os.MkdirTemp("/var/tmp", "awa-handler-") // others may not enter that of the test
+	folder, err := os.MkdirTemp("/var/tmp", "awa-handler-") // other users can't enter t.TempDir()
 	testaid.NoError(t, err)
 	defer os.RemoveAll(folder)
 	program := filepath.Join(folder, "program")

@@ -13,9 +13,9 @@ import (
 	"are-we-alive/test/support/testaid"
 )
 
-// Whatever happens to a cluster, in whatever order: what check_awa has called a problem for a minute has been sent, no
-// message is false, and every alarm ends. AWA_TEST_SEEDS is the number of stories. A seed decides the faults; the moments
-// of the sweeps differ from run to run.
+// Random faults must not break three rules: a problem that check_awa has shown for a minute has been sent, no message is
+// false, and every alarm ends. AWA_TEST_SEEDS is the number of runs. A seed fixes the faults, but not the timing of the
+// sweeps.
 func TestRandom(t *testing.T) {
 	seeds := testaid.Seeds(t, 50)
 	var mu sync.Mutex
@@ -32,8 +32,8 @@ func TestRandom(t *testing.T) {
 		t.Run(fmt.Sprint("seed", seed), func(t *testing.T) {
 			t.Parallel()
 			random := rand.New(rand.NewPCG(uint64(seed), 50))
-			inWorld(t, 1+random.IntN(7), random.IntN(6), func(w *world) {
-				f := newFate(w, random)
+			withWorld(t, 1+random.IntN(7), random.IntN(6), func(w *world) {
+				f := newFaultInjector(w, random)
 				f.planUnchecked(rand.New(rand.NewPCG(uint64(seed), 51)), 25*time.Minute)
 				f.play(25 * time.Minute)
 				f.judge.finish()
@@ -47,8 +47,8 @@ func TestRandom(t *testing.T) {
 	}
 }
 
-// fate causes faults in a world, and repairs them.
-type fate struct {
+// faultInjector causes faults in a world, and repairs them.
+type faultInjector struct {
 	*world
 	*rand.Rand
 	judge  *judge
@@ -58,8 +58,8 @@ type fate struct {
 	busyUntil map[any]int
 }
 
-func newFate(w *world, random *rand.Rand) *fate {
-	f := &fate{world: w, Rand: random, agenda: map[int][]func(){}, busyUntil: map[any]int{}}
+func newFaultInjector(w *world, random *rand.Rand) *faultInjector {
+	f := &faultInjector{world: w, Rand: random, agenda: map[int][]func(){}, busyUntil: map[any]int{}}
 	for i, s := range w.servers {
 		s.node.Labels = map[string]string{"rack": fmt.Sprint("r", i%2)}
 		if s.hasAgent && f.IntN(2) == 0 {
@@ -75,8 +75,8 @@ func newFate(w *world, random *rand.Rand) *fate {
 	return f
 }
 
-// routes returns one or two random routes, in one of so many cases.
-func (f *fate) routes(oneIn int) (all Routes) {
+// routes returns one or two random routes with a probability of 1/oneIn, and otherwise nil.
+func (f *faultInjector) routes(oneIn int) (all Routes) {
 	if f.IntN(oneIn) > 0 {
 		return nil
 	}
@@ -90,8 +90,8 @@ func (f *fate) routes(oneIn int) (all Routes) {
 	return all
 }
 
-// holders returns all agents, or some.
-func (f *fate) holders() []*server {
+// holders chooses the agents that get a channel: all of them, or a random subset.
+func (f *faultInjector) holders() []*server {
 	all := f.agents()
 	if f.IntN(2) == 0 {
 		return all
@@ -100,11 +100,11 @@ func (f *fate) holders() []*server {
 	return all[:1+f.IntN(len(all))]
 }
 
-func (f *fate) oneOf(all ...time.Duration) time.Duration { return all[f.IntN(len(all))] }
+func (f *faultInjector) oneOf(all ...time.Duration) time.Duration { return all[f.IntN(len(all))] }
 
 // play causes faults for a time, and then waits until the last one is repaired.
-func (f *fate) play(d time.Duration) {
-	faults := []func(){f.powerLoss, f.powerLoss, f.rackLoss, f.crash, f.hangUp, f.uplinkLoss, f.brokenPath, f.closedPort,
+func (f *faultInjector) play(d time.Duration) {
+	faults := []func(){f.powerLoss, f.powerLoss, f.rackLoss, f.crash, f.hungAgent, f.uplinkLoss, f.brokenPath, f.closedPort,
 		f.flapping, f.reboot, f.restarts, f.maintenance, f.restartOfAll, f.failingCheck, f.flappingCheck, f.fullDisk,
 		f.failingService}
 	pace := 20 + f.IntN(100) // the mean number of seconds between faults
@@ -120,18 +120,18 @@ func (f *fate) play(d time.Duration) {
 	}
 }
 
-// in plans a step.
-func (f *fate) in(seconds int, step func()) {
+// schedule plans a step for some seconds from now.
+func (f *faultInjector) schedule(seconds int, step func()) {
 	f.agenda[f.second+seconds] = append(f.agenda[f.second+seconds], step)
 }
 
-// duration returns the seconds of a fault: a blink, about as long as a message waits, or minutes.
-func (f *fate) duration() int {
+// duration returns a fault's length in seconds: very short, about as long as a message waits, or minutes.
+func (f *faultInjector) duration() int {
 	return []int{1 + f.IntN(12), 10 + f.IntN(60), 70 + f.IntN(300)}[f.IntN(3)]
 }
 
 // claim reserves a thing for a fault, and reports whether it had none.
-func (f *fate) claim(thing any, seconds int) bool {
+func (f *faultInjector) claim(thing any, seconds int) bool {
 	if f.busyUntil[thing] >= f.second && f.busyUntil[thing] > 0 {
 		return false
 	}
@@ -139,11 +139,11 @@ func (f *fate) claim(thing any, seconds int) bool {
 	return true
 }
 
-// episode has a fault now, and its repair after a time, unless the thing has a fault already.
-func (f *fate) episode(thing any, seconds int, fault, repair func()) {
+// scheduleFault schedules a fault for now and its repair for later, unless the thing has a fault already.
+func (f *faultInjector) scheduleFault(thing any, seconds int, fault, repair func()) {
 	if f.claim(thing, seconds) {
-		f.in(0, fault)
-		f.in(seconds, repair)
+		f.schedule(0, fault)
+		f.schedule(seconds, repair)
 	}
 }
 
@@ -153,16 +153,16 @@ type component struct {
 	name string
 }
 
-func (f *fate) anyServer() *server { return f.servers[f.IntN(len(f.servers))] }
-func (f *fate) anyAgent() *server  { return f.servers[f.IntN(len(f.agents()))] }
+func (f *faultInjector) anyServer() *server { return f.servers[f.IntN(len(f.servers))] }
+func (f *faultInjector) anyAgent() *server  { return f.servers[f.IntN(len(f.agents()))] }
 
-func (f *fate) losePower(s *server, seconds int) {
-	f.episode(s, seconds, func() { f.powerOff(s) }, func() { f.powerOn(s) })
+func (f *faultInjector) losePower(s *server, seconds int) {
+	f.scheduleFault(s, seconds, func() { f.powerOff(s) }, func() { f.powerOn(s) })
 }
 
-func (f *fate) powerLoss() { f.losePower(f.anyServer(), f.duration()) }
+func (f *faultInjector) powerLoss() { f.losePower(f.anyServer(), f.duration()) }
 
-func (f *fate) rackLoss() {
+func (f *faultInjector) rackLoss() {
 	rack, seconds := f.anyServer().node.Labels["rack"], f.duration()
 	for _, s := range f.servers {
 		if s.node.Labels["rack"] == rack {
@@ -171,29 +171,29 @@ func (f *fate) rackLoss() {
 	}
 }
 
-func (f *fate) crash() {
+func (f *faultInjector) crash() {
 	s := f.anyServer()
-	f.episode(s, f.duration(), func() { f.kill(s) }, func() { f.start(s) })
+	f.scheduleFault(s, f.duration(), func() { f.kill(s) }, func() { f.start(s) })
 }
 
-func (f *fate) hangUp() {
+func (f *faultInjector) hungAgent() {
 	s := f.anyAgent()
-	f.episode(s, f.duration(), func() { f.hang(s) }, func() { f.resume(s) })
+	f.scheduleFault(s, f.duration(), func() { f.hang(s) }, func() { f.resume(s) })
 }
 
-func (f *fate) uplinkLoss() {
+func (f *faultInjector) uplinkLoss() {
 	s := f.anyServer()
-	f.episode(component{s, "link"}, f.duration(), func() { f.setLink(s, false) }, func() { f.setLink(s, true) })
+	f.scheduleFault(component{s, "link"}, f.duration(), func() { f.setLink(s, false) }, func() { f.setLink(s, true) })
 }
 
-func (f *fate) cut(from, to *server, seconds int) {
+func (f *faultInjector) cut(from, to *server, seconds int) {
 	if from != to {
-		f.episode(path{from, to}, seconds, func() { f.block(from, to, true) }, func() { f.block(from, to, false) })
+		f.scheduleFault(path{from, to}, seconds, func() { f.block(from, to, true) }, func() { f.block(from, to, false) })
 	}
 }
 
 // brokenPath cuts one agent off from one node, or from all while it still reaches the services.
-func (f *fate) brokenPath() {
+func (f *faultInjector) brokenPath() {
 	a, others, seconds := f.anyAgent(), f.servers, f.duration()
 	if f.IntN(2) == 0 {
 		others = []*server{f.anyServer()}
@@ -205,15 +205,15 @@ func (f *fate) brokenPath() {
 }
 
 // closedPort lets a firewall drop all connections to a server.
-func (f *fate) closedPort() {
+func (f *faultInjector) closedPort() {
 	s, seconds := f.anyServer(), f.duration()
 	for _, a := range f.agents() {
 		f.cut(a, s, seconds)
 	}
 }
 
-// alternate has several short faults, and then perhaps a long one.
-func (f *fate) alternate(thing any, fault, repair func()) {
+// alternate schedules several short faults, and then one of random length.
+func (f *faultInjector) alternate(thing any, fault, repair func()) {
 	var moments []int
 	end := 0
 	for range 2 * (3 + f.IntN(4)) {
@@ -225,24 +225,24 @@ func (f *fate) alternate(thing any, fault, repair func()) {
 		return
 	}
 	for i, second := range moments {
-		f.in(second, []func(){fault, repair}[i%2])
+		f.schedule(second, []func(){fault, repair}[i%2])
 	}
 }
 
-func (f *fate) flapping() {
+func (f *faultInjector) flapping() {
 	s := f.anyServer()
 	f.alternate(component{s, "link"}, func() { f.setLink(s, false) }, func() { f.setLink(s, true) })
 }
 
 // announce stops an agent with a goodbye, and starts it again after a time.
-func (f *fate) announce(s *server, why awa.StopReason, in, seconds int) {
-	f.in(in, func() {
-		f.judge.expect(s, why, f.stop(s, why))
+func (f *faultInjector) announce(s *server, why awa.StopReason, delay, seconds int) {
+	f.schedule(delay, func() {
+		f.judge.recordGoodbye(s, why, f.stop(s, why))
 		if why == awa.StopReboot {
 			f.powerOff(s)
 		}
 	})
-	f.in(in+seconds, func() {
+	f.schedule(delay+seconds, func() {
 		if why == awa.StopReboot {
 			f.powerOn(s)
 		} else {
@@ -251,7 +251,7 @@ func (f *fate) announce(s *server, why awa.StopReason, in, seconds int) {
 	})
 }
 
-func (f *fate) reboot() {
+func (f *faultInjector) reboot() {
 	s, seconds := f.anyAgent(), []int{f.duration(), f.duration(), 17 * 60}[f.IntN(3)]
 	if f.claim(s, seconds) {
 		f.announce(s, awa.StopReboot, 0, seconds)
@@ -259,7 +259,7 @@ func (f *fate) reboot() {
 }
 
 // restarts restarts an agent several times, as an administrator who changes its configuration does.
-func (f *fate) restarts() {
+func (f *faultInjector) restarts() {
 	const every = 20
 	s, times := f.anyAgent(), 1+f.IntN(7)
 	if !f.claim(s, times*every) {
@@ -270,7 +270,7 @@ func (f *fate) restarts() {
 	}
 }
 
-func (f *fate) restartOfAll() {
+func (f *faultInjector) restartOfAll() {
 	seconds := f.duration()
 	for _, s := range f.agents() {
 		if own := seconds + f.IntN(5); f.claim(s, own) {
@@ -279,51 +279,53 @@ func (f *fate) restartOfAll() {
 	}
 }
 
-func (f *fate) maintenance() {
+func (f *faultInjector) maintenance() {
 	s, seconds := f.anyServer(), f.duration()
-	f.episode(component{s, "maintenance"}, seconds, func() { f.maintain(s, time.Duration(seconds)*time.Second) }, func() {})
+	maintain := func() { f.maintain(s, time.Duration(seconds)*time.Second) }
+	f.scheduleFault(component{s, "maintenance"}, seconds, maintain, func() {})
 	if f.IntN(2) == 0 {
 		f.losePower(s, f.duration())
 	}
 }
 
-func (f *fate) breakCheck(s *server) {
+func (f *faultInjector) breakCheck(s *server) {
 	f.setCheck(s, []awa.CheckState{awa.CheckWarning, awa.CheckCritical}[f.IntN(2)])
 }
 
-func (f *fate) failingCheck() {
+func (f *faultInjector) failingCheck() {
 	s := f.anyAgent()
-	f.episode(component{s, "check"}, f.duration(), func() { f.breakCheck(s) }, func() { f.setCheck(s, awa.CheckOK) })
+	f.scheduleFault(component{s, "check"}, f.duration(), func() { f.breakCheck(s) }, func() { f.setCheck(s, awa.CheckOK) })
 }
 
-func (f *fate) flappingCheck() {
+func (f *faultInjector) flappingCheck() {
 	s := f.anyAgent()
 	f.alternate(component{s, "check"}, func() { f.breakCheck(s) }, func() { f.setCheck(s, awa.CheckOK) })
 }
 
-func (f *fate) fullDisk() {
+func (f *faultInjector) fullDisk() {
 	s := f.anyAgent()
 	fill := func(full bool) func() {
 		return func() {
 			f.change(fmt.Sprint("the disk of ", s.node.Name, " is full: ", full), func() { s.diskFull = full })
 		}
 	}
-	f.episode(component{s, "disk"}, f.duration(), fill(true), fill(false))
+	f.scheduleFault(component{s, "disk"}, f.duration(), fill(true), fill(false))
 }
 
-// planUnchecked leaves nodes without an agent unchecked now and then within a time, whatever else happens to them.
-func (f *fate) planUnchecked(random *rand.Rand, d time.Duration) {
+// planUnchecked schedules random periods within d in which nodes without an agent are not checked, regardless of their
+// other faults.
+func (f *faultInjector) planUnchecked(random *rand.Rand, d time.Duration) {
 	for _, s := range f.servers[len(f.agents()):] {
 		for at := random.IntN(1500); at < int(d.Seconds()); at += 1 + random.IntN(1500) {
-			f.in(at, func() { f.setSymptom(s, awa.CauseCantPing) })
+			f.schedule(at, func() { f.setSymptom(s, awa.CauseCantPing) })
 			at += 1 + random.IntN(200)
-			f.in(at, func() { f.setSymptom(s, awa.CauseOther) })
+			f.schedule(at, func() { f.setSymptom(s, awa.CauseOther) })
 		}
 	}
 }
 
-func (f *fate) failingService() {
+func (f *faultInjector) failingService() {
 	s := f.services[f.IntN(len(f.services))]
-	m := []mood{isSlow, refuses, isBusy, hangs, failsAfterIt}[f.IntN(5)]
-	f.episode(s, f.duration(), func() { f.setMood(s, m) }, func() { f.setMood(s, accepts) })
+	m := []behavior{isSlow, refuses, isBusy, hangs, failsAfterDelivery}[f.IntN(5)]
+	f.scheduleFault(s, f.duration(), func() { f.setBehavior(s, m) }, func() { f.setBehavior(s, accepts) })
 }

@@ -79,7 +79,7 @@ func fakeService(target Target, answers ...error) (r *URLReceiver, got *[]delive
 	return r, got, askedOthers
 }
 
-// After a 429, nobody sends until the pause is over. Then the incidents that are missing follow.
+// After a 429, nobody sends until the pause is over. Then only the missing incidents are sent.
 func TestURLReceiver_obeysRetryAfter(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		busy := &delivery.BusyError{RetryAfter: time.Minute, Err: errors.New("429")}

@@ -8,7 +8,7 @@ import (
 	"are-we-alive/pkg/awa"
 )
 
-// Entries with one URL are one target, which gets what any of them selects.
+// Entries with the same URL become one target, which gets the problems that any of them selects.
 func TestRoutes_Select(t *testing.T) {
 	all := targets(t, `[{"url": "ntfy://a/b", "label": "env=prod", "severity": "CRITICAL"},
 		{"url": "ntfy://a/b", "label": ["env=test", "role=db"]}]`)

@@ -9,14 +9,14 @@ import (
 	"are-we-alive/agent/notify/delivery"
 )
 
-// service is what a channel of a world leads to.
+// service is a fake notification service, the destination of a channel.
 type service struct {
 	name    string
 	options options
 	// isScript is set for an on_event script, which can't tell whether its receiver can be reached.
 	isScript bool
 
-	mood mood
+	behavior behavior
 	// brokenOn is a server whose attempts always fail, and missingOn one that can't even try.
 	brokenOn, missingOn *server
 	attempts            int
@@ -26,16 +26,16 @@ type service struct {
 	delivered func(arrival)
 }
 
-// mood is how a service treats messages.
-type mood string
+// behavior is how a service treats messages.
+type behavior string
 
 const (
-	accepts      mood = ""
-	isSlow       mood = "is slow"
-	refuses      mood = "refuses"
-	isBusy       mood = "asks for a pause"
-	hangs        mood = "hangs"
-	failsAfterIt mood = "delivers, and reports a failure"
+	accepts            behavior = ""
+	isSlow             behavior = "is slow"
+	refuses            behavior = "refuses"
+	isBusy             behavior = "asks for a pause"
+	hangs              behavior = "hangs"
+	failsAfterDelivery behavior = "delivers, and reports a failure"
 )
 
 // arrival is a message that has arrived.
@@ -61,11 +61,11 @@ func (w *world) addService(s *service, holders ...*server) *service {
 	return s
 }
 
-func (w *world) setMood(s *service, m mood) {
-	w.change("the service "+s.name+": "+string(m), func() { s.mood = m })
+func (w *world) setBehavior(s *service, m behavior) {
+	w.change("the service "+s.name+": "+string(m), func() { s.behavior = m })
 }
 
-// link is the Receiver that leads from a server to a service.
+// link is the Receiver that connects a server to a service.
 type link struct {
 	w    *world
 	from *server
@@ -117,7 +117,7 @@ func (l link) Tell(ctx context.Context, m Message) error {
 	}
 	l.w.mu.Lock()
 	l.to.attempts++
-	mood := l.to.mood
+	mood := l.to.behavior
 	if l.to.brokenOn == l.from {
 		mood = refuses
 	}
@@ -135,7 +135,7 @@ func (l link) Tell(ctx context.Context, m Message) error {
 	}
 	l.deliver(d)
 	switch mood {
-	case failsAfterIt:
+	case failsAfterDelivery:
 		return errors.New("hung up")
 	case isSlow:
 		return pause(ctx, 20*time.Second)
@@ -148,7 +148,7 @@ func (l link) deliver(d arrival) {
 	defer l.w.mu.Unlock()
 	d.arrived = time.Now()
 	body := strings.ReplaceAll(d.Body, "\n", " / ")
-	l.w.note("    %s to %s: %s | %s | %s", d.Agent, l.to.name, d.Title, body, eventsText(d.Events))
+	l.w.logf("    %s to %s: %s | %s | %s", d.Agent, l.to.name, d.Title, body, eventsText(d.Events))
 	l.to.inbox = append(l.to.inbox, d)
 	l.to.delivered(d)
 }

@@ -37,11 +37,11 @@ func (n *notifier) load(releasedKey string) error {
 			return errors.Join(storeErr, emptyErr)
 		}
 	}
-	stored, failed := store.Notified(ledgerKey + n.id)
-	if failed == nil && len(stored) > 0 {
-		n.ledger, failed = decodeLedger(stored)
+	stored, ledgerErr := store.Notified(ledgerKey + n.id)
+	if ledgerErr == nil && len(stored) > 0 {
+		n.ledger, ledgerErr = decodeLedger(stored)
 	}
-	return errors.Join(err, failed)
+	return errors.Join(err, ledgerErr)
 }
 
 // update changes the ledger and stores it. Only send calls it.
@@ -63,13 +63,13 @@ func (n *notifier) currentLedger() ledger {
 	return n.ledger
 }
 
-// shared returns the ledger for another agent.
-func (n *notifier) shared() []byte { return ledger{sent: n.currentLedger().sent}.encode() }
+// exportLedger returns the ledger for another agent.
+func (n *notifier) exportLedger() []byte { return ledger{sent: n.currentLedger().sent}.encode() }
 
 // fetchLedgers merges the ledgers of the teammates whose ping answers show one that this agent has not seen.
 func (n *notifier) fetchLedgers(ctx context.Context) {
 	s := n.situation()
-	if s.team.reserve && !slices.ContainsFunc(s.subjects(), s.isOwn) {
+	if s.team.inReserve && !slices.ContainsFunc(s.subjects(), s.isOwn) {
 		return
 	}
 	own, _, _ := n.status()

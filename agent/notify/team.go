@@ -48,8 +48,8 @@ type teammate struct {
 // answered reports whether the teammate's answer is from the latest sweep.
 func (m teammate) answered() bool { return m.status.Verdict == awa.Online && m.status.Self != nil }
 
-// isSettled reports whether the teammate answered, and has run long enough to have caught up with the others.
-func (m teammate) isSettled() bool { return m.answered() && m.self.Time-m.self.Started >= 60 }
+// hasCaughtUp reports whether the teammate answered, and has run long enough to have caught up with the others.
+func (m teammate) hasCaughtUp() bool { return m.answered() && m.self.Time-m.self.Started >= 60 }
 
 // isReached reports whether any agent reaches the teammate.
 func (m teammate) isReached() bool {
@@ -78,9 +78,9 @@ type team struct {
 	ahead []teammate
 	// gone are the teammates that no agent reaches.
 	gone []teammate
-	// reserve is set if this agent handles only the alarms that it sent. In a long list the voters do the rest,
+	// inReserve is set if this agent handles only the alarms that it sent. In a long list the voters do the rest,
 	// because thousands of agents would report each broken path. An agent that is not on the list leaves it to the others.
-	reserve bool
+	inReserve bool
 	// alone is set if no teammate answered that has run for a while, so that none knows what the others have sent.
 	alone bool
 	// releasedLeader is set if the leader is of a released version and notifies without sharing what it has sent.
@@ -88,7 +88,7 @@ type team struct {
 }
 
 // onDuty reports whether this agent is the first to send.
-func (t team) onDuty() bool { return len(t.ahead) == 0 && !t.reserve }
+func (t team) onDuty() bool { return len(t.ahead) == 0 && !t.inReserve }
 
 // rank orders the agents for duty: the leader, then by id. Each agent's own word says whether it leads, so all agree.
 type rank struct {
@@ -116,7 +116,7 @@ func newTeam(v *view, known answers, own, channel string) team {
 	t := team{own: own, mates: map[string]teammate{}, alone: true}
 	me := v.nodes[v.Agent]
 	listed := me != nil && me.Node.UID == own
-	isRegular := func(name string) bool { return !v.long || slices.Contains(v.Voters, name) }
+	isRegular := func(name string) bool { return !v.longList || slices.Contains(v.Voters, name) }
 	for i := range v.Nodes {
 		n := &v.Nodes[i]
 		m := teammate{status: n, self: known[n.Node.UID]}
@@ -136,7 +136,7 @@ func newTeam(v *view, known answers, own, channel string) team {
 			switch {
 			case !listed, regular && !isRegular(v.Agent):
 				m.ahead = true
-				t.reserve = t.reserve || m.isReached()
+				t.inReserve = t.inReserve || m.isReached()
 			case regular == isRegular(v.Agent):
 				m.ahead = m.rank().compare(rank{leads: v.Leader == v.Agent, id: me.Node.ID}) < 0
 			}
@@ -149,7 +149,7 @@ func newTeam(v *view, known answers, own, channel string) team {
 
 func (t *team) add(m teammate) {
 	t.mates[m.status.Node.UID] = m
-	t.alone = t.alone && !m.isSettled()
+	t.alone = t.alone && !m.hasCaughtUp()
 	switch {
 	case !m.isReached():
 		t.gone = append(t.gone, m)
@@ -158,8 +158,8 @@ func (t *team) add(m teammate) {
 	}
 }
 
-// looksAfter reports whether another agent, which is running, sent a record.
-func (t team) looksAfter(r record) bool {
+// hasRunningSender reports whether another agent, which is running, sent a record.
+func (t team) hasRunningSender(r record) bool {
 	m, ok := t.mates[r.By]
 	return ok && m.isRunning()
 }

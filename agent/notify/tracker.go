@@ -18,8 +18,8 @@ type Sweep struct {
 }
 
 const (
-	// remembered is how long a subject is observed after its problem, so that a late message has the duration.
-	remembered = time.Hour
+	// keepObserving is how long a subject is observed after its problem, so that a late message has the duration.
+	keepObserving = time.Hour
 	// lateSweep is how much longer than two intervals a pause between sweeps may be before it is a gap in the watch.
 	lateSweep = 15 * time.Second
 )
@@ -64,7 +64,7 @@ func (t *tracker) update(s Sweep, now time.Time) *view {
 	v := &view{ClusterStatus: s.Status, at: now, sweeps: before.sweeps + 1, since: before.since,
 		cutOff:   diagnosis.NetworkOf(s.Status, now).Unanswered,
 		subjects: map[subject]observation{}, nodes: make(map[string]*awa.NodeStatus, len(s.Status.Nodes))}
-	v.long = len(v.Nodes) > awa.WatchAllMost && awa.CountAgents(v.Nodes) > awa.WatchAllMost
+	v.longList = len(v.Nodes) > awa.WatchAllMost && awa.CountAgents(v.Nodes) > awa.WatchAllMost
 	for i := range v.Nodes {
 		v.nodes[v.Nodes[i].Node.Name] = &v.Nodes[i]
 	}
@@ -77,7 +77,7 @@ func (t *tracker) update(s Sweep, now time.Time) *view {
 	}
 	for key, o := range before.subjects {
 		_, hasFinding := v.subjects[key]
-		if !hasFinding && (o.state != fine || now.Sub(o.steady.since) < remembered) {
+		if !hasFinding && (o.state != fine || now.Sub(o.steady.since) < keepObserving) {
 			v.subjects[key] = t.withoutFinding(before, v, key)
 		}
 	}
@@ -105,10 +105,10 @@ func (t *tracker) withoutFinding(before, v *view, key subject) observation {
 	if s != fine { // nothing new is known
 		if old.interrupted.state == "" {
 			old.interrupted.state = old.state
-			old.interrupted.run = old.steady
+			old.interrupted.streak = old.steady
 		}
 		if s != old.state {
-			old.steady = run{since: v.at}
+			old.steady = streak{since: v.at}
 		}
 		old.state = s
 		old.steady.sweeps++
@@ -138,12 +138,12 @@ func (t *tracker) noteReboots(before, v *view) {
 		if o.state != fine || n.Node.InMaintenance(v.at) {
 			continue
 		}
-		o.steady = run{since: v.at, sweeps: 1}
+		o.steady = streak{since: v.at, sweeps: 1}
 		o.rebooted = true
 		o.event = v.endEvent(key, t.events[key.node], v.at)
 		o.event.Announced = announced
 		if !before.subjects[key].away.active {
-			o.problem = run{since: v.at}
+			o.problem = streak{since: v.at}
 			o.worst = diagnosis.Finding{}
 			o.awaited = false
 		}

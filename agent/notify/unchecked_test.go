@@ -39,14 +39,14 @@ func TestNotChecked_isOneMessageWithAnEnd(t *testing.T) {
 			})
 		}
 		setAll(awa.CauseCantPing)
-		alarm := p.gets(80*time.Second, "n1: t1-t1000 are not checked / n1 can't send ping. Since 00:00. / "+
+		alarm := p.want(80*time.Second, "n1: t1-t1000 are not checked / n1 can't send ping. Since 00:00. / "+
 			"On n1, run awa-agent doctor / 2 of 1002 online.")
 		e := alarm[0].Events[0]
 		if e.Kind != awa.EventRaised || e.Code != notChecked || e.Verdict != "" || e.Severity != awa.SeverityWarning {
 			t.Errorf("the script gets %+v", e)
 		}
 		setAll(awa.CauseOther)
-		p.gets(time.Minute, "n1: t1-t1000 are being checked again after 1 min / All 1002 online.")
+		p.want(time.Minute, "n1: t1-t1000 are being checked again after 1 min / All 1002 online.")
 	})
 }
 
@@ -54,20 +54,20 @@ func TestNotChecked_keepsTheAlarmOfTheNode(t *testing.T) {
 	withPhone(t, 3, 1, func(w *world, p phone) {
 		t1 := w.named("t1")
 		w.powerOff(t1)
-		p.gets(2*time.Minute, "n1: t1 is offline / *")
+		p.want(2*time.Minute, "n1: t1 is offline / *")
 		w.setSymptom(t1, awa.CauseCantPing)
-		alarm := p.gets(2*time.Minute, "n1: t1 is not checked / * / 3 of 4 online.")
+		alarm := p.want(2*time.Minute, "n1: t1 is not checked / * / 3 of 4 online.")
 		if !slices.ContainsFunc(alarm[0].Open, func(e Event) bool { return e.Verdict == awa.Offline }) {
 			t.Errorf("the node's alarm is not open: %s", eventsText(alarm[0].Open))
 		}
 		w.setSymptom(t1, awa.CauseOther)
-		p.gets(2*time.Minute, "n1: t1 is being checked again after * / Still open: t1 is offline: no answer*")
+		p.want(2*time.Minute, "n1: t1 is being checked again after * / Still open: t1 is offline: no answer*")
 
 		w.setSymptom(t1, awa.CauseCantPing)
 		w.powerOn(t1)
-		p.gets(2*time.Minute, "n1: t1 is not checked / *")
+		p.want(2*time.Minute, "n1: t1 is not checked / *")
 		w.setSymptom(t1, awa.CauseOther) // no agent saw when it returned, so the outage has no duration
-		p.gets(2*time.Minute, "n1: t1 is back / t1 is being checked again after *. / All 4 online.")
+		p.want(2*time.Minute, "n1: t1 is back / t1 is being checked again after *. / All 4 online.")
 	})
 }
 
@@ -75,12 +75,12 @@ func TestNotChecked_endsWithMaintenanceOrRemoval(t *testing.T) {
 	withPhone(t, 3, 1, func(w *world, p phone) {
 		t1 := w.named("t1")
 		w.setSymptom(t1, awa.CauseCantPing)
-		p.gets(time.Minute, "n1: t1 is not checked / *")
+		p.want(time.Minute, "n1: t1 is not checked / *")
 		w.maintain(t1, 2*time.Minute)
-		p.gets(time.Minute, "n1: t1 is under maintenance / *")
-		p.gets(2*time.Minute, "n1: t1 is not checked / *")
+		p.want(time.Minute, "n1: t1 is under maintenance / *")
+		p.want(2*time.Minute, "n1: t1 is not checked / *")
 		w.change("t1 is removed", func() { t1.listed = false })
-		p.gets(time.Minute, "n1: t1 was removed from the node list / All 3 online.")
+		p.want(time.Minute, "n1: t1 was removed from the node list / All 3 online.")
 	})
 }
 
@@ -89,11 +89,11 @@ func TestAlarm_pingComesAndGoes(t *testing.T) {
 		n3 := w.named("n3")
 		w.setSymptom(n3, awa.CauseOnlyPing)
 		w.powerOff(n3)
-		p.gets(time.Minute, "n1: n3 is offline / Answers ping, but not on port 25483. Since 00:00. / "+
+		p.want(time.Minute, "n1: n3 is offline / Answers ping, but not on port 25483. Since 00:00. / "+
 			"Check the firewall of n3, then its console: it may be hung. / *")
 		for _, symptom := range []awa.Cause{awa.CauseOther, awa.CauseOnlyPing, awa.CauseOther} {
 			w.setSymptom(n3, symptom)
-			p.gets(time.Minute)
+			p.want(time.Minute)
 		}
 	})
 }

@@ -9,11 +9,11 @@ import (
 // view is what this agent knows after a sweep. It is not modified.
 type view struct {
 	awa.ClusterStatus
-	at     time.Time // when the sweep ended
-	sweeps int       // since this agent began to watch
-	since  time.Time // when it began to watch
-	cutOff bool      // nothing answered this agent
-	long   bool      // no agent pings the whole list
+	at       time.Time // when the sweep ended
+	sweeps   int       // since this agent began to watch
+	since    time.Time // when it began to watch
+	cutOff   bool      // nothing answered this agent
+	longList bool      // no agent pings the whole list
 	// subjects has those with a finding, now or lately.
 	subjects map[subject]observation
 	nodes    map[string]*awa.NodeStatus // by name
@@ -24,7 +24,7 @@ func (v *view) of(key subject) observation {
 	if o, ok := v.subjects[key]; ok {
 		return o
 	}
-	o := observation{state: v.stateWithoutFinding(key), steady: run{v.since, v.sweeps}}
+	o := observation{state: v.stateWithoutFinding(key), steady: streak{v.since, v.sweeps}}
 	o.event = v.endEvent(key, awa.Event{}, v.at)
 	if o.state == maintained {
 		o.event = maintenanceEvent(o.event, v.at)

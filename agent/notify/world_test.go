@@ -13,7 +13,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	probers "are-we-alive/agent/probe"
+	"are-we-alive/agent/probe"
 	"are-we-alive/agent/watch"
 	"are-we-alive/pkg/awa"
 	"are-we-alive/pkg/diagnosis"
@@ -30,7 +30,7 @@ type world struct {
 	mu          sync.Mutex // guards the fields of the world, its servers and its services that change
 	clusterName string
 	leader      *server
-	leaderless  time.Time // since when there has been none
+	leaderless  time.Time // when the cluster lost its leader
 	blocked     map[path]bool
 	journal     []string
 	// everySecond is called with mu held.
@@ -71,9 +71,9 @@ type agent struct {
 	findings []diagnosis.Finding
 }
 
-// inWorld runs a test with the agents n1, n2 and so on, and the nodes t1, t2 and so on without an agent. Nothing runs
+// withWorld runs a test with the agents n1, n2 and so on, and the nodes t1, t2 and so on without an agent. Nothing runs
 // before world.begin.
-func inWorld(t *testing.T, agents, agentless int, test func(w *world)) {
+func withWorld(t *testing.T, agents, agentless int, test func(w *world)) {
 	synctest.Test(t, func(t *testing.T) {
 		w := &world{t: t, began: time.Now(), blocked: map[path]bool{}, everySecond: func() {}}
 		for i := range agents + agentless {
@@ -100,7 +100,7 @@ func inWorld(t *testing.T, agents, agentless int, test func(w *world)) {
 	})
 }
 
-// begin starts all agents, and lets them get to know each other.
+// begin starts all agents, and waits until they have pinged each other.
 func (w *world) begin() {
 	w.leader = w.servers[0]
 	for _, s := range w.agents() {
@@ -126,16 +126,16 @@ func (w *world) voters() []*server {
 	return all[:min(5, len(all)-(len(all)+1)%2)]
 }
 
-// note adds a line to the journal. The caller holds w.mu.
-func (w *world) note(format string, args ...any) {
+// logf adds a line to the journal. The caller holds w.mu.
+func (w *world) logf(format string, args ...any) {
 	w.journal = append(w.journal, fmt.Sprintf("%6.1f ", time.Since(w.began).Seconds())+fmt.Sprintf(format, args...))
 }
 
-// change changes the world, and notes what happened.
+// change applies a change under the lock, and adds it to the journal.
 func (w *world) change(what string, change func()) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.note("%s", what)
+	w.logf("%s", what)
 	change()
 }
 
@@ -170,7 +170,7 @@ func (w *world) elect() {
 	for _, s := range slices.Backward(w.voters()) { // the last one, so that the leader is not the agent with the lowest id
 		if w.leader == nil && hasMajority(s) {
 			w.leader = s
-			w.note("%s leads", s.node.Name)
+			w.logf("%s leads", s.node.Name)
 		}
 	}
 }
@@ -206,7 +206,7 @@ func (w *world) install(s *server) {
 	}
 	a.dispatcher.setChannels(channels)
 	a.watcher = watch.New(watch.Config{
-		Pinger: net, Prober: net, Agentless: probers.Table{awa.KindTCP: net.connect},
+		Pinger: net, Prober: net, Agentless: probe.Table{awa.KindTCP: net.connect},
 		Nodes: w.list, Memory: s.disk, Clock: time.Now, Log: log,
 		Self:   func() awa.Self { return w.self(s, a) },
 		Await:  func(context.Context, uint64) error { return nil },
@@ -262,7 +262,7 @@ func (w *world) powerOn(s *server) {
 	w.start(s)
 }
 
-// stop stops an agent, which says goodbye to the agents that it reaches. It returns those.
+// stop stops an agent, which says goodbye to the agents that it reaches. It returns those agents.
 func (w *world) stop(s *server, why awa.StopReason) (told []*server) {
 	w.change(fmt.Sprintf("%s says goodbye (%s)", s.node.Name, string(why)), func() {
 		told = slices.DeleteFunc(w.agents(), func(o *server) bool { return o == s || !w.answers(s, o) })
@@ -415,10 +415,10 @@ func (n network) StartPing(ctx context.Context, addr string, _ bool, done func(a
 	}()
 }
 
-func (n network) connect(ctx context.Context, node awa.Node, done func(probers.Result)) {
+func (n network) connect(ctx context.Context, node awa.Node, done func(probe.Result)) {
 	go func() {
 		_, _, err := n.call(ctx, node.Host)
-		done(probers.Result{Err: err})
+		done(probe.Result{Err: err})
 	}()
 }
 
