@@ -197,3 +197,16 @@ func TestPing(t *testing.T) {
 		h.wantAfter(0, "cant_ping, 0s old, tried []")
 	})
 }
+
+// An attempt during the pause would begin the pause again, and so delay the alarm.
+func TestTCP_ignoresPingAfterRefusal(t *testing.T) {
+	withHost(t, ssh, func(h *host) {
+		h.setAnswers(nil, nil)
+		h.wantAfter(0, "alive, 0s old, tried [22]")
+		h.setAnswers(nil, refused)
+		h.wantAfter(30*time.Second, "alive, 30s old, tried [22]")
+		h.setAnswers(errSilent, refused)
+		h.wantAfter(20*time.Second, "alive, 50s old, tried []")
+		h.wantAfter(15*time.Second, "refused, 0s old, tried [22]")
+	})
+}

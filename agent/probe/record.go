@@ -19,10 +19,10 @@ const openLasts = 2 * time.Minute
 type record struct {
 	interval time.Duration
 
-	result    Result    // the last one that was believed
-	at        time.Time // when it arrived; zero if there is none
-	due       time.Time // when the next attempt may begin
-	refusedAt time.Time // when an open port first refused; zero unless that is in doubt
+	result  Result    // the last one that was believed
+	at      time.Time // when it arrived; zero if there is none
+	due     time.Time // when the next attempt may begin
+	inDoubt bool      // the port was open, and has refused once
 
 	answersPing     bool      // at the last attempt
 	ignorePingUntil time.Time // before this, a missing ping answer causes no attempt
@@ -34,16 +34,17 @@ func (r *record) pause() time.Duration { return r.interval + r.interval/6 }
 // isDue reports whether an attempt may begin.
 func (r *record) isDue(now time.Time) bool { return !now.Before(r.due) }
 
-// followsPing reports whether an attempt may begin early if the server stops answering ping.
+// followsPing reports whether an attempt may begin early if the server stops answering ping. The pause after a first
+// refusal is never cut short, because it would begin again.
 func (r *record) followsPing(now time.Time) bool {
-	return r.answersPing && !now.Before(r.ignorePingUntil)
+	return r.answersPing && !r.inDoubt && !now.Before(r.ignorePingUntil)
 }
 
 // resultAt returns the result that is believed, with its age.
 func (r *record) resultAt(now time.Time) Result {
 	result := r.result
 	result.Age = now.Sub(r.at)
-	result.InDoubt = !r.refusedAt.IsZero()
+	result.InDoubt = r.inDoubt
 	return result
 }
 
@@ -63,20 +64,18 @@ func (r *record) add(result Result, now time.Time, isEarly bool) {
 		r.ignorePingUntil = r.due
 	}
 	if isRefusal && r.doubtsRefusal(now) {
-		if r.refusedAt.IsZero() {
-			r.refusedAt = now
-		}
+		r.inDoubt = true
 		return
 	}
 	r.result = result
 	r.at = now
-	r.refusedAt = time.Time{}
+	r.inDoubt = false
 }
 
 // doubtsRefusal reports whether a refusal is too soon after an open port to be believed.
 func (r *record) doubtsRefusal(now time.Time) bool {
-	if !r.refusedAt.IsZero() {
-		return now.Sub(r.refusedAt) < r.pause()
+	if r.inDoubt { // this is the second one
+		return false
 	}
 	wasOpen := !r.at.IsZero() && r.result.Err == nil
 	return wasOpen && now.Sub(r.at) < r.interval+openLasts
