@@ -297,3 +297,20 @@ func TestAssigned_notCheckedIsAnEvent(t *testing.T) {
 		}
 	})
 }
+
+// If the only agent with a route can't probe, the failures of the others prove nothing.
+func TestAssigned_shortageIsNotADeath(t *testing.T) {
+	withSite(t, 3, func(s *site) {
+		s.agents[1].blind = true
+		s.agents[2].blind = true
+		s.startAll()
+		advance(20 * time.Second)
+		s.agents[0].lacksFiles.Store(true)
+		advance(30 * time.Second)
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		if slices.ContainsFunc(s.events, func(e awa.Event) bool { return e.Verdict == awa.Offline }) {
+			s.Errorf("the events are %v", s.events)
+		}
+	})
+}

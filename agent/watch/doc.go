@@ -14,8 +14,8 @@
 //   - mismatch: something other than its agent answered at its address;
 //   - offline: it answered none of the agents that pinged it.
 //
-// The agent that last reached a node is always among those asked (requests). The server of a silent agent is also sent
-// an ICMP echo request, which changes the cause but never the verdict (pingSilent).
+// The agent that last reached a node is among the at most 16 that a sweep asks (requests). The server of a silent agent is
+// also sent an ICMP echo request, which changes the cause but never the verdict (pingSilent).
 //
 // # Nodes without an agent
 //

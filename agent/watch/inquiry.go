@@ -2,6 +2,7 @@ package watch
 
 import (
 	"context"
+	"errors"
 	"time"
 
 	"are-we-alive/pkg/awa"
@@ -92,6 +93,9 @@ func (s *sweep) opinionsOf(ctx context.Context, agent awa.Node, ids []uint64) []
 		return s.w.Probe(ctx, ids, within)
 	}
 	opinions, err := s.w.cfg.Prober.Probe(ctx, agent.Addr(), ids, within)
+	if errors.Is(err, awa.ErrShortage) {
+		s.noteShortage(err)
+	}
 	if err != nil {
 		return nil
 	}

@@ -14,9 +14,9 @@ import (
 type reachability struct {
 	node awa.Node
 
-	witness     string    // the agent that reached it last, which may be this one; "" if none is known
-	witnessedAt time.Time // when the witness last reached it
-	isOffline   bool
+	witness   string    // the agent that reached it last, which may be this one; "" if none is known
+	awaitedAt time.Time // when the witness first gave no opinion; zero unless the last sweep waited for it
+	isOffline bool
 
 	sparesTried int       // how many spares have tried since it was reached
 	nextTurn    time.Time // when the next one may
@@ -65,7 +65,7 @@ func (r *reachability) noteOwn(st awa.NodeStatus, self string) {
 // setWitness records that an agent reaches the node.
 func (r *reachability) setWitness(agent string) {
 	r.witness = agent
-	r.witnessedAt = time.Now()
+	r.awaitedAt = time.Time{}
 	r.isOffline = false
 	r.sparesTried = 0
 }
@@ -168,8 +168,14 @@ func (r *reachability) notCheckedStatus(e evidence) awa.NodeStatus {
 func (r *reachability) awaitsWitness(e evidence) bool {
 	_, isRunning := e.roster.find(r.witness)
 	hasAnswered := slices.ContainsFunc(e.opinions, func(o agentOpinion) bool { return o.agent == r.witness })
-	isOwn := r.witness == e.self
-	return isRunning && !hasAnswered && !isOwn && !r.isOffline && time.Since(r.witnessedAt) < opinionLasts
+	hasFailedHere := r.witness == e.self && e.hasOwnFailure()
+	if !isRunning || hasAnswered || hasFailedHere || r.isOffline {
+		return false
+	}
+	if r.awaitedAt.IsZero() {
+		r.awaitedAt = time.Now()
+	}
+	return time.Since(r.awaitedAt) < opinionLasts
 }
 
 // offlineStatus returns the status of a node that nobody reaches. It has the witness's cause, because the other

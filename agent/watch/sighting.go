@@ -124,11 +124,13 @@ func (w *Watcher) recordSweep(s *sweep) {
 			g = &sighting{Sighting: awa.Sighting{ID: st.Node.ID, UID: st.Node.UID}}
 			w.sightings[st.Node.ID] = g
 		}
-		g.timedOut = s.timedOut[i] && st.Symptom != awa.CauseOnlyPing
-		changes = append(changes, g.update(st, s.pingedAt[i], s.opinions[i], ownOutage)...)
-		if s.isAgentless(i) {
-			g.probedAt = s.pingedAt[i].Add(-st.Age)
+		if !s.pingedAt[i].Before(g.pingedAt) { // otherwise update keeps the result of a newer sweep
+			g.timedOut = s.timedOut[i] && st.Symptom != awa.CauseOnlyPing
+			if s.isAgentless(i) {
+				g.probedAt = s.pingedAt[i].Add(-st.Age)
+			}
 		}
+		changes = append(changes, g.update(st, s.pingedAt[i], s.opinions[i], ownOutage)...)
 	}
 	if s.scope.only == nil && len(w.reachability) > len(s.assigned) {
 		maps.DeleteFunc(w.reachability, func(id uint64, reach *reachability) bool {

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"testing"
 	"time"
@@ -43,11 +44,12 @@ type arrival struct {
 }
 
 type siteAgent struct {
-	site     *site
-	node     awa.Node
-	blind    bool // it has no route to the host
-	cantPing bool
-	swept    func(awa.NodeStatus) // gets the host's status from each background sweep
+	site       *site
+	node       awa.Node
+	blind      bool // it has no route to the host
+	cantPing   bool
+	lacksFiles atomic.Bool          // it has no descriptor for a probe
+	swept      func(awa.NodeStatus) // gets the host's status from each background sweep
 
 	watcher *watch.Watcher // nil while it is dead; site.mu guards it
 	stop    func()
@@ -233,6 +235,10 @@ func (a *siteAgent) send(isSYN bool) hostState {
 // connect is a probe.Connect. Like a kernel, it repeats its SYN every second.
 func (a *siteAgent) connect(ctx context.Context, _ string, _ []awa.Port, done func(error)) {
 	go func() {
+		if a.lacksFiles.Load() {
+			done(silence(awa.ErrShortage))
+			return
+		}
 		state := a.send(true)
 		for state == hostOff && wait(ctx, time.Second) == nil && ctx.Err() == nil {
 			state = a.send(true)
