@@ -45,7 +45,12 @@ type place struct {
 	Index uint64 `json:"index"`
 }
 
-func (p place) after(q place) bool { return p.Term > q.Term || p.Term == q.Term && p.Index > q.Index }
+func (p place) after(q place) bool {
+	if p.Term != q.Term {
+		return p.Term > q.Term
+	}
+	return p.Index > q.Index
+}
 
 // load reads a stable value in JSON. It returns the zero value if there is none.
 func load[T any](disk Log, key string) (v T, err error) {
@@ -67,8 +72,9 @@ func (b base) save(disk Log) error {
 // logEnd returns the base, and the last entry of the log or, without a later one, the base's place.
 func logEnd(disk Log) (b base, end place, err error) {
 	b, err = load[base](disk, baseKey)
-	_, last, failed := disk.LogBounds()
-	if err := errors.Join(err, failed); err != nil || last <= b.At.Index {
+	_, last, boundsErr := disk.LogBounds()
+	err = errors.Join(err, boundsErr)
+	if err != nil || last <= b.At.Index {
 		return b, b.At, err
 	}
 	l, _, err := readEntry(disk, last)
@@ -78,13 +84,19 @@ func logEnd(disk Log) (b base, end place, err error) {
 // newestServers returns the newest configuration in the log after a base, or else the base's, and its index.
 func newestServers(list Log, b base) (servers []raft.Server, index uint64, err error) {
 	_, last, err := list.LogBounds()
-	for ; err == nil && last > b.At.Index; last-- {
-		var l raft.Log
-		if l, _, err = readEntry(list, last); l.Type == raft.LogConfiguration {
-			return raft.DecodeConfiguration(l.Data).Servers, last, nil
+	if err != nil {
+		return b.Servers, b.ServersIndex, err
+	}
+	for i := last; i > b.At.Index; i-- {
+		l, _, err := readEntry(list, i)
+		if err != nil {
+			return b.Servers, b.ServersIndex, err
+		}
+		if l.Type == raft.LogConfiguration {
+			return raft.DecodeConfiguration(l.Data).Servers, i, nil
 		}
 	}
-	return b.Servers, b.ServersIndex, err
+	return b.Servers, b.ServersIndex, nil
 }
 
 // prepare makes Raft's data on disk fit the list. If Raft does not write the list, the log is dropped.
@@ -92,18 +104,14 @@ func newestServers(list Log, b base) (servers []raft.Server, index uint64, err e
 func prepare(list List, log *slog.Logger) error {
 	m := list.Meta()
 	b, end, err := logEnd(list)
-	switch {
-	case err != nil:
+	if err != nil {
 		return err
-	case m.Index > 0 && b.At.Index > 0 && b.History == m.History:
-		stale := uint64(1) // clusters founded by d12ac39 have an entry 1; without it, new voters get a snapshot
-		if _, ok, err := list.LogEntry(b.At.Index); err != nil {
-			return err
-		} else if !ok {
-			stale = b.At.Index // a crash after a snapshot left the log that it replaced
-		}
-		return errors.Join(list.DeleteLog(1, stale), list.SetVoters(b.voters()))
-	case m.Index > 0 && end.Index > 0:
+	}
+	raftWritesList := m.Index > 0
+	if raftWritesList && b.At.Index > 0 && b.History == m.History {
+		return continueLog(list, b)
+	}
+	if raftWritesList && end.Index > 0 {
 		log.Error("Raft's log can't be continued and is dropped; the node list stays", "state", list.State())
 	}
 	if err := Leave(list); err != nil {
@@ -113,7 +121,8 @@ func prepare(list List, log *slog.Logger) error {
 	if end.after(b.Dropped) {
 		next.Dropped = end
 	}
-	if b.History != m.History && b.History != (awa.History{}) { // places and terms of two histories can't be compared
+	historyChanged := b.History != m.History && b.History != (awa.History{})
+	if historyChanged { // places and terms of two histories can't be compared
 		next.Dropped = place{}
 		if err := errors.Join(list.DeleteLog(0, math.MaxUint64), list.SetStable(termKey, bigEndian(0)),
 			list.SetStable(voteTermKey, bigEndian(0))); err != nil {
@@ -123,10 +132,26 @@ func prepare(list List, log *slog.Logger) error {
 	if err := next.save(list); err != nil {
 		return err
 	}
-	if err := list.DeleteLog(0, math.MaxUint64); err != nil || !m.OnlyVoter() {
+	if err := list.DeleteLog(0, math.MaxUint64); err != nil {
 		return err
 	}
+	if !m.OnlyVoter() {
+		return nil
+	}
 	return startLog(list, next)
+}
+
+// continueLog deletes stale entries from a log that continues from b, and stores the voters of b.
+func continueLog(list List, b base) error {
+	_, hasBaseEntry, err := list.LogEntry(b.At.Index)
+	if err != nil {
+		return err
+	}
+	lastStale := uint64(1) // clusters founded by d12ac39 have an entry 1; without it, new voters get a snapshot
+	if !hasBaseEntry {
+		lastStale = b.At.Index // a crash after a snapshot left the log that it replaced
+	}
+	return errors.Join(list.DeleteLog(1, lastStale), list.SetVoters(b.voters()))
 }
 
 // startLog makes this agent the sole voter of an empty log, whose entries come after all that the list
@@ -143,7 +168,8 @@ func startLog(list List, b base) error {
 		return err
 	}
 	b.At = place{last.Term + 1, last.Index + 1}
-	b.Servers, b.ServersIndex = []raft.Server{{ID: raft.ServerID(m.UID), Address: raft.ServerAddress(m.UID)}}, b.At.Index
+	b.Servers = []raft.Server{{ID: raft.ServerID(m.UID), Address: raft.ServerAddress(m.UID)}}
+	b.ServersIndex = b.At.Index
 	b.VotersSince = m.Voters.Mark().Since
 	if err := errors.Join(list.SetStable(termKey, bigEndian(b.At.Term)), b.save(list)); err != nil {
 		return err
@@ -155,17 +181,17 @@ func startLog(list List, b base) error {
 func Leave(list List) error {
 	m := list.Meta()
 	if m.OnlyVoter() {
-		if err := takeIn(list); err != nil {
+		if err := applyPending(list); err != nil {
 			return err
 		}
 	}
 	return list.SetPlace(0, 0, m.Voters)
 }
 
-// takeIn applies the entries of Raft's log that the list lacks: an edit acknowledged just before a
+// applyPending applies the entries of Raft's log that the list lacks: an edit acknowledged just before a
 // crash is only in the log. Raft must be stopped, and this agent must be or become the sole voter. If
-// the list lacks nothing, takeIn writes nothing, so that an agent can start on a full disk.
-func takeIn(list List) error {
+// the list lacks nothing, applyPending writes nothing, so that an agent can start on a full disk.
+func applyPending(list List) error {
 	b, end, err := logEnd(list)
 	applied := list.Meta().Index
 	if err != nil || applied == 0 {
@@ -176,7 +202,8 @@ func takeIn(list List) error {
 		l, ok, err := readEntry(list, index)
 		if err != nil {
 			return err
-		} else if !ok {
+		}
+		if !ok {
 			break
 		}
 		if l.Type == raft.LogCommand {
@@ -200,7 +227,7 @@ func BootstrapFrom(list List, set awa.ChangeSet) error {
 	if m.Cluster != "" {
 		return fmt.Errorf("the data directory already has the node list of cluster %s", m.Cluster)
 	}
-	if err := list.SetPlace(0, 0, alone(m)); err != nil {
+	if err := list.SetPlace(0, 0, soleVoterSet(m)); err != nil {
 		return err
 	}
 	return list.Init(set)
@@ -226,15 +253,17 @@ func historyAfter(epoch uint64) awa.History { return awa.NewHistory(awa.History{
 
 // beginHistory makes this agent the sole voter of the history h, which continues its list.
 func beginHistory(list List, h awa.History) error {
-	if err := takeIn(list); err != nil {
+	if err := applyPending(list); err != nil {
 		return err
 	}
 	m := list.Meta()
-	m.History, m.Fork, m.Voters = h, list.Position(), alone(m)
+	m.History = h
+	m.Fork = list.Position()
+	m.Voters = soleVoterSet(m)
 	return list.Rebase(m.Fork.State, m.Fork.State, m, "a new history began")
 }
 
-// alone returns a voter set that has only this agent, and is newer than the voters that it knows.
-func alone(m awa.Meta) awa.VoterSet {
+// soleVoterSet returns a voter set that has only this agent, and is newer than the voters that it knows.
+func soleVoterSet(m awa.Meta) awa.VoterSet {
 	return awa.VoterSet{Index: m.Voters.Index + 1, UIDs: []string{m.UID}}
 }

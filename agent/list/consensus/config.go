@@ -20,7 +20,7 @@ type List interface {
 	// Position returns the list's state and digest.
 	Position() awa.Position
 	// DigestAt returns the digest at a state, if the list has reached that state.
-	DigestAt(state uint64) (d awa.Digest, held bool, err error)
+	DigestAt(state uint64) (d awa.Digest, reached bool, err error)
 	Changes(since uint64, limit int) ([]awa.Change, error)
 	// Init writes the first content of an empty data directory.
 	Init(awa.ChangeSet) error
@@ -79,10 +79,13 @@ type Timing struct {
 // WithDefaults returns the timing with a default in place of each zero field.
 func (t Timing) WithDefaults() Timing {
 	return Timing{
-		Heartbeat: cmp.Or(t.Heartbeat, time.Second), Commit: cmp.Or(t.Commit, 200*time.Millisecond),
-		Settle: cmp.Or(t.Settle, 10*time.Second), Replace: cmp.Or(t.Replace, time.Minute),
-		Tick: cmp.Or(t.Tick, time.Second), Compact: cmp.Or(t.Compact, 2*time.Minute),
-		Entries: cmp.Or(t.Entries, 4096),
+		Heartbeat: cmp.Or(t.Heartbeat, time.Second),
+		Commit:    cmp.Or(t.Commit, 200*time.Millisecond),
+		Settle:    cmp.Or(t.Settle, 10*time.Second),
+		Replace:   cmp.Or(t.Replace, time.Minute),
+		Tick:      cmp.Or(t.Tick, time.Second),
+		Compact:   cmp.Or(t.Compact, 2*time.Minute),
+		Entries:   cmp.Or(t.Entries, 4096),
 	}
 }
 

@@ -34,20 +34,24 @@ type Consensus struct {
 // run is Raft from one Start to the next Stop.
 type run struct {
 	*raft.Raft
-	transport *transport
-	streams   *streamLayer
-	entries   raft.LogStore // the log, with its newest entries in memory
-	started   time.Time
-	level     atomic.Bool // this agent's log has caught up with the other voters
-	asked     time.Time   // when retireIfRemoved last asked the other voters
-	current   time.Time   // when followNewerVoters last found the log up to date
+	transport  *transport
+	streams    *streamLayer
+	entries    raft.LogStore // the log, with its newest entries in memory
+	started    time.Time
+	caughtUp   atomic.Bool // this agent's log has caught up with the other voters
+	askedAt    time.Time   // when retireIfRemoved last asked the other voters
+	upToDateAt time.Time   // when followNewerVoters last found the log up to date
 }
 
 // New makes a Consensus; it starts nothing.
 func New(cfg Config) *Consensus {
 	cfg.Timing = cfg.Timing.WithDefaults()
 	return &Consensus{
-		Disk: newDisk(cfg.List.Room, cfg.List.Writing, cfg.Log), cfg: cfg, list: cfg.List, uid: cfg.List.Meta().UID, log: cfg.Log,
+		Disk: newDisk(cfg.List.Room, cfg.List.Writing, cfg.Log),
+		cfg:  cfg,
+		list: cfg.List,
+		uid:  cfg.List.Meta().UID,
+		log:  cfg.Log,
 	}
 }
 
@@ -59,20 +63,24 @@ func (c *Consensus) Start() error {
 	if err := c.Disk.Retry(func() error { return prepare(c.list, c.log) }); err != nil {
 		return fmt.Errorf("prepare Raft's log: %w", err)
 	}
-	log, disk, m := newRaftLogger(c.log, c.cfg.Name), raftLog{c.list, c.Disk}, &fsm{list: c.list, disk: c.Disk}
-	cache, err := raft.NewLogCache(512, disk)
+	logger := newRaftLogger(c.log, c.cfg.Name)
+	logStore := raftLog{c.list, c.Disk}
+	machine := &fsm{list: c.list, disk: c.Disk} // also the snapshot store
+	cache, err := raft.NewLogCache(512, logStore)
 	if err != nil {
 		return err
 	}
 	streams := newStreamLayer(c.uid, c.Disk.hangs, c.cfg.Dial)
-	r := &run{streams: streams, entries: cache, started: time.Now(), current: time.Now()}
-	r.transport = newTransport(c, r.streams, log)
-	if r.Raft, err = raft.NewRaft(raftConfig(c.uid, c.cfg.Timing, log), m, cache, ballot{disk, c}, m, r.transport); err != nil {
+	r := &run{streams: streams, entries: cache, started: time.Now(), upToDateAt: time.Now()}
+	r.transport = newTransport(c, r.streams, logger)
+	config := raftConfig(c.uid, c.cfg.Timing, logger)
+	r.Raft, err = raft.NewRaft(config, machine, cache, voteGuard{logStore, c}, machine, r.transport)
+	if err != nil {
 		return errors.Join(fmt.Errorf("start Raft: %w", err), r.transport.Close())
 	}
 	c.run.Store(r)
 	if slices.Equal(r.voters(), []string{c.uid}) { // a sole voter need not wait for a heartbeat timeout
-		r.transport.tell(&raft.TimeoutNowRequest{RPCHeader: header})
+		r.transport.inject(&raft.TimeoutNowRequest{RPCHeader: header})
 	}
 	return nil
 }
@@ -98,14 +106,14 @@ func raftConfig(uid string, t Timing, log hclog.Logger) *raft.Config {
 }
 
 // Stop stops Raft and closes the streams to other voters. It fails if that takes longer than
-// patience, because raft's shutdown can hang on a busy state machine.
-func (c *Consensus) Stop(patience time.Duration) error {
+// timeout, because raft's shutdown can hang on a busy state machine.
+func (c *Consensus) Stop(timeout time.Duration) error {
 	r := c.run.Swap(nil)
 	if r == nil {
 		return nil
 	}
 	stopped := r.Shutdown()
-	return errors.Join(r.transport.Close(), within(patience, stopped.Error))
+	return errors.Join(r.transport.Close(), within(timeout, stopped.Error))
 }
 
 // Restart stops Raft, calls change to modify the list or Raft's data on disk, and starts Raft again,
@@ -117,11 +125,11 @@ func (c *Consensus) Restart(change func() error) error {
 	if err := c.Stop(10 * time.Second); err != nil {
 		return fmt.Errorf("stop Raft: %w", err)
 	}
-	failed := change()
+	changeErr := change()
 	if err := c.Start(); err != nil {
 		return err
 	}
-	return failed
+	return changeErr
 }
 
 // Hold keeps Raft stopped, or with false starts it again. It is used when another agent has the same
@@ -184,9 +192,9 @@ func (c *Consensus) IsLeader() bool {
 	return r.leads() && !c.sidelined(r)
 }
 
-// Leader returns the leader's uid according to Raft, and the term. part reports whether this agent
-// takes part in Raft, in which case the result is authoritative.
-func (c *Consensus) Leader() (uid string, term uint64, part bool) {
+// Leader returns the leader's uid according to Raft, and the term. participates reports whether this
+// agent takes part in Raft, in which case the result is authoritative.
+func (c *Consensus) Leader() (uid string, term uint64, participates bool) {
 	r := c.run.Load()
 	if r == nil || c.sidelined(r) {
 		return "", 0, false
@@ -199,10 +207,13 @@ func (c *Consensus) Leader() (uid string, term uint64, part bool) {
 // there is none.
 func (c *Consensus) Last() (term, index uint64) {
 	r := c.run.Load()
-	switch {
-	case r == nil && c.list.Meta().Index == 0, r != nil && r.LastIndex() == 0: // most agents, at every ping
+	if r == nil && c.list.Meta().Index == 0 {
 		return 0, 0
-	case r != nil:
+	}
+	if r != nil {
+		if r.LastIndex() == 0 { // most agents, at every ping
+			return 0, 0
+		}
 		var l raft.Log
 		if r.entries.GetLog(r.LastIndex(), &l) == nil { // usually from memory: a write that hangs can block reads too
 			return l.Term, l.Index
@@ -217,8 +228,12 @@ func (c *Consensus) Last() (term, index uint64) {
 func (c *Consensus) HoldsMore() bool {
 	_, last, err := c.list.LogBounds() // Raft may not have been started yet
 	for i := last; i > c.list.Meta().Index; i-- {
-		if l, ok, _ := readEntry(c.list, i); !ok || l.Type == raft.LogCommand {
-			return ok
+		l, ok, _ := readEntry(c.list, i)
+		if !ok {
+			return false
+		}
+		if l.Type == raft.LogCommand {
+			return true
 		}
 	}
 	return err != nil
@@ -227,9 +242,15 @@ func (c *Consensus) HoldsMore() bool {
 // Overwritten reports whether the last entry applied to the list is missing from Raft's log or was
 // replaced. This happens if a voter's disk was rolled back and the voters then reused the index.
 func (c *Consensus) Overwritten() bool {
-	r, m := c.run.Load(), c.list.Meta()
-	there, ok, _ := readEntry(c.list, m.Index)
-	return r != nil && (r.LastIndex() < m.Index || ok && there.Term != m.Term)
+	r := c.run.Load()
+	m := c.list.Meta()
+	entry, ok, _ := readEntry(c.list, m.Index)
+	if r == nil {
+		return false
+	}
+	missing := r.LastIndex() < m.Index
+	replaced := ok && entry.Term != m.Term
+	return missing || replaced
 }
 
 // Accept hands Raft a stream that another agent opened.

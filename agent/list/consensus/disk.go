@@ -78,7 +78,8 @@ func (d *Disk) Failed(err error) bool {
 func (d *Disk) Condition() awa.Condition {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	switch lasted := d.writing(); {
+	lasted := d.writing()
+	switch {
 	case d.code == awa.DiskFull:
 		return awa.NewCondition(d.code, "", fmt.Sprintf("the disk is full, so the agent misses changes (%v)", d.err),
 			"free disk space")
@@ -119,7 +120,7 @@ func (d *Disk) pause() error {
 }
 
 // probe makes a test write after a failure, and reports whether the disk has just recovered.
-func (d *Disk) probe() (again bool) {
+func (d *Disk) probe() (recovered bool) {
 	d.mu.Lock()
 	failed := d.code != ""
 	d.mu.Unlock()
@@ -150,13 +151,13 @@ func (d *Disk) Retry(write func() error) error {
 	}
 }
 
-// must is Retry for a write that the agent can't go on without. Fatal returns its error too.
-func (d *Disk) must(what string, write func() error) error {
+// mustWrite is like Retry, for a write that the agent can't continue without. Fatal returns its error too.
+func (d *Disk) mustWrite(what string, write func() error) error {
 	err := d.Retry(write)
 	if err != nil && !errors.Is(err, ErrEnding) {
 		select {
 		case d.fatal <- fmt.Errorf("%s: %w", what, err):
-		default:
+		default: // an earlier error is already waiting
 		}
 	}
 	return err

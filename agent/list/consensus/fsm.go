@@ -58,7 +58,8 @@ func (m *fsm) ApplyBatch(logs []*raft.Log) []any {
 	for _, l := range logs {
 		if l.Type == raft.LogConfiguration {
 			servers := raft.DecodeConfiguration(l.Data).Servers
-			configurations = append(configurations, base{At: place{l.Term, l.Index}, Servers: servers, ServersIndex: l.Index})
+			next := base{At: place{l.Term, l.Index}, Servers: servers, ServersIndex: l.Index}
+			configurations = append(configurations, next)
 		} else {
 			entries = append(entries, decodeEntry(l))
 		}
@@ -66,22 +67,33 @@ func (m *fsm) ApplyBatch(logs []*raft.Log) []any {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	var outcomes []awa.Outcome
-	m.broken = m.broken || m.disk.must("write the node list", func() (err error) {
+	m.writeUnlessBroken("write the node list", func() (err error) {
 		outcomes, err = m.list.Decide(entries)
 		return err
-	}) != nil
+	})
 	for _, next := range configurations {
-		m.broken = m.broken || m.disk.must("keep the voters on disk", func() error { return m.advance(next) }) != nil
+		m.writeUnlessBroken("keep the voters on disk", func() error { return m.advance(next) })
 	}
 	answers := make([]any, len(logs))
 	for i, l := range logs {
 		if m.broken {
 			answers[i] = awa.Outcome{Err: errBroken}
 		} else if l.Type != raft.LogConfiguration {
-			answers[i], outcomes = outcomes[0], outcomes[1:]
+			answers[i] = outcomes[0]
+			outcomes = outcomes[1:]
 		}
 	}
 	return answers
+}
+
+// writeUnlessBroken calls write unless an earlier write has failed, and records a failure. The caller holds mu.
+func (m *fsm) writeUnlessBroken(what string, write func() error) {
+	if m.broken {
+		return
+	}
+	if err := m.disk.mustWrite(what, write); err != nil {
+		m.broken = true
+	}
 }
 
 // advance moves the base forward to the place and configuration of next, and stores its voters. The
@@ -97,7 +109,8 @@ func (m *fsm) advance(next base) error {
 	if next.VotersSince == 0 {
 		next.VotersSince = b.voters().Then(next.ServersIndex, next.voters().UIDs).Since
 	}
-	next.History, next.Dropped = b.History, b.Dropped
+	next.History = b.History
+	next.Dropped = b.Dropped
 	if err := next.save(m.list); err != nil {
 		return err
 	}

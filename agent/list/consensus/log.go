@@ -17,8 +17,12 @@ type raftLog struct {
 	disk *Disk // only writes need it
 }
 
-// The keys under which raft stores its term, and in which term and for whom it voted last.
-const termKey, voteTermKey, voteKey = "CurrentTerm", "LastVoteTerm", "LastVoteCand"
+// The keys that raft uses in the stable store.
+const (
+	termKey     = "CurrentTerm"
+	voteTermKey = "LastVoteTerm" // the term of the last vote
+	voteKey     = "LastVoteCand" // the candidate that got the last vote
+)
 
 // errNotFound must have exactly this text, because raft compares it (api.go).
 var errNotFound = errors.New("not found")
@@ -38,7 +42,8 @@ func (l raftLog) LastIndex() (uint64, error) {
 // GetLog implements raft.LogStore.
 func (l raftLog) GetLog(index uint64, to *raft.Log) error {
 	entry, ok, err := readEntry(l.list, index)
-	if *to = entry; !ok {
+	*to = entry
+	if !ok {
 		return cmp.Or(err, raft.ErrLogNotFound)
 	}
 	return nil
@@ -109,7 +114,8 @@ func decodeLog(index uint64, b []byte, to *raft.Log) error {
 
 // Set implements raft.StableStore.
 func (l raftLog) Set(key, value []byte) error {
-	if l.disk.must("keep the vote on disk", func() error { return l.list.SetStable(string(key), value) }) != nil {
+	err := l.disk.mustWrite("keep the vote on disk", func() error { return l.list.SetStable(string(key), value) })
+	if err != nil {
 		// raft panics if it can't save its term or vote, and continuing would make elections unsafe.
 		// So end this raft goroutine; the agent stops.
 		runtime.Goexit()

@@ -34,17 +34,22 @@ func newRaftLogger(log *slog.Logger, name func(uid string) string) hclog.Logger 
 // Accept implements hclog.SinkAdapter.
 func (l *raftLogger) Accept(_ string, severity hclog.Level, msg string, args ...any) {
 	level := slog.LevelDebug
-	if severity == hclog.Trace || severity < hclog.Error && !l.log.Enabled(context.Background(), level) {
+	if severity == hclog.Trace {
 		return
 	}
-	args, kind := l.named(args), msg
-	if node, err := unreached(args); err != nil { // one message for all kinds of request
-		msg, args = "a voter is not reached", []any{"node", node, "error", err}
+	if severity < hclog.Error && !l.log.Enabled(context.Background(), level) {
+		return
+	}
+	args = l.withNames(args)
+	kind := msg
+	if node, err := unreachableNode(args); err != nil { // one message for all kinds of request
+		msg = "a voter is not reached"
+		args = []any{"node", node, "error", err}
 		kind = msg + " " + node
 	} else {
 		msg = "raft: " + msg
 	}
-	if severity == hclog.Error && !normal(kind, args) {
+	if severity == hclog.Error && !isHarmless(kind, args) {
 		if _, ok := l.limiter.Allow(kind); ok {
 			level = slog.LevelWarn
 		}
@@ -52,8 +57,8 @@ func (l *raftLogger) Accept(_ string, severity hclog.Level, msg string, args ...
 	l.log.Log(context.Background(), level, msg, args...)
 }
 
-// named returns the arguments of a message with the names of agents in place of their uids.
-func (l *raftLogger) named(args []any) []any {
+// withNames returns the arguments of a message with the names of agents in place of their uids.
+func (l *raftLogger) withNames(args []any) []any {
 	all := slices.Clone(args)
 	for i, arg := range args {
 		switch uid := arg.(type) {
@@ -66,9 +71,9 @@ func (l *raftLogger) named(args []any) []any {
 	return all
 }
 
-// unreached returns the node and the error from a message's arguments, if the error is a failure to
+// unreachableNode returns the node and the error from a message's arguments, if the error is a failure to
 // reach that node.
-func unreached(args []any) (node string, err error) {
+func unreachableNode(args []any) (node string, err error) {
 	for i := 0; i+1 < len(args); i += 2 {
 		switch args[i] {
 		case "peer", "target":
@@ -83,9 +88,9 @@ func unreached(args []any) (node string, err error) {
 	return node, err
 }
 
-// normal reports whether an error that raft logs is harmless: an entry replaced by a snapshot, a
+// isHarmless reports whether an error that raft logs is harmless: an entry replaced by a snapshot, a
 // connection closed because an agent stopped, or a snapshot of an unchanged list.
-func normal(msg string, args []any) bool {
+func isHarmless(msg string, args []any) bool {
 	switch msg {
 	case "failed to get log", "failed to decode incoming command", "failed to accept connection":
 		return true

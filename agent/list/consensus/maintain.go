@@ -8,15 +8,17 @@ import (
 // Maintain does this agent's periodic Raft housekeeping. Call it once per tick, even while Raft is
 // stopped. claimed lists the voters according to the agent that claims to lead.
 func (c *Consensus) Maintain(ctx context.Context, claimed []string) error {
-	r, recovered := c.run.Load(), c.Disk.probe()
+	r := c.run.Load()
+	recovered := c.Disk.probe()
 	if r == nil || c.sidelined(r) {
 		return nil
 	}
-	if restarted, err := c.followNewerVoters(r); restarted || err != nil {
+	restarted, err := c.followNewerVoters(r)
+	if restarted || err != nil {
 		return err
 	}
-	c.noteLevel(r)
-	c.pace(r)
+	c.noteCaughtUp(r)
+	c.slowHeartbeats(r)
 	if r.leads() {
 		if c.Disk.Condition().Code != "" {
 			c.HandOver("")
@@ -26,9 +28,11 @@ func (c *Consensus) Maintain(ctx context.Context, claimed []string) error {
 	// Raft's view of its log can differ from the disk: after a failed append, and after a snapshot has
 	// replaced a longer log. In the second case, raft would forever reject the entries after the snapshot.
 	remembered := r.LastIndex() // read first, because the disk is never behind it
-	if _, end, err := logEnd(c.list); err != nil {
+	_, end, err := logEnd(c.list)
+	if err != nil {
 		return err
-	} else if recovered || remembered > end.Index {
+	}
+	if recovered || remembered > end.Index {
 		return c.Restart(func() error { return nil })
 	}
 	return c.retireIfRemoved(ctx, r, claimed)
@@ -40,14 +44,16 @@ func (c *Consensus) sidelined(r *run) bool {
 	return c.Disk.hangs() && !slices.Equal(r.voters(), []string{c.uid})
 }
 
-// pace halves the heartbeat rate that raft derives from the election timeout. A leader then sends
-// heartbeats 1/5 to 2/5 of the timeout apart, which costs a third less when idle.
-func (c *Consensus) pace(r *run) {
-	timeout, rc := c.cfg.Timing.Heartbeat, r.ReloadableConfig()
+// slowHeartbeats halves the heartbeat rate that raft derives from the election timeout. A leader then
+// sends heartbeats 1/5 to 2/5 of the timeout apart, which costs a third less when idle.
+func (c *Consensus) slowHeartbeats(r *run) {
+	timeout := c.cfg.Timing.Heartbeat
+	rc := r.ReloadableConfig()
 	if r.leads() {
 		timeout *= 2
 	}
-	rc.HeartbeatTimeout, rc.ElectionTimeout = timeout, timeout
+	rc.HeartbeatTimeout = timeout
+	rc.ElectionTimeout = timeout
 	if err := r.ReloadConfig(rc); err != nil {
 		c.log.Info("can't change the heartbeat rate", "error", err)
 	}

@@ -13,9 +13,9 @@ import (
 	"are-we-alive/pkg/diagnosis"
 )
 
-// levelWithin is how many entries an agent may lag behind the leader and still get a vote. One message
+// maxLag is how many entries an agent may lag behind the leader and still get a vote. One message
 // closes that gap.
-const levelWithin = 64
+const maxLag = 64
 
 // ChangeVoters takes one step toward the desired voter set and waits until all voters know it. took
 // reports whether there was a step; the next may follow at once. agents has all current and possible
@@ -23,7 +23,8 @@ const levelWithin = 64
 func (c *Consensus) ChangeVoters(ctx context.Context, agents map[string]Agent) (took bool, err error) {
 	// Raft's newest configuration must be committed. Raft checks that by the index too, but checking
 	// here avoids the wait.
-	r, t := c.run.Load(), c.cfg.Timing
+	r := c.run.Load()
+	t := c.cfg.Timing
 	if !r.leads() || !c.list.Meta().Voters.HasSameVoters(voterSet(0, r.servers())) {
 		return false, nil
 	}
@@ -44,7 +45,9 @@ func (c *Consensus) ChangeVoters(ctx context.Context, agents map[string]Agent) (
 	}
 	// The last sweep may be stale, and Raft commits a removal without counting the removed voter. If the
 	// commit needed an offline voter, the cluster would lose its leader although most voters are online.
-	if left := without(agreed.UIDs, next.uid); len(c.cfg.Ask(ctx, true, left...))+1 < diagnosis.Majority(len(left)) {
+	remaining := without(agreed.UIDs, next.uid)
+	reachable := len(c.cfg.Ask(ctx, true, remaining...)) + 1 // Ask skips this agent
+	if reachable < diagnosis.Majority(len(remaining)) {
 		return false, fmt.Errorf("%s %s: most of the other voters do not answer", next.kind, name)
 	}
 	index, err := applyStep(r.Raft, next, agreed.Index, t.Heartbeat)
@@ -63,15 +66,18 @@ func without(uids []string, uid string) []string {
 // the leader's and it has applied the configuration at index; raft does not expose this. The lag alone
 // proves nothing while the leader's log is short.
 func (c *Consensus) candidates(ctx context.Context, r *run, agents map[string]Agent, index uint64) (all []server) {
+	isReady := func(self awa.Self) bool {
+		hasConfig := self.Voters != nil && min(self.Voters.Index, self.LogIndex) >= index
+		return hasConfig && self.LogIndex+maxLag >= r.LastIndex()
+	}
 	config := r.servers()
 	for _, s := range config {
 		uid := string(s.ID)
 		known := server{Agent: agents[uid], uid: uid, member: true, voter: s.Suffrage == raft.Voter}
 		known.Online = known.Online || uid == c.uid
-		known.ready = !known.voter && slices.ContainsFunc(c.cfg.Ask(ctx, true, uid), func(self awa.Self) bool {
-			return self.Voters != nil && min(self.Voters.Index, self.LogIndex) >= index &&
-				self.LogIndex+levelWithin >= r.LastIndex()
-		})
+		if !known.voter {
+			known.ready = slices.ContainsFunc(c.cfg.Ask(ctx, true, uid), isReady)
+		}
 		all = append(all, known)
 	}
 	for uid, a := range agents {
@@ -109,10 +115,10 @@ func (c *Consensus) awaitVoters(ctx context.Context, voters []string, index uint
 	ctx, cancel := context.WithTimeout(ctx, 5*c.cfg.Timing.Heartbeat)
 	defer cancel()
 	for _, uid := range voters {
-		has := func() bool {
+		hasConfig := func() bool {
 			return slices.ContainsFunc(c.cfg.Ask(ctx, false, uid), func(s awa.Self) bool { return s.LogIndex >= index })
 		}
-		if err := backoff.Poll(ctx, 5*time.Millisecond, 200*time.Millisecond, has); err != nil {
+		if err := backoff.Poll(ctx, 5*time.Millisecond, 200*time.Millisecond, hasConfig); err != nil {
 			return fmt.Errorf("voter %s has not got the new configuration yet: %w", c.cfg.Name(uid), err)
 		}
 	}

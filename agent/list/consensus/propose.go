@@ -48,22 +48,15 @@ func (c *Consensus) Propose(ctx context.Context, e awa.Edit) (awa.Outcome, error
 	waiting, giveUp := context.WithCancel(ctx)
 	defer giveUp()
 	go func() { // an edit does not wait for a disk that takes no writes
-		for backoff.Wait(waiting, diskPause) == nil && c.Disk.Condition().Code == "" {
-		}
+		c.awaitDiskProblem(waiting)
 		giveUp()
 	}()
-	switch err := wait(waiting, apply); {
-	case err == nil:
-	case errors.Is(err, raft.ErrNotLeader), errors.Is(err, raft.ErrLeadershipTransferInProgress),
-		errors.Is(err, raft.ErrEnqueueTimeout):
-		return awa.Outcome{}, ErrNotLeader
-	case c.Disk.Condition().Code != "":
-		return awa.Outcome{}, UnknownOutcome(errors.New("the disk of the leader takes no writes"))
-	default: // leadership lost, shutdown, time ran out
-		return awa.Outcome{}, UnknownOutcome(err)
+	if err := wait(waiting, apply); err != nil {
+		return awa.Outcome{}, c.proposalError(err)
 	}
 	out, ok := response.(awa.Outcome)
-	if !ok || out.Err == nil && out.Change.ID == 0 {
+	decided := out.Err != nil || out.Change.ID != 0
+	if !ok || !decided {
 		return awa.Outcome{}, UnknownOutcome(nil)
 	}
 	if len(c.list.Meta().Voters.UIDs) > 1 {
@@ -72,6 +65,31 @@ func (c *Consensus) Propose(ctx context.Context, e awa.Edit) (awa.Outcome, error
 		r.Barrier(c.cfg.Timing.Heartbeat)
 	}
 	return out, out.Err
+}
+
+// awaitDiskProblem waits until the disk has a problem or ctx ends.
+func (c *Consensus) awaitDiskProblem(ctx context.Context) {
+	for {
+		if err := backoff.Wait(ctx, diskPause); err != nil {
+			return
+		}
+		if c.Disk.Condition().Code != "" {
+			return
+		}
+	}
+}
+
+// proposalError converts the error of a failed proposal to the error that Propose returns.
+func (c *Consensus) proposalError(err error) error {
+	switch {
+	case errors.Is(err, raft.ErrNotLeader), errors.Is(err, raft.ErrLeadershipTransferInProgress),
+		errors.Is(err, raft.ErrEnqueueTimeout):
+		return ErrNotLeader
+	case c.Disk.Condition().Code != "":
+		return UnknownOutcome(errors.New("the disk of the leader takes no writes"))
+	default: // leadership lost, shutdown, time ran out
+		return UnknownOutcome(err)
+	}
 }
 
 // ErrNotLeader means that the edit must be sent to the leader. It matches awa.ErrNoMajority.

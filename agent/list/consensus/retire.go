@@ -16,16 +16,24 @@ import (
 // Timing.Replace without a leader, those voters may be gone or removed too, so it asks for a majority
 // of claimed instead.
 func (c *Consensus) retireIfRemoved(ctx context.Context, r *run, claimed []string) error {
-	t, voters, omitted := c.cfg.Timing, without(r.voters(), c.uid), !slices.Contains(claimed, c.uid)
+	t := c.cfg.Timing
+	voters := without(r.voters(), c.uid)
+	omitted := !slices.Contains(claimed, c.uid)
 	// claimed also omits an agent that is still waiting for its vote, so only a voter takes the hint.
 	hinted := omitted && slices.Contains(r.voters(), c.uid)
-	if len(r.servers()) == 0 || time.Since(r.asked) < 5*t.Tick || !hinted && r.silence() < 3*t.Heartbeat {
+	dormant := len(r.servers()) == 0
+	askedRecently := time.Since(r.askedAt) < 5*t.Tick
+	if dormant || askedRecently {
 		return nil
 	}
-	r.asked = time.Now()
+	if !hinted && r.silence() < 3*t.Heartbeat {
+		return nil
+	}
+	r.askedAt = time.Now()
 	need := min(diagnosis.Majority(len(voters)+1), len(voters)) // with two voters, the other voter is enough
 	if len(claimed) > 0 && omitted && r.silence() >= t.Replace {
-		voters, need = claimed, diagnosis.Majority(len(claimed))
+		voters = claimed
+		need = diagnosis.Majority(len(claimed))
 	}
 	index, err := c.configIndex()
 	if err != nil {
@@ -55,10 +63,14 @@ func removedBy(answers []awa.Self, need int, uid string, index uint64) (v awa.Vo
 		if self.Voters == nil && at >= 0 {
 			self = answers[at]
 		}
-		if set := self.Voters; set != nil && set.Index > index && !slices.Contains(set.UIDs, uid) {
-			if need--; v.Index == 0 || set.Index < v.Index {
-				v = awa.VoterSet{Index: set.Index, UIDs: set.UIDs, Since: set.Since}
-			}
+		set := self.Voters
+		confirmsRemoval := set != nil && set.Index > index && !slices.Contains(set.UIDs, uid)
+		if !confirmsRemoval {
+			continue
+		}
+		need--
+		if v.Index == 0 || set.Index < v.Index {
+			v = awa.VoterSet{Index: set.Index, UIDs: set.UIDs, Since: set.Since}
 		}
 	}
 	return v, v.Index > 0 && need <= 0
@@ -69,9 +81,9 @@ func removedBy(answers []awa.Self, need int, uid string, index uint64) (v awa.Vo
 // configuration can confirm the removal.
 func (c *Consensus) configIndex() (uint64, error) {
 	b, err := load[base](c.list, baseKey)
-	servers, index, failed := newestServers(c.list, b)
+	servers, index, logErr := newestServers(c.list, b)
 	if index > 0 && !member(servers, c.uid) {
 		index--
 	}
-	return index, errors.Join(err, failed)
+	return index, errors.Join(err, logErr)
 }

@@ -29,8 +29,11 @@ func (c *Consensus) outdated(r *run) (bool, error) {
 		return false, nil
 	}
 	b, err := load[base](c.list, baseKey)
-	if err != nil || m.Voters.HasSameVoters(b.voters()) || b.voters().Mark().After(m.Voters.Mark()) {
+	if err != nil {
 		return false, err
+	}
+	if m.Voters.HasSameVoters(b.voters()) || b.voters().Mark().After(m.Voters.Mark()) {
+		return false, nil
 	}
 	entry, _, err := readEntry(c.list, m.Voters.Index)
 	if entry.Type != raft.LogConfiguration {
@@ -49,10 +52,10 @@ func (c *Consensus) followNewerVoters(r *run) (restarted bool, err error) {
 		return true, c.Restart(func() error { return nil })
 	}
 	if outdated, err := c.outdated(r); err != nil || !outdated {
-		r.current = time.Now()
+		r.upToDateAt = time.Now()
 		return false, err
 	}
-	if !r.leads() && time.Since(r.current) < catchUpTicks*c.cfg.Timing.Tick {
+	if !r.leads() && time.Since(r.upToDateAt) < catchUpTicks*c.cfg.Timing.Tick {
 		return false, nil
 	}
 	return true, c.Restart(func() error {
@@ -88,7 +91,7 @@ func (c *Consensus) names(v awa.VoterSet) (names []string) {
 // TakeAllVotes makes this agent the only voter of its history. Call it only if no voter has a log that reaches the
 // present voters, so that they can never elect a leader.
 func (c *Consensus) TakeAllVotes() error {
-	return c.Restart(func() error { return c.list.SetPlace(0, 0, alone(c.list.Meta())) })
+	return c.Restart(func() error { return c.list.SetPlace(0, 0, soleVoterSet(c.list.Meta())) })
 }
 
 // Flush returns when the list has all that the voters have committed. It fails unless a majority confirms that this

@@ -75,7 +75,8 @@ func writeSnapshot(to *bytes.Buffer, list List, b base, more []awa.Change) error
 		if c.ID != head.State+1 {
 			return fmt.Errorf("change %d does not follow change %d", c.ID, head.State)
 		}
-		head.State, head.Digest = c.ID, head.Digest.Next(c)
+		head.State = c.ID
+		head.Digest = head.Digest.Next(c)
 	}
 	e := json.NewEncoder(to) // numbers and strings can't fail
 	e.Encode(head)
@@ -139,8 +140,10 @@ func (s *sink) Close() (err error) {
 
 // restore replaces the list with the received snapshot, unless Raft has already applied later entries.
 func (s *sink) restore() error {
-	list, at := s.fsm.list, s.next.At
-	m, d := list.Meta(), json.NewDecoder(s)
+	list := s.fsm.list
+	at := s.next.At
+	m := list.Meta()
+	d := json.NewDecoder(s)
 	var head snapshotHead
 	if err := d.Decode(&head); err != nil {
 		return fmt.Errorf("read the snapshot: %w", err)

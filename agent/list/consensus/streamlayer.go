@@ -42,12 +42,12 @@ func newStreamLayer(uid string, hangs func() bool, dial func(context.Context, st
 // stream is a connection of a streamLayer.
 type stream struct {
 	net.Conn
-	of *streamLayer
+	layer *streamLayer
 }
 
 // Write writes to the connection, unless the disk hangs.
 func (c *stream) Write(b []byte) (int, error) {
-	if c.of.hangs() {
+	if c.layer.hangs() {
 		return 0, errDiskHangs
 	}
 	return c.Conn.Write(b)
@@ -55,14 +55,14 @@ func (c *stream) Write(b []byte) (int, error) {
 
 // Close closes the connection.
 func (c *stream) Close() error {
-	c.of.mu.Lock()
-	delete(c.of.open, c)
-	c.of.mu.Unlock()
+	c.layer.mu.Lock()
+	delete(c.layer.open, c)
+	c.layer.mu.Unlock()
 	return c.Conn.Close()
 }
 
-// dropped returns how often drop was called so far.
-func (s *streamLayer) dropped() int {
+// dropCount returns how often drop was called so far.
+func (s *streamLayer) dropCount() int {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.drops
@@ -87,7 +87,7 @@ func (s *streamLayer) accept(conn net.Conn) {
 		conn.Close()
 		return
 	}
-	c, err := s.track(conn, s.dropped())
+	c, err := s.track(conn, s.dropCount())
 	if err != nil {
 		return
 	}
@@ -115,7 +115,7 @@ func (s *streamLayer) Dial(to raft.ServerAddress, timeout time.Duration) (net.Co
 	}
 	ctx, cancel := context.WithTimeout(s.ctx, timeout)
 	defer cancel()
-	drops := s.dropped()
+	drops := s.dropCount()
 	conn, err := s.dial(ctx, string(to))
 	if err != nil {
 		return nil, err // the log names the agent

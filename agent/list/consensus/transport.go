@@ -17,10 +17,10 @@ import (
 // accept, and to work around faults of raft.
 type transport struct {
 	*raft.NetworkTransport
-	c     *Consensus
-	ctx   context.Context // ends with Close
-	calls chan raft.RPC   // those that Raft may see
-	over  sync.WaitGroup
+	c          *Consensus
+	ctx        context.Context // ends with Close
+	calls      chan raft.RPC   // those that Raft may see
+	forwarding sync.WaitGroup
 }
 
 func newTransport(c *Consensus, streams *streamLayer, log hclog.Logger) *transport {
@@ -31,7 +31,7 @@ func newTransport(c *Consensus, streams *streamLayer, log hclog.Logger) *transpo
 		// failure goes unnoticed (https://github.com/hashicorp/raft/issues/612).
 		MaxRPCsInFlight: 1,
 	})
-	t.over.Go(func() {
+	t.forwarding.Go(func() {
 		for {
 			select {
 			case <-t.ctx.Done():
@@ -57,8 +57,8 @@ func (t *transport) deliver(call raft.RPC) {
 	}
 }
 
-// tell hands Raft a request of this agent's own, whose answer nobody needs.
-func (t *transport) tell(request any) {
+// inject hands Raft a request from this agent itself, and discards the response.
+func (t *transport) inject(request any) {
 	t.deliver(raft.RPC{Command: request, RespChan: make(chan raft.RPCResponse, 1)})
 }
 
@@ -67,7 +67,7 @@ var header = raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax}
 
 // Close implements raft.WithClose. It closes the streams too.
 func (t *transport) Close() error {
-	defer t.over.Wait()
+	defer t.forwarding.Wait()
 	return t.NetworkTransport.Close()
 }
 
@@ -82,10 +82,17 @@ func (t *transport) AppendEntries(id raft.ServerID, target raft.ServerAddress, r
 		if err == nil && resp.Term > req.Term {
 			// Raft steps down without taking the term, and asks no nonvoter for a vote. A nonvoter with a
 			// later term would depose one leader after the other.
-			t.tell(&raft.AppendEntriesRequest{RPCHeader: header, Term: resp.Term})
+			t.inject(&raft.AppendEntriesRequest{RPCHeader: header, Term: resp.Term})
 		}
-		if r := t.c.run.Load(); err == nil || heartbeat || !r.leads() || r.CurrentTerm() != req.Term ||
-			!member(r.servers(), string(id)) || backoff.Wait(t.ctx, 300*time.Millisecond) != nil {
+		if err == nil || heartbeat {
+			return err
+		}
+		r := t.c.run.Load()
+		stillReplicating := r.leads() && r.CurrentTerm() == req.Term && member(r.servers(), string(id))
+		if !stillReplicating {
+			return err
+		}
+		if closed := backoff.Wait(t.ctx, 300*time.Millisecond); closed != nil {
 			return err
 		}
 		*resp = raft.AppendEntriesResponse{}
@@ -103,7 +110,8 @@ func member(config []raft.Server, uid string) bool {
 // (https://github.com/hashicorp/raft/issues/695).
 func (t *transport) SetHeartbeatHandler(handle func(raft.RPC)) {
 	t.NetworkTransport.SetHeartbeatHandler(func(call raft.RPC) {
-		term, r := call.Command.(*raft.AppendEntriesRequest).Term, t.c.run.Load()
+		term := call.Command.(*raft.AppendEntriesRequest).Term
+		r := t.c.run.Load()
 		if r != nil && r.State() == raft.Follower && r.CurrentTerm() == term {
 			handle(call)
 		} else {
@@ -114,30 +122,32 @@ func (t *transport) SetHeartbeatHandler(handle func(raft.RPC)) {
 
 // refuse answers a call that Raft must not see, and reports whether it did.
 func (t *transport) refuse(call raft.RPC) bool {
-	var no any
+	var refusal any
 	var err error
 	switch req := call.Command.(type) {
 	case *raft.AppendEntriesRequest:
-		if err = t.checkEntries(req); err != nil {
-			no = &raft.AppendEntriesResponse{RPCHeader: header}
+		err = t.checkEntries(req)
+		if err != nil {
+			refusal = &raft.AppendEntriesResponse{RPCHeader: header}
 		}
 	case *raft.InstallSnapshotRequest:
 		if why := t.c.Disk.Condition(); why.Code != "" {
-			no, err = &raft.InstallSnapshotResponse{RPCHeader: header}, errors.New(why.Text)
+			refusal = &raft.InstallSnapshotResponse{RPCHeader: header}
+			err = errors.New(why.Text)
 		}
 	case *raft.RequestVoteRequest:
 		if !t.c.mayVote(string(req.ID), place{req.LastLogTerm, req.LastLogIndex}) {
-			no = &raft.RequestVoteResponse{RPCHeader: header}
+			refusal = &raft.RequestVoteResponse{RPCHeader: header}
 		}
 	case *raft.RequestPreVoteRequest:
 		if !t.c.mayVote(string(req.ID), place{req.LastLogTerm, req.LastLogIndex}) {
-			no = &raft.RequestPreVoteResponse{RPCHeader: header}
+			refusal = &raft.RequestPreVoteResponse{RPCHeader: header}
 		}
 	}
-	if no != nil {
-		call.Respond(no, err)
+	if refusal != nil {
+		call.Respond(refusal, err)
 	}
-	return no != nil
+	return refusal != nil
 }
 
 // checkEntries returns an error for entries that can't be written. Raft's own answer would make the

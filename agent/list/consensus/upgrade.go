@@ -19,10 +19,12 @@ import (
 // then removes, and keys of their own in the stable store. It does nothing if there is no such
 // directory. Call it before all other functions; it is safe to repeat after a crash.
 func Upgrade(list List, dataDir string) error {
-	m, dir := list.Meta(), filepath.Join(dataDir, "raft")
+	m := list.Meta()
+	dir := filepath.Join(dataDir, "raft")
 	if _, err := os.Stat(dir); errors.Is(err, fs.ErrNotExist) {
 		return nil
-	} else if m.Cluster == "" { // it was left from another list
+	}
+	if m.Cluster == "" { // it was left from another list
 		return os.RemoveAll(dir)
 	}
 	b, state, err1 := releasedBase(list, dir)
@@ -32,24 +34,32 @@ func Upgrade(list List, dataDir string) error {
 	recovered, err5 := load[snapshotHead](list, "awa.rebootstrap") // a recovery that was interrupted
 	_, last, err6 := list.LogBounds()
 	err := errors.Join(err1, err2, err3, err4, err5, err6)
-	switch {
-	case err != nil:
+	if err != nil {
 		return err
+	}
+	wasDropping := slices.Equal(dropping, []byte{1})
+	dormant := b.At.Index == 0 && last == 0 && !m.OnlyVoter()
+	fetchedPastBase := m.Index == 0 && list.State() > state
+	switch {
 	case recovered.History == m.History:
-		m.Voters, b = alone(m), base{}
-	case slices.Equal(dropping, []byte{1}), b.At.Index == 0 && last == 0 && !m.OnlyVoter():
-		m.Voters, b = retired, base{}
-	case b.At.Index == 0, m.Index == 0 && list.State() > state: // prepare drops the log
+		m.Voters = soleVoterSet(m)
+		b = base{}
+	case wasDropping, dormant:
+		m.Voters = retired
+		b = base{}
+	case b.At.Index == 0, fetchedPastBase: // prepare drops the log
 		b = base{}
 	default:
-		if m.Voters, err = provenVoters(list, b); err != nil {
+		m.Voters, err = provenVoters(list, b)
+		if err != nil {
 			return err
 		}
 	}
 	if m.Index == 0 {
 		m.Index, m.Term = b.At.Index, b.At.Term
 	}
-	if b.History = m.History; len(floor) == 16 {
+	b.History = m.History
+	if len(floor) == 16 {
 		b.Dropped = place{binary.BigEndian.Uint64(floor), binary.BigEndian.Uint64(floor[8:])}
 	}
 	if err := errors.Join(list.SetPlace(m.Index, m.Term, m.Voters), b.save(list)); err != nil {
@@ -70,14 +80,15 @@ func Upgrade(list List, dataDir string) error {
 // provenVoters returns the stored voters if the base or the log has them, and otherwise the newest ones
 // there. d12ac39 also stored voters that it had only heard of.
 func provenVoters(list List, b base) (awa.VoterSet, error) {
-	held, servers, index := list.Meta().Voters, b.Servers, b.ServersIndex
-	l, _, err := readEntry(list, held.Index)
+	stored := list.Meta().Voters
+	servers, index := b.Servers, b.ServersIndex
+	l, _, err := readEntry(list, stored.Index)
 	if l.Type == raft.LogConfiguration && l.Index > index {
 		servers, index = raft.DecodeConfiguration(l.Data).Servers, l.Index
 	}
-	isProven := held.Index == index && held.HasSameVoters(voterSet(index, servers))
+	isProven := stored.Index == index && stored.HasSameVoters(voterSet(index, servers))
 	if err != nil || isProven {
-		return held, err
+		return stored, err
 	}
 	servers, index, err = newestServers(list, b)
 	return voterSet(index, servers), err
@@ -87,30 +98,33 @@ func provenVoters(list List, b base) (awa.VoterSet, error) {
 // snapshot, or else entry 1. It returns the zero base if the list or the log does not reach that place.
 func releasedBase(list List, dir string) (b base, state uint64, err error) {
 	first, _, err := list.LogBounds()
-	files, failed := raft.NewFileSnapshotStore(dir, 1, io.Discard)
-	if err := errors.Join(err, failed); err != nil {
+	files, readErr := raft.NewFileSnapshotStore(dir, 1, io.Discard)
+	if err := errors.Join(err, readErr); err != nil {
 		return base{}, 0, err
 	}
 	all, err := files.List()
 	if len(all) == 0 {
-		l, _, failed := readEntry(list, 1)
+		l, _, readErr := readEntry(list, 1)
 		if l.Type == raft.LogConfiguration {
 			b = base{At: place{l.Term, 1}, Servers: raft.DecodeConfiguration(l.Data).Servers, ServersIndex: 1}
 		}
-		return b, 0, errors.Join(err, failed)
+		return b, 0, errors.Join(err, readErr)
 	}
 	meta, from, err := files.Open(all[0].ID) // verifies the checksum
 	if errors.Is(err, fs.ErrPermission) {
 		return base{}, 0, err
-	} else if err != nil { // it is damaged
+	}
+	if err != nil { // it is damaged
 		return base{}, 0, nil
 	}
 	defer from.Close()
 	var head snapshotHead
-	unreadable := json.NewDecoder(from).Decode(&head)
-	digest, held, err := list.DigestAt(head.State)
-	if unreadable != nil || !held || head.History != list.Meta().History || first > meta.Index+1 ||
-		digest != head.Digest && head.Digest != (awa.Digest{}) {
+	decodeErr := json.NewDecoder(from).Decode(&head)
+	digest, reached, err := list.DigestAt(head.State)
+	sameDigest := digest == head.Digest || head.Digest == (awa.Digest{}) // d12ac39 stored no digest
+	matchesList := reached && head.History == list.Meta().History && sameDigest
+	logHasGap := first > meta.Index+1
+	if decodeErr != nil || !matchesList || logHasGap {
 		return base{}, 0, err
 	}
 	return base{At: place{meta.Term, meta.Index}, Servers: meta.Configuration.Servers,

@@ -13,10 +13,15 @@ import (
 
 // mayVote reports whether this agent may vote for a candidate whose log ends at a place.
 func (c *Consensus) mayVote(candidate string, end place) bool {
-	r, m := c.run.Load(), c.list.Meta()
+	r := c.run.Load()
+	m := c.list.Meta()
 	b, err := load[base](c.list, baseKey)
 	switch {
-	case r == nil, err != nil, place{m.Term, m.Index}.after(end), b.Dropped.after(end):
+	case r == nil, err != nil:
+		return false
+	case place{m.Term, m.Index}.after(end): // it lacks entries that this agent has applied
+		return false
+	case b.Dropped.after(end): // it lacks entries of the log that this agent dropped
 		return false
 	case end.Index < m.Voters.Mark().Since: // it lacks the committed entry that made the voters
 		return false
@@ -25,36 +30,42 @@ func (c *Consensus) mayVote(candidate string, end place) bool {
 		// voter before it received the log may vote, or a cluster that needs it could never elect a leader.
 		return false
 	}
-	return r.level.Load() || !c.furthest(r, candidate).after(end)
+	return r.caughtUp.Load() || !c.latestLogEnd(r, candidate).after(end)
 }
 
-// furthest asks the other voters where their logs end and returns the latest place. An agent without a
-// configuration may have lost it, so it asks the voters that the candidate names.
-func (c *Consensus) furthest(r *run, candidate string) (most place) {
+// latestLogEnd asks the other voters where their logs end and returns the latest place. An agent without
+// a configuration may have lost it, so it asks the voters that the candidate names.
+func (c *Consensus) latestLogEnd(r *run, candidate string) (latest place) {
 	ctx, cancel := context.WithTimeout(context.Background(), 300*time.Millisecond) // far below the election timeout
 	defer cancel()
 	voters := r.voters()
 	if len(voters) == 0 {
-		if answers := c.cfg.Ask(ctx, true, candidate); len(answers) > 0 && answers[0].Voters != nil {
+		answers := c.cfg.Ask(ctx, true, candidate)
+		if len(answers) > 0 && answers[0].Voters != nil {
 			voters = answers[0].Voters.UIDs
 		}
 	}
 	for _, self := range c.cfg.Ask(ctx, true, voters...) {
-		if end := (place{self.LogTerm, self.LogIndex}); end.Term > 0 && end.after(most) { // d12ac39 sends no term
-			most = end
+		end := place{self.LogTerm, self.LogIndex}
+		if end.Term > 0 && end.after(latest) { // d12ac39 sends no term
+			latest = end
 		}
 	}
-	return most
+	return latest
 }
 
-// noteLevel records that this agent's log has caught up with all voters that answer, so that it no
+// noteCaughtUp records that this agent's log has caught up with all voters that answer, so that it no
 // longer has to ask them before it votes. The agent must lead or have heard from a leader.
-func (c *Consensus) noteLevel(r *run) {
-	if r.level.Load() || !slices.Contains(r.voters(), c.uid) || r.LastContact().IsZero() && !r.leads() {
+func (c *Consensus) noteCaughtUp(r *run) {
+	if r.caughtUp.Load() || !slices.Contains(r.voters(), c.uid) {
+		return
+	}
+	if r.LastContact().IsZero() && !r.leads() {
 		return
 	}
 	term, index := c.Last()
-	r.level.Store(!c.furthest(r, "").after(place{term, index}))
+	behind := c.latestLogEnd(r, "").after(place{term, index})
+	r.caughtUp.Store(!behind)
 }
 
 // mayLead reports whether this agent's log has reached both the end of the log that it dropped and the
@@ -65,17 +76,18 @@ func (c *Consensus) mayLead() bool {
 	return err == nil && !b.Dropped.after(end) && end.Index >= c.list.Meta().Voters.Mark().Since
 }
 
-// ballot is Raft's stable store. It refuses to record this agent's vote for itself unless mayLead, and
+// voteGuard is Raft's stable store. It refuses to record this agent's vote for itself unless mayLead, and
 // raft then abandons the election.
-type ballot struct {
+type voteGuard struct {
 	raftLog
 	c *Consensus
 }
 
 // Set implements raft.StableStore.
-func (b ballot) Set(key, value []byte) error {
-	if string(key) == voteKey && string(value) == b.c.uid && !b.c.mayLead() {
+func (g voteGuard) Set(key, value []byte) error {
+	votesForSelf := string(key) == voteKey && string(value) == g.c.uid
+	if votesForSelf && !g.c.mayLead() {
 		return errors.New("this agent's log has not caught up yet")
 	}
-	return b.raftLog.Set(key, value)
+	return g.raftLog.Set(key, value)
 }

@@ -29,7 +29,7 @@ func TestVoteGuard_mayVote(t *testing.T) {
 		c.say(a, awa.Self{LogTerm: further.Term, LogIndex: further.Index})
 		check("behind another voter, right after the start", a, here, false)
 		check("level with the other voters", a, further, true)
-		a.run.Load().level.Store(true)
+		a.run.Load().caughtUp.Store(true)
 		check("as far as this agent", a, here, true)
 		check("one entry behind", a, place{here.Term, here.Index - 1}, false)
 		check("longer, of an earlier term", a, place{here.Term - 1, here.Index + 9}, false)

@@ -64,7 +64,12 @@ func TargetVoters(online int) int {
 func nextStep(self string, all []server, settle, replace time.Duration) step {
 	all = slices.Clone(all)
 	slices.SortFunc(all, func(a, b server) int { return cmp.Compare(a.uid, b.uid) })
-	var voters, live, heirs, present int
+	var (
+		voters     int
+		live       int // voters that are online
+		successors int // voters that could take over from the leader
+		eligible   int // agents that keep their vote or may get one
+	)
 	for _, s := range all {
 		if s.voter {
 			voters++
@@ -72,11 +77,13 @@ func nextStep(self string, all []server, settle, replace time.Duration) step {
 				live++
 			}
 			if s.Online && s.Listed && s.uid != self {
-				heirs++
+				successors++
 			}
 		}
-		if s.voter && !gone(s, replace) || !s.voter && settled(s, settle) {
-			present++
+		keepsVote := s.voter && !gone(s, replace)
+		mayGetVote := !s.voter && settled(s, settle)
+		if keepsVote || mayGetVote {
+			eligible++
 		}
 	}
 	if live < diagnosis.Majority(voters) {
@@ -84,20 +91,24 @@ func nextStep(self string, all []server, settle, replace time.Duration) step {
 	}
 	for _, s := range all {
 		switch {
-		case s.uid == self && !s.Listed && heirs > 0:
+		case s.uid == self && !s.Listed && successors > 0:
 			return step{resign, s.uid}
 		case s.uid == self || !s.member:
+			continue // only the other servers of the configuration can be removed
 		case s.voter && gone(s, replace) && majorityAfter(voters-1, live, s.Online):
-			if spare := substitute(all, settle); spare.kind != stay && !s.Online && s.For < 2*replace {
+			spare := substitute(all, settle)
+			canWaitForSpare := !s.Online && s.For < 2*replace
+			if spare.kind != stay && canWaitForSpare {
 				return spare
 			}
 			return step{remove, s.uid}
-		case !s.voter && (!s.Listed || !s.Online && s.For >= settle):
+		case !s.voter && gone(s, settle):
 			return step{remove, s.uid}
 		}
 	}
-	target := TargetVoters(present)
-	if i := slices.IndexFunc(all, func(s server) bool { return s.uid == self }); !all[i].Listed {
+	target := TargetVoters(eligible)
+	leader := all[slices.IndexFunc(all, func(s server) bool { return s.uid == self })]
+	if !leader.Listed {
 		voters-- // it needs a successor before it can resign
 	}
 	if voters > target {
@@ -106,9 +117,10 @@ func nextStep(self string, all []server, settle, replace time.Duration) step {
 	return grow(all, target-voters, settle)
 }
 
-// gone reports whether a voter is to lose its vote.
-func gone(s server, replace time.Duration) bool {
-	return !s.Listed || !s.Online && s.For >= replace
+// gone reports whether a server is unlisted, or has been offline for at least grace.
+func gone(s server, grace time.Duration) bool {
+	offlineTooLong := !s.Online && s.For >= grace
+	return !s.Listed || offlineTooLong
 }
 
 // substitute prepares a replacement for a dead voter. It returns an enlist or await step, or no step
@@ -116,8 +128,10 @@ func gone(s server, replace time.Duration) bool {
 func substitute(all []server, settle time.Duration) step {
 	var next step
 	for _, s := range all {
+		if s.voter || !settled(s, settle) {
+			continue
+		}
 		switch {
-		case s.voter || !settled(s, settle):
 		case s.member && s.ready:
 			return step{}
 		case s.member:
@@ -168,8 +182,10 @@ func grow(all []server, need int, settle time.Duration) step {
 		}
 	}
 	for _, s := range all {
+		if s.voter {
+			continue
+		}
 		switch {
-		case s.voter:
 		case s.member && waiting > need:
 			return step{remove, s.uid}
 		case s.member && s.ready && s.Online && ready >= need:
