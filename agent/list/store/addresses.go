@@ -15,7 +15,7 @@ const bucketAddresses = "addresses"
 func (s *Store) Addresses() (map[string]string, error) {
 	all := map[string]string{}
 	err := s.view(func(tx *bolt.Tx) error {
-		for name, addr := range entries(in(tx, bucketAddresses), nil) {
+		for name, addr := range entries(bucketOf(tx, bucketAddresses), nil) {
 			if _, err := netip.ParseAddr(string(addr)); err == nil {
 				all[string(name)] = string(addr)
 			}
@@ -27,12 +27,12 @@ func (s *Store) Addresses() (map[string]string, error) {
 
 // KeepAddresses replaces the stored addresses. It writes only if they differ.
 func (s *Store) KeepAddresses(all map[string]string) error {
-	kept, err := s.Addresses()
-	if err != nil || maps.Equal(kept, all) {
+	stored, err := s.Addresses()
+	if err != nil || maps.Equal(stored, all) {
 		return err
 	}
 	return s.update(func(tx *bolt.Tx) error {
-		b, err := emptied(tx, bucketAddresses)
+		b, err := resetBucket(tx, bucketAddresses)
 		if err != nil {
 			return err
 		}

@@ -24,8 +24,8 @@ func idOf(key []byte) uint64 {
 	return binary.BigEndian.Uint64(key)
 }
 
-// in returns a bucket, or nil if it does not exist. Open has checked that allBuckets exist.
-func in(tx *bolt.Tx, bucket string) *bolt.Bucket { return tx.Bucket([]byte(bucket)) }
+// bucketOf returns a bucket, or nil if it does not exist. Open has checked that allBuckets exist.
+func bucketOf(tx *bolt.Tx, bucket string) *bolt.Bucket { return tx.Bucket([]byte(bucket)) }
 
 // entries returns the keys and values of b in order, starting at the key from. b and from may be nil.
 func entries(b *bolt.Bucket, from []byte) iter.Seq2[[]byte, []byte] {
@@ -34,8 +34,10 @@ func entries(b *bolt.Bucket, from []byte) iter.Seq2[[]byte, []byte] {
 			return
 		}
 		c := b.Cursor()
-		for k, v := c.Seek(from); k != nil && yield(k, v); {
-			k, v = c.Next()
+		for k, v := c.Seek(from); k != nil; k, v = c.Next() {
+			if !yield(k, v) {
+				return
+			}
 		}
 	}
 }
@@ -73,9 +75,9 @@ func deleteIDs(b *bolt.Bucket, first, last uint64) error {
 	return nil
 }
 
-// emptied returns a new, empty bucket, replacing any existing bucket of that name.
-func emptied(tx *bolt.Tx, bucket string) (*bolt.Bucket, error) {
-	if in(tx, bucket) != nil {
+// resetBucket returns a new, empty bucket, replacing any existing bucket of that name.
+func resetBucket(tx *bolt.Tx, bucket string) (*bolt.Bucket, error) {
+	if bucketOf(tx, bucket) != nil {
 		if err := tx.DeleteBucket([]byte(bucket)); err != nil {
 			return nil, err
 		}
@@ -83,10 +85,10 @@ func emptied(tx *bolt.Tx, bucket string) (*bolt.Bucket, error) {
 	return tx.CreateBucket([]byte(bucket))
 }
 
-// kept returns the value that keep wrote, or nil.
-func (s *Store) kept(bucket, key string) (value []byte, err error) {
+// getValue returns the value that putValue wrote, or nil.
+func (s *Store) getValue(bucket, key string) (value []byte, err error) {
 	err = s.view(func(tx *bolt.Tx) error {
-		if b := in(tx, bucket); b != nil {
+		if b := bucketOf(tx, bucket); b != nil {
 			value = slices.Clone(b.Get([]byte(key)))
 		}
 		return nil
@@ -94,8 +96,8 @@ func (s *Store) kept(bucket, key string) (value []byte, err error) {
 	return value, err
 }
 
-// keep writes a value to a bucket that may not exist yet.
-func (s *Store) keep(bucket, key string, value []byte) error {
+// putValue writes a value to a bucket that may not exist yet.
+func (s *Store) putValue(bucket, key string, value []byte) error {
 	return s.update(func(tx *bolt.Tx) error {
 		b, err := tx.CreateBucketIfNotExists([]byte(bucket))
 		if err != nil {

@@ -243,7 +243,7 @@ func TestStore_doubtful_write_is_the_last(t *testing.T) {
 	id := 0
 	ok(t, s.update(func(tx *bolt.Tx) error {
 		id = tx.ID()
-		return in(tx, bucketStable).Put([]byte("k"), withSum([]byte("k"), nil))
+		return bucketOf(tx, bucketStable).Put([]byte("k"), withSum([]byte("k"), nil))
 	}))
 	equal(t, "a transaction that left no trace is visible", s.visible(id+1), false)
 	equal(t, "a transaction with a meta page is visible", s.visible(id), true)

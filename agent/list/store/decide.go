@@ -17,17 +17,19 @@ func (s *Store) Decide(entries []awa.Entry) ([]awa.Outcome, error) {
 	if s.meta.Cluster == "" {
 		return nil, s.notJoined()
 	}
-	m, d := s.meta, s.list.Draft()
+	m := s.meta
+	d := s.list.Draft()
 	outcomes := make([]awa.Outcome, len(entries))
 	for i, e := range entries {
 		if e.Index <= m.Index {
 			continue
 		}
 		m.Index, m.Term = e.Index, e.Term
-		var err error
-		if outcomes[i], err = s.decide(d, e); err != nil {
+		outcome, err := s.decide(d, e)
+		if err != nil {
 			return nil, err
 		}
+		outcomes[i] = outcome
 	}
 	m.State = d.State()
 	if len(d.Changes()) == 0 { // the applied index alone is not worth a transaction
@@ -68,17 +70,18 @@ func (s *Store) change(d *awa.Draft, id uint64) (awa.Change, error) {
 	if changes := d.Changes(); len(changes) > 0 && id >= changes[0].ID {
 		return changes[id-changes[0].ID], nil
 	}
-	held, err := s.held(id-1, id)
+	stored, err := s.changesBetween(id-1, id)
 	if err != nil {
 		return awa.Change{}, err
 	}
-	return held[0], nil
+	return stored[0], nil
 }
 
-// held returns the changes after since, up to a state that the list has reached.
-func (s *Store) held(since, state uint64) ([]awa.Change, error) {
+// changesBetween returns the changes after since, up to a state that the list has reached.
+func (s *Store) changesBetween(since, state uint64) ([]awa.Change, error) {
 	changes, err := s.read(since, func(read, _ int) bool { return since+uint64(read) < state })
-	if last := since + uint64(len(changes)); err == nil && last < state {
+	last := since + uint64(len(changes))
+	if err == nil && last < state {
 		return nil, s.wrap("read", damage("change %d is missing", last+1))
 	}
 	return changes, err
@@ -101,11 +104,15 @@ func (s *Store) Apply(changes []awa.Change) error {
 			if err := d.Apply(c); err != nil {
 				return fmt.Errorf("apply change %d: %w", c.ID, err)
 			}
-		} else if held, err := s.change(d, c.ID); err != nil {
+			continue
+		}
+		stored, err := s.change(d, c.ID)
+		if err != nil {
 			return err
-		} else if !held.Same(c) {
+		}
+		if !stored.Same(c) {
 			return awa.Faultf(awa.ErrDamaged, "the lists differ: change %d is %s %s here and %s %s there: empty one "+
-				"agent and let it join again", c.ID, held.Action, held.Data, c.Action, c.Data)
+				"agent and let it join again", c.ID, stored.Action, stored.Data, c.Action, c.Data)
 		}
 	}
 	switch {

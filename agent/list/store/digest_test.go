@@ -90,7 +90,7 @@ func TestStore_Rebase(t *testing.T) {
 // alter returns a transaction that replaces a text in a value.
 func alter(bucket string, key []byte, old, new string) func(*bolt.Tx) error {
 	return func(tx *bolt.Tx) error {
-		return in(tx, bucket).Put(key, bytes.Replace(in(tx, bucket).Get(key), []byte(old), []byte(new), 1))
+		return bucketOf(tx, bucket).Put(key, bytes.Replace(bucketOf(tx, bucket).Get(key), []byte(old), []byte(new), 1))
 	}
 }
 
@@ -101,7 +101,7 @@ func TestStore_altered_while_open(t *testing.T) {
 	decide(t, s, createNode(1), createNode(2), createNode(3))
 	ok(t, errors.Join(s.SetStable("vote", []byte("node 1")), s.AppendLog(7, [][]byte{[]byte("entry")})))
 
-	ok(t, s.update(func(tx *bolt.Tx) error { return in(tx, bucketChanges).Delete(idKey(3)) }))
+	ok(t, s.update(func(tx *bolt.Tx) error { return bucketOf(tx, bucketChanges).Delete(idKey(3)) }))
 	_, err := s.Decide(edits(s, createNode(3))) // the answer to a repeated edit is read again
 	refuses(t, err, awa.ErrDamaged, s.path, "change 3 is missing")
 	ok(t, s.update(alter(bucketChanges, idKey(2), "10.0.0.1", "10.0.0.9")))
@@ -247,8 +247,8 @@ func TestOpen_olderKeys(t *testing.T) {
 			ok(t, older.Close())
 			makePlain(t, older.path)
 			ok(t, rewrite(older.path, func(tx *bolt.Tx) error {
-				ok(t, in(tx, bucketMeta).Delete([]byte(keyName)))
-				return in(tx, bucketNodes).Put(idKey(1), []byte(before+test.node+"}"))
+				ok(t, bucketOf(tx, bucketMeta).Delete([]byte(keyName)))
+				return bucketOf(tx, bucketNodes).Put(idKey(1), []byte(before+test.node+"}"))
 			}))
 
 			for range 2 { // when it is made a file of format, and from then on

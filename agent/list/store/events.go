@@ -15,7 +15,7 @@ import (
 const (
 	bucketEvents   = "events"   // event id → awa.Event in JSON; ids are without gaps
 	bucketWatched  = "watched"  // keyUntil → RFC 3339
-	bucketNotified = "notified" // keyOpen + notification method → data of package events; older agents wrote other keys
+	bucketNotified = "notified" // keyOpen + notification channel → data of package events; older agents wrote other keys
 
 	keyUntil = "until"
 	keyOpen  = "open"
@@ -25,8 +25,8 @@ const (
 const readEvents = 5000
 
 // AppendEvents stores events under the next ids. It then drops the oldest events, so that no more than
-// most remain and the first is not from before oldest.
-func (s *Store) AppendEvents(all []awa.Event, most int, oldest time.Time) error {
+// limit remain and the first is not from before oldest.
+func (s *Store) AppendEvents(all []awa.Event, limit int, oldest time.Time) error {
 	return s.update(func(tx *bolt.Tx) error {
 		b, err := tx.CreateBucketIfNotExists([]byte(bucketEvents))
 		if err != nil {
@@ -34,7 +34,8 @@ func (s *Store) AppendEvents(all []awa.Event, most int, oldest time.Time) error 
 		}
 		b.FillPercent = appendFill
 		for _, e := range all {
-			if e.ID, err = b.NextSequence(); err != nil {
+			e.ID, err = b.NextSequence()
+			if err != nil {
 				return err
 			}
 			e.At = e.At.UTC().Truncate(time.Millisecond)
@@ -48,7 +49,8 @@ func (s *Store) AppendEvents(all []awa.Event, most int, oldest time.Time) error 
 		}
 		last := uint64(0) // the newest id to drop
 		for key, value := range entries(b, nil) {
-			if b.Sequence()-idOf(key) < uint64(most) && !timeOf(value).Before(oldest) {
+			withinLimit := b.Sequence()-idOf(key) < uint64(limit)
+			if withinLimit && !timeOf(value).Before(oldest) {
 				break
 			}
 			last = max(last, idOf(key))
@@ -62,14 +64,15 @@ func (s *Store) AppendEvents(all []awa.Event, most int, oldest time.Time) error 
 func (s *Store) Events(q awa.EventQuery) (set awa.EventSet, err error) {
 	set.Through = q.After
 	err = s.view(func(tx *bolt.Tx) error {
-		b := in(tx, bucketEvents)
+		b := bucketOf(tx, bucketEvents)
 		if b == nil {
 			return nil
 		}
 		set.Newest = b.Sequence()
-		looked := 0
+		examined := 0
 		for key, value := range entries(b, idKey(q.After+1)) {
-			if looked == readEvents || q.Limit > 0 && len(set.Events) == q.Limit {
+			full := q.Limit > 0 && len(set.Events) == q.Limit
+			if examined == readEvents || full {
 				break
 			}
 			set.Through = max(set.Through, idOf(key))
@@ -77,10 +80,11 @@ func (s *Store) Events(q awa.EventQuery) (set awa.EventSet, err error) {
 			if timeOf(value).Before(q.Since) {
 				continue
 			}
-			looked++
+			examined++
 			var e awa.Event
 			err := json.Unmarshal(value, &e)
-			if e.ID = idOf(key); err == nil && e.Kind != "" && q.Wants(e) {
+			e.ID = idOf(key)
+			if err == nil && e.Kind != "" && q.Wants(e) {
 				set.Events = append(set.Events, e)
 			}
 		}
@@ -100,27 +104,29 @@ func timeOf(value []byte) time.Time {
 
 // KeepWatched stores the time until which this agent has watched the other nodes.
 func (s *Store) KeepWatched(until time.Time) error {
-	return s.keep(bucketWatched, keyUntil, []byte(until.UTC().Format(time.RFC3339Nano)))
+	return s.putValue(bucketWatched, keyUntil, []byte(until.UTC().Format(time.RFC3339Nano)))
 }
 
 // Watched returns the time that KeepWatched stored, or the zero time.
 func (s *Store) Watched() (time.Time, error) {
-	text, err := s.kept(bucketWatched, keyUntil)
+	text, err := s.getValue(bucketWatched, keyUntil)
 	until, _ := time.Parse(time.RFC3339Nano, string(text)) // zero when it can't be read
 	return until, err
 }
 
-// Notified returns the value that KeepNotified stored for way, or nil.
-func (s *Store) Notified(way string) ([]byte, error) { return s.kept(bucketNotified, keyOpen+way) }
+// Notified returns the value that KeepNotified stored for channel, or nil.
+func (s *Store) Notified(channel string) ([]byte, error) {
+	return s.getValue(bucketNotified, keyOpen+channel)
+}
 
-// keepPatience is how long the current write may have been running before KeepNotified refuses to wait.
-const keepPatience = 2 * time.Second
+// slowWriteAfter is how long the current write may have been running before KeepNotified refuses to wait.
+const slowWriteAfter = 2 * time.Second
 
-// KeepNotified stores which notifications were sent by a method; way "" is the on_event script. It
+// KeepNotified stores which notifications were sent on a channel; channel "" is the on_event script. It
 // fails at once if the disk hangs, so that notifications are not delayed.
-func (s *Store) KeepNotified(way string, value []byte) error {
-	if lasts := s.Writing(); lasts > keepPatience {
-		return fmt.Errorf("the disk hangs: a write has lasted %v so far", lasts.Round(time.Second))
+func (s *Store) KeepNotified(channel string, value []byte) error {
+	if lasted := s.Writing(); lasted > slowWriteAfter {
+		return fmt.Errorf("the disk hangs: a write has lasted %v so far", lasted.Round(time.Second))
 	}
-	return s.keep(bucketNotified, keyOpen+way, value)
+	return s.putValue(bucketNotified, keyOpen+channel, value)
 }

@@ -180,7 +180,7 @@ func TestStore_Sightings(t *testing.T) {
 	// What another version wrote there is ignored; an agent starts all the same.
 	ok(t, s.update(func(tx *bolt.Tx) error {
 		for id, text := range map[uint64]string{3: "{", 4: `{"verdict":7}`, 5: `{"since":"2026-11-23T18:00:00Z"}`} {
-			if err := in(tx, bucketSightings).Put(idKey(id), []byte(text)); err != nil {
+			if err := bucketOf(tx, bucketSightings).Put(idKey(id), []byte(text)); err != nil {
 				return err
 			}
 		}
@@ -208,6 +208,6 @@ func TestStore_addresses(t *testing.T) {
 	kept(map[string]string{"web1": "10.0.0.1", "web2": "fe80::1%eth0"})
 	ok(t, s.KeepAddresses(map[string]string{"web2": "10.0.0.2"}))
 	kept(map[string]string{"web2": "10.0.0.2"})
-	ok(t, s.db.Update(func(tx *bolt.Tx) error { return in(tx, bucketAddresses).Put([]byte("web3"), []byte("10.0.0.")) }))
+	ok(t, s.db.Update(func(tx *bolt.Tx) error { return bucketOf(tx, bucketAddresses).Put([]byte("web3"), []byte("10.0.0.")) }))
 	kept(map[string]string{"web2": "10.0.0.2"})
 }

@@ -122,18 +122,21 @@ func withoutSum(bucket string, key, stored []byte) ([]byte, error) {
 
 // putChanges writes changes that follow the list with the given digest, and returns the new digest.
 func putChanges(tx *bolt.Tx, digest awa.Digest, changes []awa.Change) (awa.Digest, error) {
-	b := in(tx, bucketChanges)
+	b := bucketOf(tx, bucketChanges)
 	b.FillPercent = appendFill
 	for _, c := range changes {
 		digest = digest.Next(c)
 		v := changeValue{c.Action, c.Data, c.Index, c.Term, c.Key, c.Asked, digest, 0}
 		v.Sum = v.sum()
 		value, err := json.Marshal(v)
-		// A list that replaces another mostly has the same changes. Rewriting them would double the file.
-		if err == nil && !bytes.Equal(value, b.Get(idKey(c.ID))) {
-			err = b.Put(idKey(c.ID), value)
-		}
 		if err != nil {
+			return digest, err
+		}
+		// A list that replaces another mostly has the same changes. Rewriting them would double the file.
+		if bytes.Equal(value, b.Get(idKey(c.ID))) {
+			continue
+		}
+		if err := b.Put(idKey(c.ID), value); err != nil {
 			return digest, err
 		}
 	}
@@ -154,14 +157,16 @@ func decodeChange(id uint64, value []byte) (c awa.Change, d awa.Digest, err erro
 		Asked: v.Asked}, v.Digest, nil
 }
 
-func metaValue(tx *bolt.Tx, key string) string { return string(in(tx, bucketMeta).Get([]byte(key))) }
+func metaValue(tx *bolt.Tx, key string) string {
+	return string(bucketOf(tx, bucketMeta).Get([]byte(key)))
+}
 
 func isPlain(tx *bolt.Tx) bool { return metaValue(tx, keyFormat) == formatPlain }
 
 // metaSum returns the checksum of bucketMeta, excluding keySum.
 func metaSum(tx *bolt.Tx) string {
 	sum := uint32(0)
-	for k, v := range entries(in(tx, bucketMeta), nil) {
+	for k, v := range entries(bucketOf(tx, bucketMeta), nil) {
 		if string(k) != keySum {
 			sum = crc32.Update(sum, castagnoli, fmt.Appendf(nil, "%q %q\n", k, v))
 		}
@@ -175,8 +180,7 @@ func putMeta(tx *bolt.Tx, m awa.Meta, head awa.Head, high place) error {
 	if m.Voters.Index == 0 {
 		m.Voters = awa.VoterSet{}
 	}
-	changed := map[string][]byte{}
-	for key, value := range map[string]string{
+	values := map[string]string{
 		keyFormat:  format,
 		keyUID:     m.UID,
 		keyCluster: m.Cluster,
@@ -189,15 +193,17 @@ func putMeta(tx *bolt.Tx, m awa.Meta, head awa.Head, high place) error {
 		keyNext:    metaJSON(head.NextID),
 		keyName:    head.ClusterName,
 		keyVoters:  metaJSON(m.Voters),
-	} {
+	}
+	changed := map[string][]byte{}
+	for key, value := range values {
 		if value != metaValue(tx, key) {
 			changed[key] = []byte(value)
 		}
 	}
-	if err := putAll(in(tx, bucketMeta), changed); err != nil {
+	if err := putAll(bucketOf(tx, bucketMeta), changed); err != nil {
 		return err
 	}
-	return in(tx, bucketMeta).Put([]byte(keySum), []byte(metaSum(tx)))
+	return bucketOf(tx, bucketMeta).Put([]byte(keySum), []byte(metaSum(tx)))
 }
 
 // metaJSON returns v in JSON, or "" for a zero value.
@@ -214,7 +220,8 @@ const unproven = math.MaxUint64
 
 // getMeta reads what putMeta wrote.
 func getMeta(tx *bolt.Tx) (m awa.Meta, nextID uint64, high place, err error) {
-	m.UID, m.Cluster = metaValue(tx, keyUID), metaValue(tx, keyCluster)
+	m.UID = metaValue(tx, keyUID)
+	m.Cluster = metaValue(tx, keyCluster)
 	m.History, err = awa.ParseHistory(metaValue(tx, keyHistory))
 	switch {
 	case err != nil:
@@ -225,8 +232,16 @@ func getMeta(tx *bolt.Tx) (m awa.Meta, nextID uint64, high place, err error) {
 		return m, 0, high, damage("it has a cluster or a history, and not both")
 	}
 	var proven *provenValue
-	for key, to := range map[string]any{keyFork: &m.Fork, keyEpoch: &m.Epoch, keyIndex: &high.index,
-		keyTerm: &high.term, keyProven: &proven, keyNext: &nextID, keyVoters: &m.Voters} {
+	fields := map[string]any{
+		keyFork:   &m.Fork,
+		keyEpoch:  &m.Epoch,
+		keyIndex:  &high.index,
+		keyTerm:   &high.term,
+		keyProven: &proven,
+		keyNext:   &nextID,
+		keyVoters: &m.Voters,
+	}
+	for key, to := range fields {
 		if err := json.Unmarshal([]byte(cmp.Or(metaValue(tx, key), "null")), to); err != nil {
 			return m, 0, high, damage("the value of %s can't be read: %v", key, err)
 		}

@@ -118,7 +118,7 @@ func makePlain(t testing.TB, path string) {
 	ok(t, rewrite(path, func(tx *bolt.Tx) error {
 		for _, name := range []string{bucketChanges, bucketLog, bucketStable} {
 			values := map[string][]byte{}
-			ok(t, in(tx, name).ForEach(func(key, value []byte) error {
+			ok(t, bucketOf(tx, name).ForEach(func(key, value []byte) error {
 				values[string(key)] = append([]byte{}, value...)
 				return nil
 			}))
@@ -132,10 +132,10 @@ func makePlain(t testing.TB, path string) {
 				} else {
 					value = value[sumSize:]
 				}
-				ok(t, in(tx, name).Put([]byte(key), value))
+				ok(t, bucketOf(tx, name).Put([]byte(key), value))
 			}
 		}
-		meta := in(tx, bucketMeta)
+		meta := bucketOf(tx, bucketMeta)
 		ok(t, meta.Delete([]byte(keySum)))
 		return meta.Put([]byte(keyFormat), []byte(formatPlain))
 	}))

@@ -22,7 +22,8 @@ func (s *Store) load(tx *bolt.Tx) error {
 	if err != nil {
 		return err
 	}
-	state, head := lastID(in(tx, bucketChanges)), awa.Head{NextID: nextID}
+	state := lastID(bucketOf(tx, bucketChanges))
+	head := awa.Head{NextID: nextID}
 	count := map[awa.Action]uint64{}
 	keys := map[string]uint64{} // idempotency keys of the last awa.KeyWindow changes
 	for c, err := range changesAfter(tx, 0) {
@@ -47,16 +48,20 @@ func (s *Store) load(tx *bolt.Tx) error {
 	if m.State == unproven {
 		m.State = state
 	}
-	switch created, deleted := count[awa.Create], count[awa.Delete]; {
-	case nextID != created+1 || uint64(len(nodes))+deleted != created || created+count[awa.Update]+deleted != state:
+	created, updated, deleted := count[awa.Create], count[awa.Update], count[awa.Delete]
+	countsMatch := nextID == created+1 && uint64(len(nodes))+deleted == created && created+updated+deleted == state
+	switch {
+	case !countsMatch:
 		return damage("%d nodes and %d as the next id don't fit %d changes", len(nodes), nextID, state)
 	case m.State > state:
 		return damage("it is said to be decided up to change %d and has %d", m.State, state)
 	case m.Cluster == "" && state != 0:
 		return damage("it has changes of no cluster")
 	}
-	s.meta, s.high = m, high
-	if s.list, err = awa.LoadList(state, head, nodes, keys); err != nil {
+	s.meta = m
+	s.high = high
+	s.list, err = awa.LoadList(state, head, nodes, keys)
+	if err != nil {
 		return damage("%v", err)
 	}
 	if !isPlain(tx) {
@@ -67,10 +72,11 @@ func (s *Store) load(tx *bolt.Tx) error {
 
 // checkFormat checks that the file has a known format, and all buckets.
 func checkFormat(tx *bolt.Tx) error {
-	if in(tx, bucketMeta) == nil {
+	if bucketOf(tx, bucketMeta) == nil {
 		return damage("it has no node list")
 	}
-	switch version := metaValue(tx, keyFormat); {
+	version := metaValue(tx, keyFormat)
+	switch {
 	case version == "":
 		return damage("it has no format version")
 	case version == formatPlain && metaValue(tx, keySum) != "":
@@ -80,7 +86,7 @@ func checkFormat(tx *bolt.Tx) error {
 			"the program that wrote it", tx.DB().Path(), version, format)
 	}
 	for _, name := range allBuckets() {
-		if in(tx, name) == nil {
+		if bucketOf(tx, name) == nil {
 			return damage("the bucket %s is missing", name)
 		}
 	}
@@ -90,7 +96,7 @@ func checkFormat(tx *bolt.Tx) error {
 // checkSums verifies the checksums of bucketMeta, bucketLog and bucketStable.
 func checkSums(tx *bolt.Tx) error {
 	if isPlain(tx) { // which has none
-		for key := range entries(in(tx, bucketLog), nil) {
+		for key := range entries(bucketOf(tx, bucketLog), nil) {
 			if len(key) != len(idKey(0)) {
 				return damage("the key %x in %s is not an index", key, bucketLog)
 			}
@@ -101,7 +107,7 @@ func checkSums(tx *bolt.Tx) error {
 		return damage("the bucket %s is not what was written: its sum differs", bucketMeta)
 	}
 	for _, bucket := range []string{bucketLog, bucketStable} {
-		for key, stored := range entries(in(tx, bucket), nil) {
+		for key, stored := range entries(bucketOf(tx, bucket), nil) {
 			if _, err := withoutSum(bucket, key, stored); err != nil {
 				return err
 			}
@@ -112,14 +118,14 @@ func checkSums(tx *bolt.Tx) error {
 
 // loadNodes reads each node from its last change and checks the stored node against it.
 func loadNodes(tx *bolt.Tx) (nodes []awa.Node, err error) {
-	for key, value := range entries(in(tx, bucketNodes), nil) {
+	for key, value := range entries(bucketOf(tx, bucketNodes), nil) {
 		var stored awa.Node
 		id := idOf(key)
 		if json.Unmarshal(value, &stored) != nil {
 			return nil, damage("node %d can't be read", id)
 		}
 		delete(stored.Extra, "cluster_name") // d12ac39 stores it as an unknown key
-		c, _, err := decodeChange(stored.Changed, in(tx, bucketChanges).Get(idKey(stored.Changed)))
+		c, _, err := decodeChange(stored.Changed, bucketOf(tx, bucketChanges).Get(idKey(stored.Changed)))
 		if err != nil {
 			return nil, damage("node %d: %v", id, err)
 		}
@@ -161,15 +167,16 @@ func (s *Store) upgradePlain() error {
 		changes[i] = t.Translate(c)
 	}
 	return s.update(func(tx *bolt.Tx) (err error) {
-		if s.digest, err = putChanges(tx, awa.FirstDigest(s.meta.Cluster), changes); err != nil {
+		s.digest, err = putChanges(tx, awa.FirstDigest(s.meta.Cluster), changes)
+		if err != nil {
 			return err
 		}
 		for _, bucket := range []string{bucketLog, bucketStable} {
 			summed := map[string][]byte{} // because Put invalidates a cursor
-			for key, value := range entries(in(tx, bucket), nil) {
+			for key, value := range entries(bucketOf(tx, bucket), nil) {
 				summed[string(key)] = withSum(key, value)
 			}
-			if err := putAll(in(tx, bucket), summed); err != nil {
+			if err := putAll(bucketOf(tx, bucket), summed); err != nil {
 				return err
 			}
 		}

@@ -38,7 +38,9 @@ func Open(path string) (*Store, error) {
 		return nil, openError(path, err)
 	}
 	err = s.upgrade()
-	if m := s.meta; err == nil && m.Index > 0 && m.State < s.list.State() { // ce9a265 let voters fetch changes
+	m := s.meta
+	aheadOfRaft := m.Index > 0 && m.State < s.list.State() // ce9a265 let voters fetch changes
+	if err == nil && aheadOfRaft {
 		err = s.cut(m.State, m)
 	}
 	if err != nil {
@@ -75,7 +77,8 @@ func create(path string) error {
 		})
 		return errors.Join(err, db.Close())
 	})
-	switch folder := filepath.Dir(path); {
+	folder := filepath.Dir(path)
+	switch {
 	case err == nil || errors.Is(err, fs.ErrExist):
 		return nil
 	case errors.Is(err, fs.ErrNotExist):

@@ -32,8 +32,8 @@ func TestOpen_upgrades_formatSummed(t *testing.T) {
 	nodes, meta := s.Nodes(), s.Meta()
 	ok(t, s.Close())
 	ok(t, rewrite(s.path, func(tx *bolt.Tx) error {
-		ok(t, in(tx, bucketMeta).Put([]byte(keyFormat), []byte(formatSummed)))
-		return in(tx, bucketMeta).Put([]byte(keySum), []byte(metaSum(tx)))
+		ok(t, bucketOf(tx, bucketMeta).Put([]byte(keyFormat), []byte(formatSummed)))
+		return bucketOf(tx, bucketMeta).Put([]byte(keySum), []byte(metaSum(tx)))
 	}))
 	before := contents(t, s.path)
 	read, err := ReadNodes(s.path)
@@ -75,10 +75,10 @@ func TestOpen_refuses(t *testing.T) {
 		return func(path string) error { return rewrite(path, f) }
 	}
 	put := func(bucket string, key []byte, value string) func(path string) error {
-		return inBolt(func(tx *bolt.Tx) error { return in(tx, bucket).Put(key, []byte(value)) })
+		return inBolt(func(tx *bolt.Tx) error { return bucketOf(tx, bucket).Put(key, []byte(value)) })
 	}
 	remove := func(bucket string, key []byte) func(path string) error {
-		return inBolt(func(tx *bolt.Tx) error { return in(tx, bucket).Delete(key) })
+		return inBolt(func(tx *bolt.Tx) error { return bucketOf(tx, bucket).Delete(key) })
 	}
 	content := func(text string) func(path string) error {
 		return func(path string) error { return os.WriteFile(path, []byte(text), 0o600) }
@@ -103,7 +103,7 @@ func TestOpen_refuses(t *testing.T) {
 		"no history":            {remove(bucketMeta, []byte(keyHistory)), "not both"},
 		"an unreadable history": {put(bucketMeta, []byte(keyHistory), "x"), "not a history"},
 		"no cluster": {inBolt(func(tx *bolt.Tx) error {
-			b := in(tx, bucketMeta)
+			b := bucketOf(tx, bucketMeta)
 			b.Delete([]byte(keyCluster))
 			return b.Delete([]byte(keyHistory))
 		}), "no cluster"},
@@ -135,12 +135,12 @@ func TestOpen_refuses(t *testing.T) {
 		"another node": {put(bucketNodes, idKey(1), `{"id":1,"name":"b","host":"h","port":"1","changed":4}`),
 			"node 1 is not what change 4"},
 		"two nodes of one name": {inBolt(func(tx *bolt.Tx) error {
-			in(tx, bucketNodes).Put(idKey(3), []byte(`{"id":3,"name":"A","host":"h","port":"1","changed":3}`))
-			return in(tx, bucketChanges).Put(idKey(3),
+			bucketOf(tx, bucketNodes).Put(idKey(3), []byte(`{"id":3,"name":"A","host":"h","port":"1","changed":3}`))
+			return bucketOf(tx, bucketChanges).Put(idKey(3),
 				[]byte(`{"action":"CREATE","data":"{\"id\":3,\"name\":\"A\",\"host\":\"h\",\"port\":\"1\"}"}`))
 		}), "two nodes"},
 		"a bucket in a bucket": {inBolt(func(tx *bolt.Tx) error {
-			_, err := in(tx, bucketStable).CreateBucket([]byte("x"))
+			_, err := bucketOf(tx, bucketStable).CreateBucket([]byte("x"))
 			return err
 		}), "pages don't fit"},
 	} {
@@ -193,7 +193,7 @@ func TestOpen_takes_other_JSON_of_the_same_node(t *testing.T) {
 	s := founded(t)
 	decide(t, s, createNode(1))
 	ok(t, s.update(func(tx *bolt.Tx) error {
-		return in(tx, bucketNodes).Put(idKey(1), []byte(`{"changed":1, "port":"2","name":"n1","host":"10.0.0.1","id":1}`))
+		return bucketOf(tx, bucketNodes).Put(idKey(1), []byte(`{"changed":1, "port":"2","name":"n1","host":"10.0.0.1","id":1}`))
 	}))
 	ok(t, s.Close())
 	open(t, s.path)

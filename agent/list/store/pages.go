@@ -44,7 +44,8 @@ func checkPages(path string) error {
 	child := exec.Command(checker, checkFlag, path)
 	child.Env = []string{} // GOTRACEBACK=crash would dump core
 	out, _ := child.CombinedOutput()
-	if !bytes.Contains(out, []byte("panic: ")) && !bytes.Contains(out, []byte("unexpected fault address")) {
+	crashed := bytes.Contains(out, []byte("panic: ")) || bytes.Contains(out, []byte("unexpected fault address"))
+	if !crashed {
 		return nil
 	}
 	// A disk that fails to deliver a page causes a fault too. Only a plain read reports its error.
@@ -71,7 +72,8 @@ func readPages(path string) {
 	tx.ForEach(func(_ []byte, b *bolt.Bucket) error {
 		return b.ForEach(func(key, value []byte) error {
 			// bbolt copies a bucket without pages of its own to the heap, where reading too far doesn't fault.
-			if len(key) == 0 || value == nil || b.Root() == 0 && len(key)+len(value) > db.Info().PageSize {
+			overrunsPage := b.Root() == 0 && len(key)+len(value) > db.Info().PageSize
+			if len(key) == 0 || value == nil || overrunsPage {
 				panic("an entry has a wrong size or kind")
 			}
 			crc32.Update(crc32.ChecksumIEEE(key), crc32.IEEETable, value)
@@ -80,10 +82,12 @@ func readPages(path string) {
 	})
 }
 
-// limitHeap panics once the heap exceeds most bytes. bbolt's endless loops all fill the memory.
-func limitHeap(most uint64) {
-	for stats := new(runtime.MemStats); stats.HeapAlloc <= most; runtime.ReadMemStats(stats) {
+// limitHeap panics once the heap exceeds limit bytes. bbolt's endless loops all fill the memory.
+func limitHeap(limit uint64) {
+	var stats runtime.MemStats
+	for stats.HeapAlloc <= limit {
 		time.Sleep(10 * time.Millisecond) // poll, because the runtime has no hard heap limit
+		runtime.ReadMemStats(&stats)
 	}
 	panic("the pages have no end")
 }

@@ -41,7 +41,8 @@ func (s *Store) read(since uint64, more func(read, size int) bool) (changes []aw
 		for c, err := range changesAfter(tx, since) {
 			if !more(len(changes), size) {
 				break
-			} else if err != nil {
+			}
+			if err != nil {
 				return err
 			}
 			changes = append(changes, c)
@@ -52,7 +53,8 @@ func (s *Store) read(since uint64, more func(read, size int) bool) (changes []aw
 	if err != nil {
 		return nil, err
 	}
-	if s.reads.Add(int64(size)) > releaseAfter {
+	unreleased := s.reads.Add(int64(size))
+	if unreleased > releaseAfter {
 		s.reads.Store(0)
 		s.release()
 	}
@@ -75,23 +77,25 @@ func (s *Store) release() {
 // The caller must stop at the first error.
 func changesAfter(tx *bolt.Tx, since uint64) iter.Seq2[awa.Change, error] {
 	return func(yield func(awa.Change, error) bool) {
-		b := in(tx, bucketChanges)
+		b := bucketOf(tx, bucketChanges)
 		if since >= lastID(b) {
 			return
 		}
-		at, err := digestAt(tx, since)
+		expected, err := digestAt(tx, since)
 		if err != nil {
 			yield(awa.Change{}, err)
 			return
 		}
-		id, plain := since, isPlain(tx)
+		id := since
+		plain := isPlain(tx)
 		for key, value := range entries(b, idKey(since+1)) {
 			id++
 			c, digest, err := decodeChange(id, value)
-			switch at = at.Next(c); {
+			expected = expected.Next(c)
+			switch {
 			case idOf(key) != id:
 				err = damage("change %d is missing", id)
-			case err == nil && !plain && digest != at:
+			case err == nil && !plain && digest != expected:
 				err = damage("change %d is not what was written: its digest differs", id)
 			}
 			if !yield(c, err) {
@@ -102,18 +106,18 @@ func changesAfter(tx *bolt.Tx, since uint64) iter.Seq2[awa.Change, error] {
 }
 
 // DigestAt returns the list's digest at a state, and whether the list has reached that state.
-func (s *Store) DigestAt(state uint64) (d awa.Digest, held bool, err error) {
+func (s *Store) DigestAt(state uint64) (d awa.Digest, reached bool, err error) {
 	if now := s.Position(); state == now.State {
 		return now.Digest, true, nil
 	}
 	err = s.view(func(tx *bolt.Tx) (err error) {
-		if state <= lastID(in(tx, bucketChanges)) {
+		if state <= lastID(bucketOf(tx, bucketChanges)) {
 			d, err = digestAt(tx, state)
-			held = err == nil
+			reached = err == nil
 		}
 		return err
 	})
-	return d, held, err
+	return d, reached, err
 }
 
 // digestAt returns the list's digest at a state, which must exist.
@@ -121,7 +125,7 @@ func digestAt(tx *bolt.Tx, state uint64) (awa.Digest, error) {
 	if state == 0 {
 		return awa.FirstDigest(metaValue(tx, keyCluster)), nil
 	}
-	_, d, err := decodeChange(state, in(tx, bucketChanges).Get(idKey(state)))
+	_, d, err := decodeChange(state, bucketOf(tx, bucketChanges).Get(idKey(state)))
 	if err == nil && d == (awa.Digest{}) {
 		err = damage("change %d has no digest", state)
 	}

@@ -29,14 +29,18 @@ func (s *Store) replace(changes []awa.Change, m awa.Meta, why string) error {
 
 // saveDropped saves the list's changes from the first one that differs from next. It returns "" if there is nothing to save.
 func (s *Store) saveDropped(next []awa.Change, why string) (path string, err error) {
-	old, err := s.held(0, s.list.State())
+	old, err := s.changesBetween(0, s.list.State())
 	if errors.Is(err, awa.ErrDamaged) { // it can't be read, and next repairs it
 		return "", nil
-	} else if err != nil {
+	}
+	if err != nil {
 		return "", err
 	}
 	common := awa.Position{Digest: awa.FirstDigest(s.meta.Cluster)}
-	for i := 0; i < min(len(old), len(next)) && old[i].Same(next[i]); i++ {
+	for i := range min(len(old), len(next)) {
+		if !old[i].Same(next[i]) {
+			break
+		}
 		common = awa.Position{State: old[i].ID, Digest: common.Digest.Next(old[i])}
 	}
 	dropped := old[common.State:]

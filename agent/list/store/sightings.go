@@ -25,7 +25,7 @@ type sightingValue struct {
 // that the agent can still start.
 func (s *Store) Sightings() (all []awa.Sighting, err error) {
 	err = s.view(func(tx *bolt.Tx) error {
-		for key, value := range entries(in(tx, bucketSightings), nil) {
+		for key, value := range entries(bucketOf(tx, bucketSightings), nil) {
 			v := sightingValue{ID: idOf(key)}
 			if json.Unmarshal(value, &v) == nil && v.ID != 0 && v.Verdict != "" {
 				all = append(all, awa.Sighting(v))
@@ -37,19 +37,21 @@ func (s *Store) Sightings() (all []awa.Sighting, err error) {
 }
 
 // Remember stores seen and deletes the sightings of the nodes in gone, in one transaction.
-func (s *Store) Remember(seen []awa.Sighting, gone []uint64) (err error) {
+func (s *Store) Remember(seen []awa.Sighting, gone []uint64) error {
 	if len(seen)+len(gone) == 0 {
 		return nil
 	}
 	values := map[string][]byte{}
 	for _, g := range seen {
 		g.Since = g.Since.UTC()
-		if values[string(idKey(g.ID))], err = json.Marshal(sightingValue(g)); err != nil {
+		value, err := json.Marshal(sightingValue(g))
+		if err != nil {
 			return err
 		}
+		values[string(idKey(g.ID))] = value
 	}
 	return s.update(func(tx *bolt.Tx) error {
-		b := in(tx, bucketSightings)
+		b := bucketOf(tx, bucketSightings)
 		err := putAll(b, values)
 		for _, id := range gone {
 			err = errors.Join(err, b.Delete(idKey(id)))

@@ -112,7 +112,9 @@ func (s *Store) Fits(e awa.ParsedEdit) error {
 func (s *Store) Wait(ctx context.Context, state uint64) error {
 	for {
 		s.mu.Lock()
-		have, moved, closed := s.list.State(), s.moved, s.closed
+		have := s.list.State()
+		moved := s.moved
+		closed := s.closed
 		s.mu.Unlock()
 		switch {
 		case have >= state:
@@ -134,9 +136,6 @@ func (s *Store) wake() {
 	s.moved = make(chan struct{})
 }
 
-// roomBytes is the size of Room's test write.
-const roomBytes = 256 << 10
-
 // Damaged returns the error of the first read that found damage since Open, or nil.
 func (s *Store) Damaged() error {
 	if err := s.damaged.Load(); err != nil {
@@ -152,6 +151,9 @@ func (s *Store) Writing() time.Duration {
 	}
 	return 0
 }
+
+// roomBytes is the size of Room's test write.
+const roomBytes = 256 << 10
 
 // Room makes a test write in the data directory and returns the system error if it fails.
 func (s *Store) Room() (err error) {
@@ -216,17 +218,17 @@ func (s *Store) wrap(operation string, err error) error {
 		return err
 	}
 	if err != nil {
-		return fmt.Errorf("%s %s: %w", operation, s.path, withNumber(err))
+		return fmt.Errorf("%s %s: %w", operation, s.path, withErrno(err))
 	}
 	return nil
 }
 
-// withNumber restores the errno of a full or read-only disk. bbolt keeps only the error text when it
+// withErrno restores the errno of a full or read-only disk. bbolt keeps only the error text when it
 // fails to grow the file.
-func withNumber(err error) error {
-	for _, number := range []syscall.Errno{syscall.ENOSPC, syscall.EDQUOT, syscall.EROFS} {
-		if text, ok := strings.CutSuffix(err.Error(), number.Error()); ok && !errors.Is(err, number) {
-			return fmt.Errorf("%s%w", text, number)
+func withErrno(err error) error {
+	for _, errno := range []syscall.Errno{syscall.ENOSPC, syscall.EDQUOT, syscall.EROFS} {
+		if text, ok := strings.CutSuffix(err.Error(), errno.Error()); ok && !errors.Is(err, errno) {
+			return fmt.Errorf("%s%w", text, errno)
 		}
 	}
 	return err

@@ -206,11 +206,11 @@ func TestStore_Log(t *testing.T) {
 func TestWithNumber(t *testing.T) {
 	for _, number := range []syscall.Errno{syscall.ENOSPC, syscall.EDQUOT, syscall.EROFS} {
 		text := "file resize error: " + number.Error()
-		if err := withNumber(errors.New(text)); !errors.Is(err, number) || err.Error() != text {
+		if err := withErrno(errors.New(text)); !errors.Is(err, number) || err.Error() != text {
 			t.Errorf("%q became %q", text, err)
 		}
 	}
-	if err := errors.New("file resize error: invalid argument"); withNumber(err) != err {
+	if err := errors.New("file resize error: invalid argument"); withErrno(err) != err {
 		t.Errorf("%q was changed", err)
 	}
 }

@@ -29,19 +29,24 @@ func (s *Store) Init(set awa.ChangeSet) error {
 	case set.Cluster == "" || set.History == awa.History{}:
 		return awa.Faultf(awa.ErrBadInput, "a node list needs the id of its cluster and a history")
 	}
-	m.Cluster, m.History, m.Fork, m.Epoch = set.Cluster, set.History, set.Fork, set.History.Epoch
+	m.Cluster = set.Cluster
+	m.History = set.History
+	m.Fork = set.Fork
+	m.Epoch = set.History.Epoch
 	return s.rewrite(set.Changes, m)
 }
 
 // SetPlace stores the last applied Raft position and the voters. 0, 0 means that this agent has no log.
 func (s *Store) SetPlace(index, term uint64, voters awa.VoterSet) error {
 	return s.setMeta(func(m *awa.Meta) bool {
-		had := m.Index > 0 || m.Voters.Index != voters.Index
-		m.Index, m.Term, m.State, m.Voters = index, term, 0, voters
+		mustWrite := index > 0 || m.Index > 0 || m.Voters.Index != voters.Index
+		m.Index, m.Term = index, term
+		m.Voters = voters
+		m.State = 0
 		if index > 0 {
 			m.State = s.list.State()
 		}
-		return had || index > 0
+		return mustWrite
 	})
 }
 
@@ -55,19 +60,29 @@ func (s *Store) Restore(changes []awa.Change, index, term uint64) error {
 		return s.notJoined()
 	}
 	m := s.meta
-	m.Index, m.Term, m.State = index, term, uint64(len(changes))
+	m.Index, m.Term = index, term
+	m.State = uint64(len(changes))
 	if state := s.list.State(); state > m.State {
-		held, err := s.held(0, state)
-		switch {
-		case errors.Is(err, awa.ErrDamaged): // the snapshot repairs the list
-		case err != nil:
+		stored, err := s.changesBetween(0, state)
+		damaged := errors.Is(err, awa.ErrDamaged) // the snapshot repairs a damaged list
+		if err != nil && !damaged {
 			return err
-		case held[state-1].Index > index && slices.EqualFunc(held[:m.State], changes, awa.Change.Same):
-			m.Index, m.Term, m.State = held[state-1].Index, held[state-1].Term, state
+		}
+		if !damaged && continuesSnapshot(stored, changes, index) {
+			last := stored[state-1]
+			m.Index, m.Term = last.Index, last.Term
+			m.State = state
 			return s.commit(s.list, s.list.Draft(), m)
 		}
 	}
 	return s.replace(changes, m, "the leader sent a node list that lacks these changes")
+}
+
+// continuesSnapshot reports whether list starts with the changes of a snapshot taken at index, and ends after that
+// index. list must be longer than snapshot.
+func continuesSnapshot(list, snapshot []awa.Change, index uint64) bool {
+	last := list[len(list)-1]
+	return last.Index > index && slices.EqualFunc(list[:len(snapshot)], snapshot, awa.Change.Same)
 }
 
 // Rebase drops all changes after state, which the list must have reached, and saves them to a file with
@@ -77,23 +92,29 @@ func (s *Store) Restore(changes []awa.Change, index, term uint64) error {
 func (s *Store) Rebase(from, state uint64, to awa.Meta, why string) error {
 	s.deciding.Lock()
 	defer s.deciding.Unlock()
-	m, cluster, h := s.meta, to.Cluster, to.History
+	m := s.meta
+	keepsOtherClustersChanges := to.Cluster != m.Cluster && state != 0
+	targetIncomplete := to.Cluster == "" || to.History == awa.History{}
 	switch {
 	case m.Cluster == "":
 		return s.notJoined()
 	case from != s.list.State():
 		return awa.Faultf(awa.ErrConflict, "the list is at change %d, and not at change %d any "+
 			"more: nothing was dropped", s.list.State(), from)
-	case state > s.list.State() || cluster != m.Cluster && state != 0 || cluster == "" || h == awa.History{}:
+	case state > s.list.State(), keepsOtherClustersChanges, targetIncomplete:
 		return awa.Faultf(awa.ErrBadInput, "the list of cluster %s at change %d can't switch to cluster %s and "+
-			"history %s at change %d", m.Cluster, s.list.State(), cluster, h, state)
+			"history %s at change %d", m.Cluster, s.list.State(), to.Cluster, to.History, state)
 	}
-	if cluster != m.Cluster {
+	if to.Cluster != m.Cluster {
 		m.Epoch = 0
 	}
-	m.Cluster, m.History, m.Fork, m.Epoch = cluster, h, to.Fork, max(m.Epoch, h.Epoch)
-	m.Index, m.Term, m.State, m.Voters = 0, 0, 0, to.Voters
-	kept, err := s.held(0, state)
+	m.Epoch = max(m.Epoch, to.History.Epoch)
+	m.Cluster = to.Cluster
+	m.History = to.History
+	m.Fork = to.Fork
+	m.Voters = to.Voters
+	m.Index, m.Term, m.State = 0, 0, 0 // Raft no longer writes the list
+	kept, err := s.changesBetween(0, state)
 	if err != nil {
 		return err
 	}
@@ -124,7 +145,8 @@ func (s *Store) setMeta(f func(m *awa.Meta) bool) error {
 	s.deciding.Lock()
 	defer s.deciding.Unlock()
 	m := s.meta
-	if !f(&m) {
+	changed := f(&m)
+	if !changed {
 		return nil
 	}
 	return s.commit(s.list, s.list.Draft(), m)
@@ -132,7 +154,7 @@ func (s *Store) setMeta(f func(m *awa.Meta) bool) error {
 
 // cut drops the changes after a state without saving them, because Raft makes them again. The caller holds deciding.
 func (s *Store) cut(state uint64, m awa.Meta) error {
-	kept, err := s.held(0, state)
+	kept, err := s.changesBetween(0, state)
 	if err != nil {
 		return err
 	}
@@ -154,24 +176,27 @@ func (s *Store) rewrite(changes []awa.Change, m awa.Meta) error {
 // commit writes a draft and m in one transaction, and then publishes them. list is the list under d:
 // either s.list, or an empty list that replaces it. The caller holds deciding.
 func (s *Store) commit(list *awa.List, d *awa.Draft, m awa.Meta) error {
-	replaces, digest, high := list != s.list, s.digest, s.high
+	replaces := list != s.list
+	digest := s.digest
+	high := s.high
 	for _, c := range d.Changes() {
 		high = high.max(c.Index, c.Term)
 	}
 	err := s.update(func(tx *bolt.Tx) (err error) {
 		if replaces {
 			digest = awa.FirstDigest(m.Cluster)
-			if err := deleteIDs(in(tx, bucketChanges), d.State()+1, math.MaxUint64); err != nil {
+			if err := deleteIDs(bucketOf(tx, bucketChanges), d.State()+1, math.MaxUint64); err != nil {
 				return err
 			}
-			if _, err := emptied(tx, bucketNodes); err != nil {
+			if _, err := resetBucket(tx, bucketNodes); err != nil {
 				return err
 			}
 		}
-		if digest, err = putChanges(tx, digest, d.Changes()); err != nil {
+		digest, err = putChanges(tx, digest, d.Changes())
+		if err != nil {
 			return err
 		}
-		if err := putNodes(in(tx, bucketNodes), d); err != nil {
+		if err := putNodes(bucketOf(tx, bucketNodes), d); err != nil {
 			return err
 		}
 		return putMeta(tx, m, d.Head(), high)
@@ -182,7 +207,10 @@ func (s *Store) commit(list *awa.List, d *awa.Draft, m awa.Meta) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	d.Commit()
-	s.list, s.meta, s.digest, s.high = list, m, digest, high
+	s.list = list
+	s.meta = m
+	s.digest = digest
+	s.high = high
 	if replaces || len(d.Changes()) > 0 {
 		s.nodes = nil
 		s.wake()

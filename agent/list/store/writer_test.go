@@ -110,8 +110,8 @@ func TestOpen_learnedByVoter(t *testing.T) {
 	s := founded(t)
 	decide(t, s, createNode(1), createNode(2))
 	ok(t, s.update(func(tx *bolt.Tx) error {
-		ok(t, in(tx, bucketMeta).Put([]byte(keyProven), []byte(`{"of":2,"index":1,"term":3,"state":1}`)))
-		return in(tx, bucketMeta).Put([]byte(keySum), []byte(metaSum(tx)))
+		ok(t, bucketOf(tx, bucketMeta).Put([]byte(keyProven), []byte(`{"of":2,"index":1,"term":3,"state":1}`)))
+		return bucketOf(tx, bucketMeta).Put([]byte(keySum), []byte(metaSum(tx)))
 	}))
 	ok(t, s.Close())
 	s = open(t, s.path)
