@@ -23,11 +23,12 @@ const (
 
 // SetAside saves the changes of a list that follow a position, and are about to be dropped, to a new
 // file in dir. It returns the path. why is one sentence.
-func SetAside(dir string, of awa.ChangeSet, after awa.Position, why string, now time.Time) (path string, err error) {
-	head := headOf(of)
-	head.Why, head.After = why, &after
+func SetAside(dir string, set awa.ChangeSet, after awa.Position, why string, now time.Time) (path string, err error) {
+	head := headOf(set)
+	head.Why = why
+	head.After = &after
 	path = filepath.Join(dir, savedPrefix+now.UTC().Format(savedTime)+savedSuffix)
-	return path, create(path, head, func() ([]awa.Change, error) { return of.Changes, nil })
+	return path, create(path, head, func() ([]awa.Change, error) { return set.Changes, nil })
 }
 
 // Saved is the content of a file written by SetAside.
@@ -89,7 +90,7 @@ func SavedFiles(dir string) (all []SavedFile) {
 }
 
 // Describe returns the number of changes in a file of SetAside and the names of their nodes. A file that
-// can't be read gets words that fit any.
+// can't be read gets a generic description.
 func Describe(path string, listed []awa.Node) string {
 	saved, _ := ReadSaved(path)
 	changes := saved.Changes
@@ -97,19 +98,19 @@ func Describe(path string, listed []awa.Node) string {
 	for _, n := range listed { // a Delete change has no name
 		names[n.ID] = n.Name
 	}
-	var of []string
+	var changed []string
 	for _, c := range changes {
 		n, _, _, _ := c.Node() // ReadSaved has checked it
 		names[n.ID] = cmp.Or(n.Name, names[n.ID], fmt.Sprint("node ", n.ID))
-		if !slices.Contains(of, names[n.ID]) {
-			of = append(of, names[n.ID])
+		if !slices.Contains(changed, names[n.ID]) {
+			changed = append(changed, names[n.ID])
 		}
 	}
 	switch len(changes) {
 	case 0:
 		return "changes that only it had"
 	case 1:
-		return "a change that only it had (of " + of[0] + ")"
+		return "a change that only it had (of " + changed[0] + ")"
 	}
-	return fmt.Sprintf("%d changes that only it had (of %s)", len(changes), words.Some(of))
+	return fmt.Sprintf("%d changes that only it had (of %s)", len(changes), words.Some(changed))
 }

@@ -36,36 +36,48 @@ func Read(path string) (awa.ChangeSet, error) {
 // form a valid list.
 func ReadFrom(from io.Reader, path string) (awa.ChangeSet, error) {
 	list := awa.NewList().Draft()
-	var wrong error // why the changes are not the list that the head describes
+	var mismatch error // why the changes are not the list that the head describes
 	head, err := readChanges(from, func(c awa.Change) error {
 		if err := list.Apply(c); err != nil {
-			wrong = fmt.Errorf("change %d: %w", c.ID, err)
+			mismatch = fmt.Errorf("change %d: %w", c.ID, err)
 		}
-		return wrong
+		return mismatch
 	})
 	set := awa.ChangeSet{Cluster: head.Cluster, History: head.History, State: head.State, Changes: list.Changes(),
 		Digest: awa.DigestOf(head.Cluster, list.Changes())}
+	unparsable := err != nil && mismatch == nil
 	switch {
 	case head.Format != 0 && head.Format != format:
 		return awa.ChangeSet{}, awa.Faultf(awa.ErrFormat, "%s is a backup of format %d, and this program knows format "+
 			"%d: use a newer awa-agent", path, head.Format, format)
 	case isSystem(err):
 		return awa.ChangeSet{}, fmt.Errorf("read backup: %w", err)
-	case head.Format == 0 || err != nil && wrong == nil:
+	case head.Format == 0 || unparsable:
 		return awa.ChangeSet{}, awa.Faultf(awa.ErrDamaged, "%s is not a backup of a node list, or is damaged: "+
 			"nothing was changed", path)
 	case head.After != nil:
 		return awa.ChangeSet{}, awa.Faultf(awa.ErrBadInput, "%s is not a backup: it has changes that an agent saved: "+
 			"see awa-agent changes --file %[1]s", path)
-	case wrong != nil:
-	case head.Digest != "" && head.Digest != set.Digest.String():
-		wrong = fmt.Errorf("its digest is %s, but its changes have %s", head.Digest, set.Digest)
-	case list.State() != set.State || set.Cluster == "" || set.History == awa.History{}:
-		wrong = fmt.Errorf("it should have %d changes, but has %d", set.State, len(set.Changes))
-	default:
-		return set, nil
 	}
-	return awa.ChangeSet{}, awa.Faultf(awa.ErrDamaged, "%s is a damaged backup (%v): nothing was changed", path, wrong)
+	if mismatch == nil {
+		mismatch = checkHead(head, set, list.State())
+	}
+	if mismatch != nil {
+		return awa.ChangeSet{}, awa.Faultf(awa.ErrDamaged, "%s is a damaged backup (%v): nothing was changed",
+			path, mismatch)
+	}
+	return set, nil
+}
+
+// checkHead returns an error unless head describes set, whose changes end at state.
+func checkHead(head fileHead, set awa.ChangeSet, state uint64) error {
+	switch {
+	case head.Digest != "" && head.Digest != set.Digest.String():
+		return fmt.Errorf("its digest is %s, but its changes have %s", head.Digest, set.Digest)
+	case state != set.State || set.Cluster == "" || set.History == awa.History{}:
+		return fmt.Errorf("it should have %d changes, but has %d", set.State, len(set.Changes))
+	}
+	return nil
 }
 
 var errNoBackup = errors.New("not a backup")
@@ -78,7 +90,8 @@ func readChanges(from io.Reader, add func(awa.Change) error) (head fileHead, err
 	values := json.NewDecoder(limit)
 	// each calls f for each element of the object or array that begins with open.
 	each := func(open json.Delim, f func() error) error {
-		if token, err := values.Token(); token != open {
+		token, err := values.Token()
+		if token != open {
 			return errors.Join(err, errNoBackup)
 		}
 		for values.More() {
@@ -87,7 +100,7 @@ func readChanges(from io.Reader, add func(awa.Change) error) (head fileHead, err
 			}
 			limit.N = maxValue
 		}
-		_, err := values.Token()
+		_, err = values.Token()
 		return err
 	}
 	change := func() error {

@@ -42,18 +42,19 @@ type fileChange struct {
 }
 
 // Create writes a whole list to a new file that only its owner can read. The file appears only
-// when it is complete and on disk. An existing file is left unchanged and is an error. of identifies
+// when it is complete and on disk. An existing file is left unchanged and is an error. set identifies
 // the list and its state. next returns the next batch of changes, at least one, and is called until
 // that state is reached. Only one batch is in memory at a time.
-func Create(path string, of awa.ChangeSet, next func() ([]awa.Change, error)) error {
-	return create(path, headOf(of), next)
+func Create(path string, set awa.ChangeSet, next func() ([]awa.Change, error)) error {
+	return create(path, headOf(set), next)
 }
 
 func create(path string, head fileHead, next func() ([]awa.Change, error)) error {
 	err := awa.CreateFile(path, func(f *os.File) error { return writeChanges(f, head, next) })
 	if errors.Is(err, fs.ErrExist) {
 		return fmt.Errorf("%s exists already: name a new file, nothing was changed", path)
-	} else if err != nil {
+	}
+	if err != nil {
 		return fmt.Errorf("write backup: %w", err)
 	}
 	return nil
@@ -61,17 +62,17 @@ func create(path string, head fileHead, next func() ([]awa.Change, error)) error
 
 // Stream is like Create, but writes to an io.Writer. After an error the output is
 // truncated, and Read refuses it.
-func Stream(to io.Writer, of awa.ChangeSet, next func() ([]awa.Change, error)) error {
-	if err := writeChanges(to, headOf(of), next); err != nil {
+func Stream(to io.Writer, set awa.ChangeSet, next func() ([]awa.Change, error)) error {
+	if err := writeChanges(to, headOf(set), next); err != nil {
 		return fmt.Errorf("write backup: %w", err)
 	}
 	return nil
 }
 
 // headOf returns the fields of a full backup, without the changes.
-func headOf(of awa.ChangeSet) fileHead {
-	return fileHead{Format: format, Cluster: of.Cluster, History: of.History, State: of.State,
-		Digest: of.Digest.String()}
+func headOf(set awa.ChangeSet) fileHead {
+	return fileHead{Format: format, Cluster: set.Cluster, History: set.History, State: set.State,
+		Digest: set.Digest.String()}
 }
 
 // writeChanges writes the JSON of a backup, as json.MarshalIndent would. next returns its changes,
@@ -83,11 +84,13 @@ func writeChanges(to io.Writer, head fileHead, next func() ([]awa.Change, error)
 	}
 	w := bufio.NewWriter(to) // keeps its first error for Flush
 	fmt.Fprintf(w, "%s,\n \"changes\": [", bytes.TrimSuffix(b, []byte("\n}")))
-	first, comma, end := cmp.Or(head.After, &awa.Position{}).State, "", ""
+	first := cmp.Or(head.After, &awa.Position{}).State
+	var comma, end string // both stay empty until a change is written
 	var batch []awa.Change
 	for id := first + 1; id <= head.State; id++ {
 		if len(batch) == 0 {
-			if batch, err = next(); err != nil {
+			batch, err = next()
+			if err != nil {
 				return err
 			}
 		}
@@ -95,11 +98,14 @@ func writeChanges(to io.Writer, head fileHead, next func() ([]awa.Change, error)
 			return fmt.Errorf("change %d of %d is missing", id, head.State)
 		}
 		c := batch[0]
-		if b, err = json.MarshalIndent(fileChange{c.ID, c.Action, c.Data, c.Index, c.Term, c.Key}, "  ", " "); err != nil {
+		b, err = json.MarshalIndent(fileChange{c.ID, c.Action, c.Data, c.Index, c.Term, c.Key}, "  ", " ")
+		if err != nil {
 			return err
 		}
 		fmt.Fprintf(w, "%s\n  %s", comma, b)
-		batch, comma, end = batch[1:], ",", "\n "
+		batch = batch[1:]
+		comma = ","
+		end = "\n "
 	}
 	fmt.Fprintf(w, "%s]\n}\n", end)
 	return w.Flush()
