@@ -11,11 +11,11 @@ import (
 // Backoff holds the pause before the next attempt. The zero Backoff is not usable; make
 // one with New. It is not safe for concurrent use.
 type Backoff struct {
-	first, next, most time.Duration
+	first, next, limit time.Duration
 }
 
-// New returns a Backoff whose first pause is first and whose longest one is most.
-func New(first, most time.Duration) *Backoff { return &Backoff{first, first, most} }
+// New returns a Backoff whose pauses grow from first to limit.
+func New(first, limit time.Duration) *Backoff { return &Backoff{first, first, limit} }
 
 // Reset makes the next pause the first one again.
 func (b *Backoff) Reset() { b.next = b.first }
@@ -24,7 +24,7 @@ func (b *Backoff) Reset() { b.next = b.first }
 // as long.
 func (b *Backoff) Next() time.Duration {
 	pause := b.next
-	b.next = min(2*pause, b.most)
+	b.next = min(2*pause, b.limit)
 	return pause*3/4 + rand.N(pause/2+1)
 }
 
@@ -43,10 +43,11 @@ func Wait(ctx context.Context, pause time.Duration) error {
 	}
 }
 
-// Poll waits until condition returns true, with pauses that grow from first to most. If ctx ends first, it returns
+// Poll waits until condition returns true, with pauses that grow from first to limit. If ctx ends first, it returns
 // ctx.Err().
-func Poll(ctx context.Context, first, most time.Duration, condition func() bool) error {
-	for b := New(first, most); !condition(); {
+func Poll(ctx context.Context, first, limit time.Duration, condition func() bool) error {
+	b := New(first, limit)
+	for !condition() {
 		if err := b.Wait(ctx); err != nil {
 			return err
 		}
