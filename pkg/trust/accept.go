@@ -21,7 +21,7 @@ const maxHandshake = 8 << 10
 // that a server must have, and "" if the peer is a client.
 //
 // Every error is a *tls.CertificateVerificationError.
-func (h *holding) accept(s tls.ConnectionState, serverName string) error {
+func (snap *snapshot) accept(s tls.ConnectionState, serverName string) error {
 	refused := func(err error) error {
 		return &tls.CertificateVerificationError{UnverifiedCertificates: s.PeerCertificates, Err: err}
 	}
@@ -29,8 +29,12 @@ func (h *holding) accept(s tls.ConnectionState, serverName string) error {
 		return refused(errors.New("no certificate"))
 	}
 	leaf := s.PeerCertificates[0]
-	issuer := h.issuerOf(leaf)
-	if issuer == nil || issuer.role != awa.RoleMember && serverName != "" {
+	issuer := snap.issuerOf(leaf)
+	if issuer == nil {
+		return refused(x509.UnknownAuthorityError{Cert: leaf})
+	}
+	peerIsServer := serverName != ""
+	if peerIsServer && issuer.role != awa.RoleMember {
 		return refused(x509.UnknownAuthorityError{Cert: leaf})
 	}
 	// A check key can sign any public key, and verifying a large RSA signature costs as much as ten handshakes.
@@ -38,11 +42,11 @@ func (h *holding) accept(s tls.ConnectionState, serverName string) error {
 		return refused(x509.ErrUnsupportedAlgorithm)
 	}
 	use := x509.ExtKeyUsageClientAuth
-	if serverName != "" {
+	if peerIsServer {
 		use = x509.ExtKeyUsageServerAuth
 	}
 	_, err := leaf.Verify(x509.VerifyOptions{Roots: issuer.root, KeyUsages: []x509.ExtKeyUsage{use}})
-	if err == nil && serverName != "" { // last, so that a wrong name means another agent of this cluster
+	if err == nil && peerIsServer { // last, so that a wrong name means another agent of this cluster
 		err = leaf.VerifyHostname(serverName)
 	}
 	if err != nil {
@@ -53,10 +57,10 @@ func (h *holding) accept(s tls.ConnectionState, serverName string) error {
 
 // issuerOf returns the CA that a certificate names as its issuer, or nil if it is not ours. It only compares bytes, so
 // the result is trustworthy only after accept.
-func (h *holding) issuerOf(leaf *x509.Certificate) *authority {
+func (snap *snapshot) issuerOf(leaf *x509.Certificate) *authority {
 	id := issuerID(leaf)
-	for i := range h.all {
-		for _, a := range []*authority{&h.all[i].member, &h.all[i].check} {
+	for i := range snap.all {
+		for _, a := range []*authority{&snap.all[i].member, &snap.all[i].check} {
 			if bytes.Equal(id, a.cert.SubjectKeyId) && bytes.Equal(leaf.RawIssuer, a.cert.RawSubject) {
 				return a
 			}
@@ -65,8 +69,7 @@ func (h *holding) issuerOf(leaf *x509.Certificate) *authority {
 	return nil
 }
 
-// issuerID is the subject key id of the CA that a certificate says it is
-// issued by.
+// issuerID returns the subject key id of the CA that a certificate names as its issuer.
 func issuerID(c *x509.Certificate) []byte {
 	if len(c.AuthorityKeyId) == 0 { // as in a CA's own certificate
 		return c.SubjectKeyId

@@ -199,7 +199,7 @@ func TestKeyring_Client(t *testing.T) {
 		}
 		for name, c := range s.all(t) {
 			t.Run(role+"/"+name, func(t *testing.T) {
-				config := base()
+				config := baseConfig()
 				config.ClientAuth = tls.RequireAnyClientCert
 				config.GetCertificate = func(*tls.ClientHelloInfo) (*tls.Certificate, error) {
 					if c.cert == nil {

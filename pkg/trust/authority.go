@@ -60,7 +60,8 @@ type authorities struct {
 
 // derive returns a key's CAs. For a check key, the member CA is only a trust anchor and can't sign.
 func (k Key) derive() (authorities, error) {
-	memberKey, checkKey := k.memberKey(), ed25519.NewKeyFromSeed(k.checkSeed())
+	memberKey := k.memberKey()
+	checkKey := ed25519.NewKeyFromSeed(k.checkSeed())
 	signer := anchorSigner()
 	if k.Role() == awa.RoleMember {
 		signer = k.memberSeed()
@@ -136,7 +137,7 @@ type leaf struct {
 	until   time.Time // zero: as long as the key
 }
 
-// clientLeaf is a certificate that can only ask.
+// clientLeaf is a certificate for client use only.
 func clientLeaf(r awa.Role) leaf {
 	return leaf{
 		subject: "are-we-alive " + string(r) + " client",
@@ -170,7 +171,7 @@ func (a authorities) hashedName(name string) string {
 	return hex.EncodeToString(h.Sum(nil)[:16]) + nameSuffix
 }
 
-// uidIn finds the uid in an agent's certificate, "" when there is none.
+// uidIn returns the uid in an agent's certificate, or "" if there is none.
 func uidIn(c *x509.Certificate) string {
 	for _, name := range c.DNSNames {
 		if uid, ok := strings.CutSuffix(name, uidSuffix); ok && awa.CheckUID(uid) == nil {

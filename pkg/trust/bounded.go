@@ -7,8 +7,8 @@ import (
 	"sync/atomic"
 )
 
-// errTooMuch means that a peer sent maxHandshake bytes without completing the handshake.
-var errTooMuch = fmt.Errorf("TLS handshake has more than %d KiB", maxHandshake>>10)
+// errHandshakeTooLarge means that a peer sent maxHandshake bytes without completing the handshake.
+var errHandshakeTooLarge = fmt.Errorf("TLS handshake has more than %d KiB", maxHandshake>>10)
 
 // unbounded is the value of bounded.left after the handshake.
 const unbounded = math.MaxInt64
@@ -20,18 +20,18 @@ type bounded struct {
 	left atomic.Int64 // bytes
 }
 
-// bound bounds what is read of a connection before its handshake is complete.
-func bound(c net.Conn) *bounded {
+// newBounded limits the bytes read from c before its handshake is complete.
+func newBounded(c net.Conn) *bounded {
 	b := &bounded{Conn: c}
 	b.left.Store(maxHandshake)
 	return b
 }
 
-// Read reads up to the limit, and then returns errTooMuch.
+// Read reads up to the limit, and then returns errHandshakeTooLarge.
 func (b *bounded) Read(p []byte) (int, error) {
 	left := b.left.Load()
 	if left == 0 {
-		return 0, errTooMuch
+		return 0, errHandshakeTooLarge
 	}
 	n, err := b.Conn.Read(p[:min(int64(len(p)), left)])
 	b.left.Add(-int64(n))

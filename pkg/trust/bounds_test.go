@@ -74,7 +74,7 @@ func TestKeyring_bytes(t *testing.T) {
 		large.RawSubject = make([]byte, pad) // is copied into the request for a certificate
 		large.Raw = []byte("another")
 		pools.AddCert(&large)
-		config := agent.now.Load().serverConfig()
+		config := agent.current.Load().serverConfig()
 		config.ClientCAs, config.SessionTicketsDisabled = pools, true
 		a, b := pair(t)
 		c := &counted{Conn: a}

@@ -36,16 +36,16 @@ func Export(dir string, keys []Key, role awa.Role) error {
 
 // ExportUntil is Export of a certificate that expires at a time; the zero time is never.
 func ExportUntil(dir string, keys []Key, role awa.Role, until time.Time) error {
-	h, err := newHolding(keys, owner{role: role, until: until})
+	snap, err := newSnapshot(keys, owner{role: role, until: until})
 	if err != nil {
 		return err
 	}
-	key, err := x509.MarshalPKCS8PrivateKey(h.own.PrivateKey)
+	key, err := x509.MarshalPKCS8PrivateKey(snap.own.PrivateKey)
 	if err != nil {
 		return fmt.Errorf("write the private key: %w", err)
 	}
 	var cas []byte
-	for _, a := range h.all {
+	for _, a := range snap.all {
 		cas = append(cas, block("CERTIFICATE", a.member.cert.Raw)...)
 	}
 	if err := os.MkdirAll(dir, 0o755); err != nil {
@@ -53,7 +53,7 @@ func ExportUntil(dir string, keys []Key, role awa.Role, until time.Time) error {
 	}
 	return writeNew(dir,
 		newFile{KeyFile, block("PRIVATE KEY", key), 0o600},
-		newFile{CertFile, block("CERTIFICATE", h.own.Certificate[0]), 0o644},
+		newFile{CertFile, block("CERTIFICATE", snap.own.Certificate[0]), 0o644},
 		newFile{CAFile, cas, 0o644})
 }
 

@@ -75,8 +75,13 @@ const (
 // crypto/tls doesn't export the type.
 func isAlert(err error, by string, alerts ...tls.AlertError) bool {
 	op, ok := errors.AsType[*net.OpError](err)
-	return ok && op.Op == by && strings.HasPrefix(op.Err.Error(), "tls: ") &&
-		(alerts == nil || slices.ContainsFunc(alerts, func(a tls.AlertError) bool { return a.Error() == op.Err.Error() }))
+	if !ok || op.Op != by || !strings.HasPrefix(op.Err.Error(), "tls: ") {
+		return false
+	}
+	if alerts == nil {
+		return true
+	}
+	return slices.ContainsFunc(alerts, func(a tls.AlertError) bool { return a.Error() == op.Err.Error() })
 }
 
 // ClientError converts a client's TLS error to a *Failure, and returns other errors unchanged. The error can come from
@@ -86,9 +91,10 @@ func (k *Keyring) ClientError(err error) error {
 		return nil
 	}
 	header, notTLS := errors.AsType[tls.RecordHeaderError](err)
-	cert := refusedIn(err)
+	cert := refusedCert(err)
 	_, wrongName := errors.AsType[x509.HostnameError](err)
-	switch ids := k.IDs(); {
+	ids := k.IDs()
+	switch {
 	case notTLS && string(header.RecordHeader[:]) == "HTTP/":
 		return failure(awa.ErrPlainHTTP, err, awa.CalledKeyless+": if it is an agent, give it the cluster key and "+
 			"restart it; otherwise correct the address")
@@ -106,8 +112,8 @@ func (k *Keyring) ClientError(err error) error {
 	case isAlert(err, byPeer):
 		return failure(ErrRefused, err, "it ended the TLS connection (%v): check its log, or correct the address if it "+
 			"is not an agent", err)
-	case errors.Is(err, errTooMuch):
-		return failure(awa.ErrNoAgent, err, "its %v, so it is not an agent: correct the address", errTooMuch)
+	case errors.Is(err, errHandshakeTooLarge):
+		return failure(awa.ErrNoAgent, err, "its %v, so it is not an agent: correct the address", errHandshakeTooLarge)
 	case strings.HasPrefix(err.Error(), "tls: server's certificate contains an unsupported type of public key"):
 		return failure(awa.ErrNoAgent, err, "its certificate is of an unknown kind, so it is not an agent: correct the address")
 	case cert == nil:
@@ -127,15 +133,16 @@ func (k *Keyring) ClientError(err error) error {
 		"%q: correct the address", awa.Clip(cert.Issuer.CommonName))
 }
 
-// errNobody is an error of crypto/tls that has no type. A test pins its text.
-const errNobody = "tls: client didn't provide a certificate"
+// noCertificateText is the text of a crypto/tls error that has no type. A test pins its text.
+const noCertificateText = "tls: client didn't provide a certificate"
 
 // ServerError converts an agent's handshake error to a *Failure. It returns other errors unchanged, such as broken
 // connections and timeouts.
 func (k *Keyring) ServerError(err error) error {
 	header, notTLS := errors.AsType[tls.RecordHeaderError](err)
-	cert := refusedIn(err)
-	switch ids := k.IDs(); {
+	cert := refusedCert(err)
+	ids := k.IDs()
+	switch {
 	case notTLS && isHTTP(header.RecordHeader[:]):
 		return failure(awa.ErrPlainHTTP, err, "a client speaks plain HTTP to this TLS port: give it a key file or a "+
 			"certificate (awa-agent key cert)")
@@ -148,9 +155,9 @@ func (k *Keyring) ServerError(err error) error {
 			"key, or meant another agent", ids[0])
 	case isAlert(err, byPeer):
 		return failure(ErrRefused, err, "a client ended the TLS handshake (%v): its own message may say why", err)
-	case errors.Is(err, errTooMuch):
-		return failure(awa.ErrNoAgent, err, "a client's %v: find out what calls this port", errTooMuch)
-	case err != nil && err.Error() == errNobody:
+	case errors.Is(err, errHandshakeTooLarge):
+		return failure(awa.ErrNoAgent, err, "a client's %v: find out what calls this port", errHandshakeTooLarge)
+	case err != nil && err.Error() == noCertificateText:
 		return failure(ErrNoCertificate, err, "a client showed no certificate: give it a key file or a certificate "+
 			"(awa-agent key cert)")
 	case cert == nil:
@@ -166,15 +173,15 @@ func (k *Keyring) ServerError(err error) error {
 		"make one with awa-agent key cert, or find out what calls this port", awa.Clip(cert.Issuer.CommonName))
 }
 
-// refusedIn returns the peer's certificate if err is this side's refusal of it, and otherwise nil.
-func refusedIn(err error) *x509.Certificate {
+// refusedCert returns the peer's certificate if err is this side's refusal of it, and otherwise nil.
+func refusedCert(err error) *x509.Certificate {
 	if bad, ok := errors.AsType[*tls.CertificateVerificationError](err); ok && len(bad.UnverifiedCertificates) > 0 {
 		return bad.UnverifiedCertificates[0]
 	}
 	return nil
 }
 
-// keyOfCert is the id of the key that a certificate says it comes from.
+// keyOfCert returns the id of the key whose CA a certificate names as its issuer.
 func keyOfCert(cert *x509.Certificate) string { return idOf(issuerID(cert)) }
 
 // isExpired reports whether a certificate that names one of our CAs is outside its validity period.

@@ -60,22 +60,23 @@ func ReadFile(path string, insecure bool) ([]Key, error) {
 // checkReaders returns an error if too many users can read a key file. Monitoring programs can share a check key
 // through a group.
 func checkReaders(path string, file fs.FileInfo, role awa.Role) error {
-	mode, owner := file.Mode().Perm(), file.Sys().(*syscall.Stat_t)
+	mode := file.Mode().Perm()
+	owner := file.Sys().(*syscall.Stat_t)
 	switch {
 	case mode&0o077 == 0:
 		return nil
 	case role != awa.RoleCheck:
 		return badFile(path, 0, "other users may read it (its mode is %04o): run chmod 600 on it, and change the key "+
 			"if they have", mode)
-	case mode&0o077 == 0o040 && owner.Uid == 0 && !isEverybody(owner.Gid):
+	case mode&0o077 == 0o040 && owner.Uid == 0 && !isCatchAllGroup(owner.Gid):
 		return nil
 	}
 	return badFile(path, 0, "too many users may read or write it (%s:%s, mode %04o): run chown root:%s %s, then "+
 		"chmod 640 %[5]s", userName(owner.Uid), groupName(owner.Gid), mode, readingGroup(owner), path)
 }
 
-// isEverybody reports whether a group is a catch-all, such as users or nogroup.
-func isEverybody(gid uint32) bool {
+// isCatchAllGroup reports whether a group is a catch-all, such as users or nogroup.
+func isCatchAllGroup(gid uint32) bool {
 	switch groupName(gid) {
 	case "users", "nogroup", "nobody", "everyone":
 		return true
@@ -93,7 +94,7 @@ func readingGroup(file *syscall.Stat_t) string {
 		all = append(all, uint32(gid))
 	}
 	for _, gid := range all {
-		if gid != 0 && !isEverybody(gid) {
+		if gid != 0 && !isCatchAllGroup(gid) {
 			return groupName(gid)
 		}
 	}
@@ -168,14 +169,16 @@ func ParseKeys(path string, text []byte) ([]Key, error) {
 
 // parseKey parses the words of a key line. Its errors never quote them.
 func parseKey(words []string) (Key, error) {
-	if v := words[0]; len(words) == 3 && len(v) == len(keyVersion) && v > keyVersion && v <= "awa9" {
+	version := words[0]
+	isNewer := len(version) == len(keyVersion) && version > keyVersion && version <= "awa9"
+	if len(words) == 3 && isNewer {
 		return Key{}, errors.New("this key was made by a newer version of are-we-alive: upgrade, or make a new key")
 	}
-	if words[0] != keyVersion {
+	if version != keyVersion {
 		return Key{}, fmt.Errorf("it does not start with %s: a key looks like %[1]s member BASE64, and # starts a comment",
 			keyVersion)
 	}
-	if len(words) != 3 || awa.Role(words[1]) != awa.RoleMember && awa.Role(words[1]) != awa.RoleCheck {
+	if len(words) != 3 || !isKeyRole(awa.Role(words[1])) {
 		return Key{}, fmt.Errorf("it is not a key: a key looks like %s member BASE64 or %[1]s check BASE64", keyVersion)
 	}
 	role := awa.Role(words[1])

@@ -269,10 +269,10 @@ func FuzzParseKeys(f *testing.F) {
 		}
 		var again strings.Builder
 		for _, k := range keys {
-			if k.Role() != keys[0].Role() || len(k.open()) != sizeOf(k.Role()) {
+			if k.Role() != keys[0].Role() || len(k.secret()) != sizeOf(k.Role()) {
 				t.Errorf("%v", k)
 			}
-			if !strings.Contains(string(text), base64.StdEncoding.EncodeToString(k.open())) {
+			if !strings.Contains(string(text), base64.StdEncoding.EncodeToString(k.secret())) {
 				t.Errorf("%v is not in the file", k)
 			}
 			again.WriteString(k.FileText())

@@ -28,6 +28,9 @@ const (
 	infoNames  = "are-we-alive awa1 node names"
 )
 
+// isKeyRole reports whether a key or certificate can have the role r.
+func isKeyRole(r awa.Role) bool { return r == awa.RoleMember || r == awa.RoleCheck }
+
 // sizeOf is the length of a key of a role in bytes.
 func sizeOf(r awa.Role) int {
 	if r == awa.RoleCheck {
@@ -41,7 +44,7 @@ func sizeOf(r awa.Role) int {
 type Key struct {
 	role awa.Role
 	// A function hides the secret from fmt, which calls no methods on unexported fields and can follow pointers.
-	open func() []byte
+	secret func() []byte
 }
 
 // NewKey makes a new cluster key.
@@ -61,37 +64,37 @@ func (k Key) Check() Key {
 	if k.Role() != awa.RoleMember {
 		return k
 	}
-	return newKey(awa.RoleCheck, append(expand(k.open(), infoCheck), k.memberKey()...))
+	return newKey(awa.RoleCheck, append(expand(k.secret(), infoCheck), k.memberKey()...))
 }
 
 // Line returns the key's line for a key file. It contains the secret.
 func (k Key) Line() string {
-	if k.open == nil {
+	if k.secret == nil {
 		return ""
 	}
-	return keyVersion + " " + string(k.role) + " " + base64.StdEncoding.EncodeToString(k.open())
+	return keyVersion + " " + string(k.role) + " " + base64.StdEncoding.EncodeToString(k.secret())
 }
 
 // FileText returns a whole key file: comments that say what it is, the key, and
 // more keys of its role that are accepted.
 func (k Key) FileText(more ...Key) string {
-	what := "# The key of an are-we-alive cluster. It gives full access: keep it secret.\n" +
+	text := "# The key of an are-we-alive cluster. It gives full access: keep it secret.\n" +
 		"# Every server of the cluster needs this file; monitoring hosts need only a check key\n" +
 		"# (awa-agent key check).\n"
 	if k.Role() == awa.RoleCheck {
-		what = "# The check key of an are-we-alive cluster, for monitoring hosts.\n" +
+		text = "# The check key of an are-we-alive cluster, for monitoring hosts.\n" +
 			"# It gives read access: keep it secret.\n"
 	}
 	for _, key := range append([]Key{k}, more...) {
-		what += "# id " + key.ID() + "\n" + key.Line() + "\n"
+		text += "# id " + key.ID() + "\n" + key.Line() + "\n"
 	}
-	return what
+	return text
 }
 
 // ID names the key in messages: 8 hex digits, the same for a cluster key and
 // its check key. It is not a secret.
 func (k Key) ID() string {
-	if k.open == nil {
+	if k.secret == nil {
 		return ""
 	}
 	return idOf(authorityID(awa.RoleMember, k.memberKey()))
@@ -99,12 +102,15 @@ func (k Key) ID() string {
 
 // Equal reports whether two keys are the same.
 func (k Key) Equal(other Key) bool {
-	return k.role == other.role && (k.open == nil || bytes.Equal(k.open(), other.open()))
+	if k.role != other.role {
+		return false
+	}
+	return k.secret == nil || bytes.Equal(k.secret(), other.secret())
 }
 
 // Format implements fmt.Formatter: no verb shows the secret.
 func (k Key) Format(f fmt.State, _ rune) {
-	if k.open == nil {
+	if k.secret == nil {
 		fmt.Fprint(f, "no key")
 		return
 	}
@@ -117,22 +123,22 @@ func (k Key) LogValue() slog.Value { return slog.StringValue(fmt.Sprint(k)) }
 // memberKey is the public key of the member CA.
 func (k Key) memberKey() ed25519.PublicKey {
 	if k.role == awa.RoleCheck {
-		return ed25519.PublicKey(k.open()[ed25519.SeedSize:])
+		return ed25519.PublicKey(k.secret()[ed25519.SeedSize:])
 	}
 	return public(k.memberSeed())
 }
 
 // memberSeed is the member CA's private key; only a cluster key has it.
 func (k Key) memberSeed() ed25519.PrivateKey {
-	return ed25519.NewKeyFromSeed(expand(k.open(), infoMember))
+	return ed25519.NewKeyFromSeed(expand(k.secret(), infoMember))
 }
 
 // checkSeed is the seed of the check CA's private key.
 func (k Key) checkSeed() []byte {
 	if k.role == awa.RoleCheck {
-		return k.open()[:ed25519.SeedSize]
+		return k.secret()[:ed25519.SeedSize]
 	}
-	return expand(k.open(), infoCheck)
+	return expand(k.secret(), infoCheck)
 }
 
 // expand derives 32 bytes from a secret.

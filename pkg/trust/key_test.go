@@ -87,7 +87,7 @@ func TestKey_printing(t *testing.T) {
 		j, err := json.Marshal(holder)
 		out.Write(j)
 		testaid.NoError(t, err)
-		b := k.open()
+		b := k.secret()
 		for _, secret := range []string{
 			base64.StdEncoding.EncodeToString(b), hex.EncodeToString(b[:4]), strings.ToUpper(hex.EncodeToString(b[:4])),
 			fmt.Sprint(b)[1:12], fmt.Sprintf("%#v", b[:4])[7:20],

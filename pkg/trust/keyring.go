@@ -18,20 +18,20 @@ import (
 // Keyring holds the keys that a program accepts, and its certificate, issued from the first key. Changes take effect at
 // the next handshake. It is safe for concurrent use.
 type Keyring struct {
-	mu  sync.Mutex // one change at a time
-	now atomic.Pointer[holding]
+	mu      sync.Mutex // one change at a time
+	current atomic.Pointer[snapshot]
 }
 
 // owner says whose certificate a Keyring mints.
 type owner struct {
 	role      awa.Role
-	agent     bool // otherwise a client, which can only ask
+	agent     bool // otherwise a client, which can't serve
 	uid, name string
 	until     time.Time // when the certificate expires; zero for never
 }
 
-// holding is an immutable snapshot of a Keyring.
-type holding struct {
+// snapshot is the state of a Keyring at one time. It is immutable.
+type snapshot struct {
 	owner owner
 	keys  []Key
 	all   []authorities // one for each key
@@ -66,7 +66,7 @@ func newKeyring(keys []Key, o owner) (*Keyring, error) {
 func (k *Keyring) SetKeys(keys []Key) error {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	return k.change(keys, k.now.Load().owner)
+	return k.change(keys, k.current.Load().owner)
 }
 
 // SetIdentity changes the uid and node name in an agent's certificate, for example after a rename. On error, nothing
@@ -74,33 +74,35 @@ func (k *Keyring) SetKeys(keys []Key) error {
 func (k *Keyring) SetIdentity(uid, name string) error {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	o := k.now.Load().owner
-	o.uid, o.name = uid, name
-	return k.change(k.now.Load().keys, o)
+	o := k.current.Load().owner
+	o.uid = uid
+	o.name = name
+	return k.change(k.current.Load().keys, o)
 }
 
 func (k *Keyring) change(keys []Key, o owner) error {
-	h, err := newHolding(keys, o)
-	if err == nil {
-		k.now.Store(h)
+	snap, err := newSnapshot(keys, o)
+	if err != nil {
+		return err
 	}
-	return err
+	k.current.Store(snap)
+	return nil
 }
 
-// newHolding derives all that a Keyring hands out.
-func newHolding(keys []Key, o owner) (*holding, error) {
+// newSnapshot derives the CAs of keys, and mints the owner's certificate.
+func newSnapshot(keys []Key, o owner) (*snapshot, error) {
 	if len(keys) == 0 {
 		return nil, awa.Faultf(awa.ErrBadInput, "there is no key: make one with awa-agent key new")
 	}
-	if o.role != awa.RoleMember && o.role != awa.RoleCheck {
+	if !isKeyRole(o.role) {
 		return nil, awa.Faultf(awa.ErrBadInput, "a certificate's role is member or check")
 	}
 	if o.uid != "" && awa.CheckUID(o.uid) != nil {
 		return nil, errors.New("trust: an agent's uid is 32 hex digits")
 	}
-	h := &holding{owner: o, keys: slices.Clone(keys)}
+	snap := &snapshot{owner: o, keys: slices.Clone(keys)}
 	for _, key := range keys {
-		if key.open == nil {
+		if key.secret == nil {
 			return nil, errors.New("trust: the zero Key was handed in")
 		}
 		if !key.Role().May(o.role) {
@@ -111,23 +113,24 @@ func newHolding(keys []Key, o owner) (*holding, error) {
 		if err != nil {
 			return nil, err
 		}
-		h.all = append(h.all, a)
+		snap.all = append(snap.all, a)
 	}
-	issuer, l := h.all[0].check, clientLeaf(o.role)
+	issuer := snap.all[0].check
 	if o.role == awa.RoleMember {
-		issuer = h.all[0].member
+		issuer = snap.all[0].member
 	}
+	l := clientLeaf(o.role)
 	if o.agent {
-		l = agentLeaf(o.uid, o.name, h.all)
+		l = agentLeaf(o.uid, o.name, snap.all)
 	}
 	l.until = o.until
 	var err error
-	h.own, err = issuer.mint(l)
-	return h, err
+	snap.own, err = issuer.mint(l)
+	return snap, err
 }
 
-// base is what both sides' configurations have in common.
-func base() *tls.Config {
+// baseConfig returns the settings that clients and servers have in common.
+func baseConfig() *tls.Config {
 	return &tls.Config{
 		MinVersion: tls.VersionTLS13,
 		// The hybrid with ML-KEM takes a third more processor time for a
@@ -141,28 +144,28 @@ func base() *tls.Config {
 
 // serverConfig returns an agent's configuration for a handshake. crypto/tls must not verify the client's certificate
 // itself, because a stranger's chain could make it check a hundred expensive signatures.
-func (h *holding) serverConfig() *tls.Config {
-	c := base()
-	c.Certificates = []tls.Certificate{h.own}
+func (snap *snapshot) serverConfig() *tls.Config {
+	c := baseConfig()
+	c.Certificates = []tls.Certificate{snap.own}
 	c.ClientAuth = tls.RequireAnyClientCert
 	c.ClientCAs = x509.NewCertPool() // only to send the CA names to the client
-	for _, a := range h.all {
+	for _, a := range snap.all {
 		c.ClientCAs.AddCert(a.member.cert)
 		c.ClientCAs.AddCert(a.check.cert)
 	}
-	c.VerifyConnection = func(s tls.ConnectionState) error { return h.accept(s, "") }
+	c.VerifyConnection = func(s tls.ConnectionState) error { return snap.accept(s, "") }
 	return c
 }
 
 // Server returns an agent's listener configuration, which follows changes to the keyring. It panics for a client's
 // keyring. Listener uses it, and also reports why handshakes fail.
 func (k *Keyring) Server() *tls.Config {
-	if !k.now.Load().owner.agent {
+	if !k.current.Load().owner.agent {
 		panic("trust: a client's keyring can't serve")
 	}
-	c := base()
+	c := baseConfig()
 	c.GetConfigForClient = func(*tls.ClientHelloInfo) (*tls.Config, error) {
-		return k.now.Load().serverConfig(), nil
+		return k.current.Load().serverConfig(), nil
 	}
 	return c
 }
@@ -184,26 +187,26 @@ type Target struct {
 // such as check_awa or a joining agent: anyone who answers is a member of the
 // cluster, and its answer says which one.
 func (k *Keyring) Client(t Target) *tls.Config {
-	h := k.now.Load()
-	c := base()
-	c.ServerName = h.serverName(t)
+	snap := k.current.Load()
+	c := baseConfig()
+	c.ServerName = snap.serverName(t)
 	// As for a server: the certificate is verified by VerifyConnection.
 	c.InsecureSkipVerify = true
-	c.VerifyConnection = func(s tls.ConnectionState) error { return h.accept(s, cmp.Or(c.ServerName, AnyAgent)) }
+	c.VerifyConnection = func(s tls.ConnectionState) error { return snap.accept(s, cmp.Or(c.ServerName, AnyAgent)) }
 	// Unlike Certificates, this sends our certificate even if the agent lists none of our CAs, so that the agent can
 	// report what is wrong.
 	c.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) {
-		return &h.own, nil
+		return &snap.own, nil
 	}
 	return c
 }
 
-func (h *holding) serverName(t Target) string {
+func (snap *snapshot) serverName(t Target) string {
 	switch {
 	case t.UID != "":
 		return t.UID + uidSuffix
 	case t.Name != "":
-		return h.all[0].hashedName(t.Name)
+		return snap.all[0].hashedName(t.Name)
 	}
 	return AnyAgent
 }
@@ -217,7 +220,7 @@ func (k *Keyring) Secure(ctx context.Context, conn net.Conn, addr, uid string) (
 // Connect runs the client handshake with a target over conn, within ctx. Its errors, and later read and write errors,
 // pass through ClientError. If it fails, it closes conn.
 func (k *Keyring) Connect(ctx context.Context, conn net.Conn, t Target) (net.Conn, error) {
-	below := bound(conn)
+	below := newBounded(conn)
 	c := tls.Client(below, k.Client(t))
 	if err := c.HandshakeContext(ctx); err != nil {
 		conn.Close()
@@ -252,8 +255,8 @@ func (k *Keyring) RoleOf(s tls.ConnectionState) (awa.Role, bool) {
 	if !s.HandshakeComplete || len(s.PeerCertificates) == 0 {
 		return "", false
 	}
-	h, leaf := k.now.Load(), s.PeerCertificates[0]
-	if a := h.issuerOf(leaf); a != nil && !time.Now().After(leaf.NotAfter) {
+	leaf := s.PeerCertificates[0]
+	if a := k.current.Load().issuerOf(leaf); a != nil && !time.Now().After(leaf.NotAfter) {
 		return a.role, true
 	}
 	return "", false
@@ -261,7 +264,7 @@ func (k *Keyring) RoleOf(s tls.ConnectionState) (awa.Role, bool) {
 
 // IDs returns the ids of the keys, the one in use first.
 func (k *Keyring) IDs() (ids []string) {
-	for _, a := range k.now.Load().all {
+	for _, a := range k.current.Load().all {
 		ids = append(ids, keyOfCert(a.member.cert))
 	}
 	return ids

@@ -141,7 +141,7 @@ func TestKeyring_concurrently(t *testing.T) {
 func TestKeyring_anyClock(t *testing.T) {
 	k := NewKey()
 	for _, ring := range []*Keyring{newAgent(t, uidA, "n1", k), newClient(t, awa.RoleCheck, k.Check())} {
-		h := ring.now.Load()
+		h := ring.current.Load()
 		for _, c := range []*x509.Certificate{h.own.Leaf, h.all[0].member.cert, h.all[0].check.cert} {
 			if c.NotBefore.Unix() != 0 || c.NotAfter.Year() != 9999 {
 				t.Errorf("%s is valid from %v to %v", c.Subject, c.NotBefore, c.NotAfter)

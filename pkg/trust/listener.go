@@ -24,9 +24,9 @@ func (k *Keyring) Listener(inner net.Listener, failed func(remote net.Addr, err 
 
 // serve returns the server's side of a connection.
 func (k *Keyring) serve(c net.Conn, config *tls.Config, failed func(net.Addr, error)) *serverConn {
-	below := bound(c)
+	below := newBounded(c)
 	secure := tls.Server(below, config)
-	return &serverConn{secure, sync.OnceValue(func() error {
+	handshake := func() error {
 		err := secure.Handshake()
 		if err == nil {
 			below.left.Store(unbounded)
@@ -34,11 +34,12 @@ func (k *Keyring) serve(c net.Conn, config *tls.Config, failed func(net.Addr, er
 		}
 		why := k.ServerError(err)
 		failed(c.RemoteAddr(), why)
-		if _, explained := why.(*Failure); explained && !errors.Is(err, errTooMuch) {
+		if _, explained := why.(*Failure); explained && !errors.Is(err, errHandshakeTooLarge) {
 			turnAway(below, why)
 		}
 		return err
-	})}
+	}
+	return &serverConn{secure, sync.OnceValue(handshake)}
 }
 
 // wrapper is a listener that wraps each connection.
@@ -62,11 +63,11 @@ type serverConn struct {
 	handshake func() error
 }
 
-// Handshake makes the handshake if that is still to be done. fasthttp looks
+// Handshake runs the handshake unless it has already run. fasthttp looks
 // for this method.
 func (c *serverConn) Handshake() error { return c.handshake() }
 
-// Read makes the handshake first.
+// Read runs the handshake first.
 func (c *serverConn) Read(p []byte) (int, error) {
 	if err := c.Handshake(); err != nil {
 		return 0, err
@@ -74,7 +75,7 @@ func (c *serverConn) Read(p []byte) (int, error) {
 	return c.Conn.Read(p)
 }
 
-// Write makes the handshake first.
+// Write runs the handshake first.
 func (c *serverConn) Write(p []byte) (int, error) {
 	if err := c.Handshake(); err != nil {
 		return 0, err
@@ -96,7 +97,7 @@ func turnAway(c net.Conn, why error) {
 		fmt.Fprintf(c, "HTTP/1.1 400 Bad Request\r\nContent-Type: application/json\r\nContent-Length: %d\r\n"+
 			"Connection: close\r\n\r\n%s", len(body), body)
 	}
-	if _, err := io.Copy(io.Discard, c); errors.Is(err, errTooMuch) {
+	if _, err := io.Copy(io.Discard, c); errors.Is(err, errHandshakeTooLarge) {
 		<-time.After(time.Until(until))
 	}
 }
@@ -115,7 +116,7 @@ type plainConn struct {
 // NetConn returns the connection below, as tls.Conn.NetConn does.
 func (c *plainConn) NetConn() net.Conn { return c.Conn }
 
-// Read looks at the first bytes.
+// Read reports a client whose first bytes start a TLS handshake.
 func (c *plainConn) Read(p []byte) (int, error) {
 	n, err := c.Conn.Read(p)
 	if c.failed != nil && n > 0 {

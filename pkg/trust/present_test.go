@@ -238,7 +238,7 @@ func asClient(t testing.TB, agent *Keyring, cert *tls.Certificate) (role awa.Rol
 	ended := make(chan struct{})
 	go func() {
 		defer close(ended)
-		config := base()
+		config := baseConfig()
 		config.InsecureSkipVerify = true
 		config.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return cert, nil }
 		call(raw, config)
@@ -262,7 +262,7 @@ func asClient(t testing.TB, agent *Keyring, cert *tls.Certificate) (role awa.Rol
 // asServer presents it to a client that looks for agent A.
 func asServer(t testing.TB, client *Keyring, cert *tls.Certificate) (cost time.Duration, err error) {
 	t.Helper()
-	config := base()
+	config := baseConfig()
 	config.ClientAuth = tls.RequireAnyClientCert
 	config.Certificates = []tls.Certificate{*cert}
 	raw, far := pair(t)
