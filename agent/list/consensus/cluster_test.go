@@ -21,8 +21,8 @@ import (
 	"are-we-alive/test/support/testlist"
 )
 
-// cluster is agents that reach each other in memory. It lives in a synctest bubble, where waiting
-// for an election or for a dead voter's replacement takes no time.
+// cluster is a set of agents on an in-memory network. It runs in a synctest bubble, so waiting for an election or
+// for a dead voter's replacement takes no real time.
 type cluster struct {
 	t      *testing.T
 	agents []*Consensus
@@ -30,15 +30,15 @@ type cluster struct {
 	logs   testaid.Log
 
 	mu      sync.Mutex
-	away    map[string]time.Time  // by uid, since when: nobody reaches them, and they reach nobody
-	answers map[string][]awa.Self // by the uid of who asks, in place of what the others know
+	offline map[string]time.Time  // when each disconnected agent was cut off, by uid
+	answers map[string][]awa.Self // fixed results of Ask, by the caller's uid
 }
 
-// inCluster runs a test in a bubble with n agents that have one list. The first of them leads.
-func inCluster(t *testing.T, n int, test func(*testing.T, *cluster)) {
+// withCluster runs a test in a synctest bubble with n agents that share one list. Agent 0 is the leader.
+func withCluster(t *testing.T, n int, test func(*testing.T, *cluster)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
-		c := &cluster{t: t, away: map[string]time.Time{}, answers: map[string][]awa.Self{}}
+		c := &cluster{t: t, offline: map[string]time.Time{}, answers: map[string][]awa.Self{}}
 		for range n {
 			c.lists = append(c.lists, testlist.Open(t))
 		}
@@ -79,12 +79,12 @@ type peers struct {
 	uid string
 }
 
-// reach returns an agent that another one reaches.
+// reach returns the agent with uid to, if the agent with uid from can connect to it.
 func (c *cluster) reach(from, to string) (*Consensus, bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	i := slices.IndexFunc(c.agents, func(a *Consensus) bool { return a.uid == to })
-	if i < 0 || !c.away[from].IsZero() || !c.away[to].IsZero() {
+	if i < 0 || !c.offline[from].IsZero() || !c.offline[to].IsZero() {
 		return nil, false
 	}
 	return c.agents[i], true
@@ -104,9 +104,9 @@ func (p peers) Dial(ctx context.Context, uid string) (net.Conn, error) {
 // Ask implements Config.Ask.
 func (p peers) Ask(_ context.Context, _ bool, uids ...string) (all []awa.Self) {
 	p.mu.Lock()
-	all, said := p.answers[p.uid]
+	all, stubbed := p.answers[p.uid]
 	p.mu.Unlock()
-	if said {
+	if stubbed {
 		return all
 	}
 	for _, uid := range uids {
@@ -125,18 +125,18 @@ func (p peers) Ask(_ context.Context, _ bool, uids ...string) (all []awa.Self) {
 	return all
 }
 
-// say has an agent's questions answered so from now on.
-func (c *cluster) say(a *Consensus, all ...awa.Self) {
+// stubAnswers makes all later calls of Ask by agent a return the given answers.
+func (c *cluster) stubAnswers(a *Consensus, all ...awa.Self) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.answers[a.uid] = all
 }
 
-// leave cuts agents off.
-func (c *cluster) leave(agents ...int) {
+// disconnect cuts agents off from the network.
+func (c *cluster) disconnect(agents ...int) {
 	c.mu.Lock()
 	for _, i := range agents {
-		c.away[c.agents[i].uid] = time.Now()
+		c.offline[c.agents[i].uid] = time.Now()
 	}
 	c.mu.Unlock()
 	for _, a := range c.agents {
@@ -144,22 +144,22 @@ func (c *cluster) leave(agents ...int) {
 	}
 }
 
-// comeBack ends the absence of an agent.
-func (c *cluster) comeBack(i int) {
+// reconnect undoes disconnect for one agent.
+func (c *cluster) reconnect(i int) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	delete(c.away, c.agents[i].uid)
+	delete(c.offline, c.agents[i].uid)
 }
 
-// seen returns what the agents know of each other.
-func (c *cluster) seen() map[string]Agent {
+// agentStates returns the state of each agent, as input for ChangeVoters.
+func (c *cluster) agentStates() map[string]Agent {
 	all := map[string]Agent{}
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for _, a := range c.agents {
-		since, away := c.away[a.uid]
-		seen := Agent{Online: !away, For: time.Hour, Listed: true}
-		if away {
+		since, offline := c.offline[a.uid]
+		seen := Agent{Online: !offline, For: time.Hour, Listed: true}
+		if offline {
 			seen.For = time.Since(since)
 		}
 		all[a.uid] = seen
@@ -167,25 +167,26 @@ func (c *cluster) seen() map[string]Agent {
 	return all
 }
 
-// tick does what every agent does once a second.
+// tick runs each agent's periodic work, and advances the clock by one second.
 func (c *cluster) tick() {
 	c.t.Helper()
 	for _, a := range c.agents {
 		if err := a.Maintain(c.t.Context(), []string{a.uid}); err != nil {
 			c.t.Errorf("%s: %v", a.uid, err)
 		}
-		for more := a.IsLeader(); more; {
-			more, _ = a.ChangeVoters(c.t.Context(), c.seen()) // one that fails is tried again
+		more := a.IsLeader()
+		for more {
+			more, _ = a.ChangeVoters(c.t.Context(), c.agentStates()) // a step that fails is retried at the next tick
 		}
 	}
 	time.Sleep(time.Second)
 }
 
-// until lets time pass until a condition holds.
-func (c *cluster) until(what string, holds func() bool) {
+// tickUntil ticks until condition is true, and fails the test after 300 ticks.
+func (c *cluster) tickUntil(what string, condition func() bool) {
 	c.t.Helper()
 	for range 300 {
-		if holds() {
+		if condition() {
 			return
 		}
 		c.tick()
@@ -193,11 +194,11 @@ func (c *cluster) until(what string, holds func() bool) {
 	c.t.Fatalf("after 300 s still not so: %s\n%s", what, c.logs.String())
 }
 
-// votersAre reports whether the agents that are there agree on who votes.
+// votersAre returns a condition: the agents in want, and no others, consider themselves voters.
 func (c *cluster) votersAre(want ...int) func() bool {
 	return func() bool {
 		for i, a := range c.agents {
-			if slices.Contains(want, i) != a.votes() {
+			if slices.Contains(want, i) != a.isVoter() {
 				return false
 			}
 		}
@@ -205,14 +206,14 @@ func (c *cluster) votersAre(want ...int) func() bool {
 	}
 }
 
-// statesAre reports whether all lists have come to a change, and no further.
+// statesAre returns a condition: every list is at state want.
 func (c *cluster) statesAre(want uint64) func() bool {
 	return func() bool {
 		return !slices.ContainsFunc(c.lists, func(st *store.Store) bool { return st.State() != want })
 	}
 }
 
-// leader returns the agent that leads for all who are there, or nil.
+// leader returns the connected agent that is the leader, or nil.
 func (c *cluster) leader() *Consensus {
 	for _, a := range c.agents {
 		if _, there := c.reach(a.uid, a.uid); there && a.IsLeader() {
@@ -222,8 +223,8 @@ func (c *cluster) leader() *Consensus {
 	return nil
 }
 
-// edit creates a node and fails the test when that was not done.
-func (c *cluster) edit(key string) {
+// mustEdit creates a node through the leader, and fails the test on error.
+func (c *cluster) mustEdit(key string) {
 	c.t.Helper()
 	testaid.NoError(c.t, c.tryEdit(c.leader(), key))
 }
@@ -232,14 +233,14 @@ func (c *cluster) tryEdit(a *Consensus, key string) error {
 	if a == nil {
 		return errors.New("there is no leader")
 	}
-	ctx, cancel := context.WithTimeout(c.t.Context(), editPatience)
+	ctx, cancel := context.WithTimeout(c.t.Context(), editTimeout)
 	defer cancel()
 	_, err := a.Propose(ctx, awa.Edit{Action: awa.Create, Data: fmt.Appendf(nil, `{"name":%q,"host":"h","port":1}`, key),
 		Key: key})
 	return err
 }
 
-// voters returns the agents that vote by what the leader's list says.
+// voters returns the indexes of the agents that the leader has stored as voters.
 func (c *cluster) voters() (all []int) {
 	held := c.leader().list.Meta().Voters.UIDs
 	for i, a := range c.agents {
@@ -250,38 +251,38 @@ func (c *cluster) voters() (all []int) {
 	return all
 }
 
-// TestCluster_RefusedEntries has a voter's disk fill up while entries are on their way to it, again and again. Each
-// time it gets what it missed: see MaxRPCsInFlight.
+// A voter's disk repeatedly fills up while entries are in flight. The voter catches up each time; see
+// MaxRPCsInFlight.
 func TestCluster_RefusedEntries(t *testing.T) {
-	inCluster(t, 3, func(t *testing.T, c *cluster) {
-		c.until("all vote", c.votersAre(0, 1, 2))
+	withCluster(t, 3, func(t *testing.T, c *cluster) {
+		c.tickUntil("all vote", c.votersAre(0, 1, 2))
 		const rounds, edits = 10, 8
 		disk := c.agents[2].Disk
 		for round := range rounds {
-			disk.mu.Lock() // the voter does not answer until it has looked at its disk
+			disk.mu.Lock() // blocks the voter's answers, because it checks its disk first
 			for i := range edits {
-				c.edit(fmt.Sprintf("n%d-%d", round, i))
+				c.mustEdit(fmt.Sprintf("n%d-%d", round, i))
 			}
 			disk.code, disk.err = awa.DiskFull, syscall.ENOSPC
 			disk.mu.Unlock()
-			c.until("the voter has all edits", func() bool { return c.lists[2].State() == uint64((round+1)*edits) })
+			c.tickUntil("the voter has all edits", func() bool { return c.lists[2].State() == uint64((round+1)*edits) })
 		}
 	})
 }
 
-// TestCluster_SnapshotEndsOldLog has a voter whose log ends with an edit that was never agreed on get a snapshot of a
-// later place. When it leads, it must not send that edit to one that was away.
+// A voter whose log ends with an uncommitted edit receives a newer snapshot. If it then becomes the leader, it
+// must not send that edit to a voter that is behind.
 func TestCluster_SnapshotEndsOldLog(t *testing.T) {
-	inCluster(t, 5, func(t *testing.T, c *cluster) {
-		c.until("all vote", c.votersAre(0, 1, 2, 3, 4))
+	withCluster(t, 5, func(t *testing.T, c *cluster) {
+		c.tickUntil("all vote", c.votersAre(0, 1, 2, 3, 4))
 		for _, a := range c.agents {
-			a.cfg.Timing.Entries = 400 // a quarter stays
+			a.cfg.Timing.Entries = 400 // compaction keeps a quarter of them
 			testaid.NoError(t, a.Restart(func() error { return nil }))
 			time.Sleep(5 * time.Second)
 		}
-		c.until("one leads", func() bool { return c.leader() != nil })
+		c.tickUntil("one leads", func() bool { return c.leader() != nil })
 		for i := range 50 {
-			c.edit(fmt.Sprint("a", i))
+			c.mustEdit(fmt.Sprint("a", i))
 		}
 		old := c.leader()
 		time.Sleep(time.Second)
@@ -289,19 +290,19 @@ func TestCluster_SnapshotEndsOldLog(t *testing.T) {
 		if c.agents[behind] == old {
 			behind = 1
 		}
-		c.leave(behind)
+		c.disconnect(behind)
 		const batch = 64 // raft.Config.MaxAppendEntries
 		for i := range batch - 1 {
-			c.edit(fmt.Sprint("b", i))
+			c.mustEdit(fmt.Sprint("b", i))
 		}
 		time.Sleep(time.Second)
-		c.leave(slices.Index(c.agents, old))
+		c.disconnect(slices.Index(c.agents, old))
 		if err := c.tryEdit(old, "never"); err == nil {
 			t.Fatal("an edit without a majority was made")
 		}
 		time.Sleep(5 * time.Second)
 		for i := range 150 {
-			c.edit(fmt.Sprint("c", i))
+			c.mustEdit(fmt.Sprint("c", i))
 		}
 		time.Sleep(time.Second)
 		for i, a := range c.agents {
@@ -309,7 +310,7 @@ func TestCluster_SnapshotEndsOldLog(t *testing.T) {
 				testaid.NoError(t, a.run.Load().Snapshot().Error())
 			}
 		}
-		c.comeBack(slices.Index(c.agents, old))
+		c.reconnect(slices.Index(c.agents, old))
 		want := c.leader().list.State()
 		testaid.Eventually(t, "it has the snapshot", func() bool { return old.list.State() == want })
 		time.Sleep(time.Second)
@@ -319,9 +320,9 @@ func TestCluster_SnapshotEndsOldLog(t *testing.T) {
 		if !old.IsLeader() {
 			t.Fatal("the one with the old log does not lead")
 		}
-		c.comeBack(behind)
+		c.reconnect(behind)
 		time.Sleep(20 * time.Second)
-		c.edit("last")
+		c.mustEdit("last")
 		time.Sleep(5 * time.Second)
 		for i, st := range c.lists {
 			if st.Position() != old.list.Position() {

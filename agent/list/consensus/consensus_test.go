@@ -15,41 +15,45 @@ import (
 	"are-we-alive/test/support/testaid"
 )
 
-// TestConsensus_Stopped answers for a Raft that does not run, before its start, after its end and while it is held.
+// The methods of Consensus are safe to call while Raft is not running: before Start, after Stop, and while the
+// agent is held.
 func TestConsensus_Stopped(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newTestConsensus(t, founded(t))
-		idle := func(when string) {
+		c := newTestConsensus(t, newBootstrapped(t))
+		checkStopped := func(when string) {
 			t.Helper()
-			uid, current, part := c.Leader()
-			if c.Running() || c.IsLeader() || uid != "" || part || current != 0 {
+			uid, current, participates := c.Leader()
+			if c.Running() || c.IsLeader() || uid != "" || participates || current != 0 {
 				t.Errorf("%s it takes part in Raft", when)
 			}
 			if _, index := c.Last(); (index > 0) != (c.list.Meta().Index > 0) {
 				t.Errorf("%s its log ends at %d", when, index)
 			}
 			here, there := net.Pipe()
-			if c.Accept(here); !closed(there) {
+			c.Accept(here)
+			if !isPeerClosed(there) {
 				t.Errorf("%s it keeps a stream", when)
 			}
 			if _, err := c.Propose(t.Context(), awa.Edit{}); !errors.Is(err, awa.ErrStopping) {
 				t.Errorf("%s an edit ended with %v", when, err)
 			}
 			took, err := c.ChangeVoters(t.Context(), nil)
-			if err = errors.Join(err, c.Maintain(t.Context(), nil)); took || err != nil || c.DropStreams() != 0 {
+			err = errors.Join(err, c.Maintain(t.Context(), nil))
+			if took || err != nil || c.DropStreams() != 0 {
 				t.Errorf("%s it was changed: %v", when, err)
 			}
 			c.HandOver("")
 		}
-		idle("before its start")
+		checkStopped("before its start")
 		start(t, c)
 		testaid.Eventually(t, "it leads", c.IsLeader)
-		if uid, _, part := c.Leader(); uid != c.uid || !part || !c.Running() || c.list.Meta().Index == 0 {
+		if uid, _, participates := c.Leader(); uid != c.uid || !participates || !c.Running() || c.list.Meta().Index == 0 {
 			t.Errorf("the leader is %q", uid)
 		}
 		testaid.NoError(t, c.Hold(true))
 		start(t, c) // does nothing
-		if idle("while it is held"); !c.Held() {
+		checkStopped("while it is held")
+		if !c.Held() {
 			t.Error("it is not held")
 		}
 		if err := c.Hold(false); err != nil || c.Held() {
@@ -57,35 +61,35 @@ func TestConsensus_Stopped(t *testing.T) {
 		}
 		testaid.Eventually(t, "it leads again", c.IsLeader)
 		stop(t, c)
-		idle("after its end")
+		checkStopped("after its end")
 	})
 }
 
-// heldDisk is a list whose log takes no entry while hold is full.
-type heldDisk struct {
+// blockingDisk is a list whose AppendLog blocks while hold is full.
+type blockingDisk struct {
 	*store.Store
-	hold chan struct{} // holds one
+	hold chan struct{} // capacity 1
 }
 
-func (h heldDisk) AppendLog(first uint64, entries [][]byte) error {
+func (h blockingDisk) AppendLog(first uint64, entries [][]byte) error {
 	h.hold <- struct{}{}
 	defer func() { <-h.hold }()
 	return h.Store.AppendLog(first, entries)
 }
 
-// holdDisk makes the only voter's log wait until release is called.
-func (c *cluster) holdDisk() (leader *Consensus, release func()) {
-	a, disk := c.agents[0], heldDisk{c.lists[0], make(chan struct{}, 1)}
+// blockDisk blocks the sole voter's log appends until release is called.
+func (c *cluster) blockDisk() (leader *Consensus, release func()) {
+	a, disk := c.agents[0], blockingDisk{c.lists[0], make(chan struct{}, 1)}
 	testaid.NoError(c.t, a.Restart(func() error { a.list = disk; return nil }))
-	c.until("it leads", a.IsLeader)
+	c.tickUntil("it leads", a.IsLeader)
 	disk.hold <- struct{}{}
 	return a, func() { <-disk.hold }
 }
 
-// An edit that is sent again while the leader is slow is one entry of the log, and every copy gets the answer.
+// An edit that is resent while the leader is slow becomes one log entry, and every copy gets the answer.
 func TestPropose_again(t *testing.T) {
-	inCluster(t, 1, func(t *testing.T, c *cluster) {
-		a, release := c.holdDisk()
+	withCluster(t, 1, func(t *testing.T, c *cluster) {
+		a, release := c.blockDisk()
 		before := a.lastIndex()
 		var copies sync.WaitGroup
 		for range 10 {
@@ -104,12 +108,12 @@ func TestPropose_again(t *testing.T) {
 	})
 }
 
-// TestPropose_late has an edit come whose time is over, when Raft takes no more edits for as long as the disk hangs.
+// An edit whose deadline has passed fails, even if Raft's queue is full because the disk hangs.
 func TestPropose_late(t *testing.T) {
-	inCluster(t, 1, func(t *testing.T, c *cluster) {
-		a, release := c.holdDisk()
+	withCluster(t, 1, func(t *testing.T, c *cluster) {
+		a, release := c.blockDisk()
 		defer release()
-		for range 200 { // it reads 64 at once, and keeps as many
+		for range 200 { // fill the queue: raft takes 64 edits at once, and buffers 64 more
 			a.run.Load().Apply([]byte("{}"), time.Millisecond)
 		}
 		ctx, cancel := context.WithDeadline(t.Context(), time.Now().Add(-time.Second))
@@ -137,4 +141,4 @@ func (c *Consensus) lastIndex() uint64 {
 	return 0
 }
 
-func (c *Consensus) votes() bool { return slices.Contains(c.run.Load().voters(), c.uid) }
+func (c *Consensus) isVoter() bool { return slices.Contains(c.run.Load().voters(), c.uid) }

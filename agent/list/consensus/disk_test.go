@@ -20,7 +20,7 @@ import (
 	"are-we-alive/test/support/testlist"
 )
 
-// TestDisk knows a disk that takes no writes from one that failed, and when there is room again.
+// Disk distinguishes a full or read-only disk from other failures, and notices when writes succeed again.
 func TestDisk(t *testing.T) {
 	var log testaid.Log
 	room := error(syscall.ENOSPC)
@@ -56,7 +56,7 @@ func TestDisk(t *testing.T) {
 	}
 }
 
-// fullList is a list that keeps no vote while its disk is full.
+// fullList is a list whose SetStable fails while full is set.
 type fullList struct {
 	*store.Store
 	full  atomic.Bool
@@ -74,9 +74,10 @@ func (l *fullList) SetStable(key string, value []byte) error {
 	return l.Store.SetStable(key, value)
 }
 
-// An agent that is started on a full disk answers meanwhile: each ping asks for what is below.
+// An agent that starts on a full disk still answers pings. Each ping calls IsLeader and Last, so they must not
+// block.
 func TestStart_FullDisk(t *testing.T) {
-	st := founded(t)
+	st := newBootstrapped(t)
 	c := newTestConsensus(t, st)
 	start(t, c)
 	stop(t, c)
@@ -103,10 +104,10 @@ func TestStart_FullDisk(t *testing.T) {
 	stop(t, c)
 }
 
-// badDisk is a list of whose calls one fails.
+// badDisk is a list on which exactly one call fails.
 type badDisk struct {
 	*store.Store
-	left int // calls until then
+	left int // calls that succeed before the failure
 }
 
 var errDisk = errors.New("input/output error")
@@ -156,15 +157,15 @@ func (b *badDisk) SetPlace(index, term uint64, voters awa.VoterSet) error {
 	return b.try(func() error { return b.Store.SetPlace(index, term, voters) })
 }
 
-// TestPrepare_interrupted has the disk fail at each step of a start. The error is returned, and the next start comes
-// to the same end as one without errors.
+// The disk fails at each step of prepare in turn. prepare returns the error, and the next attempt has the same
+// result as an uninterrupted one.
 func TestPrepare_interrupted(t *testing.T) {
 	others := awa.VoterSet{Index: 9, UIDs: []string{"other"}}
 	for name, test := range map[string]struct {
-		before  func(*store.Store) error // on a sole voter with two edits in its log alone
+		before  func(*store.Store) error // runs on a sole voter with two edits that are only in its log
 		state   uint64
 		votes   bool
-		dropped place // at least
+		dropped place // lower bound of base.Dropped
 	}{
 		"it goes on":           {func(*store.Store) error { return nil }, 0, true, place{}},
 		"it was held":          {func(st *store.Store) error { return Leave(st) }, 2, true, place{3, 4}},
@@ -173,34 +174,37 @@ func TestPrepare_interrupted(t *testing.T) {
 		"it was recovered":     {func(st *store.Store) error { _, err := Recover(st, 2); return err }, 2, true, place{}},
 	} {
 		for step, failed := 0, true; failed; step++ {
-			st := founded(t)
+			st := newBootstrapped(t)
 			testaid.NoError(t, prepare(st, quiet))
 			appendEdits(t, st, 3, 2)
 			testaid.NoError(t, test.before(st))
 			bad := &badDisk{st, step}
 			err := prepare(bad, quiet)
-			if failed = bad.left < 0; failed != errors.Is(err, errDisk) {
+			failed = bad.left < 0
+			if failed != errors.Is(err, errDisk) {
 				t.Errorf("%s: at step %d the error is %v", name, step, err)
 			}
 			testaid.NoError(t, prepare(st, quiet))
 			b, end, err := logEnd(st)
-			if m := st.Meta(); err != nil || st.State() != test.state || m.Index > 0 != test.votes || m.OnlyVoter() != test.votes ||
-				end.Index > 0 != test.votes || test.dropped.after(b.Dropped) || test.votes && !end.after(b.Dropped) {
+			m := st.Meta()
+			roleOK := (m.Index > 0) == test.votes && m.OnlyVoter() == test.votes && (end.Index > 0) == test.votes
+			logFollowsDropped := !test.votes || end.after(b.Dropped)
+			if err != nil || st.State() != test.state || !roleOK || test.dropped.after(b.Dropped) || !logFollowsDropped {
 				t.Errorf("%s: after step %d it has %+v and %+v up to %v (%v)", name, step, m, b, end, err)
 			}
 		}
 	}
 }
 
-// A vote that can't be kept must not be given: the goroutine that asked for it
-// ends, and the agent stops.
+// A vote that can't be stored must not be granted: the calling goroutine exits, and the agent stops.
 func TestRaftLog_DiskFails(t *testing.T) {
 	st := testlist.Open(t)
 	l := raftLog{st, newDisk(nil, nil, nil)}
 	testaid.NoError(t, st.Close())
 	var all sync.WaitGroup
 	all.Go(func() { t.Error("it went on:", l.Set([]byte("CurrentTerm"), bigEndian(1))) })
-	if all.Wait(); len(l.disk.fatal) == 0 {
+	all.Wait()
+	if len(l.disk.fatal) == 0 {
 		t.Error("the agent was not told to stop")
 	}
 }

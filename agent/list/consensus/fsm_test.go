@@ -16,26 +16,26 @@ import (
 	"are-we-alive/test/support/testlist"
 )
 
-// newTestFSM makes a state machine on a list that holds changes already.
-func newTestFSM(t *testing.T, held []awa.Change) (*fsm, *store.Store) {
+// newTestFSM returns a state machine whose list already has the given changes.
+func newTestFSM(t *testing.T, changes []awa.Change) (*fsm, *store.Store) {
 	t.Helper()
-	st := testlist.New(t, held)
-	if n := len(held); n > 0 {
-		testaid.NoError(t, st.SetPlace(held[n-1].Index, held[n-1].Term, awa.VoterSet{}))
+	st := testlist.New(t, changes)
+	if n := len(changes); n > 0 {
+		testaid.NoError(t, st.SetPlace(changes[n-1].Index, changes[n-1].Term, awa.VoterSet{}))
 	}
 	return &fsm{list: st, disk: newDisk(nil, nil, nil)}, st
 }
 
-// entry returns an entry of the voters' log that creates a node.
-func entry(t *testing.T, index uint64, name string) *raft.Log {
+// createEntry returns a log entry that creates a node.
+func createEntry(t *testing.T, index uint64, name string) *raft.Log {
 	t.Helper()
 	b, err := encodeCommand(awa.Edit{Action: awa.Create, Data: []byte(`{"name":"` + name + `","host":"h","port":1}`)})
 	testaid.NoError(t, err)
 	return &raft.Log{Index: index, Term: 3, Type: raft.LogCommand, Data: b}
 }
 
-// configOf returns an entry of the voters' log that names the voters.
-func configOf(index uint64, uids ...string) *raft.Log {
+// configEntry returns a log entry that makes uids the voters.
+func configEntry(index uint64, uids ...string) *raft.Log {
 	var config raft.Configuration
 	for _, uid := range uids {
 		config.Servers = append(config.Servers, raft.Server{ID: raft.ServerID(uid), Address: raft.ServerAddress(uid)})
@@ -47,13 +47,14 @@ func configOf(index uint64, uids ...string) *raft.Log {
 func TestFSM_ApplyBatch(t *testing.T) {
 	m, st := newTestFSM(t, nil)
 	answers := m.ApplyBatch([]*raft.Log{
-		entry(t, 1, "x"), configOf(2, "a"), {Index: 3, Data: []byte("?")}, configOf(4, "b"), entry(t, 5, "y"),
+		createEntry(t, 1, "x"), configEntry(2, "a"), {Index: 3, Data: []byte("?")}, configEntry(4, "b"),
+		createEntry(t, 5, "y"),
 	})
 	if answers[0].(awa.Outcome).Node.Name != "x" || !errors.Is(answers[2].(awa.Outcome).Err, awa.ErrBadInput) ||
 		answers[4].(awa.Outcome).Node.Name != "y" {
 		t.Errorf("the answers are %+v", answers)
 	}
-	m.Apply(configOf(2, "a")) // a replay
+	m.Apply(configEntry(2, "a")) // a replay
 	all, err := m.List()
 	want := awa.VoterSet{Index: 4, UIDs: []string{"b"}, Since: 4}
 	if err != nil || all[0].Index != 4 || !reflect.DeepEqual(st.Meta().Voters, want) ||
@@ -66,7 +67,7 @@ func TestFSM_DiskFails(t *testing.T) {
 	m, st := newTestFSM(t, nil)
 	testaid.NoError(t, st.Close())
 	for range 2 {
-		if o := m.Apply(entry(t, 5, "x")); !errors.Is(o.(awa.Outcome).Err, awa.ErrUnknownOutcome) {
+		if o := m.Apply(createEntry(t, 5, "x")); !errors.Is(o.(awa.Outcome).Err, awa.ErrUnknownOutcome) {
 			t.Errorf("an edit without a disk gave %+v", o)
 		}
 	}
@@ -78,7 +79,7 @@ func TestFSM_DiskFails(t *testing.T) {
 	}
 }
 
-// A snapshot replaces a list that is behind it, whole or not at all.
+// A snapshot replaces a list that is behind it, either completely or not at all.
 func TestSink(t *testing.T) {
 	all := testlist.Changes(t, 9)
 	from, _ := newTestFSM(t, all[:4])
@@ -86,8 +87,8 @@ func TestSink(t *testing.T) {
 	testaid.NoError(t, writeSnapshot(&sent, from.list, base{}, nil))
 	with := func(old, new string) string { return strings.Replace(sent.String(), old, new, 1) }
 	for name, test := range map[string]struct {
-		snap, err string
-		held, now int
+		snap, err     string
+		before, after int
 	}{
 		"a newer one":         {sent.String(), "", 2, 4},
 		"an older one":        {sent.String(), "", 9, 9},
@@ -98,26 +99,27 @@ func TestSink(t *testing.T) {
 		"something else":      {"<html>", "read the snapshot", 2, 2},
 		"a change is missing": {with(`"ID":4`, `"ID":10`), "change 10", 2, 2},
 	} {
-		m, st := newTestFSM(t, all[:test.held])
+		m, st := newTestFSM(t, all[:test.before])
 		to, _ := m.Create(1, 1, 1, raft.Configuration{}, 1, nil)
 		io.WriteString(to, test.snap)
 		err := to.Close()
-		if based, _ := m.List(); (err == nil) != (test.err == "") || (err == nil) != (len(based) == 1) ||
-			err != nil && !strings.Contains(err.Error(), test.err) {
+		based, _ := m.List()
+		wrongText := err != nil && !strings.Contains(err.Error(), test.err)
+		if (err == nil) != (test.err == "") || (err == nil) != (len(based) == 1) || wrongText {
 			t.Errorf("%s: it ended with %v and %d snapshots", name, err, len(based))
 		}
-		if got, err := st.Changes(0, 0); err != nil || !reflect.DeepEqual(got, all[:test.now]) {
+		if got, err := st.Changes(0, 0); err != nil || !reflect.DeepEqual(got, all[:test.after]) {
 			t.Errorf("%s: the list is now %+v (%v)", name, got, err)
 		}
 	}
 }
 
-// pagedList is a list of any length.
+// pagedList is an endless list of empty changes.
 type pagedList struct{ List }
 
 func (pagedList) Changes(_ uint64, n int) ([]awa.Change, error) { return make([]awa.Change, n), nil }
 
-// TestEachChange_pages ends with the last change, on whichever page that is.
+// EachChange stops at the requested state, even in the middle of a page.
 func TestEachChange_pages(t *testing.T) {
 	var all bytes.Buffer
 	err := EachChange(pagedList{}, 5000, func(awa.Change) { all.WriteByte('.') })

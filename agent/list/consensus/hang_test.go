@@ -29,10 +29,10 @@ func (l *slowLog) Writing() time.Duration {
 	return 0
 }
 
-// Raft can't stop while its main loop is in a write. A Restart that gave up would end the agent.
+// Raft can't stop while its main loop is in a write. Restart must wait, because its failure would stop the agent.
 func TestRestart_waitsForHungWrite(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		cfg := newTestConsensus(t, founded(t)).cfg
+		cfg := newTestConsensus(t, newBootstrapped(t)).cfg
 		cfg.List = &slowLog{List: cfg.List}
 		c := New(cfg)
 		testaid.NoError(t, c.Start())

@@ -15,7 +15,8 @@ import (
 	"are-we-alive/test/support/testaid"
 )
 
-// Only Raft's real errors are warnings. They name agents, and come once a minute for each that is not reached.
+// Only Raft's real errors become warnings. They show agent names, and appear at most once a minute for each
+// unreachable agent.
 func TestRaftLogger(t *testing.T) {
 	var log testaid.Log
 	l := newRaftLogger(slog.New(slog.NewTextHandler(&log, nil)), func(uid string) string { return "name-of-" + uid })
@@ -25,7 +26,7 @@ func TestRaftLogger(t *testing.T) {
 	l.Error("failed to make requestVote RPC", "target", raft.Server{ID: "2", Address: "2"}, "error", refused, "term", 7)
 	l.Error("failed to heartbeat to", "peer", raft.ServerAddress("1"), "backoff time", time.Second, "error", io.EOF)
 	l.Warn("an election")
-	l.Error("failed to accept connection") // at each stop
+	l.Error("failed to accept connection") // raft logs this at every shutdown
 	l.Error("failed to take snapshot", "error", raft.ErrNothingNewToSnapshot)
 	l.Error("half of a pair", "error")
 	want := `WARN "a voter is not reached" node=name-of-1 error="connect: connection refused"
@@ -34,7 +35,8 @@ WARN "raft: failed to heartbeat to" peer=name-of-1 "backoff time"=1s error=EOF
 WARN "raft: half of a pair" !BADKEY=error
 `
 	got := regexp.MustCompile(`time=\S+ level=`).ReplaceAllString(log.String(), "")
-	if got = strings.ReplaceAll(got, "msg=", ""); got != want {
+	got = strings.ReplaceAll(got, "msg=", "")
+	if got != want {
 		t.Errorf("it logged\n%s", got)
 	}
 }

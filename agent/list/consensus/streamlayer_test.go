@@ -12,14 +12,14 @@ import (
 	"are-we-alive/test/support/testaid"
 )
 
-// closed reports whether the other end of a connection was closed.
-func closed(c net.Conn) bool {
+// isPeerClosed reports whether the other end of a connection was closed.
+func isPeerClosed(c net.Conn) bool {
 	c.SetReadDeadline(time.Now().Add(time.Second))
 	_, err := c.Read(make([]byte, 1))
 	return errors.Is(err, io.EOF)
 }
 
-// TestStreamLayer hands streams of both directions to Raft, and closes them all when it is closed or told to.
+// The stream layer passes inbound and outbound streams to Raft. Both drop and Close close all of them.
 func TestStreamLayer(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var there []net.Conn
@@ -35,7 +35,7 @@ func TestStreamLayer(t *testing.T) {
 		if _, err := s.Accept(); err != nil {
 			t.Fatal(err)
 		}
-		if n := s.drop(); n != 2 || !closed(there[0]) || !closed(other) {
+		if n := s.drop(); n != 2 || !isPeerClosed(there[0]) || !isPeerClosed(other) {
 			t.Errorf("it dropped %d streams of 2", n)
 		}
 		out.Close()
@@ -48,22 +48,22 @@ func TestStreamLayer(t *testing.T) {
 		}
 
 		waiting, far := net.Pipe()
-		go s.accept(waiting) // raft does not take it any more
+		go s.accept(waiting) // raft never accepts this one
 		synctest.Wait()
 		s.Close()
-		if !closed(far) {
+		if !isPeerClosed(far) {
 			t.Error("a stream that nobody took is open")
 		}
 		if _, err := s.Accept(); !errors.Is(err, net.ErrClosed) {
 			t.Errorf("Accept ended with %v", err)
 		}
-		if _, err := s.Dial("you", time.Second); !errors.Is(err, net.ErrClosed) || !closed(there[2]) {
+		if _, err := s.Dial("you", time.Second); !errors.Is(err, net.ErrClosed) || !isPeerClosed(there[2]) {
 			t.Errorf("a dial after the end ended with %v", err)
 		}
 	})
 }
 
-// TestStreamLayer_dropWhileDialling keeps no stream that was begun with the keys of before.
+// A stream that is being dialed during a drop is closed too, because it may use the old keys.
 func TestStreamLayer_dropWhileDialling(t *testing.T) {
 	here, there := net.Pipe()
 	var s *streamLayer
@@ -72,7 +72,7 @@ func TestStreamLayer_dropWhileDialling(t *testing.T) {
 		return here, nil
 	})
 	defer s.Close()
-	if _, err := s.Dial("you", time.Minute); !errors.Is(err, net.ErrClosed) || !closed(there) {
+	if _, err := s.Dial("you", time.Minute); !errors.Is(err, net.ErrClosed) || !isPeerClosed(there) {
 		t.Errorf("the dial ended with %v", err)
 	}
 }

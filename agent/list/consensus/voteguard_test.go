@@ -13,10 +13,10 @@ import (
 	"are-we-alive/test/support/testaid"
 )
 
-// TestVoteGuard_mayVote grants no vote to a candidate that lacks something which may have been decided.
+// A candidate gets no vote if it lacks an entry that may be committed.
 func TestVoteGuard_mayVote(t *testing.T) {
-	inCluster(t, 2, func(t *testing.T, c *cluster) {
-		c.edit("x")
+	withCluster(t, 2, func(t *testing.T, c *cluster) {
+		c.mustEdit("x")
 		a, m := c.agents[0], c.lists[0].Meta()
 		here := place{m.Term, m.Index}
 		check := func(what string, a *Consensus, candidate place, want bool) {
@@ -26,9 +26,9 @@ func TestVoteGuard_mayVote(t *testing.T) {
 			}
 		}
 		further := place{here.Term, here.Index + 5}
-		c.say(a, awa.Self{LogTerm: further.Term, LogIndex: further.Index})
+		c.stubAnswers(a, awa.Self{LogTerm: further.Term, LogIndex: further.Index})
 		check("behind another voter, right after the start", a, here, false)
-		check("level with the other voters", a, further, true)
+		check("as far as the other voters", a, further, true)
 		a.run.Load().caughtUp.Store(true)
 		check("as far as this agent", a, here, true)
 		check("one entry behind", a, place{here.Term, here.Index - 1}, false)
@@ -46,29 +46,29 @@ func TestVoteGuard_mayVote(t *testing.T) {
 	})
 }
 
-// TestVoteGuard_refuse answers for Raft where it must not vote or can't write, and passes on the rest.
+// The transport refuses requests if the agent must not vote or can't write, and passes all others to Raft.
 func TestVoteGuard_refuse(t *testing.T) {
-	inCluster(t, 1, func(t *testing.T, c *cluster) {
+	withCluster(t, 1, func(t *testing.T, c *cluster) {
 		a := c.agents[0]
-		c.edit("x")
+		c.mustEdit("x")
 		term, last := a.Last()
 		entries := []*raft.Log{{Index: last + 1}}
 		b, _, _ := logEnd(a.list)
 		for name, test := range map[string]struct {
 			command any
 			full    bool
-			refused string // the answer to the other agent; "no" is one without an error
+			refused string // part of the error; "no" for a refusal without an error
 		}{
 			"a heartbeat on a full disk":   {command: &raft.AppendEntriesRequest{}, full: true},
 			"entries on a full disk":       {command: &raft.AppendEntriesRequest{Entries: entries}, full: true, refused: "full"},
 			"entries":                      {command: &raft.AppendEntriesRequest{Entries: entries}},
 			"a snapshot on a full disk":    {command: &raft.InstallSnapshotRequest{}, full: true, refused: "full"},
 			"a snapshot":                   {command: &raft.InstallSnapshotRequest{}},
-			"a vote for one who is behind": {command: &raft.RequestVoteRequest{}, refused: "no"},
+			"a vote, candidate behind":     {command: &raft.RequestVoteRequest{}, refused: "no"},
 			"a vote":                       {command: &raft.RequestVoteRequest{LastLogTerm: term, LastLogIndex: last}},
-			"a question before a vote":     {command: &raft.RequestPreVoteRequest{}, refused: "no"},
-			"the same of one who is level": {command: &raft.RequestPreVoteRequest{LastLogTerm: term, LastLogIndex: last}},
-			"what tells it to be elected":  {command: &raft.TimeoutNowRequest{}},
+			"a pre-vote, candidate behind": {command: &raft.RequestPreVoteRequest{}, refused: "no"},
+			"a pre-vote":                   {command: &raft.RequestPreVoteRequest{LastLogTerm: term, LastLogIndex: last}},
+			"a leadership transfer":        {command: &raft.TimeoutNowRequest{}},
 		} {
 			a.Disk.probe()
 			if test.full {
@@ -83,31 +83,33 @@ func TestVoteGuard_refuse(t *testing.T) {
 			if !refused {
 				continue
 			}
-			if err := (<-answer).Error; (err == nil) != (test.refused == "no") ||
-				err != nil && !strings.Contains(err.Error(), test.refused) {
+			err := (<-answer).Error
+			wrongText := err != nil && !strings.Contains(err.Error(), test.refused)
+			if (err == nil) != (test.refused == "no") || wrongText {
 				t.Errorf("%s: the answer is %v", name, err)
 			}
 		}
 		a.Disk.probe()
 
 		for prev, begins := range map[place]bool{
-			b.At:                        true, // the leader has gone back to where the log begins
+			b.At:                        true, // the leader resends the log from its first entry
 			{b.At.Term, b.At.Index + 1}: false,
 			{term, last}:                false,
 		} {
 			req := &raft.AppendEntriesRequest{Entries: entries, PrevLogTerm: prev.Term, PrevLogEntry: prev.Index}
-			if a.run.Load().transport.refuse(raft.RPC{Command: req}) || (req.PrevLogEntry == 0 && req.PrevLogTerm == 0) != begins {
+			refused := a.run.Load().transport.refuse(raft.RPC{Command: req})
+			if refused || (req.PrevLogEntry == 0 && req.PrevLogTerm == 0) != begins {
 				t.Errorf("entries after %v are compared with those after %d", prev, req.PrevLogEntry)
 			}
 		}
 	})
 }
 
-// TestVoteGuard_Heartbeat tells a leader that the next one was elected, by a heartbeat, just when an edit comes in.
-// It must not write the edit with the term of the next leader.
+// A leader learns of its successor from a heartbeat just as an edit arrives. It must not append the edit with the
+// successor's term.
 func TestVoteGuard_Heartbeat(t *testing.T) {
-	inCluster(t, 3, func(t *testing.T, c *cluster) {
-		c.until("all vote", c.votersAre(0, 1, 2))
+	withCluster(t, 3, func(t *testing.T, c *cluster) {
+		c.tickUntil("all vote", c.votersAre(0, 1, 2))
 		a, next := c.agents[0], c.agents[1]
 		term, last := a.Last()
 		beat := &raft.AppendEntriesRequest{RPCHeader: raft.RPCHeader{
@@ -127,12 +129,13 @@ func TestVoteGuard_Heartbeat(t *testing.T) {
 	})
 }
 
-// An agent with a much later term deposes the leader once when it is enlisted, and not once for each term.
+// Enlisting an agent with a much higher term deposes the leader once, not once per term.
 func TestTransport_laterTerm(t *testing.T) {
-	inCluster(t, 3, func(t *testing.T, c *cluster) {
+	withCluster(t, 3, func(t *testing.T, c *cluster) {
 		a, began := c.agents[2], time.Now()
 		testaid.NoError(t, a.Restart(func() error { return a.list.SetStable(termKey, bigEndian(100)) }))
-		if c.until("all vote", c.votersAre(0, 1, 2)); time.Since(began) > 20*time.Second {
+		c.tickUntil("all vote", c.votersAre(0, 1, 2))
+		if time.Since(began) > 20*time.Second {
 			t.Errorf("that took %v", time.Since(began))
 		}
 	})

@@ -17,13 +17,25 @@ const (
 	replace = time.Minute
 )
 
-// parse reads a cluster such as "A V- m+ o". A letter is an agent, called by
-// its place: A the leader, V a voter, M a member without a vote, R one whose
-// log is level, O any other. An agent has been online for long, unless a sign
-// follows: + online just now, - away just now, x away for long enough to be
-// replaced, ? away for twice that, u off the list,
-// = online for just long enough to become one, ~ away for as long.
-func parse(t *testing.T, text string) (self string, all []server) {
+// parseCluster parses a description such as "A V- M+ O". Each word is an agent, whose uid is the word's position.
+// The letter is its role:
+//
+//	A  the leader
+//	V  a voter
+//	M  a nonvoter in the configuration
+//	R  a nonvoter that has caught up
+//	O  an agent outside the configuration
+//
+// An agent is listed and has been online for an hour, unless suffixes follow its letter:
+//
+//	O+  just came online
+//	O=  online for exactly settle
+//	O-  just went offline
+//	O~  offline for exactly settle
+//	Ox  offline for exactly replace
+//	O?  offline for twice replace
+//	Ou  not on the node list
+func parseCluster(t *testing.T, text string) (self string, all []server) {
 	t.Helper()
 	for i, word := range strings.Fields(text) {
 		s := server{uid: fmt.Sprintf("%d", i), Agent: Agent{Listed: true, Online: true, For: time.Hour}}
@@ -36,7 +48,7 @@ func parse(t *testing.T, text string) (self string, all []server) {
 			s.member, s.ready = true, true
 		case 'M':
 			s.member = true
-		case 'O':
+		case 'O': // not in the configuration
 		default:
 			t.Fatalf("%s is not an agent", word)
 		}
@@ -75,8 +87,8 @@ func TestNextStep(t *testing.T) {
 		"three: both are ready":                        {"A R R", "promote 1"},
 		"three: the last vote":                         {"A V R", "promote 2"},
 		"three are there":                              {"A V V", ""},
-		"who came just now waits":                      {"A O O+", ""},
-		"who came long enough ago does not":            {"A O= O=", "enlist 1"},
+		"a new agent must settle first":                {"A O O+", ""},
+		"a settled agent is enlisted":                  {"A O= O=", "enlist 1"},
 		"four stay with three":                         {"A V V O", ""},
 		"five: more candidates":                        {"A V V O O", "enlist 3"},
 		"five: both are ready":                         {"A V V R R", "promote 3"},
@@ -115,7 +127,7 @@ func TestNextStep(t *testing.T) {
 		"a reinstalled voter of two":                   {"A V-u R", ""},
 	} {
 		t.Run(name, func(t *testing.T) {
-			self, all := parse(t, test.cluster)
+			self, all := parseCluster(t, test.cluster)
 			got := nextStep(self, all, settle, replace)
 			if text := strings.TrimSpace(string(got.kind) + " " + got.uid); text != test.want {
 				t.Errorf("%s: %q, not %q", test.cluster, text, test.want)
@@ -124,8 +136,8 @@ func TestNextStep(t *testing.T) {
 	}
 }
 
-// world is a cluster over time, in which agents come and go at random and a
-// leader, if a majority of the voters is there, takes one step a second.
+// world simulates a cluster whose agents come and go at random. While a majority of the voters is online, the
+// leader takes one step a second.
 type world struct {
 	t    *testing.T
 	rand *rand.Rand
@@ -144,36 +156,36 @@ func TestNextStep_AnyWorld(t *testing.T) {
 		for range 300 {
 			w.tick()
 			if w.rand.IntN(20) == 0 {
-				w.happen()
+				w.randomEvent()
 			}
 		}
-		for range 300 { // the world holds still
+		for range 300 { // no more events, so that the voters can converge
 			w.tick()
 		}
-		w.check()
+		w.checkConverged()
 		if t.Failed() {
 			t.Fatalf("seed %d:\n%s", seed, strings.Join(w.log, "\n"))
 		}
 	}
 }
 
-// happen has something happen to an agent.
-func (w *world) happen() {
+// randomEvent toggles whether a random agent is online or, less often, listed.
+func (w *world) randomEvent() {
 	s := &w.all[w.rand.IntN(len(w.all))]
 	if w.rand.IntN(10) == 0 {
 		s.Listed = !s.Listed
-		w.note("%s listed %v", s.uid, s.Listed)
+		w.logf("%s listed %v", s.uid, s.Listed)
 		return
 	}
 	s.Online, s.For = !s.Online, 0
-	w.note("%s online %v", s.uid, s.Online)
+	w.logf("%s online %v", s.uid, s.Online)
 }
 
-func (w *world) note(format string, args ...any) {
+func (w *world) logf(format string, args ...any) {
 	w.log = append(w.log, fmt.Sprintf(format, args...))
 }
 
-// tick lets a second pass.
+// tick simulates one second.
 func (w *world) tick() {
 	for i := range w.all {
 		s := &w.all[i]
@@ -186,14 +198,14 @@ func (w *world) tick() {
 	}
 	step := nextStep(w.all[w.self].uid, w.all, settle, replace)
 	if step.kind != stay {
-		w.note("%s: %s %s", w.all[w.self].uid, step.kind, step.uid)
-		w.take(step)
+		w.logf("%s: %s %s", w.all[w.self].uid, step.kind, step.uid)
+		w.applyStep(step)
 	}
 }
 
-// elect finds a leader when there is none that is alive.
+// elect replaces a leader that can no longer lead. Without a majority there is no leader.
 func (w *world) elect() {
-	voters, live := w.votes()
+	voters, live := w.countVoters()
 	if w.self >= 0 && w.all[w.self].Online && w.all[w.self].voter && live > voters/2 {
 		return
 	}
@@ -203,7 +215,7 @@ func (w *world) elect() {
 	}
 }
 
-func (w *world) votes() (voters, live int) {
+func (w *world) countVoters() (voters, live int) {
 	for _, s := range w.all {
 		if s.voter {
 			voters++
@@ -215,11 +227,11 @@ func (w *world) votes() (voters, live int) {
 	return voters, live
 }
 
-// take does a step and checks that it may be done.
-func (w *world) take(step step) {
+// applyStep applies a step, and fails the test if the step is not allowed.
+func (w *world) applyStep(step step) {
 	i := slices.IndexFunc(w.all, func(s server) bool { return s.uid == step.uid })
-	s, voters := &w.all[i], 0
-	voters, _ = w.votes()
+	s := &w.all[i]
+	voters, _ := w.countVoters()
 	wrong := ""
 	switch step.kind {
 	case enlist:
@@ -256,7 +268,7 @@ func (w *world) take(step step) {
 		}
 		w.self = slices.IndexFunc(w.all, func(o server) bool { return o.voter && o.Online && o.uid != s.uid })
 	}
-	if voters, live := w.votes(); live <= voters/2 {
+	if voters, live := w.countVoters(); live <= voters/2 {
 		wrong = fmt.Sprintf("%d of %d voters are left", live, voters)
 	}
 	if wrong != "" {
@@ -264,10 +276,9 @@ func (w *world) take(step step) {
 	}
 }
 
-// check asserts what must be so when the world has held still for long: as
-// many voters as there should be, all of them online and on the list, and
-// nobody who waits for a vote.
-func (w *world) check() {
+// checkConverged asserts the final state: the number of voters is the target, all voters are online and listed,
+// and no nonvoter is left.
+func (w *world) checkConverged() {
 	if w.self < 0 {
 		return // the majority is lost
 	}
@@ -287,16 +298,18 @@ func (w *world) check() {
 		w.t.Errorf("%d agents have %d voters", online, voters)
 	}
 	for _, s := range w.all {
-		if s.voter && !(s.Online && s.Listed) || s.member && !s.voter {
+		unfitVoter := s.voter && !(s.Online && s.Listed)
+		nonvoter := s.member && !s.voter
+		if unfitVoter || nonvoter {
 			w.t.Errorf("in the end there is %+v", s)
 		}
 	}
 }
 
-// threeVote makes voters of the first three agents, of which the first leads, and returns what is known of them.
-func (c *cluster) threeVote() map[string]Agent {
+// growToThreeVoters makes the first three agents voters, with agent 0 as the leader. It returns their states.
+func (c *cluster) growToThreeVoters() map[string]Agent {
 	c.t.Helper()
-	few := c.seen()
+	few := c.agentStates()
 	for _, a := range c.agents[3:] {
 		delete(few, a.uid)
 	}
@@ -309,26 +322,26 @@ func (c *cluster) threeVote() map[string]Agent {
 	return few
 }
 
-// TestChangeVoters_refused takes no step that the other voters can't follow, and says why.
+// ChangeVoters returns an explanatory error if the other voters don't answer, or don't get the new configuration.
 func TestChangeVoters_refused(t *testing.T) {
-	inCluster(t, 5, func(t *testing.T, c *cluster) {
+	withCluster(t, 5, func(t *testing.T, c *cluster) {
 		leader := c.agents[0]
 		change := func(agents map[string]Agent) (bool, error) { return leader.ChangeVoters(t.Context(), agents) }
-		few := c.threeVote()
+		few := c.growToThreeVoters()
 		if took, err := change(few); took || err != nil {
 			t.Errorf("with three voters of three it went on: %v, %v", took, err)
 		}
 
 		few[c.agents[2].uid] = Agent{Online: true}
-		c.say(leader)
+		c.stubAnswers(leader)
 		if took, err := change(few); took || err == nil ||
 			err.Error() != "remove "+c.agents[2].uid+": most of the other voters do not answer" {
 			t.Errorf("with one voter that answers: %v, %v", took, err)
 		}
 		_, last := leader.Last()
-		c.say(leader, awa.Self{LogIndex: last})
+		c.stubAnswers(leader, awa.Self{LogIndex: last})
 		begin := time.Now()
-		took, err := change(c.seen())
+		took, err := change(c.agentStates())
 		if !took || err == nil || !strings.Contains(err.Error(), "has not got the new configuration yet") {
 			t.Errorf("with voters that lack the new configuration: %v, %v", took, err)
 		}
@@ -338,14 +351,15 @@ func TestChangeVoters_refused(t *testing.T) {
 	})
 }
 
-// TestChangeVoters_away does not wait until a voter that is away has got a step.
+// ChangeVoters does not wait for an offline voter to get the new configuration.
 func TestChangeVoters_away(t *testing.T) {
-	inCluster(t, 5, func(t *testing.T, c *cluster) {
+	withCluster(t, 5, func(t *testing.T, c *cluster) {
 		leader := c.agents[0]
-		c.threeVote()
-		c.leave(c.voters()[2])
+		c.growToThreeVoters()
+		c.disconnect(c.voters()[2])
 		begin := time.Now()
-		if took, err := leader.ChangeVoters(t.Context(), c.seen()); !took || err != nil || time.Since(begin) > time.Second {
+		took, err := leader.ChangeVoters(t.Context(), c.agentStates())
+		if !took || err != nil || time.Since(begin) > time.Second {
 			t.Errorf("after %v: %v, %v", time.Since(begin), took, err)
 		}
 	})
