@@ -18,8 +18,8 @@ import (
 	bolt "go.etcd.io/bbolt"
 )
 
-// child starts this test binary again to do a job on a file.
-func child(t *testing.T, job, path, argument string) *exec.Cmd {
+// childCommand returns a command that runs this test binary to do a job on a file.
+func childCommand(t *testing.T, job, path, argument string) *exec.Cmd {
 	t.Helper()
 	cmd := exec.Command(os.Args[0], path, argument)
 	cmd.Env = append(os.Environ(), childEnv+"="+job)
@@ -27,24 +27,24 @@ func child(t *testing.T, job, path, argument string) *exec.Cmd {
 	return cmd
 }
 
-// must ends a child that finds something wrong.
-func must(err error) {
+// exitOnError ends a child process if err is not nil.
+func exitOnError(err error) {
 	if err != nil {
 		fmt.Fprintln(os.Stderr, "child:", err)
 		os.Exit(1)
 	}
 }
 
-// writerChild writes edits and log entries until it is killed, and says after
-// each batch the id of the newest change and the newest log index.
+// writerChild writes edits and log entries until it is killed. After each batch, it prints the id and the log
+// index of the newest change.
 func writerChild(path, round string) {
 	s, err := Open(path)
-	must(err)
+	exitOnError(err)
 	if s.Meta().Cluster == "" {
-		must(s.Init(awa.ChangeSet{Cluster: "c1", History: testHistory}))
+		exitOnError(s.Init(awa.ChangeSet{Cluster: "c1", History: testHistory}))
 	}
 	seed, err := strconv.ParseUint(round, 10, 64)
-	must(err)
+	exitOnError(err)
 	r := rand.New(rand.NewPCG(seed, 2))
 	for n := 0; ; n++ {
 		batch := make([]awa.Entry, 1+r.IntN(6))
@@ -59,18 +59,18 @@ func writerChild(path, round string) {
 			}
 			log[i] = batch[i].Edit.Data
 		}
-		must(s.AppendLog(batch[0].Index, log))
+		exitOnError(s.AppendLog(batch[0].Index, log))
 		if r.IntN(10) == 0 {
-			must(s.DeleteLog(0, batch[0].Index-1))
+			exitOnError(s.DeleteLog(0, batch[0].Index-1))
 		}
 		outcomes, err := s.Decide(batch)
-		must(err)
+		exitOnError(err)
 		for _, o := range outcomes {
-			must(o.Err)
+			exitOnError(o.Err)
 		}
 		newest := outcomes[len(outcomes)-1].Change
 		_, err = fmt.Printf("%d %d\n", newest.ID, newest.Index)
-		must(err)
+		exitOnError(err)
 	}
 }
 
@@ -80,13 +80,13 @@ func TestStore_killed_writer_loses_nothing_acknowledged(t *testing.T) {
 	path := t.TempDir() + "/awa.db"
 	r := rand.New(rand.NewPCG(1, 3))
 	for round := range rounds {
-		cmd := child(t, "writer", path, strconv.Itoa(round))
+		cmd := childCommand(t, "writer", path, strconv.Itoa(round))
 		out, err := cmd.StdoutPipe()
-		ok(t, err)
-		ok(t, cmd.Start())
-		// Half of the kills come after some batches, half at any time: in the
-		// first round while the file is made.
-		kill := func() { ok(t, cmd.Process.Kill()) }
+		noError(t, err)
+		noError(t, cmd.Start())
+		// Odd rounds kill the child after some batches, and even rounds at a random time. In round 0, that can be
+		// while it creates the file.
+		kill := func() { noError(t, cmd.Process.Kill()) }
 		after := r.IntN(25)
 		if round%2 == 0 {
 			after = -1
@@ -103,60 +103,59 @@ func TestStore_killed_writer_loses_nothing_acknowledged(t *testing.T) {
 				break
 			}
 			_, err = fmt.Sscan(line, &id, &index)
-			ok(t, err)
+			noError(t, err)
 		}
 		if err := cmd.Wait(); cmd.ProcessState.Sys().(syscall.WaitStatus).Signal() != syscall.SIGKILL {
 			t.Fatalf("round %d: the child ended with %v before it was killed", round, err)
 		}
 		s, err := Open(path)
-		ok(t, err)
-		sound(t, s)
+		noError(t, err)
+		checkConsistent(t, s)
 		if s.State() < id || s.Meta().Index < index {
 			t.Fatalf("round %d: change %d at log index %d was acknowledged, there is %d at %d", round, id, index, s.State(),
 				s.Meta().Index)
 		}
 		if id > 0 {
 			changes, err := s.Changes(id-1, 1)
-			ok(t, err)
+			noError(t, err)
 			equal(t, "index of the newest change", changes[0].Index, index)
 			equal(t, "term of the newest change", changes[0].Term, uint64(round))
 			_, last, err := s.LogBounds()
-			ok(t, err)
+			noError(t, err)
 			if last < index {
 				t.Fatalf("round %d: the log ends at %d, %d was acknowledged", round, last, index)
 			}
-			// What was in the log and not yet in the list is decided again.
+			// Entries that are not in the list yet must be in the log, so that they can be replayed.
 			for i := s.Meta().Index + 1; i <= last; i++ {
-				if _, there, err := s.LogEntry(i); err != nil || !there {
-					t.Fatalf("log entry %d: %t, %v", i, there, err)
+				if _, found, err := s.LogEntry(i); err != nil || !found {
+					t.Fatalf("log entry %d: %t, %v", i, found, err)
 				}
 			}
 		}
-		ok(t, s.Close())
+		noError(t, s.Close())
 	}
 }
 
-// A file whose maker was killed is either not there or good.
+// If a process is killed while it creates the file, the file is either absent or valid.
 func TestOpen_after_a_kill_while_the_file_is_made(t *testing.T) {
 	r := rand.New(rand.NewPCG(1, 4))
 	for range 20 {
 		path := t.TempDir() + "/awa.db"
-		cmd := child(t, "writer", path, "0")
-		ok(t, cmd.Start())
+		cmd := childCommand(t, "writer", path, "0")
+		noError(t, cmd.Start())
 		<-time.After(time.Duration(r.IntN(12_000)) * time.Microsecond)
-		ok(t, cmd.Process.Kill())
+		noError(t, cmd.Process.Kill())
 		cmd.Wait()
-		open(t, path)
+		mustOpen(t, path)
 	}
 }
 
-// limitedChild fills a file up to a limit on its size, as on a full disk, and
-// then raises the limit.
+// limitedChild simulates a full disk: it writes until the file reaches a size limit, and then raises the limit.
 func limitedChild(path, limit string) {
 	signal.Ignore(syscall.SIGXFSZ)
 	s, err := Open(path)
-	must(err)
-	must(s.Init(awa.ChangeSet{Cluster: "c1", History: testHistory}))
+	exitOnError(err)
+	exitOnError(s.Init(awa.ChangeSet{Cluster: "c1", History: testHistory}))
 	note := strings.Repeat("x", 9000)
 	batch := func() []awa.Entry {
 		var all []awa.Entry
@@ -168,14 +167,14 @@ func limitedChild(path, limit string) {
 		return all
 	}
 	_, err = s.Decide(batch())
-	must(err)
+	exitOnError(err)
 
 	var old syscall.Rlimit
-	must(syscall.Getrlimit(syscall.RLIMIT_FSIZE, &old))
+	exitOnError(syscall.Getrlimit(syscall.RLIMIT_FSIZE, &old))
 	low := old
-	_, err = fmt.Sscan(limit, &low.Cur) // whose type differs between systems
-	must(err)
-	must(syscall.Setrlimit(syscall.RLIMIT_FSIZE, &low))
+	_, err = fmt.Sscan(limit, &low.Cur) // the type of Cur differs between systems
+	exitOnError(err)
+	exitOnError(syscall.Setrlimit(syscall.RLIMIT_FSIZE, &low))
 	full := error(nil)
 	for n := 0; full == nil; n++ {
 		before := s.State()
@@ -184,36 +183,36 @@ func limitedChild(path, limit string) {
 			before += 4
 		}
 		if changes, err := s.Changes(0, 0); s.State() != before || err != nil || uint64(len(changes)) != before {
-			must(fmt.Errorf("the list holds %d changes, and not %d: %w", len(changes), before, err))
+			exitOnError(fmt.Errorf("the list holds %d changes, and not %d: %w", len(changes), before, err))
 		}
 		if n > 1000 {
-			must(fmt.Errorf("the disk is never full"))
+			exitOnError(fmt.Errorf("the disk is never full"))
 		}
 	}
 	if !strings.Contains(full.Error(), path) || !strings.Contains(full.Error(), syscall.EFBIG.Error()) {
-		must(fmt.Errorf("the error does not name the file and the cause: %w", full))
+		exitOnError(fmt.Errorf("the error does not name the file and the cause: %w", full))
 	}
 	if s.AppendLog(1, [][]byte{make([]byte, 1<<20)}) == nil || s.SetStable("k", make([]byte, 1<<20)) == nil {
-		must(fmt.Errorf("a full disk takes a log entry"))
+		exitOnError(fmt.Errorf("a full disk takes a log entry"))
 	}
 	if voters := (awa.VoterSet{Index: 1, UIDs: []string{strings.Repeat("u", 1<<20)}}); s.SetVoters(voters) == nil ||
 		s.Meta().Voters.Index != 0 {
-		must(fmt.Errorf("a full disk takes voters"))
+		exitOnError(fmt.Errorf("a full disk takes voters"))
 	}
 
-	must(syscall.Setrlimit(syscall.RLIMIT_FSIZE, &syscall.Rlimit{Cur: roomBytes / 2, Max: old.Max}))
+	exitOnError(syscall.Setrlimit(syscall.RLIMIT_FSIZE, &syscall.Rlimit{Cur: roomBytes / 2, Max: old.Max}))
 	if s.Room() == nil {
-		must(fmt.Errorf("a full disk has room"))
+		exitOnError(fmt.Errorf("a full disk has room"))
 	}
 
-	must(syscall.Setrlimit(syscall.RLIMIT_FSIZE, &old))
+	exitOnError(syscall.Setrlimit(syscall.RLIMIT_FSIZE, &old))
 	state := s.State()
 	outcomes, err := s.Decide(batch())
-	must(err)
+	exitOnError(err)
 	if outcomes[0].Err != nil || s.State() != state+4 {
-		must(fmt.Errorf("after the limit was raised: %w, state %d after %d", outcomes[0].Err, s.State(), state))
+		exitOnError(fmt.Errorf("after the limit was raised: %w, state %d after %d", outcomes[0].Err, s.State(), state))
 	}
-	must(s.Close())
+	exitOnError(s.Close())
 	os.Exit(0)
 }
 
@@ -224,9 +223,9 @@ func TestStore_full_disk_changes_nothing(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			path := t.TempDir() + "/awa.db"
-			cmd := child(t, "limited", path, limit)
-			ok(t, cmd.Run())
-			s := open(t, path)
+			cmd := childCommand(t, "limited", path, limit)
+			noError(t, cmd.Run())
+			s := mustOpen(t, path)
 			if s.State() < 8 {
 				t.Errorf("only %d changes", s.State())
 			}
@@ -235,13 +234,13 @@ func TestStore_full_disk_changes_nothing(t *testing.T) {
 	}
 }
 
-// Where a failed commit may have left its meta page on the disk, nothing more
-// is written: the memory and the disk may differ.
+// If a failed commit may have left its meta page on disk, all later writes fail, because memory and disk may
+// differ.
 func TestStore_doubtful_write_is_the_last(t *testing.T) {
-	s := founded(t)
-	decide(t, s, createNode(1))
+	s := newInitialized(t)
+	mustDecide(t, s, createNode(1))
 	id := 0
-	ok(t, s.update(func(tx *bolt.Tx) error {
+	noError(t, s.update(func(tx *bolt.Tx) error {
 		id = tx.ID()
 		return bucketOf(tx, bucketStable).Put([]byte("k"), withSum([]byte("k"), nil))
 	}))

@@ -13,9 +13,9 @@ import (
 
 func TestStore_Decide(t *testing.T) {
 	t.Run("a batch is one transaction", func(t *testing.T) {
-		s := founded(t)
-		n := transactions(t, s, func() {
-			outcomes := decide(t, s, createNode(1), createNode(2), `UPDATE u {"id":1,"name":"n9","host":"h","port":"7"}`,
+		s := newInitialized(t)
+		n := countTransactions(t, s, func() {
+			outcomes := mustDecide(t, s, createNode(1), createNode(2), `UPDATE u {"id":1,"name":"n9","host":"h","port":"7"}`,
 				`DELETE - {"id":2}`)
 			for i, o := range outcomes {
 				equal(t, "id", o.Change.ID, uint64(i+1))
@@ -30,18 +30,18 @@ func TestStore_Decide(t *testing.T) {
 		equal(t, "applied", [2]uint64{s.Meta().Index, s.Meta().Term}, [2]uint64{4, 3})
 	})
 	t.Run("node ids are never used twice", func(t *testing.T) {
-		s := founded(t)
-		decide(t, s, createNode(1), createNode(2), `DELETE - {"id":2}`)
+		s := newInitialized(t)
+		mustDecide(t, s, createNode(1), createNode(2), `DELETE - {"id":2}`)
 		s = reopen(t, s)
-		equal(t, "id", decide(t, s, createNode(3))[0].Node.ID, 3)
+		equal(t, "id", mustDecide(t, s, createNode(3))[0].Node.ID, 3)
 	})
 	t.Run("replay changes nothing", func(t *testing.T) {
-		s := founded(t)
+		s := newInitialized(t)
 		batch := edits(s, createNode(1), `CREATE - {"name":"N1","host":"h","port":1}`, createNode(2), `DELETE - {"id":1}`)
 		first := outcomesOf(t, s, batch)
-		refuses(t, first[1].Err, awa.ErrNameTaken)
+		wantError(t, first[1].Err, awa.ErrNameTaken)
 		for range 2 {
-			n := transactions(t, s, func() {
+			n := countTransactions(t, s, func() {
 				again := outcomesOf(t, s, batch)
 				equal(t, "outcomes", again, make([]awa.Outcome, len(batch)))
 			})
@@ -55,8 +55,8 @@ func TestStore_Decide(t *testing.T) {
 		equal(t, "change ids", [3]uint64{again[0].Change.ID, again[1].Change.ID, again[2].Change.ID}, [3]uint64{0, 0, 4})
 	})
 	t.Run("refused edits consume nothing", func(t *testing.T) {
-		s := founded(t)
-		decide(t, s, createNode(1))
+		s := newInitialized(t)
+		mustDecide(t, s, createNode(1))
 		refused := []struct {
 			edit string
 			code awa.Code
@@ -73,45 +73,45 @@ func TestStore_Decide(t *testing.T) {
 		for _, r := range refused {
 			all = append(all, r.edit)
 		}
-		n := transactions(t, s, func() {
+		n := countTransactions(t, s, func() {
 			outcomes := outcomesOf(t, s, edits(s, all...))
 			for i, o := range outcomes {
-				refuses(t, o.Err, refused[i].code)
+				wantError(t, o.Err, refused[i].code)
 				equal(t, "change", o.Change, awa.Change{})
 			}
 		})
 		equal(t, "transactions", n, 0)
 		equal(t, "applied", s.Meta().Index, 8)
-		o := decide(t, s, createNode(2))[0]
+		o := mustDecide(t, s, createNode(2))[0]
 		equal(t, "the next change and node", [2]uint64{o.Change.ID, o.Node.ID}, [2]uint64{2, 2})
 		equal(t, "applied after a restart", reopen(t, s).Meta().Index, 9)
 	})
 	t.Run("an edit that saw an older node is refused", func(t *testing.T) {
-		s := founded(t)
-		decide(t, s, createNode(1), createNode(2))
+		s := newInitialized(t)
+		mustDecide(t, s, createNode(1), createNode(2))
 		batch := edits(s, `UPDATE - {"id":1,"name":"a","host":"h","port":1}`,
 			`UPDATE - {"id":1,"name":"b","host":"h","port":1}`, `DELETE - {"id":1}`)
 		for i := range batch {
 			batch[i].Edit.IfChanged = 1
 		}
 		outcomes := outcomesOf(t, s, batch)
-		ok(t, outcomes[0].Err)
-		refuses(t, outcomes[1].Err, awa.ErrConflict)
-		refuses(t, outcomes[2].Err, awa.ErrConflict)
+		noError(t, outcomes[0].Err)
+		wantError(t, outcomes[1].Err, awa.ErrConflict)
+		wantError(t, outcomes[2].Err, awa.ErrConflict)
 	})
 }
 
 func TestStore_Decide_repeated_key(t *testing.T) {
-	s := founded(t)
-	first := decide(t, s, `CREATE k {"name":"n1","host":"h","port":1}`)[0]
-	gone := decide(t, s, `CREATE - {"name":"n2","host":"h","port":1}`, `DELETE d {"id":2}`)[1]
+	s := newInitialized(t)
+	first := mustDecide(t, s, `CREATE k {"name":"n1","host":"h","port":1}`)[0]
+	gone := mustDecide(t, s, `CREATE - {"name":"n2","host":"h","port":1}`, `DELETE d {"id":2}`)[1]
 	check := func(what string) {
 		t.Helper()
-		n := transactions(t, s, func() {
+		n := countTransactions(t, s, func() {
 			again := outcomesOf(t, s, edits(s, `CREATE k {"name":"n1","host":"h","port":1}`, `DELETE d {"id":2}`,
 				`DELETE k {"id":1}`))
-			equal(t, what, inJSON(t, again[:2]), inJSON(t, []awa.Outcome{first, gone}))
-			refuses(t, again[2].Err, awa.ErrKeyReused, "Idempotency-Key k", "change 1")
+			equal(t, what, toJSON(t, again[:2]), toJSON(t, []awa.Outcome{first, gone}))
+			wantError(t, again[2].Err, awa.ErrKeyReused, "Idempotency-Key k", "change 1")
 		})
 		equal(t, "transactions", n, 0)
 	}
@@ -119,66 +119,67 @@ func TestStore_Decide_repeated_key(t *testing.T) {
 	s = reopen(t, s)
 	check("outcomes after a restart")
 
-	// Within one batch, a refused edit doesn't use its key up.
+	// A refused edit doesn't use up its key, even within one batch.
 	outcomes := outcomesOf(t, s, edits(s, `CREATE x {"name":"n1","host":"h","port":1}`,
 		`CREATE x {"name":"n3","host":"h","port":1}`, `CREATE x {"name":"n3","host":"h","port":1}`))
-	refuses(t, outcomes[0].Err, awa.ErrNameTaken)
-	equal(t, "second and third", inJSON(t, outcomes[1]), inJSON(t, outcomes[2]))
+	wantError(t, outcomes[0].Err, awa.ErrNameTaken)
+	equal(t, "second and third", toJSON(t, outcomes[1]), toJSON(t, outcomes[2]))
 	equal(t, "state", s.State(), 4)
 }
 
 func TestStore_Decide_forgets_keys_after_the_window(t *testing.T) {
 	t.Parallel()
 	const window = awa.KeyWindow
-	s := founded(t)
+	s := newInitialized(t)
 	update := func(key string) string { return "UPDATE " + key + ` {"id":1,"name":"n1","host":"h","port":1}` }
-	decide(t, s, `CREATE - {"name":"n1","host":"h","port":1}`, update("first"), update("second"))
+	mustDecide(t, s, `CREATE - {"name":"n1","host":"h","port":1}`, update("first"), update("second"))
 	changes := make([]awa.Change, window-1)
 	for i := range changes {
 		changes[i] = awa.Change{ID: s.State() + 1 + uint64(i), Action: awa.Update,
 			Data: `{"id":1,"name":"n1","host":"h","port":"1"}`}
 	}
-	ok(t, s.SetPlace(0, 0, awa.VoterSet{}))
-	ok(t, s.Apply(changes))
-	ok(t, s.SetPlace(3, 3, awa.VoterSet{}))
+	noError(t, s.SetPlace(0, 0, awa.VoterSet{}))
+	noError(t, s.Apply(changes))
+	noError(t, s.SetPlace(3, 3, awa.VoterSet{}))
 	repeated := func(key string) uint64 {
 		t.Helper()
-		return decide(t, s, update(key))[0].Change.ID
+		return mustDecide(t, s, update(key))[0].Change.ID
 	}
 	equal(t, "remembered at the last moment", repeated("second"), 3)
-	ok(t, s.Close())
+	noError(t, s.Close())
 	s, err := Open(s.path)
-	ok(t, err)
+	noError(t, err)
 	equal(t, "remembered after a restart", repeated("second"), 3)
 	equal(t, "forgotten", repeated("first"), window+3)
 	equal(t, "remembered again", repeated("first"), window+3)
 	equal(t, "forgotten", repeated("second"), window+4)
-	ok(t, s.Close())
+	noError(t, s.Close())
 }
 
 func TestStore_Apply(t *testing.T) {
-	from := founded(t)
-	decide(t, from, createNode(1), createNode(2), `UPDATE - {"id":1,"name":"a","host":"h","port":1}`, `DELETE d {"id":2}`)
+	from := newInitialized(t)
+	mustDecide(t, from, createNode(1), createNode(2), `UPDATE - {"id":1,"name":"a","host":"h","port":1}`,
+		`DELETE d {"id":2}`)
 	all := changesOf(t, from)
 
 	t.Run("one after the other", func(t *testing.T) {
-		s := founded(t)
+		s := newInitialized(t)
 		for i, c := range all {
-			ok(t, s.Apply([]awa.Change{c}))
+			noError(t, s.Apply([]awa.Change{c}))
 			equal(t, "state", s.State(), c.ID)
 			equal(t, "applied", s.Meta().Index, 0)
 			equal(t, "highest place", s.high, place{3, uint64(i + 1)})
 		}
 		equal(t, "nodes", s.Nodes(), from.Nodes())
-		ok(t, s.SetPlace(4, 3, awa.VoterSet{}))
-		equal(t, "a key that came with a change", decide(t, s, `DELETE d {"id":2}`)[0].Change.ID, 4)
+		noError(t, s.SetPlace(4, 3, awa.VoterSet{}))
+		equal(t, "a key that came with a change", mustDecide(t, s, `DELETE d {"id":2}`)[0].Change.ID, 4)
 	})
 	t.Run("all in one transaction, some twice", func(t *testing.T) {
-		s := founded(t)
-		ok(t, s.Apply(all[:2]))
-		n := transactions(t, s, func() { ok(t, s.Apply(append(all[:3:3], all[1:]...))) })
+		s := newInitialized(t)
+		noError(t, s.Apply(all[:2]))
+		n := countTransactions(t, s, func() { noError(t, s.Apply(append(all[:3:3], all[1:]...))) })
 		equal(t, "transactions", n, 1)
-		equal(t, "transactions of a repetition", transactions(t, s, func() { ok(t, s.Apply(all)) }), 0)
+		equal(t, "transactions of a repetition", countTransactions(t, s, func() { noError(t, s.Apply(all)) }), 0)
 		equal(t, "nodes", reopen(t, s).Nodes(), from.Nodes())
 	})
 	t.Run("refused, and nothing applied", func(t *testing.T) {
@@ -210,18 +211,18 @@ func TestStore_Apply(t *testing.T) {
 			"no action":                 {bad(3, "", `{"id":1}`), awa.ErrBadInput},
 		} {
 			t.Run(name, func(t *testing.T) {
-				s := founded(t)
-				ok(t, s.Apply(all[:2]))
-				n := transactions(t, s, func() { refuses(t, s.Apply(c.changes), c.code) })
+				s := newInitialized(t)
+				noError(t, s.Apply(all[:2]))
+				n := countTransactions(t, s, func() { wantError(t, s.Apply(c.changes), c.code) })
 				equal(t, "transactions", n, 0)
 				equal(t, "state", s.State(), 2)
-				ok(t, s.Apply(all))
+				noError(t, s.Apply(all))
 			})
 		}
 	})
 }
 
-// randomEdit makes an edit that may well be refused.
+// randomEdit returns a random edit, which is often invalid.
 func randomEdit(r *rand.Rand) awa.Edit {
 	fields := map[string]any{"name": fmt.Sprintf("n%d", r.IntN(12)), "host": "h", "port": r.IntN(3) + 1}
 	e := awa.Edit{Action: awa.Create}
@@ -249,21 +250,20 @@ func randomEdit(r *rand.Rand) awa.Edit {
 	return e
 }
 
-// repetition is an edit with the key of another one.
+// repetition is an edit that reuses the idempotency key of an earlier edit.
 type repetition struct {
 	action    awa.Action
 	data      string
 	ifChanged uint64
 	id        uint64
 	same      bool
-	// unseen: in a change without a fingerprint the difference can't be seen.
-	unseen bool
+	// undetectable is set if only the change's fingerprint shows the difference.
+	undetectable bool
 }
 
-// An edit under a used key is answered as the first one when it is the same
-// edit, however it was written and whenever it came, and otherwise refused: on the
-// agent that decided it, after a restart, and on one that has the
-// change from a program that keeps no fingerprints.
+// An edit with a used key gets the first edit's outcome if it is the same edit, regardless of formatting, author
+// and time. Otherwise it is refused. This is checked on the agent that decided the edit, after a restart, and on
+// an agent that got the change without its fingerprint.
 func TestStore_Decide_keyUsedAgain(t *testing.T) {
 	const label = `"labels":{"rack":"7","row":"b"}`
 	create := `{"name":"x","host":"h","port":1,` + label +
@@ -288,10 +288,10 @@ func TestStore_Decide_keyUsedAgain(t *testing.T) {
 			"another maintenance":  {data: with("T18", "T19")},
 			"another reason":       {data: with("disk", "fan")},
 			"one label less":       {data: with(`,"row":"b"`, "")},
-			"no label":             {data: with(label+",", ""), unseen: true},
+			"no label":             {data: with(label+",", ""), undetectable: true},
 			"an update":            {action: awa.Update, data: `{"id":2,"name":"x","host":"h","port":1}`},
 			"a removal":            {action: awa.Delete, data: `{"id":1}`},
-			"a wish for its id":    {data: create, id: 2, unseen: true},
+			"a requested id":       {data: create, id: 2, undetectable: true},
 		}},
 		"update": {action: awa.Update, data: update, again: map[string]repetition{
 			"the same":           {data: update, same: true},
@@ -300,8 +300,8 @@ func TestStore_Decide_keyUsedAgain(t *testing.T) {
 				same: true},
 			"another node":      {data: `{"id":2,"name":"n1","host":"h","port":"7",` + label + `,"rack":null}`},
 			"another host":      {data: `{"id":1,"name":"n1","host":"g","port":"7",` + label + `,"rack":null}`},
-			"only one field":    {data: `{"id":1,"name":"n1","host":"h","port":"7"}`, unseen: true},
-			"if it was changed": {data: update, ifChanged: 1, unseen: true},
+			"only one field":    {data: `{"id":1,"name":"n1","host":"h","port":"7"}`, undetectable: true},
+			"if it was changed": {data: update, ifChanged: 1, undetectable: true},
 			"a removal":         {action: awa.Delete, data: `{"id":1}`},
 		}},
 		"delete": {awa.Delete, `{"id":1}`, map[string]repetition{
@@ -311,13 +311,13 @@ func TestStore_Decide_keyUsedAgain(t *testing.T) {
 		}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			s := founded(t)
-			decide(t, s, createNode(1))
+			s := newInitialized(t)
+			mustDecide(t, s, createNode(1))
 			first := stamped(t, awa.Edit{Action: test.action, Data: json.RawMessage(test.data), Key: "k"}, "10.0.0.1")
 			out := outcomesOf(t, s, []awa.Entry{{Index: s.Meta().Index + 1, Term: 3, Edit: first}})
-			ok(t, out[0].Err)
+			noError(t, out[0].Err)
 			all := changesOf(t, s)
-			check := func(s *Store, where string, blind bool) {
+			check := func(s *Store, where string, noFingerprint bool) {
 				t.Helper()
 				for name, again := range test.again {
 					e := awa.Edit{Action: test.action, Data: json.RawMessage(again.data), Key: "k", ID: again.id,
@@ -327,37 +327,37 @@ func TestStore_Decide_keyUsedAgain(t *testing.T) {
 					}
 					e = stamped(t, e, "10.0.0.2")
 					got := outcomesOf(t, s, []awa.Entry{{Index: s.Meta().Index + 1, Term: 3, Edit: e}})
-					if again.same || blind && again.unseen {
-						ok(t, got[0].Err)
+					if again.same || (noFingerprint && again.undetectable) {
+						noError(t, got[0].Err)
 						equal(t, where+": "+name, got[0].Change.ID, out[0].Change.ID)
 						continue
 					}
 					if s.State() != out[0].Change.ID {
 						t.Fatalf("%s: %s: it was made", where, name)
 					}
-					refuses(t, got[0].Err, awa.ErrKeyReused, "Idempotency-Key k", "change 2")
+					wantError(t, got[0].Err, awa.ErrKeyReused, "Idempotency-Key k", "change 2")
 				}
 			}
 			check(s, "where it was decided", false)
 			s = reopen(t, s)
 			check(s, "after a restart", false)
-			told := founded(t)
+			restored := newInitialized(t)
 			for i := range all {
-				all[i].Asked = "" // as /sync hands it on
+				all[i].Asked = "" // /sync omits the fingerprint
 			}
-			ok(t, told.Restore(all, 2, 3))
-			check(told, "where it came with a snapshot", true)
-			check(reopen(t, told), "the same, after a restart", true)
+			noError(t, restored.Restore(all, 2, 3))
+			check(restored, "where it came with a snapshot", true)
+			check(reopen(t, restored), "the same, after a restart", true)
 		})
 	}
 }
 
-// stamped returns an edit that says who made it, as the HTTP interface submits it.
+// stamped adds the author and time to an edit, as the HTTP API does.
 func stamped(t *testing.T, e awa.Edit, by string) awa.Edit {
 	t.Helper()
 	p, err := e.Parse()
-	ok(t, err)
+	noError(t, err)
 	p, err = p.Stamped(by, time.Unix(1, 0))
-	ok(t, err)
+	noError(t, err)
 	return p.Edit()
 }

@@ -13,7 +13,7 @@ import (
 	"are-we-alive/pkg/awa"
 )
 
-// eventsAt are events a second apart.
+// eventsAt returns n events, one second apart.
 func eventsAt(began time.Time, n int) []awa.Event {
 	all := make([]awa.Event, n)
 	for i := range all {
@@ -24,13 +24,14 @@ func eventsAt(began time.Time, n int) []awa.Event {
 	return all
 }
 
-// readAll reads all events that a query wants, page by page.
+// readAll returns all events that match q, page by page.
 func readAll(t *testing.T, st *Store, q awa.EventQuery) (all []awa.Event) {
 	t.Helper()
 	for {
 		set, err := st.Events(q)
-		ok(t, err)
-		if set.Agent = "n1"; set.Check(q) != nil {
+		noError(t, err)
+		set.Agent = "n1"
+		if set.Check(q) != nil {
 			t.Fatalf("%+v: %v", q, set.Check(q))
 		}
 		all = append(all, set.Events...)
@@ -42,17 +43,18 @@ func readAll(t *testing.T, st *Store, q awa.EventQuery) (all []awa.Event) {
 }
 
 func TestStore_Events(t *testing.T) {
-	st := founded(t)
+	st := newInitialized(t)
 	if all := readAll(t, st, awa.EventQuery{}); len(all) != 0 {
 		t.Errorf("a new file has %d events", len(all))
 	}
 	began := time.Date(2026, 11, 25, 12, 0, 0, 0, time.UTC)
 	want := eventsAt(began, 100)
-	ok(t, st.AppendEvents(want, 1000, began.Add(-time.Hour)))
+	noError(t, st.AppendEvents(want, 1000, began.Add(-time.Hour)))
 	st = reopen(t, st)
 	all := readAll(t, st, awa.EventQuery{})
 	for i := range want {
-		if want[i].ID = uint64(i + 1); len(all) != len(want) || fmt.Sprint(all[i]) != fmt.Sprint(want[i]) {
+		want[i].ID = uint64(i + 1)
+		if len(all) != len(want) || fmt.Sprint(all[i]) != fmt.Sprint(want[i]) {
 			t.Fatalf("%d events, of which number %d is %+v", len(all), i, all[min(i, len(all)-1)])
 		}
 	}
@@ -73,56 +75,56 @@ func TestStore_Events(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			all := readAll(t, st, c.q)
-			if len(all) != c.n || len(all) > 0 && all[0].ID != c.from {
+			if len(all) != c.n || (len(all) > 0 && all[0].ID != c.from) {
 				t.Errorf("%d events: %+v", len(all), all)
 			}
 		})
 	}
 }
 
-// The file holds so many events and no more, and stays as large as it was when it was full.
+// Once the event limit is reached, neither the number of events nor the file size grows.
 func TestStore_AppendEvents_bounded(t *testing.T) {
-	st := open(t, filepath.Join(t.TempDir(), "awa.db"))
-	const most, batch = 10_000, 500
+	st := mustOpen(t, filepath.Join(t.TempDir(), "awa.db"))
+	const limit, batch = 10_000, 500
 	began := time.Date(2026, 11, 25, 12, 0, 0, 0, time.UTC)
 	size := func() int64 {
 		info, err := os.Stat(st.path)
-		ok(t, err)
+		noError(t, err)
 		return info.Size()
 	}
 	full := int64(0)
 	for i := range 32 {
-		ok(t, st.AppendEvents(eventsAt(began.Add(time.Duration(i*batch)*time.Second), batch), most, began))
-		if i == 23 { // it holds most of them, and has dropped some
+		noError(t, st.AppendEvents(eventsAt(began.Add(time.Duration(i*batch)*time.Second), batch), limit, began))
+		if i == 23 { // the limit is reached, and some events were dropped
 			full = size()
 		}
 	}
-	held := func() uint64 {
+	countEvents := func() uint64 {
 		t.Helper()
 		set, err := st.Events(awa.EventQuery{Limit: 1})
-		ok(t, err)
+		noError(t, err)
 		return set.Newest + 1 - set.Events[0].ID
 	}
-	equal(t, "events", held(), most)
+	equal(t, "events", countEvents(), limit)
 	set, err := st.Events(awa.EventQuery{})
-	ok(t, err)
+	noError(t, err)
 	equal(t, "events of one call", len(set.Events), readEvents)
 	set, err = st.Events(awa.EventQuery{Since: began.Add(24 * time.Hour)})
-	ok(t, err)
+	noError(t, err)
 	equal(t, "old events that one call passes", set.Through, set.Newest)
-	if size() > full || full > 640*most {
-		t.Errorf("with %d events the file has %d kB, and later %d", most, full>>10, size()>>10)
+	if size() > full || full > 640*limit {
+		t.Errorf("with %d events the file has %d kB, and later %d", limit, full>>10, size()>>10)
 	}
 	late := began.Add(365 * 24 * time.Hour)
-	ok(t, st.AppendEvents(eventsAt(late, 1), most, late.Add(-time.Hour)))
-	equal(t, "events a year later", held(), 1)
+	noError(t, st.AppendEvents(eventsAt(late, 1), limit, late.Add(-time.Hour)))
+	equal(t, "events a year later", countEvents(), 1)
 }
 
-// Events go when there are too many, and when they are too old.
+// The oldest events are dropped if there are too many, or if they are too old.
 func TestStore_AppendEvents_oldest(t *testing.T) {
 	began := time.Date(2026, 11, 25, 12, 0, 0, 0, time.UTC)
 	for name, test := range map[string]struct {
-		most   int
+		limit  int
 		oldest time.Time
 		first  uint64
 	}{
@@ -132,9 +134,10 @@ func TestStore_AppendEvents_oldest(t *testing.T) {
 		"all too old":       {20, began.Add(time.Hour), 0},
 	} {
 		t.Run(name, func(t *testing.T) {
-			st := founded(t)
-			ok(t, st.AppendEvents(eventsAt(began, 20), test.most, test.oldest))
-			all, first := readAll(t, st, awa.EventQuery{}), uint64(0)
+			st := newInitialized(t)
+			noError(t, st.AppendEvents(eventsAt(began, 20), test.limit, test.oldest))
+			all := readAll(t, st, awa.EventQuery{})
+			first := uint64(0)
 			if len(all) > 0 {
 				first = all[0].ID
 			}
@@ -144,20 +147,21 @@ func TestStore_AppendEvents_oldest(t *testing.T) {
 }
 
 func TestStore_WatchedAndNotified(t *testing.T) {
-	s, at := founded(t), time.Date(2026, 11, 25, 12, 0, 0, 123e6, time.UTC)
+	s := newInitialized(t)
+	at := time.Date(2026, 11, 25, 12, 0, 0, 123e6, time.UTC)
 	equal(t, "in a new file", fmt.Sprint(s.Watched())+fmt.Sprint(s.Notified("")), fmt.Sprint(time.Time{})+" <nil>[] <nil>")
-	ok(t, errors.Join(s.KeepWatched(at), s.KeepNotified("", []byte{1}), s.KeepNotified("", []byte{2})))
+	noError(t, errors.Join(s.KeepWatched(at), s.KeepNotified("", []byte{1}), s.KeepNotified("", []byte{2})))
 	s = reopen(t, s)
 	equal(t, "watched", fmt.Sprint(s.Watched()), fmt.Sprint(at, nil))
 	equal(t, "notified", fmt.Sprint(s.Notified("")), "[2] <nil>")
 }
 
 func TestStore_Sightings(t *testing.T) {
-	s := founded(t)
-	read := func(want ...awa.Sighting) {
+	s := newInitialized(t)
+	checkSightings := func(want ...awa.Sighting) {
 		t.Helper()
 		got, err := s.Sightings()
-		ok(t, err)
+		noError(t, err)
 		equal(t, "sightings", got, want)
 	}
 	since := time.Date(2026, 11, 23, 18, 0, 0, 123456789, time.UTC)
@@ -165,20 +169,20 @@ func TestStore_Sightings(t *testing.T) {
 	two := awa.Sighting{ID: 2, Verdict: awa.Unreachable, Since: since.Add(time.Hour)}
 	late := awa.Sighting{ID: 300, UID: "u300", Verdict: awa.Offline, Since: since}
 
-	read()
-	ok(t, s.Remember([]awa.Sighting{late, two, one}, nil))
-	read(one, two, late)
+	checkSightings()
+	noError(t, s.Remember([]awa.Sighting{late, two, one}, nil))
+	checkSightings(one, two, late)
 	two.Verdict = awa.Mismatch
-	ok(t, s.Remember([]awa.Sighting{two}, []uint64{1}))
-	read(two, late)
-	ok(t, s.Remember([]awa.Sighting{one}, []uint64{4711, 300}))
-	read(one, two)
-	ok(t, s.Remember(nil, nil))
+	noError(t, s.Remember([]awa.Sighting{two}, []uint64{1}))
+	checkSightings(two, late)
+	noError(t, s.Remember([]awa.Sighting{one}, []uint64{4711, 300}))
+	checkSightings(one, two)
+	noError(t, s.Remember(nil, nil))
 	s = reopen(t, s)
-	read(one, two)
+	checkSightings(one, two)
 
-	// What another version wrote there is ignored; an agent starts all the same.
-	ok(t, s.update(func(tx *bolt.Tx) error {
+	// Unreadable entries, for example from another version, are skipped so that the agent can start.
+	noError(t, s.update(func(tx *bolt.Tx) error {
 		for id, text := range map[uint64]string{3: "{", 4: `{"verdict":7}`, 5: `{"since":"2026-11-23T18:00:00Z"}`} {
 			if err := bucketOf(tx, bucketSightings).Put(idKey(id), []byte(text)); err != nil {
 				return err
@@ -187,27 +191,29 @@ func TestStore_Sightings(t *testing.T) {
 		return nil
 	}))
 	s = reopen(t, s)
-	read(one, two)
+	checkSightings(one, two)
 }
 
 func TestStore_addresses(t *testing.T) {
-	s := founded(t)
-	kept := func(want map[string]string) {
+	s := newInitialized(t)
+	checkStored := func(want map[string]string) {
 		t.Helper()
 		for range 2 {
 			got, err := s.Addresses()
-			ok(t, err)
+			noError(t, err)
 			equal(t, "addresses", got, want)
 			s = reopen(t, s)
 		}
 	}
-	kept(map[string]string{})
-	ok(t, s.KeepAddresses(map[string]string{}))
-	kept(map[string]string{})
-	ok(t, s.KeepAddresses(map[string]string{"web1": "10.0.0.1", "web2": "fe80::1%eth0"}))
-	kept(map[string]string{"web1": "10.0.0.1", "web2": "fe80::1%eth0"})
-	ok(t, s.KeepAddresses(map[string]string{"web2": "10.0.0.2"}))
-	kept(map[string]string{"web2": "10.0.0.2"})
-	ok(t, s.db.Update(func(tx *bolt.Tx) error { return bucketOf(tx, bucketAddresses).Put([]byte("web3"), []byte("10.0.0.")) }))
-	kept(map[string]string{"web2": "10.0.0.2"})
+	checkStored(map[string]string{})
+	noError(t, s.KeepAddresses(map[string]string{}))
+	checkStored(map[string]string{})
+	noError(t, s.KeepAddresses(map[string]string{"web1": "10.0.0.1", "web2": "fe80::1%eth0"}))
+	checkStored(map[string]string{"web1": "10.0.0.1", "web2": "fe80::1%eth0"})
+	noError(t, s.KeepAddresses(map[string]string{"web2": "10.0.0.2"}))
+	checkStored(map[string]string{"web2": "10.0.0.2"})
+	noError(t, s.db.Update(func(tx *bolt.Tx) error {
+		return bucketOf(tx, bucketAddresses).Put([]byte("web3"), []byte("10.0.0."))
+	}))
+	checkStored(map[string]string{"web2": "10.0.0.2"})
 }

@@ -17,7 +17,7 @@ import (
 	bolt "go.etcd.io/bbolt"
 )
 
-// childEnv tells a test binary that was started by a test what to do.
+// childEnv names the job of a test binary that a test has started as a child process.
 const childEnv = "AWA_STORE_TEST_CHILD"
 
 func TestMain(m *testing.M) {
@@ -36,9 +36,10 @@ func TestMain(m *testing.M) {
 
 var testHistory = awa.History{Epoch: 1, ID: "5f3a0c21b7e94d10"}
 
-var ok = testaid.NoError
+var noError = testaid.NoError
 
-func refuses(t testing.TB, err error, code awa.Code, words ...string) {
+// wantError checks that err has the code, and that its text contains all the words.
+func wantError(t testing.TB, err error, code awa.Code, words ...string) {
 	t.Helper()
 	if !errors.Is(err, code) {
 		t.Fatalf("got error %v, want one with code %s", err, code)
@@ -57,38 +58,38 @@ func equal[T any](t testing.TB, what string, got, want T) {
 	}
 }
 
-// open opens a store that is checked and closed at the end of the test.
-func open(t testing.TB, path string) *Store {
+// mustOpen opens a store. When the test ends, the store is checked and closed.
+func mustOpen(t testing.TB, path string) *Store {
 	t.Helper()
 	s, err := Open(path)
-	ok(t, err)
+	noError(t, err)
 	t.Cleanup(func() {
 		if !s.closed {
-			sound(t, s)
+			checkConsistent(t, s)
 		}
-		ok(t, s.Close())
+		noError(t, s.Close())
 	})
 	return s
 }
 
-// founded opens a new store that holds the empty list of a cluster.
-func founded(t testing.TB) *Store {
+// newInitialized returns a new store with the empty list of cluster c1.
+func newInitialized(t testing.TB) *Store {
 	t.Helper()
-	s := open(t, filepath.Join(t.TempDir(), "awa.db"))
-	ok(t, s.Init(awa.ChangeSet{Cluster: "c1", History: testHistory}))
+	s := mustOpen(t, filepath.Join(t.TempDir(), "awa.db"))
+	noError(t, s.Init(awa.ChangeSet{Cluster: "c1", History: testHistory}))
 	return s
 }
 
 // reopen closes a store and opens its file again.
 func reopen(t testing.TB, s *Store) *Store {
 	t.Helper()
-	sound(t, s)
-	ok(t, s.Close())
-	return open(t, s.path)
+	checkConsistent(t, s)
+	noError(t, s.Close())
+	return mustOpen(t, s.path)
 }
 
-// rewrite changes a file that is closed, as another program would.
-func rewrite(path string, f func(*bolt.Tx) error) error {
+// editFile modifies a closed file directly, as another program would.
+func editFile(path string, f func(*bolt.Tx) error) error {
 	db, err := bolt.Open(path, 0o600, nil)
 	if err != nil {
 		return err
@@ -100,68 +101,68 @@ func rewrite(path string, f func(*bolt.Tx) error) error {
 func changesOf(t testing.TB, s *Store) []awa.Change {
 	t.Helper()
 	all, err := s.Changes(0, 0) // no limit
-	ok(t, err)
+	noError(t, err)
 	return all
 }
 
-// outcomesOf decides entries, which may be refused.
+// outcomesOf decides entries and returns their outcomes, including refusals.
 func outcomesOf(t testing.TB, s *Store, entries []awa.Entry) []awa.Outcome {
 	t.Helper()
 	all, failed := s.Decide(entries)
-	ok(t, failed)
+	noError(t, failed)
 	return all
 }
 
-// makePlain makes a file one of formatPlain, as the program before wrote it.
+// makePlain converts a file to formatPlain, as the first release wrote it.
 func makePlain(t testing.TB, path string) {
 	t.Helper()
-	ok(t, rewrite(path, func(tx *bolt.Tx) error {
+	noError(t, editFile(path, func(tx *bolt.Tx) error {
 		for _, name := range []string{bucketChanges, bucketLog, bucketStable} {
 			values := map[string][]byte{}
-			ok(t, bucketOf(tx, name).ForEach(func(key, value []byte) error {
+			noError(t, bucketOf(tx, name).ForEach(func(key, value []byte) error {
 				values[string(key)] = append([]byte{}, value...)
 				return nil
 			}))
 			for key, value := range values {
 				if name == bucketChanges {
 					c, _, err := decodeChange(idOf([]byte(key)), value)
-					ok(t, err)
+					noError(t, err)
 					value, err = json.Marshal(changeValue{Action: c.Action, Data: c.Data, Index: c.Index, Term: c.Term, Key: c.Key,
 						Asked: c.Asked})
-					ok(t, err)
+					noError(t, err)
 				} else {
 					value = value[sumSize:]
 				}
-				ok(t, bucketOf(tx, name).Put([]byte(key), value))
+				noError(t, bucketOf(tx, name).Put([]byte(key), value))
 			}
 		}
 		meta := bucketOf(tx, bucketMeta)
-		ok(t, meta.Delete([]byte(keySum)))
+		noError(t, meta.Delete([]byte(keySum)))
 		return meta.Put([]byte(keyFormat), []byte(formatPlain))
 	}))
 }
 
-// sound checks what must hold of an open store at any time: bbolt finds no
-// fault, and the disk, the memory and a replay of the changes say the same.
-func sound(t testing.TB, s *Store) {
+// checkConsistent checks the invariants of an open store: bbolt finds no fault, and the disk, the memory and a
+// replay of the changes all agree.
+func checkConsistent(t testing.TB, s *Store) {
 	t.Helper()
-	ok(t, s.db.View(func(tx *bolt.Tx) error {
+	noError(t, s.db.View(func(tx *bolt.Tx) error {
 		for err := range tx.Check() {
 			t.Errorf("bbolt: %v", err)
 		}
-		held := &Store{}
-		if err := held.load(tx); err != nil {
+		onDisk := &Store{}
+		if err := onDisk.load(tx); err != nil {
 			return err
 		}
-		equal(t, "nodes on disk", inJSON(t, held.list.Nodes()), inJSON(t, s.Nodes()))
-		equal(t, "state on disk", held.list.State(), s.State())
-		equal(t, "digest on disk", held.digest, s.Position().Digest)
+		equal(t, "nodes on disk", toJSON(t, onDisk.list.Nodes()), toJSON(t, s.Nodes()))
+		equal(t, "state on disk", onDisk.list.State(), s.State())
+		equal(t, "digest on disk", onDisk.digest, s.Position().Digest)
 		m := s.Meta()
-		if held.meta.Index > m.Index {
-			t.Errorf("the disk is at log index %d, the memory at %d", held.meta.Index, m.Index)
+		if onDisk.meta.Index > m.Index {
+			t.Errorf("the disk is at log index %d, the memory at %d", onDisk.meta.Index, m.Index)
 		}
-		held.meta.Index, held.meta.Term = m.Index, m.Term // entries that changed nothing
-		equal(t, "meta on disk", inJSON(t, held.meta), inJSON(t, m))
+		onDisk.meta.Index, onDisk.meta.Term = m.Index, m.Term // entries that changed nothing
+		equal(t, "meta on disk", toJSON(t, onDisk.meta), toJSON(t, m))
 		return nil
 	}))
 	changes := changesOf(t, s)
@@ -169,21 +170,21 @@ func sound(t testing.TB, s *Store) {
 	list := awa.NewList()
 	replay := list.Draft()
 	for _, c := range changes {
-		ok(t, replay.Apply(c))
+		noError(t, replay.Apply(c))
 	}
 	replay.Commit()
-	equal(t, "nodes of a replay", inJSON(t, list.Nodes()), inJSON(t, s.Nodes()))
+	equal(t, "nodes of a replay", toJSON(t, list.Nodes()), toJSON(t, s.Nodes()))
 }
 
-func inJSON(t testing.TB, v any) string {
+func toJSON(t testing.TB, v any) string {
 	t.Helper()
 	b, err := json.Marshal(v)
-	ok(t, err)
+	noError(t, err)
 	return string(b)
 }
 
-// edits returns entries that follow the store's applied index. An edit is
-// written "CREATE key {…}", the key "-" for none.
+// edits returns entries that follow the store's applied index. Each edit has the form "ACTION key data", with "-"
+// for no key.
 func edits(s *Store, all ...string) []awa.Entry {
 	entries := make([]awa.Entry, len(all))
 	for i, text := range all {
@@ -197,8 +198,8 @@ func edits(s *Store, all ...string) []awa.Entry {
 	return entries
 }
 
-// decide decides edits, none of which may be refused.
-func decide(t testing.TB, s *Store, all ...string) []awa.Outcome {
+// mustDecide decides edits, and fails the test if one is refused.
+func mustDecide(t testing.TB, s *Store, all ...string) []awa.Outcome {
 	t.Helper()
 	outcomes := outcomesOf(t, s, edits(s, all...))
 	for i, o := range outcomes {
@@ -209,16 +210,16 @@ func decide(t testing.TB, s *Store, all ...string) []awa.Outcome {
 	return outcomes
 }
 
-// createNode is an edit that creates node n<i>.
+// createNode returns an edit that creates node n<i>.
 func createNode(i int) string {
 	return fmt.Sprintf(`CREATE k%d {"name":"n%d","host":"10.0.0.1","port":%d}`, i, i, i%60000+1)
 }
 
-// transactions counts the write transactions that f makes.
-func transactions(t testing.TB, s *Store, f func()) int {
+// countTransactions returns the number of write transactions that f commits.
+func countTransactions(t testing.TB, s *Store, f func()) int {
 	t.Helper()
 	newest := func() (id int) {
-		ok(t, s.db.View(func(tx *bolt.Tx) error {
+		noError(t, s.db.View(func(tx *bolt.Tx) error {
 			id = tx.ID()
 			return nil
 		}))

@@ -15,54 +15,54 @@ import (
 
 func TestOpen_makes_a_file(t *testing.T) {
 	folder := t.TempDir()
-	s := open(t, folder+"/awa.db")
+	s := mustOpen(t, folder+"/awa.db")
 	info, err := os.Stat(s.path)
-	ok(t, err)
+	noError(t, err)
 	equal(t, "mode", info.Mode(), 0o600)
 	left, err := os.ReadDir(folder)
-	ok(t, err)
+	noError(t, err)
 	equal(t, "number of files", len(left), 1)
 	uid := s.Meta().UID
 	equal(t, "uid after a restart", reopen(t, s).Meta().UID, uid)
 }
 
 func TestOpen_upgrades_formatSummed(t *testing.T) {
-	s := founded(t)
-	decide(t, s, createNode(1), createNode(2))
+	s := newInitialized(t)
+	mustDecide(t, s, createNode(1), createNode(2))
 	nodes, meta := s.Nodes(), s.Meta()
-	ok(t, s.Close())
-	ok(t, rewrite(s.path, func(tx *bolt.Tx) error {
-		ok(t, bucketOf(tx, bucketMeta).Put([]byte(keyFormat), []byte(formatSummed)))
+	noError(t, s.Close())
+	noError(t, editFile(s.path, func(tx *bolt.Tx) error {
+		noError(t, bucketOf(tx, bucketMeta).Put([]byte(keyFormat), []byte(formatSummed)))
 		return bucketOf(tx, bucketMeta).Put([]byte(keySum), []byte(metaSum(tx)))
 	}))
 	before := contents(t, s.path)
 	read, err := ReadNodes(s.path)
-	ok(t, err)
+	noError(t, err)
 	equal(t, "nodes that were only read", read, nodes)
 	equal(t, "contents after reading", contents(t, s.path), before)
 
-	s = open(t, s.path)
+	s = mustOpen(t, s.path)
 	equal(t, "nodes", s.Nodes(), nodes)
 	equal(t, "meta", s.Meta(), meta)
-	ok(t, s.db.View(func(tx *bolt.Tx) error {
+	noError(t, s.db.View(func(tx *bolt.Tx) error {
 		equal(t, "version", metaValue(tx, keyFormat), format)
 		return nil
 	}))
 }
 
-// TestReadNodes reads the list of an agent that was stopped, and leaves that of one that runs alone.
+// ReadNodes reads a stopped agent's list without modifying the file, and refuses a file that is in use.
 func TestReadNodes(t *testing.T) {
-	s := founded(t)
-	decide(t, s, createNode(1), createNode(2))
+	s := newInitialized(t)
+	mustDecide(t, s, createNode(1), createNode(2))
 	want := s.Nodes()
 	_, err := ReadNodes(s.path)
-	refuses(t, err, awa.ErrInUse)
+	wantError(t, err, awa.ErrInUse)
 	_, err = Open(s.path)
-	refuses(t, err, awa.ErrInUse, s.path, "another process")
-	ok(t, s.Close())
+	wantError(t, err, awa.ErrInUse, s.path, "another process")
+	noError(t, s.Close())
 	before := contents(t, s.path)
 	nodes, err := ReadNodes(s.path)
-	ok(t, err)
+	noError(t, err)
 	equal(t, "nodes", nodes, want)
 	equal(t, "contents", contents(t, s.path), before)
 	if _, err := ReadNodes(s.path + ".none"); !errors.Is(err, fs.ErrNotExist) {
@@ -72,7 +72,7 @@ func TestReadNodes(t *testing.T) {
 
 func TestOpen_refuses(t *testing.T) {
 	inBolt := func(f func(tx *bolt.Tx) error) func(path string) error {
-		return func(path string) error { return rewrite(path, f) }
+		return func(path string) error { return editFile(path, f) }
 	}
 	put := func(bucket string, key []byte, value string) func(path string) error {
 		return inBolt(func(tx *bolt.Tx) error { return bucketOf(tx, bucket).Put(key, []byte(value)) })
@@ -83,8 +83,8 @@ func TestOpen_refuses(t *testing.T) {
 	content := func(text string) func(path string) error {
 		return func(path string) error { return os.WriteFile(path, []byte(text), 0o600) }
 	}
-	// Each is done to a file with nodes 1 and 3, of changes 1, 4 and 3, in which
-	// no digest and no sum tells of it: see TestOpen_altered.
+	// Each case damages a file that has node 1 (from changes 1 and 4) and node 3 (from change 3). The file is in
+	// formatPlain, so no digest or checksum reveals the damage. TestOpen_altered covers those.
 	for name, c := range map[string]struct {
 		do    func(path string) error
 		words string
@@ -145,19 +145,20 @@ func TestOpen_refuses(t *testing.T) {
 		}), "pages don't fit"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			s := founded(t)
-			decide(t, s, createNode(1), createNode(2), createNode(3), `UPDATE - {"id":1,"name":"a","host":"h","port":"1"}`,
+			s := newInitialized(t)
+			mustDecide(t, s, createNode(1), createNode(2), createNode(3),
+				`UPDATE - {"id":1,"name":"a","host":"h","port":"1"}`,
 				`DELETE - {"id":2}`)
-			ok(t, s.Close())
+			noError(t, s.Close())
 			makePlain(t, s.path)
-			ok(t, c.do(s.path))
+			noError(t, c.do(s.path))
 			before := contents(t, s.path)
 			_, err := Open(s.path)
 			code := awa.ErrDamaged
 			if name == "a newer format" {
 				code = awa.ErrFormat
 			}
-			refuses(t, err, code, s.path, c.words)
+			wantError(t, err, code, s.path, c.words)
 			equal(t, "the file is unchanged", contents(t, s.path) == before, true)
 		})
 	}
@@ -166,9 +167,9 @@ func TestOpen_refuses(t *testing.T) {
 func TestOpen_says_why_it_can_not(t *testing.T) {
 	folder := t.TempDir()
 	link := folder + "/link"
-	ok(t, os.Symlink(folder+"/nowhere", link))
+	noError(t, os.Symlink(folder+"/nowhere", link))
 	file := folder + "/file"
-	ok(t, os.WriteFile(file, nil, 0o600))
+	noError(t, os.WriteFile(file, nil, 0o600))
 	for name, c := range map[string]struct {
 		path  string
 		cause error
@@ -187,26 +188,26 @@ func TestOpen_says_why_it_can_not(t *testing.T) {
 	}
 }
 
-// A file to which another version of this program wrote a node with its keys
-// in another order is as good.
+// Open accepts a node whose JSON keys are in a different order, as another version might write them.
 func TestOpen_takes_other_JSON_of_the_same_node(t *testing.T) {
-	s := founded(t)
-	decide(t, s, createNode(1))
-	ok(t, s.update(func(tx *bolt.Tx) error {
-		return bucketOf(tx, bucketNodes).Put(idKey(1), []byte(`{"changed":1, "port":"2","name":"n1","host":"10.0.0.1","id":1}`))
+	s := newInitialized(t)
+	mustDecide(t, s, createNode(1))
+	noError(t, s.update(func(tx *bolt.Tx) error {
+		const reordered = `{"changed":1, "port":"2","name":"n1","host":"10.0.0.1","id":1}`
+		return bucketOf(tx, bucketNodes).Put(idKey(1), []byte(reordered))
 	}))
-	ok(t, s.Close())
-	open(t, s.path)
+	noError(t, s.Close())
+	mustOpen(t, s.path)
 }
 
 func contents(t testing.TB, path string) string {
 	t.Helper()
 	info, err := os.Stat(path)
-	ok(t, err)
+	noError(t, err)
 	if !info.Mode().IsRegular() {
 		return info.Mode().String()
 	}
 	b, err := os.ReadFile(path)
-	ok(t, err)
+	noError(t, err)
 	return string(b)
 }
