@@ -26,7 +26,8 @@ func TestBackoff_Wait(t *testing.T) {
 		if len(pauses) < 5 {
 			t.Errorf("the pauses are not random: %v", pauses)
 		}
-		if b.Reset(); b.Next() > 5*time.Second/4 {
+		b.Reset()
+		if b.Next() > 5*time.Second/4 {
 			t.Error("the first pause is not the first one again")
 		}
 	})

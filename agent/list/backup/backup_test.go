@@ -18,7 +18,7 @@ import (
 	"are-we-alive/test/support/testaid"
 )
 
-// backupOf is the text of a backup without changes, with more keys in it.
+// backupOf returns the text of a backup without changes. more is inserted before its first key.
 func backupOf(more string) string {
 	return fmt.Sprintf(`{%s"format":1,"cluster":%q,"history":"1-abc71fa72cf3fd26","state":0,"changes":[]}`, more,
 		awa.NewUID())
@@ -47,7 +47,7 @@ func TestRead_hostile(t *testing.T) {
 			"should have 7 changes, but has 0): nothing was changed"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			ok(t, os.WriteFile(at("f"), []byte(test.text), 0o600))
+			noError(t, os.WriteFile(at("f"), []byte(test.text), 0o600))
 			if _, err := Read(at("f")); err == nil || err.Error() != at("f")+test.want {
 				t.Errorf("%v, want …%s", err, test.want)
 			}
@@ -59,7 +59,7 @@ func TestRead_hostile(t *testing.T) {
 			t.Errorf("%d bytes are left, %v", f.Len(), err)
 		}
 	})
-	ok(t, syscall.Mkfifo(at("pipe"), 0o600))
+	noError(t, syscall.Mkfifo(at("pipe"), 0o600))
 	t.Run("a pipe", func(t *testing.T) {
 		var kind *awa.FileError
 		if _, err := Read(at("pipe")); !errors.As(err, &kind) || kind.Kind == "" {
@@ -68,7 +68,7 @@ func TestRead_hostile(t *testing.T) {
 	})
 }
 
-// listOf is the list of a cluster after some changes.
+// listOf returns a list with n changes.
 func listOf(n int) awa.ChangeSet {
 	set := awa.ChangeSet{Cluster: "c1", History: testHistory, State: uint64(n)}
 	for i := range uint64(n) {
@@ -87,20 +87,20 @@ func TestCreate(t *testing.T) {
 	for _, n := range []int{0, 1, 3} {
 		t.Run(fmt.Sprint(n, " changes"), func(t *testing.T) {
 			path, set := filepath.Join(t.TempDir(), "f"), listOf(n)
-			ok(t, writeBackup(path, set))
+			noError(t, writeBackup(path, set))
 			got, err := Read(path)
-			ok(t, err)
+			noError(t, err)
 			equal(t, "backup", got, set)
 			info, err := os.Stat(path)
-			ok(t, err)
+			noError(t, err)
 			equal(t, "mode", info.Mode(), 0o600)
 			var file struct {
 				fileHead
 				Changes []fileChange `json:"changes"`
 			}
-			ok(t, json.Unmarshal([]byte(contents(t, path)), &file))
+			noError(t, json.Unmarshal([]byte(contents(t, path)), &file))
 			text, err := json.MarshalIndent(file, "", " ")
-			ok(t, err)
+			noError(t, err)
 			equal(t, "text", contents(t, path), string(text)+"\n")
 
 			before := contents(t, path)
@@ -112,7 +112,7 @@ func TestCreate(t *testing.T) {
 	}
 }
 
-// Without all of its changes a backup is not written, and no part of it stays.
+// If a change is missing, Create fails and leaves no partial file.
 func TestCreate_missing(t *testing.T) {
 	set, failed := listOf(3), errors.New("the disk fails")
 	for name, test := range map[string]struct {
@@ -135,51 +135,51 @@ func TestCreate_missing(t *testing.T) {
 				t.Errorf("%v, want %s", err, test.want)
 			}
 			files, err := os.ReadDir(dir)
-			ok(t, err)
+			noError(t, err)
 			equal(t, "files", len(files), 0)
 		})
 	}
 }
 
-// What is set aside has all that is given up, and is not taken for a backup.
+// SetAside saves all dropped changes, and Read does not mistake its file for a backup.
 func TestSetAside(t *testing.T) {
 	dir, set := t.TempDir(), listOf(104)
 	set.Changes = set.Changes[3:]
 	after := awa.Position{State: 3, Digest: listOf(3).Digest}
 	path, err := SetAside(dir, set, after, "its history ended", time.Date(2026, 11, 25, 12, 0, 0, 0, time.UTC))
-	ok(t, err)
+	noError(t, err)
 	equal(t, "path", path, filepath.Join(dir, "set-aside-20261125T120000.000Z.json"))
 	var file fileHead
-	ok(t, json.Unmarshal([]byte(contents(t, path)), &file))
+	noError(t, json.Unmarshal([]byte(contents(t, path)), &file))
 	equal(t, "position", *file.After, after)
 	_, err = Read(path)
-	refuses(t, err, awa.ErrBadInput, "it has changes that an agent saved")
+	wantError(t, err, awa.ErrBadInput, "it has changes that an agent saved")
 	saved, err := ReadSaved(path)
-	ok(t, err)
+	noError(t, err)
 	equal(t, "saved changes", saved.Changes, set.Changes)
 	equal(t, "what they follow", saved.After, 3)
 	equal(t, "why", saved.Why, "its history ended")
 }
 
-// A backup may name the digest of its list, which must be right then.
+// The digest in a backup is optional. If present, it must match the changes.
 func TestRead_digest(t *testing.T) {
 	path, text := filepath.Join(t.TempDir(), "f"), backupOf("")
 	read := func(digest string) (awa.ChangeSet, error) {
-		ok(t, os.WriteFile(path, []byte(fmt.Sprintf(`{"digest":%q,%s`, digest, text[1:])), 0o600))
+		noError(t, os.WriteFile(path, []byte(fmt.Sprintf(`{"digest":%q,%s`, digest, text[1:])), 0o600))
 		return Read(path)
 	}
 	set, err := read("")
-	ok(t, err)
+	noError(t, err)
 	equal(t, "digest", set.Digest, awa.FirstDigest(set.Cluster))
 	_, err = read(set.Digest.String())
-	ok(t, err)
+	noError(t, err)
 	_, err = read(awa.FirstDigest("another").String())
-	refuses(t, err, awa.ErrDamaged, "its digest is")
+	wantError(t, err, awa.ErrDamaged, "its digest is")
 }
 
 func TestDescribe(t *testing.T) {
-	dir := filepath.Join(t.TempDir(), "[data]") // which is a pattern too
-	ok(t, os.Mkdir(dir, 0o700))
+	dir := filepath.Join(t.TempDir(), "[data]") // the name is also a glob pattern
+	noError(t, os.Mkdir(dir, 0o700))
 	all := append(listOf(4).Changes, awa.Change{ID: 5, Action: awa.Delete, Data: `{"id":4}`})
 	equal(t, "without a file", len(SavedFiles(dir)), 0)
 	for after, want := range []string{
@@ -188,7 +188,7 @@ func TestDescribe(t *testing.T) {
 	} {
 		set := awa.ChangeSet{Cluster: "c1", History: testHistory, State: 5, Changes: all[after:]}
 		path, err := SetAside(dir, set, awa.Position{State: uint64(after)}, "a test", time.Unix(int64(after), 0))
-		ok(t, err)
+		noError(t, err)
 		files := SavedFiles(dir)
 		newest := files[len(files)-1]
 		equal(t, "time of the newest file", newest.At.Unix(), int64(after))
@@ -202,22 +202,22 @@ func TestStream_compressed(t *testing.T) {
 	set, path := listOf(3), filepath.Join(t.TempDir(), "list.gz")
 	var b bytes.Buffer
 	w := gzip.NewWriter(&b)
-	ok(t, Stream(w, set, func() ([]awa.Change, error) { return set.Changes, nil }))
-	ok(t, w.Close())
-	ok(t, os.WriteFile(path, b.Bytes(), 0o600))
+	noError(t, Stream(w, set, func() ([]awa.Change, error) { return set.Changes, nil }))
+	noError(t, w.Close())
+	noError(t, os.WriteFile(path, b.Bytes(), 0o600))
 	got, err := Read(path)
-	ok(t, err)
+	noError(t, err)
 	equal(t, "digest", got.Digest, set.Digest)
 	_, err = ReadSaved(path)
-	refuses(t, err, awa.ErrBadInput, "is a backup of a whole list")
+	wantError(t, err, awa.ErrBadInput, "is a backup of a whole list")
 }
 
 var (
 	testHistory = awa.History{Epoch: 1, ID: "0123456789abcdef"}
-	ok          = testaid.NoError
+	noError     = testaid.NoError
 )
 
-func refuses(t testing.TB, err error, code awa.Code, words ...string) {
+func wantError(t testing.TB, err error, code awa.Code, words ...string) {
 	t.Helper()
 	if !errors.Is(err, code) {
 		t.Fatalf("got error %v, want one with code %s", err, code)
@@ -239,6 +239,6 @@ func equal[T any](t testing.TB, what string, got, want T) {
 func contents(t testing.TB, path string) string {
 	t.Helper()
 	b, err := os.ReadFile(path)
-	ok(t, err)
+	noError(t, err)
 	return string(b)
 }
