@@ -12,149 +12,149 @@ import (
 	"are-we-alive/pkg/awa"
 )
 
-// stage is what everybody in these tests may hold: our cluster, another one,
-// and what a thief makes of a check key, of what strangers can see, or of
-// nothing.
-type stage struct {
+// fixture has the keys and CAs of these tests: those of our cluster, of another cluster, and of a stolen check
+// key.
+type fixture struct {
 	key, foreign Key
 	ours, theirs authorities // of the cluster keys
 	stolen       authorities // of our check key
-	names        []string    // that our agent A's certificate holds
+	names        []string    // the DNS names in agent A's certificate
 }
 
-func newStage(t testing.TB) stage {
-	s := stage{key: NewKey(), foreign: NewKey()}
-	s.ours, s.theirs, s.stolen = derived(t, s.key), derived(t, s.foreign), derived(t, s.key.Check())
+func newFixture(t testing.TB) fixture {
+	s := fixture{key: NewKey(), foreign: NewKey()}
+	s.ours, s.theirs, s.stolen = mustDerive(t, s.key), mustDerive(t, s.foreign), mustDerive(t, s.key.Check())
 	s.names = agentLeaf(uidA, "n1", []authorities{s.ours}).names
 	return s
 }
 
-func (s stage) leafOf(t testing.TB, a authority, l leaf) tls.Certificate {
+func (s fixture) leafOf(t testing.TB, a authority, l leaf) tls.Certificate {
 	t.Helper()
 	return must[tls.Certificate](t)(a.mint(l))
 }
 
-// shown is a certificate that somebody shows, and what comes of it.
-type shown struct {
+// accessCase is a certificate that a peer presents, and the expected results.
+type accessCase struct {
 	cert *tls.Certificate // nil: none
-	role awa.Role         // as a client: "" is let in as nobody
-	// What each side says then, when the one with the certificate is a client
-	// and when it is a server. "?" is an error without a sentence of ours. A
-	// client learns no more than that its certificate was refused (alert
-	// bad_certificate), and ours is refused for another key only.
+	role awa.Role         // the role that it gets as a client; "" if it is refused
+	// The error codes of both sides, first if the peer is the client (asClient, byServer), and then if it is the
+	// server (byClient, asServer). "?" is an error that is not a Failure. A refused client only gets the alert
+	// bad_certificate, which it reports as ErrOtherKey.
 	asClient, byServer awa.Code
 	byClient, asServer awa.Code
 }
 
-// all is every kind of certificate that comes to mind.
-func (s stage) all(t testing.TB) map[string]shown {
+// accessCases returns valid, foreign and forged certificates, by name.
+func (s fixture) accessCases(t testing.TB) map[string]accessCase {
 	agent := agentLeaf(uidA, "n1", []authorities{s.ours})
-	all := map[string]shown{
+	all := map[string]accessCase{
 		"no certificate": {nil, "", ErrNoCertificate, ErrNoCertificate, ErrRefused, "?"},
 	}
-	add := func(name string, c tls.Certificate, v shown) {
+	add := func(name string, c tls.Certificate, v accessCase) {
 		v.cert = &c
 		all[name] = v
 	}
-	otherKey := shown{asClient: ErrOtherKey, byServer: ErrOtherKey, byClient: ErrOtherKey, asServer: ErrRefused}
-	madeUp := shown{asClient: ErrOtherKey, byServer: awa.ErrNoAgent, byClient: awa.ErrNoAgent, asServer: ErrRefused}
+	otherKey := accessCase{asClient: ErrOtherKey, byServer: ErrOtherKey, byClient: ErrOtherKey, asServer: ErrRefused}
+	madeUp := accessCase{asClient: ErrOtherKey, byServer: awa.ErrNoAgent, byClient: awa.ErrNoAgent, asServer: ErrRefused}
 
-	// Those who belong here.
-	add("member role", s.leafOf(t, s.ours.member, agent), shown{role: awa.RoleMember})
+	// Certificates of our cluster.
+	add("member role", s.leafOf(t, s.ours.member, agent), accessCase{role: awa.RoleMember})
 	add("member role, asks only", s.leafOf(t, s.ours.member, clientLeaf(awa.RoleMember)),
-		shown{role: awa.RoleMember, byClient: awa.ErrNoAgent, asServer: ErrRefused})
-	check := shown{role: awa.RoleCheck, byClient: awa.ErrNoAgent, asServer: ErrRefused}
+		accessCase{role: awa.RoleMember, byClient: awa.ErrNoAgent, asServer: ErrRefused})
+	check := accessCase{role: awa.RoleCheck, byClient: awa.ErrNoAgent, asServer: ErrRefused}
 	add("check role", s.leafOf(t, s.ours.check, clientLeaf(awa.RoleCheck)), check)
 	add("check role, out of a check key", s.leafOf(t, s.stolen.check, clientLeaf(awa.RoleCheck)), check)
 	add("another agent", s.leafOf(t, s.ours.member, agentLeaf(uidB, "n2", []authorities{s.ours})),
-		shown{role: awa.RoleMember, byClient: awa.ErrOtherAgent, asServer: ErrRefused})
+		accessCase{role: awa.RoleMember, byClient: awa.ErrOtherAgent, asServer: ErrRefused})
 
-	// Those who don't.
+	// Certificates that are foreign or outside their validity period.
 	add("other cluster's", s.leafOf(t, s.theirs.member, agentLeaf(uidA, "n1", []authorities{s.theirs})), otherKey)
 	add("other cluster's, another agent", s.leafOf(t, s.theirs.member, agentLeaf(uidB, "n1", []authorities{s.theirs})),
 		otherKey)
 	add("other cluster's check role", s.leafOf(t, s.theirs.check, clientLeaf(awa.RoleCheck)),
-		shown{asClient: ErrOtherKey, byServer: ErrOtherKey, byClient: awa.ErrNoAgent, asServer: ErrRefused})
-	add("expired", forge{
+		accessCase{asClient: ErrOtherKey, byServer: ErrOtherKey, byClient: awa.ErrNoAgent, asServer: ErrRefused})
+	add("expired", forgery{
 		subject: agent.subject, names: s.names, uses: bothUses, parent: s.ours.member.cert, signer: s.ours.member.key,
 		from: time.Unix(0, 0), to: time.Now().Add(-time.Hour),
-	}.make(t), shown{asClient: ErrOtherKey, byServer: ErrExpired, byClient: ErrExpired, asServer: ErrRefused})
-	add("not yet valid", forge{
+	}.make(t), accessCase{asClient: ErrOtherKey, byServer: ErrExpired, byClient: ErrExpired, asServer: ErrRefused})
+	add("not yet valid", forgery{
 		subject: agent.subject, names: s.names, uses: bothUses, parent: s.ours.member.cert, signer: s.ours.member.key,
 		from: time.Now().Add(time.Hour), to: time.Now().Add(2 * time.Hour),
-	}.make(t), shown{asClient: ErrOtherKey, byServer: ErrExpired, byClient: ErrExpired, asServer: ErrRefused})
-	add("self-made with our names", forge{subject: memberName, names: s.names, uses: bothUses}.make(t), otherKey)
-	add("of a stranger", forge{subject: "www.example.org", names: []string{"www.example.org"}}.make(t), madeUp)
+	}.make(t), accessCase{asClient: ErrOtherKey, byServer: ErrExpired, byClient: ErrExpired, asServer: ErrRefused})
+	add("self-made with our names", forgery{subject: memberName, names: s.names, uses: bothUses}.make(t), otherKey)
+	add("of a stranger", forgery{subject: "www.example.org", names: []string{"www.example.org"}}.make(t), madeUp)
 
-	add("of a stranger, expired", forge{
+	add("of a stranger, expired", forgery{
 		subject: "www.example.org", names: []string{"www.example.org"}, from: time.Unix(0, 0), to: time.Unix(1, 0),
 	}.make(t), madeUp)
 
-	// What can be made of a check key.
+	// Forgeries that use a stolen check key.
 	signedBy := func(parent *x509.Certificate, signer ed25519.PrivateKey) tls.Certificate {
-		return forge{subject: agent.subject, names: s.names, uses: bothUses, parent: parent, signer: signer}.make(t)
+		return forgery{subject: agent.subject, names: s.names, uses: bothUses, parent: parent, signer: signer}.make(t)
 	}
 	add("check CA signs an agent's", s.leafOf(t, s.stolen.check, agent), check)
 	add("the check CA's own", tls.Certificate{Certificate: [][]byte{s.stolen.check.cert.Raw},
 		PrivateKey: s.stolen.check.key}, check)
-	below := forge{subject: memberName, ca: true, id: s.ours.member.cert.SubjectKeyId, parent: s.stolen.check.cert,
+	below := forgery{subject: memberName, ca: true, id: s.ours.member.cert.SubjectKeyId, parent: s.stolen.check.cert,
 		signer: s.stolen.check.key}.make(t)
-	add("check CA signs a member CA", under(signedBy(below.Leaf, keyOf(below)),
+	add("check CA signs a member CA", withChain(signedBy(below.Leaf, keyOf(below)),
 		below.Leaf, s.stolen.check.cert), madeUp)
-	beneath := forge{subject: "any", ca: true, parent: s.stolen.check.cert, signer: s.stolen.check.key}.make(t)
-	add("check CA signs a CA", under(signedBy(beneath.Leaf, keyOf(beneath)),
+	beneath := forgery{subject: "any", ca: true, parent: s.stolen.check.cert, signer: s.stolen.check.key}.make(t)
+	add("check CA signs a CA", withChain(signedBy(beneath.Leaf, keyOf(beneath)),
 		beneath.Leaf), madeUp)
-	add("a check certificate signs", under(signedBy(beneath.Leaf, keyOf(beneath)),
+	add("a check certificate signs", withChain(signedBy(beneath.Leaf, keyOf(beneath)),
 		s.leafOf(t, s.stolen.check, clientLeaf(awa.RoleCheck)).Leaf), madeUp)
-	forged := forge{subject: memberName, ca: true, id: s.ours.member.cert.SubjectKeyId}.make(t)
-	add("forged member CA", under(signedBy(forged.Leaf, keyOf(forged)),
+	forged := forgery{subject: memberName, ca: true, id: s.ours.member.cert.SubjectKeyId}.make(t)
+	add("forged member CA", withChain(signedBy(forged.Leaf, keyOf(forged)),
 		forged.Leaf), madeUp)
-	add("the key of the anchor's signature signs", under(signedBy(anyKey(s.stolen.member.cert), anchorSigner()),
-		s.stolen.member.cert), madeUp)
-	add("check CA's key signs as the member CA", under(signedBy(anyKey(s.stolen.member.cert), s.stolen.check.key),
-		s.stolen.member.cert), madeUp)
-	noProof := shown{asClient: ErrRefused, byServer: "?", byClient: awa.ErrNoAgent, asServer: ErrRefused}
+	add("the key of the anchor's signature signs",
+		withChain(signedBy(withoutPublicKey(s.stolen.member.cert), anchorSigner()),
+			s.stolen.member.cert), madeUp)
+	add("check CA's key signs as the member CA",
+		withChain(signedBy(withoutPublicKey(s.stolen.member.cert), s.stolen.check.key),
+			s.stolen.member.cert), madeUp)
+	noProof := accessCase{asClient: ErrRefused, byServer: "?", byClient: awa.ErrNoAgent, asServer: ErrRefused}
 	add("the anchor itself", tls.Certificate{Certificate: [][]byte{s.stolen.member.cert.Raw},
 		PrivateKey: anchorSigner()}, madeUp)
 	add("the member CA itself", tls.Certificate{Certificate: [][]byte{s.ours.member.cert.Raw},
 		PrivateKey: s.stolen.check.key}, noProof)
-	swapped := derived(t, newKey(awa.RoleCheck, append(append([]byte(nil), s.key.memberKey()...), s.key.checkSeed()...)))
+	swapped := mustDerive(t, newKey(awa.RoleCheck, append(append([]byte(nil), s.key.memberKey()...), s.key.checkSeed()...)))
 	add("swapped halves", s.leafOf(t, swapped.check, agent), otherKeyCheck)
 	for name, b := range map[string][]byte{
 		"member CA's public key": s.key.memberKey(), "check CA's seed": s.key.checkSeed(),
 		"check CA's public key": public(s.stolen.check.key), "key of names": s.stolen.nameKey,
 	} {
-		a := derived(t, newKey(awa.RoleMember, b))
+		a := mustDerive(t, newKey(awa.RoleMember, b))
 		add("the "+name+" as a cluster key", s.leafOf(t, a.member, agent), otherKey)
 		seed := ed25519.NewKeyFromSeed(b)
 		a.member = must[authority](t)(newAuthority(awa.RoleMember, s.key.memberKey(), public(seed), seed))
 		add("the "+name+" as the member CA's seed", s.leafOf(t, a.member, agent), madeUp)
 	}
 
-	// What every stranger can see and not use: an agent's certificate.
+	// An agent's certificate, which any stranger can see, without its private key.
 	seen := s.leafOf(t, s.ours.member, agent)
 	seen.PrivateKey = keyOf(forged)
-	add("an agent's without its key", seen, shown{asClient: ErrRefused, byServer: "?", byClient: "?",
+	add("an agent's without its key", seen, accessCase{asClient: ErrRefused, byServer: "?", byClient: "?",
 		asServer: ErrRefused})
 	return all
 }
 
-var otherKeyCheck = shown{asClient: ErrOtherKey, byServer: ErrOtherKey, byClient: awa.ErrNoAgent, asServer: ErrRefused}
+var otherKeyCheck = accessCase{asClient: ErrOtherKey, byServer: ErrOtherKey, byClient: awa.ErrNoAgent, asServer: ErrRefused}
 
-// anyKey is a certificate whose public key x509.CreateCertificate does not
-// compare with the signer's.
-func anyKey(c *x509.Certificate) *x509.Certificate {
+// withoutPublicKey returns a copy of c without its public key, so that x509.CreateCertificate accepts any signer
+// for it.
+func withoutPublicKey(c *x509.Certificate) *x509.Certificate {
 	copied := *c
 	copied.PublicKey = nil
 	return &copied
 }
 
-// Who is let in by an agent, in which role, and what both sides say to others.
+// An agent gives each client certificate the right role, or refuses it with the right error on both sides.
 func TestKeyring_Server(t *testing.T) {
-	s := newStage(t)
+	s := newFixture(t)
 	agent := newAgent(t, uidB, "n2", s.key)
 	client := newClient(t, awa.RoleMember, s.key)
-	for name, c := range s.all(t) {
+	for name, c := range s.accessCases(t) {
 		t.Run(name, func(t *testing.T) {
 			config := client.Client(Target{UID: uidB})
 			config.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) {
@@ -163,28 +163,28 @@ func TestKeyring_Server(t *testing.T) {
 				}
 				return c.cert, nil
 			}
-			m := meet(t, agent.Server(), config)
+			m := connectPair(t, agent.Server(), config)
 			role, ok := agent.RoleOf(m.server)
 			if role != c.role || ok != (c.role != "") {
 				t.Errorf("its role is %q, want %q", role, c.role)
 			}
-			if got := code(agent.ServerError(m.serverErr)); got != c.byServer {
+			if got := codeOf(agent.ServerError(m.serverErr)); got != c.byServer {
 				t.Errorf("the server says %q, want %q: %v", got, c.byServer, m.serverErr)
 			}
-			if got := code(client.ClientError(m.clientErr)); got != c.asClient {
+			if got := codeOf(client.ClientError(m.clientErr)); got != c.asClient {
 				t.Errorf("the client says %q, want %q: %v", got, c.asClient, m.clientErr)
 			}
 			if (m.serverErr == nil) != (c.role != "") || (m.clientErr == nil) != (c.role != "") {
 				t.Errorf("%v, %v", m.serverErr, m.clientErr)
 			}
-			sentences(t, agent.ServerError(m.serverErr), client.ClientError(m.clientErr))
+			checkMessages(t, agent.ServerError(m.serverErr), client.ClientError(m.clientErr))
 		})
 	}
 }
 
-// Whom a client believes to be agent A, and what both sides say of others.
+// A client that calls agent A accepts only A's certificate, and refuses others with the right error on both sides.
 func TestKeyring_Client(t *testing.T) {
-	s := newStage(t)
+	s := newFixture(t)
 	for role, client := range map[string]*Keyring{
 		"member":                      newClient(t, awa.RoleMember, s.key),
 		"check":                       newClient(t, awa.RoleCheck, s.key),
@@ -197,7 +197,7 @@ func TestKeyring_Client(t *testing.T) {
 		if role == "check" {
 			target = Target{Name: "N1"}
 		}
-		for name, c := range s.all(t) {
+		for name, c := range s.accessCases(t) {
 			t.Run(role+"/"+name, func(t *testing.T) {
 				config := baseConfig()
 				config.ClientAuth = tls.RequireAnyClientCert
@@ -207,42 +207,44 @@ func TestKeyring_Client(t *testing.T) {
 					}
 					return c.cert, nil
 				}
-				m := meet(t, config, client.Client(target))
-				if got := code(client.ClientError(m.clientErr)); got != c.byClient {
+				m := connectPair(t, config, client.Client(target))
+				if got := codeOf(client.ClientError(m.clientErr)); got != c.byClient {
 					t.Errorf("the client says %q, want %q: %v", got, c.byClient, m.clientErr)
 				}
-				if got := code(client.ServerError(m.serverErr)); got != c.asServer {
+				if got := codeOf(client.ServerError(m.serverErr)); got != c.asServer {
 					t.Errorf("the server says %q, want %q: %v", got, c.asServer, m.serverErr)
 				}
-				if (m.clientErr == nil) != (c.byClient == "") || m.clientErr == nil && uidIn(m.client.PeerCertificates[0]) != uidA {
+				acceptedOther := m.clientErr == nil && uidIn(m.client.PeerCertificates[0]) != uidA
+				if (m.clientErr == nil) != (c.byClient == "") || acceptedOther {
 					t.Errorf("the client takes it for agent A: %v", m.clientErr)
 				}
-				sentences(t, client.ServerError(m.serverErr), client.ClientError(m.clientErr))
+				checkMessages(t, client.ServerError(m.serverErr), client.ClientError(m.clientErr))
 			})
 		}
 	}
 }
 
-// sentences checks what a person reads: one sentence without a node's name,
-// and what to do behind a colon or semicolon.
-func sentences(t *testing.T, errs ...error) {
+// checkMessages checks that each Failure is one sentence, names no node, and has advice after a colon or
+// semicolon.
+func checkMessages(t *testing.T, errs ...error) {
 	t.Helper()
 	for _, err := range errs {
-		if code(err) == "" || code(err) == "?" {
+		if codeOf(err) == "" || codeOf(err) == "?" {
 			continue
 		}
 		s := err.Error()
-		if strings.ContainsAny(s, "\n.\x00") && !strings.Contains(s, "1.3") && !strings.Contains(s, "www.example.org") ||
-			!strings.ContainsAny(s, ":;") || len(s) > 250 || strings.Contains(s, "n1") {
+		mayHaveDots := strings.Contains(s, "1.3") || strings.Contains(s, "www.example.org")
+		severalSentences := strings.ContainsAny(s, "\n.\x00") && !mayHaveDots
+		if severalSentences || !strings.ContainsAny(s, ":;") || len(s) > 250 || strings.Contains(s, "n1") {
 			t.Errorf("%q is not a good sentence", s)
 		}
-		if errors.Unwrap(err) != nil || !errors.Is(err, code(err)) {
+		if errors.Unwrap(err) != nil || !errors.Is(err, codeOf(err)) {
 			t.Errorf("%v is not its own code", err)
 		}
 	}
 }
 
-// The same attempts as library calls.
+// No function of this package lets a check key act as a member.
 func TestCheckKey_cantBecomeMember(t *testing.T) {
 	check := NewKey().Check()
 	const want = "can only read: this needs the cluster key"
@@ -259,14 +261,14 @@ func TestCheckKey_cantBecomeMember(t *testing.T) {
 	}
 }
 
-// Strangers see an agent's certificate before they are refused.
+// Strangers see an agent's certificate before they are refused, so it must not reveal the node name.
 func TestKeyring_Server_hidesNames(t *testing.T) {
 	const name = "db-prod-3"
 	k := NewKey()
 	agent := newAgent(t, uidA, name, k, NewKey())
 	for _, version := range []uint16{tls.VersionTLS12, tls.VersionTLS13} {
 		var seen [][]byte
-		m := meet(t, agent.Server(), &tls.Config{
+		m := connectPair(t, agent.Server(), &tls.Config{
 			InsecureSkipVerify: true, MaxVersion: version,
 			VerifyPeerCertificate: func(raw [][]byte, _ [][]*x509.Certificate) error { seen = raw; return nil },
 		})

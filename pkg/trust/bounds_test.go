@@ -14,48 +14,49 @@ import (
 	"are-we-alive/pkg/awa"
 )
 
-// counted counts what is written, which no handshake writes from two
-// goroutines.
-type counted struct {
+// countingConn counts the bytes written. It needs no lock, because a handshake writes from one goroutine.
+type countingConn struct {
 	net.Conn
 	written int
 }
 
-func (c *counted) Write(p []byte) (int, error) {
+func (c *countingConn) Write(p []byte) (int, error) {
 	n, err := c.Conn.Write(p)
 	c.written += n
 	return n, err
 }
 
-// padded tunes something until a handshake sends exactly so many bytes.
-func padded(t *testing.T, want int, shake func(pad int) (sent int, err error)) error {
+// handshakeOfSize adjusts the padding until a handshake sends exactly want bytes, and returns that handshake's
+// error.
+func handshakeOfSize(t *testing.T, want int, handshake func(pad int) (sent int, err error)) error {
 	t.Helper()
 	for pad := want / 2; ; {
-		sent, err := shake(pad)
+		sent, err := handshake(pad)
 		if sent == want {
 			return err
 		}
-		if pad += want - sent; pad < 0 || pad > 2*want {
+		pad += want - sent
+		if pad < 0 || pad > 2*want {
 			t.Fatalf("no handshake of %d bytes", want)
 		}
 	}
 }
 
-// What a whole handshake may have is maxHandshake bytes, on both sides.
+// Both sides accept a handshake of maxHandshake bytes, and refuse one more byte.
 func TestKeyring_bytes(t *testing.T) {
-	s := newStage(t)
+	s := newFixture(t)
 	agent, client := newAgent(t, uidA, "n1", s.key), newClient(t, awa.RoleCheck, s.key.Check())
-	addr, said := startHTTP(t, agent)
+	addr, failures := startHTTP(t, agent)
 	asClient := func(pad int) (int, error) {
 		raw := must[net.Conn](t)(net.Dial("tcp", addr))
-		c := &counted{Conn: raw}
+		c := &countingConn{Conn: raw}
 		config := client.Client(Target{UID: uidA})
 		for ; pad > 1; pad -= 200 {
 			config.NextProtos = append(config.NextProtos, strings.Repeat("x", max(1, min(pad, 200)-1)))
 		}
 		conn := tls.Client(c, config)
 		defer conn.Close()
-		conn.SetDeadline(time.Now().Add(patience))
+		conn.SetDeadline(time.Now().Add(testTimeout))
 		if err := conn.Handshake(); err != nil {
 			return c.written, err
 		}
@@ -71,13 +72,13 @@ func TestKeyring_bytes(t *testing.T) {
 		pools := x509.NewCertPool()
 		pools.AddCert(s.ours.member.cert)
 		large := *s.ours.check.cert
-		large.RawSubject = make([]byte, pad) // is copied into the request for a certificate
+		large.RawSubject = make([]byte, pad) // crypto/tls copies it into the certificate request
 		large.Raw = []byte("another")
 		pools.AddCert(&large)
 		config := agent.current.Load().serverConfig()
 		config.ClientCAs, config.SessionTicketsDisabled = pools, true
-		a, b := pair(t)
-		c := &counted{Conn: a}
+		a, b := socketPair(t)
+		c := &countingConn{Conn: a}
 		sent := make(chan int, 1)
 		go func() {
 			conn := tls.Server(c, config)
@@ -92,44 +93,44 @@ func TestKeyring_bytes(t *testing.T) {
 		return <-sent, err
 	}
 	t.Run("a client", func(t *testing.T) {
-		if err := padded(t, maxHandshake, asClient); err != nil {
+		if err := handshakeOfSize(t, maxHandshake, asClient); err != nil {
 			t.Error(err)
 		}
-		said.none(t)
-		if err := padded(t, maxHandshake+1, asClient); err == nil {
+		failures.checkEmpty(t)
+		if err := handshakeOfSize(t, maxHandshake+1, asClient); err == nil {
 			t.Error("a byte more is read")
 		}
-		if err := said.next(t); code(err) != awa.ErrNoAgent || !strings.Contains(err.Error(), "a client's TLS "+
+		if err := failures.next(t); codeOf(err) != awa.ErrNoAgent || !strings.Contains(err.Error(), "a client's TLS "+
 			"handshake has more than 8 KiB") {
 			t.Error(err)
 		}
 	})
 	t.Run("a server", func(t *testing.T) {
-		if err := padded(t, maxHandshake, asServer); err != nil {
+		if err := handshakeOfSize(t, maxHandshake, asServer); err != nil {
 			t.Error(err)
 		}
-		if err := padded(t, maxHandshake+1, asServer); code(err) != awa.ErrNoAgent || !strings.Contains(err.Error(),
-			"has more than 8 KiB") {
+		err := handshakeOfSize(t, maxHandshake+1, asServer)
+		if codeOf(err) != awa.ErrNoAgent || !strings.Contains(err.Error(), "has more than 8 KiB") {
 			t.Error(err)
 		}
 	})
 }
 
-// The largest certificates that there are fit into a handshake.
+// The largest certificates that an agent can have fit within maxHandshake.
 func TestKeyring_largest(t *testing.T) {
 	var keys []Key
 	for range maxKeys {
 		keys = append(keys, NewKey())
 	}
 	name := strings.Repeat("x", awa.MaxName)
-	addr, said := startHTTP(t, newAgent(t, uidA, name, keys...))
+	addr, failures := startHTTP(t, newAgent(t, uidA, name, keys...))
 	conn := must[net.Conn](t)(net.Dial("tcp", addr))
-	conn.SetDeadline(time.Now().Add(patience))
+	conn.SetDeadline(time.Now().Add(testTimeout))
 	c := must[net.Conn](t)(newAgent(t, uidB, name, keys...).Connect(t.Context(), conn, Target{UID: uidA}))
 	defer c.Close()
 	io.WriteString(c, "GET / HTTP/1.0\r\n\r\n")
 	if _, err := c.Read(make([]byte, 1)); err != nil {
 		t.Error(err)
 	}
-	said.none(t)
+	failures.checkEmpty(t)
 }

@@ -7,8 +7,8 @@ import (
 	"are-we-alive/pkg/trust"
 )
 
-// A cluster has one key. The check key that is derived from it can only read, and does
-// not show the cluster key.
+// A cluster has one key. The check key derived from it gives only read access, and does not reveal the cluster
+// key.
 func ExampleKey() {
 	key := trust.NewKey()
 	check := key.Check()
@@ -24,12 +24,12 @@ func ExampleKey() {
 // Printing a key never shows the secret.
 func ExampleKey_Format() {
 	key := trust.NewKey()
-	shown := fmt.Sprintf("%v %+v %#v", key, key, key)
-	fmt.Println(len(shown) < len(key.Line())*3, key.Line() != fmt.Sprint(key))
+	accessCase := fmt.Sprintf("%v %+v %#v", key, key, key)
+	fmt.Println(len(accessCase) < len(key.Line())*3, key.Line() != fmt.Sprint(key))
 	// Output: true true
 }
 
-// A key file holds a key a line. The first is used, all are accepted.
+// A key file has one key per line. The first is used, and all are accepted.
 func ExampleParseKeys() {
 	old, next := trust.NewKey(), trust.NewKey()
 	keys, err := trust.ParseKeys("cluster.key", []byte(old.FileText(next)))

@@ -50,18 +50,19 @@ func TestExport(t *testing.T) {
 	})
 }
 
-func run(t *testing.T, dir, in string, args ...string) (string, error) {
+// runTool runs a command in dir, and returns its combined output.
+func runTool(t *testing.T, dir, stdin string, args ...string) (string, error) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	ctx, cancel := context.WithTimeout(t.Context(), testTimeout)
 	defer cancel()
 	c := exec.CommandContext(ctx, args[0], args[1:]...)
-	c.Dir, c.Stdin = dir, strings.NewReader(in)
+	c.Dir, c.Stdin = dir, strings.NewReader(stdin)
 	out, err := c.CombinedOutput()
 	return string(out), err
 }
 
-// exported returns a directory with the files of Export.
-func exported(t *testing.T, role awa.Role, keys ...Key) string {
+// exportToTemp calls Export with a temporary directory, and returns the directory.
+func exportToTemp(t *testing.T, role awa.Role, keys ...Key) string {
 	t.Helper()
 	dir := t.TempDir()
 	testaid.NoError(t, Export(dir, keys, role))
@@ -71,30 +72,30 @@ func exported(t *testing.T, role awa.Role, keys ...Key) string {
 func TestExport_tools(t *testing.T) {
 	openssl, curl := testaid.Tool(t, "openssl"), testaid.Tool(t, "curl")
 	k := NewKey()
-	addr, said := startHTTP(t, newAgent(t, uidA, "n1", k))
+	addr, failures := startHTTP(t, newAgent(t, uidA, "n1", k))
 	_, port, _ := net.SplitHostPort(addr)
 	sClient := []string{openssl, "s_client", "-connect", addr, "-servername", AnyAgent, "-verify_hostname", AnyAgent,
 		"-verify_return_error", "-CAfile", "ca.pem", "-no-CApath", "-quiet"}
 	request := "GET / HTTP/1.0\r\n\r\n"
 	for name, dir := range map[string]string{
-		"check":                  exported(t, awa.RoleCheck, k),
-		"check with a check key": exported(t, awa.RoleCheck, k.Check()),
-		"member":                 exported(t, awa.RoleMember, k),
-		"two keys":               exported(t, awa.RoleCheck, k, NewKey()),
+		"check":                  exportToTemp(t, awa.RoleCheck, k),
+		"check with a check key": exportToTemp(t, awa.RoleCheck, k.Check()),
+		"member":                 exportToTemp(t, awa.RoleMember, k),
+		"two keys":               exportToTemp(t, awa.RoleCheck, k, NewKey()),
 	} {
 		for _, args := range [][]string{
 			{curl, "-sS", "--cacert", CAFile, "--cert", CertFile, "--key", KeyFile, "--connect-to", "::127.0.0.1:" + port,
 				"https://" + AnyAgent + "/"},
 			append(sClient, "-cert", CertFile, "-key", KeyFile, "-ign_eof"),
 		} {
-			if out, err := run(t, dir, request, args...); err != nil || !strings.HasSuffix(out, "hello") {
+			if out, err := runTool(t, dir, request, args...); err != nil || !strings.HasSuffix(out, "hello") {
 				t.Errorf("%s with %s: %v: %s", name, args[0], err, out)
 			}
 		}
 	}
-	said.none(t)
+	failures.checkEmpty(t)
 	t.Run("refused", func(t *testing.T) {
-		ours, theirs := exported(t, awa.RoleCheck, k), exported(t, awa.RoleCheck, NewKey())
+		ours, theirs := exportToTemp(t, awa.RoleCheck, k), exportToTemp(t, awa.RoleCheck, NewKey())
 		for name, c := range map[string]struct {
 			dir, extra string
 			want       awa.Code
@@ -103,11 +104,11 @@ func TestExport_tools(t *testing.T) {
 			"TLS 1.2":                   {ours, "-tls1_2 -cert cert.pem -key key.pem", "?"},
 			"does not trust this agent": {theirs, "-cert cert.pem -key key.pem", ErrRefused},
 		} {
-			out, _ := run(t, c.dir, request, append(append(sClient, strings.Fields(c.extra)...), "-ign_eof")...)
+			out, _ := runTool(t, c.dir, request, append(append(sClient, strings.Fields(c.extra)...), "-ign_eof")...)
 			if strings.Contains(out, "hello") {
 				t.Errorf("%s: is answered", name)
 			}
-			if err := said.next(t); code(err) != c.want {
+			if err := failures.next(t); codeOf(err) != c.want {
 				t.Errorf("%s: %v", name, err)
 			}
 		}

@@ -102,7 +102,7 @@ func TestReadFile(t *testing.T) {
 	at := func(name string) string { return filepath.Join(dir, name) }
 	write := func(name string, mode os.FileMode, text string) {
 		testaid.NoError(t, os.WriteFile(at(name), []byte(text), 0o600))
-		if err := os.Chmod(at(name), mode); err != nil { // umask or not
+		if err := os.Chmod(at(name), mode); err != nil { // regardless of the umask
 			t.Fatal(err)
 		}
 	}
@@ -125,7 +125,7 @@ func TestReadFile(t *testing.T) {
 	for name, c := range map[string]struct {
 		file     string
 		insecure bool
-		want     string // the error's end
+		want     string // suffix of the error
 	}{
 		"good":      {file: "good"},
 		"read-only": {file: "read-only"},
@@ -215,8 +215,8 @@ func TestWriteFile(t *testing.T) {
 	})
 }
 
-// A directory that its owner swaps for a link while root writes stays the directory that was opened: nothing is written
-// or deleted elsewhere.
+// If a directory's owner replaces it with a link while root writes, all writes and deletions stay in the original
+// directory.
 func TestWriteIn_swapped(t *testing.T) {
 	top := t.TempDir()
 	at := func(name string) string { return filepath.Join(top, name) }
@@ -240,7 +240,7 @@ func TestWriteIn_swapped(t *testing.T) {
 }
 
 func FuzzParseKeys(f *testing.F) {
-	k := fixed()
+	k := fixedKey()
 	for _, s := range []string{
 		k.FileText(), k.Check().FileText(), k.Line() + "\r\n" + k.Line(), k.Line() + "\n" +
 			k.Check().Line(), "", "#", "awa1", "awa1 member", "awa1 check AAAA",
@@ -255,7 +255,7 @@ func FuzzParseKeys(f *testing.F) {
 			if !errors.Is(err, awa.ErrBadInput) || !strings.HasPrefix(err.Error(), "key file FILE") || len(err.Error()) > 250 {
 				t.Errorf("%q", err)
 			}
-			// No word of the file comes back that is long enough to be a secret.
+			// The error quotes no word of the file that is long enough to be a secret.
 			for _, word := range bytes.Fields(text) {
 				if len(word) >= 12 && strings.Contains(err.Error(), string(word)) &&
 					!strings.Contains("key file FILE, line, newer version of are-we-alive: cluster", string(word)) {
@@ -283,7 +283,7 @@ func FuzzParseKeys(f *testing.F) {
 	})
 }
 
-// TestReadFile_group has several programs of a monitoring host share a check key.
+// Several monitoring programs can share a check key through a group.
 func TestReadFile_group(t *testing.T) {
 	if os.Geteuid() != 0 {
 		testaid.Skip(t, "only root can give a file to another user")
@@ -294,7 +294,7 @@ func TestReadFile_group(t *testing.T) {
 		key      Key
 		uid, gid int
 		mode     os.FileMode
-		want     string // the error's middle
+		want     string // substring of the error
 	}{
 		"a group reads":      {key: k.Check(), gid: own, mode: 0o640},
 		"a group reads only": {key: k.Check(), gid: own, mode: 0o440},
@@ -313,8 +313,11 @@ func TestReadFile_group(t *testing.T) {
 				os.Chmod(path, c.mode))
 			testaid.NoError(t, err)
 			keys, err := ReadFile(path, false)
-			if c.want == "" && (err != nil || len(keys) != 1) ||
-				c.want != "" && (err == nil || !strings.Contains(strings.ReplaceAll(err.Error(), path, "FILE"), c.want)) {
+			asWanted := err == nil && len(keys) == 1
+			if c.want != "" {
+				asWanted = err != nil && strings.Contains(strings.ReplaceAll(err.Error(), path, "FILE"), c.want)
+			}
+			if !asWanted {
 				t.Errorf("%v, %v, want …%s…", keys, err, c.want)
 			}
 		})

@@ -16,10 +16,10 @@ import (
 	"are-we-alive/test/support/testaid"
 )
 
-// pair is two ends of a connection that takes no port.
-func pair(t testing.TB) (a, b net.Conn) {
+// socketPair returns the two ends of a connection that uses no port.
+func socketPair(t testing.TB) (a, b net.Conn) {
 	t.Helper()
-	syscall.ForkLock.RLock() // until the ends are closed at an exec
+	syscall.ForkLock.RLock() // no fork until the descriptors are close-on-exec
 	defer syscall.ForkLock.RUnlock()
 	fds, err := syscall.Socketpair(syscall.AF_UNIX, syscall.SOCK_STREAM, 0)
 	testaid.NoError(t, err)
@@ -30,15 +30,16 @@ func pair(t testing.TB) (a, b net.Conn) {
 			t.Fatal(err)
 		}
 		f.Close()
-		ends[i].SetDeadline(time.Now().Add(patience))
+		ends[i].SetDeadline(time.Now().Add(testTimeout))
 	}
 	return ends[0], ends[1]
 }
 
-// wellPut checks a sentence that may hold what a stranger sent.
-func wellPut(t *testing.T, err error) {
+// checkPrintable checks that a Failure is short and has no control characters, although it may quote a stranger's
+// input.
+func checkPrintable(t *testing.T, err error) {
 	t.Helper()
-	if err == nil || code(err) == "?" {
+	if err == nil || codeOf(err) == "?" {
 		return
 	}
 	if s := err.Error(); len(s) > 400 || strings.ContainsFunc(s, unicode.IsControl) {
@@ -46,10 +47,9 @@ func wellPut(t *testing.T, err error) {
 	}
 }
 
-// Whatever bytes a stranger sends, as a client or as a server: it is not let
-// in, and what is said of it is one sentence.
+// Arbitrary bytes from a client or a server never complete a handshake, and the error is one printable line.
 func FuzzBytes(f *testing.F) {
-	agent, client := newAgent(f, uidA, "n1", fixed()), newClient(f, awa.RoleCheck, fixed())
+	agent, client := newAgent(f, uidA, "n1", fixedKey()), newClient(f, awa.RoleCheck, fixedKey())
 	for _, s := range []string{
 		"", "G", "GET / HTTP/1.1\r\nHost: x\r\n\r\n", "HTTP/1.1 400 Bad " +
 			"Request\r\n\r\n", "SSH-2.0-x\r\n", "\x16\x03\x01\x02\x00\x01\x00\x01\xfc\x03\x03",
@@ -59,7 +59,7 @@ func FuzzBytes(f *testing.F) {
 	} {
 		f.Add([]byte(s))
 	}
-	a, b := pair(f)
+	a, b := socketPair(f)
 	hello := make(chan []byte, 1)
 	go func() {
 		buf := make([]byte, 4096)
@@ -72,20 +72,20 @@ func FuzzBytes(f *testing.F) {
 
 	f.Fuzz(func(t *testing.T, data []byte) {
 		data = data[:min(len(data), 16<<10)]
-		a, b := pair(t)
-		said := newTold()
-		conn := agent.serve(a, agent.Server(), said.tell)
+		a, b := socketPair(t)
+		failures := newFailureLog()
+		conn := agent.serve(a, agent.Server(), failures.record)
 		b.Write(data)
 		b.(*net.UnixConn).CloseWrite()
 		if _, err := conn.Read(make([]byte, 1)); err == nil {
 			t.Error("it was let in")
 		}
-		wellPut(t, said.next(t))
-		said.none(t)
+		checkPrintable(t, failures.next(t))
+		failures.checkEmpty(t)
 		conn.Close()
 		b.Close()
 
-		a, b = pair(t)
+		a, b = socketPair(t)
 		b.Write(data)
 		b.(*net.UnixConn).CloseWrite()
 		c := tls.Client(a, client.Client(Target{}))
@@ -93,12 +93,12 @@ func FuzzBytes(f *testing.F) {
 		if err == nil {
 			t.Error("a client took it for an agent")
 		}
-		wellPut(t, client.ClientError(err))
+		checkPrintable(t, client.ClientError(err))
 		c.Close()
 		b.Close()
 
-		a, b = pair(t)
-		plain := &plainConn{Conn: a, failed: said.tell}
+		a, b = socketPair(t)
+		plain := &plainConn{Conn: a, failed: failures.record}
 		b.Write(data)
 		b.Close()
 		got, _ := io.ReadAll(plain)

@@ -21,8 +21,8 @@ const (
 	uidB = "b0000000000000000000000000000000"
 )
 
-// patience is how long a test waits for what must come.
-const patience = 20 * time.Second
+// testTimeout is how long a test waits for an expected event.
+const testTimeout = 20 * time.Second
 
 func must[T any](t testing.TB) func(T, error) T {
 	return func(v T, err error) T {
@@ -42,24 +42,24 @@ func newClient(t testing.TB, role awa.Role, keys ...Key) *Keyring {
 	return must[*Keyring](t)(NewClient(keys, role))
 }
 
-func derived(t testing.TB, k Key) authorities {
+func mustDerive(t testing.TB, k Key) authorities {
 	t.Helper()
 	return must[authorities](t)(k.derive())
 }
 
-// met is what two sides saw of each other.
-type met struct {
+// exchangeResult is what the client and the server saw of one connection.
+type exchangeResult struct {
 	server, client       tls.ConnectionState
 	serverErr, clientErr error // of the handshake and one byte each way
 }
 
-// meet lets a client meet a server.
-func meet(t testing.TB, server, client *tls.Config) met {
+// connectPair connects a client to a server. They shake hands and exchange one byte.
+func connectPair(t testing.TB, server, client *tls.Config) exchangeResult {
 	t.Helper()
-	a, b := pair(t)
-	done := make(chan met, 1)
-	go func() { done <- answer(tls.Server(a, server)) }()
-	m := call(b, client)
+	a, b := socketPair(t)
+	done := make(chan exchangeResult, 1)
+	go func() { done <- runServer(tls.Server(a, server)) }()
+	m := runClient(b, client)
 	s := <-done
 	m.server, m.serverErr = s.server, s.serverErr
 	return m
@@ -70,40 +70,44 @@ func listen(t testing.TB) net.Listener {
 	return must[net.Listener](t)(net.Listen("tcp", "127.0.0.1:0"))
 }
 
-// answer is the server's side of one meeting: it reads a byte and sends it back.
-func answer(c *tls.Conn) (m met) {
+// runServer is the server's side of connectPair: it reads a byte and sends it back.
+func runServer(c *tls.Conn) (m exchangeResult) {
 	defer c.Close()
-	c.SetDeadline(time.Now().Add(patience))
-	if m.serverErr = c.Handshake(); m.serverErr != nil {
+	c.SetDeadline(time.Now().Add(testTimeout))
+	m.serverErr = c.Handshake()
+	if m.serverErr != nil {
 		turnAway(c.NetConn(), nil) // as Listener does
 		return m
 	}
 	m.server = c.ConnectionState()
 	b := make([]byte, 1)
-	if _, m.serverErr = io.ReadFull(c, b); m.serverErr == nil {
+	_, m.serverErr = io.ReadFull(c, b)
+	if m.serverErr == nil {
 		_, m.serverErr = c.Write(b)
 	}
 	return m
 }
 
-// call is the client's side of one meeting.
-func call(raw net.Conn, config *tls.Config) (m met) {
+// runClient is the client's side of connectPair.
+func runClient(raw net.Conn, config *tls.Config) (m exchangeResult) {
 	c := tls.Client(raw, config)
 	defer c.Close()
-	c.SetDeadline(time.Now().Add(patience))
-	if m.clientErr = c.Handshake(); m.clientErr != nil {
+	c.SetDeadline(time.Now().Add(testTimeout))
+	m.clientErr = c.Handshake()
+	if m.clientErr != nil {
 		return m
 	}
 	b := []byte{'!'}
-	if _, m.clientErr = c.Write(b); m.clientErr == nil {
+	_, m.clientErr = c.Write(b)
+	if m.clientErr == nil {
 		_, m.clientErr = io.ReadFull(c, b)
 	}
 	m.client = c.ConnectionState()
 	return m
 }
 
-// code is the code of a Failure: "" for no error, "?" for any other.
-func code(err error) awa.Code {
+// codeOf returns the code of a Failure, "" for nil, and "?" for any other error.
+func codeOf(err error) awa.Code {
 	if err == nil {
 		return ""
 	}
@@ -114,8 +118,8 @@ func code(err error) awa.Code {
 	return "?"
 }
 
-// forge is a certificate as somebody without the right key would make it.
-type forge struct {
+// forgery describes a certificate that is built by hand, as an attacker would.
+type forgery struct {
 	subject  string
 	names    []string
 	uses     []x509.ExtKeyUsage
@@ -129,7 +133,7 @@ type forge struct {
 
 var bothUses = []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth}
 
-func (f forge) make(t testing.TB) tls.Certificate {
+func (f forgery) make(t testing.TB) tls.Certificate {
 	t.Helper()
 	if f.key == nil {
 		_, f.key, _ = ed25519.GenerateKey(nil)
@@ -162,8 +166,8 @@ func (f forge) make(t testing.TB) tls.Certificate {
 	}
 }
 
-// under appends certificates to a chain.
-func under(c tls.Certificate, chain ...*x509.Certificate) tls.Certificate {
+// withChain appends certificates to the chain of c.
+func withChain(c tls.Certificate, chain ...*x509.Certificate) tls.Certificate {
 	for _, up := range chain {
 		c.Certificate = append(c.Certificate[:len(c.Certificate):len(c.Certificate)], up.Raw)
 	}

@@ -15,8 +15,8 @@ import (
 	"are-we-alive/test/support/testaid"
 )
 
-// fixed is the key of the vectors: the bytes 0, 1, 2, …, 31.
-func fixed() Key {
+// fixedKey returns the key of the test vectors: the bytes 0, 1, 2, …, 31.
+func fixedKey() Key {
 	b := make([]byte, 32)
 	for i := range b {
 		b[i] = byte(i)
@@ -24,22 +24,24 @@ func fixed() Key {
 	return newKey(awa.RoleMember, b)
 }
 
-// Whatever changes here, a version that has the change and one that hasn't
-// can't talk to each other, and check keys that were handed out are void.
+// These vectors must never change. Otherwise different versions can't talk to each other, and existing check keys
+// stop working.
 func TestKey_derived(t *testing.T) {
-	member, check := derived(t, fixed()), derived(t, fixed().Check())
+	member, check := mustDerive(t, fixedKey()), mustDerive(t, fixedKey().Check())
 	for what, v := range map[string][2]string{
-		"line": {fixed().Line(), "awa1 member AAECAwQFBgcICQoLDA0ODxAREhMUFRYXGBkaGxwdHh8="},
-		"check key": {fixed().Check().Line(),
+		"line": {fixedKey().Line(), "awa1 member AAECAwQFBgcICQoLDA0ODxAREhMUFRYXGBkaGxwdHh8="},
+		"check key": {fixedKey().Check().Line(),
 			"awa1 check y6BwfTOwIC9+JaVStoHVzejySIZHmj/Sp5gauCFlrRf7VVwdKBYU+igCRbQgCWPdnUL6k3YdrHWS0j0noHuMSQ=="},
-		"id":                  {fixed().ID(), "589c40d9"},
-		"id of the check key": {fixed().Check().ID(), "589c40d9"},
-		"member CA":           {sum(member.member.cert), "0daf9af66125f6ba25d323cb6b2524ca345b626cbcd449dc65b57d750e8fc10a"},
-		"check CA":            {sum(member.check.cert), "6defe513d2aeca70825f364e00dd10a20f410046f9289b842dbd0da4da3ba238"},
-		"anchor made from the check key": {sum(check.member.cert),
+		"id":                  {fixedKey().ID(), "589c40d9"},
+		"id of the check key": {fixedKey().Check().ID(), "589c40d9"},
+		"member CA": {fingerprint(member.member.cert),
+			"0daf9af66125f6ba25d323cb6b2524ca345b626cbcd449dc65b57d750e8fc10a"},
+		"check CA": {fingerprint(member.check.cert),
+			"6defe513d2aeca70825f364e00dd10a20f410046f9289b842dbd0da4da3ba238"},
+		"anchor made from the check key": {fingerprint(check.member.cert),
 			"6ae73c2f017a105f080f50a5a1fe790089343f9e74aba9ecffc1c7006e25741f"},
-		"a check key is its own":             {fixed().Check().Check().Line(), fixed().Check().Line()},
-		"check CA from the check key":        {sum(check.check.cert), sum(member.check.cert)},
+		"a check key is its own":             {fixedKey().Check().Check().Line(), fixedKey().Check().Line()},
+		"check CA from the check key":        {fingerprint(check.check.cert), fingerprint(member.check.cert)},
 		"a name from the check key":          {check.hashedName("web-01"), member.hashedName("Web-01")},
 		"member CA's key from the check key": {string(check.member.key), ""},
 		"a node's name":                      {member.hashedName("Web-01"), "44d47e664efd7151c971d2f6c6d4c178.name.awa.internal"},
@@ -50,18 +52,18 @@ func TestKey_derived(t *testing.T) {
 	}
 }
 
-func sum(c *x509.Certificate) string {
+func fingerprint(c *x509.Certificate) string {
 	s := sha256.Sum256(c.Raw)
 	return hex.EncodeToString(s[:])
 }
 
 func TestKey_Equal(t *testing.T) {
-	k := fixed()
+	k := fixedKey()
 	for name, test := range map[string]struct {
 		a, b Key
 		want bool
 	}{
-		"itself": {k, fixed(), true}, "another": {k, NewKey(), false}, "its check key": {k, k.Check(), false},
+		"itself": {k, fixedKey(), true}, "another": {k, NewKey(), false}, "its check key": {k, k.Check(), false},
 		"none": {k, Key{}, false}, "none before it": {Key{}, k, false}, "none twice": {Key{}, Key{}, true},
 	} {
 		if test.a.Equal(test.b) != test.want {
@@ -70,9 +72,9 @@ func TestKey_Equal(t *testing.T) {
 	}
 }
 
-// Nothing that prints a key by accident may show it.
+// Printing, logging or marshaling a key never reveals the secret.
 func TestKey_printing(t *testing.T) {
-	for _, k := range []Key{fixed(), fixed().Check()} {
+	for _, k := range []Key{fixedKey(), fixedKey().Check()} {
 		holder := struct {
 			K Key
 			k Key

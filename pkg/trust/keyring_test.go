@@ -14,7 +14,8 @@ import (
 	"are-we-alive/test/support/testaid"
 )
 
-func ok(t *testing.T, m met) met {
+// mustSucceed fails the test if either side had an error.
+func mustSucceed(t *testing.T, m exchangeResult) exchangeResult {
 	t.Helper()
 	if m.clientErr != nil || m.serverErr != nil {
 		t.Fatalf("client: %v; server: %v", m.clientErr, m.serverErr)
@@ -25,10 +26,10 @@ func ok(t *testing.T, m met) met {
 func TestKeyring_badInput(t *testing.T) {
 	k := NewKey()
 	for name, err := range map[string]error{
-		"no key":           second(NewAgent(nil, uidA, "n1")),
-		"the zero key":     second(NewAgent([]Key{{}}, uidA, "n1")),
-		"no uid":           second(NewAgent([]Key{k}, "n1", "n1")),
-		"an unknown role":  second(NewClient([]Key{k}, "root")),
+		"no key":           errorOf(NewAgent(nil, uidA, "n1")),
+		"the zero key":     errorOf(NewAgent([]Key{{}}, uidA, "n1")),
+		"no uid":           errorOf(NewAgent([]Key{k}, "n1", "n1")),
+		"an unknown role":  errorOf(NewClient([]Key{k}, "root")),
 		"SetKeys: none":    newAgent(t, uidA, "n1", k).SetKeys(nil),
 		"SetIdentity: bad": newAgent(t, uidA, "n1", k).SetIdentity("*", "n1"),
 	} {
@@ -40,9 +41,9 @@ func TestKeyring_badInput(t *testing.T) {
 		agent := newAgent(t, uidA, "n1", k)
 		agent.SetKeys(nil)
 		agent.SetIdentity("*", "n2")
-		ok(t, meet(t, agent.Server(), agent.Client(Target{UID: uidA})))
+		mustSucceed(t, connectPair(t, agent.Server(), agent.Client(Target{UID: uidA})))
 		testaid.NoError(t, agent.SetKeys([]Key{k}))
-		ok(t, meet(t, agent.Server(), agent.Client(Target{Name: "n1"})))
+		mustSucceed(t, connectPair(t, agent.Server(), agent.Client(Target{Name: "n1"})))
 	})
 	t.Run("a client can't serve", func(t *testing.T) {
 		defer func() {
@@ -54,7 +55,7 @@ func TestKeyring_badInput(t *testing.T) {
 	})
 }
 
-func second[T any](_ T, err error) error { return err }
+func errorOf[T any](_ T, err error) error { return err }
 
 // Every handshake is verified in full, also for a client that would resume a session.
 func TestKeyring_noSessions(t *testing.T) {
@@ -63,34 +64,34 @@ func TestKeyring_noSessions(t *testing.T) {
 	config := newClient(t, awa.RoleMember, k).Client(Target{})
 	config.SessionTicketsDisabled, config.ClientSessionCache = false, tls.NewLRUClientSessionCache(1)
 	for range 2 {
-		if m := meet(t, server, config); m.clientErr != nil || m.client.DidResume {
+		if m := connectPair(t, server, config); m.clientErr != nil || m.client.DidResume {
 			t.Errorf("resumed: %t, %v", m.client.DidResume, m.clientErr)
 		}
 	}
 }
 
-// All pairs of key files that two programs may hold at a time: they meet when
-// each accepts the key that the other one uses, and otherwise both say why not.
+// For every pair of key files during a rotation, two programs connect if each accepts the key that the other uses.
+// Otherwise at least one reports ErrOtherKey.
 func TestKeyring_pairsOfKeys(t *testing.T) {
 	old, new := NewKey(), NewKey()
 	files := map[string][]Key{"old": {old}, "old,new": {old, new}, "new,old": {new, old}, "new": {new}}
 	for a, keysA := range files {
 		for b, keysB := range files {
 			agent, client := newAgent(t, uidA, "n1", keysA...), newClient(t, awa.RoleCheck, keysB...)
-			m := meet(t, agent.Server(), client.Client(Target{UID: uidA}))
+			m := connectPair(t, agent.Server(), client.Client(Target{UID: uidA}))
 			want := slices.ContainsFunc(keysA, keysB[0].Equal) && slices.ContainsFunc(keysB, keysA[0].Equal)
 			if (m.clientErr == nil && m.serverErr == nil) != want {
 				t.Errorf("agent %s, client %s: %v, %v", a, b, m.clientErr, m.serverErr)
 			}
-			if !want && code(client.ClientError(m.clientErr)) != ErrOtherKey &&
-				code(agent.ServerError(m.serverErr)) != ErrOtherKey {
+			if !want && codeOf(client.ClientError(m.clientErr)) != ErrOtherKey &&
+				codeOf(agent.ServerError(m.serverErr)) != ErrOtherKey {
 				t.Errorf("agent %s, client %s: nobody says why: %v, %v", a, b, m.clientErr, m.serverErr)
 			}
 		}
 	}
 }
 
-// Handshakes and changes at the same time; -race looks on.
+// Handshakes succeed while the keys change concurrently. This test is most useful with -race.
 func TestKeyring_concurrently(t *testing.T) {
 	old, new := NewKey(), NewKey()
 	agent := newAgent(t, uidA, "n1", old, new)
@@ -122,7 +123,7 @@ func TestKeyring_concurrently(t *testing.T) {
 	for range 8 {
 		all.Go(func() {
 			for range 10 {
-				m := meet(t, server, client.Client(Target{UID: uidA}))
+				m := connectPair(t, server, client.Client(Target{UID: uidA}))
 				if m.clientErr != nil {
 					t.Error(client.ClientError(m.clientErr))
 				}

@@ -17,51 +17,51 @@ import (
 	"are-we-alive/test/support/testaid"
 )
 
-// told collects what a listener tells.
-type told chan error
+// failureLog collects the handshake failures that a listener reports.
+type failureLog chan error
 
-func newTold() told { return make(told, 1000) }
+func newFailureLog() failureLog { return make(failureLog, 1000) }
 
-func (c told) tell(_ net.Addr, err error) { c <- err }
+func (c failureLog) record(_ net.Addr, err error) { c <- err }
 
-func (c told) next(t *testing.T) error {
+func (c failureLog) next(t *testing.T) error {
 	t.Helper()
-	testaid.Eventually(t, "a failure is told", func() bool { return len(c) > 0 })
+	testaid.Eventually(t, "a failure is reported", func() bool { return len(c) > 0 })
 	return <-c
 }
 
-func (c told) none(t *testing.T) {
+func (c failureLog) checkEmpty(t *testing.T) {
 	t.Helper()
 	if len(c) > 0 {
-		t.Errorf("told: %v", <-c)
+		t.Errorf("unexpected failure: %v", <-c)
 	}
 }
 
-// startHTTP answers "hello" behind an agent's listener.
-func startHTTP(t *testing.T, agent *Keyring) (addr string, said told) {
+// startHTTP starts an HTTP server that answers "hello", behind an agent's listener.
+func startHTTP(t *testing.T, agent *Keyring) (addr string, failures failureLog) {
 	t.Helper()
-	said = newTold()
-	ln := agent.Listener(listen(t), said.tell)
-	srv := &http.Server{ReadTimeout: patience, Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	failures = newFailureLog()
+	ln := agent.Listener(listen(t), failures.record)
+	srv := &http.Server{ReadTimeout: testTimeout, Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		io.Copy(io.Discard, r.Body)
 		io.WriteString(w, "hello")
 	})}
 	var running sync.WaitGroup
 	running.Go(func() { srv.Serve(ln) })
 	t.Cleanup(func() { srv.Close(); running.Wait() })
-	return ln.Addr().String(), said
+	return ln.Addr().String(), failures
 }
 
 func TestKeyring_Listener(t *testing.T) {
 	k := NewKey()
 	agent, client := newAgent(t, uidA, "n1", k), newClient(t, awa.RoleCheck, k)
-	addr, said := startHTTP(t, agent)
+	addr, failures := startHTTP(t, agent)
 
 	t.Run("a plain HTTP client is told so", func(t *testing.T) {
 		for _, method := range []string{"GET", "POST", "DELETE", "OPTIONS"} {
-			// The body is much more than the TLS side reads by itself.
+			// The body is much larger than what crypto/tls reads, so the listener must drain it.
 			req, _ := http.NewRequest(method, "http://"+addr+"/v1/status", bytes.NewReader(make([]byte, 30<<10)))
-			r, err := (&http.Client{Transport: &http.Transport{DisableKeepAlives: true}, Timeout: patience}).Do(req)
+			r, err := (&http.Client{Transport: &http.Transport{DisableKeepAlives: true}, Timeout: testTimeout}).Do(req)
 			testaid.NoError(t, err)
 			var body struct{ Error, Code string }
 			err = json.NewDecoder(r.Body).Decode(&body)
@@ -70,11 +70,11 @@ func TestKeyring_Listener(t *testing.T) {
 				!strings.Contains(body.Error, "speaks TLS only") {
 				t.Errorf("%v, %d, %+v", err, r.StatusCode, body)
 			}
-			if err := said.next(t); code(err) != awa.ErrPlainHTTP {
+			if err := failures.next(t); codeOf(err) != awa.ErrPlainHTTP {
 				t.Errorf("%v", err)
 			}
 		}
-		said.none(t)
+		failures.checkEmpty(t)
 	})
 	t.Run("others", func(t *testing.T) {
 		for name, c := range map[string]struct {
@@ -92,37 +92,37 @@ func TestKeyring_Listener(t *testing.T) {
 			conn := must[net.Conn](t)(net.Dial("tcp", addr))
 			io.WriteString(conn, c.send)
 			conn.(*net.TCPConn).CloseWrite()
-			conn.SetDeadline(time.Now().Add(patience))
+			conn.SetDeadline(time.Now().Add(testTimeout))
 			answer, _ := io.ReadAll(conn)
 			conn.Close()
-			if err := said.next(t); code(err) != c.want {
+			if err := failures.next(t); codeOf(err) != c.want {
 				t.Errorf("%s: %v", name, err)
 			}
 			if bytes.HasPrefix(answer, []byte("HTTP")) {
 				t.Errorf("%s: is answered with %q", name, answer)
 			}
 		}
-		said.none(t)
+		failures.checkEmpty(t)
 	})
-	t.Run("strangers are told once each", func(t *testing.T) {
+	t.Run("each stranger is reported once", func(t *testing.T) {
 		for range 3 {
 			c := tls.Client(must[net.Conn](t)(net.Dial("tcp", addr)), &tls.Config{InsecureSkipVerify: true})
-			c.SetDeadline(time.Now().Add(patience))
+			c.SetDeadline(time.Now().Add(testTimeout))
 			io.WriteString(c, "GET / HTTP/1.1\r\nHost: n1\r\n\r\n")
 			answer, err := io.ReadAll(c)
 			c.Close()
-			if len(answer) > 0 || code(client.ClientError(err)) != ErrNoCertificate {
+			if len(answer) > 0 || codeOf(client.ClientError(err)) != ErrNoCertificate {
 				t.Errorf("%q, %v", answer, err)
 			}
-			if err := said.next(t); code(err) != ErrNoCertificate {
+			if err := failures.next(t); codeOf(err) != ErrNoCertificate {
 				t.Error(err)
 			}
 		}
-		said.none(t)
+		failures.checkEmpty(t)
 	})
 }
 
-// What is none of ours comes back as it was.
+// ClientError and ServerError return unrelated errors unchanged.
 func TestKeyring_errorsOfOthers(t *testing.T) {
 	k := newClient(t, awa.RoleCheck, NewKey())
 	for _, err := range []error{nil, io.EOF, errors.New("x"), &net.OpError{Op: "read", Err: io.EOF},

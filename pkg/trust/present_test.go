@@ -27,32 +27,30 @@ import (
 	"are-we-alive/test/support/testaid"
 )
 
-// presented is what a peer may present, and what comes of it.
-type presented struct {
+// costCase is a certificate chain that a peer presents, and the expected results.
+type costCase struct {
 	cert tls.Certificate
-	role awa.Role // as a client: "" is refused
-	// What the other side says of it, as a client and as a server: the code
-	// and a part of the sentence.
+	role awa.Role // the role that it gets as a client; "" if it is refused
+	// The code, and a substring of the error, that our client and our server report.
 	client, server         awa.Code
 	clientSays, serverSays string
 }
 
-// dear is an RSA key of 8192 bits whose signatures cost the most to check:
-// nobody knows its other half.
-func dear() *rsa.PublicKey {
+// costlyRSAKey returns an 8192-bit RSA public key whose signatures are the most expensive to verify. It has no
+// private key.
+func costlyRSAKey() *rsa.PublicKey {
 	n := make([]byte, 1024)
 	rand.Read(n)
 	n[0], n[len(n)-1] = n[0]|0x80, n[len(n)-1]|1
 	return &rsa.PublicKey{N: new(big.Int).SetBytes(n), E: 1<<31 - 1}
 }
 
-// expensive is a chain of a leaf that is said to be signed with RSA by n
-// intermediates, all named like our CA: crypto/x509 would try each of them, and
-// each with each.
-func expensive(t testing.TB, n int, names []string) tls.Certificate {
+// costlyChain returns a leaf that claims an RSA signature, and n intermediates named like our CA. crypto/x509
+// would try each intermediate against the leaf and against every other.
+func costlyChain(t testing.TB, n int, names []string) tls.Certificate {
 	t.Helper()
 	small := must[*rsa.PrivateKey](t)(rsa.GenerateKey(rand.Reader, 2048))
-	own := forge{subject: "x"}.make(t)
+	own := forgery{subject: "x"}.make(t)
 	from, to := validity()
 	name := pkix.Name{Organization: []string{organisation}, CommonName: memberName}
 	ca := &x509.Certificate{
@@ -63,17 +61,18 @@ func expensive(t testing.TB, n int, names []string) tls.Certificate {
 		SerialNumber: big.NewInt(2), Subject: pkix.Name{CommonName: "x"}, NotBefore: from, NotAfter: to,
 		ExtKeyUsage: bothUses, DNSNames: names,
 	}
-	chain := [][]byte{resign(t, must[[]byte](t)(x509.CreateCertificate(rand.Reader, leaf, ca, public(keyOf(own)), small)))}
+	der := must[[]byte](t)(x509.CreateCertificate(rand.Reader, leaf, ca, public(keyOf(own)), small))
+	chain := [][]byte{withFakeSignature(t, der)}
 	for i := range n {
 		ca.SerialNumber = big.NewInt(int64(100 + i))
-		chain = append(chain, must[[]byte](t)(x509.CreateCertificate(rand.Reader, ca, ca, dear(), keyOf(own))))
+		chain = append(chain, must[[]byte](t)(x509.CreateCertificate(rand.Reader, ca, ca, costlyRSAKey(), keyOf(own))))
 	}
 	return tls.Certificate{Certificate: chain, PrivateKey: own.PrivateKey}
 }
 
-// resign puts a signature that looks like one of 8192 bits into a certificate:
-// one of another length would be refused without computing.
-func resign(t testing.TB, der []byte) []byte {
+// withFakeSignature returns the certificate with a random 8192-bit signature. A signature of another length would
+// be refused without any computation.
+func withFakeSignature(t testing.TB, der []byte) []byte {
 	t.Helper()
 	var c struct {
 		TBS, Algorithm asn1.RawValue
@@ -89,8 +88,8 @@ func resign(t testing.TB, der []byte) []byte {
 	return must[[]byte](t)(asn1.Marshal(c))
 }
 
-// leafWith is a certificate of our member CA with any key.
-func (s stage) leafWith(t testing.TB, key crypto.Signer, names []string,
+// leafWith returns a certificate for any key, signed by our member CA.
+func (s fixture) leafWith(t testing.TB, key crypto.Signer, names []string,
 	change func(*x509.Certificate)) tls.Certificate {
 	t.Helper()
 	from, to := validity()
@@ -105,12 +104,12 @@ func (s stage) leafWith(t testing.TB, key crypto.Signer, names []string,
 	return tls.Certificate{Certificate: [][]byte{der}, PrivateKey: key}
 }
 
-// sized is an agent's certificate of exactly so many bytes.
-func (s stage) sized(t testing.TB, size int) tls.Certificate {
+// leafOfSize returns an agent's certificate of exactly size bytes.
+func (s fixture) leafOfSize(t testing.TB, size int) tls.Certificate {
 	t.Helper()
 	pad := 1000
 	for range 5 {
-		own := forge{subject: "x"}.make(t)
+		own := forgery{subject: "x"}.make(t)
 		c := s.leafWith(t, keyOf(own), s.names, func(c *x509.Certificate) {
 			c.SerialNumber = big.NewInt(7)
 			c.ExtraExtensions = []pkix.Extension{{Id: []int{1, 3, 6, 1, 4, 1, 99999}, Value: make([]byte, pad)}}
@@ -124,7 +123,7 @@ func (s stage) sized(t testing.TB, size int) tls.Certificate {
 	return tls.Certificate{}
 }
 
-// manyURIs puts names into a certificate that take the longest to parse.
+// manyURIs adds n URIs to a certificate. They are the slowest names to parse.
 func manyURIs(n int) func(*x509.Certificate) {
 	return func(c *x509.Certificate) { c.URIs = slices.Repeat([]*url.URL{{Scheme: "a", Opaque: "b"}}, n) }
 }
@@ -137,24 +136,24 @@ func manyExtensions(n int) func(*x509.Certificate) {
 	}
 }
 
-// everything is what a peer may present.
-func (s stage) everything(t testing.TB) map[string]presented {
+// costCases returns valid, invalid and deliberately expensive chains, by name.
+func (s fixture) costCases(t testing.TB) map[string]costCase {
 	agent := agentLeaf(uidA, "n1", []authorities{s.ours})
 	ours := s.leafOf(t, s.ours.member, agent)
-	refused := func(c tls.Certificate) presented {
-		return presented{c, "", awa.ErrNoAgent, awa.ErrNoAgent,
+	refused := func(c tls.Certificate) costCase {
+		return costCase{c, "", awa.ErrNoAgent, awa.ErrNoAgent,
 			"what answers there in TLS is not an agent", "a client's certificate is not from this cluster"}
 	}
-	otherKey := func(c tls.Certificate) presented {
-		return presented{c, "", ErrOtherKey, ErrOtherKey, "the agent there has another key (", "a client has another key ("}
+	otherKey := func(c tls.Certificate) costCase {
+		return costCase{c, "", ErrOtherKey, ErrOtherKey, "the agent there has another key (", "a client has another key ("}
 	}
-	cut := func(c tls.Certificate) presented {
-		return presented{cert: c, client: awa.ErrNoAgent, server: awa.ErrNoAgent, clientSays: "its TLS handshake has " +
+	cut := func(c tls.Certificate) costCase {
+		return costCase{cert: c, client: awa.ErrNoAgent, server: awa.ErrNoAgent, clientSays: "its TLS handshake has " +
 			"more than 8 KiB", serverSays: "a client's TLS handshake has more than 8 KiB"}
 	}
 	rsaKey := must[*rsa.PrivateKey](t)(rsa.GenerateKey(rand.Reader, 2048))
 	ecdsaKey := must[*ecdsa.PrivateKey](t)(ecdsa.GenerateKey(elliptic.P256(), rand.Reader))
-	// A key that can't sign, of X25519, is refused by crypto/tls itself.
+	// crypto/tls itself refuses an X25519 key, which can't sign.
 	exchange := tls.Certificate{PrivateKey: ours.PrivateKey, Certificate: [][]byte{
 		bytes.Replace(ours.Certificate[0], []byte("\x2b\x65\x70\x03\x21"), []byte("\x2b\x65\x6e\x03\x21"), 1),
 	}}
@@ -167,23 +166,23 @@ func (s stage) everything(t testing.TB) map[string]presented {
 	forged := func(change func(*x509.Certificate)) tls.Certificate {
 		c := s.leafWith(t, keyOf(ours), s.names, change)
 		der := c.Certificate[0]
-		der[len(der)-40] ^= 1 // in the first half of the signature, where only computing finds it
+		der[len(der)-40] ^= 1 // in the first half of the signature, so that only a full verification fails
 		return c
 	}
 	foreign := s.leafOf(t, s.theirs.member, agentLeaf(uidA, "n1", []authorities{s.theirs}))
-	expired := forge{
+	expired := forgery{
 		subject: agent.subject, names: s.names, uses: bothUses, parent: s.ours.member.cert, signer: s.ours.member.key,
 		from: time.Unix(0, 0), to: time.Now().Add(-time.Hour),
 	}.make(t)
 	nameless := s.leafWith(t, keyOf(ours), s.names, func(c *x509.Certificate) {
-		c.Subject = pkix.Name{Organization: []string{organisation}, CommonName: memberName} // the issuer's: no key id then
+		c.Subject = pkix.Name{Organization: []string{organisation}, CommonName: memberName} // the issuer's, so no key id
 	})
-	return map[string]presented{
+	return map[string]costCase{
 		"one of ours":              {cert: ours, role: awa.RoleMember},
-		"one of ours and its CA":   {cert: under(ours, s.ours.member.cert), role: awa.RoleMember},
-		"its CA as of a check key": {cert: under(ours, s.stolen.member.cert), role: awa.RoleMember},
+		"one of ours and its CA":   {cert: withChain(ours, s.ours.member.cert), role: awa.RoleMember},
+		"its CA as of a check key": {cert: withChain(ours, s.stolen.member.cert), role: awa.RoleMember},
 		"ours, then costly ones": {cert: tls.Certificate{PrivateKey: ours.PrivateKey,
-			Certificate: slices.Concat(ours.Certificate, expensive(t, 4, s.names).Certificate[1:])}, role: awa.RoleMember},
+			Certificate: slices.Concat(ours.Certificate, costlyChain(t, 4, s.names).Certificate[1:])}, role: awa.RoleMember},
 
 		"ours, of RSA":    refused(s.leafWith(t, rsaKey, s.names, nil)),
 		"ours, of ECDSA":  refused(s.leafWith(t, ecdsaKey, s.names, nil)),
@@ -194,23 +193,22 @@ func (s stage) everything(t testing.TB) map[string]presented {
 		"a stranger's":                      refused(self(keyOf(ours))),
 		"ours, with a stranger's signature": refused(forged(nil)),
 		"another cluster's":                 otherKey(foreign),
-		"another's, then ours":              otherKey(under(foreign, s.ours.member.cert)),
+		"another's, then ours":              otherKey(withChain(foreign, s.ours.member.cert)),
 		"without the CA's id":               otherKey(nameless),
 		"expired": {cert: expired, client: ErrExpired, server: ErrExpired, clientSays: "its certificate is valid from",
 			serverSays: "its certificate is valid from"},
-		"expired and its CA": {cert: under(expired, s.ours.member.cert), client: ErrExpired, server: ErrExpired,
+		"expired and its CA": {cert: withChain(expired, s.ours.member.cert), client: ErrExpired, server: ErrExpired,
 			clientSays: "its certificate is valid from", serverSays: "its certificate is valid from"},
-		"4 costly intermediates": otherKey(expensive(t, 4, s.names)),
-		"100 costly ones":        cut(expensive(t, 100, s.names)),
-		"12 KiB in one":          cut(s.sized(t, 12<<10)),
-		"100 copies of our CA":   cut(under(ours, slices.Repeat([]*x509.Certificate{s.ours.member.cert}, 100)...)),
+		"4 costly intermediates": otherKey(costlyChain(t, 4, s.names)),
+		"100 costly ones":        cut(costlyChain(t, 100, s.names)),
+		"12 KiB in one":          cut(s.leafOfSize(t, 12<<10)),
+		"100 copies of our CA":   cut(withChain(ours, slices.Repeat([]*x509.Certificate{s.ours.member.cert}, 100)...)),
 		"7 KiB of names":         refused(forged(manyURIs(1400))),
 		"7 KiB of extensions":    refused(forged(manyExtensions(750))),
 	}
 }
 
-// threadTime is the processor time of this thread. Getrusage would be good to
-// a few milliseconds only.
+// threadTime returns this thread's CPU time. Getrusage is only accurate to a few milliseconds.
 func threadTime(t testing.TB) time.Duration {
 	t.Helper()
 	var at unix.Timespec
@@ -218,7 +216,7 @@ func threadTime(t testing.TB) time.Duration {
 	return time.Duration(at.Nano())
 }
 
-// costOf is the processor time that this side takes for something.
+// costOf returns the CPU time that do uses on the calling thread.
 func costOf(t testing.TB, do func()) time.Duration {
 	t.Helper()
 	runtime.LockOSThread()
@@ -228,9 +226,9 @@ func costOf(t testing.TB, do func()) time.Duration {
 	return threadTime(t) - before
 }
 
-// asClient presents a certificate to an agent, and returns what that said and
-// what it took.
-func asClient(t testing.TB, agent *Keyring, cert *tls.Certificate) (role awa.Role, cost time.Duration, err error) {
+// presentAsClient presents a certificate to an agent. It returns the granted role, and the agent's CPU time and
+// error.
+func presentAsClient(t testing.TB, agent *Keyring, cert *tls.Certificate) (role awa.Role, cost time.Duration, err error) {
 	t.Helper()
 	inner := listen(t)
 	defer inner.Close()
@@ -241,12 +239,12 @@ func asClient(t testing.TB, agent *Keyring, cert *tls.Certificate) (role awa.Rol
 		config := baseConfig()
 		config.InsecureSkipVerify = true
 		config.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return cert, nil }
-		call(raw, config)
+		runClient(raw, config)
 	}()
-	var said error
-	ln := agent.Listener(inner, func(_ net.Addr, err error) { said = err })
+	var reported error
+	ln := agent.Listener(inner, func(_ net.Addr, err error) { reported = err })
 	conn := must[net.Conn](t)(ln.Accept()).(*serverConn)
-	conn.SetDeadline(time.Now().Add(patience))
+	conn.SetDeadline(time.Now().Add(testTimeout))
 	cost = costOf(t, func() { err = conn.Handshake() })
 	if err == nil {
 		role, _ = agent.RoleOf(conn.ConnectionState())
@@ -256,18 +254,19 @@ func asClient(t testing.TB, agent *Keyring, cert *tls.Certificate) (role awa.Rol
 	}
 	conn.Close()
 	<-ended
-	return role, cost, said
+	return role, cost, reported
 }
 
-// asServer presents it to a client that looks for agent A.
-func asServer(t testing.TB, client *Keyring, cert *tls.Certificate) (cost time.Duration, err error) {
+// presentAsServer presents a certificate to a client that calls agent A. It returns the client's CPU time and
+// error.
+func presentAsServer(t testing.TB, client *Keyring, cert *tls.Certificate) (cost time.Duration, err error) {
 	t.Helper()
 	config := baseConfig()
 	config.ClientAuth = tls.RequireAnyClientCert
 	config.Certificates = []tls.Certificate{*cert}
-	raw, far := pair(t)
+	raw, far := socketPair(t)
 	var serving sync.WaitGroup
-	serving.Go(func() { answer(tls.Server(far, config)) })
+	serving.Go(func() { runServer(tls.Server(far, config)) })
 	defer serving.Wait()
 	var conn net.Conn
 	cost = costOf(t, func() { conn, err = client.Connect(t.Context(), raw, Target{UID: uidA}) })
@@ -277,8 +276,8 @@ func asServer(t testing.TB, client *Keyring, cert *tls.Certificate) (cost time.D
 	return cost, err
 }
 
-// fewest is the least of several measurements: what disturbs one only adds.
-func fewest(measure func() time.Duration) time.Duration {
+// fastestOf returns the smallest of several measurements, because noise only adds time.
+func fastestOf(measure func() time.Duration) time.Duration {
 	least := measure()
 	for range 6 {
 		least = min(least, measure())
@@ -286,52 +285,52 @@ func fewest(measure func() time.Duration) time.Duration {
 	return least
 }
 
-// What a peer presents is accepted or refused, with a sentence, and who is
-// refused costs little more than any stranger does: at most one signature is
-// checked for it. (One signature of an intermediate costs as much as ten strangers.)
+// Each chain is accepted, or refused with a clear message. A refusal costs little more than that of an ordinary
+// stranger, because at most one signature is verified. Verifying one of the intermediates would cost as much as
+// ten strangers.
 func TestKeyring_presented(t *testing.T) {
-	s := newStage(t)
+	s := newFixture(t)
 	agent, client := newAgent(t, uidB, "n2", s.key), newClient(t, awa.RoleCheck, s.key.Check())
-	all := s.everything(t)
+	all := s.costCases(t)
 	nobody, plain := tls.Certificate{}, all["a stranger's"].cert
-	const times = 4 // the cost of an ordinary stranger: what is parsed of 7 KiB of the costliest names is half of that
+	const times = 4 // allowed multiple of a stranger's cost; parsing 7 KiB of URIs uses half of it
 	strangers := [2]time.Duration{
-		fewest(func() time.Duration { _, cost, _ := asClient(t, agent, &plain); return cost }),
-		fewest(func() time.Duration { cost, _ := asServer(t, client, &plain); return cost }),
+		fastestOf(func() time.Duration { _, cost, _ := presentAsClient(t, agent, &plain); return cost }),
+		fastestOf(func() time.Duration { cost, _ := presentAsServer(t, client, &plain); return cost }),
 	}
 	t.Logf("an ordinary stranger costs the server %v, the client %v", strangers[0], strangers[1])
-	says := func(t *testing.T, err error, want awa.Code, text string) {
+	checkError := func(t *testing.T, err error, want awa.Code, text string) {
 		t.Helper()
-		if code(err) != want || !strings.Contains(err.Error(), text) {
+		if codeOf(err) != want || !strings.Contains(err.Error(), text) {
 			t.Errorf("%v, want %q: …%s…", err, want, text)
 		}
-		sentences(t, err)
+		checkMessages(t, err)
 	}
 	t.Run("nothing", func(t *testing.T) {
-		role, _, err := asClient(t, agent, &nobody)
+		role, _, err := presentAsClient(t, agent, &nobody)
 		if role != "" {
 			t.Errorf("its role is %q", role)
 		}
-		says(t, err, ErrNoCertificate, "a client showed no certificate")
+		checkError(t, err, ErrNoCertificate, "a client showed no certificate")
 	})
 	for name, p := range all {
 		t.Run(name, func(t *testing.T) {
-			role, _, err := asClient(t, agent, &p.cert)
+			role, _, err := presentAsClient(t, agent, &p.cert)
 			if role != p.role {
 				t.Errorf("as a client its role is %q, want %q: %v", role, p.role, err)
 			}
-			_, byClient := asServer(t, client, &p.cert)
+			_, byClient := presentAsServer(t, client, &p.cert)
 			if (byClient == nil) != (p.role == awa.RoleMember) {
 				t.Errorf("as a server: %v", byClient)
 			}
 			if p.role != "" {
 				return
 			}
-			says(t, err, p.server, p.serverSays)
-			says(t, byClient, p.client, p.clientSays)
+			checkError(t, err, p.server, p.serverSays)
+			checkError(t, byClient, p.client, p.clientSays)
 			costs := [2]time.Duration{
-				fewest(func() time.Duration { _, cost, _ := asClient(t, agent, &p.cert); return cost }),
-				fewest(func() time.Duration { cost, _ := asServer(t, client, &p.cert); return cost }),
+				fastestOf(func() time.Duration { _, cost, _ := presentAsClient(t, agent, &p.cert); return cost }),
+				fastestOf(func() time.Duration { cost, _ := presentAsServer(t, client, &p.cert); return cost }),
 			}
 			t.Logf("it costs the server %v, the client %v", costs[0], costs[1])
 			for side, cost := range costs {
