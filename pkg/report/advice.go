@@ -21,13 +21,13 @@ func (t *table) advise(r Result) {
 		if len(r.findings) > 1 && advice.On == "" {
 			subjects = safe(cmp.Or(f.Label, f.Names())) + ": "
 		}
-		t.say("", subjects+adviceText(advice))
+		t.addSentence("", subjects+adviceText(advice))
 		if f.Note != "" {
-			t.say("", safe(f.Note))
+			t.addSentence("", safe(f.Note))
 		}
 	}
 	if len(shown) < len(all) {
-		t.say("", "and advice for "+words.Count(len(all)-len(shown), "more problem")+t.howToSeeAll())
+		t.addSentence("", "and advice for "+words.Count(len(all)-len(shown), "more problem")+t.howToSeeAll())
 	}
 }
 
@@ -52,14 +52,14 @@ func (t *table) condition(f finding) {
 	if advice := f.Advice(); advice.Do != "" {
 		text += ". " + adviceText(advice)
 	}
-	t.say("", text)
+	t.addSentence("", text)
 	if f.Note != "" {
-		t.say("", safe(f.Note))
+		t.addSentence("", safe(f.Note))
 	}
 }
 
-// adviceText returns an advice for table.say, which keeps each command on one line. It has no final period, because the
-// advice of a released agent may end with a command that is not marked.
+// adviceText returns an advice for table.addSentence, which keeps each command on one line. It has no final period,
+// because the advice of a released agent may end with a command that is not marked.
 func adviceText(advice awa.Advice) string {
 	advice.On = plain(advice.On)
 	var text strings.Builder

@@ -26,7 +26,7 @@ func (r Result) pendingChecks() []string {
 	var names []string
 	for i := range r.Status.Nodes {
 		n := &r.Status.Nodes[i]
-		if slices.ContainsFunc(n.Checks, isPending) && r.counts(*n) {
+		if slices.ContainsFunc(n.Checks, isPending) && r.isInService(*n) {
 			names = append(names, n.Node.Name)
 		}
 	}

@@ -29,9 +29,9 @@ var heads = cells{"Name", "Status", "Since", "RTT", "Probed", "Host:Port", "Labe
 // gap separates two columns.
 const gap = "  "
 
-// shrinking lists the steps, applied in order, that fit a table into a narrow terminal. Each step shrinks a column to a
+// shrinkSteps lists the steps, applied in order, that fit a table into a narrow terminal. Each step shrinks a column to a
 // width; 0 removes the column.
-var shrinking = [...]struct{ column, to int }{
+var shrinkSteps = [...]struct{ column, to int }{
 	{columnWhy, 48}, {columnLabels, 16}, {columnAddr, 21}, {columnName, 32}, {columnWhy, 31}, {columnLabels, 0},
 	{columnAddr, 0}, {columnWhy, 24}, {columnRTT, 0}, {columnProbed, 0}, {columnName, 16}, {columnWhy, 0},
 	{columnSince, 0}, {columnName, 1},
@@ -59,12 +59,13 @@ func fit(rows []cells, terminal int) widths {
 // widths are how wide the columns are.
 type widths [len(cells{})]int
 
-// shrink applies the steps of shrinking until the columns fit. After it has removed a column it starts again, so that
+// shrink applies shrinkSteps until the columns fit. After it has removed a column it starts again, so that
 // the others get the room.
 func (w widths) shrink(terminal int) widths {
 	narrow := w
-	for _, s := range shrinking {
-		switch over := narrow.line() - terminal; {
+	for _, s := range shrinkSteps {
+		over := narrow.lineWidth() - terminal
+		switch {
 		case over <= 0:
 			return narrow
 		case s.to == 0 && w[s.column] > 0:
@@ -77,8 +78,8 @@ func (w widths) shrink(terminal int) widths {
 	return narrow
 }
 
-// line is how wide all columns are together.
-func (w widths) line() int {
+// lineWidth returns the width of all columns and the gaps between them.
+func (w widths) lineWidth() int {
 	total := 0
 	for _, column := range w {
 		if column > 0 {
@@ -122,13 +123,14 @@ func Cut(s string, columns int) string {
 	if columns < 1 {
 		return ""
 	}
-	return strings.TrimRight(s[:fitting(s, columns-1)], " ,(") + mark
+	return strings.TrimRight(s[:fittingBytes(s, columns-1)], " ,(") + mark
 }
 
-// fitting returns the length in bytes of the longest start of s that fits into columns.
-func fitting(s string, columns int) int {
+// fittingBytes returns the length in bytes of the longest start of s that fits into columns.
+func fittingBytes(s string, columns int) int {
 	for i, r := range s {
-		if columns -= runeWidth(r); columns < 0 {
+		columns -= runeWidth(r)
+		if columns < 0 {
 			return i
 		}
 	}
@@ -141,11 +143,12 @@ const noBreak = "\u00a0"
 // fold wraps s at spaces to the terminal width, and indents continuation lines. It breaks only words that are wider
 // than a line, and never a command. If terminal is 0, it doesn't wrap.
 func fold(s string, terminal int) (lines []string) {
-	for indent := ""; s != ""; indent = gap {
+	indent := ""
+	for s != "" {
 		end := len(s)
 		if terminal > 0 {
 			_, first := utf8.DecodeRuneInString(s)
-			end = max(first, fitting(s, terminal-len(indent)))
+			end = max(first, fittingBytes(s, terminal-len(indent)))
 		}
 		if end < len(s) {
 			word, _, _ := strings.Cut(s, " ")
@@ -155,7 +158,9 @@ func fold(s string, terminal int) (lines []string) {
 				end = len(word)
 			}
 		}
-		lines, s = append(lines, indent+s[:end]), strings.TrimLeft(s[end:], " ")
+		lines = append(lines, indent+s[:end])
+		s = strings.TrimLeft(s[end:], " ")
+		indent = gap
 	}
 	return lines
 }

@@ -102,12 +102,12 @@ type Happening struct {
 	Text      string
 }
 
-// sameTime is the window within which matching events of several nodes are merged.
-const sameTime = time.Minute
+// mergeWindow is the window within which matching events of several nodes are merged.
+const mergeWindow = time.Minute
 
 // Happenings merges matching events of several nodes. all must be sorted newest first. It omits the online event of a
 // node that has just joined, and health codes that need no action.
-func Happenings(all []awa.Event) (some []Happening) {
+func Happenings(all []awa.Event) (merged []Happening) {
 	joined := map[uint64]time.Time{}
 	for _, e := range all {
 		if e.Kind == awa.EventJoined {
@@ -116,33 +116,37 @@ func Happenings(all []awa.Event) (some []Happening) {
 	}
 	names := [][]string{}
 	for _, e := range all {
-		if at, ok := joined[e.NodeID]; e.Code.Quiet() || ok && e.Kind == awa.EventOnline && e.At.Sub(at).Abs() < sameTime {
+		joinedAt, hasJoined := joined[e.NodeID]
+		isPartOfJoin := hasJoined && e.Kind == awa.EventOnline && e.At.Sub(joinedAt).Abs() < mergeWindow
+		if e.Code.Quiet() || isPartOfJoin {
 			continue
 		}
-		last := len(some) - 1
-		if last >= 0 && areAlike(some[last].Event, e) && !slices.Contains(names[last], e.Node) {
+		last := len(merged) - 1
+		if last >= 0 && canMerge(merged[last].Event, e) && !slices.Contains(names[last], e.Node) {
 			names[last] = append(names[last], e.Node)
 			continue
 		}
-		some, names = append(some, Happening{e, EventText(e)}), append(names, []string{e.Node})
+		merged = append(merged, Happening{e, EventText(e)})
+		names = append(names, []string{e.Node})
 	}
 	for i, nodes := range names {
 		if len(nodes) > 1 {
-			one := some[i].Event
-			one.Away, one.Lasted, one.By = 0, 0, ""
+			one := merged[i].Event
+			one.Away, one.Lasted = 0, 0
+			one.By = ""
 			if one.Kind == awa.EventJoined {
 				one.Why, one.Detail = "", ""
 			}
-			some[i].Text = eventText(one, nodes)
+			merged[i].Text = eventText(one, nodes)
 		}
 	}
-	return some
+	return merged
 }
 
-// areAlike reports whether two events of nodes are the same thing at about the same time.
-func areAlike(newer, older awa.Event) bool {
+// canMerge reports whether two events of nodes are the same thing at about the same time.
+func canMerge(newer, older awa.Event) bool {
 	switch {
-	case newer.Node == "", older.Node == "", newer.At.Sub(older.At) >= sameTime:
+	case newer.Node == "", older.Node == "", newer.At.Sub(older.At) >= mergeWindow:
 		return false
 	case newer.Kind != older.Kind, newer.Code != older.Code, newer.CheckState() != older.CheckState():
 		return false

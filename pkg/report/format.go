@@ -37,8 +37,8 @@ type Options struct {
 	Order    Order
 	// Changed has the ids of the nodes whose rows are marked as new. If it is nil, there is no column for marks.
 	Changed map[uint64]bool
-	// behindLine is set if the table follows a plugin's line.
-	behindLine bool
+	// followsPluginLine is set if the table follows a plugin's line.
+	followsPluginLine bool
 }
 
 // formats are all formats, the default first. Flags, help, completions and tests read this
@@ -97,7 +97,7 @@ func (f Format) ExitCode(r Result) int {
 }
 
 func writeNagios(w io.Writer, r Result, o Options) error {
-	o.behindLine = true
+	o.followsPluginLine = true
 	return writeAround(w, r, o)
 }
 
@@ -105,7 +105,7 @@ func writeNagios(w io.Writer, r Result, o Options) error {
 // optional.
 func writeAround(w io.Writer, r Result, o Options) error {
 	var top, bottom strings.Builder // which never fail
-	if o.behindLine {
+	if o.followsPluginLine {
 		Nagios(&top, r)
 	}
 	if o.Verbose > 1 {
@@ -114,13 +114,14 @@ func writeAround(w io.Writer, r Result, o Options) error {
 	if o.Mesh {
 		Mesh(&bottom, r, o)
 	}
-	if o.behindLine && o.NodePerfdata {
+	if o.followsPluginLine && o.NodePerfdata {
 		NodePerfdata(&bottom, r)
 	}
 	if o.Lines > 0 {
 		o.Lines = max(minLines, o.Lines-height(top.String()+bottom.String(), o.Width))
 	}
-	if !o.behindLine || o.Verbose > 0 && r.Counts.All() > 0 {
+	addsTable := o.Verbose > 0 && r.Counts.All() > 0
+	if !o.followsPluginLine || addsTable {
 		Table(&top, r, o)
 	}
 	_, err := io.WriteString(w, top.String()+bottom.String())

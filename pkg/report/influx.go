@@ -115,9 +115,8 @@ func (r Result) encodeCluster(e *encoder) {
 	e.field("took", st.Took.Seconds())
 	e.field("list_state", st.State)
 	e.field("voters", len(st.Voters))
-	e.field("no_majority", len(r.DeadVoters) > 0 || slices.ContainsFunc(st.Health, func(c awa.Condition) bool {
-		return c.Code == awa.NoMajority
-	}))
+	isNoMajority := func(c awa.Condition) bool { return c.Code == awa.NoMajority }
+	e.field("no_majority", len(r.DeadVoters) > 0 || slices.ContainsFunc(st.Health, isNoMajority))
 	e.field("health", r.countHealthProblems())
 	if st.Leader != "" {
 		e.field("leader", st.Leader)
@@ -172,7 +171,7 @@ func (r Result) encodeNode(e *encoder, n awa.NodeStatus) {
 	e.EndLine(r.at)
 }
 
-// reason says why a node is not online, and what others say of it.
+// reason says why a node is not online, and what other agents report about it.
 func (r Result) reason(n awa.NodeStatus) string {
 	why := n.Failure()
 	if n.Goodbye != nil && n.Verdict == awa.Offline {

@@ -141,12 +141,18 @@ func JSON(w io.Writer, r Result) error {
 		o.Errors = append(o.Errors, objectError{f.Agent, f.Err.Error()})
 	}
 	if st := r.Status; st != nil {
-		c := objectCounts(r.Counts)
-		took, nodes := st.Took.Seconds(), r.objectNodes()
+		o.Cluster = st.Cluster
 		o.Name = st.ClusterName
-		o.Cluster, o.Agent, o.Leader, o.Voters, o.ListState = st.Cluster, st.Agent, st.Leader, st.Voters, &st.State
-		o.Isolated, o.DeadVoters = st.Isolated, r.DeadVoters
-		o.SweptAt, o.TookS, o.Counts, o.Nodes = timeText(r.sweptAt()), &took, &c, &nodes
+		o.Agent = st.Agent
+		o.Leader = st.Leader
+		o.Voters = st.Voters
+		o.DeadVoters = r.DeadVoters
+		o.Isolated = st.Isolated
+		o.ListState = &st.State
+		o.SweptAt = timeText(r.sweptAt())
+		o.TookS = new(st.Took.Seconds())
+		o.Counts = new(objectCounts(r.Counts))
+		o.Nodes = new(r.objectNodes())
 		if r.ShowMesh {
 			o.Mesh = new(r.mesh())
 		}
@@ -171,9 +177,10 @@ func (r Result) objectNodes() []objectNode {
 	nodes := make([]objectNode, len(r.Status.Nodes))
 	for i, n := range r.Status.Nodes {
 		fields := awa.NodeFields(n.Node)
-		fields.UID, fields.Changed = "", 0
+		fields.UID = ""
+		fields.Changed = 0
 		o := objectNode{
-			NodeFields: fields, Verdict: n.Verdict, Problem: r.problem(n), Stage: n.Stage, Error: n.Error,
+			NodeFields: fields, Verdict: n.Verdict, Problem: r.isProblem(n), Stage: n.Stage, Error: n.Error,
 			Since: timeText(n.Since), Groups: n.Node.Groups(),
 			Asked: n.Asked, SeenBy: n.SeenBy, Flapping: n.Flapping, TCP: n.Node.TCP(), Checks: n.Checks,
 			ICMP: n.Node.Kind() == awa.KindPing, From: n.Node.From(), AgeS: r.age(n).Seconds(), WordOf: n.WordOf,
@@ -191,10 +198,12 @@ func (r Result) objectNodes() []objectNode {
 			}
 			if n.Self != nil {
 				o.Version = n.Self.Version
-				o.Started, o.Booted = unixText(n.Self.Started), unixText(n.Self.Booted)
+				o.Started = unixText(n.Self.Started)
+				o.Booted = unixText(n.Self.Booted)
 			}
 			if n.SkewError > 0 {
-				o.SkewS, o.SkewErrorS = new(n.Skew.Seconds()), new(n.SkewError.Seconds())
+				o.SkewS = new(n.Skew.Seconds())
+				o.SkewErrorS = new(n.SkewError.Seconds())
 			}
 		}
 		if n.Node.InMaintenance(r.at) {

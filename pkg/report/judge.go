@@ -71,7 +71,7 @@ func (r *Result) selectFindings(diagnosed []diagnosis.Finding) (selected []findi
 				continue
 			}
 			f.state = r.nodeState(*node)
-		case f.CheckState != "" && r.counts(*node):
+		case f.CheckState != "" && r.isInService(*node):
 			r.failing[failedCheck{f.Code, f.CheckState}]++
 			if r.rules.Checks == OK {
 				continue
@@ -99,7 +99,8 @@ func (r Result) selectedNodes() map[nodeKey]*awa.NodeStatus {
 
 // nodeState returns the state that the rules give to a node for its status.
 func (r Result) nodeState(n awa.NodeStatus) State {
-	switch status, state := r.statusOf(n); status {
+	status, state := r.statusOf(n)
+	switch status {
 	case statusOffline, statusMismatch:
 		return r.rules.Dead.state(float64(r.Counts.Dead()), r.Counts.Nodes)
 	case statusUnreachable:

@@ -5,20 +5,20 @@ import (
 	"slices"
 )
 
-// filter returns the elements for which is returns true.
-func filter[T any](all []T, is func(T) bool) (found []T) {
+// filter returns the elements that match.
+func filter[T any](all []T, match func(T) bool) (found []T) {
 	for _, v := range all {
-		if is(v) {
+		if match(v) {
 			found = append(found, v)
 		}
 	}
 	return found
 }
 
-// count returns for how many elements is returns true.
-func count[T any](all []T, is func(T) bool) (n int) {
+// count returns how many elements match.
+func count[T any](all []T, match func(T) bool) (n int) {
 	for _, v := range all {
-		if is(v) {
+		if match(v) {
 			n++
 		}
 	}
@@ -39,7 +39,8 @@ func groupBy[T any, K comparable](all []T, key func(T) K) (groups [][]T) {
 	for _, v := range all {
 		k := key(v)
 		if _, known := index[k]; !known {
-			index[k], groups = len(groups), append(groups, nil)
+			index[k] = len(groups)
+			groups = append(groups, nil)
 		}
 		groups[index[k]] = append(groups[index[k]], v)
 	}

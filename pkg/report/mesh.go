@@ -18,25 +18,25 @@ type mesh struct {
 	Rows   []meshRow `json:"rows"`
 }
 
-// meshRow is some agents that don't see the same nodes.
+// meshRow is a group of agents that miss the same nodes.
 type meshRow struct {
 	Agents []string `json:"agents"`
-	Blind  []string `json:"do_not_see"` // the names of those nodes
+	Unseen []string `json:"do_not_see"` // the names of those nodes
 }
 
 // meshView is what one agent reported of the nodes.
 type meshView struct {
-	agent string
-	id    uint64
-	not   map[uint64]bool // ids of the nodes that it does not see
-	looks awa.WatchShare  // the nodes that it looks at
-	until uint64          // the last id that its report covers
+	agent   string
+	id      uint64
+	unseen  map[uint64]bool // ids of the nodes that it does not see
+	watched awa.WatchShare  // the nodes that it watches
+	lastID  uint64          // the last id that its report covers
 }
 
 // sees reports whether the agent is known to see a node. It is false for the agent itself and for nodes that it doesn't
 // watch. It can be called a quadratic number of times, so the costliest test comes last.
 func (v *meshView) sees(id uint64) bool {
-	return v.id != id && id <= v.until && v.looks.Has(id) && !v.not[id]
+	return v.id != id && id <= v.lastID && v.watched.Has(id) && !v.unseen[id]
 }
 
 // meshViews returns the views that the agents reported, and the queried agent's own view.
@@ -53,29 +53,29 @@ func (r Result) meshViews() []*meshView {
 		if n.Verdict != awa.Online || n.Self == nil {
 			continue
 		}
-		v := &meshView{agent: n.Node.Name, id: n.Node.ID, not: map[uint64]bool{}, until: awa.MaxNumber,
-			looks: awa.WatchShareOf(n.Node.UID, agents)}
-		sees := n.Self.Sees
+		v := &meshView{agent: n.Node.Name, id: n.Node.ID, unseen: map[uint64]bool{}, lastID: awa.MaxNumber,
+			watched: awa.WatchShareOf(n.Node.UID, agents)}
+		unseen := n.Self.Sees // despite its name, Sees lists the nodes that the agent doesn't see
 		switch {
 		case awa.NameKey(n.Node.Name) == awa.NameKey(r.Status.Agent):
-			v.looks = awa.WatchShareOf("", 0) // all nodes, because it has just swept them
+			v.watched = awa.WatchShareOf("", 0) // all nodes, because it has just swept them
 			for _, other := range r.all {
 				if other.Verdict != awa.Online {
-					v.not[other.Node.ID] = true
+					v.unseen[other.Node.ID] = true
 				}
 			}
-		case sees == nil:
+		case unseen == nil:
 			continue
-		case len(sees) >= awa.MaxSees:
-			v.until = slices.Max(sees)
-			fallthrough
 		default:
-			for _, id := range sees {
-				v.not[id] = true
+			if len(unseen) >= awa.MaxSees { // the report was cut off
+				v.lastID = slices.Max(unseen)
+			}
+			for _, id := range unseen {
+				v.unseen[id] = true
 			}
 		}
 		for _, id := range unwatched {
-			v.not[id] = true
+			v.unseen[id] = true
 		}
 		all = append(all, v)
 	}
@@ -87,33 +87,35 @@ func (r Result) meshViews() []*meshView {
 func (r Result) mesh() mesh {
 	views := r.meshViews()
 	m := mesh{Agents: len(views), Nobody: []string{}, Rows: []meshRow{}}
-	blind := make([][]string, len(views)) // what each does not see, though others do
-	missed := map[uint64][]int{}          // by node id: indexes of the views that miss it
+	unseenNames := make([][]string, len(views)) // by view: the nodes that it misses and other views see
+	missed := map[uint64][]int{}                // by node id: indexes of the views that miss it
 	for i, v := range views {
-		for id := range v.not {
+		for id := range v.unseen {
 			if id != v.id {
 				missed[id] = append(missed[id], i)
 			}
 		}
 	}
 	for _, n := range r.all {
-		not := missed[n.Node.ID]
-		if len(not) == 0 {
+		missedBy := missed[n.Node.ID]
+		if len(missedBy) == 0 {
 			continue // avoids scanning all views
 		}
-		if n.Verdict != awa.Online && !slices.ContainsFunc(views, func(v *meshView) bool { return v.sees(n.Node.ID) }) {
+		seesNode := func(v *meshView) bool { return v.sees(n.Node.ID) }
+		if n.Verdict != awa.Online && !slices.ContainsFunc(views, seesNode) {
 			m.Nobody = append(m.Nobody, n.Node.Name)
 			continue
 		}
-		for _, i := range not {
-			blind[i] = append(blind[i], n.Node.Name)
+		for _, i := range missedBy {
+			unseenNames[i] = append(unseenNames[i], n.Node.Name)
 		}
 	}
 	for i, v := range views {
-		if at := slices.IndexFunc(m.Rows, func(row meshRow) bool { return slices.Equal(row.Blind, blind[i]) }); at >= 0 {
+		at := slices.IndexFunc(m.Rows, func(row meshRow) bool { return slices.Equal(row.Unseen, unseenNames[i]) })
+		if at >= 0 {
 			m.Rows[at].Agents = append(m.Rows[at].Agents, v.agent)
-		} else if len(blind[i]) > 0 {
-			m.Rows = append(m.Rows, meshRow{[]string{v.agent}, blind[i]})
+		} else if len(unseenNames[i]) > 0 {
+			m.Rows = append(m.Rows, meshRow{[]string{v.agent}, unseenNames[i]})
 		}
 	}
 	return m
@@ -149,7 +151,7 @@ func Mesh(w io.Writer, r Result, _ Options) error {
 			verb = " do not see "
 		}
 		agents := joinNames(row.Agents, meshWidth/2-len(verb))
-		lines = append(lines, agents+verb+joinNames(row.Blind, meshWidth-len(agents)-len(verb)))
+		lines = append(lines, agents+verb+joinNames(row.Unseen, meshWidth-len(agents)-len(verb)))
 	}
 	return writeLines(w, lines)
 }
@@ -167,8 +169,8 @@ func (r Result) splitMesh() []string {
 	for _, group := range m.Rows {
 		others := m.Agents - 1 - len(group.Agents)
 		mirrors := func(row meshRow) bool {
-			return len(row.Agents) == others && slices.Equal(row.Blind, group.Agents) &&
-				slices.Equal(row.Agents, group.Blind)
+			return len(row.Agents) == others && slices.Equal(row.Unseen, group.Agents) &&
+				slices.Equal(row.Agents, group.Unseen)
 		}
 		if others <= len(group.Agents) || !slices.ContainsFunc(m.Rows, mirrors) {
 			continue
@@ -177,10 +179,10 @@ func (r Result) splitMesh() []string {
 		label := diagnosis.CommonLabel(each(nodes, func(n awa.NodeStatus) awa.Node { return n.Node }), r.all)
 		who := cmp.Or(label, namesText(nodes, maxNames))
 		if len(nodes) == 1 {
-			return []string{who + " is cut off: only " + r.asked() + " sees it"}
+			return []string{who + " is cut off: only " + r.queriedAgent() + " sees it"}
 		}
 		return []string{fmt.Sprintf("%s is cut off: its %d nodes see each other, of the others only %s sees them",
-			who, len(nodes), r.asked())}
+			who, len(nodes), r.queriedAgent())}
 	}
 	return nil
 }

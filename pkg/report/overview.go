@@ -38,10 +38,10 @@ type Cause struct {
 // Causes returns the causes of the node problems, worst first. Result.Findings has all problems.
 func (r Result) Causes() (all []Cause) {
 	for _, same := range groupBy(r.Rows(DefaultOrder(), true), Row.key) {
-		row := r.joined(same)
+		row := r.mergeRows(same)
 		cause := Cause{State: row.State, Nodes: row.Name, Status: row.Status, For: row.Since,
-			Since: slices.MinFunc(row.of, bySince).Since, Why: row.Why}
-		nodes := each(row.of, func(n awa.NodeStatus) awa.Node { return n.Node })
+			Since: slices.MinFunc(row.nodes, bySince).Since, Why: row.Why}
+		nodes := each(row.nodes, func(n awa.NodeStatus) awa.Node { return n.Node })
 		cause.Common = safe(diagnosis.CommonLabel(nodes, r.wholeList()))
 		if row.online() {
 			cause.State = Warning
@@ -61,14 +61,15 @@ func (r Result) Title() string {
 	}
 	if len(r.findings) > 0 && r.findings[0].state != OK {
 		worst := r.findings[0]
-		if worst.isAbsence() && len(worst.Nodes) < r.problems() {
+		if worst.isAbsence() && len(worst.Nodes) < r.countProblems() {
 			return r.absenceTitle()
 		}
 		return safe(worst.headline())
 	}
-	switch c := r.Counts; {
+	c := r.Counts
+	switch {
 	case c.Online < c.All():
-		return r.howMany()
+		return r.onlineText()
 	case c.Nodes == 1:
 		return nodeName(r.Status.Nodes[0].Node.Name) + " is online"
 	case c.Nodes == 2:
@@ -94,7 +95,7 @@ func (r Result) absenceTitle() string {
 		{r.Counts.Unreachable, "unreachable"},
 		{r.Counts.Stopped, "stopped"},
 	} {
-		if c.nodes == r.problems() {
+		if c.nodes == r.countProblems() {
 			return fmt.Sprintf("%d of %d nodes are %s", c.nodes, r.Counts.Nodes, c.status)
 		}
 		if c.nodes > 0 {

@@ -32,14 +32,15 @@ const notableSkew = time.Second
 
 // readings returns the measurements of an online node that are a problem, or are worth a note in its row.
 func (r Result) readings(n awa.NodeStatus) (all []reading) {
-	behind, rtt := float64(n.Behind), inSeconds(n.RTT)
+	behind := float64(n.Behind)
 	if state := r.rules.Behind.state(behind, 0); state != OK || behind > 0 {
 		all = append(all, reading{n.Node, readBehind, state, behind, "lacks " + words.Count(n.Behind, "change")})
 	}
 	skew, known := diagnosis.CertainSkew(n)
 	if state := r.rules.Skew.state(inSeconds(skew), 0); known && (state != OK || skew >= notableSkew) {
-		all = append(all, reading{n.Node, readSkew, state, inSeconds(skew), skewText(n) + " " + r.asked()})
+		all = append(all, reading{n.Node, readSkew, state, inSeconds(skew), skewText(n) + " " + r.queriedAgent()})
 	}
+	rtt := inSeconds(n.RTT)
 	if state := r.rules.RTT.state(rtt, 0); state != OK {
 		all = append(all, reading{n.Node, readRTT, state, rtt, "answers after " + spanText(n.RTT)})
 	}
@@ -51,7 +52,7 @@ func (r Result) judgeReadings() []finding {
 	var bad []reading
 	clocks := 0 // those that were compared with the queried agent's
 	for _, n := range r.Status.Nodes {
-		if !r.counts(n) {
+		if !r.isInService(n) {
 			continue
 		}
 		bad = append(bad, filter(r.readings(n), func(a reading) bool { return a.state != OK })...)
@@ -76,11 +77,13 @@ func (r Result) readingFinding(same []reading, clocks int) finding {
 	}
 	f.Observer = r.Status.Agent
 	f.Nodes = each(same, func(a reading) awa.Node { return a.node })
-	switch kind := same[0].kind; {
+	kind := same[0].kind
+	switch {
 	case kind == readRTT:
 		f.Cause = causeSlow
 	case kind == readBehind:
-		f.Cause, f.Code = diagnosis.Cause(awa.Behind), awa.Behind
+		f.Cause = diagnosis.Cause(awa.Behind)
+		f.Code = awa.Behind
 		f.Do = awa.Behind.Condition("").Do
 	case diagnosis.OwnClockIsWrong(len(same), clocks):
 		f.Cause = diagnosis.OwnClockWrong

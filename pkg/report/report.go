@@ -196,7 +196,7 @@ func Evaluate(st awa.ClusterStatus, sel Selection, rules Rules, now time.Time) R
 	}
 	r.all = st.Nodes
 	whole := st
-	st.Nodes, r.sentence = sel.of(st)
+	st.Nodes, r.sentence = sel.apply(st)
 	r.Status = &st
 	if r.sentence != "" {
 		r.State = Unknown
@@ -237,10 +237,15 @@ func (r Result) statusOf(n awa.NodeStatus) (string, State) {
 		return statusNotChecked, Unknown
 	case n.Verdict == awa.Unjudged:
 		return statusNotAsked, Unknown
-	case r.rules.Stopped != nil && n.Verdict == awa.Offline && n.Goodbye != nil && !n.Goodbye.Overdue(r.sweptAt()):
+	case r.rules.Stopped != nil && r.wasStopped(n):
 		return statusStopped, *r.rules.Stopped
 	}
 	return statusOffline, Critical
+}
+
+// wasStopped reports whether a node is offline because its agent announced a stop, and is not overdue.
+func (r Result) wasStopped(n awa.NodeStatus) bool {
+	return n.Verdict == awa.Offline && n.Goodbye != nil && !n.Goodbye.Overdue(r.sweptAt())
 }
 
 // countNodes fills in Counts and Maxima.
@@ -248,10 +253,11 @@ func (r *Result) countNodes() {
 	problems := map[string]int{} // by status
 	c := &r.Counts
 	for _, n := range r.Status.Nodes {
-		switch status, _ := r.statusOf(n); {
-		case r.problem(n):
+		status, _ := r.statusOf(n)
+		switch {
+		case r.isProblem(n):
 			problems[status]++
-		case r.counts(n):
+		case r.isInService(n):
 			c.Online++
 			r.Maxima.add(n)
 		default:
@@ -274,7 +280,8 @@ func (m *Maxima) add(n awa.NodeStatus) {
 	if m.Behind == nil || n.Behind > *m.Behind {
 		m.Behind = new(n.Behind)
 	}
-	if skew, known := diagnosis.CertainSkew(n); known && (m.Skew == nil || skew > *m.Skew) {
+	skew, known := diagnosis.CertainSkew(n)
+	if known && (m.Skew == nil || skew > *m.Skew) {
 		m.Skew = new(skew)
 	}
 }
@@ -305,13 +312,14 @@ func NoResult(sentence string, now time.Time) Result {
 	return Result{State: Unknown, sentence: sentence, at: now}
 }
 
-// counts reports whether a node's numbers count in Maxima.
-func (r Result) counts(n awa.NodeStatus) bool {
+// isInService reports whether a node is online and not under maintenance. Only then do its measurements and local
+// checks count.
+func (r Result) isInService(n awa.NodeStatus) bool {
 	return n.Verdict == awa.Online && !n.Node.InMaintenance(r.at)
 }
 
-// problem reports whether a node is neither online nor under maintenance.
-func (r Result) problem(n awa.NodeStatus) bool {
+// isProblem reports whether a node is neither online nor under maintenance.
+func (r Result) isProblem(n awa.NodeStatus) bool {
 	return n.Verdict != awa.Online && !n.Node.InMaintenance(r.at)
 }
 

@@ -33,7 +33,7 @@ type Row struct {
 	// node: "seen by db3, watched from site=b".
 	Probed, Watched string
 
-	of []awa.NodeStatus // the nodes that the row represents
+	nodes []awa.NodeStatus // the nodes that the row represents
 }
 
 func (row Row) online() bool { return row.NodeStatus.Verdict == awa.Online }
@@ -43,13 +43,13 @@ func (r Result) Rows(order Order, problems bool) []Row {
 	if r.Status == nil {
 		return nil
 	}
-	var usual string
+	var usualVersion string
 	if versions := r.Versions(); len(versions) > 0 {
-		usual = versions[0].Name
+		usualVersion = versions[0].Name
 	}
 	rows := make([]Row, 0, len(r.Status.Nodes))
 	for _, n := range r.Status.Nodes {
-		row := r.row(n, usual)
+		row := r.row(n, usualVersion)
 		if row.State != OK || !problems {
 			rows = append(rows, row)
 		}
@@ -58,15 +58,15 @@ func (r Result) Rows(order Order, problems bool) []Row {
 	return rows
 }
 
-// row formats a node, including its agent's health codes. usual is the most common agent version.
-func (r Result) row(n awa.NodeStatus, usual string) Row {
+// row formats a node, including its agent's health codes. usualVersion is the most common agent version.
+func (r Result) row(n awa.NodeStatus, usualVersion string) Row {
 	row := Row{NodeStatus: n, Name: nodeName(n.Node.Name), Since: r.ago(n.Since), Labels: labelsText(n.Node.Labels),
-		Addr: safe(n.Node.ShownAddr()), Probed: ageText(r.age(n)), Watched: watchedText(n), of: []awa.NodeStatus{n}}
+		Addr: safe(n.Node.ShownAddr()), Probed: ageText(r.age(n)), Watched: watchedText(n), nodes: []awa.NodeStatus{n}}
 	row.Status, row.State = r.statusOf(n)
 	var why []string
 	switch n.Verdict {
 	case awa.Online:
-		row.State, why = r.notesOn(n, usual)
+		row.State, why = r.notesOn(n, usualVersion)
 		if n.Told == 0 && hasRTT(n) {
 			row.RTT = shortSpan(n.RTT)
 		}
@@ -85,14 +85,15 @@ func (r Result) row(n awa.NodeStatus, usual string) Row {
 	row.Notes = words.Shorten(plain(strings.Join(why, ", ")), maxText)
 	row.Why = row.Notes
 	if n.Node.InMaintenance(r.at) {
-		row.State, row.Maintenance = OK, r.maintenanceText(n.Node)
+		row.State = OK
+		row.Maintenance = r.maintenanceText(n.Node)
 		row.Why = joinNotes("maintenance "+row.Maintenance, row.Notes)
 	}
 	return row
 }
 
 // notesOn returns the state of an online node by its local checks and readings, and what is notable about it.
-func (r Result) notesOn(n awa.NodeStatus, usual string) (state State, notes []string) {
+func (r Result) notesOn(n awa.NodeStatus, usualVersion string) (state State, notes []string) {
 	for _, c := range n.Checks {
 		if c.State != awa.CheckOK {
 			state = worse(state, r.rules.checkState(c.State))
@@ -103,12 +104,14 @@ func (r Result) notesOn(n awa.NodeStatus, usual string) (state State, notes []st
 		if a.kind == readSkew {
 			a.text = "clock " + a.text
 		}
-		state, notes = worse(state, a.state), append(notes, a.text)
+		state = worse(state, a.state)
+		notes = append(notes, a.text)
 	}
-	switch version := versionOf(n); {
+	version := versionOf(n)
+	switch {
 	case n.Self != nil && n.Self.IsOriginal():
 		notes = append(notes, "original program")
-	case version != "" && version != usual:
+	case version != "" && version != usualVersion:
 		notes = append(notes, "version "+version)
 	}
 	if n.Error != "" {
@@ -125,7 +128,7 @@ func (row Row) key() rowKey { return rowKey{row.Status, row.Why} }
 // nodesOf returns the nodes of rows.
 func nodesOf(rows []Row) (nodes []awa.NodeStatus) {
 	for _, row := range rows {
-		nodes = append(nodes, row.of...)
+		nodes = append(nodes, row.nodes...)
 	}
 	return nodes
 }
@@ -140,39 +143,45 @@ func tally(rows []Row) (counts []string) {
 
 // byCause merges rows if more than few have the same cause: "web5-web11  Offline  4 min  agent not running".
 func (r Result) byCause(rows []Row) (all []Row) {
-	alike := map[rowKey][]Row{}
+	byKey := map[rowKey][]Row{}
 	for _, row := range rows {
-		alike[row.key()] = append(alike[row.key()], row)
+		byKey[row.key()] = append(byKey[row.key()], row)
 	}
 	for _, row := range rows {
-		switch same := alike[row.key()]; {
+		same := byKey[row.key()]
+		switch {
 		case row.Why == "" || len(same) <= few:
 			all = append(all, row)
 		case same[0].NodeStatus.Node.ID == row.NodeStatus.Node.ID:
-			all = append(all, r.joined(same))
+			all = append(all, r.mergeRows(same))
 		}
 	}
 	return all
 }
 
-// joined is a row of several nodes, with the labels that all of them have and the age of the oldest result.
-func (r Result) joined(same []Row) Row {
+// mergeRows returns one row for several nodes, with their common labels and the age of the oldest result.
+func (r Result) mergeRows(same []Row) Row {
 	row := same[0]
-	row.of = nodesOf(same)
-	oldest := slices.MaxFunc(row.of, func(a, b awa.NodeStatus) int { return cmp.Compare(r.age(a), r.age(b)) })
+	row.nodes = nodesOf(same)
+	oldest := slices.MaxFunc(row.nodes, func(a, b awa.NodeStatus) int { return cmp.Compare(r.age(a), r.age(b)) })
 	row.Probed = ageText(r.age(oldest))
 	if slices.ContainsFunc(same, func(other Row) bool { return other.Watched != row.Watched }) {
 		row.Watched = ""
 	}
 	labels := maps.Clone(row.NodeStatus.Node.Labels)
-	for _, n := range row.of {
+	for _, n := range row.nodes {
 		maps.DeleteFunc(labels, func(key, value string) bool { return n.Node.Labels[key] != value })
 	}
-	first, last := slices.MinFunc(row.of, bySince).Since, slices.MaxFunc(row.of, bySince).Since
-	if row.Since = r.ago(last); row.Since != r.ago(first) {
+	first := slices.MinFunc(row.nodes, bySince).Since
+	last := slices.MaxFunc(row.nodes, bySince).Since
+	row.Since = r.ago(last)
+	if row.Since != r.ago(first) {
 		row.Since += " to " + r.ago(first)
 	}
-	row.Name, row.Labels, row.RTT, row.Addr = namesText(row.of, maxRowName), labelsText(labels), "", ""
+	row.Name = namesText(row.nodes, maxRowName)
+	row.Labels = labelsText(labels)
+	row.RTT = ""
+	row.Addr = ""
 	return row
 }
 

@@ -68,15 +68,15 @@ func (g Glob) matches(name string) bool {
 	return ok && err == nil
 }
 
-// of returns the selected nodes of a status, or a sentence that says why there
-// is nothing to judge.
-func (s Selection) of(st awa.ClusterStatus) ([]awa.NodeStatus, string) {
+// apply returns the selected nodes of a status, or a sentence that says why there is nothing to judge.
+func (s Selection) apply(st awa.ClusterStatus) ([]awa.NodeStatus, string) {
 	agent := cmp.Or(safe(st.Agent), "the agent asked")
 	if len(st.Nodes) == 0 && len(s.Names) == 0 {
 		return nil, "the node list of " + agent + " is empty, so there is nothing to judge: add nodes with " +
 			"awa-agent node add"
 	}
-	wanted, listed := map[string]bool{}, map[string]bool{} // by key
+	wanted := map[string]bool{} // by awa.NameKey
+	listed := map[string]bool{} // the wanted names that are on the list
 	for _, name := range s.Names {
 		wanted[awa.NameKey(name)] = true
 	}
@@ -87,7 +87,8 @@ func (s Selection) of(st awa.ClusterStatus) ([]awa.NodeStatus, string) {
 		} else if len(wanted) > 0 {
 			continue
 		}
-		if count(s.Labels, func(l Label) bool { return l.isOn(n) }) == len(s.Labels) && !s.excludes(n.Node.Name) {
+		hasAllLabels := count(s.Labels, func(l Label) bool { return l.isOn(n) }) == len(s.Labels)
+		if hasAllLabels && !s.excludes(n.Node.Name) {
 			selected = append(selected, n)
 		}
 	}

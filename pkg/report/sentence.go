@@ -53,14 +53,14 @@ func (r Result) text(room int) string {
 	case r.Status == nil:
 		return words.Shorten("no status: agent "+failuresText(r.Failures), room)
 	}
-	total := r.howMany()
+	total := r.onlineText()
 	if r.named && len(r.Status.Nodes) == 1 { // a host check
 		total = r.nodeText(r.Status.Nodes[0])
 	}
 	parts, leftOut := r.sentences()
 	suffix := ""
 	switch {
-	case r.State == OK && r.problems() == 0:
+	case r.State == OK && r.countProblems() == 0:
 		parts = slices.Insert(parts, 0, total)
 	case total != "":
 		suffix = " (" + words.Shorten(total, room/2) + ")"
@@ -118,8 +118,8 @@ func (r Result) clusterPrefix() string {
 	return safe(r.Status.ClusterName) + ": "
 }
 
-// howMany says how many nodes are online: "4 of 5 online, 1 in maintenance".
-func (r Result) howMany() string {
+// onlineText says how many nodes are online: "4 of 5 online, 1 in maintenance".
+func (r Result) onlineText() string {
 	c := r.Counts
 	text := words.Count(c.Nodes, "node") + " online"
 	switch {
@@ -144,14 +144,14 @@ func (r Result) viewLeftOut() string {
 	return ""
 }
 
-// asked returns the name of the queried agent, whose view the result shows.
-func (r Result) asked() string {
+// queriedAgent returns the name of the queried agent, whose view the result shows.
+func (r Result) queriedAgent() string {
 	return cmp.Or(safe(r.Status.Agent), "the agent asked")
 }
 
 // nodeText describes a node, "web1 online, 0.2 ms". Of a problem node it has only the age of the result, if any.
 func (r Result) nodeText(n awa.NodeStatus) string {
-	if r.problem(n) {
+	if r.isProblem(n) {
 		return r.probedText(n)
 	}
 	status, _ := r.statusOf(n)

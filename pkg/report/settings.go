@@ -16,21 +16,21 @@ type Settings struct {
 
 // setting describes a single-valued setting: a range or a state.
 type setting struct {
-	name    string
-	def     string
-	ofNodes bool // it is a number of nodes, which may be a percentage
-	limit   func(*Rules) *Threshold
-	state   func(*Rules) *State
+	name        string
+	def         string
+	isNodeCount bool // so it may be a percentage
+	limit       func(*Rules) *Threshold
+	state       func(*Rules) *State
 }
 
 // settings lists the single-valued settings. A setting with a default can't be empty, which would silently disable an
 // alert. The others can, because monitoring systems expand unset macros to "".
 var settings = [...]setting{
-	{name: "warning", ofNodes: true, limit: func(r *Rules) *Threshold { return &r.Dead.Warning }},
-	{name: "critical", def: "0", ofNodes: true, limit: func(r *Rules) *Threshold { return &r.Dead.Critical }},
-	{name: "unreachable-warning", def: "0", ofNodes: true,
+	{name: "warning", isNodeCount: true, limit: func(r *Rules) *Threshold { return &r.Dead.Warning }},
+	{name: "critical", def: "0", isNodeCount: true, limit: func(r *Rules) *Threshold { return &r.Dead.Critical }},
+	{name: "unreachable-warning", def: "0", isNodeCount: true,
 		limit: func(r *Rules) *Threshold { return &r.Unreachable.Warning }},
-	{name: "unreachable-critical", ofNodes: true,
+	{name: "unreachable-critical", isNodeCount: true,
 		limit: func(r *Rules) *Threshold { return &r.Unreachable.Critical }},
 	{name: "behind-warning", limit: func(r *Rules) *Threshold { return &r.Behind.Warning }},
 	{name: "behind-critical", limit: func(r *Rules) *Threshold { return &r.Behind.Critical }},
@@ -92,8 +92,9 @@ func (e *SettingError) Unwrap() error { return e.Err }
 
 // Parse parses the settings and applies the defaults. The error is a *SettingError.
 func (s Settings) Parse() (Rules, Selection, error) {
-	r, ofHost := Rules{Checks: Critical}, len(s.lists[settingNode]) == 1
-	if ofHost { // see parseHealth
+	r := Rules{Checks: Critical}
+	isHostCheck := len(s.lists[settingNode]) == 1
+	if isHostCheck { // see parseHealth
 		r.Checks = Warning
 	}
 	for _, e := range settings {
@@ -111,7 +112,7 @@ func (s Settings) Parse() (Rules, Selection, error) {
 	if *r.Stopped == Critical {
 		r.Stopped = nil
 	}
-	if err := r.parseHealth(s.lists[settingHealth], ofHost); err != nil {
+	if err := r.parseHealth(s.lists[settingHealth], isHostCheck); err != nil {
 		return Rules{}, Selection{}, &SettingError{settingHealth, err}
 	}
 	sel, err := s.selection()
@@ -129,7 +130,7 @@ func (e setting) parse(r *Rules, value string) error {
 	if err != nil {
 		return err
 	}
-	if t.Percent() && !e.ofNodes {
+	if t.Percent() && !e.isNodeCount {
 		return fmt.Errorf("%q is a percentage, which only a number of nodes can be: give plain numbers", value)
 	}
 	*e.limit(r) = t
@@ -138,10 +139,10 @@ func (e setting) parse(r *Rules, value string) error {
 
 // parseHealth parses CODE=STATE values. In a host check no code is CRITICAL by default, because the monitoring system
 // would consider the host down and suppress its service alerts, such as the disk check.
-func (r *Rules) parseHealth(texts []string, ofHost bool) error {
+func (r *Rules) parseHealth(texts []string, isHostCheck bool) error {
 	r.Health = DefaultHealth()
 	for code, state := range r.Health {
-		if ofHost && state == Critical {
+		if isHostCheck && state == Critical {
 			r.Health[code] = Warning
 		}
 	}

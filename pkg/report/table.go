@@ -42,13 +42,14 @@ const (
 // nodes without an agent. No cell contains a |, so the table can follow a plugin's line.
 func Table(w io.Writer, r Result, o Options) error {
 	t := table{o: o}
-	if !o.behindLine {
-		t.say(stateColor(r.State), r.Headline())
+	if !o.followsPluginLine {
+		t.addSentence(stateColor(r.State), r.Headline())
 	}
 	if r.Counts.All() > 0 {
 		t.advise(r)
 		t.conditions(r, finding.isShown)
-		rows, below := r.Rows(o.Order, o.Problems), r.belowTable(o)
+		rows := r.Rows(o.Order, o.Problems)
+		below := r.belowTable(o)
 		if o.Width > 0 {
 			rows = r.byCause(rows)
 		}
@@ -58,28 +59,28 @@ func Table(w io.Writer, r Result, o Options) error {
 	return writeLines(w, t.lines)
 }
 
-// problems is how many nodes are not online, and not under maintenance.
-func (r Result) problems() int { return r.Counts.Nodes - r.Counts.Online }
+// countProblems returns how many nodes are neither online nor under maintenance.
+func (r Result) countProblems() int { return r.Counts.Nodes - r.Counts.Online }
 
-// belowTable are the lines below the rows.
+// belowTable returns the lines below the rows.
 func (r Result) belowTable(o Options) []string {
 	t := table{o: o}
 	if versions := r.Versions(); len(versions) > 1 {
 		all := each(versions, func(v Version) string { return v.Name + " (" + v.Nodes + ")" })
-		t.say("", "versions: "+clip(strings.Join(all, ", "), maxText))
+		t.addSentence("", "versions: "+clip(strings.Join(all, ", "), maxText))
 	}
 	for _, f := range r.Failures {
 		why := "gave no status: " + clip(plain(f.Err.Error()), maxText)
 		if _, answered := errors.AsType[unusedView](f.Err); answered {
 			why = f.Err.Error()
 		}
-		t.say("", safe(f.Agent)+" "+why)
+		t.addSentence("", safe(f.Agent)+" "+why)
 	}
-	asked := "asked " + r.asked()
+	asked := "asked " + r.queriedAgent()
 	if r.Took > 0 {
 		asked += ", " + sinceText(r.Took) + " ago"
 	}
-	t.say("", strings.Join(append(r.facts(), asked), " · "))
+	t.addSentence("", strings.Join(append(r.facts(), asked), " · "))
 	return t.lines
 }
 
@@ -104,13 +105,13 @@ type table struct {
 	lines []string
 }
 
-// line adds a line as it is.
-func (t *table) line(s string) { t.lines = append(t.lines, s) }
+// addLine adds a line as it is.
+func (t *table) addLine(s string) { t.lines = append(t.lines, s) }
 
-// say adds a sentence.
-func (t *table) say(color, s string) {
+// addSentence adds a sentence, wrapped to the terminal width.
+func (t *table) addSentence(color, s string) {
 	for _, line := range fold(s, t.o.Width) {
-		t.line(t.paint(color, strings.ReplaceAll(line, noBreak, " ")))
+		t.addLine(t.paint(color, strings.ReplaceAll(line, noBreak, " ")))
 	}
 }
 
@@ -140,7 +141,7 @@ func (r Result) Summary([]Row) string {
 	if r.Status == nil || r.Counts.All() == 0 {
 		return r.Text()
 	}
-	return r.clusterPrefix() + strings.Join(append([]string{r.howMany()}, r.facts()...), " · ")
+	return r.clusterPrefix() + strings.Join(append([]string{r.onlineText()}, r.facts()...), " · ")
 }
 
 // facts returns the cluster-wide facts for the footer.
@@ -184,30 +185,36 @@ func (t *table) rows(rows []Row, below []string) {
 		return cells{row.Name, row.Status, row.Since, row.RTT, probedCell(row), row.Addr, row.Labels,
 			joinNotes(row.Why, row.Watched)}
 	})
-	gutter, width := "", t.o.Width
+	gutter := ""
+	width := t.o.Width
 	if t.o.Changed != nil {
-		gutter, width = gap, max(1, width-len(gap))
+		gutter = gap
+		width = max(1, width-len(gap))
 	}
 	w := fit(all, width)
 	if len(all) > 0 {
-		t.line(gutter + t.paint(bright, t.cells(heads, w, "")))
+		t.addLine(gutter + t.paint(bright, t.cells(heads, w, "")))
 	}
 	for i, row := range shown {
 		mark := gutter
-		if slices.ContainsFunc(row.of, func(n awa.NodeStatus) bool { return t.o.Changed[n.Node.ID] }) {
+		if slices.ContainsFunc(row.nodes, func(n awa.NodeStatus) bool { return t.o.Changed[n.Node.ID] }) {
 			mark = t.paint(reverse, "*") + " "
 		}
-		t.line(mark + t.cells(all[i], w, statusColor(row)))
+		t.addLine(mark + t.cells(all[i], w, statusColor(row)))
 	}
 	if len(shown) < len(rows) {
-		t.line(t.paint(bright, Cut(t.leftOut(rows[len(shown):]), cmp.Or(t.o.Width, math.MaxInt))))
+		t.addLine(t.paint(bright, Cut(t.leftOut(rows[len(shown):]), cmp.Or(t.o.Width, math.MaxInt))))
 	}
 }
 
 // cells is a line of the table, with its status in a color.
 func (t *table) cells(c cells, all widths, color string) string {
 	last := len(all) - 1
-	for last > 0 && (all[last] == 0 || last == columnWhy && c[last] == "") {
+	for last > 0 {
+		isEmptyWhy := last == columnWhy && c[last] == ""
+		if all[last] > 0 && !isEmptyWhy {
+			break
+		}
 		last--
 	}
 	var b strings.Builder

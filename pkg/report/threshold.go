@@ -147,7 +147,7 @@ func (t Threshold) format(number func(bound) string) string {
 	if !t.set {
 		return ""
 	}
-	at, lo, hi := "", "", ""
+	var at, lo, hi string
 	if t.inside {
 		at = "@"
 	}
