@@ -47,14 +47,14 @@ func (f Finding) advice() wording {
 	if f.MaybeDistant {
 		w.do += ". If the link is slow, raise ping_timeout on all agents"
 	}
-	if f.Cause == Unreachable && f.canLimit() {
-		w = f.withLimit(w)
+	if f.Cause == Unreachable && f.canLimitWatchers() {
+		w = f.withWatcherLimit(w)
 	}
 	return w
 }
 
-// withLimit adds the advice to limit which agents watch the subjects.
-func (f Finding) withLimit(w wording) wording {
+// withWatcherLimit adds the advice to limit which agents watch the subjects.
+func (f Finding) withWatcherLimit(w wording) wording {
 	w.do += ". If only some agents are meant to reach [it|them], "
 	if f.WatchFrom == "" { // not marked as a command, because it doesn't run as it is
 		w.do += "label [them|those agents] and use awa-agent node set {first} --from KEY=VALUE[| for each node]"

@@ -29,8 +29,9 @@ func (v *view) ofClocks() (all []Finding) {
 		}
 		compared++
 		if skew > awa.DefaultMaxSkew {
-			f := v.about(n.Node, ClockDiffers)
-			f.Code, f.Detail = awa.ClockSkew, awa.Ago(n.Skew.Abs())
+			f := v.newWarning(n.Node, ClockDiffers)
+			f.Code = awa.ClockSkew
+			f.Detail = awa.Ago(n.Skew.Abs())
 			all = append(all, f)
 		}
 	}
@@ -38,7 +39,8 @@ func (v *view) ofClocks() (all []Finding) {
 	if own < 0 || !OwnClockIsWrong(len(all), compared) {
 		return all
 	}
-	f := v.about(v.Nodes[own].Node, OwnClockWrong)
-	f.Code, f.Detail = awa.ClockSkew, all[0].Detail
+	f := v.newWarning(v.Nodes[own].Node, OwnClockWrong)
+	f.Code = awa.ClockSkew
+	f.Detail = all[0].Detail
 	return []Finding{f}
 }

@@ -170,8 +170,8 @@ func newView(st awa.ClusterStatus, now time.Time) *view {
 	return v
 }
 
-// about returns a warning about a node.
-func (v *view) about(n awa.Node, cause Cause) Finding {
+// newWarning returns a warning about a node.
+func (v *view) newWarning(n awa.Node, cause Cause) Finding {
 	return Finding{Cause: cause, Severity: awa.SeverityWarning, Nodes: []awa.Node{n}, Maintained: n.InMaintenance(v.now),
 		Observer: v.Agent, At: v.sweptAt}
 }
@@ -183,8 +183,10 @@ func (v *view) ofChecks(n *awa.NodeStatus) (all []Finding) {
 		if !c.State.Fails() && !flapping {
 			continue
 		}
-		f := v.about(n.Node, CheckFails)
-		f.Code, f.CheckState, f.Changes = c.Code(), c.State, c.Flapping
+		f := v.newWarning(n.Node, CheckFails)
+		f.Code = c.Code()
+		f.CheckState = c.State
+		f.Changes = c.Flapping
 		f.Detail = awa.CleanText(c.Text)
 		if c.Since != 0 {
 			f.Since = time.Unix(c.Since, 0)
@@ -208,16 +210,17 @@ func (v *view) ofCondition(c awa.Condition) Finding {
 	if c.Since != 0 {
 		f.Since = time.Unix(c.Since, 0)
 	}
-	switch n := v.affected[awa.NameKey(c.Agent)]; {
-	case c.Agent == "":
-	case n == nil:
-		f.Nodes = []awa.Node{{Name: c.Agent}}
-	default:
-		f.Nodes = []awa.Node{n.Node}
-		f.Maintained = n.Node.InMaintenance(v.now)
-		f.Redundant = c.Code == awa.NotReached && n.Verdict == awa.Offline
+	if c.Agent != "" {
+		n := v.affected[awa.NameKey(c.Agent)]
+		if n == nil { // the agent is not on the list
+			f.Nodes = []awa.Node{{Name: c.Agent}}
+		} else {
+			f.Nodes = []awa.Node{n.Node}
+			f.Maintained = n.Node.InMaintenance(v.now)
+			f.Redundant = c.Code == awa.NotReached && n.Verdict == awa.Offline
+		}
 	}
-	if slices.Contains([]awa.HealthCode{awa.NoMajority, awa.NoLeader}, c.Code) {
+	if c.Code == awa.NoMajority || c.Code == awa.NoLeader {
 		f.CutOff = v.network.CutOff
 	}
 	if c.Detail != "" && suggestsLostVoters(c, v.ClusterStatus) { // a released agent has put the note into its text

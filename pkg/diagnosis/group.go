@@ -29,7 +29,8 @@ func Group(findings []Finding, list []awa.NodeStatus) []Finding {
 	for i := range groups {
 		g := &groups[i]
 		g.Label = labels.common(g.Nodes)
-		g.Everyone = g.IsAboutNodes() && g.CutOff != "" && g.CutOff == g.Observer && len(g.Nodes) == len(list)-1
+		observerIsCutOff := g.CutOff != "" && g.CutOff == g.Observer
+		g.Everyone = g.IsAboutNodes() && observerIsCutOff && len(g.Nodes) == len(list)-1
 	}
 	slices.SortStableFunc(groups, WorstFirst)
 	return groups
@@ -56,7 +57,8 @@ func keyOf(f Finding) groupKey {
 	case f.Cause == Moved: // each has an advice of its own
 		key.detail = f.Name()
 	case f.Cause == Unresolved: // one fault of the observer, whether or not the nodes are known to be up
-		key.severity, key.verdict = "", ""
+		key.severity = ""
+		key.verdict = ""
 	case f.IsNotChecked():
 		key.detail = f.WatchFrom + f.Detail
 	case f.Verdict != "":
@@ -73,20 +75,24 @@ func keyOf(f Finding) groupKey {
 func (f *Finding) add(other Finding) {
 	f.Nodes = append(f.Nodes, other.Nodes...)
 	if CompareSeverity(other.Severity, f.Severity) > 0 {
-		f.Severity, f.Verdict = other.Severity, other.Verdict
+		f.Severity = other.Severity
+		f.Verdict = other.Verdict
 	}
 	if !other.Since.IsZero() && (f.Since.IsZero() || other.Since.Before(f.Since)) {
 		f.Since = other.Since
 	}
 	if other.Announced.Before(f.Announced) {
-		f.Announced, f.Grace = other.Announced, other.Grace
+		f.Announced = other.Announced
+		f.Grace = other.Grace
 	}
 	f.Witnesses = min(f.Witnesses, other.Witnesses)
 	f.Changes = min(f.Changes, other.Changes)
 	f.Maintained = f.Maintained && other.Maintained
 	f.MaybeDistant = f.MaybeDistant && other.MaybeDistant
 	f.Redundant = f.Redundant && other.Redundant
-	f.SeenBy, f.CallsFrom, f.Text = nil, "", ""
+	f.SeenBy = nil
+	f.CallsFrom = ""
+	f.Text = ""
 	f.AnswersPing = f.AnswersPing && other.AnswersPing
 	f.Note = cmp.Or(f.Note, other.Note)
 	isNotShared := func(agent string) bool { return !slices.Contains(other.WordOf, agent) }

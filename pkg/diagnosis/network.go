@@ -47,7 +47,8 @@ func NetworkOf(st awa.ClusterStatus, now time.Time) Network {
 	}
 	switch {
 	case silent > 0 && !answered:
-		network.CutOff, network.Unanswered = st.Agent, true
+		network.CutOff = st.Agent
+		network.Unanswered = true
 	case 2*silent > len(st.Nodes):
 		network.CutOff = islandOf(st.Nodes)
 	}
@@ -66,9 +67,9 @@ func Answered(st awa.ClusterStatus) bool {
 	maxAge := recent + sinceLastSilence(st)
 	for i := range st.Nodes {
 		n := &st.Nodes[i]
-		isNews := n.Age <= maxAge || n.AnswersPing
+		isCurrent := n.Age <= maxAge || n.AnswersPing
 		local := !onOneServer && (n.Node.Host == ownHost || SaysLoopback(n.Node.Host))
-		if n.Node.Name != st.Agent && !local && isNews && showsAnswer(n) {
+		if n.Node.Name != st.Agent && !local && isCurrent && showsAnswer(n) {
 			return true
 		}
 	}
@@ -126,8 +127,8 @@ func nameServerAnswered(n *awa.NodeStatus) bool {
 
 // islandOf returns a label that exactly the online nodes have, if nothing comes from any other node.
 func islandOf(nodes []awa.NodeStatus) string {
-	saysNothing := func(n awa.NodeStatus) bool { return n.NotChecked() || isOldAnswer(n) }
-	nodes = slices.DeleteFunc(slices.Clone(nodes), saysNothing)
+	isNoEvidence := func(n awa.NodeStatus) bool { return n.NotChecked() || isOldAnswer(n) }
+	nodes = slices.DeleteFunc(slices.Clone(nodes), isNoEvidence)
 	var online []awa.Node
 	for i := range nodes {
 		n := &nodes[i]
@@ -149,6 +150,8 @@ func isUnresolved(n *awa.NodeStatus) bool {
 // SaysLoopback reports whether host is a loopback address or "localhost". It does not resolve names, because a
 // server's own name often resolves to loopback only on that server.
 func SaysLoopback(host string) bool {
-	ip := net.ParseIP(host)
-	return ip != nil && ip.IsLoopback() || strings.EqualFold(strings.TrimSuffix(host, "."), "localhost")
+	if ip := net.ParseIP(host); ip != nil {
+		return ip.IsLoopback()
+	}
+	return strings.EqualFold(strings.TrimSuffix(host, "."), "localhost")
 }

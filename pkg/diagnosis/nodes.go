@@ -9,51 +9,61 @@ import (
 	"are-we-alive/pkg/awa"
 )
 
-// shutdownTakes is how long a server that is shutting down may still answer. systemd gives a service 90 s.
-const shutdownTakes = 2 * time.Minute
+// maxShutdownTime is how long a server that is shutting down may still answer. systemd gives a service 90 s.
+const maxShutdownTime = 2 * time.Minute
 
 // ofNode returns the finding about a node itself. ok is false if the node is online and stable.
 func (v *view) ofNode(n *awa.NodeStatus) (f Finding, ok bool) {
 	if n.Verdict == awa.Online && n.Flapping == 0 {
 		return Finding{}, false
 	}
-	f = v.about(n.Node, v.causeOf(n))
+	f = v.newWarning(n.Node, v.causeOf(n))
 	f.Verdict = cmp.Or(n.Verdict, awa.Offline)
-	f.Since, f.Changes = n.Since, n.Flapping
-	f.SeenBy, f.CallsFrom = n.SeenBy, n.CallsFrom
+	f.Since = n.Since
+	f.Changes = n.Flapping
+	f.SeenBy = n.SeenBy
+	f.CallsFrom = n.CallsFrom
 	f.AnswersPing = n.Cause() == awa.CauseOnlyPing
 	f.MaybeDistant = n.MaybeDistant && n.Goodbye == nil && !f.AnswersPing
 	if IsDead(n.Verdict) {
-		f.Severity, f.WordOf = awa.SeverityCritical, n.WordOf
+		f.Severity = awa.SeverityCritical
+		f.WordOf = n.WordOf
 	}
 	switch f.Cause {
 	case NoAnswer, NoNetwork, NoNameServer:
-		f.Witnesses, f.CutOff = max(n.Asked, n.Told), v.network.CutOff
+		f.Witnesses = max(n.Asked, n.Told)
+		f.CutOff = v.network.CutOff
 	case PortClosed:
 		if n.Age > 0 {
 			f.Note = closedPortNote
 		}
 	case Unreachable:
-		if f.canLimit() {
-			f.WatchFrom = v.labelOfSeers(n)
+		if f.canLimitWatchers() {
+			f.WatchFrom = v.suggestWatchLabel(n)
 		}
 	case CantPing:
 		f.Detail = cmp.Or(n.Error, awa.ErrCantPing.Error())
 	case NoWatcher:
-		f.WatchFrom, f.CutOff = LabelsText(n.Node.From()), v.network.CutOff
+		f.WatchFrom = LabelsText(n.Node.From())
+		f.CutOff = v.network.CutOff
 		v.addWatchers(&f)
 	case NoSuchWatcher:
 		f.WatchFrom = LabelsText(n.Node.From())
 	case Restarting:
-		f.Severity, f.Announced, f.Grace = awa.SeverityWarning, n.Goodbye.At, n.Goodbye.At.Add(awa.RestartGrace)
+		f.Severity = awa.SeverityWarning
+		f.Announced = n.Goodbye.At
+		f.Grace = n.Goodbye.At.Add(awa.RestartGrace)
 	case Rebooting:
-		f.Severity, f.Announced, f.Grace = awa.SeverityWarning, n.Goodbye.At, n.Goodbye.At.Add(awa.RebootGrace)
+		f.Severity = awa.SeverityWarning
+		f.Announced = n.Goodbye.At
+		f.Grace = n.Goodbye.At.Add(awa.RebootGrace)
 	case RebootOverdue, ShutDown:
 		f.Announced = n.Goodbye.At
 	case Stopped, StoppedSilent:
-		f.Announced, f.Detail = n.Goodbye.At, n.Goodbye.Reason.String()
+		f.Announced = n.Goodbye.At
+		f.Detail = n.Goodbye.Reason.String()
 	case OtherAgent:
-		f.Detail = strangerAt(n)
+		f.Detail = otherAgentName(n)
 	case CantConnect, PingFails, Unexpected:
 		f.Detail = cmp.Or(n.Failure(), "no reason given")
 	}
@@ -125,7 +135,7 @@ func whyOffline(n *awa.NodeStatus) Cause {
 func whyStopped(g awa.Goodbye, failure Cause, now time.Time) Cause {
 	silent := failure == NoAnswer || failure == NoNetwork
 	serverUp := failure == AgentDown || failure == OnlyPing // a firewall can drop what a closed port would refuse
-	stillShuttingDown := serverUp && now.Sub(g.At) < shutdownTakes
+	stillShuttingDown := serverUp && now.Sub(g.At) < maxShutdownTime
 	switch g.Reason {
 	case awa.StopRestart:
 		switch {
@@ -174,7 +184,8 @@ func (v *view) whyUnreachable(n *awa.NodeStatus) Cause {
 // whyMismatch returns the cause for a node at whose address something else answers. Of two keys, it assumes that the
 // key of more agents is right.
 func (v *view) whyMismatch(n *awa.NodeStatus) Cause {
-	switch cause := n.Cause(); {
+	cause := n.Cause()
+	switch {
 	case cause == awa.CauseOtherCluster:
 		return OtherCluster
 	case n.LostData():
@@ -204,7 +215,8 @@ func (v *view) whyMismatch(n *awa.NodeStatus) Cause {
 func keyLead(st awa.ClusterStatus) int {
 	lead := 1
 	for i := range st.Nodes {
-		switch n := &st.Nodes[i]; {
+		n := &st.Nodes[i]
+		switch {
 		case n.Verdict == awa.Mismatch && n.Cause() == awa.CauseOtherKey:
 			lead--
 		case n.Verdict == awa.Online && n.Node.Name != st.Agent && n.Node.Kind() == awa.KindAgent:
@@ -214,8 +226,8 @@ func keyLead(st awa.ClusterStatus) int {
 	return lead
 }
 
-// strangerAt names the agent that answers in place of a node.
-func strangerAt(n *awa.NodeStatus) string {
+// otherAgentName names the agent that answers in place of a node.
+func otherAgentName(n *awa.NodeStatus) string {
 	switch {
 	case n.Self != nil && n.Self.IsOriginal():
 		return "the original program"
@@ -227,9 +239,12 @@ func strangerAt(n *awa.NodeStatus) string {
 
 // hasMoved reports whether a node's agent calls from another IP address than the list has.
 func hasMoved(n *awa.NodeStatus) bool {
-	from, unknown := netip.ParseAddr(n.CallsFrom)
-	listed, isName := netip.ParseAddr(n.Node.Host)
-	if unknown != nil || isName != nil || from.IsLoopback() {
+	from, err := netip.ParseAddr(n.CallsFrom)
+	if err != nil || from.IsLoopback() {
+		return false
+	}
+	listed, err := netip.ParseAddr(n.Node.Host)
+	if err != nil { // the list has a name
 		return false
 	}
 	listed = listed.Unmap().WithZone("")

@@ -17,7 +17,7 @@ func Majority(voters int) int { return voters/2 + 1 }
 // ElectionMost is the longest time without a leader that a normal election explains.
 const ElectionMost = 10 * time.Second
 
-// Voters are the voters of a status by what it shows of them, each in the order of the status.
+// Voters groups the voters of a status by whether they are alive. Each group keeps the order of the status.
 type Voters struct {
 	// Alive are those that answer any agent.
 	Alive []string
@@ -29,7 +29,7 @@ type Voters struct {
 	Absent []string
 
 	otherKey []string // those of Missing that use another key
-	emptied  []string // those of Missing whose agents run again without their data, and so without their votes
+	lostData []string // those of Missing whose agents run again without their data, and so without their votes
 	mayRun   bool     // some of Missing are not known to be down
 }
 
@@ -38,15 +38,16 @@ func VotersOf(st awa.ClusterStatus) Voters {
 	var v Voters
 	for _, name := range st.Voters {
 		i := slices.IndexFunc(st.Nodes, func(n awa.NodeStatus) bool { return strings.EqualFold(n.Node.Name, name) })
-		wasReinstalled := i >= 0 && st.Nodes[i].LostData() // then the observer has only the voter's name
+		isListed := i >= 0
+		wasReinstalled := isListed && st.Nodes[i].LostData() // then the observer has only the voter's name
 		switch {
 		case name == st.Agent && !wasReinstalled:
 			v.Alive = append(v.Alive, name)
-		case i >= 0 && st.Nodes[i].Verdict == awa.Online, i >= 0 && st.Nodes[i].Verdict == awa.Unreachable:
-			v.Alive = append(v.Alive, name)
-		case i < 0:
+		case !isListed:
 			v.Missing = append(v.Missing, name)
 			v.Absent = append(v.Absent, name)
+		case st.Nodes[i].Verdict == awa.Online, st.Nodes[i].Verdict == awa.Unreachable:
+			v.Alive = append(v.Alive, name)
 		case st.Nodes[i].Verdict == awa.Unjudged, cantResolve(st, &st.Nodes[i]):
 			v.Unknown = append(v.Unknown, name)
 		default:
@@ -67,7 +68,7 @@ func (v *Voters) addMissing(name string, n *awa.NodeStatus) {
 		v.otherKey = append(v.otherKey, name)
 	}
 	if n.LostData() {
-		v.emptied = append(v.emptied, name)
+		v.lostData = append(v.lostData, name)
 	}
 	if !n.AgentDown() && n.Goodbye == nil {
 		v.mayRun = true
@@ -201,8 +202,8 @@ func lostMajority(v Voters, observer string) (detail, do string) {
 	case len(v.otherKey) >= lacking:
 		return needed + ", and these have another key: " + strings.Join(v.otherKey, ", "),
 			"give all servers the same key file, and reload their agents"
-	case v.Count()-len(v.emptied) < Majority(v.Count()):
-		return needed + ", but the data of " + awa.Series(v.emptied, "and") + " is lost", ""
+	case v.Count()-len(v.lostData) < Majority(v.Count()):
+		return needed + ", but the data of " + awa.Series(v.lostData, "and") + " is lost", ""
 	}
 	which := fmt.Sprintf("%d of them", lacking)
 	switch lacking {

@@ -75,39 +75,42 @@ func agentsOf(st awa.ClusterStatus) (all []*awa.NodeStatus) {
 	return all
 }
 
-// labelOfSeers returns a label that all agents that reach an unreachable node have and the observer lacks, or "". It
+// suggestWatchLabel returns a label that all agents that reach an unreachable node have and the observer lacks, or "". It
 // prefers one that the node has too, such as its site.
-func (v *view) labelOfSeers(n *awa.NodeStatus) (best string) {
+func (v *view) suggestWatchLabel(n *awa.NodeStatus) (best string) {
 	var observer *awa.Node
-	var seers []awa.Node
+	var seenBy []awa.Node
 	for _, agent := range v.agents() {
 		if agent.Node.Name == v.Agent {
 			observer = &agent.Node
 		} else if slices.Contains(n.SeenBy, agent.Node.Name) {
-			seers = append(seers, agent.Node)
+			seenBy = append(seenBy, agent.Node)
 		}
 	}
-	if observer == nil || len(seers) == 0 {
+	if observer == nil || len(seenBy) == 0 {
 		return ""
 	}
-	for _, key := range slices.Sorted(maps.Keys(seers[0].Labels)) {
-		value := seers[0].Labels[key]
+	for _, key := range slices.Sorted(maps.Keys(seenBy[0].Labels)) {
+		value := seenBy[0].Labels[key]
 		label := map[string]string{key: value}
 		lacks := func(agent awa.Node) bool { return !agent.HasLabels(label) }
 		needsQuotes := awa.CheckName(key) != nil || awa.CheckName(value) != nil
-		switch {
-		case needsQuotes, !lacks(*observer), slices.ContainsFunc(seers, lacks):
-		case !lacks(n.Node):
+		setsThemApart := lacks(*observer) && !slices.ContainsFunc(seenBy, lacks)
+		if needsQuotes || !setsThemApart {
+			continue
+		}
+		if !lacks(n.Node) {
 			return LabelsText(label)
-		case best == "":
+		}
+		if best == "" {
 			best = LabelsText(label)
 		}
 	}
 	return best
 }
 
-// canLimit reports whether all subjects are nodes without an agent that any agent may watch.
-func (f Finding) canLimit() bool {
+// canLimitWatchers reports whether all subjects are nodes without an agent that any agent may watch.
+func (f Finding) canLimitWatchers() bool {
 	cannot := func(n awa.Node) bool { return n.Kind() == awa.KindAgent || n.From() != nil }
 	return len(f.Nodes) > 0 && !slices.ContainsFunc(f.Nodes, cannot)
 }

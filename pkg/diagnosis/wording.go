@@ -116,8 +116,11 @@ func (f Finding) repeatsHeadline() bool {
 // that can't say which agent or how much.
 func (f Finding) Line() string {
 	isHealthCode := f.IsHealthCode()
-	needsDetail := f.Code == awa.OldList || len(f.Nodes) == 0 && f.title() != readOnly && f.Code != awa.LastMajority
-	switch why := f.Why(); {
+	isAboutVoters := f.title() == readOnly || f.Code == awa.LastMajority
+	isAboutUnknownAgent := len(f.Nodes) == 0 && !isAboutVoters
+	needsDetail := f.Code == awa.OldList || isAboutUnknownAgent
+	why := f.Why()
+	switch {
 	case why == "", isHealthCode && !needsDetail:
 		return f.Headline()
 	case isHealthCode:
@@ -129,7 +132,9 @@ func (f Finding) Line() string {
 
 // FullLine is Line with the details of a health code, for a reader who gets its advice next.
 func (f Finding) FullLine() string {
-	if line := f.Line(); line != f.Headline() || f.Why() == "" || f.repeatsHeadline() {
+	line := f.Line()
+	hasDetail := line != f.Headline()
+	if hasDetail || f.Why() == "" || f.repeatsHeadline() {
 		return line
 	}
 	return f.Headline() + ": " + f.Why()
