@@ -15,8 +15,8 @@ import (
 	"are-we-alive/pkg/trust"
 )
 
-// patience is how long to wait for an agent before asking the next one in parallel.
-const patience = 500 * time.Millisecond
+// nextAgentDelay is how long to wait for an agent before asking the next one in parallel.
+const nextAgentDelay = 500 * time.Millisecond
 
 // answer is the result of asking one agent, identified by its index in config.agents.
 type answer struct {
@@ -25,12 +25,13 @@ type answer struct {
 	err    error
 }
 
-// without returns the result when all agents have failed. errs has one error per agent.
-func (c config) without(errs []error) (r report.Result) {
+// failureResult returns the result when all agents have failed. errs has one error per agent.
+func (c config) failureResult(errs []error) (r report.Result) {
 	all := func(is func(error) bool) bool {
 		return !slices.ContainsFunc(errs, func(err error) bool { return !is(err) })
 	}
-	failed, now := failures(c, errs), time.Now()
+	failed := failures(c, errs)
+	now := time.Now()
 	hasAnswered := all(isKeyRefused) || all(isKeyMissing)
 	switch {
 	case errors.Is(errors.Join(errs...), awa.ErrShortage): // says nothing about the cluster
@@ -40,7 +41,7 @@ func (c config) without(errs []error) (r report.Result) {
 		r.Failures = failed
 		return r
 	case slices.ContainsFunc(errs, awa.IsTimeout):
-		return report.NoAnswer(failed, c.tooLate, now)
+		return report.NoAnswer(failed, c.timedOut, now)
 	case all(isKeyRefused):
 		r = report.KeyRefused(failed, now)
 	case all(isKeyMissing):
@@ -62,29 +63,32 @@ func ask(ctx context.Context, agents fetcher, cfg config, start time.Time) (*ans
 	margin := min(cfg.timeout/5, 200*time.Millisecond)
 	callCtx, cancel := context.WithDeadline(ctx, start.Add(cfg.timeout-margin))
 	defer cancel()
-	over := time.NewTimer(time.Until(start.Add(cfg.timeout - margin/2)))
-	defer over.Stop()
+	deadline := time.NewTimer(time.Until(start.Add(cfg.timeout - margin/2)))
+	defer deadline.Stop()
 	// Ask every agent within the first half of the timeout.
-	turn := min(patience, cfg.timeout/time.Duration(2*len(cfg.agents)))
+	delay := min(nextAgentDelay, cfg.timeout/time.Duration(2*len(cfg.agents)))
 	next := time.NewTimer(0)
 	defer next.Stop()
 
 	answers := make(chan func() answer, len(cfg.agents))
 	errs := make([]error, len(cfg.agents))
 	var poor []answer // fallbacks, in case no agent has a better view
-	for asked, failed := 0, 0; failed < len(cfg.agents); {
+	var asked, failed int
+	for failed < len(cfg.agents) {
 		select {
 		case <-next.C:
 			if asked < len(cfg.agents) {
 				i := asked
 				background(answers, func() answer { return fetch(callCtx, agents, cfg, i) })
 				asked++
-				next.Reset(turn)
+				next.Reset(delay)
 			}
 		case result := <-answers:
 			a := result()
-			if errs[a.agent] = a.err; a.err == nil {
-				if errs[a.agent] = whyPoor(a.status, cfg); errs[a.agent] == nil {
+			errs[a.agent] = a.err
+			if a.err == nil {
+				errs[a.agent] = whyPoor(a.status, cfg)
+				if errs[a.agent] == nil {
 					return &a, errs
 				}
 				poor = append(poor, a)
@@ -93,7 +97,7 @@ func ask(ctx context.Context, agents fetcher, cfg config, start time.Time) (*ans
 			next.Reset(0)
 		case <-ctx.Done():
 			return nil, nil
-		case <-over.C:
+		case <-deadline.C:
 			for i := range errs {
 				errs[i] = cmp.Or(errs[i], context.DeadlineExceeded)
 			}
@@ -111,13 +115,13 @@ func ask(ctx context.Context, agents fetcher, cfg config, start time.Time) (*ans
 // whyPoor returns why another agent may have a better view than s, or nil. For example, a founder that lost its disk
 // has its own cluster until other agents contact it.
 func whyPoor(s awa.ClusterStatus, cfg config) error {
-	few := len(s.Nodes) <= 1
+	lacksNodes := len(s.Nodes) <= 1
 	if len(cfg.selection.Names) > 0 { // s has only those nodes
-		few = slices.ContainsFunc(cfg.selection.Names, func(name string) bool {
+		lacksNodes = slices.ContainsFunc(cfg.selection.Names, func(name string) bool {
 			return !slices.ContainsFunc(s.Nodes, func(n awa.NodeStatus) bool { return n.Node.Key() == awa.NameKey(name) })
 		})
 	}
-	astray := slices.ContainsFunc(s.Health, func(c awa.Condition) bool {
+	isOutsideCluster := slices.ContainsFunc(s.Health, func(c awa.Condition) bool {
 		own := c.Agent == "" || awa.NameKey(c.Agent) == awa.NameKey(s.Agent)
 		switch c.Code {
 		case awa.OtherCluster, awa.Diverged, awa.OtherHistory:
@@ -133,7 +137,7 @@ func whyPoor(s awa.ClusterStatus, cfg config) error {
 		return report.ErrIsolated
 	case slices.ContainsFunc(s.Health, isOld):
 		return report.ErrOldList
-	case astray, few && len(cfg.agents) > 1:
+	case isOutsideCluster, lacksNodes && len(cfg.agents) > 1:
 		return report.ErrDoubtful
 	}
 	return nil
@@ -155,10 +159,11 @@ func bestOf(poor []answer, cfg config) answer {
 		return cmp.Or(cmp.Compare(online(a.status), online(b.status)), cmp.Compare(len(a.status.Nodes), len(b.status.Nodes)))
 	})
 	for _, a := range poor {
-		if ours, other := best.status.Cluster, a.status.Cluster; other != ours && other != "" && ours != "" {
-			stranger := awa.OtherCluster.Condition(cfg.agents[a.agent])
-			stranger.Agent = "" // an address is not the name of a node
-			best.status.Health = append(slices.Clip(best.status.Health), stranger)
+		ours, other := best.status.Cluster, a.status.Cluster
+		if other != ours && other != "" && ours != "" {
+			condition := awa.OtherCluster.Condition(cfg.agents[a.agent])
+			condition.Agent = "" // an address is not the name of a node
+			best.status.Health = append(slices.Clip(best.status.Health), condition)
 		}
 	}
 	return best

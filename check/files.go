@@ -13,7 +13,8 @@ const neededFiles = 4
 // exits with 2, which means CRITICAL. So call enoughFiles before any use of the network or of a timer.
 func enoughFiles() error {
 	for range neededFiles {
-		switch fd, err := syscall.Open("/", syscall.O_RDONLY|syscall.O_CLOEXEC, 0); err {
+		fd, err := syscall.Open("/", syscall.O_RDONLY|syscall.O_CLOEXEC, 0)
+		switch err {
 		case nil:
 			defer syscall.Close(fd)
 		case syscall.EMFILE, syscall.ENFILE:

@@ -81,22 +81,22 @@ const (
 
 // config is the validated command line.
 type config struct {
-	agents    []string    // host:port, at least one
-	guess     *conf.Guess // set if agents is only a guess
-	keyFile   *string     // nil means search keyFiles; "" means no key
-	keyFiles  []string    // default paths, in search order
-	timeout   time.Duration
-	rules     report.Rules
-	noAnswer  report.State // when no agent answers
-	wrongKey  report.State // when all agents reject the key, or there is none
-	tooLate   report.State // when no agent answers and at least one timed out
-	selection report.Selection
-	format    report.Format
-	forPerson bool // no format was requested, so a terminal gets the table
-	options   report.Options
-	color     string        // auto, always or never
-	watch     time.Duration // refresh interval of --watch; 0 checks once
-	wait      time.Duration // how long --wait retries until OK; 0 checks once
+	agents          []string    // host:port, at least one
+	guess           *conf.Guess // set if agents is only a guess
+	keyFile         *string     // nil means search keyFiles; "" means no key
+	keyFiles        []string    // default paths, in search order
+	timeout         time.Duration
+	rules           report.Rules
+	noAnswer        report.State // when no agent answers
+	wrongKey        report.State // when all agents reject the key, or there is none
+	timedOut        report.State // when no agent answers and at least one timed out
+	selection       report.Selection
+	format          report.Format
+	tableOnTerminal bool // set if no format was requested
+	options         report.Options
+	color           string        // auto, always or never
+	watch           time.Duration // refresh interval of --watch; 0 checks once
+	wait            time.Duration // how long --wait retries until OK; 0 checks once
 }
 
 // parse reads the command line. With -h or -V it returns the text to print
@@ -168,65 +168,66 @@ func (optionalValue) Decode(ctx *kong.DecodeContext, target reflect.Value) error
 	return nil
 }
 
-// mistake is the first mistake on a command line.
-type mistake struct{ err error }
+// usageError keeps the first mistake on a command line.
+type usageError struct{ err error }
 
-// in records err, if it is not nil, as a mistake in a flag.
-func (m *mistake) in(flag string, err error) {
+// record keeps err, if it is not nil, as a mistake in a flag.
+func (m *usageError) record(flag string, err error) {
 	if m.err == nil && err != nil {
 		m.err = fmt.Errorf("bad %s: %w", flag, err)
 	}
 }
 
-// value parses the text of a flag, and records a mistake in m.
-func value[T any](m *mistake, flag, text string, parse func(string) (T, error)) T {
+// parseFlag parses the text of a flag, and records a mistake in m.
+func parseFlag[T any](m *usageError, flag, text string, parse func(string) (T, error)) T {
 	v, err := parse(text)
-	m.in(flag, err)
+	m.record(flag, err)
 	return v
 }
 
 // config validates the flags and returns the config.
 func (f flags) config(settings report.Settings) (c config, err error) {
-	bad := new(mistake)
-	f.output(&c, bad)
-	if err := f.ask(&c, bad); err != nil {
+	bad := new(usageError)
+	f.parseOutput(&c, bad)
+	if err := f.parseAgents(&c, bad); err != nil {
 		return config{}, cmp.Or(bad.err, err)
 	}
-	c.timeout = value(bad, "-t", f.Timeout, timeBetween(minTimeout, maxTimeout))
+	c.timeout = parseFlag(bad, "-t", f.Timeout, timeBetween(minTimeout, maxTimeout))
 	c.rules, c.selection, err = settings.Parse()
 	if wrong, ok := errors.AsType[*report.SettingError](err); ok {
 		short := map[string]string{"warning": "-w", "critical": "-c"}
-		bad.in(cmp.Or(short[wrong.Name], "--"+wrong.Name), wrong.Err)
+		bad.record(cmp.Or(short[wrong.Name], "--"+wrong.Name), wrong.Err)
 	}
-	c.tooLate = value(bad, "--timeout-state", f.TimeoutState, report.ParseState)
-	c.noAnswer, c.wrongKey = report.Critical, report.Unknown
+	c.timedOut = parseFlag(bad, "--timeout-state", f.TimeoutState, report.ParseState)
+	c.noAnswer = report.Critical
+	c.wrongKey = report.Unknown
 	if f.NoAnswerState != nil {
-		c.noAnswer = value(bad, "--no-answer-state", *f.NoAnswerState, report.ParseState)
+		c.noAnswer = parseFlag(bad, "--no-answer-state", *f.NoAnswerState, report.ParseState)
 		c.wrongKey = c.noAnswer
 	}
-	f.repeat(&c, bad)
+	f.parseRepeat(&c, bad)
 	return c, cmp.Or(bad.err, err)
 }
 
-// output parses the flags that say how the result is shown.
-func (f flags) output(c *config, bad *mistake) {
-	c.forPerson = f.Output == "" && f.Perfdata == perfdataCluster
-	c.format = value(bad, "-o", cmp.Or(f.Output, report.DefaultFormat().Name), report.ParseFormat)
+// parseOutput parses the flags that say how the result is shown.
+func (f flags) parseOutput(c *config, bad *usageError) {
+	c.tableOnTerminal = f.Output == "" && f.Perfdata == perfdataCluster
+	c.format = parseFlag(bad, "-o", cmp.Or(f.Output, report.DefaultFormat().Name), report.ParseFormat)
 	c.color = f.Color
 	c.options = report.Options{Verbose: f.Verbose, Mesh: f.Mesh, Problems: f.Problems,
-		NodePerfdata: f.Perfdata == perfdataNodes, Order: value(bad, "--sort", f.Sort, report.ParseOrder)}
+		NodePerfdata: f.Perfdata == perfdataNodes, Order: parseFlag(bad, "--sort", f.Sort, report.ParseOrder)}
 	unsupported := fmt.Errorf("the format %s does not have it, so leave out one of the two", c.format.Name)
 	switch {
 	case f.Color != "auto" && f.Color != "always" && f.Color != "never":
-		bad.in("--color", fmt.Errorf("%q is not one of auto, always or never", f.Color))
+		bad.record("--color", fmt.Errorf("%q is not one of auto, always or never", f.Color))
 	case f.Perfdata != perfdataCluster && f.Perfdata != perfdataNodes:
-		bad.in("--perfdata", fmt.Errorf("%q is neither cluster nor nodes", f.Perfdata))
+		bad.record("--perfdata", fmt.Errorf("%q is neither cluster nor nodes", f.Perfdata))
 	case f.Mesh && !c.format.ShowsMesh():
-		bad.in("--mesh", unsupported)
+		bad.record("--mesh", unsupported)
 	case f.Problems && !c.format.ShowsRows():
-		bad.in("--problems", unsupported)
+		bad.record("--problems", unsupported)
 	case f.Sort != report.DefaultOrder().Name && !c.format.ShowsRows():
-		bad.in("--sort", unsupported)
+		bad.record("--sort", unsupported)
 	}
 }
 
@@ -237,20 +238,20 @@ const (
 	maxWatch     = time.Hour
 )
 
-// repeat parses --watch and --wait.
-func (f flags) repeat(c *config, bad *mistake) {
+// parseRepeat parses --watch and --wait.
+func (f flags) parseRepeat(c *config, bad *usageError) {
 	if f.Watch != "" {
-		c.watch = value(bad, "--watch", f.Watch, timeBetween(minWatch, maxWatch))
+		c.watch = parseFlag(bad, "--watch", f.Watch, timeBetween(minWatch, maxWatch))
 		switch {
 		case f.Wait != "":
-			bad.in("--watch", errors.New("it shows the cluster until you quit, so leave out --wait"))
+			bad.record("--watch", errors.New("it shows the cluster until you quit, so leave out --wait"))
 		case c.format.Name != report.DefaultFormat().Name && c.format.Name != tableFormat().Name:
-			bad.in("--watch", fmt.Errorf("it shows the table, so leave out -o %s", c.format.Name))
+			bad.record("--watch", fmt.Errorf("it shows the table, so leave out -o %s", c.format.Name))
 		}
 		c.format = tableFormat()
 	}
 	if f.Wait != "" {
-		c.wait = value(bad, "--wait", f.Wait, timeBetween(minTimeout, maxTimeout))
+		c.wait = parseFlag(bad, "--wait", f.Wait, timeBetween(minTimeout, maxTimeout))
 	}
 }
 
@@ -263,25 +264,28 @@ func tableFormat() report.Format {
 	return table
 }
 
-// ask parses the flags that select the agents and the key. It returns an error if check.json is needed and is bad.
-func (f flags) ask(c *config, bad *mistake) error {
+// parseAgents parses the flags that select the agents and the key. It returns an error if check.json is needed and is bad.
+func (f flags) parseAgents(c *config, bad *usageError) error {
 	port := awa.DefaultPort
 	if f.Port != nil {
-		port = value(bad, "-p", *f.Port, awa.ParsePort)
+		port = parseFlag(bad, "-p", *f.Port, awa.ParsePort)
 	}
-	usual, err := conf.FindClient(f.Host, f.KeyFile)
+	client, err := conf.FindClient(f.Host, f.KeyFile)
 	if err != nil {
 		return err
 	}
-	if host, _, err := awa.ParseAddr(usual.Agents[0], port); err == nil && usual.Local && f.Port != nil {
-		usual.Agents = []string{awa.Addr(host, port)} // -p selects another agent on this server
+	if client.Local && f.Port != nil { // -p selects another agent on this server
+		if host, _, err := awa.ParseAddr(client.Agents[0], port); err == nil {
+			client.Agents = []string{awa.Addr(host, port)}
+		}
 	}
 	if f.Port == nil {
-		c.guess = usual.Guess
+		c.guess = client.Guess
 	}
-	c.keyFile, c.keyFiles = usual.KeyFile, append(conf.CheckKeyFiles(), usual.AgentKeyFile)
-	c.agents, err = conf.ParseAgents(usual.Agents, port)
-	bad.in("-H", err)
+	c.keyFile = client.KeyFile
+	c.keyFiles = append(conf.CheckKeyFiles(), client.AgentKeyFile)
+	c.agents, err = conf.ParseAgents(client.Agents, port)
+	bad.record("-H", err)
 	return nil
 }
 
@@ -316,7 +320,8 @@ func timeBetween(least, most time.Duration) func(string) (time.Duration, error) 
 		d, err := time.ParseDuration(s)
 		if seconds, e := strconv.ParseFloat(s, 64); e == nil && !math.IsNaN(seconds) {
 			seconds = min(max(seconds, -1), 2*most.Seconds()) // avoid overflowing a Duration
-			d, err = time.Duration(seconds*float64(time.Second)), nil
+			d = time.Duration(seconds * float64(time.Second))
+			err = nil
 		}
 		switch {
 		case err != nil:

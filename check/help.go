@@ -30,7 +30,7 @@ A RANGE follows the plugin guidelines: 10 (alert below 0 or above 10), 10:, ~:10
 // explain adds the program's description, and each flag's placeholder and help text.
 func explain(program *kong.Application) {
 	program.Help = description
-	help := map[string]struct{ takes, means string }{
+	help := map[string]struct{ placeholder, text string }{
 		"hostname": {"HOST[:PORT]", "Agent to ask; with several (repeated, or with commas), the first that answers. " +
 			"Default: check.json, or this server's agent"},
 		"port":    {"PORT", "Port of an agent given without one. Default: " + awa.DefaultPort.String()},
@@ -80,7 +80,8 @@ func explain(program *kong.Application) {
 		"help":    {"", "Print this."},
 	}
 	for _, f := range program.Flags {
-		f.PlaceHolder, f.Help = help[f.Name].takes, help[f.Name].means
+		f.PlaceHolder = help[f.Name].placeholder
+		f.Help = help[f.Name].text
 		if value := report.DefaultSetting(f.Name); value != "" || f.PlaceHolder == "RANGE" {
 			f.Help += " Default: " + cmp.Or(value, "none")
 		}

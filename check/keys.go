@@ -11,17 +11,17 @@ import (
 	"are-we-alive/pkg/trust"
 )
 
-// remembering is a client that saves the agents' addresses when it is closed.
-type remembering struct {
+// cachingClient is a client that saves the agents' addresses when it is closed.
+type cachingClient struct {
 	*api.Client
-	memory *memory
+	cache *addressCache
 }
 
 // Close closes the client.
-func (r remembering) Close() {
-	r.memory.keep()
-	r.Client.Close()
-	r.memory.names.Close()
+func (c cachingClient) Close() {
+	c.cache.save()
+	c.Client.Close()
+	c.cache.names.Close()
 }
 
 // connect makes the client that cfg asks for.
@@ -30,17 +30,17 @@ func connect(cfg config) (fetcher, error) {
 	if err != nil {
 		return nil, err
 	}
-	var asks api.ClientConfig
+	var clientConfig api.ClientConfig
 	if path != "" {
 		ring, err := readKeys(path)
 		if err != nil {
 			return nil, err
 		}
-		asks.Secure = ring.Secure
+		clientConfig.Secure = ring.Secure
 	}
-	m := recall(cfg.agents)
-	asks.Names = m.names
-	return remembering{api.NewClient(asks), m}, nil
+	cache := loadAddressCache(cfg.agents)
+	clientConfig.Names = cache.names
+	return cachingClient{api.NewClient(clientConfig), cache}, nil
 }
 
 // readKeys reads a key file. Its errors have the remedies for users of check_awa.

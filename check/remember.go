@@ -19,62 +19,77 @@ import (
 // dead name server does not block a check. The agent at a cached address must still have the key. The file is optional.
 
 const (
-	// rememberedFile is the file in the user's cache directory.
-	rememberedFile = "are-we-alive/addresses.json"
-	// maxRemembered is the size limit of the file, in bytes.
-	maxRemembered = 64 << 10
-	// rememberWithin limits a read or write, so that a home directory on a dead file server does not delay a check.
-	rememberWithin = 100 * time.Millisecond
+	// cacheFile is the file in the user's cache directory.
+	cacheFile = "are-we-alive/addresses.json"
+	// maxCacheSize is the size limit of the file, in bytes.
+	maxCacheSize = 64 << 10
+	// cacheTimeout limits a read or write, so that a home directory on a dead file server does not delay a check.
+	cacheTimeout = 100 * time.Millisecond
 )
 
-// memory caches the addresses of the agents' host names.
-type memory struct {
+// addressCache caches the addresses of the agents' host names.
+type addressCache struct {
 	names *api.Names
 	path  string
 	hosts []string          // agents' hosts that are DNS names
 	known map[string]string // addresses by name, as read from the file; nil if the file is not used
 }
 
-// recall loads the cached addresses of the agents that are given by name. If there are none, it reads no file.
-func recall(agents []string) *memory {
-	m := &memory{names: api.NewNames(nil)}
+// loadAddressCache loads the cached addresses of the agents that are given by name. If there are none, it reads no file.
+func loadAddressCache(agents []string) *addressCache {
+	c := &addressCache{names: api.NewNames(nil)}
 	for _, addr := range agents {
 		host, _, err := awa.ParseAddr(addr, awa.DefaultPort)
-		if _, notIP := netip.ParseAddr(host); err == nil && notIP != nil && !strings.EqualFold(host, "localhost") {
-			m.hosts = append(m.hosts, host)
+		if err == nil && needsLookup(host) {
+			c.hosts = append(c.hosts, host)
 		}
 	}
-	if folder, err := os.UserCacheDir(); err == nil && len(m.hosts) > 0 {
-		m.path = filepath.Join(folder, rememberedFile)
-		m.known = within(context.Background(), rememberWithin, nil, m.read)
+	if dir, err := os.UserCacheDir(); err == nil && len(c.hosts) > 0 {
+		c.path = filepath.Join(dir, cacheFile)
+		c.known = within(context.Background(), cacheTimeout, nil, c.read)
 	}
-	for _, host := range m.hosts {
-		if addr, err := netip.ParseAddr(m.known[host]); err == nil {
-			m.names.Remember(host, addr.String())
+	for _, host := range c.hosts {
+		if addr, err := netip.ParseAddr(c.known[host]); err == nil {
+			c.names.Remember(host, addr.String())
 		}
 	}
-	return m
+	return c
+}
+
+// needsLookup reports whether host is a name that only a name server can resolve.
+func needsLookup(host string) bool {
+	_, err := netip.ParseAddr(host)
+	return err != nil && !strings.EqualFold(host, "localhost")
 }
 
 // read returns the addresses in the file. A file that can't be used counts as empty.
-func (m *memory) read() (known map[string]string) {
-	b, err := awa.ReadFile(m.path, maxRemembered, nil)
-	if err != nil || json.Unmarshal(b, &known) != nil || known == nil {
+func (c *addressCache) read() (known map[string]string) {
+	b, err := awa.ReadFile(c.path, maxCacheSize, nil)
+	if err == nil {
+		err = json.Unmarshal(b, &known)
+	}
+	if err != nil || known == nil {
 		return map[string]string{}
 	}
 	return known
 }
 
-// keep saves the addresses that answered, if any has changed. It ignores errors: the next check looks the name up.
-func (m *memory) keep() {
+// save writes the addresses that answered, if any has changed. It ignores errors: the next check looks the name up.
+func (c *addressCache) save() {
 	changed := false
-	for _, host := range m.hosts {
-		if addr := m.names.Answered(host); m.known != nil && addr != "" && addr != m.known[host] {
-			m.known[host], changed = addr, true
+	for _, host := range c.hosts {
+		addr := c.names.Answered(host)
+		if c.known != nil && addr != "" && addr != c.known[host] {
+			c.known[host] = addr
+			changed = true
 		}
 	}
-	if b, err := json.Marshal(m.known); changed && err == nil && len(b) <= maxRemembered {
-		within(context.Background(), rememberWithin, nil, func() error { return replaceFile(m.path, b) })
+	if !changed {
+		return
+	}
+	b, err := json.Marshal(c.known)
+	if err == nil && len(b) <= maxCacheSize {
+		within(context.Background(), cacheTimeout, nil, func() error { return replaceFile(c.path, b) })
 	}
 }
 

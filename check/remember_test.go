@@ -13,10 +13,10 @@ import (
 func TestMemory(t *testing.T) {
 	folder := t.TempDir()
 	t.Setenv("XDG_CACHE_HOME", folder)
-	path := filepath.Join(folder, rememberedFile)
+	path := filepath.Join(folder, cacheFile)
 	asked := []string{"10.0.0.1:25483", "web1:25483", "[fe80::1]:1", "localhost:25483"}
 
-	m := recall(asked[:1])
+	m := loadAddressCache(asked[:1])
 	if len(m.hosts) != 0 || m.path != "" {
 		t.Errorf("without names it reads a file: %+v", m)
 	}
@@ -27,27 +27,27 @@ func TestMemory(t *testing.T) {
 			testaid.NoError(t, os.MkdirAll(filepath.Dir(path), 0o700))
 			testaid.NoError(t, os.WriteFile(path, []byte(content), 0o600))
 		}
-		m = recall(asked)
+		m = loadAddressCache(asked)
 		if len(m.hosts) != 1 || m.names.Answered("web1") != "" {
 			t.Errorf("%s: %+v", name, m)
 		}
 		m.names.Remember("web1", "10.0.0.7")
-		m.keep()
-		if got := recall(asked).names.Answered("web1"); got != "10.0.0.7" {
+		m.save()
+		if got := loadAddressCache(asked).names.Answered("web1"); got != "10.0.0.7" {
 			t.Errorf("%s: the address is %q", name, got)
 		}
 		os.RemoveAll(filepath.Dir(path))
 	}
 
-	m = recall(asked)
+	m = loadAddressCache(asked)
 	if err := os.WriteFile(filepath.Join(folder, "are-we-alive"), nil, 0o600); err != nil { // no folder
 		t.Fatal(err)
 	}
 	m.names.Remember("web1", "10.0.0.7")
-	m.keep()
+	m.save()
 	t.Setenv("XDG_CACHE_HOME", "")
 	t.Setenv("HOME", "")
-	m = recall(asked)
+	m = loadAddressCache(asked)
 	m.names.Remember("web1", "10.0.0.7")
-	m.keep()
+	m.save()
 }

@@ -29,8 +29,10 @@ func check(ctx context.Context, connect func(config) (fetcher, error), args []st
 	stderr io.Writer) (code int) {
 	start := time.Now()
 	p := printer{ctx: ctx, stdout: stdout, stderr: stderr, deadline: start.Add(defaultTimeout)}
-	if p.format = formatOf(args); !p.format.Strict() { // its readers also accept a plugin line
-		p.dropped, p.format = p.format.DropsFailures(), report.DefaultFormat()
+	p.format = formatOf(args)
+	if !p.format.Strict() { // its readers also accept a plugin line
+		p.errorsToStderr = p.format.DropsFailures()
+		p.format = report.DefaultFormat()
 	}
 	defer func() {
 		if v := recover(); v != nil {
@@ -39,7 +41,7 @@ func check(ctx context.Context, connect func(config) (fetcher, error), args []st
 		}
 	}()
 	if err := enoughFiles(); err != nil {
-		p.bare = true
+		p.noTimers = true
 		return p.fail(err.Error())
 	}
 	cfg, help, err := parse(args)
@@ -50,10 +52,13 @@ func check(ctx context.Context, connect func(config) (fetcher, error), args []st
 		p.write([]byte(help))
 		return report.Unknown.ExitCode() // as the monitoring plugins do
 	}
-	if _, _, isTerminal := sizeOf(stdout); isTerminal && cfg.forPerson {
+	if _, _, isTerminal := sizeOf(stdout); isTerminal && cfg.tableOnTerminal {
 		cfg.format = tableFormat()
 	}
-	p.format, p.options, p.color, p.deadline = cfg.format, cfg.options, cfg.color, start.Add(cfg.timeout)
+	p.format = cfg.format
+	p.options = cfg.options
+	p.color = cfg.color
+	p.deadline = start.Add(cfg.timeout)
 
 	agents, err := connect(cfg)
 	if err != nil {
@@ -72,7 +77,8 @@ const waitEvery = time.Second
 // untilOK repeats the check until it is OK or cfg.wait has passed, and prints the last result. Without --wait, that is
 // the first result.
 func untilOK(ctx context.Context, agents fetcher, cfg config, p printer, start time.Time) int {
-	for began := start; ; began = time.Now() {
+	began := start
+	for {
 		r := checkOnce(ctx, agents, cfg, began).result
 		left := time.Until(start.Add(cfg.wait))
 		p.deadline = began.Add(cfg.timeout)
@@ -87,6 +93,7 @@ func untilOK(ctx context.Context, agents fetcher, cfg config, p printer, start t
 		case <-time.After(min(waitEvery, left)):
 		case <-ctx.Done():
 		}
+		began = time.Now()
 	}
 }
 
@@ -101,14 +108,18 @@ type outcome struct {
 // checkOnce asks the agents once, and judges the answer. If ctx has ended, the outcome means nothing.
 func checkOnce(ctx context.Context, agents fetcher, cfg config, start time.Time) outcome {
 	o := outcome{asked: start}
-	if a, errs := ask(ctx, agents, cfg, start); a == nil {
-		o.result = cfg.without(errs)
+	a, errs := ask(ctx, agents, cfg, start)
+	if a == nil {
+		o.result = cfg.failureResult(errs)
 	} else {
 		a.status.Answered = a.status.Answered || confirmsSilence(cfg.agents[a.agent], errs)
 		o.result = report.Evaluate(a.status, cfg.selection, cfg.rules, time.Now())
-		o.result.Failures, o.result.ShowMesh, o.agent = failures(cfg, errs), cfg.options.Mesh, cfg.agents[a.agent]
+		o.result.Failures = failures(cfg, errs)
+		o.result.ShowMesh = cfg.options.Mesh
+		o.agent = cfg.agents[a.agent]
 	}
-	o.result.Took, o.result.Asked = time.Since(start), cfg.agents
+	o.result.Took = time.Since(start)
+	o.result.Asked = cfg.agents
 	return o
 }
 
@@ -118,12 +129,12 @@ type printer struct {
 	stdout, stderr io.Writer
 	format         report.Format
 	options        report.Options
-	// dropped repeats errors on stderr, because Telegraf logs only the stderr of a failing command.
-	dropped  bool
-	deadline time.Time // by which everything must be written
-	bare     bool      // Go's timers can't be used, see enoughFiles
-	color    string    // the value of --color
-	waiting  bool      // stderr shows a progress line
+	// errorsToStderr repeats errors on stderr, because Telegraf logs only the stderr of a failing command.
+	errorsToStderr bool
+	deadline       time.Time // by which everything must be written
+	noTimers       bool      // see enoughFiles
+	color          string    // the value of --color
+	waiting        bool      // stderr shows a progress line
 }
 
 // progress replaces the progress line on stderr, if that is a terminal.
@@ -153,7 +164,7 @@ func (p printer) refuse(text string) int {
 // fail reports why no check was made. It returns UNKNOWN, even for formats that normally exit with another code.
 func (p printer) fail(text string) int {
 	r := report.NoResult(text, time.Now())
-	if p.dropped {
+	if p.errorsToStderr {
 		fmt.Fprintf(p.stderr, "check_awa: %s\n", r.Text())
 	}
 	p.print(r)
@@ -170,7 +181,8 @@ func (p printer) print(r report.Result) int {
 	columns, lines, isTerminal := sizeOf(p.stdout)
 	p.options.Color = useColor(p.color, isTerminal)
 	if isTerminal && p.options.Verbose < 2 { // -vv shortens nothing
-		p.options.Width, p.options.Lines = columns, lines-1 // leave a line for the prompt
+		p.options.Width = columns
+		p.options.Lines = lines - 1 // leave a line for the prompt
 	}
 	if p.format.NamesOnly() && r.Counts.All() == 0 {
 		fmt.Fprintf(p.stderr, "check_awa: %s\n", r.Text())
@@ -200,12 +212,14 @@ func (p printer) write(b []byte) error {
 		_, err := p.stdout.Write(b)
 		return err
 	}
-	if p.bare {
+	if p.noTimers {
 		return write()
 	}
-	ctx, timeout := p.ctx, max(minWrite, time.Until(p.deadline))
+	ctx := p.ctx
+	timeout := max(minWrite, time.Until(p.deadline))
 	if ctx.Err() != nil { // b reports the interruption, so still try to write it
-		ctx, timeout = context.Background(), minWrite
+		ctx = context.Background()
+		timeout = minWrite
 	}
 	return within(ctx, timeout, errors.New("timed out writing to standard output"), write)
 }

@@ -13,7 +13,8 @@ import (
 
 // useColor reports whether to use colors, with when as the value of --color (no-color.org, bixense.com/clicolors).
 func useColor(when string, isTerminal bool) bool {
-	switch force := os.Getenv("CLICOLOR_FORCE"); {
+	force := os.Getenv("CLICOLOR_FORCE")
+	switch {
 	case when != "auto":
 		return when == "always"
 	case os.Getenv("NO_COLOR") != "":
@@ -61,13 +62,13 @@ type screen struct {
 // openScreen takes over the terminal until close. If in is not a terminal, only a signal ends the watch.
 func openScreen(in io.Reader, out *os.File) (*screen, error) {
 	s := &screen{out: out, restore: func() {}, quit: make(chan struct{}), resized: make(chan os.Signal, 1)}
-	if typed, ok := in.(*os.File); ok && term.IsTerminal(int(typed.Fd())) {
-		before, err := term.MakeRaw(int(typed.Fd()))
+	if keyboard, ok := in.(*os.File); ok && term.IsTerminal(int(keyboard.Fd())) {
+		before, err := term.MakeRaw(int(keyboard.Fd()))
 		if err != nil {
 			return nil, fmt.Errorf("take over the terminal: %w", err)
 		}
-		s.restore = func() { term.Restore(int(typed.Fd()), before) }
-		go s.read(typed) // a terminal read can't be canceled, so this may run until exit
+		s.restore = func() { term.Restore(int(keyboard.Fd()), before) }
+		go s.read(keyboard) // a terminal read can't be canceled, so this may run until exit
 	}
 	signal.Notify(s.resized, syscall.SIGWINCH)
 	_, err := s.out.WriteString(alternateScreen + hideCursor + cutLines)
@@ -75,10 +76,11 @@ func openScreen(in io.Reader, out *os.File) (*screen, error) {
 }
 
 // read reads typed keys until one of them means quit.
-func (s *screen) read(typed io.Reader) {
+func (s *screen) read(keyboard io.Reader) {
 	const quitKeys = "qQ\x03" // in raw mode, Ctrl-C is a byte
-	for key := make([]byte, 1); !strings.Contains(quitKeys, string(key)); {
-		if _, err := typed.Read(key); err != nil {
+	key := make([]byte, 1)
+	for !strings.Contains(quitKeys, string(key)) {
+		if _, err := keyboard.Read(key); err != nil {
 			return
 		}
 	}
@@ -94,11 +96,11 @@ func (s *screen) close() {
 
 // draw shows as many lines as fit, starting at the top.
 func (s *screen) draw(lines []string) error {
-	_, most, _ := sizeOf(s.out)
-	lines = lines[:min(len(lines), most)]
+	_, height, _ := sizeOf(s.out)
+	lines = lines[:min(len(lines), height)]
 	// Each line is cleared first, because one that fills the terminal leaves the cursor on its last character.
 	text := home + clearLine + strings.Join(lines, "\r\n"+clearLine)
-	if len(lines) < most {
+	if len(lines) < height {
 		text += "\r\n" + clearBelow
 	}
 	_, err := s.out.WriteString(text)

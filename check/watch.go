@@ -68,7 +68,9 @@ func watch(ctx context.Context, agents fetcher, cfg config, p printer, stdin io.
 // run shows the table until the user quits or ctx ends. It fails if it can't write to the terminal.
 func (w *watcher) run(ctx context.Context) error {
 	defer w.screen.close()
-	polled, next, redraw := make(chan func() outcome, 1), time.After(0), time.Tick(redrawEvery)
+	polled := make(chan func() outcome, 1)
+	next := time.After(0)
+	redraw := time.Tick(redrawEvery)
 	for {
 		if err := w.screen.draw(w.frame(time.Now())); err != nil {
 			return err
@@ -84,8 +86,8 @@ func (w *watcher) run(ctx context.Context) error {
 			}
 		case <-w.screen.quit:
 			return nil
-		case <-w.screen.resized:
-		case <-redraw:
+		case <-w.screen.resized: // the loop draws again
+		case <-redraw: // likewise
 		case <-ctx.Done():
 			return nil
 		}
@@ -122,7 +124,8 @@ func (w *watcher) poll(ctx context.Context, tail eventTail) outcome {
 
 // apply stores o and records which nodes changed status.
 func (w *watcher) apply(o outcome, now time.Time) {
-	if w.latest = o; o.result.Counts.All() == 0 {
+	w.latest = o
+	if o.result.Counts.All() == 0 {
 		return
 	}
 	before := statuses(w.nodes.result)
@@ -147,15 +150,19 @@ func statuses(r report.Result) map[uint64]string {
 func (w *watcher) frame(now time.Time) []string {
 	columns, lines, _ := sizeOf(w.screen.out)
 	o := w.cfg.options
-	o.Color, o.Width, o.Changed = useColor(w.cfg.color, true), columns, map[uint64]bool{}
+	o.Color = useColor(w.cfg.color, true)
+	o.Width = columns
+	o.Changed = map[uint64]bool{}
 	var top, middle, bottom []string
 	add := func(part *[]string, line string) { *part = append(*part, report.Cut(line, columns)) }
-	switch r := w.latest.result; {
+	latest := w.latest.result
+	switch {
 	case w.latest.asked.IsZero():
 		add(&top, "check_awa asks "+strings.Join(w.cfg.agents, ", "))
-	case r.Counts.All() == 0:
-		if add(&top, r.Headline()); o.Color {
-			top[0] = report.Paint(r.State, top[0])
+	case latest.Counts.All() == 0:
+		add(&top, latest.Headline())
+		if o.Color {
+			top[0] = report.Paint(latest.State, top[0])
 		}
 		if w.nodes.result.Counts.All() > 0 {
 			add(&top, "the last answer:")
