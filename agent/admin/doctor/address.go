@@ -19,8 +19,12 @@ func fromOutside(ctx context.Context, e *exam) []Finding {
 	var seen awa.NodeStatus // by an agent that fails, if there is one
 	for _, v := range e.views() {
 		if v.Verdict != awa.Online {
-			fail, seen = append(fail, v.by), v.NodeStatus
-		} else if reach = append(reach, v.by); fail == nil {
+			fail = append(fail, v.by)
+			seen = v.NodeStatus
+			continue
+		}
+		reach = append(reach, v.by)
+		if fail == nil {
 			seen = v.NodeStatus
 		}
 	}
@@ -37,25 +41,29 @@ func fromOutside(ctx context.Context, e *exam) []Finding {
 // notReached explains why other agents can't reach the local agent.
 func (e *exam) notReached(ctx context.Context, by []awa.Node, v awa.NodeStatus) []Finding {
 	who := names(by)
-	node, own := v.Node, ownAddresses()
-	now := cmp.Or(addressFor(ctx, by[0]), e.Host)
-	configured, right := e.leadsHere(ctx, e.Host, own)
-	at, here := e.leadsHere(ctx, node.Host, own)
-	if right && configured != nil && (at == nil || !here || e.Port != node.Port) { // the agent has just restarted
+	node := v.Node
+	own := ownAddresses()
+	currentHost := cmp.Or(addressFor(ctx, by[0]), e.Host)
+	configuredIP, configuredIsHere := e.leadsHere(ctx, e.Host, own)
+	listedIP, listedIsHere := e.leadsHere(ctx, node.Host, own)
+	configIsRight := configuredIsHere && configuredIP != nil
+	listIsWrong := listedIP == nil || !listedIsHere || e.Port != node.Port
+	if configIsRight && listIsWrong { // the agent has just restarted
 		return Fault(fmt.Sprintf("The node list still has %s at %s, not at %s", node.Name, node.Addr(), awa.Addr(e.Host, e.Port)),
 			"The agent corrects that within a minute. This does it at once",
 			fmt.Sprintf("awa-agent node set %s --host %s --port %s", node.Name, e.Host, e.Port))
 	}
 	if v.Stage == awa.StageResolve {
 		return e.then("restart", Fault(fmt.Sprintf("%s can't look up %s: %s", who, node.Host, v.Error),
-			"Register the address of "+node.Name+" instead", e.Set("my_host", now)))
+			"Register the address of "+node.Name+" instead", e.Set("my_host", currentHost)))
 	}
 	cannot := fmt.Sprintf("%s can't reach %s at ", who, node.Name)
-	if !here {
-		return e.then("restart", Fault(cannot+at.String()+", which is not its address", "Register its new address",
-			e.Set("my_host", now)))
+	if !listedIsHere {
+		return e.then("restart", Fault(cannot+listedIP.String()+", which is not its address", "Register its new address",
+			e.Set("my_host", currentHost)))
 	}
-	if self, err := e.Ask.Ping(ctx, node.Addr(), true); err != nil || self.UID != e.local().self.UID {
+	self, err := e.Ask.Ping(ctx, node.Addr(), true)
+	if err != nil || self.UID != e.local().self.UID {
 		if e.KeyFile == "" && !e.Insecure {
 			return nil // keyFile reports this
 		}
@@ -66,7 +74,8 @@ func (e *exam) notReached(ctx context.Context, by []awa.Node, v awa.NodeStatus) 
 		return Fault(fmt.Sprintf("%s %s an unexpected answer from %s at %s: %s", who, verb(len(by), "gets", "get"), node.Name,
 			node.Addr(), v.Error), "See what to do", "check_awa -v -H "+by[0].Addr())
 	}
-	remedy, commands := e.openPort(ctx, node.Port, at != nil && at.To4() == nil, who)
+	isIPv6 := listedIP != nil && listedIP.To4() == nil
+	remedy, commands := e.openPort(ctx, node.Port, isIPv6, who)
 	return Fault(cannot+node.Addr()+", and its agent runs: a firewall blocks the port", remedy, commands...)
 }
 
@@ -116,15 +125,17 @@ func (e *exam) leadsHere(ctx context.Context, host string, own []net.IP) (at net
 			// A public address may be forwarded to a server that has none.
 			isPublic := func(ip net.IP) bool { return ip.To4() != nil && !ip.IsPrivate() }
 			outside := lookupOutside(ctx, host)
-			if len(outside) > 0 && (slices.ContainsFunc(own, isPublic) || !slices.ContainsFunc(outside, isPublic)) {
+			mayBeForwarded := slices.ContainsFunc(outside, isPublic) && !slices.ContainsFunc(own, isPublic)
+			if len(outside) > 0 && !mayBeForwarded {
 				found = outside
 			}
 		}
 	}
 	for _, ip := range found {
-		if at = ip; ip.IsLoopback() || slices.ContainsFunc(own, ip.Equal) {
+		if ip.IsLoopback() || slices.ContainsFunc(own, ip.Equal) {
 			return ip, true
 		}
+		at = ip
 	}
 	return at, at == nil
 }

@@ -54,7 +54,8 @@ var errKeyless = errors.New("the agent has no key")
 func (e *exam) ping(ctx context.Context, addr string) (awa.Self, error) {
 	self, err := e.Ask.Ping(ctx, addr, true)
 	if e.KeyFile != "" && errors.Is(err, awa.ErrPlainHTTP) {
-		if self, err = e.Keyless.Ping(ctx, addr, true); err == nil {
+		self, err = e.Keyless.Ping(ctx, addr, true)
+		if err == nil {
 			err = errKeyless
 		}
 	}
@@ -65,7 +66,8 @@ func (e *exam) ping(ctx context.Context, addr string) (awa.Self, error) {
 func agentHere(ctx context.Context, e *exam) []Finding {
 	l := e.local()
 	port := e.port()
-	program, pid := "", 0 // the process that has the port
+	var program string // the process that has the port
+	var pid int
 	if l.err != nil && !errors.Is(l.err, syscall.ECONNREFUSED) {
 		program, pid = e.PortUser(e.Addr)
 	}
@@ -153,9 +155,11 @@ const setJoin = `Set "join" to the name of another server of the cluster`
 
 // down explains why the agent is not running.
 func (e *exam) down(ctx context.Context) []Finding {
-	stored := e.list().err
+	listErr := e.list().err
 	blocked := isFault(e.keyFault()) || isFault(e.diskIs()) || isFault(configFile(ctx, e))
-	switch u := e.unit(); {
+	hasNoList := len(e.list().nodes) == 0 && (listErr == nil || errors.Is(listErr, fs.ErrNotExist))
+	u := e.unit()
+	switch {
 	case e.Broken, blocked && !u.ours:
 		return Fault("The agent is not running", "Fix the faults above, then start it", e.start()...)
 	case blocked: // that fault's remedy restarts the service
@@ -163,13 +167,13 @@ func (e *exam) down(ctx context.Context) []Finding {
 	case u.enabled == "masked":
 		return Fault("The agent is not running: its service is masked, which keeps it from starting", "Allow it, then start it",
 			"systemctl unmask awa-agent", "systemctl enable --now awa-agent")
-	case len(e.list().nodes) == 0 && (stored == nil || errors.Is(stored, fs.ErrNotExist)) && !e.First && len(e.Join) == 0:
+	case hasNoList && !e.First && len(e.Join) == 0:
 		return Fault("The agent is not running: it has no node list, and no agent to join is set",
 			setJoin+", then start the agent", e.start(e.Open())...)
-	case errors.Is(stored, awa.ErrInUse):
+	case errors.Is(listErr, awa.ErrInUse):
 		return Fault("An agent uses "+e.DataDir+", but not port "+e.port(),
 			"It runs with a different configuration. Restart it", e.start()...)
-	case errors.Is(stored, awa.ErrDamaged):
+	case errors.Is(listErr, awa.ErrDamaged):
 		commands := []string{fmt.Sprintf("mv %s %[1]s.damaged", command.Quote(e.DataDir))}
 		remedy := "Move the data directory away. The agent then gets the list from an agent in join"
 		if len(e.Join) == 0 {
@@ -178,7 +182,7 @@ func (e *exam) down(ctx context.Context) []Finding {
 		}
 		return Fault("The agent is not running: its node list "+filepath.Join(e.DataDir, "awa.db")+" is damaged", remedy,
 			e.start(commands...)...)
-	case errors.Is(stored, fs.ErrNotExist) && e.First && len(e.Join) == 0:
+	case errors.Is(listErr, fs.ErrNotExist) && e.First && len(e.Join) == 0:
 		return Fault("The agent is not running, and has no node list",
 			"Start it to create a new cluster (first). If there is a cluster already, set join instead", e.start()...)
 	}
@@ -211,19 +215,25 @@ type unit struct {
 }
 
 func (e *exam) askSystemd(ctx context.Context) unit {
-	if e.Run == nil || e.ConfigFile != "" && e.ConfigFile != awa.ConfigFile {
+	hasOtherConfig := e.ConfigFile != "" && e.ConfigFile != awa.ConfigFile
+	if e.Run == nil || hasOtherConfig {
 		return unit{}
 	}
 	ctx, cancel := context.WithTimeout(ctx, oneCall)
 	defer cancel()
-	said := map[string]string{}
+	properties := map[string]string{}
 	for line := range strings.Lines(e.Run(ctx, "systemctl", "show", "awa-agent", "--property",
 		"LoadState,ActiveState,UnitFileState,InvocationID")) {
 		key, value, _ := strings.Cut(strings.TrimSpace(line), "=")
-		said[key] = value
+		properties[key] = value
 	}
 	// Without D-Bus, systemctl prints nothing and the states stay empty.
-	return unit{said["LoadState"] != "not-found", said["ActiveState"], said["UnitFileState"], said["InvocationID"]}
+	return unit{
+		ours:       properties["LoadState"] != "not-found",
+		active:     properties["ActiveState"],
+		enabled:    properties["UnitFileState"],
+		invocation: properties["InvocationID"],
+	}
 }
 
 // lastError returns the last error that the service logged in its latest run.
@@ -233,18 +243,20 @@ func (e *exam) lastError(ctx context.Context) string {
 	}
 	ctx, cancel := context.WithTimeout(ctx, oneCall)
 	defer cancel()
-	said := e.Run(ctx, "journalctl", "--quiet", "--priority", "err", "--lines", "1", "--output", "cat",
+	logged := e.Run(ctx, "journalctl", "--quiet", "--priority", "err", "--lines", "1", "--output", "cat",
 		"_SYSTEMD_INVOCATION_ID="+e.unit().invocation)
-	return awa.CleanText(strings.TrimPrefix(strings.TrimSpace(said), "awa-agent: "))
+	return awa.CleanText(strings.TrimPrefix(strings.TrimSpace(logged), "awa-agent: "))
 }
 
 // service checks that the agent runs as a service and starts at boot.
 func service(_ context.Context, e *exam) []Finding {
-	switch u := e.unit(); {
+	u := e.unit()
+	switch {
 	case !u.ours || u.active == "" || !e.local().runs():
 		return nil
 	case u.active != "active":
-		const text, remedy = "The agent was started by hand, and not as a service", "End that agent, then start the service"
+		const text = "The agent was started by hand, and not as a service"
+		const remedy = "End that agent, then start the service"
 		_, pid := e.PortUser(e.Addr)
 		if pid == 0 {
 			return Fault(text, remedy+". Root sees its process", "sudo awa-agent doctor")

@@ -47,7 +47,7 @@ func TestLook_nodesWithoutAgent(t *testing.T) {
 			if test.hasUnit {
 				s.Run = func(context.Context, string, ...string) string { return "LoadState=loaded\nActiveState=active\n" }
 			}
-			got := print(run(t.Context(), s, []look{{"ping", pingPermission}, {"watchers", watchers}}, Within))
+			got := print(run(t.Context(), s, []inspection{{"ping", pingPermission}, {"watchers", watchers}}, Within))
 			if !strings.HasPrefix(got, test.want) || strings.Count(got, "\n") != min(len(test.want), 1) {
 				t.Errorf("got  %s\nwant %s", got, test.want)
 			}

@@ -32,13 +32,14 @@ const (
 // LookAtChannels compares the channels of the configuration with those of the running agent, and their labels with the
 // node list. Unlike Look, it also warns if no agent answers.
 func LookAtChannels(ctx context.Context, s Server) []Finding {
-	return run(ctx, s, []look{{"agent", agentForAlarms}, {"channels", channels}, {"labels", routes}}, Within)
+	return run(ctx, s, []inspection{{"agent", agentForAlarms}, {"channels", channels}, {"labels", routes}}, Within)
 }
 
 // agentForAlarms warns if the local agent can't be asked for its channels.
 func agentForAlarms(_ context.Context, e *exam) []Finding {
 	unasked := "The agent of " + e.Name + " can't be asked for its channels: "
-	switch err := e.local().err; {
+	err := e.local().err
+	switch {
 	case errors.Is(err, syscall.ECONNREFUSED):
 		return Warning("No agent runs on "+e.Name+", so no alarm will come from this server until it runs", "Start it",
 			e.start()...)
@@ -68,7 +69,8 @@ func channels(ctx context.Context, e *exam) []Finding {
 		ctx, cancel := context.WithTimeout(ctx, oneCall)
 		defer cancel()
 		var err error
-		if self, err = e.Member.Ping(ctx, e.Addr, true); err != nil {
+		self, err = e.Member.Ping(ctx, e.Addr, true)
+		if err != nil {
 			return Warning("The agent of "+e.Name+" can't be asked for its channels: "+err.Error(), "Try again")
 		}
 	}
@@ -77,7 +79,7 @@ func channels(ctx context.Context, e *exam) []Finding {
 	}
 	var missing, unshared []Channel
 	for _, c := range e.Channels {
-		i := slices.IndexFunc(self.Channels, func(has awa.Channel) bool { return has.ID == c.ID })
+		i := slices.IndexFunc(self.Channels, func(loaded awa.Channel) bool { return loaded.ID == c.ID })
 		switch {
 		case i < 0:
 			missing = append(missing, c)
@@ -85,8 +87,8 @@ func channels(ctx context.Context, e *exam) []Finding {
 			unshared = append(unshared, c)
 		}
 	}
-	removed := slices.DeleteFunc(slices.Clone(self.Channels), func(has awa.Channel) bool {
-		return slices.ContainsFunc(e.Channels, func(c Channel) bool { return c.ID == has.ID })
+	removed := slices.DeleteFunc(slices.Clone(self.Channels), func(loaded awa.Channel) bool {
+		return slices.ContainsFunc(e.Channels, func(c Channel) bool { return c.ID == loaded.ID })
 	})
 	found := e.notLoaded(missing)
 	if len(removed) > 0 && found == nil { // one reload fixes both
@@ -98,7 +100,9 @@ func channels(ctx context.Context, e *exam) []Finding {
 // compareFlags checks an agent that names no channels. It has none, is of a released version, or was asked with a check
 // key. So it reports only what the flags of its answer prove.
 func (e *exam) compareFlags(self awa.Self) []Finding {
-	urls, script, heartbeat := e.channelsOf(NotifyKey), e.channelsOf(OnEventKey), e.channelsOf(HeartbeatKey)
+	urls := e.channelsOf(NotifyKey)
+	script := e.channelsOf(OnEventKey)
+	heartbeat := e.channelsOf(HeartbeatKey)
 	sends := self.Notifies || self.NotifyURLs || slices.Contains(self.Health, awa.NotNotified)
 	// Releases from before the flag TCP may run a script without saying so.
 	hasNone := !sends && self.TCP && e.Member != nil

@@ -56,7 +56,7 @@ func TestLook_localChecks(t *testing.T) {
 			if !test.noService {
 				s.Run = func(context.Context, string, ...string) string { return "LoadState=loaded\nActiveState=active\n" }
 			}
-			got := print(run(t.Context(), s, []look{{"checks", localChecks}}, testaid.Stretch(2*time.Second)))
+			got := print(run(t.Context(), s, []inspection{{"checks", localChecks}}, testaid.Stretch(2*time.Second)))
 			if !strings.HasPrefix(got, test.want) || strings.Count(got, "\n") != 1 {
 				t.Errorf("got  %s\nwant %s", got, test.want)
 			}

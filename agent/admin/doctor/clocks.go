@@ -43,7 +43,8 @@ func clocks(ctx context.Context, e *exam) []Finding {
 		text = fmt.Sprintf("%s: it differs from %d of %d other agents. %s", f.Headline(), len(differing), compared,
 			skews(differing))
 	}
-	remedy, commands := remedyOf(f.Advice()), commandsOf(f)
+	remedy := remedyOf(f.Advice())
+	commands := commandsOf(f)
 	if e.lacksNTP(ctx) {
 		remedy += ". " + f.Observer + " first needs an NTP service"
 		commands = slices.Insert(commands, 0, command.Installer()+" chrony")

@@ -41,25 +41,22 @@ type answer struct {
 	node awa.Node
 	own  bool // the local agent
 	// joining is set for an address in join that is not on the node list.
-	joining bool
-	self    awa.Self
-	err     error
-	ahead   time.Duration // clock offset, give or take unsure
-	unsure  time.Duration
+	joining   bool
+	self      awa.Self
+	err       error
+	skew      time.Duration // how far its clock is ahead, give or take skewError
+	skewError time.Duration
 }
 
 // agents returns the agents on the list and in join, not yet pinged.
 func (e *exam) agents() (all []answer) {
 	known := map[string]bool{e.Addr: true, awa.Addr(e.Host, e.Port): true}
-	own := e.local().self.UID
 	for _, n := range e.list().nodes {
 		if n.Kind() != awa.KindAgent {
 			continue
 		}
 		known[n.Addr()] = true
-		isOwn := own != "" && n.UID == own ||
-			own == "" && (awa.NameKey(n.Name) == awa.NameKey(e.Name) || n.Addr() == awa.Addr(e.Host, e.Port))
-		all = append(all, answer{node: n, own: isOwn})
+		all = append(all, answer{node: n, own: e.isOwnNode(n)})
 	}
 	for _, addr := range e.Join {
 		if host, port, err := awa.ParseAddr(addr, awa.DefaultPort); err == nil && !known[awa.Addr(host, port)] {
@@ -70,13 +67,22 @@ func (e *exam) agents() (all []answer) {
 	return all
 }
 
+// isOwnNode reports whether n is this server's node: by uid if the local agent has sent one, and otherwise by name or
+// address.
+func (e *exam) isOwnNode(n awa.Node) bool {
+	if uid := e.local().self.UID; uid != "" {
+		return n.UID == uid
+	}
+	return awa.NameKey(n.Name) == awa.NameKey(e.Name) || n.Addr() == awa.Addr(e.Host, e.Port)
+}
+
 // pingAll concurrently pings the agents on the list and in join.
 func (e *exam) pingAll(ctx context.Context) []answer {
 	if e.Ask == nil {
 		return nil
 	}
 	all := e.agents()
-	patient, stop := context.WithTimeout(ctx, distantPing)
+	distantCtx, stop := context.WithTimeout(ctx, distantPing)
 	defer stop()
 	ctx, cancel := context.WithTimeout(ctx, onePing)
 	defer cancel()
@@ -91,11 +97,12 @@ func (e *exam) pingAll(ctx context.Context) []answer {
 			began := time.Now()
 			a.self, a.err = e.ping(ctx, a.node.Addr())
 			if pending, ok := errors.AsType[awa.Overtime](a.err); ok {
-				a.self, a.err = pending.Await(patient)
+				a.self, a.err = pending.Await(distantCtx)
 			}
 			took := time.Since(began)
 			if a.self.TimeMS != 0 {
-				a.ahead, a.unsure = time.UnixMilli(a.self.TimeMS).Sub(began.Add(took/2)), took/2
+				a.skew = time.UnixMilli(a.self.TimeMS).Sub(began.Add(took / 2))
+				a.skewError = took / 2
 			}
 		})
 	}
@@ -128,7 +135,7 @@ func nodeList(_ context.Context, e *exam) []Finding {
 	for _, c := range status.Health {
 		isOwn := c.Agent == "" || c.Agent == status.Agent
 		isProblem := diagnosis.SeverityOf(c, status, time.Now()) != awa.SeverityOK
-		if isOwn && isProblem && !e.named(c.Code) && !e.awaitsSweep(c.Code) {
+		if isOwn && isProblem && !e.isReportedElsewhere(c.Code) && !e.awaitsSweep(c.Code) {
 			found = append(found, e.passOn(c)...)
 		}
 	}
@@ -159,7 +166,8 @@ func (e *exam) passOn(c awa.Condition) []Finding {
 	st.Health = []awa.Condition{c}
 	all := diagnosis.Diagnose(st, time.Now())
 	f := all[len(all)-1] // health codes come last
-	remedy, commands := cmp.Or(remedyOf(f.Advice()), "See what to do"), commandsOf(f)
+	remedy := cmp.Or(remedyOf(f.Advice()), "See what to do")
+	commands := commandsOf(f)
 	if f.Note != "" {
 		remedy += ". " + f.Note
 	}
@@ -192,8 +200,8 @@ func (e *exam) awaitsSweep(code awa.HealthCode) bool {
 	return slices.ContainsFunc(e.list().nodes, func(n awa.Node) bool { return n.Changed > swept })
 }
 
-// named reports whether another look already reports a health code or its cause.
-func (e *exam) named(code awa.HealthCode) bool {
+// isReportedElsewhere reports whether another inspection already reports a health code or its cause.
+func (e *exam) isReportedElsewhere(code awa.HealthCode) bool {
 	switch code {
 	case awa.NotReached, awa.Isolated, awa.ClockSkew, awa.NoKey, awa.NoMajority:
 		return true
@@ -210,18 +218,18 @@ func (e *exam) named(code awa.HealthCode) bool {
 
 // versions says which versions run. They may differ during an upgrade, so that is not a fault.
 func versions(_ context.Context, e *exam) []Finding {
-	by := map[string][]awa.Node{}
+	byVersion := map[string][]awa.Node{}
 	for _, a := range e.answers() {
 		if a.err == nil && a.self.Version != "" {
-			by[a.self.Version] = append(by[a.self.Version], a.node)
+			byVersion[a.self.Version] = append(byVersion[a.self.Version], a.node)
 		}
 	}
-	if len(by) == 0 {
+	if len(byVersion) == 0 {
 		return nil
 	}
 	var texts []string
-	for version, nodes := range by {
-		if len(by) == 1 {
+	for version, nodes := range byVersion {
+		if len(byVersion) == 1 {
 			return Fine("All agents that answer run version " + version)
 		}
 		texts = append(texts, version+" ("+names(nodes)+")")

@@ -1,9 +1,9 @@
 // Package doctor says why an agent doesn't work on its server, and how to fix that. This package
 // is for the commands of awa-agent only.
 //
-// A look is one diagnostic check: a function that returns findings, with one remedy for each fault. All looks run
-// concurrently and share the local agent's answer, the node list, and the other agents' answers. A look stays silent if
-// another look reports the cause, so each fault appears once: a stopped agent is not also reported as unreachable.
+// An inspection is a function that returns findings, with one remedy for each fault. All inspections run concurrently
+// and share the local agent's answer, the node list, and the other agents' answers. An inspection stays silent if
+// another one reports the cause, so each fault appears once: a stopped agent is not also reported as unreachable.
 // Package diagnosis decides why another agent fails, and what to do first. Doctor adds the evidence that only it has,
 // and commands that run on this server as they are printed.
 //
@@ -24,7 +24,7 @@ import (
 )
 
 const (
-	// Within is how long all looks together may take, except the one that runs the on_event script.
+	// Within is how long all inspections together may take, except the one that runs the on_event script.
 	Within = 4200 * time.Millisecond
 	// oneCall is the timeout for a call to the local agent, or for fetching a node list.
 	oneCall = 800 * time.Millisecond
@@ -34,7 +34,7 @@ const (
 	distantPing = 2400 * time.Millisecond
 )
 
-// Finding is one result of a look.
+// Finding is one result of an inspection.
 type Finding struct {
 	Fault    bool
 	Warning  bool     // a risk that is not a fault
@@ -112,37 +112,42 @@ type Server struct {
 	Firewall func(ctx context.Context, name string, args ...string) string
 }
 
-// look is one diagnostic check.
-type look struct {
+// inspection examines one part of the server. It is not called a check, because that word means a local check.
+type inspection struct {
 	name string
 	do   func(ctx context.Context, e *exam) []Finding
 }
 
-// filesOnly returns the looks that examine files, ordered so that causes come before their effects.
-func filesOnly() []look {
-	return []look{{"configuration", configFile}, {"key file", keyFile}, {scriptLook, onEvent}, {"checks", localChecks}}
-}
-
-// looks returns all looks, ordered so that causes come before their effects.
-func looks() []look {
-	return []look{
-		{"configuration", configFile}, {"key file", keyFile}, {"disk", disk}, {"agent", agentHere}, {"service", service},
-		{"node list", nodeList}, {"other agents", others}, {"address", fromOutside}, {"majority", majority},
-		{"clocks", clocks}, {"versions", versions}, {"ping", pingPermission}, {"watchers", watchers},
-		{scriptLook, onEvent}, {"channels", usableChannels}, {"labels", routes}, {"checks", localChecks},
+// fileInspections returns the inspections that examine files, ordered so that causes come before their effects.
+func fileInspections() []inspection {
+	return []inspection{
+		{"configuration", configFile}, {"key file", keyFile}, {scriptInspection, onEvent}, {"checks", localChecks},
 	}
 }
 
-// Look runs all looks and returns their findings. It gives up shortly after Within, unless it is testing the script.
-func Look(ctx context.Context, s Server) []Finding { return run(ctx, s, looks(), Within) }
+// allInspections returns all inspections, ordered so that causes come before their effects.
+func allInspections() []inspection {
+	return []inspection{
+		{"configuration", configFile}, {"key file", keyFile}, {"disk", disk}, {"agent", agentHere}, {"service", service},
+		{"node list", nodeList}, {"other agents", others}, {"address", fromOutside}, {"majority", majority},
+		{"clocks", clocks}, {"versions", versions}, {"ping", pingPermission}, {"watchers", watchers},
+		{scriptInspection, onEvent}, {"channels", usableChannels}, {"labels", routes}, {"checks", localChecks},
+	}
+}
+
+// Look runs all inspections and returns their findings. It gives up shortly after Within, unless it is testing the script.
+func Look(ctx context.Context, s Server) []Finding { return run(ctx, s, allInspections(), Within) }
 
 // LookAtFiles checks only the files that the configuration names.
-func LookAtFiles(ctx context.Context, s Server) []Finding { return run(ctx, s, filesOnly(), Within) }
+func LookAtFiles(ctx context.Context, s Server) []Finding {
+	return run(ctx, s, fileInspections(), Within)
+}
 
-// run runs the looks concurrently and returns their findings in order.
-func run(ctx context.Context, s Server, all []look, within time.Duration) []Finding {
+// run runs the inspections concurrently and returns their findings in order.
+func run(ctx context.Context, s Server, all []inspection, within time.Duration) []Finding {
 	began := time.Now()
-	if !s.Began.IsZero() { // on an overloaded server, the looks must still get time, or they would all blame the disk
+	// On an overloaded server, the inspections must still get time, or they would all blame the disk.
+	if !s.Began.IsZero() {
 		began = began.Add(-min(time.Since(s.Began), within/4))
 	}
 	shared, cancel := context.WithDeadline(ctx, began.Add(within))
@@ -150,35 +155,35 @@ func run(ctx context.Context, s Server, all []look, within time.Duration) []Find
 	e := newExam(shared, s)
 	found := make([][]Finding, len(all))
 	var running sync.WaitGroup
-	for i, l := range all {
+	for i, insp := range all {
 		limit := within
-		if l.name == scriptLook && s.Notify {
+		if insp.name == scriptInspection && s.Notify {
 			limit += notifyWithin + notifyMargin
 		}
-		running.Go(func() { found[i] = l.await(ctx, e, began, limit) })
+		running.Go(func() { found[i] = insp.await(ctx, e, began, limit) })
 	}
 	running.Wait()
 	return slices.Concat(found...)
 }
 
-// await returns the look's findings, or a fault if it is still running shortly after the limit.
-func (l look) await(ctx context.Context, e *exam, began time.Time, limit time.Duration) []Finding {
+// await returns the inspection's findings, or a fault if it is still running shortly after the limit.
+func (insp inspection) await(ctx context.Context, e *exam, began time.Time, limit time.Duration) []Finding {
 	ctx, cancel := context.WithDeadline(ctx, began.Add(limit))
 	defer cancel()
-	found := make(chan []Finding, 1) // buffered: a look stuck on a dead disk is abandoned
-	go func() { found <- l.do(ctx, e) }()
-	// Give a look that is canceled by ctx a little more time to return its findings.
+	found := make(chan []Finding, 1) // buffered: an inspection stuck on a dead disk is abandoned
+	go func() { found <- insp.do(ctx, e) }()
+	// Give an inspection that is canceled by ctx a little more time to return its findings.
 	end, _ := ctx.Deadline()
 	select {
-	case these := <-found:
-		return these
+	case findings := <-found:
+		return findings
 	case <-time.After(time.Until(end) + limit/20):
-		return Fault("The "+l.name+" check has not ended after "+limit.String(),
+		return Fault("The "+insp.name+" check has not ended after "+limit.String(),
 			"A disk or a program hangs. See what the kernel says", "dmesg | tail -n 20")
 	}
 }
 
-// exam is a server plus the results that several looks share, each computed once.
+// exam is a server plus the results that several inspections share, each computed once.
 type exam struct {
 	Server
 	local    func() local             // this server's agent
@@ -200,8 +205,8 @@ func newExam(ctx context.Context, s Server) *exam {
 	e.answers = sync.OnceValue(func() []answer { return e.pingAll(ctx) })
 	e.places = sync.OnceValue(func() map[string]string { return e.findPlaces(ctx) })
 	e.unit = sync.OnceValue(func() unit { return e.askSystemd(ctx) })
-	e.keyFault = sync.OnceValue(func() []Finding { return e.lookAtKey(ctx) })
-	e.diskIs = sync.OnceValue(func() []Finding { return e.lookAtDisk() })
+	e.keyFault = sync.OnceValue(func() []Finding { return e.inspectKey(ctx) })
+	e.diskIs = sync.OnceValue(func() []Finding { return e.inspectDisk() })
 	e.views = sync.OnceValue(func() []outsideView { return e.askOthers(ctx) })
 	return e
 }

@@ -362,13 +362,13 @@ func TestLook_inTime(t *testing.T) {
 	s.Ask, s.Stored = hung{w}, func() ([]awa.Node, error) { return w.nodes, nil }
 	end := make(chan struct{})
 	defer close(end)
-	stuck := look{"disk", func(context.Context, *exam) []Finding {
+	stuck := inspection{"disk", func(context.Context, *exam) []Finding {
 		<-end
 		return nil
 	}}
 	const within = 200 * time.Millisecond
 	began := time.Now()
-	found := run(t.Context(), s, append(looks(), stuck), within)
+	found := run(t.Context(), s, append(allInspections(), stuck), within)
 	if took := time.Since(began); took > testaid.Stretch(5*within) {
 		t.Errorf("it took %v", took)
 	}

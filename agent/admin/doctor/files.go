@@ -26,11 +26,12 @@ const readKey = "reload-or-restart"
 // keyFile checks the key file and its permissions.
 func keyFile(_ context.Context, e *exam) []Finding { return e.keyFault() }
 
-func (e *exam) lookAtKey(ctx context.Context) []Finding {
+func (e *exam) inspectKey(ctx context.Context) []Finding {
 	if e.KeyFile == "" {
 		return e.noKey()
 	}
-	file, name := command.Quote(e.KeyFile), e.User.Name
+	file := command.Quote(e.KeyFile)
+	name := e.User.Name
 	info, err := os.Stat(e.KeyFile)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
@@ -47,9 +48,7 @@ func (e *exam) lookAtKey(ctx context.Context) []Finding {
 			"If a stranger may have read it, change the key soon (man awa-agent). Now let only its owner read it",
 			"chmod 600 "+file))
 	}
-	// At every start, the service makes its user the owner of the default key file.
-	given := e.unit().ours && e.KeyFile == awa.ClusterKeyFile
-	if given && mode&0o400 == 0 || !given && !e.User.may(ctx, "-r", e.KeyFile) {
+	if !e.agentCanReadKey(ctx, mode) {
 		text := fmt.Sprintf("%s, who runs the agent, can't read the key file %s (mode %04o, owner %s)", name, e.KeyFile,
 			mode, ownerOf(info))
 		return e.then(readKey, Fault(text, "Give it to "+name, "chown "+command.Quote(name)+" "+file+" && chmod 600 "+file))
@@ -68,12 +67,22 @@ func (e *exam) lookAtKey(ctx context.Context) []Finding {
 	return Fine("Only " + ownerOf(info) + " can read the key file " + e.KeyFile)
 }
 
+// agentCanReadKey reports whether the agent's user can read the key file, which has the given mode.
+func (e *exam) agentCanReadKey(ctx context.Context, mode fs.FileMode) bool {
+	// At every start, the service makes its user the owner of the default key file.
+	if e.unit().ours && e.KeyFile == awa.ClusterKeyFile {
+		return mode&0o400 != 0
+	}
+	return e.User.may(ctx, "-r", e.KeyFile)
+}
+
 // configFile checks that the service can read its configuration. A running agent may have read it while it still could.
 func configFile(ctx context.Context, e *exam) []Finding {
 	if !e.unit().ours || !exists(e.ConfigFile) || e.User.may(ctx, "-r", e.ConfigFile) {
 		return nil
 	}
-	text, file := e.User.Name+", who runs the agent, can't read the configuration "+e.ConfigFile, command.Quote(e.ConfigFile)
+	text := e.User.Name + ", who runs the agent, can't read the configuration " + e.ConfigFile
+	file := command.Quote(e.ConfigFile)
 	hasURLs := e.Settings["notify"] != nil || e.Settings["notify_url"] != nil || e.Settings["heartbeat_url"] != nil
 	if hasURLs { // they have passwords
 		return e.then("restart", Fault(text, "Let only its group read it", fmt.Sprintf("chgrp %d %s", e.User.GID, file),
@@ -84,7 +93,8 @@ func configFile(ctx context.Context, e *exam) []Finding {
 
 // noKey returns the findings for an agent without a key file.
 func (e *exam) noKey() []Finding {
-	switch ip := net.ParseIP(e.Host); {
+	ip := net.ParseIP(e.Host)
+	switch {
 	case e.Broken && e.Settings == nil: // the configuration is unreadable, so the key file is unknown
 		return nil
 	case e.Insecure:
@@ -137,16 +147,16 @@ const fullBelow = 1 << 20
 // disk checks that the agent can write to its data directory.
 func disk(_ context.Context, e *exam) []Finding { return e.diskIs() }
 
-func (e *exam) lookAtDisk() []Finding {
+func (e *exam) inspectDisk() []Finding {
 	dir := e.DataDir
 	for !exists(dir) && dir != filepath.Dir(dir) { // the agent creates missing directories
 		dir = filepath.Dir(dir)
 	}
-	var at syscall.Statfs_t
-	if err := syscall.Statfs(dir, &at); err != nil {
+	var stat syscall.Statfs_t
+	if err := syscall.Statfs(dir, &stat); err != nil {
 		return Fault("The disk of "+e.DataDir+" can't be read: "+err.Error(), "Look at its disk", "dmesg | tail -n 20")
 	}
-	free := uint64(max(0, at.Bavail)) * uint64(at.Bsize)
+	free := uint64(max(0, stat.Bavail)) * uint64(stat.Bsize)
 	mount := command.Quote(mountOf(dir))
 	switch {
 	case errors.Is(syscall.Access(dir, 2), syscall.EROFS):
@@ -156,14 +166,16 @@ func (e *exam) lookAtDisk() []Finding {
 		return Fault(fmt.Sprintf("The disk of %s is full (%s free)", e.DataDir, size(free)),
 			"Delete what you don't need. The agent then recovers. This lists the largest directories",
 			"du -xh "+mount+" | sort -h | tail -n 20")
-	case at.Files > 0 && at.Ffree == 0:
+	case stat.Files > 0 && stat.Ffree == 0:
 		return Fault("The disk of "+e.DataDir+" can't take more files (no free inodes)",
 			"Delete files that you don't need. The agent then recovers. This lists the directories with the most",
 			"du -x --inodes "+mount+" | sort -n | tail -n 20")
 	}
 	// Root may have run an agent by hand in another user's directory.
 	path := filepath.Join(e.DataDir, "awa.db")
-	if file, folder := statOf(path), statOf(e.DataDir); exists(path) && folder.Uid != 0 && file.Uid != folder.Uid {
+	fileOwner := statOf(path).Uid
+	dirOwner := statOf(e.DataDir).Uid
+	if exists(path) && dirOwner != 0 && fileOwner != dirOwner {
 		return e.then("restart", Fault(path+" belongs to another user than its directory, so the agent can't use it",
 			"Give all files of the agent to its user", "chown -R "+command.Quote(e.User.Name)+": "+command.Quote(e.DataDir)))
 	}
@@ -187,9 +199,11 @@ func mountOf(dir string) string {
 
 // size formats a number of bytes with a decimal unit.
 func size(bytes uint64) string {
-	n, units := float64(bytes), []string{"bytes", "kB", "MB", "GB", "TB", "PB", "EB"}
+	n := float64(bytes)
+	units := []string{"bytes", "kB", "MB", "GB", "TB", "PB", "EB"}
 	for n >= 999.5 {
-		n, units = n/1000, units[1:]
+		n /= 1000
+		units = units[1:]
 	}
 	return fmt.Sprintf("%.3g %s", n, units[0])
 }

@@ -23,12 +23,11 @@ type opening struct {
 func (e *exam) openPort(ctx context.Context, port awa.Port, v6 bool, by string) (remedy string, commands []string) {
 	remedy = "Open TCP port " + port.String() + " here, and in firewalls on the way"
 	openings, readable := e.openings(ctx, port, v6)
-	switch {
-	case len(openings) > 0:
-	case readable:
+	if len(openings) == 0 && readable {
 		return fmt.Sprintf("No rule on %s blocks TCP port %s. Open it in firewalls on the way, and in the outbound "+
 			"rules of %s", e.Name, port, by), nil
-	case os.Geteuid() != 0:
+	}
+	if len(openings) == 0 && os.Geteuid() != 0 {
 		return remedy + ". Root sees the rules", []string{"sudo awa-agent doctor"}
 	}
 	for _, o := range openings {
@@ -63,7 +62,8 @@ func (e *exam) openings(ctx context.Context, port awa.Port, v6 bool) (all []open
 	ruleset := e.Firewall(ctx, "nft", "--json", "--terse", "list", "ruleset")
 	for _, c := range blockingChains(ruleset, port) {
 		applies := c.Family == "inet" || c.Family == tool.chain.Family
-		if applies && (c != tool.chain || !usesIptables) {
+		belongsToIptables := usesIptables && c == tool.chain
+		if applies && !belongsToIptables {
 			all = append(all, c.opening(port))
 		}
 	}

@@ -13,8 +13,8 @@ import (
 )
 
 const (
-	// scriptLook is the name of the look that can run the script.
-	scriptLook = "on_event"
+	// scriptInspection is the name of the inspection that can run the script.
+	scriptInspection = "on_event"
 	// notifyWithin is how long a program may take for a test message.
 	notifyWithin = 2500 * time.Millisecond
 	// notifyMargin is the time for building that message, and for killing the program and its children, on a busy server.
@@ -42,7 +42,8 @@ func onEvent(ctx context.Context, e *exam) []Finding {
 
 // scriptFault returns why the agent can't run the on_event script, or nil.
 func (e *exam) scriptFault(ctx context.Context) []Finding {
-	program, file := e.OnEvent, command.Quote(e.OnEvent)
+	program := e.OnEvent
+	file := command.Quote(program)
 	if !e.User.mayReach(ctx, program) {
 		to := "/usr/local/bin/" + filepath.Base(program)
 		text := e.User.Name + " can't enter the directory of " + program + " (on_event)"
@@ -62,7 +63,8 @@ func (e *exam) scriptFault(ctx context.Context) []Finding {
 // unfit says why the agent refuses the program that key names in the configuration.
 func (e *exam) unfit(text, key string, err error) []Finding {
 	f := &command.Fault{Cause: err.Error()}
-	if errors.As(err, &f); f.On != "" {
+	errors.As(err, &f) // replaces f if err has more details
+	if f.On != "" {
 		return Fault(text+": "+f.Cause, "Correct that", f.Remedy+" "+command.Quote(f.On))
 	}
 	return e.then("reload", Fault(text+": "+f.Cause, "Install the program, or correct its path", e.Edit(key)))

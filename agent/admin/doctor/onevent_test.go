@@ -20,11 +20,11 @@ func TestLook_scriptOutlastsOtherLooks(t *testing.T) {
 		s := w.server(t)
 		s.OnEvent, s.Notify = filepath.Join(t.TempDir(), "script"), true
 		testaid.NoError(t, testaid.WriteProgram(s.OnEvent, []byte("#!/bin/sh\n"+script+"\n"), 0o755))
-		stuck := look{"disk", func(context.Context, *exam) []Finding {
+		stuck := inspection{"disk", func(context.Context, *exam) []Finding {
 			<-t.Context().Done()
 			return nil
 		}}
-		found := run(t.Context(), s, []look{stuck, {scriptLook, onEvent}}, 50*time.Millisecond)
+		found := run(t.Context(), s, []inspection{stuck, {scriptInspection, onEvent}}, 50*time.Millisecond)
 		got := print(found[1:])
 		if strings.Contains(got, "check has not ended") || !strings.Contains(got, want) {
 			t.Errorf("%s: it says\n%swant %q", script, got, want)

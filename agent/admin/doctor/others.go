@@ -18,7 +18,7 @@ import (
 
 // others reports how many agents answer, and prints the diagnosis of the rest.
 func others(ctx context.Context, e *exam) []Finding {
-	st, heard := e.confirmed(ctx)
+	st, hasOpinion := e.confirmed(ctx)
 	found := e.countAnswers()
 	var rest []diagnosis.Finding
 	for _, f := range diagnosis.Diagnose(st, time.Now()) {
@@ -27,7 +27,7 @@ func others(ctx context.Context, e *exam) []Finding {
 			continue
 		}
 		// Without a witness's opinion, the listed address may still work for all others.
-		if moved := e.explainPlace(f); moved != nil && heard {
+		if moved := e.explainPlace(f); moved != nil && hasOpinion {
 			found = append(found, moved...)
 		} else {
 			rest = append(rest, f)
@@ -42,25 +42,25 @@ func others(ctx context.Context, e *exam) []Finding {
 
 // countAnswers says how many agents answer, if any does.
 func (e *exam) countAnswers() []Finding {
-	answered, looked, resting := 0, 0, 0
+	var answered, expected, maintained int
 	for _, a := range e.answers() {
 		switch {
 		case e.isWell(a):
 			answered++
-			looked++
-		case e.isSpare(a):
+			expected++
+		case e.isSpare(a): // spareFailures reports it
 		case a.node.InMaintenance(time.Now()):
-			resting++
+			maintained++
 		default:
-			looked++
+			expected++
 		}
 	}
 	if answered == 0 {
 		return nil
 	}
-	text := fmt.Sprintf("%d of %s %s", answered, words.Count(looked, "agent"), verb(looked, "answers", "answer"))
-	if resting > 0 {
-		text += fmt.Sprintf(" (%d more under maintenance)", resting)
+	text := fmt.Sprintf("%d of %s %s", answered, words.Count(expected, "agent"), verb(expected, "answers", "answer"))
+	if maintained > 0 {
+		text += fmt.Sprintf(" (%d more under maintenance)", maintained)
 	}
 	return Fine(text)
 }
@@ -98,7 +98,9 @@ func (e *exam) shortage() []Finding {
 
 // explain returns a diagnosis as a fault, with commands that carry out its advice from this server.
 func (e *exam) explain(f diagnosis.Finding) []Finding {
-	text, remedy, first := f.Line(), remedyOf(f.Advice()), f.Nodes[0]
+	text := f.Line()
+	remedy := remedyOf(f.Advice())
+	first := f.Nodes[0]
 	if f.CutOff != "" {
 		commands := []string{"ip -brief address", "ip route"}
 		if f.Cause == diagnosis.NoNameServer {
@@ -134,7 +136,8 @@ const maxCommands = 5
 
 // explainLookup returns the fault of names that can't be looked up, with the error of the first.
 func (e *exam) explainLookup(f diagnosis.Finding) []Finding {
-	text, remedy := f.Line(), remedyOf(f.Advice())
+	text := f.Line()
+	remedy := remedyOf(f.Advice())
 	if i := slices.IndexFunc(e.answers(), func(a answer) bool { return a.node.Name == f.Name() }); i >= 0 {
 		text += " (" + e.statusOf(e.answers()[i]).Error + ")"
 	}
@@ -154,7 +157,9 @@ func (e *exam) hosts(nodes []awa.Node) (commands []string) {
 			commands = append(commands, "getent hosts "+n.Host)
 			continue
 		}
-		if name := regexp.QuoteMeta(n.Host); regexp.MustCompile(`(?m)^[^#\n]*\s` + name + `(\s|$)`).Match(text) {
+		name := regexp.QuoteMeta(n.Host)
+		hasEntry := regexp.MustCompile(`(?m)^[^#\n]*\s` + name + `(\s|$)`).Match(text)
+		if hasEntry {
 			commands = append(commands, `sed -i -E 's/(\s)`+name+`(\s|$)/\1\2/' /etc/hosts`)
 		}
 		commands = append(commands, "echo '"+place+" "+n.Host+"' >>/etc/hosts")
@@ -166,7 +171,9 @@ func (e *exam) hosts(nodes []awa.Node) (commands []string) {
 // nil if there is no such address, or if it doesn't explain the finding.
 func (e *exam) explainPlace(f diagnosis.Finding) []Finding {
 	node := f.Nodes[0]
-	place, isName, othersReach := e.places()[node.UID], net.ParseIP(node.Host) == nil, len(f.SeenBy) > 0
+	place := e.places()[node.UID]
+	isName := net.ParseIP(node.Host) == nil
+	othersReach := len(f.SeenBy) > 0
 	evidence := ". The agent of " + node.Name + " answers at " + place
 	switch {
 	case place == "", f.Cause == diagnosis.Unresolved, f.Cause == diagnosis.NameUnknown, f.Cause == diagnosis.NoNameServer:
@@ -177,21 +184,25 @@ func (e *exam) explainPlace(f diagnosis.Finding) []Finding {
 	case othersReach:
 		return nil
 	}
-	f.Cause, f.CallsFrom, f.Witnesses = diagnosis.Moved, place, 0
+	f.Cause = diagnosis.Moved
+	f.CallsFrom = place
+	f.Witnesses = 0
 	setHost := "awa-agent node set " + node.Name + " --host " + place
 	const stopgap = ". Meanwhile, node set corrects the node list until that agent restarts"
 	if isName {
 		return Fault(f.Headline()+evidence+", and the name "+node.Host+" leads elsewhere",
 			"Correct the name in DNS or /etc/hosts"+stopgap, setHost)
 	}
-	text, remedy := f.Line(), remedyOf(f.Advice())+stopgap
+	text := f.Line()
+	remedy := remedyOf(f.Advice()) + stopgap
 	f.Nodes = []awa.Node{{Name: node.Name, Host: place}} // where ssh finds the server
 	return Fault(text, remedy, append(commandsOf(f), setHost)...)
 }
 
 // explainKey returns the fault of agents whose key differs from this server's.
 func (e *exam) explainKey(f diagnosis.Finding) []Finding {
-	text, remedy := f.Line(), remedyOf(f.Advice())
+	text := f.Line()
+	remedy := remedyOf(f.Advice())
 	switch {
 	case e.local().otherKey() || isFault(e.keyFault()): // changedKey or keyFile reports this
 		return nil

@@ -36,8 +36,8 @@ func (e *exam) findPlaces(ctx context.Context) map[string]string {
 	for _, host := range callers[:min(len(callers), maxCallers)] {
 		pings.Go(func() {
 			self, err := e.Ask.Ping(ctx, awa.Addr(host, e.Port), true)
-			n, is := missing[self.UID]
-			if err != nil || !is || leadsTo(ctx, n.Host, host) {
+			n, isMissing := missing[self.UID]
+			if err != nil || !isMissing || leadsTo(ctx, n.Host, host) {
 				return
 			}
 			mu.Lock()

@@ -15,7 +15,8 @@ import (
 // then completes the remedy of a fault with the step that applies it: systemctl with verb if the agent is a service,
 // and otherwise a restart by hand.
 func (e *exam) then(verb string, found []Finding) []Finding {
-	switch f := &found[0]; {
+	f := &found[0]
+	switch {
 	case e.unit().ours:
 		f.Commands = append(f.Commands, "systemctl "+verb+" awa-agent")
 	case f.Remedy != restartIt:
@@ -84,12 +85,12 @@ func verb(count int, one, several string) string {
 // Set returns the command that sets a configuration key to a string.
 func (s Server) Set(key, value string) string {
 	file := command.Quote(cmp.Or(s.ConfigFile, awa.ConfigFile))
-	old, is := s.Settings[key]
+	old, isSet := s.Settings[key]
 	var text string
 	switch {
 	case len(s.Settings) == 0:
 		return fmt.Sprintf(`echo '{"%s": "%s"}' >%s`, key, value, file)
-	case !is:
+	case !isSet:
 		return fmt.Sprintf(`sed -i '0,/{/s||{"%s": "%s",|' %s`, key, value, file)
 	case json.Unmarshal(old, &text) != nil:
 		return s.Edit(key)

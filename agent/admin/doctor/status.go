@@ -45,7 +45,7 @@ func (e *exam) statusOf(a answer) awa.NodeStatus {
 	case a.node.UID != "" && a.self.UID != "" && a.self.UID != a.node.UID:
 		return mismatch(awa.CauseOtherAgent)
 	}
-	return awa.NodeStatus{Node: a.node, Verdict: awa.Online, Self: &a.self, Skew: a.ahead, SkewError: a.unsure}
+	return awa.NodeStatus{Node: a.node, Verdict: awa.Online, Self: &a.self, Skew: a.skew, SkewError: a.skewError}
 }
 
 // isWell reports whether an agent answers as it should.
@@ -74,7 +74,8 @@ func (e *exam) pinged() awa.ClusterStatus {
 	own := e.ownNode()
 	st := awa.ClusterStatus{Agent: own.Name, Nodes: []awa.NodeStatus{{Node: own, Verdict: awa.Online}}, Isolated: true}
 	for _, a := range e.answers() {
-		if a.own || e.isSpare(a) && !e.isWell(a) {
+		isFailedSpare := e.isSpare(a) && !e.isWell(a)
+		if a.own || isFailedSpare {
 			continue
 		}
 		st.Nodes = append(st.Nodes, e.statusOf(a))
@@ -90,9 +91,9 @@ func (e *exam) pinged() awa.ClusterStatus {
 	return st
 }
 
-// confirmed returns pinged, with what the local agent and a witness know about the agents whose pings failed. heard
-// reports whether the status has a witness's opinion, or there is no witness to ask.
-func (e *exam) confirmed(ctx context.Context) (st awa.ClusterStatus, heard bool) {
+// confirmed returns pinged, with what the local agent and a witness know about the agents whose pings failed.
+// hasOpinion reports whether the status has a witness's opinion, or there is no witness to ask.
+func (e *exam) confirmed(ctx context.Context) (st awa.ClusterStatus, hasOpinion bool) {
 	st = e.pinged()
 	if !slices.ContainsFunc(st.Nodes, hasFailed) {
 		return st, true
@@ -107,7 +108,8 @@ func (e *exam) confirmed(ctx context.Context) (st awa.ClusterStatus, heard bool)
 	st.Answered = agent.Answered || diagnosis.Answered(agent) || foundElsewhere
 	byAgent, byWitness := byID(agent), byID(witness)
 	for i := range st.Nodes {
-		if n := &st.Nodes[i]; hasFailed(*n) && n.Node.ID != 0 {
+		n := &st.Nodes[i]
+		if hasFailed(*n) && n.Node.ID != 0 {
 			addOpinion(n, witness.Agent, byWitness[n.Node.ID])
 			addKnowledge(n, byAgent[n.Node.ID])
 		}
@@ -143,8 +145,10 @@ func addOpinion(n *awa.NodeStatus, witness string, seen awa.NodeStatus) {
 // addKnowledge adds what the local agent knows of a node to the result of a failed ping. If the node is silent to both
 // in the same way, the agent's status is better: it has goodbyes, calls and more second opinions.
 func addKnowledge(n *awa.NodeStatus, known awa.NodeStatus) {
+	if known.Verdict == "" || n.Verdict == awa.Mismatch {
+		return
+	}
 	switch {
-	case known.Verdict == "" || n.Verdict == awa.Mismatch:
 	case hasFailed(known) && known.Stage == n.Stage && known.Cause() == n.Cause():
 		*n = known
 		n.Flapping = 0 // doctor reports the present state
@@ -179,8 +183,8 @@ func (e *exam) witnessView(ctx context.Context) awa.ClusterStatus {
 const (
 	// askedOthers is how many other agents are asked for what they see.
 	askedOthers = 3
-	// lookOfOthers is the timeout for their answers. They ping twice and ask for second opinions.
-	lookOfOthers = 2500 * time.Millisecond
+	// sweepTimeout limits the wait for their answers. They ping twice and ask for second opinions.
+	sweepTimeout = 2500 * time.Millisecond
 )
 
 // witnesses returns up to askedOthers other agents that answer.
@@ -195,7 +199,7 @@ func (e *exam) witnesses() (all []awa.Node) {
 
 // sweep asks the agent at addr to ping the named nodes, or all nodes. The status has no nodes if it does not reply.
 func (e *exam) sweep(ctx context.Context, addr string, names ...string) awa.ClusterStatus {
-	ctx, cancel := context.WithTimeout(ctx, lookOfOthers)
+	ctx, cancel := context.WithTimeout(ctx, sweepTimeout)
 	defer cancel()
 	status, _ := e.Ask.ClusterStatus(ctx, addr, false, names...)
 	return status

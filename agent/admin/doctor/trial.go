@@ -12,7 +12,7 @@ import (
 	"are-we-alive/pkg/awa"
 )
 
-// trialMargin is the time that a look keeps for its finding when it runs a check.
+// trialMargin is the time that an inspection keeps for its finding when it runs a check.
 const trialMargin = 500 * time.Millisecond
 
 // tryInShell runs a check as the agent's user, outside the service. ended is false if doctor ran out of time.
