@@ -9,7 +9,7 @@ import (
 	"are-we-alive/pkg/report"
 )
 
-// agentless has three agents, and nodes without an agent in each situation.
+// agentless returns a status with three agents, and a node without an agent for each situation.
 func agentless() status {
 	st := cluster(10)
 	for i, name := range strings.Fields("web1 web2 db3 ups1 nas bmc7 bmc8 printer switch pdu") {
@@ -27,17 +27,17 @@ func agentless() status {
 			n.Node = n.Node.WithTCP(ports)
 		}
 	}
-	from := func(site string) func(*node) {
+	watchedFrom := func(site string) func(*node) {
 		return func(n *node) { n.Node = n.Node.WithFrom(map[string]string{"site": site}) }
 	}
 	symptom := func(cause awa.Cause) func(*node) { return func(n *node) { n.Symptom = cause } }
 	st = st.with(registered, 1, 2, 3).with(pinged, 4, 7, 10).with(probed(22, 443), 5, 9).with(probed(443), 6, 8)
-	st = st.with(from("b"), 6, 7).with(func(n *node) { n.WordOf = []string{"db3"} }, 6, 7)
+	st = st.with(watchedFrom("b"), 6, 7).with(func(n *node) { n.WordOf = []string{"db3"} }, 6, 7)
 	st.Nodes[5].SeenBy = []string{"db3"}
 	st = st.with(both(silent, asked(1)), 7).with(offline(awa.StageConnect, awa.PortClosed), 8)
 	st = st.with(both(silent, symptom(awa.CauseOnlyPing)), 9)
-	st = st.with(offline(awa.StageNone, "no agent with its labels answers"), 10).with(is(awa.Unjudged), 10)
-	return st.with(both(from("c"), symptom(awa.CauseNoWatcher)), 10)
+	st = st.with(offline(awa.StageNone, "no agent with its labels answers"), 10).with(verdict(awa.Unjudged), 10)
+	return st.with(both(watchedFrom("c"), symptom(awa.CauseNoWatcher)), 10)
 }
 
 func TestText_nodeWithoutAnAgent(t *testing.T) {
@@ -50,14 +50,14 @@ func TestText_nodeWithoutAnAgent(t *testing.T) {
 		"switch":  "AWA CRITICAL - switch is offline: answers ping, but not on port 22 or 443 (probed 12 s ago)",
 		"pdu":     "AWA UNKNOWN - pdu is not checked: no agent with site=c answers",
 	} {
-		matches(t, judge(t, agentless(), "node="+name).Headline(), want)
+		assertMatch(t, judge(t, agentless(), "node="+name).Headline(), want)
 	}
 }
 
 func TestFormats_pingNodeHasNoPort(t *testing.T) {
 	r := judge(t, agentless(), "node=ups1 node=bmc8 node=pdu")
 	for _, format := range []string{"nagios", "table", "influx"} {
-		text := written(t, format, r, report.Options{Verbose: 2})
+		text := render(t, format, r, report.Options{Verbose: 2})
 		if strings.Contains(text, awa.DefaultPort.String()) || strings.Contains(text, " port") {
 			t.Errorf("%s names a port:\n%s", format, text)
 		}
@@ -68,15 +68,15 @@ func TestRows_cachedAge(t *testing.T) {
 	st := agentless()
 	st.SweptAt = now.Add(-4 * time.Second)
 	r := judge(t, st, "node=nas")
-	matches(t, r.Rows(report.DefaultOrder(), false)[0].Probed, "12 s ago")
+	assertMatch(t, r.Rows(report.DefaultOrder(), false)[0].Probed, "12 s ago")
 	r.Cached = true
-	matches(t, r.Rows(report.DefaultOrder(), false)[0].Probed, "16 s ago")
+	assertMatch(t, r.Rows(report.DefaultOrder(), false)[0].Probed, "16 s ago")
 }
 
 func TestTable_agesOnATerminal(t *testing.T) {
 	st := agentless().with(func(n *node) { n.Age = 0 }, 5)
 	r := judge(t, st, "node=ups1 node=nas node=bmc7 node=printer")
-	matches(t, written(t, "table", r, report.Options{Width: 80}), `AWA CRITICAL - printer is offline: …
+	assertMatch(t, render(t, "table", r, report.Options{Width: 80}), `AWA CRITICAL - printer is offline: …
 A closed port is tried again only every 35 s.
 Name     Status   Since  RTT     Probed    Why
 printer  Offline  1 min  -       12 s ago  server up, port closed

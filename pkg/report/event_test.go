@@ -53,7 +53,7 @@ func TestEventText(t *testing.T) {
 	}
 }
 
-// What happened to several nodes at once is one thing, and what needs nobody's hand is none.
+// Simultaneous events of several nodes are merged, and health codes that need no action are omitted.
 func TestHappenings(t *testing.T) {
 	at := func(s int) time.Time { return now.Add(time.Duration(s) * time.Second) }
 	var got []string

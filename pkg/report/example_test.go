@@ -9,7 +9,7 @@ import (
 	"are-we-alive/pkg/report"
 )
 
-// exampleStatus is what an agent saw: one of two nodes is dead.
+// exampleStatus returns a status in which one of two nodes is offline.
 func exampleStatus() awa.ClusterStatus {
 	return awa.ClusterStatus{Agent: "web1", Leader: "web1", Voters: []string{"web1"}, State: 2, Nodes: []awa.NodeStatus{
 		{Node: awa.Node{ID: 1, Name: "web1", Host: "10.0.0.1", Port: 25483}, Verdict: awa.Online, RTT: time.Millisecond},

@@ -1,6 +1,6 @@
 package report
 
-// What the tests from outside compare with.
+// Exported for the tests in package report_test.
 var (
 	Printable = printable
 	RTTLabel  = rttLabel

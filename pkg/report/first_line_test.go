@@ -10,25 +10,25 @@ import (
 	"are-we-alive/pkg/report"
 )
 
-// noDNS is what an agent sees that can't resolve the names of two other voters.
+// noDNS returns the status of an agent that can't resolve the names of two other voters.
 func noDNS(n int) status {
-	return web(n).with(both(unknown, registered), 2, 3).voting("web1 web2 web3").isolated().
-		ailing("web1", awa.Isolated, "web1 can't resolve web2, web3: fix its DNS")
+	return web(n).with(both(nameUnknown, registered), 2, 3).withVoters("web1 web2 web3").isolated().
+		withHealth("web1", awa.Isolated, "web1 can't resolve web2, web3: fix its DNS")
 }
 
-// The first line is what wakes somebody up.
+// The first line is the text of the alert that on-call staff receive.
 func TestHeadline(t *testing.T) {
-	// split has only the agent asked see both some nodes and the rest.
+	// split cuts off the nodes from first through last. Only the queried agent sees both sides.
 	split := func(n, first, last uint64) status {
-		rest := append(every(1, 2, first-1), every(1, last+1, n)...)
-		return app(int(n)).from(1, n, missing(every(1, first, last)...)).from(first, last, missing(rest...))
+		rest := append(idRange(1, 2, first-1), idRange(1, last+1, n)...)
+		return app(int(n)).withRange(1, n, notSeeing(idRange(1, first, last)...)).withRange(first, last, notSeeing(rest...))
 	}
-	full, disk := checked("disk", "critical", "DISK CRITICAL - 4% free"), web(3).ailing("web2", awa.DiskFull)
+	full, disk := checked("disk", "critical", "DISK CRITICAL - 4% free"), web(3).withHealth("web2", awa.DiskFull)
 	three := web(1).with(checked("a", "warning", "x"), 1).with(checked("b", "warning", ""), 1).
 		with(checked("c", "warning", "x"), 1)
-	old := web(3).ailing("web1", awa.OldList, "the node list of web1 is 2 changes old: ask another agent")
-	aside := web(3).ailing("", awa.SetAside, "changes were saved")
-	stranger := web(3).ailing("", awa.OtherCluster, "10.0.0.9:1 belongs to another cluster")
+	old := web(3).withHealth("web1", awa.OldList, "the node list of web1 is 2 changes old: ask another agent")
+	aside := web(3).withHealth("", awa.SetAside, "changes were saved")
+	stranger := web(3).withHealth("", awa.OtherCluster, "10.0.0.9:1 belongs to another cluster")
 	mixed := web(9).with(unreachable(1), 2).with(otherKey, 3).with(silent, 4)
 	labelled := func(n *node) { n.Node.Labels = map[string]string{"a": "1", "b": "1", "c": "1", "d": "1"} }
 	inRoom := func(n *node) { n.Node.Labels = map[string]string{"room": "Bonn, 2"} }
@@ -60,33 +60,33 @@ func TestHeadline(t *testing.T) {
 			"CRITICAL - web2 is not answering as expected: agent has another key than web1 (…"},
 		{web(3).with(otherKey, 2, 3), "",
 			"CRITICAL - web1 has another key than web2 and web3: most agents refuse the key of web1 (1 of 3 online)"},
-		{app(40).from(13, 24, silent).with(noRoute, 13), "",
+		{app(40).withRange(13, 24, silent).with(noRoute, 13), "",
 			"CRITICAL - All 12 nodes of rack=r2 are offline: no answer (28 of 40 online)"},
-		{web(9).from(2, 4, both(silent, inRoom)).with(refusing, 6), "",
+		{web(9).withRange(2, 4, both(silent, inRoom)).with(refusing, 6), "",
 			"CRITICAL - All 3 nodes of room=Bonn, 2 are offline: no answer. web6 is offline: server up, agent not " +
 				"running (5 of 9 online)"},
-		{app(40).from(13, 24, silent), "label=rack=r2",
+		{app(40).withRange(13, 24, silent), "label=rack=r2",
 			"CRITICAL - All 12 nodes of rack=r2 are offline: no answer (0 of 12 online)"},
-		{web(9).from(2, 4, both(silent, labelled)), "",
+		{web(9).withRange(2, 4, both(silent, labelled)), "",
 			"CRITICAL - All 3 nodes of a=1 are offline: no answer (6 of 9 online)"},
-		{app(300).from(13, 23, silent), "", "CRITICAL - app013-app023 are offline: no answer (289 of 300 online)"},
-		{app(300).from(13, 36, silent), "", "CRITICAL - app013-app036 are offline: no answer (276 of 300 online)"},
-		{app(300).from(13, 24, silent).with(refusing, 51), "",
+		{app(300).withRange(13, 23, silent), "", "CRITICAL - app013-app023 are offline: no answer (289 of 300 online)"},
+		{app(300).withRange(13, 36, silent), "", "CRITICAL - app013-app036 are offline: no answer (276 of 300 online)"},
+		{app(300).withRange(13, 24, silent).with(refusing, 51), "",
 			"CRITICAL - All 12 nodes of rack=r2 are offline: no answer. app051 is offline: server up, agent not " +
 				"running (287 of 300 online)"},
-		{app(300).from(13, 24, silent).with(refusing, 51).with(silent, 61), "",
+		{app(300).withRange(13, 24, silent).with(refusing, 51).with(silent, 61), "",
 			"CRITICAL - app013-app024 and app061 are offline: no answer. app051 is offline: server up, agent not " +
 				"running (286 of 300 online)"},
-		{app(300).from(21, 29, silent).with(refusing, 51, 53).with(unknown, 61), "",
+		{app(300).withRange(21, 29, silent).with(refusing, 51, 53).with(nameUnknown, 61), "",
 			"CRITICAL - app021-app029 are offline: no answer. app051 and app053 are offline: server up, agent not " +
 				"running. app061 is offline: name unknown (288 of 300 online)"},
-		{app(300).with(silent, every(8, 5, 99)...).with(refusing, every(8, 9, 99)...), "",
+		{app(300).with(silent, idRange(8, 5, 99)...).with(refusing, idRange(8, 9, 99)...), "",
 			"CRITICAL - app005, app013, app021, app029, app037, app045 and 6 more are offline: no answer. app009, " +
 				"app017, app025, app033, … and 6 more are offline: server up, agent not running (276 of 300 online)"},
-		{app(300).with(refusing, every(3, 1, 300)...), "",
+		{app(300).with(refusing, idRange(3, 1, 300)...), "",
 			"CRITICAL - app001, app004, app007, app010, app013, app016 and 94 more are offline: server up, agent " +
 				"not running (200 of 300 online)"},
-		{web(9).from(2, 8, ownCause), "", "CRITICAL - web2 is offline: reply: …. web7 is offline. 1 more problem (…"},
+		{web(9).withRange(2, 8, ownCause), "", "CRITICAL - web2 is offline: reply: …. web7 is offline. 1 more problem (…"},
 		{web(5).with(flapping, 3), "",
 			"OK - 5 nodes online. web3 keeps going offline: 7 changes in 10 min, online now"},
 
@@ -99,17 +99,17 @@ func TestHeadline(t *testing.T) {
 			"WARNING - web1 cannot reach web2 and web3: web2 and web3 are up, but port 25483 is blocked (…"},
 		{web(5).with(unreachable(3, "web2", "web3"), 4), "",
 			"WARNING - web1 cannot reach web4: 2 other agents reach it (…"},
-		{app(40).from(13, 24, unreachable(3, "app030")), "",
+		{app(40).withRange(13, 24, unreachable(3, "app030")), "",
 			"WARNING - app001 cannot reach any of the 12 nodes of rack=r2: other agents reach them (…"},
 		{noDNS(3), "", "CRITICAL - web1 cannot resolve web2 and web3: name lookup fails on web1 (1 of 3 online)"},
-		{noDNS(3).with(is(awa.Unreachable), 2, 3), "",
+		{noDNS(3).with(verdict(awa.Unreachable), 2, 3), "",
 			"WARNING - web1 cannot resolve web2 and web3: name lookup fails on web1 (1 of 3 online)"},
-		{noDNS(4).with(is(awa.Unreachable), 2, 3).with(refusing, 4), "",
+		{noDNS(4).with(verdict(awa.Unreachable), 2, 3).with(refusing, 4), "",
 			"CRITICAL - web4 is offline: server up, agent not running. web1 cannot resolve web2 and web3: name " +
 				"lookup fails on web1 (1 of 4 online)"},
-		{app(40).from(13, 40, silent), "",
+		{app(40).withRange(13, 40, silent), "",
 			"CRITICAL - app013-app040 are offline: no answer, though rack=r1 itself may be cut off (12 of 40 online)"},
-		{app(24).from(13, 24, silent), "", "CRITICAL - app013-app024 are offline: no answer (12 of 24 online)"},
+		{app(24).withRange(13, 24, silent), "", "CRITICAL - app013-app024 are offline: no answer (12 of 24 online)"},
 		{split(40, 13, 24), "",
 			"OK - 40 nodes online. rack=r2 is cut off: its 12 nodes see each other, of the others only app001 sees them"},
 		{split(awa.WatchAllMost, 2, 2), "", "OK - 250 nodes online. app002 is cut off: only app001 sees it"},
@@ -118,15 +118,15 @@ func TestHeadline(t *testing.T) {
 		// Maintenance.
 		{web(5).with(maintained, 5).with(silent, 2), "",
 			"CRITICAL - web2 is offline: no answer (3 of 4 online, 1 in maintenance)"},
-		{app(40).from(13, 40, both(silent, maintained)), "", "OK - 12 nodes online, 28 in maintenance"},
-		{web(3).with(both(silent, until(0)), 2), "", "CRITICAL - … (2 of 3 online)"},
+		{app(40).withRange(13, 40, both(silent, maintained)), "", "OK - 12 nodes online, 28 in maintenance"},
+		{web(3).with(both(silent, maintainedFor(0)), 2), "", "CRITICAL - … (2 of 3 online)"},
 
-		// A node without a verdict is never OK, and hides nothing that is known.
-		{web(5).from(1, 5, is(awa.Unjudged)).voting("web1"), "",
+		// A node without a verdict is never OK, and doesn't hide the failures of other nodes.
+		{web(5).withRange(1, 5, verdict(awa.Unjudged)).withVoters("web1"), "",
 			"UNKNOWN - web1-web5 were not asked in time: web1 ran out of time (0 of 5 online)"},
-		{web(5).with(silent, 2).with(is(awa.Unjudged), 4), "",
+		{web(5).with(silent, 2).with(verdict(awa.Unjudged), 4), "",
 			"CRITICAL - web2 is offline: no answer. web4 was not asked in time: web1 ran out of time (…"},
-		{web(3).with(is(""), 3), "", "CRITICAL - web3 is offline: no reason given (2 of 3 online)"},
+		{web(3).with(verdict(""), 3), "", "CRITICAL - web3 is offline: no reason given (2 of 3 online)"},
 
 		// An agent that doesn't return from a restart or reboot was not stopped on purpose.
 		{web(3).with(stopped(awa.StopService, time.Hour), 2), "",
@@ -138,13 +138,13 @@ func TestHeadline(t *testing.T) {
 			"CRITICAL - web2 is offline: agent did not come back from its restart (…"},
 		{web(3).with(stopped(awa.StopReboot, 14*time.Minute), 2), "stopped-state=ok", "OK - …"},
 		{web(3).with(stopped(awa.StopReboot, 16*time.Minute), 2), "stopped-state=ok", "CRITICAL - …"},
-		// The clock of the agent asked counts, which is 10 ms behind.
+		// The grace is measured by the queried agent's clock, which is 10 ms behind.
 		{web(3).with(stopped(awa.StopRestart, awa.RestartGrace), 2), "stopped-state=ok", "OK - …"},
 
 		// Ranges, and the worst finding first.
-		{web(3).from(1, 3, refusing), "warning=0 critical=2", "CRITICAL - …"},
-		{web(3).from(1, 2, refusing), "warning=0 critical=2", "WARNING - …"},
-		{web(10).from(1, 2, refusing).with(maintained, 1), "warning=11% critical=12%", "WARNING - …"},
+		{web(3).withRange(1, 3, refusing), "warning=0 critical=2", "CRITICAL - …"},
+		{web(3).withRange(1, 2, refusing), "warning=0 critical=2", "WARNING - …"},
+		{web(10).withRange(1, 2, refusing).with(maintained, 1), "warning=11% critical=12%", "WARNING - …"},
 		{mixed, "critical=1", "CRITICAL - …"},
 		{mixed, "critical=2", "WARNING - web1 cannot reach web2…"},
 		{troubled(), quiet + "behind-warning=7 skew-warning=3600 rtt-warning=0.7 warning=", "OK - n2 is offline…"},
@@ -162,29 +162,29 @@ func TestHeadline(t *testing.T) {
 		// Only the certain part of a clock's skew counts.
 		{web(3).with(skewed(-151, 60), 2).with(skewed(9000, 0), 3), "skew-warning=0.1", "OK - …"},
 		{web(3).with(skewed(-151, 50), 2), "skew-warning=0.1", "WARNING - …"},
-		{web(5).from(2, 3, skewed(-9000, 1)), "", "WARNING - Clock of web2 9 s behind web1, web3 9 s behind web1 (…"},
-		{web(5).from(2, 4, skewed(-9000, 1)), "",
+		{web(5).withRange(2, 3, skewed(-9000, 1)), "", "WARNING - Clock of web2 9 s behind web1, web3 9 s behind web1 (…"},
+		{web(5).withRange(2, 4, skewed(-9000, 1)), "",
 			"WARNING - The clock of web1 is wrong: web2 9 s …, web4 9 s behind web1 (…"},
 
 		// Health codes. In a host check, CRITICAL would mean that the host is down.
-		{disk.ailing("web1", awa.DiskFull), "", "CRITICAL - Disks of web1 and web2 are full (3 nodes online)"},
+		{disk.withHealth("web1", awa.DiskFull), "", "CRITICAL - Disks of web1 and web2 are full (3 nodes online)"},
 		{disk, "health=disk_full=ok", "OK - 3 nodes online. Disk of web2 is full"},
 		{disk, "node=web2", "WARNING - Disk of web2 is full (web2 online, 0.201 ms)"},
 		{disk, "node=web2 health=DISK_FULL=critical", "CRITICAL - …"},
 		{disk, "node=web2 node=web3", "CRITICAL - …"},
 		{disk, "node=web1", "OK - web1 online, 0.2 ms"},
-		{disk.ailing("web1", awa.DiskFull), "exclude=web[12]", "OK - 1 node online"},
-		{disk.ailing("web1", awa.DiskFull).with(maintained, 1, 2), "", "OK - 1 node online, 2 in maintenance"},
-		{disk.ailing("web2", awa.NoMajority).voting("web3").with(silent, 3), "",
+		{disk.withHealth("web1", awa.DiskFull), "exclude=web[12]", "OK - 1 node online"},
+		{disk.withHealth("web1", awa.DiskFull).with(maintained, 1, 2), "", "OK - 1 node online, 2 in maintenance"},
+		{disk.withHealth("web2", awa.NoMajority).withVoters("web3").with(silent, 3), "",
 			"CRITICAL - web3 is offline: no answer. Disk of web2 is full. Node list is read-only (2 of 3 online)"},
-		{web(2).voting("web2").with(silent, 2), "critical=1 health=NO_MAJORITY=ok", "OK - …"},
-		{web(2).ailing("web2", awa.NoMajority), "no-majority-state=ok", "OK - …"},
-		{web(2).ailing("", awa.LastMajority).ailing("web1", awa.NoKey), "", "OK - 2 nodes online"},
-		{web(3).ailing("web2", awa.NotReached), "", "WARNING - Other agents cannot reach web2 (3 nodes online)"},
-		{web(3).ailing("web2", "TOO_HOT"), "", "WARNING - web2 reports a problem (3 nodes online)"},
+		{web(2).withVoters("web2").with(silent, 2), "critical=1 health=NO_MAJORITY=ok", "OK - …"},
+		{web(2).withHealth("web2", awa.NoMajority), "no-majority-state=ok", "OK - …"},
+		{web(2).withHealth("", awa.LastMajority).withHealth("web1", awa.NoKey), "", "OK - 2 nodes online"},
+		{web(3).withHealth("web2", awa.NotReached), "", "WARNING - Other agents cannot reach web2 (3 nodes online)"},
+		{web(3).withHealth("web2", "TOO_HOT"), "", "WARNING - web2 reports a problem (3 nodes online)"},
 		{aside, "", "OK - 3 nodes online. changes were saved"},
 		{aside, "exclude=web3", "OK - 2 nodes online"},
-		{aside.ailing("web2", awa.DiskFull), "",
+		{aside.withHealth("web2", awa.DiskFull), "",
 			"CRITICAL - Disk of web2 is full. changes were saved (3 nodes online)"},
 		{stranger, "exclude=web3", "CRITICAL - 10.0.0.9:1 belongs to another cluster (2 nodes online)"},
 		{stranger, "node=web1", "OK - web1 online, 0.2 ms"},
@@ -195,11 +195,11 @@ func TestHeadline(t *testing.T) {
 		// Local checks.
 		{web(2).with(checked("disk", "ok", "fine"), 1).with(full, 2), "",
 			"CRITICAL - The disk check on web2 is critical: DISK CRITICAL - 4% free (2 nodes online)"},
-		{web(4).from(1, 4, full), "",
+		{web(4).withRange(1, 4, full), "",
 			"CRITICAL - The disk checks on web1-web4 are critical: DISK CRITICAL - 4% free (4 nodes online)"},
 		{web(1).with(full, 1), "node=web1", "WARNING - The disk check on web1 is critical: DISK CRITICAL - 4% free (…"},
 		{web(1).with(full, 1), "checks=ok", "OK - 1 node online"},
-		{web(2).with(full, 1).with(unknown, 2), "",
+		{web(2).with(full, 1).with(nameUnknown, 2), "",
 			"CRITICAL - web2 is offline: name unknown. The disk check on web1 is critical: DISK CRITICAL - 4% free (…"},
 		{web(1).with(checked("load", "warning", "9"), 1).with(checked("raid", "unknown", "timeout"), 1), "",
 			"UNKNOWN - The raid check on web1 is unknown: timeout. The load check on web1 has a warning: 9 (1 node " +
@@ -218,7 +218,7 @@ func TestHeadline(t *testing.T) {
 			"UNKNOWN - The a check on web1 is newer: x/y z (1 node online)"},
 		{web(1).with(checked("disk", "pending", ""), 1), "", "OK - 1 node online. Checks pending on web1"},
 	} {
-		t.Run(c.settings, func(t *testing.T) { matches(t, judge(t, c.st, c.settings).Headline(), "AWA "+c.want) })
+		t.Run(c.settings, func(t *testing.T) { assertMatch(t, judge(t, c.st, c.settings).Headline(), "AWA "+c.want) })
 	}
 }
 
@@ -228,8 +228,8 @@ func TestResult_Title(t *testing.T) {
 		"2 offline, 1 unreachable of 5 nodes": web(5).with(silent, 2).with(refusing, 3).with(unreachable(1), 4),
 		"web1 is online":                      web(1),
 		"Both nodes are online":               web(2),
-		"All 3 nodes are online":              web(3).ailing("web2", awa.SetAside),
-		"All 3 nodes of rack=r2 are offline":  app(18).from(13, 15, silent),
+		"All 3 nodes are online":              web(3).withHealth("web2", awa.SetAside),
+		"All 3 nodes of rack=r2 are offline":  app(18).withRange(13, 15, silent),
 		"2 of 5 nodes are offline":            web(5).with(silent, 2).with(refusing, 3),
 		"web2 and web3 are offline":           web(5).with(silent, 2, 3),
 		"web1 cannot reach web2":              web(3).with(unreachable(1), 2),
@@ -237,21 +237,22 @@ func TestResult_Title(t *testing.T) {
 		"2 nodes in maintenance":              web(2).with(maintained, 1, 2),
 		"2 of 3 online":                       web(3).with(stopped(awa.StopService, 0), 2),
 		"The a check on web1 is critical":     web(1).with(checked("a", "critical", ""), 1),
-		"Disk of web1 is full":                web(1).with(checked("a", "warning", ""), 1).ailing("web1", awa.DiskFull),
+		"Disk of web1 is full":                web(1).with(checked("a", "warning", ""), 1).withHealth("web1", awa.DiskFull),
 	} {
-		matches(t, judge(t, st, "stopped-state=ok").Title(), want)
+		assertMatch(t, judge(t, st, "stopped-state=ok").Title(), want)
 	}
 }
 
 func TestResult_Causes(t *testing.T) {
-	st := app(18).from(13, 15, silent).with(func(n *node) { n.Since = now.Add(-time.Hour) }, 14).with(unreachable(1), 2)
-	matches(t, fmt.Sprint(judge(t, st, "").Causes()), "[{CRITICAL app013-app015 rack=r2 Offline 1 min to 1 h 2026-11-23 17:00"+
-		"… no answer Check the power …} {WARNING app002  Unreachable … other agents reach it Check routes …}]")
+	st := app(18).withRange(13, 15, silent).with(func(n *node) { n.Since = now.Add(-time.Hour) }, 14).with(unreachable(1), 2)
+	assertMatch(t, fmt.Sprint(judge(t, st, "").Causes()),
+		"[{CRITICAL app013-app015 rack=r2 Offline 1 min to 1 h 2026-11-23 17:00"+
+			"… no answer Check the power …} {WARNING app002  Unreachable … other agents reach it Check routes …}]")
 }
 
-// A summary is there also when there are no nodes to sum up.
+// Summary returns a text even if there are no nodes.
 func TestResult_Summary(t *testing.T) {
-	matches(t, judge(t, cluster(3), "").Summary(nil), "3 nodes online · leader n2 · 3 voters · list 3")
-	matches(t, judge(t, cluster(0), "").Summary(nil), "the node list of n1 is empty…")
-	matches(t, report.NoAnswer(nil, report.Critical, now).Summary(nil), "no agent was asked")
+	assertMatch(t, judge(t, cluster(3), "").Summary(nil), "3 nodes online · leader n2 · 3 voters · list 3")
+	assertMatch(t, judge(t, cluster(0), "").Summary(nil), "the node list of n1 is empty…")
+	assertMatch(t, report.NoAnswer(nil, report.Critical, now).Summary(nil), "no agent was asked")
 }

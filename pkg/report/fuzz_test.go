@@ -17,35 +17,36 @@ import (
 	"are-we-alive/test/support/testaid"
 )
 
-// FuzzFormats makes a result out of what no agent should send, with any
-// selection and rules, and holds every format to its promise.
+// FuzzFormats checks that every format stays well-formed for invalid statuses, with any selection and rules.
 func FuzzFormats(f *testing.F) {
 	f.Add(uint64(1), "n1", "10.0.0.1", "connect", "connection refused", "role", "db")
 	f.Add(uint64(2), "a|b", `c\`, "", "\n\x00\xff", "host", "x;y")
 	f.Add(uint64(3), "", "", "", "", "", "")
 	f.Add(uint64(4), "=, ", ",", "=", " ", "label_host", "\\")
-	f.Add(uint64(5), strings.Repeat("n", 63), strings.Repeat("漢", 300), "tls", strings.Repeat("'\"`$", 300), "time", strings.Repeat("v", 255))
+	f.Add(uint64(5), strings.Repeat("n", 63), strings.Repeat("漢", 300), "tls", strings.Repeat("'\"`$", 300),
+		"time", strings.Repeat("v", 255))
 	f.Fuzz(func(t *testing.T, seed uint64, name, host, stage, why, key, value string) {
 		checkFormats(t, generate(rand.New(rand.NewPCG(seed, 0)), []string{name, host, stage, why, key, value}))
 	})
 }
 
-// TestFormats_generated does the same many times over with texts as long and
-// as bad as they get, and with names that are right.
+// TestFormats_generated runs the checks of FuzzFormats on a mix of valid names and very long or hostile texts.
 func TestFormats_generated(t *testing.T) {
-	texts := []string{"n1", "n7", strings.Repeat("n", awa.MaxName), strings.Repeat("漢", 300), strings.Repeat("'\"`$|\\&;<>", 100), "\n\x00\xff\u2028\u202e", "", "a=b c,d", strings.Repeat("x y ", 200)}
+	texts := []string{"n1", "n7", strings.Repeat("n", awa.MaxName), strings.Repeat("漢", 300),
+		strings.Repeat("'\"`$|\\&;<>", 100), "\n\x00\xff\u2028\u202e", "", "a=b c,d", strings.Repeat("x y ", 200)}
 	for seed := range uint64(100) {
-		if checkFormats(t, generate(rand.New(rand.NewPCG(seed, 1)), texts)); t.Failed() {
+		checkFormats(t, generate(rand.New(rand.NewPCG(seed, 1)), texts))
+		if t.Failed() {
 			t.Fatalf("with the seed %d", seed)
 		}
 	}
 }
 
-// checkFormats holds every format to its promise, and returns the outputs.
+// checkFormats checks that r is well-formed in every format, and returns the outputs.
 func checkFormats(t *testing.T, r report.Result) map[string]string {
 	t.Helper()
 	out := map[string]string{}
-	for kind, write := range kinds {
+	for kind, write := range writers {
 		var b strings.Builder
 		testaid.NoError(t, write(&b, r))
 		out[kind] = b.String()
@@ -59,14 +60,14 @@ func checkFormats(t *testing.T, r report.Result) map[string]string {
 	if s := out["json"]; strings.Count(s, "\n") != 1 || !utf8.ValidString(s) || !json.Valid([]byte(s)) {
 		t.Errorf("the object is %q", s)
 	}
-	checkWidth(t, written(t, "table", r, report.Options{Width: 60, Lines: 24}), 60)
+	checkWidth(t, render(t, "table", r, report.Options{Width: 60, Lines: 24}), 60)
 	if c := r.Counts; c.Online+c.Offline+c.Mismatch+c.Unreachable+c.Stopped+c.Unjudged != c.Nodes {
 		t.Errorf("%+v do not add up", c)
 	}
 	return out
 }
 
-// checkWidth fails if a line doesn't fit a terminal, or sends it a code.
+// checkWidth fails if a line doesn't fit a terminal, or contains an escape sequence.
 func checkWidth(t *testing.T, s string, columns int) {
 	t.Helper()
 	for line := range strings.SplitSeq(s, "\n") {
@@ -76,7 +77,7 @@ func checkWidth(t *testing.T, s string, columns int) {
 	}
 }
 
-// checkLine fails when s is not one line that a Nagios plugin may print.
+// checkLine fails unless s is a single line that is safe for a Nagios plugin to print.
 func checkLine(t *testing.T, s string) {
 	t.Helper()
 	line, ok := strings.CutSuffix(s, "\n")
@@ -87,14 +88,13 @@ func checkLine(t *testing.T, s string) {
 	checkPerfdata(t, s, perfItem)
 }
 
-// perfItem is one value of the performance data as the guidelines allow it
-// and as the project narrows it: no quotes, no U, no exponent.
+// perfItem matches one perfdata value. It is stricter than the plugin guidelines: no quotes, no U, no exponent.
 var perfItem = regexp.MustCompile(`^([a-z_]{1,19})=-?[0-9]+(\.[0-9]+)?(s?)(;[@~:.0-9-]*){0,2}(;[0-9.]*){0,2}$`)
 
-// nodeItem is one value of the performance data of nodes.
+// nodeItem matches one value of the per-node perfdata.
 var nodeItem = regexp.MustCompile(`^rtt-[A-Za-z0-9._~-]{1,15}=[0-9]+\.[0-9]{6}s$`)
 
-// checkPerfdata fails unless each value behind the bar has the form, and a label of its own.
+// checkPerfdata fails unless each value after the | matches form and has a unique label.
 func checkPerfdata(t *testing.T, line string, form *regexp.Regexp) {
 	t.Helper()
 	_, perf, found := strings.Cut(strings.TrimSuffix(line, "\n"), " | ")
@@ -134,8 +134,7 @@ func checkInflux(t *testing.T, s string, r report.Result) {
 	}
 }
 
-// generate makes a result by chance. Its texts are those given, and cuts of
-// them.
+// generate returns a random result. Its strings are taken from texts, whole or without their start.
 func generate(rnd *rand.Rand, texts []string) report.Result {
 	text := func() string {
 		s := texts[rnd.IntN(len(texts))]
@@ -146,7 +145,7 @@ func generate(rnd *rand.Rand, texts []string) report.Result {
 	}
 	ranges := []string{"", "0", "10%", "~:", "1:", "@0:5", "0.000001", "@~:999999999.999999",
 		"999999999.999999:999999999.9999999", "3%:999999999.999999%"}
-	limits := func() (l report.Limits) { // errors are none here
+	limits := func() (l report.Limits) { // an invalid range gives the zero Threshold
 		l.Warning, _ = report.ParseThreshold(ranges[rnd.IntN(len(ranges))])
 		l.Critical, _ = report.ParseThreshold(ranges[rnd.IntN(len(ranges))])
 		return l
@@ -160,7 +159,8 @@ func generate(rnd *rand.Rand, texts []string) report.Result {
 	verdicts := []awa.Verdict{awa.Online, awa.Online, awa.Offline, awa.Mismatch, awa.Unreachable, awa.Verdict(text())}
 	for i := range st.Nodes {
 		n := &st.Nodes[i]
-		if n.Verdict = verdicts[rnd.IntN(len(verdicts))]; n.Verdict != awa.Online {
+		n.Verdict = verdicts[rnd.IntN(len(verdicts))]
+		if n.Verdict != awa.Online {
 			offline(awa.Stage(text()), text())(n)
 			n.Verdict, n.Asked, n.SeenBy = verdicts[2+rnd.IntN(4)], rnd.IntN(4), []string{text(), text()}
 		}

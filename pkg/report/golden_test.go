@@ -19,7 +19,7 @@ import (
 
 var update = flag.Bool("update", false, "write the golden files again")
 
-// results are the situations of which golden files are kept.
+// results returns the cases that have golden files, by name.
 func results(t *testing.T) map[string]report.Result {
 	const strict = "unreachable-critical=50% behind-warning=1 behind-critical=100 skew-critical=600 rtt-warning=0.1 " +
 		"rtt-critical=0.5 no-majority-state=critical "
@@ -35,7 +35,7 @@ func results(t *testing.T) map[string]report.Result {
 	refused := &awa.PingError{Stage: awa.StageConnect, Err: syscall.ECONNREFUSED}
 	ahead := func(n *node) { n.Skew = time.Duration(n.Node.ID+6999) * time.Millisecond }
 	lagging := func(n *node) { n.Behind, n.Skew, n.SkewError = 2, -time.Hour, 600*time.Microsecond }
-	excused := cluster(5).with(noRoute, 2).with(maintained, 2, 3)
+	inMaintenance := cluster(5).with(noRoute, 2).with(maintained, 2, 3)
 	prod := cluster(3).with(refusing, 3)
 	prod.ClusterName = "prod-eu"
 	named := timed(prod, "")
@@ -47,8 +47,8 @@ func results(t *testing.T) map[string]report.Result {
 		"all_well":            timed(cluster(12), ""),
 		"one_offline":         timed(cluster(12).with(refusing, 3), ""),
 		"one_offline_warning": timed(cluster(12).with(refusing, 3), "warning=0 critical=25%"),
-		"thousand":            timed(cluster(1000).with(refusing, every(3, 2, 899)...), "warning=10% critical=25%"),
-		"thousand_clocks":     timed(cluster(1000).from(2, 1000, ahead), "warning=10% critical=25%"),
+		"thousand":            timed(cluster(1000).with(refusing, idRange(3, 2, 899)...), "warning=10% critical=25%"),
+		"thousand_clocks":     timed(cluster(1000).withRange(2, 1000, ahead), "warning=10% critical=25%"),
 		"hostile":             timed(hostile(), ""),
 		"agentless":           timed(agentless(), ""),
 		"empty":               timed(cluster(0), ""),
@@ -57,16 +57,17 @@ func results(t *testing.T) map[string]report.Result {
 		"one_node_offline":    timed(cluster(1).with(offline(awa.StageReply, "no answer in time"), 1), ""),
 		"unusual_range":       timed(cluster(3), "critical=1:"),
 
-		"maintenance":             timed(excused, ""),
-		"maintenance_and_offline": timed(excused.with(unknown, 5).with(until(-time.Hour), 4).with(refusing, 4), ""),
-		"all_under_maintenance":   timed(cluster(2).with(refusing, 2).with(maintained, 1, 2), "warning=10%"),
+		"maintenance": timed(inMaintenance, ""),
+		"maintenance_and_offline": timed(inMaintenance.with(nameUnknown, 5).with(maintainedFor(-time.Hour), 4).
+			with(refusing, 4), ""),
+		"all_under_maintenance": timed(cluster(2).with(refusing, 2).with(maintained, 1, 2), "warning=10%"),
 
 		"unreachable": timed(cluster(6).with(unreachable(3, "n4", "n5"), 2).with(lagging, 4), ""),
 		"all_verdicts": timed(cluster(6).with(unreachable(1, "n4"), 2).with(both(refusing, asked(3)), 3).
 			with(both(replacedBy("n4"), asked(1)), 5).with(both(unreachable(0, "n4"), maintained), 6), ""),
 		"isolated":     timed(cluster(3).with(offline(awa.StageConnect, "network is unreachable"), 2, 3).isolated(), ""),
-		"better_view":  after(report.ErrIsolated, judge(t, cluster(3), "")),
-		"second_agent": after(errors.New("connect: connection refused"), judge(t, cluster(3), "")),
+		"better_view":  withFailedAgent(report.ErrIsolated, judge(t, cluster(3), "")),
+		"second_agent": withFailedAgent(errors.New("connect: connection refused"), judge(t, cluster(3), "")),
 
 		"no_answer": report.NoAnswer([]report.Failure{{Agent: "127.0.0.1:25483", Err: refused},
 			{Agent: "[2001:db8::7]:25483", Err: errors.New("this agent holds no list yet")}}, report.Critical, now),
@@ -96,7 +97,7 @@ func results(t *testing.T) map[string]report.Result {
 	}
 }
 
-// troubled has every kind of trouble at once, and labels.
+// troubled returns a status with labels and every kind of problem.
 func troubled() status {
 	st := cluster(12)
 	for i, role := range []string{"db", "db", "db", "web", "web", "web", "web", "web", "web", "mail", "mail", "mail"} {
@@ -108,17 +109,19 @@ func troubled() status {
 	st.Nodes[8].RTT = 700 * time.Millisecond
 	st.Nodes[10].Behind, st.Nodes[10].Skew, st.Nodes[10].RTT = 1000, 24*time.Hour, 900*time.Millisecond
 	st.Nodes[11].Node.Name = "mail.example.com-with-a-long-name"
-	return st.with(unknown, 10).with(maintained, 10, 11)
+	return st.with(nameUnknown, 10).with(maintained, 10, 11)
 }
 
-// hostile is a status as no agent would send it.
+// hostile returns a status full of invalid and dangerous texts, which no real agent sends.
 func hostile() status {
 	const nasty = "a|b;c'd\"e`f$(g)\\h<i>&j\nk\r\tl\x00\x1b[31m\u202ex\u2028\xff√ü漢"
-	st := cluster(6).from(1, 6, offline(awa.StageConnect, nasty)).with(maintained, 6)
+	st := cluster(6).withRange(1, 6, offline(awa.StageConnect, nasty)).with(maintained, 6)
 	st.Agent, st.Cluster, st.Leader = nasty+`\`, nasty, nasty
 	st.Nodes[0].Node.Name = nasty
 	st.Nodes[1].Node.Name, st.Nodes[1].Node.Host = `n\`, nasty+`\`
-	st.Nodes[2].Node.Name, st.Nodes[2].Node.Host, st.Nodes[2].Error = strings.Repeat("ü", 300), strings.Repeat("h", 400), strings.Repeat("漢", 500)
+	st.Nodes[2].Node.Name = strings.Repeat("ü", 300)
+	st.Nodes[2].Node.Host = strings.Repeat("h", 400)
+	st.Nodes[2].Error = strings.Repeat("漢", 500)
 	st.Nodes[3].Node.Name, st.Nodes[3].Node.Host, st.Nodes[3].Error, st.Nodes[3].Stage = "", "", "", ""
 	st.Nodes[4].Verdict = "mis|match"
 	st.Nodes[5].Verdict, st.Nodes[5].Error, st.Nodes[5].Stage = "", "", nasty
@@ -128,8 +131,8 @@ func hostile() status {
 	return st
 }
 
-// kinds are all formats, and what may be written beside them.
-var kinds = func() map[string]func(io.Writer, report.Result) error {
+// writers has a function for each format and each optional output, by name.
+var writers = func() map[string]func(io.Writer, report.Result) error {
 	all := map[string]func(io.Writer, report.Result) error{
 		"table_color":   func(w io.Writer, r report.Result) error { return report.Table(w, r, report.Options{Color: true}) },
 		"node_perfdata": report.NodePerfdata,
@@ -150,23 +153,23 @@ func TestGolden(t *testing.T) {
 			for kind, out := range checkFormats(t, r) {
 				got := fmt.Sprintf("exit code %d\n%s", r.State.ExitCode(), abridge(out))
 				testaid.Golden(t, filepath.Join("testdata", name+"."+kind), got, *update)
-				if err := kinds[kind](closed, r); out != "" && !errors.Is(err, io.ErrClosedPipe) {
+				if err := writers[kind](closed, r); out != "" && !errors.Is(err, io.ErrClosedPipe) {
 					t.Errorf("%s into a closed pipe: %v", kind, err)
 				}
 			}
 		})
 	}
-	if files, _ := filepath.Glob("testdata/*.*"); len(files) != len(known)*len(kinds) {
-		t.Errorf("testdata has %d files for %d outputs", len(files), len(known)*len(kinds))
+	if files, _ := filepath.Glob("testdata/*.*"); len(files) != len(known)*len(writers) {
+		t.Errorf("testdata has %d files for %d outputs", len(files), len(known)*len(writers))
 	}
 }
 
-// abridge keeps the golden files readable: of a long output they hold the
-// beginning, and a sum of the whole.
+// abridge keeps golden files readable. It replaces a long output with its beginning and a checksum of the whole.
 func abridge(s string) string {
 	const most = 8 << 10
 	if len(s) <= most {
 		return s
 	}
-	return fmt.Sprintf("%s…\n%d lines and %d bytes in all, SHA-256 %x\n", s[:2000], strings.Count(s, "\n"), len(s), sha256.Sum256([]byte(s)))
+	return fmt.Sprintf("%s…\n%d lines and %d bytes in all, SHA-256 %x\n", s[:2000], strings.Count(s, "\n"), len(s),
+		sha256.Sum256([]byte(s)))
 }

@@ -29,14 +29,14 @@ func TestEvaluate_majority(t *testing.T) {
 		{"n1 n2 n4", "exclude=n[124]", "WARNING [n1 n2]"},
 		{"n1 n2 n4", "node=n5", "OK []"},
 	} {
-		r := judge(t, st.voting(c.voters), "critical=~: unreachable-warning=~: "+c.settings)
-		t.Run(c.voters, func(t *testing.T) { matches(t, fmt.Sprint(r.State, r.DeadVoters), c.want) })
+		r := judge(t, st.withVoters(c.voters), "critical=~: unreachable-warning=~: "+c.settings)
+		t.Run(c.voters, func(t *testing.T) { assertMatch(t, fmt.Sprint(r.State, r.DeadVoters), c.want) })
 	}
 }
 
 func TestRules_zeroFindNoProblem(t *testing.T) {
-	st := awa.ClusterStatus(troubled().ailing("n1", awa.DiskFull))
-	matches(t, report.Evaluate(st, report.Selection{}, report.Rules{}, now).Headline(), "AWA OK - n2 is offline…")
+	st := awa.ClusterStatus(troubled().withHealth("n1", awa.DiskFull))
+	assertMatch(t, report.Evaluate(st, report.Selection{}, report.Rules{}, now).Headline(), "AWA OK - n2 is offline…")
 }
 
 func TestSettings(t *testing.T) {
@@ -54,12 +54,12 @@ func TestSettings(t *testing.T) {
 		"nodes=1":               "no setting nodes",
 	} {
 		_, _, err := parse(settings)
-		matches(t, fmt.Sprint(err), want+"…")
+		assertMatch(t, fmt.Sprint(err), want+"…")
 	}
-	matches(t, report.DefaultSetting("critical"), "0")
-	matches(t, report.DefaultSetting("node"), "")
+	assertMatch(t, report.DefaultSetting("critical"), "0")
+	assertMatch(t, report.DefaultSetting("node"), "")
 	_, err := report.ParseFormat("xml")
-	matches(t, fmt.Sprint(err), `"xml" is not a format: use nagios, table, … or …`)
+	assertMatch(t, fmt.Sprint(err), `"xml" is not a format: use nagios, table, … or …`)
 }
 
 func TestState_ExitCode(t *testing.T) {
@@ -70,35 +70,36 @@ func TestState_ExitCode(t *testing.T) {
 	}
 }
 
-// TestNagios_size makes every part as long as it gets.
+// The plugin's line stays within its limit even if every part has its maximum length.
 func TestNagios_size(t *testing.T) {
-	st := cluster(10_000).from(1, 10_000, offline(awa.StageConnect, strings.Repeat("x", 1000))).
-		from(1, 10_000, func(n *node) { n.Node.Name = strings.Repeat("n", awa.MaxName) }).from(5001, 10_000, maintained)
+	st := cluster(10_000).withRange(1, 10_000, offline(awa.StageConnect, strings.Repeat("x", 1000))).
+		withRange(1, 10_000, func(n *node) { n.Node.Name = strings.Repeat("n", awa.MaxName) }).withRange(5001, 10_000, maintained)
 	one := &st.Nodes[7]
 	one.Verdict, one.RTT, one.Skew, one.SkewError, one.Behind = awa.Online, math.MaxInt64, math.MinInt64, 1, math.MaxUint64
-	const share, number = "@999999999.999999%:999999999.9999999%", "999999999.999999:999999999.9999999"
+	const percentage, number = "@999999999.999999%:999999999.9999999%", "999999999.999999:999999999.9999999"
 	settings := ""
-	for of, limit := range map[string]string{"": share, "unreachable-": share, "behind-": number, "skew-": number,
+	for of, limit := range map[string]string{"": percentage, "unreachable-": percentage, "behind-": number, "skew-": number,
 		"rtt-": number} {
 		settings += fmt.Sprintf("%swarning=%s %[1]scritical=%s ", of, limit)
 	}
 	r := judge(t, st, settings)
 	r.Took = math.MaxInt64
-	line := written(t, "nagios", r, report.Options{})
-	if checkLine(t, line); strings.Index(line, " | online=1;;;0;5000 ") < 200 {
+	line := render(t, "nagios", r, report.Options{})
+	checkLine(t, line)
+	if strings.Index(line, " | online=1;;;0;5000 ") < 200 {
 		t.Errorf("got %s", line)
 	}
 	failed := []report.Failure{{Agent: strings.Repeat("h", 260), Err: errors.New(strings.Repeat("e", 1000))}}
 	for _, n := range []int{0, 1, 2, 500} {
-		checkLine(t, written(t, "nagios", report.NoAnswer(slices.Repeat(failed, n), report.Critical, now), report.Options{}))
+		checkLine(t, render(t, "nagios", report.NoAnswer(slices.Repeat(failed, n), report.Critical, now), report.Options{}))
 	}
 	// An agent that doesn't fit is counted.
-	matches(t, report.NoAnswer(slices.Repeat(failed, 2), report.Critical, now).Text(), "…eee..., and 1 more")
+	assertMatch(t, report.NoAnswer(slices.Repeat(failed, 2), report.Critical, now).Text(), "…eee..., and 1 more")
 }
 
-// The network of an agent that reaches no other one is named only where it may be at fault.
+// An isolated agent's own network is blamed only if it may be at fault.
 func TestResult_isolated(t *testing.T) {
-	alone := cluster(3).voting("").isolated().with(both(silent, registered), 2, 3)
+	alone := cluster(3).withVoters("").isolated().with(both(silent, registered), 2, 3)
 	answered := alone
 	answered.Answered = true
 	for name, c := range map[string]struct {
@@ -114,12 +115,12 @@ func TestResult_isolated(t *testing.T) {
 			"On n2, run …\nn3: Check the power and network of n3"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			matches(t, written(t, "table", judge(t, c.st, ""), report.Options{}), "AWA CRITICAL - "+c.want+"\nName …")
+			assertMatch(t, render(t, "table", judge(t, c.st, ""), report.Options{}), "AWA CRITICAL - "+c.want+"\nName …")
 		})
 	}
 }
 
-// What the formats for programs show that no golden file has.
+// TestFormat_Write_fields checks the fields of the machine-readable formats that no golden file covers.
 func TestFormat_Write_fields(t *testing.T) {
 	gone := web(3).with(stopped(awa.StopService, 20*time.Hour), 2)
 	self := func(n *node) {
@@ -130,14 +131,14 @@ func TestFormat_Write_fields(t *testing.T) {
 		st             status
 		settings, want string
 	}{
-		// Programs read performance data by its place, so a new value comes last, and none moves or goes.
-		{"nagios", gone.with(is(awa.Unjudged), 3), "stopped-state=ok", "| online=1;;;0;3 offline=0;;0;0;3 " +
+		// Programs read perfdata by position, so add new values last, and never move or remove one.
+		{"nagios", gone.with(verdict(awa.Unjudged), 3), "stopped-state=ok", "| online=1;;;0;3 offline=0;;0;0;3 " +
 			"unreachable=0;0;;0;3 stopped=1;;;0;3 unjudged=1;;;0;3 mismatch=0;;0;0;3 maintenance=0;;;0 health=0;;;0 behind="},
 		{"influx", gone, "stopped-state=ok", "offline=0i,…,stopped=1i,"},
 		{"influx", gone, "", "offline=1i,…,maintenance=0i,behind_max=…its agent was stopped on 2026-11-22 at 22:00 ("},
-		{"influx", web(2).ailing("web2", awa.DiskFull), "",
+		{"influx", web(2).withHealth("web2", awa.DiskFull), "",
 			"no_majority=0i,health=1i…awa_health,…code=DISK_FULL,node=web2 …state=2i…health=0i…node=web2 …health=1i"},
-		{"influx", web(2).ailing("web2", awa.NoMajority), "", "no_majority=1i"},
+		{"influx", web(2).withHealth("web2", awa.NoMajority), "", "no_majority=1i"},
 		{"influx", web(1).with(checked("a", "warning", "9"), 1), "", `awa_check,check=a,…agent="web1",state=1i,text="9" `},
 		{"influx", web(1).with(self, 1), "", ",behind=0i 1"},
 		{"json", web(1).with(self, 1), "", `"behind":0,"version":"1.2.0","started":"2026-11-23T18:00:00Z"}`},
@@ -146,22 +147,22 @@ func TestFormat_Write_fields(t *testing.T) {
 			`"advice":{"on":"web2","do":"run …"}}],` +
 			`…"verdict":"offline","problem":true,"cause":"agent_down",`},
 		// A redundant health code counts, but has no finding of its own.
-		{"json", web(2).with(silent, 2).ailing("web2", awa.NotReached), "critical=1",
+		{"json", web(2).with(silent, 2).withHealth("web2", awa.NotReached), "critical=1",
 			`{"state":1,…"health":[{"code":"NOT_REACHED",…}],` +
 				`"findings":[{"cause":"blocked",…save the rule"}}],"counts"`},
-		{"json", web(2).from(1, 2, missing(1)), "",
+		{"json", web(2).withRange(1, 2, notSeeing(1)), "",
 			`"mesh":{"agents":2,"nobody_sees":[],"rows":[{"agents":["web2"],"do_not_see":["web1"]}]}`},
 	} {
 		r := judge(t, c.st, c.settings)
 		r.ShowMesh = true
-		matches(t, written(t, c.format, r, report.Options{}), "…"+c.want+"…")
+		assertMatch(t, render(t, c.format, r, report.Options{}), "…"+c.want+"…")
 	}
 }
 
-// What stands below the line of a plugin, by how much is asked for.
+// The options decide what is printed below the plugin's line.
 func TestFormat_Write_nagios(t *testing.T) {
-	r := judge(t, cluster(3).ailing("", awa.LastMajority, "one more").ailing("n1", awa.NoKey, "this agent, n1,"), "")
-	matches(t, written(t, "nagios", report.NoResult("why", now), report.Options{Verbose: 1}), "AWA UNKNOWN - why\n")
+	r := judge(t, cluster(3).withHealth("", awa.LastMajority, "one more").withHealth("n1", awa.NoKey, "this agent, n1,"), "")
+	assertMatch(t, render(t, "nagios", report.NoResult("why", now), report.Options{Verbose: 1}), "AWA UNKNOWN - why\n")
 	const table, named, quiet, mesh, perfdata = "Status", "LAST_MAJORITY: one more", "NO_KEY on n1: ", "Views of ", "rtt-n2="
 	for name, test := range map[string]struct {
 		options report.Options
@@ -174,7 +175,7 @@ func TestFormat_Write_nagios(t *testing.T) {
 		"the round trips":    {report.Options{NodePerfdata: true}, []string{perfdata}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			_, below, _ := strings.Cut(written(t, report.DefaultFormat().Name, r, test.options), "\n")
+			_, below, _ := strings.Cut(render(t, report.DefaultFormat().Name, r, test.options), "\n")
 			for _, part := range []string{table, named, quiet, mesh, perfdata} {
 				if strings.Contains(below, part) != slices.Contains(test.parts, part) {
 					t.Errorf("%q: want %q in\n%s", part, test.parts, below)

@@ -18,7 +18,7 @@ func TestRows_order(t *testing.T) {
 	}
 	st.Nodes[1].RTT, st.Nodes[2].Since = time.Second, now
 	names := func(o report.Options) string {
-		return strings.ReplaceAll(written(t, "names", judge(t, st, ""), o), "\n", " ")
+		return strings.ReplaceAll(render(t, "names", judge(t, st, ""), o), "\n", " ")
 	}
 	for name, want := range map[string]string{
 		"problems": "web10 web02 Web2 db a1b2 a1b10 web1 ",
@@ -28,14 +28,14 @@ func TestRows_order(t *testing.T) {
 	} {
 		order, err := report.ParseOrder(name)
 		testaid.NoError(t, err)
-		matches(t, names(report.Options{Order: order}), want)
+		assertMatch(t, names(report.Options{Order: order}), want)
 	}
-	matches(t, names(report.Options{Problems: true}), "web10 web02 Web2 ")
+	assertMatch(t, names(report.Options{Problems: true}), "web10 web02 Web2 ")
 }
 
 func TestRows_rtt(t *testing.T) {
 	for micros, want := range map[time.Duration]string{9949: "9.9 ms", 9950: "10 ms", 999499: "999 ms", 999500: "1.0 s"} {
-		matches(t, judge(t, web(1).with(rtt(micros*time.Microsecond), 1), "").Rows(report.Order{}, false)[0].RTT, want)
+		assertMatch(t, judge(t, web(1).with(rtt(micros*time.Microsecond), 1), "").Rows(report.Order{}, false)[0].RTT, want)
 	}
 }
 
@@ -47,17 +47,17 @@ func TestRows_why(t *testing.T) {
 	}{
 		{web(1).with(skewed(1010, 10), 1), "", "OK Online: clock 1.01 s ahead of web1"},
 		{web(1).with(skewed(1009, 10), 1), "", "OK Online: "},
-		{web(1).ailing("web1", awa.SetAside), "", "OK Online: SET_ASIDE"},
-		{web(2).ailing("web1", awa.ClockSkew).ailing("web2", awa.SetAside), "", "OK Online: "},
-		{web(1).ailing("web1", awa.ClockSkew), "health=CLOCK_SKEW=critical", "CRITICAL Online: CLOCK_SKEW"},
-		{web(3).from(1, 3, load), "", "WARNING Online: load: 9"},
-		{web(4).from(1, 4, load), "", "WARNING Online: load warning"},
+		{web(1).withHealth("web1", awa.SetAside), "", "OK Online: SET_ASIDE"},
+		{web(2).withHealth("web1", awa.ClockSkew).withHealth("web2", awa.SetAside), "", "OK Online: "},
+		{web(1).withHealth("web1", awa.ClockSkew), "health=CLOCK_SKEW=critical", "CRITICAL Online: CLOCK_SKEW"},
+		{web(3).withRange(1, 3, load), "", "WARNING Online: load: 9"},
+		{web(4).withRange(1, 4, load), "", "WARNING Online: load warning"},
 		{web(1).with(unreachable(0, "n3"), 1), "", "WARNING Unreachable: n3 reaches it"},
-		{web(1).with(is(awa.Unjudged), 1), "", "UNKNOWN Not asked: web1 ran out of time"},
+		{web(1).with(verdict(awa.Unjudged), 1), "", "UNKNOWN Not asked: web1 ran out of time"},
 		{web(1).with(stopped(awa.StopShutdown, 0), 1), "stopped-state=ok", "OK Stopped: shut down at 18:00"},
 	} {
 		row := judge(t, c.st, c.settings).Rows(report.Order{}, false)[0]
-		matches(t, fmt.Sprintf("%s %s: %s", row.State, row.Status, row.Why), c.want)
+		assertMatch(t, fmt.Sprintf("%s %s: %s", row.State, row.Status, row.Why), c.want)
 	}
 }
 
@@ -69,13 +69,13 @@ func TestResult_Advice(t *testing.T) {
 	}{
 		{cluster(3).with(otherKey, 3), "[{n3 On n3" + copyKey + "n1, then run systemctl reload awa-agent}]"},
 		{cluster(3).with(otherKey, 2, 3), "[{n2 and n3 On n1" + copyKey + "n2, then run …}]"},
-		{cluster(20).from(2, 3, silent).from(4, 13, refusing), "[{n4-n13 On n4-n13, run …} {n2 and n3 Check …}]"},
-		{cluster(5).with(silent, 2, 3).ailing("n2", awa.NotReached),
+		{cluster(20).withRange(2, 3, silent).withRange(4, 13, refusing), "[{n4-n13 On n4-n13, run …} {n2 and n3 Check …}]"},
+		{cluster(5).with(silent, 2, 3).withHealth("n2", awa.NotReached),
 			"[{n2 On n2, run awa-agent doctor…} {n3 Check …}]"},
 		{cluster(2).with(both(refusing, maintained), 2), "[]"},
 		{noDNS(3), "[{web2 and web3 On web1, fix DNS…}]"},
 	} {
-		matches(t, fmt.Sprint(judge(t, c.st, "").Advice()), c.want)
+		assertMatch(t, fmt.Sprint(judge(t, c.st, "").Advice()), c.want)
 	}
 }
 
@@ -83,5 +83,5 @@ func TestResult_Advice(t *testing.T) {
 func TestResult_Advice_keyOfOneNode(t *testing.T) {
 	st := cluster(3).with(otherKey, 3)
 	st.Nodes = st.Nodes[2:]
-	matches(t, fmt.Sprint(judge(t, st, "node=n3").Advice()), "[{n3 On n1 and n3, compare …}]")
+	assertMatch(t, fmt.Sprint(judge(t, st, "node=n3").Advice()), "[{n3 On n1 and n3, compare …}]")
 }

@@ -28,7 +28,7 @@ func TestEvaluate_judgesEveryCondition(t *testing.T) {
 		"node=app10000":   "WARNING - Disk of app10000 is full (app10000 online, …) | … health=1;…",
 		"label=rack=r600": "CRITICAL - Disks of all 12 nodes of rack=r600 are full (…) | … health=12;…",
 	} {
-		matches(t, written(t, "nagios", judge(t, st, settings), report.Options{}), "AWA "+want)
+		assertMatch(t, render(t, "nagios", judge(t, st, settings), report.Options{}), "AWA "+want)
 	}
 }
 
@@ -40,7 +40,7 @@ func BenchmarkEvaluate(b *testing.B) {
 	for name, st := range map[string]status{
 		"healthy":    app(longList),
 		"full disks": fullDisks(longList),
-		"all causes": app(longList).from(2, longList, ownError),
+		"all causes": app(longList).withRange(2, longList, ownError),
 	} {
 		for _, formatName := range report.FormatNames() {
 			format, err := report.ParseFormat(formatName)

@@ -37,7 +37,7 @@ func TestSelection(t *testing.T) {
 		strings.Repeat("node=x ", 99):                       "… has no node x, x, …, x and 69 more: …",
 	} {
 		r := judge(t, st, settings)
-		matches(t, cmp.Or(strings.ReplaceAll(written(t, "names", r, report.Options{}), "\n", " "), r.Headline()), want)
+		assertMatch(t, cmp.Or(strings.ReplaceAll(render(t, "names", r, report.Options{}), "\n", " "), r.Headline()), want)
 	}
 }
 
@@ -56,7 +56,7 @@ func TestParseGlob(t *testing.T) {
 	}
 }
 
-// TestRTTLabel keeps the labels, since graphs are drawn by them.
+// Labels must not change, because users' graphs depend on them.
 func TestRTTLabel(t *testing.T) {
 	for name, want := range map[string]string{
 		"web1":                       "rtt-web1",

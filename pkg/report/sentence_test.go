@@ -54,7 +54,7 @@ func TestClip(t *testing.T) {
 	}
 }
 
-// A sentence is broken at its blanks, and a word only where it is wider than a line.
+// Text wraps at spaces. A word is split only if it is wider than a line.
 func TestFold(t *testing.T) {
 	tests := map[string]struct {
 		in       string
@@ -78,7 +78,8 @@ func TestFold(t *testing.T) {
 }
 
 func FuzzPlain(f *testing.F) {
-	for _, s := range []string{"", "plain", "a|b", "\x00\n\r\t\x1b[0m", "'\"`$(x)\\;<>&", "\xff\xc3\x28", "\u2028\u202e\ufeff", "ü漢√", " x ", "\u00a0"} {
+	for _, s := range []string{"", "plain", "a|b", "\x00\n\r\t\x1b[0m", "'\"`$(x)\\;<>&", "\xff\xc3\x28",
+		"\u2028\u202e\ufeff", "ü漢√", " x ", "\u00a0"} {
 		f.Add(s, 20)
 	}
 	f.Fuzz(func(t *testing.T, s string, n int) {
@@ -101,7 +102,8 @@ func FuzzPlain(f *testing.F) {
 // checkPlain fails when s is not safe for a monitoring system's line.
 func checkPlain(t *testing.T, s string) {
 	t.Helper()
-	if !utf8.ValidString(s) || strings.ContainsAny(s, "|\"'`\\$&;<>\u2028\u2029\u0085\u202e") || strings.ContainsFunc(s, func(r rune) bool { return r < ' ' || r == 0x7f }) {
+	if !utf8.ValidString(s) || strings.ContainsAny(s, "|\"'`\\$&;<>\u2028\u2029\u0085\u202e") ||
+		strings.ContainsFunc(s, func(r rune) bool { return r < ' ' || r == 0x7f }) {
 		t.Errorf("not a safe text: %q", s)
 	}
 }

@@ -14,14 +14,14 @@ import (
 	"are-we-alive/test/support/testaid"
 )
 
-// status is what an agent saw. Its methods return a changed copy, and name nodes by their ids, which start at 1.
+// status builds the status for a test. Its methods return a changed copy, and take node ids, which start at 1.
 type status awa.ClusterStatus
 
 type node = awa.NodeStatus
 
 var now = time.Date(2026, 11, 23, 18, 0, 0, 123456789, time.UTC)
 
-// cluster makes a healthy status of n nodes as n1 sees it.
+// cluster returns the status that n1 has of n healthy nodes.
 func cluster(n int) status {
 	st := status{
 		Cluster: "7d0c1fe2a95b4c6d8e3f00112233aabb", Agent: "n1", Leader: "n2", Voters: []string{"n1", "n2", "n3"},
@@ -40,7 +40,8 @@ func cluster(n int) status {
 	return st
 }
 
-// site makes a cluster with names as people choose them, of which five of six nodes have a rack of twelve.
+// site returns a cluster whose node names follow the format name. The first five sixths of the nodes are in racks of
+// twelve.
 func site(name string, n int) status {
 	st := cluster(n)
 	for i := range st.Nodes {
@@ -57,27 +58,30 @@ func site(name string, n int) status {
 func web(n int) status { return site("web%d", n) }
 func app(n int) status { return site("app%03d", n) }
 
-func (st status) with(happens func(*node), ids ...uint64) status {
+// with applies a change to the nodes with the given ids.
+func (st status) with(change func(*node), ids ...uint64) status {
 	st.Nodes = slices.Clone(st.Nodes)
 	for _, id := range ids {
-		happens(&st.Nodes[id-1])
+		change(&st.Nodes[id-1])
 	}
 	return st
 }
 
-func (st status) from(first, last uint64, happens func(*node)) status {
-	return st.with(happens, every(1, first, last)...)
+// withRange applies a change to the nodes from first through last.
+func (st status) withRange(first, last uint64, change func(*node)) status {
+	return st.with(change, idRange(1, first, last)...)
 }
 
-func every(step, first, last uint64) (ids []uint64) {
+// idRange returns the ids from first through last, in steps.
+func idRange(step, first, last uint64) (ids []uint64) {
 	for id := first; id <= last; id += step {
 		ids = append(ids, id)
 	}
 	return ids
 }
 
-// ailing adds a health code, with its usual text unless one is given.
-func (st status) ailing(agent string, code awa.HealthCode, text ...string) status {
+// withHealth adds a health code. text replaces the default text.
+func (st status) withHealth(agent string, code awa.HealthCode, text ...string) status {
 	c := code.Condition(agent)
 	if len(text) > 0 { // as a released agent sends it
 		c = awa.Condition{Code: code, Agent: agent, Text: text[0]}
@@ -91,26 +95,26 @@ func (st status) isolated() status {
 	return st
 }
 
-func (st status) voting(names string) status {
+func (st status) withVoters(names string) status {
 	st.Voters = strings.Fields(names)
 	return st
 }
 
-// What can happen to a node.
+// Changes to a node, for status.with and status.withRange.
 var (
-	silent     = offline(awa.StageConnect, "no answer within 1s")
-	refusing   = offline(awa.StageConnect, "connection refused")
-	noRoute    = offline(awa.StageConnect, "no route to host")
-	unknown    = offline(awa.StageResolve, "no such host")
-	otherKey   = mismatch(awa.StageTLS, awa.OtherKey+"81bf508d) than its caller (c2cb3afd): use the same key file")
-	maintained = until(time.Hour)
+	silent      = offline(awa.StageConnect, "no answer within 1s")
+	refusing    = offline(awa.StageConnect, "connection refused")
+	noRoute     = offline(awa.StageConnect, "no route to host")
+	nameUnknown = offline(awa.StageResolve, "no such host")
+	otherKey    = mismatch(awa.StageTLS, awa.OtherKey+"81bf508d) than its caller (c2cb3afd): use the same key file")
+	maintained  = maintainedFor(time.Hour)
 )
 
-func registered(n *node)              { n.Node.UID = "u" }
-func flapping(n *node)                { n.Flapping = 7 }
-func is(v awa.Verdict) func(*node)    { return func(n *node) { n.Verdict = v } }
-func asked(others int) func(*node)    { return func(n *node) { n.Asked = others } }
-func rtt(d time.Duration) func(*node) { return func(n *node) { n.RTT = d } }
+func registered(n *node)                { n.Node.UID = "u" }
+func flapping(n *node)                  { n.Flapping = 7 }
+func verdict(v awa.Verdict) func(*node) { return func(n *node) { n.Verdict = v } }
+func asked(others int) func(*node)      { return func(n *node) { n.Asked = others } }
+func rtt(d time.Duration) func(*node)   { return func(n *node) { n.RTT = d } }
 
 func both(first, second func(*node)) func(*node) {
 	return func(n *node) {
@@ -121,25 +125,29 @@ func both(first, second func(*node)) func(*node) {
 
 func offline(stage awa.Stage, why string) func(*node) {
 	return func(n *node) {
-		n.Verdict, n.Stage, n.Error, n.RTT, n.Since = awa.Offline, stage, why, 0, now.Add(-time.Minute)
+		n.Verdict = awa.Offline
+		n.Stage = stage
+		n.Error = why
+		n.RTT = 0
+		n.Since = now.Add(-time.Minute)
 	}
 }
 
 func mismatch(stage awa.Stage, why string) func(*node) {
-	return both(offline(stage, why), is(awa.Mismatch))
+	return both(offline(stage, why), verdict(awa.Mismatch))
 }
 
 func replacedBy(agent string) func(*node) {
 	return mismatch(awa.StageReply, "another agent answers there: "+agent+" of this cluster")
 }
 
-// reinstalled has an agent with the node's name and a new uid answer.
+// reinstalled makes an agent answer with the node's name and a new uid.
 func reinstalled(n *node) {
 	both(registered, replacedBy(n.Node.Name+" with another uid"))(n)
 	n.Self = &awa.Self{Name: n.Node.Name, UID: "new"}
 }
 
-// foreign has an agent of another cluster answer.
+// foreign makes an agent of another cluster answer.
 func foreign(n *node) { mismatch(awa.StageReply, awa.FromOtherCluster+" ("+n.Node.Name+")")(n) }
 
 func unreachable(asked int, seenBy ...string) func(*node) {
@@ -150,8 +158,8 @@ func stopped(why awa.StopReason, ago time.Duration) func(*node) {
 	return both(refusing, func(n *node) { n.Goodbye = &awa.Goodbye{At: now.Add(-ago), Reason: why} })
 }
 
-// until is a maintenance that ends after a time.
-func until(d time.Duration) func(*node) {
+// maintainedFor puts a node under a maintenance that ends after d.
+func maintainedFor(d time.Duration) func(*node) {
 	return func(n *node) { n.Node.Maintenance = now.Add(d).Format(time.RFC3339) }
 }
 
@@ -159,8 +167,8 @@ func skewed(ms, giveOrTake time.Duration) func(*node) {
 	return func(n *node) { n.Skew, n.SkewError = ms*time.Millisecond, giveOrTake*time.Millisecond }
 }
 
-// missing is an agent that reports which nodes it doesn't see.
-func missing(ids ...uint64) func(*node) {
+// notSeeing makes a node's agent report that it doesn't see the nodes with the given ids.
+func notSeeing(ids ...uint64) func(*node) {
 	return func(n *node) { n.Self = &awa.Self{Sees: append([]uint64{}, ids...)} }
 }
 
@@ -172,13 +180,15 @@ func checked(name string, state awa.CheckState, text string) func(*node) {
 func parse(settings string) (report.Rules, report.Selection, error) {
 	var s report.Settings
 	for pair := range strings.FieldsSeq(settings) {
-		if name, value, _ := strings.Cut(pair, "="); !s.Set(name, value) {
+		name, value, _ := strings.Cut(pair, "=")
+		if !s.Set(name, value) {
 			return report.Rules{}, report.Selection{}, errors.New("no setting " + name)
 		}
 	}
 	return s.Parse()
 }
 
+// judge evaluates a status with the given settings; see parse.
 func judge(t *testing.T, st status, settings string) report.Result {
 	t.Helper()
 	rules, sel, err := parse(settings)
@@ -186,13 +196,14 @@ func judge(t *testing.T, st status, settings string) report.Result {
 	return report.Evaluate(awa.ClusterStatus(st), sel, rules, now)
 }
 
-// after returns the result when another agent has failed before.
-func after(err error, r report.Result) report.Result {
+// withFailedAgent adds to r an agent that was asked first and failed with err.
+func withFailedAgent(err error, r report.Result) report.Result {
 	r.Failures = []report.Failure{{Agent: "10.0.0.9:25483", Err: err}}
 	return r
 }
 
-func written(t *testing.T, format string, r report.Result, o report.Options) string {
+// render returns a result in the named format.
+func render(t *testing.T, format string, r report.Result, o report.Options) string {
 	t.Helper()
 	f, err := report.ParseFormat(format)
 	testaid.NoError(t, err)
@@ -201,8 +212,8 @@ func written(t *testing.T, format string, r report.Result, o report.Options) str
 	return b.String()
 }
 
-// matches fails unless got is the pattern, in which … is any text.
-func matches(t *testing.T, got, pattern string) {
+// assertMatch fails the test unless got matches the pattern, in which … matches any text.
+func assertMatch(t *testing.T, got, pattern string) {
 	t.Helper()
 	if !regexp.MustCompile("(?s)^" + strings.ReplaceAll(regexp.QuoteMeta(pattern), "…", ".*") + "$").MatchString(got) {
 		t.Errorf("\ngot  %s\nwant %s", got, pattern)

@@ -11,7 +11,7 @@ import (
 	"are-we-alive/test/support/testaid"
 )
 
-// rack is a cluster as a site has it: names, labels, agents of one version.
+// rack returns a realistic cluster of n nodes, with names, rack labels and one agent version.
 func rack(n int) status {
 	st := cluster(n)
 	st.Agent, st.Leader, st.Voters = "web2", "web1", []string{"web1", "web2", "web3", "web4", "web5"}[:min(n, 5)]
@@ -28,7 +28,7 @@ func rack(n int) status {
 	return st
 }
 
-// allKinds makes of nodes one of each kind, as many as there are.
+// allKinds gives each of the first nodes a different problem or note.
 func allKinds(st status) status {
 	const long = "ip-10-0-4-117.eu-central-1.compute.internal"
 	kinds := []func(*node){
@@ -42,7 +42,7 @@ func allKinds(st status) status {
 		func(n *node) { n.Skew = -90 * time.Second },
 		func(n *node) { n.Self.Version = "0.0.9" },
 		flapping,
-		both(unknown, func(n *node) { n.Node.Name, n.Node.Host = long, long }),
+		both(nameUnknown, func(n *node) { n.Node.Name, n.Node.Host = long, long }),
 		both(rtt(time.Second), func(n *node) { n.Node.Labels["role"] = "データベース" }),
 	}
 	for i := range min(len(kinds), len(st.Nodes)) {
@@ -51,25 +51,25 @@ func allKinds(st status) status {
 	if len(st.Nodes) <= len(kinds) {
 		return st
 	}
-	st = st.ailing("web13", awa.DiskFull,
+	st = st.withHealth("web13", awa.DiskFull,
 		"the disk of web13 is full, so it can't take part in edits: free some space in its data directory")
-	return st.ailing("", awa.LastMajority)
+	return st.withHealth("", awa.LastMajority)
 }
 
-// A table fits the terminal, and has everything where there is none.
+// A table fits the terminal. Without a terminal, nothing is left out.
 func TestTable_terminal(t *testing.T) {
 	for _, n := range []int{1, 3, 40, 300} {
 		for name, st := range map[string]status{
 			"all_well":         rack(n),
 			"one_dead":         rack(n).with(refusing, uint64(n/2+1)),
-			"all_but_two_dead": rack(n).from(3, uint64(n), silent),
+			"all_but_two_dead": rack(n).withRange(3, uint64(n), silent),
 			"all_kinds":        allKinds(rack(n)),
 		} {
 			r := judge(t, st, "")
 			r.Took = 12345 * time.Microsecond
 			for width, lines := range map[int]int{0: 0, 80: 23, 120: 39, 200: 49} {
 				file := fmt.Sprintf("testdata/tables/%s_%d_at_%d", name, n, width)
-				got := written(t, "table", r, report.Options{Width: width, Lines: lines})
+				got := render(t, "table", r, report.Options{Width: width, Lines: lines})
 				testaid.Golden(t, file, abridge(got), *update)
 				checkWidth(t, got, width)
 				if lines > 0 && strings.Count(got, "\n") > lines || strings.Contains(got, " \n") {
@@ -90,12 +90,13 @@ func TestTable_options(t *testing.T) {
 		{cluster(12), report.Options{Lines: 14}, "…\nand 2 more Online (-vv shows all)"},
 		{cluster(12), report.Options{Width: 80, Lines: 3}, "AWA OK - 12 nodes online\nand 12 more Online (-vv shows all)"},
 		{cluster(3), report.Options{Problems: true}, "AWA OK - 3 nodes online"},
-		{web(9).from(2, 4, silent).from(5, 8, refusing), report.Options{Width: 80}, "…\nweb4  …\nweb5-web8  Offline…"},
+		{web(9).withRange(2, 4, silent).withRange(5, 8, refusing), report.Options{Width: 80},
+			"…\nweb4  …\nweb5-web8  Offline…"},
 		{allKinds(rack(12)), report.Options{Width: 80, Changed: map[uint64]bool{2: true}}, "…\n  web1 …\n* web2 …"},
 	} {
 		var b strings.Builder
 		testaid.NoError(t, report.Table(&b, judge(t, c.st, ""), c.o))
-		matches(t, b.String(), c.want+"\nleader …")
+		assertMatch(t, b.String(), c.want+"\nleader …")
 		checkWidth(t, b.String(), c.o.Width)
 	}
 }
@@ -104,7 +105,7 @@ func TestTable_options(t *testing.T) {
 func TestFormat_Write_linesOfTerminal(t *testing.T) {
 	for width := 80; width < 120; width++ {
 		o, taken := report.Options{Verbose: 2, Width: width, Lines: 30}, 0
-		got := written(t, "nagios", judge(t, allKinds(rack(40)), ""), o)
+		got := render(t, "nagios", judge(t, allKinds(rack(40)), ""), o)
 		for line := range strings.SplitSeq(got, "\n") {
 			taken += (report.DisplayWidth(line) + o.Width - 1) / o.Width
 		}
@@ -116,7 +117,7 @@ func TestFormat_Write_linesOfTerminal(t *testing.T) {
 
 // Without a width no line is wrapped, so each counts as one.
 func TestFormat_Write_linesWithoutWidth(t *testing.T) {
-	got := written(t, "nagios", judge(t, cluster(40), ""), report.Options{Verbose: 1, Lines: 30})
+	got := render(t, "nagios", judge(t, cluster(40), ""), report.Options{Verbose: 1, Lines: 30})
 	if n := strings.Count(got, "\n"); n != 30 {
 		t.Errorf("it takes %d lines of 30:\n%s", n, got)
 	}
@@ -126,35 +127,35 @@ func TestTable_age(t *testing.T) {
 	for took, want := range map[time.Duration]string{999 * time.Millisecond: "999 ms ago", time.Second: "1 s ago"} {
 		r := judge(t, cluster(3), "")
 		r.Took = took
-		matches(t, written(t, "table", r, report.Options{}), "…asked n1, "+want+"\n")
+		assertMatch(t, render(t, "table", r, report.Options{}), "…asked n1, "+want+"\n")
 	}
 }
 
 func TestTable_commandsStayWhole(t *testing.T) {
 	r := judge(t, web(3).with(refusing, 3), "")
 	for width := 20; width < 100; width++ {
-		got := written(t, "table", r, report.Options{Width: width})
-		matches(t, got, "…journalctl -u awa-agent -e…systemctl start awa-agent\n…")
+		got := render(t, "table", r, report.Options{Width: width})
+		assertMatch(t, got, "…journalctl -u awa-agent -e…systemctl start awa-agent\n…")
 	}
 }
 
 func TestTable_countsAdviceThatIsLeftOut(t *testing.T) {
-	st := web(9).with(refusing, 2).with(silent, 3).with(unknown, 4).with(otherKey, 5).with(unreachable(1), 6)
+	st := web(9).with(refusing, 2).with(silent, 3).with(nameUnknown, 4).with(otherKey, 5).with(unreachable(1), 6)
 	r := judge(t, st, "")
-	matches(t, written(t, "table", r, report.Options{}),
+	assertMatch(t, render(t, "table", r, report.Options{}),
 		"…\nand advice for 2 more problems (-vv shows all)\nName …")
-	matches(t, written(t, "table", r, report.Options{Verbose: 2}),
+	assertMatch(t, render(t, "table", r, report.Options{Verbose: 2}),
 		"…\nweb6: Check routes and firewalls …\nName …")
 }
 
 // Many agents with one health code share a line, except for the queried agent, whose text has details.
 func TestTable_healthCodes(t *testing.T) {
-	matches(t, written(t, "table", judge(t, fullDisks(80), ""), report.Options{}), "…(80 nodes online)\n"+
+	assertMatch(t, render(t, "table", judge(t, fullDisks(80), ""), report.Options{}), "…(80 nodes online)\n"+
 		"DISK_FULL on app001: the disk of app001 is full, so it misses changes. Free disk space\n"+
 		"DISK_FULL on app002-app080: Disks of app002-app080 are full. Free disk space\nName …")
 
-	lost := web(3).voting("web1 web2 web3").with(refusing, 2, 3)
+	lost := web(3).withVoters("web1 web2 web3").with(refusing, 2, 3)
 	lost.Health = []awa.Condition{awa.NewCondition(awa.NoMajority, "", "2 of 3 voters are needed", "bring one back")}
-	matches(t, written(t, "table", judge(t, lost, ""), report.Options{}),
+	assertMatch(t, render(t, "table", judge(t, lost, ""), report.Options{}),
 		"…\nNO_MAJORITY: 2 of 3 voters are needed. Bring one back\nIf voters are lost for good, …\nName …")
 }

@@ -96,8 +96,8 @@ func TestParseThreshold(t *testing.T) {
 					t.Errorf("%v alerts", v)
 				}
 			}
-			matches(t, th.String(), cmp.Or(test.text, spec))
-			matches(t, cmp.Or(th.Absolute(test.whole), "none"), cmp.Or(test.perf, test.text, spec))
+			assertMatch(t, th.String(), cmp.Or(test.text, spec))
+			assertMatch(t, cmp.Or(th.Absolute(test.whole), "none"), cmp.Or(test.perf, test.text, spec))
 		})
 	}
 }
@@ -134,7 +134,7 @@ func TestParseThreshold_bad(t *testing.T) {
 	}
 	for spec, want := range tests {
 		_, err := report.ParseThreshold(spec)
-		matches(t, fmt.Sprint(err), want)
+		assertMatch(t, fmt.Sprint(err), want)
 	}
 }
 
