@@ -97,7 +97,7 @@ func TestDiagnose_nodesWithoutAnAgent(t *testing.T) {
 			"ups1 is not checked: no agent with site=b answers, though n1 itself may be cut off | Check the network of n1 " +
 			"first.": statusOf(inSiteB(silent("db3")), unwatched("ups1", siteB)),
 	} {
-		if got := told(st); got != want {
+		if got := diagnosisText(st); got != want {
 			t.Errorf("got  %s\nwant %s", got, want)
 		}
 	}

@@ -10,7 +10,7 @@ import (
 	"are-we-alive/pkg/awa"
 )
 
-// agentOf returns what n1 knows if these are the other nodes, and the named ones are the voters.
+// agentOf returns the Agent n1, given the other nodes and the space-separated names of the voters.
 func agentOf(voters string, others ...awa.NodeStatus) Agent {
 	st := statusOf(others...)
 	st.Voters = strings.Fields(voters)
@@ -19,7 +19,7 @@ func agentOf(voters string, others ...awa.NodeStatus) Agent {
 
 func TestAgent_votersCondition(t *testing.T) {
 	const readOnly, while = "the node list can't be changed: ", "the node list can be changed only while "
-	emptied := func(name string) awa.NodeStatus {
+	lostData := func(name string) awa.NodeStatus {
 		n := failed(name, awa.Mismatch, awa.StageReply, awa.CauseOtherAgent)
 		n.Self = &awa.Self{Name: name, UID: "new", Cluster: "c"}
 		return n
@@ -37,9 +37,9 @@ func TestAgent_votersCondition(t *testing.T) {
 		readOnly + "3 of 5 voters are needed, but no answer from n2, n3, n4, n5. Bring 2 of them back": agentOf(
 			"n1 n2 n3 n4 n5", refusing("n2"), refusing("n3"), refusing("n4"), refusing("n5")),
 		readOnly + "2 of 3 voters are needed, but no answer from n2, n3. First check whether the network between n1 and " +
-			"them is cut. If not, bring one of them back": agentOf("n1 n2 n3", emptied("n2"), silent("n3")),
-		readOnly + "2 of 3 voters are needed, but the data of n2 and n3 is lost": agentOf("n1 n2 n3", emptied("n2"),
-			emptied("n3")),
+			"them is cut. If not, bring one of them back": agentOf("n1 n2 n3", lostData("n2"), silent("n3")),
+		readOnly + "2 of 3 voters are needed, but the data of n2 and n3 is lost": agentOf("n1 n2 n3", lostData("n2"),
+			lostData("n3")),
 		readOnly + "2 of 3 voters are needed, and these have another key: n2, n3. Give all servers the same key file, and " +
 			"reload their agents": agentOf("n1 n2 n3", otherKey("n2"), otherKey("n3")),
 	} {
@@ -68,7 +68,7 @@ func TestAgent_WhyNoLeader(t *testing.T) {
 	}
 }
 
-// The pointer to recovery is for the terminal. An event is read later, when it may be wrong.
+// The note on recovery appears in the status but not in events, because it may be out of date when an event is read.
 func TestAgent_Conditions_lostVoters(t *testing.T) {
 	a := agentOf("n1 n2 n3", silent("n2"), silent("n3"))
 	if text := a.Conditions()[0].Text; !strings.HasSuffix(text, lostVotersNote) {

@@ -31,15 +31,15 @@ func refusing(name string) awa.NodeStatus {
 	return failed(name, awa.Offline, awa.StageConnect, awa.CauseRefused)
 }
 
-// statusOf returns the status that n1 has if these are the other nodes.
+// statusOf returns the status of n1, given the other nodes.
 func statusOf(others ...awa.NodeStatus) awa.ClusterStatus {
 	isOnlineAgent := func(n awa.NodeStatus) bool { return n.Verdict == awa.Online && n.Node.UID != "" }
 	return awa.ClusterStatus{Agent: "n1", SweptAt: now, Nodes: append([]awa.NodeStatus{online("n1")}, others...),
 		Isolated: !slices.ContainsFunc(others, isOnlineAgent)}
 }
 
-// told returns the line and the advice of each group.
-func told(st awa.ClusterStatus) string {
+// diagnosisText returns the line and the advice of each group of findings.
+func diagnosisText(st awa.ClusterStatus) string {
 	var lines []string
 	for _, f := range Group(Diagnose(st, now), st.Nodes) {
 		lines = append(lines, f.Line()+" | "+f.Advice().String())
@@ -49,9 +49,14 @@ func told(st awa.ClusterStatus) string {
 
 func TestNetworkOf(t *testing.T) {
 	unresolved := func(symptom awa.Cause) awa.NodeStatus { return failed("n2", awa.Offline, awa.StageResolve, symptom) }
-	router, local, stopped, maintained := online("router"), online("db"), silent("n2"), silent("n2")
-	router.Node.UID, local.Node.UID, local.Node.Host = "", "", "127.0.0.1"
+	router := online("router")
+	router.Node.UID = ""
+	local := online("db")
+	local.Node.UID = ""
+	local.Node.Host = "127.0.0.1"
+	stopped := silent("n2")
 	stopped.Goodbye = &awa.Goodbye{Reason: awa.StopShutdown}
+	maintained := silent("n2")
 	maintained.Node.Maintenance = now.Add(time.Hour).Format(time.RFC3339)
 	cutOff := Network{CutOff: "n1", Unanswered: true}
 	for name, test := range map[string]struct {
@@ -79,7 +84,7 @@ func TestNetworkOf(t *testing.T) {
 	}
 }
 
-// A goodbye explains a failure only while the ping fits it.
+// An announced stop explains a failure only while the ping result is consistent with it.
 func TestDiagnose_goodbye(t *testing.T) {
 	hung := failed("n2", awa.Offline, awa.StageReply, awa.CauseTimeout)
 	for _, test := range []struct {
@@ -162,7 +167,7 @@ func TestGroup(t *testing.T) {
 		"The clock of n1 is wrong: it differs from most agents, by about 1 min | On n1, run timedatectl set-ntp true": statusOf(
 			skewed("n2"), skewed("n3")),
 	} {
-		if got := told(st); got != want {
+		if got := diagnosisText(st); got != want {
 			t.Errorf("got  %s\nwant %s", got, want)
 		}
 	}

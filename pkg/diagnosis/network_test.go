@@ -8,7 +8,7 @@ import (
 	"are-we-alive/pkg/diagnosis"
 )
 
-// A lone agent's reused results speak for its network only if they are newer than the silence, or ping confirms them.
+// A reused result shows that a lone agent's network works only if it is newer than the failure, or ping confirms it.
 func TestAnswered_reusedResults(t *testing.T) {
 	now := time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
 	for name, c := range map[string]struct {
