@@ -18,32 +18,40 @@ type agent = func(context.Context) (awa.ClusterStatus, error)
 
 type agents = map[string]agent
 
-// outlive lets the bubble's time run until the agents that ignore their
-// context have ended, as the end of the process ends them.
-func outlive() { time.Sleep(2 * time.Hour) }
+// drainCalls advances synctest's clock until the calls that ignore their context have returned. In production, they end
+// when the process exits.
+func drainCalls() { time.Sleep(2 * time.Hour) }
 
 func TestCheck_severalAgents(t *testing.T) {
-	well, seen := cluster(3), cluster(3, 3)
-	seen.Agent = "n2"
-	lonely, other := cluster(3, 2, 3), cluster(3, 1, 3)
-	lonely.Isolated, other.Isolated, other.Agent = true, true, "n2"
-	founder, stray := cluster(1), cluster(3)
+	healthy := cluster(3)
+	n3Down := cluster(3, 3)
+	n3Down.Agent = "n2"
+	isolated := cluster(3, 2, 3)
+	isolated.Isolated = true
+	isolatedN2 := cluster(3, 1, 3)
+	isolatedN2.Isolated = true
+	isolatedN2.Agent = "n2"
+	founder := cluster(1)
 	founder.Cluster = "another"
-	stray.Health = []awa.Condition{{Code: awa.OtherHistory, Agent: "n1", Text: "n1 is about to follow"}}
-	unlisted, stranger, empty := cluster(3), cluster(3), cluster(0)
+	otherHistory := cluster(3)
+	otherHistory.Health = []awa.Condition{{Code: awa.OtherHistory, Agent: "n1", Text: "n1 is about to follow"}}
+	empty := cluster(0)
+	unlisted := cluster(3)
 	unlisted.Health = []awa.Condition{{Code: awa.Unlisted, Agent: "n1", Text: "this agent was removed"}}
+	stranger := cluster(3)
 	stranger.Health = []awa.Condition{{Code: awa.Unlisted, Text: "n9 is not on the list"}}
 	old := cluster(2)
 	old.Health = []awa.Condition{{Code: awa.OldList, Agent: "n1", Text: "the node list of n1 is 2 changes old"}}
 	const n3 = "CRITICAL - n3 is offline: server up, agent not running"
 	const readOnly = "CRITICAL - n2 and n3 are offline: server up, agent not running. " +
 		"Node list is read-only (1 of 3 online) |"
-	dark := cluster(3, 2, 3)
-	dark.Isolated = true
-	dark.Nodes[1].Error, dark.Nodes[2].Error = "no answer within 1s", "no answer within 1s"
+	cutOff := cluster(3, 2, 3)
+	cutOff.Isolated = true
+	cutOff.Nodes[1].Error, cutOff.Nodes[2].Error = "no answer within 1s", "no answer within 1s"
 	const silent = "CRITICAL - n2 and n3 are offline: no answer"
-	at := func(ms time.Duration, st awa.ClusterStatus) agent { return after(ms*time.Millisecond, st) }
-	late, stopping := never(0), refuse(&awa.Fault{Code: awa.ErrStopping, Text: "it is shutting down"})
+	at := func(ms time.Duration, st awa.ClusterStatus) agent { return answerAfter(ms*time.Millisecond, st) }
+	hung := hang(0)
+	stopping := failWith(&awa.Fault{Code: awa.ErrStopping, Text: "it is shutting down"})
 	shortage := &awa.Fault{Code: awa.ErrShortage, Text: "too many open files"}
 	for _, c := range []struct {
 		agents []agent // 10.0.0.1, 10.0.0.2, …; nil refuses connections
@@ -51,73 +59,76 @@ func TestCheck_severalAgents(t *testing.T) {
 		times  string // when each is asked, and when the check ends
 		line   string
 	}{
-		// The next agent is asked when one fails, and beside one that is slow.
-		{[]agent{at(20, well), nil}, "", "[0s] 20ms", "OK - 3 nodes online |"},
-		{[]agent{nil, at(20, seen)}, "", "[0s 0s] 20ms", n3 + " (2 of 3 online) |"},
-		{[]agent{refuse(awa.NotJoined("")), at(0, well)}, "", "[0s 0s] 0s", "OK - 3 nodes online |"},
-		{[]agent{at(3000, well), at(20, seen)}, "", "[0s 500ms] 520ms", n3},
-		{[]agent{at(600, well), at(1000, seen)}, "", "[0s 500ms] 600ms", "OK"},
-		{[]agent{at(1000, well), nil, at(2000, seen)}, "", "[0s 500ms 500ms] 1s", "OK"},
-		{[]agent{late, late, at(0, seen)}, "", "[0s 500ms 1s] 1s", n3},
-		{[]agent{late, late, at(100, well)}, "-t 0.6 --timeout-state critical", "[0s 100ms 200ms] 300ms", "OK"},
+		// The next agent is asked if an agent fails, and in parallel if an agent is slow.
+		{[]agent{at(20, healthy), nil}, "", "[0s] 20ms", "OK - 3 nodes online |"},
+		{[]agent{nil, at(20, n3Down)}, "", "[0s 0s] 20ms", n3 + " (2 of 3 online) |"},
+		{[]agent{failWith(awa.NotJoined("")), at(0, healthy)}, "", "[0s 0s] 0s", "OK - 3 nodes online |"},
+		{[]agent{at(3000, healthy), at(20, n3Down)}, "", "[0s 500ms] 520ms", n3},
+		{[]agent{at(600, healthy), at(1000, n3Down)}, "", "[0s 500ms] 600ms", "OK"},
+		{[]agent{at(1000, healthy), nil, at(2000, n3Down)}, "", "[0s 500ms 500ms] 1s", "OK"},
+		{[]agent{hung, hung, at(0, n3Down)}, "", "[0s 500ms 1s] 1s", n3},
+		{[]agent{hung, hung, at(100, healthy)}, "-t 0.6 --timeout-state critical", "[0s 100ms 200ms] 300ms", "OK"},
 
 		// A better view replaces a poor one.
-		{[]agent{at(20, lonely), at(20, seen)}, "", "[0s 20ms] 40ms", n3 + ". 10.0.0.1:25483 reaches no other agent ("},
-		{[]agent{at(0, founder), at(0, seen)}, "", "[0s 0s] 0s", n3 + ". 10.0.0.1:25483 is alone on its list, not on it"},
-		{[]agent{at(0, stray), at(0, well)}, "", "[0s 0s] 0s", "OK - 3 nodes online. 10.0.0.1:25483 is alone"},
-		{[]agent{at(0, unlisted), at(0, well)}, "", "[0s 0s] 0s", "OK - 3 nodes online. 10.0.0.1:25483 is alone"},
-		{[]agent{at(0, old), at(0, seen)}, "", "[0s 0s] 0s", n3 + ". 10.0.0.1:25483 has an old node list ("},
-		{[]agent{at(0, empty), at(0, well)}, "--node n1", "[0s 0s] 0s", "OK - n1 online"},
-		{[]agent{at(0, founder), at(0, seen)}, "--node n1,n3", "[0s 0s] 0s", n3},
+		{[]agent{at(20, isolated), at(20, n3Down)}, "", "[0s 20ms] 40ms", n3 + ". 10.0.0.1:25483 reaches no other agent ("},
+		{[]agent{at(0, founder), at(0, n3Down)}, "", "[0s 0s] 0s", n3 + ". 10.0.0.1:25483 is alone on its list, not on it"},
+		{[]agent{at(0, otherHistory), at(0, healthy)}, "", "[0s 0s] 0s", "OK - 3 nodes online. 10.0.0.1:25483 is alone"},
+		{[]agent{at(0, unlisted), at(0, healthy)}, "", "[0s 0s] 0s", "OK - 3 nodes online. 10.0.0.1:25483 is alone"},
+		{[]agent{at(0, old), at(0, n3Down)}, "", "[0s 0s] 0s", n3 + ". 10.0.0.1:25483 has an old node list ("},
+		{[]agent{at(0, empty), at(0, healthy)}, "--node n1", "[0s 0s] 0s", "OK - n1 online"},
+		{[]agent{at(0, founder), at(0, n3Down)}, "--node n1,n3", "[0s 0s] 0s", n3},
 
 		// These views are not poor.
-		{[]agent{at(0, stranger), at(0, well)}, "", "[0s] 0s", "WARNING - n9 is not on the list (3 nodes online) |"},
-		{[]agent{at(0, founder), at(0, well)}, "--node n1", "[0s] 0s", "OK - n1 online"},
+		{[]agent{at(0, stranger), at(0, healthy)}, "", "[0s] 0s", "WARNING - n9 is not on the list (3 nodes online) |"},
+		{[]agent{at(0, founder), at(0, healthy)}, "--node n1", "[0s] 0s", "OK - n1 online"},
 		{[]agent{at(0, founder)}, "", "[0s] 0s", "OK - 1 node online |"},
 
 		// Without a good view, the best poor one counts.
-		{[]agent{at(0, stray), nil}, "", "[0s 0s] 0s", "CRITICAL - n1 follows another node list (3 nodes online) |"},
+		{[]agent{at(0, otherHistory), nil}, "", "[0s 0s] 0s", "CRITICAL - n1 follows another node list (3 nodes online) |"},
 		{[]agent{at(0, old), nil}, "--node n2", "[0s 0s] 0s", "WARNING - the node list of n1 is 2 changes old (n2 online"},
-		{[]agent{at(0, well), at(0, seen)}, "--node n1,n9", "[0s 0s] 0s", "UNKNOWN - the node list of n1 has no node n9"},
-		{[]agent{at(0, lonely), nil}, "", "[0s 0s] 0s", readOnly},
-		{[]agent{at(0, lonely), late}, "-t 4", "[0s 0s] 3.8s", readOnly},
-		{[]agent{at(0, lonely), at(0, other)}, "", "[0s 0s] 0s", readOnly},
+		{[]agent{at(0, healthy), at(0, n3Down)}, "--node n1,n9", "[0s 0s] 0s", "UNKNOWN - the node list of n1 has no node n9"},
+		{[]agent{at(0, isolated), nil}, "", "[0s 0s] 0s", readOnly},
+		{[]agent{at(0, isolated), hung}, "-t 4", "[0s 0s] 3.8s", readOnly},
+		{[]agent{at(0, isolated), at(0, isolatedN2)}, "", "[0s 0s] 0s", readOnly},
 		{[]agent{at(0, founder), at(0, cluster(1))}, "", "[0s 0s] 0s", "CRITICAL - 10.0.0.2:25483 belongs to another cluster"},
-		{[]agent{at(0, founder), at(0, other)}, "", "[0s 0s] 0s", "CRITICAL - n1 and n3 are offline: "},
-		{[]agent{at(0, lonely), at(0, stray)}, "", "[0s 0s] 0s", "CRITICAL - n1 follows another node list."},
+		{[]agent{at(0, founder), at(0, isolatedN2)}, "", "[0s 0s] 0s", "CRITICAL - n1 and n3 are offline: "},
+		{[]agent{at(0, isolated), at(0, otherHistory)}, "", "[0s 0s] 0s", "CRITICAL - n1 follows another node list."},
 
 		// If the check gets no answer from another agent either, the first agent's network is not in doubt.
-		{[]agent{at(0, dark)}, "", "[0s] 0s", silent + ", though n1 itself may be cut off. "},
-		{[]agent{at(0, dark), at(0, dark), late}, "-t 4", "[0s 0s 0s] 3.8s", silent + ", though n1 itself"},
-		{[]agent{at(0, dark), late}, "-t 4", "[0s 0s] 3.8s", silent + ". Node list is read-only"},
+		{[]agent{at(0, cutOff)}, "", "[0s] 0s", silent + ", though n1 itself may be cut off. "},
+		{[]agent{at(0, cutOff), at(0, cutOff), hung}, "-t 4", "[0s 0s 0s] 3.8s", silent + ", though n1 itself"},
+		{[]agent{at(0, cutOff), hung}, "-t 4", "[0s 0s] 3.8s", silent + ". Node list is read-only"},
 
-		// No agent has a status.
+		// No agent returns a status.
 		{[]agent{nil}, "-p 99 -H [::1]:7", "[0s 0s] 0s",
 			"CRITICAL - no status: agent 10.0.0.1:99 refuses connections, [::1]:7 refuses connections | state=2;;;0;3"},
-		{[]agent{late, at(9000, well)}, "-t 4", "[0s 500ms] 3.8s",
+		{[]agent{hung, at(9000, healthy)}, "-t 4", "[0s 500ms] 3.8s",
 			"UNKNOWN - no status: agent 10.0.0.1:25483: connect: no answer within 4s, 10.0.0.2:25483: reply: no answer within 4s"},
-		{[]agent{never(time.Hour), stopping}, "-t 500ms", "[0s 125ms] 450ms",
+		{[]agent{hang(time.Hour), stopping}, "-t 500ms", "[0s 125ms] 450ms",
 			"UNKNOWN - no status: agent 10.0.0.1:25483: no answer within 500ms, 10.0.0.2:25483: it is shutting down |"},
 		{[]agent{stopping, stopping}, "", "[0s 0s] 0s", "CRITICAL"},
 		{[]agent{stopping, stopping}, "--no-answer-state warning --timeout-state ok", "[0s 0s] 0s", "WARNING"},
-		{[]agent{stopping, late}, "-t 4 --no-answer-state critical --timeout-state OK", "[0s 0s] 3.8s", "OK"},
-		{[]agent{late, late}, "-t 4 --node n1 --timeout-state critical", "[0s 500ms] 3.8s", "CRITICAL"},
+		{[]agent{stopping, hung}, "-t 4 --no-answer-state critical --timeout-state OK", "[0s 0s] 3.8s", "OK"},
+		{[]agent{hung, hung}, "-t 4 --node n1 --timeout-state critical", "[0s 500ms] 3.8s", "CRITICAL"},
 
-		// A shortage, here or at an agent, says nothing of the cluster.
-		{[]agent{refuse(&awa.PingError{Stage: awa.StageConnect, Err: shortage})}, "", "[0s] 0s",
+		// A lack of resources, in check_awa or in an agent, says nothing about the cluster.
+		{[]agent{failWith(&awa.PingError{Stage: awa.StageConnect, Err: shortage})}, "", "[0s] 0s",
 			"UNKNOWN - no status: agent 10.0.0.1:25483: connect: too many open files"},
-		{[]agent{nil, refuse(shortage)}, "--no-answer-state ok", "[0s 0s] 0s", "UNKNOWN"},
-		{[]agent{refuse(shortage), at(0, well)}, "", "[0s 0s] 0s", "OK"},
+		{[]agent{nil, failWith(shortage)}, "--no-answer-state ok", "[0s 0s] 0s", "UNKNOWN"},
+		{[]agent{failWith(shortage), at(0, healthy)}, "", "[0s 0s] 0s", "OK"},
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			f, start, hosts := &fake{agents: agents{}}, time.Now(), ""
+			f := &fake{agents: agents{}}
+			start := time.Now()
+			hosts := ""
 			for i, a := range c.agents {
 				host := fmt.Sprint("10.0.0.", i+1)
-				f.agents[host+":25483"], hosts = a, hosts+host+","
+				f.agents[host+":25483"] = a
+				hosts += host + ","
 			}
 			code, out, errs := checkWith(t, t.Context(), f, strings.Fields("-H "+hosts+" "+c.args)...)
 			took := time.Since(start)
-			outlive()
+			drainCalls()
 			f.mu.Lock()
 			defer f.mu.Unlock()
 			if times := fmt.Sprint(f.asked, took); times != c.times || errs != "" || !strings.HasPrefix(out, "AWA "+c.line) ||
@@ -143,7 +154,7 @@ func TestCheck_panic(t *testing.T) {
 	}
 }
 
-// TestPrinter_late has a result that comes when the time is over: to say it is worth more than to be in time.
+// A result is printed even after the deadline, because a late result is better than none.
 func TestPrinter_late(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var out, errs strings.Builder
@@ -155,7 +166,7 @@ func TestPrinter_late(t *testing.T) {
 	})
 }
 
-// stuck is a stdout that takes nothing until the test ends.
+// stuck is a stdout that blocks every write until the test ends.
 type stuck struct{ end <-chan struct{} }
 
 func (s stuck) Write(b []byte) (int, error) { <-s.end; return len(b), nil }
@@ -163,7 +174,7 @@ func (s stuck) Write(b []byte) (int, error) { <-s.end; return len(b), nil }
 func TestCheck_stuckStdout(t *testing.T) {
 	for name, test := range map[string]struct {
 		args   []string
-		signal time.Duration // when it comes
+		signal time.Duration // when the signal arrives
 		took   time.Duration
 	}{
 		"until the time is over":   {[]string{"-t", "2"}, time.Hour, 2 * time.Second},
@@ -179,8 +190,8 @@ func TestCheck_stuckStdout(t *testing.T) {
 				defer close(end)
 				var errs strings.Builder
 				start := time.Now()
-				f := &fake{agents: agents{"127.0.0.1:25483": after(0, cluster(3)), a1: never(0)}}
-				code := check(ctx, with(f), test.args, nil, stuck{end}, &errs)
+				f := &fake{agents: agents{"127.0.0.1:25483": answerAfter(0, cluster(3)), a1: hang(0)}}
+				code := check(ctx, connectTo(f), test.args, nil, stuck{end}, &errs)
 				if took := time.Since(start); code != 3 || took != test.took || errs.String() != "check_awa: timed out "+
 					"writing to standard output\n" {
 					t.Errorf("exit code %d after %v, want 3 after %v, and on stderr %q", code, took, test.took, errs.String())

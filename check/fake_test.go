@@ -13,13 +13,12 @@ import (
 	"are-we-alive/pkg/awa"
 )
 
-// fake answers in the place of agents, by address. An address that isn't
-// there refuses the connection.
+// fake is a fetcher with fake agents, by address. Any other address refuses the connection.
 type fake struct {
 	agents map[string]func(context.Context) (awa.ClusterStatus, error)
 
 	mu    sync.Mutex
-	asked []time.Duration // when each agent was asked after the first
+	asked []time.Duration // the time of each call, relative to the first
 	start time.Time
 }
 
@@ -44,7 +43,7 @@ func refused() error {
 	return &awa.PingError{Stage: awa.StageConnect, Err: syscall.ECONNREFUSED}
 }
 
-// cluster makes a status of n nodes, of which the given ones are dead.
+// cluster returns a status of n nodes. The nodes with the ids in dead are offline.
 func cluster(n int, dead ...int) awa.ClusterStatus {
 	st := awa.ClusterStatus{
 		Cluster: "7d0c1fe2a95b4c6d8e3f00112233aabb", Agent: "n1", Leader: "n1", Voters: []string{"n1", "n2", "n3"},
@@ -64,8 +63,8 @@ func cluster(n int, dead ...int) awa.ClusterStatus {
 	return st
 }
 
-// after answers with st when the time has passed, or fails with the context.
-func after(d time.Duration, st awa.ClusterStatus) agent {
+// answerAfter returns an agent that answers with st after d, or fails if its context ends first.
+func answerAfter(d time.Duration, st awa.ClusterStatus) agent {
 	return func(ctx context.Context) (awa.ClusterStatus, error) {
 		select {
 		case <-time.After(d):
@@ -76,21 +75,21 @@ func after(d time.Duration, st awa.ClusterStatus) agent {
 	}
 }
 
-// never answers until its context ends, and a while longer.
-func never(late time.Duration) agent {
+// hang returns an agent that never answers. After its context ends, it waits for late and then fails.
+func hang(late time.Duration) agent {
 	return func(ctx context.Context) (awa.ClusterStatus, error) {
 		<-ctx.Done()
-		time.Sleep(late) // in the bubble of synctest, where it takes no time
+		time.Sleep(late) // takes no real time under synctest
 		return awa.ClusterStatus{}, &awa.PingError{Stage: awa.StageConnect, Err: ctx.Err()}
 	}
 }
 
-// refuse answers with an error.
-func refuse(err error) agent {
+// failWith returns an agent that fails at once with err.
+func failWith(err error) agent {
 	return func(context.Context) (awa.ClusterStatus, error) { return awa.ClusterStatus{}, err }
 }
 
-// Events has none.
+// Events returns no events.
 func (f *fake) Events(context.Context, string, awa.EventQuery) (awa.EventSet, error) {
 	return awa.EventSet{}, nil
 }
@@ -98,15 +97,15 @@ func (f *fake) Events(context.Context, string, awa.EventQuery) (awa.EventSet, er
 // Close does nothing.
 func (f *fake) Close() {}
 
-// with returns agents whatever the key file is.
-func with(f fetcher) func(config) (fetcher, error) {
+// connectTo returns a connect function that ignores the configuration and returns f.
+func connectTo(f fetcher) func(config) (fetcher, error) {
 	return func(config) (fetcher, error) { return f, nil }
 }
 
-// checkWith runs check and returns all it printed.
+// checkWith runs check and returns its exit code and output.
 func checkWith(t *testing.T, ctx context.Context, f fetcher, args ...string) (code int, stdout, stderr string) {
 	t.Helper()
 	var out, errs bytes.Buffer
-	code = check(ctx, with(f), args, nil, &out, &errs)
+	code = check(ctx, connectTo(f), args, nil, &out, &errs)
 	return code, out.String(), errs.String()
 }

@@ -15,7 +15,7 @@ import (
 	"are-we-alive/test/support/testaid"
 )
 
-// TestParse_bad holds the whole message fast. Arguments are parted by |.
+// TestParse_bad checks the exact message for each bad command line. A | separates the arguments.
 func TestParse_bad(t *testing.T) {
 	const forms = "write one such as 10, 10:, ~:10, 10:20, @10:20 or 10%"
 	const percent = "is a percentage, which only a number of nodes can be: give plain numbers"
@@ -82,7 +82,7 @@ func TestParse_everySetting(t *testing.T) {
 	}
 }
 
-// TestParse_empty has values that a macro of a monitoring system left empty.
+// An empty value, as from a monitoring system's unset macro, leaves the defaults in place.
 func TestParse_empty(t *testing.T) {
 	want, _, err := parse(nil)
 	testaid.NoError(t, err)
@@ -94,7 +94,7 @@ func TestParse_empty(t *testing.T) {
 	}
 }
 
-// TestParse_port asks another agent of this machine than the one of its configuration.
+// -p overrides the port in the local agent's configuration.
 func TestParse_port(t *testing.T) {
 	t.Chdir(t.TempDir())
 	t.Setenv("XDG_CONFIG_HOME", t.TempDir())
@@ -114,7 +114,7 @@ func TestParse_health(t *testing.T) {
 	}
 }
 
-// A program that runs check_awa has to wait for longer than that takes at most.
+// The shipped Telegraf and NRPE configurations must wait longer than the default timeout of check_awa.
 func TestDefaultTimeout_callers(t *testing.T) {
 	files, err := filepath.Glob(filepath.Join("..", "packaging", "telegraf", "*.conf"))
 	if err != nil || len(files) == 0 {

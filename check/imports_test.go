@@ -7,8 +7,7 @@ import (
 	"testing"
 )
 
-// TestImports keeps the plugin small: it starts every minute on every
-// monitoring host, and what it links costs start-up time.
+// TestImports keeps the plugin small. It starts every minute, and each linked package adds to its start-up time.
 func TestImports(t *testing.T) {
 	out, err := exec.CommandContext(t.Context(), "go", "list", "-deps", ".").Output()
 	if err != nil {
@@ -21,9 +20,9 @@ func TestImports(t *testing.T) {
 		}
 	}
 	for _, dep := range deps {
-		for _, not := range []string{"github.com/hashicorp/", "go.etcd.io/", "github.com/valyala/", "net/http",
+		for _, forbidden := range []string{"github.com/hashicorp/", "go.etcd.io/", "github.com/valyala/", "net/http",
 			"are-we-alive/agent/"} {
-			if strings.HasPrefix(dep, not) {
+			if strings.HasPrefix(dep, forbidden) {
 				t.Errorf("check_awa links %s", dep)
 			}
 		}

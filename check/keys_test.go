@@ -15,8 +15,8 @@ import (
 	"are-we-alive/test/support/testaid"
 )
 
-// serveKeys starts a real server with that agent behind it, which has keys.
-func serveKeys(t *testing.T, agent served, keys ...trust.Key) string {
+// serveKeys is like serve, for an agent that has keys.
+func serveKeys(t *testing.T, agent statusAgent, keys ...trust.Key) string {
 	t.Helper()
 	ring, err := trust.NewAgent(keys, strings.Repeat("ab", 16), "n1")
 	testaid.NoError(t, err)
@@ -25,28 +25,28 @@ func serveKeys(t *testing.T, agent served, keys ...trust.Key) string {
 		Role: ring.RoleOf}))
 }
 
-// write writes a file into a directory and returns its path.
-func write(t *testing.T, dir, name, text string, mode os.FileMode) string {
+// writeFile writes a file into a directory and returns its path.
+func writeFile(t *testing.T, dir, name, text string, mode os.FileMode) string {
 	t.Helper()
 	path := filepath.Join(dir, name)
 	testaid.NoError(t, errors.Join(os.WriteFile(path, []byte(text), 0o600), os.Chmod(path, mode)))
 	return path
 }
 
-// TestProcess_key asks agents with a key and without one.
+// TestProcess_key covers right, wrong and missing keys on both sides, and bad key files.
 func TestProcess_key(t *testing.T) {
 	key, other, dir := trust.NewKey(), trust.NewKey(), t.TempDir()
-	addr := serveKeys(t, served{st: cluster(3)}, key)
-	third, others := serveKeys(t, served{st: cluster(3)}, key), serveKeys(t, served{st: cluster(3)}, other)
-	plain, closed := serve(t, served{st: cluster(3)}), "127.0.0.1:1"
-	write(t, dir, "check", key.Check().FileText(), 0o600)
-	write(t, dir, "cluster", key.FileText(), 0o400)
-	write(t, dir, "other", other.Check().FileText(), 0o600)
-	write(t, dir, "both", other.Check().FileText(key.Check()), 0o600)
-	write(t, dir, "empty", "", 0o600)
-	write(t, dir, "open", key.FileText(), 0o644)
-	write(t, dir, "mixed", key.FileText()+key.Check().Line(), 0o600)
-	write(t, dir, "nonsense", "hello\n", 0o600)
+	addr := serveKeys(t, statusAgent{st: cluster(3)}, key)
+	third, others := serveKeys(t, statusAgent{st: cluster(3)}, key), serveKeys(t, statusAgent{st: cluster(3)}, other)
+	plain, closed := serve(t, statusAgent{st: cluster(3)}), "127.0.0.1:1"
+	writeFile(t, dir, "check", key.Check().FileText(), 0o600)
+	writeFile(t, dir, "cluster", key.FileText(), 0o400)
+	writeFile(t, dir, "other", other.Check().FileText(), 0o600)
+	writeFile(t, dir, "both", other.Check().FileText(key.Check()), 0o600)
+	writeFile(t, dir, "empty", "", 0o600)
+	writeFile(t, dir, "open", key.FileText(), 0o644)
+	writeFile(t, dir, "mixed", key.FileText()+key.Check().Line(), 0o600)
+	writeFile(t, dir, "nonsense", "hello\n", 0o600)
 	for name, test := range map[string]struct {
 		args string
 		code int
@@ -61,7 +61,7 @@ func TestProcess_key(t *testing.T) {
 		"no key, and a state": {args: "--no-answer-state critical --key-file= -H " + addr, code: 2,
 			out: "AWA CRITICAL - no agent answers without a key: "},
 		"no key, and nobody": {args: "--key-file= -H " + addr + " -H " + closed, code: 2, out: "AWA CRITICAL - " +
-			onlyAsked + addr + ": tls: "},
+			noStatus + addr + ": tls: "},
 		"another key": {args: "-k DIR/other -H " + addr, code: 3, out: "AWA UNKNOWN - no agent accepts the key: " + addr +
 			": tls: the agent there has another key ("},
 		"a key it does not accept": {args: "-k DIR/both -H " + addr, code: 3, out: "AWA UNKNOWN - no agent " +
@@ -75,13 +75,13 @@ func TestProcess_key(t *testing.T) {
 		"another key, and the state of another case": {args: "--timeout-state ok -k DIR/other -H " + addr, code: 3,
 			out: "AWA UNKNOWN - no agent accepts the key: "},
 		"another key, and nobody": {args: "-k DIR/other -H " + addr + " -H " + closed, code: 2, out: "AWA CRITICAL - " +
-			onlyAsked + addr + ": tls: the agent there has another key "},
+			noStatus + addr + ": tls: the agent there has another key "},
 		"nobody, and another key": {args: "--no-answer-state warning -k DIR/both -H " + closed + " -H " + addr, code: 1,
-			out: "AWA WARNING - " + onlyAsked + closed + " refuses connections, "},
+			out: "AWA WARNING - " + noStatus + closed + " refuses connections, "},
 		"another key, and a good one": {"-k DIR/other -H " + addr + " -H " + others, 0, "AWA OK - 3 nodes online"},
 		"another key, as JSON": {args: "-o json -k DIR/other -H " + addr, code: 3,
 			out: `{"state":3,"text":"no agent accepts the key: ` + addr + `: tls: the agent there has another key `},
-		"an agent without a key":  {"-k DIR/check -H " + plain, 2, "AWA CRITICAL - " + onlyAsked + plain + ": tls: "},
+		"an agent without a key":  {"-k DIR/check -H " + plain, 2, "AWA CRITICAL - " + noStatus + plain + ": tls: "},
 		"the second agent has it": {"-k DIR/check -H " + plain + " -H " + addr, 0, "AWA OK - 3 nodes online |"},
 		"neither has one":         {"--key-file= -H " + plain, 0, "AWA OK - 3 nodes online |"},
 		"no such file": {args: "-k DIR/none -H " + addr, code: 3, out: "AWA UNKNOWN - key file DIR/none: file does not " +
@@ -106,25 +106,24 @@ func TestProcess_key(t *testing.T) {
 			var out, errs bytes.Buffer
 			cmd.Stdout, cmd.Stderr = &out, &errs
 			code := exitCode(t, cmd.Run())
-			said := strings.ReplaceAll(out.String(), dir, "DIR")
-			if code != test.code || !strings.HasPrefix(said, test.out) || (errs.Len() > 0) != (name == "a bad file, for Telegraf") {
-				t.Errorf("exit code %d, want %d, with\n%s%swant\n%s", code, test.code, said, &errs, test.out)
+			got := strings.ReplaceAll(out.String(), dir, "DIR")
+			if code != test.code || !strings.HasPrefix(got, test.out) || (errs.Len() > 0) != (name == "a bad file, for Telegraf") {
+				t.Errorf("exit code %d, want %d, with\n%s%swant\n%s", code, test.code, got, &errs, test.out)
 			}
-			if code == 3 && strings.HasPrefix(said, "AWA") && strings.Count(said, "\n") != 1 {
-				t.Errorf("it is not one line:\n%s", said)
+			if code == 3 && strings.HasPrefix(got, "AWA") && strings.Count(got, "\n") != 1 {
+				t.Errorf("it is not one line:\n%s", got)
 			}
 		})
 	}
 }
 
-// TestProcess_key_alone has a store of certificates that nobody may read: to
-// open it would wait for ever.
+// check_awa must not read the system's certificate store. Here the store is a named pipe, so opening it would block.
 func TestProcess_key_alone(t *testing.T) {
 	key, dir := trust.NewKey(), t.TempDir()
-	addr := serveKeys(t, served{st: cluster(3)}, key)
+	addr := serveKeys(t, statusAgent{st: cluster(3)}, key)
 	pipe := filepath.Join(dir, "pipe")
 	testaid.NoError(t, syscall.Mkfifo(pipe, 0o600))
-	cmd := command(t, "-t", "5", "-k", write(t, dir, "key", key.Check().FileText(), 0o600), "-H", addr)
+	cmd := command(t, "-t", "5", "-k", writeFile(t, dir, "key", key.Check().FileText(), 0o600), "-H", addr)
 	cmd.Env = append(cmd.Env, "SSL_CERT_FILE="+pipe, "SSL_CERT_DIR="+dir)
 	if out, err := cmd.Output(); err != nil || !strings.HasPrefix(string(out), "AWA OK") {
 		t.Errorf("%v: %s", err, out)

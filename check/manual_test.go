@@ -11,8 +11,8 @@ import (
 	"are-we-alive/test/support/testaid"
 )
 
-// choices are the values of the flags that take a word. Kong doesn't know
-// them, since parse says it in its own words when another one is given.
+// choices returns the valid values of the flags that take a keyword. Kong doesn't know them, because parse has its own
+// error messages for invalid values.
 func choices() map[string][]string {
 	states := []string{"ok", "warning", "critical", "unknown"}
 	return map[string][]string{
@@ -26,7 +26,7 @@ func choices() map[string][]string {
 	}
 }
 
-// TestManual keeps the man page and the completions as the command line is.
+// TestManual checks that the man page and the completions match the flags.
 func TestManual(t *testing.T) {
 	k := newParser(&flags{})
 	explain(k.Model)
@@ -36,7 +36,7 @@ func TestManual(t *testing.T) {
 	}
 }
 
-// Every format has a section of the man page.
+// Every format has a section in the man page.
 func TestManual_formats(t *testing.T) {
 	page, err := os.ReadFile(filepath.Join("..", "packaging", "manual", "check_awa.8.in"))
 	testaid.NoError(t, err)

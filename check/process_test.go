@@ -17,17 +17,16 @@ import (
 	"are-we-alive/test/support/testaid"
 )
 
-// TestMain lets the test binary be the program itself, so that signals, pipes
-// and exit codes are tested on what users run.
+// TestMain lets the test binary run as check_awa, so that signals, pipes and exit codes are tested on a real process.
 func TestMain(m *testing.M) {
 	if os.Getenv("AWA_TEST_MAIN") != "" {
 		main()
 	}
-	time.Local = time.UTC // the golden files hold times as a reader there sees them
+	time.Local = time.UTC // the golden files show times in UTC
 	os.Exit(m.Run())
 }
 
-// command is check_awa as a process of its own.
+// command returns a command that runs check_awa as a separate process.
 func command(t *testing.T, args ...string) *exec.Cmd {
 	t.Helper()
 	self, err := os.Executable()
@@ -37,7 +36,7 @@ func command(t *testing.T, args ...string) *exec.Cmd {
 	return cmd
 }
 
-// exitCode is that of a process that ended; -1 when a signal ended it.
+// exitCode returns the exit code for an error from Run or Wait, or -1 if a signal killed the process.
 func exitCode(t *testing.T, err error) int {
 	t.Helper()
 	var exit *exec.ExitError
@@ -51,13 +50,13 @@ func exitCode(t *testing.T, err error) int {
 	return -1
 }
 
-// silent accepts connections and never answers. It returns its address, and a
-// channel on which each connection appears.
-func silent(t *testing.T) (string, <-chan struct{}) {
+// listenSilently accepts connections and never answers. It returns its address, and a channel that receives a value for
+// each connection.
+func listenSilently(t *testing.T) (string, <-chan struct{}) {
 	t.Helper()
 	ln, err := net.Listen("tcp", "127.0.0.1:0")
 	testaid.NoError(t, err)
-	came, done := make(chan struct{}, 16), make(chan struct{})
+	accepted, done := make(chan struct{}, 16), make(chan struct{})
 	go func() {
 		defer close(done)
 		var conns []net.Conn
@@ -67,43 +66,43 @@ func silent(t *testing.T) (string, <-chan struct{}) {
 				break
 			}
 			conns = append(conns, c)
-			came <- struct{}{}
+			accepted <- struct{}{}
 		}
 		for _, c := range conns {
 			c.Close()
 		}
 	}()
 	t.Cleanup(func() { ln.Close(); <-done })
-	return ln.Addr().String(), came
+	return ln.Addr().String(), accepted
 }
 
-// served is an agent that has only a status to give.
-type served struct {
+// statusAgent is an agent that implements only Status.
+type statusAgent struct {
 	server.Agent
 	st  awa.ClusterStatus
 	err error
 }
 
-func (s served) Status(awa.StatusQuery) (awa.ClusterStatus, error) {
+func (s statusAgent) Status(awa.StatusQuery) (awa.ClusterStatus, error) {
 	return s.st, s.err
 }
 
-// serve starts a real server with that agent behind it.
-func serve(t *testing.T, agent served) string {
+// serve starts a real API server for agent, and returns its address.
+func serve(t *testing.T, agent statusAgent) string {
 	t.Helper()
 	return testaid.Serve(t, server.NewServer(server.Config{Agent: agent, Log: slog.New(slog.DiscardHandler)}))
 }
 
 func TestProcess(t *testing.T) {
-	well := serve(t, served{st: cluster(10)})
-	dead := serve(t, served{st: cluster(3, 2)})
-	unjoined := serve(t, served{err: &awa.Fault{Code: awa.ErrNotJoined, Text: "this agent holds no list yet"}})
+	healthy := serve(t, statusAgent{st: cluster(10)})
+	dead := serve(t, statusAgent{st: cluster(3, 2)})
+	unjoined := serve(t, statusAgent{err: &awa.Fault{Code: awa.ErrNotJoined, Text: "this agent holds no list yet"}})
 	tests := map[string]struct {
 		args string
 		code int
 		out  string // how stdout begins
 	}{
-		"all well": {"-H " + well, 0, "AWA OK - 10 nodes online | online=10;;;0;10 " +
+		"all well": {"-H " + healthy, 0, "AWA OK - 10 nodes online | online=10;;;0;10 " +
 			"offline=0;;0;0;10 unreachable=0;0;;0;10 mismatch=0;;0;0;10 maintenance=0;;;0 health=0;;;0 behind=0;;;0 " +
 			"rtt_max=0.000200s;;;0 time=0."},
 		"one offline": {"-H " + dead, 2, "AWA CRITICAL - n2 is offline: server up, agent not running " +
@@ -119,11 +118,11 @@ func TestProcess(t *testing.T) {
 		"influx": {"-o influx -H " + dead, 0, "awa_cluster,asked=" + dead + ",cluster="},
 		"json": {"-o json -H " + dead, 2, `{"state":2,"text":"n2 is offline: server up, agent not running ` +
 			`(2 of 3 online)",`},
-		"the second one": {"-H 127.0.0.1:1 -H " + well, 0, "AWA OK"},
-		"no list": {args: "-H " + unjoined, code: 2, out: "AWA CRITICAL - " + onlyAsked + unjoined + ": this agent " +
+		"the second one": {"-H 127.0.0.1:1 -H " + healthy, 0, "AWA OK"},
+		"no list": {args: "-H " + unjoined, code: 2, out: "AWA CRITICAL - " + noStatus + unjoined + ": this agent " +
 			"holds no list yet |"},
 		"no list, the second": {"-H " + unjoined + " -H " + dead, 2, "AWA CRITICAL - n2 is offline"},
-		"nobody":              {"-p 1", 2, "AWA CRITICAL - " + onlyAsked + "127.0.0.1:1 refuses connections |"},
+		"nobody":              {"-p 1", 2, "AWA CRITICAL - " + noStatus + "127.0.0.1:1 refuses connections |"},
 		"help":                {"-h", 3, "Usage: check_awa [flags]\n"},
 		"version":             {"-V", 3, "check_awa v" + awa.Version + " (are-we-alive)\n"},
 		"wrong usage":         {"-c x", 3, "AWA UNKNOWN - bad -c: x is not a range"},
@@ -141,19 +140,18 @@ func TestProcess(t *testing.T) {
 	}
 }
 
-// onlyAsked comes before the only agent that was asked.
-const onlyAsked = "no status: agent "
+// noStatus starts the text of a check in which no agent returned a status.
+const noStatus = "no status: agent "
 
-// TestProcess_timeout proves that the process ends by -t. The bound has room
-// above only for a machine that is busy starting processes.
+// The process exits within -t. The upper bound allows for a slow process start on a busy machine.
 func TestProcess_timeout(t *testing.T) {
-	addr, _ := silent(t)
+	addr, _ := listenSilently(t)
 	start := time.Now()
 	cmd := command(t, "-t", "0.7", "-H", addr)
 	out, err := cmd.Output()
 	code := exitCode(t, err)
 	took := time.Since(start)
-	want := "AWA UNKNOWN - " + onlyAsked + addr + ": reply: no answer within 700ms | time=0."
+	want := "AWA UNKNOWN - " + noStatus + addr + ": reply: no answer within 700ms | time=0."
 	if code != 3 || !strings.HasPrefix(string(out), want) {
 		t.Errorf("exit code %d with %q, want 3 with %q", code, out, want)
 	}
@@ -166,12 +164,12 @@ func TestProcess_signal(t *testing.T) {
 	for _, sig := range []syscall.Signal{syscall.SIGTERM, syscall.SIGINT, syscall.SIGHUP, syscall.SIGQUIT} {
 		t.Run(sig.String(), func(t *testing.T) {
 			t.Parallel()
-			addr, came := silent(t)
+			addr, accepted := listenSilently(t)
 			cmd := command(t, "-t", "60", "-H", addr)
 			var out bytes.Buffer
 			cmd.Stdout = &out
 			testaid.NoError(t, cmd.Start())
-			<-came
+			<-accepted
 			testaid.NoError(t, cmd.Process.Signal(sig))
 			code := exitCode(t, cmd.Wait())
 			if want := "AWA UNKNOWN - stopped by a signal before the check ended\n"; code != 3 || out.String() != want {
@@ -181,10 +179,9 @@ func TestProcess_signal(t *testing.T) {
 	}
 }
 
-// TestProcess_brokenPipe closes the reading end first: SIGPIPE must not end
-// the process.
+// SIGPIPE must not kill the process if the reader has closed the pipe.
 func TestProcess_brokenPipe(t *testing.T) {
-	addr := serve(t, served{st: cluster(10)})
+	addr := serve(t, statusAgent{st: cluster(10)})
 	for _, args := range []string{"-H " + addr, "-o influx -H " + addr, "-h"} {
 		r, w, err := os.Pipe()
 		testaid.NoError(t, err)

@@ -16,7 +16,7 @@ import (
 
 var update = flag.Bool("update", false, "write the golden files again")
 
-// A script takes each word on stdout for the name of a node, after wrong usage too.
+// With -o names, usage errors go to stderr, because a script treats every word on stdout as a node name.
 func TestCheck_usageOfNames(t *testing.T) {
 	code, out, errs := checkWith(t, t.Context(), &fake{}, "-o", "names", "--label", "role=")
 	if code != 3 || out != "" || !strings.HasPrefix(errs, "check_awa: bad --label: ") {
@@ -24,13 +24,12 @@ func TestCheck_usageOfNames(t *testing.T) {
 	}
 }
 
-// TestGolden keeps all of stdout and the exit code. The agent at 127.0.0.1
-// answers as the case says.
+// TestGolden compares stdout and the exit code with golden files. The agent at 127.0.0.1 returns each case's status.
 func TestGolden(t *testing.T) {
 	one := cluster(3, 3)
 	many := cluster(12, 2, 3, 5, 7)
-	bare := cluster(3, 2)
-	bare.Nodes[1].Node.Maintenance = "2999-01-01T00:00:00Z"
+	maintained := cluster(3, 2)
+	maintained.Nodes[1].Node.Maintenance = "2999-01-01T00:00:00Z"
 	mixed := troubled()
 	tests := map[string]struct {
 		st   *awa.ClusterStatus // nil: the connection is refused
@@ -68,7 +67,7 @@ func TestGolden(t *testing.T) {
 		"warning":                {&many, "-w 25% -c 50%"},
 		"percent":                {&many, "-w 10% -c 33%"},
 		"no_critical":            {&many, "-c ~:"},
-		"maintenance":            {&bare, "-v"},
+		"maintenance":            {&maintained, "-v"},
 		"empty":                  {new(cluster(0)), "-v"},
 		"refused":                {nil, ""},
 		"refused_verbose":        {nil, "-v"},
@@ -99,7 +98,7 @@ func TestGolden(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				f := &fake{agents: agents{}}
 				if test.st != nil {
-					f.agents["127.0.0.1:25483"] = after(12345*time.Microsecond, *test.st)
+					f.agents["127.0.0.1:25483"] = answerAfter(12345*time.Microsecond, *test.st)
 				}
 				code, out, errs := checkWith(t, t.Context(), f, strings.Fields(test.args)...)
 				want := ""
@@ -109,7 +108,8 @@ func TestGolden(t *testing.T) {
 				if errs != want {
 					t.Errorf("on stderr stands %q, want %q", errs, want)
 				}
-				testaid.Golden(t, filepath.Join("testdata", name+".golden"), fmt.Sprintf("check_awa %s\nexit code %d\n%s", strings.ReplaceAll(test.args, "\x1b", "ESC"), code, out), *update)
+				got := fmt.Sprintf("check_awa %s\nexit code %d\n%s", strings.ReplaceAll(test.args, "\x1b", "ESC"), code, out)
+				testaid.Golden(t, filepath.Join("testdata", name+".golden"), got, *update)
 				if strings.HasPrefix(name, "usage_") && (code != 3 || strings.Count(out, "\n") != 1) {
 					t.Errorf("wrong usage gives exit code %d and %q", code, out)
 				}
@@ -121,7 +121,7 @@ func TestGolden(t *testing.T) {
 	}
 }
 
-// troubled is a status with every kind of trouble.
+// troubled returns a status with every kind of problem.
 func troubled() awa.ClusterStatus {
 	st := cluster(8, 2, 3, 4, 8)
 	for i, role := range strings.Fields("db db db web web web web mail") {

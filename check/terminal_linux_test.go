@@ -14,9 +14,9 @@ import (
 	"are-we-alive/test/support/testaid"
 )
 
-// TestProcess_terminal has a terminal for stdout.
+// On a terminal, check_awa prints the table. --color and the environment decide whether it has colors.
 func TestProcess_terminal(t *testing.T) {
-	addr := serve(t, served{st: cluster(3, 2)})
+	addr := serve(t, statusAgent{st: cluster(3, 2)})
 	const green, plain = "\x1b[32mOnline\x1b[0m", "n1    Online   0.2 ms  10.0.0.1:25483\r\n"
 	for name, test := range map[string]struct {
 		env   string
@@ -53,9 +53,9 @@ func TestProcess_terminal(t *testing.T) {
 	}
 }
 
-// TestProcess_nagios has a person look at what a monitoring system gets.
+// The plugin's line can be requested on a terminal, to see what a monitoring system gets.
 func TestProcess_nagios(t *testing.T) {
-	addr := serve(t, served{st: cluster(3, 2)})
+	addr := serve(t, statusAgent{st: cluster(3, 2)})
 	for _, args := range []string{"-o nagios", "--perfdata nodes"} {
 		master, slave := openTerminal(t)
 		cmd := command(t, append(strings.Fields(args), "-H", addr)...)
@@ -69,11 +69,11 @@ func TestProcess_nagios(t *testing.T) {
 	}
 }
 
-// TestProcess_example has a person copy an example out of a message.
+// On a terminal, an example in an error message keeps its quotes, so that it can be copied.
 func TestProcess_example(t *testing.T) {
 	home := t.TempDir()
 	testaid.NoError(t, os.Mkdir(home+"/are-we-alive", 0o700))
-	write(t, home, "are-we-alive/check.json", `{"agents": [7]}`, 0o600)
+	writeFile(t, home, "are-we-alive/check.json", `{"agents": [7]}`, 0o600)
 	master, slave := openTerminal(t)
 	cmd := command(t)
 	cmd.Env, cmd.Stdout = append(cmd.Env, "XDG_CONFIG_HOME="+home), slave

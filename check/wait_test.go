@@ -10,8 +10,8 @@ import (
 	"are-we-alive/pkg/awa"
 )
 
-// well is an agent that sees a dead node until some time is over.
-func wellAfter(d time.Duration) func(context.Context) (awa.ClusterStatus, error) {
+// healthyAfter returns an agent that reports an offline node until d has passed.
+func healthyAfter(d time.Duration) func(context.Context) (awa.ClusterStatus, error) {
 	start := time.Now()
 	return func(context.Context) (awa.ClusterStatus, error) {
 		if time.Since(start) < d {
@@ -23,18 +23,18 @@ func wellAfter(d time.Duration) func(context.Context) (awa.ClusterStatus, error)
 
 func TestWait(t *testing.T) {
 	for name, test := range map[string]struct {
-		args string
-		well time.Duration // from when on
-		stop time.Duration // when a signal comes; 0 is never
-		code int
-		took time.Duration
-		line string
+		args      string
+		healthyAt time.Duration // when the cluster becomes healthy
+		stop      time.Duration // when a signal arrives; 0 means never
+		code      int
+		took      time.Duration
+		line      string
 	}{
 		"all is well":           {"--wait 5m", 0, 0, 0, 0, "AWA OK - 3 nodes"},
 		"after a while":         {"--wait 5m", 90 * time.Second, 0, 0, 90 * time.Second, "AWA OK - 3 nodes"},
 		"never":                 {"--wait 20", time.Hour, 0, 2, 20 * time.Second, "AWA CRITICAL - n2 is offline"},
 		"the time is not whole": {"--wait 1.5s", time.Hour, 0, 2, 1500 * time.Millisecond, "AWA CRITICAL - n2 "},
-		"no agent answers":      {"--wait 3s -H 10.0.0.2", time.Hour, 0, 2, 3 * time.Second, "AWA CRITICAL - " + onlyAsked},
+		"no agent answers":      {"--wait 3s -H 10.0.0.2", time.Hour, 0, 2, 3 * time.Second, "AWA CRITICAL - " + noStatus},
 		"a signal": {"--wait 5m", time.Hour, 10500 * time.Millisecond, 3, 10500 * time.Millisecond,
 			"AWA UNKNOWN - stopped by a signal before the check ended"},
 		"other formats": {"--wait 5m -o names", 2 * time.Second, 0, 0, 2 * time.Second, "n1\nn2\nn3\n"},
@@ -47,7 +47,7 @@ func TestWait(t *testing.T) {
 					time.AfterFunc(test.stop, cancel)
 				}
 				start := time.Now()
-				f := &fake{agents: agents{"127.0.0.1:25483": wellAfter(test.well)}}
+				f := &fake{agents: agents{"127.0.0.1:25483": healthyAfter(test.healthyAt)}}
 				code, out, errs := checkWith(t, ctx, f, strings.Fields(test.args)...)
 				if took := time.Since(start); code != test.code || took != test.took || !strings.HasPrefix(out, test.line) ||
 					errs != "" {
