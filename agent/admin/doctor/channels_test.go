@@ -26,7 +26,7 @@ func TestLookAtChannels(t *testing.T) {
 	pager := Channel{"2", NotifyKey, "pagerduty://…"}
 	script := Channel{"3", OnEventKey, "/bin/tell"}
 	heartbeat := Channel{"4", HeartbeatKey, "https://beat/…"}
-	has := func(others int, all ...Channel) awa.Self {
+	withChannels := func(others int, all ...Channel) awa.Self {
 		self := awa.Self{TCP: true}
 		for _, c := range all {
 			self.Channels = append(self.Channels, awa.Channel{ID: c.ID, Others: others})
@@ -42,19 +42,19 @@ func TestLookAtChannels(t *testing.T) {
 		agent awa.Self
 		want  string
 	}{
-		"the same channels": {3, []Channel{chat, script}, has(1, chat, script), ""},
-		"no channels":       {3, nil, has(0), ""},
-		"a URL was added": {3, []Channel{chat, pager}, has(2, chat),
+		"the same channels": {3, []Channel{chat, script}, withChannels(1, chat, script), ""},
+		"no channels":       {3, nil, withChannels(0), ""},
+		"a URL was added": {3, []Channel{chat, pager}, withChannels(2, chat),
 			"The running agent of web1 doesn't have pagerduty://… (notify)" + reload},
-		"the first channel was added": {3, []Channel{script}, has(0),
+		"the first channel was added": {3, []Channel{script}, withChannels(0),
 			"The running agent of web1 doesn't have /bin/tell (on_event)" + reload},
-		"a URL was removed": {3, []Channel{chat}, has(2, chat, pager),
+		"a URL was removed": {3, []Channel{chat}, withChannels(2, chat, pager),
 			"The running agent of web1 has 1 notification channel" + unload},
-		"no other agent has it": {2, []Channel{pager}, has(0, pager),
+		"no other agent has it": {2, []Channel{pager}, withChannels(0, pager),
 			"No other agent is known to have pagerduty://… (notify), so the death of web1 may go untold there ! Give " +
 				"it to a second server, and reload its agent: \n"},
-		"there is no other agent":        {1, []Channel{pager}, has(0, pager), ""},
-		"no other agent has a heartbeat": {3, []Channel{heartbeat}, has(0, heartbeat), ""},
+		"there is no other agent":        {1, []Channel{pager}, withChannels(0, pager), ""},
+		"no other agent has a heartbeat": {3, []Channel{heartbeat}, withChannels(0, heartbeat), ""},
 		"a released agent with URLs": {3, []Channel{chat, script, heartbeat},
 			awa.Self{TCP: true, Notifies: true, NotifyURLs: true}, ""},
 		"a released agent whose script fails": {3, []Channel{script},
@@ -64,7 +64,7 @@ func TestLookAtChannels(t *testing.T) {
 			"The running agent of web1 doesn't have ntfy://chat/… (notify)" + reload},
 		"a released agent whose URLs were removed": {3, nil, awa.Self{TCP: true, NotifyURLs: true},
 			"The running agent of web1 has URLs of notify" + unload},
-		"only a heartbeat, which a released agent may have": {3, []Channel{heartbeat}, has(0),
+		"only a heartbeat, which a released agent may have": {3, []Channel{heartbeat}, withChannels(0),
 			"The agent of web1 doesn't report https://beat/… (heartbeat_url) ! If the URL is new, have the agent read " +
 				awa.ConfigFile + ": systemctl reload awa-agent\n"},
 	} {
@@ -83,7 +83,7 @@ func TestLookAtChannels(t *testing.T) {
 	}
 }
 
-// A check key sees no channels, which must not look as if the agent had none.
+// An agent doesn't list its channels for a check key. Doctor must not conclude that it has none.
 func TestLookAtChannels_checkKey(t *testing.T) {
 	w := newWorld(3)
 	s := w.server(t)

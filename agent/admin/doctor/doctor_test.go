@@ -20,21 +20,21 @@ import (
 	"are-we-alive/test/support/testaid"
 )
 
-// world is a cluster whose agents answer as a test wants. The first one is this server's.
+// world is a fake cluster whose answers a test controls. Its first node is the server that doctor examines.
 type world struct {
 	nodes  []awa.Node
-	fails  map[string]error         // of a ping, by the node's name
-	ahead  map[string]time.Duration // clocks
-	uids   map[string]string        // of agents that took the place of others
-	seen   awa.NodeStatus           // this server, by the others
-	online map[string]bool          // what others see of those that are silent here
+	fails  map[string]error         // ping errors, by node name
+	ahead  map[string]time.Duration // how far clocks are ahead, by node name
+	uids   map[string]string        // uids of agents that answer in place of a node
+	seen   awa.NodeStatus           // how the other agents see this server
+	online map[string]bool          // nodes that are online in every agent's status
 	health []awa.Condition
 
-	elsewhere map[string]string         // addresses at which nodes answer too, by the node's name
-	agent     map[string]awa.NodeStatus // what this server's agent sees of others
+	elsewhere map[string]string         // second addresses at which nodes answer, by node name
+	agent     map[string]awa.NodeStatus // how this server's agent sees other nodes
 }
 
-// newWorld is one of n nodes, web1 first.
+// newWorld returns a healthy cluster of n nodes, named web1, web2 and so on.
 func newWorld(n int) *world {
 	w := &world{seen: awa.NodeStatus{Verdict: awa.Online}, online: map[string]bool{}, ahead: map[string]time.Duration{},
 		fails: map[string]error{}, uids: map[string]string{}}
@@ -46,7 +46,7 @@ func newWorld(n int) *world {
 	return w
 }
 
-func (w *world) at(addr string) awa.Node {
+func (w *world) nodeAt(addr string) awa.Node {
 	for _, n := range w.nodes {
 		if n.Addr() == addr {
 			return n
@@ -57,7 +57,7 @@ func (w *world) at(addr string) awa.Node {
 
 // Ping implements Asker.
 func (w *world) Ping(_ context.Context, addr string, _ bool) (awa.Self, error) {
-	n := w.at(addr)
+	n := w.nodeAt(addr)
 	for _, other := range w.nodes {
 		if w.elsewhere[other.Name] == addr {
 			return awa.Self{Name: other.Name, UID: other.UID}, nil
@@ -76,12 +76,12 @@ func (w *world) Ping(_ context.Context, addr string, _ bool) (awa.Self, error) {
 
 // Nodes implements Asker.
 func (w *world) Nodes(_ context.Context, addr string) (awa.NodeSet, error) {
-	return awa.NodeSet{Nodes: w.nodes}, w.fails[w.at(addr).Name]
+	return awa.NodeSet{Nodes: w.nodes}, w.fails[w.nodeAt(addr).Name]
 }
 
 // ClusterStatus implements Asker.
 func (w *world) ClusterStatus(_ context.Context, addr string, _ bool, nodes ...string) (awa.ClusterStatus, error) {
-	s := awa.ClusterStatus{Agent: w.at(addr).Name, Leader: "web1", Health: w.health}
+	s := awa.ClusterStatus{Agent: w.nodeAt(addr).Name, Leader: "web1", Health: w.health}
 	for _, n := range w.nodes {
 		status := awa.NodeStatus{Node: n, Verdict: awa.Offline}
 		if seen, ok := w.agent[n.Name]; ok && s.Agent == "web1" {
@@ -103,7 +103,7 @@ func (w *world) ClusterStatus(_ context.Context, addr string, _ bool, nodes ...s
 	return s, nil
 }
 
-// server is web1 of a world.
+// server returns the Server for web1.
 func (w *world) server(t *testing.T) Server {
 	t.Helper()
 	n := w.nodes[0]
@@ -123,7 +123,7 @@ func (w *world) server(t *testing.T) Server {
 		User: User{Name: "root", UID: os.Geteuid(), GID: os.Getegid()}}
 }
 
-// print writes findings on one line each: a fault with its remedy and its commands.
+// print formats findings, one per line. The remedy and the commands follow ✗ for a fault, and ! for a warning.
 func print(found []Finding) string {
 	var b strings.Builder
 	for _, f := range found {
@@ -141,22 +141,23 @@ func print(found []Finding) string {
 
 func connect(err error) error { return &awa.PingError{Stage: awa.StageConnect, Err: err} }
 
-type late struct{}
+// timeoutError is the error of a ping that got no answer in time.
+type timeoutError struct{}
 
-func (late) Error() string { return "no answer within 1.5s" }
-func (late) Timeout() bool { return true }
+func (timeoutError) Error() string { return "no answer within 1.5s" }
+func (timeoutError) Timeout() bool { return true }
 
-// TestLook has what asking agents finds out.
+// TestLook covers the faults that doctor finds by asking agents.
 func TestLook(t *testing.T) {
-	refused, silent := connect(syscall.ECONNREFUSED), connect(late{})
-	nameless := &awa.PingError{Stage: awa.StageResolve, Err: late{}}
-	away := awa.NodeStatus{Verdict: awa.Offline, Stage: awa.StageConnect, Symptom: awa.CauseNoAnswer}
+	refused, silent := connect(syscall.ECONNREFUSED), connect(timeoutError{})
+	lookupTimeout := &awa.PingError{Stage: awa.StageResolve, Err: timeoutError{}}
+	offline := awa.NodeStatus{Verdict: awa.Offline, Stage: awa.StageConnect, Symptom: awa.CauseNoAnswer}
 	otherKey := &awa.PingError{Stage: awa.StageTLS, Err: &trust.Failure{Code: trust.ErrOtherKey, Text: "another key"}}
 	for name, test := range map[string]struct {
 		nodes  int
 		breaks func(w *world, s *Server)
-		want   []string // lines that begin so
-		not    string
+		want   []string // the start of each expected line
+		not    string   // must not appear
 	}{
 		"all is well": {300, func(*world, *Server) {}, []string{"300 of 300 agents answer\n",
 			"The agent web1 answers on port 7\n", "web2, web3 and web4 reach web1 at 127.1.0.2:7\n",
@@ -178,14 +179,15 @@ func TestLook(t *testing.T) {
 		}, []string{"web2-web4 are offline: no answer, though web1 itself may be cut off ✗ Check " +
 			"the network of web1, "}, "ping"},
 		"a server that is cut off from its name servers too": {3, func(w *world, _ *Server) {
-			w.fails["web2"], w.fails["web3"] = nameless, nameless
-			w.agent = map[string]awa.NodeStatus{"web2": away, "web3": away}
+			w.fails["web2"], w.fails["web3"] = lookupTimeout, lookupTimeout
+			w.agent = map[string]awa.NodeStatus{"web2": offline, "web3": offline}
 		}, []string{"web2 and web3 are offline: name lookup fails, though web1 itself may be cut " +
 			"off ✗ "}, "resolve"},
 		"the same, and its agent was started since": {3, func(w *world, _ *Server) {
-			w.fails["web2"], w.fails["web3"] = nameless, silent
+			w.fails["web2"], w.fails["web3"] = lookupTimeout, silent
 			w.agent = map[string]awa.NodeStatus{"web1": {Verdict: awa.Online},
-				"web2": {Verdict: awa.Offline, Stage: awa.StageResolve, Error: "name server 10.0.0.53: no answer in time"}, "web3": away}
+				"web2": {Verdict: awa.Offline, Stage: awa.StageResolve, Error: "name server 10.0.0.53: no answer in time"},
+				"web3": offline}
 		}, []string{"web2 is offline: name lookup fails, though web1 itself may be cut off ✗ " +
 			"Check the network of web1, "}, "resolve"},
 		"a name server that was stopped": {2, func(w *world, _ *Server) {
@@ -194,11 +196,11 @@ func TestLook(t *testing.T) {
 		}, []string{"web1 can't resolve web2: name lookup fails on web1 (name server 127.0.0.1: " +
 			"connection refused) ✗ "}, "network"},
 		"name servers, and others call": {3, func(w *world, _ *Server) {
-			w.fails["web2"], w.fails["web3"] = nameless, nameless
+			w.fails["web2"], w.fails["web3"] = lookupTimeout, lookupTimeout
 			w.agent = map[string]awa.NodeStatus{"web2": {Verdict: awa.Unreachable, Stage: awa.StageResolve}}
 		}, []string{"web1 can't resolve web2"}, "network"},
 		"name servers alone": {3, func(w *world, _ *Server) {
-			w.fails["web2"], w.fails["web3"] = nameless, nameless
+			w.fails["web2"], w.fails["web3"] = lookupTimeout, lookupTimeout
 			w.agent = map[string]awa.NodeStatus{"web2": {Verdict: awa.Online}, "web3": {Verdict: awa.Online}}
 			w.elsewhere = map[string]string{"web2": "10.0.0.2:7"}
 		}, []string{"web1 can't resolve web2 and web3: name lookup fails on web1 (no answer " +
@@ -231,12 +233,12 @@ func TestLook(t *testing.T) {
 			w.fails["web3"], w.elsewhere = refused, map[string]string{"web3": "127.0.0.1:7"}
 		}, []string{"web3 is offline: server up, agent not running ✗ "}, "elsewhere"},
 		"an announced reboot": {3, func(w *world, _ *Server) {
-			rebooting := away
+			rebooting := offline
 			rebooting.Goodbye = &awa.Goodbye{Reason: awa.StopReboot, At: time.Now()}
 			w.fails["web2"], w.agent = silent, map[string]awa.NodeStatus{"web2": rebooting}
 		}, []string{"web2 is rebooting: announced at "}, "power"},
 		"an agent that calls and doesn't answer": {3, func(w *world, _ *Server) {
-			calling := away
+			calling := offline
 			calling.Calls = true
 			w.fails["web2"], w.agent = silent, map[string]awa.NodeStatus{"web2": calling}
 		}, []string{"web2 is up but unreachable: port 7 is blocked ✗ On web2, run awa-agent doctor, open the port in " +
@@ -352,10 +354,10 @@ type hung struct{ *world }
 // Ping implements Asker.
 func (hung) Ping(ctx context.Context, _ string, _ bool) (awa.Self, error) {
 	<-ctx.Done()
-	return awa.Self{}, connect(late{})
+	return awa.Self{}, connect(timeoutError{})
 }
 
-// TestLook_inTime has nobody answer, and a look that never ends.
+// Doctor ends in time even if no agent answers and an inspection hangs.
 func TestLook_inTime(t *testing.T) {
 	w := newWorld(1000)
 	s := w.server(t)
@@ -377,7 +379,7 @@ func TestLook_inTime(t *testing.T) {
 	}
 }
 
-// TestLook_service has what systemd says.
+// TestLook_service covers the states that systemd reports for the service.
 func TestLook_service(t *testing.T) {
 	for name, test := range map[string]struct {
 		unit    string
@@ -418,7 +420,7 @@ func TestLook_service(t *testing.T) {
 	}
 }
 
-// A configuration with passwords is not opened to all users.
+// The remedy must not make a configuration with passwords readable by all users.
 func TestLook_secretConfiguration(t *testing.T) {
 	s := newWorld(2).server(t)
 	s.ConfigFile, s.User = filepath.Join(t.TempDir(), "c.json"), User{"agent", cmp.Or(os.Geteuid(), 1), 7}
@@ -432,7 +434,7 @@ func TestLook_secretConfiguration(t *testing.T) {
 	}
 }
 
-// TestLook_notify has a script fail, whose last line is shown once.
+// The last line of a failing script's output is shown only once.
 func TestLook_notify(t *testing.T) {
 	w := newWorld(1)
 	s := w.server(t)
@@ -448,12 +450,12 @@ func TestLook_notify(t *testing.T) {
 	}
 }
 
-// TestLook_oldName has the name servers lead to an address that this server had, while its own /etc/hosts hides that.
+// Doctor notices that DNS has this server's old address, even though its own /etc/hosts hides that.
 func TestLook_oldName(t *testing.T) {
-	folder := t.TempDir()
+	dir := t.TempDir()
 	const getent = "#!/bin/sh\n[ \"$*\" = '-s dns ahosts -- localhost' ] && echo '10.9.9.9        STREAM localhost'\n"
-	testaid.NoError(t, testaid.WriteProgram(filepath.Join(folder, "getent"), []byte(getent), 0o700))
-	t.Setenv("PATH", folder+":"+os.Getenv("PATH"))
+	testaid.NoError(t, testaid.WriteProgram(filepath.Join(dir, "getent"), []byte(getent), 0o700))
+	t.Setenv("PATH", dir+":"+os.Getenv("PATH"))
 	w := newWorld(3)
 	s := w.server(t)
 	s.Host, w.nodes[0].Host = "localhost", "localhost"
@@ -464,7 +466,7 @@ func TestLook_oldName(t *testing.T) {
 	}
 }
 
-// An agent that others reach, but take for another one, needs no hole in a firewall.
+// If other agents reach this server but get an unexpected answer, doctor doesn't blame a firewall.
 func TestLook_mismatch(t *testing.T) {
 	w := newWorld(3)
 	w.seen = awa.NodeStatus{Verdict: awa.Mismatch, Error: "another agent answers there"}
@@ -500,11 +502,11 @@ func TestServer_Set(t *testing.T) {
 	}
 }
 
-// distant is a world in which the pings of web2 go into overtime.
+// distant is a world in which web2 answers only after the usual ping timeout; see awa.Overtime.
 type distant struct{ *world }
 
 type slowSetUp struct {
-	late
+	timeoutError
 	answer awa.Self
 }
 

@@ -10,7 +10,7 @@ import (
 	"are-we-alive/test/support/testaid"
 )
 
-// On a busy server the script starts late. It still gets all of its time, and the verdict is about the script.
+// On a busy server the script starts late. It still gets its full timeout, and the finding is about the script.
 func TestLook_scriptOutlastsOtherLooks(t *testing.T) {
 	for script, want := range map[string]string{
 		"sleep 0.3":     "(on_event) got no node status",
