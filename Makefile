@@ -1,4 +1,4 @@
-# Everything needs Go and make only, except where it says otherwise.
+# Targets need only Go and make, unless noted.
 GO ?= go
 FUZZTIME ?= 1m
 SOAK ?= 2m
@@ -8,8 +8,8 @@ AGENTS ?= 251
 SEEDS ?= 500
 PACKAGES ?= pkg/awa pkg/diagnosis pkg/report agent/events agent/notify pkg/trust agent/list/store agent/watch agent/list/replica agent/list/consensus
 
-# All is compiled as the packages are, so that a new machine compiles each library once, and without what only debuggers
-# read, which takes a sixth of the time. The race detector needs cgo, a C compiler, and everything compiled again.
+# Use the same flags as the package build, so that each library is compiled only once. Omitting debug information saves
+# a sixth of the time. The race detector needs cgo, a C compiler and a full rebuild.
 export CGO_ENABLED := 0
 export GOFLAGS := $(strip -trimpath -gcflags=all=-dwarf=false $(GOFLAGS))
 RACE := $(if $(shell command -v $${CC:-cc}),-race)
@@ -27,7 +27,7 @@ demo: build ## A cluster of three agents on this machine, one of which dies; KEE
 
 build: bin/awa-agent bin/check_awa ## bin/awa-agent and bin/check_awa.
 
-# Files, so that `sudo make install` after `make build` needs no Go.
+# The binaries are file targets, so that `sudo make install` after `make build` doesn't need Go.
 SOURCES := go.mod go.sum $(shell find agent check pkg -type f ! -name '*_test.go')
 
 bin/awa-agent: $(SOURCES)
@@ -36,7 +36,7 @@ bin/awa-agent: $(SOURCES)
 bin/check_awa: $(SOURCES)
 	GOGC=400 $(GO) build -ldflags '-s -w' -o $@ ./check
 
-# Where make install copies to, each below DESTDIR.
+# Installation directories, each under DESTDIR.
 PREFIX ?= /usr/local
 bindir ?= $(PREFIX)/bin
 datadir ?= $(PREFIX)/share
@@ -54,10 +54,10 @@ install: build ## Copy the programs, man pages, completions, unit and examples b
 uninstall: ## Remove what make install copied.
 	@$(FOLDERS) packaging/install.sh uninstall
 
-# Most tests wait for elections, sweeps and disks, so more of them run at once than there are cores, and the packages that
-# wait longest begin. make lint runs go vet.
+# Most tests wait for elections, sweeps and disks, so run more of them at once than there are cores, and start with the
+# slowest packages. go vet is left to make lint.
 FIRST = ./agent/daemon ./test ./test/causes
-# The tests that compute the most are left to make system-test. GOGC makes the compiler quicker.
+# CPU-heavy tests are left to make system-test. GOGC speeds up the compiler.
 HEAVY = TestHTTPDocument|TestPromise_WithKey|TestStore_(anyWay|Decide_forgets.*)|TestDay|TestDraft_Repeated
 
 test: ## The quick tests: two minutes on a new machine, which compiles all libraries first, then one.
@@ -66,8 +66,8 @@ test: ## The quick tests: two minutes on a new machine, which compiles all libra
 		$(FIRST) ./agent/... ./check ./packaging/... ./pkg/... ./test/support/...
 	@echo "== All quick tests passed. Before a commit: make lint race. What else there is: make help"
 
-# The race detector makes a cluster ten times as busy, so one at a time runs in each process. With GORACE a program's end
-# doesn't wait a second for goroutines that may be left.
+# The race detector makes a cluster ten times as busy, so each process runs one at a time. GORACE turns off the
+# one-second wait for remaining goroutines at exit.
 race: ## Whole agents and the most concurrent packages, with the race detector.
 	@[ -n "$(RACE)" ] || echo "== NO C COMPILER: the tests run without the race detector"
 	@[ -n "$(RACE)" ] || [ -z "$$AWA_TEST_NO_SKIP" ]
@@ -77,10 +77,10 @@ race: ## Whole agents and the most concurrent packages, with the race detector.
 # The tests that only make release-test runs.
 RELEASE_ONLY = $(if $(AWA_TEST_RELEASE),,TestRelease_.*)
 
-# Packages that have long tests of whole clusters, or tests in network namespaces, with the build tag system.
+# Packages with long cluster tests or network namespace tests behind the "system" build tag.
 LONG = test/support/awatest agent/daemon agent/probe/echo agent/list/replica
 
-# What make test has run already: the tests of the folders' files without the build tag.
+# The tests in the given directories that make test has already run: those without the "system" build tag.
 QUICK = $(shell grep -L '^//go:build system' $(addsuffix /*_test.go,$(1)) | \
 	xargs sed -n 's/^func \(Test[A-Za-z_]*\)(t \*testing.T) {/\1/p' | paste -s -d '|')
 

@@ -1,11 +1,11 @@
 #!/bin/sh
-# Makes a .deb and an .rpm for each architecture in dist/. The same commit makes
-# the same bytes, wherever it is built.
+# Builds a .deb and an .rpm for each architecture in dist/. The same commit
+# produces the same bytes on any machine.
 #
-#   PACKAGE_VERSION     that of the source by default; outside of a release tag
-#                       with ~git, the time and the commit behind it, which
-#                       counts as older than the release
-#   PACKAGE_MAINTAINER  who answers for the packages: NAME <ADDRESS>
+#   PACKAGE_VERSION     default: the version in the source. An untagged commit
+#                       appends ~git, its time and its hash, which sorts
+#                       before the release
+#   PACKAGE_MAINTAINER  the packages' maintainer: NAME <ADDRESS>
 #   PACKAGE_ARCHS       amd64 arm64
 set -eu
 cd "$(dirname "$0")/.."
@@ -18,7 +18,7 @@ SOURCE_DATE_EPOCH=$(git log -1 --format=%ct)
 export SOURCE_DATE_EPOCH
 export LC_ALL=C TZ=UTC GOFLAGS='-trimpath -gcflags=all=-dwarf=false'
 
-# version gives the packages' version.
+# version prints the package version.
 version() {
 	source=$(sed -n 's/^const Version = "\(.*\)"$/\1/p' pkg/awa/version.go)
 	[ -n "$source" ] || { echo "pkg/awa/version.go names no version" >&2; exit 1; }
@@ -31,7 +31,7 @@ version() {
 	fi
 }
 
-# licences prints those of all libraries in the programs.
+# licences prints the licenses of all libraries in the programs.
 licences() {
 	echo "The programs of are-we-alive hold code of these libraries, under these licences."
 	$go list -deps -f '{{with .Module}}{{if not .Main}}{{.Path}} {{.Version}} {{.Dir}}{{end}}{{end}}' ./agent ./check | sort -u |
@@ -64,7 +64,7 @@ documents() {
 		[ ! -d packaging/$folder ] || cp -r packaging/$folder $build/doc/examples/
 	done
 	cp packaging/cluster_info.json.example $build/doc/examples/cluster_info.json
-	chmod -R u=rwX,go=rX $build # whatever the modes of the checkout are
+	chmod -R u=rwX,go=rX $build # ignore the file modes of the checkout
 	cat >$build/changelog.yaml <<-EOF
 	- semver: "$PACKAGE_VERSION-1"
 	  date: $(date -d "@$SOURCE_DATE_EPOCH" +%Y-%m-%dT%H:%M:%SZ)

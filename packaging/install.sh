@@ -1,6 +1,6 @@
 #!/bin/sh
-# What `make install` copies, and `make uninstall` removes: install.sh install|uninstall, with the directories of the Makefile
-# in the environment. Nothing below /etc and /var is touched.
+# Implements `make install` and `make uninstall`. Usage: install.sh install|uninstall, with the Makefile's directory
+# variables in the environment. It touches nothing under /etc or /var.
 set -eu
 cd "$(dirname "$0")/.."
 umask 022
@@ -15,7 +15,7 @@ case $PREFIX in
 	;;
 esac
 
-# files prints, for each file, its mode, its source, and where it goes.
+# files prints the mode, source and destination of each file.
 files() {
 	echo "755 bin/awa-agent $bindir/awa-agent"
 	echo "755 bin/check_awa $bindir/check_awa"
@@ -39,7 +39,8 @@ files() {
 	done
 }
 
-# copy installs one of them. Units and examples name the programs where the packages have them.
+# copy installs one file. Units and examples contain the packages' program paths, which it
+# adjusts.
 copy() {
 	mkdir -p "$(dirname "$3")"
 	case $2 in
@@ -51,7 +52,7 @@ copy() {
 	esac
 }
 
-# remove deletes one of them, and the directories below PREFIX that it leaves empty. Those that belong to the system stay.
+# remove deletes one file, and any directories under PREFIX that this leaves empty. System directories stay.
 remove() {
 	rm -f "$DESTDIR$1"
 	folder=$(dirname "$1")

@@ -1,7 +1,7 @@
 #!/bin/sh
-# Makes what a release consists of, in dist/: the packages, a list of the libraries in each
-# program (an SBOM, CycloneDX in JSON), and SHA256SUMS of all of them. The same commit makes
-# the same bytes. docs/RELEASE.md says what follows. The environment is that of build.sh.
+# Builds a release in dist/: the packages, a list of each program's libraries (a CycloneDX
+# SBOM in JSON), and SHA256SUMS for all of them. The build is reproducible. It takes the
+# same environment variables as build.sh. See docs/RELEASE.md for the next steps.
 set -eu
 cd "$(dirname "$0")/.."
 
@@ -16,7 +16,7 @@ packaging/build.sh
 rm -f dist/*.cdx.json dist/SHA256SUMS
 for program in agent:awa-agent check:check_awa; do
 	name=${program#*:}
-	# The list is read out of the program itself, which has the same libraries on both architectures.
+	# The SBOM is read from the binary. Both architectures use the same libraries.
 	CGO_ENABLED=0 GOOS=linux GOARCH=amd64 $go build -buildvcs=false -o "$programs/$name" ./"${program%:*}"
 	$go run $cyclonedx bin -json -std -noserial -notimestamp -version "v$version" \
 		-output "dist/$name-$version.cdx.json" "$programs/$name"

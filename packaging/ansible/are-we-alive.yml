@@ -1,14 +1,14 @@
-# Sets up a cluster of are-we-alive, upgrades it server by server, and changes its key.
+# Sets up an are-we-alive cluster, upgrades it server by server, and changes its key.
 #
 #   ansible-playbook -i inventory are-we-alive.yml -e package=are-we-alive_0.1.0-1_amd64.deb
-#       sets up servers that are new, and upgrades the others, one after the other
+#       sets up new servers, and upgrades the others one at a time
 #   ansible-playbook -i inventory are-we-alive.yml --tags rotate
-#       gives the cluster a new key, and refuses no request of a server meanwhile. Monitoring hosts
-#       that are not servers need the new check key then: awa-agent key check
+#       rotates the cluster key without interrupting the servers. Afterwards, monitoring hosts
+#       outside the cluster need the new check key: awa-agent key check
 #
-# The inventory has a group are_we_alive with all servers, which reach each other by their
-# hosts' names; the first one that has a key begins the cluster, or else the first one. awa_settings
-# are further keys of cluster_info.json for a server, or for all:
+# Put all servers in the inventory group are_we_alive. They must reach each other by host name.
+# The first server that has a key starts the cluster. If none has one, the first server does.
+# awa_settings adds keys to cluster_info.json, for one server or for all:
 #
 #   [are_we_alive]
 #   web1
@@ -20,11 +20,12 @@
   become: true
   tags: [servers]
   vars:
-    # One that has a key already, so that a new server never gives the others another one, wherever
-    # it stands in the inventory.
+    # Prefer a server that already has a key, so that a new server never replaces the cluster's
+    # key, whatever its place in the inventory.
     first: "{{ (groups['are_we_alive'] | map('extract', hostvars) | selectattr('key_file', 'defined') |
       selectattr('key_file.stat.exists') | map(attribute='inventory_hostname') | list + groups['are_we_alive']) | first }}"
-    # The first one joins too where there is a cluster, as after it was reinstalled.
+    # If a cluster exists, the first server joins it too, for example after a
+    # reinstall.
     start: "{{ {'join': groups['are_we_alive'] | difference([inventory_hostname])} |
       combine({'first': true} if inventory_hostname == first else {}) }}"
   tasks:
@@ -38,7 +39,8 @@
         path: /etc/are-we-alive/cluster.key
       register: key_file
 
-    # With --limit, or while the others don't answer, a new server would begin a cluster of its own.
+    # Otherwise a new server would start its own cluster under --limit, or while the others are
+    # down.
     - name: Is the cluster's key there, or does none of the servers have one?
       ansible.builtin.assert:
         that: hostvars[first].key_file.stat.exists | default(false) or
@@ -70,7 +72,7 @@
       register: configuration
 
     - name: Begin the cluster
-      ansible.builtin.shell: awa-agent init >/dev/null # which shows the token
+      ansible.builtin.shell: awa-agent init >/dev/null # the output contains the token
       args:
         creates: /etc/are-we-alive/cluster.key
       when: inventory_hostname == first

@@ -1,5 +1,6 @@
 #!/bin/sh
-# Functions of the handlers in this directory. If you copy a handler, copy this file too.
+# Functions shared by the handlers in this directory. If you copy a handler, copy this
+# file too.
 case $0 in
 */common.sh)
 	echo "$0 is not a handler: name one of those beside it in on_event" >&2
@@ -7,12 +8,13 @@ case $0 in
 	;;
 esac
 
-# Lines of KEY=VALUE. A value is used as it is, without blanks and quotes round it. A # begins a
-# comment at the start of a line and after a blank, except in quotes.
+# The file has KEY=VALUE lines. Blanks and quotes around a value are stripped. Outside quotes, a
+# # at the start of a line or after a blank starts a comment.
 conf=/etc/are-we-alive/handler.conf
 
-# need ends the handler unless these programs are installed, and the settings can be read and are
-# those of root or this user: they name programs that the handlers run, and where alarms go.
+# need exits unless the given programs are installed and the settings file is readable and owned
+# by root or this user. The owner matters because the settings name programs to run and decide
+# where alerts go.
 need() {
 	for tool; do
 		command -v "$tool" >/dev/null || { echo "$tool is not installed: install it" >&2; exit 1; }
@@ -48,26 +50,26 @@ setting() { # KEY [DEFAULT]
 	printf '%s\n' "${value:-${2-}}"
 }
 
-# required is setting for what has no default.
+# required is like setting, for a key that has no default.
 required() { # KEY
 	value=$(setting "$1")
 	[ -n "$value" ] || { echo "$1 is not set in $conf" >&2; exit 1; }
 	printf '%s\n' "$value"
 }
 
-# private warns when every user can read the settings, which hold a secret.
+# private warns if the settings, which contain a secret, are world-readable.
 private() {
 	[ -z "$(find -L "$conf" -perm -004 2>/dev/null)" ] ||
 		echo "every user can read the secret in $conf: as root, run  chown root:$(id -gn) $conf && chmod 640 $conf" >&2
 }
 
-# quoted prints a value as curl --config reads it. Arguments can be read by other users.
+# quoted quotes a value for curl --config. Other users could read it in an argument.
 quoted() {
 	printf '%s' "$1" | sed 's/[\\"]/\\&/g; s/.*/"&"/'
 }
 
 # For jq. The messages of older agents have no title, body, headline, detail or advice.
-#   plain          makes one line of a text. A stranger may have written it, such as the issuer of a certificate.
+#   plain          joins a text into one line. The text can be untrusted, such as the issuer of a certificate.
 #   notification   returns the lines of a message's body.
 #   diagnosis      returns the problem of an event with its cause. It is null if the event has neither.
 #   harmless       replaces the characters that mean something to a shell, as check_awa does: monitoring systems pass

@@ -9,7 +9,7 @@ import (
 	"github.com/alecthomas/kong"
 )
 
-// What a value is, and so what a shell offers for it.
+// The kinds of value, which determine what a shell completes.
 const (
 	fileValue = "file"
 	dirValue  = "dir"
@@ -19,22 +19,22 @@ const (
 	anyValue  = "any"  // nothing is offered
 )
 
-// value is what a shell knows of a flag's value or an argument.
+// value describes a flag's value or an argument, for completion.
 type value struct {
 	Kind  string
 	Words []string // of a wordValue
-	Name  string   // what stands for it in a help text
+	Name  string   // its placeholder in help texts
 	More  bool     // an argument that may be followed by others of its kind
 }
 
-// listNodes prints the names of the nodes, as the agent of this machine has them: none when
-// that agent does not run, or does not answer soon.
+// listNodes prints the node names from the local agent. It prints nothing if that agent is down or
+// slow.
 const listNodes = "timeout 2 awa-agent node list 2>/dev/null | awk '$1 ~ /^[0-9]+$/ { print $2 }'"
 
 // Ident is the path as a part of a function's name.
 func (s step) Ident() string { return strings.ReplaceAll(s.Path, " ", "_") }
 
-// like reports whether the same is offered for two values; nil means no value.
+// like reports whether two values have the same completions. nil means no value.
 func (v *value) like(w *value) bool {
 	if v == nil || w == nil {
 		return v == w
@@ -42,7 +42,7 @@ func (v *value) like(w *value) bool {
 	return v.Kind == w.Kind && slices.Equal(v.Words, w.Words)
 }
 
-// option is what a shell knows of a flag.
+// option describes a flag, for completion.
 type option struct {
 	Long    string
 	Short   string // "" for none
@@ -59,7 +59,7 @@ func (o option) Names() []string {
 	return []string{"-" + o.Short, "--" + o.Long}
 }
 
-// step is a command as a shell's script sees it: what may follow it.
+// step describes a command for completion: what may follow it.
 type step struct {
 	Path     string // "node add"; "" is the program
 	Name     string
@@ -69,13 +69,13 @@ type step struct {
 	Args     []value
 }
 
-// valued are flags whose values are of one kind.
+// valued is a group of flags that take the same kind of value.
 type valued struct {
 	Names []string // as they are typed
 	Value value
 }
 
-// script is what the three scripts are made of.
+// script is the template data for all three shells.
 type script struct {
 	Name     string // of the program
 	Ident    string // the same, as a part of a function's name
@@ -84,7 +84,7 @@ type script struct {
 	Valued   []valued
 }
 
-// Typed are all the flags that take a value.
+// Typed returns all flags that take a value.
 func (s script) Typed() []string {
 	var names []string
 	for _, v := range s.Valued {
@@ -93,7 +93,7 @@ func (s script) Typed() []string {
 	return names
 }
 
-// Completion makes the script of a shell: bash, zsh or fish.
+// Completion returns the completion script for bash, zsh or fish.
 func (p Program) Completion(shell string) (string, error) {
 	s, err := p.script()
 	if err != nil {
@@ -109,8 +109,8 @@ func (p Program) Completion(shell string) (string, error) {
 	})
 }
 
-// script looks through all commands. A flag must be of one kind in all of
-// them, because the scripts see from its name alone whether a value follows.
+// script collects all commands. A flag must take the same kind of value in all of them, because the
+// scripts decide from its name alone whether a value follows.
 func (p Program) script() (script, error) {
 	s := script{Name: p.App.Name, Ident: strings.ReplaceAll(p.App.Name, "-", "_")}
 	kinds := map[string]*value{}
@@ -134,7 +134,7 @@ func (p Program) script() (script, error) {
 	return s, nil
 }
 
-// add puts a flag to those of its kind.
+// add adds a flag to the group for its kind of value.
 func (s *script) add(name string, v value) {
 	i := slices.IndexFunc(s.Valued, func(g valued) bool { return g.Value.like(&v) })
 	if i < 0 {
@@ -169,7 +169,7 @@ func (p Program) option(f *kong.Flag) option {
 	return o
 }
 
-// value returns what a value is, by the word that stands for it.
+// value describes a value, based on its placeholder.
 func (p Program) value(v *kong.Value, name string) value {
 	words := p.Values[v.Name]
 	if v.Enum != "" {
@@ -191,8 +191,7 @@ func (p Program) value(v *kong.Value, name string) value {
 	return value{Kind: kind, Words: words, Name: name, More: v.Flag == nil && v.IsCumulative()}
 }
 
-// brief is the beginning of a help text, which is all there is room for
-// beside a word that a shell offers.
+// brief returns the start of a help text, short enough to show next to a completion.
 func brief(help string) string {
 	for _, end := range []string{". ", "; ", ": "} {
 		help, _, _ = strings.Cut(help, end)
@@ -208,8 +207,8 @@ func fish(s string) string {
 	return "'" + strings.NewReplacer(`\`, `\\`, "'", `\'`).Replace(s) + "'"
 }
 
-// zshFlag is a flag as _arguments of zsh wants it (zshcompsys(1)):
-// '(-o --output)'{-o+,--output=}'[help]:name:action'.
+// zshFlag formats a flag for zsh's _arguments (zshcompsys(1)): '(-o
+// --output)'{-o+,--output=}'[help]:name:action'.
 func zshFlag(o option) string {
 	long, short := "--"+o.Long, "-"+o.Short
 	text := "[" + zshText(o.Help, "[]") + "]"
@@ -236,9 +235,9 @@ func zshText(s, special string) string {
 	return s
 }
 
-// zshArg is an argument likewise, which may be missing: n::name:action. One
-// for which nothing is offered has an empty list, since zsh would show its
-// name instead of completing a flag.
+// zshArg formats an optional argument for _arguments: n::name:action. An argument without
+// completions gets an empty list, because zsh would otherwise show its name instead of completing a
+// flag.
 func zshArg(n int, v value) string {
 	action := zshAction(v)
 	if v.Kind == anyValue {
@@ -251,7 +250,7 @@ func zshArg(n int, v value) string {
 	return single(place + zshText(v.Name, ":") + ":" + action)
 }
 
-// zshAction is how zsh finds the words to offer.
+// zshAction returns the action that zsh uses to complete a value.
 func zshAction(v value) string {
 	switch v.Kind {
 	case wordValue:

@@ -1,12 +1,10 @@
-// Package manual turns the command lines of the two programs into their man
-// pages and shell completions. What only a person can write stands beside it,
-// in the page's .in file; what the command line knows (commands, flags,
-// environment, keys of the configuration file) is put in from kong's model.
+// Package manual generates the two programs' man pages and shell completions from their command
+// lines. The prose is in each page's .in file. Commands, flags, environment variables and
+// configuration keys come from kong's model.
 //
-// Tests alone use it: those of agent and check compare what it makes with the
-// files in packaging/man and packaging/completions, which the packages install.
-// So no flag is undocumented, and no page speaks of a flag that is gone. Whole
-// sections of the pages are documents of docs, which it turns into mdoc(7).
+// Only tests use this package. The tests of agent and check compare its output with the files in
+// packaging/man and packaging/completions, which the packages install. So every flag is documented,
+// and no page mentions a removed flag. Some sections are documents from docs, converted to mdoc(7).
 package manual
 
 import (
@@ -27,10 +25,10 @@ import (
 //go:embed *.in
 var sources embed.FS
 
-// Program is a program's command line, and what its model doesn't say.
+// Program is a program's command line, plus what kong's model lacks.
 type Program struct {
 	App *kong.Application
-	// Values are what a flag takes, by its name, where kong knows no enum.
+	// Values lists the allowed values by flag name, for flags without a kong enum.
 	Values map[string][]string
 	// Key returns a flag's key in the configuration file, "" for none, and what it may hold: "a string". Only a page that
 	// lists the keys needs it.
@@ -77,18 +75,18 @@ func Files(p Program, dir string, update bool, pages ...string) error {
 	return errors.Join(errs...)
 }
 
-// Page makes a man page in mdoc(7). Its name is that of the file, such as
-// awa-agent.8; docs is the directory of the documents. The source may call
+// Page generates a man page in mdoc(7). name is its file name, such as
+// awa-agent.8, and docs is the documents' directory. The template can call:
 //
 //	{{synopsis}}       a line for each command
 //	{{commands}}       each command with its arguments and own options
-//	{{options}}        the options that are not of one command alone
+//	{{options}}        the options that several commands share
 //	{{environment}}    the variables, and which options they stand for
 //	{{keys "run"}}     the keys of the configuration file, for a command's options
 //	{{document "a.md"}}      a document, whose headings become sections (.Sh)
 //	{{part "a.md" "Title"}}  sections of one, or all, as parts of a section (.Ss)
 //
-// of which each begins a line of its own.
+// Each call must start its own line.
 func (p Program) Page(name, docs string) (string, error) {
 	commands := p.leaves()
 	put := func(head, name string, sections []string) (string, error) {
@@ -109,7 +107,7 @@ func (p Program) Page(name, docs string) (string, error) {
 	})
 }
 
-// execute fills a source in.
+// execute runs a template.
 func execute(source string, data any, funcs template.FuncMap) (string, error) {
 	t, err := template.New(source).Funcs(funcs).ParseFS(sources, source)
 	if err != nil {
@@ -120,7 +118,7 @@ func execute(source string, data any, funcs template.FuncMap) (string, error) {
 	return b.String(), err
 }
 
-// command is a command that can be called, or one that only holds others.
+// command is a runnable command, or a group of subcommands.
 type command struct {
 	path     string // "node add"; "" is the program itself
 	help     string
@@ -146,7 +144,7 @@ func newCommand(n *kong.Node, path string) command {
 	return c
 }
 
-// all returns the program itself, then each command before those below it.
+// all returns the program and all its commands, parents first.
 func (p Program) all() []command {
 	var all []command
 	var add func(command)
@@ -165,8 +163,8 @@ func (p Program) leaves() []command {
 	return slices.DeleteFunc(p.all(), func(c command) bool { return len(c.children) > 0 })
 }
 
-// owned returns the flags of one command alone, and shared those of several:
-// they have the same name and the same help there.
+// owned splits a command's flags into its own and those shared with other commands. A shared flag
+// has the same name and help in each.
 func (c command) owned(commands []command) (own, shared []*kong.Flag) {
 	for _, f := range c.flags {
 		if len(owners(commands, f)) > 1 {
@@ -210,7 +208,7 @@ func takesValue(f *kong.Flag) bool { return !f.IsBool() && !f.IsCounter() }
 // repeats reports whether a flag may be given several times.
 func repeats(f *kong.Flag) bool { return f.IsCumulative() || f.IsCounter() }
 
-// placeholder stands for a flag's value.
+// placeholder returns the placeholder for a flag's value.
 func placeholder(f *kong.Flag) string {
 	switch {
 	case f.PlaceHolder != "":
@@ -221,7 +219,7 @@ func placeholder(f *kong.Flag) string {
 	return strings.ToUpper(f.Name)
 }
 
-// argName stands for an argument.
+// argName returns the placeholder for an argument.
 func argName(v *kong.Value) string { return strings.ToUpper(v.Name) }
 
 // keys lists the keys of the configuration file for the flags of a command:
@@ -236,7 +234,7 @@ func (p Program) keys(commands []command, path string) (string, error) {
 	return list(items), err
 }
 
-// keyFlags returns the flags of a command that may stand in the configuration file.
+// keyFlags returns the flags of a command that can be set in the configuration file.
 func (p Program) keyFlags(commands []command, path string) ([]*kong.Flag, error) {
 	i := slices.IndexFunc(commands, func(c command) bool { return c.path == path })
 	if i < 0 || p.Key == nil {

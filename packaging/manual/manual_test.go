@@ -54,8 +54,8 @@ func TestZshFlag(t *testing.T) {
 	}
 }
 
-// TestCompletion_ambiguous has two commands with a flag of one name, after
-// which a value follows in one of them only.
+// TestCompletion_ambiguous gives two commands a flag of the same name, which takes a value in only
+// one of them.
 func TestCompletion_ambiguous(t *testing.T) {
 	var cli struct {
 		A struct {
@@ -75,8 +75,8 @@ func TestCompletion_ambiguous(t *testing.T) {
 	}
 }
 
-// TestOwned tells apart what one command has and what several do: the same
-// name with another meaning is another flag.
+// TestOwned separates a command's own flags from shared ones. The same name with a different
+// meaning is a different flag.
 func TestOwned(t *testing.T) {
 	var cli struct {
 		A struct {

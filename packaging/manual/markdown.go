@@ -33,8 +33,8 @@ func ReadDocument(path string) (*Document, error) {
 
 // Block is a block of code.
 type Block struct {
-	Lang    string // behind the opening fence, "" without one
-	Text    string // its lines, each with its end
+	Lang    string // after the opening fence; "" if absent
+	Text    string // its lines, including newlines
 	Section string // the text of the heading above it
 }
 
@@ -68,7 +68,7 @@ func (d *Document) CodeOf(section string) []string {
 	return all
 }
 
-// Links returns where the links and pictures lead, as they are written.
+// Links returns the targets of all links and images, as written.
 func (d *Document) Links() []string {
 	var all []string
 	d.walk(d.root, func(n ast.Node) {
@@ -84,7 +84,7 @@ func (d *Document) Links() []string {
 	return all
 }
 
-// Headings returns the texts of the headings, and the anchors that links to them name behind a #.
+// Headings returns the headings' texts and their link anchors.
 func (d *Document) Headings() (texts, anchors []string) {
 	d.walk(d.root, func(n ast.Node) {
 		if h, ok := n.(*ast.Heading); ok {
@@ -96,7 +96,7 @@ func (d *Document) Headings() (texts, anchors []string) {
 	return texts, anchors
 }
 
-// walk calls f with a node and all below it, from above.
+// walk calls f for a node and its descendants, parents first.
 func (d *Document) walk(n ast.Node, f func(ast.Node)) {
 	f(n)
 	for c := n.FirstChild(); c != nil; c = c.NextSibling() {
@@ -104,7 +104,7 @@ func (d *Document) walk(n ast.Node, f func(ast.Node)) {
 	}
 }
 
-// plain returns the text of a node without its marks.
+// plain returns the text of a node without markup.
 func (d *Document) plain(n ast.Node) string {
 	var b strings.Builder
 	d.walk(n, func(n ast.Node) {
@@ -127,8 +127,8 @@ func (d *Document) lines(n ast.Node) string {
 	return b.String()
 }
 
-// withKeys returns a document in which the table of the configuration's keys is as the command line
-// makes it.
+// withKeys returns a document with its table of configuration keys regenerated from the command
+// line.
 func (p Program) withKeys(path string) (string, error) {
 	const begin, end = "<!-- keys of run, by make manual -->\n", "<!-- end -->"
 	b, err := os.ReadFile(path)
@@ -152,8 +152,9 @@ func (p Program) withKeys(path string) (string, error) {
 	return before + begin + table + "\n" + end + after, nil
 }
 
-// page turns a document into mdoc(7), without its title, or the sections of the second level that
-// are named; of one alone the heading is left out. Such a heading becomes the macro head: Sh or Ss.
+// page converts a document to mdoc(7), without its title. If level 2 sections are named, it
+// converts only those, and omits the heading of a single one. head is the macro for level 2
+// headings: Sh or Ss.
 func (d *Document) page(head string, sections ...string) (string, error) {
 	m := mdoc{Document: d, head: head}
 	found := map[string]bool{}
@@ -162,7 +163,7 @@ func (d *Document) page(head string, sections ...string) (string, error) {
 		if h, ok := n.(*ast.Heading); ok && h.Level <= 2 {
 			in = len(sections) == 0 || slices.Contains(sections, d.plain(h))
 			found[d.plain(h)] = true
-			if h.Level == 1 || len(sections) == 1 { // which has a heading where it is put in
+			if h.Level == 1 || len(sections) == 1 { // the including page has its own heading
 				continue
 			}
 		}
@@ -187,7 +188,7 @@ type mdoc struct {
 
 func (m *mdoc) line(format string, args ...any) { fmt.Fprintf(&m.b, format+"\n", args...) }
 
-// paragraph begins one, unless something above it has done so.
+// paragraph starts a paragraph, unless the previous macro already did.
 func (m *mdoc) paragraph() {
 	s := m.b.String()
 	last := s[strings.LastIndexByte(strings.TrimSuffix(s, "\n"), '\n')+1:]
@@ -259,8 +260,8 @@ func (m *mdoc) list(l *ast.List) {
 	m.line(".El")
 }
 
-// table writes a table as a list: the first cell of a row, and below it the others, each with the
-// head of its column where it has one and there are several.
+// table writes a table as a list. Each row's first cell is the tag, with the other cells below it.
+// If there are several, each is labeled with its column heading, if any.
 func (m *mdoc) table(t *extast.Table) {
 	var heads []string
 	m.line(".Bl -tag -width Ds")
@@ -324,7 +325,7 @@ func (m *mdoc) inline(n ast.Node, b *strings.Builder) {
 	}
 }
 
-// pages are the man pages that hold what is in a document.
+// pages maps each document to the man page with the same content.
 var pages = map[string]string{
 	"configuration": "cluster_info.json(5)", "health-codes": "check_awa(8)", "http-api": "awa-http(7)",
 	"keys": "awa-agent(8)", "when-servers-are-lost": "awa-agent(8)", "monitoring": "check_awa(8)",

@@ -8,12 +8,12 @@ import (
 	"github.com/alecthomas/kong"
 )
 
-// The pages are written in mdoc(7), which groff and mandoc both know.
+// The pages are written in mdoc(7), which both groff and mandoc support.
 
 // item is an entry of a list: its head in macros, and a text.
 type item struct{ head, text string }
 
-// list is a list of tagged entries; nothing when there are none.
+// list returns a tagged list, or "" if there are no items.
 func list(items []item) string {
 	if len(items) == 0 {
 		return ""
@@ -27,8 +27,8 @@ func list(items []item) string {
 	return b.String()
 }
 
-// text makes a text safe for roff and begins a line with each sentence, so
-// that the formatter sets the space between them.
+// text escapes text for roff. It starts each sentence on a new line, so that the formatter controls
+// sentence spacing.
 func text(s string) string {
 	var lines []string
 	for rest, more := strings.Join(strings.Fields(s), " "), true; more; {
@@ -50,7 +50,7 @@ func guard(line string) string {
 	return line
 }
 
-// escape writes characters that roff would change or not know (groff_char(7)).
+// escape escapes the characters that roff would change or doesn't know (groff_char(7)).
 func escape(s string) string {
 	var b strings.Builder
 	for _, r := range s {
@@ -112,8 +112,7 @@ func flagUse(f *kong.Flag) string {
 	return ".Op " + use
 }
 
-// fewFlags is how many flags of its own a synopsis names; a command with more
-// of them has [option ...].
+// fewFlags is the most flags that a synopsis lists. A command with more shows [option ...].
 const fewFlags = 5
 
 // synopsis shows how each command is called.
@@ -224,13 +223,12 @@ func environment(commands []command) string {
 	return strings.Replace(list(items), "-tag -width Ds", "-tag -width AWA_PING_TIMEOUT -compact", 1)
 }
 
-// Examples are the parts of a page that are set as they are (between .Bd
-// -literal and .Ed), as a reader sees them.
+// Examples returns a page's literal blocks (between .Bd -literal and .Ed), as a reader sees them.
 func Examples(page string) []string {
 	asSeen := strings.NewReplacer(`\-`, "-", `\(ti`, "~", `\(dq`, `"`, `\e`, `\`, `\(ha`, "^", `\(ga`, "`", `\&`, "")
 	var all []string
 	for _, part := range strings.Split(page, "\n.Bd -literal")[1:] {
-		_, part, _ = strings.Cut(part, "\n") // how it is set
+		_, part, _ = strings.Cut(part, "\n") // skip the .Bd options
 		part, _, _ = strings.Cut(part, ".Ed\n")
 		all = append(all, asSeen.Replace(part))
 	}

@@ -1,12 +1,12 @@
 # Alerts for the job of are-we-alive.yml; put the file beside it and name it in
 # the rule_files of prometheus.yml.
 #
-# To change: how long a thing may last (for), the limit of the clocks (5 s), and
-# the label severity, which Alertmanager's routes go by.
+# You can adjust how long a problem must last (for), the clock skew limit (5 s),
+# and the severity label, which Alertmanager routes by.
 #
-# Nodes under maintenance raise no alert. What an agent says that reaches no other
-# one counts only when all agents of its cluster say that of themselves: else
-# the fault is its own.
+# Nodes under maintenance raise no alert. Reports from an agent that reaches no
+# other agent count only if every agent in its cluster is cut off too. Otherwise
+# that agent is the one at fault.
 groups:
   - name: are-we-alive
     rules:
@@ -74,8 +74,8 @@ groups:
           summary: 'The node list of {{ $labels.node }} lacks {{ $value }} changes.'
           description: 'Its agent has not caught up for 5 minutes: check its log.'
 
-      # As half of the agents see it, so that one wrong clock does not make all
-      # others wrong.
+      # Use the skew that half of the agents see, so that one wrong clock
+      # doesn't raise an alert for every other node.
       - alert: AwaNodeClockSkew
         expr: |
           abs(quantile by (awa_cluster, node) (0.5,

@@ -1,8 +1,8 @@
 # Scrape job for agents that run with --web (key "web" in cluster_info.json).
 #
-# Prometheus 2.43 and newer: copy both files, in whose directory you are, beside prometheus.yml
+# Prometheus 2.43 and newer: copy both files from this directory next to prometheus.yml
 #   $ cp are-we-alive.yml are-we-alive.rules.yml /etc/prometheus/
-# and have that name them:
+# and list them in it:
 #
 #   scrape_config_files: [are-we-alive.yml]
 #   rule_files: [are-we-alive.rules.yml]
@@ -13,13 +13,13 @@
 #
 # Before 2.43: copy the job into the scrape_configs of prometheus.yml.
 #
-# To change: web1 and web2, each of which has the whole node list, and the
-# port 25484 where --web names another one. All agents need the same port.
+# Replace web1 and web2 with two of your agents. Each has the whole node list.
+# Change port 25484 if --web uses another one. All agents need the same port.
 scrape_configs:
   - job_name: are-we-alive
     http_sd_configs:
-      # Two agents, so that one may be down when Prometheus starts. Later it keeps
-      # what it knows when an agent does not answer.
+      # List two agents, so that one can be down when Prometheus starts. After
+      # that, Prometheus keeps its targets if an agent doesn't answer.
       - url: http://web1:25484/sd
         refresh_interval: 30s
       - url: http://web2:25484/sd
@@ -43,7 +43,7 @@ scrape_configs:
       # The rules need this label to separate clusters.
       - source_labels: [__meta_awa_cluster]
         target_label: awa_cluster
-      # The labels of the node: role becomes label_role.
+      # Node labels: role becomes label_role.
       - regex: '__meta_awa_label_(.+)'
         action: labelmap
         replacement: 'label_$1'
