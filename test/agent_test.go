@@ -16,7 +16,7 @@ import (
 	"are-we-alive/test/support/testaid"
 )
 
-// agent is an awa-agent process, and an administrator who asks it.
+// agent is an awa-agent process, with helpers to run commands against it.
 type agent struct {
 	*program.Agent
 	t   *testing.T
@@ -34,7 +34,7 @@ func alone(t *testing.T, args ...string) *agent {
 	return newCluster(t, 1, args...).agents[0]
 }
 
-// runLine runs a command line, which may begin with variables and have arguments in double quotes.
+// runLine runs a command line. The line can start with variables and contain double-quoted arguments.
 func runLine(t *testing.T, dir, line string, env ...string) program.Result {
 	t.Helper()
 	var args []string
@@ -48,13 +48,14 @@ func runLine(t *testing.T, dir, line string, env ...string) program.Result {
 	return program.RunIn(t, dir, env, args[0], args[1:]...)
 }
 
-// run runs a command line in the agent's directory, with this agent as the one to ask.
+// run runs a command line in the agent's directory, directed at this agent.
 func (a *agent) run(line string) program.Result {
 	a.t.Helper()
 	return runLine(a.t, a.Dir, line, "AWA_AGENT="+a.Addr(), "AWA_KEY_FILE="+a.key, "LC_ALL=C.UTF-8", "TZ=UTC", "COLUMNS=80")
 }
 
-// read returns what a command line prints, followed by "exit N"; or the page at a path of the --web port.
+// read returns a command line's output followed by "exit N". Given a URL path, it returns that page from
+// the --web port.
 func (a *agent) read(line string) string {
 	a.t.Helper()
 	if line[0] == '/' {
@@ -64,7 +65,7 @@ func (a *agent) read(line string) string {
 	return fmt.Sprintf("%s%sexit %d", r.Out, r.Errors, r.Code)
 }
 
-// says reads once, and fails the test on a mismatch.
+// says calls read once, and fails the test unless the output matches the patterns.
 func (a *agent) says(line string, patterns ...string) {
 	a.t.Helper()
 	if err := mismatch(a.read(line), patterns...); err != nil {
@@ -72,25 +73,25 @@ func (a *agent) says(line string, patterns ...string) {
 	}
 }
 
-// does runs a command of awa-agent, which must succeed.
+// does runs an awa-agent command, which must succeed.
 func (a *agent) does(command string, patterns ...string) {
 	a.t.Helper()
 	a.says("awa-agent "+command, append(patterns, "exit 0$")...)
 }
 
-// sees reads until there is no mismatch.
+// sees calls read until the output matches the patterns.
 func (a *agent) sees(line string, patterns ...string) {
 	a.t.Helper()
 	awaitText(a.t, func() string { return a.read(line) }, patterns...)
 }
 
-// logs waits until the agent's log has a text.
+// logs waits until the agent's log contains text.
 func (a *agent) logs(text string) {
 	a.t.Helper()
 	awaitText(a.t, a.Log.String, regexp.QuoteMeta(text))
 }
 
-// logged waits for the first line of the log with a message.
+// logged waits for the first log line with the given message, and returns it.
 func (a *agent) logged(msg string) program.LogLine {
 	a.t.Helper()
 	line := a.Log.Wait(a.t, 30*time.Second, func(l program.LogLine) bool { return l.Msg == msg }, a.Ended)
@@ -103,7 +104,7 @@ func (a *agent) logged(msg string) program.LogLine {
 // listening waits until a spawned agent listens.
 func (a *agent) listening() { a.SetAddr(a.logged("listening").Addr) }
 
-// terminates wants a clean end after SIGTERM.
+// terminates sends SIGTERM and expects a clean exit.
 func (a *agent) terminates() {
 	a.t.Helper()
 	if code := a.Stop(syscall.SIGTERM); code != 0 {
@@ -122,10 +123,10 @@ func (a *agent) get(path string) ([]byte, error) {
 	return bodyOf(client.Get("http://" + a.Addr() + path))
 }
 
-// client is for single questions; each has 5 s.
+// client sends one-off requests with a 5 s timeout.
 var client = &http.Client{Timeout: 5 * time.Second, Transport: &http.Transport{DisableKeepAlives: true}}
 
-// bodyOf reads an answer. Any status but 2xx is an error: the status code and the body.
+// bodyOf reads a response body. For any status but 2xx, it returns an error with the status code and the body.
 func bodyOf(resp *http.Response, err error) ([]byte, error) {
 	if err != nil {
 		return nil, err
@@ -147,7 +148,8 @@ func readPage(address string) string {
 	return string(b)
 }
 
-// mismatch returns an error unless a text matches all regular expressions, and none of those that begin with !.
+// mismatch returns an error unless text matches all the regular expressions. A pattern that starts with ! must
+// not match.
 func mismatch(text string, patterns ...string) error {
 	for _, pattern := range patterns {
 		if expr, not := strings.CutPrefix(pattern, "!"); regexp.MustCompile(expr).MatchString(text) == not {
@@ -157,10 +159,10 @@ func mismatch(text string, patterns ...string) error {
 	return nil
 }
 
-// exactly returns the pattern for just this text.
+// exactly returns a pattern that matches only text.
 func exactly(text string) string { return `\A` + regexp.QuoteMeta(text) + `\z` }
 
-// awaitText reads until there is no mismatch, and returns that text.
+// awaitText calls read until its result matches the patterns, and returns that result.
 func awaitText(t *testing.T, read func() string, patterns ...string) (text string) {
 	t.Helper()
 	testaid.Await(t, time.Minute, func() error {

@@ -15,7 +15,7 @@ import (
 	"are-we-alive/test/support/testaid"
 )
 
-// One agent watches 30 nodes without one.
+// One agent watches 30 agentless nodes.
 func TestAgentless(t *testing.T) {
 	t.Parallel()
 	web := httptest.NewServer(http.NotFoundHandler())

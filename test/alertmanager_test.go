@@ -16,7 +16,7 @@ import (
 	"are-we-alive/test/support/testaid"
 )
 
-// alert is what Alertmanager knows of one.
+// alert is an alert as Alertmanager's API returns it.
 type alert struct {
 	Labels, Annotations map[string]string
 	StartsAt, EndsAt    time.Time
@@ -31,7 +31,7 @@ func startAlertmanager(t *testing.T) (stop func()) {
 	return stop
 }
 
-// awaitAlerts waits until the alerts that fire are these, in the words of a function, and returns all.
+// awaitAlerts waits until the firing alerts, formatted by say, equal want. It returns all alerts.
 func awaitAlerts(t *testing.T, say func(alert) string, want ...string) (all []alert) {
 	t.Helper()
 	slices.Sort(want)
@@ -53,8 +53,8 @@ func awaitAlerts(t *testing.T, say func(alert) string, want ...string) (all []al
 	return all
 }
 
-// TestHandlers_alertmanager_story has nodes die, and all happen that may come between an alert and its end. Those that
-// fire are always those of the nodes that are dead and not excused.
+// TestHandlers_alertmanager_story kills nodes, then tries everything that can happen before an alert resolves. The
+// firing alerts must always match the dead nodes that aren't excused.
 func TestHandlers_alertmanager_story(t *testing.T) {
 	if !ownHost(t, "prometheus-alertmanager", "curl", "jq") {
 		return
@@ -104,8 +104,8 @@ func TestHandlers_alertmanager_story(t *testing.T) {
 	fires()
 }
 
-// TestHandlers_alertmanager_edited has a node edited while it is dead. Under another name it is another node to
-// people, and a label counts from the next alert on. Each alert ends with the labels that it was raised with.
+// TestHandlers_alertmanager_edited edits a dead node. A renamed node counts as a new one, and a new label
+// applies from the next alert. Each alert resolves with the labels that it was raised with.
 func TestHandlers_alertmanager_edited(t *testing.T) {
 	if !ownHost(t, "prometheus-alertmanager", "curl", "jq") {
 		return
@@ -131,7 +131,7 @@ func TestHandlers_alertmanager_edited(t *testing.T) {
 		t.Errorf("the alert began at %s, and under the new name at %s", raised.StartsAt, renamed.StartsAt)
 	}
 	s["web1"].does("node set cache9 --label role=spare")
-	s["web2"].Kill() // whose alert is sent after the change of the label
+	s["web2"].Kill() // its alert is sent after the label change
 	awaitAlerts(t, labels, "cache9 cache", "web2 web")
 	s["cache1"].Start()
 	awaitAlerts(t, labels, "web2 web")
@@ -144,7 +144,7 @@ func TestHandlers_alertmanager_edited(t *testing.T) {
 	awaitAlerts(t, labels)
 }
 
-// TestHandlers_alertmanager_released has the agents run a program that was written for the messages of a release.
+// TestHandlers_alertmanager_released runs the handler from a past release against the current agents.
 func TestHandlers_alertmanager_released(t *testing.T) {
 	const released = "ce9a265:packaging/handlers/alertmanager"
 	text, err := exec.Command("git", "show", released).Output()
@@ -166,8 +166,8 @@ func TestHandlers_alertmanager_released(t *testing.T) {
 	awaitAlerts(t, name)
 }
 
-// TestHandlers_alertmanager_severity has an alert of the released script get a severity, change it, and end. It does so
-// again through a proxy that forbids reading alerts.
+// TestHandlers_alertmanager_severity takes an alert raised by the released script, gives it a severity, changes that,
+// and resolves it. It repeats this through a proxy that forbids reading alerts.
 func TestHandlers_alertmanager_severity(t *testing.T) {
 	if !ownHost(t, "prometheus-alertmanager", "curl", "jq") {
 		return
@@ -201,7 +201,7 @@ func TestHandlers_alertmanager_severity(t *testing.T) {
 	}
 }
 
-// withoutAlerts starts a script that takes the place of curl, and answers that no alert fires.
+// withoutAlerts is the start of a fake curl that reports no firing alerts.
 const withoutAlerts = "case $* in *--get*) exec echo '[]' ;; esac; "
 
 // TestHandlers_alertmanager_words checks that the words of an event change only the annotations of its alert. With
@@ -229,7 +229,7 @@ func TestHandlers_alertmanager_words(t *testing.T) {
 	wantAlert(e, `{"description":"other words","summary":"db2 CHECK:raid raised"}`)
 }
 
-// TestHandlers_alertmanager_many passes on as many events as a message may hold, as when a room loses its power.
+// TestHandlers_alertmanager_many forwards as many events as fit in a message, as after a power failure.
 func TestHandlers_alertmanager_many(t *testing.T) {
 	if !ownHost(t, "jq") {
 		return

@@ -38,8 +38,8 @@ func TestAnsibleInventory(t *testing.T) {
 	}
 }
 
-// compareInventories checks the seeds from first to end, without end. Their files share no host or group, except for
-// the built-in groups, which have the same variables in each file.
+// compareInventories checks the seeds in [first, end). Their files share no host or group, except for the built-in
+// groups, which have the same variables in each file.
 func compareInventories(t *testing.T, first, end int) {
 	dir := t.TempDir()
 	builtIn := newInventoryWriter(first, 1).builtInGroups()

@@ -12,8 +12,8 @@ import (
 	"are-we-alive/test/support/testaid"
 )
 
-// TestCheck asks a real cluster with check_awa: all well, one killed, all
-// killed, one back.
+// TestCheck runs check_awa against a real cluster: healthy, with one agent killed, with all killed,
+// and with one back.
 func TestCheck(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3)
@@ -63,7 +63,7 @@ func TestCheck(t *testing.T) {
 		t.Errorf("influx:\n%s", out)
 	}
 
-	// A lone survivor answers, with the leader gone or not.
+	// A lone survivor answers, whether or not it was the leader.
 	const (
 		lone   = `AWA CRITICAL - a1 and a3 are offline: server up, agent not running`
 		lost   = `\. Node list is read-only`
@@ -83,8 +83,7 @@ func TestCheck(t *testing.T) {
 		t.Errorf("nobody answers: it took %v", took)
 	}
 
-	// Who votes it only knows when it is a voter: it has heard of none since
-	// it started.
+	// It has heard from no voter since it started, so it knows the voters only if it is one.
 	a2.Start()
 	check(2, lone+`(?:`+lost+`)?`+online+perfdata, "-H", a2.Addr())
 	a1.Start()
@@ -92,19 +91,19 @@ func TestCheck(t *testing.T) {
 	check(0, `AWA OK - 3 nodes online`+perfdata, "-H", a3.Addr())
 }
 
-// startIt is what the table says to do about a node whose agent is not running.
+// startIt returns the table's advice for a node whose agent is not running.
 func startIt(name string) string {
 	return "On " + name + ", run journalctl -u awa-agent -e, then systemctl start awa-agent\n"
 }
 
-// What stands above and below the rows of the table, as regular expressions.
+// Patterns for the text above and below the table's rows.
 const (
 	tableHead  = "Name +Status +Since +RTT +Host:Port +Labels +Why\n"
 	tableFacts = `(?:leader \S+|no leader) · \d voters? · list \d+(?: · \d of \d nodes selected)?` +
 		` · asked \S+, \d+ m?s ago` + "\n"
 )
 
-// tableRow is a row of the table, likewise; why is "" when there is nothing to say.
+// tableRow returns the pattern for one table row. why is "" if the row has no reason.
 func tableRow(name, status, addr, why string) string {
 	rtt := `\d+(?:\.\d)? m?s`
 	if status != "Online" {

@@ -13,10 +13,9 @@ import (
 	"are-we-alive/test/support/testaid"
 )
 
-// TestCheckmk runs the shipped local check as Checkmk's agent does, and holds
-// its line against what Checkmk's documentation wants of one
-// (docs.checkmk.com/latest/en/localchecks.html). Debian has no Checkmk to run it
-// in.
+// TestCheckmk runs the shipped local check as Checkmk's agent does, and checks its output against
+// the documented format (docs.checkmk.com/latest/en/localchecks.html). Debian doesn't package
+// Checkmk itself.
 func TestCheckmk(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3)
@@ -33,7 +32,7 @@ func TestCheckmk(t *testing.T) {
 	wantText(t, runCheckmk(t, path, asked), fmt.Sprintf(line, 1, 2, dead))
 	wantText(t, runCheckmk(t, path, "-H"), unknown+`.*\n$`)
 
-	// check_awa is nowhere, also where a package of ours is installed.
+	// Hide check_awa, even if our package is installed.
 	path = t.TempDir()
 	for _, name := range []string{"head", "sed"} {
 		testaid.NoError(t, os.Symlink(testaid.Tool(t, name), filepath.Join(path, name)))
@@ -41,8 +40,7 @@ func TestCheckmk(t *testing.T) {
 	wantText(t, runCheckmk(t, path, ""), unknown+`check_awa did not run \(exit code 127\): is it in PATH\?\n$`)
 }
 
-// runCheckmk runs the local check, in a directory with a file that a pattern among
-// the options matches.
+// runCheckmk runs the local check in a directory with a file that matches a glob in the options.
 func runCheckmk(t *testing.T, path, options string) string {
 	t.Helper()
 	script, err := filepath.Abs("../packaging/checkmk/are_we_alive")

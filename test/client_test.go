@@ -9,8 +9,8 @@ import (
 	"are-we-alive/test/support/program"
 )
 
-// TestClient_agents has an agent that listens at an address which is not the usual one, and
-// asks it from its own directory, by the environment, and by the file of a workstation.
+// TestClient_agents finds an agent on a non-default address in three ways: from its own directory,
+// through the environment, and through a workstation's configuration file.
 func TestClient_agents(t *testing.T) {
 	t.Parallel()
 	a := alone(t)
@@ -24,7 +24,7 @@ func TestClient_agents(t *testing.T) {
 		dir   string
 		env   []string
 		flag  string // for -H and --agent
-		fault string // what both say, "" when they reach the agent
+		fault string // the error that both print; "" if they reach the agent
 	}{
 		"the agent's configuration":             {dir: server},
 		"the environment":                       {env: []string{"AWA_AGENT=" + dead + "," + a.Addr()}},

@@ -10,14 +10,14 @@ import (
 	"are-we-alive/test/support/testaid"
 )
 
-// cluster is some agents that share a list.
+// cluster is a group of agents that share a node list.
 type cluster struct {
 	t      *testing.T
 	agents []*agent
 }
 
-// newCluster starts n agents, a1 first, and waits until all of them hold a
-// list of n nodes; args are further ones for run.
+// newCluster starts n agents, a1 first, with extra arguments for run. It waits until each has a
+// list of n nodes.
 func newCluster(t *testing.T, n int, args ...string) *cluster {
 	t.Helper()
 	c := &cluster{t: t}
@@ -27,7 +27,7 @@ func newCluster(t *testing.T, n int, args ...string) *cluster {
 	return c
 }
 
-// add starts an agent, and waits until all have its node, so that ids are in the order of the calls.
+// add starts an agent and waits until all agents list it, so that node ids follow the order of the calls.
 func (c *cluster) add(name string, args ...string) *agent {
 	c.t.Helper()
 	how := "--first"
@@ -41,7 +41,7 @@ func (c *cluster) add(name string, args ...string) *agent {
 	return a
 }
 
-// await waits until the status of every agent is as wanted.
+// await waits until every agent's status satisfies wanted.
 func (c *cluster) await(what string, wanted func(status) bool) {
 	c.t.Helper()
 	testaid.Await(c.t, time.Minute, func() error {
@@ -54,20 +54,20 @@ func (c *cluster) await(what string, wanted func(status) bool) {
 	})
 }
 
-// awaitNodes waits until every agent holds so many nodes.
+// awaitNodes waits until every agent lists n nodes.
 func (c *cluster) awaitNodes(n int) {
 	c.t.Helper()
 	c.await(fmt.Sprint(n, " nodes"), func(st status) bool { return len(st.Nodes) == n })
 }
 
-// awaitVoters waits until every agent knows of n voters and of the leader. It
-// takes as long as an agent must be online to become one: 10 s.
+// awaitVoters waits until every agent knows the leader and n voters. This takes 10 s, the time that
+// an agent must be online to become a voter.
 func (c *cluster) awaitVoters(n int) {
 	c.t.Helper()
 	c.await(fmt.Sprint(n, " voters and a leader"), func(st status) bool { return len(st.Voters) == n && st.Leader != "" })
 }
 
-// awaitLeader waits until all agents name the same one of them as their leader.
+// awaitLeader waits until all agents agree on a leader.
 func (c *cluster) awaitLeader() (leader *agent, others []*agent) {
 	c.t.Helper()
 	i := -1
@@ -80,7 +80,7 @@ func (c *cluster) awaitLeader() (leader *agent, others []*agent) {
 	return c.agents[i], slices.Concat(c.agents[:i], c.agents[i+1:])
 }
 
-// status is what is used here of GET /v1/status.
+// status holds the fields of GET /v1/status that these tests use.
 type status struct {
 	Agent, Leader string
 	State         uint64
@@ -89,7 +89,7 @@ type status struct {
 	Nodes         []struct{ Name, Verdict string }
 }
 
-// status asks the agent for the cluster's; cached for its last sweep's.
+// status returns the agent's view of the cluster. If cached is true, it is the result of the last sweep.
 func (a *agent) status(cached bool) (st status, err error) {
 	path := "/v1/status"
 	if cached {
@@ -102,7 +102,7 @@ func (a *agent) status(cached bool) (st status, err error) {
 	return st, err
 }
 
-// difference shows two texts from where they differ.
+// difference shows two texts, starting where they first differ.
 func difference(a, b []byte) string {
 	n := 0
 	for n < min(len(a), len(b)) && a[n] == b[n] {

@@ -4,8 +4,8 @@ import (
 	"testing"
 )
 
-// TestClusterName names a cluster in the configuration and by a command, and looks for the
-// name where people look.
+// TestClusterName sets the cluster name in the configuration and by command, and checks the outputs
+// that show it.
 func TestClusterName(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 1, "--cluster-name", "prod-eu", "--web", "127.0.0.1:0")

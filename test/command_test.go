@@ -16,7 +16,7 @@ import (
 	"are-we-alive/test/support/testaid"
 )
 
-// TestNode edits the list: one node or several, and twice in the same way, which changes nothing.
+// TestNode edits one node and several at once. Repeating an edit changes nothing.
 func TestNode(t *testing.T) {
 	t.Parallel()
 	a := alone(t)
@@ -59,8 +59,8 @@ remove a1
 	tr.compare(t, "node", a.varying()...)
 }
 
-// TestNode_removeAlive removes a node whose agent runs, which is told. The agent
-// comes back only when it is told to join by hand.
+// TestNode_removeAlive removes a node whose agent is running. The agent learns of it, and returns
+// only after an explicit join.
 func TestNode_removeAlive(t *testing.T) {
 	t.Parallel()
 	a := alone(t)
@@ -77,18 +77,18 @@ func TestNode_removeAlive(t *testing.T) {
 	a.does("node list", "a1")
 }
 
-// TestNode_putBack puts a node back by its name alone: its agent knows where it is.
+// TestNode_putBack re-adds a node by name only. Its agent supplies the address.
 func TestNode_putBack(t *testing.T) {
 	t.Parallel()
-	const name = "127.0.0.77" // which is the host too, so that nobody else is looked for
+	const name = "127.0.0.77" // also the host, so no other address is contacted
 	a := alone(t, "--my-name", name)
 	a.does("node remove " + name)
 	a.does("node add "+name, "is node 2 at "+name+`:25483 \(change 3\)`)
 	a.sees("awa-agent node list", name+" +127.0.0.1 +"+a.Port())
 }
 
-// TestNode_maintain has a dead node under maintenance be not a problem, until it
-// ends, by command or by itself.
+// TestNode_maintain checks that a dead node isn't a problem until its maintenance is ended or
+// expires.
 func TestNode_maintain(t *testing.T) {
 	t.Parallel()
 	a := alone(t)
@@ -101,7 +101,7 @@ func TestNode_maintain(t *testing.T) {
 	a.sees("check_awa", "exit 2")
 }
 
-// editorHere is who edits when a command of this machine does.
+// editorHere returns the author recorded for edits made by commands on this machine.
 func editorHere(t *testing.T) string {
 	t.Helper()
 	host, err := os.Hostname()
@@ -130,7 +130,7 @@ func TestChanges_follow(t *testing.T) {
 	}
 }
 
-// TestCommand_interrupted ends a command whose agent says nothing.
+// TestCommand_interrupted interrupts a command whose agent doesn't respond.
 func TestCommand_interrupted(t *testing.T) {
 	t.Parallel()
 	ln, err := net.Listen("tcp", "127.0.0.1:0")
@@ -142,7 +142,7 @@ func TestCommand_interrupted(t *testing.T) {
 		a.Spawn(append(strings.Fields(args), "--agent", ln.Addr().String()), nil)
 		conn, err := ln.Accept()
 		testaid.NoError(t, err)
-		conn.Read(make([]byte, 1)) // its request is here
+		conn.Read(make([]byte, 1)) // wait for its request
 		want := "awa-agent: interrupted before the agent answered" + more + "\n"
 		if code := a.Stop(syscall.SIGINT); code != 1 || a.Log.String() != want {
 			t.Errorf("awa-agent %s: exit code %d with\n%swant\n%s", args, code, a.Log, want)
@@ -151,8 +151,8 @@ func TestCommand_interrupted(t *testing.T) {
 	}
 }
 
-// TestCommand_wrong has wrong usage (2) and what fails (1), each with one
-// sentence on stderr and nothing on stdout.
+// TestCommand_wrong covers usage errors (exit 2) and failures (exit 1). Each prints one sentence on
+// stderr and nothing on stdout.
 func TestCommand_wrong(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()

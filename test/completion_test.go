@@ -18,13 +18,13 @@ import (
 // offer is what a shell offers at the end of a command line.
 type offer struct {
 	line string
-	all  []string // just these, where there are any
+	all  []string // if set, exactly these
 	some []string // these among others
 	none []string // none of these
 }
 
-// offers hold in every shell. In the directory lie the file a.key and the directory
-// keys, and db9 is a host that the user has been to.
+// offers lists the completions expected from every shell. The working directory contains the file
+// a.key and the directory keys, and db9 is a known host.
 var offers = []offer{
 	{line: "awa-agent ", all: []string{"init", "join", "run", "key", "node", "cluster",
 		"changes", "events", "notify", "backup", "restore", "doctor", "recover"}},
@@ -64,10 +64,10 @@ var offers = []offer{
 	{line: "check_awa ", none: []string{"a.key", "db9"}},
 }
 
-// holds compares what a shell offered with what it should.
+// holds compares a shell's completions with the expected ones.
 func (o offer) holds(t *testing.T, offered []string) {
 	t.Helper()
-	for i := range offered { // --flag=word, and a directory's slash, which not every shell shows
+	for i := range offered { // strip --flag= and a directory's slash, which not every shell shows
 		_, value, ok := strings.Cut(offered[i], "=")
 		if ok && strings.Contains(o.line, "=") {
 			offered[i] = value
@@ -100,8 +100,8 @@ func completionAgent(t *testing.T) []string {
 	return []string{"AWA_AGENT=" + a.Addr(), "PATH=" + filepath.Dir(program.Path("awa-agent")) + ":" + os.Getenv("PATH")}
 }
 
-// completionFolder is a directory to press the tab key in. Beside it is the home
-// directory, with the rc file, the hosts that are known, and what was offered.
+// completionFolder creates a directory to complete in, and a home directory next to it for the rc
+// file, the known hosts and the recorded completions.
 func completionFolder(t *testing.T) (here, own string) {
 	t.Helper()
 	here, own = t.TempDir(), t.TempDir()
@@ -120,12 +120,12 @@ func completionScript(t *testing.T, program, shell string) string {
 	return path
 }
 
-// typed is a line of an rc file that has a program's name keep its arguments
-// in the file offered, and say so.
+// typed is an rc file line that replaces a program with a function. The function saves its
+// arguments in the file "offered" and prints a confirmation.
 const typed = `%s() { printf '%%s\n' "$@" >'%s/offered'; printf '%%s%%s\n' OFFER ED; }` + "\n"
 
-// TestCompletion_bash types command lines at a real bash, has readline insert
-// all that it would offer (ESC *), and reads the arguments that come of it.
+// TestCompletion_bash types command lines into a real bash, makes readline insert all completions
+// (ESC *), and reads the resulting arguments.
 func TestCompletion_bash(t *testing.T) {
 	shell := testaid.Tool(t, "bash")
 	here, own := completionFolder(t)
@@ -138,13 +138,13 @@ func TestCompletion_bash(t *testing.T) {
 		here, own)
 }
 
-// TestCompletion_zsh is the same with a real zsh, which finds the scripts
-// where a package installs them, under its own names.
+// TestCompletion_zsh does the same with a real zsh, which loads the scripts under the names that
+// the package installs.
 func TestCompletion_zsh(t *testing.T) {
 	shell := testaid.Tool(t, "zsh")
 	here, own := completionFolder(t)
 	rc := "PROMPT='READY> '\nfpath=('" + own + "' $fpath)\nautoload -U compinit\ncompinit -u -D\n"
-	// What readline does by itself (zshcompsys(1), _all_matches).
+	// Emulate readline's ESC * (zshcompsys(1), _all_matches).
 	rc += "zle -C all-matches complete-word _generic\nbindkey '^[*' all-matches\n" +
 		"zstyle ':completion:all-matches::::' completer _all_matches _complete\nzstyle ':completion:all-matches:*' " +
 		"insert true\n" +
@@ -159,7 +159,7 @@ func TestCompletion_zsh(t *testing.T) {
 	typeOffers(t, cmd, here, own)
 }
 
-// typeOffers sits down at a shell and compares what it offers.
+// typeOffers types each line into a shell and checks its completions.
 func typeOffers(t *testing.T, cmd *exec.Cmd, here, own string) {
 	t.Helper()
 	term := newTerminal(t)

@@ -8,8 +8,8 @@ import (
 	"are-we-alive/test/support/testaid"
 )
 
-// TestConfigured_labels has the labels of a node follow its agent's configuration, beside
-// those that were set by hand.
+// TestConfigured_labels checks that a node's labels follow its agent's configuration, and that
+// labels set by command stay.
 func TestConfigured_labels(t *testing.T) {
 	t.Parallel()
 	asked := alone(t)
@@ -49,15 +49,15 @@ func TestConfigured_reload(t *testing.T) {
 	a.logs(`"error":"heartbeat_url`)
 }
 
-// TestConfigured_name has an agent whose node has another name on the list say that name when it
-// registers.
+// TestConfigured_name checks that an agent whose node has a different name on the list reports that
+// name when it registers.
 func TestConfigured_name(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 2)
 	asked, a := c.agents[0], c.agents[1]
 	asked.does("node set a2 --name web2")
 	a.Kill()
-	// A sweep that is under way may still see it, and then it takes itself for a copy.
+	// If a sweep in progress still saw the agent, the restarted agent would mistake itself for a clone.
 	asked.sees("check_awa --node web2", "exit 2")
 	a.SetAddr(testaid.FreeAddr(t)) // at another port
 	a.Args = append(a.Args, "--take-over")

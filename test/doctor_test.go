@@ -18,13 +18,13 @@ import (
 	"are-we-alive/test/support/testaid"
 )
 
-// server is an agent that has all its settings in a file, as a server does.
+// server is an agent that takes all its settings from a file, as in production.
 type server struct {
 	*agent
 	settings map[string]any
 }
 
-// newServer prepares an agent; more settings replace the usual ones.
+// newServer prepares an agent. The settings in more override the defaults.
 func newServer(t *testing.T, name string, more map[string]any) server {
 	t.Helper()
 	p := server{newAgent(t, name), nil}
@@ -52,10 +52,10 @@ func (p server) begin() {
 	p.listening()
 }
 
-// reload has the agent read its file again.
+// reload makes the agent reread its file.
 func (p server) reload() { p.Signal(syscall.SIGHUP) }
 
-// newServers starts web1 to web3, which share a key, and waits until all are well.
+// newServers starts web1 to web3 with a shared key, and waits until all are healthy.
 func newServers(t *testing.T) []server {
 	t.Helper()
 	key := program.NewKey(t)
@@ -74,7 +74,7 @@ func newServers(t *testing.T) []server {
 	return all
 }
 
-// general replaces what differs from run to run.
+// general masks the parts of text that vary between runs.
 func general(text string, all ...server) string {
 	for i, p := range all {
 		text = strings.ReplaceAll(text, p.Dir, "/srv/"+p.Name)
@@ -89,12 +89,12 @@ func general(text string, all ...server) string {
 	return regexp.MustCompile(`version \d\S*`).ReplaceAllString(text, "version 0.1.0")
 }
 
-// TestDoctor_golden keeps all that is printed for a healthy server with one warning, and for one where much is broken.
+// TestDoctor_golden pins the full output for a healthy server with one warning, and for a badly broken one.
 func TestDoctor_golden(t *testing.T) {
 	t.Parallel()
 	all := newServers(t)
 	p := all[1]
-	// Names of the same length in each run, as lines are wrapped.
+	// Lines are wrapped, so paths must have the same length in every run.
 	write(t, filepath.Join(p.Dir, "cluster.key"), fileText(t, p.settings["key_file"].(string)))
 	p.settings["key_file"], p.settings["data_dir"], p.settings["on_event"] = "cluster.key", "data", "/bin/true"
 	p.configure()
@@ -215,7 +215,8 @@ func TestDoctor_majority(t *testing.T) {
 		`Node list is read-only \(NO_MAJORITY\): 2 of 3 voters.*one\s+of\s+them\s+back.*ARE\s+LOST`, "exit 1")
 }
 
-// TestDoctor_wrongValues examines the right agent although the configuration has a mistake, and obeys a variable.
+// TestDoctor_wrongValues checks that doctor finds the right agent despite a configuration error, and honors an
+// environment variable.
 func TestDoctor_wrongValues(t *testing.T) {
 	t.Parallel()
 	p := newServer(t, "web1", map[string]any{"first": true})

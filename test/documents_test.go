@@ -22,7 +22,7 @@ import (
 	"are-we-alive/test/support/testaid"
 )
 
-// maxReadme is the size of the README, which a stranger reads in a minute.
+// maxReadme limits the README to what a newcomer can read in a minute.
 const maxReadme = 4608
 
 // documents returns all documents of the repository by their paths.
@@ -43,8 +43,8 @@ func documents(t *testing.T) map[string]*manual.Document {
 	return all
 }
 
-// TestDocuments_links follows every link: it leads to a file of the repository, and to a heading of
-// it, or to another site. From the README every document is found.
+// TestDocuments_links checks that every link leads to an existing file and heading, or to another
+// site. Every document must be reachable from the README.
 func TestDocuments_links(t *testing.T) {
 	t.Parallel()
 	all, linked := documents(t), map[string]bool{"README.md": true}
@@ -85,7 +85,7 @@ func TestDocuments_links(t *testing.T) {
 	}
 }
 
-// anchorOf returns what GitHub makes of a heading for links. goldmark makes - of _, and GitHub keeps it.
+// anchorOf returns GitHub's anchor for a heading. goldmark turns _ into -, but GitHub keeps it.
 func anchorOf(heading string) string {
 	return strings.Map(func(r rune) rune {
 		switch {
@@ -98,7 +98,7 @@ func anchorOf(heading string) string {
 	}, heading)
 }
 
-// TestDocuments_libraries looks each module that go.mod asks for up in docs/ARCHITECTURE.md.
+// TestDocuments_libraries checks that docs/ARCHITECTURE.md lists every module that go.mod requires.
 func TestDocuments_libraries(t *testing.T) {
 	t.Parallel()
 	mod, err := os.ReadFile("../go.mod")
@@ -116,8 +116,8 @@ func TestDocuments_libraries(t *testing.T) {
 	}
 }
 
-// elsewhere are the blocks of commands that change a whole machine, or take long, by document and
-// heading, and what runs them.
+// elsewhere lists the command blocks that are too slow or invasive to run here. It maps each
+// document and heading to whatever runs the block instead.
 var elsewhere = map[string]string{
 	"README.md: Try it on your own servers":               "TestDebian_checks",
 	"docs/node-list.md: Nodes without an agent":           "TestAgentless",
@@ -138,8 +138,8 @@ var elsewhere = map[string]string{
 	"docs/RELEASE.md: A repository of your own":           "TestRelease_repositories",
 }
 
-// TestDocuments_commands types what the documents say at a live agent, one block after the other.
-// What runs elsewhere has a row in the table.
+// TestDocuments_commands runs the documents' command blocks in order against a live agent, except
+// for those listed in elsewhere.
 func TestDocuments_commands(t *testing.T) {
 	t.Parallel()
 	all := documents(t)
@@ -175,7 +175,7 @@ func TestDocuments_commands(t *testing.T) {
 					continue
 				}
 				tried++
-				for i := range args { // what is tried stays on loopback
+				for i := range args { // keep all connections on loopback
 					args[i] = strings.Replace(args[i], "10.0.0.", "127.0.0.", 1)
 				}
 				if slices.Contains(args, "events") { // of a node that is on the list
@@ -200,9 +200,9 @@ func TestDocuments_commands(t *testing.T) {
 	}
 }
 
-// TestDocuments_messages looks for the messages of docs/troubleshooting.md in the program: a reader
-// searches for what the screen shows. They are in the headings of the third level, and in the
-// paragraphs that begin with "Also:".
+// TestDocuments_messages checks that the messages quoted in docs/troubleshooting.md exist in the
+// source, because readers search for the text on their screen. The messages are in level 3 headings
+// and in paragraphs that start with "Also:".
 func TestDocuments_messages(t *testing.T) {
 	t.Parallel()
 	said := messages(t)
@@ -228,13 +228,13 @@ func TestDocuments_messages(t *testing.T) {
 	}
 }
 
-// messagesBegin begins a paragraph of messages.
+// messagesBegin matches the start of a paragraph of messages.
 var messagesBegin = regexp.MustCompile(`^(### |Also:)`)
 
-// stages stand before a cause, which is a text of its own.
+// stages matches the prefix of a cause. The cause itself is a separate string in the source.
 var stages = regexp.MustCompile(`^(resolve|connect|tls|reply): `)
 
-// messages returns all constant texts of the program, those that are put together by + as one.
+// messages returns all constant strings in the source. Strings concatenated with + count as one.
 func messages(t *testing.T) []string {
 	t.Helper()
 	var all []string
@@ -257,8 +257,8 @@ func messages(t *testing.T) []string {
 	return all
 }
 
-// constant returns the text of a literal, or of several that are added. What is not a literal
-// becomes a mark that no message holds.
+// constant returns the value of a string literal or a concatenation. Other operands become a marker
+// that no message contains.
 func constant(e ast.Expr) (string, bool) {
 	switch e := e.(type) {
 	case *ast.BasicLit:
@@ -282,8 +282,8 @@ func constant(e ast.Expr) (string, bool) {
 	return "", false
 }
 
-// TestHealth_everywhere looks for each health code in its document, with its state by
-// default, and in an alert of its own.
+// TestHealth_everywhere checks that each health code is documented with its default state and has
+// its own alert.
 func TestHealth_everywhere(t *testing.T) {
 	t.Parallel()
 	read := func(path string) string {

@@ -22,7 +22,7 @@ import (
 	"are-we-alive/test/support/testaid"
 )
 
-// eventsOf returns what an agent says of a node, as "event: why".
+// eventsOf returns an agent's events for a node, as "event: why".
 func (a *agent) eventsOf(node string) (lines []string) {
 	a.t.Helper()
 	r := program.Run(a.t, "awa-agent", "events", "--agent", a.Addr(), "--key-file", "", "--node", node, "-o", "json")
@@ -33,7 +33,7 @@ func (a *agent) eventsOf(node string) (lines []string) {
 		var e struct{ Event, Why string }
 		testaid.NoError(a.t, json.Unmarshal([]byte(line), &e))
 		if e.Event == "raised" || e.Event == "cleared" {
-			continue // that the list was behind for a moment, say
+			continue // for example, the list was briefly behind
 		}
 		text := strings.TrimSuffix(e.Event+": "+e.Why, ": ")
 		if e.Event == "maintenance" {
@@ -44,7 +44,7 @@ func (a *agent) eventsOf(node string) (lines []string) {
 	return lines
 }
 
-// notices are the runs of the agents' handler, which has a file for each.
+// notices records the runs of the agents' handler, one file per run.
 type notices struct {
 	t       *testing.T
 	dir     string
@@ -52,16 +52,16 @@ type notices struct {
 	seen    int
 }
 
-// newNotices makes a handler that keeps what it reads.
+// newNotices creates a handler that saves its input.
 func newNotices(t *testing.T) *notices {
 	t.Helper()
 	n := &notices{t: t, dir: t.TempDir(), program: filepath.Join(t.TempDir(), "handler")}
-	// The input is empty if the agent is killed right after starting the handler. Nobody has heard anything then.
+	// The input is empty if the agent is killed right after starting the handler. That doesn't count as a notification.
 	n.write(`cd "` + n.dir + `" && cat >new.$$ && [ -s new.$$ ] && mv new.$$ "$(date +%s%N).$$"`)
 	return n
 }
 
-// write replaces the handler, as a package does: by a new file.
+// write replaces the handler with a new file, as a package upgrade does.
 func (n *notices) write(text string) {
 	n.t.Helper()
 	if err := errors.Join(testaid.WriteProgram(n.program+".new", []byte("#!/bin/sh\n"+text+"\n"), 0o755),
@@ -70,7 +70,7 @@ func (n *notices) write(text string) {
 	}
 }
 
-// all returns what was told in all runs, in their order.
+// all returns the messages of all runs, in order.
 func (n *notices) all() (messages []notify.Message) {
 	n.t.Helper()
 	files, err := filepath.Glob(n.dir + "/[0-9]*")
@@ -84,7 +84,7 @@ func (n *notices) all() (messages []notify.Message) {
 	return messages
 }
 
-// awaitDead waits until people take just these nodes for dead.
+// awaitDead waits until the notifications show exactly these nodes as dead.
 func (n *notices) awaitDead(names ...string) {
 	n.t.Helper()
 	slices.Sort(names)
@@ -95,7 +95,7 @@ func (n *notices) awaitDead(names ...string) {
 	}, exactly(fmt.Sprint(names)))
 }
 
-// known returns which nodes people take for dead, and how often they heard what they knew.
+// known returns the nodes that the notifications show as dead, and the number of duplicate notifications.
 func (n *notices) known() (dead []string, twice int) {
 	n.t.Helper()
 	for _, m := range n.all() {
@@ -115,8 +115,8 @@ func (n *notices) known() (dead []string, twice int) {
 	return dead, twice
 }
 
-// await waits for these further runs, and for no others. Each is its text up to the cause or the duration, and the
-// kinds of its events: "a1 is back [restarted]".
+// await waits for exactly these new runs. Each is given as its text up to the cause or duration, plus its event
+// kinds: "a1 is back [restarted]".
 func (n *notices) await(texts ...string) {
 	n.t.Helper()
 	awaitText(n.t, func() string {
@@ -135,7 +135,7 @@ func (n *notices) await(texts ...string) {
 	n.seen += len(texts)
 }
 
-// witnesses are all agents of a cluster but one, and what each has said of that one before.
+// witnesses are all of a cluster's agents except one, with the events that each has recorded for that one so far.
 type witnesses struct {
 	t      *testing.T
 	victim *agent
@@ -155,13 +155,13 @@ func (c *cluster) witnesses(victim *agent) *witnesses {
 	return w
 }
 
-// want waits until each says just this besides what it said before.
+// want waits until each witness has recorded exactly these new events.
 func (w *witnesses) want(lines ...string) {
 	w.t.Helper()
 	w.wantBut("", lines...)
 }
 
-// wantBut is want, where each may also say something that begins with some words.
+// wantBut is like want, but also allows an event that starts with words.
 func (w *witnesses) wantBut(words string, lines ...string) {
 	w.t.Helper()
 	allowed := func(line string) bool { return words != "" && strings.HasPrefix(line, words) }
@@ -170,7 +170,7 @@ func (w *witnesses) wantBut(words string, lines ...string) {
 		for _, a := range w.all {
 			all := slices.Clone(a.eventsOf(w.victim.Name)[w.before[a]:])
 			said[a] = len(all)
-			for i := range all { // a ping may have been under way when it was killed
+			for i := range all { // a ping may have been in flight when it was killed
 				all[i] = strings.Replace(all[i], "reply: connection reset by peer",
 					"the host answers, its agent is not running (connection refused)", 1)
 			}
@@ -186,8 +186,8 @@ func (w *witnesses) wantBut(words string, lines ...string) {
 	}
 }
 
-// Whole agents are treated in every way. Each of the others has one event for each thing
-// that was done, word by word, and people are told each once.
+// TestEvents disrupts real agents in various ways. Every other agent must record exactly one event
+// per disruption, with the expected wording, and each is notified once.
 func TestEvents(t *testing.T) {
 	t.Parallel()
 	told := newNotices(t)
@@ -232,17 +232,17 @@ func TestEvents(t *testing.T) {
 	w.want("restarted: its agent was restarted")
 	w.all[0].does("node maintain --off " + victim.Name)
 	w.want("maintenance_ended")
-	told.await() // nothing was told of it
+	told.await() // no notification was sent
 
 	other := c.add("a4")
 	c.agents[0].does("node remove a4")
 	other.Kill()
-	// A sweep may see it before its joining is written.
+	// A sweep may see the node before its join event is written.
 	awaitText(t, func() string { return strings.Join(w.all[0].eventsOf("a4"), ", ") },
 		fmt.Sprintf("^(%s, online|online, %[1]s), removed$", "joined: at "+other.Addr()))
 }
 
-// 40 nodes that die at once are one call. Whatever the handler does, the sweeps continue.
+// If 40 nodes die at once, the handler runs once. Sweeps continue whatever the handler does.
 func TestEvents_massDeath(t *testing.T) {
 	t.Parallel()
 	told := newNotices(t)
@@ -260,7 +260,7 @@ func TestEvents_massDeath(t *testing.T) {
 	told.await("c0-c39 are offline [offline]")
 	told.await()
 
-	// The last script waits for its own node, because it may first get the message that the one before it failed at.
+	// The last script waits for its own node, because it may first get the message that the previous script failed on.
 	const floods, fails, vanishes = "yes", "exit 1", `grep -q c42 || exit 0; rm -f "$0"; sleep 2`
 	for i, script := range []string{floods, fails, vanishes} {
 		told.write(script)
@@ -271,14 +271,14 @@ func TestEvents_massDeath(t *testing.T) {
 			sweeps[st.SweptAt] = true
 			return len(sweeps) == 15
 		})
-		a.Signal(syscall.SIGHUP) // the one under way is not ended by that
+		a.Signal(syscall.SIGHUP) // this doesn't end the run in progress
 	}
 }
 
-// addFake adds a node whose server answers pings as an agent does, and nothing else.
+// addFake adds a node whose server answers pings like an agent and does nothing else.
 func (a *agent) addFake(name string) *http.Server {
 	a.t.Helper()
-	port := freePort(a.t) // where nobody else's agent answers once it is closed
+	port := freePort(a.t) // no other test's agent answers here after it closes
 	ln, err := net.Listen("tcp", "127.0.0.1:"+port)
 	testaid.NoError(a.t, err)
 	s := &http.Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {

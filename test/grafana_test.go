@@ -11,7 +11,7 @@ import (
 	"are-we-alive/test/support/testaid"
 )
 
-// dashboard is what a test reads of the shipped dashboard for Grafana.
+// dashboard holds the fields of the shipped Grafana dashboard that the tests use.
 type dashboard struct {
 	UID, Title string
 	Panels     []dashboardPanel
@@ -42,8 +42,8 @@ func readDashboard(t *testing.T) dashboard {
 	return d
 }
 
-// TestGrafana holds the dashboard to what Grafana wants of one: ids that differ, panels that
-// do not lie on one another, and a data source that the reader chooses.
+// TestGrafana checks that the dashboard has unique ids, no overlapping panels, and a selectable
+// data source.
 func TestGrafana(t *testing.T) {
 	d := readDashboard(t)
 	if d.UID == "" || d.Title == "" || len(d.Panels) < 10 {

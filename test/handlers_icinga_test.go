@@ -17,11 +17,11 @@ import (
 	"are-we-alive/test/support/testaid"
 )
 
-// icingaMany is how many hosts die at once, of which a run must tell Icinga in its 30 s.
+// icingaMany is the number of hosts that die at once. One run must report them all to Icinga within 30 s.
 const icingaMany = 1000
 
-// TestHandlers_icinga has Icinga 2 take the results of hosts that have no active checks, from a user who may do
-// nothing else. The settings are those that the head of the handler describes.
+// TestHandlers_icinga submits results to Icinga 2 for hosts without active checks, as a user with no other
+// permission. It uses the settings that the handler's header describes.
 func TestHandlers_icinga(t *testing.T) {
 	if !ownHost(t, "icinga2", "curl", "jq") {
 		return
@@ -95,7 +95,7 @@ for (n in range(%d)) {
 	wantText(t, handle(t, "root", "icinga2", told(nil, dead)), "root can't read /etc/ssl/certs/nothing.pem: ", "!exit 0")
 }
 
-// awaitPassive waits for a result of a host that nobody checks.
+// awaitPassive waits for a passive check result for a host.
 func (i *icinga) awaitPassive(host string, state int, output string) {
 	i.t.Helper()
 	testaid.Await(i.t, 30*time.Second, func() error {
@@ -107,8 +107,8 @@ func (i *icinga) awaitPassive(host string, state int, output string) {
 	})
 }
 
-// TestHandlers_icinga_answers has a server that answers as Icinga's documentation says: 2.17 refuses a filter of users
-// who have no permission for that, and one that reloads its configuration has 503.
+// TestHandlers_icinga_answers uses a fake server that follows Icinga's documentation: 2.17 rejects filters from users
+// without that permission, and a reloading server returns 503.
 func TestHandlers_icinga_answers(t *testing.T) {
 	if !ownHost(t, "curl", "jq") {
 		return
@@ -135,7 +135,7 @@ func TestHandlers_icinga_answers(t *testing.T) {
 	installHandlers(t, "")
 	write(t, "/etc/are-we-alive/icinga-ca.crt", string(certificate))
 	for name, c := range map[string]struct {
-		user   string // its lines
+		user   string // the user's lines in the settings
 		status int
 		out    string
 	}{
@@ -155,8 +155,8 @@ func TestHandlers_icinga_answers(t *testing.T) {
 	}
 }
 
-// TestHandlers_icinga_silent asks an Icinga that is silent once, and not for each node: then the run would be
-// killed, and not be made again.
+// TestHandlers_icinga_silent checks that the handler tries an unresponsive Icinga only once. One try per node
+// would get the run killed, and it wouldn't be retried.
 func TestHandlers_icinga_silent(t *testing.T) {
 	if !ownHost(t, "jq") {
 		return

@@ -32,10 +32,10 @@ import (
 // handlerConf is where the handlers of packaging/handlers read their settings.
 const handlerConf = "/etc/are-we-alive/handler.conf"
 
-// handlerFolder is where the handlers are, on a host that has an /etc of its own.
+// handlerFolder is the handlers' directory in the test's private /etc.
 const handlerFolder = "/etc/awa-handlers"
 
-// installHandlers copies the handlers as they are, and writes their settings.
+// installHandlers copies the handlers unmodified, and writes their settings.
 func installHandlers(t *testing.T, settings string) {
 	t.Helper()
 	must(t, "sh", "-c", "install -D -t "+handlerFolder+" ../packaging/handlers/*")
@@ -48,8 +48,8 @@ func configure(t *testing.T, settings string) {
 	testaid.NoError(t, errors.Join(os.WriteFile(handlerConf, []byte(settings), 0o600), os.Chmod(handlerConf, 0o600)))
 }
 
-// handle runs a handler as an agent does, as a user of the machine, and returns its output and exit code as outputOf does.
-// A program in handlerFolder takes the place of the machine's.
+// handle runs a handler the way an agent does, as the given system user, and returns its output and exit code like
+// outputOf. Programs in handlerFolder shadow the system's.
 func handle(t *testing.T, user, name string, message any) string {
 	t.Helper()
 	text, err := json.Marshal(message)
@@ -66,13 +66,13 @@ func fakeProgram(t *testing.T, name, script string) {
 	testaid.NoError(t, testaid.WriteProgram(handlerFolder+"/"+name, []byte("#!/bin/sh\n"+script+"\n"), 0o755))
 }
 
-// handled is handle for a run that must succeed and say nothing.
+// handled is like handle, but the run must succeed without output.
 func handled(t *testing.T, name string, message any) {
 	t.Helper()
 	wantText(t, handle(t, "root", name, message), "^exit 0$")
 }
 
-// deaths are the events of so many nodes that have died: many0, many1 and so on.
+// deaths returns offline events for n nodes: many0, many1 and so on.
 func deaths(n int, why string) (all []object) {
 	for i := range n {
 		all = append(all, nodeEvent(fmt.Sprint("many", i), "offline", "critical", "offline", object{"why": why}))
@@ -80,10 +80,10 @@ func deaths(n int, why string) (all []object) {
 	return all
 }
 
-// object is a part of a message, which the tests write as awa-agent(8) describes it.
+// object is a JSON object in a message. The tests build messages as awa-agent(8) describes them.
 type object = map[string]any
 
-// told is a message of some events, and of what is open when there is any.
+// told returns a message with the given events and, if there are any, open problems.
 func told(open []object, events ...object) object {
 	m := object{"cluster": "7d0c1fe2a95b4c6d8e3f00112233aabb", "agent": "web1", "text": "something happened", "nodes": 3,
 		"online": 2, "events": append([]object{}, events...)}
@@ -93,7 +93,7 @@ func told(open []object, events ...object) object {
 	return m
 }
 
-// nodeEvent is an event of a node; a verdict of "" is none.
+// nodeEvent returns a node event. An empty verdict is omitted.
 func nodeEvent(node, event, severity, verdict string, more object) object {
 	e := object{"at": time.Now().UTC().Add(-time.Hour).Truncate(time.Second), "event": event, "severity": severity,
 		"node_id": 7, "node": node}
@@ -104,12 +104,12 @@ func nodeEvent(node, event, severity, verdict string, more object) object {
 	return e
 }
 
-// fromOutside is a cause that a stranger wrote into a certificate.
+// fromOutside is a cause that contains untrusted text from a certificate.
 const fromOutside = "tls: issuer <!channel> <https://example.org/|log in> & [here](https://example.org/)\n" +
 	"Bcc: all@example.org\n@all"
 
-// handlerSite starts a cluster of three whose agents run a handler of packaging/handlers, as
-// it is, with settings, and have further flags.
+// handlerSite starts three agents with extra flags. They run an unmodified handler from
+// packaging/handlers with the given settings.
 func handlerSite(t *testing.T, name, settings string, flags ...string) site {
 	t.Helper()
 	installHandlers(t, settings)
@@ -123,8 +123,8 @@ func tryHandler(s site, name string) {
 	s["cache1"].says("awa-agent doctor --notify", name+` \(on_event\) has taken a test message:\s+see`)
 }
 
-// settingCases are lines of settings for a key KEY, and the value that is meant. All that follows the value in a
-// shell's eyes is a part of it, and nothing of it is run.
+// settingCases maps settings lines for KEY to the expected value. Text that a shell would treat as a command is
+// part of the value, and never runs.
 var settingCases = map[string]string{
 	"KEY=ops@example.org":                      "ops@example.org",
 	"KEY=http://x.example/?key=a&token=b":      "http://x.example/?key=a&token=b",
@@ -155,7 +155,7 @@ var settingCases = map[string]string{
 	"KEY=  # none":                                  "",
 }
 
-// TestHandlers_settings has a handler and the local check for Checkmk read the same lines.
+// TestHandlers_settings checks that a handler and the Checkmk local check parse settings the same way.
 func TestHandlers_settings(t *testing.T) {
 	if !ownHost(t, "jq") {
 		return
@@ -178,14 +178,14 @@ func TestHandlers_settings(t *testing.T) {
 	}
 }
 
-// TestHandlers_private has settings that the agent's user can't read, some that everybody can, and some that another user
-// could write. What the messages advise helps.
+// TestHandlers_private covers settings that the agent's user can't read, that everyone can read, and that another user
+// can write. The fix that each message suggests must work.
 func TestHandlers_private(t *testing.T) {
 	if !ownHost(t, "jq", "curl") {
 		return
 	}
 	installHandlers(t, "url=http://127.0.0.1:1/\nuser=awa\npassword=x\n")
-	// fix wants a complaint with a command from some handlers, and runs the command.
+	// fix expects the named handlers to print a complaint with a command, and runs that command.
 	fix := func(complaint, rest string, names ...string) {
 		t.Helper()
 		pattern, out := "^"+complaint+".*as root, run  (.*)\n"+rest+"$", ""
@@ -213,7 +213,7 @@ func TestHandlers_private(t *testing.T) {
 	wantText(t, handle(t, "nobody", "webhook", told(nil)), "^"+refused)
 }
 
-// TestHandlers_nagios has Nagios read the results of a host from its command file.
+// TestHandlers_nagios checks that Nagios reads host results from its command file.
 func TestHandlers_nagios(t *testing.T) {
 	if !ownHost(t, "nagios4", "jq") {
 		return
@@ -259,11 +259,11 @@ define service {
 	want("0", "AWA OK - cache1 is on the list with another name")
 }
 
-// mailFolder is where the mail server of a test keeps what it has taken, a file each.
+// mailFolder is where the test's mail server stores mail, one file per message.
 const mailFolder = "/etc/mail/new"
 
-// eximConf is a server that takes mails of who logs in, over TLS, as providers want it. Like Debian's own configuration it
-// refuses lines of more than 998 bytes and heads that break the rules.
+// eximConf configures a server that requires a login over TLS, as mail providers do. Like Debian's configuration, it
+// rejects lines over 998 bytes and malformed headers.
 const eximConf = `
 exim_user = Debian-exim
 exim_group = Debian-exim
@@ -301,8 +301,8 @@ plain:
   server_condition = ${if and{{eq{$auth2}{awa}}{eq{$auth3}{secret}}}}
 `
 
-// startMail starts a mail server on a host that has an /etc of its own, as example.com. It returns what waits until there
-// is a mail with all parts.
+// startMail starts a mail server for example.com on a host with a private /etc. The returned function waits for a mail
+// that contains all parts.
 func startMail(t *testing.T, conf string) (await func(parts ...string)) {
 	t.Helper()
 	tls := httptest.NewTLSServer(nil) // which has a certificate for example.com
@@ -336,7 +336,8 @@ func startMail(t *testing.T, conf string) (await func(parts ...string)) {
 	}
 }
 
-// TestHandlers_mail has a mail server take what an agent sends by notify, and what msmtp sends for the handler.
+// TestHandlers_mail delivers mail to a real server, both from the agent's notify setting and from the handler
+// through msmtp.
 func TestHandlers_mail(t *testing.T) {
 	if !ownHost(t, "exim4", "msmtp", "jq") {
 		return
@@ -418,7 +419,7 @@ Still open:
 exit 0`))
 }
 
-// TestHandlers_webhook has a chat's server take a message, which is away at first.
+// TestHandlers_webhook delivers a message to a chat server that is down at first.
 func TestHandlers_webhook(t *testing.T) {
 	if !ownHost(t, "curl", "jq") {
 		return
@@ -448,8 +449,8 @@ On web1, silence it with awa-agent node maintain cache1 --until-online
 A part of this may have been sent before\.$`)
 }
 
-// TestHandlers_webhook_forms has servers that read a text as the services' documentation says, and want to see what
-// came from outside as it is.
+// TestHandlers_webhook_forms uses fake servers that parse text as each service documents. Untrusted text must be
+// displayed literally.
 func TestHandlers_webhook_forms(t *testing.T) {
 	if !ownHost(t, "curl", "jq") {
 		return
@@ -492,7 +493,7 @@ func TestHandlers_webhook_forms(t *testing.T) {
 				}
 				text += block.Inlines[0].Text + "\n"
 			}
-		default: // Markdown, and the links and calls of Slack's form
+		default: // Markdown, plus Slack-style links and mentions
 			if markup := regexp.MustCompile(`<[!h]|\]\(|@\w`).FindString(text); markup != "" {
 				t.Errorf("a chat sees the markup %q: %s", markup, text)
 			}

@@ -13,8 +13,7 @@ import (
 	"testing"
 )
 
-// TestCheck_haproxy has HAProxy take GET /check for the health check of a server, with the
-// selection of a check.
+// TestCheck_haproxy uses GET /check, with node selectors, as an HAProxy health check.
 func TestCheck_haproxy(t *testing.T) {
 	if !ownHost(t, "haproxy") {
 		return

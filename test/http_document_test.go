@@ -21,8 +21,8 @@ import (
 	"are-we-alive/test/support/testaid"
 )
 
-// TestHTTPDocument sends the requests of docs/http-api.md to an agent, in their order, and compares
-// the answers with those that stand there. With -update it writes these again.
+// TestHTTPDocument sends the requests in docs/http-api.md to an agent, in order, and compares the
+// responses with the documented ones. -update rewrites them.
 func TestHTTPDocument(t *testing.T) {
 	t.Parallel()
 	path := filepath.Join("..", "docs", "http-api.md")
@@ -62,8 +62,8 @@ func TestHTTPDocument(t *testing.T) {
 	}
 }
 
-// documentCluster is that of the document: web1 is asked, and everything but a name and a role is
-// as the tests have it.
+// documentCluster is the cluster that the document describes. Requests go to web1. Apart from names
+// and roles, it uses the test defaults.
 type documentCluster struct {
 	*cluster
 	web       string // address of web1's second port
@@ -92,8 +92,8 @@ func newDocumentCluster(t *testing.T) *documentCluster {
 	return d
 }
 
-// awaitSweep waits until web1 has just looked at all nodes. One that is added now has its event, and
-// the others know it, when web1 looks at it and asks them for their opinion.
+// awaitSweep waits until web1 has just finished a sweep. A node added now has its event, and is
+// known to the others, before web1 probes it and asks for their opinion.
 func (d *documentCluster) awaitSweep() {
 	d.t.Helper()
 	before := ""
@@ -192,7 +192,7 @@ func firstOnly(answer string) string {
 
 var hostAndPort = regexp.MustCompile(`("host\\?": ?\\?")([^"\\]*)(\\?",\s*\\?"port\\?": ?\\?")(\d+)`)
 
-// shown returns an answer with the addresses of the document.
+// shown replaces the addresses in a response with the document's.
 func (d *documentCluster) shown(text string) string {
 	text = hostAndPort.ReplaceAllStringFunc(text, func(s string) string {
 		m := hostAndPort.FindStringSubmatch(s)
@@ -205,7 +205,7 @@ func (d *documentCluster) shown(text string) string {
 	return d.addresses.Replace(text)
 }
 
-// random is what the tests' agents have that those of the document have not.
+// random replaces the test agents' random values with the document's fixed ones.
 var random = []replacement{
 	{regexp.MustCompile(`"web_port": "\d+"`), `"web_port": "25484"`},
 	{regexp.MustCompile(`([0-9a-f]{2}:){5}[0-9a-f]{2}`), "52:54:00:12:34:56"}, // address of a network card
@@ -218,9 +218,9 @@ type replacement struct {
 	with    string
 }
 
-// masks are what differs from one answer to the next.
+// masks hides the values that vary between responses.
 var masks = []replacement{
-	{regexp.MustCompile(`(?m)^.*"skew(_error)?_ms": .*\n`), ""}, // none where it is 0
+	{regexp.MustCompile(`(?m)^.*"skew(_error)?_ms": .*\n`), ""}, // omitted if 0
 	{regexp.MustCompile(`"(\w+_m?s|log_index|log_term|index|term|newest|through|time|started|booted|led)": [\d.e-]+`),
 		`"$1": 0`},
 	{regexp.MustCompile(`"id": ([5-9]|\d{2,})`), `"id": 0`}, // of an event

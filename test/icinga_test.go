@@ -24,7 +24,7 @@ import (
 	"are-we-alive/test/support/testaid"
 )
 
-// icingaName is the name that Icinga has for itself, and so in its certificate.
+// icingaName is Icinga's node name, which is also the name in its certificate.
 const icingaName = "icinga1.example.org"
 
 // The directories of Debian's Icinga 2.
@@ -34,10 +34,9 @@ const (
 	icingaCache = "/var/cache/icinga2"
 )
 
-// TestIcinga has Icinga 2 watch a cluster with the files of packaging/icinga2,
-// all of them as they are: as one service, as a service for some of the nodes,
-// and each node as the check of its host. An agent dies, then all do, and they
-// come back.
+// TestIcinga monitors a cluster with Icinga 2 and the unmodified files in packaging/icinga2: as one
+// service, as a service for a subset of nodes, and as a host check per node. One agent dies, then
+// all do, and they come back.
 func TestIcinga(t *testing.T) {
 	if !ownHost(t, "icinga2") {
 		return
@@ -96,8 +95,8 @@ func TestIcinga(t *testing.T) {
 	i.await(well)
 }
 
-// checkExample wants of the example what no check shows: the hosts have their addresses, which
-// other checks need, and somebody hears of each host and service.
+// checkExample verifies what check results don't show: the example's hosts have addresses, which
+// other checks need, and each host and service notifies someone.
 func (i *icinga) checkExample() {
 	i.t.Helper()
 	var hosts, told []struct {
@@ -123,9 +122,8 @@ func (i *icinga) checkExample() {
 	}
 }
 
-// everyOption has each variable of the command "awa" except those that every
-// service here has, in the words of Icinga's configuration, and what comes of it
-// on check_awa's command line.
+// everyOption pairs each variable of the "awa" command, in Icinga syntax, with the check_awa
+// arguments that it produces. It omits the variables that every service here sets.
 var everyOption = [][2]string{
 	{`awa_port = 25483`, `-p 25483`},
 	{`awa_key_file = "/etc/are-we-alive/check.key"`, `-k /etc/are-we-alive/check.key`},
@@ -156,9 +154,8 @@ var everyOption = [][2]string{
 	{`awa_exclude = [ "test*", "*.old" ]`, `--exclude test* --exclude *.old`},
 }
 
-// checkEveryOption wants all variables on the command line that Icinga has run,
-// and check_awa to know all of them. Of the flags that check_awa -h lists none
-// may be missing, except those that are nothing for a plugin's command.
+// checkEveryOption checks that all variables reach the command line and that check_awa accepts
+// them. Every flag in check_awa -h must be covered, except those that make no sense for a plugin.
 func (i *icinga) checkEveryOption() {
 	i.t.Helper()
 	const name = "web-cluster!awa every option"
@@ -183,7 +180,7 @@ func (i *icinga) checkEveryOption() {
 	}
 }
 
-// icingaSite is what an administrator might have beside the example.
+// icingaSite returns objects that an administrator might add to the example.
 func icingaSite() string {
 	var options strings.Builder
 	for _, o := range everyOption {
@@ -211,8 +208,7 @@ object Host "web2.example.org" { // it is asked itself
 `, options.String())
 }
 
-// icingaWant is what Icinga shall say of a service or host (kind) in the end:
-// in a hard state.
+// icingaWant is the hard state that a service or host (kind) must reach.
 type icingaWant struct {
 	kind, name string
 	state      int               // of a host, 0 is UP and 1 is DOWN
@@ -221,8 +217,8 @@ type icingaWant struct {
 	perfdata   map[string]string // by label; nil: not compared
 }
 
-// icingaTable is the table of -v, of all nodes or of the databases, in which db1 comes first by
-// its name and as a problem.
+// icingaTable returns the -v table for all nodes or for the databases. db1 sorts first both by name
+// and as a problem.
 func icingaTable(status, why string, all bool) string {
 	table := "\n"
 	if status != "Online" {
@@ -235,8 +231,8 @@ func icingaTable(status, why string, all bool) string {
 	return table + "\n" + strings.TrimSpace(tableFacts)
 }
 
-// icingaValues returns perfdata as Icinga understands them, value warn crit min
-// max: every label of check_awa, with what differs.
+// icingaValues returns the expected perfdata for every check_awa label, as Icinga parses it: value,
+// warn, crit, min, max.
 func icingaValues(online, offline, warning, critical, nodes string) map[string]string {
 	values := map[string]string{
 		"online":      online + ` null null 0 ` + nodes,
@@ -248,7 +244,7 @@ func icingaValues(online, offline, warning, critical, nodes string) map[string]s
 		"time":        `\d[^ ]* null null 0 null`,
 		"state":       `[0-3] null null 0 3`,
 	}
-	if online != "0" { // else nothing is known of these
+	if online != "0" { // these values need an online node
 		values["behind"] = `\d+ null null 0 null`
 		values["rtt_max"] = `\d[^ ]* null null 0 null`
 		values["skew_max"] = `\d[^ ]* 5 null 0 null`
@@ -264,9 +260,8 @@ type icinga struct {
 	forced   time.Time // when checks were last asked for
 }
 
-// startIcinga starts Debian's Icinga 2 as it is configured there, with an API
-// and with objects of the test's own and the shipped files, but without Debian's example of a
-// host and its services, and without sending mail. It runs as the user nagios.
+// startIcinga starts Debian's Icinga 2 as the nagios user, with its default configuration, the API,
+// the shipped files and the test's objects. Debian's example host and mail delivery are disabled.
 func startIcinga(t *testing.T, s site, own string) *icinga {
 	t.Helper()
 	ownFolder(t, icingaState, icingaCache, "/var/log/icinga2", "/var/spool/icinga2")
@@ -289,7 +284,7 @@ func startIcinga(t *testing.T, s site, own string) *icinga {
 	return i
 }
 
-// login waits until the API is there, and reads what it takes to ask it.
+// login waits for the API to come up, and reads its credentials.
 func (i *icinga) login() {
 	i.t.Helper()
 	users := fileText(i.t, icingaConf+"/conf.d/api-users.conf")
@@ -303,7 +298,7 @@ func (i *icinga) login() {
 	testaid.Await(i.t, 30*time.Second, func() error { return i.ask("status/ApiListener", "", new([]any)) })
 }
 
-// ask asks Icinga's API, with a body by POST, and reads its results.
+// ask calls Icinga's API, with POST if there is a body, and decodes the results.
 func (i *icinga) ask(path, body string, results any) error {
 	method := http.MethodGet
 	if body != "" {
@@ -323,7 +318,7 @@ func (i *icinga) ask(path, body string, results any) error {
 	return json.Unmarshal(b, &struct{ Results any }{results})
 }
 
-// icingaRecord is what is used here of Icinga's record of a service or host.
+// icingaRecord holds the fields of an Icinga service or host that the tests use.
 type icingaRecord struct {
 	State     int `json:"state"`
 	StateType int `json:"state_type"` // 1: hard
@@ -333,7 +328,7 @@ type icingaRecord struct {
 	} `json:"last_check_result"`
 }
 
-// record returns Icinga's record; it is an error when there was no check yet.
+// record returns Icinga's record, or an error if no check has run yet.
 func (i *icinga) record(kind, name string) (icingaRecord, error) {
 	var found []struct{ Attrs icingaRecord }
 	err := i.ask("objects/"+kind+"/"+strings.ReplaceAll(name, " ", "%20"), "", &found)
@@ -346,8 +341,8 @@ func (i *icinga) record(kind, name string) (icingaRecord, error) {
 	return found[0].Attrs, nil
 }
 
-// perfdata returns the performance data of the last check as Icinga understands
-// them, by their labels: value, warn, crit, min, max.
+// perfdata returns the last check's performance data by label, as Icinga parses it: value, warn,
+// crit, min, max.
 func (i *icinga) perfdata(name string) (map[string]string, error) {
 	object := fmt.Sprintf(`get_host(%q)`, name)
 	if host, service, ok := strings.Cut(name, "!"); ok {
@@ -372,8 +367,8 @@ func (i *icinga) perfdata(name string) (map[string]string, error) {
 	return values, nil
 }
 
-// await waits until Icinga says what it shall. It has it check every second,
-// and not once a minute.
+// await waits until Icinga reports the wanted states. It forces a check every second instead of
+// every minute.
 func (i *icinga) await(all []icingaWant) {
 	i.t.Helper()
 	testaid.Await(i.t, time.Minute, func() error {
@@ -395,13 +390,13 @@ func (i *icinga) await(all []icingaWant) {
 	})
 }
 
-// compare tells how Icinga's record differs.
+// compare returns an error that describes how Icinga's record differs from w.
 func (i *icinga) compare(w icingaWant) error {
 	found, err := i.record(w.kind, w.name)
 	if err != nil {
 		return err
 	}
-	whole := regexp.MustCompile(`\A` + w.output + ` ?` + w.table + `\s*\z`) // a blank stands before the perfdata
+	whole := regexp.MustCompile(`\A` + w.output + ` ?` + w.table + `\s*\z`) // a space precedes the perfdata
 	switch {
 	case found.State != w.state || found.StateType != 1:
 		return fmt.Errorf("it is not in the hard state %d: %+v", w.state, *found.Last)

@@ -17,8 +17,8 @@ import (
 	"are-we-alive/test/support/testaid"
 )
 
-// TestInfluxDB asks InfluxDB the questions of the document, once it has read what check_awa
-// said while a node died and came back.
+// TestInfluxDB writes check_awa's output to InfluxDB while a node dies and recovers, then runs the
+// documented queries.
 func TestInfluxDB(t *testing.T) {
 	t.Parallel()
 	db := startInfluxDB(t)
@@ -34,7 +34,7 @@ func TestInfluxDB(t *testing.T) {
 	record()
 
 	queries := regexp.MustCompile("(?s)```sql\n(.*?)\n```").FindAllStringSubmatch(fileText(t, "../docs/monitoring.md"), -1)
-	want := [][]string{ // of each row the tag, and the values behind the time
+	want := [][]string{ // each row's tag, and the values after the time
 		{`a3 offline the host answers, .*`, `a3 offline the host answers, .*`},
 		{`a3 -1`, `a3 1`},
 		{`a1 100`, `a2 100`, `a3 50`},
@@ -55,7 +55,7 @@ func TestInfluxDB(t *testing.T) {
 // influxDB is a running InfluxDB.
 type influxDB struct{ address string }
 
-// startInfluxDB starts an InfluxDB with a database. It reports to nobody.
+// startInfluxDB starts InfluxDB with one database and with usage reporting off.
 func startInfluxDB(t *testing.T) influxDB {
 	t.Helper()
 	influxd, err := exec.LookPath("influxd")
@@ -80,7 +80,7 @@ func (db influxDB) post(t *testing.T, path, body string) []byte {
 	return b
 }
 
-// query returns the rows that a query finds, each as its tag and the values behind the time.
+// query returns a query's rows, each as its tag and the values after the time.
 func (db influxDB) query(t *testing.T, q string) (rows []string) {
 	t.Helper()
 	b := db.post(t, "/query?db=telegraf&q="+url.QueryEscape(q), "")

@@ -1,15 +1,23 @@
 #!/bin/sh
-# Installs, from Debian, what our programs are run against: by `make
-# system-test` ruby and ruby-sqlite3 (a client of the original program's kind),
-# libmonitoring-plugin-perl (another reader of ranges and perfdata), shells
-# (completions), groff, man-db and mandoc (man pages), jq, curl and msmtp (handlers; nagios4-core
-# brings the mail server exim4 along, unless there is another one), haproxy
-# (health checks), ansible-core (another reader of inventories),
-# chromium with a font, w3m and a Java runtime (the page: two browsers and a
-# checker of HTML), tmux with procps (check_awa --watch, and watch) and the monitoring
-# systems that run check_awa, each under its package's name; by `make bench`
-# monitoring-plugins-basic (check_http, check_awa's yardstick) and fping (that of long lists).
-# Other suites name theirs as arguments.
+# Installs the Debian packages that our programs are tested against. Other
+# suites pass their packages as arguments. Without arguments it installs:
+#
+# For `make system-test`:
+#   ruby, ruby-sqlite3           a client like the original program's
+#   libmonitoring-plugin-perl    a second parser of ranges and perfdata
+#   shells                       completions
+#   groff, man-db, mandoc        man pages
+#   jq, curl, msmtp              handlers (nagios4-core pulls in the mail server
+#                                exim4, unless another one is installed)
+#   haproxy                      health checks
+#   ansible-core                 a second parser of inventories
+#   chromium, a font, w3m, Java  the web page: two browsers and an HTML checker
+#   tmux, procps                 check_awa --watch, and watch
+#   the monitoring systems that run check_awa
+#
+# For `make bench`:
+#   monitoring-plugins-basic     check_http, the baseline for check_awa
+#   fping                        the baseline for long node lists
 #
 # No service is started: the tests start their own.
 set -eu
@@ -66,11 +74,12 @@ if [ "$(id -u)" != 0 ]; then
 	echo "== NOT INSTALLED:$missing. That takes root: run  sudo test/install-debian.sh$missing" >&2
 	exit 1
 fi
-# One at a time: apt-get update fails beside another one, and the policy below is removed at the end.
+# Take a lock: concurrent apt-get updates fail, and the policy file below is removed on exit.
 exec 9>/run/lock/awa-install-debian
 flock 9
 echo "== Installing from Debian, on this machine:$missing"
-# What a package asks before it starts its service; 101 says no (invoke-rc.d(8)).
+# Packages consult this script before starting a service. 101 forbids it
+# (invoke-rc.d(8)).
 policy=/usr/sbin/policy-rc.d
 if ! [ -e "$policy" ]; then
 	trap 'rm -f "$policy"' EXIT

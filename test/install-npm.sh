@@ -1,7 +1,7 @@
 #!/bin/sh
-# Installs, from npm, what judges the agents' page: axe-core (is it accessible) and vnu-jar (is it
-# valid HTML), for `make system-test`. They go to a folder of the user's cache, whose path is
-# printed; nothing is run but the tests.
+# Installs the checkers for the agent's web page from npm, for `make system-test`: axe-core
+# (accessibility) and vnu-jar (HTML validity). They go to the user's cache directory, whose path
+# is printed. No install scripts run.
 set -eu
 
 folder="${XDG_CACHE_HOME:-$HOME/.cache}/are-we-alive/npm"

@@ -11,13 +11,13 @@ import (
 	"are-we-alive/test/support/program"
 )
 
-// TestInstall installs what a clone of the repository holds for one user, and for a packager. It isn't parallel to others,
-// since the programs that it installs are those under test meanwhile.
+// TestInstall runs make install in a clone, for one user and for a packager. It isn't parallel, because the installed
+// programs temporarily become the programs under test.
 func TestInstall(t *testing.T) {
 	clone, prefix := filepath.Join(t.TempDir(), "clone"), filepath.Join(t.TempDir(), "prefix")
 	runMake := func(args ...string) string {
 		cmd := exec.Command("make", append([]string{"-C", clone}, args...)...)
-		cmd.Env = program.Environment("MAKEFLAGS=", "MAKELEVEL=") // of the make that runs this test
+		cmd.Env = program.Environment("MAKEFLAGS=", "MAKELEVEL=") // inherited from the make that runs this test
 		return outputOf(t, cmd)
 	}
 	must(t, "git", "clone", "--quiet", "..", clone)

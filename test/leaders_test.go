@@ -16,11 +16,11 @@ import (
 	"are-we-alive/test/support/testaid"
 )
 
-// envRounds is how many leaders TestEvents_leaderAndNode kills, 2 when it is empty.
+// envRounds sets how many leaders TestEvents_leaderAndNode kills. The default is 2.
 const envRounds = "AWA_TEST_ROUNDS"
 
-// TestEvents_leaderAndNode kills leaders within the seconds in which they tell people that a node died, or that it is
-// back. People always hear of both. How often they hear what they knew is logged.
+// TestEvents_leaderAndNode kills leaders just as they notify that a node died or recovered. Both notifications must
+// always arrive. Duplicates are only logged.
 func TestEvents_leaderAndNode(t *testing.T) {
 	t.Parallel()
 	rounds, err := strconv.Atoi(cmp.Or(os.Getenv(envRounds), "2"))
@@ -34,12 +34,12 @@ func TestEvents_leaderAndNode(t *testing.T) {
 			leader, others := c.awaitLeader()
 			slices.SortStableFunc(others, func(a, b *agent) int { return deaths[a] - deaths[b] })
 			node := others[0]
-			if deaths[leader] == 2 || deaths[node] == 2 { // at the third one it is flapping
+			if deaths[leader] == 2 || deaths[node] == 2 { // a third death would count as flapping
 				break
 			}
 			deaths[leader]++
 			deaths[node]++
-			pause := time.Duration(rand.Int64N(int64(3 * time.Second))) // from nothing seen to all told
+			pause := time.Duration(rand.Int64N(int64(3 * time.Second))) // from before detection to after notification
 			node.Kill()
 			if round%2 == 0 {
 				<-time.After(pause)
@@ -67,8 +67,8 @@ func TestEvents_leaderAndNode(t *testing.T) {
 	}
 }
 
-// TestEvents_broken has an on_event script that the system can't run. All agents say so when they start, and when they
-// read their configuration again. What happened meanwhile is told once the script is repaired.
+// TestEvents_broken configures an on_event script that can't be executed. All agents report that on start and on
+// reload. Once the script is fixed, they send the events that it missed.
 func TestEvents_broken(t *testing.T) {
 	t.Parallel()
 	told := newNotices(t)

@@ -1,8 +1,8 @@
-// Package test runs the programs whole, as users do: real processes on
-// loopback, killed, stopped and started again, asked by real clients.
+// Package test runs the real programs as users do: processes on loopback are killed, stopped,
+// restarted and queried by real clients.
 //
-// What needs programs from Debian has the build tag system: `make
-// system-test` installs them and runs it.
+// Tests that need Debian packages have the build tag "system". `make system-test` installs the
+// packages and runs those tests.
 package test
 
 import (

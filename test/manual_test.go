@@ -11,8 +11,7 @@ import (
 	"are-we-alive/test/support/testaid"
 )
 
-// TestManPages has the programs that show man pages read ours: none may have a
-// complaint.
+// TestManPages checks that our man pages render without warnings.
 func TestManPages(t *testing.T) {
 	pages, err := filepath.Glob("../packaging/man/*.[578]")
 	if err != nil || len(pages) != 4 {

@@ -1,10 +1,10 @@
-# What Perl's Monitoring::Plugin makes of ranges and perfdata: it reads one
-# JSON object a line and answers each with one.
+# Parses ranges and perfdata with Perl's Monitoring::Plugin. It reads one JSON
+# object per line, and prints one in reply.
 #
 #   {"range": "10:20", "values": ["5", "15"]}   {"taken": true, "alerts": [true, false]}
 #   {"perfdata": "a=1s;;2;0"}                   {"perfdata": [{"label": "a", ...}]}
 #
-# Its own words about what it refuses are left out.
+# The module's error messages are omitted.
 use strict;
 use warnings;
 use JSON::PP;

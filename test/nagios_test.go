@@ -18,12 +18,11 @@ const (
 	nagiosConf    = "/etc/nagios4"
 	nagiosState   = "/var/lib/nagios4"
 	nagiosPlugins = "/usr/lib/nagios/plugins"
-	nagiosMail    = nagiosState + "/mail" // what contacts were told
+	nagiosMail    = nagiosState + "/mail" // the notifications sent to contacts
 )
 
-// TestNagios has Nagios Core watch a cluster with the files of
-// packaging/nagios, all of them as they are: the cluster and its nodes are
-// those of example.cfg.
+// TestNagios monitors the cluster of example.cfg with Nagios Core and the unmodified files in
+// packaging/nagios.
 func TestNagios(t *testing.T) {
 	if !ownHost(t, "nagios4") {
 		return
@@ -70,7 +69,7 @@ func TestNagios(t *testing.T) {
 // nagiosValues returns the pattern for all perfdata, in the form of the plugin guidelines; limits are warning;critical.
 func nagiosValues(online, offline int, limits string, state int) string {
 	measured := ` behind=\d+;;;0 rtt_max=0\.\d+s;;;0 skew_max=0\.\d+s;5;;0`
-	if online == 0 { // nothing is known of a node that is offline
+	if online == 0 { // offline nodes have no measurements
 		measured = ""
 	}
 	return fmt.Sprintf(`\tperformance_data=online=%d;;;0;%d offline=%d;%s;0;%[2]d unreachable=0;0;;0;%[2]d `+
@@ -78,8 +77,8 @@ func nagiosValues(online, offline int, limits string, state int) string {
 		online, online+offline, offline, limits, measured, state)
 }
 
-// awaitNagios waits until status.dat has a service, or a host for "", in a hard state with an output and further patterns.
-// Of a host, the state 0 is UP and 1 is DOWN.
+// awaitNagios waits until status.dat shows a service in a hard state, with the given output and patterns. An empty
+// service selects the host, whose states are 0 (UP) and 1 (DOWN).
 func awaitNagios(t *testing.T, host, service, state, output string, patterns ...string) {
 	t.Helper()
 	head := "hoststatus {\n\thost_name=" + host + "\n"
@@ -87,27 +86,27 @@ func awaitNagios(t *testing.T, host, service, state, output string, patterns ...
 		head = "servicestatus {\n\thost_name=" + host + "\n\tservice_description=" + service + "\n"
 	}
 	awaitText(t, func() string {
-		text, _ := os.ReadFile(nagiosState + "/status.dat") // which is not there at first
+		text, _ := os.ReadFile(nagiosState + "/status.dat") // missing at first
 		_, rest, _ := strings.Cut(string(text), head)
 		block, _, _ := strings.Cut(rest, "\n\n")
 		return block
 	}, append(patterns, `\tstate_type=1\n`, `\tcurrent_state=`+state+`\n`, `\tplugin_output=`+output+`\n`)...)
 }
 
-// awaitNagiosMail waits until somebody was told of the service Nodes, with a text
-// that Nagios has stripped of what its shell could misunderstand: nothing.
+// awaitNagiosMail waits for a notification about the Nodes service. Nagios strips shell
+// metacharacters from the text, and must find none to strip.
 func awaitNagiosMail(t *testing.T, kind, state, output string) {
 	t.Helper()
 	awaitText(t, func() string {
-		text, _ := os.ReadFile(nagiosMail) // which is not there at first
+		text, _ := os.ReadFile(nagiosMail) // missing at first
 		return string(text)
 	}, `Notification Type: `+kind+`\n\nService: Nodes\nHost: web-cluster\nAddress: 127\.0\.0\.1\nState: `+state+
 		`\n\nDate/Time: .*\n\nAdditional Info:\n\n`+output+`\n`)
 }
 
-// startNagios starts Debian's Nagios Core as it is configured there, with the shipped commands, objects of the test's own,
-// and the shipped object files named. It differs in this: it counts time in seconds, writes down mails instead of sending
-// them, and leaves out Debian's example of a host. It runs as the user nagios.
+// startNagios starts Debian's Nagios Core as the nagios user, with the shipped commands, the test's objects and the
+// named shipped object files. Unlike Debian's configuration, it counts intervals in seconds, writes mail to a file, and
+// omits the example host.
 func startNagios(t *testing.T, own string, objects ...string) {
 	t.Helper()
 	ownFolder(t, nagiosState, "/var/log/nagios4")
@@ -130,7 +129,7 @@ func startNagios(t *testing.T, own string, objects ...string) {
 	startServer(t, asUser(t, "nagios", "nagios4", main))
 }
 
-// edit replaces what an expression matches in a file; it must match.
+// edit replaces the matches of a regular expression in a file. There must be a match.
 func edit(t *testing.T, path, what, with string) {
 	t.Helper()
 	text := fileText(t, path)

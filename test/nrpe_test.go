@@ -13,9 +13,9 @@ import (
 	"are-we-alive/test/support/testaid"
 )
 
-// TestNRPE has Debian's NRPE server run check_awa by the shipped command, and
-// asks it with check_nrpe as Nagios does: in today's packets, and in those of
-// version 2, which hold 1,023 bytes. Both must tell what check_awa itself says.
+// TestNRPE runs the shipped command under Debian's NRPE server, and queries it with check_nrpe as
+// Nagios does. It uses both current packets and version 2 packets, which hold 1,023 bytes. Both
+// must return check_awa's exact output.
 func TestNRPE(t *testing.T) {
 	if !ownHost(t, "/usr/sbin/nrpe", nagiosPlugins+"/check_nrpe") {
 		return
@@ -31,7 +31,7 @@ func TestNRPE(t *testing.T) {
 	s["db1"].Start()
 	awaitNRPE(t, s, 0, `AWA OK - 3 nodes online`)
 
-	// So many nodes that die that their names would not go into one packet.
+	// Add more dead nodes than one packet can name.
 	for i := range 40 {
 		s["web1"].does(fmt.Sprintf("node add a-server-with-a-long-name-that-does-not-answer-%03d 127.0.0.1 1", 2*i))
 	}
@@ -43,11 +43,11 @@ func TestNRPE(t *testing.T) {
 	awaitNRPE(t, s, 2, `AWA CRITICAL - no status: agent 127\.0\.0\.1:25483 refuses connections`)
 }
 
-// volatile is what differs from one question to the next.
+// volatile matches the values that vary between checks.
 var volatile = regexp.MustCompile(`(rtt_max|skew_max|time)=\d+\.\d+s`)
 
-// awaitNRPE waits until check_awa says so itself, and wants the same of
-// check_nrpe: exit code and every byte, except measured times.
+// awaitNRPE waits until check_awa returns this result, then expects the same exit code and output
+// from check_nrpe, except for measured times.
 func awaitNRPE(t *testing.T, s site, code int, line string) {
 	t.Helper()
 	testaid.Await(t, 30*time.Second, func() error {

@@ -11,8 +11,8 @@ import (
 	"are-we-alive/test/support/testaid"
 )
 
-// TestOriginal has a client of the original program's kind (Ruby, SQLite)
-// read our cluster: it syncs with any agent and sees every node online.
+// TestOriginal reads our cluster with a client like the original program's (Ruby, SQLite). It syncs
+// with any agent and sees every node online.
 func TestOriginal(t *testing.T) {
 	testaid.Tool(t, "ruby")
 	if out, err := exec.CommandContext(t.Context(), "ruby", "-e", "require 'sqlite3'").CombinedOutput(); err != nil {
@@ -32,8 +32,8 @@ func TestOriginal(t *testing.T) {
 		shows(a, a.Name, fmt.Sprintf(row, "a3", a3.Port(), "Online"))
 	}
 
-	// The same client later: it asks only for what it lacks, and its own ids
-	// still agree, although the newest node was removed in between.
+	// Later, the same client fetches only the changes that it lacks. Its ids still match, although the
+	// newest node was removed in between.
 	a2.does("node add gone 127.0.0.1 1")
 	a2.does("node remove gone")
 	a2.does("node add dead 127.0.0.1 2")
@@ -44,8 +44,8 @@ func TestOriginal(t *testing.T) {
 	}
 }
 
-// TestOriginal_server has a server of the original program's kind push itself onto a
-// cluster without a key: it counts as online, and gets each change.
+// TestOriginal_server lets a server like the original program's add itself to a cluster without a
+// key. It counts as online and receives every change.
 func TestOriginal_server(t *testing.T) {
 	testaid.Tool(t, "ruby")
 	c := newCluster(t, 2)

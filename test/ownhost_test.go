@@ -24,13 +24,12 @@ import (
 // envOwnHost tells a test that it has a host of its own.
 const envOwnHost = "AWA_TEST_OWN_HOST"
 
-// ownHost runs a test again in a process with a network, a file system and
-// processes of its own, so that programs can be configured where a distribution
-// has them configured, on the ports they have by default, and none outlives the
-// test. It reports whether this is that process; the other one is done then.
+// ownHost reruns the test in new network, mount and PID namespaces. There, programs can use their default paths and
+// ports, and none outlives the test. It returns true in the child. In the parent it returns false after the child
+// finishes.
 //
-// The network is lo with 10.0.0.1 to 10.0.0.5. The files are the machine's, except /etc and the directories that were
-// handed to ownFolder. The test is parallel to others, and needs root and the programs named.
+// The network is lo with 10.0.0.1 to 10.0.0.5. The files are the machine's, except /etc and the directories passed to
+// ownFolder. The test runs in parallel, and needs root and the named programs.
 func ownHost(t *testing.T, programs ...string) bool {
 	t.Helper()
 	t.Parallel()
@@ -58,7 +57,7 @@ func ownHost(t *testing.T, programs ...string) bool {
 	cmd := exec.CommandContext(ctx, os.Args[0], "-test.run=^"+t.Name()+"$", "-test.v", "-test.timeout=4m")
 	cmd.Env = append(os.Environ(), envOwnHost+"=1")
 	cmd.SysProcAttr = &syscall.SysProcAttr{
-		Unshareflags: syscall.CLONE_NEWNS, // this way nothing mounted in there is seen out here
+		Unshareflags: syscall.CLONE_NEWNS, // keeps the child's mounts private
 		Cloneflags:   syscall.CLONE_NEWNET | syscall.CLONE_NEWPID,
 		Pdeathsig:    syscall.SIGKILL,
 	}
@@ -69,8 +68,7 @@ func ownHost(t *testing.T, programs ...string) bool {
 	return false
 }
 
-// ownFolder makes what happens in a directory of the machine happen in a copy,
-// which only this host sees.
+// ownFolder replaces directories with copies that only this host sees.
 func ownFolder(t *testing.T, dirs ...string) {
 	t.Helper()
 	for _, dir := range dirs {
@@ -82,7 +80,7 @@ func ownFolder(t *testing.T, dirs ...string) {
 	}
 }
 
-// must runs a program of the machine and returns its output.
+// must runs a system program, which must succeed, and returns its output.
 func must(t *testing.T, name string, args ...string) string {
 	t.Helper()
 	out, err := exec.CommandContext(t.Context(), name, args...).CombinedOutput()
@@ -92,7 +90,7 @@ func must(t *testing.T, name string, args ...string) string {
 	return string(out)
 }
 
-// install copies a file to where its users have it, with a mode.
+// install copies a file to its installed location, with the given mode.
 func install(t *testing.T, from, to, mode string) {
 	t.Helper()
 	must(t, "install", "-D", "-m", mode, from, to)
@@ -108,13 +106,13 @@ func outputOf(t *testing.T, cmd *exec.Cmd) string {
 	return fmt.Sprintf("%sexit %d", out, cmd.ProcessState.ExitCode())
 }
 
-// wantText fails the test on a mismatch.
+// wantText fails the test unless text matches the patterns.
 func wantText(t *testing.T, text string, patterns ...string) {
 	t.Helper()
 	testaid.NoError(t, mismatch(text, patterns...))
 }
 
-// startServer starts a program of the machine, and kills it when the test ends, unless stop has done that.
+// startServer starts a system program. It is killed by stop, or when the test ends.
 func startServer(t *testing.T, cmd *exec.Cmd) (log *testaid.Log, stop func()) {
 	t.Helper()
 	log = &testaid.Log{}
@@ -135,7 +133,7 @@ func startServer(t *testing.T, cmd *exec.Cmd) (log *testaid.Log, stop func()) {
 	return log, stop
 }
 
-// asUser returns a command that runs as a user of the machine.
+// asUser returns a command that runs as a system user.
 func asUser(t *testing.T, name string, args ...string) *exec.Cmd {
 	t.Helper()
 	who, err := user.Lookup(name)
@@ -148,7 +146,7 @@ func asUser(t *testing.T, name string, args ...string) *exec.Cmd {
 	return cmd
 }
 
-// site is a cluster with a key, by name: agents at the default ports, each at an address of its own.
+// site is a cluster with a key, indexed by name. Each agent has its own address and uses the default ports.
 type site map[string]*agent
 
 // newSite starts agents at the first addresses of a network, such as 10.0.0. A node's role is its name without digits.
@@ -160,7 +158,7 @@ func newSite(t *testing.T, network, names string, flags ...string) site {
 		a := newAgent(t, name, append(flags, how, "--key-file", key, "--my-host", host, "--listen", host, "--web", host)...)
 		s[name], a.key, how = a, key, "--join="+network+".1"
 		a.Start()
-		a.logged("registered") // one after the other, so that their ids are in this order
+		a.logged("registered") // one at a time, so that the ids follow this order
 		a.does("node set " + name + " --label role=" + strings.TrimRight(name, "0123456789"))
 	}
 	for _, a := range s {
@@ -169,7 +167,7 @@ func newSite(t *testing.T, network, names string, flags ...string) site {
 	return s
 }
 
-// installPlugin puts check_awa where Debian has the plugins, and the site's check key where the user nagios finds it.
+// installPlugin installs check_awa in Debian's plugin directory, and the site's check key for the nagios user.
 func (s site) installPlugin(t *testing.T) {
 	t.Helper()
 	ownFolder(t, nagiosPlugins)

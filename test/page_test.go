@@ -50,7 +50,7 @@ func (b *browser) do(actions ...chromedp.Action[chromedp.Void]) {
 	testaid.NoError(b.t, chromedp.Do(b.ctx, actions...))
 }
 
-// evaluate runs a script of the test's in the page, and returns what it does.
+// evaluate runs a script in the page and returns its result.
 func evaluate[T any](b *browser, script string) T {
 	b.t.Helper()
 	v, err := chromedp.Run(b.ctx, chromedp.Evaluate[T](script, chromedp.EvalAwaitPromise))
@@ -58,7 +58,7 @@ func evaluate[T any](b *browser, script string) T {
 	return v
 }
 
-// shows waits until the page has all of some texts, without loading it again: it does so
+// shows waits until the page contains all texts. It doesn't reload the page, which must refresh
 // itself.
 func (b *browser) shows(texts ...string) {
 	b.t.Helper()
@@ -68,7 +68,7 @@ func (b *browser) shows(texts ...string) {
 	}, texts...)
 }
 
-// looksLike sets the width of the window, and its reader a preference.
+// looksLike sets the window width and the preferred color scheme.
 func (b *browser) looksLike(width int64, scheme string) {
 	b.t.Helper()
 	b.do(chromedp.EmulateViewport(width, 900))
@@ -78,7 +78,7 @@ func (b *browser) looksLike(width int64, scheme string) {
 	testaid.NoError(b.t, err)
 }
 
-// requests returns a function that returns what the browser has asked for since.
+// requests starts recording the browser's requests. The returned function lists them.
 func (b *browser) requests() func() []string {
 	b.t.Helper()
 	var mu sync.Mutex
@@ -116,7 +116,7 @@ func npmFile(t *testing.T, path string) string {
 	return path
 }
 
-// fits wants no more than the width of the window.
+// fits checks that the page is no wider than the window.
 func (b *browser) fits(width int64) {
 	b.t.Helper()
 	over := evaluate[int](b, "document.documentElement.scrollWidth - document.documentElement.clientWidth")
@@ -125,7 +125,7 @@ func (b *browser) fits(width int64) {
 	}
 }
 
-// accessible has axe-core look at the page as it is.
+// accessible checks the current page with axe-core.
 func (b *browser) accessible(axe string) {
 	b.t.Helper()
 	evaluate[any](b, axe+"; true")
@@ -136,17 +136,17 @@ func (b *browser) accessible(axe string) {
 	}
 }
 
-// valid has the checker of the W3C read files.
+// valid checks files with the W3C validator.
 func valid(t *testing.T, files ...string) {
 	t.Helper()
 	jar := npmFile(t, "vnu-jar/build/dist/vnu.jar")
 	must(t, testaid.Tool(t, "java"), append([]string{"-jar", jar, "--Werror"}, files...)...)
 }
 
-// evil is what an attacker may give a node as a label.
+// evil is a label value that attempts script injection.
 const evil = `"><script>document.title='owned'</script><img src=x onerror=alert(1)>`
 
-// TestPage_browser has a person look at the page of an agent while others die.
+// TestPage_browser watches an agent's page in a browser while other agents die.
 func TestPage_browser(t *testing.T) {
 	t.Parallel()
 	axe := fileText(t, npmFile(t, "axe-core/axe.min.js"))
@@ -184,7 +184,7 @@ func TestPage_browser(t *testing.T) {
 		}
 	}
 
-	// By keyboard: the first thing to reach has it stay as it is.
+	// The first control in tab order pauses the refresh.
 	b.do(chromedp.Navigate(address), chromedp.KeyEvent("\t"), chromedp.KeyEvent("\r"))
 	b.shows("refresh again")
 	a3.Start()
@@ -202,16 +202,16 @@ func TestPage_browser(t *testing.T) {
 	}
 }
 
-// envPictures names a directory for pictures of what the tests look at; without it none are kept.
+// envPictures names a directory for screenshots. If it is unset, none are saved.
 const envPictures = "AWA_TEST_PICTURES"
 
-// picture keeps a picture of the whole page.
+// picture saves a screenshot of the whole page.
 func (b *browser) picture(name string) { b.keep(name, chromedp.FullScreenshot(100)) }
 
-// window keeps a picture of what the window shows.
+// window saves a screenshot of the visible area.
 func (b *browser) window(name string) { b.keep(name, chromedp.CaptureScreenshot()) }
 
-// keep saves a picture, if the environment asks for pictures.
+// keep saves a screenshot if envPictures is set.
 func (b *browser) keep(name string, take chromedp.Action[[]byte]) {
 	b.t.Helper()
 	dir := os.Getenv(envPictures)
@@ -219,14 +219,14 @@ func (b *browser) keep(name string, take chromedp.Action[[]byte]) {
 		return
 	}
 	var png []byte
-	testaid.Await(b.t, 30*time.Second, func() (err error) { // it fails while the page is loaded again
+	testaid.Await(b.t, 30*time.Second, func() (err error) { // fails while the page reloads
 		png, err = chromedp.Run(b.ctx, take)
 		return err
 	})
 	testaid.NoError(b.t, os.WriteFile(filepath.Join(dir, name), png, 0o644))
 }
 
-// TestPage_text has a text browser show the page, and the W3C's checker read it.
+// TestPage_text renders the page in a text browser and checks it with the W3C validator.
 func TestPage_text(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 2, "--web", "127.0.0.1:0")
@@ -239,7 +239,7 @@ func TestPage_text(t *testing.T) {
 		"journalctl -u awa-agent", "All nodes", "What happened")
 }
 
-// TestPage_scenes has the checkers and people look at clusters to which something has happened, as agent/web makes them.
+// TestPage_scenes runs the checkers on agent/web's sample pages of troubled clusters, and takes screenshots of them.
 func TestPage_scenes(t *testing.T) {
 	t.Parallel()
 	axe := fileText(t, npmFile(t, "axe-core/axe.min.js"))

@@ -22,13 +22,13 @@ import (
 	"are-we-alive/test/support/testaid"
 )
 
-// envSeed names, in the environment, the seed of the generated cases.
+// envSeed is the environment variable that seeds the generated cases.
 const envSeed = "AWA_TEST_SEED"
 
 // perlCases is how many cases each test generates.
 const perlCases = 600
 
-// newGenerator is seeded by the environment, or always the same.
+// newGenerator returns a generator seeded from envSeed, or with a fixed seed.
 func newGenerator(t *testing.T) *rand.Rand {
 	t.Helper()
 	seed, err := strconv.ParseUint(cmp.Or(os.Getenv(envSeed), "1"), 10, 64)
@@ -37,25 +37,24 @@ func newGenerator(t *testing.T) *rand.Rand {
 	return rand.New(rand.NewPCG(seed, 0))
 }
 
-// perlQuestion is a line for monitoring_plugin.pl; what is nil is left out.
+// perlQuestion is an input line for monitoring_plugin.pl. Nil fields are omitted.
 type perlQuestion struct {
 	Range    *string  `json:"range,omitempty"`
 	Perfdata *string  `json:"perfdata,omitempty"`
 	Values   []string `json:"values,omitempty"`
 }
 
-// perlAnswer is what it answers.
+// perlAnswer is an output line of monitoring_plugin.pl.
 type perlAnswer struct {
 	Taken    bool
 	Alerts   []bool
 	Perfdata []perfValue
 }
 
-// perfValue is one value of perfdata with what stands beside it, as text; what
-// is not there is "".
+// perfValue is one perfdata value with its unit and limits, as text. Missing fields are "".
 type perfValue struct{ Label, Value, UOM, Warning, Critical, Min, Max string }
 
-// askPerl puts all questions to Perl's Monitoring::Plugin, in one process.
+// askPerl sends all questions to Perl's Monitoring::Plugin, in one process.
 func askPerl(t *testing.T, questions []perlQuestion) []perlAnswer {
 	t.Helper()
 	if out, err := exec.Command("perl", "-MMonitoring::Plugin", "-e", "1").CombinedOutput(); err != nil {
@@ -84,11 +83,11 @@ func askPerl(t *testing.T, questions []perlQuestion) []perlAnswer {
 	return answers
 }
 
-// pick returns one of some.
+// pick returns a random argument.
 func pick[T any](r *rand.Rand, some ...T) T { return some[r.IntN(len(some))] }
 
-// bound generates a number as a person may write it in a range, with at most
-// six digits behind the point, which is what our ranges keep.
+// bound generates a range bound as a user might write it, with at most six decimals, the precision
+// of our ranges.
 func bound(r *rand.Rand) string {
 	n := r.IntN(pick(r, 3, 30, 2000))
 	s := strconv.Itoa(n)
@@ -101,8 +100,7 @@ func bound(r *rand.Rand) string {
 	return pick(r, "", "", "", "-", "+") + s
 }
 
-// spec generates a range: in all forms of the guidelines, and now and then
-// what is none.
+// spec generates a range in any form that the guidelines allow, or occasionally an invalid one.
 func spec(r *rand.Rand) string {
 	number := func() string {
 		if r.IntN(40) == 0 {
@@ -127,7 +125,7 @@ func spec(r *rand.Rand) string {
 	return s
 }
 
-// number0 reads a number; what is none counts as 0.
+// number0 parses a number, and returns 0 if it is invalid.
 func number0(s string) float64 {
 	v, err := strconv.ParseFloat(s, 64)
 	if err != nil || math.IsNaN(v) || math.IsInf(v, 0) {
@@ -136,8 +134,7 @@ func number0(s string) float64 {
 	return v
 }
 
-// around generates values to hold against a range: its bounds, what lies
-// beside them, and others.
+// around generates values to test a range with: its bounds, their neighbors, and some others.
 func around(r *rand.Rand, spec string) []float64 {
 	values := []float64{0, 1, -1, float64(r.IntN(2000)), r.Float64() * 100, -r.Float64() * 100, 1e9, -1e9}
 	for s := range strings.SplitSeq(strings.TrimPrefix(spec, "@"), ":") {
@@ -147,7 +144,7 @@ func around(r *rand.Rand, spec string) []float64 {
 	return values
 }
 
-// texts writes values as Perl reads them back without a loss.
+// texts formats values so that Perl parses them without loss.
 func texts(values []float64) []string {
 	all := make([]string, len(values))
 	for i, v := range values {
@@ -156,8 +153,8 @@ func texts(values []float64) []string {
 	return all
 }
 
-// strictReason tells why a range is none to us while Perl's module takes it:
-// where the guidelines leave no doubt, it is the module that is generous.
+// strictReason explains why we reject a range that Perl's module accepts. In these cases the
+// guidelines are clear and the module is lenient.
 func strictReason(s string) string {
 	number := strings.NewReplacer("@", "", "~", "", ":", " ")
 	switch {
@@ -179,8 +176,8 @@ func strictReason(s string) string {
 	return ""
 }
 
-// TestPerl_ranges holds our ranges against those of Perl's Monitoring::Plugin:
-// both take the same ones, and alert at the same values.
+// TestPerl_ranges compares our ranges with Perl's Monitoring::Plugin. Both must accept the same
+// ranges and alert on the same values.
 func TestPerl_ranges(t *testing.T) {
 	t.Parallel()
 	r := newGenerator(t)
@@ -223,7 +220,7 @@ func TestPerl_ranges(t *testing.T) {
 	}
 }
 
-// generatedThreshold returns a range that can be read, and sometimes none.
+// generatedThreshold returns a valid range, or sometimes no threshold.
 func generatedThreshold(r *rand.Rand) report.Threshold {
 	if r.IntN(10) == 0 {
 		return report.Threshold{}
@@ -235,8 +232,8 @@ func generatedThreshold(r *rand.Rand) report.Threshold {
 	}
 }
 
-// TestPerl_perfdata reads the perfdata of generated results with Perl's
-// module: all values come through as they were meant.
+// TestPerl_perfdata checks that Perl's module parses the perfdata of generated results into the
+// intended values.
 func TestPerl_perfdata(t *testing.T) {
 	t.Parallel()
 	r := newGenerator(t)
@@ -271,7 +268,7 @@ func TestPerl_perfdata(t *testing.T) {
 	}
 }
 
-// generatedStatus has nodes of all kinds, or of few.
+// generatedStatus returns a status whose nodes are in all states, or in only a few.
 func generatedStatus(r *rand.Rand) awa.ClusterStatus {
 	verdicts := [][]awa.Verdict{{awa.Online}, {awa.Offline, awa.Mismatch}, {awa.Online, awa.Offline, awa.Unreachable,
 		awa.Mismatch}}[r.IntN(3)]
@@ -296,7 +293,7 @@ func generatedStatus(r *rand.Rand) awa.ClusterStatus {
 	return st
 }
 
-// meantPerfdata is what the perfdata of a result is to say.
+// meantPerfdata returns the expected perfdata of a result.
 func meantPerfdata(st awa.ClusterStatus, rules report.Rules, result report.Result) []perfValue {
 	counts := map[awa.Verdict]int{}
 	var rtt, skew time.Duration
@@ -343,8 +340,8 @@ func meantPerfdata(st awa.ClusterStatus, rules report.Rules, result report.Resul
 		perfValue{Label: "state", Value: strconv.Itoa(result.State.ExitCode()), Min: "0", Max: "3"})
 }
 
-// meantNodePerfdata is what the perfdata of the nodes is to say: the round trip
-// of each that is online. No name here is too long for a label.
+// meantNodePerfdata returns the expected per-node perfdata: the round trip of each online node. No
+// name here is too long for a label.
 func meantNodePerfdata(st awa.ClusterStatus) []perfValue {
 	all := []perfValue{} // as Perl's answer has it
 	for _, n := range st.Nodes {
@@ -355,13 +352,13 @@ func meantNodePerfdata(st awa.ClusterStatus) []perfValue {
 	return all
 }
 
-// inSeconds is a value as Perl writes numbers.
+// inSeconds returns a duration as a perfValue in Perl's number format.
 func inSeconds(label string, d time.Duration) perfValue {
 	return perfValue{Label: label, Value: strconv.FormatFloat(float64(d.Microseconds())/1e6, 'g', -1, 64), UOM: "s"}
 }
 
-// readByPerl is what Perl's module reads of a value. It knows no @, although
-// the guidelines do: it stops at the first one, and leaves out the rest.
+// readByPerl returns a value as Perl's module parses it. The module doesn't support the guidelines'
+// @, and drops everything from the first one.
 func readByPerl(v perfValue) perfValue {
 	switch {
 	case strings.HasPrefix(v.Warning, "@"):

@@ -1,7 +1,7 @@
-# What the shipped alerts make of what agents say: promtool test rules.
+# Unit tests for the shipped alerts. Run them with promtool test rules.
 #
-# Each test asks for all alerts that fire, so that none fires beside the one
-# that shall. A test has the series that matter in it, and up.
+# Each test queries all firing alerts, to catch unexpected ones. It defines only
+# the relevant series, and up.
 rule_files: [../packaging/prometheus/are-we-alive.rules.yml]
 evaluation_interval: 5s
 tests:

@@ -18,8 +18,7 @@ import (
 // promFiles holds the shipped files.
 var promFiles = filepath.Join("..", "packaging", "prometheus")
 
-// TestPrometheus_files holds the shipped files against promtool, and the alerts
-// against what they are to do.
+// TestPrometheus_files checks the shipped files with promtool and runs the alerts' unit tests.
 func TestPrometheus_files(t *testing.T) {
 	t.Parallel()
 	if _, err := exec.LookPath("promtool"); err != nil {
@@ -30,9 +29,8 @@ func TestPrometheus_files(t *testing.T) {
 	must(t, "promtool", "test", "rules", "prometheus_rules.yml")
 }
 
-// TestPrometheus runs Prometheus with the shipped job and rules, against a
-// cluster of which the agent dies that it has the node list from, and comes
-// back.
+// TestPrometheus runs Prometheus with the shipped job and rules. The agent that supplies its
+// targets dies and comes back.
 func TestPrometheus(t *testing.T) {
 	if !ownHost(t, "prometheus", "promtool") {
 		return
@@ -42,7 +40,7 @@ func TestPrometheus(t *testing.T) {
 	s["web2"].does("node add spare ::1 1")
 	s["web2"].does("node maintain spare --for 1h")
 	for _, a := range s {
-		a.sees("/sd", "spare") // what Prometheus does not get when it starts, it asks for half a minute later
+		a.sees("/sd", "spare") // if Prometheus misses it at startup, it asks again only after 30 s
 		cmd := exec.Command("promtool", "check", "metrics")
 		cmd.Stdin = strings.NewReader(a.read("/metrics"))
 		wantText(t, outputOf(t, cmd), "exit 0$")
@@ -73,8 +71,8 @@ func TestPrometheus(t *testing.T) {
 	well()
 }
 
-// queryDashboard runs every query of the dashboard, with what Grafana puts in the place of its
-// variables. Each one finds something.
+// queryDashboard runs every dashboard query, substituting variables as Grafana does. Each must
+// return data.
 func queryDashboard(t *testing.T) {
 	t.Helper()
 	id, _, _ := strings.Cut(promQuery("up", "awa_cluster"), "=")
@@ -105,8 +103,8 @@ func queryDashboard(t *testing.T) {
 	}
 }
 
-// startPrometheus starts Prometheus with the shipped job and rules, and with what is the site's business: how often.
-// Before its version 2.43 it can't include a job, so the file has the site's lines and then the shipped one as it is.
+// startPrometheus starts Prometheus with the shipped job and rules, and the site's own intervals. Prometheus before
+// 2.43 can't include a job, so the shipped file is appended unmodified to the site's lines.
 func startPrometheus(t *testing.T) {
 	t.Helper()
 	write(t, "/etc/hosts", "10.0.0.1 web1\n10.0.0.2 web2\n") // which the job names
@@ -118,8 +116,8 @@ func startPrometheus(t *testing.T) {
 
 const promAPI = "http://127.0.0.1:9090/api/v1/"
 
-// promQuery returns the series that a query finds, sorted, each as the value of one label, = and its own value. An error
-// begins with "failed".
+// promQuery returns a query's series, sorted, each as the given label's value, "=" and the sample. Errors start with
+// "failed".
 func promQuery(query, label string) string {
 	var data struct {
 		Result []struct {

@@ -15,8 +15,8 @@ import (
 	"are-we-alive/test/support/program"
 )
 
-// TestScreenshots makes the pictures of the README, out of a cluster in which a database has
-// died and a server is under maintenance. `make screenshots` keeps them.
+// TestScreenshots takes the README's screenshots, of a cluster with a dead database and a server
+// under maintenance. `make screenshots` saves them.
 func TestScreenshots(t *testing.T) {
 	t.Parallel()
 	c, address := pictured(t)
@@ -39,7 +39,7 @@ func TestScreenshots(t *testing.T) {
 	b.window("watch.png")
 }
 
-// pictured is a cluster as a site may have it, at least a minute old for its readers.
+// pictured starts a realistic cluster that appears to be at least a minute old.
 func pictured(t *testing.T) (c *cluster, address string) {
 	t.Helper()
 	c = &cluster{t: t}

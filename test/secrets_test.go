@@ -19,20 +19,20 @@ import (
 // secretWord is in all URLs and passwords of TestSecrets, and nowhere else.
 const secretWord = "q7geheim"
 
-// TestSecrets has services that refuse each message, and some that can't be reached. Nothing that an agent or a command
-// says of them has a secret of their URLs.
+// TestSecrets notifies services that reject every message or are unreachable. No output of an agent or command may
+// reveal a secret from their URLs.
 func TestSecrets(t *testing.T) {
 	if !ownHost(t, "curl", "jq") {
 		return
 	}
 	var arguments testaid.Log // of all processes, which every user can read
 	refuses := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		all, _ := filepath.Glob("/proc/[0-9]*/cmdline") // the pattern is good
+		all, _ := filepath.Glob("/proc/[0-9]*/cmdline") // the pattern is valid
 		for _, path := range all {
 			b, _ := os.ReadFile(path) // of a process that may have ended
 			arguments.Write(b)
 		}
-		// Many servers say what they refuse.
+		// Many servers echo the request that they reject.
 		w.WriteHeader(http.StatusForbidden)
 		fmt.Fprintf(w, `{"code":40301,"http":403,"error":"can't %s %s","errorDescription":"%[2]s"}`, r.Method, r.URL)
 	}))

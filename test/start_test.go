@@ -14,8 +14,8 @@ import (
 	"are-we-alive/test/support/testaid"
 )
 
-// TestStart_refused has all that keeps an agent from starting: the exit code is 2 for wrong usage or configuration and 1
-// for what else fails, and stderr has one sentence.
+// TestStart_refused covers the reasons that an agent fails to start. It exits with 2 for usage or configuration errors
+// and 1 otherwise, and prints one sentence on stderr.
 func TestStart_refused(t *testing.T) {
 	t.Parallel()
 	const usual = "awa-agent run --my-host 127.0.0.1 --listen 127.0.0.1:0 --data-dir data "
@@ -99,7 +99,7 @@ func TestStart_damagedPages(t *testing.T) {
 	}
 }
 
-// TestStart_configuration starts an agent whose configuration is unusual, and usable: a byte order mark, a comment,
+// TestStart_configuration starts an agent with an unusual but valid configuration: a byte order mark, a comment,
 // unknown keys, and empty variables.
 func TestStart_configuration(t *testing.T) {
 	t.Parallel()
@@ -114,7 +114,7 @@ func TestStart_configuration(t *testing.T) {
 // TestStart_inUse starts a second agent on a data directory, with the same name, and from another cluster.
 func TestStart_inUse(t *testing.T) {
 	t.Parallel()
-	const more = "node add more 127.0.0.1 1" // a founder whose list has nothing but itself would join another cluster
+	const more = "node add more 127.0.0.1 1" // a founder that lists only itself would join another cluster
 	a := alone(t)
 	a.does(more)
 	r := a.run("awa-agent run --my-host 127.0.0.1 --listen 127.0.0.1:0 --data-dir data")
@@ -142,7 +142,7 @@ func TestStart_inUse(t *testing.T) {
 	a.says("check_awa", `more is offline.*\(1 of 2 online\)`)
 }
 
-// TestStart_portTaken has an agent wait for its port, and then work while it waits for its --web port.
+// TestStart_portTaken checks that an agent waits for its main port, but works while it waits for its --web port.
 func TestStart_portTaken(t *testing.T) {
 	t.Parallel()
 	hasPort, hasWeb, a := alone(t), alone(t), newAgent(t, "n8")
@@ -163,7 +163,7 @@ func TestStart_portTaken(t *testing.T) {
 	testaid.NoError(t, err)
 }
 
-// TestStart_join has an agent wait for the one that it joins, and say so.
+// TestStart_join checks that an agent waits for the agent that it joins, and logs that.
 func TestStart_join(t *testing.T) {
 	t.Parallel()
 	const waits = `"WARN","msg":"not joined yet, trying again: is an agent to join running, and is its address right?"`
@@ -185,7 +185,7 @@ func TestStart_join(t *testing.T) {
 	b.logged("registered")
 }
 
-// TestStart_order has flag before environment before file before default.
+// TestStart_order checks the precedence: flag, environment, file, default.
 func TestStart_order(t *testing.T) {
 	t.Parallel()
 	host, err := os.Hostname()
@@ -222,8 +222,8 @@ func TestStart_order(t *testing.T) {
 	}
 }
 
-// TestStart_originalsFile reads the original program's cluster_info.json as
-// it is, and takes every flag of run from it.
+// TestStart_originalsFile reads the original program's cluster_info.json unmodified, and sets every
+// flag of run from the file.
 func TestStart_originalsFile(t *testing.T) {
 	t.Parallel()
 	for name, file := range map[string]string{

@@ -22,8 +22,8 @@ import (
 	"are-we-alive/test/support/testaid"
 )
 
-// telegrafs are the versions of Telegraf that are tried, with the shipped
-// files for them: with 1.39 the form of commands has changed.
+// telegrafs maps the tested Telegraf versions to their shipped files. The command syntax changed in
+// 1.39.
 var telegrafs = map[string][]string{
 	"v1.37.2": {"check_awa-influx-before-1.39.conf", "check_awa-nagios-before-1.39.conf"},
 	"v1.39.0": {"check_awa-influx.conf", "check_awa-nagios.conf"},
@@ -32,9 +32,8 @@ var telegrafs = map[string][]string{
 // telegrafHost is what Telegraf calls the host it runs on.
 const telegrafHost = "monitor"
 
-// TestRelease_telegraf runs Telegraf on the shipped files, against a cluster with a
-// key of which an agent dies and comes back, and compares what it writes to
-// its file output with what check_awa says.
+// TestRelease_telegraf runs Telegraf with the shipped files against a cluster with a key, while an
+// agent dies and comes back. Telegraf's file output must match check_awa's.
 func TestRelease_telegraf(t *testing.T) {
 	t.Parallel()
 	for version, files := range telegrafs {
@@ -48,7 +47,7 @@ func TestRelease_telegraf(t *testing.T) {
 			tg := startTelegraf(t, bin, site, files)
 
 			tg.await(t, site, 0, `AWA OK - 3 nodes online`)
-			// The first that is asked: the record shows the next one's view.
+			// Kill the first agent asked. The output then shows the next agent's view.
 			agents[0].Kill()
 			tg.await(t, site, 2,
 				`AWA CRITICAL - a1 is offline: server up, agent not running(\. Node list is read-only)? \(2 of 3 online\)`)
@@ -59,7 +58,7 @@ func TestRelease_telegraf(t *testing.T) {
 	}
 }
 
-// buildTelegraf builds a version of Telegraf with what the test needs of it.
+// buildTelegraf builds a Telegraf version with only the plugins that the test needs.
 func buildTelegraf(t *testing.T, version string) string {
 	t.Helper()
 	dir := t.TempDir()
@@ -73,7 +72,7 @@ func buildTelegraf(t *testing.T, version string) string {
 	return filepath.Join(dir, "telegraf")
 }
 
-// checkSite is what differs from site to site.
+// checkSite holds the site-specific settings.
 type checkSite struct{ agents, key string }
 
 // telegraf is a running Telegraf.
@@ -82,8 +81,8 @@ type telegraf struct {
 	record string // the file it writes
 }
 
-// startTelegraf starts Telegraf on shipped files, beside a file of the site's
-// own with what is not business of ours: how often, and where to.
+// startTelegraf starts Telegraf with the shipped files, plus a site file that sets the interval and
+// the output.
 func startTelegraf(t *testing.T, bin string, site checkSite, files []string) *telegraf {
 	t.Helper()
 	dir := t.TempDir()
@@ -109,8 +108,8 @@ func startTelegraf(t *testing.T, bin string, site checkSite, files []string) *te
 	return tg
 }
 
-// await waits until the newest that Telegraf has written, in both formats, is
-// what check_awa says, with that exit code and that text.
+// await waits until Telegraf's latest points, in both formats, match check_awa's output with the
+// given exit code and text.
 func (tg *telegraf) await(t *testing.T, site checkSite, code int, text string) {
 	t.Helper()
 	args := []string{"-H", site.agents, "-k", site.key}
@@ -185,8 +184,7 @@ func decodePoints(b []byte) ([]point, error) {
 	return all, nil
 }
 
-// newest returns the points of a measurement that have its newest time, each
-// under the value of a tag.
+// newest returns a measurement's latest points, keyed by the value of a tag.
 func newest(all []point, name, tag string) map[string]point {
 	found := map[string]point{}
 	var at time.Time
@@ -203,9 +201,8 @@ func newest(all []point, name, tag string) map[string]point {
 	return found
 }
 
-// compareInflux holds the newest awa_cluster and awa_node of a record against
-// what check_awa printed: all points, their tags and their fields. What was
-// measured, which are the floats, differs from sweep to sweep.
+// compareInflux compares the latest recorded awa_cluster and awa_node points, including tags and
+// fields, with check_awa's output. Float fields are measurements, which vary between sweeps.
 func compareInflux(recorded []point, printed string) error {
 	own, err := decodePoints([]byte(printed))
 	if err != nil {
@@ -226,7 +223,7 @@ func compareInflux(recorded []point, printed string) error {
 		if want.name == "awa_node" {
 			got = nodes[want.tags["node"]]
 		} else {
-			want.tags["host"] = telegrafHost // as it adds to what has no host
+			want.tags["host"] = telegrafHost // Telegraf adds this tag if it is missing
 		}
 		if !got.at.Equal(clusters[""].at) {
 			return fmt.Errorf("in the record %v has another time than the cluster %v", got, clusters[""])
@@ -244,7 +241,7 @@ func compareInflux(recorded []point, printed string) error {
 	return nil
 }
 
-// sameButMeasured compares two fields, of floats only that they are some.
+// sameButMeasured reports whether two fields are equal. Any two floats count as equal.
 func sameButMeasured(a, b any) bool {
 	_, measured := a.(float64)
 	_, both := b.(float64)
@@ -254,8 +251,8 @@ func sameButMeasured(a, b any) bool {
 // pluginValue is a value of perfdata whose thresholds are plain numbers.
 var pluginValue = regexp.MustCompile(`^([a-z_]+)=([0-9.]+)(s?);([0-9.]*);([0-9.]*);(0)(?:;([0-9.]*))?$`)
 
-// compareNagios holds the newest nagios_state and nagios of a record against
-// what check_awa printed as a plugin.
+// compareNagios compares the latest recorded nagios_state and nagios points with check_awa's plugin
+// output.
 func compareNagios(recorded []point, plugin program.Result) error {
 	states := newest(recorded, "nagios_state", "")
 	text, perfdata, _ := strings.Cut(strings.TrimSpace(plugin.Out), " | ")
@@ -290,7 +287,7 @@ func compareNagios(recorded []point, plugin program.Result) error {
 		}
 		number("min", m[6])
 		number("max", m[7])
-		if m[3] == "s" { // measured again
+		if m[3] == "s" { // times vary between runs
 			want["value"] = got.fields["value"]
 		}
 		if !maps.Equal(got.fields, want) {

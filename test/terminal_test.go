@@ -16,15 +16,14 @@ import (
 	"are-we-alive/test/support/testaid"
 )
 
-// terminal is the near end of a pseudo-terminal (pty(7)), at which a person
-// would sit.
+// terminal is the user's end of a pseudo-terminal (pty(7)).
 type terminal struct {
 	t    *testing.T
 	near *os.File
-	far  *os.File // the process's; nil once that has it
+	far  *os.File // the process's end; nil once it is handed over
 
 	shown testaid.Log
-	seen  int // bytes of it
+	seen  int // bytes already matched
 }
 
 func newTerminal(t *testing.T) *terminal {
@@ -53,13 +52,13 @@ func newTerminal(t *testing.T) *terminal {
 	return term
 }
 
-// sit makes the terminal a command's.
+// sit makes the terminal cmd's controlling terminal.
 func (term *terminal) sit(cmd *exec.Cmd) {
 	cmd.Stdin, cmd.Stdout = term.far, term.far
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true, Setctty: true, Ctty: 0, Pdeathsig: syscall.SIGKILL}
 }
 
-// sees waits until the terminal shows a text after what was seen before.
+// sees waits until the terminal shows text after the previous match.
 func (term *terminal) sees(text string) {
 	term.t.Helper()
 	fresh := awaitText(term.t, func() string { return term.shown.String()[term.seen:] }, regexp.QuoteMeta(text))
@@ -88,7 +87,7 @@ func TestTerminal_question(t *testing.T) {
 	type line struct{ sees, says string }
 	for name, test := range map[string]struct {
 		talk []line
-		join bool // n1's cluster
+		join bool // join n1's cluster
 	}{
 		"yes":                            {[]line{{question, "yes"}}, false},
 		"y, in capitals and with spaces": {[]line{{question, "  Y "}}, false},
@@ -122,7 +121,7 @@ func TestTerminal_question(t *testing.T) {
 	}
 }
 
-// sitDown starts an agent without a list at a terminal.
+// sitDown starts an agent without a list on a terminal.
 func sitDown(t *testing.T, more ...string) (*agent, *terminal) {
 	t.Helper()
 	a, term := newAgent(t, "seated"), newTerminal(t)
@@ -151,7 +150,7 @@ func TestTerminal_noAnswer(t *testing.T) {
 	}
 }
 
-// TestTerminal_told asks nobody at a terminal who has said it already.
+// TestTerminal_told checks that the agent doesn't prompt if it already has the answer.
 func TestTerminal_told(t *testing.T) {
 	t.Parallel()
 	a, term := sitDown(t, "--first")

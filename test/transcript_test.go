@@ -15,13 +15,13 @@ import (
 
 var update = flag.Bool("update", false, "write the transcript again")
 
-// transcript is what an administrator types and all that the programs say. Standard error is marked with !.
+// transcript records the commands typed and all their output. Standard error is marked with !.
 type transcript struct {
 	strings.Builder
 	run func(line string) program.Result
 }
 
-// types runs each of some lines, with a prefix in front.
+// types runs each line with a prefix.
 func (tr *transcript) types(prefix, lines string) {
 	for line := range strings.SplitSeq(strings.TrimSpace(lines), "\n") {
 		line = strings.TrimSpace(prefix + line)
@@ -36,7 +36,7 @@ func (tr *transcript) types(prefix, lines string) {
 	}
 }
 
-// compare compares it with a golden file, after replacing pairs of a pattern and a word.
+// compare compares the transcript with a golden file, after applying masks: pairs of a pattern and its replacement.
 func (tr *transcript) compare(t *testing.T, name string, masks ...string) {
 	t.Helper()
 	text := tr.String()
@@ -61,7 +61,7 @@ func (a *agent) varying() []string {
 	}
 }
 
-// TestTranscript has both programs show each step of a maintenance.
+// TestTranscript pins the output of both programs at each step of a maintenance.
 func TestTranscript(t *testing.T) {
 	t.Parallel()
 	a := alone(t, "--my-name", "web1", "--cluster-name", "prod-eu", "--label", "rack=1")

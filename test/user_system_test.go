@@ -14,7 +14,7 @@ import (
 	"are-we-alive/test/support/testaid"
 )
 
-// TestUser has a normal user of a server ask its agent, whose key belongs to the agent alone.
+// TestUser queries the local agent as an unprivileged user who can't read the cluster key.
 func TestUser(t *testing.T) {
 	if !ownHost(t) {
 		return
@@ -40,7 +40,7 @@ func TestUser(t *testing.T) {
 	} {
 		wantText(t, by("daemon", line), exactly(want))
 	}
-	for range 2 { // the second one takes the place of the first
+	for range 2 { // the second replaces the first
 		wantText(t, by("root", "awa-agent key check --for daemon"), dir+"/check-1.key", "exit 0")
 	}
 	wantText(t, by("daemon", "check_awa"), "AWA OK - 1 node online", "exit 0")
@@ -51,7 +51,7 @@ func TestUser(t *testing.T) {
 	wantText(t, by("root", "awa-agent key check --for mail"), "exit 0")
 }
 
-// TestUser_protectedConfiguration has a user ask an agent whose configuration only root can read.
+// TestUser_protectedConfiguration queries an agent whose configuration only root can read, as another user.
 func TestUser_protectedConfiguration(t *testing.T) {
 	if !ownHost(t) {
 		return

@@ -17,7 +17,7 @@ import (
 	"are-we-alive/test/support/testaid"
 )
 
-// window is a terminal that tmux draws, in which a person types.
+// window is a tmux terminal that the test types into.
 type window struct {
 	t      *testing.T
 	socket string
@@ -47,13 +47,13 @@ func (w *window) types(keys ...string) { w.tmux(append([]string{"send-keys"}, ke
 // screen returns what is on the screen.
 func (w *window) screen() string { return w.tmux("capture-pane", "-p") }
 
-// shows waits until a regular expression fits the screen, and returns that.
+// shows waits until the screen matches a regular expression, and returns the screen.
 func (w *window) shows(want string) (screen string) {
 	w.t.Helper()
 	return awaitText(w.t, w.screen, `(?m)`+want)
 }
 
-// narrow reports the lines of a screen that are wider.
+// narrow fails the test if the screen exceeds the given size.
 func (w *window) narrow(screen string, columns, lines int) {
 	w.t.Helper()
 	all := strings.Split(strings.TrimRight(screen, "\n"), "\n")
@@ -67,7 +67,7 @@ func (w *window) narrow(screen string, columns, lines int) {
 	}
 }
 
-// TestWatch has a person look at a cluster in which agents die, the one asked too.
+// TestWatch runs check_awa --watch while agents die, including the one that it queries.
 func TestWatch(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3)
@@ -97,14 +97,14 @@ func TestWatch(t *testing.T) {
 	w.narrow(w.screen(), 40, 14)
 	w.tmux("resize-window", "-x", "80", "-y", "24")
 
-	a1.Signal(syscall.SIGSTOP) // it is slow, so the next -H is asked beside it
+	a1.Signal(syscall.SIGSTOP) // it hangs, so the next -H is asked in parallel
 	w.shows(`leader .* asked a2(?:, \d+ s ago)?$`)
 	a1.Signal(syscall.SIGCONT)
 	w.shows(`leader .* asked a1(?:, \d+ s ago)?$`)
-	a1.Kill() // likewise, at once
+	a1.Kill() // the next -H is asked at once
 	w.shows(`^AWA CRITICAL - a1 and a3 are offline: `)
 	w.shows(` asked a2(?:, \d+ s ago)?$`)
-	a2.Kill() // nobody is left: what was seen stays, with its age
+	a2.Kill() // no agent is left: the last view stays, with its age
 	w.shows(`^AWA CRITICAL - no status: agent `)
 	w.shows(`^the last answer:$`)
 	w.shows(` asked a2, \d+ s ago$`)
@@ -116,7 +116,7 @@ func TestWatch(t *testing.T) {
 	w.shows(`^AWA OK - `)
 
 	w.types("q")
-	wantText(t, w.shows(`^exit code 0$`), "!Online")         // the terminal is as it was
+	wantText(t, w.shows(`^exit code 0$`), "!Online")         // the terminal is restored
 	w.types("clear; stty -a | head -1; echo typed", "Enter") // which a raw terminal would not echo
 	w.shows(`^\$ clear; stty|^typed$`)
 
@@ -138,7 +138,7 @@ func TestWatch(t *testing.T) {
 	})
 }
 
-// TestWait has a script wait until a node is back, with its progress on a terminal.
+// TestWait waits for a node to recover, as a script would, with progress shown on a terminal.
 func TestWait(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3)

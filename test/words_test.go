@@ -15,10 +15,10 @@ import (
 // habit is a turn of phrase that makes a reader read twice, and what to write instead.
 type habit struct {
 	name, instead string
-	word          string // which every occurrence has, to look for it quickly
+	word          string // a substring of every match, used as a fast filter
 	found         *regexp.Regexp
-	except        *regexp.Regexp // what looks like it and is not; may be nil
-	comments      bool           // only in comments of Go
+	except        *regexp.Regexp // matches false positives; may be nil
+	comments      bool           // applies only to Go comments
 }
 
 func habits() []habit {
@@ -53,8 +53,8 @@ func habits() []habit {
 	}
 }
 
-// maxColumns is where a line of Go ends at the latest, in bytes, a tab being one. A raw
-// string, which holds a struct tag or a text to compare with, may be longer.
+// maxColumns is the maximum length of a Go line in bytes, counting a tab as one. Lines with raw
+// strings, such as struct tags and expected output, may be longer.
 const maxColumns = 125
 
 // TestWords keeps the worst habits out of all files that people read.
@@ -83,7 +83,7 @@ func TestWords(t *testing.T) {
 	}
 }
 
-// badWords returns what is wrong with a line, which follows another one.
+// badWords returns the problems in a line, given the line before it.
 func badWords(habits []habit, line, before string) []string {
 	var all []string
 	for _, h := range habits {
@@ -115,7 +115,7 @@ func tracked(t *testing.T) []string {
 	return slices.DeleteFunc(strings.Split(string(out), "\x00"), func(f string) bool { return f == "" })
 }
 
-// TestWords_finds shows that each habit is found, and what looks like it is not.
+// TestWords_finds checks that each habit is detected, and that lookalikes are not.
 func TestWords_finds(t *testing.T) {
 	bad := habits()
 	for line, want := range map[string]bool{

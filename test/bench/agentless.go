@@ -15,8 +15,9 @@ import (
 	"are-we-alive/test/support/testaid"
 )
 
-// agentless measures an awa-agent process that watches 1,000 nodes by their ports, beside fping of the same addresses.
-// The agent is alone, so it probes every port. All addresses answer ping, so a silent port is like one behind a firewall.
+// agentless measures an awa-agent process that probes the ports of 1,000 nodes, compared with fping on the same
+// addresses. The agent is alone, so it probes every port. All addresses answer ping, so a silent port is like one
+// behind a firewall.
 func agentless(ctx context.Context, b *bench) (err error) {
 	const nodes = 1000
 	ping, err := fping(ctx, nodes, "-c1", "-i1")

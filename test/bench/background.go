@@ -16,8 +16,8 @@ import (
 	"are-we-alive/pkg/awa"
 )
 
-// background measures what an agent costs that does nothing but look after the
-// others, in clusters of each size. The others are in this process.
+// background measures an idle agent's background sweeps, in clusters of each size. The other agents
+// run in this process.
 func background(ctx context.Context, b *bench) error {
 	for _, n := range b.agents {
 		if err := b.backgroundOf(ctx, n); err != nil {
@@ -29,7 +29,7 @@ func background(ctx context.Context, b *bench) error {
 	return nil
 }
 
-// watched is for how long an agent is watched: for some of its sweeps.
+// watched returns how long to measure an agent: long enough for several sweeps.
 func (b *bench) watched() time.Duration { return 3 * b.idle }
 
 func (b *bench) backgroundOf(ctx context.Context, n int) (err error) {
@@ -64,7 +64,7 @@ func (b *bench) backgroundOf(ctx context.Context, n int) (err error) {
 	defer client.Close()
 	err = until(ctx, time.Minute, "the first sweep", func() bool {
 		s, err := client.ClusterStatus(ctx, a.addr, true)
-		return err == nil && len(s.Nodes) >= min(n, awa.WatchShareSize/2) // of a long list only a share
+		return err == nil && len(s.Nodes) >= min(n, awa.WatchShareSize/2) // on a long list it watches only a subset
 	})
 	if err != nil {
 		return err
@@ -100,7 +100,7 @@ func (b *bench) backgroundOf(ctx context.Context, n int) (err error) {
 	return nil
 }
 
-// sockets is how many a process has.
+// sockets returns the number of sockets that a process has open.
 func sockets(pid int) (n int, err error) {
 	dir := fmt.Sprintf("/proc/%d/fd", pid)
 	files, err := os.ReadDir(dir)
@@ -112,7 +112,7 @@ func sockets(pid int) (n int, err error) {
 	return n, err
 }
 
-// counted counts what goes through the connections of a listener.
+// counted is a listener that counts the traffic on its connections.
 type counted struct {
 	net.Listener
 	bytes *atomic.Int64

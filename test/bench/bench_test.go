@@ -11,7 +11,7 @@ import (
 	"are-we-alive/test/support/testaid"
 )
 
-// What needs no program of ours, in sizes too small to tell anything.
+// TestRun runs the parts that need no built programs, at sizes too small to be meaningful.
 func TestRun(t *testing.T) {
 	var out bytes.Buffer
 	cfg := config{only: []string{"edits", "sweep"}, runs: 1, each: 10 * time.Millisecond, agents: []int{3}, sweeps: 1,

@@ -42,7 +42,7 @@ func blackhole(ctx context.Context, b *bench) (err error) {
 	if err := hole.Verify(); err != nil {
 		return err
 	}
-	limit := ms(awa.DefaultPingTimeout + 20*time.Millisecond) // what the other nine and the machine may add
+	limit := ms(awa.DefaultPingTimeout + 20*time.Millisecond) // allowance for the other nine and the machine
 	b.atMost("cold sweep, median", ms(median(times[0])), limit, "%.0f ms")
 	b.atMost("warm sweep, median", ms(median(times[1])), limit, "%.0f ms")
 	b.figure("GET /v1/status, as a client sees it, median", fmt.Sprintf("%.0f ms", ms(median(asked))))

@@ -60,8 +60,8 @@ func (c *cluster) stop() error {
 	return err
 }
 
-// startVoters makes a cluster of three voters by joining, quickly. What an
-// edit costs does not depend on the times that are short here.
+// startVoters quickly forms a cluster of three voters by joining. The shortened timeouts don't
+// affect the cost of an edit.
 func startVoters(ctx context.Context, dir string, client *api.Client) (c *cluster, err error) {
 	ctx, cancel := context.WithCancel(ctx)
 	c = &cluster{cancel: cancel}
@@ -90,7 +90,7 @@ func startVoters(ctx context.Context, dir string, client *api.Client) (c *cluste
 	})
 }
 
-// until waits until ok holds.
+// until waits until ok returns true.
 func until(ctx context.Context, limit time.Duration, what string, ok func() bool) error {
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
@@ -104,15 +104,14 @@ func until(ctx context.Context, limit time.Duration, what string, ok func() bool
 	return nil
 }
 
-// listed is a cluster whose agents hold one list from the start, written
-// straight into their data directories. They neither vote nor sweep, except the
-// first one, which sweeps once.
+// listed is a cluster whose agents start with the same list, written directly to their data
+// directories. They neither vote nor sweep, except for the first, which sweeps once.
 type listed struct {
 	agents    int
 	keys      *keys      // nil for none
 	strangers []net.Addr // the last nodes of the list: addresses without an agent of ours
-	apart     bool       // the first agent is not started: it shall be a process
-	// wrap changes the listeners of the other agents; nil leaves them.
+	apart     bool       // don't start the first agent: it will be a separate process
+	// wrap, if not nil, wraps the other agents' listeners.
 	wrap func(net.Listener) net.Listener
 }
 
@@ -147,12 +146,12 @@ func (l listed) start(ctx context.Context, dir string) (c *cluster, err error) {
 	if err := c.seed(dir, l.agents, append(addrs, l.strangers...)); err != nil {
 		return c, err
 	}
-	// No daemon but the first needs to reach another one; that keeps their
-	// first sweeps short. They are over when no more dials are made.
+	// Only the first daemon needs to reach the others. Failing the others' dials keeps their first
+	// sweeps short. Those sweeps are over when the dials stop.
 	var dials atomic.Int64
 	mute := func(context.Context, string, string) (net.Conn, error) {
 		dials.Add(1)
-		return nil, syscall.EMFILE // so that it says nothing of the others
+		return nil, syscall.EMFILE // a local error, which yields no verdict
 	}
 	start := func(i int, dial api.Dial) error {
 		return c.run(ctx, daemon.Config{
@@ -185,13 +184,12 @@ func (l listed) start(ctx context.Context, dir string) (c *cluster, err error) {
 // inParallel is how many data directories are written or opened at a time.
 const inParallel = 8
 
-// first is the address of the agent that may be asked for its status.
+// first returns the address of the only agent that may be asked for its status.
 func (c *cluster) first() string { return c.nodes[0].Addr() }
 
 func folder(dir string, i int) string { return filepath.Join(dir, fmt.Sprintf("agent%04d", i+1)) }
 
-// seed writes the list of nodes at the addresses into the directories of the
-// first n of them.
+// seed writes a list of the nodes at addrs into the data directories of the first n.
 func (c *cluster) seed(dir string, n int, addrs []net.Addr) (err error) {
 	stores := make([]*store.Store, n)
 	defer func() {

@@ -10,8 +10,8 @@ import (
 	"github.com/valyala/fasthttp"
 )
 
-// connections measures the memory that a server holds for each connection that is kept open
-// and idle, fasthttp as the agents configure it and net/http beside it.
+// connections measures a server's memory per idle connection, for fasthttp as the agents configure
+// it and for net/http.
 func connections(ctx context.Context, b *bench) error {
 	const kept = 2000
 	body := []byte(`{"status":{}}`)
@@ -29,13 +29,13 @@ func connections(ctx context.Context, b *bench) error {
 		{"net/http", standard.Serve, standard.Close},
 	} {
 		size, err := memoryOf(ctx, kept, s.serve, s.name != "nobody reads")
-		s.close() // which may say that its listener is closed already
+		s.close() // may report that its listener is already closed
 		if err != nil {
 			return fmt.Errorf("%s: %w", s.name, err)
 		}
 		perConn[s.name] = size
 	}
-	for _, name := range []string{"fasthttp", "net/http"} { // without the clients' sides
+	for _, name := range []string{"fasthttp", "net/http"} { // excluding the client side
 		perConn[name] -= perConn["nobody reads"]
 	}
 	b.figure("net/http, for each kept connection", fmt.Sprintf("%.1f KiB", perConn["net/http"]/1024))
@@ -43,8 +43,8 @@ func connections(ctx context.Context, b *bench) error {
 	return nil
 }
 
-// memoryOf returns the bytes that each of n connections costs which had one request, and wait
-// for the next one.
+// memoryOf returns the memory per connection, in bytes, of n connections that are idle after one
+// request.
 func memoryOf(ctx context.Context, n int, serve func(net.Listener) error, answers bool) (float64, error) {
 	ln, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {

@@ -17,10 +17,10 @@ import (
 	"are-we-alive/pkg/awa"
 )
 
-// detection measures when the agents of a cluster know of deaths: real processes, some of which are
-// stopped (SIGSTOP), so that they are silent. `make simulation` with as many agents says how long it
-// should take. Two processors carry some 2,000 pings a second, those of 100 agents; more of them
-// need longer pauses between their sweeps, here and there (AWA_TEST_WATCH).
+// detection measures how soon the agents of a cluster detect deaths. They are real processes, some
+// of which are silenced with SIGSTOP. `make simulation` with the same number of agents predicts the
+// result. Two cores sustain about 2,000 pings a second, enough for 100 agents. More agents need a
+// longer sweep interval, both here and in the simulation (AWA_TEST_WATCH).
 func detection(ctx context.Context, b *bench) (err error) {
 	c := &cluster{}
 	addrs := make([]net.Addr, b.processes)
@@ -85,15 +85,15 @@ func detection(ctx context.Context, b *bench) (err error) {
 	return nil
 }
 
-// firstPort and lastPort bound where the agents listen: below the ports that Linux takes for
-// connections, of which these agents open thousands, before the last of them listens.
+// firstPort and lastPort bound the agents' ports. They lie below Linux's ephemeral ports, because
+// the agents open thousands of connections before the last one listens.
 const firstPort, lastPort = 10_000, 32_000
 
-// deaths stops some more processes, and reports when the others know. It adds them to those that
-// are silent.
+// deaths stops more processes, adds them to the silent ones, and reports how soon the others
+// notice.
 func (b *bench) deaths(ctx context.Context, c *cluster, client *api.Client, processes []*agentProcess, dead []int,
 	silent map[int]bool) error {
-	at, most := time.Now(), 6*b.watch // which all agents have to know of the deaths
+	at, most := time.Now(), 6*b.watch // the deadline for all agents to notice
 	for _, i := range dead {
 		if err := processes[i].cmd.Process.Signal(syscall.SIGSTOP); err != nil {
 			return err

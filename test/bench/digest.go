@@ -10,13 +10,12 @@ import (
 )
 
 const (
-	pingRounds = 40  // of each kind, in turns
+	pingRounds = 40  // of each kind, alternating
 	pingRound  = 250 // pings
 )
 
-// digestCost says what the digests cost: their share of the CPU time that an edit
-// takes with three agents, each of which computes one; and pings whose caller names
-// the digest of its list beside pings without one.
+// digestCost measures the digests' share of an edit's CPU time with three agents, each of which
+// computes one. It also compares pings with and without the caller's list digest.
 func digestCost(ctx context.Context, b *bench, addr string, editCPU time.Duration) error {
 	const changes = 100_000
 	change := awa.Change{Action: awa.Update, Key: awa.NewUID(),

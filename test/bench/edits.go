@@ -18,10 +18,10 @@ import (
 
 const (
 	mostWriters = 64
-	block       = 50 // edits and syncs that take turns
+	block       = 50 // edits and syncs alternate in blocks of this size
 )
 
-// editors edit the list of a cluster, each a node of its own.
+// editors edit a cluster's list, each on its own node.
 type editors struct {
 	client        *api.Client
 	leader, other string // addresses of voters
@@ -29,7 +29,7 @@ type editors struct {
 	acknowledged  atomic.Int64
 }
 
-// edits measures edits beside the sync of a file on the same disk.
+// edits measures edits, compared with a file sync on the same disk.
 func edits(ctx context.Context, b *bench) (err error) {
 	e := &editors{client: api.NewClient(api.ClientConfig{})}
 	defer e.client.Close()
@@ -65,11 +65,11 @@ func edits(ctx context.Context, b *bench) (err error) {
 	return nil
 }
 
-// editFigures are those of all runs.
+// editFigures collects the results of all runs.
 type editFigures struct {
 	took, passedOn  []time.Duration // each edit of one writer, at the leader and at another voter
 	alone, together []float64       // edits per second
-	cpu             []float64       // ms of an edit
+	cpu             []float64       // ms per edit
 }
 
 // round measures everything once, for d each.
@@ -141,13 +141,13 @@ func (e *editors) edit(ctx context.Context, addr string, action awa.Action, data
 	return err
 }
 
-// update changes a writer's node; its id is behind those of the agents.
+// update changes a writer's node, whose id follows the agents' ids.
 func (e *editors) update(ctx context.Context, addr string, writer, i int) error {
 	return e.edit(ctx, addr, awa.Update, fmt.Sprintf(
 		`{"id":%d,"name":"writer%d","host":"10.0.0.1","port":"25483","labels":{"round":"%d"}}`, writer+4, writer, i))
 }
 
-// alone has one writer edit at addr, in turns with the disk's syncs.
+// alone runs one writer against addr, alternating with syncs of the disk.
 func (e *editors) alone(ctx context.Context, d time.Duration, addr string,
 	disk *yardstick) (took []time.Duration, err error) {
 	for begin := time.Now(); time.Since(begin) < d; {
@@ -168,7 +168,7 @@ func (e *editors) alone(ctx context.Context, d time.Duration, addr string,
 	return took, nil
 }
 
-// rate is how many a second there are of what took so long each.
+// rate returns the operations per second, given each operation's duration.
 func rate(took []time.Duration) float64 {
 	var all time.Duration
 	for _, t := range took {
@@ -177,9 +177,8 @@ func rate(took []time.Duration) float64 {
 	return float64(len(took)) / all.Seconds()
 }
 
-// allAtOnce lets all writers work at once. It returns how often they did so per second, and the CPU
-// time that each took in all of this process, which says more than the former while others use the
-// machine.
+// allAtOnce runs all writers concurrently. It returns their operations per second, and this
+// process's CPU time per operation, which is more reliable on a shared machine.
 func allAtOnce(d time.Duration, work func(writer, i int) error) (perSecond float64, each time.Duration, err error) {
 	var writers errgroup.Group
 	var done atomic.Int64
@@ -200,7 +199,7 @@ func allAtOnce(d time.Duration, work func(writer, i int) error) (perSecond float
 	return float64(n) / time.Since(begin).Seconds(), (cpuUsed() - used) / time.Duration(n), err
 }
 
-// cpuUsed is the time in user and system mode of this process so far.
+// cpuUsed returns this process's user and system time so far.
 func cpuUsed() time.Duration {
 	var u syscall.Rusage
 	if syscall.Getrusage(syscall.RUSAGE_SELF, &u) != nil {
@@ -222,7 +221,7 @@ func (e *editors) quiet(ctx context.Context) error {
 	})
 }
 
-// check looks whether each acknowledged edit is on the list, and no more.
+// check verifies that the list has exactly the acknowledged edits.
 func (e *editors) check(ctx context.Context) error {
 	self, err := e.client.Ping(ctx, e.leader, false)
 	if err != nil {
@@ -234,7 +233,7 @@ func (e *editors) check(ctx context.Context) error {
 	return nil
 }
 
-// yardstick is a file on the disk that is measured.
+// yardstick is a file on the measured disk, used as a baseline.
 type yardstick struct {
 	file             *os.File
 	end              int64

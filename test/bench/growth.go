@@ -11,8 +11,8 @@ import (
 	"are-we-alive/pkg/api"
 )
 
-// growth measures how the time of a status grows with the list. Both sizes take turns, and each turn pings as many nodes
-// of either, because the speed of a virtual machine can halve from one minute to the next.
+// growth measures how the time of a status grows with the list. The two sizes alternate, and each turn pings the same
+// number of nodes for both, because a virtual machine's speed can halve within a minute.
 func growth(ctx context.Context, b *bench) (err error) {
 	const turns, pings = 21, 10_000
 	sizes := []int{1000, 10_000}

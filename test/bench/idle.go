@@ -26,7 +26,7 @@ type agentProcess struct {
 	log  *os.File
 }
 
-// idle measures what three voters cost while nobody asks them.
+// idle measures the cost of three idle voters.
 func idle(ctx context.Context, b *bench) (err error) {
 	var all []*agentProcess
 	defer func() {
@@ -104,7 +104,7 @@ func startAgent(ctx context.Context, b *bench, name string, args ...string) (*ag
 	return a, nil
 }
 
-// listensAt finds an agent's address in its log; "" before it is there.
+// listensAt returns an agent's address from its log, or "" if it isn't listening yet.
 func listensAt(path string) string {
 	f, err := os.Open(path)
 	if err != nil {
@@ -159,11 +159,10 @@ func cpuOf(ctx context.Context, all []*agentProcess, d time.Duration) ([]float64
 	return shares, nil
 }
 
-// tick is what proc_pid_stat(5) counts in, USER_HZ: 100 on all of Go's
-// architectures.
+// tick is the time unit of proc_pid_stat(5). USER_HZ is 100 on all of Go's architectures.
 const tick = 10 * time.Millisecond
 
-// cpuTime is the time in user and system mode of a process so far.
+// cpuTime returns a process's user and system time so far.
 func cpuTime(pid int) (time.Duration, error) {
 	b, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
 	if err != nil {
@@ -181,7 +180,7 @@ func cpuTime(pid int) (time.Duration, error) {
 // rss is the resident memory of a process, in MB of 10⁶ bytes.
 func rss(pid int) (float64, error) { return memoryNow(pid, "VmRSS:") }
 
-// peak is the most that rss was.
+// peak returns a process's peak resident memory, in MB.
 func peak(pid int) (float64, error) { return memoryNow(pid, "VmHWM:") }
 
 // memoryNow returns a figure of proc_pid_status(5), in MB.
@@ -199,7 +198,7 @@ func memoryNow(pid int, figure string) (float64, error) {
 	return 0, fmt.Errorf("/proc/%d/status has no %s", pid, figure)
 }
 
-// localChecks measures an idle agent with ten checks beside one without, for a minute. The plugins' own time is left out.
+// localChecks compares an idle agent with ten checks to one without, for a minute. The plugins' own time is excluded.
 func localChecks(ctx context.Context, b *bench) (err error) {
 	var ten []string
 	for i := range 10 {

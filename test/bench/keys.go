@@ -9,8 +9,7 @@ import (
 	"are-we-alive/pkg/trust"
 )
 
-// keys are those of a cluster, in files as its users have them; nil for a
-// cluster without a key.
+// keys holds a cluster's key files. It is nil for a cluster without a key.
 type keys struct {
 	key            trust.Key
 	cluster, check string // files
@@ -30,7 +29,7 @@ func (k *keys) file() string {
 	return k.cluster
 }
 
-// ring makes a keyring of a member that has met nobody yet.
+// ring returns a fresh member keyring that has seen no peers.
 func (k *keys) ring() (*trust.Keyring, error) {
 	return trust.NewClient([]trust.Key{k.key}, awa.RoleMember)
 }

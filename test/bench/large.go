@@ -21,9 +21,9 @@ import (
 	"are-we-alive/test/support/testaid"
 )
 
-// large measures an awa-agent process with a long list of nodes that answer, refuse or are
-// silent, beside fping of the same addresses. The nodes are one program: each has an address
-// of its own on loopback, at one port.
+// large measures an awa-agent process with a long list of nodes that answer, refuse or are silent,
+// compared with fping on the same addresses. One server plays all nodes, each on its own loopback
+// address at the same port.
 func large(ctx context.Context, b *bench) error {
 	for _, n := range []int{1000, 10_000} {
 		if err := b.largeOf(ctx, n); err != nil {
@@ -33,12 +33,12 @@ func large(ctx context.Context, b *bench) error {
 	return nil
 }
 
-// nodesOf are nodes of one kind: what is at the port that all of them have.
+// nodesOf describes one kind of node by what is at their shared port.
 type nodesOf struct {
 	name  string
 	port  int
 	times int
-	most  time.Duration // of a status; 0 without an aim
+	most  time.Duration // the target time of a status; 0 for none
 }
 
 func (b *bench) largeOf(ctx context.Context, n int) error {
@@ -76,7 +76,7 @@ func (b *bench) largeOf(ctx context.Context, n int) error {
 	return b.watchOf(ctx, n, answers, f)
 }
 
-// address is that of a node of a long list.
+// address returns the address of node i on a long list.
 func address(i int) netip.Addr { return netip.AddrFrom4([4]byte{127, 1, byte(i >> 8), byte(i)}) }
 
 // startLarge starts an agent with a list of n nodes of one kind.
@@ -104,7 +104,7 @@ func (b *bench) startLarge(ctx context.Context, n int, of nodesOf, f *fakes, fla
 	return a, func() error { return errors.Join(a.stop(), c.stop()) }, nil
 }
 
-// watchOf measures what an agent costs that nobody asks anything, with nodes that answer.
+// watchOf measures the background cost of an idle agent whose nodes answer.
 func (b *bench) watchOf(ctx context.Context, n int, of nodesOf, f *fakes) (err error) {
 	a, stop, err := b.startLarge(ctx, n, of, f)
 	if err != nil {
@@ -177,8 +177,8 @@ func (b *bench) statusOf(ctx context.Context, n int, of nodesOf, f *fakes) (err 
 	return b.viewsOf(ctx, n, a, web, median(took[1:]))
 }
 
-// viewsOf measures what people and programs see of a long list: the page and the metrics of its
-// agent, and the programs' own tables and names. status is how long a live status takes.
+// viewsOf measures the outputs for a long list: the agent's page and metrics, and the programs'
+// tables and names. status is how long a live status takes.
 func (b *bench) viewsOf(ctx context.Context, n int, a *agentProcess, web string, status time.Duration) error {
 	const times = 5
 	aim := ms(time.Second)
@@ -192,7 +192,7 @@ func (b *bench) viewsOf(ctx context.Context, n int, a *agentProcess, web string,
 			}
 			took, size = append(took, d), read
 		}
-		// The first: for two seconds an answer may be used again.
+		// Only the first request is slow, because a response is cached for two seconds.
 		b.atMost(fmt.Sprintf("%d nodes, GET %s, %d kB, the slowest", n, path, size/1000), ms(slices.Max(took)), aim, "%.0f ms")
 	}
 	for _, view := range []struct {
@@ -251,7 +251,7 @@ func (f *fakes) listen() (net.Listener, error) {
 	return ln, nil
 }
 
-// be makes them the nodes of a cluster, all of which see each other.
+// be makes the fakes answer as the nodes of a cluster, all of which see each other.
 func (f *fakes) be(c *cluster) error {
 	clear(f.answers)
 	for _, n := range c.nodes[1:] {

@@ -7,9 +7,8 @@ import (
 	"syscall"
 )
 
-// roomFor says when this process can't hold n agents. Each has a port, a
-// database and up to five ends of connections here, and keeps about 3 KB for
-// each node of the list, garbage included.
+// roomFor returns an error if this process can't hold n agents. Each needs a port, a database, up
+// to five sockets, and about 3 KB per listed node, including garbage.
 func roomFor(n int) error {
 	need := uint64(7*n + 200)
 	var has syscall.Rlimit

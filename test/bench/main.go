@@ -1,12 +1,12 @@
-// Bench measures what the project promises, beside a yardstick taken in the
-// same run wherever there is one. It is what `make bench` runs, after the
-// programs were built into bin:
+// Bench measures the project's performance targets, against a baseline from the
+// same run where there is one. `make bench` runs it after building the programs
+// into bin:
 //
 //	go run ./test/bench              everything, about twenty minutes
 //	go run ./test/bench -only edits  one part
 //
-// A figure that misses its aim is printed as missed and is not a failure, since
-// another machine is another figure; a measurement that can't be made is one.
+// A missed target is reported but is not a failure, because figures depend on
+// the machine. A measurement that can't be made is a failure.
 package main
 
 import (
@@ -27,15 +27,15 @@ import (
 	"are-we-alive/pkg/awa"
 )
 
-// config is what is measured, and for how long.
+// config selects what to measure, and for how long.
 type config struct {
 	only    []string      // names of parts; none means all
 	bin     string        // folder of awa-agent and check_awa
-	runs    int           // runs whose median counts, of edits
+	runs    int           // edit runs to take the median of
 	each    time.Duration // length of a run with one number of writers
 	agents  []int         // sizes of the clusters that are swept
-	sweeps  int           // sweeps whose median counts
-	pairs   int           // runs of check_awa beside other programs
+	sweeps  int           // sweeps to take the median of
+	pairs   int           // runs of check_awa and of each baseline
 	idle    time.Duration // how long the idle agents are watched
 	scratch string        // folder for data; "" for the system's
 
@@ -121,11 +121,11 @@ func numbers(s string) (all []int, err error) {
 	return all, nil
 }
 
-// bench is one run: what is wanted, where the data goes, and the report.
+// bench is one run: its configuration, data directory and report.
 type bench struct {
 	config
 	*report
-	dir string // for the part that runs; empty when it begins
+	dir string // for the current part; empty at its start
 
 }
 
@@ -165,7 +165,7 @@ func (b *bench) one(ctx context.Context, p part) (err error) {
 	return p.measure(ctx, b)
 }
 
-// program returns the path of a program of ours.
+// program returns the path of one of our programs.
 func (b *bench) program(name string) (string, error) {
 	path, err := filepath.Abs(filepath.Join(b.bin, name))
 	if err == nil {

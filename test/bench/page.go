@@ -12,8 +12,8 @@ import (
 	"time"
 )
 
-// page measures how long an agent takes to make its page, with all nodes on it, beside the
-// metrics of the same nodes. The other agents are in this process.
+// page measures how long an agent takes to render its page with all nodes, compared with the
+// metrics for the same nodes. The other agents run in this process.
 func page(ctx context.Context, b *bench) (err error) {
 	const nodes = 1000
 	dir := filepath.Join(b.dir, "page")
@@ -53,7 +53,7 @@ func page(ctx context.Context, b *bench) (err error) {
 			size[path] = n
 		}
 		select {
-		case <-time.After(2100 * time.Millisecond): // for so long an answer may be used again
+		case <-time.After(2100 * time.Millisecond): // wait for the cached response to expire
 		case <-ctx.Done():
 			return ctx.Err()
 		}
@@ -64,7 +64,7 @@ func page(ctx context.Context, b *bench) (err error) {
 	return nil
 }
 
-// freePort returns an address of this machine that nobody listens at.
+// freePort returns an unused local address.
 func freePort() (string, error) {
 	ln, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {

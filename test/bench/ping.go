@@ -18,8 +18,8 @@ import (
 // agent's garbage collections.
 const pingRuns = 30
 
-// pings measures an awa-agent process that watches nodes by ICMP echo, beside fping of the same addresses.
-// It needs root, or a group in net.ipv4.ping_group_range.
+// pings measures an awa-agent process that watches nodes by ICMP echo, compared with fping on the same
+// addresses. It needs root, or a group in net.ipv4.ping_group_range.
 func pings(ctx context.Context, b *bench) error {
 	for _, nodes := range []int{1000, 10_000} {
 		if err := b.pingsOf(ctx, nodes); err != nil {

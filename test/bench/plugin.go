@@ -22,12 +22,12 @@ import (
 // checkHTTP is where Debian's monitoring-plugins-basic puts it.
 const checkHTTP = "/usr/lib/nagios/plugins/check_http"
 
-// plugin measures check_awa, from its start to its end, beside check_http and beside a program
-// of Go's that does nothing.
+// plugin measures check_awa from start to exit, compared with check_http and with an empty Go
+// program.
 func plugin(ctx context.Context, b *bench) error { return b.plugins(ctx, nil, 1.5) }
 
-// pluginTLS does so over TLS, where both sides show a certificate and verify
-// it; but check_http does not know how to verify that of a server.
+// pluginTLS is like plugin, over mutual TLS. Unlike check_awa, check_http can't verify the server's
+// certificate.
 func pluginTLS(ctx context.Context, b *bench) error {
 	if _, err := nginx(); err != nil {
 		b.note("SKIPPED: there is no nginx: apt-get install nginx-light")
@@ -96,8 +96,8 @@ func (b *bench) plugins(ctx context.Context, k *keys, aim float64) (err error) {
 	return b.starts(ctx, ours, c.first())
 }
 
-// starts measures check_awa beside a Go program that does nothing. A third program, which links the
-// same libraries and asks the same agent and does nothing else, shows how near check_awa can come.
+// starts compares check_awa with an empty Go program. A third program, which only links the same
+// libraries and queries the same agent, gives the lower bound.
 func (b *bench) starts(ctx context.Context, ours *timed, agent string) error {
 	nothing, err := b.build(ctx, "nothing")
 	if err != nil {
@@ -131,8 +131,8 @@ func (b *bench) build(ctx context.Context, name string) (string, error) {
 	return b.install(path, name)
 }
 
-// install copies a program, as a package manager does, and returns its new path. Until a program
-// is read from the disk again, it can take a sixth longer as Go's linker wrote it than its copy.
+// install copies a program, as a package manager does, and returns its new path. A binary fresh
+// from Go's linker can run a sixth slower than its copy, until it is reread from disk.
 func (b *bench) install(path, name string) (string, error) {
 	text, err := os.ReadFile(path)
 	if err != nil {
@@ -149,10 +149,10 @@ type timed struct {
 	took    []time.Duration // in each turn
 }
 
-// inTurns runs programs one after the other, b.pairs times. Their order changes, since agents still
-// have work when check_awa ends, at the cost of anyone who comes next.
+// inTurns runs the programs one after the other, b.pairs times. It varies the order, because the
+// agents are still busy when check_awa exits, which slows down the next program.
 func (b *bench) inTurns(ctx context.Context, programs ...*timed) error {
-	const cold = 3 // turns in which the files may come from the disk
+	const cold = 3 // warm-up turns, which may read files from disk
 	for _, p := range programs {
 		p.took = nil
 	}
@@ -175,7 +175,7 @@ func (b *bench) inTurns(ctx context.Context, programs ...*timed) error {
 	return nil
 }
 
-// beside returns how many times longer p takes than another program that ran in turns with it.
+// beside returns the ratio of p's time to that of a program that it alternated with.
 func (p *timed) beside(other *timed) float64 {
 	ratios := make([]float64, len(p.took))
 	for i := range ratios {
@@ -184,8 +184,7 @@ func (p *timed) beside(other *timed) float64 {
 	return median(ratios)
 }
 
-// process runs a program and returns its time from start to end. It must find
-// that all is well.
+// process runs a program, which must report OK, and returns its run time.
 func process(ctx context.Context, command []string) (time.Duration, error) {
 	cmd := exec.CommandContext(ctx, command[0], command[1:]...)
 	begin := time.Now()
@@ -200,13 +199,12 @@ func process(ctx context.Context, command []string) (time.Duration, error) {
 // web is a server of one small page.
 type web struct {
 	addr, by string
-	flags    []string // of check_http besides the address
+	flags    []string // for check_http, in addition to the address
 	stop     func() error
 }
 
-// startWeb starts nginx where there is one, otherwise a server in this process.
-// With keys it must be there: it then has a certificate of the kind that agents
-// have, and asks for such a one.
+// startWeb starts nginx if it is installed, and otherwise a server in this process. With keys,
+// nginx is required. It then presents an agent-style certificate and requires one from clients.
 func startWeb(ctx context.Context, dir string, k *keys) (*web, error) {
 	ln, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {

@@ -18,7 +18,7 @@ type report struct {
 	met, missed int
 }
 
-// facts says on what machine the figures are made.
+// facts prints a description of the machine.
 func (r *report) facts(scratch string) {
 	if scratch == "" {
 		scratch = os.TempDir()
@@ -37,16 +37,15 @@ func (r *report) note(format string, args ...any) {
 	fmt.Fprintf(r.out, "  "+format+"\n", args...)
 }
 
-// figure prints one figure without an aim.
+// figure prints a figure that has no target.
 func (r *report) figure(what, value string) { r.row(what, value, "", "") }
 
-// atMost prints a figure that is to be at most the aim; both are printed with
-// format, which takes one number.
+// atMost prints a figure and its upper target, both with format, which takes one number.
 func (r *report) atMost(what string, value, aim float64, format string) {
 	r.judged(what, fmt.Sprintf(format, value), "at most "+fmt.Sprintf(format, aim), value <= aim)
 }
 
-// atLeast is atMost the other way round.
+// atLeast is like atMost, for a lower target.
 func (r *report) atLeast(what string, value, aim float64, format string) {
 	r.judged(what, fmt.Sprintf(format, value), "at least "+fmt.Sprintf(format, aim), value >= aim)
 }
@@ -71,8 +70,7 @@ func (r *report) end() {
 	fmt.Fprintf(r.out, "\n%d aims met, %d missed\n", r.met, r.missed)
 }
 
-// percentile returns the value below which p percent of the samples are, and 0
-// of none. It sorts them.
+// percentile sorts the samples and returns their pth percentile, or 0 if there are none.
 func percentile[T time.Duration | float64](samples []T, p int) T {
 	if len(samples) == 0 {
 		return 0

@@ -95,15 +95,14 @@ func (nobody) Probe(context.Context, string, []uint64, time.Duration) ([]awa.Opi
 func (nobody) Sightings() ([]awa.Sighting, error)      { return nil, nil }
 func (nobody) Remember([]awa.Sighting, []uint64) error { return nil }
 
-// sweep measures one sweep that must see so many agents online.
+// sweep times one sweep, which must see the given number of agents online.
 func (s *sweeper) sweep(ctx context.Context, online int) (time.Duration, error) {
 	begin := time.Now()
 	out := s.watch.Sweep(ctx)
 	return time.Since(begin), seen(out, online)
 }
 
-// times measures a number of sweeps that must see so many agents online. One
-// before them is not counted.
+// times measures several sweeps after one warm-up. Each must see the given number of agents online.
 func (s *sweeper) times(ctx context.Context, sweeps, online int, cold bool) ([]time.Duration, error) {
 	var took []time.Duration
 	for i := range sweeps + 1 {
@@ -121,7 +120,7 @@ func (s *sweeper) times(ctx context.Context, sweeps, online int, cold bool) ([]t
 	return took, nil
 }
 
-// seen reports whether a sweep saw so many agents online.
+// seen returns an error unless a sweep saw the given number of agents online.
 func seen(nodes []awa.NodeStatus, online int) error {
 	why := ""
 	for _, n := range nodes {
@@ -137,7 +136,7 @@ func seen(nodes []awa.NodeStatus, online int) error {
 	return nil
 }
 
-// statusTimes measures the whole question, with the first agent's sweep in it.
+// statusTimes measures whole status requests, including the first agent's sweep.
 func statusTimes(ctx context.Context, c *cluster, times, online int) ([]time.Duration, error) {
 	client := api.NewClient(api.ClientConfig{})
 	defer client.Close()

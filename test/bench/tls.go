@@ -39,7 +39,7 @@ func tlsCosts(ctx context.Context, b *bench) error {
 	return nil
 }
 
-// atOnce is how many handshakes are under way at a time.
+// atOnce is the number of concurrent handshakes.
 const atOnce = 16
 
 // handshakes measures connections that are made, used once and closed. Both
@@ -74,8 +74,8 @@ func (b *bench) handshakes(ctx context.Context, k *keys) (err error) {
 	return nil
 }
 
-// greetings counts the calls of greet that are made in the time of a run, and
-// the CPU time of this process for all of them.
+// greetings calls greet for the length of a run, and returns the number of calls and this process's
+// total CPU time.
 func (b *bench) greetings(ctx context.Context,
 	greet func(context.Context) error) (n int, cpu time.Duration, err error) {
 	end := time.Now().Add(b.each)
@@ -113,7 +113,7 @@ func ownCPU() (time.Duration, error) {
 	return time.Duration(u.Utime.Nano() + u.Stime.Nano()), err
 }
 
-// greet makes a connection and sends a byte there and back.
+// greet opens a connection and sends one byte, which is echoed.
 func greet(ctx context.Context, ring *trust.Keyring, addr string, to trust.Target) error {
 	ctx, cancel := context.WithTimeout(ctx, 30*time.Second)
 	defer cancel()
@@ -147,7 +147,7 @@ func echo(ln net.Listener) {
 			b := make([]byte, 1)
 			if _, err := conn.Read(b); err == nil {
 				conn.Write(b)
-				conn.Read(b) // until the client goes
+				conn.Read(b) // until the client closes
 			}
 		}()
 	}
@@ -209,7 +209,7 @@ func (b *bench) idleConns(ctx context.Context, k *keys) (err error) {
 		}
 		return nil
 	}
-	if err := open(100); err != nil { // what the first ones leave behind is not the connections' doing
+	if err := open(100); err != nil { // warm up, to exclude one-time allocations
 		return err
 	}
 	agent, err := rss(a.cmd.Process.Pid)
@@ -233,7 +233,7 @@ func (b *bench) idleConns(ctx context.Context, k *keys) (err error) {
 func inUse() float64 {
 	var m runtime.MemStats
 	runtime.GC()
-	runtime.GC() // the first moves the pools' content only to where the second drops it
+	runtime.GC() // sync.Pool needs two collections to empty
 	runtime.ReadMemStats(&m)
 	return float64(m.HeapAlloc + m.StackInuse)
 }

@@ -7,8 +7,8 @@ import (
 	"testing"
 )
 
-// attempt is a testing.TB that keeps its errors, so that a failure can be brought about again. On a busy machine, the
-// ping of a healthy agent can time out, and the outputs then rightly tell another story.
+// attempt is a testing.TB that collects its errors, so that a failure can be retried. On a busy machine, the ping of
+// a healthy agent can time out, and the outputs then correctly report something else.
 type attempt struct {
 	testing.TB
 	errors []string

@@ -1,7 +1,7 @@
-// Package causes brings about every cause and health code, and compares what all outputs say about it.
+// Package causes triggers every cause and health code, and compares what all outputs say about it.
 //
-// testdata/causes.golden has the texts side by side. After a change of words, run go test ./test/causes -update, and
-// read the difference as an administrator would.
+// testdata/causes.golden has the texts side by side. After you change any wording, run go test ./test/causes
+// -update, and read the diff as an administrator would.
 package causes
 
 import (
@@ -78,7 +78,7 @@ func sectionOf(t *testing.T, f failure) (text string) {
 	return text
 }
 
-// run brings about a failure in a new cluster, repairs it, and returns its section of the golden file.
+// run triggers a failure in a new cluster, repairs it, and returns its section of the golden file.
 func run(t testing.TB, f failure, pingTimeout time.Duration) string {
 	if f.nodes == nil {
 		f.nodes = []string{"web1", "db1", "web2"}

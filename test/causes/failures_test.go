@@ -9,7 +9,7 @@ import (
 	"are-we-alive/pkg/trust"
 )
 
-// failure is one way to bring about a cause.
+// failure is one way to trigger a cause.
 type failure struct {
 	cause diagnosis.Cause
 	story string

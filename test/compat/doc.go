@@ -1,3 +1,3 @@
-// Package compat holds what programs of others rely on: small clients, one for each package that is
-// theirs to use, and a comparison of the exported names with the released ones.
+// Package compat tests what third-party programs rely on. It has a small client for each public
+// package, and compares the exported names with the released ones.
 package compat

@@ -14,7 +14,7 @@ import (
 	"are-we-alive/test/upgrade/releases"
 )
 
-// public are the packages for programs of others.
+// public lists the packages that third-party programs may import.
 var public = []string{"./pkg/api", "./pkg/awa", "./pkg/report", "./pkg/trust"}
 
 // TestExports compares the exported names of the public packages with the released ones.
@@ -45,7 +45,7 @@ func unpack(t *testing.T, root, commit string) string {
 			"run git fetch --unshallow: ", err, " ", string(out))
 	}
 	dir := t.TempDir()
-	// With the libraries of now, so that no old version of one has to be fetched.
+	// Use today's dependencies, so that no old versions have to be fetched.
 	if out, err := exec.Command("sh", "-ec", `git -C "$0" archive -o "$1/pkg.tar" "$2" pkg
 		cp "$0/go.mod" "$0/go.sum" "$1"
 		tar -xf "$1/pkg.tar" -C "$1"`, root, dir, commit).CombinedOutput(); err != nil {

@@ -1,7 +1,6 @@
-// Demo shows a cluster of three agents on this machine, and what check_awa
-// says of it when one of them has died. It is what `make demo` runs: the programs
-// are taken from the directory named on the command line. Everything it starts
-// and writes is gone afterwards; with --keep that is after Ctrl-C.
+// Demo runs a cluster of three agents on this machine, and shows check_awa's output when one dies.
+// `make demo` runs it with the programs' directory as the argument. It cleans up all its processes
+// and files on exit. With --keep, it runs until Ctrl-C.
 package main
 
 import (
@@ -111,7 +110,7 @@ func (d *demo) say(text string) { fmt.Printf("\n%s\n", text) }
 // key is the file with the cluster's key.
 func (d *demo) key() string { return filepath.Join(d.dir, "cluster.key") }
 
-// command is a program of ours, which asks the first agent.
+// command prepares one of our programs to query the first agent.
 func (d *demo) command(name string, args ...string) *exec.Cmd {
 	cmd := exec.CommandContext(d.ctx, filepath.Join(d.bin, name), args...)
 	cmd.Env = append(os.Environ(), "AWA_KEY_FILE="+d.key())
@@ -121,7 +120,7 @@ func (d *demo) command(name string, args ...string) *exec.Cmd {
 	return cmd
 }
 
-// show runs check_awa as a person would, and checks its exit code. Of what machines read it shows the first line.
+// show runs check_awa and checks its exit code. For machine-readable formats, it prints only the first line.
 func (d *demo) show(want int, args ...string) error {
 	fmt.Printf("$ check_awa %s\n", strings.Join(args, " "))
 	cmd := d.command("check_awa", args...)
@@ -199,7 +198,7 @@ func (d *demo) await(n int) error {
 	}
 }
 
-// gone waits for the end of an agent that was asked to end.
+// gone waits for a stopping agent to exit.
 func (d *demo) gone(a *agent) error {
 	err := a.cmd.Wait()
 	a.cmd = nil

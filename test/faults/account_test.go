@@ -79,7 +79,7 @@ func (c *chaos) account(final awa.ChangeSet) {
 		len(final.Changes), len(c.files), &table)
 }
 
-// examplesMost is how many faults of one kind are logged.
+// examplesMost is how many violations of one kind are logged.
 const examplesMost = 5
 
 // checkNumbers checks that a list has no gap, and no edit twice.
@@ -97,7 +97,7 @@ func (c *chaos) checkNumbers(list awa.ChangeSet) {
 	}
 }
 
-// whereabouts says where edits are in the end, by their keys.
+// whereabouts records where each edit ended up, by key.
 type whereabouts struct {
 	listed  map[string]bool
 	files   map[string]string   // the name of a set-aside file with the edit

@@ -15,15 +15,15 @@ import (
 	"are-we-alive/test/support/testaid"
 )
 
-// says runs a command in a shell of the server, with both programs in its path, and wants texts in what it prints.
-// "-" before a text means that it must not be there.
+// says runs a shell command on the server, with both programs in the path, and checks that the output contains
+// each text. A text that starts with "-" must be absent.
 func (s server) says(t *testing.T, command string, want ...string) string {
 	t.Helper()
 	cmd := s.host.command("sh", "-c", command)
 	cmd.Dir = s.dir
 	cmd.Env = append(cmd.Env, "PATH="+filepath.Dir(program.Path("awa-agent"))+":"+os.Getenv("PATH"), "XDG_CONFIG_HOME="+s.dir,
 		"KEY="+s.settings["key_file"].(string))
-	out, _ := cmd.CombinedOutput() // a refusal is one of the answers
+	out, _ := cmd.CombinedOutput() // some commands are expected to fail
 	for _, text := range want {
 		text, not := strings.CutPrefix(text, "-")
 		if strings.Contains(string(out), text) == not {
@@ -33,7 +33,7 @@ func (s server) says(t *testing.T, command string, want ...string) string {
 	return string(out)
 }
 
-// awaitSays is says, once it is so.
+// awaitSays reruns a command until its output contains want.
 func (s server) awaitSays(t *testing.T, command, want string) {
 	t.Helper()
 	testaid.Await(t, waitMost, func() error {
@@ -44,13 +44,13 @@ func (s server) awaitSays(t *testing.T, command, want string) {
 	})
 }
 
-// TestAdmin does to three servers what administrators do, and reads the answers: each says what to do next, and that
-// works as it stands.
+// TestAdmin runs common administration tasks on three servers. Each message must say what to do next, and its advice
+// must work as printed.
 func TestAdmin(t *testing.T) {
 	t.Parallel()
 	c, all := newServers(t)
 	web1, web2, web3 := all[0], all[1], all[2]
-	// Three agents with one vote need nobody's hand.
+	// Three agents with one voter need no intervention.
 	web1.says(t, "check_awa -k $KEY", "AWA OK - 3 nodes online |")
 	web1.says(t, "check_awa -k $KEY -vv", "LAST_MAJORITY: the node list can")
 
@@ -71,7 +71,7 @@ func TestAdmin(t *testing.T) {
 			`"agent":"web2"`)
 		web1.says(t, "rm -r are-we-alive")
 	}}, {"a check key of a group", func(t *testing.T) {
-		// Neither the programs nor the keys of this test are where all users may read.
+		// Other users can't read this test's programs and keys where they are.
 		const as = "; setpriv --reuid 1 --regid 1 --clear-groups ./check_awa -k check.key -H " + subnet + "1"
 		web1.says(t, `cp "$(command -v check_awa)" . && chmod 755 . .. && awa-agent key check check.key --key-file $KEY && `+
 			"chown 0:1 check.key && chmod 640 check.key"+as, "AWA OK - ")
@@ -105,7 +105,7 @@ func TestAdmin(t *testing.T) {
 			return err
 		})
 		defer conn.Close()
-		conn.(*net.TCPConn).SetLinger(0) // or the system keeps the port for another minute
+		conn.(*net.TCPConn).SetLinger(0) // otherwise the port stays in TIME_WAIT for a minute
 		db1.launch()
 		db1.awaitLog(0, `"msg":"the agent's port is taken, trying again"`)
 		db1.awaitLog(0, "sudo ss -tanp sport = :"+port)

@@ -21,11 +21,11 @@ import (
 	"are-we-alive/test/support/testaid"
 )
 
-// webPort is where the agents of newNamedCluster show their pages.
+// webPort is the --web port of newNamedCluster's agents.
 const webPort = "8484"
 
-// newNamedCluster prepares web1, web2, web3 and db1, which know each other by names that stand
-// in /etc/hosts alone. The name server denies them all. Each shows a page, and notifies people (see told).
+// newNamedCluster prepares web1, web2, web3 and db1, whose names are only in /etc/hosts and not in DNS.
+// Each serves a page and sends notifications (see told).
 func newNamedCluster(t *testing.T) *cluster {
 	t.Helper()
 	c := newSmallCluster(t, 4)
@@ -41,7 +41,7 @@ func newNamedCluster(t *testing.T) *cluster {
 	return c
 }
 
-// knows writes the /etc/hosts of the host: its own name and those of some agents.
+// knows writes the host's /etc/hosts, with its own name and the given agents'.
 func (h *host) knows(agents ...*agent) {
 	h.t.Helper()
 	lines := "127.0.0.1 localhost\n"
@@ -51,7 +51,7 @@ func (h *host) knows(agents ...*agent) {
 	testaid.NoError(h.t, os.WriteFile(filepath.Join(confDir, h.ns, "hosts"), []byte(lines), 0o644))
 }
 
-// notifies has all agents pass their notifications on to one file. more are other settings.
+// notifies configures all agents to write their notifications to one file. more holds extra settings.
 func (c *cluster) notifies(more string) {
 	c.t.Helper()
 	script := filepath.Join(c.dir, "script")
@@ -62,7 +62,7 @@ func (c *cluster) notifies(more string) {
 	}
 }
 
-// told is what people were notified of.
+// told returns the notifications sent so far.
 func (c *cluster) told() string {
 	c.t.Helper()
 	told, err := os.ReadFile(filepath.Join(c.dir, "told"))
@@ -72,7 +72,7 @@ func (c *cluster) told() string {
 	return string(told)
 }
 
-// everything is all that an agent says to people and programs, on its own host.
+// everything returns all of an agent's outputs, as seen on its own host.
 func (a *agent) everything() string {
 	a.c.t.Helper()
 	var all strings.Builder
@@ -91,7 +91,7 @@ func (a *agent) everything() string {
 	return all.String() + "/v1/status:\n" + a.status()
 }
 
-// status is the answer of the agent to GET /v1/status.
+// status returns the agent's response to GET /v1/status.
 func (a *agent) status() string {
 	a.c.t.Helper()
 	keys, err := trust.ReadFile(a.c.checkKey(), false)
@@ -107,7 +107,7 @@ func (a *agent) status() string {
 	return string(text)
 }
 
-// page is what the agent shows to browsers.
+// page returns the agent's web page.
 func (a *agent) page() string {
 	a.c.t.Helper()
 	client := http.Client{Transport: &http.Transport{DialContext: a.host.dial, DisableKeepAlives: true}}
@@ -121,7 +121,8 @@ func (a *agent) page() string {
 	return string(text)
 }
 
-// redoes makes the changes of a set-aside file again, one of which adds a node, as check_awa says. Then it removes the file.
+// redoes reapplies the changes in a set-aside file, as check_awa advises, and removes the file. One of the changes adds
+// node.
 func (a *agent) redoes(file, node string) {
 	a.c.t.Helper()
 	says := func(want bool) {
@@ -154,7 +155,7 @@ func (a *agent) redoes(file, node string) {
 	says(false)
 }
 
-// refuses runs awa-agent on the host of an agent, with its key, and returns what that says. It must fail.
+// refuses runs awa-agent on the agent's host with its key, expects it to fail, and returns its output.
 func (a *agent) refuses(args ...string) string {
 	a.c.t.Helper()
 	out, err := a.host.command(program.Path("awa-agent"), append(args, "--key-file", a.key)...).CombinedOutput()
@@ -180,8 +181,8 @@ func (c *cluster) historyOf(a *agent) string {
 	return set.History
 }
 
-// startFourth starts the first three agents, which get a vote each, and then the fourth. It returns since when the
-// three have had a leader.
+// startFourth starts three agents, which all become voters, and then a fourth. It returns when the three first had
+// a leader.
 func (c *cluster) startFourth() (led time.Time) {
 	c.t.Helper()
 	all := c.agents
@@ -195,17 +196,17 @@ func (c *cluster) startFourth() (led time.Time) {
 	return led
 }
 
-// One of four servers reaches none of the others, and they reach it. It names its own fault, and nobody is advised to
-// recover. The cluster can't be taken over from three healthy voters, not even by force.
+// One of four servers can't reach the others, although they reach it. It must report its own fault, and no agent may
+// advise a recovery. Even a forced recovery can't take the cluster from three healthy voters.
 func TestAdvice_ownFault(t *testing.T) {
 	t.Parallel()
 	for name, test := range map[string]struct {
-		before, after func(db1 *agent) // it joins
-		headline      string           // of check_awa and the page
+		before, after func(db1 *agent) // run before and after it joins
+		headline      string           // shown by check_awa and the page
 		advice        string
-		refuses       string // recover
-		restore       string // likewise; "" when it succeeds
-		force         bool   // recover all the same
+		refuses       string // the error from recover
+		restore       string // the error from restore; "" if it succeeds
+		force         bool   // force the recovery
 	}{
 		"it can't resolve their names": {
 			before:   func(db1 *agent) { db1.host.knows(db1) },
@@ -256,7 +257,7 @@ func TestAdvice_ownFault(t *testing.T) {
 				}
 				return nil
 			})
-			testaid.Await(t, known, func() error { // the page shows the last look in the background
+			testaid.Await(t, known, func() error { // the page shows the last background sweep
 				if page := db1.page(); !strings.Contains(page, "<h1>"+test.headline) {
 					return fmt.Errorf("the page says\n%s", page)
 				}
@@ -283,16 +284,17 @@ func TestAdvice_ownFault(t *testing.T) {
 				}
 			}
 			if test.force {
-				// Voters that had a leader for a minute before a recovery don't follow it: clocks may differ by as much.
+				// Voters ignore a recovery only if they had a leader for a minute before it, because clocks may differ
+				// by that much.
 				<-time.After(time.Until(led.Add(time.Minute + 2*time.Second)))
 				out, err := db1.host.command(program.Path("awa-agent"), append(recover, "--force", "--key-file", db1.key)...).
 					CombinedOutput()
 				if err != nil {
 					t.Fatalf("recover --force: %v: %s", err, out)
 				}
-				db1.log.expected = true // it says that it drops a change
+				db1.log.expected = true // it logs that it drops a change
 				db1.start()
-				c.awaitEdit(db1, "db1-alone") // which vanishes from no list without a trace
+				c.awaitEdit(db1, "db1-alone") // no list may drop this edit silently
 				c.edit(c.n(2), "node", "add", "scanner", c.n(1).host.addr, "1")
 				c.edit(c.n(2), "node", "maintain", "scanner", "--for", "1h")
 				db1.stop()
@@ -326,7 +328,7 @@ func TestAdvice_ownFault(t *testing.T) {
 	}
 }
 
-// An agent that has its address in its configuration gets another one by DHCP.
+// DHCP changes the address of an agent whose configuration names the old one.
 func TestAdvice_moved(t *testing.T) {
 	t.Parallel()
 	for size := 2; size <= 3; size++ {

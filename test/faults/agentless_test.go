@@ -13,7 +13,7 @@ import (
 	"are-we-alive/test/support/testaid"
 )
 
-// Only the agents with the label watch a node that was added with --from. The others take their word.
+// Only agents with the label probe a node that was added with --from. The others use their results.
 func TestAgentless_from(t *testing.T) {
 	t.Parallel()
 	c := newSmallCluster(t, 5)
@@ -92,7 +92,7 @@ func TestAgentless_oneAgentReaches(t *testing.T) {
 	c.awaitVerdict("bmc7", "offline", c.agents...)
 }
 
-// Nodes that only answer ping are online over IPv4 and IPv6, by a raw socket and by a ping socket, until they die.
+// Ping-only nodes are online until they die, over IPv4 and IPv6, and with both raw and ping sockets.
 func TestAgentless_ping(t *testing.T) {
 	t.Parallel()
 	const subnet6 = "2001:db8::" // for documentation (RFC 3849)
@@ -117,7 +117,7 @@ func TestAgentless_ping(t *testing.T) {
 	c.awaitVerdict("ups6", "offline", c.agents...)
 }
 
-// Ping tells a firewall from a power loss, but never makes an agent's node online.
+// Ping distinguishes a firewall from a power loss, but never makes an agent's node online.
 func TestAgentless_pingIsLastOpinion(t *testing.T) {
 	t.Parallel()
 	const onlyPing = "answers ping, but not on port " + port

@@ -90,7 +90,7 @@ func TestAlarm_uplinkLost(t *testing.T) {
 
 			r.compare()
 			r.onlyCutOff(cut)
-			// Its connections fall silent first, which must not be taken for an agent that hangs.
+			// Its connections go silent first, which must not be reported as a hung agent.
 			r.neverSaid("recover", "reply: ", "doesn't reply")
 			if seen := witness.log.sightings(from); len(seen) == 0 || seen[0].Stage != "connect" {
 				t.Errorf("%s logs %+v", witness.name, seen)

@@ -9,12 +9,12 @@ import (
 	"are-we-alive/pkg/awa"
 )
 
-// judge compares what check_awa said all along with what was dead.
+// judge compares all of check_awa's answers with what was really dead.
 func (c *chaos) judge(answers []witnessed, final awa.ChangeSet) {
 	c.t.Helper()
 	dead := c.dead
 	listed := c.listedNodes()
-	for _, change := range final.Changes { // otherwise it may have been given up
+	for _, change := range final.Changes { // otherwise it may have been dropped
 		if s, ok := listed[change.Key]; ok {
 			dead = append(dead, s)
 		}
@@ -34,7 +34,8 @@ func (c *chaos) judge(answers []witnessed, final awa.ChangeSet) {
 	c.t.Logf("%d answers of check_awa were compared with %d times in which something was dead.", len(answers), len(dead))
 }
 
-// listedNodes returns when the writers' nodes, which are dead, were on the list, by the keys that added them.
+// listedNodes returns the time that each writer's node was on the list, by the key that added it. These nodes
+// are all dead.
 func (c *chaos) listedNodes() map[string]span {
 	listed := map[string]span{}
 	for _, e := range c.edits {

@@ -18,8 +18,8 @@ import (
 	"are-we-alive/test/support/testaid"
 )
 
-// What happens in TestChaos. Each function returns when it is over; an agent may
-// still have to catch up then.
+// The faults of TestChaos. Each function returns when its fault is over, although an agent may
+// still be catching up.
 
 // die ends an agent by a power loss or by kill -9. Power losses are never the minority.
 func (c *chaos) die(a *agent) {
@@ -91,9 +91,9 @@ func (c *chaos) rollBack(a *agent) {
 	c.dropSnapshots(a)
 }
 
-// reinstall empties a directory. The founder is still told to begin a cluster, and
-// whom to join before that: edits come in at once, and on a list of its own they
-// would be in its way back.
+// reinstall wipes a data directory. The founder keeps its flag to start a cluster, but also gets
+// agents to try joining first. Edits arrive at once, and on a separate list they would stop it from
+// rejoining.
 func (c *chaos) reinstall(a *agent) {
 	c.die(a)
 	c.wipe(a)
@@ -107,7 +107,7 @@ func (c *chaos) reinstall(a *agent) {
 	c.settled()
 }
 
-// fillDisk leaves an agent without room for a while, in which it may die.
+// fillDisk fills an agent's disk for a while, and may kill the agent meanwhile.
 func (c *chaos) fillDisk(a *agent) {
 	filler := filepath.Join(a.data(), "filler")
 	fill(c.t, filler)
@@ -120,8 +120,8 @@ func (c *chaos) fillDisk(a *agent) {
 	testaid.NoError(c.t, os.Remove(filler))
 }
 
-// restore has all agents fall at once, and one of them begin a new history with a
-// backup; the others start with their old data. It makes the backup the first time.
+// restore kills all agents at once, and starts a new history on one from a backup. The others
+// restart with their old data. The first call takes the backup.
 func (c *chaos) restore(a *agent) {
 	if c.saved == "" {
 		c.saved = c.backup(a)
@@ -138,7 +138,7 @@ func (c *chaos) restore(a *agent) {
 	}
 	list, err := backup.Read(c.saved)
 	testaid.NoError(c.t, err)
-	c.saved = "" // of a history that is over
+	c.saved = "" // it belongs to the old history
 	for _, i := range c.rand.Perm(len(c.agents)) {
 		c.agents[i].start()
 	}
@@ -146,9 +146,9 @@ func (c *chaos) restore(a *agent) {
 	c.rescues = append(c.rescues, rescue{command: byRestore, fork: list.State, over: time.Now()})
 }
 
-// recover has three of five fail, and one of the others begin a new history. The
-// three come back with their old data. Of the two that are left, the first may have
-// missed the last edits: it must leave the new history to the other one.
+// recover kills three of five agents and starts a new history on a survivor. The three then return
+// with their old data. If the first survivor has missed the last edits, it must leave the recovery
+// to the other.
 func (c *chaos) recover(*agent) {
 	c.settled() // with only three voters, the two that are left may be a majority
 	order := c.rand.Perm(len(c.agents))
@@ -201,8 +201,7 @@ func (a *agent) insist(args ...string) ([]byte, error) {
 	return a.host.command(program.Path("awa-agent"), append(args, "--force")...).CombinedOutput()
 }
 
-// settled waits until all five agents vote, as check_awa tells: that is when an
-// administrator continues.
+// settled waits until check_awa reports five voters, as an administrator would before continuing.
 func (c *chaos) settled() {
 	c.t.Helper()
 	testaid.Await(c.t, 2*time.Minute, func() error {
@@ -221,7 +220,7 @@ func (c *chaos) settled() {
 	})
 }
 
-// backup saves the list as an agent has it.
+// backup saves an agent's list to a file.
 func (c *cluster) backup(a *agent) (file string) {
 	c.t.Helper()
 	file = filepath.Join(c.t.TempDir(), "backup.json")

@@ -26,9 +26,9 @@ type growth struct {
 	target awa.Node
 }
 
-// TestChaosGrowth grows a cluster from one server to seven and shrinks it to one, again and again, while each agent
-// takes edits. It takes snapshots all along, and restores them later with links that come up late. Each time the
-// cluster has seven servers, its founder returns from the days when it was the only voter.
+// TestChaosGrowth repeatedly grows a cluster from one server to seven and shrinks it back, while each agent takes
+// edits. It takes snapshots throughout, and later restores them with links that come up late. Each time the cluster
+// reaches seven servers, its founder is rolled back to when it was the only voter.
 //
 // Every edit is accounted for (see account). check_awa never says OK while lists contradict each other, and never
 // advises stopping a healthy agent.

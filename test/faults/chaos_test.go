@@ -14,7 +14,7 @@ import (
 	"are-we-alive/test/support/testaid"
 )
 
-// chaos is a cluster to which everything happens, and what is known of it.
+// chaos is a cluster under random faults, with a record of what happened.
 type chaos struct {
 	*cluster
 	lasts     time.Duration
@@ -22,7 +22,7 @@ type chaos struct {
 	client    *api.Client // on the monitor
 	writers   map[*agent]*writer
 	snapshots map[*agent][]snapshot // oldest first
-	saved     string                // a backup of the history of now, from some time ago
+	saved     string                // an earlier backup of the current history
 
 	happens  map[string]int
 	seen     map[position]seenList // each list that an agent had
@@ -61,22 +61,24 @@ func newChaos(t *testing.T, servers int) *chaos {
 	testaid.NoError(t, err)
 	t.Cleanup(c.client.Close)
 	for _, a := range c.agents {
-		a.log.expected = true                              // it says so loudly when it gives way
+		a.log.expected = true                              // it logs an error when it abandons its history
 		a.onTmpfs(16<<20 + int(c.lasts/time.Minute)*4<<20) // 2,000 changes a minute
 	}
 	return c
 }
 
-// event is something that happened.
+// event is an injected fault.
 type event struct {
 	span
 	victim *agent // nil for all of them
 }
 
-// TestChaos has everything happen to five agents in random order, while each of them takes edits.
-// In the end all lists are the same, and every edit is accounted for (see account). check_awa never says OK while
-// lists contradict each other or a node is dead, nor that an agent is offline to which nothing happens, and never
-// advises stopping a healthy agent. No notification is false, each outage of a minute has an alarm, and all alarms end.
+// TestChaos injects random faults into five agents while each takes edits. In the end, all lists must match and every
+// edit must be accounted for (see account).
+//
+// check_awa never says OK while lists conflict or a node is dead. It never reports an unaffected agent as offline, or
+// advises stopping a healthy one. No notification is false, every outage of a minute raises an alarm, and all alarms
+// end.
 func TestChaos(t *testing.T) {
 	t.Parallel()
 	c := newChaos(t, 5)
@@ -132,7 +134,7 @@ func (c *chaos) endWriters(agents ...*agent) {
 	}
 }
 
-// tell logs a step of the story with its time.
+// tell logs a step of the test with its time.
 func (c *chaos) tell(format string, args ...any) {
 	c.t.Helper()
 	c.t.Logf(time.Now().Format(clockFormat)+": "+format, args...)
@@ -155,13 +157,13 @@ func (c *chaos) oneIn(n int) bool { return c.rand.IntN(n) == 0 }
 // Long outages are not left to chance: one follows the first longFirst events, and then one in every longEvery.
 const longFirst, longEvery = 6, 25
 
-// happen has one thing happen to the cluster, and waits until it is over. It is a long outage if long is set.
+// happen injects one fault, and waits until it is over. If long is set, the fault is a long outage.
 func (c *chaos) happen(long bool) {
 	victim := c.randomAgent()
 	type action struct {
 		name string
 		do   func(*agent)
-		all  bool // it happens to others too
+		all  bool // it affects other agents too
 	}
 	events := []action{
 		{"death", c.oneDies, false}, {"death", c.oneDies, false}, {"death of two", c.twoDie, true},
@@ -185,7 +187,7 @@ func (c *chaos) happen(long bool) {
 	c.pause(3 * time.Second)
 }
 
-// pause lets what has happened last for a random time, up to most.
+// pause lets the current fault last for a random time, up to most.
 func (c *chaos) pause(most time.Duration) { c.watch(c.upTo(most)) }
 
 // watch compares the lists for a time.
@@ -202,14 +204,14 @@ func (c *chaos) watch(lasts time.Duration) {
 	}
 }
 
-// lieDead is pause while an agent is dead.
+// lieDead is like pause, for use while an agent is dead.
 func (c *chaos) lieDead(most time.Duration) {
 	from := time.Now()
 	c.pause(most)
 	c.dead = append(c.dead, span{from, time.Now()})
 }
 
-// heal ends all that is going on.
+// heal ends all active faults.
 func (c *chaos) heal() {
 	for _, h := range c.hosts() {
 		h.open()

@@ -17,7 +17,7 @@ const (
 	stateCritical = 2
 )
 
-// startPolling asks every agent at a pace until the test ends.
+// startPolling polls every agent at the given interval until the test ends.
 func (c *cluster) startPolling(pace time.Duration) *pollers {
 	p := c.poll(pace)
 	c.t.Cleanup(func() { p.end() })

@@ -111,7 +111,7 @@ func titleDuration(title string) (least, most time.Duration) {
 	return least, least + unit
 }
 
-// A title that is not understood would never be called false.
+// A title that fails to parse would never be caught as false.
 func TestTitleClaims(t *testing.T) {
 	for title, want := range map[string][]claim{
 		"n1 and n2 are offline":   {{node: "n1", state: isAway}, {node: "n2", state: isAway}},

@@ -15,12 +15,12 @@ import (
 	"are-we-alive/agent/daemon"
 )
 
-// envClock tells this program to be an agent whose clock is ahead by so much,
-// since a host of our kind has the clock of the whole machine.
+// envClock makes this program run as an agent whose clock is ahead by the given duration. Network
+// namespaces share the machine's clock.
 const envClock = "AWA_TEST_CLOCK"
 
-// runAhead runs that agent until it is told to end: its name, host, data
-// directory and key file are the arguments.
+// runAhead runs that agent until it is stopped. The arguments are its name, host, data directory
+// and key file.
 func runAhead(ahead string, args []string) int {
 	by, err := time.ParseDuration(ahead)
 	if err == nil && len(args) != 4 {

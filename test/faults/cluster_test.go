@@ -19,25 +19,25 @@ import (
 	"are-we-alive/test/support/testaid"
 )
 
-// Times that only bound a wait.
+// Timeouts for waits. They assert nothing about speed.
 const (
-	waitMost  = 20 * time.Second // for what the agents do at once
+	waitMost  = 20 * time.Second // for actions that should be immediate
 	voterMost = time.Minute      // for five voters: an agent must be online for 10 s
 )
 
 // port is where all agents listen, each on its own host.
 const port = "25483"
 
-// cluster is five agents, n1 to n5, on the hosts h1 to h5, and a host without
-// an agent from which they are asked. The node n4 is known by its DNS name.
+// cluster is five agents, n1 to n5, on hosts h1 to h5, plus a monitor host that queries them. n4 is
+// listed by its DNS name.
 type cluster struct {
 	t       *testing.T
 	net     *network
 	names   *nameServer
 	monitor *host
 	agents  []*agent
-	spare   *host  // a host more, for agents that a test starts besides; may be nil
-	extra   *agent // what runs there
+	spare   *host  // a host for extra agents; may be nil
+	extra   *agent // the agent on the spare host
 	dir     string // holds the keys
 }
 
@@ -46,16 +46,16 @@ type agent struct {
 	c     *cluster
 	host  *host
 	name  string
-	at    string        // the host under which the others know it
+	at    string        // its host in the node list
 	key   string        // the file of the cluster's key
-	ahead time.Duration // its clock's
+	ahead time.Duration // how far its clock is ahead
 	dir   string        // holds the data directory; the process runs in it
 	log   *logBook
 	cmd   *exec.Cmd
 	ended chan struct{} // closed when the process has ended
 }
 
-// newCluster starts five agents and waits until all see all, and five vote.
+// newCluster starts five agents, and waits until all see each other and all vote.
 func newCluster(t *testing.T) *cluster {
 	t.Helper()
 	c := &cluster{t: t, net: newNetwork(t), dir: t.TempDir()}
@@ -94,7 +94,7 @@ func newCluster(t *testing.T) *cluster {
 func (c *cluster) clusterKey() string { return filepath.Join(c.dir, "cluster.key") }
 func (c *cluster) checkKey() string   { return filepath.Join(c.dir, "check.key") }
 
-// newKey makes the key of a cluster, in a file of that name.
+// newKey creates a cluster key in the named file.
 func (c *cluster) newKey(name string) string {
 	c.t.Helper()
 	path := filepath.Join(c.dir, name)
@@ -102,7 +102,7 @@ func (c *cluster) newKey(name string) string {
 	return path
 }
 
-// n returns agent n1 to n5, and with 6 the one that a row has started besides.
+// n returns agent n1 to n5. Number 6 is the extra agent that a row has started.
 func (c *cluster) n(number int) *agent {
 	if number > len(c.agents) {
 		return c.extra
@@ -127,11 +127,11 @@ func (c *cluster) hosts() []*host {
 	return all
 }
 
-// newAgent prepares an agent. What is left of it is killed when the test ends.
+// newAgent prepares an agent, which is killed when the test ends.
 func (c *cluster) newAgent(name string, h *host, at string) *agent {
 	c.t.Helper()
 	a := &agent{c: c, host: h, name: name, at: at, key: c.clusterKey(), dir: c.t.TempDir(), log: &logBook{}}
-	// So that no file of this machine is found.
+	// An empty configuration keeps the agent from reading this machine's.
 	testaid.NoError(c.t, os.WriteFile(filepath.Join(a.dir, "cluster_info.json"), []byte("{}"), 0o600))
 	c.t.Cleanup(func() {
 		a.kill()
@@ -146,7 +146,7 @@ func (a *agent) data() string { return filepath.Join(a.dir, "data") }
 // addr returns the address at which the agent listens.
 func (a *agent) addr() string { return a.host.addr + ":" + port }
 
-// command prepares the process: awa-agent, except an agent whose clock is
+// command prepares the process. It runs awa-agent, or this test binary if the agent's clock is
 // ahead.
 func (a *agent) command(args ...string) *exec.Cmd {
 	data := a.data()
@@ -245,7 +245,7 @@ func (c *cluster) cut(some, others []int) {
 	}
 }
 
-// followers sees to it that none of the agents leads.
+// followers makes sure that none of the given agents is the leader.
 func (c *cluster) followers(numbers ...int) {
 	c.t.Helper()
 	testaid.Await(c.t, waitMost, func() error {
@@ -273,7 +273,7 @@ func (c *cluster) edit(at *agent, args ...string) {
 	}
 }
 
-// answer is what check_awa -o json prints, and more.
+// answer is the output of check_awa -o json, plus details of the run.
 type answer struct {
 	State    int          `json:"state"`
 	Text     string       `json:"text"`
@@ -296,10 +296,10 @@ type answer struct {
 		} `json:"rows"`
 	} `json:"mesh"`
 
-	took time.Duration // the whole program
+	took time.Duration // check_awa's run time
 }
 
-// codes is what the health codes say.
+// codes returns the text of the health codes.
 func (a answer) codes() string {
 	var all []string
 	for _, h := range a.Health {
@@ -321,8 +321,8 @@ type nodeAnswer struct {
 	Skew        float64 `json:"skew_s"`
 }
 
-// ask runs check_awa with its defaults on the monitor, and asks the first of
-// the agents that answers.
+// ask runs check_awa with default options on the monitor. It uses the first of the agents that
+// answers.
 func (c *cluster) ask(agents ...*agent) answer {
 	c.t.Helper()
 	return c.askWith(nil, agents...)
@@ -336,7 +336,7 @@ func (c *cluster) askWith(args []string, agents ...*agent) answer {
 	return got
 }
 
-// check is askWith for any goroutine.
+// check is like askWith, but safe to call from any goroutine.
 func (c *cluster) check(args []string, agents ...*agent) (answer, error) {
 	args = append([]string{"-o", "json", "-k", c.checkKey()}, args...)
 	for _, a := range agents {
@@ -373,10 +373,10 @@ func (c *cluster) awaitAll(at *agent) time.Duration {
 	return time.Since(begin)
 }
 
-// logBook takes the log of an agent over all its starts.
+// logBook collects an agent's log across restarts.
 type logBook struct {
 	testaid.Log
-	expected bool // lines of the level ERROR are
+	expected bool // ERROR lines are expected
 }
 
 func (l *logBook) len() int { return len(l.String()) }
@@ -387,13 +387,13 @@ func (l *logBook) end() string {
 	return strings.Join(lines[max(0, len(lines)-6):], "")
 }
 
-// sighting is what an agent's log says of a node that is not online any more.
+// sighting is a log entry about a node that is no longer online.
 type sighting struct {
 	Time                           time.Time
 	Level, Node, Stage, Msg, Error string
 }
 
-// sightings returns those after a position in the log, in their order.
+// sightings returns the sightings after an offset in the log, in order.
 func (l *logBook) sightings(from int) []sighting {
 	var all []sighting
 	for line := range strings.Lines(l.String()[from:]) {
@@ -405,13 +405,13 @@ func (l *logBook) sightings(from int) []sighting {
 	return all
 }
 
-// listens reports whether the log says so after a position.
+// listens reports whether the agent logged that it listens, after the given offset.
 func (l *logBook) listens(from int) bool {
 	return strings.Contains(l.String()[from:], `"msg":"listening"`)
 }
 
-// check looks for what no log may hold. When the test has failed, it keeps the log in
-// a file: the logs of five agents would bury the reason.
+// check fails the test if the log contains anything forbidden. After a failure it saves the log to
+// a file, because five agents' logs would bury the cause.
 func (l *logBook) check(t *testing.T, name string) {
 	text := l.String()
 	for line := range strings.Lines(text) {

@@ -16,14 +16,14 @@ import (
 
 const (
 	rounds   = 3               // of each fault
-	serfMost = 2 * time.Minute // until serf has made up its mind
-	// backgroundMax is how long an agent may take by itself: its longest pause
-	// between two sweeps, which is 5 s and a tenth, and one sweep.
+	serfMost = 2 * time.Minute // for serf to reach a verdict
+	// backgroundMax is how long background detection may take: the longest pause between sweeps (5 s
+	// plus a tenth), and one sweep.
 	backgroundMax = 5500*time.Millisecond + inAll
 )
 
-// TestDetection measures how long a death goes unnoticed: by check_awa, by the
-// agents' own sweeps, and by serf beside them on the same hosts.
+// TestDetection measures how long it takes to detect a death: for check_awa, for the background
+// sweeps, and for serf on the same hosts.
 func TestDetection(t *testing.T) {
 	c := newCluster(t)
 	s := startSerf(c)
@@ -100,8 +100,7 @@ func (c *cluster) untilAsked(broken time.Time) time.Duration {
 	return time.Since(broken)
 }
 
-// untilLogged waits until n1 says in its log that n3 is not online, which
-// nobody asks for.
+// untilLogged waits until n1 logs that n3 is not online, without querying it.
 func (c *cluster) untilLogged(from int, broken time.Time) time.Duration {
 	c.t.Helper()
 	var at time.Time
@@ -117,7 +116,7 @@ func (c *cluster) untilLogged(from int, broken time.Time) time.Duration {
 	return at.Sub(broken)
 }
 
-// spread returns the least, the median and the most.
+// spread returns the minimum, median and maximum.
 func spread(times []time.Duration) string {
 	if len(times) == 0 {
 		return "not measured"
@@ -127,8 +126,8 @@ func spread(times []time.Duration) string {
 		times[len(times)-1].Seconds())
 }
 
-// serfs is a serf agent beside each of ours, with its defaults; nil when serf
-// isn't installed.
+// serfs runs a serf agent with default settings next to each of ours. It is nil if serf isn't
+// installed.
 type serfs struct {
 	c    *cluster
 	cmds []*exec.Cmd
@@ -176,8 +175,8 @@ func (s *serfs) kill(number int) {
 	cmd.Wait()
 }
 
-// await waits until h1's serf says so of n3, and of the others that they are
-// alive, and returns the time of that answer.
+// await waits until serf on h1 reports this status for n3 and all others as alive, and returns the
+// time.
 func (s *serfs) await(status string) time.Time {
 	if s == nil {
 		return time.Time{}

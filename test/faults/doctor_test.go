@@ -31,7 +31,7 @@ func newServers(t *testing.T) (*cluster, []server) {
 	c := &cluster{t: t, net: newNetwork(t), dir: t.TempDir()}
 	c.names = newNameServer(c.net.bridge)
 	c.newKey(filepath.Base(c.clusterKey()))
-	scp := "#!/bin/sh\ncp " + c.clusterKey() + " \"$2\"\n" // what every server has as its key
+	scp := "#!/bin/sh\ncp " + c.clusterKey() + " \"$2\"\n" // copies the key that all servers share
 	testaid.NoError(t, testaid.WriteProgram(filepath.Join(c.dir, "scp"), []byte(scp), 0o755))
 	var all []server
 	for i := 1; i <= 3; i++ {
@@ -66,7 +66,7 @@ func (s server) configure() {
 	testaid.NoError(s.c.t, err)
 }
 
-// begin starts the agent with its file, again if it runs, and waits until it listens.
+// begin starts or restarts the agent with its configuration file, and waits until it listens.
 func (s server) begin() {
 	s.c.t.Helper()
 	from := s.log.len()
@@ -74,7 +74,7 @@ func (s server) begin() {
 	s.awaitLog(from, `"msg":"listening"`)
 }
 
-// awaitLog waits until the log of the agent has a text after a position.
+// awaitLog waits until the agent's log contains text after the given offset.
 func (s server) awaitLog(from int, text string) {
 	s.c.t.Helper()
 	testaid.Await(s.c.t, waitMost, func() error {
@@ -85,7 +85,7 @@ func (s server) awaitLog(from int, text string) {
 	})
 }
 
-// launch is begin without the wait.
+// launch is like begin, but doesn't wait.
 func (s server) launch() {
 	s.c.t.Helper()
 	s.kill()
@@ -127,7 +127,7 @@ func (s server) awaitHealthy() {
 	})
 }
 
-// awaitAlarm waits until the first line of check_awa -v on the host names the cause, and what is below it the remedy.
+// awaitAlarm waits until check_awa -v on the host shows the cause in its first line and the remedy below.
 func (s server) awaitAlarm(t *testing.T, cause, remedy string) {
 	t.Helper()
 	testaid.Await(t, waitMost, func() error {
@@ -155,7 +155,7 @@ func (s server) run(t *testing.T, args ...string) {
 	}
 }
 
-// nft gives rules to nftables on the host.
+// nft loads nftables rules on the host.
 func (s server) nft(t *testing.T, rules string) {
 	t.Helper()
 	cmd := s.host.command("nft", "-f", "-")
@@ -199,8 +199,8 @@ func (s server) awaitFault(t *testing.T, mend bool, want string) {
 	}
 }
 
-// TestDoctor breaks the network, the names, the key, the clocks and the disk of a server. Doctor must name the
-// true cause, and where its commands can run here, they must fix it. So must check_awa, asked on that server.
+// TestDoctor breaks a server's network, DNS, key, clock and disk. Doctor must name the true cause, and those
+// of its commands that can run here must fix it. The same goes for check_awa on that server.
 func TestDoctor(t *testing.T) {
 	t.Parallel()
 	c, all := newServers(t)
@@ -212,8 +212,8 @@ func TestDoctor(t *testing.T) {
 	}{{"a blocked port", func(t *testing.T) {
 		web2.host.iptables("-A", "INPUT", "!", "-i", "lo", "-p", "tcp", "--dport", port, "-j", "DROP")
 		web2.awaitAlarm(t, "AWA WARNING - Other agents cannot reach web2", "web2 at web2.awa.test:25483 (connect: no answer")
-		web2.begin()                  // it does not take itself for a copy
-		<-time.After(5 * time.Second) // in which it looks twice whether it is
+		web2.begin()                  // it must not mistake itself for a clone
+		<-time.After(5 * time.Second) // long enough for two clone checks
 		web2.awaitAlarm(t, "Other agents cannot reach web2", "run awa-agent doctor and open the port in the firewall")
 		web2.awaitFault(t, true, "✗ web1 and web3 can't reach web2 at web2.awa.test:25483, and its agent runs: a "+
 			"firewall blocks the port Open TCP port 25483 here, and in firewalls on the way. To keep it open after a "+
@@ -275,7 +275,7 @@ func TestDoctor(t *testing.T) {
 		web2.host.cutOff()
 		web2.awaitFault(t, false, network)
 		web2.awaitAlarm(t, "web2 itself may be cut off", "Check the network of web2")
-		web2.begin() // it knows the others by name alone then
+		web2.begin() // it then knows the others only by name
 		web2.awaitFault(t, false, network)
 		web2.awaitAlarm(t, "web2 itself may be cut off", "Check the network of web2")
 		web2.host.open()
@@ -287,7 +287,7 @@ func TestDoctor(t *testing.T) {
 		web2.awaitHealthy()
 	}}, {"a changed address", func(t *testing.T) {
 		web2.host.readdress(subnet+"12", web1.host, web3.host)
-		leaderless := time.After(15 * time.Second) // it hears of no leader then, which is not the cause
+		leaderless := time.After(15 * time.Second) // it then has no leader, but that is not the cause
 		<-leaderless
 		web2.awaitAlarm(t, "Other agents cannot reach web2", "web2.awa.test in DNS, or set my_host")
 		web1.awaitAlarm(t, "web2 is up but unreachable", "If web2.awa.test has another address than "+subnet+"12")
@@ -333,7 +333,7 @@ func TestDoctor(t *testing.T) {
 		testaid.NoError(t, syscall.Mount("", web3.data(), "", syscall.MS_REMOUNT|syscall.MS_RDONLY, ""))
 		web3.awaitFault(t, false, "✗ The disk of "+web3.data()+" is read-only If dmesg shows no error of this disk, allow "+
 			"writing again: mount -o remount,rw "+web3.data())
-		must(t, "mount", "-o", "remount,rw", web3.data()) // a host has mounts of its own
+		must(t, "mount", "-o", "remount,rw", web3.data()) // each host has its own mounts
 		web3.begin()
 		web3.awaitHealthy()
 	}}} {
@@ -341,7 +341,7 @@ func TestDoctor(t *testing.T) {
 			c.t = t
 			step.do(t)
 		})
-		if c.t = t; !ok { // what is broken stays so
+		if c.t = t; !ok { // the fault is still in place
 			return
 		}
 	}

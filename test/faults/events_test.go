@@ -17,7 +17,7 @@ import (
 	"are-we-alive/test/support/testaid"
 )
 
-// eventsOf returns what an agent says of a node, as "event: why", except of health codes.
+// eventsOf returns an agent's events for a node, as "event: why", without health codes.
 func (c *cluster) eventsOf(at *agent, node string) (lines []string) {
 	c.t.Helper()
 	out, err := c.monitor.command(program.Path("awa-agent"), "events", "--agent", at.host.addr, "--key-file", c.checkKey(),
@@ -37,8 +37,8 @@ func (c *cluster) eventsOf(at *agent, node string) (lines []string) {
 	return lines
 }
 
-// TestEvents cuts a path, and then has a link flap: 5 s on, 5 s off for a minute. Each
-// agent has the events of what it saw, and people are told each once.
+// TestEvents cuts a path, then flaps a link for a minute: 5 s up, 5 s down. Each agent must record
+// what it saw, and each event is notified once.
 func TestEvents(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t)
@@ -52,7 +52,7 @@ func TestEvents(t *testing.T) {
 	testaid.NoError(t, err)
 	before := map[*agent]int{}
 	const flapping, cut = "n5", "n3"
-	for _, a := range c.agents { // they read it again
+	for _, a := range c.agents { // reload the configuration
 		testaid.NoError(t, os.WriteFile(filepath.Join(a.dir, "cluster_info.json"), conf, 0o600))
 		a.signal(syscall.SIGHUP)
 	}
@@ -118,7 +118,7 @@ func TestEvents(t *testing.T) {
 			}
 		}
 	}
-	if flap < 3 { // one whose sweeps met the link at the same moments has seen fewer changes
+	if flap < 3 { // an agent whose sweeps are in phase with the link sees fewer changes
 		t.Errorf("%d of 4 agents say that %s is flapping", flap, flapping)
 	}
 	files, err := filepath.Glob(runs + "/[0-9]*")

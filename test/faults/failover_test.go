@@ -14,7 +14,7 @@ import (
 	"are-we-alive/test/support/testaid"
 )
 
-// failures is of how many failures of the leader TestFailover takes the median.
+// failures is the number of leader failures that TestFailover takes the median of.
 const failures = 10
 
 // TestFailover measures how long edits are blocked when the leader fails: from the
@@ -80,7 +80,7 @@ func TestFailover(t *testing.T) {
 		"until one is decided", "at most", out.String())
 }
 
-// electionIsNoAlarm cuts the power of the leader, and asks for the health until there is another.
+// electionIsNoAlarm cuts the leader's power, and polls the health codes until there is a new leader.
 func (c *cluster) electionIsNoAlarm() {
 	c.t.Helper()
 	old := c.awaitLeader()
@@ -100,7 +100,7 @@ func (c *cluster) electionIsNoAlarm() {
 	c.awaitLeader()
 }
 
-// awaitLeader waits until all five agents vote and follow one leader, as each says.
+// awaitLeader waits until all five agents vote and report the same leader.
 func (c *cluster) awaitLeader() (leader *agent) {
 	c.t.Helper()
 	testaid.Await(c.t, voterMost, func() error {
@@ -117,7 +117,7 @@ func (c *cluster) awaitLeader() (leader *agent) {
 	return leader
 }
 
-// awaitLineLeader waits until one leads that reaches a majority of the line.
+// awaitLineLeader waits for a leader that reaches a majority of the line.
 func (c *cluster) awaitLineLeader() (leader *agent) {
 	c.t.Helper()
 	testaid.Await(c.t, voterMost, func() error {
@@ -135,7 +135,7 @@ func (c *cluster) awaitLineLeader() (leader *agent) {
 	return leader
 }
 
-// named is the agent of that name.
+// named returns the agent with the given name.
 func (c *cluster) named(name string) *agent {
 	i := slices.IndexFunc(c.agents, func(a *agent) bool { return a.name == name })
 	if i < 0 {

@@ -36,7 +36,7 @@ type rollback struct {
 	kept uint64
 }
 
-// reason is the judgement on an edit.
+// reason explains an edit's fate.
 type reason string
 
 const (
@@ -59,7 +59,7 @@ const (
 
 func (r reason) isFault() bool { return strings.HasPrefix(string(r), faultPrefix) }
 
-// explain returns the judgement on an edit.
+// explain returns the reason for an edit's fate.
 func (l *ledger) explain(e sentEdit, found whereabouts) reason {
 	listed := found.listed[e.Key]
 	_, setAside := found.files[e.Key]

@@ -1,11 +1,11 @@
 //go:build system
 
-// Package faults runs whole agents on hosts of their own, network namespaces
-// on one bridge, breaks what breaks at three in the morning, and compares what
-// check_awa says from another host, and the notifications that arrive, with the truth.
+// Package faults runs real agents on separate hosts, which are network namespaces on one bridge. It
+// injects realistic failures, and compares check_awa's answers and the notifications with what
+// really happened.
 //
-// It needs root, and serf and iptables from Debian: `make fault-test`. Nothing
-// of the machine's own network is touched.
+// It needs root, and serf and iptables from Debian. Run it with `make fault-test`. It doesn't touch
+// the machine's own network.
 package faults
 
 import (
@@ -17,14 +17,14 @@ import (
 	"are-we-alive/test/support/program"
 )
 
-// What the tests are told by their environment.
+// Environment variables that configure the tests.
 const (
-	envSoak = "AWA_TEST_SOAK" // how long the soak lasts, 2m when it is empty
-	// envChaos is how long the chaos lasts, 4m when it is empty; envSeed is the seed
-	// of its events, a new one when it is empty.
+	envSoak = "AWA_TEST_SOAK" // how long the soak lasts; default 2m
+	// envChaos is how long the chaos lasts (default 4m). envSeed seeds its faults (default: a new
+	// seed).
 	envChaos = "AWA_TEST_CHAOS"
 	envSeed  = "AWA_TEST_SEED"
-	// envRounds is how often TestOldList has a voter miss an edit, once when it is empty.
+	// envRounds is how often TestOldList makes a voter miss an edit. Default: once.
 	envRounds = "AWA_TEST_ROUNDS"
 )
 
@@ -41,7 +41,7 @@ func TestMain(m *testing.M) {
 	os.Exit(runTests(m))
 }
 
-// runTests removes what an earlier run has left, and runs the tests.
+// runTests cleans up after earlier runs, and runs the tests.
 func runTests(m *testing.M) int {
 	if os.Geteuid() == 0 {
 		held, err := lock()
@@ -55,7 +55,7 @@ func runTests(m *testing.M) int {
 	return program.Main(m)
 }
 
-// lasting is the time that an environment variable holds, or usual without it.
+// lasting returns the duration in an environment variable, or usual if it is unset.
 func lasting(t *testing.T, variable string, usual time.Duration) time.Duration {
 	t.Helper()
 	text := os.Getenv(variable)

@@ -15,23 +15,23 @@ import (
 	"are-we-alive/test/support/program"
 )
 
-// A condition of an agent takes two sweeps to be known everywhere: its own, and that of
-// the agent that is asked; an agent that is not on the list is told of after 15 s.
+// known is how long an agent's condition may take to show everywhere. That takes two sweeps: its
+// own and the queried agent's. An unlisted agent is reported after 15 s.
 const known = 30 * time.Second
 
-// TestNames plays servers that are replaced, copied and renamed. Every agent is asked.
+// TestNames covers servers that are replaced, cloned and renamed. It queries every agent.
 func TestNames(t *testing.T) {
 	t.Parallel()
 	playAll(t, "Names", claims())
 }
 
-// TestAddresses plays names and addresses that lead nowhere, and what is seen of a part.
+// TestAddresses covers names and addresses that lead nowhere, and partial views of the cluster.
 func TestAddresses(t *testing.T) {
 	t.Parallel()
 	playAll(t, "Addresses and views", slices.Concat(unreached(), addresses(), views()))
 }
 
-// everyone has each of the agents say the same.
+// everyone returns the same expectation for each of the agents.
 func everyone(e expect, numbers ...int) []expect {
 	all := make([]expect, len(numbers))
 	for i, number := range numbers {
@@ -44,12 +44,12 @@ func everyone(e expect, numbers ...int) []expect {
 	return all
 }
 
-// claims are rows of agents that claim a node.
+// claims returns the rows in which agents claim a node.
 func claims() []row {
 	begin := func(c *cluster, a *agent, args ...string) {
 		c.extra = a
 		a.log.expected = true
-		for range 3 { // as systemd does it with one that ends
+		for range 3 { // restart it as systemd would
 			a.start(args...)
 			a.kill()
 		}
@@ -108,7 +108,7 @@ func claims() []row {
 	}}
 }
 
-// unreached are rows of a newcomer, n6, that the others can't reach.
+// unreached returns the rows in which the others can't reach a new agent, n6.
 func unreached() []row {
 	newcomer := func(at string, before func(*cluster)) func(*cluster) {
 		return func(c *cluster) {
@@ -157,8 +157,8 @@ func unreached() []row {
 	}}
 }
 
-// addresses are rows of addresses and names that work, though not at once or not
-// for all.
+// addresses returns the rows with addresses and names that work only after a delay, or only for
+// some agents.
 func addresses() []row {
 	var stop func()
 	all := func(e expect) []expect { return everyone(e, 1, 2, 3, 4, 5) }
@@ -243,8 +243,8 @@ func addresses() []row {
 	}}
 }
 
-// views are rows in which what one agent says must be short, or quick, or together
-// with what the others say.
+// views returns the rows in which an agent's answer must be short, fast, or combined with the other
+// agents' views.
 func views() []row {
 	open := func(c *cluster) {
 		for _, h := range c.hosts() {
@@ -276,7 +276,7 @@ func views() []row {
 	look := func(number, alarm int, rows []string, nodes ...node) expect {
 		return expect{ask: []int{number}, alarm: alarm, nodes: nodes, args: []string{"--mesh"}, more: mesh(rows...)}
 	}
-	one, other := "n1: n3", "n3: n1" // each of which only the others can ask
+	one, other := "n1: n3", "n3: n1" // only the others can ask each of them
 	both := []string{one, other}
 	return []row{{
 		name: "all nodes of a rack dead",
@@ -305,7 +305,7 @@ func views() []row {
 	}}
 }
 
-// linkLocal is the IPv6 address that the host has given itself.
+// linkLocal returns the host's link-local IPv6 address.
 func (h *host) linkLocal() string {
 	h.t.Helper()
 	out := must(h.t, "ip", "-n", h.ns, "-6", "-o", "addr", "show", "dev", "eth0", "scope", "link")
@@ -318,8 +318,8 @@ func (h *host) linkLocal() string {
 	return addr
 }
 
-// TestNoLeader parts five voters from each other and from nobody else: each is alive
-// for the two other agents, and there is no leader.
+// TestNoLeader partitions five voters from each other only. Two other agents still see each of them
+// alive, but there is no leader.
 func TestNoLeader(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t)

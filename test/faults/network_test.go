@@ -23,15 +23,14 @@ import (
 	"are-we-alive/test/support/testaid"
 )
 
-// prefix is that of all namespaces, so that what a killed run left behind is
-// found by the next one.
+// prefix starts the name of every namespace, so that the next run can find the leftovers of a
+// killed one.
 const prefix = "awa-faults-"
 
 // lockFile is shared by the runs on a machine.
 const lockFile = "/run/awa-faults.lock"
 
-// The network of the hosts is one for documentation (RFC 5737), and is known
-// inside of the namespaces only.
+// The hosts use a documentation network (RFC 5737), which exists only inside the namespaces.
 const (
 	subnet   = "198.51.100."
 	dnsAddr  = subnet + "53" // a name server on the bridge
@@ -39,8 +38,8 @@ const (
 	netnsDir = "/run/netns"
 )
 
-// network is some hosts on a bridge, which has a namespace of its own. Two networks
-// know nothing of each other, and have the same addresses.
+// network is a group of hosts on a bridge, which has its own namespace. Networks are isolated from
+// each other and use the same addresses.
 type network struct {
 	t      *testing.T
 	prefix string // of its namespaces
@@ -48,7 +47,7 @@ type network struct {
 	truth  *truth
 }
 
-// networks counts those of this run.
+// networks counts the networks created in this run.
 var networks atomic.Int64
 
 // host is a network namespace. Its only way out is eth0, to the bridge.
@@ -63,8 +62,8 @@ type host struct {
 	truth  *truth // of its network
 }
 
-// newNetwork makes a bridge. When the test ends, nothing may be left on it but
-// empty hosts, and those are removed.
+// newNetwork creates a bridge. When the test ends, its hosts must have no processes left, and are
+// removed.
 func newNetwork(t *testing.T) *network {
 	t.Helper()
 	if os.Geteuid() != 0 {
@@ -78,9 +77,9 @@ func newNetwork(t *testing.T) *network {
 		}
 	})
 	n.bridge.add()
-	// Without a link address of its own a bridge has the lowest of its hosts'. It
-	// changes when a host is added, and for half a minute the name server is silent
-	// for those who know the old one.
+	// Give the bridge a fixed MAC address. Otherwise it takes the lowest of its hosts', which can
+	// change when a host is added. Hosts that cached the old one then can't reach the name server for
+	// 30 s.
 	n.bridge.ip("link", "add", "br0", "address", "02:00:00:00:00:35", "type", "bridge",
 		"forward_delay", "0", "mcast_snooping", "0")
 	n.bridge.ip("addr", "add", dnsAddr+"/24", "dev", "br0")
@@ -88,7 +87,7 @@ func newNetwork(t *testing.T) *network {
 	return n
 }
 
-// lock marks this run as under way until the file is closed. If it is the only one, it first removes leftovers.
+// lock marks this run as active until the file is closed. If no other run is active, it first removes leftovers.
 func lock() (*os.File, error) {
 	f, err := os.OpenFile(lockFile, os.O_CREATE|os.O_RDWR|syscall.O_CLOEXEC, 0o600)
 	if err != nil {
@@ -135,8 +134,7 @@ func nameservers(addrs ...string) []byte {
 	return []byte("nameserver " + strings.Join(addrs, "\nnameserver ") + "\n")
 }
 
-// resolveBy has the programs that are started on the host from now on ask these name
-// servers, in turn.
+// resolveBy sets the name servers, in order, for programs that start on the host later.
 func (h *host) resolveBy(addrs ...string) {
 	h.t.Helper()
 	path := filepath.Join(confDir, h.ns, "resolv.conf")
@@ -155,8 +153,7 @@ func (h *host) iptables(args ...string) string {
 	return must(h.t, "ip", append([]string{"netns", "exec", h.ns, "iptables", "-w"}, args...)...)
 }
 
-// command prepares a program that runs on the host. It dies with the test,
-// whatever becomes of the test.
+// command prepares a program to run on the host. It is killed when the test process dies.
 func (h *host) command(name string, args ...string) *exec.Cmd {
 	cmd := exec.Command("ip", append([]string{"netns", "exec", h.ns, name}, args...)...)
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGKILL}
@@ -168,8 +165,8 @@ func (h *host) command(name string, args ...string) *exec.Cmd {
 	return cmd
 }
 
-// inside calls f on a thread that is on the host: sockets that f opens are the
-// host's. f must not start processes or goroutines that open any.
+// inside calls f on a thread in the host's namespace, so the sockets that f opens belong to the
+// host. f must not start processes or goroutines that open sockets.
 func (h *host) inside(f func() error) {
 	h.t.Helper()
 	done := make(chan error)
@@ -191,8 +188,8 @@ func (h *host) dial(_ context.Context, network, addr string) (conn net.Conn, err
 	return conn, <-done
 }
 
-// within calls f in another network namespace. A thread that doesn't find back
-// ends with its goroutine.
+// within calls f in another network namespace. If the thread can't switch back, it exits with its
+// goroutine.
 func within(netns string, f func() error) error {
 	runtime.LockOSThread()
 	home, err := os.Open("/proc/thread-self/ns/net")
@@ -223,7 +220,7 @@ func (h *host) cutOff() {
 	h.iptables("-A", "OUTPUT", "!", "-o", "lo", "-j", "DROP")
 }
 
-// deafTo drops the packets that come from others.
+// deafTo drops incoming packets from the given hosts.
 func (h *host) deafTo(others ...*host) {
 	for _, o := range others {
 		h.truth.begin(linkCut, h, o)
@@ -237,7 +234,7 @@ func (h *host) open() {
 	h.truth.end(linkCut, h)
 }
 
-// readdress returns the host another address, and lets all forget the old one.
+// readdress gives the host a new address, and makes the others forget the old one.
 func (h *host) readdress(addr string, others ...*host) {
 	h.ip("addr", "flush", "dev", "eth0", "scope", "global")
 	h.ip("addr", "add", addr+"/24", "dev", "eth0")
@@ -256,7 +253,7 @@ func must(t *testing.T, name string, args ...string) string {
 	return string(out)
 }
 
-// namespaces returns those whose names begin so.
+// namespaces returns the namespaces whose names start with prefix.
 func namespaces(prefix string) ([]string, error) {
 	found, err := filepath.Glob(filepath.Join(netnsDir, prefix+"*"))
 	for i, path := range found {
@@ -265,7 +262,7 @@ func namespaces(prefix string) ([]string, error) {
 	return found, err
 }
 
-// processes returns those that run in a namespace.
+// processes returns the pids in a namespace.
 func processes(ns string) (pids []int, err error) {
 	out, err := exec.Command("ip", "netns", "pids", ns).Output()
 	for _, text := range strings.Fields(string(out)) {
@@ -276,7 +273,7 @@ func processes(ns string) (pids []int, err error) {
 	return pids, err
 }
 
-// removeLeftovers ends what a run that was killed left behind. No other run may be under way.
+// removeLeftovers cleans up after a killed run. No other run may be active.
 func removeLeftovers() error {
 	left, err := namespaces(prefix)
 	if err != nil {
@@ -295,8 +292,8 @@ func removeLeftovers() error {
 	return remove(prefix)
 }
 
-// remove removes the hosts whose namespaces begin so. It is an error when one is not
-// empty.
+// remove removes the hosts whose namespaces start with prefix. It returns an error if one still has
+// processes.
 func remove(prefix string) error {
 	all, err := namespaces(prefix)
 	for _, ns := range all {

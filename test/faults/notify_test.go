@@ -13,7 +13,7 @@ import (
 	"are-we-alive/test/support/testaid"
 )
 
-// The alarm leaves by any server that has a way out. When none has, it leaves once one has again.
+// Any server with a working uplink sends the alarm. If none has one, the alarm goes out when an uplink returns.
 func TestNotify(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t)
@@ -43,8 +43,8 @@ func TestNotify(t *testing.T) {
 	r.compare()
 }
 
-// awaitOnly waits until just these titles have arrived, ignoring durations and repetitions.
-// It returns how long that took.
+// awaitOnly waits until exactly these titles have arrived, ignoring durations and repeats. It
+// returns how long that took.
 func (r *receiver) awaitOnly(want ...string) time.Duration {
 	r.t.Helper()
 	began := time.Now()

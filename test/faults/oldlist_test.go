@@ -14,8 +14,8 @@ import (
 	"are-we-alive/test/support/testaid"
 )
 
-// TestOldList has a voter miss edits, and asks every agent ten times a second meanwhile. None says OK from the first
-// moment on in which a node is dead, whether its list has that node or not.
+// TestOldList makes a voter miss edits while it polls every agent ten times a second. Once a node is dead, no agent
+// may say OK, even if its list lacks that node.
 func TestOldList(t *testing.T) {
 	t.Parallel()
 	rounds := 1
@@ -94,7 +94,7 @@ func (c *cluster) missBehindCut(round int) (dead span) {
 	if took := time.Since(added); took > testaid.Stretch(20*time.Second) {
 		c.t.Errorf("all agents had the edit after %v", took)
 	}
-	for i, a := range c.agents { // and each takes edits, which all show at once
+	for i, a := range c.agents { // each accepts edits, which all agents show at once
 		label := fmt.Sprintf("at%d=%s", i, a.name)
 		c.edit(a, "node", "set", name, "--label", label)
 		if got := c.ask(a); got.says("NO_LEADER", "") || got.says("NO_LEADER", a.name) || len(got.Voters) != len(c.agents) {
@@ -110,7 +110,7 @@ func (c *cluster) missBehindCut(round int) (dead span) {
 	return dead
 }
 
-// someTwo are two agents, at random.
+// someTwo returns two random agents.
 func (c *cluster) someTwo() (a, b *agent) {
 	order := rand.Perm(len(c.agents))
 	return c.agents[order[0]], c.agents[order[1]]
@@ -122,7 +122,7 @@ func (c *cluster) awaitHeld(a *agent, name string) {
 	testaid.Await(c.t, voterMost, func() error { return c.holds(a, name) })
 }
 
-// bury removes a dead node, and waits until every agent says that all is well.
+// bury removes a dead node, and waits until every agent reports OK.
 func (c *cluster) bury(name string) {
 	c.t.Helper()
 	c.edit(c.n(1), "node", "remove", name)
@@ -136,5 +136,5 @@ func (c *cluster) bury(name string) {
 	}
 }
 
-// linger lets a random time pass.
+// linger sleeps for a random time.
 func linger(least, most time.Duration) { <-time.After(least + rand.N(most-least)) }

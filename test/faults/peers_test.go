@@ -20,8 +20,8 @@ import (
 	"are-we-alive/test/support/testaid"
 )
 
-// nameServer is a DNS server on the bridge. It knows some names, denies the
-// others, and can fall silent.
+// nameServer is a DNS server on the bridge. It resolves the configured names, denies all others,
+// and can be silenced.
 type nameServer struct {
 	mu     sync.Mutex
 	names  map[string][]net.IP
@@ -89,8 +89,7 @@ func (s *nameServer) serve(conn net.PacketConn) {
 	}
 }
 
-// answer makes the message that answers one question (RFC 1035, section 4).
-// A name that is known has addresses of IPv4, and no other kind of record.
+// answer builds the response to one query (RFC 1035, section 4). Known names have only A records.
 func (s *nameServer) answer(in []byte) []byte {
 	const (
 		headerLen   = 12
@@ -130,14 +129,14 @@ func (s *nameServer) answer(in []byte) []byte {
 	binary.BigEndian.PutUint16(out[6:], uint16(len(addrs)))
 	out = append(out, in[headerLen:end]...)
 	for _, addr := range addrs {
-		out = append(out, 0xc0, headerLen, 0, typeA, 0, 1, 0, 0, 0, 0, 0, 4) // the same name; to be kept for 0 s
+		out = append(out, 0xc0, headerLen, 0, typeA, 0, 1, 0, 0, 0, 0, 0, 4) // the same name; TTL 0
 		out = append(out, addr...)
 	}
 	return out
 }
 
-// otherProgram is a web server on a host, at the agents' port, until stop is
-// called. With secure it speaks TLS, with a certificate of its own.
+// otherProgram runs a web server on the agents' port until stop is called. If secure is set, it
+// uses TLS with its own certificate.
 func otherProgram(on *host, secure bool) (stop func()) {
 	on.t.Helper()
 	var ln net.Listener
@@ -168,7 +167,7 @@ func otherProgram(on *host, secure bool) (stop func()) {
 	return stop
 }
 
-// ownCertificate is signed by nobody else.
+// ownCertificate returns a self-signed certificate.
 func ownCertificate(on *host) tls.Certificate {
 	public, private, err := ed25519.GenerateKey(rand.Reader)
 	testaid.NoError(on.t, err)

@@ -9,7 +9,7 @@ import (
 	"time"
 )
 
-// pollers ask check_awa of every agent again and again, and keep the answers.
+// pollers run check_awa against every agent repeatedly, and record the answers.
 type pollers struct {
 	stop chan struct{}
 	all  sync.WaitGroup
@@ -18,14 +18,14 @@ type pollers struct {
 	answers []witnessed
 }
 
-// witnessed is an answer, and when it was given.
+// witnessed is an answer with the time it was given.
 type witnessed struct {
 	asked        string
 	began, ended time.Time
 	answer
 }
 
-// poll starts pollers, each of which asks one agent at a pace.
+// poll starts one poller per agent, with the given interval.
 func (c *cluster) poll(pace time.Duration) *pollers {
 	o := &pollers{stop: make(chan struct{})}
 	for _, a := range c.agents {
@@ -53,17 +53,17 @@ func (c *cluster) poll(pace time.Duration) *pollers {
 	return o
 }
 
-// end ends them, and returns the answers.
+// end stops the pollers, and returns the answers.
 func (o *pollers) end() []witnessed {
 	close(o.stop)
 	o.all.Wait()
 	return o.answers
 }
 
-// span is a time in which something was so.
+// span is a time interval.
 type span struct{ from, to time.Time }
 
-// spans reports whether it was so during the whole of an answer.
+// spans reports whether the interval covers the whole of an answer.
 func (s span) spans(w witnessed) bool { return w.began.After(s.from) && w.ended.Before(s.to) }
 
 // falseOK returns the answers that say OK while a node was dead the whole time.

@@ -12,8 +12,8 @@ import (
 	"are-we-alive/test/support/testaid"
 )
 
-// The server that has the only vote is reinstalled. Within 15 s the list can be edited at each agent, and it has all that
-// it had. Two agents are well again by then. Three are once all of them vote, as after their first start.
+// The only voter is reinstalled. Within 15 s, every agent must accept edits and the list must be intact. A cluster of
+// two is healthy again by then. A cluster of three is healthy once all vote, as after its first start.
 func TestReinstall_onlyVoter(t *testing.T) {
 	t.Parallel()
 	for size, most := range map[int]time.Duration{2: 15 * time.Second, 3: 35 * time.Second} {

@@ -12,21 +12,21 @@ import (
 	"time"
 )
 
-// How soon check_awa must know: at once what an answer tells, be it a refusal,
-// and otherwise after two ping timeouts and a fifth. Both leave the programs some
-// time to start, on a machine with two cores.
+// Deadlines for check_awa to report a fault: at once if there is any response, even a refusal, and
+// otherwise after two ping timeouts and a fifth. Both allow for program startup on a two-core
+// machine.
 const (
 	slack  = 500 * time.Millisecond
 	atOnce = 300*time.Millisecond + slack
 	inAll  = 2200*time.Millisecond + slack
 )
 
-// rows is the truth table: what happens to whom, and what is said of it.
+// rows returns the truth table: each fault, and what must be reported for it.
 func rows() []row {
 	return slices.Concat(deaths(), cuts(), impostors(), resolving(), delays(), edits())
 }
 
-// asked is what one agent must say.
+// asked returns the expectation for one agent.
 func asked(number, alarm int, nodes ...node) expect {
 	return expect{ask: []int{number}, alarm: alarm, nodes: nodes}
 }
@@ -38,7 +38,7 @@ func mismatch(name, reason string) node {
 	return node{name: name, verdict: "mismatch", error: reason}
 }
 
-// deaths are rows of servers and processes that die or stand still.
+// deaths returns the rows in which servers and processes die or hang.
 func deaths() []row {
 	refused := node{name: "n3", verdict: "offline", stage: "connect", error: "connection refused"}
 	silent := node{name: "n3", verdict: "offline", stage: "connect", more: func(n nodeAnswer) error {
@@ -95,7 +95,7 @@ func deaths() []row {
 	}}
 }
 
-// cuts are rows of hosts and paths that lose all packets.
+// cuts returns the rows in which hosts and paths lose all packets.
 func cuts() []row {
 	mend := func(c *cluster) {
 		for _, h := range c.hosts() {
@@ -104,7 +104,7 @@ func cuts() []row {
 	}
 	silent := node{name: "n3", verdict: "offline", stage: "connect"}
 	smaller := asked(1, 2, offline("n3"), offline("n4"), offline("n5"))
-	smaller.more = func(got answer) error { // the others may run, so nobody may begin a second cluster here
+	smaller.more = func(got answer) error { // the others may be running, so nothing may start a second cluster
 		const advice = "First check whether the network between n1 and them is cut. If not, bring one of them back. "
 		for _, h := range got.Health {
 			if h.Code == "NO_MAJORITY" && strings.Contains(h.Text, advice) && !strings.Contains(h.Text, "recover") {
@@ -149,7 +149,7 @@ func cuts() []row {
 	}}
 }
 
-// impostors are rows in which something else answers in a node's place.
+// impostors returns the rows in which something else answers at a node's address.
 func impostors() []row {
 	var stop func()
 	var other *agent
@@ -214,9 +214,9 @@ func impostors() []row {
 	}}
 }
 
-// resolving are rows of the node that is known by its name, n4. It is started
-// again, because nobody resolves a name for a connection that is still open. None of
-// them is a fault of n4, so nobody may take it for dead.
+// resolving returns the rows that break DNS for n4, which is listed by name. n4 is restarted,
+// because names are resolved only for new connections. n4 itself is healthy, so no agent may report
+// it dead.
 func resolving() []row {
 	again := func(c *cluster) {
 		c.n(4).stop()
@@ -281,7 +281,7 @@ func resolving() []row {
 	}}
 }
 
-// delays are rows of agents that are well, but look as if they were not.
+// delays returns the rows in which healthy agents look unhealthy.
 func delays() []row {
 	var stop func()
 	clock := func(c *cluster, ahead time.Duration) {
@@ -308,7 +308,7 @@ func delays() []row {
 			c.n(3).host.open()
 		},
 	}, {
-		// Only over a connection that is open does an answer take one round trip.
+		// An answer takes one round trip only on an open connection.
 		name:   "replies delayed by 900 ms",
 		breaks: func(c *cluster) { stop = c.net.slow(c.n(3).host, 900*time.Millisecond) },
 		expect: []expect{asked(1, 0, node{name: "n3", verdict: "online", more: func(n nodeAnswer) error {
@@ -333,7 +333,7 @@ func delays() []row {
 	}}
 }
 
-// move returns n3 another address, and starts it there.
+// move gives n3 a new address, and starts it there.
 func move(c *cluster, addr string, args ...string) {
 	c.n(3).stop()
 	c.n(3).host.readdress(addr, c.hosts()...)
@@ -341,7 +341,7 @@ func move(c *cluster, addr string, args ...string) {
 	c.n(3).start(args...)
 }
 
-// edits are rows in which people change the list.
+// edits returns the rows in which the node list is edited.
 func edits() []row {
 	return []row{{
 		name:   "node renamed",

@@ -14,7 +14,7 @@ import (
 	"are-we-alive/test/support/testaid"
 )
 
-// envScript tells this program to be an on_event script that posts its input to the URL in the variable.
+// envScript makes this program run as an on_event script that posts its input to the URL in the variable.
 const envScript = "AWA_TEST_SCRIPT"
 
 // postWithin is how long the script waits for the receiver.

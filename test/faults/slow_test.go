@@ -12,9 +12,9 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// slow delays all that a host sends until stop is called: its cable gets a
-// second piece, and what comes out of the first is put into it late. (Debian's
-// `tc netem` does that where the kernel has it, which many don't.)
+// slow delays everything that a host sends until stop is called. It splices a second link into the
+// host's cable, and forwards frames between the two after a delay. `tc netem` does the same, but
+// many kernels lack it.
 func (n *network) slow(h *host, delay time.Duration) (stop func()) {
 	n.t.Helper()
 	n.bridge.ip("link", "add", "slow0", "type", "veth", "peer", "name", "slow1")
@@ -41,8 +41,8 @@ func (n *network) slow(h *host, delay time.Duration) (stop func()) {
 	}
 }
 
-// tap reads and writes the frames of an interface, each behind the header in
-// which the kernel keeps what is to be done to it yet, such as its checksum.
+// tap opens an interface for reading and writing frames. Each frame has a header with the kernel's
+// pending work, such as checksum offload.
 func tap(name string) (*os.File, error) {
 	link, err := net.InterfaceByName(name)
 	if err != nil {
@@ -65,7 +65,7 @@ func tap(name string) (*os.File, error) {
 	return os.NewFile(uintptr(fd), name), nil
 }
 
-// carry passes frames on, each after a delay, until from is closed.
+// carry forwards each frame after a delay, until from is closed.
 func carry(from, to *os.File, delay time.Duration) {
 	type frame struct {
 		due  time.Time

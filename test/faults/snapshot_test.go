@@ -26,7 +26,7 @@ type snapshot struct {
 	self    awa.Self // the agent's answer to a ping just afterwards
 }
 
-// String describes the snapshot for the story.
+// String describes the snapshot for the test log.
 func (s snapshot) String() string {
 	return fmt.Sprintf("%s to %s (change %d, %d servers, %d voters)", s.agent.name, s.taken.Format(clockFormat),
 		s.self.State, s.servers, len(votersOf(s.self)))

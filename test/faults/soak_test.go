@@ -12,16 +12,16 @@ import (
 	"are-we-alive/test/support/testaid"
 )
 
-// pace is the time from one live check to the next. At this pace 20 minutes
-// have 4,800 checks; soakLeast is what must have come of them.
+// pace is the interval between live checks, which gives 4,800 checks in 20 minutes. soakLeast is
+// the minimum that must complete.
 const (
 	pace      = 250 * time.Millisecond
 	soakLeast = 2000
 	soakWhole = 20 * time.Minute
 )
 
-// TestSoak checks healthy hosts that lose one packet in fifty, on a machine
-// whose cores are all busy. Whatever is said to be wrong, is.
+// TestSoak checks healthy hosts with 2% packet loss, on a machine whose cores are all busy. There
+// must be no false alarms.
 func TestSoak(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t)
@@ -76,7 +76,7 @@ func TestSoak(t *testing.T) {
 	}
 }
 
-// burn keeps a core busy, as other work of lower priority does.
+// burn keeps a core busy at low priority.
 func burn(on *host) {
 	on.t.Helper()
 	cmd := on.command("nice", "-n", "10", "sh", "-c", "while :; do :; done")
@@ -87,7 +87,7 @@ func burn(on *host) {
 	})
 }
 
-// lostAt returns the packets of the first rule that drops some.
+// lostAt returns the packet count of the first DROP rule.
 func lostAt(rules string) string {
 	for line := range strings.Lines(rules) {
 		if fields := strings.Fields(line); len(fields) > 2 && fields[2] == "DROP" {
@@ -97,8 +97,8 @@ func lostAt(rules string) string {
 	return "0"
 }
 
-// TestSoakWithoutDeaths checks five healthy hosts while things happen to them that are
-// not deaths. Nobody may be said to be anything but online.
+// TestSoakWithoutDeaths checks five healthy hosts through disruptions that aren't outages. Every
+// node must stay online.
 func TestSoakWithoutDeaths(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t)
@@ -114,7 +114,7 @@ func TestSoakWithoutDeaths(t *testing.T) {
 	for _, event := range []struct {
 		name  string
 		do    func()
-		right func(answer) bool // an alarm that is true; nil when there is none
+		right func(answer) bool // accepts a justified alarm; nil if there is none
 	}{
 		{name: "the name server falls silent", do: func() { c.names.silence(true) }},
 		{name: "it answers again", do: func() { c.names.silence(false) }},

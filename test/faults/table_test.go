@@ -19,18 +19,17 @@ type row struct {
 	name   string
 	breaks func(*cluster)
 	expect []expect
-	// within is the time from the fault until check_awa has said so, with the
-	// start of the program.
+	// within is the deadline from the fault until check_awa reports it, including its startup.
 	within time.Duration
-	// quiet are agents whose logs must not say of any node that it is not
-	// online, from the moment at which the fault is there to the end.
+	// quiet lists the agents that must not log any node as not online, from the start of the fault to
+	// the end of the row.
 	quiet []int
 	mend  func(*cluster)
 }
 
-// expect is what check_awa must say of a fault.
+// expect is what check_awa must report for a fault.
 type expect struct {
-	ask   []int // the agents that it asks, by number, the first that answers
+	ask   []int // the agents to query, by number; the first to answer is used
 	nodes []node
 	// alarm is the exit code: 0 OK, 1 WARNING, 2 CRITICAL.
 	alarm    int
@@ -40,14 +39,13 @@ type expect struct {
 	args     []string
 	count    int      // of nodes, 5 when 0
 	health   []string // the codes that count, exactly; nil for any
-	also     []string // parts of what the health codes say
-	times    int      // it must be said so often in a row; once when 0
+	also     []string // substrings of the health codes' text
+	times    int      // how many times in a row it must be reported; 0 means once
 	quick    bool     // the check takes no longer than a node that answers
 	more     func(answer) error
 }
 
-// node is what check_awa must say of a node. All that an expect doesn't name
-// must be online.
+// node is what check_awa must report for a node. Nodes that an expect doesn't name must be online.
 type node struct {
 	name    string
 	verdict string
@@ -56,14 +54,13 @@ type node struct {
 	more    func(nodeAnswer) error
 }
 
-// TestTable breaks five healthy hosts in one way after the other, and fixes
-// them again.
+// TestTable injects one fault after another into five healthy hosts, and repairs each.
 func TestTable(t *testing.T) {
 	t.Parallel()
 	playAll(t, "The truth table", rows())
 }
 
-// playAll plays the rows on hosts of their own.
+// playAll runs the rows on a new set of hosts.
 func playAll(t *testing.T, title string, rows []row) {
 	t.Helper()
 	c := newCluster(t)
@@ -76,15 +73,15 @@ func playAll(t *testing.T, title string, rows []row) {
 		title, "what happens", "asked: verdict", "known", "check", "mended", report.String())
 }
 
-// play breaks, asks, fixes, and returns the row with what was measured: the time
-// from the fault until check_awa said so, how long that check took, and the
-// time from the mending until all agents see all online.
+// play injects a row's fault, checks the answers, and repairs it. It returns the row with its
+// measurements: the time until check_awa reported the fault, that check's duration, and the time
+// from the repair until all nodes are online everywhere.
 func (c *cluster) play(t *testing.T, r row) string {
 	whole := c.t
 	c.on(t)
 	defer c.on(whole)
 	for _, a := range c.agents {
-		c.awaitAll(a) // also when the row before failed
+		c.awaitAll(a) // even if the previous row failed
 	}
 	mended := false
 	mend := func() {
@@ -93,7 +90,7 @@ func (c *cluster) play(t *testing.T, r row) string {
 			r.mend(c)
 		}
 	}
-	defer mend() // also when the row fails
+	defer mend() // even if the row fails
 
 	r.breaks(c)
 	broken := time.Now()
@@ -105,7 +102,7 @@ func (c *cluster) play(t *testing.T, r row) string {
 	var lines []string
 	for i, e := range r.expect {
 		if i > 0 {
-			broken = time.Now() // each agent that is asked has its own time
+			broken = time.Now() // each queried agent gets its own deadline
 		}
 		took, err := c.until(e, broken, r.within)
 		known := time.Since(broken)
@@ -144,7 +141,7 @@ func (c *cluster) play(t *testing.T, r row) string {
 	return out.String()
 }
 
-// on makes a test the one that failures belong to.
+// on directs failures to the given test.
 func (c *cluster) on(t *testing.T) {
 	c.t, c.net.t = t, t
 	for _, h := range append(c.hosts(), c.net.bridge) {
@@ -152,8 +149,8 @@ func (c *cluster) on(t *testing.T) {
 	}
 }
 
-// until asks until check_awa says what it must, and the time is over. It returns
-// how long the last check took.
+// until polls check_awa until it meets the expectation or the deadline passes. It returns how long
+// the last check took.
 func (c *cluster) until(e expect, since time.Time, within time.Duration) (time.Duration, error) {
 	asked := make([]*agent, len(e.ask))
 	for i, number := range e.ask {

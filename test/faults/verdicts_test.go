@@ -61,7 +61,8 @@ func (c *cluster) awaitVerdict(node, want string, agents ...*agent) {
 	c.t.Logf("%s is %s at %d agents after %.1f s", node, want, len(agents), time.Since(began).Seconds())
 }
 
-// wantSeenBy checks that an agent takes a watcher's word for the node, with no warning and without waiting for a timeout.
+// wantSeenBy checks that an agent uses a watcher's result for the node, with no warning and without waiting for a
+// timeout.
 func (c *cluster) wantSeenBy(node string, at *agent, watchers []*agent) {
 	c.t.Helper()
 	seenBy := c.seenBy(node, at)

@@ -17,7 +17,7 @@ import (
 	"are-we-alive/test/support/testaid"
 )
 
-// newSmallCluster prepares agents on hosts of their own, and starts none.
+// newSmallCluster prepares agents on separate hosts, without starting them.
 func newSmallCluster(t *testing.T, size int) *cluster {
 	t.Helper()
 	c := &cluster{t: t, net: newNetwork(t), dir: t.TempDir()}
@@ -31,8 +31,7 @@ func newSmallCluster(t *testing.T, size int) *cluster {
 	return c
 }
 
-// startAll starts the agents, the first of which begins the cluster, and waits
-// until each is on the list.
+// startAll starts the agents, the first as the founder, and waits until each is on the list.
 func (c *cluster) startAll() {
 	c.t.Helper()
 	for i, a := range c.agents {
@@ -50,7 +49,7 @@ func (c *cluster) startAll() {
 	})
 }
 
-// awaitVoters waits until so many agents vote.
+// awaitVoters waits until n agents vote.
 func (c *cluster) awaitVoters(n int, most time.Duration) {
 	c.t.Helper()
 	testaid.Await(c.t, most, func() error {
@@ -61,7 +60,7 @@ func (c *cluster) awaitVoters(n int, most time.Duration) {
 	})
 }
 
-// awaitEdit waits until an agent takes an edit, and returns how long that took.
+// awaitEdit waits until an agent accepts an edit, and returns how long that took.
 func (c *cluster) awaitEdit(at *agent, name string) time.Duration {
 	c.t.Helper()
 	began := time.Now()
@@ -76,10 +75,9 @@ func (c *cluster) awaitEdit(at *agent, name string) time.Duration {
 	return time.Since(began)
 }
 
-// New connections of the leader are dropped for 25 s, while kept ones continue, just
-// when it is about to enlist its first voters: a firewall is loaded again. An agent
-// that could not get the configuration does not vote, and ten seconds later the
-// list can be edited at each agent.
+// A firewall reload drops the leader's new connections for 25 s, just as it is about to add its
+// first voters. Existing connections keep working. An agent that missed the configuration doesn't
+// vote, and ten seconds later every agent accepts edits.
 func TestEnlist_newConnectionsDropped(t *testing.T) {
 	t.Parallel()
 	c := newSmallCluster(t, 3)
@@ -93,7 +91,7 @@ func TestEnlist_newConnectionsDropped(t *testing.T) {
 		}
 		return nil
 	})
-	over := time.NewTimer(25 * time.Second) // that is how long it lasts
+	over := time.NewTimer(25 * time.Second) // the duration of the fault
 	defer over.Stop()
 	<-over.C
 	first.open()
@@ -110,9 +108,8 @@ func TestEnlist_newConnectionsDropped(t *testing.T) {
 	c.n(1).revive()
 }
 
-// A voter's disk is full, and has room again. It says so meanwhile, follows and
-// votes within ten seconds afterwards; also when it is
-// restarted in between.
+// A voter's disk fills up and is freed again. The voter reports the full disk. Within ten seconds
+// afterwards it follows and votes again, even if it was restarted in between.
 func TestDiskFull(t *testing.T) {
 	t.Parallel()
 	for name, meanwhile := range map[string]func(a *agent){
@@ -126,7 +123,7 @@ func TestDiskFull(t *testing.T) {
 func fillUp(t *testing.T, meanwhile func(*agent)) {
 	c := newSmallCluster(t, 3)
 	full := c.n(2)
-	full.log.expected = true // it says so
+	full.log.expected = true // it logs the full disk
 	full.onTmpfs(3 << 20)
 	c.startAll()
 	c.awaitVoters(3, voterMost)
@@ -166,13 +163,13 @@ func fillUp(t *testing.T, meanwhile func(*agent)) {
 	other.revive()
 }
 
-// An agent whose disk is full is to become a voter, and the leader's log does not reach
-// back to its beginning. So what has no room is a snapshot, and not an entry.
+// An agent with a full disk is about to become a voter, and the leader's log is truncated. So the
+// write that fails is a snapshot, not a log entry.
 func TestDiskFull_snapshot(t *testing.T) {
 	t.Parallel()
 	c := newSmallCluster(t, 3)
 	first, full := c.n(1), c.n(2)
-	full.log.expected = true // it says so
+	full.log.expected = true // it logs the full disk
 	full.onTmpfs(3 << 20)
 	first.start("--first")
 	testaid.Await(t, waitMost, func() error { return c.holds(first, first.name) })
@@ -191,8 +188,7 @@ func TestDiskFull_snapshot(t *testing.T) {
 	c.awaitVoters(3, voterMost)
 }
 
-// onTmpfs makes an agent's data directory a disk of its own, with room for so many
-// bytes.
+// onTmpfs mounts a tmpfs of size bytes on the agent's data directory.
 func (a *agent) onTmpfs(size int) {
 	t := a.c.t
 	t.Helper()
@@ -220,7 +216,7 @@ func fill(t *testing.T, path string) {
 	}
 }
 
-// says reports whether a health code holds of an agent.
+// says reports whether a health code is active for an agent.
 func (a answer) says(code, agent string) bool {
 	for _, h := range a.Health {
 		if h.Code == code && h.Agent == agent {
@@ -230,7 +226,7 @@ func (a answer) says(code, agent string) bool {
 	return false
 }
 
-// holds fails while a node is not on an agent's list.
+// holds returns an error unless a node is on an agent's list.
 func (c *cluster) holds(a *agent, name string) error {
 	got := c.ask(a)
 	if got.Agent != a.name || !slices.ContainsFunc(got.Nodes, func(n nodeAnswer) bool { return n.Name == name }) {

@@ -22,8 +22,8 @@ import (
 	"are-we-alive/test/support/testaid"
 )
 
-// envWriter tells this program to be a writer, which edits the list at one agent until it gets SIGTERM.
-// The variable has the prefix of the writer's idempotency keys.
+// envWriter makes this program run as a writer, which edits the list at one agent until SIGTERM. The
+// value is the prefix of the writer's idempotency keys.
 const envWriter = "AWA_TEST_WRITER"
 
 // sentEdit is a writer's record of one edit, with all its attempts.

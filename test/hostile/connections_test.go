@@ -22,10 +22,10 @@ import (
 	"are-we-alive/test/support/testaid"
 )
 
-// manyConns is more than an agent allows for check keys.
+// manyConns exceeds an agent's connection limit for check keys.
 const manyConns = 3000
 
-// checkKey derives the check key of a cluster's key file; "" for none.
+// checkKey derives the check key from a cluster key file. It returns "" if there is none.
 func checkKey(t *testing.T, keys string) string {
 	t.Helper()
 	if keys == "" {
@@ -38,7 +38,7 @@ func checkKey(t *testing.T, keys string) string {
 	return file
 }
 
-// dialer opens connections from one address with the keys of a file, if any, in their role.
+// dialer opens connections from one address. If it has a key file, it authenticates in that key's role.
 type dialer struct {
 	from net.Dialer
 	ring *trust.Keyring
@@ -65,7 +65,7 @@ func (d *dialer) secure(ctx context.Context, conn net.Conn, addr, uid string) (n
 	return d.ring.Secure(ctx, conn, addr, uid)
 }
 
-// dial opens a connection, which has 30 seconds.
+// dial opens a connection with a 30 s deadline.
 func (d *dialer) dial(addr string) (net.Conn, error) {
 	conn, err := d.from.Dial("tcp", addr)
 	if err != nil {
@@ -75,15 +75,15 @@ func (d *dialer) dial(addr string) (net.Conn, error) {
 	return d.secure(context.Background(), conn, addr, "")
 }
 
-// client is one of ours that calls from this address.
+// client returns an API client that connects from the dialer's address.
 func (d *dialer) client(t *testing.T) *api.Client {
 	c := api.NewClient(api.ClientConfig{Dial: d.from.DialContext, Secure: d.secure})
 	t.Cleanup(c.Close)
 	return c
 }
 
-// hold opens connections from some addresses in turn, asks for a ping on each, and keeps them until the agent closes them
-// or the test ends. It returns how many are open.
+// hold opens connections from the dialers in turn, sends a ping on each, and keeps them until the agent closes them or
+// the test ends. It returns a counter of the open ones.
 func hold(t *testing.T, n int, addr string, from ...*dialer) *atomic.Int32 {
 	var open atomic.Int32
 	var readers sync.WaitGroup
@@ -121,7 +121,7 @@ func inParallel(n int, f func(i int)) {
 	all.Wait()
 }
 
-// enoughFiles leaves a test out that needs more descriptors than there are.
+// enoughFiles skips the test if the open-file limit is below n.
 func enoughFiles(t *testing.T, n uint64) {
 	t.Helper()
 	var limit syscall.Rlimit
@@ -135,9 +135,9 @@ func enoughFiles(t *testing.T, n uint64) {
 	}
 }
 
-// TestConnections lets two addresses open more connections than an agent has
-// places for. They get their shares; the other agents, whose connections are
-// closed then, and a caller from a third address still get in.
+// TestConnections opens more connections from two addresses than an agent allows. Each address gets
+// its quota. The other agents, which must reconnect, and a caller from a third address still get
+// in.
 func TestConnections(t *testing.T) {
 	enoughFiles(t, manyConns+1000)
 	keys := program.NewKey(t)
@@ -147,7 +147,7 @@ func TestConnections(t *testing.T) {
 	for range 5 {
 		quiet = max(quiet, a.Check(check).Took)
 	}
-	// Thousands of handshakes come from this machine too.
+	// This machine is also busy making thousands of handshakes.
 	end := a.Witness(check, max(time.Second, 10*quiet))
 	before := a.RSS()
 
@@ -160,7 +160,7 @@ func TestConnections(t *testing.T) {
 	})
 	grown(t, a, before, 80<<20, "two callers")
 
-	for _, other := range agents[1:] { // they close what they kept open
+	for _, other := range agents[1:] { // they close their idle connections
 		other.Signal(syscall.SIGHUP)
 	}
 	for i := range 6 {
@@ -179,8 +179,8 @@ func TestConnections(t *testing.T) {
 	}
 }
 
-// TestConnections_status lets 200 callers from one address ask for live sweeps
-// at once. All are answered, with little memory.
+// TestConnections_status requests 200 live sweeps at once from one address. All must be answered,
+// with little memory.
 func TestConnections_status(t *testing.T) {
 	eachKey(t, func(t *testing.T, keys string) {
 		a := program.Cluster(t, keys, 3)[0]

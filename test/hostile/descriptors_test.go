@@ -25,7 +25,7 @@ import (
 	"are-we-alive/test/support/testaid"
 )
 
-// fileLimit makes a command start with a limit of open files.
+// fileLimit makes a command start with the given open-file limit.
 func fileLimit(n int) func(*exec.Cmd) {
 	return func(cmd *exec.Cmd) {
 		cmd.Args = append([]string{"sh", "-c", `ulimit -n "$0" && exec "$@"`, strconv.Itoa(n), cmd.Path}, cmd.Args[1:]...)
@@ -33,7 +33,7 @@ func fileLimit(n int) func(*exec.Cmd) {
 	}
 }
 
-// lowered changes the soft limit of a process that runs.
+// lowered lowers the soft open-file limit of a running process.
 func lowered(t *testing.T, pid int, n uint64) (restore func()) {
 	t.Helper()
 	var before unix.Rlimit
@@ -44,8 +44,8 @@ func lowered(t *testing.T, pid int, n uint64) (restore func()) {
 	return func() { testaid.NoError(t, unix.Prlimit(pid, unix.RLIMIT_NOFILE, &before, nil)) }
 }
 
-// fakeAgents are listed nodes that answer pings, as members when there are keys.
-// Each keeps its connections open for as long as the caller wants.
+// fakeAgents returns nodes that answer pings, as cluster members if keys is set. They never close a
+// connection first.
 func fakeAgents(t *testing.T, keys string, n int) []awa.Node {
 	t.Helper()
 	var all []awa.Node
@@ -83,8 +83,8 @@ func add(t *testing.T, c *api.Client, addr string, nodes []awa.Node) {
 	}
 }
 
-// TestDescriptors starts an agent with ulimit -n 64 in a cluster of 125 nodes,
-// 43 of which live. It sees every one of them, in each sweep, and they see it.
+// TestDescriptors starts an agent with ulimit -n 64 in a cluster of 125 nodes, 43 of them alive. It
+// must see all of those in each sweep, and they must see it.
 func TestDescriptors(t *testing.T) {
 	const limit, listed, fakes = 64, 125, 40
 	eachKey(t, func(t *testing.T, keys string) {
@@ -145,8 +145,8 @@ func TestDescriptors(t *testing.T) {
 	})
 }
 
-// TestDescriptors_shortage takes the descriptors from an agent that runs. It
-// says that it could not look, and keeps what it knew.
+// TestDescriptors_shortage starves a running agent of file descriptors. It must report that it
+// couldn't probe, and keep its previous verdicts.
 func TestDescriptors_shortage(t *testing.T) {
 	eachKey(t, func(t *testing.T, keys string) {
 		agents := program.Cluster(t, keys, 3)
@@ -188,7 +188,7 @@ func TestDescriptors_shortage(t *testing.T) {
 		if n := strings.Count(a.Log.String(), "some nodes not checked"); n != 1 {
 			t.Errorf("it is logged %d times", n)
 		}
-		if strings.Count(a.Log.String(), "node is offline") > 1 { // the one that is
+		if strings.Count(a.Log.String(), "node is offline") > 1 { // one node really is offline
 			t.Error("the log names living nodes offline")
 		}
 	})
@@ -201,8 +201,8 @@ func status(t *testing.T, c *api.Client, a *program.Agent) []awa.NodeStatus {
 	return s.Nodes
 }
 
-// TestDescriptors_check starts check_awa with ever fewer descriptors: it works
-// or is UNKNOWN, and never takes what it lacks for a dead cluster.
+// TestDescriptors_check runs check_awa with fewer and fewer descriptors. It must work or report
+// UNKNOWN, and never mistake the shortage for a dead cluster.
 func TestDescriptors_check(t *testing.T) {
 	eachKey(t, func(t *testing.T, keys string) {
 		a := program.Cluster(t, keys, 2)[0]
@@ -225,7 +225,7 @@ func TestDescriptors_check(t *testing.T) {
 	})
 }
 
-// TestDescriptors_too_few starts an agent that could never do its work.
+// TestDescriptors_too_few starts an agent with too few descriptors to ever work.
 func TestDescriptors_too_few(t *testing.T) {
 	a := program.NewAgent(t, "a1")
 	a.Spawn([]string{"run", "--my-name", "a1", "--my-host", "127.0.0.1", "--listen", "127.0.0.1:0", "--data-dir",

@@ -22,14 +22,13 @@ import (
 const (
 	// leakRequests is how many requests of each kind an agent gets.
 	leakRequests = 4_000
-	// leakBatch is how many of them go over one connection, one after the other
-	// without waiting.
+	// leakBatch is how many requests are pipelined on one connection.
 	leakBatch = 50
-	// leakMemory is how much more memory an agent may have afterwards than
-	// after a tenth of it all: some 300 bytes a request.
+	// leakMemory is how much an agent's memory may grow after the first tenth of the requests: about
+	// 300 bytes per request.
 	leakMemory = 16 << 20
-	// leakSpare is how many descriptors and goroutines more there may be:
-	// workers that wait for the next connection, and connections to agents.
+	// leakSpare is how many extra descriptors and goroutines are allowed, for idle workers and
+	// connections to agents.
 	leakSpare = 48
 )
 
@@ -44,7 +43,7 @@ func call(method, target, body string, headers ...string) string {
 	return head + "\r\n" + body
 }
 
-// leakGood are requests that are answered, one for each route.
+// leakGood returns a valid request for each route.
 func leakGood() []string {
 	return []string{
 		call("GET", "/ping", ""), call("GET", "/status", ""), call("GET", "/sync?state=-1", ""), call("GET", "/v1/status",
@@ -58,7 +57,7 @@ func leakGood() []string {
 	}
 }
 
-// leakBad are requests whose parameters or bodies are bad.
+// leakBad returns requests with invalid parameters or bodies.
 func leakBad() []string {
 	return []string{
 		call("GET", "/sync?state=x", ""), call("GET", "/v1/status?cached=7", ""), call("GET", "/v1/changes?limit=-1", ""),
@@ -68,7 +67,7 @@ func leakBad() []string {
 	}
 }
 
-// leakRefused are requests for what there is not.
+// leakRefused returns requests for things that don't exist.
 func leakRefused() []string {
 	return []string{
 		call("DELETE", "/ping", ""), call("GET", "/push", ""), call("POST", "/status", "{}"), call("GET",
@@ -78,14 +77,14 @@ func leakRefused() []string {
 	}
 }
 
-// leakAsk sends a batch and reads the answers, whose status must be at least
-// the given one, and none of which may be the agent's failure.
+// leakAsk sends a batch and reads the responses. Each status must be atLeast or higher, and must
+// not be an agent failure.
 func leakAsk(conn net.Conn, requests []string, n, atLeast int) error {
 	sent := make(chan struct{})
 	go func() {
 		defer close(sent)
 		for i := range leakBatch {
-			io.WriteString(conn, requests[(n+i)%len(requests)]) // the answers tell
+			io.WriteString(conn, requests[(n+i)%len(requests)]) // a write error shows up in the responses
 		}
 	}()
 	defer func() { conn.Close(); <-sent }()
@@ -113,7 +112,7 @@ func leakCut(conn net.Conn, n int) error {
 	return err
 }
 
-// leakUnread sends a batch, and goes without reading an answer.
+// leakUnread sends a batch, and disconnects without reading the responses.
 func leakUnread(conn net.Conn, n int) error {
 	all := leakGood()
 	for i := range leakBatch {
@@ -121,12 +120,11 @@ func leakUnread(conn net.Conn, n int) error {
 			return err
 		}
 	}
-	conn.Read(make([]byte, 1)) // the first answer is there, so the agent was at it
+	conn.Read(make([]byte, 1)) // wait until the agent has started answering
 	return nil
 }
 
-// TestLeak_requests asks an agent thousands of times in each way, and looks what
-// is left of it.
+// TestLeak_requests sends an agent thousands of requests of each kind, and checks for leaks.
 func TestLeak_requests(t *testing.T) {
 	t.Parallel()
 	eachKey(t, func(t *testing.T, keys string) {
@@ -162,7 +160,7 @@ func TestLeak_requests(t *testing.T) {
 	})
 }
 
-// leakStranger speaks no TLS, and then has no certificate.
+// leakStranger connects without TLS, and then without a certificate.
 func leakStranger(conn net.Conn, _ int) error {
 	io.WriteString(conn, call("GET", "/ping", ""))
 	if c, err := tls.Dial("tcp", conn.RemoteAddr().String(), &tls.Config{InsecureSkipVerify: true}); err == nil {
@@ -172,9 +170,8 @@ func leakStranger(conn net.Conn, _ int) error {
 	return nil
 }
 
-// leakCheck compares what an agent holds after a round with what it held
-// after a tenth of one, and its goroutines with those of an agent that nobody
-// has asked.
+// leakCheck compares an agent's resources after a round with those after a tenth of one, and its
+// goroutines with an idle agent's.
 func leakCheck(t *testing.T, a *program.Agent, round func(requests int)) {
 	t.Helper()
 	round(leakRequests / 10)
@@ -199,17 +196,17 @@ func leakCheck(t *testing.T, a *program.Agent, round func(requests int)) {
 	}
 }
 
-// leakGoroutines ends an agent with what makes Go write down all goroutines.
+// leakGoroutines ends an agent with a signal that makes Go dump all goroutines, and counts them.
 func leakGoroutines(t *testing.T, a *program.Agent) int {
 	t.Helper()
-	a.Errors = append(a.Errors, "panic") // a part of functions' names
+	a.Errors = append(a.Errors, "panic") // appears in function names
 	a.Signal(syscall.SIGQUIT)
 	if code := a.Wait(20 * time.Second); code != 2 {
 		t.Errorf("agent %s ended with %d", a.Name, code)
 	}
 	n := 0
 	for _, stack := range regexp.MustCompile(`(?m)^goroutine \d+ `).Split(a.Log.String(), -1)[1:] {
-		// Those of the HTTP server that wait for the next connection end after ten seconds.
+		// The HTTP server's idle workers exit after ten seconds.
 		if strings.Contains(stack, "workerFunc") && !strings.Contains(stack, "serveConn") {
 			continue
 		}

@@ -18,8 +18,8 @@ import (
 	"are-we-alive/test/support/testaid"
 )
 
-// TestFullList has lists as large as they may be. Every program reads them, what makes them larger is refused, and a
-// node that is removed makes room.
+// TestFullList uses lists of the maximum size. Every program must read them, edits that grow them are refused, and
+// removing a node makes room.
 func TestFullList(t *testing.T) {
 	for name, test := range map[string]struct {
 		nodes, labels int // labels of a node, 255 bytes each
@@ -34,7 +34,7 @@ func TestFullList(t *testing.T) {
 				labels[i] = fmt.Sprintf(`"label%d":"%s"`, i, strings.Repeat("x", awa.MaxLabelValue))
 			}
 			changes := make([]awa.Change, test.nodes)
-			for i := range changes { // under maintenance, so that the cluster is well
+			for i := range changes { // under maintenance, to keep the cluster OK
 				changes[i] = awa.Change{ID: uint64(i + 1), Action: awa.Create, Data: fmt.Sprintf(`{"id":%d,"name":"node%[1]d",`+
 					`"host":"127.0.0.1","port":"1","labels":{%s},"maintenance":"2199-01-01T00:00:00Z"}`,
 					i+1, strings.Join(labels, ","))}
@@ -62,7 +62,8 @@ func TestFullList(t *testing.T) {
 	}
 }
 
-// TestEvents_clockSet has an agent whose clock was three days back for a while. All events of the last day are there.
+// TestEvents_clockSet sets an agent's clock back three days for a while. All events of the last day must still be
+// listed.
 func TestEvents_clockSet(t *testing.T) {
 	folder := folderWith(t, nil)
 	st, err := store.Open(filepath.Join(folder, "awa.db"))
@@ -97,7 +98,7 @@ func TestRestore_entries(t *testing.T) {
 	}
 }
 
-// TestLargeBody sends an agent more than it takes, as curl does. The answer says so.
+// TestLargeBody sends an oversized body, as curl does. The response must say that it is too large.
 func TestLargeBody(t *testing.T) {
 	a := startOn(t, folderWith(t, nil), "")
 	for range 10 {

@@ -1,11 +1,10 @@
 //go:build system
 
-// Package hostile lets strangers, holders of a key and lying peers loose on
-// whole agents, plain and with TLS, and holds what that costs and what is
-// believed against the bounds that the agents promise: processor time and
-// memory from /proc, a live check_awa beside it, the list afterwards.
+// Package hostile runs strangers, key holders and lying peers against real agents, with and without
+// TLS. It checks the agents' promised bounds on resource use and trust, using CPU time and memory
+// from /proc, a concurrent check_awa, and the resulting list.
 //
-// It needs Go alone, and goes to loopback only: `make hostile-test`.
+// It needs only Go, and uses only loopback. Run it with `make hostile-test`.
 package hostile
 
 import (
@@ -24,7 +23,7 @@ func eachKey(t *testing.T, test func(t *testing.T, keys string)) {
 	t.Run("tls", func(t *testing.T) { test(t, program.NewKey(t)) })
 }
 
-// alone starts an agent that is a cluster of its own, and so does little else.
+// alone starts a one-agent cluster, which has little background work.
 func alone(t *testing.T, keys string, args ...string) *program.Agent {
 	t.Helper()
 	return program.Cluster(t, keys, 1, args...)[0]
@@ -40,7 +39,7 @@ func command(t *testing.T, a *program.Agent, keys string, args ...string) progra
 	return r
 }
 
-// saved returns the file of a backup.
+// saved returns the path of a fresh backup.
 func saved(t *testing.T) string {
 	t.Helper()
 	file := filepath.Join(t.TempDir(), "list.json")

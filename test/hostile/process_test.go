@@ -23,13 +23,13 @@ import (
 	"are-we-alive/test/support/testaid"
 )
 
-// logPipe is a pipe on which agents log. Its reader passes the lines on to the
-// agent's log, until it goes away or stops reading.
+// logPipe is a pipe that agents log to. Its reader copies the lines to the agent's log until it is
+// closed or paused.
 type logPipe struct {
 	t    *testing.T
 	r, w *os.File
 	stop chan struct{}
-	read chan struct{} // closed when nobody reads any more
+	read chan struct{} // closed when the reader stops
 }
 
 func newLogPipe(t *testing.T, a *program.Agent) *logPipe {
@@ -45,7 +45,7 @@ func newLogPipe(t *testing.T, a *program.Agent) *logPipe {
 	return p
 }
 
-// resume begins to read again.
+// resume starts reading again.
 func (p *logPipe) resume(to io.Writer) {
 	p.stop, p.read = make(chan struct{}), make(chan struct{})
 	go func() {
@@ -72,10 +72,10 @@ func (p *logPipe) rest() {
 	<-p.read
 }
 
-// fill fills the pipe with what is not a line of the log.
+// fill fills the pipe with bytes that aren't log lines.
 func (p *logPipe) fill() {
 	p.t.Helper()
-	// A description of its own, so that the agent's stays blocking.
+	// Open a separate file description, so that the agent's stays in blocking mode.
 	f, err := os.OpenFile(fmt.Sprintf("/proc/self/fd/%d", p.w.Fd()), os.O_WRONLY, 0)
 	testaid.NoError(p.t, err)
 	defer f.Close()
@@ -89,7 +89,7 @@ func (p *logPipe) fill() {
 	}
 }
 
-// checkSays waits until check_awa at an agent says something.
+// checkSays waits until check_awa's output for an agent contains want.
 func checkSays(t *testing.T, addr, want string) {
 	t.Helper()
 	testaid.Await(t, 20*time.Second, func() error {
@@ -100,8 +100,7 @@ func checkSays(t *testing.T, addr, want string) {
 	})
 }
 
-// TestLog_readerGone closes the reading end of the log, as `| head -1` does,
-// and a journal that is restarted.
+// TestLog_readerGone closes the read end of the log, as `| head -1` or a journald restart does.
 func TestLog_readerGone(t *testing.T) {
 	for name, shell := range map[string]string{
 		"SIGPIPE as usual":    `exec "$@"`,
@@ -120,7 +119,7 @@ func TestLog_readerGone(t *testing.T) {
 			a.Start()
 			p.rest()
 			p.r.Close()
-			a.Signal(syscall.SIGHUP) // a line of the log
+			a.Signal(syscall.SIGHUP) // makes it log a line
 			b := program.NewAgent(t, "a2", "--join", a.Addr(), "--key-file", "")
 			b.Start()
 			checkSays(t, a.Addr(), "2 nodes online")
@@ -165,9 +164,8 @@ func underShell(cmd *exec.Cmd, script string, args []string) {
 	cmd.Path, cmd.Args = "/bin/sh", append([]string{"sh", "-c", script, "sh", path}, args...)
 }
 
-// TestLog_full leaves the log's pipe open and full: an agent whose log nobody
-// reads works on, loses no line to a reader that reads again, and ends when it
-// is told to.
+// TestLog_full leaves the log pipe open and full. The agent must keep working, lose no line if the
+// reader resumes, and stop when asked.
 func TestLog_full(t *testing.T) {
 	a := program.NewAgent(t, "a1", "--first", "--key-file", "")
 	p := newLogPipe(t, a)
@@ -210,7 +208,7 @@ func TestLog_full(t *testing.T) {
 	}
 }
 
-// lastSweepSees waits until the last background sweep has a text, or doesn't.
+// lastSweepSees waits until the last background sweep contains text, or lacks it if want is false.
 func lastSweepSees(t *testing.T, a *program.Agent, text string, want bool) {
 	t.Helper()
 	client := http.Client{Timeout: 2 * time.Second}
@@ -228,7 +226,7 @@ func lastSweepSees(t *testing.T, a *program.Agent, text string, want bool) {
 	})
 }
 
-// TestConfig_notAFile names what is not a configuration file, and never ends.
+// TestConfig_notAFile passes endless streams as the configuration file.
 func TestConfig_notAFile(t *testing.T) {
 	dir := t.TempDir()
 	at := func(name string) string { return filepath.Join(dir, name) }
@@ -255,7 +253,7 @@ func TestConfig_notAFile(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			// Should it read a device after all, it can't take the machine's memory.
+			// Limit the memory in case the agent does read the device.
 			cmd := exec.Command("/bin/sh", "-c", "ulimit -v 3000000; "+test.script, program.Path("awa-agent"))
 			cmd.Dir = dir
 			cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGKILL}
@@ -279,13 +277,13 @@ func TestConfig_notAFile(t *testing.T) {
 	}
 }
 
-// TestSignal_early stops programs that hang before they serve, or elsewhere: a
-// lease (fcntl(2)) makes opening a file wait, as a disk that hangs does.
+// TestSignal_early signals programs that hang, for example before they serve. A lease (fcntl(2))
+// makes opening a file block, as a hung disk does.
 func TestSignal_early(t *testing.T) {
 	backup := saved(t)
 	dir := filepath.Join(t.TempDir(), "data")
 	testaid.NoError(t, os.Mkdir(dir, 0o700))
-	// What was written to the silent listener is never answered.
+	// This listener never answers.
 	ln, err := net.Listen("tcp", "127.0.0.1:0")
 	testaid.NoError(t, err)
 	defer ln.Close()
@@ -336,8 +334,8 @@ func TestSignal_early(t *testing.T) {
 	}
 }
 
-// accepted returns what reports whether somebody has connected meanwhile, whom
-// nobody answers.
+// accepted returns a function that reports whether a client has connected. The client gets no
+// answer.
 func accepted(t *testing.T, ln *net.TCPListener) func() bool {
 	return func() bool {
 		ln.SetDeadline(time.Now().Add(10 * time.Millisecond))
@@ -349,8 +347,8 @@ func accepted(t *testing.T, ln *net.TCPListener) func() bool {
 	}
 }
 
-// lease makes a file whose opening waits until the test ends, and returns what
-// reports whether somebody waits.
+// lease creates a file that blocks any open until the test ends. The returned function reports
+// whether an open is blocked.
 func lease(t *testing.T, path string) (waits func() bool) {
 	t.Helper()
 	f, err := os.OpenFile(path, os.O_RDWR|os.O_CREATE|os.O_TRUNC, 0o600)
@@ -368,7 +366,7 @@ func lease(t *testing.T, path string) (waits func() bool) {
 	}
 }
 
-// TestSignal_again ends an agent that is ending in good order, at once.
+// TestSignal_again checks that a second signal ends a graceful shutdown at once.
 func TestSignal_again(t *testing.T) {
 	silent, err := net.Listen("tcp", "127.0.0.1:0")
 	testaid.NoError(t, err)
@@ -377,7 +375,7 @@ func TestSignal_again(t *testing.T) {
 	_, port, _ := net.SplitHostPort(silent.Addr().String())
 	command(t, a, "", "node", "add", "silent", "127.0.0.1", port)
 	conn := connect(t, a, "")
-	// A request that keeps the agent from ending for a second.
+	// This request delays the shutdown by a second.
 	if _, err := io.WriteString(conn, "GET /status HTTP/1.1\r\nHost: a1\r\n\r\n"); err != nil {
 		t.Fatal(err)
 	}

@@ -22,18 +22,18 @@ import (
 	"are-we-alive/test/support/testaid"
 )
 
-// What readers who don't read may cost an agent, in bytes.
+// Test sizes, and how many bytes stalled readers may cost an agent.
 const (
 	longList    = 100_000  // changes
 	idleReaders = 200      // of a long list
-	readersGrow = 45 << 20 // what they may cost in all; three whole answers are more
+	readersGrow = 45 << 20 // their total budget, less than three full responses
 	listedNodes = 1_000    // of a long status, each with labels of 7 KiB
-	statusReads = 24       // of it, each of another sweep
-	// what they may cost: the 32 MiB that the agent promises, and as much again until it is collected
+	statusReads = 24       // of that status, each from a different sweep
+	// Their budget: the 32 MiB that the agent promises, doubled for uncollected garbage.
 	statusesGrow = 64 << 20
 )
 
-// folderWith makes a data directory, whose agent is not on the list yet.
+// folderWith creates a data directory with these changes. Its agent is not on the list yet.
 func folderWith(t *testing.T, changes []awa.Change) string {
 	t.Helper()
 	dir := t.TempDir()
@@ -72,7 +72,7 @@ func connect(t *testing.T, a *program.Agent, keys string) net.Conn {
 	return conn
 }
 
-// ask sends a request, and returns what reads the answer once that has begun.
+// ask sends a request, waits for the response to start, and returns its reader.
 func ask(t *testing.T, conn net.Conn, addr, target string) *bufio.Reader {
 	t.Helper()
 	conn.SetDeadline(time.Now().Add(30 * time.Second))
@@ -84,7 +84,7 @@ func ask(t *testing.T, conn net.Conn, addr, target string) *bufio.Reader {
 	return r
 }
 
-// whole reads an answer to its end.
+// whole reads a response to its end.
 func whole(t *testing.T, r *bufio.Reader) []byte {
 	t.Helper()
 	resp, err := http.ReadResponse(r, nil)
@@ -104,8 +104,8 @@ func grown(t *testing.T, a *program.Agent, before, most int, by string) {
 	}
 }
 
-// patience is how long a check may take: a second, and on a machine that is busy
-// with something else a multiple of what one takes without any readers.
+// patience returns how long a check may take: a second, or on a busy machine a multiple of its time
+// without readers.
 func patience(a *program.Agent, keys string) time.Duration {
 	most := time.Second
 	for range 5 {
@@ -114,8 +114,8 @@ func patience(a *program.Agent, keys string) time.Duration {
 	return most
 }
 
-// TestLongList has readers who don't read ask for a list of many changes, and
-// the command line work on it as on a short one.
+// TestLongList requests a long list from clients that never read. Commands must still work as they
+// do on a short list.
 func TestLongList(t *testing.T) {
 	changes := make([]awa.Change, 0, longList)
 	for id := uint64(1); id < longList; id += 2 {
@@ -138,7 +138,7 @@ func TestLongList(t *testing.T) {
 	})
 }
 
-// commandLine reads and edits the list, with the short one as a yardstick.
+// commandLine reads and edits the list, using the short list as a baseline.
 func commandLine(t *testing.T, a, short *program.Agent, keys string) {
 	for _, args := range [][]string{{"list"}, {"set", "a1", "--label", "x=y"}, {"maintain", "a1", "--for", "1h"},
 		{"maintain", "a1", "--off"}} {
@@ -154,7 +154,7 @@ func commandLine(t *testing.T, a, short *program.Agent, keys string) {
 	}
 }
 
-// idle has readers ask for the whole list and not read it.
+// idle requests the whole list from clients that never read the response.
 func idle(t *testing.T, a *program.Agent, keys string) {
 	end := a.Witness(keys, patience(a, keys))
 	before, open := a.RSS(), a.Descriptors()
@@ -166,7 +166,7 @@ func idle(t *testing.T, a *program.Agent, keys string) {
 		many = append(many, conn)
 		grown(t, a, before, readersGrow, fmt.Sprintf("%d readers who don't read", i+1))
 	}
-	// None of them holds up an edit, or one who reads.
+	// They must not block an edit or an active reader.
 	command(t, a, keys, "node", "set", "a1", "--label", "x=z")
 	<-time.After(time.Second)
 	grown(t, a, before, readersGrow, fmt.Sprintf("%d readers who don't read", len(many)))
@@ -190,22 +190,21 @@ func idle(t *testing.T, a *program.Agent, keys string) {
 	})
 }
 
-// TestLongStatus has readers ask an agent with many nodes for what it sees, each
-// at another time, and not read it.
+// TestLongStatus requests a large status at different times, from clients that never read it.
 func TestLongStatus(t *testing.T) {
 	var changes []awa.Change
 	labels := map[string]string{}
 	for i := range 28 {
 		labels[fmt.Sprintf("label%d", i)] = strings.Repeat("x", 250)
 	}
-	for id := uint64(1); id <= listedNodes; id++ { // under maintenance, so that the cluster is well
+	for id := uint64(1); id <= listedNodes; id++ { // under maintenance, to keep the cluster OK
 		data, err := json.Marshal(awa.Node{ID: id, Name: fmt.Sprintf("node%d", id), Host: "127.0.0.1", Port: 1,
 			Labels: labels, Maintenance: "2199-01-01T00:00:00Z"})
 		testaid.NoError(t, err)
 		changes = append(changes, awa.Change{ID: id, Action: awa.Create, Data: string(data)})
 	}
 	a := startOn(t, folderWith(t, changes), "", "--web", "127.0.0.1:0")
-	for range 3 { // what a sweep leaves behind is there
+	for range 3 { // include the sweeps' own memory in the baseline
 		whole(t, ask(t, connect(t, a, ""), a.Addr(), "/v1/status"))
 	}
 	before := a.RSS()

@@ -18,16 +18,16 @@ import (
 	"are-we-alive/test/support/testaid"
 )
 
-// serviceUser is a user of nobody's, to whom the data directory belongs.
+// serviceUser is an unassigned uid that owns the data directory.
 const serviceUser = 54321
 
-// stage is what root restores into, and what must stay as it is.
+// stage is the directory that root restores into, and a victim directory that must not change.
 type stage struct {
 	t      *testing.T
 	backup string
-	home   string // a directory of the service's user
-	victim string // a directory of root's
-	before string // all that is in the victim
+	home   string // owned by the service's user
+	victim string // owned by root
+	before string // the victim's initial contents
 }
 
 func newStage(t *testing.T, backup string) *stage {
@@ -37,7 +37,7 @@ func newStage(t *testing.T, backup string) *stage {
 	}
 	dir := t.TempDir()
 	for d := dir; d != "/" && d != os.TempDir(); d = filepath.Dir(d) {
-		if err := os.Chmod(d, 0o755); err != nil { // t.TempDir is root's alone
+		if err := os.Chmod(d, 0o755); err != nil { // only root can enter t.TempDir
 			t.Fatal(err)
 		}
 	}
@@ -58,14 +58,14 @@ func (s *stage) folder(path string, owner int) {
 	testaid.NoError(s.t, os.Chown(path, owner, owner))
 }
 
-// link makes a symbolic link of the service's user.
+// link creates a symbolic link owned by the service's user.
 func (s *stage) link(to, path string) {
 	s.t.Helper()
 	testaid.NoError(s.t, os.Symlink(to, path))
 	testaid.NoError(s.t, os.Lchown(path, serviceUser, serviceUser))
 }
 
-// inVictim lists what lies in the victim's directory.
+// inVictim lists the contents of the victim directory.
 func (s *stage) inVictim() string {
 	s.t.Helper()
 	var b strings.Builder
@@ -81,7 +81,7 @@ func (s *stage) inVictim() string {
 	return b.String()
 }
 
-// restore restores as root, and looks after the victim.
+// restore runs a restore as root, and checks that the victim is unchanged.
 func (s *stage) restore(dir string) program.Result {
 	s.t.Helper()
 	r := program.Run(s.t, "awa-agent", "restore", s.backup, "--data-dir", dir, "--force")
@@ -96,7 +96,7 @@ func (s *stage) restore(dir string) program.Result {
 	return r
 }
 
-// TestRestore_led has root restore into a directory whose owner has prepared it.
+// TestRestore_led restores as root into a directory that its owner has booby-trapped.
 func TestRestore_led(t *testing.T) {
 	backup := saved(t)
 	for name, test := range map[string]struct {
@@ -149,7 +149,7 @@ func TestRestore_led(t *testing.T) {
 	}
 }
 
-// belongs fails the test unless all that was restored is the service's user's.
+// belongs checks that the service's user owns every restored file.
 func (s *stage) belongs(dir string) {
 	s.t.Helper()
 	found := false
@@ -168,8 +168,8 @@ func (s *stage) belongs(dir string) {
 	}
 }
 
-// TestRestore_swapped has the owner of the data directory swap a directory on the
-// way for a link, over and over, while root restores.
+// TestRestore_swapped keeps swapping a directory on the path with a symbolic link, as its owner
+// could, while root restores.
 func TestRestore_swapped(t *testing.T) {
 	backup := saved(t)
 	for name, test := range map[string]struct{ swapped, to string }{
@@ -209,7 +209,7 @@ func swapping(a, b string) (end func()) {
 			case <-stop:
 				return
 			default:
-				// It fails while one of them is not there.
+				// This fails while one of them is missing.
 				unix.Renameat2(unix.AT_FDCWD, a, unix.AT_FDCWD, b, unix.RENAME_EXCHANGE)
 			}
 		}

@@ -27,9 +27,8 @@ import (
 	"are-we-alive/test/support/testaid"
 )
 
-// What a stranger may cost in a handshake: processor time and bytes read. On a
-// slow machine the time is so many times that of an ordinary stranger, a
-// self-signed certificate, in the same run.
+// The most that a stranger's handshake may cost, in CPU time and bytes read. On a slow machine, the
+// time limit is a multiple of a self-signed certificate's cost in the same run.
 const (
 	mostTime  = time.Millisecond
 	mostTimes = 5
@@ -39,9 +38,9 @@ const (
 // allowed is the processor time that a handshake may cost.
 func allowed(ordinary time.Duration) time.Duration { return max(mostTime, mostTimes*ordinary) }
 
-// dearChain is a chain of 100 intermediates with RSA keys of 8192 bits and the
-// largest exponent, named like an agent's CA: 139 KB. To find out that it is
-// none of ours by computing takes a quarter of a second.
+// dearChain returns a 139 KB chain of 100 intermediates with 8192-bit RSA keys and the largest
+// exponent, named like an agent's CA. Rejecting it by verifying signatures takes a quarter of a
+// second.
 func dearChain(t *testing.T) tls.Certificate {
 	const intermediates, bytes = 100, 1024
 	pub, priv, err := ed25519.GenerateKey(nil)
@@ -61,7 +60,7 @@ func dearChain(t *testing.T) tls.Certificate {
 	}
 	der, err := x509.CreateCertificate(rand.Reader, leaf, ca, pub, any)
 	testaid.NoError(t, err)
-	// A signature as long as those keys': others are refused without computing.
+	// The signature must be as long as the keys, or it is rejected without any computation.
 	var signed struct {
 		TBS, Algorithm asn1.RawValue
 		Signature      asn1.BitString
@@ -75,7 +74,7 @@ func dearChain(t *testing.T) tls.Certificate {
 	testaid.NoError(t, err)
 	chain := [][]byte{der}
 	for i := range intermediates {
-		n := make([]byte, bytes) // nobody knows its factors, and nobody needs them
+		n := make([]byte, bytes) // a random modulus: the factors aren't needed
 		rand.Read(n)
 		n[0], n[bytes-1] = n[0]|0x80, n[bytes-1]|1
 		ca.SerialNumber = big.NewInt(int64(100 + i))
@@ -87,7 +86,7 @@ func dearChain(t *testing.T) tls.Certificate {
 	return tls.Certificate{Certificate: chain, PrivateKey: priv}
 }
 
-// ordinary is a stranger's certificate, signed by itself.
+// ordinary returns a stranger's self-signed certificate.
 func ordinary(t *testing.T) tls.Certificate {
 	t.Helper()
 	pub, priv, err := ed25519.GenerateKey(nil)
@@ -99,10 +98,10 @@ func ordinary(t *testing.T) tls.Certificate {
 	return tls.Certificate{Certificate: [][]byte{der}, PrivateKey: priv}
 }
 
-// errLetIn is a stranger whose handshake an agent completed.
+// errLetIn means that an agent completed a stranger's handshake.
 var errLetIn = errors.New("a stranger was let in")
 
-// knock makes a handshake with an agent. The error is nil when it was refused.
+// knock attempts a handshake with an agent. It returns nil if the agent refuses.
 func knock(addr string, cert tls.Certificate, protocols ...string) error {
 	raw, err := net.DialTimeout("tcp", addr, 10*time.Second)
 	if err != nil {
@@ -127,9 +126,8 @@ func shake(raw net.Conn, cert tls.Certificate, protocols ...string) error {
 	return nil
 }
 
-// askAlways asks an agent with check_awa over and over from now on, all of
-// whose answers must be OK. The function that it returns ends that and returns
-// how long the slowest took.
+// askAlways polls an agent with check_awa in the background. Every answer must be OK. The returned
+// function stops the polling and returns the slowest check's time.
 func askAlways(t *testing.T, a *program.Agent, keys string) (end func() time.Duration) {
 	stop, dir := make(chan struct{}), t.TempDir()
 	var asking sync.WaitGroup
@@ -172,7 +170,7 @@ func readSoFar(t *testing.T, a *program.Agent) int {
 	return n
 }
 
-// each is what one of many handshakes costs an agent, which does little else.
+// each returns an otherwise idle agent's average cost per handshake.
 func each(t *testing.T, a *program.Agent, times int, handshake func() error) (cpu time.Duration, read int) {
 	t.Helper()
 	time0, read0 := a.CPU(), readSoFar(t, a)
@@ -182,7 +180,7 @@ func each(t *testing.T, a *program.Agent, times int, handshake func() error) (cp
 	return (a.CPU() - time0) / time.Duration(times), (readSoFar(t, a) - read0) / times
 }
 
-// What a stranger presents is refused before anything is computed for it.
+// A stranger's certificate is refused before any expensive computation.
 func TestTLS_strangerCosts(t *testing.T) {
 	keys := program.NewKey(t)
 	a := alone(t, keys)
@@ -212,8 +210,8 @@ func TestTLS_strangerCosts(t *testing.T) {
 	}
 }
 
-// Strangers with that chain, 300 at once, three times in three
-// seconds: the agent continues answering, and to the others it is alive.
+// 300 strangers present that chain at once, three times in three seconds. The agent keeps
+// answering, and the others see it as alive.
 func TestTLS_manyStrangers(t *testing.T) {
 	const many, rounds, mostMemory = 300, 3, 64 << 20
 	keys := program.NewKey(t)
@@ -232,24 +230,22 @@ func TestTLS_manyStrangers(t *testing.T) {
 			strangers.Go(func() {
 				raw, err := net.DialTimeout("tcp", all[0].Addr(), 10*time.Second)
 				if err != nil {
-					return // refused all the more
+					return // also a refusal
 				}
 				defer raw.Close()
-				// All are there at once, and this process does not need all the
-				// processors at once.
+				// Stagger the strangers, so that they overlap but this process doesn't take all cores.
 				<-time.After(time.Duration(i) * 2 * time.Millisecond)
 				if shake(raw, chain) != nil {
 					letIn.Add(1)
 				}
 			})
 		}
-		strangers.Wait() // more at once are turned away
+		strangers.Wait() // the agent turns away any more at once
 		<-tick.C
 	}
-	<-tick.C // what comes after the last byte
+	<-tick.C // allow for the work after the last byte
 	cpu = all[0].CPU() - cpu
-	// Where the machine itself is slow, so is check_awa at an agent that nobody
-	// bothers.
+	// On a slow machine, check_awa is slow even against an undisturbed agent.
 	most := max(time.Second, 3*yard())
 	for name, slowest := range map[string]time.Duration{"the agent": asked(), "another one": seen()} {
 		if slowest > most {
@@ -263,8 +259,8 @@ func TestTLS_manyStrangers(t *testing.T) {
 	}
 }
 
-// A strange TLS server at the address of a node: what it shows costs each
-// sweep no more than any stranger, and the node is a mismatch.
+// A foreign TLS server answers at a node's address. Its certificate costs each sweep no more than
+// any stranger's, and the node is a mismatch.
 func TestTLS_strangeServer(t *testing.T) {
 	keys := program.NewKey(t)
 	a := alone(t, keys)
@@ -272,8 +268,7 @@ func TestTLS_strangeServer(t *testing.T) {
 	plain, chain := ordinary(t), dearChain(t)
 	_, port, _ := net.SplitHostPort(shown.addr)
 	command(t, a, keys, "node", "add", "ghost", "127.0.0.1", port)
-	// cost is the processor time of each visit, and of all that an agent does
-	// between two.
+	// cost returns the agent's CPU time per connection, including its work between connections.
 	cost := func(cert tls.Certificate, visits int64) time.Duration {
 		shown.cert.Store(&cert)
 		wait := func(n int64) {
@@ -303,13 +298,13 @@ func TestTLS_strangeServer(t *testing.T) {
 	}
 }
 
-// strange is a TLS server that shows any certificate.
+// strange is a TLS server that presents an arbitrary certificate.
 type strange struct {
 	addr string
 	cert atomic.Pointer[tls.Certificate]
 }
 
-// strangeServer serves until the test ends; count is how many came.
+// strangeServer serves until the test ends. count is the number of connections.
 func strangeServer(t *testing.T) (s *strange, count *atomic.Int64) {
 	t.Helper()
 	ln, err := net.Listen("tcp", "127.0.0.1:0")

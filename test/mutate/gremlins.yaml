@@ -1,7 +1,7 @@
-# How `make mutate` changes the code, and what the tests must notice of it.
+# The mutations that `make mutate` makes, and how many the tests must catch.
 unleash:
-  # The time limit is this many times the time of one run with coverage. Too little, and a busy machine
-  # makes mutants run out of time; those count neither as killed nor as lived.
+  # The time limit, as a multiple of one run with coverage. If it is too low, mutants time out on a
+  # busy machine, and count as neither killed nor lived.
   timeout-coefficient: 10
   # lived, not covered, timed out
   output-statuses: lct

@@ -1,11 +1,10 @@
-// Mutate changes one operator after the other in the packages that are named,
-// and reports the changes that no test notices. It is what `make mutate` runs.
+// Mutate changes one operator at a time in the named packages, and reports the changes that no test
+// catches. `make mutate` runs it.
 //
-// gremlins does the work, as gremlins.yaml says. It skips what a coverage profile
-// does not count: the conditions of a switch's cases, and what is computed outside
-// of functions (https://github.com/go-gremlins/gremlins/issues/298). So this
-// program stands in for the go command that gremlins calls, and adds them to the
-// profile.
+// gremlins does the work, configured by gremlins.yaml. It skips code that coverage profiles don't
+// count: case conditions, and expressions outside functions
+// (https://github.com/go-gremlins/gremlins/issues/298). So this program also wraps the go command
+// that gremlins calls, and adds that code to the profile.
 package main
 
 import (
@@ -21,7 +20,7 @@ import (
 const (
 	gremlins = "github.com/go-gremlins/gremlins/cmd/gremlins@v0.6.0"
 	config   = "test/mutate/gremlins.yaml"
-	// realGo is the environment's variable with the path of the go command.
+	// realGo is the environment variable with the path of the real go command.
 	realGo = "MUTATE_GO"
 )
 
@@ -41,8 +40,7 @@ func main() {
 	}
 }
 
-// unleash has gremlins try each package, also after one that stays below the
-// thresholds.
+// unleash runs gremlins on each package, and continues if one misses the thresholds.
 func unleash(packages []string) error {
 	golang, err := exec.LookPath("go")
 	if err != nil {
@@ -70,7 +68,7 @@ func unleash(packages []string) error {
 	for _, name := range packages {
 		fmt.Println("==", name)
 		cmd := exec.Command(filepath.Join(dir, "gremlins"), "unleash", "--config", config, name)
-		// A remembered result of the tests would take no time, and the time limit comes from it.
+		// Disable the test cache: the time limit is derived from how long the tests take.
 		cmd.Env = append(os.Environ(), "GOFLAGS=-count=1 -vet=off", realGo+"="+golang, "PATH="+dir+":"+os.Getenv("PATH"))
 		cmd.Stdout, cmd.Stderr = os.Stdout, os.Stderr
 		failed = errors.Join(failed, cmd.Run())
@@ -78,7 +76,7 @@ func unleash(packages []string) error {
 	return failed
 }
 
-// standIn is the go command, which completes the coverage profile that it is asked for.
+// standIn wraps the go command, and completes the coverage profile that it writes.
 func standIn(args []string) error {
 	golang := os.Getenv(realGo)
 	i := slices.Index(args, "-coverprofile")

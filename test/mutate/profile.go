@@ -10,13 +10,13 @@ import (
 	"strings"
 )
 
-// A block is a part of a file that ran, as a line of a coverage profile has it.
+// A block is an executed range of a file: one line of a coverage profile.
 type block struct {
 	fromLine, fromCol, toLine, toCol int
 }
 
-// complete adds to a coverage profile what ran and is not counted. The names in
-// it begin with the module's, whose root is the working directory.
+// complete adds the executed code that a coverage profile doesn't count. The profile's file names
+// start with the module path, and the working directory is the module root.
 func complete(profile string) error {
 	b, err := os.ReadFile(profile)
 	if err != nil {
@@ -56,8 +56,8 @@ func complete(profile string) error {
 	return os.WriteFile(profile, out.Bytes(), 0o600)
 }
 
-// uncounted returns the operators outside of functions, and those in the conditions
-// of cases that were reached: a body ran, that of the case or of a later one.
+// uncounted returns the operators outside functions, and those in the conditions of reached cases.
+// A case was reached if its body or a later one ran.
 func uncounted(src []byte, ran []block) ([]token.Position, error) {
 	fset := token.NewFileSet()
 	file, err := parser.ParseFile(fset, "", src, parser.SkipObjectResolution)

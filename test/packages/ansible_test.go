@@ -13,20 +13,20 @@ import (
 	"are-we-alive/test/support/testaid"
 )
 
-// fleet are three machines as Ansible reaches them.
+// fleet is three machines that Ansible manages.
 type fleet struct {
 	t         *testing.T
-	dir       string // of the inventory
+	dir       string // contains the inventory
 	inventory string
 	machines  []*machine
 }
 
-// newFleet boots three Debians with Python, which Ansible needs there.
+// newFleet boots three Debian machines with Python, which Ansible needs.
 func newFleet(t *testing.T) *fleet {
 	t.Helper()
 	f := &fleet{t: t, dir: t.TempDir()}
 	tree := treeWith(t, "python", "python3-apt")
-	// What takes the place of ssh: a machine has no network.
+	// A stand-in for ssh, because the machines have no network.
 	ssh := `#!/bin/sh
 while [ $# -gt 2 ]; do shift; done
 exec nsenter --target "$(cat "` + f.dir + `/$1")" --all --wdns=/root env -i HOME=/root LC_ALL=C.UTF-8 \
@@ -53,7 +53,7 @@ exec nsenter --target "$(cat "` + f.dir + `/$1")" --all --wdns=/root env -i HOME
 	return f
 }
 
-// play runs the playbook, and returns what Ansible says.
+// play runs the playbook, and returns Ansible's output.
 func (f *fleet) play(args ...string) string {
 	f.t.Helper()
 	out, err := f.try(args...)
@@ -63,7 +63,7 @@ func (f *fleet) play(args ...string) string {
 	return out
 }
 
-// try is play of what may fail.
+// try is like play, but returns an error instead of failing the test.
 func (f *fleet) try(args ...string) (string, error) {
 	cmd := exec.CommandContext(f.t.Context(), "ansible-playbook", append([]string{"-i", f.inventory,
 		"../../packaging/ansible/are-we-alive.yml"}, args...)...)
@@ -87,7 +87,7 @@ func TestRelease_ansible(t *testing.T) {
 	if out := f.play("-e", "package="+old); strings.Count(out, "changed=0") != 3 {
 		t.Errorf("played again, it changes something:\n%s", out)
 	}
-	// As on a server that was reinstalled and stands first in the inventory.
+	// Simulate a reinstall of the first server in the inventory.
 	first.sh("systemctl stop awa-agent && rm -r /var/lib/are-we-alive/* /etc/are-we-alive/cluster*")
 	if out, err := f.try("-e", "package="+old, "--limit", "web1"); err == nil || !strings.Contains(out, "Leave out --limit") {
 		t.Errorf("a server that is set up alone begins a cluster of its own: %v\n%s", err, out)

@@ -22,7 +22,7 @@ import (
 	"are-we-alive/test/support/testaid"
 )
 
-// debs and rpms are the ends of the packages' names, amd64 first.
+// debs and rpms are the packages' file name suffixes, amd64 first.
 var (
 	debs  = architectures("_amd64.deb", "_arm64.deb")
 	rpms  = architectures(".x86_64.rpm", ".aarch64.rpm")
@@ -50,8 +50,8 @@ func TestRelease_reproducible(t *testing.T) {
 	}
 }
 
-// TestRelease_files has the sums be those of all files, and the SBOMs hold the libraries that
-// go version finds in the packaged programs.
+// TestRelease_files checks that the checksums cover all files, and that the SBOMs list the
+// libraries that go version finds in the packaged programs.
 func TestRelease_files(t *testing.T) {
 	dist := theStage.first
 	must(t, "sh", "-c", `cd "$0" && sha256sum --check --strict --quiet SHA256SUMS`, dist)
@@ -89,8 +89,7 @@ func TestRelease_files(t *testing.T) {
 	}
 }
 
-// A build of a commit comes before its release and after the release before,
-// for both kinds of packages.
+// In both package formats, a development build sorts between the previous release and the next one.
 func TestBuild_version(t *testing.T) {
 	version := strings.TrimSpace(must(t, "dpkg-deb", "-f", file(t, theStage.first, debs[0]), "Version"))
 	rpm := strings.TrimSpace(must(t, "rpm", "-qp", "--qf", "%{VERSION}-%{RELEASE}", file(t, theStage.first, rpms[0])))
@@ -148,8 +147,8 @@ func TestBuild_architectures(t *testing.T) {
 	}
 }
 
-// on returns the beginning of a command line that runs a program of an
-// architecture, by QEMU if need be.
+// on returns the command prefix that runs a program of the given architecture, using QEMU if
+// necessary.
 func on(t *testing.T, machine elf.Machine) []string {
 	t.Helper()
 	if machine != elf.EM_AARCH64 {
@@ -162,14 +161,14 @@ func on(t *testing.T, machine elf.Machine) []string {
 	return []string{qemu}
 }
 
-// start makes a command that dies with the test's process.
+// start returns a command that dies with the test process.
 func start(t *testing.T, line ...string) *exec.Cmd {
 	cmd := exec.CommandContext(t.Context(), line[0], line[1:]...)
 	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
 	return cmd
 }
 
-// runPair has the agent of a package begin a cluster and its check_awa ask it.
+// runPair starts a cluster with a package's agent and queries it with the package's check_awa.
 func runPair(t *testing.T, dir string, machine elf.Machine) {
 	t.Helper()
 	var log testaid.Log
@@ -220,8 +219,7 @@ func TestBuild_lintian(t *testing.T) {
 }
 
 func TestBuild_rpmlint(t *testing.T) {
-	// nfpm's archives hold absolute names, and rpmlint unpacks them with a cpio
-	// that takes these for the machine's own.
+	// nfpm's archives contain absolute paths, which rpmlint's cpio would unpack onto this machine.
 	bin := t.TempDir()
 	cpio := "#!/bin/sh\nexec " + testaid.Tool(t, "cpio") + " --no-absolute-filenames \"$@\"\n"
 	testaid.NoError(t, testaid.WriteProgram(filepath.Join(bin, "cpio"), []byte(cpio), 0o755))

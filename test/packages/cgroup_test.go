@@ -14,11 +14,10 @@ import (
 	"are-we-alive/test/support/testaid"
 )
 
-// ownCgroups makes a cgroup for a machine in each hierarchy that a systemd
-// keeps its services in, be it of version 1, of version 2 or of both.
-// systemd-nspawn puts a machine into the cgroups of its caller (--keep-unit):
-// two machines in the same ones would end each other's services. They are
-// removed when the test has ended.
+// ownCgroups creates a cgroup for a machine in each hierarchy that systemd uses: version 1, version
+// 2 or both. systemd-nspawn puts a machine into its caller's cgroups (--keep-unit), and two
+// machines that shared them would kill each other's services. The cgroups are removed when the test
+// ends.
 func ownCgroups(t *testing.T, name string) []string {
 	t.Helper()
 	var all []string
@@ -41,8 +40,7 @@ func ownCgroups(t *testing.T, name string) []string {
 	return all
 }
 
-// removeCgroup removes a cgroup and those in it, none of which has a process
-// any more.
+// removeCgroup removes a cgroup and its children, which must have no processes.
 func removeCgroup(dir string) error {
 	var all []string
 	err := filepath.WalkDir(dir, func(path string, d fs.DirEntry, err error) error {

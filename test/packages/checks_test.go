@@ -14,8 +14,8 @@ import (
 	"are-we-alive/test/support/testaid"
 )
 
-// Debian's plugins run in the sandbox of the service, and a real sshd is a node without an agent. The checks run every
-// 4 s; AWA_TEST_INTERVAL=1m is the default of users.
+// Debian's plugins run in the service's sandbox, and a real sshd is an agentless node. The checks run every 4 s. Set
+// AWA_TEST_INTERVAL=1m to use the production default.
 func TestDebian_checks(t *testing.T) {
 	t.Parallel()
 	var all []*machine

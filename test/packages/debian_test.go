@@ -13,8 +13,8 @@ import (
 	"are-we-alive/test/support/testaid"
 )
 
-// TestDebian_life is a server's whole life with the package, step by step: each
-// continues where the one before has left off.
+// TestDebian_life follows the package on one server from install to purge. Each step builds on the
+// previous one.
 func TestDebian_life(t *testing.T) {
 	t.Parallel()
 	m := boot(t, "web1", nil)
@@ -51,8 +51,8 @@ func TestDebian_life(t *testing.T) {
 	}
 }
 
-// transient are directories and files that change by themselves, and those of dpkg,
-// apt and shadow about what they do. The service's user stays, see postrm.
+// transient lists the paths that change on their own, and the records of dpkg, apt and shadow. The
+// service's user stays: see postrm.
 var transient = []string{
 	"/dev", "/proc", "/run", "/sys", "/tmp", "/root", "/var/tmp", "/var/log", "/var/cache", "/var/backups", "/var/lib/apt",
 	"/var/lib/systemd/timers", "/var/lib/systemd/random-seed", "/var/lib/private", "/var/lib/dpkg/status-old",
@@ -60,7 +60,7 @@ var transient = []string{
 	"/etc/.pwd.lock", "/etc/passwd-", "/etc/group-", "/etc/shadow-", "/etc/gshadow-",
 }
 
-// files are all files of the machine that something should have an owner for.
+// files returns the machine's files, except the transient ones.
 func (m *machine) files() map[string]bool {
 	m.t.Helper()
 	skip := map[string]bool{}
@@ -86,7 +86,7 @@ func (m *machine) files() map[string]bool {
 	return all
 }
 
-// wantText wants all of the texts in another one.
+// wantText fails the test unless text contains all of want.
 func wantText(t *testing.T, what, text string, want ...string) {
 	t.Helper()
 	for _, w := range want {
@@ -96,7 +96,7 @@ func wantText(t *testing.T, what, text string, want ...string) {
 	}
 }
 
-// installed: the service is there, waits, and everything says for what.
+// installed checks that the service exists but waits, and that every output says what it is waiting for.
 func installed(t *testing.T, m *machine) {
 	wantText(t, "apt", m.install(file(t, theStage.first, debs[0])), "awa-agent init ", "awa-agent join HOST TOKEN ")
 	const waits = "ConditionPathExists=/etc/are-we-alive/cluster_info.json was not met"
@@ -115,9 +115,9 @@ func installed(t *testing.T, m *machine) {
 	wantText(t, "the user", m.sh("getent passwd _awa-agent"), ":/usr/sbin/nologin\n")
 }
 
-// misconfigured: wrong configuration ends the service once, with a sentence.
+// misconfigured checks that a bad configuration stops the service with a one-sentence error and no restart.
 func misconfigured(t *testing.T, m *machine) {
-	m.sh("awa-agent key new /etc/are-we-alive/other.key") // only the usual one is given to the service
+	m.sh("awa-agent key new /etc/are-we-alive/other.key") // the unit chowns only the default key file
 	for text, want := range map[string]string{
 		`my_name = web1`: "/etc/are-we-alive/cluster_info.json:1:1 is not JSON",
 		`{"first": true, "my_host": "192.0.2.1"}`: "make the cluster's key with awa-agent key new, use 127.0.0.1 " +
@@ -142,13 +142,13 @@ func misconfigured(t *testing.T, m *machine) {
 
 // setUp follows the README: a key, a configuration, a start.
 func setUp(t *testing.T, m *machine) {
-	// as it stands, it is a first server
+	// The unmodified example configures a first server.
 	m.sh("cp /etc/are-we-alive/cluster_info.json.example /etc/are-we-alive/cluster_info.json")
 	m.sh("systemctl enable --now awa-agent") // before there is a key
 	const noKey = "1 of 1 node online, leader web1; no key: loopback only"
 	m.awaitStatus(noKey)
 	m.awaitJournal("no cluster key: listening on loopback only")
-	m.awaitOK(1) // at 127.0.0.1, though the host's name is another address
+	m.awaitOK(1) // at 127.0.0.1, although the host name resolves to another address
 	m.must("systemctl", "reload", "awa-agent")
 	m.awaitJournal("no key file found")
 	m.awaitStatus(noKey)
@@ -167,8 +167,8 @@ func setUp(t *testing.T, m *machine) {
 		}
 	}
 	m.awaitStatus("1 of 1 node online, leader web1")
-	// All agents ping at once: connections that wait for the agent must not be
-	// fewer than the machine allows, which it reads in /proc.
+	// All agents ping at once, so the listen backlog must be the system's maximum, which the agent
+	// reads from /proc.
 	most := strings.TrimSpace(m.must("cat", "/proc/sys/net/core/somaxconn"))
 	if queue := strings.Fields(must(t, "nsenter", "--target", m.init, "--net", "ss", "-Hltn",
 		"sport = :25483")); len(queue) < 3 || queue[2] != most {
@@ -182,8 +182,8 @@ func setUp(t *testing.T, m *machine) {
 		"The agent web1 answers on port 25483", "The service awa-agent starts at boot", "1 of 1 agent answers")
 }
 
-// keyOwner: a key that root has brought is given to the service, at a start
-// and at a reload; one that others can read stays refused.
+// keyOwner checks that the service takes ownership of a key that root copied in, on start and on
+// reload. A key that others can read is still refused.
 func keyOwner(t *testing.T, m *machine) {
 	const key = "/etc/are-we-alive/cluster.key"
 	m.sh("systemctl stop awa-agent; chown root:root " + key)
@@ -200,12 +200,12 @@ func keyOwner(t *testing.T, m *machine) {
 	m.awaitStatus("1 of 1 node online, leader web1; not reloaded: key file " + key +
 		": other users may read it (its mode is 0644): run chmod 600 on it, and change the key if they have")
 	m.sh("chmod 600 " + key)
-	m.awaitOK(1) // it works on with the key it had
+	m.awaitOK(1) // it keeps working with the previous key
 	m.must("systemctl", "reload", "awa-agent")
 	m.awaitStatus("1 of 1 node online, leader web1")
 }
 
-// awaitJournal waits for a line of the service.
+// awaitJournal waits for a line in the service's journal.
 func (m *machine) awaitJournal(text string) {
 	m.t.Helper()
 	testaid.Await(m.t, bootMost, func() error {
@@ -216,7 +216,7 @@ func (m *machine) awaitJournal(text string) {
 	})
 }
 
-// monitored: who runs the plugin reads a check key, and not the cluster's.
+// monitored checks that the plugin's user can read a check key, but not the cluster key.
 func monitored(t *testing.T, m *machine) {
 	m.sh("useradd --system --create-home nagios")
 	m.sh("awa-agent key check /etc/are-we-alive/check.key && chown nagios /etc/are-we-alive/check.key")
@@ -230,9 +230,8 @@ func monitored(t *testing.T, m *machine) {
 	m.sh("userdel -r nagios 2>&1 || true")
 }
 
-// withoutIPv6: many turn it off, which leaves sockets of it that can be listened
-// on and not be reached. The agent, which listens on such a one, still looks at
-// itself.
+// withoutIPv6 disables IPv6, as many sites do. IPv6 sockets can then listen but not be reached. The
+// agent listens on one, and its self-check must still pass.
 func withoutIPv6(t *testing.T, m *machine) {
 	turn := func(off string) {
 		m.sh("for link in all lo; do f=/proc/sys/net/ipv6/conf/$link/disable_ipv6; [ ! -e $f ] || echo " + off + " >$f; done")
@@ -263,9 +262,8 @@ func killed(_ *testing.T, m *machine) {
 	m.awaitOK(1)
 }
 
-// watched: a main process that stands still is ended and started again, though
-// the exit code of a Go program that is aborted would be that of a wrong
-// configuration.
+// watched checks that the watchdog restarts a hung agent, although an aborted Go program normally
+// exits with the code for a bad configuration.
 func watched(t *testing.T, m *machine) {
 	m.write("/etc/systemd/system/awa-agent.service.d/quick.conf", "[Service]\nWatchdogSec=2\n")
 	m.sh("systemctl daemon-reload && systemctl restart awa-agent")
@@ -279,7 +277,7 @@ func watched(t *testing.T, m *machine) {
 	m.awaitOK(1)
 }
 
-// restored: root puts a backup back, and the service can read what root wrote.
+// restored checks that the service can read its data after root restores a backup.
 func restored(t *testing.T, m *machine) {
 	before := m.must("awa-agent", "node", "list")
 	m.sh("awa-agent backup /root/list.json && systemctl stop awa-agent && rm -r /var/lib/are-we-alive/*")
@@ -290,8 +288,8 @@ func restored(t *testing.T, m *machine) {
 	}
 }
 
-// upgraded: data, configuration and what was edited stay, and the new program
-// runs.
+// upgraded checks that an upgrade keeps the data, configuration and edits, and runs the new
+// program.
 func upgraded(t *testing.T, m *machine) {
 	m.sh("echo '# mine' >>/etc/are-we-alive/cluster_info.json.example")
 	kept := func() string {
@@ -309,20 +307,20 @@ func upgraded(t *testing.T, m *machine) {
 	if v := m.sh("dpkg-query -W -f '${Version}' are-we-alive"); v != newVersion+"-1" {
 		t.Errorf("the version is %s", v)
 	}
-	// What it runs is the file of now, not one that was deleted.
+	// It runs the new binary, not the deleted one.
 	if exe := m.sh("readlink /proc/" + m.property("MainPID") + "/exe"); exe != "/usr/bin/awa-agent\n" {
 		t.Errorf("it runs %s", exe)
 	}
 }
 
-// upgradedStopped: one that was stopped stays so, enabled or not.
+// upgradedStopped checks that a stopped agent stays stopped, whether or not it is enabled.
 func upgradedStopped(t *testing.T, m *machine) {
 	for before, want := range map[string]string{
 		"disable --now awa-agent": "inactive disabled",
 		"stop awa-agent":          "inactive enabled",
 	} {
 		m.sh("systemctl " + before)
-		m.install(file(t, theStage.newer, debs[0])) // scripts and all, as for a newer one
+		m.install(file(t, theStage.newer, debs[0])) // runs the same scripts as an upgrade
 		if state := m.property("ActiveState") + " " + m.property("UnitFileState"); state != want {
 			t.Errorf("after systemctl %s and an upgrade, the agent is %s, want %s", before, state, want)
 		}
@@ -331,8 +329,8 @@ func upgradedStopped(t *testing.T, m *machine) {
 	}
 }
 
-// upgradedFolder: a directory as the first package made it opens to the users of monitoring systems; one that
-// an administrator has changed stays.
+// upgradedFolder checks that an upgrade opens the first package's directory to monitoring users, unless an
+// administrator has changed it.
 func upgradedFolder(t *testing.T, m *machine) {
 	const folder, first = "/etc/are-we-alive", "root:_awa-agent 750"
 	for _, c := range []struct{ before, override, want string }{
@@ -358,8 +356,8 @@ func upgradedFolder(t *testing.T, m *machine) {
 	m.awaitOK(1)
 }
 
-// removed: the programs go, the agent ends, data and configuration stay; and
-// installed again all is as it was.
+// removed checks that removal stops the agent and deletes the programs, but keeps the data and
+// configuration. Reinstalling restores everything.
 func removed(t *testing.T, m *machine) {
 	m.sh("apt-get remove -y are-we-alive 2>&1")
 	if running := m.programs(); strings.Contains(running, "awa-agent") || !strings.Contains(running,

@@ -23,17 +23,17 @@ import (
 	"are-we-alive/test/support/testaid"
 )
 
-// ail is something that is broken on web2 or around it.
+// ail is a fault to inject on web2 or around it.
 type ail struct {
 	name   string
-	breaks string // lines of shell for web2, or for the server that is named in front
-	// person is what somebody does who reads a remedy whose command only shows something, or opens an editor.
+	breaks string // shell lines for web2, or for the server named at the start
+	// person is the manual fix for a remedy whose command only shows something or opens an editor.
 	person string
-	undo   string // once doctor finds nothing any more
-	args   string // of doctor
+	undo   string // runs once doctor finds no more faults
+	args   string // doctor's arguments
 }
 
-// words are what the lines of an ail are written with.
+// words is the shell prelude for the lines of an ail.
 const words = `set -e
 K=/etc/are-we-alive/cluster.key C=/etc/are-we-alive/cluster_info.json D=/var/lib/are-we-alive N=/usr/local/bin/notify
 restart() { systemctl restart awa-agent 2>/dev/null || true; }
@@ -54,7 +54,7 @@ ahead() { systemctl stop awa-agent; systemd-run -q --unit=ahead --uid=_awa-agent
 pid() { systemctl show --value -p MainPID awa-agent; }
 `
 
-// ails are in the order in which doctor looks.
+// ails lists the faults in the order in which doctor checks for them.
 var ails = []ail{
 	{name: "the configuration is gone", breaks: "rm $C; restart"},
 	{name: "no JSON", breaks: `echo '{"join": ["web1"],}' >$C; restart`, person: "usual"},
@@ -147,10 +147,10 @@ var ails = []ail{
 web1: kill -STOP $(pid)`, person: `usual; script '#!/bin/sh\n'`},
 }
 
-// differs is what differs from run to run, behind the words that it follows: processes, room on a disk, versions.
+// differs matches the values that vary between runs, by the text before them: pids, disk space and versions.
 var differs = regexp.MustCompile(`(systemctl status |kill |pid |is full \(|version 9+, and )[\d.]+( kB| bytes)?`)
 
-// clinic are servers that are broken on purpose.
+// clinic is a group of servers that the test breaks on purpose.
 type clinic struct {
 	*testing.T
 	servers map[string]*machine
@@ -170,7 +170,7 @@ func (c *clinic) do(lines string) {
 	at.sh(script)
 }
 
-// doctor runs awa-agent doctor on web2, as a user or as root for "", and returns the faults that it prints.
+// doctor runs awa-agent doctor on web2 as user, or as root if user is "", and returns the faults that it prints.
 func (c *clinic) doctor(user, args string) (code int, faults string) {
 	c.Helper()
 	line := "cd /; awa-agent doctor" + args
@@ -194,11 +194,11 @@ func (c *clinic) doctor(user, args string) (code int, faults string) {
 	return r.code, faults
 }
 
-// shows are commands that mend nothing, or not in a container.
+// shows matches commands that fix nothing, at least in a container.
 var shows = regexp.MustCompile(`^(vi|cat|apt|du|journalctl|ping|ss|ip|getent|` +
 	`systemctl status|awa-agent doctor|check_awa|timedatectl) ?`)
 
-// mend does what doctor says: it runs the commands below the faults.
+// mend follows doctor's advice by running the commands below the faults.
 func (c *clinic) mend(faults string, a *ail) {
 	c.Helper()
 	person := func() {
@@ -233,8 +233,8 @@ func (c *clinic) mend(faults string, a *ail) {
 	person()
 }
 
-// testDoctor has awa-agent doctor look at a healthy server, then breaks it in every way. Doctor must name the cause first,
-// and what it says must fix it.
+// testDoctor runs awa-agent doctor on a healthy server, then injects each fault. Doctor must name the cause first, and
+// its advice must fix it.
 func testDoctor(t *testing.T, all []*machine) {
 	c := &clinic{t, map[string]*machine{}}
 	own, err := os.Executable()
@@ -245,12 +245,12 @@ func testDoctor(t *testing.T, all []*machine) {
 		must(t, "cp", own, m.path("/usr/local/bin/ahead"))
 		m.sh(words + `nft -f /etc/nftables.conf; usual; cp -p $K /root/key; echo nameserver 127.0.0.1 >/etc/resolv.conf`)
 	}
-	// cure does what doctor says until it finds nothing more.
+	// cure follows doctor's advice until it finds no more faults.
 	cure := func(a *ail) {
 		t.Helper()
 		testaid.Await(t, bootMost, func() error {
 			code, faults := c.doctor("", a.args)
-			if code == 0 { // and the dead votes are taken over: the next ail may take another one
+			if code == 0 { // wait until dead voters are replaced: the next fault may kill another
 				return c.voteAgain()
 			}
 			c.mend(faults, a)
@@ -264,7 +264,7 @@ func testDoctor(t *testing.T, all []*machine) {
 	testaid.Golden(t, "testdata/doctor-healthy.golden", s.String(), *update)
 
 	const file = "testdata/doctor-broken.golden"
-	golden, _ := os.ReadFile(file) // which Golden misses
+	golden, _ := os.ReadFile(file) // Golden reports a missing file
 	var found strings.Builder
 	for _, a := range ails {
 		began := time.Now()
@@ -291,12 +291,13 @@ func testDoctor(t *testing.T, all []*machine) {
 	testaid.Golden(t, file, found.String(), *update)
 }
 
-// settleMost is how long doctor may take to find what the golden file has: the other agents notice some ails late.
-// A node that has just called counts as alive for 15 s, and the next background sweep takes up to 7 s more.
+// settleMost is how long doctor's output may take to match the golden file, because the other agents notice some
+// faults late. A node that has just called counts as alive for 15 s, and the next background sweep takes up to 7 s
+// more.
 const settleMost = 35 * time.Second
 
-// section returns what doctor says of an ail to root and to a user, as the golden file has it, and the faults that it
-// shows root.
+// section returns doctor's output for root and for a user, in the golden file's format, and the faults that it shows
+// root.
 func (c *clinic) section(a *ail) (text, faults string) {
 	c.Helper()
 	user := ""
@@ -311,7 +312,7 @@ func (c *clinic) section(a *ail) (text, faults string) {
 	return differs.ReplaceAllString(text, "${1}1") + "\n", faults
 }
 
-// voteAgain returns an error unless the three servers vote, and nobody else.
+// voteAgain returns an error unless exactly the three servers vote.
 func (c *clinic) voteAgain() error {
 	var found struct{ Voters []string }
 	out := c.servers["web1"].run("check_awa", "-H", "web1", "-o", "json").out
@@ -324,8 +325,8 @@ func (c *clinic) voteAgain() error {
 	return nil
 }
 
-// envAhead has this program be the agent of the server that it names, with a clock that is two minutes ahead: all machines
-// here share one clock.
+// envAhead makes this program run as the named server's agent, with its clock two minutes ahead. The machines
+// themselves share one clock.
 const envAhead = "AWA_TEST_AHEAD"
 
 func runAhead(name string) int {

@@ -11,7 +11,7 @@ import (
 	"are-we-alive/test/support/testaid"
 )
 
-// codeOf returns the blocks of code in a section of a document.
+// codeOf returns the code blocks in a section of a document.
 func codeOf(t *testing.T, name, section string) []string {
 	t.Helper()
 	d, err := manual.ReadDocument("../../" + name)
@@ -23,15 +23,15 @@ func codeOf(t *testing.T, name, section string) []string {
 	return blocks
 }
 
-// follow runs a block of a document, as it is there, in root's home directory; names are what a reader puts in, in pairs.
-// apt has no servers to ask.
+// follow runs a document's code block in root's home directory. names are pairs of a placeholder and its value. apt has
+// no mirrors.
 func (m *machine) follow(block string, names ...string) string {
 	m.t.Helper()
 	return m.sh("set -e\napt() { apt-get -o APT::Sandbox::User=root install -y \"$2\" >&2; }\n" +
 		strings.NewReplacer(names...).Replace(block))
 }
 
-// setUpBlocks returns the commands of the README for the first server, and for every other one.
+// setUpBlocks returns the README's commands for the first server and for the others.
 func setUpBlocks(t *testing.T) (first, other string) {
 	t.Helper()
 	blocks := codeOf(t, "README.md", "Install")
@@ -41,7 +41,7 @@ func setUpBlocks(t *testing.T) (first, other string) {
 	return blocks[0], blocks[1]
 }
 
-// newServer boots a machine that has the package, not installed yet, and an address of its own to listen on, because all
+// newServer boots a machine with the package file, not yet installed. It gets its own listen address, because all
 // machines share one loopback network.
 func newServer(t *testing.T, name string, n int, beside *machine) *machine {
 	t.Helper()
@@ -51,7 +51,7 @@ func newServer(t *testing.T, name string, n int, beside *machine) *machine {
 	return m
 }
 
-// founder makes the first server of a cluster as the README says.
+// founder sets up the first server of a cluster, following the README.
 func founder(t *testing.T, name string) *machine {
 	t.Helper()
 	m := newServer(t, name, 1, nil)
@@ -60,7 +60,7 @@ func founder(t *testing.T, name string) *machine {
 	return m
 }
 
-// joined makes the nth server of a cluster as the README says.
+// joined sets up the nth server of a cluster, following the README.
 func joined(t *testing.T, first *machine, name string, n int) *machine {
 	t.Helper()
 	m := newServer(t, name, n, first)
@@ -69,14 +69,14 @@ func joined(t *testing.T, first *machine, name string, n int) *machine {
 	return m
 }
 
-// token returns what other servers join with.
+// token returns the join token.
 func (m *machine) token() string {
 	m.t.Helper()
 	words := strings.Fields(m.must("awa-agent", "init", "--show-join"))
 	return words[len(words)-1]
 }
 
-// awaitHealthy waits until all is well, and no voter is missed.
+// awaitHealthy waits until the cluster is healthy and no voter is missing.
 func (m *machine) awaitHealthy(nodes int) {
 	m.t.Helper()
 	want := fmt.Sprintf("AWA OK - %d nodes online |", nodes)
@@ -141,7 +141,7 @@ func TestDebian_lost(t *testing.T) {
 	first.awaitHealthy(3)
 }
 
-// TestDebian_fromTheOriginal moves two servers of the original program as its page says.
+// TestDebian_fromTheOriginal migrates two servers from the original program, following the documentation.
 func TestDebian_fromTheOriginal(t *testing.T) {
 	t.Parallel()
 	blocks := codeOf(t, "docs/from-the-original.md", "How to move")
@@ -165,7 +165,7 @@ func TestDebian_fromTheOriginal(t *testing.T) {
 	second := server("web2", 2, first)
 	second.follow(blocks[1], "TOKEN", first.token())
 	for _, m := range []*machine{first, second} {
-		m.sh("rm cluster_info.json") // with the original, which was started in this folder
+		m.sh("rm cluster_info.json") // the original program's file, from this directory
 	}
 	second.awaitHealthy(2)
 	first.awaitHealthy(2)

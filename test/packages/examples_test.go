@@ -12,12 +12,12 @@ import (
 	"are-we-alive/test/support/testaid"
 )
 
-// headCommands are the commands in the comment at the head of an example, after "$ ".
+// headCommands returns the commands after "$ " in an example's header comment.
 func headCommands(text string) []string {
 	var all []string
 	for line := range strings.Lines(text) {
 		if line = strings.TrimSpace(line); line != "" && !strings.ContainsAny(line[:1], "#/*") {
-			break // the head is over
+			break // end of the header
 		}
 		if _, command, ok := strings.Cut(line, " $ "); ok {
 			all = append(all, command)
@@ -26,17 +26,17 @@ func headCommands(text string) []string {
 	return all
 }
 
-// example is a file that shows how a monitoring system asks.
+// example is a sample configuration for a monitoring system.
 type example struct {
 	file    string // in the directory of examples
-	change  string // what a site changes before the commands, as a line of shell
+	change  string // a shell line with the site's changes, run before the commands
 	user    string // who runs the check; "" is root
-	command string // a check as the example makes it
-	want    string // in its output
+	command string // the check command that the example configures
+	want    string // expected in its output
 }
 
-// TestDebian_examples follows docs/monitoring.md and the heads of the examples, on a server that
-// monitors itself, with the monitoring systems of Debian.
+// TestDebian_examples follows docs/monitoring.md and the examples' headers on a server that
+// monitors itself, with Debian's monitoring systems.
 func TestDebian_examples(t *testing.T) {
 	t.Parallel()
 	m := bootTree(t, "monitor", treeWith(t, "monitoring", "nagios4-core", "icinga2", "nagios-nrpe-server", "nagios-nrpe-plugin",
@@ -45,7 +45,7 @@ func TestDebian_examples(t *testing.T) {
 	m.write("/etc/are-we-alive/cluster_info.json", `{"my_name": "web1", "my_host": "web1", "web": ":25484"}`)
 	m.must("awa-agent", "init")
 	m.awaitOK(1)
-	// Telegraf is not in Debian: of it there are its user, its directory and the name of its unit.
+	// Debian doesn't package Telegraf, so fake its user, directory and unit.
 	m.sh(`useradd --system telegraf && mkdir -p /etc/telegraf/telegraf.d &&
 		printf '[Service]\nExecStart=/bin/sleep infinity\n' >/etc/systemd/system/telegraf.service && systemctl daemon-reload`)
 

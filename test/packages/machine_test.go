@@ -19,31 +19,30 @@ import (
 	"are-we-alive/test/support/testaid"
 )
 
-// bootMost is how long a machine may take to boot or to end.
+// bootMost is how long a machine may take to boot or shut down.
 const bootMost = time.Minute
 
 // hosts names the servers, in place of DNS.
 const hosts = "127.0.0.1 localhost\n127.0.0.11 web1\n127.0.0.12 web2\n127.0.0.13 web3\n"
 
-// starts is how many machines have been turned on, so that each has a name of its own.
+// starts counts machine starts, to give each machine a unique name.
 var starts atomic.Int64
 
-// machine is a Debian of its own, booted in a container without a network but
-// for loopback.
+// machine is a Debian system booted in a container with only a loopback network.
 type machine struct {
 	t    *testing.T
 	name string
 	dir  string // its files, as seen from outside
 
-	beside *machine  // whose network it has; nil for one of its own
-	flags  []string  // further flags of systemd-nspawn, from the next start on
+	beside *machine  // the machine whose network it shares, or nil
+	flags  []string  // extra systemd-nspawn flags for the next start
 	cmd    *exec.Cmd // systemd-nspawn
 	ended  chan struct{}
 	init   string // the process id of its systemd
 	screen bytes.Buffer
 }
 
-// copyTree returns a directory with a minimal Debian of the test's own.
+// copyTree returns the test's own copy of a minimal Debian.
 func copyTree(t *testing.T, name string) string {
 	t.Helper()
 	dir := filepath.Join(t.TempDir(), name)
@@ -51,7 +50,7 @@ func copyTree(t *testing.T, name string) string {
 	return dir
 }
 
-// treeWith is copyTree with further packages of Debian, from the mirror that this machine uses.
+// treeWith is like copyTree, with extra Debian packages from this machine's mirror.
 func treeWith(t *testing.T, name string, packages ...string) string {
 	t.Helper()
 	tree := copyTree(t, name)
@@ -68,9 +67,9 @@ func boot(t *testing.T, name string, beside *machine) *machine {
 	return bootTree(t, name, copyTree(t, name), beside)
 }
 
-// bootTree starts a machine out of a directory and waits until it is up. It is
-// gone when the test has ended, and turned off when the test's process dies. A
-// machine joins the network of another one, unless that is nil.
+// bootTree boots a machine from a directory and waits until it is up. The machine is removed when
+// the test ends, and shut down if the test process dies. It shares the network of beside, unless
+// that is nil.
 func bootTree(t *testing.T, name, dir string, beside *machine) *machine {
 	t.Helper()
 	m := &machine{t: t, name: name, dir: dir, beside: beside}
@@ -100,23 +99,23 @@ func (m *machine) start() {
 		"--kill-signal=SIGRTMIN+4", "--console=pipe", "--machine=awa-"+id, "--directory="+m.dir)
 	m.cmd.Args = append(m.cmd.Args, m.flags...)
 	m.cmd.Stdout, m.cmd.Stderr = &m.screen, &m.screen
-	// At SIGTERM it turns the machine off; killed, it would leave it running.
+	// On SIGTERM, systemd-nspawn shuts the machine down. SIGKILL would leave it running.
 	m.cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGTERM}
 	testaid.NoError(t, m.cmd.Start())
 	cmd := m.cmd
 	go func() {
-		cmd.Wait() // what it says is in screen
+		cmd.Wait() // its output is in screen
 		close(ended)
 	}()
 	t.Cleanup(m.stop)
 	testaid.Await(t, bootMost, m.up)
 }
 
-// reboot has the machine reboot. Since it does not run as a service, systemd-nspawn ends
-// for that, and is to be started again (--keep-unit).
+// reboot reboots the machine. systemd-nspawn doesn't run as a service here (--keep-unit), so it
+// exits and must be started again.
 func (m *machine) reboot() {
 	m.t.Helper()
-	m.run("systemctl", "reboot") // it may end before it has answered
+	m.run("systemctl", "reboot") // may be killed before it returns
 	select {
 	case <-m.ended:
 	case <-time.After(bootMost):
@@ -125,7 +124,7 @@ func (m *machine) reboot() {
 	m.start()
 }
 
-// up says what the machine lacks to be up.
+// up returns an error unless the machine has finished booting.
 func (m *machine) up() error {
 	select {
 	case <-m.ended:
@@ -162,19 +161,19 @@ func (m *machine) stop() {
 		m.t.Error("the machine does not turn off, killing it")
 	}
 	if init, err := strconv.Atoi(m.init); err == nil {
-		syscall.Kill(init, syscall.SIGKILL) // and with it all that runs there
+		syscall.Kill(init, syscall.SIGKILL) // kills everything in the container
 	}
 	m.cmd.Process.Kill()
 	<-m.ended
 }
 
-// result is what a command has come to.
+// result is the outcome of a command.
 type result struct {
 	code        int
 	out, errors string
 }
 
-// all is both outputs.
+// all returns stdout followed by stderr.
 func (r result) all() string { return r.out + r.errors }
 
 // run runs a command on the machine, as root.
@@ -204,10 +203,10 @@ func (m *machine) must(args ...string) string {
 	return r.out
 }
 
-// sh runs a line of shell on the machine, as an administrator types it.
+// sh runs a shell command line on the machine.
 func (m *machine) sh(line string) string { m.t.Helper(); return m.must("sh", "-c", line) }
 
-// path is where a file of the machine is, seen from outside.
+// path returns the outside path of a file on the machine.
 func (m *machine) path(name string) string { return filepath.Join(m.dir, name) }
 
 func (m *machine) write(name, text string) {
@@ -224,7 +223,7 @@ func (m *machine) bring(path string) string {
 	return name
 }
 
-// install has apt install a package from outside.
+// install installs a package file from outside with apt.
 func (m *machine) install(path string) string {
 	m.t.Helper()
 	name := m.bring(path)
@@ -232,13 +231,13 @@ func (m *machine) install(path string) string {
 	return m.sh("apt-get -o APT::Sandbox::User=root install -y --reinstall " + name + " 2>&1")
 }
 
-// programs are the files of all programs that run. That one has ended meanwhile is an error to readlink.
+// programs lists the executables of all running processes. readlink fails for those that have just exited.
 func (m *machine) programs() string {
 	m.t.Helper()
 	return m.run("sh", "-c", "readlink /proc/[0-9]*/exe").out
 }
 
-// property returns one of the service's.
+// property returns a systemd property of the service.
 func (m *machine) property(name string) string {
 	m.t.Helper()
 	return strings.TrimSpace(m.must("systemctl", "show", "--value", "-p", name, "awa-agent"))
@@ -251,14 +250,14 @@ func (m *machine) status() string {
 	return m.run("systemctl", "status", "--no-pager", "--full", "awa-agent").all()
 }
 
-// journal has all that the service has said.
+// journal returns the service's whole journal.
 func (m *machine) journal() string {
 	m.t.Helper()
 	m.must("journalctl", "--sync")
 	return m.must("journalctl", "--no-pager", "-u", "awa-agent", "-o", "cat")
 }
 
-// awaitStatus waits until the service's line in systemctl status is this one.
+// awaitStatus waits until systemctl status shows the wanted status line.
 func (m *machine) awaitStatus(want string) {
 	m.t.Helper()
 	testaid.Await(m.t, bootMost, func() error {
@@ -269,7 +268,7 @@ func (m *machine) awaitStatus(want string) {
 	})
 }
 
-// awaitOK waits until check_awa says OK of a number of nodes.
+// awaitOK waits until check_awa reports OK for the given number of nodes.
 func (m *machine) awaitOK(nodes int) {
 	m.t.Helper()
 	want := fmt.Sprintf("AWA OK - %d node", nodes)
@@ -281,8 +280,7 @@ func (m *machine) awaitOK(nodes int) {
 	})
 }
 
-// awaitRestart waits until another main process than the one given runs, and
-// returns its id.
+// awaitRestart waits until the service has a new main process, and returns its pid.
 func (m *machine) awaitRestart(before string) string {
 	m.t.Helper()
 	var pid string

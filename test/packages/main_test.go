@@ -1,11 +1,10 @@
 //go:build system
 
-// Package packages builds the packages and hands them to those who install
-// them: dpkg and systemd on a whole Debian in a container, rpm, lintian and
-// rpmlint.
+// Package packages builds the packages and tests them with real tools: dpkg and systemd in a Debian
+// container, rpm, lintian and rpmlint.
 //
-// It needs root and what `make package-test` installs. Nothing of the machine
-// itself is changed: all happens in a temporary directory, which is removed.
+// It needs root and the programs that `make package-test` installs. It works in a temporary
+// directory, and changes nothing else on the machine.
 package packages
 
 import (
@@ -25,18 +24,18 @@ import (
 	"are-we-alive/test/support/testaid"
 )
 
-// envNoSkip, in the environment, says that nothing may be left out, as in CI.
+// envNoSkip is the environment variable that forbids skipping tests, as in CI.
 const envNoSkip = "AWA_TEST_NO_SKIP"
 
-// newVersion is that of the second build, which is upgraded to.
+// newVersion is the version of the second build, which the tests upgrade to.
 const newVersion = "99.0"
 
-// stage is what all tests start from. It is made once and not changed.
+// stage holds the read-only fixtures that all tests share.
 type stage struct {
 	dir   string
 	tree  string // a minimal Debian
-	first string // the directories of packages: as the source stands,
-	again string // the same, built elsewhere by somebody with other habits (for a release only),
+	first string // package directories: the current source,
+	again string // the same, built in a different environment (releases only),
 	newer string // and with newVersion
 }
 
@@ -69,7 +68,7 @@ func runTests(m *testing.M) int {
 	return m.Run()
 }
 
-// lacking says what keeps the tests from running, "" when nothing does.
+// lacking returns the reason that the tests can't run, or "".
 func lacking() string {
 	if os.Getuid() != 0 {
 		return "that takes root"
@@ -83,8 +82,8 @@ func lacking() string {
 	return ""
 }
 
-// prepare builds the packages in two directories of different names and, at the
-// same time, makes a minimal Debian.
+// prepare builds the packages in two differently named directories, and bootstraps a minimal Debian
+// in parallel.
 func prepare(dir string) (stage, error) {
 	s := stage{dir: dir, tree: filepath.Join(dir, "debian"), newer: filepath.Join(dir, "newer")}
 	var group errgroup.Group
@@ -107,7 +106,7 @@ func prepare(dir string) (stage, error) {
 	return s, group.Wait()
 }
 
-// bootstrap makes a minimal Debian from the mirror that this machine uses, with the firewall that Debian has by default.
+// bootstrap installs a minimal Debian from this machine's mirror, including Debian's default firewall.
 func bootstrap(tree string) error {
 	targets, err := command("", "apt-get", "indextargets", "--format", "$(REPO_URI) $(CODENAME)", "Created-By: Packages")
 	if err != nil {
@@ -128,8 +127,7 @@ func bootstrap(tree string) error {
 	return fmt.Errorf("apt names no mirror for %q:\n%s", release, targets)
 }
 
-// build copies the source into a directory, as somebody with that umask would, and
-// makes a target of the Makefile there.
+// build copies the source into a directory under the given umask, and runs a make target there.
 func build(target, folder, umask string, env ...string) (dist string, err error) {
 	if err := os.MkdirAll(folder, 0o755); err != nil {
 		return "", err
@@ -139,7 +137,7 @@ func build(target, folder, umask string, env ...string) (dist string, err error)
 		umask); err != nil {
 		return "", err
 	}
-	// git does not read a directory that belongs to somebody else.
+	// git refuses to read a directory that another user owns.
 	if _, err := command(folder, "chown", "-R", "0:0", "."); err != nil {
 		return "", err
 	}
@@ -147,8 +145,7 @@ func build(target, folder, umask string, env ...string) (dist string, err error)
 	return filepath.Join(folder, "dist"), err
 }
 
-// command runs a program to its end and returns its output; what it says on
-// stderr is in the error.
+// command runs a program and returns its stdout. An error includes its stderr.
 func command(dir, name string, args ...string) (string, error) {
 	cmd := exec.Command(name, args...)
 	cmd.Dir = dir
@@ -169,7 +166,7 @@ func must(t *testing.T, name string, args ...string) string {
 	return out
 }
 
-// file returns the one package in a directory whose name ends so.
+// file returns the only package in a directory with the given suffix.
 func file(t *testing.T, dist, suffix string) string {
 	t.Helper()
 	found, err := filepath.Glob(filepath.Join(dist, "*"+suffix))
@@ -179,7 +176,7 @@ func file(t *testing.T, dist, suffix string) string {
 	return found[0]
 }
 
-// exists reports whether there is a file, however it is of use.
+// exists reports whether a path exists, usable or not.
 func exists(path string) bool {
 	_, err := os.Lstat(path)
 	return !errors.Is(err, fs.ErrNotExist)

@@ -11,8 +11,8 @@ import (
 	"are-we-alive/test/support/testaid"
 )
 
-// TestRelease_repositories makes the repositories of docs/RELEASE.md out of the packages, signs them,
-// and has apt and rpm look at what they made.
+// TestRelease_repositories builds and signs the repositories of docs/RELEASE.md, and verifies them
+// with apt and rpm.
 func TestRelease_repositories(t *testing.T) {
 	dir := t.TempDir()
 	t.Setenv("GNUPGHOME", filepath.Join(dir, "gnupg"))

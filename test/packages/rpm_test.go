@@ -11,9 +11,8 @@ import (
 	"are-we-alive/test/support/testaid"
 )
 
-// TestRPM_life installs, upgrades and erases the .rpm in a root of its own. The
-// scripts run there, without a systemd that runs; the root is a Debian, whose
-// packages rpm knows nothing of.
+// TestRPM_life installs, upgrades and erases the .rpm in a separate root, where the scripts run
+// without a running systemd. The root is a Debian, so rpm knows none of its packages.
 func TestRPM_life(t *testing.T) {
 	root := copyTree(t, "rpm")
 	rpm := func(args ...string) string {
@@ -61,9 +60,8 @@ func TestRPM_life(t *testing.T) {
 	}
 }
 
-// TestRPM_service has dnf install, upgrade and remove the .rpm on a machine with
-// a systemd that runs. The machine is a Debian with dnf, in which a package of
-// the test's own stands for what every system of RPM has.
+// TestRPM_service installs, upgrades and removes the .rpm with dnf under a running systemd. The
+// machine is a Debian with dnf, and a stub package provides what every RPM system has.
 func TestRPM_service(t *testing.T) {
 	t.Parallel()
 	m := bootTree(t, "web1", treeWith(t, "web1", "dnf"), nil)

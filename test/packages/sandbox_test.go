@@ -61,7 +61,7 @@ timeout 10 sh -c 'until mount -o remount,ro /srv; do :; done' # fails while a ch
 systemctl stop web
 nft 'add table ip t; add chain ip t c { type filter hook output priority 0; }; add rule ip t c ip daddr 127.0.0.9 reject'`
 
-// Under the shipped unit, a check has the result that its command has in a shell. Doctor names the exceptions.
+// Under the shipped unit, a check has the same result as its command in a shell. Doctor names the exceptions.
 func TestDebian_sandbox(t *testing.T) {
 	t.Parallel()
 	tree := treeWith(t, "web1", "monitoring-plugins-basic", "iputils-ping", "libcap2-bin", "perl", "sudo")

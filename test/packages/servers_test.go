@@ -31,8 +31,8 @@ func TestDebian_servers(t *testing.T) {
 	told()
 }
 
-// notified configures a program for the agents of some servers to run, within what their unit
-// allows, and returns what wants it to have been run.
+// notified configures the agents to run a program under the unit's restrictions. The returned
+// function checks that it ran.
 func notified(t *testing.T, servers []*machine) (told func()) {
 	t.Helper()
 	for _, m := range servers {
@@ -45,13 +45,13 @@ func notified(t *testing.T, servers []*machine) (told func()) {
 		testaid.Await(t, bootMost, func() error {
 			all := ""
 			for _, m := range servers {
-				text, _ := os.ReadFile(m.path("/var/lib/are-we-alive/told")) // the leader alone has one
+				text, _ := os.ReadFile(m.path("/var/lib/are-we-alive/told")) // only the leader has this file
 				for line := range strings.Lines(string(text)) {
-					events, _, _ := strings.Cut(line, `"open":`) // which has them again
+					events, _, _ := strings.Cut(line, `"open":`) // "open" repeats the events
 					all += events + "\n"
 				}
 			}
-			// It is one problem when the server was back for a moment between its stop and its end.
+			// This counts as one problem, even if the server came back briefly between the stop and the shutdown.
 			want := regexp.MustCompile("\"why\":\"[^\"]*its agent was stopped \\(by systemd(, the server is (shutting " +
 				"down|rebooting))?\\), 1 other does")
 			if n := len(want.FindAllString(all, -1)); n < 1 || n > 2 {
@@ -62,12 +62,12 @@ func notified(t *testing.T, servers []*machine) (told func()) {
 	}
 }
 
-// TestDebian_handlers has the service notify a webhook and run the scripts for Alertmanager, Icinga 2 and Nagios, within
-// what its unit allows and as their heads say, and asks these what they know.
+// TestDebian_handlers makes the service notify a webhook and run the Alertmanager, Icinga 2 and Nagios handlers. They
+// are set up as their headers say, and run under the unit's restrictions. The test then queries each receiver.
 func TestDebian_handlers(t *testing.T) {
 	t.Parallel()
 	tree := treeWith(t, "web1", "curl", "icinga2", "jq", "nagios4-core", "prometheus-alertmanager")
-	alone := []byte("ARGS=--cluster.listen-address=\n") // it looks for others on the network, which the machine doesn't have
+	alone := []byte("ARGS=--cluster.listen-address=\n") // don't look for peers: there is no network
 	testaid.NoError(t, os.WriteFile(filepath.Join(tree, "etc/default/prometheus-alertmanager"), alone, 0o644))
 	m := bootTree(t, "web1", tree, nil)
 	m.install(file(t, theStage.first, debs[0]))
@@ -126,7 +126,7 @@ while ($c = $s->accept) { sysread $c, $text, 9999; print STDERR $text; print $c 
 	}
 }
 
-// eventsOf returns what an agent says of a node, as "event: why", except of health codes.
+// eventsOf returns an agent's events for a node, as "event: why", without health codes.
 func (m *machine) eventsOf(node string) (lines []string) {
 	m.t.Helper()
 	out := m.must("awa-agent", "events", "--agent", m.name, "--node", node, "-o", "json")
@@ -142,8 +142,8 @@ func (m *machine) eventsOf(node string) (lines []string) {
 	return lines
 }
 
-// stopped: the agent of a server is stopped in all ways that systemd has, and its machine
-// reboots. Another one says of each what was done, word by word.
+// stopped stops an agent in every way that systemd offers, and reboots its machine. Another agent
+// must report each cause with the expected wording.
 func stopped(t *testing.T, watcher, victim *machine) {
 	before := len(watcher.eventsOf(victim.name))
 	want := func(lines ...string) {
@@ -174,7 +174,7 @@ func stopped(t *testing.T, watcher, victim *machine) {
 
 	victim.reboot()
 	all := func() []string { return watcher.eventsOf(victim.name)[before:] }
-	testaid.Await(t, bootMost, func() error { // whether a sweep saw it away depends on how fast it boots
+	testaid.Await(t, bootMost, func() error { // whether a sweep saw it down depends on how fast it boots
 		if lines := slices.DeleteFunc(all(), func(line string) bool {
 			return strings.HasPrefix(line, "offline: its agent was stopped (by systemd, the server is rebooting)")
 		}); !slices.Equal(lines, []string{"stopped: by systemd, the server is rebooting",
@@ -185,9 +185,9 @@ func stopped(t *testing.T, watcher, victim *machine) {
 	})
 	before += len(all())
 
-	victim.run("systemctl", "poweroff") // it may end before it has answered
+	victim.run("systemctl", "poweroff") // may be killed before it returns
 	const off = "offline: its agent was stopped (by systemd, the server is shutting down)" + down
-	testaid.Await(t, bootMost, func() error { // where a sweep saw it away in the reboot, this is its sixth change
+	testaid.Await(t, bootMost, func() error { // if a sweep saw the reboot, this is its sixth change
 		lines := all()
 		if len(lines) == 2 {
 			lines[1] = strings.TrimPrefix(lines[1], "flapping: 6 changes in 10 minutes, the last to ")
@@ -199,8 +199,8 @@ func stopped(t *testing.T, watcher, victim *machine) {
 	})
 }
 
-// lateJoin: an agent whose cluster can't be reached starts, its status says so,
-// and it joins when it can.
+// lateJoin checks that an agent starts while its cluster is unreachable, says so in its status, and
+// joins later.
 func lateJoin(t *testing.T, first, second *machine) {
 	first.must("systemctl", "stop", "awa-agent")
 	second.must("systemctl", "stop", "awa-agent")
@@ -216,8 +216,8 @@ func lateJoin(t *testing.T, first, second *machine) {
 	})
 }
 
-// workstation: a file in /etc/are-we-alive names the agent that check_awa and awa-agent ask,
-// for all users.
+// workstation checks that a file in /etc/are-we-alive selects the agent that check_awa and
+// awa-agent query, for all users.
 func workstation(t *testing.T, first, second *machine) {
 	t.Helper()
 	const file = "/etc/are-we-alive/check.json"
@@ -233,12 +233,12 @@ func workstation(t *testing.T, first, second *machine) {
 	first.sh("rm " + file)
 }
 
-// upgradedLeader: the agent that leads hands that over before the new program
-// takes its place, and the list can be edited at once.
+// upgradedLeader checks that the leader hands over before it is upgraded, so that the list can be
+// edited at once.
 func upgradedLeader(t *testing.T, servers []*machine) {
 	led := regexp.MustCompile(`"leader":"(\w+)","voters":\["web\d","web\d","web\d"\]`)
 	var found []string
-	testaid.Await(t, bootMost, func() error { // one becomes a voter when it has been there for a while
+	testaid.Await(t, bootMost, func() error { // an agent becomes a voter only after a while
 		r := servers[0].run("check_awa", "-H", "web1", "-o", "json")
 		if found = led.FindStringSubmatch(r.out); found == nil {
 			return fmt.Errorf("there are no three voters with a leader: %s", r.all())
@@ -256,7 +256,7 @@ func upgradedLeader(t *testing.T, servers []*machine) {
 		if m == leader {
 			continue
 		}
-		testaid.Await(t, bootMost, func() error { // an upgrade alarms nobody
+		testaid.Await(t, bootMost, func() error { // an upgrade raises no alarm
 			all := m.eventsOf(leader.name)
 			if n := len(all); n < 2 || !slices.Equal(all[n-2:], []string{"stopped: by systemd, to start it again",
 				"restarted: its agent was restarted"}) {

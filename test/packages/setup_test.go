@@ -15,13 +15,13 @@ import (
 
 var update = flag.Bool("update", false, "write the golden files again")
 
-// transcript is what administrators type on servers, and what they read.
+// transcript records the commands typed on the servers, and their output.
 type transcript struct {
 	strings.Builder
 	began time.Time
 }
 
-// add adds what a line has printed, without what differs from run to run.
+// add records a command's output, masking the values that vary between runs.
 func (s *transcript) add(m *machine, line string, r result) {
 	m.t.Logf("after %.1f s on %s: %s\n%s", time.Since(s.began).Seconds(), m.name, line, r.all())
 	prompt := m.name + "# "
@@ -40,14 +40,14 @@ func (s *transcript) add(m *machine, line string, r result) {
 	s.WriteString("\n")
 }
 
-// run has an administrator type a line.
+// run runs a command line and records it.
 func (s *transcript) run(m *machine, line string) {
 	m.t.Helper()
 	s.add(m, line, m.run("sh", "-c", line))
 }
 
-// TestDebian_setUp sets up a cluster of three servers as the README says, each with a network interface of its own, from
-// nothing to the table of all three. Then everything that awa-agent doctor knows is broken there.
+// TestDebian_setUp follows the README from three bare servers, each with its own network interface, to a table that
+// lists all three. It then injects every fault that awa-agent doctor knows.
 func TestDebian_setUp(t *testing.T) {
 	t.Parallel()
 	var all []*machine
@@ -83,7 +83,7 @@ func TestDebian_setUp(t *testing.T) {
 	if after := state(); after != before {
 		t.Errorf("run again, the commands have changed\n%s\nto\n%s", before, after)
 	}
-	// The cause of a service that doesn't start is in what the command says.
+	// If the service doesn't start, the command prints the cause.
 	web3.sh("systemctl stop awa-agent; sed -i 's/^{/{\"watch\": \"1\", /' /etc/are-we-alive/cluster_info.json")
 	s.run(web3, "awa-agent join web1 "+token)
 	web3.sh("sed -i 's/\"watch\": \"1\", //' /etc/are-we-alive/cluster_info.json; systemctl restart awa-agent")
@@ -96,7 +96,7 @@ func TestDebian_setUp(t *testing.T) {
 	t.Run("doctor", func(t *testing.T) { testDoctor(t, all) })
 }
 
-// connect puts machines that have networks of their own on one switch, and has them know each other's names.
+// connect attaches machines with separate networks to one switch, and lets them resolve each other's names.
 func connect(t *testing.T, machines []*machine) {
 	t.Helper()
 	names := "127.0.0.1 localhost\n"

@@ -16,7 +16,7 @@ import (
 	"are-we-alive/test/upgrade/releases"
 )
 
-// Releases without local checks and --tcp ignore the checks, and never report a living node without an agent as dead.
+// Releases without local checks and --tcp ignore the checks, and never report a live agentless node as dead.
 func TestAgentless(t *testing.T) {
 	forCommits(t, releases.Before("bbdfedb"), func(t *testing.T, commit string) {
 		c := newCluster(t, commit, "", 2)

@@ -27,7 +27,7 @@ func programs(t *testing.T, version string) (agent, check string) {
 	return released(t, version)
 }
 
-// begin starts an agent of a version that is a cluster of its own, with a key file or "".
+// begin starts a one-agent cluster of the given version. keys is the key file, or "".
 func begin(t *testing.T, version, keys string) *program.Agent {
 	t.Helper()
 	agent, _ := programs(t, version)
@@ -48,8 +48,8 @@ func awaitList(t *testing.T, list func() program.Result) {
 	})
 }
 
-// TestClients_edits has every command of today that asks an agent do so at one of the first release, which
-// lacks some of the features.
+// TestClients_edits runs all of today's client commands against an agent of the first release, which lacks
+// some features.
 func TestClients_edits(t *testing.T) {
 	t.Parallel()
 	for name, keys := range map[string]string{"plain": "", "with a key": program.NewKey(t)} {
@@ -94,7 +94,7 @@ func TestClients_edits(t *testing.T) {
 	}
 }
 
-// TestClients_old_edits has the commands of each release edit the list of today's agent.
+// TestClients_old_edits edits the list of today's agent with each release's commands.
 func TestClients_old_edits(t *testing.T) {
 	t.Parallel()
 	keys := program.NewKey(t)
@@ -176,7 +176,8 @@ func runCommands(t *testing.T, client, server string) {
 	})
 }
 
-// TestClients_checks has check_awa of each version judge an agent of another one as its own does.
+// TestClients_checks checks that each version's check_awa gets the same result from an agent as
+// that agent's own version.
 func TestClients_checks(t *testing.T) {
 	t.Parallel()
 	keys, other := program.NewKey(t), program.NewKey(t)
@@ -194,7 +195,7 @@ func TestClients_checks(t *testing.T) {
 			t.Parallel()
 			_, check := programs(t, pair.check)
 			plain, secure := begin(t, pair.agent, ""), begin(t, pair.agent, keys)
-			refused := 3 // what is wrong is known to be the key
+			refused := 3 // it can tell that the key is wrong
 			if pair.check == "d12ac39" {
 				refused = 2
 			}

@@ -18,13 +18,13 @@ import (
 	"are-we-alive/test/support/testaid"
 )
 
-// cluster is a cluster of agents a1, a2, … that begins with a released version.
+// cluster is a cluster of agents a1, a2, … that starts on a released version.
 type cluster struct {
 	t            testing.TB
 	agent, check string // the released programs
 	key          string // file of the cluster's key, "" for none
 	agents       []*program.Agent
-	port         string   // of 127.0.0.1, where nobody listens: that of the nodes x…
+	port         string   // an unused port on 127.0.0.1, for the nodes x…
 	ignored      []string // keys of nodes that are not compared
 }
 
@@ -35,7 +35,7 @@ func newCluster(t testing.TB, commit, key string, size int) *cluster {
 	c.agent, c.check = released(t, commit)
 	_, c.port = nobody(t)
 	for i := range size {
-		// On a busy machine agents need more time than usual to answer, and must sweep less.
+		// On a busy machine, agents need longer timeouts and fewer sweeps.
 		a := program.NewAgent(t, fmt.Sprintf("a%d", i+1), "--key-file", key, "--watch", "1s", "--ping-timeout", "4s")
 		if i == 0 {
 			a.Args = append(a.Args, "--first")
@@ -52,8 +52,8 @@ func (c *cluster) useRelease(cmd *exec.Cmd) {
 	cmd.Args[0] = c.agent
 }
 
-// start starts the agents that don't run, and waits until check_awa says OK at each of them
-// and so many of them are voters.
+// start starts the stopped agents, and waits until check_awa reports OK at each, with the given
+// number of voters.
 func (c *cluster) start(voters int) {
 	c.t.Helper()
 	for i, a := range c.agents {
@@ -81,8 +81,8 @@ func (c *cluster) awaitOK(check string, voters int) {
 	}
 }
 
-// awaitLevel waits until agents hold equally many changes, which are all that there
-// are when the leader is among them.
+// awaitLevel waits until the agents have the same number of changes. If one of them leads, that is
+// all changes.
 func (c *cluster) awaitLevel(agents ...*program.Agent) {
 	c.t.Helper()
 	testaid.Await(c.t, time.Minute, func() error {
@@ -96,7 +96,7 @@ func (c *cluster) awaitLevel(agents ...*program.Agent) {
 	})
 }
 
-// view is what -o json of every check_awa says of a cluster.
+// view holds the fields that every version of check_awa prints with -o json.
 type view struct {
 	State   int
 	Text    string
@@ -108,7 +108,7 @@ type view struct {
 	Nodes   []struct{ Name, Verdict string }
 }
 
-// ask asks an agent with a check_awa about all nodes but x…, which are offline.
+// ask queries an agent with the given check_awa. It excludes the nodes x…, which are offline.
 func (c *cluster) ask(check string, a *program.Agent) view {
 	c.t.Helper()
 	r := run(c.t, check, "-H", a.Addr(), "-k", c.key, "-t", "20", "--exclude", "x*", "-o", "json")
@@ -119,7 +119,7 @@ func (c *cluster) ask(check string, a *program.Agent) view {
 	return v
 }
 
-// run runs a command of an awa-agent at an agent, which must do it.
+// run runs a command of the given awa-agent against an agent. It must succeed.
 func (c *cluster) run(agent string, a *program.Agent, args ...string) {
 	c.t.Helper()
 	if _, err := c.try(agent, a, args...); err != nil {
@@ -127,7 +127,7 @@ func (c *cluster) run(agent string, a *program.Agent, args ...string) {
 	}
 }
 
-// try runs a command of an awa-agent at an agent, and returns its output.
+// try runs a command of the given awa-agent against an agent, and returns its output.
 func (c *cluster) try(agent string, a *program.Agent, args ...string) (string, error) {
 	c.t.Helper()
 	r := run(c.t, agent, append(args, "--agent", a.Addr(), "--key-file", c.key)...)
@@ -145,7 +145,7 @@ func (c *cluster) upgrade(a *program.Agent) {
 	a.Start()
 }
 
-// downgrade stops an agent and has the released program join the other agents with an empty data directory.
+// downgrade stops an agent and rejoins the cluster with the released program and an empty data directory.
 func (c *cluster) downgrade(a *program.Agent) {
 	c.t.Helper()
 	c.stop(a)
@@ -175,7 +175,7 @@ func (c *cluster) stop(a *program.Agent) {
 // upgraded reports whether an agent runs today's program.
 func (c *cluster) upgraded(a *program.Agent) bool { return a.Change == nil }
 
-// run runs a program of any version to its end.
+// run runs a program of any version to completion.
 func run(t testing.TB, path string, args ...string) program.Result {
 	t.Helper()
 	name, err := filepath.Rel(program.Path(""), path) // where program looks for it
@@ -183,7 +183,7 @@ func run(t testing.TB, path string, args ...string) program.Result {
 	return program.Run(t, name, args...)
 }
 
-// nobody returns the host and port of an address of this test where nobody listens.
+// nobody returns the host and port of an unused address that is reserved for this test.
 func nobody(t testing.TB) (host, port string) {
 	t.Helper()
 	host, port, err := net.SplitHostPort(testaid.FreeAddr(t))

@@ -17,8 +17,8 @@ import (
 	"are-we-alive/test/support/testaid"
 )
 
-// opens has today's program open the data directories of all agents, and fails the
-// test unless each holds the whole list that a released agent had.
+// opens starts today's program on every agent's data directory, and checks that each has the
+// released agent's whole list.
 func (c *cluster) opens(want list) {
 	c.t.Helper()
 	today := program.Path("awa-agent")
@@ -31,7 +31,7 @@ func (c *cluster) opens(want list) {
 		equal(c.t, "today's awa-agent at "+a.Name, c.read(today, a), want)
 		equal(c.t, "the released awa-agent at "+a.Name, c.read(c.agent, a), want)
 	}
-	// What today's program wrote, it opens too.
+	// Today's program must also reopen the data that it wrote.
 	last := c.agents[len(c.agents)-1]
 	c.run(today, last, "node", "set", "a1", "--label", "after=upgrade")
 	c.awaitLevel(c.agents...)
@@ -66,8 +66,8 @@ func TestData_one_agent(t *testing.T) {
 	})
 }
 
-// TestData_three_agents has Raft's snapshot hold changes, because a restored agent
-// begins with one, and kills agents while edits continue.
+// TestData_three_agents kills agents during edits. Raft's snapshot contains changes, because a
+// restored agent starts from one.
 func TestData_three_agents(t *testing.T) {
 	t.Parallel()
 	everyCommit(t, func(t *testing.T, commit string) {
@@ -86,7 +86,7 @@ func TestData_three_agents(t *testing.T) {
 	})
 }
 
-// TestData_backup has today's program restore a backup of a released one.
+// TestData_backup restores a release's backup with today's program.
 func TestData_backup(t *testing.T) {
 	t.Parallel()
 	everyCommit(t, func(t *testing.T, commit string) {
@@ -114,7 +114,7 @@ func (c *cluster) backup() (file string) {
 	return file
 }
 
-// restore has an awa-agent put a backup into a new data directory of the first agent.
+// restore restores a backup into a new data directory for the first agent, with the given awa-agent.
 func (c *cluster) restore(agent, backup string) {
 	c.t.Helper()
 	a := c.agents[0]
@@ -125,7 +125,7 @@ func (c *cluster) restore(agent, backup string) {
 	}
 }
 
-// TestData_key changes the cluster's key as the README of each version says.
+// TestData_key rotates the cluster key as each version's README describes.
 func TestData_key(t *testing.T) {
 	t.Parallel()
 	everyCommit(t, func(t *testing.T, commit string) {

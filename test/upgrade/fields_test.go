@@ -12,8 +12,8 @@ import (
 	"are-we-alive/test/support/program"
 )
 
-// post sends an edit to an agent as curl does. It returns the answer's status and
-// body, or 0 and why there is none.
+// post sends an edit to an agent as curl does. It returns the response's status and body, or 0 and
+// the error.
 func post(a *program.Agent, edit string) (int, string) {
 	r, err := http.Post("http://"+a.Addr()+"/v1/changes", "application/json", strings.NewReader(edit))
 	if err != nil {
@@ -27,8 +27,8 @@ func post(a *program.Agent, edit string) (int, string) {
 	return r.StatusCode, string(body)
 }
 
-// TestData_fields has a released agent store nodes with each field, and with keys
-// that it doesn't know, as a program may have sent them.
+// TestData_fields stores nodes in a released agent with every field, and with unknown keys that an
+// API client might send.
 func TestData_fields(t *testing.T) {
 	t.Parallel()
 	for name, fields := range map[string]string{
@@ -48,9 +48,9 @@ func TestData_fields(t *testing.T) {
 	}
 }
 
-// TestData_misfits has an agent of d12ac39 store values for keys that it doesn't
-// know, which today's program knows and would refuse in an edit. The list must
-// open all the same; only the value may be missing from the node.
+// TestData_misfits stores values in a d12ac39 agent under keys that it doesn't know. Today's
+// program knows those keys and would reject the values in an edit. The list must still open, and
+// only the value may be missing from the node.
 func TestData_misfits(t *testing.T) {
 	t.Parallel()
 	for name, misfit := range map[string]struct{ key, value string }{
@@ -70,8 +70,8 @@ func TestData_misfits(t *testing.T) {
 	}
 }
 
-// store has the only agent create a node with fields and one without, which gets
-// them later. Then today's program opens the list.
+// store creates one node with fields and one that gets them later, on the only agent. Then today's
+// program opens the list.
 func (c *cluster) store(fields string) {
 	c.t.Helper()
 	c.start(1)

@@ -33,7 +33,7 @@ type inbox struct {
 // scriptEvent is an event in the input of the on_event script.
 type scriptEvent struct{ Event, Node, Severity string }
 
-// notice describes how the script and the URL are told of an alarm or of its end.
+// notice describes an alarm or recovery as the script and the URL receive it.
 type notice struct {
 	events   []string // the script gets one of these
 	severity string

@@ -17,8 +17,7 @@ import (
 	"are-we-alive/test/support/testaid"
 )
 
-// list is what an agent holds of the node list: a backup of it, and the nodes as
-// node list -o json shows them.
+// list is an agent's node list: its backup, and the nodes as node list -o json prints them.
 type list struct {
 	Format  int              `json:"format"`
 	Cluster string           `json:"cluster"`
@@ -30,13 +29,13 @@ type list struct {
 	nodes []map[string]any
 }
 
-// read gets an agent's list with an awa-agent. That gives up after 15 s, which a
-// busy machine may need for a long list, so it may try again.
+// read fetches an agent's list with the given awa-agent. It retries, because the command times out
+// after 15 s, and a long list can take longer on a busy machine.
 func (c *cluster) read(agent string, a *program.Agent) (l list) {
 	c.t.Helper()
 	file, nodes := filepath.Join(c.t.TempDir(), "list.json"), ""
 	testaid.Await(c.t, time.Minute, func() error {
-		os.Remove(file) // which is there when only the second command failed
+		os.Remove(file) // exists if only the second command failed
 		_, err := c.try(agent, a, "backup", file)
 		if err == nil {
 			nodes, err = c.try(agent, a, "node", "list", "-o", "json")
@@ -50,7 +49,7 @@ func (c *cluster) read(agent string, a *program.Agent) (l list) {
 	for _, n := range l.nodes {
 		c.plain(n)
 	}
-	for _, ch := range l.Changes { // a string of JSON, in the words of the program that read it last
+	for _, ch := range l.Changes { // a JSON string, formatted by the program that read it last
 		var data map[string]any
 		if err := json.Unmarshal([]byte(fmt.Sprint(ch["data"])), &data); err != nil {
 			c.t.Fatalf("change %v: %v", ch, err)
@@ -61,8 +60,8 @@ func (c *cluster) read(agent string, a *program.Agent) (l list) {
 	return l
 }
 
-// plain removes from a node what is ignored, and what means nothing: d12ac39 keeps
-// that where it doesn't know the key.
+// plain removes a node's ignored keys and empty values. d12ac39 keeps empty values for keys that it
+// doesn't know.
 func (c *cluster) plain(node map[string]any) {
 	for key, value := range node {
 		if slices.Contains(c.ignored, key) || value == nil || value == "" ||

@@ -1,11 +1,10 @@
 //go:build system
 
-// Package upgrade fills data directories with the released programs and opens them
-// with today's, and upgrades running clusters one agent after the other, while
-// people edit and check_awa asks.
+// Package upgrade fills data directories with the released programs and opens them with today's. It
+// also runs rolling upgrades under concurrent edits and checks.
 //
-// It needs Go, tar and the repository's history, and goes to loopback only:
-// `make upgrade-test`.
+// It needs Go, tar and the repository's history, and uses only loopback. Run it with `make
+// upgrade-test`.
 package upgrade
 
 import (

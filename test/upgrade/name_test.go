@@ -9,9 +9,9 @@ import (
 	"are-we-alive/test/support/testaid"
 )
 
-// TestClusterName names a cluster at an upgraded agent while another one, which
-// alone decides about edits, still runs d12ac39. That one keeps the name in a node
-// without knowing what it is, and must know it once it is upgraded.
+// TestClusterName sets the cluster name at an upgraded agent while the only voter still runs
+// d12ac39. That voter stores the name in a node without understanding it, and must know it after
+// its own upgrade.
 func TestClusterName(t *testing.T) {
 	t.Parallel()
 	today, check := program.Path("awa-agent"), program.Path("check_awa")

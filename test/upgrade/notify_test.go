@@ -69,8 +69,8 @@ func TestNotify_cluster(t *testing.T) {
 	})
 }
 
-// TestNotify_mixed has the founder of a cluster run one version, and the other agents the other version. First another
-// agent dies and returns while the founder leads. Then the founder does, so that the other version must take over.
+// TestNotify_mixed runs one version on the founder and another on the other agents. First another agent dies and
+// returns while the founder leads. Then the founder does, so that the other version must take over.
 func TestNotify_mixed(t *testing.T) {
 	t.Parallel()
 	for name, founderUpgraded := range map[string]bool{"the release leads first": false, "today leads first": true} {

@@ -14,7 +14,7 @@ import (
 	"are-we-alive/test/support/program"
 )
 
-// editor is somebody who edits at one agent. Every edit must be acknowledged.
+// editor sends edits to one agent. Every edit must be acknowledged.
 type editor struct {
 	c      *cluster
 	at     *program.Agent
@@ -22,8 +22,8 @@ type editor struct {
 	made   map[string]string // name of a node → its labels and reason
 }
 
-// edit makes an edit of each kind, with the awa-agent of the same server, or with
-// a released one where that can do it.
+// edit makes one edit of each kind. It uses the server's own awa-agent, or a released one if that
+// supports the edit.
 func (e *editor) edit() {
 	e.rounds++
 	name, n := fmt.Sprintf("x%s-%d", e.at.Name, e.rounds), fmt.Sprint(e.rounds)
@@ -46,9 +46,8 @@ func (e *editor) edit() {
 	}
 }
 
-// post adds a node as a program may do it that has its own way with JSON, and
-// updates it with what d12ac39 takes and today's program refuses: whichever decides
-// about that, all agents must agree.
+// post adds a node with unusual JSON, as an API client might, then updates it with a value that
+// d12ac39 accepts and today's program rejects. Whichever version decides, all agents must agree.
 func (e *editor) post(name string) {
 	node := `"port":"` + e.c.port + `", "name":"` + name + `", "zone":{"b":1, "a":2}, "reason":"", "host":"127.0.0.1"`
 	code, answer := post(e.at, `{"action":"CREATE","data":{"labels":{"role":"db"}, `+node+`}}`)
@@ -69,7 +68,7 @@ func (e *editor) run(agent string, args ...string) {
 	}
 }
 
-// editWhile has all editors but that of an agent continue until f returns.
+// editWhile keeps all editors running until f returns, except the one at the agent not.
 func editWhile(editors []*editor, not *program.Agent, f func()) {
 	var done atomic.Bool
 	var all sync.WaitGroup
@@ -89,16 +88,15 @@ func editWhile(editors []*editor, not *program.Agent, f func()) {
 	f()
 }
 
-// witness asks all agents with both versions of check_awa, over and over. What
-// they say must be true.
+// witness polls all agents with both versions of check_awa, and checks that every answer is true.
 type witness struct {
 	c       *cluster
 	stop    chan struct{}
 	all     sync.WaitGroup
-	excused atomic.Pointer[program.Agent] // it restarts; nil for none
+	excused atomic.Pointer[program.Agent] // the agent that is restarting, or nil
 }
 
-// watch starts a witness, which ends with the test at the latest.
+// watch starts a witness, which runs until it is stopped or the test ends.
 func (c *cluster) watch() *witness {
 	w := &witness{c: c, stop: make(chan struct{})}
 	for _, check := range []string{c.check, program.Path("check_awa")} {
@@ -136,11 +134,11 @@ func (w *witness) run(check string) {
 	}
 }
 
-// calm are the health codes that may hold while an agent restarts.
+// calm lists the health codes that are allowed while an agent restarts.
 var calm = []string{"NO_KEY", "NO_LEADER", "NO_MAJORITY", "LAST_MAJORITY", "BEHIND", "ISOLATED"}
 
-// falseAlarm returns what is wrong with a view, "" for nothing. before and after are
-// the agents that restarted when the question was asked and answered, nil for none.
+// falseAlarm describes what is wrong with a view, or returns "". before and after are the agents
+// that were restarting when the check started and ended, or nil.
 func (v view) falseAlarm(before, after *program.Agent) string {
 	restarts := func(name string) bool {
 		return before != nil && before.Name == name || after != nil && after.Name == name
@@ -151,7 +149,7 @@ func (v view) falseAlarm(before, after *program.Agent) string {
 		}
 	}
 	for _, h := range v.Health {
-		catchesUp := h.Code == "OLD_LIST" && restarts(h.Agent) // it passes edits on before it has them itself
+		catchesUp := h.Code == "OLD_LIST" && restarts(h.Agent) // it forwards edits before it has applied them
 		if !slices.Contains(calm, h.Code) && !catchesUp {
 			return h.Code + " can't be"
 		}

@@ -66,7 +66,7 @@ func buildReleased(commit string) (dir string, err error) {
 	if err := build(commit, work); err != nil {
 		return "", err
 	}
-	// Several runs may build at once: the first one's programs stay.
+	// Several runs may build at once. The first to finish wins.
 	if err := os.Rename(filepath.Join(work, "bin"), dir); err != nil {
 		if _, missing := os.Stat(dir); missing != nil {
 			return "", err
@@ -75,13 +75,13 @@ func buildReleased(commit string) (dir string, err error) {
 	return dir, nil
 }
 
-// build puts a commit's programs into the directory bin of the directory work.
+// build builds a commit's programs into work/bin.
 func build(commit, work string) error {
 	source, archive := filepath.Join(work, "source"), filepath.Join(work, "source.tar")
 	if err := os.Mkdir(source, 0o755); err != nil {
 		return err
 	}
-	// In a subfolder of the repository git would archive that alone.
+	// Run git from the root, or it would archive only this directory.
 	if err := execute("../..", "git", "archive", "--output", archive, commit); err != nil {
 		return fmt.Errorf("the history lacks the released commit %s, "+
 			"fetch all of it with `git fetch --unshallow`: %w", commit, err)
@@ -98,7 +98,7 @@ func build(commit, work string) error {
 	return nil
 }
 
-// execute runs a command in a directory; its error holds what the command said.
+// execute runs a command in a directory. An error includes the command's output.
 func execute(dir, name string, args ...string) error {
 	cmd := exec.Command(name, args...)
 	cmd.Dir = dir

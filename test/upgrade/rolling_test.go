@@ -17,16 +17,16 @@ import (
 	"are-we-alive/test/upgrade/releases"
 )
 
-// What the tests are told by their environment.
+// Environment variables that configure the tests.
 const (
-	// envUpgrades is how often the rolling upgrades are repeated, with other orders
-	// and pauses: never when it is empty.
+	// envUpgrades is how often to repeat the rolling upgrades with random orders and pauses. Default:
+	// never.
 	envUpgrades = "AWA_TEST_UPGRADES"
-	// envSeed is the seed of the first repetition, a new one when it is empty.
+	// envSeed is the seed of the first repetition. Default: a new one.
 	envSeed = "AWA_TEST_SEED"
 )
 
-// TestRolling upgrades three running agents one after the other. To save time, only make release-test starts from
+// TestRolling upgrades three running agents one at a time. To save time, only make release-test starts from
 // d12ac39.
 func TestRolling(t *testing.T) {
 	t.Parallel()
@@ -44,7 +44,7 @@ func TestRolling(t *testing.T) {
 	}
 }
 
-// TestRolling_again does that in random orders, with pauses of up to 3 s.
+// TestRolling_again repeats TestRolling in random orders, with pauses of up to 3 s.
 func TestRolling_again(t *testing.T) {
 	t.Parallel()
 	times, seed := number(t, envUpgrades, 0), number(t, envSeed, rand.Uint64N(1_000_000))
@@ -59,7 +59,7 @@ func TestRolling_again(t *testing.T) {
 	}
 }
 
-// number is what an environment variable holds, or usual without it.
+// number returns the value of an environment variable, or usual if it is unset.
 func number(t *testing.T, variable string, usual uint64) uint64 {
 	t.Helper()
 	text := os.Getenv(variable)
@@ -73,9 +73,9 @@ func number(t *testing.T, variable string, usual uint64) uint64 {
 	return n
 }
 
-// roll upgrades the agents of a cluster, the leader after so many others, while
-// people edit at all agents and both versions of check_awa ask them. Before an agent
-// is stopped it pauses, for at most so long. One cluster of three has a key.
+// roll upgrades a cluster's agents, the leader after leaderAt others, while all agents take edits
+// and both versions of check_awa poll them. It waits up to pause before stopping each agent. One
+// cluster in three has a key.
 func roll(t *testing.T, commit string, leaderAt int, random *rand.Rand, pause time.Duration) {
 	key := ""
 	if leaderAt == 1 {
@@ -116,7 +116,7 @@ func roll(t *testing.T, commit string, leaderAt int, random *rand.Rand, pause ti
 	c.agree(editors)
 }
 
-// awaitWell waits after the upgrade of an agent as docs/install.md says.
+// awaitWell waits after upgrading an agent, as docs/install.md describes.
 func (c *cluster) awaitWell(a *program.Agent) {
 	c.t.Helper()
 	r := run(c.t, program.Path("check_awa"), "-H", a.Addr(), "-k", c.key, "-t", "20", "--exclude", "x*",
@@ -126,8 +126,8 @@ func (c *cluster) awaitWell(a *program.Agent) {
 	}
 }
 
-// agree fails the test unless all agents hold the same list, with all that the
-// editors made, and know the name of the cluster.
+// agree checks that all agents have the same list, with all of the editors' edits, and know the
+// cluster name.
 func (c *cluster) agree(editors []*editor) {
 	c.t.Helper()
 	today := program.Path("awa-agent")

@@ -1,6 +1,5 @@
-// Floor is the least that a program with the libraries of check_awa takes: it
-// links them, and does nothing with them. With the address of an agent it also
-// asks for the status of the cluster, and throws the answer away.
+// Floor is the lower bound for check_awa's run time: it links the same libraries and does nothing
+// with them. Given an agent's address, it also fetches the cluster status and discards it.
 package main
 
 import (

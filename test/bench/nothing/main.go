@@ -1,4 +1,4 @@
-// Nothing does nothing: what it takes, every Go program takes.
+// Nothing is an empty program. Its run time is the baseline for any Go program.
 package main
 
 func main() {}

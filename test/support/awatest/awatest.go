@@ -1,11 +1,9 @@
-// Package awatest runs clusters of agents in one process, for tests. The
-// agents are those that production runs (daemon.Open and Run), on loopback and
-// in directories of the test; only the network between them can be cut.
+// Package awatest runs clusters of agents in one process, for tests. The agents are the production ones (daemon.Open
+// and Run), on loopback and in temporary directories. Only the network is replaced, so that tests can partition it.
 //
-// Whatever a test does with its cluster, in the end the promise of the lists
-// must hold, and the clean-up of every test asserts it: see Cluster.finish.
-// Tests with clusters of their own may run in parallel, and do so while the machine is not too busy. The TestMain of their
-// package calls Main.
+// Whatever a test does to its cluster, the node lists must be consistent in the end. Every test's cleanup asserts this:
+// see Cluster.finish. Tests with their own clusters run in parallel unless the machine is too busy. Their package's
+// TestMain must call Main.
 package awatest
 
 import (
@@ -28,12 +26,11 @@ import (
 	"are-we-alive/test/support/testaid"
 )
 
-// Patience is how long any condition is waited for. It only matters when a
-// test fails, or on a machine that is very busy.
+// Patience is the timeout for every wait. It only matters when a test fails or the machine is very
+// busy.
 const Patience = 2 * time.Minute
 
-// Timing is that of the agents unless a test sets another: fast, but slow
-// enough for a machine that is busy with other things.
+// Timing is the agents' default timing in tests: fast, but slow enough for a busy machine.
 var Timing = replica.Timing{
 	Timing: consensus.Timing{
 		Heartbeat: time.Second, Commit: 50 * time.Millisecond, Settle: 200 * time.Millisecond,
@@ -55,63 +52,61 @@ type options struct {
 	keys      []trust.Key
 }
 
-// Configure returns a test the last word on the configuration of agent i, each
-// time that it starts.
+// Configure lets a test change the configuration of agent i before each start.
 func Configure(f func(i int, cfg *daemon.Config)) Option {
 	return func(o *options) { o.configure = f }
 }
 
-// Idle makes the cluster and starts none of its agents.
+// Idle creates the cluster without starting its agents.
 func Idle() Option { return func(o *options) { o.idle = true } }
 
-// KeepVoters has a voter that is down keep its vote for longer than a test lasts.
+// KeepVoters stops the leader from replacing a voter that is down for the duration of a test.
 func KeepVoters() Option {
 	return Configure(func(_ int, cfg *daemon.Config) { cfg.Timing.Replace = time.Hour })
 }
 
-// AnyVoters has New not wait for the voters.
+// AnyVoters makes New return without waiting for the voters.
 func AnyVoters() Option { return func(o *options) { o.anyVoters = true } }
 
-// WithKey returns the cluster a key file, from which agents and clients speak
-// TLS.
+// WithKey gives the cluster a key file, so that agents and clients use TLS.
 func WithKey(keys ...trust.Key) Option { return func(o *options) { o.keys = keys } }
 
-// Cluster is a number of agents, called by their index. The first one begins
-// the cluster, the others are told to join any of those that there are when
-// they start. Its methods may be called from several goroutines, as long as
-// one agent isn't started and stopped at once; those that fail end the test,
-// so only Edit may be called outside the test's own goroutine.
+// Cluster is a group of agents, identified by index. The first agent founds the cluster, and the
+// others join any agent that exists when they start.
+//
+// Its methods are safe for concurrent use, unless one agent is started and stopped at the same
+// time. But they end the test on failure, so only Edit may be called outside the test's goroutine.
 type Cluster struct {
 	t        testing.TB
 	opts     options
 	net      *network
 	client   *api.Client
 	keys     *trust.Keyring // the client's; nil without a key
-	file     string         // of the keys, "" without
+	file     string         // the key file; "" without a key
 	outcomes outcomes
 
 	mu     sync.Mutex
 	agents []*agent
 }
 
-// agent is one agent in all its lives.
+// agent is one agent, across all its restarts.
 type agent struct {
 	name  string
 	dir   string
 	uid   string // "" before its first start
 	first bool
 	log   *logbook
-	left  bool // the test wants it out of the cluster
+	left  bool // the test took it out of the cluster
 
-	daemon *daemon.Daemon     // of its newest life
+	daemon *daemon.Daemon     // of the latest run
 	cancel context.CancelFunc // nil while it is down
-	done   chan struct{}      // closed when its life is over
+	done   chan struct{}      // closed when the run ends
 	err    error              // what Run returned; read it after done
-	died   bool               // it ended by itself, and the test has not asked for that
+	died   bool               // it ended on its own, unexpectedly
 }
 
-// New makes a cluster of n agents, starts them, and waits until each of them
-// holds all of the list and the voters are as many as consensus.TargetVoters says.
+// New creates and starts a cluster of n agents. It waits until each has the whole list and the
+// number of voters matches consensus.TargetVoters.
 func New(t testing.TB, n int, opts ...Option) *Cluster {
 	t.Helper()
 	takeTurn(t)
@@ -146,7 +141,7 @@ func New(t testing.TB, n int, opts ...Option) *Cluster {
 	return c
 }
 
-// Add makes one more agent, which is not started yet, and returns its index.
+// Add creates another agent without starting it, and returns its index.
 func (c *Cluster) Add() int {
 	c.t.Helper()
 	return c.add(c.t.TempDir())
@@ -183,14 +178,14 @@ func (c *Cluster) Name(i int) string { return c.agent(i).name }
 // Addr is the address of an agent.
 func (c *Cluster) Addr(i int) string { return c.net.addr(i) }
 
-// WebAddr is where Prometheus asks an agent that runs; "" when Config.Web is.
+// WebAddr returns the --web address of a running agent, or "" if Config.Web is empty.
 func (c *Cluster) WebAddr(i int) string {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.agents[i].daemon.WebAddr()
 }
 
-// Summary is what an agent that runs says of itself to systemd.
+// Summary returns the status line that a running agent reports to systemd.
 func (c *Cluster) Summary(i int) string {
 	c.mu.Lock()
 	d := c.agents[i].daemon
@@ -211,10 +206,10 @@ func (c *Cluster) UID(i int) string {
 // Logged reports whether an agent has written a line with all of these texts.
 func (c *Cluster) Logged(i int, texts ...string) bool { return c.agent(i).log.has(texts) }
 
-// Client asks agents as a client that is not an agent.
+// Client returns a client that doesn't identify itself as an agent.
 func (c *Cluster) Client() *api.Client { return c.client }
 
-// Stranger asks agents as another agent would, which the caller describes.
+// Stranger returns a client that identifies itself as the given agent.
 func (c *Cluster) Stranger(who awa.Caller) *api.Client {
 	cfg := c.asks()
 	cfg.Caller = func() awa.Caller { return who }
@@ -230,7 +225,7 @@ func (c *Cluster) Up(i int) bool {
 	return c.agents[i].cancel != nil
 }
 
-// Running are the agents that are.
+// Running returns the indexes of the running agents.
 func (c *Cluster) Running() []int {
 	var up []int
 	for i := range c.Len() {
@@ -241,8 +236,7 @@ func (c *Cluster) Running() []int {
 	return up
 }
 
-// Start starts agents that are down, with the directories and the ports of their
-// earlier lives.
+// Start starts stopped agents, with the directories and ports that they had before.
 func (c *Cluster) Start(agents ...int) {
 	c.t.Helper()
 	for _, i := range agents {
@@ -311,15 +305,14 @@ func (c *Cluster) Stop(agents ...int) {
 			c.t.Errorf("agent %d ended with an error: %v", i, err)
 		}
 	}
-	// Three seconds are promised; directories are closed after that.
+	// The agent promises to stop within three seconds, and closes its directory after that.
 	if took := time.Since(began); took > testaid.Stretch(6*time.Second) {
 		c.t.Errorf("the agents %v took %s to stop", agents, took)
 	}
 }
 
-// Kill stops agents as a crash of all of them at once does, as far as others
-// can tell: their connections break, and they can neither hand over their
-// leadership nor finish a request any more.
+// Kill simulates a simultaneous crash of the agents. Their connections break, so they can neither
+// hand over leadership nor finish a request.
 func (c *Cluster) Kill(agents ...int) {
 	c.t.Helper()
 	for _, i := range agents {
@@ -341,8 +334,8 @@ func (c *Cluster) cancel(i int) {
 	a.cancel = nil
 }
 
-// over waits until the life of an agent that was asked to stop, if it had one,
-// is over, and returns the error that it ended with.
+// over waits until a canceled agent has stopped, if it was running, and returns the error that it
+// ended with.
 func (c *Cluster) over(i int) error {
 	a := c.agent(i)
 	if a.done == nil {
@@ -356,8 +349,8 @@ func (c *Cluster) over(i int) error {
 	}
 }
 
-// Ended waits until an agent ends by itself and returns the error of Run. The
-// agent does not belong to the cluster any more, until Return.
+// Ended waits until an agent ends on its own and returns Run's error. The agent then leaves the
+// cluster until Return is called.
 func (c *Cluster) Ended(i int) error {
 	c.t.Helper()
 	err := c.over(i)
@@ -367,8 +360,8 @@ func (c *Cluster) Ended(i int) error {
 	return err
 }
 
-// Leave takes an agent that is down out of the cluster: the end of the test
-// neither starts it nor asks for its list.
+// Leave takes a stopped agent out of the cluster: the test's cleanup neither starts it nor checks
+// its list.
 func (c *Cluster) Leave(i int) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -382,7 +375,7 @@ func (c *Cluster) Return(i int) {
 	c.agents[i].left = false
 }
 
-// Move returns an agent that is down another port.
+// Move gives a stopped agent a new port.
 func (c *Cluster) Move(i int) {
 	c.t.Helper()
 	if c.Up(i) {
@@ -404,11 +397,11 @@ func (c *Cluster) Wipe(i int) {
 	}
 }
 
-// Cut parts these agents from all others: connections break, and new ones are
-// refused. Agents of different cuts are parted too.
+// Cut partitions these agents from all others: connections break, and new ones are refused. Agents
+// in different cuts can't reach each other either.
 func (c *Cluster) Cut(agents ...int) { c.net.cut(false, agents) }
 
-// CutSilently parts agents as Cut does, but new connections hang.
+// CutSilently is like Cut, but new connections hang.
 func (c *Cluster) CutSilently(agents ...int) { c.net.cut(true, agents) }
 
 // Heal undoes all cuts.

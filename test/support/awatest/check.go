@@ -16,10 +16,10 @@ import (
 	"are-we-alive/pkg/awa"
 )
 
-// finish asserts what must hold after every test: once the network is whole
-// and every agent runs, the cluster takes an edit; all agents hold the same
-// changes, with the ids 1, 2, 3, …; what clients were answered is
-// true; and each data directory opens again, with the nodes that the changes make.
+// finish asserts the invariants after every test. With the network healed and every agent running,
+// the cluster must accept an edit. All agents must have the same changes, with ids 1, 2, 3, … Every
+// reply to a client must match the list. Each data directory must reopen, with the nodes that its
+// changes produce.
 func (c *Cluster) finish() {
 	c.Heal()
 	for i := range c.Len() {
@@ -27,7 +27,7 @@ func (c *Cluster) finish() {
 			c.t.Errorf("agent %d ended by itself: %v", i, a.err)
 		}
 	}
-	// A test that went wrong is over, but its agents must be stopped.
+	// Skip the checks if the test has already failed, but still stop its agents.
 	if !c.t.Failed() {
 		if err := c.settle(); err != nil {
 			c.t.Errorf("at the end: %v", err)
@@ -54,13 +54,13 @@ func (c *Cluster) finish() {
 	}
 }
 
-// Main runs the tests of a package, and fails when goroutines are left after the last one: while tests run in
-// parallel, nobody can tell whose they are. It returns the exit code.
+// Main runs a package's tests and returns the exit code. It checks for leaked goroutines only after the last
+// test, because a goroutine can't be attributed to one of several parallel tests.
 func Main(m *testing.M) int {
 	if code := m.Run(); code != 0 {
 		return code
 	}
-	// A request that an agent could not finish, because it was killed, ends when its time is over.
+	// A request that was interrupted by killing its agent ends only when it times out.
 	if err := eventually(func() error { return goleak.Find(leftovers()...) }); err != nil {
 		fmt.Fprintln(os.Stderr, "after all tests:", err)
 		return 1
@@ -68,14 +68,13 @@ func Main(m *testing.M) int {
 	return 0
 }
 
-// leftovers are goroutines that end by themselves, or are one for the whole
+// leftovers lists the goroutines to ignore: they end on their own, or are shared by the whole
 // process.
 func leftovers() []goleak.Option {
 	return []goleak.Option{
-		// Looks every ten seconds whether its server has been stopped; nothing
-		// wakes it before.
+		// Checks only every ten seconds whether its server has stopped.
 		goleak.IgnoreAnyFunction("github.com/valyala/fasthttp.(*workerPool).Start.func2"),
-		// Keeps the time of day for the header Date, once for all servers.
+		// Updates the Date header for all servers in the process.
 		goleak.IgnoreAnyFunction("github.com/valyala/fasthttp.updateServerDate.func1"),
 	}
 }
@@ -93,8 +92,7 @@ func (c *Cluster) members() []int {
 	return all
 }
 
-// settle starts what is down and waits until all lists are the same, and
-// right.
+// settle starts the stopped agents and waits until all lists are identical and correct.
 func (c *Cluster) settle() error {
 	members := c.members()
 	if len(members) == 0 {
@@ -110,8 +108,8 @@ func (c *Cluster) settle() error {
 	if err := eventually(func() error { return c.registered(members) }); err != nil {
 		return err
 	}
-	// An edit that is made now comes after all those whose outcome is not
-	// known, so that they can't be made any more once the lists are compared.
+	// This edit is ordered after all edits with an unknown outcome, so none of those can still commit
+	// while the lists are compared.
 	last := CreateEdit("end-of-test")
 	err := eventually(func() error {
 		ctx, cancel := context.WithTimeout(context.Background(), 15*time.Second)
@@ -129,7 +127,7 @@ func (c *Cluster) settle() error {
 	return c.outcomes.check(changes)
 }
 
-// registered fails while an agent does not stand on its own list as it is.
+// registered returns an error unless each agent's own list has an up-to-date entry for it.
 func (c *Cluster) registered(agents []int) error {
 	for _, i := range agents {
 		changes, err := c.Changes(i)
@@ -147,8 +145,8 @@ func (c *Cluster) registered(agents []int) error {
 	return nil
 }
 
-// WaitSame waits until all agents that run hold the same changes, and returns
-// them. It must not be called while edits are made.
+// WaitSame waits until all running agents have the same changes, and returns them. Don't call it
+// while edits are in progress.
 func (c *Cluster) WaitSame() []awa.Change {
 	c.t.Helper()
 	changes, err := c.same()
@@ -186,13 +184,12 @@ func (c *Cluster) same() ([]awa.Change, error) {
 	return changes, err
 }
 
-// running are the agents of the cluster that run.
+// running returns the cluster members that are running.
 func (c *Cluster) running() []int {
 	return slices.DeleteFunc(c.members(), func(i int) bool { return !c.Up(i) })
 }
 
-// compare fetches the lists of some agents and fails when they are not the
-// same, byte by byte.
+// compare fetches the agents' lists and returns an error unless they are byte-identical.
 func (c *Cluster) compare(agents []int) ([]awa.Change, error) {
 	var first []awa.Change
 	for n, i := range agents {
@@ -219,7 +216,7 @@ func sameChanges(a, b []awa.Change) error {
 			break
 		}
 		other := b[i]
-		c.Asked, other.Asked = "", "" // only agents that decided it know it
+		c.Asked, other.Asked = "", "" // only the agents that committed it have this field
 		if other != c {
 			return fmt.Errorf("change %d differs: %+v and %+v", c.ID, c, b[i])
 		}
@@ -264,8 +261,8 @@ func (c *Cluster) Nodes(i int) map[string]awa.Node {
 	return nodes
 }
 
-// checkFolders opens the data directories of stopped agents, which checks the
-// files, and looks whether all hold the same.
+// checkFolders opens the stopped agents' data directories, which verifies the files, and checks
+// that their contents match.
 func (c *Cluster) checkFolders() error {
 	var first []awa.Change
 	for _, i := range c.members() {
@@ -283,8 +280,8 @@ func (c *Cluster) checkFolders() error {
 	return c.outcomes.check(first)
 }
 
-// checkFolder returns the changes in a data directory, and fails when its nodes are
-// not what they make.
+// checkFolder returns the changes in a data directory, or an error if replaying them doesn't
+// produce its nodes.
 func checkFolder(dir string) (changes []awa.Change, err error) {
 	st, err := store.Open(filepath.Join(dir, "awa.db"))
 	if err != nil {

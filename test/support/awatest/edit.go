@@ -10,24 +10,24 @@ import (
 	"are-we-alive/pkg/awa"
 )
 
-// outcomes keeps what became of each edit, as its client was answered.
+// outcomes records the reply that the client got for each edit.
 type outcomes struct {
 	mu   sync.Mutex
 	keys map[string]*account // by idempotency key
 }
 
-// account is all there is to know of the edits with one key.
+// account is the record of all attempts with one idempotency key.
 type account struct {
-	acked   uint64   // the id that it was acknowledged with, 0 when it never was
-	node    awa.Node // as answered with that
-	unknown bool     // an attempt may have been made
+	acked   uint64   // the acknowledged id; 0 if never acknowledged
+	node    awa.Node // the node in the acknowledgment
+	unknown bool     // an attempt may have been applied
 	refused error    // the last refusal
 }
 
-// Edit sends an edit to an agent, through its HTTP interface. An edit without
-// a key is given one. What the agent answers is remembered and must hold at
-// the end of the test: an acknowledged edit is in the list once, with this
-// id; a refused one is not in it; one of unknown outcome at most once.
+// Edit sends an edit to an agent over HTTP, adding an idempotency key if it has none. The reply is
+// recorded and checked at the end of the test. An acknowledged edit must be in the list once, with
+// the returned id. A refused edit must be absent. An edit with an unknown outcome may appear at
+// most once.
 func (c *Cluster) Edit(ctx context.Context, i int, e awa.Edit) (uint64, awa.Node, error) {
 	if e.Key == "" {
 		e.Key = awa.NewUID()
@@ -39,7 +39,7 @@ func (c *Cluster) Edit(ctx context.Context, i int, e awa.Edit) (uint64, awa.Node
 	return id, node, err
 }
 
-// Acknowledged is how many edits have been so far.
+// Acknowledged returns the number of edits acknowledged so far.
 func (c *Cluster) Acknowledged() int {
 	c.outcomes.mu.Lock()
 	defer c.outcomes.mu.Unlock()
@@ -52,7 +52,7 @@ func (c *Cluster) Acknowledged() int {
 	return n
 }
 
-// note takes an answer in. It reports when it contradicts an earlier one.
+// note records a reply, and returns an error if it contradicts an earlier one.
 func (l *outcomes) note(key string, id uint64, node awa.Node, err error) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -76,13 +76,13 @@ func (l *outcomes) note(key string, id uint64, node awa.Node, err error) error {
 	return nil
 }
 
-// Unknown reports whether an edit that failed so may have been made.
+// Unknown reports whether an edit that failed with err may still have been applied.
 func Unknown(err error) bool {
 	var lost *awa.PingError
 	return errors.Is(err, awa.ErrUnknownOutcome) || errors.As(err, &lost) && lost.Stage == awa.StageReply
 }
 
-// check compares a list with what the clients were answered.
+// check compares a list with the replies that the clients got.
 func (l *outcomes) check(changes []awa.Change) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -117,7 +117,7 @@ func (l *outcomes) check(changes []awa.Change) error {
 	return nil
 }
 
-// text is v as JSON, for comparing.
+// text returns v as JSON, for comparisons.
 func text(v any) string {
 	b, err := json.Marshal(v)
 	if err != nil {
@@ -126,23 +126,23 @@ func text(v any) string {
 	return string(b)
 }
 
-// CreateEdit makes the edit that adds a node, at an address where nobody is.
+// CreateEdit returns an edit that adds a node at an unused address.
 func CreateEdit(name string) awa.Edit {
 	return edit(awa.Create, map[string]any{"name": name, "host": "127.0.0.1", "port": 1})
 }
 
-// UpdateEdit makes the edit that changes a node into n.
+// UpdateEdit returns an edit that replaces a node with n.
 func UpdateEdit(n awa.Node) awa.Edit { return edit(awa.Update, n) }
 
-// DeleteEdit makes the edit that removes a node.
+// DeleteEdit returns an edit that removes a node.
 func DeleteEdit(id uint64) awa.Edit { return edit(awa.Delete, map[string]any{"id": id}) }
 
 func edit(a awa.Action, data any) awa.Edit {
 	return awa.Edit{Action: a, Data: []byte(text(data)), Key: awa.NewUID()}
 }
 
-// Insist is Edit by a client that repeats its edit while no majority decides
-// it or the outcome is not known, as happens while a leader is chosen.
+// Insist is like Edit, but retries while there is no majority or the outcome is unknown, as during
+// an election.
 func (c *Cluster) Insist(i int, e awa.Edit) (id uint64, n awa.Node, err error) {
 	if e.Key == "" {
 		e.Key = awa.NewUID()
@@ -157,7 +157,7 @@ func (c *Cluster) Insist(i int, e awa.Edit) (id uint64, n awa.Node, err error) {
 	}
 }
 
-// MustEdit is Insist for an edit that is to succeed.
+// MustEdit is like Insist, but fails the test on an error.
 func (c *Cluster) MustEdit(i int, e awa.Edit) (uint64, awa.Node) {
 	c.t.Helper()
 	id, n, err := c.Insist(i, e)
@@ -167,8 +167,7 @@ func (c *Cluster) MustEdit(i int, e awa.Edit) (uint64, awa.Node) {
 	return id, n
 }
 
-// Forget drops what clients were answered so far, for a test that founds the list
-// again from a backup.
+// Forget discards the recorded replies. Use it in tests that restore the list from a backup.
 func (c *Cluster) Forget() {
 	c.outcomes.mu.Lock()
 	defer c.outcomes.mu.Unlock()

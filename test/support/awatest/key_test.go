@@ -7,11 +7,11 @@ import (
 	"are-we-alive/test/support/awatest"
 )
 
-// The promise holds over TLS: its connections break, hang and come back.
+// The lists stay consistent over TLS while connections break, hang and recover.
 func TestPromise_WithKey(t *testing.T) {
 	t.Parallel()
 	const n = 3
-	// Votes stay: with two of them, no edit is possible while the next agent is cut off.
+	// Keep the voters: with only two, no edit could commit while the next agent is cut off.
 	c := awatest.New(t, n, awatest.WithKey(trust.NewKey()), awatest.KeepVoters())
 	w := c.Write(2)
 	w.WaitProgress(20)

@@ -9,8 +9,7 @@ import (
 	"are-we-alive/pkg/trust"
 )
 
-// takeKey writes the key file of a cluster that has one, and makes the
-// client's keyring.
+// takeKey writes the cluster's key file, if it has a key, and creates the client's keyring.
 func (c *Cluster) takeKey(folder string) {
 	c.t.Helper()
 	if len(c.opts.keys) == 0 {
@@ -35,7 +34,7 @@ func (c *Cluster) writeKeys(keys []trust.Key) {
 	}
 }
 
-// asks configures a client that is not an agent.
+// asks returns the configuration of a client that is not an agent.
 func (c *Cluster) asks() api.ClientConfig {
 	cfg := api.ClientConfig{Dial: c.net.dialer(outside)}
 	if c.keys != nil {
@@ -44,11 +43,11 @@ func (c *Cluster) asks() api.ClientConfig {
 	return cfg
 }
 
-// KeyFile is the file of the cluster's keys; "" without any.
+// KeyFile returns the path of the cluster's key file, or "" if it has no key.
 func (c *Cluster) KeyFile() string { return c.file }
 
-// SetKeys changes the key file. The agents that run read it again, one after
-// the other as an administrator would have them, and then the client does.
+// SetKeys rewrites the key file. The running agents reload it one at a time, as in a real rotation,
+// and then the client does.
 func (c *Cluster) SetKeys(keys ...trust.Key) {
 	c.t.Helper()
 	c.writeKeys(keys)

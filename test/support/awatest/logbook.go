@@ -7,7 +7,7 @@ import (
 	"sync"
 )
 
-// logbook keeps what an agent logs, over all its lives.
+// logbook collects an agent's log across restarts.
 type logbook struct {
 	mu   sync.Mutex
 	text bytes.Buffer
@@ -20,7 +20,7 @@ func (l *logbook) Write(p []byte) (int, error) {
 	return l.text.Write(p)
 }
 
-// logger writes into the book.
+// logger returns a logger that writes to the logbook.
 func (l *logbook) logger() *slog.Logger {
 	return slog.New(slog.NewTextHandler(l, &slog.HandlerOptions{Level: slog.LevelDebug}))
 }

@@ -11,36 +11,36 @@ import (
 	"are-we-alive/pkg/api"
 )
 
-// network is what the agents of one cluster talk through: TCP on loopback, in
-// which it is known who calls whom, so that it can be cut. Addresses that are
-// no agent's refuse every connection: nothing leaves the machine.
+// network connects the agents of one cluster. It is TCP on loopback, but tracks both ends of each
+// connection so that tests can partition it. Connections to any other address are refused, so
+// nothing leaves the machine.
 type network struct {
 	mu      sync.Mutex
 	ports   []*port // by agent
 	conns   map[*conn]bool
-	side    map[int]int // of a partition, by agent; all others are on side 0
+	side    map[int]int // each agent's side of the partition; 0 by default
 	silent  bool        // calls across the cut hang, otherwise they are refused
 	changed chan struct{}
 }
 
-// outside is who calls when it is the test and no agent. It reaches all sides.
+// outside is the caller index of the test itself, which reaches every side.
 const outside = -1
 
-// port is an agent's listener. It stays bound while the agent is down, so that
-// nobody else gets its number meanwhile.
+// port is an agent's listener. It stays bound while the agent is down, so that no other process
+// takes it.
 type port struct {
 	of   *network
 	host int // index of the agent
 	tcp  *net.TCPListener
 	up   bool
-	dies bool // its own calls hang, so that its last moments tell it nothing
+	dies bool // its outgoing calls hang, so it learns nothing while it dies
 }
 
 func newNetwork() *network {
 	return &network{conns: map[*conn]bool{}, side: map[int]int{}, changed: make(chan struct{})}
 }
 
-// add returns the next agent a port.
+// add allocates a port for the next agent.
 func (n *network) add() (int, error) {
 	tcp, err := listenLoopback()
 	if err != nil {
@@ -63,7 +63,7 @@ func (n *network) addr(host int) string {
 	return n.ports[host].tcp.Addr().String()
 }
 
-// move returns an agent that is down another port.
+// move gives a stopped agent a new port.
 func (n *network) move(host int) error {
 	tcp, err := listenLoopback()
 	if err != nil {
@@ -76,7 +76,7 @@ func (n *network) move(host int) error {
 	return old.Close()
 }
 
-// attach opens an agent's port for one life of it.
+// attach opens an agent's port for one run.
 func (n *network) attach(host int) net.Listener {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -86,8 +86,8 @@ func (n *network) attach(host int) net.Listener {
 	return &listener{port: p, closed: make(chan struct{})}
 }
 
-// kill closes all connections of an agent at once and lets no new ones come
-// about, in either direction, until it is attached again. Meanwhile it is asked to stop.
+// kill closes all of an agent's connections and calls stop. It blocks new connections in both
+// directions until the agent is attached again.
 func (n *network) kill(host int, stop func()) {
 	dies := func(dies bool) {
 		n.mu.Lock()
@@ -101,7 +101,7 @@ func (n *network) kill(host int, stop func()) {
 	dies(false)
 }
 
-// cut parts some agents from all others, and from those of other cuts.
+// cut partitions some agents from all others, including those in other cuts.
 func (n *network) cut(silent bool, hosts []int) {
 	n.mu.Lock()
 	n.silent = silent
@@ -131,12 +131,12 @@ func (n *network) touch() {
 	n.changed = make(chan struct{})
 }
 
-// parted reports whether a cut is between two agents; the caller holds mu.
+// parted reports whether a cut separates two agents; the caller holds mu.
 func (n *network) parted(from, to int) bool {
 	return from != outside && to != outside && n.side[from] != n.side[to]
 }
 
-// drop resets connections: what they have not delivered yet is lost.
+// drop resets connections, discarding undelivered data.
 func (n *network) drop(which func(*conn) bool) {
 	n.mu.Lock()
 	var conns []*conn
@@ -161,7 +161,7 @@ func (n *network) close() {
 	}
 }
 
-// dialer is the network as an agent has it, or the test (outside).
+// dialer returns the dial function for an agent, or for the test (outside).
 func (n *network) dialer(from int) api.Dial {
 	return func(ctx context.Context, network, addr string) (net.Conn, error) {
 		to, err := n.way(ctx, from, addr)
@@ -176,8 +176,8 @@ func (n *network) dialer(from int) api.Dial {
 	}
 }
 
-// way finds out whose address it is. While a silent cut is in between it
-// hangs, as a call into a black hole does.
+// way returns the agent at an address. It blocks while a silent cut separates that agent from the
+// caller.
 func (n *network) way(ctx context.Context, from int, addr string) (int, error) {
 	for {
 		n.mu.Lock()
@@ -216,15 +216,15 @@ func refusal() error {
 	return &net.OpError{Op: "dial", Net: "tcp", Err: os.NewSyscallError("connect", syscall.ECONNREFUSED)}
 }
 
-// conn is a connection of which the network knows both ends. Of one that an
-// agent accepted only that agent is known, as both.
+// conn is a connection whose two ends are known. For an accepted connection, both are set to the
+// accepting agent.
 type conn struct {
 	*net.TCPConn
 	of       *network
 	from, to int
 }
 
-// track takes a new connection in, unless the way was cut meanwhile.
+// track registers a new connection, unless its ends were partitioned in the meantime.
 func (n *network) track(tcp net.Conn, from, to int) (net.Conn, error) {
 	c := &conn{tcp.(*net.TCPConn), n, from, to}
 	n.mu.Lock()
@@ -245,7 +245,7 @@ func (c *conn) Close() error {
 	return c.TCPConn.Close()
 }
 
-// listener is a port during one life of its agent.
+// listener is an agent's port during one run.
 type listener struct {
 	port   *port
 	once   sync.Once

@@ -16,18 +16,18 @@ import (
 	"are-we-alive/test/support/awatest"
 )
 
-// The promise of the lists, which every test's end asserts: all agents hold
-// the same sequence, and every acknowledged edit is in it.
+// These tests stress the promise that every test's cleanup asserts: all agents have the same
+// sequence of changes, and it contains every acknowledged edit.
 
 func TestPromise_AgentsComeAndGo(t *testing.T) {
 	comeAndGo(t, 3, 2)
 }
 
-// comeAndGo has agents fall, stop and return, one after the other, while others write.
+// comeAndGo kills, stops and restarts agents one at a time while others write.
 func comeAndGo(t *testing.T, agents, rounds int) {
 	t.Parallel()
-	// The next agent goes as soon as the last one is back. A voter that was
-	// replaced meanwhile would not have its vote back so soon.
+	// The next agent goes down as soon as the previous one is back. A replaced voter wouldn't regain
+	// its vote that quickly.
 	c := awatest.New(t, agents, awatest.Configure(func(_ int, cfg *daemon.Config) {
 		cfg.Timing.Replace = time.Minute
 	}))
@@ -88,9 +88,8 @@ func TestPromise_Partition(t *testing.T) {
 	}
 }
 
-// refused has an agent that reaches no majority try edits until it says that
-// one was not made. It may find itself leading still at first, and an edit
-// that it began to spread then has an unknown outcome.
+// refused sends edits to an agent without a majority until one is definitely refused. At first the
+// agent may still think it leads, and an edit that it starts to replicate has an unknown outcome.
 func refused(c *awatest.Cluster, i int) error {
 	ctx, cancel := context.WithTimeout(context.Background(), awatest.Patience)
 	defer cancel()
@@ -182,7 +181,7 @@ func TestPromise_NoUpdateIsLost(t *testing.T) {
 	}
 }
 
-// countUp reads a number, and writes the next one unless somebody else did.
+// countUp increments a counter, unless another writer has changed it since it was read.
 func countUp(c *awatest.Cluster, at int, id uint64) error {
 	for {
 		changes, err := c.Changes(at)
@@ -208,9 +207,9 @@ func countUp(c *awatest.Cluster, at int, id uint64) error {
 	}
 }
 
-// The original's servers give their edits an id themselves and push them to
-// every agent they know. Such an edit gets its id or is refused: if one agent
-// took it and another edit got the id, the lists would differ for good.
+// The original program's servers pick the id of an edit themselves and push it to every agent they
+// know. Such an edit must get that id or be refused. If one agent accepted it while another edit
+// got the id, the lists would diverge permanently.
 func TestPromise_ClaimedIDs(t *testing.T) {
 	t.Parallel()
 	c := awatest.New(t, 3)
@@ -234,7 +233,7 @@ func TestPromise_ClaimedIDs(t *testing.T) {
 				t.Errorf("change %d was taken from two servers", claim.ID)
 			case errs[i] == nil:
 				taken[claim.ID] = claim
-			case awatest.Unknown(errs[i]), errors.Is(errs[i], awa.ErrNoMajority): // while a leader is chosen
+			case awatest.Unknown(errs[i]), errors.Is(errs[i], awa.ErrNoMajority): // during an election
 			case !errors.Is(errs[i], awa.ErrConflict):
 				t.Errorf("change %d at agent %d: %v", claim.ID, i, errs[i])
 			}

@@ -8,17 +8,17 @@ import (
 	"are-we-alive/test/support/testaid"
 )
 
-// overloaded is how many processes share a core where clusters run one after the other: agents that get too little of it
-// lose their leaders, and find each other dead.
+// overloaded is the load per core at which clusters run one at a time. Agents starved of CPU lose their leader and
+// report each other dead.
 const overloaded = 6
 
-// turns are the tests of this process that have a cluster, and how many.
+// turns counts the clusters of each test in this process.
 var turns = struct {
 	mu    sync.Mutex
 	tests map[testing.TB]int
 }{tests: map[testing.TB]int{}}
 
-// takeTurn waits until a test may have a cluster, or one more, and gives its turn back when the test ends.
+// takeTurn waits until the test may start another cluster, and releases the turn when the test ends.
 func takeTurn(t testing.TB) {
 	tick := time.NewTicker(100 * time.Millisecond)
 	defer tick.Stop()

@@ -29,7 +29,7 @@ func eventually(condition func() error) error {
 	}
 }
 
-// Ping asks an agent for a sign of life.
+// Ping pings an agent.
 func (c *Cluster) Ping(i int) (awa.Self, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), 2*time.Second)
 	defer cancel()
@@ -48,8 +48,8 @@ func (c *Cluster) joined(i int) (awa.Self, error) {
 	return self, nil
 }
 
-// leader returns the agent that says it leads, the one of the newest term when
-// a deposed one doesn't know it yet; -1 for none.
+// leader returns the agent that claims to lead, or -1. If a deposed leader still claims it too, the
+// newest term wins.
 func (c *Cluster) leader() (int, awa.VoterSet) {
 	at, set := -1, awa.VoterSet{}
 	for _, i := range c.Running() {
@@ -74,8 +74,7 @@ func (c *Cluster) Leader() int {
 	return at
 }
 
-// Voters are the agents that vote, as the leader says. Voters that are no
-// agents of this cluster any more are left out.
+// Voters returns the voters according to the leader, except those that have left this cluster.
 func (c *Cluster) Voters() []int {
 	c.t.Helper()
 	var voters []int
@@ -100,8 +99,8 @@ func (c *Cluster) voters() ([]int, error) {
 	return voters, nil
 }
 
-// WaitVoters waits until n agents vote, all of them running, and all of them know
-// of it: one that doesn't may lead next.
+// WaitVoters waits until there are n voters and all of them are running and know it. Otherwise one
+// with a stale view could lead next.
 func (c *Cluster) WaitVoters(n int) {
 	c.t.Helper()
 	c.Wait(fmt.Sprintf("there are %d voters", n), func() error {
@@ -126,8 +125,7 @@ func (c *Cluster) WaitVoters(n int) {
 	})
 }
 
-// WaitAll waits until all agents that run hold the same list, and it has an
-// entry for n agents.
+// WaitAll waits until all running agents have the same list, with entries for n agents.
 func (c *Cluster) WaitAll(n int) {
 	c.t.Helper()
 	c.Wait(fmt.Sprintf("every list has %d agents", n), func() error {

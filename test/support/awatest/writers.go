@@ -18,10 +18,9 @@ type Writers struct {
 	all    sync.WaitGroup
 }
 
-// Write starts some writers at each agent. A writer makes a node, changes it a
-// few times, and removes it. When its agent is away, or answers that the
-// outcome is not known, it repeats the edit with the same key, here or at
-// another agent, or gives up.
+// Write starts writers at each agent. A writer creates a node, updates it a few times and removes
+// it. If its agent is down or the outcome is unknown, it either gives up or retries with the same
+// key, possibly at another agent.
 func (c *Cluster) Write(perAgent int) *Writers {
 	ctx, cancel := context.WithCancel(context.Background())
 	w := &Writers{c: c, cancel: cancel}
@@ -38,7 +37,7 @@ func (c *Cluster) Write(perAgent int) *Writers {
 	return w
 }
 
-// Stop waits for the edits under way and ends the writers.
+// Stop waits for the edits in flight and stops the writers.
 func (w *Writers) Stop() {
 	w.cancel()
 	w.all.Wait()
@@ -56,24 +55,23 @@ func (w *Writers) WaitProgress(edits int) {
 	})
 }
 
-// life is that of one node, as far as it comes.
+// life creates, updates and removes one node, as far as its edits succeed.
 func (w *Writers) life(ctx context.Context, home int, name string) {
 	n, err := w.edit(ctx, home, CreateEdit(name))
 	for i := 0; err == nil && ctx.Err() == nil && i < 3; i++ {
 		n.Labels = map[string]string{"round": fmt.Sprint(i)}
 		n, err = w.edit(ctx, home, UpdateEdit(n))
 	}
-	// What is left behind makes the sweeps slower, so even a writer that must
-	// stop tries to remove its node.
+	// Leftover nodes slow down the sweeps, so even a stopping writer tries to remove its node.
 	if n.ID != 0 {
 		w.edit(context.WithoutCancel(ctx), home, DeleteEdit(n.ID))
 	}
 }
 
-// edit makes an edit, and repeats it as often as not while it fails.
+// edit sends an edit. After each failure it decides at random whether to retry.
 func (w *Writers) edit(ctx context.Context, at int, e awa.Edit) (awa.Node, error) {
 	for try := 0; ; try++ {
-		// An edit that was sent is waited for: the answer is what counts.
+		// Always wait for the reply to a sent edit, because the final check relies on it.
 		bounded, cancel := context.WithTimeout(context.WithoutCancel(ctx), 15*time.Second)
 		_, n, err := w.c.Edit(bounded, at, e)
 		cancel()

@@ -16,19 +16,18 @@ import (
 	"are-we-alive/test/support/testaid"
 )
 
-// Agent is an awa-agent with a data directory, started as often as a test wants.
+// Agent is an awa-agent process with a data directory. A test can restart it any number of times.
 type Agent struct {
 	Name string
 	Dir  string   // holds the data directory; the process runs in it
-	Args []string // of run, besides the usual ones
-	Env  []string // besides the test's own, without its AWA_…
-	Log  *Log     // of the newest start
+	Args []string // extra arguments for run
+	Env  []string // added to the test's environment, minus its AWA_…
+	Log  *Log     // the log of the latest start
 	// Ended is closed when the newest process has ended.
 	Ended chan struct{}
-	// Errors are texts that may stand in lines of the level ERROR; any other
-	// such line fails the test.
+	// Errors lists the texts allowed in ERROR lines. Any other ERROR line fails the test.
 	Errors []string
-	// Change, unless nil, may change the command of every start.
+	// Change, if not nil, modifies the command before every start.
 	Change func(*exec.Cmd)
 
 	t   testing.TB
@@ -36,12 +35,11 @@ type Agent struct {
 	cmd *exec.Cmd
 }
 
-// NewAgent prepares an agent; args are further ones for run. What is left of
-// it is killed when the test ends.
+// NewAgent prepares an agent with extra arguments for run. It is killed when the test ends.
 func NewAgent(t testing.TB, name string, args ...string) *Agent {
 	t.Helper()
 	a := &Agent{t: t, Name: name, Dir: t.TempDir(), Args: args}
-	// So that no file of this machine is found.
+	// An empty configuration keeps the agent from reading this machine's.
 	if err := os.WriteFile(filepath.Join(a.Dir, "cluster_info.json"), []byte("{}"), 0o600); err != nil {
 		t.Fatal(err)
 	}
@@ -107,8 +105,8 @@ func (a *Agent) Data() string { return filepath.Join(a.Dir, "data") }
 // PID is the process id of the newest start.
 func (a *Agent) PID() int { return a.cmd.Process.Pid }
 
-// Start starts the agent and waits until it listens: on the port it had, or
-// on another one when somebody has taken that.
+// Start starts the agent and waits until it listens. It reuses the previous port unless that is
+// taken.
 func (a *Agent) Start() {
 	a.t.Helper()
 	var listen string
@@ -125,10 +123,10 @@ func (a *Agent) Start() {
 	}
 }
 
-// PortTaken is what an agent logs that waits for its port.
+// PortTaken is the message that an agent logs while it waits for its port.
 const PortTaken = "the agent's port is taken, trying again"
 
-// Launch starts the process and reports whether it came to listen.
+// Launch starts the process and reports whether it began listening.
 func (a *Agent) Launch(listen string) bool {
 	a.t.Helper()
 	args := []string{"run", "--my-name", a.Name, "--my-host", "127.0.0.1", "--listen", listen, "--data-dir", a.Data(),
@@ -143,8 +141,8 @@ func (a *Agent) Launch(listen string) bool {
 	return true
 }
 
-// Spawn starts awa-agent with any arguments; change, if not nil, may change
-// the command before.
+// Spawn starts awa-agent with the given arguments. If change is not nil, it modifies the command
+// first.
 func (a *Agent) Spawn(args []string, change func(*exec.Cmd)) {
 	a.t.Helper()
 	cmd := exec.Command(Path("awa-agent"), args...)
@@ -152,7 +150,7 @@ func (a *Agent) Spawn(args []string, change func(*exec.Cmd)) {
 	cmd.Env = Environment(a.Env...)
 	a.Log = &Log{}
 	cmd.Stderr = a.Log
-	// The process dies with the test, whatever becomes of the test.
+	// Kill the process when the test process dies, for whatever reason.
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGKILL}
 	if change != nil {
 		change(cmd)
@@ -206,8 +204,8 @@ func (a *Agent) Stop(sig syscall.Signal) int {
 	return a.Wait(4 * time.Second)
 }
 
-// Wait waits for the end of the process and returns its exit code, -1 when a
-// signal ended it. It fails the test when the process doesn't end.
+// Wait waits for the process to exit and returns its exit code, or -1 if a signal killed it. It
+// fails the test on timeout.
 func (a *Agent) Wait(most time.Duration) int {
 	a.t.Helper()
 	select {
@@ -237,8 +235,8 @@ type LogLine struct {
 // Log is a log whose lines are JSON.
 type Log struct{ testaid.Log }
 
-// Wait returns the first line that match accepts, or the zero line when the
-// process ended without one. It fails the test when the time is over.
+// Wait returns the first line that match accepts, or the zero line if the process exits first. It
+// fails the test on timeout.
 func (l *Log) Wait(t testing.TB, most time.Duration, match func(LogLine) bool, ended <-chan struct{}) LogLine {
 	t.Helper()
 	over := time.After(testaid.Stretch(most))
@@ -263,7 +261,7 @@ func (l *Log) Wait(t testing.TB, most time.Duration, match func(LogLine) bool, e
 	}
 }
 
-// check looks for what no log may hold.
+// check fails the test if the log contains anything forbidden.
 func (l *Log) check(t testing.TB, a *Agent) {
 	text := l.String()
 	for line := range strings.Lines(text) {

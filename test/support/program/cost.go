@@ -21,7 +21,7 @@ func (a *Agent) CPU() time.Duration {
 	total := time.Duration(0)
 	for _, file := range tasks {
 		text, err := os.ReadFile(file)
-		if err != nil { // the thread ended, which Go's seldom do
+		if err != nil { // the thread has exited, which is rare in Go
 			continue
 		}
 		ns, err := strconv.ParseInt(strings.Fields(string(text))[0], 10, 64)
@@ -36,11 +36,10 @@ func (a *Agent) CPU() time.Duration {
 // RSS is the agent's resident memory now, in bytes.
 func (a *Agent) RSS() int { return a.status("VmRSS:") << 10 }
 
-// PeakRSS is the most resident memory since the start or the last ResetPeak,
-// in bytes.
+// PeakRSS returns the peak resident memory since the start or the last ResetPeak, in bytes.
 func (a *Agent) PeakRSS() int { return a.status("VmHWM:") << 10 }
 
-// ResetPeak begins PeakRSS again at what is resident now.
+// ResetPeak resets PeakRSS to the current resident memory.
 func (a *Agent) ResetPeak() {
 	a.t.Helper()
 	if err := os.WriteFile(fmt.Sprintf("/proc/%d/clear_refs", a.PID()), []byte("5"), 0); err != nil {
@@ -76,9 +75,9 @@ func (a *Agent) Descriptors() int {
 	return len(all)
 }
 
-// Witness asks an agent with check_awa over and over from now on. The
-// function that it returns ends that, fails the test when an answer was not
-// OK or took longer than most, and says how many there were.
+// Witness polls an agent with check_awa in the background. The returned function stops the polling
+// and returns the number of checks. It fails the test if any check was not OK or exceeded the time
+// limit.
 func (a *Agent) Witness(keys string, most time.Duration) (end func() int) {
 	a.t.Helper()
 	stop := make(chan struct{})
@@ -104,7 +103,7 @@ func (a *Agent) Witness(keys string, most time.Duration) (end func() int) {
 		close(stop)
 		asked.Wait()
 	})
-	a.t.Cleanup(enough) // of a test that fails before it ends this
+	a.t.Cleanup(enough) // in case the test fails before it stops the polling
 	return func() int {
 		a.t.Helper()
 		enough()

@@ -1,6 +1,6 @@
-// Package program runs the programs under test whole, as users do: it builds
-// them, starts and stops agents as processes of their own, runs check_awa and
-// the commands of awa-agent to their end, and reads from /proc what they cost.
+// Package program runs the real binaries, as users do. It builds them, starts and stops agent
+// processes, runs check_awa and awa-agent commands to completion, and reads their resource usage
+// from /proc.
 package program
 
 import (
@@ -19,15 +19,13 @@ import (
 	"are-we-alive/test/support/testaid"
 )
 
-// EnvBin names, in the environment, the directory of the programs under test.
-// When it is set, Main builds none: so the same tests can run against another
-// build.
+// EnvBin is the environment variable that names the directory of the programs under test. If it is
+// set, Main builds nothing, so the same tests can run against another build.
 const EnvBin = "AWA_TEST_BIN"
 
-// Main builds both programs as they are shipped, runs the tests, and returns
-// the exit code for os.Exit. The programs are without the race detector, which
-// makes each of hundreds of processes slow: it watches the whole agents in the
-// clusters of package awatest.
+// Main builds both programs as they are shipped, runs the tests, and returns the exit code for
+// os.Exit. It builds without the race detector, which would slow down hundreds of processes.
+// Package awatest covers whole agents with the race detector.
 func Main(m *testing.M) int {
 	if os.Getenv(EnvBin) != "" {
 		return m.Run()
@@ -70,14 +68,14 @@ type Result struct {
 	Took        time.Duration
 }
 
-// Run runs a program under test to its end, in an empty directory, with nothing
-// to read. It fails the test when that takes more than a minute, on a quiet machine.
+// Run runs a program under test to completion, in an empty directory and without input. The test
+// fails after a minute, or later on a busy machine.
 func Run(t testing.TB, name string, args ...string) Result {
 	t.Helper()
 	return RunIn(t, t.TempDir(), nil, name, args...)
 }
 
-// RunIn runs a program in a directory, with more in its environment.
+// RunIn runs a program in a directory, with extra environment variables.
 func RunIn(t testing.TB, dir string, env []string, name string, args ...string) Result {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(context.Background(), testaid.Stretch(time.Minute))
@@ -96,9 +94,9 @@ func RunIn(t testing.TB, dir string, env []string, name string, args ...string) 
 	return Result{cmd.ProcessState.ExitCode(), out.String(), errs.String(), time.Since(began)}
 }
 
-// Environment is that of a program under test: the test's own, except what
-// awa-agent would read, and what the race detector is told, where AWA_TEST_BIN
-// has programs with it.
+// Environment returns the environment for a program under test. It is the test's own, except for
+// the variables that awa-agent reads and the race detector's options, which matter if AWA_TEST_BIN
+// has race builds.
 func Environment(more ...string) []string {
 	var env []string
 	for _, v := range os.Environ() {

@@ -8,15 +8,15 @@ import (
 	"time"
 )
 
-// Hole is a port that swallows connection requests at every address of loopback: a
-// listener that nobody accepts from, whose queue is full.
+// Hole is a port that silently drops connection requests on every loopback address. It is a
+// listener that never accepts and whose queue is full.
 type Hole struct {
 	fd     int
 	Addr   *net.TCPAddr
 	inside []int // connections that fill the queue
 }
 
-// OpenHole opens one.
+// OpenHole opens a Hole.
 func OpenHole() (h *Hole, err error) {
 	fd, err := syscall.Socket(syscall.AF_INET, syscall.SOCK_STREAM|syscall.SOCK_CLOEXEC, 0)
 	if err != nil {
@@ -51,10 +51,10 @@ func OpenHole() (h *Hole, err error) {
 	return h, h.Verify()
 }
 
-// OnLoopback keeps a socket that listens at every address from what comes from elsewhere.
+// OnLoopback restricts a wildcard listener to traffic from loopback.
 func OnLoopback(fd int) error { return syscall.BindToDevice(fd, "lo") }
 
-// Verify fails when the address answers, be it with a refusal.
+// Verify returns an error if the address responds at all, even with a refusal.
 func (h *Hole) Verify() error {
 	c, err := net.DialTimeout("tcp", h.Addr.String(), 300*time.Millisecond)
 	if err == nil {
@@ -68,7 +68,7 @@ func (h *Hole) Verify() error {
 	return nil
 }
 
-// Close closes it.
+// Close closes the listener and its connections.
 func (h *Hole) Close() {
 	for _, fd := range append(h.inside, h.fd) {
 		syscall.Close(fd)

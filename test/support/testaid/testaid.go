@@ -1,7 +1,6 @@
-// Package testaid is what the tests of every package need and none of them
-// should have an own copy of: how a test is left out, how it waits, how it
-// compares outputs, reads a log and serves. It knows nothing of agents (awatest does), so that
-// any package's tests may import it.
+// Package testaid has helpers for the tests of every package: skipping, waiting, comparing output,
+// reading logs and running servers. Unlike awatest it doesn't depend on the agent, so any package's
+// tests can import it.
 package testaid
 
 import (
@@ -22,9 +21,8 @@ import (
 	"time"
 )
 
-// Skip leaves a test out, loudly: on stderr, which go test shows when all is
-// well too. Where nothing may be left out (AWA_TEST_NO_SKIP=1, as in CI), the
-// test fails instead.
+// Skip skips a test and says so on stderr, which go test shows even on success. If skipping is
+// forbidden (AWA_TEST_NO_SKIP=1, as in CI), the test fails instead.
 func Skip(t testing.TB, why ...any) {
 	t.Helper()
 	text := "NOT TESTED: " + fmt.Sprint(why...)
@@ -35,8 +33,8 @@ func Skip(t testing.TB, why ...any) {
 	t.Skip(text)
 }
 
-// Tool finds a program of others, which Debian has in a package of the same
-// name. Without it the test is left out.
+// Tool returns the path of an external program whose Debian package has the same name. It skips the
+// test if the program is missing.
 func Tool(t testing.TB, name string) string {
 	t.Helper()
 	path, err := exec.LookPath(name)
@@ -46,8 +44,7 @@ func Tool(t testing.TB, name string) string {
 	return path
 }
 
-// Golden compares an output with the file that holds what it should be, or
-// writes that file when update is true.
+// Golden compares output with a golden file, or rewrites the file if update is true.
 func Golden(t testing.TB, file, got string, update bool) {
 	t.Helper()
 	if update {
@@ -65,8 +62,8 @@ func Golden(t testing.TB, file, got string, update bool) {
 	}
 }
 
-// Await waits until f returns nil, and fails the test after the longest time, which a busy machine may Stretch.
-// The pauses grow with the time waited, because f often starts a process.
+// Await waits until f returns nil. It fails the test after the timeout, which is stretched on a busy machine.
+// The polling interval grows over time, because f often starts a process.
 func Await(t testing.TB, most time.Duration, f func() error) {
 	t.Helper()
 	for began := time.Now(); ; <-time.After(min(max(time.Since(began)/10, 20*time.Millisecond), 500*time.Millisecond)) {
@@ -80,8 +77,7 @@ func Await(t testing.TB, most time.Duration, f func() error) {
 	}
 }
 
-// Eventually waits until a condition holds, and fails the test when it does not for
-// 20 s.
+// Eventually waits until a condition is true, and fails the test after 20 s.
 func Eventually(t testing.TB, what string, condition func() bool) {
 	t.Helper()
 	Await(t, 20*time.Second, func() error {
@@ -92,8 +88,7 @@ func Eventually(t testing.TB, what string, condition func() bool) {
 	})
 }
 
-// Log keeps what is written to it by any number of goroutines. The zero Log
-// is empty.
+// Log collects output from any number of goroutines. The zero Log is empty.
 type Log struct {
 	mu    sync.Mutex
 	text  bytes.Buffer
@@ -129,8 +124,8 @@ func (l *Log) Read() (text string, more <-chan struct{}) {
 	return l.text.String(), l.moved
 }
 
-// The ports of FreeAddr are below that of agents, 25483, and below those that Linux picks for connections. Each process
-// has a block of them for itself: as long as it lives, it listens at the first one.
+// FreeAddr's ports lie below the agent's port, 25483, and below Linux's ephemeral ports. Each process reserves a block
+// of them by listening on the block's first port until it exits.
 const firstPort, portBlock, portBlocks = 12_000, 500, 24
 
 var ownPorts = sync.OnceValues(func() (ln *net.TCPListener, err error) {
@@ -145,9 +140,9 @@ var ownPorts = sync.OnceValues(func() (ln *net.TCPListener, err error) {
 
 var nextPort atomic.Int64
 
-// FreeAddr returns an address of loopback at which nobody listens, another one each time. No
-// connection, no other process of tests and nobody who asks for any port gets it, so a program that was
-// killed finds it free when it is started again, and nobody else's agents are called there.
+// FreeAddr returns a new unused loopback address on each call. Outgoing connections, other test
+// processes and listeners on port 0 never get it. So a killed program finds it free on restart, and no
+// other test's agent answers there.
 func FreeAddr(t testing.TB) string {
 	t.Helper()
 	held, err := ownPorts()
@@ -165,7 +160,8 @@ func FreeAddr(t testing.TB) string {
 	return ""
 }
 
-// isFree tries to listen. No process is started meanwhile: it would inherit the listener, and keep the port for a moment.
+// isFree reports whether it can listen on addr. It blocks forks meanwhile, because a child would inherit the listener
+// and briefly hold the port.
 func isFree(addr string) bool {
 	syscall.ForkLock.RLock()
 	defer syscall.ForkLock.RUnlock()
@@ -179,8 +175,8 @@ type Server interface {
 	Shutdown(context.Context) error
 }
 
-// Serve runs a server on a free port of loopback until the test ends, and
-// returns its address. Both its ends must be without an error.
+// Serve runs a server on a free loopback port until the test ends, and returns its address. Serving
+// and shutting down must both succeed.
 func Serve(t testing.TB, s Server) (addr string) {
 	t.Helper()
 	ln, err := net.Listen("tcp", "127.0.0.1:0")
@@ -199,8 +195,8 @@ func Serve(t testing.TB, s Server) (addr string) {
 	return ln.Addr().String()
 }
 
-// WriteProgram is os.WriteFile for a file that is to be run. No process is started meanwhile: it would inherit the open
-// file for a moment, and the system refuses to run a file that is open for writing (go.dev/issue/22315).
+// WriteProgram is os.WriteFile for an executable. It blocks forks meanwhile, because a child would briefly inherit the
+// open file, and the kernel refuses to run a file that is open for writing (go.dev/issue/22315).
 func WriteProgram(path string, text []byte, mode os.FileMode) error {
 	syscall.ForkLock.RLock()
 	defer syscall.ForkLock.RUnlock()
@@ -215,10 +211,10 @@ func NoError(t testing.TB, err error) {
 	}
 }
 
-// Release reports whether the tests that only a release needs run too, as in make release-test.
+// Release reports whether to run the release-only tests too, as make release-test does.
 func Release() bool { return os.Getenv("AWA_TEST_RELEASE") != "" }
 
-// Seeds returns how many stories a random test plays: AWA_TEST_SEEDS, or else usual.
+// Seeds returns how many seeds a randomized test runs: AWA_TEST_SEEDS if set, otherwise usual.
 func Seeds(t testing.TB, usual int) int {
 	t.Helper()
 	seeds, err := strconv.Atoi(cmp.Or(os.Getenv("AWA_TEST_SEEDS"), strconv.Itoa(usual)))

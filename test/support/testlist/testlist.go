@@ -1,5 +1,4 @@
-// Package testlist makes node lists on disk for the tests of packages that awatest is
-// built on.
+// Package testlist creates node lists on disk for the tests of packages that awatest depends on.
 package testlist
 
 import (
