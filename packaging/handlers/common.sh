@@ -8,8 +8,8 @@ case $0 in
 	;;
 esac
 
-# The file has KEY=VALUE lines. Blanks and quotes around a value are stripped. Outside quotes, a
-# # at the start of a line or after a blank starts a comment.
+# The file has KEY=VALUE lines. Blanks and quotes around a value are stripped. Outside quotes,
+# a # at the start of a line or after a blank starts a comment.
 conf=/etc/are-we-alive/handler.conf
 
 # need exits unless the given programs are installed and the settings file is readable and owned
